@@ -31,10 +31,7 @@ func (r *Replica) readBarrier(ctx actor.Context, m *message.ReadBarrier) {
 		answerBarrier(ctx, m.ReplyTo, kerror.NotLeaderOrFollower)
 		return
 	}
-	if r.barriers.asked == nil {
-		r.barriers.asked = map[uint64]message.ReplyTo{}
-	}
-	r.barriers.asked[r.g.ReadIndex(ctx)] = m.ReplyTo
+	put(&r.barriers.asked, r.g.ReadIndex(ctx), m.ReplyTo)
 }
 
 func answerBarrier(ctx actor.Context, to message.ReplyTo, code kerror.Code) {
@@ -45,7 +42,7 @@ func answerBarrier(ctx actor.Context, to message.ReplyTo, code kerror.Code) {
 func (r *Replica) ReadReady(token uint64, index wal.Index) {
 	if r.target != nil && token == r.target.question {
 		r.target.question = 0
-		r.tellReached(r.context())
+		r.tellReached(r.g.Context())
 		return
 	}
 	to, ok := r.barriers.asked[token]
@@ -54,30 +51,26 @@ func (r *Replica) ReadReady(token uint64, index wal.Index) {
 	}
 	delete(r.barriers.asked, token)
 	r.barriers.waiting = append(r.barriers.waiting, confirmedRead{to, index})
-	r.passBarriers(r.context())
+	r.barriers.pass(r.g.Context(), r.g.Applied())
 }
 
-// passBarriers answers the barriers whose confirmed index is applied.
-func (r *Replica) passBarriers(ctx actor.Context) {
-	keep := r.barriers.waiting[:0]
-	for _, w := range r.barriers.waiting {
-		if w.at > r.g.Applied() {
-			keep = append(keep, w)
-			continue
+// pass answers the barriers whose confirmed index is applied.
+func (b *barriers) pass(ctx actor.Context, applied wal.Index) {
+	b.waiting = slices.DeleteFunc(b.waiting, func(w confirmedRead) bool {
+		if w.at <= applied {
+			answerBarrier(ctx, w.to, kerror.None)
 		}
-		answerBarrier(ctx, w.to, kerror.None)
-	}
-	clear(r.barriers.waiting[len(keep):])
-	r.barriers.waiting = keep
+		return w.at <= applied
+	})
 }
 
-// failBarriers refuses all barriers: this replica no longer leads.
-func (r *Replica) failBarriers(ctx actor.Context) {
-	for _, token := range slices.Sorted(maps.Keys(r.barriers.asked)) {
-		answerBarrier(ctx, r.barriers.asked[token], kerror.NotLeaderOrFollower)
+// fail refuses all barriers: this replica no longer leads.
+func (b *barriers) fail(ctx actor.Context) {
+	for _, token := range slices.Sorted(maps.Keys(b.asked)) {
+		answerBarrier(ctx, b.asked[token], kerror.NotLeaderOrFollower)
 	}
-	for _, w := range r.barriers.waiting {
+	for _, w := range b.waiting {
 		answerBarrier(ctx, w.to, kerror.NotLeaderOrFollower)
 	}
-	r.barriers = barriers{}
+	*b = barriers{}
 }

@@ -29,77 +29,99 @@ type cleaning struct {
 
 // sweepCleaning starts a compaction of the sealed segments if cleanup.policy=compact, and enough of them was
 // never compacted.
-func (r *Replica) sweepCleaning(ctx actor.Context) {
-	cfg := r.o.Node.Config()
-	if !r.cfg.Compact || !cfg.CleanerEnabled || r.cleaning.busy || r.copy != nil || r.closing ||
-		r.o.Node.Env.Clock.Monotonic()-r.cleaning.looked < cfg.CleanerBackoff {
+func (c *cleaning) sweepCleaning(ctx actor.Context, v *view) {
+	cfg := v.o.Node.Config()
+	if !v.cfg.Compact || !cfg.CleanerEnabled || c.busy || v.copying || v.closing ||
+		v.o.Node.Env.Clock.Monotonic()-c.looked < cfg.CleanerBackoff {
 		return
 	}
-	r.cleaning.looked = r.o.Node.Env.Clock.Monotonic()
-	if len(r.log.remote()) > 0 { // a tombstone must not go while an object has what it deletes
+	c.looked = v.o.Node.Env.Clock.Monotonic()
+	if len(v.log.remote()) > 0 { // a tombstone must not go while an object has what it deletes
 		return
 	}
-	if r.capture.pins() || !r.cleaning.served.IsZero() && r.now.Sub(r.cleaning.served) < servedRest {
+	if v.pin.holds() || !c.served.IsZero() && v.now.Sub(c.served) < servedRest {
 		return
 	}
-	expiry := r.o.Node.Expiry()
-	if !expiry.Allows(r.now) || !expiry.Steady { // delete horizons are set and judged by the clock
+	expiry := v.o.Node.Expiry()
+	if !expiry.Allows(v.now) || !expiry.Steady { // delete horizons are set and judged by the clock
 		return
 	}
-	upTo, ok := r.cleanable()
-	if ok && r.mirror.copies() {
-		upTo, ok = r.mirror.compaction.admit(upTo, r.cleaning.looked, cfg.CleanerBackoff)
+	upTo, ok := c.cleanable(v)
+	if ok && v.mirrored {
+		upTo, ok = v.delay.admit(upTo, c.looked, cfg.CleanerBackoff)
 	}
 	if !ok {
 		return
 	}
-	r.cleaning.busy = true
-	ctx.Send(r.o.Node.Cleaner, &message.CleanSegments{Owner: ctx.Self(), Incarnation: r.o.Incarnation, Job: segment.CleanJob{Group: r.o.Group, UpTo: int64(upTo),
-		Now: expiry.Now.UnixMilli(), DeleteRetention: r.cfg.DeleteRetentionMs, SegmentBytes: r.cfg.SegmentBytes, KeyBuffer: cfg.CleanerBuffer}})
+	c.busy = true
+	ctx.Send(v.o.Node.Cleaner, &message.CleanSegments{Owner: ctx.Self(), Incarnation: v.o.Incarnation, Job: segment.CleanJob{Group: v.o.Group, UpTo: int64(upTo),
+		Now: expiry.Now.UnixMilli(), DeleteRetention: v.cfg.DeleteRetentionMs, SegmentBytes: v.cfg.SegmentBytes, KeyBuffer: cfg.CleanerBuffer}})
 }
 
 // cleanable returns the end of the segments that may be compacted: sealed ones whose records are older than
 // min.compaction.lag.ms. ok says that compaction is worthwhile (min.cleanable.dirty.ratio) or due
 // (max.compaction.lag.ms).
-func (r *Replica) cleanable() (upTo kafka.Offset, ok bool) {
-	now := r.o.Node.Expiry().Now.UnixMilli()
+func (c *cleaning) cleanable(v *view) (upTo kafka.Offset, ok bool) {
+	now := v.o.Node.Expiry().Now.UnixMilli()
 	clean, dirty, due := int64(0), int64(0), false
 	newest := int64(0) // newest timestamp of the previous segment, about where the next one begins
-	r.cleaning.ages.Pass(r.now, r.log.high, r.cfg.MinCompactionLagMs)
-	for i := range r.log.segments {
-		s := &r.log.segments[i]
-		if !s.Sealed || r.cfg.MinCompactionLagMs > 0 && r.lately(s, now-r.cfg.MinCompactionLagMs) {
+	c.ages.Pass(v.now, v.log.high, v.cfg.MinCompactionLagMs)
+	for i := range v.log.segments {
+		s := &v.log.segments[i]
+		if !s.Sealed || v.cfg.MinCompactionLagMs > 0 && c.lately(v, s, now-v.cfg.MinCompactionLagMs) {
 			break
 		}
-		if upTo = kafka.Offset(s.NextOffset); upTo <= r.log.cleanedTo {
+		if upTo = kafka.Offset(s.NextOffset); upTo <= v.log.cleanedTo {
 			clean += s.Bytes
 		} else {
 			dirty += s.Bytes
 			if s.MaxTimestamp >= 0 { // the segment before may have records from the future
 				newest = min(newest, s.MaxTimestamp)
 			}
-			due = due || now-newest > r.cfg.MaxCompactionLagMs
+			due = due || now-newest > v.cfg.MaxCompactionLagMs
 		}
 		newest = s.MaxTimestamp
 	}
-	return upTo, dirty > 0 && (due || float64(dirty) > r.cfg.MinCleanableDirtyRatio*float64(clean+dirty))
+	return upTo, dirty > 0 && (due || float64(dirty) > v.cfg.MinCleanableDirtyRatio*float64(clean+dirty))
 }
 
 // lately reports whether a segment has records newer than a time.
-func (r *Replica) lately(s *segment.SegmentInfo, after int64) bool {
-	if s.MaxTimestamp < 0 && s.Bytes > 0 && s.NextOffset > int64(r.log.cleanedTo) {
-		return !r.cleaning.ages.Old(r.now, r.log.high, kafka.Offset(s.NextOffset))
+func (c *cleaning) lately(v *view, s *segment.SegmentInfo, after int64) bool {
+	if s.MaxTimestamp < 0 && s.Bytes > 0 && s.NextOffset > int64(v.log.cleanedTo) {
+		return !c.ages.Old(v.now, v.log.high, kafka.Offset(s.NextOffset))
 	}
 	return s.MaxTimestamp > after
 }
 
 // cleaned handles the end of a compaction.
-func (r *Replica) cleaned(m *message.SegmentsCleaned) {
-	if m.Incarnation != r.o.Incarnation {
+func (c *cleaning) cleaned(v *view, m *message.SegmentsCleaned) {
+	if m.Incarnation != v.o.Incarnation {
 		return
 	}
-	r.cleaning.busy = false
+	c.busy = false
 	if m.Done {
-		r.log.inSegments(&m.Result)
+		v.log.inSegments(&m.Result)
 	}
+}
+
+// mirrorBackoffs is by how many log.cleaner.backoff.ms a mirror delays a compaction: 5 minutes by default.
+const mirrorBackoffs = 20
+
+// compactionDelay gives a mirror's configs the time to catch up with its records, which may have been written after the
+// source turned compaction off.
+type compactionDelay struct {
+	upTo  kafka.Offset // 0 if no compaction waits
+	since time.Duration
+}
+
+// admit takes the end of the cleanable segments, and returns the end of those that have waited long enough.
+func (d *compactionDelay) admit(upTo kafka.Offset, now, backoff time.Duration) (kafka.Offset, bool) {
+	if d.upTo == 0 {
+		d.upTo, d.since = upTo, now
+	}
+	if (now-d.since)/mirrorBackoffs < backoff {
+		return 0, false
+	}
+	upTo, d.upTo = min(upTo, d.upTo), 0
+	return upTo, true
 }

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"encoding/binary"
+	"encoding/json"
 	"fmt"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -19,6 +20,8 @@ const commandByte = 0xFF
 const (
 	commandVersion = 1
 	commandSize    = 3 + 3*8
+	// jsonCommandVersion is the form of the commands with a body: their header, and JSON.
+	jsonCommandVersion = 2
 )
 
 // commandKind is what a command does.
@@ -47,15 +50,26 @@ type command struct {
 	Mirror      *mirrorChange
 }
 
+// body returns the field that is stored as JSON, or nil if the command has the fixed form.
+func (c *command) body() any {
+	switch c.Kind {
+	case cmdTier:
+		return &c.Tier
+	case cmdSetProducers:
+		return &c.Producers
+	case cmdMirror:
+		return &c.Mirror
+	}
+	return nil
+}
+
+func inJSON(d []byte, kind commandKind) bool {
+	return len(d) > 3 && d[0] == commandByte && d[1] == jsonCommandVersion && commandKind(d[2]) == kind
+}
+
 func (c command) encode() []byte {
-	if c.Kind == cmdTier {
-		return encodeTierCommand(c.Tier)
-	}
-	if c.Kind == cmdSetProducers {
-		return encodeProducersCommand(*c.Producers)
-	}
-	if c.Kind == cmdMirror {
-		return encodeMirrorCommand(c.Mirror)
+	if c.body() != nil {
+		return append([]byte{commandByte, jsonCommandVersion, byte(c.Kind)}, mustJSON(new(c).body())...) // only a copy escapes
 	}
 	b := []byte{commandByte, commandVersion, byte(c.Kind)}
 	b = binary.BigEndian.AppendUint64(b, uint64(c.Offset))
@@ -104,18 +118,16 @@ func carriesBatches(m any) (batches bool) {
 
 // deletes reports whether an entry's data is a command that makes room.
 func deletes(d []byte) bool {
-	return len(d) == commandSize && d[0] == commandByte && commandKind(d[2]) == cmdAdvanceLogStart || isTierCommand(d)
+	return len(d) == commandSize && d[0] == commandByte && commandKind(d[2]) == cmdAdvanceLogStart || inJSON(d, cmdTier)
 }
 
 func decodeCommand(e *wal.Entry) command {
-	if isTierCommand(e.Data) {
-		return decodeTierCommand(e)
-	}
-	if isProducersCommand(e.Data) {
-		return decodeProducersCommand(e)
-	}
-	if isMirrorCommand(e.Data) {
-		return decodeMirrorCommand(e)
+	if len(e.Data) > 3 && e.Data[1] == jsonCommandVersion {
+		c := command{Kind: commandKind(e.Data[2])}
+		if err := json.Unmarshal(e.Data[3:], c.body()); err != nil {
+			panic(fmt.Sprintf("BUG: entry %d is an invalid command of kind %d: %v", e.Index, c.Kind, err))
+		}
+		return c
 	}
 	if len(e.Data) != commandSize || e.Data[1] != commandVersion {
 		panic(fmt.Sprintf("BUG: entry %d is a command of an unknown form", e.Index))

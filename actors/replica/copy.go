@@ -99,11 +99,7 @@ type copyNote struct {
 const copyNoteVersion = 1
 
 func (c *copying) note() []byte {
-	b, err := json.Marshal(copyNote{c.open.All(), c.legacy})
-	if err != nil {
-		panic("BUG: the note of a copy does not encode: " + err.Error())
-	}
-	return append([]byte{copyNoteVersion}, b...)
+	return append([]byte{copyNoteVersion}, mustJSON(copyNote{c.open.All(), c.legacy})...)
 }
 
 // takeUpCopy restores a copy that an earlier process has not finished. It is paused until a leader offers a
@@ -139,19 +135,19 @@ func (c *copying) checkpoint() []byte {
 	return c.last.encode()
 }
 
-// request asks the leader for the next entries. tokens counts the replica's requests.
-func (c *copying) request(ctx actor.Context, tokens *uint64) copyStep {
+// request asks the leader for the next entries.
+func (c *copying) request(ctx actor.Context) copyStep {
 	link := c.o.Node.Link(c.from)
 	if link == nil {
 		return c.pause("disconnected from the leader")
 	}
 	for {
-		after, ok := c.window.extend(c.o.Node, *tokens+1, c.piece)
+		after, ok := c.window.extend(c.o.Node, c.o.Tokens+1, c.piece)
 		if !ok {
 			break
 		}
-		*tokens++
-		ctx.Send(link, &message.SegmentRequest{Group: c.o.Group, Index: c.next, UpTo: c.pos.Index, MaxBytes: c.piece, Token: *tokens,
+		c.o.Tokens++
+		ctx.Send(link, &message.SegmentRequest{Group: c.o.Group, Index: c.next, UpTo: c.pos.Index, MaxBytes: c.piece, Token: c.o.Tokens,
 			Holes: true, GoneTo: c.gone, Offset: c.offset, After: after})
 	}
 	c.token, c.since = c.window.pieces[0].token, c.o.Node.Env.Clock.Now()

@@ -23,7 +23,7 @@ func newCopy(t *testing.T) (*copying, *stage.Stage) {
 
 // answer has the copy send a request, and returns a response with one entry.
 func answer(c *copying, s *stage.Stage, index wal.Index) *message.SegmentChunk {
-	c.request(s, new(uint64))
+	c.request(s)
 	raw, offset := batch.Build(batch.Params{}, []batch.Record{{}}), int64(index-1)
 	batch.Stamp(raw, kafka.Offset(offset), 1)
 	m := &message.SegmentChunk{Token: c.token}
@@ -74,7 +74,7 @@ func TestCopyingResumesWithTheNextLeader(t *testing.T) {
 	c, s := newCopy(t)
 	note := c.chunk(answer(c, s, 1), false).write.Append.Checkpoint
 	c.gone = 9
-	c.request(s, new(uint64))
+	c.request(s)
 	if step := c.tick(s.Now(), 0, 3, false); !step.pause {
 		t.Fatalf("after an election: %+v", step)
 	}

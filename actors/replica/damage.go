@@ -5,80 +5,70 @@ import (
 
 	"chronik/actors/message"
 	"chronik/actors/replica/corruption"
-	"chronik/wal"
 	"chronik/wal/segment"
 )
 
-// tracker returns r.repairs, which exists only while it is of use.
-func (r *Replica) tracker() *corruption.Tracker {
-	if r.repairs == nil {
-		r.repairs = corruption.New(corruption.Options{Node: r.o.Node, Group: r.o.Group, Name: r.o.Name,
-			Incarnation: r.o.Incarnation, Tokens: &r.nextLookup})
-	}
-	return r.repairs
+// repairs is the feature that has corrupt segments, indexes and manifests repaired.
+type repairs struct {
+	tracker *corruption.Tracker
+	flush   *flushing
 }
 
-func (r *Replica) repairView() corruption.View {
-	v := corruption.View{Segments: r.log.segments, FlushedTo: r.log.flushedTo.Index, Voters: len(r.conf.GetVoters()),
-		Copying: r.copy != nil, Closing: r.closing}
-	for _, p := range r.g.Node().Peers() {
-		if p.ID != r.self() && !p.Learner {
-			v.Others = append(v.Others, p.ID)
+func repairView(v *view) corruption.View {
+	out := corruption.View{Segments: v.log.segments, FlushedTo: v.log.flushedTo.Index, Voters: len(v.log.conf().GetVoters()),
+		Copying: v.copying, Closing: v.closing}
+	for _, p := range v.log.raft.Peers() {
+		if p.ID != v.o.Self && !p.Learner {
+			out.Others = append(out.Others, p.ID)
 		}
 	}
-	return v
+	return out
 }
 
-// segmentDamaged records damage, and has it repaired.
-func (r *Replica) segmentDamaged(ctx actor.Context, m *message.SegmentDamaged) {
-	if segment.IsManifest(m.Damage.File) {
-		r.restoreManifest(ctx, m.Damage)
-	} else if r.tracker().Damaged(ctx, r.repairView(), m.Damage) {
-		r.startRepair(ctx)
+func (x *repairs) restrict(v view) limits {
+	if v.damage = x.tracker; x.tracker.Any() {
+		v.polls, v.busy = true, v.busy || x.tracker.Repairing(repairView(&v))
 	}
+	return v.limits
 }
 
-// restoreManifest writes a damaged manifest again, since the running node knows its content. A flush or copy
-// under way does that, too.
-func (r *Replica) restoreManifest(ctx actor.Context, damage *wal.CorruptionError) {
-	if r.flush.busy || r.copy != nil || r.closing || len(r.log.segments) == 0 {
-		return
+func (x *repairs) handle(ctx actor.Context, v view, event any) outcome {
+	t, start := x.tracker, false
+	switch m := event.(type) {
+	case *message.Tick:
+		start = t.Tick(v.now)
+	case *message.SegmentDamaged:
+		if !segment.IsManifest(m.Damage.File) {
+			start = t.Damaged(ctx, repairView(&v), m.Damage)
+		} else if x.flush.rewriteManifest(ctx, &v) { // the running node knows its content
+			v.o.Node.Env.Log.Error("corrupt manifest; rewriting it",
+				"partition", v.o.Name, "file", m.Damage.File, "error", m.Damage.What)
+		}
+	case *message.SegmentScrubbed:
+		t.Sound(m.Segment.Base, m.Segment.Generation)
+		if !v.cfg.Compact {
+			t.Compare(ctx, repairView(&v), m)
+		}
+	case *message.SegmentChunk:
+		start = t.Chunk(ctx, repairView(&v), m)
+	case *message.SegmentMended:
+		start = t.Mended(ctx, m)
+	case *message.IndexRestored:
+		if t.IndexRestored(m) {
+			v.log.inSegments(&m.Result)
+		}
 	}
-	r.o.Node.Env.Log.Error("corrupt manifest; rewriting it",
-		"partition", r.o.Name, "file", damage.File, "error", damage.What)
-	r.writeManifest(ctx, r.log.flushed.clone())
-}
-
-func (r *Replica) startRepair(ctx actor.Context) {
-	if r.repairs.Start(ctx, r.repairView()) {
-		r.renew(ctx)
+	if start && t.Start(ctx, repairView(&v)) {
+		return renewSegments
 	}
+	return passed
 }
 
-// forgetRemovedDamage runs after each message while there is a tracker.
-func (r *Replica) forgetRemovedDamage() {
-	left := r.log.segments
-	if r.gone {
+func (x *repairs) advance(_ actor.Context, v view) bool {
+	left := v.log.segments
+	if v.gone {
 		left = nil
 	}
-	r.repairs.ForgetRemoved(left)
-	if r.repairs.Unused() {
-		r.repairs = nil
-	}
-}
-
-// giveForRepair has the segment reader answer a peer that repairs a segment. Everything that the peer can ask
-// for is committed.
-func (r *Replica) giveForRepair(ctx actor.Context, m *message.SegmentRequest, link *actor.PID) {
-	why := r.repairs.Withheld(r.log.segments)
-	if m.UpTo > r.log.flushedTo.Index { // the peer has flushed more than this replica
-		r.flush.upTo = max(r.flush.upTo, min(m.UpTo, r.pos.Index))
-		r.maybeFlush(ctx)
-		why = "the requested entries are not flushed to segments yet"
-	}
-	if why != "" {
-		ctx.Send(link, &message.SegmentChunk{Group: m.Group, Token: m.Token, Why: why})
-		return
-	}
-	ctx.Send(r.o.Node.SegmentReader, &message.ReadEntries{Request: m, To: link, Throttled: r.throttled(r.cfg.LeaderThrottled)})
+	x.tracker.ForgetRemoved(left)
+	return !x.tracker.Unused()
 }

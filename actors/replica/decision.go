@@ -37,9 +37,6 @@ func endedAt(h *batch.Header, m batch.Marker) kafka.Timestamp {
 // recall gives an unknown producer that opens a transaction the newest marker that it may have had before it expired.
 func (s *state) recall(h *batch.Header) {
 	if s.Forgotten != 0 && h.Transactional() && s.Producers[h.ProducerID] == nil {
-		if s.Producers == nil {
-			s.Producers = producers{}
-		}
-		s.Producers[h.ProducerID] = &producer{Ended: s.Forgotten}
+		put(&s.Producers, h.ProducerID, &producer{Ended: s.Forgotten})
 	}
 }

@@ -78,35 +78,30 @@
 //
 //  16. A forwarded batch is acknowledged only when its copy is committed here (mirror_writes.go).
 //
-// # Where to change what
+// # Parts
 //
-//	append.go        checks and acknowledgements
-//	producers*.go    idempotent producers: their state, memory and encoding
-//	verify.go        first batches of transactions
-//	transactions.go  markers and the last stable offset
-//	fetch.go         reads
-//	offsets.go       ListOffsets and leader epochs
-//	remote.go        reads and searches of what only the object store has
-//	barrier.go       linearizable reads
-//	retention.go     rolling segments, retention
-//	tier_drive.go    uploads, local retention and adoption; package tierleader decides on them
-//	tier_state.go    the objects in the state
-//	flush.go         moving committed entries to segments
-//	capture.go       positions for restore points
-//	clean.go         compaction
-//	copy.go          catching up from a leader's segments
-//	copy_window.go   how far a copy reads ahead
-//	due.go           when a resting replica needs its next tick; whatever tick does needs a deadline there
-//	snapshot.go      Raft's snapshots, and taking the steps of a copy
-//	damage.go        damaged segments and indexes; package corruption repairs them
-//	renew.go         damaged compacted segments
-//	mirror.go        fences and promotions; mirror_state.go has what the log keeps of them
-//	mirror_append.go batches from a mirror's source
-//	mirror_writes.go refusing, holding and forwarding writes to a mirror; mirror_match.go recognizes their copies
-//	mirror_clean.go  when a mirror compacts
-//	mirror_recovery.go mirrors after a loss of records or metadata
-//	seed.go          the first state of a restored partition
-//	revive.go        unclean elections
-//	isr.go           the in-sync replicas
-//	membership.go    reassignments; their steps are in raftgroup/members.go
+// Replica dispatches messages and Raft's callbacks (replica.go, machine.go). Each concern is a type that knows the
+// replica only through a view (view.go), which has the partitionLog (log.go), the configs and the role.
+//
+//	appender       checks of batches (append.go), of producers (producers*.go) and of transactions (verify.go)
+//	proposals      from a proposal to its acknowledgement (proposals.go)
+//	reader         fetches (fetch.go), offsets and epochs (offsets.go), the object store (remote.go);
+//	               parkedFetches, lookups and barriers have the reads that wait
+//	retention      rolling and expiry (retention.go); it returns commands, as does pendingDeletes
+//	flushing       moving committed entries to segments (flush.go)
+//	cleaning       compaction (clean.go), and erasing trimmed records (trim.go)
+//	copying        catching up from a leader's segments (copy*.go); snapshot.go and renew.go take its steps
+//	inSync         the in-sync replicas (isr.go); membership.go has reassignments and unclean elections
+//
+// A resting replica gets no ticks (quiesce.go), so whatever tick does needs a deadline in due.go.
+//
+// # Features
+//
+// What only some partitions need is a feature (feature.go). It joins when a config, the log or a message calls for
+// it, and tells the parts what it needs through the view's limits. A plain partition has none.
+//
+//	mirror         fences and promotions, batches from the source, and local writes (mirror*.go)
+//	capture        positions for restore points (capture.go)
+//	tiering        uploads, local retention and adoption (tier*.go); package tierleader decides on them
+//	repairs        corrupt segments and indexes (damage.go); package corruption repairs them
 package replica

@@ -51,24 +51,29 @@ func untilAge(now time.Time, timestamp, ms int64) time.Duration {
 }
 
 // polls reports whether the replica waits for something that only a tick finds.
-func (r *Replica) polls() bool {
-	return r.diskFull || r.flush.noRoom || r.repairs.Any() || r.capture != nil || r.held != nil ||
-		len(r.unseen)+len(r.parked) > 0
+func (r *Replica) polls(v *view) bool {
+	return v.diskFull || v.noRoom || v.polls || r.appends.held != nil || len(r.appends.unseen)+len(r.parked) > 0
 }
 
 // nextDue returns how long the replica needs no tick if no message comes. It may be too short, but never too long.
-func (r *Replica) nextDue() time.Duration {
-	rest, monotonic := r.tiering.Rest(maxRest), r.o.Node.Env.Clock.Monotonic()
-	if r.polls() {
+func (r *Replica) nextDue(v *view) time.Duration {
+	rest := v.uploads.Rest(maxRest)
+	if r.polls(v) {
 		rest = min(rest, retryRest)
 	}
-	if r.g.Leading() {
-		rest = min(rest, max(r.retentionDue(), r.lastSweep.Add(r.sweepEvery()).Sub(r.now)))
+	if v.leading {
+		rest = min(rest, max(r.retention.due(v), r.retention.lastSweep.Add(r.retention.sweepEvery(v)).Sub(v.now)))
 	}
-	if cfg := r.o.Node.Config(); r.cfg.Compact && cfg.CleanerEnabled && !r.cleaning.busy {
-		rest = min(rest, max(r.compactionDue(), r.cleaning.looked+cfg.CleanerBackoff-monotonic))
+	return min(rest, r.cleaning.due(v))
+}
+
+// due returns when a compaction or a trim may begin.
+func (c *cleaning) due(v *view) time.Duration {
+	rest, monotonic := maxRest, v.o.Node.Env.Clock.Monotonic()
+	if cfg := v.o.Node.Config(); v.cfg.Compact && cfg.CleanerEnabled && !c.busy {
+		rest = min(rest, max(c.compactionDue(v), c.looked+cfg.CleanerBackoff-monotonic))
 	}
-	if t := r.cleaning.trim; t != nil && t.due > monotonic {
+	if t := c.trim; t != nil && t.due > monotonic {
 		rest = min(rest, t.due-monotonic)
 	} else if t != nil {
 		rest = min(rest, retryRest)
@@ -76,46 +81,46 @@ func (r *Replica) nextDue() time.Duration {
 	return rest
 }
 
-// retentionDue returns when sweepRetention may find work.
-func (r *Replica) retentionDue() time.Duration {
-	end, rest := r.log.end, maxRest
-	if end.NextOffset > 0 && !r.swept || end.Tier != nil || r.diskFull || r.flush.waiting.urgent > 0 {
+// due returns when sweepRetention may find work.
+func (rt *retention) due(v *view) time.Duration {
+	end, rest := v.log.end, maxRest
+	if end.NextOffset > 0 && !rt.swept || end.Tier != nil || v.diskFull || v.log.waiting.urgent > 0 {
 		return 0
 	}
-	now := r.o.Node.Expiry().Now
-	if r.cfg.Delete && r.cfg.RetentionMs >= 0 && !r.mirror.readOnly() {
-		for i := range r.log.segments {
-			if s := &r.log.segments[i]; s.Sealed {
-				rest = min(rest, untilAge(now, s.MaxTimestamp, r.cfg.RetentionMs))
+	now := v.o.Node.Expiry().Now
+	if v.cfg.Delete && v.cfg.RetentionMs >= 0 && !v.readOnly {
+		for i := range v.log.segments {
+			if s := &v.log.segments[i]; s.Sealed {
+				rest = min(rest, untilAge(now, s.MaxTimestamp, v.cfg.RetentionMs))
 			}
 		}
 		if end.OpenBytes > 0 {
-			rest = min(rest, untilAge(now, int64(end.OpenMax), r.cfg.RetentionMs))
+			rest = min(rest, untilAge(now, int64(end.OpenMax), v.cfg.RetentionMs))
 		}
 	}
-	if r.cfg.Compact && end.OpenBytes > 0 {
-		rest = min(rest, untilAge(now, int64(end.OpenFirst), r.cfg.MaxCompactionLagMs))
+	if v.cfg.Compact && end.OpenBytes > 0 {
+		rest = min(rest, untilAge(now, int64(end.OpenFirst), v.cfg.MaxCompactionLagMs))
 	}
 	if len(end.Producers) > 0 {
-		rest = min(rest, r.producerExpiration()/producerSweeps-r.now.Sub(r.lastExpiry))
+		rest = min(rest, producerExpiration(v.o.Node, len(v.log.end.Producers))/producerSweeps-v.now.Sub(rt.lastExpiry))
 	}
 	return rest
 }
 
 // compactionDue returns when sweepCleaning may find work: now, or when a segment passes one of the two lags.
-func (r *Replica) compactionDue() time.Duration {
-	if _, ok := r.cleanable(); ok {
+func (c *cleaning) compactionDue(v *view) time.Duration {
+	if _, ok := c.cleanable(v); ok {
 		return 0
 	}
-	now := r.o.Node.Expiry().Now
+	now := v.o.Node.Expiry().Now
 	rest, dirty := maxRest, false
-	for i := range r.log.segments {
-		s := &r.log.segments[i]
+	for i := range v.log.segments {
+		s := &v.log.segments[i]
 		if !s.Sealed {
 			break
 		}
-		dirty = dirty || s.NextOffset > int64(r.log.cleanedTo)
-		for _, lag := range [...]int64{r.cfg.MinCompactionLagMs, r.cfg.MaxCompactionLagMs} {
+		dirty = dirty || s.NextOffset > int64(v.log.cleanedTo)
+		for _, lag := range [...]int64{v.cfg.MinCompactionLagMs, v.cfg.MaxCompactionLagMs} {
 			if left := untilAge(now, s.MaxTimestamp, lag); left > 0 || s.MaxTimestamp < 0 && s.Bytes > 0 {
 				rest = min(rest, left)
 			}

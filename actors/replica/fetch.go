@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -21,12 +22,17 @@ type parkedFetch struct {
 	deadline time.Time
 }
 
+type parkedFetches []*parkedFetch
+
+// reader answers reads from the log as it is now. It changes nothing.
+type reader struct{ *view }
+
 // fetch answers a Fetch with a plan of what to send, or parks it.
-func (r *Replica) fetch(ctx actor.Context, m *message.Fetch) {
-	reply, wait := r.plan(m)
+func (ps *parkedFetches) fetch(ctx actor.Context, v reader, m *message.Fetch) {
+	reply, wait := v.plan(m)
 	if wait && m.Wait > 0 {
-		if len(r.parked) < maxParked {
-			r.parked = append(r.parked, &parkedFetch{m, r.o.Node.Env.Clock.Now().Add(m.Wait)})
+		if len(*ps) < maxParked {
+			*ps = append(*ps, &parkedFetch{m, v.o.Node.Env.Clock.Now().Add(m.Wait)})
 			return
 		}
 		reply.Crowded = true
@@ -34,12 +40,14 @@ func (r *Replica) fetch(ctx actor.Context, m *message.Fetch) {
 	m.Send(ctx, new(reply))
 }
 
-// checkEpoch compares the leader epoch that a client knows with the current one (KIP-320).
-func (r *Replica) checkEpoch(current kafka.LeaderEpoch) kerror.Code {
+// checkLeader refuses a read that needs the leader, and compares the epoch that the client knows (KIP-320).
+func (v reader) checkLeader(current kafka.LeaderEpoch, follower bool) kerror.Code {
 	switch {
-	case current == kafka.NoLeaderEpoch || current == r.epoch():
+	case !v.leading && !follower:
+		return kerror.NotLeaderOrFollower
+	case current == kafka.NoLeaderEpoch || current == v.epoch():
 		return kerror.None
-	case current < r.epoch():
+	case current < v.epoch():
 		return kerror.FencedLeaderEpoch
 	default:
 		return kerror.UnknownLeaderEpoch
@@ -47,32 +55,27 @@ func (r *Replica) checkEpoch(current kafka.LeaderEpoch) kerror.Code {
 }
 
 // plan answers a fetch with what is there now. wait is true if there is nothing yet, and waiting makes sense.
-func (r *Replica) plan(m *message.Fetch) (reply message.FetchReply, wait bool) {
-	stable := r.lastStable()
-	limit := r.log.high
+func (v reader) plan(m *message.Fetch) (reply message.FetchReply, wait bool) {
+	stable := v.log.lastStable()
+	limit := v.log.high
 	if m.ReadCommitted {
 		limit = stable
 	}
-	reply = message.FetchReply{Answered: message.Answered{Token: m.Token}, HighWatermark: r.log.high, LastStable: stable, LogStart: r.log.start,
-		LeaderEpoch: r.epoch(), DivergingEpoch: kafka.NoLeaderEpoch, DivergingEnd: kafka.NoOffset}
-	if !r.g.Leading() && !m.Follower {
-		reply.Reason = kerror.NotLeaderOrFollower
+	reply = message.FetchReply{Answered: message.Answered{Token: m.Token}, HighWatermark: v.log.high, LastStable: stable, LogStart: v.log.start,
+		LeaderEpoch: v.epoch(), DivergingEpoch: kafka.NoLeaderEpoch, DivergingEnd: kafka.NoOffset}
+	if reply.Reason = v.checkLeader(m.LeaderEpoch, m.Follower); reply.Reason != kerror.None {
 		return reply, false
 	}
-	if c := r.checkEpoch(m.LeaderEpoch); c != kerror.None {
-		reply.Reason = c
-		return reply, false
-	}
-	if m.Offset > r.log.high && r.adopting() { // the consumer must not reset its position
+	if m.Offset > v.log.high && v.adopting { // the consumer must not reset its position
 		reply.Reason = kerror.KafkaStorageError
 		return reply, false
 	}
-	if m.Offset > r.log.high && r.mirror.copies() { // the consumer comes from the source, and is ahead of the copy
-		return r.nothingYet(m, reply)
+	if m.Offset > v.log.high && v.mirrored { // the consumer comes from the source, and is ahead of the copy
+		return v.nothingYet(m, reply)
 	}
 	if m.LastFetchedEpoch != kafka.NoLeaderEpoch {
-		switch epoch, end := r.epochEnd(m.LastFetchedEpoch); {
-		case epoch == kafka.NoLeaderEpoch || m.Offset < r.log.start:
+		switch epoch, end := v.epochEnd(m.LastFetchedEpoch); {
+		case epoch == kafka.NoLeaderEpoch || m.Offset < v.log.start:
 			reply.Reason = kerror.OffsetOutOfRange
 			return reply, false
 		case epoch < m.LastFetchedEpoch || end < m.Offset:
@@ -81,44 +84,44 @@ func (r *Replica) plan(m *message.Fetch) (reply message.FetchReply, wait bool) {
 		}
 	}
 	switch {
-	case m.Offset < r.log.start, m.Offset > r.log.end.NextOffset:
+	case m.Offset < v.log.start, m.Offset > v.log.end.NextOffset:
 		reply.Reason = kerror.OffsetOutOfRange
 		return reply, false
-	case m.Nearest != 0 && r.reaches(m.Nearest, m.Offset):
+	case m.Nearest != 0 && v.reaches(m.Nearest, m.Offset):
 		reply.Elsewhere = true
 		return reply, false
 	case m.Offset >= limit:
-		return r.nothingYet(m, reply) // also below the log's end: records there may be committed at any moment
+		return v.nothingYet(m, reply) // also below the log's end: records there may be committed at any moment
 	}
 	if m.MaxBytes <= 0 && !m.MinOne {
 		return reply, false
 	}
 	from := m.Offset
-	if from < r.remoteEnd() {
-		from = r.skipRemoteHole(from)
+	if from < v.remoteEnd() {
+		from = v.skipRemoteHole(from)
 	}
-	from = r.log.skipHole(from)
+	from = v.log.skipHole(from)
 	if from >= limit {
-		return r.nothingYet(m, reply)
+		return v.nothingYet(m, reply)
 	}
-	if from < r.log.memoryStart() || from < r.remoteEnd() { // memory has only placeholders for adopted records
-		if from < r.remoteEnd() || r.repairs.OutOfService(r.log.segment(from)) {
-			r.planRemote(m, &reply, from, limit)
+	if from < v.log.memoryStart() || from < v.remoteEnd() { // memory has only placeholders for adopted records
+		if from < v.remoteEnd() || v.damage.OutOfService(&v.segmentsFrom(from)[0]) {
+			v.planRemote(m, &reply, from, limit)
 			return reply, false
 		}
-		reply.Cold = r.cold(m, from, limit)
-		r.addAborted(m, &reply, kafka.Offset(reply.Cold.To))
+		reply.Cold = v.cold(m, from, limit)
+		v.addAborted(m, &reply, kafka.Offset(reply.Cold.To))
 		return reply, false
 	}
-	r.addAborted(m, &reply, r.fromMemory(m, &reply, limit))
+	v.addAborted(m, &reply, v.fromMemory(m, &reply, limit))
 	return reply, false
 }
 
 // nothingYet makes a fetch wait for new records, unless no leader is known: other replicas may have one,
 // and a consumer that is not told to look for it stays here until its next regular metadata request,
 // after minutes.
-func (r *Replica) nothingYet(m *message.Fetch, reply message.FetchReply) (message.FetchReply, bool) {
-	if r.g.Role().Leader == 0 {
+func (v reader) nothingYet(m *message.Fetch, reply message.FetchReply) (message.FetchReply, bool) {
+	if v.leader == 0 {
 		reply.Reason = kerror.NotLeaderOrFollower
 		return reply, false
 	}
@@ -128,102 +131,100 @@ func (r *Replica) nothingYet(m *message.Fetch, reply message.FetchReply) (messag
 
 // reaches reports whether the replica on another node has everything before an offset. Only a leader knows.
 // Even an in-sync replica may be behind, and would answer OFFSET_OUT_OF_RANGE.
-func (r *Replica) reaches(node wal.ReplicaID, o kafka.Offset) bool {
-	before := r.log.first + wal.Index(r.log.find(o)) - 1
-	for _, p := range r.g.Node().Peers() {
+func (v reader) reaches(node wal.ReplicaID, o kafka.Offset) bool {
+	before := v.log.first + wal.Index(v.log.find(o)) - 1
+	for _, p := range v.log.raft.Peers() {
 		if p.ID.Registration() == node {
-			return r.g.Leading() && p.Match >= before
+			return v.leading && p.Match >= before
 		}
 	}
 	return false
 }
 
 // addAborted adds the aborted transactions that memory has for the batches to send.
-func (r *Replica) addAborted(m *message.Fetch, reply *message.FetchReply, to kafka.Offset) {
+func (v reader) addAborted(m *message.Fetch, reply *message.FetchReply, to kafka.Offset) {
 	if m.ReadCommitted {
-		reply.Aborted = r.stable.abortedIn(r.log.flushed.Aborted, m.Offset, to)
+		reply.Aborted = v.log.stable.abortedIn(v.log.flushed.Aborted, m.Offset, to)
 	}
 }
 
 // fromMemory adds whole batches below a limit from the entries in memory. It returns the offset after them.
-func (r *Replica) fromMemory(m *message.Fetch, reply *message.FetchReply, limit kafka.Offset) (end kafka.Offset) {
+func (v reader) fromMemory(m *message.Fetch, reply *message.FetchReply, limit kafka.Offset) (end kafka.Offset) {
 	size := 0
 	end = m.Offset
-	for i := r.log.find(m.Offset); i < len(r.log.rows); i++ {
-		row := &r.log.rows[i]
+	for i := v.log.find(m.Offset); i < len(v.log.rows); i++ {
+		row := &v.log.rows[i]
 		if row.base < 0 {
 			continue
 		}
 		if row.next > limit || size+row.size > m.MaxBytes && (size > 0 || !m.MinOne) {
 			return end
 		}
-		e, ok := r.g.Node().Entry(r.log.first + wal.Index(i))
-		if !ok {
-			panic("BUG: " + r.o.Name + ": a row without its entry")
-		}
-		reply.Batches = append(reply.Batches, e.Data)
+		reply.Batches = append(reply.Batches, v.log.entry(v.log.first+wal.Index(i)).Data)
 		size += row.size
 		end = row.next
 	}
 	return end
 }
 
-// cold returns the part of a segment that answers a fetch. from is the first offset that may have a record.
-func (r *Replica) cold(m *message.Fetch, from, limit kafka.Offset) *segment.ColdRange {
-	i := r.log.segmentAt(from)
-	if i == len(r.log.segments) {
-		panic("BUG: " + r.o.Name + ": an offset that is neither in memory nor in a segment")
+// segmentsFrom returns the segments from the one that has an offset on.
+func (v reader) segmentsFrom(o kafka.Offset) []segment.SegmentInfo {
+	rest := v.log.segments[v.log.segmentAt(o):]
+	if len(rest) == 0 {
+		panic("BUG: " + v.o.Name + ": an offset that is neither in memory nor in a segment")
 	}
-	s := &r.log.segments[i]
-	c := &segment.ColdRange{Group: r.o.Group, Base: s.Base, Generation: s.Generation, Rows: s.Rows, From: int64(from), To: min(int64(limit), s.NextOffset),
+	return rest
+}
+
+// cold returns the part of a segment that answers a fetch. from is the first offset that may have a record.
+func (v reader) cold(m *message.Fetch, from, limit kafka.Offset) *segment.ColdRange {
+	rest := v.segmentsFrom(from)
+	s := &rest[0]
+	c := &segment.ColdRange{Group: v.o.Group, Base: s.Base, Generation: s.Generation, Rows: s.Rows, From: int64(from), To: min(int64(limit), s.NextOffset),
 		// What a small segment does not use is left to other partitions.
 		MaxBytes: int(min(int64(m.MaxBytes), s.Bytes)), MinOne: m.MinOne}
 	if m.ReadCommitted {
-		c.Txns = segment.TxnFiles(r.log.segments[i:], c.To)
+		c.Txns = segment.TxnFiles(rest, c.To)
 	}
 	return c
 }
 
-// wakeFetches answers the parked fetches for which something changed.
-func (r *Replica) wakeFetches(ctx actor.Context) { r.wakeParked(ctx, false) }
-
-func (r *Replica) wakeParked(ctx actor.Context, onlyWatches bool) {
-	if len(r.parked) == 0 {
-		return
-	}
-	keep := r.parked[:0]
-	for _, f := range r.parked {
+// wake answers the fetches for which something changed.
+func (ps *parkedFetches) wake(ctx actor.Context, v reader, onlyWatches bool) {
+	*ps = slices.DeleteFunc(*ps, func(f *parkedFetch) bool {
 		if onlyWatches && f.m.Watch == nil {
-			keep = append(keep, f)
-		} else if reply, wait := r.plan(f.m); wait {
-			keep = append(keep, f)
-		} else {
+			return false
+		}
+		reply, wait := v.plan(f.m)
+		if !wait {
 			f.m.Send(ctx, new(reply))
 		}
-	}
-	clear(r.parked[len(keep):])
-	r.parked = keep
+		return !wait
+	})
 }
 
-func (r *Replica) expireFetches(ctx actor.Context) {
-	keep := r.parked[:0]
-	for _, f := range r.parked {
-		if r.now.Before(f.deadline) {
-			keep = append(keep, f)
-			continue
+func (ps *parkedFetches) expire(ctx actor.Context, v reader) {
+	*ps = slices.DeleteFunc(*ps, func(f *parkedFetch) bool {
+		if v.now.Before(f.deadline) {
+			return false
 		}
-		reply, _ := r.plan(f.m)
+		reply, _ := v.plan(f.m)
 		f.m.Send(ctx, new(reply))
-	}
-	clear(r.parked[len(keep):])
-	r.parked = keep
+		return true
+	})
 }
 
-func (r *Replica) cancelFetch(m *message.CancelFetch) {
-	for i, f := range r.parked {
-		if f.m.Token == m.Token && f.m.PID.Equal(m.PID) {
-			r.parked = append(r.parked[:i], r.parked[i+1:]...)
-			return
-		}
+func (ps *parkedFetches) cancel(m *message.CancelFetch) {
+	if i := slices.IndexFunc(*ps, func(f *parkedFetch) bool { return f.m.Token == m.Token && f.m.PID.Equal(m.PID) }); i >= 0 {
+		*ps = slices.Delete(*ps, i, i+1)
 	}
+}
+
+// needTicks reports whether a fetch has to expire here. The others are withdrawn by their senders.
+func (ps parkedFetches) needTicks() bool {
+	return slices.ContainsFunc(ps, func(f *parkedFetch) bool { return !f.m.Withdrawn })
+}
+
+func refuseFetch(ctx actor.Context, m *message.Fetch) {
+	m.Send(ctx, &message.FetchReply{Answered: message.Answered{Token: m.Token}, Reason: kerror.NotLeaderOrFollower, DivergingEpoch: kafka.NoLeaderEpoch})
 }

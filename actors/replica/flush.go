@@ -1,12 +1,12 @@
 package replica
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -21,14 +21,11 @@ type flushing struct {
 	to      wal.Position
 	state   *state    // as of to
 	upTo    wal.Index // the WAL asks to move everything up to here
-	waiting amount    // applied and not in segments
-	moving  amount    // the part of it that the flush under way moves
+	moving  amount    // the part of partitionLog.waiting that the flush under way moves
 	counted backlog   // what it has added to the node's
 	trim    bool      // the flush under way only moves the log start
 	busy    bool      // one is under way
 	noRoom  bool      // the last one failed, and the next waits for a tick
-	// producers is how many it has added to the node's usage; here it takes no room.
-	producers int32
 }
 
 // backlog is a replica's part of actors.Backlog.
@@ -55,13 +52,19 @@ const maxFlush = 32 << 20
 
 // maybeFlush starts a flush if enough is committed, here or on the whole node, if a command waits, or if the
 // WAL asks for it.
-func (r *Replica) maybeFlush(ctx actor.Context) {
-	if r.flush.busy || r.flush.noRoom || r.copy != nil || r.closing || r.pos.Index <= r.log.flushedTo.Index {
+func (f *flushing) maybeFlush(ctx actor.Context, v *view) {
+	if f.busy || f.noRoom || v.copying || v.closing || v.log.pos.Index <= v.log.flushedTo.Index {
 		return
 	}
-	if r.flush.waiting.bytes > r.enoughToFlush() || r.flush.waiting.urgent > 0 || r.flush.upTo > r.log.flushedTo.Index {
-		r.startFlush(ctx)
+	if v.log.waiting.bytes > enoughToFlush(v) || v.log.waiting.urgent > 0 || f.upTo > v.log.flushedTo.Index {
+		f.startFlush(ctx, v)
 	}
+}
+
+// request has everything up to an entry flushed, however little it is.
+func (f *flushing) request(ctx actor.Context, v *view, i wal.Index) {
+	f.upTo = max(f.upTo, i)
+	f.maybeFlush(ctx, v)
 }
 
 const (
@@ -86,8 +89,8 @@ const (
 // replicas: one flushes 8 MiB at a time, and 100 flush 2 MiB each. Thousands flush to the journal. In a small
 // container, the budget leaves a third of the backlog's limit to the flushes under way. A replica with very many
 // producers waits for more, up to half of the budget.
-func (r *Replica) enoughToFlush() int64 {
-	node := &r.o.Node.Backlog
+func enoughToFlush(v *view) int64 {
+	node := &v.o.Node.Backlog
 	if node.Neglected() {
 		return 0
 	}
@@ -96,22 +99,19 @@ func (r *Replica) enoughToFlush() int64 {
 		budget = min(budget, node.Limit/3*2)
 	}
 	left := budget - node.Gathering.Load()
-	return max(min(r.o.FlushBytes, max(minFlush, left/16)), min(r.worthACheckpoint(), left))
+	return max(min(v.o.FlushBytes, max(minFlush, left/16)), min(v.log.end.Producers.worthACheckpoint(), left))
 }
 
 // countBacklog brings this replica's part of the node's backlog up to date.
-func (r *Replica) countBacklog() {
-	now := backlog{r.flush.waiting.bytes, r.flush.waiting.bytes}
-	switch {
-	case r.closing:
-		now = backlog{}
-	case r.flush.busy:
-		now.gathering = max(0, now.bytes-r.flush.moving.bytes)
+func (f *flushing) countBacklog(node *actors.Backlog, waiting int64) {
+	now := backlog{waiting, waiting}
+	if f.busy {
+		now.gathering = max(0, now.bytes-f.moving.bytes)
 	}
-	if was := r.flush.counted; now != was {
-		r.o.Node.Backlog.Bytes.Add(now.bytes - was.bytes)
-		r.o.Node.Backlog.Gathering.Add(now.gathering - was.gathering)
-		r.flush.counted = now
+	if was := f.counted; now != was {
+		node.Bytes.Add(now.bytes - was.bytes)
+		node.Gathering.Add(now.gathering - was.gathering)
+		f.counted = now
 	}
 }
 
@@ -119,63 +119,56 @@ func (r *Replica) countBacklog() {
 // needs a snapshot that knows it.
 func soon(e *wal.Entry) bool { return isCommand(e) && skipsTo(e) == 0 || e.Type != wal.EntryNormal }
 
-// recount counts again after segments have changed other than by a flush.
-func (r *Replica) recount() {
-	r.flush.waiting = amount{}
-	for i := r.log.flushedTo.Index + 1; i <= r.pos.Index; i++ {
-		if e, ok := r.g.Node().Entry(i); ok {
-			r.flush.waiting.add(&e)
-		}
-	}
-}
-
-func (r *Replica) startFlush(ctx actor.Context) {
-	s := r.log.flushed.clone()
-	a := segment.SegmentAppend{Group: r.o.Group, Name: r.o.Name, NextOffset: int64(s.NextOffset)}
+func (f *flushing) startFlush(ctx actor.Context, v *view) {
+	s := v.log.flushed.clone()
+	a := segment.SegmentAppend{Group: v.o.Group, Name: v.o.Name, NextOffset: int64(s.NextOffset)}
 	bytes := 0
-	r.flush.moving = amount{}
-	for i := r.log.flushedTo.Index + 1; i <= r.pos.Index && int64(bytes) < max(maxFlush, 2*r.worthACheckpoint()); i++ {
-		e, ok := r.g.Node().Entry(i)
-		if !ok {
-			panic(fmt.Sprintf("BUG: %s: entry %d is neither in segments nor in memory", r.o.Name, i))
-		}
+	f.moving = amount{}
+	for i := v.log.flushedTo.Index + 1; i <= v.log.pos.Index && int64(bytes) < max(maxFlush, 2*v.log.end.Producers.worthACheckpoint()); i++ {
+		e := v.log.entry(i)
 		applyTo(s, &e)
-		bytes += r.log.row(i).size
-		r.flush.moving.add(&e)
-		a.Entries = append(a.Entries, r.log.segmentEntry(&e))
+		bytes += v.log.row(i).size
+		f.moving.add(&e)
+		a.Entries = append(a.Entries, v.log.segmentEntry(&e))
 	}
-	if n := len(s.Producers); n >= cachedProducers && (len(a.Entries) > n/8 || r.flush.moving.urgent > 0) {
-		s.Producers.shareWith(r.log.end.Producers) // many of them may have changed
+	if n := len(s.Producers); n >= cachedProducers && (len(a.Entries) > n/8 || f.moving.urgent > 0) {
+		s.Producers.shareWith(v.log.end.Producers) // many of them may have changed
 	}
 	last := a.Entries[len(a.Entries)-1]
-	a.Aborted = r.stable.between(r.log.flushed.NextOffset, s.NextOffset)
-	r.toSegments(ctx, a, wal.Position{Index: last.Index, Term: last.Term}, s)
+	a.Aborted = v.log.stable.between(v.log.flushed.NextOffset, s.NextOffset)
+	f.toSegments(ctx, v, a, wal.Position{Index: last.Index, Term: last.Term}, s)
 }
 
 // toSegments sends an append to the segment writer. to and s are the group's position and state after it. s
 // must not change until the response.
-func (r *Replica) toSegments(ctx actor.Context, a segment.SegmentAppend, to wal.Position, s *state) {
-	r.flush.busy, r.flush.to, r.flush.state, r.flush.trim = true, to, s, len(a.Entries) == 0 || a.Skip
-	r.flush.token++
-	a.LogStart = r.capture.keep(r.keepFrom(s), r.log.segments)
-	ctx.Send(r.o.Node.SegmentWriter, &message.WriteSegment{Owner: ctx.Self(), Incarnation: r.o.Incarnation, Token: r.flush.token, Append: a,
-		Checkpoint: encoderOf(newCheckpoint(s, to, r.confAt(to.Index)))})
+func (f *flushing) toSegments(ctx actor.Context, v *view, a segment.SegmentAppend, to wal.Position, s *state) {
+	f.to, f.state, f.trim = to, s, len(a.Entries) == 0 || a.Skip
+	a.LogStart = v.pin.keep(keepFrom(v, s), v.log.segments)
+	f.write(ctx, v.o, &message.WriteSegment{Append: a, Checkpoint: encoderOf(newCheckpoint(s, to, v.log.confAt(to.Index)))})
+}
+
+// write sends the replica's only write to segments: a flush, or a part of a copy.
+func (f *flushing) write(ctx actor.Context, o *kept, m *message.WriteSegment) {
+	f.busy = true
+	f.token++
+	m.Owner, m.Incarnation, m.Token = ctx.Self(), o.Incarnation, f.token
+	ctx.Send(o.Node.SegmentWriter, m)
 }
 
 // trimSegments deletes segments below the log start offset when there was no room to flush anything. On a
 // full disk, deleting makes room, so it must not wait for something that needs room. The new log start offset
 // is committed, and it does no harm that its entry is applied again after a restart.
-func (r *Replica) trimSegments(ctx actor.Context) {
-	r.capture.unpin(kerror.KafkaStorageError)
-	if r.skipDeleted(ctx) {
+func (f *flushing) trimSegments(ctx actor.Context, v *view) {
+	v.pin.end(kerror.KafkaStorageError)
+	if f.skipDeleted(ctx, v) {
 		return
 	}
-	s := r.log.flushed.clone()
-	s.applyCommand(command{Kind: cmdAdvanceLogStart, Offset: r.log.start})
-	if !r.trimTier(s) && s.LogStart == r.log.flushed.LogStart || len(r.log.segments) == 0 {
+	s := v.log.flushed.clone()
+	s.applyCommand(command{Kind: cmdAdvanceLogStart, Offset: v.log.start})
+	if !trimTier(v, s) && s.LogStart == v.log.flushed.LogStart || len(v.log.segments) == 0 {
 		return
 	}
-	r.writeManifest(ctx, s)
+	f.writeManifest(ctx, v, s)
 }
 
 func isRoll(e *wal.Entry) bool { return isCommand(e) && decodeCommand(e).Kind == cmdRoll }
@@ -188,55 +181,58 @@ func (l *partitionLog) segmentEntry(e *wal.Entry) segment.SegmentEntry {
 
 // skipDeleted drops all segments if the log start has passed them, without writing the deleted batches that wait in
 // memory. The new segment begins after a roll or with a batch, so that it ends where those of other replicas do.
-func (r *Replica) skipDeleted(ctx actor.Context) bool {
-	first, next, base, sealed := wal.Index(0), r.log.flushed.NextOffset, int64(0), false
-	if n := len(r.log.segments); n > 0 {
-		base, sealed = r.log.segments[n-1].Base, r.log.segments[n-1].Sealed
+func (f *flushing) skipDeleted(ctx actor.Context, v *view) bool {
+	first, next, base, sealed := wal.Index(0), v.log.flushed.NextOffset, int64(0), false
+	if n := len(v.log.segments); n > 0 {
+		base, sealed = v.log.segments[n-1].Base, v.log.segments[n-1].Sealed
 	}
-	filled := r.log.flushed.OpenBytes > 0
-	a := segment.SegmentAppend{Group: r.o.Group, Name: r.o.Name, Skip: true}
-	for i := r.log.flushedTo.Index + 1; i <= r.pos.Index && next <= r.log.start; i++ {
-		e, _ := r.g.Node().Entry(i)
+	filled := v.log.flushed.OpenBytes > 0
+	a := segment.SegmentAppend{Group: v.o.Group, Name: v.o.Name, Skip: true}
+	for i := v.log.flushedTo.Index + 1; i <= v.log.pos.Index && next <= v.log.start; i++ {
+		e := v.log.entry(i)
 		if int64(next) > base && (sealed || filled && isBatch(&e)) {
 			first, a.NextOffset = i, int64(next)
 		}
 		sealed, filled = filled && isRoll(&e), isBatch(&e) || filled && !isRoll(&e)
-		next = r.log.nextAfter(i)
+		next = v.log.nextAfter(i)
 	}
 	if first == 0 {
 		return false
 	}
-	s := r.log.flushed.clone()
-	r.flush.moving = amount{}
-	var e wal.Entry
-	for i := r.log.flushedTo.Index + 1; i <= first; i++ {
-		e, _ = r.g.Node().Entry(i)
-		applyTo(s, &e)
-		r.flush.moving.add(&e)
-	}
-	s.applyCommand(command{Kind: cmdAdvanceLogStart, Offset: r.log.start})
-	a.Entries = []segment.SegmentEntry{r.log.segmentEntry(&e)}
-	a.Aborted = r.stable.between(kafka.Offset(a.NextOffset), s.NextOffset)
-	r.toSegments(ctx, a, wal.Position{Index: e.Index, Term: e.Term}, s)
+	s, e := v.log.stateAt(first), v.log.entry(first)
+	f.moving = v.log.amountTo(first)
+	s.applyCommand(command{Kind: cmdAdvanceLogStart, Offset: v.log.start})
+	a.Entries = []segment.SegmentEntry{v.log.segmentEntry(&e)}
+	a.Aborted = v.log.stable.between(kafka.Offset(a.NextOffset), s.NextOffset)
+	f.toSegments(ctx, v, a, wal.Position{Index: e.Index, Term: e.Term}, s)
 	return true
 }
 
 // writeManifest writes the manifest with a state, without moving entries to segments.
-func (r *Replica) writeManifest(ctx actor.Context, s *state) {
-	r.flush.moving = amount{}
-	r.toSegments(ctx, segment.SegmentAppend{Group: r.o.Group, Name: r.o.Name, NextOffset: int64(s.NextOffset)}, r.log.flushedTo, s)
+func (f *flushing) writeManifest(ctx actor.Context, v *view, s *state) {
+	f.moving = amount{}
+	f.toSegments(ctx, v, segment.SegmentAppend{Group: v.o.Group, Name: v.o.Name, NextOffset: int64(s.NextOffset)}, v.log.flushedTo, s)
+}
+
+// rewriteManifest writes the manifest again, unless something else is about to. It reports whether it did.
+func (f *flushing) rewriteManifest(ctx actor.Context, v *view) bool {
+	if f.busy || v.copying || v.closing || len(v.log.segments) == 0 {
+		return false
+	}
+	f.writeManifest(ctx, v, v.log.flushed.clone())
+	return true
 }
 
 // flushed records that the flush under way is in segments.
-func (r *Replica) flushed(m *message.SegmentWritten) {
-	r.log.flushed, r.log.flushedTo = r.flush.state, r.flush.to
-	r.log.inSegments(&m.Result)
-	r.flush.state = nil
-	r.flush.waiting.bytes -= r.flush.moving.bytes
-	r.flush.waiting.urgent -= r.flush.moving.urgent
+func (f *flushing) flushed(v *view, m *message.SegmentWritten) {
+	v.log.flushed, v.log.flushedTo = f.state, f.to
+	v.log.inSegments(&m.Result)
+	f.state = nil
+	v.log.waiting.bytes -= f.moving.bytes
+	v.log.waiting.urgent -= f.moving.urgent
 }
 
-// segmentWritten handles the response to a flush, and removes what was flushed from the WAL and from memory.
+// segmentWritten handles the response to a flush or to a copy's write.
 func (r *Replica) segmentWritten(ctx actor.Context, m *message.SegmentWritten) {
 	if m.Incarnation != r.o.Incarnation || m.Token != r.flush.token || !r.flush.busy {
 		return
@@ -244,28 +240,35 @@ func (r *Replica) segmentWritten(ctx actor.Context, m *message.SegmentWritten) {
 	r.flush.busy = false
 	if r.copy != nil {
 		r.copied(ctx, m)
-		return
+	} else if r.flush.written(ctx, r.view(), m) {
+		r.compact()
+		r.flush.maybeFlush(ctx, r.view())
 	}
-	if r.flush.noRoom = m.Err != nil; r.flush.noRoom {
-		if !r.flush.trim {
-			r.trimSegments(ctx)
+}
+
+// written ends a flush, and removes what was flushed from the WAL. It reports whether the flush has succeeded.
+func (f *flushing) written(ctx actor.Context, v *view, m *message.SegmentWritten) bool {
+	if f.noRoom = m.Err != nil; f.noRoom {
+		if !f.trim {
+			f.trimSegments(ctx, v)
 		}
-		return
+		return false
 	}
-	r.flushed(m)
-	r.forgetConfs()
-	release := r.log.flushedTo
-	ctx.Send(r.o.Node.WAL, &message.WriteLog{Write: wal.Write{Group: r.o.Group, Release: &release}})
-	r.compact()
-	r.maybeFlush(ctx)
+	f.flushed(v, m)
+	v.log.forgetConfs()
+	release := v.log.flushedTo
+	ctx.Send(v.o.Node.WAL, &message.WriteLog{Write: wal.Write{Group: v.o.Group, Release: &release}})
+	return true
 }
 
 // compact removes from memory what segments have, except the newest part and the abort markers in it. Markers
 // that no segment has yet belong to batches that stay in memory.
 func (r *Replica) compact() {
-	keep, upTo := int64(0), r.log.flushedTo.Index
-	limit := int64(0)
-	if r.othersMayLack() {
+	var keep, limit int64
+	upTo := r.log.flushedTo.Index
+	// In a quiesced group, all that can be reached have the whole log.
+	mayLack := func(p raftnode.Peer) bool { return p.ID != r.self() && (!r.g.Quiesced() || r.o.Node.Link(p.ID) == nil) }
+	if slices.ContainsFunc(r.g.Node().Peers(), mayLack) {
 		all := min(keepBudget, r.o.Node.Budget.Kept())
 		limit = min(r.o.KeepBytes, max(minShare, all/max(1, r.o.Node.Replicas.Load())))
 	}
@@ -281,19 +284,6 @@ func (r *Replica) compact() {
 	if upTo >= r.log.first {
 		r.g.Node().Compact(upTo)
 		r.log.compact(upTo)
-		r.stable.forget(r.log.memoryStart())
+		r.log.stable.forget(r.log.memoryStart())
 	}
-}
-
-// othersMayLack reports whether another replica may be behind. In a quiesced group, all that can be reached have
-// the whole log.
-func (r *Replica) othersMayLack() bool {
-	return slices.ContainsFunc(r.g.Node().Peers(), func(p raftnode.Peer) bool {
-		return p.ID != r.self() && (!r.g.Quiesced() || r.o.Node.Link(p.ID) == nil)
-	})
-}
-
-func (r *Replica) release(ctx actor.Context, m *message.ReleaseLog) {
-	r.flush.upTo = max(r.flush.upTo, m.UpTo)
-	r.maybeFlush(ctx)
 }

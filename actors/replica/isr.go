@@ -8,6 +8,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
@@ -21,7 +22,6 @@ type inSync struct {
 	members   []wal.ReplicaID
 	others    []seen
 	since     time.Time // start of the current role
-	version   uint64
 	announced cluster.Leadership
 	leader    wal.ReplicaID // announced with it
 	leading   bool          // likewise
@@ -72,16 +72,16 @@ type mark struct {
 
 // reset starts again with a new role. A new leader knows only that it is in sync itself. Replicas that are up
 // respond to its first entry at once.
-func (s *inSync) reset(r *Replica) {
+func (s *inSync) reset(v *view) {
 	s.members, s.others = nil, nil
-	s.since = r.now
-	if !r.g.Leading() {
+	s.since = v.now
+	if !v.leading {
 		return
 	}
-	s.members = []wal.ReplicaID{r.self()}
-	for _, p := range r.g.Node().Peers() {
-		if p.ID != r.self() {
-			s.of(p.ID).mark = mark{r.log.last(), r.now}
+	s.members = []wal.ReplicaID{v.o.Self}
+	for _, p := range v.log.raft.Peers() {
+		if p.ID != v.o.Self {
+			s.of(p.ID).mark = mark{v.log.last(), v.now}
 		}
 	}
 }
@@ -97,8 +97,6 @@ func (s *inSync) of(id wal.ReplicaID) *seen {
 	return &s.others[len(s.others)-1]
 }
 
-func (s *inSync) has(id wal.ReplicaID) bool { return slices.Contains(s.members, id) }
-
 // joining reports whether a member is not reported yet.
 func (s *inSync) joining(id wal.ReplicaID) bool {
 	return slices.ContainsFunc(s.others, func(o seen) bool { return o.id == id && !o.joined })
@@ -106,13 +104,13 @@ func (s *inSync) joining(id wal.ReplicaID) bool {
 
 // unpaced reports whether a piece of a copy is exempt from pacing. As many bytes are exempt as producers add
 // meanwhile: otherwise it would never catch up with producers that are faster than the pace.
-func (s *inSync) unpaced(r *Replica, m *message.SegmentRequest) bool {
-	ids := slices.Concat(r.conf.GetVoters(), r.conf.GetLearners())
+func (s *inSync) unpaced(log *partitionLog, m *message.SegmentRequest) bool {
+	ids := slices.Concat(log.conf().GetVoters(), log.conf().GetLearners())
 	i := slices.IndexFunc(ids, func(v uint64) bool { return wal.ReplicaID(v).Registration() == m.From.Registration() })
 	if i < 0 {
 		return false
 	}
-	o, size := s.of(wal.ReplicaID(ids[i])), r.log.size()
+	o, size := s.of(wal.ReplicaID(ids[i])), log.size()
 	if o.covered == 0 || o.covered > size {
 		o.covered = size
 	}
@@ -125,13 +123,19 @@ func (s *inSync) unpaced(r *Replica, m *message.SegmentRequest) bool {
 
 // stayed is called when the group wakes from quiescence. Nothing has happened since, so the in-sync replicas
 // still are in sync.
-func (s *inSync) stayed(r *Replica) {
+func (s *inSync) stayed(self wal.ReplicaID, end mark) {
 	for _, id := range s.members {
-		if id != r.self() {
+		if id != self {
 			o := s.of(id)
-			o.caughtUp, o.heard, o.mark = r.now, r.now, mark{r.log.last(), r.now}
+			o.caughtUp, o.heard, o.mark = end.at, end.at, end
 		}
 	}
+}
+
+// tooFew reports whether there are fewer than least members. A new leader does not know yet, and returns false;
+// the check after the append still applies.
+func (s *inSync) tooFew(least int, now time.Time) bool {
+	return len(s.members) < least && now.Sub(s.since) > silent
 }
 
 // silent is how long a follower may be silent before its last known position no longer counts: two election
@@ -197,21 +201,6 @@ func (r *Replica) sweepInSync(ctx actor.Context) {
 	}
 }
 
-// replicated returns the highest index that at least n voters have on disk, including this one.
-func (r *Replica) replicated(n int) wal.Index {
-	var match []wal.Index
-	for _, p := range r.g.Node().Peers() {
-		if !p.Learner {
-			match = append(match, p.Match)
-		}
-	}
-	slices.Sort(match)
-	if len(match) < n {
-		return 0
-	}
-	return match[len(match)-n]
-}
-
 // announce tells the broker the leader and the in-sync replicas if they have changed.
 func (r *Replica) announce(ctx actor.Context) {
 	role := r.g.Role()
@@ -238,8 +227,13 @@ func (r *Replica) announce(ctx actor.Context) {
 	if a.Term == l.Term && a.Leader == l.Leader && r.isr.leader == role.Leader && slices.Equal(a.InSync, inSync) && r.isr.leading == leading {
 		return
 	}
-	r.isr.version++
-	l.Version, l.InSync = r.isr.version, append([]kafka.NodeID(nil), inSync...)
+	l.Version, l.InSync = a.Version+1, append([]kafka.NodeID(nil), inSync...)
 	r.isr.announced, r.isr.leader, r.isr.leading = l, role.Leader, leading
 	ctx.Send(r.o.Node.Broker(), &message.LeadershipChanged{Group: r.o.Group, Name: r.o.Name, Leadership: l, Leader: role.Leader, Leading: leading})
+}
+
+// minInSync returns min.insync.replicas or, as in Apache Kafka, the number of replicas if that is less.
+// Otherwise nobody could write to topics with few replicas, and groups would not work on a single node.
+func minInSync(cfg *config.Topic, log *partitionLog) int {
+	return min(cfg.MinInsyncReplicas, len(log.conf().GetVoters()))
 }

@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"sort"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
+	"chronik/raftnode"
 	"chronik/wal"
 	"chronik/wal/segment"
 	"chronik/wal/tier"
@@ -31,6 +34,52 @@ type partitionLog struct {
 	segments  []segment.SegmentInfo
 	cleanedTo kafka.Offset // segments are compacted up to here
 	applied   *tier.State  // see tier
+	pos       wal.Position // of the newest applied entry
+	waiting   amount       // applied and not in segments
+	stable    stable
+	confs     []confAt // configurations that are not in segments yet, and the newest that is
+	raft      raftLog
+}
+
+// raftLog has the entries that rows describe, and a leader's knowledge of the other logs.
+type raftLog interface {
+	Entry(wal.Index) (wal.Entry, bool)
+	Peers() []raftnode.Peer
+}
+
+// restart empties the log above the segments. conf is the configuration at their end.
+func (l *partitionLog) restart(conf *pb.ConfState) {
+	l.first, l.rows, l.pos, l.waiting = l.flushedTo.Index+1, nil, l.flushedTo, amount{}
+	l.end, l.stable = l.flushed.clone(), stableOf(l.flushed)
+	l.high, l.start = max(l.high, l.flushed.NextOffset), l.flushed.LogStart
+	l.confs = []confAt{{l.pos.Index, conf}}
+}
+
+// entry returns an entry that has a row.
+func (l *partitionLog) entry(i wal.Index) wal.Entry {
+	e, ok := l.raft.Entry(i)
+	if !ok {
+		panic(fmt.Sprintf("BUG: entry %d is neither in segments nor in memory", i))
+	}
+	return e
+}
+
+// stateAt computes the state as of an entry, from flushed and the entries since.
+func (l *partitionLog) stateAt(at wal.Index) *state {
+	s := l.flushed.clone()
+	for i := l.flushedTo.Index + 1; i <= at; i++ {
+		e := l.entry(i)
+		applyTo(s, &e)
+	}
+	return s
+}
+
+// amountTo returns how much there is to flush up to an entry.
+func (l *partitionLog) amountTo(at wal.Index) (a amount) {
+	for i := l.flushedTo.Index + 1; i <= at; i++ {
+		a.add(new(l.entry(i)))
+	}
+	return a
 }
 
 func (l *partitionLog) last() wal.Index { return l.first + wal.Index(len(l.rows)) - 1 }
@@ -80,11 +129,8 @@ func (l *partitionLog) cut(from wal.Index) {
 	}
 }
 
-// compact removes the rows up to an index.
+// compact removes the rows up to an index, at least one.
 func (l *partitionLog) compact(upTo wal.Index) {
-	if upTo < l.first {
-		return
-	}
 	n := int(min(upTo, l.last())-l.first) + 1
 	l.rows = append([]memRow(nil), l.rows[n:]...)
 	l.first += wal.Index(n)
@@ -129,15 +175,6 @@ func (l *partitionLog) indexOf(base kafka.Offset) (wal.Index, bool) {
 // segmentAt returns the index of the segment that has an offset, or the number of segments if none has it.
 func (l *partitionLog) segmentAt(o kafka.Offset) int {
 	return sort.Search(len(l.segments), func(i int) bool { return kafka.Offset(l.segments[i].NextOffset) > o })
-}
-
-// segment returns the segment that has an offset, or nil.
-func (l *partitionLog) segment(o kafka.Offset) *segment.SegmentInfo {
-	i := l.segmentAt(o)
-	if i == len(l.segments) {
-		return nil
-	}
-	return &l.segments[i]
 }
 
 // skipHole returns the first offset at or after o that may have a record. Compaction leaves gaps after the

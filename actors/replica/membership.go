@@ -21,24 +21,26 @@ type confAt struct {
 
 // Conf implements raftgroup.Machine.
 func (r *Replica) Conf(i wal.Index, conf *pb.ConfState) {
-	r.conf = conf
-	r.confs = append(r.confs, confAt{i, conf})
+	r.log.confs = append(r.log.confs, confAt{i, conf})
 }
 
+// conf returns the applied configuration.
+func (l *partitionLog) conf() *pb.ConfState { return l.confs[len(l.confs)-1].conf }
+
 // confAt returns the configuration as of an applied index that is at or after the end of segments.
-func (r *Replica) confAt(i wal.Index) *pb.ConfState {
-	for k := len(r.confs) - 1; k > 0; k-- {
-		if r.confs[k].index <= i {
-			return r.confs[k].conf
+func (l *partitionLog) confAt(i wal.Index) *pb.ConfState {
+	for k := len(l.confs) - 1; k > 0; k-- {
+		if l.confs[k].index <= i {
+			return l.confs[k].conf
 		}
 	}
-	return r.confs[0].conf
+	return l.confs[0].conf
 }
 
 // forgetConfs drops the configurations before the newest one that is in segments.
-func (r *Replica) forgetConfs() {
-	for len(r.confs) > 1 && r.confs[1].index <= r.log.flushedTo.Index {
-		r.confs = r.confs[1:]
+func (l *partitionLog) forgetConfs() {
+	for len(l.confs) > 1 && l.confs[1].index <= l.flushedTo.Index {
+		l.confs = l.confs[1:]
 	}
 }
 
@@ -111,4 +113,28 @@ func (r *Replica) tellReached(ctx actor.Context) {
 		return
 	}
 	ctx.Send(r.o.Node.Metadata(), &message.Reached{Group: r.o.Group, Voters: r.o.Target, Generation: r.target.generation})
+}
+
+// tickRevival carries out an unclean election of which this replica is the survivor. A copy of the lost leader's
+// segments must end first: it would replace the log.
+func (r *Replica) tickRevival(ctx actor.Context) {
+	switch {
+	case !r.g.Reviving():
+	case r.copy != nil && r.copy.paused:
+		r.stepCopy(ctx, r.copy.giveUp("unclean election"))
+	case r.copy == nil && r.g.Revive():
+		r.o.Node.Env.Log.Warn("unclean election: taking over; records that only other replicas had are lost",
+			"partition", r.o.Name, "end_offset", int64(r.log.high))
+	}
+}
+
+// describeLog returns what an unclean election compares.
+func (r *Replica) describeLog() *message.ReplicaLog {
+	n := r.g.Node()
+	term, _ := n.TermAt(n.Last())
+	current := max(r.g.Role().Term, r.view().minTerm) // the lost replicas may have raised theirs
+	return &message.ReplicaLog{Replica: r.self(), Term: current,
+		Last:    wal.Position{Index: n.Last(), Term: term},
+		Leading: r.g.Leading(), Voters: r.log.conf().GetVoters(), Outgoing: r.log.conf().GetVotersOutgoing(),
+		Start: r.log.end.LogStart, End: r.log.end.NextOffset}
 }

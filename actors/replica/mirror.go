@@ -10,13 +10,15 @@ import (
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
+	"chronik/wal"
 )
 
 // mirror decides who may write to a partition that has a cluster.Mirror or a mirrorState. On the leader, it logs
 // fences and promotions, and reports to the node's mirror manager.
 type mirror struct {
-	r    *Replica
-	want cluster.Mirror // from the metadata, which may be older than the log
+	appender *appender
+	raft     interface{ RaiseTerm(wal.Term) }
+	want     cluster.Mirror // from the metadata, which may be older than the log
 	// fenced and promoted are the latest generations that were applied since the start.
 	fenced, promoted uint32
 	dropped          bool // Raft has dropped proposals since the last tick
@@ -37,30 +39,9 @@ type mirrorStatus struct {
 	missingBefore    kafka.Offset
 }
 
-// forMirror reports whether only a mirror handles a message.
-func forMirror(m any) bool {
-	switch m.(type) {
-	case *message.AppendMirrored, *message.MirrorChanged:
-		return true
-	}
-	return false
-}
-
-// useMirror returns r.mirror, which it creates if there is none.
-func (r *Replica) useMirror() *mirror {
-	if r.mirror == nil {
-		m := &mirror{r: r}
-		m.appends.mirror, m.writes.mirror, r.mirror = m, m, m
-	}
-	return r.mirror
-}
-
-// state combines the metadata with the end of the log. Only the log makes it Promoted. m may be nil.
-func (m *mirror) state() cluster.MirrorState {
-	if m == nil {
-		return cluster.Promoted
-	}
-	log := m.r.log.end.Mirror.value()
+// state combines the metadata with the end of the log. Only the log makes it Promoted.
+func (m *mirror) state(v *view) cluster.MirrorState {
+	log := v.log.end.Mirror.value()
 	switch generation := max(log.generation(), m.want.Generation); {
 	case log.Promoted == generation:
 		return cluster.Promoted
@@ -74,123 +55,126 @@ func (m *mirror) state() cluster.MirrorState {
 	return m.want.State
 }
 
-// readOnly reports whether this cluster may neither add nor delete records. m may be nil.
-func (m *mirror) readOnly() bool { return m != nil && m.state() != cluster.Promoted }
-
-// copies reports whether the log takes batches from the source. m may be nil.
-func (m *mirror) copies() bool { return m != nil && m.want.Copying() && m.state() == m.want.State }
-
-// busy reports whether ticks are needed. m may be nil.
-func (m *mirror) busy() bool {
-	return m != nil && (m.dropped || m.aheadOfMetadata() ||
-		len(m.appends.held)+len(m.writes.held)+len(m.writes.forwarded) > 0)
-}
+// copies reports whether the log takes batches from the source.
+func (m *mirror) copies(v *view) bool { return m.want.Copying() && m.state(v) == m.want.State }
 
 // leads reports whether the replica is an established leader, in a term above the source's epochs.
-func (m *mirror) leads() bool {
-	r := m.r
-	return r.g.Leading() && r.confirmed && !r.closing && r.g.Role().Term >= m.want.Term
+func (m *mirror) leads(v *view) bool {
+	return v.leading && v.confirmed && !v.closing && v.term >= m.want.Term
 }
 
-// applied follows a committed command.
-func (m *mirror) applied(c *mirrorChange) {
-	m.fenced, m.promoted = max(m.fenced, c.Fence), max(m.promoted, c.Promote)
+func (m *mirror) restrict(v view) limits {
+	v.readOnly, v.mirrored = m.state(&v) != cluster.Promoted, m.copies(&v)
+	v.busy = v.busy || m.dropped || m.aheadOfMetadata(&v) ||
+		len(m.appends.held)+len(m.writes.held)+len(m.writes.forwarded) > 0
+	v.minTerm, v.writes, v.delay = m.want.Term, m, &m.compaction
+	return v.limits
 }
 
-// drive runs after each message, also while the replica is closing.
-func (m *mirror) drive(ctx actor.Context) {
-	r := m.r
-	switch x := ctx.Message().(type) {
+func (m *mirror) handle(ctx actor.Context, now view, event any) outcome {
+	v := &now
+	switch x := event.(type) {
+	case *message.AppendBatch:
+		if m.writes.add(ctx, v, x) {
+			return taken
+		}
 	case *message.Tick:
 		m.dropped = false
-		m.writes.expire(ctx)
-		m.reinstate(ctx)
+		m.writes.expire(ctx, v)
+		m.reinstate(ctx, v)
 	case *message.AppendBatchReply:
 		m.writes.sourceAnswered(x)
 	case *message.AppendMirrored:
-		m.appends.add(ctx, x)
+		m.appends.add(ctx, v, x)
 	case *message.MirrorChanged:
 		m.want = *x.Mirror
+	case *mirrorChange:
+		m.fenced, m.promoted = max(m.fenced, x.Fence), max(m.promoted, x.Promote)
+	case proposalsDropped:
+		m.dropped = true
+		m.appends.failUnlogged(ctx, v)
+		m.writes.forgetUnlogged(v)
 	}
-	if m.reported.epoch != 0 && (!m.leads() || m.reported.epoch != r.epoch()) {
-		m.resign(ctx)
-	}
-	switch {
-	case r.closing || !r.g.Leading():
-	case r.g.Role().Term < m.want.Term:
-		r.g.RaiseTerm(m.want.Term)
-	case r.confirmed && !m.dropped && !r.adopting():
-		m.logState(ctx)
-	}
-	m.appends.advance(ctx)
-	m.writes.advance(ctx)
-	if m.leads() {
-		m.report(ctx)
-	}
+	return passed
 }
 
-func (m *mirror) resign(ctx actor.Context) {
-	m.appends.fail(ctx, 0)
-	m.writes.failForwarded(ctx, kerror.NotLeaderOrFollower)
-	m.tell(ctx, false)
+func (m *mirror) advance(ctx actor.Context, now view) bool {
+	v := &now
+	if m.reported.epoch != 0 && (!m.leads(v) || m.reported.epoch != v.epoch()) {
+		m.resign(ctx, v)
+	}
+	switch {
+	case v.closing || !v.leading:
+	case v.term < m.want.Term:
+		m.raft.RaiseTerm(m.want.Term)
+	case v.confirmed && !m.dropped && !v.adopting:
+		m.logState(ctx, v)
+		v.limits = m.restrict(*v) // held writes follow a promotion at once
+	}
+	m.appends.advance(ctx, v)
+	m.writes.advance(ctx, v)
+	if m.leads(v) {
+		m.report(ctx, v)
+	}
+	return true
+}
+
+func (m *mirror) resign(ctx actor.Context, v *view) {
+	m.appends.fail(ctx, v, 0)
+	m.writes.failForwarded(ctx, v, kerror.NotLeaderOrFollower)
+	m.tell(ctx, v, false)
 	m.reported = mirrorStatus{}
 }
 
-func (m *mirror) proposalsDropped(ctx actor.Context) {
-	m.dropped = true
-	m.appends.failUnlogged(ctx)
-	m.writes.forgetUnlogged()
-}
-
-func (m *mirror) propose(ctx actor.Context, c mirrorChange) {
-	m.r.command(ctx, command{Kind: cmdMirror, Mirror: &c})
+func (m *mirror) propose(ctx actor.Context, v *view, c mirrorChange) {
+	m.appender.command(ctx, v, command{Kind: cmdMirror, Mirror: &c})
 }
 
 // logState proposes the fence or promotion that the metadata ask for, unless the log has it or a later one.
-func (m *mirror) logState(ctx actor.Context) {
-	log, generation := m.r.log.end.Mirror.value(), m.want.Generation
-	switch state := m.state(); {
+func (m *mirror) logState(ctx actor.Context, v *view) {
+	log, generation := v.log.end.Mirror.value(), m.want.Generation
+	switch state := m.state(v); {
 	case generation < log.generation():
 	case state == cluster.Fenced && log.Fenced < generation:
-		m.propose(ctx, mirrorChange{Fence: generation})
+		m.propose(ctx, v, mirrorChange{Fence: generation})
 	case state == cluster.Promoting && !m.want.ReadOnly():
-		m.promote(ctx)
+		m.promote(ctx, v)
 	}
 }
 
-func (m *mirror) promote(ctx actor.Context) {
-	r, end := m.r, m.r.log.end
-	m.propose(ctx, mirrorChange{Seal: m.want.Generation, SealAt: end.NextOffset})
+func (m *mirror) promote(ctx actor.Context, v *view) {
+	end := v.log.end
+	m.propose(ctx, v, mirrorChange{Seal: m.want.Generation, SealAt: end.NextOffset})
 	if end.Mirror.Gaps {
-		r.command(ctx, command{Kind: cmdRoll})
+		m.appender.command(ctx, v, command{Kind: cmdRoll})
 	}
-	now := kafka.Timestamp(r.o.Node.Env.Clock.Now().UnixMilli())
+	now := kafka.Timestamp(v.o.Node.Env.Clock.Now().UnixMilli())
 	for _, t := range end.inheritedTransactions() {
-		r.appendOwn(ctx, end.Producers.marker(t.Producer, false, now))
+		m.appender.appendOwn(ctx, v, end.Producers.marker(t.Producer, false, now))
 	}
 	c := mirrorChange{Promote: m.want.Generation, Forced: m.want.Forced}
 	if end.Mirror.copying() {
-		c.ForgetBelow = m.ambiguousProducers()
+		c.ForgetBelow = m.ambiguousProducers(v)
 	}
-	m.propose(ctx, c)
+	m.propose(ctx, v, c)
 }
 
 // ambiguousProducers returns the id below which both clusters may have given out producer ids. A topic that was
 // writable here before has none: its producers with such ids are this cluster's.
-func (m *mirror) ambiguousProducers() kafka.ProducerID {
-	if m.r.log.end.Mirror.value().Fenced > 0 {
+func (m *mirror) ambiguousProducers(v *view) kafka.ProducerID {
+	if v.log.end.Mirror.value().Fenced > 0 {
 		return 0
 	}
-	return m.r.o.Node.View.Image().ProducerSkip.From
+	return v.o.Node.View.Image().ProducerSkip.From
 }
 
-func (m *mirror) position() message.MirrorPosition {
-	r, end := m.r, m.r.log.end
-	log, flushed := end.Mirror.value(), r.log.flushed.Mirror.value()
+func (m *mirror) position(v *view) message.MirrorPosition {
+	end := v.log.end
+	log, flushed := end.Mirror.value(), v.log.flushed.Mirror.value()
 	p := message.MirrorPosition{
-		Next: end.NextOffset, Start: r.log.start, Stable: r.lastStable(), End: r.log.high,
+		Next: end.NextOffset, Start: v.log.start, Stable: v.log.lastStable(), End: v.log.high,
 		LastEpoch: log.Last.Epoch, LastEnd: log.Last.End, LastCRC: log.Last.CRC,
-		Synced: cmp.Or(log.Synced, kafka.NoTimestamp), Stopped: log.Stopped, State: m.state(),
+		Synced: cmp.Or(log.Synced, kafka.NoTimestamp), Stopped: log.Stopped, State: m.state(v),
 		Fenced: max(m.fenced, flushed.Fenced), Promoted: max(m.promoted, flushed.Promoted),
 		Forwarded: len(m.writes.forwarded), MissingBefore: log.MissingBefore, KeysDoubted: log.KeysDoubted,
 	}
@@ -204,26 +188,26 @@ func (m *mirror) position() message.MirrorPosition {
 }
 
 // report sends MirrorLeads if the manager does not know the present status.
-func (m *mirror) report(ctx actor.Context) {
-	r, state := m.r, m.state()
-	now := mirrorStatus{r.epoch(), state, m.fenced, m.promoted, len(m.writes.forwarded) > 0, m.reported.offsets,
-		r.log.end.Mirror.value().MissingBefore}
+func (m *mirror) report(ctx actor.Context, v *view) {
+	state := m.state(v)
+	now := mirrorStatus{v.epoch(), state, m.fenced, m.promoted, len(m.writes.forwarded) > 0, m.reported.offsets,
+		v.log.end.Mirror.value().MissingBefore}
 	if state != cluster.Promoted && len(m.appends.proposed) == 0 { // otherwise a reply will have them
-		now.offsets = m.offsets()
+		now.offsets = m.offsets(v)
 	}
 	if now != m.reported {
 		m.reported = now
-		m.tell(ctx, true)
+		m.tell(ctx, v, true)
 	}
 }
 
-func (m *mirror) offsets() message.Watermarks {
-	return message.Watermarks{High: m.r.log.high, Stable: m.r.lastStable(), Start: m.r.log.start}
+func (m *mirror) offsets(v *view) message.Watermarks {
+	return message.Watermarks{High: v.log.high, Stable: v.log.lastStable(), Start: v.log.start}
 }
 
-func (m *mirror) tell(ctx actor.Context, leading bool) {
-	if to := m.r.o.Node.Mirrors; to != nil {
-		ctx.Send(to, &message.MirrorLeads{Group: m.r.o.Group, Epoch: m.reported.epoch, Leading: leading,
-			Position: m.position()})
+func (m *mirror) tell(ctx actor.Context, v *view, leading bool) {
+	if to := v.o.Node.Mirrors; to != nil {
+		ctx.Send(to, &message.MirrorLeads{Group: v.o.Group, Epoch: m.reported.epoch, Leading: leading,
+			Position: m.position(v)})
 	}
 }

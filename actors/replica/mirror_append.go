@@ -36,43 +36,43 @@ type mirroredAppend struct {
 	end *pendingAppend // gets the position of its last entry
 }
 
-func (a *mirrorAppends) add(ctx actor.Context, m *message.AppendMirrored) {
+func (a *mirrorAppends) add(ctx actor.Context, v *view, m *message.AppendMirrored) {
 	if len(a.held) >= maxMirroredHeld {
-		a.refuse(ctx, m, kerror.NotEnoughReplicas, tooMuch)
+		a.refuse(ctx, v, m, kerror.NotEnoughReplicas, tooMuch)
 		return
 	}
 	a.held = append(a.held, m)
 }
 
 // advance answers what is committed, and proposes what there is room for.
-func (a *mirrorAppends) advance(ctx actor.Context) {
-	for len(a.held) > 0 && (!a.leads() || a.hasRoom(a.held[0])) {
+func (a *mirrorAppends) advance(ctx actor.Context, v *view) {
+	for len(a.held) > 0 && (!a.leads(v) || a.hasRoom(v, a.held[0])) {
 		m := a.held[0]
 		a.held = slices.Delete(a.held, 0, 1)
-		if code, text := a.append(ctx, m); code != kerror.None {
-			a.refuse(ctx, m, code, text)
+		if code, text := a.append(ctx, v, m); code != kerror.None {
+			a.refuse(ctx, v, m, code, text)
 			continue
 		}
 		end := &pendingAppend{duplicate: true, command: true, free: m.Free}
-		a.r.afterProposals(end)
+		a.appender.afterProposals(ctx, v, end)
 		a.proposed = append(a.proposed, mirroredAppend{m.ReplyTo, end})
 	}
 	for len(a.proposed) > 0 {
 		p := a.proposed[0]
-		if at := p.end.at.Index; at == 0 || at > a.r.g.Applied() {
+		if at := p.end.at.Index; at == 0 || at > v.log.pos.Index {
 			return
 		}
 		a.proposed = slices.Delete(a.proposed, 0, 1)
-		a.reported.offsets = a.offsets()
-		a.reply(ctx, p.to, kerror.None, "")
+		a.reported.offsets = a.offsets(v)
+		a.reply(ctx, v, p.to, kerror.None, "")
 	}
 }
 
-func (a *mirrorAppends) hasRoom(m *message.AppendMirrored) bool {
-	if len(m.Batches) > 0 && a.r.o.Node.Backlog.Long() {
+func (a *mirrorAppends) hasRoom(v *view, m *message.AppendMirrored) bool {
+	if len(m.Batches) > 0 && v.o.Node.Backlog.Long() {
 		return false
 	}
-	return a.r.ahead <= 0 || a.r.ahead+totalSize(m.Batches) <= maxMirroredAhead
+	return a.appender.ahead <= 0 || a.appender.ahead+totalSize(m.Batches) <= maxMirroredAhead
 }
 
 func totalSize(batches [][]byte) (n int64) {
@@ -83,51 +83,51 @@ func totalSize(batches [][]byte) (n int64) {
 }
 
 // append proposes a request's entries. After an error, some of its batches may be in the log.
-func (a *mirrorAppends) append(ctx actor.Context, m *message.AppendMirrored) (kerror.Code, string) {
-	r, end := a.r, a.r.log.end
+func (a *mirrorAppends) append(ctx actor.Context, v *view, m *message.AppendMirrored) (kerror.Code, string) {
+	end := v.log.end
 	log := end.Mirror.value()
 	switch {
-	case !a.leads() || m.Epoch != r.epoch():
+	case !a.leads(v) || m.Epoch != v.epoch():
 		return kerror.NotLeaderOrFollower, ""
-	case !a.copies() || m.Generation != a.want.Generation:
-		return kerror.PolicyViolation, fmt.Sprintf("the partition is %s in generation %d", a.state(), a.want.Generation)
+	case !a.copies(v) || m.Generation != a.want.Generation:
+		return kerror.PolicyViolation, fmt.Sprintf("the partition is %s in generation %d", a.state(v), a.want.Generation)
 	case m.Stop != "":
-		a.propose(ctx, mirrorChange{Stop: m.Stop})
+		a.propose(ctx, v, mirrorChange{Stop: m.Stop})
 		return kerror.None, ""
 	case log.Stopped != "":
 		return kerror.PolicyViolation, log.Stopped
-	case r.adopting():
+	case v.adopting:
 		return kerror.KafkaStorageError, adoptingText
 	case m.From != end.NextOffset:
 		return kerror.OffsetOutOfRange, fmt.Sprintf("the log ends at offset %d, not %d", end.NextOffset, m.From)
 	case totalSize(m.Batches) > maxAhead:
 		return kerror.MessageTooLarge, fmt.Sprintf("the batches at offset %d exceed %d bytes", m.From, maxAhead)
 	}
-	a.followStart(ctx, m.LogStart) // first, since it makes room on a full disk
-	if r.diskFull && len(m.Batches) > 0 {
+	a.followStart(ctx, v, m.LogStart) // first, since it makes room on a full disk
+	if v.diskFull && len(m.Batches) > 0 {
 		return kerror.KafkaStorageError, diskFullText
 	}
-	if term := r.g.Role().Term; log.Term < term || log.Copied < m.Generation {
-		a.propose(ctx, mirrorChange{Copy: m.Generation, Term: term})
+	if log.Term < v.term || log.Copied < m.Generation {
+		a.propose(ctx, v, mirrorChange{Copy: m.Generation, Term: v.term})
 	}
 	if m.KeysDoubted != 0 && m.KeysDoubted != log.KeysDoubted {
-		a.propose(ctx, mirrorChange{KeysDoubted: m.KeysDoubted})
+		a.propose(ctx, v, mirrorChange{KeysDoubted: m.KeysDoubted})
 	}
-	if code, text := a.passPurged(ctx, m); code != kerror.None {
+	if code, text := a.passPurged(ctx, v, m); code != kerror.None {
 		return code, text
 	}
-	if log.Gaps && pastGaps(m, end.OpenBytes >= r.cfg.SegmentBytes/8) { // segments without gaps are cheaper to write and to repair
-		r.command(ctx, command{Kind: cmdRoll})
+	if log.Gaps && pastGaps(m, end.OpenBytes >= v.cfg.SegmentBytes/8) { // segments without gaps are cheaper to write and to repair
+		a.appender.command(ctx, v, command{Kind: cmdRoll})
 	}
 	for _, raw := range m.Batches {
-		if code, text := a.appendBatch(ctx, raw, m.LogStart); code != kerror.None {
+		if code, text := a.appendBatch(ctx, v, raw, m.LogStart); code != kerror.None {
 			return code, text
 		}
 	}
-	a.skip(ctx, m.SkipTo, m.LogStart)
-	a.followStart(ctx, m.LogStart)
+	a.skip(ctx, v, m.SkipTo, m.LogStart)
+	a.followStart(ctx, v, m.LogStart)
 	if m.Synced > 0 {
-		a.propose(ctx, mirrorChange{Synced: m.Synced})
+		a.propose(ctx, v, mirrorChange{Synced: m.Synced})
 	}
 	return kerror.None, ""
 }
@@ -135,8 +135,8 @@ func (a *mirrorAppends) append(ctx actor.Context, m *message.AppendMirrored) (ke
 // passPurged prepares the skip over offsets that the source has deleted, which may have had the markers of open
 // transactions. All that reads a log finds open transactions by their batches, so each gets a marker at one of those
 // offsets. It is deleted at once, like the transaction's records.
-func (a *mirrorAppends) passPurged(ctx actor.Context, m *message.AppendMirrored) (kerror.Code, string) {
-	end, resumes := a.r.log.end, m.SkipTo
+func (a *mirrorAppends) passPurged(ctx actor.Context, v *view, m *message.AppendMirrored) (kerror.Code, string) {
+	end, resumes := v.log.end, m.SkipTo
 	if len(m.Batches) > 0 {
 		h, _ := batch.ParseHeader(m.Batches[0])
 		resumes = h.BaseOffset
@@ -154,9 +154,9 @@ func (a *mirrorAppends) passPurged(ctx actor.Context, m *message.AppendMirrored)
 		raw := end.Producers.marker(t.Producer, false, end.Producers[t.Producer].LastTimestamp)
 		batch.Stamp(raw, end.NextOffset, end.epochAt(end.NextOffset))
 		h, _ := batch.ParseHeader(raw)
-		a.r.proposeBatch(ctx, &h, raw)
+		a.appender.proposeBatch(ctx, v, &h, raw, &pendingAppend{})
 	}
-	a.propose(ctx, mirrorChange{Forced: true})
+	a.propose(ctx, v, mirrorChange{Forced: true})
 	return kerror.None, ""
 }
 
@@ -174,40 +174,40 @@ func pastGaps(m *message.AppendMirrored, large bool) bool {
 	return next > m.From && m.SkipTo <= next && (large || next >= m.SourceEnd)
 }
 
-func (a *mirrorAppends) appendBatch(ctx actor.Context, raw []byte, start kafka.Offset) (kerror.Code, string) {
-	r, end := a.r, a.r.log.end
+func (a *mirrorAppends) appendBatch(ctx actor.Context, v *view, raw []byte, start kafka.Offset) (kerror.Code, string) {
+	end := v.log.end
 	h, ok := batch.ParseHeader(raw)
 	if !ok || h.Size != len(raw) || h.BaseOffset < end.NextOffset || h.NextOffset() <= h.BaseOffset ||
 		h.RecordCount < 0 || h.LeaderEpoch > maxSourceEpoch || h.Transactional() && h.ProducerID < 0 {
 		return kerror.CorruptMessage, fmt.Sprintf("the source's batch for offset %d has an invalid header", end.NextOffset)
 	}
 	switch p := end.Producers[h.ProducerID]; {
-	case h.LeaderEpoch >= r.epoch():
-		r.g.RaiseTerm(wal.Term(h.LeaderEpoch) + cluster.LossTerms)
+	case h.LeaderEpoch >= v.epoch():
+		a.raft.RaiseTerm(wal.Term(h.LeaderEpoch) + cluster.LossTerms)
 		return kerror.NotLeaderOrFollower, "raising the leader epoch above the source's"
 	case p != nil && p.Open && h.Control() && h.RecordCount == 0:
-		a.propose(ctx, mirrorChange{Stop: fmt.Sprintf("the source compacted the transaction marker at offset %d "+
+		a.propose(ctx, v, mirrorChange{Stop: fmt.Sprintf("the source compacted the transaction marker at offset %d "+
 			"before it was copied", h.BaseOffset)})
 		return kerror.PolicyViolation, end.Mirror.Stopped
-	case p == nil && h.ProducerID != kafka.NoProducer && !a.admitProducer(ctx):
+	case p == nil && h.ProducerID != kafka.NoProducer && !a.admitProducer(ctx, v):
 		return kerror.ThrottlingQuotaExceeded, tooManyProducers
 	}
-	a.skip(ctx, h.BaseOffset, start)
+	a.skip(ctx, v, h.BaseOffset, start)
 	// Rolling a compacted history by its age could give each batch a segment.
-	if r.rollBefore(&h) && (!end.Mirror.Gaps || end.OpenBytes+int64(h.Size) > r.cfg.SegmentBytes) {
-		r.command(ctx, command{Kind: cmdRoll})
+	if rollBefore(v, &h, len(a.appender.queue)) && (!end.Mirror.Gaps || end.OpenBytes+int64(h.Size) > v.cfg.SegmentBytes) {
+		a.appender.command(ctx, v, command{Kind: cmdRoll})
 	}
-	r.proposeBatch(ctx, &h, raw)
+	a.appender.proposeBatch(ctx, v, &h, raw, &pendingAppend{})
 	a.writes.copied(&h, raw)
 	return kerror.None, ""
 }
 
 // admitProducer reports whether there is memory for another producer. A history may have far more of them than were
 // ever active at once, so under pressure those that can no longer retry are forgotten.
-func (a *mirrorAppends) admitProducer(ctx actor.Context) bool {
-	r, node := a.r, a.r.o.Node
-	r.countProducers()
-	known := r.log.end.Producers
+func (a *mirrorAppends) admitProducer(ctx actor.Context, v *view) bool {
+	node := v.o.Node
+	a.appender.memory.count(node, v.log.end.Producers)
+	known := v.log.end.Producers
 	limit := producerLimit(known, node.Budget)
 	full := node.Usage.Producers.Used()+producerBytes > limit
 	// Looking only at powers of two keeps the cost for each producer constant.
@@ -219,8 +219,8 @@ func (a *mirrorAppends) admitProducer(ctx actor.Context) bool {
 			}
 		}
 		if idle > n/8 {
-			a.propose(ctx, mirrorChange{ForgetBefore: before})
-			r.countProducers()
+			a.propose(ctx, v, mirrorChange{ForgetBefore: before})
+			a.appender.memory.count(node, v.log.end.Producers)
 		}
 	}
 	return node.Usage.Producers.Admit(producerBytes, producerLimit(known, node.Budget))
@@ -228,50 +228,50 @@ func (a *mirrorAppends) admitProducer(ctx actor.Context) bool {
 
 // skip moves the log end ahead. Offsets below the source's log start get a segment that is deleted at once, so that
 // the next one has no gap.
-func (a *mirrorAppends) skip(ctx actor.Context, to, start kafka.Offset) {
-	for end := a.r.log.end; end.NextOffset < to; {
+func (a *mirrorAppends) skip(ctx actor.Context, v *view, to, start kafka.Offset) {
+	for end := v.log.end; end.NextOffset < to; {
 		if end.NextOffset >= start {
-			a.r.command(ctx, command{Kind: cmdSkip, Offset: to})
+			a.appender.command(ctx, v, command{Kind: cmdSkip, Offset: to})
 			return
 		}
-		a.r.command(ctx, command{Kind: cmdSkip, Offset: min(to, start)})
-		a.followStart(ctx, end.NextOffset)
+		a.appender.command(ctx, v, command{Kind: cmdSkip, Offset: min(to, start)})
+		a.followStart(ctx, v, end.NextOffset)
 	}
 }
 
 // followStart adopts the source's log start, once the log has reached it.
-func (a *mirrorAppends) followStart(ctx actor.Context, start kafka.Offset) {
-	end := a.r.log.end
+func (a *mirrorAppends) followStart(ctx actor.Context, v *view, start kafka.Offset) {
+	end := v.log.end
 	if start <= end.LogStart || start > end.NextOffset {
 		return
 	}
 	if start == end.NextOffset { // only sealed segments are deleted
-		a.r.command(ctx, command{Kind: cmdRoll})
+		a.appender.command(ctx, v, command{Kind: cmdRoll})
 	}
-	a.r.command(ctx, command{Kind: cmdAdvanceLogStart, Offset: start})
+	a.appender.command(ctx, v, command{Kind: cmdAdvanceLogStart, Offset: start})
 }
 
 // failUnlogged fails the requests that did not get into the log.
-func (a *mirrorAppends) failUnlogged(ctx actor.Context) {
+func (a *mirrorAppends) failUnlogged(ctx actor.Context, v *view) {
 	if i := slices.IndexFunc(a.proposed, func(p mirroredAppend) bool { return p.end.at.Index == 0 }); i >= 0 {
-		a.fail(ctx, i)
+		a.fail(ctx, v, i)
 	}
 }
 
 // fail answers the proposed requests from a position on.
-func (a *mirrorAppends) fail(ctx actor.Context, from int) {
+func (a *mirrorAppends) fail(ctx actor.Context, v *view, from int) {
 	for _, p := range a.proposed[from:] {
-		a.reply(ctx, p.to, kerror.NotLeaderOrFollower, "")
+		a.reply(ctx, v, p.to, kerror.NotLeaderOrFollower, "")
 	}
 	a.proposed = slices.Delete(a.proposed, from, len(a.proposed))
 }
 
-func (a *mirrorAppends) refuse(ctx actor.Context, m *message.AppendMirrored, code kerror.Code, text string) {
-	a.r.afterProposals(&pendingAppend{duplicate: true, command: true, free: m.Free}) // some batches may be queued
-	a.reply(ctx, m.ReplyTo, code, text)
+func (a *mirrorAppends) refuse(ctx actor.Context, v *view, m *message.AppendMirrored, code kerror.Code, text string) {
+	a.appender.afterProposals(ctx, v, &pendingAppend{duplicate: true, command: true, free: m.Free}) // some batches may be queued
+	a.reply(ctx, v, m.ReplyTo, code, text)
 }
 
-func (a *mirrorAppends) reply(ctx actor.Context, to message.ReplyTo, code kerror.Code, text string) {
+func (a *mirrorAppends) reply(ctx actor.Context, v *view, to message.ReplyTo, code kerror.Code, text string) {
 	to.Send(ctx, &message.AppendMirroredReply{Answered: message.Answered{Token: to.Token}, Reason: code, Message: text,
-		Position: a.position()})
+		Position: a.position(v)})
 }

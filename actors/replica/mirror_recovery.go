@@ -2,7 +2,6 @@ package replica
 
 import (
 	"cmp"
-	"encoding/json"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -20,21 +19,21 @@ const (
 )
 
 // aheadOfMetadata reports whether the replica leads a log of a later generation than its metadata have.
-func (m *mirror) aheadOfMetadata() bool {
-	return m.r.log.end.Mirror.generation() > m.want.Generation && m.leads()
+func (m *mirror) aheadOfMetadata(v *view) bool {
+	return v.log.end.Mirror.generation() > m.want.Generation && m.leads(v)
 }
 
 // reinstate returns a generation to the metadata that `recover`, a repair or a restore has lost. Otherwise nothing would
 // show or lift the log's fence, and later fences would be ignored. If the image is stale, its revision is refused.
-func (m *mirror) reinstate(ctx actor.Context) {
-	node := m.r.o.Node
-	if !m.aheadOfMetadata() {
+func (m *mirror) reinstate(ctx actor.Context, v *view) {
+	node := v.o.Node
+	if !m.aheadOfMetadata(v) {
 		m.reinstateAt = 0
 		return
 	}
 	now := node.Env.Clock.Monotonic()
 	m.reinstateAt = cmp.Or(m.reinstateAt, now+reinstateAfter)
-	t, log := node.View.Image().ByGroup[m.r.o.Group].Topic, m.r.log.end.Mirror
+	t, log := node.View.Image().ByGroup[v.o.Group].Topic, v.log.end.Mirror
 	if now < m.reinstateAt || t == nil {
 		return
 	}
@@ -51,26 +50,23 @@ func (m *mirror) reinstate(ctx actor.Context) {
 		next.State = cluster.Promoted
 	}
 	change := message.MirrorChange{Topic: t.Name, StoredAs: t.StoredAs(), Mirror: next}
-	body, err := json.Marshal(message.AlterLink{Mirrors: []message.MirrorChange{change}})
-	if err != nil {
-		panic("BUG: a change of a mirror does not encode: " + err.Error())
-	}
+	body := mustJSON(message.AlterLink{Mirrors: []message.MirrorChange{change}})
 	ctx.Send(node.Metadata(), &message.MetaCommand{Kind: message.CmdAlterLink, Body: body,
 		Deadline: node.Env.Clock.Now().Add(reinstateAfter)})
 }
 
 // stopAltered stops a mirror before an adoption makes it differ from its source. The log may have lost its mirror
-// state, too, so the metadata count. m may be nil.
-func (m *mirror) stopAltered(ctx actor.Context, reason string) {
-	if m.copies() && m.r.log.end.Mirror.value().Stopped == "" {
-		m.propose(ctx, mirrorChange{Stop: reason})
+// state, too, so the metadata count.
+func stopAltered(ctx actor.Context, v *view, q *proposals, reason string) {
+	if v.mirrored && v.log.end.Mirror.value().Stopped == "" {
+		q.command(ctx, v, command{Kind: cmdMirror, Mirror: &mirrorChange{Stop: reason}})
 	}
 }
 
 // noteMissing logs that offsets before one are skipped, since the object store lacks them. They may have expired, and
-// only the source's log start tells. m may be nil.
-func (m *mirror) noteMissing(ctx actor.Context, before kafka.Offset) {
-	if m.copies() && before > m.r.log.end.Mirror.value().MissingBefore {
-		m.propose(ctx, mirrorChange{MissingBefore: before})
+// only the source's log start tells.
+func noteMissing(ctx actor.Context, v *view, q *proposals, before kafka.Offset) {
+	if v.mirrored && before > v.log.end.Mirror.value().MissingBefore {
+		q.command(ctx, v, command{Kind: cmdMirror, Mirror: &mirrorChange{MissingBefore: before}})
 	}
 }

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 
 	"chronik/actors/message"
@@ -10,9 +9,6 @@ import (
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
-
-// mirrorCommandVersion is the form of a cmdMirror: its header, and a mirrorChange in JSON.
-const mirrorCommandVersion = 2
 
 // mirrorState is what the log says about a partition that is or was a mirror, or was fenced.
 type mirrorState struct {
@@ -116,13 +112,6 @@ func (s *state) mirror() *mirrorState {
 	return s.Mirror
 }
 
-// unlink makes the log writable. An empty mirror state stays, since batches may still have another cluster's epochs.
-func (s *state) unlink() {
-	if s.Mirror != nil {
-		s.Mirror = &mirrorState{}
-	}
-}
-
 func (s *state) applyMirror(c *mirrorChange) {
 	m := s.mirror()
 	m.Fenced, m.Copied, m.Term = max(m.Fenced, c.Fence), max(m.Copied, c.Copy), max(m.Term, c.Term)
@@ -165,26 +154,6 @@ func (s *state) inheritedTransactions() (open []message.AbortedByPromotion) {
 	return open
 }
 
-func encodeMirrorCommand(c *mirrorChange) []byte {
-	b, err := json.Marshal(c)
-	if err != nil {
-		panic("BUG: a change of the mirror state does not encode: " + err.Error())
-	}
-	return append([]byte{commandByte, mirrorCommandVersion, byte(cmdMirror)}, b...)
-}
-
-func isMirrorCommand(d []byte) bool {
-	return len(d) > 3 && d[1] == mirrorCommandVersion && commandKind(d[2]) == cmdMirror
-}
-
-func decodeMirrorCommand(e *wal.Entry) command {
-	c := command{Kind: cmdMirror, Mirror: &mirrorChange{}}
-	if err := json.Unmarshal(e.Data[3:], c.Mirror); err != nil {
-		panic(fmt.Sprintf("BUG: entry %d is an invalid change of the mirror state: %v", e.Index, err))
-	}
-	return c
-}
-
 // ReadOnlyIn returns the generation in which a stored replica is a mirror or fenced, or 0. checkpoint may be empty.
 func ReadOnlyIn(checkpoint []byte, entries []wal.Entry) uint32 {
 	var log mirrorState
@@ -193,8 +162,8 @@ func ReadOnlyIn(checkpoint []byte, entries []wal.Entry) uint32 {
 	}
 	generation, promoted := log.generation(), log.Promoted
 	for i := range entries {
-		if e := &entries[i]; isCommand(e) && isMirrorCommand(e.Data) {
-			c := decodeMirrorCommand(e).Mirror
+		if e := &entries[i]; isCommand(e) && inJSON(e.Data, cmdMirror) {
+			c := decodeCommand(e).Mirror
 			generation, promoted = max(generation, c.Fence, c.Copy, c.Seal), max(promoted, c.Promote)
 		}
 	}

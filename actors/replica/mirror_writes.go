@@ -64,102 +64,101 @@ type forwardedWrite struct {
 }
 
 // add takes a write on the leader. It returns false for a marker that is to be appended as usual.
-func (w *mirrorWrites) add(ctx actor.Context, m *message.AppendBatch) bool {
+func (w *mirrorWrites) add(ctx actor.Context, v *view, m *message.AppendBatch) bool {
 	if m.Header.Control() {
-		return w.dropMarker(ctx, m)
+		return w.dropMarker(ctx, v, m)
 	}
-	until := w.r.o.Node.Env.Clock.Now().Add(holdTimeout)
+	until := v.o.Node.Env.Clock.Now().Add(holdTimeout)
 	if !m.Deadline.IsZero() && (m.Deadline.Before(until) || m.Acks == 0) { // with acks=0, nobody retries
 		until = m.Deadline
 	}
-	w.route(ctx, heldWrite{m, until})
+	w.route(ctx, v, heldWrite{m, until})
 	return true
 }
 
 // dropMarker acknowledges a marker without appending it, unless it ends a transaction from before the fence. An error
 // would make the coordinator retry for ever.
-func (w *mirrorWrites) dropMarker(ctx actor.Context, m *message.AppendBatch) bool {
-	r, id := w.r, m.Header.ProducerID
-	if p := r.log.end.Producers[id]; p != nil && p.Open && !w.want.Copying() && !r.log.end.Mirror.copying() {
+func (w *mirrorWrites) dropMarker(ctx actor.Context, v *view, m *message.AppendBatch) bool {
+	id := m.Header.ProducerID
+	if p := v.log.end.Producers[id]; p != nil && p.Open && !w.want.Copying() && !v.log.end.Mirror.copying() {
 		return false
 	}
-	if r.verifying[id] != nil {
-		r.endVerification(ctx, id, kerror.ConcurrentTransactions)
+	if w.appender.verifying[id] != nil {
+		w.appender.endVerification(ctx, v, id, kerror.ConcurrentTransactions)
 	}
 	// It may be the retry of a marker that is not committed yet.
-	r.afterProposals(&pendingAppend{to: m.ReplyTo, acks: -1, deadline: m.Deadline, base: kafka.NoOffset,
+	w.appender.afterProposals(ctx, v, &pendingAppend{to: m.ReplyTo, acks: -1, deadline: m.Deadline, base: kafka.NoOffset,
 		appendTime: kafka.NoTimestamp, free: m.Free, duplicate: true})
 	return true
 }
 
 // route refuses, holds or forwards a batch. Whatever holds one also holds its producer's later ones.
-func (w *mirrorWrites) route(ctx actor.Context, x heldWrite) {
-	r, m, h, state := w.r, x.AppendBatch, &x.Header, w.state()
-	ambiguous := h.ProducerID >= 0 && h.ProducerID < w.ambiguousProducers()
-	original, _ := r.log.end.Producers.check(h)
+func (w *mirrorWrites) route(ctx actor.Context, v *view, x heldWrite) {
+	m, h, state := x.AppendBatch, &x.Header, w.state(v)
+	ambiguous := h.ProducerID >= 0 && h.ProducerID < w.ambiguousProducers(v)
+	original, _ := v.log.end.Producers.check(h)
 	switch {
 	case original != nil && !ambiguous:
-		r.answerDuplicate(ctx, m, original)
+		w.appender.answerDuplicate(ctx, v, m, original)
 	// A producer that kept retrying would hold its transaction open, and the switchover waits for that.
 	case state == cluster.Fenced && w.want.State == cluster.Fenced && (w.want.Link == "" || h.Transactional()):
-		r.refuseAppend(ctx, m, kerror.PolicyViolation, fencedText)
+		refuseAppend(ctx, v, m, kerror.PolicyViolation, fencedText)
 	case state == cluster.Fenced: // the switchover may still be called off
-		r.refuseForNow(ctx, m, kerror.NotEnoughReplicas, fencedText)
+		w.appender.refuseForNow(ctx, v, m, kerror.NotEnoughReplicas, fencedText)
 	case state == cluster.Mirroring:
-		r.refuseAppend(ctx, m, kerror.PolicyViolation, readOnlyText)
+		refuseAppend(ctx, v, m, kerror.PolicyViolation, readOnlyText)
 	case state != cluster.Promoting && h.Transactional():
-		r.refuseAppend(ctx, m, kerror.PolicyViolation, transactionText)
+		refuseAppend(ctx, v, m, kerror.PolicyViolation, transactionText)
 	case state == cluster.Forwarding && ambiguous:
-		r.refuseAppend(ctx, m, kerror.PolicyViolation, ambiguousText)
-	case state == cluster.Forwarding && w.mayForward(h):
-		w.forward(ctx, m)
+		refuseAppend(ctx, v, m, kerror.PolicyViolation, ambiguousText)
+	case state == cluster.Forwarding && w.mayForward(v, h):
+		w.forward(ctx, v, m)
 	case len(w.held) < maxHeldWrites:
 		w.held = append(w.held, x)
 	default:
-		w.retry(ctx, m, kerror.NotEnoughReplicas, delayedText)
+		w.retry(ctx, v, m, kerror.NotEnoughReplicas, delayedText)
 	}
 }
 
 // mayForward reports whether a batch can go now. A producer's first batch goes alone: the source would accept the
 // second one even if the first had failed.
-func (w *mirrorWrites) mayForward(h *batch.Header) bool {
+func (w *mirrorWrites) mayForward(v *view, h *batch.Header) bool {
 	first := func(f *forwardedWrite) bool { return f.Header.ProducerID == h.ProducerID }
 	waits := func(x heldWrite) bool { return x.Header.ProducerID == h.ProducerID }
 	switch {
-	case !w.leads() || len(w.forwarded) >= maxForwarded || slices.ContainsFunc(w.held, waits):
+	case !w.leads(v) || len(w.forwarded) >= maxForwarded || slices.ContainsFunc(w.held, waits):
 		return false
-	case h.ProducerID == kafka.NoProducer || w.r.log.end.Producers[h.ProducerID] != nil:
+	case h.ProducerID == kafka.NoProducer || v.log.end.Producers[h.ProducerID] != nil:
 		return true
 	}
 	return !slices.ContainsFunc(w.forwarded, first)
 }
 
-func (w *mirrorWrites) forward(ctx actor.Context, m *message.AppendBatch) {
-	r := w.r
-	code, text := r.mayAppend(m)
-	switch stopped := r.log.end.Mirror.value().Stopped; {
+func (w *mirrorWrites) forward(ctx actor.Context, v *view, m *message.AppendBatch) {
+	code, text := w.appender.mayAppend(v, m)
+	switch stopped := v.log.end.Mirror.value().Stopped; {
 	case code != kerror.None:
 	case m.Refusal != kerror.None:
 		code = m.Refusal
 	case stopped != "":
 		code, text = kerror.PolicyViolation, "the mirror has stopped: "+stopped
-	case r.ranAhead(&m.Header) || r.o.Node.Mirrors == nil:
+	case w.appender.unseen.ranAhead(v.log.end.Producers, &m.Header) || v.o.Node.Mirrors == nil:
 		code, text = kerror.NotEnoughReplicas, delayedText
 	}
 	if code != kerror.None {
-		r.refuseForNow(ctx, m, code, text)
+		w.appender.refuseForNow(ctx, v, m, code, text)
 		return
 	}
-	r.nextLookup++
-	f := &forwardedWrite{AppendBatch: m, token: r.nextLookup, until: m.Deadline,
+	to := v.o.request(ctx)
+	f := &forwardedWrite{AppendBatch: m, token: to.Token, until: m.Deadline,
 		sent: comparedBatch{Header: &m.Header, raw: m.Raw}}
-	if now := r.o.Node.Env.Clock.Now(); !f.until.After(now) {
+	if now := v.o.Node.Env.Clock.Now(); !f.until.After(now) {
 		f.until = now.Add(forwardTimeout)
 	}
 	w.forwarded = append(w.forwarded, f)
 	// The manager gets a copy and accounts for it, since the request may end before it answers.
-	ctx.Send(r.o.Node.Mirrors, &message.ForwardBatch{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: f.token},
-		Group: r.o.Group, Raw: bytes.Clone(m.Raw), Header: m.Header, Deadline: f.until})
+	ctx.Send(v.o.Node.Mirrors, &message.ForwardBatch{ReplyTo: to,
+		Group: v.o.Group, Raw: bytes.Clone(m.Raw), Header: m.Header, Deadline: f.until})
 }
 
 func (w *mirrorWrites) sourceAnswered(m *message.AppendBatchReply) {
@@ -180,57 +179,57 @@ func (w *mirrorWrites) copied(h *batch.Header, raw []byte) {
 }
 
 // forgetUnlogged forgets the copies that did not get into the log.
-func (w *mirrorWrites) forgetUnlogged() {
+func (w *mirrorWrites) forgetUnlogged(v *view) {
 	for _, f := range w.forwarded {
-		f.copies = slices.DeleteFunc(f.copies, func(o kafka.Offset) bool { return o >= w.r.log.end.NextOffset })
+		f.copies = slices.DeleteFunc(f.copies, func(o kafka.Offset) bool { return o >= v.log.end.NextOffset })
 	}
 }
 
 // advance answers the forwarded batches whose outcome is known, and looks at the held ones again if that may help.
-func (w *mirrorWrites) advance(ctx actor.Context) {
-	r, copies := w.r, w.copies()
-	w.finish(func(f *forwardedWrite) bool { return w.settle(ctx, f, copies) })
-	state := w.state()
-	if !w.leads() {
+func (w *mirrorWrites) advance(ctx actor.Context, v *view) {
+	copies := w.copies(v)
+	w.finish(func(f *forwardedWrite) bool { return w.settle(ctx, v, f, copies) })
+	state := w.state(v)
+	if !w.leads(v) {
 		state = ""
 	}
-	if state == w.heldIn && !w.freed && r.g.Leading() && !r.closing {
+	if state == w.heldIn && !w.freed && v.leading && !v.closing {
 		return
 	}
 	held := w.held
 	w.held, w.heldIn, w.freed = nil, state, false
 	for i, x := range held {
 		switch {
-		case r.closing || !r.g.Leading():
-			r.refuseAppend(ctx, x.AppendBatch, kerror.NotLeaderOrFollower, "")
-		case !w.readOnly():
-			r.append(ctx, x.AppendBatch)
+		case v.closing || !v.leading:
+			refuseAppend(ctx, v, x.AppendBatch, kerror.NotLeaderOrFollower, "")
+		case !v.readOnly:
+			w.appender.append(ctx, v, x.AppendBatch)
 		case state == cluster.Forwarding && len(w.forwarded) >= maxForwarded:
 			w.held = slices.Insert(held[i:], 0, w.held...)
 			return
 		default:
-			w.route(ctx, x)
+			w.route(ctx, v, x)
 		}
 	}
 }
 
 // settle answers a forwarded batch, unless it has to wait. copies says whether more batches may be mirrored.
-func (w *mirrorWrites) settle(ctx actor.Context, f *forwardedWrite, copies bool) (done bool) {
-	r, a := w.r, f.answer
+func (w *mirrorWrites) settle(ctx actor.Context, v *view, f *forwardedWrite, copies bool) (done bool) {
+	a := f.answer
 	switch {
 	case a == nil && (copies || len(f.copies) > 0):
 		return false
 	case a != nil && a.Reason != kerror.None:
-		w.retry(ctx, f.AppendBatch, a.Reason, a.Message)
+		w.retry(ctx, v, f.AppendBatch, a.Reason, a.Message)
 	case a != nil && slices.Contains(f.copies, a.BaseOffset):
-		if a.BaseOffset >= r.log.high {
+		if a.BaseOffset >= v.log.high {
 			return false
 		}
-		r.answerDuplicate(ctx, f.AppendBatch, &producerBatch{Base: a.BaseOffset, Timestamp: a.LogAppendTime})
-	case a != nil && copies && a.BaseOffset >= r.log.end.NextOffset:
+		w.appender.answerDuplicate(ctx, v, f.AppendBatch, &producerBatch{Base: a.BaseOffset, Timestamp: a.LogAppendTime})
+	case a != nil && copies && a.BaseOffset >= v.log.end.NextOffset:
 		return false
 	default:
-		w.retry(ctx, f.AppendBatch, kerror.NotEnoughReplicas, notCopiedText)
+		w.retry(ctx, v, f.AppendBatch, kerror.NotEnoughReplicas, notCopiedText)
 	}
 	return true
 }
@@ -244,27 +243,27 @@ func (w *mirrorWrites) finish(answer func(*forwardedWrite) bool) {
 
 // retry refuses a batch. If it will come again, its producer's later ones must not overtake it, even if the promotion
 // forgets the producer.
-func (w *mirrorWrites) retry(ctx actor.Context, m *message.AppendBatch, code kerror.Code, text string) {
-	r, h := w.r, &m.Header
-	if code.Retriable() && h.ProducerID != kafka.NoProducer && !r.followsRefused(h) {
-		r.notLetIn(h, r.o.Node.Env.Clock.Now())
+func (w *mirrorWrites) retry(ctx actor.Context, v *view, m *message.AppendBatch, code kerror.Code, text string) {
+	h := &m.Header
+	if code.Retriable() && h.ProducerID != kafka.NoProducer && !w.appender.unseen.followsRefused(h) {
+		w.appender.unseen.notLetIn(v.log.end.Producers, h, v.o.Node.Env.Clock.Now())
 	}
-	r.refuseAppend(ctx, m, code, text)
+	refuseAppend(ctx, v, m, code, text)
 }
 
-func (w *mirrorWrites) failForwarded(ctx actor.Context, code kerror.Code) {
+func (w *mirrorWrites) failForwarded(ctx actor.Context, v *view, code kerror.Code) {
 	w.finish(func(f *forwardedWrite) bool {
-		w.retry(ctx, f.AppendBatch, code, "")
+		w.retry(ctx, v, f.AppendBatch, code, "")
 		return true
 	})
 }
 
-func (w *mirrorWrites) expire(ctx actor.Context) {
+func (w *mirrorWrites) expire(ctx actor.Context, v *view) {
 	due := func(m *message.AppendBatch, until time.Time, code kerror.Code, text string) bool {
-		if w.r.now.Before(until) {
+		if v.now.Before(until) {
 			return false
 		}
-		w.retry(ctx, m, code, text)
+		w.retry(ctx, v, m, code, text)
 		w.freed = true
 		return true
 	}

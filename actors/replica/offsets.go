@@ -11,7 +11,6 @@ import (
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
-	"chronik/wal"
 	"chronik/wal/segment"
 )
 
@@ -33,184 +32,176 @@ type lookup struct {
 	to     int64 // end of the offsets that are being searched; the segment may grow or be joined with the next one meanwhile
 }
 
+// lookups answers ListOffsets, and has those that wait by their tokens.
+type lookups struct{ waiting map[uint64]lookup }
+
 // listOffsets answers from what this replica knows, as Apache Kafka does. It does not ask a majority, since
 // that would wake every quiesced group whenever somebody looks at consumer lag. A deposed leader that was cut
 // off or paused may therefore return an older log end, until it hears of its successor.
-func (r *Replica) listOffsets(ctx actor.Context, m *message.ListOffsets) {
+func (ls *lookups) listOffsets(ctx actor.Context, v reader, m *message.ListOffsets) {
 	out := &message.ListOffsetsReply{Answered: message.Answered{Token: m.Token}, Offset: kafka.NoOffset, Timestamp: kafka.NoTimestamp, LeaderEpoch: kafka.NoLeaderEpoch}
-	switch {
-	case !r.g.Leading():
-		out.Reason = kerror.NotLeaderOrFollower
-	case r.checkEpoch(m.LeaderEpoch) != kerror.None:
-		out.Reason = r.checkEpoch(m.LeaderEpoch)
+	switch code := v.checkLeader(m.LeaderEpoch, false); {
+	case code != kerror.None:
+		out.Reason = code
 	case m.Timestamp == askEarliest:
-		out.Offset, out.LeaderEpoch = r.withEpoch(r.log.start)
+		out.Offset, out.LeaderEpoch = v.withEpoch(v.log.start)
 	case m.Timestamp == askEarliestLocal:
-		out.Offset, out.LeaderEpoch = r.withEpoch(r.remoteEnd())
-	case !r.confirmed, r.adopting():
+		out.Offset, out.LeaderEpoch = v.withEpoch(v.remoteEnd())
+	case !v.confirmed, v.adopting:
 		out.Reason = kerror.OffsetNotAvailable // KIP-207: the new leader does not know the high watermark yet
 	case m.Timestamp == askLatest:
-		out.Offset, out.LeaderEpoch = r.log.high, r.epoch()
+		out.Offset, out.LeaderEpoch = v.log.high, v.epoch()
 		if m.ReadCommitted {
-			out.Offset = r.lastStable()
+			out.Offset = v.log.lastStable()
 		}
 	case m.Timestamp == askLatestTiered, m.Timestamp == askEarliestPending:
-		out.Offset, out.LeaderEpoch = r.tieredOffset(m.Timestamp)
+		out.Offset, out.LeaderEpoch = v.tieredOffset(m.Timestamp)
 	default:
-		r.byTimestamp(ctx, m, 0)
+		ls.byTimestamp(ctx, v, m, 0)
 		return
 	}
 	m.Send(ctx, out)
 }
 
 // withEpoch adds the leader epoch of the record at an offset.
-func (r *Replica) withEpoch(o kafka.Offset) (kafka.Offset, kafka.LeaderEpoch) {
-	if o == r.log.end.NextOffset {
-		return o, r.epoch() // the next record will have this epoch
+func (v reader) withEpoch(o kafka.Offset) (kafka.Offset, kafka.LeaderEpoch) {
+	if o == v.log.end.NextOffset {
+		return o, v.epoch() // the next record will have this epoch
 	}
-	return o, r.log.end.epochAt(o)
+	return o, v.log.end.epochAt(o)
 }
 
-func (r *Replica) newLookup(ctx actor.Context, l lookup) message.ReplyTo {
-	r.nextLookup++
-	if r.lookups == nil {
-		r.lookups = map[uint64]lookup{}
-	}
-	r.lookups[r.nextLookup] = l
-	return message.ReplyTo{PID: ctx.Self(), Token: r.nextLookup}
+func (ls *lookups) newLookup(ctx actor.Context, v reader, l lookup) message.ReplyTo {
+	to := v.o.request(ctx)
+	put(&ls.waiting, to.Token, l)
+	return to
 }
 
-func (r *Replica) failLookup(ctx actor.Context, token uint64, code kerror.Code) {
-	m := r.lookups[token].m
-	delete(r.lookups, token)
+func (ls *lookups) failLookup(ctx actor.Context, token uint64, code kerror.Code) {
+	m := ls.waiting[token].m
+	delete(ls.waiting, token)
 	m.Send(ctx, &message.ListOffsetsReply{Answered: message.Answered{Token: m.Token}, Reason: code,
 		Offset: kafka.NoOffset, Timestamp: kafka.NoTimestamp})
 }
 
 // byTimestamp searches objects and segments (through their readers), then memory. from is the first offset that is
 // still to be searched.
-func (r *Replica) byTimestamp(ctx actor.Context, m *message.ListOffsets, from int64) {
+func (ls *lookups) byTimestamp(ctx actor.Context, v reader, m *message.ListOffsets, from int64) {
 	want := m.Timestamp
 	if want == askMaxTimestamp {
-		if want = int64(r.maxTimestamp(from)); want < 0 {
-			r.answerOffset(ctx, m, kafka.NoOffset, kafka.NoTimestamp)
+		if want = int64(v.maxTimestamp(from)); want < 0 {
+			v.answerOffset(ctx, m, kafka.NoOffset, kafka.NoTimestamp)
 			return
 		}
 	}
-	begin, asked := r.searchRemote(ctx, m, max(from, int64(r.log.start)), want)
+	begin, asked := ls.searchRemote(ctx, v, m, max(from, int64(v.log.start)), want)
 	if asked {
 		return
 	}
-	for i := range r.log.segments {
-		s := &r.log.segments[i]
+	for i := range v.log.segments {
+		s := &v.log.segments[i]
 		if s.NextOffset <= begin || s.MaxTimestamp < want {
 			continue
 		}
 		// If the log starts within this segment, its largest timestamp may be that of a deleted record.
-		to := r.newLookup(ctx, lookup{m: m, from: max(s.Base, begin), to: s.NextOffset})
-		ctx.Send(r.o.Node.SegmentReader, &message.FindTimestamp{ReplyTo: to, Timestamp: want,
+		to := ls.newLookup(ctx, v, lookup{m: m, from: max(s.Base, begin), to: s.NextOffset})
+		ctx.Send(v.o.Node.SegmentReader, &message.FindTimestamp{ReplyTo: to, Timestamp: want,
 			Largest: m.Timestamp == askMaxTimestamp && s.Base < begin,
-			Range:   segment.ColdRange{Group: r.o.Group, Base: s.Base, Generation: s.Generation, Rows: s.Rows, From: max(s.Base, begin), To: min(s.NextOffset, int64(r.log.high))}})
+			Range:   segment.ColdRange{Group: v.o.Group, Base: s.Base, Generation: s.Generation, Rows: s.Rows, From: max(s.Base, begin), To: min(s.NextOffset, int64(v.log.high))}})
 		return
 	}
-	for i := range r.log.rows {
-		row := &r.log.rows[i]
-		if row.base < 0 || int64(row.max) < want || row.next > r.log.high || row.next <= r.log.start || r.log.first+wal.Index(i) <= r.log.flushedTo.Index {
+	for i := v.log.flushedTo.Index + 1; i <= v.log.last(); i++ {
+		if row := v.log.row(i); !v.serves(row) || int64(row.max) < want {
 			continue
 		}
-		e, _ := r.g.Node().Entry(r.log.first + wal.Index(i))
-		if o, at, ok, err := batch.FindTimestampFrom(e.Data, kafka.Timestamp(want), r.log.start); err == nil && ok {
-			r.answerOffset(ctx, m, o, at)
+		if o, at, ok, err := batch.FindTimestampFrom(v.log.entry(i).Data, kafka.Timestamp(want), v.log.start); err == nil && ok {
+			v.answerOffset(ctx, m, o, at)
 			return
 		}
 	}
-	r.answerOffset(ctx, m, kafka.NoOffset, kafka.NoTimestamp)
+	v.answerOffset(ctx, m, kafka.NoOffset, kafka.NoTimestamp)
 }
 
-func (r *Replica) answerOffset(ctx actor.Context, m *message.ListOffsets, o kafka.Offset, at kafka.Timestamp) {
-	if m.ReadCommitted && o >= r.lastStable() {
+func (v reader) answerOffset(ctx actor.Context, m *message.ListOffsets, o kafka.Offset, at kafka.Timestamp) {
+	if m.ReadCommitted && o >= v.log.lastStable() {
 		o, at = kafka.NoOffset, kafka.NoTimestamp
 	}
 	out := &message.ListOffsetsReply{Answered: message.Answered{Token: m.Token}, Offset: o, Timestamp: at, LeaderEpoch: kafka.NoLeaderEpoch}
 	if o >= 0 {
-		out.LeaderEpoch = r.log.end.epochAt(o)
+		out.LeaderEpoch = v.log.end.epochAt(o)
 	}
 	m.Send(ctx, out)
 }
 
-func (r *Replica) timestampFound(ctx actor.Context, m *message.TimestampFound) {
-	l, ok := r.lookups[m.Token]
+func (ls *lookups) timestampFound(ctx actor.Context, v reader, m *message.TimestampFound) {
+	l, ok := ls.waiting[m.Token]
 	if !ok {
 		return
 	}
 	if m.Err != nil {
-		r.failLookup(ctx, m.Token, kerror.KafkaStorageError)
+		ls.failLookup(ctx, m.Token, kerror.KafkaStorageError)
 		return
 	}
-	delete(r.lookups, m.Token)
+	delete(ls.waiting, m.Token)
 	switch {
-	case m.Offset < 0 && !l.remote && len(r.remoteOnly(l.from)) > 0: // the segment may have been deleted meanwhile
-		r.byTimestamp(ctx, l.m, l.from)
-	case m.Offset >= 0 && (l.m.Timestamp != askMaxTimestamp || m.Timestamp >= int64(r.maxTimestamp(l.to))):
-		r.answerOffset(ctx, l.m, kafka.Offset(m.Offset), kafka.Timestamp(m.Timestamp))
+	case m.Offset < 0 && !l.remote && len(v.remoteOnly(l.from)) > 0: // the segment may have been deleted meanwhile
+		ls.byTimestamp(ctx, v, l.m, l.from)
+	case m.Offset >= 0 && (l.m.Timestamp != askMaxTimestamp || m.Timestamp >= int64(v.maxTimestamp(l.to))):
+		v.answerOffset(ctx, l.m, kafka.Offset(m.Offset), kafka.Timestamp(m.Timestamp))
 	default:
-		r.byTimestamp(ctx, l.m, l.to)
+		ls.byTimestamp(ctx, v, l.m, l.to)
 	}
 }
 
 // failLookups refuses everything that waits for the segment reader, since this replica ends.
-func (r *Replica) failLookups(ctx actor.Context) {
-	for _, token := range slices.Sorted(maps.Keys(r.lookups)) {
-		r.failLookup(ctx, token, kerror.NotLeaderOrFollower)
+func (ls *lookups) failLookups(ctx actor.Context) {
+	for _, token := range slices.Sorted(maps.Keys(ls.waiting)) {
+		ls.failLookup(ctx, token, kerror.NotLeaderOrFollower)
 	}
-	r.lookups = nil
+	ls.waiting = nil
 }
 
 // maxTimestamp returns the largest timestamp of a committed record from an offset on. In segments it is known
 // only per segment, so earlier records of the segment that contains the offset, or the log start offset,
 // count as well.
-func (r *Replica) maxTimestamp(from int64) kafka.Timestamp {
+func (v reader) maxTimestamp(from int64) kafka.Timestamp {
 	m := kafka.NoTimestamp
-	for _, o := range r.remoteOnly(max(from, int64(r.log.start))) {
+	for _, o := range v.remoteOnly(max(from, int64(v.log.start))) {
 		m = max(m, kafka.Timestamp(o.MaxTimestamp))
 	}
-	for i := range r.log.segments {
-		if s := &r.log.segments[i]; s.NextOffset > max(from, int64(r.log.start)) {
+	for i := range v.log.segments {
+		if s := &v.log.segments[i]; s.NextOffset > max(from, int64(v.log.start)) {
 			m = max(m, kafka.Timestamp(s.MaxTimestamp))
 		}
 	}
-	for i := range r.log.rows {
-		if row := &r.log.rows[i]; row.base >= 0 && row.next <= r.log.high && row.next > r.log.start && r.log.first+wal.Index(i) > r.log.flushedTo.Index {
-			m = max(m, r.newestIn(i))
+	for i := v.log.flushedTo.Index + 1; i <= v.log.last(); i++ {
+		if row := v.log.row(i); v.serves(row) && row.base >= v.log.start {
+			m = max(m, row.max)
+		} else if v.serves(row) {
+			_, newest, _, _ := batch.NewestFrom(v.log.entry(i).Data, v.log.start) // no error: the batch was validated before it was appended
+			m = max(m, newest)
 		}
 	}
 	return m
 }
 
-// newestIn returns the largest timestamp of a batch in memory, without records below the log start.
-func (r *Replica) newestIn(i int) kafka.Timestamp {
-	if row := &r.log.rows[i]; row.base >= r.log.start {
-		return row.max
-	}
-	e, _ := r.g.Node().Entry(r.log.first + wal.Index(i))
-	_, newest, _, _ := batch.NewestFrom(e.Data, r.log.start) // no error: the batch was validated before it was appended
-	return newest
+// serves reports whether a row has committed records that are not deleted.
+func (v reader) serves(row *memRow) bool {
+	return row.base >= 0 && row.next <= v.log.high && row.next > v.log.start
 }
 
-func (r *Replica) findEpochEnd(ctx actor.Context, m *message.FindEpochEnd) {
+func (v reader) findEpochEnd(ctx actor.Context, m *message.FindEpochEnd) {
 	out := &message.FindEpochEndReply{Answered: message.Answered{Token: m.Token}, Epoch: kafka.NoLeaderEpoch, EndOffset: kafka.NoOffset}
-	switch {
-	case !r.g.Leading():
-		out.Reason = kerror.NotLeaderOrFollower
-	case r.checkEpoch(m.Current) != kerror.None:
-		out.Reason = r.checkEpoch(m.Current)
-	case r.adopting():
+	switch code := v.checkLeader(m.Current, false); {
+	case code != kerror.None:
+		out.Reason = code
+	case v.adopting:
 		out.Reason = kerror.KafkaStorageError
 	default:
-		out.Epoch, out.EndOffset = r.epochEnd(m.Requested)
+		out.Epoch, out.EndOffset = v.epochEnd(m.Requested)
 		// The epoch may go on at the source, and lag must not look like truncation.
-		if r.mirror.copies() && out.EndOffset == r.log.end.NextOffset && m.Requested < r.epoch() {
-			ctx.Send(r.o.Node.Mirrors, &message.FindSourceEpochEnd{ReplyTo: m.ReplyTo, Group: r.o.Group,
+		if v.mirrored && out.EndOffset == v.log.end.NextOffset && m.Requested < v.epoch() {
+			ctx.Send(v.o.Node.Mirrors, &message.FindSourceEpochEnd{ReplyTo: m.ReplyTo, Group: v.o.Group,
 				Requested: m.Requested, Local: *out})
 			return
 		}
@@ -221,14 +212,14 @@ func (r *Replica) findEpochEnd(ctx actor.Context, m *message.FindEpochEnd) {
 // epochEnd returns where an epoch ends, like Apache Kafka's leader epoch cache: the end of the largest epoch
 // at or below the one asked for or, if that is older than everything in the log, the log start. It returns
 // NoLeaderEpoch and NoOffset for an epoch in the future.
-func (r *Replica) epochEnd(asked kafka.LeaderEpoch) (kafka.LeaderEpoch, kafka.Offset) {
-	s := r.log.end
+func (v reader) epochEnd(asked kafka.LeaderEpoch) (kafka.LeaderEpoch, kafka.Offset) {
+	s := v.log.end
 	newest := kafka.NoLeaderEpoch
 	if n := len(s.Epochs); n > 0 {
 		newest = s.Epochs[n-1].Epoch
 	}
-	if r.g.Leading() {
-		newest = r.epoch() // the current epoch counts even without records
+	if v.leading {
+		newest = v.epoch() // the current epoch counts even without records
 	}
 	switch epoch, end, ok := s.endOfEpoch(asked); {
 	case asked < 0 || asked > newest:
@@ -251,66 +242,68 @@ type pendingDelete struct {
 	deadline time.Time
 }
 
-func (r *Replica) deleteRecords(ctx actor.Context, m *message.DeleteRecords) {
+type pendingDeletes []pendingDelete
+
+// add answers a request, or returns the commands for which it waits.
+func (ds *pendingDeletes) add(ctx actor.Context, v *view, m *message.DeleteRecords) (commands []command) {
 	before := m.Before
 	if before == -1 {
-		before = r.log.high
+		before = v.log.high
 	}
 	reply := func(c kerror.Code) {
-		m.Send(ctx, &message.DeleteRecordsReply{Answered: message.Answered{Token: m.Token}, Reason: c, LogStart: r.log.start})
+		m.Send(ctx, &message.DeleteRecordsReply{Answered: message.Answered{Token: m.Token}, Reason: c, LogStart: v.log.start})
 	}
 	switch {
-	case !r.g.Leading():
+	case !v.leading:
 		reply(kerror.NotLeaderOrFollower)
-	case r.mirror.readOnly():
+	case v.readOnly:
 		reply(kerror.PolicyViolation)
-	case r.cfg.Compact && !r.cfg.Delete: // records are deleted only by newer ones with the same key
+	case v.cfg.Compact && !v.cfg.Delete: // records are deleted only by newer ones with the same key
 		reply(kerror.PolicyViolation)
-	case !r.confirmed: // a new leader does not know the high watermark yet; clients retry
+	case !v.confirmed: // a new leader does not know the high watermark yet; clients retry
 		reply(kerror.NotLeaderOrFollower)
-	case before < 0 || before > r.log.high:
+	case before < 0 || before > v.log.high:
 		reply(kerror.OffsetOutOfRange)
-	case before <= r.log.start:
+	case before <= v.log.start:
 		reply(kerror.None)
 	default:
-		if e := r.log.end; before == e.NextOffset && e.OpenBytes > 0 { // only sealed segments are deleted
-			r.command(ctx, command{Kind: cmdRoll})
+		if e := v.log.end; before == e.NextOffset && e.OpenBytes > 0 { // only sealed segments are deleted
+			commands = append(commands, command{Kind: cmdRoll})
 		}
-		r.command(ctx, command{Kind: cmdAdvanceLogStart, Offset: before})
-		r.deletes = append(r.deletes, pendingDelete{m.ReplyTo, before, m.Deadline})
+		commands = append(commands, command{Kind: cmdAdvanceLogStart, Offset: before})
+		*ds = append(*ds, pendingDelete{m.ReplyTo, before, m.Deadline})
 	}
+	return commands
 }
 
-func (r *Replica) answerDeletes(ctx actor.Context) {
-	r.endDeletes(ctx, func(d *pendingDelete) bool { return r.log.start >= d.before }, kerror.None)
+// answer acknowledges those that the log start has reached.
+func (ds *pendingDeletes) answer(ctx actor.Context, v *view) {
+	ds.end(ctx, v, kerror.None, func(d pendingDelete) bool { return v.log.start >= d.before })
 }
 
-// expireDeletes answers those whose deadline has passed. They may still take effect.
-func (r *Replica) expireDeletes(ctx actor.Context) {
-	r.endDeletes(ctx, func(d *pendingDelete) bool { return !d.deadline.IsZero() && !r.now.Before(d.deadline) }, kerror.RequestTimedOut)
+// expire answers those whose deadline has passed. They may still take effect.
+func (ds *pendingDeletes) expire(ctx actor.Context, v *view) {
+	ds.end(ctx, v, kerror.RequestTimedOut, func(d pendingDelete) bool { return !d.deadline.IsZero() && !v.now.Before(d.deadline) })
 }
 
-func everyDelete(*pendingDelete) bool { return true }
+// fail refuses those that ask for more than an offset.
+func (ds *pendingDeletes) fail(ctx actor.Context, v *view, above kafka.Offset) {
+	ds.end(ctx, v, kerror.NotLeaderOrFollower, func(d pendingDelete) bool { return d.before > above })
+}
 
-// endDeletes answers the pending deletes that which selects.
-func (r *Replica) endDeletes(ctx actor.Context, which func(*pendingDelete) bool, c kerror.Code) {
-	keep := r.deletes[:0]
-	for i := range r.deletes {
-		d := r.deletes[i]
-		if !which(&d) {
-			keep = append(keep, d)
-			continue
+func (ds *pendingDeletes) end(ctx actor.Context, v *view, c kerror.Code, which func(pendingDelete) bool) {
+	for _, d := range *ds {
+		if which(d) {
+			d.to.Send(ctx, &message.DeleteRecordsReply{Answered: message.Answered{Token: d.to.Token}, Reason: c, LogStart: v.log.start})
 		}
-		d.to.Send(ctx, &message.DeleteRecordsReply{Answered: message.Answered{Token: d.to.Token}, Reason: c, LogStart: r.log.start})
 	}
-	clear(r.deletes[len(keep):])
-	r.deletes = keep
+	*ds = slices.DeleteFunc(*ds, which)
 }
 
-func (r *Replica) producerInfos() []message.ProducerInfo {
+func (ps producers) infos() []message.ProducerInfo {
 	var out []message.ProducerInfo
-	for _, id := range r.log.end.Producers.ids() {
-		p := r.log.end.Producers[id]
+	for _, id := range ps.ids() {
+		p := ps[id]
 		last, _ := p.lastSequence()
 		info := message.ProducerInfo{ID: id, Epoch: p.Epoch, LastSequence: last, LastTimestamp: p.LastTimestamp, CurrentTxnStart: kafka.NoOffset, CoordinatorEpoch: p.Coordinator - 1}
 		if p.Open {

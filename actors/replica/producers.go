@@ -131,10 +131,7 @@ func (ps *producers) apply(h *batch.Header, raw []byte) (aborted bool) {
 	if known := (*ps)[h.ProducerID]; known != nil {
 		*p = *known
 	}
-	if *ps == nil {
-		*ps = producers{}
-	}
-	(*ps)[h.ProducerID] = p
+	put(ps, h.ProducerID, p)
 	if p.Epoch != h.ProducerEpoch {
 		p.Epoch, p.Batches = h.ProducerEpoch, nil
 	}
@@ -175,11 +172,4 @@ func (ps producers) expire(now, before kafka.Timestamp) (forgotten kafka.Timesta
 }
 
 // ids returns the producer ids, sorted.
-func (ps producers) ids() []kafka.ProducerID {
-	ids := make([]kafka.ProducerID, 0, len(ps))
-	for id := range ps {
-		ids = append(ids, id)
-	}
-	slices.Sort(ids)
-	return ids
-}
+func (ps producers) ids() []kafka.ProducerID { return slices.Sorted(maps.Keys(ps)) }

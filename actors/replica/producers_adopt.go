@@ -1,18 +1,11 @@
 package replica
 
 import (
-	"encoding/json"
-	"fmt"
-	"maps"
 	"slices"
 
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
-	"chronik/wal"
 )
-
-// producersCommandVersion is the form of a cmdSetProducers: its header, and the producers in JSON.
-const producersCommandVersion = 2
 
 // producersPerCommand keeps a cmdSetProducers at about half a megabyte.
 const producersPerCommand = 1000
@@ -75,13 +68,11 @@ func (p *producer) before(offset kafka.Offset) *producer {
 
 // set applies cmdSetProducers. An idempotent producer without batches is forgotten, so that any sequence may follow.
 func (ps *producers) set(changed producers) {
-	if *ps == nil {
-		*ps = producers{}
-	}
-	maps.Copy(*ps, changed)
 	for id, p := range changed {
 		if len(p.Batches) == 0 && !p.transactional() {
 			delete(*ps, id)
+		} else {
+			put(ps, id, p)
 		}
 	}
 }
@@ -100,24 +91,4 @@ func (ps producers) marker(id kafka.ProducerID, commit bool, now kafka.Timestamp
 		who.Epoch = p.Epoch
 	}
 	return batch.BuildMarker(who, batch.Marker{Commit: commit}, now)
-}
-
-func encodeProducersCommand(ps producers) []byte {
-	b, err := json.Marshal(ps)
-	if err != nil {
-		panic("BUG: producers do not encode: " + err.Error())
-	}
-	return append([]byte{commandByte, producersCommandVersion, byte(cmdSetProducers)}, b...)
-}
-
-func isProducersCommand(d []byte) bool {
-	return len(d) > 3 && d[1] == producersCommandVersion && commandKind(d[2]) == cmdSetProducers
-}
-
-func decodeProducersCommand(e *wal.Entry) command {
-	c := command{Kind: cmdSetProducers}
-	if err := json.Unmarshal(e.Data[3:], &c.Producers); err != nil {
-		panic(fmt.Sprintf("BUG: entry %d has invalid producers: %v", e.Index, err))
-	}
-	return c
 }

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"bytes"
-	"encoding/json"
 	"slices"
 	"strconv"
 
@@ -37,10 +36,7 @@ type encodedProducer struct {
 }
 
 func encodeProducer(id kafka.ProducerID, p *producer) encodedProducer {
-	value, err := json.Marshal(p)
-	if err != nil {
-		panic("BUG: a producer does not encode: " + err.Error())
-	}
+	value := mustJSON(p)
 	text := strconv.AppendInt(append(make([]byte, 0, len(value)+24), '"'), int64(id), 10)
 	return encodedProducer{id, p, append(append(text, `":`...), value...), p.transactional()}
 }
@@ -123,9 +119,9 @@ func encoderOf(c *checkpoint) func() []byte {
 	return func() []byte { return e.encode(c) }
 }
 
-// worthACheckpoint returns how many bytes of batches make up for writing this replica's producers.
-func (r *Replica) worthACheckpoint() int64 {
-	return int64(len(r.log.end.Producers)) * encodedProducerBytes * flushPerCheckpoint
+// worthACheckpoint returns how many bytes of batches make up for writing the producers.
+func (ps producers) worthACheckpoint() int64 {
+	return int64(len(ps)) * encodedProducerBytes * flushPerCheckpoint
 }
 
 // shareWith replaces producers by equal ones of another state. The end state and the flushed one are computed

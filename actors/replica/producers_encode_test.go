@@ -33,7 +33,7 @@ func TestCheckpointEncoderMatchesEncodingJSON(t *testing.T) {
 				s.Producers = nil
 			}
 		}
-		c := newCheckpoint(s, wal.Position{Index: wal.Index(round)}, confOf([]wal.ReplicaID{1}, nil))
+		c := newCheckpoint(s, wal.Position{Index: wal.Index(round)}, confOf([]wal.ReplicaID{1}))
 		got := e.encode(c)
 		if want := c.encode(); !bytes.Equal(got, want) {
 			t.Fatalf("round %d:\n got %s\nwant %s", round, got, want)

@@ -19,45 +19,30 @@ const fewProducers = 100
 const tooManyProducers = "the broker has no memory for more producer ids until idle ones expire; reuse producers, " +
 	"or " + budget.Remedy
 
-// reservedProducers has the user of each producer that this replica admitted from the node's reserve. Only the reserve
-// has shares: the log does not name users, so followers cannot tell who has filled their memory.
-type reservedProducers map[kafka.ProducerID]string
-
-func (rp *reservedProducers) add(pool *budget.Pool, id kafka.ProducerID, user string) {
-	if *rp == nil {
-		*rp = reservedProducers{}
-	}
-	if _, again := (*rp)[id]; !again {
-		(*rp)[id] = user
-		pool.Add(user, producerBytes)
-	}
+// producerMemory is a replica's part of the node's memory for producers.
+type producerMemory struct {
+	// reserved has the user of each producer that this replica admitted from the node's reserve. Only the reserve
+	// has shares: the log does not name users, so followers cannot tell who has filled their memory.
+	reserved map[kafka.ProducerID]string
+	counted  int // how many it has added to the node's usage
 }
 
-// release returns the memory of the producers that are no longer known.
-func (rp *reservedProducers) release(pool *budget.Pool, known producers) {
-	for id, user := range *rp {
-		if known[id] == nil {
-			delete(*rp, id)
-			pool.Add(user, -producerBytes)
+// count brings the node's usage up to date, and returns the memory of the producers that are no longer known.
+func (pm *producerMemory) count(node *actors.Node, known producers) {
+	if len(known) < max(pm.counted, len(pm.reserved)) {
+		for id, user := range pm.reserved {
+			if known[id] == nil {
+				delete(pm.reserved, id)
+				node.Usage.ProducerReserve.Add(user, -producerBytes)
+			}
+		}
+		if len(pm.reserved) == 0 {
+			pm.reserved = nil
 		}
 	}
-	if len(*rp) == 0 {
-		*rp = nil
-	}
-}
-
-// countProducers brings this replica's part of the node's usage up to date.
-func (r *Replica) countProducers() {
-	held, known := int64(r.flush.producers)*producerBytes, r.log.end.Producers
-	if r.closing {
-		known = nil
-	}
-	n := len(known)
-	if n < max(int(r.flush.producers), len(r.reserved)) {
-		r.reserved.release(&r.o.Node.Usage.ProducerReserve, known)
-	}
-	r.o.Node.Usage.Producers.Update(&held, int64(n)*producerBytes)
-	r.flush.producers = int32(n)
+	held := int64(pm.counted) * producerBytes
+	node.Usage.Producers.Update(&held, int64(len(known))*producerBytes)
+	pm.counted = len(known)
 }
 
 // addsProducer reports whether a batch needs memory for its producer. Markers and coordinators' records end or continue
@@ -78,25 +63,28 @@ func producerLimit(known producers, b budget.Budget) int64 {
 
 // admitsProducer reports whether there is memory for a batch's producer. Only a leader asks, before it proposes:
 // followers store whatever is in the log.
-func (r *Replica) admitsProducer(m *message.AppendBatch) bool {
-	known, usage, b := r.log.end.Producers, &r.o.Node.Usage, r.o.Node.Budget
+func admitsProducer(node *actors.Node, known producers, m *message.AppendBatch) bool {
+	usage, b := &node.Usage, node.Budget
 	return !addsProducer(known, m) ||
 		m.User != "" && usage.ProducerReserve.Room(m.User, budget.Reserve(b.Producers())) >= producerBytes ||
 		usage.Producers.Admit(producerBytes, producerLimit(known, b))
 }
 
-// chargeProducer is called before a batch is appended. A new producer beyond the limit counts against its user.
-func (r *Replica) chargeProducer(m *message.AppendBatch) {
-	known, usage, b := r.log.end.Producers, &r.o.Node.Usage, r.o.Node.Budget
-	if m.User != "" && addsProducer(known, m) && usage.Producers.Used()+producerBytes > producerLimit(known, b) {
-		r.reserved.add(&usage.ProducerReserve, m.Header.ProducerID, m.User)
+// charge is called before a batch is appended. A new producer beyond the limit counts against its user.
+func (pm *producerMemory) charge(node *actors.Node, known producers, m *message.AppendBatch) {
+	usage, id := &node.Usage, m.Header.ProducerID
+	if m.User == "" || !addsProducer(known, m) || usage.Producers.Used()+producerBytes <= producerLimit(known, node.Budget) {
+		return
+	}
+	if _, again := pm.reserved[id]; !again {
+		put(&pm.reserved, id, m.User)
+		usage.ProducerReserve.Add(m.User, producerBytes)
 	}
 }
 
-// producerExpiration returns how long silent producers are remembered. When the node's memory for them runs
+// producerExpiration returns how long n silent producers are remembered. When the node's memory for them runs
 // short, partitions with many keep them only as long as a retry may come.
-func (r *Replica) producerExpiration() time.Duration {
-	n, node := len(r.log.end.Producers), r.o.Node
+func producerExpiration(node *actors.Node, n int) time.Duration {
 	keep := keepProducers(node.Config().ProducerIDExpiration, n)
 	if p := producerPressure(node); p > 1 || p > 0 && n >= fewProducers {
 		return min(keep, longRetry)

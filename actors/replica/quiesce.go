@@ -23,7 +23,7 @@ func (r *Replica) Calm() bool {
 		if p.Learner || p.ID == r.self() {
 			continue
 		}
-		if in := r.isr.has(p.ID); in != (r.o.Node.Link(p.ID) != nil) {
+		if in := slices.Contains(r.isr.members, p.ID); in != (r.o.Node.Link(p.ID) != nil) {
 			return false
 		}
 	}
@@ -43,7 +43,7 @@ func (r *Replica) dropsAtOnce(id wal.ReplicaID) bool {
 func (r *Replica) Woken() {
 	r.now = r.o.Node.Env.Clock.Now()
 	if r.g.Leading() {
-		r.isr.stayed(r)
+		r.isr.stayed(r.self(), mark{r.log.last(), r.now})
 	}
 }
 
@@ -51,7 +51,8 @@ func (r *Replica) Woken() {
 // time to pass. Waiting fetches of consumers do not count: a consumer of thousands of idle partitions would
 // have all of them ticked.
 func (r *Replica) resting() bool {
-	return r.g.Dormant() && !r.mirror.busy() && !slices.ContainsFunc(r.parked, func(f *parkedFetch) bool { return !f.m.Withdrawn }) && len(r.waiters)+len(r.deletes)+len(r.lookups)+len(r.barriers.asked)+len(r.verifying) == 0 && r.copy == nil && (!r.repairs.Any() || !r.repairs.Repairing(r.repairView())) && !r.flush.busy && !r.closing
+	requests := len(r.appends.waiters) + len(r.appends.verifying) + len(r.deletes) + len(r.lookups.waiting) + len(r.barriers.asked)
+	return r.g.Dormant() && requests == 0 && r.copy == nil && !r.flush.busy && !r.closing && !r.parked.needTicks() && !r.view().busy
 }
 
 // keepTime tells the broker whether this replica needs ticks, or none until something is due.
@@ -66,7 +67,7 @@ func (r *Replica) keepTime(ctx actor.Context) {
 		tick = true
 	case *message.DiskState, *message.ConfigChanged, *message.SegmentWritten, *message.SegmentsCleaned,
 		*message.IndexRestored, *message.TierTaskDone:
-		changed, r.swept = true, false
+		changed, r.retention.swept = true, false
 	}
 	switch {
 	case !r.rests && !tick:
@@ -79,7 +80,7 @@ func (r *Replica) keepTime(ctx actor.Context) {
 		if r.log.first <= r.log.flushedTo.Index { // or 10,000 idle replicas would keep gigabytes for nobody
 			r.compact()
 		}
-		due := r.nextDue()
+		due := r.nextDue(r.view())
 		written := !r.g.Release()
 		if written {
 			due = min(due, retryRest)
@@ -87,9 +88,9 @@ func (r *Replica) keepTime(ctx actor.Context) {
 		r.rest(ctx, due, written)
 	case changed: // a tick finds what is due now
 		r.rest(ctx, 0, false)
-	case r.restsLong && r.polls():
+	case r.restsLong && r.polls(r.view()):
 		r.now = r.o.Node.Env.Clock.Now()
-		r.rest(ctx, r.nextDue(), false)
+		r.rest(ctx, r.nextDue(r.view()), false)
 	}
 }
 

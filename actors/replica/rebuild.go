@@ -68,7 +68,7 @@ func (r *Rebuilt) Checkpoint(last wal.Position, end int64, voters []wal.ReplicaI
 	r.state.NextOffset = kafka.Offset(end)
 	r.state.applyCommand(command{Kind: cmdRoll})
 	r.state.dropEpochs()
-	return newCheckpoint(r.state, last, confOf(voters, nil)).encode()
+	return newCheckpoint(r.state, last, confOf(voters)).encode()
 }
 
 // Mirror gives the log its topic's mirror state, which may be nil, since the old checkpoint may be lost. A state that

@@ -13,18 +13,18 @@ import (
 
 // remoteEnd returns the offset below which reads go to the object store. It follows the committed local start, which
 // rises before any segment is deleted. So a read that finds its segment gone knows by then where the records are.
-func (r *Replica) remoteEnd() kafka.Offset {
+func (v reader) remoteEnd() kafka.Offset {
 	// A node without a store deletes no uploaded segment, but has only placeholders for adopted records.
-	if r.o.Node.RemoteReader == nil && (r.log.tier() == nil || r.lossTerm() == 0) {
-		return r.log.localStart()
+	if v.o.Node.RemoteReader == nil && (v.log.tier() == nil || v.lossTerm() == 0) {
+		return v.log.localStart()
 	}
-	return max(r.log.localStart(), kafka.Offset(r.log.tier().Value().LocalStart))
+	return max(v.log.localStart(), kafka.Offset(v.log.tier().Value().LocalStart))
 }
 
 // skipRemoteHole returns the first offset at or after o that may have a record. Objects of a log that was once
 // compacted may end without any.
-func (r *Replica) skipRemoteHole(o kafka.Offset) kafka.Offset {
-	if list := r.log.remote(); len(list) > 0 && int64(o) >= remote.End(list) {
+func (v reader) skipRemoteHole(o kafka.Offset) kafka.Offset {
+	if list := v.log.remote(); len(list) > 0 && int64(o) >= remote.End(list) {
 		return max(o, kafka.Offset(list[len(list)-1].Next))
 	}
 	return o
@@ -32,20 +32,20 @@ func (r *Replica) skipRemoteHole(o kafka.Offset) kafka.Offset {
 
 // planRemote names the objects that answer a fetch. If there are none, or this node cannot read them, the error is a
 // retriable one: the records exist, and must not be skipped.
-func (r *Replica) planRemote(m *message.Fetch, reply *message.FetchReply, from, limit kafka.Offset) {
-	list := r.log.remote()
+func (v reader) planRemote(m *message.Fetch, reply *message.FetchReply, from, limit kafka.Offset) {
+	list := v.log.remote()
 	list = list[remote.Find(list, int64(from)):]
-	if len(list) == 0 || list[0].Base > int64(from) || r.o.Node.RemoteReader == nil {
+	if len(list) == 0 || list[0].Base > int64(from) || v.o.Node.RemoteReader == nil {
 		reply.Reason = kerror.KafkaStorageError
 		return
 	}
-	reply.Remote = &message.RemoteRange{Group: r.o.Group, Objects: list, From: int64(from),
+	reply.Remote = &message.RemoteRange{Group: v.o.Group, Objects: list, From: int64(from),
 		To: min(int64(limit), list[len(list)-1].Next), ReadCommitted: m.ReadCommitted}
 }
 
 // remoteOnly returns the objects from an offset on that have records which segments may not have.
-func (r *Replica) remoteOnly(from int64) []remote.Object {
-	list, end := r.log.remote(), int64(r.remoteEnd())
+func (v reader) remoteOnly(from int64) []remote.Object {
+	list, end := v.log.remote(), int64(v.remoteEnd())
 	if from >= end {
 		return nil
 	}
@@ -54,18 +54,18 @@ func (r *Replica) remoteOnly(from int64) []remote.Object {
 
 // searchRemote has the remote reader search the first object that may have a timestamp, and reports whether there is
 // one. If not, next is where the search continues.
-func (r *Replica) searchRemote(ctx actor.Context, m *message.ListOffsets, from, want int64) (next int64, asked bool) {
+func (ls *lookups) searchRemote(ctx actor.Context, v reader, m *message.ListOffsets, from, want int64) (next int64, asked bool) {
 	next = from
-	for _, o := range r.remoteOnly(from) {
+	for _, o := range v.remoteOnly(from) {
 		if next = o.Next; o.MaxTimestamp < want {
 			continue
 		}
-		to := r.newLookup(ctx, lookup{m: m, to: o.Next, remote: true})
-		if r.o.Node.RemoteReader == nil {
-			r.failLookup(ctx, to.Token, kerror.KafkaStorageError)
+		to := ls.newLookup(ctx, v, lookup{m: m, to: o.Next, remote: true})
+		if v.o.Node.RemoteReader == nil {
+			ls.failLookup(ctx, to.Token, kerror.KafkaStorageError)
 			return next, true
 		}
-		ctx.Send(r.o.Node.RemoteReader, &message.FindRemoteTimestamp{ReplyTo: to, Group: r.o.Group, Object: o,
+		ctx.Send(v.o.Node.RemoteReader, &message.FindRemoteTimestamp{ReplyTo: to, Group: v.o.Group, Object: o,
 			From: max(from, o.Base), Timestamp: want, Largest: m.Timestamp == askMaxTimestamp && o.Base < from})
 		return next, true
 	}
@@ -73,13 +73,13 @@ func (r *Replica) searchRemote(ctx actor.Context, m *message.ListOffsets, from, 
 }
 
 // tieredOffset answers ListOffsets for the last uploaded offset, or the first one that is not uploaded.
-func (r *Replica) tieredOffset(asked int64) (kafka.Offset, kafka.LeaderEpoch) {
-	end := kafka.Offset(r.log.tier().Value().End)
+func (v reader) tieredOffset(asked int64) (kafka.Offset, kafka.LeaderEpoch) {
+	end := kafka.Offset(v.log.tier().Value().End)
 	switch {
-	case !r.cfg.Tier.Enabled, asked == askLatestTiered && end == 0:
+	case !v.cfg.Tier.Enabled, asked == askLatestTiered && end == 0:
 		return kafka.NoOffset, kafka.NoLeaderEpoch
 	case asked == askLatestTiered:
-		return end - 1, r.log.end.epochAt(end - 1)
+		return end - 1, v.log.end.epochAt(end - 1)
 	}
-	return r.withEpoch(max(end, r.log.start))
+	return v.withEpoch(max(end, v.log.start))
 }

@@ -38,14 +38,14 @@ func (r *Replica) renew(ctx actor.Context) {
 	if leader == 0 || r.o.Node.Link(leader) == nil {
 		return
 	}
-	raw := newCheckpoint(r.log.flushed, pos, r.confAt(pos.Index)).encode()
+	raw := newCheckpoint(r.log.flushed, pos, r.log.confAt(pos.Index)).encode()
 	last, err := decodeCheckpoint(raw)
 	if err != nil {
 		panic("BUG: " + r.o.Name + ": its own checkpoint does not decode: " + err.Error())
 	}
 	r.o.Node.Env.Log.Warn("corrupt compacted segment; copying all segments from the leader",
 		"partition", r.o.Name, "leader", uint64(leader.Registration()))
-	r.tracker().RenewNotBefore(r.o.Node.Env.Clock.Now().Add(renewRest))
+	r.view().damage.RenewNotBefore(r.o.Node.Env.Clock.Now().Add(renewRest))
 	// The leader has nothing before its first entry, so it answers with that one, and the copy begins there.
 	r.copy = &copying{o: &r.o, from: leader, pos: pos, last: last, raw: raw, piece: copyBytes, renews: true, done: func(bool) {}}
 	r.stepCopy(ctx, copyStep{ask: true})
@@ -53,8 +53,10 @@ func (r *Replica) renew(ctx actor.Context) {
 
 // tickRenewal gives the copy up if clients write too much during it.
 func (r *Replica) tickRenewal(ctx actor.Context) {
-	if c := r.copy; c != nil && c.renews && c.token != 0 && r.flush.waiting.bytes > renewMost {
-		r.tracker().RenewNotBefore(r.now.Add(writtenRest))
+	if c := r.copy; c != nil && c.renews && c.token != 0 && r.log.waiting.bytes > renewMost {
+		if damage := r.view().damage; damage != nil {
+			damage.RenewNotBefore(r.now.Add(writtenRest))
+		}
 		r.stepCopy(ctx, c.abort("too many writes during the copy"))
 	}
 }

@@ -13,9 +13,6 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/raftgroup"
-	"chronik/actors/replica/age"
-	"chronik/actors/replica/corruption"
-	"chronik/actors/replica/tierleader"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/raftnode"
@@ -60,6 +57,13 @@ type kept struct {
 	Incarnation           uint64
 	Target                []wal.ReplicaID
 	FlushBytes, KeepBytes int64
+	Tokens                uint64 // counts its requests to other actors
+}
+
+// request returns the reply address for another request.
+func (o *kept) request(ctx actor.Context) message.ReplyTo {
+	o.Tokens++
+	return message.ReplyTo{PID: ctx.Self(), Token: o.Tokens}
 }
 
 // Replica is the actor.
@@ -71,43 +75,25 @@ type Replica struct {
 	cfg  *config.Topic
 	now  time.Time
 
-	queue       []*pendingAppend // proposed, not yet seen in the log, in order
-	held        *heldBack        // nil: nothing
-	waiters     []*pendingAppend // in the log, by index, waiting for their acknowledgement
-	ahead       int64            // on a leader: bytes of batches in both that are not applied
-	durable     wal.Position     // the log is on this disk up to here
-	parked      []*parkedFetch
-	deletes     []pendingDelete
-	isr         inSync
-	pos         wal.Position // of the newest applied entry
-	conf        *pb.ConfState
-	confs       []confAt // configurations that are not in segments yet, and the newest that is
-	target      *target  // nil until it leads towards one
-	flush       flushing
-	cleaning    cleaning
-	repairs     *corruption.Tracker // nil: nothing to track
-	copy        *copying            // from the leader's segments; nil: not needed
-	lookups     map[uint64]lookup   // requests that wait for the segment reader
-	nextLookup  uint64
-	barriers    barriers
-	stable      stable
-	verifying   map[kafka.ProducerID]*verification
-	unseen      map[kafka.ProducerID]unseen
-	reserved    reservedProducers
-	confirmed   bool // the first entry of this leader's own term is applied
-	diskFull    bool
-	quickSweeps uint8 // how many are left since the disk was full
-	closing     bool
-	gone        bool // its data is being deleted
-	rests       bool // the broker was told that no ticks are needed
-	restsLong   bool // for more than retryRest
-	swept       bool // retention has seen the present log and configs
-	lastSweep   time.Time
-	lastExpiry  time.Time // of silent producers
-	ages        age.Tracker
-	tiering     *tierleader.Leader
-	capture     *capture // nil unless a restore point is being taken
-	mirror      *mirror  // nil unless the metadata or the log have a mirror state
+	appends   appender
+	parked    parkedFetches
+	lookups   lookups
+	deletes   pendingDeletes
+	barriers  barriers
+	isr       inSync
+	target    *target // nil until it leads towards one
+	flush     flushing
+	retention retention
+	cleaning  cleaning
+	copy      *copying  // from the leader's segments; nil: not needed
+	features  *features // nil for a plain partition
+
+	confirmed bool // the first entry of this leader's own term is applied
+	diskFull  bool
+	closing   bool
+	gone      bool // its data is being deleted
+	rests     bool // the broker was told that no ticks are needed
+	restsLong bool // for more than retryRest
 }
 
 // ErrIncomplete is returned by New if entries that were on disk are gone: a manifest does not verify, for example.
@@ -123,16 +109,17 @@ func New(o Options) (func() actor.Actor, error) {
 		return nil, err
 	}
 	r.configure(o.Configs)
-	if o.Mirror != nil {
-		r.useMirror().want = *o.Mirror
-		if start.HardState.Term == 0 { // this saves a new mirror a second election
-			start.HardState.Term = o.Mirror.Term
-		}
+	if o.Mirror != nil && start.HardState.Term == 0 { // this saves a new mirror a second election
+		start.HardState.Term = o.Mirror.Term
 	}
 	r.g, err = raftgroup.New(raftgroup.Config{Node: o.Node, Group: o.Birth.Group, Name: o.Birth.Name, Self: r.self(), Start: start,
 		Restored: o.Restored, Incarnation: o.Incarnation, First: o.First, Deferred: o.Deferred}, r)
 	if err != nil {
 		return nil, err
+	}
+	r.log.raft, r.appends.raft = r.g.Node(), r.g
+	if r.joinFeatures(); o.Mirror != nil {
+		r.join(mirrorSlot).(*mirror).want = *o.Mirror
 	}
 	for i := range start.Entries {
 		if e := &start.Entries[i]; deletes(e.Data) {
@@ -144,21 +131,19 @@ func New(o Options) (func() actor.Actor, error) {
 
 // restore builds the log's view from segments, checkpoint and the WAL's tail.
 func (r *Replica) restore() (raftnode.Start, error) {
-	start := raftnode.Start{Conf: confOf(r.born.Birth.Voters, nil)}
-	flushed := blank
+	start := raftnode.Start{Conf: confOf(r.born.Birth.Voters)}
+	r.log.flushed = blank
 	if s := r.born.Segments; s != nil && s.Last.Index > 0 {
 		c, err := decodeCheckpoint(s.Checkpoint)
 		if err != nil {
 			return start, err
 		}
-		flushed = c.State
+		r.log.flushed = c.State
 		r.log.segments, r.log.flushedTo, r.log.cleanedTo = s.Segments, s.Last, kafka.Offset(s.CleanedTo)
 		start.Conf = c.conf()
 	}
 	start.Base, start.Applied = r.log.flushedTo, r.log.flushedTo.Index
-	r.log.flushed, r.log.end, r.stable = flushed, flushed.clone(), stableOf(flushed)
-	r.log.first = r.log.flushedTo.Index + 1
-	r.log.high, r.log.start = flushed.NextOffset, flushed.LogStart
+	r.log.restart(start.Conf)
 	if w := r.born.Restored; w != nil {
 		start.HardState = w.HardState
 		if w.Base.Index > r.log.flushedTo.Index {
@@ -182,25 +167,17 @@ func (r *Replica) restore() (raftnode.Start, error) {
 			applyTo(r.log.end, e)
 		}
 	}
-	r.pos, r.conf = start.Base, start.Conf
-	r.confs = []confAt{{start.Base.Index, start.Conf}}
-	r.durable = wal.Position{Index: r.log.last()}
-	if n := len(start.Entries); n > 0 {
-		r.durable.Term = start.Entries[n-1].Term
-	}
+	r.appends.durable = r.log.last()
 	if s := r.born.Segments; s != nil && s.Copy != nil {
 		r.copy = takeUpCopy(&r.o, s.Copy, r.log.last())
 	}
 	return start, nil
 }
 
-func confOf(voters, learners []wal.ReplicaID) *pb.ConfState {
+func confOf(voters []wal.ReplicaID) *pb.ConfState {
 	c := &pb.ConfState{}
 	for _, v := range voters {
 		c.Voters = append(c.Voters, uint64(v))
-	}
-	for _, v := range learners {
-		c.Learners = append(c.Learners, uint64(v))
 	}
 	return c
 }
@@ -219,24 +196,24 @@ func (r *Replica) configure(overrides map[string]string) {
 // Receive implements actor.Actor.
 func (r *Replica) Receive(ctx actor.Context) {
 	r.receive(ctx)
-	if r.mirror != nil || r.log.end.Mirror != nil || forMirror(ctx.Message()) {
-		r.useMirror().drive(ctx)
+	if r.features != nil {
+		r.advanceFeatures(ctx)
 	}
-	if r.capture != nil {
-		r.advanceCapture(ctx)
-	}
-	if r.driveTier(ctx); !r.gone {
-		r.letIn(ctx)
-		r.keepTime(ctx)
-	} else {
+	if r.gone {
 		r.g.EndDivergence()
+	} else {
+		if r.appends.held != nil {
+			r.appends.letIn(ctx, r.view())
+		}
+		r.keepTime(ctx)
 	}
-	r.countBacklog()
-	r.countProducers()
+	waiting, known := r.log.waiting.bytes, r.log.end.Producers
+	if r.closing {
+		waiting, known = 0, nil
+	}
+	r.flush.countBacklog(&r.o.Node.Backlog, waiting)
+	r.appends.memory.count(r.o.Node, known)
 	r.reportSize(ctx.Message())
-	if r.repairs != nil {
-		r.forgetRemovedDamage()
-	}
 }
 
 // receive dispatches messages.
@@ -255,58 +232,43 @@ func (r *Replica) receive(ctx actor.Context) {
 	case *actor.Started:
 		r.started(ctx)
 	case *message.AppendBatch:
-		r.append(ctx, m)
+		r.appends.append(ctx, r.view(), m)
 	case *message.Fetch:
-		r.fetch(ctx, m)
+		r.parked.fetch(ctx, reader{r.view()}, m)
 	case *message.CancelFetch:
-		r.cancelFetch(m)
+		r.parked.cancel(m)
 	case *message.ListOffsets:
-		r.listOffsets(ctx, m)
+		r.lookups.listOffsets(ctx, reader{r.view()}, m)
 	case *message.ReadBarrier:
 		r.readBarrier(ctx, m)
-	case *message.Capture:
-		r.captureRequested(ctx, m)
 	case *message.VerifyTransactionReply:
-		r.verificationDone(ctx, m)
+		r.appends.verificationDone(ctx, r.view(), m)
 	case *message.TimestampFound:
-		r.timestampFound(ctx, m)
+		r.lookups.timestampFound(ctx, reader{r.view()}, m)
 	case *message.FindEpochEnd:
-		r.findEpochEnd(ctx, m)
+		reader{r.view()}.findEpochEnd(ctx, m)
 	case *message.DeleteRecords:
-		r.deleteRecords(ctx, m)
+		v := r.view()
+		r.appends.command(ctx, v, r.deletes.add(ctx, v, m)...)
 	case *message.DescribeReplica:
 		r.describe(ctx, m)
-	case *message.DescribeTier:
-		r.describeTier(ctx, m)
 	case *message.Tick:
 		r.tick(ctx, m)
 	case *message.SegmentWritten:
 		r.segmentWritten(ctx, m)
-	case *message.SegmentDamaged:
-		r.segmentDamaged(ctx, m)
-	case *message.SegmentScrubbed:
-		r.tracker().Sound(m.Segment.Base, m.Segment.Generation)
-		if !r.cfg.Compact {
-			r.repairs.Compare(ctx, r.repairView(), m)
-		}
-	case *message.SegmentMended:
-		if r.tracker().Mended(ctx, m) {
-			r.startRepair(ctx)
-		}
-	case *message.IndexRestored:
-		if r.tracker().IndexRestored(m) {
-			r.log.inSegments(&m.Result)
-		}
 	case *message.SegmentsCleaned:
-		r.cleaned(m)
+		r.cleaning.cleaned(r.view(), m)
 	case *message.ReleaseLog:
-		r.release(ctx, m)
+		r.flush.request(ctx, r.view(), m.UpTo)
 	case *message.SegmentRequest:
 		r.segmentRequest(ctx, m)
 	case *message.SegmentChunk:
-		r.chunk(ctx, m)
+		if r.notify(ctx, m); r.copy != nil { // a repair and a copy each know their own tokens
+			r.stepCopy(ctx, r.copy.chunk(m, r.cfg.Tiered()))
+		}
 	case *message.ConfigChanged:
 		r.configure(m.Configs)
+		r.joinFeatures()
 	case *message.TargetChanged:
 		r.o.Target = m.Target
 	case *message.Revived:
@@ -316,7 +278,7 @@ func (r *Replica) receive(ctx actor.Context) {
 	case *message.MetaCommandReply:
 		r.metadataAnswered(ctx, m)
 	case *message.DiskState:
-		r.diskFull, r.quickSweeps = m.Full, sweepsAfterFull
+		r.diskFull, r.retention.quickSweeps = m.Full, sweepsAfterFull
 	case *message.TransferLeadership:
 		r.g.Transfer(ctx, m.To)
 	case *message.StopReplica:
@@ -324,20 +286,22 @@ func (r *Replica) receive(ctx actor.Context) {
 		if r.copy != nil {
 			r.copy.stopAsking()
 		}
-		r.reportUnfreed()
+		r.cleaning.reportUnfreed(r.view())
+	default:
+		r.notify(ctx, m)
 	}
 }
 
 func (r *Replica) started(ctx actor.Context) {
 	r.now = r.o.Node.Env.Clock.Now()
 	r.cleaning.looked = r.o.Node.Env.Clock.Monotonic()
-	r.lastSweep, r.lastExpiry = r.now, r.now
+	r.retention.lastSweep, r.retention.lastExpiry = r.now, r.now
 	if r.copy != nil {
 		r.copy.since = r.now
 	}
 	r.g.Begin(ctx)
 	for _, d := range r.born.Damaged {
-		r.segmentDamaged(ctx, &message.SegmentDamaged{Group: r.o.Group, Damage: d})
+		r.notify(ctx, &message.SegmentDamaged{Group: r.o.Group, Damage: d})
 	}
 	r.born = nil
 }
@@ -348,29 +312,36 @@ func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 		r.g.Late()
 	}
 	r.g.Tick(ctx, m.N)
-	r.expireWaiters(ctx)
-	r.expireFetches(ctx)
-	r.expireDeletes(ctx)
-	r.expireVerifications(ctx)
+	v := r.view()
+	r.appends.expire(ctx, v)
+	r.parked.expire(ctx, reader{v})
+	r.deletes.expire(ctx, v)
+	r.appends.expireVerifications(ctx, v)
 	r.tickRenewal(ctx)
 	if r.copy != nil {
-		r.stepCopy(ctx, r.copy.tick(r.now, r.pos.Index, r.g.Role().Leader, r.g.Leading()))
+		r.stepCopy(ctx, r.copy.tick(r.now, r.log.pos.Index, r.g.Role().Leader, r.g.Leading()))
 	}
 	r.tickRevival(ctx)
-	if r.repairs.Tick(r.now) {
-		r.startRepair(ctx)
-	}
+	r.notify(ctx, m)
 	r.sweepInSync(ctx)
 	r.driveMembers(ctx)
-	if r.g.Leading() && r.now.Sub(r.lastSweep) >= r.sweepEvery() {
-		r.lastSweep, r.quickSweeps = r.now, max(r.quickSweeps, 1)-1
-		r.sweepRetention(ctx)
+	v = r.view()
+	r.appends.command(ctx, v, r.retention.tick(v)...)
+	r.flush.noRoom, v.noRoom = false, false
+	r.flush.maybeFlush(ctx, v)
+	if r.cleaning.sweepTrimmed(ctx, v) {
+		r.appends.command(ctx, v, command{Kind: cmdRoll})
 	}
-	r.flush.noRoom = false
-	r.maybeFlush(ctx)
-	r.sweepTrimmed(ctx)
-	r.reportUnfreed()
-	r.sweepCleaning(ctx)
+	r.cleaning.reportUnfreed(v)
+	r.cleaning.sweepCleaning(ctx, v)
 }
 
 func (r *Replica) epoch() kafka.LeaderEpoch { return kafka.LeaderEpoch(r.g.Role().Term) }
+
+// put adds to a map that may be nil: an idle replica has none.
+func put[M ~map[K]V, K comparable, V any](m *M, key K, value V) {
+	if *m == nil {
+		*m = M{}
+	}
+	(*m)[key] = value
+}

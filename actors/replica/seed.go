@@ -45,8 +45,13 @@ func (s *Seed) StopMirror() {
 	s.state.Mirror.stop("the mirror was restored without some of its records")
 }
 
-// Unlink makes a mirror or a fenced log an ordinary one.
-func (s *Seed) Unlink() { s.state.unlink() }
+// Unlink makes a mirror or a fenced log an ordinary one. An empty mirror state stays, since batches may still have
+// another cluster's epochs.
+func (s *Seed) Unlink() {
+	if s.state.Mirror != nil {
+		s.state.Mirror = &mirrorState{}
+	}
+}
 
 // Marker is a transaction marker, with its row if it aborts.
 type Marker struct {
@@ -60,12 +65,10 @@ func (s *Seed) EndTransactions(commits func(kafka.ProducerID) bool, epoch kafka.
 	now kafka.Timestamp) (markers []Marker) {
 	open := openOf(s.state)
 	for _, id := range s.state.Producers.ids() {
-		p := s.state.Producers[id]
-		if !p.Open {
+		if !s.state.Producers[id].Open {
 			continue
 		}
-		m := Marker{Batch: batch.BuildMarker(batch.Producer{ID: id, Epoch: p.Epoch},
-			batch.Marker{Commit: commits(id)}, now)}
+		m := Marker{Batch: s.state.Producers.marker(id, commits(id), now)}
 		batch.Stamp(m.Batch, s.state.NextOffset, epoch)
 		h, _ := batch.ParseHeader(m.Batch)
 		s.state.applyBatch(&h, m.Batch)
@@ -91,5 +94,5 @@ func (s *Seed) Checkpoint(last wal.Position, voters []wal.ReplicaID, open OpenSe
 		open.First, open.Max = kafka.NoTimestamp, kafka.NoTimestamp
 	}
 	s.state.OpenBytes, s.state.OpenFirst, s.state.OpenMax = open.Bytes, open.First, open.Max
-	return newCheckpoint(s.state, last, confOf(voters, nil)).encode()
+	return newCheckpoint(s.state, last, confOf(voters)).encode()
 }

@@ -16,13 +16,13 @@ func (r *Replica) Snapshot() ([]byte, wal.Position, *pb.ConfState, bool) {
 	if r.log.flushedTo.Index == 0 || r.closing {
 		return nil, wal.Position{}, nil, false
 	}
-	conf := r.confAt(r.log.flushedTo.Index)
+	conf := r.log.confAt(r.log.flushedTo.Index)
 	return newCheckpoint(r.log.flushed, r.log.flushedTo, conf).encode(), r.log.flushedTo, conf, true
 }
 
 // Prepare implements raftgroup.Machine.
 func (r *Replica) Prepare(from wal.ReplicaID, data []byte, pos wal.Position, done func(bool)) {
-	ctx := r.context()
+	ctx := r.g.Context()
 	retry := func(bool) { r.Prepare(from, data, pos, done) }
 	c, err := decodeCheckpoint(data)
 	if err == nil && pos.Index >= r.g.Applied() && !c.State.continues(r.log.end, r.log.high, r.o.Node.Divergences.Has(r.o.Group)) {
@@ -55,7 +55,7 @@ func (r *Replica) Prepare(from wal.ReplicaID, data []byte, pos wal.Position, don
 // room.
 func (r *Replica) makeRoom(ctx actor.Context) {
 	r.log.start = max(r.log.start, min(r.copy.last.State.LogStart, r.log.flushed.NextOffset))
-	if r.trimSegments(ctx); !r.flush.busy {
+	if r.flush.trimSegments(ctx, r.view()); !r.flush.busy {
 		r.stepCopy(ctx, copyStep{ask: true})
 	}
 }
@@ -65,45 +65,26 @@ func (r *Replica) throttled(list string) bool {
 	return list != "" && config.Throttles(list, r.o.Partition, r.o.Node.View.NodeID)
 }
 
-// chunk passes a peer's response to the repair or copy that has asked for it.
-func (r *Replica) chunk(ctx actor.Context, m *message.SegmentChunk) {
-	if r.repairs != nil {
-		taken, start := r.repairs.Chunk(ctx, r.repairView(), m)
-		if start {
-			r.startRepair(ctx)
-		}
-		if taken {
-			return
-		}
-	}
-	if r.copy != nil {
-		r.stepCopy(ctx, r.copy.chunk(m, r.cfg.Tiered()))
-	}
-}
-
 // stepCopy takes the next step of the copy, whose writes take the place of flushes.
 func (r *Replica) stepCopy(ctx actor.Context, step copyStep) {
 	switch c, m := r.copy, step.write; {
 	case step.ask:
-		r.stepCopy(ctx, c.request(ctx, &r.nextLookup))
+		r.stepCopy(ctx, c.request(ctx))
 		r.tickRenewal(ctx) // a copy that reads ahead may be writing at every tick
 		if next := c.window.ready(); next != nil {
 			r.stepCopy(ctx, c.chunk(next, r.cfg.Tiered()))
 		}
 	case step.pause:
-		c.suspend(r.now, r.pos.Index)
+		c.suspend(r.now, r.log.pos.Index)
 	case step.fail:
 		r.endCopy(false)
-		r.maybeFlush(ctx)
+		r.flush.maybeFlush(ctx, r.view())
 	case m != nil:
 		if c.ended && !c.failed {
-			m.Append.LogStart = r.keepFrom(c.last.State)
+			m.Append.LogStart = keepFrom(r.view(), c.last.State)
 		}
-		r.flush.busy = true
-		r.flush.token++
-		m.Owner, m.Incarnation, m.Token = ctx.Self(), r.o.Incarnation, r.flush.token
 		m.Throttled = r.throttled(r.cfg.FollowerThrottled)
-		ctx.Send(r.o.Node.SegmentWriter, m)
+		r.flush.write(ctx, &r.o, m)
 	}
 }
 
@@ -113,7 +94,7 @@ func (r *Replica) copied(ctx actor.Context, m *message.SegmentWritten) {
 	switch {
 	case !c.began: // the response is to a flush from before the copy, or to makeRoom
 		if m.Err == nil {
-			r.flushed(m)
+			r.flush.flushed(r.view(), m)
 			c.behind(&r.log)
 		}
 		if r.flush.trim {
@@ -131,7 +112,7 @@ func (r *Replica) copied(ctx actor.Context, m *message.SegmentWritten) {
 		r.g.Finish()
 		r.log.flushed, r.log.flushedTo = c.last.State, c.pos
 		r.log.inSegments(&m.Result)
-		r.recount()
+		r.log.waiting = r.log.amountTo(r.log.pos.Index)
 		r.o.Node.Env.Log.Info("segments copied", "partition", r.o.Name, "index", uint64(c.pos.Index), "offset", int64(c.last.State.NextOffset))
 		r.endCopy(true)
 	}
@@ -145,38 +126,40 @@ func (r *Replica) endCopy(ok bool) {
 	}
 }
 
-// segmentRequest has the segment reader answer a follower.
+// segmentRequest has the segment reader answer a follower, or a peer that compares or repairs a segment. Everything
+// that the peer can ask for is committed.
 func (r *Replica) segmentRequest(ctx actor.Context, m *message.SegmentRequest) {
-	link := r.o.Node.Link(m.From)
-	if link == nil {
+	read := &message.ReadEntries{Request: m, To: r.o.Node.Link(m.From)}
+	if read.To == nil {
 		return
 	}
 	if m.Digest {
-		ctx.Send(r.o.Node.SegmentReader, &message.ReadEntries{Request: m, To: link})
+		ctx.Send(r.o.Node.SegmentReader, read)
 		return
 	}
-	if m.Repair {
-		r.giveForRepair(ctx, m, link)
-		return
-	}
-	why := r.repairs.Withheld(r.log.segments)
-	if !r.g.Leading() {
+	v := r.view()
+	why := v.damage.Withheld(r.log.segments)
+	if !m.Repair && !v.leading {
 		why = "this node is not the partition leader"
 	}
+	// The peer has more in segments than this replica. A follower can continue with a snapshot that reaches as far.
+	if m.UpTo > r.log.flushedTo.Index && (m.Repair || why == "") {
+		r.flush.request(ctx, v, min(m.UpTo, r.log.pos.Index))
+		if m.Repair {
+			why = "the requested entries are not flushed to segments yet"
+		}
+	}
 	if why != "" {
-		ctx.Send(link, &message.SegmentChunk{Group: m.Group, Token: m.Token, Why: why})
+		ctx.Send(read.To, &message.SegmentChunk{Group: m.Group, Token: m.Token, Why: why})
 		return
 	}
-	// The follower has more in segments than this leader. It can continue with a snapshot that reaches as
-	// far.
-	if m.UpTo > r.log.flushedTo.Index {
-		r.flush.upTo = max(r.flush.upTo, min(m.UpTo, r.pos.Index))
-		r.maybeFlush(ctx)
+	if !m.Repair {
+		r.g.SnapshotMoves(m.From)
+		r.cleaning.served = r.o.Node.Env.Clock.Now()
+		read.Unpaced = r.isr.unpaced(&r.log, m)
 	}
-	r.g.SnapshotMoves(m.From)
-	r.cleaning.served = r.o.Node.Env.Clock.Now()
-	ctx.Send(r.o.Node.SegmentReader, &message.ReadEntries{Request: m, To: link, Unpaced: r.isr.unpaced(r, m),
-		Throttled: r.throttled(r.cfg.LeaderThrottled)})
+	read.Throttled = r.throttled(r.cfg.LeaderThrottled)
+	ctx.Send(r.o.Node.SegmentReader, read)
 }
 
 // Restore implements raftgroup.Machine. The log begins after the copied segments.
@@ -184,15 +167,11 @@ func (r *Replica) Restore(data []byte, pos wal.Position, conf *pb.ConfState) {
 	if _, err := decodeCheckpoint(data); err != nil || r.log.flushedTo != pos {
 		panic(fmt.Sprintf("BUG: %s: a snapshot at %d was taken over without its segments (%v)", r.o.Name, pos.Index, err))
 	}
-	ctx := r.context()
-	r.failAll(ctx)
-	r.log.first, r.log.rows = pos.Index+1, nil
-	s := r.log.flushed // the snapshot's state, except for State.Aborted
-	r.log.end, r.stable = s.clone(), stableOf(s)
-	r.log.high, r.log.start = max(r.log.high, s.NextOffset), s.LogStart
-	r.pos, r.durable, r.conf = pos, pos, conf
-	r.confs = []confAt{{pos.Index, conf}}
-	r.recount()
-	r.wakeFetches(ctx)
+	ctx := r.g.Context()
+	r.appends.failAll(ctx, r.view())
+	r.log.restart(conf) // flushed is the snapshot's state, except for State.Aborted
+	r.appends.durable = pos.Index
+	r.joinFeatures()
+	r.parked.wake(ctx, reader{r.view()}, false)
 	r.announce(ctx)
 }

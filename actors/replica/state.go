@@ -214,10 +214,6 @@ func (c checkpoint) encodeWith(ps producers, transactional bool) []byte {
 	stored := c
 	stored.State = new(*c.State)
 	stored.State.Producers = ps
-	b, err := json.Marshal(&stored)
-	if err != nil {
-		panic("BUG: a checkpoint does not encode: " + err.Error())
-	}
 	version := byte(checkpointPlain)
 	if transactional || len(c.State.Aborted) > 0 {
 		version = checkpointTransactional
@@ -231,7 +227,7 @@ func (c checkpoint) encodeWith(ps producers, transactional bool) []byte {
 	if c.State.Mirror != nil {
 		version = checkpointMirror
 	}
-	return append([]byte{version}, b...)
+	return append([]byte{version}, mustJSON(&stored)...)
 }
 
 func decodeCheckpoint(b []byte) (*checkpoint, error) {
@@ -254,4 +250,12 @@ func decodeCheckpoint(b []byte) (*checkpoint, error) {
 		c.State.AbortedTo = max(c.State.AbortedTo, c.State.Aborted[n-1].Last+1)
 	}
 	return c, nil
+}
+
+func mustJSON(v any) []byte {
+	b, err := json.Marshal(v)
+	if err != nil {
+		panic(fmt.Sprintf("BUG: %T does not encode: %v", v, err))
+	}
+	return b
 }

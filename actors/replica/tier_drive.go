@@ -18,38 +18,70 @@ import (
 	"chronik/wal/tier"
 )
 
-// driveTier is called after each message.
-func (r *Replica) driveTier(ctx actor.Context) {
-	if r.tiering == nil && !r.cfg.Tier.Enabled && r.log.end.Tier == nil {
-		return
+// tiering is the feature of a partition that is or was tiered. It carries out what package tierleader decides.
+type tiering struct {
+	leader    *tierleader.Leader // nil unless the replica leads
+	proposals *proposals
+	retention *retention
+	flush     *flushing
+}
+
+func (x *tiering) restrict(v view) limits {
+	v.adopting, v.uploads = x.adopting(&v), x.leader
+	return v.limits
+}
+
+func (x *tiering) handle(ctx actor.Context, v view, event any) outcome {
+	var lost []int64
+	switch m := event.(type) {
+	case *message.Capture:
+		if m.Stage == message.CaptureTake && !v.copying {
+			lost = m.Lost
+		}
+	case *message.DescribeTier:
+		lost = m.Lost
+		m.Send(ctx, &message.TierDescribed{Answered: message.Answered{Token: m.Token}, State: v.log.tier(),
+			LogStart: int64(v.log.start), LogEnd: int64(v.log.high)})
 	}
-	end := r.log.end
+	if x.leader != nil && len(lost) > 0 {
+		x.leader.Recheck(lost)
+	}
+	return passed
+}
+
+func (x *tiering) advance(ctx actor.Context, v view) bool {
+	x.drive(ctx, &v)
+	return x.leader != nil || v.cfg.Tier.Enabled || v.log.end.Tier != nil
+}
+
+func (x *tiering) drive(ctx actor.Context, v *view) {
+	end := v.log.end
 	tiered, resumes := end.Tier.Value().End, end.Tier.Value().SearchDue
-	used := tiered > 0 || resumes || r.cfg.Tier.Enabled && (r.o.Node.Uploader != nil || r.searchesStore())
-	if !used || !r.g.Leading() || !r.confirmed || r.closing {
-		if r.tiering != nil {
-			r.tiering.Stop()
-			r.tiering = nil
+	used := tiered > 0 || resumes || v.cfg.Tier.Enabled && (v.o.Node.Uploader != nil || searchesStore(v))
+	if !used || !v.leading || !v.confirmed || v.closing {
+		if x.leader != nil {
+			x.leader.Stop()
+			x.leader = nil
 		}
 		return
 	}
-	if r.tiering == nil {
-		r.tiering = tierleader.New(r.o.Node, r.o.Name)
-		if searches := resumes || r.searchesStore() || tiered > int64(end.NextOffset); searches || end.Tier.Value().MarkersDue {
+	if x.leader == nil {
+		x.leader = tierleader.New(v.o.Node, v.o.Name)
+		if searches := resumes || searchesStore(v) || tiered > int64(end.NextOffset); searches || end.Tier.Value().MarkersDue {
 			history, survived := &state{Epochs: slices.Clone(end.Epochs)}, int64(end.NextOffset)
 			if resumes {
 				survived = end.Tier.Survived
 			}
-			r.tiering.Adopt(tierleader.History{Tiered: tiered, End: survived, MarkersOnly: !searches,
+			x.leader.Adopt(tierleader.History{Tiered: tiered, End: survived, MarkersOnly: !searches,
 				EpochAt: func(o int64) kafka.LeaderEpoch { return history.epochAt(kafka.Offset(min(o, survived-1))) }})
 		}
 	}
-	t, node := r.tiering, r.o.Node
+	t, node := x.leader, v.o.Node
 	switch m := ctx.Message().(type) {
 	case *message.TierTaskDone:
-		p := r.tierPlan(node.View.Image())
+		p := tierPlan(v, node.View.Image())
 		t.Done(&p, m)
-		r.carryOut(ctx, p.Actions)
+		x.carryOut(ctx, v, p.Actions)
 	case *message.ConfigChanged:
 		t.Wake()
 	case *message.SegmentWritten:
@@ -61,81 +93,78 @@ func (r *Replica) driveTier(ctx actor.Context) {
 		return
 	}
 	im := node.View.Image()
-	ref, ok := im.ByGroup[r.o.Group]
+	ref, ok := im.ByGroup[v.o.Group]
 	if !ok || !im.AtLeast(cluster.Level3) {
 		t.Postpone()
 		return
 	}
 	// The replica's own configs may be older than the image, whose index the commands carry.
 	cfg, _ := config.EffectiveTopic(ref.Topic.Configs, node.Config())
-	p := r.tierPlan(im)
+	p := tierPlan(v, im)
 	if t.Due() {
-		r.now = node.Env.Clock.Now()
+		v.now = node.Env.Clock.Now()
 		t.BeginRound(&p, cfg)
-		r.carryOut(ctx, p.Actions)
-		r.sweepRetention(ctx)
-		p = r.tierPlan(im)
+		x.carryOut(ctx, v, p.Actions)
+		v.limits = x.restrict(*v) // an adoption may have begun or ended
+		x.proposals.command(ctx, v, x.retention.sweep(v)...)
+		p = tierPlan(v, im)
 		t.Roll(&p, cfg)
 	}
-	t.Step(&p, cfg, tier.Dir{Topic: ref.Topic.StoredAs(), Partition: r.o.Partition, Group: r.o.Group,
+	t.Step(&p, cfg, tier.Dir{Topic: ref.Topic.StoredAs(), Partition: v.o.Partition, Group: v.o.Group,
 		Generation: p.Tier.Value().Generation})
-	r.carryOut(ctx, p.Actions)
+	x.carryOut(ctx, v, p.Actions)
 }
 
 // tierPlan returns an empty plan for the present log.
-func (r *Replica) tierPlan(im *cluster.Image) tierleader.Plan {
-	end, flushed := r.log.end, r.log.flushed
-	l := tierleader.Log{Name: r.o.Name, Now: r.now, Image: im,
+func tierPlan(v *view, im *cluster.Image) tierleader.Plan {
+	end, flushed := v.log.end, v.log.flushed
+	l := tierleader.Log{Name: v.o.Name, Now: v.now, Image: im,
 		Tier: end.Tier, Start: int64(end.LogStart), End: int64(end.NextOffset), OpenBytes: end.OpenBytes, OpenMax: end.OpenMax,
-		CommittedStart: int64(r.log.start), LastStable: int64(r.lastStable()), High: r.log.high,
-		Segments: r.log.segments, LocalStart: int64(r.log.localStart()), Flushed: int64(flushed.NextOffset), Size: r.log.size(),
-		LossTerm: r.lossTerm(), Repaired: end.Repaired, LossEra: im.Fence().Era()}
+		CommittedStart: int64(v.log.start), LastStable: int64(v.log.lastStable()), High: v.log.high,
+		Segments: v.log.segments, LocalStart: int64(v.log.localStart()), Flushed: int64(flushed.NextOffset), Size: v.log.size(),
+		LossTerm: v.lossTerm(), Repaired: end.Repaired, LossEra: im.Fence().Era(), Aborted: flushed.legacyAborted()}
 	l.FirstOpen = func() int64 {
 		open := openOf(flushed)
 		return open.First()
 	}
-	if p := im.ByGroup[r.o.Group].Partition; p != nil && p.Revival != nil && p.Revival.Term == l.LossTerm {
+	if p := im.ByGroup[v.o.Group].Partition; p != nil && p.Revival != nil && p.Revival.Term == l.LossTerm {
 		l.LossEra = p.Revival.Era
 	}
 	for i := range l.Segments {
-		if r.repairs.OutOfService(&l.Segments[i]) {
+		if v.damage.OutOfService(&l.Segments[i]) {
 			l.OutOfService = append(l.OutOfService, l.Segments[i].Base)
 		}
-	}
-	for _, a := range flushed.Aborted {
-		l.Aborted = append(l.Aborted,
-			segment.AbortedTxn{Producer: int64(a.Producer), First: int64(a.First), Last: int64(a.Last)})
 	}
 	return tierleader.Plan{Log: l}
 }
 
 // carryOut does what the tier leader has planned.
-func (r *Replica) carryOut(ctx actor.Context, actions []tierleader.Action) {
-	end, now := r.log.end, kafka.Timestamp(r.now.UnixMilli())
+func (x *tiering) carryOut(ctx actor.Context, v *view, actions []tierleader.Action) {
+	end, now := v.log.end, kafka.Timestamp(v.now.UnixMilli())
 	roll := func() {
 		if end.OpenBytes > 0 {
-			r.command(ctx, command{Kind: cmdRoll})
+			x.proposals.command(ctx, v, command{Kind: cmdRoll})
 		}
 	}
 	mark := func(id kafka.ProducerID, commit bool) {
-		r.mirror.stopAltered(ctx, "recovery from data loss wrote a transaction marker")
-		r.appendOwn(ctx, end.Producers.marker(id, commit, now))
+		stopAltered(ctx, v, x.proposals, "recovery from data loss wrote a transaction marker")
+		x.proposals.appendOwn(ctx, v, end.Producers.marker(id, commit, now))
 	}
 	for _, action := range actions {
 		switch a := action.(type) {
 		case tierleader.Change:
-			r.command(ctx, command{Kind: cmdTier, Tier: &a.Change})
+			x.proposals.command(ctx, v, command{Kind: cmdTier, Tier: &a.Change})
 		case tierleader.AdvanceStart:
 			if kafka.Offset(a.To) > end.LogStart {
-				r.mirror.noteMissing(ctx, kafka.Offset(a.To))
+				noteMissing(ctx, v, x.proposals, kafka.Offset(a.To))
 			}
-			r.command(ctx, command{Kind: cmdAdvanceLogStart, Offset: kafka.Offset(a.To)})
+			x.proposals.command(ctx, v, command{Kind: cmdAdvanceLogStart, Offset: kafka.Offset(a.To)})
 		case tierleader.Roll:
 			roll()
 		case tierleader.Skip:
 			for int64(end.NextOffset) < a.To {
 				roll()
-				r.appendOwn(ctx, batch.BuildPlaceholder(int32(min(a.To-int64(end.NextOffset), math.MaxInt32))))
+				x.proposals.appendOwn(ctx, v, batch.BuildPlaceholder(int32(min(a.To-int64(end.NextOffset), math.MaxInt32))))
 				roll()
 			}
 		case tierleader.EndTransactions:
@@ -147,90 +176,72 @@ func (r *Replica) carryOut(ctx actor.Context, actions []tierleader.Action) {
 		case tierleader.Abort:
 			mark(a.Producer, false)
 		case tierleader.AdoptProducers:
-			for _, c := range end.Producers.adopted(a.Replaced, a.Found) {
-				r.command(ctx, c)
-			}
+			x.proposals.command(ctx, v, end.Producers.adopted(a.Replaced, a.Found)...)
 		case tierleader.Flush:
-			r.release(ctx, &message.ReleaseLog{UpTo: r.pos.Index})
+			x.flush.request(ctx, v, v.log.pos.Index)
 		case tierleader.Repair:
-			r.segmentDamaged(ctx, &message.SegmentDamaged{Group: r.o.Group, Damage: a.Damage})
+			ctx.Send(ctx.Self(), &message.SegmentDamaged{Group: v.o.Group, Damage: a.Damage})
 		case tierleader.Submit:
 			if a.Task.Adopting && a.Task.Empty {
-				r.mirror.noteMissing(ctx, kafka.Offset(a.Task.To))
+				noteMissing(ctx, v, x.proposals, kafka.Offset(a.Task.To))
 			}
-			r.nextLookup++
-			a.Task.ReplyTo = message.ReplyTo{PID: ctx.Self(), Token: r.nextLookup}
-			ctx.Send(r.o.Node.Uploader, a.Task)
+			a.Task.ReplyTo = v.o.request(ctx)
+			ctx.Send(v.o.Node.Uploader, a.Task)
 		default:
-			panic(fmt.Sprintf("BUG: %s: unknown action %T", r.o.Name, a))
+			panic(fmt.Sprintf("BUG: %s: unknown action %T", v.o.Name, a))
 		}
 	}
 }
 
-// appendOwn proposes a batch that no client waits for.
-func (r *Replica) appendOwn(ctx actor.Context, raw []byte) {
-	batch.Stamp(raw, r.log.end.NextOffset, r.epoch())
-	h, _ := batch.ParseHeader(raw)
-	r.proposeBatch(ctx, &h, raw)
-}
-
-// proposeBatch is appendOwn for a batch that has its offset and epoch.
-func (r *Replica) proposeBatch(ctx actor.Context, h *batch.Header, raw []byte) {
-	r.log.end.applyBatch(h, raw)
-	r.ahead += int64(h.Size)
-	r.queue = append(r.queue, &pendingAppend{base: h.BaseOffset})
-	r.g.Propose(ctx, raw)
-}
-
 // lossTerm returns the first term after the log may have lost records, or 0.
-func (r *Replica) lossTerm() wal.Term {
-	term := r.log.end.Repaired
+func (v *view) lossTerm() wal.Term {
+	term := v.log.end.Repaired
 	// A survivor that was the only replica has lost nothing, and stays below the revival's term.
-	p := r.o.Node.View.Image().ByGroup[r.o.Group].Partition
-	if p != nil && p.Revival != nil && p.Revival.Term <= r.g.Role().Term {
+	p := v.o.Node.View.Image().ByGroup[v.o.Group].Partition
+	if p != nil && p.Revival != nil && p.Revival.Term <= v.term {
 		term = max(term, p.Revival.Term)
 	}
 	return term
 }
 
 // searchesStore reports whether nothing was appended since such a loss, and the store is to be asked.
-func (r *Replica) searchesStore() bool {
-	node, end := r.o.Node, r.log.end
+func searchesStore(v *view) bool {
+	node, end := v.o.Node, v.log.end
 	// A repair may have lost the metadata's record of the store.
 	used := node.View.Image().ObjectStore != nil || end.Repaired > 0 && (node.Uploader != nil || end.Tier != nil)
-	if !used || !r.cfg.Tiered() {
+	if !used || !v.cfg.Tiered() {
 		return false
 	}
-	term := r.lossTerm()
+	term := v.lossTerm()
 	return term > 0 && int64(end.epochAt(end.NextOffset)) < int64(term) && end.Mirror.value().Term < term
 }
 
 // adopting reports whether the leader does not know yet where its log ends.
-func (r *Replica) adopting() bool {
-	if t := r.log.end.Tier; t != nil && (t.MarkersDue || t.SearchDue || t.End > int64(r.log.high) && r.lossTerm() > 0) {
+func (x *tiering) adopting(v *view) bool {
+	if t := v.log.end.Tier; t != nil && (t.MarkersDue || t.SearchDue || t.End > int64(v.log.high) && v.lossTerm() > 0) {
 		return true
 	}
-	if r.tiering != nil {
-		return r.tiering.Adopting()
+	if x.leader != nil {
+		return x.leader.Adopting()
 	}
-	return r.cfg.Tier.Enabled && r.g.Leading() && r.searchesStore()
+	return v.cfg.Tier.Enabled && v.leading && searchesStore(v)
 }
 
 // retained returns what total retention looks at, and its size: the objects in the guise of segments, and then the
 // segments that are not uploaded. A page counts as open, so that retention waits until it is unfolded, unless it
 // cannot be.
-func (r *Replica) retained() ([]segment.SegmentInfo, int64) {
-	s, size := r.log.end.Tier.Value(), r.log.size()
+func retained(v *view) ([]segment.SegmentInfo, int64) {
+	s, size := v.log.end.Tier.Value(), v.log.size()
 	if len(s.Objects) == 0 {
-		return r.log.segments, size
+		return v.log.segments, size
 	}
 	var all []segment.SegmentInfo
 	for _, o := range s.Objects {
-		whole := !o.IsPage() || r.o.Node.Uploader == nil || r.tiering.Unreadable(o.Next)
+		whole := !o.IsPage() || v.o.Node.Uploader == nil || v.uploads.Unreadable(o.Next)
 		all = append(all,
 			segment.SegmentInfo{NextOffset: o.Next, Bytes: o.Bytes, MaxTimestamp: o.MaxTimestamp, Sealed: whole})
 	}
-	for _, seg := range r.log.segments {
+	for _, seg := range v.log.segments {
 		if seg.Base < s.End { // its bytes must not count twice
 			size -= seg.Bytes
 			seg.Bytes = min(seg.Bytes, 1)
@@ -243,18 +254,10 @@ func (r *Replica) retained() ([]segment.SegmentInfo, int64) {
 }
 
 // tierDir returns the partition's directory, without the topic if the metadata do not have that.
-func (r *Replica) tierDir() tier.Dir {
-	dir := tier.Dir{Partition: r.o.Partition, Group: r.o.Group, Generation: r.log.end.Tier.Value().Generation}
-	if ref, ok := r.o.Node.View.Image().ByGroup[r.o.Group]; ok {
+func tierDir(v *view) tier.Dir {
+	dir := tier.Dir{Partition: v.o.Partition, Group: v.o.Group, Generation: v.log.end.Tier.Value().Generation}
+	if ref, ok := v.o.Node.View.Image().ByGroup[v.o.Group]; ok {
 		dir.Topic = ref.Topic.StoredAs()
 	}
 	return dir
-}
-
-func (r *Replica) describeTier(ctx actor.Context, m *message.DescribeTier) {
-	if r.tiering != nil && len(m.Lost) > 0 {
-		r.tiering.Recheck(m.Lost)
-	}
-	m.Send(ctx, &message.TierDescribed{Answered: message.Answered{Token: m.Token}, State: r.log.tier(),
-		LogStart: int64(r.log.start), LogEnd: int64(r.log.high)})
 }

@@ -53,17 +53,22 @@ func dropAborted(list []abortedTxn, start kafka.Offset) []abortedTxn {
 	return list[n:]
 }
 
+// legacyAborted returns Aborted in the form of rows.
+func (s *state) legacyAborted() (rows []segment.AbortedTxn) {
+	for _, a := range s.Aborted {
+		rows = append(rows, segment.AbortedTxn{Producer: int64(a.Producer), First: int64(a.First), Last: int64(a.Last)})
+	}
+	return rows
+}
+
 // transactional reports whether the state contains anything about transactions.
 func (s *state) transactional() bool {
-	if len(s.Aborted) > 0 {
-		return true
-	}
 	for _, p := range s.Producers {
 		if p.transactional() {
 			return true
 		}
 	}
-	return false
+	return len(s.Aborted) > 0
 }
 
 func (p *producer) transactional() bool { return p.Open || p.Coordinator > 0 }
@@ -123,11 +128,11 @@ func (st *stable) forget(below kafka.Offset) {
 }
 
 // lastStable returns the last stable offset: all transactions below it are decided.
-func (r *Replica) lastStable() kafka.Offset {
-	if o := kafka.Offset(r.stable.First()); o != kafka.NoOffset {
-		return min(max(o, r.log.start), r.log.high)
+func (l *partitionLog) lastStable() kafka.Offset {
+	if o := kafka.Offset(l.stable.First()); o != kafka.NoOffset {
+		return min(max(o, l.start), l.high)
 	}
-	return r.log.high
+	return l.high
 }
 
 // abortedIn returns the aborted transactions in memory that have records in a range, in the order in which

@@ -82,7 +82,7 @@ func TestStableWaitsForCommittedMarkers(t *testing.T) {
 func TestCheckpointKeepsTransactions(t *testing.T) {
 	l := newTxnLog(t)
 	encode := func() []byte {
-		return newCheckpoint(l.state, wal.Position{Index: 1, Term: 1}, confOf([]wal.ReplicaID{1}, nil)).encode()
+		return newCheckpoint(l.state, wal.Position{Index: 1, Term: 1}, confOf([]wal.ReplicaID{1})).encode()
 	}
 	same(t, "version without transactions", encode()[0], byte(checkpointPlain))
 	l.add(data(1, 0, 0), true)
@@ -199,11 +199,10 @@ func same[T comparable](t *testing.T, what string, got, want T) {
 // overtaken the first one of its transaction, so that the first can be appended when it is retried. Older
 // transactions continue in the previous epoch, with any sequence.
 func TestTransactionBeginsWithSequenceZero(t *testing.T) {
-	r := &Replica{}
-	r.log.end = newState()
+	a, v := &appender{}, &view{log: &partitionLog{end: newState()}}
 	check := func(seq kafka.Sequence, txn *message.Transaction) kerror.Code {
 		h, _ := batch.ParseHeader(data(1, 4, seq))
-		_, code := r.check(&message.AppendBatch{Header: h, Transaction: txn})
+		_, code := a.check(nil, v, &message.AppendBatch{Header: h, Transaction: txn})
 		return code
 	}
 	same(t, "the second batch of version 2", check(1, &message.Transaction{Add: true}), kerror.OutOfOrderSequenceNumber)
@@ -212,24 +211,23 @@ func TestTransactionBeginsWithSequenceZero(t *testing.T) {
 	same(t, "any of a producer without transactions", check(1, nil), kerror.None)
 	for _, refused := range []kafka.Sequence{3, 2, 5} { // by its coordinator; the lowest counts
 		h, _ := batch.ParseHeader(data(1, 4, refused))
-		r.notLetIn(&h, time.Time{})
+		a.unseen.notLetIn(nil, &h, time.Time{})
 	}
 	same(t, "what was sent behind a refused one", check(3, &message.Transaction{}), kerror.OutOfOrderSequenceNumber)
 	same(t, "the refused one again", check(2, &message.Transaction{}), kerror.None)
-	r.unseen = nil
+	a.unseen = nil
 	raw := data(1, 4, 0)
 	h, _ := batch.ParseHeader(raw)
-	r.log.end.applyBatch(&h, raw)
+	v.log.end.applyBatch(&h, raw)
 	same(t, "the second behind the first", check(1, &message.Transaction{Add: true}), kerror.None)
 }
 
 // TestRanAheadBehindTheLastSequence checks the same where sequences wrap from 2^31-1 to 0: a batch sent after
 // one that was refused must not be appended before it.
 func TestRanAheadBehindTheLastSequence(t *testing.T) {
-	r := &Replica{}
-	r.log.end = newState()
-	r.notLetIn(&batch.Header{ProducerID: 1, BaseSequence: math.MaxInt32 - 2}, time.Time{})
+	var unseen unseenBatches
+	unseen.notLetIn(nil, &batch.Header{ProducerID: 1, BaseSequence: math.MaxInt32 - 2}, time.Time{})
 	for s, ahead := range map[kafka.Sequence]bool{math.MaxInt32 - 5: false, math.MaxInt32 - 2: false, math.MaxInt32: true, 0: true, 3: true} {
-		same(t, fmt.Sprintf("sequence %d ran ahead", s), r.ranAhead(&batch.Header{ProducerID: 1, BaseSequence: s}), ahead)
+		same(t, fmt.Sprintf("sequence %d ran ahead", s), unseen.ranAhead(nil, &batch.Header{ProducerID: 1, BaseSequence: s}), ahead)
 	}
 }

@@ -28,59 +28,61 @@ type trimming struct {
 }
 
 // sweepTrimmed has such a segment sealed, and rewritten by the cleaner, which first checks that anything is left to do.
-func (r *Replica) sweepTrimmed(ctx actor.Context) {
+// It reports whether a roll is to be proposed.
+func (c *cleaning) sweepTrimmed(ctx actor.Context, v *view) (roll bool) {
 	delay := trimAfter
-	if !r.cleaning.swept {
-		r.cleaning.swept, delay = true, trimAfterStart
+	if !c.swept {
+		c.swept, delay = true, trimAfterStart
 	}
-	if len(r.log.segments) == 0 || r.log.segments[0].Base >= int64(r.log.flushed.LogStart) {
-		r.cleaning.trim = nil
-		return
+	if len(v.log.segments) == 0 || v.log.segments[0].Base >= int64(v.log.flushed.LogStart) {
+		c.trim = nil
+		return false
 	}
-	first, now := &r.log.segments[0], r.o.Node.Env.Clock.Monotonic()
-	start := int64(r.log.flushed.LogStart)
-	switch t := r.cleaning.trim; {
+	first, now := &v.log.segments[0], v.o.Node.Env.Clock.Monotonic()
+	start := int64(v.log.flushed.LogStart)
+	switch t := c.trim; {
 	case t == nil || t.base != first.Base:
-		r.cleaning.trim = &trimming{base: first.Base, due: now + delay}
-	case now < t.due && (!r.diskFull || t.below == start): // on a full disk each trim is tried at once
-	case r.cleaning.busy || r.copy != nil || r.closing || r.capture.pins():
+		c.trim = &trimming{base: first.Base, due: now + delay}
+	case now < t.due && (!v.diskFull || t.below == start): // on a full disk each trim is tried at once
+	case c.busy || v.copying || v.closing || v.pin.holds():
 	case first.Sealed:
-		t.due, t.below, r.cleaning.busy = now+trimAfter, start, true
-		ctx.Send(r.o.Node.Cleaner, &message.CleanSegments{Owner: ctx.Self(), Incarnation: r.o.Incarnation,
-			Job: segment.CleanJob{Group: r.o.Group, UpTo: first.NextOffset, Below: start}})
-	case r.g.Leading() && r.confirmed && r.log.end.OpenBytes > 0 && r.flush.waiting.urgent == 0:
+		t.due, t.below, c.busy = now+trimAfter, start, true
+		ctx.Send(v.o.Node.Cleaner, &message.CleanSegments{Owner: ctx.Self(), Incarnation: v.o.Incarnation,
+			Job: segment.CleanJob{Group: v.o.Group, UpTo: first.NextOffset, Below: start}})
+	case v.leading && v.confirmed && v.log.end.OpenBytes > 0 && v.log.waiting.urgent == 0:
 		t.due, t.below = now+time.Second, start
-		r.command(ctx, command{Kind: cmdRoll})
+		return true
 	}
+	return false
 }
 
 // reportUnfreed raises a condition while the disk is full and a trim or retention.bytes ends inside the first segment.
 // Rewriting that takes room, so the condition names the smallest trim that takes none.
-func (r *Replica) reportUnfreed() {
-	blocked := r.diskFull && !r.closing && r.cfg.Delete && !r.mirror.readOnly() && len(r.log.segments) > 0 && len(r.log.remote()) == 0
+func (c *cleaning) reportUnfreed(v *view) {
+	blocked := v.diskFull && !v.closing && v.cfg.Delete && !v.readOnly && len(v.log.segments) > 0 && len(v.log.remote()) == 0
 	if blocked {
-		first := &r.log.segments[0]
-		trimmed := first.Base < int64(r.log.start) && !first.Compacted
-		excess := r.cfg.RetentionBytes >= 0 && r.log.size() > r.cfg.RetentionBytes
-		blocked = first.NextOffset > int64(r.log.start) && (trimmed || excess)
+		first := &v.log.segments[0]
+		trimmed := first.Base < int64(v.log.start) && !first.Compacted
+		excess := v.cfg.RetentionBytes >= 0 && v.log.size() > v.cfg.RetentionBytes
+		blocked = first.NextOffset > int64(v.log.start) && (trimmed || excess)
 	}
-	all := &r.o.Node.Health.Conditions
-	if r.cleaning.blocked && !blocked {
-		all.Clear(health.ReclaimBlocked, r.o.Name)
+	all := &v.o.Node.Health.Conditions
+	if c.blocked && !blocked {
+		all.Clear(health.ReclaimBlocked, v.o.Name)
 	}
-	r.cleaning.blocked = blocked
+	c.blocked = blocked
 	if !blocked {
 		return
 	}
-	first, advice := &r.log.segments[0], remedy.Advise("free other space")
+	first, advice := &v.log.segments[0], remedy.Advise("free other space")
 	// After a rename, the replica's own name belongs to another topic.
-	if t := r.o.Node.View.Image().ByGroup[r.o.Group].Topic; t != nil && config.CheckDeletable(t.Name, t.Configs) == nil {
-		loss := fmt.Sprintf("offsets %d to %d, on all replicas", r.log.start, first.NextOffset-1)
+	if t := v.o.Node.View.Image().ByGroup[v.o.Group].Topic; t != nil && config.CheckDeletable(t.Name, t.Configs) == nil {
+		loss := fmt.Sprintf("offsets %d to %d, on all replicas", v.log.start, first.NextOffset-1)
 		advice = remedy.Advise("%s, or run %s", advice,
-			remedy.Trim.Losing(loss, t.Name, fmt.Sprint(r.o.Partition), fmt.Sprint(first.NextOffset)))
+			remedy.Trim.Losing(loss, t.Name, fmt.Sprint(v.o.Partition), fmt.Sprint(first.NextOffset)))
 	}
-	all.Raise(health.ReclaimBlocked, health.Condition{Subject: r.o.Name,
+	all.Raise(health.ReclaimBlocked, health.Condition{Subject: v.o.Name,
 		Problem: fmt.Sprintf("partition %s: a trim or retention.bytes ends inside a segment of %d bytes, which the full "+
-			"disk can only free as a whole", r.o.Name, first.Bytes),
+			"disk can only free as a whole", v.o.Name, first.Bytes),
 	}.Advise("%s", advice))
 }

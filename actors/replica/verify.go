@@ -35,15 +35,17 @@ type unseen struct {
 	since    time.Time
 }
 
+type unseenBatches map[kafka.ProducerID]unseen
+
 // unseenFor is how long that retry is awaited.
 const unseenFor = 30 * time.Second
 
 // ranAhead reports whether a batch was sent after one that was refused for now.
-func (r *Replica) ranAhead(h *batch.Header) bool {
-	if !r.followsRefused(h) {
+func (us unseenBatches) ranAhead(known producers, h *batch.Header) bool {
+	if !us.followsRefused(h) {
 		return false
 	}
-	p := r.log.end.Producers[h.ProducerID]
+	p := known[h.ProducerID]
 	if p == nil {
 		return true
 	}
@@ -52,107 +54,100 @@ func (r *Replica) ranAhead(h *batch.Header) bool {
 }
 
 // followsRefused is ranAhead, even if the producer's state would keep the order.
-func (r *Replica) followsRefused(h *batch.Header) bool {
-	u, ok := r.unseen[h.ProducerID]
+func (us unseenBatches) followsRefused(h *batch.Header) bool {
+	u, ok := us[h.ProducerID]
 	return ok && h.ProducerEpoch == u.epoch && after(h.BaseSequence, u.sequence)
 }
 
 // notLetIn records the first of a producer's refused batches.
-func (r *Replica) notLetIn(h *batch.Header, now time.Time) {
-	if r.ranAhead(h) {
-		return
+func (us *unseenBatches) notLetIn(known producers, h *batch.Header, now time.Time) {
+	if !us.ranAhead(known, h) {
+		put(us, h.ProducerID, unseen{h.ProducerEpoch, h.BaseSequence, now})
 	}
-	if r.unseen == nil {
-		r.unseen = map[kafka.ProducerID]unseen{}
-	}
-	r.unseen[h.ProducerID] = unseen{h.ProducerEpoch, h.BaseSequence, now}
 }
 
 // refuseForNow refuses a batch that mayAppend does not admit.
-func (r *Replica) refuseForNow(ctx actor.Context, m *message.AppendBatch, c kerror.Code, text string) {
+func (a *appender) refuseForNow(ctx actor.Context, v *view, m *message.AppendBatch, c kerror.Code, text string) {
 	h := &m.Header
 	comesAgain := c == kerror.NotEnoughReplicas || c == kerror.KafkaStorageError || c == kerror.ThrottlingQuotaExceeded
-	if comesAgain && h.ProducerID != kafka.NoProducer && h.BaseSequence >= 0 && r.log.end.Producers[h.ProducerID].maySkip() {
-		r.notLetIn(h, r.o.Node.Env.Clock.Now())
+	if comesAgain && h.ProducerID != kafka.NoProducer && h.BaseSequence >= 0 && v.log.end.Producers[h.ProducerID].maySkip() {
+		a.unseen.notLetIn(v.log.end.Producers, h, v.o.Node.Env.Clock.Now())
 	}
-	r.refuseAppend(ctx, m, c, text)
+	refuseAppend(ctx, v, m, c, text)
 }
 
 // verified reports whether a batch may be appended now. If not, it waits for the coordinator, or was refused.
-func (r *Replica) verified(ctx actor.Context, m *message.AppendBatch, refuse func(kerror.Code, string)) bool {
+func (a *appender) verified(ctx actor.Context, v *view, m *message.AppendBatch) bool {
 	t, id := m.Transaction, m.Header.ProducerID
 	if t == nil || !m.Header.Transactional() || m.Header.Control() {
 		return true
 	}
-	v := r.verifying[id]
-	if p := r.log.end.Producers[id]; v == nil && p != nil && p.Open && p.Epoch == m.Header.ProducerEpoch {
+	x := a.verifying[id]
+	if p := v.log.end.Producers[id]; x == nil && p != nil && p.Open && p.Epoch == m.Header.ProducerEpoch {
 		return true
 	}
-	if v != nil {
-		if m.Header.ProducerEpoch != v.epoch || len(v.waiting) >= maxUnverified {
-			refuse(kerror.NotEnoughReplicas, "the transaction is being verified")
+	if x != nil {
+		if m.Header.ProducerEpoch != x.epoch || len(x.waiting) >= maxUnverified {
+			refuseAppend(ctx, v, m, kerror.NotEnoughReplicas, "the transaction is being verified")
 			return false
 		}
-		v.waiting = append(v.waiting, m)
+		x.waiting = append(x.waiting, m)
 		return false
 	}
 	// This may be a retry of a batch that is in the log, of a transaction that has ended since. Other errors
 	// of the producer are reported only after the coordinator's.
 	h := m.Header
-	if dup, _ := r.log.end.Producers.check(&h); dup != nil {
+	if dup, _ := v.log.end.Producers.check(&h); dup != nil {
 		return true
 	}
-	r.nextLookup++
-	if r.verifying == nil {
-		r.verifying = map[kafka.ProducerID]*verification{}
-	}
-	since := r.o.Node.Env.Clock.Now() // r.now is that of the last tick, and a partition that rests has had none for a while
-	r.verifying[id] = &verification{token: r.nextLookup, epoch: m.Header.ProducerEpoch, since: since, waiting: []*message.AppendBatch{m}}
-	ref, ok := r.o.Node.View.Image().ByGroup[r.o.Group]
-	if !ok || r.o.Node.Transactions == nil {
-		r.endVerification(ctx, id, kerror.NotLeaderOrFollower)
+	to := v.o.request(ctx)
+	since := v.o.Node.Env.Clock.Now() // the view's time is that of the last tick, and a partition that rests has had none for a while
+	put(&a.verifying, id, &verification{token: to.Token, epoch: m.Header.ProducerEpoch, since: since, waiting: []*message.AppendBatch{m}})
+	ref, ok := v.o.Node.View.Image().ByGroup[v.o.Group]
+	if !ok || v.o.Node.Transactions == nil {
+		a.endVerification(ctx, v, id, kerror.NotLeaderOrFollower)
 		return false
 	}
-	ctx.Send(r.o.Node.Transactions, &message.VerifyTransaction{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: r.nextLookup}, ID: t.ID, Producer: id,
+	ctx.Send(v.o.Node.Transactions, &message.VerifyTransaction{ReplyTo: to, ID: t.ID, Producer: id,
 		Epoch: m.Header.ProducerEpoch, Topic: ref.Topic.Name, Index: ref.Partition.Index, Add: t.Add})
 	return false
 }
 
 // verificationDone handles the coordinator's response.
-func (r *Replica) verificationDone(ctx actor.Context, m *message.VerifyTransactionReply) {
-	for id, v := range r.verifying {
-		if v.token == m.Token {
-			r.endVerification(ctx, id, m.Reason)
+func (a *appender) verificationDone(ctx actor.Context, v *view, m *message.VerifyTransactionReply) {
+	for id, x := range a.verifying {
+		if x.token == m.Token {
+			a.endVerification(ctx, v, id, m.Reason)
 			return
 		}
 	}
 }
 
 // endVerification appends or refuses the batches that waited.
-func (r *Replica) endVerification(ctx actor.Context, id kafka.ProducerID, code kerror.Code) {
-	v := r.verifying[id]
-	delete(r.verifying, id)
+func (a *appender) endVerification(ctx actor.Context, v *view, id kafka.ProducerID, code kerror.Code) {
+	x := a.verifying[id]
+	delete(a.verifying, id)
 	if code != kerror.None {
-		r.notLetIn(&v.waiting[0].Header, r.o.Node.Env.Clock.Now())
+		a.unseen.notLetIn(v.log.end.Producers, &x.waiting[0].Header, v.o.Node.Env.Clock.Now())
 	}
 	again := false
-	for _, m := range v.waiting {
+	for _, m := range x.waiting {
 		// A batch that adds its partition is not refused because an earlier one found it missing.
-		again = again || code == kerror.TransactionAbortable && m.Transaction.Add && !v.waiting[0].Transaction.Add
-		if again || code == kerror.None && r.mirror.readOnly() {
-			r.appendNow(ctx, m)
+		again = again || code == kerror.TransactionAbortable && m.Transaction.Add && !x.waiting[0].Transaction.Add
+		if again || code == kerror.None && v.readOnly {
+			a.appendNow(ctx, v, m)
 			continue
 		}
 		if code == kerror.None {
-			if c, text := r.mayAppend(m); c != kerror.None {
-				r.refuseForNow(ctx, m, c, text)
+			if c, text := a.mayAppend(v, m); c != kerror.None {
+				a.refuseForNow(ctx, v, m, c, text)
 			} else {
-				r.appendVerified(ctx, m)
+				a.appendVerified(ctx, v, m)
 			}
 			continue
 		}
 		reason, text := unverified(code, m.Transaction)
-		r.refuseUnseen(ctx, m, reason, text)
+		refuseFrom(ctx, v, m, reason, text, kafka.NoOffset) // Apache Kafka has not looked at its log at this point
 	}
 }
 
@@ -177,26 +172,21 @@ func unverified(code kerror.Code, t *message.Transaction) (kerror.Code, string) 
 	return code, ""
 }
 
-// failVerifications refuses everything that waits: this replica no longer leads.
-func (r *Replica) failVerifications(ctx actor.Context) {
-	for _, id := range r.verifyingIDs() {
-		r.endVerification(ctx, id, kerror.NotLeaderOrFollower)
-	}
-}
-
 // expireVerifications gives up on coordinators that do not respond.
-func (r *Replica) expireVerifications(ctx actor.Context) {
-	for _, id := range r.verifyingIDs() {
-		if r.now.Sub(r.verifying[id].since) > 2*message.TransactionWait {
-			r.endVerification(ctx, id, kerror.RequestTimedOut)
+func (a *appender) expireVerifications(ctx actor.Context, v *view) {
+	if len(a.verifying) > 0 { // sorting allocates
+		for _, id := range slices.Sorted(maps.Keys(a.verifying)) {
+			if v.now.Sub(a.verifying[id].since) > 2*message.TransactionWait {
+				a.endVerification(ctx, v, id, kerror.RequestTimedOut)
+			}
 		}
 	}
-	maps.DeleteFunc(r.unseen, func(_ kafka.ProducerID, u unseen) bool { return r.now.Sub(u.since) > unseenFor })
+	maps.DeleteFunc(a.unseen, func(_ kafka.ProducerID, u unseen) bool { return v.now.Sub(u.since) > unseenFor })
 }
 
-func (r *Replica) verifyingIDs() []kafka.ProducerID {
-	if len(r.verifying) == 0 {
-		return nil
+// failVerifications refuses everything that waits: this replica no longer leads.
+func (a *appender) failVerifications(ctx actor.Context, v *view) {
+	for _, id := range slices.Sorted(maps.Keys(a.verifying)) {
+		a.endVerification(ctx, v, id, kerror.NotLeaderOrFollower)
 	}
-	return slices.Sorted(maps.Keys(r.verifying))
 }

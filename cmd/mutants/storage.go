@@ -64,7 +64,7 @@ var storageMutants = []mutant{
 	{"LOG", "a diverged replica is deleted when it is reassigned", "actors/broker/reconcile.go",
 		"rs.node.Divergences.Has(p.Group)", "false", divergenceTests},
 	{"LOG", "retention deletes tiered records that a repaired partition is about to adopt", "actors/replica/retention.go",
-		"|| !r.adopting()", "|| true", []string{"-count=1 -failfast -run TestDamageMatrix/repairing ./actors/actortest"}},
+		"|| !v.adopting", "|| true", []string{"-count=1 -failfast -run TestDamageMatrix/repairing ./actors/actortest"}},
 	{"LOG", "a snapshot of another history deletes a topic", "actors/metadata/machine.go",
 		"!continues(s.image(), m.image)", "s == nil", divergenceTests},
 	{"META", "an outdated leader changes the metadata", "actors/metadata/guard.go",

@@ -16,7 +16,7 @@ var validationMutants = []mutant{
 	{"VALIDATION", "a retry of a stored batch is refused", "actors/replica/append.go",
 		"if dup != nil {", "if dup != nil && m.Refusal == kerror.None {", validationScenes},
 	{"VALIDATION", "a batch overtakes one that will be retried", "actors/replica/append.go",
-		"r.refuseForNow(ctx, m, m.Refusal", "r.refuseAppend(ctx, m, m.Refusal", validationScenes},
+		"a.refuseForNow(ctx, v, m, m.Refusal", "refuseAppend(ctx, v, m, m.Refusal", validationScenes},
 	{"VALIDATION", "a stale cache refuses", "actors/registry/validation/scan.go",
 		"case !s.answer(key).fresh:", "case false:", validationScenes},
 	{"VALIDATION", "a known prefix hides the header", "protocol/batch/inspect.go",

@@ -175,15 +175,9 @@ func (t *Tracker) Sound(base int64, generation uint32) {
 
 // OutOfService reports whether most replicas have another content in a segment. t may be nil.
 func (t *Tracker) OutOfService(s *segment.SegmentInfo) bool {
-	if t == nil {
-		return false
-	}
-	for _, d := range t.damaged {
-		if len(d.from) > 0 && d.base == s.Base && d.generation == s.Generation {
-			return true
-		}
-	}
-	return false
+	return t != nil && slices.ContainsFunc(t.damaged, func(d *damaged) bool {
+		return len(d.from) > 0 && d.base == s.Base && d.generation == s.Generation
+	})
 }
 
 // Withheld returns why this replica gives no segments to others, or "" if it does. t may be nil.
@@ -279,46 +273,42 @@ func (t *Tracker) askRepair(ctx actor.Context) {
 		Token: x.token, Holes: true, Repair: true})
 }
 
-// Chunk handles a peer's response. It reports whether that was for the tracker, and whether Start is due.
-func (t *Tracker) Chunk(ctx actor.Context, v View, m *message.SegmentChunk) (taken, start bool) {
+// Chunk handles a peer's response, if that is for the tracker. It reports whether Start is due.
+func (t *Tracker) Chunk(ctx actor.Context, v View, m *message.SegmentChunk) bool {
 	if q := t.asked[m.Token]; q != nil {
 		delete(t.asked, m.Token)
-		return true, t.compared(v, q, m)
+		return t.compared(v, q, m)
 	}
-	return t.repairChunk(ctx, m), false
+	if x := t.running; x != nil && m.Token == x.token {
+		if why := t.mend(ctx, x, m); why != "" {
+			t.endRepair(why)
+		}
+	}
+	return false
 }
 
-// repairChunk handles a peer's response to a repair. It returns false if the message is for something else.
-func (t *Tracker) repairChunk(ctx actor.Context, m *message.SegmentChunk) bool {
-	x := t.running
-	if x == nil || m.Token != x.token {
-		return false
-	}
-	x.token = 0
+// mend has a peer's entries written. It returns what is wrong with them, or "".
+func (t *Tracker) mend(ctx actor.Context, x *repair, m *message.SegmentChunk) string {
 	switch {
 	case m.Why != "":
-		t.endRepair(m.Why)
-		return true
+		return m.Why
 	case m.Copied.Holes != nil || len(m.Copied.Entries) == 0:
 		x.d.compacted = m.Copied.Holes != nil
-		t.endRepair("the peer has no intact copy")
-		return true
+		return "the peer has no intact copy"
 	}
 	mend := segment.Mend{Group: t.o.Group, Base: x.seg.Base, Generation: x.seg.Generation, At: x.at, Pos: x.pos, Entries: m.Copied.Entries, Other: len(x.d.from) > 0}
 	for i := range m.Copied.Entries {
 		if why := x.accept(&m.Copied.Entries[i]); why != "" {
-			t.endRepair(why)
-			return true
+			return why
 		}
 	}
 	if x.at == x.seg.Rows && (x.pos != x.seg.Bytes || x.offset != x.seg.NextOffset) {
-		t.endRepair(fmt.Sprintf("the peer's segment ends at offset %d after %d bytes", x.offset, x.pos))
-		return true
+		return fmt.Sprintf("the peer's segment ends at offset %d after %d bytes", x.offset, x.pos)
 	}
 	*t.o.Tokens++
 	x.token, x.since = *t.o.Tokens, t.o.Node.Env.Clock.Now()
 	ctx.Send(t.o.Node.SegmentWriter, &message.MendSegment{Owner: ctx.Self(), Incarnation: t.o.Incarnation, Token: x.token, Mend: mend})
-	return true
+	return ""
 }
 
 // accept checks that an entry is the next one, and undamaged. It returns what is wrong, or "".
@@ -368,9 +358,9 @@ func (t *Tracker) endRepair(why string) {
 	t.running = nil
 }
 
-// Tick gives up on a silent peer. It reports whether Start is due. t may be nil.
+// Tick gives up on a silent peer. It reports whether Start is due.
 func (t *Tracker) Tick(now time.Time) bool {
-	if t != nil && t.running != nil && now.Sub(t.running.since) > responseTimeout {
+	if t.running != nil && now.Sub(t.running.since) > responseTimeout {
 		t.endRepair("no response")
 	}
 	return t.Any()
