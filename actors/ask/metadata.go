@@ -32,13 +32,15 @@ func (b *Box) Command(c message.MetaCommand, timeout time.Duration, done func(*m
 func Propose[C any](b *Box, kind message.CommandKind, body C, timeout time.Duration,
 	done func(json.RawMessage, error)) Handle {
 	command := message.MetaCommand{Kind: kind, Body: must.JSON(body)}
-	return b.Command(command, timeout, func(reply *message.MetaCommandReply) {
-		if reply.Reason != kerror.None {
-			done(nil, extension.ErrorFor(reply.Reason, reply.Message))
-			return
-		}
-		done(reply.Body, nil)
-	})
+	return b.Command(command, timeout, func(reply *message.MetaCommandReply) { done(reply.Body, ErrorOf(reply)) })
+}
+
+// ErrorOf returns nil, or the *extension.Error of a command that has failed as a whole.
+func ErrorOf(reply *message.MetaCommandReply) error {
+	if reply.Reason == kerror.None {
+		return nil
+	}
+	return extension.ErrorFor(reply.Reason, reply.Message)
 }
 
 // CatchUp reports whether this node has applied all metadata that was committed when it asked.

@@ -9,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
 	"chronik/actors/link/kafkaclient"
@@ -31,7 +32,7 @@ type service struct {
 	runners  map[string]*runner
 	attempts attempts
 	monitor  *monitor
-	stopTick func()
+	ticking  ask.Handle
 
 	calls  int                   // admin calls under way
 	probes []*kafkaclient.Client // their connections
@@ -39,30 +40,25 @@ type service struct {
 
 // New returns the producer of a node's link actor, which is to be spawned as Node.ClusterLinks.
 func New(node *actors.Node) func() actor.Actor {
-	s := &service{host: &host{node: node, box: &mailbox{pending: map[uint64]func(any){}}},
-		runners: map[string]*runner{}, monitor: newMonitor(node), stopTick: func() {}}
+	s := &service{host: &host{node: node, box: node.NewBox()}, runners: map[string]*runner{}, monitor: newMonitor(node)}
 	if network, ok := node.Env.Network.(env.MeteredNetwork); ok {
-		s.box.responses = network.NewFrameMemory(node.Budget.Mirrors() / 4)
+		s.responses = network.NewFrameMemory(node.Budget.Mirrors() / 4)
 	}
 	return func() actor.Actor { return s }
 }
 
 // Receive implements actor.Actor.
 func (s *service) Receive(ctx actor.Context) {
-	s.box.ctx = ctx
+	s.box.Receive(ctx)
 	switch m := ctx.Message().(type) {
 	case *message.LinksChanged:
 		s.tick()
-	case *timerFired:
-		m.run()
 	case *kafkaclient.Event:
 		m.Run()
 	case *peerlink.Request:
 		m.Serve(ctx, peerlink.ClusterLinks.With(s.serve))
-	case message.Reply:
-		s.box.deliver(m.ReplyToken(), m)
 	case *actor.Stopping:
-		s.stopTick()
+		s.ticking.Cancel()
 		s.stopRunners()
 		for _, c := range s.probes {
 			c.Close()
@@ -71,7 +67,7 @@ func (s *service) Receive(ctx actor.Context) {
 }
 
 func (s *service) tick() {
-	s.stopTick()
+	s.ticking.Cancel()
 	s.reconcile()
 	next, runners := idleTick, s.sortedRunners()
 	for _, r := range runners {
@@ -82,7 +78,7 @@ func (s *service) tick() {
 	}
 	s.monitor.update(runners)
 	if s.image().HasLinkWork() {
-		s.stopTick = s.post(next, s.tick)
+		s.ticking = s.box.After(next, s.tick)
 	}
 }
 

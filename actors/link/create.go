@@ -134,7 +134,7 @@ func (k *creation) preview(c *kafkaclient.Client, done func(error)) {
 	for _, earlier := range k.image().Legacies(l.SourceID) {
 		l.Inherit(k.image(), earlier)
 	}
-	linksync.Preview(linksync.Options{Node: k.node, Client: c, Link: &l, Host: k.host}, func(items checklist.List, err error) {
+	linksync.Preview(linksync.Options{Node: k.node, Client: c, Link: &l, Box: k.box, CallNode: k.callSync}, func(items checklist.List, err error) {
 		k.synced = items
 		if err != nil {
 			k.synced.Add(checklist.Copy.Of("preview", "%v", err))

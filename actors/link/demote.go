@@ -95,7 +95,7 @@ func (s *service) withSource(r *runner, topics string, done func(error),
 				switch {
 				case err != nil:
 					finish(err)
-				case r.closed:
+				case r.box.Closed():
 					finish(fmt.Errorf("link %s was changed meanwhile; try again", r.name))
 				default:
 					found = slices.DeleteFunc(found, func(x *sourceTopic) bool { return !pattern.MatchString(x.Name) })

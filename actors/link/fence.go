@@ -137,7 +137,7 @@ func releaseSource(r *runner, ts topics, done func(error)) {
 	sequence(func(err error) {
 		switch {
 		case err == nil: // a forwarded batch that meets the ACL would fail for good
-			r.After(settleTime, func() { done(nil) })
+			r.box.After(settleTime, func() { done(nil) })
 		case errors.Is(err, kafkaclient.ErrDenied): // then the fence was probably refused too
 			topicACLs(r.client, func(existing []acl.ACL, unknown error) {
 				exists := func(a acl.ACL) bool { return slices.Contains(existing, a) }

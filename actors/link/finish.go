@@ -124,7 +124,7 @@ func (f *finisher) settle(done func()) {
 			r.commit(c, "the old primary is read-only", func(err error) {
 				f.peerErr = cmp.Or(fenceErr, err)
 				if fenceErr != nil { // each try is an event in the source's audit log
-					r.After(retryDelay, done)
+					r.box.After(retryDelay, done)
 					return
 				}
 				done()

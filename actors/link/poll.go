@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"chronik/actors/api/admincall"
+	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
@@ -74,13 +75,15 @@ func (h *host) describeMirrors(r *pollRequest, done func([]message.MirrorReport,
 		done(nil, errors.New("the node's metadata are behind"))
 		return
 	}
-	build := func(to message.ReplyTo) any { return &message.DescribeMirrors{ReplyTo: to, Topics: r.Topics} }
-	h.Ask(h.node.Mirrors, pollTimeout, build, func(reply any) {
-		if got, ok := reply.(*message.DescribeMirrorsReply); ok {
-			done(got.Partitions, nil)
-		} else {
+	build := func(to message.ReplyTo) *message.DescribeMirrors {
+		return &message.DescribeMirrors{ReplyTo: to, Topics: r.Topics}
+	}
+	ask.For(h.box, h.node.Mirrors, pollTimeout, build, func(got *message.DescribeMirrorsReply, err error) {
+		if err != nil {
 			done(nil, errors.New("request to the mirror manager timed out"))
+			return
 		}
+		done(got.Partitions, nil)
 	})
 }
 

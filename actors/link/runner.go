@@ -34,7 +34,8 @@ type runner struct {
 }
 
 func newRunner(s *service, name string, l *cluster.ClusterLink) *runner {
-	r := &runner{host: &host{node: s.node, box: s.box}, name: name, link: l, attempts: &s.attempts}
+	h := &host{node: s.node, box: s.box.Scope(), responses: s.responses}
+	r := &runner{host: h, name: name, link: l, attempts: &s.attempts}
 	r.discovery.r, r.finisher.r = r, r
 	if l != nil {
 		r.client = r.connect(l)
@@ -44,7 +45,7 @@ func newRunner(s *service, name string, l *cluster.ClusterLink) *runner {
 }
 
 func (r *runner) close() {
-	r.closed = true
+	r.box.Close()
 	if r.link != nil {
 		r.syncs.close()
 		r.client.Close()

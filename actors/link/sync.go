@@ -38,8 +38,9 @@ type pass struct {
 var errNotCopiedYet = errors.New("the first copy has not ended")
 
 func newSyncs(r *runner) *syncs {
-	open := &host{node: r.node, box: r.box} // a closed Syncer still needs its replies
-	s := &syncs{r: r, syncer: linksync.New(linksync.Options{Node: r.node, Client: r.client, Link: r.link, Host: open})}
+	open := &host{node: r.node, box: r.box.Scope()} // a closed Syncer still needs its replies
+	s := &syncs{r: r, syncer: linksync.New(linksync.Options{Node: r.node, Client: r.client, Link: r.link,
+		Box: open.box, CallNode: open.callSync})}
 	add := func(kind string, interval time.Duration, run func(func(linksync.Result))) {
 		s.passes = append(s.passes, &pass{interval: interval, copy: run,
 			info: admincall.LinkSyncInfo{Kind: kind, Last: kafka.NoTimestamp}, err: errNotCopiedYet})
@@ -103,7 +104,7 @@ func (s *syncs) run(p *pass, done func(error)) {
 
 func (s *syncs) unlessClosed(done func(error)) func(error) {
 	return func(err error) {
-		if !s.r.closed {
+		if !s.r.box.Closed() {
 			done(err)
 		}
 	}
@@ -174,6 +175,10 @@ func (s *syncs) status() (all []admincall.LinkSyncInfo) {
 	return all
 }
 
+func (h *host) callSync(node kafka.NodeID, body json.RawMessage, done func(json.RawMessage, error)) {
+	h.call(node, 2*commandTimeout, syncCall, body, done)
+}
+
 func (h *host) serveSync(body json.RawMessage, reply func(json.RawMessage, error)) {
-	linksync.Serve(h, h.node, body, reply)
+	linksync.Serve(h.box, h.node, body, reply)
 }

@@ -9,7 +9,7 @@ import (
 	"chronik/protocol/schemaclient"
 )
 
-// coroutine runs the blocking code of package schemaclient inside the host: never at the same time, and so
+// coroutine runs the blocking code of package schemaclient inside the actor: never at the same time, and so
 // deterministically. It yields the function that starts its next request.
 type coroutine struct {
 	next    func() (func(), bool)

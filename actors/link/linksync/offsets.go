@@ -23,6 +23,7 @@ import (
 	"chronik/actors/node/health/remedy"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
+	"chronik/protocol/must"
 	"chronik/wal"
 )
 
@@ -319,8 +320,8 @@ func (p *offsetPass) store(groups []groupOffsets, topics map[string]kafka.TopicI
 	log := p.image().Topics[group.TopicName]
 	if log == nil {
 		p.loading = true
-		ensure := func(message.ReplyTo) any { return &message.EnsureTopic{Name: group.TopicName, Internal: true} }
-		p.Host.Ask(p.Node.Broker(), retryPause, ensure, func(any) { done(fmt.Errorf("waiting for %s to be created", group.TopicName)) })
+		p.Box.Context().Send(p.Node.Broker(), &message.EnsureTopic{Name: group.TopicName, Internal: true})
+		p.Box.After(retryPause, func() { done(fmt.Errorf("waiting for %s to be created", group.TopicName)) })
 		return
 	}
 	byNode := map[kafka.NodeID][]groupOffsets{}
@@ -333,12 +334,8 @@ func (p *offsetPass) store(groups []groupOffsets, topics map[string]kafka.TopicI
 		}
 	}
 	forEach(slices.Sorted(maps.Keys(byNode)), len(byNode), func(node kafka.NodeID, next func(error)) {
-		body, err := json.Marshal(storeRequest{Copy: p.copy, Topics: topics, Groups: byNode[node], Compare: true})
-		if err != nil {
-			next(err)
-			return
-		}
-		p.Host.CallNode(node, body, func(reply json.RawMessage, err error) {
+		body := must.JSON(storeRequest{Copy: p.copy, Topics: topics, Groups: byNode[node], Compare: true})
+		p.CallNode(node, body, func(reply json.RawMessage, err error) {
 			var codes []kerror.Code
 			if err != nil || json.Unmarshal(reply, &codes) != nil || len(codes) != len(byNode[node]) {
 				p.fail(fmt.Errorf("node %d: %w", node, cmp.Or(err, errors.New("invalid reply"))))

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/group"
 	"chronik/actors/link/kafkaclient"
@@ -63,8 +64,8 @@ type offset struct {
 	code kerror.Code // the source's
 }
 
-// Serve handles a Host.CallNode.
-func Serve(host Host, node *actors.Node, body json.RawMessage, reply func(json.RawMessage, error)) {
+// Serve handles an Options.CallNode.
+func Serve(box *ask.Box, node *actors.Node, body json.RawMessage, reply func(json.RawMessage, error)) {
 	var req storeRequest
 	if err := json.Unmarshal(body, &req); err != nil {
 		reply(nil, err)
@@ -73,7 +74,7 @@ func Serve(host Host, node *actors.Node, body json.RawMessage, reply func(json.R
 	codes := make([]kerror.Code, len(req.Groups))
 	all := newJoin(func(error) { reply(json.Marshal(codes)) })
 	for i, g := range req.Groups {
-		w := &groupWriter{host: host, node: node, image: node.View.Image(), request: &req, group: g.Group}
+		w := &groupWriter{box: box, node: node, image: node.View.Image(), request: &req, group: g.Group}
 		finish := all.add()
 		w.write(g.Share, g.Offsets, func(code kerror.Code) {
 			codes[i] = req.answer(code)
@@ -85,7 +86,7 @@ func Serve(host Host, node *actors.Node, body json.RawMessage, reply func(json.R
 
 // groupWriter stores one group's offsets with the local coordinator.
 type groupWriter struct {
-	host    Host
+	box     *ask.Box
 	node    *actors.Node
 	image   *cluster.Image
 	request *storeRequest
@@ -111,10 +112,10 @@ func (w *groupWriter) write(share bool, offsets []offset, done func(kerror.Code)
 }
 
 func (w *groupWriter) ask(req kmsg.Request, pass message.OffsetCopy, done func(kmsg.Response)) {
-	w.host.Ask(w.node.Groups, coordinatorTimeout, func(to message.ReplyTo) any {
+	ask.For(w.box, w.node.Groups, coordinatorTimeout, func(to message.ReplyTo) *message.GroupCall {
 		return &message.GroupCall{ReplyTo: to, Group: w.group, Request: req, Copy: &pass}
-	}, func(reply any) {
-		if r, ok := reply.(*message.GroupReply); ok {
+	}, func(r *message.GroupReply, err error) {
+		if err == nil {
 			done(r.Response)
 		} else {
 			done(group.Refuse(req, kerror.RequestTimedOut))

@@ -12,6 +12,7 @@ import (
 
 	"chronik/actors/access/audit"
 	"chronik/actors/access/gate"
+	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
 )
@@ -113,7 +114,7 @@ func (p *plan) apply(s *scope, done func(Result)) {
 			next(nil)
 			return
 		}
-		s.Host.Propose(c.kind, c.body, func(reply json.RawMessage, err error) {
+		ask.Propose(s.Box, c.kind, c.body, commandTimeout, func(reply json.RawMessage, err error) {
 			if err == nil && c.changes > 0 {
 				err = p.record(s, c, reply)
 			}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"chronik/actors/api/admincall"
+	"chronik/actors/ask"
 	"chronik/actors/env"
 	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
@@ -46,10 +47,10 @@ type registries struct {
 }
 
 func (r *registries) local(req schemaapi.Request, done func(schemaapi.Response, error)) {
-	r.Host.Ask(r.Node.Registry, registrycall.ReplyTimeout, func(to message.ReplyTo) any {
+	ask.For(r.Box, r.Node.Registry, registrycall.ReplyTimeout, func(to message.ReplyTo) *registrycall.Call {
 		return &registrycall.Call{ReplyTo: to, Request: req, Internal: true, Caller: r.subject()}
-	}, func(reply any) {
-		if got, ok := reply.(*registrycall.CallReply); ok {
+	}, func(got *registrycall.CallReply, err error) {
+		if err == nil {
 			done(got.Response, nil)
 		} else {
 			done(registrycall.ErrTimeout.Response(), nil)

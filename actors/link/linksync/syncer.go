@@ -6,33 +6,27 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
-
 	"chronik/actors"
 	"chronik/actors/access/gate"
+	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/link/checklist"
 	"chronik/actors/link/kafkaclient"
-	"chronik/actors/message"
 	"chronik/protocol/kafka"
 )
 
-// Host is the actor that a Syncer lives in. It runs each callback once, in its Receive.
-type Host interface {
-	// Ask sends a message to a local actor. The reply is nil after a timeout.
-	Ask(to *actor.PID, timeout time.Duration, build func(message.ReplyTo) any, done func(reply any))
-	// CallNode runs Serve on a node of this cluster.
-	CallNode(node kafka.NodeID, body json.RawMessage, done func(json.RawMessage, error))
-	// Propose returns a metadata command's reply once this node has applied it.
-	Propose(kind message.CommandKind, body any, done func(json.RawMessage, error))
-}
+// commandTimeout bounds a metadata command.
+const commandTimeout = 8 * time.Second
 
 // Options are what a Syncer works with. A link's new Revision needs a new Syncer.
 type Options struct {
 	Node   *actors.Node
 	Client *kafkaclient.Client
 	Link   *cluster.ClusterLink
-	Host   Host
+	// Box is of the actor that the Syncer lives in. It must stay open after Close.
+	Box *ask.Box
+	// CallNode runs Serve on a node of this cluster.
+	CallNode func(node kafka.NodeID, body json.RawMessage, done func(json.RawMessage, error))
 }
 
 // Result is the outcome of a pass.
