@@ -1,7 +1,6 @@
 package message
 
 import (
-	"encoding/json"
 	"time"
 
 	"chronik/protocol/kafka"
@@ -40,12 +39,6 @@ type BackupRequest struct {
 	// Configs replace those of the point. Partial restores what is intact, instead of failing.
 	Configs map[string]string `json:"Configs,omitempty"`
 	Partial bool              `json:"Partial,omitempty"`
-}
-
-// PeerBackup goes between the backup actors of two nodes. It needs feature level 3.
-type PeerBackup struct {
-	From wal.ReplicaID // set by the link
-	Body json.RawMessage
 }
 
 // HoldDecisions makes a transaction coordinator hold back the records that decide or complete transactions. The

@@ -75,7 +75,7 @@ var (
 
 	// BackupStep has a node do its part in a restore point.
 	BackupStep = add(Call[BackupStepRequest, *BackupStepResult]{Name: "backup-step", Level: cluster.Level3, Limit: large,
-		Server: backups, format: backupStepFormat})
+		Server: backups, Absent: "it has no object store; every node needs the same --object-store", format: backupStepFormat})
 )
 
 func autopilot(n *actors.Node) *actor.PID    { return n.Autopilot }

@@ -71,12 +71,8 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 		if to := l.local(m.Group); to != nil && l.peer().Replica != 0 {
 			ctx.Send(to, &message.TransferLeadership{To: m.To})
 		}
-	case kindDescribe, kindDescribed, kindTransaction, kindShare:
+	case kindDescribe, kindDescribed, kindTransaction, kindShare, kindBackup:
 		return l.calls.Deliver(ctx, l.peer().Replica, kind, body)
-	case kindBackup:
-		if n.Backups != nil && l.peer().Replica != 0 {
-			ctx.Send(n.Backups, &message.PeerBackup{From: l.peer().Replica, Body: bytes.Clone(body)})
-		}
 	case kindAutopilot:
 		if n.Autopilot != nil && l.peer().Replica != 0 {
 			ctx.Send(n.Autopilot, &message.PeerAutopilot{From: l.peer().Replica, Body: bytes.Clone(body)})
@@ -104,8 +100,6 @@ func (l *Link) sendCoordination(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *message.PeerShare:
 		l.send([][]byte{encodeJSON(kindShare, m)})
-	case *message.PeerBackup:
-		l.send([][]byte{{frameVersion, kindBackup}, m.Body})
 	case *message.PeerAutopilot:
 		l.send([][]byte{{frameVersion, kindAutopilot}, m.Body})
 	case *message.PeerRegistry:

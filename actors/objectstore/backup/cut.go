@@ -11,6 +11,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/objectstore/restorepoint"
+	"chronik/actors/peerlink"
 	"chronik/actors/transaction"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -27,7 +28,7 @@ type cut struct {
 	done  func(error)
 
 	nodes   map[wal.ReplicaID]kafka.NodeID
-	request *frame                          // the step under way
+	request *peerlink.BackupStepRequest     // the step under way
 	pending map[wal.ReplicaID]time.Duration // who has not finished it, and was last heard when
 	next    func()
 	holding bool
@@ -38,7 +39,7 @@ type cut struct {
 	image      *cluster.Image
 	pause      time.Duration
 	committing []kafka.ProducerID
-	uploads    map[wal.ReplicaID]*answer
+	uploads    map[wal.ReplicaID]*peerlink.BackupStepResult
 	omitted    omissions
 	config     *config.Recorded // a broker's, if there are dedicated controllers
 }
@@ -58,7 +59,7 @@ func (c *cut) sequence(steps ...func()) {
 func (c *cut) start() {
 	var first *cluster.Image
 	hold := c.node.Config().Backup.MaxHold
-	c.uploads = map[wal.ReplicaID]*answer{}
+	c.uploads = map[wal.ReplicaID]*peerlink.BackupStepResult{}
 	c.omitted.leaderless, c.omitted.failed = map[wal.GroupID]bool{}, map[wal.GroupID]string{}
 	partial := c.omitted.tolerance > tolerateNothing
 	c.sequence(
@@ -74,22 +75,24 @@ func (c *cut) start() {
 			if c.holding = first.Topics[transaction.TopicName] != nil; c.holding {
 				c.box.After(hold, func() { c.expired(hold) })
 			}
-			c.askLeaders(frame{Step: stepHold, Hold: hold}, first, transactionsTopic)
+			c.askLeaders(peerlink.BackupStepRequest{Step: stepHold, Hold: hold}, first, transactionsTopic)
 		},
-		func() { c.askLeaders(frame{Step: stepCapture}, first, offsetsTopic) },
+		func() { c.askLeaders(peerlink.BackupStepRequest{Step: stepCapture}, first, offsetsTopic) },
 		c.catchUp,
 		func() {
 			if c.image = c.node.View.Image(); renamed(first, c.image) {
 				c.end(errors.New("topics were deleted and created during the cut"))
 				return
 			}
-			c.askLeaders(frame{Step: stepCapture, Partial: partial, Lost: c.lost}, c.image, dataTopic)
+			c.askLeaders(peerlink.BackupStepRequest{Step: stepCapture, Partial: partial, Lost: c.lost}, c.image, dataTopic)
 		},
-		func() { c.askLeaders(frame{Step: stepCapture, Hold: hold}, first, transactionsTopic) },
-		func() { c.ask(frame{Step: stepRelease}, nil) },
+		func() {
+			c.askLeaders(peerlink.BackupStepRequest{Step: stepCapture, Hold: hold}, first, transactionsTopic)
+		},
+		func() { c.ask(peerlink.BackupStepRequest{Step: stepRelease}, nil) },
 		func() {
 			c.holding = false
-			c.askLeaders(frame{Step: stepCapture}, first, schemasTopic)
+			c.askLeaders(peerlink.BackupStepRequest{Step: stepCapture}, first, schemasTopic)
 		},
 		c.catchUp,
 		func() {
@@ -101,7 +104,7 @@ func (c *cut) start() {
 			im := *c.image
 			im.ProducerSkip = last.ProducerSkip
 			im.NextProducer, c.image = last.NextProducer, &im // the partitions may know newer producers
-			c.ask(frame{Step: stepUpload, Base: c.base, Partial: partial}, nil)
+			c.ask(peerlink.BackupStepRequest{Step: stepUpload, Base: c.base, Partial: partial}, nil)
 		},
 		c.uploaded,
 		func() {
@@ -129,7 +132,7 @@ func (c *cut) end(err error) {
 	}
 	c.ended = true
 	for _, to := range slices.Sorted(maps.Keys(c.nodes)) {
-		c.send(to, &frame{Attempt: c.id, Step: stepEnd})
+		c.send(to, peerlink.BackupStepRequest{Step: stepEnd})
 	}
 	c.done(err)
 }
@@ -167,7 +170,7 @@ func (c *cut) begin(im *cluster.Image) {
 			c.nodes[n.Replica] = id
 		}
 	}
-	c.ask(frame{Step: stepBegin, Point: c.point}, nil)
+	c.ask(peerlink.BackupStepRequest{Step: stepBegin, Point: c.point}, nil)
 }
 
 // leaders returns the partitions of some topics by the node that leads them, as far as this node knows.
@@ -196,7 +199,7 @@ func (c *cut) leaders(im *cluster.Image, of func(*cluster.Topic) bool) (map[wal.
 	return out, nil
 }
 
-func (c *cut) askLeaders(f frame, im *cluster.Image, of func(*cluster.Topic) bool) {
+func (c *cut) askLeaders(f peerlink.BackupStepRequest, im *cluster.Image, of func(*cluster.Topic) bool) {
 	if groups, err := c.leaders(im, of); err != nil {
 		c.end(err)
 	} else {
@@ -205,17 +208,14 @@ func (c *cut) askLeaders(f frame, im *cluster.Image, of func(*cluster.Topic) boo
 }
 
 // ask starts a step on the nodes that have groups, or on all if groups is nil.
-func (c *cut) ask(f frame, groups map[wal.ReplicaID][]wal.GroupID) {
-	if f.Attempt = c.id; c.request != nil {
-		f.Seq = c.request.Seq + 1
-	}
+func (c *cut) ask(f peerlink.BackupStepRequest, groups map[wal.ReplicaID][]wal.GroupID) {
 	c.request, c.pending = &f, map[wal.ReplicaID]time.Duration{}
 	for _, to := range slices.Sorted(maps.Keys(c.nodes)) {
 		own := f
 		if own.Groups = groups[to]; groups != nil && own.Groups == nil {
 			continue
 		}
-		if c.pending[to] = c.now(); !c.send(to, &own) {
+		if c.pending[to] = c.now(); !c.send(to, own) {
 			c.end(fmt.Errorf("node %d is disconnected", c.nodes[to]))
 			return
 		}
@@ -225,11 +225,24 @@ func (c *cut) ask(f frame, groups map[wal.ReplicaID][]wal.GroupID) {
 	}
 }
 
-func (c *cut) answered(from wal.ReplicaID, f *frame) {
-	if _, ok := c.pending[from]; !ok || c.ended || f.Attempt != c.id || f.Seq != c.request.Seq {
-		return
-	}
-	a := f.Answer
+// send reports whether there is a link to the node. A call without an answer is left to disconnected and tick.
+func (c *cut) send(to wal.ReplicaID, f peerlink.BackupStepRequest) bool {
+	step := c.request
+	f.Attempt = c.id
+	peerlink.BackupStep.Ask(c.box, c.node, to, 2*stepTimeout, f, func(a *peerlink.BackupStepResult, err error) {
+		_, awaited := c.pending[to]
+		switch {
+		case !awaited || c.ended || c.request != step || peerlink.Unanswered(err):
+		case err != nil:
+			c.end(fmt.Errorf("node %d: %w", c.nodes[to], err))
+		default:
+			c.answered(to, a)
+		}
+	})
+	return to == c.node.Self() || c.node.Link(to) != nil
+}
+
+func (c *cut) answered(from wal.ReplicaID, a *peerlink.BackupStepResult) {
 	switch {
 	case c.request.Step == stepUpload: // the other nodes finish even after an error, for the next attempt
 		c.uploads[from] = a
@@ -262,7 +275,7 @@ func (c *cut) tick() {
 			c.end(fmt.Errorf("node %d does not answer; every node needs the same --object-store", node))
 		case c.now()-c.pending[id] > stepTimeout:
 			c.end(fmt.Errorf("node %d does not answer in step %q", node, c.request.Step))
-		case c.request.Step == stepUpload && !c.send(id, c.request) && c.now()-c.pending[id] > reconnectTimeout:
+		case c.request.Step == stepUpload && !c.send(id, *c.request) && c.now()-c.pending[id] > reconnectTimeout:
 			c.end(fmt.Errorf("node %d is disconnected", node))
 		}
 	}

@@ -2,9 +2,9 @@
 // each node has one actor. It is a worker for the partitions that its node leads, and on the metadata leader also the
 // coordinator. Requests to the store run as jobs.
 //
-//   - Receives: peerlink.Request, PeerBackup, PeerChanged, and the replies to what it sends.
+//   - Receives: peerlink.Request, PeerChanged, and the replies to what it sends.
 //   - Sends: HoldDecisions to the transaction manager, ReadBarrier and Capture to replicas, MetaCommand (barriers) to
-//     the metadata replica, PeerBackup to links.
+//     the metadata replica, the call BackupStep to every node.
 //
 // # The cut
 //
@@ -43,7 +43,7 @@
 //
 // # Where to change what
 //
-//	service.go      the actor; messages between nodes
+//	service.go      the actor; the names of the steps
 //	coordinator.go  the schedule, metrics
 //	retention.go    which points expire
 //	verifier.go     scheduled verification

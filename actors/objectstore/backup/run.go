@@ -38,7 +38,7 @@ type run struct {
 	follows  string
 	key      *restorepoint.Key
 	base     []restorepoint.Blob
-	lost     map[string][]int64 // see frame
+	lost     map[string][]int64 // see peerlink.BackupStepRequest
 	attempts int
 	failure  error // of the last attempt
 	uploaded int64 // by earlier attempts
@@ -257,7 +257,7 @@ func (r *run) progress(t *admincall.BackupTask) {
 	switch c := r.cut; {
 	case r.writing:
 		t.Phase = "writing the manifest"
-	case c != nil && len(c.uploads) > 0:
+	case c != nil && c.request != nil && c.request.Step == stepUpload:
 		t.Phase, t.Total = "uploading", int64(len(c.image.ByGroup))
 		for _, a := range c.uploads {
 			t.Done, t.Uploaded = t.Done+int64(a.Partitions), t.Uploaded+a.Uploaded

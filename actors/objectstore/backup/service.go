@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"encoding/json"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -14,9 +13,6 @@ import (
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/restorepoint"
 	"chronik/actors/peerlink"
-	"chronik/protocol/config"
-	"chronik/protocol/kafka"
-	"chronik/protocol/must"
 	"chronik/wal"
 	"chronik/wal/segment"
 )
@@ -29,51 +25,15 @@ const (
 	reconnectTimeout = 10 * time.Second
 )
 
-// step is what the coordinator asks of a worker.
-type step string
-
+// The steps that the coordinator asks of a worker.
 const (
-	stepBegin   step = "begin"
-	stepHold    step = "hold"
-	stepCapture step = "capture"
-	stepRelease step = "release"
-	stepUpload  step = "upload" // repeated every tick, and answered with the progress
-	stepEnd     step = "end"    // has no answer
+	stepBegin   = "begin"
+	stepHold    = "hold"
+	stepCapture = "capture"
+	stepRelease = "release"
+	stepUpload  = "upload" // repeated every tick, and answered with the progress
+	stepEnd     = "end"    // has no answer
 )
-
-// frame is the body of a PeerBackup: a step, or with Answer its outcome.
-type frame struct {
-	Attempt uint64  `json:"Attempt"`
-	Seq     int     `json:"Seq"`
-	Step    step    `json:"Step,omitempty"`
-	Answer  *answer `json:"Answer,omitempty"`
-
-	Point  string              `json:"Point,omitempty"`
-	Groups []wal.GroupID       `json:"Groups,omitempty"`
-	Hold   time.Duration       `json:"Hold,omitempty"`
-	Base   []restorepoint.Blob `json:"Base,omitempty"` // parts to build on; later rows replace earlier ones
-	// Partial lets a capture or an upload go on without the partitions that fail. It needs feature level 4.
-	Partial bool `json:"Partial,omitempty"`
-	// Lost is message.Capture.Lost by the name of the partition. Older releases ignore it.
-	Lost map[string][]int64 `json:"Lost,omitempty"`
-}
-
-type answer struct {
-	Error string `json:"Error,omitempty"`
-	// Of stepBegin, from a broker to a dedicated controller.
-	Config *config.Recorded `json:"Config,omitempty"`
-	// Of stepRelease.
-	Held       time.Duration      `json:"Held,omitempty"`
-	Committing []kafka.ProducerID `json:"Committing,omitempty"`
-	// Of stepUpload. After an Error, Part has the partitions that succeeded.
-	Running    bool               `json:"Running,omitempty"`
-	Part       *restorepoint.Blob `json:"Part,omitempty"`
-	Partitions int                `json:"Partitions,omitempty"`
-	Bytes      int64              `json:"Bytes,omitempty"`
-	Uploaded   int64              `json:"Uploaded,omitempty"`
-	// Failed says why partitions have no row, if the upload was Partial.
-	Failed map[wal.GroupID]string `json:"Failed,omitempty"`
-}
 
 // host is what the parts of the actor share.
 type host struct {
@@ -105,16 +65,10 @@ func (s *service) Receive(ctx actor.Context) {
 	case *actor.Started:
 		s.box.Every(tickEvery, s.tick)
 	case *peerlink.Request:
-		m.Serve(ctx, peerlink.Backup.With(s.coordinator.call))
-	case *message.PeerBackup:
-		var f frame
-		switch r := s.coordinator.run; {
-		case json.Unmarshal(m.Body, &f) != nil:
-		case f.Answer == nil:
-			s.worker.handle(m.From, &f)
-		case r != nil && r.cut != nil:
-			r.cut.answered(m.From, &f)
-		}
+		m.Serve(ctx, peerlink.Backup.With(s.coordinator.call),
+			peerlink.BackupStep.With(func(f peerlink.BackupStepRequest, reply func(*peerlink.BackupStepResult, error)) {
+				s.worker.handle(m.From, &f, reply)
+			}))
 	case *message.PeerChanged:
 		s.disconnected(m.Replica)
 	}
@@ -154,17 +108,4 @@ func (h *host) job(lane objectstore.Lane, work func(context.Context) error, then
 // persist repeats the requests of work that is under way until an outage has passed.
 func persist(ctx context.Context, objects *objectstore.Client, requests func() error) error {
 	return restorepoint.Retry(ctx, objects, restorepoint.LongOutage, requests)
-}
-
-// send reports whether there is a link to the node.
-func (h *host) send(to wal.ReplicaID, f *frame) bool {
-	ctx := h.box.Context()
-	pid := ctx.Self()
-	if to != h.node.Self() {
-		pid = h.node.Link(to)
-	}
-	if pid != nil {
-		ctx.Send(pid, &message.PeerBackup{From: h.node.Self(), Body: must.JSON(f)})
-	}
-	return pid != nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/restorepoint"
+	"chronik/actors/peerlink"
 	"chronik/wal"
 	"chronik/wal/remote"
 	"chronik/wal/segment"
@@ -329,7 +330,7 @@ func (r *packReader) close() {
 }
 
 // part writes the rows of the partitions that have succeeded.
-func (u *upload) part(ctx context.Context, out *answer) error {
+func (u *upload) part(ctx context.Context, out *peerlink.BackupStepResult) error {
 	var rows []*restorepoint.Partition
 	out.Failed = map[wal.GroupID]string{}
 	for _, p := range u.parts {

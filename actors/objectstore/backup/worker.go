@@ -13,6 +13,7 @@ import (
 	"chronik/actors/node/background"
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/restorepoint"
+	"chronik/actors/peerlink"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
@@ -33,7 +34,7 @@ type share struct {
 	attempt uint64
 	id      uint64 // of its holds and captures
 	point   string
-	seq     int // of the step that is to be answered
+	reply   func(*peerlink.BackupStepResult, error) // to the step that is to be answered, or nil
 	heard   time.Duration
 
 	held   []*partition
@@ -44,8 +45,8 @@ type share struct {
 	since  time.Duration // when that number last changed
 	cancel func()        // of the job
 
-	progress *upload // nil until stepUpload
-	outcome  *answer // of stepUpload
+	progress *upload                    // nil until stepUpload
+	outcome  *peerlink.BackupStepResult // of stepUpload
 }
 
 // partition is a partition that this node leads.
@@ -60,7 +61,7 @@ type partition struct {
 	continued bool
 }
 
-func (w *worker) handle(from wal.ReplicaID, f *frame) {
+func (w *worker) handle(from wal.ReplicaID, f *peerlink.BackupStepRequest, reply func(*peerlink.BackupStepResult, error)) {
 	if f.Step == stepBegin {
 		w.end()
 		w.share = &share{from: from, attempt: f.Attempt, id: w.newID(), point: f.Point, box: w.box.Scope(), cancel: func() {}}
@@ -68,11 +69,15 @@ func (w *worker) handle(from wal.ReplicaID, f *frame) {
 	s := w.share
 	if s == nil || s.from != from || s.attempt != f.Attempt {
 		if f.Step != stepEnd {
-			w.send(from, &frame{Attempt: f.Attempt, Seq: f.Seq, Answer: &answer{Error: "it has left the attempt"}})
+			reply(&peerlink.BackupStepResult{Error: "it has left the attempt"}, nil)
 		}
 		return
 	}
-	s.seq, s.heard = f.Seq, w.now()
+	if f.Step == stepUpload && s.progress != nil {
+		// The latest request stays open, so that the coordinator hears of the end at once.
+		s.answer(&peerlink.BackupStepResult{Running: true, Uploaded: s.progress.uploaded.Load(), Partitions: int(s.progress.done.Load())})
+	}
+	s.reply, s.heard = reply, w.now()
 	switch f.Step {
 	case stepBegin:
 		w.begin(s)
@@ -85,20 +90,23 @@ func (w *worker) handle(from wal.ReplicaID, f *frame) {
 	case stepUpload:
 		if s.progress == nil {
 			w.upload(s, f)
+		} else if s.outcome != nil {
+			s.answer(s.outcome)
 		}
-		w.answer(s, cmp.Or(s.outcome, &answer{Running: true, Uploaded: s.progress.uploaded.Load(),
-			Partitions: int(s.progress.done.Load())}))
 	default:
 		w.end()
 	}
 }
 
-func (w *worker) answer(s *share, a *answer) {
-	w.send(s.from, &frame{Attempt: s.attempt, Seq: s.seq, Answer: a})
+func (s *share) answer(a *peerlink.BackupStepResult) {
+	if s.reply != nil {
+		s.reply(a, nil)
+		s.reply = nil
+	}
 }
 
 func (w *worker) fail(s *share, err error) {
-	w.answer(s, &answer{Error: err.Error()})
+	s.answer(&peerlink.BackupStepResult{Error: err.Error()})
 	w.end()
 }
 
@@ -167,7 +175,7 @@ func (w *worker) askCapture(s *share, p *partition, stage message.CaptureStage, 
 	})
 }
 
-func (w *worker) partitions(f *frame) (out []*partition, err error) {
+func (w *worker) partitions(f *peerlink.BackupStepRequest) (out []*partition, err error) {
 	im := w.node.View.Image()
 	for _, g := range f.Groups {
 		ref, ok := im.ByGroup[g]
@@ -201,14 +209,14 @@ func (w *worker) begin(s *share) {
 		case err != nil:
 			w.fail(s, err)
 		case im.HasControllers() && !im.IsController(w.node.View.NodeID):
-			w.answer(s, &answer{Config: w.node.Config().Record()})
+			s.answer(&peerlink.BackupStepResult{Config: w.node.Config().Record()})
 		default:
-			w.answer(s, &answer{})
+			s.answer(&peerlink.BackupStepResult{})
 		}
 	})
 }
 
-func (w *worker) hold(s *share, f *frame) {
+func (w *worker) hold(s *share, f *peerlink.BackupStepRequest) {
 	var err error
 	if s.held, err = w.partitions(f); err != nil {
 		w.fail(s, err)
@@ -222,11 +230,11 @@ func (w *worker) hold(s *share, f *frame) {
 			}
 			done()
 		})
-	}, func() { w.answer(s, &answer{}) })
+	}, func() { s.answer(&peerlink.BackupStepResult{}) })
 }
 
 // capture takes the position of each partition after a read barrier has confirmed its leader.
-func (w *worker) capture(s *share, f *frame) {
+func (w *worker) capture(s *share, f *peerlink.BackupStepRequest) {
 	parts, err := w.partitions(f)
 	if err != nil {
 		w.fail(s, err)
@@ -247,10 +255,10 @@ func (w *worker) capture(s *share, f *frame) {
 				taken(&message.CaptureReply{Reason: kerror.NotLeaderOrFollower})
 			}
 		})
-	}, func() { w.answer(s, &answer{}) })
+	}, func() { s.answer(&peerlink.BackupStepResult{}) })
 }
 
-func (w *worker) captured(s *share, f *frame, p *partition, r *message.CaptureReply) {
+func (w *worker) captured(s *share, f *peerlink.BackupStepRequest, p *partition, r *message.CaptureReply) {
 	if r.Reason != kerror.None {
 		p.err = cmp.Or(p.err, fmt.Errorf("the leader of %s has changed", p.name))
 		if !f.Partial {
@@ -266,7 +274,7 @@ func (w *worker) captured(s *share, f *frame, p *partition, r *message.CaptureRe
 }
 
 func (w *worker) release(s *share) {
-	out := &answer{}
+	out := &peerlink.BackupStepResult{}
 	w.await(s, s.held, func(p *partition, done func()) {
 		w.askHold(s, p, 0, func(r *message.HoldDecisionsReply) {
 			if r.Reason != kerror.None {
@@ -277,7 +285,7 @@ func (w *worker) release(s *share) {
 		})
 	}, func() {
 		s.held = nil
-		w.answer(s, out)
+		s.answer(out)
 	})
 }
 
@@ -294,7 +302,7 @@ func (w *worker) stage(s *share, stage message.CaptureStage, then func()) {
 }
 
 // upload has the captured positions flushed, uploads them, releases them, and writes the part.
-func (w *worker) upload(s *share, f *frame) {
+func (w *worker) upload(s *share, f *peerlink.BackupStepRequest) {
 	u := &upload{objects: w.objects, segments: w.segments, point: s.point, parts: slices.Clone(s.pinned),
 		partial: f.Partial, lastPart: w.lastPart, pacer: w.node.Pacer(background.Backup)}
 	s.progress = u
@@ -314,13 +322,13 @@ func (w *worker) upload(s *share, f *frame) {
 			w.node.Metrics.GetOrCreateCounter("chronik_backup_uploaded_bytes_total").AddInt64(u.uploaded.Load())
 			w.stage(s, message.CaptureRelease, func() {
 				s.pinned = nil
-				out := &answer{}
+				out := &peerlink.BackupStepResult{}
 				run(func(ctx context.Context) error { return u.part(ctx, out) }, func() {
 					s.outcome = out
 					if out.Part != nil {
 						w.lastPart = *out.Part
 					}
-					w.answer(s, out)
+					s.answer(out)
 				})
 			})
 		})
