@@ -2,6 +2,7 @@ package actors
 
 import (
 	"sync/atomic"
+	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/asynkron/protoactor-go/actor"
@@ -11,6 +12,7 @@ import (
 	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
+	"chronik/actors/message"
 	"chronik/actors/node/background"
 	"chronik/actors/node/budget"
 	"chronik/actors/node/divergence"
@@ -19,6 +21,7 @@ import (
 	"chronik/actors/node/metric"
 	"chronik/actors/node/replicaload"
 	"chronik/protocol/config"
+	"chronik/protocol/kerror"
 	"chronik/wal"
 )
 
@@ -122,6 +125,22 @@ func NewNode(e *env.Env, view *cluster.View, dataDir string) *Node {
 
 // NewBox returns what an actor needs for requests, metadata commands and timers.
 func (n *Node) NewBox() *ask.Box { return ask.New(n.Env.Clock, n.Metadata) }
+
+// AwaitCommand runs a metadata command for a goroutine outside the actors, and blocks until it has a reply.
+func (n *Node) AwaitCommand(kind message.CommandKind, body []byte, timeout time.Duration) *message.MetaCommandReply {
+	metadata, system := n.Metadata(), n.Runtime.System
+	if metadata == nil {
+		return &message.MetaCommandReply{Reason: kerror.NotController}
+	}
+	future := actor.NewFuture(system, timeout)
+	system.Root.Send(metadata, &message.MetaCommand{ReplyTo: message.ReplyTo{PID: future.PID()}, Kind: kind,
+		Body: body, Deadline: n.Env.Clock.Now().Add(timeout)})
+	answer, _ := future.Result()
+	if reply, ok := answer.(*message.MetaCommandReply); ok {
+		return reply
+	}
+	return &message.MetaCommandReply{Reason: kerror.RequestTimedOut}
+}
 
 // The events of Probe.
 type (

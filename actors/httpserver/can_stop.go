@@ -11,9 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
-
-	"chronik/actors"
 	"chronik/actors/autopilot/availability"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
@@ -125,10 +122,11 @@ func (p *stopProbe) check(nodes []kafka.NodeID) (*availability.Verdict, error) {
 		nodes = []kafka.NodeID{h.NodeID}
 	}
 	check := &availability.Check{View: h.Node.View, Committed: h.Node.View.Image().Index}
-	if r := askMetadata(h.Node, message.CmdBarrier); r == nil || !r.Caught() {
+	if !h.Node.AwaitCommand(message.CmdBarrier, nil, availability.LeaderTimeout).Caught() {
 		return availability.Unknown(), nil
 	}
-	if r := askMetadata(h.Node, message.CmdDescribeQuorum); r == nil || json.Unmarshal(r.Body, &check.Quorum) != nil {
+	quorum := h.Node.AwaitCommand(message.CmdDescribeQuorum, nil, availability.LeaderTimeout)
+	if json.Unmarshal(quorum.Body, &check.Quorum) != nil {
 		return availability.Unknown(), nil
 	}
 	check.Config = h.Node.Config()
@@ -136,14 +134,4 @@ func (p *stopProbe) check(nodes []kafka.NodeID) (*availability.Verdict, error) {
 	verdict, err := check.CanStop(nodes)
 	p.scan = time.Since(began)
 	return verdict, err
-}
-
-// askMetadata returns nil after a timeout.
-func askMetadata(n *actors.Node, kind message.CommandKind) *message.MetaCommandReply {
-	future := actor.NewFuture(n.Runtime.System, availability.LeaderTimeout)
-	n.Runtime.System.Root.Send(n.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: future.PID()},
-		Kind: kind, Deadline: n.Env.Clock.Now().Add(availability.LeaderTimeout)})
-	answer, _ := future.Result()
-	reply, _ := answer.(*message.MetaCommandReply)
-	return reply
 }

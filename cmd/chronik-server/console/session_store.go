@@ -1,18 +1,16 @@
 package console
 
 import (
-	"encoding/json"
 	"errors"
 	"net/http"
 	"sync"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
-
 	"chronik/actors"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
+	"chronik/protocol/must"
 )
 
 const (
@@ -33,24 +31,9 @@ type sessionStore struct {
 	probed time.Time // zero while the leader answers
 }
 
-func (s *sessionStore) ask(kind message.CommandKind, body []byte) *message.MetaCommandReply {
-	metadata, system := s.node.Metadata(), s.node.Runtime.System
-	if metadata == nil {
-		return &message.MetaCommandReply{Reason: kerror.NotController}
-	}
-	future := actor.NewFuture(system, metadataTimeout)
-	system.Root.Send(metadata, &message.MetaCommand{ReplyTo: message.ReplyTo{PID: future.PID()}, Kind: kind,
-		Body: body, Deadline: s.node.Env.Clock.Now().Add(metadataTimeout)})
-	answer, _ := future.Result()
-	if reply, ok := answer.(*message.MetaCommandReply); ok {
-		return reply
-	}
-	return &message.MetaCommandReply{Reason: kerror.RequestTimedOut}
-}
-
 // catchUp reports whether the node has applied every login, logout and password change that has been confirmed.
 func (s *sessionStore) catchUp() bool {
-	caught := s.ask(message.CmdBarrier, nil).Caught()
+	caught := s.node.AwaitCommand(message.CmdBarrier, nil, metadataTimeout).Caught()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.probed = time.Time{}
@@ -87,11 +70,7 @@ func (s *sessionStore) change(c cluster.SessionChange, local bool) error {
 	}
 	trusted := s.node.Expiry().Now // ignores a recent jump of the clock
 	c.Node, c.Now = s.node.Self(), min(c.Now, trusted.UnixMilli())
-	body, err := json.Marshal(c)
-	if err != nil {
-		return err
-	}
-	switch s.ask(message.CmdAlterSessions, body).Reason {
+	switch s.node.AwaitCommand(message.CmdAlterSessions, must.JSON(c), metadataTimeout).Reason {
 	case kerror.None:
 		return nil
 	case kerror.PolicyViolation:
