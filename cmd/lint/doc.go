@@ -1,7 +1,7 @@
 // Package lint checks the project's own rules, as a test: where goroutines, locks, channels, clocks and init
 // functions are allowed, how long a file and a function may be, that every package has a doc comment, that names in doc.go
-// files exist (names.go), that users' files go through package textfile (reads.go), and which packages may import which
-// (lint.go, imports.go).
+// files exist (names.go), that users' files go through package textfile (reads.go), that actors wait through package
+// ask (asking.go), and which packages may import which (lint.go, imports.go).
 // It also compares the stored and transmitted formats with testdata/formats/fields.txt (formats.go).
 //
 // The list of exempt places is also in actors/doc.go, for people. To add a rule: a check in lint.go, and in

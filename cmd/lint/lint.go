@@ -149,6 +149,7 @@ func checkFile(name, rel string, all *names, packages *graph) (bad []string, doc
 	ast.Inspect(f, v.visit)
 	v.checkAdvice(f, rel)
 	v.checkReads(f, rel)
+	v.checkAsking(f, rel)
 	return bad, f.Doc != nil, nil
 }
 

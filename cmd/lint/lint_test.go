@@ -51,6 +51,9 @@ func TestEachRuleIsFound(t *testing.T) {
 		"old file":   {"wal/doc.go", "// Package wal has old.go.\npackage wal", "old.go"},
 		"raw read":   {"cmd/x/x.go", "// Package x.\npackage x\nimport \"os\"\nfunc f() { os.ReadFile(\"a\") }", "without package textfile"},
 		"env read":   {"actors/x/x.go", "// Package x.\npackage x\nfunc f(e E) { e.ReadFile(\"a\") }", "without package textfile"},
+		"timer":      {"actors/x/x.go", "// Package x.\npackage x\nfunc f(e E) { e.Clock.After(1, nil) }", "a hand-made timer"},
+		"command":    {"actors/x/x.go", "// Package x.\npackage x\nimport \"chronik/actors/message\"\nvar c = &message.MetaCommand{}", "a hand-made metadata"},
+		"deadline":   {"actors/x/x.go", "// Package x.\npackage x\nimport \"chronik/actors/message\"\nvar c = message.MetaCommand{Deadline: d}", "a hand-made metadata"},
 		"wrong room": {"wal/x.go", "// Package x.\npackage x\nimport _ \"chronik/actors/env\"", "must not know"},
 	} {
 		dir := t.TempDir()
