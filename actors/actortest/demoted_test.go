@@ -61,13 +61,13 @@ func TestQuietWithFixedVote(t *testing.T) {
 	c.RunUntil(10*time.Second, func() bool { return false })
 	asked := 0
 	c.Tell(func(line string) {
-		if strings.Contains(line, "*message.ForwardMeta") {
+		if strings.Contains(line, "message.ForwardMeta") {
 			asked++
 		}
 	})
 	c.RunUntil(10*time.Second, func() bool { return false })
-	const barriers = 2 * 4 // one of each follower, and its answer, through a link and a metadata actor
-	if asked > barriers {
+	const barriers = 2 * 2 // one call of each follower, and its result
+	if asked == 0 || asked > barriers {
 		t.Errorf("within ten seconds in which nothing happens the metadata log's leader is asked, and answers, %d times", asked)
 	}
 }

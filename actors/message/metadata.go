@@ -252,7 +252,7 @@ type ForwardMeta struct {
 }
 
 // ForwardMetaReply answers ForwardMeta. The node that forwarded the command replies to its sender once
-// it has applied Index.
+// it has applied Index. With ID 0, it is a notice of an outdated leader.
 type ForwardMetaReply struct {
 	ID      uint64          `json:"ID"`
 	Reason  kerror.Code     `json:"Reason"`

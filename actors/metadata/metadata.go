@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"encoding/json"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -10,9 +11,11 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/autopilot/placement"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/peerlink"
 	"chronik/actors/raftgroup"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -41,8 +44,7 @@ type Options struct {
 // pending is a decided command that waits for its entry to be applied, or a reply that waits for an index.
 type pending struct {
 	to    message.ReplyTo
-	from  wal.ReplicaID // the node that forwarded the command; 0: this one
-	id    uint64
+	reply func(message.ForwardMetaReply, error) // instead of to, if another node has forwarded the command
 	index wal.Index
 	body  json.RawMessage
 	// records are those proposed. The tip is computed from them again when a later proposal is dropped.
@@ -59,7 +61,6 @@ type pending struct {
 type forwarded struct {
 	m        *message.MetaCommand
 	deadline time.Time
-	sent     wal.ReplicaID
 	outdated bool // a leader has refused it, because it is outdated
 }
 
@@ -75,8 +76,9 @@ type Metadata struct {
 	unsure    map[uint64]*pending // commands without records, until the leader is confirmed; by ReadIndex token
 	parked    []*pending          // replies from the leader, until this node has applied their index
 	waiting   []*forwarded
-	forwards  map[uint64]*forwarded
-	nextID    uint64
+	box       *ask.Box      // has the commands that are with the leader
+	sentTo    wal.ReplicaID // that leader
+	lost      []*forwarded  // their connection has ended, and that leader may have carried them out
 	conf      *pb.ConfState
 	pos       wal.Position
 	snapped   wal.Position
@@ -102,8 +104,7 @@ func New(o Options) (func() actor.Actor, error) {
 	if o.SnapshotEvery == 0 {
 		o.SnapshotEvery = 4096
 	}
-	// Ids start at a random number: replies to the node's previous process may still arrive.
-	m := &Metadata{o: o, image: s.image(), forwards: map[uint64]*forwarded{}, unsure: map[uint64]*pending{}, nextID: o.Node.Env.Rand.Uint64() >> 1}
+	m := &Metadata{o: o, image: s.image(), box: o.Node.NewBox(), unsure: map[uint64]*pending{}, nonce: o.Node.Env.Rand.Uint64() >> 1}
 	m.pos = wal.Position{Index: s.Index, Term: s.Term}
 	m.snapped = m.pos
 	m.conf = s.conf()
@@ -127,7 +128,6 @@ func New(o Options) (func() actor.Actor, error) {
 	}
 	m.guard = guard{node: o.Node, group: m.g, objections: map[wal.ReplicaID]int{}, assent: newAssent(o.Node, m.g)}
 	m.prints = fingerprints{m.pos, s.History.Last()}
-	m.nonce = m.nextID
 	o.Node.View.Publish(m.image)
 	return func() actor.Actor { return m }, nil
 }
@@ -144,7 +144,7 @@ func (m *Metadata) Receive(ctx actor.Context) {
 	case *message.PeerChanged:
 		m.guard.assent.peerChanged(x.Replica, x.Up)
 	}
-	if m.g.Receive(ctx) {
+	if m.box.Receive(ctx) || m.g.Receive(ctx) {
 		return
 	}
 	switch x := ctx.Message().(type) {
@@ -156,10 +156,12 @@ func (m *Metadata) Receive(ctx actor.Context) {
 		m.command(ctx, x)
 	case *message.Reached:
 		m.reached = append(m.reached, *x)
-	case *message.ForwardMeta:
-		m.forwardedHere(ctx, x)
-	case *message.ForwardMetaReply:
-		m.forwardAnswered(ctx, x)
+	case *peerlink.Request:
+		x.Serve(ctx, peerlink.Forward.With(func(f message.ForwardMeta, reply func(message.ForwardMetaReply, error)) {
+			m.forwardedHere(ctx, x.From, &f, &pending{reply: reply})
+		}))
+	case *message.ForwardMetaReply: // see warn
+		m.guard.assent.accept(x.Body)
 	case *message.MetaCommandReply:
 		m.barrierAnswered(ctx, x)
 	case *message.Tick:
@@ -206,23 +208,25 @@ func (m *Metadata) forward(ctx actor.Context) {
 		return
 	}
 	leader := m.g.Role().Leader
-	if leader == 0 || leader == m.o.Node.Self() {
+	if leader == 0 || leader == m.o.Node.Self() || m.o.Node.Link(leader) == nil {
 		return
 	}
-	link := m.o.Node.Link(leader)
-	if link == nil {
-		return
-	}
+	m.takeBack(leader)
 	var held []*forwarded
 	for _, f := range m.waiting {
 		if m.guard.outdated() && f.m.Kind != message.CmdDescribeQuorum { // an earlier release would carry it out
 			held = append(held, f)
 			continue
 		}
-		m.nextID++
-		f.sent = leader
-		m.forwards[m.nextID] = f
-		ctx.Send(link, &message.ForwardMeta{From: m.o.Node.Self(), ID: m.nextID, Kind: f.m.Kind, Body: f.m.Body, ValidateOnly: f.m.ValidateOnly})
+		q := message.ForwardMeta{From: m.o.Node.Self(), Kind: f.m.Kind, Body: f.m.Body, ValidateOnly: f.m.ValidateOnly}
+		timeout := max(f.deadline.Sub(m.o.Node.Env.Clock.Now()), 0)
+		peerlink.Forward.Ask(m.box, m.o.Node, leader, timeout, q, func(r message.ForwardMetaReply, err error) {
+			if err != nil {
+				m.forwardFailed(ctx, f, err)
+			} else {
+				m.forwardAnswered(ctx, f, &r)
+			}
+		})
 	}
 	m.waiting = held
 }
@@ -230,21 +234,32 @@ func (m *Metadata) forward(ctx actor.Context) {
 // takeBack takes back commands from a node that no longer leads, since it may never answer. The next leader
 // gets them, as in Apache Kafka, and may find that they were already carried out.
 func (m *Metadata) takeBack(leader wal.ReplicaID) {
-	for _, id := range slices.Sorted(maps.Keys(m.forwards)) {
-		if f := m.forwards[id]; f.sent != leader {
-			delete(m.forwards, id)
-			m.waiting = append(m.waiting, f)
-		}
+	if leader != m.sentTo {
+		m.waiting = append(m.waiting, m.lost...)
+		m.sentTo, m.lost = leader, nil
+		m.box.Abort(peerlink.ErrNotConnected)
 	}
 }
 
-func (m *Metadata) forwardedHere(ctx actor.Context, f *message.ForwardMeta) {
-	p := &pending{from: f.From, id: f.ID}
+func (m *Metadata) forwardFailed(ctx actor.Context, f *forwarded, err error) {
+	switch {
+	case errors.Is(err, peerlink.ErrNotConnected), errors.Is(err, peerlink.ErrBusy):
+		m.waiting = append(m.waiting, f)
+	case errors.Is(err, peerlink.ErrDisconnected):
+		m.lost = append(m.lost, f)
+	case errors.Is(err, ask.ErrTimeout):
+		m.timeOut(ctx, f, leaderSilent)
+	default:
+		m.answer(ctx, &pending{to: f.m.ReplyTo}, kerror.InvalidRequest, err.Error(), nil)
+	}
+}
+
+func (m *Metadata) forwardedHere(ctx actor.Context, from wal.ReplicaID, f *message.ForwardMeta, p *pending) {
 	if !m.ready() {
 		m.answer(ctx, p, kerror.NotController, "this node is not the metadata leader", nil)
 		return
 	}
-	if !m.guard.admits(f.From, f.Kind, f.ValidateOnly) {
+	if !m.guard.admits(from, f.Kind, f.ValidateOnly) {
 		why := ""
 		if m.guard.outdated() {
 			why = outdatedLeader
@@ -260,16 +275,7 @@ func (m *Metadata) forwardedHere(ctx actor.Context, f *message.ForwardMeta) {
 	m.decide(ctx, f.Kind, f.Body, f.ValidateOnly, p)
 }
 
-func (m *Metadata) forwardAnswered(ctx actor.Context, r *message.ForwardMetaReply) {
-	if r.ID == 0 { // see warn
-		m.guard.assent.accept(r.Body)
-		return
-	}
-	f := m.forwards[r.ID]
-	if f == nil {
-		return
-	}
-	delete(m.forwards, r.ID)
+func (m *Metadata) forwardAnswered(ctx actor.Context, f *forwarded, r *message.ForwardMetaReply) {
 	if r.Reason == kerror.NotController { // the leader changed; nothing was proposed
 		f.outdated = r.Message == outdatedLeader
 		m.waiting = append(m.waiting, f)
@@ -394,13 +400,11 @@ func (m *Metadata) randomID() kafka.TopicID {
 }
 
 func (m *Metadata) answer(ctx actor.Context, p *pending, code kerror.Code, text string, body json.RawMessage) {
-	if p.from == 0 {
+	if p.reply == nil {
 		p.to.Send(ctx, &message.MetaCommandReply{Answered: message.Answered{Token: p.to.Token}, Reason: code, Message: text, Body: body})
 		return
 	}
-	if link := m.o.Node.Link(p.from); link != nil {
-		ctx.Send(link, &message.ForwardMetaReply{ID: p.id, Reason: code, Message: text, Body: body, Index: p.index})
-	}
+	p.reply(message.ForwardMetaReply{Reason: code, Message: text, Body: body, Index: p.index}, nil)
 }
 
 func (m *Metadata) tick(ctx actor.Context, t *message.Tick) {
@@ -422,28 +426,26 @@ func (m *Metadata) tick(ctx actor.Context, t *message.Tick) {
 // expire answers commands with a retriable error if no leader was found, or none answered, before their
 // deadline.
 func (m *Metadata) expire(ctx actor.Context) {
-	late := func(f *forwarded) bool { return m.now.After(f.deadline) }
-	timeOut := func(f *forwarded, why string) {
-		if f.outdated || m.guard.outdated() {
-			why = outdatedLeader
-		}
-		m.answer(ctx, &pending{to: f.m.ReplyTo}, kerror.RequestTimedOut, why, nil)
+	unexpired := func(list []*forwarded, why string) []*forwarded {
+		return slices.DeleteFunc(list, func(f *forwarded) bool {
+			late := m.now.After(f.deadline)
+			if late {
+				m.timeOut(ctx, f, why)
+			}
+			return late
+		})
 	}
-	keep := m.waiting[:0]
-	for _, f := range m.waiting {
-		if late(f) {
-			timeOut(f, "No leader elected yet")
-		} else {
-			keep = append(keep, f)
-		}
+	m.waiting = unexpired(m.waiting, "No leader elected yet")
+	m.lost = unexpired(m.lost, leaderSilent)
+}
+
+const leaderSilent = "timed out waiting for the metadata leader"
+
+func (m *Metadata) timeOut(ctx actor.Context, f *forwarded, why string) {
+	if f.outdated || m.guard.outdated() {
+		why = outdatedLeader
 	}
-	m.waiting = keep
-	for _, id := range slices.Sorted(maps.Keys(m.forwards)) {
-		if f := m.forwards[id]; late(f) {
-			delete(m.forwards, id)
-			timeOut(f, "timed out waiting for the metadata leader")
-		}
-	}
+	m.answer(ctx, &pending{to: f.m.ReplyTo}, kerror.RequestTimedOut, why, nil)
 }
 
 // tellReached makes one command of all reports that targets are reached. Each command costs a copy of the image,

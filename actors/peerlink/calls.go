@@ -57,6 +57,10 @@ var (
 	DescribeLog = add(Call[wal.GroupID, *message.ReplicaLog]{Name: "describe-log", Level: cluster.Level2, Limit: small,
 		format: describeLogFormat})
 
+	// Forward has the metadata leader decide a command.
+	Forward = add(Call[message.ForwardMeta, message.ForwardMetaReply]{Name: "forward", Level: cluster.Level1, Limit: large,
+		Server: (*actors.Node).Metadata, format: forwardFormat})
+
 	// VerifyTransaction asks a transaction's coordinator, and WriteMarker a partition's leader.
 	VerifyTransaction = add(Call[*message.VerifyTransaction, kerror.Code]{Name: "verify-transaction",
 		Level: cluster.Level1, Limit: large, Server: transactions, format: verifyFormat})

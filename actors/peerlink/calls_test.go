@@ -173,6 +173,10 @@ func TestReleasedCalls(t *testing.T) {
 		roundTrip(t, DescribeLog, 7, &message.ReplicaLog{Replica: 2, Term: 3, Voters: []uint64{2}},
 			`16 {"Token":1,"Group":7,"Log":true}`, `17 {"Token":1,"Reason":0,"HighWatermark":0,"LogStart":0,`+
 				`"Log":{"Replica":2,"Term":3,"Last":{"Index":0,"Term":0},"Voters":[2]}}`),
+		roundTrip(t, Forward, message.ForwardMeta{From: 1, ID: 1, Kind: "k", Body: []byte(`{}`)},
+			message.ForwardMetaReply{ID: 1, Body: []byte(`[]`), Index: 4},
+			`8 {"From":1,"ID":1,"Kind":"k","Body":{},"ValidateOnly":false}`,
+			`9 {"ID":1,"Reason":0,"Message":"","Body":[],"Index":4}`),
 		roundTrip(t, VerifyTransaction, &message.VerifyTransaction{ID: "x", Producer: 9, Topic: "t", Add: true}, 48,
 			`14 {"Token":1,"Verify":{"ID":"x","Producer":9,"Epoch":0,"Topic":"t","Index":0,"Add":true}}`,
 			`14 {"Token":1,"Answer":true,"Reason":48}`),
@@ -314,6 +318,18 @@ func TestCallErrors(t *testing.T) {
 		p.run()
 		p.deliver(p.near, kindDescribed, answer)
 		o.failed(t, answer, text)
+	}
+}
+
+func TestNoticesInTheFramesOfCalls(t *testing.T) {
+	p := newPair(t)
+	if p.far.Deliver(p.Stage, 2, kindForwardReply, []byte(`{"ID":0,"Body":1}`)) != nil ||
+		stage.Sent[message.ForwardMetaReply](p.Stage) == nil {
+		t.Error("the warning of an outdated leader is lost")
+	}
+	if p.far.Deliver(p.Stage, 2, kindShare, []byte(`{"Token":0,"Resume":{"Group":"g"}}`)) != nil ||
+		stage.Sent[message.PeerShare](p.Stage) == nil {
+		t.Error("a share-partition is not resumed")
 	}
 }
 

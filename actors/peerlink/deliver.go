@@ -30,23 +30,6 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 		}
 		m.From = l.o.Peer
 		ctx.Send(n.Broker(), m)
-	case kindForward:
-		m := &message.ForwardMeta{}
-		if json.Unmarshal(body, m) != nil {
-			return errMalformed
-		}
-		m.From = l.peer().Replica
-		if n.Metadata() != nil && m.From != 0 {
-			ctx.Send(n.Metadata(), m)
-		}
-	case kindForwardReply:
-		m := &message.ForwardMetaReply{}
-		if json.Unmarshal(body, m) != nil {
-			return errMalformed
-		}
-		if n.Metadata() != nil {
-			ctx.Send(n.Metadata(), m)
-		}
 	case kindAdopt:
 		m := &message.Adopt{}
 		if json.Unmarshal(body, m) != nil {
@@ -71,7 +54,7 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 		if to := l.local(m.Group); to != nil && l.peer().Replica != 0 {
 			ctx.Send(to, &message.TransferLeadership{To: m.To})
 		}
-	case kindDescribe, kindDescribed, kindTransaction, kindShare, kindBackup:
+	case kindDescribe, kindDescribed, kindForward, kindForwardReply, kindTransaction, kindShare, kindBackup:
 		return l.calls.Deliver(ctx, l.peer().Replica, kind, body)
 	case kindAutopilot:
 		if n.Autopilot != nil && l.peer().Replica != 0 {

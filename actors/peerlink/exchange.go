@@ -97,6 +97,10 @@ func (x *Exchange) other(ctx actor.Context, f *callFrame) {
 	case *describe:
 		err := extension.Errorf(kerror.UnsupportedVersion, "the node does not know the call %.64q; upgrade it", m.Call.Service)
 		x.send(encodeJSON(kindDescribed, refusedCall(f.token, err)))
+	case *message.ForwardMetaReply:
+		if to := x.node.Metadata(); to != nil {
+			ctx.Send(to, m)
+		}
 	case *message.PeerShare:
 		if m.Resume != nil && x.node.Shares != nil {
 			ctx.Send(x.node.Shares, m)

@@ -30,6 +30,11 @@ func decodeCall(kind byte, body []byte) (*callFrame, error) {
 		f.token = decodeAs[describe](f, body, &err).Token
 	case kindDescribed:
 		f.token, f.answer = decodeAs[described](f, body, &err).Token, true
+	case kindForward:
+		f.token = decodeAs[message.ForwardMeta](f, body, &err).ID
+	case kindForwardReply:
+		f.token = decodeAs[message.ForwardMetaReply](f, body, &err).ID
+		f.answer = f.token != 0
 	case kindTransaction:
 		m := decodeAs[message.PeerTransaction](f, body, &err)
 		f.token, f.answer = m.Token, m.Answer

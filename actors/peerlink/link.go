@@ -168,8 +168,6 @@ func (l *Link) Receive(ctx actor.Context) {
 		l.flush(ctx)
 	case *message.Gossip:
 		l.send([][]byte{encodeGossip(m)})
-	case *message.ForwardMeta:
-		l.send([][]byte{encodeJSON(kindForward, m)})
 	case *message.ForwardMetaReply:
 		l.send([][]byte{encodeJSON(kindForwardReply, m)})
 	case *message.Adopt:

@@ -72,6 +72,25 @@ func withoutBody[Resp any](name string) frames[extension.None, Resp, describe, d
 	return f
 }
 
+var forwardFormat = frames[message.ForwardMeta, message.ForwardMetaReply, message.ForwardMeta, message.ForwardMetaReply]{
+	kind: kindForward, answerKind: kindForwardReply,
+	is: func(*message.ForwardMeta) bool { return true },
+	ask: func(token uint64, q message.ForwardMeta) *message.ForwardMeta {
+		q.ID = token
+		return &q
+	},
+	asked: func(q *message.ForwardMeta) (message.ForwardMeta, error) { return *q, nil },
+	answer: func(token uint64, _ message.ForwardMeta, r message.ForwardMetaReply,
+		err *extension.Error) *message.ForwardMetaReply {
+		if err != nil { // NotController would make the caller send a command again that may have been carried out
+			r.Reason, r.Message = kerror.RequestTimedOut, err.Message
+		}
+		r.ID = token
+		return &r
+	},
+	answered: func(a *message.ForwardMetaReply) (message.ForwardMetaReply, *extension.Error) { return *a, nil },
+}
+
 var verifyFormat = transactionFormat(func(q *message.PeerTransaction) **message.VerifyTransaction { return &q.Verify })
 
 var markerFormat = transactionFormat(func(q *message.PeerTransaction) **message.WriteMarker { return &q.Marker })

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"chronik/actors/message"
+	"chronik/actors/peerlink"
 	"chronik/wal"
 )
 
@@ -46,6 +47,21 @@ func (s *stand) Receive(ctx actor.Context) {
 type link struct {
 	from, to *Machine
 	last     time.Duration // when the newest message arrives; later ones must not overtake it
+	calls    *peerlink.Exchange
+}
+
+// callFrame is a frame of a call, and linkDown the end of a connection.
+type (
+	callFrame []byte
+	linkDown  struct{}
+)
+
+func newLink(from, to *Machine) *link {
+	l := &link{from: from, to: to}
+	l.calls = peerlink.NewExchange(from.Actors, uint64(from.Life())<<40, func(frame []byte) {
+		l.carry(frame, callFrame(frame), func(m *Machine) *actor.PID { return m.links[from.Replica] })
+	})
+	return l
 }
 
 // Receive sends a copy of the message.
@@ -61,12 +77,17 @@ func (l *link) Receive(ctx actor.Context) {
 	case *message.SegmentChunk:
 		y := *x
 		l.carry(x, &y, func(m *Machine) *actor.PID { return m.group(x.Group) })
-	case *message.ForwardMeta:
-		y := *x
-		l.carry(x, &y, func(m *Machine) *actor.PID { return m.Actors.Metadata() })
 	case *message.ForwardMetaReply:
 		y := *x
 		l.carry(x, &y, func(m *Machine) *actor.PID { return m.Actors.Metadata() })
+	case callFrame:
+		if err := l.calls.Deliver(ctx, l.to.Replica, x[1], x[2:]); err != nil {
+			panic("BUG: " + err.Error())
+		}
+	case linkDown:
+		l.calls.Disconnect(ctx)
+	default:
+		l.calls.Receive(ctx, &peerlink.Hello{})
 	}
 }
 

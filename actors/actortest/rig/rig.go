@@ -220,7 +220,7 @@ func (m *Machine) boot(e *env.Env, rt *actors.Runtime) error {
 	m.links = map[wal.ReplicaID]*actor.PID{}
 	for _, peer := range m.rig.Machines {
 		if peer != m {
-			m.links[peer.Replica] = spawn(actors.KindPeerLink, func() actor.Actor { return &link{from: m, to: peer} })
+			m.links[peer.Replica] = spawn(actors.KindPeerLink, func() actor.Actor { return newLink(m, peer) })
 		}
 	}
 	if err := m.bootGroups(spawn, recovery, segments); err != nil {
@@ -366,6 +366,9 @@ func (r *Rig) linkIs(of, to *Machine, up bool) {
 		return
 	}
 	r.up[ends] = is
+	if was != (lives{}) {
+		of.Send(of.links[to.Replica], linkDown{})
+	}
 	for _, pid := range append([]*actor.PID{of.Actors.Metadata()}, of.pids...) {
 		if was != (lives{}) {
 			of.Send(pid, &message.PeerChanged{Replica: to.Replica})
