@@ -97,11 +97,7 @@ func (s *snapshot) readable() []byte {
 	s.Users, s.Security = s.Users.withoutSecrets(), s.Security.WithoutKey()
 	s.Access, s.Sessions = s.Access.withoutSecrets(), nil
 	s.Links = linksWithoutSecrets(s.Links)
-	b, err := json.MarshalIndent(readable{s, crc32.Checksum(s.encode(), castagnoli)}, "", " ")
-	if err != nil {
-		panic("BUG: a metadata snapshot does not encode: " + err.Error())
-	}
-	return append(b, '\n')
+	return indented(readable{s, crc32.Checksum(s.encode(), castagnoli)})
 }
 
 // write writes a file of the data directory and reports whether it succeeded. If the disk is full, the next

@@ -102,8 +102,10 @@ func makeSnapshot(im *cluster.Image, pos wal.Position, conf *pb.ConfState) *snap
 	return s
 }
 
-func (s *snapshot) encode() []byte {
-	b, err := json.MarshalIndent(s, "", " ")
+func (s *snapshot) encode() []byte { return indented(s) }
+
+func indented[T any](v T) []byte {
+	b, err := json.MarshalIndent(v, "", " ")
 	if err != nil {
 		panic("BUG: a metadata snapshot does not encode: " + err.Error())
 	}

@@ -59,11 +59,16 @@ func LeaderOf(n *actors.Node, g wal.GroupID) wal.ReplicaID {
 }
 
 // Ask calls the node with a registration number, which may be this one. done runs exactly once, as for ask.For. Its
-// error is an *extension.Error.
+// error is an *extension.Error, or that of Box.Abort.
 func (c *Call[Req, Resp]) Ask(b *ask.Box, n *actors.Node, to wal.ReplicaID, timeout time.Duration, req Req,
 	done func(Resp, error)) ask.Handle {
 	pid, build := c.Route(b.Context().Self(), n, to, timeout, req)
-	return ask.For(b, pid, timeout, build, func(r message.Reply, _ error) { done(c.Outcome(r)) })
+	return ask.For(b, pid, timeout, build, func(r *result[Resp], err error) {
+		if err != nil {
+			r = &result[Resp]{err: err}
+		}
+		done(r.resp, r.err)
+	})
 }
 
 // Route is the first half of Ask, for a caller without a Box: it returns what to send, and to which actor.

@@ -262,6 +262,13 @@ func TestLateAnswer(t *testing.T) {
 	}
 }
 
+func TestAbortedCall(t *testing.T) {
+	p := newPair(t)
+	o := start(p, echo(t), 2, "x")
+	p.box.Abort(errors.New("given up"))
+	o.failed(t, "aborted", "given up")
+}
+
 func TestCallErrors(t *testing.T) {
 	c := echo(t)
 	unsent := func(what, text, req string, to wal.ReplicaID, prepare func(*pair)) {

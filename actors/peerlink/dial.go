@@ -71,3 +71,13 @@ func (l *Link) dialed(ctx actor.Context, m *dialed) {
 	l.enter(greeting)
 	l.greet(encodeJSON(kindHello, l.mine))
 }
+
+// later schedules the next dial.
+func (l *Link) later() {
+	l.search.ended(l.now())
+	l.enter(idle)
+	l.retryAt = l.now() + l.backoff.Next(backoffFrom, backoffTo)
+}
+
+// dialSlowly makes the next pause the longest.
+func (l *Link) dialSlowly() { l.backoff.Next(backoffTo, backoffTo) }

@@ -10,13 +10,15 @@ import (
 
 const tickEvery = 100 * time.Millisecond
 
-// ticked is the link's own timer. Ticks from the broker would stop, and the pings with them, whenever that is busy.
-type ticked struct{ due time.Duration }
-
+// planTick sets the link's own timer. Ticks from the broker would stop, and the pings with them, whenever that is busy.
 func (l *Link) planTick() {
 	now := l.now()
 	wait := tickEvery - (now-l.o.Mesh.Began)%tickEvery
-	l.o.Node.Env.Clock.After(wait, func() { l.post(l.self, &ticked{now + wait}) })
+	l.box.After(wait, func() {
+		l.allowFor(l.now() - now - wait)
+		l.tick(l.box.Context())
+		l.planTick()
+	})
 }
 
 // allowFor extends the timeouts by a time in which this node did not run, and so could not hear the peer.

@@ -77,7 +77,7 @@ type Link struct {
 	search  search
 	addr    string // that was dialed last
 	broken  int    // TLS handshakes that have failed since the link was up
-	backoff time.Duration
+	backoff ask.Backoff
 	heard   time.Duration
 	bytes   uint64 // received, as of the last tick that looked
 	sent    time.Duration
@@ -110,7 +110,7 @@ func New(o Options) func() actor.Actor {
 	}
 	return func() actor.Actor {
 		l := &Link{o: o, outbox: &outbox{}, transit: map[kafka.NodeID]uint64{}, random: o.Node.Env.NewRand(),
-			box: o.Node.NewBox(), backoff: backoffFrom}
+			box: o.Node.NewBox()}
 		l.calls = NewExchange(o.Node, l.random.Uint64(), func(frame []byte) { l.send([][]byte{frame}) })
 		return l
 	}
@@ -150,10 +150,6 @@ func (l *Link) Receive(ctx actor.Context) {
 		l.lost, l.relayAt = l.now(), l.now()+returnWithin
 		l.publish()
 		l.planTick()
-	case *ticked:
-		l.allowFor(l.now() - m.due)
-		l.tick(ctx)
-		l.planTick()
 	case *writable:
 		l.drain()
 	case *outbound:
@@ -190,8 +186,6 @@ func (l *Link) Receive(ctx actor.Context) {
 		l.incoming(ctx, m)
 	case *Frame:
 		l.frame(ctx, m)
-	case *release:
-		l.release(ctx)
 	case *Gone:
 		if m.Conn == l.conn {
 			l.gone(ctx, m.Err)
@@ -226,14 +220,6 @@ func (l *Link) hello() Hello {
 		h.Nonce[i] = byte(l.random.Uint32())
 	}
 	return h
-}
-
-// later schedules the next dial.
-func (l *Link) later() {
-	l.search.ended(l.now())
-	l.enter(idle)
-	l.retryAt = l.now() + l.backoff
-	l.backoff = min(2*l.backoff, backoffTo)
 }
 
 // incoming takes over a connection that the peer has opened. It replaces an older one, unless the peer was
@@ -313,7 +299,7 @@ func (l *Link) received(ctx actor.Context, kind byte, body []byte) error {
 		ctx.Send(l.o.Node.Broker(), &message.PeerRefused{Node: l.o.Peer, Why: r.Why, Out: r.Out && l.believable(),
 			Superseded: l.supersedes(&r),
 			Taken:      l.state != proving && IsTaken(r.Why, l.o.Node.View.NodeID)}) // while proving, it may be anybody
-		l.backoff = backoffTo
+		l.dialSlowly()
 		l.down(ctx)
 		return nil
 	case l.state == greeting && kind == kindAnswer:
@@ -381,7 +367,7 @@ func (l *Link) established(ctx actor.Context) {
 	l.search, l.broken = search{}, 0
 	l.conn.unrestrict()
 	l.heard = l.now()
-	l.backoff = backoffFrom
+	l.backoff.Reset()
 	l.sendClock()
 	ctx.Send(l.o.Node.Broker(), &message.PeerUp{Node: l.o.Peer, Link: ctx.Self(), Replica: l.theirs.Replica, ClusterID: l.theirs.ClusterID,
 		Directory: l.theirs.Directory, AddrOfUs: l.theirs.AddrOf(l.o.Node.View.NodeID), Row: l.row(), Lost: l.theirs.Lost, Joining: l.theirs.Joining,
@@ -395,7 +381,7 @@ func (l *Link) refuse(ctx actor.Context, why string) {
 	}
 	ctx.Send(l.o.Node.Broker(), &message.PeerRefused{Node: l.o.Peer, Why: why, ByUs: true})
 	l.turnAway(l.conn, why, &l.theirs)
-	l.backoff = backoffTo
+	l.dialSlowly()
 	l.down(ctx)
 }
 

@@ -194,7 +194,7 @@ func (l *Link) gone(ctx actor.Context, cause error) {
 	}
 	if why != "" && !l.search.guessed {
 		ctx.Send(l.o.Node.Broker(), &message.PeerRefused{Node: l.o.Peer, Why: why, ByUs: true})
-		l.backoff = backoffTo
+		l.dialSlowly()
 	}
 	l.down(ctx)
 }

@@ -35,11 +35,6 @@ type lateIn struct {
 	frame *Frame
 }
 
-// release tells the link that the delay of a frame is over.
-type release struct{}
-
-var releaseMessage = &release{}
-
 // isCut reports whether a fault separates this node from its peer.
 func (l *Link) isCut() bool { return l.o.Shape != nil && l.o.Shape(l.o.Peer).cut() }
 
@@ -80,13 +75,10 @@ func (l *Link) shapeIn(ctx actor.Context, f *Frame) bool {
 }
 
 func (l *Link) wakeIn(d time.Duration) {
-	root, self := l.o.Node.Runtime.System.Root, l.self
-	l.o.Node.Env.Clock.After(d, func() { root.Send(self, releaseMessage) })
-}
-
-func (l *Link) release(ctx actor.Context) {
-	l.releaseOut(false)
-	l.releaseIn(ctx, false)
+	l.box.After(d, func() {
+		l.releaseOut(false)
+		l.releaseIn(l.box.Context(), false)
+	})
 }
 
 func (l *Link) releaseOut(all bool) {
