@@ -140,16 +140,16 @@ func TestMovedBeforeTheFirstLook(t *testing.T) {
 	}
 }
 
-// TestPeerDownIsTold: when a node goes offline, not only replicas are told, but also the managers that
-// may wait for its reply.
+// TestPeerDownIsTold: when a node goes offline, not only replicas of partitions are told, but also the metadata replica
+// and the backup actor. Others learn it from their calls.
 func TestPeerDownIsTold(t *testing.T) {
 	st := newFixture(t)
-	st.Node.Transactions, st.Node.Shares = actor.NewPID("here", "transactions"), actor.NewPID("here", "shares")
+	st.Node.Backups = actor.NewPID("here", "backups")
 	st.peers.byID[2] = &peer{id: 2, up: &message.PeerUp{}}
 	b := &Broker{node: st.Node, peers: st.peers, replicas: &replicas{node: st.Node}}
 	b.peerDown(st, &message.PeerDown{Node: 2, Replica: 2})
-	if len(st.Mail) != 3 {
-		t.Errorf("the metadata replica, the transaction manager and the share manager are to be told: %v", st.Mail)
+	if len(st.Mail) != 2 {
+		t.Errorf("the metadata replica and the backup actor are to be told: %v", st.Mail)
 	}
 }
 

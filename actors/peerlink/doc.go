@@ -1,14 +1,22 @@
-// Package peerlink is the link between two nodes. Each pair of nodes has one connection, with one actor on
-// each side; it carries the messages of all Raft groups.
+// Package peerlink is the link between two nodes, and the table of the calls that they make to each other (calls.go).
+// Each pair of nodes has one connection, with one actor on each side; it carries the messages of all Raft groups.
 //
-//   - Owns: the connection to one peer, the handshake, and the data waiting to be sent. The node with the
-//     lower id dials; the other one dials if it has not been reached for a while.
+//   - Owns: the connection to one peer, the handshake, the data waiting to be sent, and the open calls. The node with
+//     the lower id dials; the other one dials if it has not been reached for a while.
 //
-//   - Receives: messages for the peer (RaftMessage, Gossip, ForwardMeta, ForwardMetaReply, Adopt, Refuse,
-//     MoveLeadership, PeerTransaction, PeerShare, SegmentRequest, SegmentChunk); DescribeAway, which it
-//     always answers; Tick; frames from its socket; Incoming from the broker.
+//   - Receives: calls and answers of local actors; one-way messages for the peer, such as RaftMessage, Gossip and
+//     SegmentChunk; frames from its socket; Incoming from the broker.
 //
 //   - Sends: what arrives, to the local actor that it is for; PeerUp, PeerClock and PeerDown to the broker.
+//
+// # Calls
+//
+// A caller uses Call.Ask. Its link gives the request a token, and the peer's link sends a Request to the row's Server,
+// whose answer returns the same way. A call to the own node goes straight to the Server, and is not encoded.
+// contributing.md, "A call between nodes", has the steps to add one.
+//
+// New calls share one pair of frames, the envelope, in which a peer can refuse a call that it does not know. A peer
+// closes the connection at an unknown kind of frame. Calls that were released with frames of their own keep them.
 //
 // # The handshake
 //
@@ -51,8 +59,18 @@
 //  6. At most one connection or session is up, and nothing of an earlier one is delivered after it has begun. A
 //     session ends with either of its hops, and only the process at its other end can replace it.
 //
+//  7. A call has exactly one result. It fails when its connection ends, and is neither repeated nor answered on a later
+//     one. After a timeout or ErrDisconnected, the peer may have carried it out.
+//
+//  8. At most maxCalls calls wait for a peer. A server that answers later bounds its own requests.
+//
 // # Where to change what
 //
+//	calls.go      the table of calls
+//	call.go       what callers and servers use
+//	exchange.go   the open calls of a link
+//	format.go     the envelope; released.go has the older frames
+//	serve.go      the calls that the link answers itself
 //	turn.go       which node dials
 //	dial.go       dialing
 //	search.go     other addresses of a peer that is missing
@@ -63,9 +81,8 @@
 //	mesh.go       what the links of a node share
 //	relay.go      the ends of a session
 //	forward.go    the node between them
-//	ask.go        questions about replicas on the peer; calls to a dedicated controller
 //	shape.go      injected faults
 //
-// A new message between nodes needs a kind in frame.go, a case in Receive (link.go), which sends it, and one
-// in deliver (deliver.go), which passes it on.
+// Prefer a call to a new one-way message. That needs a kind in frame.go, a case in Receive (link.go), which sends
+// it, and one in deliver (deliver.go), which passes it on.
 package peerlink

@@ -21,7 +21,7 @@ var registryMutants = []mutant{
 	{"REGISTRY", "anyone reads a schema by its id", "actors/registry/schemas.go",
 		"s == nil || !x.mayRead(subjects)", "s == nil", registryUnits},
 	{"REGISTRY", "a failed read barrier counts", "actors/registry/shard.go",
-		" && m.Reason == kerror.None {", " && m.Reason != kerror.MessageTooLarge {", registryUnits},
+		"	if leads {", "	if true {", registryUnits},
 	{"REGISTRY", "a refused write stays in memory", "actors/registry/shard.go",
 		"s.state.undo(r.changes)", "", registryUnits},
 	{"REGISTRY", "a check of a replaced version counts", "actors/registry/checker.go",
