@@ -2,7 +2,7 @@
 // log, and gives out the ids of a block from memory.
 //
 //   - Owns: the rest of this node's block, and the requests that wait for the next one.
-//   - Receives: AllocateProducerID, MetaCommandReply.
+//   - Receives: AllocateProducerID.
 //   - Sends: MetaCommand (allocate-producers), AllocateProducerIDReply.
 //
 // # Invariants

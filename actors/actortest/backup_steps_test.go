@@ -1,0 +1,38 @@
+package actortest
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"chronik/actors/objectstore"
+)
+
+// TestBackupTellsWhyAnUploadFailed: the failure comes between two polls, and the worker then leaves the attempt.
+func TestBackupTellsWhyAnUploadFailed(t *testing.T) {
+	b := newBackedUp(t, 1, nil)
+	b.topic("t", 1, nil)
+	b.write("t", 0, "x")
+	b.Objects.Before = func(_ *Node, _ string, _ objectstore.Operation, key string) error {
+		if strings.Contains(key, "/part-") {
+			return objectstore.ErrDenied
+		}
+		return nil
+	}
+	task, failures := b.follow(b.call(createPoint))
+	if !strings.Contains(task.Error, objectstore.ErrDenied.Error()) || strings.Contains(failures, "left the attempt") {
+		t.Errorf("error %q after %q", task.Error, failures)
+	}
+}
+
+func TestBackupNamesANodeWithoutStore(t *testing.T) {
+	b := newBackedUp(t, 1, nil)
+	b.far.Settings.ObjectStore = ""
+	b.far.Start()
+	b.waitFor(t, "the fourth node", func() bool { return len(b.Nodes[0].View().Image().Nodes) == 4 })
+	b.RunFor(2 * time.Second)
+	task, _ := b.follow(b.call(createPoint))
+	if !strings.Contains(task.Error, "node 4") || !strings.Contains(task.Error, "every node needs the same --object-store") {
+		t.Errorf("error %q", task.Error)
+	}
+}
