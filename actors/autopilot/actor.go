@@ -1,7 +1,6 @@
 package autopilot
 
 import (
-	"encoding/json"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -13,7 +12,6 @@ import (
 	"chronik/actors/peerlink"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
-	"chronik/protocol/must"
 	"chronik/wal"
 )
 
@@ -42,15 +40,9 @@ func (s *service) Receive(ctx actor.Context) {
 		if s.node.Loads != nil {
 			s.box.After(tickEvery, s.tick)
 		}
-	case *message.PeerAutopilot:
-		switch f := decodeFrame(m.Body); {
-		case f.Poll != nil:
-			s.answer(ctx, m.From, f.Poll)
-		case f.Report != nil && s.leads():
-			s.leader.reported(ctx, m.From, f.Report)
-		}
 	case *peerlink.Request:
-		m.Serve(ctx, peerlink.AutopilotStatus.With(s.serveStatus), peerlink.AutopilotPartitions.With(s.servePage))
+		m.Serve(ctx, peerlink.PollLoads.With(s.answer), peerlink.AutopilotStatus.With(s.serveStatus),
+			peerlink.AutopilotPartitions.With(s.servePage))
 	}
 }
 
@@ -98,9 +90,9 @@ func (s *service) leads() bool {
 	return leads
 }
 
-func (s *service) answer(ctx actor.Context, to wal.ReplicaID, p *poll) {
+func (s *service) answer(p replicaload.Poll, reply func(*replicaload.Report, error)) {
 	n := s.node
-	r := s.reporter.report(p)
+	r := s.reporter.report(&p)
 	total, errTotal := n.Env.FS.Total(n.DataDir)
 	free, errFree := n.Env.FS.Free(n.DataDir)
 	if errTotal == nil && errFree == nil {
@@ -110,25 +102,5 @@ func (s *service) answer(ctx actor.Context, to wal.ReplicaID, p *poll) {
 		r.Disk.Free = 0
 	}
 	r.Diverged = n.Divergences.Names()
-	send(ctx, n, to, frame{Report: r})
-}
-
-// send reports whether there is a link to the node.
-func send(ctx actor.Context, n *actors.Node, to wal.ReplicaID, f frame) bool {
-	pid := ctx.Self()
-	if to != n.Self() {
-		pid = n.Link(to)
-	}
-	if pid != nil {
-		ctx.Send(pid, &message.PeerAutopilot{From: n.Self(), Body: must.JSON(f)})
-	}
-	return pid != nil
-}
-
-// decodeFrame returns an empty frame for a malformed one.
-func decodeFrame(body []byte) (f frame) {
-	if json.Unmarshal(body, &f) != nil {
-		return frame{}
-	}
-	return f
+	reply(r, nil)
 }

@@ -14,7 +14,7 @@ const reaskRounds = 5
 
 // nodeLoad is what one node has reported.
 type nodeLoad struct {
-	asked, have pollID
+	asked, have replicaload.PollID
 	askedIn     uint64 // the round of the newest poll
 	freshIn     uint64 // the newest round whose poll it has answered
 
@@ -27,7 +27,7 @@ type nodeLoad struct {
 
 // collector is the leader's copy of the nodes' loads.
 type collector struct {
-	last    pollID
+	last    replicaload.PollID
 	round   uint64
 	nodes   map[kafka.NodeID]*nodeLoad
 	version uint64 // counts the changes that matter to a plan
@@ -35,7 +35,7 @@ type collector struct {
 }
 
 func newCollector(term wal.Term) *collector {
-	return &collector{last: pollID{Term: term}, nodes: map[kafka.NodeID]*nodeLoad{},
+	return &collector{last: replicaload.PollID{Term: term}, nodes: map[kafka.NodeID]*nodeLoad{},
 		peaks: peaks{of: map[wal.GroupID]peak{}}}
 }
 
@@ -48,21 +48,21 @@ func (c *collector) of(id kafka.NodeID) *nodeLoad {
 }
 
 // poll returns the next poll for a node, or nil while its answer to the last may still come.
-func (c *collector) poll(id kafka.NodeID) *poll {
+func (c *collector) poll(id kafka.NodeID) *replicaload.Poll {
 	n := c.of(id)
 	if n.asked != n.have && c.round < n.askedIn+reaskRounds {
 		return nil
 	}
 	c.last.Seq++
 	n.asked, n.askedIn = c.last, c.round
-	return &poll{ID: n.asked, Have: n.have}
+	return &replicaload.Poll{ID: n.asked, Have: n.have}
 }
 
 // disconnected gives up the answer of a node, so that it is polled as soon as it is back.
 func (c *collector) disconnected(id kafka.NodeID) { c.of(id).asked = c.of(id).have }
 
 // add reports whether the report answers the node's newest poll.
-func (c *collector) add(id kafka.NodeID, r *report) bool {
+func (c *collector) add(id kafka.NodeID, r *replicaload.Report) bool {
 	n := c.of(id)
 	if r.ID != n.asked || n.asked == n.have {
 		return false

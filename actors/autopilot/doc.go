@@ -4,8 +4,8 @@
 //
 //   - Owns: the load reports and the plan. What must outlast a leader is in the metadata: dead nodes, removals, pins,
 //     and the moves under way with their reasons.
-//   - Receives: PeerAutopilot, MetaCommandReply, peerlink.Request, and its own timer.
-//   - Sends: PeerAutopilot, CmdAutopilot, and leadership transfers after moves.
+//   - Receives: MetaCommandReply, peerlink.Request, and its own timer.
+//   - Sends: polls, CmdAutopilot, and leadership transfers after moves.
 //
 // The metadata actor changes the voters itself (metadata.PlanVoters); this one reports on them.
 //

@@ -17,40 +17,6 @@ const (
 	minTraffic = 16
 )
 
-// frame is the body of a PeerAutopilot.
-type frame struct {
-	Poll   *poll   `json:"Poll,omitempty"`
-	Report *report `json:"Report,omitempty"`
-}
-
-// pollID is unique in the life of a cluster.
-type pollID struct {
-	Term wal.Term `json:"Term"`
-	Seq  uint64   `json:"Seq"`
-}
-
-// poll asks for what has changed since the report that answered Have.
-type poll struct {
-	ID   pollID `json:"ID"`
-	Have pollID `json:"Have"`
-}
-
-type report struct {
-	ID pollID `json:"ID"`
-	// Reset discards the rows of earlier reports. More asks for another poll.
-	Reset    bool                  `json:"Reset,omitempty"`
-	More     bool                  `json:"More,omitempty"`
-	Rows     []row                 `json:"Rows,omitempty"`
-	Disk     replicaload.DiskSpace `json:"Disk"`
-	Diverged []string              `json:"Diverged,omitempty"`
-}
-
-type row struct {
-	Group   wal.GroupID `json:"G"`
-	Bytes   int64       `json:"B,omitempty"` // or replicaload.Gone
-	Traffic int64       `json:"T,omitempty"`
-}
-
 type load struct{ bytes, traffic int64 }
 
 // reporter keeps the loads of a node's replicas. Its work is proportional to the number of those that change.
@@ -58,7 +24,7 @@ type reporter struct {
 	loads map[wal.GroupID]load    // as last reported, or about to be
 	rates map[wal.GroupID]float64 // only replicas with traffic
 	dirty map[wal.GroupID]bool
-	last  pollID // zero: the next report is a full one, and dirty is not kept
+	last  replicaload.PollID // zero: the next report is a full one, and dirty is not kept
 }
 
 func newReporter() *reporter {
@@ -107,12 +73,12 @@ func (r *reporter) tick() {
 		}
 	}
 	if len(r.dirty) > len(r.loads)+maxRows { // removed replicas pile up while nobody polls
-		r.dirty, r.last = nil, pollID{}
+		r.dirty, r.last = nil, replicaload.PollID{}
 	}
 }
 
-func (r *reporter) report(p *poll) *report {
-	out := &report{ID: p.ID, Reset: p.Have != r.last || r.dirty == nil}
+func (r *reporter) report(p *replicaload.Poll) *replicaload.Report {
+	out := &replicaload.Report{ID: p.ID, Reset: p.Have != r.last || r.dirty == nil}
 	r.last = p.ID
 	if out.Reset {
 		r.dirty = make(map[wal.GroupID]bool, len(r.loads))
@@ -126,7 +92,7 @@ func (r *reporter) report(p *poll) *report {
 		if !ok {
 			l.bytes = replicaload.Gone
 		}
-		out.Rows = append(out.Rows, row{g, l.bytes, l.traffic})
+		out.Rows = append(out.Rows, replicaload.Row{Group: g, Bytes: l.bytes, Traffic: l.traffic})
 		delete(r.dirty, g)
 	}
 	out.More = len(r.dirty) > 0

@@ -1,12 +1,12 @@
 package autopilot
 
 import (
+	"encoding/json"
 	"maps"
 	"math/rand/v2"
 	"testing"
 
 	"chronik/actors/node/replicaload"
-	"chronik/protocol/must"
 	"chronik/wal"
 )
 
@@ -43,7 +43,7 @@ func TestIdleReplicasAreReportedOnce(t *testing.T) {
 func TestReportsSurviveLossAndNewLeaders(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	c, r := newCollector(1), newReporter()
-	late := &report{}
+	late := &replicaload.Report{}
 	for step := range 5000 {
 		switch g := wal.GroupID(random.IntN(20)); random.IntN(12) {
 		case 0:
@@ -87,12 +87,12 @@ func TestTrafficIsAveraged(t *testing.T) {
 }
 
 func FuzzFrame(f *testing.F) {
-	f.Add(must.JSON(frame{Report: &report{ID: pollID{1, 1}, Rows: []row{{1, 5, 5}, {1, -7, 2}, {2, 3, 0}}}}))
-	f.Add([]byte(`{"Report":[]}`))
+	f.Add([]byte(`{"ID":{"Term":1,"Seq":1},"Rows":[{"G":1,"B":5,"T":5},{"G":1,"B":-7,"T":2},{"G":2,"B":3}]}`))
+	f.Add([]byte(`[]`))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		c, sum := newCollector(1), int64(0)
 		c.poll(1)
-		if r := decodeFrame(body).Report; r != nil {
+		if r := new(replicaload.Report); json.Unmarshal(body, r) == nil {
 			c.add(1, r)
 		}
 		for _, l := range c.of(1).rows {

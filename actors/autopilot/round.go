@@ -14,6 +14,8 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/metadata"
+	"chronik/actors/node/replicaload"
+	"chronik/actors/peerlink"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -23,7 +25,9 @@ const (
 	// idleEvery is the time between rounds while nothing happens. Otherwise each tick has one.
 	idleEvery   = 5 * time.Second
 	pollTimeout = 2 * time.Second
-	stepTimeout = 10 * time.Second
+	// reportTimeout is how long a late report still counts for later rounds.
+	reportTimeout = time.Minute
+	stepTimeout   = 10 * time.Second
 	// electRounds is how often a moved partition is offered to its preferred leader.
 	electRounds = 10
 )
@@ -93,20 +97,28 @@ func (l *leader) begin(ctx actor.Context, im *cluster.Image) {
 }
 
 func (l *leader) poll(ctx actor.Context, n *cluster.Node) {
-	if p := l.loads.poll(n.ID); p != nil && !send(ctx, l.node, n.Replica, frame{Poll: p}) {
-		l.loads.disconnected(n.ID)
+	p := l.loads.poll(n.ID)
+	if p == nil {
+		return
 	}
-}
-
-func (l *leader) reported(ctx actor.Context, from wal.ReplicaID, r *report) {
-	n := l.node.View.Image().NodeByReplica(from)
-	switch {
-	case n == nil || !l.loads.add(n.ID, r):
-	case r.More:
-		l.poll(ctx, n)
-	case l.polling != nil && !l.loads.pending():
-		l.decide(ctx)
-	}
+	peerlink.PollLoads.Ask(l.box, l.node, n.Replica, reportTimeout, *p, func(r *replicaload.Report, err error) {
+		load, meta := l.loads.nodes[n.ID], l.node.View.Leader(wal.MetaGroup)
+		if load == nil || load.asked != p.ID || meta.Term != l.term || meta.Leader != l.node.View.NodeID {
+			return
+		}
+		if err != nil {
+			l.loads.disconnected(n.ID)
+		} else {
+			load.asked = r.ID // the link has numbered the poll anew
+			l.loads.add(n.ID, r)
+		}
+		switch {
+		case err == nil && r.More:
+			l.poll(ctx, n)
+		case l.polling != nil && !l.loads.pending():
+			l.decide(ctx)
+		}
+	})
 }
 
 func (l *leader) state(im *cluster.Image) *state {

@@ -50,9 +50,3 @@ type Pin struct {
 type PinResult struct {
 	Changed int `json:"Changed"`
 }
-
-// PeerAutopilot is a message between the autopilot actors of two nodes. It needs feature level 4.
-type PeerAutopilot struct {
-	From wal.ReplicaID
-	Body []byte
-}

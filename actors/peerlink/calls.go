@@ -11,6 +11,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
+	"chronik/actors/node/replicaload"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
 	"chronik/protocol/provision"
@@ -76,6 +77,10 @@ var (
 	// DeadLetters has the leader of a dead-letter topic's partition append a batch.
 	DeadLetters = add(Call[message.DeadLetterBatch, kerror.Code]{Name: "dead-letters", Level: cluster.Level4, Limit: large,
 		Server: shares, format: deadLettersFormat})
+
+	// PollLoads is how the autopilot learns the sizes and the traffic of a node's replicas.
+	PollLoads = add(Call[replicaload.Poll, *replicaload.Report]{Name: "poll-loads", Level: cluster.Level4, Limit: small,
+		Server: autopilot, format: pollFormat})
 
 	// BackupStep has a node do its part in a restore point.
 	BackupStep = add(Call[BackupStepRequest, *BackupStepResult]{Name: "backup-step", Level: cluster.Level3, Limit: large,

@@ -19,6 +19,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
+	"chronik/actors/node/replicaload"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
 	"chronik/protocol/must"
@@ -192,6 +193,10 @@ func TestReleasedCalls(t *testing.T) {
 			`15 {"Token":1,"End":7}`, `15 {"Token":1,"Answer":true,"Offset":1000}`),
 		roundTrip(t, DeadLetters, message.DeadLetterBatch{To: 7, Raw: []byte("abc")}, 6,
 			`15 {"Token":1,"Body":"YWJj","DeadLetters":7}`, `15 {"Token":1,"Answer":true,"Reason":6,"DeadLetters":7}`),
+		roundTrip(t, PollLoads, replicaload.Poll{ID: replicaload.PollID{Term: 3, Seq: 1}},
+			&replicaload.Report{ID: replicaload.PollID{Term: 3, Seq: 1}, Rows: []replicaload.Row{{Group: 7, Bytes: 9}}},
+			`21 {"Poll":{"ID":{"Term":3,"Seq":1},"Have":{"Term":0,"Seq":0}}}`,
+			`21 {"Report":{"ID":{"Term":3,"Seq":1},"Rows":[{"G":7,"B":9}],"Disk":{"Total":0,"Free":0}}}`),
 		roundTrip(t, BackupStep, BackupStepRequest{Attempt: 5, Seq: 1, Step: "hold", Hold: 8}, &BackupStepResult{Held: 4},
 			`18 {"Attempt":5,"Seq":1,"Step":"hold","Hold":8}`, `18 {"Attempt":5,"Seq":1,"Answer":{"Held":4}}`),
 	}

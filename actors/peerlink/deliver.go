@@ -54,12 +54,9 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 		if to := l.local(m.Group); to != nil && l.peer().Replica != 0 {
 			ctx.Send(to, &message.TransferLeadership{To: m.To})
 		}
-	case kindDescribe, kindDescribed, kindForward, kindForwardReply, kindTransaction, kindShare, kindBackup:
+	case kindDescribe, kindDescribed, kindForward, kindForwardReply, kindTransaction, kindShare, kindBackup,
+		kindAutopilot:
 		return l.calls.Deliver(ctx, l.peer().Replica, kind, body)
-	case kindAutopilot:
-		if n.Autopilot != nil && l.peer().Replica != 0 {
-			ctx.Send(n.Autopilot, &message.PeerAutopilot{From: l.peer().Replica, Body: bytes.Clone(body)})
-		}
 	case kindRegistry:
 		if n.Registry != nil && l.peer().Replica != 0 {
 			ctx.Send(n.Registry, &message.PeerRegistry{From: l.peer().Replica, Body: bytes.Clone(body)})
@@ -83,8 +80,6 @@ func (l *Link) sendCoordination(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *message.PeerShare:
 		l.send([][]byte{encodeJSON(kindShare, m)})
-	case *message.PeerAutopilot:
-		l.send([][]byte{{frameVersion, kindAutopilot}, m.Body})
 	case *message.PeerRegistry:
 		l.send([][]byte{{frameVersion, kindRegistry}, m.Body})
 	}

@@ -41,6 +41,10 @@ func decodeCall(kind byte, body []byte) (*callFrame, error) {
 	case kindShare:
 		m := decodeAs[message.PeerShare](f, body, &err)
 		f.token, f.answer = m.Token, m.Answer
+	case kindAutopilot:
+		if r := decodeAs[pollFrame](f, body, &err).Report; r != nil {
+			f.token, f.answer = r.ID.Seq, true
+		}
 	case kindBackup:
 		m := decodeAs[BackupStepRequest](f, body, &err)
 		f.token, f.answer = uint64(m.Seq), m.Answer != nil

@@ -168,7 +168,7 @@ func (l *Link) Receive(ctx actor.Context) {
 		l.send([][]byte{encodeJSON(kindForwardReply, m)})
 	case *message.Adopt:
 		l.send([][]byte{encodeJSON(kindAdopt, m)})
-	case *message.PeerShare, *message.PeerAutopilot, *message.PeerRegistry:
+	case *message.PeerShare, *message.PeerRegistry:
 		l.sendCoordination(ctx)
 	case *message.MoveLeadership:
 		l.send([][]byte{encodeJSON(kindMove, m)})

@@ -7,6 +7,7 @@ import (
 
 	"chronik/actors/actortest/stage"
 	"chronik/actors/message"
+	"chronik/actors/node/replicaload"
 	"chronik/protocol/kafka"
 )
 
@@ -55,8 +56,8 @@ func TestSessionChecksAndNamesItsPeer(t *testing.T) {
 			st.Hand(l, &inbound{packet{from: 2, to: 1, session: 7, op: op, payload: [][]byte{frame}}, 3})
 		}
 		hand(opOpen, encodeJSON(kindHello, Hello{ClusterID: "c", Node: 2, Replica: 9}))
-		hand(opData, []byte{frameVersion, kindAutopilot})
-		if m := stage.Sent[message.PeerAutopilot](st); (m != nil) != (refusal == "") || m != nil && m.From != 9 {
+		hand(opData, encodeJSON(kindAutopilot, pollFrame{Poll: &replicaload.Poll{}}))
+		if m := stage.Sent[Request](st); (m != nil) != (refusal == "") || m != nil && m.From != 9 {
 			t.Errorf("refusal %q: delivered %+v", refusal, m)
 		}
 		st.Hand(l, &message.Refuse{Why: "removed"})

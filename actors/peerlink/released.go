@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/message"
+	"chronik/actors/node/replicaload"
 	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol/config"
 	"chronik/protocol/extension"
@@ -184,6 +185,29 @@ var deadLettersFormat = frames[message.DeadLetterBatch, kerror.Code, shareFrame,
 		return &shareFrame{Token: token, Answer: true, DeadLetters: b.To, Reason: code}
 	},
 	answered: func(a *shareFrame) (kerror.Code, *extension.Error) { return a.Reason, nil },
+}
+
+type pollFrame struct {
+	Poll   *replicaload.Poll   `json:"Poll,omitempty"`
+	Report *replicaload.Report `json:"Report,omitempty"`
+}
+
+// pollFormat puts the token into the poll's id, which the report repeats.
+var pollFormat = frames[replicaload.Poll, *replicaload.Report, pollFrame, pollFrame]{
+	kind: kindAutopilot, answerKind: kindAutopilot,
+	is: func(q *pollFrame) bool { return q.Poll != nil },
+	ask: func(token uint64, p replicaload.Poll) *pollFrame {
+		p.ID.Seq = token
+		return &pollFrame{Poll: &p}
+	},
+	asked: func(q *pollFrame) (replicaload.Poll, error) { return *q.Poll, nil },
+	answer: func(_ uint64, _ replicaload.Poll, r *replicaload.Report, err *extension.Error) *pollFrame {
+		if err != nil {
+			return nil
+		}
+		return &pollFrame{Report: r}
+	},
+	answered: func(a *pollFrame) (*replicaload.Report, *extension.Error) { return a.Report, nil },
 }
 
 // BackupStepRequest is what the coordinator of a restore point asks of a node. Package backup defines the steps.
