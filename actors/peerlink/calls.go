@@ -78,6 +78,10 @@ var (
 	DeadLetters = add(Call[message.DeadLetterBatch, kerror.Code]{Name: "dead-letters", Level: cluster.Level4, Limit: large,
 		Server: shares, format: deadLettersFormat})
 
+	// SchemaQuery passes a request of the REST API, or a look-up, to the leader of the schema registry.
+	SchemaQuery = add(Call[message.PeerRegistry, message.PeerRegistry]{Name: "schema-query", Level: cluster.Level4,
+		Limit: large, Server: registry, format: registryFormat})
+
 	// PollLoads is how the autopilot learns the sizes and the traffic of a node's replicas.
 	PollLoads = add(Call[replicaload.Poll, *replicaload.Report]{Name: "poll-loads", Level: cluster.Level4, Limit: small,
 		Server: autopilot, format: pollFormat})
@@ -90,6 +94,7 @@ var (
 func autopilot(n *actors.Node) *actor.PID    { return n.Autopilot }
 func backups(n *actors.Node) *actor.PID      { return n.Backups }
 func clusterLinks(n *actors.Node) *actor.PID { return n.ClusterLinks }
+func registry(n *actors.Node) *actor.PID     { return n.Registry }
 func shares(n *actors.Node) *actor.PID       { return n.Shares }
 func transactions(n *actors.Node) *actor.PID { return n.Transactions }
 

@@ -44,6 +44,7 @@ func newPair(t *testing.T) *pair {
 	n, pid := p.Node, actor.NewPID("here", "server")
 	n.SetBroker(pid)
 	n.Autopilot, n.Backups, n.ClusterLinks, n.Transactions, n.Shares = pid, pid, pid, pid, pid
+	n.Registry = pid
 	send := func(frame []byte) { p.frames = append(p.frames, frame) }
 	p.box, p.near, p.far = n.NewBox(), NewExchange(n, 0, send), NewExchange(n, 0, send)
 	p.Hand(p, &actor.Started{})
@@ -193,6 +194,11 @@ func TestReleasedCalls(t *testing.T) {
 			`15 {"Token":1,"End":7}`, `15 {"Token":1,"Answer":true,"Offset":1000}`),
 		roundTrip(t, DeadLetters, message.DeadLetterBatch{To: 7, Raw: []byte("abc")}, 6,
 			`15 {"Token":1,"Body":"YWJj","DeadLetters":7}`, `15 {"Token":1,"Answer":true,"Reason":6,"DeadLetters":7}`),
+		roundTrip(t, SchemaQuery,
+			message.PeerRegistry{Token: 1, Revision: []byte(`{"epoch":3}`), Query: []byte(`{"path":"/"}`), Body: []byte("a\n")},
+			message.PeerRegistry{Token: 1, Revision: []byte(`{"epoch":3}`), Result: []byte(`{"status":200}`), Body: []byte("b")},
+			`22 {"token":1,"revision":{"epoch":3},"query":{"path":"/"}}`+"\na\n",
+			`22 {"token":1,"revision":{"epoch":3},"result":{"status":200}}`+"\nb"),
 		roundTrip(t, PollLoads, replicaload.Poll{ID: replicaload.PollID{Term: 3, Seq: 1}},
 			&replicaload.Report{ID: replicaload.PollID{Term: 3, Seq: 1}, Rows: []replicaload.Row{{Group: 7, Bytes: 9}}},
 			`21 {"Poll":{"ID":{"Term":3,"Seq":1},"Have":{"Term":0,"Seq":0}}}`,
@@ -342,6 +348,10 @@ func TestNoticesInTheFramesOfCalls(t *testing.T) {
 	if p.far.Deliver(p.Stage, 2, kindShare, []byte(`{"Token":0,"Resume":{"Group":"g"}}`)) != nil ||
 		stage.Sent[message.PeerShare](p.Stage) == nil {
 		t.Error("a share-partition is not resumed")
+	}
+	if p.far.Deliver(p.Stage, 2, kindRegistry, []byte(`{"revision":{"epoch":3}}`+"\n")) != nil ||
+		stage.Sent[message.PeerRegistry](p.Stage) == nil {
+		t.Error("the registry's announcement is lost")
 	}
 }
 

@@ -1,7 +1,6 @@
 package peerlink
 
 import (
-	"bytes"
 	"encoding/json"
 	"time"
 
@@ -55,12 +54,8 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 			ctx.Send(to, &message.TransferLeadership{To: m.To})
 		}
 	case kindDescribe, kindDescribed, kindForward, kindForwardReply, kindTransaction, kindShare, kindBackup,
-		kindAutopilot:
+		kindAutopilot, kindRegistry:
 		return l.calls.Deliver(ctx, l.peer().Replica, kind, body)
-	case kindRegistry:
-		if n.Registry != nil && l.peer().Replica != 0 {
-			ctx.Send(n.Registry, &message.PeerRegistry{From: l.peer().Replica, Body: bytes.Clone(body)})
-		}
 	case kindSegmentChunk:
 		m, err := decodeChunk(body)
 		if err != nil {
@@ -73,16 +68,6 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 		return errMalformed
 	}
 	return nil
-}
-
-// sendCoordination sends an actor's message to its counterpart on the peer.
-func (l *Link) sendCoordination(ctx actor.Context) {
-	switch m := ctx.Message().(type) {
-	case *message.PeerShare:
-		l.send([][]byte{encodeJSON(kindShare, m)})
-	case *message.PeerRegistry:
-		l.send([][]byte{{frameVersion, kindRegistry}, m.Body})
-	}
 }
 
 // raft passes messages to their groups. Those for groups that are not on this node are dropped: Raft repeats

@@ -93,18 +93,22 @@ func (x *Exchange) Deliver(ctx actor.Context, from wal.ReplicaID, kind byte, bod
 
 // other refuses a call of a later release, or passes on a notice that shares its kind of frame with calls.
 func (x *Exchange) other(ctx actor.Context, f *callFrame) {
+	var to *actor.PID
 	switch m := f.body.(type) {
 	case *describe:
 		err := extension.Errorf(kerror.UnsupportedVersion, "the node does not know the call %.64q; upgrade it", m.Call.Service)
 		x.send(encodeJSON(kindDescribed, refusedCall(f.token, err)))
 	case *message.ForwardMetaReply:
-		if to := x.node.Metadata(); to != nil {
-			ctx.Send(to, m)
-		}
+		to = x.node.Metadata()
+	case *message.PeerRegistry:
+		to = x.node.Registry
 	case *message.PeerShare:
-		if m.Resume != nil && x.node.Shares != nil {
-			ctx.Send(x.node.Shares, m)
+		if m.Resume != nil {
+			to = x.node.Shares
 		}
+	}
+	if to != nil {
+		ctx.Send(to, f.body)
 	}
 }
 

@@ -1,6 +1,7 @@
 package peerlink
 
 import (
+	"bytes"
 	"encoding/json"
 
 	"chronik/actors/message"
@@ -22,6 +23,14 @@ type callFrame struct {
 	body   any // points to the type of the frame's kind
 }
 
+func encodeCall(kind byte, frame any) []byte {
+	b := encodeJSON(kind, frame)
+	if m, ok := frame.(*message.PeerRegistry); ok {
+		b = append(append(b, '\n'), m.Body...)
+	}
+	return b
+}
+
 func decodeCall(kind byte, body []byte) (*callFrame, error) {
 	f := &callFrame{size: 2 + len(body)}
 	var err error
@@ -41,6 +50,11 @@ func decodeCall(kind byte, body []byte) (*callFrame, error) {
 	case kindShare:
 		m := decodeAs[message.PeerShare](f, body, &err)
 		f.token, f.answer = m.Token, m.Answer
+	case kindRegistry:
+		head, rest, _ := bytes.Cut(body, []byte("\n"))
+		m := decodeAs[message.PeerRegistry](f, head, &err)
+		m.Body = bytes.Clone(rest)
+		f.token, f.answer = m.Token, m.Result != nil
 	case kindAutopilot:
 		if r := decodeAs[pollFrame](f, body, &err).Report; r != nil {
 			f.token, f.answer = r.ID.Seq, true
@@ -85,7 +99,7 @@ type frames[Req, Resp, Q, A any] struct {
 }
 
 func (c frames[Req, Resp, Q, A]) encodeRequest(token uint64, req Req) []byte {
-	return encodeJSON(c.kind, c.ask(token, req))
+	return encodeCall(c.kind, c.ask(token, req))
 }
 
 func (c frames[Req, Resp, Q, A]) matches(f *callFrame) bool {
@@ -99,7 +113,7 @@ func (c frames[Req, Resp, Q, A]) decodeRequest(f *callFrame) (Req, error) {
 
 func (c frames[Req, Resp, Q, A]) encodeAnswer(token uint64, req Req, resp Resp, err *extension.Error) []byte {
 	if a := c.answer(token, req, resp, err); a != nil {
-		return encodeJSON(c.answerKind, a)
+		return encodeCall(c.answerKind, a)
 	}
 	return nil
 }

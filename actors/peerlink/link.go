@@ -168,8 +168,10 @@ func (l *Link) Receive(ctx actor.Context) {
 		l.send([][]byte{encodeJSON(kindForwardReply, m)})
 	case *message.Adopt:
 		l.send([][]byte{encodeJSON(kindAdopt, m)})
-	case *message.PeerShare, *message.PeerRegistry:
-		l.sendCoordination(ctx)
+	case *message.PeerShare:
+		l.send([][]byte{encodeJSON(kindShare, m)})
+	case *message.PeerRegistry:
+		l.send([][]byte{encodeCall(kindRegistry, m)})
 	case *message.MoveLeadership:
 		l.send([][]byte{encodeJSON(kindMove, m)})
 	case *message.SegmentRequest:

@@ -187,6 +187,26 @@ var deadLettersFormat = frames[message.DeadLetterBatch, kerror.Code, shareFrame,
 	answered: func(a *shareFrame) (kerror.Code, *extension.Error) { return a.Reason, nil },
 }
 
+type registryFrame = message.PeerRegistry
+
+var registryFormat = frames[registryFrame, registryFrame, registryFrame, registryFrame]{
+	kind: kindRegistry, answerKind: kindRegistry,
+	is: func(q *registryFrame) bool { return q.Query != nil },
+	ask: func(token uint64, q registryFrame) *registryFrame {
+		q.Token = token
+		return &q
+	},
+	asked: func(q *registryFrame) (registryFrame, error) { return *q, nil },
+	answer: func(token uint64, _, a registryFrame, err *extension.Error) *registryFrame {
+		if err != nil {
+			return nil
+		}
+		a.Token = token
+		return &a
+	},
+	answered: func(a *registryFrame) (registryFrame, *extension.Error) { return *a, nil },
+}
+
 type pollFrame struct {
 	Poll   *replicaload.Poll   `json:"Poll,omitempty"`
 	Report *replicaload.Report `json:"Report,omitempty"`

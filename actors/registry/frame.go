@@ -1,27 +1,28 @@
 package registry
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 
+	"github.com/asynkron/protoactor-go/actor"
+
 	"chronik/actors/access/gate"
+	"chronik/actors/message"
+	"chronik/actors/peerlink"
 	"chronik/protocol/kafka"
 	"chronik/protocol/must"
 	"chronik/protocol/schemaapi"
-	"chronik/wal"
 )
 
 // frame is a message between a manager and the shard. With neither a query nor a result, it announces the revision.
-// Between nodes it is a line of JSON, followed by the body.
 type frame struct {
-	Token uint64 `json:"token,omitempty"`
+	Token uint64 // of the manager's attempt
 	// Revision is the shard's. In a query, it has only the epoch in which the query may run.
-	Revision revision `json:"revision"`
-	Query    *query   `json:"query,omitempty"`
-	Result   *result  `json:"result,omitempty"`
+	Revision revision
+	Query    *query
+	Result   *result
 
-	from wal.ReplicaID // 0: this node
+	reply func(message.PeerRegistry, error) // set if the query is another node's
 }
 
 // revision grows whenever cached answers may have become wrong: with each leader, and each deletion.
@@ -117,24 +118,35 @@ func inDoubt() *result {
 	return r
 }
 
-func (f *frame) encode() []byte {
-	b := append(must.JSON(f), '\n')
+func (f *frame) encode() message.PeerRegistry {
+	m := message.PeerRegistry{Revision: must.JSON(f.Revision)}
 	if f.Query != nil {
-		return append(b, f.Query.body...)
+		m.Query, m.Body = must.JSON(f.Query), f.Query.body
 	} else if f.Result != nil {
-		return append(b, f.Result.body...)
+		m.Result, m.Body = must.JSON(f.Result), f.Result.body
 	}
-	return b
+	return m
 }
 
-func decodeFrame(b []byte, from wal.ReplicaID) (*frame, error) {
-	head, body, _ := bytes.Cut(b, []byte("\n"))
-	f := &frame{from: from}
-	err := json.Unmarshal(head, f)
-	if f.Query != nil {
-		f.Query.body = body
-	} else if f.Result != nil {
-		f.Result.body = body
+func decodeFrame(m *message.PeerRegistry) (*frame, error) {
+	f := &frame{}
+	err := json.Unmarshal(m.Revision, &f.Revision)
+	if m.Query != nil {
+		f.Query = &query{body: m.Body}
+		err = cmp.Or(err, json.Unmarshal(m.Query, f.Query))
+	} else if m.Result != nil {
+		f.Result = &result{body: m.Body}
+		err = cmp.Or(err, json.Unmarshal(m.Result, f.Result))
 	}
 	return f, err
+}
+
+// serve passes the query of another node to handle. One that cannot be decoded counts as lost.
+func serve(ctx actor.Context, r *peerlink.Request, handle func(*frame)) {
+	r.Serve(ctx, peerlink.SchemaQuery.With(func(m message.PeerRegistry, reply func(message.PeerRegistry, error)) {
+		if f, err := decodeFrame(&m); err == nil {
+			f.reply = reply
+			handle(f)
+		}
+	}))
 }

@@ -2,6 +2,7 @@ package registry
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -22,10 +23,12 @@ import (
 	"chronik/actors/node/budget"
 	"chronik/actors/node/health"
 	"chronik/actors/node/metric"
+	"chronik/actors/peerlink"
 	"chronik/actors/registry/registrycall"
 	"chronik/protocol/acl"
 	"chronik/protocol/kafka"
 	"chronik/protocol/schemaapi"
+	"chronik/wal"
 )
 
 const retryEvery = 50 * time.Millisecond
@@ -68,7 +71,7 @@ func newManager(s *Service) *manager {
 	}
 	return &manager{Service: s, box: s.node.NewBox(), shards: coordinator.NewShards(s.node, actors.KindRegistry, produce),
 		lookups: newLane(16, 0), changes: newLane(16, 4), scans: newLane(1, 0),
-		active: map[uint64]*pending{}, token: coordinator.FirstToken(s.node)}
+		active: map[uint64]*pending{}}
 }
 
 // Receive implements actor.Actor.
@@ -85,8 +88,14 @@ func (m *manager) Receive(ctx actor.Context) {
 	case *message.CoordinatorElected:
 		m.shards.Elected(ctx, msg)
 	case *message.PeerRegistry:
-		if f, err := decodeFrame(msg.Body, msg.From); err == nil { // otherwise it counts as lost
+		if f, err := decodeFrame(msg); err == nil { // otherwise it counts as lost
 			m.deliver(ctx, f)
+		}
+	case *peerlink.Request:
+		if shard := m.shards.Of(0); shard != nil {
+			ctx.Send(shard, msg)
+		} else {
+			serve(ctx, msg, func(f *frame) { m.deliver(ctx, f) })
 		}
 	case *frame:
 		m.deliver(ctx, msg)
@@ -176,7 +185,7 @@ func (m *manager) attempt(ctx actor.Context, p *pending) {
 	switch l, node := m.leader(); {
 	case node != nil:
 		p.leader = l
-		m.send(ctx, node.Replica, &frame{Token: m.token, Revision: revision{Epoch: l.Epoch()}, Query: p.query})
+		m.ask(ctx, node.Replica, &frame{Token: m.token, Revision: revision{Epoch: l.Epoch()}, Query: p.query})
 	case l != nil || m.node.Metadata() == nil:
 		m.settle(ctx, m.token, retry(errNoLeader))
 	case p.creates:
@@ -185,6 +194,27 @@ func (m *manager) attempt(ctx actor.Context, p *pending) {
 		token := m.token
 		m.box.CatchUp(registrycall.RequestTimeout/3, func(caught bool) { m.caughtUp(ctx, token, caught) })
 	}
+}
+
+// ask sends a query to the shard's node. On this one, it is not encoded.
+func (m *manager) ask(ctx actor.Context, to wal.ReplicaID, q *frame) {
+	if to == m.node.Self() {
+		ctx.Send(ctx.Self(), q)
+		return
+	}
+	done := func(r message.PeerRegistry, err error) {
+		switch f, malformed := decodeFrame(&r); {
+		case errors.Is(err, ask.ErrTimeout): // see tick
+		case err != nil && !errors.Is(err, peerlink.ErrDisconnected): // it was not sent
+			m.settle(ctx, q.Token, retry(errNoLeader))
+		case err != nil || malformed != nil:
+			m.settle(ctx, q.Token, inDoubt())
+		default:
+			f.Token = q.Token
+			m.deliver(ctx, f)
+		}
+	}
+	peerlink.SchemaQuery.Ask(m.box, m.node, to, registrycall.RequestTimeout, q.encode(), done)
 }
 
 func (m *manager) caughtUp(ctx actor.Context, token uint64, caught bool) {
@@ -235,7 +265,7 @@ func (m *manager) deliver(ctx actor.Context, f *frame) {
 		if shard := m.shards.Of(0); shard != nil {
 			ctx.Send(shard, f)
 		} else {
-			m.send(ctx, f.from, &frame{Token: f.Token, Result: retry(errNoLeader)})
+			m.respond(ctx, f, &frame{Token: f.Token, Result: retry(errNoLeader)})
 		}
 		return
 	}

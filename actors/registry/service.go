@@ -15,7 +15,6 @@ import (
 	"chronik/actors/registry/registrycall"
 	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
-	"chronik/wal"
 )
 
 // The errors that transports share with the registry.
@@ -133,12 +132,12 @@ func (s *Service) ReleaseBuffer(caller gate.Subject, bytes int64) {
 	s.buffers.Add(userOf(caller), -bytes)
 }
 
-// send sends a frame to the manager of a node; 0 is this one. Frames to other nodes may be lost.
-func (s *Service) send(ctx actor.Context, to wal.ReplicaID, f *frame) {
-	if to == 0 || to == s.node.Self() {
+// respond sends the result of a query to the manager that has asked.
+func (s *Service) respond(ctx actor.Context, to *frame, f *frame) {
+	if to.reply != nil {
+		to.reply(f.encode(), nil)
+	} else {
 		ctx.Send(s.manager.Load(), f)
-	} else if link := s.node.Link(to); link != nil {
-		ctx.Send(link, &message.PeerRegistry{Body: f.encode()})
 	}
 }
 

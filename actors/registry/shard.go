@@ -16,6 +16,7 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/node/budget"
 	"chronik/actors/node/health"
+	"chronik/actors/peerlink"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -82,6 +83,8 @@ func (s *shard) Receive(ctx actor.Context) {
 		s.log.Box.Every(announceEvery, func() { s.tick(ctx) })
 	case *frame:
 		s.enqueue(ctx, s.newTask(m))
+	case *peerlink.Request:
+		serve(ctx, m, func(f *frame) { s.enqueue(ctx, s.newTask(f)) })
 	case *job:
 		s.checked(m)
 	case *coordinator.Resign:
@@ -153,7 +156,11 @@ func (s *shard) tick(ctx actor.Context) {
 func (s *shard) announce(ctx actor.Context) {
 	nodes := s.node.View.Image().Nodes
 	for _, id := range slices.Sorted(maps.Keys(nodes)) {
-		s.send(ctx, nodes[id].Replica, &frame{Revision: s.revision})
+		if f := (&frame{Revision: s.revision}); nodes[id].Replica == s.node.Self() {
+			ctx.Send(s.manager.Load(), f)
+		} else if link := s.node.Link(nodes[id].Replica); link != nil {
+			ctx.Send(link, new(f.encode()))
+		}
 	}
 }
 
@@ -162,7 +169,7 @@ func (s *shard) reply(ctx actor.Context, to *task, r *result) {
 	if s.loader.Loaded() { // until then, the caches are all that can answer
 		f.Revision = s.revision
 	}
-	s.send(ctx, to.from, f)
+	s.respond(ctx, to.frame, f)
 }
 
 func (s *shard) enqueue(ctx actor.Context, f *task) {
