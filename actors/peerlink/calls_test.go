@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -206,9 +207,10 @@ func TestReleasedCalls(t *testing.T) {
 		roundTrip(t, BackupStep, BackupStepRequest{Attempt: 5, Seq: 1, Step: "hold", Hold: 8}, &BackupStepResult{Held: 4},
 			`18 {"Attempt":5,"Seq":1,"Step":"hold","Hold":8}`, `18 {"Attempt":5,"Seq":1,"Answer":{"Held":4}}`),
 	}
-	for i, c := range tested {
-		if c != table[i] {
-			t.Errorf("row %d is not tested", i)
+	for _, r := range table {
+		c := reflect.ValueOf(r).Elem()
+		if c.FieldByName("Level").Int() < int64(cluster.MaxLevel) && !slices.Contains(tested, r) {
+			t.Errorf("the call %s has a released feature level, but its frames are not tested", c.FieldByName("Name"))
 		}
 	}
 }
@@ -217,7 +219,7 @@ func TestReleasedCalls(t *testing.T) {
 func echo(t *testing.T) *Call[string, string] {
 	before := table
 	t.Cleanup(func() { table = before })
-	return add(Call[string, string]{Name: "echo", Level: cluster.Level5, Limit: 100, Server: backups})
+	return add(Call[string, string]{Name: "test", Level: cluster.Level5, Limit: 100, Server: backups})
 }
 
 func TestNamesAreUnique(t *testing.T) {
@@ -317,11 +319,11 @@ func TestCallErrors(t *testing.T) {
 		o.failed(t, what, text)
 	}
 	refused("unknown", `does not know the call "other"`, "other", `"x"`, func(*pair) {})
-	refused("malformed", "malformed request", "echo", `1`, func(*pair) {})
-	refused("size", "the limit between nodes is 100", "echo", `"`+strings.Repeat("x", 100)+`"`, func(*pair) {})
-	refused("no server", "does not run the service", "echo", `"x"`, func(p *pair) { p.Node.Backups = nil })
-	refused("no handler", "does not run the service", "echo", `"x"`, func(*pair) {})
-	refused("handler", "step 2: no (NOT_CONTROLLER)", "echo", `"x"`, func(*pair) {},
+	refused("malformed", "malformed request", "test", `1`, func(*pair) {})
+	refused("size", "the limit between nodes is 100", "test", `"`+strings.Repeat("x", 100)+`"`, func(*pair) {})
+	refused("no server", "does not run the service", "test", `"x"`, func(p *pair) { p.Node.Backups = nil })
+	refused("no handler", "does not run the service", "test", `"x"`, func(*pair) {})
+	refused("handler", "step 2: no (NOT_CONTROLLER)", "test", `"x"`, func(*pair) {},
 		c.With(func(_ string, reply func(string, error)) {
 			reply("", fmt.Errorf("step 2: %w", extension.Errorf(kerror.NotController, "no")))
 		}))

@@ -5,6 +5,7 @@ import "slices"
 // mutants is every planted bug.
 var mutants = slices.Concat(
 	coreMutants,
+	callMutants,
 	deadLetterMutants,
 	decisionMutants,
 	accessMutants,

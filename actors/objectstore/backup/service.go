@@ -8,7 +8,6 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/ask"
-	"chronik/actors/coordinator"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/restorepoint"
@@ -40,7 +39,7 @@ type host struct {
 	node    *actors.Node
 	objects *objectstore.Client
 	box     *ask.Box
-	lastID  uint64
+	lastID  uint64 // begins at the time, so that ids differ from those of an earlier process
 }
 
 type service struct {
@@ -51,7 +50,7 @@ type service struct {
 
 // New returns the producer of a node's backup actor, which is to be spawned as Node.Backups.
 func New(node *actors.Node, segments *segment.SegmentReader, planTopic restorepoint.TopicPlanner) func() actor.Actor {
-	h := &host{node: node, objects: node.Env.Objects, box: node.NewBox(), lastID: coordinator.FirstToken(node)}
+	h := &host{node: node, objects: node.Env.Objects, box: node.NewBox(), lastID: uint64(node.Env.Clock.Now().UnixNano())}
 	s := &service{host: h, worker: worker{host: h, segments: segments}}
 	s.coordinator.init(h)
 	s.coordinator.planTopic = planTopic
