@@ -204,7 +204,7 @@ func (f *matrixFixture) runRow(t *testing.T, kind string) {
 func TestDamageMatrixHasAllKinds(t *testing.T) {
 	example := strings.NewReplacer("DIR", "data", "    ", "data/segments/1/", "//\t", "", "N", "1", "G", "1", "B", "1", "*", "1")
 	for file, pattern := range map[string]string{
-		"../../wal/FORMAT.md":    `(?m)^(DIR/|    )[^\s,]+`,
+		"../../wal/FORMAT.md":                `(?m)^(DIR/|    )[^\s,]+`,
 		"../objectstore/restorepoint/doc.go": `(?m)^//\tbackups/\S+`,
 	} {
 		text, err := os.ReadFile(file)

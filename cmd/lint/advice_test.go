@@ -117,8 +117,8 @@ var followedElsewhere = map[remedy.Entry]struct{ file, quote string }{
 	remedy.CreateUser:       {"cmd/e2e/objectstore/restore_lost_key_test.go", "user create app --password-file"},
 	remedy.SetTopicConfig:   {"cmd/e2e/operator/cli_test.go", `c.Run("topic alter orders --config`},
 	remedy.RestoreTopic:     {"cmd/e2e/objectstore/restore_test.go", `c.Run("backup restore-topic orders --as earlier`},
-	remedy.AcceptGaps:       {"actors/link/mirror/mirror_test.go", `AcceptGaps: new("t")`},
-	remedy.CancelPromotion:  {"actors/link/promotion_test.go", "LinkPromoteRequest{Cancel: true}"},
+	remedy.AcceptGaps:       {"actors/link/mirror/simtest/mirror_test.go", `AcceptGaps: new("t")`},
+	remedy.CancelPromotion:  {"actors/link/simtest/promotion_test.go", "LinkPromoteRequest{Cancel: true}"},
 }
 
 func TestEveryRemedyIsFollowed(t *testing.T) {

@@ -3,7 +3,7 @@ package main
 const (
 	backupScenes  = "-count=1 -run ^TestBackup ./actors/actortest"
 	backupUnits   = "-count=1 ./actors/objectstore/backup ./actors/objectstore/restorepoint"
-	backupSecrets = "-count=1 -run TestExport ./actors/metadata"
+	backupSecrets = "-count=1 -run TestExport ./actors/metadata/..."
 )
 
 // backupMutants make restore points inconsistent or incomplete, or reveal credentials.

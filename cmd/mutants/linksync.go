@@ -1,7 +1,7 @@
 package main
 
 var (
-	linkSyncTests = []string{"-count=1 ./actors/link/linksync"}
+	linkSyncTests = []string{"-count=1 ./actors/link/linksync/..."}
 	rescueTests   = []string{"-count=1 -run Rescue ./cmd/chronik-server"}
 	tailTests     = []string{"-count=1 -run Tail|PromotionOffset ./cmd/chronik-server/admin"}
 	exportTests   = []string{"-count=1 -run HashesNeed ./actors/inprocess"}

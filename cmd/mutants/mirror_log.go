@@ -4,7 +4,7 @@ func replicaTest(name string) []string {
 	return []string{"-count=1 -run ^" + name + "$ ./actors/replica"}
 }
 
-var fetcherTests = []string{"-count=1 ./actors/link/mirror"}
+var fetcherTests = []string{"-count=1 ./actors/link/mirror/..."}
 
 // mirrorLogMutants make a mirror differ from its source, or lose writes during its promotion.
 var mirrorLogMutants = []mutant{
@@ -57,7 +57,7 @@ var mirrorLogMutants = []mutant{
 		"KeysDoubted: p.doubtToStore()}", "KeysDoubted: min(p.doubtToStore(), 0)}", fetcherTests},
 	{"MIRROR", "a promotion does not wait for the comparison of keys", "actors/link/keys.go",
 		"item.Needs = checklist.Wait", "item.Needs = checklist.Confirmation",
-		[]string{"-count=1 -run TestPromotionWaitsForComparison ./actors/link"}},
+		[]string{"-count=1 -run TestPromotionWaitsForComparison ./actors/link ./actors/link/simtest"}},
 	{"MIRROR", "any topic with unlimited retention skips deleted records", "actors/cluster/repartition.go",
 		"strings.HasSuffix(topic, suffix)", "strings.HasSuffix(topic+suffix, suffix)", fetcherTests},
 	{"MIRROR", "a transaction stays open when its marker is purged", "actors/replica/mirror_append.go",

@@ -1,6 +1,6 @@
 package main
 
-var promotionTests = []string{"-count=1 ./actors/link", "-count=1 -run Mirror ./actors/metadata"}
+var promotionTests = []string{"-count=1 ./actors/link ./actors/link/simtest", "-count=1 -run Mirror ./actors/metadata/..."}
 
 // promotionMutants are faults in the control of cluster links.
 var promotionMutants = []mutant{
@@ -25,7 +25,7 @@ var promotionMutants = []mutant{
 	{"LINK", "a topic is promoted on outdated evidence", "actors/metadata/mirrors.go",
 		" || old.Revision != m.Revision", "", promotionTests},
 	{"LINK", "a restored cluster shares its producer ids with the original", "actors/metadata/restore.go",
-		"leaveInheritedProducers(im)", "", []string{"-count=1 -run TestRestoresLeave ./actors/metadata"}},
+		"leaveInheritedProducers(im)", "", []string{"-count=1 -run TestRestoresLeave ./actors/metadata/..."}},
 	{"LINK", "the source deletes the schemas of a promoted topic", "protocol/schemaclient/import.go",
 		" && (m.Added[v] || !m.keeps(v.Subject))", "", schemaTests},
 	{"LINK", "a topic is promoted without its unreadable subject", "actors/link/linksync/schemas.go",
@@ -49,8 +49,8 @@ var promotionMutants = []mutant{
 }
 
 var (
-	checklistTests = []string{"-count=1 -run Promotion|Drain|Revocations ./actors/link"}
-	drillTests     = []string{"-count=1 -run Drill ./actors/link"}
+	checklistTests = []string{"-count=1 -run Promotion|Drain|Revocations ./actors/link ./actors/link/simtest"}
+	drillTests     = []string{"-count=1 -run Drill ./actors/link ./actors/link/simtest"}
 )
 
-var schemaTests = []string{"-count=1 -run Subject ./actors/link/linksync"}
+var schemaTests = []string{"-count=1 -run Subject ./actors/link/linksync/..."}

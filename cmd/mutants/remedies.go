@@ -14,7 +14,7 @@ var remedyMutants = []mutant{
 	{"ADVICE", "replacing the disk with the last copy counts as safe", "actors/autopilot/availability/down_node.go",
 		"moving || slices.Contains(p.Voters, p.ReplicaOf(r))", "moving", adviceTests},
 	{"ADVICE", "the disk that a replica was moving to counts as empty", "actors/autopilot/availability/down_node.go",
-		"return moving ||", "return moving && false ||", []string{"-count=1 -run TestRegistrationNeeds ./actors/metadata"}},
+		"return moving ||", "return moving && false ||", []string{"-count=1 -run TestRegistrationNeeds ./actors/metadata/..."}},
 	{"ADVICE", "an election's preview counts the most outdated survivor", "cmd/chronik-server/admin/survivors.go",
 		"slices.MaxFunc(", "slices.MinFunc(", stakeTests},
 	{"ADVICE", "an election's preview ignores committed offsets", "cmd/chronik-server/admin/survivors.go",

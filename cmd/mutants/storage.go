@@ -52,7 +52,7 @@ var storageMutants = []mutant{
 	{"LOG", "a round that was synced behind a torn one counts as acknowledged", "wal/witness.go",
 		"if w.end == from {", "if !from.less(w.end) {", completenessTests},
 	{"LOG", "an idle replica forgets in a crash what was committed", "actors/raftgroup/diverged.go",
-		"g.Note(g.ctx)", "", []string{"-count=1 -run TestIdleGroupStores ./actors/raftgroup"}},
+		"g.Note(g.ctx)", "", []string{"-count=1 -run TestIdleGroupStores ./actors/raftgroup/..."}},
 	{"LOG", "a replica follows a leader that lacks its committed entries", "actors/raftgroup/diverged.go",
 		"g.rn.Contradicts(m) || ", "", divergenceTests},
 	{"LOG", "a replica follows a second leader of the same term", "actors/raftgroup/diverged.go",

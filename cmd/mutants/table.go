@@ -100,7 +100,7 @@ var coreMutants = []mutant{
 		[]string{"-count=1 -run TestTarget ./actors/replica"}},
 	{"P2", "the metadata log's leader tells what it knew without asking a majority", "actors/metadata/metadata.go",
 		"	m.unsure[m.g.ReadIndex(ctx)] = p\n", "	m.answer(ctx, p, p.code, p.text, p.body)\n",
-		[]string{"-count=1 -run TestDeposed ./actors/metadata"}},
+		[]string{"-count=1 -run TestDeposed ./actors/metadata/..."}},
 	{"P2", "a copy that goes on with another leader does not say which tombstones the one before still had", "actors/replica/copy.go",
 		"c.from, c.pos, c.last, c.raw, c.done, c.paused = from, to.Last, to, raw, done, false", "c.gone, c.from, c.pos, c.last, c.raw, c.done, c.paused = 1<<60, from, to.Last, to, raw, done, false",
 		[]string{"-count=1 -run TestCopy ./actors/replica", simulation}},

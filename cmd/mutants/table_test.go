@@ -48,7 +48,7 @@ func TestKillersExist(t *testing.T) {
 				pattern, _, _ = strings.Cut(args[i+1], "/")
 			} else if strings.HasPrefix(arg, "./") {
 				if tests[arg] == nil {
-					tests[arg] = testsIn(t, strings.TrimSuffix(arg, "/..."))
+					tests[arg] = testsIn(t, arg)
 				}
 				names = append(names, tests[arg]...)
 			}
@@ -61,7 +61,12 @@ func TestKillersExist(t *testing.T) {
 	}
 }
 
-func testsIn(t *testing.T, dir string) (names []string) {
+// testsIn looks one level below a directory for a pattern that ends in "/...".
+func testsIn(t *testing.T, pattern string) (names []string) {
+	dir, below := strings.CutSuffix(pattern, "/...")
+	if below {
+		names = testsIn(t, dir+"/*")
+	}
 	declared := regexp.MustCompile(`\nfunc (Test\w+)`)
 	files, _ := filepath.Glob(filepath.Join("..", "..", dir, "*_test.go"))
 	for _, file := range files {
