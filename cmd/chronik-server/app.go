@@ -57,7 +57,7 @@ func nodeCommand(name, summary string, mode config.Mode) command.Command {
 
 // newApp defines the command line. All options are strings for cli: package config parses and checks
 // them, together with the environment and the config file.
-func newApp() *cli.App {
+func newApp(args ...string) *cli.App {
 	cli.VersionPrinter = func(c *cli.Context) { _ = printVersion(c) }
 	return &cli.App{
 		Name:                  "chronik-server",
@@ -69,7 +69,7 @@ func newApp() *cli.App {
 		Action:                func(c *cli.Context) error { return node.Serve(c, config.Standalone) },
 		OnUsageError:          term.WrongUsage,
 		ExitErrHandler:        func(*cli.Context, error) {},
-		Commands:              commands().Build(),
+		Commands:              commands().Build(args...),
 	}
 }
 

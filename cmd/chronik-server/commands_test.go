@@ -50,10 +50,10 @@ func TestCommandReference(t *testing.T) {
 // runLine runs a command line on a tree, and returns its standard output.
 func runLine(tree *command.Command, line string, more ...string) (string, error) {
 	var out strings.Builder
-	app := newApp()
-	app.Commands, app.Writer, app.ErrWriter = tree.Build(), &out, io.Discard
 	args, err := tree.Respell(append(strings.Fields("chronik-server "+line), more...))
 	if err == nil {
+		app := newApp("none")
+		app.Commands, app.Writer, app.ErrWriter = tree.Build(args...), &out, io.Discard
 		err = app.Run(tree.FlagsFirst(args))
 	}
 	return out.String(), err

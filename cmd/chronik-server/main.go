@@ -73,5 +73,5 @@ func execute(args []string) error {
 	if err := checkPlacement(args[1:]); err != nil {
 		return err
 	}
-	return newApp().Run(args)
+	return newApp(args...).Run(args)
 }

@@ -91,14 +91,19 @@ func (c *Command) Walk(visit func(path string, c *Command)) {
 }
 
 // Build returns the subcommands for the parser. Options keep their values, so a tree serves one command line.
-func (c *Command) Build() []*cli.Command { return c.build(program) }
+// Given the arguments of a run, it writes help only for the commands that they name, which saves most of its time.
+func (c *Command) Build(args ...string) []*cli.Command { return c.build(program, args) }
 
-func (c *Command) build(path string) (out []*cli.Command) {
+func (c *Command) build(path string, args []string) (out []*cli.Command) {
 	for _, sub := range c.Subcommands {
 		path := path + " " + sub.Name
+		var help string
+		if args == nil || slices.Contains(args, sub.Name) {
+			help = sub.help(path)
+		}
 		out = append(out, &cli.Command{
-			Name: sub.Name, Usage: sub.Summary, Flags: sub.flags(), Subcommands: sub.build(path),
-			CustomHelpTemplate: sub.help(path), HideHelpCommand: true,
+			Name: sub.Name, Usage: sub.Summary, Flags: sub.flags(), Subcommands: sub.build(path, args),
+			CustomHelpTemplate: help, HideHelpCommand: true,
 			Action: func(line *cli.Context) error { return sub.withExitCode(sub.execute(line)) },
 			OnUsageError: func(line *cli.Context, err error, nested bool) error {
 				return sub.withExitCode(term.WrongUsage(line, err, nested))
