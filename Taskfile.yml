@@ -97,17 +97,17 @@ tasks:
     cmds: [CHRONIK_SUITE=all go test -count=1 -run TestCheckerOnKafka -v ./cmd/e2e/durability]
 
   bench:
-    desc: throughput, latency, CPU and bytes written, beside Apache Kafka and the bare disk; writes the tables in performance.md; contributing.md lists its variables (22 minutes)
+    desc: throughput, latency, CPU and bytes written, beside Apache Kafka and the bare disk; writes the tables in benchmarks.md; contributing.md lists its variables (22 minutes)
     cmds:
       - . .ci/env && CHRONIK_BENCH_ROWS=${CHRONIK_BENCH_ROWS:-all} CHRONIK_SUITE=benchmark go test -count=1 -timeout 2h -run '^TestBench$' -v ./cmd/e2e/bench
 
   bench:backup:
-    desc: restore points of many partitions and restores of a cluster, against a local S3 server; writes the tables in performance.md (three minutes)
+    desc: restore points of many partitions and restores of a cluster, against a local S3 server; writes the tables in benchmarks.md (three minutes)
     cmds:
       - . .ci/env && CHRONIK_SUITE=benchmark go test -count=1 -timeout 30m -run '^TestBench(Backup|Restore)$' -v ./cmd/e2e/bench
 
   bench:links:
-    desc: a cluster link from Apache Kafka - beside MirrorMaker 2, at a distance, its lag, limits and idle cost; writes the tables in performance.md (nine minutes)
+    desc: a cluster link from Apache Kafka - beside MirrorMaker 2, at a distance, its lag, limits and idle cost; writes the tables in benchmarks.md (nine minutes)
     cmds:
       - . .ci/env && CHRONIK_BENCH_ROWS=${CHRONIK_BENCH_ROWS:-link-copy,link-lag,link-limits,link-idle} CHRONIK_SUITE=benchmark go test -count=1 -timeout 30m -run '^TestBench$' -v ./cmd/e2e/bench
 
@@ -117,7 +117,7 @@ tasks:
       - CHRONIK_SUITE=benchmark go test -count=1 -timeout 20m -run TestLargeCluster -v ./cmd/chronik-server/console
 
   figures:
-    desc: measures what a cluster promises under faults and at rest; writes the table in performance.md, and fails when a goal is missed (half an hour)
+    desc: measures what a cluster promises under faults and at rest; writes the table in benchmarks.md, and fails when a goal is missed (half an hour)
     cmds:
       - mkdir -p .cache && rm -f .cache/figures.jsonl
       - CHRONIK_FIGURES_OUT=$PWD/.cache/figures.jsonl CHRONIK_KILLS=${CHRONIK_KILLS:-60} CHRONIK_FAILOVERS=${CHRONIK_FAILOVERS:-10} CHRONIK_RESUMES=${CHRONIK_RESUMES:-20} CHRONIK_IDLE_MINUTES=${CHRONIK_IDLE_MINUTES:-5} CHRONIK_CATCHUP_GB=${CHRONIK_CATCHUP_GB:-5} CHRONIK_CROWD=10000
