@@ -15,7 +15,7 @@ import (
 var manual embed.FS
 
 // testHints matches the lines of a page that are only for its tests and generators.
-var testHints = regexp.MustCompile(`(?m)^(<!--(?s:.*?)-->|# not tested: .*)\n`)
+var testHints = regexp.MustCompile(`(?m)^ *(<!--(?s:.*?)-->|# not tested: .*)\n`)
 
 // mergedPages maps the former pages of a release, which its messages may name, to the pages that took them over.
 var mergedPages = map[string]string{

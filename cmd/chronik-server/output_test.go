@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -53,10 +54,11 @@ func TestOptionsOfNestedCommands(t *testing.T) {
 }
 
 func TestPagesHideTheirTests(t *testing.T) {
+	hidden := regexp.MustCompile(`\n *(<!-- test|# not tested)`) // indented in a list of steps
 	for _, topic := range manualTopics() {
 		var page strings.Builder
 		if err := printPage(&page, topic); err != nil || !strings.HasPrefix(page.String(), "# ") ||
-			strings.Contains(page.String(), "\n<!-- test") || known(topic) {
+			hidden.MatchString(page.String()) || known(topic) {
 			t.Errorf("%s: %v; it must have a title, no hidden commands, and not the name of a command", topic, err)
 		}
 	}

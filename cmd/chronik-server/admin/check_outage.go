@@ -64,7 +64,7 @@ func (e *examination) findFragile(topics []string, needed int) {
 		e.advise(Warning, remedy.Advise("add a third node with %s, then check again", remedy.AddNode.With()),
 			"only two brokers are left, so no partition has three replicas, and either broker's failure takes topics offline")
 	case brokers < needed:
-		e.find(Info, "for production, run three nodes; see `chronik-server help operations`",
+		e.find(Info, "for production, run three nodes; see `chronik-server help production`",
 			"the cluster has too few nodes to stay available when one fails")
 	case len(topics) > 0:
 		advice := remedy.Advise("run %s", remedy.SetReplicas.With(topics[0], "3"))
