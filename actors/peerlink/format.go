@@ -1,3 +1,4 @@
+//nolint:unused // the linter misses calls through a generic interface
 package peerlink
 
 import (
