@@ -190,7 +190,7 @@ func (l *lagMonitor) askMore() {
 		if replica := l.node.View.Replica(p.log); replica != nil && l.inSync(p.log) {
 			ask.For(l.box, replica, ask.NoDeadline,
 				func(to message.ReplyTo) *message.DescribeReplica { return &message.DescribeReplica{ReplyTo: to} }, described)
-		} else if leader := peerlink.LeaderOf(l.node, p.log); leader != 0 && l.node.Link(leader) != nil {
+		} else if leader := l.remoteLeader(p.log); leader != 0 {
 			peerlink.DescribeReplica.Ask(l.box, l.node, leader, lagEvery, p.log, described)
 		} else {
 			p.known = false
@@ -210,4 +210,14 @@ func (l *lagMonitor) inSync(g wal.GroupID) bool {
 	led := view.Leader(g)
 	return led.Leader == view.NodeID ||
 		led.Leader != kafka.NoNode && view.Online(led.Leader) && slices.Contains(led.InSync, view.NodeID)
+}
+
+// remoteLeader returns the node that leads a partition, or 0 if it cannot be asked. Requests to an offline node
+// would use up maxProbed.
+func (l *lagMonitor) remoteLeader(g wal.GroupID) wal.ReplicaID {
+	leader := peerlink.LeaderOf(l.node, g)
+	if leader == 0 || !l.node.View.Online(l.node.View.Leader(g).Leader) || l.node.Link(leader) == nil {
+		return 0
+	}
+	return leader
 }

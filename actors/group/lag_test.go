@@ -145,3 +145,24 @@ func TestLagDoesNotWaitForASilentReplica(t *testing.T) {
 	l.Pass(l.monitor, lagEvery)
 	l.expect(-1)
 }
+
+// TestLagDoesNotAskAnOfflineLeader: its partitions would use up the probes, and delay the lag of all others.
+func TestLagDoesNotAskAnOfflineLeader(t *testing.T) {
+	l := newLagTest(t, 1)
+	l.commit("a", "g", 1, 3)
+	l.measure()
+	l.expect(7)
+	l.Peers(2)
+	l.Node.View.ReplaceLeader(5, &cluster.Leadership{Leader: 2})
+	l.Node.View.SetOnline(2, false)
+	l.monitor.measure()
+	if len(l.Mail) > 0 {
+		t.Errorf("sent %T", l.Mail[0])
+	}
+	l.expect(-1)
+	l.Node.View.SetOnline(2, true)
+	l.monitor.measure()
+	if len(l.Mail) != 1 {
+		t.Errorf("%d messages for a leader that is online", len(l.Mail))
+	}
+}
