@@ -34,6 +34,11 @@ func TestTwoKindsAtOnce(t *testing.T) {
 		settle(r)
 		return kerror.Code(at[*kmsg.OffsetCommitResponse](r, token).Topics[0].Partitions[0].ErrorCode)
 	}
+	txnCommit := func(r *rig) kerror.Code {
+		token := r.ask("p", txnCommitRequest(1, "t", 0, 1))
+		settle(r)
+		return kerror.Code(at[*kmsg.TxnOffsetCommitResponse](r, token).Topics[0].Partitions[0].ErrorCode)
+	}
 	shares := func(r *rig) {
 		req := kmsg.NewPtrShareGroupHeartbeatRequest()
 		req.Version, req.GroupID, req.MemberID, req.SubscribedTopicNames = 1, "g", "s", []string{"t"}
@@ -55,6 +60,7 @@ func TestTwoKindsAtOnce(t *testing.T) {
 		{"share, classic", shares, join, kerror.InconsistentGroupProtocol},
 		{"share, consumer", shares, beat, kerror.GroupIDNotFound},
 		{"share, commit", shares, commit, kerror.GroupIDNotFound},
+		{"share, transaction", shares, txnCommit, kerror.IllegalGeneration},
 		{"streams, classic", streams, join, kerror.InconsistentGroupProtocol},
 		{"streams, consumer", streams, beat, kerror.GroupIDNotFound},
 	} {

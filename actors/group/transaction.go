@@ -153,18 +153,17 @@ func (g *machine) commitTransaction(c *call, req *kmsg.TxnOffsetCommitRequest) {
 // mayCommitTransaction is mayCommit for a transactional producer, which need not name a member. In a
 // consumer group (KIP-848), only epoch -1 means that it names none.
 func (g *machine) mayCommitTransaction(req *kmsg.OffsetCommitRequest) kerror.Code {
-	if g.dead() { // its actor stops, and the pending offsets would be lost
-		return kerror.CoordinatorNotAvailable
-	}
-	if (req.Generation == -1 || req.Generation < 0 && g.consumer.Group == nil) && req.MemberID == "" && req.InstanceID == nil {
+	noEpoch := req.Generation == -1 || req.Generation < 0 && g.consumer.Group == nil
+	code := g.mayCommit(req)
+	switch {
+	case g.dead(), g.share.Group != nil: // neither would keep the offsets
+		return code
+	case noEpoch && req.MemberID == "" && req.InstanceID == nil:
 		return kerror.None
-	}
-	switch code := g.mayCommit(req); {
 	case code == kerror.RebalanceInProgress:
 		return kerror.None // a member that knows the generation may finish its transaction
-	default:
-		return code
 	}
+	return code
 }
 
 // txnCommitCode replaces the codes that TxnOffsetCommit has only from version 6 on (KIP-1319).
