@@ -38,8 +38,6 @@ type (
 	}
 	// offsetsGone (group to lag monitor) reports that the group's actor has stopped.
 	offsetsGone struct{ Actor string }
-	// housekeep (timer to shard) starts the periodic work of a shard.
-	housekeep struct{}
 	// wake (timer to group) reports that a deadline has come. At identifies the timer, which may have been
 	// replaced.
 	wake struct{ At time.Time }

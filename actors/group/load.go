@@ -20,7 +20,7 @@ type replayed struct {
 }
 
 // load starts to read the log from its beginning.
-func (s *shard) load(ctx actor.Context) {
+func (s *shard) load() {
 	s.phase = loading
 	s.loader.Load()
 }
@@ -120,5 +120,5 @@ func (s *shard) Loaded(ctx actor.Context, took time.Duration) {
 	for _, t := range forgotten {
 		s.topicsDeleted(ctx, t)
 	}
-	s.startTimer(ctx, housekeepEvery, &housekeep{})
+	s.log.Scope.Every(housekeepEvery, s.housekeep)
 }

@@ -104,8 +104,8 @@ func TestProducersOfGroupsAreLimited(t *testing.T) {
 	if refused(0) {
 		t.Error("a known producer is refused")
 	}
-	st.Passed += 2 * forgetMentioned
-	if st.Hand(s, &housekeep{}); refused(11) {
+	st.Pass(s, 2*forgetMentioned)
+	if refused(11) {
 		t.Error("producers that were forgotten still count")
 	}
 }

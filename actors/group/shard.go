@@ -56,7 +56,6 @@ type shard struct {
 	forgotten []*message.TopicsDeleted // topics that were deleted while loading
 	held      budget.Holdings          // the memory of txns in the node's usage
 	drains    uint64
-	cancel    func() // of the timer
 }
 
 // entry is what the shard knows of a group without asking its actor.
@@ -84,7 +83,7 @@ func (s *shard) Receive(ctx actor.Context) {
 	}
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
-		s.load(ctx)
+		s.load()
 	case *message.GroupCall:
 		s.call(ctx, m)
 	case *groupChanged:
@@ -101,25 +100,17 @@ func (s *shard) Receive(ctx actor.Context) {
 		})
 	case *message.TopicsDeleted:
 		s.topicsDeleted(ctx, m)
-	case *housekeep:
-		s.housekeep(ctx)
 	case *coordinator.Resign:
 		s.resign(ctx)
 	case *actor.Terminated:
 		s.terminated(ctx)
 	case *childrenGone:
 		s.childrenGone(ctx, m)
-	case *actor.Stopped:
-		s.stopTimer()
 	}
 }
 
 // housekeep runs every housekeepEvery while the shard is active.
-func (s *shard) housekeep(ctx actor.Context) {
-	if s.phase != active {
-		return
-	}
-	s.startTimer(ctx, housekeepEvery, &housekeep{})
+func (s *shard) housekeep() {
 	s.forgetMentioned()
 	s.countMentions()
 }
@@ -257,7 +248,6 @@ func (s *shard) resign(ctx actor.Context) {
 // drain stops all groups, which answer their parked calls with code. childrenGone continues when the last
 // one has stopped.
 func (s *shard) drain(ctx actor.Context, next phase, code kerror.Code) {
-	s.stopTimer()
 	s.phase = next
 	s.loader.Stop()
 	s.node.Usage.Groups.Replace(&s.held, nil)
@@ -284,7 +274,7 @@ func (s *shard) childrenGone(ctx actor.Context, m *childrenGone) {
 	}
 	switch s.phase {
 	case draining:
-		s.load(ctx)
+		s.load()
 	case resigned:
 		ctx.Poison(ctx.Self())
 	}
@@ -297,17 +287,5 @@ func (s *shard) topicsDeleted(ctx actor.Context, t *message.TopicsDeleted) {
 	}
 	for _, id := range s.ids() {
 		ctx.Send(s.groups[id].pid, t)
-	}
-}
-
-func (s *shard) startTimer(ctx actor.Context, d time.Duration, m any) {
-	s.stopTimer()
-	s.cancel = s.log.Box.After(d, func() { ctx.Send(ctx.Self(), m) }).Cancel
-}
-
-func (s *shard) stopTimer() {
-	if s.cancel != nil {
-		s.cancel()
-		s.cancel = nil
 	}
 }
