@@ -62,7 +62,7 @@ func (g *consumerGroup) consumerJoin(c *call, req *kmsg.JoinGroupRequest) decide
 	}
 	return func() (decision, error) {
 		if g.Group == nil {
-			return decision{}, &consumer.Refusal{Code: kerror.RebalanceInProgress, Text: ""}
+			return decision{}, &consumer.Refusal{Code: kerror.RebalanceInProgress}
 		}
 		draft := g.draft()
 		g.asClientOf(c, draft)
@@ -80,15 +80,15 @@ func (g *consumerGroup) consumerJoin(c *call, req *kmsg.JoinGroupRequest) decide
 
 // joined gives a member that has joined its rebalance timeout to fetch its assignment.
 func (g *consumerGroup) joined(id string) {
-	g.deadlines.stop(id, joinTimer)
+	g.deadlines.stop(id, rejoinTimer)
 	g.deadlines.start(id, syncTimer, millis(g.Members[id].RebalanceTimeout))
 	g.heard(id)
 }
 
 // mustJoin gives a member its rebalance timeout to join again.
 func (g *consumerGroup) mustJoin(m *consumer.Member) {
-	if !g.deadlines.running(m.ID, joinTimer) {
-		g.deadlines.start(m.ID, joinTimer, millis(m.RebalanceTimeout))
+	if !g.deadlines.running(m.ID, rejoinTimer) {
+		g.deadlines.start(m.ID, rejoinTimer, millis(m.RebalanceTimeout))
 	}
 }
 
@@ -146,7 +146,7 @@ func (g *consumerGroup) consumerBeat(c *call, req *kmsg.HeartbeatRequest) {
 func (g *consumerGroup) consumerLeave(req *kmsg.LeaveGroupRequest) decider {
 	return func() (decision, error) {
 		if g.Group == nil {
-			return decision{}, &consumer.Refusal{Code: kerror.RebalanceInProgress, Text: ""}
+			return decision{}, &consumer.Refusal{Code: kerror.RebalanceInProgress}
 		}
 		draft := g.draft()
 		var ids []string

@@ -86,8 +86,8 @@ func describedPartitions(s consumer.Set, topics consumer.Topics) kmsg.Assignment
 	return a
 }
 
-// mayCommit requires that a member names its current epoch, or an earlier one
-// since which it has owned the partition without interruption.
+// mayCommit requires that a member names its current epoch, or an earlier one since which it has owned
+// the partition without interruption.
 func (g *consumerGroup) mayCommit(req *kmsg.OffsetCommitRequest) kerror.Code {
 	if req.Generation < 0 && len(g.Members) == 0 {
 		return kerror.None

@@ -119,7 +119,7 @@ func (g *consumerGroup) restore() {
 		unrevoked := m.State == consumer.Unrevoked && m.Classic == nil && m.Epoch != consumer.Away
 		g.deadlines.revoking(id, unrevoked, m.Epoch, millis(m.RebalanceTimeout))
 		if m.Classic == nil { // it may have used the classic protocol before
-			g.deadlines.stop(id, joinTimer)
+			g.deadlines.stop(id, rejoinTimer)
 			g.deadlines.stop(id, syncTimer)
 		}
 	}

@@ -11,7 +11,7 @@ type timer uint8
 const (
 	sessionTimer timer = iota // to send a heartbeat
 	revokeTimer               // to give partitions or tasks back
-	joinTimer                 // to join again, with the classic protocol
+	rejoinTimer               // to join again, with the classic protocol
 	syncTimer                 // to fetch its assignment, with the classic protocol
 	timerCount
 )
@@ -166,7 +166,7 @@ func (t timer) overstayed(owned string) string {
 	switch t {
 	case revokeTimer:
 		return " did not revoke " + owned + " within its rebalance timeout"
-	case joinTimer:
+	case rejoinTimer:
 		return " did not rejoin within its rebalance timeout"
 	case syncTimer:
 		return " did not sync within its rebalance timeout"

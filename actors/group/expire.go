@@ -23,7 +23,7 @@ func (g *machine) expireOffsets() {
 		if !all || k == &g.share || g.peopled() || !g.classic.unused() || g.bare() {
 			return decision{records: records}, nil
 		}
-		if g.described() {
+		if g.hasMetadata() {
 			records = append(records, k.tombstones()...)
 		}
 		return g.classic.close(records), nil

@@ -80,11 +80,11 @@ func (g *machine) restore(now time.Time) {
 // dead reports whether the group was deleted, so that its actor is about to stop.
 func (g *machine) dead() bool { return g.classic.state == dead }
 
-// described reports whether metadata of the group is stored.
-func (g *machine) described() bool { return g.classic.stored != nil || g.kind() != &g.classic }
+// hasMetadata reports whether metadata of the group is stored.
+func (g *machine) hasMetadata() bool { return g.classic.stored != nil || g.kind() != &g.classic }
 
 // bare reports whether nothing of the group is stored.
-func (g *machine) bare() bool { return !g.described() && g.offsets.empty() }
+func (g *machine) bare() bool { return !g.hasMetadata() && g.offsets.empty() }
 
 // absent reports whether the group does not exist for clients: it has no members, and nothing of it is
 // stored.

@@ -49,7 +49,7 @@ func (g *shareStates) askEnd(log wal.GroupID, then func(*message.ListOffsetsRepl
 }
 
 // initialize asks the share coordinator to create the state of partitions, and calls then with the outcome.
-// Until then nothing else may request it, since that would create another state.
+// Until then nothing else may request it, since that would create another state. list must not be empty.
 func (g *shareStates) initialize(list []share.Partition, epoch int32, start func(share.Partition) int64, then func(made []share.Partition, failed map[share.Partition]int16)) {
 	if g.making == nil {
 		g.making = map[share.Partition]time.Time{}
@@ -87,9 +87,6 @@ func (g *shareStates) initialize(list []share.Partition, epoch int32, start func
 				then(made, failed)
 			}
 		})
-	}
-	if len(list) == 0 {
-		then(nil, failed)
 	}
 }
 

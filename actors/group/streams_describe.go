@@ -88,8 +88,8 @@ func (g *streamsGroup) describedStreamer(m *streams.Member) kmsg.StreamsGroupDes
 	return y
 }
 
-// mayCommit requires that a member names its current epoch, or an earlier one
-// since which it has owned the task without interruption.
+// mayCommit requires that a member names its current epoch, or an earlier one since which it has owned
+// the task without interruption.
 func (g *streamsGroup) mayCommit(req *kmsg.OffsetCommitRequest) kerror.Code {
 	if req.Generation < 0 && len(g.Members) == 0 {
 		return kerror.None

@@ -63,8 +63,8 @@ func (g *streamsGroup) draft() *streams.Draft {
 }
 
 // decision ends a draft.
-func (g *streamsGroup) decision(draft *streams.Draft) decision {
-	return decision{records: encoded(g.id, draft.Facts), why: draft.Why, stored: func() { g.settle(draft) }}
+func (g *streamsGroup) decision(draft *streams.Draft, reply kmsg.Response) decision {
+	return decision{records: encoded(g.id, draft.Facts), why: draft.Why, reply: reply, stored: func() { g.settle(draft) }}
 }
 
 // arrived is as for a consumer group.
@@ -96,10 +96,7 @@ func (g *streamsGroup) heartbeat(c *call, req *kmsg.StreamsGroupHeartbeatRequest
 	if err != nil {
 		return decision{}, err
 	}
-	return decision{records: encoded(g.id, draft.Facts), why: draft.Why, reply: r, stored: func() {
-		g.settle(draft)
-		g.reports.Heartbeat(draft, req, r)
-	}}, nil
+	return g.decision(draft, r).then(func() { g.reports.Heartbeat(draft, req, r) }), nil
 }
 
 // settle finishes a draft whose records were applied.
@@ -172,7 +169,7 @@ func (g *streamsGroup) overdue() []decider {
 	out := g.deadlines.removals(func(id string, missed timer) decision {
 		draft := g.draft()
 		draft.Expel(streamerName(g.Members[id])+missed.overstayed("tasks"), id)
-		return g.decision(draft)
+		return g.decision(draft, nil)
 	})
 	if !g.begins && reached(g.memory.DelayedUntil, g.now) {
 		g.begins = true
@@ -190,7 +187,8 @@ func (g *streamsGroup) begin() (decision, error) {
 	}
 	draft := g.draft()
 	draft.Begin()
-	d, giveUp := g.decision(draft), func() { g.memory.DelayedUntil = time.Time{} }
+	giveUp := func() { g.memory.DelayedUntil = time.Time{} }
+	d := g.decision(draft, nil)
 	d.failed = giveUp
 	if len(d.records) == 0 {
 		d = d.then(giveUp)

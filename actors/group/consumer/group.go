@@ -111,7 +111,6 @@ const (
 	StateAssigning   = "Assigning"
 	StateReconciling = "Reconciling"
 	StateStable      = "Stable"
-	StateDead        = "Dead"
 )
 
 // State returns Kafka's name for what the group is doing.
