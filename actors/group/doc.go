@@ -27,7 +27,7 @@
 // The type machine is one group as a pure value, without clock, randomness or actor. Each input carries the
 // time; replies, appends and read barriers come out as an outbox that the actor carries out. The machine
 // routes inputs to its parts, and decides only what concerns several of them: a change of kind, deletion,
-// expiry and admission. No part knows the machine. Each uses only the rows above it:
+// expiry and admission. No part knows the machine. Each holds only parts from the rows above it:
 //
 //	groupIO         io.go          the time and limits of the current input, the outbox, the next wake-up
 //	recorder        flight.go      why the group rebalanced
@@ -48,7 +48,7 @@
 //
 // A group is of one kind at a time, and classic if it is of no other. Consumer, share and streams groups store
 // every change before it takes effect. Their packages make a draft, the kind turns it into a decision (records,
-// what follows, a reply), and machine.storing takes that through the queue and the log.
+// what follows, a reply; decision.go), and machine.storing takes that through the queue and the log.
 //
 // A group changes its kind in one append (convert.go). Until that is decided, classic requests wait and the
 // members' timers stand still.
@@ -71,10 +71,10 @@
 //	join, known  25                     waits                   same: answer, else      leader or changed:       15
 //	                                                            rebalance               rebalance, else answer
 //	join, static member, rebalance      replaces, waits         replaces, rebalance     replaces, answer         15
-//	sync         25                     27                      leader stores, others   answer                   25
+//	sync         25                     27                      leader stores, others   answer                   15
 //	                                                            wait
-//	heartbeat    25                     27                      0                       0                        25
-//	leave        25                     member gone             gone, rebalance         gone, rebalance          25
+//	heartbeat    25                     27                      0                       0                        15
+//	leave        25                     member gone             gone, rebalance         gone, rebalance          15
 //	commit       generation < 0: ok     ok                      27                      ok                       15
 //	delete       tombstones, Dead       68                      68                      68                       69
 //	session end  —                      member gone             gone, rebalance         gone, rebalance          —
