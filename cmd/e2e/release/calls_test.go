@@ -90,7 +90,7 @@ func registerEverywhere(t *testing.T, c *e2e.Cluster, subject string) {
 			if err != nil {
 				return err
 			}
-			defer r.Body.Close()
+			_ = r.Body.Close()
 			if r.StatusCode != http.StatusOK {
 				return fmt.Errorf("node %d: %s", n.ID, r.Status)
 			}
