@@ -107,5 +107,9 @@ func (c *Call[Req, Resp]) Decode(e Envelope) (*Req, *Error) {
 	if err := json.Unmarshal(e.Body, req); err != nil {
 		return nil, malformed(err)
 	}
+	// Actors encode requests again, to pass them on. A time with the zone +24:00 decodes, but does not encode.
+	if _, err := json.Marshal(req); err != nil {
+		return nil, malformed(err)
+	}
 	return req, nil
 }

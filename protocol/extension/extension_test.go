@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -46,6 +47,17 @@ func TestSharedCarrier(t *testing.T) {
 	_, err = Do(t.Context(), broker(kmsg.Request.ResponseKind), double, 1)
 	if !errors.Is(err, kerr.UnsupportedVersion) || !strings.Contains(err.Error(), "upgrade") {
 		t.Errorf("from a broker that ignores the tag: %v", err)
+	}
+}
+
+func TestDecodedRequestsEncode(t *testing.T) {
+	t.Parallel()
+	call := &Call[time.Time, None]{Name: "at", Via: Shared, Limit: 100}
+	for zone, valid := range map[string]bool{"Z": true, "+23:59": true, "+24:00": false, "-23:60": false} {
+		_, err := call.Decode(Envelope{Via: Shared, Body: []byte(`"2020-01-01T00:00:00` + zone + `"`)})
+		if (err == nil) != valid || err != nil && err.Code != kerror.InvalidRequest {
+			t.Errorf("zone %s: %v", zone, err)
+		}
 	}
 }
 
