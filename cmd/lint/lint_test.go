@@ -119,3 +119,18 @@ func TestTaskfile(t *testing.T) {
 		}
 	}
 }
+
+// TestHandMadePlacesNeedIt keeps an exception from outlasting its reason.
+func TestHandMadePlacesNeedIt(t *testing.T) {
+	t.Parallel()
+	uses := regexp.MustCompile(`[cC]lock\.After\b|&message\.MetaCommand\{`)
+	for place := range handMade {
+		pattern := place
+		if !strings.HasSuffix(place, ".go") {
+			pattern += "/*.go"
+		}
+		if !uses.MatchString(readAll(t, pattern)) {
+			t.Errorf("%s has no hand-made timer or command; delete its row in handMade", place)
+		}
+	}
+}
