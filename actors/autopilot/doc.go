@@ -4,7 +4,7 @@
 //
 //   - Owns: the load reports and the plan. What must outlast a leader is in the metadata: dead nodes, removals, pins,
 //     and the moves under way with their reasons.
-//   - Receives: MetaCommandReply, peerlink.Request, and its own timer.
+//   - Receives: peerlink.Request, and the replies to what it sends.
 //   - Sends: polls, CmdAutopilot, and leadership transfers after moves.
 //
 // The metadata actor changes the voters itself (metadata.PlanVoters); this one reports on them.

@@ -1,8 +1,6 @@
 package cluster
 
-import (
-	"fmt"
-)
+import "fmt"
 
 // MaxTopicName is Kafka's limit, in bytes.
 const MaxTopicName = 249

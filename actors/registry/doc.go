@@ -8,8 +8,9 @@
 //
 // Each has its own goroutine while it works. Until the topic exists, there is only an idle manager.
 //
-//   - The manager receives Call, Resolve, peerlink.Request, PeerRegistry and CoordinatorElected; the shard what package coordinator needs.
-//   - They send CallReply, ResolveReply, PeerRegistry, EnsureTopic and MetaCommand (barriers).
+//   - The manager receives Call, Resolve, peerlink.Request, PeerRegistry (revisions) and CoordinatorElected; the shard
+//     what package coordinator needs.
+//   - They send CallReply, ResolveReply, the call SchemaQuery, PeerRegistry, EnsureTopic and MetaCommand (barriers).
 //
 // # Using it
 //

@@ -61,7 +61,7 @@ type rateLimit struct {
 // rateBurst is for how long unused rate is kept.
 const rateBurst = 50 * time.Millisecond
 
-// charge counts bytes, or takes them back, and returns when those before them are paid for.
+// charge counts bytes, or takes them back, and returns when those before them are paid for, or now.
 func (r *rateLimit) charge(now time.Duration, bytes int64) time.Duration {
 	if r.bytesPerSecond <= 0 {
 		return 0

@@ -1,8 +1,6 @@
 package health
 
-import (
-	"sync/atomic"
-)
+import "sync/atomic"
 
 // ObjectStore is the state of a node's object store.
 type ObjectStore struct {

@@ -1,8 +1,6 @@
 package health
 
-import (
-	"chronik/actors/node/health/remedy"
-)
+import "chronik/actors/node/health/remedy"
 
 // Downloads is what a node has left to download of a restore point. It is immutable.
 type Downloads struct {

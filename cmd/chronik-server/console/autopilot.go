@@ -1,8 +1,6 @@
 package console
 
-import (
-	"chronik/actors/message"
-)
+import "chronik/actors/message"
 
 // autopilotStatus names the type in the OpenAPI file.
 type autopilotStatus message.AutopilotStatus
