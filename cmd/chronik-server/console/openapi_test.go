@@ -2,6 +2,7 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"encoding"
 	"encoding/json"
 	"flag"
@@ -129,10 +130,13 @@ func (d *document) schemaOf(t reflect.Type) *schema {
 	if strings.Contains(t.Name(), "[") {
 		return s
 	}
-	name := strings.ToUpper(t.Name()[:1]) + t.Name()[1:]
+	name := cmp.Or(releasedNames[t.Name()], strings.ToUpper(t.Name()[:1])+t.Name()[1:])
 	d.Components.Schemas[name] = s
 	return &schema{Ref: refPrefix + name}
 }
+
+// releasedNames keeps the schemas' names when Go types are renamed, since generated clients name their types after them.
+var releasedNames = map[string]string{"AutopilotAction": "Action", "BlockedMoves": "Blocked", "PartitionMove": "Move"}
 
 // fieldsOf replaces embedded structs by their fields, as JSON does.
 func fieldsOf(t reflect.Type) (all []reflect.StructField) {
