@@ -171,22 +171,3 @@ func Walk(ctx context.Context, s Store, prefix string, visit func(Object) error)
 		}
 	}
 }
-
-// ReaderAt returns an object as an io.ReaderAt. Each read is a request; one beyond the end fails with ErrRange.
-func ReaderAt(ctx context.Context, s Store, key string) io.ReaderAt { return objectReader{ctx, s, key} }
-
-type objectReader struct {
-	ctx   context.Context
-	store Store
-	key   string
-}
-
-func (r objectReader) ReadAt(p []byte, offset int64) (int, error) {
-	if len(p) == 0 {
-		return 0, nil
-	}
-	if err := r.store.ReadAt(r.ctx, r.key, p, offset); err != nil {
-		return 0, err
-	}
-	return len(p), nil
-}
