@@ -27,9 +27,9 @@ tasks:
     cmds: [go test ./...]
 
   race:
-    desc: the same with the race detector, without the tests of real processes and the simulation, which has one goroutine
+    desc: the quick and integration suites with the race detector, without the tests of real processes and the simulation, which has one goroutine
     cmds:
-      - CGO_ENABLED=1 go test -race -timeout 2h $(go list ./... | grep -vE '/cmd/e2e|/actortest$')
+      - CGO_ENABLED=1 CHRONIK_SUITE=quick,integration go test -race -timeout 4h $(go list ./... | grep -vE '/cmd/e2e|/actortest$')
 
   simulate:
     desc: 200 seeds of the whole cluster on simulated clock, disk and network (CHRONIK_SIM_SEEDS, CHRONIK_SIM_FIRST)

@@ -35,6 +35,7 @@ func TestSegmentsFallBehind(t *testing.T) {
 
 // TestLogFallsBehind: a follower whose disk stands still does not fill its memory with what leaders send.
 func TestLogFallsBehind(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	c, w := working(t, 3)
 	slow := c.Nodes[2]
 	backlog := &slow.Handle.Node.Backlog

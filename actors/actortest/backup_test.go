@@ -347,6 +347,7 @@ func TestBackupTopicDeletedDuringCut(t *testing.T) {
 
 // TestBackupsAreConsistent takes points as fast as it can, on a slow network, while leaders move.
 func TestBackupsAreConsistent(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range suite.Size[uint64](t, 1, 6) {
 		b := newBackedUp(t, seed+1, map[string]string{"backup.interval.ms": "0"})
 		w, checker := b.workload()
@@ -416,6 +417,7 @@ func TestBackupMarker(t *testing.T) {
 }
 
 func TestBackupNodeLostDuringCut(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	const seeds = 3 // producers fall silent at random
 	total := 0
 	for seed := range uint64(seeds) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/wal/vfs"
@@ -48,6 +49,7 @@ func (c *Cluster) ledEvenly(t *testing.T, each int) {
 // TestUnfitNodeLeadsNothingSoon: a node whose disk stands still hands hundreds of leaderships over within a
 // second after it has noticed, which takes another.
 func TestUnfitNodeLeadsNothingSoon(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	c := crowded(t, 200)
 	slow := c.Nodes[1]
 	slow.Hold(true, time.Minute)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/protocol/extension"
@@ -24,6 +25,7 @@ import (
 // linked amid faults. Then come a promotion with forwarding, a switchover and back (also after a drill), or a failover,
 // with a chance of a fault at each change of a mirror's metadata.
 func TestSimulationCutover(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	first, _ := strconv.ParseUint(os.Getenv("CHRONIK_SIM_FIRST"), 10, 64)
 	seeds, _ := strconv.ParseUint(os.Getenv("CHRONIK_SIM_CUTOVERS"), 10, 64)
 	struck := map[cluster.MirrorState]int{}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/wal/verify"
@@ -16,6 +17,7 @@ import (
 
 // Nodes 1 and 2 acknowledge while 3 is down. 2 is rolled back, and goes on with 3. Node 1 then has the last copy.
 func TestDivergedReplicaKeepsItsRecords(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, x := range []struct {
 		lost, later int
 		sameTerm    bool // node 2 is stopped for the copy, so that both histories begin with an election

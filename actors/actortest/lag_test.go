@@ -6,11 +6,14 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestLagOfPartitionsElsewhere: /metrics has the lag of a group whose topic has no replica on the node of the
 // group's coordinator.
 func TestLagOfPartitionsElsewhere(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	c := founded(t, 3, 1)
 	admin := c.NewClient("admin")
 	c.Nodes[3].Start()

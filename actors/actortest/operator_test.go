@@ -119,6 +119,7 @@ func TestSimulationOperator(t *testing.T) {
 }
 
 func TestOperatorIsDeterministic(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	if a, b := operate(t, 5, map[string]int{}), operate(t, 5, map[string]int{}); a != b {
 		t.Errorf("the first run has the trace %x, the second %x", a, b)
 	}

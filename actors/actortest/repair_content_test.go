@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/node/health"
 	"chronik/actors/offline/recovery"
 	"chronik/actors/offline/repair"
@@ -134,6 +135,7 @@ func (r *repairRun) repairAndStart() *repair.Plan {
 }
 
 func TestRepairRestoresOutcomes(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, source := range []string{"coordinator", "segments", "nothing"} {
 		for _, offset := range []kafka.Offset{1, 3, 5} {
 			t.Run(fmt.Sprint(source, offset), func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/actors/offline/repair"
@@ -214,6 +215,7 @@ func TestRepairedPartitionCanBeReplicated(t *testing.T) {
 }
 
 func TestRepairSurvivesCrashes(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	r := newRepairRun(t, 1)
 	r.remove(r.newestLog(), "data/segments/2/manifest")
 	want, _ := r.export(r.n.Disk)

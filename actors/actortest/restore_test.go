@@ -24,6 +24,7 @@ import (
 
 // TestRestore restores one lost cluster in many ways.
 func TestRestore(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range suite.Size[uint64](t, 1, 8) {
 		l := runLostCluster(t, seed+1)
 		for _, c := range []struct {

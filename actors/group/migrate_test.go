@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/group/consumer"
 	"chronik/actors/group/grouptest"
 	"chronik/protocol/kafka"
@@ -112,6 +113,7 @@ func (w *migrations) check() {
 }
 
 func TestRandomMigrations(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	kinds := map[string]int{}
 	for seed := range uint64(200) {
 		r := newRig(t)

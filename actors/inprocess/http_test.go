@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"chronik/actors/access/gate"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/httpserver"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
@@ -176,6 +177,7 @@ func TestHTTPAuthorizesResources(t *testing.T) {
 
 // ACLs also apply without logins, and a node that has lost its quorum decides nothing.
 func TestHTTPRefusesWithStaleACLs(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	c := startWith(t, Options{Nodes: 2, HTTP: true, Configs: map[string]string{
 		"authorizer.class.name": config.StandardAuthorizer, "allow.everyone.if.no.acl.found": "true",

@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/actortest/suite"
 )
 
 func startWith(t *testing.T, o Options) *Cluster {
@@ -72,6 +74,7 @@ func waitUntil(t *testing.T, what string, ok func() bool) {
 
 // TestAddressesBelongToTheListener: nodes 1 and 2 have a second listener, and node 3 does not.
 func TestAddressesBelongToTheListener(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	ports := somePorts(t, 2)
 	c := startWith(t, Options{Nodes: 3, NodeConfigs: func(node int) map[string]string {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/peerlink"
 	"chronik/cmd/credentials"
@@ -65,6 +66,7 @@ func tap(t *testing.T, to string, record io.Writer) string {
 // TestClusterSecretNodeByNode adds a secret to a running cluster and rotates it. The cluster has two nodes, so a
 // restarted one is ready only if it has a link with the other, whose settings are one step behind or the same.
 func TestClusterSecretNodeByNode(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	var log, traffic logBuffer
 	c := startWith(t, Options{Nodes: 2, Log: slog.New(slog.NewTextHandler(&log, nil))})

@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"chronik/actors/actortest/pki"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/api"
 	"chronik/cmd/credentials"
 	"chronik/protocol/sasl"
@@ -356,6 +357,7 @@ func TestReauthentication(t *testing.T) {
 // TestUsersInACluster: users survive a restart. A new password keeps a user's connections; deleting the user closes
 // them, even idle ones.
 func TestUsersInACluster(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	s := startSecured(t, 3, nil)
 	s.alterUser("ann", sasl.SHA512, "old")

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
@@ -213,6 +214,7 @@ func (a *account) checkAgain(m *rig.Machine) {
 // TestAbortedTransactions checks that each response of every replica names exactly the aborted transactions
 // in it: from memory, from segments, after crashes and restarts, and after copies from a leader.
 func TestAbortedTransactions(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range uint64(10) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			a := accounting(t, seed+1, []int{1, 3}[seed%2], map[string]string{"retention.ms": "-1"})
@@ -253,6 +255,7 @@ func TestAbortedTransactions(t *testing.T) {
 // TestAbortedAndGone checks that consumers of compacted or truncated logs read all remaining committed
 // records, and no aborted ones, also from replicas that start again.
 func TestAbortedAndGone(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range uint64(8) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			configs := map[string]string{"cleanup.policy": "compact", "delete.retention.ms": "500", "min.cleanable.dirty.ratio": "0.2"}
@@ -461,6 +464,7 @@ func (a *account) older(m *rig.Machine) {
 // TestAbortedByOlderVersion checks that transactions that were aborted before there were .txn files are still
 // found, and later ones, too; also by replicas that copy, wherever their data is from.
 func TestAbortedByOlderVersion(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			a := accounting(t, seed+1, 3, map[string]string{"retention.ms": "-1"})

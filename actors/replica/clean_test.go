@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
+	"chronik/actors/actortest/suite"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -69,6 +70,7 @@ func (b *bench) table(m *rig.Machine, written map[kafka.Offset]string) (values m
 // TestCompactedPartition checks that every replica keeps the newest value of each key, and much less than was
 // written, through crashes, restarts, changes of the leader and copies.
 func TestCompactedPartition(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			b := compacting(t, seed+1, []int{1, 3}[seed%2], nil)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -108,6 +109,7 @@ func (b *bench) healed(m *rig.Machine, want map[string]string) bool {
 // TestScrubbing damages or removes any file of any replica, running or stopped. Scrubbing must find that
 // without any read, and restore the file byte for byte. It must keep to its rate.
 func TestScrubbing(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	b := filled(t, rig.Options{Nodes: 3, Broker: func(c *config.Broker) { c.ScrubInterval = 500 * time.Millisecond }})
 	told := b.told()
 	want := files(t, b.leader())

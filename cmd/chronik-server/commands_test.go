@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/inprocess"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
@@ -182,6 +183,7 @@ func TestConfirmationWithoutTerminal(t *testing.T) {
 
 // TestExamplesPrintOneDocument runs the example of each client command against a new node.
 func TestExamplesPrintOneDocument(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	enterSchemaFiles(t)
 	setup := map[string]string{"schema": "schema register orders-value order.avsc",
 		"group": "group reset billing --to-end --topic orders --yes", "backup": "backup create",

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/inprocess"
 	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
@@ -177,6 +178,7 @@ func TestRecordsWithSchemas(t *testing.T) {
 }
 
 func TestOutsideRegistry(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	enterSchemaFiles(t)
 	t.Setenv("CHRONIK_CLIENT_PROFILE_DIR", t.TempDir())
 	n := startRegistry(t, "topic create t")

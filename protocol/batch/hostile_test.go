@@ -11,6 +11,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
 
+	"chronik/actors/actortest/suite"
 	"chronik/protocol/kerror"
 )
 
@@ -75,6 +76,7 @@ func allocated(f func()) uint64 {
 var endless = binary.AppendVarint(nil, 1<<31-1)
 
 func TestBombs(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	const size = MaxDecompressed + 1<<20
 	payload := append(bytes.Clone(endless), 0, 0, 0, 1) // a null key, then a value of that length
 	payload = append(payload, endless...)

@@ -40,6 +40,7 @@ var generators = []generator{
 }
 
 func TestCompatibleChangeReadsOldRecords(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, g := range generators {
 		t.Run(g.name, func(t *testing.T) {
 			seeds, changes := suite.Size(t, g.seeds, 10*g.seeds), 0

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -212,6 +213,7 @@ func inLog(fsys vfs.FS, st *SegmentState) (map[int64]string, error) {
 // record of each key must be left, at its offset, with tombstones and markers as long as they must stay. In
 // between there are restarts, appends, copies to peers, and hours pass.
 func TestCompaction(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	markers, copies := 0, 0
 	for seed := range uint64(60) {
 		disk := vfs.NewMem()
@@ -395,6 +397,7 @@ func compactions(fsys vfs.FS, seed uint64) (states []map[int64]string, h *histor
 // TestCompactionCrash simulates a power failure before each operation of a compaction. The log must be as it
 // was before, or compacted, without other files.
 func TestCompactionCrash(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range uint64(4) {
 		disk := vfs.NewMem()
 		total := disktest.CrashAt(disk, 1<<30)

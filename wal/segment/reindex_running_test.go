@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs"
 )
@@ -44,6 +45,7 @@ func reindexed(s *Segments, h *history, fits func(*SegmentInfo) bool) error {
 // all others while it runs. After a crash at any operation they must be damaged or correct. If only rows of
 // batches were damaged, the result must be the same as before, byte for byte.
 func TestReindexRunning(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	compacted, exact := 0, 0
 	for seed := range uint64(6) {
 		disk := vfs.NewMem()

@@ -26,6 +26,7 @@ func live(disk *vfs.Mem, p *promises, seed uint64, steps int) (*node, error) {
 
 // TestSharingSurvivesCrashes cuts the power at operations all over a life that shares, folds, drains and purges.
 func TestSharingSurvivesCrashes(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	const steps = 400
 	disk := vfs.NewMem()

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -283,6 +284,7 @@ func TestTxnCrash(t *testing.T) {
 // TestTxnReplaced makes a plan for a read before a compaction. Reading it while files are replaced, and
 // afterwards, must give correct results.
 func TestTxnReplaced(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	looked := 0
 	for seed := range uint64(5) {
 		disk, s, h := aborting(t, seed, 10)

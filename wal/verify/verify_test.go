@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -170,6 +171,7 @@ func TestVerifySound(t *testing.T) {
 // TestVerifyAfterEveryCrash checks that Verify finds no damage after a power failure at any operation, before
 // and after the next start, and that everything acknowledged is there.
 func TestVerifyAfterEveryCrash(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	const steps = 60
 	disk := vfs.NewMem()
 	total := disktest.CrashAt(disk, 1<<30)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/metadata"
@@ -246,6 +247,7 @@ func TestNoLeader(t *testing.T) {
 
 // TestRestarts: all nodes lose power in the middle of writing, while snapshots are taken every few entries.
 func TestRestarts(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := uint64(1); seed <= 20; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			b := newBench(t, rig.Options{Nodes: 3, Seed: seed, SnapshotEvery: 1 + int(seed%4), FileMetadata: seed%2 == 0})
@@ -418,6 +420,7 @@ func TestRaiseWaits(t *testing.T) {
 
 // TestRaiseWhileBusy: a busy metadata log does not delay the raising of internal topics.
 func TestRaiseWhileBusy(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	b := newBench(t, rig.Options{Nodes: 3, Factor: func(string) int16 { return -1 }})
 	l := b.leader()
 	old := topic("__old")

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/storetest"
 	"chronik/protocol/config"
@@ -33,6 +34,7 @@ func put(t *testing.T, s objectstore.Store, key string) error {
 }
 
 func TestDirConformance(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	storetest.Conformance(t, openDir(t, t.TempDir()+"/prefix"), storetest.Sizes{Objects: 1005, Bytes: 1 << 20})
 }

@@ -11,10 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/inprocess"
 )
 
 func TestResetWaitsForAnOfflinePartition(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/inprocess"
 )
 
@@ -149,6 +150,7 @@ func TestResetAppliesWhatWasShown(t *testing.T) {
 }
 
 func TestConsumeFollowsTheCluster(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, group := range []string{"", "g"} {
 		t.Run("group="+group, func(t *testing.T) {
 			r := newTopicRig(t, 1, nil)

@@ -124,7 +124,7 @@ func TestFranzGo(t *testing.T) {
 
 // TestSarama uses old versions.
 func TestSarama(t *testing.T) {
-	suite.Require(t, suite.Quick)
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	n := e2e.StartStandalone(t)
 	for _, version := range []sarama.KafkaVersion{sarama.V1_0_0_0, sarama.V2_1_0_0, sarama.MaxVersion} {

@@ -12,7 +12,7 @@ import (
 
 // TestRefusalsNameTheRemedy corrupts or removes each file without which a node does not start.
 func TestRefusalsNameTheRemedy(t *testing.T) {
-	suite.Require(t, suite.Quick)
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	n := e2e.StartStandalone(t)
 	e2e.CreateTopic(t, []string{n.Addr}, "t", 1, 1, nil)
@@ -48,7 +48,7 @@ func TestRefusalsNameTheRemedy(t *testing.T) {
 
 // TestLostLogIsRefusedAndRepaired follows the remedy for a lost newest file.
 func TestLostLogIsRefusedAndRepaired(t *testing.T) {
-	suite.Require(t, suite.Quick)
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	n := e2e.StartStandalone(t)
 	e2e.CreateTopic(t, []string{n.Addr}, "t", 1, 1, nil)

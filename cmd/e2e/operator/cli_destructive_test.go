@@ -14,7 +14,7 @@ import (
 )
 
 func TestDestructiveCommandsNameTheirCluster(t *testing.T) {
-	suite.Require(t, suite.Quick)
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	a, b := e2e.CommandLine{T: t, Addrs: []string{e2e.StartStandalone(t).Addr}}, e2e.CommandLine{T: t, Addrs: []string{e2e.StartStandalone(t).Addr}}
 	for _, c := range []e2e.CommandLine{a, b} {
@@ -49,7 +49,7 @@ func TestDestructiveCommandsNameTheirCluster(t *testing.T) {
 }
 
 func TestDeletionProtection(t *testing.T) {
-	suite.Require(t, suite.Quick)
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	c := e2e.CommandLine{T: t, Addrs: []string{e2e.StartStandalone(t).Addr}}
 	c.Run("topic create other")

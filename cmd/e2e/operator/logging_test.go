@@ -14,7 +14,7 @@ import (
 // TestJSONLog checks that each line of a JSON log is an object, with the same searchable messages as the text
 // log. One of them is the warning about a low limit of open files.
 func TestJSONLog(t *testing.T) {
-	suite.Require(t, suite.Quick)
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	c := e2e.NewCluster(t, 1, "--log-format", "json")
 	n := c.Nodes[0]

@@ -211,7 +211,7 @@ func TestManualNamesTests(t *testing.T) {
 	command := regexp.MustCompile(`go test [^\n\x60]*-run [^\n\x60]*`)
 	pattern := regexp.MustCompile(`-run ['"]?([^ '"/]+)`)
 	alternative := regexp.MustCompile(`(?:[^|(]|\([^)]*\))+`)
-	directory := regexp.MustCompile(` \./[\w/-]+`)
+	directory := regexp.MustCompile(` \./[\w/-]+(\.\.\.)?`)
 	declared := regexp.MustCompile(`(?m)^func (Test\w+)`)
 	tests := map[string][]string{} // by directory
 	for _, page := range manualPages(t) {
@@ -219,7 +219,12 @@ func TestManualNamesTests(t *testing.T) {
 			var names []string
 			for _, dir := range directory.FindAllString(line, -1) {
 				if tests[dir] == nil {
-					files, _ := filepath.Glob(filepath.Join(e2e.Root(), dir[1:], "*_test.go"))
+					path, below := strings.CutSuffix(dir[1:], "...")
+					files, _ := filepath.Glob(filepath.Join(e2e.Root(), path, "*_test.go"))
+					if below {
+						more, _ := filepath.Glob(filepath.Join(e2e.Root(), path, "*", "*_test.go"))
+						files = append(files, more...)
+					}
 					for _, file := range files {
 						for _, m := range declared.FindAllStringSubmatch(e2e.ReadText(t, file), -1) {
 							tests[dir] = append(tests[dir], m[1])

@@ -74,7 +74,7 @@ func (s *securedNode) observe() observations {
 // TestReleaseBucket opens a secured node of a release with kept log files, tiered data and restore points,
 // and restores its bucket.
 func TestReleaseBucket(t *testing.T) {
-	suite.Require(t, suite.Quick)
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	eachRelease(t, e2e.Releases[1:], openSecuredNode)
 }

@@ -37,7 +37,7 @@ var raisedToHighest = fmt.Sprint("raised the cluster feature level to ", cluster
 // TestReleaseData opens data directories that a release wrote. Clients must see what they saw with that
 // release, before and after the feature level is raised.
 func TestReleaseData(t *testing.T) {
-	suite.Require(t, suite.Quick)
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	for _, f := range fixtures {
 		t.Run(f.String(), func(t *testing.T) {

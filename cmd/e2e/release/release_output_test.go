@@ -106,7 +106,7 @@ var releasedCommands = []string{
 
 // TestReleasedOutput compares exit codes, JSON keys with their types, and HTTP routes with those of a release.
 func TestReleasedOutput(t *testing.T) {
-	suite.Require(t, suite.Quick)
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	seen := observeOutput(t, e2e.Binary(t))
 	for _, r := range e2e.Releases[1:] {

@@ -85,7 +85,7 @@ func (p *linkedPair) run(n *e2e.Node, in, line string) string {
 // TestReleaseStandby opens a release's dedicated controller, schemas and link. The link must resume, and its mirrors
 // must be promoted.
 func TestReleaseStandby(t *testing.T) {
-	suite.Require(t, suite.Quick)
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	r := e2e.ThirdRelease
 	archive, facts := r.File("standby.tar.zst"), r.File("standby.txt")

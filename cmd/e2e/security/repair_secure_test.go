@@ -10,7 +10,7 @@ import (
 )
 
 func TestRepairDoesNotOpenSecuredNode(t *testing.T) {
-	suite.Require(t, suite.Quick)
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	n := e2e.StartStandalone(t, "--advertised-addr", "localhost")
 	s := newSecuring(t, n.Addr)

@@ -79,7 +79,7 @@ func TestRestoreDoesNotOpenSecuredCluster(t *testing.T) {
 }
 
 func TestRestoreNeedsTheLostAuthorizer(t *testing.T) {
-	suite.Require(t, suite.Quick)
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	source := "file://" + filepath.Join(t.TempDir(), "lost")
 	lost := e2e.StartStandalone(t, "--object-store", source, "--config", e2e.ConfigFile(t, "super.users=User:ANONYMOUS",

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 )
@@ -149,6 +150,7 @@ func TestSchemasKeepTheirIDs(t *testing.T) {
 
 // A dedicated controller runs the link. There is more than a chunk of groups and a page of schemas.
 func TestFinalPassIsShortAtADistance(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	const items = 230
 	source := actortest.NewCluster(1, 3)
 	target := source.NewNeighbor(5)
