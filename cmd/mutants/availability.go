@@ -3,7 +3,7 @@ package main
 // availabilityMutants break readiness, can-stop and the checks of relayed links.
 var availabilityMutants = []mutant{
 	{"READY", "a replica is reported in sync before it has caught up", "actors/replica/isr.go",
-		"m != r.self() && r.isr.joining(m)", "false", []string{"-count=1 -run TestInSyncAfterShortRestart ./actors/replica"}},
+		"m != r.self() && r.isr.joining(m)", "false", []string{"-count=1 -run TestInSyncAfterShortRestart ./actors/replica/..."}},
 	{"READY", "a node is ready while it is behind", "actors/broker/catchup.go",
 		"slices.Contains(l.InSync, v.NodeID) && ", "", []string{"-count=1 -run TestReady ./actors/broker"}},
 	{"READY", "an offline partition keeps a node unready", "actors/broker/catchup.go",

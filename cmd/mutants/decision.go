@@ -1,6 +1,6 @@
 package main
 
-var decisionTests = []string{"-count=1 -run RepeatedDecision ./actors/replica ./actors/actortest"}
+var decisionTests = []string{"-count=1 -run RepeatedDecision ./actors/replica/... ./actors/actortest"}
 
 // decisionMutants are faults of transaction markers that are repeated after a loss.
 var decisionMutants = []mutant{

@@ -2,7 +2,7 @@ package main
 
 var (
 	releaseTests   = []string{"-count=1 -run Release|Resumed ./raftnode"}
-	readAheadTests = []string{"-count=1 -run TestCopyReadsAhead|TestCopyAsks ./actors/replica"}
+	readAheadTests = []string{"-count=1 -run TestCopyReadsAhead|TestCopyAsks ./actors/replica/..."}
 )
 
 // idleMutants lose state with an idle replica's Raft instance, or let a copy read too far ahead.

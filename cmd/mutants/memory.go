@@ -18,7 +18,7 @@ var memoryMutants = []mutant{
 	{"MEM", "one user may keep the backlog full", "actors/connection/backlog.go",
 		"account.Debt(now) > 0 || ", "", requestMemoryTests},
 	{"MEM", "one user may take the reserve of producer ids", "actors/replica/producers_memory.go",
-		"Room(m.User,", `Room("",`, []string{"-count=1 -run TestOneUser ./actors/replica"}},
+		"Room(m.User,", `Room("",`, []string{"-count=1 -run TestOneUser ./actors/replica/..."}},
 	{"MEM", "one user may take the reserve of partitions", "actors/metadata/capacity.go",
 		"n, t.byCreator[creator],", "n, 0,", []string{"-count=1 -run TestOneCreator ./actors/metadata/..."}},
 	{"MEM", "decoded requests are not counted", "actors/connection/memory.go",

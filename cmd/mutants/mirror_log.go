@@ -1,7 +1,7 @@
 package main
 
 func replicaTest(name string) []string {
-	return []string{"-count=1 -run ^" + name + "$ ./actors/replica"}
+	return []string{"-count=1 -run ^" + name + "$ ./actors/replica/..."}
 }
 
 var fetcherTests = []string{"-count=1 ./actors/link/mirror/..."}

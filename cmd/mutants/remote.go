@@ -4,7 +4,7 @@ var (
 	objectTests       = []string{"-count=1 ./wal/remote"}
 	remoteReaderTests = []string{"-count=1 ./actors/objectstore/remoteio"}
 	remoteFetchTests  = []string{"-count=1 -run Download|TestLocalPartitionsDoNotWait ./actors/api"}
-	remotePlanTests   = []string{"-count=1 -run TestOffsetsAcrossTheSeam|TestSearchWhileTheSegment ./actors/replica"}
+	remotePlanTests   = []string{"-count=1 -run TestOffsetsAcrossTheSeam|TestSearchWhileTheSegment ./actors/replica/..."}
 )
 
 // remoteMutants serve wrong tiered data, skip some, or let it starve other readers.

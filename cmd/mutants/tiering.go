@@ -1,7 +1,7 @@
 package main
 
 var (
-	tierTests  = []string{"-count=1 -run ^TestTier ./actors/replica"}
+	tierTests  = []string{"-count=1 -run ^TestTier ./actors/replica/..."}
 	fenceTests = []string{"-count=1 -run ^TestFence ./actors/actortest"}
 	lossTests  = []string{"-count=1 -run ^TestLostObjects|^TestPointOutlives ./actors/actortest"}
 	sweepTests = []string{"-count=1 ./actors/objectstore/tiering"}
@@ -46,7 +46,7 @@ var tieringMutants = []mutant{
 	{"TIER", "a survivor ignores the records in the store", "actors/replica/tier_drive.go",
 		"return term > 0 && ", "return false && ", []string{"-count=1 -run ^TestAdopt ./actors/actortest"}},
 	{"TIER", "equal epochs pass for equal records", "actors/objectstore/tiering/lineage.go",
-		" || h.LeaderEpoch == q.EpochAt(row.Base)", "", []string{"-count=1 -run ^TestTierAdopts ./actors/replica"}},
+		" || h.LeaderEpoch == q.EpochAt(row.Base)", "", []string{"-count=1 -run ^TestTierAdopts ./actors/replica/..."}},
 	{"TIER", "a survivor without a store takes writes", "actors/replica/tierleader/adopt.go",
 		"case cfg.Tier.CopyDisabled && ", "case ", []string{"-count=1 -run ^TestAdopt ./actors/actortest"}},
 	{"TIER", "a topic that has stopped uploading does not adopt", "actors/replica/tier_drive.go",

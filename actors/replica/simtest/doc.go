@@ -1,0 +1,3 @@
+// Package simtest has the tests of package replica that run in the simulation. Beside its unit tests, they would make
+// go test compile again every package that the simulation builds on it.
+package simtest
