@@ -3,7 +3,7 @@
 //
 //	broker ─┬─ WAL writer ── disks   one per data directory; a goroutine per round under way, one creates files
 //	        ├─ segment writer ── freer   a goroutine each; the freer deletes the files of removed segments
-//	        ├─ segment readers       several, a goroutine each
+//	        ├─ segment readers ── prefetchers   several, a goroutine each
 //	        ├─ remote reader         with an object store; a goroutine; caches tiered data
 //	        ├─ cleaner               a goroutine; compacts segments
 //	        ├─ scrubber              a goroutine; verifies segments
@@ -13,10 +13,12 @@
 //	        ├─ group manager ── shards ── groups; and a lag monitor
 //	        ├─ transaction manager ── coordinators
 //	        ├─ share manager ── share coordinators, share-partitions and the writer of dead letters
-//	        ├─ registry manager ── shard, parser   a goroutine each; the schema registry
+//	        ├─ registry manager ── shard ── checker; and a parser   a goroutine each; the schema registry
 //	        ├─ validator ── workers  a goroutine per worker; check produced records against schemas
 //	        ├─ mirror manager        a goroutine; fetches from the sources of cluster links, and forwards writes
+//	        │   └─ verifier, key checker   a goroutine each; compare mirrors with their sources
 //	        ├─ cluster links         a goroutine; beside the metadata leader, creates and promotes mirrors
+//	        ├─ autopilot             a goroutine; reports load; beside the metadata leader, heals and balances
 //	        ├─ producer ids
 //	        ├─ telemetry             a goroutine; metrics pushed by clients
 //	        ├─ auth workers          with TLS or SASL; a goroutine each; verify logins, reload certificates
@@ -29,7 +31,7 @@
 //	        └─ connections           one per client
 //	inspector                        a goroutine; answers the web console (cmd/chronik-server/console)
 //
-// Each has a Kind (kind.go), under which its mailbox is measured. Those of which a node has one are in Addresses.
+// Each has a Kind (kind.go), under which its mailbox is measured. Addresses has the single ones that others send to.
 //
 // # How requests travel
 //
