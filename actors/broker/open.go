@@ -116,8 +116,12 @@ func (c *clients) logStale(why string) {
 	if len(c.auth.Listeners) == 0 { // a dedicated controller
 		return
 	}
+	if !c.life.formed {
+		c.log.Info("this node is not in a cluster yet, and has no metadata for clients", "error", why)
+		return
+	}
 	level := slog.LevelInfo
-	if c.life.formed && len(c.early) > 0 {
+	if len(c.early) > 0 {
 		level = slog.LevelWarn
 	}
 	c.log.Log(context.Background(), level, "serving clients with possibly stale metadata", "error", why)

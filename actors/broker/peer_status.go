@@ -162,8 +162,12 @@ func (ps *peers) wasRemoved(m *message.PeerRefused) bool {
 // logWaiting logs now and then what the node waits for.
 func (ps *peers) logWaiting() {
 	if ps.raftListener != nil && ps.life.ticks%sayEvery == 10 && !ps.life.stopping {
+		level := slog.LevelInfo
+		if !ps.life.formed && ps.lockout.holds(ps.life.ticks) { // waiting does not help, and nothing else may report it
+			level = slog.LevelWarn
+		}
 		if why := ps.waitsFor(); why != "" {
-			ps.log.Info(why)
+			ps.log.Log(context.Background(), level, why)
 		}
 	}
 }

@@ -31,6 +31,28 @@ func TestLockedOutNodeFormsNoCluster(t *testing.T) {
 	}
 }
 
+func TestMissingSecretIsAWarning(t *testing.T) {
+	for cause, want := range map[error]string{env.ErrUnexpectedTLS: `level=WARN msg="cannot form or join`, io.EOF: `level=INFO msg="waiting`} {
+		f := newFixture(t)
+		f.life.ticks = 10
+		f.peers.lockout.note(cause, f.life.ticks)
+		if f.peers.logWaiting(); !strings.Contains(f.logged.String(), want) {
+			t.Errorf("%v: %s", cause, &f.logged)
+		}
+	}
+}
+
+func TestOnlyAMemberHasStaleMetadata(t *testing.T) {
+	for formed, want := range map[bool]string{true: "possibly stale metadata", false: "not in a cluster yet"} {
+		f := newFixture(t)
+		f.life.formed = formed
+		c := &clients{life: &f.life, log: f.Node.Env.Log, auth: &auth.Service{Listeners: make([]*auth.Listener, 1)}}
+		if c.logStale("waiting"); !strings.Contains(f.logged.String(), want) {
+			t.Errorf("formed %v: %s", formed, &f.logged)
+		}
+	}
+}
+
 func TestWhichSecretIsStored(t *testing.T) {
 	for _, c := range []struct {
 		own            bool

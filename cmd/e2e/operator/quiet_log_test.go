@@ -31,7 +31,7 @@ func TestHealthyClusterLogsNoWarnings(t *testing.T) {
 	c := e2e.NewCluster(t, 3)
 	c.Nodes[0].Restart(t)
 	c.Nodes[0].WaitLine(t, `level=INFO msg="cannot connect to peer.*peer=2 .*connection refused`, time.Minute)
-	c.Nodes[0].WaitLine(t, `serving clients with possibly stale metadata`, time.Minute)
+	c.Nodes[0].WaitLine(t, `this node is not in a cluster yet`, time.Minute)
 	c.Nodes[1].Restart(t)
 	c.Nodes[2].Restart(t)
 	for _, n := range c.Nodes { // a client that has to wait long for the first election is worth a warning
