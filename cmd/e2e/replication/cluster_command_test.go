@@ -133,7 +133,8 @@ func TestClusterCommand(t *testing.T) {
 	c.Command(t, []string{"rebalance"}, "replicas and leaders are already balanced") // the rest depends on the host's free space
 	load.AwaitMore(t, 50, 20*time.Second)
 
-	c.Command(t, []string{"add-node", "node-1:5001"}, "chronik-server --node-id 4 --advertised-addr NEW-HOST raft-cluster --raft-addr 0.0.0.0:5001 --join node-1:5001")
+	c.Command(t, []string{"add-node", "node-1:5001"}, "chronik-server --node-id 4 --advertised-addr NEW-HOST raft-cluster --raft-addr 0.0.0.0:5001 --join node-1:5001",
+		"copy that file instead and set node.id=4")
 	c.Command(t, []string{"set-replication-factor", "--all", "2"}, "9 of 9 partitions done", "requires both nodes to be up")
 	c.Command(t, []string{"remove-node", "3", "--dry-run", "-o", "yaml"}, "copy_bytes: ", "applied: false", "removed: false")
 	c.Command(t, []string{"remove-node", "3", "-o", "json"}, "node 3 was drained and removed from the cluster", `"removed": true`)

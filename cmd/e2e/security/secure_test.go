@@ -83,6 +83,8 @@ func TestSecureClusterUnderLoad(t *testing.T) {
 	plain.Stop()
 	s.Fails("Anonymous clients of the schema registry", "--finish", "--quiet-period", "1h")
 	s.Fails("plaintext is still in use", "--finish", "--quiet-period", "1h")
+	e2e.CommandLine{T: t, Addrs: c.Addrs()}.Run("topic list")
+	s.Fails("chronik-cluster is the chronik-server command", "--finish", "--quiet-period", "1h")
 
 	absent := c.Nodes[2]
 	absent.Kill()

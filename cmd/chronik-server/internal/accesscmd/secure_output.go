@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/provision"
 )
@@ -97,5 +98,10 @@ func (s *securer) showPlaintext(v *survey, within time.Duration) int {
 			table.Row(cmp.Or(c.Host, "(others)"), c.ClientID, c.Node, c.Connections, seen)
 		}
 	})
+	// They stay in the list: a script that runs commands is cut off like any other client.
+	if slices.ContainsFunc(clients, func(c plaintextClient) bool { return c.ClientID == command.ClientID }) {
+		s.Say("%s is the chronik-server command: your own earlier commands, or a script.\n"+
+			"Set CHRONIK_CLIENT_CONFIG to a client file wherever it runs.", command.ClientID)
+	}
 	return len(clients)
 }

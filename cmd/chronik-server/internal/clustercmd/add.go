@@ -65,6 +65,8 @@ func addNode(r *command.Run) error {
 			"A node prints it at startup after \"Peers:\"; `%s` fills it in.",
 			joinPlaceholder, r.Suggest("cluster add-node HOST:PORT"))
 	}
+	r.Say("If the nodes start from a config file, as the package's service does, copy that file instead and set node.id=%d.\n"+
+		"\"Adding a node\" in `chronik-server help operations` has the lines to add.", next)
 	r.Say("If the cluster has a secret, %s.", remedy.SecretAdvice())
 	r.Say("Once the node has "+
 		"joined (%s), the autopilot fills it. Unless autopilot.mode is balance, move replicas to it:\n"+

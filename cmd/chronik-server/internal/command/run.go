@@ -99,7 +99,7 @@ func (c *Command) run(line *cli.Context, action func(*Run) error) error {
 	defer stop()
 	r.Ctx = ctx
 	if !c.HTTP {
-		client, disconnect, err := Dial(r.Credentials, "chronik-cluster", r.Addresses()...)
+		client, disconnect, err := Dial(r.Credentials, ClientID, r.Addresses()...)
 		if err != nil {
 			return term.Usage("%s: %v", r.seedsFrom, err)
 		}
@@ -201,6 +201,9 @@ func Query[T any](r *Run, step func(context.Context) (T, error)) (result T, err 
 
 // Arguments returns the options that lead another command to this cluster with the same credentials.
 func (r *Run) Arguments() []string { return r.arguments }
+
+// ClientID is the client id of the commands.
+const ClientID = "chronik-cluster"
 
 // Suggest returns another command line for this cluster, to suggest it to the user.
 func (r *Run) Suggest(format string, args ...any) string {

@@ -271,9 +271,9 @@ func (n *server) banner(w io.Writer, took time.Duration) {
 		return
 	}
 	fmt.Fprintf(w, "Try:\n"+
-		"  echo hello | kcat -b %s -t greetings -P\n"+
-		"  kcat -b %s -t greetings -C -e\n"+
-		"Press Ctrl-C to stop. Acknowledged records are on disk.\n", address, address)
+		"  chronik-server cluster status -b %s\n"+
+		"  chronik-server help getting-started   # write and read your first records\n"+
+		"Press Ctrl-C to stop. Acknowledged records are on disk.\n", address)
 }
 
 // stop hands leadership over, flushes and closes.

@@ -33,10 +33,10 @@ func TestNoMetricsPort(t *testing.T) {
 // TestBannerNamesWhereItListens checks that the commands in the banner also work if the node listens on one
 // address only.
 func TestBannerNamesWhereItListens(t *testing.T) {
-	for bind, want := range map[string]string{"10.0.0.5": "kcat -b 10.0.0.5:9092", "0.0.0.0": "kcat -b localhost:9092", "::": "kcat -b localhost:9092"} {
+	for bind, want := range map[string]string{"10.0.0.5": "10.0.0.5:9092", "0.0.0.0": "localhost:9092", "::": "localhost:9092"} {
 		n := &server{settings: &config.Settings{BindAddr: bind, KafkaPort: 9092}, handle: &broker.Handle{}}
 		var told strings.Builder
-		if n.banner(&told, time.Second); !strings.Contains(told.String(), want) {
+		if n.banner(&told, time.Second); !strings.Contains(told.String(), "chronik-server cluster status -b "+want) {
 			t.Errorf("--bind-addr %s: %s", bind, &told)
 		}
 	}
