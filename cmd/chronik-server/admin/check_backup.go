@@ -11,7 +11,7 @@ import (
 const missedBackups = 3
 
 func checkBackups(e *examination) {
-	e.skipped = true
+	e.skipped, e.escalated = true, map[int32]string{}
 	for _, n := range e.members() {
 		if n.health != nil {
 			e.findRestores(n)
@@ -39,6 +39,7 @@ func (e *examination) findBackups(n nodeFacts) {
 	}
 	e.skipped = e.skipped && b.Interval == 0 && b.Newest.IsZero()
 	if b.Interval > 0 && b.Failures >= missedBackups {
+		e.escalated[n.id] = health.BackupOverdue.Info().Name
 		e.advise(Critical, remedy.Advise("try %s, and see the log of the metadata leader", remedy.CreateBackup.With()),
 			"scheduled restore points fail (%d in a row): %s", b.Failures, b.Error)
 	} else {

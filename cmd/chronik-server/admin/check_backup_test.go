@@ -59,6 +59,19 @@ func TestLateBackupIsOneFinding(t *testing.T) {
 	}
 }
 
+func TestFailingBackupIsOneFinding(t *testing.T) {
+	t.Parallel()
+	for failures, want := range map[int]Status{1: Warning, missedBackups: Critical} {
+		b := &health.Backup{Interval: time.Hour, Newest: now, Failures: failures, Error: "access denied"}
+		f := healthyFacts()
+		f.nodes[0].health.Backup = b
+		f.nodes[0].health.Conditions = raised(health.BackupOverdue, b.Overdue(now, day)...)
+		if r := diagnose(f); r.Status != want || len(r.Findings) != 1 {
+			t.Errorf("%d failures: got %+v", failures, r.Findings)
+		}
+	}
+}
+
 func TestBackupsAreCheckedDuringARestore(t *testing.T) {
 	t.Parallel()
 	f := healthyFacts()

@@ -20,7 +20,7 @@ func (e *examination) addConditions(name string) {
 			continue
 		}
 		for _, kind := range n.health.Conditions {
-			if checkOf(kind) != name {
+			if checkOf(kind) != name || e.escalated[n.id] == kind.Kind {
 				continue
 			}
 			for _, c := range kind.First {

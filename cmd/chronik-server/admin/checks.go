@@ -57,6 +57,8 @@ type examination struct {
 	*facts
 	skipped  bool
 	findings []Finding
+	// escalated has, by node, the kind of condition that the check has reported with a higher severity.
+	escalated map[int32]string
 }
 
 func (e *examination) find(severity Status, advice, format string, args ...any) {
