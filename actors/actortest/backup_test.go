@@ -374,21 +374,30 @@ func TestBackupPinsCompaction(t *testing.T) {
 	b.topic("t", 1, tableConfigs)
 	b.create()
 	b.write("t", 0, "captured")
-	delays := 3
+	refused := 0
 	b.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
-		if b.Objects.Latency = 0; op == objectstore.OpGet && strings.Contains(key, "/part-") && delays > 0 {
-			b.Objects.Latency = 10 * time.Second
+		if op == objectstore.OpGet && strings.Contains(key, "/part-") { // an upload first reads the earlier point
+			refused++
+			return objectstore.ErrUnavailable
 		}
 		return nil
 	}
 	task := b.call(createPoint)
-	for ; delays > 0; delays-- {
+	for range 3 {
 		b.RunFor(2 * time.Second)
 		b.write("t", 0, "later")
 	}
-	task, _ = b.follow(task)
+	b.Objects.Before = nil
+	task, failures := b.follow(task)
+	if refused == 0 || task.Error+failures != "" {
+		t.Fatalf("%d reads were refused; errors: %s %s", refused, task.Error, failures)
+	}
 	if got := b.values(task.Points[0].ID, "t"); !slices.Equal(got, []string{"captured"}) {
 		t.Errorf("the point has %q", got)
+	}
+	b.RunFor(2 * time.Second)
+	if got := b.values(b.create().ID, "t"); slices.Contains(got, "captured") {
+		t.Errorf("the released log is not compacted: %q", got)
 	}
 }
 

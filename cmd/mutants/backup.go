@@ -23,7 +23,7 @@ var backupMutants = []mutant{
 	{"BACKUP", "retention deletes captured segments", "actors/replica/flush.go",
 		"v.pin.keep(keepFrom(v, s), v.log.segments)", "keepFrom(v, s)", []string{backupScenes}},
 	{"BACKUP", "compaction passes the captured position", "actors/replica/clean.go",
-		"v.pin.holds() || ", "", append(replicaTest("TestCleaningWaitsForItsLimits"), backupScenes)},
+		"v.pin.holds() || ", "", []string{backupScenes}},
 	{"BACKUP", "pieces are reused after a compaction", "actors/objectstore/backup/plan.go",
 		" || outdated(earlier, now.End, segments)", "", []string{backupUnits}},
 	{"BACKUP", "pieces of another history are reused", "actors/objectstore/backup/upload.go",
