@@ -14,6 +14,11 @@ type repairs struct {
 	flush   *flushing
 }
 
+func newRepairs(o *kept, f *flushing) *repairs {
+	return &repairs{flush: f, tracker: corruption.New(corruption.Options{Node: o.Node, Group: o.Group, Name: o.Name,
+		Incarnation: o.Incarnation, Tokens: &o.Tokens})}
+}
+
 func repairView(v *view) corruption.View {
 	out := corruption.View{Segments: v.log.segments, FlushedTo: v.log.flushedTo.Index, Voters: len(v.log.conf().GetVoters()),
 		Copying: v.copying, Closing: v.closing}

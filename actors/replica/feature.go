@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"cmp"
+
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/message"
@@ -48,68 +50,65 @@ const (
 // proposalsDropped is the event that Raft has dropped the queued proposals. A committed cmdMirror is another.
 type proposalsDropped struct{}
 
-// The features run in this order.
-const (
-	mirrorSlot = iota
-	captureSlot
-	tierSlot
-	repairSlot
-	slots
-)
-
-// features has nil for each one that is not in use.
-type features [slots]feature
-
-func (fs *features) all() []feature {
-	if fs == nil {
-		return nil
-	}
-	return fs[:]
+// features has those that are in use; the others are zero.
+type features struct {
+	mirror  *mirror
+	capture *capture
+	tiering tiering // no allocation, since all of a node's replicas may be tiered
+	repairs *repairs
 }
 
-// join returns a feature, which it creates with the parts that it needs if there is none.
-func (r *Replica) join(slot int) feature {
-	if r.features == nil {
-		r.features = &features{}
+// all returns the features in the order in which they run, with nil for each one that is not in use.
+func (fs *features) all() (all [4]feature) {
+	if fs.mirror != nil {
+		all[0] = fs.mirror
 	}
-	f := &r.features[slot]
-	switch {
-	case *f != nil:
-	case slot == mirrorSlot:
+	if fs.capture != nil {
+		all[1] = fs.capture
+	}
+	if fs.tiering != (tiering{}) {
+		all[2] = &fs.tiering
+	}
+	if fs.repairs != nil {
+		all[3] = fs.repairs
+	}
+	return all
+}
+
+func (r *Replica) joinMirror() *mirror {
+	if r.features.mirror == nil {
 		m := &mirror{appender: &r.appends, raft: r.g}
-		m.appends.mirror, m.writes.mirror, *f = m, m, m
-	case slot == captureSlot:
-		*f = &capture{flush: &r.flush}
-	case slot == tierSlot:
-		*f = &tiering{proposals: &r.appends.proposals, retention: &r.retention, flush: &r.flush}
-	case slot == repairSlot:
-		*f = &repairs{flush: &r.flush, tracker: corruption.New(corruption.Options{Node: r.o.Node, Group: r.o.Group,
-			Name: r.o.Name, Incarnation: r.o.Incarnation, Tokens: &r.o.Tokens})}
+		m.appends.mirror, m.writes.mirror, r.features.mirror = m, m, m
 	}
-	return *f
+	return r.features.mirror
+}
+
+func (r *Replica) joinTiering() {
+	x := &r.features.tiering
+	x.proposals, x.retention, x.flush = &r.appends.proposals, &r.retention, &r.flush
 }
 
 // joinFeatures adds the features that the configs or the end of the log call for, when either has changed.
 func (r *Replica) joinFeatures() {
 	if r.log.end.Mirror != nil {
-		r.join(mirrorSlot)
+		r.joinMirror()
 	}
 	if r.cfg.Tier.Enabled || r.log.end.Tier != nil {
-		r.join(tierSlot)
+		r.joinTiering()
 	}
 }
 
 // notify hands an event to all features, after adding the one that it is meant for.
 func (r *Replica) notify(ctx actor.Context, event any) {
-	switch event.(type) {
+	switch fs := &r.features; event.(type) {
 	case *message.AppendMirrored, *message.MirrorChanged, *mirrorChange:
-		r.join(mirrorSlot)
+		r.joinMirror()
 	case *message.Capture:
-		r.join(captureSlot)
+		fs.capture = cmp.Or(fs.capture, &capture{flush: &r.flush})
 	case *message.DescribeTier:
-		r.join(tierSlot)
+		r.joinTiering()
 	case *message.SegmentDamaged, *message.SegmentScrubbed, *message.SegmentMended, *message.IndexRestored:
-		r.join(repairSlot)
+		fs.repairs = cmp.Or(fs.repairs, newRepairs(&r.o, &r.flush))
 	}
 	for _, f := range r.features.all() {
 		if f != nil && f.handle(ctx, *r.view(), event) == renewSegments {
@@ -119,12 +118,17 @@ func (r *Replica) notify(ctx actor.Context, event any) {
 }
 
 func (r *Replica) advanceFeatures(ctx actor.Context) {
-	for i, f := range r.features {
-		if f != nil && !f.advance(ctx, *r.view()) {
-			r.features[i] = nil
+	for _, f := range r.features.all() {
+		if f == nil || f.advance(ctx, *r.view()) {
+			continue
 		}
-	}
-	if *r.features == (features{}) {
-		r.features = nil
+		switch f.(type) { // a mirror never leaves
+		case *capture:
+			r.features.capture = nil
+		case *tiering:
+			r.features.tiering = tiering{}
+		case *repairs:
+			r.features.repairs = nil
+		}
 	}
 }

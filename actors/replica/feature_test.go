@@ -1,34 +1,93 @@
 package replica
 
 import (
+	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/actortest/stage"
 	"chronik/actors/message"
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
 	"chronik/wal"
 )
 
-func TestPlainPartitionKeepsNoFeature(t *testing.T) {
+// soleLeader is a replica without peers, whose log is durable at once.
+type soleLeader struct {
+	*stage.Stage
+	*Replica
+}
+
+func newSoleLeader(t *testing.T, configs map[string]string) soleLeader {
 	s := stage.New(t, 2)
-	produce, err := New(Options{Node: s.Node, Birth: wal.Birth{Group: 2, Voters: []wal.ReplicaID{1}}})
+	s.Node.Uploader = s.Self()
+	produce, err := New(Options{Node: s.Node, Birth: wal.Birth{Group: 2, Name: "t-0", Voters: []wal.ReplicaID{1}},
+		Configs: configs, First: true})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := produce().(*Replica)
-	for _, m := range []any{&actor.Started{}, &message.DescribeTier{}, &message.SegmentScrubbed{},
-		&message.Capture{Stage: message.CaptureRelease}} {
-		if s.Hand(r, m); r.features != nil {
-			t.Errorf("after %T: %v", m, r.features)
+	l := soleLeader{s, produce().(*Replica)}
+	l.cfg.MaxMessageBytes, l.cfg.SegmentBytes = 1<<20, 1<<20
+	l.handle(&actor.Started{})
+	same(t, "leading", l.confirmed, true)
+	return l
+}
+
+func (l soleLeader) handle(m any) {
+	l.Hand(l.Replica, m)
+	for i := 0; i < len(l.Mail); i++ {
+		if w, ok := l.Mail[i].(*message.WriteLog); ok {
+			l.Hand(l.Replica, &message.WriteDone{Token: w.Token})
+		} else if reflect.TypeOf(l.Mail[i]).Elem().Name() == "flush" { // the group's message to itself
+			l.Hand(l.Replica, l.Mail[i])
 		}
 	}
-	if n := testing.AllocsPerRun(10, func() { r.flush.maybeFlush(s, r.view()) }); n > 0 {
+	l.Mail = l.Mail[:0]
+}
+
+var tieredConfigs = map[string]string{"remote.storage.enable": "true"}
+
+func TestPlainPartitionKeepsNoFeature(t *testing.T) {
+	l := newSoleLeader(t, nil)
+	for _, m := range []any{&message.DescribeTier{}, &message.SegmentScrubbed{},
+		&message.Capture{Stage: message.CaptureRelease}} {
+		if l.handle(m); l.features != (features{}) {
+			t.Errorf("after %T: %v", m, l.features)
+		}
+	}
+	if n := testing.AllocsPerRun(10, func() { l.flush.maybeFlush(l.Stage, l.view()) }); n > 0 {
 		t.Errorf("a view costs %v allocations", n)
 	}
 
-	s.Hand(r, &message.ConfigChanged{Configs: map[string]string{"remote.storage.enable": "true"}})
-	same(t, "tiering has joined", r.features != nil, true)
-	s.Hand(r, &message.ConfigChanged{})
-	same(t, "tiering has left", r.features, nil)
+	l.handle(&message.ConfigChanged{Configs: tieredConfigs})
+	same(t, "tiering has joined", l.view().uploads != nil, true)
+	l.handle(&message.ConfigChanged{})
+	same(t, "tiering has left", l.features, features{})
+}
+
+func TestTieringCostsNoAllocation(t *testing.T) {
+	plain, tiered := newSoleLeader(t, nil), newSoleLeader(t, tieredConfigs)
+	perAppend := func(l soleLeader) float64 {
+		raw := batch.Build(batch.Params{}, []batch.Record{{}})
+		h, _ := batch.ParseHeader(raw)
+		n := testing.AllocsPerRun(100, func() {
+			l.handle(&message.AppendBatch{Raw: slices.Clone(raw), Header: h, Acks: -1, LeaderEpoch: kafka.NoLeaderEpoch})
+		})
+		same(t, "committed", l.log.high, 101)
+		return n
+	}
+	same(t, "allocations of an append", perAppend(tiered), perAppend(plain))
+	same(t, "allocations to join", testing.AllocsPerRun(10, func() {
+		tiered.features = features{}
+		tiered.joinFeatures()
+	}), 0)
+}
+
+func TestMissingEntryNamesItsPartition(t *testing.T) {
+	defer func() {
+		same(t, "panic", recover(), "BUG: t-0: entry 9 is neither in segments nor in memory")
+	}()
+	newSoleLeader(t, nil).log.entry(9)
 }

@@ -39,6 +39,7 @@ type partitionLog struct {
 	stable    stable
 	confs     []confAt // configurations that are not in segments yet, and the newest that is
 	raft      raftLog
+	name      *string // the partition's
 }
 
 // raftLog has the entries that rows describe, and a leader's knowledge of the other logs.
@@ -55,11 +56,11 @@ func (l *partitionLog) restart(conf *pb.ConfState) {
 	l.confs = []confAt{{l.pos.Index, conf}}
 }
 
-// entry returns an entry that has a row.
+// entry returns an entry that has a row. Raft has them all: Appended, Restore and compact keep the two alike.
 func (l *partitionLog) entry(i wal.Index) wal.Entry {
 	e, ok := l.raft.Entry(i)
 	if !ok {
-		panic(fmt.Sprintf("BUG: entry %d is neither in segments nor in memory", i))
+		panic(fmt.Sprintf("BUG: %s: entry %d is neither in segments nor in memory", *l.name, i))
 	}
 	return e
 }

@@ -85,8 +85,8 @@ type Replica struct {
 	flush     flushing
 	retention retention
 	cleaning  cleaning
-	copy      *copying  // from the leader's segments; nil: not needed
-	features  *features // nil for a plain partition
+	copy      *copying // from the leader's segments; nil: not needed
+	features  features
 
 	confirmed bool // the first entry of this leader's own term is applied
 	diskFull  bool
@@ -117,9 +117,10 @@ func New(o Options) (func() actor.Actor, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.log.raft, r.appends.raft = r.g.Node(), r.g
-	if r.joinFeatures(); o.Mirror != nil {
-		r.join(mirrorSlot).(*mirror).want = *o.Mirror
+	r.log.name, r.log.raft, r.appends.raft = &r.o.Name, r.g.Node(), r.g
+	r.joinFeatures()
+	if o.Mirror != nil {
+		r.joinMirror().want = *o.Mirror
 	}
 	for i := range start.Entries {
 		if e := &start.Entries[i]; deletes(e.Data) {
@@ -196,9 +197,7 @@ func (r *Replica) configure(overrides map[string]string) {
 // Receive implements actor.Actor.
 func (r *Replica) Receive(ctx actor.Context) {
 	r.receive(ctx)
-	if r.features != nil {
-		r.advanceFeatures(ctx)
-	}
+	r.advanceFeatures(ctx)
 	if r.gone {
 		r.g.EndDivergence()
 	} else {

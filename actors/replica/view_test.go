@@ -29,7 +29,7 @@ type scene struct {
 
 func newScene(t *testing.T) *scene {
 	s := &scene{Stage: stage.New(t, 2), peers: []raftnode.Peer{{ID: 1}, {ID: 2}, {ID: 3}}}
-	log := &partitionLog{flushed: blank, raft: s}
+	log := &partitionLog{flushed: blank, raft: s, name: new("t-0")}
 	log.restart(&pb.ConfState{Voters: []uint64{1, 2, 3}})
 	s.v = &view{o: &kept{Node: s.Node, Group: 2, Self: 1, FlushBytes: 1000}, log: log, now: s.Now(),
 		term: 3, leader: 1, leading: true, confirmed: true,
