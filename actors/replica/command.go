@@ -9,6 +9,7 @@ import (
 
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
+	"chronik/protocol/must"
 	"chronik/wal"
 	"chronik/wal/tier"
 )
@@ -69,7 +70,7 @@ func inJSON(d []byte, kind commandKind) bool {
 
 func (c command) encode() []byte {
 	if c.body() != nil {
-		return append([]byte{commandByte, jsonCommandVersion, byte(c.Kind)}, mustJSON(new(c).body())...) // only a copy escapes
+		return append([]byte{commandByte, jsonCommandVersion, byte(c.Kind)}, must.JSON(new(c).body())...) // only a copy escapes
 	}
 	b := []byte{commandByte, commandVersion, byte(c.Kind)}
 	b = binary.BigEndian.AppendUint64(b, uint64(c.Offset))

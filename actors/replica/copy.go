@@ -10,6 +10,7 @@ import (
 
 	"chronik/actors/message"
 	"chronik/protocol/batch"
+	"chronik/protocol/must"
 	"chronik/wal"
 	"chronik/wal/segment"
 )
@@ -99,7 +100,7 @@ type copyNote struct {
 const copyNoteVersion = 1
 
 func (c *copying) note() []byte {
-	return append([]byte{copyNoteVersion}, mustJSON(copyNote{c.open.All(), c.legacy})...)
+	return append([]byte{copyNoteVersion}, must.JSON(copyNote{c.open.All(), c.legacy})...)
 }
 
 // takeUpCopy restores a copy that an earlier process has not finished. It is paused until a leader offers a

@@ -31,9 +31,7 @@ func repairView(v *view) corruption.View {
 }
 
 func (x *repairs) restrict(v view) limits {
-	if v.damage = x.tracker; x.tracker.Any() {
-		v.polls, v.busy = true, v.busy || x.tracker.Repairing(repairView(&v))
-	}
+	v.damage, v.polls = x.tracker, v.polls || x.tracker.Any()
 	return v.limits
 }
 

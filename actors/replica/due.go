@@ -81,7 +81,7 @@ func (c *cleaning) due(v *view) time.Duration {
 	return rest
 }
 
-// due returns when sweepRetention may find work.
+// due returns when a sweep may find work.
 func (rt *retention) due(v *view) time.Duration {
 	end, rest := v.log.end, maxRest
 	if end.NextOffset > 0 && !rt.swept || end.Tier != nil || v.diskFull || v.log.waiting.urgent > 0 {

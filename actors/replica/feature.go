@@ -14,7 +14,7 @@ import (
 // feature is something that only some partitions need, or only for a while. It gets the view by value, since a
 // pointer would move every view to the heap.
 type feature interface {
-	// restrict returns the view's limits with its own. It changes nothing.
+	// restrict returns the view's limits with its own. It runs for every view, so it changes and allocates nothing.
 	restrict(v view) limits
 	// handle gets ticks, the messages that the replica does not deal with alone, and events of the log.
 	handle(ctx actor.Context, v view, event any) outcome

@@ -8,10 +8,12 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/actortest/stage"
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // soleLeader is a replica without peers, whose log is durable at once.
@@ -57,14 +59,22 @@ func TestPlainPartitionKeepsNoFeature(t *testing.T) {
 			t.Errorf("after %T: %v", m, l.features)
 		}
 	}
-	if n := testing.AllocsPerRun(10, func() { l.flush.maybeFlush(l.Stage, l.view()) }); n > 0 {
-		t.Errorf("a view costs %v allocations", n)
-	}
 
 	l.handle(&message.ConfigChanged{Configs: tieredConfigs})
 	same(t, "tiering has joined", l.view().uploads != nil, true)
 	l.handle(&message.ConfigChanged{})
 	same(t, "tiering has left", l.features, features{})
+}
+
+func TestViewCostsNoAllocation(t *testing.T) {
+	l := newSoleLeader(t, tieredConfigs)
+	l.log.segments = []segment.SegmentInfo{{}}
+	l.handle(&message.SegmentDamaged{Damage: &wal.CorruptionError{File: l.log.segments[0].File()}})
+	l.handle(&message.MirrorChanged{Mirror: &cluster.Mirror{}})
+	l.handle(&message.Capture{Stage: message.CaptureTake})
+	all := l.features.all()
+	same(t, "all have joined", !slices.Contains(all[:], nil) && l.view().damage.Any(), true)
+	same(t, "allocations", testing.AllocsPerRun(10, func() { l.flush.maybeFlush(l.Stage, l.view()) }), 0)
 }
 
 func TestTieringCostsNoAllocation(t *testing.T) {

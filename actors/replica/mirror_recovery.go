@@ -9,6 +9,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
+	"chronik/protocol/must"
 )
 
 const (
@@ -50,7 +51,7 @@ func (m *mirror) reinstate(ctx actor.Context, v *view) {
 		next.State = cluster.Promoted
 	}
 	change := message.MirrorChange{Topic: t.Name, StoredAs: t.StoredAs(), Mirror: next}
-	body := mustJSON(message.AlterLink{Mirrors: []message.MirrorChange{change}})
+	body := must.JSON(message.AlterLink{Mirrors: []message.MirrorChange{change}})
 	ctx.Send(node.Metadata(), &message.MetaCommand{Kind: message.CmdAlterLink, Body: body,
 		Deadline: node.Env.Clock.Now().Add(reinstateAfter)})
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"chronik/protocol/kafka"
+	"chronik/protocol/must"
 )
 
 // Every checkpoint lists all producers of its partition. Two things keep that cheap when there are very many:
@@ -36,7 +37,7 @@ type encodedProducer struct {
 }
 
 func encodeProducer(id kafka.ProducerID, p *producer) encodedProducer {
-	value := mustJSON(p)
+	value := must.JSON(p)
 	text := strconv.AppendInt(append(make([]byte, 0, len(value)+24), '"'), int64(id), 10)
 	return encodedProducer{id, p, append(append(text, `":`...), value...), p.transactional()}
 }

@@ -52,7 +52,9 @@ func (r *Replica) Woken() {
 // have all of them ticked.
 func (r *Replica) resting() bool {
 	requests := len(r.appends.waiters) + len(r.appends.verifying) + len(r.deletes) + len(r.lookups.waiting) + len(r.barriers.asked)
-	return r.g.Dormant() && requests == 0 && r.copy == nil && !r.flush.busy && !r.closing && !r.parked.needTicks() && !r.view().busy
+	v := r.view()
+	return r.g.Dormant() && requests == 0 && !v.copying && !r.flush.busy && !v.closing && !r.parked.needTicks() && !v.busy &&
+		(!v.damage.Any() || !v.damage.Repairing(repairView(v)))
 }
 
 // keepTime tells the broker whether this replica needs ticks, or none until something is due.

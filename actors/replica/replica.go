@@ -262,7 +262,8 @@ func (r *Replica) receive(ctx actor.Context) {
 	case *message.SegmentRequest:
 		r.segmentRequest(ctx, m)
 	case *message.SegmentChunk:
-		if r.notify(ctx, m); r.copy != nil { // a repair and a copy each know their own tokens
+		r.notify(ctx, m) // a repair and a copy each know their own tokens
+		if r.copy != nil {
 			r.stepCopy(ctx, r.copy.chunk(m, r.cfg.Tiered()))
 		}
 	case *message.ConfigChanged:
@@ -326,7 +327,7 @@ func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 	r.driveMembers(ctx)
 	v = r.view()
 	r.appends.command(ctx, v, r.retention.tick(v)...)
-	r.flush.noRoom, v.noRoom = false, false
+	r.flush.noRoom = false
 	r.flush.maybeFlush(ctx, v)
 	if r.cleaning.sweepTrimmed(ctx, v) {
 		r.appends.command(ctx, v, command{Kind: cmdRoll})

@@ -9,6 +9,7 @@ import (
 
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
+	"chronik/protocol/must"
 	"chronik/wal"
 	"chronik/wal/tier"
 )
@@ -227,7 +228,7 @@ func (c checkpoint) encodeWith(ps producers, transactional bool) []byte {
 	if c.State.Mirror != nil {
 		version = checkpointMirror
 	}
-	return append([]byte{version}, mustJSON(&stored)...)
+	return append([]byte{version}, must.JSON(&stored)...)
 }
 
 func decodeCheckpoint(b []byte) (*checkpoint, error) {
@@ -250,12 +251,4 @@ func decodeCheckpoint(b []byte) (*checkpoint, error) {
 		c.State.AbortedTo = max(c.State.AbortedTo, c.State.Aborted[n-1].Last+1)
 	}
 	return c, nil
-}
-
-func mustJSON(v any) []byte {
-	b, err := json.Marshal(v)
-	if err != nil {
-		panic(fmt.Sprintf("BUG: %T does not encode: %v", v, err))
-	}
-	return b
 }

@@ -9,7 +9,8 @@ import (
 	"chronik/wal/tier"
 )
 
-// view is the replica's state at the time of a call. It is all that the parts and features know of the replica.
+// view is the replica's state at the time of a call. Parts know nothing else of the replica; a feature also holds
+// the parts that it drives. The log and o are shared, and the rest is a copy that no call updates.
 type view struct {
 	o      *kept
 	log    *partitionLog
