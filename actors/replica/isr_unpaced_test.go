@@ -11,7 +11,7 @@ import (
 )
 
 func TestGrowthDuringCopyIsUnpaced(t *testing.T) {
-	log := &partitionLog{segments: []segment.SegmentInfo{{Bytes: 1000}},
+	log := &partitionLog{first: 1, segments: []segment.SegmentInfo{{Bytes: 1000}},
 		confs: []confAt{{conf: &pb.ConfState{Voters: []uint64{1, 2}, Learners: []uint64{3}}}}}
 	var isr inSync
 	for from, want := range map[wal.ReplicaID]int{2: 3, 3: 3, 4: 0} {

@@ -204,10 +204,8 @@ func (l *partitionLog) size() int64 {
 	for i := range l.segments {
 		n += l.segments[i].Bytes
 	}
-	for i := range l.rows {
-		if l.first+wal.Index(i) > l.flushedTo.Index {
-			n += int64(l.rows[i].size)
-		}
+	for i := l.flushedTo.Index + 1; i <= l.last(); i++ {
+		n += int64(l.row(i).size)
 	}
 	return n
 }

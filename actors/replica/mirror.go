@@ -71,29 +71,28 @@ func (m *mirror) restrict(v view) limits {
 	return v.limits
 }
 
-func (m *mirror) handle(ctx actor.Context, now view, event any) outcome {
-	v := &now
+func (m *mirror) handle(ctx actor.Context, v view, event any) outcome {
 	switch x := event.(type) {
 	case *message.AppendBatch:
-		if m.writes.add(ctx, v, x) {
+		if m.writes.add(ctx, &v, x) {
 			return taken
 		}
 	case *message.Tick:
 		m.dropped = false
-		m.writes.expire(ctx, v)
-		m.reinstate(ctx, v)
+		m.writes.expire(ctx, &v)
+		m.reinstate(ctx, &v)
 	case *message.AppendBatchReply:
 		m.writes.sourceAnswered(x)
 	case *message.AppendMirrored:
-		m.appends.add(ctx, v, x)
+		m.appends.add(ctx, &v, x)
 	case *message.MirrorChanged:
 		m.want = *x.Mirror
 	case *mirrorChange:
 		m.fenced, m.promoted = max(m.fenced, x.Fence), max(m.promoted, x.Promote)
 	case proposalsDropped:
 		m.dropped = true
-		m.appends.failUnlogged(ctx, v)
-		m.writes.forgetUnlogged(v)
+		m.appends.failUnlogged(ctx, &v)
+		m.writes.forgetUnlogged(&v)
 	}
 	return passed
 }

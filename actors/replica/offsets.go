@@ -158,7 +158,6 @@ func (ls *lookups) failLookups(ctx actor.Context) {
 	for _, token := range slices.Sorted(maps.Keys(ls.waiting)) {
 		ls.failLookup(ctx, token, kerror.NotLeaderOrFollower)
 	}
-	ls.waiting = nil
 }
 
 // maxTimestamp returns the largest timestamp of a committed record from an offset on. In segments it is known

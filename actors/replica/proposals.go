@@ -95,9 +95,7 @@ func (q *proposals) answerDuplicate(ctx actor.Context, v *view, m *message.Appen
 	// Like Apache Kafka, the response has the original's timestamp.
 	p := &pendingAppend{to: m.ReplyTo, acks: m.Acks, deadline: m.Deadline, base: b.Base, appendTime: b.Timestamp, duplicate: true}
 	if at, ok := v.log.indexOf(b.Base); ok {
-		p.at = wal.Position{Index: at, Term: v.term}
-		q.wait(p)
-		q.acknowledgeReady(ctx, v)
+		q.wait(ctx, v, p, at)
 		return
 	}
 	// The original still waits for the flush: the duplicate is queued directly behind it.
@@ -116,18 +114,18 @@ func (q *proposals) afterProposals(ctx actor.Context, v *view, p *pendingAppend)
 		q.queue = append(q.queue, p)
 		return
 	}
-	p.at = wal.Position{Index: v.log.last(), Term: v.term}
 	p.release()
-	if p.to.PID != nil {
-		q.wait(p)
-		q.acknowledgeReady(ctx, v)
-	}
+	q.wait(ctx, v, p, v.log.last())
 }
 
-// wait adds an append that is in the log to the waiters, which are sorted by index.
-func (q *proposals) wait(p *pendingAppend) {
-	i := sort.Search(len(q.waiters), func(i int) bool { return q.waiters[i].at.Index > p.at.Index })
-	q.waiters = slices.Insert(q.waiters, i, p)
+// wait gives a duplicate the position of an entry, and answers it when that is durable enough.
+func (q *proposals) wait(ctx actor.Context, v *view, p *pendingAppend, at wal.Index) {
+	p.at = wal.Position{Index: at, Term: v.term}
+	if p.to.PID != nil {
+		i := sort.Search(len(q.waiters), func(i int) bool { return q.waiters[i].at.Index > at })
+		q.waiters = slices.Insert(q.waiters, i, p)
+		q.acknowledgeReady(ctx, v)
+	}
 }
 
 // pair takes the proposal that became an entry from the queue, where it is the oldest one, together with the

@@ -54,9 +54,7 @@ func (r *Replica) renew(ctx actor.Context) {
 // tickRenewal gives the copy up if clients write too much during it.
 func (r *Replica) tickRenewal(ctx actor.Context) {
 	if c := r.copy; c != nil && c.renews && c.token != 0 && r.log.waiting.bytes > renewMost {
-		if damage := r.view().damage; damage != nil {
-			damage.RenewNotBefore(r.now.Add(writtenRest))
-		}
+		r.view().damage.RenewNotBefore(r.now.Add(writtenRest)) // a tracker that has tried a repair stays
 		r.stepCopy(ctx, c.abort("too many writes during the copy"))
 	}
 }

@@ -52,8 +52,7 @@ func keepFrom(v *view, s *state) int64 {
 	if s.Tier == nil || v.o.Node.Env.Objects == nil {
 		return from
 	}
-	newer := [...]*tier.State{s.Tier, v.log.tier(), v.copiedTier} // on a full disk, s cannot follow the others
-	for _, t := range newer {
+	for _, t := range [...]*tier.State{s.Tier, v.log.tier(), v.copiedTier} { // on a full disk, s cannot follow the others
 		if t != nil && t.Generation == s.Tier.Generation {
 			from = max(from, min(t.LocalStart, s.Tier.End))
 		}
