@@ -84,15 +84,6 @@ type WriteMarkerReply struct {
 	Reason kerror.Code
 }
 
-// PeerTransaction is the frame of a VerifyTransaction, a WriteMarker or their replies between two nodes.
-type PeerTransaction struct {
-	Token  uint64             `json:"Token"`
-	Answer bool               `json:"Answer,omitempty"`
-	Reason kerror.Code        `json:"Reason,omitempty"`
-	Verify *VerifyTransaction `json:"Verify,omitempty"`
-	Marker *WriteMarker       `json:"Marker,omitempty"`
-}
-
 // TransactionEnded tells the group manager that a marker is committed in a partition of __consumer_offsets.
 type TransactionEnded struct {
 	Partition kafka.PartitionIndex

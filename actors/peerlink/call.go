@@ -43,7 +43,7 @@ type Call[Req, Resp any] struct {
 	// Absent, if set, explains why Server returns nil.
 	Absent string
 
-	format format[Req, Resp] // the frames; by default, envelope
+	format *format[Req, Resp] // the frames; by default, envelope
 }
 
 // LeaderOf returns the registration number of the node that leads a group, or 0, which is never connected.
@@ -87,7 +87,11 @@ func (c *Call[Req, Resp]) Route(caller *actor.PID, n *actors.Node, to wal.Replic
 		}
 		return server, func(r message.ReplyTo) any {
 			return c.request(n.Self(), req, func(ctx actor.Context, resp Resp, err *extension.Error) {
-				r.Send(ctx, newResult(r, resp, orNil(err)))
+				out := newResult(r, resp, nil)
+				if err != nil { // a nil pointer would become an error
+					out.err = err
+				}
+				r.Send(ctx, out)
 			})
 		}
 	}
@@ -192,12 +196,4 @@ func refusalOf(err error) *extension.Error {
 	}
 	text := strings.Replace(err.Error(), refusal.Error(), cmp.Or(refusal.Message, refusal.Code.Text()), 1)
 	return extension.ErrorFor(refusal.Code, text)
-}
-
-// orNil keeps a nil pointer from becoming an error.
-func orNil(err *extension.Error) error {
-	if err == nil {
-		return nil
-	}
-	return err
 }

@@ -357,6 +357,45 @@ func TestNoticesInTheFramesOfCalls(t *testing.T) {
 	}
 }
 
+// TestAnswerOfAnotherKind: an answer without a Reason must not be taken for a marker that is written.
+func TestAnswerOfAnotherKind(t *testing.T) {
+	p := newPair(t)
+	o := start(p, WriteMarker, 2, &message.WriteMarker{})
+	p.run()
+	p.deliver(p.near, kindShare, `{"Token":1,"Answer":true}`)
+	p.deliver(p.near, kindTransaction, `{"Token":1,"Answer":true,"Reason":6}`)
+	if o.count != 1 || o.err != nil || o.resp != 6 {
+		t.Errorf("%+v", o)
+	}
+}
+
+func TestRequestThatDoesNotEncode(t *testing.T) {
+	p := newPair(t)
+	o := start(p, Backup, 2, message.BackupRequest{At: time.Date(10_000, 1, 1, 0, 0, 0, 0, time.UTC)})
+	p.run()
+	o.failed(t, "the year 10000", "cannot be encoded")
+}
+
+// FuzzCallFrame: no frame makes a link panic, whichever call is open.
+func FuzzCallFrame(f *testing.F) {
+	for kind := range byte(kindRegistry + 1) {
+		for _, body := range []string{`null`, `{`, `{"Token":1,"ID":1,"Answer":true,"API":-1}`, `{"Call":{}}`,
+			`{"Key":{},"API":-1}`, `{"Key":{},"API":85,"Version":-9}`, `{"Seq":1,"Answer":{}}`, `{"Report":{"ID":{"Seq":1}}}`,
+			`{"Call":{"Service":"autopilot"}}`, `{"Verify":{},"End":1,"Poll":{},"query":1,"Log":true}`} {
+			f.Add(kind, []byte(body))
+		}
+	}
+	f.Fuzz(func(t *testing.T, kind byte, body []byte) {
+		p := newPair(t)
+		start(p, ShareState, 2, &message.ShareCall{Request: &kmsg.DeleteShareGroupStateRequest{}})
+		p.run()
+		if err := p.near.Deliver(p.Stage, 2, kind, body); err != nil && len(p.Mail) > 0 {
+			t.Errorf("a malformed frame is passed on: %+v", p.Mail)
+		}
+		p.run() // without handlers, so that each request is refused
+	})
+}
+
 func TestStrangerCannotCall(t *testing.T) {
 	p := newPair(t)
 	if err := p.far.Deliver(p.Stage, 0, kindDescribe, []byte(`{"Token":1,"Group":5}`)); err != nil || len(p.Mail) > 0 {

@@ -30,6 +30,7 @@ type Exchange struct {
 
 type waiting struct {
 	call
+	kind     byte
 	deadline time.Duration
 }
 
@@ -76,7 +77,7 @@ func (x *Exchange) Deliver(ctx actor.Context, from wal.ReplicaID, kind byte, bod
 	switch {
 	case err != nil || from == 0:
 	case f.answer:
-		if w, ok := x.open[f.token]; ok {
+		if w, ok := x.open[f.token]; ok && w.kind == f.kind {
 			delete(x.open, f.token)
 			w.finish(ctx, f)
 		}
@@ -93,22 +94,16 @@ func (x *Exchange) Deliver(ctx actor.Context, from wal.ReplicaID, kind byte, bod
 
 // other refuses a call of a later release, or passes on a notice that shares its kind of frame with calls.
 func (x *Exchange) other(ctx actor.Context, f *callFrame) {
-	var to *actor.PID
-	switch m := f.body.(type) {
-	case *describe:
-		err := extension.Errorf(kerror.UnsupportedVersion, "the node does not know the call %.64q; upgrade it", m.Call.Service)
-		x.send(encodeJSON(kindDescribed, refusedCall(f.token, err)))
-	case *message.ForwardMetaReply:
-		to = x.node.Metadata()
-	case *message.PeerRegistry:
-		to = x.node.Registry
-	case *message.PeerShare:
-		if m.Resume != nil {
-			to = x.node.Shares
-		}
-	}
-	if to != nil {
-		ctx.Send(to, f.body)
+	switch n := x.node; {
+	case f.kind == kindDescribe:
+		x.send(refusedCall(f.token, extension.Errorf(kerror.UnsupportedVersion,
+			"the node does not know the call %.64q; upgrade it", f.describe.Call.Service)))
+	case f.kind == kindForwardReply && n.Metadata() != nil:
+		ctx.Send(n.Metadata(), &f.forwardReply)
+	case f.kind == kindRegistry && n.Registry != nil:
+		ctx.Send(n.Registry, &f.registry)
+	case f.share.Resume != nil && n.Shares != nil:
+		ctx.Send(n.Shares, &f.share)
 	}
 }
 
@@ -138,9 +133,11 @@ type outgoing[Req, Resp any] struct {
 
 func (o *outgoing[Req, Resp]) start(ctx actor.Context, x *Exchange, peer *Hello) {
 	x.token++
-	switch frame := o.row.format.encodeRequest(x.token, o.req); {
+	switch frame := o.row.format.ask(x.token, o.req); {
 	case peer == nil:
 		o.fail(ctx, ErrNotConnected)
+	case frame == nil:
+		o.fail(ctx, errBadRequest)
 	case frame[1] == kindDescribe && !peer.Describes: // it would close the connection
 		o.fail(ctx, errOlderPeer)
 	case len(frame) > o.row.Limit:
@@ -148,14 +145,14 @@ func (o *outgoing[Req, Resp]) start(ctx actor.Context, x *Exchange, peer *Hello)
 	case len(x.open) >= maxCalls:
 		o.fail(ctx, ErrBusy)
 	default:
-		x.open[x.token] = waiting{o, x.node.Env.Clock.Monotonic() + o.timeout}
+		x.open[x.token] = waiting{o, frame[1], x.node.Env.Clock.Monotonic() + o.timeout}
 		x.send(frame)
 	}
 }
 
 func (o *outgoing[Req, Resp]) finish(ctx actor.Context, f *callFrame) {
-	resp, err := o.row.format.decodeAnswer(f)
-	o.to.Send(ctx, newResult(o.to, resp, orNil(err)))
+	resp, err := o.row.format.answered(f)
+	o.to.Send(ctx, newResult(o.to, resp, err))
 }
 
 func (o *outgoing[Req, Resp]) fail(ctx actor.Context, err error) {
@@ -163,15 +160,15 @@ func (o *outgoing[Req, Resp]) fail(ctx actor.Context, err error) {
 }
 
 func (c *Call[Req, Resp]) accept(ctx actor.Context, x *Exchange, from wal.ReplicaID, f *callFrame) bool {
-	if !c.format.matches(f) {
+	req, ok, err := c.format.asked(f)
+	if !ok {
 		return false
 	}
-	req, err := c.format.decodeRequest(f)
 	link, session, token := ctx.Self(), x.session, f.token
 	answer := func(ctx actor.Context, resp Resp, err *extension.Error) {
-		frame := c.format.encodeAnswer(token, req, resp, err)
+		frame := c.format.answer(token, req, resp, err)
 		if len(frame) > maxFrame {
-			frame = c.format.encodeAnswer(token, req, *new(Resp), tooLarge("response", len(frame), maxFrame))
+			frame = c.format.answer(token, req, *new(Resp), tooLarge("response", len(frame), maxFrame))
 		}
 		if frame != nil {
 			ctx.Send(link, &served{session, frame})

@@ -1,4 +1,3 @@
-//nolint:unused // the linter misses calls through a generic interface
 package peerlink
 
 import (
@@ -8,136 +7,117 @@ import (
 	"chronik/actors/message"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
-	"chronik/protocol/must"
 )
 
 var (
-	errOlderPeer = extension.Errorf(kerror.UnsupportedVersion, "the node does not know this call; upgrade it")
-	errBadAnswer = extension.Errorf(kerror.UnknownServerError, "malformed response from the node")
+	errOlderPeer  = extension.Errorf(kerror.UnsupportedVersion, "the node does not know this call; upgrade it")
+	errBadRequest = extension.Errorf(kerror.InvalidRequest, "the request has a value that cannot be encoded as JSON")
+	errBadAnswer  = extension.Errorf(kerror.UnknownServerError, "malformed response from the node")
 )
+
+// format is how the requests and responses of a call are sent.
+type format[Req, Resp any] struct {
+	// ask returns nil if the request does not encode.
+	ask func(token uint64, req Req) []byte
+	// asked reports whether a request of any kind is of this call, and decodes it.
+	asked func(*callFrame) (Req, bool, error)
+	// answer returns nil if the frame has no room for the error. The caller then times out.
+	answer   func(token uint64, req Req, resp Resp, err *extension.Error) []byte
+	answered func(*callFrame) (Resp, error)
+}
 
 // callFrame is a request or an answer as it was received.
 type callFrame struct {
+	kind   byte // of the request, also in an answer
 	token  uint64
 	answer bool
 	size   int
-	body   any // points to the type of the frame's kind
-}
 
-func encodeCall(kind byte, frame any) []byte {
-	b := encodeJSON(kind, frame)
-	if m, ok := frame.(*message.PeerRegistry); ok {
-		b = append(append(b, '\n'), m.Body...)
-	}
-	return b
+	// Only the body of the frame's kind is set.
+	describe     describe
+	described    described
+	forward      message.ForwardMeta
+	forwardReply message.ForwardMetaReply
+	transaction  transactionFrame
+	share        message.PeerShare
+	registry     message.PeerRegistry
+	poll         pollFrame
+	backup       BackupStepRequest
 }
 
 func decodeCall(kind byte, body []byte) (*callFrame, error) {
-	f := &callFrame{size: 2 + len(body)}
-	var err error
+	f, err := &callFrame{kind: kind, size: 2 + len(body)}, errMalformed
 	switch kind {
 	case kindDescribe:
-		f.token = decodeAs[describe](f, body, &err).Token
+		err = json.Unmarshal(body, &f.describe)
+		f.token = f.describe.Token
 	case kindDescribed:
-		f.token, f.answer = decodeAs[described](f, body, &err).Token, true
+		err = json.Unmarshal(body, &f.described)
+		f.kind = kindDescribe
+		f.token, f.answer = f.described.Token, true
 	case kindForward:
-		f.token = decodeAs[message.ForwardMeta](f, body, &err).ID
+		err = json.Unmarshal(body, &f.forward)
+		f.token = f.forward.ID
 	case kindForwardReply:
-		f.token = decodeAs[message.ForwardMetaReply](f, body, &err).ID
-		f.answer = f.token != 0
+		err = json.Unmarshal(body, &f.forwardReply)
+		f.token = f.forwardReply.ID
+		if f.token != 0 { // otherwise it is a notice
+			f.kind, f.answer = kindForward, true
+		}
 	case kindTransaction:
-		m := decodeAs[message.PeerTransaction](f, body, &err)
-		f.token, f.answer = m.Token, m.Answer
+		err = json.Unmarshal(body, &f.transaction)
+		f.token, f.answer = f.transaction.Token, f.transaction.Answer
 	case kindShare:
-		m := decodeAs[message.PeerShare](f, body, &err)
-		f.token, f.answer = m.Token, m.Answer
+		err = json.Unmarshal(body, &f.share)
+		f.token, f.answer = f.share.Token, f.share.Answer
 	case kindRegistry:
 		head, rest, _ := bytes.Cut(body, []byte("\n"))
-		m := decodeAs[message.PeerRegistry](f, head, &err)
-		m.Body = bytes.Clone(rest)
-		f.token, f.answer = m.Token, m.Result != nil
+		err = json.Unmarshal(head, &f.registry)
+		f.registry.Body = bytes.Clone(rest)
+		f.token, f.answer = f.registry.Token, f.registry.Result != nil
 	case kindAutopilot:
-		if r := decodeAs[pollFrame](f, body, &err).Report; r != nil {
+		err = json.Unmarshal(body, &f.poll)
+		if r := f.poll.Report; r != nil {
 			f.token, f.answer = r.ID.Seq, true
 		}
 	case kindBackup:
-		m := decodeAs[BackupStepRequest](f, body, &err)
-		f.token, f.answer = uint64(m.Seq), m.Answer != nil
-	default:
-		err = errMalformed
+		err = json.Unmarshal(body, &f.backup)
+		f.token, f.answer = uint64(f.backup.Seq), f.backup.Answer != nil
 	}
-	return f, err
-}
-
-func decodeAs[T any](f *callFrame, body []byte, err *error) *T {
-	m := new(T)
-	f.body = m
-	if json.Unmarshal(body, m) != nil {
-		*err = errMalformed
+	if err != nil { // its text may quote the frame
+		return nil, errMalformed
 	}
-	return m
+	return f, nil
 }
 
-// format is how the requests and responses of a call are sent.
-type format[Req, Resp any] interface {
-	encodeRequest(token uint64, req Req) []byte
-	matches(*callFrame) bool
-	decodeRequest(*callFrame) (Req, error)
-	encodeAnswer(token uint64, req Req, resp Resp, err *extension.Error) []byte
-	decodeAnswer(*callFrame) (Resp, *extension.Error)
+type envelopeRequest struct {
+	Service string          `json:"Service"`
+	Body    json.RawMessage `json:"Body"`
 }
 
-// frames is a format whose request is the JSON of Q, and whose answer that of A.
-type frames[Req, Resp, Q, A any] struct {
-	kind, answerKind byte
-
-	is    func(*Q) bool // calls share kinds
-	ask   func(token uint64, req Req) *Q
-	asked func(*Q) (Req, error)
-	// answer returns nil if the frame has no room for the error. The caller then times out.
-	answer   func(token uint64, req Req, resp Resp, err *extension.Error) *A
-	answered func(*A) (Resp, *extension.Error)
-}
-
-func (c frames[Req, Resp, Q, A]) encodeRequest(token uint64, req Req) []byte {
-	return encodeCall(c.kind, c.ask(token, req))
-}
-
-func (c frames[Req, Resp, Q, A]) matches(f *callFrame) bool {
-	q, ok := f.body.(*Q)
-	return ok && c.is(q)
-}
-
-func (c frames[Req, Resp, Q, A]) decodeRequest(f *callFrame) (Req, error) {
-	return c.asked(f.body.(*Q))
-}
-
-func (c frames[Req, Resp, Q, A]) encodeAnswer(token uint64, req Req, resp Resp, err *extension.Error) []byte {
-	if a := c.answer(token, req, resp, err); a != nil {
-		return encodeCall(c.answerKind, a)
-	}
-	return nil
-}
-
-func (c frames[Req, Resp, Q, A]) decodeAnswer(f *callFrame) (Resp, *extension.Error) {
-	if a, ok := f.body.(*A); ok {
-		return c.answered(a)
-	}
-	return *new(Resp), errBadAnswer
+type envelopeResult struct {
+	Reason  kerror.Code     `json:"Reason,omitempty"`
+	Message string          `json:"Message,omitempty"`
+	Body    json.RawMessage `json:"Body,omitempty"`
 }
 
 // envelope is the format of all new calls: a name and JSON. It needs feature level 4.
-func envelope[Req, Resp any](name string) frames[Req, Resp, describe, described] {
-	return frames[Req, Resp, describe, described]{kind: kindDescribe, answerKind: kindDescribed,
-		is: func(q *describe) bool { return q.Call != nil && q.Call.Service == name },
-		ask: func(token uint64, req Req) *describe {
-			return &describe{Token: token, Call: &message.ControllerRequest{Service: name, Body: must.JSON(req)}}
+func envelope[Req, Resp any](name string) *format[Req, Resp] {
+	return &format[Req, Resp]{
+		ask: func(token uint64, req Req) []byte {
+			body, err := json.Marshal(&req)
+			if err != nil {
+				return nil
+			}
+			return encodeJSON(kindDescribe, &describe{Token: token, Call: &envelopeRequest{name, body}})
 		},
-		asked: func(q *describe) (req Req, err error) {
-			err = json.Unmarshal(q.Call.Body, &req)
-			return req, err
+		asked: func(f *callFrame) (req Req, ok bool, err error) {
+			if c := f.describe.Call; c != nil && c.Service == name {
+				ok, err = true, json.Unmarshal(c.Body, &req)
+			}
+			return req, ok, err
 		},
-		answer: func(token uint64, _ Req, resp Resp, refusal *extension.Error) *described {
+		answer: func(token uint64, _ Req, resp Resp, refusal *extension.Error) []byte {
 			if refusal != nil {
 				return refusedCall(token, refusal)
 			}
@@ -145,15 +125,15 @@ func envelope[Req, Resp any](name string) frames[Req, Resp, describe, described]
 			if err != nil {
 				return refusedCall(token, extension.ErrorFor(kerror.UnknownServerError, err.Error()))
 			}
-			return &described{Token: token, Result: &message.ControllerResult{Body: body}}
+			return encodeJSON(kindDescribed, &described{Token: token, Result: &envelopeResult{Body: body}})
 		},
-		answered: func(a *described) (resp Resp, err *extension.Error) {
-			switch {
-			case a.Result == nil: // it has taken the frame for a DescribeReplica
+		answered: func(f *callFrame) (resp Resp, err error) {
+			switch r := f.described.Result; {
+			case r == nil: // it has taken the frame for a DescribeReplica
 				err = errOlderPeer
-			case a.Result.Reason != kerror.None:
-				err = extension.ErrorFor(a.Result.Reason, a.Result.Message)
-			case json.Unmarshal(a.Result.Body, &resp) != nil:
+			case r.Reason != kerror.None:
+				err = extension.ErrorFor(r.Reason, r.Message)
+			case json.Unmarshal(r.Body, &resp) != nil:
 				err = errBadAnswer
 			}
 			return resp, err
@@ -161,6 +141,6 @@ func envelope[Req, Resp any](name string) frames[Req, Resp, describe, described]
 	}
 }
 
-func refusedCall(token uint64, err *extension.Error) *described {
-	return &described{Token: token, Result: &message.ControllerResult{Reason: err.Code, Message: err.Message}}
+func refusedCall(token uint64, err *extension.Error) []byte {
+	return encodeJSON(kindDescribed, &described{Token: token, Result: &envelopeResult{Reason: err.Code, Message: err.Message}})
 }

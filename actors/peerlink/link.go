@@ -171,7 +171,7 @@ func (l *Link) Receive(ctx actor.Context) {
 	case *message.PeerShare:
 		l.send([][]byte{encodeJSON(kindShare, m)})
 	case *message.PeerRegistry:
-		l.send([][]byte{encodeCall(kindRegistry, m)})
+		l.send([][]byte{encodeRegistry(0, *m)})
 	case *message.MoveLeadership:
 		l.send([][]byte{encodeJSON(kindMove, m)})
 	case *message.SegmentRequest:

@@ -22,7 +22,7 @@ type describe struct {
 	Group wal.GroupID `json:"Group"`
 	Log   bool        `json:"Log,omitempty"`
 
-	Call *message.ControllerRequest `json:"Call,omitempty"`
+	Call *envelopeRequest `json:"Call,omitempty"`
 }
 
 type described struct {
@@ -31,180 +31,193 @@ type described struct {
 	HighWatermark kafka.Offset `json:"HighWatermark"`
 	LogStart      kafka.Offset `json:"LogStart"`
 
-	Log    *message.ReplicaLog       `json:"Log,omitempty"`
-	Result *message.ControllerResult `json:"Result,omitempty"`
+	Log    *message.ReplicaLog `json:"Log,omitempty"`
+	Result *envelopeResult     `json:"Result,omitempty"`
 }
 
-var describeReplicaFormat = frames[wal.GroupID, *message.DescribeReplicaReply, describe, described]{
-	kind: kindDescribe, answerKind: kindDescribed,
-	is:    func(q *describe) bool { return q.Call == nil && !q.Log },
-	ask:   func(token uint64, g wal.GroupID) *describe { return &describe{Token: token, Group: g} },
-	asked: func(q *describe) (wal.GroupID, error) { return q.Group, nil },
-	answer: func(token uint64, _ wal.GroupID, r *message.DescribeReplicaReply, err *extension.Error) *described {
-		if err != nil {
-			return &described{Token: token, Reason: err.Code}
-		}
-		return &described{Token: token, Reason: r.Reason, HighWatermark: r.HighWatermark, LogStart: r.LogStart}
+var describeReplicaFormat = &format[wal.GroupID, *message.DescribeReplicaReply]{
+	ask: func(token uint64, g wal.GroupID) []byte {
+		return encodeJSON(kindDescribe, &describe{Token: token, Group: g})
 	},
-	answered: func(a *described) (*message.DescribeReplicaReply, *extension.Error) {
+	asked: func(f *callFrame) (wal.GroupID, bool, error) {
+		return f.describe.Group, f.kind == kindDescribe && f.describe.Call == nil && !f.describe.Log, nil
+	},
+	answer: func(token uint64, _ wal.GroupID, r *message.DescribeReplicaReply, err *extension.Error) []byte {
+		if err != nil {
+			r = &message.DescribeReplicaReply{Reason: err.Code}
+		}
+		return encodeJSON(kindDescribed,
+			&described{Token: token, Reason: r.Reason, HighWatermark: r.HighWatermark, LogStart: r.LogStart})
+	},
+	answered: func(f *callFrame) (*message.DescribeReplicaReply, error) {
+		a := &f.described
 		return &message.DescribeReplicaReply{Reason: a.Reason, HighWatermark: a.HighWatermark, LogStart: a.LogStart}, nil
 	},
 }
 
-var describeLogFormat = frames[wal.GroupID, *message.ReplicaLog, describe, described]{
-	kind: kindDescribe, answerKind: kindDescribed,
-	is:    func(q *describe) bool { return q.Call == nil && q.Log },
-	ask:   func(token uint64, g wal.GroupID) *describe { return &describe{Token: token, Group: g, Log: true} },
-	asked: func(q *describe) (wal.GroupID, error) { return q.Group, nil },
-	answer: func(token uint64, _ wal.GroupID, log *message.ReplicaLog, err *extension.Error) *described {
+var describeLogFormat = &format[wal.GroupID, *message.ReplicaLog]{
+	ask: func(token uint64, g wal.GroupID) []byte {
+		return encodeJSON(kindDescribe, &describe{Token: token, Group: g, Log: true})
+	},
+	asked: func(f *callFrame) (wal.GroupID, bool, error) {
+		return f.describe.Group, f.describe.Call == nil && f.describe.Log, nil
+	},
+	answer: func(token uint64, _ wal.GroupID, log *message.ReplicaLog, err *extension.Error) []byte {
 		if err != nil { // the election would take any answer for a replica without a log
 			return nil
 		}
-		return &described{Token: token, Log: log}
+		return encodeJSON(kindDescribed, &described{Token: token, Log: log})
 	},
-	answered: func(a *described) (*message.ReplicaLog, *extension.Error) { return a.Log, nil },
+	answered: func(f *callFrame) (*message.ReplicaLog, error) { return f.described.Log, nil },
 }
 
 // withoutBody is an envelope whose request is null.
-func withoutBody[Resp any](name string) frames[extension.None, Resp, describe, described] {
-	f, null := envelope[extension.None, Resp](name), envelope[*extension.None, Resp](name)
-	f.is = func(q *describe) bool { return null.is(q) && string(q.Call.Body) == "null" }
-	f.ask = func(token uint64, _ extension.None) *describe { return null.ask(token, nil) }
-	return f
+func withoutBody[Resp any](name string) *format[extension.None, Resp] {
+	c, null := envelope[extension.None, Resp](name), envelope[*extension.None, Resp](name)
+	c.ask = func(token uint64, _ extension.None) []byte { return null.ask(token, nil) }
+	c.asked = func(f *callFrame) (extension.None, bool, error) {
+		body, ok, err := null.asked(f)
+		return extension.None{}, ok && body == nil, err
+	}
+	return c
 }
 
-var forwardFormat = frames[message.ForwardMeta, message.ForwardMetaReply, message.ForwardMeta, message.ForwardMetaReply]{
-	kind: kindForward, answerKind: kindForwardReply,
-	is: func(*message.ForwardMeta) bool { return true },
-	ask: func(token uint64, q message.ForwardMeta) *message.ForwardMeta {
+var forwardFormat = &format[message.ForwardMeta, message.ForwardMetaReply]{
+	ask: func(token uint64, q message.ForwardMeta) []byte {
 		q.ID = token
-		return &q
+		return encodeJSON(kindForward, &q)
 	},
-	asked: func(q *message.ForwardMeta) (message.ForwardMeta, error) { return *q, nil },
-	answer: func(token uint64, _ message.ForwardMeta, r message.ForwardMetaReply,
-		err *extension.Error) *message.ForwardMetaReply {
+	asked: func(f *callFrame) (message.ForwardMeta, bool, error) { return f.forward, f.kind == kindForward, nil },
+	answer: func(token uint64, _ message.ForwardMeta, r message.ForwardMetaReply, err *extension.Error) []byte {
 		if err != nil { // NotController would make the caller send a command again that may have been carried out
 			r.Reason, r.Message = kerror.RequestTimedOut, err.Message
 		}
 		r.ID = token
-		return &r
+		return encodeJSON(kindForwardReply, &r)
 	},
-	answered: func(a *message.ForwardMetaReply) (message.ForwardMetaReply, *extension.Error) { return *a, nil },
+	answered: func(f *callFrame) (message.ForwardMetaReply, error) { return f.forwardReply, nil },
 }
 
-var verifyFormat = transactionFormat(func(q *message.PeerTransaction) **message.VerifyTransaction { return &q.Verify })
+type transactionFrame struct {
+	Token  uint64                     `json:"Token"`
+	Answer bool                       `json:"Answer,omitempty"`
+	Reason kerror.Code                `json:"Reason,omitempty"`
+	Verify *message.VerifyTransaction `json:"Verify,omitempty"`
+	Marker *message.WriteMarker       `json:"Marker,omitempty"`
+}
 
-var markerFormat = transactionFormat(func(q *message.PeerTransaction) **message.WriteMarker { return &q.Marker })
+var (
+	verifyFormat = transactionFormat(func(q *transactionFrame) **message.VerifyTransaction { return &q.Verify })
+	markerFormat = transactionFormat(func(q *transactionFrame) **message.WriteMarker { return &q.Marker })
+)
 
 // transactionFormat returns the format of the call whose request is in a field.
-func transactionFormat[T any](field func(*message.PeerTransaction) **T) format[*T, kerror.Code] {
-	type frame = message.PeerTransaction
-	return frames[*T, kerror.Code, frame, frame]{kind: kindTransaction, answerKind: kindTransaction,
-		is: func(q *frame) bool { return *field(q) != nil },
-		ask: func(token uint64, req *T) *frame {
-			q := &frame{Token: token}
+func transactionFormat[T any](field func(*transactionFrame) **T) *format[*T, kerror.Code] {
+	return &format[*T, kerror.Code]{
+		ask: func(token uint64, req *T) []byte {
+			q := &transactionFrame{Token: token}
 			*field(q) = req
-			return q
+			return encodeJSON(kindTransaction, q)
 		},
-		asked: func(q *frame) (*T, error) { return *field(q), nil },
-		answer: func(token uint64, _ *T, code kerror.Code, err *extension.Error) *frame {
+		asked: func(f *callFrame) (*T, bool, error) {
+			return *field(&f.transaction), *field(&f.transaction) != nil, nil
+		},
+		answer: func(token uint64, _ *T, code kerror.Code, err *extension.Error) []byte {
 			if err != nil {
 				code = kerror.CoordinatorNotAvailable
 			}
-			return &frame{Token: token, Answer: true, Reason: code}
+			return encodeJSON(kindTransaction, &transactionFrame{Token: token, Answer: true, Reason: code})
 		},
-		answered: func(a *frame) (kerror.Code, *extension.Error) { return a.Reason, nil },
+		answered: func(f *callFrame) (kerror.Code, error) { return f.transaction.Reason, nil },
 	}
 }
 
-type shareFrame = message.PeerShare
-
-var shareStateFormat = frames[*message.ShareCall, kmsg.Response, shareFrame, shareFrame]{
-	kind: kindShare, answerKind: kindShare,
-	is: func(q *shareFrame) bool { return q.Key != nil },
-	ask: func(token uint64, c *message.ShareCall) *shareFrame {
+var shareStateFormat = &format[*message.ShareCall, kmsg.Response]{
+	ask: func(token uint64, c *message.ShareCall) []byte {
 		r := c.Request
-		return &shareFrame{Token: token, Key: &c.Key, API: r.Key(), Version: r.GetVersion(), Body: r.AppendTo(nil)}
+		return encodeJSON(kindShare,
+			&message.PeerShare{Token: token, Key: &c.Key, API: r.Key(), Version: r.GetVersion(), Body: r.AppendTo(nil)})
 	},
-	asked: func(q *shareFrame) (*message.ShareCall, error) {
-		r := kmsg.RequestForKey(q.API)
-		if r == nil {
-			return nil, errMalformed
+	asked: func(f *callFrame) (*message.ShareCall, bool, error) {
+		if f.share.Key == nil {
+			return nil, false, nil
 		}
-		r.SetVersion(q.Version)
-		return &message.ShareCall{Key: *q.Key, Request: r}, r.ReadFrom(q.Body)
+		r := kmsg.RequestForKey(f.share.API)
+		if r == nil {
+			return nil, true, errMalformed
+		}
+		r.SetVersion(f.share.Version)
+		return &message.ShareCall{Key: *f.share.Key, Request: r}, true, r.ReadFrom(f.share.Body)
 	},
-	answer: func(token uint64, _ *message.ShareCall, r kmsg.Response, err *extension.Error) *shareFrame {
+	answer: func(token uint64, _ *message.ShareCall, r kmsg.Response, err *extension.Error) []byte {
 		if err != nil {
 			return nil
 		}
-		return &shareFrame{Token: token, Answer: true, API: r.Key(), Version: r.GetVersion(), Body: r.AppendTo(nil)}
+		return encodeJSON(kindShare,
+			&message.PeerShare{Token: token, Answer: true, API: r.Key(), Version: r.GetVersion(), Body: r.AppendTo(nil)})
 	},
-	answered: func(a *shareFrame) (kmsg.Response, *extension.Error) {
-		r := kmsg.ResponseForKey(a.API)
+	answered: func(f *callFrame) (kmsg.Response, error) {
+		r := kmsg.ResponseForKey(f.share.API)
 		if r == nil {
 			return nil, errBadAnswer
 		}
-		r.SetVersion(a.Version)
-		if r.ReadFrom(a.Body) != nil {
+		r.SetVersion(f.share.Version)
+		if r.ReadFrom(f.share.Body) != nil {
 			return nil, errBadAnswer
 		}
 		return r, nil
 	},
 }
 
-var shareEndFormat = frames[wal.GroupID, message.ListOffsetsReply, shareFrame, shareFrame]{
-	kind: kindShare, answerKind: kindShare,
-	is:    func(q *shareFrame) bool { return q.End != 0 },
-	ask:   func(token uint64, g wal.GroupID) *shareFrame { return &shareFrame{Token: token, End: g} },
-	asked: func(q *shareFrame) (wal.GroupID, error) { return q.End, nil },
-	answer: func(token uint64, _ wal.GroupID, r message.ListOffsetsReply, err *extension.Error) *shareFrame {
+var shareEndFormat = &format[wal.GroupID, message.ListOffsetsReply]{
+	ask: func(token uint64, g wal.GroupID) []byte {
+		return encodeJSON(kindShare, &message.PeerShare{Token: token, End: g})
+	},
+	asked: func(f *callFrame) (wal.GroupID, bool, error) { return f.share.End, f.share.End != 0, nil },
+	answer: func(token uint64, _ wal.GroupID, r message.ListOffsetsReply, err *extension.Error) []byte {
 		if err != nil {
 			r.Offset, r.Reason = kafka.NoOffset, kerror.CoordinatorNotAvailable
 		}
-		return &shareFrame{Token: token, Answer: true, Offset: int64(r.Offset), Reason: r.Reason}
+		return encodeJSON(kindShare, &message.PeerShare{Token: token, Answer: true, Offset: int64(r.Offset), Reason: r.Reason})
 	},
-	answered: func(a *shareFrame) (message.ListOffsetsReply, *extension.Error) {
-		return message.ListOffsetsReply{Offset: kafka.Offset(a.Offset), Reason: a.Reason}, nil
+	answered: func(f *callFrame) (message.ListOffsetsReply, error) {
+		return message.ListOffsetsReply{Offset: kafka.Offset(f.share.Offset), Reason: f.share.Reason}, nil
 	},
 }
 
-var deadLettersFormat = frames[message.DeadLetterBatch, kerror.Code, shareFrame, shareFrame]{
-	kind: kindShare, answerKind: kindShare,
-	is: func(q *shareFrame) bool { return q.DeadLetters != 0 },
-	ask: func(token uint64, b message.DeadLetterBatch) *shareFrame {
-		return &shareFrame{Token: token, DeadLetters: b.To, Body: b.Raw}
+var deadLettersFormat = &format[message.DeadLetterBatch, kerror.Code]{
+	ask: func(token uint64, b message.DeadLetterBatch) []byte {
+		return encodeJSON(kindShare, &message.PeerShare{Token: token, DeadLetters: b.To, Body: b.Raw})
 	},
-	asked: func(q *shareFrame) (message.DeadLetterBatch, error) {
-		return message.DeadLetterBatch{To: q.DeadLetters, Raw: q.Body}, nil
+	asked: func(f *callFrame) (message.DeadLetterBatch, bool, error) {
+		return message.DeadLetterBatch{To: f.share.DeadLetters, Raw: f.share.Body}, f.share.DeadLetters != 0, nil
 	},
-	answer: func(token uint64, b message.DeadLetterBatch, code kerror.Code, err *extension.Error) *shareFrame {
+	answer: func(token uint64, b message.DeadLetterBatch, code kerror.Code, err *extension.Error) []byte {
 		if err != nil {
 			code = err.Code
 		}
-		return &shareFrame{Token: token, Answer: true, DeadLetters: b.To, Reason: code}
+		return encodeJSON(kindShare, &message.PeerShare{Token: token, Answer: true, DeadLetters: b.To, Reason: code})
 	},
-	answered: func(a *shareFrame) (kerror.Code, *extension.Error) { return a.Reason, nil },
+	answered: func(f *callFrame) (kerror.Code, error) { return f.share.Reason, nil },
 }
 
-type registryFrame = message.PeerRegistry
+func encodeRegistry(token uint64, m message.PeerRegistry) []byte {
+	m.Token = token
+	return append(append(encodeJSON(kindRegistry, &m), '\n'), m.Body...)
+}
 
-var registryFormat = frames[registryFrame, registryFrame, registryFrame, registryFrame]{
-	kind: kindRegistry, answerKind: kindRegistry,
-	is: func(q *registryFrame) bool { return q.Query != nil },
-	ask: func(token uint64, q registryFrame) *registryFrame {
-		q.Token = token
-		return &q
+var registryFormat = &format[message.PeerRegistry, message.PeerRegistry]{
+	ask: encodeRegistry,
+	asked: func(f *callFrame) (message.PeerRegistry, bool, error) {
+		return f.registry, f.registry.Query != nil, nil
 	},
-	asked: func(q *registryFrame) (registryFrame, error) { return *q, nil },
-	answer: func(token uint64, _, a registryFrame, err *extension.Error) *registryFrame {
+	answer: func(token uint64, _, a message.PeerRegistry, err *extension.Error) []byte {
 		if err != nil {
 			return nil
 		}
-		a.Token = token
-		return &a
+		return encodeRegistry(token, a)
 	},
-	answered: func(a *registryFrame) (registryFrame, *extension.Error) { return *a, nil },
+	answered: func(f *callFrame) (message.PeerRegistry, error) { return f.registry, nil },
 }
 
 type pollFrame struct {
@@ -213,21 +226,24 @@ type pollFrame struct {
 }
 
 // pollFormat puts the token into the poll's id, which the report repeats.
-var pollFormat = frames[replicaload.Poll, *replicaload.Report, pollFrame, pollFrame]{
-	kind: kindAutopilot, answerKind: kindAutopilot,
-	is: func(q *pollFrame) bool { return q.Poll != nil },
-	ask: func(token uint64, p replicaload.Poll) *pollFrame {
+var pollFormat = &format[replicaload.Poll, *replicaload.Report]{
+	ask: func(token uint64, p replicaload.Poll) []byte {
 		p.ID.Seq = token
-		return &pollFrame{Poll: &p}
+		return encodeJSON(kindAutopilot, &pollFrame{Poll: &p})
 	},
-	asked: func(q *pollFrame) (replicaload.Poll, error) { return *q.Poll, nil },
-	answer: func(_ uint64, _ replicaload.Poll, r *replicaload.Report, err *extension.Error) *pollFrame {
+	asked: func(f *callFrame) (replicaload.Poll, bool, error) {
+		if f.poll.Poll == nil {
+			return replicaload.Poll{}, false, nil
+		}
+		return *f.poll.Poll, true, nil
+	},
+	answer: func(_ uint64, _ replicaload.Poll, r *replicaload.Report, err *extension.Error) []byte {
 		if err != nil {
 			return nil
 		}
-		return &pollFrame{Report: r}
+		return encodeJSON(kindAutopilot, &pollFrame{Report: r})
 	},
-	answered: func(a *pollFrame) (*replicaload.Report, *extension.Error) { return a.Report, nil },
+	answered: func(f *callFrame) (*replicaload.Report, error) { return f.poll.Report, nil },
 }
 
 // BackupStepRequest is what the coordinator of a restore point asks of a node. Package backup defines the steps.
@@ -266,19 +282,17 @@ type BackupStepResult struct {
 	Failed map[wal.GroupID]string `json:"Failed,omitempty"`
 }
 
-var backupStepFormat = frames[BackupStepRequest, *BackupStepResult, BackupStepRequest, BackupStepRequest]{
-	kind: kindBackup, answerKind: kindBackup,
-	is: func(*BackupStepRequest) bool { return true },
-	ask: func(token uint64, r BackupStepRequest) *BackupStepRequest {
+var backupStepFormat = &format[BackupStepRequest, *BackupStepResult]{
+	ask: func(token uint64, r BackupStepRequest) []byte {
 		r.Seq = int(token)
-		return &r
+		return encodeJSON(kindBackup, &r)
 	},
-	asked: func(q *BackupStepRequest) (BackupStepRequest, error) { return *q, nil },
-	answer: func(token uint64, q BackupStepRequest, r *BackupStepResult, err *extension.Error) *BackupStepRequest {
+	asked: func(f *callFrame) (BackupStepRequest, bool, error) { return f.backup, f.kind == kindBackup, nil },
+	answer: func(token uint64, q BackupStepRequest, r *BackupStepResult, err *extension.Error) []byte {
 		if err != nil {
 			r = &BackupStepResult{Error: err.Message}
 		}
-		return &BackupStepRequest{Attempt: q.Attempt, Seq: int(token), Answer: r}
+		return encodeJSON(kindBackup, &BackupStepRequest{Attempt: q.Attempt, Seq: int(token), Answer: r})
 	},
-	answered: func(a *BackupStepRequest) (*BackupStepResult, *extension.Error) { return a.Answer, nil },
+	answered: func(f *callFrame) (*BackupStepResult, error) { return f.backup.Answer, nil },
 }

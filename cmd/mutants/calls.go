@@ -10,6 +10,8 @@ var callMutants = []mutant{
 		"token: random >> 2,", "token: 0,", callTests},
 	{"CALL", "a call outlasts its connection", "actors/peerlink/link.go",
 		"	l.calls.Disconnect(ctx)\n	l.discard()", "	l.discard()", callTests},
+	{"CALL", "an answer is taken for that of another kind of call", "actors/peerlink/exchange.go",
+		"ok && w.kind == f.kind {", "ok {", callTests},
 	{"CALL", "a node that is no member is served", "actors/peerlink/exchange.go",
 		"case err != nil || from == 0:", "case err != nil:", callTests},
 }
