@@ -450,3 +450,32 @@ func TestLinkServes(t *testing.T) {
 		t.Errorf("%q", p.frames)
 	}
 }
+
+// TestForwardToStartingNode: a leader that has restarted is connected before its metadata replica runs. The command
+// must wait for the next leader.
+func TestForwardToStartingNode(t *testing.T) {
+	p := newPair(t)
+	p.Node.SetMetadata(nil)
+	o := start(p, Forward, 2, message.ForwardMeta{Kind: "k"})
+	p.carry(p.far)
+	p.carry(p.near)
+	if o.count != 1 || o.err != nil || o.resp.Reason != kerror.NotController {
+		t.Errorf("%+v", o)
+	}
+}
+
+func TestLinkBoundsWhatItServes(t *testing.T) {
+	p := newPair(t)
+	l := newCallingLink(p, 1)
+	p.Hand(l, &message.Tick{})
+	for range maxCalls {
+		ask.For(l.box, p.Self(), ask.NoDeadline, func(message.ReplyTo) int { return 0 }, func(message.Reply, error) {})
+	}
+	p.Mail = nil
+	if err := l.received(p.Stage, kindDescribe, []byte(`{"Token":1,"Group":5,"Log":true}`)); err != nil {
+		t.Fatal(err)
+	}
+	if p.Hand(l, stage.Sent[Request](p.Stage)); l.box.Len() > maxCalls {
+		t.Error("requests that no replica answers pile up")
+	}
+}

@@ -89,7 +89,11 @@ var forwardFormat = &format[message.ForwardMeta, message.ForwardMetaReply]{
 	},
 	asked: func(f *callFrame) (message.ForwardMeta, bool, error) { return f.forward, f.kind == kindForward, nil },
 	answer: func(token uint64, _ message.ForwardMeta, r message.ForwardMetaReply, err *extension.Error) []byte {
-		if err != nil { // NotController would make the caller send a command again that may have been carried out
+		switch {
+		case err == nil:
+		case err.Code == kerror.BrokerNotAvailable: // the node is starting; the caller sends the command again
+			r.Reason = kerror.NotController
+		default: // it may have been carried out
 			r.Reason, r.Message = kerror.RequestTimedOut, err.Message
 		}
 		r.ID = token

@@ -18,7 +18,9 @@ const describeTimeout = time.Minute
 
 // serve answers the calls that have no Server.
 func (l *Link) serve(ctx actor.Context, r *Request) {
-	r.Serve(ctx, Health.With(l.health), DescribeReplica.With(l.describeReplica), DescribeLog.With(l.describeLog))
+	if l.box.Len() < maxCalls {
+		r.Serve(ctx, Health.With(l.health), DescribeReplica.With(l.describeReplica), DescribeLog.With(l.describeLog))
+	}
 }
 
 // health needs no other actor, since the report is wanted most when one of them hangs.
