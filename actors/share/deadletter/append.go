@@ -1,6 +1,8 @@
 package deadletter
 
 import (
+	"errors"
+
 	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/actors/peerlink"
@@ -70,16 +72,18 @@ func (w *writer) relay(b message.DeadLetterBatch, reply func(kerror.Code, error)
 }
 
 func (w *writer) finish(t *task, code kerror.Code, err error) {
-	if err == nil && code != kerror.None {
-		err = code
-	}
-	if err != nil {
+	switch {
+	case errors.Is(err, peerlink.ErrNotConnected):
+		w.end(t, 0, kerror.LeaderNotAvailable)
+	case err != nil:
 		w.end(t, 0, err)
-		return
+	case code != kerror.None:
+		w.end(t, 0, code)
+	default:
+		w.written.Add(t.letters.batch.Count())
+		if t.copies {
+			w.uncopied.Add(t.letters.batch.Count() - t.letters.copied)
+		}
+		w.end(t, t.letters.last, nil)
 	}
-	w.written.Add(t.letters.batch.Count())
-	if t.copies {
-		w.uncopied.Add(t.letters.batch.Count() - t.letters.copied)
-	}
-	w.end(t, t.letters.last, nil)
 }

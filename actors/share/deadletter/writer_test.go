@@ -1,6 +1,7 @@
 package deadletter
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -69,5 +70,19 @@ func TestLeaderChecksTheTopic(t *testing.T) {
 		if got := stage.Sent[message.AppendBatch](s); (got != nil) != c.appends || c.appends && got.Acks != -1 {
 			t.Errorf("%+v: %+v", c, got)
 		}
+	}
+}
+
+// TestTopicWithoutLeader: `cluster doctor` quotes the error, so it must name the cause.
+func TestTopicWithoutLeader(t *testing.T) {
+	s, w := staged(t, &cluster.Topic{Name: "dlq.a", Configs: map[string]string{config.DeadLetterEnable: "true"}})
+	im := *s.Node.View.Image()
+	im.GroupConfigs = map[string]map[string]string{"g": {config.DeadLetterTopic: "dlq.a"}}
+	im.Topics["dlq.a"].Configs["max.message.bytes"] = "100000"
+	s.Node.View.Publish(&im)
+	submit(s, w, "g")
+	s.Hand(w, s.Last())
+	if r := stage.Sent[Result](s); r == nil || !errors.Is(r.Err, kerror.LeaderNotAvailable) {
+		t.Fatalf("%+v", r)
 	}
 }
