@@ -69,7 +69,8 @@ func replyWithControllers(c *Call, r *health.Report, reply respond[health.Report
 		}
 		callNode(c, peerlink.Health, im.Nodes[id].Replica, controllerHealthTimeout, extension.None{},
 			func(got health.Report, err error) {
-				if r.Controllers[int32(id)] = nil; err == nil {
+				r.Controllers[int32(id)] = nil
+				if err == nil {
 					r.Controllers[int32(id)] = &got
 				}
 				if len(r.Controllers) == count {

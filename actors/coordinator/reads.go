@@ -1,8 +1,6 @@
 package coordinator
 
-import (
-	"chronik/protocol/kerror"
-)
+import "chronik/protocol/kerror"
 
 // Reads are replies from memory that wait for a read barrier. A node that no longer leads may not know it
 // yet, and its state may be outdated. Each reply therefore waits for a barrier that was requested after

@@ -1,8 +1,6 @@
 package message
 
-import (
-	"time"
-)
+import "time"
 
 // Flight is what a coordinator remembers of a group's rebalances.
 type Flight struct {

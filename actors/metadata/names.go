@@ -1,8 +1,6 @@
 package metadata
 
-import (
-	"strings"
-)
+import "strings"
 
 // collides returns an existing topic whose name differs only in '.' and '_', or "". Names of metrics do not
 // distinguish the two characters.
