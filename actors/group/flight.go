@@ -12,6 +12,7 @@ import (
 	"chronik/actors/group/streams"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
+	"chronik/protocol/must"
 )
 
 // The flight recorder keeps the reasons for a group's last rebalances, for groups of any protocol. It is
@@ -68,11 +69,7 @@ func (r *recorder) note(now time.Time, groupType string) []byte {
 			e.Also, e.Left = e.Also[:maxNotedAlso:maxNotedAlso], e.Left+n
 		}
 	}
-	b, err := json.Marshal(last)
-	if err != nil {
-		panic("BUG: a note does not encode: " + err.Error())
-	}
-	return b
+	return must.JSON(last)
 }
 
 func noteHeaders(note []byte) []batch.RecordHeader {
@@ -151,9 +148,5 @@ func (r *recorder) report(id string, k kind) []byte {
 	for i := range f.Episodes {
 		f.Episodes[i].Began = f.Episodes[i].Began.UTC()
 	}
-	b, err := json.Marshal(f)
-	if err != nil {
-		panic("BUG: a flight does not encode: " + err.Error())
-	}
-	return b
+	return must.JSON(f)
 }

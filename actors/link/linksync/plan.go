@@ -15,17 +15,14 @@ import (
 	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
+	"chronik/protocol/must"
 )
 
 const changesPerCommand = 1000
 
 // fingerprint hashes a value's JSON. ClusterLink.Copied stores them, so it must never change.
 func fingerprint[T any](v T) uint64 {
-	encoded, err := json.Marshal(v)
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	sum := sha256.Sum256(encoded)
+	sum := sha256.Sum256(must.JSON(v))
 	return binary.BigEndian.Uint64(sum[:])
 }
 
