@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"chronik/actors/node/health"
-	"chronik/actors/node/health/remedy"
 )
 
 // A schedule is critical after this many failures in a row.
@@ -38,12 +37,11 @@ func (e *examination) findBackups(n nodeFacts) {
 		return
 	}
 	e.skipped = e.skipped && b.Interval == 0 && b.Newest.IsZero()
-	if b.Interval > 0 && b.Failures >= missedBackups {
+	if overdue := b.Overdue(e.now, 0); len(overdue) > 0 && b.Failures >= missedBackups {
 		e.escalated[n.id] = health.BackupOverdue.Info().Name
-		e.advise(Critical, remedy.Advise("try %s, and see the log of the metadata leader", remedy.CreateBackup.With()),
-			"scheduled restore points fail (%d in a row): %s", b.Failures, b.Error)
+		e.addCondition(n.id, health.Critical, overdue[0])
 	} else {
-		e.addUnreported(n, health.BackupOverdue, b.Overdue(e.now, 0)...)
+		e.addUnreported(n, health.BackupOverdue, overdue...)
 	}
 	if len(b.Omitted) > 0 {
 		e.find(Warning, "set backup.encryption.key.file on every node; see `chronik-server help disaster-recovery`",

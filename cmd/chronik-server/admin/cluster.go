@@ -193,29 +193,17 @@ func (c *Client) LookAtQuorum(ctx context.Context, v *View) (known []int32) {
 	timeout := probeTimeout(ctx, leadPatience)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	req := kmsg.NewPtrDescribeQuorumRequest()
-	topic := kmsg.NewDescribeQuorumRequestTopic()
-	topic.Topic, topic.Partitions = MetaTopic, []kmsg.DescribeQuorumRequestTopicPartition{{}}
-	req.Topics = append(req.Topics, topic)
-	r, err := req.RequestWith(ctx, c.toCluster())
+	p, err := c.describeQuorum(ctx)
 	switch {
 	case errors.Is(err, context.DeadlineExceeded) && timeout < leadPatience: // too short to rule out an election
 		err = fmt.Errorf("no leader answered within %v", timeout)
 	case errors.Is(err, context.DeadlineExceeded):
 		err = fmt.Errorf("no leader, which needs a majority of the voters; %s", availability.NoQuorum())
-	case err != nil:
-	case r.ErrorCode != 0:
-		err = responseError(r.ErrorCode, r.ErrorMessage)
-	case len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1:
-		err = errors.New("the response does not include " + MetaTopic)
-	default:
-		err = responseError(r.Topics[0].Partitions[0].ErrorCode, r.Topics[0].Partitions[0].ErrorMessage)
 	}
 	if err != nil {
 		v.Quorum = QuorumView{Err: err, Leader: -1}
 		return nil
 	}
-	p := &r.Topics[0].Partitions[0]
 	members := func(list []kmsg.DescribeQuorumResponseTopicPartitionReplicaState) (out []QuorumMember) {
 		for _, m := range list {
 			out = append(out, QuorumMember{m.ReplicaID, max(0, p.HighWatermark-m.LogEndOffset), m.ReplicaDirectoryID})

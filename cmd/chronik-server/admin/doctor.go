@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -165,23 +164,9 @@ func (c *Client) stoppedNodes(ctx context.Context, m kadm.Metadata) (ids []int32
 func (c *Client) examineQuorum(parent context.Context) error {
 	ctx, cancel := context.WithTimeout(parent, detailTimeout)
 	defer cancel()
-	req := kmsg.NewPtrDescribeQuorumRequest()
-	req.Topics = []kmsg.DescribeQuorumRequestTopic{
-		{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
-	resp, err := req.RequestWith(ctx, c.kafka)
-	switch {
-	case errors.Is(err, context.DeadlineExceeded) && parent.Err() == nil:
-		return errNoQuorum
-	case err != nil:
-		return err
-	}
-	err = responseError(resp.ErrorCode, resp.ErrorMessage)
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			err = cmp.Or(err, responseError(p.ErrorCode, p.ErrorMessage))
-		}
-	}
-	if kerr.IsRetriable(err) {
+	_, err := c.describeQuorum(ctx)
+	timedOut := errors.Is(err, context.DeadlineExceeded) && parent.Err() == nil
+	if timedOut || kerr.IsRetriable(err) {
 		return errNoQuorum
 	}
 	return err
