@@ -115,6 +115,28 @@ func TestStatusSurvivesHangingController(t *testing.T) {
 	})
 }
 
+// With dedicated controllers, Metadata names some broker as the controller.
+func TestHangingBrokerIsNoLostQuorum(t *testing.T) {
+	var calls atomic.Int32
+	fakeNode{amend: func(resp kmsg.Response) {
+		switch r := resp.(type) {
+		case *kmsg.MetadataResponse:
+			r.Brokers = append(r.Brokers, kmsg.MetadataResponseBroker{NodeID: 2, Host: "fake", Port: 2})
+		case *kmsg.DescribeQuorumResponse:
+			r.Topics = []kmsg.DescribeQuorumResponseTopic{{Partitions: []quorumState{{LeaderID: 9}}}}
+			if calls.Add(1) == 1 {
+				<-time.After(30 * time.Second)
+			}
+		}
+	}}.run(t, time.Minute, func(ctx context.Context, c *Client) {
+		var v View
+		if c.LookAtQuorum(ctx, &v); v.Quorum.Leader != 9 {
+			t.Errorf("got %+v", v.Quorum)
+		}
+		<-time.After(time.Minute) // the first request must end inside the bubble
+	})
+}
+
 func TestFirstContactUsesItsWholeTimeout(t *testing.T) {
 	slowAt(kmsg.Metadata, time.Hour).run(t, time.Minute, func(ctx context.Context, c *Client) {
 		if _, errs := c.SeedClusters(ctx); errs[0] == nil || ctx.Err() == nil {
