@@ -196,7 +196,7 @@ func TestRescueIsExactAndResumes(t *testing.T) {
 	old.must(err)
 	var exported []admin.Record
 	for line := range bytes.Lines(file) {
-		r, err := admin.ParseRecord(line)
+		r, err := admin.ParseRecord(line, false, false)
 		old.must(err)
 		exported = append(exported, r)
 	}

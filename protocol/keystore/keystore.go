@@ -65,15 +65,6 @@ func KeyPairs(data []byte, storePassword, keyPassword string) ([]tls.Certificate
 	return []tls.Certificate{*p}, nil
 }
 
-// KeyPair returns the first of KeyPairs.
-func KeyPair(data []byte, storePassword, keyPassword string) (*tls.Certificate, error) {
-	pairs, err := KeyPairs(data, storePassword, keyPassword)
-	if err != nil {
-		return nil, err
-	}
-	return &pairs[0], nil
-}
-
 // pair puts the key's own certificate first. Stores may have the certificate of their CA anywhere.
 func pair(key crypto.PrivateKey, chain []*x509.Certificate) (*tls.Certificate, error) {
 	signer, ok := key.(crypto.Signer)

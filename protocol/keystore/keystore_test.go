@@ -2,6 +2,7 @@ package keystore
 
 import (
 	"bytes"
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -62,12 +63,12 @@ func TestKeyPair(t *testing.T) {
 		{"no certificate", id.KeyPEM(), "", "", errNoCertificate},
 		{"empty", nil, "", "", errFormat},
 	} {
-		pair, err := KeyPair(c.data, c.store, c.key)
+		pair, err := firstPair(c.data, c.store, c.key)
 		if !errors.Is(err, c.want) || err == nil && !bytes.Equal(pair.Certificate[0], id.Certificate.Raw) {
 			t.Errorf("%s: %v, want %v", c.name, err, c.want)
 		}
 	}
-	if _, err := KeyPair(slices.Concat(id.PEM(), ca.CertificatePEM()[:100]), "", ""); err == nil {
+	if _, err := firstPair(slices.Concat(id.PEM(), ca.CertificatePEM()[:100]), "", ""); err == nil {
 		t.Error("a truncated chain is accepted")
 	}
 }
@@ -85,8 +86,16 @@ func TestCertificates(t *testing.T) {
 func FuzzPEM(f *testing.F) {
 	f.Add(pki.NewCA(f).PEM())
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if pair, err := KeyPair(data, "", ""); err == nil && pair.Leaf == nil {
+		if pair, err := firstPair(data, "", ""); err == nil && pair.Leaf == nil {
 			t.Error("no certificate")
 		}
 	})
+}
+
+func firstPair(data []byte, storePassword, keyPassword string) (*tls.Certificate, error) {
+	pairs, err := KeyPairs(data, storePassword, keyPassword)
+	if err != nil {
+		return nil, err
+	}
+	return &pairs[0], nil
 }

@@ -15,18 +15,14 @@ import (
 
 // ParseRecord reads the JSON form of a record, or a line of `kcat -J`. A key or value is a string, null,
 // {"base64": "..."}, or any other JSON, which stands for its compact text. The value is required, so that a mistake
-// cannot write a tombstone. Errors are ErrInvalid.
-func ParseRecord(text []byte) (Record, error) { return (&recordParser{data: parseData}).parse(text) }
-
-// ParseAPIRecord is ParseRecord for the HTTP API, in which an object must be {"text": "..."} or {"base64": "..."}.
-// key and value are those of ParseRecordForSchemas.
-func ParseAPIRecord(text []byte, key, value bool) (Record, error) {
-	return (&recordParser{data: parseAPIData, jsonKey: key, jsonValue: value}).parse(textfile.Decode(text))
+// cannot write a tombstone. key and value leave that part as JSON, for a schema to encode. Errors are ErrInvalid.
+func ParseRecord(text []byte, key, value bool) (Record, error) {
+	return (&recordParser{data: parseData, jsonKey: key, jsonValue: value}).parse(text)
 }
 
-// ParseRecordForSchemas is ParseRecord, but leaves the key, the value or both as JSON for a schema to encode.
-func ParseRecordForSchemas(text []byte, key, value bool) (Record, error) {
-	return (&recordParser{data: parseData, jsonKey: key, jsonValue: value}).parse(text)
+// ParseAPIRecord is ParseRecord for the HTTP API, in which an object must be {"text": "..."} or {"base64": "..."}.
+func ParseAPIRecord(text []byte, key, value bool) (Record, error) {
+	return (&recordParser{data: parseAPIData, jsonKey: key, jsonValue: value}).parse(textfile.Decode(text))
 }
 
 // recordParser reads one record.

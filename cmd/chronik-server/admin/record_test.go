@@ -15,7 +15,7 @@ func roundTrip(t *testing.T, want Record) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, err := ParseRecord(text); err != nil || !reflect.DeepEqual(got, want) {
+	if got, err := ParseRecord(text, false, false); err != nil || !reflect.DeepEqual(got, want) {
 		t.Fatalf("%s was read as %+v (%v), want %+v", text, got, err, want)
 	}
 }
@@ -59,7 +59,8 @@ func TestInvalidRecords(t *testing.T) {
 		`{"value":"a","partition":"0"}`: "unexpected string",
 		"{\"value\":\"\xff\"}":          "invalid UTF-8",
 	} {
-		for _, parse := range []func([]byte) (Record, error){ParseRecord, parsePlainAPIRecord} {
+		plain := func(text []byte) (Record, error) { return ParseRecord(text, false, false) }
+		for _, parse := range []func([]byte) (Record, error){plain, parsePlainAPIRecord} {
 			if _, err := parse([]byte(text)); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: got %v, want %q", text, err, want)
 			}
@@ -71,7 +72,7 @@ func FuzzParseRecord(f *testing.F) {
 	f.Add([]byte(`{"key":{"base64":"AP8="},"value":"a","partition":1,"headers":[{"key":"h","value":null}]}`))
 	f.Add([]byte(`{"broker":1,"headers":["a","\ud83d\ude00"],"key":[1],"payload":{"a":"\\"}}`))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		if r, err := ParseRecord(text); err == nil {
+		if r, err := ParseRecord(text, false, false); err == nil {
 			roundTrip(t, r)
 		}
 	})
@@ -88,7 +89,7 @@ func TestRecordForms(t *testing.T) {
 		`{"tstype":"create","ts":5,"broker":1,"headers":["a","b","a",null],"payload":"` + "\xff" + `\u0001"}`: {
 			Timestamp: new(int64(5)), Value: Bytes("\xff\x01"), Headers: headers},
 	} {
-		if got, err := ParseRecord([]byte(text)); err != nil || !reflect.DeepEqual(got, want) {
+		if got, err := ParseRecord([]byte(text), false, false); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %+v, %v", text, got, err)
 		}
 	}

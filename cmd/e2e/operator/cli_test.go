@@ -175,7 +175,7 @@ func cliRecords(c e2e.CommandLine) {
 	c.Pipe("a:1\nb:2:\r\na:3", "topic produce keyed --key-separator : --header h=x=y")
 	var placed []string
 	for line := range strings.Lines(c.Run("topic consume keyed --to-end -o json")) {
-		r, err := admin.ParseRecord([]byte(line))
+		r, err := admin.ParseRecord([]byte(line), false, false)
 		c.Must(err)
 		if want := kgo.StickyKeyPartitioner(nil).ForTopic("").Partition(&kgo.Record{Key: r.Key},
 			4); int(*r.Partition) != want {

@@ -60,7 +60,7 @@ func newLineFormat(r *command.Run) (*lineFormat, error) {
 func (f *lineFormat) parse(line []byte) (record admin.Record, err error) {
 	switch {
 	case f.json:
-		record, err = admin.ParseRecordForSchemas(line, f.schemas.key != nil, f.schemas.value != nil)
+		record, err = admin.ParseRecord(line, f.schemas.key != nil, f.schemas.value != nil)
 	case len(f.separator) > 0:
 		var ok bool
 		if record.Key, record.Value, ok = f.schemas.cut(bytes.Clone(line), f.separator); !ok {
