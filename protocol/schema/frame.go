@@ -82,7 +82,15 @@ func readIndexes(b []byte) (indexes []int, rest []byte, err error) {
 
 // AppendPrefix appends what precedes the payload in a key or value.
 func AppendPrefix(dst []byte, t Type, id int32, indexes []int) []byte {
-	dst = binary.BigEndian.AppendUint32(append(dst, magicID), uint32(id))
+	return appendIndexes(binary.BigEndian.AppendUint32(append(dst, magicID), uint32(id)), t, indexes)
+}
+
+// AppendHeader appends the value of a KeyHeader or ValueHeader.
+func AppendHeader(dst []byte, t Type, g GUID, indexes []int) []byte {
+	return appendIndexes(append(append(dst, magicGUID), g[:]...), t, indexes)
+}
+
+func appendIndexes(dst []byte, t Type, indexes []int) []byte {
 	if t != Protobuf {
 		return dst
 	}

@@ -231,8 +231,7 @@ func TestFrames(t *testing.T) {
 	if indexes, payload, err := f.Payload(Protobuf); f.ID != 7 || !slices.Equal(indexes, []int{3}) || string(payload) != "x" {
 		t.Errorf("got %v, %v, %q, %v", f, indexes, payload, err)
 	}
-	guid := GUID{9}
-	f, _ = ParseFrame(slices.Concat([]byte{magicGUID}, guid[:], []byte{2, 4}), data) // one index, 2, as zigzag varints
+	f, _ = ParseFrame(AppendHeader(nil, Protobuf, GUID{9}, []int{2}), data)
 	if indexes, payload, err := f.Payload(Protobuf); !f.HasGUID || f.GUID != (GUID{9}) || !slices.Equal(indexes, []int{2}) || !slices.Equal(payload, data) {
 		t.Errorf("got %v, %v, %q, %v", f, indexes, payload, err)
 	}
