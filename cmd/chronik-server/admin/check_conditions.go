@@ -20,7 +20,7 @@ func (e *examination) addConditions(name string) {
 			continue
 		}
 		for _, kind := range n.health.Conditions {
-			if checkOf(kind) != name || e.escalated[n.id] == kind.Kind {
+			if shown, ok := e.escalated[n.id]; checkOf(kind) != name || (ok && shown == kind.Kind) {
 				continue
 			}
 			for _, c := range kind.First {
