@@ -29,7 +29,7 @@ type identity struct {
 }
 
 func newIdentity(node *actors.Node, s *config.Settings, dir *wal.Dir, snapshot []byte, l cluster.Endpoints) *identity {
-	me := &identity{node: node, settings: s, dir: dir, listeners: l, snapshot: snapshot}
+	me := &identity{taken: takenReports{}, node: node, settings: s, dir: dir, listeners: l, snapshot: snapshot}
 	me.self.Store(uint64(dir.Format.Replica))
 	me.introduce()
 	return me

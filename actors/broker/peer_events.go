@@ -69,7 +69,7 @@ func (b *Broker) peerDown(ctx actor.Context, m *message.PeerDown) {
 
 func (b *Broker) peerRefused(m *message.PeerRefused) {
 	if taken := b.peers.linkRefused(m); taken {
-		b.identity.idTaken(b.life.ticks)
+		b.identity.idTaken(m.Node, b.life.ticks)
 	}
 }
 

@@ -8,32 +8,33 @@ import (
 	"strconv"
 	"time"
 
+	"chronik/protocol/kafka"
 	"chronik/wal"
 	"chronik/wal/vfs"
 )
 
 const (
-	// takenTicks is how long members must report a running node with this node's id. They need a second to notice
-	// that a machine is gone, so the first report may be about the one that this node replaces.
+	// One member must report a running node with this node's id for takenTicks, and takenCount times. It needs a second
+	// of running, not of being paused, to notice that the machine which this node replaces is gone.
 	takenTicks = uint64(3 * time.Second / tickEvery)
+	takenCount = 4
 	// takenName is the file that keeps a blank node from trying the same id again when a supervisor restarts it:
 	// sooner or later it would catch the real node restarting, and take its place. It holds the id.
 	takenName = "id-taken"
 )
 
-// takenReports tracks an unbroken series of reports that this node's id is taken.
-type takenReports struct {
-	first, last uint64 // ticks
-	seen        bool
-}
+// takenReports has each member's unbroken series of reports that this node's id is taken.
+type takenReports map[kafka.NodeID]struct{ first, last, count uint64 }
 
 // add notes a report, and returns whether the series is long enough to be believed.
-func (r *takenReports) add(tick uint64) bool {
-	if !r.seen || tick-r.last > 2*takenTicks {
-		r.first = tick
+func (r takenReports) add(from kafka.NodeID, tick uint64) bool {
+	s := r[from]
+	if s.count == 0 || tick-s.last > 2*takenTicks {
+		s.first, s.count = tick, 0
 	}
-	r.seen, r.last = true, tick
-	return tick-r.first >= takenTicks
+	s.last, s.count = tick, s.count+1
+	r[from] = s
+	return s.count >= takenCount && tick-s.first >= takenTicks
 }
 
 // IDTakenError is returned for a blank directory whose node id belonged to a running node at the last attempt.
@@ -48,8 +49,8 @@ func (e *IDTakenError) Error() string {
 }
 
 // idTaken ends a blank node once it is certain that a running node has its id.
-func (me *identity) idTaken(tick uint64) {
-	if !me.taken.add(tick) {
+func (me *identity) idTaken(from kafka.NodeID, tick uint64) {
+	if !me.taken.add(from, tick) {
 		return
 	}
 	id := me.dir.Format.NodeID
