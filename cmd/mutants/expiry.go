@@ -13,7 +13,7 @@ var expiryMutants = []mutant{
 	{"LOG", "records without a key are accepted while compaction is deferred", "actors/broker/image.go",
 		"agreed.CompactionDeferred", "false", settingsTests},
 	{"LOG", "a node deletes by an outdated leader's configs", "actors/broker/expiry.go",
-		"v.LeaderOutdated.Load()", "false", settingsTests},
+		"v.LeaderOutdated.Load()", "false", assentTests},
 	{"LOG", "a silent member counts as agreeing", "actors/broker/expiry.go",
 		"slices.Contains(v.Unheard(), id)", "false", assentTests},
 	{"LOG", "a restarted voter vouches for its metadata", "actors/metadata/assent.go",
