@@ -128,6 +128,12 @@ func (r *lossClients) deleteAllRecords() {
 
 // The same, with a topic that only node 1 still knows.
 func TestDivergedReplicaKeepsItsTopics(t *testing.T) {
+	t.Run("by its history", divergeWithTopic)
+	// Below feature level 5, a snapshot has no history.
+	t.Run("by its partitions", func(t *testing.T) { atLevel4(func() { divergeWithTopic(t) }) })
+}
+
+func divergeWithTopic(t *testing.T) {
 	c := NewCluster(1, 3)
 	c.Knobs.SnapshotEvery = 2
 	r := &lossClients{t: t, c: c, client: c.NewClient("admin")}
