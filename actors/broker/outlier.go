@@ -3,6 +3,8 @@ package broker
 import (
 	"slices"
 	"time"
+
+	"chronik/actors/ask"
 )
 
 const (
@@ -25,7 +27,7 @@ type outlier struct {
 
 	samples     int           // too high in a row
 	first, last time.Duration // their times
-	hold        time.Duration
+	hold        ask.Backoff
 }
 
 // observe adds a sample, in which 0 is unknown.
@@ -36,7 +38,7 @@ func (o *outlier) observe(now, own, usual time.Duration) {
 	}
 	if usual == 0 || own < limit {
 		o.samples = 0
-		o.slow = o.slow && now-o.last < o.hold
+		o.slow = o.slow && now-o.last < o.hold.Last()
 		return
 	}
 	if o.samples == 0 {
@@ -44,10 +46,11 @@ func (o *outlier) observe(now, own, usual time.Duration) {
 	}
 	o.samples++
 	if !o.slow && o.samples >= slowSamples && now-o.first >= slowFor {
-		if now-o.last > o.hold+maxHold {
-			o.hold = 0
+		if now-o.last > o.hold.Last()+maxHold {
+			o.hold.Reset()
 		}
-		o.slow, o.hold = true, min(max(2*o.hold, minHold), maxHold)
+		o.slow = true
+		o.hold.Next(minHold, maxHold)
 	}
 	if o.slow {
 		o.last, o.own, o.usual = now, own, usual

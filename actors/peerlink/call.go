@@ -136,7 +136,7 @@ func (c *Call[Req, Resp]) absent() *extension.Error {
 	if c.Absent != "" {
 		return extension.ErrorFor(kerror.InvalidRequest, c.Absent)
 	}
-	return extension.Errorf(kerror.BrokerNotAvailable, "the node does not run the service for the call %s", c.Name)
+	return extension.Errorf(kerror.BrokerNotAvailable, "the node does not run the service for the call %s; try again after it has started", c.Name)
 }
 
 func (c *Call[Req, Resp]) request(from wal.ReplicaID, req Req,
