@@ -46,6 +46,10 @@ func TestOldImageDismissesNothing(t *testing.T) {
 	if rs.stored(g) != now {
 		t.Error("the data of the replica is forgotten")
 	}
+	clear(rs.st.recovery.Groups)
+	if rs.reconcilePartition(nil, old, topic, topic.Partitions[0]) {
+		t.Error("an old image starts a replica that was deleted since")
+	}
 
 	rs.leaving[g] = true
 	v.Publish(old)

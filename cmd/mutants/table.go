@@ -88,7 +88,7 @@ var coreMutants = []mutant{
 		[]string{"-count=1 ./actors/walwriter", simulation}},
 	{"P2", "a node that starts from an older image gives birth to replicas that it had dismissed", "actors/broker/reconcile.go",
 		"return im.Index >= rs.metaLast", "return im.Index > 0",
-		[]string{simulation}},
+		[]string{"-count=1 ./actors/broker"}},
 	{"P2", "a newer image vouches for what an older one says of a replica", "actors/broker/reconcile.go",
 		"return im.Index >= rs.metaLast", "return rs.node.View.Image().Index >= rs.metaLast",
 		[]string{"-count=1 ./actors/broker"}},
