@@ -93,7 +93,6 @@ func (s linkSide) follow(step remedy.Remedy, options string, texts ...string) {
 
 // split makes a standby of next, and stops it from copying once it has what prepare writes.
 func split(t *testing.T, topics []string, prepare func(old linkSide)) (old, next linkSide) {
-	suite.Require(t, suite.Integration)
 	t.Parallel()
 	old, next = linkSide{t, startNode(t)}, linkSide{t, startNode(t)}
 	for _, topic := range topics {
@@ -130,6 +129,7 @@ func TestRescueUsageErrors(t *testing.T) {
 }
 
 func TestRescueKeepsTransactionsWhole(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	var marker, long, aborted *kgo.Client
 	old, next := split(t, []string{"a --partitions 1", "b --partitions 1 --config cleanup.policy=compact", "c --partitions 1"}, func(old linkSide) {
 		old.must(old.begin("marker", "a=copied", "c=copied").EndTransaction(t.Context(), kgo.TryCommit))
@@ -168,6 +168,7 @@ func TestRescueKeepsTransactionsWhole(t *testing.T) {
 }
 
 func TestRescueIsExactAndResumes(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	old, next := split(t, []string{"odd --partitions 2 --config message.timestamp.after.max.ms=9223372036854775807 --config retention.ms=-1",
 		"large --partitions 1"}, func(linkSide) {})
 	next.takeOver()
@@ -221,6 +222,7 @@ func TestRescueIsExactAndResumes(t *testing.T) {
 }
 
 func TestRescueOfAWholeTopic(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	old, next := split(t, []string{"t --partitions 2"}, func(old linkSide) { old.send(old.client(), "t=first") })
 	next.takeOver()
 	old.must(old.client().ProduceSync(t.Context(), &kgo.Record{Topic: "t", Partition: 1, Value: []byte("second")}).FirstErr())
@@ -241,6 +243,7 @@ func TestRescueOfAWholeTopic(t *testing.T) {
 }
 
 func TestRescueDuringADrillReachesThePrimary(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	old, next := split(t, []string{"t --partitions 1"}, func(linkSide) {})
 	next.takeOver()
 	old.send(old.client(), "t=lost")
@@ -265,6 +268,7 @@ func (s linkSide) register(subject, name, field, fieldType string, refs ...schem
 }
 
 func TestRescueCarriesSchemas(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	const validated = " --partitions 1 --config confluent.value.schema.validation=true --config schema.validation.level=payload"
 	subjects := []string{"t-value", ":.ctx:scoped-value", "header-value"}
 	old, next := split(t, []string{"t" + validated, "scoped" + validated + " --config confluent.schema.validation.context.name=.ctx",

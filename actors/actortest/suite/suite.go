@@ -17,7 +17,7 @@ type Name string
 const (
 	// Quick tests need only Go. They run when Variable is not set.
 	Quick Name = "quick"
-	// Integration tests are short, but need outside clients, root or several processes. CI runs them.
+	// Integration tests need outside clients, root, several processes or more than a second. CI runs them.
 	Integration Name = "integration"
 	// Extended tests take too long for CI. `task verify` runs them.
 	Extended Name = "extended"
