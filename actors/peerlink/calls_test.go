@@ -478,4 +478,12 @@ func TestLinkBoundsWhatItServes(t *testing.T) {
 	if p.Hand(l, stage.Sent[Request](p.Stage)); l.box.Len() > maxCalls {
 		t.Error("requests that no replica answers pile up")
 	}
+	p.Mail = nil
+	if err := l.received(p.Stage, kindDescribe, []byte(`{"Token":2,"Call":{"Service":"health","Body":{}}}`)); err != nil {
+		t.Fatal(err)
+	}
+	p.Hand(l, stage.Sent[Request](p.Stage))
+	if len(p.Mail) != 1 {
+		t.Error("the health report waits for the replicas")
+	}
 }

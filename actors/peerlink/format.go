@@ -17,7 +17,7 @@ var (
 
 // format is how the requests and responses of a call are sent.
 type format[Req, Resp any] struct {
-	// ask returns nil if the request does not encode.
+	// ask returns nil if a request in an envelope does not encode. Those of the released formats always do.
 	ask func(token uint64, req Req) []byte
 	// asked reports whether a request of any kind is of this call, and decodes it.
 	asked func(*callFrame) (Req, bool, error)

@@ -18,9 +18,7 @@ const describeTimeout = time.Minute
 
 // serve answers the calls that have no Server.
 func (l *Link) serve(ctx actor.Context, r *Request) {
-	if l.box.Len() < maxCalls {
-		r.Serve(ctx, Health.With(l.health), DescribeReplica.With(l.describeReplica), DescribeLog.With(l.describeLog))
-	}
+	r.Serve(ctx, Health.With(l.health), DescribeReplica.With(l.describeReplica), DescribeLog.With(l.describeLog))
 }
 
 // health needs no other actor, since the report is wanted most when one of them hangs.
@@ -29,6 +27,10 @@ func (l *Link) health(_ extension.None, reply func(health.Report, error)) {
 }
 
 func (l *Link) describeReplica(g wal.GroupID, reply func(*message.DescribeReplicaReply, error)) {
+	if l.box.Len() >= maxCalls {
+		reply(nil, ErrBusy)
+		return
+	}
 	replica := l.local(g)
 	if replica == nil || g == wal.MetaGroup {
 		reply(&message.DescribeReplicaReply{Reason: kerror.NotLeaderOrFollower}, nil)
@@ -39,6 +41,10 @@ func (l *Link) describeReplica(g wal.GroupID, reply func(*message.DescribeReplic
 }
 
 func (l *Link) describeLog(g wal.GroupID, reply func(*message.ReplicaLog, error)) {
+	if l.box.Len() >= maxCalls {
+		reply(nil, ErrBusy)
+		return
+	}
 	build := func(to message.ReplyTo) *message.DescribeLog { return &message.DescribeLog{ReplyTo: to, Group: g} }
 	ask.For(l.box, l.o.Node.Broker(), describeTimeout, build, func(r *message.DescribeLogReply, err error) {
 		if err == nil {
