@@ -19,7 +19,7 @@ const NoDeadline time.Duration = -1
 // The errors of a request that got no reply.
 var (
 	ErrTimeout = extension.Errorf(kerror.RequestTimedOut, "the request timed out")
-	ErrNoActor = extension.Errorf(kerror.BrokerNotAvailable, "the replica or coordinator is not running on this node; try again")
+	ErrNoActor = extension.Errorf(kerror.BrokerNotAvailable, "the replica or service is not running on this node; try again")
 )
 
 // firstToken keeps a Box's tokens apart from those that its actor counts on the produce and fetch paths.

@@ -153,7 +153,7 @@ func (g *machine) commitTransaction(c *call, req *kmsg.TxnOffsetCommitRequest) {
 // mayCommitTransaction is mayCommit for a transactional producer, which need not name a member. In a
 // consumer group (KIP-848), only epoch -1 means that it names none.
 func (g *machine) mayCommitTransaction(req *kmsg.OffsetCommitRequest) kerror.Code {
-	noEpoch := req.Generation == -1 || req.Generation < 0 && g.consumer.Group == nil
+	noEpoch := req.Generation == -1 || (req.Generation < 0 && g.consumer.Group == nil)
 	code := g.mayCommit(req)
 	switch {
 	case g.dead(), g.share.Group != nil: // neither would keep the offsets

@@ -1,8 +1,6 @@
 package replica
 
 import (
-	"cmp"
-
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/message"
@@ -104,11 +102,15 @@ func (r *Replica) notify(ctx actor.Context, event any) {
 	case *message.AppendMirrored, *message.MirrorChanged, *mirrorChange:
 		r.joinMirror()
 	case *message.Capture:
-		fs.capture = cmp.Or(fs.capture, &capture{flush: &r.flush})
+		if fs.capture == nil {
+			fs.capture = &capture{flush: &r.flush}
+		}
 	case *message.DescribeTier:
 		r.joinTiering()
 	case *message.SegmentDamaged, *message.SegmentScrubbed, *message.SegmentMended, *message.IndexRestored:
-		fs.repairs = cmp.Or(fs.repairs, newRepairs(&r.o, &r.flush))
+		if fs.repairs == nil {
+			fs.repairs = newRepairs(&r.o, &r.flush)
+		}
 	}
 	for _, f := range r.features.all() {
 		if f != nil && f.handle(ctx, *r.view(), event) == renewSegments {
