@@ -192,15 +192,9 @@ func (c *cursor) headers() ([]RecordHeader, bool) {
 	return all, true
 }
 
-// FindTimestamp returns the first record of b, one whole batch, whose timestamp is at or after t. found
-// is false if all are older. An error means that b is damaged. Unlike Records, it does not read the
-// records' content into memory.
-func FindTimestamp(b []byte, t kafka.Timestamp) (offset kafka.Offset, timestamp kafka.Timestamp, found bool, err error) {
-	return FindTimestampFrom(b, t, 0)
-}
-
-// FindTimestampFrom is like FindTimestamp, but ignores records below offset from: the log start offset
-// may lie within a batch.
+// FindTimestampFrom returns the first record of b, one whole batch, whose timestamp is at or after t. It ignores records
+// below offset from: the log start offset may lie within a batch. found is false if all are older. An error means that b
+// is damaged. Unlike Records, it does not read the records' content into memory.
 func FindTimestampFrom(b []byte, t kafka.Timestamp, from kafka.Offset) (offset kafka.Offset, timestamp kafka.Timestamp, found bool, err error) {
 	h, ok := ParseHeader(b)
 	if !ok {

@@ -46,15 +46,9 @@ func seal(b []byte) {
 	binary.BigEndian.PutUint32(b[offCRC:], Checksum(b))
 }
 
-// Recompress returns a copy of b, one whole batch, with its records compressed by another codec. level is
-// that of Kafka's configs; 0 is the codec's default. Apart from the records, only attributes, length and
-// CRC change. The error is MESSAGE_TOO_LARGE for a batch beyond the default Limits. Any other error means that b
-// is damaged.
-func Recompress(b []byte, codec Codec, level int) ([]byte, *Error) {
-	return recompress(b, &Options{Compression: codec, Level: level})
-}
-
-// recompress is Recompress with the codec, level and limits of a topic.
+// recompress returns a copy of b, one whole batch, with its records compressed by a topic's codec and level. Apart
+// from the records, only attributes, length and CRC change. The error is MESSAGE_TOO_LARGE for a batch beyond the
+// topic's Limits. Any other error means that b is damaged.
 func recompress(b []byte, o *Options) ([]byte, *Error) {
 	codec, level := o.Compression, o.Level
 	h, ok := ParseHeader(b)

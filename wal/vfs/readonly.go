@@ -1,13 +1,9 @@
 package vfs
 
 import (
-	"errors"
-	"fmt"
 	"io"
 	"os"
 	"syscall"
-
-	"golang.org/x/sys/unix"
 )
 
 // ReadOnly returns a view of a file system through which nothing can be changed: everything that would
@@ -89,12 +85,5 @@ func (readOnlyOS) Lock(name string) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		f.Close()
-		if errors.Is(err, unix.EWOULDBLOCK) {
-			return nil, fmt.Errorf("%s: %w", name, ErrLocked)
-		}
-		return nil, err
-	}
-	return f, nil
+	return lock(f, name)
 }
