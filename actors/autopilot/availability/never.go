@@ -38,7 +38,7 @@ func gainsVoter(im *cluster.Image, voters []kafka.NodeID) bool {
 
 func (v *Verdict) addNever(topic string) {
 	v.Never++
-	if len(v.NeverTopics) < maxNamed && !slices.Contains(v.NeverTopics, topic) {
+	if len(v.NeverTopics) < MaxNamed && !slices.Contains(v.NeverTopics, topic) {
 		v.NeverTopics = append(v.NeverTopics, topic)
 	}
 }

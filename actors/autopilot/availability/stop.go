@@ -19,7 +19,8 @@ import (
 const LeaderTimeout = 2 * time.Second
 
 const (
-	maxNamed    = 20
+	// MaxNamed is how many groups, and how many topics, a Verdict names.
+	MaxNamed    = 20
 	metadataLog = "__cluster_metadata-0"
 )
 
@@ -200,7 +201,7 @@ func (a *assessment) topic(im *cluster.Image, t *cluster.Topic) {
 		}
 		a.counts[problem]++
 		a.verdict.Blocking++
-		if len(a.verdict.First) < maxNamed {
+		if len(a.verdict.First) < MaxNamed {
 			name := fmt.Sprintf("%s-%d", t.Name, p.Index)
 			a.verdict.First = append(a.verdict.First, Blocker{name, problem, p.All(), g.InSync})
 		}

@@ -88,6 +88,9 @@ func canStop(r *command.Run) error {
 			s.Lines("\nGive these topics more replicas, or accept that they are unavailable during the stop:\n  %s",
 				acceptance(r, slices.Concat(accept, v.NeverTopics)).Line())
 		}
+		if len(v.NeverTopics) == availability.MaxNamed {
+			s.Line("It adds at most %d topics at a time, and names any others when you run it.", availability.MaxNamed)
+		}
 	})
 	if err != nil || v.CanStop {
 		return err

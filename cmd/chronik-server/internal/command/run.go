@@ -108,6 +108,7 @@ func (c *Command) run(line *cli.Context, action func(*Run) error) error {
 	}
 	err = action(r)
 	r.Progress.Clear()
+	_, closed := errors.AsType[*kgo.ErrFirstReadEOF](err)
 	switch interrupted := err != nil && ctx.Err() != nil && !errors.Is(err, ErrInterrupted); {
 	case interrupted && c.AfterInterrupt != "":
 		return fmt.Errorf("%w; %s", ErrInterrupted, c.AfterInterrupt)
@@ -115,6 +116,9 @@ func (c *Command) run(line *cli.Context, action func(*Run) error) error {
 		return ErrInterrupted
 	case r.met && errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("%w; any change may still take effect; check the cluster with %s", err, r.Suggest("cluster doctor"))
+	case r.met && closed: // franz-go suspects the credentials, which have worked
+		return fmt.Errorf("%w; the node has probably stopped, and any change may have taken effect; check the cluster with %s",
+			err, r.Suggest("cluster doctor"))
 	}
 	return cmp.Or(err, r.writeErr)
 }
