@@ -7,10 +7,14 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"testing"
 	"time"
 
 	"chronik/cmd/e2e"
 )
+
+// idlePercent is the share of a core below which Kafka's compilers count as done.
+const idlePercent = 15
 
 // compilerThreads returns the ids of the threads that compile Kafka's code.
 func (b *benchRun) compilerThreads() (ids []int) {
@@ -52,7 +56,7 @@ func (b *benchRun) niceCompilers(nice int) {
 
 // warmUpKafka repeats each kind of load until the compilers are nearly idle, within a limit.
 func warmUpKafka(r *turnRun) {
-	const seconds, idlePercent = 3, 15
+	const seconds = 3
 	r.start()
 	r.run.niceCompilers(-15)
 	defer r.run.niceCompilers(0)
@@ -81,4 +85,24 @@ func warmUpKafka(r *turnRun) {
 	repeat("1 KB batches", 10*len(r.run.kafka), func() e2e.Figures { return r.produce("warm-up", 1<<10, seconds) })
 	repeat("16 KB batches", 2, func() e2e.Figures { return r.produce("warm-up", 16<<10, seconds) })
 	repeat("large fetches", 2, func() e2e.Figures { return r.timed("consume", "warm-up", seconds) })
+}
+
+// rehearse repeats a turn of a Kafka cluster until its compilers are nearly idle, for at most five minutes. Three virtual
+// machines that share two CPUs are not warm after warmUpKafka.
+func (b *benchRun) rehearse(t *testing.T, e experiment, turn benchTurn) {
+	b.niceCompilers(-15)
+	defer b.niceCompilers(0)
+	for began, percent := time.Now(), 100.0; percent >= idlePercent && time.Since(began) < 5*time.Minute; {
+		r := &turnRun{run: b, side: sideKafka, nodeCount: e.nodeCount()}
+		if !t.Run("rehearsal", func(t *testing.T) {
+			r.t = t
+			percent = b.compilerLoad(func() { turn.measure(r) })
+		}) {
+			t.FailNow()
+		}
+		fmt.Printf("warm-up, %s: %.0f %s\n", turn.name, percent, figureJIT)
+		if b.seconds > 0 && b.seconds < 3 {
+			return
+		}
+	}
 }

@@ -252,7 +252,7 @@ func (s *securityBench) aclShare(work string, load func(seconds int)) {
 		s.t.Fatalf("%s: the profile is empty", work)
 	}
 	checks := countSamples(p, func(f *profile.Function) bool {
-		serve := strings.HasSuffix(f.Name, ".(*Row).Serve") // calls the handlers, too
+		serve := strings.Contains(f.Name, ".(*Row).") // these call the handlers, too
 		return strings.Contains(f.Filename, gateFiles) && !serve || strings.HasPrefix(f.Name, "chronik/protocol/acl.")
 	})
 	s.add(benchLine{what: fmt.Sprintf("%s, %% of CPU in ACL checks (%d of %d samples)", work, checks, all), max: 3},

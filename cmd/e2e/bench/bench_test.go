@@ -154,6 +154,11 @@ func (b *benchRun) measure(t *testing.T, e experiment, turns []benchTurn) sample
 	if e.setup != nil && len(turns) > 0 {
 		e.setup(shared)
 	}
+	for _, turn := range turns {
+		if turn.side == sideKafka && e.nodeCount() > 1 {
+			b.rehearse(t, e, turn)
+		}
+	}
 	all := samples{}
 	for round := 1; round <= b.rounds; round++ {
 		for _, turn := range turns {
