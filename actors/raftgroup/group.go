@@ -2,7 +2,6 @@ package raftgroup
 
 import (
 	"encoding/binary"
-	"fmt"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.etcd.io/raft/v3"
@@ -67,6 +66,8 @@ type Config struct {
 	First bool
 	// Deferred says that it does so only at its first tick, and needs none until then.
 	Deferred bool
+	// LazyCommit lets a follower learn of commits up to a tick late, unless ExpectReads was called.
+	LazyCommit bool
 }
 
 // identity is what a group keeps of its Config once it runs.
@@ -81,14 +82,6 @@ type identity struct {
 type flush struct{}
 
 var flushMessage = &flush{}
-
-// pendingAppend is an append in flight to the WAL.
-type pendingAppend struct {
-	responses []*pb.Message
-	last      wal.Position // its last entry; zero if it has none
-	entries   []wal.Entry
-	conf      wal.Index // index of the membership change whose commit it records; 0: none
-}
 
 // Group drives one raftnode inside its owner's mailbox. All methods must be called inside the owner's
 // Receive.
@@ -116,6 +109,7 @@ type Group struct {
 	snapshots  map[wal.ReplicaID]onTheWay
 	members    membership
 	rest       quiescence
+	lazy       lazyCommit
 	clock      electionClock
 	first      bool // its first campaign is deferred
 	revival    *cluster.Revival
@@ -137,7 +131,7 @@ func New(c Config, m Machine) (*Group, error) {
 	if err != nil {
 		return nil, err
 	}
-	g.rn = rn
+	g.rn, g.lazy.allowed = rn, c.LazyCommit
 	g.birthPending = c.Group != wal.MetaGroup && (c.Restored == nil || c.Restored.Birth == nil)
 	g.role, g.diverged = rn.Role(), storedDivergence(&c)
 	return g, nil
@@ -203,6 +197,7 @@ func (g *Group) Tick(ctx actor.Context, n int) {
 			}
 		}
 	}
+	g.lazy.pass(n)
 	g.idleTicks += n
 	if g.idleTicks >= quietTicks {
 		g.NoteApplied()
@@ -259,6 +254,7 @@ func (g *Group) Transfer(ctx actor.Context, to wal.ReplicaID) bool {
 		return false
 	}
 	g.Wake()
+	g.lazy.probing = true
 	g.rn.TransferLeader(to)
 	g.kick()
 	return true
@@ -268,6 +264,15 @@ func (g *Group) kick() {
 	if !g.queued {
 		g.queued = true
 		g.ctx.Send(g.ctx.Self(), flushMessage)
+	}
+}
+
+// kickIfReady is kick after an input that often leaves nothing to do, such as the second acknowledgement of an entry.
+func (g *Group) kickIfReady() {
+	if g.queued || g.rest.asked != nil || g.rn.HasReady() {
+		g.kick()
+	} else {
+		g.lazy.probing = false
 	}
 }
 
@@ -292,12 +297,13 @@ func (g *Group) step(m *message.RaftMessage) {
 		return
 	}
 	g.checkLeader(m.Msg)
+	g.lazy.observe(m.Msg)
 	_ = g.rn.Step(m.Msg) // errors are ignored: the message is from an unknown peer, forged or stale
 	if m.Msg.GetType() == pb.MsgAppResp {
 		g.arrived(m.Msg)
 		g.m.Progress()
 	}
-	g.kick()
+	g.kickIfReady()
 }
 
 // Finish handles everything that is queued, now. The owner calls it before it changes what entries under way
@@ -320,6 +326,7 @@ func (g *Group) flush() {
 	for g.rn.HasReady() {
 		g.ready()
 	}
+	g.lazy.probing = false
 	if g.rest.asked != nil {
 		g.agree()
 	}
@@ -349,7 +356,9 @@ func (g *Group) ready() {
 		failpoint.Here(failpoint.BeforeSend)
 	}
 	for _, m := range rd.Messages {
-		g.send(m)
+		if !g.canOmit(m) {
+			g.send(m)
+		}
 	}
 	if len(rd.Committed) > 0 {
 		g.apply(rd.Committed)
@@ -391,70 +400,6 @@ func (g *Group) apply(entries []wal.Entry) {
 	failpoint.Here(failpoint.BeforeApply)
 	g.m.Apply(entries)
 	failpoint.Here(failpoint.AfterApply)
-}
-
-func (g *Group) append(a *raftnode.Append) {
-	p := pendingAppend{responses: a.Responses, entries: a.Entries}
-	if n := len(a.Entries); n > 0 {
-		p.last = wal.Position{Index: a.Entries[n-1].Index, Term: a.Entries[n-1].Term}
-	}
-	if !a.Write {
-		switch {
-		case len(g.writing) == 0:
-			g.answer(p)
-		case len(a.Responses) > 0: // send them after the newest append in flight
-			last := &g.writing[len(g.writing)-1]
-			last.responses = append(last.responses[:len(last.responses):len(last.responses)], a.Responses...)
-		}
-		return
-	}
-	g.writing = append(g.writing, p)
-	g.token++
-	g.ctx.Send(g.c.Node.WAL, &message.WriteLog{Owner: g.ctx.Self(), Incarnation: g.c.Incarnation, Token: g.token,
-		Write: wal.Write{Group: g.c.Group, Entries: a.Entries, HardState: a.HardState, Reset: a.Reset}})
-}
-
-func (g *Group) writeDone(m *message.WriteDone) {
-	if m.Incarnation != g.c.Incarnation || m.Token == 0 {
-		return // from an earlier incarnation, or a write of the owner
-	}
-	if len(g.writing) == 0 {
-		panic(fmt.Sprintf("BUG: %s: a write was answered that nobody waits for", g.c.Name))
-	}
-	p := g.writing[0]
-	g.writing[0] = pendingAppend{}
-	if len(g.writing) == 1 {
-		g.writing = g.writing[:0]
-	} else {
-		g.writing = g.writing[1:]
-	}
-	g.rn.Locate(p.entries, m.At)
-	g.answer(p)
-	g.birthPending = false
-	g.holdOffered()
-	g.kick()
-}
-
-// noteConf writes the commit index at once, which is normally written with the next entries. A replica that
-// starts without it would use the configuration before the change, whose members may be gone by then.
-func (g *Group) noteConf(at wal.Index) {
-	hs := g.rn.HardState()
-	g.writing = append(g.writing, pendingAppend{conf: at})
-	g.token++
-	g.ctx.Send(g.c.Node.WAL, &message.WriteLog{Owner: g.ctx.Self(), Incarnation: g.c.Incarnation, Token: g.token,
-		Write: wal.Write{Group: g.c.Group, HardState: &hs}})
-}
-
-func (g *Group) answer(p pendingAppend) {
-	g.members.noted = max(g.members.noted, p.conf)
-	for _, m := range g.rn.AppendDone(p.responses) {
-		g.send(m)
-	}
-	if p.last.Index > 0 {
-		if t, ok := g.rn.TermAt(p.last.Index); ok && t == p.last.Term {
-			g.m.Durable(p.last.Index, p.last.Term)
-		}
-	}
 }
 
 func (g *Group) roleChanged() {

@@ -113,7 +113,7 @@ func New(o Options) (func() actor.Actor, error) {
 		start.HardState.Term = o.Mirror.Term
 	}
 	r.g, err = raftgroup.New(raftgroup.Config{Node: o.Node, Group: o.Birth.Group, Name: o.Birth.Name, Self: r.self(), Start: start,
-		Restored: o.Restored, Incarnation: o.Incarnation, First: o.First, Deferred: o.Deferred}, r)
+		Restored: o.Restored, Incarnation: o.Incarnation, First: o.First, Deferred: o.Deferred, LazyCommit: true}, r)
 	if err != nil {
 		return nil, err
 	}
@@ -233,6 +233,7 @@ func (r *Replica) receive(ctx actor.Context) {
 	case *message.AppendBatch:
 		r.appends.append(ctx, r.view(), m)
 	case *message.Fetch:
+		r.g.ExpectReads()
 		r.parked.fetch(ctx, reader{r.view()}, m)
 	case *message.CancelFetch:
 		r.parked.cancel(m)
@@ -310,6 +311,9 @@ func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 	r.now = m.Now
 	if r.o.Node.Env.Clock.Now().Sub(m.Now) > lateTick {
 		r.g.Late()
+	}
+	if len(r.parked) > 0 {
+		r.g.ExpectReads()
 	}
 	r.g.Tick(ctx, m.N)
 	v := r.view()

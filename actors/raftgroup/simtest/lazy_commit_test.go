@@ -1,0 +1,99 @@
+package simtest
+
+import (
+	"slices"
+	"testing"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"chronik/actors/raftgroup"
+	"chronik/wal"
+)
+
+// lazyWorld returns a group of three whose leader has committed a few entries in its term.
+func lazyWorld(t *testing.T) (*world, *site) {
+	w := newWorld(t, 3, func(s *site, c *raftgroup.Config) { first(s, c); c.LazyCommit = true })
+	a := w.lead()
+	for range 2 {
+		a.send(&propose{"warm-up"})
+		w.stabilize()
+	}
+	return w, a
+}
+
+// replicate commits an entry without a tick, and returns the types of the leader's messages to each follower.
+func (w *world) replicate(a *site) map[wal.ReplicaID][]string {
+	a.send(&propose{"x"})
+	a.done(1)
+	sent := map[wal.ReplicaID][]string{}
+	for range 2 {
+		for _, s := range w.sites[1:] {
+			sent[s.id] = append(sent[s.id], a.types(s.id)...)
+			a.deliver(s.id)
+			s.done(len(s.log))
+		}
+		for _, s := range w.sites[1:] {
+			s.deliver(a.id)
+		}
+	}
+	return sent
+}
+
+func (s *site) behind(leader *site) bool { return s.owner.g.Applied() < leader.owner.g.Applied() }
+
+func TestCommitIndexWaitsForTheNextMessage(t *testing.T) {
+	w, a := lazyWorld(t)
+	for id, sent := range w.replicate(a) {
+		if !slices.Equal(sent, []string{"MsgApp"}) {
+			t.Errorf("replica %d got %v for one entry", id, sent)
+		}
+	}
+	if a.owner.g.Applied() != a.owner.g.Node().Last() {
+		t.Fatal("the leader has not committed the entry")
+	}
+	a.tick(1)
+	w.stabilize()
+	if w.sites[1].behind(a) || w.sites[2].behind(a) {
+		t.Error("the heartbeat has not brought the commit index")
+	}
+}
+
+func TestFollowerWithReadersGetsTheCommitIndexAtOnce(t *testing.T) {
+	w, a := lazyWorld(t)
+	b, c := w.sites[1], w.sites[2]
+	b.owner.g.ExpectReads()
+	if w.replicate(a); b.behind(a) || !c.behind(a) {
+		t.Errorf("behind: the follower with readers %v, the other %v", b.behind(a), c.behind(a))
+	}
+	for range 60 {
+		w.tick(1)
+		w.stabilize()
+	}
+	if w.replicate(a); !b.behind(a) {
+		t.Error("the follower is still told at once, long after its last read")
+	}
+}
+
+func TestChangeOfMembersIsAnnouncedAtOnce(t *testing.T) {
+	w, a := lazyWorld(t)
+	a.send(&lead{raftgroup.Members{Voters: []wal.ReplicaID{1, 2}}})
+	w.stabilize()
+	if conf := w.sites[1].owner.g.Node().Conf(); len(conf.GetVoters()) != 2 || len(conf.GetVotersOutgoing()) > 0 {
+		t.Errorf("without a tick, the follower has %v", conf)
+	}
+}
+
+// Raft finds that appends were lost with an empty one, after the response to a heartbeat.
+func TestStalledFollowerIsRestarted(t *testing.T) {
+	w, a := lazyWorld(t)
+	a.send(&propose{"lost"})
+	if lost := a.take(3); len(lost) != 1 || lost[0].Msg.GetType() != pb.MsgApp {
+		t.Fatalf("sent %v", lost)
+	}
+	w.stabilize()
+	a.tick(1)
+	w.stabilize()
+	if got, want := w.sites[2].owner.g.Node().Last(), a.owner.g.Node().Last(); got != want {
+		t.Errorf("the follower's log ends at %d, the leader's at %d", got, want)
+	}
+}
