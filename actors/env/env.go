@@ -81,6 +81,9 @@ type SocketLimits struct {
 	// WriteTimeout closes a connection whose peer has read nothing for between half of it and all of
 	// it; 0 means no limit.
 	WriteTimeout time.Duration
+	// WriteAtOnce lets Send write a small frame itself, if that does not block, and call done before it returns. It is
+	// for senders that batch: others would lose the merging of frames that queue up.
+	WriteAtOnce bool
 	// Memory, if not nil, is asked before a frame is read. Overlaps then reports whether the work on the next frame
 	// can begin before this one is released; if not, large frames are not read until then.
 	Memory   FrameMemory
