@@ -291,8 +291,9 @@ func (n *Node) append(m *pb.Message, entries []wal.Entry) Append {
 }
 
 // AppendDone handles the responses of a durable append: it steps those for this replica, and returns those
-// for peers.
+// for peers, in the same array.
 func (n *Node) AppendDone(responses []*pb.Message) (send []*pb.Message) {
+	send = responses[:0]
 	for _, m := range responses {
 		if m.GetTo() == uint64(n.id) {
 			_ = n.raw().Step(m)

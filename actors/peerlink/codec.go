@@ -32,17 +32,33 @@ type raftEncoder struct {
 	size  int // of finished parts
 }
 
-func newRaftEncoder() *raftEncoder {
-	return &raftEncoder{buf: append(make([]byte, 0, 128), frameVersion, kindRaft)} // most frames hold one or two messages
+// ownPart is the size from which a payload is not copied. For smaller ones, that costs less than a part.
+const ownPart = 512
+
+// newRaftEncoder returns an encoder with room for some messages, so that it need not grow.
+func newRaftEncoder(expected ...*message.RaftMessage) *raftEncoder {
+	const perMessage, perEntry = 32, 12 // usual sizes
+	size, parts := 2*perMessage, 1
+	for _, m := range expected {
+		size += perMessage
+		for _, x := range m.Msg.Entries {
+			if size += perEntry; len(x.Data) < ownPart {
+				size += len(x.Data)
+			} else {
+				parts += 2
+			}
+		}
+	}
+	return &raftEncoder{buf: append(make([]byte, 0, min(size, maxBatch)), frameVersion, kindRaft), parts: make([][]byte, 0, parts)}
 }
 
 func (e *raftEncoder) len() int { return e.size + len(e.buf) }
 
 func (e *raftEncoder) uint(v uint64) { e.buf = binary.AppendUvarint(e.buf, v) }
 
-// payload adds bytes as a part of their own. Small ones are copied, which costs less than a part.
+// payload adds bytes as a part of their own, or copies small ones.
 func (e *raftEncoder) payload(b []byte) {
-	if len(b) < 512 {
+	if len(b) < ownPart {
 		e.buf = append(e.buf, b...)
 		return
 	}
@@ -56,7 +72,7 @@ func (e *raftEncoder) cut() {
 		e.parts = append(e.parts, e.buf)
 		e.size += len(e.buf)
 		// What stands between two payloads is a few bytes long, so many such parts share an array.
-		if e.buf = e.buf[len(e.buf):]; cap(e.buf) < 64 {
+		if e.buf = e.buf[len(e.buf):]; cap(e.buf) < 16 {
 			e.buf = make([]byte, 0, 1024)
 		}
 	}
@@ -164,6 +180,14 @@ type decoded struct {
 	msg     raftpb.Message
 	kind    raftpb.MessageType
 	numbers [8]uint64
+	context [8]byte // enough for Raft's own and for fingerprints
+}
+
+// decodedAppend also has room for one entry. That is the usual number on a node with many busy partitions.
+type decodedAppend struct {
+	decoded
+	only  [1]*raftpb.Entry
+	entry [1]decodedEntry
 }
 
 // decodedEntry is the same for an entry.
@@ -174,10 +198,17 @@ type decodedEntry struct {
 }
 
 func (r *reader) message() *message.RaftMessage {
-	d := &decoded{}
+	group, kind, flags := wal.GroupID(r.uint()), r.byte(), r.byte()
+	var d *decoded
+	var a *decodedAppend
+	if flags&flagEntries != 0 {
+		a = &decodedAppend{}
+		d = &a.decoded
+	} else {
+		d = &decoded{}
+	}
 	out, m := &d.RaftMessage, &d.msg
-	out.Group = wal.GroupID(r.uint())
-	kind, flags := r.byte(), r.byte()
+	out.Group = group
 	d.kind, m.Type = raftpb.MessageType(kind), &d.kind
 	if _, known := raftpb.MessageType_name[int32(kind)]; !known || flags&^(flagReject|flagSnapshot|flagContext|flagEntries) != 0 {
 		r.bad = true
@@ -190,7 +221,7 @@ func (r *reader) message() *message.RaftMessage {
 		m.Reject = new(true)
 	}
 	if flags&flagContext != 0 {
-		m.Context = r.bytes()
+		m.Context = append(d.context[:0], r.view()...)
 	}
 	if flags&flagSnapshot != 0 {
 		m.Snapshot = &raftpb.Snapshot{}
@@ -205,9 +236,13 @@ func (r *reader) message() *message.RaftMessage {
 			r.bad = true
 			return out
 		}
-		m.Entries = make([]*raftpb.Entry, 0, n)
-		for range n {
-			x := &decodedEntry{kind: raftpb.EntryType(r.byte()), term: r.uint(), index: r.uint()}
+		made := a.entry[:]
+		if m.Entries = a.only[:0]; n > 1 {
+			made, m.Entries = make([]decodedEntry, n), make([]*raftpb.Entry, 0, n)
+		}
+		for i := range n {
+			x := &made[i]
+			*x = decodedEntry{kind: raftpb.EntryType(r.byte()), term: r.uint(), index: r.uint()}
 			e := &x.entry
 			e.Type, e.Term, e.Index, e.Data = &x.kind, &x.term, &x.index, r.view()
 			if len(e.Data) == 0 {
@@ -223,10 +258,9 @@ func (r *reader) message() *message.RaftMessage {
 	return out
 }
 
-// decodeRaft decodes a batch of Raft messages. If one is malformed, it returns none. Entries point into b.
-func decodeRaft(b []byte) ([]*message.RaftMessage, error) {
+// decodeRaft appends a batch of Raft messages to out. If one is malformed, it returns none. Entries point into b.
+func decodeRaft(out []*message.RaftMessage, b []byte) ([]*message.RaftMessage, error) {
 	r := &reader{b: b}
-	var out []*message.RaftMessage
 	for len(r.b) > 0 {
 		m := r.message()
 		if r.bad {

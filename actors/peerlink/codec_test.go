@@ -62,7 +62,7 @@ func TestRaftRoundTrip(t *testing.T) {
 		if err != nil || kind != kindRaft {
 			t.Fatal(kind, err)
 		}
-		out, err := decodeRaft(body)
+		out, err := decodeRaft(nil, body)
 		if err != nil || len(out) != len(in) {
 			t.Fatalf("%d of %d messages: %v", len(out), len(in), err)
 		}
@@ -89,7 +89,7 @@ func TestTruncatedFrames(t *testing.T) {
 	in := messages(rand.New(rand.NewPCG(7, 7)))
 	whole := encodeAll(in)[2:]
 	for n := range len(whole) {
-		out, err := decodeRaft(whole[:n])
+		out, err := decodeRaft(nil, whole[:n])
 		if err != nil {
 			continue
 		}
@@ -134,7 +134,7 @@ func FuzzFrames(f *testing.F) {
 		}
 		switch kind {
 		case kindRaft:
-			ms, err := decodeRaft(body)
+			ms, err := decodeRaft(nil, body)
 			if err == nil && len(ms) > len(body) {
 				t.Fatal("more messages than bytes")
 			}

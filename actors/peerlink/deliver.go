@@ -73,7 +73,8 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 // raft passes messages to their groups. Those for groups that are not on this node are dropped: Raft repeats
 // them.
 func (l *Link) raft(ctx actor.Context, body []byte, lease *message.FrameLease) error {
-	ms, err := decodeRaft(body)
+	var room [64]*message.RaftMessage // on the stack
+	ms, err := decodeRaft(room[:0], body)
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ func TestEntriesOutliveTheirFrame(t *testing.T) {
 		if seed%4 == 0 {
 			lease = nil // a relayed frame
 		}
-		got, err := decodeRaft(frame[2:])
+		got, err := decodeRaft(nil, frame[2:])
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -46,7 +46,7 @@ func TestDecodeAllocations(t *testing.T) {
 	const entries = 10
 	frame := encodeAll([]*message.RaftMessage{{Msg: &raftpb.Message{Type: raftpb.MsgApp.Enum(),
 		Entries: slices.Repeat([]*raftpb.Entry{{Data: make([]byte, 16<<10)}}, entries)}}})
-	if n := testing.AllocsPerRun(10, func() { _, _ = decodeRaft(frame[2:]) }); n > entries+4 {
-		t.Errorf("%v allocations for %d entries; want one each, and no copy", n, entries)
+	if n := testing.AllocsPerRun(10, func() { _, _ = decodeRaft(nil, frame[2:]) }); n > 4 {
+		t.Errorf("%v allocations for %d entries; want 4, and no copy", n, entries)
 	}
 }

@@ -55,7 +55,7 @@ func TestHeartbeatsAndVotesGoFirst(t *testing.T) {
 	var order []string
 	for i := 0; i < len(s.frames); i++ {
 		name := "chunk"
-		if ms, _ := decodeRaft(s.frames[i][2:]); s.frames[i][1] == kindRaft {
+		if ms, _ := decodeRaft(nil, s.frames[i][2:]); s.frames[i][1] == kindRaft {
 			name = ms[0].Msg.GetType().String() + string(ms[0].Msg.Context)
 		}
 		order = append(order, name)
