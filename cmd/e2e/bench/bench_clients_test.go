@@ -13,7 +13,7 @@ type clientWorkload struct {
 	name       string
 	partitions int32
 	command    string
-	goal       float64 // the highest ratio to Kafka's CPU time
+	goal       float64 // the highest ratio to the baseline's CPU time
 }
 
 var clientWorkloads = []clientWorkload{

@@ -35,7 +35,8 @@ func benchRows() []experiment {
 		smallBatchRows(), clientsRow(), syncProducerRow(), openLoopRow(), consumeRow(), // these share a warm Kafka
 		neighboursRow(), replicaMoveRow(), uploadRow(), manyReadersRow(), oneReaderRow(), backupRateRow(),
 		cloudRow(), singleActorsRow(), writeAmplificationRow(), diskThroughputRow(), manyPartitionsRow(),
-		startUpRow(), clusterRow(), linkCopyRow(), linkLagRow(), linkLimitsRow(), linkIdleRow()}
+		startUpRow(), clusterRow(), replicatedClientsRow(),
+		linkCopyRow(), linkLagRow(), linkLimitsRow(), linkIdleRow()}
 }
 
 // line returns a line with one figure of a turn of Chronik.

@@ -26,6 +26,7 @@ const (
 	sideChronik = "chronik"
 	sideKafka   = "kafka"
 	sideDisk    = "disk"
+	sideRelease = "release"
 
 	sideMirrorMaker = "mirrormaker"
 )
@@ -69,7 +70,7 @@ func readBenchOptions(t *testing.T) benchOptions {
 	}
 	return benchOptions{
 		rows:     benchList(t, "CHRONIK_BENCH_ROWS", rows),
-		sides:    benchList(t, "CHRONIK_BENCH_SIDES", []string{sideChronik, sideKafka, sideDisk, sideMirrorMaker}),
+		sides:    benchList(t, "CHRONIK_BENCH_SIDES", []string{sideChronik, sideKafka, sideDisk, sideRelease, sideMirrorMaker}),
 		only:     only,
 		rounds:   benchNumber(t, "CHRONIK_BENCH_ROUNDS", benchRounds),
 		mb:       benchNumber(t, "CHRONIK_BENCH_MB", benchMB),

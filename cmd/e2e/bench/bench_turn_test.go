@@ -51,6 +51,10 @@ func (r *turnRun) start() {
 	case r.side == sideKafka:
 		r.broker = kafkaSide(r.side, r.run.kafka...)
 		r.guardSpace()
+	case r.side == sideRelease:
+		c := e2e.NewCluster(r.t, r.nodeCount)
+		c.StartAll(r.t, lastRelease.Binary(r.t))
+		r.use(c.Nodes...)
 	case r.nodeCount > 1:
 		r.use(e2e.StartCluster(r.t, r.nodeCount).Nodes...)
 	default:
