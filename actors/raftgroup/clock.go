@@ -76,12 +76,13 @@ func (g *Group) idleWithLeader() bool {
 	return g.c.Node.Link(g.role.Leader) != nil
 }
 
-func (g *Group) majorityConnected() bool {
-	voters, connected := g.rn.Conf().GetVoters(), 0
-	for _, v := range voters {
+func (g *Group) majorityConnected() bool { return g.connectedVoters() > len(g.rn.Conf().GetVoters())/2 }
+
+func (g *Group) connectedVoters() (connected int) {
+	for _, v := range g.rn.Conf().GetVoters() {
 		if id := wal.ReplicaID(v); id == g.c.Self || g.c.Node.Link(id) != nil {
 			connected++
 		}
 	}
-	return connected > len(voters)/2
+	return connected
 }

@@ -54,5 +54,5 @@
 //  14. Election timeouts grow while this node's CPU or disk delays the group, or elections keep failing
 //     (clock.go). They stay finite, and a lost link does not wait for them.
 //
-//  15. A follower may learn of a commit only from the next append or heartbeat, if it has agreed to that (lazy_commit.go).
+//  15. A follower that has agreed to it may not learn of a commit until the next append or heartbeat (lazy_commit.go).
 package raftgroup

@@ -254,7 +254,7 @@ func (g *Group) Transfer(ctx actor.Context, to wal.ReplicaID) bool {
 		return false
 	}
 	g.Wake()
-	g.lazy.probing = true
+	g.lazy.sendAll = true
 	g.rn.TransferLeader(to)
 	g.kick()
 	return true
@@ -272,7 +272,7 @@ func (g *Group) kickIfReady() {
 	if g.queued || g.rest.asked != nil || g.rn.HasReady() {
 		g.kick()
 	} else {
-		g.lazy.probing = false
+		g.lazy.sendAll = false
 	}
 }
 
@@ -326,7 +326,7 @@ func (g *Group) flush() {
 	for g.rn.HasReady() {
 		g.ready()
 	}
-	g.lazy.probing = false
+	g.lazy.sendAll = false
 	if g.rest.asked != nil {
 		g.agree()
 	}

@@ -152,7 +152,7 @@ func (g *Group) agree() {
 // shed frees the memory that only a busy group needs: of ten thousand groups on a node, few are busy.
 func (g *Group) shed() {
 	g.proposed, g.snapshots = nil, nil
-	g.lazy.patient = nil
+	g.lazy.followers = nil
 	if len(g.writing) == 0 {
 		g.writing = nil
 	}

@@ -21,4 +21,13 @@ var idleMutants = []mutant{
 		"cluster.Level4", "cluster.Level3", readAheadTests},
 	{"MEM", "a leader reads ahead for any number of copies", "actors/segmentio/segmentio.go",
 		"CopiesUnsent.Used() >= r.node.Budget.Copies()", "CopiesUnsent.Used() < 0", readAheadTests},
+	{"LAZY", "the empty append that restarts a stalled follower is omitted", "actors/raftgroup/lazy_commit.go",
+		"l.sendAll = true", "", lazyTests},
+	{"LAZY", "a change of members is announced late", "actors/raftgroup/lazy_commit.go", "!changing &&", "(!changing || true) &&", lazyTests},
+	{"LAZY", "the last follower is told late", "actors/raftgroup/lazy_commit.go", "&& complete &&", "&& (complete || true) &&", lazyTests},
+	{"LAZY", "a follower's new consumer waits for heartbeats", "actors/replica/replica.go",
+		"Fetch:\n\t\tr.g.ExpectReads()", "Fetch:", lazyTests},
+	{"LAZY", "a follower forgets a consumer that waits", "actors/replica/replica.go", "if len(r.parked) > 0 {", "if false {", lazyTests},
 }
+
+var lazyTests = []string{"-count=1 -run AtOnce|Stalled ./actors/raftgroup/simtest ./actors/replica/simtest"}

@@ -97,3 +97,22 @@ func TestStalledFollowerIsRestarted(t *testing.T) {
 		t.Errorf("the follower's log ends at %d, the leader's at %d", got, want)
 	}
 }
+
+func TestCommitIsAnnouncedAtOnceWhileAVoterIsAway(t *testing.T) {
+	w, a := lazyWorld(t)
+	a.alone[3] = true
+	if w.replicate(a); w.sites[1].behind(a) {
+		t.Error("the only follower does not know that its entry is committed")
+	}
+}
+
+func TestTransferFindsLostAppends(t *testing.T) {
+	w, a := lazyWorld(t)
+	a.send(&propose{"lost"})
+	a.take(3)
+	w.stabilize()
+	a.send(&transfer{3})
+	if w.stabilize(); !w.sites[2].owner.g.Leading() {
+		t.Error("the transfer waits for a tick")
+	}
+}

@@ -1,0 +1,45 @@
+package simtest
+
+import (
+	"testing"
+	"time"
+
+	"chronik/actors/actortest/rig"
+	"chronik/protocol/kafka"
+)
+
+// A follower without consumers learns of commits from heartbeats. One with a consumer must not wait for them.
+func TestFollowerServesCommittedRecordsAtOnce(t *testing.T) {
+	a := newAccount(newBench(t, rig.Options{Nodes: 3}))
+	served := func(what string, produce func()) {
+		t.Helper()
+		f := fetchOf(a.end)
+		f.Follower, f.ReadCommitted, f.Wait = true, true, time.Minute
+		waiting := a.fetch(a.follower(), f)
+		produce()
+		if r := waiting.Within(10 * time.Millisecond); r == nil || len(r.Batches) == 0 {
+			t.Errorf("%s: %+v", what, r)
+		}
+	}
+	plain := func() { a.data(0, "key", 1) }
+	for range 3 {
+		plain()
+	}
+	first := fetchOf(0)
+	first.Follower = true
+	a.fetch(a.follower(), first).Wait()
+	plain() // the leader learns of the consumer from the response
+	a.RunFor(200 * time.Millisecond)
+	for range 3 {
+		served("a new fetch", plain)
+	}
+	for id := range kafka.ProducerID(3) {
+		served("a fetch that has waited for a transaction", func() {
+			for range 60 {
+				a.data(id+1, "key", 1)
+				a.RunFor(130 * time.Millisecond)
+			}
+			a.finish(id+1, true)
+		})
+	}
+}
