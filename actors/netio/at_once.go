@@ -4,14 +4,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// atOnce is the largest frame that its sender writes itself. Starting a goroutine costs as much as such a write, and
-// often wakes a thread; larger frames would hold up the sender's worker.
-const atOnce = 32 << 10
+// maxAtOnce is the largest frame that its sender writes itself. Starting a goroutine often wakes a thread. Larger frames
+// come from a busy node, whose workers gather more for the next frame while a goroutine writes.
+const maxAtOnce = 2 << 10
 
 // writeAtOnce is write on the sender's goroutine. Whatever would block is left to a new one.
 func (s *socket) writeAtOnce(out *outbox) {
 	s.take(out)
-	if len(out.rest) > 0 && out.size <= atOnce {
+	if len(out.rest) > 0 && out.size <= maxAtOnce {
 		s.tryWrite(out)
 	}
 	if len(out.rest) == 0 {

@@ -10,18 +10,18 @@ import (
 
 // Nobody reads at first, so the kernel takes whole frames, then a part of one, then nothing. Send must not block.
 func TestWriteAtOnce(t *testing.T) {
-	const frames = 1000
+	const frames = 20_000
 	near, far := connect(t)
 	near.Start(env.SocketLimits{WriteAtOnce: true}, &taken{s: near, frames: make(chan []byte), closed: make(chan error, 1)})
 	random, done := rand.New(rand.NewPCG(1, 1)), make(chan int, frames)
-	text := make([]byte, 2*atOnce)
+	text := make([]byte, 2*maxAtOnce)
 	for i := range text {
 		text[i] = byte(random.Uint32())
 	}
 	var sent [][]byte
 	for i := range frames {
-		size := atOnce - random.IntN(1000)
-		if i > frames/2 {
+		size := maxAtOnce - random.IntN(1000)
+		if i > frames*9/10 {
 			size = 1 + random.IntN(len(text))
 		}
 		sent = append(sent, text[len(text)-size:])

@@ -42,7 +42,8 @@ func newRaftEncoder(expected ...*message.RaftMessage) *raftEncoder {
 	for _, m := range expected {
 		size += perMessage
 		for _, x := range m.Msg.Entries {
-			if size += perEntry; len(x.Data) < ownPart {
+			size += perEntry
+			if len(x.Data) < ownPart {
 				size += len(x.Data)
 			} else {
 				parts += 2
@@ -237,7 +238,8 @@ func (r *reader) message() *message.RaftMessage {
 			return out
 		}
 		made := a.entry[:]
-		if m.Entries = a.only[:0]; n > 1 {
+		m.Entries = a.only[:0]
+		if n > 1 {
 			made, m.Entries = make([]decodedEntry, n), make([]*raftpb.Entry, 0, n)
 		}
 		for i := range n {

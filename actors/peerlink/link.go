@@ -447,7 +447,7 @@ func (l *Link) flush(ctx actor.Context) {
 		l.out = nil
 		return
 	}
-	e := newRaftEncoder(l.out...)
+	e := l.newEncoder()
 	var ahead *raftEncoder
 	congested := false // once it is, urgent messages share a frame, and so keep their order
 	for _, m := range l.out {

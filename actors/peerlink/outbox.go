@@ -120,6 +120,15 @@ func (l *Link) sendAs(p priority, frame [][]byte) {
 	}
 }
 
+// newEncoder returns an encoder with room for the queued messages, unless entries may be dropped: only a frame's length
+// counts against the limits.
+func (l *Link) newEncoder() *raftEncoder {
+	if l.outbox.congested(l.window()) {
+		return newRaftEncoder()
+	}
+	return newRaftEncoder(l.out...)
+}
+
 // full reports whether the link must drop entries, given the bytes of an unfinished frame.
 func (l *Link) full(unfinished int) bool {
 	o := l.outbox
