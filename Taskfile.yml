@@ -12,7 +12,15 @@ tasks:
 
   build:
     desc: one static binary, bin/chronik-server
-    cmds: [CGO_ENABLED=0 go build -trimpath -o bin/chronik-server ./cmd/chronik-server]
+    cmds: [CGO_ENABLED=0 go build -trimpath -pgo cmd/chronik-server/cluster.pgo -o bin/chronik-server ./cmd/chronik-server]
+
+  pgo:
+    desc: renews cmd/chronik-server/cluster.pgo, the CPU profile that guides the compiler (two minutes)
+    cmds:
+      - rm -rf .cache/pgo
+      - CHRONIK_BENCH_ROWS=replicated-clients,cluster CHRONIK_BENCH_SIDES=chronik CHRONIK_BENCH_ROUNDS=1 CHRONIK_BENCH_SECONDS=12 CHRONIK_BENCH_PROFILES=$PWD/.cache/pgo
+        CHRONIK_SUITE=benchmark go test -count=1 -run '^TestBench$' -v ./cmd/e2e/bench
+      - go tool pprof -proto -symbolize=none -output cmd/chronik-server/cluster.pgo .cache/pgo/*.pprof
 
   release:
     desc: archives for Linux and macOS, .deb packages and checksums, in bin/release (VERSION, OUT)
@@ -98,8 +106,9 @@ tasks:
 
   bench:
     desc: throughput, latency, CPU and bytes written, beside Apache Kafka and the bare disk; writes the tables in benchmarks.md; contributing.md lists its variables (22 minutes)
+    deps: [build]
     cmds:
-      - . .ci/env && CHRONIK_BENCH_ROWS=${CHRONIK_BENCH_ROWS:-all} CHRONIK_SUITE=benchmark go test -count=1 -timeout 2h -run '^TestBench$' -v ./cmd/e2e/bench
+      - . .ci/env && CHRONIK_BINARY=${CHRONIK_BINARY:-$PWD/bin/chronik-server} CHRONIK_BENCH_ROWS=${CHRONIK_BENCH_ROWS:-all} CHRONIK_SUITE=benchmark go test -count=1 -timeout 2h -run '^TestBench$' -v ./cmd/e2e/bench
 
   bench:backup:
     desc: restore points of many partitions and restores of a cluster, against a local S3 server; writes the tables in benchmarks.md (three minutes)

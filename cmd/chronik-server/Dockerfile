@@ -4,7 +4,7 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /chronik-server ./cmd/chronik-server
+RUN CGO_ENABLED=0 go build -trimpath -pgo cmd/chronik-server/cluster.pgo -ldflags "-s -w" -o /chronik-server ./cmd/chronik-server
 
 FROM debian:trixie-slim
 COPY cmd/chronik-server/deploy/image /usr/lib/chronik

@@ -21,13 +21,13 @@ var replicatedWorkloads = []clientWorkload{
 // replicatedClientsRow compares three nodes with those of the last release.
 func replicatedClientsRow() experiment {
 	e := experiment{name: "replicated-clients", nodes: 3, optional: true,
-		method: "4 s with franz-go and 3 replicas, on 3 nodes that share the disk and the CPUs. Synchronous producers " +
+		method: "10 s with franz-go and 3 replicas, on 3 nodes that share the disk and the CPUs, without TLS. Synchronous producers " +
 			"send 200 bytes to 16 partitions. Keyed records have 1 KB, go to 100 partitions, and have one consumer. " +
 			"CPU time is that of all nodes, per produced record."}
 	for _, w := range replicatedWorkloads {
 		turn := benchTurn{w.name, sideChronik, func(r *turnRun) {
 			r.startWarm()
-			f := w.run(r, w.newTopic(r), 4)
+			f := w.run(r, w.newTopic(r), 10)
 			r.record(figureCPUEach, f.CPUPerRecord)
 			r.record(figureCount, f.RecordsPerSec)
 			r.record(figureP50, f.P50)

@@ -182,6 +182,9 @@ func (r *turnRun) saveProfile(part string, p *profile.Profile) {
 		return
 	}
 	name := strings.Trim(notInFileNames.ReplaceAllString(r.name+" "+part, "-"), "-")
+	for _, m := range p.Mapping { // profiles may be committed
+		m.File = filepath.Base(m.File)
+	}
 	var raw bytes.Buffer
 	if err := errors.Join(p.Write(&raw), os.MkdirAll(r.run.profiles, 0o755)); err != nil {
 		r.t.Fatal(err)
