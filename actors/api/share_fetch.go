@@ -26,6 +26,8 @@ type shareFetchPart struct {
 	watch   uint64 // token of the ShareWatch under way, 0 if none
 	batches [][]byte
 	got     []message.ShareRange
+
+	superseded bool // see message.ShareAcquireReply
 }
 
 // shareFetchCall is a ShareFetch request that is being handled.
@@ -213,6 +215,8 @@ func (f *shareFetchCall) acquired(p *shareFetchPart, reply any) {
 		// for now. Java's share consumer would end at an error that says so.
 	case r.Reason != kerror.None:
 		p.code, p.text = r.Reason, r.Message
+	case r.Superseded:
+		p.superseded = true
 	default:
 		p.batches, p.got = append(p.batches, r.Batches...), append(p.got, r.Acquired...)
 		for _, g := range r.Acquired {
@@ -243,7 +247,7 @@ func (f *shareFetchCall) collected() {
 	f.waiting = true
 	f.cancel = f.After(left, f.wake)
 	for _, p := range f.parts {
-		if p.fetch && p.code == kerror.None {
+		if p.fetch && p.code == kerror.None && !p.superseded {
 			ask := &message.ShareWatch{SharePart: p.at, Wait: left + grace}
 			p.watch = f.AskWithin(left+Patience, f.Client.Node.Shares, func(r message.ReplyTo) any { ask.ReplyTo = r; return ask }, func(any) {
 				p.watch = 0

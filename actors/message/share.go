@@ -97,6 +97,8 @@ type ShareAcquireReply struct {
 	Message  string
 	Batches  [][]byte
 	Acquired []ShareRange
+	// Superseded says that the member has a later session. This one gets nothing, whatever a watch reports.
+	Superseded bool
 }
 
 // ShareRange is a range of records that were delivered equally often.

@@ -120,7 +120,7 @@ func (p *partition) give(ctx actor.Context, parts [][]byte) {
 	r := p.reading
 	// The member's connection has ended meanwhile: nobody would release the records.
 	if s, here := p.members[r.ask.Member]; !here || s > r.ask.Session {
-		p.done(ctx, &message.ShareAcquireReply{})
+		p.done(ctx, &message.ShareAcquireReply{Superseded: here})
 		return
 	}
 	var ends []int64
