@@ -81,9 +81,6 @@ type SocketLimits struct {
 	// WriteTimeout closes a connection whose peer has read nothing for between half of it and all of
 	// it; 0 means no limit.
 	WriteTimeout time.Duration
-	// WriteAtOnce lets Send write a small frame itself, if that does not block and there is no TLS. It is
-	// for senders that batch: others would lose the merging of frames that queue up.
-	WriteAtOnce bool
 	// Memory, if not nil, is asked before a frame is read. Overlaps then reports whether the work on the next frame
 	// can begin before this one is released; if not, large frames are not read until then.
 	Memory   FrameMemory
@@ -111,7 +108,7 @@ type Socket interface {
 	// Start begins reading; call once.
 	Start(l SocketLimits, h Handler)
 	// Send queues one frame; the length prefix is added. done (may be nil) is called after the last byte was given to
-	// the kernel or the connection died, which may be before Send returns. It never blocks. Order is kept.
+	// the kernel or the connection died. It never blocks. Order is kept.
 	Send(parts [][]byte, done func())
 	// Release allows one more frame to be read (see MaxInflight).
 	Release()

@@ -103,20 +103,13 @@ type outbox struct {
 	heads []byte
 	parts [][]byte
 	rest  net.Buffers // of parts, what is not written yet
-	size  int         // of the frames that were taken
-
-	// These belong to tryWrite.
-	flat      []byte
-	written   int
-	writeFlat func(fd uintptr)
 }
 
 var outboxes = sync.Pool{New: func() any { return new(outbox) }}
 
 type socket struct {
 	c      net.Conn
-	raw    syscall.RawConn // nil unless c is a TCP connection
-	tls    *tlsConn        // nil: plaintext
+	tls    *tlsConn // nil: plaintext
 	dialed bool
 	limits env.SocketLimits
 	h      env.Handler
@@ -137,12 +130,11 @@ type socket struct {
 }
 
 func newSocket(c net.Conn) *socket {
-	s := &socket{c: c}
 	if t, ok := c.(*net.TCPConn); ok {
 		_ = t.SetNoDelay(true)
 		_ = t.SetKeepAlive(true)
-		s.raw, _ = t.SyscallConn()
 	}
+	s := &socket{c: c}
 	s.room = sync.NewCond(&s.mu)
 	return s
 }
@@ -323,66 +315,45 @@ func (s *socket) Send(parts [][]byte, done func()) {
 		}
 		return
 	}
-	idle := s.out == nil
-	if idle {
+	if s.out == nil {
 		s.out = outboxes.Get().(*outbox)
+		go s.write(s.out)
 	}
-	out := s.out
-	out.queue = append(out.queue, o)
+	s.out.queue = append(s.out.queue, o)
 	s.queued += o.size
 	s.mu.Unlock()
-	switch {
-	case !idle:
-	case s.limits.WriteAtOnce && s.tls == nil && s.raw != nil:
-		s.writeAtOnce(out)
-	default:
-		go s.write(out)
-	}
 }
 
 // write sends until the queue is empty. Everything that is queued meanwhile is sent with one system call.
 func (s *socket) write(out *outbox) {
-	for s.take(out) {
-		s.finish(out)
-	}
-}
-
-// take lines up the queued frames. If there are none, it gives up the outbox and returns false.
-func (s *socket) take(out *outbox) bool {
-	s.mu.Lock()
-	if len(out.queue) == 0 {
-		s.out = nil
+	defer outboxes.Put(out)
+	for {
+		s.mu.Lock()
+		if len(out.queue) == 0 {
+			s.out = nil
+			s.mu.Unlock()
+			return
+		}
+		out.taken, out.queue = out.queue, out.taken[:0]
+		dead := s.closed
 		s.mu.Unlock()
-		outboxes.Put(out)
-		return false
-	}
-	out.taken, out.queue = out.queue, out.taken[:0]
-	dead := s.closed
-	s.mu.Unlock()
-	out.size = out.lineUp()
-	if dead {
-		out.rest = nil
-	}
-	return true
-}
-
-// finish writes the rest of the frames that were taken, and tells their senders.
-func (s *socket) finish(out *outbox) {
-	if len(out.rest) > 0 {
-		if err := s.send(&out.rest); err != nil {
-			s.fail(err)
+		size := out.lineUp()
+		if !dead {
+			if err := s.send(&out.rest); err != nil {
+				s.fail(err)
+			}
 		}
-	}
-	s.mu.Lock()
-	s.queued -= out.size
-	s.mu.Unlock()
-	for _, o := range out.taken {
-		if o.done != nil {
-			o.done()
+		s.mu.Lock()
+		s.queued -= size
+		s.mu.Unlock()
+		for _, o := range out.taken {
+			if o.done != nil {
+				o.done()
+			}
 		}
+		clear(out.taken)
+		clear(out.parts)
 	}
-	clear(out.taken)
-	clear(out.parts)
 }
 
 // lineUp sets rest to the frames that were taken, each behind its length, and returns the sum of these lengths.

@@ -62,7 +62,7 @@ func (c *Conn) start() {
 		s.Restrict(maxHandshakeFrame)
 	}
 	c.Socket.Start(env.SocketLimits{MaxFrame: maxFrame, MaxInflight: 64, ReadTimeout: 30 * time.Second,
-		WriteTimeout: 10 * time.Second, WriteAtOnce: true}, handler{c})
+		WriteTimeout: 10 * time.Second}, handler{c})
 }
 
 func (c *Conn) unrestrict() {
