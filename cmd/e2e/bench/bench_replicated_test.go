@@ -21,7 +21,7 @@ var replicatedWorkloads = []clientWorkload{
 // replicatedClientsRow compares three nodes with those of the last release.
 func replicatedClientsRow() experiment {
 	e := experiment{name: "replicated-clients", nodes: 3, optional: true,
-		method: "10 s with franz-go and 3 replicas, on 3 nodes that share the disk and the CPUs, without TLS. Synchronous producers " +
+		method: "10 s with franz-go and 3 replicas, on 3 nodes that share the disk and the CPUs. Synchronous producers " +
 			"send 200 bytes to 16 partitions. Keyed records have 1 KB, go to 100 partitions, and have one consumer. " +
 			"CPU time is that of all nodes, per produced record."}
 	for _, w := range replicatedWorkloads {
