@@ -101,7 +101,7 @@ func (b *benchRun) rehearse(t *testing.T, e experiment, turn benchTurn) {
 			t.FailNow()
 		}
 		fmt.Printf("warm-up, %s: %.0f %s\n", turn.name, percent, figureJIT)
-		if b.seconds > 0 && b.seconds < 3 {
+		if r.seconds(3) < 3 { // a trial run, as in warmUpKafka
 			return
 		}
 	}

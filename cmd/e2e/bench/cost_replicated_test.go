@@ -1,10 +1,6 @@
 package bench
 
 import (
-	"fmt"
-	"os"
-	"regexp"
-	"strconv"
 	"testing"
 	"time"
 
@@ -42,7 +38,7 @@ func TestCostPerReplicatedBatch(t *testing.T) {
 	}{
 		{"allocations", func(n *e2e.Node) int64 { return e2e.Metric(t, n, "go_memstats_mallocs_total") }, 260, 10_000},
 		// Each node writes its log and a receipt. There are two appends, two acknowledgements and a response.
-		{"write calls", func(n *e2e.Node) int64 { return writeCalls(t, n) }, 12, 400},
+		{"write calls", func(n *e2e.Node) int64 { return e2e.ProcField(t, n.Cmd.Process.Pid, "io", `syscw: (\d+)`) }, 12, 400},
 	}
 	sums := func() []int64 {
 		all := make([]int64, len(costs))
@@ -62,15 +58,4 @@ func TestCostPerReplicatedBatch(t *testing.T) {
 			t.Errorf("too many or too few %s", costs[i].what)
 		}
 	}
-}
-
-// writeCalls returns how many system calls a node has made to write to files and sockets.
-func writeCalls(t *testing.T, n *e2e.Node) int64 {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", n.Cmd.Process.Pid))
-	found := regexp.MustCompile(`syscw: (\d+)`).FindSubmatch(text)
-	if found == nil {
-		t.Skipf("the system does not count write calls: %v", err)
-	}
-	count, _ := strconv.ParseInt(string(found[1]), 10, 64)
-	return count
 }
