@@ -89,7 +89,7 @@ func canStop(r *command.Run) error {
 				acceptance(r, slices.Concat(accept, v.NeverTopics)).Line())
 		}
 		if len(v.NeverTopics) == availability.MaxNamed {
-			s.Line("It adds at most %d topics at a time, and names any others when you run it.", availability.MaxNamed)
+			s.Line("Only the first %d topics are listed. If more are affected, that command prints a longer list.", availability.MaxNamed)
 		}
 	})
 	if err != nil || v.CanStop {
