@@ -9,6 +9,7 @@ import (
 	"chronik/protocol"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
+	"chronik/wal/vfs"
 )
 
 // answer sends the response. Batches are sent from where they are in memory, without a copy.
@@ -141,8 +142,10 @@ func (f *fetchCall) endpoints(resp *kmsg.FetchResponse, leaders map[kafka.NodeID
 // count updates the metrics for records sent.
 func (f *fetchCall) count(p *fetchPart) {
 	n := 0
-	for _, b := range p.batches {
-		n += int(binary.BigEndian.Uint32(b[57:]))
-	}
+	_ = vfs.Guard(func() { // a batch that cannot be read cannot be sent either
+		for _, b := range p.batches {
+			n += int(binary.BigEndian.Uint32(b[57:]))
+		}
+	})
 	f.countSent(f.im, p.part, n, p.size)
 }

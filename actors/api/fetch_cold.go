@@ -6,6 +6,7 @@ import (
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
+	"chronik/wal/vfs"
 )
 
 // readCold trims the response to its limit, serving partitions in order, and has segment readers read
@@ -76,7 +77,7 @@ func (p *fetchPart) read(to message.ReplyTo) any {
 	}
 	r := *p.reply.Cold
 	r.MaxBytes, r.MinOne = p.readBytes, p.first
-	return &message.ReadCold{ReplyTo: to, Range: r, Paced: p.paced}
+	return &message.ReadCold{ReplyTo: to, Range: r, Paced: p.paced, Mapped: true}
 }
 
 // hasRecords reports whether the replica has sent batches, or named a range that can be read at once.
@@ -156,6 +157,13 @@ func (p *fetchPart) trim(room int, first bool) {
 // coldRead takes a segment reader's reply, and returns how many bytes of memory it holds.
 func (f *fetchCall) coldRead(p *fetchPart, reply any) (held int) {
 	r, ok := reply.(*message.ColdRead)
+	if ok && r.Free != nil {
+		f.free = append(f.free, r.Free)
+	}
+	var end kafka.Offset
+	if ok && len(r.Batches) > 0 {
+		end, ok = endOf(r.Batches)
+	}
 	switch {
 	case !ok, r.Err != nil:
 		// This includes timeouts: on REQUEST_TIMED_OUT, consumers would fail instead of retrying.
@@ -163,16 +171,20 @@ func (f *fetchCall) coldRead(p *fetchPart, reply any) (held int) {
 	case r.Pending: // evicted meanwhile, or other readers have used up the rate
 		p.remote, p.first = remotePending, false
 	default:
-		if p.batches = r.Batches; r.Free != nil {
-			f.free = append(f.free, r.Free)
-		}
+		p.batches = r.Batches
 		for _, b := range r.Batches {
 			p.size += len(b)
 		}
-		if n := len(r.Batches); n > 0 {
-			p.aborted = message.MergeAborted(p.aborted, r.Aborted, nextOffset(r.Batches[n-1]))
+		if len(r.Batches) > 0 {
+			p.aborted = message.MergeAborted(p.aborted, r.Aborted, end)
 		}
 		held = max(p.size, r.Held)
 	}
 	return held
+}
+
+// endOf returns the offset after some batches, which may be in a mapping. ok is false if that cannot be read.
+func endOf(batches [][]byte) (end kafka.Offset, ok bool) {
+	err := vfs.Guard(func() { end = nextOffset(batches[len(batches)-1]) })
+	return end, err == nil
 }

@@ -105,9 +105,12 @@ func (f *fetchCall) endSession() {
 	active := f.parts[:0]
 	for _, p := range f.parts {
 		next := p.want
-		if n := len(p.batches); n > 0 {
+		if len(p.batches) > 0 {
 			s.moveLast(p)
-			next.offset, s.served = nextOffset(p.batches[n-1]), append(s.served, p)
+			s.served = append(s.served, p)
+			if end, ok := endOf(p.batches); ok {
+				next.offset = end
+			}
 		}
 		if f.quiet(p, next.offset) {
 			s.startWatch(p, next)

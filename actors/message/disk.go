@@ -102,6 +102,8 @@ type ReadCold struct {
 	ReplyTo
 	Range segment.ColdRange
 	Paced bool // it is background work if it needs the disk
+	// Mapped allows batches in a vfs.Mapping. They may only be read inside vfs.Guard, or be sent, and not after Free.
+	Mapped bool
 }
 
 // ColdRead answers ReadCold. Err is a *wal.CorruptionError when the bytes do not verify: they are not served.

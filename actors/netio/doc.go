@@ -9,6 +9,8 @@
 // A plain TCP connection is read through its descriptor. Any other, such as one with TLS (tls.go), is read as a
 // stream (stream.go), and so is one whose peer has not authenticated yet.
 //
+// Parts of a frame that are in a vfs.Mapping are sent without a copy, where the system allows it (splice_linux.go).
+//
 // Sockets that share an env.FrameMemory wait for it before they read a frame (memory.go). One that stops in the
 // middle of a frame while others wait is closed.
 //

@@ -381,6 +381,9 @@ func (s *socket) send(out *net.Buffers) error {
 }
 
 func (s *socket) sendPlain(out *net.Buffers) error {
+	if err := s.splice(out); err != nil {
+		return err
+	}
 	for {
 		s.patience()
 		n, err := out.WriteTo(s.c) // removes from out what was written

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"chronik/actors/env"
+	"chronik/wal/vfs"
 )
 
 const (
@@ -124,8 +125,9 @@ func (t *tlsConn) send(parts *net.Buffers) error {
 	record := records.Get().(*[recordSize]byte)
 	defer records.Put(record)
 	t.below.collect()
-	err := t.writeRecords(*parts, record[:0])
-	return errors.Join(err, t.below.flush())
+	var err error
+	fault := vfs.Guard(func() { err = t.writeRecords(*parts, record[:0]) })
+	return errors.Join(fault, err, t.below.flush())
 }
 
 func (t *tlsConn) writeRecords(parts [][]byte, record []byte) error {

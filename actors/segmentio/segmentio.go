@@ -339,7 +339,13 @@ func (r *Reader) read(ctx actor.Context, m *message.ReadCold) {
 	if m.Paced && r.node.Background.Contended(r.ahead.Now) {
 		r.ahead.Window = 0
 	}
+	if r.ahead.Mapped = 0; m.Mapped {
+		r.ahead.Mapped = r.node.Budget.Memory() / mappedShare
+	}
 	batches, rows, err := reader.ReadCommitted(m.Range)
+	if release := r.ahead.Release(); release != nil {
+		buffer.Free = release // a buffer of an earlier try is left to the collector
+	}
 	r.prefetch.start(ctx, r.node, r.ahead.Next)
 	if err != nil {
 		r.node.Env.Log.Error("cannot read segment", "raft_group", m.Range.Group, "segment", m.Range.Base, "error", err)

@@ -6,6 +6,8 @@ var divergenceTests = []string{"-count=1 -run TestDivergedReplica ./actors/actor
 
 var sharingTests = []string{"-count=1 -failfast -run Shar|Drain|Space|Purge|Deleted|FullDisk|Records|Locat|Claimed ./wal ./wal/segment"}
 
+var mappingTests = []string{"-count=1 -failfast -run Mapp|Queued ./wal/segment"}
+
 var completenessTests = []string{"-count=1 -run ompleteLogIs ./wal"}
 
 // storageMutants lose batches that segments have in the log's files, or keep space that they should give back.
@@ -129,7 +131,19 @@ var storageMutants = []mutant{
 	{"STORE", "a deleted topic waits for a long erasure", "wal/segment/purge.go",
 		"p.urgentTurn = !p.urgent.contain(gen)", "p.urgentTurn = false", sharingTests},
 	{"STORE", "a hard-linked copy is erased", "wal/segment/erase.go",
-		"dead && links > 1 {", "dead && links < 0 {", sharingTests},
+		"e.inUse || links > 1", "e.inUse || links < 0", sharingTests},
+	{"MAP", "a batch is erased while a response has it", "wal/segment/erase.go",
+		"e.inUse = vfs.InUse(f)", "e.inUse = vfs.InUse(nil)", mappingTests},
+	{"MAP", "a file is mapped while it is erased", "wal/segment/mappings.go",
+		"s.closed || s.erasing == gen ||", "s.closed ||", mappingTests},
+	{"MAP", "a file is cut while a response has it", "wal/segment/leaving.go",
+		"wal.IsKept(name) && vfs.InUse(f)", "wal.IsKept(name) && vfs.InUse(nil)", mappingTests},
+	{"MAP", "a corrupt batch is served from a mapping", "wal/segment/mappings.go",
+		"	if verified < len(rows) {", "	if verified < 0 {", mappingTests},
+	{"MAP", "pages in a socket's queue are overlooked", "wal/vfs/mapping_linux.go",
+		"err == nil && pages == 0 {", "err == nil && pages >= 0 {", mappingTests},
+	{"MAP", "a socket keeps the pages of a pooled buffer", "actors/netio/splice_linux.go",
+		"		if mapped {", "		if mapped || size > 0 {", []string{"-count=1 -run Mapped ./actors/netio"}},
 	{"STORE", "shared files are deleted while a manifest is missing", "wal/segment/open.go",
 		"		s.findLost()\n", "", sharingTests},
 	{"STORE", "a repaired batch is still read from its shared file", "wal/segment/mend.go",

@@ -16,7 +16,11 @@ type catalog struct {
 	states sync.Map                          // wal.GroupID to *SegmentState
 	shared atomic.Pointer[[]*wal.SharedFile] // by generation
 
-	fileSize int64 // of shared files; set before there are readers
+	mappings mappings
+
+	// These are options of the log, and set before there are readers.
+	fileSize   int64
+	largeEntry int
 }
 
 func (c *catalog) state(g wal.GroupID) *SegmentState {

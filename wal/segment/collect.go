@@ -62,6 +62,7 @@ func (s *Segments) Background() bool {
 // Collect does a piece of the background work: it compacts the journal, and gives back the space of kept files. now
 // is monotonic. A *DrainError reports damage; any other error is fatal for the process.
 func (s *Segments) Collect(now time.Duration) (Work, error) {
+	s.catalog.mappings.dropUnusedSince(now - mappingIdle)
 	if more, err := s.compactJournal(); more || err != nil {
 		return UrgentWork, err
 	}
@@ -256,6 +257,7 @@ func (s *Segments) deleteKept(gens []uint64, atOnce bool) error {
 		_, found := slices.BinarySearch(gens, f.Gen)
 		return found
 	}))
+	s.catalog.mappings.drop(func(m *sharedMapping) bool { return slices.Contains(gens, m.gen) })
 	for _, gen := range gens {
 		name := files.find(gen).KeptName()
 		delete(s.collector.sizes, gen)

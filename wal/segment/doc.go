@@ -63,6 +63,9 @@
 //  14. The dead bytes in kept files are bounded by a fixed amount plus a share of all segments' bytes (collect.go), and
 //     no file keeps deleted records for long (purge.go, erase.go).
 //
+//  15. A batch that was returned in a mapping never changes, not even in a socket's queue: a kept file whose pages are
+//     in use is drained instead of erased, and deleted at once instead of in pieces (mappings.go).
+//
 // # Where to change what
 //
 //	share.go, placement.go        which batches stay in shared files, and how a segment remembers them
@@ -80,6 +83,7 @@
 //	manifest.go                   manifest and copy
 //	reader.go, scan.go            reading
 //	window.go, prefetch.go        reading rows and batches ahead
+//	mappings.go                   reading batches without a copy
 //	streams.go                    what readers remember of sequential reads
 //	copy.go, held.go              copies for and from peers
 //	txn.go                        the rows of .txn files

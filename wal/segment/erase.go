@@ -10,6 +10,7 @@ import (
 
 	"chronik/protocol/batch"
 	"chronik/wal"
+	"chronik/wal/vfs"
 )
 
 // erasure zeros the dead batches of one kept file in place. It also learns whether groups of unknown state need it.
@@ -18,6 +19,7 @@ type erasure struct {
 	pos      int64
 	unknown  map[wal.GroupID]bool
 	scanOnly bool // it zeros nothing
+	inUse    bool // a response had pages of the file when it began
 }
 
 // dead reports whether an entry in a kept file is a batch that was deleted, or replaced by compaction. A kept file
@@ -59,6 +61,11 @@ func (s *Segments) nextDue(urgent bool) *erasure {
 // eraseOn does a step of the erasure. A file that cannot be erased in place is left to a drain.
 func (s *Segments) eraseOn() error {
 	c, e := &s.collector, s.collector.erasure
+	defer func() {
+		if c.erasure == nil {
+			s.catalog.mappings.exclude(0)
+		}
+	}()
 	var fatal *wal.FatalError
 	switch err := s.eraseStep(e); {
 	case errors.As(err, &fatal):
@@ -100,6 +107,10 @@ func (s *Segments) eraseStep(e *erasure) error {
 		return err
 	}
 	defer func() { _ = f.Close() }() // what was written is synced
+	if e.pos == 0 && !e.scanOnly {
+		s.catalog.mappings.exclude(e.file.Gen)
+		e.inUse = vfs.InUse(f)
+	}
 	var refused error
 	e.pos, err = wal.EraseEntries(f, e.file.Gen, e.pos, max(s.log.Options.FileSize/16, 64<<10),
 		func(id wal.GroupID, data []byte) bool {
@@ -107,7 +118,7 @@ func (s *Segments) eraseStep(e *erasure) error {
 				e.unknown[id] = true
 			}
 			dead := !e.scanOnly && s.dead(id, e.file.Gen, data)
-			if dead && links > 1 { // the other name may be a backup
+			if dead && (e.inUse || links > 1) { // the other name may be a backup
 				refused = wal.ErrNotErasable
 			}
 			return dead && refused == nil

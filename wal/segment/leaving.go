@@ -146,7 +146,7 @@ func (l *Leaving) free(whole bool) (freed int64, err error) {
 	return max(size, leastLeaving), err
 }
 
-// shorten truncates a file, unless it has another hard link, such as a backup.
+// shorten truncates a file, unless it has another hard link, such as a backup, or a response has its pages.
 func (l *Leaving) shorten(name string, size int64) bool {
 	if links, err := l.fs.Links(name); err != nil || links != 1 {
 		return false
@@ -156,5 +156,8 @@ func (l *Leaving) shorten(name string, size int64) bool {
 		return false
 	}
 	defer func() { _ = f.Close() }()
+	if wal.IsKept(name) && vfs.InUse(f) {
+		return false
+	}
 	return f.Truncate(size) == nil
 }

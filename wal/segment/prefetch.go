@@ -21,16 +21,21 @@ const (
 	prefetchGap = 32 << 10
 )
 
-// Lookahead is the state of a reader from Into. Its owner sets the first two fields before a read, and finds the
+// Lookahead is the state of a reader from Into. Its owner sets the first three fields before a read, and finds the
 // next two set after it.
 type Lookahead struct {
 	Now time.Duration // monotonic
 	// Window is how many bytes of shared files the page cache is trusted to keep until all partitions have read them.
 	// 0 spares the disk: only the partition's own batches are requested, and for one further read.
 	Window int64
+	// Mapped is how many bytes of kept files the node may have mapped. Unless it is 0, batches may be in a vfs.Mapping,
+	// and the owner must call Release after each read.
+	Mapped int64
 
 	Missed bool      // the read or Next needs the disk
 	Next   *Prefetch // nil if there is nothing to read ahead
+
+	held []heldMapping
 
 	// These are only kept for their memory.
 	index, refs []byte

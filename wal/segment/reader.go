@@ -254,6 +254,12 @@ func (r *SegmentReader) read(s *openSegment, c *ColdRange) ([][]byte, error) {
 	r.prefetch(c.Group, s.log, rows[0].pos, int64(size), l, &mark)
 	l.rows, mark.row, mark.rows = rows, i, i-start
 	r.streams.put(streamKey{c.Group, rows[len(rows)-1].last + 1}, mark)
+	if batches := s.mappedBatches(rows, size, l); batches != nil {
+		return batches, nil
+	}
+	if release := l.Release(); release != nil {
+		release()
+	}
 	return s.batchesOf(rows, r.buffer(size))
 }
 

@@ -379,6 +379,7 @@ func (st *SegmentState) leave(h *Holes) {
 
 // Close closes all files.
 func (s *Segments) Close() {
+	s.catalog.mappings.close()
 	for _, id := range s.ids() {
 		s.groups[id].closeFiles()
 	}

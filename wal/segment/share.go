@@ -104,6 +104,6 @@ func (s *Segments) adopt() {
 			files = append(files, f)
 		}
 	}
-	s.catalog.fileSize = s.log.Options.FileSize
+	s.catalog.fileSize, s.catalog.largeEntry = s.log.Options.FileSize, s.log.Options.LargeEntry
 	s.catalog.setFiles(files)
 }

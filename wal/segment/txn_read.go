@@ -83,7 +83,10 @@ func (r *SegmentReader) ReadCommitted(c ColdRange) (batches [][]byte, aborted []
 		if batches, err = r.Read(c); err != nil || len(batches) == 0 || len(c.Txns) == 0 {
 			return batches, nil, err
 		}
-		h, _ := batch.ParseHeader(batches[len(batches)-1])
+		var h batch.Header
+		if err := vfs.Guard(func() { h, _ = batch.ParseHeader(batches[len(batches)-1]) }); err != nil {
+			return nil, nil, err
+		}
 		if aborted, err = r.aborted(&c, int64(h.NextOffset())); err == nil {
 			return batches, aborted, nil
 		}

@@ -19,6 +19,7 @@
 //	parallel.go  syncs that run in parallel
 //	ranges.go    scattered reads, and space that is reserved without zeros
 //	pagecache.go reading ahead
+//	mapping*.go  mapped files, and whether their pages are still in use
 //	mem*.go      the simulated disk and its crashes
 //	faults.go    errors, full and slow disks
 //	readonly.go  read-only access

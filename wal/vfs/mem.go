@@ -34,6 +34,8 @@ type inode struct {
 	data   []byte // what readers see
 	stable []byte // what survived the last sync
 	dirty  map[int64]bool
+
+	mappings int
 }
 
 // NewMem returns an empty file system.

@@ -3,6 +3,7 @@ package vfs
 import (
 	"math/rand/v2"
 	"path"
+	"slices"
 )
 
 // These functions inspect or damage a disk from outside. They are not part of FS.
@@ -35,6 +36,9 @@ func (m *Mem) Flip(name string, off int64, bits byte) (now byte, ok bool) {
 	i := m.files[path.Clean(name)]
 	if i == nil || off < 0 || off >= int64(len(i.data)) {
 		return 0, false
+	}
+	if i.mappings > 0 { // the pages in use stay as they are
+		i.data = slices.Clone(i.data)
 	}
 	i.data[off] ^= bits
 	if off < int64(len(i.stable)) {

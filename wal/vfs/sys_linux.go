@@ -65,10 +65,9 @@ func readParts(f *os.File, parts [][]byte, off int64) int64 {
 
 // resident asks with cachestat (Linux 6.5). Without it, it tries to read one byte, which also requests that page.
 func resident(f *os.File, off, n int64) bool {
-	var st unix.Cachestat_t
-	if unix.Cachestat(uint(f.Fd()), &unix.CachestatRange{Off: uint64(off), Len: uint64(n)}, &st, 0) == nil {
+	if pages, err := cachedPages(f, off, n); err == nil {
 		page := int64(os.Getpagesize())
-		return int64(st.Cache) > (off+n-1)/page-off/page
+		return pages > (off+n-1)/page-off/page
 	}
 	var b [1]byte
 	_, err := unix.Preadv2(int(f.Fd()), [][]byte{b[:]}, off+n/2, unix.RWF_NOWAIT)

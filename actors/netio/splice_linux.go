@@ -1,0 +1,163 @@
+//go:build linux && !portable
+
+package netio
+
+import (
+	"errors"
+	"net"
+	"os"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+
+	"chronik/wal/vfs"
+)
+
+// Parts in a vfs.Mapping reach a socket by reference, through a pipe: vmsplice puts their pages in, and splice moves
+// them on. Other parts are copied into the pipe, since their memory is reused.
+const (
+	// pipeSize is the most that an unprivileged process may ask for by default.
+	pipeSize = 1 << 20
+	// maxPipes uses half of the 64 MiB after which all of a user's new pipes get two pages only.
+	maxPipes = 32
+	// maxVector is how many parts a system call accepts.
+	maxVector = 1024
+)
+
+// pipe is empty unless a writer has it.
+type pipe struct {
+	r, w   int
+	close  func()
+	vector []unix.Iovec
+}
+
+var (
+	idlePipes sync.Pool // the collector closes those that it drops
+	openPipes atomic.Int32
+)
+
+// takePipe returns nil if pipes or descriptors are short.
+func takePipe() *pipe {
+	if p, ok := idlePipes.Get().(*pipe); ok {
+		return p
+	}
+	var fds [2]int
+	if openPipes.Add(1) > maxPipes || unix.Pipe2(fds[:], unix.O_CLOEXEC|unix.O_NONBLOCK) != nil {
+		openPipes.Add(-1)
+		return nil
+	}
+	p := &pipe{r: fds[0], w: fds[1], close: sync.OnceFunc(func() {
+		_, _ = unix.Close(fds[0]), unix.Close(fds[1])
+		openPipes.Add(-1)
+	})}
+	limit, spare := vfs.DescriptorLimit()
+	_, small := unix.FcntlInt(uintptr(p.w), unix.F_SETPIPE_SZ, pipeSize)
+	_, forbidden := unix.Splice(p.r, nil, p.w, nil, 0, 0) // ask now: what is in the pipe has no other way out
+	if small != nil || forbidden != nil || p.w >= limit-spare {
+		p.close()
+		return nil
+	}
+	runtime.AddCleanup(p, func(closePipe func()) { closePipe() }, p.close)
+	return p
+}
+
+// splice sends parts and removes them from out, if some are mapped. It leaves the rest to a plain write when the
+// system refuses a call.
+func (s *socket) splice(out *net.Buffers) error {
+	c, ok := s.c.(syscall.Conn)
+	if !ok || !slices.ContainsFunc(*out, vfs.IsMapped) {
+		return nil
+	}
+	raw, err := c.SyscallConn()
+	if err != nil {
+		return err
+	}
+	p := takePipe()
+	if p == nil {
+		return nil
+	}
+	for filled := p.fill(out); filled > 0; filled = p.fill(out) {
+		if err := s.drain(raw, p, filled, len(*out) > 0); err != nil {
+			p.close()
+			return err
+		}
+	}
+	idlePipes.Put(p)
+	return nil
+}
+
+// fill moves parts into the pipe until it is full or a call fails, and returns how many bytes it has.
+func (p *pipe) fill(out *net.Buffers) (filled int) {
+	for skip(out, 0); len(*out) > 0; {
+		parts, mapped := *out, vfs.IsMapped((*out)[0])
+		size := 0
+		p.vector = p.vector[:0]
+		for _, part := range parts[:min(len(parts), maxVector)] {
+			if vfs.IsMapped(part) != mapped {
+				break
+			}
+			v := unix.Iovec{Base: unsafe.SliceData(part)}
+			v.SetLen(len(part))
+			p.vector, size = append(p.vector, v), size+len(part)
+		}
+		var n int
+		if mapped {
+			n, _ = unix.Vmsplice(p.w, p.vector, unix.SPLICE_F_NONBLOCK)
+		} else {
+			n, _ = unix.Writev(p.w, parts[:len(p.vector)])
+		}
+		clear(p.vector)
+		n = max(n, 0)
+		skip(out, n)
+		if filled += n; n < size {
+			break
+		}
+	}
+	return filled
+}
+
+// skip removes n bytes from out, and the empty parts that follow.
+func skip(out *net.Buffers, n int) {
+	for len(*out) > 0 && n >= len((*out)[0]) {
+		n -= len((*out)[0])
+		*out = (*out)[1:]
+	}
+	if n > 0 {
+		(*out)[0] = (*out)[0][n:]
+	}
+}
+
+// drain moves the n bytes of a pipe to the socket, however long that takes, as long as the peer keeps reading.
+func (s *socket) drain(raw syscall.RawConn, p *pipe, n int, more bool) error {
+	flags := unix.SPLICE_F_NONBLOCK
+	if more {
+		flags |= unix.SPLICE_F_MORE
+	}
+	var failed error
+	step := func(fd uintptr) (done bool) {
+		for n > 0 && failed == nil {
+			moved, err := unix.Splice(p.r, nil, int(fd), nil, n, flags)
+			switch {
+			case err == nil:
+				n -= int(moved)
+			case errors.Is(err, unix.EAGAIN):
+				return false
+			case !errors.Is(err, unix.EINTR):
+				failed = os.NewSyscallError("splice", err)
+			}
+		}
+		return true
+	}
+	for {
+		before := n
+		s.patience()
+		if err := raw.Write(step); n == before || !errors.Is(err, os.ErrDeadlineExceeded) {
+			return errors.Join(err, failed)
+		}
+	}
+}

@@ -1,0 +1,154 @@
+package segment
+
+import (
+	"bytes"
+	"errors"
+	"path"
+	"slices"
+	"testing"
+
+	"chronik/protocol/batch"
+	"chronik/wal"
+	"chronik/wal/internal/disktest"
+	"chronik/wal/vfs"
+)
+
+const plenty = 1 << 30
+
+// withLargePersonal gives group 3 one batch that is worth a mapping, in a kept file that group 2 still needs.
+func withLargePersonal(t *testing.T, fsys vfs.FS) *node {
+	t.Helper()
+	n, err := startNode(fsys, newPromises(), 1)
+	disktest.Must(t, err)
+	n.create()
+	f := n.feeds[n.create()]
+	b := batch.Build(batch.Params{}, []batch.Record{{Value: bytes.Repeat(personal, 80)}})
+	disktest.Must(t, errors.Join(n.write(3, f.stamped(b)), n.flush(3)))
+	delete(n.feeds, 3)
+	n.fill(t, 6)
+	n.feeds[3] = f
+	n.wait(t, 1)
+	return n
+}
+
+// readMapped reads the first batches of a group. release is nil if they were copied.
+func (n *node) readMapped(g wal.GroupID, limit int64) (batches [][]byte, release func(), err error) {
+	r, l := n.segs.Reader(), &Lookahead{Now: n.now, Mapped: limit}
+	batches, err = r.Into(r.buffer, l).Read(ColdRange{Group: g, To: n.acked[g], MaxBytes: 3000, MinOne: true})
+	return batches, l.Release(), err
+}
+
+func (n *node) mustMap(t *testing.T, g wal.GroupID) (first []byte, release func()) {
+	t.Helper()
+	batches, release, err := n.readMapped(g, plenty)
+	if err != nil || release == nil || !bytes.Equal(batches[0], n.feeds[g].batches[0]) {
+		t.Fatalf("group %d: %d batches, mapped: %v, %v", g, len(batches), release != nil, err)
+	}
+	return batches[0], release
+}
+
+func TestMappedBatchSurvivesErasure(t *testing.T) {
+	t.Parallel()
+	for _, stalled := range []bool{true, false} {
+		disk := vfs.NewMem()
+		n := withLargePersonal(t, disk)
+		got, release := n.mustMap(t, 3)
+		want := slices.Clone(got)
+		if !stalled {
+			release()
+		}
+		disktest.Must(t, n.delete(3))
+		n.wait(t, 60)
+		n.fill(t, 10) // reuses every file of the log
+		if stalled && !bytes.Equal(got, want) {
+			t.Error("the batch changed before it was sent")
+		}
+		if names, drained := withRecord(t, disk), n.segs.Usage().Drained > 0; len(names) > 0 || drained != stalled {
+			t.Errorf("stalled: %v; the record is in %v; drained: %v", stalled, names, drained)
+		}
+		disktest.Must(t, n.check())
+	}
+}
+
+func TestFileIsNotMappedWhileItIsErased(t *testing.T) {
+	t.Parallel()
+	n := withLargePersonal(t, vfs.NewMem())
+	_, release := n.mustMap(t, 3)
+	release()
+	first := n.segs.keptFiles()[0]
+	n.segs.collector.erasure = &erasure{file: first}
+	n.segs.log.Options.FileSize = 1 // the file takes several steps only if it is large
+	f, err := first.Open(n.fs)
+	disktest.Must(t, errors.Join(err, f.Truncate(100<<10)))
+	for n.segs.collector.erasure != nil {
+		disktest.Must(t, n.segs.eraseOn())
+		batches, release, err := n.readMapped(3, plenty)
+		if erasing := n.segs.collector.erasure != nil; err != nil || len(batches) != 1 || erasing == (release != nil) {
+			t.Fatalf("erasing: %v, mapped: %v, %v", erasing, release != nil, err)
+		}
+	}
+}
+
+func TestMappedFileIsNotCut(t *testing.T) {
+	t.Parallel()
+	n, disk := mustStart(t, 0)
+	dir := path.Join("data/segments", goneName)
+	disktest.Must(t, disk.MkdirAll(dir))
+	f, err := disk.Create(path.Join(dir, "1.data"))
+	disktest.Must(t, errors.Join(err, f.Truncate(3*leavingPiece)))
+	m, err := vfs.Map(f, func() {})
+	disktest.Must(t, err)
+	defer m.Release()
+	leaving := n.segs.Leaving()
+	leaving.Look()
+	more, err := leaving.Free(false)
+	if size, _ := f.Size(); more || err != nil || size != 3*leavingPiece {
+		t.Errorf("more: %v, %d bytes are left, %v", more, size, err)
+	}
+}
+
+func TestCorruptMappedBatchIsRepaired(t *testing.T) {
+	t.Parallel()
+	disk := vfs.NewMem()
+	n := withLargePersonal(t, disk)
+	name := n.segs.keptFiles()[0].Path()
+	disk.Flip(name, int64(bytes.Index(disktest.Read(t, disk, name), personal)), 1)
+	var corrupt *wal.CorruptionError
+	if batches, release, err := n.readMapped(3, plenty); batches != nil || release != nil || !errors.As(err, &corrupt) {
+		t.Fatalf("%d batches, %v", len(batches), err)
+	}
+	neighbour, release := n.mustMap(t, 2)
+	defer release()
+	want := n.feeds[3].batches[0]
+	entry := SegmentEntry{Entry: wal.Entry{Index: 1, Term: 1, Data: want}}
+	if why, err := n.segs.Mend(&Mend{Group: 3, Entries: []SegmentEntry{entry}, Other: true}); why != "" || err != nil {
+		t.Fatal(why, err)
+	}
+	if batches, _, err := n.readMapped(3, plenty); err != nil || !bytes.Equal(batches[0], want) {
+		t.Errorf("after the repair: %v", err)
+	}
+	if !bytes.Equal(neighbour, n.feeds[2].batches[0]) {
+		t.Error("the repair changed a batch that was not sent yet")
+	}
+}
+
+func TestMappingsAreBounded(t *testing.T) {
+	t.Parallel()
+	n := withLargePersonal(t, vfs.NewMem())
+	count := &n.segs.catalog.mappings.count
+	if _, release, err := n.readMapped(3, testFileSize-1); release != nil || err != nil || count.Load() > 0 {
+		t.Errorf("a file was mapped beyond the limit: %v", err)
+	}
+	_, release := n.mustMap(t, 3)
+	if n.wait(t, 1); count.Load() != 1 {
+		t.Errorf("%d mappings are counted while a response has one", count.Load())
+	}
+	if release(); count.Load() != 0 {
+		t.Error("an idle mapping stays")
+	}
+	_, release = n.mustMap(t, 3)
+	release()
+	if n.segs.Close(); count.Load() != 0 {
+		t.Error("a mapping outlives the segments")
+	}
+}

@@ -1,0 +1,124 @@
+package vfs
+
+import (
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"sync/atomic"
+)
+
+// Mapping is a read-only view of a whole file, whose pages a socket can send without a copy. Any access may fault, if
+// the system has dropped a page and cannot read it again, so it belongs inside Guard. It is safe for concurrent use.
+type Mapping struct {
+	data      []byte
+	populated []atomic.Bool // by chunk
+	populate  func(part []byte) error
+	unmap     func()
+	refs      atomic.Int32
+}
+
+// mappable is implemented by files that can tell when nobody has their pages any more.
+type mappable interface {
+	// mapAll calls unmapped when the mapping has ended.
+	mapAll(unmapped func()) (*Mapping, error)
+	// cached is Resident, but false if the system cannot tell. The part may reach beyond the end of the file.
+	cached(offset, length int64) bool
+	inUse() bool
+}
+
+func mappableOf(f File) (mappable, bool) {
+	if x, ok := f.(*faultyFile); ok {
+		f = x.File
+	}
+	m, ok := f.(mappable)
+	return m, ok
+}
+
+func newMapping(data []byte, populate func([]byte) error, unmap func()) *Mapping {
+	m := &Mapping{data: data, populated: make([]atomic.Bool, (len(data)+ChunkSize-1)/ChunkSize), populate: populate, unmap: unmap}
+	m.refs.Store(1)
+	return m
+}
+
+// Map maps a file, which may then be closed. The caller has one reference. unmapped is called, on any goroutine, when
+// the last one was released, or is garbage.
+func Map(f File, unmapped func()) (*Mapping, error) {
+	if m, ok := mappableOf(f); ok {
+		return m.mapAll(unmapped)
+	}
+	return nil, errors.ErrUnsupported
+}
+
+// Mappable reports whether the page cache has all of the chunks that a part of a file touches. Only then is a mapping
+// cheaper than a copy.
+func Mappable(f File, offset, length int64) bool {
+	if x, ok := f.(*faultyFile); ok && x.fs.hit(OpRead, x.name).Err != nil {
+		return false
+	}
+	m, ok := mappableOf(f)
+	from, to := offset&-ChunkSize, (offset+length+ChunkSize-1)&-ChunkSize
+	return ok && m.cached(from, to-from)
+}
+
+// InUse reports whether a mapping or a socket, even one of an earlier process, may still have pages of a file. If
+// so, overwriting or cutting it would change what is sent; deleting it would not. It drops the file from the page cache.
+func InUse(f File) bool {
+	m, ok := mappableOf(f)
+	return ok && m.inUse()
+}
+
+// Part returns a part of the file, or nil unless it is populated.
+func (m *Mapping) Part(offset, length int64) []byte {
+	end := offset + length
+	if end > int64(len(m.data)) {
+		return nil
+	}
+	for i := offset / ChunkSize; i*ChunkSize < end; i++ {
+		if !m.populated[i].Load() {
+			return nil
+		}
+	}
+	return m.data[offset:end:end]
+}
+
+// Populate prepares the chunks that a part touches, and returns it. After a bad sector or in a short file it returns nil.
+func (m *Mapping) Populate(offset, length int64) []byte {
+	size := int64(len(m.data))
+	for i := offset / ChunkSize; i*ChunkSize < min(offset+length, size); i++ {
+		if !m.populated[i].Load() && m.populate(m.data[i*ChunkSize:min((i+1)*ChunkSize, size)]) == nil {
+			m.populated[i].Store(true)
+		}
+	}
+	return m.Part(offset, length)
+}
+
+// Retain adds a reference. The caller must have one.
+func (m *Mapping) Retain() { m.refs.Add(1) }
+
+// Release drops a reference. Parts must not be used without one.
+func (m *Mapping) Release() {
+	switch left := m.refs.Add(-1); {
+	case left == 0:
+		m.unmap()
+	case left < 0:
+		panic("BUG: a mapping was released too often")
+	}
+}
+
+// ErrFault says that a page of a mapping could not be read.
+var ErrFault = errors.New("cannot read a mapped file")
+
+// Guard calls access, and returns ErrFault if it faults.
+func Guard(access func()) (err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		p := recover()
+		if fault, ok := p.(interface{ Addr() uintptr }); ok {
+			err = fmt.Errorf("%w: fault at address %#x", ErrFault, fault.Addr())
+		} else if p != nil {
+			panic(p)
+		}
+	}()
+	access()
+	return nil
+}

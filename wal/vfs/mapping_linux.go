@@ -1,0 +1,118 @@
+//go:build linux && !portable
+
+package vfs
+
+import (
+	"cmp"
+	"errors"
+	"os"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// region is the address range of a mapping, and its file.
+type region struct {
+	from, to      uintptr
+	device, inode uint64
+}
+
+// regions has the mappings of the process, whose address space all its nodes share.
+var regions struct {
+	sync.Mutex                          // for writers
+	all        atomic.Pointer[[]region] // by address; immutable
+}
+
+func mappedRegions() []region {
+	if all := regions.all.Load(); all != nil {
+		return *all
+	}
+	return nil
+}
+
+func changeRegions(change func([]region) []region) {
+	regions.Lock()
+	defer regions.Unlock()
+	all := change(slices.Clone(mappedRegions()))
+	slices.SortFunc(all, func(a, b region) int { return cmp.Compare(a.from, b.from) })
+	regions.all.Store(&all)
+}
+
+func address(b []byte) uintptr { return uintptr(unsafe.Pointer(unsafe.SliceData(b))) }
+
+// IsMapped reports whether b is a part of a Mapping of the real disk. Unlike other memory, its pages do not change when
+// the caller is done with them, so a socket may keep them.
+func IsMapped(b []byte) bool {
+	all, at := mappedRegions(), address(b)
+	i, _ := slices.BinarySearchFunc(all, at+1, func(r region, at uintptr) int { return cmp.Compare(r.to, at) })
+	return len(b) > 0 && i < len(all) && all[i].from <= at
+}
+
+// tracksPages reports whether the file system drops exactly those clean pages that nobody has, when asked to.
+func (o *osFile) tracksPages() bool {
+	var st unix.Statfs_t
+	return unix.Fstatfs(int(o.f.Fd()), &st) == nil && (st.Type == unix.EXT4_SUPER_MAGIC || st.Type == unix.XFS_SUPER_MAGIC)
+}
+
+// cachedPages counts with cachestat (Linux 6.5). A length of 0 means the whole file.
+func cachedPages(f *os.File, off, n int64) (int64, error) {
+	var st unix.Cachestat_t
+	err := unix.Cachestat(uint(f.Fd()), &unix.CachestatRange{Off: uint64(off), Len: uint64(n)}, &st, 0)
+	return int64(st.Cache), err
+}
+
+func (o *osFile) cached(offset, length int64) bool {
+	pages, err := cachedPages(o.f, offset, length)
+	if have := pages * int64(os.Getpagesize()); err != nil || have >= length {
+		return err == nil
+	} else if size, err := o.Size(); err == nil {
+		return size > offset && have >= size-offset
+	}
+	return false
+}
+
+func (o *osFile) mapAll(unmapped func()) (*Mapping, error) {
+	var st unix.Stat_t
+	if !o.tracksPages() || unix.Fstat(int(o.f.Fd()), &st) != nil {
+		return nil, errors.ErrUnsupported
+	}
+	data, err := unix.Mmap(int(o.f.Fd()), 0, int(st.Size), unix.PROT_READ, unix.MAP_SHARED)
+	if err != nil {
+		return nil, err
+	}
+	r := region{address(data), address(data) + uintptr(len(data)), st.Dev, st.Ino}
+	changeRegions(func(all []region) []region { return append(all, r) })
+	unmap := sync.OnceFunc(func() {
+		changeRegions(func(all []region) []region { return slices.DeleteFunc(all, func(x region) bool { return x == r }) })
+		_ = unix.Munmap(data) // it fails only for a wrong address
+		unmapped()
+	})
+	m := newMapping(data, func(part []byte) error { return unix.Madvise(part, unix.MADV_POPULATE_READ) }, unmap)
+	runtime.AddCleanup(m, func(unmap func()) { unmap() }, unmap) // a reply that nobody receives is never freed
+	return m, nil
+}
+
+func (o *osFile) inUse() bool {
+	var st unix.Stat_t
+	if _, err := cachedPages(o.f, 0, 0); err != nil || !o.tracksPages() {
+		return false // then no part of it is ever mappable
+	}
+	if unix.Fstat(int(o.f.Fd()), &st) != nil {
+		return true
+	}
+	if slices.ContainsFunc(mappedRegions(), func(r region) bool { return r.device == st.Dev && r.inode == st.Ino }) {
+		return true
+	}
+	const tries = 3 // other readers fill the cache meanwhile
+	for range tries {
+		dontNeed(o.f, 0, 0)
+		if pages, err := cachedPages(o.f, 0, 0); err == nil && pages == 0 {
+			return false
+		}
+	}
+	return true
+}
