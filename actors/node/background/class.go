@@ -23,7 +23,7 @@ const (
 	Send       // request bodies for the object store
 	ReadBack   // downloads that verify or copy tiered objects
 	Download   // of restore points
-	ColdRead   // old data for consumers, from the disk or the cache of tiered data
+	ColdRead   // old data for consumers, from the disk
 	RemoteRead // downloads for consumers of tiered data
 	ZeroFill   // of the log's next file
 	classes
@@ -38,6 +38,8 @@ const (
 	bulkRate = 32 << 20
 	// copyRate moves a terabyte in five hours.
 	copyRate = 64 << 20
+	// remoteRate is the floor of consumers of tiered data, who need no disk and about half a core for it.
+	remoteRate = 256 << 20
 	// cleanRate applies unless log.cleaner.io.max.bytes.per.second is set.
 	cleanRate = 32 << 20
 	// Uploads run at up to uploadRate, or fast enough to gain on producers and to finish what waits in uploadSeconds.
@@ -61,6 +63,7 @@ type policy struct {
 	burst          int   // while nobody commits
 	vital          bool
 	fetch          bool // a request waits during the pause
+	diskless       bool // so its floor is no measure for vital work
 }
 
 // policy returns the bounds of a class. Work that has to keep up with producers has a floor above logRate.
@@ -90,8 +93,10 @@ func (c Class) policy(in Conditions, logRate int64) policy {
 		return policy{floor: bulkRate + 2*logRate + in.UploadLag/uploadSeconds, ceiling: unlimited}
 	case ZeroFill:
 		return policy{floor: minRate + 2*logRate, ceiling: unlimited}
-	case ColdRead, RemoteRead:
+	case ColdRead:
 		return policy{floor: bulkRate + 4*logRate, ceiling: unlimited, fetch: true}
+	case RemoteRead:
+		return policy{floor: remoteRate + 4*logRate, ceiling: unlimited, fetch: true, diskless: true}
 	}
 	panic("BUG: unknown class of background work")
 }

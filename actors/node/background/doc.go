@@ -9,7 +9,8 @@
 //
 //  1. No class exceeds its ceiling, apart from a burst. While nobody commits, nothing else slows it.
 //  2. No class falls below its floor, apart from a short pause every few seconds that measures the baseline.
-//  3. A vital class, which restores redundancy or frees space, has at least the floor of every other active class.
+//  3. A vital class, which restores redundancy or frees space, has at least the floor of every other active class
+//     that uses the disk.
 //  4. The scheduler has no clock, timer or goroutine: its answers depend only on the calls so far.
 //
 // # Where to change what

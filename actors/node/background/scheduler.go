@@ -64,7 +64,10 @@ func (s *Scheduler) Charge(now time.Duration, c Class, n int, in Conditions) tim
 	p := c.policy(in, f.logRate)
 	rate := s.rate(now, p, in.Rounds)
 	if n > 0 {
-		a.floor, a.activeUntil, f.workedUntil = min(p.floor, p.ceiling), now+idleAfter, now+settle
+		a.activeUntil, f.workedUntil = now+idleAfter, now+settle
+		if !p.diskless {
+			a.floor = min(p.floor, p.ceiling)
+		}
 	}
 	if now < f.busyUntil || p.burst == 0 {
 		// Enough that neither the time of the work nor a late timer lowers the rate.

@@ -77,10 +77,12 @@ func TestNothingStarves(t *testing.T) {
 	m.expect("scrubbing", 3.5, 5, Scrub)
 	m.expect("a replay", 28, 33, ColdRead)
 	m.expect("a copy beside a replay", 28, 33, CopyIn, ColdRead)
+	m.expect("a replay of tiered data", 225, 257, RemoteRead)
+	m.expect("a copy beside that", 3.5, 5, CopyIn, RemoteRead)
 	m.in.Config.CleanerRate = 160 << 20
 	m.expect("compaction with a high limit", 8.5, 11, Compaction)
 	m.logged = 40 << 20 / 100
-	for _, c := range []Class{Upload, Backup, Restore, Send, ReadBack, Download, ColdRead, RemoteRead} {
+	for _, c := range []Class{Upload, Backup, Restore, Send, ReadBack, Download, ColdRead} {
 		m.expect("keeping up with producers", 40, 450, c)
 	}
 	m.in.UploadLag = 6000 << 20

@@ -77,7 +77,7 @@ func (r *Reader) Receive(ctx actor.Context) {
 	case *message.AwaitRemote:
 		r.await(ctx, m)
 	case *message.ReadRemote:
-		r.node.SendPaced(ctx, m.ReplyTo, r.read(m), m.MaxBytes)
+		m.Send(ctx, r.read(m)) // only downloads are paced
 	case *message.FindRemoteTimestamp:
 		r.findTimestamp(ctx, m)
 	case *downloaded:
