@@ -12,6 +12,7 @@ import (
 	"chronik/actors/group"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
+	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/restorepoint"
 	"chronik/actors/transaction"
 )
@@ -194,5 +195,47 @@ func TestRestoreTopicPartially(t *testing.T) {
 		l.restartAll()
 		l.expectOffsets(r.As, slices.Delete([]int64{0, 1, 2, 3}, i, i+1)...)
 		flipStoredBit(t, l.c.Objects.At(ObjectStoreURL), o.Key, o.At+65)
+	}
+}
+
+func TestRestoreTopicQuickly(t *testing.T) {
+	l := oldRecords(t)
+	l.recordRetention("31536000000") // a year, which no record has reached
+	delete(l.c.Nodes[0].Settings.Kafka, "log.retention.hours")
+	l.restartAll()
+	l.expectOffsets("t", 0, 1, 2)
+	store := l.c.Objects.At(ObjectStoreURL)
+	o := l.rows(l.idle)[restorepoint.PartitionID{Topic: l.newest().Topics["t"].ID}].Pieces[0]
+	reads := 0
+	l.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+		if op == objectstore.OpGet && key == o.Key {
+			reads++
+		}
+		return nil
+	}
+	r := message.BackupRequest{Op: message.BackupRestoreTopic, Topic: "t", As: "verified"}
+	l.runBackupTask(r)
+	twice := reads
+	r.As, r.Quick = "quick", true
+	if task := l.runBackupTask(r); task.Error != "" || task.Lifted["retention.ms"] == "" || 2*(reads-twice) != twice {
+		t.Errorf("%d downloads instead of %d: %+v", reads-twice, twice, task)
+	}
+	l.expectOffsets("quick", 0, 1, 2)
+
+	flipStoredBit(t, store, o.Key, o.At+65)
+	r.As = "corrupt"
+	if task := l.runBackupTask(r); !strings.Contains(task.Error, o.Key) {
+		t.Errorf("%+v", task)
+	}
+	flipStoredBit(t, store, o.Key, o.At+65)
+	l.c.RunFor(20 * time.Second)
+	l.expectOffsets("corrupt", 0, 1, 2)
+
+	if err := store.Delete(t.Context(), o.Key); err != nil {
+		t.Fatal(err)
+	}
+	r.As = "missing"
+	if task := l.runBackupTask(r); !strings.Contains(task.Error, o.Key) || l.newest().Topics[r.As] != nil {
+		t.Errorf("%+v", task)
 	}
 }

@@ -30,7 +30,7 @@ type BackupRequest struct {
 	Point string   `json:"Point,omitempty"`
 	Task  uint64   `json:"Task,omitempty"`
 	Full  bool     `json:"Full,omitempty"`  // create: reuse nothing of earlier points
-	Quick bool     `json:"Quick,omitempty"` // verify: do not read records
+	Quick bool     `json:"Quick,omitempty"` // verify, restore-topic: check only that the objects with records exist
 
 	// For restore-topic: the topic's name in the point, that of its copy, and the latest time of the point.
 	Topic string    `json:"Topic,omitempty"`

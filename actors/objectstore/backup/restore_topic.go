@@ -53,7 +53,7 @@ func (c *coordinatorState) restoreTopic(t *task, r *message.BackupRequest) {
 		return
 	}
 	x := &topicRestore{c: c, task: t, request: restorepoint.TopicRequest{Name: r.Topic, As: r.As, At: r.At,
-		Point: r.Point, Configs: r.Configs, Partial: r.Partial,
+		Point: r.Point, Configs: r.Configs, Partial: r.Partial, Quick: r.Quick,
 		Progress: func(done, total int64) { t.done.Store(done); t.total.Store(total) }}}
 	t.Phase, t.cancel = "verifying", func() { x.canceled = true }
 	c.restores.choosing++
@@ -134,12 +134,14 @@ func (x *topicRestore) watch(id kafka.TopicID) {
 		}
 	}
 	x.request.Progress(int64(led), int64(len(topic.Partitions)))
-	switch {
+	switch downloads := x.c.node.Health.Downloads.Load(); {
 	case led == len(topic.Partitions):
 		if cfg, _ := config.EffectiveTopic(topic.Configs, x.c.node.Config()); cfg.Tier.Enabled {
 			x.task.Phase = PhaseInheriting
 		}
 		x.task.finish(nil)
+	case x.request.Quick && downloads != nil && downloads.Failed:
+		x.task.finish(fmt.Errorf("a download has failed (%s); see `cluster doctor`", downloads.Progress))
 	case x.canceled:
 		x.task.finish(errUnwatched)
 	default:

@@ -15,6 +15,8 @@ import (
 	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
+	"chronik/protocol/kafka"
+	"chronik/wal/remote"
 )
 
 // ErrNoTopic means that no restore point that was asked for has the topic.
@@ -46,7 +48,10 @@ func PlanTopic(ctx context.Context, objects *objectstore.Client, r *restorepoint
 		done, size.oldest = done+int64(h.Size), min(size.oldest, int64(h.MaxTimestamp))
 		r.Progress(done, size.local)
 	}}
-	if err == nil {
+	if err == nil && r.Quick && !r.Partial {
+		size.oldest = 0 // unknown, so any limit on age may have passed
+		err = checkSizes(ctx, open, t, rows)
+	} else if err == nil {
 		err = s.topic(ctx, t, rows)
 	}
 	if salvageable(err) {
@@ -72,6 +77,17 @@ func PlanTopic(ctx context.Context, objects *objectstore.Client, r *restorepoint
 	seed.Gaps = s.gaps
 	return &restorepoint.TopicPlan{Point: m, Lifted: lifted, Missing: s.missing, Create: &message.CreateTopic{Name: r.As, Seed: seed,
 		Partitions: t.Partitions, Configs: configs, ReplicationFactor: int16(min(int(t.ReplicationFactor), r.Nodes))}}, err
+}
+
+// checkSizes returns an error if an object with pieces of a topic is missing or too short.
+func checkSizes(ctx context.Context, open opener, t *restorepoint.Topic, rows storedRows) error {
+	var pieces []remote.Object
+	for i := range kafka.PartitionIndex(t.Partitions) {
+		if row := rows[restorepoint.PartitionID{Topic: t.ID, Index: i}]; row != nil {
+			pieces = append(pieces, row.Pieces...)
+		}
+	}
+	return restorepoint.CheckSizes(ctx, open, pieces)
 }
 
 // extent describes the records of a stored topic.

@@ -21,6 +21,8 @@ type TopicRequest struct {
 	// Configs replace those of the point. Partial restores what is intact, instead of failing.
 	Configs map[string]string
 	Partial bool
+	// Quick checks only that the objects exist, so that the records are not downloaded twice. Partial overrides it.
+	Quick bool
 	// Progress is told how many bytes are verified.
 	Progress func(done, total int64)
 }

@@ -246,6 +246,24 @@ func (x *verification) readRecords(ctx context.Context) error {
 	return nil
 }
 
+// CheckSizes returns an error if the object of one of some pieces is missing or too short.
+func CheckSizes(ctx context.Context, open func(url string) (objectstore.Store, error), pieces []remote.Object) error {
+	x := Verifier{Open: open}.begin("")
+	for _, o := range pieces {
+		x.uses = append(x.uses, use{Object: o})
+	}
+	objects, err := x.statObjects(ctx)
+	if err != nil {
+		return err
+	}
+	for _, u := range x.uses {
+		if err := objects[u.Name()].check(u); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // scans reports whether the records of a use are read.
 func (x *verification) scans(u use) bool {
 	return !x.Quick && (!x.QuickTiered || !strings.HasPrefix(u.Key, objectstore.SegmentsDir))

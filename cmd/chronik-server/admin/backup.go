@@ -57,7 +57,8 @@ func (c *Client) FollowBackupTask(ctx context.Context, t *BackupTask, timeout ti
 }
 
 func (c *Client) pollBackupTask(ctx context.Context, t *BackupTask, timeout time.Duration, progress func()) error {
-	for wait := 5 * time.Millisecond; !t.Finished; wait = min(2*wait, maxBackupPoll) {
+	// The end is noticed at most a thirtieth of the task's time late.
+	for wait := 5 * time.Millisecond; !t.Finished; wait = min(wait+wait/32, maxBackupPoll) {
 		progress()
 		select {
 		case <-ctx.Done():

@@ -120,11 +120,11 @@ func downloadRate(t *testing.T, store objectstore.Store) float64 {
 	})
 }
 
-// uploadRate returns the MB/s at which segments are uploaded without a broker.
-func uploadRate(t *testing.T, store objectstore.Store, total int64) float64 {
-	const size = 8 << 20
-	return parallelRate(t, int(total/size)+1, size, func(i int, buffer []byte) (int64, error) {
-		return size, store.Put(t.Context(), path.Join(objectstore.SegmentsDir, fmt.Sprint(i)), size, bytes.NewReader(buffer))
+// uploadRate returns the MB/s at which segments of a size are uploaded without a broker.
+func uploadRate(t *testing.T, store objectstore.Store, total, size int64) float64 {
+	data, job := make([]byte, size), objectstore.AsJob(t.Context())
+	return parallelRate(t, int(total/size)+1, 0, func(i int, _ []byte) (int64, error) {
+		return size, store.Put(job, path.Join(objectstore.SegmentsDir, fmt.Sprint(i)), size, bytes.NewReader(data))
 	})
 }
 
@@ -184,15 +184,22 @@ func backupRateRow() experiment {
 		settleDisk(r.t, r.run.dir)
 		measure("Verify", "backup", "verify")
 		measure("Restore", "backup", "restore-topic", benchTopic, "--as", "restored")
+		settleDisk(r.t, r.run.dir)
+		measure("Restore with --quick", "backup", "restore-topic", benchTopic, "--as", "quick", "--quick")
 		store := s3.Open(r.t, s3.URL("alone"))
-		r.record("upload", uploadRate(r.t, store, size))
+		r.record("upload", uploadRate(r.t, store, size, 8<<20))
 		r.record("download", downloadRate(r.t, store))
+		settleDisk(r.t, r.run.dir)
+		r.record("multipart", uploadRate(r.t, s3.Open(r.t, s3.URL("multipart")), size, 64<<20))
 	}}
+	multipart := turn.againstStore("Backup", "multipart")
+	multipart.baselineName = "multipart uploads alone"
 	return experiment{name: "backup-rate", turns: []benchTurn{turn},
 		method: "50 ms are added to each request. The whole of `backup create`, `verify` and `restore-topic` is timed, " +
-			"for 0.5 GB in 16 partitions of an idle node. The store alone gets 16 parallel uploads of 8 MiB or reads of 4 MiB.",
-		lines: []benchLine{turn.againstStore("Backup", "upload"), turn.againstStore("Verify", "download"),
-			turn.againstStore("Restore", "download")}}
+			"for 0.5 GB in 16 partitions of an idle node. The store alone gets 16 parallel uploads of 8 MiB or reads of 4 MiB. " +
+			"Its multipart uploads have 64 MiB, like the objects of a backup.",
+		lines: []benchLine{turn.againstStore("Backup", "upload"), multipart, turn.againstStore("Verify", "download"),
+			turn.againstStore("Restore", "download"), turn.againstStore("Restore with --quick", "download")}}
 }
 
 func manyReadersRow() experiment {

@@ -28,6 +28,7 @@ func restoreTopicCommand() command.Command {
 				Completing((*admin.Client).BackupIDs),
 			command.Repeated("config", "KEY=VALUE", "set a config of the new topic"),
 			command.Bool("partial", "restore what is intact, and list what is missing"),
+			command.Bool("quick", "skip the download that verifies all records first; corrupt ones then stop the restore"),
 		},
 	}
 }
@@ -37,7 +38,10 @@ func restoreTopic(r *command.Run) (err error) {
 	if request.As == "" {
 		return term.Usage("name the new topic with --as; it may be the old name if that topic was deleted")
 	}
-	request.Partial = r.CLI.Bool("partial")
+	request.Partial, request.Quick = r.CLI.Bool("partial"), r.CLI.Bool("quick")
+	if request.Partial && request.Quick {
+		return term.Usage("--partial must read all records first; remove --quick")
+	}
 	if request.Configs, err = command.ParsePairs(r.Values("config")); err != nil {
 		return err
 	}
