@@ -203,7 +203,7 @@ func TestRestoreTopicQuickly(t *testing.T) {
 	l.recordRetention("31536000000") // a year, which no record has reached
 	delete(l.c.Nodes[0].Settings.Kafka, "log.retention.hours")
 	l.restartAll()
-	l.expectOffsets("t", 0, 1, 2)
+	l.expectOffsets("t")
 	store := l.c.Objects.At(ObjectStoreURL)
 	o := l.rows(l.idle)[restorepoint.PartitionID{Topic: l.newest().Topics["t"].ID}].Pieces[0]
 	reads := 0
