@@ -13,6 +13,7 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/backup"
 	"chronik/actors/objectstore/restorepoint"
 	"chronik/actors/transaction"
 )
@@ -224,10 +225,15 @@ func TestRestoreTopicQuickly(t *testing.T) {
 
 	flipStoredBit(t, store, o.Key, o.At+65)
 	r.As = "corrupt"
-	if task := l.runBackupTask(r); !strings.Contains(task.Error, o.Key) {
+	if task := l.runBackupTask(r); !strings.Contains(task.Error, o.Key) || task.Phase != backup.PhaseStopped {
 		t.Errorf("%+v", task)
 	}
+	l.c.RunFor(10 * time.Second) // until its retries are rare
 	flipStoredBit(t, store, o.Key, o.At+65)
+	r.As = "intact"
+	if task := l.runBackupTask(r); task.Error != "" {
+		t.Errorf("beside a stopped restore: %+v", task)
+	}
 	l.c.RunFor(20 * time.Second)
 	l.expectOffsets("corrupt", 0, 1, 2)
 

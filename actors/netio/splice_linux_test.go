@@ -5,6 +5,7 @@ package netio
 import (
 	"bytes"
 	"math/rand/v2"
+	"net"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -77,6 +78,11 @@ func TestMappedPartsArrive(t *testing.T) {
 
 func TestMappedPartsAreNotCopied(t *testing.T) {
 	f, mapped := mappedFile(t)
+	p := takePipe()
+	if p == nil || p.fill(&net.Buffers{mapped[:1]}) == 0 {
+		t.Skip("this system does not allow splicing")
+	}
+	p.close()
 	near, far := connectAs(t, "pipes")
 	sent := make(chan struct{})
 	near.Send([][]byte{mapped[:4096]}, func() { close(sent) })

@@ -6,7 +6,7 @@
 //   - The readers receive ReadCold and FindTimestamp and reply ColdRead and TimestampFound. ColdRead also
 //     names the aborted transactions that the plan's .txn files (ColdRange.Txns) have for its batches. Data
 //     that does not verify is an error, never a result. Batches are verified in a buffer of their own, or in a
-//     mapping whose pages do not change. Each reader has a prefetcher, which fills the page cache.
+//     mapping (invariant 15 of package segment). Each reader has a prefetcher, which fills the page cache.
 //
 //   - The cleaner receives CleanSegments and compacts one log at a time, in small pieces, at most
 //     log.cleaner.io.max.bytes.per.second. The writer puts the result into force (ReplaceSegments), and the

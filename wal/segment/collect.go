@@ -33,7 +33,8 @@ type collector struct {
 	usage   Usage
 
 	erasure    *erasure
-	unerasable map[uint64]bool // files that only a drain can purge
+	unerasable map[uint64]bool          // files that only a drain can purge
+	inUse      map[uint64]time.Duration // those of them that responses were using, and when to try again
 	holders    holders
 }
 
@@ -41,6 +42,7 @@ const (
 	readsEnd     = time.Second
 	retryDamaged = 10 * time.Minute
 	retryFull    = 10 * time.Second
+	retryInUse   = 10 * time.Second
 )
 
 // Usage describes the kept files, in bytes, as of the last plan.
@@ -83,15 +85,15 @@ func (s *Segments) Collect(now time.Duration) (Work, error) {
 		return s.drainOn(now)
 	}
 	if c.erasure == nil {
+		for _, gen := range expired(c.inUse, now) {
+			delete(c.unerasable, gen)
+		}
 		c.erasure = s.nextErasure()
 	}
 	if c.erasure == nil {
 		return NoWork, nil
 	}
-	if !c.erasure.scanOnly {
-		s.purge.advanced = now
-	}
-	return SomeWork, s.eraseOn()
+	return SomeWork, s.eraseOn(now)
 }
 
 // keptFile is what a plan knows of a file.

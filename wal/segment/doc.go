@@ -63,8 +63,9 @@
 //  14. The dead bytes in kept files are bounded by a fixed amount plus a share of all segments' bytes (collect.go), and
 //     no file keeps deleted records for long (purge.go, erase.go).
 //
-//  15. A batch that was returned in a mapping never changes, not even in a socket's queue: a kept file whose pages are
-//     in use is drained instead of erased, and deleted at once instead of in pieces (mappings.go).
+//  15. Nothing changes a batch that was returned in a mapping, not even in a socket's queue: a kept file whose pages are
+//     in use is drained instead of erased, and deleted at once instead of in pieces (mappings.go). Until a socket has
+//     them, the kernel may reclaim those pages; what it then reads again is not verified again.
 //
 // # Where to change what
 //

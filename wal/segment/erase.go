@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sort"
+	"time"
 
 	"chronik/protocol/batch"
 	"chronik/wal"
@@ -58,8 +59,9 @@ func (s *Segments) nextDue(urgent bool) *erasure {
 	return nil
 }
 
-// eraseOn does a step of the erasure. A file that cannot be erased in place is left to a drain.
-func (s *Segments) eraseOn() error {
+// eraseOn does a step of the erasure. A file that cannot be erased in place is left to a drain. That may be
+// impossible, so one that is only in use is also tried again.
+func (s *Segments) eraseOn(now time.Duration) error {
 	c, e := &s.collector, s.collector.erasure
 	defer func() {
 		if c.erasure == nil {
@@ -67,7 +69,11 @@ func (s *Segments) eraseOn() error {
 		}
 	}()
 	var fatal *wal.FatalError
-	switch err := s.eraseStep(e); {
+	err := s.eraseStep(e)
+	if !e.scanOnly && !e.inUse {
+		s.purge.advanced = now
+	}
+	switch {
 	case errors.As(err, &fatal):
 		return err
 	case err == nil && e.pos > 0:
@@ -83,6 +89,9 @@ func (s *Segments) eraseOn() error {
 		s.purge.erased(e.file.Gen)
 	case err != nil:
 		c.unerasable[e.file.Gen], c.changed = true, true
+		if e.inUse {
+			c.inUse[e.file.Gen] = now + retryInUse
+		}
 	default:
 		s.purge.erased(e.file.Gen)
 		if len(s.unknown) > 0 {

@@ -70,6 +70,31 @@ func TestMappedBatchSurvivesErasure(t *testing.T) {
 	}
 }
 
+// A corrupt manifest forbids draining its group's files.
+func TestErasureResumesAfterMappedRead(t *testing.T) {
+	t.Parallel()
+	disk := vfs.NewMem()
+	n := withLargePersonal(t, disk)
+	_, err := n.segs.fold(2)
+	disktest.Must(t, err)
+	delete(n.feeds, 2)
+	disk.Flip("data/segments/2/manifest", 20, 1)
+	n.log, _, err = wal.Open(disk, "data/wal", n.log.Sharing().Options)
+	disktest.Must(t, err)
+	n.segs, err = OpenSegments(disk, "data/segments", n.log.Sharing())
+	disktest.Must(t, err)
+	n.segs.Share()
+	_, release := n.mustMap(t, 3)
+	disktest.Must(t, n.delete(3))
+	if n.wait(t, 3700); !n.segs.Status(n.now).ErasureStalled {
+		t.Error("an erasure that has waited for an hour is not reported")
+	}
+	release()
+	if n.wait(t, 15); len(withRecord(t, disk)) > 0 {
+		t.Errorf("the record is still in %v", withRecord(t, disk))
+	}
+}
+
 func TestFileIsNotMappedWhileItIsErased(t *testing.T) {
 	t.Parallel()
 	n := withLargePersonal(t, vfs.NewMem())
@@ -81,7 +106,7 @@ func TestFileIsNotMappedWhileItIsErased(t *testing.T) {
 	f, err := first.Open(n.fs)
 	disktest.Must(t, errors.Join(err, f.Truncate(100<<10)))
 	for n.segs.collector.erasure != nil {
-		disktest.Must(t, n.segs.eraseOn())
+		disktest.Must(t, n.segs.eraseOn(n.now))
 		batches, release, err := n.readMapped(3, plenty)
 		if erasing := n.segs.collector.erasure != nil; err != nil || len(batches) != 1 || erasing == (release != nil) {
 			t.Fatalf("erasing: %v, mapped: %v, %v", erasing, release != nil, err)

@@ -31,7 +31,7 @@ func openSegmentsWith(fsys vfs.FS, dir string, log *wal.Sharing, reindex func(*S
 	s := &Segments{fs: fsys, dir: dir, log: log, catalog: &catalog{}, groups: map[wal.GroupID]*partition{},
 		unknown: map[wal.GroupID]bool{}, Damaged: map[wal.GroupID][]*wal.CorruptionError{},
 		collector: collector{sizes: map[uint64]int64{}, doomed: map[uint64]time.Duration{}, retry: map[uint64]time.Duration{},
-			unerasable: map[uint64]bool{}}}
+			unerasable: map[uint64]bool{}, inUse: map[uint64]time.Duration{}}}
 	unpromised, err := s.readManifests()
 	if err != nil {
 		return nil, err

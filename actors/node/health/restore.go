@@ -6,6 +6,8 @@ import "chronik/actors/node/health/remedy"
 type Downloads struct {
 	Progress string `json:"progress"`
 	Failed   bool   `json:"failed,omitempty"`
+	// Stopped has the errors that need an operator, by group.
+	Stopped map[uint64]error `json:"-"`
 }
 
 // InheritFailure is why the leader of a restored partition could not copy a tiered object. It is immutable.

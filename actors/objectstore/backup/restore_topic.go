@@ -27,6 +27,9 @@ const (
 // PhaseInheriting ends the restore of a tiered topic, whose history is copied afterwards.
 const PhaseInheriting = "copying tiered history"
 
+// PhaseStopped ends a quick restore that has met a missing or corrupt object.
+const PhaseStopped = "stopped"
+
 var errUnwatched = errors.New("nobody waits for the command any more")
 
 // topicRestores keeps restore points from being deleted between the moment that one is chosen for a topic, and the
@@ -127,21 +130,25 @@ func (x *topicRestore) watch(id kafka.TopicID) {
 		x.task.finish(errors.New("the new topic was deleted"))
 		return
 	}
-	led := 0
+	led, downloads := 0, x.c.node.Health.Downloads.Load()
+	var stopped error
 	for _, p := range topic.Partitions {
 		if v.Leader(p.Group).Leader != kafka.NoNode {
 			led++
+		} else if downloads != nil && stopped == nil {
+			stopped = downloads.Stopped[uint64(p.Group)]
 		}
 	}
 	x.request.Progress(int64(led), int64(len(topic.Partitions)))
-	switch downloads := x.c.node.Health.Downloads.Load(); {
+	switch {
 	case led == len(topic.Partitions):
 		if cfg, _ := config.EffectiveTopic(topic.Configs, x.c.node.Config()); cfg.Tier.Enabled {
 			x.task.Phase = PhaseInheriting
 		}
 		x.task.finish(nil)
-	case x.request.Quick && downloads != nil && downloads.Failed:
-		x.task.finish(fmt.Errorf("a download has failed (%s); see `cluster doctor`", downloads.Progress))
+	case x.request.Quick && stopped != nil:
+		x.task.Phase = PhaseStopped
+		x.task.finish(stopped)
 	case x.canceled:
 		x.task.finish(errUnwatched)
 	default:

@@ -97,6 +97,7 @@ func (p *Progress) publish(node *actors.Node, tasks map[wal.GroupID]*task) {
 	}
 	s, done := &status{replicas: len(tasks)}, p.doneBytes
 	var problem *task
+	stopped := map[uint64]error{}
 	for _, g := range sortedGroups(tasks) {
 		t := tasks[g]
 		if t.log != nil {
@@ -105,6 +106,9 @@ func (p *Progress) publish(node *actors.Node, tasks map[wal.GroupID]*task) {
 		if t.err != nil {
 			if s.failed++; problem == nil || objectstore.Retriable(problem.err) {
 				problem = t
+			}
+			if !objectstore.Retriable(t.err) {
+				stopped[uint64(g)] = t.err
 			}
 		}
 	}
@@ -120,8 +124,7 @@ func (p *Progress) publish(node *actors.Node, tasks map[wal.GroupID]*task) {
 	} else {
 		node.Health.Conditions.Clear(health.RestoreIncomplete, health.DownloadSubject)
 	}
-	node.Health.Downloads.Store(
-		&health.Downloads{Progress: s.text, Failed: problem != nil && !objectstore.Retriable(problem.err)})
+	node.Health.Downloads.Store(&health.Downloads{Progress: s.text, Failed: len(stopped) > 0, Stopped: stopped})
 	if p.logged == 0 || now-p.logged >= logEvery {
 		node.Env.Log.Info("restoring", "progress", s.text)
 		p.logged, p.errors = now, 0

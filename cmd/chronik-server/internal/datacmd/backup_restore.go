@@ -28,7 +28,7 @@ func restoreTopicCommand() command.Command {
 				Completing((*admin.Client).BackupIDs),
 			command.Repeated("config", "KEY=VALUE", "set a config of the new topic"),
 			command.Bool("partial", "restore what is intact, and list what is missing"),
-			command.Bool("quick", "skip the download that verifies all records first; corrupt ones then stop the restore"),
+			command.Bool("quick", "do not verify all records first; a corrupt one then keeps its partition offline"),
 		},
 	}
 }
@@ -63,6 +63,9 @@ func restoreTopic(r *command.Run) (err error) {
 		return verifyProgress(t.Done, t.Total)
 	})
 	switch {
+	case err != nil && t != nil && t.Phase == backup.PhaseStopped:
+		return fmt.Errorf("%w; topic %s is incomplete: put the object back, or delete the topic and restore it "+
+			"with --partial or --at", err, request.As)
 	case err != nil && created:
 		return fmt.Errorf("%w; topic %s was created, and the cluster continues to restore it", err, request.As)
 	case err != nil:
