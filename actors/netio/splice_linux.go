@@ -25,6 +25,8 @@ const (
 	pipeSize = 1 << 20
 	// maxPipes uses half of the 64 MiB after which all of a user's new pipes get two pages only.
 	maxPipes = 32
+	// descriptorsPerPipe leaves nearly all descriptors to connections.
+	descriptorsPerPipe = 128
 	// maxVector is how many parts a system call accepts.
 	maxVector = 1024
 )
@@ -47,7 +49,8 @@ func takePipe() *pipe {
 		return p
 	}
 	var fds [2]int
-	if openPipes.Add(1) > maxPipes || unix.Pipe2(fds[:], unix.O_CLOEXEC|unix.O_NONBLOCK) != nil {
+	limit, spare := vfs.DescriptorLimit()
+	if int(openPipes.Add(1)) > min(maxPipes, limit/descriptorsPerPipe) || unix.Pipe2(fds[:], unix.O_CLOEXEC|unix.O_NONBLOCK) != nil {
 		openPipes.Add(-1)
 		return nil
 	}
@@ -55,7 +58,6 @@ func takePipe() *pipe {
 		_, _ = unix.Close(fds[0]), unix.Close(fds[1])
 		openPipes.Add(-1)
 	})}
-	limit, spare := vfs.DescriptorLimit()
 	_, small := unix.FcntlInt(uintptr(p.w), unix.F_SETPIPE_SZ, pipeSize)
 	_, forbidden := unix.Splice(p.r, nil, p.w, nil, 0, 0) // ask now: what is in the pipe has no other way out
 	if small != nil || forbidden != nil || p.w >= limit-spare {

@@ -1,8 +1,6 @@
 package segment
 
 import (
-	"errors"
-	"io/fs"
 	"path"
 	"slices"
 	"time"
@@ -268,7 +266,7 @@ func (s *Segments) deleteKept(gens []uint64, atOnce bool) error {
 		delete(s.collector.holders.scanned, gen)
 		if !atOnce && leave(s.fs, name, s.dir, path.Base(name)) {
 			s.left = true
-		} else if err := s.fs.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		} else if err := remove(s.fs, name); err != nil {
 			return err
 		}
 	}

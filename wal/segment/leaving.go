@@ -137,13 +137,31 @@ func (l *Leaving) free(whole bool) (freed int64, err error) {
 		return leavingPiece, nil
 	}
 	l.files, l.size = l.files[1:], 0
-	if err = l.fs.Remove(name); errors.Is(err, fs.ErrNotExist) {
-		err = nil
-	}
-	if err != nil {
+	if err = remove(l.fs, name); err != nil {
 		l.stuck[name] = true
 	}
 	return max(size, leastLeaving), err
+}
+
+// remove deletes a file, if it exists. A stalled response would keep the blocks of a kept file that it has mapped, so
+// that is also emptied: pages that a socket has stay as they are, and the others fail its connection.
+func remove(fsys vfs.FS, name string) error {
+	var mapped vfs.File
+	if links, err := fsys.Links(name); wal.IsKept(name) && err == nil && links == 1 {
+		if f, err := fsys.Open(name); err == nil {
+			defer func() { _ = f.Close() }()
+			if vfs.InUse(f) {
+				mapped = f
+			}
+		}
+	}
+	if err := fsys.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if mapped != nil {
+		_ = mapped.Truncate(0) // otherwise its blocks go with the response
+	}
+	return nil
 }
 
 // shorten truncates a file, unless it has another hard link, such as a backup, or a response has its pages.

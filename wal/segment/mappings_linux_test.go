@@ -49,6 +49,9 @@ func TestQueuedPagesSurviveErasure(t *testing.T) {
 	if _, err := io.ReadFull(r, got); err != nil || !bytes.Equal(got, want) {
 		t.Errorf("the queued batch has changed: %v", err)
 	}
+	if size, err := f.Size(); size > 0 || err != nil {
+		t.Errorf("the deleted file still has %d bytes: %v", size, err)
+	}
 	names, err := filepath.Glob("data/wal/*")
 	disktest.Must(t, err)
 	for _, name := range names {

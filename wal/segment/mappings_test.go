@@ -114,7 +114,7 @@ func TestFileIsNotMappedWhileItIsErased(t *testing.T) {
 	}
 }
 
-func TestMappedFileIsNotCut(t *testing.T) {
+func TestMappedFileIsEmptiedAtOnce(t *testing.T) {
 	t.Parallel()
 	n, disk := mustStart(t, 0)
 	dir := path.Join("data/segments", goneName)
@@ -127,7 +127,7 @@ func TestMappedFileIsNotCut(t *testing.T) {
 	leaving := n.segs.Leaving()
 	leaving.Look()
 	more, err := leaving.Free(false)
-	if size, _ := f.Size(); more || err != nil || size != 3*leavingPiece {
+	if size, _ := f.Size(); more || err != nil || size != 0 {
 		t.Errorf("more: %v, %d bytes are left, %v", more, size, err)
 	}
 }
