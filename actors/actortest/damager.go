@@ -140,6 +140,9 @@ func (d *Damager) mayLoseLog() bool {
 	return d.n.alive && (d.alone && len(d.back) == 0 || !d.alone && (&Wiper{w: d.w}).Redundant() == "")
 }
 
+// logHeader is the size of the header of a file of the log.
+const logHeader = 4096
+
 // log crashes the node, flips a bit in the synced part of its log, and starts it, which the node must
 // refuse.
 func (d *Damager) log() {
@@ -154,10 +157,11 @@ func (d *Damager) log() {
 		return
 	}
 	before := len(report.Problems)
+	ends := map[string]int64{}
 	var used []string // the newest too: the witness says how much of it was synced
 	for _, f := range report.Files {
 		if f.Generation > 0 {
-			used = append(used, f.Name)
+			used, ends[f.Name] = append(used, f.Name), logHeader+f.Bytes
 		}
 	}
 	within := int64(math.MaxInt64)
@@ -168,8 +172,9 @@ func (d *Damager) log() {
 	if f != nil {
 		report, err = verify.Verify(n.Disk.Stable(), "data", nil)
 	}
-	// The bit is beyond the end of what was written, where nobody reads.
-	if f == nil || err != nil || len(report.Problems) == before {
+	// The bit is beyond the end of what was written, where nobody reads. Or it is in a round that a start has written
+	// again to the next file, so that it corrupts only a segment that refers to it.
+	if f == nil || err != nil || len(report.Problems) == before || f.off >= ends[f.name] {
 		if f != nil {
 			n.Disk.Flip(f.name, f.off, f.bits)
 		}
