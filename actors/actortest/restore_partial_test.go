@@ -16,6 +16,7 @@ import (
 	"chronik/actors/objectstore/backup"
 	"chronik/actors/objectstore/restorepoint"
 	"chronik/actors/transaction"
+	"chronik/protocol/kafka"
 )
 
 // restoreCorruptState flips a bit in the offset commits and transaction states of a point with open transactions.
@@ -243,5 +244,27 @@ func TestRestoreTopicQuickly(t *testing.T) {
 	r.As = "missing"
 	if task := l.runBackupTask(r); !strings.Contains(task.Error, o.Key) || l.newest().Topics[r.As] != nil {
 		t.Errorf("%+v", task)
+	}
+}
+
+func TestQuickRestoreFailsOnAnyNode(t *testing.T) {
+	l := &lostCluster{lossClients: newRestoreCluster(t, 1, 3, nil, ObjectStoreURL)}
+	l.restartAll()
+	created := false
+	l.client.CreateTopicWith("t", 1, 1, nil, func() { created = true })
+	l.await("the topic", func() bool { return created })
+	l.send("t", Epoch)
+	o := l.rows(l.takePoint())[restorepoint.PartitionID{Topic: l.newest().Topics["t"].ID}].Pieces[0]
+	flipStoredBit(t, l.c.Objects.At(ObjectStoreURL), o.Key, o.At+65)
+	nodes := map[kafka.NodeID]bool{}
+	for i := range 6 {
+		r := message.BackupRequest{Op: message.BackupRestoreTopic, Topic: "t", As: fmt.Sprint("copy-", i), Quick: true}
+		if task := l.runBackupTask(r); task.Phase != backup.PhaseStopped || !strings.Contains(task.Error, r.As+"-0") {
+			t.Fatalf("%+v", task)
+		}
+		nodes[l.newest().Topics[r.As].Partitions[0].Replicas[0]] = true
+	}
+	if len(nodes) < 2 {
+		t.Errorf("all copies were placed on %v", nodes)
 	}
 }

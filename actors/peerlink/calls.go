@@ -26,7 +26,7 @@ const (
 
 // The calls between nodes. A new one goes here, without a format.
 var (
-	// Health returns what a dedicated controller has to tell `cluster doctor`.
+	// Health returns what a node has to tell `cluster doctor`.
 	Health = add(Call[extension.None, health.Report]{Name: "health", Level: cluster.Level4, Limit: small})
 
 	// Secure has a dedicated controller take a step of `cluster secure`.

@@ -6,8 +6,8 @@ import "chronik/actors/node/health/remedy"
 type Downloads struct {
 	Progress string `json:"progress"`
 	Failed   bool   `json:"failed,omitempty"`
-	// Stopped has the errors that need an operator, by group.
-	Stopped map[uint64]error `json:"-"`
+	// Stopped has an error that needs an operator for each of the first few topics with one, by topic id.
+	Stopped map[string]string `json:"stopped,omitempty"`
 }
 
 // InheritFailure is why the leader of a restored partition could not copy a tiered object. It is immutable.
@@ -26,7 +26,8 @@ const (
 // DownloadFailure returns the RestoreIncomplete condition of downloads that cannot go on.
 func DownloadFailure(problem string) Condition {
 	return Condition{Subject: DownloadSubject, Problem: problem}.Advise("put the object back, restore again with "+
-		"--restore-partial (a topic: --partial), or restore an earlier point with %s", remedy.RestoreTopic.With())
+		"--restore-partial (a topic: delete it, and use --partial), "+
+		"or restore an earlier point with %s", remedy.RestoreTopic.With())
 }
 
 // Condition returns the failure as a RestoreIncomplete condition.

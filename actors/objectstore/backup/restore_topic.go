@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,16 +12,21 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/background"
+	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/restorepoint"
+	"chronik/actors/peerlink"
 	"chronik/protocol/config"
+	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/protocol/must"
+	"chronik/wal"
 )
 
 const (
 	restorePoll    = 50 * time.Millisecond
+	inquireEvery   = time.Second
 	commandTimeout = 20 * time.Second
 )
 
@@ -44,6 +50,8 @@ type topicRestore struct {
 	task     *task
 	request  restorepoint.TopicRequest
 	canceled bool
+	inquired time.Duration // monotonic
+	stopped  string        // why a download cannot go on
 }
 
 func (c *coordinatorState) restoreTopic(t *task, r *message.BackupRequest) {
@@ -130,13 +138,10 @@ func (x *topicRestore) watch(id kafka.TopicID) {
 		x.task.finish(errors.New("the new topic was deleted"))
 		return
 	}
-	led, downloads := 0, x.c.node.Health.Downloads.Load()
-	var stopped error
+	led := 0
 	for _, p := range topic.Partitions {
 		if v.Leader(p.Group).Leader != kafka.NoNode {
 			led++
-		} else if downloads != nil && stopped == nil {
-			stopped = downloads.Stopped[uint64(p.Group)]
 		}
 	}
 	x.request.Progress(int64(led), int64(len(topic.Partitions)))
@@ -146,12 +151,38 @@ func (x *topicRestore) watch(id kafka.TopicID) {
 			x.task.Phase = PhaseInheriting
 		}
 		x.task.finish(nil)
-	case x.request.Quick && stopped != nil:
+	case x.stopped != "":
 		x.task.Phase = PhaseStopped
-		x.task.finish(stopped)
+		x.task.finish(errors.New(x.stopped))
 	case x.canceled:
 		x.task.finish(errUnwatched)
 	default:
+		x.inquire(topic)
 		x.c.box.After(restorePoll, func() { x.watch(id) })
+	}
+}
+
+// inquire asks the topic's nodes whether a quick restore has met an object that nobody has verified before.
+func (x *topicRestore) inquire(topic *cluster.Topic) {
+	c := x.c
+	if !x.request.Quick || c.now()-x.inquired < inquireEvery {
+		return
+	}
+	x.inquired = c.now()
+	note := func(d *health.Downloads) {
+		if d != nil {
+			x.stopped = cmp.Or(x.stopped, d.Stopped[topic.ID.String()])
+		}
+	}
+	note(c.node.Health.Downloads.Load())
+	asked := map[wal.ReplicaID]bool{c.node.Self(): true}
+	for _, p := range topic.Partitions {
+		for _, voter := range p.Voters {
+			if to := voter.Registration(); !asked[to] {
+				asked[to] = true
+				peerlink.Health.Ask(c.box, c.node, to, inquireEvery, extension.None{},
+					func(r health.Report, _ error) { note(r.Downloads) }) // the next round asks again
+			}
+		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
 	"chronik/actors/objectstore"
+	"chronik/protocol/kafka"
 	"chronik/wal"
 )
 
@@ -82,6 +83,9 @@ func (p *Progress) failed(node *actors.Node, t *task) {
 		"partition", t.birth.Name, "point", t.seed.Point, "error", t.err)
 }
 
+// maxStopped bounds health.Downloads.Stopped.
+const maxStopped = 16
+
 func (p *Progress) publish(node *actors.Node, tasks map[wal.GroupID]*task) {
 	if p.total == 0 {
 		return
@@ -97,7 +101,7 @@ func (p *Progress) publish(node *actors.Node, tasks map[wal.GroupID]*task) {
 	}
 	s, done := &status{replicas: len(tasks)}, p.doneBytes
 	var problem *task
-	stopped := map[uint64]error{}
+	stopped := map[string]string{}
 	for _, g := range sortedGroups(tasks) {
 		t := tasks[g]
 		if t.log != nil {
@@ -107,8 +111,8 @@ func (p *Progress) publish(node *actors.Node, tasks map[wal.GroupID]*task) {
 			if s.failed++; problem == nil || objectstore.Retriable(problem.err) {
 				problem = t
 			}
-			if !objectstore.Retriable(t.err) {
-				stopped[uint64(g)] = t.err
+			if !objectstore.Retriable(t.err) && len(stopped) < maxStopped {
+				stopped[kafka.TopicID(t.birth.Topic).String()] = fmt.Sprintf("%s: %v", t.birth.Name, t.err)
 			}
 		}
 	}
