@@ -18,7 +18,7 @@ var replicatedWorkloads = []clientWorkload{
 	{"20,000 keyed records a second", 100, "client --rate 20000 --keys 100000 --record 1024 --consumers 1", 0.65},
 }
 
-// replicatedClientsRow compares three nodes with those of the last release.
+// replicatedClientsRow compares three nodes with those of the last release, and with Apache Kafka.
 func replicatedClientsRow() experiment {
 	e := experiment{name: "replicated-clients", nodes: 3, optional: true,
 		method: "10 s with franz-go and 3 replicas, on 3 nodes that share the disk and the CPUs. Synchronous producers " +
@@ -34,8 +34,9 @@ func replicatedClientsRow() experiment {
 		}}
 		before := turn.on(sideRelease)
 		line := func(figure string) benchLine { return turn.line(figure).against(lastRelease.name, before) }
-		e.turns = append(e.turns, turn, before)
-		e.lines = append(e.lines, line(figureCPUEach).atMost(w.goal), line(figureP50).atMost(1))
+		e.turns = append(e.turns, turn, before, turn.on(sideKafka))
+		e.lines = append(e.lines, line(figureCPUEach).atMost(w.goal), turn.line(figureCPUEach).againstKafka(),
+			line(figureP50).atMost(1))
 		if strings.Contains(w.command, "--producers") {
 			e.lines = append(e.lines, line(figureCount).atLeast(1))
 		}
