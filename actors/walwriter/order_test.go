@@ -2,6 +2,7 @@ package walwriter
 
 import (
 	"testing"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -69,5 +70,30 @@ func TestRoundsAreAcknowledgedInOrder(t *testing.T) {
 	st.Hand(w, second)
 	if d := stage.Sent[message.WriteDone](st); d != nil || !second.landed || len(w.flights) != 2 {
 		t.Errorf("the second round came back before the first, and %+v was sent", d)
+	}
+}
+
+func TestOnlyRecordsSlowBackgroundWork(t *testing.T) {
+	for _, c := range []struct {
+		name      string
+		write     *message.WriteLog
+		contended bool
+	}{
+		{"an election", writeOf(5, 1, 0), false},
+		{"metadata", writeOf(wal.MetaGroup, 1, 200), false},
+		{"records", writeOf(5, 1, 200), true},
+	} {
+		st, w := newWriter(t)
+		st.Hand(w, c.write)
+		st.Hand(w, flushMessage)
+		f := stage.Sent[flight](st)
+		if err := f.round.Write(); err != nil {
+			t.Fatal(err)
+		}
+		st.Passed += time.Second
+		st.Hand(w, f)
+		if got := st.Node.Background.Contended(st.Monotonic()); got != c.contended {
+			t.Errorf("%s: contended is %v", c.name, got)
+		}
 	}
 }

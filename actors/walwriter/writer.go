@@ -10,6 +10,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/message"
 	"chronik/actors/node/metric"
+	"chronik/protocol/batch"
 	"chronik/wal"
 )
 
@@ -316,12 +317,19 @@ func (w *Writer) answer(ctx actor.Context, f *flight, bytes int64) {
 		}
 		f.asked[i] = nil
 	}
+	if slices.ContainsFunc(f.writes, hasRecords) { // elections and metadata must not slow the restore that causes them
+		w.node.Background.Committed(now, took, bytes)
+	}
 	f.asked, f.written = f.asked[:0], 0
 	clear(f.writes)
 	if cap(f.writes) <= keptWrites {
 		w.spare = append(w.spare, f)
 	}
-	w.node.Background.Committed(now, took, bytes)
+}
+
+// hasRecords reports whether a write is large enough to have a partition's batch.
+func hasRecords(w wal.Write) bool {
+	return w.Group != wal.MetaGroup && wal.BytesOf(w.Entries) >= batch.HeaderSize
 }
 
 // back takes the log back after a loan.

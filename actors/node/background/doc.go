@@ -1,7 +1,7 @@
 // Package background is a node's one scheduler for the disk and CPU work that no producer waits for. Work is done in
 // small pieces; after each, its owner calls actors.Node.Pace and pauses for as long as that says.
 //
-// The WAL writer reports each commit. A commit passes through several threads and the disk, so it is slow when either
+// The WAL writer reports each commit of records. A commit passes through several threads and the disk, so it is slow when either
 // is overloaded. While clients commit, one rate applies to each class. It halves when the slowest commit of a
 // period took much longer than it does without background work, and grows otherwise.
 //
