@@ -64,8 +64,8 @@
 //     no file keeps deleted records for long (purge.go, erase.go).
 //
 //  15. Nothing changes a batch that was returned in a mapping, not even in a socket's queue: a kept file whose pages are
-//     in use is drained instead of erased, and deleted at once instead of in pieces (mappings.go). Until a socket has
-//     them, the kernel may reclaim those pages; what it then reads again is not verified again.
+//     in use is drained instead of erased, and emptied at once instead of in pieces (mappings.go). Pages that no socket
+//     has yet then fault. The kernel may also reclaim those; what it reads again is not verified again.
 //
 // # Where to change what
 //

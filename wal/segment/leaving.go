@@ -116,8 +116,8 @@ func (l *Leaving) Behind() bool { return l.kept > mostKeptLeaving }
 const mostKeptLeaving = 8
 
 // Free frees the next piece: a part of a large file, or many small files. With whole, it deletes a large file
-// at once, because room is short. A reader that still has the file open may find it short if it is freed in
-// pieces, but not if it is deleted at once. After an error the files stay until the next start.
+// at once, because room is short. A reader that still has the file open may find it short.
+// After an error the files stay until the next start.
 func (l *Leaving) Free(whole bool) (more bool, err error) {
 	for freed := int64(0); freed < leavingPiece && len(l.files) > 0; {
 		n, failed := l.free(whole)
@@ -147,10 +147,10 @@ func (l *Leaving) free(whole bool) (freed int64, err error) {
 // that is also emptied: pages that a socket has stay as they are, and the others fail its connection.
 func remove(fsys vfs.FS, name string) error {
 	var mapped vfs.File
-	if links, err := fsys.Links(name); wal.IsKept(name) && err == nil && links == 1 {
+	if wal.IsKept(name) {
 		if f, err := fsys.Open(name); err == nil {
 			defer func() { _ = f.Close() }()
-			if vfs.InUse(f) {
+			if vfs.InUse(f) && onlyName(fsys, name) {
 				mapped = f
 			}
 		}
@@ -164,9 +164,15 @@ func remove(fsys vfs.FS, name string) error {
 	return nil
 }
 
+// onlyName reports whether a file is known to have no other hard link.
+func onlyName(fsys vfs.FS, name string) bool {
+	links, err := fsys.Links(name)
+	return err == nil && links == 1
+}
+
 // shorten truncates a file, unless it has another hard link, such as a backup, or a response has its pages.
 func (l *Leaving) shorten(name string, size int64) bool {
-	if links, err := l.fs.Links(name); err != nil || links != 1 {
+	if !onlyName(l.fs, name) {
 		return false
 	}
 	f, err := l.fs.Open(name)

@@ -12,8 +12,8 @@ import (
 )
 
 // A read for a socket may return large batches where they are, in a mapping of their kept file. Only kept files are
-// mapped: they are never written again, repaired or reused. They change only when they are erased (erase.go) or
-// deleted in pieces (leaving.go), and neither happens while vfs.InUse.
+// mapped: they are never written again, repaired or reused. While vfs.InUse, they are neither erased (erase.go)
+// nor cut, except to nothing once they are deleted (leaving.go).
 const (
 	// leastMapped is how many large entries a read must be worth. A smaller one is cheaper to copy.
 	leastMapped = 8

@@ -84,8 +84,8 @@ func (r *SegmentReader) ReadCommitted(c ColdRange) (batches [][]byte, aborted []
 			return batches, nil, err
 		}
 		var h batch.Header
-		if err := vfs.Guard(func() { h, _ = batch.ParseHeader(batches[len(batches)-1]) }); err != nil {
-			return nil, nil, err
+		if vfs.Guard(func() { h, _ = batch.ParseHeader(batches[len(batches)-1]) }) != nil {
+			continue // a drain has emptied the mapped file
 		}
 		if aborted, err = r.aborted(&c, int64(h.NextOffset())); err == nil {
 			return batches, aborted, nil

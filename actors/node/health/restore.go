@@ -6,7 +6,7 @@ import "chronik/actors/node/health/remedy"
 type Downloads struct {
 	Progress string `json:"progress"`
 	Failed   bool   `json:"failed,omitempty"`
-	// Stopped has an error that needs an operator for each of the first few topics with one, by topic id.
+	// Stopped names a missing or corrupt object for each of the first few topics with one, by topic id.
 	Stopped map[string]string `json:"stopped,omitempty"`
 }
 

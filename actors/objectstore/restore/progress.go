@@ -11,6 +11,7 @@ import (
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
 	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
@@ -84,7 +85,7 @@ func (p *Progress) failed(node *actors.Node, t *task) {
 }
 
 // maxStopped bounds health.Downloads.Stopped.
-const maxStopped = 16
+const maxStopped = 64
 
 func (p *Progress) publish(node *actors.Node, tasks map[wal.GroupID]*task) {
 	if p.total == 0 {
@@ -111,7 +112,7 @@ func (p *Progress) publish(node *actors.Node, tasks map[wal.GroupID]*task) {
 			if s.failed++; problem == nil || objectstore.Retriable(problem.err) {
 				problem = t
 			}
-			if !objectstore.Retriable(t.err) && len(stopped) < maxStopped {
+			if restorepoint.Damaged(t.err) && len(stopped) < maxStopped {
 				stopped[kafka.TopicID(t.birth.Topic).String()] = fmt.Sprintf("%s: %v", t.birth.Name, t.err)
 			}
 		}
@@ -128,7 +129,8 @@ func (p *Progress) publish(node *actors.Node, tasks map[wal.GroupID]*task) {
 	} else {
 		node.Health.Conditions.Clear(health.RestoreIncomplete, health.DownloadSubject)
 	}
-	node.Health.Downloads.Store(&health.Downloads{Progress: s.text, Failed: len(stopped) > 0, Stopped: stopped})
+	node.Health.Downloads.Store(&health.Downloads{Progress: s.text, Stopped: stopped,
+		Failed: problem != nil && !objectstore.Retriable(problem.err)})
 	if p.logged == 0 || now-p.logged >= logEvery {
 		node.Env.Log.Info("restoring", "progress", s.text)
 		p.logged, p.errors = now, 0
