@@ -26,8 +26,8 @@ const (
 // DownloadFailure returns the RestoreIncomplete condition of downloads that cannot go on.
 func DownloadFailure(problem string) Condition {
 	return Condition{Subject: DownloadSubject, Problem: problem}.Advise("put the object back, restore again with "+
-		"--restore-partial (a topic: delete it, and use --partial), "+
-		"or restore an earlier point with %s", remedy.RestoreTopic.With())
+		"--restore-partial, or restore an earlier point with %s; after restore-topic, delete the incomplete new topic "+
+		"and add --partial", remedy.RestoreTopic.With())
 }
 
 // Condition returns the failure as a RestoreIncomplete condition.

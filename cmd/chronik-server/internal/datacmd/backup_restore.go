@@ -64,7 +64,7 @@ func restoreTopic(r *command.Run) (err error) {
 	})
 	switch {
 	case err != nil && t != nil && t.Phase == backup.PhaseStopped:
-		return fmt.Errorf("%w; topic %s is incomplete: put the object back, or delete the topic and restore it "+
+		return fmt.Errorf("%w; topic %s is incomplete: put the object back, or delete that topic and restore again "+
 			"with --partial or --at", err, request.As)
 	case err != nil && created:
 		return fmt.Errorf("%w; topic %s was created, and the cluster continues to restore it", err, request.As)
