@@ -14,9 +14,6 @@ const (
 	maxPrefetches = 64
 	// maxWindow bounds segment.Lookahead.Window, which is otherwise a sixteenth of the node's memory.
 	maxWindow = 512 << 20
-	// mappedShare divides the node's memory for segment.Lookahead.Mapped. The pages are the page cache's, and no part
-	// of the budget, but they count as resident.
-	mappedShare = 16
 )
 
 // prefetcher reads ahead for one reader, which meanwhile serves what the page cache has.

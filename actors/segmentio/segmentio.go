@@ -339,8 +339,9 @@ func (r *Reader) read(ctx actor.Context, m *message.ReadCold) {
 	if m.Paced && r.node.Background.Contended(r.ahead.Now) {
 		r.ahead.Window = 0
 	}
-	if r.ahead.Mapped = 0; m.Mapped {
-		r.ahead.Mapped = r.node.Budget.Memory() / mappedShare
+	r.ahead.Mapped = 0
+	if m.Mapped {
+		r.ahead.Mapped = r.node.Budget.Mapped()
 	}
 	batches, rows, err := reader.ReadCommitted(m.Range)
 	if release := r.ahead.Release(); release != nil {

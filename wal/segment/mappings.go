@@ -126,7 +126,8 @@ type heldMapping struct {
 // in mappings.
 func (l *Lookahead) Release() func() {
 	held := l.held
-	if l.held = nil; held == nil {
+	l.held = nil
+	if held == nil {
 		return nil
 	}
 	return func() {

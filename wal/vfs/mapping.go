@@ -26,14 +26,6 @@ type mappable interface {
 	inUse() bool
 }
 
-func mappableOf(f File) (mappable, bool) {
-	if x, ok := f.(*faultyFile); ok {
-		f = x.File
-	}
-	m, ok := f.(mappable)
-	return m, ok
-}
-
 func newMapping(data []byte, populate func([]byte) error, unmap func()) *Mapping {
 	m := &Mapping{data: data, populated: make([]atomic.Bool, (len(data)+ChunkSize-1)/ChunkSize), populate: populate, unmap: unmap}
 	m.refs.Store(1)
@@ -43,7 +35,7 @@ func newMapping(data []byte, populate func([]byte) error, unmap func()) *Mapping
 // Map maps a file, which may then be closed. The caller has one reference. unmapped is called, on any goroutine, when
 // the last one was released, or is garbage.
 func Map(f File, unmapped func()) (*Mapping, error) {
-	if m, ok := mappableOf(f); ok {
+	if m, ok := supports[mappable](f); ok {
 		return m.mapAll(unmapped)
 	}
 	return nil, errors.ErrUnsupported
@@ -55,7 +47,7 @@ func Mappable(f File, offset, length int64) bool {
 	if x, ok := f.(*faultyFile); ok && x.fs.hit(OpRead, x.name).Err != nil {
 		return false
 	}
-	m, ok := mappableOf(f)
+	m, ok := supports[mappable](f)
 	from, to := offset&-ChunkSize, (offset+length+ChunkSize-1)&-ChunkSize
 	return ok && m.cached(from, to-from)
 }
@@ -63,7 +55,7 @@ func Mappable(f File, offset, length int64) bool {
 // InUse reports whether a mapping or a socket, even one of an earlier process, may still have pages of a file. If
 // so, overwriting or cutting it would change what is sent; deleting it would not. It drops the file from the page cache.
 func InUse(f File) bool {
-	m, ok := mappableOf(f)
+	m, ok := supports[mappable](f)
 	return ok && m.inUse()
 }
 

@@ -67,12 +67,15 @@ func cachedPages(f *os.File, off, n int64) (int64, error) {
 
 func (o *osFile) cached(offset, length int64) bool {
 	pages, err := cachedPages(o.f, offset, length)
-	if have := pages * int64(os.Getpagesize()); err != nil || have >= length {
-		return err == nil
-	} else if size, err := o.Size(); err == nil {
-		return size > offset && have >= size-offset
+	if err != nil {
+		return false
 	}
-	return false
+	have := pages * int64(os.Getpagesize())
+	if have >= length {
+		return true
+	}
+	size, err := o.Size() // the last chunk is short
+	return err == nil && size > offset && have >= size-offset
 }
 
 func (o *osFile) mapAll(unmapped func()) (*Mapping, error) {

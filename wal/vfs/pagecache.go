@@ -18,23 +18,24 @@ type PageCache interface {
 	Evict(offset, length int64)
 }
 
-func pageCacheOf(f File) (PageCache, bool) {
+// supports returns an optional interface of a file, or of the one that Faults wraps.
+func supports[T any](f File) (T, bool) {
 	if x, ok := f.(*faultyFile); ok {
 		f = x.File
 	}
-	c, ok := f.(PageCache)
+	c, ok := f.(T)
 	return c, ok
 }
 
 // Resident reports whether a part of a file is in the page cache or on its way there. If the system cannot tell, it is.
 func Resident(f File, offset, length int64) bool {
-	c, ok := pageCacheOf(f)
+	c, ok := supports[PageCache](f)
 	return ok && c.Resident(offset, length)
 }
 
 // Prefetch begins to read a part of a file into the page cache, and does not wait for it.
 func Prefetch(f File, offset, length int64) {
-	if c, ok := pageCacheOf(f); ok {
+	if c, ok := supports[PageCache](f); ok {
 		c.Prefetch(offset, length)
 	}
 }
@@ -42,7 +43,7 @@ func Prefetch(f File, offset, length int64) {
 // LoadChunk reads the chunk at a multiple of ChunkSize into the page cache, and may wait for it. The file must get no
 // more direct writes: one that cannot invalidate the cached pages fails the next sync.
 func LoadChunk(f File, offset int64) {
-	if c, ok := pageCacheOf(f); ok {
+	if c, ok := supports[PageCache](f); ok {
 		c.LoadChunk(offset)
 	}
 }

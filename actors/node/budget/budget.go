@@ -122,6 +122,10 @@ func (b Budget) Console() int64 { return min(b.Memory()/32, 32<<20) }
 // RemoteCache returns the most that the cache of tiered data may have.
 func (b Budget) RemoteCache() int64 { return b.Memory() / 16 }
 
+// Mapped returns the bytes of kept files that may be mapped for consumers. Their pages belong to the page cache, not
+// to the heap, but they count as resident.
+func (b Budget) Mapped() int64 { return b.Memory() / 16 }
+
 // Transfers returns the bytes for the parallel requests of uploads, backups and restores.
 func (b Budget) Transfers() int64 { return min(b.Memory()/32, 128<<20) }
 
