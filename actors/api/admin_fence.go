@@ -1,6 +1,8 @@
 package api
 
 import (
+	"time"
+
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/extension"
@@ -22,7 +24,18 @@ func alterFence(op message.FenceOp) adminHandler[extension.None, extension.None]
 			reply(kerror.InvalidRequest, "this node has no object store; start every node with --object-store")
 		default:
 			change.Seen = store.RivalEpoch
-			c.propose(message.CmdFence, change, false, commandPatience, &cluster.Fence{}, reply)
+			c.whenClaimed(c.Monotonic()+commandPatience, func() {
+				c.propose(message.CmdFence, change, false, commandPatience, &cluster.Fence{}, reply)
+			})
 		}
 	}
+}
+
+// whenClaimed waits until the deadline for a new cluster to claim its object store, which it does while it serves clients.
+func (c *Call) whenClaimed(deadline time.Duration, then func()) {
+	if c.Image().ObjectStore != nil || c.Monotonic() >= deadline {
+		then()
+		return
+	}
+	c.After(50*time.Millisecond, func() { c.whenClaimed(deadline, then) })
 }
