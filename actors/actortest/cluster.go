@@ -130,6 +130,7 @@ func (n *Node) Start() {
 	n.Disk.Before = n.beforeDisk
 	e := &env.Env{Clock: clock{n}, Rand: source(), NewRand: source, Network: &network{world: n.world, node: n, net: n.net}, FS: n.Disk,
 		Log: n.logger(), Buffer: buffer, Fatal: n.fatal, Meanwhile: n.meanwhile, Objects: n.objectClient()}
+	e.Tables = e.Objects
 	if n.Boot != nil {
 		if err := n.Boot(e, n.runtime()); err != nil {
 			n.world.Fail("node %d does not start: %v", n.ID, err)

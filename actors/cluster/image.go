@@ -69,6 +69,8 @@ type Image struct {
 	FormerSources []FormerSource
 	// ProducerSkip is zero until the cluster has had a link.
 	ProducerSkip ProducerSkip
+	// Tables holds the Iceberg tables by their Topic. They need feature level 5. Restore points omit them.
+	Tables map[kafka.TopicID]*Table
 }
 
 // ForcedOut says for each role whether the last node to leave was removed by force. It tells a cluster that has lost a

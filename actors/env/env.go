@@ -44,6 +44,8 @@ type Env struct {
 	Fetch func(u *url.URL, roots *x509.CertPool) ([]byte, error)
 	// Objects is the object store. It is nil without --object-store.
 	Objects *objectstore.Client
+	// Tables stores Iceberg tables. It is Objects, or on a standalone node without one the data directory, or nil.
+	Tables *objectstore.Client
 	// Fatal ends the process. In production it logs the text and does not return. In a simulation it marks
 	// the node as crashed, and fails the run if the text starts with BUG:.
 	Fatal func(text string)

@@ -176,6 +176,9 @@ func (c *Cluster) launch(i int) error {
 	if e.Objects, err = backend.NewClient(&settings); err != nil {
 		return err
 	}
+	if e.Tables, err = backend.NewTables(&settings, e.Objects); err != nil {
+		return err
+	}
 	o := broker.Options{Settings: &settings, Env: e, Runtime: n.runtime, Metrics: m, Release: version.Number}
 	if err := n.start(o); err != nil {
 		return fmt.Errorf("node %d: %w", i+1, err)
@@ -243,7 +246,7 @@ func (c *Cluster) StopNode(id int) error {
 	_, err := c.ask(id-1, func(to message.ReplyTo) any { return &message.Shutdown{ReplyTo: to} })
 	n.http.Close()
 	err = errors.Join(err, n.runtime.System.Root.StopFuture(n.handle.Broker).Wait())
-	if objects := n.handle.Node.Env.Objects; objects != nil {
+	if objects := n.handle.Node.Env.Tables; objects != nil { // it is Objects, if there is one
 		objects.Close()
 	}
 	n.handle, n.http = nil, nil

@@ -97,6 +97,8 @@ func apply(d *cluster.Image, r *record) {
 		applyLink(d, r.Link)
 	case r.Mirror != nil:
 		applyMirror(d, r.Mirror)
+	case r.Tables != nil:
+		applyTables(d, r.Tables)
 	case r.Producers != nil:
 		if r.Producers.Skip {
 			applyProducerSkip(d, r.Producers.Next)

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -95,6 +96,10 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		out, err = d.setObjectStore(body)
 	case message.CmdFence:
 		out, err = d.changeFence(body)
+	case message.CmdCommitTables:
+		out, err = d.commitTables(body)
+	case message.CmdDropTable:
+		out, err = d.dropTable(body)
 	case message.CmdAlterUsers:
 		out, err = d.decideUsers(body)
 	case message.CmdAlterSessions:
@@ -201,7 +206,7 @@ func (d *decider) createTopic(t *message.CreateTopic) message.TopicResult {
 	if err := checkConfigLevel(d.im, t.Configs); err != nil {
 		return fail(kerror.UnsupportedVersion, "%s", err)
 	}
-	if err := config.ValidateTiering(nil, t.Configs, d.broker); err != nil {
+	if err := cmp.Or(config.ValidateTiering(nil, t.Configs, d.broker), d.checkTable(nil, t.Configs)); err != nil {
 		return fail(kerror.InvalidConfig, "%s", err)
 	}
 	if len(t.Assignments) > 0 {

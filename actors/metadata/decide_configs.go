@@ -111,7 +111,8 @@ func (d *decider) validateConfigs(r *message.AlterResource, old, next map[string
 	switch r.Type {
 	case resourceTopic:
 		return cmp.Or(config.ValidateTopic(next, d.broker), d.validateTiering(old, next),
-			checkSchemasKept(d.im.Topics[r.Name], next), checkMirrorConfigs(d.im.Topics[r.Name], next))
+			checkSchemasKept(d.im.Topics[r.Name], next), checkMirrorConfigs(d.im.Topics[r.Name], next),
+			d.checkTable(d.im.Topics[r.Name], next))
 	case resourceGroup:
 		return config.ValidateGroup(next, d.broker)
 	case resourceClientMetrics:

@@ -20,6 +20,7 @@ func Export(im *cluster.Image) (whole, public []byte, credentials []string) {
 	s := makeSnapshot(im, wal.Position{Index: im.Index}, &pb.ConfState{})
 	s.Sessions = nil // a restore must not undo a logout
 	s.History = nil  // a restore begins a new one
+	s.Tables = nil   // it has no files of them; a table that was copied is adopted
 	whole = s.encode()
 	count := func(n int, what string) {
 		if n > 0 {

@@ -19,6 +19,11 @@ var level4Configs = []string{config.DeletionProtection, config.PreferredLeaderRa
 
 // checkConfigLevel refuses a config while a node may run a release that ignores it.
 func checkConfigLevel(im *cluster.Image, configs map[string]string) error {
+	for _, name := range []string{config.TableEnable, config.TableInterval, config.TableRetention} {
+		if _, set := configs[name]; set {
+			return im.Require(cluster.Level5, name)
+		}
+	}
 	for _, name := range level4Configs {
 		if _, set := configs[name]; set {
 			return im.Require(cluster.Level4, name)

@@ -42,6 +42,8 @@ type record struct {
 	Mirror      *mirrorRecord        `json:"Mirror,omitempty"`
 
 	ConfigsChecked bool `json:"ConfigsChecked,omitempty"` // needs feature level 5
+
+	Tables *tablesRecord `json:"Tables,omitempty"`
 }
 
 type nodeRecord = cluster.Node

@@ -66,6 +66,8 @@ type snapshot struct {
 	ProducerSkip cluster.ProducerSkip   `json:"ProducerSkip,omitzero"`
 
 	FormerSources []cluster.FormerSource `json:"FormerSources,omitempty"`
+
+	Tables []*cluster.Table `json:"Tables,omitempty"`
 }
 
 // conf returns the configuration of __meta at the snapshot.
@@ -83,7 +85,7 @@ func makeSnapshot(im *cluster.Image, pos wal.Position, conf *pb.ConfState) *snap
 		BrokerConfigs: im.BrokerConfigs, GroupConfigs: im.GroupConfigs, ClientMetrics: im.ClientMetrics, Levels: im.Levels, LevelsEpoch: im.LevelsEpoch, Retired: im.Retired, NextGroup: im.NextGroup, NextReplica: im.NextReplica, NextProducer: im.NextProducer}
 	s.ConfigCreators, s.Sessions = im.ConfigCreators, im.Sessions
 	s.Links, s.ProducerSkip = im.SortedLinks(), im.ProducerSkip
-	s.FormerSources = im.FormerSources
+	s.FormerSources, s.Tables = im.FormerSources, im.SortedTables()
 	s.Access, s.Users = accessOf(im), im.Users.All()
 	s.RecoveredBelow, s.Origin = im.RecoveredBelow, im.Origin
 	s.History, s.ForcedOut = im.History, im.ForcedOut
@@ -133,6 +135,9 @@ func decodeSnapshot(b []byte) (*snapshot, error) {
 	if slices.Contains(s.Links, nil) {
 		return nil, errors.New("metadata snapshot: empty link entry")
 	}
+	if slices.Contains(s.Tables, nil) {
+		return nil, errors.New("metadata snapshot: empty table entry")
+	}
 	return s, s.served()
 }
 
@@ -157,6 +162,7 @@ func (s *snapshot) image() *cluster.Image {
 	for _, l := range s.Links {
 		applyLink(im, &linkRecord{Name: l.Name, Link: l})
 	}
+	applyTables(im, &tablesRecord{Set: s.Tables})
 	maps.Copy(im.ClientMetrics, s.ClientMetrics)
 	maps.Copy(im.Levels, s.Levels)
 	im.LevelsEpoch, im.RecoveredBelow = s.LevelsEpoch, s.RecoveredBelow

@@ -21,6 +21,7 @@
 //	owner/      marks the prefix as one cluster's
 //	segments/   tiered data
 //	backups/    restore points, and data that only they need
+//	tables/     Iceberg tables
 //
 // # Invariants
 //

@@ -32,6 +32,7 @@ type Topic struct {
 	FollowerThrottled      string
 	Tier                   TopicTier
 	Validation             Validation
+	Table                  TopicTable
 
 	leaderRacks string // separated by commas, so that Topic stays comparable
 }

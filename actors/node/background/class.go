@@ -26,6 +26,7 @@ const (
 	ColdRead   // old data for consumers, from the disk
 	RemoteRead // downloads for consumers of tiered data
 	ZeroFill   // of the log's next file
+	Table      // converting records into Parquet, and merging such files
 	classes
 )
 
@@ -91,7 +92,7 @@ func (c Class) policy(in Conditions, logRate int64) policy {
 		return policy{floor: bulkRate + 4*logRate + 2*in.UploadLag/uploadSeconds, ceiling: unlimited}
 	case ReadBack:
 		return policy{floor: bulkRate + 2*logRate + in.UploadLag/uploadSeconds, ceiling: unlimited}
-	case ZeroFill:
+	case ZeroFill, Table:
 		return policy{floor: minRate + 2*logRate, ceiling: unlimited}
 	case ColdRead:
 		return policy{floor: bulkRate + 4*logRate, ceiling: unlimited, fetch: true}

@@ -129,6 +129,9 @@ func (b Budget) Mapped() int64 { return b.Memory() / 16 }
 // Transfers returns the bytes for the parallel requests of uploads, backups and restores.
 func (b Budget) Transfers() int64 { return min(b.Memory()/32, 128<<20) }
 
+// Tables returns the bytes for the files of Iceberg tables that are being written or merged.
+func (b Budget) Tables() int64 { return b.Memory() / 16 }
+
 // Mirrors returns the bytes for batches that cluster links have requested and not committed yet.
 func (b Budget) Mirrors() int64 { return min(b.Memory()/16, 256<<20) }
 

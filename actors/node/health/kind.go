@@ -69,6 +69,9 @@ const (
 	SourceWritten
 	SourceUnfenced
 	TopicDiverged
+	TableStalled
+	TableLagging
+	TableGap
 	kindCount
 )
 
@@ -147,6 +150,10 @@ var kinds = [kindCount]KindInfo{
 	SourceWritten:         {"source_written", "links", Critical, "The source has records that a promoted topic lacks."},
 	SourceUnfenced:        {"source_unfenced", "links", Warning, "An old primary would still accept writes."},
 	TopicDiverged:         {"topic_diverged", "links", Warning, "Records that the new primary lacks are kept."},
+
+	TableStalled: {"table_stalled", "tables", Warning, "An Iceberg table cannot be committed or maintained."},
+	TableLagging: {"table_lagging", "tables", Warning, "An Iceberg table does not catch up, and retention waits for it."},
+	TableGap:     {"table_gap", "tables", Warning, "An Iceberg table has missed records, or has some that the log has lost."},
 }
 
 // Info returns the kind's row.

@@ -53,3 +53,20 @@ func NewClient(s *config.Settings) (*objectstore.Client, error) {
 	}
 	return client, nil
 }
+
+// NewTables returns a node's Env.Tables, given its Env.Objects.
+func NewTables(s *config.Settings, objects *objectstore.Client) (*objectstore.Client, error) {
+	if objects != nil || s.Mode != config.Standalone {
+		return objects, nil
+	}
+	dir, err := filepath.Abs(s.DataDir)
+	if err != nil {
+		return nil, err
+	}
+	open := func(string) (objectstore.Store, error) { return &dirStore{path: dir}, nil }
+	client, err := objectstore.NewClient("file://"+dir, open, objectstore.Goroutines{})
+	if err == nil {
+		client.SetOwned(true) // by the lock of the data directory
+	}
+	return client, err
+}

@@ -158,6 +158,9 @@ func (n *server) start() error {
 	if e.Objects, err = backend.NewClient(n.settings); err != nil {
 		return err
 	}
+	if e.Tables, err = backend.NewTables(n.settings, e.Objects); err != nil {
+		return err
+	}
 	if n.auth, err = auth.Open(e, n.settings); err != nil {
 		return err
 	}

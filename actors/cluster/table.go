@@ -1,0 +1,110 @@
+package cluster
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"chronik/protocol/config"
+	"chronik/protocol/kafka"
+)
+
+// MaxTables is how many tables a cluster may have, including those of deleted topics.
+const MaxTables = 10_000
+
+// Table is the committed state of a topic's Iceberg table (package table). It is immutable, outlasts its topic, and
+// needs feature level 5.
+type Table struct {
+	// Topic is the topic's StoredAs, and Name its name at the last commit.
+	Topic kafka.TopicID `json:"Topic"`
+	Name  string        `json:"Name"`
+	// Generation counts the drops. Dropping says that files of earlier generations may be left.
+	Generation int64 `json:"Generation,omitempty"`
+	Dropping   bool  `json:"Dropping,omitempty"`
+	// Version counts the commits of this generation. Metadata names the current metadata file, unless Version is 0.
+	Version  int64  `json:"Version,omitempty"`
+	Metadata string `json:"Metadata,omitempty"`
+
+	// Committed is the time of the last commit. Rows, Files and Bytes are those of its snapshot.
+	Committed kafka.Timestamp `json:"Committed,omitempty"`
+	Rows      int64           `json:"Rows,omitempty"`
+	Files     int64           `json:"Files,omitempty"`
+	Bytes     int64           `json:"Bytes,omitempty"`
+
+	Progress TableProgress `json:"Progress,omitzero"`
+}
+
+// TableProgress is what a table has read of its topic. Each metadata file has a copy.
+type TableProgress struct {
+	// Positions lacks the partitions that were never read. They are read from the log start.
+	Positions map[kafka.PartitionIndex]TablePosition `json:"Positions,omitempty"`
+	// BadRows counts the rows that were written with an error.
+	BadRows int64 `json:"BadRows,omitempty"`
+	// Missed counts the offsets that were deleted before they were read, and Diverged those whose rows stay although
+	// the log has lost their records.
+	Missed   int64 `json:"Missed,omitempty"`
+	Diverged int64 `json:"Diverged,omitempty"`
+	// Gap describes the latest of these, which was found at GapAt.
+	Gap   string          `json:"Gap,omitempty"`
+	GapAt kafka.Timestamp `json:"GapAt,omitempty"`
+}
+
+// TablePosition is where a table continues in a partition.
+type TablePosition struct {
+	Next kafka.Offset `json:"Next"`
+	// Epoch and CRC are those of the batch before Next. Epoch is NoLeaderEpoch if that was not read.
+	Epoch kafka.LeaderEpoch `json:"Epoch"`
+	CRC   uint32            `json:"CRC,omitempty"`
+	// Adopted says that the position came from the store, where another history of the cluster may have written it.
+	// Until it is checked against the log, OwnNext and OwnEpoch are the last position that this history vouches for.
+	Adopted  bool              `json:"Adopted,omitempty"`
+	OwnNext  kafka.Offset      `json:"OwnNext,omitempty"`
+	OwnEpoch kafka.LeaderEpoch `json:"OwnEpoch,omitempty"`
+}
+
+// Position returns where the table continues in a partition, and whether that was ever read. t may be nil.
+func (t *Table) Position(p kafka.PartitionIndex) (TablePosition, bool) {
+	if t != nil {
+		if position, ok := t.Progress.Positions[p]; ok {
+			return position, true
+		}
+	}
+	return TablePosition{Epoch: kafka.NoLeaderEpoch}, false
+}
+
+// TablesDir is the directory of all tables in the object store.
+const TablesDir = "tables/"
+
+// Root returns the directory of all generations, with a slash.
+func (t *Table) Root() string { return TablesDir + t.Topic.String() + "/" }
+
+// Dir returns the directory of the table's files, with a slash. Those of later generations sort after it.
+func (t *Table) Dir() string { return fmt.Sprintf("%s%06d/", t.Root(), t.Generation) }
+
+// SortedTables returns the tables in the order of their names.
+func (im *Image) SortedTables() []*Table {
+	return slices.SortedFunc(maps.Values(im.Tables), func(a, b *Table) int {
+		if a.Name != b.Name {
+			return strings.Compare(a.Name, b.Name)
+		}
+		return slices.Compare(a.Topic[:], b.Topic[:])
+	})
+}
+
+// FillsTable reports whether a topic's records go into its table. t may be nil.
+func (im *Image) FillsTable(t *Topic) bool {
+	return t != nil && t.Configs[config.TableEnable] != "" && config.TableOf(t.Configs).Enabled && im.AtLeast(Level5)
+}
+
+// TableHold returns the first offset of a partition that its table still needs, if it needs any.
+func (im *Image) TableHold(ref PartitionRef) (_ kafka.Offset, held bool) {
+	if !im.FillsTable(ref.Topic) || im.Fence().Detached {
+		return 0, false
+	}
+	position, _ := im.Tables[ref.Topic.StoredAs()].Position(ref.Partition.Index)
+	if position.Adopted {
+		return min(position.Next, position.OwnNext), true
+	}
+	return position.Next, true
+}

@@ -1,0 +1,108 @@
+package metadata
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/config"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+)
+
+// tablesRecord sets and removes tables. It needs feature level 5.
+type tablesRecord struct {
+	Set     []*cluster.Table `json:"Set,omitempty"`
+	Removed []kafka.TopicID  `json:"Removed,omitempty"`
+}
+
+func applyTables(d *cluster.Image, r *tablesRecord) {
+	tables := map[kafka.TopicID]*cluster.Table{}
+	maps.Copy(tables, d.Tables)
+	for _, t := range r.Set {
+		tables[t.Topic] = t
+	}
+	for _, id := range r.Removed {
+		delete(tables, id)
+	}
+	if d.Tables = tables; len(tables) == 0 {
+		d.Tables = nil
+	}
+}
+
+var errTooManyTables = fmt.Errorf("the cluster has %d tables, which is the limit; see `table list` for those of deleted topics",
+	cluster.MaxTables)
+
+// commitTables decides CmdCommitTables.
+func (d *decider) commitTables(body json.RawMessage) (decision, error) {
+	if err := d.im.Require(cluster.Level5, "a table"); err != nil {
+		return refuse(kerror.UnsupportedVersion, err.Error()), nil
+	}
+	var commits []message.TableCommit
+	if err := json.Unmarshal(body, &commits); err != nil {
+		return decision{}, err
+	}
+	var r tablesRecord
+	refusals, seen := make([]string, len(commits)), map[kafka.TopicID]bool{}
+	for i := range commits {
+		next := &commits[i].Next
+		have, topic := d.im.Tables[next.Topic], d.im.Stored(next.Topic)
+		changed := have != nil && (have.Generation != commits[i].Generation || have.Version != commits[i].Version)
+		switch {
+		case changed, seen[next.Topic], have == nil && (topic == nil || next.Version != 0):
+			refusals[i] = "the table has changed"
+		case have == nil && len(d.im.Tables)+len(r.Set) >= cluster.MaxTables:
+			refusals[i] = errTooManyTables.Error()
+		case topic == nil && next.Version == 0 && !next.Dropping:
+			r.Removed = append(r.Removed, next.Topic)
+		default:
+			r.Set = append(r.Set, next)
+		}
+		seen[next.Topic] = true
+	}
+	if len(r.Set)+len(r.Removed) > 0 {
+		d.add(record{Tables: &r})
+	}
+	return decision{body: refusals}, nil
+}
+
+// dropTable decides CmdDropTable.
+func (d *decider) dropTable(body json.RawMessage) (decision, error) {
+	var c message.DropTable
+	if err := json.Unmarshal(body, &c); err != nil {
+		return decision{}, err
+	}
+	have := d.im.Tables[c.Topic]
+	if have == nil {
+		return refuse(kerror.ResourceNotFound, "the table does not exist; see `table list`"), nil
+	}
+	if t := d.im.Stored(c.Topic); t != nil {
+		if err := config.CheckDeletable(t.Name, t.Configs); err != nil {
+			return refuse(kerror.PolicyViolation, err.Error()), nil
+		}
+	}
+	if have.Generation == c.Generation {
+		d.add(record{Tables: &tablesRecord{Set: []*cluster.Table{
+			{Topic: have.Topic, Name: have.Name, Generation: have.Generation + 1, Dropping: true}}}})
+	}
+	return decision{}, nil
+}
+
+// checkTable refuses to enable a table that could not be written, since its topic's retention would wait for it.
+// t is nil for a new topic.
+func (d *decider) checkTable(t *cluster.Topic, next map[string]string) error {
+	switch {
+	case !config.TableOf(next).Enabled, d.im.FillsTable(t):
+		return nil
+	case t != nil && t.Internal:
+		return errors.New("an internal topic cannot have a table")
+	case d.im.ObjectStore == nil && !d.broker.Tiering.Store && !d.broker.Standalone():
+		return fmt.Errorf("%s needs an object store in a cluster; start every node with --object-store", config.TableEnable)
+	case len(d.im.Tables) >= cluster.MaxTables && (t == nil || d.im.Tables[t.StoredAs()] == nil):
+		return errTooManyTables
+	}
+	return nil
+}
