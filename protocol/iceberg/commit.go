@@ -1,0 +1,251 @@
+package iceberg
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"time"
+
+	"chronik/protocol/must"
+)
+
+const (
+	maxSnapshots = 1000
+	// Older snapshots expire early while the metadata file is larger than this, as with many versions of a wide schema.
+	metadataTarget = MaxFileSize / 4
+
+	// A replaced metadata file stays in the log for readers who were just told of it.
+	metadataLogAge = 10 * time.Minute
+	maxMetadataLog = 100
+
+	keptProperty = "chronik.kept-snapshot-id"
+)
+
+// Change describes a commit. Only Now and Rand are required. A commit adds one snapshot for each of these that has an
+// effect, in this order: Location, Merged, Append and DeleteBefore.
+type Change struct {
+	// Location is the absolute URL of the directory. If it differs from the table's, all manifests are rewritten with
+	// the new paths, and older snapshots are dropped.
+	Location string
+	// Now is raised to the time of the last commit, if that is later.
+	Now  time.Time
+	Rand *rand.Rand
+	// Schema becomes the current schema. Its ID is ignored.
+	Schema *Schema
+	// Append has new files, which must be named for the new version.
+	Append     []DataFile
+	Merged     *Merged
+	Properties map[string]string
+	// ExpireBefore drops the snapshots that were replaced before it. Counting from a snapshot's creation instead would
+	// take a quiet table's files from under running queries. At most 1,000 snapshots stay.
+	ExpireBefore time.Time
+	// KeepSnapshot is the id of a snapshot that is not dropped for any reason.
+	KeepSnapshot int64
+	// DeleteBefore drops the files whose upper bound of TimestampField is before it.
+	DeleteBefore time.Time
+}
+
+// Merged is the result of a Merge. Into must be named for the new version.
+type Merged struct {
+	Plan *Merge
+	Into DataFile
+}
+
+// draft is the next version while a commit builds it.
+type draft struct {
+	metadata
+	files   Files
+	version int64
+	rand    *rand.Rand
+}
+
+// Commit writes the next version and returns it. After an error, files that no version names may be left.
+func (t *Table) Commit(c Change) (*Table, error) {
+	d := &draft{metadata: t.meta, files: t.files, version: t.version + 1, rand: c.Rand}
+	d.Schemas = slices.Clone(d.Schemas)
+	d.Snapshots = slices.Clone(d.Snapshots)
+	d.Properties = maps.Clone(d.Properties)
+	maps.Copy(d.Properties, c.Properties)
+	d.LastUpdated = max(d.LastUpdated, c.Now.UnixMilli())
+	d.Location = cmp.Or(c.Location, d.Location)
+	if c.Schema != nil {
+		d.setSchema(*c.Schema)
+	}
+	if err := d.check(c); err != nil {
+		return nil, err
+	}
+	if d.Location == t.meta.Location {
+		d.logMetadata(t)
+	} else if err := d.relocate(c.KeepSnapshot); err != nil {
+		return nil, err
+	}
+	if err := d.changeFiles(c); err != nil {
+		return nil, err
+	}
+	d.expire(c.ExpireBefore, c.KeepSnapshot, maxSnapshots)
+	data := d.encode()
+	for len(data) > metadataTarget && len(d.Snapshots) > 2 {
+		d.expire(time.Time{}, c.KeepSnapshot, len(d.Snapshots)*3/4)
+		data = d.encode()
+	}
+	name, err := d.write(metadataExt, data)
+	if err != nil {
+		return nil, err
+	}
+	return &Table{files: t.files, name: name, version: d.version, meta: d.metadata}, nil
+}
+
+func (d *draft) write(ext string, data []byte) (name string, err error) {
+	return writeFile(d.files, d.version, d.rand, ext, data)
+}
+
+func (d *draft) setSchema(s Schema) {
+	s.ID = d.SchemaID
+	if bytes.Equal(must.JSON(s), must.JSON(d.schema())) {
+		return
+	}
+	s.ID++
+	d.SchemaID = s.ID
+	d.Schemas = append(d.Schemas, s)
+	d.LastColumnID = max(d.LastColumnID, s.LastID())
+}
+
+func (d *draft) check(c Change) error {
+	if d.Location == "" {
+		return errors.New("the first commit needs a location")
+	}
+	isTimestamp := func(f Field) bool { return f.ID == TimestampField && f.Type.Kind == TimestampTZ }
+	if !slices.ContainsFunc(d.schema().Fields, isTimestamp) {
+		return fmt.Errorf("the schema has no timestamptz column with id %d", TimestampField)
+	}
+	// A schema that Open refuses would stop the table for good.
+	if err := new(Schema).UnmarshalJSON(must.JSON(d.schema())); err != nil {
+		return fmt.Errorf("invalid schema: %w", err)
+	}
+	files := c.Append
+	if c.Merged != nil {
+		files = append(slices.Clip(files), c.Merged.Into)
+	}
+	seen := map[string]bool{}
+	for _, f := range files {
+		version, ext := splitName(f.Name)
+		switch {
+		case ext != dataExt || version != d.version:
+			// A file of an earlier version may have been deleted as an orphan, or be in the table already.
+			return fmt.Errorf("%q is not a data file of version %d", f.Name, d.version)
+		case seen[f.Name]:
+			return fmt.Errorf("%s is added twice", f.Name)
+		case f.Rows < 0 || f.Size <= 0:
+			return fmt.Errorf("%s has %d rows in %d bytes", f.Name, f.Rows, f.Size)
+		}
+		seen[f.Name] = true
+	}
+	return nil
+}
+
+func (d *draft) logMetadata(previous *Table) {
+	log := append(slices.Clip(d.MetadataLog), metadataLogItem{previous.meta.LastUpdated, joinPath(d.Location, previous.name)})
+	for len(log) > maxMetadataLog || (len(log) > 1 && log[1].Time < d.LastUpdated-metadataLogAge.Milliseconds()) {
+		log = log[1:]
+	}
+	d.MetadataLog = log
+}
+
+func (d *draft) relocate(keep int64) error {
+	d.MetadataLog = []metadataLogItem{}
+	if len(d.Snapshots) == 0 {
+		return nil
+	}
+	err := d.addSnapshot(edit{operation: "replace", touches: func(manifest) bool { return true }})
+	d.expire(time.Time{}, keep, 1)
+	return err
+}
+
+func (d *draft) changeFiles(c Change) error {
+	if c.Merged != nil {
+		if err := d.replace(c.Merged); err != nil {
+			return err
+		}
+	}
+	if len(c.Append) > 0 {
+		if err := d.addSnapshot(edit{operation: "append", add: c.Append}); err != nil {
+			return err
+		}
+	}
+	old := func(micros int64) bool {
+		return micros != noBound && !c.DeleteBefore.IsZero() && time.UnixMicro(micros).Before(c.DeleteBefore)
+	}
+	if !old(d.current().Summary.Oldest) {
+		return nil
+	}
+	return d.addSnapshot(edit{operation: "delete",
+		touches: func(m manifest) bool { return old(m.oldest) },
+		drops:   func(f *DataFile) bool { return old(f.newest()) }})
+}
+
+// replace checks a merge against the manifests, since its plan may be of an earlier version.
+func (d *draft) replace(merged *Merged) error {
+	manifests, err := readList(d.files, d.current())
+	if err != nil {
+		return err
+	}
+	inputs := map[string]bool{}
+	for _, f := range merged.Plan.Files {
+		inputs[f.Name] = true
+	}
+	var found, rows, sequence int64
+	holders := map[string]bool{}
+	for _, m := range mergeOrder(manifests) {
+		if found == int64(len(inputs)) {
+			break
+		}
+		entries, err := readManifest(d.files, m)
+		if err != nil {
+			return err
+		}
+		for _, e := range entries {
+			if inputs[e.Name] {
+				holders[m.name] = true
+				found++
+				rows += e.Rows
+				sequence = max(sequence, e.sequence)
+			}
+		}
+	}
+	if found == 0 || found != int64(len(merged.Plan.Files)) {
+		return fmt.Errorf("only %d of the %d merged files are in the table", found, len(merged.Plan.Files))
+	}
+	if rows != merged.Into.Rows {
+		return fmt.Errorf("files with %d rows were merged into one with %d", rows, merged.Into.Rows)
+	}
+	return d.addSnapshot(edit{operation: "replace", add: []DataFile{merged.Into}, sequence: sequence,
+		touches: func(m manifest) bool { return holders[m.name] },
+		drops:   func(f *DataFile) bool { return inputs[f.Name] }})
+}
+
+// expire drops snapshots by age and down to a number, but never the current or the kept one. It then drops the
+// schemas that are no longer used.
+func (d *draft) expire(before time.Time, keep int64, most int) {
+	all := d.Snapshots
+	d.Snapshots = []snapshot{}
+	delete(d.Properties, keptProperty)
+	used := map[int]bool{d.SchemaID: true}
+	for i, s := range all {
+		if i < len(all)-1 {
+			tooMany := len(d.Snapshots)+len(all)-i > most
+			if s.ID == keep {
+				d.Properties[keptProperty] = strconv.FormatInt(keep, 10)
+			} else if tooMany || time.UnixMilli(all[i+1].Time).Before(before) {
+				continue
+			}
+		}
+		d.Snapshots = append(d.Snapshots, s)
+		used[s.SchemaID] = true
+	}
+	d.Schemas = slices.DeleteFunc(d.Schemas, func(s Schema) bool { return !used[s.ID] })
+}

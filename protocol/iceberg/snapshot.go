@@ -1,0 +1,203 @@
+package iceberg
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+const (
+	// A head that grows beyond maxHead files is cut to half of that. Half must hold the files that await merging.
+	maxHead = 128
+	// sealedWeight is about the largest size of a sealed manifest.
+	sealedWeight = 2 << 20
+)
+
+// edit is the difference between a snapshot and its parent.
+type edit struct {
+	operation string
+	add       []DataFile
+	sequence  int64                // of the added rows, if they are not new
+	touches   func(manifest) bool  // selects manifests to rewrite; nil for none
+	drops     func(*DataFile) bool // selects the files to remove from them; nil for none
+}
+
+// rewrite writes the manifests of a new snapshot. It holds the entries of one head and one sealed manifest at a time.
+type rewrite struct {
+	edit
+	draft     *draft
+	snapshot  snapshot
+	manifests []manifest
+}
+
+// part is a sealed manifest, or entries that have left the head.
+type part struct {
+	manifest
+	entries []entry
+}
+
+func (d *draft) addSnapshot(e edit) error {
+	parent := d.current()
+	manifests, err := readList(d.files, parent)
+	if err != nil {
+		return err
+	}
+	w := rewrite{edit: e, draft: d, snapshot: snapshot{Parent: parent.ID, Sequence: d.LastSequence + 1,
+		Time: d.LastUpdated, SchemaID: d.SchemaID, Summary: summary{Operation: e.operation, Oldest: noBound}}}
+	s := &w.snapshot
+	for s.ID == 0 || d.hasSnapshot(s.ID) {
+		s.ID = d.rand.Int64N(math.MaxInt64)
+	}
+	for spec := range specs {
+		if err := w.writeSpec(spec, manifests); err != nil {
+			return err
+		}
+	}
+	sum := &s.Summary
+	sum.Files = parent.Summary.Files + sum.AddedFiles - sum.DeletedFiles
+	sum.Rows = parent.Summary.Rows + sum.AddedRows - sum.DeletedRows
+	sum.Bytes = parent.Summary.Bytes + sum.AddedBytes - sum.DeletedBytes
+	for _, m := range w.manifests {
+		sum.Oldest = min(sum.Oldest, m.oldest)
+	}
+	name, err := d.write(listExt, encodeList(d.Location, s, w.manifests))
+	if err != nil {
+		return err
+	}
+	s.List = joinPath(d.Location, name)
+	d.Snapshots = append(d.Snapshots, *s)
+	d.SnapshotID = s.ID
+	d.LastSequence = s.Sequence
+	return nil
+}
+
+func (w *rewrite) writeSpec(spec int, manifests []manifest) error {
+	var head manifest
+	var sealed []part
+	for _, m := range manifests {
+		switch {
+		case m.spec != spec || m.live() == 0:
+		case m.head:
+			head = m
+		default:
+			sealed = append(sealed, part{manifest: m})
+		}
+	}
+	entries := w.newEntries(spec)
+	if len(entries) == 0 && !w.touched(head) {
+		err := w.writeSealed(spec, sealed)
+		if head.name != "" {
+			w.manifests = append(w.manifests, head)
+		}
+		return err
+	}
+	if head.name != "" {
+		old, err := w.load(head)
+		if err != nil {
+			return err
+		}
+		entries = append(old, entries...)
+	}
+	slices.SortStableFunc(entries, byAge)
+	if len(entries) > maxHead {
+		cut := len(entries) - maxHead/2
+		sealed = append(sealed, split(entries[:cut])...)
+		entries = entries[cut:]
+	}
+	if err := w.writeSealed(spec, sealed); err != nil {
+		return err
+	}
+	return w.writeManifest(spec, true, entries)
+}
+
+// byAge orders files by their rows. A merged file precedes those that were added together with its newest input.
+func byAge(a, b entry) int {
+	return cmp.Or(cmp.Compare(a.sequence, b.sequence), cmp.Compare(b.fileSequence, a.fileSequence))
+}
+
+func (w *rewrite) touched(m manifest) bool { return m.name != "" && w.touches != nil && w.touches(m) }
+
+func (w *rewrite) newEntries(spec int) []entry {
+	var entries []entry
+	s := &w.snapshot
+	for _, f := range w.add {
+		if f.spec() == spec {
+			entries = append(entries, entry{DataFile: f, status: added, snapshot: s.ID,
+				sequence: cmp.Or(w.sequence, s.Sequence), fileSequence: s.Sequence})
+			s.Summary.AddedFiles++
+			s.Summary.AddedRows += f.Rows
+			s.Summary.AddedBytes += f.Size
+		}
+	}
+	return entries
+}
+
+// load returns a manifest's live entries as the new snapshot must list them.
+func (w *rewrite) load(m manifest) ([]entry, error) {
+	entries, err := readManifest(w.draft.files, m)
+	s := &w.snapshot
+	for i := range entries {
+		e := &entries[i]
+		e.status = existing
+		if w.drops != nil && w.drops(&e.DataFile) {
+			e.status, e.snapshot = deleted, s.ID
+			s.Summary.DeletedFiles++
+			s.Summary.DeletedRows += e.Rows
+			s.Summary.DeletedBytes += e.Size
+		}
+	}
+	return entries, err
+}
+
+// split cuts entries into parts of at most sealedWeight.
+func split(entries []entry) []part {
+	var parts []part
+	for _, e := range entries {
+		if len(parts) == 0 || parts[len(parts)-1].weight+e.weight() > sealedWeight {
+			parts = append(parts, part{})
+		}
+		last := &parts[len(parts)-1]
+		last.entries = append(last.entries, e)
+		last.weight += e.weight()
+	}
+	return parts
+}
+
+// writeSealed joins neighbours that fit into one manifest. So any two neighbours soon exceed sealedWeight.
+func (w *rewrite) writeSealed(spec int, parts []part) error {
+	for len(parts) > 0 {
+		n, weight := 1, parts[0].weight
+		for ; n < len(parts) && weight+parts[n].weight <= sealedWeight; n++ {
+			weight += parts[n].weight
+		}
+		run := parts[:n]
+		parts = parts[n:]
+		if n == 1 && run[0].entries == nil && !w.touched(run[0].manifest) {
+			w.manifests = append(w.manifests, run[0].manifest)
+			continue
+		}
+		var entries []entry
+		for _, p := range run {
+			if p.entries == nil {
+				var err error
+				if p.entries, err = w.load(p.manifest); err != nil {
+					return err
+				}
+			}
+			entries = append(entries, p.entries...)
+		}
+		if err := w.writeManifest(spec, false, entries); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *rewrite) writeManifest(spec int, head bool, entries []entry) (err error) {
+	data := encodeManifest(w.draft.Location, w.draft.schema(), spec, entries)
+	m := summarize(&w.snapshot, spec, head, entries)
+	m.length = int64(len(data))
+	m.name, err = w.draft.write(manifestExt, data)
+	w.manifests = append(w.manifests, m)
+	return err
+}
