@@ -12,6 +12,7 @@ import (
 func exercise(t *testing.T, s *Schema, data []byte) {
 	invalid := s.Validate(nil, data)
 	_ = s.CanRead(s, nil, data)
+	_, _, _ = walk(t, s, nil, data)
 	if out, err := s.Decode(nil, data, 1<<16); err == nil && (!json.Valid(out) || invalid != nil && s.Type() != JSON) {
 		t.Fatalf("decoded to %s; validation: %v", out, invalid)
 	}
@@ -81,6 +82,7 @@ func FuzzRecord(f *testing.F) {
 		for _, s := range schemas {
 			if indexes, payload, err := frame.Payload(s.Type()); err == nil {
 				s.RecordName(indexes)
+				_, _, _ = walk(t, s, indexes, payload)
 				exercise(t, s, payload)
 			}
 			exercise(t, s, data[5:])

@@ -42,6 +42,8 @@ type format interface {
 	ValidateWithin(indexes []int, payload []byte, steps *int) error
 	Decode(indexes []int, payload []byte, size int) ([]byte, error)
 	Encode(indexes []int, json []byte) ([]byte, error)
+	Shape(indexes []int, payload []byte) (*Shape, error)
+	Walk(indexes []int, payload []byte, v Visitor) (undeclared bool, err error)
 }
 
 // Schema is a parsed definition with all that it references.

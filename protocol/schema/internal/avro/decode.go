@@ -22,7 +22,7 @@ func (s *Schema) DecodeTimes(payload []byte, size int) ([]byte, []Time, error) {
 	if err := s.Validate(nil, payload); err != nil {
 		return nil, nil, err
 	}
-	d := decoder{cursor: newCursor(payload), size: size}
+	d := decoder{cursor: newCursor(payload), size: size, out: make([]byte, 0, max(0, min(size, 64+3*len(payload))))}
 	var err *verdict.PayloadError
 	if s.bare() {
 		err = d.text(s.root, payload)
@@ -71,11 +71,9 @@ func (d *decoder) value(n *node) (err *verdict.PayloadError) {
 		x, _ := d.long()
 		d.out = strconv.AppendInt(d.out, x, 10)
 	case kindFloat:
-		b, _ := d.take(4)
-		d.out = jsontree.AppendFloat(d.out, float64(math.Float32frombits(binary.LittleEndian.Uint32(b))), 32)
+		d.out = jsontree.AppendFloat(d.out, d.float(), 32)
 	case kindDouble:
-		b, _ := d.take(8)
-		d.out = jsontree.AppendFloat(d.out, math.Float64frombits(binary.LittleEndian.Uint64(b)), 64)
+		d.out = jsontree.AppendFloat(d.out, d.double(), 64)
 	case kindString, kindBytes:
 		b, _ := d.bytes()
 		return d.text(n, b)
@@ -113,12 +111,22 @@ func (d *decoder) value(n *node) (err *verdict.PayloadError) {
 	case kindMap:
 		d.out = append(d.out, '{')
 		err = d.items(n, 0, func(key []byte) *verdict.PayloadError {
-			d.out = jsontree.AppendKey(d.out, string(key))
+			d.out = jsontree.AppendKey(d.out, key)
 			return d.value(n.elem)
 		})
 		d.out = append(d.out, '}')
 	}
 	return err
+}
+
+func (d *decoder) float() float64 {
+	b, _ := d.take(4)
+	return float64(math.Float32frombits(binary.LittleEndian.Uint32(b)))
+}
+
+func (d *decoder) double() float64 {
+	b, _ := d.take(8)
+	return math.Float64frombits(binary.LittleEndian.Uint64(b))
 }
 
 func (d *decoder) text(n *node, b []byte) *verdict.PayloadError {
@@ -135,7 +143,7 @@ func (d *decoder) text(n *node, b []byte) *verdict.PayloadError {
 		}
 		b = latin1
 	}
-	d.out = jsontree.AppendString(d.out, string(b))
+	d.out = jsontree.AppendString(d.out, b)
 	return nil
 }
 

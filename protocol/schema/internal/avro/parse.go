@@ -43,6 +43,7 @@ func Parse(text string, references []string, strict bool) (*Schema, error) {
 		}
 	}
 	s := &Schema{root: root, types: p.types, memory: p.memory + p.names}
+	s.buildShape()
 	s.canonical = s.format(false)
 	if s.canonical != text {
 		// Printing moves each definition to its first use, which can nest it more deeply.

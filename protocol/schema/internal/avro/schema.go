@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"chronik/protocol/schema/internal/jsontree"
+	"chronik/protocol/schema/internal/shape"
 )
 
 type kind uint8
@@ -65,6 +66,8 @@ type Schema struct {
 	types     map[string]*node // by full name
 	canonical string
 	memory    int
+	shape     *shape.Shape
+	shapeErr  error
 }
 
 // Memory estimates the bytes that s holds.

@@ -7,6 +7,7 @@ import (
 
 	"chronik/protocol/schema/internal/jsontree"
 	"chronik/protocol/schema/internal/limit"
+	"chronik/protocol/schema/internal/shape"
 )
 
 // Schema is a parsed JSON schema.
@@ -17,6 +18,8 @@ type Schema struct {
 	nodes     int
 	widest    int // most branches of a union
 	memory    int
+	shape     *shape.Shape
+	shapeErr  error
 }
 
 // Canonical returns the text without whitespace.

@@ -56,21 +56,28 @@ func AppendComma(b []byte) []byte {
 }
 
 // AppendKey begins the next member of an object.
-func AppendKey(b []byte, name string) []byte { return append(AppendString(AppendComma(b), name), ':') }
+func AppendKey[T string | []byte](b []byte, name T) []byte {
+	return append(AppendString(AppendComma(b), name), ':')
+}
 
 // AppendString quotes UTF-8 text with the same escapes as Java's Jackson.
-func AppendString(b []byte, s string) []byte {
+func AppendString[T string | []byte](b []byte, s T) []byte {
 	b = append(b, '"')
-	for _, c := range []byte(s) {
+	done := 0
+	for pos := range len(s) {
+		c := s[pos]
 		if c >= ' ' && c != '"' && c != '\\' {
-			b = append(b, c)
-		} else if i := strings.IndexByte("\"\\\b\t\n\f\r", c); i >= 0 {
+			continue
+		}
+		b = append(b, s[done:pos]...)
+		done = pos + 1
+		if i := strings.IndexByte("\"\\\b\t\n\f\r", c); i >= 0 {
 			b = append(b, '\\', `"\btnfr`[i])
 		} else {
 			b = fmt.Appendf(b, `\u%04X`, c)
 		}
 	}
-	return append(b, '"')
+	return append(append(b, s[done:]...), '"')
 }
 
 // AppendFloat prints the shortest number that reads back as f. NaN and the infinities become strings.

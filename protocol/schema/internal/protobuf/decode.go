@@ -1,15 +1,11 @@
 package protobuf
 
 import (
-	"cmp"
 	"encoding/base64"
 	"regexp"
 	"unicode/utf8"
 
-	"google.golang.org/protobuf/encoding/protojson"
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/types/dynamicpb"
 
 	"chronik/protocol/schema/internal/jsontree"
 	"chronik/protocol/schema/internal/limit"
@@ -17,10 +13,12 @@ import (
 )
 
 const (
-	maxMessages = 100_000 // in a payload to decode; each takes a few hundred bytes of memory
-	maxLookups  = 1 << 27 // the linker's descriptors find fields and enum values by linear search
-	maxAnyDepth = 8       // each level copies its content
+	maxMessages = 100_000 // in a payload to decode; encoding it again takes a few hundred bytes of memory for each
+	maxLookups  = 1 << 27 // the linker's descriptors, which Encode uses, find fields and enum values by linear search
+	maxAnyDepth = 8       // each level validates its content again
 )
+
+type failure = verdict.PayloadError
 
 // recoverLibrary turns a panic into an error. The library trusts descriptors: it assumes, for example, that the
 // parts of a Struct have their usual fields.
@@ -44,28 +42,28 @@ func libraryError(err error) *verdict.PayloadError {
 
 // Decode converts a payload to JSON of at most size bytes. Unlike protojson, it writes 64-bit integers as numbers,
 // shows unknown fields, and stops at the limit.
-func (s *Schema) Decode(indexes []int, payload []byte, size int) (_ []byte, err error) {
-	defer recoverLibrary(&err)
-	m, failure := s.writer(indexes, payload)
-	if failure != nil {
-		return nil, failure
+func (s *Schema) Decode(indexes []int, payload []byte, size int) ([]byte, error) {
+	m, invalid := s.writer(indexes, payload)
+	if invalid != nil {
+		return nil, invalid
 	}
-	d := decoder{schema: s, size: size}
-	value, err := d.unmarshal(m, payload)
-	if err != nil {
+	d := decoder{schema: s, reader: reader{data: payload}, size: size}
+	if err := d.admit(m, payload); err != nil {
 		return nil, err
 	}
-	failure = d.message(value)
+	d.out, d.spans = make([]byte, 0, max(0, min(size, 64+2*len(payload)))), make([]span, 0, 32)
+	invalid = d.message(m, []span{{end: len(payload)}})
 	if len(d.out) > size {
 		return nil, verdict.OutputTooLarge(size)
 	}
-	if failure != nil {
-		return nil, failure
+	if invalid != nil {
+		return nil, invalid
 	}
 	return d.out, nil
 }
 
 type decoder struct {
+	reader
 	schema   *Schema
 	out      []byte
 	size     int
@@ -74,96 +72,87 @@ type decoder struct {
 	anyDepth int
 }
 
-func (d *decoder) unmarshal(m *message, payload []byte) (protoreflect.Message, error) {
+// admit validates the payload, or the content of an Any.
+func (d *decoder) admit(m *message, payload []byte) error {
 	var v validator
 	if _, err := v.message(m, nil, payload, 0); err != nil {
-		return nil, err
+		return err
 	}
 	d.messages += v.messages
 	if d.messages > maxMessages {
-		return nil, limit.Exceeded("the value has more than %d messages", maxMessages)
+		return limit.Exceeded("the value has more than %d messages", maxMessages)
 	}
 	d.lookups += v.lookups
 	if d.lookups > maxLookups {
-		return nil, tooManyValues()
+		return tooManyValues()
 	}
 	if len(payload)/16 > d.size || 2*v.elements > d.size {
-		return nil, verdict.OutputTooLarge(d.size)
+		return verdict.OutputTooLarge(d.size)
 	}
-	value := dynamicpb.NewMessage(m.desc)
-	options := proto.UnmarshalOptions{Resolver: d.schema.resolver(), AllowPartial: true, RecursionLimit: 2 * limit.Depth}
-	if err := options.Unmarshal(payload, value); err != nil {
-		return nil, libraryError(err)
-	}
-	return value, nil
+	return nil
 }
 
 // message writes m. A well-known type is written by its fields if it has no valid form of its own, or if the schema
 // itself declares it: users' expressions name those fields.
-func (d *decoder) message(m protoreflect.Message) *verdict.PayloadError {
-	fields := m.Descriptor().Fields()
-	switch form := d.schema.formOf(m.Descriptor()); {
-	case form == jsonForm:
+func (d *decoder) message(m *message, occurrences []span) *failure {
+	if m.form == jsonForm {
 		// An object of its fields would be taken for its content.
-		text, err := protojson.Marshal(m.Interface())
-		if again := m.New().Interface(); err != nil || protojson.Unmarshal(text, again) != nil || !proto.Equal(again, m.Interface()) {
-			return verdict.Errorf("the %s is not valid JSON", m.Descriptor().FullName())
+		if start := len(d.out); !d.content(m, occurrences) {
+			d.out = d.out[:start]
+			return verdict.Errorf("the %s is not valid JSON", m.desc.FullName())
 		}
-		v, err := jsontree.Parse(text)
-		if err != nil {
-			return verdict.Errorf("%v", err)
-		}
-		d.out = jsontree.Style{}.Append(d.out, v)
 		return nil
-	case len(m.GetUnknown()) > 0 || !inWellKnownFile(m.Descriptor()):
-	case form == wrapperForm:
-		return d.value(fields.ByNumber(1), m.Get(fields.ByNumber(1)))
-	case form == anyForm:
-		url := m.Get(fields.ByNumber(1)).String()
-		if t := d.schema.messageByURL(url); t != nil && d.anyDepth < maxAnyDepth && utf8.ValidString(url) {
-			if content, err := d.unmarshal(t, m.Get(fields.ByNumber(2)).Bytes()); err == nil {
-				return d.packed(url, content)
-			}
+	}
+	spans := d.scan(m, occurrences)
+	defer d.release(spans)
+	switch {
+	case !m.imported || m.hasUnknown(spans):
+	case m.form == wrapperForm:
+		return d.value(m.ordered[0], spans)
+	case m.form == anyForm:
+		urls, values := cut(spans, 0)
+		url := string(d.bytes(last(urls)))
+		t := d.schema.messageByURL(url)
+		if t != nil && d.anyDepth < maxAnyDepth && utf8.ValidString(url) && d.admit(t, d.bytes(last(values))) == nil {
+			return d.packed(url, t, []span{last(values)})
 		}
-	case form == textForm:
-		if text, err := protojson.Marshal(m.Interface()); err == nil {
-			d.out = append(d.out, text...)
-			return nil
-		}
+	case d.text(m, spans):
+		return nil
 	}
 	d.out = append(d.out, '{')
-	return d.members(m)
+	return d.members(m, spans)
 }
 
 // packed writes the content of an Any.
-func (d *decoder) packed(url string, m protoreflect.Message) *verdict.PayloadError {
+func (d *decoder) packed(url string, m *message, content []span) *failure {
 	d.anyDepth++
 	defer func() { d.anyDepth-- }()
 	d.out = jsontree.AppendString(append(d.out, `{"`+typeKey+`":`...), url)
-	if d.schema.formOf(m.Descriptor()) == objectForm {
-		return d.members(m)
+	if m.form == objectForm {
+		spans := d.scan(m, content)
+		defer d.release(spans)
+		return d.members(m, spans)
 	}
 	d.out = jsontree.AppendKey(d.out, "value")
-	err := d.message(m)
+	err := d.message(m, content)
 	d.out = append(d.out, '}')
 	return err
 }
 
 // members writes the fields of m, and closes the object.
-func (d *decoder) members(m protoreflect.Message) *verdict.PayloadError {
-	fields := setFields(m)
-	for _, f := range cmp.Or(d.schema.messages[m.Descriptor().FullName()], unknownMessage).implicit {
-		if !m.Has(f) {
-			fields = append(fields, f)
+func (d *decoder) members(m *message, spans []span) *failure {
+	it := members{message: m, spans: spans}
+	for f, own := it.next(); f != nil; f, own = it.next() {
+		d.out = jsontree.AppendKey(d.out, f.key)
+		if err := d.field(f, own); err != nil {
+			return err.In(f.key)
 		}
 	}
-	for _, f := range order(true, fields, protoreflect.FieldDescriptor.Number) {
-		d.out = jsontree.AppendKey(d.out, f.TextName())
-		if err := d.field(f, m.Get(f)); err != nil {
-			return err.In(f.TextName())
-		}
+	var unknown []byte
+	for _, s := range it.spans {
+		unknown = append(unknown, d.bytes(s)...)
 	}
-	if unknown := m.GetUnknown(); len(unknown) > 0 {
+	if len(unknown) > 0 {
 		d.out = appendBase64(jsontree.AppendKey(d.out, unknownKey), unknown)
 	}
 	d.out = append(d.out, '}')
@@ -174,69 +163,71 @@ func appendBase64(dst, b []byte) []byte {
 	return append(base64.StdEncoding.AppendEncode(append(dst, '"'), b), '"')
 }
 
-func (d *decoder) field(f protoreflect.FieldDescriptor, v protoreflect.Value) *verdict.PayloadError {
+func invalidKey() *failure    { return verdict.Errorf("a map key is not UTF-8") }
+func invalidString() *failure { return verdict.Errorf("the string is not UTF-8") }
+
+func (d *decoder) field(f *field, spans []span) *failure {
 	switch {
-	case f.IsMap():
-		var keys []protoreflect.MapKey
-		for key := range v.Map().Range {
-			keys = append(keys, key)
-		}
+	case f.isMap:
 		d.out = append(d.out, '{')
-		for _, key := range order(true, keys, protoreflect.MapKey.String) {
-			if !utf8.ValidString(key.String()) {
-				return verdict.Errorf("a map key is not UTF-8")
+		if err := d.pairs(f, spans, func(key []byte, _, value []span) *failure {
+			if !utf8.Valid(key) {
+				return invalidKey()
 			}
-			d.out = jsontree.AppendKey(d.out, key.String())
-			if err := d.value(f.MapValue(), v.Map().Get(key)); err != nil {
-				return err.In(key.String())
+			d.out = jsontree.AppendKey(d.out, key)
+			if err := d.value(f.message.ordered[1], value); err != nil {
+				return err.In(string(key))
 			}
+			return nil
+		}); err != nil {
+			return err
 		}
 		d.out = append(d.out, '}')
-	case f.IsList():
+	case f.repeated:
 		d.out = append(d.out, '[')
-		for i := range v.List().Len() {
+		if err := d.elements(f, spans, func(element []span) *failure {
 			d.out = jsontree.AppendComma(d.out)
-			if err := d.value(f, v.List().Get(i)); err != nil {
-				return err.At(i)
-			}
+			return d.value(f, element)
+		}); err != nil {
+			return err
 		}
 		d.out = append(d.out, ']')
 	default:
-		return d.value(f, v)
+		return d.value(f, spans)
 	}
 	return nil
 }
 
-func (d *decoder) value(f protoreflect.FieldDescriptor, v protoreflect.Value) *verdict.PayloadError {
+func (d *decoder) value(f *field, spans []span) *failure {
 	if len(d.out) > d.size {
 		return verdict.Errorf("too large")
 	}
-	switch f.Kind() {
+	switch s := last(spans); f.kind {
 	case protoreflect.MessageKind, protoreflect.GroupKind:
-		return d.message(v.Message())
+		return d.message(f.message, spans)
 	case protoreflect.StringKind:
-		if !utf8.ValidString(v.String()) {
-			return verdict.Errorf("the string is not UTF-8")
+		if !f.utf8 && !utf8.Valid(d.bytes(s)) {
+			return invalidString()
 		}
-		d.out = jsontree.AppendString(d.out, v.String())
+		d.out = jsontree.AppendString(d.out, d.bytes(s))
 	case protoreflect.BytesKind:
-		d.out = appendBase64(d.out, v.Bytes())
+		d.out = appendBase64(d.out, d.bytes(s))
 	case protoreflect.FloatKind:
-		d.out = jsontree.AppendFloat(d.out, v.Float(), 32)
+		d.out = jsontree.AppendFloat(d.out, d.float(f, s), 32)
 	case protoreflect.DoubleKind:
-		d.out = jsontree.AppendFloat(d.out, v.Float(), 64)
+		d.out = jsontree.AppendFloat(d.out, d.float(f, s), 64)
 	case protoreflect.EnumKind:
-		d.lookups += f.Enum().Values().Len()
+		d.lookups += f.enum.values
 		if d.lookups > maxLookups {
 			return tooManyValues()
 		}
-		if value := f.Enum().Values().ByNumber(v.Enum()); value != nil {
-			d.out = jsontree.AppendString(d.out, string(value.Name()))
+		if name, ok := f.enum.names[int32(d.number(f, s))]; ok {
+			d.out = jsontree.AppendString(d.out, name)
 			break
 		}
 		fallthrough
 	default:
-		d.out = append(d.out, v.String()...)
+		d.out = d.appendText(d.out, f, s)
 	}
 	return nil
 }

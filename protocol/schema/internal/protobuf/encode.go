@@ -136,7 +136,7 @@ func (e encoder) members(m protoreflect.Message, members []*jsontree.Value) *ver
 // lookUp prefers the declared name, which Decode writes, to another field's JSON name.
 func (e encoder) lookUp(m protoreflect.MessageDescriptor, key string) protoreflect.FieldDescriptor {
 	if name, ok := strings.CutPrefix(key, "["); ok && strings.HasSuffix(name, "]") {
-		x, err := e.schema.resolver().FindExtensionByName(protoreflect.FullName(strings.TrimSuffix(name, "]")))
+		x, err := fileResolver(e.schema.file).FindExtensionByName(protoreflect.FullName(strings.TrimSuffix(name, "]")))
 		if err != nil || x.TypeDescriptor().ContainingMessage().FullName() != m.FullName() {
 			return nil
 		}

@@ -178,7 +178,7 @@ func (p *printer) message(head, prefix string, m *pb.DescriptorProto) {
 		p.flush(s, len(s.nested))
 	}
 	for _, r := range order(p.sorted, m.ReservedRange, (*pb.DescriptorProto_ReservedRange).GetStart) {
-		p.line("reserved %s;", span(r.GetStart(), r.GetEnd()-1, int32(protowire.MaxValidNumber)))
+		p.line("reserved %s;", rangeText(r.GetStart(), r.GetEnd()-1, int32(protowire.MaxValidNumber)))
 	}
 	p.reservedNames(m.ReservedName)
 	fields := order(p.sorted && !s.groups, m.Field, (*pb.FieldDescriptorProto).GetNumber)
@@ -197,7 +197,7 @@ func (p *printer) message(head, prefix string, m *pb.DescriptorProto) {
 		}
 	}
 	for _, r := range order(p.sorted, m.ExtensionRange, (*pb.DescriptorProto_ExtensionRange).GetStart) {
-		p.line("extensions %s%s;", span(r.GetStart(), r.GetEnd()-1, int32(protowire.MaxValidNumber)), bracket(p.options(r.Options)))
+		p.line("extensions %s%s;", rangeText(r.GetStart(), r.GetEnd()-1, int32(protowire.MaxValidNumber)), bracket(p.options(r.Options)))
 	}
 	p.finish(s, m.EnumType, m.Extension)
 	p.close()
@@ -214,7 +214,7 @@ func (p *printer) oneof(s *scope, o *pb.OneofDescriptorProto, members []*pb.Fiel
 	p.close()
 }
 
-func span(first, last, highest int32) string {
+func rangeText(first, last, highest int32) string {
 	switch last {
 	case first:
 		return strconv.Itoa(int(first))
@@ -261,7 +261,7 @@ func (p *printer) field(s *scope, f *pb.FieldDescriptorProto) {
 func (p *printer) enum(e *pb.EnumDescriptorProto) {
 	p.open("enum "+e.GetName(), p.options(e.Options))
 	for _, r := range order(p.sorted, e.ReservedRange, (*pb.EnumDescriptorProto_EnumReservedRange).GetStart) {
-		p.line("reserved %s;", span(r.GetStart(), r.GetEnd(), math.MaxInt32))
+		p.line("reserved %s;", rangeText(r.GetStart(), r.GetEnd(), math.MaxInt32))
 	}
 	p.reservedNames(e.ReservedName)
 	first := min(1, len(e.Value)) // is the default, and must stay first

@@ -22,6 +22,7 @@ type Schema struct {
 	canonical  string
 	serialized []byte
 	messages   map[protoreflect.FullName]*message // of the file and its imports
+	enums      map[protoreflect.FullName]*enum
 	top        []*message
 	widest     int // most fields of a message or values of an enum
 	memory     int
@@ -37,7 +38,7 @@ func Parse(text string, references map[string]string, strict bool) (s *Schema, e
 		}
 	}()
 	c := compiler{references: references, files: map[string]linker.File{rootName: nil}, work: limit.Work{Steps: linkSteps}}
-	s = &Schema{messages: map[protoreflect.FullName]*message{}}
+	s = &Schema{messages: map[protoreflect.FullName]*message{}, enums: map[protoreflect.FullName]*enum{}}
 	if s.file, s.canonical, err = c.compile(rootName, text, strict); err != nil {
 		return nil, describe(err)
 	}
@@ -53,6 +54,10 @@ func Parse(text string, references map[string]string, strict bool) (s *Schema, e
 	for _, name := range slices.Sorted(maps.Keys(c.files)) {
 		s.addAll(c.files[name])
 	}
+	for _, m := range s.messages {
+		m.assignSlots()
+	}
+	s.buildShapes()
 	return s, nil
 }
 

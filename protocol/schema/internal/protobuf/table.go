@@ -1,24 +1,33 @@
 package protobuf
 
 import (
+	"slices"
+
 	"github.com/bufbuild/protocompile/protoutil"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	pb "google.golang.org/protobuf/types/descriptorpb"
+
+	"chronik/protocol/schema/internal/shape"
 )
 
-// message has what validation needs of a descriptor, without interface calls.
+// message has what validation and decoding need of a descriptor, without interface calls.
 type message struct {
 	desc       protoreflect.MessageDescriptor
 	form       form
+	imported   bool // from the file of a well-known type
 	fields     []*field
 	extensions []*field
 	dense      []*field // by number, for the low ones
 	sparse     map[protowire.Number]*field
 	required   []*field
-	implicit   []protoreflect.FieldDescriptor // have a value even when absent
-	nested     []*message                     // in order, without map entries
+	ordered    []*field   // fields and extensions, by number
+	implicit   []int      // the slots of those that have a value even when absent
+	nested     []*message // in order, without map entries
 	maps       int
+	oneofs     int
+	shape      *shape.Shape // of a message that a record can name
+	shapeErr   error
 }
 
 type field struct {
@@ -28,6 +37,24 @@ type field struct {
 	required int // 1 + its index in message.required, or 0
 	message  *message
 	desc     protoreflect.FieldDescriptor
+
+	kind   protoreflect.Kind
+	isMap  bool
+	slot   int    // its index in message.ordered
+	choice int    // 1 + the index of its oneof, or 0
+	key    string // its name in JSON and in shapes
+	enum   *enum
+}
+
+type enum struct {
+	names  map[int32]string // the first of each number
+	values int
+	first  int32 // the default, which for a closed enum need not be 0
+}
+
+// hasUnknown reports whether the sorted spans include an unknown field.
+func (m *message) hasUnknown(spans []span) bool {
+	return len(spans) > 0 && last(spans).slot == len(m.ordered)
 }
 
 func (f *field) name() string { return string(f.desc.Name()) }
@@ -45,12 +72,10 @@ func (s *Schema) table(d protoreflect.MessageDescriptor) *message {
 	}
 	m := &message{desc: d, form: wellKnownForm(d), dense: make([]*field, 8+2*d.Fields().Len()), sparse: map[protowire.Number]*field{}}
 	s.messages[d.FullName()] = m
-	s.memory += 320 + 96*d.Fields().Len()
+	m.imported, m.oneofs = inWellKnownFile(d), d.Oneofs().Len()
+	s.memory += 384 + 160*d.Fields().Len()
 	for fd := range each(d.Fields()) {
 		m.fields = append(m.fields, s.addField(m, fd))
-		if !fd.HasPresence() {
-			m.implicit = append(m.implicit, fd)
-		}
 	}
 	for nested := range each(d.Messages()) {
 		if nested.IsMapEntry() {
@@ -76,11 +101,44 @@ func (s *Schema) addAll(c container) {
 	}
 }
 
+// assignSlots orders the fields, once all extensions are known.
+func (m *message) assignSlots() {
+	for _, f := range order(true, slices.Concat(m.fields, m.extensions), func(f *field) protowire.Number { return f.desc.Number() }) {
+		if m.field(f.desc.Number()) != f { // extensions in different files can share a number
+			continue
+		}
+		f.slot = len(m.ordered)
+		m.ordered = append(m.ordered, f)
+		if !f.desc.HasPresence() && !f.desc.IsExtension() {
+			m.implicit = append(m.implicit, f.slot)
+		}
+	}
+}
+
+func (s *Schema) enum(d protoreflect.EnumDescriptor) *enum {
+	e := s.enums[d.FullName()]
+	if e == nil {
+		e = &enum{names: map[int32]string{}, values: d.Values().Len()}
+		for i := e.values - 1; i >= 0; i-- {
+			e.first = int32(d.Values().Get(i).Number())
+			e.names[e.first] = string(d.Values().Get(i).Name())
+		}
+		s.enums[d.FullName()] = e
+		s.memory += 256 + 48*e.values
+	}
+	return e
+}
+
 func (s *Schema) addField(m *message, fd protoreflect.FieldDescriptor) *field {
 	f := &field{desc: fd, wire: wireType(fd.Kind()), repeated: fd.Cardinality() == protoreflect.Repeated, utf8: needsUTF8(fd)}
+	f.kind, f.isMap, f.key = fd.Kind(), fd.IsMap(), fd.TextName()
+	if oneof := fd.ContainingOneof(); oneof != nil && !fd.HasOptionalKeyword() {
+		f.choice = 1 + oneof.Index()
+	}
 	s.widest = max(s.widest, m.desc.Fields().Len())
 	if fd.Enum() != nil {
-		s.widest = max(s.widest, fd.Enum().Values().Len())
+		f.enum = s.enum(fd.Enum())
+		s.widest = max(s.widest, f.enum.values)
 	}
 	if fd.Message() != nil {
 		f.message = s.table(fd.Message())

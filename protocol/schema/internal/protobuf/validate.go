@@ -149,7 +149,7 @@ func (v *validator) value(f *field, writer *message, number protowire.Number, wi
 		case f.message != nil:
 			_, err = v.message(f.message, writer, b, 0)
 		case f.utf8 && !utf8.Valid(b):
-			err = verdict.Errorf("the string is not UTF-8")
+			err = invalidString()
 		case f.wire != wire && !v.packed(f.wire, b):
 			n = -1
 		}

@@ -22,11 +22,13 @@ const (
 type form uint8
 
 const (
-	objectForm  form = iota // an object of its fields
-	wrapperForm             // its only field
-	textForm                // a string
-	jsonForm                // the JSON that it holds
-	anyForm                 // its content, with typeKey
+	objectForm    form = iota // an object of its fields
+	wrapperForm               // its only field
+	timestampForm             // a string
+	durationForm              // a string
+	maskForm                  // a string
+	jsonForm                  // the JSON that it holds
+	anyForm                   // its content, with typeKey
 )
 
 var wellKnownFiles = []struct {
@@ -34,9 +36,9 @@ var wellKnownFiles = []struct {
 	form form
 }{
 	{wrapperspb.File_google_protobuf_wrappers_proto, wrapperForm},
-	{timestamppb.File_google_protobuf_timestamp_proto, textForm},
-	{durationpb.File_google_protobuf_duration_proto, textForm},
-	{fieldmaskpb.File_google_protobuf_field_mask_proto, textForm},
+	{timestamppb.File_google_protobuf_timestamp_proto, timestampForm},
+	{durationpb.File_google_protobuf_duration_proto, durationForm},
+	{fieldmaskpb.File_google_protobuf_field_mask_proto, maskForm},
 	{structpb.File_google_protobuf_struct_proto, jsonForm},
 	{anypb.File_google_protobuf_any_proto, anyForm},
 }
@@ -64,7 +66,7 @@ func inWellKnownFile(m protoreflect.MessageDescriptor) bool {
 func sameFields(a, b protoreflect.MessageDescriptor) bool {
 	for f := range each(a.Fields()) {
 		other := b.Fields().ByNumber(f.Number())
-		if other == nil || typeName(other) != typeName(f) || other.Cardinality() != f.Cardinality() || other.HasPresence() != f.HasPresence() {
+		if other == nil || (other.Message() == nil) != (f.Message() == nil) || typeName(other) != typeName(f) || other.Cardinality() != f.Cardinality() || other.HasPresence() != f.HasPresence() {
 			return false
 		}
 	}

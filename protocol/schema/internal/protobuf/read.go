@@ -1,0 +1,276 @@
+package protobuf
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"math"
+	"slices"
+	"strconv"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/reflect/protoreflect"
+)
+
+// span is one occurrence of a field in the payload: the content of a string or message, or one or more numbers.
+// That of an unknown field includes its tag. The empty span is a field's default.
+type span struct {
+	slot       int // the field's index in message.ordered; unknown fields come after all
+	start, end int
+}
+
+// reader resolves a valid payload as Protobuf prescribes, without copying it. Its slices are stacks, on which each
+// open message has a part.
+type reader struct {
+	data    []byte
+	spans   []span
+	entries []entry
+	keys    []byte
+	choices []choice // by oneof
+}
+
+// choice is the member of a oneof that came last, and the first span since which no other has come.
+type choice struct{ slot, since int }
+
+func (r *reader) bytes(s span) []byte { return r.data[s.start:s.end] }
+
+// scan returns the spans of a message, merged from its occurrences and sorted by field. The caller must release them.
+func (r *reader) scan(m *message, occurrences []span) []span {
+	base, previous, sorted, chosen := len(r.spans), 0, true, 0
+	for _, o := range occurrences {
+		b := r.data[:o.end]
+		for pos := o.start; pos < len(b); {
+			tag, n := varint(b[pos:])
+			number, wire := protowire.Number(tag>>3), protowire.Type(tag&7)
+			s, next := extent(b, pos+n, number, wire)
+			f := m.field(number)
+			switch {
+			case f == nil:
+				s = span{len(m.ordered), pos, next}
+			case f.wire != wire && s.start == s.end: // packed, without elements
+				pos = next
+				continue
+			default:
+				s.slot = f.slot
+				chosen += min(f.choice, 1)
+			}
+			sorted = sorted && previous <= s.slot
+			r.spans, previous, pos = append(r.spans, s), s.slot, next
+		}
+	}
+	if chosen > 1 {
+		r.spans = r.spans[:base+r.choose(m, r.spans[base:])]
+	}
+	if !sorted {
+		slices.SortStableFunc(r.spans[base:], func(a, b span) int { return cmp.Compare(a.slot, b.slot) })
+	}
+	return r.spans[base:]
+}
+
+// release ends the use of what the last scan returned.
+func (r *reader) release(spans []span) { r.spans = r.spans[:len(r.spans)-len(spans)] }
+
+func varint(b []byte) (uint64, int) {
+	if b[0] < 0x80 {
+		return uint64(b[0]), 1
+	}
+	return protowire.ConsumeVarint(b)
+}
+
+// extent returns the span of the value at pos, and the position after it.
+func extent(b []byte, pos int, number protowire.Number, wire protowire.Type) (_ span, next int) {
+	switch wire {
+	case protowire.VarintType:
+		for next = pos + 1; b[next-1] >= 0x80; {
+			next++
+		}
+	case protowire.BytesType:
+		size, n := varint(b[pos:])
+		pos += n
+		next = pos + int(size)
+	case protowire.Fixed32Type:
+		next = pos + 4
+	case protowire.Fixed64Type:
+		next = pos + 8
+	default:
+		content, n := protowire.ConsumeGroup(number, b[pos:])
+		return span{start: pos, end: pos + len(content)}, pos + n
+	}
+	return span{start: pos, end: next}, next
+}
+
+// choose drops the spans that a later member of their oneof has cleared, and returns how many are left.
+func (r *reader) choose(m *message, spans []span) (left int) {
+	if len(r.choices) <= m.oneofs {
+		r.choices = make([]choice, m.oneofs+1)
+	}
+	oneof := func(s span) int {
+		if s.slot == len(m.ordered) {
+			return 0
+		}
+		return m.ordered[s.slot].choice
+	}
+	for _, s := range spans {
+		r.choices[oneof(s)] = choice{slot: -1}
+	}
+	for i, s := range spans {
+		if o := oneof(s); o != 0 && r.choices[o].slot != s.slot {
+			r.choices[o] = choice{s.slot, i}
+		}
+	}
+	for i, s := range spans {
+		if i >= r.choices[oneof(s)].since {
+			spans[left] = s
+			left++
+		}
+	}
+	return left
+}
+
+// cut splits sorted spans after those of a slot, which is not greater than the first one's.
+func cut(spans []span, slot int) (own, rest []span) {
+	n := 0
+	for n < len(spans) && spans[n].slot == slot {
+		n++
+	}
+	return spans[:n], spans[n:]
+}
+
+// last returns the occurrence of a scalar that counts.
+func last(spans []span) span {
+	if len(spans) == 0 {
+		return span{}
+	}
+	return spans[len(spans)-1]
+}
+
+// members iterates over the fields of a message that are present or have a value anyway.
+type members struct {
+	message  *message
+	spans    []span // those of unknown fields remain
+	implicit int    // how many of them are done
+}
+
+// next returns nil after the last field.
+func (it *members) next() (f *field, spans []span) {
+	m := it.message
+	slot := len(m.ordered)
+	if len(it.spans) > 0 {
+		slot = it.spans[0].slot
+	}
+	if it.implicit < len(m.implicit) && m.implicit[it.implicit] <= slot {
+		slot = m.implicit[it.implicit]
+		it.implicit++
+	}
+	if slot == len(m.ordered) {
+		return nil, nil
+	}
+	spans, it.spans = cut(it.spans, slot)
+	return m.ordered[slot], spans
+}
+
+// width returns the bytes of the first element in a span of a repeated field.
+func (r *reader) width(f *field, s span) int {
+	if f.wire == protowire.BytesType || f.wire == protowire.StartGroupType {
+		return s.end - s.start
+	}
+	_, next := extent(r.data, s.start, 0, f.wire)
+	return next - s.start
+}
+
+// elements calls visit for each element of a repeated field, until it fails.
+func (r *reader) elements(f *field, spans []span, visit func([]span) *failure) *failure {
+	index := 0
+	for i, s := range spans {
+		for more := true; more; more = s.start < s.end {
+			spans[i] = span{s.slot, s.start, s.start + r.width(f, s)} // a slice of its own would be allocated
+			s.start = spans[i].end
+			if err := visit(spans[i : i+1]); err != nil {
+				return err.At(index)
+			}
+			index++
+		}
+	}
+	return nil
+}
+
+// number returns an integer, enum or bool. An unsigned one of 64 bits needs converting back.
+func (r *reader) number(f *field, s span) int64 {
+	var x uint64
+	switch b := r.bytes(s); {
+	case len(b) == 0:
+		if f.enum != nil {
+			return int64(f.enum.first)
+		}
+	case f.wire == protowire.VarintType:
+		x, _ = varint(b)
+	case f.wire == protowire.Fixed32Type:
+		x = uint64(binary.LittleEndian.Uint32(b))
+	default:
+		x = binary.LittleEndian.Uint64(b)
+	}
+	switch f.kind {
+	case protoreflect.Int32Kind, protoreflect.Sfixed32Kind, protoreflect.EnumKind:
+		return int64(int32(x))
+	case protoreflect.Uint32Kind:
+		return int64(uint32(x))
+	case protoreflect.Sint32Kind:
+		return protowire.DecodeZigZag(x & math.MaxUint32)
+	case protoreflect.Sint64Kind:
+		return protowire.DecodeZigZag(x)
+	}
+	return int64(x)
+}
+
+func (r *reader) float(f *field, s span) float64 {
+	if f.kind == protoreflect.FloatKind {
+		return float64(math.Float32frombits(uint32(r.number(f, s))))
+	}
+	return math.Float64frombits(uint64(r.number(f, s)))
+}
+
+// appendText appends a string, bool or integer as text.
+func (r *reader) appendText(dst []byte, f *field, s span) []byte {
+	switch f.kind {
+	case protoreflect.StringKind:
+		return append(dst, r.bytes(s)...)
+	case protoreflect.BoolKind:
+		return strconv.AppendBool(dst, r.number(f, s) != 0)
+	case protoreflect.Uint64Kind, protoreflect.Fixed64Kind:
+		return strconv.AppendUint(dst, uint64(r.number(f, s)), 10)
+	}
+	return strconv.AppendInt(dst, r.number(f, s), 10)
+}
+
+// entry is an entry of a map.
+type entry struct {
+	text       [2]int // its key, in reader.keys
+	key, value [2]int // in reader.spans
+}
+
+// pairs calls visit for the entries of a map in the order of their keys' text, until it fails. Of those with the same
+// key, the last one counts.
+func (r *reader) pairs(f *field, spans []span, visit func(text []byte, key, value []span) *failure) *failure {
+	base, firstSpan, firstKey := len(r.entries), len(r.spans), len(r.keys)
+	for i := range spans {
+		at, from := len(r.spans), len(r.keys)
+		key, rest := cut(r.scan(f.message, spans[i:i+1]), 0)
+		value, _ := cut(rest, 1)
+		r.keys = r.appendText(r.keys, f.message.ordered[0], last(key))
+		split := at + len(key)
+		r.entries = append(r.entries, entry{[2]int{from, len(r.keys)}, [2]int{at, split}, [2]int{split, split + len(value)}})
+	}
+	entries := r.entries[base:]
+	text := func(e entry) []byte { return r.keys[e.text[0]:e.text[1]] }
+	slices.SortStableFunc(entries, func(a, b entry) int { return bytes.Compare(text(a), text(b)) })
+	for i, e := range entries {
+		if i+1 < len(entries) && bytes.Equal(text(e), text(entries[i+1])) {
+			continue
+		}
+		if err := visit(text(e), r.spans[e.key[0]:e.key[1]], r.spans[e.value[0]:e.value[1]]); err != nil {
+			return err
+		}
+	}
+	r.entries, r.spans, r.keys = r.entries[:base], r.spans[:firstSpan], r.keys[:firstKey]
+	return nil
+}

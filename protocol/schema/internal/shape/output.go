@@ -1,0 +1,59 @@
+package shape
+
+import (
+	"chronik/protocol/schema/internal/limit"
+	"chronik/protocol/schema/internal/verdict"
+)
+
+// Defaults, names and JSON text take no bytes of a payload, so what a walk adds of them has a bound.
+const (
+	baseRoom    = 1 << 20
+	roomPerByte = 64
+	fieldSize   = 4 // what a field of a Struct counts, whether it has a value or not
+)
+
+// MaxScratch is the most bytes or elements of a buffer that is kept for the next walk.
+const MaxScratch = 1 << 14
+
+// Output is the Visitor of one walk, with the room that is left.
+type Output struct {
+	Visitor
+	Room int
+}
+
+// NewOutput returns the Output for a payload.
+func NewOutput(v Visitor, payload []byte) Output {
+	return Output{v, baseRoom + roomPerByte*len(payload)}
+}
+
+// Spend takes n bytes of the room.
+func (o *Output) Spend(n int) *verdict.PayloadError {
+	o.Room -= n
+	if o.Room < 0 {
+		return &verdict.PayloadError{} // Result replaces it
+	}
+	return nil
+}
+
+// BeginStruct begins a value of s.
+func (o *Output) BeginStruct(s *Shape) *verdict.PayloadError {
+	o.Begin()
+	return o.Spend(fieldSize * len(s.Fields))
+}
+
+// Text passes on bytes that are not in the payload.
+func (o *Output) Text(b []byte) *verdict.PayloadError {
+	err := o.Spend(len(b))
+	if err == nil {
+		o.Bytes(b)
+	}
+	return err
+}
+
+// Result returns the error of a walk that ended with err.
+func (o *Output) Result(err *verdict.PayloadError) error {
+	if o.Room < 0 {
+		return limit.Exceeded("the decoded value exceeds %d bytes plus %d times its encoded size", baseRoom, roomPerByte)
+	}
+	return err.Err()
+}
