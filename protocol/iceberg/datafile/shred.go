@@ -1,0 +1,186 @@
+package datafile
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"unicode/utf8"
+
+	"chronik/protocol/iceberg"
+)
+
+// maxExpansion is how many bytes more than its record a row may take. A few bytes can stand for millions of nulls.
+const maxExpansion = 16 << 20
+
+var errExpansion = errors.New("the value is too large when it is split into columns")
+
+// shredder is the schema.Visitor that splits a value among the typed columns, with Parquet's repetition and definition
+// levels. It relies on the Visitor's contract. After an error it ignores all calls.
+type shredder struct {
+	root    node // a struct of the fields after the base columns
+	routes  []route
+	wrapped bool // the value is no struct, and has a column of its own
+	stack   []frame
+	visits  uint64
+	room    int // the bytes that the row may still take
+	err     error
+}
+
+// frame is a struct, list or map that has begun.
+type frame struct {
+	node   *node
+	routes []route
+	part   int    // the route of the next value
+	rep    uint8  // the repetition level of the next value
+	empty  bool   // no value has come yet
+	visit  uint64 // marks the fields that have come
+}
+
+func (s *shredder) start(routes []route, wrapped bool, recordSize int) {
+	s.routes, s.wrapped = routes, wrapped
+	s.stack, s.err = s.stack[:0], nil
+	s.room = recordSize + maxExpansion
+	if wrapped {
+		s.push(&s.root, routes, 0)
+	}
+}
+
+// finish takes the value back if the walk or the shredder has failed.
+func (s *shredder) finish(walkErr error) error {
+	s.err = cmp.Or(walkErr, s.err)
+	if s.wrapped {
+		s.End()
+	}
+	if s.err != nil {
+		for _, c := range s.root.columns {
+			c.rollBack()
+		}
+	}
+	return s.err
+}
+
+func (s *shredder) push(n *node, routes []route, rep uint8) {
+	s.visits++
+	s.stack = append(s.stack, frame{node: n, routes: routes, rep: rep, empty: true, visit: s.visits})
+}
+
+// next returns the place of the value that begins, or a nil node after an error. Size is what the value takes.
+func (s *shredder) next(size int) (n *node, parts []route, rep uint8) {
+	if !s.take(size) {
+		return nil, nil, 0
+	}
+	f := &s.stack[len(s.stack)-1]
+	r := &f.routes[f.part]
+	n, rep = f.node.children[r.at], f.rep
+	n.visit = f.visit
+	f.empty = false
+	if f.node.repeated {
+		f.part++
+		if f.part == len(f.routes) {
+			f.part, f.rep = 0, f.node.rep
+		}
+	}
+	return n, r.parts, rep
+}
+
+func (s *shredder) take(size int) bool {
+	s.room -= size
+	if s.room < 0 && s.err == nil {
+		s.err = errExpansion
+	}
+	return s.err == nil
+}
+
+// absent gives all leaves of a node an entry without a value.
+func (s *shredder) absent(n *node, rep, def uint8) {
+	s.take(2 * len(n.columns))
+	for _, c := range n.columns {
+		c.level(rep, def)
+	}
+}
+
+func (s *shredder) Null() {
+	if len(s.stack) == 0 {
+		s.absent(&s.root, 0, 0)
+	} else if n, _, rep := s.next(0); n != nil {
+		s.absent(n, rep, n.def-1)
+	}
+}
+
+func (s *shredder) Bool(v bool) {
+	if v {
+		s.Int(1)
+	} else {
+		s.Int(0)
+	}
+}
+
+func (s *shredder) Int(v int64) {
+	n, _, rep := s.next(10)
+	if n == nil {
+		return
+	}
+	c := n.columns[0]
+	if c.width == 4 && int64(int32(v)) != v {
+		s.err = fmt.Errorf("column %s: %d is out of range", n.Name, v)
+	}
+	c.addInteger(rep, fromInt64(v))
+}
+
+func (s *shredder) Float(v float64) {
+	if n, _, rep := s.next(10); n != nil {
+		n.columns[0].addFloat(rep, v)
+	}
+}
+
+func (s *shredder) Bytes(v []byte) {
+	n, _, rep := s.next(6 + len(v))
+	if n == nil {
+		return
+	}
+	c := n.columns[0]
+	if c.width == 0 {
+		if n.Type.Kind == iceberg.String && !utf8.Valid(v) {
+			s.err = fmt.Errorf("column %s: the string is not UTF-8", n.Name)
+		}
+		c.addBytes(rep, v)
+		return
+	}
+	unscaled, ok := fromBigEndian(v)
+	if !ok || !unscaled.fits(n.Type.Precision) {
+		s.err = fmt.Errorf("column %s: the decimal has more than %d digits", n.Name, n.Type.Precision)
+	}
+	s.take(c.width)
+	c.addInteger(rep, unscaled)
+}
+
+func (s *shredder) Begin() {
+	if len(s.stack) == 0 {
+		s.push(&s.root, s.routes, 0)
+	} else if n, parts, rep := s.next(0); n != nil {
+		s.push(n, parts, rep)
+	}
+}
+
+func (s *shredder) Field(index int) {
+	if s.err == nil {
+		s.stack[len(s.stack)-1].part = index
+	}
+}
+
+func (s *shredder) End() {
+	if s.err != nil {
+		return
+	}
+	f := &s.stack[len(s.stack)-1]
+	s.stack = s.stack[:len(s.stack)-1]
+	if f.empty {
+		s.absent(f.node, f.rep, f.node.def)
+	} else if !f.node.repeated {
+		for _, field := range f.node.children {
+			if field.visit != f.visit {
+				s.absent(field, f.rep, f.node.def)
+			}
+		}
+	}
+}
