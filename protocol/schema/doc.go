@@ -10,5 +10,5 @@
 //     change between releases.
 //  4. Size, depth and work are bounded. A check that runs out of work fails; it never passes.
 //
-// Each format is a package below internal.
+// Shape and Walk give the values of all formats one model, for typed columns. Each format is a package below internal.
 package schema

@@ -114,6 +114,7 @@ func TestValidate(t *testing.T) {
 		{Avro, ints, "\x01\x02\x00\x02\x00\x00", ""},
 		{Avro, ints, "\x01\x04\x00\x00", "declares 2 bytes"},
 		{Avro, nulls, "\xfe\xff\xff\x0f\x00", "too many values"},
+		{Avro, `{"type":"array","items":{"type":"map","values":` + nulls + `}}`, "\x04" + strings.Repeat("\x02\x00\xd0\x0f\x00\x00", 2) + "\x00", "too many values"},
 		{Avro, record(`{"name":"r","type":["null","R"]}`), strings.Repeat("\x02", MaxDepth) + "\x00", "levels deep"},
 		{Protobuf, proto3("int32 a = 1;"), "\x10\x01", ""},
 		{Protobuf, proto3("int32 a = 1;"), "\x0a\x00", `"a": has wire type 2`},
@@ -129,7 +130,11 @@ func TestValidate(t *testing.T) {
 		{JSON, `{"minimum":1,"exclusiveMinimum":true}`, `1`, "exclusiveMinimum"},
 		{JSON, `{"multipleOf":0.01,"minimum":1}`, `1e999999999`, ""},
 	} {
-		wantError(t, c.payload, mustParse(t, c.typ, c.schema).Validate(nil, []byte(c.payload)), c.want)
+		s := mustParse(t, c.typ, c.schema)
+		wantError(t, c.payload, s.Validate(nil, []byte(c.payload)), c.want)
+		if _, _, err := walk(t, s, nil, []byte(c.payload)); c.want != "" {
+			wantError(t, c.payload, err, c.want)
+		}
 	}
 	for _, s := range orderSchemas(t)[:2] {
 		payload := mustEncode(t, s, order)

@@ -71,9 +71,11 @@ func (d *decoder) value(n *node) (err *verdict.PayloadError) {
 		x, _ := d.long()
 		d.out = strconv.AppendInt(d.out, x, 10)
 	case kindFloat:
-		d.out = jsontree.AppendFloat(d.out, d.float(), 32)
+		b, _ := d.take(4)
+		d.out = jsontree.AppendFloat(d.out, float64(math.Float32frombits(binary.LittleEndian.Uint32(b))), 32)
 	case kindDouble:
-		d.out = jsontree.AppendFloat(d.out, d.double(), 64)
+		b, _ := d.take(8)
+		d.out = jsontree.AppendFloat(d.out, math.Float64frombits(binary.LittleEndian.Uint64(b)), 64)
 	case kindString, kindBytes:
 		b, _ := d.bytes()
 		return d.text(n, b)
@@ -117,16 +119,6 @@ func (d *decoder) value(n *node) (err *verdict.PayloadError) {
 		d.out = append(d.out, '}')
 	}
 	return err
-}
-
-func (d *decoder) float() float64 {
-	b, _ := d.take(4)
-	return float64(math.Float32frombits(binary.LittleEndian.Uint32(b)))
-}
-
-func (d *decoder) double() float64 {
-	b, _ := d.take(8)
-	return math.Float64frombits(binary.LittleEndian.Uint64(b))
 }
 
 func (d *decoder) text(n *node, b []byte) *verdict.PayloadError {

@@ -66,8 +66,8 @@ func (n *node) scalarKind() shape.Kind {
 func (n *node) unionShape(b *shape.Builder) *shape.Shape {
 	var branches []*node
 	uses := map[string]int{}
-	for _, branch := range n.branches {
-		if branch.kind != kindNull && len(branches) <= shape.MaxLeaves {
+	for _, branch := range n.branches[:min(len(n.branches), shape.MaxLeaves+2)] { // enough to be too large
+		if branch.kind != kindNull {
 			branches = append(branches, branch)
 			uses[simpleName(branch.label())]++
 		}

@@ -18,7 +18,8 @@ const (
 type cursor struct {
 	data   []byte
 	pos    int
-	values int // that may still be read
+	values int   // that may still be read
+	number int64 // of the last scalar that was checked: its value, index or length
 }
 
 func newCursor(payload []byte) cursor {
@@ -42,13 +43,23 @@ func (s *Schema) ValidateWithin(_ []int, payload []byte, steps *int) error {
 	if err != nil {
 		return err
 	}
-	if c.pos < len(payload) {
-		return verdict.Errorf("the value ends at byte %d of %d", c.pos, len(payload))
+	return c.end().Err()
+}
+
+// end refuses bytes after the value.
+func (c *cursor) end() *verdict.PayloadError {
+	if c.pos < len(c.data) {
+		return verdict.Errorf("the value ends at byte %d of %d", c.pos, len(c.data))
 	}
 	return nil
 }
 
 func (c *cursor) long() (int64, bool) {
+	if c.pos < len(c.data) && c.data[c.pos] < 0x80 {
+		u := int64(c.data[c.pos])
+		c.pos++
+		return u>>1 ^ -(u & 1), true
+	}
 	u, n := binary.Uvarint(c.data[c.pos:])
 	if n <= 0 {
 		return 0, false
@@ -89,7 +100,7 @@ func (c *cursor) check(n *node, depth int) *verdict.PayloadError {
 		x, ok = c.long()
 		ok = ok && x == int64(int32(x)) && c.pos-start <= binary.MaxVarintLen32
 	case kindLong:
-		_, ok = c.long()
+		x, ok = c.long()
 	case kindFloat:
 		_, ok = c.take(4)
 	case kindDouble:
@@ -97,9 +108,11 @@ func (c *cursor) check(n *node, depth int) *verdict.PayloadError {
 	case kindFixed:
 		_, ok = c.take(int64(n.size))
 	case kindBytes:
-		_, ok = c.bytes()
+		b, ok = c.bytes()
+		x = int64(len(b))
 	case kindString:
 		b, ok = c.bytes()
+		x = int64(len(b))
 		if !utf8.Valid(b) {
 			return verdict.Errorf("the string is not UTF-8")
 		}
@@ -131,6 +144,7 @@ func (c *cursor) check(n *node, depth int) *verdict.PayloadError {
 	if !ok {
 		return malformed(n)
 	}
+	c.number = x
 	return nil
 }
 

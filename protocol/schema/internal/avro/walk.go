@@ -2,6 +2,7 @@ package avro
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/hex"
 	"math"
@@ -13,7 +14,7 @@ import (
 	"chronik/protocol/schema/internal/verdict"
 )
 
-// walker passes a valid payload to a visitor. Its decoder writes the parts that are JSON.
+// walker checks a payload part by part, and passes it to a visitor. Its decoder writes the parts that are JSON.
 type walker struct {
 	decoder
 	shape.Output
@@ -30,15 +31,12 @@ func (s *Schema) Walk(_ []int, payload []byte, v shape.Visitor) (undeclared bool
 	if s.shapeErr != nil {
 		return false, s.shapeErr
 	}
-	if err := s.Validate(nil, payload); err != nil {
-		return false, err
-	}
 	w := walkers.Get().(*walker)
-	w.cursor, w.Output = cursor{data: payload, values: math.MaxInt}, shape.NewOutput(v, payload)
+	w.cursor, w.Output = newCursor(payload), shape.NewOutput(v, payload)
 	if s.bare() {
 		err = w.Result(w.binary(s.root, s.shape, payload))
 	} else {
-		err = w.Result(w.visit(s.root, s.shape))
+		err = w.Result(cmp.Or(w.visit(s.root, s.shape, 0), w.end()))
 	}
 	if err == nil && max(cap(w.out), cap(w.entries)) <= shape.MaxScratch {
 		w.data, w.Visitor = nil, nil
@@ -47,16 +45,26 @@ func (s *Schema) Walk(_ []int, payload []byte, v shape.Visitor) (undeclared bool
 	return false, err
 }
 
-func (w *walker) visit(n *node, s *shape.Shape) *verdict.PayloadError {
+func (w *walker) visit(n *node, s *shape.Shape, depth int) *verdict.PayloadError {
 	switch n.kind {
+	case kindUnion:
+		return w.union(n, s, depth)
+	case kindRecord, kindArray, kindMap:
+		return w.nested(n, s, depth)
+	}
+	start := w.pos
+	if err := w.check(n, depth); err != nil {
+		return err
+	}
+	switch x := w.number; n.kind {
 	case kindNull:
 		w.Null()
 	case kindBoolean:
-		b, _ := w.take(1)
-		w.Bool(b[0] == 1)
-	case kindInt, kindLong:
-		x, _ := w.long()
-		if n.kind == kindLong && (n.logical == "timestamp-millis" || n.logical == "local-timestamp-millis") {
+		w.Bool(w.data[start] == 1)
+	case kindInt:
+		w.Int(x)
+	case kindLong:
+		if n.logical == "timestamp-millis" || n.logical == "local-timestamp-millis" {
 			if x > math.MaxInt64/1000 || x < math.MinInt64/1000 {
 				return verdict.Errorf("the timestamp is out of range")
 			}
@@ -64,50 +72,51 @@ func (w *walker) visit(n *node, s *shape.Shape) *verdict.PayloadError {
 		}
 		w.Int(x)
 	case kindFloat:
-		w.Float(w.float())
+		w.Float(float64(math.Float32frombits(binary.LittleEndian.Uint32(w.data[start:]))))
 	case kindDouble:
-		w.Float(w.double())
+		w.Float(math.Float64frombits(binary.LittleEndian.Uint64(w.data[start:])))
 	case kindString:
-		b, _ := w.bytes()
-		w.Bytes(b)
+		w.Bytes(w.data[w.pos-int(x) : w.pos])
 	case kindBytes:
-		b, _ := w.bytes()
-		return w.binary(n, s, b)
+		return w.binary(n, s, w.data[w.pos-int(x):w.pos])
 	case kindFixed:
-		b, _ := w.take(int64(n.size))
-		return w.binary(n, s, b)
+		return w.binary(n, s, w.data[start:w.pos])
 	case kindEnum:
-		i, _ := w.long()
-		w.out = append(w.out[:0], n.symbols[i]...)
+		w.out = append(w.out[:0], n.symbols[x]...)
 		return w.Text(w.out)
-	case kindUnion:
-		return w.union(n, s)
-	default:
-		return w.nested(n, s)
 	}
 	return nil
 }
 
-func (w *walker) nested(n *node, s *shape.Shape) (err *verdict.PayloadError) {
+func (w *walker) nested(n *node, s *shape.Shape, depth int) (err *verdict.PayloadError) {
 	switch {
 	case s.Kind == shape.JSON:
-		return w.json(func() *verdict.PayloadError { return w.value(n) })
+		start := w.pos
+		if err := w.check(n, depth); err != nil {
+			return err
+		}
+		w.pos = start
+		values := w.values
+		w.values = math.MaxInt // they are counted
+		err = w.json(func() *verdict.PayloadError { return w.value(n) })
+		w.values = values
+		return err
 	case n.kind == kindRecord:
-		if err := w.BeginStruct(s); err != nil {
+		if err := cmp.Or(w.admit(int64(len(n.fields)), depth), w.BeginStruct(s)); err != nil {
 			return err
 		}
 		for i := range n.fields {
 			w.Field(i)
-			if err := w.visit(n.fields[i].typ, s.Fields[i].Shape); err != nil {
+			if err := w.visit(n.fields[i].typ, s.Fields[i].Shape, depth+1); err != nil {
 				return err.In(n.fields[i].name)
 			}
 		}
 	case n.kind == kindArray:
 		w.Begin()
-		err = w.items(n, 0, func([]byte) *verdict.PayloadError { return w.visit(n.elem, s.Element) })
+		err = w.items(n, depth, func([]byte) *verdict.PayloadError { return w.visit(n.elem, s.Element, depth+1) })
 	default:
 		w.Begin()
-		err = w.pairs(n, s)
+		err = w.pairs(n, s, depth)
 	}
 	if err == nil {
 		w.End()
@@ -128,16 +137,20 @@ func (w *walker) json(write func() *verdict.PayloadError) *verdict.PayloadError 
 	return w.Text(w.out)
 }
 
-func (w *walker) union(n *node, s *shape.Shape) *verdict.PayloadError {
+func (w *walker) union(n *node, s *shape.Shape, depth int) *verdict.PayloadError {
 	start := w.pos
-	i, _ := w.long()
+	i, ok := w.long()
+	if !ok || uint64(i) >= uint64(len(n.branches)) {
+		w.pos = start
+		return w.check(n, depth) // says what is wrong
+	}
 	branch := n.branches[i]
 	if n.optional() || branch.kind == kindNull {
-		return w.visit(branch, s)
+		return w.visit(branch, s, depth)
 	}
 	if s.Kind == shape.JSON {
 		w.pos = start
-		return w.nested(n, s)
+		return w.nested(n, s, depth)
 	}
 	if err := w.BeginStruct(s); err != nil {
 		return err
@@ -146,7 +159,7 @@ func (w *walker) union(n *node, s *shape.Shape) *verdict.PayloadError {
 		i--
 	}
 	w.Field(int(i))
-	err := w.visit(branch, s.Fields[i].Shape)
+	err := w.visit(branch, s.Fields[i].Shape, depth)
 	if err == nil {
 		w.End()
 	}
@@ -154,15 +167,16 @@ func (w *walker) union(n *node, s *shape.Shape) *verdict.PayloadError {
 }
 
 // pairs visits the entries of a map, sorted by key. Of those with the same key, the last one counts.
-func (w *walker) pairs(n *node, s *shape.Shape) *verdict.PayloadError {
+func (w *walker) pairs(n *node, s *shape.Shape, depth int) *verdict.PayloadError {
 	base := len(w.entries)
-	if err := w.items(n, 0, func(key []byte) *verdict.PayloadError {
+	if err := w.items(n, depth, func(key []byte) *verdict.PayloadError {
 		w.entries = append(w.entries, entry{w.pos - len(key), w.pos})
-		return w.check(n.elem, 0)
+		return w.check(n.elem, depth+1)
 	}); err != nil {
 		return err
 	}
-	entries, end := w.entries[base:], w.pos
+	entries, end, values := w.entries[base:], w.pos, w.values
+	w.values = math.MaxInt // they are counted
 	key := func(e entry) []byte { return w.data[e.key:e.value] }
 	slices.SortStableFunc(entries, func(a, b entry) int { return bytes.Compare(key(a), key(b)) })
 	for i, e := range entries {
@@ -171,11 +185,12 @@ func (w *walker) pairs(n *node, s *shape.Shape) *verdict.PayloadError {
 		}
 		w.Bytes(key(e))
 		w.pos = e.value
-		if err := w.visit(n.elem, s.Element); err != nil {
+		if err := w.visit(n.elem, s.Element, depth+1); err != nil {
 			return err.In(string(key(e)))
 		}
 	}
-	w.entries, w.pos = w.entries[:base], end
+	w.entries = w.entries[:base]
+	w.pos, w.values = end, values
 	return nil
 }
 

@@ -141,15 +141,27 @@ func (d *decoder) packed(url string, m *message, content []span) *failure {
 
 // members writes the fields of m, and closes the object.
 func (d *decoder) members(m *message, spans []span) *failure {
-	it := members{message: m, spans: spans}
-	for f, own := it.next(); f != nil; f, own = it.next() {
+	for implicit := m.implicit; ; { // a pass over all fields would cost too much for many small messages
+		slot := len(m.ordered)
+		if len(spans) > 0 {
+			slot = spans[0].slot
+		}
+		if len(implicit) > 0 && implicit[0] <= slot {
+			slot, implicit = implicit[0], implicit[1:]
+		}
+		if slot == len(m.ordered) {
+			break
+		}
+		var own []span
+		own, spans = cut(spans, slot)
+		f := m.ordered[slot]
 		d.out = jsontree.AppendKey(d.out, f.key)
 		if err := d.field(f, own); err != nil {
 			return err.In(f.key)
 		}
 	}
 	var unknown []byte
-	for _, s := range it.spans {
+	for _, s := range spans {
 		unknown = append(unknown, d.bytes(s)...)
 	}
 	if len(unknown) > 0 {

@@ -40,9 +40,22 @@ func (r *reader) scan(m *message, occurrences []span) []span {
 	for _, o := range occurrences {
 		b := r.data[:o.end]
 		for pos := o.start; pos < len(b); {
-			tag, n := varint(b[pos:])
+			tag, start := varint(b, pos)
 			number, wire := protowire.Number(tag>>3), protowire.Type(tag&7)
-			s, next := extent(b, pos+n, number, wire)
+			var s span
+			var next int
+			switch wire {
+			case protowire.BytesType:
+				size, start := varint(b, start)
+				next = start + int(size)
+				s = span{start: start, end: next}
+			case protowire.StartGroupType:
+				content, n := protowire.ConsumeGroup(number, b[start:])
+				s, next = span{start: start, end: start + len(content)}, start+n
+			default:
+				next = skipNumber(b, start, wire)
+				s = span{start: start, end: next}
+			}
 			f := m.field(number)
 			switch {
 			case f == nil:
@@ -70,33 +83,30 @@ func (r *reader) scan(m *message, occurrences []span) []span {
 // release ends the use of what the last scan returned.
 func (r *reader) release(spans []span) { r.spans = r.spans[:len(r.spans)-len(spans)] }
 
-func varint(b []byte) (uint64, int) {
-	if b[0] < 0x80 {
-		return uint64(b[0]), 1
+// varint returns the number at pos, and the position after it. Unlike the library's, it can be inlined.
+func varint(b []byte, pos int) (x uint64, next int) {
+	for shift := 0; ; shift += 7 {
+		c := b[pos]
+		pos++
+		x |= uint64(c&0x7f) << (shift & 63)
+		if c < 0x80 {
+			return x, pos
+		}
 	}
-	return protowire.ConsumeVarint(b)
 }
 
-// extent returns the span of the value at pos, and the position after it.
-func extent(b []byte, pos int, number protowire.Number, wire protowire.Type) (_ span, next int) {
+// skipNumber returns the position after the number at pos.
+func skipNumber(b []byte, pos int, wire protowire.Type) int {
 	switch wire {
-	case protowire.VarintType:
-		for next = pos + 1; b[next-1] >= 0x80; {
-			next++
-		}
-	case protowire.BytesType:
-		size, n := varint(b[pos:])
-		pos += n
-		next = pos + int(size)
 	case protowire.Fixed32Type:
-		next = pos + 4
+		return pos + 4
 	case protowire.Fixed64Type:
-		next = pos + 8
-	default:
-		content, n := protowire.ConsumeGroup(number, b[pos:])
-		return span{start: pos, end: pos + len(content)}, pos + n
+		return pos + 8
 	}
-	return span{start: pos, end: next}, next
+	for b[pos] >= 0x80 {
+		pos++
+	}
+	return pos + 1
 }
 
 // choose drops the spans that a later member of their oneof has cleared, and returns how many are left.
@@ -144,46 +154,15 @@ func last(spans []span) span {
 	return spans[len(spans)-1]
 }
 
-// members iterates over the fields of a message that are present or have a value anyway.
-type members struct {
-	message  *message
-	spans    []span // those of unknown fields remain
-	implicit int    // how many of them are done
-}
-
-// next returns nil after the last field.
-func (it *members) next() (f *field, spans []span) {
-	m := it.message
-	slot := len(m.ordered)
-	if len(it.spans) > 0 {
-		slot = it.spans[0].slot
-	}
-	if it.implicit < len(m.implicit) && m.implicit[it.implicit] <= slot {
-		slot = m.implicit[it.implicit]
-		it.implicit++
-	}
-	if slot == len(m.ordered) {
-		return nil, nil
-	}
-	spans, it.spans = cut(it.spans, slot)
-	return m.ordered[slot], spans
-}
-
-// width returns the bytes of the first element in a span of a repeated field.
-func (r *reader) width(f *field, s span) int {
-	if f.wire == protowire.BytesType || f.wire == protowire.StartGroupType {
-		return s.end - s.start
-	}
-	_, next := extent(r.data, s.start, 0, f.wire)
-	return next - s.start
-}
-
 // elements calls visit for each element of a repeated field, until it fails.
 func (r *reader) elements(f *field, spans []span, visit func([]span) *failure) *failure {
 	index := 0
 	for i, s := range spans {
 		for more := true; more; more = s.start < s.end {
-			spans[i] = span{s.slot, s.start, s.start + r.width(f, s)} // a slice of its own would be allocated
+			spans[i] = s // a slice of its own would be allocated
+			if f.message == nil && f.wire != protowire.BytesType {
+				spans[i].end = skipNumber(r.data, s.start, f.wire)
+			}
 			s.start = spans[i].end
 			if err := visit(spans[i : i+1]); err != nil {
 				return err.At(index)
@@ -203,7 +182,7 @@ func (r *reader) number(f *field, s span) int64 {
 			return int64(f.enum.first)
 		}
 	case f.wire == protowire.VarintType:
-		x, _ = varint(b)
+		x, _ = varint(b, 0)
 	case f.wire == protowire.Fixed32Type:
 		x = uint64(binary.LittleEndian.Uint32(b))
 	default:

@@ -22,7 +22,7 @@ type message struct {
 	sparse     map[protowire.Number]*field
 	required   []*field
 	ordered    []*field   // fields and extensions, by number
-	implicit   []int      // the slots of those that have a value even when absent
+	implicit   []int      // the slots of those that are implicit
 	nested     []*message // in order, without map entries
 	maps       int
 	oneofs     int
@@ -38,12 +38,13 @@ type field struct {
 	message  *message
 	desc     protoreflect.FieldDescriptor
 
-	kind   protoreflect.Kind
-	isMap  bool
-	slot   int    // its index in message.ordered
-	choice int    // 1 + the index of its oneof, or 0
-	key    string // its name in JSON and in shapes
-	enum   *enum
+	kind     protoreflect.Kind
+	implicit bool // it has a value even when absent
+	isMap    bool
+	slot     int    // its index in message.ordered
+	choice   int    // 1 + the index of its oneof, or 0
+	key      string // its name in JSON and in shapes
+	enum     *enum
 }
 
 type enum struct {
@@ -109,7 +110,8 @@ func (m *message) assignSlots() {
 		}
 		f.slot = len(m.ordered)
 		m.ordered = append(m.ordered, f)
-		if !f.desc.HasPresence() && !f.desc.IsExtension() {
+		f.implicit = !f.desc.HasPresence() && !f.desc.IsExtension()
+		if f.implicit {
 			m.implicit = append(m.implicit, f.slot)
 		}
 	}

@@ -148,23 +148,25 @@ func (w *walker) visitFields(m *message, s *shape.Shape, spans []span) *failure 
 	if err := w.BeginStruct(s); err != nil {
 		return err
 	}
-	for it := (members{message: m, spans: spans}); ; {
-		f, own := it.next()
-		if f == nil {
-			w.End()
-			return nil
+	for slot, f := range m.ordered {
+		var own []span
+		own, spans = cut(spans, slot)
+		if len(own) == 0 && !f.implicit {
+			continue
 		}
-		w.Field(f.slot)
+		w.Field(slot)
 		var err *failure
 		if f.repeated {
-			err = w.visitRepeated(f, s.Fields[f.slot].Shape, own)
+			err = w.visitRepeated(f, s.Fields[slot].Shape, own)
 		} else {
-			err = w.visit(f, s.Fields[f.slot].Shape, own)
+			err = w.visit(f, s.Fields[slot].Shape, own)
 		}
 		if err != nil {
 			return err.In(f.key)
 		}
 	}
+	w.End()
+	return nil
 }
 
 func (w *walker) visitRepeated(f *field, s *shape.Shape, spans []span) (err *failure) {
