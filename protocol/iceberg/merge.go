@@ -31,7 +31,7 @@ var (
 const (
 	// cappedGrowth is enough for a merge that the size limit cuts short.
 	cappedGrowth = 1.5
-	maxUnsettled = 36
+	maxUnsettled = 32
 	// quietTime is how long a past day must have got no file to count as finished.
 	quietTime = time.Hour
 )

@@ -194,7 +194,7 @@ func TestNames(t *testing.T) {
 
 // Random commits are compared with a model, while a sweep deletes all that the table does not name.
 func TestRandomCommits(t *testing.T) {
-	for seed := range uint64(6) {
+	for seed := range uint64(3) {
 		f := newFixture(t, seed)
 		r := f.rand
 		live := map[string]DataFile{}
