@@ -73,6 +73,12 @@ type snapshotRef struct {
 	Type string `json:"type"`
 }
 
+func emptyMetadata(uuid string, schema Schema) metadata {
+	schema.ID = 0
+	return metadata{FormatVersion: 2, UUID: uuid, LastColumnID: schema.LastID(), Schemas: []Schema{schema},
+		Properties: map[string]string{}, SnapshotID: noSnapshot, Snapshots: []snapshot{}, MetadataLog: []metadataLogItem{}}
+}
+
 // current returns the current snapshot, or for an empty table one with id 0.
 func (m *metadata) current() snapshot {
 	if len(m.Snapshots) == 0 {

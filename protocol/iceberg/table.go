@@ -24,17 +24,8 @@ func New(files Files, schema Schema, r *rand.Rand) *Table {
 	id := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, r.Uint64()), r.Uint64())
 	id[6] = id[6]&0x0f | 0x40 // a random UUID
 	id[8] = id[8]&0x3f | 0x80
-	schema.ID = 0
-	return &Table{files: files, meta: metadata{
-		FormatVersion: 2,
-		UUID:          fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:]),
-		LastColumnID:  schema.LastID(),
-		Schemas:       []Schema{schema},
-		Properties:    map[string]string{},
-		SnapshotID:    noSnapshot,
-		Snapshots:     []snapshot{},
-		MetadataLog:   []metadataLogItem{},
-	}}
+	uuid := fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
+	return &Table{files: files, meta: emptyMetadata(uuid, schema)}
 }
 
 // Open reads a metadata file.
