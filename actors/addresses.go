@@ -31,6 +31,8 @@ type Addresses struct {
 
 	// Inspector answers message.Inspect. It is nil if the node has no console.
 	Inspector atomic.Pointer[actor.PID]
+	// Tables fills Iceberg tables. It is nil until the cluster has one.
+	Tables atomic.Pointer[actor.PID]
 	// LagMonitor answers message.DescribeLag. It is nil until the group manager has started.
 	LagMonitor atomic.Pointer[actor.PID]
 

@@ -26,6 +26,7 @@
 //	        ├─ peer links            one per other node
 //	        ├─ store owner ── fence  with an object store; check whose the prefix is
 //	        ├─ backup                with an object store; takes and verifies restore points
+//	        ├─ tables                a goroutine, once the cluster has one; fills and maintains Iceberg tables
 //	        ├─ restorer              during a restore; downloads the segments of replicas
 //	        ├─ fault keeper          only with --enable-fault-injection
 //	        └─ connections           one per client

@@ -41,6 +41,7 @@ const (
 	KindValidationWorker // checks payloads
 	KindMirror           // the manager and its fetchers; verifying batches takes time
 	KindClusterLink
+	KindTable // probes many partitions in a turn
 	kindCount
 )
 
@@ -95,6 +96,7 @@ var kindTable = [kindCount]struct {
 	KindValidationWorker: {"validation-worker", frequent},
 	KindMirror:           {"mirror", frequent},
 	KindClusterLink:      {"cluster-link", dedicated},
+	KindTable: {"table", frequent},
 }
 
 func (k Kind) String() string { return kindTable[k].name }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/objectstore/table"
+	"chronik/actors"
 	"chronik/actors/message"
 	"chronik/protocol/config"
 )
@@ -34,6 +36,18 @@ func (b *Broker) published(ctx actor.Context, m *message.ImagePublished) {
 	b.replicas.reconcile(ctx, slices.Collect(maps.Values(m.Deleted))...)
 	if b.node.View.Image().HasLinkWork() {
 		ctx.Send(b.node.ClusterLinks, &message.LinksChanged{})
+	}
+	b.tellTables(ctx)
+}
+
+// tellTables passes a new image on to the table actor, which starts with the cluster's first table.
+func (b *Broker) tellTables(ctx actor.Context) {
+	n := b.node
+	if n.Tables.Load() == nil && n.View.Image().HasTables() {
+		n.Tables.Store(ctx.Spawn(n.Runtime.Props(actors.KindTable, table.New(n, b.o.TableFileBytes))))
+	}
+	if tables := n.Tables.Load(); tables != nil {
+		ctx.Send(tables, &message.TablesChanged{})
 	}
 }
 

@@ -71,6 +71,9 @@ func (ls *leaders) leadershipChanged(ctx actor.Context, m *message.LeadershipCha
 		}
 		delete(ls.leading, m.Group)
 	}
+	if tables := ls.node.Tables.Load(); tables != nil {
+		ctx.Send(tables, &message.TablesChanged{Group: &m.Group})
+	}
 	if ref, ok := v.Image().ByGroup[m.Group]; ok {
 		ls.elected(ctx, ref.Topic, ref.Partition, kafka.LeaderEpoch(l.Term), m.Leading)
 	}

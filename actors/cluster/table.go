@@ -56,6 +56,8 @@ type TablePosition struct {
 	// Epoch and CRC are those of the batch before Next. Epoch is NoLeaderEpoch if that was not read.
 	Epoch kafka.LeaderEpoch `json:"Epoch"`
 	CRC   uint32            `json:"CRC,omitempty"`
+	// Time is that batch's newest timestamp. The partition with the oldest is read first.
+	Time kafka.Timestamp `json:"Time,omitempty"`
 	// Adopted says that the position came from the store, where another history of the cluster may have written it.
 	// Until it is checked against the log, OwnNext and OwnEpoch are the last position that this history vouches for.
 	Adopted  bool              `json:"Adopted,omitempty"`
@@ -107,4 +109,14 @@ func (im *Image) TableHold(ref PartitionRef) (_ kafka.Offset, held bool) {
 		return min(position.Next, position.OwnNext), true
 	}
 	return position.Next, true
+}
+
+// HasTables reports whether any topic has a table, or is to get one.
+func (im *Image) HasTables() bool {
+	for _, t := range im.Topics {
+		if im.FillsTable(t) {
+			return true
+		}
+	}
+	return len(im.Tables) > 0
 }

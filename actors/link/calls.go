@@ -42,6 +42,8 @@ func (s *service) handler(name string) handler {
 		return typed(s.describeMirrors)
 	case syncCall:
 		return s.serveSync
+	case message.CopySchemasCall:
+		return s.onLeader(typed(s.copySchemas))
 	case admincall.LinkCreate.Name:
 		return s.onLeader(typed(s.create))
 	case admincall.LinkUpdate.Name:

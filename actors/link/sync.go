@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"chronik/protocol/extension"
 	"chronik/actors/api/admincall"
 	"chronik/actors/link/checklist"
 	"chronik/actors/link/linksync"
@@ -181,4 +182,16 @@ func (h *host) callSync(node kafka.NodeID, body json.RawMessage, done func(json.
 
 func (h *host) serveSync(body json.RawMessage, reply func(json.RawMessage, error)) {
 	linksync.Serve(h.box, h.node, body, reply)
+}
+
+// copySchemas answers when the source's schemas are here, as far as the link copies them. Tables wait for that.
+func (s *service) copySchemas(name *string, reply func(extension.None, error)) {
+	switch r := s.runners[*name]; {
+	case r == nil || r.link == nil || !r.link.Chronik && r.link.Registry == nil:
+		reply(extension.None{}, nil)
+	case r.link.Paused:
+		reply(extension.None{}, errPaused)
+	default:
+		r.syncs.syncer.Schemas(func(result linksync.Result) { reply(extension.None{}, result.Err) })
+	}
 }

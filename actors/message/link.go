@@ -94,5 +94,8 @@ type LinkCall struct {
 	Body json.RawMessage `json:"Body"`
 }
 
+// CopySchemasCall is the LinkCall that has the metadata leader copy a link's schemas now. Its body is the link's name.
+const CopySchemasCall = "copy-schemas"
+
 // LinkCallTimeout is how long to wait for an admin call about links.
 const LinkCallTimeout = 25 * time.Second

@@ -19,7 +19,7 @@ var level4Configs = []string{config.DeletionProtection, config.PreferredLeaderRa
 
 // checkConfigLevel refuses a config while a node may run a release that ignores it.
 func checkConfigLevel(im *cluster.Image, configs map[string]string) error {
-	for _, name := range []string{config.TableEnable, config.TableInterval, config.TableRetention} {
+	for _, name := range config.TableConfigs {
 		if _, set := configs[name]; set {
 			return im.Require(cluster.Level5, name)
 		}

@@ -56,6 +56,9 @@ func Restore(initial []byte, from *cluster.Image, origin cluster.Origin, seeds m
 	if err := im.Require(cluster.Level5, "restoring a pause of retention"); err != nil && im.ConfigsUnchecked {
 		return nil, nil, err
 	}
+	if err := im.Require(cluster.Level5, "restoring topics with tables"); err != nil && from.HasTables() {
+		return nil, nil, err
+	}
 	if from.NextProducer > math.MaxInt64/2 {
 		return nil, nil, fmt.Errorf("producer id %d is too close to its limit", from.NextProducer)
 	}

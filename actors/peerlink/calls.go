@@ -6,6 +6,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/protocol/kafka"
 	"chronik/actors"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
@@ -40,6 +41,14 @@ var (
 	// ClusterLinks passes an admin call to the metadata leader, or one of the leader's own to any node.
 	ClusterLinks = add(Call[message.LinkCall, json.RawMessage]{Name: "links", Level: cluster.Level4, Limit: large,
 		Server: clusterLinks})
+
+	// TablesDue tells the coordinator of some tables that they have new records.
+	TablesDue = add(Call[[]kafka.TopicID, extension.None]{Name: "tables-due", Level: cluster.Level5, Limit: small,
+		Server: tables})
+
+	// WriteTable has a node write a data file for a table's next version.
+	WriteTable = add(Call[TableWrite, TableWritten]{Name: "write-table", Level: cluster.Level5, Limit: large,
+		Server: tables})
 )
 
 // The released calls that have a format of their own.
@@ -96,6 +105,7 @@ func backups(n *actors.Node) *actor.PID      { return n.Backups }
 func clusterLinks(n *actors.Node) *actor.PID { return n.ClusterLinks }
 func registry(n *actors.Node) *actor.PID     { return n.Registry }
 func shares(n *actors.Node) *actor.PID       { return n.Shares }
+func tables(n *actors.Node) *actor.PID { return n.Tables.Load() }
 func transactions(n *actors.Node) *actor.PID { return n.Transactions }
 
 // table has the calls above, in that order.

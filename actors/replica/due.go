@@ -3,6 +3,7 @@ package replica
 import (
 	"time"
 
+	"chronik/protocol/kafka"
 	"chronik/actors"
 )
 
@@ -113,11 +114,14 @@ func (c *cleaning) compactionDue(v *view) time.Duration {
 		return 0
 	}
 	now := v.o.Node.Expiry().Now
-	rest, dirty := maxRest, false
+	rest, dirty, needed := maxRest, false, tableHold(v)
 	for i := range v.log.segments {
 		s := &v.log.segments[i]
 		if !s.Sealed {
 			break
+		}
+		if kafka.Offset(s.NextOffset) > needed { // nothing tells the replica when the table moves on
+			return 0
 		}
 		dirty = dirty || s.NextOffset > int64(v.log.cleanedTo)
 		for _, lag := range [...]int64{v.cfg.MinCompactionLagMs, v.cfg.MaxCompactionLagMs} {

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"math"
 	"encoding/binary"
 	"hash/fnv"
 	"time"
@@ -161,6 +162,9 @@ func (rt *retention) sweep(v *view) (commands []command) {
 		}
 		start = max(start, v.log.excessUnflushed(limit))
 	}
+	if needed := tableHold(v); start > max(needed, v.log.start) && !v.diskFull && !v.noRoom {
+		start, rt.swept = max(needed, v.log.start), false
+	}
 	// The newest segment may be closed and below the log start offset, but still there. It is deleted when the next
 	// segment begins; in a partition without producers that takes another command.
 	n := len(v.log.segments)
@@ -180,6 +184,17 @@ func (rt *retention) sweep(v *view) (commands []command) {
 		commands = append(commands, rt.sweepProducers(v, now)...)
 	}
 	return commands
+}
+
+// tableHold returns the first offset that the topic's Iceberg table still needs, or the largest offset.
+func tableHold(v *view) kafka.Offset {
+	if v.cfg.Table.Enabled {
+		im := v.o.Node.View.Image()
+		if needed, held := im.TableHold(im.ByGroup[v.o.Group]); held {
+			return needed
+		}
+	}
+	return math.MaxInt64
 }
 
 // producerSweeps is how many times within producer.id.expiration.ms the leader looks for silent producers.

@@ -1,6 +1,7 @@
 package batch
 
 import (
+	"encoding/binary"
 	"errors"
 	"iter"
 
@@ -53,7 +54,19 @@ const headerBytes = 40
 func RecordsUpTo(b []byte, largest int) iter.Seq2[Record, error] { return decodeAll(b, largest, false) }
 
 // SmallRecords is like RecordsUpTo, but leaves the larger records out.
-func SmallRecords(b []byte, largest int) iter.Seq2[Record, error] { return decodeAll(b, largest, true) }
+func SmallRecords(b []byte, largest int) iter.Seq2[Record, error] {
+	return func(yield func(Record, error) bool) {
+		for r, err := range RecordsOrStubs(b, largest) {
+			if !errors.Is(err, ErrLargeRecord) && !yield(r, err) {
+				return
+			}
+		}
+	}
+}
+
+// RecordsOrStubs is like RecordsUpTo, but goes on after a larger record. It yields that with ErrLargeRecord, and with
+// only its offset and timestamp.
+func RecordsOrStubs(b []byte, largest int) iter.Seq2[Record, error] { return decodeAll(b, largest, true) }
 
 func decodeAll(b []byte, largest int, skipLarge bool) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
@@ -73,7 +86,10 @@ func decodeAll(b []byte, largest int, skipLarge bool) iter.Seq2[Record, error] {
 			r, ok := c.decode(&h)
 			if !ok && skipLarge && errors.Is(c.err, ErrLargeRecord) {
 				c.err = nil
-				if c.skip(int64(c.unread)) {
+				if r, ok = c.stub(&h, r); ok {
+					if !yield(r, ErrLargeRecord) {
+						return
+					}
 					continue
 				}
 			}
@@ -89,6 +105,24 @@ func decodeAll(b []byte, largest int, skipLarge bool) iter.Seq2[Record, error] {
 			yield(Record{}, c.err)
 		}
 	}
+}
+
+// stub skips what is left of a large record, of which decode has returned r.
+func (c *cursor) stub(h *Header, r Record) (Record, bool) {
+	if c.unread > 0 {
+		const longestHead = 1 + binary.MaxVarintLen64 + binary.MaxVarintLen32
+		n := min(c.unread, longestHead)
+		head, ok := c.take(n)
+		if !ok {
+			return r, false
+		}
+		in := cursor{window: head}
+		r, _ = in.body(h) // it ends early, but after the offset
+		if !c.skip(int64(c.unread - n)) {
+			return r, false
+		}
+	}
+	return Record{Offset: r.Offset, Timestamp: r.Timestamp}, true
 }
 
 // decode reads one record, including its content.

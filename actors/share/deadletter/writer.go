@@ -11,6 +11,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/replica/logread"
 	"chronik/actors"
 	"chronik/actors/ask"
 	"chronik/actors/message"
@@ -175,26 +176,18 @@ func (w *writer) discard(t *task, current bool) {
 }
 
 func (w *writer) fetched(t *task, m *message.FetchReply) {
-	read := func(r *message.ColdRead) { w.send(t, cmp.Or(r.Err, t.letters.copyFrom(r.Batches))) }
 	switch {
 	case m.Reason == kerror.OffsetOutOfRange: // the records were deleted
 		t.letters.headersOnly(int64(m.LogStart))
 		w.send(t, nil)
 	case m.Reason != kerror.None:
 		w.end(t, 0, fmt.Errorf("cannot read offset %d: %w", t.letters.next(), m.Reason))
-	case m.Remote != nil:
-		step(w, t, w.node.RemoteReader, stepTimeout, func(to message.ReplyTo) *message.AwaitRemote {
-			return &message.AwaitRemote{ReplyTo: to, Range: *m.Remote, Wait: message.ShareWait}
-		}, func(*message.RemoteReady) {
-			step(w, t, w.node.RemoteReader, stepTimeout, func(to message.ReplyTo) *message.ReadRemote {
-				return &message.ReadRemote{ReplyTo: to, Range: *m.Remote, MaxBytes: batchBytes, MinOne: true}
-			}, read)
-		})
-	case m.Cold != nil:
-		step(w, t, w.node.SegmentReader, stepTimeout, func(to message.ReplyTo) *message.ReadCold {
-			return &message.ReadCold{ReplyTo: to, Range: *m.Cold}
-		}, read)
 	default:
-		w.send(t, t.letters.copyFrom(m.Batches))
+		logread.Batches(w.box, w.node, m, batchBytes, message.ShareWait, func(r *message.ColdRead, err error) {
+			if err == nil {
+				err = t.letters.copyFrom(r.Batches)
+			}
+			w.send(t, err)
+		})
 	}
 }

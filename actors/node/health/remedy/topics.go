@@ -35,6 +35,18 @@ var (
 		Command: "topic alter {TOPIC} --config {KEY}={VALUE}",
 		When:    "A restore or a link has not taken over one of a topic's configs.",
 	}
+	FreezeTable = Lossy{
+		Name:    "freeze-table",
+		Command: "topic alter {TOPIC} --config iceberg.enable=false",
+		When:    "An Iceberg table is stalled or cannot keep up, and its topic's retention waits for it.",
+		GivesUp: "the rows of records that expire while the table is frozen",
+	}
+	DropTable = Lossy{
+		Name:    "drop-table",
+		Command: "table drop {TOPIC}",
+		When:    "Files of an Iceberg table are lost or corrupt. The command asks.",
+		GivesUp: "the rows of records that the topic no longer has",
+	}
 	AbortHanging = Lossy{
 		Name:    "abort-hanging",
 		Command: "transaction abort --topic {TOPIC} --partition {P} --start-offset {OFFSET}",

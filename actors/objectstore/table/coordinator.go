@@ -1,0 +1,229 @@
+package table
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"chronik/actors/ask"
+	"chronik/actors/cluster"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
+	"chronik/actors/objectstore"
+	"chronik/protocol/config"
+	"chronik/protocol/extension"
+	"chronik/protocol/iceberg"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+)
+
+const (
+	never = time.Duration(math.MaxInt64)
+	// firstRetry and lastRetry bound the pause after a round that has failed.
+	firstRetry, lastRetry = 250 * time.Millisecond, time.Minute
+	// stalledAfter is how long rounds fail before that is a condition.
+	stalledAfter = 30 * time.Second
+	// gapReported is how long a gap stays a condition. `table list` keeps the counts.
+	gapReported = 24 * time.Hour
+)
+
+// coordinator schedules the rounds of the tables that its node is in charge of.
+type coordinator struct {
+	*host
+	duties    map[kafka.TopicID]*duty
+	committer committer
+	sweeper   sweeper
+}
+
+// duty is the coordination of one table. Times are monotonic.
+type duty struct {
+	id       kafka.TopicID
+	subject  string // of its conditions
+	premises premises
+	ended    bool
+
+	running bool
+	timer   ask.Handle
+	// wanted says that a worker has records, which are appended at appendAt or later.
+	wanted   bool
+	appendAt time.Duration
+	// checkAt is when a round is due without new records, and sweepAt when the files are listed again.
+	checkAt, sweepAt time.Duration
+	sweeping         bool  // files wait for their deletion
+	unswept          bool  // there was a commit since the last listing
+	dropping         int64 // the generation whose predecessors wait for their deletion
+	dropped          int64 // the same, once they are gone
+
+	retry        ask.Backoff
+	retryAt      time.Duration
+	failingSince time.Duration
+	gapTimer     ask.Handle
+}
+
+// premises are what a quiet table's schedule rests on. Any change calls for a round.
+type premises struct {
+	config     config.TopicTable
+	generation int64
+	era        uint64
+	hasTopic   bool
+}
+
+func newCoordinator(h *host) *coordinator {
+	return &coordinator{host: h, duties: map[kafka.TopicID]*duty{}, committer: committer{box: h.box},
+		sweeper: sweeper{host: h, turn: semaphore{free: 1}}}
+}
+
+// inCharge reports whether this node coordinates a table. That of a deleted topic needs nobody until it is dropped.
+func (c *coordinator) inCharge(im *cluster.Image, id kafka.TopicID) bool {
+	switch topic, table := im.Stored(id), im.Tables[id]; {
+	case im.Fence().Detached:
+		return false
+	case topic != nil:
+		return (table != nil || im.FillsTable(topic)) && c.leads(topic.Partitions[0].Group)
+	default:
+		return table != nil && (table.Dropping || table.Version == 0) && c.leads(wal.MetaGroup)
+	}
+}
+
+func (c *coordinator) reconcileAll(im *cluster.Image) {
+	for _, id := range sortedIDs(c.duties) {
+		c.reconcile(im, id)
+	}
+	for _, id := range sortedIDs(im.Tables) {
+		if c.duties[id] == nil {
+			c.reconcile(im, id)
+		}
+	}
+}
+
+func (c *coordinator) reconcile(im *cluster.Image, id kafka.TopicID) {
+	d, topic, table := c.duties[id], im.Stored(id), im.Tables[id]
+	if !c.inCharge(im, id) {
+		if d != nil {
+			c.end(d)
+		}
+		return
+	}
+	now, subject := premises{era: im.Fence().Era(), hasTopic: topic != nil}, id.String()
+	if topic != nil {
+		now.config, subject = config.TableOf(topic.Configs), topic.Name
+	}
+	if table != nil {
+		now.generation = table.Generation
+	}
+	if d != nil && d.subject != subject {
+		c.end(d)
+		d = nil
+	}
+	if d == nil {
+		d = &duty{id: id, subject: subject, premises: now, unswept: true, sweepAt: c.now() + c.node.Config().Tiering.Sweep}
+		c.duties[id] = d
+	}
+	if now != d.premises {
+		d.premises, d.checkAt, d.appendAt, d.retryAt = now, 0, 0, 0
+	}
+	c.reportGap(d, table)
+	c.schedule(d)
+}
+
+func (c *coordinator) end(d *duty) {
+	d.ended = true
+	d.timer.Cancel()
+	d.gapTimer.Cancel()
+	delete(c.duties, d.id)
+	c.node.Health.Conditions.Clear(health.TableStalled, d.subject)
+	c.node.Health.Conditions.Clear(health.TableGap, d.subject)
+}
+
+// due serves the call TablesDue.
+func (c *coordinator) due(ids []kafka.TopicID, reply func(extension.None, error)) {
+	for _, id := range ids {
+		if d := c.duties[id]; d != nil && !d.wanted {
+			d.wanted = true
+			c.schedule(d)
+		}
+	}
+	reply(extension.None{}, nil)
+}
+
+// schedule sets the timer of the next round, if any is needed.
+func (c *coordinator) schedule(d *duty) {
+	if d.timer.Cancel(); d.running || d.ended {
+		return
+	}
+	at := d.checkAt
+	if d.wanted {
+		at = min(at, d.appendAt)
+	}
+	if d.unswept && !d.sweeping {
+		at = min(at, d.sweepAt)
+	}
+	if at == never {
+		return
+	}
+	d.timer = c.box.After(max(at, d.retryAt, c.now())-c.now(), func() {
+		d.running = true
+		c.rounds.acquire(func() { (&round{coordinator: c, duty: d}).start() })
+	})
+}
+
+// finished takes the outcome of a round.
+func (c *coordinator) finished(d *duty, err error) {
+	d.running = false
+	switch {
+	case d.ended:
+	case err == nil:
+		d.retry.Reset()
+		if c.node.Health.Conditions.Clear(health.TableStalled, d.subject) {
+			c.node.Env.Log.Info("table resumed", "topic", d.subject)
+		}
+	default:
+		c.failures.Inc()
+		if !d.retry.Failing() {
+			d.failingSince = c.now()
+		}
+		d.retryAt = c.now() + d.retry.Next(firstRetry, lastRetry)
+		if c.now()-d.failingSince >= stalledAfter && c.node.Health.Conditions.Raise(health.TableStalled, c.stalled(d, err)) {
+			c.node.Env.Log.Warn("table stalled; will retry", "topic", d.subject, "error", err)
+		}
+	}
+	c.schedule(d)
+	c.rounds.release()
+}
+
+func (c *coordinator) stalled(d *duty, err error) health.Condition {
+	problem, advice := objectstore.SplitAdvice(err, "see the other findings")
+	condition := health.Condition{Subject: d.subject, Problem: fmt.Sprintf("the table of %s is stalled: %s", d.subject, problem)}
+	table := c.image().Tables[d.id]
+	unreadable := errors.Is(err, iceberg.ErrCorrupt) || errors.Is(err, objectstore.ErrNotFound) ||
+		errors.Is(err, objectstore.ErrRange) || errors.Is(err, errIncomplete) || errors.Is(err, errUnmergeable)
+	switch {
+	case unreadable && table != nil:
+		return condition.Advise("copy the table's files to %s/%s, or run %s", c.objects.URL(), table.Root(),
+			remedy.DropTable.Losing(fmt.Sprintf("those of its %d rows that the topic no longer has", table.Rows), table.Name))
+	case d.premises.config.Enabled:
+		return condition.Advise("%s; retention and compaction wait meanwhile, unless you run %s", advice,
+			remedy.FreezeTable.Losing("the records that expire while the table is frozen", d.subject))
+	}
+	condition.Advice = advice
+	return condition
+}
+
+func (c *coordinator) reportGap(d *duty, t *cluster.Table) {
+	d.gapTimer.Cancel()
+	var left time.Duration
+	if t != nil && t.Progress.Gap != "" {
+		left = time.UnixMilli(int64(t.Progress.GapAt)).Add(gapReported).Sub(c.node.Stamp())
+	}
+	if left <= 0 {
+		c.node.Health.Conditions.Clear(health.TableGap, d.subject)
+		return
+	}
+	if c.node.Health.Conditions.Raise(health.TableGap, health.Condition{Subject: d.subject,
+		Problem: fmt.Sprintf("the table of %s differs from its topic: %s", d.subject, t.Progress.Gap),
+		Advice:  "tell the table's readers; `table list` has the totals, and this finding ends after a day"}) {
+		c.node.Env.Log.Warn("table differs from its topic", "topic", d.subject, "detail", t.Progress.Gap)
+	}
+	d.gapTimer = c.box.After(left, func() { c.look(d.id) })
+}

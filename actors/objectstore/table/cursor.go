@@ -1,0 +1,178 @@
+package table
+
+import (
+	"fmt"
+
+	"chronik/actors/ask"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/actors/replica/logread"
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+)
+
+// readBytes is how much of a partition is read at a time.
+const readBytes = 1 << 20
+
+// cursor is a write's place in one partition.
+type cursor struct {
+	*write
+	partition *cluster.Partition
+	position  cluster.TablePosition
+	known     bool         // the table has read the partition before
+	end       kafka.Offset // the last stable offset when the write began; NoOffset until then
+}
+
+// left returns how many offsets remain. It is 1 if that is unknown.
+func (c *cursor) left() int64 {
+	if c.end == kafka.NoOffset {
+		return 1
+	}
+	return int64(max(c.end-c.position.Next, 0))
+}
+
+// probe returns a fetch that checks a position, and reads nothing.
+func probe(to message.ReplyTo, p cluster.TablePosition) *message.Fetch {
+	return &message.Fetch{ReplyTo: to, Offset: p.Next, LastFetchedEpoch: p.Epoch, LeaderEpoch: kafka.NoLeaderEpoch,
+		ReadCommitted: true}
+}
+
+// askReplica goes on with the replica's reply, or calls failed.
+func askReplica[Q any, R message.Reply](c *cursor, build func(message.ReplyTo) Q, failed func(error), next func(R)) {
+	ask.For(c.box, c.node.View.Replica(c.partition.Group), replyTimeout, build, func(reply R, err error) {
+		if err != nil {
+			failed(err)
+			return
+		}
+		next(reply)
+	})
+}
+
+// locate finds the position in the log, and moves it if the log no longer has it.
+func (c *cursor) locate(done func(error)) {
+	build := func(to message.ReplyTo) *message.Fetch { return probe(to, c.position) }
+	askReplica(c, build, done, func(m *message.FetchReply) {
+		switch {
+		case m.Reason == kerror.OffsetOutOfRange && c.position.Next < m.LogStart:
+			c.skipTo(m.LogStart)
+			c.locate(done)
+		case m.Reason == kerror.OffsetOutOfRange, m.Reason == kerror.None && m.DivergingEpoch != kafka.NoLeaderEpoch:
+			c.rewind(m, done)
+		case m.Reason != kerror.None:
+			done(m.Reason)
+		case c.position.Adopted && c.position.CRC != 0 && c.position.Next > m.LogStart:
+			c.compare(m, done)
+		default:
+			c.accept(m)
+			done(nil)
+		}
+	})
+}
+
+func (c *cursor) accept(m *message.FetchReply) {
+	c.position.Adopted, c.position.OwnNext, c.position.OwnEpoch = false, 0, 0
+	c.end = m.LastStable
+}
+
+// skipTo moves past deleted records.
+func (c *cursor) skipTo(start kafka.Offset) {
+	if progress := &c.result.Progress; c.known {
+		progress.Missed += int64(start - c.position.Next)
+		progress.Gap = fmt.Sprintf("offsets %d to %d of partition %d were deleted before the table had them",
+			c.position.Next, start-1, c.partition.Index)
+	}
+	c.position = cluster.TablePosition{Next: start, Epoch: kafka.NoLeaderEpoch}
+}
+
+// compare checks the batch before an adopted position, since two copies of a cluster can reach the same epoch.
+func (c *cursor) compare(probed *message.FetchReply, done func(error)) {
+	last := c.position.Next - 1
+	c.read(last, kafka.NoLeaderEpoch, 1, func(r *message.ColdRead, err error) {
+		if err != nil {
+			done(err)
+			return
+		}
+		if len(r.Batches) > 0 {
+			h, _ := batch.ParseHeader(r.Batches[0])
+			if crc := lastingCRC(&h); h.BaseOffset <= last && crc != 0 && crc != c.position.CRC {
+				c.rewind(probed, done)
+				return
+			}
+		}
+		c.accept(probed)
+		done(nil)
+	})
+}
+
+// lastingCRC returns a batch's CRC, or 0 if compaction has rewritten the batch, which each replica does on its own.
+func lastingCRC(h *batch.Header) uint32 {
+	if _, rewritten := h.DeleteHorizon(); rewritten || h.RecordCount != h.LastDelta+1 {
+		return 0
+	}
+	return h.CRC
+}
+
+// rewind moves back to where the log and the table have parted. The rows beyond that stay.
+func (c *cursor) rewind(m *message.FetchReply, done func(error)) {
+	from, to := c.position, min(c.position.Next, m.HighWatermark)
+	diverges := m.DivergingEpoch != kafka.NoLeaderEpoch
+	if diverges {
+		to = min(from.Next, m.DivergingEnd)
+	}
+	move := func(to kafka.Offset) {
+		c.result.Progress.Diverged += int64(from.Next - to)
+		c.result.Progress.Gap = fmt.Sprintf("partition %d no longer has the records that the table read up to offset %d; "+
+			"their rows stay, and the table continues at offset %d", c.partition.Index, from.Next-1, to)
+		c.position = cluster.TablePosition{Next: to, Epoch: kafka.NoLeaderEpoch}
+		c.locate(done)
+	}
+	// A deposed leader knows nothing of later epochs either.
+	askReplica(c, func(to message.ReplyTo) *message.ReadBarrier {
+		return &message.ReadBarrier{ReplyTo: to, LeaderEpoch: m.LeaderEpoch}
+	}, done, func(barrier *message.ReadBarrierReply) {
+		// A restore and an unclean election skip epochs, which makes the replica's answer exact. Copies of a cluster
+		// reuse each other's, so only this history's own epoch can be trusted.
+		skipped := int64(m.LeaderEpoch)-int64(from.Epoch) > cluster.LossTerms/2
+		switch {
+		case barrier.Reason != kerror.None:
+			done(barrier.Reason)
+		case !from.Adopted, diverges && skipped:
+			move(to)
+		case from.OwnEpoch == kafka.NoLeaderEpoch:
+			move(min(to, max(from.OwnNext, m.LogStart)))
+		default:
+			askReplica(c, func(to message.ReplyTo) *message.FindEpochEnd {
+				return &message.FindEpochEnd{ReplyTo: to, Current: m.LeaderEpoch, Requested: from.OwnEpoch}
+			}, done, func(own *message.FindEpochEndReply) {
+				switch {
+				case own.Reason != kerror.None:
+					done(own.Reason)
+				case own.EndOffset == kafka.NoOffset, own.EndOffset >= from.Next, own.Epoch == m.LeaderEpoch:
+					move(min(to, from.OwnNext)) // they have parted within that epoch
+				default:
+					move(min(to, own.EndOffset))
+				}
+			})
+		}
+	})
+}
+
+// read returns the batches from an offset on. There are none if only a gap lies before the last stable offset.
+func (c *cursor) read(offset kafka.Offset, after kafka.LeaderEpoch, maxBytes int, done func(*message.ColdRead, error)) {
+	failed := func(err error) { done(nil, err) }
+	askReplica(c, func(to message.ReplyTo) *message.Fetch {
+		f := probe(to, cluster.TablePosition{Next: offset, Epoch: after})
+		f.MaxBytes, f.MinOne = maxBytes, true
+		return f
+	}, failed, func(m *message.FetchReply) {
+		switch {
+		case m.Reason != kerror.None:
+			failed(m.Reason)
+		case m.DivergingEpoch != kafka.NoLeaderEpoch, m.LastStable <= offset:
+			failed(kerror.FencedLeaderEpoch) // the log has changed since the write began
+		default:
+			logread.Batches(c.box, c.node, m, maxBytes, replyTimeout, done)
+		}
+	})
+}

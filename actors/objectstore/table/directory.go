@@ -1,0 +1,177 @@
+package table
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"chronik/actors/cluster"
+	"chronik/actors/objectstore"
+	"chronik/protocol/iceberg"
+	"chronik/protocol/kafka"
+)
+
+// progressProperty is the table property that has a cluster.TableProgress.
+const progressProperty = "chronik.progress"
+
+var (
+	// errIncomplete means that the store has some files of a version, and lacks others.
+	errIncomplete = errors.New("the store has an incomplete copy of the table")
+	errDiskFull   = errors.New("the disk is full; see the finding about it")
+)
+
+// directory is the files of a table's generation. It implements iceberg.Files for one job at a time.
+type directory struct {
+	*host
+	ctx  context.Context
+	path string
+}
+
+func (h *host) directory(ctx context.Context, t *cluster.Table) *directory {
+	return &directory{host: h, ctx: ctx, path: t.Dir()}
+}
+
+// location returns the URL by which readers find the files.
+func (d *directory) location() string { return d.objects.URL() + "/" + strings.TrimSuffix(d.path, "/") }
+
+// Read implements iceberg.Files.
+func (d *directory) Read(name string) ([]byte, error) {
+	return d.objects.Get(d.ctx, d.path+name, iceberg.MaxFileSize)
+}
+
+// Write implements iceberg.Files.
+func (d *directory) Write(name string, data []byte) error {
+	if d.objects != d.node.Env.Objects && d.node.View.DiskFull() { // the log needs what is left
+		return errDiskFull
+	}
+	err := d.objects.Put(d.ctx, d.path+name, int64(len(data)), bytes.NewReader(data))
+	if err == nil {
+		d.written.Add(len(data))
+	}
+	return err
+}
+
+// file is a key below a table's root.
+type file struct {
+	generation, version int64
+	name                string
+	metadata            bool
+}
+
+// walk visits a table's files whose keys sort behind after. It ignores those that Chronik did not write.
+func (d *directory) walk(t *cluster.Table, after string, visit func(key string, f file) error) error {
+	for {
+		page, err := d.objects.List(d.ctx, t.Root(), after)
+		if err != nil {
+			return err
+		}
+		for _, o := range page.Objects {
+			dir, name, _ := strings.Cut(strings.TrimPrefix(o.Key, t.Root()), "/")
+			generation, err := strconv.ParseUint(dir, 10, 31)
+			f, ours := file{generation: int64(generation), name: name}, false
+			f.version, f.metadata, ours = iceberg.ParseName(name)
+			if err != nil || !ours {
+				continue
+			}
+			if err := visit(o.Key, f); err != nil {
+				return err
+			}
+		}
+		if after = page.Next; after == "" {
+			return nil
+		}
+	}
+}
+
+// newer returns the store's highest version of a table, or nil unless that is beyond the committed one. It leaves the
+// directory at that version's generation.
+func (d *directory) newer(t *cluster.Table) (*cluster.Table, *iceberg.Table, error) {
+	newest := file{generation: t.Generation, version: t.Version}
+	var candidates []string // the metadata files of that version
+	var stray *file
+	err := d.walk(t, t.Dir()+iceberg.After(t.Version), func(_ string, f file) error {
+		if f.generation != newest.generation && (f.metadata || f.version > 1) {
+			newest, candidates = file{generation: f.generation}, nil
+		}
+		switch {
+		case f.generation != newest.generation: // it was never committed
+		case f.metadata && f.version == newest.version:
+			candidates = append(candidates, f.name)
+		case f.metadata:
+			newest, candidates, stray = f, []string{f.name}, nil
+		case f.version > newest.version+1:
+			stray = &f
+		}
+		return nil
+	})
+	switch {
+	case err != nil:
+		return nil, nil, err
+	case stray != nil && stray.version > newest.version: // files are written only for the version after a committed one
+		return nil, nil, fmt.Errorf("%w: %s has no metadata file", errIncomplete, stray.name)
+	case len(candidates) == 0:
+		return nil, nil, nil
+	}
+	found := &cluster.Table{Topic: t.Topic, Name: t.Name, Generation: newest.generation,
+		Dropping: t.Dropping || newest.generation > t.Generation}
+	d.path = found.Dir()
+	present := map[string]bool{}
+	err = d.walk(t, strings.TrimSuffix(d.path, "/"), func(_ string, f file) error {
+		present[f.name] = present[f.name] || f.generation == found.Generation
+		return nil
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, name := range candidates {
+		var opened *iceberg.Table
+		if opened, err = d.openWhole(name, present, &found.Progress); err == nil {
+			return found, opened, nil
+		}
+	}
+	return nil, nil, err
+}
+
+func (d *directory) openWhole(name string, present map[string]bool, progress *cluster.TableProgress) (*iceberg.Table, error) {
+	t, err := iceberg.Open(d, name)
+	if err != nil {
+		return nil, err
+	}
+	*progress = cluster.TableProgress{}
+	if err := json.Unmarshal([]byte(t.Property(progressProperty)), progress); err != nil {
+		return nil, fmt.Errorf("%w: %s has no positions", iceberg.ErrCorrupt, name)
+	}
+	missing := ""
+	err = t.CurrentNames(func(name string) {
+		if !present[name] {
+			missing = name
+		}
+	})
+	if err == nil && missing != "" {
+		err = fmt.Errorf("%w: %s is missing", errIncomplete, missing)
+	}
+	return t, err
+}
+
+// markAdopted has the positions of an adopted version checked against the log. topic may be nil.
+func markAdopted(adopted, own *cluster.Table, topic *cluster.Topic) {
+	for index, p := range adopted.Progress.Positions {
+		was, known := own.Position(index)
+		switch partition := topic.Partition(int32(index)); {
+		case known && p == was:
+			continue
+		case was.Adopted:
+			was = cluster.TablePosition{Next: was.OwnNext, Epoch: was.OwnEpoch}
+		case !known && partition != nil && partition.Seed != nil:
+			was.Epoch = kafka.LeaderEpoch(partition.Seed.Term)
+		case !known && partition != nil && partition.RestoredTerm != 0:
+			was.Epoch = kafka.LeaderEpoch(partition.RestoredTerm)
+		}
+		p.Adopted, p.OwnNext, p.OwnEpoch = true, was.Next, was.Epoch
+		adopted.Progress.Positions[index] = p
+	}
+}

@@ -1,0 +1,46 @@
+// Package table keeps the Iceberg tables of topics with iceberg.enable=true. Package iceberg has their metadata, and
+// package datafile their rows. A node starts its one actor when the cluster first has a table. The actor is the worker
+// for the partitions that its node leads, and the coordinator of the tables whose partition 0 it leads. The metadata
+// leader coordinates those of deleted topics. Decoding and requests to the store run as jobs.
+//
+//   - Receives: TablesChanged, peerlink.Request, and the replies to what it sends.
+//   - Sends: Fetch, ReadBarrier and FindEpochEnd to replicas; reads to the segment and remote readers; look-ups to the
+//     schema registry; MetaCommand; the calls TablesDue and WriteTable.
+//
+// # A round
+//
+//  1. A worker parks a fetch at the table's position in each partition. When one returns, it tells the coordinator.
+//  2. The coordinator lists what the store has beyond the committed version, and adopts that if there is any.
+//  3. Each worker writes one file for the next version. It stops before a record for which the table lacks columns.
+//  4. The coordinator adds those columns, and writes the manifests and last the metadata file, with the positions.
+//  5. One metadata command sets the file and the positions, if the version is unchanged.
+//  6. Small files are merged, in a commit of their own, and from time to time the unused files are listed.
+//
+// # Invariants
+//
+//  1. Version V+1 has the rows of V and the committed records between their positions. A worker starts from the
+//     positions of exactly V, and no two files of a commit share a partition.
+//  2. Every metadata file is a whole table, committed or not. So the highest one can be adopted, which is how a table
+//     survives a lost reply, a rollback of the metadata, a restore and a takeover.
+//  3. A file's name has the version for which it was written. Once that is committed, a file that the table does not
+//     name never will be named. Only such files and those of dropped generations are deleted: metadata files first,
+//     after object.store.delete.delay.ms, and within one era of the fence.
+//  4. Nothing is deleted or committed while a metadata file or manifest is unreadable.
+//  5. A position moves back only when a majority has confirmed the leader whose log lacks it.
+//  6. A schema counts as unknown only by a look-up that began after its record was committed.
+//  7. A table without new records costs no requests, apart from a few while its snapshots and files expire.
+//
+// # Where to change what
+//
+//	service.go      the actor; memory for files
+//	worker.go       which partitions have new records; lag
+//	write.go        a worker's file
+//	cursor.go       a position in the log: gaps and divergence
+//	convert.go      which records become rows
+//	lookup.go       schemas
+//	coordinator.go  which tables need a round, and when; conditions
+//	round.go        the steps of a round
+//	commits.go      the metadata command
+//	directory.go    a table's files; adoption
+//	sweep.go        deletions
+package table

@@ -1,0 +1,122 @@
+package table
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+
+	"chronik/actors/ask"
+	"chronik/actors/message"
+	"chronik/actors/node/budget"
+	"chronik/actors/peerlink"
+	"chronik/actors/registry"
+	"chronik/actors/registry/registrycall"
+	"chronik/protocol/config"
+	"chronik/protocol/iceberg/datafile"
+	"chronik/protocol/must"
+	"chronik/protocol/schemaapi"
+	"chronik/wal"
+)
+
+// answerBytes is the memory of an answer without its schema.
+const answerBytes = 256
+
+// lookups has what the schema registry has told one write.
+type lookups struct {
+	answers map[datafile.Ref]datafile.Known
+	memory  int64
+	copied  bool  // a mirror's link has copied the schemas since the write began
+	outage  error // ends the look-ups, so that the other partitions do not wait for it again
+}
+
+func (l *lookups) find(ref datafile.Ref) (datafile.Known, bool) {
+	k, answered := l.answers[ref]
+	return k, answered
+}
+
+func (l *lookups) full(b budget.Budget) bool { return l.memory > b.SchemaCache()/2 }
+
+func (l *lookups) add(ref datafile.Ref, e *registry.Entry) {
+	var k datafile.Known
+	if l.memory += answerBytes; e != nil {
+		k = datafile.Known{ID: e.ID, Schema: e.Schema}
+		l.memory += int64(e.Schema.Memory())
+	}
+	if l.answers == nil {
+		l.answers = map[datafile.Ref]datafile.Known{}
+	}
+	l.answers[ref] = k
+}
+
+// resolve finds a schema, or proves that there is none.
+func (w *write) resolve(ref datafile.Ref, done func(error)) {
+	l := &w.lookups
+	if l.outage != nil {
+		done(l.outage)
+		return
+	}
+	w.lookUp(ref, func(e *registry.Entry, err error) {
+		switch m := w.topic.Mirror; {
+		case err != nil:
+			l.outage = fmt.Errorf("cannot look up its schema: %w", err)
+			done(l.outage)
+		case e == nil && m.Copying() && m.Link != "" && !l.copied: // records may arrive before their schemas
+			call := message.LinkCall{Name: message.CopySchemasCall, Body: must.JSON(m.Link)}
+			peerlink.ClusterLinks.Ask(w.box, w.node, peerlink.LeaderOf(w.node, wal.MetaGroup), message.LinkCallTimeout, call,
+				func(_ json.RawMessage, err error) {
+					if l.copied = true; err != nil {
+						l.outage = fmt.Errorf("link %s cannot copy schemas: %w", m.Link, err)
+					}
+					w.resolve(ref, done)
+				})
+		default:
+			l.add(ref, e)
+			done(nil)
+		}
+	})
+}
+
+// lookUp asks the registry. The entry is nil if that has no such schema.
+func (w *write) lookUp(ref datafile.Ref, done func(*registry.Entry, error)) {
+	cfg, _ := config.EffectiveTopic(w.topic.Configs, w.node.Config()) // valid despite an error
+	key := registry.Key{Context: cfg.Validation.Context, ID: ref.ID}
+	if ref.GUID != key.GUID {
+		key = registry.Key{GUID: ref.GUID}
+	}
+	byKey := func() {
+		ask.For(w.box, w.node.Registry, registrycall.ReplyTimeout, func(to message.ReplyTo) *registry.Resolve {
+			return &registry.Resolve{ReplyTo: to, Key: key}
+		}, func(r *registry.ResolveReply, err error) {
+			switch {
+			case err != nil:
+				done(nil, err)
+			case r.Err != nil && r.Err.Code.Status() >= http.StatusInternalServerError:
+				done(nil, r.Err)
+			default:
+				done(r.Entry, nil)
+			}
+		})
+	}
+	if !ref.Latest {
+		byKey()
+		return
+	}
+	path := "/subjects/" + url.PathEscape(key.Context+w.topic.Name+"-value") + "/versions/latest"
+	ask.For(w.box, w.node.Registry, registrycall.ReplyTimeout, func(to message.ReplyTo) *registrycall.Call {
+		return &registrycall.Call{ReplyTo: to, Request: schemaapi.Request{Method: http.MethodGet, Path: path}, Internal: true}
+	}, func(r *registrycall.CallReply, err error) {
+		var latest schemaapi.Schema
+		switch {
+		case err != nil:
+			done(nil, err)
+		case r.Status == http.StatusNotFound:
+			done(nil, nil)
+		case r.Status != http.StatusOK || json.Unmarshal(r.Body, &latest) != nil:
+			done(nil, fmt.Errorf("the schema registry answered %d: %.200s", r.Status, r.Body))
+		default:
+			key.ID = latest.ID
+			byKey()
+		}
+	})
+}

@@ -1,0 +1,408 @@
+package table
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"chronik/actors/cluster"
+	"chronik/actors/objectstore"
+	"chronik/actors/peerlink"
+	"chronik/protocol/config"
+	"chronik/protocol/iceberg"
+	"chronik/protocol/iceberg/datafile"
+	"chronik/protocol/kafka"
+	"chronik/protocol/must"
+	"chronik/protocol/schema"
+	"chronik/wal"
+)
+
+const (
+	// writeTimeout is how long a worker may take, with its wait for memory. A later one is left out.
+	writeTimeout = 5 * time.Minute
+	// maxMerges is how many merges may follow each other before new records have their turn.
+	maxMerges = 4
+	// maxQuiet is the longest that a quiet table puts off what is due, to do much of it at once.
+	maxQuiet = time.Hour
+)
+
+var (
+	errStale       = errors.New("this node cannot reach the metadata leader")
+	errUnmergeable = errors.New("a data file is unreadable")
+)
+
+// round brings one table up to date. It belongs to a job while that runs.
+type round struct {
+	*coordinator
+	duty *duty
+
+	topic  *cluster.Topic // nil if it was deleted
+	config config.TopicTable
+	era    uint64
+	state  *cluster.Table
+	dir    *directory
+	table  *iceberg.Table // at the version of state
+
+	committed bool
+	merged int
+	problem error // does not stop the round
+}
+
+// step runs work in a job, and goes on unless that fails.
+func (r *round) step(work func() error, next func()) {
+	r.job(func(ctx context.Context) error {
+		r.dir.ctx = ctx
+		return work()
+	}, r.then(next))
+}
+
+func (r *round) then(next func()) func(error) {
+	return func(err error) {
+		if err != nil || r.duty.ended {
+			r.fail(err)
+			return
+		}
+		next()
+	}
+}
+
+func (r *round) fail(err error) {
+	r.duty.checkAt = 0
+	r.finished(r.duty, err)
+}
+
+// again ends the round, and has the next begin at once.
+func (r *round) again() { r.fail(nil) }
+
+// start reads current metadata, since a table's retention deletes by them.
+func (r *round) start() {
+	r.box.CatchUp(replyTimeout, func(current bool) {
+		im, id := r.image(), r.duty.id
+		r.topic, r.state, r.era = im.Stored(id), im.Tables[id], im.Fence().Era()
+		if r.topic != nil {
+			r.config = config.TableOf(r.topic.Configs)
+		}
+		switch {
+		case !current:
+			r.fail(errStale)
+		case r.duty.ended || !r.inCharge(im, id):
+			r.look(id)
+			r.fail(errOutdated)
+		case r.state == nil: // first, so that no file is ever without its table
+			created := &cluster.Table{Topic: id, Name: r.topic.Name}
+			r.committer.commit(created, created, r.then(r.again))
+		default:
+			r.duty.checkAt = never
+			r.open()
+		}
+	})
+}
+
+func (r *round) open() {
+	r.dir = &directory{host: r.host, path: r.state.Dir()}
+	var adopted *cluster.Table
+	random := r.newRandom()
+	r.step(func() (err error) {
+		if err := r.objects.Admit(r.dir.ctx, objectstore.OpPut, r.state.Dir()); err != nil {
+			return err
+		}
+		switch adopted, r.table, err = r.dir.newer(r.state); {
+		case err != nil, adopted != nil:
+		case r.state.Version == 0:
+			r.table = iceberg.New(r.dir, datafile.BaseSchema(), random)
+		default:
+			r.table, err = iceberg.Open(r.dir, r.state.Metadata)
+		}
+		return err
+	}, func() {
+		switch {
+		case adopted != nil:
+			r.node.Env.Log.Info("adopting table version from the object store", "topic", r.state.Name,
+				"version", r.table.Version(), "committed", r.state.Version)
+			markAdopted(adopted, r.state, r.topic)
+			r.install(adopted, r.again)
+		case r.state.Dropping && r.duty.dropped == r.state.Generation, r.topic == nil && !r.state.Dropping:
+			next := *r.state
+			next.Dropping = false // which removes an empty table without a topic
+			r.committer.commit(r.state, &next, r.then(r.again))
+		case r.config.Enabled && r.now() >= r.duty.appendAt:
+			r.collect()
+		default:
+			r.duty.wanted = r.duty.wanted && r.config.Enabled
+			r.maintain()
+		}
+	})
+}
+
+// collect has each leader of the topic's partitions write a file.
+func (r *round) collect() {
+	leaders := map[wal.ReplicaID]bool{r.node.Self(): true}
+	for _, p := range r.topic.Partitions {
+		leaders[peerlink.LeaderOf(r.node, p.Group)] = true
+	}
+	delete(leaders, 0)
+	r.duty.wanted = false
+	request := peerlink.TableWrite{Topic: r.state.Topic, Generation: r.state.Generation, Version: r.state.Version,
+		Schema: r.table.Schema()}
+	results, open := make([]peerlink.TableWritten, len(leaders)), len(leaders)
+	for i, to := range slices.Sorted(maps.Keys(leaders)) {
+		peerlink.WriteTable.Ask(r.box, r.node, to, writeTimeout, request, func(w peerlink.TableWritten, err error) {
+			if err == nil {
+				results[i] = w
+			}
+			if err == nil && w.Problem != "" {
+				err = errors.New(w.Problem)
+			}
+			if n := r.image().NodeByReplica(to); err != nil && n != nil {
+				r.problem = fmt.Errorf("node %d: %w", n.ID, err)
+			}
+			if open--; open == 0 {
+				r.then(func() { r.append(results) })(nil)
+			}
+		})
+	}
+}
+
+// append commits the workers' files.
+func (r *round) append(results []peerlink.TableWritten) {
+	var change iceberg.Change
+	var shapes []*schema.Shape
+	progress, moved, backlog := r.state.Progress, map[kafka.PartitionIndex]cluster.TablePosition{}, false
+	for _, w := range results {
+		if overlaps(moved, w.Progress.Positions) { // a deposed leader has answered too
+			continue
+		}
+		maps.Copy(moved, w.Progress.Positions)
+		if w.File != nil {
+			change.Append = append(change.Append, *w.File)
+		}
+		progress.BadRows += w.Progress.BadRows
+		progress.Missed += w.Progress.Missed
+		progress.Diverged += w.Progress.Diverged
+		if w.Progress.Gap != "" {
+			progress.Gap, progress.GapAt = w.Progress.Gap, kafka.Timestamp(r.node.Stamp().UnixMilli())
+		}
+		shapes, backlog = append(shapes, w.Shapes...), backlog || w.Backlog
+	}
+	interval := r.config.CommitInterval()
+	if r.state.Rows == 0 && len(change.Append) == 0 || len(moved) == 0 { // the first rows do not wait
+		interval = min(interval, time.Second)
+	}
+	if r.duty.appendAt = r.now() + interval; len(moved)+len(shapes) == 0 {
+		r.maintain()
+		return
+	}
+	progress.Positions = map[kafka.PartitionIndex]cluster.TablePosition{}
+	maps.Copy(progress.Positions, r.state.Progress.Positions)
+	maps.Copy(progress.Positions, moved)
+	r.duty.appendAt = 0 // if the commit fails
+	r.step(func() error {
+		columns := r.table.Schema()
+		for _, shape := range shapes {
+			if evolved, changed := datafile.Evolve(columns, shape); changed {
+				columns, change.Schema = evolved, &evolved
+			}
+		}
+		if change.Schema == nil && len(moved) == 0 {
+			return errors.New("a node asks for columns that the table has; run the same release on every node")
+		}
+		return nil
+	}, func() {
+		bad := progress.BadRows - r.state.Progress.BadRows
+		r.commit(change, progress, func() {
+			for _, f := range change.Append {
+				r.rows.AddInt64(f.Rows)
+			}
+			r.badRows.AddInt64(bad)
+			if backlog || change.Schema != nil {
+				r.duty.wanted = true
+			} else {
+				r.duty.appendAt = r.now() + interval
+			}
+			r.maintain()
+		})
+	})
+}
+
+func overlaps(a, b map[kafka.PartitionIndex]cluster.TablePosition) bool {
+	for index := range b {
+		if _, both := a[index]; both {
+			return true
+		}
+	}
+	return false
+}
+
+// deadlines returns the times before which snapshots and rows expire. They are zero while nothing may.
+func (r *round) deadlines() (snapshots, rows time.Time) {
+	expiry := r.node.Expiry()
+	if expiry.Paused || r.objects.MayExpire() != nil {
+		return snapshots, rows
+	}
+	if r.config.Enabled && r.config.Retention > 0 {
+		rows = expiry.Now.Add(-r.config.Retention)
+	}
+	return expiry.Now.Add(-r.config.SnapshotRetention()), rows
+}
+
+// commit writes the next version, and makes it the current one.
+func (r *round) commit(change iceberg.Change, progress cluster.TableProgress, next func()) {
+	change.Location, change.Rand, change.Now = r.dir.location(), r.newRandom(), r.node.Stamp()
+	if expiry := r.node.Expiry(); !expiry.Paused && expiry.Now.Before(change.Now.Add(-cluster.MaxSkew)) {
+		change.Now = expiry.Now // a snapshot from the future would not expire
+	}
+	change.ExpireBefore, change.DeleteBefore = r.deadlines()
+	r.step(func() (err error) {
+		change.Properties = map[string]string{progressProperty: string(must.JSON(progress))}
+		r.table, err = r.table.Commit(change)
+		return err
+	}, func() {
+		state := *r.state
+		state.Progress = progress
+		r.install(&state, next)
+	})
+}
+
+// install commits the open version with the rest of a state.
+func (r *round) install(state *cluster.Table, next func()) {
+	totals := r.table.Totals()
+	state.Version, state.Metadata, state.Committed = r.table.Version(), r.table.Name(), kafka.Timestamp(r.node.Stamp().UnixMilli())
+	state.Rows, state.Files, state.Bytes = totals.Rows, totals.Files, totals.Bytes
+	if r.topic != nil {
+		state.Name = r.topic.Name
+	}
+	r.committer.commit(r.state, state, r.then(func() {
+		r.commits.Inc()
+		r.state, r.committed, r.duty.unswept = state, true, true
+		next()
+	}))
+}
+
+// maintain merges files, and lets snapshots and rows expire.
+func (r *round) maintain() {
+	if r.state.Version == 0 || r.topic == nil {
+		r.sweep()
+		return
+	}
+	var plan *iceberg.Merge
+	var oldestSnapshot, oldestRows time.Time
+	now := r.node.Stamp()
+	r.step(func() (err error) {
+		if r.config.Enabled && r.merged < maxMerges {
+			if plan, err = r.table.PlanMerge(r.fileBytes, now); err != nil || plan != nil {
+				return err
+			}
+		}
+		oldestSnapshot, oldestRows, err = r.table.Due()
+		return err
+	}, func() {
+		snapshots, rows := r.deadlines()
+		expired := func(oldest, deadline time.Time) bool { return !oldest.IsZero() && oldest.Before(deadline) }
+		due := expired(oldestSnapshot, snapshots) || expired(oldestRows, rows) || r.table.Location() != r.dir.location()
+		switch {
+		case plan != nil:
+			r.slots.acquire(func() { r.merge(plan) })
+		case due && !r.committed:
+			r.commit(iceberg.Change{}, r.state.Progress, r.maintain)
+		default:
+			r.wakeAfter(oldestSnapshot, r.config.SnapshotRetention())
+			if r.config.Enabled && r.config.Retention > 0 {
+				r.wakeAfter(oldestRows, r.config.Retention)
+			}
+			if r.merged == maxMerges && r.problem == nil {
+				r.duty.checkAt = 0
+			}
+			r.sweep()
+		}
+	})
+}
+
+// wakeAfter schedules a round for when something has reached an age.
+func (r *round) wakeAfter(oldest time.Time, age time.Duration) {
+	if !oldest.IsZero() {
+		const longest = 24 * time.Hour // the clock may be set meanwhile
+		left := min(oldest.Add(age).Sub(r.node.Expiry().Now), longest)
+		r.duty.checkAt = min(r.duty.checkAt, r.now()+max(left, min(age/4, maxQuiet), time.Second))
+	}
+}
+
+// merge replaces small files by one. A failure does not keep new records out of the table.
+func (r *round) merge(plan *iceberg.Merge) {
+	var merged datafile.File
+	name := iceberg.DataFileName(r.state.Version+1, r.random)
+	r.job(func(ctx context.Context) (err error) {
+		r.dir.ctx = ctx
+		inputs := make([][]byte, len(plan.Files))
+		for i, f := range plan.Files {
+			if inputs[i], err = r.objects.Get(ctx, r.dir.path+f.Name, f.Size); err != nil {
+				return err
+			}
+		}
+		merged, err = datafile.Merge(r.table.Schema(), inputs, func(bytes int) error { return r.pause(ctx, bytes) })
+		if err != nil {
+			return cmp.Or(objectstore.Interrupted(ctx), fmt.Errorf("%w: merging from %s: %w", errUnmergeable, plan.Files[0].Name, err))
+		}
+		err = r.dir.Write(name, merged.Data)
+		merged.Data, merged.Stats.Name = nil, name
+		return err
+	}, func(err error) {
+		r.slots.release()
+		if r.merged++; err != nil {
+			r.merged, r.problem = maxMerges, cmp.Or(r.problem, err)
+			r.then(r.maintain)(nil)
+			return
+		}
+		r.commit(iceberg.Change{Merged: &iceberg.Merged{Plan: plan, Into: merged.Stats}}, r.state.Progress, func() {
+			r.merges.Inc()
+			r.maintain()
+		})
+	})
+}
+
+// sweep hands unused files to the sweeper, and ends the round.
+func (r *round) sweep() {
+	d, generation := r.duty, r.state.Generation
+	finish := func() {
+		if r.problem != nil {
+			d.checkAt = min(d.checkAt, max(d.appendAt, r.now()))
+		}
+		r.finished(d, r.problem)
+	}
+	if r.state.Dropping && d.dropping != generation {
+		d.dropping = generation
+		r.sweeper.remove(&garbage{table: r.state, era: r.era, dropped: true}, func(gone bool) {
+			if d.checkAt = 0; gone {
+				d.dropped = generation
+			} else if d.dropping == generation {
+				d.dropping, d.checkAt = 0, r.now()+min(r.node.Config().Tiering.Sweep, lastRetry)
+			}
+			r.schedule(d)
+		})
+	}
+	if !d.unswept || d.sweeping || r.now() < d.sweepAt {
+		finish()
+		return
+	}
+	d.sweepAt = r.now() + r.node.Config().Tiering.Sweep
+	if r.state.Version == 0 || r.topic == nil {
+		d.unswept = false
+		finish()
+		return
+	}
+	g, room := &garbage{table: r.state, era: r.era}, (maxUnused-r.sweeper.held)/objectstore.Table.Width()
+	r.step(func() error { return r.dir.findUnused(g, r.table, max(room, 0)) }, func() {
+		d.unswept, d.sweeping = g.more, len(g.keys) > 0
+		if d.sweeping {
+			c := r.coordinator // so that the round's table is freed
+			c.sweeper.remove(g, func(gone bool) {
+				d.sweeping, d.unswept = false, d.unswept || !gone
+				c.schedule(d)
+			})
+		}
+		finish()
+	})
+}

@@ -1,0 +1,189 @@
+package table
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors"
+	"chronik/actors/ask"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/actors/node/background"
+	"chronik/actors/objectstore"
+	"chronik/actors/peerlink"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+)
+
+const (
+	// maxFileBytes is the size of a full data file, on a node with enough memory.
+	maxFileBytes = 64 << 20
+	// fileCopies is how many times its size a file takes while it is written or merged.
+	fileCopies = 3
+	// settleTime lets changes that come together be handled together.
+	settleTime = 20 * time.Millisecond
+	// replyTimeout bounds the wait for a replica, a metadata command or a short call.
+	replyTimeout = 10 * time.Second
+)
+
+var errNoStore = errors.New("this node has no object store; start every node with --object-store")
+
+// host is what the parts of the actor share.
+type host struct {
+	node      *actors.Node
+	objects   *objectstore.Client // nil on a node of a cluster without an object store
+	box       *ask.Box
+	random    *rand.Rand
+	fileBytes int64
+	// slots bounds the files in memory, and rounds the tables that are open.
+	slots, rounds semaphore
+	// look has a table compared with the image soon.
+	look func(kafka.TopicID)
+
+	rows, badRows, written, commits, merges, failures, deleted *metrics.Counter
+}
+
+type service struct {
+	*host
+	worker      *worker
+	coordinator *coordinator
+	changed     map[kafka.TopicID]bool
+	published   bool // an image has come since the last look
+	looking     ask.Handle
+}
+
+// New returns the producer of a node's table actor, which is to be spawned as Node.Tables. Tests may limit the size of
+// files; 0 derives it from the node's memory.
+func New(node *actors.Node, fileBytes int64) func() actor.Actor {
+	m, memory := node.Metrics, node.Budget.Tables()
+	h := &host{node: node, objects: node.Env.Tables, box: node.NewBox(), random: node.Env.NewRand(),
+		fileBytes: cmp.Or(fileBytes, min(maxFileBytes, memory/fileCopies)),
+		rows:      m.GetOrCreateCounter("chronik_table_rows_total"),
+		badRows:   m.GetOrCreateCounter("chronik_table_bad_rows_total"),
+		written:   m.GetOrCreateCounter("chronik_table_written_bytes_total"),
+		commits:   m.GetOrCreateCounter("chronik_table_commits_total"),
+		merges:    m.GetOrCreateCounter("chronik_table_merges_total"),
+		failures:  m.GetOrCreateCounter("chronik_table_errors_total"),
+		deleted:   m.GetOrCreateCounter("chronik_table_deleted_files_total")}
+	threads := min(max(2, node.Runtime.Threads/2), objectstore.Table.Width()/4)
+	h.slots.free = min(int(memory/(fileCopies*h.fileBytes)), threads)
+	h.rounds.free = objectstore.Table.Width() / 2
+	s := &service{host: h, worker: newWorker(h), coordinator: newCoordinator(h), changed: map[kafka.TopicID]bool{}}
+	h.look = s.lookSoon
+	return func() actor.Actor { return s }
+}
+
+// Receive implements actor.Actor.
+func (s *service) Receive(ctx actor.Context) {
+	s.box.Receive(ctx)
+	switch m := ctx.Message().(type) {
+	case *message.TablesChanged:
+		if m.Group == nil || *m.Group == wal.MetaGroup {
+			s.published = true
+			s.settle()
+		} else if ref, ok := s.image().ByGroup[*m.Group]; ok {
+			s.lookSoon(ref.Topic.StoredAs())
+		}
+	case *peerlink.Request:
+		m.Serve(ctx, peerlink.TablesDue.With(s.coordinator.due), peerlink.WriteTable.With(s.worker.write))
+	}
+}
+
+func (s *service) lookSoon(id kafka.TopicID) {
+	s.changed[id] = true
+	s.settle()
+}
+
+func (s *service) settle() {
+	if !s.looking.Pending() {
+		s.looking = s.box.After(settleTime, s.reconcile)
+	}
+}
+
+// reconcile starts and stops the work for tables whose state, topic or leaders have changed.
+func (s *service) reconcile() {
+	im, changed := s.image(), s.changed
+	s.changed = map[kafka.TopicID]bool{}
+	if s.published {
+		s.published = false
+		for _, t := range im.Topics {
+			if im.FillsTable(t) && !s.worker.knows(t, im) {
+				changed[t.StoredAs()] = true
+			}
+		}
+		for id, src := range s.worker.sources {
+			if im.Stored(id) != src.topic || im.Fence().Detached {
+				changed[id] = true
+			}
+		}
+		s.coordinator.reconcileAll(im)
+	}
+	for _, id := range sortedIDs(changed) {
+		s.worker.reconcile(im, id)
+		s.coordinator.reconcile(im, id)
+	}
+}
+
+func sortedIDs[V any](m map[kafka.TopicID]V) []kafka.TopicID {
+	return slices.SortedFunc(maps.Keys(m), func(a, b kafka.TopicID) int { return slices.Compare(a[:], b[:]) })
+}
+
+func (h *host) image() *cluster.Image { return h.node.View.Image() }
+
+func (h *host) now() time.Duration { return h.node.Env.Clock.Monotonic() }
+
+func (h *host) leads(g wal.GroupID) bool { return h.node.View.Leader(g).Leader == h.node.View.NodeID }
+
+// newRandom returns a source for one job.
+func (h *host) newRandom() *rand.Rand { return rand.New(rand.NewPCG(h.random.Uint64(), h.random.Uint64())) }
+
+// job runs work outside the actor, and then calls then within it.
+func (h *host) job(work func(context.Context) error, then func(error)) {
+	if h.objects == nil {
+		h.box.Post(func() { then(errNoStore) })
+		return
+	}
+	h.objects.Go(objectstore.Table, func(ctx context.Context) {
+		err := work(h.node.PacedTransfers(ctx, background.ReadBack))
+		h.box.Post(func() { then(err) })
+	})
+}
+
+// pause paces a job that has decoded or encoded some bytes.
+func (h *host) pause(ctx context.Context, bytes int) error {
+	return h.objects.Sleep(ctx, h.node.Pace(background.Table, bytes))
+}
+
+// semaphore lets a number of tasks run at a time, in the order of their arrival.
+type semaphore struct {
+	free    int
+	waiting []func()
+}
+
+// acquire calls start, which must lead to one release.
+func (s *semaphore) acquire(start func()) {
+	if s.free == 0 {
+		s.waiting = append(s.waiting, start)
+		return
+	}
+	s.free--
+	start()
+}
+
+func (s *semaphore) release() {
+	if len(s.waiting) == 0 {
+		s.free++
+		return
+	}
+	start := s.waiting[0]
+	s.waiting = slices.Delete(s.waiting, 0, 1)
+	start()
+}

@@ -1,0 +1,207 @@
+package table
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/actors/peerlink"
+	"chronik/protocol/iceberg"
+	"chronik/protocol/iceberg/datafile"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+	"chronik/protocol/schema"
+)
+
+const (
+	// maxReadTime ends a file that fills slowly, so that other tables get their turn.
+	maxReadTime = 30 * time.Second
+	// maxShapes bounds the shapes for which one write asks for columns.
+	maxShapes = 8
+)
+
+var errOutdated = errors.New("the table has changed")
+
+// write puts the new records of a table's partitions on this node into one file. It belongs to a job while that runs.
+type write struct {
+	*host
+	request peerlink.TableWrite
+	result  peerlink.TableWritten
+	done    func(error)
+
+	topic   *cluster.Topic
+	table   *cluster.Table
+	began   time.Duration
+	all     []*cursor
+	queue   []*cursor // those with records to read, oldest first
+	file    *datafile.Writer
+	lookups lookups
+	unpaced int // bytes since the last pause
+}
+
+// start waits for the version that the coordinator has named.
+func (w *write) start() {
+	if w.current() {
+		w.locate()
+		return
+	}
+	w.box.CatchUp(replyTimeout, func(bool) {
+		if !w.current() {
+			w.done(errOutdated)
+			return
+		}
+		w.locate()
+	})
+}
+
+func (w *write) current() bool {
+	im := w.image()
+	w.topic, w.table = im.Stored(w.request.Topic), im.Tables[w.request.Topic]
+	return w.topic != nil && w.table != nil && w.table.Generation == w.request.Generation && w.table.Version == w.request.Version
+}
+
+// locate fixes the end of every partition before any schema is looked up.
+func (w *write) locate() {
+	w.began = w.now()
+	for _, p := range w.topic.Partitions {
+		if w.leads(p.Group) {
+			position, known := w.table.Position(p.Index)
+			w.all = append(w.all, &cursor{write: w, partition: p, position: position, known: known, end: kafka.NoOffset})
+		}
+	}
+	open := len(w.all)
+	if open == 0 {
+		w.box.Post(w.finish)
+	}
+	for _, c := range w.all {
+		c.locate(func(err error) {
+			if err != nil {
+				c.failed(err)
+			} else {
+				w.enqueue(c)
+			}
+			if open--; open == 0 {
+				w.next()
+			}
+		})
+	}
+}
+
+// enqueue keeps the partitions in step, so that a file covers a short time.
+func (w *write) enqueue(c *cursor) {
+	if c.left() > 0 {
+		i, _ := slices.BinarySearchFunc(w.queue, c, func(a, b *cursor) int {
+			return cmp.Or(cmp.Compare(a.position.Time, b.position.Time), cmp.Compare(a.partition.Index, b.partition.Index))
+		})
+		w.queue = slices.Insert(w.queue, i, c)
+	}
+}
+
+// failed leaves a partition to the next round. A change of its leader or of its log start is no problem.
+func (c *cursor) failed(err error) {
+	if code, ok := errors.AsType[kerror.Code](err); ok && (code == kerror.NotLeaderOrFollower ||
+		code == kerror.FencedLeaderEpoch || code == kerror.UnknownLeaderEpoch || code == kerror.OffsetOutOfRange) {
+		return
+	}
+	c.result.Problem = fmt.Sprintf("cannot read partition %d at offset %d: %v", c.partition.Index, c.position.Next, err)
+}
+
+func (w *write) full() bool {
+	return w.file != nil && w.file.Full() || w.lookups.full(w.node.Budget) || w.now()-w.began > maxReadTime
+}
+
+func (w *write) next() {
+	if len(w.queue) == 0 || w.full() {
+		w.result.Backlog = len(w.queue) > 0
+		w.finish()
+		return
+	}
+	c := w.queue[0]
+	w.queue = w.queue[1:]
+	c.read(c.position.Next, c.position.Epoch, readBytes, func(r *message.ColdRead, err error) {
+		switch {
+		case err != nil:
+			c.failed(err)
+			w.next()
+		case len(r.Batches) == 0: // compaction, or a mirror's source, has left a gap; later records will tell its end
+			c.end = c.position.Next
+			w.next()
+		default:
+			w.convert(c, r)
+		}
+	})
+}
+
+// convert adds the rows of some batches. It pauses for each schema that it has to look up.
+func (w *write) convert(c *cursor, r *message.ColdRead) {
+	leave := func() {
+		if r.Free != nil {
+			r.Free()
+		}
+		w.next()
+	}
+	w.job(func(ctx context.Context) error { return c.addBatches(ctx, r) }, func(err error) {
+		unresolved, _ := errors.AsType[*datafile.UnresolvedError](err)
+		columns, _ := errors.AsType[*datafile.ColumnsError](err)
+		switch {
+		case unresolved != nil && !w.full():
+			w.resolve(unresolved.Ref, func(err error) {
+				if err != nil {
+					c.failed(err)
+					leave()
+					return
+				}
+				w.convert(c, r)
+			})
+			return
+		case columns != nil:
+			same := func(s *schema.Shape) bool { return reflect.DeepEqual(s, columns.Shape) }
+			if len(w.result.Shapes) < maxShapes && !slices.ContainsFunc(w.result.Shapes, same) {
+				w.result.Shapes = append(w.result.Shapes, columns.Shape)
+			}
+		case err == nil, unresolved != nil, errors.Is(err, errFull):
+			w.enqueue(c)
+		default:
+			c.failed(err)
+		}
+		leave()
+	})
+}
+
+// backlog returns how many offsets the write has left.
+func (w *write) backlog() (offsets int64) {
+	for _, c := range w.all {
+		offsets += c.left()
+	}
+	return offsets
+}
+
+func (w *write) finish() {
+	positions := map[kafka.PartitionIndex]cluster.TablePosition{}
+	for _, c := range w.all {
+		if old, _ := w.table.Position(c.partition.Index); c.position != old || !c.known && c.end != kafka.NoOffset {
+			positions[c.partition.Index] = c.position
+		}
+	}
+	w.result.Progress.Positions = positions
+	if w.file == nil || w.file.Rows() == 0 {
+		w.done(nil)
+		return
+	}
+	name := iceberg.DataFileName(w.table.Version+1, w.random)
+	w.job(func(ctx context.Context) error {
+		f, err := w.file.Close()
+		if w.file = nil; err != nil {
+			return err
+		}
+		f.Stats.Name = name
+		w.result.File, w.result.Progress.BadRows = &f.Stats, f.BadRows
+		return w.directory(ctx, w.table).Write(name, f.Data)
+	}, w.done)
+}
