@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"maps"
+	"strings"
 
 	"chronik/wal"
 )
@@ -12,6 +13,12 @@ const (
 	MaxSessions     = 1024
 	MaxUserSessions = 16
 )
+
+// CatalogSession begins the ids of the Iceberg catalog's sessions. MaxUserSessions counts them apart from the console's.
+const CatalogSession = "catalog-"
+
+// ForCatalog reports whether a session id, or a token that begins with one, is the Iceberg catalog's.
+func ForCatalog(id string) bool { return strings.HasPrefix(id, CatalogSession) }
 
 // ErrTooManySessions refuses a user's first session in a full table.
 var ErrTooManySessions = errors.New("too many sessions; try again later")
@@ -53,7 +60,7 @@ func (s Sessions) Decide(c SessionChange) (Sessions, error) {
 		case id == c.ID && c.Extend > x.Expiry && x.Expiry > c.Now:
 			x.Expiry, x.Node = c.Extend, c.Node
 			out[id] = x
-		case c.Begin != nil && x.User == c.Begin.User && id != c.ID:
+		case c.Begin != nil && x.User == c.Begin.User && id != c.ID && ForCatalog(id) == ForCatalog(c.ID):
 			own++
 			idlest = s.earlier(idlest, id)
 		case x.Expiry <= c.Now:

@@ -39,3 +39,14 @@ func TestSessions(t *testing.T) {
 	change(SessionChange{ID: "50", Extend: 200}, MaxSessions-MaxUserSessions)
 	change(SessionChange{Now: 100, ID: "51", Extend: 200}, 1)
 }
+
+func TestCatalogSessionsCountApart(t *testing.T) {
+	all := Sessions{CatalogSession + "1": {User: "u", Expiry: 1}}
+	for i := range MaxUserSessions + 1 {
+		entries, _ := all.Decide(SessionChange{ID: fmt.Sprint(i), Begin: &Session{User: "u", Expiry: 2}})
+		all = all.With(entries)
+	}
+	if _, kept := all[CatalogSession+"1"]; !kept || len(all) != MaxUserSessions+1 {
+		t.Fatal(all)
+	}
+}

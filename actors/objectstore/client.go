@@ -83,6 +83,21 @@ func (c *Client) RenewalError() error {
 	return nil
 }
 
+// Endpoint is how an S3 server is reached. It contains no secret.
+type Endpoint struct {
+	URL       string // "" for AWS
+	Region    string // "" if it is not set
+	PathStyle bool
+}
+
+// Endpoint returns that of the cluster's own store, which is zero for a directory.
+func (c *Client) Endpoint() Endpoint {
+	if s, ok := c.own.(interface{ Endpoint() Endpoint }); ok {
+		return s.Endpoint()
+	}
+	return Endpoint{}
+}
+
 // Owned reports whether the prefix is known to belong to this cluster.
 func (c *Client) Owned() bool { return c.owned.Load() }
 

@@ -23,6 +23,7 @@ type s3Store struct {
 	core           *minio.Core
 	bucket, prefix string // prefix is "" or ends with a slash
 	endpoint       string
+	public         objectstore.Endpoint
 	keys           *provider
 	retries        retryPolicy
 	link           link
@@ -58,6 +59,10 @@ func openS3(location config.Location, o Options) (*s3Store, error) {
 		return nil, err
 	}
 	s := &s3Store{bucket: location.Bucket, endpoint: endpoint.String(), retries: defaultRetries}
+	s.public.Region = region
+	if !s3utils.IsAmazonEndpoint(*endpoint) {
+		s.public.URL, s.public.PathStyle = s.endpoint, lookup != minio.BucketLookupDNS
+	}
 	if location.Path != "" {
 		s.prefix = location.Path + "/"
 	}
@@ -169,3 +174,6 @@ func (s *s3Store) Delete(ctx context.Context, key string) error {
 	}
 	return err
 }
+
+// Endpoint tells query engines where the files of tables are.
+func (s *s3Store) Endpoint() objectstore.Endpoint { return s.public }
