@@ -96,7 +96,7 @@ var kindTable = [kindCount]struct {
 	KindValidationWorker: {"validation-worker", frequent},
 	KindMirror:           {"mirror", frequent},
 	KindClusterLink:      {"cluster-link", dedicated},
-	KindTable: {"table", frequent},
+	KindTable:            {"table", frequent},
 }
 
 func (k Kind) String() string { return kindTable[k].name }

@@ -139,7 +139,7 @@ func (n *Node) Start() {
 	}
 	settings, k := n.Settings, n.cluster.Knobs
 	h, err := broker.Start(broker.Options{Settings: &settings, Env: e, Runtime: n.runtime(), Metrics: metrics.NewSet(), NoSync: n.NoSync,
-		WAL: k.WAL, FlushBytes: k.FlushBytes, KeepBytes: k.KeepBytes, SnapshotEvery: k.SnapshotEvery, Probe: n.probe,
+		WAL: k.WAL, FlushBytes: k.FlushBytes, KeepBytes: k.KeepBytes, SnapshotEvery: k.SnapshotEvery, TableFileBytes: k.TableFileBytes, Probe: n.probe,
 		Restart: n.restart})
 	if n.Disk.Capacity > 0 && errors.Is(err, syscall.ENOSPC) {
 		n.crash("no room to start: "+err.Error(), 1)

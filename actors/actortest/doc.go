@@ -104,6 +104,9 @@
 //	  allowed
 //	a restore point with a manifest is and stays complete; no   backups.go, every second and at the end
 //	  offset is ahead of its data, transactions are whole
+//	a table has what a read_committed consumer reads, once;     lake.go, every second and at the end
+//	  retention and compaction wait for it; snapshots have
+//	  their files, and unused files go
 //	a partition ends up where it was last moved                 mover.go, at the end
 //	every request gets one response, in order, or a closed      client.go, at each response
 //	  connection

@@ -33,6 +33,7 @@ type Figures struct {
 	Disks        int `is:"disks verified"`
 	Tiered       int `is:"records found only in the object store"`
 	Points       int `is:"restore points checked"`
+	Rows         int `is:"rows of tables compared"`
 }
 
 // Add adds the figures of another run.

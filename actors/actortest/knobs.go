@@ -26,6 +26,8 @@ type Knobs struct {
 	Schemas               bool              // clients use the schema registry
 	FaultPause            time.Duration     // maximum time between two faults
 	Tier                  map[string]string // the configs that make topics tiered; see Cluster.Tier
+	Tables                map[string]string // the configs that give topics tables; see Cluster.UseTables
+	TableFileBytes        int64
 }
 
 // usual returns the knobs for tests of single packages and for scripts of clusters.

@@ -1,6 +1,7 @@
 package actortest
 
 import (
+	"os"
 	"testing"
 	"testing/cryptotest"
 	"time"
@@ -43,6 +44,9 @@ func (c *Cluster) vary() {
 	if c.Seed%7 == 2 || c.Seed%7 == 3 {
 		c.TakeBackups()
 	}
+	if c.Seed%7 == 6 || c.Seed%14 == 5 || os.Getenv("CHRONIK_SIM_TABLES") != "" {
+		c.UseTables()
+	}
 }
 
 // size returns the number of nodes in a seed's cluster.
@@ -60,10 +64,11 @@ func run(t *testing.T, c *Cluster) Figures {
 	var w *Workload
 	var d *Damager
 	var backups *Backups
+	var lake *Lake
 	rots := c.Rots()
 	c.NewClient("admin").CreateTopic("t", partitions, int16(min(3, len(c.Nodes))), func() {
 		w = NewWorkload(c, "t", partitions, 2)
-		backups = WatchBackups(w)
+		backups, lake = WatchBackups(w), WatchLake(w)
 		if rots {
 			d = NewDamager(w)
 		}
@@ -104,10 +109,12 @@ func run(t *testing.T, c *Cluster) Figures {
 	if d != nil && c.Violation == nil {
 		d.Verify()
 	}
+	rows := lake.Verify(f.Full > 0)
 	if w != nil && c.Violation == nil {
 		w.PowerCut()
 	}
 	x := Figures{Messages: c.Messages, Faults: f.Count, Resets: f.Resets, Jumps: f.Jumps, Full: f.Full, Lost: c.Lost, Elections: inv.Elections, Compactions: inv.Compactions, Checked: c.Disks.Checked, Disks: c.Disks.Read}
+	x.Rows = rows
 	x.Slow, x.Outlasted = f.Slow, f.Outlasted
 	x.Tiered, x.Points = c.Disks.Tiered, backups.Verify()
 	if d != nil {

@@ -30,19 +30,20 @@ func (c *Cluster) Tier() {
 	}
 }
 
-// withTier adds the configs of tiered storage, if the cluster uses it and the topic is not compacted.
-func (c *Cluster) withTier(configs map[string]string) map[string]string {
-	if c.Knobs.Tier == nil || configs["cleanup.policy"] != "" {
-		return configs
+// withStore adds the configs of tables and of tiered storage, if the cluster uses them. Compacted topics are not tiered.
+func (c *Cluster) withStore(configs map[string]string) map[string]string {
+	all := map[string]string{}
+	maps.Copy(all, c.Knobs.Tables)
+	if configs["cleanup.policy"] == "" {
+		maps.Copy(all, c.Knobs.Tier)
 	}
-	all := maps.Clone(c.Knobs.Tier)
 	maps.Copy(all, configs)
 	return all
 }
 
 // storeOutage is a fault that accompanies some others.
 func (f *Faults) storeOutage() {
-	if f.c.Knobs.Tier != nil && f.c.Rand.IntN(10) == 0 {
+	if (f.c.Knobs.Tier != nil || f.c.Knobs.Tables != nil) && f.c.Rand.IntN(10) == 0 {
 		f.c.Objects.Outage(f.between(500*time.Millisecond, 4*time.Second))
 	}
 }

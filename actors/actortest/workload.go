@@ -53,7 +53,7 @@ func (c *Client) CreateTopic(topic string, partitions int32, replicas int16, the
 
 // CreateTopicWith is CreateTopic with topic configs.
 func (c *Client) CreateTopicWith(topic string, partitions int32, replicas int16, configs map[string]string, then func()) {
-	configs = c.cluster.withTier(configs)
+	configs = c.cluster.withStore(configs)
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Version, req.TimeoutMillis = 5, 3000
 	t := kmsg.NewCreateTopicsRequestTopic()

@@ -8,9 +8,9 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"chronik/actors/objectstore/table"
 	"chronik/actors"
 	"chronik/actors/message"
+	"chronik/actors/objectstore/table"
 	"chronik/protocol/config"
 )
 

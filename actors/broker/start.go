@@ -50,6 +50,8 @@ type Options struct {
 	WAL                   wal.Options
 	FlushBytes, KeepBytes int64
 	SnapshotEvery         int
+	// TableFileBytes overrides the size of the data files of tables.
+	TableFileBytes int64
 	// Probe is handed to all actors; see actors.Node.
 	Probe func(event any)
 	// Restart, if set, ends the node as a crash would and starts it again. It returns only if it fails.

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"chronik/protocol/extension"
 	"chronik/actors/api/admincall"
 	"chronik/actors/link/checklist"
 	"chronik/actors/link/linksync"
+	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 )
 

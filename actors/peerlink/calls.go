@@ -6,7 +6,6 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/protocol/kafka"
 	"chronik/actors"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
@@ -14,6 +13,7 @@ import (
 	"chronik/actors/node/health"
 	"chronik/actors/node/replicaload"
 	"chronik/protocol/extension"
+	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/protocol/provision"
 	"chronik/wal"
@@ -105,7 +105,7 @@ func backups(n *actors.Node) *actor.PID      { return n.Backups }
 func clusterLinks(n *actors.Node) *actor.PID { return n.ClusterLinks }
 func registry(n *actors.Node) *actor.PID     { return n.Registry }
 func shares(n *actors.Node) *actor.PID       { return n.Shares }
-func tables(n *actors.Node) *actor.PID { return n.Tables.Load() }
+func tables(n *actors.Node) *actor.PID       { return n.Tables.Load() }
 func transactions(n *actors.Node) *actor.PID { return n.Transactions }
 
 // table has the calls above, in that order.

@@ -3,8 +3,8 @@ package replica
 import (
 	"time"
 
-	"chronik/protocol/kafka"
 	"chronik/actors"
+	"chronik/protocol/kafka"
 )
 
 const (

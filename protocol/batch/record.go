@@ -66,7 +66,9 @@ func SmallRecords(b []byte, largest int) iter.Seq2[Record, error] {
 
 // RecordsOrStubs is like RecordsUpTo, but goes on after a larger record. It yields that with ErrLargeRecord, and with
 // only its offset and timestamp.
-func RecordsOrStubs(b []byte, largest int) iter.Seq2[Record, error] { return decodeAll(b, largest, true) }
+func RecordsOrStubs(b []byte, largest int) iter.Seq2[Record, error] {
+	return decodeAll(b, largest, true)
+}
 
 func decodeAll(b []byte, largest int, skipLarge bool) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {

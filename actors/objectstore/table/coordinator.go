@@ -57,6 +57,7 @@ type duty struct {
 
 	retry        ask.Backoff
 	retryAt      time.Duration
+	failing      bool
 	failingSince time.Duration
 	gapTimer     ask.Handle
 }
@@ -168,20 +169,23 @@ func (c *coordinator) schedule(d *duty) {
 	})
 }
 
-// finished takes the outcome of a round.
-func (c *coordinator) finished(d *duty, err error) {
+// finished takes the outcome of a round, which may have failed after a commit.
+func (c *coordinator) finished(d *duty, err error, committed bool) {
 	d.running = false
+	if err == nil || committed {
+		d.retry.Reset()
+	}
 	switch {
 	case d.ended:
 	case err == nil:
-		d.retry.Reset()
+		d.failing = false
 		if c.node.Health.Conditions.Clear(health.TableStalled, d.subject) {
 			c.node.Env.Log.Info("table resumed", "topic", d.subject)
 		}
 	default:
 		c.failures.Inc()
-		if !d.retry.Failing() {
-			d.failingSince = c.now()
+		if !d.failing {
+			d.failing, d.failingSince = true, c.now()
 		}
 		d.retryAt = c.now() + d.retry.Next(firstRetry, lastRetry)
 		if c.now()-d.failingSince >= stalledAfter && c.node.Health.Conditions.Raise(health.TableStalled, c.stalled(d, err)) {

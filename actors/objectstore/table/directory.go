@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"chronik/actors/cluster"
-	"chronik/actors/objectstore"
 	"chronik/protocol/iceberg"
 	"chronik/protocol/kafka"
 )

@@ -48,8 +48,8 @@ type round struct {
 	table  *iceberg.Table // at the version of state
 
 	committed bool
-	merged int
-	problem error // does not stop the round
+	merged    int
+	problem   error // does not stop the round
 }
 
 // step runs work in a job, and goes on unless that fails.
@@ -72,7 +72,7 @@ func (r *round) then(next func()) func(error) {
 
 func (r *round) fail(err error) {
 	r.duty.checkAt = 0
-	r.finished(r.duty, err)
+	r.finished(r.duty, err, r.committed)
 }
 
 // again ends the round, and has the next begin at once.
@@ -289,19 +289,16 @@ func (r *round) maintain() {
 		return
 	}
 	var plan *iceberg.Merge
-	var oldestSnapshot, oldestRows time.Time
 	now := r.node.Stamp()
 	r.step(func() (err error) {
 		if r.config.Enabled && r.merged < maxMerges {
-			if plan, err = r.table.PlanMerge(r.fileBytes, now); err != nil || plan != nil {
-				return err
-			}
+			plan, err = r.table.PlanMerge(r.fileBytes, now)
 		}
-		oldestSnapshot, oldestRows, err = r.table.Due()
 		return err
 	}, func() {
+		oldestSnapshot, oldestRows := r.table.Due()
 		snapshots, rows := r.deadlines()
-		expired := func(oldest, deadline time.Time) bool { return !oldest.IsZero() && oldest.Before(deadline) }
+		expired := func(oldest, deadline time.Time) bool { return !oldest.IsZero() && !oldest.After(deadline) }
 		due := expired(oldestSnapshot, snapshots) || expired(oldestRows, rows) || r.table.Location() != r.dir.location()
 		switch {
 		case plan != nil:
@@ -365,39 +362,47 @@ func (r *round) merge(plan *iceberg.Merge) {
 
 // sweep hands unused files to the sweeper, and ends the round.
 func (r *round) sweep() {
-	d, generation := r.duty, r.state.Generation
+	c, d, generation := r.coordinator, r.duty, r.state.Generation // the sweeper must not keep the round in memory
 	finish := func() {
 		if r.problem != nil {
-			d.checkAt = min(d.checkAt, max(d.appendAt, r.now()))
+			d.checkAt = min(d.checkAt, d.appendAt)
 		}
-		r.finished(d, r.problem)
+		r.finished(d, r.problem, r.committed)
 	}
 	if r.state.Dropping && d.dropping != generation {
 		d.dropping = generation
-		r.sweeper.remove(&garbage{table: r.state, era: r.era, dropped: true}, func(gone bool) {
+		c.sweeper.remove(&garbage{table: r.state, era: r.era, dropped: true}, func(gone bool) {
 			if d.checkAt = 0; gone {
 				d.dropped = generation
 			} else if d.dropping == generation {
-				d.dropping, d.checkAt = 0, r.now()+min(r.node.Config().Tiering.Sweep, lastRetry)
+				d.dropping, d.checkAt = 0, c.now()+min(c.node.Config().Tiering.Sweep, lastRetry)
 			}
-			r.schedule(d)
+			c.schedule(d)
 		})
 	}
 	if !d.unswept || d.sweeping || r.now() < d.sweepAt {
 		finish()
 		return
 	}
-	d.sweepAt = r.now() + r.node.Config().Tiering.Sweep
 	if r.state.Version == 0 || r.topic == nil {
 		d.unswept = false
 		finish()
 		return
 	}
 	g, room := &garbage{table: r.state, era: r.era}, (maxUnused-r.sweeper.held)/objectstore.Table.Width()
-	r.step(func() error { return r.dir.findUnused(g, r.table, max(room, 0)) }, func() {
-		d.unswept, d.sweeping = g.more, len(g.keys) > 0
+	r.job(func(ctx context.Context) error {
+		r.dir.ctx = ctx
+		return r.dir.findUnused(g, r.table, max(room, 0))
+	}, func(err error) {
+		if err != nil && !errors.Is(err, objectstore.ErrUnavailable) {
+			r.fail(err)
+			return
+		}
+		d.sweepAt = r.now() + r.node.Config().Tiering.Sweep
+		if err == nil {
+			d.unswept, d.sweeping = g.more, len(g.keys) > 0
+		}
 		if d.sweeping {
-			c := r.coordinator // so that the round's table is freed
 			c.sweeper.remove(g, func(gone bool) {
 				d.sweeping, d.unswept = false, d.unswept || !gone
 				c.schedule(d)

@@ -143,7 +143,9 @@ func (h *host) now() time.Duration { return h.node.Env.Clock.Monotonic() }
 func (h *host) leads(g wal.GroupID) bool { return h.node.View.Leader(g).Leader == h.node.View.NodeID }
 
 // newRandom returns a source for one job.
-func (h *host) newRandom() *rand.Rand { return rand.New(rand.NewPCG(h.random.Uint64(), h.random.Uint64())) }
+func (h *host) newRandom() *rand.Rand {
+	return rand.New(rand.NewPCG(h.random.Uint64(), h.random.Uint64()))
+}
 
 // job runs work outside the actor, and then calls then within it.
 func (h *host) job(work func(context.Context) error, then func(error)) {

@@ -1,7 +1,6 @@
 package deadletter
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -11,11 +10,11 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/asynkron/protoactor-go/actor"
 
-	"chronik/actors/replica/logread"
 	"chronik/actors"
 	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/actors/peerlink"
+	"chronik/actors/replica/logread"
 	"chronik/actors/share/window"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"

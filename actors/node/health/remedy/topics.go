@@ -62,4 +62,4 @@ var (
 )
 
 var topicRows = []Entry{PreviewTrim, Trim, TrimAll, DeleteTopic, RestoreTopic, SetTopicConfig,
-	AbortHanging, AbortTransaction}
+	FreezeTable, DropTable, AbortHanging, AbortTransaction}

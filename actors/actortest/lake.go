@@ -1,0 +1,328 @@
+package actortest
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/cluster"
+	"chronik/actors/objectstore"
+	"chronik/protocol/batch"
+	"chronik/protocol/config"
+	"chronik/protocol/iceberg"
+	"chronik/protocol/iceberg/datafile/datafiletest"
+	"chronik/protocol/kafka"
+)
+
+// UseTables gives the workload's topics Iceberg tables with small files, on a store with faults. Snapshots expire
+// soon, and unused files are deleted without delay. It must be called before the nodes start.
+func (c *Cluster) UseTables() {
+	if c.Objects == nil {
+		c.UseObjectStore(nil, ObjectStoreURL).FaultRate = 0.03
+	}
+	c.Knobs.Tables = map[string]string{config.TableEnable: "true", config.TableSnapshots: "2000",
+		config.TableInterval: []string{"500", "2000"}[c.Seed%2]}
+	c.Knobs.TableFileBytes = []int64{4 << 10, 64 << 10, 1 << 20}[c.Seed%3]
+	for _, n := range c.Nodes {
+		maps.Copy(n.Settings.Kafka, map[string]string{"object.store.sweep.interval.ms": "2000",
+			"object.store.delete.delay.ms": "0", "log.retention.check.interval.ms": "500"})
+	}
+}
+
+// expiring is a topic that keeps nothing, so that only its table's hold saves its records.
+const expiring = "expiring"
+
+// Lake checks the tables of a simulation.
+type Lake struct {
+	c       *Cluster
+	w       *Workload
+	client  *Client
+	acked   map[int64]string // of the topic expiring
+	sent    int
+	trimmed bool
+}
+
+// WatchLake returns nil unless the cluster uses tables.
+func WatchLake(w *Workload) *Lake {
+	if w.c.Knobs.Tables == nil {
+		return nil
+	}
+	l := &Lake{c: w.c, w: w, client: w.c.NewClient("lake"), acked: map[int64]string{}}
+	l.client.CreateTopicWith(expiring, 1, int16(min(3, len(w.c.Nodes))),
+		map[string]string{"cleanup.policy": "delete", "retention.bytes": "0"}, l.produce)
+	l.watch()
+	return l
+}
+
+// produce appends a batch, or in some seeds trims the topic.
+func (l *Lake) produce() {
+	if l.w.stopped {
+		return
+	}
+	again := func() { l.c.After(2*pause, l.produce) }
+	l.client.leader(expiring, 0, func(addr string) {
+		switch l.sent++; {
+		case addr == "":
+			again()
+		case l.c.Seed%3 == 1 && l.sent%20 == 0:
+			l.trimmed = true
+			l.client.Ask(addr, &kmsg.DeleteRecordsRequest{TimeoutMillis: 1000, Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: expiring,
+				Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: -1}}}}}, func(kmsg.Response, error) { again() })
+		default:
+			value, b := fmt.Sprint("value ", l.sent), batch.NewBuilder(batch.Params{})
+			b.Add(kafka.Timestamp(Epoch.Add(l.c.Now).UnixMilli()), nil, []byte(value))
+			l.client.Ask(addr, &kmsg.ProduceRequest{Version: 7, Acks: -1, TimeoutMillis: 2000, Topics: []kmsg.ProduceRequestTopic{{
+				Topic: expiring, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: b.Build()}}}}}, func(r kmsg.Response, err error) {
+				if err == nil {
+					if p := r.(*kmsg.ProduceResponse).Topics[0].Partitions[0]; p.ErrorCode == 0 {
+						l.acked[p.BaseOffset] = value
+					}
+				}
+				again()
+			})
+		}
+	})
+}
+
+// watch checks that one of each table's highest metadata files has the files of all its snapshots.
+func (l *Lake) watch() {
+	l.c.After(time.Second, l.watch)
+	store, byDir := l.c.Objects.At(ObjectStoreURL), map[string][]string{}
+	for _, key := range storedKeys(store, cluster.TablesDir) {
+		byDir[path.Dir(key)+"/"] = append(byDir[path.Dir(key)+"/"], path.Base(key))
+	}
+	for _, dir := range slices.Sorted(maps.Keys(byDir)) {
+		var highest int64
+		var err error
+		for _, name := range slices.Backward(byDir[dir]) {
+			version, metadata, _ := iceberg.ParseName(name)
+			if !metadata || version < highest {
+				continue
+			}
+			highest = version
+			if _, err = namedFiles(tableFiles{store, dir}, name, byDir[dir]); err == nil {
+				break
+			}
+		}
+		if err != nil {
+			l.c.Fail("version %d of %s: %v", highest, dir, err)
+		}
+	}
+}
+
+func storedKeys(store objectstore.Store, prefix string) (keys []string) {
+	_ = objectstore.Walk(context.Background(), store, prefix, func(o objectstore.Object) error { // it has no faults
+		keys = append(keys, o.Key)
+		return nil
+	})
+	return keys
+}
+
+// namedFiles counts the files of a version's snapshots, and fails unless a sorted list has all of them.
+func namedFiles(files tableFiles, metadata string, present []string) (count int, err error) {
+	t, err := iceberg.Open(files, metadata)
+	if err != nil {
+		return 0, err
+	}
+	var missing error
+	err = t.Names(func(name string) {
+		if _, found := slices.BinarySearch(present, name); !found {
+			missing = fmt.Errorf("%s is missing", name)
+		}
+		count++
+	})
+	return count, cmp.Or(err, missing)
+}
+
+type tableFiles struct {
+	store objectstore.Store
+	dir   string
+}
+
+func (f tableFiles) Read(name string) ([]byte, error) {
+	return f.store.Get(context.Background(), f.dir+name, 1<<30)
+}
+
+func (tableFiles) Write(string, []byte) error { panic("BUG: a check writes to a table") }
+
+// TableRows returns the rows of a table's current snapshot, by partition and offset.
+func TableRows(store objectstore.Store, t *cluster.Table) (rows []datafiletest.Row, err error) {
+	files := tableFiles{store, t.Dir()}
+	opened, err := iceberg.Open(files, t.Metadata)
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	if err := opened.CurrentNames(func(name string) { names = append(names, name) }); err != nil {
+		return nil, err
+	}
+	for _, name := range slices.DeleteFunc(names, func(name string) bool { return !strings.HasSuffix(name, ".parquet") }) {
+		data, err := files.Read(name)
+		if err != nil {
+			return nil, err
+		}
+		for row, err := range datafiletest.Read(data) {
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", name, err)
+			}
+			rows = append(rows, row)
+		}
+	}
+	if int64(len(rows)) != t.Rows {
+		return nil, fmt.Errorf("the table has %d rows, and the metadata say %d", len(rows), t.Rows)
+	}
+	slices.SortStableFunc(rows, func(a, b datafiletest.Row) int {
+		return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Offset, b.Offset))
+	})
+	return rows, nil
+}
+
+// Committed returns what a read_committed consumer gets. It goes by the markers alone.
+func (l Log) Committed() (records []batch.Record) {
+	open := map[kafka.ProducerID][]batch.Record{}
+	for _, raw := range l.Batches {
+		h, _ := batch.ParseHeader(raw)
+		if marker, _ := batch.ParseMarker(raw); h.Control() {
+			if marker.Commit {
+				records = append(records, open[h.ProducerID]...)
+			}
+			delete(open, h.ProducerID)
+			continue
+		}
+		for r := range batch.Records(raw) {
+			if h.Transactional() {
+				open[h.ProducerID] = append(open[h.ProducerID], r)
+			} else {
+				records = append(records, r)
+			}
+		}
+	}
+	slices.SortFunc(records, func(a, b batch.Record) int { return cmp.Compare(a.Offset, b.Offset) })
+	return slices.DeleteFunc(records, func(r batch.Record) bool { return int64(r.Offset) < l.Start || int64(r.Offset) >= l.Stable })
+}
+
+// Verify waits for the tables, compares them with their topics, and returns the number of rows. l may be nil.
+func (l *Lake) Verify(diskWasFull bool) (rows int) {
+	if l == nil || l.c.Violation != nil {
+		return 0
+	}
+	l.c.Objects.FaultRate = 0
+	im := l.c.newestView().Image()
+	for _, name := range slices.Sorted(maps.Keys(im.Topics)) {
+		if t := im.Topics[name]; im.FillsTable(t) && l.c.Violation == nil {
+			rows += l.verify(t, name == expiring && (diskWasFull || l.trimmed))
+		}
+	}
+	if l.c.Violation == nil && !l.c.RunUntil(3*time.Minute, l.every(time.Second, func() bool { return l.unswept() == "" })) {
+		l.c.Fail("unused files stay: %s", l.unswept())
+	}
+	return rows
+}
+
+// every makes an expensive condition cheap to poll.
+func (l *Lake) every(d time.Duration, holds func() bool) func() bool {
+	var next time.Duration
+	return func() bool {
+		if l.c.Now < next {
+			return false
+		}
+		next = l.c.Now + d
+		return holds()
+	}
+}
+
+// unswept names a table that has unused files, other than those whose Put took effect after it had failed.
+func (l *Lake) unswept() string {
+	store := l.c.Objects.At(ObjectStoreURL)
+	for _, t := range l.c.newestView().Image().SortedTables() {
+		var names []string
+		for _, key := range storedKeys(store, t.Dir()) {
+			names = append(names, path.Base(key))
+		}
+		const late = 5
+		if named, err := namedFiles(tableFiles{store, t.Dir()}, t.Metadata, names); err != nil || len(names) > named+late {
+			return fmt.Sprintf("%s has %d files, and names %d (%v)", t.Name, len(names), named, err)
+		}
+	}
+	return ""
+}
+
+func (l *Lake) verify(t *cluster.Topic, mayMiss bool) int {
+	logs := make([]Log, len(t.Partitions))
+	for p := range logs {
+		logs[p] = l.client.ReadLog(t.Name, int32(p))
+	}
+	var table *cluster.Table
+	if !l.c.RunUntil(3*time.Minute, l.every(pause, func() bool {
+		table = l.c.newestView().Image().Tables[t.StoredAs()]
+		for p, log := range logs {
+			if position, known := table.Position(kafka.PartitionIndex(p)); !known || int64(position.Next) < log.Stable {
+				return false
+			}
+		}
+		return true
+	})) {
+		l.c.Fail("the table of %s does not catch up: %+v", t.Name, table)
+		return 0
+	}
+	rows, err := TableRows(l.c.Objects.At(ObjectStoreURL), table)
+	if progress := table.Progress; err != nil || progress.Diverged > 0 || progress.Gap != "" && !mayMiss {
+		l.c.Fail("the table of %s: %v, %+v", t.Name, err, progress)
+	}
+	byPartition := make([]map[int64]datafiletest.Row, len(logs))
+	for p := range logs {
+		byPartition[p] = map[int64]datafiletest.Row{}
+	}
+	for _, row := range rows {
+		if _, twice := byPartition[row.Partition][row.Offset]; twice {
+			l.c.Fail("the table of %s has offset %d of partition %d twice", t.Name, row.Offset, row.Partition)
+		}
+		if row.Offset < logs[row.Partition].Stable { // clients may still be writing
+			byPartition[row.Partition][row.Offset] = row
+		}
+	}
+	for p, log := range logs {
+		if err := l.compare(t, log, byPartition[p], table.Progress.Missed, mayMiss); err != nil {
+			l.c.Fail("the table of %s, partition %d: %v", t.Name, p, err)
+		}
+	}
+	return len(rows)
+}
+
+func (l *Lake) compare(t *cluster.Topic, log Log, rows map[int64]datafiletest.Row, missed int64, mayMiss bool) error {
+	records := log.Committed()
+	for _, r := range records {
+		row, found := rows[int64(r.Offset)]
+		typed := row.SchemaID != 0 && row.Value == nil
+		if !found || !bytes.Equal(row.Key, r.Key) || row.Timestamp != int64(r.Timestamp) || !typed && !bytes.Equal(row.Value, r.Value) {
+			return fmt.Errorf("offset %d is %q=%q, and its row %q=%q (%v)", r.Offset, r.Key, r.Value, row.Key, row.Value, found)
+		}
+	}
+	want := int64(len(records))
+	if t.Name == expiring || t.Configs["cleanup.policy"] == "compact" { // these have no transactions
+		want = log.Stable - missed
+	}
+	if t.Name == expiring {
+		for _, offset := range slices.Sorted(maps.Keys(l.acked)) {
+			if row, found := rows[offset]; found && string(row.Value) != l.acked[offset] {
+				return fmt.Errorf("offset %d was %q, and its row has %q", offset, l.acked[offset], row.Value)
+			}
+		}
+	}
+	if mayMiss && len(rows) > 0 { // what went before the table's first commit is no gap
+		first := slices.Min(slices.Collect(maps.Keys(rows)))
+		want = max(min(want, int64(len(rows))), want-first)
+	}
+	if int64(len(rows)) != want && (!mayMiss || len(rows) > 0) {
+		return fmt.Errorf("%d rows, expected %d", len(rows), want)
+	}
+	return nil
+}
