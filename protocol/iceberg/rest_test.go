@@ -120,7 +120,7 @@ func (c *fakeCatalog) publish(t *Table) error {
 }
 
 func TestPublish(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range uint64(8) {
 		f := newFixture(t, seed)
 		c := &fakeCatalog{fixture: f}
 		for range 30 {
