@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"chronik/protocol/batch"
@@ -56,6 +57,22 @@ func orders(b *testing.B, r registry) (records []batch.Record, size int64) {
 	return records, size
 }
 
+// measure reports the throughput by the CPU time of the process, which includes garbage collection.
+func measure(b *testing.B, size int64, run func()) {
+	cpuSeconds := func() float64 {
+		var u syscall.Rusage
+		if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
+			b.Fatal(err)
+		}
+		return float64(u.Utime.Nano()+u.Stime.Nano()) / 1e9
+	}
+	start := cpuSeconds()
+	for b.Loop() {
+		run()
+	}
+	b.ReportMetric(float64(size)*float64(b.N)/1e6/(cpuSeconds()-start), "MB/cpu-s")
+}
+
 // BenchmarkOrders counts the bytes of the records' values, also for merges.
 func BenchmarkOrders(b *testing.B) {
 	for _, r := range []registry{{avroRecord(b, orderAvro)}, {parse(b, schema.Protobuf, orderProtobuf)}} {
@@ -75,11 +92,8 @@ func BenchmarkOrders(b *testing.B) {
 			return f
 		}
 		b.Run(string(r[0].Type())+"/write", func(b *testing.B) {
-			b.SetBytes(size)
 			var f File
-			for b.Loop() {
-				f = write(b, records)
-			}
+			measure(b, size, func() { f = write(b, records) })
 			b.ReportMetric(float64(size)/float64(len(records)), "B/record")
 			b.ReportMetric(float64(f.Stats.Size)/float64(len(records)), "B/row")
 		})
@@ -89,16 +103,15 @@ func BenchmarkOrders(b *testing.B) {
 			}
 		})
 		b.Run(string(r[0].Type())+"/merge", func(b *testing.B) {
-			b.SetBytes(size)
 			var inputs [][]byte
 			for part := range slices.Chunk(records, len(records)/10) {
 				inputs = append(inputs, write(b, part).Data)
 			}
-			for b.Loop() {
+			measure(b, size, func() {
 				if _, err := Merge(s, inputs, noPause); err != nil {
 					b.Fatal(err)
 				}
-			}
+			})
 		})
 	}
 }
