@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parquet-go/parquet-go/encoding/thrift"
+	"github.com/parquet-go/parquet-go/format"
+
 	"chronik/protocol/batch"
 	"chronik/protocol/iceberg"
 	"chronik/protocol/iceberg/datafile/datafiletest"
@@ -38,6 +41,31 @@ func TestMergeRefusesCorruptInput(t *testing.T) {
 		le.PutUint32(flipped[at:], checksum(flipped, at))
 		if merged, err := Merge(s, [][]byte{flipped}, noPause); err == nil && !bytes.Equal(merged.Data, f.Data) {
 			t.Fatalf("byte %d changed the result", i)
+		}
+	}
+}
+
+func TestMergeCountsRows(t *testing.T) {
+	f, _ := registry{}.write(t, batch.Record{}, batch.Record{})
+	at := footerChecksumAt(f.Data)
+	for name, change := range map[string]func(*format.FileMetaData){
+		"":               func(*format.FileMetaData) {},
+		"no row group":   func(m *format.FileMetaData) { m.RowGroups = m.RowGroups[:0] },
+		"no page":        func(m *format.FileMetaData) { m.RowGroups[0].Columns[colValue].MetaData.TotalCompressedSize = 0 },
+		"too few rows":   func(m *format.FileMetaData) { m.NumRows, m.RowGroups[0].NumRows = 1, 1 },
+		"outside file":   func(m *format.FileMetaData) { m.RowGroups[0].Columns[colValue].MetaData.DataPageOffset = 1 << 40 },
+		"too few chunks": func(m *format.FileMetaData) { m.RowGroups[0].Columns = m.RowGroups[0].Columns[:1] },
+	} {
+		var meta format.FileMetaData
+		if err := thrift.Unmarshal(compact, f.Data[at+4:len(f.Data)-8], &meta); err != nil {
+			t.Fatal(err)
+		}
+		change(&meta)
+		footer := marshal(&meta)
+		input := slices.Concat(f.Data[:at+4], footer, le.AppendUint32(nil, uint32(len(footer))), []byte(magic))
+		le.PutUint32(input[at:], checksum(input, at))
+		if _, err := Merge(BaseSchema(), [][]byte{input}, noPause); errors.Is(err, ErrCorrupt) != (name != "") {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }

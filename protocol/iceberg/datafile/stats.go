@@ -124,11 +124,8 @@ func roundUpString(s []byte) []byte {
 	for len(prefix) > 0 {
 		r, n := utf8.DecodeLastRune(prefix)
 		prefix = prefix[:len(prefix)-n]
-		if r == 0xD7FF {
-			r = 0xDFFF // skips the surrogates
-		}
 		if r < utf8.MaxRune {
-			return utf8.AppendRune(slices.Clip(prefix), r+1)
+			return utf8.AppendRune(slices.Clip(prefix), r+1) // a surrogate becomes U+FFFD, which is higher
 		}
 	}
 	return nil
