@@ -1,0 +1,444 @@
+package actortest
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/actortest/suite"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
+	"chronik/actors/objectstore"
+	"chronik/protocol/batch"
+	"chronik/protocol/config"
+	"chronik/protocol/iceberg/datafile/datafiletest"
+	"chronik/protocol/kafka"
+	"chronik/protocol/must"
+)
+
+// lakeScene has the topic "t", with a table.
+type lakeScene struct{ *tieredCluster }
+
+func newLakeScene(t *testing.T, nodes int, configs ...string) lakeScene {
+	w := lakeScene{newTieredCluster(t, nodes)}
+	w.createTable(1, nodes, configs...)
+	return w
+}
+
+func (w lakeScene) createTable(partitions, factor int, configs ...string) {
+	all, created := map[string]string{config.TableEnable: "true", config.TableInterval: "500"}, false
+	for _, c := range configs {
+		name, value, _ := strings.Cut(c, "=")
+		all[name] = value
+	}
+	w.client.CreateTopicWith("t", int32(partitions), int16(factor), all, func() { created = true })
+	w.await("the table", func() bool { return created && w.table() != nil && w.table().Version > 0 })
+}
+
+func (w lakeScene) table() *cluster.Table {
+	if im := w.newest(); im != nil && len(im.Tables) > 0 {
+		return im.SortedTables()[0]
+	}
+	return nil
+}
+
+func (w lakeScene) put(partition int32, values ...string) {
+	w.t.Helper()
+	for _, value := range values {
+		req := &kmsg.ProduceRequest{Version: 8, Acks: -1, TimeoutMillis: 3000, Topics: []kmsg.ProduceRequestTopic{{Topic: "t",
+			Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: batch.Build(batch.Params{},
+				[]batch.Record{{Timestamp: kafka.Timestamp(Epoch.Add(w.c.Now).UnixMilli()), Value: []byte(value)}})}}}}}
+		leader := func() string { addr, _ := w.leaderOf(w.newest().Topics["t"].Partitions[partition]); return addr }
+		w.await("the topic", func() bool { return w.newest() != nil && w.newest().Topics["t"] != nil })
+		w.ask(leader, req, func(r kmsg.Response) bool { return r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0 })
+	}
+}
+
+func (w lakeScene) rows() []datafiletest.Row {
+	w.t.Helper()
+	rows, err := TableRows(w.c.Objects.At(w.c.Nodes[0].Settings.ObjectStore), w.table())
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return rows
+}
+
+// expectRows waits for rows such as "0a 1b", which are offsets and values, and checks that no more follow.
+func (w lakeScene) expectRows(want string) {
+	w.t.Helper()
+	w.await("the rows "+want, func() bool { return w.table() != nil && w.table().Rows >= int64(len(strings.Fields(want))) })
+	w.c.RunFor(3 * time.Second)
+	var got []string
+	for _, row := range w.rows() {
+		got = append(got, fmt.Sprint(row.Offset, string(row.Value)))
+	}
+	if slices.Sort(got); strings.Join(got, " ") != want {
+		w.t.Fatalf("the table has %q, expected %q; %+v", got, want, w.table())
+	}
+}
+
+func (w lakeScene) expectGaps(missed, diverged int64) {
+	w.t.Helper()
+	if p := w.table().Progress; p.Missed != missed || p.Diverged != diverged {
+		w.t.Fatalf("missed %d and diverged %d, expected %d and %d: %s", p.Missed, p.Diverged, missed, diverged, p.Gap)
+	}
+	w.expectCondition(health.TableGap, missed+diverged > 0)
+}
+
+func (w lakeScene) files() []string {
+	return storedKeys(w.c.Objects.At(w.c.Nodes[0].Settings.ObjectStore), cluster.TablesDir)
+}
+
+func (w lakeScene) command(kind message.CommandKind, body []byte) {
+	n := w.runningBroker().Handle.Node
+	n.Runtime.System.Root.Send(n.Metadata(), &message.MetaCommand{Kind: kind, Body: body, Deadline: n.Env.Clock.Now().Add(time.Minute)})
+	w.c.RunFor(time.Second)
+}
+
+func (w lakeScene) drop() {
+	w.command(message.CmdDropTable, must.JSON(message.DropTable{Topic: w.table().Topic, Generation: w.table().Generation}))
+}
+
+func (w lakeScene) logStart() int64 { return w.client.ReadLog("t", 0).Start }
+
+// failTables makes requests for tables fail.
+func (w lakeScene) failTables(err error, ops ...objectstore.Operation) {
+	w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+		if strings.HasPrefix(key, cluster.TablesDir) && slices.Contains(ops, op) {
+			return err
+		}
+		return nil
+	}
+}
+
+func TestQuietTableCostsNothing(t *testing.T) {
+	w := lakeScene{newTieredCluster(t, 3)}
+	w.create("plain", 3)
+	if w.fill("plain", 1); slices.ContainsFunc(w.c.Nodes, func(n *Node) bool { return n.Handle.Node.Tables.Load() != nil }) {
+		t.Fatal("a cluster without tables runs their actor")
+	}
+	w.createTable(6, 3, config.TableInterval+"=60000", config.TableSnapshots+"=5000")
+	w.put(4, "a")
+	if w.c.RunFor(2 * time.Second); w.table().Rows != 1 {
+		t.Fatalf("the first row waits for the interval: %+v", w.table())
+	}
+	w.put(1, "b")
+	if w.c.RunFor(50 * time.Second); w.table().Rows != 1 {
+		t.Fatal("the second row does not wait for the interval")
+	}
+	w.expectRows("0a 0b")
+	w.c.RunFor(70 * time.Second)
+	w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+		if strings.HasPrefix(key, cluster.TablesDir) {
+			t.Errorf("%v %s", op, key)
+		}
+		return nil
+	}
+	w.c.RunFor(2 * time.Minute)
+}
+
+func TestTableOutlastsItsTopic(t *testing.T) {
+	w := newLakeScene(t, 3, config.DeletionProtection+"=true")
+	w.put(0, "a", "b")
+	w.expectRows("0a 1b")
+	if w.drop(); w.table().Generation != 0 {
+		t.Fatal("a protected table was dropped")
+	}
+	w.setConfigs("t", config.DeletionProtection+"=false")
+	w.trim("t", 1)
+	old := w.table().Dir()
+	w.drop()
+	w.expectRows("1b")
+	w.expectGaps(0, 0)
+	if left := storedKeys(w.c.Objects.At(ObjectStoreURL), old); len(left) > 0 || w.table().Dropping {
+		t.Fatalf("the dropped table has left %q", left)
+	}
+
+	w.ask(w.client.anyBroker, &kmsg.DeleteTopicsRequest{Version: 4, TopicNames: []string{"t"}, TimeoutMillis: 3000},
+		func(r kmsg.Response) bool { return r.(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode == 0 })
+	w.restartAll()
+	w.c.RunFor(20 * time.Second)
+	w.expectRows("1b")
+	w.drop()
+	w.await("the end of the table", func() bool { return w.table() == nil })
+	if files := w.files(); len(files) > 0 {
+		t.Fatalf("%q are left", files)
+	}
+}
+
+// TestTableHoldsRetention: a stalled table keeps its records, until the operator follows the advice.
+func TestTableHoldsRetention(t *testing.T) {
+	w := lakeScene{newRetainingCluster(t)}
+	w.createTable(1, 1, "retention.bytes=0")
+	w.put(0, "a")
+	w.expectRows("0a")
+	w.failTables(objectstore.ErrDenied, objectstore.OpPut)
+	w.put(0, "b", "c")
+	step := w.awaitRemedy(health.TableStalled, remedy.FreezeTable)
+	w.c.RunFor(11 * time.Minute)
+	w.expectCondition(health.TableLagging, true)
+	if lag := w.c.Nodes[0].Handle.Node.Metrics.GetOrCreateGauge("chronik_table_lag_seconds", nil).Get(); lag < 660 || w.logStart() != 1 {
+		t.Fatalf("the lag is %v s, and the log starts at %d", lag, w.logStart())
+	}
+	w.setConfigs(step.Args[0], step.Command...)
+	w.await("retention", func() bool { return w.logStart() == 3 })
+	w.c.RunFor(10 * time.Second)
+	w.expectCondition(health.TableLagging, false)
+	w.expectCondition(health.TableStalled, false)
+
+	w.c.Objects.Before = nil
+	w.setConfigs("t", config.TableEnable+"=true")
+	w.put(0, "d")
+	w.expectRows("0a 3d")
+	w.expectGaps(2, 0)
+}
+
+func newRetainingCluster(t *testing.T) *tieredCluster {
+	w := &tieredCluster{lossClients: newRestoreCluster(t, 1, 1, nil, ObjectStoreURL)}
+	w.c.Nodes[0].Settings.Kafka["log.retention.check.interval.ms"] = "1000"
+	w.boot()
+	w.awaitWritable()
+	return w
+}
+
+func TestTableRetention(t *testing.T) {
+	w := newLakeScene(t, 1, config.TableSnapshots+"=1000")
+	w.put(0, "a")
+	w.c.RunFor(time.Minute)
+	w.put(0, "b")
+	w.expectRows("0a 1b")
+	w.setConfigs("t", config.TableRetention+"=40000")
+	w.c.RunFor(time.Second)
+	w.expectRows("1b")
+	w.await("the expiry of a quiet table", func() bool {
+		return !slices.ContainsFunc(w.files(), func(key string) bool { return strings.HasSuffix(key, ".parquet") })
+	})
+	w.expectRows("")
+}
+
+// TestUnreadableTableStops: nothing is deleted while a file of any snapshot is missing or corrupt.
+func TestUnreadableTableStops(t *testing.T) {
+	for _, suffix := range []string{".json", ".avro"} {
+		t.Run(suffix, func(t *testing.T) {
+			w := newLakeScene(t, 1)
+			w.put(0, "a")
+			w.expectRows("0a")
+			putBack := w.loseObjects(slices.DeleteFunc(w.files(), func(key string) bool { return !strings.HasSuffix(key, suffix) })...)
+			files := w.files()
+			w.put(0, "b")
+			w.awaitRemedy(health.TableStalled, remedy.DropTable)
+			if lost := slices.DeleteFunc(files, func(key string) bool { return slices.Contains(w.files(), key) }); len(lost) > 0 {
+				t.Fatalf("%q were deleted", lost)
+			}
+			putBack()
+			w.expectRows("0a 1b")
+			w.expectCondition(health.TableStalled, false)
+
+			for _, key := range w.files() {
+				if strings.HasSuffix(key, suffix) {
+					flipStoredBit(t, w.c.Objects.At(ObjectStoreURL), key, 100)
+				}
+			}
+			w.put(0, "c")
+			w.awaitRemedy(health.TableStalled, remedy.DropTable)
+			w.drop()
+			w.expectRows("0a 1b 2c")
+			w.expectCondition(health.TableStalled, false)
+		})
+	}
+}
+
+// TestLostDataFileStopsOnlyMerges: new records still reach the table, and the operator is told.
+func TestLostDataFileStopsOnlyMerges(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.put(0, "a")
+	w.expectRows("0a")
+	putBack := w.loseObjects(slices.DeleteFunc(w.files(), func(key string) bool { return !strings.HasSuffix(key, ".parquet") })...)
+	for range 40 {
+		w.put(0, "b")
+		w.c.RunFor(1500 * time.Millisecond)
+	}
+	if w.awaitRemedy(health.TableStalled, remedy.DropTable); w.table().Rows != 41 {
+		t.Fatalf("%d rows", w.table().Rows)
+	}
+	putBack()
+	w.c.awaitProblem(t, health.TableStalled, "")
+	w.await("merges", func() bool { return w.table().Files < 10 })
+	if len(w.rows()) != 41 {
+		t.Fatalf("%d rows", len(w.rows()))
+	}
+}
+
+// TestStaleCommitIsRefused stands for a deposed coordinator and for a repeated command.
+func TestStaleCommitIsRefused(t *testing.T) {
+	w := newLakeScene(t, 1)
+	stale := *w.table()
+	w.put(0, "a")
+	w.expectRows("0a")
+	want := w.table()
+	for _, c := range []message.TableCommit{{Version: stale.Version, Next: stale}, {Generation: 1, Version: want.Version, Next: stale}} {
+		w.failTables(objectstore.ErrUnavailable, objectstore.OpList) // adoption would undo the damage
+		if w.command(message.CmdCommitTables, must.JSON([]message.TableCommit{c})); w.table() != want {
+			t.Fatalf("%+v was applied", c)
+		}
+	}
+}
+
+// TestTableAfterTakeOver: a copy adopts the original's rows, and adds each of its own once.
+func TestTableAfterTakeOver(t *testing.T) {
+	for restarts := range 3 { // the original ends in an earlier, the same or a later epoch than the copy
+		for _, own := range [][]string{{"x"}, {"x", "y", "z"}} {
+			t.Run(fmt.Sprint(restarts, own), func(t *testing.T) {
+				w := newLakeScene(t, 1)
+				w.put(0, "a")
+				w.expectRows("0a")
+				w.failTables(objectstore.ErrUnavailable, objectstore.OpList)
+				w.put(0, "b") // both have it, but the copy's table does not
+				w.c.RunFor(time.Second)
+				next := lakeScene{w.clone()}
+				w.c.Objects.Before = nil
+				for range restarts {
+					w.restartAll()
+					w.c.RunFor(3 * time.Second)
+				}
+				w.put(0, "c", "d")
+				w.expectRows("0a 1b 2c 3d")
+				files := w.files()
+				next.boot()
+				next.put(0, own...)
+				if runTogether(next.tieredCluster); !slices.Equal(w.files(), files) {
+					t.Fatal("the fenced copy has changed the table")
+				}
+				next.alterFence(message.FenceTakeOver)
+				next.expectRows(map[int]string{1: "0a 1b 2c 2x 3d", 3: "0a 1b 2c 2x 3d 3y 4z"}[len(own)])
+				next.expectGaps(0, 2)
+			})
+		}
+	}
+}
+
+// TestTableAfterRestore: the table goes on from the restore point if it was copied, and otherwise starts anew.
+func TestTableAfterRestore(t *testing.T) {
+	w := newLakeScene(t, 3)
+	w.put(0, "a")
+	w.expectRows("0a")
+	w.put(0, "b")
+	w.takePoint()
+	w.put(0, "c")
+	w.expectRows("0a 1b 2c")
+	for i, want := range []string{"0a 1b 2x 3y", "0a 1b 2c 2x 3y"} {
+		url := fmt.Sprint("s3://simulated/restored-", i)
+		next := lakeScene{&tieredCluster{lossClients: newRestoreCluster(t, uint64(i+2), 3, w.c.Objects, url)}}
+		copyFiles := func(suffixes ...string) {
+			for _, key := range w.files() {
+				data, _ := w.c.Objects.At(ObjectStoreURL).Get(t.Context(), key, 1<<20)
+				if slices.ContainsFunc(suffixes, func(s string) bool { return strings.HasSuffix(key, s) }) {
+					_ = w.c.Objects.At(url).Put(t.Context(), key, int64(len(data)), bytes.NewReader(data))
+				}
+			}
+		}
+		for _, n := range next.c.Nodes {
+			n.Skew, n.Settings.RestoreFrom = w.c.Now, ObjectStoreURL
+		}
+		if i == 1 {
+			copyFiles(".avro")
+		}
+		next.boot()
+		next.put(0, "x", "y")
+		if i == 1 { // an unfinished copy is neither adopted nor overwritten
+			next.c.awaitProblem(t, health.TableStalled, "has no metadata file")
+			copyFiles(".json")
+			next.c.awaitProblem(t, health.TableStalled, "is missing")
+			copyFiles(".parquet")
+		}
+		next.expectRows(want)
+		next.expectGaps(0, int64(i))
+		if data, _ := w.c.Objects.At(url).Get(t.Context(), next.table().Dir()+next.table().Metadata, 1<<20); bytes.Contains(data, []byte(ObjectStoreURL)) {
+			t.Error("the table names files of the source")
+		}
+	}
+}
+
+// TestTableAfterRecover: the survivor's metadata and log are both older than the table.
+func TestTableAfterRecover(t *testing.T) {
+	w := newLakeScene(t, 3)
+	w.put(0, "a")
+	w.expectRows("0a")
+	survivor := w.c.Nodes[0]
+	survivor.Leave()
+	w.put(0, "b", "c")
+	w.expectRows("0a 1b 2c")
+	for _, n := range w.c.Nodes {
+		n.Leave()
+	}
+	recoverWithPowerCuts(t, survivor)
+	survivor.Return()
+	w.put(0, "x", "y", "z")
+	w.alterFence(message.FenceTakeOver)
+	w.expectRows("0a 1b 1x 2c 2y 3z")
+	w.expectGaps(0, 2)
+}
+
+// TestTableWaitsForRegistry: only the registry's answer makes a row bad, and a new schema adds columns.
+func TestTableWaitsForRegistry(t *testing.T) {
+	w := lakeScene{newTieredCluster(t, 3)}
+	register := func(field string) int32 {
+		s, err := w.askRegistry(w.c.Nodes[0], "POST", "/subjects/"+field+"/versions",
+			`{"type":"record","name":"R","fields":[{"name":"`+field+`","type":"int"}]}`)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s.ID
+	}
+	first, second := register("a"), register("b")
+	w.createTable(1, 3)
+	registries := map[*Node]*actor.PID{}
+	for _, n := range w.c.Nodes {
+		registries[n], n.Handle.Node.Registry = n.Handle.Node.Registry, nil
+	}
+	w.put(0, "text", string(framed(first, "\x02")), string(framed(second, "\x04")), string(framed(second+1, "\x06")))
+	w.c.awaitProblem(t, health.TableStalled, "cannot look up its schema")
+	w.expectRows("0text")
+	for n, registry := range registries {
+		n.Handle.Node.Registry = registry
+	}
+	w.await("the rows", func() bool { return w.table().Rows == 4 })
+	rows := w.rows()
+	if rows[1].Leaves["a"][0].Int32() != 1 || rows[2].Leaves["b"][0].Int32() != 2 || rows[3].Error == "" || w.table().Progress.BadRows != 1 {
+		t.Errorf("%+v", rows)
+	}
+}
+
+// TestQuietPartitionsLeaveFewFiles: a thousand partitions on three nodes, each with a record now and then.
+func TestQuietPartitionsLeaveFewFiles(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	const partitions = 1000
+	w := lakeScene{&tieredCluster{lossClients: newRestoreCluster(t, 1, 3, nil, ObjectStoreURL)}}
+	for _, n := range w.c.Nodes {
+		for _, name := range []string{"remote.log.manager.task.interval.ms", "object.store.sweep.interval.ms", "object.store.delete.delay.ms"} {
+			delete(n.Settings.Kafka, name)
+		}
+	}
+	w.boot()
+	w.createTable(partitions, 3, config.TableInterval+"=60000", "segment.ms=604800000")
+	sent, most := 0, int64(0)
+	for end := w.c.Now + 24*time.Hour; w.c.Now < end; sent++ {
+		w.put(int32(w.c.Rand.IntN(partitions)), "v")
+		w.c.RunFor(6 * time.Second)
+		most = max(most, w.table().Files)
+	}
+	w.await("the last rows", func() bool { return w.table().Rows == int64(sent) })
+	t.Logf("%d rows in %d data files, at most %d; %d objects in the store; requests %v", len(w.rows()), w.table().Files, most,
+		len(w.files()), w.c.Objects.Requests)
+	if most >= 50 {
+		t.Errorf("%d data files", most)
+	}
+}
