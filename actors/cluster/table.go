@@ -26,6 +26,9 @@ type Table struct {
 	Version  int64  `json:"Version,omitempty"`
 	Metadata string `json:"Metadata,omitempty"`
 
+	// Published is the snapshot that an outside catalog was last known to have, or 0.
+	Published int64 `json:"Published,omitempty"`
+
 	// Committed is the time of the last commit. Rows, Files and Bytes are those of its snapshot.
 	Committed kafka.Timestamp `json:"Committed,omitempty"`
 	Rows      int64           `json:"Rows,omitempty"`

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"log/slog"
 	"math/rand/v2"
+	"net/http"
 	"net/url"
 	"time"
 
@@ -42,6 +43,8 @@ type Env struct {
 	TokenFiles TokenFiles
 	// Fetch gets a small document that a setting names, by HTTP. roots is nil for the system's CAs. It blocks.
 	Fetch func(u *url.URL, roots *x509.CertPool) ([]byte, error)
+	// Exchange makes a request to a service that a setting names, with the system's CAs and without redirects. It blocks.
+	Exchange func(*http.Request) (HTTPResponse, error)
 	// Objects is the object store. It is nil without --object-store.
 	Objects *objectstore.Client
 	// Tables stores Iceberg tables. It is Objects, or on a standalone node without one the data directory, or nil.

@@ -16,7 +16,8 @@ import (
 func NewEnv(log *slog.Logger, fatal func(text string)) *env.Env {
 	next := sources()
 	return &env.Env{Clock: Clock{}, Rand: next(), NewRand: next, Network: Network{}, FS: vfs.OS{}, Log: log,
-		Buffer: buffer, Fatal: fatal, ReadFile: ReadFile, Fetch: Fetch}
+		Buffer: buffer, Fatal: fatal, ReadFile: ReadFile, Fetch: Fetch,
+		Exchange: newHTTPClient(nil, exchangeTimeout, maxExchange).exchange}
 }
 
 // sources returns a function that creates a new random source with each call.

@@ -13,6 +13,9 @@ import (
 	"chronik/actors/env"
 )
 
+// The limits of Env.Exchange.
+const exchangeTimeout, maxExchange = 30 * time.Second, 16 << 20
+
 type httpClient struct {
 	client  http.Client
 	maxBody int64
@@ -22,6 +25,10 @@ type httpClient struct {
 
 // NewHTTPClient implements env.HTTPNetwork.
 func (Network) NewHTTPClient(c *tls.Config, timeout time.Duration, maxBody int64) env.HTTPClient {
+	return newHTTPClient(c, timeout, maxBody)
+}
+
+func newHTTPClient(c *tls.Config, timeout time.Duration, maxBody int64) *httpClient {
 	open, cancel := context.WithCancel(context.Background())
 	return &httpClient{maxBody: maxBody, open: open, cancel: cancel, client: http.Client{Timeout: timeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -29,11 +36,11 @@ func (Network) NewHTTPClient(c *tls.Config, timeout time.Duration, maxBody int64
 }
 
 func (c *httpClient) Do(r *http.Request, done func(env.HTTPResponse, error)) {
-	go func() { done(c.exchange(r)) }()
+	go func() { done(c.exchange(r.WithContext(c.open))) }()
 }
 
 func (c *httpClient) exchange(r *http.Request) (env.HTTPResponse, error) {
-	resp, err := c.client.Do(r.WithContext(c.open))
+	resp, err := c.client.Do(r)
 	if err != nil {
 		return env.HTTPResponse{}, withoutResponse(err)
 	}

@@ -2,6 +2,8 @@ package config
 
 import (
 	"cmp"
+	"net/url"
+	"strings"
 	"time"
 )
 
@@ -51,4 +53,45 @@ func positiveOrUnlimited(name string, v value) error {
 		return nil
 	}
 	return atLeast(1)(name, v)
+}
+
+// TableCatalog names an outside Iceberg REST catalog, to which all tables are committed as well.
+type TableCatalog struct {
+	URI, Warehouse, Namespace string
+	// Credential is exchanged for a token at TokenURI. Without one, Token is sent as it is.
+	Credential, TokenURI, Scope, Token string
+}
+
+// tableRows are static, so that no client can send the node's credential elsewhere.
+var tableRows = []row{
+	{name: "iceberg.catalog.credential", scope: perNode, typ: TypePassword, none: true, own: true,
+		broker: func(b *Broker, v value) { b.TableCatalog.Credential = v.text },
+		doc:    "CLIENT_ID:SECRET, with which the node logs in at the outside catalog by OAuth 2."},
+	{name: "iceberg.catalog.namespace", scope: compared, typ: TypeString, def: "topics", own: true,
+		broker: func(b *Broker, v value) { b.TableCatalog.Namespace = v.text },
+		doc:    "Namespace of the tables in the outside catalog."},
+	{name: "iceberg.catalog.oauth2.server.uri", scope: compared, typ: TypeString, none: true, check: serviceURL, own: true,
+		broker: func(b *Broker, v value) { b.TableCatalog.TokenURI = v.text },
+		doc:    "Token endpoint for iceberg.catalog.credential, if it is not the catalog's own."},
+	{name: "iceberg.catalog.scope", scope: compared, typ: TypeString, def: "catalog", own: true,
+		broker: func(b *Broker, v value) { b.TableCatalog.Scope = v.text },
+		doc:    "OAuth 2 scope of that login."},
+	{name: "iceberg.catalog.token", scope: perNode, typ: TypePassword, none: true, own: true,
+		broker: func(b *Broker, v value) { b.TableCatalog.Token = v.text },
+		doc:    "Bearer token for the outside catalog, instead of a credential."},
+	{name: "iceberg.catalog.uri", scope: compared, typ: TypeString, none: true, check: serviceURL, own: true,
+		broker: func(b *Broker, v value) { b.TableCatalog.URI = strings.TrimRight(v.text, "/") },
+		doc:    "URL of an outside Iceberg REST catalog, without /v1, to which each table is committed as well."},
+	{name: "iceberg.catalog.warehouse", scope: compared, typ: TypeString, none: true, own: true,
+		broker: func(b *Broker, v value) { b.TableCatalog.Warehouse = v.text },
+		doc:    "Warehouse in the outside catalog, if it has several."},
+}
+
+// serviceURL does not quote the value, which may contain a password by mistake.
+func serviceURL(name string, v value) error {
+	u, err := url.Parse(v.text)
+	if err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && u.User == nil && !strings.ContainsAny(v.text, "?#") {
+		return nil
+	}
+	return refuse(name, "Invalid value for configuration %s: use http(s)://HOST/PATH, without a user or a query", name)
 }

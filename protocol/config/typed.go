@@ -110,6 +110,7 @@ type Broker struct {
 	Access                    Access
 	Tiering                   Tiering
 	Backup                    Backup
+	TableCatalog              TableCatalog
 	Autopilot                 Autopilot
 	TopicDefaults             Topic
 

@@ -72,6 +72,7 @@ const (
 	TableStalled
 	TableLagging
 	TableGap
+	TableUnpublished
 	kindCount
 )
 
@@ -151,9 +152,10 @@ var kinds = [kindCount]KindInfo{
 	SourceUnfenced:        {"source_unfenced", "links", Warning, "An old primary would still accept writes."},
 	TopicDiverged:         {"topic_diverged", "links", Warning, "Records that the new primary lacks are kept."},
 
-	TableStalled: {"table_stalled", "tables", Warning, "An Iceberg table cannot be committed or maintained."},
-	TableLagging: {"table_lagging", "tables", Warning, "An Iceberg table does not catch up, and retention waits for it."},
-	TableGap:     {"table_gap", "tables", Warning, "An Iceberg table has missed records, or has some that the log has lost."},
+	TableStalled:     {"table_stalled", "tables", Warning, "An Iceberg table cannot be committed or maintained."},
+	TableLagging:     {"table_lagging", "tables", Warning, "An Iceberg table does not catch up, and retention waits for it."},
+	TableGap:         {"table_gap", "tables", Warning, "An Iceberg table has missed records, or has some that the log has lost."},
+	TableUnpublished: {"table_unpublished", "tables", Warning, "The outside catalog lacks an Iceberg table's newest version."},
 }
 
 // Info returns the kind's row.

@@ -162,7 +162,8 @@ func checkTarget(ctx context.Context, objects *objectstore.Client, s *config.Set
 	if err != nil {
 		return fmt.Errorf("--object-store %s: %w", s.ObjectStore, err)
 	}
-	if len(page.Objects) > 0 {
+	// Tables may have been copied for the restored cluster. A prefix in use has keys that sort before them.
+	if len(page.Objects) > 0 && !strings.HasPrefix(page.Objects[0].Key, cluster.TablesDir) {
 		return fmt.Errorf("--object-store %s is not empty: it has %s; give the restored cluster a new prefix",
 			s.ObjectStore, page.Objects[0].Key)
 	}

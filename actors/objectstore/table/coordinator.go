@@ -34,6 +34,9 @@ type coordinator struct {
 	duties    map[kafka.TopicID]*duty
 	committer committer
 	sweeper   sweeper
+
+	publishing semaphore
+	token      string // for the outside catalog
 }
 
 // duty is the coordination of one table. Times are monotonic.
@@ -60,6 +63,7 @@ type duty struct {
 	failing      bool
 	failingSince time.Duration
 	gapTimer     ask.Handle
+	publication  publication
 }
 
 // premises are what a quiet table's schedule rests on. Any change calls for a round.
@@ -72,7 +76,7 @@ type premises struct {
 
 func newCoordinator(h *host) *coordinator {
 	return &coordinator{host: h, duties: map[kafka.TopicID]*duty{}, committer: committer{box: h.box},
-		sweeper: sweeper{host: h, turn: semaphore{free: 1}}}
+		sweeper: sweeper{host: h, turn: semaphore{free: 1}}, publishing: semaphore{free: maxPublishing}}
 }
 
 // inCharge reports whether this node coordinates a table. That of a deleted topic needs nobody until it is dropped.
@@ -132,9 +136,11 @@ func (c *coordinator) end(d *duty) {
 	d.ended = true
 	d.timer.Cancel()
 	d.gapTimer.Cancel()
+	d.publication.timer.Cancel()
 	delete(c.duties, d.id)
-	c.node.Health.Conditions.Clear(health.TableStalled, d.subject)
-	c.node.Health.Conditions.Clear(health.TableGap, d.subject)
+	for _, kind := range []health.Kind{health.TableStalled, health.TableGap, health.TableUnpublished} {
+		c.node.Health.Conditions.Clear(kind, d.subject)
+	}
 }
 
 // due serves the call TablesDue.
@@ -193,6 +199,7 @@ func (c *coordinator) finished(d *duty, err error, committed bool) {
 		}
 	}
 	c.schedule(d)
+	c.publish(d)
 	c.rounds.release()
 }
 

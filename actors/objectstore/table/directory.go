@@ -61,7 +61,8 @@ type file struct {
 	metadata            bool
 }
 
-// walk visits a table's files whose keys sort behind after. It ignores those that Chronik did not write.
+// walk visits a table's files whose keys sort behind after. Those of an outside catalog have version 0. It ignores
+// other keys.
 func (d *directory) walk(t *cluster.Table, after string, visit func(key string, f file) error) error {
 	for {
 		page, err := d.objects.List(d.ctx, t.Root(), after)
@@ -73,7 +74,7 @@ func (d *directory) walk(t *cluster.Table, after string, visit func(key string, 
 			generation, err := strconv.ParseUint(dir, 10, 31)
 			f, ours := file{generation: int64(generation), name: name}, false
 			f.version, f.metadata, ours = iceberg.ParseName(name)
-			if err != nil || !ours {
+			if err != nil || !ours && !iceberg.OfCatalog(name) {
 				continue
 			}
 			if err := visit(o.Key, f); err != nil {
@@ -97,7 +98,7 @@ func (d *directory) newer(t *cluster.Table) (*cluster.Table, *iceberg.Table, err
 			newest, candidates = file{generation: f.generation}, nil
 		}
 		switch {
-		case f.generation != newest.generation: // it was never committed
+		case f.version == 0, f.generation != newest.generation: // the latter was never committed
 		case f.metadata && f.version == newest.version:
 			candidates = append(candidates, f.name)
 		case f.metadata:

@@ -43,4 +43,5 @@
 //	commits.go      the metadata command
 //	directory.go    a table's files; adoption
 //	sweep.go        deletions
+//	publish.go      the outside catalog
 package table

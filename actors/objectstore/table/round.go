@@ -256,13 +256,14 @@ func (r *round) commit(change iceberg.Change, progress cluster.TableProgress, ne
 		change.Now = expiry.Now // a snapshot from the future would not expire
 	}
 	change.ExpireBefore, change.DeleteBefore = r.deadlines()
+	change.KeepSnapshot = r.kept(r.duty, r.state)
 	r.step(func() (err error) {
 		change.Properties = map[string]string{progressProperty: string(must.JSON(progress))}
 		r.table, err = r.table.Commit(change)
 		return err
 	}, func() {
 		state := *r.state
-		state.Progress = progress
+		state.Progress, state.Published = progress, change.KeepSnapshot
 		r.install(&state, next)
 	})
 }

@@ -46,7 +46,7 @@ func (d *directory) findUnused(g *garbage, t *iceberg.Table, limit int) error {
 	var others []string
 	err := d.walk(g.table, g.table.Dir()+iceberg.After(0), func(key string, f file) error {
 		switch {
-		case f.generation != g.table.Generation || f.version > g.table.Version:
+		case f.generation != g.table.Generation || f.version > g.table.Version || f.version == 0:
 			return errEnough
 		case named[f.name]:
 		case f.metadata && len(g.keys) < limit:
