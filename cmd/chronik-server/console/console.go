@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"chronik/actors"
+	"chronik/actors/access/ticket"
 	"chronik/actors/node/health"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/protocol/config"
@@ -65,7 +66,7 @@ type Console struct {
 	mux                       *http.ServeMux
 	public                    publicAddress
 	now                       func() time.Time
-	sessions                  sessionStore
+	sessions                  *ticket.Store
 	clients                   clientPool
 	discovery                 discovery
 	providerCalls             slots
@@ -90,7 +91,7 @@ func New(o Options) *Console {
 	s := &Console{Options: o, mux: http.NewServeMux(),
 		requests: make(slots, maxRequests), logins: make(slots, maxLogins), readers: newReaders(o.Node.Budget),
 		doctors: make(slots, maxDoctors), providerCalls: make(slots, maxLogins), public: publicAddressOf(o.Settings),
-		now: time.Now, sessions: sessionStore{node: o.Node}, clients: clientPool{open: map[credential]*sharedClient{}}}
+		now: time.Now, sessions: ticket.NewStore(o.Node), clients: clientPool{open: map[credential]*sharedClient{}}}
 	if o.Settings.Console == config.ConsoleOff {
 		return s
 	}

@@ -17,8 +17,8 @@
 //  6. Records are only read while the call holds memory for that (memory.go).
 //  7. Following cursors in either direction yields each record once (pager.go). An unknown figure is -1, and so is a
 //     total that includes one.
-//  8. No password or OAuth token is stored. The browser has it encrypted (ticket.go), and the cluster has the key
-//     (session_store.go). A node that reaches the metadata leader accepts no session that has ended.
+//  8. No password or OAuth token is stored. The browser has it encrypted, and the cluster has the key
+//     (package ticket). A node that reaches the metadata leader accepts no session that has ended.
 //  9. Schemas are read with the user's rights, and cached for one request only. No request names a registry: an outside
 //     one comes from the node's options, and is filtered by the cluster's ACLs (registry.go).
 //  10. A cursor passes offsets only if they were read, or are proven to hold no batch (scan_source.go).

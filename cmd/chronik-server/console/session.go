@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"chronik/actors/access/ticket"
 	"chronik/actors/cluster"
 	"chronik/protocol/config"
 )
@@ -20,6 +21,12 @@ const (
 	extendEvery = 2 * time.Minute
 
 	maxCredential = 1024
+)
+
+// The purposes of tickets. One does not open as the other.
+const (
+	forRequests = "access"
+	forRenewal  = "renewal"
 )
 
 var errLoggedOut = refuse(http.StatusUnauthorized,
@@ -49,14 +56,14 @@ func (s *Console) findSession(token, purpose string) (*session, error) {
 	if !wellFormed {
 		return nil, errLoggedOut
 	}
-	known, _ := s.sessions.get(id)
-	current := (known.Key == nil || !s.sessions.cutOff()) && s.sessions.catchUp()
-	stored, local := s.sessions.get(id)
+	known, _ := s.sessions.Get(id)
+	current := (known.Key == nil || !s.sessions.CutOff()) && s.sessions.CatchUp()
+	stored, local := s.sessions.Get(id)
 	if stored.Key == nil && !current {
-		return nil, errNoQuorum
+		return nil, ticket.ErrNoQuorum
 	}
-	t, ok := openTicket(token, stored.Key, purpose)
-	if !ok || t.Stamp != nil && !bytes.Equal(t.Stamp, passwordStamp(s.Node.View.Image(), stored.User)) {
+	t, ok := ticket.Open(token, stored.Key, purpose)
+	if !ok || t.Stamp != nil && !bytes.Equal(t.Stamp, ticket.PasswordStamp(s.Node.View.Image(), stored.User)) {
 		return nil, errLoggedOut
 	}
 	return &session{credential{stored.User, t.Secret, t.Mechanism, t.Expires.UTC()}, id, stored.Key, local}, nil
@@ -69,13 +76,13 @@ func (s *Console) useSession(token, purpose string) (*session, error) {
 		return nil, err
 	}
 	now := s.now()
-	stored, _ := s.sessions.get(found.id)
+	stored, _ := s.sessions.Get(found.id)
 	if !now.Before(found.expires) || stored.Expiry <= now.UnixMilli() {
 		return nil, errLoggedOut
 	}
-	if stored.Expiry < now.Add(sessionIdle).UnixMilli() && (found.local || !s.sessions.cutOff()) {
+	if stored.Expiry < now.Add(sessionIdle).UnixMilli() && (found.local || !s.sessions.CutOff()) {
 		// If this fails, the next request tries again.
-		_ = s.sessions.change(cluster.SessionChange{Now: now.UnixMilli(), ID: found.id, Extend: idleExpiry(now)}, found.local)
+		_ = s.sessions.Change(cluster.SessionChange{Now: now.UnixMilli(), ID: found.id, Extend: idleExpiry(now)}, found.local)
 	}
 	return found, nil
 }
@@ -152,8 +159,8 @@ func (c *call) logIn(in loginRequest) (out loginResult, err error) {
 	if err := c.console.checkJoined(); err != nil {
 		return out, err
 	}
-	c.console.sessions.catchUp()
-	s := &session{key: newSessionKey()}
+	c.console.sessions.CatchUp()
+	s := &session{key: ticket.NewKey()}
 	var stamp []byte
 	var refreshToken string
 	switch {
@@ -162,14 +169,14 @@ func (c *call) logIn(in loginRequest) (out loginResult, err error) {
 	case in.OAuthToken != "":
 		s.credential, err = c.verifyToken(strings.TrimSpace(in.OAuthToken))
 	default:
-		stamp = passwordStamp(c.console.Node.View.Image(), in.User) // first, so that a change meanwhile counts
+		stamp = ticket.PasswordStamp(c.console.Node.View.Image(), in.User) // first, so that a change meanwhile counts
 		s.credential, err = c.verifyPassword(in.User, in.Password)
 	}
 	if err != nil {
 		return out, err
 	}
 	now := c.console.now()
-	s.id, s.local, err = c.console.sessions.begin(cluster.Session{User: s.user, Key: s.key, Expiry: idleExpiry(now)}, now)
+	s.id, s.local, err = c.console.sessions.Begin(cluster.Session{User: s.user, Key: s.key, Expiry: idleExpiry(now)}, now)
 	if err != nil {
 		return out, err
 	}
@@ -178,14 +185,14 @@ func (c *call) logIn(in loginRequest) (out loginResult, err error) {
 
 // issue returns tokens that last until end at most.
 func (s *session) issue(stamp []byte, refreshToken string, now, end time.Time) (out loginResult, err error) {
-	t := ticket{Mechanism: s.mechanism, Secret: s.secret, Stamp: stamp, Expires: end}
+	t := ticket.Ticket{Mechanism: s.mechanism, Secret: s.secret, Stamp: stamp, Expires: end}
 	if !s.expires.IsZero() && s.expires.Before(end) {
 		t.Expires = s.expires
 	}
 	out.ExpiresIn = int64(t.Expires.Sub(now).Seconds())
-	out.Token, err = t.seal(s.id, s.key, forRequests)
+	out.Token, err = t.Seal(s.id, s.key, forRequests)
 	if err == nil && refreshToken != "" && t.Expires.Before(end) {
-		out.Renewal, err = ticket{Secret: refreshToken, Expires: end}.seal(s.id, s.key, forRenewal)
+		out.Renewal, err = ticket.Ticket{Secret: refreshToken, Expires: end}.Seal(s.id, s.key, forRenewal)
 	}
 	return out, err
 }
@@ -199,5 +206,5 @@ func (c *call) logOut() (done, error) {
 	}
 	c.console.clients.close(s.credential)
 	end := cluster.SessionChange{Now: c.console.now().UnixMilli(), ID: s.id, End: true}
-	return done{}, c.console.sessions.change(end, s.local)
+	return done{}, c.console.sessions.Change(end, s.local)
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/access/ticket"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/protocol/config"
 	"chronik/protocol/sasl"
@@ -77,12 +78,12 @@ func TestWhatEndsASession(t *testing.T) {
 
 func FuzzOpenTicket(f *testing.F) {
 	key := make([]byte, 32)
-	token, err := ticket{Secret: "s"}.seal("ID", key, forRenewal)
+	token, err := ticket.Ticket{Secret: "s"}.Seal("ID", key, forRenewal)
 	check(f, err)
 	f.Add(token)
 	f.Add("_")
 	f.Fuzz(func(t *testing.T, token string) {
-		_, ok := openTicket(token, key, forRequests)
+		_, ok := ticket.Open(token, key, forRequests)
 		equal(t, "a token that was not issued for requests opens", ok, false)
 	})
 }
@@ -99,7 +100,7 @@ func TestOutsideRegistryNeedsACurrentPassword(t *testing.T) {
 	s, err := r.console.findSession(strings.TrimPrefix(r.header.Get("Authorization"), "Bearer "), forRequests)
 	check(t, err)
 	s.secret = "former-password"
-	login, err := s.issue(passwordStamp(r.console.Node.View.Image(), s.user), "", r.console.now(), s.expires)
+	login, err := s.issue(ticket.PasswordStamp(r.console.Node.View.Image(), s.user), "", r.console.now(), s.expires)
 	check(t, err)
 	r.header.Set("Authorization", "Bearer "+login.Token)
 	r.expect(401, "GET /subject?name=s", "")

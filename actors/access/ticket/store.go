@@ -1,8 +1,8 @@
-package console
+package ticket
 
 import (
+	"crypto/rand"
 	"errors"
-	"net/http"
 	"sync"
 	"time"
 
@@ -19,11 +19,12 @@ const (
 	probeEvery = 10 * time.Second
 )
 
-var errNoQuorum = refuse(http.StatusServiceUnavailable, "this node cannot reach the metadata leader; try again")
+// ErrNoQuorum means that the node can neither change sessions nor tell that one does not exist.
+var ErrNoQuorum = errors.New("this node cannot reach the metadata leader; try again")
 
-// sessionStore keeps sessions in the cluster's metadata. If that cannot take one, because it has no quorum or its
+// Store keeps sessions in the cluster's metadata. If that cannot take one, because it has no quorum or its
 // feature level is too low, the session is local to this node: the console is needed most when the cluster is unwell.
-type sessionStore struct {
+type Store struct {
 	node *actors.Node
 
 	mu     sync.Mutex
@@ -31,8 +32,11 @@ type sessionStore struct {
 	probed time.Time // zero while the leader answers
 }
 
-// catchUp reports whether the node has applied every login, logout and password change that has been confirmed.
-func (s *sessionStore) catchUp() bool {
+// NewStore returns a Store for a node that has started.
+func NewStore(node *actors.Node) *Store { return &Store{node: node} }
+
+// CatchUp reports whether the node has applied every login, logout and password change that has been confirmed.
+func (s *Store) CatchUp() bool {
 	caught := s.node.AwaitCommand(message.CmdBarrier, nil, metadataTimeout).Caught()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -43,15 +47,15 @@ func (s *sessionStore) catchUp() bool {
 	return caught
 }
 
-// cutOff reports whether catchUp has failed so recently that a request need not wait for it.
-func (s *sessionStore) cutOff() bool {
+// CutOff reports whether CatchUp has failed so recently that a request need not wait for it.
+func (s *Store) CutOff() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return time.Since(s.probed) < probeEvery
 }
 
-// get returns the zero Session for an unknown id.
-func (s *sessionStore) get(id string) (_ cluster.Session, local bool) {
+// Get returns the zero Session for an unknown id.
+func (s *Store) Get(id string) (_ cluster.Session, local bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if found, ok := s.local[id]; ok {
@@ -60,7 +64,8 @@ func (s *sessionStore) get(id string) (_ cluster.Session, local bool) {
 	return s.node.View.Image().Sessions[id], false
 }
 
-func (s *sessionStore) change(c cluster.SessionChange, local bool) error {
+// Change applies a change to a local session, or to those of the cluster.
+func (s *Store) Change(c cluster.SessionChange, local bool) error {
 	if local {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -76,17 +81,17 @@ func (s *sessionStore) change(c cluster.SessionChange, local bool) error {
 	case kerror.PolicyViolation:
 		return cluster.ErrTooManySessions
 	}
-	return errNoQuorum
+	return ErrNoQuorum
 }
 
-// begin stores a session under a new id.
-func (s *sessionStore) begin(x cluster.Session, now time.Time) (id string, local bool, err error) {
-	c := cluster.SessionChange{Now: now.UnixMilli(), ID: newSessionID(), Begin: &x}
-	if s.node.View.Image().AtLeast(cluster.Level4) && !s.cutOff() {
-		if err := s.change(c, false); !errors.Is(err, errNoQuorum) {
+// Begin stores a session under a new id.
+func (s *Store) Begin(x cluster.Session, now time.Time) (id string, local bool, err error) {
+	c := cluster.SessionChange{Now: now.UnixMilli(), ID: rand.Text(), Begin: &x}
+	if s.node.View.Image().AtLeast(cluster.Level4) && !s.CutOff() {
+		if err := s.Change(c, false); !errors.Is(err, ErrNoQuorum) {
 			return c.ID, false, err
 		}
-		c.ID = newSessionID() // the first may still be committed, and would outlive a local logout
+		c.ID = rand.Text() // the first may still be committed, and would outlive a local logout
 	}
-	return c.ID, true, s.change(c, true)
+	return c.ID, true, s.Change(c, true)
 }

@@ -1,4 +1,4 @@
-package console
+package ticket
 
 import (
 	"crypto/aes"
@@ -13,25 +13,18 @@ import (
 	"chronik/actors/cluster"
 )
 
-// ticket is what a browser holds of its session, encrypted with the session's key.
-type ticket struct {
+// Ticket is what a client holds of its session, encrypted with the session's key.
+type Ticket struct {
 	Mechanism string `json:"m,omitempty"`
 	Secret    string `json:"s"`
-	// Stamp is the user's passwordStamp at the login.
+	// Stamp is the user's PasswordStamp at the login.
 	Stamp []byte `json:"p,omitempty"`
 	// Expires ends the ticket however much it is used.
 	Expires time.Time `json:"e"`
 }
 
-// The purposes of tickets. One does not open as the other.
-const (
-	forRequests = "access"
-	forRenewal  = "renewal"
-)
-
-func newSessionID() string { return rand.Text() }
-
-func newSessionKey() []byte {
+// NewKey returns the key of a new session.
+func NewKey() []byte {
 	key := make([]byte, 32)
 	_, _ = rand.Read(key) // never fails
 	return key
@@ -45,8 +38,8 @@ func sessionCipher(key []byte) (cipher.AEAD, error) {
 	return cipher.NewGCMWithRandomNonce(block)
 }
 
-// seal returns the token "ID_CIPHERTEXT".
-func (t ticket) seal(id string, key []byte, purpose string) (string, error) {
+// Seal returns the token "ID_CIPHERTEXT". It opens only for the same purpose.
+func (t Ticket) Seal(id string, key []byte, purpose string) (string, error) {
 	aead, err := sessionCipher(key)
 	if err != nil {
 		return "", err
@@ -55,7 +48,8 @@ func (t ticket) seal(id string, key []byte, purpose string) (string, error) {
 	return id + "_" + base64.RawURLEncoding.EncodeToString(aead.Seal(nil, nil, plain, []byte(purpose+id))), err
 }
 
-func openTicket(token string, key []byte, purpose string) (t ticket, ok bool) {
+// Open returns the ticket in a token, even if it has expired.
+func Open(token string, key []byte, purpose string) (t Ticket, ok bool) {
 	id, text, _ := strings.Cut(token, "_")
 	aead, err := sessionCipher(key)
 	if err != nil {
@@ -71,8 +65,8 @@ func openTicket(token string, key []byte, purpose string) (t ticket, ok bool) {
 	return t, err == nil
 }
 
-// passwordStamp changes when a user's stored credentials are set or deleted.
-func passwordStamp(im *cluster.Image, user string) []byte {
+// PasswordStamp changes when a user's stored credentials are set or deleted.
+func PasswordStamp(im *cluster.Image, user string) []byte {
 	h := sha256.New()
 	for _, c := range im.Users.All()[user] {
 		h.Write(c.StoredKey)
