@@ -112,6 +112,9 @@ func TestAdminRowsAreComplete(t *testing.T) {
 		if row.name == admincall.SchemaRegistry.Name {
 			return // its routes have the permissions and events
 		}
+		if row.name == admincall.ListTables.Name {
+			return // its handler filters by Describe
+		}
 		if names[row.name] || row.limit > extension.MaxRequest || len(row.needs) == 0 != (row.name == "release") {
 			t.Errorf("a duplicate, too high a limit, or no permission: %+v", row)
 		}
@@ -281,6 +284,8 @@ func adminTable() string {
 		needs := permissionList(row.needs)
 		if row.name == admincall.SchemaRegistry.Name {
 			needs = "[those of its route](#schema-registry)"
+		} else if row.name == admincall.ListTables.Name {
+			needs = "Describe on Topic, for each that is listed"
 		}
 		table += fmt.Sprintf("| %s | %s | %s | %s | %s |\n", row.name, needs, row.event, limit,
 			protocol.Name(int16(row.via.Key)))

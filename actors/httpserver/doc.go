@@ -7,6 +7,7 @@
 //	hosts.go        keeps other websites out of a node without logins
 //	caller.go       lets a handler authorize and audit an operation on a named resource
 //	registry.go     carries requests to the schema registry, here and on its own port
+//	catalog.go      the read-only Iceberg REST catalog; catalog_login.go has its tokens
 //	connections.go  limits connections and concurrent requests
 //
 // Invariants:
@@ -16,4 +17,5 @@
 //     ACLs say, it refuses the requests that depend on that.
 //  3. Connections are bounded, and a probe always gets one.
 //  4. The package changes no global state, since applications import it through inprocess.
+//  5. The catalog says that a table is absent only with current metadata, and says the same of a hidden one.
 package httpserver

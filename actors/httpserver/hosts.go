@@ -85,7 +85,7 @@ func (n *Server) admitOrigin(w http.ResponseWriter, r *http.Request, s Service) 
 		err = CheckRebinding(n.Settings, r)
 	}
 	if err != nil {
-		s.refuse(w, http.StatusForbidden, err.Error())
+		s.refuse(w, r, http.StatusForbidden, err.Error())
 	}
 	return err == nil
 }

@@ -59,6 +59,7 @@ type Server struct {
 	server   *http.Server
 	listener net.Listener
 	started  atomic.Pointer[broker.Handle]
+	catalog  atomic.Pointer[catalog] // set before started
 }
 
 // Start listens on addr and serves until Close.
@@ -90,6 +91,7 @@ func listen(addr string, o Options, reservedConnections int) (*Server, error) {
 // Attach gives the services their broker, once it has started. It does nothing for a nil Server.
 func (n *Server) Attach(h *broker.Handle) {
 	if n != nil {
+		n.catalog.Store(newCatalog(h.Node))
 		n.started.Store(h)
 	}
 }

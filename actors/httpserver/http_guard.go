@@ -29,7 +29,7 @@ func (n *Server) guard(next http.Handler, h *httpConnections) http.Handler {
 			}
 			slots := h.slotsFor(s, c)
 			if !poll(r.Context(), slots.wait, func() bool { return h.begin(c, user, slots) }) {
-				s.refuse(w, http.StatusServiceUnavailable, "too many requests at a time; try again")
+				s.refuse(w, r, http.StatusServiceUnavailable, "too many requests at a time; try again")
 				return
 			}
 			defer h.end(c, user, slots)
@@ -58,21 +58,23 @@ func (n *Server) authorizeHTTP(w http.ResponseWriter, r *http.Request, s Service
 	}
 	switch open := n.Auth.Unprotected(); {
 	case access == PerResource && c.gate == nil:
-		s.refuse(w, http.StatusServiceUnavailable, errStarting.Error())
+		s.refuse(w, r, http.StatusServiceUnavailable, errStarting.Error())
 		return false
 	case n.Settings.Role == config.ControllerOnly && !n.Auth.Authenticates() && (!metrics || n.Settings.MetricsAuth):
 		// It cannot tell whether the brokers require a login.
-		s.refuse(w, http.StatusForbidden, "a dedicated controller has no logins; use --metrics-tls with client certificates")
+		s.refuse(w, r, http.StatusForbidden, "a dedicated controller has no logins; use --metrics-tls with client certificates")
 		return false
 	case metrics && !n.Settings.MetricsAuth:
 		return true
 	case open && !metrics:
 		return n.admitOrigin(w, r, s)
 	case open:
-		s.refuse(w, http.StatusForbidden, auth.NoMetricsUsers)
+		s.refuse(w, r, http.StatusForbidden, auth.NoMetricsUsers)
 		return false
 	case !n.Auth.Authenticates():
-		s.refuse(w, http.StatusServiceUnavailable, NotJoined)
+		s.refuse(w, r, http.StatusServiceUnavailable, NotJoined)
+		return false
+	case s.Credentials != nil && !s.Credentials(n, w, r):
 		return false
 	case access == PerResource && r.Header.Get("Authorization") == "" && n.Auth.Migrating():
 		return n.admitOrigin(w, r, s) // with the rights of a plaintext Kafka client
@@ -88,7 +90,7 @@ func (n *Server) authorizeHTTP(w http.ResponseWriter, r *http.Request, s Service
 		operation = acl.Describe
 	}
 	if !c.gate.Permits(c.Subject, gate.On(acl.Cluster, operation), acl.ClusterName) {
-		s.refuse(w, http.StatusForbidden, "the user needs the ACL operation "+operation.String()+" on the cluster")
+		s.refuse(w, r, http.StatusForbidden, "the user needs the ACL operation "+operation.String()+" on the cluster")
 		return false
 	}
 	return true
@@ -123,14 +125,14 @@ func (n *Server) login(w http.ResponseWriter, r *http.Request, s Service, c *Cal
 	user, err := n.Auth.AuthenticateHTTP(r)
 	switch {
 	case c.gate == nil || auth.Temporary(err):
-		s.refuse(w, http.StatusServiceUnavailable, "cannot verify credentials now; try again")
+		s.refuse(w, r, http.StatusServiceUnavailable, "cannot verify credentials now; try again")
 	case err != nil:
 		why := "invalid credentials; the node's log has the cause"
 		if errors.Is(err, auth.ErrNoCredentials) {
 			why = "authentication required: send a user's password, a bearer token or a client certificate"
 		}
 		w.Header().Set("WWW-Authenticate", `Basic realm="chronik", charset="UTF-8"`)
-		s.refuse(w, http.StatusUnauthorized, why)
+		s.refuse(w, r, http.StatusUnauthorized, why)
 	default:
 		c.Subject.Principal = "User:" + user
 		return true

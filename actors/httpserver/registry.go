@@ -50,7 +50,7 @@ func serveRegistry(w http.ResponseWriter, r *http.Request, service *registry.Ser
 	}
 	if r.Method == http.MethodPost || r.Method == http.MethodPut {
 		if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); !slices.Contains(registryTypes, kind) {
-			refuseRegistry(w, http.StatusUnsupportedMediaType, "Content-Type must be application/json or "+schemaapi.ContentType)
+			refuseRegistry(w, r, http.StatusUnsupportedMediaType, "Content-Type must be application/json or "+schemaapi.ContentType)
 			return
 		}
 		size := r.ContentLength
@@ -68,7 +68,7 @@ func serveRegistry(w http.ResponseWriter, r *http.Request, service *registry.Ser
 			writeRegistry(w, registry.ErrRequestTooLarge.Response())
 			return
 		} else if err != nil {
-			refuseRegistry(w, http.StatusBadRequest, "cannot read the request body: "+err.Error())
+			refuseRegistry(w, r, http.StatusBadRequest, "cannot read the request body: "+err.Error())
 			return
 		}
 	}
@@ -84,7 +84,7 @@ func serveRegistry(w http.ResponseWriter, r *http.Request, service *registry.Ser
 	writeRegistry(w, response)
 }
 
-func refuseRegistry(w http.ResponseWriter, status int, why string) {
+func refuseRegistry(w http.ResponseWriter, _ *http.Request, status int, why string) {
 	writeRegistry(w, schemaapi.Errorf(schemaapi.Code(status), "%s", why).Response())
 }
 

@@ -16,6 +16,7 @@ func Services(more ...Service) []Service {
 		{Paths: []string{"/metrics"}, Access: Monitor, Routes: metricsRoutes},
 		{Paths: []string{"/faults", "/faults/"}, Access: Operator, Routes: faultRoutes},
 		registryService(RegistryPath),
+		catalogService(),
 	}, more...)
 }
 
@@ -30,7 +31,10 @@ type Service struct {
 	// Routes is called once, before the broker has started.
 	Routes func(*Server) Routes
 	// Refusal, if set, takes the place of Refuse for requests that reach no handler.
-	Refusal func(w http.ResponseWriter, status int, why string)
+	Refusal func(w http.ResponseWriter, r *http.Request, status int, why string)
+	// Credentials, if set, translates the service's own forms of credentials into the Authorization header before a
+	// login. It needs PerResource. If it returns false, it has answered the request.
+	Credentials func(*Server, http.ResponseWriter, *http.Request) bool
 	// Queued is for a service of applications. Its requests have their own limit, and wait for their turn.
 	Queued bool
 }
@@ -55,9 +59,9 @@ const (
 	Public
 )
 
-func (s Service) refuse(w http.ResponseWriter, status int, why string) {
+func (s Service) refuse(w http.ResponseWriter, r *http.Request, status int, why string) {
 	if s.Refusal != nil {
-		s.Refusal(w, status, why)
+		s.Refusal(w, r, status, why)
 	} else {
 		Refuse(w, status, why)
 	}

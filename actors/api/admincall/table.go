@@ -1,0 +1,95 @@
+package admincall
+
+import (
+	"fmt"
+
+	"chronik/protocol/acl"
+	"chronik/protocol/extension"
+)
+
+// CatalogPath is where the HTTP port serves the Iceberg catalog, and CatalogNamespace has all its tables.
+const (
+	CatalogPath      = "/iceberg"
+	CatalogNamespace = "topics"
+)
+
+// ListTables returns the tables of the topics that the caller may describe. Its handler filters them.
+var ListTables = &extension.Call[ListTablesRequest, TableList]{Name: "list-tables", Via: extension.Shared, Limit: large}
+
+// ListTablesRequest names topics, or none for all.
+type ListTablesRequest struct {
+	Topics []string `json:"topics"`
+}
+
+// TableList answers ListTables, in the order of names.
+type TableList struct {
+	Tables  []TablePositions `json:"tables"`
+	Catalog Catalog          `json:"catalog"`
+}
+
+// TablePositions is a table, and the next offset that it reads in each partition that it has read.
+type TablePositions struct {
+	Table Table           `json:"table"`
+	Next  map[int32]int64 `json:"next"`
+}
+
+// TableState says what happens to a table.
+type TableState string
+
+// The states of a table. The catalog has those that are filling or frozen.
+const (
+	TableStarting TableState = "starting"
+	TableFilling  TableState = "filling"
+	TableFrozen   TableState = "frozen"
+	TableOrphaned TableState = "topic deleted"
+	TableDropping TableState = "being dropped"
+)
+
+// Table describes a topic's Iceberg table; see cluster.Table. Times are in Unix milliseconds, or 0 for never.
+type Table struct {
+	Topic      string     `json:"topic"`
+	ID         string     `json:"id"`
+	Generation int64      `json:"generation"`
+	State      TableState `json:"state"`
+
+	Rows        int64  `json:"rows"`
+	BadRows     int64  `json:"bad_rows"`
+	Files       int64  `json:"files"`
+	SizeBytes   int64  `json:"size_bytes"`
+	CommittedMs int64  `json:"committed_ms"`
+	Missed      int64  `json:"missed_offsets"`
+	Diverged    int64  `json:"diverged_offsets"`
+	Gap         string `json:"last_gap"`
+	GapMs       int64  `json:"last_gap_ms"`
+	// Location is the table's directory, or "" if the node has no store.
+	Location string `json:"location"`
+}
+
+// Catalog is what a query engine needs to read tables through the node that answered.
+type Catalog struct {
+	// URL is "" if the node has no HTTP port.
+	URL   string `json:"url"`
+	Login bool   `json:"login_required"`
+	// Store is the URL of the directory of all tables, or "" if the node has no store.
+	Store string `json:"store"`
+	// S3Endpoint is "" for AWS and for a directory.
+	S3Endpoint  string `json:"s3_endpoint"`
+	S3Region    string `json:"s3_region"`
+	S3PathStyle bool   `json:"s3_path_style"`
+}
+
+// DropTable is the call of `table drop`.
+var DropTable = &extension.Call[DropTableRequest, extension.None]{Name: "drop-table", Via: extension.Shared, Limit: small,
+	Event: "drop-table", Target: tableTarget, Needs: []extension.Need[DropTableRequest]{
+		{Operation: acl.Delete, Resource: acl.Topic, Name: func(r *DropTableRequest) string { return r.Topic }}}}
+
+// DropTableRequest has the fields of a listed Table. It leaves a later generation alone.
+type DropTableRequest struct {
+	Topic      string `json:"topic"`
+	ID         string `json:"id"`
+	Generation int64  `json:"generation"`
+}
+
+func tableTarget(r *DropTableRequest) extension.Target {
+	return extension.Target{Resource: acl.Topic, Name: r.Topic, Detail: fmt.Sprintf("id=%.32s generation=%d", r.ID, r.Generation)}
+}
