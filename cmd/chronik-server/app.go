@@ -28,6 +28,7 @@ func commands() *command.Command {
 		datacmd.Group(),
 		datacmd.Transaction(),
 		schemacmd.Schema(),
+		datacmd.Table(),
 		datacmd.Backup(),
 		linkcmd.Link(),
 		accesscmd.User(),

@@ -163,7 +163,8 @@ func TestConfirmationWithoutTerminal(t *testing.T) {
 	}
 	needYes := []string{"topic trim", "topic delete", "group reset", "group delete", "transaction abort", "backup delete",
 		"cluster take-over-store", "cluster detach-store", "schema delete", "link promote", "link switchover",
-		"link copy-offsets", "link end-drill", "link demote", "link rescue", "cluster delete-strays", "cluster confirm"}
+		"link copy-offsets", "link end-drill", "link demote", "link rescue", "cluster delete-strays", "cluster confirm",
+		"table drop"}
 	addr := startNode(t)
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
 		if c.Confirm == 0 && !slices.Contains(needYes, path) {
@@ -192,7 +193,8 @@ func TestExamplesPrintOneDocument(t *testing.T) {
 		"cluster secure": "--dry-run", "topic create": "other", "user create": "bob", "acl learn": "User:alice --duration 1ms"}
 	// These need more than an idle node. The end-to-end tests read their output.
 	skipped := []string{"cluster remove-node", "topic produce", "topic consume", "transaction describe",
-		"transaction abort", "backup delete", "schema import", "cluster adopt-strays", "cluster delete-strays", "cluster confirm"}
+		"transaction abort", "backup delete", "schema import", "cluster adopt-strays", "cluster delete-strays", "cluster confirm",
+		"table drop"}
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
 		if c.HTTP || slices.Contains(skipped, path) || strings.HasPrefix(path, "link ") && path != "link list" {
 			return

@@ -42,6 +42,7 @@ var checks = []namedCheck{
 	{"transactions", checkTransactions}, {"groups", checkGroups}, {"security", checkSecurity},
 	{"certificates", checkCertificates}, {"object-store", checkObjectStore}, {"backup", checkBackups},
 	{"storage", checkReported}, {"settings", checkReported}, {"schemas", checkReported}, {"links", checkLinks},
+	{"tables", checkReported},
 }
 
 // CheckNames returns the names of the doctor's checks.

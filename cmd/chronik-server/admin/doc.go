@@ -25,6 +25,7 @@
 //	quota.go        client quotas
 //	node.go         nodes, their versions, and the steps that secure them
 //	backup.go       restore points; store.go has the ownership of the object store
+//	table.go        Iceberg tables; table_queries.go has what to paste into query engines
 //	registry.go     clients of our schema registry and of outside ones
 //	link.go         cluster links; link_check.go surveys a source, link_verify.go compares it with the mirrors
 //	rescue.go       what a promotion has left behind: rescue_log.go finds it, rescue_schemas.go its schemas, and

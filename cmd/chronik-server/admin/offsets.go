@@ -165,6 +165,12 @@ func (c *Client) locate(ctx context.Context, parts []TopicPartition, at Position
 // bounds returns the start and end offsets of partitions, with -1 for those that are unavailable.
 func (c *Client) bounds(ctx context.Context, topics kadm.TopicDetails,
 	parts []TopicPartition) map[TopicPartition]span {
+	return c.boundsAt(ctx, topics, parts, readUncommitted)
+}
+
+// boundsAt is bounds at an isolation level.
+func (c *Client) boundsAt(ctx context.Context, topics kadm.TopicDetails, parts []TopicPartition,
+	isolation int8) map[TopicPartition]span {
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
 	led := slices.DeleteFunc(slices.Clone(parts), func(p TopicPartition) bool {
@@ -172,7 +178,7 @@ func (c *Client) bounds(ctx context.Context, topics kadm.TopicDetails,
 		return !ok || d.Leader < 0
 	})
 	var found [2]map[TopicPartition]int64
-	parallel(2, 2, func(i int) { found[i], _ = c.listOffsets(ctx, led, []int64{earliest, latest}[i], readUncommitted) })
+	parallel(2, 2, func(i int) { found[i], _ = c.listOffsets(ctx, led, []int64{earliest, latest}[i], isolation) })
 	out := map[TopicPartition]span{}
 	for _, p := range parts {
 		start, hasStart := found[0][p]

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/api/admincall"
 	"chronik/protocol/config"
 )
 
@@ -34,6 +35,8 @@ type TopicDescription struct {
 	Topic
 	Partitions []Partition `json:"partitions"`
 	Configs    []Config    `json:"configs"`
+	// Table is for the caller to set; see TableOf.
+	Table *admincall.Table `json:"table,omitempty"`
 }
 
 // Partition is the state of a partition. Leader is -1 if there is none.

@@ -53,6 +53,7 @@ var routes = []route{
 	on("GET /topics/{topic}/schemas?partition&context", (*call).sampleSchemas, "List the schemas of the newest records"),
 	on("GET /topics/{topic}/violations?sort&page", (*call).listViolations,
 		"Get the validation mode, and the producers that are or would be refused"),
+	on("GET /topics/{topic}/tables", (*call).topicTables, "Get a topic's Iceberg table, and how to query it"),
 
 	on("GET /subjects?q&topic&sort&page", (*call).listSubjects, "List subjects, or those that are named after a topic"),
 	on("GET /subject?name&version", (*call).describeSubject, "Get a subject and one of its versions"),

@@ -2,6 +2,7 @@ import {Failure, api, topicPath} from './api.js';
 import {consumersTab} from './groups.js';
 import {recordsTab} from './records.js';
 import {schemasTab} from './schemas.js';
+import {tableTab} from './tables.js';
 import {action, ask, badge, bytes, card, count, empty, field, go, h, heading, input, link, listQuery, live, muted,
   pager, pairs, plural, rate, searchBox, table, tabs, toast, topicLink} from './ui.js';
 
@@ -112,7 +113,8 @@ function addPartitions(view, name) {
 
 function deleteTopic(name) {
   ask(`Delete ${name}`, 'Delete', [
-    h('p', 'This deletes the topic and all its records. It cannot be undone.'),
+    h('p', 'This deletes the topic and all its records. It cannot be undone. The files of its Iceberg table, ' +
+      'if it has one, stay.'),
     field('Type the topic\'s name to confirm', input('confirm', {required: true})),
   ], async ({confirm}) => {
     if (confirm !== name) throw new Failure('That is not the topic\'s name.');
@@ -126,11 +128,11 @@ export function topicPage(view) {
   const {name, tab = 'records'} = view.query;
   if (!/^(?!\.\.?$)[\w.-]+$/.test(name ?? '')) return [heading('Topic'), empty('This is not a valid topic name.')];
   const content = new Map([['partitions', partitionsTab], ['consumers', consumersTab], ['schemas', schemasTab],
-    ['configs', configsTab]]).get(tab) ?? recordsTab;
+    ['table', tableTab], ['configs', configsTab]]).get(tab) ?? recordsTab;
   return [
     heading(name, action('Add partitions', () => addPartitions(view, name)),
       action('Delete topic', () => deleteTopic(name), 'danger')),
-    tabs('/topic', {name}, ['Records', 'Partitions', 'Consumers', 'Schemas', 'Configs'], tab),
+    tabs('/topic', {name}, ['Records', 'Partitions', 'Consumers', 'Schemas', 'Table', 'Configs'], tab),
     content(view, name),
   ];
 }

@@ -167,6 +167,7 @@ func describeTopic(r *command.Run) error {
 		return err
 	}
 	t.Mirror = r.Client.Mirrors(r.Ctx, t.Name)[t.Name]
+	t.Table = r.Client.TableOf(r.Ctx, t.Name)
 	if !r.CLI.Bool("all-configs") {
 		t.Configs = slices.DeleteFunc(t.Configs, func(c admin.Config) bool { return c.Source != "topic" })
 	}
@@ -175,6 +176,9 @@ func describeTopic(r *command.Run) error {
 			t.ReplicationFactor, term.SizeText(t.SizeBytes))
 		if t.Mirror != nil {
 			s.Line("mirror: %s", t.Mirror)
+		}
+		if t.Table != nil {
+			s.Line("Iceberg table: %s, %s; see %s", t.Table.State, term.Plural(t.Table.Rows, "row"), r.Suggest("table list %s", t.Name))
 		}
 		s.Line("")
 		s.Row("PARTITION", "LEADER", "REPLICAS", "IN SYNC", "START", "END", "SIZE")
@@ -305,5 +309,12 @@ func deleteNamed(r *command.Run, kind, contents string, check, remove func(conte
 }
 
 func deleteTopics(r *command.Run) error {
-	return deleteNamed(r, "topic", "records", r.Client.CheckDeleteTopic, r.Client.DeleteTopic)
+	check := func(ctx context.Context, name string) error {
+		err := r.Client.CheckDeleteTopic(ctx, name)
+		if err == nil {
+			noteKeptTable(ctx, r, name)
+		}
+		return err
+	}
+	return deleteNamed(r, "topic", "records", check, r.Client.DeleteTopic)
 }

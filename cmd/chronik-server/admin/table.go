@@ -1,0 +1,122 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"chronik/actors/api/admincall"
+	"chronik/protocol/extension"
+	"chronik/protocol/lag"
+)
+
+// Table is a topic's Iceberg table.
+type Table struct {
+	admincall.Table
+	// Lag is the number of offsets that a read_committed consumer can read and the table has not; -1 if unknown.
+	Lag int64 `json:"lag"`
+}
+
+// TableList is some tables, and how to query them.
+type TableList struct {
+	Tables  []Table           `json:"tables"`
+	Catalog admincall.Catalog `json:"catalog"`
+}
+
+func (c *Client) listTables(ctx context.Context, topics ...string) (admincall.TableList, error) {
+	got, err := extension.Do(ctx, c.toCluster(), admincall.ListTables, admincall.ListTablesRequest{Topics: topics})
+	if err != nil {
+		return got, fmt.Errorf("cannot list Iceberg tables: %w", err)
+	}
+	return got, nil
+}
+
+// Tables returns the tables of some topics, or all that the user may see, by name. It includes those of deleted topics.
+func (c *Client) Tables(ctx context.Context, topics ...string) (*TableList, error) {
+	got, err := c.listTables(ctx, topics...)
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	for _, t := range got.Tables {
+		if followsTopic(t.Table) {
+			names = append(names, t.Table.Topic)
+		}
+	}
+	var m kadm.Metadata
+	if len(names) > 0 {
+		m, _ = c.Metadata(ctx, names...) // without it, the lag is unknown
+	}
+	bounds := c.boundsAt(ctx, m.Topics, partitionsOf(m.Topics.TopicsSet()), readCommitted)
+	out := &TableList{Tables: []Table{}, Catalog: got.Catalog}
+	for _, t := range got.Tables {
+		var total lag.Total
+		if followsTopic(t.Table) {
+			for p := range m.Topics[t.Table.Topic].Partitions {
+				log := bounds[TopicPartition{t.Table.Topic, p}]
+				total.Add(t.Next[p], lag.Of(t.Next[p], log.start, log.end))
+			}
+		}
+		out.Tables = append(out.Tables, Table{t.Table, total.Records()})
+	}
+	return out, nil
+}
+
+// followsTopic tells a topic's own table from those of earlier topics with its name, and from a dropped one.
+func followsTopic(t admincall.Table) bool {
+	return t.State != admincall.TableOrphaned && t.State != admincall.TableDropping
+}
+
+// TableOf returns a topic's table, or nil if it has none or the cluster does not tell.
+func (c *Client) TableOf(ctx context.Context, topic string) *admincall.Table {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout(ctx, 2*time.Second))
+	defer cancel()
+	got, _ := c.listTables(ctx, topic)
+	for _, t := range got.Tables {
+		if followsTopic(t.Table) {
+			return &t.Table
+		}
+	}
+	return nil
+}
+
+// PlanDropTable returns the table to drop. id may be "" if only one table has the name.
+func (c *Client) PlanDropTable(ctx context.Context, topic, id string) (admincall.Table, error) {
+	got, err := c.listTables(ctx, topic)
+	if err != nil {
+		return admincall.Table{}, err
+	}
+	found := slices.DeleteFunc(got.Tables, func(t admincall.TablePositions) bool {
+		return t.Table.State == admincall.TableDropping || id != "" && t.Table.ID != id
+	})
+	switch {
+	case len(found) == 0 && id != "":
+		return admincall.Table{}, fail(ErrNotFound, "topic %q has no table with the id %q to drop; see `table list`", topic, id)
+	case len(found) == 0:
+		return admincall.Table{}, fail(ErrNotFound, "topic %q has no table to drop; see `table list`", topic)
+	case len(found) > 1:
+		var choices []string
+		for _, t := range found {
+			choices = append(choices, fmt.Sprintf("--id=%s (%s, rows: %d)", t.Table.ID, t.Table.State, t.Table.Rows))
+		}
+		return admincall.Table{}, fail(ErrConflict, "%d tables have the name %q; add %s", len(found), topic,
+			strings.Join(choices, " or "))
+	case followsTopic(found[0].Table):
+		err = c.checkUnprotected(ctx, topic)
+	}
+	return found[0].Table, err
+}
+
+// DropTable applies a plan of PlanDropTable.
+func (c *Client) DropTable(ctx context.Context, t admincall.Table) error {
+	_, err := extension.Do(ctx, c.toCluster(), admincall.DropTable,
+		admincall.DropTableRequest{Topic: t.Topic, ID: t.ID, Generation: t.Generation})
+	if err != nil {
+		return fmt.Errorf("cannot drop the table of topic %q: %w", t.Topic, err)
+	}
+	return nil
+}

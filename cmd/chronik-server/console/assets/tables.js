@@ -1,0 +1,42 @@
+import {api, topicPath} from './api.js';
+import {action, ask, badge, bytes, card, count, empty, h, live, muted, notice, plural, table, tiles, time, toast} from './ui.js';
+
+const tones = {filling: 'ok', starting: 'warning'};
+
+function enable(view, topic) {
+  ask(`Fill a table from ${topic}`, 'Enable', h('p', 'This sets iceberg.enable. The table starts with the topic\'s ' +
+    'oldest record, and retention waits for it.'), async () => {
+    await api('PATCH', `${topicPath(topic)}/configs`, {body: {set: {'iceberg.enable': 'true'}}});
+    toast('Saved');
+    view.update({});
+  });
+}
+
+function summary(t) {
+  return [
+    tiles({State: badge(t.state, tones[t.state]), Lag: count(t.lag), Rows: count(t.rows), 'Bad rows': count(t.bad_rows),
+      Size: bytes(t.size_bytes)}),
+    t.last_gap && notice('warning', `The table has missed ${plural(t.missed_offsets, 'offset')}, and keeps the rows of ` +
+      `${plural(t.diverged_offsets, 'offset')} that the log has lost. Last gap, ${time(t.last_gap_ms)}: ${t.last_gap}`),
+    t.committed_ms > 0 && muted(`${plural(t.files, 'data file')}; last commit ${time(t.committed_ms)}`),
+  ];
+}
+
+export function tableTab(view, topic) {
+  return live(view, `${topicPath(topic)}/tables`, () => ({}), data => {
+    const own = data.tables.find(t => ['starting', 'filling', 'frozen'].includes(t.state));
+    const earlier = data.tables.filter(t => t !== own);
+    return [
+      own ? summary(own) : card(null, empty('This topic has no Iceberg table.')),
+      !tones[own?.state] && h('div', action(own ? 'Resume table' : 'Enable table', () => enable(view, topic))),
+      data.notes.length > 0 && muted(data.notes.join(' ')),
+      data.queries.map(q => card(q.engine, h('pre.schema', h('span', q.text)))),
+      earlier.length > 0 && card('Earlier tables with this name', table([
+        ['State', t => t.state],
+        ['Rows', t => count(t.rows), 'number'],
+        ['Size', t => bytes(t.size_bytes), 'number'],
+        ['Files', t => t.state === 'topic deleted' && h('code', t.location), 'wrap'],
+      ], earlier)),
+    ];
+  });
+}

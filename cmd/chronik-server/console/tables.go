@@ -1,0 +1,29 @@
+package console
+
+import (
+	"chronik/actors/api/admincall"
+	"chronik/cmd/chronik-server/admin"
+)
+
+// topicTables has a topic's table, and those of deleted topics with its name.
+type topicTables struct {
+	Tables []admin.Table `json:"tables"`
+	admin.TableQueries
+}
+
+func (c *call) topicTables() (topicTables, error) {
+	found, err := c.admin.Tables(c.ctx, c.r.PathValue("topic"))
+	if err != nil {
+		return topicTables{}, err
+	}
+	// The node that answered names the address at which this console reached it, which may be a loopback address.
+	// A proxy need not pass on the catalog.
+	if c.console.Settings.ConsoleURL == "" && !c.console.namesUpstream(c.r.Host) {
+		scheme := "http"
+		if c.r.TLS != nil {
+			scheme = "https"
+		}
+		found.Catalog.URL = scheme + "://" + c.r.Host + admincall.CatalogPath
+	}
+	return topicTables{found.Tables, found.Queries()}, nil
+}

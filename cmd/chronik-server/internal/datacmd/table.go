@@ -1,0 +1,133 @@
+package datacmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"chronik/actors/api/admincall"
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/term"
+	"chronik/protocol/config"
+)
+
+// Table returns the command table.
+func Table() command.Command {
+	return command.Command{
+		Name:    "table",
+		Aliases: []string{"tables"},
+		Summary: "list and drop the Iceberg tables of topics",
+		Subcommands: []command.Command{
+			{
+				Name: "list", Args: "[TOPIC...]", Run: listTables, Complete: command.TopicNames,
+				Summary: "show each table's lag and rows, and how to query it with DuckDB, pyiceberg or Spark",
+				Details: "A topic has a table if " + config.TableEnable + " is true. With topics, it also shows where the files are.",
+			},
+			{
+				Name: "drop", Args: "TOPIC", Run: dropTable, Confirm: command.Ask, Complete: command.TopicNames,
+				Summary: "delete a table's rows and files, also after its topic was deleted",
+				Details: "The files are deleted after object.store.delete.delay.ms. If " + config.TableEnable +
+					" is still true, a new table starts at the log start.",
+				Example: "orders",
+				Options: []command.Option{
+					command.String("id", "ID", "which table, if deleted topics had the same name"),
+				},
+			},
+		},
+	}
+}
+
+func listTables(r *command.Run) error {
+	topics := r.CLI.Args().Slice()
+	list, err := command.Query(r, func(ctx context.Context) (*admin.TableList, error) { return r.Client.Tables(ctx, topics...) })
+	if err != nil {
+		return err
+	}
+	for _, name := range topics {
+		if !slices.ContainsFunc(list.Tables, func(t admin.Table) bool { return t.Topic == name }) {
+			if _, err := fetchTopic(r, name); err != nil {
+				return err
+			}
+			return fmt.Errorf("topic %q has no table; set its config %s=true", name, config.TableEnable)
+		}
+	}
+	queries := list.Queries()
+	return r.Show(struct {
+		*admin.TableList
+		admin.TableQueries
+	}{list, queries}, func(s *term.Sheet) {
+		if len(list.Tables) == 0 {
+			s.Line("no tables; a topic gets one with the config %s=true", config.TableEnable)
+			return
+		}
+		showTables(s, list.Tables, len(topics) > 0)
+		for _, q := range queries.Queries {
+			s.Line("")
+			s.Line("%s:", q.Engine)
+			s.Lines("%s", q.Text)
+		}
+		for i, note := range queries.Notes {
+			if i == 0 {
+				s.Line("")
+			}
+			s.Line("%s", note)
+		}
+	})
+}
+
+func showTables(s *term.Sheet, tables []admin.Table, locations bool) {
+	s.Row("TOPIC", "STATE", "LAG", "ROWS", "BAD ROWS", "FILES", "SIZE", "LAST COMMIT")
+	for _, t := range tables {
+		s.Row(t.Topic, t.State, term.CountText(t.Lag), t.Rows, t.BadRows, t.Files, term.SizeText(t.SizeBytes), ago(t.CommittedMs))
+	}
+	for _, t := range tables {
+		if t.Missed+t.Diverged > 0 {
+			s.Line("%s: missed %s, and keeps the rows of %s that the log has lost; last gap %s: %s", t.Topic,
+				term.Plural(t.Missed, "offset"), term.Plural(t.Diverged, "offset"), ago(t.GapMs), t.Gap)
+		}
+		// The catalog does not lead to the table of a deleted topic.
+		if t.State == admincall.TableOrphaned || locations && t.State != admincall.TableDropping {
+			s.Line("%s (%s): id %s, files in %s", t.Topic, t.State, t.ID, term.Dash(t.Location))
+		}
+	}
+}
+
+func ago(ms int64) string {
+	if ms <= 0 {
+		return ""
+	}
+	return term.Roughly(max(time.Since(time.UnixMilli(ms)), 0)) + " ago"
+}
+
+func dropTable(r *command.Run) error {
+	t, err := command.Query(r, func(ctx context.Context) (admincall.Table, error) {
+		return r.Client.PlanDropTable(ctx, r.CLI.Args().First(), r.CLI.String("id"))
+	})
+	if err != nil {
+		return err
+	}
+	what := fmt.Sprintf("the table of topic %q with its %s", t.Topic, term.Plural(t.Rows, "row"))
+	if t.State == admincall.TableOrphaned {
+		what = fmt.Sprintf("the table of the deleted topic %q with its %s", t.Topic, term.Plural(t.Rows, "row"))
+	}
+	if t.State == admincall.TableFilling || t.State == admincall.TableStarting {
+		r.Note("%s is true, so a new table starts at the log start, with only the records that the topic still has",
+			config.TableEnable)
+	}
+	if _, err := r.Apply("drop "+what, func(ctx context.Context) error { return r.Client.DropTable(ctx, t) }); err != nil {
+		return err
+	}
+	return r.Show(map[string]admincall.Table{"dropped": t}, func(s *term.Sheet) {
+		s.Line("dropped %s; its files are deleted after object.store.delete.delay.ms", what)
+	})
+}
+
+// noteKeptTable says that deleting a topic keeps the files of its table.
+func noteKeptTable(ctx context.Context, r *command.Run, topic string) {
+	if t := r.Client.TableOf(ctx, topic); t != nil && t.State != admincall.TableStarting {
+		r.Note("the Iceberg table of %s leaves the catalog, but its files (%s, %s) stay until it is dropped; see %s",
+			topic, term.Plural(t.Rows, "row"), term.SizeText(t.SizeBytes), r.Suggest("table list %s", topic))
+	}
+}

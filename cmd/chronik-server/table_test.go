@@ -1,0 +1,109 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/actortest/suite"
+	"chronik/actors/inprocess"
+	"chronik/cmd/chronik-server/admin"
+)
+
+func TestTableCommands(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	c, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(), HTTP: true,
+		Configs: map[string]string{"transaction.state.log.num.partitions": "1"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Stop)
+	// run expects a text in the output or the error.
+	run := func(line, want string) string {
+		t.Helper()
+		out, err := runLine(commands(), line, "-b", c.Addrs()[0])
+		if !strings.Contains(out+fmt.Sprint(" error: ", err), want) {
+			t.Fatalf("%s: want %q, got %v\n%s", line, want, err, out)
+		}
+		return out
+	}
+	const ok = "error: <nil>"
+	// await waits for the state, rows and lag of each table.
+	await := func(want ...string) (list admin.TableList) {
+		t.Helper()
+		for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+			if err := json.Unmarshal([]byte(run("table list -o json", ok)), &list); err != nil {
+				t.Fatal(err)
+			}
+			var got []string
+			for _, x := range list.Tables {
+				got = append(got, fmt.Sprint(x.State, " ", x.Rows, " ", x.Lag))
+			}
+			if slices.Sort(got); slices.Equal(got, want) {
+				return list
+			} else if time.Now().After(deadline) {
+				t.Fatalf("got the tables %q, want %q", got, want)
+			}
+		}
+	}
+	produce := func(records int, opts ...kgo.Opt) {
+		t.Helper()
+		producer, err := kgo.NewClient(append(opts, kgo.SeedBrokers(c.Addrs()...))...)
+		if err == nil && len(opts) > 0 {
+			err = producer.BeginTransaction()
+		}
+		for range records {
+			err = cmp.Or(err, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "a.b", Value: []byte("v")}).FirstErr())
+		}
+		if t.Cleanup(producer.Close); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	run("table list", "no tables")
+	run("table list a.b", "does not exist")
+	run("topic create a.b", ok)
+	run("table list a.b", "has no table")
+	run("table drop a.b --yes", "has no table")
+	produce(3)
+	run("topic alter a.b --config iceberg.enable=true --config deletion.protection=true", ok)
+	first := await("filling 3 0")
+	run("table list", "ENDPOINT '"+c.URLs()[0]+"/iceberg'")
+	run("table list a.b", first.Tables[0].Location)
+	run("topic describe a.b", "Iceberg table: filling, 3 rows")
+	resp, err := http.Get(first.Catalog.URL + "/v1/namespaces/topics/tables/a.b")
+	if err != nil || resp.Body.Close() != nil || resp.StatusCode != http.StatusOK {
+		t.Fatal(resp, err)
+	}
+	run("table drop a.b --yes", "deletion.protection")
+
+	run("topic alter a.b --config iceberg.enable=false --delete-config deletion.protection", ok)
+	produce(2)
+	produce(4, kgo.TransactionalID("open"))
+	await("frozen 3 2")
+	run("topic trim a.b --before-offset 4 --yes", ok)
+	await("frozen 3 1")
+
+	run("topic delete a.b --yes", ok)
+	run("topic create a.b", ok)
+	produce(1)
+	run("topic alter a.b --config iceberg.enable=true", ok)
+	await("filling 1 0", "topic deleted 3 -1")
+	run("table drop a.b --yes", "--id="+first.Tables[0].ID+" (topic deleted, rows: 3)")
+	run("table drop a.b --yes --id=x", "no table with the id")
+	run("table drop a.b --yes --id="+first.Tables[0].ID, `dropped the table of the deleted topic "a.b" with its 3 rows`)
+	await("being dropped 0 -1", "filling 1 0")
+	run("table drop a.b --yes", `dropped the table of topic "a.b" with its 1 row`)
+	for _, x := range await("being dropped 0 -1", "filling 1 0").Tables {
+		if x.Generation != 1 {
+			t.Errorf("after a drop: %+v", x)
+		}
+	}
+}
