@@ -11,6 +11,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors"
 	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
@@ -19,8 +20,10 @@ import (
 	"chronik/actors/objectstore"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
+	"chronik/protocol/iceberg"
 	"chronik/protocol/iceberg/datafile/datafiletest"
 	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
 	"chronik/protocol/must"
 )
 
@@ -155,7 +158,10 @@ func TestTableOutlastsItsTopic(t *testing.T) {
 	w.setConfigs("t", config.DeletionProtection+"=false")
 	w.trim("t", 1)
 	old := w.table().Dir()
+	w.failTables(objectstore.ErrUnavailable, objectstore.OpDelete) // until the next generation has files
 	w.drop()
+	w.expectRows("1b")
+	w.c.Objects.Before = nil
 	w.expectRows("1b")
 	w.expectGaps(0, 0)
 	if left := storedKeys(w.c.Objects.At(ObjectStoreURL), old); len(left) > 0 || w.table().Dropping {
@@ -289,6 +295,65 @@ func TestStaleCommitIsRefused(t *testing.T) {
 		if w.command(message.CmdCommitTables, must.JSON([]message.TableCommit{c})); w.table() != want {
 			t.Fatalf("%+v was applied", c)
 		}
+	}
+}
+
+// deposedLeader answers like a replica that still believes that it leads, and has not seen the table's epoch.
+type deposedLeader struct{}
+
+func (deposedLeader) Receive(ctx actor.Context) {
+	switch m := ctx.Message().(type) {
+	case *message.Fetch:
+		reply := &message.FetchReply{Answered: message.Answered{Token: m.Token}, DivergingEpoch: kafka.NoLeaderEpoch}
+		if m.LastFetchedEpoch != kafka.NoLeaderEpoch {
+			reply.Reason = kerror.OffsetOutOfRange
+		}
+		m.Send(ctx, reply)
+	case *message.ReadBarrier:
+		m.Send(ctx, &message.ReadBarrierReply{Answered: message.Answered{Token: m.Token}, Reason: kerror.NotLeaderOrFollower})
+	}
+}
+
+func TestTableIgnoresDeposedLeader(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.put(0, "a")
+	w.expectRows("0a")
+	n, group := w.c.Nodes[0].Handle.Node, w.newest().Topics["t"].Partitions[0].Group
+	replica := n.View.Replica(group)
+	w.failTables(objectstore.ErrUnavailable, objectstore.OpList)
+	w.put(0, "b")
+	n.View.SetReplica(group, n.Runtime.System.Root.Spawn(n.Runtime.Props(actors.KindReplica, func() actor.Actor { return deposedLeader{} })))
+	w.c.Objects.Before = nil
+	w.c.RunFor(5 * time.Second)
+	n.View.SetReplica(group, replica)
+	w.expectRows("0a 1b")
+	w.expectGaps(0, 0)
+}
+
+// TestTableSweep: only an orphan of a committed version goes, after the delay, and not across a takeover.
+func TestTableSweep(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.put(0, "a")
+	w.expectRows("0a")
+	dir, version := w.table().Dir(), w.table().Version
+	orphan := dir + iceberg.DataFileName(version, w.c.Rand)
+	others := []string{dir + iceberg.DataFileName(version+1, w.c.Rand), dir + "000-notes.txt", dir + "metadata/1.metadata.json"}
+	for _, key := range append(others, orphan) {
+		if err := w.c.Objects.At(ObjectStoreURL).Put(t.Context(), key, 1, strings.NewReader("x")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	w.c.Nodes[0].Settings.Kafka["object.store.delete.delay.ms"] = "60000"
+	w.restartAll()
+	w.c.RunFor(40 * time.Second)
+	w.alterFence(message.FenceTakeOver)
+	if w.c.RunFor(60 * time.Second); !slices.Contains(w.files(), orphan) {
+		t.Fatal("the orphan was deleted early")
+	}
+	w.await("the sweep", func() bool { return !slices.Contains(w.files(), orphan) })
+	w.c.RunFor(time.Second)
+	if gone := slices.DeleteFunc(others, func(key string) bool { return slices.Contains(w.files(), key) }); len(gone) > 0 {
+		t.Errorf("%q were deleted", gone)
 	}
 }
 

@@ -16,6 +16,7 @@ var mutants = slices.Concat(
 	expiryMutants,
 	httpMutants,
 	idleMutants,
+	lakeMutants,
 	backupMutants,
 	storeMutants,
 	operatorMutants,

@@ -40,6 +40,7 @@
 //	lookup.go       schemas
 //	coordinator.go  which tables need a round, and when; conditions
 //	round.go        the steps of a round
+//	append.go       the workers' files and new columns
 //	commits.go      the metadata command
 //	directory.go    a table's files; adoption
 //	sweep.go        deletions

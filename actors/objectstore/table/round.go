@@ -5,25 +5,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"chronik/actors/cluster"
 	"chronik/actors/objectstore"
-	"chronik/actors/peerlink"
 	"chronik/protocol/config"
 	"chronik/protocol/iceberg"
 	"chronik/protocol/iceberg/datafile"
 	"chronik/protocol/kafka"
 	"chronik/protocol/must"
-	"chronik/protocol/schema"
-	"chronik/wal"
 )
 
 const (
-	// writeTimeout is how long a worker may take, with its wait for memory. A later one is left out.
-	writeTimeout = 5 * time.Minute
 	// maxMerges is how many merges may follow each other before new records have their turn.
 	maxMerges = 4
 	// maxQuiet is the longest that a quiet table puts off what is due, to do much of it at once.
@@ -136,105 +129,6 @@ func (r *round) open() {
 			r.maintain()
 		}
 	})
-}
-
-// collect has each leader of the topic's partitions write a file.
-func (r *round) collect() {
-	leaders := map[wal.ReplicaID]bool{r.node.Self(): true}
-	for _, p := range r.topic.Partitions {
-		leaders[peerlink.LeaderOf(r.node, p.Group)] = true
-	}
-	delete(leaders, 0)
-	r.duty.wanted = false
-	request := peerlink.TableWrite{Topic: r.state.Topic, Generation: r.state.Generation, Version: r.state.Version,
-		Schema: r.table.Schema()}
-	results, open := make([]peerlink.TableWritten, len(leaders)), len(leaders)
-	for i, to := range slices.Sorted(maps.Keys(leaders)) {
-		peerlink.WriteTable.Ask(r.box, r.node, to, writeTimeout, request, func(w peerlink.TableWritten, err error) {
-			if err == nil {
-				results[i] = w
-			}
-			if err == nil && w.Problem != "" {
-				err = errors.New(w.Problem)
-			}
-			if n := r.image().NodeByReplica(to); err != nil && n != nil {
-				r.problem = fmt.Errorf("node %d: %w", n.ID, err)
-			}
-			if open--; open == 0 {
-				r.then(func() { r.append(results) })(nil)
-			}
-		})
-	}
-}
-
-// append commits the workers' files.
-func (r *round) append(results []peerlink.TableWritten) {
-	var change iceberg.Change
-	var shapes []*schema.Shape
-	progress, moved, backlog := r.state.Progress, map[kafka.PartitionIndex]cluster.TablePosition{}, false
-	for _, w := range results {
-		if overlaps(moved, w.Progress.Positions) { // a deposed leader has answered too
-			continue
-		}
-		maps.Copy(moved, w.Progress.Positions)
-		if w.File != nil {
-			change.Append = append(change.Append, *w.File)
-		}
-		progress.BadRows += w.Progress.BadRows
-		progress.Missed += w.Progress.Missed
-		progress.Diverged += w.Progress.Diverged
-		if w.Progress.Gap != "" {
-			progress.Gap, progress.GapAt = w.Progress.Gap, kafka.Timestamp(r.node.Stamp().UnixMilli())
-		}
-		shapes, backlog = append(shapes, w.Shapes...), backlog || w.Backlog
-	}
-	interval := r.config.CommitInterval()
-	if r.state.Rows == 0 && len(change.Append) == 0 || len(moved) == 0 { // the first rows do not wait
-		interval = min(interval, time.Second)
-	}
-	if r.duty.appendAt = r.now() + interval; len(moved)+len(shapes) == 0 {
-		r.maintain()
-		return
-	}
-	progress.Positions = map[kafka.PartitionIndex]cluster.TablePosition{}
-	maps.Copy(progress.Positions, r.state.Progress.Positions)
-	maps.Copy(progress.Positions, moved)
-	r.duty.appendAt = 0 // if the commit fails
-	r.step(func() error {
-		columns := r.table.Schema()
-		for _, shape := range shapes {
-			if evolved, changed := datafile.Evolve(columns, shape); changed {
-				columns, change.Schema = evolved, &evolved
-			}
-		}
-		if change.Schema == nil && len(moved) == 0 {
-			return errors.New("a node asks for columns that the table has; run the same release on every node")
-		}
-		return nil
-	}, func() {
-		bad := progress.BadRows - r.state.Progress.BadRows
-		r.commit(change, progress, func() {
-			for _, f := range change.Append {
-				r.rows.AddInt64(f.Rows)
-			}
-			r.badRows.AddInt64(bad)
-			if backlog || change.Schema != nil {
-				r.duty.wanted = true
-			} else {
-				r.duty.appendAt = r.now() + interval
-			}
-			r.maintain()
-		})
-	})
-}
-
-func overlaps(a, b map[kafka.PartitionIndex]cluster.TablePosition) bool {
-	for index := range b {
-		if _, both := a[index]; both {
-			return true
-		}
-	}
-	return false
 }
 
 // deadlines returns the times before which snapshots and rows expire. They are zero while nothing may.

@@ -1,0 +1,133 @@
+package table
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"chronik/actors/cluster"
+	"chronik/actors/peerlink"
+	"chronik/protocol/iceberg"
+	"chronik/protocol/iceberg/datafile"
+	"chronik/protocol/kafka"
+	"chronik/protocol/schema"
+	"chronik/wal"
+)
+
+// writeTimeout is how long a worker may take, with its wait for memory. A later one is left out.
+const writeTimeout = 5 * time.Minute
+
+// collect has each leader of the topic's partitions write a file.
+func (r *round) collect() {
+	leaders := map[wal.ReplicaID]bool{r.node.Self(): true}
+	for _, p := range r.topic.Partitions {
+		leaders[peerlink.LeaderOf(r.node, p.Group)] = true
+	}
+	delete(leaders, 0)
+	r.duty.wanted = false
+	request := peerlink.TableWrite{Topic: r.state.Topic, Generation: r.state.Generation, Version: r.state.Version,
+		Schema: r.table.Schema()}
+	results, open := make([]peerlink.TableWritten, len(leaders)), len(leaders)
+	for i, to := range slices.Sorted(maps.Keys(leaders)) {
+		peerlink.WriteTable.Ask(r.box, r.node, to, writeTimeout, request, func(w peerlink.TableWritten, err error) {
+			if err == nil {
+				results[i] = w
+			}
+			if err == nil && w.Problem != "" {
+				err = errors.New(w.Problem)
+			}
+			if n := r.image().NodeByReplica(to); err != nil && n != nil {
+				r.problem = fmt.Errorf("node %d: %w", n.ID, err)
+			}
+			if open--; open == 0 {
+				r.then(func() { r.append(combine(r.state.Progress, results, r.node.Stamp())) })(nil)
+			}
+		})
+	}
+}
+
+// harvest is the workers' results together.
+type harvest struct {
+	files    []iceberg.DataFile
+	shapes   []*schema.Shape
+	progress cluster.TableProgress // as of the next version
+	moved    bool                  // a position has changed
+	backlog  bool
+}
+
+// combine adds results to a table's progress. It leaves out a result that shares a partition with an earlier one,
+// since a deposed leader may have answered too.
+func combine(from cluster.TableProgress, results []peerlink.TableWritten, now time.Time) harvest {
+	h, moved := harvest{progress: from}, map[kafka.PartitionIndex]cluster.TablePosition{}
+	for _, w := range results {
+		if overlaps(moved, w.Progress.Positions) {
+			continue
+		}
+		maps.Copy(moved, w.Progress.Positions)
+		if w.File != nil {
+			h.files = append(h.files, *w.File)
+		}
+		h.progress.BadRows += w.Progress.BadRows
+		h.progress.Missed += w.Progress.Missed
+		h.progress.Diverged += w.Progress.Diverged
+		if w.Progress.Gap != "" {
+			h.progress.Gap, h.progress.GapAt = w.Progress.Gap, kafka.Timestamp(now.UnixMilli())
+		}
+		h.shapes, h.backlog = append(h.shapes, w.Shapes...), h.backlog || w.Backlog
+	}
+	h.moved, h.progress.Positions = len(moved) > 0, map[kafka.PartitionIndex]cluster.TablePosition{}
+	maps.Copy(h.progress.Positions, from.Positions)
+	maps.Copy(h.progress.Positions, moved)
+	return h
+}
+
+// append commits the workers' files.
+func (r *round) append(h harvest) {
+	change := iceberg.Change{Append: h.files}
+	interval := r.config.CommitInterval()
+	if r.state.Rows == 0 && len(change.Append) == 0 || !h.moved { // the first rows do not wait
+		interval = min(interval, time.Second)
+	}
+	if r.duty.appendAt = r.now() + interval; !h.moved && len(h.shapes) == 0 {
+		r.maintain()
+		return
+	}
+	r.duty.appendAt = 0 // if the commit fails
+	r.step(func() error {
+		columns := r.table.Schema()
+		for _, shape := range h.shapes {
+			if evolved, changed := datafile.Evolve(columns, shape); changed {
+				columns, change.Schema = evolved, &evolved
+			}
+		}
+		if change.Schema == nil && !h.moved {
+			return errors.New("a node asks for columns that the table has; run the same release on every node")
+		}
+		return nil
+	}, func() {
+		bad := h.progress.BadRows - r.state.Progress.BadRows
+		r.commit(change, h.progress, func() {
+			for _, f := range change.Append {
+				r.rows.AddInt64(f.Rows)
+			}
+			r.badRows.AddInt64(bad)
+			if h.backlog || change.Schema != nil {
+				r.duty.wanted = true
+			} else {
+				r.duty.appendAt = r.now() + interval
+			}
+			r.maintain()
+		})
+	})
+}
+
+func overlaps(a, b map[kafka.PartitionIndex]cluster.TablePosition) bool {
+	for index := range b {
+		if _, both := a[index]; both {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,39 @@
+package main
+
+const lakeDir = "actors/objectstore/table/"
+
+var lakeTests = []string{"-count=1 -run Table|^TestStaleCommit|^TestLostDataFile ./actors/actortest"}
+
+// lakeMutants lose, repeat or invent the rows of Iceberg tables.
+var lakeMutants = []mutant{
+	{"LAKE", "a commit for another version is applied", "actors/metadata/tables.go",
+		" || have.Version != commits[i].Version)", ")", lakeTests},
+	{"LAKE", "retention does not wait for a table", "actors/replica/retention.go",
+		"start > max(needed, v.log.start) && !v.diskFull", "start < 0 && !v.diskFull", nil},
+	{"LAKE", "compaction does not wait for a table", "actors/replica/clean.go",
+		"kafka.Offset(s.NextOffset) > needed || ", "needed < 0 || ", nil},
+	{"LAKE", "aborted records become rows", lakeDir + "convert.go",
+		", h.Transactional() && aborting[h.ProducerID]:", ":", nil},
+	{"LAKE", "a batch is read from its start after a full file", lakeDir + "convert.go",
+		"case r.Offset < c.position.Next:", "case r.Offset < 0:", nil},
+	{"LAKE", "the sweep keeps only the current snapshot", lakeDir + "sweep.go",
+		"t.Names(func(name string)", "t.CurrentNames(func(name string)", nil},
+	{"LAKE", "the sweep takes an unreadable manifest for an empty one", lakeDir + "sweep.go",
+		"named[name] = true }); err != nil {", "named[name] = true }); err != nil && limit < 0 {", nil},
+	{"LAKE", "the sweep deletes files of the next version", lakeDir + "sweep.go",
+		" || f.version > g.table.Version || ", " || ", lakeTests},
+	{"LAKE", "a drop deletes the next generation too", lakeDir + "sweep.go",
+		"case f.generation >= g.table.Generation:", "case f.generation > g.table.Generation:", lakeTests},
+	{"LAKE", "two files with the same partition are committed", lakeDir + "append.go",
+		"if overlaps(moved, w.Progress.Positions) {", "if overlaps(nil, w.Progress.Positions) {", []string{"./" + lakeDir}},
+	{"LAKE", "files found unused before a takeover are deleted after it", lakeDir + "sweep.go",
+		"Fence().Era() != g.era {", "Fence().Era() < g.era {", lakeTests},
+	{"LAKE", "a deposed leader moves a position back", lakeDir + "cursor.go",
+		"case barrier.Reason != kerror.None:", "case barrier == nil:", lakeTests},
+	{"LAKE", "equal epochs of two copies count as one history", lakeDir + "cursor.go",
+		"crc != 0 && crc != c.position.CRC {", "c.position.CRC == 0 {", lakeTests},
+	{"LAKE", "an incomplete copy is adopted", lakeDir + "directory.go",
+		`if err == nil && missing != "" {`, `if err == nil && missing == "/" {`, lakeTests},
+	{"LAKE", "an outage of the registry makes rows bad", lakeDir + "lookup.go",
+		"		case err != nil:\n			l.outage =", "		case err != nil && e != nil:\n			l.outage =", lakeTests},
+}
