@@ -1,0 +1,135 @@
+package simtest
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/actortest"
+	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
+	"chronik/actors/node/health"
+	"chronik/protocol/config"
+	"chronik/protocol/schema"
+	"chronik/protocol/schemaapi"
+)
+
+// TestTableOfMirror: a link copies schemas only every few seconds, so records arrive before theirs.
+func TestTableOfMirror(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			a, b := newMirrorSites(t, nodes)
+			b.awaitEarlyRecord("a")
+			b.enableTable()
+			b.wantRows("first a=1")
+			a.writeTyped(a.register("b"), 2)
+			a.writeTyped(999, 3) // the source lacks this schema too
+			b.wantRows("first a=1 b=2 bad")
+
+			a.writeTyped(a.register("c"), 4)
+			b.promote(admincall.LinkPromoteRequest{})
+			b.awaitState("t", cluster.Promoted)
+			b.writeTyped(b.register("d"), 5)
+			b.wantRows("first a=1 b=2 bad c=4 d=5")
+		})
+	}
+}
+
+func TestTableWaitsForPausedLink(t *testing.T) {
+	_, b := newMirrorSites(t, 1)
+	b.awaitEarlyRecord("a")
+	call(b, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", Paused: new(true)})
+	b.enableTable()
+	b.awaitCondition(health.TableStalled)
+	b.wantRows("first")
+	call(b, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", Paused: new(false)})
+	b.wantRows("first a=1")
+}
+
+// newMirrorSites returns a source, and its standby with an object store.
+func newMirrorSites(t *testing.T, nodes int) (a, b *site) {
+	a, b = newSites(t, nodes, func(c *actortest.Cluster) {
+		c.UseObjectStore(nil, actortest.ObjectStoreURL)
+		t.Cleanup(c.EndJobs)
+	})
+	b.link()
+	b.awaitCopy("t")
+	return a, b
+}
+
+// awaitEarlyRecord has the source write 1 to a new field, and returns when the mirror has the record but not its schema.
+func (s *site) awaitEarlyRecord(field string) {
+	s.t.Helper()
+	id := s.other.register(field)
+	s.other.writeTyped(id, 1)
+	s.awaitCopy("t")
+	r := call(s, admincall.SchemaRegistry, schemaapi.Request{Method: http.MethodGet, Path: fmt.Sprint("/schemas/ids/", id)})
+	if r.Status != http.StatusNotFound {
+		s.t.Fatalf("the schema was copied before its record: %d %s", r.Status, r.Body)
+	}
+}
+
+// register returns the id of an Avro record with one field.
+func (s *site) register(field string) int32 {
+	s.t.Helper()
+	text := `{"type":"record","name":"R","fields":[{"name":"` + field + `","type":"long"}]}`
+	r := call(s, admincall.SchemaRegistry, schemaapi.Request{Method: http.MethodPost, Path: "/subjects/" + field + "/versions",
+		Body: fmt.Appendf(nil, `{"schema":%q}`, text)})
+	var registered schemaapi.Schema
+	if r.Status != http.StatusOK || json.Unmarshal(r.Body, &registered) != nil {
+		s.t.Fatalf("registering %s: %d %s", field, r.Status, r.Body)
+	}
+	return registered.ID
+}
+
+func (s *site) writeTyped(id int32, value int64) {
+	s.t.Helper()
+	s.write("t", string(binary.AppendVarint(schema.AppendPrefix(nil, schema.Avro, id, nil), value)))
+}
+
+func (s *site) enableTable() {
+	s.t.Helper()
+	r, err := s.client.Await("", &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "t", Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
+			{Name: config.TableEnable, Value: new("true")}, {Name: config.TableInterval, Value: new("100")}}}}})
+	if err != nil || r.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode != 0 {
+		s.t.Fatalf("enabling the table: %+v, %v", r, err)
+	}
+}
+
+// wantRows waits for a row per offset, and checks that no more follow. A row is its raw value, FIELD=VALUE, or "bad".
+func (s *site) wantRows(want string) {
+	s.t.Helper()
+	table := func() *cluster.Table { return s.image().Tables[s.image().Topics["t"].StoredAs()] }
+	s.await("the rows "+want, func() bool { return table() != nil && table().Rows >= int64(len(strings.Fields(want))) })
+	s.RunFor(2 * time.Second)
+	rows, err := actortest.TableRows(s.Objects.At(actortest.ObjectStoreURL), table())
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	var got []string
+	for i, row := range rows {
+		text := string(row.Value)
+		for _, field := range []string{"a", "b", "c", "d"} {
+			if values := row.Leaves[field]; len(values) > 0 && !values[0].IsNull() {
+				text += fmt.Sprint(field, "=", values[0].Int64())
+			}
+		}
+		if row.Error != "" {
+			text = "bad"
+		}
+		if row.Offset != int64(i) {
+			text += fmt.Sprint("@", row.Offset)
+		}
+		got = append(got, text)
+	}
+	if p := table().Progress; strings.Join(got, " ") != want || p.Gap != "" {
+		s.t.Fatalf("the table has %q, expected %q; %+v", got, want, p)
+	}
+}
