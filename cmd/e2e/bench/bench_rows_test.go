@@ -34,8 +34,8 @@ func benchRows() []experiment {
 	return []experiment{
 		smallBatchRows(), clientsRow(), syncProducerRow(), openLoopRow(), consumeRow(), // these share a warm Kafka
 		neighboursRow(), replicaMoveRow(), uploadRow(), manyReadersRow(), oneReaderRow(), backupRateRow(),
-		cloudRow(), singleActorsRow(), writeAmplificationRow(), diskThroughputRow(), manyPartitionsRow(),
-		startUpRow(), clusterRow(), replicatedClientsRow(),
+		tablesRow(), cloudRow(), singleActorsRow(), writeAmplificationRow(), diskThroughputRow(), manyPartitionsRow(),
+		startUpRow(), clusterRow(), replicatedClientsRow(), tableBacklogRow(),
 		linkCopyRow(), linkLagRow(), linkLimitsRow(), linkIdleRow()}
 }
 
