@@ -102,7 +102,7 @@ func describeTable(c *Call, im *cluster.Image, t *cluster.Table) admincall.Table
 	out := admincall.TablePositions{Next: map[int32]int64{}, Table: admincall.Table{
 		Topic: tableName(im, t), ID: t.Topic.String(), Generation: t.Generation, State: tableState(im, t),
 		Rows: t.Rows, BadRows: p.BadRows, Files: t.Files, SizeBytes: t.Bytes, CommittedMs: int64(t.Committed),
-		Missed: p.Missed, Diverged: p.Diverged, Gap: p.Gap, GapMs: int64(p.GapAt)}}
+		Missed: p.Missed, Diverged: p.Diverged, Gap: p.Gap, GapMs: int64(p.GapAt), Metadata: t.Metadata}}
 	if store := c.Client.Node.Env.Tables; store != nil {
 		out.Table.Location = store.URL() + "/" + t.Dir()
 	}

@@ -1,12 +1,14 @@
 package httpserver
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -230,8 +232,20 @@ func TestCatalogWithBadFiles(t *testing.T) {
 	r.expect("", load, 500, "cannotread")
 	r.node.Env.Tables.SetOwned(false)
 	r.expect("", load, 503, "ServiceUnavailableException")
-	if held := r.server.catalog.Load().loads.Load(); held != 0 {
+
+	c := r.server.catalog.Load()
+	if held := c.loads.Load(); held != 0 {
 		t.Errorf("loads still hold %d bytes", held)
+	}
+	c.loads.Add("", loadMemory)
+	impatient, leave := context.WithCancel(t.Context())
+	leave()
+	req := httptest.NewRequestWithContext(impatient, "GET", "/", nil)
+	req = req.WithContext(context.WithValue(impatient, callerKey{}, r.server.newCaller(req, catalogService())))
+	req.SetPathValue("namespace", "topics")
+	req.SetPathValue("table", "t")
+	if err := c.loadTable(httptest.NewRecorder(), req); err.Code != 503 || !strings.Contains(err.Message, "too many") {
+		t.Errorf("without memory: %+v", err)
 	}
 }
 

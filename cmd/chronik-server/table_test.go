@@ -76,7 +76,8 @@ func TestTableCommands(t *testing.T) {
 	run("topic alter a.b --config iceberg.enable=true --config deletion.protection=true", ok)
 	first := await("filling 3 0")
 	run("table list", "ENDPOINT '"+c.URLs()[0]+"/iceberg'")
-	run("table list a.b", first.Tables[0].Location)
+	run("table list absent a.b", first.Tables[0].Location)
+	run("table list absent a.b", `"absent" does not exist`)
 	run("topic describe a.b", "Iceberg table: filling, 3 rows")
 	resp, err := http.Get(first.Catalog.URL + "/v1/namespaces/topics/tables/a.b")
 	if err != nil || resp.Body.Close() != nil || resp.StatusCode != http.StatusOK {

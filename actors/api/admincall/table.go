@@ -61,8 +61,9 @@ type Table struct {
 	Diverged    int64  `json:"diverged_offsets"`
 	Gap         string `json:"last_gap"`
 	GapMs       int64  `json:"last_gap_ms"`
-	// Location is the table's directory, or "" if the node has no store.
+	// Location is the table's directory, or "" if the node has no store. Metadata is its current file there, if any.
 	Location string `json:"location"`
+	Metadata string `json:"metadata_file"`
 }
 
 // Catalog is what a query engine needs to read tables through the node that answered.

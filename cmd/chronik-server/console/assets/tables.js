@@ -35,7 +35,7 @@ export function tableTab(view, topic) {
         ['State', t => t.state],
         ['Rows', t => count(t.rows), 'number'],
         ['Size', t => bytes(t.size_bytes), 'number'],
-        ['Files', t => t.state === 'topic deleted' && h('code', t.location), 'wrap'],
+        ['Metadata file', t => t.metadata_file && h('code', t.location + t.metadata_file), 'wrap'],
       ], earlier)),
     ];
   });

@@ -1,6 +1,7 @@
 package datacmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -45,16 +46,18 @@ func listTables(r *command.Run) error {
 	if err != nil {
 		return err
 	}
+	var missing error
 	for _, name := range topics {
-		if !slices.ContainsFunc(list.Tables, func(t admin.Table) bool { return t.Topic == name }) {
-			if _, err := fetchTopic(r, name); err != nil {
-				return err
-			}
-			return fmt.Errorf("topic %q has no table; set its config %s=true", name, config.TableEnable)
+		if missing == nil && !slices.ContainsFunc(list.Tables, func(t admin.Table) bool { return t.Topic == name }) {
+			_, err := fetchTopic(r, name)
+			missing = cmp.Or(err, fmt.Errorf("topic %q has no table; set its config %s=true", name, config.TableEnable))
 		}
 	}
+	if missing != nil && len(list.Tables) == 0 {
+		return missing
+	}
 	queries := list.Queries()
-	return r.Show(struct {
+	err = r.Show(struct {
 		*admin.TableList
 		admin.TableQueries
 	}{list, queries}, func(s *term.Sheet) {
@@ -75,6 +78,7 @@ func listTables(r *command.Run) error {
 			s.Line("%s", note)
 		}
 	})
+	return cmp.Or(err, missing)
 }
 
 func showTables(s *term.Sheet, tables []admin.Table, locations bool) {
@@ -89,7 +93,7 @@ func showTables(s *term.Sheet, tables []admin.Table, locations bool) {
 		}
 		// The catalog does not lead to the table of a deleted topic.
 		if t.State == admincall.TableOrphaned || locations && t.State != admincall.TableDropping {
-			s.Line("%s (%s): id %s, files in %s", t.Topic, t.State, t.ID, term.Dash(t.Location))
+			s.Line("%s (%s): id %s, at %s", t.Topic, t.State, t.ID, term.Dash(t.Location+t.Metadata))
 		}
 	}
 }
