@@ -13,9 +13,9 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/access/gate"
-	"chronik/actors/access/ticket"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
+	"chronik/actors/httpserver/ticket"
 	"chronik/actors/node/budget"
 	"chronik/actors/objectstore"
 	"chronik/protocol/acl"

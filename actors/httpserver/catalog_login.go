@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"chronik/actors/access/ticket"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
+	"chronik/actors/httpserver/ticket"
 	"chronik/protocol/acl"
 )
 

@@ -24,10 +24,10 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/access/auth"
-	"chronik/actors/access/ticket"
 	"chronik/actors/api/admincall"
 	"chronik/actors/broker"
 	"chronik/actors/cluster"
+	"chronik/actors/httpserver/ticket"
 	"chronik/actors/message"
 	"chronik/actors/netio"
 	"chronik/actors/objectstore/backend"

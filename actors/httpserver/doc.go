@@ -8,6 +8,7 @@
 //	caller.go       lets a handler authorize and audit an operation on a named resource
 //	registry.go     carries requests to the schema registry, here and on its own port
 //	catalog.go      the read-only Iceberg REST catalog; catalog_login.go has its tokens
+//	ticket/         sealed credentials and their sessions, for the catalog and the console
 //	connections.go  limits connections and concurrent requests
 //
 // Invariants:

@@ -74,8 +74,7 @@ func namesBelow(command string, flags []cli.Flag, subcommands []*cli.Command) []
 }
 
 // jsonDirs declare the JSON that the commands and the HTTP port print.
-var jsonDirs = []string{".", "../../actors/access/ticket",
-	"../../actors/faults", "../../actors/httpserver", "../../actors/link/logdiff", "../../wal/verify"}
+var jsonDirs = []string{".", "../../actors/faults", "../../actors/httpserver", "../../actors/link/logdiff", "../../wal/verify"}
 
 // declaredNames returns the names that a healthy node does not all show. The table of metrics is generated.
 func declaredNames(t *testing.T) []string {

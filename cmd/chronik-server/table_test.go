@@ -38,7 +38,7 @@ func TestTableCommands(t *testing.T) {
 	// await waits for the state, rows and lag of each table.
 	await := func(want ...string) (list admin.TableList) {
 		t.Helper()
-		for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+		for deadline := time.Now().Add(time.Minute); ; {
 			if err := json.Unmarshal([]byte(run("table list -o json", ok)), &list); err != nil {
 				t.Fatal(err)
 			}

@@ -34,7 +34,7 @@ var httpMutants = []mutant{
 		`(!known || s.public.origin != "") && !s.loginRequired()`, "false", []string{"-count=1 -run TestProxyWithoutLogin ./cmd/chronik-server/console"}},
 	{"HTTP", "the console shows all of an outside registry", "cmd/chronik-server/console/registry.go",
 		"g.hidden == nil", "true", []string{"-count=1 -run TestSchemasHaveTheReadersRights ./cmd/chronik-server/console"}},
-	{"HTTP", "a console session outlives its password", "actors/access/ticket/ticket.go",
+	{"HTTP", "a console session outlives its password", "actors/httpserver/ticket/ticket.go",
 		"h.Write(c.StoredKey)", "_ = c", consoleSessionTests},
 	{"HTTP", "a console session outlives its logout", "cmd/chronik-server/console/session.go",
 		"End: true", "End: false", consoleSessionTests},

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"chronik/actors"
-	"chronik/actors/access/ticket"
+	"chronik/actors/httpserver/ticket"
 	"chronik/actors/node/health"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/protocol/config"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"chronik/actors/access/ticket"
 	"chronik/actors/cluster"
+	"chronik/actors/httpserver/ticket"
 	"chronik/protocol/config"
 )
 

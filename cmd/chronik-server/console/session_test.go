@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/access/ticket"
+	"chronik/actors/httpserver/ticket"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/protocol/config"
 	"chronik/protocol/sasl"
