@@ -168,6 +168,17 @@ var catalog = []section{
 		{"chronik_tier_sweeps_total", Counter, "", "Completed sweeps of the object store."},
 		{"chronik_tier_sweep_errors_total", Counter, "", "Sweeps that failed and will be retried."},
 	}},
+	{"Iceberg tables", []family{
+		{"chronik_table_rows_total", Counter, "", "Rows that this node has committed as a table's coordinator."},
+		{"chronik_table_bad_rows_total", Counter, "", "Those of them with a kafka_error."},
+		{"chronik_table_lag_seconds", Gauge, "",
+			"Time since the slowest table last had all records of the partitions that this node leads."},
+		{"chronik_table_written_bytes_total", Counter, "", "Bytes of data files and table metadata that were stored."},
+		{"chronik_table_commits_total", Counter, "", "New versions of tables."},
+		{"chronik_table_merges_total", Counter, "", "Those of them that merged small files."},
+		{"chronik_table_deleted_files_total", Counter, "", "Files of tables that were deleted."},
+		{"chronik_table_errors_total", Counter, "", "Rounds, deletions and commits to an outside catalog that will be retried."},
+	}},
 	{"Restoring", []family{
 		{"chronik_restore_replicas_pending", Gauge, "", "Replicas that this node has yet to download."},
 		{"chronik_restore_replicas_failed", Gauge, "", "Those of them whose last attempt has failed."},
