@@ -64,6 +64,11 @@ tasks:
     cmds:
       - . .ci/env && CHRONIK_SUITE=integration,extended go test -count=1 -timeout 1h -v ./cmd/e2e/links
 
+  tables:
+    desc: reads Iceberg tables with pyiceberg, DuckDB and Spark, and fills one while nodes are killed (after .ci/install extended)
+    cmds:
+      - . .ci/env && CHRONIK_SUITE=integration,extended go test -count=1 -timeout 1h -v ./cmd/e2e/tables
+
   goldens:
     desc: compares responses with those of Apache Kafka 4.4.0, for every API and version; some fields are masked
     cmds: [CHRONIK_SUITE=all go test -count=1 -run TestGoldens -v ./cmd/e2e/wire]

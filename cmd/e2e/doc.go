@@ -6,6 +6,7 @@
 //	durability   kills, power cuts, corrupt and full disks
 //	replication  membership, leadership, reassignment
 //	objectstore  tiered storage, backup, restore
+//	tables       Iceberg tables, read by query engines
 //	links        cluster links from Apache Kafka
 //	security     TLS, SASL, ACLs
 //	operator     command line, console, logs, metrics
