@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"chronik/actors/actortest/suite"
 	"chronik/actors/inprocess"
 	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 func TestTableCommands(t *testing.T) {
@@ -88,6 +90,9 @@ func TestTableCommands(t *testing.T) {
 	run("topic alter a.b --config iceberg.enable=false --delete-config deletion.protection", ok)
 	produce(2)
 	produce(4, kgo.TransactionalID("open"))
+	if !term.IsTerminal(os.Stdin) {
+		run("table drop a.b", `add --yes to drop the table of topic "a.b" with its 3 rows`)
+	}
 	await("frozen 3 2")
 	run("topic trim a.b --before-offset 4 --yes", ok)
 	await("frozen 3 1")
