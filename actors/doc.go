@@ -83,7 +83,8 @@
 //     links); likewise wal/segment/catalog.go (what each group has in segments)
 //   - wal/segment/streams.go: the lock of the hints that segment readers share, on which no result depends
 //   - wal/segment/mappings.go: the lock of the mapped files that they share
-//   - actors/httpserver: a goroutine per HTTP connection; the locks of their list and of the last replica survey
+//   - actors/httpserver: a goroutine per HTTP connection; the locks of their list, of the last replica survey, of the
+//     catalog and of the sessions
 //   - actors/objectstore: a goroutine per job under way
 //   - wal/vfs: syncs and writes that run in parallel
 //   - cmd, actors/actortest, actors/inprocess, and tests

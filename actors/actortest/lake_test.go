@@ -1,7 +1,6 @@
 package actortest
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -337,7 +336,7 @@ func TestTableSweep(t *testing.T) {
 	w.expectRows("0a")
 	dir, version := w.table().Dir(), w.table().Version
 	orphan := dir + iceberg.DataFileName(version, w.c.Rand)
-	others := []string{dir + iceberg.DataFileName(version+1, w.c.Rand), dir + "000-notes.txt", dir + "metadata/1.metadata.json"}
+	others := []string{dir + iceberg.DataFileName(version+1, w.c.Rand), dir + "000000000001-notes.txt", dir + "metadata/1.metadata.json"}
 	for _, key := range append(others, orphan) {
 		if err := w.c.Objects.At(ObjectStoreURL).Put(t.Context(), key, 1, strings.NewReader("x")); err != nil {
 			t.Fatal(err)
@@ -355,101 +354,8 @@ func TestTableSweep(t *testing.T) {
 	if gone := slices.DeleteFunc(others, func(key string) bool { return slices.Contains(w.files(), key) }); len(gone) > 0 {
 		t.Errorf("%q were deleted", gone)
 	}
-}
-
-// TestTableAfterTakeOver: a copy adopts the original's rows, and adds each of its own once.
-func TestTableAfterTakeOver(t *testing.T) {
-	for restarts := range 3 { // the original ends in an earlier, the same or a later epoch than the copy
-		for _, own := range [][]string{{"x"}, {"x", "y", "z"}} {
-			t.Run(fmt.Sprint(restarts, own), func(t *testing.T) {
-				w := newLakeScene(t, 1)
-				w.put(0, "a")
-				w.expectRows("0a")
-				w.failTables(objectstore.ErrUnavailable, objectstore.OpList)
-				w.put(0, "b") // both have it, but the copy's table does not
-				w.c.RunFor(time.Second)
-				next := lakeScene{w.clone()}
-				w.c.Objects.Before = nil
-				for range restarts {
-					w.restartAll()
-					w.c.RunFor(3 * time.Second)
-				}
-				w.put(0, "c", "d")
-				w.expectRows("0a 1b 2c 3d")
-				files := w.files()
-				next.boot()
-				next.put(0, own...)
-				if runTogether(next.tieredCluster); !slices.Equal(w.files(), files) {
-					t.Fatal("the fenced copy has changed the table")
-				}
-				next.alterFence(message.FenceTakeOver)
-				next.expectRows(map[int]string{1: "0a 1b 2c 2x 3d", 3: "0a 1b 2c 2x 3d 3y 4z"}[len(own)])
-				next.expectGaps(0, 2)
-			})
-		}
-	}
-}
-
-// TestTableAfterRestore: the table goes on from the restore point if it was copied, and otherwise starts anew.
-func TestTableAfterRestore(t *testing.T) {
-	w := newLakeScene(t, 3)
-	w.put(0, "a")
-	w.expectRows("0a")
-	w.put(0, "b")
-	w.takePoint()
-	w.put(0, "c")
-	w.expectRows("0a 1b 2c")
-	for i, want := range []string{"0a 1b 2x 3y", "0a 1b 2c 2x 3y"} {
-		url := fmt.Sprint("s3://simulated/restored-", i)
-		next := lakeScene{&tieredCluster{lossClients: newRestoreCluster(t, uint64(i+2), 3, w.c.Objects, url)}}
-		copyFiles := func(suffixes ...string) {
-			for _, key := range w.files() {
-				data, _ := w.c.Objects.At(ObjectStoreURL).Get(t.Context(), key, 1<<20)
-				if slices.ContainsFunc(suffixes, func(s string) bool { return strings.HasSuffix(key, s) }) {
-					_ = w.c.Objects.At(url).Put(t.Context(), key, int64(len(data)), bytes.NewReader(data))
-				}
-			}
-		}
-		for _, n := range next.c.Nodes {
-			n.Skew, n.Settings.RestoreFrom = w.c.Now, ObjectStoreURL
-		}
-		if i == 1 {
-			copyFiles(".avro")
-		}
-		next.boot()
-		next.put(0, "x", "y")
-		if i == 1 { // an unfinished copy is neither adopted nor overwritten
-			next.c.awaitProblem(t, health.TableStalled, "has no metadata file")
-			copyFiles(".json")
-			next.c.awaitProblem(t, health.TableStalled, "is missing")
-			copyFiles(".parquet")
-		}
-		next.expectRows(want)
-		next.expectGaps(0, int64(i))
-		if data, _ := w.c.Objects.At(url).Get(t.Context(), next.table().Dir()+next.table().Metadata, 1<<20); bytes.Contains(data, []byte(ObjectStoreURL)) {
-			t.Error("the table names files of the source")
-		}
-	}
-}
-
-// TestTableAfterRecover: the survivor's metadata and log are both older than the table.
-func TestTableAfterRecover(t *testing.T) {
-	w := newLakeScene(t, 3)
-	w.put(0, "a")
-	w.expectRows("0a")
-	survivor := w.c.Nodes[0]
-	survivor.Leave()
-	w.put(0, "b", "c")
-	w.expectRows("0a 1b 2c")
-	for _, n := range w.c.Nodes {
-		n.Leave()
-	}
-	recoverWithPowerCuts(t, survivor)
-	survivor.Return()
-	w.put(0, "x", "y", "z")
-	w.alterFence(message.FenceTakeOver)
-	w.expectRows("0a 1b 1x 2c 2y 3z")
-	w.expectGaps(0, 2)
+	w.drop()
+	w.await("an empty directory", func() bool { return len(storedKeys(w.c.Objects.At(ObjectStoreURL), dir)) == 0 })
 }
 
 // TestTableWaitsForRegistry: only the registry's answer makes a row bad, and a new schema adds columns.

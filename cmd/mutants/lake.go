@@ -21,7 +21,7 @@ var lakeMutants = []mutant{
 	{"LAKE", "the sweep takes an unreadable manifest for an empty one", lakeDir + "sweep.go",
 		"named[name] = true }); err != nil {", "named[name] = true }); err != nil && limit < 0 {", nil},
 	{"LAKE", "the sweep deletes files of the next version", lakeDir + "sweep.go",
-		" || f.version > g.table.Version || ", " || ", lakeTests},
+		" || f.version > g.table.Version:", ":", lakeTests},
 	{"LAKE", "a drop deletes the next generation too", lakeDir + "sweep.go",
 		"case f.generation >= g.table.Generation:", "case f.generation > g.table.Generation:", lakeTests},
 	{"LAKE", "two files with the same partition are committed", lakeDir + "append.go",

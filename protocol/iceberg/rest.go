@@ -89,11 +89,6 @@ func (t *Table) Publish(c Catalog, warehouse, namespace, name string, last int64
 	return t.Snapshot(), nil
 }
 
-// OfCatalog reports whether a name in a table's directory is that of a file which an outside catalog needs.
-func OfCatalog(name string) bool {
-	return (strings.HasPrefix(name, "catalog-") || strings.HasPrefix(name, "metadata/")) && strings.HasSuffix(name, metadataExt)
-}
-
 // call returns the status also with an error.
 func (p *publisher) call(method, path string, request object, response any) (status int, err error) {
 	var body []byte

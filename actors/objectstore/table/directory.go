@@ -61,8 +61,8 @@ type file struct {
 	metadata            bool
 }
 
-// walk visits a table's files whose keys sort behind after. Those of an outside catalog have version 0. It ignores
-// other keys.
+// walk visits the files of a table's generations whose keys sort behind after. Those of an outside catalog, or of
+// anyone else, have version 0.
 func (d *directory) walk(t *cluster.Table, after string, visit func(key string, f file) error) error {
 	for {
 		page, err := d.objects.List(d.ctx, t.Root(), after)
@@ -72,11 +72,11 @@ func (d *directory) walk(t *cluster.Table, after string, visit func(key string, 
 		for _, o := range page.Objects {
 			dir, name, _ := strings.Cut(strings.TrimPrefix(o.Key, t.Root()), "/")
 			generation, err := strconv.ParseUint(dir, 10, 31)
-			f, ours := file{generation: int64(generation), name: name}, false
-			f.version, f.metadata, ours = iceberg.ParseName(name)
-			if err != nil || !ours && !iceberg.OfCatalog(name) {
+			if err != nil || name == "" {
 				continue
 			}
+			f := file{generation: int64(generation), name: name}
+			f.version, f.metadata, _ = iceberg.ParseName(name)
 			if err := visit(o.Key, f); err != nil {
 				return err
 			}

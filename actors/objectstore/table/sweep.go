@@ -46,9 +46,9 @@ func (d *directory) findUnused(g *garbage, t *iceberg.Table, limit int) error {
 	var others []string
 	err := d.walk(g.table, g.table.Dir()+iceberg.After(0), func(key string, f file) error {
 		switch {
-		case f.generation != g.table.Generation || f.version > g.table.Version || f.version == 0:
+		case f.generation != g.table.Generation || f.version > g.table.Version:
 			return errEnough
-		case named[f.name]:
+		case named[f.name], f.version == 0:
 		case f.metadata && len(g.keys) < limit:
 			g.keys = append(g.keys, key)
 		case f.metadata: // the others wait until no metadata file can name them
