@@ -6,6 +6,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"chronik/cmd/chronik-server/internal/accesscmd"
+	"chronik/cmd/chronik-server/internal/applycmd"
 	"chronik/cmd/chronik-server/internal/clustercmd"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/datacmd"
@@ -34,6 +35,8 @@ func commands() *command.Command {
 		accesscmd.User(),
 		accesscmd.ACL(),
 		accesscmd.Quota(),
+		applycmd.Apply(),
+		applycmd.Export(),
 		clustercmd.Fault(),
 		command.Profile(),
 		{Name: "version", Summary: "print the version", Local: printVersion},

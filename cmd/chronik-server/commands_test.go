@@ -164,7 +164,7 @@ func TestConfirmationWithoutTerminal(t *testing.T) {
 	needYes := []string{"topic trim", "topic delete", "group reset", "group delete", "transaction abort", "backup delete",
 		"cluster take-over-store", "cluster detach-store", "schema delete", "link promote", "link switchover",
 		"link copy-offsets", "link end-drill", "link demote", "link rescue", "cluster delete-strays", "cluster confirm",
-		"table drop"}
+		"table drop", "apply"}
 	addr := startNode(t)
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
 		if c.Confirm == 0 && !slices.Contains(needYes, path) {
@@ -186,6 +186,7 @@ func TestConfirmationWithoutTerminal(t *testing.T) {
 func TestExamplesPrintOneDocument(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	enterSchemaFiles(t)
+	writeFiles(t, map[string]string{"cluster.yaml": "topics: [{name: other}]"})
 	setup := map[string]string{"schema": "schema register orders-value order.avsc",
 		"group": "group reset billing --to-end --topic orders --yes", "backup": "backup create",
 		"user": "user create alice", "acl": "acl add --principal User:alice --operation read --topic orders"}

@@ -3,6 +3,7 @@
 // This package lists the commands (app.go), checks where a node's options stand (args.go), and embeds the manual. The
 // work is done below internal, where each package imports only later ones:
 //
+//	applycmd    apply and export
 //	clustercmd  cluster and fault
 //	accesscmd   user, acl, quota and cluster secure
 //	datacmd     topic, group, transaction and backup

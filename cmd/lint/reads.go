@@ -23,7 +23,7 @@ var rawReads = map[string]string{
 	"actors/netio/files.go:ReadFile":                                    callers,
 	"cmd/credentials/java.go:resolveAsJava":                             callers,
 	"cmd/chronik-server/internal/node/settings.go:readSmallFile":        callers,
-	"cmd/chronik-server/internal/schemacmd/file.go:readInput":           "parseFile decodes it",
+	"cmd/chronik-server/internal/schemacmd/file.go:readInput":           "ParseFile decodes it",
 }
 
 const (

@@ -23,6 +23,7 @@
 //	user.go         users, passwords and logouts
 //	acl.go          ACLs, denials and observations
 //	quota.go        client quotas
+//	apply.go        what apply and export need: topics by name, cluster-wide configs, comparing passwords
 //	node.go         nodes, their versions, and the steps that secure them
 //	backup.go       restore points; store.go has the ownership of the object store
 //	table.go        Iceberg tables; table_queries.go has what to paste into query engines

@@ -196,11 +196,9 @@ func (c *Client) AddPartitions(ctx context.Context, name string, add int32) (int
 	if add < 1 || total != int(int32(total)) {
 		return 0, fail(ErrInvalid, "cannot add %d partitions to a topic that has %d", add, len(t.Partitions))
 	}
-	r, err := c.adm.UpdatePartitions(ctx, total, name)
-	if err = cmp.Or(err, explain(r[name].Err, r[name].ErrMessage)); err != nil {
-		return 0, fmt.Errorf("cannot add partitions to topic %q: %w", name, err)
+	if err := c.GrowTopic(ctx, name, total); err != nil {
+		return 0, err
 	}
-	c.awaitPartitions(ctx, name, func(n int) bool { return n >= total })
 	return total, nil
 }
 

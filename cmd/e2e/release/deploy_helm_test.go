@@ -148,7 +148,8 @@ func TestHelmChartForProduction(t *testing.T) {
 	r := installChart(t, `tls: {existingSecret: tls}, sasl: {usersSecret: users}, serviceAccount: {create: true},
 racks: {enabled: true}, external: {enabled: true, type: NodePort}, networkPolicy: {enabled: true},
 objectStore: {url: "s3://bucket/p", endpoint: "http://s3.test:9000", addressingStyle: virtual, existingSecret: s3},
-monitoring: {serviceMonitor: true, alerts: true}, config: {delegation.token.secret.key: "a $(secret)"}`)
+monitoring: {serviceMonitor: true, alerts: true}, config: {delegation.token.secret.key: "a $(secret)"},
+apply: {prune: true, file: "topics: [{name: orders}]\nacls: [{principal: 'User:app', operations: read, topic: orders}]\n...\n"}`)
 	login := func(user string) string {
 		return fmt.Sprintf(` -X security.protocol=SASL_SSL -X ssl.ca.location=secrets/tls/ca.crt -X sasl.mechanism=SCRAM-SHA-512`+
 			` -X sasl.username=%s -X sasl.password="$(<secrets/users/%[1]s)"`, user)
@@ -157,6 +158,8 @@ monitoring: {serviceMonitor: true, alerts: true}, config: {delegation.token.secr
 	r.roundTrip("kcat -b 127.0.0.1:31091" + login("admin"))
 	r.add("eventually prints 3 ' at 127.0.0.1:3109[012]' kcat -b 127.0.0.1:31090 -L %s", login("app"))
 	r.add("prints 1 'authorization failed' kcat -b 127.0.0.1:31090 -L -t greetings %s", login("app"))
+	r.add("%s", r.hook(r.objects, "apply"))
+	r.add("eventually prints 1 'replicas: .,.,.' kcat -b 127.0.0.1:31090 -L -t orders %s", login("app"))
 	r.add("prints 3 zone-[012] %s", r.cli("cluster status -o json"))
 	r.add("eventually %s", r.cli("backup create"))
 	r.add("echo later >secrets/users/late; echo changed >secrets/users/app")

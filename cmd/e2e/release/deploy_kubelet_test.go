@@ -55,6 +55,7 @@ type kubePod struct {
 		Secret struct {
 			Name string `yaml:"secretName"`
 		}
+		ConfigMap struct{ Name string } `yaml:"configMap"`
 	}
 }
 
@@ -182,6 +183,16 @@ func (k *kubelet) volume(podName string, pod kubePod, name string) string {
 	dir := filepath.Join(k.dir, podName, name)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		k.t.Fatal(err)
+	}
+	for _, v := range pod.Volumes {
+		if v.Name != name {
+			continue
+		}
+		for key, text := range k.objects["ConfigMap/"+v.ConfigMap.Name].Data {
+			if err := os.WriteFile(filepath.Join(dir, key), []byte(text), 0o600); err != nil {
+				k.t.Fatal(err)
+			}
+		}
 	}
 	return dir
 }

@@ -34,6 +34,12 @@ sasl:
   adminUser: admin # a super user, which the chart's hooks log in as
   acls: true
 
+# Topics, users, ACLs, quotas and schemas, which a hook applies after each installation and upgrade.
+apply:
+  file: "" # the text of the file: --set-file apply.file=cluster.yaml
+  existingConfigMap: "" # or a ConfigMap with the key cluster.yaml, and the schema files that it names
+  prune: false
+
 objectStore:
   url: "" # s3://BUCKET/PREFIX
   region: ""

@@ -43,7 +43,7 @@ func (r run) readFile(name string) (d schema.Definition, err error) {
 	if err != nil {
 		return d, err
 	}
-	if d, err = parseFile(name, data, format); err != nil {
+	if d, err = ParseFile(name, data, format); err != nil {
 		return d, fmt.Errorf("%s: %w", name, err)
 	}
 	for _, text := range r.Values("reference") {
@@ -95,8 +95,8 @@ func (r run) reference(text string) (ref schema.Reference, err error) {
 	return ref, nil
 }
 
-// parseFile finds the text and, unless it is given, the format.
-func parseFile(name string, data []byte, format schema.Type) (d schema.Definition, err error) {
+// ParseFile finds the text and, unless it is given, the format.
+func ParseFile(name string, data []byte, format schema.Type) (d schema.Definition, err error) {
 	extension := strings.ToLower(filepath.Ext(name))
 	switch {
 	case len(data) > schemaapi.MaxRequest:

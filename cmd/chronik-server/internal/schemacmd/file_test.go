@@ -19,7 +19,7 @@ func TestParseFile(t *testing.T) {
 		"{\n\"doc\":\"\xe9\"}":                         "line 2 is not UTF-8",
 		" \n":                                          "empty",
 	} {
-		d, err := parseFile("schema.txt", []byte(data), "")
+		d, err := ParseFile("schema.txt", []byte(data), "")
 		if got := fmt.Sprintln(d.Type, d.Text, err); !strings.Contains(got, want) {
 			t.Errorf("%q: got %s", data, got)
 		}

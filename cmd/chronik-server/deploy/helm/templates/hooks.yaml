@@ -1,9 +1,12 @@
 {{- $name := include "chronik.name" . }}
 {{- $hooks := dict }}
+{{- $apply := .Values.apply | default dict }}
+{{- if and $apply.file $apply.existingConfigMap }}{{ fail "set either apply.file or apply.existingConfigMap" }}{{ end }}
 {{- /* replicas=0 stops the cluster, and removes no node. */}}
 {{- if gt (int .Values.replicas) 0 }}
 {{- $_ := set $hooks "scale-down" "pre-upgrade,pre-rollback" }}
 {{- if (.Values.sasl).usersSecret }}{{ $_ := set $hooks "users" "post-upgrade" }}{{ end }}
+{{- if or $apply.file $apply.existingConfigMap }}{{ $_ := set $hooks "apply" "post-install,post-upgrade" }}{{ end }}
 # The number of nodes, for the next scale-down hook. As a hook, it outlasts replicas=0 and changes only after a drain.
 apiVersion: v1
 kind: ConfigMap
@@ -17,6 +20,17 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation
 data:
   replicas: {{ int .Values.replicas | quote }}
+{{- end }}
+{{- with $apply.file }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-apply
+  labels:
+    {{- include "chronik.labels" $ | nindent 4 }}
+data:
+  cluster.yaml: {{ toJson . }}
 {{- end }}
 {{- /* Of the user's volumes, hooks get those that may hold credentials. Others may not be mountable twice. */}}
 {{- $volumes := dict }}
@@ -54,12 +68,19 @@ spec:
               valueFrom: {configMapKeyRef: {name: {{ $name }}-size, key: replicas, optional: true}}
             - name: PRESENT_REPLICAS
               value: {{ lookup "apps/v1" "StatefulSet" $.Release.Namespace $name | dig "spec" "replicas" 0 | quote }}
+            {{- if eq $hook "apply" }}
+            - {name: FILE, value: /etc/chronik/apply/cluster.yaml}
+            - {name: PRUNE, value: {{ eq true $apply.prune | quote }}}
+            {{- end }}
             {{- include "chronik.env" $ | indent 12 }}
           resources:
             requests: {cpu: 50m, memory: 64Mi}
             limits: {{ toJson ($.Values.resources).limits }}
           volumeMounts:
             {{- include "chronik.mounts" $ | indent 12 }}
+            {{- if eq $hook "apply" }}
+            - {name: chronik-apply, mountPath: /etc/chronik/apply, readOnly: true}
+            {{- end }}
             {{- range $.Values.volumeMounts }}
             {{- if hasKey $volumes .name }}
             - {{ toJson . }}
@@ -67,6 +88,9 @@ spec:
             {{- end }}
       volumes:
         {{- include "chronik.volumes" $ | indent 8 }}
+        {{- if eq $hook "apply" }}
+        - {name: chronik-apply, configMap: {name: {{ $apply.existingConfigMap | default (print $name "-apply") | quote }}}}
+        {{- end }}
         {{- range $volumes }}
         - {{ toJson . }}
         {{- end }}

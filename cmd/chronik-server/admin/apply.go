@@ -1,0 +1,85 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/api/admincall"
+	"chronik/protocol/extension"
+	"chronik/protocol/sasl"
+)
+
+// ClusterConfigs returns the broker configs that were set for all nodes, also those that a node overrides.
+func (c *Client) ClusterConfigs(ctx context.Context) ([]Config, error) {
+	out, err := describeConfigs(ctx, c.kafka, kmsg.ConfigResourceTypeBroker, "")
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the cluster's configs: %w", err)
+	}
+	return out, nil
+}
+
+// PasswordCheck returns a function that reports whether all credentials of a user are those of a password. It
+// compares hashes, and logs in nowhere. Apache Kafka reveals no hashes, and Chronik only to administrators over TLS.
+func (c *Client) PasswordCheck(ctx context.Context) (func(user, password string) bool, error) {
+	export, err := extension.Do(ctx, c.toCluster(), admincall.ExportUsers, extension.None{})
+	if err != nil {
+		return nil, err
+	}
+	return func(user, password string) bool {
+		stored := export.Users[user]
+		return len(stored) > 0 && !slices.ContainsFunc(stored, func(x sasl.Credential) bool { return !x.Matches(password) })
+	}, nil
+}
+
+// ReplacePassword changes the password of a user that Users has returned, and keeps their mechanisms.
+func (c *Client) ReplacePassword(ctx context.Context, u User, password string) error {
+	_, err := c.SetPassword(ctx, u.Name, password, u.hashes, sasl.MinIterations)
+	return err
+}
+
+// FoundTopic is a topic, or why it cannot be described.
+type FoundTopic struct {
+	Topic
+	Err error
+}
+
+// FindTopics returns the named topics, or all that the user may see, with their mirrors but without sizes. It omits a
+// name only if the cluster says that there is no such topic.
+func (c *Client) FindTopics(ctx context.Context, names ...string) (map[string]FoundTopic, error) {
+	// Not with Metadata, which fails as a whole if one topic is forbidden.
+	req := kmsg.NewPtrMetadataRequest()
+	for _, name := range names {
+		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	resp, err := req.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return nil, fmt.Errorf("cannot fetch metadata: %w", err)
+	}
+	out, mirrors := map[string]FoundTopic{}, c.Mirrors(ctx, "")
+	for _, t := range resp.Topics {
+		name := deref(t.Topic)
+		found := Topic{Name: name, Internal: t.IsInternal, PartitionCount: len(t.Partitions), SizeBytes: -1, Mirror: mirrors[name]}
+		for _, p := range t.Partitions {
+			found.ReplicationFactor = max(found.ReplicationFactor, len(p.Replicas))
+		}
+		if t.ErrorCode != kerr.UnknownTopicOrPartition.Code {
+			out[name] = FoundTopic{found, kerr.ErrorForCode(t.ErrorCode)}
+		}
+	}
+	return out, nil
+}
+
+// GrowTopic raises the number of a topic's partitions to total. Unlike AddPartitions, two calls cannot add too many.
+func (c *Client) GrowTopic(ctx context.Context, name string, total int) error {
+	r, err := c.adm.UpdatePartitions(ctx, total, name)
+	if err = cmp.Or(err, explain(r[name].Err, r[name].ErrMessage)); err != nil {
+		return fmt.Errorf("cannot add partitions to topic %q: %w", name, err)
+	}
+	c.awaitPartitions(ctx, name, func(n int) bool { return n >= total })
+	return nil
+}

@@ -1,0 +1,156 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"chronik/actors/actortest/suite"
+	"chronik/actors/inprocess"
+	"chronik/protocol/config"
+)
+
+const clusterFile = `configs: {log.retention.ms: 864000000}
+topics:
+  - name: orders
+    partitions: 2
+    configs: {cleanup.policy: "compact, delete", min.cleanable.dirty.ratio: 0.50, preallocate: FALSE, retention.ms: -1}
+users:
+  - {name: alice, password_file: alice.txt}
+  - {name: "bob\u202e", password_env: BOB}
+acls:
+  - {principal: "User:alice", operations: [read, describe-configs], topic: ord, prefixed: true}
+  - {principal: "User:*", operations: read, group: "a\n- b\e[2J", deny: true, host: 10.0.0.0/8}
+quotas:
+  - {user: alice, default_client_id: true, values: {producer_byte_rate: 1e6, request_percentage: 0.5}}
+schemas:
+  - subject: bills-value
+    versions:
+      - {file: bill.proto, references: [{name: money.proto, subject: money}]}
+  - subject: money
+    versions: [{version: 7, file: money.proto}]
+  - subject: ":.team:orders/value"
+    compatibility: full
+    versions:
+      - {file: order.avsc, metadata: {properties: {owner: sales}}}
+      - {file: order2.avsc}
+...
+`
+
+func (s linkSide) file(text string) { writeFiles(s.T, map[string]string{"cluster.yaml": text}) }
+
+const applyYes, applyDry = "apply -f cluster.yaml --yes", "apply -f cluster.yaml --dry-run"
+
+func TestApplyAndExport(t *testing.T) {
+	enterSchemaFiles(t)
+	t.Setenv("BOB", "s3cr3t")
+	s := linkSide{t, startNode(t)}
+	writeFiles(t, map[string]string{"alice.txt": "s3cr3t\r\n", "cluster.yaml": clusterFile})
+	shown := s.expect(false, applyDry, "+ create topic orders (line 3)", "differs from the file in 13 items")
+	shown += s.expect(true, applyYes+" -o json", `"status": "done"`)
+	s.ok(applyDry+" --prune", "nothing to change")
+	exported := s.expect(true, "export", "owner: sales", "compatibility: FULL")
+	if all := shown + exported; strings.Contains(all, "s3cr3t") || strings.ContainsAny(all, "\x1b\u202e") || strings.Contains(all, "\n- b") {
+		t.Errorf("a password or raw text in:\n%s", all)
+	}
+
+	t.Setenv("BOB", "changed")
+	s.ok(applyYes, "~ update user", "new password", "made 1 of 1 change")
+	s.ok(applyDry+" --reset-passwords", "nothing to change")
+
+	for _, text := range []string{s.expect(true, "export -o json"), exported} {
+		s.file(text)
+		s.ok(applyDry+" --prune", "nothing to change")
+	}
+	other := linkSide{t, startNode(t)}
+	other.ok("schema register money other.proto")
+	other.ok("schema delete money --yes") // the reference now needs another number
+	other.ok(applyYes, `user "alice" (line`, "is not created without password_file")
+	other.ok(applyDry+" --prune", "nothing to change")
+	other.ok("schema get bills-value -o json", `"version": 2`)
+
+	// Only sections that the file has are pruned, and only if it is whole.
+	s.file("users: [{name: alice}]\nquotas: []\nconfigs: {}\n")
+	s.ok(applyYes, "keeping 1 user", "keeping 2 quotas", "keeping 1 cluster-wide config", "nothing to change")
+	s.fails(applyYes+" --prune", "not truncated")
+	s.file("users: [{name: alice}]\nquotas: []\nconfigs: {}\ntopics: []\n...")
+	s.ok(applyYes+" --prune", "- delete user", "- delete quota", "possibly shorter retention", "made 3 of 3")
+	s.ok("acl list", "User:alice")
+	s.ok("topic list", "orders")
+
+	// One item does not stop the others.
+	s.file(`topics:
+  - {name: wide, replication_factor: 3}
+  - {name: orders, partitions: 1, configs: {cleanup.policy: compact}}
+  - {name: last}
+schemas:
+  - {subject: money, versions: [{file: other.proto}, {file: money.proto}]}
+  - {subject: bad, versions: [{type: avro, schema: "{"}, {file: order.avsc}]}`)
+	s.fails(applyYes, "fewer partitions", "retention.ms: -1 -> 604800000 (default)", "WARNING: retention.ms: shorter retention",
+		"or add --prune", "failed to create topic wide (line 2)", "would become the latest", "made 1 of 7 changes", "6 items failed")
+	s.ok("topic describe last")
+
+	// The default that counts is the one that the same file sets.
+	s.file("configs: {log.retention.ms: -1}\ntopics: [{name: orders, partitions: 3, configs: {cleanup.policy: compact}}]")
+	if out := s.expect(true, applyYes, "partitions: 2 -> 3", "made 3 of 3"); strings.Contains(out, "WARNING") {
+		t.Error(out)
+	}
+}
+
+func TestApplyKeepsTheCallersAccess(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(), Configs: map[string]string{
+		"listeners": "SASL_PLAINTEXT://:1", "sasl.enabled.mechanisms": "PLAIN",
+		"authorizer.class.name": config.StandardAuthorizer, "allow.everyone.if.no.acl.found": "true",
+		"listener.name.sasl_plaintext.plain.sasl.jaas.config": `org.apache.kafka.common.security.plain.PlainLoginModule required user_first="pw";`}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Stop()
+	s := linkSide{t, c.Addrs()[0]}
+	t.Setenv("CHRONIK_CLIENT_PASSWORD", "pw")
+	t.Setenv("OTHER", "other")
+	const first, ci, app = " --sasl-mechanism PLAIN --sasl-user first", " --sasl-mechanism PLAIN --sasl-user ci", " --sasl-mechanism PLAIN --sasl-user app"
+	const topics = "topics: [{name: orders}]\n"
+	s.file(topics + "users: [{name: ci, password_env: CHRONIK_CLIENT_PASSWORD}, {name: app, password_env: CHRONIK_CLIENT_PASSWORD}]")
+	s.ok(applyYes + first)
+	s.ok(applyDry+ci, "nothing to change", "were not compared")
+	s.ok(applyYes+ci+" --reset-passwords", "made 1 of 1 change")
+
+	s.file(topics + `users: [{name: ci, password_env: OTHER}]
+acls: [{principal: "User:app", operations: read, topic: ord, prefixed: true}, {principal: "User:app", operations: all, cluster: true}]`)
+	s.fails(applyYes+ci, "logged in as that user", `on TOPIC "orders"`, `on CLUSTER "kafka-cluster"`, "3 items failed")
+
+	s.file(topics + `acls:
+  - {principal: "User:*", operations: all, topic: ord, prefixed: true}
+  - {principal: "User:app", operations: read, topic: other}
+  - {principal: "User:app", operations: describe, topic: hidden, deny: true}
+  - {principal: "User:ci", operations: all, cluster: true}`)
+	s.ok(applyYes+ci, "made 4 of 4")
+
+	// What the caller cannot read is neither empty nor missing.
+	s.file("topics: [{name: hidden}]\nusers: []\nacls: []\nquotas: []\n...")
+	s.fails(applyYes+app+" --prune", "cannot read topic hidden", "cannot read users", "cannot read ACLs", "cannot read quotas", "4 items failed")
+	if out := s.expect(false, "export"+app, "name: orders", "incomplete"); strings.Contains(out, "[]") {
+		t.Error(out)
+	}
+
+	s.file(topics + "users: []\nacls: [{principal: 'User:*', operations: alter, cluster: true, deny: true}, " +
+		"{principal: 'User:ci', operations: read, topic: o, prefixed: true}]\n...")
+	s.fails(applyYes+ci+" --prune", `keeping user "ci"`, `- delete user "app"`, "you would lose ALTER on CLUSTER", "it is your own",
+		`keeping ACL ALLOW "User:*"`, "made 4 of 5")
+	s.ok("export"+ci, "name: orders", "name: ci")
+}
+
+func TestApplyLeavesAMirrorToItsLink(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Chdir(t.TempDir())
+	source, s := linkSide{t, startNode(t)}, linkSide{t, startNode(t)}
+	source.ok("topic create orders --config retention.ms=-1")
+	s.ok("link create up --source " + source.addr)
+	s.ok("link status up --wait 1m")
+	if out := s.expect(true, "export", "name: orders"); strings.Contains(out, "retention.ms") {
+		t.Error(out)
+	}
+	s.file("topics: [{name: orders, partitions: 5, configs: {max.message.bytes: 5}}]")
+	s.ok(applyDry, "is a mirror", "nothing to change")
+}

@@ -1,0 +1,233 @@
+package applycmd
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"sync"
+
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/credentials"
+	"chronik/protocol/quota"
+	"chronik/protocol/sasl"
+	"chronik/protocol/textfile"
+)
+
+// user is a SCRAM user. Without a password, it is only kept from --prune.
+type user struct {
+	position
+	Name         string  `json:"name"`
+	PasswordFile *string `json:"password_file,omitempty"`
+	PasswordEnv  *string `json:"password_env,omitempty"`
+
+	password string
+}
+
+func (c *checker) user(u *user) {
+	c.check(u.line, sasl.CheckUserName(u.Name))
+	c.unique(u.line, fmt.Sprintf("user %q", u.Name))
+	var err error
+	switch {
+	case u.PasswordFile != nil && u.PasswordEnv != nil:
+		c.add(u.line, "password_file excludes password_env")
+	case u.PasswordFile != nil:
+		u.password, err = credentials.ReadPassword(c.path(*u.PasswordFile))
+	case u.PasswordEnv != nil:
+		// Errors omit the variable's name, which may be a password in the wrong place.
+		if u.password, err = textfile.Line("", []byte(os.Getenv(*u.PasswordEnv))); err != nil {
+			err = fmt.Errorf("the variable in password_env of user %q must be set, and have one line", u.Name)
+		}
+	}
+	c.check(u.line, err)
+}
+
+func listUsers(r *command.Run, names ...string) ([]admin.User, error) {
+	return command.Query(r, func(ctx context.Context) ([]admin.User, error) { return r.Client.Users(ctx, names...) })
+}
+
+func (p *plan) users() {
+	if p.file.Users == nil {
+		return
+	}
+	all, err := listUsers(p.r)
+	if p.unreadable(err, "users", "", 0) {
+		return
+	}
+	have := map[string]admin.User{}
+	for _, u := range all {
+		have[u.Name] = u
+	}
+	check := sync.OnceValue(func() func(user, password string) bool {
+		matches, err := command.Query(p.r, p.r.Client.PasswordCheck)
+		if err != nil && !p.r.CLI.Bool("reset-passwords") {
+			p.note("the passwords of existing users were not compared, which needs Chronik, TLS and an administrator; " +
+				"--reset-passwords sets them")
+		}
+		return matches
+	})
+	for _, u := range p.file.Users {
+		now, exists := have[u.Name]
+		delete(have, u.Name)
+		switch {
+		case u.password == "" && !exists:
+			p.note("user %q (line %d) is not created without password_file or password_env", u.Name, u.line)
+		case u.password == "":
+		case !exists:
+			p.add("create", "user", strconv.Quote(u.Name), u.line, func(ctx context.Context) error {
+				_, err := p.r.Client.SetPassword(ctx, u.Name, u.password, sasl.Hashes[:], sasl.MinIterations)
+				return err
+			})
+		default:
+			p.password(u, now, check)
+		}
+	}
+	if own := p.r.Credentials.User; have[own].Name != "" {
+		delete(have, own)
+		p.note("keeping user %q, which the file lacks: you are logged in as that user", own)
+	}
+	if p.prunes(len(have), "user") {
+		for _, name := range sortedKeys(have) {
+			p.add("delete", "user", strconv.Quote(name), 0, func(ctx context.Context) error { return p.r.Client.DeleteUser(ctx, have[name]) })
+		}
+	}
+}
+
+// password plans the change of an existing user's password. check returns nil if passwords cannot be compared.
+func (p *plan) password(u user, now admin.User, check func() func(user, password string) bool) {
+	own, differs := u.Name == p.r.Credentials.User, p.r.CLI.Bool("reset-passwords")
+	if own {
+		differs = u.password != p.r.Credentials.Password
+	} else if matches := check(); matches != nil {
+		differs = !matches(u.Name, u.password)
+	}
+	if !differs {
+		return
+	}
+	c := p.add("update", "user", strconv.Quote(u.Name), u.line, func(ctx context.Context) error {
+		return p.r.Client.ReplacePassword(ctx, now, u.password)
+	})
+	c.Details = []string{"new password"}
+	if own {
+		c.fail("you are logged in as that user, with another password; see --update in chronik-server user --help")
+	}
+}
+
+// limit has the quotas of one entity.
+type limit struct {
+	position
+	User            *string `json:"user,omitempty"`
+	DefaultUser     bool    `json:"default_user,omitempty"`
+	ClientID        *string `json:"client_id,omitempty"`
+	DefaultClientID bool    `json:"default_client_id,omitempty"`
+	IP              *string `json:"ip,omitempty"`
+	DefaultIP       bool    `json:"default_ip,omitempty"`
+	Values          values  `json:"values"`
+
+	entry quota.Entry
+}
+
+// part returns the fields for one of quota.Types.
+func (l *limit) part(typ string) (name **string, isDefault *bool) {
+	switch typ {
+	case quota.User:
+		return &l.User, &l.DefaultUser
+	case quota.ClientID:
+		return &l.ClientID, &l.DefaultClientID
+	}
+	return &l.IP, &l.DefaultIP
+}
+
+func (c *checker) limit(l *limit) {
+	e := &l.entry.Entity
+	for _, typ := range quota.Types {
+		name, isDefault := l.part(typ)
+		if *name != nil && *isDefault {
+			c.add(l.line, "name a %s or its default, not both", typ)
+		} else if *name != nil || *isDefault {
+			*e.Part(typ) = quota.PartOf(*name)
+		}
+	}
+	c.check(l.line, admin.CheckQuotaEntity(e))
+	c.unique(l.line, "quota of "+e.String())
+	if len(l.Values) == 0 {
+		c.add(l.line, "a quota needs values, such as {%s: 1000000}", quota.Produce)
+	}
+	l.entry.Values = map[string]float64{}
+	for _, key := range sortedKeys(l.Values) {
+		n, err := strconv.ParseFloat(l.Values[key].text, 64)
+		if err != nil {
+			c.add(l.Values[key].line, "%.100s must be a number", key)
+			continue
+		}
+		c.check(l.Values[key].line, e.Check(key, n))
+		l.entry.Values[key] = n
+	}
+}
+
+// listQuotas returns the quotas that a file can hold, and why it cannot hold the others.
+func listQuotas(r *command.Run) (all quota.Set, omitted []string, err error) {
+	all, err = command.Query(r, func(ctx context.Context) (quota.Set, error) { return r.Client.Quotas(ctx, quota.Entity{}) })
+	for _, x := range all.Entries() {
+		for _, key := range sortedKeys(x.Values) {
+			e := x.Entity
+			if admin.CheckQuotaEntity(&e) != nil || e != x.Entity || e.Check(key, x.Values[key]) != nil {
+				omitted = append(omitted, fmt.Sprintf("quota %s of %s: Chronik does not accept it", key, x.Entity))
+				delete(all[x.Entity], key)
+			}
+		}
+	}
+	return all, omitted, err
+}
+
+// rate formats a quota, which is 0 if it is not set.
+func rate(n float64) string {
+	if n == 0 {
+		return "(unlimited)"
+	}
+	return strconv.FormatFloat(n, 'f', -1, 64)
+}
+
+func (p *plan) quotas() {
+	if p.file.Quotas == nil {
+		return
+	}
+	have, _, err := listQuotas(p.r)
+	if p.unreadable(err, "quotas", "", 0) {
+		return
+	}
+	add := func(action string, e quota.Entity, line int, ops []admin.QuotaChange) {
+		c := p.add(action, "quota", e.String(), line, func(ctx context.Context) error { return p.r.Client.SetQuotas(ctx, e, ops) })
+		for _, op := range ops {
+			c.Details = append(c.Details, fmt.Sprintf("%s: %s -> %s", op.Key, rate(have[e][op.Key]), rate(op.Value)))
+		}
+	}
+	want := quota.Set{}
+	for _, l := range p.file.Quotas {
+		e := l.entry.Entity
+		want[e] = l.entry.Values
+		var ops []admin.QuotaChange
+		for _, key := range sortedKeys(want[e]) {
+			if want[e][key] != have[e][key] {
+				ops = append(ops, admin.QuotaChange{Key: key, Value: want[e][key]})
+			}
+		}
+		if len(ops) > 0 {
+			add("update", e, l.line, ops)
+		}
+	}
+	surplus := 0
+	for _, x := range have.Entries() {
+		var ops []admin.QuotaChange
+		for _, key := range slices.DeleteFunc(sortedKeys(x.Values), func(key string) bool { return want[x.Entity][key] > 0 }) {
+			ops = append(ops, admin.QuotaChange{Key: key, Remove: true})
+		}
+		surplus += len(ops)
+		if p.prune && len(ops) > 0 {
+			add("delete", x.Entity, 0, ops)
+		}
+	}
+	p.prunes(surplus, "quota")
+}

@@ -1,0 +1,240 @@
+package applycmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"chronik/actors/cluster"
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/term"
+	"chronik/protocol/acl"
+	"chronik/protocol/quota"
+	"chronik/protocol/schema"
+	"chronik/protocol/schemaapi"
+	"chronik/protocol/schemaclient"
+)
+
+// Export returns the command export.
+func Export() command.Command {
+	return command.Command{
+		Name: "export", Run: export,
+		Summary: "print the cluster's topics, configs, users, ACLs, quotas and schemas as a file for apply",
+		Details: `It has no passwords, and only the topics and subjects that you may describe. Standard error says what else is left out.
+If something cannot be read, the rest is printed, and the exit code is 1. Also works against Apache Kafka.`,
+		Options: command.RegistryOptions(),
+	}
+}
+
+// exporter fills a file. A section that cannot be read stays nil, so that --prune does not take it for empty.
+type exporter struct {
+	file
+	r        *command.Run
+	failures int
+}
+
+func (e *exporter) leaveOut(format string, args ...any) { e.r.Note("left out "+format, args...) }
+
+func (e *exporter) unreadable(err error, what string) bool {
+	if err != nil {
+		e.failures++
+		e.leaveOut("%s: %v", what, err)
+	}
+	return err != nil
+}
+
+func export(r *command.Run) error {
+	registry, err := registryOf(r)
+	if err != nil {
+		return err
+	}
+	if err := r.CheckSeeds(); err != nil {
+		return err
+	}
+	e := &exporter{r: r}
+	if configs, err := command.Query(r, r.Client.ClusterConfigs); !e.unreadable(err, "the cluster's configs") {
+		e.Configs = e.configs(configs, "cluster", "the cluster")
+	}
+	e.topics()
+	e.users()
+	e.acls()
+	e.quotas()
+	e.schemas(registry)
+	switch {
+	case r.Ctx.Err() != nil:
+		return r.Ctx.Err()
+	case r.Format == "json":
+		err = r.Show(e.file, nil)
+	default:
+		if err = term.WriteYAML(r.Out, e.file); err == nil {
+			_, err = io.WriteString(r.Out, "...\n")
+		}
+	}
+	if err == nil && e.failures > 0 {
+		return fmt.Errorf("the export is incomplete: %s could not be read", term.Plural(e.failures, "item"))
+	}
+	return err
+}
+
+func (e *exporter) configs(all []admin.Config, source, owner string) values {
+	out := values{}
+	for _, c := range all {
+		if c.Source != source {
+			continue
+		}
+		if why := unmanaged(c, source == "topic"); why != "" {
+			e.leaveOut("%s of %s: %s", c.Name, owner, why)
+		} else {
+			out[c.Name] = value{text: *c.Value}
+		}
+	}
+	return out
+}
+
+func (e *exporter) topics() {
+	nodes, _ := command.Query(e.r, e.r.Client.NodeIDs)
+	all, err := command.Query(e.r, func(ctx context.Context) (map[string]admin.FoundTopic, error) { return e.r.Client.FindTopics(ctx) })
+	if e.unreadable(err, "the topics") {
+		return
+	}
+	for _, name := range sortedKeys(all) {
+		now := all[name]
+		if now.Internal {
+			e.leaveOut("topic %s: it is internal", name)
+			continue
+		}
+		configs, err := command.Query(e.r, func(ctx context.Context) ([]admin.Config, error) { return e.r.Client.TopicConfigs(ctx, name) })
+		if e.unreadable(cmp.Or(now.Err, err), "topic "+name) {
+			continue
+		}
+		t := topic{Name: name, Partitions: int32(now.PartitionCount), Configs: e.configs(configs, "topic", "topic "+name)}
+		if now.ReplicationFactor != min(3, len(nodes)) { // Chronik's default, without which the file fits any number of nodes
+			t.ReplicationFactor = int16(now.ReplicationFactor)
+		}
+		for _, config := range sortedKeys(t.Configs) {
+			if now.Mirror != nil && cluster.FollowsSource(config) {
+				e.leaveOut("%s of topic %s: the mirror has it from its source", config, name)
+				delete(t.Configs, config)
+			}
+		}
+		e.Topics = append(e.Topics, t)
+	}
+}
+
+func (e *exporter) users() {
+	all, err := listUsers(e.r)
+	if e.unreadable(err, "the users") {
+		return
+	}
+	e.Users = []user{}
+	for _, u := range all {
+		e.Users = append(e.Users, user{Name: u.Name})
+	}
+	if len(all) > 0 {
+		e.leaveOut("the passwords: to create a user elsewhere, add password_file or password_env")
+	}
+}
+
+func (e *exporter) acls() {
+	all, err := listACLs(e.r)
+	if errors.Is(err, kerr.SecurityDisabled) || e.unreadable(err, "the ACLs") {
+		return
+	}
+	e.ACLs = []grant{}
+	index := map[acl.ACL]int{}
+	for _, a := range all {
+		if err := checkACL(a); err != nil {
+			e.leaveOut("ACL %s: %v", a, err)
+			continue
+		}
+		key := a
+		key.Operation = 0
+		if _, known := index[key]; !known {
+			g := grant{Principal: a.Principal, Cluster: a.Resource == acl.Cluster, Prefixed: a.Pattern == acl.Prefixed, Deny: a.Permission == acl.Deny}
+			if !g.Cluster {
+				*g.names()[a.Resource] = a.Name
+			}
+			if a.Host != acl.Wildcard {
+				g.Host = &a.Host
+			}
+			index[key], e.ACLs = len(e.ACLs), append(e.ACLs, g)
+		}
+		g := &e.ACLs[index[key]]
+		g.Operations = append(g.Operations, a.Operation)
+	}
+}
+
+func (e *exporter) quotas() {
+	all, omitted, err := listQuotas(e.r)
+	if e.unreadable(err, "the quotas") {
+		return
+	}
+	for _, text := range omitted {
+		e.leaveOut("%s", text)
+	}
+	e.Quotas = []limit{}
+	for _, x := range all.Entries() {
+		l := limit{Values: values{}}
+		for _, typ := range quota.Types {
+			name, isDefault := l.part(typ)
+			if part := x.Entity.Part(typ); part.Set {
+				*name, *isDefault = part.Nullable(), part.Default
+			}
+		}
+		for key, n := range x.Values {
+			l.Values[key] = value{text: rate(n)}
+		}
+		if len(l.Values) > 0 {
+			e.Quotas = append(e.Quotas, l)
+		}
+	}
+}
+
+func (e *exporter) schemas(registry *schemaclient.Client) {
+	names, err := registry.Subjects(e.r.Ctx, "", false)
+	if errors.Is(err, admin.ErrNoRegistry) {
+		e.leaveOut("the schemas: the cluster has no registry; name an outside one with --registry")
+		return
+	}
+	if e.unreadable(err, "the schemas") {
+		return
+	}
+	if global, err := e.level(registry, ""); !e.unreadable(err, "the registry's config") && global != level(schema.Backward) {
+		e.Compatibility = global
+	}
+	for _, name := range names {
+		if s, err := e.subject(registry, name); !e.unreadable(err, fmt.Sprintf("subject %q", name)) {
+			e.Schemas = append(e.Schemas, s)
+		}
+	}
+}
+
+func (e *exporter) level(registry *schemaclient.Client, scope string) (level, error) {
+	c, err := registry.OwnConfig(e.r.Ctx, scope)
+	if c != (schemaapi.Config{Level: c.Level}) {
+		e.leaveOut("the settings of %s other than its compatibility level", cmp.Or(scope, "the registry"))
+	}
+	return level(c.Level), err
+}
+
+func (e *exporter) subject(registry *schemaclient.Client, name string) (s subject, err error) {
+	s.Subject = name
+	if s.Compatibility, err = e.level(registry, name); err != nil {
+		return s, err
+	}
+	numbers, err := registry.Versions(e.r.Ctx, name, false)
+	for _, n := range numbers {
+		v, err := registry.Version(e.r.Ctx, name, n, false)
+		if err != nil {
+			return s, err
+		}
+		s.Versions = append(s.Versions, version{Label: n, Type: cmp.Or(v.Type, schema.Avro), Schema: v.Text,
+			References: v.References, Metadata: v.Metadata, RuleSet: v.RuleSet})
+	}
+	return s, err
+}

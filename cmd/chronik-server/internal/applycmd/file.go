@@ -1,0 +1,130 @@
+package applycmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+
+	"chronik/cmd/chronik-server/internal/term"
+	"chronik/protocol/schema"
+	"chronik/protocol/textfile"
+)
+
+// file is what apply reads and export writes. A nil section is not managed; an empty one wants nothing.
+type file struct {
+	Configs       values    `json:"configs,omitzero"`
+	Topics        []topic   `json:"topics,omitzero"`
+	Users         []user    `json:"users,omitzero"`
+	ACLs          []grant   `json:"acls,omitzero"`
+	Quotas        []limit   `json:"quotas,omitzero"`
+	Compatibility level     `json:"schema_compatibility,omitempty"`
+	Schemas       []subject `json:"schemas,omitzero"`
+
+	whole    bool       // it is proven not to be truncated
+	versions []*version // of all subjects, each after those that it depends on
+}
+
+// value is that of a config or a quota.
+type value struct {
+	position
+	text string
+}
+
+func (v value) MarshalText() ([]byte, error) { return []byte(v.text), nil }
+
+func (v *value) UnmarshalText(text []byte) error {
+	v.text = string(text)
+	return nil
+}
+
+type values map[string]value
+
+func (v values) texts() map[string]string {
+	out := map[string]string{}
+	for name, x := range v {
+		out[name] = x.text
+	}
+	return out
+}
+
+func sortedKeys[M ~map[string]V, V any](m M) []string { return slices.Sorted(maps.Keys(m)) }
+
+// level is a compatibility level.
+type level schema.Level
+
+func (l *level) UnmarshalText(text []byte) error {
+	parsed, err := schema.ParseLevel(string(text))
+	*l = level(parsed)
+	return err
+}
+
+// checker checks the entries of a file, and reads the files that they name.
+type checker struct {
+	*problems
+	dir   string
+	lines map[string]int
+}
+
+// unique reports a second entry for the same thing.
+func (c *checker) unique(line int, what string) {
+	if first, twice := c.lines[what]; twice {
+		c.add(line, "duplicate %s; it is also on line %d", what, first)
+	}
+	c.lines[what] = line
+}
+
+// path resolves a name in the file.
+func (c *checker) path(name string) string {
+	if filepath.IsAbs(name) {
+		return name
+	}
+	return filepath.Join(c.dir, name)
+}
+
+// readText returns the decoded content of a file, or of standard input for -.
+func readText(name string) (_ []byte, err error) {
+	in := os.Stdin
+	if name != "-" {
+		if in, err = os.Open(name); err != nil {
+			return nil, err
+		}
+		defer func() { _ = in.Close() }()
+	}
+	data, err := io.ReadAll(io.LimitReader(textfile.NewReader(in), maxFileSize+1))
+	if len(data) > maxFileSize {
+		return nil, fmt.Errorf("%s is larger than %s", name, term.SizeText(maxFileSize))
+	}
+	return data, err
+}
+
+// load decodes and checks a file. It needs no cluster.
+func load(name string, data []byte) (*file, error) {
+	root, whole, err := parse(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	f, found := &file{whole: whole}, &problems{name: name}
+	(&decoder{problems: found}).decode(root, reflect.ValueOf(f).Elem(), "the file")
+	if len(found.list) == 0 {
+		c := &checker{found, filepath.Dir(name), map[string]int{}}
+		c.configs(f.Configs, false)
+		checkEach(f.Topics, c.topic)
+		checkEach(f.Users, c.user)
+		checkEach(f.ACLs, c.grant)
+		checkEach(f.Quotas, c.limit)
+		checkEach(f.Schemas, c.subject)
+		f.versions = c.order(f.Schemas)
+	}
+	return f, errors.Join(found.list...)
+}
+
+func checkEach[T any](entries []T, check func(*T)) {
+	for i := range entries {
+		check(&entries[i])
+	}
+}

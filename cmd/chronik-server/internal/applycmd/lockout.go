@@ -1,0 +1,190 @@
+package applycmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/protocol/acl"
+	"chronik/protocol/sasl"
+	"chronik/protocol/schemaapi"
+)
+
+// caller is what a client can know about its own access. Kafka tells nobody their principal or address, so it has all
+// that are possible.
+type caller struct {
+	policies   []acl.Policy
+	principals []string
+	guessed    bool     // the login does not tell the principal
+	topics     []string // those that the file names
+	subjects   []string // the topics of its subjects
+}
+
+// stranger stands for the principals and hosts that no ACL names.
+const stranger = "\xff"
+
+func (p *plan) caller(have *acl.Set, add []acl.ACL) *caller {
+	c := &caller{policies: p.policies()}
+	for _, t := range p.file.Topics {
+		c.topics = append(c.topics, t.Name)
+	}
+	for _, s := range p.file.Schemas {
+		c.subjects = append(c.subjects, schemaapi.TopicOf(s.Subject))
+	}
+	if own := p.principal(); own != "" {
+		c.principals = []string{own}
+		return c
+	}
+	// Whoever changes ACLs has Alter on the cluster.
+	all := slices.Concat(have.All(), add)
+	names := []string{"User:" + stranger}
+	for _, a := range all {
+		if a.Principal != acl.Everyone {
+			names = append(names, a.Principal)
+		}
+	}
+	slices.Sort(names)
+	onCluster := slices.DeleteFunc(all, func(a acl.ACL) bool { return a.Resource != acl.Cluster })
+	c.guessed, c.principals = true, slices.DeleteFunc(slices.Compact(names), func(name string) bool {
+		return !slices.ContainsFunc(hostsOf(name, onCluster), func(host string) bool {
+			r := acl.Request{Principal: name, Host: host, Operation: acl.Alter, Resource: acl.Cluster, Name: acl.ClusterName}
+			return slices.ContainsFunc(c.policies, func(x acl.Policy) bool { return x.Decide(have, r).Allowed })
+		})
+	})
+	return c
+}
+
+// principal returns "" if the login does not tell it.
+func (p *plan) principal() string {
+	switch login := p.r.Credentials; {
+	case p.r.CLI.IsSet("principal"):
+		return p.r.CLI.String("principal")
+	case login.Mechanism == sasl.Plain:
+		return "User:" + login.User
+	case login.Mechanism == sasl.ScramSHA256 || login.Mechanism == sasl.ScramSHA512:
+		if found, _ := listUsers(p.r, login.User); len(found) > 0 { // else it is a delegation token
+			return "User:" + login.User
+		}
+	case login.Mechanism == "" && (login.TLS == nil || len(login.TLS.Certificates) == 0 && login.TLS.GetClientCertificate == nil):
+		return acl.Anonymous
+	}
+	return ""
+}
+
+// policies returns those that the cluster may have. Apache Kafka hides the values of both settings.
+func (p *plan) policies() []acl.Policy {
+	const allowIfNoACL = "allow.everyone.if.no.acl.found"
+	node, err := command.Query(p.r, func(ctx context.Context) ([]admin.Config, error) {
+		return p.r.Client.NodeConfigs(ctx, admin.AllNodes)
+	})
+	set := valuesOf(node)
+	policy := acl.Policy{AllowIfNoACL: canonical(set[allowIfNoACL]) == "true"}
+	for name := range strings.SplitSeq(set["super.users"], ";") {
+		policy.SuperUsers = append(policy.SuperUsers, strings.TrimSpace(name))
+	}
+	if err != nil || slices.ContainsFunc(node, func(c admin.Config) bool { return c.Name == allowIfNoACL && c.Value == nil }) {
+		return []acl.Policy{policy, {SuperUsers: policy.SuperUsers, AllowIfNoACL: true}}
+	}
+	return []acl.Policy{policy}
+}
+
+// hostsOf returns an address for each host or range that the ACLs of a principal name, and one for all others.
+func hostsOf(principal string, acls []acl.ACL) []string {
+	hosts := []string{stranger}
+	for _, a := range acls {
+		host, _, _ := strings.Cut(a.Host, "/")
+		if (a.Principal == principal || a.Principal == acl.Everyone) && host != acl.Wildcard && !slices.Contains(hosts, host) {
+			hosts = append(hosts, host)
+		}
+	}
+	return hosts
+}
+
+// needs returns the requests that a later apply of the file may make.
+func (c *caller) needs(acls []acl.ACL) (all []acl.Request) {
+	for _, principal := range c.principals {
+		for _, host := range hostsOf(principal, acls) {
+			need := func(resource acl.ResourceType, names []string, ops ...acl.Operation) {
+				for _, name := range names {
+					for _, op := range ops {
+						all = append(all, acl.Request{Principal: principal, Host: host, Operation: op, Resource: resource, Name: name})
+					}
+				}
+			}
+			manage := []acl.Operation{acl.Create, acl.AlterConfigs, acl.DescribeConfigs, acl.Describe, acl.Alter}
+			need(acl.Cluster, []string{acl.ClusterName}, manage...)
+			need(acl.Topic, c.topics, manage...)
+			need(acl.Topic, c.subjects, acl.Describe, acl.Write, acl.AlterConfigs)
+		}
+	}
+	return all
+}
+
+// holdBack returns the additions and removals that must not be made, with the reasons. After the others, the caller
+// has each right that it has now and that apply needs.
+func (c *caller) holdBack(have *acl.Set, add, remove []acl.ACL) map[acl.ACL]string {
+	held, hint := map[acl.ACL]string{}, ""
+	if c.guessed {
+		hint = "; if that is wrong, name yourself with --principal"
+	}
+	for _, a := range remove {
+		if a.Permission == acl.Allow && slices.Contains(c.principals, a.Principal) {
+			held[a] = "it is your own" + hint
+		}
+	}
+	free := func(acls []acl.ACL) []acl.ACL {
+		return slices.DeleteFunc(slices.Clone(acls), func(a acl.ACL) bool { return held[a] != "" })
+	}
+	needs := c.needs(slices.Concat(have.All(), add))
+	for count := -1; count < len(held); { // holding one ACL back can uncover the effect of another
+		count = len(held)
+		adding := free(add)
+		added := have.With(adding...)
+		for _, next := range []*acl.Set{added, added.Without(free(remove)...)} {
+			for _, policy := range c.policies {
+				for _, r := range needs {
+					for _, a := range culprits(&policy, have, next, adding, r) {
+						held[a] = fmt.Sprintf("you would lose %v on %v %q%s", r.Operation, r.Resource, r.Name, hint)
+					}
+				}
+			}
+		}
+		holdWidening(held, add, remove)
+	}
+	return held
+}
+
+// culprits returns the changes from one set to the next that take away the right for a request.
+func culprits(policy *acl.Policy, have, next *acl.Set, added []acl.ACL, r acl.Request) []acl.ACL {
+	before, after := policy.Decide(have, r), policy.Decide(next, r)
+	switch {
+	case after.Allowed || !before.Allowed:
+		return nil
+	case after.Reason == acl.ByACL: // a new Deny
+		return []acl.ACL{*after.Rule}
+	case before.Reason == acl.ByACL: // a removed Allow
+		return []acl.ACL{*before.Rule}
+	}
+	// The first ACLs of a resource that was open to all.
+	return slices.DeleteFunc(slices.Clone(added), func(a acl.ACL) bool { return a.Resource != r.Resource || !a.Covers(r.Name) })
+}
+
+// holdWidening holds back what would allow more than the file says, because one of its Denies is held back.
+func holdWidening(held map[acl.ACL]string, add, remove []acl.ACL) {
+	for _, deny := range add {
+		if held[deny] == "" {
+			continue
+		}
+		for permission, acls := range map[acl.Permission][]acl.ACL{acl.Allow: add, acl.Deny: remove} {
+			for _, a := range acls {
+				samePeople := deny.Principal == a.Principal || deny.Principal == acl.Everyone || a.Principal == acl.Everyone
+				if a.Permission == permission && held[a] == "" && samePeople && limits(deny, a) {
+					held[a] = "it would allow too much without " + deny.String()
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,81 @@
+package applycmd
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"chronik/cmd/chronik-server/admin"
+	"chronik/protocol/config"
+)
+
+// topicDefaults returns what a topic inherits from a node's configs after a change of the cluster's, as far as that is
+// known. It is not where a cluster-wide config is removed, which hides the node's own.
+func topicDefaults(node []admin.Config, x admin.ConfigChange) map[string]string {
+	out := map[string]string{config.TableRetention: "-1"}
+	if len(node) == 0 {
+		return out
+	}
+	set := valuesOf(slices.DeleteFunc(slices.Clone(node), func(c admin.Config) bool { return config.TopicDefault(c.Name) == "" }))
+	maps.Copy(set, x.Set)
+	broker, _ := config.EffectiveBroker(&config.Settings{Kafka: set}, nil, nil) // it skips what only Kafka accepts
+	for _, d := range config.DescribeTopic(nil, broker) {
+		out[d.Name] = *d.Value
+	}
+	for _, name := range x.Delete {
+		delete(out, config.TopicDefault(name))
+	}
+	return out
+}
+
+// retentions are the configs that delete more if they are lower, with what they delete.
+var retentions = map[string]string{
+	"retention.ms":          "older records",
+	"retention.bytes":       "the oldest records",
+	"delete.retention.ms":   "older tombstones",
+	"min.compaction.lag.ms": "replaced records",
+	config.TableRetention:   "older rows of the Iceberg table",
+	"backup.retention.ms":   "older restore points",
+}
+
+// loss returns what a change of a topic's or broker's config deletes, or "". An empty old value is unknown or unlimited.
+func loss(name, old, next string, nextKnown bool) string {
+	if topicConfig := config.TopicDefault(name); topicConfig != "" {
+		name = topicConfig
+	}
+	old, next = canonical(old), canonical(next)
+	gains := func(policy string) bool {
+		return !strings.Contains(old, policy) && (!nextKnown || strings.Contains(next, policy))
+	}
+	what, retains := retentions[name]
+	switch {
+	case retains && !nextKnown:
+		return "possibly shorter retention, since the default is not known; " + what + " may be deleted"
+	case retains && amount(next) < amount(old):
+		return "shorter retention; " + what + " will be deleted"
+	case name == "cleanup.policy" && !nextKnown && (gains("compact") || gains("delete")):
+		return "the default is not known; compaction or retention may begin to delete records"
+	case name == "cleanup.policy" && gains("compact") && gains("delete"):
+		return "turns compaction and retention on; replaced and older records will be deleted"
+	case name == "cleanup.policy" && gains("compact"):
+		return "turns compaction on; all but the latest record of each key will be deleted"
+	case name == "cleanup.policy" && gains("delete"):
+		return "turns retention on; older records will be deleted, even the latest of a key"
+	case name == "remote.storage.enable" && old == "true" && next != "true":
+		return "turns tiering off; records that only the object store has will be deleted"
+	case name == config.DeletionProtection && old == "true" && next != "true":
+		return "the topic and its records can then be deleted"
+	}
+	return ""
+}
+
+// amount reads a limit, in which a negative number means none.
+func amount(text string) int64 {
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || n < 0 {
+		return math.MaxInt64
+	}
+	return n
+}

@@ -1,0 +1,22 @@
+# A file that is applied after each start, and one that is invalid.
+mkdir config
+echo 'topics: [{name: greetings, partitions: 2}]' >config/cluster.yaml
+echo 'topics: [{name: greetings, partitons: 2}]' >config/wrong.yaml
+service=(-v ./config:/config:ro -v chronik:/data CHRONIK_ADVERTISED_ADDR=kafka)
+
+run first "${service[@]}" CHRONIK_APPLY_FILE=/config/cluster.yaml
+healthy first 'test -e /tmp/chronik-applied'
+is "$(inside first 'chronik-server export | grep -c "partitions: 2"')" 1
+fails grep WARN first.log
+stop first
+
+run second "${service[@]}" CHRONIK_APPLY_FILE=/config/cluster.yaml -- standalone
+logs second '^Applied /config/cluster.yaml'
+logs second '^nothing to change'
+stop second
+
+run third "${service[@]}" CHRONIK_APPLY_FILE=/config/wrong.yaml
+logs third '^Failed to apply'
+logs third 'wrong.yaml:1: unknown key "partitons"'
+fails inside third 'test -e /tmp/chronik-applied'
+stop third
