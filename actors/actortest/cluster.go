@@ -64,6 +64,7 @@ type Cluster struct {
 	// Crashes counts all crashes, Lost those that may have lost unsynced writes.
 	Crashes, Lost int
 	committed     map[wal.GroupID]int64 // end of what any replica has applied, as a Kafka offset
+	jumped        time.Duration         // when a wall clock last jumped
 	committedAt   map[groupTerm]int64   // the same when a leader was elected
 	leads         map[wal.GroupID]leading
 	Disks         *Disks

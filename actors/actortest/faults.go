@@ -76,6 +76,7 @@ func (f *Faults) inject() {
 		f.heal()
 	case 10: // a wall clock jumps
 		n.Skew = f.between(-time.Hour, time.Hour)
+		c.jumped = c.Now
 		f.Jumps++
 	case 11: // two nodes reach each other only through others
 		if other := f.node(); other != n {

@@ -34,6 +34,7 @@ type Figures struct {
 	Tiered       int `is:"records found only in the object store"`
 	Points       int `is:"restore points checked"`
 	Rows         int `is:"rows of tables compared"`
+	Delayed      int `is:"delayed records read"`
 }
 
 // Add adds the figures of another run.

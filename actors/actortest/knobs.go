@@ -28,6 +28,7 @@ type Knobs struct {
 	Tier                  map[string]string // the configs that make topics tiered; see Cluster.Tier
 	Tables                map[string]string // the configs that give topics tables; see Cluster.UseTables
 	TableFileBytes        int64
+	Delay                 time.Duration // of the topic that Delayed checks; 0 for none
 }
 
 // usual returns the knobs for tests of single packages and for scripts of clusters.

@@ -35,6 +35,9 @@ func Simulate(t *testing.T, seed uint64, brief bool, tell func(string)) (Figures
 func (c *Cluster) vary() {
 	c.Turn()
 	c.Knobs.Schemas = c.Seed%2 == 1
+	if c.Seed%6 == 1 || os.Getenv("CHRONIK_SIM_DELAY") != "" {
+		c.Knobs.Delay = time.Duration(1+c.Seed%4) * time.Second
+	}
 	if c.Seed%4 != 0 {
 		c.UseAutopilot(3 * time.Second)
 	}
@@ -65,10 +68,12 @@ func run(t *testing.T, c *Cluster) Figures {
 	var d *Damager
 	var backups *Backups
 	var lake *Lake
+	var delayed *Delayed
 	rots := c.Rots()
 	c.NewClient("admin").CreateTopic("t", partitions, int16(min(3, len(c.Nodes))), func() {
 		w = NewWorkload(c, "t", partitions, 2)
 		backups, lake = WatchBackups(w), WatchLake(w)
+		delayed = WatchDelay(w)
 		if rots {
 			d = NewDamager(w)
 		}
@@ -109,12 +114,12 @@ func run(t *testing.T, c *Cluster) Figures {
 	if d != nil && c.Violation == nil {
 		d.Verify()
 	}
-	rows := lake.Verify(f.Full > 0)
+	rows, waited := lake.Verify(f.Full > 0), delayed.Verify()
 	if w != nil && c.Violation == nil {
 		w.PowerCut()
 	}
 	x := Figures{Messages: c.Messages, Faults: f.Count, Resets: f.Resets, Jumps: f.Jumps, Full: f.Full, Lost: c.Lost, Elections: inv.Elections, Compactions: inv.Compactions, Checked: c.Disks.Checked, Disks: c.Disks.Read}
-	x.Rows = rows
+	x.Rows, x.Delayed = rows, waited
 	x.Slow, x.Outlasted = f.Slow, f.Outlasted
 	x.Tiered, x.Points = c.Disks.Tiered, backups.Verify()
 	if d != nil {

@@ -16,7 +16,7 @@ func logTail(c *Call, r *admincall.LogTailRequest, reply respond[admincall.LogTa
 		return
 	}
 	ask := func(to message.ReplyTo) any {
-		return &message.Fetch{ReplyTo: to, Offset: kafka.Offset(r.Offset), MaxBytes: 1, MinOne: true,
+		return &message.Fetch{ReplyTo: to, Offset: kafka.Offset(r.Offset), MaxBytes: 1, MinOne: true, Undelayed: true,
 			LeaderEpoch: kafka.NoLeaderEpoch, LastFetchedEpoch: kafka.NoLeaderEpoch}
 	}
 	c.Ask(replica, ask, func(answer any) {

@@ -69,6 +69,7 @@ type fetchCall struct {
 	deadline  time.Duration // monotonic
 	waiting   int           // replicas that have not replied yet
 	parked    bool
+	undelayed bool   // delivery.delay.ms does not apply
 	ending    uint64 // token of the message with which finishSoon ends the wait
 	done      bool
 	downloads bool     // the deadline is that of remote.fetch.max.wait.ms
@@ -85,6 +86,7 @@ const manyPartitions = 32
 func fetch(c *Call) {
 	req := c.Request.(*kmsg.FetchRequest)
 	f := &fetchCall{Call: c, req: req, im: c.Image()}
+	f.undelayed = f.ignoresDelay()
 	f.limit = max(int(req.MaxBytes), 0)
 	if most := c.Config().FetchMaxBytes; most > 0 {
 		f.limit = min(f.limit, most)
@@ -172,6 +174,9 @@ func (f *fetchCall) openSession() kerror.Code {
 func (f *fetchCall) resolve(p *fetchPart) {
 	p.found = found{nearby: kafka.NoNode, preferred: kafka.NoNode}
 	p.topic, p.part, p.pid, p.code = f.lookup(f.im, p.key.topic, p.key.id, f.req.Version >= 13, p.key.index)
+	if p.code == kerror.None && f.refusesDelayed(p.topic) {
+		p.code = kerror.TopicAuthorizationFailed
+	}
 	if p.code == kerror.None && f.req.Version >= 11 && f.req.Rack != "" && f.Config().RackAwareReads {
 		p.nearby = f.nearby(p)
 	}
@@ -231,7 +236,8 @@ func (f *fetchCall) askReplica(p *fetchPart, wait time.Duration) {
 	}
 	p.token = f.AskWithin(wait+Patience, p.pid, func(r message.ReplyTo) any {
 		return &message.Fetch{ReplyTo: r, Offset: offset, MaxBytes: max(min(p.want.maxBytes, f.limit)-p.size, 0), MinOne: len(p.batches) == 0, Wait: wait, Withdrawn: true,
-			LeaderEpoch: p.want.epoch, LastFetchedEpoch: last, ReadCommitted: f.req.IsolationLevel == 1, Follower: f.req.Version >= 11, Nearest: nearest}
+			LeaderEpoch: p.want.epoch, LastFetchedEpoch: last, ReadCommitted: f.req.IsolationLevel == 1, Follower: f.req.Version >= 11, Nearest: nearest,
+			Undelayed: f.undelayed}
 	}, func(reply any) { f.answered(p, reply) })
 }
 

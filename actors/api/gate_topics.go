@@ -7,7 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/access/gate"
+	"chronik/actors/cluster"
 	"chronik/protocol/acl"
+	"chronik/protocol/config"
+	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
 )
 
@@ -32,18 +35,33 @@ var produceRule = newRule(func(c *Call, req *kmsg.ProduceRequest) bool {
 }, "the transactional id only if there is one; either Create to create a missing topic",
 	writeTopic, writeTransaction, createTopic, createInCluster)
 
-var fetchRule = newRule(func(c *Call, req *kmsg.FetchRequest) bool {
-	replica := req.ReplicaID
+func replicaID(req *kmsg.FetchRequest) int32 {
 	if req.Version >= 15 {
-		replica = req.ReplicaState.ID
+		return req.ReplicaState.ID
 	}
-	if replica < 0 {
+	return req.ReplicaID
+}
+
+var fetchRule = newRule(func(c *Call, req *kmsg.FetchRequest) bool {
+	if replicaID(req) < 0 {
 		c.grant.Topics = acl.Read
 	} else if !c.grant.Need(clusterAction, acl.ClusterName) {
 		c.grant.Refusal = kerror.TopicAuthorizationFailed
 	}
 	return true
-}, "ClusterAction instead of Read if the request has a replica id", readTopic, clusterAction)
+}, "ClusterAction instead of Read if the request has a replica id; Alter too to ignore a delivery delay", readTopic, clusterAction, alterCluster)
+
+// ignoresDelay reports whether the client asks for records that are not due, and may have them.
+func (f *fetchCall) ignoresDelay() bool {
+	return replicaID(f.req) == extension.Undelayed && (!f.grant.Enforced() || f.grant.Has(alterCluster, acl.ClusterName))
+}
+
+// refusesDelayed reports whether the client asks for such records of a topic in vain. If a link were served like a
+// consumer, its mirror would lack them and still look complete.
+func (f *fetchCall) refusesDelayed(t *cluster.Topic) bool {
+	return replicaID(f.req) == extension.Undelayed && !f.undelayed && config.DelayOf(t.Configs) > 0 &&
+		!f.grant.Need(alterCluster, acl.ClusterName)
+}
 
 // withhold drops the records that the client must not get now that they are ready, because the ACLs have changed
 // or it is over its quota.

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/message"
+	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
@@ -63,7 +64,8 @@ func listOffsets(c *Call) {
 			case code != kerror.None:
 				fail(code)
 			default:
-				ask := &message.ListOffsets{Timestamp: p.Timestamp, LeaderEpoch: kafka.LeaderEpoch(p.CurrentLeaderEpoch), ReadCommitted: req.IsolationLevel == 1}
+				ask := &message.ListOffsets{Timestamp: p.Timestamp, LeaderEpoch: kafka.LeaderEpoch(p.CurrentLeaderEpoch), ReadCommitted: req.IsolationLevel == 1,
+					Undelayed: req.ReplicaID == extension.Undelayed}
 				c.Ask(pid, func(r message.ReplyTo) any { ask.ReplyTo = r; return ask }, func(reply any) {
 					if r, ok := reply.(*message.ListOffsetsReply); !ok {
 						out.ErrorCode = int16(kerror.RequestTimedOut)

@@ -38,6 +38,7 @@ type fetchTerms struct {
 	version   int16
 	isolation int8
 	rack      string
+	undelayed bool
 }
 
 func byRank(a, b *fetchPart) int { return cmp.Compare(a.rank, b.rank) }
@@ -45,7 +46,7 @@ func byRank(a, b *fetchPart) int { return cmp.Compare(a.rank, b.rank) }
 // beginSession takes the partitions that the fetch must ask about. Idle ones are among them if the terms have
 // changed, or if the image gives them another replica.
 func (f *fetchCall) beginSession() {
-	s, terms := f.session, fetchTerms{f.req.Version, f.req.IsolationLevel, f.req.Rack}
+	s, terms := f.session, fetchTerms{f.req.Version, f.req.IsolationLevel, f.req.Rack, f.undelayed}
 	if terms != s.terms || f.im.Index != s.image {
 		for _, p := range s.idleWhere(func(p *fetchPart) bool { return terms != s.terms || f.moved(p) }) {
 			s.activate(p)
@@ -58,8 +59,8 @@ func (f *fetchCall) beginSession() {
 
 // moved reports whether an idle partition no longer has the replica that is watched.
 func (f *fetchCall) moved(p *fetchPart) bool {
-	_, part, pid, code := f.lookup(f.im, p.key.topic, p.key.id, f.req.Version >= 13, p.key.index)
-	return code != kerror.None || part.Group != p.watch.group || pid != p.watch.replica
+	topic, part, pid, code := f.lookup(f.im, p.key.topic, p.key.id, f.req.Version >= 13, p.key.index)
+	return code != kerror.None || part.Group != p.watch.group || pid != p.watch.replica || f.refusesDelayed(topic)
 }
 
 // idleWhere returns the idle partitions that match, in order.
@@ -142,7 +143,7 @@ func (s *session) startWatch(p *fetchPart, want wanted) {
 	m := &message.Fetch{
 		Offset: want.offset, MaxBytes: want.maxBytes, MinOne: true, Wait: watchTimeout, Withdrawn: true,
 		LeaderEpoch: want.epoch, LastFetchedEpoch: kafka.NoLeaderEpoch, ReadCommitted: s.terms.isolation == 1,
-		Follower: s.terms.version >= 11, Watch: p.told,
+		Follower: s.terms.version >= 11, Watch: p.told, Undelayed: s.terms.undelayed,
 	}
 	if s.terms.version >= 12 {
 		m.LastFetchedEpoch = want.lastEpoch

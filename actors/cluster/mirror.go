@@ -143,7 +143,8 @@ func (im *Image) Mirrors() (topics []*Topic) {
 func FollowsSource(config string) bool {
 	switch config {
 	case "cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms",
-		"max.compaction.lag.ms", "min.cleanable.dirty.ratio", "max.message.bytes", "max.decompressed.message.bytes":
+		"max.compaction.lag.ms", "min.cleanable.dirty.ratio", "max.message.bytes", "max.decompressed.message.bytes",
+		"delivery.delay.ms":
 		return true
 	}
 	return strings.HasPrefix(config, "compression.") || strings.HasPrefix(config, "message.timestamp.") ||

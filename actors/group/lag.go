@@ -182,7 +182,7 @@ func (l *lagMonitor) askMore() {
 			l.asked--
 			p.known = err == nil && m.Reason == kerror.None
 			if p.known {
-				p.start, p.end = m.LogStart, m.HighWatermark
+				p.start, p.end = m.LogStart, m.HighWatermark-m.Waiting // what is not due is no lag
 				p.history.add(p.end, l.node.Env.Clock.Monotonic())
 			}
 			l.askMore()

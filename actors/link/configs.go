@@ -16,8 +16,8 @@ import (
 // retentionConfigs are always set on a mirror, so that no default of this cluster deletes what the source keeps.
 var retentionConfigs = []string{"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms"}
 
-// watchedConfigs decide what a mirror deletes, now or after a failover. Each round compares them for all topics.
-var watchedConfigs = append([]string{"min.compaction.lag.ms"}, retentionConfigs...)
+// watchedConfigs decide what a mirror deletes or holds back, now or after a failover. Each round compares them for all topics.
+var watchedConfigs = append([]string{"min.compaction.lag.ms", config.DeliveryDelay}, retentionConfigs...)
 
 // initialConfigs and tieringConfigs are copied when a mirror is created, and then belong to this cluster.
 var (

@@ -34,7 +34,7 @@ func (h *host) timestamp() kafka.Timestamp {
 }
 
 func (h *host) connect(l *cluster.ClusterLink) *kafkaclient.Client {
-	return kafkaclient.New(h.box.Context(), h.node.Env, kafkaclient.Options{Source: l.Source, ClusterID: l.SourceID,
+	return kafkaclient.New(h.box.Context(), h.node.Env, kafkaclient.Options{Source: l.Source, ClusterID: l.SourceID, Undelayed: l.Chronik,
 		MaxResponse: int(max(h.node.Budget.Mirrors()/4, 8<<20)), Memory: h.responses})
 }
 

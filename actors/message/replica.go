@@ -71,6 +71,7 @@ type Fetch struct {
 	LastFetchedEpoch kafka.LeaderEpoch
 	ReadCommitted    bool
 	Follower         bool // the consumer may read from a follower (KIP-392)
+	Undelayed        bool // ignore delivery.delay.ms
 	// Nearest is the registration number of the node that the consumer prefers to read from, or 0.
 	Nearest wal.ReplicaID
 	// Watch, if set, also ends the wait when the replica's watermarks differ from these. The reply is sent before
@@ -148,6 +149,8 @@ type ListOffsets struct {
 	Timestamp     int64
 	LeaderEpoch   kafka.LeaderEpoch
 	ReadCommitted bool
+	Undelayed     bool         // ignore delivery.delay.ms
+	From          kafka.Offset // where a search by timestamp begins
 }
 
 // ListOffsetsReply answers ListOffsets. If no record is that young, Offset is -1 and Reason is NONE.
@@ -201,6 +204,7 @@ type DescribeReplicaReply struct {
 	Leader        bool
 	LeaderEpoch   kafka.LeaderEpoch
 	HighWatermark kafka.Offset
+	Waiting       kafka.Offset // how many offsets below it are not due yet (delivery.delay.ms)
 	LogEnd        kafka.Offset
 	LogStart      kafka.Offset
 	SizeBytes     int64

@@ -24,6 +24,9 @@ func checkConfigLevel(im *cluster.Image, configs map[string]string) error {
 			return im.Require(cluster.Level5, name)
 		}
 	}
+	if _, set := configs[config.DeliveryDelay]; set {
+		return im.Require(cluster.Level5, config.DeliveryDelay)
+	}
 	for _, name := range level4Configs {
 		if _, set := configs[name]; set {
 			return im.Require(cluster.Level4, name)
@@ -56,6 +59,14 @@ func checkDeletable(t *cluster.Topic) error {
 		return fmt.Errorf("the topic is being promoted; wait, or run %s", remedy.CancelPromotion.With(t.Mirror.Link))
 	}
 	return config.CheckDeletable(t.Name, t.Configs)
+}
+
+// checkDelay refuses a delivery delay for an internal topic.
+func checkDelay(t *cluster.Topic, configs map[string]string) error {
+	if t != nil && t.Internal && config.DelayOf(configs) > 0 {
+		return fmt.Errorf("an internal topic cannot have %s", config.DeliveryDelay)
+	}
+	return nil
 }
 
 // checkSchemasKept refuses configs that would let schemas expire.

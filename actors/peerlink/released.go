@@ -30,6 +30,7 @@ type described struct {
 	Reason        kerror.Code  `json:"Reason"`
 	HighWatermark kafka.Offset `json:"HighWatermark"`
 	LogStart      kafka.Offset `json:"LogStart"`
+	Waiting       kafka.Offset `json:"Waiting,omitempty"` // needs feature level 5
 
 	Log    *message.ReplicaLog `json:"Log,omitempty"`
 	Result *envelopeResult     `json:"Result,omitempty"`
@@ -47,11 +48,12 @@ var describeReplicaFormat = &format[wal.GroupID, *message.DescribeReplicaReply]{
 			r = &message.DescribeReplicaReply{Reason: err.Code}
 		}
 		return encodeJSON(kindDescribed,
-			&described{Token: token, Reason: r.Reason, HighWatermark: r.HighWatermark, LogStart: r.LogStart})
+			&described{Token: token, Reason: r.Reason, HighWatermark: r.HighWatermark, LogStart: r.LogStart, Waiting: r.Waiting})
 	},
 	answered: func(f *callFrame) (*message.DescribeReplicaReply, error) {
 		a := &f.described
-		return &message.DescribeReplicaReply{Reason: a.Reason, HighWatermark: a.HighWatermark, LogStart: a.LogStart}, nil
+		return &message.DescribeReplicaReply{Reason: a.Reason, HighWatermark: a.HighWatermark, LogStart: a.LogStart,
+			Waiting: a.Waiting}, nil
 	},
 }
 

@@ -154,8 +154,12 @@ func (a *appender) appendVerified(ctx actor.Context, v *view, m *message.AppendB
 	if m.Acks == 0 {
 		p.to = message.ReplyTo{}
 	}
-	if v.cfg.TimestampType == "LogAppendTime" {
+	if v.delayer.begin(ctx, v) {
+		p.appendTime = v.delayer.stamp(v, p.base+h.NextOffset()-h.BaseOffset)
+	} else if v.cfg.TimestampType == "LogAppendTime" {
 		p.appendTime = kafka.Timestamp(v.o.Node.Stamp().UnixMilli())
+	}
+	if p.appendTime != kafka.NoTimestamp {
 		batch.StampAppendTime(m.Raw, p.appendTime)
 		h, _ = batch.ParseHeader(m.Raw)
 	}

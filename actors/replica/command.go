@@ -36,6 +36,7 @@ const (
 	cmdSetProducers    commandKind = 5 // Producers; needs feature level 4
 	cmdSkip            commandKind = 6 // Offset is that of a mirror's next batch; needs feature level 4
 	cmdMirror          commandKind = 7 // Mirror; needs feature level 4
+	cmdDelay           commandKind = 8 // see delayCommand; needs feature level 5
 )
 
 // command is decided by the leader and done by all replicas when it is applied.
@@ -64,6 +65,11 @@ func (c *command) body() any {
 	return nil
 }
 
+// isFixed reports whether an entry is a command of a kind that has no body.
+func isFixed(e *wal.Entry, kind commandKind) bool {
+	return len(e.Data) == commandSize && isCommand(e) && commandKind(e.Data[2]) == kind
+}
+
 func inJSON(d []byte, kind commandKind) bool {
 	return len(d) > 3 && d[0] == commandByte && d[1] == jsonCommandVersion && commandKind(d[2]) == kind
 }
@@ -88,7 +94,7 @@ func isBatch(e *wal.Entry) bool {
 
 // skipsTo returns the offset of a cmdSkip, and 0 for other entries.
 func skipsTo(e *wal.Entry) kafka.Offset {
-	if len(e.Data) != commandSize || !isCommand(e) || commandKind(e.Data[2]) != cmdSkip {
+	if !isFixed(e, cmdSkip) {
 		return 0
 	}
 	return decodeCommand(e).Offset

@@ -78,6 +78,9 @@
 //
 //  16. A forwarded batch is acknowledged only when its copy is committed here (mirror_writes.go).
 //
+//  17. With a delivery delay, consumers read only what a committed release covers, and neither retention nor compaction
+//     touches the rest (delay.go).
+//
 // # Parts
 //
 // Replica dispatches messages and Raft's callbacks (replica.go, machine.go). Each concern is a type that knows the
@@ -103,5 +106,6 @@
 //	mirror         fences and promotions, batches from the source, and local writes (mirror*.go)
 //	capture        positions for restore points (capture.go)
 //	tiering        uploads, local retention and adoption (tier*.go); package tierleader decides on them
+//	delivery       append times and releases for delivery.delay.ms (delay*.go)
 //	repairs        corrupt segments and indexes (damage.go); package corruption repairs them
 package replica

@@ -117,7 +117,7 @@ func (c *cleaning) compactionDue(v *view) time.Duration {
 	rest, dirty, needed := maxRest, false, tableHold(v)
 	for i := range v.log.segments {
 		s := &v.log.segments[i]
-		if !s.Sealed {
+		if !s.Sealed || kafka.Offset(s.NextOffset) > v.delivery.hold() { // a release wakes the replica
 			break
 		}
 		if kafka.Offset(s.NextOffset) > needed { // nothing tells the replica when the table moves on

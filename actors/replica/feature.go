@@ -32,9 +32,11 @@ type limits struct {
 	writes  feature          // handles an AppendBatch first while readOnly
 	delay   *compactionDelay // applies while mirrored
 	// These may be nil.
-	pin     *pin
-	uploads *tierleader.Leader
-	damage  *corruption.Tracker
+	delivery *delayState // committed
+	delayer  *delivery
+	pin      *pin
+	uploads  *tierleader.Leader
+	damage   *corruption.Tracker
 }
 
 type outcome uint8
@@ -50,14 +52,15 @@ type proposalsDropped struct{}
 
 // features has those that are in use; the others are zero.
 type features struct {
-	mirror  *mirror
-	capture *capture
-	tiering tiering // no allocation, since all of a node's replicas may be tiered
-	repairs *repairs
+	mirror   *mirror
+	capture  *capture
+	tiering  tiering // no allocation, since all of a node's replicas may be tiered
+	repairs  *repairs
+	delivery *delivery
 }
 
 // all returns the features in the order in which they run, with nil for each one that is not in use.
-func (fs *features) all() (all [4]feature) {
+func (fs *features) all() (all [5]feature) {
 	if fs.mirror != nil {
 		all[0] = fs.mirror
 	}
@@ -69,6 +72,9 @@ func (fs *features) all() (all [4]feature) {
 	}
 	if fs.repairs != nil {
 		all[3] = fs.repairs
+	}
+	if fs.delivery != nil {
+		all[4] = fs.delivery
 	}
 	return all
 }
@@ -86,6 +92,13 @@ func (r *Replica) joinTiering() {
 	x.proposals, x.retention, x.flush = &r.appends.proposals, &r.retention, &r.flush
 }
 
+func (r *Replica) joinDelivery() *delivery {
+	if r.features.delivery == nil {
+		r.features.delivery = &delivery{proposals: &r.appends.proposals, box: r.o.Node.NewBox()}
+	}
+	return r.features.delivery
+}
+
 // joinFeatures adds the features that the configs or the end of the log call for, when either has changed.
 func (r *Replica) joinFeatures() {
 	if r.log.end.Mirror != nil {
@@ -93,6 +106,9 @@ func (r *Replica) joinFeatures() {
 	}
 	if r.cfg.Tier.Enabled || r.log.end.Tier != nil {
 		r.joinTiering()
+	}
+	if r.cfg.DelayMs > 0 || r.log.end.Delay != nil || r.log.flushed.Delay != nil {
+		r.joinDelivery()
 	}
 }
 
@@ -131,6 +147,8 @@ func (r *Replica) advanceFeatures(ctx actor.Context) {
 			r.features.tiering = tiering{}
 		case *repairs:
 			r.features.repairs = nil
+		case *delivery:
+			r.features.delivery = nil
 		}
 	}
 }

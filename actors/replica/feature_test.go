@@ -72,6 +72,7 @@ func TestViewCostsNoAllocation(t *testing.T) {
 	l.handle(&message.SegmentDamaged{Damage: &wal.CorruptionError{File: l.log.segments[0].File()}})
 	l.handle(&message.MirrorChanged{Mirror: &cluster.Mirror{}})
 	l.handle(&message.Capture{Stage: message.CaptureTake})
+	l.joinDelivery()
 	all := l.features.all()
 	same(t, "all have joined", !slices.Contains(all[:], nil) && l.view().damage.Any(), true)
 	same(t, "allocations", testing.AllocsPerRun(10, func() { l.flush.maybeFlush(l.Stage, l.view()) }), 0)

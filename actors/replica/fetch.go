@@ -56,12 +56,12 @@ func (v reader) checkLeader(current kafka.LeaderEpoch, follower bool) kerror.Cod
 
 // plan answers a fetch with what is there now. wait is true if there is nothing yet, and waiting makes sense.
 func (v reader) plan(m *message.Fetch) (reply message.FetchReply, wait bool) {
-	stable := v.log.lastStable()
-	limit := v.log.high
+	high, stable := v.readable(m.Undelayed)
+	limit := high
 	if m.ReadCommitted {
 		limit = stable
 	}
-	reply = message.FetchReply{Answered: message.Answered{Token: m.Token}, HighWatermark: v.log.high, LastStable: stable, LogStart: v.log.start,
+	reply = message.FetchReply{Answered: message.Answered{Token: m.Token}, HighWatermark: high, LastStable: stable, LogStart: v.log.start,
 		LeaderEpoch: v.epoch(), DivergingEpoch: kafka.NoLeaderEpoch, DivergingEnd: kafka.NoOffset}
 	if reply.Reason = v.checkLeader(m.LeaderEpoch, m.Follower); reply.Reason != kerror.None {
 		return reply, false
@@ -157,7 +157,7 @@ func (v reader) fromMemory(m *message.Fetch, reply *message.FetchReply, limit ka
 		if row.base < 0 {
 			continue
 		}
-		if row.next > limit || size+row.size > m.MaxBytes && (size > 0 || !m.MinOne) {
+		if row.base >= limit || size+row.size > m.MaxBytes && (size > 0 || !m.MinOne) {
 			return end
 		}
 		reply.Batches = append(reply.Batches, v.log.entry(v.log.first+wal.Index(i)).Data)

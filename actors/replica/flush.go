@@ -117,7 +117,9 @@ func (f *flushing) countBacklog(node *actors.Backlog, waiting int64) {
 
 // soon reports whether an entry is moved without delay. Commands take effect in segments, and a new member
 // needs a snapshot that knows it.
-func soon(e *wal.Entry) bool { return isCommand(e) && skipsTo(e) == 0 || e.Type != wal.EntryNormal }
+func soon(e *wal.Entry) bool {
+	return isCommand(e) && skipsTo(e) == 0 && !isFixed(e, cmdDelay) || e.Type != wal.EntryNormal
+}
 
 func (f *flushing) startFlush(ctx actor.Context, v *view) {
 	s := v.log.flushed.clone()
@@ -270,7 +272,7 @@ func (r *Replica) compact() {
 	mayLack := func(p raftnode.Peer) bool { return p.ID != r.self() && (!r.g.Quiesced() || r.o.Node.Link(p.ID) == nil) }
 	if slices.ContainsFunc(r.g.Node().Peers(), mayLack) {
 		all := min(keepBudget, r.o.Node.Budget.Kept())
-		limit = min(r.o.KeepBytes, max(minShare, all/max(1, r.o.Node.Replicas.Load())))
+		limit = min(int64(r.o.KeepBytes), max(minShare, all/max(1, r.o.Node.Replicas.Load())))
 	}
 	lately := upTo
 	// A replica that copies segments continues with what was written meanwhile.

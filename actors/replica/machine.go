@@ -73,6 +73,10 @@ func (r *Replica) Apply(entries []wal.Entry) {
 			if c.Kind == cmdMirror {
 				r.notify(ctx, c.Mirror)
 			}
+			if c.Kind == cmdDelay {
+				d := r.joinDelivery()
+				d.applied, d.appliedAt = delayAfter(c), e.Index
+			}
 			r.log.applyTier(c)
 		}
 		if e.Term == r.g.Role().Term && r.g.Leading() {
@@ -134,6 +138,8 @@ func (r *Replica) describe(ctx actor.Context, m *message.DescribeReplica) {
 	out := &message.DescribeReplicaReply{Answered: message.Answered{Token: m.Token}, Leader: r.g.Leading(), LeaderEpoch: r.epoch(), HighWatermark: r.log.high,
 		LogEnd: r.log.nextAfter(r.log.last()), LogStart: r.log.start, SizeBytes: r.log.size()}
 	out.Inherits = r.log.tier().Inherited(tierDir(r.view())) != nil
+	due, _ := r.view().readable(false)
+	out.Waiting = r.log.high - due
 	out.Commit = r.g.Node().HardState().Commit
 	if r.g.Leading() {
 		for _, p := range r.g.Node().Peers() {

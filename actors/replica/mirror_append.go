@@ -107,6 +107,7 @@ func (a *mirrorAppends) append(ctx actor.Context, v *view, m *message.AppendMirr
 	if v.diskFull && len(m.Batches) > 0 {
 		return kerror.KafkaStorageError, diskFullText
 	}
+	v.delayer.begin(ctx, v)
 	if log.Term < v.term || log.Copied < m.Generation {
 		a.propose(ctx, v, mirrorChange{Copy: m.Generation, Term: v.term})
 	}

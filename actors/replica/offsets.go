@@ -11,6 +11,7 @@ import (
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
+	"chronik/wal"
 	"chronik/wal/segment"
 )
 
@@ -50,17 +51,29 @@ func (ls *lookups) listOffsets(ctx actor.Context, v reader, m *message.ListOffse
 	case !v.confirmed, v.adopting:
 		out.Reason = kerror.OffsetNotAvailable // KIP-207: the new leader does not know the high watermark yet
 	case m.Timestamp == askLatest:
-		out.Offset, out.LeaderEpoch = v.log.high, v.epoch()
-		if m.ReadCommitted {
-			out.Offset = v.log.lastStable()
+		out.Offset, out.LeaderEpoch = v.latest(m)
+		if m.Undelayed && v.delivery != nil {
+			out.Timestamp = kafka.Timestamp(v.delivery.Ms) // see extension.Undelayed
 		}
 	case m.Timestamp == askLatestTiered, m.Timestamp == askEarliestPending:
 		out.Offset, out.LeaderEpoch = v.tieredOffset(m.Timestamp)
 	default:
-		ls.byTimestamp(ctx, v, m, 0)
+		ls.byTimestamp(ctx, v, m, int64(m.From))
 		return
 	}
 	m.Send(ctx, out)
+}
+
+// latest returns where the log ends for a client.
+func (v reader) latest(m *message.ListOffsets) (kafka.Offset, kafka.LeaderEpoch) {
+	end, stable := v.readable(m.Undelayed)
+	if m.ReadCommitted {
+		end = stable
+	}
+	if v.delivery != nil && end < v.log.high { // clients compare it with the epochs of the batches that follow
+		return v.withEpoch(end)
+	}
+	return end, v.epoch()
 }
 
 // withEpoch adds the leader epoch of the record at an offset.
@@ -110,11 +123,12 @@ func (ls *lookups) byTimestamp(ctx actor.Context, v reader, m *message.ListOffse
 			Range:   segment.ColdRange{Group: v.o.Group, Base: s.Base, Generation: s.Generation, Rows: s.Rows, From: max(s.Base, begin), To: min(s.NextOffset, int64(v.log.high))}})
 		return
 	}
-	for i := v.log.flushedTo.Index + 1; i <= v.log.last(); i++ {
+	start := max(v.log.start, m.From)
+	for i := max(v.log.flushedTo.Index+1, v.log.first+wal.Index(v.log.find(start))); i <= v.log.last(); i++ {
 		if row := v.log.row(i); !v.serves(row) || int64(row.max) < want {
 			continue
 		}
-		if o, at, ok, err := batch.FindTimestampFrom(v.log.entry(i).Data, kafka.Timestamp(want), v.log.start); err == nil && ok {
+		if o, at, ok, err := batch.FindTimestampFrom(v.log.entry(i).Data, kafka.Timestamp(want), start); err == nil && ok {
 			v.answerOffset(ctx, m, o, at)
 			return
 		}
@@ -123,7 +137,7 @@ func (ls *lookups) byTimestamp(ctx actor.Context, v reader, m *message.ListOffse
 }
 
 func (v reader) answerOffset(ctx actor.Context, m *message.ListOffsets, o kafka.Offset, at kafka.Timestamp) {
-	if m.ReadCommitted && o >= v.log.lastStable() {
+	if end, _ := v.latest(m); o >= end {
 		o, at = kafka.NoOffset, kafka.NoTimestamp
 	}
 	out := &message.ListOffsetsReply{Answered: message.Answered{Token: m.Token}, Offset: o, Timestamp: at, LeaderEpoch: kafka.NoLeaderEpoch}

@@ -29,7 +29,7 @@ func NewRebuilt(checkpoint []byte, commands []wal.Entry, start, end int64) (*Reb
 	for i := range commands {
 		c := decodeCommand(&commands[i])
 		beyond := c.Kind == cmdTier && c.Tier.Append != nil && c.Tier.Append.Next > end
-		if c.Kind == cmdAdvanceLogStart || c.Kind == cmdMirror || c.Kind == cmdTier && !beyond {
+		if c.Kind == cmdAdvanceLogStart || c.Kind == cmdMirror || c.Kind == cmdDelay || c.Kind == cmdTier && !beyond {
 			s.applyCommand(c)
 		}
 	}
@@ -68,6 +68,9 @@ func (r *Rebuilt) Checkpoint(last wal.Position, end int64, voters []wal.ReplicaI
 	r.state.NextOffset = kafka.Offset(end)
 	r.state.applyCommand(command{Kind: cmdRoll})
 	r.state.dropEpochs()
+	if d := r.state.Delay; d != nil { // the offsets of a lost end are used again
+		r.state.applyCommand(delayCommand(d.Ms, min(d.Released, r.state.NextOffset)))
+	}
 	return newCheckpoint(r.state, last, confOf(voters)).encode()
 }
 
@@ -79,6 +82,13 @@ func (r *Rebuilt) Mirror(m *cluster.Mirror, altered bool) {
 	}
 	if altered {
 		r.state.Mirror.stop("a repair could not recover all records of the mirror")
+	}
+}
+
+// Delay gives the log its topic's delivery delay. If the old checkpoint is lost, timestamps tell which records are due.
+func (r *Rebuilt) Delay(ms int64) {
+	if r.state.Delay == nil {
+		r.state.applyCommand(delayCommand(ms, r.state.LogStart))
 	}
 }
 

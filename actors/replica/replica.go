@@ -49,15 +49,15 @@ const UsualFlushBytes = 16 << 20
 // kept is what a replica needs of its Options once it runs. A node may have 100,000 replicas, and each of them fits
 // into one KiB.
 type kept struct {
-	Node                  *actors.Node
-	Group                 wal.GroupID
-	Name                  string
-	Partition             int32
-	Self                  wal.ReplicaID
-	Incarnation           uint64
-	Target                []wal.ReplicaID
-	FlushBytes, KeepBytes int64
-	Tokens                uint64 // counts its requests to other actors
+	Node                 *actors.Node
+	Group                wal.GroupID
+	Name                 string
+	Partition, KeepBytes int32
+	Self                 wal.ReplicaID
+	Incarnation          uint64
+	Target               []wal.ReplicaID
+	FlushBytes           int64
+	Tokens               uint64 // counts its requests to other actors
 }
 
 // request returns the reply address for another request.
@@ -103,7 +103,7 @@ var ErrIncomplete = errors.New("entries are missing on disk")
 // must not be started.
 func New(o Options) (func() actor.Actor, error) {
 	r := &Replica{born: &o, rests: o.Deferred, o: kept{Node: o.Node, Group: o.Birth.Group, Name: o.Birth.Name, Partition: o.Birth.Partition, Self: cmp.Or(o.Birth.Self, o.Node.Self()),
-		Incarnation: o.Incarnation, Target: o.Target, FlushBytes: cmp.Or(o.FlushBytes, UsualFlushBytes), KeepBytes: cmp.Or(o.KeepBytes, 16<<20)}}
+		Incarnation: o.Incarnation, Target: o.Target, FlushBytes: cmp.Or(o.FlushBytes, UsualFlushBytes), KeepBytes: int32(min(cmp.Or(o.KeepBytes, 16<<20), keepBudget))}}
 	start, err := r.restore()
 	if err != nil {
 		return nil, err

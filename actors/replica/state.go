@@ -50,6 +50,8 @@ type state struct {
 	Mirror *mirrorState `json:"Mirror,omitempty"`
 	// Forgotten is the timestamp of the newest marker of an expired producer. Earlier releases ignore it.
 	Forgotten kafka.Timestamp `json:"Forgotten,omitempty"`
+	// Delay is nil unless consumers have to wait for records.
+	Delay *delayState `json:"Delay,omitempty"`
 
 	// encoder passes from one flushed state to the next; nil while there are few producers.
 	encoder *checkpointEncoder
@@ -124,6 +126,8 @@ func (s *state) applyCommand(c command) {
 		if c.Tier.Disable { // it may interrupt an adoption
 			s.Producers.cut(s.NextOffset)
 		}
+	case cmdDelay:
+		s.Delay = delayAfter(c)
 	case cmdSetProducers:
 		s.Producers.set(*c.Producers)
 	case cmdExpireProducers:
@@ -172,13 +176,14 @@ func (s *state) epochAt(o kafka.Offset) kafka.LeaderEpoch {
 // aborted transactions in the checkpoint, and would serve the records of those that are only in .txn files.
 // So with such transactions the version is 3. Nodes that only know version 3 would take the records of a tiered
 // partition for deleted, so it has version 4. Nodes that only know version 4 would write to a mirror, which has
-// version 5.
+// version 5. Nodes that only know that would serve delayed records early, so with a delay the version is 6.
 const (
 	checkpointPlain         = 1
 	checkpointTransactional = 2
 	checkpointIndexed       = 3
 	checkpointTiered        = 4
 	checkpointMirror        = 5
+	checkpointDelayed       = 6
 )
 
 // checkpoint is stored with the segments: the state as of their last entry, and the group's Raft
@@ -228,11 +233,14 @@ func (c checkpoint) encodeWith(ps producers, transactional bool) []byte {
 	if c.State.Mirror != nil {
 		version = checkpointMirror
 	}
+	if c.State.Delay != nil {
+		version = checkpointDelayed
+	}
 	return append([]byte{version}, must.JSON(&stored)...)
 }
 
 func decodeCheckpoint(b []byte) (*checkpoint, error) {
-	if len(b) == 0 || b[0] < checkpointPlain || b[0] > checkpointMirror {
+	if len(b) == 0 || b[0] < checkpointPlain || b[0] > checkpointDelayed {
 		return nil, fmt.Errorf("replica checkpoint: %w", wal.ErrUnknownVersion)
 	}
 	c := &checkpoint{State: newState()}

@@ -8,6 +8,7 @@ var mutants = slices.Concat(
 	callMutants,
 	deadLetterMutants,
 	decisionMutants,
+	delayMutants,
 	accessMutants,
 	authenticationMutants, secretMutants,
 	availabilityMutants,

@@ -89,6 +89,9 @@ func describeTopic(overrides map[string]string, b *Broker, choose func([]Synonym
 			text, d.Source = own, SourceDynamicTopic
 			d.Synonyms = append([]Synonym{{r.name, &own, SourceDynamicTopic}}, d.Synonyms...)
 		}
+		if r.name == "message.timestamp.type" && DelayOf(overrides) > 0 {
+			text = "LogAppendTime"
+		}
 		d.Value = &text
 		out = append(out, d)
 	}

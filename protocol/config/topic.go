@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"sort"
@@ -145,6 +146,9 @@ var ownTopicRows = []row{
 	{name: DeletionProtection, typ: TypeBoolean, def: "false",
 		topic: func(t *Topic, v value) { t.Protected = v.num != 0 },
 		doc:   "Makes DeleteTopics and DeleteRecords fail with POLICY_VIOLATION. Retention and compaction still apply."},
+	{name: DeliveryDelay, typ: TypeLong, def: "0", check: between(0, maxDeliveryDelay),
+		topic: func(t *Topic, v value) { t.DelayMs = v.num },
+		doc:   "Consumers get a batch only this long after it was appended. Implies message.timestamp.type=LogAppendTime."},
 	{name: TableInterval, typ: TypeLong, def: "60000", check: between(100, 86_400_000),
 		topic: func(t *Topic, v value) { t.Table.interval = clampDuration(v.num, ms) },
 		doc:   "Time between commits to the topic's Iceberg table, unless it has a backlog."},
@@ -215,7 +219,7 @@ func ValidateTopic(overrides map[string]string, b *Broker) error {
 	if err := checkValidationSwitch(overrides); err != nil {
 		return err
 	}
-	return t.contradiction()
+	return cmp.Or(t.checkDelay(overrides), t.contradiction())
 }
 
 // contradiction returns an error if configs that are valid by themselves contradict each other.
@@ -256,6 +260,9 @@ func (t *Topic) override(overrides map[string]string) (problem error) {
 		case err != nil && problem == nil:
 			problem = err
 		}
+	}
+	if t.DelayMs > 0 {
+		t.TimestampType = "LogAppendTime"
 	}
 	return problem
 }

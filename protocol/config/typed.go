@@ -8,6 +8,7 @@ type Topic struct {
 	Protected              bool // against DeleteTopics and DeleteRecords
 	RetentionMs            int64
 	RetentionBytes         int64
+	DelayMs                int64 // delivery.delay.ms
 	SegmentBytes           int64
 	SegmentMs              int64
 	SegmentJitterMs        int64

@@ -26,6 +26,8 @@ type Options struct {
 	// ClusterID is what every broker must report; "" stands for the first id seen.
 	ClusterID string
 	ClientID  string
+	// Undelayed makes fetches and offsets ignore delivery delays. Only Chronik understands it.
+	Undelayed bool
 	// MaxResponse is in bytes; 0 means 100 MiB.
 	MaxResponse int
 	// Memory, if set, limits the responses of several clients that wait for their actor.
@@ -153,6 +155,9 @@ func (c *Client) After(d time.Duration, f func()) (cancel func()) {
 
 // Send makes a request. The error codes in its response are left to the caller.
 func (c *Client) Send(r Request, done func(Response, error)) {
+	if c.options.Undelayed {
+		ignoreDelay(r.Body)
+	}
 	call := &call{Request: r, done: done}
 	switch {
 	case c.closed:
@@ -167,6 +172,15 @@ func (c *Client) Send(r Request, done func(Response, error)) {
 			c.conns = append(c.conns, &conn{client: c, to: r.To, lane: r.Lane})
 		}
 		c.conns[i].enqueue(call)
+	}
+}
+
+func ignoreDelay(body kmsg.Request) {
+	switch req := body.(type) {
+	case *kmsg.FetchRequest:
+		req.ReplicaID, req.ReplicaState.ID = extension.Undelayed, extension.Undelayed
+	case *kmsg.ListOffsetsRequest:
+		req.ReplicaID = extension.Undelayed
 	}
 }
 

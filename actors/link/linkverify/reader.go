@@ -126,7 +126,7 @@ func (r *reader) begin(m *message.ReadSource) {
 		r.disconnect()
 		r.link = link
 		r.client = kafkaclient.New(r.ctx, r.node.Env, kafkaclient.Options{Source: link.Source, ClusterID: link.SourceID,
-			ClientID: "chronik-link-verify", MaxResponse: int(max(r.node.Budget.Mirrors()/2, 2*logdiff.FetchBytes))})
+			Undelayed: link.Chronik, ClientID: "chronik-link-verify", MaxResponse: int(max(r.node.Budget.Mirrors()/2, 2*logdiff.FetchBytes))})
 	}
 	now := r.node.Env.Clock.Monotonic()
 	if r.topic != nil && *r.topic.Topic == m.Topic && now-r.topicAt < idleTimeout {

@@ -12,6 +12,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/link/kafkaclient"
+	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
@@ -62,7 +63,7 @@ func (s partitionSet) sorted() []*partition {
 func newSource(m *manager, link *cluster.ClusterLink) *source {
 	s := &source{manager: m, link: link, rate: rateLimit{bytesPerSecond: link.BytesPerSecond},
 		client: kafkaclient.New(m.ctx, m.node.Env,
-			kafkaclient.Options{Source: link.Source, ClusterID: link.SourceID, MaxResponse: maxBatch + 1<<20}),
+			kafkaclient.Options{Source: link.Source, ClusterID: link.SourceID, Undelayed: link.Chronik, MaxResponse: maxBatch + 1<<20}),
 		fetchers: map[route]*fetcher{}, forwarders: map[route]*forwarder{}, epochs: map[int32]*epochQueries{},
 		unrouted: partitionSet{}}
 	s.client.After(reviewEvery, s.review)
@@ -225,5 +226,9 @@ func (p *partition) refusal(code int16) error {
 	case kerror.UnknownTopicOrPartition, kerror.UnknownTopicID:
 		return errNoTopic
 	}
-	return kafkaclient.Refusal(code, "Read", fmt.Sprintf("topic %q", p.topic.Name))
+	right := "Read"
+	if config.DelayOf(p.topic.Configs) > 0 {
+		right = "Alter on the cluster, for the delayed records, and Read"
+	}
+	return kafkaclient.Refusal(code, right, fmt.Sprintf("topic %q", p.topic.Name))
 }

@@ -35,7 +35,7 @@ func (c *cursor) left() int64 {
 // probe returns a fetch that checks a position, and reads nothing.
 func probe(to message.ReplyTo, p cluster.TablePosition) *message.Fetch {
 	return &message.Fetch{ReplyTo: to, Offset: p.Next, LastFetchedEpoch: p.Epoch, LeaderEpoch: kafka.NoLeaderEpoch,
-		ReadCommitted: true}
+		ReadCommitted: true, Undelayed: true}
 }
 
 // askReplica goes on with the replica's reply, or calls failed.

@@ -10,6 +10,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/replica"
 	"chronik/protocol/batch"
+	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 	"chronik/wal/verify"
@@ -35,6 +36,7 @@ type Partition struct {
 
 	topic   string
 	mirror  *cluster.Mirror
+	delayMs int64
 	markers []marker // to write, in order
 	found   *verify.Replica
 	birth   wal.Birth
@@ -76,7 +78,7 @@ func (p *Plan) planPartitions() error {
 		if t.StoredAs() != t.ID && r.Name != "" { // the manifest keeps the name from before a rename
 			row.birth.Name = r.Name
 		}
-		row.term = max(row.term, x.TermFloor())
+		row.term, row.delayMs = max(row.term, x.TermFloor()), config.DelayOf(t.Configs)
 		if t.Mirror != nil {
 			row.mirror, row.term = t.Mirror, max(row.term, t.Mirror.Term)
 		}
@@ -174,6 +176,7 @@ func (p *Plan) rebuild(x *Partition, dir string) (wal.Position, error) {
 		for _, lost := range x.lostIn(x.state.Needed(), end) {
 			x.state.Forget(lost.From, lost.To)
 		}
+		x.state.Delay(x.delayMs)
 		x.state.Mirror(x.mirror, len(x.Lost)+len(x.markers) > 0)
 		return x.state.Checkpoint(last, end, x.voters)
 	})

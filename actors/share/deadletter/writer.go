@@ -154,7 +154,7 @@ func (w *writer) start(t *task) {
 		if t.copies {
 			step(w, t, replica, stepTimeout, func(to message.ReplyTo) *message.Fetch {
 				return &message.Fetch{ReplyTo: to, Offset: kafka.Offset(t.letters.next()), MaxBytes: batchBytes, MinOne: true,
-					LeaderEpoch: t.Epoch, LastFetchedEpoch: kafka.NoLeaderEpoch}
+					LeaderEpoch: t.Epoch, LastFetchedEpoch: kafka.NoLeaderEpoch, Undelayed: true}
 			}, func(m *message.FetchReply) { w.fetched(t, m) })
 			return
 		}

@@ -75,7 +75,7 @@ func (c *checker) pace(bytes int) error {
 func (c *checker) readMirror(offset int64) (chunk message.LogChunk, err error) {
 	plan, err := request[*message.FetchReply](c, c.node.View.Replica(c.Group), func(to message.ReplyTo) *message.Fetch {
 		return &message.Fetch{ReplyTo: to,
-			Offset: kafka.Offset(offset), MaxBytes: logdiff.FetchBytes, MinOne: true, ReadCommitted: true,
+			Offset: kafka.Offset(offset), MaxBytes: logdiff.FetchBytes, MinOne: true, ReadCommitted: true, Undelayed: true,
 			LeaderEpoch: c.Epoch, LastFetchedEpoch: kafka.NoLeaderEpoch}
 	})
 	if err != nil {

@@ -1,0 +1,70 @@
+package simtest
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
+	"chronik/protocol/config"
+	"chronik/protocol/extension"
+	"chronik/protocol/kerror"
+)
+
+var delayed = map[string]string{config.DeliveryDelay: "90000"}
+
+// fetchAs reads the topic "d" with a replica id.
+func (s *site) fetchAs(replica int32) kmsg.FetchResponseTopicPartition {
+	r, err := s.client.Await(s.client.AwaitLeader("d", 0), &kmsg.FetchRequest{Version: 11, ReplicaID: replica, MaxBytes: 1 << 20, SessionEpoch: -1,
+		Topics: []kmsg.FetchRequestTopic{{Topic: "d", Partitions: []kmsg.FetchRequestTopicPartition{{CurrentLeaderEpoch: -1, PartitionMaxBytes: 1 << 20}}}}})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return r.(*kmsg.FetchResponse).Topics[0].Partitions[0]
+}
+
+func TestMirrorCopiesAtOnceAndDelaysLikeItsSource(t *testing.T) {
+	a, b := newSites(t, 1)
+	a.createTopic("d", delayed)
+	sent := a.Now
+	a.write("d", "later")
+	a.RunFor(20 * time.Second)
+	b.link()
+	b.awaitState("d", cluster.Mirroring)
+	b.await("the copy", func() bool { return len(b.fetchAs(extension.Undelayed).RecordBatches) > 0 })
+	b.promote(admincall.LinkPromoteRequest{})
+	b.awaitState("d", cluster.Promoted)
+	b.await("the record", func() bool { return len(b.fetchAs(-1).RecordBatches) > 0 })
+	if waited := b.Now - sent; waited < 90*time.Second || waited > 91*time.Second {
+		t.Errorf("the mirror served the record after %v", waited)
+	}
+}
+
+func TestIgnoringTheDelayNeedsAlter(t *testing.T) {
+	a, b := newSites(t, 1, withACLs)
+	a.createTopic("d", delayed)
+	a.write("d", "later")
+	rule := func(op kmsg.ACLOperation, permission kmsg.ACLPermissionType) kmsg.CreateACLsRequestCreation {
+		return kmsg.CreateACLsRequestCreation{ResourceType: kmsg.ACLResourceTypeCluster, ResourceName: "kafka-cluster",
+			ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral, Principal: "User:*", Host: "*", Operation: op, PermissionType: permission}
+	}
+	if _, err := a.client.Await("", &kmsg.CreateACLsRequest{Version: 1, Creations: []kmsg.CreateACLsRequestCreation{
+		rule(kmsg.ACLOperationAll, kmsg.ACLPermissionTypeAllow), rule(kmsg.ACLOperationAlter, kmsg.ACLPermissionTypeDeny)}}); err != nil {
+		t.Fatal(err)
+	}
+	for replica, want := range []kerror.Code{kerror.TopicAuthorizationFailed, kerror.None, kerror.None} {
+		if p := a.fetchAs(int32(replica - 2)); kerror.Code(p.ErrorCode) != want || len(p.RecordBatches) > 0 {
+			t.Errorf("replica id %d: %+v", replica-2, p)
+		}
+	}
+	b.link()
+	b.awaitCopy("t")
+	b.await("the advice", func() bool {
+		status, _ := json.Marshal(b.status())
+		return strings.Contains(string(status), "for the delayed records")
+	})
+}

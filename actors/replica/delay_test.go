@@ -1,0 +1,56 @@
+package replica
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"chronik/actors/message"
+	"chronik/protocol/config"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+)
+
+func TestErasAreBoundedAndNeverAhead(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	var es eras
+	var clocks []int64
+	for o := range kafka.Offset(1000) {
+		clocks = append(clocks, 1e12+r.Int64N(1<<r.IntN(20)))
+		es.cover(o+1, clocks[o])
+	}
+	same(t, "eras", len(es), maxEras)
+	es.keep(100, 900)
+	for o := kafka.Offset(100); o < 900; o++ {
+		if got := es.at(o).clock; got > clocks[o]+eraTolerance {
+			t.Fatalf("offset %d was stamped by the clock %d, and is judged by %d", o, clocks[o], got)
+		}
+	}
+}
+
+func TestDeliveryLeavesWithItsConfig(t *testing.T) {
+	l := newSoleLeader(t, nil)
+	l.handle(&message.ConfigChanged{Configs: map[string]string{config.DeliveryDelay: "0"}})
+	same(t, "features", l.features, features{})
+	l.joinDelivery()
+	l.handle(&message.ConfigChanged{})
+	same(t, "features", l.features, features{})
+}
+
+func TestRepairKeepsTheDelay(t *testing.T) {
+	rebuild := func(old []byte) delayState {
+		r, err := NewRebuilt(old, nil, 3, 8)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.Delay(1000)
+		c, err := decodeCheckpoint(r.Checkpoint(wal.Position{}, 8, nil))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return *c.State.Delay
+	}
+	same(t, "without a checkpoint", rebuild(nil), delayState{Ms: 1000, Released: 3})
+	s := newState()
+	s.NextOffset, s.Delay = 20, &delayState{Ms: 1000, Released: 15}
+	same(t, "after the end was lost", rebuild(newCheckpoint(s, wal.Position{}, confOf(nil)).encode()), delayState{Ms: 1000, Released: 8})
+}

@@ -1,0 +1,12 @@
+package main
+
+// delayMutants serve or remove a delayed record before it is due.
+var delayMutants = []mutant{
+	{"DELAY", "a jump of the clock releases waiting records", "actors/replica/delay.go",
+		"cmp.Or(first.clock, v.o.Node.Bounds().Early)", "v.o.Node.Bounds().Early", replicaTest("TestDelayIgnoresJumpsOfTheClock")},
+	{"DELAY", "compaction prefers a record that is not due", "actors/replica/clean.go",
+		"min(tableHold(v), v.delivery.hold())", "tableHold(v)", replicaTest("TestDelayHoldsCompaction")},
+	{"DELAY", "any consumer may ignore the delay", "actors/api/gate_topics.go",
+		"(!f.grant.Enforced() || f.grant.Has(alterCluster, acl.ClusterName))", "true",
+		[]string{"-count=1 -run ^TestIgnoringTheDelayNeedsAlter$ ./actors/link/simtest"}},
+}

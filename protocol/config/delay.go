@@ -1,0 +1,33 @@
+package config
+
+// DeliveryDelay is the topic config that makes consumers wait for each batch.
+const DeliveryDelay = "delivery.delay.ms"
+
+const maxDeliveryDelay = 366 * 24 * 60 * 60 * 1000
+
+// DelayOf returns the delivery delay of a topic with these overrides, in milliseconds. It has no broker default.
+func DelayOf(overrides map[string]string) int64 {
+	text, set := overrides[DeliveryDelay]
+	if !set {
+		return 0
+	}
+	v, err := findTopic(DeliveryDelay).accept(text)
+	if err != nil {
+		return 0
+	}
+	return v.num
+}
+
+// checkDelay refuses configs that contradict the delivery delay.
+func (t *Topic) checkDelay(overrides map[string]string) error {
+	switch {
+	case t.DelayMs == 0:
+	case t.Delete && t.RetentionMs >= 0 && t.RetentionMs <= t.DelayMs:
+		return refuse("retention.ms", "retention.ms (%d) would delete records before %s (%d) lets consumers read them; "+
+			"set a longer retention.ms", t.RetentionMs, DeliveryDelay, t.DelayMs)
+	case overrides["message.timestamp.type"] == "CreateTime":
+		return refuse("message.timestamp.type", "%s needs the append time in each batch; remove message.timestamp.type=CreateTime",
+			DeliveryDelay)
+	}
+	return nil
+}
