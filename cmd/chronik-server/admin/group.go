@@ -41,6 +41,8 @@ type GroupDescription struct {
 	// Lag is the sum, and LagSeconds the maximum, over the partitions with an offset; -1 if any is unknown.
 	Lag        int64   `json:"lag"`
 	LagSeconds float64 `json:"lag_seconds"`
+	// Waiting is the sum of the partitions'.
+	Waiting int64 `json:"waiting,omitempty"`
 }
 
 // IncompleteError accompanies a list that lacks what some nodes hold.

@@ -24,6 +24,10 @@ type PartitionLag struct {
 	Lag int64 `json:"lag"`
 	// LagSeconds is the age of the first such record, by its timestamp; -1 if unknown.
 	LagSeconds float64 `json:"lag_seconds"`
+	// Waiting is the number of offsets after EndOffset that the topic's delivery.delay.ms, DelayMs, still holds back.
+	// They are not lag.
+	Waiting int64 `json:"waiting,omitempty"`
+	DelayMs int64 `json:"delay_ms,omitempty"`
 	// Members are the ids of the members that the partition is assigned to.
 	Members []string `json:"members"`
 }
@@ -81,7 +85,8 @@ func (c *Client) measureLag(ctx context.Context, d *GroupDescription, readRecord
 	logs := c.logRanges(ctx, set)
 	parts := slices.DeleteFunc(partitionsOf(set), logs.deleted)
 	for _, p := range parts {
-		x := PartitionLag{p, -1, logs.bounds[p].end, lag.Unknown, lag.Unknown, list(owners[p])}
+		x := PartitionLag{TopicPartition: p, Offset: -1, EndOffset: logs.bounds[p].end, Lag: lag.Unknown, LagSeconds: lag.Unknown,
+			Members: list(owners[p])}
 		if o, ok := offsets[p]; ok && o.offset >= 0 {
 			x.Offset, x.Lag = o.offset, o.lagIn(logs.bounds[p])
 		}
@@ -89,6 +94,7 @@ func (c *Client) measureLag(ctx context.Context, d *GroupDescription, readRecord
 	}
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
+	c.addDelays(ctx, d.Offsets)
 	parallel(len(parts), concurrency, func(i int) {
 		x := &d.Offsets[i]
 		if x.Lag == 0 {
@@ -102,7 +108,7 @@ func (c *Client) measureLag(ctx context.Context, d *GroupDescription, readRecord
 		case err == nil && first == nil:
 			x.LagSeconds = 0
 		case err == nil:
-			x.LagSeconds = LagSeconds(first.Timestamp, time.Now())
+			x.SetAge(first.Timestamp, time.Now())
 		}
 	})
 	d.SumLag()
@@ -113,7 +119,9 @@ func (c *Client) measureLag(ctx context.Context, d *GroupDescription, readRecord
 func (d *GroupDescription) SumLag() {
 	var total lag.Total
 	var ages []float64
+	d.Waiting = 0
 	for _, x := range d.Offsets {
+		d.Waiting += x.Waiting
 		if x.Offset >= 0 {
 			total.Add(x.Offset, x.Lag)
 			ages = append(ages, x.LagSeconds)

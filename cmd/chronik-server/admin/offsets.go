@@ -85,12 +85,23 @@ const (
 // listOffsets returns the offsets that it could get, and the first error.
 func (c *Client) listOffsets(ctx context.Context, parts []TopicPartition, timestamp int64,
 	isolation int8) (map[TopicPartition]int64, error) {
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.IsolationLevel = isolation
+	found, err := c.askOffsets(ctx, req, parts, timestamp)
 	out := map[TopicPartition]int64{}
+	for p, x := range found {
+		out[p] = x.Offset
+	}
+	return out, err
+}
+
+// askOffsets adds the partitions to a request, and sends it.
+func (c *Client) askOffsets(ctx context.Context, req *kmsg.ListOffsetsRequest, parts []TopicPartition,
+	timestamp int64) (map[TopicPartition]kmsg.ListOffsetsResponseTopicPartition, error) {
+	out := map[TopicPartition]kmsg.ListOffsetsResponseTopicPartition{}
 	if len(parts) == 0 {
 		return out, nil
 	}
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.IsolationLevel = isolation
 	for i, p := range parts {
 		if i == 0 || parts[i-1].Topic != p.Topic {
 			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: p.Topic})
@@ -108,7 +119,7 @@ func (c *Client) listOffsets(ctx context.Context, parts []TopicPartition, timest
 		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
 			for _, p := range t.Partitions {
 				if first = cmp.Or(first, kerr.ErrorForCode(p.ErrorCode)); p.ErrorCode == 0 {
-					out[TopicPartition{t.Topic, p.Partition}] = p.Offset
+					out[TopicPartition{t.Topic, p.Partition}] = p
 				}
 			}
 		}

@@ -84,7 +84,7 @@ func (c *call) addLagSeconds(d *admin.GroupDescription) {
 		for more := true; more && ctx.Err() == nil && quiet.shares > 0; s.bytes = 0 {
 			more = s.fetch(s.behind(), func(r *record) bool {
 				o := behind[topic][r.partition]
-				o.LagSeconds = admin.LagSeconds(time.UnixMilli(int64(r.Timestamp)), time.Now())
+				o.SetAge(time.UnixMilli(int64(r.Timestamp)), time.Now())
 				s.parts[r.partition].end = -1 // done
 				return false
 			})

@@ -48,6 +48,7 @@ var notes = map[string]string{
 	"lag_ms":        "-1 if unknown.",
 	"remaining_ms":  "-1 if unknown, or if the lag does not shrink.",
 	"lag":           "-1 if unknown.",
+	"delay_ms":      "The topic's delivery.delay.ms.",
 }
 
 type schema struct {

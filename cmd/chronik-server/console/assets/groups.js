@@ -106,12 +106,13 @@ export function groupPage(view) {
       action('Delete group', () => deleteGroup(id), 'danger')),
     live(view, '/group', () => ({id, ...listQuery(view)}), g => {
       lag.add(g.lag);
+      const delayed = g.offsets.some(o => o.delay_ms);
       return [
         g.history?.waiting && notice('warning', `The rebalance is waiting for ${g.history.waiting.join('; ')}.`),
         g.lag < 0 && g.offsets.some(o => o.offset >= 0) &&
           notice('warning', 'The lag is unknown, because a partition is unavailable.'),
         tiles({State: g.state, Type: g.type, Members: count(g.member_count), 'Lag in records': count(g.lag),
-          'Lag in time': duration(g.lag_seconds)}),
+          'Lag in time': duration(g.lag_seconds), ...delayed && {'Not due yet': count(g.waiting ?? 0)}}),
         lag,
         card('Members', table([
           ['Client', m => m.client_id], ['Host', m => m.host.replace(/^\//, ''), 'optional'],
@@ -125,6 +126,8 @@ export function groupPage(view) {
           ['End offset', o => count(o.end_offset), 'number.optional', 'end_offset'],
           ['Lag', o => count(o.lag), 'number', 'lag'],
           ['Lag in time', o => duration(o.lag_seconds), 'number', 'lag_seconds'],
+          ...delayed ? [['Not due yet', o => o.delay_ms ? count(o.waiting ?? 0) : '', 'number'],
+            ['Delay', o => o.delay_ms ? duration(o.delay_ms / 1000) : '', 'number']] : [],
         ], g.offsets, session.user ? 'No committed offsets in the topics that you may see.' : 'No committed offsets.', view),
         pager(view, g)),
         g.history && card('Rebalances', timeline(g.history)),

@@ -8,10 +8,45 @@ import (
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
+	"chronik/protocol/lag"
 )
 
 // groupFlight is the output of `group why`, in all formats.
-type groupFlight admin.Rebalances
+type groupFlight struct {
+	admin.Rebalances `yaml:",inline"`
+	Delayed          []delayedTopic `json:"delayed,omitempty" yaml:"delayed,omitempty"`
+}
+
+// delayedTopic is a group's progress in a topic with delivery.delay.ms.
+type delayedTopic struct {
+	Topic   string `json:"topic" yaml:"topic"`
+	DelayMs int64  `json:"delay_ms" yaml:"delay_ms"`
+	Waiting int64  `json:"waiting" yaml:"waiting"`
+	Lag     int64  `json:"lag" yaml:"lag"` // -1 if unknown
+}
+
+func delayedTopics(g *admin.GroupDescription) (topics []delayedTopic) {
+	var total lag.Total
+	for _, x := range g.Offsets { // sorted by topic
+		if x.DelayMs == 0 {
+			continue
+		}
+		if n := len(topics); n == 0 || topics[n-1].Topic != x.Topic {
+			topics, total = append(topics, delayedTopic{Topic: x.Topic, DelayMs: x.DelayMs}), lag.Total{}
+		}
+		total.Add(x.Offset, x.Lag)
+		t := &topics[len(topics)-1]
+		t.Waiting, t.Lag = t.Waiting+x.Waiting, total.Records()
+	}
+	return topics
+}
+
+func printDelayed(s *term.Sheet, topics []delayedTopic) {
+	for _, t := range topics {
+		s.Line("topic %s delays delivery by %s: %s not due yet; lag %s", t.Topic, time.Duration(t.DelayMs)*time.Millisecond,
+			term.Plural(int(t.Waiting), "record"), term.CountText(t.Lag))
+	}
+}
 
 // MarshalYAML selects the yaml tags.
 func (f *groupFlight) MarshalYAML() (any, error) { return *f, nil }
@@ -23,7 +58,15 @@ func groupWhy(r *command.Run) error {
 	if err != nil {
 		return err
 	}
-	f := (*groupFlight)(history)
+	f := &groupFlight{Rebalances: *history}
+	// The rebalances are worth showing without the offsets.
+	_ = r.Do(func(ctx context.Context) error {
+		g, err := r.Client.DescribeOffsets(ctx, history.Group)
+		if err == nil {
+			f.Delayed = delayedTopics(g)
+		}
+		return err
+	})
 	return r.Show(f, f.table)
 }
 
@@ -34,6 +77,7 @@ func (f *groupFlight) table(s *term.Sheet) {
 	for _, w := range f.Waiting {
 		s.Line("waiting for %s", w)
 	}
+	printDelayed(s, f.Delayed)
 	if len(f.Episodes) == 0 {
 		s.Line("no rebalances since then")
 		return

@@ -126,6 +126,7 @@ func describeGroup(r *command.Run) error {
 			g.Coordinator)
 		if len(g.Offsets) > 0 {
 			s.Line("lag: %s", lagText(g))
+			printDelayed(s, delayedTopics(g))
 			s.Line("")
 			s.Row("TOPIC", "PARTITION", "OFFSET", "END", "LAG", "LAG TIME", "MEMBER")
 		}

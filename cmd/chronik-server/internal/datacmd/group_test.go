@@ -13,8 +13,9 @@ import (
 
 func TestGroupWhyPrintsNoTerminalEscapes(t *testing.T) {
 	const text = "é\x1b[2J\r\n\t\x7f\u009b\u202e\U000e0001"
-	f := &groupFlight{Flight: message.Flight{Group: text, Waiting: []string{text + "\x9b"},
-		Episodes: []message.Episode{{Why: text, Also: []string{text}}}}}
+	f := &groupFlight{}
+	f.Flight = message.Flight{Group: text, Waiting: []string{text + "\x9b"},
+		Episodes: []message.Episode{{Why: text, Also: []string{text}}}}
 	var table, encoded strings.Builder
 	if err := term.WriteSheet(&table, f.table); err != nil {
 		t.Fatal(err)

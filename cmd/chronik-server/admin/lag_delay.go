@@ -1,0 +1,33 @@
+package admin
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/protocol/extension"
+)
+
+// addDelays fills in DelayMs and Waiting. A partition that does not answer has an unknown lag anyway.
+func (c *Client) addDelays(ctx context.Context, offsets []PartitionLag) {
+	var parts []TopicPartition
+	for _, x := range offsets {
+		if x.EndOffset >= 0 {
+			parts = append(parts, x.TopicPartition)
+		}
+	}
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.ReplicaID = extension.Undelayed
+	ends, _ := c.askOffsets(ctx, req, parts, latest)
+	for i := range offsets {
+		if x, end := &offsets[i], ends[offsets[i].TopicPartition]; end.Timestamp > 0 {
+			x.DelayMs, x.Waiting = end.Timestamp, max(end.Offset-max(x.EndOffset, x.Offset), 0)
+		}
+	}
+}
+
+// SetAge sets LagSeconds from the timestamp of the first unconsumed record. The delay does not count.
+func (x *PartitionLag) SetAge(first, now time.Time) {
+	x.LagSeconds = LagSeconds(first, now.Add(-time.Duration(x.DelayMs)*time.Millisecond))
+}
