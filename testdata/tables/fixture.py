@@ -20,6 +20,7 @@ BASE = {
     "kafka_headers": [{"key": "string", "value": "binary"}], "kafka_schema_id": "int", "kafka_error": "string",
 }
 BATCHES = 6
+PAGE = 140000  # bytes that end a Parquet page
 
 
 @dataclass
@@ -184,7 +185,7 @@ def avro_table(register):
         "either": (["null", "int", "string", "Point"], {"int": "int", "string": "string", "Point": point},
                    [None, As(3, branch("int", 3)), As("three", branch("string", "three")),
                     As({"x": 3, "label": "p"}, branch("Point", {"x": 3, "label": "p"}))]),
-        "numbers": (["null", array(["null", "double"])], ["double"], [None, [], [None], [NAN, None, 1.0], [0.5] * 3000]),
+        "numbers": (["null", array(["null", "double"])], ["double"], [None, [], [None], [NAN, None, 1.0], [0.5] * (PAGE // 8)]),
         "matrix": (array(array("int")), [["int"]], [[], [[]], [[], [1], [2, 3], []]]),
         "points": (["null", array(["null", "Point"])], [point], [[], None, [None], [{"x": None, "label": "a"}, None]]),
         "tags": (["null", {"type": "map", "values": ["null", "string"]}], Map("string", "string"),
@@ -435,7 +436,7 @@ def schemaless_table(register):
         return Record(v, {"kafka_key_bytes": k, "kafka_value_bytes": v}, key=k)
 
     return Table("app.events.v1", {}, [
-        [text("", ""), text("k", "grüße 🌍" * 10000)],
+        [text("", ""), text("k", "grüße 🌍" * (PAGE // 10)), text("next page", "v")],
         [binary(b"\xff", b"\xc3\x28"), binary(b"\0\0\0\1", frame(999999, b"only looks like a schema id"))],
         [Record(None, {}), Record(None, {"kafka_key": "k"}, key=b"k")],
         [text("json", '{"no": "schema"}'), Record(b"v", {"kafka_key": '{"id":7}', "kafka_key_bytes": key, "kafka_value": "v"}, key=key)],

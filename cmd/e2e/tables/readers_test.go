@@ -49,7 +49,11 @@ func compare(t *testing.T, reader string, stride int) {
 	}
 }
 
-func standaloneSite(t *testing.T) site { return siteOf(t, e2e.StartStandalone(t)) }
+func standaloneSite(t *testing.T) site {
+	n := e2e.StandaloneIn(t, filepath.Join(t.TempDir(), "my données")) // a name that a URL would escape
+	n.Restart(t)
+	return siteOf(t, n)
+}
 
 // securedSite has three nodes, and a user who may only read topics.
 func securedSite(t *testing.T) site {

@@ -68,7 +68,7 @@ func (s site) run(t *testing.T, script string, args ...string) string {
 	env := slices.Concat(s.env, []string{"HOME=" + dir, "AWS_EC2_METADATA_DISABLED=true", "SPARK_LOCAL_IP=127.0.0.1",
 		"PYTHONDONTWRITEBYTECODE=1", "PYTHONUTF8=1"})
 	p := e2e.Start(t, script, dir, env, "python3", append([]string{scriptPath(script), file}, args...)...)
-	code := p.WaitExit(t, 20*time.Minute)
+	code := p.WaitExit(t, 30*time.Minute)
 	out := strings.Join(p.Lines(), "\n")
 	if code != 0 {
 		t.Fatalf("%s exited with %d:\n%s", script, code, out)

@@ -62,8 +62,8 @@ func (l laptop) reads(values string) {
 	}
 }
 
-// TestMovedDataDirectory checks that Iceberg's absolute paths follow a move without a new record, and that the offline
-// commands leave tables alone.
+// TestMovedDataDirectory checks that Iceberg's absolute paths follow a move without a new record, and that
+// verify-log and repair leave tables alone.
 func TestMovedDataDirectory(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
@@ -72,18 +72,19 @@ func TestMovedDataDirectory(t *testing.T) {
 	moved := filepath.Join(t.TempDir(), "my data")
 	l.Must(os.Rename(l.node.Dir, moved))
 	l.node.MoveData(moved)
-
-	before := e2e.FingerprintDir(t, filepath.Join(moved, "tables"))
 	l.node.Verify(t)
 	e2e.MustRun(t, "", e2e.Binary(t), "repair", moved)
-	e2e.MustRun(t, "", e2e.Binary(t), "repair", moved, "--accept-data-loss")
-	if after := e2e.FingerprintDir(t, filepath.Join(moved, "tables")); after != before {
-		t.Fatalf("the table was\n%s\nand is\n%s", before, after)
-	}
-
 	l.node.Restart(t)
 	l.awaitLocation("file://" + moved)
 	l.reads("a b")
+
+	l.node.Stopped(t)
+	before := e2e.FingerprintDir(t, filepath.Join(moved, "tables"))
+	l.Must(os.Remove(filepath.Join(moved, "wal", "00000001.wal")))
+	e2e.ServerCommand(t, "Repaired", "repair", moved, "--accept-data-loss")
+	if after := e2e.FingerprintDir(t, filepath.Join(moved, "tables")); after != before {
+		t.Fatalf("the table was\n%s\nand is\n%s", before, after)
+	}
 }
 
 // TestObjectStoreAddedLater follows the advice of the finding, which takes half a minute to appear.
