@@ -242,6 +242,18 @@ func TestRescueOfAWholeTopic(t *testing.T) {
 	next.holds("t --partition 1", "second")
 }
 
+func TestRescueIncludesRecordsThatAreNotDue(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	old, next := split(t, []string{"t --config delivery.delay.ms=3600000"}, func(old linkSide) { old.send(old.client(), "t=copied") })
+	next.ok("link verify dr")
+	next.takeOver()
+	old.send(old.client(), "t=stranded")
+	old.rejoin(next, "t")
+	old.ok("link rescue dr --replay --yes", "replayed 1 record")
+	next.must(admin.New(next.client()).AlterTopic(t.Context(), "t", admin.ConfigChange{Set: map[string]string{"delivery.delay.ms": "0"}}))
+	next.holds("t", "copied stranded")
+}
+
 func TestRescueDuringADrillReachesThePrimary(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	old, next := split(t, []string{"t --partitions 1"}, func(linkSide) {})

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/protocol/extension"
 )
 
 const (
@@ -66,11 +68,16 @@ func deref(s *string) string {
 type Client struct {
 	kafka *kgo.Client
 	adm   *kadm.Client
+	// replica is the replica id of listOffsets and FetchAt.
+	replica int32
 }
 
 // New wraps a client that neither produces nor consumes. The caller closes it. Consume and NewProducer open clients
 // of their own, with the same options.
-func New(kafka *kgo.Client) *Client { return &Client{kafka, kadm.NewClient(kafka)} }
+func New(kafka *kgo.Client) *Client { return &Client{kafka, kadm.NewClient(kafka), -1} }
+
+// undelayed returns a client of a Chronik cluster that also sees the records which are not due yet.
+func (c *Client) undelayed() *Client { return &Client{c.kafka, c.adm, extension.Undelayed} }
 
 func (c *Client) clone(opts ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(slices.Concat(c.kafka.Opts(), opts)...)

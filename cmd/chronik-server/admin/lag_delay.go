@@ -3,10 +3,6 @@ package admin
 import (
 	"context"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"chronik/protocol/extension"
 )
 
 // addDelays fills in DelayMs and Waiting. A partition that does not answer has an unknown lag anyway.
@@ -17,9 +13,7 @@ func (c *Client) addDelays(ctx context.Context, offsets []PartitionLag) {
 			parts = append(parts, x.TopicPartition)
 		}
 	}
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID = extension.Undelayed
-	ends, _ := c.askOffsets(ctx, req, parts, latest)
+	ends, _ := c.undelayed().askOffsets(ctx, parts, latest, readUncommitted)
 	for i := range offsets {
 		if x, end := &offsets[i], ends[offsets[i].TopicPartition]; end.Timestamp > 0 {
 			x.DelayMs, x.Waiting = end.Timestamp, max(end.Offset-max(x.EndOffset, x.Offset), 0)

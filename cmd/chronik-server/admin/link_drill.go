@@ -21,7 +21,7 @@ func (c *Client) WrittenSincePromotion(ctx context.Context, topics []admincall.L
 			promotedAt[part] = max(int64(p.End), 0) // unknown for a partition that was added since
 		}
 	}
-	ends, err := c.listOffsets(ctx, parts, latest, readUncommitted)
+	ends, err := c.undelayed().listOffsets(ctx, parts, latest, readUncommitted)
 	if err != nil {
 		return nil, fmt.Errorf("cannot count the records: %w", err)
 	}

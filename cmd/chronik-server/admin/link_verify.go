@@ -231,7 +231,7 @@ func (k *mirrorCheck) readMirror(ctx context.Context, offset int64, records bool
 	if k.leader() < 0 {
 		return chunk, kerr.LeaderNotAvailable
 	}
-	fetched, err := k.client.FetchAt(ctx, k.leader(), Fetch{Topic: k.topic, Partitions: []int32{k.Partition},
+	fetched, err := k.client.undelayed().FetchAt(ctx, k.leader(), Fetch{Topic: k.topic, Partitions: []int32{k.Partition},
 		Offsets: map[int32]int64{k.Partition: offset}, MaxBytes: logdiff.FetchBytes,
 		PartitionBytes: logdiff.FetchBytes, Committed: records})
 	switch {
@@ -247,7 +247,7 @@ func (k *mirrorCheck) readMirror(ctx context.Context, offset int64, records bool
 			return chunk, fail(ErrConflict, "%v", err)
 		}
 		if stalled(chunk, offset, records) {
-			chunk.Next, err = k.client.GapEnd(ctx, k.topic, k.Partition, offset)
+			chunk.Next, err = k.client.undelayed().GapEnd(ctx, k.topic, k.Partition, offset)
 		}
 	}
 	chunk.Partitions = len(k.topic.Partitions)
@@ -256,7 +256,7 @@ func (k *mirrorCheck) readMirror(ctx context.Context, offset int64, records bool
 
 func (k *mirrorCheck) mirrorBounds(ctx context.Context, offset int64) (chunk message.LogChunk, err error) {
 	at := func(timestamp int64, isolation int8) int64 {
-		found, failure := k.client.listOffsets(ctx, []TopicPartition{k.TopicPartition}, timestamp, isolation)
+		found, failure := k.client.undelayed().listOffsets(ctx, []TopicPartition{k.TopicPartition}, timestamp, isolation)
 		err = cmp.Or(err, failure)
 		return found[k.TopicPartition]
 	}

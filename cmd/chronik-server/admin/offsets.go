@@ -85,9 +85,7 @@ const (
 // listOffsets returns the offsets that it could get, and the first error.
 func (c *Client) listOffsets(ctx context.Context, parts []TopicPartition, timestamp int64,
 	isolation int8) (map[TopicPartition]int64, error) {
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.IsolationLevel = isolation
-	found, err := c.askOffsets(ctx, req, parts, timestamp)
+	found, err := c.askOffsets(ctx, parts, timestamp, isolation)
 	out := map[TopicPartition]int64{}
 	for p, x := range found {
 		out[p] = x.Offset
@@ -95,13 +93,15 @@ func (c *Client) listOffsets(ctx context.Context, parts []TopicPartition, timest
 	return out, err
 }
 
-// askOffsets adds the partitions to a request, and sends it.
-func (c *Client) askOffsets(ctx context.Context, req *kmsg.ListOffsetsRequest, parts []TopicPartition,
-	timestamp int64) (map[TopicPartition]kmsg.ListOffsetsResponseTopicPartition, error) {
+// askOffsets is listOffsets with the whole results.
+func (c *Client) askOffsets(ctx context.Context, parts []TopicPartition, timestamp int64,
+	isolation int8) (map[TopicPartition]kmsg.ListOffsetsResponseTopicPartition, error) {
 	out := map[TopicPartition]kmsg.ListOffsetsResponseTopicPartition{}
 	if len(parts) == 0 {
 		return out, nil
 	}
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.ReplicaID, req.IsolationLevel = c.replica, isolation
 	for i, p := range parts {
 		if i == 0 || parts[i-1].Topic != p.Topic {
 			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: p.Topic})

@@ -43,6 +43,7 @@ type Fetch struct {
 func (c *Client) FetchAt(ctx context.Context, leader int32, f Fetch) (out []kmsg.FetchResponseTopicPartition, err error) {
 	req := kmsg.NewPtrFetchRequest()
 	req.MaxBytes, req.SessionEpoch = f.MaxBytes, -1
+	req.ReplicaID, req.ReplicaState.ID = c.replica, c.replica
 	if f.Committed {
 		req.IsolationLevel = readCommitted
 	}

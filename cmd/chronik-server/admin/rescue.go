@@ -160,12 +160,12 @@ func (r *Rescue) openTails(ctx context.Context, t *RescueTopic, info *admincall.
 		return detail, err
 	}
 	parts, _ := selectPartitions(detail, nil)
-	stable, err := r.From.locate(ctx, parts, End(), readCommitted)
+	stable, err := r.From.undelayed().locate(ctx, parts, End(), readCommitted)
 	if err != nil {
 		return detail, err
 	}
 	// Read second: equal ends then prove that no transaction spans them.
-	high, err := r.From.locate(ctx, parts, End(), readUncommitted)
+	high, err := r.From.undelayed().locate(ctx, parts, End(), readUncommitted)
 	if err != nil {
 		return detail, err
 	}

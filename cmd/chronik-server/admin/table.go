@@ -51,7 +51,7 @@ func (c *Client) Tables(ctx context.Context, topics ...string) (*TableList, erro
 	if len(names) > 0 {
 		m, _ = c.Metadata(ctx, names...) // without it, the lag is unknown
 	}
-	bounds := c.boundsAt(ctx, m.Topics, partitionsOf(m.Topics.TopicsSet()), readCommitted)
+	bounds := c.undelayed().boundsAt(ctx, m.Topics, partitionsOf(m.Topics.TopicsSet()), readCommitted)
 	out := &TableList{Tables: []Table{}, Catalog: got.Catalog}
 	for _, t := range got.Tables {
 		var total lag.Total
