@@ -27,6 +27,8 @@ const maxPublishing = 4
 type publication struct {
 	of      string // the metadata file that it has
 	running bool
+	// certain says that this node knows the outside table's snapshot: it has had an answer, and lost none since.
+	certain bool
 	retry   ask.Backoff
 	timer   ask.Handle
 	// snapshot is the outside table's current one, as of a generation. The next commit records it.
@@ -42,6 +44,11 @@ func (c *coordinator) kept(d *duty, t *cluster.Table) int64 {
 		return p.snapshot
 	}
 	return t.Published
+}
+
+// mayExpire reports whether snapshots other than the kept one may expire by their age.
+func (c *coordinator) mayExpire(d *duty) bool {
+	return c.node.Config().TableCatalog.URI == "" || d.publication.certain
 }
 
 // publish brings the outside catalog up to date, if there is one.
@@ -70,16 +77,17 @@ func (c *coordinator) publish(d *duty) {
 			return err
 		}, func(err error) {
 			p.running, c.token = false, catalog.token
+			p.certain = err == nil || p.certain && !catalog.wrote
 			if err == nil {
 				p.of, p.snapshot, p.generation = t.Metadata, snapshot, t.Generation
 			}
-			c.published(d, err)
+			c.published(d, t, err)
 			c.publishing.release()
 		})
 	})
 }
 
-func (c *coordinator) published(d *duty, err error) {
+func (c *coordinator) published(d *duty, t *cluster.Table, err error) {
 	p := &d.publication
 	if err == nil || d.ended {
 		p.retry.Reset()
@@ -95,8 +103,11 @@ func (c *coordinator) published(d *duty, err error) {
 	}
 	condition := health.Condition{Subject: d.subject, Advice: "check the catalog and the settings iceberg.catalog.*",
 		Problem: fmt.Sprintf("the outside catalog lacks the newest version of the table of %s: %v", d.subject, err)}
+	const replace = "drop the table in that catalog, without purging its files; it is then registered again"
 	if foreign {
-		condition.Advice = "drop the table in that catalog, without purging its files; it is then registered again"
+		condition.Advice = replace
+	} else if t.Generation > 0 && c.kept(d, t) == 0 { // the catalog cannot load the dropped table, whose files are gone
+		condition.Advice += "; if it still has the table from before `table drop`, " + replace
 	}
 	if c.node.Health.Conditions.Raise(health.TableUnpublished, condition) {
 		c.node.Env.Log.Warn("cannot commit table to the outside catalog; will retry", "topic", d.subject, "error", err)
@@ -109,10 +120,12 @@ type outsideCatalog struct {
 	env      *env.Env
 	settings config.TableCatalog
 	token    string // from the last login
+	wrote    bool   // a request may have changed the table
 }
 
 // Do logs in when it has no token, or when that is refused.
 func (o *outsideCatalog) Do(method, path string, body []byte) (status int, response []byte, err error) {
+	o.wrote = o.wrote || method != http.MethodGet
 	for fresh := false; ; o.token = "" {
 		if o.token == "" && o.settings.Credential != "" {
 			if err := o.logIn(); err != nil {

@@ -140,7 +140,10 @@ func (r *round) deadlines() (snapshots, rows time.Time) {
 	if r.config.Enabled && r.config.Retention > 0 {
 		rows = expiry.Now.Add(-r.config.Retention)
 	}
-	return expiry.Now.Add(-r.config.SnapshotRetention()), rows
+	if r.mayExpire(r.duty) {
+		snapshots = expiry.Now.Add(-r.config.SnapshotRetention())
+	}
+	return snapshots, rows
 }
 
 // commit writes the next version, and makes it the current one.

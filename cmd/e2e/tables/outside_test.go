@@ -72,7 +72,7 @@ func TestOutsideCatalogOutage(t *testing.T) {
 	o.outliveSnapshot()
 	o.node.Kill()
 	o.node.Restart(t)
-	o.outliveSnapshot()
+	o.write([]byte("restarted"), "restarted")
 	o.awaitFinding(unpublished, "status 503", "check the catalog")
 	o.wantRows(catalogOf(o.node), admincall.CatalogNamespace, o.rows)
 	o.wantRows(o.direct, outsideNamespace, before)
@@ -85,20 +85,56 @@ func TestOutsideCatalogOutage(t *testing.T) {
 	o.awaitPublished()
 }
 
-// TestOutsideCatalogAfterDrop follows the advice while the dropped table still has its files.
+// TestOutsideCatalogOutageAtStart: no commit lies between the last publication and the restart.
+func TestOutsideCatalogOutageAtStart(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	t.Parallel()
+	o := startOutside(t)
+	o.write([]byte("before"), "before")
+	o.awaitPublished()
+	before := o.rows
+
+	o.gate.down.Store(true)
+	o.node.Stopped(t)
+	o.node.Restart(t)
+	for _, row := range []string{"a", "b", "c"} {
+		o.write([]byte(row), row)
+	}
+	if kept := o.own().Metadata.Snapshots; len(kept) < 4 {
+		t.Errorf("snapshots have expired, although the outside catalog may have any of them: %v", kept)
+	}
+	o.wantRows(o.direct, outsideNamespace, before)
+	o.gate.down.Store(false)
+	o.awaitPublished()
+	o.outliveSnapshot()
+}
+
+// TestOutsideCatalogAfterDrop follows the advice before and after the dropped table's files are deleted.
 func TestOutsideCatalogAfterDrop(t *testing.T) {
 	suite.Require(t, suite.Extended)
 	t.Parallel()
-	o := startOutside(t, "object.store.delete.delay.ms=3600000")
-	o.write([]byte("a"), "a")
-	o.awaitPublished()
-	if r := o.Try("", "table drop --yes "+topic); r.Code != 0 {
-		t.Fatalf("%+v", r)
+	for name, delay := range map[string]time.Duration{"files kept": time.Hour, "files deleted": 0} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			o := startOutside(t, fmt.Sprint("object.store.delete.delay.ms=", delay.Milliseconds()))
+			o.write([]byte("a"), "a")
+			o.awaitPublished()
+			old := o.own()
+
+			o.gate.down.Store(delay == 0) // so that the node does not see the old table while that has files
+			if r := o.Try("", "table drop --yes "+topic); r.Code != 0 {
+				t.Fatalf("%+v", r)
+			}
+			if delay == 0 {
+				e2e.Eventually(t, time.Minute, "the deletion of the old files", func() error { return holdsNoFile(old.Metadata.Location) })
+			}
+			o.gate.down.Store(false)
+			o.write([]byte("b"), "b")
+			o.awaitFinding(unpublished, dropAdvice)
+			o.client(o.direct, "drop", outsideNamespace)
+			o.awaitPublished()
+		})
 	}
-	o.write([]byte("b"), "b")
-	o.awaitFinding(unpublished, dropAdvice)
-	o.client(o.direct, "drop", outsideNamespace)
-	o.awaitPublished()
 }
 
 // outside is a standalone node whose table goes to an outside catalog.
