@@ -11,6 +11,7 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
+	"chronik/protocol/config"
 )
 
 // TestTableAfterTakeOver: a copy adopts the original's rows, and adds each of its own once.
@@ -106,4 +107,30 @@ func TestTableAfterRecover(t *testing.T) {
 	w.alterFence(message.FenceTakeOver)
 	w.expectRows("0a 1b 1x 2c 2y 3z")
 	w.expectGaps(0, 2)
+}
+
+// TestIdleTablesAfterRestore: a frozen table, and that of a deleted topic, come back with their files.
+func TestIdleTablesAfterRestore(t *testing.T) {
+	for _, deleted := range []bool{false, true} {
+		w := newLakeScene(t, 1)
+		w.put(0, "a")
+		w.expectRows("0a")
+		w.setConfigs("t", config.TableEnable+"=false")
+		if deleted {
+			w.deleteTopic()
+		}
+		w.takePoint()
+		const url = "s3://simulated/restored"
+		for _, key := range w.files() {
+			data, _ := w.c.Objects.At(ObjectStoreURL).Get(t.Context(), key, 1<<20)
+			_ = w.c.Objects.At(url).Put(t.Context(), key, int64(len(data)), bytes.NewReader(data))
+		}
+		next := lakeScene{&tieredCluster{lossClients: newRestoreCluster(t, 2, 1, w.c.Objects, url)}}
+		next.c.Nodes[0].Skew, next.c.Nodes[0].Settings.RestoreFrom = w.c.Now, ObjectStoreURL
+		next.boot()
+		next.expectRows("0a")
+		if data, _ := w.c.Objects.At(url).Get(t.Context(), next.table().Dir()+next.table().Metadata, 1<<20); bytes.Contains(data, []byte(ObjectStoreURL)) {
+			t.Error("the table names files of the source")
+		}
+	}
 }

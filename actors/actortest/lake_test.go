@@ -109,6 +109,11 @@ func (w lakeScene) drop() {
 	w.command(message.CmdDropTable, must.JSON(message.DropTable{Topic: w.table().Topic, Generation: w.table().Generation}))
 }
 
+func (w lakeScene) deleteTopic() {
+	w.ask(w.client.anyBroker, &kmsg.DeleteTopicsRequest{Version: 4, TopicNames: []string{"t"}, TimeoutMillis: 3000},
+		func(r kmsg.Response) bool { return r.(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode == 0 })
+}
+
 func (w lakeScene) logStart() int64 { return w.client.ReadLog("t", 0).Start }
 
 // failTables makes requests for tables fail.
@@ -167,8 +172,7 @@ func TestTableOutlastsItsTopic(t *testing.T) {
 		t.Fatalf("the dropped table has left %q", left)
 	}
 
-	w.ask(w.client.anyBroker, &kmsg.DeleteTopicsRequest{Version: 4, TopicNames: []string{"t"}, TimeoutMillis: 3000},
-		func(r kmsg.Response) bool { return r.(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode == 0 })
+	w.deleteTopic()
 	w.restartAll()
 	w.c.RunFor(20 * time.Second)
 	w.expectRows("1b")
@@ -346,7 +350,7 @@ func TestTableSweep(t *testing.T) {
 	w.restartAll()
 	w.c.RunFor(40 * time.Second)
 	w.alterFence(message.FenceTakeOver)
-	if w.c.RunFor(60 * time.Second); !slices.Contains(w.files(), orphan) {
+	if w.c.RunFor(55 * time.Second); !slices.Contains(w.files(), orphan) {
 		t.Fatal("the orphan was deleted early")
 	}
 	w.await("the sweep", func() bool { return !slices.Contains(w.files(), orphan) })

@@ -18,6 +18,8 @@ const ObjectStoreURL = "s3://simulated/cluster"
 type ObjectStores struct {
 	// Latency bounds the time that a request travels in each direction; 0 means 5 ms.
 	Latency time.Duration
+	// PutTime, if set, returns how long the body of a Put takes.
+	PutTime func(key string) time.Duration
 	// FaultRate is the share of requests that are slow, fail, stop halfway, lose their response, or take effect up
 	// to MaxLate after they have failed.
 	FaultRate float64
@@ -195,6 +197,9 @@ func (s *simulatedStore) request(ctx context.Context, op objectstore.Operation, 
 
 // Put lets time pass in the middle of the body, so that its source can change or vanish, and may stop there.
 func (s *simulatedStore) Put(ctx context.Context, key string, size int64, body io.Reader) error {
+	if s.all.PutTime != nil {
+		s.jobs.Sleep(ctx, s.all.PutTime(key))
+	}
 	var data bytes.Buffer
 	body = objectstore.Exactly(body, size)
 	if _, err := data.ReadFrom(io.LimitReader(body, size/2)); err != nil {

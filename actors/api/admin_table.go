@@ -38,7 +38,7 @@ func listTables(c *Call, r *admincall.ListTablesRequest, reply respond[admincall
 				return
 			}
 		}
-		out := admincall.TableList{Tables: []admincall.TablePositions{}, Catalog: describeCatalog(c)}
+		out := admincall.TableList{Tables: []admincall.TablePositions{}}
 		for _, t := range listedTables(im) {
 			name := tableName(im, t)
 			if len(named) > 0 && !named[name] {
@@ -56,6 +56,9 @@ func listTables(c *Call, r *admincall.ListTablesRequest, reply respond[admincall
 		slices.SortFunc(out.Tables, func(a, b admincall.TablePositions) int {
 			return cmp.Or(cmp.Compare(a.Table.Topic, b.Table.Topic), cmp.Compare(a.Table.ID, b.Table.ID))
 		})
+		if len(out.Tables) > 0 { // the store's address is not for everyone
+			out.Catalog = describeCatalog(c)
+		}
 		reply(&out, nil)
 	})
 }
@@ -85,6 +88,8 @@ func tableName(im *cluster.Image, t *cluster.Table) string {
 
 func tableState(im *cluster.Image, t *cluster.Table) admincall.TableState {
 	switch topic := im.Stored(t.Topic); {
+	case im.FillsTable(topic) && im.Fence().Detached:
+		return admincall.TableFrozen
 	case im.FillsTable(topic) && t.Version == 0:
 		return admincall.TableStarting
 	case im.FillsTable(topic):

@@ -18,9 +18,11 @@ const ClusterCA = "the CA of `cluster secure`"
 // Export encodes an image for a restore point: as a whole, and without its credentials. It also describes these.
 func Export(im *cluster.Image) (whole, public []byte, credentials []string) {
 	s := makeSnapshot(im, wal.Position{Index: im.Index}, &pb.ConfState{})
-	s.Sessions = nil // a restore must not undo a logout
-	s.History = nil  // a restore begins a new one
-	s.Tables = nil   // it has no files of them; a table that was copied is adopted
+	s.Sessions = nil             // a restore must not undo a logout
+	s.History = nil              // a restore begins a new one
+	for i, t := range s.Tables { // a point has none of their files; the restored cluster adopts those that were copied
+		s.Tables[i] = &cluster.Table{Topic: t.Topic, Name: t.Name, Generation: t.Generation, Dropping: t.Dropping}
+	}
 	whole = s.encode()
 	count := func(n int, what string) {
 		if n > 0 {

@@ -2,7 +2,7 @@ package main
 
 const lakeDir = "actors/objectstore/table/"
 
-var lakeTests = []string{"-count=1 -run Table|^TestStaleCommit|^TestLostDataFile ./actors/actortest"}
+var lakeTests = []string{"-count=1 -run Table|^TestStaleCommit|^TestLostDataFile|^TestUnreadableSnapshot ./actors/actortest"}
 
 // lakeMutants lose, repeat or invent the rows of Iceberg tables.
 var lakeMutants = []mutant{
@@ -19,15 +19,15 @@ var lakeMutants = []mutant{
 	{"LAKE", "the sweep keeps only the current snapshot", lakeDir + "sweep.go",
 		"t.Names(func(name string)", "t.CurrentNames(func(name string)", nil},
 	{"LAKE", "the sweep takes an unreadable manifest for an empty one", lakeDir + "sweep.go",
-		"named[name] = true }); err != nil {", "named[name] = true }); err != nil && limit < 0 {", nil},
+		"named[name] = true }); err != nil {", "named[name] = true }); err != nil && t == nil {", lakeTests},
 	{"LAKE", "the sweep deletes files of the next version", lakeDir + "sweep.go",
-		" || f.version > g.table.Version:", ":", lakeTests},
+		" || f.version > d.table.Version }", " }", lakeTests},
 	{"LAKE", "a drop deletes the next generation too", lakeDir + "sweep.go",
-		"case f.generation >= g.table.Generation:", "case f.generation > g.table.Generation:", lakeTests},
+		"f.generation >= d.table.Generation", "f.generation > d.table.Generation", lakeTests},
 	{"LAKE", "two files with the same partition are committed", lakeDir + "append.go",
 		"if overlaps(moved, w.Progress.Positions) {", "if overlaps(nil, w.Progress.Positions) {", []string{"./" + lakeDir}},
 	{"LAKE", "files found unused before a takeover are deleted after it", lakeDir + "sweep.go",
-		"Fence().Era() != g.era {", "Fence().Era() < g.era {", lakeTests},
+		"Fence().Era() != d.era {", "Fence().Era() < d.era {", lakeTests},
 	{"LAKE", "a deposed leader moves a position back", lakeDir + "cursor.go",
 		"case barrier.Reason != kerror.None:", "case barrier == nil:", lakeTests},
 	{"LAKE", "equal epochs of two copies count as one history", lakeDir + "cursor.go",

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"time"
 
 	"chronik/protocol/must"
@@ -22,8 +21,6 @@ const (
 	// A replaced metadata file stays in the log for readers who were just told of it.
 	metadataLogAge = 10 * time.Minute
 	maxMetadataLog = 100
-
-	keptProperty = "chronik.kept-snapshot-id"
 )
 
 // Change describes a commit. Only Now and Rand are required. A commit adds one snapshot for each of these that has an
@@ -233,14 +230,11 @@ func (d *draft) replace(merged *Merged) error {
 func (d *draft) expire(before time.Time, keep int64, most int) {
 	all := d.Snapshots
 	d.Snapshots = []snapshot{}
-	delete(d.Properties, keptProperty)
 	used := map[int]bool{d.SchemaID: true}
 	for i, s := range all {
 		if i < len(all)-1 {
 			tooMany := len(d.Snapshots)+len(all)-i > most
-			if s.ID == keep {
-				d.Properties[keptProperty] = strconv.FormatInt(keep, 10)
-			} else if tooMany || time.UnixMilli(all[i+1].Time).Before(before) {
+			if s.ID != keep && (tooMany || time.UnixMilli(all[i+1].Time).Before(before)) {
 				continue
 			}
 		}

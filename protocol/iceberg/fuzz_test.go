@@ -42,7 +42,7 @@ func FuzzDecode(f *testing.F) {
 		}
 		_, _ = decodeList(data)
 		if meta, err := decodeMetadata(data); err == nil {
-			(&Table{meta: meta}).Due()
+			(&Table{meta: meta}).Due(0)
 			if _, err := decodeMetadata(meta.encode()); err != nil {
 				t.Fatal(err)
 			}

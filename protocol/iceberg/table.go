@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
-	"strconv"
 	"time"
 )
 
@@ -70,11 +69,11 @@ func (t *Table) Totals() Totals {
 }
 
 // Due returns the lowest ExpireBefore with which a commit drops a snapshot, and the lowest DeleteBefore with which it
-// drops a file. Each is zero if there is none. The last commit's KeepSnapshot does not count.
-func (t *Table) Due() (expire, oldestData time.Time) {
+// drops a file. Each is zero if there is none. keep is the commit's KeepSnapshot.
+func (t *Table) Due(keep int64) (expire, oldestData time.Time) {
 	snapshots := t.meta.Snapshots
 	for i := 1; i < len(snapshots) && expire.IsZero(); i++ {
-		if strconv.FormatInt(snapshots[i-1].ID, 10) != t.Property(keptProperty) {
+		if snapshots[i-1].ID != keep {
 			expire = time.UnixMilli(snapshots[i].Time + 1)
 		}
 	}

@@ -261,7 +261,7 @@ func TestDue(t *testing.T) {
 		}
 	}
 	for files := int64(10); files > 5; files-- {
-		_, due := f.table.Due()
+		_, due := f.table.Due(keep)
 		f.commit(Change{DeleteBefore: due.Add(-time.Microsecond)})
 		early := f.table.Totals().Files
 		f.commit(Change{DeleteBefore: due})
@@ -270,11 +270,11 @@ func TestDue(t *testing.T) {
 		}
 	}
 	for range 6 {
-		if due, _ := f.table.Due(); !due.IsZero() {
+		if due, _ := f.table.Due(keep); !due.IsZero() {
 			f.commit(Change{ExpireBefore: due, KeepSnapshot: keep})
 		}
 	}
-	expire, data := f.table.Due()
+	expire, data := f.table.Due(keep)
 	if s := f.table.meta.Snapshots; !expire.IsZero() || !data.IsZero() || len(s) != 2 || s[0].ID != keep {
 		t.Fatalf("due at %v and %v with %+v", expire, data, s)
 	}

@@ -41,15 +41,16 @@ func (r *round) collect() {
 			if n := r.image().NodeByReplica(to); err != nil && n != nil {
 				r.problem = fmt.Errorf("node %d: %w", n.ID, err)
 			}
-			if open--; open == 0 {
+			open--
+			if open == 0 {
 				r.then(func() { r.append(combine(r.state.Progress, results, r.node.Stamp())) })(nil)
 			}
 		})
 	}
 }
 
-// harvest is the workers' results together.
-type harvest struct {
+// combined is the workers' results together.
+type combined struct {
 	files    []iceberg.DataFile
 	shapes   []*schema.Shape
 	progress cluster.TableProgress // as of the next version
@@ -59,61 +60,63 @@ type harvest struct {
 
 // combine adds results to a table's progress. It leaves out a result that shares a partition with an earlier one,
 // since a deposed leader may have answered too.
-func combine(from cluster.TableProgress, results []peerlink.TableWritten, now time.Time) harvest {
-	h, moved := harvest{progress: from}, map[kafka.PartitionIndex]cluster.TablePosition{}
+func combine(from cluster.TableProgress, results []peerlink.TableWritten, now time.Time) combined {
+	all, moved := combined{progress: from}, map[kafka.PartitionIndex]cluster.TablePosition{}
 	for _, w := range results {
 		if overlaps(moved, w.Progress.Positions) {
 			continue
 		}
 		maps.Copy(moved, w.Progress.Positions)
 		if w.File != nil {
-			h.files = append(h.files, *w.File)
+			all.files = append(all.files, *w.File)
 		}
-		h.progress.BadRows += w.Progress.BadRows
-		h.progress.Missed += w.Progress.Missed
-		h.progress.Diverged += w.Progress.Diverged
+		all.progress.BadRows += w.Progress.BadRows
+		all.progress.Missed += w.Progress.Missed
+		all.progress.Diverged += w.Progress.Diverged
 		if w.Progress.Gap != "" {
-			h.progress.Gap, h.progress.GapAt = w.Progress.Gap, kafka.Timestamp(now.UnixMilli())
+			all.progress.Gap, all.progress.GapAt = w.Progress.Gap, kafka.Timestamp(now.UnixMilli())
 		}
-		h.shapes, h.backlog = append(h.shapes, w.Shapes...), h.backlog || w.Backlog
+		all.shapes, all.backlog = append(all.shapes, w.Shapes...), all.backlog || w.Backlog
 	}
-	h.moved, h.progress.Positions = len(moved) > 0, map[kafka.PartitionIndex]cluster.TablePosition{}
-	maps.Copy(h.progress.Positions, from.Positions)
-	maps.Copy(h.progress.Positions, moved)
-	return h
+	all.moved, all.progress.Positions = len(moved) > 0, map[kafka.PartitionIndex]cluster.TablePosition{}
+	maps.Copy(all.progress.Positions, from.Positions)
+	maps.Copy(all.progress.Positions, moved)
+	return all
 }
 
 // append commits the workers' files.
-func (r *round) append(h harvest) {
-	change := iceberg.Change{Append: h.files}
+func (r *round) append(all combined) {
+	change := iceberg.Change{Append: all.files}
 	interval := r.config.CommitInterval()
-	if r.state.Rows == 0 && len(change.Append) == 0 || !h.moved { // the first rows do not wait
+	empty := r.state.Rows == 0 && len(change.Append) == 0 // the first rows do not wait
+	if empty || !all.moved {
 		interval = min(interval, time.Second)
 	}
-	if r.duty.appendAt = r.now() + interval; !h.moved && len(h.shapes) == 0 {
+	if !all.moved && len(all.shapes) == 0 {
+		r.duty.appendAt = r.now() + interval
 		r.maintain()
 		return
 	}
 	r.duty.appendAt = 0 // if the commit fails
 	r.step(func() error {
 		columns := r.table.Schema()
-		for _, shape := range h.shapes {
+		for _, shape := range all.shapes {
 			if evolved, changed := datafile.Evolve(columns, shape); changed {
 				columns, change.Schema = evolved, &evolved
 			}
 		}
-		if change.Schema == nil && !h.moved {
+		if change.Schema == nil && !all.moved {
 			return errors.New("a node asks for columns that the table has; run the same release on every node")
 		}
 		return nil
 	}, func() {
-		bad := h.progress.BadRows - r.state.Progress.BadRows
-		r.commit(change, h.progress, func() {
+		bad := all.progress.BadRows - r.state.Progress.BadRows
+		r.commit(change, all.progress, func() {
 			for _, f := range change.Append {
 				r.rows.AddInt64(f.Rows)
 			}
 			r.badRows.AddInt64(bad)
-			if h.backlog || change.Schema != nil {
+			if all.backlog || change.Schema != nil {
 				r.duty.wanted = true
 			} else {
 				r.duty.appendAt = r.now() + interval

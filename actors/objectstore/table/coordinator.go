@@ -33,7 +33,7 @@ type coordinator struct {
 	*host
 	duties    map[kafka.TopicID]*duty
 	committer committer
-	sweeper   sweeper
+	sweeping  semaphore
 
 	publishing semaphore
 	token      string // for the outside catalog
@@ -41,22 +41,21 @@ type coordinator struct {
 
 // duty is the coordination of one table. Times are monotonic.
 type duty struct {
-	id       kafka.TopicID
-	subject  string // of its conditions
-	premises premises
-	ended    bool
+	id      kafka.TopicID
+	subject string // of its conditions
+	inputs  inputs
+	ended   bool
 
 	running bool
 	timer   ask.Handle
 	// wanted says that a worker has records, which are appended at appendAt or later.
 	wanted   bool
 	appendAt time.Duration
-	// checkAt is when a round is due without new records, and sweepAt when the files are listed again.
-	checkAt, sweepAt time.Duration
-	sweeping         bool  // files wait for their deletion
-	unswept          bool  // there was a commit since the last listing
-	dropping         int64 // the generation whose predecessors wait for their deletion
-	dropped          int64 // the same, once they are gone
+	// checkAt is when a round is due without new records.
+	checkAt time.Duration
+
+	expired, dropped *sweep
+	sweptBelow       int64 // the generation whose predecessors have no files left
 
 	retry        ask.Backoff
 	retryAt      time.Duration
@@ -66,8 +65,8 @@ type duty struct {
 	publication  publication
 }
 
-// premises are what a quiet table's schedule rests on. Any change calls for a round.
-type premises struct {
+// inputs are what a quiet table's schedule depends on. Any change calls for a round.
+type inputs struct {
 	config     config.TopicTable
 	generation int64
 	era        uint64
@@ -76,10 +75,10 @@ type premises struct {
 
 func newCoordinator(h *host) *coordinator {
 	return &coordinator{host: h, duties: map[kafka.TopicID]*duty{}, committer: committer{box: h.box},
-		sweeper: sweeper{host: h, turn: semaphore{free: 1}}, publishing: semaphore{free: maxPublishing}}
+		sweeping: semaphore{free: 1}, publishing: semaphore{free: maxPublishing}}
 }
 
-// inCharge reports whether this node coordinates a table. That of a deleted topic needs nobody until it is dropped.
+// inCharge reports whether this node coordinates a table.
 func (c *coordinator) inCharge(im *cluster.Image, id kafka.TopicID) bool {
 	switch topic, table := im.Stored(id), im.Tables[id]; {
 	case im.Fence().Detached:
@@ -87,7 +86,7 @@ func (c *coordinator) inCharge(im *cluster.Image, id kafka.TopicID) bool {
 	case topic != nil:
 		return (table != nil || im.FillsTable(topic)) && c.leads(topic.Partitions[0].Group)
 	default:
-		return table != nil && (table.Dropping || table.Version == 0) && c.leads(wal.MetaGroup)
+		return table != nil && c.leads(wal.MetaGroup)
 	}
 }
 
@@ -110,7 +109,7 @@ func (c *coordinator) reconcile(im *cluster.Image, id kafka.TopicID) {
 		}
 		return
 	}
-	now, subject := premises{era: im.Fence().Era(), hasTopic: topic != nil}, id.String()
+	now, subject := inputs{era: im.Fence().Era(), hasTopic: topic != nil}, id.String()
 	if topic != nil {
 		now.config, subject = config.TableOf(topic.Configs), topic.Name
 	}
@@ -122,11 +121,12 @@ func (c *coordinator) reconcile(im *cluster.Image, id kafka.TopicID) {
 		d = nil
 	}
 	if d == nil {
-		d = &duty{id: id, subject: subject, premises: now, unswept: true, sweepAt: c.now() + c.node.Config().Tiering.Sweep}
+		d = &duty{id: id, subject: subject, inputs: now}
+		d.expired, d.dropped = c.newSweeps(d)
 		c.duties[id] = d
 	}
-	if now != d.premises {
-		d.premises, d.checkAt, d.appendAt, d.retryAt = now, 0, 0, 0
+	if now != d.inputs {
+		d.inputs, d.checkAt, d.appendAt, d.retryAt = now, 0, 0, 0
 	}
 	c.reportGap(d, table)
 	c.schedule(d)
@@ -141,6 +141,7 @@ func (c *coordinator) end(d *duty) {
 	for _, kind := range []health.Kind{health.TableStalled, health.TableGap, health.TableUnpublished} {
 		c.node.Health.Conditions.Clear(kind, d.subject)
 	}
+	c.node.Health.Conditions.Clear(health.SweepBlocked, cluster.TablesDir+d.subject)
 }
 
 // due serves the call TablesDue.
@@ -156,22 +157,20 @@ func (c *coordinator) due(ids []kafka.TopicID, reply func(extension.None, error)
 
 // schedule sets the timer of the next round, if any is needed.
 func (c *coordinator) schedule(d *duty) {
-	if d.timer.Cancel(); d.running || d.ended {
+	d.timer.Cancel()
+	if d.running || d.ended {
 		return
 	}
 	at := d.checkAt
 	if d.wanted {
 		at = min(at, d.appendAt)
 	}
-	if d.unswept && !d.sweeping {
-		at = min(at, d.sweepAt)
-	}
 	if at == never {
 		return
 	}
 	d.timer = c.box.After(max(at, d.retryAt, c.now())-c.now(), func() {
 		d.running = true
-		c.rounds.acquire(func() { (&round{coordinator: c, duty: d}).start() })
+		c.rounds.acquire(c.now(), func() { (&round{coordinator: c, duty: d}).start() })
 	})
 }
 
@@ -213,7 +212,7 @@ func (c *coordinator) stalled(d *duty, err error) health.Condition {
 	case unreadable && table != nil:
 		return condition.Advise("copy the table's files to %s/%s, or run %s", c.objects.URL(), table.Root(),
 			remedy.DropTable.Losing(fmt.Sprintf("those of its %d rows that the topic no longer has", table.Rows), table.Name))
-	case d.premises.config.Enabled:
+	case d.inputs.config.Enabled:
 		return condition.Advise("%s; retention and compaction wait meanwhile, unless you run %s", advice,
 			remedy.FreezeTable.Losing("the records that expire while the table is frozen", d.subject))
 	}

@@ -14,7 +14,7 @@
 //  3. Each worker writes one file for the next version. It stops before a record for which the table lacks columns.
 //  4. The coordinator adds those columns, and writes the manifests and last the metadata file, with the positions.
 //  5. One metadata command sets the file and the positions, if the version is unchanged.
-//  6. Small files are merged, in a commit of their own, and from time to time the unused files are listed.
+//  6. Small files are merged, in a commit of their own. The new state goes to the sweeps and the outside catalog.
 //
 // # Invariants
 //
@@ -25,14 +25,14 @@
 //  3. A file's name has the version for which it was written. Once that is committed, a file that the table does not
 //     name never will be named. Only such files and those of dropped generations are deleted: metadata files first,
 //     after object.store.delete.delay.ms, and within one era of the fence.
-//  4. Nothing is deleted or committed while a metadata file or manifest is unreadable.
+//  4. Nothing is deleted while a metadata file or manifest of any snapshot is unreadable.
 //  5. A position moves back only when a majority has confirmed the leader whose log lacks it.
 //  6. A schema counts as unknown only by a look-up that began after its record was committed.
 //  7. A table without new records costs no requests, apart from a few while its snapshots and files expire.
 //
 // # Where to change what
 //
-//	service.go      the actor; memory for files
+//	service.go      the actor; memory for files and rounds
 //	worker.go       which partitions have new records; lag
 //	write.go        a worker's file
 //	cursor.go       a position in the log: gaps and divergence

@@ -39,7 +39,8 @@ func (l *lookups) full(b budget.Budget) bool { return l.memory > b.SchemaCache()
 
 func (l *lookups) add(ref datafile.Ref, e *registry.Entry) {
 	var k datafile.Known
-	if l.memory += answerBytes; e != nil {
+	l.memory += answerBytes
+	if e != nil {
 		k = datafile.Known{ID: e.ID, Schema: e.Schema}
 		l.memory += int64(e.Schema.Memory())
 	}
@@ -65,7 +66,8 @@ func (w *write) resolve(ref datafile.Ref, done func(error)) {
 			call := message.LinkCall{Name: message.CopySchemasCall, Body: must.JSON(m.Link)}
 			peerlink.ClusterLinks.Ask(w.box, w.node, peerlink.LeaderOf(w.node, wal.MetaGroup), message.LinkCallTimeout, call,
 				func(_ json.RawMessage, err error) {
-					if l.copied = true; err != nil {
+					l.copied = true
+					if err != nil {
 						l.outage = fmt.Errorf("link %s cannot copy schemas: %w", m.Link, err)
 					}
 					w.resolve(ref, done)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -18,6 +17,7 @@ import (
 	"chronik/actors/objectstore"
 	"chronik/protocol/config"
 	"chronik/protocol/iceberg"
+	"chronik/protocol/sasl"
 )
 
 // maxPublishing is how many tables a node commits to the outside catalog at a time.
@@ -63,7 +63,7 @@ func (c *coordinator) publish(d *duty) {
 		return
 	}
 	p.running = true
-	c.publishing.acquire(func() {
+	c.publishing.acquire(c.now(), func() {
 		catalog, snapshot := &outsideCatalog{env: c.node.Env, settings: settings, token: c.token}, c.kept(d, t)
 		c.job(func(ctx context.Context) error {
 			if err := c.objects.Admit(ctx, objectstore.OpPut, t.Dir()); err != nil { // a fenced copy writes nothing
@@ -80,6 +80,8 @@ func (c *coordinator) publish(d *duty) {
 			p.certain = err == nil || p.certain && !catalog.wrote
 			if err == nil {
 				p.of, p.snapshot, p.generation = t.Metadata, snapshot, t.Generation
+				d.checkAt = min(d.checkAt, c.now()+d.inputs.config.SnapshotRetention()) // the previous one may expire now
+				c.schedule(d)
 			}
 			c.published(d, t, err)
 			c.publishing.release()
@@ -151,14 +153,9 @@ func (o *outsideCatalog) logIn() error {
 	if err != nil {
 		return fmt.Errorf("cannot log in: %w", err)
 	}
-	var answer struct {
-		Token string `json:"access_token"`
-	}
-	if r.Status != http.StatusOK || json.Unmarshal(r.Body, &answer) != nil || answer.Token == "" {
-		return fmt.Errorf("cannot log in: status %d without a token", r.Status)
-	}
-	o.token = answer.Token
-	return nil
+	grant, err := sasl.ParseGrant(r.Status, r.Body)
+	o.token = grant.Token
+	return err
 }
 
 func (o *outsideCatalog) exchange(method, address, contentType, token string, body []byte) (env.HTTPResponse, error) {

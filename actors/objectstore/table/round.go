@@ -56,20 +56,20 @@ func (r *round) step(work func() error, next func()) {
 func (r *round) then(next func()) func(error) {
 	return func(err error) {
 		if err != nil || r.duty.ended {
-			r.fail(err)
+			r.abort(err)
 			return
 		}
 		next()
 	}
 }
 
-func (r *round) fail(err error) {
+// abort ends the round early, and has another follow: at once, unless there is an error.
+func (r *round) abort(err error) {
 	r.duty.checkAt = 0
 	r.finished(r.duty, err, r.committed)
 }
 
-// again ends the round, and has the next begin at once.
-func (r *round) again() { r.fail(nil) }
+func (r *round) again() { r.abort(nil) }
 
 // start reads current metadata, since a table's retention deletes by them.
 func (r *round) start() {
@@ -81,10 +81,10 @@ func (r *round) start() {
 		}
 		switch {
 		case !current:
-			r.fail(errStale)
+			r.abort(errStale)
 		case r.duty.ended || !r.inCharge(im, id):
 			r.look(id)
-			r.fail(errOutdated)
+			r.abort(errOutdated)
 		case r.state == nil: // first, so that no file is ever without its table
 			created := &cluster.Table{Topic: id, Name: r.topic.Name}
 			r.committer.commit(created, created, r.then(r.again))
@@ -112,13 +112,17 @@ func (r *round) open() {
 		}
 		return err
 	}, func() {
+		if adopted == nil {
+			r.offerSweeps()
+		}
+		dropFinished := r.state.Dropping && r.duty.sweptBelow == r.state.Generation
 		switch {
 		case adopted != nil:
 			r.node.Env.Log.Info("adopting table version from the object store", "topic", r.state.Name,
 				"version", r.table.Version(), "committed", r.state.Version)
 			markAdopted(adopted, r.state, r.topic)
 			r.install(adopted, r.again)
-		case r.state.Dropping && r.duty.dropped == r.state.Generation, r.topic == nil && !r.state.Dropping:
+		case dropFinished, r.topic == nil && r.state.Version == 0 && !r.state.Dropping:
 			next := *r.state
 			next.Dropping = false // which removes an empty table without a topic
 			r.committer.commit(r.state, &next, r.then(r.again))
@@ -140,7 +144,7 @@ func (r *round) deadlines() (snapshots, rows time.Time) {
 	if r.config.Enabled && r.config.Retention > 0 {
 		rows = expiry.Now.Add(-r.config.Retention)
 	}
-	if r.mayExpire(r.duty) {
+	if r.topic != nil && r.mayExpire(r.duty) { // engines read the table of a deleted topic by its last metadata file
 		snapshots = expiry.Now.Add(-r.config.SnapshotRetention())
 	}
 	return snapshots, rows
@@ -175,15 +179,16 @@ func (r *round) install(state *cluster.Table, next func()) {
 	}
 	r.committer.commit(r.state, state, r.then(func() {
 		r.commits.Inc()
-		r.state, r.committed, r.duty.unswept = state, true, true
+		r.state, r.committed = state, true
+		r.offerSweeps()
 		next()
 	}))
 }
 
 // maintain merges files, and lets snapshots and rows expire.
 func (r *round) maintain() {
-	if r.state.Version == 0 || r.topic == nil {
-		r.sweep()
+	if r.state.Version == 0 {
+		r.finish()
 		return
 	}
 	var plan *iceberg.Merge
@@ -194,24 +199,26 @@ func (r *round) maintain() {
 		}
 		return err
 	}, func() {
-		oldestSnapshot, oldestRows := r.table.Due()
+		oldestSnapshot, oldestRows := r.table.Due(r.kept(r.duty, r.state))
 		snapshots, rows := r.deadlines()
 		expired := func(oldest, deadline time.Time) bool { return !oldest.IsZero() && !oldest.After(deadline) }
 		due := expired(oldestSnapshot, snapshots) || expired(oldestRows, rows) || r.table.Location() != r.dir.location()
 		switch {
 		case plan != nil:
-			r.slots.acquire(func() { r.merge(plan) })
+			r.slots.acquire(r.now(), func() { r.merge(plan) })
 		case due && !r.committed:
 			r.commit(iceberg.Change{}, r.state.Progress, r.maintain)
 		default:
-			r.wakeAfter(oldestSnapshot, r.config.SnapshotRetention())
+			if r.topic != nil {
+				r.wakeAfter(oldestSnapshot, r.config.SnapshotRetention())
+			}
 			if r.config.Enabled && r.config.Retention > 0 {
 				r.wakeAfter(oldestRows, r.config.Retention)
 			}
 			if r.merged == maxMerges && r.problem == nil {
 				r.duty.checkAt = 0
 			}
-			r.sweep()
+			r.finish()
 		}
 	})
 }
@@ -246,7 +253,8 @@ func (r *round) merge(plan *iceberg.Merge) {
 		return err
 	}, func(err error) {
 		r.slots.release()
-		if r.merged++; err != nil {
+		r.merged++
+		if err != nil {
 			r.merged, r.problem = maxMerges, cmp.Or(r.problem, err)
 			r.then(r.maintain)(nil)
 			return
@@ -258,54 +266,22 @@ func (r *round) merge(plan *iceberg.Merge) {
 	})
 }
 
-// sweep hands unused files to the sweeper, and ends the round.
-func (r *round) sweep() {
-	c, d, generation := r.coordinator, r.duty, r.state.Generation // the sweeper must not keep the round in memory
-	finish := func() {
-		if r.problem != nil {
-			d.checkAt = min(d.checkAt, d.appendAt)
-		}
-		r.finished(d, r.problem, r.committed)
+// offerSweeps tells the sweeps about the committed state. That does not wait for writes, which a full store refuses.
+func (r *round) offerSweeps() {
+	p := proof{r.state, r.era}
+	if r.state.Version > 0 {
+		r.duty.expired.offer(p, r.state.Metadata)
 	}
-	if r.state.Dropping && d.dropping != generation {
-		d.dropping = generation
-		c.sweeper.remove(&garbage{table: r.state, era: r.era, dropped: true}, func(gone bool) {
-			if d.checkAt = 0; gone {
-				d.dropped = generation
-			} else if d.dropping == generation {
-				d.dropping, d.checkAt = 0, c.now()+min(c.node.Config().Tiering.Sweep, lastRetry)
-			}
-			c.schedule(d)
-		})
+	if r.state.Dropping {
+		r.duty.dropped.offer(p, r.state.Dir())
 	}
-	if !d.unswept || d.sweeping || r.now() < d.sweepAt {
-		finish()
-		return
+}
+
+// finish ends a round that has gone through all steps.
+func (r *round) finish() {
+	if r.problem != nil {
+		r.duty.appendAt = min(r.duty.appendAt, r.now()+lastRetry)
+		r.duty.checkAt = min(r.duty.checkAt, r.duty.appendAt)
 	}
-	if r.state.Version == 0 || r.topic == nil {
-		d.unswept = false
-		finish()
-		return
-	}
-	g, room := &garbage{table: r.state, era: r.era}, (maxUnused-r.sweeper.held)/objectstore.Table.Width()
-	r.job(func(ctx context.Context) error {
-		r.dir.ctx = ctx
-		return r.dir.findUnused(g, r.table, max(room, 0))
-	}, func(err error) {
-		if err != nil && !errors.Is(err, objectstore.ErrUnavailable) {
-			r.fail(err)
-			return
-		}
-		d.sweepAt = r.now() + r.node.Config().Tiering.Sweep
-		if err == nil {
-			d.unswept, d.sweeping = g.more, len(g.keys) > 0
-		}
-		if d.sweeping {
-			c.sweeper.remove(g, func(gone bool) {
-				d.sweeping, d.unswept = false, d.unswept || !gone
-				c.schedule(d)
-			})
-		}
-		finish()
-	})
+	r.finished(r.duty, r.problem, r.committed)
 }

@@ -28,6 +28,8 @@ const (
 	maxFileBytes = 64 << 20
 	// fileCopies is how many times its size a file takes while it is written or merged.
 	fileCopies = 3
+	// roundBytes is what the manifests of a table with the most columns take in a round.
+	roundBytes = 16 << 20
 	// settleTime lets changes that come together be handled together.
 	settleTime = 20 * time.Millisecond
 	// replyTimeout bounds the wait for a replica, a metadata command or a short call.
@@ -56,7 +58,7 @@ type service struct {
 	worker      *worker
 	coordinator *coordinator
 	changed     map[kafka.TopicID]bool
-	published   bool // an image has come since the last look
+	newImage    bool // an image has come since the last look
 	looking     ask.Handle
 }
 
@@ -75,7 +77,7 @@ func New(node *actors.Node, fileBytes int64) func() actor.Actor {
 		deleted:   m.GetOrCreateCounter("chronik_table_deleted_files_total")}
 	threads := min(max(2, node.Runtime.Threads/2), objectstore.Table.Width()/4)
 	h.slots.free = min(int(memory/(fileCopies*h.fileBytes)), threads)
-	h.rounds.free = objectstore.Table.Width() / 2
+	h.rounds.free = min(max(2, int(memory/roundBytes)), objectstore.Table.Width()/2)
 	s := &service{host: h, worker: newWorker(h), coordinator: newCoordinator(h), changed: map[kafka.TopicID]bool{}}
 	h.look = s.lookSoon
 	return func() actor.Actor { return s }
@@ -87,7 +89,7 @@ func (s *service) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *message.TablesChanged:
 		if m.Group == nil || *m.Group == wal.MetaGroup {
-			s.published = true
+			s.newImage = true
 			s.settle()
 		} else if ref, ok := s.image().ByGroup[*m.Group]; ok {
 			s.lookSoon(ref.Topic.StoredAs())
@@ -112,8 +114,8 @@ func (s *service) settle() {
 func (s *service) reconcile() {
 	im, changed := s.image(), s.changed
 	s.changed = map[kafka.TopicID]bool{}
-	if s.published {
-		s.published = false
+	if s.newImage {
+		s.newImage = false
 		for _, t := range im.Topics {
 			if im.FillsTable(t) && !s.worker.knows(t, im) {
 				changed[t.StoredAs()] = true
@@ -162,30 +164,4 @@ func (h *host) job(work func(context.Context) error, then func(error)) {
 // pause paces a job that has decoded or encoded some bytes.
 func (h *host) pause(ctx context.Context, bytes int) error {
 	return h.objects.Sleep(ctx, h.node.Pace(background.Table, bytes))
-}
-
-// semaphore lets a number of tasks run at a time, in the order of their arrival.
-type semaphore struct {
-	free    int
-	waiting []func()
-}
-
-// acquire calls start, which must lead to one release.
-func (s *semaphore) acquire(start func()) {
-	if s.free == 0 {
-		s.waiting = append(s.waiting, start)
-		return
-	}
-	s.free--
-	start()
-}
-
-func (s *semaphore) release() {
-	if len(s.waiting) == 0 {
-		s.free++
-		return
-	}
-	start := s.waiting[0]
-	s.waiting = slices.Delete(s.waiting, 0, 1)
-	start()
 }

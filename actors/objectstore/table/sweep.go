@@ -3,158 +3,187 @@ package table
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
+	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
 	"chronik/protocol/iceberg"
 )
 
-// maxUnused is how many unused files a node keeps track of. Later sweeps find the rest.
-const maxUnused = 100_000
-
 // maxFailures is how many deletions the store may refuse, as for locked objects, before a sweep ends.
 const maxFailures = 100
 
-var errEnough = errors.New("enough")
+var errEndOfRange = errors.New("end of the range")
 
-// sweeper deletes files, one table at a time. What it was given stays unused when another node takes the table over.
-type sweeper struct {
-	*host
-	turn semaphore
-	held int // keys that wait for their deletion
-}
-
-// garbage is what a table at a committed version will never name.
-type garbage struct {
+// proof is a committed state of a table, beyond which the store had nothing in an era of the fence. The files that it
+// does not need stay unused, whoever coordinates the table later.
+type proof struct {
 	table *cluster.Table
-	era   uint64   // of the fence; in another, the table may have another history
-	keys  []string // metadata files first
-	// dropped stands for all files of earlier generations.
-	dropped bool
-	more    bool // there was no room for all keys
+	era   uint64
 }
 
-// findUnused lists up to limit files that a committed version does not name.
-func (d *directory) findUnused(g *garbage, t *iceberg.Table, limit int) error {
-	named := map[string]bool{}
-	if err := t.Names(func(name string) { named[name] = true }); err != nil {
-		return err
-	}
-	var others []string
-	err := d.walk(g.table, g.table.Dir()+iceberg.After(0), func(key string, f file) error {
-		switch {
-		case f.generation != g.table.Generation || f.version > g.table.Version:
-			return errEnough
-		case named[f.name], f.version == 0:
-		case f.metadata && len(g.keys) < limit:
-			g.keys = append(g.keys, key)
-		case f.metadata: // the others wait until no metadata file can name them
-			g.more, others = true, nil
-			return errEnough
-		case len(others) < limit:
-			others = append(others, key)
-		default:
-			g.more = true
-		}
-		return nil
-	})
-	if errors.Is(err, errEnough) {
-		err = nil
-	}
-	g.keys = slices.Concat(g.keys, others)
-	return err
+// sweep deletes one kind of a table's unused files, object.store.delete.delay.ms after it was given the proof.
+type sweep struct {
+	*coordinator
+	duty   *duty
+	remove func(*deletion) error
+	// pause returns the least time between two sweeps.
+	pause func() time.Duration
+	swept func(proof)
+
+	last, next proof // next has no table if there is nothing new
+	files      string
+	running    bool
+	timer      ask.Handle
 }
 
-// remove deletes garbage after the delay. done says whether all of it is gone.
-func (s *sweeper) remove(g *garbage, done func(bool)) {
-	s.held += len(g.keys)
-	finish := func(gone bool) {
-		s.held -= len(g.keys)
-		done(gone)
-	}
-	var wait func(found time.Duration)
-	wait = func(found time.Duration) {
-		cfg := s.node.Config().Tiering
-		if left := found + cfg.DeleteDelay - s.now(); left > 0 { // the setting may change meanwhile
-			s.box.After(min(left, time.Minute), func() { wait(found) })
-			return
-		}
-		s.turn.acquire(func() {
-			s.job(func(ctx context.Context) error { return s.delete(ctx, g) }, func(err error) {
-				s.report(g.table, err)
-				s.turn.release()
-				finish(err == nil && !g.more)
-			})
-		})
-	}
-	wait(s.now())
+// newSweeps returns the sweeps of what a table's snapshots no longer name, and of its dropped generations.
+func (c *coordinator) newSweeps(d *duty) (expired, dropped *sweep) {
+	interval := func() time.Duration { return c.node.Config().Tiering.Sweep }
+	expired = &sweep{coordinator: c, duty: d, remove: (*deletion).unnamed, pause: interval, swept: func(proof) {}}
+	dropped = &sweep{coordinator: c, duty: d, remove: (*deletion).earlierGenerations,
+		pause: func() time.Duration { return min(interval(), lastRetry) },
+		swept: func(p proof) {
+			d.sweptBelow, d.checkAt = p.table.Generation, 0
+			c.schedule(d)
+		}}
+	return expired, dropped
 }
 
-func (s *sweeper) delete(ctx context.Context, g *garbage) error {
-	var refusal error
-	failures := 0
-	remove := func(key string, f file) error {
-		if s.image().Fence().Era() != g.era {
-			return objectstore.ErrFenced
-		}
-		if err := s.objects.MayExpire(); err != nil {
-			return errors.Join(objectstore.ErrFenced, err)
-		}
-		err := s.objects.Delete(ctx, key)
-		if err == nil {
-			s.deleted.Inc()
-			return nil
-		}
-		refusal, failures = err, failures+1
-		if f.metadata || failures >= maxFailures || errors.Is(err, objectstore.ErrUnavailable) {
-			return err
-		}
-		return nil
+// offer takes a proof, unless the last one was about the same files in the same era.
+func (s *sweep) offer(p proof, files string) {
+	if files != s.files || p.era != s.last.era {
+		s.last, s.next, s.files = p, p, files
+		s.start()
 	}
-	for _, key := range g.keys {
-		_, metadata, _ := iceberg.ParseName(key[len(g.table.Dir()):])
-		if err := remove(key, file{metadata: metadata}); err != nil {
-			return err
-		}
+}
+
+func (s *sweep) start() {
+	if s.running || s.timer.Pending() || s.next.table == nil || s.duty.ended {
+		return
 	}
-	if !g.dropped {
-		return refusal
+	p := s.next
+	s.next, s.running = proof{}, true
+	s.await(p, s.now())
+}
+
+func (s *sweep) await(p proof, since time.Duration) {
+	if left := since + s.node.Config().Tiering.DeleteDelay - s.now(); left > 0 {
+		s.box.After(min(left, time.Minute), func() { s.await(p, since) }) // the setting may change meanwhile
+		return
 	}
-	for _, metadata := range []bool{true, false} {
-		err := s.directory(ctx, g.table).walk(g.table, "", func(key string, f file) error {
-			switch {
-			case f.generation >= g.table.Generation:
-				return errEnough
-			case f.metadata != metadata:
-				return nil
+	s.sweeping.acquire(s.now(), func() {
+		s.job(func(ctx context.Context) error {
+			d := &deletion{directory: s.directory(ctx, p.table), proof: p}
+			if err := d.allowed(); err != nil {
+				return err
 			}
-			return remove(key, f)
+			return s.remove(d)
+		}, func(err error) {
+			s.running = false
+			s.timer = s.box.After(max(since+s.pause()-s.now(), firstRetry), s.start)
+			if err == nil {
+				s.swept(p)
+			} else if s.next.table == nil {
+				s.next = s.last
+			}
+			s.report(err)
+			s.sweeping.release()
 		})
-		if err != nil && !errors.Is(err, errEnough) {
-			return err
-		}
-	}
-	return refusal
+	})
 }
 
-// report raises a condition if the store refuses deletions. The fence and outages have findings of their own.
-func (s *sweeper) report(t *cluster.Table, err error) {
-	const subject = cluster.TablesDir
+// report raises a condition if files cannot be deleted. The fence and outages have findings of their own.
+func (s *sweep) report(err error) {
+	subject := cluster.TablesDir + s.duty.subject
 	switch {
+	case s.duty.ended, errors.Is(err, objectstore.ErrFenced): // the next coordinator may have swept further
 	case err == nil:
 		s.node.Health.Conditions.Clear(health.SweepBlocked, subject)
-	case errors.Is(err, objectstore.ErrFenced):
 	case errors.Is(err, objectstore.ErrUnavailable):
 		s.failures.Inc()
 	default:
 		s.failures.Inc()
 		problem, advice := objectstore.SplitAdvice(err, "check the object store; the next sweep tries again")
 		if s.node.Health.Conditions.Raise(health.SweepBlocked, health.Condition{Subject: subject,
-			Problem: "unused files of the table of " + t.Name + " are not deleted: " + problem, Advice: advice}) {
-			s.node.Env.Log.Warn("cannot delete unused table files; will retry", "topic", t.Name, "error", err)
+			Problem: "unused files of the table of " + s.duty.subject + " are not deleted: " + problem, Advice: advice}) {
+			s.node.Env.Log.Warn("cannot delete unused table files; will retry", "topic", s.duty.subject, "error", err)
 		}
 	}
+}
+
+// deletion is the blocking part of a sweep.
+type deletion struct {
+	*directory
+	proof
+	refusals int
+	refusal  error
+}
+
+// unnamed deletes the files up to the proof's version that none of its snapshots names.
+func (d *deletion) unnamed() error {
+	t, err := iceberg.Open(d.directory, d.table.Metadata)
+	if err != nil {
+		return err
+	}
+	named := map[string]bool{}
+	if err := t.Names(func(name string) { named[name] = true }); err != nil {
+		return err
+	}
+	return d.deleteAll(d.table.Dir()+iceberg.After(0),
+		func(f file) bool { return f.generation != d.table.Generation || f.version > d.table.Version },
+		func(f file) bool { return f.version > 0 && !named[f.name] })
+}
+
+func (d *deletion) earlierGenerations() error {
+	return d.deleteAll("", func(f file) bool { return f.generation >= d.table.Generation }, func(file) bool { return true })
+}
+
+// deleteAll deletes the unused files of a range. The metadata files go first, so that each one left is a whole table.
+func (d *deletion) deleteAll(after string, beyond, unused func(file) bool) error {
+	for _, metadata := range []bool{true, false} {
+		err := d.walk(d.table, after, func(key string, f file) error {
+			switch {
+			case beyond(f):
+				return errEndOfRange
+			case f.metadata != metadata || !unused(f):
+				return nil
+			}
+			return d.delete(key, f)
+		})
+		if err != nil && !errors.Is(err, errEndOfRange) {
+			return err
+		}
+	}
+	return d.refusal
+}
+
+// allowed fails after a takeover, when the table may have adopted another history.
+func (d *deletion) allowed() error {
+	if d.image().Fence().Era() != d.era {
+		return objectstore.ErrFenced
+	}
+	if err := d.objects.MayExpire(); err != nil {
+		return errors.Join(objectstore.ErrFenced, err)
+	}
+	return nil
+}
+
+func (d *deletion) delete(key string, f file) error {
+	if err := d.allowed(); err != nil {
+		return err
+	}
+	err := d.objects.Delete(d.ctx, key)
+	if err == nil {
+		d.deleted.Inc()
+		return nil
+	}
+	d.refusal = err
+	d.refusals++
+	if f.metadata || d.refusals >= maxFailures || errors.Is(err, objectstore.ErrUnavailable) {
+		return err
+	}
+	return nil
 }

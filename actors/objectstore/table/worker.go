@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -26,8 +27,10 @@ const (
 	watchTime = time.Hour
 	// reportEvery is how often a coordinator is reminded of new records, in case it is a new one.
 	reportEvery = 5 * time.Second
-	// maxStandstill is how long a table may fail to gain on its topic, beyond its interval, before that is a condition.
+	// maxStandstill is how long a table may go without reducing its lag, beyond its interval, before that is a condition.
 	maxStandstill = 10 * time.Minute
+	// maxQueueTime leaves a write the other half of the coordinator's timeout.
+	maxQueueTime = writeTimeout / 2
 )
 
 // worker watches the partitions that its node leads.
@@ -41,11 +44,12 @@ type worker struct {
 
 // source is a topic that fills a table.
 type source struct {
-	topic   *cluster.Topic
-	table   *cluster.Table // nil until it is created
-	watches map[kafka.PartitionIndex]*watch
-	due     int // watches that have found work
-	told    bool
+	topic    *cluster.Topic
+	table    *cluster.Table // nil until it is created
+	watches  map[kafka.PartitionIndex]*watch
+	due      int // watches that have found work
+	told     bool
+	queuedAt time.Duration // when its write began to wait for memory, or 0
 
 	// caughtUp is when the table last had all of this node's records, and gained when its backlog last shrank.
 	caughtUp, gained time.Duration
@@ -221,7 +225,7 @@ func (w *worker) tick() {
 		}
 		lag, busy = max(lag, w.now()-s.caughtUp), true
 		if w.now()-s.gained > maxStandstill+config.TableOf(s.topic.Configs).CommitInterval() {
-			problem := fmt.Sprintf("the table of %s is %v behind, and does not gain; retention and compaction wait for it",
+			problem := fmt.Sprintf("the table of %s is %v behind, and its lag is not shrinking; retention and compaction wait for it",
 				s.topic.Name, (w.now() - s.caughtUp).Round(time.Minute))
 			lagging = append(lagging, health.Condition{Subject: s.topic.Name, Problem: problem}.Advise(
 				"fix any other finding about the table, spread the topic over more nodes or cores, or run %s",
@@ -235,9 +239,19 @@ func (w *worker) tick() {
 	}
 }
 
-// write serves the call WriteTable.
+// write serves the call WriteTable. A request that has waited too long for memory is answered with nothing, since its
+// file would come too late. The table keeps its place in the queue.
 func (w *worker) write(req peerlink.TableWrite, reply func(peerlink.TableWritten, error)) {
-	w.slots.acquire(func() {
+	s := cmp.Or(w.sources[req.Topic], &source{})
+	s.queuedAt = cmp.Or(s.queuedAt, w.now())
+	var withdraw func()
+	busy := w.box.After(maxQueueTime, func() {
+		withdraw()
+		reply(peerlink.TableWritten{Backlog: true}, nil)
+	})
+	withdraw = w.slots.acquire(s.queuedAt, func() {
+		busy.Cancel()
+		s.queuedAt = 0
 		x := &write{host: w.host, request: req}
 		x.done = func(err error) {
 			if s := w.sources[req.Topic]; s != nil && err == nil {

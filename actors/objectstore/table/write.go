@@ -86,7 +86,8 @@ func (w *write) locate() {
 			} else {
 				w.enqueue(c)
 			}
-			if open--; open == 0 {
+			open--
+			if open == 0 {
 				w.next()
 			}
 		})
@@ -113,7 +114,10 @@ func (c *cursor) failed(err error) {
 }
 
 func (w *write) full() bool {
-	return w.file != nil && w.file.Full() || w.lookups.full(w.node.Budget) || w.now()-w.began > maxReadTime
+	if w.now()-w.began > maxReadTime {
+		return true
+	}
+	return w.file != nil && w.file.Rows() > 0 && (w.file.Full() || w.lookups.full(w.node.Budget))
 }
 
 func (w *write) next() {
@@ -185,7 +189,8 @@ func (w *write) backlog() (offsets int64) {
 func (w *write) finish() {
 	positions := map[kafka.PartitionIndex]cluster.TablePosition{}
 	for _, c := range w.all {
-		if old, _ := w.table.Position(c.partition.Index); c.position != old || !c.known && c.end != kafka.NoOffset {
+		firstRead := !c.known && c.end != kafka.NoOffset
+		if old, _ := w.table.Position(c.partition.Index); c.position != old || firstRead {
 			positions[c.partition.Index] = c.position
 		}
 	}
@@ -197,7 +202,8 @@ func (w *write) finish() {
 	name := iceberg.DataFileName(w.table.Version+1, w.random)
 	w.job(func(ctx context.Context) error {
 		f, err := w.file.Close()
-		if w.file = nil; err != nil {
+		w.file = nil
+		if err != nil {
 			return err
 		}
 		f.Stats.Name = name

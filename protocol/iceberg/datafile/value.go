@@ -80,7 +80,8 @@ func (s Schemas) decodeKey(r *batch.Record) ([]byte, error) {
 	if err != nil {
 		return nil, nil
 	}
-	text, err := k.Schema.Decode(indexes, payload, len(payload)+maxExpansion)
+	const maxKeyJSON = 1 << 20 // decoding takes a multiple of it
+	text, err := k.Schema.Decode(indexes, payload, maxKeyJSON)
 	if err != nil {
 		return nil, nil
 	}

@@ -15,6 +15,7 @@ import (
 const (
 	maxMessages = 100_000 // in a payload to decode; encoding it again takes a few hundred bytes of memory for each
 	maxLookups  = 1 << 27 // the linker's descriptors, which Encode uses, find fields and enum values by linear search
+	maxFields   = 1 << 19 // occurrences of fields, each of which takes a span
 	maxAnyDepth = 8       // each level validates its content again
 )
 
@@ -68,6 +69,7 @@ type decoder struct {
 	out      []byte
 	size     int
 	messages int
+	fields   int
 	lookups  int
 	anyDepth int
 }
@@ -88,6 +90,14 @@ func (d *decoder) admit(m *message, payload []byte) error {
 	}
 	if len(payload)/16 > d.size || 2*v.elements > d.size {
 		return verdict.OutputTooLarge(d.size)
+	}
+	d.fields += v.fields - v.elements // the size bounds those
+	return checkFields(d.fields)
+}
+
+func checkFields(occurrences int) error {
+	if occurrences > maxFields {
+		return limit.Exceeded("the value has more than %d fields", maxFields)
 	}
 	return nil
 }

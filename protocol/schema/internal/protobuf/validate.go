@@ -52,6 +52,7 @@ func (s *Schema) CanRead(writer *Schema, indexes []int, payload []byte) error {
 type validator struct {
 	depth    int
 	messages int  // seen so far
+	fields   int  // occurrences, likewise
 	lookups  int  // what finding their fields by linear search would cost
 	elements int  // of repeated scalar fields
 	unknown  bool // a field is not in the schema
@@ -89,6 +90,7 @@ func (v *validator) message(m, writer *message, b []byte, group protowire.Number
 			break
 		}
 		f := m.field(number)
+		v.fields++
 		v.lookups += len(m.fields)
 		var written *message
 		if f != nil {

@@ -102,6 +102,9 @@ func (s *Schema) Walk(indexes []int, payload []byte, v shape.Visitor) (undeclare
 	if _, err := check.message(m, nil, payload, 0); err != nil {
 		return false, err
 	}
+	if err := checkFields(check.fields); err != nil {
+		return false, err
+	}
 	w := walkers.Get().(*walker)
 	w.schema, w.data, w.Output = s, payload, shape.NewOutput(v, payload)
 	w.messages, w.lookups, w.spans = 0, 0, append(w.spans[:0], span{end: len(payload)})
