@@ -89,7 +89,10 @@ schemas:
 		"or add --prune", "failed to create topic wide (line 2)", "would become the latest", "made 1 of 7 changes", "6 items failed")
 	s.ok("topic describe last")
 
-	// The default that counts is the one that the same file sets.
+	// The default that counts is the one that the same file sets, if it can be set.
+	s.ok("cluster config set log.cleaner.max.compaction.lag.ms=5")
+	s.file("configs: {log.retention.ms: -1, log.cleaner.min.compaction.lag.ms: 6}\ntopics: [{name: orders, configs: {cleanup.policy: compact}}]")
+	s.fails(applyYes, "other defaults than planned", "made 0 of 2")
 	s.file("configs: {log.retention.ms: -1}\ntopics: [{name: orders, partitions: 3, configs: {cleanup.policy: compact}}]")
 	if out := s.expect(true, applyYes, "partitions: 2 -> 3", "made 3 of 3"); strings.Contains(out, "WARNING") {
 		t.Error(out)

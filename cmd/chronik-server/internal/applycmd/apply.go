@@ -21,12 +21,13 @@ See chronik-server help cluster-file.`,
 		Example:        "-f cluster.yaml",
 		AfterInterrupt: "repeat the command to make the remaining changes",
 		Spellings:      []command.Spelling{command.Alias("-f", "--file")},
-		Options: append(command.RegistryOptions(),
+		Options: append([]command.Option{
 			command.Once("file", "FILE", "YAML or JSON, as export writes it; - for standard input"),
 			command.Bool("prune", "also remove the users, ACLs, quotas and cluster-wide configs that the file's sections lack"),
 			command.Bool("reset-passwords", "set the passwords of existing users even if they cannot be compared"),
 			command.Once("principal", "User:NAME", "who you are to the cluster, if you log in with a certificate, a token or Kerberos"),
-			command.DryRun()),
+			command.DryRun(),
+		}, command.RegistryOptions()...),
 	}
 }
 
@@ -77,6 +78,8 @@ type plan struct {
 	r     *command.Run
 	file  *file
 	prune bool
+	// defaults is the change of the cluster's configs, if there is one.
+	defaults *change
 }
 
 func (p *plan) add(action, kind, name string, line int, do func(context.Context) error) *change {

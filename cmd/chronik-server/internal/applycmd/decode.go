@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
+	"sort"
 	"strings"
 	"unicode/utf8"
 
@@ -67,7 +68,7 @@ func parse(data []byte) (root *yaml.Node, whole bool, err error) {
 			marked := len(ends) > 0 && bytes.Count(text[:ends[len(ends)-1][0]], []byte("\n")) >= root.Line
 			return root, marked || root.Style == yaml.FlowStyle, nil
 		case err != nil:
-			return nil, false, errors.New(strings.TrimPrefix(err.Error(), "yaml: "))
+			return nil, false, syntaxError(err, lines)
 		case doc.Content[0].ShortTag() == "!!null":
 		case root != nil:
 			return nil, false, fmt.Errorf("line %d: a second document begins; merge it into the first", doc.Line)
@@ -75,6 +76,22 @@ func parse(data []byte) (root *yaml.Node, whole bool, err error) {
 			root = doc.Content[0]
 		}
 	}
+}
+
+// syntaxError adds the line where package yaml omits it, as for an unknown anchor, and names the usual cause.
+func syntaxError(err error, lines []string) error {
+	text := strings.TrimPrefix(err.Error(), "yaml: ")
+	if !strings.HasPrefix(text, "line ") {
+		at := sort.Search(len(lines)-1, func(i int) bool {
+			early := yaml.Unmarshal([]byte(strings.Join(lines[:i+1], "\n")), new(yaml.Node))
+			return early != nil && early.Error() == err.Error()
+		})
+		text = fmt.Sprintf("line %d: %s", at+1, text)
+	}
+	if slices.ContainsFunc(lines, func(s string) bool { return strings.HasPrefix(s, "\t") }) {
+		text += "; indent YAML with spaces, not tabs"
+	}
+	return errors.New(text)
 }
 
 // decoder fills structs by their JSON names, which export writes. Package yaml would take a missing value for an empty

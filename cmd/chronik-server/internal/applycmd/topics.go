@@ -3,6 +3,7 @@ package applycmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -144,6 +145,8 @@ func (p *plan) clusterConfigs(node []admin.Config) (x admin.ConfigChange) {
 		return x
 	}
 	x = diffConfigs(have, "cluster", p.file.Configs.texts())
+	// Apache Kafka sets this one itself, and refuses to remove it.
+	x.Delete = slices.DeleteFunc(x.Delete, func(name string) bool { return name == "min.insync.replicas" })
 	if !p.prunes(len(x.Delete), "cluster-wide config") {
 		x.Delete = nil
 	}
@@ -157,9 +160,10 @@ func (p *plan) clusterConfigs(node []admin.Config) (x admin.ConfigChange) {
 		}
 	}
 	maps.Copy(before, valuesOf(have))
-	describe(p.add("update", "configs", "", 0, func(ctx context.Context) error {
+	p.defaults = p.add("update", "configs", "", 0, func(ctx context.Context) error {
 		return p.r.Client.AlterNode(ctx, admin.AllNodes, x)
-	}), x, before, x.Set)
+	})
+	describe(p.defaults, x, before, x.Set)
 	return x
 }
 
@@ -243,7 +247,12 @@ func (p *plan) topicConfigs(t topic, mirror bool, defaults map[string]string) {
 	if len(x.Set)+len(x.Delete) == 0 {
 		return
 	}
-	c := p.add("update", "topic", t.Name, t.line, func(ctx context.Context) error { return p.r.Client.AlterTopic(ctx, t.Name, x) })
+	c := p.add("update", "topic", t.Name, t.line, func(ctx context.Context) error {
+		if len(x.Delete) > 0 && p.defaults != nil && p.defaults.Status == failed {
+			return errors.New("it would get other defaults than planned, since the cluster's configs were not changed")
+		}
+		return p.r.Client.AlterTopic(ctx, t.Name, x)
+	})
 	after := maps.Clone(defaults)
 	maps.Copy(after, x.Set)
 	if describe(c, x, valuesOf(have), after) && !p.prune {
