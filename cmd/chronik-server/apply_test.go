@@ -68,6 +68,10 @@ func TestApplyAndExport(t *testing.T) {
 	other.ok(applyDry+" --prune", "nothing to change")
 	other.ok("schema get bills-value -o json", `"version": 2`)
 
+	outside := startRegistry(t, "schema register elsewhere order.avsc")
+	s.ok(applyYes+" --registry "+outside.url, `+ create schema "money"`)
+	s.ok("export --registry "+outside.url, "subject: elsewhere", "subject: money")
+
 	// Only sections that the file has are pruned, and only if it is whole.
 	s.file("users: [{name: alice}]\nquotas: []\nconfigs: {}\n")
 	s.ok(applyYes, "keeping 1 user", "keeping 2 quotas", "keeping 1 cluster-wide config", "nothing to change")

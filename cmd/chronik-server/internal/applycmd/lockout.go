@@ -38,7 +38,12 @@ func (p *plan) caller(have *acl.Set, add []acl.ACL) *caller {
 		c.principals = []string{own}
 		return c
 	}
-	// Whoever changes ACLs has Alter on the cluster.
+	c.guess(have, add)
+	return c
+}
+
+// guess takes everyone for the caller who has Alter on the cluster, without which no ACL can be changed.
+func (c *caller) guess(have *acl.Set, add []acl.ACL) {
 	all := slices.Concat(have.All(), add)
 	names := []string{"User:" + stranger}
 	for _, a := range all {
@@ -54,7 +59,6 @@ func (p *plan) caller(have *acl.Set, add []acl.ACL) *caller {
 			return slices.ContainsFunc(c.policies, func(x acl.Policy) bool { return x.Decide(have, r).Allowed })
 		})
 	})
-	return c
 }
 
 // principal returns "" if the login does not tell it.

@@ -72,3 +72,16 @@ func TestAnAllowWaitsForItsDeny(t *testing.T) {
 		t.Error(held)
 	}
 }
+
+func TestAnUnknownCallerMayBeAnyAdministrator(t *testing.T) {
+	on := func(principal string, op acl.Operation, p acl.Permission) acl.ACL {
+		return acl.ACL{Resource: acl.Cluster, Pattern: acl.Literal, Name: acl.ClusterName, Principal: principal, Host: "10.0.0.0/8",
+			Operation: op, Permission: p}
+	}
+	admin, reader, deny := on("User:CN=ci", acl.All, acl.Allow), on("User:a", acl.Describe, acl.Allow), on("User:CN=ci", acl.Alter, acl.Deny)
+	have, c := (*acl.Set)(nil).With(admin, reader), caller{policies: []acl.Policy{{}}}
+	c.guess(have, []acl.ACL{deny})
+	if held := c.holdBack(have, []acl.ACL{deny}, have.All()); held[admin] == "" || held[deny] == "" || held[reader] != "" {
+		t.Error(held)
+	}
+}
