@@ -91,7 +91,7 @@ topics:
 }
 
 func TestNoTruncatedFileIsWhole(t *testing.T) {
-	for _, text := range []string{"...\n---\nusers:\n- name: a...\n- name: |\n    ...\n- name: b\n...", `{"users": [{"name": "a"}, {"name": "b"}]}`} {
+	for _, text := range []string{"---\n...\n---\nusers:\n- name: a...\n- name: |\n    ...\n- name: b\n...", `{"users": [{"name": "a"}, {"name": "b"}]}`} {
 		for n := range len(text) {
 			if f, err := load("f", []byte(text[:n])); err == nil && f.whole {
 				t.Errorf("%q is taken for whole", text[:n])
