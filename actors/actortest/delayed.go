@@ -89,11 +89,8 @@ func (d *Delayed) fetch() {
 }
 
 func (d *Delayed) take(p *kmsg.FetchResponseTopicPartition) {
-	if sent, acked := d.sent[d.next]; kerror.Code(p.ErrorCode) == kerror.OffsetOutOfRange && d.next < d.end {
-		if acked {
-			d.check("deleted", d.next, sent, kafka.NoLeaderEpoch)
-		}
-		d.next++
+	if kerror.Code(p.ErrorCode) == kerror.OffsetOutOfRange { // or a follower is behind
+		d.skipDeleted()
 	}
 	for h, raw := range batch.Split(p.RecordBatches) {
 		for r := range batch.Records(raw) {
@@ -102,6 +99,23 @@ func (d *Delayed) take(p *kmsg.FetchResponseTopicPartition) {
 			d.next, d.read = int64(r.Offset)+1, d.read+1
 		}
 	}
+}
+
+// skipDeleted moves on to the log start.
+func (d *Delayed) skipDeleted() {
+	d.client.leader(delayedTopic, 0, func(addr string) {
+		if addr == "" {
+			return
+		}
+		d.client.Ask(addr, &kmsg.ListOffsetsRequest{Version: 5, ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{{Topic: delayedTopic,
+			Partitions: []kmsg.ListOffsetsRequestTopicPartition{{CurrentLeaderEpoch: -1, Timestamp: -2}}}}}, func(r kmsg.Response, err error) {
+			for ; err == nil && d.next < r.(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].Offset; d.next++ {
+				if sent, acked := d.sent[d.next]; acked {
+					d.check("deleted", d.next, sent, kafka.NoLeaderEpoch)
+				}
+			}
+		})
+	})
 }
 
 // check allows one exception: a leader that took over since a clock jumped may know the record only by its timestamp.
