@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/suite"
+	"chronik/protocol/batch"
 )
 
 // TestLagOfPartitionsElsewhere: /metrics has the lag of a group whose topic has no replica on the node of the
@@ -63,7 +65,7 @@ func TestLagOfPartitionsElsewhere(t *testing.T) {
 		return n == groups
 	})
 	behind := w.Acked - 20
-	c.waitFor(t, "each group's lag", func() bool {
+	reported := func() bool {
 		var all strings.Builder
 		for _, n := range c.Nodes {
 			n.Handle.Node.Metrics.WritePrometheus(&all)
@@ -74,5 +76,23 @@ func TestLagOfPartitionsElsewhere(t *testing.T) {
 			}
 		}
 		return true
-	})
+	}
+	c.waitFor(t, "each group's lag", reported)
+
+	// A record that is not due adds nothing.
+	_, err := admin.Await("", &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "t",
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "delivery.delay.ms", Value: new("3600000")}}}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.RunFor(time.Second)
+	r, err := admin.Await(KafkaAddr(4), &kmsg.ProduceRequest{Version: 7, Acks: -1, TimeoutMillis: 2000, Topics: []kmsg.ProduceRequestTopic{{
+		Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch.Build(batch.Params{}, []batch.Record{{}})}}}}})
+	if err != nil || r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode != 0 {
+		t.Fatal(r, err)
+	}
+	if c.RunFor(31 * time.Second); !reported() {
+		t.Error("a delayed record counts as lag")
+	}
 }

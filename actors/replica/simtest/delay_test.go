@@ -173,6 +173,18 @@ func TestDelayChanges(t *testing.T) {
 	b.readable(5)
 }
 
+func TestDelayBoundsTheLastStableOffset(t *testing.T) {
+	b := newBench(t, rig.Options{Configs: delayOf(time.Minute)})
+	b.put(b.values("due"))
+	b.RunFor(time.Minute + time.Second)
+	b.put(b.values("waits"))
+	f := fetchOf(0)
+	f.ReadCommitted = true
+	if r, batches := b.batches(b.leader(), f); len(batches) != 1 || r.LastStable != 1 {
+		t.Errorf("%d batches: %+v", len(batches), r)
+	}
+}
+
 func TestDelayHoldsRetention(t *testing.T) {
 	for _, retention := range []string{"retention.bytes", "retention.ms"} {
 		b := newBench(t, rig.Options{Configs: delayOf(time.Minute, retention, "0"),

@@ -106,7 +106,7 @@ export function groupPage(view) {
       action('Delete group', () => deleteGroup(id), 'danger')),
     live(view, '/group', () => ({id, ...listQuery(view)}), g => {
       lag.add(g.lag);
-      const delayed = g.offsets.some(o => o.delay_ms);
+      const delayed = g.waiting > 0 || g.offsets.some(o => o.delay_ms);
       return [
         g.history?.waiting && notice('warning', `The rebalance is waiting for ${g.history.waiting.join('; ')}.`),
         g.lag < 0 && g.offsets.some(o => o.offset >= 0) &&
