@@ -62,6 +62,7 @@ func openS3(location config.Location, o Options) (*s3Store, error) {
 	s.public.Region = region
 	if !s3utils.IsAmazonEndpoint(*endpoint) {
 		s.public.URL, s.public.PathStyle = s.endpoint, lookup != minio.BucketLookupDNS
+		s.public.Region = cmp.Or(region, "us-east-1") // without one, engines ask AWS for the bucket's region
 	}
 	if location.Path != "" {
 		s.prefix = location.Path + "/"
