@@ -124,12 +124,13 @@ class Comparison:
         self.seen += len(filters)
         return filters[first::self.stride]
 
-    def table(self, topic, columns, files):
+    def table(self, topic, columns, files, widened):
         self.rows(topic, self.reader.scan(topic), [row for rows in files for row in rows], columns)
         days = [by_day(MIDNIGHT)] + self.sample([by_day(MIDNIGHT + n * DAY) for n in (-2, -1, 1, 10)])
         self.filters(topic, columns, files, TIMESTAMP, days)
         for path, kind in leaves(columns):
-            filters = [f for f in filters_of(files, path, kind) if self.reader.can_filter((topic, *path), kind, f)]
+            filters = [f for f in filters_of(files, path, kind)
+                       if all(v is None or self.reader.can_filter(kind, v, path[0] in widened) for _, v in f)]
             if filters := self.sample(filters):
                 self.filters(topic, columns, files, path, filters)
 
@@ -191,7 +192,7 @@ def main(site):
                 columns = {c: kind for c, kind in columns.items() if c not in t.late}
             if lake.columns(t.topic) != columns:
                 fail(t.topic, "has the columns", [c for c in lake.columns(t.topic).items() if c not in columns.items()])
-            comparison.table(t.topic, columns, lake.files[t.topic])
+            comparison.table(t.topic, columns, lake.files[t.topic], t.widened if stage == "before" else ())
             if isinstance(comparison.reader, PyIceberg):
                 check_statistics(comparison.reader, t.topic, columns, lake.files[t.topic])
                 check_skipping(comparison.reader, t.topic, lake.files[t.topic])

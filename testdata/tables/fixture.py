@@ -60,6 +60,7 @@ class Table:
     batches: list
     last: Record
     late: tuple = ()  # the columns that the last record adds
+    widened: tuple = ()  # the float and decimal columns that are narrower in some files, until those are merged
 
 
 def sent(v):
@@ -422,7 +423,7 @@ def changing_table(register):
         [colliding({"Name": "upper", "NAME": 9, "name": "lower", "inner": {"A": "upper", "a": 4}},
                    Name_2="upper", NAME_3=9, name="lower", inner={"a": 4, "b": None, "A_2": "upper"}),
          old(first, 5, 0.5, "5.00"), new(2**40, -1e-300, "1000.00")],
-    ], scalar("no record", value="no record"), late=("value",))
+    ], scalar("no record", value="no record"), late=("value",), widened=("x", "price"))
 
 
 def schemaless_table(register):

@@ -34,7 +34,8 @@ class Reader:
     def expects(self, kind, value):
         return value
 
-    def can_filter(self, column, kind, conditions):
+    def can_filter(self, kind, operand, widened):
+        """widened says that some files have the column in a narrower type."""
         return True
 
 
@@ -47,9 +48,11 @@ class PyIceberg(Reader):
             return {}
         return value
 
-    def can_filter(self, column, kind, conditions):
-        """It takes infinity to be outside the range of a float."""
-        return kind != "float" or all(value not in (INF, -INF) for _, value in conditions)
+    def can_filter(self, kind, operand, widened):
+        """It converts the operand to each file's type, and takes infinity to be outside the range of a float."""
+        if widened:
+            return operand != 0.1 if kind == "double" else abs(operand) < 1000
+        return kind != "float" or operand not in (INF, -INF)
 
     def __init__(self, text):
         # Without a region, pyarrow would ask AWS for that of the bucket.
@@ -133,9 +136,9 @@ class DuckDB(SQL):
         self.db.execute("SET TimeZone = 'UTC'")
         self.query(text)
 
-    def can_filter(self, column, kind, conditions):
-        """In files from before a float was widened, it rounds the operand to a float. Plain Parquet files show that too."""
-        return column != ("changing", "x") or all(value != 0.1 for _, value in conditions)
+    def can_filter(self, kind, operand, widened):
+        """It rounds the operand for a file that has floats, also in plain Parquet."""
+        return not (widened and operand == 0.1)
 
     def query(self, sql):
         return from_arrow(self.db.execute(sql).to_arrow_table())
