@@ -9,7 +9,7 @@ import (
 	"chronik/protocol/config"
 )
 
-const clusterFile = `configs: {log.retention.ms: 864000000}
+const clusterFile = `configs: {log.retention.ms: 10d}
 topics:
   - name: orders
     partitions: 2

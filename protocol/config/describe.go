@@ -156,3 +156,12 @@ func DescribeClusterDefault(configs map[string]string) []Described {
 	}
 	return out
 }
+
+// Unlisted returns the names and descriptions of Chronik's own topic configs, which DescribeTopic omits unless they are set.
+func Unlisted() map[string]string {
+	out := map[string]string{}
+	for _, r := range ownTopicRows {
+		out[r.name] = r.description()
+	}
+	return out
+}

@@ -63,7 +63,8 @@ func (c *Client) FindTopics(ctx context.Context, names ...string) (map[string]Fo
 	out, mirrors := map[string]FoundTopic{}, c.Mirrors(ctx, "")
 	for _, t := range resp.Topics {
 		name := deref(t.Topic)
-		found := Topic{Name: name, Internal: t.IsInternal, PartitionCount: len(t.Partitions), SizeBytes: -1, Mirror: mirrors[name]}
+		found := Topic{Name: name, Internal: t.IsInternal, PartitionCount: len(t.Partitions), SizeBytes: -1, Records: -1,
+			Mirror: mirrors[name]}
 		for _, p := range t.Partitions {
 			found.ReplicationFactor = max(found.ReplicationFactor, len(p.Replicas))
 		}

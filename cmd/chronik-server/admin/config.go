@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/protocol/config"
 )
 
 // Config is the effective value of a config. Value is nil if it is unset or sensitive.
@@ -24,9 +26,13 @@ type Config struct {
 	Source    string `json:"source"`
 	ReadOnly  bool   `json:"read_only"`
 	Sensitive bool   `json:"sensitive"`
+	// Readable is the value with a unit, such as 7d, if that is easier to read.
+	Readable string `json:"readable,omitempty"`
+	// Description is set only by the searches.
+	Description string `json:"description,omitempty"`
 }
 
-// ConfigChange sets some configs, and removes the overrides of others.
+// ConfigChange sets some configs, and removes the overrides of others. Values may have units; see config.Plain.
 type ConfigChange struct {
 	Set    map[string]string
 	Delete []string
@@ -56,7 +62,8 @@ func describeConfigs(ctx context.Context, via kmsg.Requestor, kind kmsg.ConfigRe
 			return nil, explain(kerr.ErrorForCode(r.ErrorCode), deref(r.ErrorMessage))
 		}
 		for _, x := range r.Configs {
-			out = append(out, Config{x.Name, x.Value, cmp.Or(sources[x.Source], "default"), x.ReadOnly, x.IsSensitive})
+			out = append(out, Config{x.Name, x.Value, cmp.Or(sources[x.Source], "default"), x.ReadOnly, x.IsSensitive,
+				config.Readable(x.Name, deref(x.Value)), deref(x.Documentation)})
 		}
 	}
 	slices.SortFunc(out, func(a, b Config) int { return cmp.Compare(a.Name, b.Name) })
@@ -65,7 +72,11 @@ func describeConfigs(ctx context.Context, via kmsg.Requestor, kind kmsg.ConfigRe
 
 // TopicConfigs returns all configs of a topic, sorted by name.
 func (c *Client) TopicConfigs(ctx context.Context, name string) ([]Config, error) {
-	out, err := describeConfigs(ctx, c.kafka, kmsg.ConfigResourceTypeTopic, name)
+	return topicConfigs(ctx, c.kafka, name)
+}
+
+func topicConfigs(ctx context.Context, via kmsg.Requestor, name string) ([]Config, error) {
+	out, err := describeConfigs(ctx, via, kmsg.ConfigResourceTypeTopic, name)
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
 		return nil, fail(ErrNotFound, "topic %q does not exist", name)
@@ -93,11 +104,15 @@ func (c *Client) node(ctx context.Context, id int32) (int32, error) {
 
 // NodeConfigs returns all configs of a node, sorted by name. For AllNodes it asks the node with the lowest id.
 func (c *Client) NodeConfigs(ctx context.Context, id int32) ([]Config, error) {
+	return c.nodeConfigs(ctx, c.kafka, id)
+}
+
+func (c *Client) nodeConfigs(ctx context.Context, via kmsg.Requestor, id int32) ([]Config, error) {
 	id, err := c.node(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	out, err := describeConfigs(ctx, c.kafka, kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(id)))
+	out, err := describeConfigs(ctx, via, kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(id)))
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the configs of node %d: %w", id, err)
 	}
@@ -145,8 +160,11 @@ func alterError(results kadm.AlterConfigsResponses, err error) error {
 }
 
 // AlterTopic changes configs of a topic, all or none.
-func (c *Client) AlterTopic(ctx context.Context, name string, change ConfigChange) error {
-	err := alterError(c.adm.AlterTopicConfigs(ctx, change.operations(), name))
+func (c *Client) AlterTopic(ctx context.Context, name string, change ConfigChange) (err error) {
+	if change.Set, err = plainValues(change.Set); err != nil {
+		return err
+	}
+	err = alterError(c.adm.AlterTopicConfigs(ctx, change.operations(), name))
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
 		return fail(ErrNotFound, "topic %q does not exist", name)
@@ -161,7 +179,10 @@ func (c *Client) AlterTopic(ctx context.Context, name string, change ConfigChang
 }
 
 // AlterNode changes configs of one node or of AllNodes, all or none.
-func (c *Client) AlterNode(ctx context.Context, id int32, change ConfigChange) error {
+func (c *Client) AlterNode(ctx context.Context, id int32, change ConfigChange) (err error) {
+	if change.Set, err = plainValues(change.Set); err != nil {
+		return err
+	}
 	var ids []int32
 	if id != AllNodes {
 		if _, err := c.node(ctx, id); err != nil {

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -26,6 +28,9 @@ type Topic struct {
 	Offline           int    `json:"offline"`
 	// SizeBytes counts each partition once, with its largest replica.
 	SizeBytes int64 `json:"size_bytes"`
+	// Records counts the offsets between the start and the end of all partitions, or is -1 if one does not answer. It
+	// is an upper bound: transaction markers, aborted records and those removed by compaction have offsets too.
+	Records int64 `json:"records"`
 	// Mirror is set while the topic belongs to another cluster, if the user may see links.
 	Mirror *TopicMirror `json:"mirror,omitempty"`
 }
@@ -57,7 +62,7 @@ func InSync(p kadm.PartitionDetail) []int32 {
 
 // Summarize sums up a topic's metadata. Its size is unknown unless sizes has every partition.
 func Summarize(t kadm.TopicDetail, sizes map[TopicPartition]int64) Topic {
-	out := Topic{Name: t.Topic, Internal: t.IsInternal, PartitionCount: len(t.Partitions), SizeBytes: -1}
+	out := Topic{Name: t.Topic, Internal: t.IsInternal, PartitionCount: len(t.Partitions), SizeBytes: -1, Records: -1}
 	total, sized := int64(0), 0
 	for _, p := range t.Partitions {
 		out.ReplicationFactor = max(out.ReplicationFactor, len(p.Replicas))
@@ -75,6 +80,21 @@ func Summarize(t kadm.TopicDetail, sizes map[TopicPartition]int64) Topic {
 		out.SizeBytes = total
 	}
 	return out
+}
+
+// countRecords returns Topic.Records.
+func countRecords(t kadm.TopicDetail, bounds map[TopicPartition]span) (total int64) {
+	if len(t.Partitions) == 0 { // its metadata has an error
+		return -1
+	}
+	for p := range t.Partitions {
+		s, ok := bounds[TopicPartition{t.Topic, p}]
+		if !ok || s.end < 0 {
+			return -1
+		}
+		total += max(s.end-s.start, 0)
+	}
+	return total
 }
 
 // sizes returns the sizes of the given partitions, or of all, as far as the nodes tell them.
@@ -116,11 +136,17 @@ func (c *Client) Topics(ctx context.Context, internal bool) ([]Topic, error) {
 	if err != nil {
 		return nil, err
 	}
-	sizes, out := c.sizes(ctx, nil), []Topic{}
+	maps.DeleteFunc(m.Topics, func(_ string, t kadm.TopicDetail) bool { return t.IsInternal && !internal })
+	var sizes map[TopicPartition]int64
+	var sizing sync.WaitGroup
+	sizing.Go(func() { sizes = c.sizes(ctx, nil) })
+	bounds := c.bounds(ctx, m.Topics, partitionsOf(m.Topics.TopicsSet()))
+	sizing.Wait()
+	out := []Topic{}
 	for _, t := range m.Topics.Sorted() {
-		if internal || !t.IsInternal {
-			out = append(out, Summarize(t, sizes))
-		}
+		topic := Summarize(t, sizes)
+		topic.Records = countRecords(t, bounds)
+		out = append(out, topic)
 	}
 	return out, nil
 }
@@ -138,6 +164,7 @@ func (c *Client) DescribeTopic(ctx context.Context, name string) (*TopicDescript
 	topics := kadm.TopicDetails{name: t}
 	sizes, bounds := c.sizes(ctx, topics.TopicsSet()), c.bounds(ctx, topics, partitionsOf(topics.TopicsSet()))
 	out := &TopicDescription{Topic: Summarize(t, sizes), Partitions: []Partition{}, Configs: list(configs)}
+	out.Records = countRecords(t, bounds)
 	for _, p := range t.Partitions.Sorted() {
 		key := TopicPartition{name, p.Partition}
 		size, ok := sizes[key]
@@ -160,8 +187,12 @@ type NewTopic struct {
 
 // CreateTopic creates a topic. If it exists, the error wraps kerr.TopicAlreadyExists.
 func (c *Client) CreateTopic(ctx context.Context, t NewTopic) (Topic, error) {
+	plain, err := plainValues(t.Configs)
+	if err != nil {
+		return Topic{}, fmt.Errorf("cannot create topic %q: %w", t.Name, err)
+	}
 	configs := map[string]*string{}
-	for name, value := range t.Configs {
+	for name, value := range plain {
 		configs[name] = &value
 	}
 	r, err := c.adm.CreateTopic(ctx, cmp.Or(t.Partitions, -1), cmp.Or(t.ReplicationFactor, -1), configs, t.Name)

@@ -34,7 +34,14 @@ func (c *checker) topic(t *topic) {
 
 func (c *checker) configs(configs values, ofTopic bool) {
 	for _, name := range sortedKeys(configs) {
-		c.check(configs[name].line, checkConfig(name, configs[name].text, ofTopic))
+		v := configs[name]
+		plain, err := config.Plain(name, v.text)
+		if err == nil {
+			v.text = plain
+			configs[name] = v
+			err = checkConfig(name, plain, ofTopic)
+		}
+		c.check(v.line, err)
 	}
 }
 

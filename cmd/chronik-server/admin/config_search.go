@@ -1,0 +1,74 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/protocol/config"
+)
+
+// plainValues converts values with units, which no broker accepts.
+func plainValues(configs map[string]string) (map[string]string, error) {
+	out := map[string]string{}
+	for _, name := range sortedKeys(configs) {
+		plain, err := config.Plain(name, configs[name])
+		if err != nil {
+			return nil, fail(ErrInvalid, "%v", err)
+		}
+		out[name] = plain
+	}
+	return out, nil
+}
+
+// documented asks for the descriptions of configs, which multiply the size of a response.
+type documented struct{ kmsg.Requestor }
+
+func (d documented) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	req.(*kmsg.DescribeConfigsRequest).IncludeDocumentation = true
+	return d.Requestor.Request(ctx, req)
+}
+
+// SearchTopicConfigs returns those configs of a topic, with descriptions, that have every word of the query in their
+// name or description. They include Chronik's own configs that are not set, which have no value.
+func (c *Client) SearchTopicConfigs(ctx context.Context, topic, query string) ([]Config, error) {
+	all, err := topicConfigs(ctx, documented{c.kafka}, topic)
+	if err != nil {
+		return nil, err
+	}
+	if c.isChronik(ctx) {
+		for name, description := range config.Unlisted() {
+			if !slices.ContainsFunc(all, func(x Config) bool { return x.Name == name }) {
+				all = append(all, Config{Name: name, Source: "default", Description: description})
+			}
+		}
+		slices.SortFunc(all, func(a, b Config) int { return cmp.Compare(a.Name, b.Name) })
+	}
+	return matching(all, query), nil
+}
+
+// SearchNodeConfigs is like SearchTopicConfigs, for the configs of NodeConfigs.
+func (c *Client) SearchNodeConfigs(ctx context.Context, id int32, query string) ([]Config, error) {
+	all, err := c.nodeConfigs(ctx, documented{c.kafka}, id)
+	return matching(all, query), err
+}
+
+func (c *Client) isChronik(ctx context.Context) bool {
+	id, err := c.node(ctx, AllNodes)
+	if err != nil {
+		return false
+	}
+	v, err := c.Version(ctx, id)
+	return err == nil && v.Release != nil
+}
+
+func matching(configs []Config, query string) []Config {
+	words := strings.Fields(strings.ToLower(query))
+	return slices.DeleteFunc(configs, func(x Config) bool {
+		text := strings.ToLower(x.Name + " " + x.Description)
+		return slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(text, word) })
+	})
+}
