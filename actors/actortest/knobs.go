@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"chronik/protocol/config"
 	"chronik/wal"
 )
 
@@ -23,6 +24,7 @@ type Knobs struct {
 	DeadLetters           bool              // it has a dead-letter topic
 	ShareLock             time.Duration     // how long its records are locked
 	Deliveries            int               // maximum number of deliveries of a record
+	Backoff               config.Backoff    // how long its failed records wait
 	Schemas               bool              // clients use the schema registry
 	FaultPause            time.Duration     // maximum time between two faults
 	Tier                  map[string]string // the configs that make topics tiered; see Cluster.Tier
@@ -74,6 +76,9 @@ func (c *Cluster) setShares() {
 	k := &c.Knobs
 	k.Shares = c.Seed%2 == 0
 	k.DeadLetters = c.Seed%4 == 0
+	if c.Seed%10 == 2 || c.Seed%10 == 4 {
+		k.Backoff = config.Backoff{First: 700 * time.Millisecond, Max: 2 * time.Second}
+	}
 	for _, n := range c.Nodes {
 		for name, value := range map[string]string{
 			"group.share.delivery.count.limit":    strconv.Itoa(k.Deliveries),

@@ -226,7 +226,7 @@ func (m *sharer) decide() *said {
 		a.types = append(a.types, how)
 	}
 	for i, d := range m.hand {
-		d.open = false
+		d.open, d.acked = false, c.Now
 		if a.types[i] == accepts {
 			m.g.record(m.part, d.offset).accepted = true
 		}

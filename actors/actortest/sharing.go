@@ -19,8 +19,8 @@ const (
 // Sharing is a share group (KIP-932) that reads the topic of a workload. Its members fetch, accept, release
 // and reject records, keep some until their locks expire, leave and join again, through all faults. A
 // record whose acceptance or rejection was confirmed must not be delivered again. A record that is locked
-// must not be delivered to another member under the same leader. Delivery counts must rise, and in the end
-// all records must be completed.
+// must not be delivered to another member under the same leader. Delivery counts must rise, a released record
+// must wait for its backoff, and in the end all records must be completed.
 type Sharing struct {
 	Delivered, Accepted int // records
 
@@ -44,8 +44,9 @@ type sharedRecord struct {
 	lost  int       // value of Sharing.lost when most was reached
 	least int16     // minimum count of the next delivery, after a release was confirmed
 	told  time.Duration
-	over  string // how the record was completed, once that was confirmed
-	mayBe bool   // it may be completed, but the response was lost
+	due   time.Duration // earliest time of that delivery
+	over  string        // how the record was completed, once that was confirmed
+	mayBe bool          // it may be completed, but the response was lost
 
 	accepted bool // a member has tried to accept it
 }
@@ -57,6 +58,7 @@ type delivery struct {
 	offset      int64
 	count       int16
 	sent, heard time.Duration // when the fetch was sent, and when its response arrived; the lock began in between
+	acked       time.Duration // when its acknowledgement was sent
 	under       leading
 	sure        bool // under was the leader during all of that time
 	open        bool // not acknowledged yet
@@ -99,6 +101,11 @@ func (g *Sharing) configure() {
 	if g.letters != nil {
 		r.Configs = append(r.Configs, []kmsg.IncrementalAlterConfigsRequestResourceConfig{
 			{Name: config.DeadLetterTopic, Value: new(letterTopic)}, {Name: config.DeadLetterCopy, Value: new("true")}}...)
+	}
+	if b := g.w.c.Knobs.Backoff; b.On() {
+		r.Configs = append(r.Configs, []kmsg.IncrementalAlterConfigsRequestResourceConfig{
+			{Name: config.RetryBackoff, Value: new(fmt.Sprint(b.First.Milliseconds()))},
+			{Name: config.RetryBackoffMax, Value: new(fmt.Sprint(b.Max.Milliseconds()))}}...)
 	}
 	req.Resources = append(req.Resources, r)
 	g.admin.Ask(g.admin.anyBroker(), req, func(r kmsg.Response, err error) {
@@ -155,6 +162,8 @@ func (g *Sharing) delivered(p int32, d *delivery) {
 			c.Fail("share group: %s, and it was %s at %v", what, r.over, r.told)
 		case d.count < r.least:
 			c.Fail("share group: %s, and what was released at %v has to count %d", what, r.told, r.least)
+		case d.heard < r.due:
+			c.Fail("share group: %s, and what was released at %v has to wait until %v", what, r.told, r.due)
 		}
 	}
 	if o := r.last; o != nil && d.sure && o.sure && d.under == o.under {
@@ -183,6 +192,7 @@ func (g *Sharing) answered(p int32, d *delivery, how int8, code kerror.Code) {
 		r.over, r.told = [...]string{accepts: "accepted", releases: "released for the last time", rejects: "rejected"}[how], g.w.c.Now
 	case code == kerror.None:
 		r.least, r.told = d.count+1, g.w.c.Now
+		r.due = d.acked + g.w.c.Knobs.Backoff.After(d.count)
 	case refusesAck(code):
 		under := g.leader(p)
 		if code == kerror.InvalidRecordState && d.sure && under == d.under && g.w.c.Now < d.sent+g.w.c.Knobs.ShareLock && d.session.lives() {

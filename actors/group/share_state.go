@@ -8,6 +8,7 @@ import (
 	"chronik/actors/group/records"
 	"chronik/actors/group/share"
 	"chronik/actors/message"
+	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
 	"chronik/wal"
 )
@@ -146,6 +147,7 @@ func (g *shareStates) describePartition(p share.Partition, y *kmsg.DescribeShare
 		g.askEnd(log, func(e *message.ListOffsetsReply) {
 			if e.Reason == kerror.None && e.Offset >= 0 {
 				y.Lag = max(int64(e.Offset)-z.StartOffset-int64(z.DeliveryCompleteCount), 0)
+				extension.SetWaiting(&y.UnknownTags, min(extension.Waiting(&z.UnknownTags), y.Lag))
 			} else if e.Reason != kerror.None {
 				y.ErrorCode, y.ErrorMessage = int16(e.Reason), textOf(e.Reason)
 			}

@@ -24,8 +24,10 @@ func checkConfigLevel(im *cluster.Image, configs map[string]string) error {
 			return im.Require(cluster.Level5, name)
 		}
 	}
-	if _, set := configs[config.DeliveryDelay]; set {
-		return im.Require(cluster.Level5, config.DeliveryDelay)
+	for _, name := range []string{config.DeliveryDelay, config.RetryBackoff, config.RetryBackoffMax} {
+		if _, set := configs[name]; set {
+			return im.Require(cluster.Level5, name)
+		}
 	}
 	for _, name := range level4Configs {
 		if _, set := configs[name]; set {

@@ -39,6 +39,9 @@
 //  5. With a dead-letter topic, a record that has failed is stored as archiving, written to that topic, and then
 //     stored as archived. The next leader continues this, even without members (resume.go).
 //
+//  6. With share.retry.backoff.ms, a record that has failed waits before its next delivery. Waits are known only in
+//     memory: the next leader starts them again (backoff.go).
+//
 // # Invariants
 //
 //  1. An acknowledgement is answered only after its record of __share_group_state is committed. That also

@@ -26,6 +26,7 @@ type manager struct {
 	node    *actors.Node
 	shards  *coordinator.Shards
 	parts   map[message.ShareKey]*partRef
+	waits   keptWaits
 	box     *ask.Box
 	letters *actor.PID // the writer of dead letters; nil until it is needed
 }
@@ -40,8 +41,9 @@ type partRef struct {
 // partGone (share-partition to manager) reports that nobody reads the share-partition any more, or that
 // this node no longer leads it.
 type partGone struct {
-	key message.ShareKey
-	pid *actor.PID
+	key   message.ShareKey
+	pid   *actor.PID
+	waits *waits
 }
 
 // NewManager returns the producer of a node's share manager. The manager is spawned with KindShare, and
@@ -112,7 +114,12 @@ func (m *manager) part(ctx actor.Context, p message.SharePart, msg any, refuse f
 	if ref == nil {
 		self := ctx.Self()
 		ref = &partRef{log: p.Log, epoch: l.Epoch()}
-		ref.pid = ctx.Spawn(m.node.Runtime.Props(actors.KindShare, func() actor.Actor { return newPartition(m.node, self, p, ref.epoch) }))
+		inherited := m.waits.take(p, ref.epoch)
+		ref.pid = ctx.Spawn(m.node.Runtime.Props(actors.KindShare, func() actor.Actor {
+			part := newPartition(m.node, self, p, ref.epoch)
+			part.inherited, inherited = inherited, nil // they would be outdated after a restart of the actor
+			return part
+		}))
 		m.parts[p.ShareKey] = ref
 	}
 	ctx.Send(ref.pid, msg)
@@ -142,6 +149,7 @@ func (m *manager) existing(ctx actor.Context, k message.ShareKey, msg any) bool 
 func (m *manager) gone(ctx actor.Context, g *partGone) {
 	if ref := m.parts[g.key]; ref != nil && ref.pid.Equal(g.pid) {
 		delete(m.parts, g.key)
+		m.waits.put(g.key, g.waits)
 	}
 	ctx.Poison(g.pid)
 }

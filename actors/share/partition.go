@@ -59,6 +59,9 @@ type partition struct {
 	armed   time.Time // when it fires
 	retryAt time.Time // when to repeat a write that failed
 	letters forwarding
+
+	inherited *waits // until the state is loaded; nil: unknown
+	backlog   string // subject of the condition RetryBacklogFull, if it is raised
 }
 
 // reading is an acquisition that waits for records from the log.
@@ -210,6 +213,7 @@ func (p *partition) offsetFound(ctx actor.Context, m *message.ListOffsetsReply) 
 // begin takes the window into use, and handles the requests that have waited for it.
 func (p *partition) begin(ctx actor.Context, w *window.Window) {
 	p.w = w
+	p.resumeWaits()
 	p.forward()
 	waiting := p.early
 	p.early = nil
@@ -271,7 +275,9 @@ func (p *partition) end(ctx actor.Context, code kerror.Code) {
 	if p.gone != kerror.None {
 		return
 	}
+	left := p.leftWaits()
 	p.gone, p.w = code, nil
+	p.clearBacklog()
 	p.box.Close()
 	p.letters.reset(p.node)
 	for _, e := range p.early {
@@ -294,7 +300,7 @@ func (p *partition) end(ctx actor.Context, code kerror.Code) {
 		a.answer(ctx, code)
 	}
 	p.early, p.reading, p.queue, p.watches, p.acks, p.writing, p.unsaved, p.acked = nil, nil, nil, nil, nil, nil, nil, nil
-	ctx.Send(p.manager, &partGone{p.at.ShareKey, ctx.Self()})
+	ctx.Send(p.manager, &partGone{p.at.ShareKey, ctx.Self(), left})
 }
 
 // unused reports whether no records are locked, no requests wait, and everything is stored.
@@ -395,6 +401,9 @@ func (p *partition) arm(ctx actor.Context) {
 	}
 	if p.w != nil {
 		take(p.w.Deadline())
+		if len(p.watches) > 0 {
+			take(p.w.NextDue())
+		}
 		if p.writing == nil && (p.moved || len(p.unsaved) > 0) {
 			take(p.retryAt)
 		}

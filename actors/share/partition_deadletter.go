@@ -62,6 +62,7 @@ func (f *forwarding) reset(node *actors.Node) {
 // configure gives the window the group's current settings.
 func (p *partition) configure(c config.ShareGroup) {
 	p.w.SetLimit(int16(c.Deliveries))
+	p.w.SetBackoff(c.Backoff)
 	p.w.SetDeadLetters(c.DeadLetterTopic != "" && p.node.View.Image().Level(cluster.ShareVersion) >= deadLetterLevel)
 }
 

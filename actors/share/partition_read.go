@@ -32,11 +32,8 @@ func (p *partition) line(ctx actor.Context, m *message.ShareAcquire) {
 	p.read(ctx)
 }
 
-// acquirable reports whether records may be acquired: some are available, or the group may lock more.
-func (p *partition) acquirable() bool {
-	next, end := p.w.Next(), p.w.End()
-	return next < end || end-p.w.Start() < int64(p.config().Locks)
-}
+// acquirable brings the window up to date, and reports whether records may be acquired.
+func (p *partition) acquirable() bool { return p.w.Acquirable(p.refresh().Locks) }
 
 // read starts the next acquisition. Only one is under way at a time.
 func (p *partition) read(ctx actor.Context) {

@@ -115,7 +115,7 @@ func (p *partition) written(ctx actor.Context, code kerror.Code) {
 	switch code {
 	case kerror.None:
 		p.writing = nil
-		p.w.Commit(w.op)
+		p.w.Commit(w.op, p.now())
 		p.w.Saved(w.batches)
 		p.forward()
 	case kerror.FencedLeaderEpoch, kerror.FencedStateEpoch, kerror.InvalidRequest, kerror.GroupIDNotFound:

@@ -14,6 +14,8 @@ import (
 	"chronik/actors/group/records"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
+	"chronik/protocol/config"
+	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
@@ -107,7 +109,12 @@ func (s *shard) read(ctx actor.Context, c *message.ShareCall, code kerror.Code) 
 	if !s.exists(c.Key) {
 		no = refused(kerror.UnknownTopicOrPartition)
 	}
-	reply(ctx, c, answer(c.Request, c.Key, s.state(c.Key), no))
+	r := answer(c.Request, c.Key, s.state(c.Key), no).(*kmsg.ReadShareGroupStateSummaryResponse)
+	if own := s.node.View.Image().GroupConfigs[c.Key.Group]; own[config.RetryBackoff] != "" {
+		backoff := config.GroupOf(own, s.node.Config()).Share.Backoff
+		extension.SetWaiting(&r.Topics[0].Partitions[0].UnknownTags, s.state(c.Key).waiting(backoff, s.log.Now()))
+	}
+	reply(ctx, c, r)
 }
 
 // decide decides the requests that wait, and appends the new states.

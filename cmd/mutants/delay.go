@@ -1,6 +1,6 @@
 package main
 
-// delayMutants serve or remove a delayed record before it is due.
+// delayMutants serve or remove a delayed or failed record before it is due.
 var delayMutants = []mutant{
 	{"DELAY", "a jump of the clock releases waiting records", "actors/replica/delay.go",
 		"cmp.Or(first.clock, v.o.Node.Bounds().Early)", "v.o.Node.Bounds().Early", replicaTest("TestDelayIgnoresJumpsOfTheClock")},
@@ -9,4 +9,8 @@ var delayMutants = []mutant{
 	{"DELAY", "any consumer may ignore the delay", "actors/api/gate_topics.go",
 		"(!f.grant.Enforced() || f.grant.Has(alterCluster, acl.ClusterName))", "true",
 		[]string{"-count=1 -run ^TestIgnoringTheDelayNeedsAlter$ ./actors/link/simtest"}},
+	{"DELAY", "a new leader retries failed records at once", "actors/share/partition.go",
+		"	p.resumeWaits()\n", "", []string{"-count=1 -run Backoff ./actors/share"}},
+	{"DELAY", "a released record does not wait", "actors/share/window/acknowledge.go",
+		"w.startWait(r, now)", "w.startWait(r, time.Time{})", []string{"-count=1 -run ^TestSimulation$/^2$ ./actors/actortest"}},
 }

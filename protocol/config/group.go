@@ -107,6 +107,7 @@ type groupRow struct {
 	min, max func(*Groups) int64
 	bounds   [2]string // the broker configs that set min and max
 	set      func(*Group, value)
+	extra    bool // Kafka lacks it, so it is described only for groups that set it
 }
 
 // within returns the value closest to v within the row's bounds.
@@ -143,7 +144,7 @@ var groupRows = slices.Concat([]groupRow{
 		means: "group.consumer.session.timeout.ms", set: groupSpan(func(g *Group) *time.Duration { return &g.SessionTimeout }),
 		min: millis(func(g *Groups) time.Duration { return g.minSession }), max: millis(func(g *Groups) time.Duration { return g.maxSession }),
 		bounds: [2]string{"group.consumer.min.session.timeout.ms", "group.consumer.max.session.timeout.ms"}},
-}, deadLetterGroupRows, shareGroupRows, streamsGroupRows)
+}, deadLetterGroupRows, shareGroupRows, retryGroupRows, streamsGroupRows)
 
 func findGroup(name string) *groupRow {
 	at := slices.IndexFunc(groupRows, func(r groupRow) bool { return r.name == name })
@@ -252,6 +253,9 @@ func DescribeGroup(own map[string]string, b *Broker) []Described {
 	out := make([]Described, 0, len(groupRows))
 	for i := range groupRows {
 		r := &groupRows[i]
+		if _, set := own[r.name]; r.extra && !set {
+			continue
+		}
 		d := Described{Name: r.name, Source: SourceDefault, Type: r.typ, Doc: r.doc}
 		text := &r.def
 		d.Synonyms = []Synonym{{r.name, text, SourceDefault}}

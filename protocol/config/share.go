@@ -39,6 +39,7 @@ type ShareGroup struct {
 	Renew              bool // whether acquisition locks may be renewed
 	DeadLetterTopic    string
 	CopyDeadLetters    bool
+	Backoff            Backoff
 }
 
 // EarliestReset and LatestReset are values of ShareGroup.Reset, where a share group begins to read. All

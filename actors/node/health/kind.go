@@ -73,6 +73,7 @@ const (
 	TableLagging
 	TableGap
 	TableUnpublished
+	RetryBacklogFull
 	kindCount
 )
 
@@ -118,6 +119,7 @@ var kinds = [kindCount]KindInfo{
 	ConsoleRegistryFailing: {"console_registry_failing", "schemas", Warning, "The console cannot use its outside schema registry."},
 
 	DeadLettersBlocked: {"dead_letters_blocked", "settings", Warning, "A share group cannot write its dead letters."},
+	RetryBacklogFull:   {"retry_backlog_full", "settings", Warning, "Records that wait for a retry hold up a share group."},
 
 	RegistryUnavailable: {"registry_unavailable", "nodes", Critical, "The schema registry cannot load, write or answer."},
 	RegistryFull:        {"registry_full", "schemas", Warning, "The schema registry has no memory or no ids left."},

@@ -150,10 +150,11 @@ func (w *Window) after(r *run, typ int8) State {
 }
 
 // Commit puts the acknowledgements up to op into effect: they are stored.
-func (w *Window) Commit(op uint64) {
+func (w *Window) Commit(op uint64, now time.Time) {
 	for i := range w.runs {
 		if r := &w.runs[i]; r.op != 0 && r.op <= op {
 			r.State, r.member, r.until, r.op, r.next = r.next, "", time.Time{}, 0, 0
+			w.startWait(r, now)
 		}
 	}
 	w.tidy()
@@ -177,6 +178,6 @@ func (w *Window) Newest() uint64 { return w.ops }
 func (w *Window) Stored() (start int64, complete int32) {
 	c := *w
 	c.runs = append([]run(nil), w.runs...)
-	c.Commit(w.ops)
+	c.Commit(w.ops, time.Time{})
 	return c.start, c.Complete()
 }

@@ -24,7 +24,7 @@ func TestDeadLettersAreDueOnceStored(t *testing.T) {
 	w.Advance(9)
 	expect(0)
 	rejected := DeadLetters{Batch{1, 1, Archiving, 1}, true}
-	w.Commit(op)
+	w.Commit(op, time.Time{})
 	expect(1, rejected)
 	w.Saved(released)
 	expect(1, rejected, DeadLetters{Batch{3, 4, Archiving, 1}, false})

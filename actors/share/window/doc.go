@@ -24,4 +24,5 @@
 //     all.
 //  5. The number of deliveries never decreases.
 //  6. Only Forwarded ends the state archiving. DeadLetters has a record only once that state is stored.
+//  7. With a backoff, a record that Acknowledge or Expire has made available is not acquired until EndWaits finds it due.
 package window

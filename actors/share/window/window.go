@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"chronik/protocol/config"
 )
 
 // State is the state of a record. The numbers are Kafka's.
@@ -34,13 +36,15 @@ type run struct {
 	op     uint64 // number of the acknowledgement under way; 0: none
 	next   State  // the state after op
 
+	failedAt time.Time // it is available, but waits for a retry since then; zero: it does not wait
+
 	rejected bool // it is, or will be, archiving because a member has rejected it
 	unsaved  bool // it is archiving, and that is not stored yet
 }
 
 func (r *run) alike(o *run) bool {
 	return r.State == o.State && r.Deliveries == o.Deliveries && r.member == o.member && r.until.Equal(o.until) && r.op == o.op && r.next == o.next &&
-		r.rejected == o.rejected && r.unsaved == o.unsaved
+		r.rejected == o.rejected && r.unsaved == o.unsaved && r.failedAt.Equal(o.failedAt)
 }
 
 // Window is the state of a share-partition.
@@ -51,6 +55,7 @@ type Window struct {
 	ops   uint64
 
 	deadLetters bool
+	backoff     config.Backoff
 }
 
 // New returns a window as it was stored. limit is share.delivery.count.limit. Records between the stored
@@ -91,10 +96,10 @@ func (w *Window) End() int64 {
 	return w.start
 }
 
-// Next returns the offset at which to read on: that of the first available record, or End.
+// Next returns the offset at which to read on: that of the first record that is due, or End.
 func (w *Window) Next() int64 {
 	for i := range w.runs {
-		if w.runs[i].State == Available {
+		if w.runs[i].due() {
 			return w.runs[i].First
 		}
 	}
@@ -178,7 +183,7 @@ type Take struct {
 	Until   time.Time // end of the lock
 	Records int       // maximum; unless Strict, extended to the end of a batch
 	Strict  bool
-	Locks   int // maximum number of records between Start and End
+	Locks   int // maximum number of records in flight; see room
 }
 
 // Acquire locks available records for a member, beginning at from, which must not be after End. ends has
@@ -188,7 +193,8 @@ func (w *Window) Acquire(from int64, ends []int64, t Take) (got []Batch) {
 		return nil
 	}
 	from = max(from, w.start)
-	last, left := ends[len(ends)-1], int64(t.Records)
+	all, fresh := w.room(t.Locks)
+	last, left := ends[len(ends)-1], min(int64(t.Records), all)
 	// bound returns the offset of the last of n records from first on, extended to the end of its batch
 	// unless Strict.
 	bound := func(first, n int64) int64 {
@@ -204,7 +210,7 @@ func (w *Window) Acquire(from int64, ends []int64, t Take) (got []Batch) {
 	end := w.End()
 	for i := 0; i < len(w.runs) && left > 0; i++ {
 		r := w.runs[i]
-		if r.State != Available || r.Last < from || r.First > last {
+		if !r.due() || r.Last < from || r.First > last {
 			continue
 		}
 		first := max(r.First, from)
@@ -221,9 +227,9 @@ func (w *Window) Acquire(from int64, ends []int64, t Take) (got []Batch) {
 		left -= to - first + 1
 		i = w.find(to)
 	}
-	if room := int64(t.Locks) - (end - w.start); left > 0 && last >= end && room > 0 {
+	if left > 0 && last >= end && fresh > 0 {
 		first := end
-		to := min(last, bound(first, min(left, room)))
+		to := min(last, bound(first, min(left, fresh)))
 		w.runs = append(w.runs, run{Batch: Batch{First: first, Last: to}})
 		got = append(got, w.lock(first, to, t)...)
 	}
@@ -252,7 +258,7 @@ func (w *Window) free(deliveries int16) State {
 }
 
 // release frees the locked records that meant selects, and returns the changes, which must be stored.
-func (w *Window) release(meant func(*run) bool) (changed []Batch) {
+func (w *Window) release(failedAt time.Time, meant func(*run) bool) (changed []Batch) {
 	for i := range w.runs {
 		r := &w.runs[i]
 		if r.State != Acquired || r.op != 0 || !meant(r) {
@@ -260,6 +266,7 @@ func (w *Window) release(meant func(*run) bool) (changed []Batch) {
 		}
 		r.State, r.member, r.until = w.free(r.Deliveries), "", time.Time{}
 		r.unsaved = r.State == Archiving
+		w.startWait(r, failedAt)
 		changed = append(changed, r.Batch)
 	}
 	w.tidy()
@@ -268,12 +275,13 @@ func (w *Window) release(meant func(*run) bool) (changed []Batch) {
 
 // Expire frees records whose locks have expired, and returns the changes, which must be stored.
 func (w *Window) Expire(now time.Time) (changed []Batch) {
-	return w.release(func(r *run) bool { return !r.until.After(now) })
+	return w.release(now, func(r *run) bool { return !r.until.After(now) })
 }
 
-// Release frees the records that a member has locked, and returns the changes, which must be stored.
+// Release frees the records that a member has locked, and returns the changes, which must be stored. They
+// have not failed, and do not wait.
 func (w *Window) Release(member string) (changed []Batch) {
-	return w.release(func(r *run) bool { return r.member == member })
+	return w.release(time.Time{}, func(r *run) bool { return r.member == member })
 }
 
 // Deadline returns when the next lock expires, or zero if nothing is locked.
@@ -315,7 +323,7 @@ func (w *Window) Skip(first, last int64) (changed []Batch) {
 	}
 	w.each(first, last, func(r *run) {
 		if r.State == Available {
-			r.State = Archived
+			r.State, r.failedAt = Archived, time.Time{}
 			changed = append(changed, r.Batch)
 		}
 	})

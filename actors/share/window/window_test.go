@@ -181,7 +181,7 @@ func TestAgainstModel(t *testing.T) {
 				ok := rnd.IntN(3) > 0
 				if ok {
 					store(pending)
-					w.Commit(op)
+					w.Commit(op, time.Time{})
 				} else {
 					w.Rollback(op)
 				}
@@ -264,7 +264,7 @@ func TestDeliveryLimit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.Commit(op)
+		w.Commit(op, time.Time{})
 	}
 	if w.Start() != 1 {
 		t.Fatalf("after five deliveries the window starts at %d", w.Start())
@@ -318,7 +318,7 @@ func TestManyRuns(t *testing.T) {
 			if err != nil || len(changed) != n {
 				t.Fatal(len(changed), err)
 			}
-			w.Commit(op)
+			w.Commit(op, time.Time{})
 			if got := w.Acquire(0, []int64{n - 1}, take); len(got) != n/2 {
 				t.Errorf("%d of %d records are taken again", len(got), n/2)
 			}
@@ -346,7 +346,7 @@ func TestPoison(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.Commit(op)
+		w.Commit(op, time.Time{})
 		accepted += int(last - first + 1)
 	}
 	if accepted != n-1 || w.Start() != n {

@@ -24,8 +24,8 @@ type PartitionLag struct {
 	Lag int64 `json:"lag"`
 	// LagSeconds is the age of the first such record, by its timestamp; -1 if unknown.
 	LagSeconds float64 `json:"lag_seconds"`
-	// Waiting is the number of offsets after EndOffset that the topic's delivery.delay.ms, DelayMs, still holds back.
-	// They are not lag.
+	// Waiting is the number of offsets after EndOffset that the topic's delivery.delay.ms, DelayMs, still holds back,
+	// plus a share group's records that wait for a retry. They are not lag.
 	Waiting int64 `json:"waiting,omitempty"`
 	DelayMs int64 `json:"delay_ms,omitempty"`
 	// Members are the ids of the members that the partition is assigned to.
@@ -41,21 +41,18 @@ func LagSeconds(first, now time.Time) float64 {
 }
 
 // committed is a group's offset in a partition. The broker knows the lag only for share groups.
-type committed struct{ offset, lag int64 }
+type committed struct{ offset, lag, waiting int64 }
 
 func (c *Client) committed(ctx context.Context, g Group) (map[TopicPartition]committed, error) {
 	out := map[TopicPartition]committed{}
 	err := retry(ctx, func() error {
 		if g.Type == "share" {
-			groups, err := c.adm.DescribeShareGroupOffsets(ctx, g.Name)
-			offsets := groups[g.Name].Offsets
-			offsets.Each(func(o kadm.ShareOffset) {
-				out[TopicPartition{o.Topic, o.Partition}] = committed{o.StartOffset, o.Lag}
-			})
-			return cmp.Or(err, groups[g.Name].Err, offsets.Error())
+			groups, err := c.shareOffsets(ctx, g.Name)
+			out = groups[g.Name]
+			return err
 		}
 		offsets, err := c.adm.FetchOffsets(ctx, g.Name)
-		offsets.Each(func(o kadm.OffsetResponse) { out[TopicPartition{o.Topic, o.Partition}] = committed{o.At, -1} })
+		offsets.Each(func(o kadm.OffsetResponse) { out[TopicPartition{o.Topic, o.Partition}] = committed{o.At, -1, 0} })
 		return cmp.Or(err, offsets.Error())
 	})
 	if err != nil {
@@ -89,6 +86,7 @@ func (c *Client) measureLag(ctx context.Context, d *GroupDescription, readRecord
 			Members: list(owners[p])}
 		if o, ok := offsets[p]; ok && o.offset >= 0 {
 			x.Offset, x.Lag = o.offset, o.lagIn(logs.bounds[p])
+			x.Waiting = o.waiting
 		}
 		d.Offsets = append(d.Offsets, x)
 	}

@@ -16,7 +16,8 @@ func (c *Client) addDelays(ctx context.Context, offsets []PartitionLag) {
 	ends, _ := c.undelayed().askOffsets(ctx, parts, latest, readUncommitted)
 	for i := range offsets {
 		if x, end := &offsets[i], ends[offsets[i].TopicPartition]; end.Timestamp > 0 {
-			x.DelayMs, x.Waiting = end.Timestamp, max(end.Offset-max(x.EndOffset, x.Offset), 0)
+			x.DelayMs = end.Timestamp
+			x.Waiting += max(end.Offset-max(x.EndOffset, x.Offset), 0)
 		}
 	}
 }

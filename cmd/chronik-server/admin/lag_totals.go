@@ -37,23 +37,14 @@ func (c *Client) committedByGroup(ctx context.Context, groups []Group) (groupOff
 			}
 			out[name] = map[TopicPartition]committed{}
 			g.Fetched.Each(func(o kadm.OffsetResponse) {
-				out[name][TopicPartition{o.Topic, o.Partition}] = committed{o.At, lag.Unknown}
+				out[name][TopicPartition{o.Topic, o.Partition}] = committed{o.At, lag.Unknown, 0}
 			})
 		}
 	}
 	if len(shares) > 0 {
-		described, err := c.adm.DescribeShareGroupOffsets(ctx, shares...)
+		described, err := c.shareOffsets(ctx, shares...)
 		first = cmp.Or(first, err)
-		for name, g := range described {
-			if err := cmp.Or(g.Err, g.Offsets.Error()); err != nil {
-				first = cmp.Or(first, err)
-				continue
-			}
-			out[name] = map[TopicPartition]committed{}
-			g.Offsets.Each(func(o kadm.ShareOffset) {
-				out[name][TopicPartition{o.Topic, o.Partition}] = committed{o.StartOffset, o.Lag}
-			})
-		}
+		maps.Copy(out, described)
 	}
 	return out, first
 }

@@ -126,7 +126,7 @@ export function groupPage(view) {
           ['End offset', o => count(o.end_offset), 'number.optional', 'end_offset'],
           ['Lag', o => count(o.lag), 'number', 'lag'],
           ['Lag in time', o => duration(o.lag_seconds), 'number', 'lag_seconds'],
-          ...delayed ? [['Not due yet', o => o.delay_ms ? count(o.waiting ?? 0) : '', 'number'],
+          ...delayed ? [['Not due yet', o => o.delay_ms || o.waiting ? count(o.waiting ?? 0) : '', 'number'],
             ['Delay', o => o.delay_ms ? duration(o.delay_ms / 1000) : '', 'number']] : [],
         ], g.offsets, session.user ? 'No committed offsets in the topics that you may see.' : 'No committed offsets.', view),
         pager(view, g)),

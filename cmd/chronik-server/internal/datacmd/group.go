@@ -3,6 +3,7 @@ package datacmd
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"chronik/cmd/chronik-server/admin"
@@ -17,7 +18,7 @@ type groupFlight struct {
 	Delayed          []delayedTopic `json:"delayed,omitempty" yaml:"delayed,omitempty"`
 }
 
-// delayedTopic is a group's progress in a topic with delivery.delay.ms.
+// delayedTopic is a group's progress in a topic with delivery.delay.ms, or with records that wait for a retry.
 type delayedTopic struct {
 	Topic   string `json:"topic" yaml:"topic"`
 	DelayMs int64  `json:"delay_ms" yaml:"delay_ms"`
@@ -28,21 +29,23 @@ type delayedTopic struct {
 func delayedTopics(g *admin.GroupDescription) (topics []delayedTopic) {
 	var total lag.Total
 	for _, x := range g.Offsets { // sorted by topic
-		if x.DelayMs == 0 {
-			continue
-		}
 		if n := len(topics); n == 0 || topics[n-1].Topic != x.Topic {
-			topics, total = append(topics, delayedTopic{Topic: x.Topic, DelayMs: x.DelayMs}), lag.Total{}
+			topics, total = append(topics, delayedTopic{Topic: x.Topic}), lag.Total{}
 		}
 		total.Add(x.Offset, x.Lag)
 		t := &topics[len(topics)-1]
+		t.DelayMs = max(t.DelayMs, x.DelayMs) // a partition that does not answer has none
 		t.Waiting, t.Lag = t.Waiting+x.Waiting, total.Records()
 	}
-	return topics
+	return slices.DeleteFunc(topics, func(t delayedTopic) bool { return t.DelayMs == 0 && t.Waiting == 0 })
 }
 
 func printDelayed(s *term.Sheet, topics []delayedTopic) {
 	for _, t := range topics {
+		if t.DelayMs == 0 {
+			s.Line("topic %s: %s waiting for a retry; lag %s", t.Topic, term.Plural(int(t.Waiting), "record"), term.CountText(t.Lag))
+			continue
+		}
 		s.Line("topic %s delays delivery by %s: %s not due yet; lag %s", t.Topic, time.Duration(t.DelayMs)*time.Millisecond,
 			term.Plural(int(t.Waiting), "record"), term.CountText(t.Lag))
 	}
