@@ -17,9 +17,40 @@ import (
 	"chronik/protocol/config"
 )
 
-// TestShareBackoff has Java's share consumer release every record that it gets.
+// releasingScript is kafka-console-share-consumer --release, with librdkafka.
+const releasingScript = `
+import sys
+from confluent_kafka import AcknowledgeType, ShareConsumer
+c = ShareConsumer({"bootstrap.servers": sys.argv[1], "group.id": "g", "share.acknowledgement.mode": "explicit"})
+c.subscribe(["jobs"])
+while True:
+    for m in c.poll(0.5):
+        print(f"Delivery:{m.delivery_count()} {m.value().decode()}", flush=True)
+        c.acknowledge(m, AcknowledgeType.RELEASE)
+    c.commit_sync()
+`
+
+// TestShareBackoff runs unchanged share consumers that release every record.
 func TestShareBackoff(t *testing.T) {
 	suite.Require(t, suite.Integration)
+	t.Parallel()
+	t.Run("Java", func(t *testing.T) {
+		checkBackoff(t, func(addr string) *e2e.Process {
+			return e2e.StartJava(t, "kafka-console-share-consumer", "--bootstrap-server", addr, "--topic", "jobs",
+				"--group", "g", "--release", "--property", "print.delivery=true")
+		})
+	})
+	t.Run("librdkafka", func(t *testing.T) {
+		if out, err := e2e.Run(t, time.Minute, "", "python3", "-c", "from confluent_kafka import ShareConsumer"); err != nil {
+			e2e.Unavailable(t, "confluent-kafka with a share consumer is not installed: "+out)
+		}
+		checkBackoff(t, func(addr string) *e2e.Process {
+			return e2e.Start(t, "librdkafka", "", nil, "python3", "-c", releasingScript, addr)
+		})
+	})
+}
+
+func checkBackoff(t *testing.T, start func(addr string) *e2e.Process) {
 	t.Parallel()
 	addr := e2e.StartStandalone(t).Addr
 	cli := e2e.CommandLine{T: t, Addrs: []string{addr}}
@@ -38,11 +69,10 @@ func TestShareBackoff(t *testing.T) {
 	set(config.DeadLetterTopic, "dlq.jobs")
 	set("share.delivery.count.limit", "3")
 	set(config.RetryBackoff, "3600000")
-	java := e2e.StartJava(t, "kafka-console-share-consumer", "--bootstrap-server", addr, "--topic", "jobs", "--group", "g",
-		"--release", "--property", "print.delivery=true")
+	consumer := start(addr)
 	send := func(value string) { cli.Must(cl.ProduceSync(t.Context(), kgo.StringRecord(value)).FirstErr()) }
 	await := func(value string, delivery int) {
-		java.WaitLine(t, fmt.Sprintf(`^Delivery:%d\s+%s$`, delivery, value), time.Minute)
+		consumer.WaitLine(t, fmt.Sprintf(`^Delivery:%d\s+%s$`, delivery, value), time.Minute)
 	}
 	for _, value := range []string{"first", "second"} { // the second passes the first
 		send(value)
