@@ -55,13 +55,19 @@ func (w lakeScene) table() *cluster.Table {
 func (w lakeScene) put(partition int32, values ...string) {
 	w.t.Helper()
 	for _, value := range values {
-		req := &kmsg.ProduceRequest{Version: 8, Acks: -1, TimeoutMillis: 3000, Topics: []kmsg.ProduceRequestTopic{{Topic: "t",
-			Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: batch.Build(batch.Params{},
-				[]batch.Record{{Timestamp: kafka.Timestamp(Epoch.Add(w.c.Now).UnixMilli()), Value: []byte(value)}})}}}}}
-		leader := func() string { addr, _ := w.leaderOf(w.newest().Topics["t"].Partitions[partition]); return addr }
-		w.await("the topic", func() bool { return w.newest() != nil && w.newest().Topics["t"] != nil })
-		w.ask(leader, req, func(r kmsg.Response) bool { return r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0 })
+		w.putRecord(partition, batch.Record{Value: []byte(value)})
 	}
+}
+
+func (w lakeScene) putRecord(partition int32, record batch.Record) {
+	w.t.Helper()
+	record.Timestamp = kafka.Timestamp(Epoch.Add(w.c.Now).UnixMilli())
+	req := &kmsg.ProduceRequest{Version: 8, Acks: -1, TimeoutMillis: 3000, Topics: []kmsg.ProduceRequestTopic{{Topic: "t",
+		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition,
+			Records: batch.Build(batch.Params{Codec: batch.Zstd}, []batch.Record{record})}}}}}
+	leader := func() string { addr, _ := w.leaderOf(w.newest().Topics["t"].Partitions[partition]); return addr }
+	w.await("the topic", func() bool { return w.newest() != nil && w.newest().Topics["t"] != nil })
+	w.ask(leader, req, func(r kmsg.Response) bool { return r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0 })
 }
 
 func (w lakeScene) rows() []datafiletest.Row {

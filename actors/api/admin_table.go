@@ -111,8 +111,12 @@ func describeTable(c *Call, im *cluster.Image, t *cluster.Table) admincall.Table
 	if store := c.Client.Node.Env.Tables; store != nil {
 		out.Table.Location = store.URL() + "/" + t.Dir()
 	}
-	for partition, position := range p.Positions {
-		out.Next[int32(partition)] = int64(position.Next)
+	if topic := im.Stored(t.Topic); topic != nil {
+		for _, partition := range topic.Partitions {
+			if position, known := t.Position(partition.Index); known {
+				out.Next[int32(partition.Index)] = int64(position.Next)
+			}
+		}
 	}
 	return out
 }

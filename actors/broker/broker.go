@@ -304,8 +304,12 @@ func (b *Broker) tick(ctx actor.Context) {
 func (b *Broker) diskChanged(ctx actor.Context, m *message.DiskState) {
 	if m.Full {
 		b.log.Error("disk full; rejecting produce requests and offset commits until space is freed", "error", m.Why)
-		b.node.Health.Conditions.Raise(health.DiskFull, health.Condition{Problem: "the disk is full: " + m.Why}.Advise(
-			"enlarge the volume, or give up a topic's records: %s shows how many", remedy.PreviewTrim.With()))
+		advice := "enlarge the volume, or give up a topic's records: %s shows how many"
+		if b.node.Env.Objects == nil && len(b.node.View.Image().Tables) > 0 {
+			advice += "; Iceberg tables are on this disk too, see `table list`"
+		}
+		b.node.Health.Conditions.Raise(health.DiskFull,
+			health.Condition{Problem: "the disk is full: " + m.Why}.Advise(advice, remedy.PreviewTrim.With()))
 	} else {
 		b.node.Health.Conditions.Clear(health.DiskFull, "")
 		b.log.Info("disk space available again")

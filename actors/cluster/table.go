@@ -42,6 +42,8 @@ type Table struct {
 type TableProgress struct {
 	// Positions lacks the partitions that were never read. They are read from the log start.
 	Positions map[kafka.PartitionIndex]TablePosition `json:"Positions,omitempty"`
+	// Partitions is how many the topic had at the first commit. Later ones are read from offset 0.
+	Partitions int32 `json:"Partitions,omitempty"`
 	// BadRows counts the rows that were written with an error.
 	BadRows int64 `json:"BadRows,omitempty"`
 	// Missed counts the offsets that were deleted before they were read, and Diverged those whose rows stay although
@@ -61,6 +63,9 @@ type TablePosition struct {
 	CRC   uint32            `json:"CRC,omitempty"`
 	// Time is that batch's newest timestamp. The partition with the oldest is read first.
 	Time kafka.Timestamp `json:"Time,omitempty"`
+	// HistoryEnd is where the log ended when it was first read, until Next has passed that. Only beyond it are offsets
+	// that compaction has removed a gap.
+	HistoryEnd kafka.Offset `json:"HistoryEnd,omitempty"`
 	// Adopted says that the position came from the store, where another history of the cluster may have written it.
 	// Until it is checked against the log, OwnNext and OwnEpoch are the last position that this history vouches for.
 	Adopted  bool              `json:"Adopted,omitempty"`
@@ -68,14 +73,16 @@ type TablePosition struct {
 	OwnEpoch kafka.LeaderEpoch `json:"OwnEpoch,omitempty"`
 }
 
-// Position returns where the table continues in a partition, and whether that was ever read. t may be nil.
+// Position returns where the table continues in a partition. If that is not known, it is the log start. t may be nil.
 func (t *Table) Position(p kafka.PartitionIndex) (TablePosition, bool) {
-	if t != nil {
-		if position, ok := t.Progress.Positions[p]; ok {
-			return position, true
-		}
+	if t == nil {
+		return TablePosition{Epoch: kafka.NoLeaderEpoch}, false
 	}
-	return TablePosition{Epoch: kafka.NoLeaderEpoch}, false
+	if position, ok := t.Progress.Positions[p]; ok {
+		return position, true
+	}
+	added := t.Progress.Partitions > 0 && int32(p) >= t.Progress.Partitions
+	return TablePosition{Epoch: kafka.NoLeaderEpoch}, added
 }
 
 // TablesDir is the directory of all tables in the object store.

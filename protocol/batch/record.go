@@ -1,7 +1,7 @@
 package batch
 
 import (
-	"encoding/binary"
+	"bytes"
 	"errors"
 	"iter"
 
@@ -65,7 +65,7 @@ func SmallRecords(b []byte, largest int) iter.Seq2[Record, error] {
 }
 
 // RecordsOrStubs is like RecordsUpTo, but goes on after a larger record. It yields that with ErrLargeRecord, and with
-// only its offset and timestamp.
+// only its offset, its timestamp, and its key if that has at most 4 KiB.
 func RecordsOrStubs(b []byte, largest int) iter.Seq2[Record, error] {
 	return decodeAll(b, largest, true)
 }
@@ -112,19 +112,19 @@ func decodeAll(b []byte, largest int, skipLarge bool) iter.Seq2[Record, error] {
 // stub skips what is left of a large record, of which decode has returned r.
 func (c *cursor) stub(h *Header, r Record) (Record, bool) {
 	if c.unread > 0 {
-		const longestHead = 1 + binary.MaxVarintLen64 + binary.MaxVarintLen32
-		n := min(c.unread, longestHead)
+		const headBytes = 32 + 4<<10
+		n := min(c.unread, headBytes)
 		head, ok := c.take(n)
 		if !ok {
 			return r, false
 		}
-		in := cursor{window: head}
-		r, _ = in.body(h) // it ends early, but after the offset
+		in := cursor{window: bytes.Clone(head)} // skipping overwrites it
+		r, _ = in.body(h)                       // it ends early, but after the offset
 		if !c.skip(int64(c.unread - n)) {
 			return r, false
 		}
 	}
-	return Record{Offset: r.Offset, Timestamp: r.Timestamp}, true
+	return Record{Offset: r.Offset, Timestamp: r.Timestamp, Key: r.Key}, true
 }
 
 // decode reads one record, including its content.

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -87,6 +88,7 @@ func combine(from cluster.TableProgress, results []peerlink.TableWritten, now ti
 // append commits the workers' files.
 func (r *round) append(all combined) {
 	change := iceberg.Change{Append: all.files}
+	all.progress.Partitions = cmp.Or(all.progress.Partitions, int32(len(r.topic.Partitions)))
 	interval := r.config.CommitInterval()
 	empty := r.state.Rows == 0 && len(change.Append) == 0 // the first rows do not wait
 	if empty || !all.moved {

@@ -33,6 +33,7 @@ func (c *cursor) addBatches(ctx context.Context, r *message.ColdRead) error {
 			for ; len(aborted) > 0 && aborted[0].FirstOffset <= h.LastOffset(); aborted = aborted[1:] {
 				aborting[aborted[0].ProducerID] = true
 			}
+			present := h.BaseOffset
 			switch {
 			case h.Control():
 				if marker, ok := batch.ParseMarker(raw); ok && !marker.Commit {
@@ -43,18 +44,24 @@ func (c *cursor) addBatches(ctx context.Context, r *message.ColdRead) error {
 				if err := c.addRecords(ctx, &h, raw); err != nil {
 					return err
 				}
+				present = h.NextOffset()
 			}
-			c.pass(&h, h.LastOffset())
+			c.pass(&h, present, h.LastOffset())
 		}
 	}
 	return nil
 }
 
-// pass moves the position behind an offset of a batch.
-func (c *cursor) pass(h *batch.Header, offset kafka.Offset) {
-	if offset >= c.position.Next {
-		c.position = cluster.TablePosition{Next: offset + 1, Epoch: h.LeaderEpoch, CRC: lastingCRC(h), Time: h.MaxTimestamp}
+// pass moves the position behind the last of some offsets in a batch. Those before the first have no records, which
+// means that they were compacted while the table was frozen, or at a mirror's source.
+func (c *cursor) pass(h *batch.Header, first, last kafka.Offset) {
+	if last < c.position.Next {
+		return
 	}
+	if !c.topic.Mirror.Copying() {
+		c.miss(max(c.position.Next, c.history), first)
+	}
+	c.position = cluster.TablePosition{Next: last + 1, Epoch: h.LeaderEpoch, CRC: lastingCRC(h), Time: h.MaxTimestamp}
 }
 
 func (c *cursor) addRecords(ctx context.Context, h *batch.Header, raw []byte) error {
@@ -68,14 +75,14 @@ func (c *cursor) addRecords(ctx context.Context, h *batch.Header, raw []byte) er
 		case c.file.Full():
 			return errFull
 		case err != nil:
-			c.file.AddUnreadable(partition, int64(r.Offset), int64(r.Timestamp),
-				fmt.Sprintf("the record has more than %d bytes", limit))
+			err = c.file.AddUnreadable(partition, &r, fmt.Sprintf("the record has more than %d bytes", limit))
 		default:
-			if err := c.file.Add(partition, &r); err != nil {
-				return err
-			}
+			err = c.file.Add(partition, &r)
 		}
-		c.pass(h, r.Offset)
+		if err != nil {
+			return err
+		}
+		c.pass(h, r.Offset, r.Offset)
 		if err := c.pace(ctx, &r); err != nil {
 			return err
 		}
@@ -89,8 +96,11 @@ func (c *cursor) addUnreadable(h *batch.Header, cause error) error {
 		if c.file.Full() {
 			return errFull
 		}
-		c.file.AddUnreadable(int32(c.partition.Index), int64(offset), int64(h.MaxTimestamp), "invalid batch: "+cause.Error())
-		c.pass(h, offset)
+		r := &batch.Record{Offset: offset, Timestamp: h.MaxTimestamp}
+		if err := c.file.AddUnreadable(int32(c.partition.Index), r, "invalid batch: "+cause.Error()); err != nil {
+			return err
+		}
+		c.pass(h, offset, offset)
 	}
 	return nil
 }

@@ -213,7 +213,7 @@ func (c *coordinator) stalled(d *duty, err error) health.Condition {
 		return condition.Advise("copy the table's files to %s/%s, or run %s", c.objects.URL(), table.Root(),
 			remedy.DropTable.Losing(fmt.Sprintf("those of its %d rows that the topic no longer has", table.Rows), table.Name))
 	case d.inputs.config.Enabled:
-		return condition.Advise("%s; retention and compaction wait meanwhile, unless you run %s", advice,
+		return condition.Advise("%s; retention waits for the table until the disk is full, unless you run %s", advice,
 			remedy.FreezeTable.Losing("the records that expire while the table is frozen", d.subject))
 	}
 	condition.Advice = advice

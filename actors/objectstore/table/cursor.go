@@ -20,7 +20,8 @@ type cursor struct {
 	*write
 	partition *cluster.Partition
 	position  cluster.TablePosition
-	known     bool         // the table has read the partition before
+	known     bool         // the position is not just the log start
+	history   kafka.Offset // see TablePosition.HistoryEnd
 	end       kafka.Offset // the last stable offset when the write began; NoOffset until then
 }
 
@@ -73,16 +74,26 @@ func (c *cursor) locate(done func(error)) {
 func (c *cursor) accept(m *message.FetchReply) {
 	c.position.Adopted, c.position.OwnNext, c.position.OwnEpoch = false, 0, 0
 	c.end = m.LastStable
+	if !c.known {
+		c.history = c.end
+	}
 }
 
 // skipTo moves past deleted records.
 func (c *cursor) skipTo(start kafka.Offset) {
-	if progress := &c.result.Progress; c.known {
-		progress.Missed += int64(start - c.position.Next)
-		progress.Gap = fmt.Sprintf("offsets %d to %d of partition %d were deleted before the table had them",
-			c.position.Next, start-1, c.partition.Index)
+	if c.known {
+		c.miss(c.position.Next, start)
 	}
 	c.position = cluster.TablePosition{Next: start, Epoch: kafka.NoLeaderEpoch}
+}
+
+// miss reports a range of offsets as a gap, unless it is empty.
+func (c *cursor) miss(from, to kafka.Offset) {
+	if from < to {
+		c.result.Progress.Missed += int64(to - from)
+		c.result.Progress.Gap = fmt.Sprintf("offsets %d to %d of partition %d were deleted before the table had them",
+			from, to-1, c.partition.Index)
+	}
 }
 
 // compare checks the batch before an adopted position, since two copies of a cluster can reach the same epoch.

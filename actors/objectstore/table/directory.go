@@ -20,7 +20,7 @@ const progressProperty = "chronik.progress"
 var (
 	// errIncomplete means that the store has some files of a version, and lacks others.
 	errIncomplete = errors.New("the store has an incomplete copy of the table")
-	errDiskFull   = errors.New("the disk is full; see the finding about it")
+	errDiskFull   = errors.New("the disk is full; free some space")
 )
 
 // directory is the files of a table's generation. It implements iceberg.Files for one job at a time.
@@ -44,7 +44,7 @@ func (d *directory) Read(name string) ([]byte, error) {
 
 // Write implements iceberg.Files.
 func (d *directory) Write(name string, data []byte) error {
-	if d.objects != d.node.Env.Objects && d.node.View.DiskFull() { // the log needs what is left
+	if d.inDataDir() && d.node.View.DiskFull() { // the log needs what is left
 		return errDiskFull
 	}
 	err := d.objects.Put(d.ctx, d.path+name, int64(len(data)), bytes.NewReader(data))

@@ -24,7 +24,7 @@
 //     survives a lost reply, a rollback of the metadata, a restore and a takeover.
 //  3. A file's name has the version for which it was written. Once that is committed, a file that the table does not
 //     name never will be named. Only such files and those of dropped generations are deleted: metadata files first,
-//     after object.store.delete.delay.ms, and within one era of the fence.
+//     after object.store.delete.delay.ms, and within one era of the fence. A drop frees a data directory at once.
 //  4. Nothing is deleted while a metadata file or manifest of any snapshot is unreadable.
 //  5. A position moves back only when a majority has confirmed the leader whose log lacks it.
 //  6. A schema counts as unknown only by a look-up that began after its record was committed.

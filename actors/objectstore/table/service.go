@@ -142,6 +142,9 @@ func (h *host) image() *cluster.Image { return h.node.View.Image() }
 
 func (h *host) now() time.Duration { return h.node.Env.Clock.Monotonic() }
 
+// inDataDir reports whether the tables share the log's disk.
+func (h *host) inDataDir() bool { return h.objects != h.node.Env.Objects }
+
 func (h *host) leads(g wal.GroupID) bool { return h.node.View.Leader(g).Leader == h.node.View.NodeID }
 
 // newRandom returns a source for one job.

@@ -30,8 +30,9 @@ type sweep struct {
 	duty   *duty
 	remove func(*deletion) error
 	// pause returns the least time between two sweeps.
-	pause func() time.Duration
-	swept func(proof)
+	pause  func() time.Duration
+	swept  func(proof)
+	atOnce bool // without the delay
 
 	last, next proof // next has no table if there is nothing new
 	files      string
@@ -44,7 +45,8 @@ func (c *coordinator) newSweeps(d *duty) (expired, dropped *sweep) {
 	interval := func() time.Duration { return c.node.Config().Tiering.Sweep }
 	expired = &sweep{coordinator: c, duty: d, remove: (*deletion).unnamed, pause: interval, swept: func(proof) {}}
 	dropped = &sweep{coordinator: c, duty: d, remove: (*deletion).earlierGenerations,
-		pause: func() time.Duration { return min(interval(), lastRetry) },
+		atOnce: c.inDataDir(), // a drop is how an operator frees that disk
+		pause:  func() time.Duration { return min(interval(), lastRetry) },
 		swept: func(p proof) {
 			d.sweptBelow, d.checkAt = p.table.Generation, 0
 			c.schedule(d)
@@ -70,7 +72,7 @@ func (s *sweep) start() {
 }
 
 func (s *sweep) await(p proof, since time.Duration) {
-	if left := since + s.node.Config().Tiering.DeleteDelay - s.now(); left > 0 {
+	if left := since + s.node.Config().Tiering.DeleteDelay - s.now(); left > 0 && !s.atOnce {
 		s.box.After(min(left, time.Minute), func() { s.await(p, since) }) // the setting may change meanwhile
 		return
 	}

@@ -257,7 +257,10 @@ func (w *worker) write(req peerlink.TableWrite, reply func(peerlink.TableWritten
 			if s := w.sources[req.Topic]; s != nil && err == nil {
 				w.wrote(s, x)
 			}
-			reply(x.result, err)
+			if err != nil {
+				x.result = peerlink.TableWritten{Problem: err.Error()}
+			}
+			reply(x.result, nil)
 			w.slots.release()
 		}
 		x.start()

@@ -72,7 +72,8 @@ func (w *write) locate() {
 	for _, p := range w.topic.Partitions {
 		if w.leads(p.Group) {
 			position, known := w.table.Position(p.Index)
-			w.all = append(w.all, &cursor{write: w, partition: p, position: position, known: known, end: kafka.NoOffset})
+			w.all = append(w.all, &cursor{write: w, partition: p, position: position, known: known,
+				history: position.HistoryEnd, end: kafka.NoOffset})
 		}
 	}
 	open := len(w.all)
@@ -189,6 +190,9 @@ func (w *write) backlog() (offsets int64) {
 func (w *write) finish() {
 	positions := map[kafka.PartitionIndex]cluster.TablePosition{}
 	for _, c := range w.all {
+		if c.history > c.position.Next {
+			c.position.HistoryEnd = c.history
+		}
 		firstRead := !c.known && c.end != kafka.NoOffset
 		if old, _ := w.table.Position(c.partition.Index); c.position != old || firstRead {
 			positions[c.partition.Index] = c.position

@@ -58,6 +58,9 @@ func (c *Client) Tables(ctx context.Context, topics ...string) (*TableList, erro
 		if followsTopic(t.Table) {
 			for p := range m.Topics[t.Table.Topic].Partitions {
 				log := bounds[TopicPartition{t.Table.Topic, p}]
+				if next, known := t.Next[p]; known && log.start > next { // the table records it with its next commit
+					t.Table.Missed += log.start - next
+				}
 				total.Add(t.Next[p], lag.Of(t.Next[p], log.start, log.end))
 			}
 		}

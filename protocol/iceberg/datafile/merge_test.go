@@ -76,7 +76,7 @@ func TestMergeRefusesOtherSchemas(t *testing.T) {
 		return s
 	}
 	w := NewWriter(table(schema.KindLong), nil, 1)
-	w.AddUnreadable(0, 0, 0, "x")
+	_ = w.AddUnreadable(0, &batch.Record{}, "x")
 	input := [][]byte{closeFile(t, w).Data}
 	for _, s := range []iceberg.Schema{BaseSchema(), table(schema.KindInt), table(schema.KindDouble), table(schema.KindTimestamp)} {
 		if _, err := Merge(s, input, noPause); !errors.Is(err, ErrCorrupt) {
@@ -91,7 +91,7 @@ func TestMergeLargeFiles(t *testing.T) {
 	var inputs [][]byte
 	for i := range files {
 		w := NewWriter(BaseSchema(), nil, 1<<20)
-		w.AddUnreadable(0, int64(i*rows), 0, "x")
+		_ = w.AddUnreadable(0, &batch.Record{Offset: kafka.Offset(i * rows)}, "x")
 		for n := 1; n < rows; n++ {
 			if err := w.Add(0, &batch.Record{Offset: kafka.Offset(i*rows + n), Value: value}); err != nil {
 				t.Fatal(err)

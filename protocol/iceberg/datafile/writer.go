@@ -44,14 +44,7 @@ func (w *Writer) Add(partition int32, r *batch.Record) error {
 		return err
 	}
 	columns := w.file.columns
-	w.addPosition(partition, int64(r.Offset), int64(r.Timestamp))
-	if keyJSON != nil {
-		// The bytes stay, since a binary key can decode by chance, and JSON omits unknown fields.
-		columns[colKey].addBytes(0, keyJSON)
-		columns[colKeyBytes].addBytes(0, r.Key)
-	} else {
-		addRaw(columns[colKey], columns[colKeyBytes], r.Key)
-	}
+	w.addIdentity(partition, r, keyJSON)
 	if !v.typed || v.undeclared {
 		addRaw(columns[colValue], columns[colValueBytes], r.Value)
 	}
@@ -66,11 +59,28 @@ func (w *Writer) Add(partition int32, r *batch.Record) error {
 	return nil
 }
 
-// AddUnreadable adds a row with only a position and a kafka_error.
-func (w *Writer) AddUnreadable(partition int32, offset, timestamp int64, problem string) {
-	w.addPosition(partition, offset, timestamp)
+// AddUnreadable adds a row with only a position, a key and a kafka_error. Like Add, it may need the key's schema.
+func (w *Writer) AddUnreadable(partition int32, r *batch.Record, problem string) error {
+	keyJSON, err := w.values.schemas.decodeKey(r)
+	if err != nil {
+		return err
+	}
+	w.addIdentity(partition, r, keyJSON)
 	w.addProblem(problem)
 	w.endRow()
+	return nil
+}
+
+func (w *Writer) addIdentity(partition int32, r *batch.Record, keyJSON []byte) {
+	columns := w.file.columns
+	w.addPosition(partition, int64(r.Offset), int64(r.Timestamp))
+	if keyJSON == nil {
+		addRaw(columns[colKey], columns[colKeyBytes], r.Key)
+		return
+	}
+	// The bytes stay, since a binary key can decode by chance, and JSON omits unknown fields.
+	columns[colKey].addBytes(0, keyJSON)
+	columns[colKeyBytes].addBytes(0, r.Key)
 }
 
 // Rows returns the number of rows added.

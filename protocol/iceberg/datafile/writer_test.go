@@ -199,7 +199,7 @@ func TestPositionAndHeaders(t *testing.T) {
 
 func TestUnreadable(t *testing.T) {
 	w := NewWriter(BaseSchema(), nil, 1)
-	w.AddUnreadable(1, 2, 3, "x"+strings.Repeat("é", 5000))
+	_ = w.AddUnreadable(1, &batch.Record{Offset: 2, Timestamp: 3}, "x"+strings.Repeat("é", 5000))
 	f := closeFile(t, w)
 	r := readAll(t, f.Data)[0]
 	if describe(r) != "error" || r.Offset != 2 || r.Timestamp != 3 || !strings.HasSuffix(r.Error, "é\uFFFD...") || f.BadRows != 1 {

@@ -29,7 +29,7 @@ func Table() command.Command {
 			{
 				Name: "drop", Args: "TOPIC", Run: dropTable, Confirm: command.Ask, Complete: command.TopicNames,
 				Summary: "delete a table's rows and files, also after its topic was deleted",
-				Details: "The files are deleted after object.store.delete.delay.ms. If " + config.TableEnable +
+				Details: "The files are deleted after object.store.delete.delay.ms, or at once from a data directory. If " + config.TableEnable +
 					" is still true, a new table starts at the log start.",
 				Example: "orders",
 				Options: []command.Option{
@@ -62,7 +62,7 @@ func listTables(r *command.Run) error {
 		admin.TableQueries
 	}{list, queries}, func(s *term.Sheet) {
 		if len(list.Tables) == 0 {
-			s.Line("no tables; a topic gets one with the config %s=true", config.TableEnable)
+			s.Line("no tables are visible; a topic gets one with the config %s=true", config.TableEnable)
 			return
 		}
 		showTables(s, list.Tables, len(topics) > 0)
@@ -87,9 +87,14 @@ func showTables(s *term.Sheet, tables []admin.Table, locations bool) {
 		s.Row(t.Topic, t.State, term.CountText(t.Lag), t.Rows, t.BadRows, t.Files, term.SizeText(t.SizeBytes), ago(t.CommittedMs))
 	}
 	for _, t := range tables {
-		if t.Missed+t.Diverged > 0 {
-			s.Line("%s: missed %s, and keeps the rows of %s that the log has lost; last gap %s: %s", t.Topic,
-				term.Plural(t.Missed, "offset"), term.Plural(t.Diverged, "offset"), ago(t.GapMs), t.Gap)
+		if t.Missed > 0 {
+			s.Line("%s: missed %s", t.Topic, term.Plural(t.Missed, "offset"))
+		}
+		if t.Diverged > 0 {
+			s.Line("%s: keeps the rows of %s that the log has lost", t.Topic, term.Plural(t.Diverged, "offset"))
+		}
+		if t.Gap != "" {
+			s.Line("%s: last gap %s: %s", t.Topic, ago(t.GapMs), t.Gap)
 		}
 		// The catalog does not lead to the table of a deleted topic.
 		if t.State == admincall.TableOrphaned || locations && t.State != admincall.TableDropping {
@@ -124,7 +129,7 @@ func dropTable(r *command.Run) error {
 		return err
 	}
 	return r.Show(map[string]admincall.Table{"dropped": t}, func(s *term.Sheet) {
-		s.Line("dropped %s; its files are deleted after object.store.delete.delay.ms", what)
+		s.Line("dropped %s; an object store keeps its files for object.store.delete.delay.ms", what)
 	})
 }
 
