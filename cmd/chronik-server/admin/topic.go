@@ -82,6 +82,15 @@ func Summarize(t kadm.TopicDetail, sizes map[TopicPartition]int64) Topic {
 	return out
 }
 
+// RecordCounts returns Topic.Records of some topics.
+func (c *Client) RecordCounts(ctx context.Context, topics kadm.TopicDetails) map[string]int64 {
+	bounds, out := c.bounds(ctx, topics, partitionsOf(topics.TopicsSet())), map[string]int64{}
+	for name, t := range topics {
+		out[name] = countRecords(t, bounds)
+	}
+	return out
+}
+
 // countRecords returns Topic.Records.
 func countRecords(t kadm.TopicDetail, bounds map[TopicPartition]span) (total int64) {
 	if len(t.Partitions) == 0 { // its metadata has an error

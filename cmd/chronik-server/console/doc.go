@@ -20,7 +20,7 @@
 //  8. No password or OAuth token is stored. The browser has it encrypted, and the cluster has the key
 //     (package ticket). A node that reaches the metadata leader accepts no session that has ended.
 //  9. Schemas are read with the user's rights, and cached for one request only. No request names a registry: an outside
-//     one comes from the node's options, and is filtered by the cluster's ACLs (registry.go).
+//     one comes from the node's options, and is filtered by the cluster's ACLs (registry.go). It is never changed.
 //  10. A cursor passes offsets only if they were read, or are proven to hold no batch (scan_source.go).
 //
 // An endpoint is a row in routes.go; `go test -run OpenAPI -update` then rewrites assets/openapi.json. The pages are

@@ -3,8 +3,6 @@ package console
 import (
 	"context"
 	"errors"
-	"strconv"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -128,7 +126,9 @@ type resetRequest struct {
 	// To is start, end, an offset or a time.
 	To    string `json:"to,omitempty"`
 	Topic string `json:"topic,omitempty"`
-	Apply bool   `json:"apply,omitempty"`
+	// Partition needs Topic.
+	Partition *int32 `json:"partition,omitempty"`
+	Apply     bool   `json:"apply,omitempty"`
 	// Changes are those of an earlier plan. With Apply, exactly these are made.
 	Changes []shownChange `json:"changes,omitempty"`
 }
@@ -142,17 +142,24 @@ type shownChange struct {
 	EndOffset int64  `json:"end_offset,omitempty"`
 }
 
-func (c *call) applyShownPlan(in resetRequest) (admin.ResetPlan, error) {
-	if !in.Apply || in.To != "" || in.Topic != "" {
-		return admin.ResetPlan{}, invalid("changes needs apply, and excludes to and topic")
-	}
-	var changes []admin.OffsetChange
-	for _, x := range in.Changes {
+func changesOf(shown []shownChange) (changes []admin.OffsetChange, err error) {
+	for _, x := range shown {
 		if x.Partition == nil || x.Current == nil || x.New == nil {
-			return admin.ResetPlan{}, invalid("a change lacks partition, current or new; pass the plan's changes as they were shown")
+			return nil, invalid("a change lacks partition, current or new; pass the plan's changes as they were shown")
 		}
 		changes = append(changes, admin.OffsetChange{TopicPartition: admin.TopicPartition{Topic: x.Topic, Partition: *x.Partition},
 			Current: *x.Current, New: *x.New, EndOffset: x.EndOffset})
+	}
+	return changes, nil
+}
+
+func (c *call) applyShownPlan(in resetRequest) (admin.ResetPlan, error) {
+	if !in.Apply || in.To != "" || in.Topic != "" || in.Partition != nil {
+		return admin.ResetPlan{}, invalid("changes needs apply, and excludes to, topic and partition")
+	}
+	changes, err := changesOf(in.Changes)
+	if err != nil {
+		return admin.ResetPlan{}, err
 	}
 	plan, err := c.admin.ApplyReset(c.ctx, c.query("id"), changes)
 	if err != nil {
@@ -165,25 +172,19 @@ func (c *call) resetGroup(in resetRequest) (admin.ResetPlan, error) {
 	if in.Changes != nil {
 		return c.applyShownPlan(in)
 	}
-	var to admin.Position
-	offset, notOffset := strconv.ParseInt(in.To, 10, 64)
-	at, notTime := time.Parse(time.RFC3339, in.To)
-	switch {
-	case in.To == "start":
-		to = admin.Start()
-	case in.To == "end":
-		to = admin.End()
-	case notOffset == nil:
-		to = admin.AtOffset(offset)
-	case notTime == nil:
-		to = admin.AtTime(at)
-	default:
-		return admin.ResetPlan{}, invalid("invalid position %q; use start, end, an offset, or a time like "+
-			"2030-01-31T12:00:00Z", in.To)
+	to, err := parsePosition(in.To)
+	if err != nil {
+		return admin.ResetPlan{}, err
 	}
 	topics := map[string][]int32{}
 	if in.Topic != "" {
 		topics[in.Topic] = nil
+	}
+	if in.Partition != nil {
+		if in.Topic == "" {
+			return admin.ResetPlan{}, invalid("a partition needs a topic; give both")
+		}
+		topics[in.Topic] = []int32{*in.Partition}
 	}
 	plan, err := c.admin.PlanReset(c.ctx, c.query("id"), topics, to)
 	if err != nil {

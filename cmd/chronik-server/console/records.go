@@ -282,36 +282,47 @@ type download struct {
 
 func (c *call) downloadRecord() (out download, err error) {
 	field := c.r.PathValue("field")
-	offset, err := number("offset", c.r.PathValue("offset"), 64)
-	if err != nil {
-		return out, err
-	} else if field != "key" && field != "value" {
+	if field != "key" && field != "value" {
 		return out, invalid("invalid field %q; use key or value", field)
 	}
 	decode, err := c.decodes()
 	if err != nil {
 		return out, err
 	}
+	err = c.withRecord(func(r *admin.Record) (err error) {
+		out, err = c.fileOf(r, partNamed(field), decode)
+		return err
+	})
+	return out, err
+}
+
+// withRecord calls use with the record that the path names.
+func (c *call) withRecord(use func(*admin.Record) error) error {
+	offset, err := number("offset", c.r.PathValue("offset"), 64)
+	if err != nil {
+		return err
+	}
 	s, err := c.newScan(c.r.PathValue("partition"))
 	if err != nil {
-		return out, err
+		return err
 	}
 	for _, p := range s.parts {
 		p.next = max(offset, p.start)
 	}
+	found := false
 	s.fetch(s.behind(), func(r *record) bool {
-		if int64(r.Offset) == offset {
-			out, err = c.fileOf(r.inTopic(s.topic.Topic), partNamed(field), decode)
+		if int64(r.Offset) == offset && !found {
+			found, err = true, use(r.inTopic(s.topic.Topic))
 		}
 		return false
 	})
 	switch gaps := c.partial().Missing; {
-	case out.name != "" || s.denied != nil || err != nil:
-		return out, cmp.Or(s.denied, err)
+	case found || s.denied != nil:
+		return cmp.Or(s.denied, err)
 	case len(gaps) > 0:
-		return out, refuse(http.StatusServiceUnavailable, "%s", gaps[0])
+		return refuse(http.StatusServiceUnavailable, "%s", gaps[0])
 	}
-	return out, refuse(http.StatusNotFound, "no record at offset %d", offset)
+	return refuse(http.StatusNotFound, "no record at offset %d", offset)
 }
 
 func partNamed(field string) recordview.Part {
@@ -371,7 +382,11 @@ func (c *call) produce() (out produced, err error) {
 	if err != nil {
 		return out, err
 	}
-	t, err := c.topic()
+	return c.write(c.r.PathValue("topic"), in)
+}
+
+func (c *call) write(topic string, in admin.Record) (out produced, err error) {
+	t, err := c.topicNamed(topic)
 	if err != nil {
 		return out, err
 	}

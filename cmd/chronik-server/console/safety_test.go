@@ -148,6 +148,11 @@ func TestUsersHaveOnlyTheirOwnRights(t *testing.T) {
 		"GET /topics/open/configs": "", "PATCH /topics/open/configs": `{"set":{"retention.ms":"1"}}`,
 		"POST /topics/open/partitions": `{"add":1}`, "GET /group?id=g": "", "DELETE /group?id=g": "",
 		"GET /users": "", "GET /acls": "", "GET /quotas": "", "GET /denials": "", "GET /reassignments": "",
+		"GET /topics/secret": "", "GET /topics/secret/trim?to=end": "", "GET /nodes/1/configs": "",
+		"PATCH /nodes/all/configs": `{"set":{"log.retention.ms":"1d"}}`, "POST /subject?name=open-value": `{"schema":"\"int\""}`,
+		"DELETE /subject?name=open-value&version=all": "", "PATCH /subject/config": `{"compatibility":"NONE"}`,
+		"POST /topics/open/trim":                          r.expect(200, "GET /topics/open/trim?to=end", ""),
+		"POST /topics/open/partitions/0/records/0/resend": "{}", "POST /topics/listed/partitions/0/records/0/resend": "{}",
 		"GET /autopilot": "", "GET /links": "", "GET /link?name=x": ""} {
 		r.expect(403, request, content)
 	}

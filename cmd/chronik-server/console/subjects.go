@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	definition "chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
 	"chronik/protocol/schemaclient"
 )
@@ -67,8 +68,8 @@ func (c *call) listSubjects() (out subjectList, err error) {
 	if err := c.reserve(); err != nil {
 		return out, err
 	}
-	registry, topic := c.registry(), c.query("topic")
-	all, err := registry.Subjects(c.ctx, "", false)
+	registry, topic, deleted := c.registry(), c.query("topic"), c.query("deleted") == "true"
+	all, err := registry.Subjects(c.ctx, "", deleted)
 	if err != nil {
 		return out, err
 	}
@@ -91,7 +92,7 @@ func (c *call) listSubjects() (out subjectList, err error) {
 		turns <- struct{}{}
 		calls.Go(func() {
 			defer func() { <-turns }()
-			v, err := registry.Version(ctx, s.Name, schemaclient.Latest, false)
+			v, err := registry.Version(ctx, s.Name, schemaclient.Latest, deleted)
 			c.lacks("latest version", err)
 			if err == nil {
 				rows[i].Type, rows[i].Version, rows[i].ID = string(v.Type), v.Version, v.ID
@@ -114,6 +115,9 @@ type subjectDetail struct {
 	Text         string                     `json:"text"`
 	References   []schemaapi.SubjectVersion `json:"references"`
 	ReferencedBy []schemaapi.SubjectVersion `json:"referenced_by"`
+	// Declared has the references as they were registered.
+	Declared []definition.Reference `json:"declared_references"`
+	Outside  bool                   `json:"outside_registry"`
 	partial
 }
 
@@ -151,6 +155,7 @@ func (c *call) describeSubject() (out subjectDetail, err error) {
 	}
 	out = subjectDetail{subjectRow: subjectRow{s.Subject, string(s.Type), s.Version, s.ID, c.topicFinder()(s.Subject)},
 		GUID: s.GUID, Schema: s.Text, Text: text, Versions: present(live),
+		Declared: present(s.References), Outside: c.console.Registry != nil,
 		Deleted: present(slices.DeleteFunc(all, func(v int32) bool { return slices.Contains(live, v) }))}
 	scope, _ := schemaapi.SplitSubject(s.Subject)
 	for _, ref := range s.References {

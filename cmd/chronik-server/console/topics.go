@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"chronik/actors/cluster"
 	"chronik/cmd/chronik-server/admin"
 )
 
@@ -32,8 +33,15 @@ func (c *call) listTopics() (out list[topicRow], err error) {
 			all = append(all, topicRow{admin.Summarize(t, sizes), []counter{}})
 		}
 	}
+	byRecords := c.sortField() == "records"
+	if byRecords {
+		c.addRecords(m.Topics, all)
+	}
 	if out, err = listOf(c, all, func(t topicRow) string { return t.Name }); err != nil || len(out.Items) == 0 {
 		return out, err
+	}
+	if !byRecords {
+		c.addRecords(m.Topics, out.Items)
 	}
 	var set kadm.TopicsSet
 	for _, t := range out.Items {
@@ -50,7 +58,7 @@ func (c *call) listTopics() (out list[topicRow], err error) {
 	mirrors := c.admin.Mirrors(c.ctx, "")
 	for i := range out.Items {
 		t := &out.Items[i]
-		t.Topic = admin.Summarize(m.Topics[t.Name], sizes)
+		t.SizeBytes = admin.Summarize(m.Topics[t.Name], sizes).SizeBytes
 		t.Mirror = mirrors[t.Name]
 		if !leadersCounted(m.Topics[t.Name], found) {
 			continue
@@ -62,6 +70,32 @@ func (c *call) listTopics() (out list[topicRow], err error) {
 		}
 	}
 	out.partial = c.partial()
+	return out, nil
+}
+
+func (c *call) addRecords(topics kadm.TopicDetails, rows []topicRow) {
+	wanted := kadm.TopicDetails{}
+	for _, row := range rows {
+		wanted[row.Name] = topics[row.Name]
+	}
+	counts := c.admin.RecordCounts(c.ctx, wanted)
+	for i := range rows {
+		rows[i].Records = counts[rows[i].Name]
+	}
+}
+
+// describeTopic leaves out the size. Whoever may describe a topic learns that it is a mirror, which explains why it
+// refuses writes; the link's name needs the right to see links.
+func (c *call) describeTopic() (admin.Topic, error) {
+	t, err := c.topic()
+	if err != nil {
+		return admin.Topic{}, err
+	}
+	out := admin.Summarize(t, nil)
+	out.Records = c.admin.RecordCounts(c.ctx, kadm.TopicDetails{t.Topic: t})[t.Topic]
+	if known := c.console.Node.View.Image().Topics[t.Topic]; known != nil && known.Mirror != nil && known.Mirror.State != cluster.Promoted {
+		out.Mirror = cmp.Or(c.admin.Mirrors(c.ctx, t.Topic)[t.Topic], &admin.TopicMirror{State: known.Mirror.State})
+	}
 	return out, nil
 }
 
@@ -84,8 +118,9 @@ func (c *call) partitionSizes(set kadm.TopicsSet) map[admin.TopicPartition]int64
 }
 
 // topic returns the topic that the path names.
-func (c *call) topic() (kadm.TopicDetail, error) {
-	name := c.r.PathValue("topic")
+func (c *call) topic() (kadm.TopicDetail, error) { return c.topicNamed(c.r.PathValue("topic")) }
+
+func (c *call) topicNamed(name string) (kadm.TopicDetail, error) {
 	m, err := c.admin.Metadata(c.ctx, name)
 	t, ok := m.Topics[name]
 	switch {
@@ -180,9 +215,13 @@ type configList struct {
 	Configs []admin.Config `json:"configs"`
 }
 
-func (c *call) topicConfigs() (configList, error) {
-	configs, err := c.admin.TopicConfigs(c.ctx, c.r.PathValue("topic"))
-	return configList{configs}, err
+func (c *call) topicConfigs() (out configList, err error) {
+	if name, q := c.r.PathValue("topic"), c.query("q"); q != "" || c.query("descriptions") == "true" {
+		out.Configs, err = c.admin.SearchTopicConfigs(c.ctx, name, q)
+	} else {
+		out.Configs, err = c.admin.TopicConfigs(c.ctx, name)
+	}
+	return out, err
 }
 
 type configChange struct {

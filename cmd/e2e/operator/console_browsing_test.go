@@ -47,11 +47,12 @@ func TestConsoleBrowsing(t *testing.T) {
 	b.do(chromedp.Reload())
 	b.sees("Read-only")
 	for page, shown := range map[string]string{"/topics": "events", "/topic?name=events": "tombstone",
-		"/topic?name=events&tab=configs": "cleanup.policy", "/group?id=share": "Lag in records"} {
+		"/topic?name=events&tab=configs": "cleanup.policy", "/group?id=share": "Lag in records",
+		"/node?id=1&q=log.retention": "log.retention.ms", "/subjects": "No subjects"} {
 		b.open(page)
 		b.sees(shown)
 		b.until(`![...top.querySelectorAll('button:not(th *)')]
-			.some(e => /Create|Add|Delete|Produce|Edit|Reset/.test(e.innerText))`)
+			.some(e => /Create|Add|Delete|Produce|Edit|Reset|Register|Configure/.test(e.innerText))`)
 	}
 
 	ca := pki.NewCA(t)

@@ -27,7 +27,11 @@ func TestConsoleLinks(t *testing.T) {
 
 	run(n, "link", "create", "dr", "--source", source.Addr)
 	b.click("Topics")
-	b.sees("mirroring")
+	b.sees("mirror: mirroring")
+	b.click("orders")
+	b.sees("This topic is a mirror (mirroring) of link dr", "Delete topic")
+	b.until(`!/Produce|Add partitions|Delete records/.test(top.innerText)`)
+	b.fits("mirror")
 	b.click("Links")
 	b.sees("Chronik at "+source.Addr, "1 problem")
 	b.fits("links")

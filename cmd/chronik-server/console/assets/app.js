@@ -3,6 +3,7 @@
 import {api, session, setLogin, withQuery} from './api.js';
 import {accessPage, clientsPage} from './access.js';
 import {autopilotPage} from './autopilot.js';
+import {nodePage} from './configs.js';
 import {groupPage, groupsPage} from './groups.js';
 import {insidePage} from './inside.js';
 import {linkPage, linksPage} from './links.js';
@@ -17,6 +18,7 @@ const sections = {Overview: '/', Topics: '/topics', Schemas: '/subjects', Groups
   Access: '/access', Links: '/links', Autopilot: '/autopilot', Inside: '/inside'};
 const pages = new Map([
   ['/', ['Overview', overviewPage]],
+  ['/node', ['Overview', nodePage]],
   ['/topics', ['Topics', topicsPage]],
   ['/topic', ['Topics', topicPage]],
   ['/subjects', ['Schemas', subjectsPage]],

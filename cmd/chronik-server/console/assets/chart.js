@@ -1,6 +1,6 @@
 // Time series.
 
-import {card, empty, h} from './ui.js';
+import {card, empty, h, time} from './ui.js';
 
 /** Returns the columns of points, with a gap wherever two are more than maxGap seconds apart. */
 function columns(points, keys, maxGap) {
@@ -29,7 +29,7 @@ export function chart(view, title, series, format, whenEmpty = 'Collecting sampl
       {...axis, size: 76, values: (_, ticks) => ticks.map(format)},
     ],
     series: [
-      {label: 'Time', value: (p, at) => (at ??= latest(p, 0)) ? clock(at, true) : ''},
+      {label: 'Time', value: (p, at) => (at ??= latest(p, 0)) ? time(at * 1000).slice(11) : ''},
       ...Object.keys(series).map((label, i) => ({label, width: 2, stroke: color(['--accent', '--second'][i]),
         points: {show: false, filter: isolated, size: 5, fill: color(['--accent', '--second'][i])},
         value: (p, value, index, at) => format(at == null ? latest(p, index) : value)})),

@@ -1,7 +1,8 @@
 import {Failure, api, session, topicPath} from './api.js';
 import {chart} from './chart.js';
-import {action, ask, badge, card, count, duration, empty, field, fill, go, h, heading, input, instant, link, listing,
-  listQuery, live, muted, notice, pager, plural, searchBox, select, table, tiles, time, toast, topicLink} from './ui.js';
+import {action, ask, badge, card, count, duration, empty, field, go, h, heading, input, link, listing, listQuery, live,
+  muted, notice, pager, planTable, plural, positionFields, positionOf, searchBox, table, tiles, time, toast, topicLink}
+  from './ui.js';
 
 const state = g => badge(g.state, {Stable: 'ok', Empty: '', Dead: ''}[g.state] ?? 'warning');
 
@@ -27,26 +28,20 @@ export function groupsPage(view) {
   ], () => 'No groups yet. One appears when a consumer joins it or commits an offset.')];
 }
 
-function resetOffsets(view, id) {
-  const to = select('to', [['start', 'The start'], ['end', 'The end'], ['offset', 'An offset'], ['time', 'A time']]);
-  const extra = h('div.stack');
-  to.addEventListener('change', () => fill(extra, {
-    offset: field('Offset', input('offset', {type: 'number', min: 0, required: true})),
-    time: field('Time', input('time', {type: 'datetime-local', step: 1, required: true})),
-  }[to.value]));
+function resetOffsets(view, id, only = {}) {
   const send = body => api('POST', '/group/reset', {query: {id}, body});
   ask('Reset offsets', 'Show plan', [
-    field('Move to', to), extra, field('Topic', input('topic', {placeholder: 'All topics of the group'})),
-  ], async values => {
-    const body = {topic: values.topic, to: values.to === 'time' ? instant(values.time) : values.offset ?? values.to};
-    const plan = await send(body), shown = plan.changes.slice(0, 200);
+    positionFields('Move to', [['start', 'The start'], ['end', 'The end'], ['offset', 'An offset'], ['time', 'A time']]),
+    h('div.pair', field('Topic', input('topic', {placeholder: 'All topics of the group', value: only.topic})),
+      field('Partition', input('partition', {type: 'number', min: 0, placeholder: 'All', value: only.partition}))),
+  ], async ({topic, partition, ...values}) => {
+    const plan = await send({topic, partition: partition ? Number(partition) : undefined, to: positionOf(values)});
     ask('Apply this plan?', 'Apply', [
       plan.members > 0 && notice('warning', `The group has ${plural(plan.members, 'member')}. Stop them first.`),
-      card(null, table([
+      planTable([
         ['Topic', c => c.topic], ['Partition', c => c.partition, 'number'],
         ['Current', c => count(c.current), 'number'], ['New', c => h('b', count(c.new)), 'number'],
-      ], shown)),
-      shown.length < plan.changes.length && muted(`and ${plural(plan.changes.length - shown.length, 'more partition')}`),
+      ], plan.changes),
     ], async () => {
       await send({changes: plan.changes, apply: true});
       toast('Offsets reset');
@@ -128,6 +123,7 @@ export function groupPage(view) {
           ['Lag in time', o => duration(o.lag_seconds), 'number', 'lag_seconds'],
           ...delayed ? [['Not due yet', o => o.delay_ms || o.waiting ? count(o.waiting ?? 0) : '', 'number'],
             ['Delay', o => o.delay_ms ? duration(o.delay_ms / 1000) : '', 'number']] : [],
+          ['', o => action('Reset', () => resetOffsets(view, id, o), 'link'), 'number'],
         ], g.offsets, session.user ? 'No committed offsets in the topics that you may see.' : 'No committed offsets.', view),
         pager(view, g)),
         g.history && card('Rebalances', timeline(g.history)),

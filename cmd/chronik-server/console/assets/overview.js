@@ -1,9 +1,9 @@
 import {chart} from './chart.js';
-import {badge, bytes, card, count, duration, fill, h, heading, live, muted, notice, plural, rate, table, tiles, time}
+import {badge, bytes, card, count, duration, fill, h, heading, link, live, muted, notice, plural, rate, table, tiles, time}
   from './ui.js';
 
 const nodeColumns = controller => [
-  ['Node', n => n.id],
+  ['Node', n => link('/node', {id: n.id}, `Node ${n.id}`)],
   ['State', n => [n.online ? badge('up', 'ok') : badge('down', 'critical'), n.id === controller && badge('controller')]],
   ['Address', n => [n.address, n.rack !== '' && muted(` rack ${n.rack}`)], 'optional'],
   ['Leaders', n => count(n.leaders), 'number'],
@@ -17,7 +17,7 @@ const tones = {warning: 'warning', critical: 'critical'};
 const withCode = text => text.split('`').map((part, i) => i % 2 ? h('code', part) : part);
 
 function findingsCard(report) {
-  return card(`Doctor's findings at ${time(Date.now()).slice(-8)}`, table([
+  return card(`Doctor's findings at ${time(Date.now()).slice(11)}`, table([
     ['Severity', f => badge(f.severity, tones[f.severity])],
     ['Problem', f => withCode(f.problem), 'wrap'],
     ['What to do', f => withCode(f.advice), 'wrap'],

@@ -47,3 +47,20 @@ export async function produce({signal, query: {context}}, topic, done) {
     done();
   });
 }
+
+/** Opens the form that copies a stored record. A mirror's record can only go to another topic. */
+export function resend(source, r, mirror, done) {
+  ask(`Send offset ${r.offset} of partition ${r.partition} again`, 'Send', [
+    h('p', 'The copy has the same key, value and headers, byte for byte, and a new timestamp.'),
+    ['aborted', 'unstable'].includes(r.transaction) &&
+      notice('warning', 'This record\'s transaction has not committed, but all consumers will get the copy.'),
+    field('To topic', input('topic', {required: true, value: !mirror && source})),
+    field('Partition; in another topic, the key chooses by default',
+      input('partition', {type: 'number', min: 0, placeholder: 'The same'})),
+  ], async ({topic, partition}) => {
+    const at = await api('POST', `${topicPath(source)}/partitions/${r.partition}/records/${r.offset}/resend`,
+      {body: {topic, partition: partition ? Number(partition) : undefined}});
+    toast(`Written to partition ${at.partition} of ${topic} at offset ${at.offset}`);
+    if (topic === source) done();
+  });
+}

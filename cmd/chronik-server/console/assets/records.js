@@ -1,10 +1,11 @@
 // Browsing, searching and tailing are one loop of bounded requests, each continuing at the previous one's cursor.
 
 import {api, pause, topicPath} from './api.js';
-import {produce} from './produce.js';
+import {exportSearch} from './export.js';
+import {produce, resend} from './produce.js';
 import {formatName} from './schemas.js';
-import {action, badge, button, bytes, card, count, failure, field, fill, h, input, instant, link, missing, modal, muted,
-  notice, plural, redraw, select, table, time} from './ui.js';
+import {action, badge, button, bytes, card, count, failure, field, fill, h, input, instant, link, localTime, missing,
+  modal, muted, notice, plural, redraw, save, select, table, time, timeLabel} from './ui.js';
 
 const pageSize = 50;
 const maxRows = 500;
@@ -52,14 +53,13 @@ const readable = (blob, decoded) => [decoded?.error && problemBadge('not decoded
 
 const whole = blob => blob.base64 ? h('pre.hex', hexDump(atob(blob.base64))) : h('pre', pretty(blob.text));
 
-function details(topic, r, context) {
+function details(topic, r, context, sendAgain) {
   const problem = h('div.stack');
-  const save = async (part, decode) => {
+  const download = async (part, decode) => {
     try {
       const path = `${topicPath(topic)}/partitions/${r.partition}/records/${r.offset}/${part}`;
-      const href = URL.createObjectURL(await api('GET', path, {query: {decode, context}, file: true}));
-      h('a', {href, download: `${topic}-${r.partition}-${r.offset}-${part}.${decode ? 'json' : 'bin'}`}).click();
-      setTimeout(() => URL.revokeObjectURL(href), 10000);
+      save(await api('GET', path, {query: {decode, context}, file: true}),
+        `${topic}-${r.partition}-${r.offset}-${part}.${decode ? 'json' : 'bin'}`);
     } catch (error) {
       fill(problem, failure(error));
     }
@@ -67,8 +67,8 @@ function details(topic, r, context) {
   const section = (title, part, blob) => {
     const decoded = r[`decoded_${part}`], json = decoded?.json;
     return h('div', h('h3', title, blob?.size > 0 && [` · ${bytes(blob.size)} · `,
-      (json ?? blob).truncated && 'only the beginning is shown · ', button(`Download ${part}`, () => save(part), 'link'),
-      json && [' · ', button('Download as JSON', () => save(part, true), 'link')]]),
+      (json ?? blob).truncated && 'only the beginning is shown · ', button(`Download ${part}`, () => download(part), 'link'),
+      json && [' · ', button('Download as JSON', () => download(part, true), 'link')]]),
     decoded?.error && notice('warning', `Not decoded: ${decoded.error}`),
     json ? [whole(json), h('details', h('summary.muted', `Bytes: ${formatName(decoded.type)} ${decoded.name ?? ''}, `,
       `schema ${decoded.schema_guid ?? decoded.schema_id}`), whole(blob))] : blob?.size ? whole(blob) : preview(blob));
@@ -82,7 +82,10 @@ function details(topic, r, context) {
       table([['Name', x => headerName(r, x), 'wrap'],
         ['Value', x => x.value?.text ? h('code', x.value.text, x.value.truncated && '…') : preview(x.value), 'wrap'],
       ], r.headers)]),
-    problem, h('div.bar.end', button('Close', () => dialog.close()))));
+    problem, h('div.bar.end', button('Close', () => dialog.close()), action('Send again', () => {
+      dialog.close();
+      sendAgain();
+    }))));
 }
 
 const marks = r => [
@@ -100,10 +103,10 @@ function controls(view, ...buttons) {
     ['end', 'Live tail']], kind);
   const offset = input('offset', {type: 'number', min: 0, required: true, value: kind === 'offset' && from});
   const at = input('time', {type: 'datetime-local', step: 1, required: true, max: '9999-12-31T23:59:59',
-    value: time(kind === 'time' ? from : Date.now() - 600000).replace(' ', 'T')});
+    value: localTime(kind === 'time' ? from : Date.now() - 600000).replace(' ', 'T')});
   const text = input('q', {type: 'search', placeholder: 'Text in key, value or headers', value: q});
   const extra = h('div.stack');
-  const choose = () => fill(extra, {offset: field('Offset', offset), time: field('Time', at)}[start.value]);
+  const choose = () => fill(extra, {offset: field('Offset', offset), time: field(timeLabel, at)}[start.value]);
   choose();
   const element = h('form.bar.fields', {onsubmit: event => {
     event.preventDefault();
@@ -124,16 +127,17 @@ function controls(view, ...buttons) {
   return element;
 }
 
-export function recordsTab(view, topic) {
+export function recordsTab(view, topic, described) {
   const problem = h('div.stack'), list = h('div'), status = h('div.bar.status');
   const shown = (r, part) => readable(r[part], view.query.decode === 'false' ? null : r[`decoded_${part}`]);
   const cell = ({value, error}) => error ? problemBadge('error', error) : preview(value);
+  const open = r => details(topic, r, view.query.context, async () => resend(topic, r, (await described).mirror, produced));
   const columns = chosen => [
-    ['Offset', r => button(String(r.offset), () => details(topic, r, view.query.context), 'link'), 'number'],
+    ['Offset', r => button(String(r.offset), () => open(r), 'link'), 'number'],
     ['Partition', r => r.partition, 'number.optional'],
     ['Time', timestamp, 'optional'],
     ...chosen ? [...chosen.map((name, i) => [name, r => cell(r.cells[i])]), ['', marks]] :
-      [['Key', r => shown(r, 'key')], ['Value', r => [marks(r), r.value && shown(r, 'value')]]],
+      [['Key', r => shown(r, 'key'), 'key'], ['Value', r => [marks(r), r.value && shown(r, 'value')], 'rest']],
   ];
   // pages are adjacent responses, oldest first. older is the direction of the last read.
   let running, pages, scanned, older, incomplete, unevaluated, filterError;
@@ -153,11 +157,12 @@ export function recordsTab(view, topic) {
   const draw = (busy, cancelled) => {
     const {from = 'newest', q, where} = view.query, tail = from === 'end', newestFirst = tail || from === 'newest';
     const all = rows(), resume = () => read(older);
-    const more = back => !busy && !tail && (cancelled && back === older ? button('Continue', resume) :
-      (left(back) > 0 || !back && newestFirst) && button(back ? 'Load older' : 'Load newer', () => read(back)));
+    const toGo = back => left(back) > 0 && muted(`${plural(left(back), back ? 'older offset' : 'newer offset')} to go`);
+    const more = back => !busy && !tail && (cancelled && back === older ? [button('Continue', resume), toGo(back)] :
+      (left(back) > 0 || !back && newestFirst) && [button(back ? 'Load older' : 'Load newer', () => read(back)), toGo(back)]);
     const below = more(newestFirst);
     redraw(list, table(columns(pages[0]?.columns), newestFirst ? all.toReversed() : all, whenEmpty(busy, cancelled)),
-      below && h('div.pager', below));
+      below && h('div.bar.pager', below));
     const stop = () => {
       running.abort();
       draw(false, true);
@@ -165,8 +170,8 @@ export function recordsTab(view, topic) {
     redraw(status, busy && button(tail ? 'Pause' : 'Cancel', stop), more(!newestFirst),
       !busy && tail && button('Resume', resume),
       busy && (tail ? badge('live', 'ok') : h('progress', {max: scanned + left(older) || 1, value: scanned})),
-      muted(`${plural(all.length, 'record')} shown${q || where ? `, ${count(scanned)} searched` : ''}` +
-        `${left(older) > 0 ? `, ${plural(left(older), 'offset')} to go` : ''}`));
+      (busy || tail) && toGo(older),
+      h('span.muted.total', `${plural(all.length, 'record')} shown${q || where ? `, ${count(scanned)} searched` : ''}`));
   };
 
   /** Adds a page at one end, and drops whole pages at the other, so that both cursors stay exact. */
@@ -183,14 +188,17 @@ export function recordsTab(view, topic) {
     }
   };
 
+  function search() {
+    const {from, partition, q, where, context, decode} = view.query;
+    return {from, partition, q, where, context, columns: view.query.columns, decode: decode || 'true'};
+  }
+
   async function read(back) {
     running?.abort();
     running = new AbortController();
     older = back;
     const signal = AbortSignal.any([view.signal, running.signal]);
-    const {from, partition, q, where, context, decode} = view.query;
-    const query = {from, partition, q, where, context, columns: view.query.columns, decode: decode || 'true'};
-    const tail = from === 'end', side = back ? 'before' : 'cursor';
+    const query = search(), tail = query.from === 'end', side = back ? 'before' : 'cursor';
     draw(true);
     for (let found = 0; ;) {
       const at = pages.at(back ? 0 : -1)?.[side];
@@ -227,8 +235,10 @@ export function recordsTab(view, topic) {
   };
   view.onUpdate.push(restart);
   restart();
-  const produced = () => view.query.from === 'end' || restart();
-  return [controls(view, action('Produce a record', () => produce(view, topic, produced))), problem, card(null, status, list)];
+  const produced = () => view.query.from === 'end' || view.update({});
+  const writes = h('div');
+  described.then(t => fill(writes, !t.mirror && action('Produce a record', () => produce(view, topic, produced))));
+  return [controls(view, button('Export', () => exportSearch(topic, search())), writes), problem, card(null, status, list)];
 }
 
 // JSON has replaced the bytes of a name that are not UTF-8.

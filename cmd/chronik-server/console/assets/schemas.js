@@ -1,8 +1,9 @@
 // Subjects with their versions, and a topic's schemas and validation.
 
 import {api, topicPath} from './api.js';
-import {action, ask, badge, button, card, count, empty, failure, field, fill, h, heading, link, listQuery, live, missing,
-  muted, notice, pager, plural, searchBox, select, table, tabs, tiles, time, toast, topicLink} from './ui.js';
+import {configureSchemas, deleteSchema, registerSchema} from './schemas_edit.js';
+import {action, ask, badge, button, card, count, empty, failure, field, fill, h, heading, input, link, listQuery, live,
+  missing, muted, notice, pager, plural, searchBox, select, table, tabs, tiles, time, toast, topicLink} from './ui.js';
 
 const rarely = 60000;
 export const formatName = type => ({AVRO: 'Avro', PROTOBUF: 'Protobuf', JSON: 'JSON Schema'})[type] ?? (type || '–');
@@ -10,22 +11,33 @@ const versionLink = ({subject, version}) =>
   h('div', link('/subject', {name: subject, version}, subject), muted(` version ${version}`));
 
 const subjectColumns = [
-  ['Subject', s => link('/subject', {name: s.name}, s.name), 'wrap', 'name'],
+  ['Subject', s => link('/subject', {name: s.name, version: s.pinned}, s.name), 'wrap', 'name'],
   ['Format', s => formatName(s.type)],
   ['Latest version', s => count(s.version), 'number'],
   ['Schema id', s => s.id < 0 ? '–' : s.id, 'number.optional'],
 ];
 
 export function subjectsPage(view) {
+  const actions = h('div.bar');
+  const deleted = h('label', input('deleted', {type: 'checkbox', checked: view.query.deleted === 'true',
+    onchange: event => view.update({deleted: event.target.checked ? 'true' : '', page: ''})}), ' Soft-deleted');
+  const query = () => ({q: view.query.q, topic: view.query.topic, deleted: view.query.deleted, ...listQuery(view)});
+  const offer = data => actions.firstChild || fill(actions, !data.outside_registry && [
+    action('Configure', () => configureSchemas(view)), action('Register a schema', () => registerSchema(view), 'primary')]);
   return [
-    heading('Schemas', searchBox(view, 'Search subjects')),
-    live(view, '/subjects', () => ({q: view.query.q, topic: view.query.topic, ...listQuery(view)}), data => [
-      data.outside_registry && muted('From the outside registry of --console-registry.'),
-      card(null, table([...subjectColumns, ['Topic', s => s.topic && topicLink(s.topic), 'optional']], data.items,
-        view.query.q ? 'No subject matches the search.' :
-          ['No subjects to show. Serializers register them, and so does ', h('code', 'chronik-server schema register'), '.'],
-        view), pager(view, data)),
-    ], rarely),
+    heading('Schemas', deleted, searchBox(view, 'Search subjects'), actions),
+    live(view, '/subjects', query, data => {
+      offer(data);
+      // A subject whose versions are all soft-deleted has no latest one.
+      if (view.query.deleted) data.items.forEach(s => { s.pinned = s.version > 0 ? s.version : ''; });
+      return [
+        data.outside_registry && muted('From the outside registry of --console-registry.'),
+        card(null, table([...subjectColumns, ['Topic', s => s.topic && topicLink(s.topic), 'optional']], data.items,
+          view.query.q ? 'No subject matches the search.' :
+            ['No subjects to show. Serializers register them, and so does ', h('code', 'chronik-server schema register'), '.'],
+          view), pager(view, data)),
+      ];
+    }, rarely),
   ];
 }
 
@@ -82,7 +94,11 @@ function diff({signal}, query) {
 export function subjectPage(view) {
   const {name = '', tab = 'schema'} = view.query, search = topicSearch(view, name);
   const related = (title, versions) => versions.length > 0 && card(title, h('div.padded', versions.map(versionLink)));
-  return [heading(name || 'Subject'), live(view, '/subject', () => ({name, version: view.query.version}), s => {
+  const actions = h('div.bar');
+  return [heading(name || 'Subject', actions), live(view, '/subject', () => ({name, version: view.query.version}), s => {
+    fill(actions, !s.outside_registry && [action('New version', () => registerSchema(view, s)),
+      action('Configure', () => configureSchemas(view, name)),
+      action(s.deleted_versions.includes(s.version) ? 'Delete permanently' : 'Delete', () => deleteSchema(view, s), 'danger')]);
     const base = Number(view.query.base) || (allVersions(s).find(v => v < s.version) ?? s.version);
     return [
       s.deleted_versions.includes(s.version) && notice('warning', 'This version is soft-deleted. Its records can still be decoded.'),

@@ -1,10 +1,12 @@
-import {Failure, api, topicPath} from './api.js';
+import {api, topicPath} from './api.js';
+import {configList} from './configs.js';
 import {consumersTab} from './groups.js';
 import {recordsTab} from './records.js';
 import {schemasTab} from './schemas.js';
 import {tableTab} from './tables.js';
-import {action, ask, badge, bytes, card, count, empty, field, go, h, heading, input, link, listQuery, live, muted,
-  pager, pairs, plural, rate, searchBox, table, tabs, toast, topicLink} from './ui.js';
+import {action, ask, askByName, badge, bytes, card, count, empty, field, fill, go, h, heading, input, link, listQuery, live,
+  muted, notice, pager, pairs, planTable, plural, positionFields, positionOf, rate, searchBox, sum, table, tabs, toast,
+  topicLink} from './ui.js';
 
 function createTopic() {
   const number = name => input(name, {type: 'number', min: 1, placeholder: 'The cluster\'s default'});
@@ -12,7 +14,7 @@ function createTopic() {
     field('Name', input('name', {required: true})),
     field('Partitions', number('partitions')),
     field('Replication factor', number('replicas')),
-    field('Configs, one NAME=VALUE per line', h('textarea', {name: 'configs', rows: 3})),
+    field('Configs, one NAME=VALUE per line', h('textarea', {name: 'configs', rows: 3, placeholder: 'retention.ms=7d'})),
   ], async ({name, partitions, replicas, configs}) => {
     await api('POST', '/topics', {body: {name, partitions: Number(partitions), replication_factor: Number(replicas),
       configs: Object.fromEntries(pairs(configs))}});
@@ -46,10 +48,11 @@ export function topicsPage(view) {
     heading('Topics', internal, searchBox(view, 'Search topics'), action('Create topic', createTopic, 'primary')),
     live(view, '/topics', query, data => {
       const list = table([
-        ['Name', t => [topicLink(t.name), ' ', t.internal && badge('internal'), t.mirror && badge(t.mirror.state)], '', 'name'],
+        ['Name', t => [topicLink(t.name), ' ', t.internal && badge('internal'), t.mirror && badge(`mirror: ${t.mirror.state}`)], '', 'name'],
         ['State', topicState],
         ['Partitions', t => count(t.partition_count), 'number.optional', 'partition_count'],
         ['Replicas', t => t.replication_factor, 'number.optional', 'replication_factor'],
+        ['Records', t => count(t.records), 'number.optional', 'records'],
         ['Size', t => bytes(t.size_bytes), 'number', 'size_bytes'],
         ['Produced', t => rate(rateOf(t.received, previous.get(t.name))), 'number'],
       ], data.items, view.query.q ? 'No topic matches the search.' : 'No topics yet. Create one, or start a producer.',
@@ -75,30 +78,14 @@ function partitionsTab(view, name) {
     ['Replicas', replicaBadges],
     ['Start offset', p => count(p.start_offset), 'number.optional', 'start_offset'],
     ['End offset', p => count(p.end_offset), 'number', 'end_offset'],
+    ['Records', p => count(p.end_offset < 0 ? -1 : p.end_offset - p.start_offset), 'number.optional'],
     ['Size', p => bytes(p.size_bytes), 'number.optional', 'size_bytes'],
     ['Raft', p => link('/inside', {topic: name, partition: p.partition}, 'Inspect')],
   ], data.items, '', view), pager(view, data)));
 }
 
-function configsTab(view, name) {
-  const path = `${topicPath(name)}/configs`, own = c => c.source === 'topic';
-  const change = async body => {
-    await api('PATCH', path, {body});
-    toast('Saved');
-    view.update({});
-  };
-  const edit = c => ask(`Set ${c.name}`, 'Save', field('Value', input('value', {value: c.value})),
-    ({value}) => change({set: {[c.name]: value}}));
-  const reset = c => ask(`Reset ${c.name}`, 'Reset', h('p', 'The topic will use the cluster\'s value again.'),
-    () => change({delete: [c.name]}));
-  return live(view, path, () => ({}), ({configs}) => card(null, table([
-    ['Name', c => c.name.split(/(?<=\.)/).map(part => [part, h('wbr')]), 'wrap'],
-    ['Value', c => c.value ? h('code', c.value) : muted(c.sensitive ? 'hidden' : 'empty'), 'wrap'],
-    ['Source', c => own(c) ? badge('topic', 'ok') : muted(c.source), 'optional'],
-    ['', c => !c.read_only && h('div.bar.end', own(c) && action('Reset', () => reset(c), 'link'),
-      action('Edit', () => edit(c), 'link'))],
-  ], configs.toSorted((a, b) => own(b) - own(a)))), 30000);
-}
+const configsTab = (view, name) =>
+  configList(view, {topic: {label: 'The topic', path: `${topicPath(name)}/configs`}}, {descriptions: true});
 
 function addPartitions(view, name) {
   ask(`Add partitions to ${name}`, 'Add', [
@@ -111,17 +98,40 @@ function addPartitions(view, name) {
   });
 }
 
+const describe = name => api('GET', topicPath(name)).catch(() => ({records: -1}));
+
 function deleteTopic(name) {
-  ask(`Delete ${name}`, 'Delete', [
+  const amount = h('b');
+  describe(name).then(t => fill(amount, t.records >= 0 && ` It has about ${plural(t.records, 'record')}.`,
+    t.mirror && ' While its link exists, what the source still has is copied anew.'));
+  askByName(`Delete ${name}`, 'Delete', 'topic', name,
     h('p', 'This deletes the topic and all its records. It cannot be undone. The files of its Iceberg table, ' +
-      'if it has one, stay.'),
-    field('Type the topic\'s name to confirm', input('confirm', {required: true})),
-  ], async ({confirm}) => {
-    if (confirm !== name) throw new Failure('That is not the topic\'s name.');
-    await api('DELETE', topicPath(name));
-    toast(`Deleted ${name}`);
-    go('/topics');
-  }, 'danger');
+      'if it has one, stay.', amount), async () => {
+      await api('DELETE', topicPath(name));
+      toast(`Deleted ${name}`);
+      go('/topics');
+    });
+}
+
+function deleteRecords(view, name) {
+  const path = `${topicPath(name)}/trim`, amount = c => Math.max(0, c.new - c.current);
+  ask(`Delete records of ${name}`, 'Show plan', [
+    positionFields('Delete', [['end', 'All records'], ['offset', 'Those before an offset'], ['time', 'Those before a time']]),
+    field('Partition', input('partition', {type: 'number', min: 0, placeholder: 'All', value: view.query.partition})),
+  ], async values => {
+    const plan = await api('GET', path, {query: {to: positionOf(values), partition: values.partition}});
+    const total = sum(plan.changes, amount);
+    if (total === 0) return toast('There are no such records');
+    askByName(`Delete up to ${plural(total, 'record')} of ${name}?`, 'Delete', 'topic', name, [
+      h('p', 'This cannot be undone. Records that are not due yet or are written from now on stay.'),
+      planTable([['Partition', c => c.partition, 'number'], ['Start offset', c => count(c.current), 'number'],
+        ['New start', c => count(c.new), 'number'], ['Deleted', c => h('b', count(amount(c))), 'number']], plan.changes),
+    ], async () => {
+      await api('POST', path, {body: plan});
+      toast('Records deleted');
+      view.reload();
+    });
+  });
 }
 
 export function topicPage(view) {
@@ -129,10 +139,22 @@ export function topicPage(view) {
   if (!/^(?!\.\.?$)[\w.-]+$/.test(name ?? '')) return [heading('Topic'), empty('This is not a valid topic name.')];
   const content = new Map([['partitions', partitionsTab], ['consumers', consumersTab], ['schemas', schemasTab],
     ['table', tableTab], ['configs', configsTab]]).get(tab) ?? recordsTab;
+  // If the topic cannot be described, the tab says why, and the broker still refuses what it must.
+  const described = describe(name), records = muted(''), mirrorNotice = h('div.stack'), actions = h('div.bar');
+  const showCount = t => fill(records, t.records >= 0 && plural(t.records, 'record'));
+  view.onUpdate.push(() => content === recordsTab && describe(name).then(showCount));
+  described.then(t => {
+    showCount(t);
+    fill(mirrorNotice, t.mirror && notice('warning', `This topic is a mirror (${t.mirror.state})`,
+      t.mirror.link && [' of link ', link('/link', {name: t.mirror.link}, t.mirror.link)], '. Write to it at its source.'));
+    // Deleting a mirror is how a halted one is repaired.
+    fill(actions, !t.mirror && [action('Add partitions', () => addPartitions(view, name)),
+      action('Delete records', () => deleteRecords(view, name), 'danger')],
+    action('Delete topic', () => deleteTopic(name), 'danger'));
+  });
   return [
-    heading(name, action('Add partitions', () => addPartitions(view, name)),
-      action('Delete topic', () => deleteTopic(name), 'danger')),
+    heading(name, records, actions), mirrorNotice,
     tabs('/topic', {name}, ['Records', 'Partitions', 'Consumers', 'Schemas', 'Table', 'Configs'], tab),
-    content(view, name),
+    content(view, name, described),
   ];
 }

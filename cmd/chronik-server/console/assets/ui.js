@@ -44,7 +44,16 @@ export function duration(seconds) {
   return seconds === 0 ? '0' : `${short(seconds / size)} ${unit}`;
 }
 
-export const time = at => new Date(at).toLocaleString('sv-SE');
+/** The browser's zone at a time, such as UTC+05:30. */
+function zone(at) {
+  const minutes = Math.round(-new Date(at).getTimezoneOffset()), two = n => String(Math.floor(n)).padStart(2, '0');
+  return minutes ? `UTC${minutes < 0 ? '-' : '+'}${two(Math.abs(minutes) / 60)}:${two(Math.abs(minutes) % 60)}` : 'UTC';
+}
+
+export const localTime = at => new Date(at).toLocaleString('sv-SE');
+export const time = at => `${localTime(at)} ${zone(at)}`;
+/** Labels a datetime-local input. It names the zone, whose offset depends on the date. */
+export const timeLabel = `Time (${Intl.DateTimeFormat().resolvedOptions().timeZone})`;
 
 /** Turns the value of a datetime-local input into the API's form. */
 export function instant(text) {
@@ -210,6 +219,39 @@ export function ask(title, verb, content, submit, style = 'primary') {
     dialog.close();
   }));
   return dialog;
+}
+
+/** ask for a change that destroys data. The user has to type the name of a topic or subject. */
+export function askByName(title, verb, kind, name, content, submit) {
+  return ask(title, verb, [content, field(`Type the ${kind}'s name to confirm`, input('confirm', {required: true}))], values => {
+    if (values.confirm !== name) throw new Failure(`That is not the ${kind}'s name.`);
+    return submit(values);
+  }, 'danger');
+}
+
+/** Fields for a position in a log. positionOf turns their values into the API's form. */
+export function positionFields(label, options) {
+  const to = select('to', options), extra = h('div.stack');
+  to.addEventListener('change', () => fill(extra, {
+    offset: field('Offset', input('offset', {type: 'number', min: 0, required: true})),
+    time: field(timeLabel, input('time', {type: 'datetime-local', step: 1, required: true})),
+  }[to.value]));
+  return [field(label, to), extra];
+}
+
+export const positionOf = values => values.to === 'time' ? instant(values.time) : values.offset ?? values.to;
+
+/** The beginning of a plan that moves offsets. */
+export function planTable(columns, changes) {
+  const shown = changes.slice(0, 200);
+  return [card(null, table(columns, shown)),
+    shown.length < changes.length && muted(`and ${plural(changes.length - shown.length, 'more partition')}`)];
+}
+
+export function save(blob, name) {
+  const href = URL.createObjectURL(blob);
+  h('a', {href, download: name}).click();
+  setTimeout(() => URL.revokeObjectURL(href), 10000);
 }
 
 /** Parses lines of NAME=VALUE. */

@@ -1,0 +1,61 @@
+// The configs of a topic or a node, and the page of a node.
+
+import {api} from './api.js';
+import {action, ask, badge, bytes, card, count, empty, field, h, heading, input, live, muted, notice, searchBox, select,
+  table, tiles, toast} from './ui.js';
+
+/** scopes maps each source that can be changed to its label and path. Configs are read from the first. */
+export function configList(view, scopes, query) {
+  const sources = Object.keys(scopes), own = c => sources.includes(c.source);
+  const change = async (source, body) => {
+    await api('PATCH', scopes[source].path, {body});
+    toast('Saved');
+    view.update({});
+  };
+  const edit = c => ask(`Set ${c.name}`, 'Save', [
+    c.description && h('p', c.description),
+    /^(log\.)?retention\.(ms|minutes|hours|bytes)$/.test(c.name) &&
+      notice('warning', 'A lower value deletes the records beyond it. That cannot be undone.'),
+    field(`Value${unitHint(c.name)}`,
+      input('value', {value: c.readable ?? c.value, type: c.sensitive && 'password', required: c.sensitive})),
+    sources.length > 1 && field('For', select('source', sources.map(s => [s, scopes[s].label]), c.source)),
+  ], ({value, source = sources[0]}) => change(source, {set: {[c.name]: value}}));
+  const reset = c => ask(`Reset ${c.name}`, 'Reset',
+    h('p', `${scopes[c.source].label} will use the inherited value again.`), () => change(c.source, {delete: [c.name]}));
+  const named = c => c.name.includes(view.query.q?.toLowerCase() ?? '');
+  return [h('div.bar', searchBox(view, 'Search configs')),
+    live(view, scopes[sources[0]].path, () => ({...query, q: view.query.q}), ({configs}) => card(null, table([
+      ['Name', c => [c.name.split(/(?<=\.)/).map(part => [part, h('wbr')]), c.description && h('div.muted', c.description)],
+        'wrap.broad'],
+      ['Value', c => c.value ? [h('code', c.value), c.readable && h('div.muted', c.readable)] :
+        muted(c.sensitive ? 'hidden' : c.value === null ? 'not set' : 'empty'), 'wrap'],
+      ['Source', c => own(c) ? badge(c.source, 'ok') : muted(c.source), 'optional'],
+      ['', c => !c.read_only && h('div.bar.end', own(c) && action('Reset', () => reset(c), 'link'),
+        action('Edit', () => edit(c), 'link'))],
+    ], configs.toSorted((a, b) => named(b) - named(a) || own(b) - own(a)), 'No config matches the search.')), 30000)];
+}
+
+const unitHint = name => name.endsWith('.ms') ? ', in milliseconds or like 7d' :
+  name.endsWith('.bytes') ? ', in bytes or like 1GiB' : '';
+
+export function nodePage(view) {
+  const {id} = view.query;
+  if (!/^\d+$/.test(id ?? '')) return [heading('Node'), empty('This is not a valid node id.')];
+  let configs;
+  const scopes = {node: {label: `Node ${id}`, path: `/nodes/${id}/configs`},
+    cluster: {label: 'All nodes', path: '/nodes/all/configs'}};
+  // Outside of live, whose redrawing would take the focus from the search box.
+  const below = h('div.stack');
+  return [heading(`Node ${id}`), live(view, '/overview', () => ({}), ({nodes, controller}) => {
+    const n = nodes.find(x => x.id === Number(id));
+    if (!n) return empty('The cluster has no such node.');
+    if (n.online && !configs) below.append(...configs = configList(view, scopes));
+    return [
+      h('div', n.online ? badge('up', 'ok') : badge('down', 'critical'), n.id === controller && badge('controller'),
+        muted(` ${n.address}${n.rack && `, rack ${n.rack}`}`)),
+      !n.online && notice('warning', 'Only a running node can tell its configs.'),
+      tiles({Leaders: count(n.leaders), Replicas: count(n.replicas), Connections: count(n.stats?.connections),
+        'Disk free': bytes(n.stats?.disk_free), 'Disk size': bytes(n.stats?.disk_total)}),
+    ];
+  }), below];
+}
