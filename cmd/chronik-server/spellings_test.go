@@ -89,7 +89,7 @@ func TestRefusedSpellings(t *testing.T) {
 		"topic consume x -o s@1":                 "--since",
 		"topic consume x -n":                     "-n requires a value",
 		"topic consume x -n 1,000":               "--max: use a whole number",
-		"topic consume x -t y":                   "wrong number of arguments",
+		"topic produce x -t y":                   "wrong number of arguments",
 		"topic consume x -J=false":               "takes no value",
 		"topic consume x -grup a":                "unknown option",
 		"topic delete x -t --yes":                "requires a value",

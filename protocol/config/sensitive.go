@@ -1,7 +1,34 @@
 package config
 
+import "slices"
+
 // Sensitive reports whether the value of a broker config may be a secret.
 func Sensitive(name string) bool {
 	r := findBroker(name)
 	return r == nil || r.typ == TypePassword
+}
+
+// harmlessText are the configs whose text is a keyword, or names only listeners, racks or nodes.
+var harmlessText = []string{"advertised.listeners", "authorizer.class.name", "broker.rack", "cleanup.policy", "compression.type",
+	"controller.listener.names", "inter.broker.listener.name", "listener.security.protocol.map", "listeners", "log.cleanup.policy",
+	"log.message.timestamp.type", "message.timestamp.type", "process.roles", "sasl.enabled.mechanisms", "ssl.client.auth",
+	"autopilot.mode", PreferredLeaderRacks, ValidationLevel, ValidationMode}
+
+// Harmless reports whether the value of a broker or topic config is known to be no secret. Free text is not: a URL, a
+// rule or a path may hold one.
+func Harmless(name, text string) bool {
+	r := findBroker(name)
+	for _, rows := range [][]row{topicRows, ownTopicRows} {
+		if i := slices.IndexFunc(rows, func(r row) bool { return r.name == name }); i >= 0 {
+			r = &rows[i]
+		}
+	}
+	if r == nil || r.typ == TypePassword {
+		return false
+	}
+	if slices.Contains([]Type{TypeBoolean, TypeInt, TypeShort, TypeLong, TypeDouble}, r.typ) {
+		_, err := r.parse(text)
+		return err == nil
+	}
+	return text == r.def || slices.Contains(harmlessText, name)
 }

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -27,9 +28,11 @@ const (
 // Query selects records.
 type Query struct {
 	Topic      string
-	Partitions []int32  // empty: all; not with Group
+	MoreTopics []string // further ones, without repetitions
+	Partitions []int32  // of each topic; empty: all; not with Group
 	From       Position // with Group: only for partitions without a committed offset
 	ToEnd      bool     // stop at the end offsets as they are at the start
+	Until      Position // with ToEnd: stop before this position, if it comes before the end
 	Max        int64    // stop after this many matching records; 0: no limit
 	Filter     string   // see Record.Contains
 	// Match, if set, is a further filter. Its error ends the query before that record is committed.
@@ -60,12 +63,29 @@ type reader struct {
 	scanned, remaining int64
 	failingSince       time.Time // zero while the partitions answer
 	withheld           string    // what open transactions hide from a query with ToEnd
-	partitionCount     int
-	outage             outage
+	topics             []*followedTopic
 
 	mu sync.Mutex // the group's callbacks run concurrently
 	// next is the position in each assigned partition. It is nil while the group rebalances.
-	next map[int32]int64
+	next map[TopicPartition]int64
+}
+
+// followedTopic is what a reader knows of one of its topics.
+type followedTopic struct {
+	name           string
+	partitionCount int
+	states         <-chan topicState // nil for a query with ToEnd
+	outage         outage
+}
+
+func (q *Query) names() []string { return append([]string{q.Topic}, q.MoreTopics...) }
+
+// subject names the topics in an error.
+func (q *Query) subject() string {
+	if len(q.MoreTopics) > 0 {
+		return fmt.Sprintf("one of the topics %q", q.names())
+	}
+	return fmt.Sprintf("topic %q", q.Topic)
 }
 
 // Consume passes matching records to deliver, in order within each partition. It returns nil at the query's end, or
@@ -81,15 +101,18 @@ func (c *Client) Consume(ctx context.Context, q Query, deliver func([]Record) er
 	defer r.consumer.Close()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	var states <-chan topicState
 	if !q.ToEnd {
-		states = c.watchTopic(ctx, q.Topic, min(watchInterval, cmp.Or(q.Timeout, watchInterval)))
+		for _, t := range r.topics {
+			t.states = c.watchTopic(ctx, t.name, min(watchInterval, cmp.Or(q.Timeout, watchInterval)))
+		}
 	}
 	for !r.done() {
-		select {
-		case state := <-states:
-			r.follow(state)
-		default:
+		for _, t := range r.topics {
+			select {
+			case state := <-t.states:
+				r.follow(t, state)
+			default:
+			}
 		}
 		wait, cancel := context.WithTimeout(ctx, idleInterval)
 		fetches := r.consumer.PollFetches(wait)
@@ -113,20 +136,24 @@ func (r *reader) notify(text string) {
 }
 
 // follow reports outages, and reads new partitions from their start.
-func (r *reader) follow(state topicState) {
-	r.notify(r.outage.notice(state.problem(r.Partitions)))
-	if len(r.Partitions) > 0 || len(state.partitions) <= r.partitionCount {
+func (r *reader) follow(t *followedTopic, state topicState) {
+	notice := t.outage.notice(state.problem(r.Partitions))
+	if notice != "" && len(r.topics) > 1 {
+		notice = t.name + ": " + notice
+	}
+	r.notify(notice)
+	if len(r.Partitions) > 0 || len(state.partitions) <= t.partitionCount {
 		return
 	}
 	added := map[int32]kgo.Offset{}
-	for ; r.partitionCount < len(state.partitions); r.partitionCount++ {
-		added[int32(r.partitionCount)] = kgo.NewOffset().AtStart()
+	for ; t.partitionCount < len(state.partitions); t.partitionCount++ {
+		added[int32(t.partitionCount)] = kgo.NewOffset().AtStart()
 	}
 	if r.Group == "" {
-		r.consumer.AddConsumePartitions(map[string]map[int32]kgo.Offset{r.Topic: added})
+		r.consumer.AddConsumePartitions(map[string]map[int32]kgo.Offset{t.name: added})
 	}
 	r.consumer.ForceMetadataRefresh() // a group's leader then rebalances
-	r.notify(fmt.Sprintf("topic %q now has %d partitions", r.Topic, r.partitionCount))
+	r.notify(fmt.Sprintf("topic %q now has %d partitions", t.name, t.partitionCount))
 }
 
 // describeWithheld compares the last stable offsets with high watermarks that were read before them.
@@ -134,7 +161,11 @@ func describeWithheld(parts []TopicPartition, stable map[TopicPartition]span, hi
 	var places []string
 	for _, p := range parts {
 		if end := stable[p].end; end < high[p] {
-			places = append(places, fmt.Sprintf("partition %d at offset %d of %d", p.Partition, end, high[p]))
+			name := fmt.Sprint(p.Partition)
+			if parts[0].Topic != parts[len(parts)-1].Topic {
+				name = p.String()
+			}
+			places = append(places, fmt.Sprintf("partition %s at offset %d of %d", name, end, high[p]))
 		}
 	}
 	if len(places) == 0 {
@@ -154,11 +185,7 @@ func (r *reader) open(ctx context.Context) error {
 	if r.Uncommitted {
 		r.isolation, level = readUncommitted, kgo.ReadUncommitted()
 	}
-	t, err := r.topic(ctx, r.Topic)
-	if err != nil {
-		return err
-	}
-	parts, err := selectPartitions(t, r.Partitions)
+	parts, err := r.selectAll(ctx)
 	if err != nil {
 		return err
 	}
@@ -175,21 +202,54 @@ func (r *reader) open(ctx context.Context) error {
 	if r.spans, err = r.locate(ctx, parts, r.From, r.isolation); err != nil {
 		return err
 	}
-	r.partitionCount, r.withheld = len(t.Partitions), describeWithheld(parts, r.spans, high)
+	if r.ToEnd && r.Until != End() {
+		until, err := r.locate(ctx, parts, r.Until, r.isolation)
+		if err != nil {
+			return err
+		}
+		for p, s := range r.spans {
+			if until[p].at < s.end {
+				s.end = until[p].at
+				r.spans[p] = s
+				delete(high, p) // no transaction has stopped it
+			}
+		}
+	}
+	r.withheld = describeWithheld(parts, r.spans, high)
 	opts := []kgo.Opt{kgo.FetchIsolationLevel(level), kgo.KeepControlRecords(),
 		kgo.FetchMaxWait(idleInterval), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}
 	if r.Group != "" {
 		r.consumer, err = r.NewConsumer(append(opts, r.groupOptions()...)...)
 		return err
 	}
-	r.next = map[int32]int64{}
-	from := map[int32]kgo.Offset{}
-	for p, s := range r.spans {
-		r.next[p.Partition], from[p.Partition] = s.at, kgo.NewOffset().At(s.at)
-		r.remaining += s.end - s.at
+	r.next = map[TopicPartition]int64{}
+	from := map[string]map[int32]kgo.Offset{}
+	for _, t := range r.topics {
+		from[t.name] = map[int32]kgo.Offset{}
 	}
-	r.consumer, err = r.NewConsumer(append(opts, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{r.Topic: from}))...)
+	for p, s := range r.spans {
+		r.next[p], from[p.Topic][p.Partition] = s.at, kgo.NewOffset().At(s.at)
+		r.remaining += max(s.end-s.at, 0)
+	}
+	r.consumer, err = r.NewConsumer(append(opts, kgo.ConsumePartitions(from))...)
 	return err
+}
+
+// selectAll sets the topics, and returns the partitions to read.
+func (r *reader) selectAll(ctx context.Context) (all []TopicPartition, err error) {
+	for _, name := range r.names() {
+		t, err := r.topic(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		parts, err := selectPartitions(t, r.Partitions)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, parts...)
+		r.topics = append(r.topics, &followedTopic{name: name, partitionCount: len(t.Partitions)})
+	}
+	return all, nil
 }
 
 // groupOptions use the range assignor, which the other clients offer by default.
@@ -203,31 +263,34 @@ func (r *reader) groupOptions() []kgo.Opt {
 	assign := func(_ context.Context, _ *kgo.Client, assigned map[string][]int32) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if len(assigned[r.Topic]) == 0 { // otherwise, position follows or has already run
-			r.next = map[int32]int64{}
+		if !slices.ContainsFunc(r.names(), func(topic string) bool { return len(assigned[topic]) > 0 }) {
+			r.next = map[TopicPartition]int64{} // otherwise, position follows or has already run
 		}
 	}
 	position := func(_ context.Context, all map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.next, r.remaining = map[int32]int64{}, r.scanned
-		for p, offset := range all[r.Topic] {
-			s, at := r.span(p), offset.EpochOffset().Offset
-			if at < 0 {
-				at, all[r.Topic][p] = s.at, kgo.NewOffset().At(s.at)
+		r.next, r.remaining = map[TopicPartition]int64{}, r.scanned
+		for topic, offsets := range all {
+			for partition, offset := range offsets {
+				p := TopicPartition{topic, partition}
+				s, at := r.span(p), offset.EpochOffset().Offset
+				if at < 0 {
+					at, offsets[partition] = s.at, kgo.NewOffset().At(s.at)
+				}
+				r.next[p] = max(at, s.start)
+				r.remaining += max(s.end-r.next[p], 0)
 			}
-			r.next[p] = max(at, s.start)
-			r.remaining += max(s.end-r.next[p], 0)
 		}
 		return all, nil
 	}
-	return []kgo.Opt{kgo.ConsumerGroup(r.Group), kgo.ConsumeTopics(r.Topic), kgo.Balancers(kgo.RangeBalancer()),
+	return []kgo.Opt{kgo.ConsumerGroup(r.Group), kgo.ConsumeTopics(r.names()...), kgo.Balancers(kgo.RangeBalancer()),
 		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(), kgo.OnPartitionsAssigned(assign),
 		kgo.OnPartitionsRevoked(revoke), kgo.OnPartitionsLost(revoke), kgo.AdjustFetchOffsetsFn(position)}
 }
 
 // span is zero for a partition that was added after the start.
-func (r *reader) span(partition int32) span { return r.spans[TopicPartition{r.Topic, partition}] }
+func (r *reader) span(p TopicPartition) span { return r.spans[p] }
 
 func (r *reader) full() bool { return r.Max > 0 && r.matched >= r.Max }
 
@@ -255,9 +318,9 @@ func (r *reader) process(ctx context.Context, fetches kgo.Fetches, deliver func(
 		case errors.Is(e.Err, context.DeadlineExceeded):
 		case Rejoins(e.Err):
 		case code == kerr.UnknownTopicID || code == kerr.UnknownTopicOrPartition:
-			return fail(ErrNotFound, "topic %q was deleted", r.Topic)
+			return fail(ErrNotFound, "topic %q was deleted", cmp.Or(e.Topic, r.Topic))
 		default:
-			return fmt.Errorf("cannot read topic %q: %w", r.Topic, e.Err)
+			return fmt.Errorf("cannot read %s: %w", r.subject(), e.Err)
 		}
 	}
 	if fetches.NumRecords() == 0 {
@@ -328,7 +391,7 @@ func (r *reader) deliverAll(fetches kgo.Fetches, deliver func([]Record) error) (
 func (r *reader) take(fetched []*kgo.Record) (records []Record, newest *kgo.Record, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	p := fetched[0].Partition
+	p := TopicPartition{fetched[0].Topic, fetched[0].Partition}
 	filter, end := []byte(r.Filter), r.span(p).end
 	records = make([]Record, 0, len(fetched))
 	for _, x := range fetched {
@@ -337,7 +400,7 @@ func (r *reader) take(fetched []*kgo.Record) (records []Record, newest *kgo.Reco
 		}
 		if r.ToEnd && x.Offset >= end {
 			r.next[p] = max(r.next[p], end)
-			r.consumer.PauseFetchPartitions(map[string][]int32{r.Topic: {p}})
+			r.consumer.PauseFetchPartitions(map[string][]int32{p.Topic: {p.Partition}})
 			break
 		}
 		r.scanned += max(x.Offset+1-r.next[p], 0)
@@ -374,7 +437,7 @@ func (r *reader) idle(ctx context.Context) error {
 	case r.failingSince.IsZero():
 		r.failingSince = began
 	case time.Since(r.failingSince) > cmp.Or(r.Timeout, requestTimeout):
-		return fmt.Errorf("cannot read topic %q to its end: %w", r.Topic, err)
+		return fmt.Errorf("cannot read %s to its end: %w", r.subject(), err)
 	}
 	return nil
 }
@@ -386,16 +449,19 @@ func (r *reader) skipGaps(ctx context.Context) (failure error) {
 	r.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
-	t, err := r.topic(ctx, r.Topic)
-	if err != nil {
-		return err
+	topics := kadm.TopicDetails{}
+	for _, name := range r.names() {
+		t, err := r.topic(ctx, name)
+		if err != nil {
+			return err
+		}
+		topics[name] = t
 	}
 	for p, next := range positions {
 		end := r.span(p).end
-		record, err := r.peek(ctx, t, p, next, end, r.isolation)
+		record, err := r.peek(ctx, topics[p.Topic], p.Partition, next, end, r.isolation)
 		if errors.Is(err, kerr.OffsetOutOfRange) { // deleted meanwhile
-			key := TopicPartition{r.Topic, p}
-			if starts, _ := r.listOffsets(ctx, []TopicPartition{key}, earliest, r.isolation); starts[key] >= end {
+			if starts, _ := r.listOffsets(ctx, []TopicPartition{p}, earliest, r.isolation); starts[p] >= end {
 				err = nil
 			}
 		}
@@ -403,7 +469,7 @@ func (r *reader) skipGaps(ctx context.Context) (failure error) {
 			return nil // the consumer is merely slow
 		}
 		if err != nil && failure == nil {
-			failure = fmt.Errorf("partition %d: %w", p, err)
+			failure = fmt.Errorf("partition %d of %q: %w", p.Partition, p.Topic, err)
 		}
 		r.mu.Lock()
 		if _, assigned := r.next[p]; assigned && err == nil {

@@ -139,13 +139,18 @@ func (c *Client) TopicNames(ctx context.Context) ([]string, error) {
 	return sortedKeys(m.Topics), err
 }
 
-// Topics returns the topics, sorted by name.
-func (c *Client) Topics(ctx context.Context, internal bool) ([]Topic, error) {
+// Topics returns the topics, or those with the given names that exist, sorted by name.
+func (c *Client) Topics(ctx context.Context, internal bool, names ...string) ([]Topic, error) {
 	m, err := c.Metadata(ctx)
 	if err != nil {
 		return nil, err
 	}
-	maps.DeleteFunc(m.Topics, func(_ string, t kadm.TopicDetail) bool { return t.IsInternal && !internal })
+	maps.DeleteFunc(m.Topics, func(_ string, t kadm.TopicDetail) bool {
+		if len(names) > 0 {
+			return !slices.Contains(names, t.Topic)
+		}
+		return t.IsInternal && !internal
+	})
 	var sizes map[TopicPartition]int64
 	var sizing sync.WaitGroup
 	sizing.Go(func() { sizes = c.sizes(ctx, nil) })

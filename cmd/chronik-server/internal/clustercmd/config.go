@@ -22,12 +22,13 @@ func configCommand() command.Command {
 				Options: []command.Option{
 					command.IntOr("node", "ID", admin.AllNodes, "the node to ask (default: the running node with the lowest id)"),
 					command.Bool("all", "include configs that are at their default"),
+					command.SearchOption(),
 				},
 			},
 			{
 				Name: "set", Args: "[KEY=VALUE...]", Run: setConfigs,
 				Summary: "change configs of the whole cluster",
-				Example: "log.retention.ms=86400000",
+				Example: "log.retention.ms=1d",
 				Options: []command.Option{
 					command.IntOr("node", "ID", admin.AllNodes, "override them on this node only"),
 					command.Repeated("delete", "KEY", "remove a value that was set"),
@@ -42,11 +43,20 @@ func getConfigs(r *command.Run) error {
 	if err != nil {
 		return err
 	}
+	if r.CLI.IsSet("search") && r.CLI.NArg() > 0 {
+		return term.Usage("--search cannot be combined with keys")
+	}
 	configs, err := command.Query(r, func(ctx context.Context) ([]admin.Config, error) {
+		if r.CLI.IsSet("search") {
+			return r.Client.SearchNodeConfigs(ctx, int32(node), r.CLI.String("search"))
+		}
 		return r.Client.NodeConfigs(ctx, int32(node))
 	})
 	if err != nil {
 		return err
+	}
+	if r.CLI.IsSet("search") {
+		return r.Show(configs, func(s *term.Sheet) { command.ExplainConfigs(s, configs) })
 	}
 	names := r.CLI.Args().Slice()
 	for _, name := range names {

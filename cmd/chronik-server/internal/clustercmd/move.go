@@ -50,6 +50,15 @@ type moving struct {
 // a leader cannot move. They get some time to elect one, since a node may just have come or gone; those
 // that still have none are left out, so that they do not hold up the others, and reported at the end.
 func carryOut(r *command.Run, v *admin.View, plan []placement.Change) error {
+	pins, err := newPinKeeper(r)
+	if err != nil {
+		return err
+	}
+	return carryOutWith(r, v, plan, pins)
+}
+
+// carryOutWith is like carryOut, but with a nil keeper leaves the partitions pinned.
+func carryOutWith(r *command.Run, v *admin.View, plan []placement.Change, pins *pinKeeper) error {
 	alone, err := leaderless(r, v, plan)
 	if err != nil {
 		return err
@@ -65,9 +74,7 @@ func carryOut(r *command.Run, v *admin.View, plan []placement.Change) error {
 	sizes := func(id placement.PartitionID) int64 { return v.Part(id).Size }
 	m := &mover{cmd: r, parallel: r.CLI.Int("parallel"), timeout: r.Timeout, sizes: sizes, waiting: slices.Clone(plan), moving: map[placement.PartitionID]*moving{}}
 	m.progress = newProgress(plan, sizes, time.Now())
-	if m.pins, err = newPinKeeper(r); err != nil {
-		return err
-	}
+	m.pins = pins
 	err = m.run()
 	r.Say("%s", m.progress.summary(time.Now()))
 	if err == nil && len(stuck) > 0 {

@@ -1,7 +1,9 @@
 package command
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/term"
@@ -11,13 +13,37 @@ import (
 func ConfigTable(s *term.Sheet, configs []admin.Config) {
 	s.Row("CONFIG", "SOURCE", "VALUE")
 	for _, c := range configs {
-		value := ""
-		if c.Sensitive {
-			value = "(hidden)"
-		} else if c.Value != nil {
-			value = *c.Value
+		s.Row(c.Name, c.Source, valueText(c))
+	}
+}
+
+func valueText(c admin.Config) string {
+	switch {
+	case c.Sensitive:
+		return "(hidden)"
+	case c.Value == nil:
+		return ""
+	case c.Readable != "":
+		return *c.Value + " (" + c.Readable + ")"
+	}
+	return *c.Value
+}
+
+// SearchOption returns --search.
+func SearchOption() Option {
+	return String("search", "WORDS", "explain the configs that have all these words in their name or description")
+}
+
+// ExplainConfigs adds the result of a search.
+func ExplainConfigs(s *term.Sheet, configs []admin.Config) {
+	if len(configs) == 0 {
+		s.Line("no config matches")
+	}
+	for _, c := range configs {
+		s.Line("%s = %s [%s]", c.Name, cmp.Or(valueText(c), "(not set)"), c.Source)
+		if c.Description != "" {
+			s.Line("    %s", strings.Join(strings.Fields(c.Description), " "))
 		}
-		s.Row(c.Name, c.Source, value)
 	}
 }
 

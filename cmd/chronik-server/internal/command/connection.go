@@ -26,7 +26,7 @@ const (
 func connectionOptions() []Option {
 	all := []Option{
 		String("bootstrap-server", "HOST:PORT[,…]", "Kafka addresses of one or more nodes"),
-		String("metrics-server", "HOST:PORT", "metrics address of a node, for the fault commands"),
+		String("metrics-server", "HOST:PORT", "metrics address of a node, for the fault commands and support bundles"),
 	}
 	for _, f := range credentials.Flags() {
 		all = append(all, Option{Flag: f.(cli.DocGenerationFlag), value: credentials.Placeholder(f.Names()[0])})

@@ -42,8 +42,20 @@ func Group() command.Command {
 					command.Bool("to-end", "past the newest record"),
 					command.Int("to-offset", "N", "to this offset in each partition"),
 					command.String("to-time", "TIME", "to the first record at or after this time"),
+					command.Int("shift-by", "N", "forward by N offsets, or back if N is negative"),
+					command.String("to-group", "GROUP", "to the offsets of another group").Completing(command.GroupNames),
 					command.Repeated("topic", "NAME[:P,…]", "a topic or some of its partitions, instead of all with offsets").
 						Completing(command.TopicNames),
+					command.DryRun(),
+				},
+			},
+			{
+				Name: "delete-offsets", Args: "GROUP", Run: deleteOffsets, Confirm: command.Ask, Complete: command.GroupNames,
+				Aliases: []string{"offset-delete"}, Spellings: groupSpellings,
+				Summary: "show a plan, then delete some offsets of a group without members",
+				Example: "billing --topic orders",
+				Options: []command.Option{
+					command.Repeated("topic", "NAME[:P,…]", "a topic or some of its partitions").Completing(command.TopicNames),
 					command.DryRun(),
 				},
 			},
@@ -171,16 +183,38 @@ func parseTopicPartitions(values []string) (map[string][]int32, error) {
 	return out, nil
 }
 
+// planReset makes the plan for the one target that was given.
+func planReset(r *command.Run, topics map[string][]int32) (*admin.ResetPlan, error) {
+	targets := []string{"to-start", "to-end", "to-offset", "to-time", "shift-by", "to-group"}
+	given := slices.DeleteFunc(slices.Clone(targets), func(name string) bool {
+		return !r.CLI.IsSet(name) || (name == "to-start" || name == "to-end") && !r.CLI.Bool(name)
+	})
+	if len(given) != 1 {
+		return nil, term.Usage("specify one of --%s", strings.Join(targets, ", --"))
+	}
+	to, err := r.Position(command.PositionFlags{Start: "to-start", End: "to-end", Offset: "to-offset", Time: "to-time"},
+		new(admin.End()))
+	if err != nil {
+		return nil, err
+	}
+	return command.Query(r, func(ctx context.Context) (*admin.ResetPlan, error) {
+		switch name := r.CLI.Args().First(); given[0] {
+		case "shift-by":
+			return r.Client.PlanShift(ctx, name, topics, r.CLI.Int64("shift-by"))
+		case "to-group":
+			return r.Client.PlanCopy(ctx, name, topics, r.CLI.String("to-group"))
+		default:
+			return r.Client.PlanReset(ctx, name, topics, to)
+		}
+	})
+}
+
 func resetGroup(r *command.Run) error {
-	to, err1 := r.Position(command.PositionFlags{Start: "to-start", End: "to-end", Offset: "to-offset",
-		Time: "to-time"}, nil)
-	topics, err2 := parseTopicPartitions(r.Values("topic"))
-	if err := cmp.Or(err1, err2); err != nil {
+	topics, err := parseTopicPartitions(r.Values("topic"))
+	if err != nil {
 		return err
 	}
-	plan, err := command.Query(r, func(ctx context.Context) (*admin.ResetPlan, error) {
-		return r.Client.PlanReset(ctx, r.CLI.Args().First(), topics, to)
-	})
+	plan, err := planReset(r, topics)
 	if err != nil {
 		return err
 	}
@@ -193,17 +227,50 @@ func resetGroup(r *command.Run) error {
 			s.Line("group %s does not exist; the reset creates it", plan.Group)
 		}
 	})
-	if err == nil && !r.CLI.Bool("dry-run") {
-		err = plan.Check()
-	}
 	if err != nil {
 		return err
 	}
-	what := fmt.Sprintf("reset %s of group %q", term.Plural(len(plan.Changes), "offset"), plan.Group)
-	applied, err := r.Apply(what, func(ctx context.Context) error {
+	return applyOffsets(r, plan, "reset", "reset", func(ctx context.Context) error {
 		_, err := r.Client.ApplyReset(ctx, plan.Group, plan.Changes)
 		return err
 	})
+}
+
+func deleteOffsets(r *command.Run) error {
+	topics, err := parseTopicPartitions(r.Values("topic"))
+	if err != nil {
+		return err
+	}
+	if len(topics) == 0 {
+		return term.Usage("specify --topic NAME, or --topic NAME:0,2 for some partitions")
+	}
+	plan, err := command.Query(r, func(ctx context.Context) (*admin.ResetPlan, error) {
+		return r.Client.PlanDeleteOffsets(ctx, r.CLI.Args().First(), topics)
+	})
+	if err != nil {
+		return err
+	}
+	err = r.Preview(func(s *term.Sheet) {
+		s.Row("TOPIC", "PARTITION", "OFFSET", "END")
+		for _, x := range plan.Changes {
+			s.Row(x.Topic, x.Partition, x.Current, term.CountText(x.EndOffset))
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return applyOffsets(r, plan, "delete", "deleted", func(ctx context.Context) error {
+		return r.Client.DeleteOffsets(ctx, plan, topics)
+	})
+}
+
+// applyOffsets asks, applies a plan that was previewed, and prints the result. verb and past name the change.
+func applyOffsets(r *command.Run, plan *admin.ResetPlan, verb, past string, apply func(context.Context) error) error {
+	if err := plan.Check(); err != nil && !r.CLI.Bool("dry-run") {
+		return err
+	}
+	what := fmt.Sprintf("%s of group %q", term.Plural(len(plan.Changes), "offset"), plan.Group)
+	applied, err := r.Apply(verb+" "+what, apply)
 	if err != nil {
 		return err
 	}
@@ -211,10 +278,11 @@ func resetGroup(r *command.Run) error {
 		*admin.ResetPlan
 		Applied bool `json:"applied"`
 	}{plan, applied}, func(s *term.Sheet) {
-		if !applied {
-			what = dryRunNote
+		if applied {
+			s.Line("%s %s", past, what)
+		} else {
+			s.Line(dryRunNote)
 		}
-		s.Line("%s", what)
 	})
 }
 

@@ -76,6 +76,9 @@ func (f *fieldReader) report(v *recordview.View, count *int64, problems ...error
 		return err
 	}
 	place := fmt.Sprintf("partition %d, offset %d", *v.Record.Partition, v.Record.Offset)
+	if f.run.CLI.NArg() > 1 {
+		place = fmt.Sprintf("topic %s, %s", v.Record.Topic, place)
+	}
 	for _, err := range problems {
 		if f.required && schemaclient.Unavailable(err) {
 			return fmt.Errorf("%s: %w; --raw reads without schemas", place, err)

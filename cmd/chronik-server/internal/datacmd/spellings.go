@@ -85,7 +85,6 @@ var (
 		command.Alias("--all-topics", ""),
 		command.Refused("--to-datetime", "is ambiguous: Kafka's tools assume UTC; use --to-time, which is local without a zone"),
 		command.Refused("--by-duration", "is not supported; use --to-time with an age such as 10m"),
-		command.Refused("--shift-by", "is not supported; use --to-offset"),
 	}
 )
 
@@ -102,7 +101,7 @@ func startOffset(value, prefix string) (string, error) {
 		return "--to-end", nil
 	}
 	if value == "stored" || strings.ContainsAny(value, "@:") {
-		return "", fmt.Errorf("%s is not supported; use --since for a time, --max for a range, or --group", value)
+		return "", fmt.Errorf("%s is not supported; use --since for a time, --until or --until-offset for a range, or --group", value)
 	}
 	return prefix + value, nil
 }

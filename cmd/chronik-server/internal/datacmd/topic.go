@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -24,9 +26,10 @@ func Topic() command.Command {
 		Summary: "manage topics, and write and read records",
 		Subcommands: []command.Command{
 			{
-				Name: "create", Args: "NAME", Run: createTopic,
+				Name: "create", Args: "NAME...", Run: createTopics,
 				Spellings: createSpellings,
-				Summary:   "create a topic",
+				Summary:   "create topics",
+				Details:   "A topic that cannot be created does not stop the others.",
 				Example:   "orders --partitions 6",
 				Options: []command.Option{
 					command.Int("partitions", "N", "number of partitions (default: num.partitions)"),
@@ -36,9 +39,10 @@ func Topic() command.Command {
 				},
 			},
 			{
-				Name: "list", Run: listTopics,
+				Name: "list", Args: "[NAME...]", Run: listTopics, Complete: command.TopicNames,
 				Spellings: listSpellings,
-				Summary:   "list topics with their sizes on disk",
+				Summary:   "list topics with their sizes on disk and record counts",
+				Details:   "RECORDS counts offsets, so it includes transaction markers, aborted records and those removed by compaction.",
 				Options: []command.Option{
 					command.Bool("internal", "include internal topics"),
 				},
@@ -50,13 +54,14 @@ func Topic() command.Command {
 				Example:   "orders",
 				Options: []command.Option{
 					command.Bool("all-configs", "also show the configs that the topic inherits"),
+					command.SearchOption(),
 				},
 			},
 			{
 				Name: "alter", Args: "NAME", Run: alterTopic, Complete: command.TopicNames,
 				Aliases: []string{"alter-config"}, Spellings: alterSpellings,
 				Summary: "change a topic's configs",
-				Example: "orders --config retention.ms=86400000",
+				Example: "orders --config retention.ms=7d",
 				Options: []command.Option{
 					command.Repeated("config", "KEY=VALUE", "set a config"),
 					command.Repeated("delete-config", "KEY", "return a config to its default"),
@@ -99,40 +104,80 @@ func Topic() command.Command {
 	}
 }
 
-func createTopic(r *command.Run) error {
+func createTopics(r *command.Run) error {
 	partitions, err1 := r.Number("partitions", 1, math.MaxInt32)
 	factor, err2 := r.Number("replication-factor", 1, math.MaxInt16)
 	configs, err3 := command.ParsePairs(r.Values("config"))
 	if err := cmp.Or(err1, err2, err3); err != nil {
 		return err
 	}
-	name := r.CLI.Args().First()
-	t, err := command.Query(r, func(ctx context.Context) (admin.Topic, error) {
-		return r.Client.CreateTopic(ctx, admin.NewTopic{Name: name, Partitions: int32(partitions),
-			ReplicationFactor: int16(factor), Configs: configs})
-	})
-	text := "created topic %s with %s and replication factor %d"
-	created := err == nil
-	if errors.Is(err, kerr.TopicAlreadyExists) && r.CLI.Bool("if-not-exists") {
-		var d *admin.TopicDescription
-		if d, err = fetchTopic(r, name); err == nil {
-			t, text = d.Topic, "topic %s already exists, with %s and replication factor %d"
+	names := distinct(r.CLI.Args().Slice())
+	for _, name := range names[1:] {
+		if _, err := strconv.Atoi(name); err == nil || strings.Contains(name, "=") {
+			return term.Usage("%q looks like a value, not a further topic; use --partitions or --config, or create it alone", name)
 		}
 	}
-	if err != nil {
+	if err := r.CheckSeeds(); err != nil {
 		return err
 	}
-	return r.Show(struct {
-		admin.Topic
-		Created bool `json:"created"`
-	}{t, created}, func(s *term.Sheet) {
-		s.Line(text, t.Name, term.Plural(t.PartitionCount, "partition"), t.ReplicationFactor)
-	})
+	results := []createdTopic{}
+	var failures []error
+	for _, name := range names {
+		t, err := createOne(r, admin.NewTopic{Name: name, Partitions: int32(partitions),
+			ReplicationFactor: int16(factor), Configs: configs})
+		if err == nil {
+			results = append(results, t)
+		} else if len(names) == 1 {
+			return err
+		} else {
+			failures = append(failures, err)
+		}
+	}
+	var result any = results
+	if r.CLI.NArg() == 1 {
+		result = results[0]
+	}
+	return cmp.Or(errors.Join(failures...), r.Show(result, func(s *term.Sheet) {
+		for _, t := range results {
+			text := "created topic %s with %s and replication factor %d"
+			if !t.Created {
+				text = "topic %s already exists, with %s and replication factor %d"
+			}
+			s.Line(text, t.Name, term.Plural(t.PartitionCount, "partition"), t.ReplicationFactor)
+		}
+	}))
+}
+
+type createdTopic struct {
+	admin.Topic
+	Created bool `json:"created"`
+}
+
+func createOne(r *command.Run, wanted admin.NewTopic) (createdTopic, error) {
+	t, err := command.Query(r, func(ctx context.Context) (admin.Topic, error) { return r.Client.CreateTopic(ctx, wanted) })
+	if !errors.Is(err, kerr.TopicAlreadyExists) || !r.CLI.Bool("if-not-exists") {
+		return createdTopic{t, true}, err
+	}
+	d, err := fetchTopic(r, wanted.Name)
+	if err != nil {
+		return createdTopic{}, err
+	}
+	return createdTopic{d.Topic, false}, nil
+}
+
+// distinct drops repetitions, and keeps the order.
+func distinct(names []string) (out []string) {
+	for _, name := range names {
+		if !slices.Contains(out, name) {
+			out = append(out, name)
+		}
+	}
+	return out
 }
 
 func listTopics(r *command.Run) error {
 	topics, err := command.Query(r, func(ctx context.Context) ([]admin.Topic, error) {
-		return r.Client.Topics(ctx, r.CLI.Bool("internal"))
+		return r.Client.Topics(ctx, r.CLI.Bool("internal"), r.CLI.Args().Slice()...)
 	})
 	if err != nil {
 		return err
@@ -141,18 +186,25 @@ func listTopics(r *command.Run) error {
 	for i := range topics {
 		topics[i].Mirror = mirrors[topics[i].Name]
 	}
-	return r.Show(topics, func(s *term.Sheet) {
+	var missing []error
+	for _, name := range distinct(r.CLI.Args().Slice()) {
+		if !slices.ContainsFunc(topics, func(t admin.Topic) bool { return t.Name == name }) {
+			missing = append(missing, fmt.Errorf("topic %q does not exist, or you may not describe it", name))
+		}
+	}
+	return cmp.Or(errors.Join(missing...), r.Show(topics, func(s *term.Sheet) {
 		row := func(cells ...any) {
 			if len(mirrors) == 0 {
 				cells = cells[:len(cells)-1]
 			}
 			s.Row(cells...)
 		}
-		row("TOPIC", "PARTITIONS", "REPLICAS", "SIZE", "UNDER-REPLICATED", "OFFLINE", "MIRROR")
+		row("TOPIC", "PARTITIONS", "REPLICAS", "SIZE", "UNDER-REPLICATED", "OFFLINE", "RECORDS", "MIRROR")
 		for _, t := range topics {
-			row(t.Name, t.PartitionCount, t.ReplicationFactor, term.SizeText(t.SizeBytes), t.UnderReplicated, t.Offline, t.Mirror)
+			row(t.Name, t.PartitionCount, t.ReplicationFactor, term.SizeText(t.SizeBytes), t.UnderReplicated, t.Offline,
+				term.CountText(t.Records), t.Mirror)
 		}
-	})
+	}))
 }
 
 func fetchTopic(r *command.Run, name string) (*admin.TopicDescription, error) {
@@ -168,12 +220,24 @@ func describeTopic(r *command.Run) error {
 	}
 	t.Mirror = r.Client.Mirrors(r.Ctx, t.Name)[t.Name]
 	t.Table = r.Client.TableOf(r.Ctx, t.Name)
+	if r.CLI.IsSet("search") {
+		t.Configs, err = command.Query(r, func(ctx context.Context) ([]admin.Config, error) {
+			return r.Client.SearchTopicConfigs(ctx, t.Name, r.CLI.String("search"))
+		})
+		if err != nil {
+			return err
+		}
+		return r.Show(t, func(s *term.Sheet) { command.ExplainConfigs(s, t.Configs) })
+	}
 	if !r.CLI.Bool("all-configs") {
 		t.Configs = slices.DeleteFunc(t.Configs, func(c admin.Config) bool { return c.Source != "topic" })
 	}
 	return r.Show(t, func(s *term.Sheet) {
 		s.Line("topic %s: %s, replication factor %d, size %s", t.Name, term.Plural(t.PartitionCount, "partition"),
 			t.ReplicationFactor, term.SizeText(t.SizeBytes))
+		if t.Records > 0 {
+			s.Line("up to %s", term.Plural(int(t.Records), "record"))
+		}
 		if t.Mirror != nil {
 			s.Line("mirror: %s", t.Mirror)
 		}

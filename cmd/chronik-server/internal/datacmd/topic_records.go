@@ -39,7 +39,7 @@ func produceCommand() command.Command {
 
 func consumeCommand() command.Command {
 	return command.Command{
-		Name: "consume", Args: "NAME", Run: consume, Complete: command.TopicNames,
+		Name: "consume", Args: "NAME...", Run: consume, Complete: command.TopicNames,
 		Spellings: consumeSpellings,
 		Summary:   "print new records' values, one per line; -o json prints whole records",
 		Details:   command.TimeHelp,
@@ -50,6 +50,8 @@ func consumeCommand() command.Command {
 			command.Int("offset", "N", "start at this offset in each partition; a negative one counts back from the end"),
 			command.String("since", "TIME", "start at this time"),
 			command.Bool("to-end", "stop at the present end; starts at the beginning unless told otherwise"),
+			command.String("until", "TIME", "like --to-end, but stop each partition before its first record at or after this time"),
+			command.Int("until-offset", "N", "like --to-end, but stop each partition before this offset"),
 			command.Int("max", "N", "stop after N records"),
 			command.String("filter", "TEXT", "only records that contain TEXT in their key, value or headers"),
 			command.Repeated("partition", "P[,…]", "only these partitions"),
@@ -123,17 +125,20 @@ func produce(r *command.Run) error {
 }
 
 func consume(r *command.Run) error {
-	q := admin.Query{Topic: r.CLI.Args().First(), ToEnd: r.CLI.Bool("to-end"), Filter: r.CLI.String("filter"),
+	topics := distinct(r.CLI.Args().Slice())
+	q := admin.Query{Topic: topics[0], MoreTopics: topics[1:], Filter: r.CLI.String("filter"),
 		Group: r.CLI.String("group"), Uncommitted: r.CLI.Bool("uncommitted"), Timeout: r.Timeout}
+	q.ToEnd = r.CLI.Bool("to-end") || r.CLI.IsSet("until") || r.CLI.IsSet("until-offset")
 	if q.ToEnd {
 		q.From = admin.Start()
 	}
-	var err1, err2, err3 error
+	var err1, err2, err3, err4 error
 	q.From, err1 = r.Position(command.PositionFlags{Start: "from-beginning", End: "from-end",
 		Offset: "offset", Time: "since"}, &q.From)
 	q.Max, err2 = r.Number("max", 1, math.MaxInt64)
 	q.Partitions, err3 = command.ParsePartitions(r.Values("partition")...)
-	switch err := cmp.Or(err1, err2, err3); {
+	q.Until, err4 = r.Position(command.PositionFlags{Offset: "until-offset", Time: "until"}, &q.Until)
+	switch err := cmp.Or(err1, err2, err3, err4); {
 	case err != nil:
 		return err
 	case r.CLI.IsSet("group") && q.Group == "":

@@ -1,0 +1,154 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// selectOffsets returns a group and its offsets in topics, as PlanReset takes them. Each topic and each partition that
+// is named must have one.
+func (c *Client) selectOffsets(ctx context.Context, name string,
+	topics map[string][]int32) (Group, map[TopicPartition]committed, error) {
+	g, err := c.FindGroup(ctx, name)
+	if err != nil {
+		return g, nil, err
+	}
+	offsets, err := c.committed(ctx, g)
+	if err != nil {
+		return g, nil, err
+	}
+	maps.DeleteFunc(offsets, func(p TopicPartition, x committed) bool {
+		only, named := topics[p.Topic]
+		selected := len(topics) == 0 || named && (len(only) == 0 || slices.Contains(only, p.Partition))
+		return !selected || x.offset < 0
+	})
+	found := byTopic(offsets)
+	for _, topic := range sortedKeys(topics) {
+		if len(found[topic]) == 0 {
+			return g, nil, fail(ErrNotFound, "group %q has no offset in the given partitions of topic %q", name, topic)
+		}
+		for _, p := range topics[topic] {
+			if !slices.Contains(found[topic], p) {
+				return g, nil, fail(ErrNotFound, "group %q has no offset in %s", name, TopicPartition{topic, p})
+			}
+		}
+	}
+	if len(offsets) == 0 {
+		return g, nil, fail(ErrNotFound, "group %q has no offsets", name)
+	}
+	return g, offsets, nil
+}
+
+func byTopic(offsets map[TopicPartition]committed) map[string][]int32 {
+	out := map[string][]int32{}
+	for p := range offsets {
+		out[p.Topic] = append(out[p.Topic], p.Partition)
+	}
+	return out
+}
+
+// PlanShift is like PlanReset, but moves the offsets that the group has by a distance, within each partition's range.
+func (c *Client) PlanShift(ctx context.Context, name string, topics map[string][]int32, by int64) (*ResetPlan, error) {
+	_, offsets, err := c.selectOffsets(ctx, name, topics)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := c.PlanReset(ctx, name, byTopic(offsets), Start())
+	if err != nil {
+		return nil, err
+	}
+	for i, x := range plan.Changes {
+		// The distance is clamped, since the sum could overflow.
+		plan.Changes[i].New = x.Current + max(x.New-x.Current, min(by, x.EndOffset-x.Current))
+	}
+	return plan, nil
+}
+
+// PlanCopy is like PlanReset, but takes the offsets of another group, within each partition's range. That one may be active.
+func (c *Client) PlanCopy(ctx context.Context, name string, topics map[string][]int32, from string) (*ResetPlan, error) {
+	if from == name {
+		return nil, fail(ErrInvalid, "cannot copy the offsets of group %q to itself", name)
+	}
+	source, offsets, err := c.selectOffsets(ctx, from, topics)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := c.PlanReset(ctx, name, byTopic(offsets), Start())
+	if err != nil {
+		return nil, err
+	}
+	if source.Type == "share" && !plan.Exists { // the commit would create a group that no share consumer can join
+		return nil, fail(ErrNotFound, "group %q does not exist; to copy a share group, start and stop a consumer of it first", name)
+	}
+	for i, x := range plan.Changes {
+		plan.Changes[i].New = max(x.New, min(offsets[x.TopicPartition].offset, x.EndOffset))
+	}
+	return plan, nil
+}
+
+// PlanDeleteOffsets plans to delete a group's offsets in topics, as PlanReset takes them. The new offsets are -1.
+func (c *Client) PlanDeleteOffsets(ctx context.Context, name string, topics map[string][]int32) (*ResetPlan, error) {
+	g, offsets, err := c.selectOffsets(ctx, name, topics)
+	if err != nil {
+		return nil, err
+	}
+	for topic, only := range topics {
+		if g.Type == "share" && len(only) > 0 {
+			return nil, fail(ErrInvalid, "a share group's offsets can only be deleted for a whole topic; name %q without partitions", topic)
+		}
+	}
+	members, err := c.members(ctx, g)
+	if err != nil {
+		return nil, err
+	}
+	plan := &ResetPlan{Group: name, Type: g.Type, Exists: true, Members: len(members)}
+	parts := slices.SortedFunc(maps.Keys(offsets), TopicPartition.compare)
+	m, _ := c.Metadata(ctx, sortedKeys(byTopic(offsets))...) // without it, the end offsets are unknown
+	bounds := c.bounds(ctx, m.Topics, parts)
+	for _, p := range parts {
+		plan.Changes = append(plan.Changes, OffsetChange{p, offsets[p].offset, -1, bounds[p].end})
+	}
+	return plan, nil
+}
+
+// DeleteOffsets applies the plan that PlanDeleteOffsets returned for topics. It fails with ErrConflict, and changes
+// nothing, if the group has members or has committed since.
+func (c *Client) DeleteOffsets(ctx context.Context, shown *ResetPlan, topics map[string][]int32) error {
+	now, err := c.PlanDeleteOffsets(ctx, shown.Group, topics)
+	if err != nil {
+		return err
+	}
+	if err := now.Check(); err != nil {
+		return err
+	}
+	same := func(a, b OffsetChange) bool { return a.TopicPartition == b.TopicPartition && a.Current == b.Current }
+	if !slices.EqualFunc(now.Changes, shown.Changes, same) {
+		return fail(ErrConflict, "nothing was changed: group %q has committed since the plan was made; plan it again", now.Group)
+	}
+	set := newOffsets(now.Changes).TopicsSet()
+	switch err := c.deleteOffsets(ctx, now, set); {
+	case errors.Is(err, kerr.NonEmptyGroup), errors.Is(err, kerr.GroupSubscribedToTopic):
+		return errActive(now.Group)
+	case err != nil:
+		return fmt.Errorf("cannot delete all these offsets of group %q: %w", now.Group, err)
+	}
+	return nil
+}
+
+func (c *Client) deleteOffsets(ctx context.Context, plan *ResetPlan, set kadm.TopicsSet) error {
+	if plan.Type == "share" {
+		results, err := c.adm.DeleteShareGroupOffsets(ctx, plan.Group, set.Topics()...)
+		results.EachError(func(_ string, failure error) { err = cmp.Or(err, failure) })
+		return err
+	}
+	results, err := c.adm.DeleteOffsets(ctx, plan.Group, set)
+	results.EachError(func(_ string, _ int32, failure error) { err = cmp.Or(err, failure) })
+	return err
+}
