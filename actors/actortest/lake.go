@@ -48,6 +48,7 @@ type Lake struct {
 	acked   map[int64]string // of the topic expiring
 	sent    int
 	trimmed bool
+	seen    *cluster.Image
 }
 
 // WatchLake returns nil unless the cluster uses tables.
@@ -55,7 +56,7 @@ func WatchLake(w *Workload) *Lake {
 	if w.c.Knobs.Tables == nil {
 		return nil
 	}
-	l := &Lake{c: w.c, w: w, client: w.c.NewClient("lake"), acked: map[int64]string{}}
+	l := &Lake{c: w.c, w: w, client: w.c.NewClient("lake"), acked: map[int64]string{}, seen: &cluster.Image{}}
 	l.client.CreateTopicWith(expiring, 1, int16(min(3, len(w.c.Nodes))),
 		map[string]string{"cleanup.policy": "delete", "retention.bytes": "0"}, l.produce)
 	l.watch()
@@ -209,13 +210,21 @@ func (l Log) Committed() (records []batch.Record) {
 	return slices.DeleteFunc(records, func(r batch.Record) bool { return int64(r.Offset) < l.Start || int64(r.Offset) >= l.Stable })
 }
 
+// image returns the newest metadata. While no node runs, those are the last that it saw.
+func (l *Lake) image() *cluster.Image {
+	if v := l.c.newestView(); v != nil && v.Image().Index >= l.seen.Index {
+		l.seen = v.Image()
+	}
+	return l.seen
+}
+
 // Verify waits for the tables, compares them with their topics, and returns the number of rows. l may be nil.
 func (l *Lake) Verify(diskWasFull bool) (rows int) {
 	if l == nil || l.c.Violation != nil {
 		return 0
 	}
 	l.c.Objects.FaultRate = 0
-	im := l.c.newestView().Image()
+	im := l.image()
 	for _, name := range slices.Sorted(maps.Keys(im.Topics)) {
 		if t := im.Topics[name]; im.FillsTable(t) && l.c.Violation == nil {
 			rows += l.verify(t, name == expiring && (diskWasFull || l.trimmed))
@@ -242,7 +251,7 @@ func (l *Lake) every(d time.Duration, holds func() bool) func() bool {
 // unswept names a table that has unused files, other than those whose Put took effect after it had failed.
 func (l *Lake) unswept() string {
 	store := l.c.Objects.At(ObjectStoreURL)
-	for _, t := range l.c.newestView().Image().SortedTables() {
+	for _, t := range l.image().SortedTables() {
 		var names []string
 		for _, key := range storedKeys(store, t.Dir()) {
 			names = append(names, path.Base(key))
@@ -262,7 +271,7 @@ func (l *Lake) verify(t *cluster.Topic, mayMiss bool) int {
 	}
 	var table *cluster.Table
 	if !l.c.RunUntil(3*time.Minute, l.every(pause, func() bool {
-		table = l.c.newestView().Image().Tables[t.StoredAs()]
+		table = l.image().Tables[t.StoredAs()]
 		for p, log := range logs {
 			if position, known := table.Position(kafka.PartitionIndex(p)); !known || int64(position.Next) < log.Stable {
 				return false
