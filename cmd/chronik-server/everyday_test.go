@@ -14,6 +14,7 @@ import (
 
 	"chronik/actors/actortest/suite"
 	"chronik/actors/inprocess"
+	"chronik/cmd/chronik-server/admin"
 )
 
 func (s linkSide) writeRecords(records ...*kgo.Record) {
@@ -86,6 +87,15 @@ func TestGroupOffsets(t *testing.T) {
 	s.fails("group reset h --shift-by 1 --yes", "has members")
 	s.fails("group reset h --to-group g --yes", "has members")
 	s.ok("group reset g --to-group h --yes", "b 0 - 0 0")
+
+	err := admin.New(s.client()).Reset(t.Context(), &admin.ResetPlan{Group: "queue", Type: "share",
+		Changes: []admin.OffsetChange{{TopicPartition: admin.TopicPartition{Topic: "a"}, New: 2}}})
+	s.must(err)
+	s.ok("group reset queue --shift-by 1 --yes", "a 0 2 3 1")
+	s.fails("group reset other --to-group queue --yes", "start and stop a consumer")
+	s.fails("group delete-offsets queue --topic a:0 --yes", "whole topic")
+	s.ok("group delete-offsets queue --topic a --yes", "deleted 1 offset")
+	s.fails("group reset queue --shift-by 1 --yes", "has no offsets")
 }
 
 func TestMovePartition(t *testing.T) {
@@ -131,12 +141,22 @@ func TestSupportBundleHasNoSecrets(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Stop)
-	s, source := linkSide{t, c.Addrs()[0]}, linkSide{t, startNode(t)}
+	const module = "org.apache.kafka.common.security.plain.PlainLoginModule required "
+	secured, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(), Configs: map[string]string{
+		"listeners": "PLAINTEXT://127.0.0.1:9092", "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT",
+		"sasl.enabled.mechanisms": "PLAIN", "listener.name.plaintext.plain.sasl.jaas.config": module + `user_u="PLANTED-login";`}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(secured.Stop)
+	s, source := linkSide{t, c.Addrs()[0]}, linkSide{t, secured.Addrs()[0]}
 	t.Chdir(t.TempDir())
 	writeFiles(t, map[string]string{"password": "PLANTED-user-password",
+		"login":  "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=" + module + `username="u" password="PLANTED-login";`,
 		"s.json": `{"type": "object", "description": "PLANTED", "additionalProperties": false}`})
-	source.ok("topic create mirrored --partitions 1")
-	s.ok("link create k --source " + source.addr + " --source-registry " + strings.Replace(c.URLs()[0], "://", "://u:PLANTED@", 1) + "/registry")
+	source.ok("topic create mirrored --partitions 1 --command-config login")
+	s.ok("link create k --source-config login --source " + source.addr + " --source-registry " +
+		strings.Replace(c.URLs()[0], "://", "://u:PLANTED@", 1) + "/registry")
 	s.ok("user create alice --password-file password")
 	s.ok("topic create orders --partitions 1 --config retention.ms=7d --config confluent.schema.validation.context.name=PLANTED")
 	s.ok("topic create checked --partitions 1 --config confluent.value.schema.validation=true --config schema.validation.level=payload")
@@ -160,20 +180,15 @@ func TestSupportBundleHasNoSecrets(t *testing.T) {
 			t.Errorf("%s lacks %q:\n%s", name, want, files[name])
 		}
 	}
-	for name, text := range files {
-		for line := range strings.Lines(text) {
-			if strings.Contains(line, "PLANTED") {
-				t.Errorf("%s has a secret: %s", name, line)
-			}
-		}
-	}
 
-	source.ok("cluster support-bundle c.zip --metrics-server "+catalog.Listener.Addr().String(), "missing: metrics-", "404")
+	source.ok("cluster support-bundle c.zip --command-config login --metrics-server "+catalog.Listener.Addr().String(),
+		"missing: metrics-", "404")
 	if manifest := unzip(t, "c.zip")["manifest.json"]; !strings.Contains(manifest, "404 Not Found") {
 		t.Error(manifest)
 	}
 }
 
+// unzip fails the test for each secret in the archive.
 func unzip(t *testing.T, name string) map[string]string {
 	archive, err := zip.OpenReader(name)
 	if err != nil {
@@ -187,6 +202,11 @@ func unzip(t *testing.T, name string) map[string]string {
 			t.Fatal(err)
 		}
 		files[f.Name] = string(text)
+		for line := range strings.Lines(string(text)) {
+			if strings.Contains(line, "PLANTED") {
+				t.Errorf("%s has a secret: %s", f.Name, line)
+			}
+		}
 	}
 	return files
 }

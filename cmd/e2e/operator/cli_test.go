@@ -95,7 +95,7 @@ func cliTopics(c e2e.CommandLine) {
 		"alter --config flush.ms=1"} {
 		c.Fails(1, `topic "absent" does not exist`, "topic "+command+" absent")
 	}
-	c.Run("topic alter orders --config retention.ms=86400000 --delete-config cleanup.policy")
+	c.Run("topic alter orders --config retention.ms=1d --delete-config cleanup.policy")
 	c.Prints("topic orders now has 3 partitions\n", "topic add-partitions orders 1")
 	c.Pipe("a\nb\nc\nd\n", "topic produce orders --partition 2")
 
