@@ -31,7 +31,7 @@ var lakeMutants = []mutant{
 	{"LAKE", "a deposed leader moves a position back", lakeDir + "cursor.go",
 		"case barrier.Reason != kerror.None:", "case barrier == nil:", lakeTests},
 	{"LAKE", "equal epochs of two copies count as one history", lakeDir + "cursor.go",
-		"crc != 0 && crc != c.position.CRC {", "c.position.CRC == 0 {", lakeTests},
+		"crc != 0 && crc != c.position.CRC {", "crc > c.position.CRC && crc < c.position.CRC {", lakeTests},
 	{"LAKE", "an incomplete copy is adopted", lakeDir + "directory.go",
 		`if err == nil && missing != "" {`, `if err == nil && missing == "/" {`, lakeTests},
 	{"LAKE", "an outage of the registry makes rows bad", lakeDir + "lookup.go",
