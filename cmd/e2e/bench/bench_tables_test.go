@@ -93,7 +93,7 @@ func tableBacklogRow() experiment {
 		r.record(figureMemory, float64(e2e.ProcField(r.t, n.Cmd.Process.Pid, "status", `VmHWM:\s+(\d+) kB`)<<10)/1e6)
 		r.record(figureFiles, float64(o.table().Files))
 	}}
-	return experiment{name: "table-backlog", optional: true, turns: []benchTurn{turn},
+	return experiment{name: "table-backlog", optional: true, once: true, turns: []benchTurn{turn},
 		method: "The same Avro records in 16 partitions. A cgroup limits the node's memory, including its page cache. " +
 			"The time ends when the table has every row. Memory is the peak since the node started.",
 		lines: []benchLine{turn.line(figureDuration), turn.line(figureConverted), turn.line(figureMemory), turn.line(figureFiles)}}

@@ -161,7 +161,11 @@ func (b *benchRun) measure(t *testing.T, e experiment, turns []benchTurn) sample
 		}
 	}
 	all := samples{}
-	for round := 1; round <= b.rounds; round++ {
+	rounds := b.rounds
+	if e.once {
+		rounds = 1
+	}
+	for round := 1; round <= rounds; round++ {
 		for _, turn := range turns {
 			name := fmt.Sprintf("%s, %s, round %d", turn.name, turn.side, round)
 			r := &turnRun{run: b, name: e.name + ", " + name, side: turn.side, nodeCount: e.nodeCount()}
