@@ -282,9 +282,10 @@ func adminTable() string {
 			limit = fmt.Sprint(row.limit>>10, " KiB")
 		}
 		needs := permissionList(row.needs)
-		if row.name == admincall.SchemaRegistry.Name {
+		switch row.name {
+		case admincall.SchemaRegistry.Name:
 			needs = "[those of its route](#schema-registry)"
-		} else if row.name == admincall.ListTables.Name {
+		case admincall.ListTables.Name:
 			needs = "Describe on Topic, for each that is listed"
 		}
 		table += fmt.Sprintf("| %s | %s | %s | %s | %s |\n", row.name, needs, row.event, limit,
