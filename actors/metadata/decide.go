@@ -206,7 +206,8 @@ func (d *decider) createTopic(t *message.CreateTopic) message.TopicResult {
 	if err := checkConfigLevel(d.im, t.Configs); err != nil {
 		return fail(kerror.UnsupportedVersion, "%s", err)
 	}
-	if err := cmp.Or(config.ValidateTiering(nil, t.Configs, d.broker), d.checkTable(nil, t.Configs)); err != nil {
+	if err := cmp.Or(config.ValidateTiering(nil, t.Configs, d.broker), d.checkTable(nil, t.Configs),
+		checkInternal(t.Internal, t.Configs)); err != nil {
 		return fail(kerror.InvalidConfig, "%s", err)
 	}
 	if len(t.Assignments) > 0 {

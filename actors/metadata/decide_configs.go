@@ -112,7 +112,7 @@ func (d *decider) validateConfigs(r *message.AlterResource, old, next map[string
 	case resourceTopic:
 		return cmp.Or(config.ValidateTopic(next, d.broker), d.validateTiering(old, next),
 			checkSchemasKept(d.im.Topics[r.Name], next), checkMirrorConfigs(d.im.Topics[r.Name], next),
-			d.checkTable(d.im.Topics[r.Name], next), checkDelay(d.im.Topics[r.Name], next))
+			d.checkTable(d.im.Topics[r.Name], next), checkInternal(d.im.Topics[r.Name] != nil && d.im.Topics[r.Name].Internal, next))
 	case resourceGroup:
 		return config.ValidateGroup(next, d.broker)
 	case resourceClientMetrics:

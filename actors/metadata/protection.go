@@ -17,17 +17,22 @@ var level4Configs = []string{config.DeletionProtection, config.PreferredLeaderRa
 	config.ValidateKeys, config.ValidateValues, config.KeyStrategy, config.ValueStrategy, config.ValidationContext,
 	config.ValidationLevel, config.ValidationMode}
 
-// checkConfigLevel refuses a config while a node may run a release that ignores it.
-func checkConfigLevel(im *cluster.Image, configs map[string]string) error {
-	for _, name := range config.TableConfigs {
+// level5Configs are the same for Level5.
+var level5Configs = append([]string{config.DeliveryDelay, config.RetryBackoff, config.RetryBackoffMax}, config.TableConfigs...)
+
+func checkLevel5(im *cluster.Image, configs map[string]string) error {
+	for _, name := range level5Configs {
 		if _, set := configs[name]; set {
 			return im.Require(cluster.Level5, name)
 		}
 	}
-	for _, name := range []string{config.DeliveryDelay, config.RetryBackoff, config.RetryBackoffMax} {
-		if _, set := configs[name]; set {
-			return im.Require(cluster.Level5, name)
-		}
+	return nil
+}
+
+// checkConfigLevel refuses a config while a node may run a release that ignores it.
+func checkConfigLevel(im *cluster.Image, configs map[string]string) error {
+	if err := checkLevel5(im, configs); err != nil {
+		return err
 	}
 	for _, name := range level4Configs {
 		if _, set := configs[name]; set {
@@ -63,10 +68,13 @@ func checkDeletable(t *cluster.Topic) error {
 	return config.CheckDeletable(t.Name, t.Configs)
 }
 
-// checkDelay refuses a delivery delay for an internal topic.
-func checkDelay(t *cluster.Topic, configs map[string]string) error {
-	if t != nil && t.Internal && config.DelayOf(configs) > 0 {
+// checkInternal refuses the configs that would hold up an internal topic.
+func checkInternal(internal bool, configs map[string]string) error {
+	switch {
+	case internal && config.DelayOf(configs) > 0:
 		return fmt.Errorf("an internal topic cannot have %s", config.DeliveryDelay)
+	case internal && config.TableOf(configs).Enabled:
+		return fmt.Errorf("an internal topic cannot have %s", config.TableEnable)
 	}
 	return nil
 }

@@ -56,8 +56,17 @@ func Restore(initial []byte, from *cluster.Image, origin cluster.Origin, seeds m
 	if err := im.Require(cluster.Level5, "restoring a pause of retention"); err != nil && im.ConfigsUnchecked {
 		return nil, nil, err
 	}
-	if err := im.Require(cluster.Level5, "restoring topics with tables"); err != nil && from.HasTables() {
+	if err := im.Require(cluster.Level5, "restoring topics with tables"); err != nil && len(from.Tables) > 0 {
 		return nil, nil, err
+	}
+	configs := slices.Collect(maps.Values(from.GroupConfigs))
+	for _, t := range from.Topics {
+		configs = append(configs, t.Configs)
+	}
+	for _, c := range configs {
+		if err := checkLevel5(im, c); err != nil {
+			return nil, nil, err
+		}
 	}
 	if from.NextProducer > math.MaxInt64/2 {
 		return nil, nil, fmt.Errorf("producer id %d is too close to its limit", from.NextProducer)

@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 
@@ -97,8 +96,6 @@ func (d *decider) checkTable(t *cluster.Topic, next map[string]string) error {
 	switch {
 	case !config.TableOf(next).Enabled, d.im.FillsTable(t):
 		return nil
-	case t != nil && t.Internal:
-		return errors.New("an internal topic cannot have a table")
 	case d.im.ObjectStore == nil && !d.broker.Tiering.Store && !d.broker.Standalone():
 		return fmt.Errorf("%s needs an object store in a cluster; start every node with --object-store", config.TableEnable)
 	case len(d.im.Tables) >= cluster.MaxTables && (t == nil || d.im.Tables[t.StoredAs()] == nil):

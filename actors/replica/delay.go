@@ -42,6 +42,7 @@ type delivery struct {
 	// from a clock that was far ahead.
 	seen   kafka.Offset
 	seenAt time.Duration
+	swept  kafka.Offset // what was released at retention's last sweep
 }
 
 // basis is what a search or a timer is valid for. It is zero unless the replica may release.
@@ -80,6 +81,7 @@ func (d *delivery) handle(ctx actor.Context, v view, event any) outcome {
 		}
 	case proposalsDropped:
 		d.dropped = true
+		d.pending.Cancel() // its timer is for the batch after the dropped release
 	}
 	return passed
 }
@@ -94,6 +96,17 @@ func (d *delivery) begin(ctx actor.Context, v *view) bool {
 		d.proposals.command(ctx, v, delayCommand(v.cfg.DelayMs, min(end.Delay.hold(), end.NextOffset)))
 	}
 	return v.log.end.Delay != nil
+}
+
+// deletable returns the offset below which a sweep may delete: what the previous one saw released, so that consumers
+// have had time for it. d may be nil.
+func (d *delivery) deletable(v *view) kafka.Offset {
+	if d == nil || v.log.end.Delay == nil {
+		return v.log.end.Delay.hold()
+	}
+	before := d.swept
+	d.swept = min(d.committed(v.log).hold(), v.log.end.Delay.hold())
+	return min(before, d.swept)
 }
 
 // stamp returns the append time of the batch that is about to end the log at an offset.
@@ -135,7 +148,7 @@ func (d *delivery) advance(ctx actor.Context, now view) bool {
 // release takes the leader's next step: it ends a search, or begins one.
 func (d *delivery) release(ctx actor.Context, v *view) {
 	log := v.log.end.Delay
-	if log == nil || !v.confirmed || v.closing || v.adopting {
+	if log == nil || !v.confirmed || v.closing || v.adopting || d.dropped {
 		d.pending.Cancel()
 		return
 	}
@@ -151,7 +164,8 @@ func (d *delivery) release(ctx actor.Context, v *view) {
 		d.pending.Cancel()
 		d.basis = b
 	}
-	if d.box.Receive(ctx); d.pending.Pending() {
+	d.box.Receive(ctx)
+	if d.pending.Pending() {
 		return
 	}
 	now := v.o.Node.Env.Clock.Monotonic()
@@ -175,7 +189,8 @@ func (d *delivery) release(ctx actor.Context, v *view) {
 		to = s.reply.Offset
 		wait = min(wait, time.Duration(min(int64(s.reply.Timestamp)-dueUpTo, log.Ms))*time.Millisecond)
 	}
-	if d.found = nil; to > from {
+	d.found = nil
+	if to > from {
 		d.proposals.command(ctx, v, delayCommand(log.Ms, to))
 		wait = max(wait, releaseEvery)
 	}

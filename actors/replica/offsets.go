@@ -261,7 +261,7 @@ type pendingDeletes []pendingDelete
 func (ds *pendingDeletes) add(ctx actor.Context, v *view, m *message.DeleteRecords) (commands []command) {
 	before := m.Before
 	if before == -1 {
-		before = v.log.high
+		before, _ = v.readable(false)
 	}
 	reply := func(c kerror.Code) {
 		m.Send(ctx, &message.DeleteRecordsReply{Answered: message.Answered{Token: m.Token}, Reason: c, LogStart: v.log.start})

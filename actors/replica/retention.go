@@ -165,8 +165,9 @@ func (rt *retention) sweep(v *view) (commands []command) {
 	if needed := tableHold(v); start > max(needed, v.log.start) && !v.diskFull && !v.noRoom {
 		start, rt.swept = max(needed, v.log.start), false
 	}
-	// Not even a full disk deletes what is not due. A proposed release counts, since it is committed first.
-	start = min(start, max(v.log.end.Delay.hold(), v.log.start))
+	if held := max(v.delayer.deletable(v), v.log.start); start > held { // not even a full disk overrides this
+		start, rt.swept = held, false
+	}
 	// The newest segment may be closed and below the log start offset, but still there. It is deleted when the next
 	// segment begins; in a partition without producers that takes another command.
 	n := len(v.log.segments)

@@ -84,7 +84,7 @@ func (p *partition) refresh() config.ShareGroup {
 	switch {
 	case !c.Backoff.On(), p.w.Backlog() < window.MaxBacklog*9/10: // the margin keeps the condition from flapping
 		p.clearBacklog()
-	case p.backlog == "" && p.w.Backlog() >= window.MaxBacklog:
+	case p.backlog == "" && p.w.Backlog() >= window.MaxBacklog && !p.w.NextDue().IsZero():
 		p.raiseBacklog()
 	}
 	return c

@@ -103,6 +103,20 @@ schemas:
 	}
 }
 
+// TestApplyLowersADefaultLast: it must not reach a topic to which the file gives a longer retention.
+func TestApplyLowersADefaultLast(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := linkSide{t, startNode(t)}
+	s.ok("topic create keep --config retention.bytes=-1 --config deletion.protection=true --config cleanup.policy=compact")
+	s.file("configs: {log.retention.ms: 1d}\ntopics: [{name: keep, configs: {retention.ms: 30d}}]")
+	s.fails(applyYes, "or add --prune", "whose own configs cannot be set", "2 items failed")
+	s.file("configs: {log.retention.ms: 1d}\ntopics: [{name: keep, configs: {cleanup.policy: compact, min.compaction.lag.ms: 2, max.compaction.lag.ms: 1}}]")
+	s.fails(applyYes, "whose own configs cannot be set", "made 0 of 2")
+	s.file("configs: {log.retention.ms: 1d}\ntopics: [{name: keep, configs: {cleanup.policy: compact, retention.ms: 30d}}]\n...")
+	s.ok(applyYes+" --prune", "keeps deletion.protection=true", "made 2 of 2")
+	s.ok(applyDry, "nothing to change")
+}
+
 func TestApplyKeepsTheCallersAccess(t *testing.T) {
 	t.Chdir(t.TempDir())
 	c, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(), Configs: map[string]string{

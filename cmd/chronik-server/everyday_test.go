@@ -28,9 +28,10 @@ func TestSeveralTopicsAndUnits(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	s := linkSide{t, startNode(t)}
 	s.fails("topic create a 3", "looks like a value")
+	s.fails("topic create a --if-not-exists true", "looks like a value")
 	s.fails("topic create a b/c d --partitions 1 --config retention.ms=7d", "created topic a", "created topic d", `"b/c"`)
 	s.ok("topic create a empty --if-not-exists -o json", `[ { "name": "a"`, `"created": false`, `"created": true`)
-	s.ok("topic describe a", "retention.ms topic 604800000 (7d)")
+	s.ok("topic describe a", "retention.ms topic 604800000")
 	s.ok("topic alter a --config segment.bytes=1GiB -o json", `"value": "1073741824"`, `"readable": "1GiB"`)
 	s.fails("topic alter a --config segment.bytes=1G", "unknown unit")
 	s.ok("cluster config set log.retention.ms=36500d", "3153600000000")

@@ -190,9 +190,13 @@ func TestDelayHoldsRetention(t *testing.T) {
 		b := newBench(t, rig.Options{Configs: delayOf(time.Minute, retention, "0"),
 			Broker: func(c *config.Broker) { c.RetentionCheck = time.Second }})
 		b.put(b.values("v"))
-		b.RunFor(59 * time.Second)
+		due := b.Now + time.Minute
+		if r := b.deleteBefore(-1); r.LogStart != 0 {
+			t.Error("emptying the topic deleted a record that is not due")
+		}
+		b.RunFor(due + 990*time.Millisecond - b.Now)
 		if start := b.describe(b.leader()).LogStart; start != 0 {
-			t.Errorf("%s deleted a record that is not due", retention)
+			t.Errorf("%s deleted a record before consumers had time for it", retention)
 		}
 		b.RunFor(5 * time.Second)
 		if start := b.describe(b.leader()).LogStart; start != 1 {

@@ -61,12 +61,17 @@ func (c *Client) FindTopics(ctx context.Context, names ...string) (map[string]Fo
 		return nil, fmt.Errorf("cannot fetch metadata: %w", err)
 	}
 	out, mirrors := map[string]FoundTopic{}, c.Mirrors(ctx, "")
+	moves, _ := c.Reassignments(ctx, nil) // without them, a replica that is being replaced counts twice
+	leaving := map[TopicPartition]int{}
+	for _, m := range moves {
+		leaving[m.TopicPartition] = len(m.Removing)
+	}
 	for _, t := range resp.Topics {
 		name := deref(t.Topic)
 		found := Topic{Name: name, Internal: t.IsInternal, PartitionCount: len(t.Partitions), SizeBytes: -1, Records: -1,
 			Mirror: mirrors[name]}
 		for _, p := range t.Partitions {
-			found.ReplicationFactor = max(found.ReplicationFactor, len(p.Replicas))
+			found.ReplicationFactor = max(found.ReplicationFactor, len(p.Replicas)-leaving[TopicPartition{name, p.Partition}])
 		}
 		if t.ErrorCode != kerr.UnknownTopicOrPartition.Code {
 			out[name] = FoundTopic{found, kerr.ErrorForCode(t.ErrorCode)}

@@ -14,14 +14,14 @@ export function configList(view, scopes, query) {
   };
   const edit = c => ask(`Set ${c.name}`, 'Save', [
     c.description && h('p', c.description),
-    /^(log\.)?retention\.(ms|minutes|hours|bytes)$/.test(c.name) &&
-      notice('warning', 'A lower value deletes the records beyond it. That cannot be undone.'),
+    lossNotice(c),
     field(`Value${unitHint(c.name)}`,
       input('value', {value: c.readable ?? c.value, type: c.sensitive && 'password', required: c.sensitive})),
     sources.length > 1 && field('For', select('source', sources.map(s => [s, scopes[s].label]), c.source)),
   ], ({value, source = sources[0]}) => change(source, {set: {[c.name]: value}}));
   const reset = c => ask(`Reset ${c.name}`, 'Reset',
-    h('p', `${scopes[c.source].label} will use the inherited value again.`), () => change(c.source, {delete: [c.name]}));
+    [h('p', `${scopes[c.source].label} will use the inherited value again.`), lossNotice(c)],
+    () => change(c.source, {delete: [c.name]}));
   const named = c => c.name.includes(view.query.q?.toLowerCase() ?? '');
   return [h('div.bar', searchBox(view, 'Search configs')),
     live(view, scopes[sources[0]].path, () => ({...query, q: view.query.q}), ({configs}) => card(null, table([
@@ -34,6 +34,10 @@ export function configList(view, scopes, query) {
         action('Edit', () => edit(c), 'link'))],
     ], configs.toSorted((a, b) => named(b) - named(a) || own(b) - own(a)), 'No config matches the search.')), 30000)];
 }
+
+const lossNotice = ({name}) => /^(log\.|iceberg\.)?retention\.(ms|minutes|hours|bytes)$/.test(name) ?
+  notice('warning', 'A lower value deletes the records beyond it. That cannot be undone.') :
+  name.endsWith('cleanup.policy') && notice('warning', 'Another policy may delete records. That cannot be undone.');
 
 const unitHint = name => name.endsWith('.ms') ? ', in milliseconds or like 7d' :
   name.endsWith('.bytes') ? ', in bytes or like 1GiB' : '';

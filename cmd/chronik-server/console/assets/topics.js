@@ -102,7 +102,7 @@ const describe = name => api('GET', topicPath(name)).catch(() => ({records: -1})
 
 function deleteTopic(name) {
   const amount = h('b');
-  describe(name).then(t => fill(amount, t.records >= 0 && ` It has about ${plural(t.records, 'record')}.`,
+  describe(name).then(t => fill(amount, t.records > 0 && ` It has about ${plural(t.records, 'record')}.`,
     t.mirror && ' While its link exists, what the source still has is copied anew.'));
   askByName(`Delete ${name}`, 'Delete', 'topic', name,
     h('p', 'This deletes the topic and all its records. It cannot be undone. The files of its Iceberg table, ' +

@@ -38,7 +38,7 @@ sasl:
 apply:
   file: "" # the text of the file: --set-file apply.file=cluster.yaml
   existingConfigMap: "" # or a ConfigMap with the key cluster.yaml, and the schema files that it names
-  prune: false
+  prune: false # also resets topic configs that the file lacks, even if that shortens retention
 
 objectStore:
   url: "" # s3://BUCKET/PREFIX

@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 
 	"chronik/cmd/chronik-server/admin"
@@ -84,9 +85,16 @@ func (p *plan) users() {
 			p.password(u, now, check)
 		}
 	}
-	if own := p.r.Credentials.User; have[own].Name != "" {
-		delete(have, own)
-		p.note("keeping user %q, which the file lacks: you are logged in as that user", own)
+	principal := p.principal()
+	for _, own := range []string{p.r.Credentials.User, strings.TrimPrefix(principal, "User:")} {
+		if have[own].Name != "" {
+			delete(have, own)
+			p.note("keeping user %q, which the file lacks: you are logged in as that user", own)
+		}
+	}
+	if principal == "" && p.r.Credentials.User != "" && p.prune && len(have) > 0 { // a delegation token ends with its owner
+		p.add("delete", "users", "", 0, nil).fail("your login may depend on one of them; add --principal")
+		return
 	}
 	if p.prunes(len(have), "user") {
 		for _, name := range sortedKeys(have) {

@@ -23,7 +23,7 @@ See chronik-server help cluster-file.`,
 		Spellings:      []command.Spelling{command.Alias("-f", "--file")},
 		Options: append([]command.Option{
 			command.Once("file", "FILE", "YAML or JSON, as export writes it; - for standard input"),
-			command.Bool("prune", "also remove the users, ACLs, quotas and cluster-wide configs that the file's sections lack"),
+			command.Bool("prune", "also remove the users, ACLs, quotas and cluster-wide configs that the file lacks, and topic configs that keep records"),
 			command.Bool("reset-passwords", "set the passwords of existing users even if they cannot be compared"),
 			command.Once("principal", "User:NAME", "who you are to the cluster, if you log in with a certificate, a token or Kerberos"),
 			command.DryRun(),
@@ -80,6 +80,10 @@ type plan struct {
 	prune bool
 	// defaults is the change of the cluster's configs, if there is one.
 	defaults *change
+	// overrides set the topics' own configs, which must precede a default that deletes more. exposed says that some
+	// topic's cannot be set.
+	overrides []func(context.Context) error
+	exposed   bool
 }
 
 func (p *plan) add(action, kind, name string, line int, do func(context.Context) error) *change {

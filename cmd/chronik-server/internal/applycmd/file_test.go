@@ -129,6 +129,7 @@ func TestLoss(t *testing.T) {
 		{"iceberg.retention.ms", "", "5", "shorter retention; older rows"}, {"local.retention.ms", "6", "5", ""},
 		{"cleanup.policy", "delete", "compact,delete", "turns compaction on"}, {"log.cleanup.policy", "compact", "delete", "turns retention on"},
 		{"cleanup.policy", "compact,delete", "delete", ""}, {"cleanup.policy", "compact", "?", "the default is not known"},
+		{"iceberg.enable", "true", "false", "freezes"}, {"delivery.delay.ms", "5", "0", "shorter delay"}, {"delivery.delay.ms", "", "5", ""},
 		{"remote.storage.enable", "true", "FALSE", "turns tiering off"}, {"deletion.protection", "true", "?", "the topic"},
 	} {
 		if got := loss(x[0], x[1], x[2], x[2] != "?"); !strings.HasPrefix(got, x[3]) || (got == "") != (x[3] == "") {

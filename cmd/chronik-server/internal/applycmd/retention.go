@@ -14,7 +14,8 @@ import (
 // topicDefaults returns what a topic inherits from a node's configs after a change of the cluster's, as far as that is
 // known. It is not where a cluster-wide config is removed, which hides the node's own.
 func topicDefaults(node []admin.Config, x admin.ConfigChange) map[string]string {
-	out := map[string]string{config.TableRetention: "-1"}
+	out := map[string]string{config.TableRetention: "-1", config.TableSnapshots: "21600000", config.TableEnable: "false",
+		config.DeliveryDelay: "0"}
 	if len(node) == 0 {
 		return out
 	}
@@ -37,6 +38,7 @@ var retentions = map[string]string{
 	"delete.retention.ms":   "older tombstones",
 	"min.compaction.lag.ms": "replaced records",
 	config.TableRetention:   "older rows of the Iceberg table",
+	config.TableSnapshots:   "older snapshots of the Iceberg table",
 	"backup.retention.ms":   "older restore points",
 }
 
@@ -65,6 +67,10 @@ func loss(name, old, next string, nextKnown bool) string {
 		return "turns retention on; older records will be deleted, even the latest of a key"
 	case name == "remote.storage.enable" && old == "true" && next != "true":
 		return "turns tiering off; records that only the object store has will be deleted"
+	case name == config.TableEnable && old == "true" && next != "true":
+		return "freezes the Iceberg table; records may be deleted before it has them"
+	case name == config.DeliveryDelay && old != "" && amount(next) < amount(old):
+		return "shorter delay; waiting records will be delivered earlier"
 	case name == config.DeletionProtection && old == "true" && next != "true":
 		return "the topic and its records can then be deleted"
 	}

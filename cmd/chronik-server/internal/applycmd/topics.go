@@ -144,6 +144,9 @@ func (p *plan) configsAndTopics() {
 	if len(p.file.Topics) > 0 {
 		p.topics(topicDefaults(node, x))
 	}
+	if p.exposed && p.defaults != nil && len(p.defaults.Warnings) > 0 {
+		p.defaults.fail("it would also apply to a topic whose own configs cannot be set")
+	}
 }
 
 func (p *plan) clusterConfigs(node []admin.Config) (x admin.ConfigChange) {
@@ -167,8 +170,13 @@ func (p *plan) clusterConfigs(node []admin.Config) (x admin.ConfigChange) {
 		}
 	}
 	maps.Copy(before, valuesOf(have))
-	p.defaults = p.add("update", "configs", "", 0, func(ctx context.Context) error {
-		return p.r.Client.AlterNode(ctx, admin.AllNodes, x)
+	p.defaults = p.add("update", "configs", "", 0, func(context.Context) error {
+		for i := 0; len(p.defaults.Warnings) > 0 && i < len(p.overrides); i++ {
+			if err := p.r.Do(p.overrides[i]); err != nil {
+				return fmt.Errorf("it would also apply to a topic whose own configs cannot be set: %w", err)
+			}
+		}
+		return p.r.Do(func(ctx context.Context) error { return p.r.Client.AlterNode(ctx, admin.AllNodes, x) })
 	})
 	describe(p.defaults, x, before, x.Set)
 	return x
@@ -186,6 +194,7 @@ func (p *plan) topics(defaults map[string]string) {
 		return err
 	})
 	if p.unreadable(err, "topics", "", 0) {
+		p.exposed = true
 		return
 	}
 	for _, t := range p.file.Topics {
@@ -194,7 +203,9 @@ func (p *plan) topics(defaults map[string]string) {
 			p.createTopic(t)
 		case now.Internal:
 			p.add("update", "topic", t.Name, t.line, nil).fail("it is internal; remove it from the file")
-		case !p.unreadable(now.Err, "topic", t.Name, t.line):
+		case p.unreadable(now.Err, "topic", t.Name, t.line):
+			p.exposed = true
+		default:
 			p.resize(t, now.Topic)
 			p.topicConfigs(t, now.Mirror != nil, defaults)
 		}
@@ -243,9 +254,14 @@ func (p *plan) topicConfigs(t topic, mirror bool, defaults map[string]string) {
 		return p.r.Client.TopicConfigs(ctx, t.Name)
 	})
 	if p.unreadable(err, "topic", t.Name, t.line) {
+		p.exposed = true
 		return
 	}
 	x := diffConfigs(have, "topic", t.Configs.texts())
+	if i := slices.Index(x.Delete, config.DeletionProtection); i >= 0 && canonical(valuesOf(have)[config.DeletionProtection]) == "true" {
+		p.note("topic %s keeps %s=true; write false to end that", t.Name, config.DeletionProtection)
+		x.Delete = slices.Delete(x.Delete, i, i+1)
+	}
 	if mirror {
 		p.note("topic %s is a mirror: its partitions and the configs that follow its source stay as they are", t.Name)
 		maps.DeleteFunc(x.Set, func(name, _ string) bool { return cluster.FollowsSource(name) })
@@ -264,5 +280,10 @@ func (p *plan) topicConfigs(t topic, mirror bool, defaults map[string]string) {
 	maps.Copy(after, x.Set)
 	if describe(c, x, valuesOf(have), after) && !p.prune {
 		c.fail("removing a config may delete records; write its value into the file, or add --prune")
+		p.exposed = p.exposed || len(x.Set) > 0
+	} else if len(x.Set) > 0 {
+		p.overrides = append(p.overrides, func(ctx context.Context) error {
+			return p.r.Client.AlterTopic(ctx, t.Name, admin.ConfigChange{Set: x.Set})
+		})
 	}
 }

@@ -82,7 +82,14 @@ func getMetrics(ctx context.Context, login credentials.Credentials, addr string)
 	if err != nil {
 		return nil, err
 	}
-	resp, err := login.Do(req)
+	// Metrics are usually public and without TLS, and then the password is not sent.
+	resp, err := credentials.Credentials{}.Do(req)
+	if err == nil && resp.StatusCode != http.StatusOK {
+		_ = resp.Body.Close()
+	}
+	if err != nil || resp.StatusCode == http.StatusUnauthorized || resp.StatusCode == http.StatusBadRequest {
+		resp, err = login.Do(req)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -23,8 +23,6 @@ func valueText(c admin.Config) string {
 		return "(hidden)"
 	case c.Value == nil:
 		return ""
-	case c.Readable != "":
-		return *c.Value + " (" + c.Readable + ")"
 	}
 	return *c.Value
 }
@@ -40,7 +38,11 @@ func ExplainConfigs(s *term.Sheet, configs []admin.Config) {
 		s.Line("no config matches")
 	}
 	for _, c := range configs {
-		s.Line("%s = %s [%s]", c.Name, cmp.Or(valueText(c), "(not set)"), c.Source)
+		value := cmp.Or(valueText(c), "(not set)")
+		if c.Readable != "" { // not in tables, which scripts read
+			value += " (" + c.Readable + ")"
+		}
+		s.Line("%s = %s [%s]", c.Name, value, c.Source)
 		if c.Description != "" {
 			s.Line("    %s", strings.Join(strings.Fields(c.Description), " "))
 		}

@@ -113,7 +113,7 @@ func createTopics(r *command.Run) error {
 	}
 	names := distinct(r.CLI.Args().Slice())
 	for _, name := range names[1:] {
-		if _, err := strconv.Atoi(name); err == nil || strings.Contains(name, "=") {
+		if _, err := strconv.Atoi(name); err == nil || strings.Contains(name, "=") || name == "true" || name == "false" {
 			return term.Usage("%q looks like a value, not a further topic; use --partitions or --config, or create it alone", name)
 		}
 	}
@@ -195,14 +195,14 @@ func listTopics(r *command.Run) error {
 	return cmp.Or(errors.Join(missing...), r.Show(topics, func(s *term.Sheet) {
 		row := func(cells ...any) {
 			if len(mirrors) == 0 {
-				cells = cells[:len(cells)-1]
+				cells = slices.Delete(cells, len(cells)-2, len(cells)-1)
 			}
 			s.Row(cells...)
 		}
-		row("TOPIC", "PARTITIONS", "REPLICAS", "SIZE", "UNDER-REPLICATED", "OFFLINE", "RECORDS", "MIRROR")
+		row("TOPIC", "PARTITIONS", "REPLICAS", "SIZE", "UNDER-REPLICATED", "OFFLINE", "MIRROR", "RECORDS")
 		for _, t := range topics {
 			row(t.Name, t.PartitionCount, t.ReplicationFactor, term.SizeText(t.SizeBytes), t.UnderReplicated, t.Offline,
-				term.CountText(t.Records), t.Mirror)
+				t.Mirror, term.CountText(t.Records))
 		}
 	}))
 }
@@ -233,11 +233,12 @@ func describeTopic(r *command.Run) error {
 		t.Configs = slices.DeleteFunc(t.Configs, func(c admin.Config) bool { return c.Source != "topic" })
 	}
 	return r.Show(t, func(s *term.Sheet) {
-		s.Line("topic %s: %s, replication factor %d, size %s", t.Name, term.Plural(t.PartitionCount, "partition"),
-			t.ReplicationFactor, term.SizeText(t.SizeBytes))
+		records := ""
 		if t.Records > 0 {
-			s.Line("up to %s", term.Plural(int(t.Records), "record"))
+			records = ", up to " + term.Plural(int(t.Records), "record")
 		}
+		s.Line("topic %s: %s, replication factor %d, size %s%s", t.Name, term.Plural(t.PartitionCount, "partition"),
+			t.ReplicationFactor, term.SizeText(t.SizeBytes), records)
 		if t.Mirror != nil {
 			s.Line("mirror: %s", t.Mirror)
 		}
