@@ -57,8 +57,7 @@ func TestDestructiveCommandsChangeNothingWithoutYes(t *testing.T) {
 	state := []string{"topic trim orders --all --dry-run", "group reset billing --to-end --topic orders --dry-run",
 		"transaction describe payments", "backup list", "schema list", "topic describe sales"}
 	run("link copy-offsets dr readers --from-source --dry-run") // waits for the mirror's leader
-	writeFiles(t, map[string]string{"cluster.yaml": "topics: [{name: orders, configs: {retention.ms: 1}}]"})
-	state = append(state, "topic describe orders")
+	writeFiles(t, map[string]string{"cluster.yaml": "topics: [{name: sales, configs: {segment.ms: 1234}}]"})
 	before := run(state...)
 	args := map[string]string{"topic trim": "orders --all", "group reset": "billing --to-end --topic orders", "backup delete": point.ID,
 		"link promote": "dr --force", "link switchover": "dr", "link copy-offsets": "dr readers --from-source"}
