@@ -408,6 +408,8 @@ func TestQuietPartitionsLeaveFewFiles(t *testing.T) {
 			delete(n.Settings.Kafka, name)
 		}
 	}
+	k := &w.c.Knobs // the usual log cannot hold that many groups, and watching them would take hours
+	k.WAL.FileSize, k.WAL.FirstFile, k.WAL.PurgeAfter, k.SnapshotEvery, w.c.OnEvent = 8<<20, 8<<20, time.Hour, 100, nil
 	w.boot()
 	w.createTable(partitions, 3, config.TableInterval+"=60000", "segment.ms=604800000")
 	sent, most := 0, int64(0)

@@ -105,9 +105,9 @@ func TestTableCommands(t *testing.T) {
 	run("table drop a.b --yes", "--id="+first.Tables[0].ID+" (topic deleted, rows: 3)")
 	run("table drop a.b --yes --id=x", "no table with the id")
 	run("table drop a.b --yes --id="+first.Tables[0].ID, `dropped the table of the deleted topic "a.b" with its 3 rows`)
-	await("being dropped 0 -1", "filling 1 0")
+	await("filling 1 0") // a data directory is freed at once
 	run("table drop a.b --yes", `dropped the table of topic "a.b" with its 1 row`)
-	for _, x := range await("being dropped 0 -1", "filling 1 0").Tables {
+	for _, x := range await("filling 1 0").Tables {
 		if x.Generation != 1 {
 			t.Errorf("after a drop: %+v", x)
 		}
