@@ -2,6 +2,7 @@ package actortest
 
 import (
 	"fmt"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -399,9 +400,11 @@ func TestTableWaitsForRegistry(t *testing.T) {
 }
 
 // TestQuietPartitionsLeaveFewFiles: a thousand partitions on three nodes, each with a record now and then.
+// It makes the 1,440 rounds of a day a second apart, since the idle time between them is slow to simulate.
 func TestQuietPartitionsLeaveFewFiles(t *testing.T) {
 	suite.Require(t, suite.Extended)
 	const partitions = 1000
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(6 << 30)) // the usual heap is too small for this cluster
 	w := lakeScene{&tieredCluster{lossClients: newRestoreCluster(t, 1, 3, nil, ObjectStoreURL)}}
 	for _, n := range w.c.Nodes {
 		for _, name := range []string{"remote.log.manager.task.interval.ms", "object.store.sweep.interval.ms", "object.store.delete.delay.ms"} {
@@ -411,15 +414,15 @@ func TestQuietPartitionsLeaveFewFiles(t *testing.T) {
 	k := &w.c.Knobs // the usual log cannot hold that many groups, and watching them would take hours
 	k.WAL.FileSize, k.WAL.FirstFile, k.WAL.PurgeAfter, k.SnapshotEvery, w.c.OnEvent = 8<<20, 8<<20, time.Hour, 100, nil
 	w.boot()
-	w.createTable(partitions, 3, config.TableInterval+"=60000", "segment.ms=604800000")
+	w.createTable(partitions, 3, config.TableInterval+"=1000", config.TableSnapshots+"=360000", "segment.ms=604800000")
 	sent, most := 0, int64(0)
-	for end := w.c.Now + 24*time.Hour; w.c.Now < end; sent++ {
+	for end := w.c.Now + 1440*1100*time.Millisecond; w.c.Now < end; sent++ { // a round itself takes about 100 ms
 		w.put(int32(w.c.Rand.IntN(partitions)), "v")
-		w.c.RunFor(6 * time.Second)
 		most = max(most, w.table().Files)
 	}
 	w.await("the last rows", func() bool { return w.table().Rows == int64(sent) })
-	t.Logf("%d rows in %d data files, at most %d; %d objects in the store; requests %v", len(w.rows()), w.table().Files, most,
+	t.Logf("%d rows in %d versions and %d data files, at most %d; %d objects in the store; requests %v", len(w.rows()),
+		w.table().Version, w.table().Files, most,
 		len(w.files()), w.c.Objects.Requests)
 	if most >= 50 {
 		t.Errorf("%d data files", most)
