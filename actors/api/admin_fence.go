@@ -37,5 +37,5 @@ func (c *Call) whenClaimed(deadline time.Duration, then func()) {
 		then()
 		return
 	}
-	c.After(50*time.Millisecond, func() { c.whenClaimed(deadline, then) })
+	c.After(lookAgain, func() { c.whenClaimed(deadline, then) })
 }
