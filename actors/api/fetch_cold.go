@@ -6,7 +6,7 @@ import (
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
-	"chronik/wal/vfs"
+	"chronik/wal/segment"
 )
 
 // readCold trims the response to its limit, serving partitions in order, and has segment readers read
@@ -162,7 +162,7 @@ func (f *fetchCall) coldRead(p *fetchPart, reply any) (held int) {
 	}
 	var end kafka.Offset
 	if ok && len(r.Batches) > 0 {
-		end, ok = endOf(r.Batches)
+		end, ok = segment.EndOf(r.Batches)
 	}
 	switch {
 	case !ok, r.Err != nil:
@@ -181,10 +181,4 @@ func (f *fetchCall) coldRead(p *fetchPart, reply any) (held int) {
 		held = max(p.size, r.Held)
 	}
 	return held
-}
-
-// endOf returns the offset after some batches, which may be in a mapping. ok is false if that cannot be read.
-func endOf(batches [][]byte) (end kafka.Offset, ok bool) {
-	err := vfs.Guard(func() { end = nextOffset(batches[len(batches)-1]) })
-	return end, err == nil
 }

@@ -11,6 +11,7 @@ import (
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // A partition of a fetch session that has nothing to report becomes idle: its replica is asked to tell when that
@@ -109,7 +110,7 @@ func (f *fetchCall) endSession() {
 		if len(p.batches) > 0 {
 			s.moveLast(p)
 			s.served = append(s.served, p)
-			if end, ok := endOf(p.batches); ok {
+			if end, ok := segment.EndOf(p.batches); ok {
 				next.offset = end
 			}
 		}

@@ -48,9 +48,13 @@ func takePipe() *pipe {
 	if p, ok := idlePipes.Get().(*pipe); ok {
 		return p
 	}
-	var fds [2]int
 	limit, spare := vfs.DescriptorLimit()
-	if int(openPipes.Add(1)) > min(maxPipes, limit/descriptorsPerPipe) || unix.Pipe2(fds[:], unix.O_CLOEXEC|unix.O_NONBLOCK) != nil {
+	if open := int(openPipes.Add(1)); open > min(maxPipes, limit/descriptorsPerPipe) {
+		openPipes.Add(-1)
+		return nil
+	}
+	var fds [2]int
+	if err := unix.Pipe2(fds[:], unix.O_CLOEXEC|unix.O_NONBLOCK); err != nil {
 		openPipes.Add(-1)
 		return nil
 	}
@@ -58,9 +62,9 @@ func takePipe() *pipe {
 		_, _ = unix.Close(fds[0]), unix.Close(fds[1])
 		openPipes.Add(-1)
 	})}
-	_, small := unix.FcntlInt(uintptr(p.w), unix.F_SETPIPE_SZ, pipeSize)
-	_, forbidden := unix.Splice(p.r, nil, p.w, nil, 0, 0) // ask now: what is in the pipe has no other way out
-	if small != nil || forbidden != nil || p.w >= limit-spare {
+	_, errSize := unix.FcntlInt(uintptr(p.w), unix.F_SETPIPE_SZ, pipeSize)
+	_, errSplice := unix.Splice(p.r, nil, p.w, nil, 0, 0) // ask now: what is in the pipe has no other way out
+	if errSize != nil || errSplice != nil || p.w >= limit-spare {
 		p.close()
 		return nil
 	}
@@ -95,7 +99,8 @@ func (s *socket) splice(out *net.Buffers) error {
 
 // fill moves parts into the pipe until it is full or a call fails, and returns how many bytes it has.
 func (p *pipe) fill(out *net.Buffers) (filled int) {
-	for skip(out, 0); len(*out) > 0; {
+	*out = vfs.Advance(*out, 0)
+	for len(*out) > 0 {
 		parts, mapped := *out, vfs.IsMapped((*out)[0])
 		size := 0
 		p.vector = p.vector[:0]
@@ -115,23 +120,13 @@ func (p *pipe) fill(out *net.Buffers) (filled int) {
 		}
 		clear(p.vector)
 		n = max(n, 0)
-		skip(out, n)
-		if filled += n; n < size {
+		*out = vfs.Advance(*out, n)
+		filled += n
+		if n < size {
 			break
 		}
 	}
 	return filled
-}
-
-// skip removes n bytes from out, and the empty parts that follow.
-func skip(out *net.Buffers, n int) {
-	for len(*out) > 0 && n >= len((*out)[0]) {
-		n -= len((*out)[0])
-		*out = (*out)[1:]
-	}
-	if n > 0 {
-		(*out)[0] = (*out)[0][n:]
-	}
 }
 
 // drain moves the n bytes of a pipe to the socket, however long that takes, as long as the peer keeps reading.

@@ -36,11 +36,20 @@ func mappedFile(t *testing.T) (vfs.File, []byte) {
 	return f, m.Populate(0, int64(len(data)))
 }
 
-// exhaustPipes takes all pipes until the test ends.
-func exhaustPipes(t *testing.T) {
+// exhaustPipes takes all pipes until the test ends, and returns how many.
+func exhaustPipes(t *testing.T) (taken int) {
 	t.Helper()
 	for p := takePipe(); p != nil; p = takePipe() {
 		t.Cleanup(func() { p.close() })
+		taken++
+	}
+	return taken
+}
+
+func TestPipesAreBounded(t *testing.T) {
+	taken := exhaustPipes(t)
+	if open := int(openPipes.Load()); taken > open || open > maxPipes {
+		t.Errorf("%d pipes were taken and %d are counted; the limit is %d", taken, open, maxPipes)
 	}
 }
 

@@ -138,6 +138,8 @@ var storageMutants = []mutant{
 		"s.closed || s.erasing == gen ||", "s.closed ||", mappingTests},
 	{"MAP", "a file is cut while a response has it", "wal/segment/leaving.go",
 		"wal.IsKept(name) && vfs.InUse(f)", "wal.IsKept(name) && vfs.InUse(nil)", mappingTests},
+	{"MAP", "a mapped file is emptied although a backup links to it", "wal/segment/leaving.go",
+		"vfs.InUse(f) && onlyName(fsys, name)", "vfs.InUse(f)", mappingTests},
 	{"MAP", "a corrupt batch is served from a mapping", "wal/segment/mappings.go",
 		"	if verified < len(rows) {", "	if verified < 0 {", mappingTests},
 	{"MAP", "pages in a socket's queue are overlooked", "wal/vfs/mapping_linux.go",

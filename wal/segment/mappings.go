@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
 	"chronik/wal"
 	"chronik/wal/vfs"
 )
@@ -135,6 +137,13 @@ func (l *Lookahead) Release() func() {
 			m.Release()
 		}
 	}
+}
+
+// EndOf returns the offset after the batches of a read, which may be in a mapping. ok is false if that cannot be read.
+func EndOf(batches [][]byte) (end kafka.Offset, ok bool) {
+	var h batch.Header
+	err := vfs.Guard(func() { h, _ = batch.ParseHeader(batches[len(batches)-1]) })
+	return h.NextOffset(), err == nil
 }
 
 // mappedBatches returns the verified batches of consecutive rows in mappings, or nil. A copy then finds out what is

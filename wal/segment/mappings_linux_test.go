@@ -16,19 +16,40 @@ import (
 	"chronik/wal/vfs"
 )
 
-// A pipe keeps pages as a socket does, after the mapping has ended and even after a restart.
-func TestQueuedPagesSurviveErasure(t *testing.T) {
+// onRealDisk is withLargePersonal, and also returns the batch's kept file, which is cached.
+func onRealDisk(t *testing.T) (*node, vfs.File) {
+	t.Helper()
 	t.Chdir(t.TempDir())
 	n := withLargePersonal(t, vfs.OS{})
 	f, err := n.segs.keptFiles()[0].Open(n.fs)
 	disktest.Must(t, err)
-	defer func() { _ = f.Close() }()
+	t.Cleanup(func() { _ = f.Close() })
 	vfs.LoadChunk(f, 0)
 	if m, err := vfs.Map(f, func() {}); err != nil || !vfs.Mappable(f, 0, 1) {
 		t.Skip("files are not mapped on this system")
 	} else {
 		m.Release()
 	}
+	return n, f
+}
+
+func TestFaultInMappingFailsTheRead(t *testing.T) {
+	n, f := onRealDisk(t)
+	defer n.segs.Close()
+	mapped, release := n.mustMap(t, 3)
+	defer release()
+	disktest.Must(t, f.Truncate(0))
+	if _, ok := EndOf([][]byte{mapped}); ok {
+		t.Error("a batch in an emptied file has an end")
+	}
+	if batches, _, err := n.readMapped(3, plenty); err == nil {
+		t.Errorf("%d batches were read from an emptied file", len(batches))
+	}
+}
+
+// A pipe keeps pages as a socket does, after the mapping has ended and even after a restart.
+func TestQueuedPagesSurviveErasure(t *testing.T) {
+	n, f := onRealDisk(t)
 	mapped, release := n.mustMap(t, 3)
 	want := slices.Clone(mapped)
 	r, w, err := os.Pipe()

@@ -114,21 +114,28 @@ func TestFileIsNotMappedWhileItIsErased(t *testing.T) {
 	}
 }
 
-func TestMappedFileIsEmptiedAtOnce(t *testing.T) {
+func TestMappedFileIsEmptiedUnlessLinked(t *testing.T) {
 	t.Parallel()
-	n, disk := mustStart(t, 0)
-	dir := path.Join("data/segments", goneName)
-	disktest.Must(t, disk.MkdirAll(dir))
-	f, err := disk.Create(path.Join(dir, "1.data"))
-	disktest.Must(t, errors.Join(err, f.Truncate(3*leavingPiece)))
-	m, err := vfs.Map(f, func() {})
-	disktest.Must(t, err)
-	defer m.Release()
-	leaving := n.segs.Leaving()
-	leaving.Look()
-	more, err := leaving.Free(false)
-	if size, _ := f.Size(); more || err != nil || size != 0 {
-		t.Errorf("more: %v, %d bytes are left, %v", more, size, err)
+	for _, linked := range []bool{false, true} {
+		n, disk := mustStart(t, 0)
+		dir := path.Join("data/segments", goneName)
+		disktest.Must(t, disk.MkdirAll(dir))
+		name, want := path.Join(dir, "1.data"), int64(0)
+		f, err := disk.Create(name)
+		disktest.Must(t, errors.Join(err, f.Truncate(3*leavingPiece)))
+		if linked {
+			disktest.Must(t, disk.Link(name, "backup"))
+			want = 3 * leavingPiece
+		}
+		m, err := vfs.Map(f, func() {})
+		disktest.Must(t, err)
+		leaving := n.segs.Leaving()
+		leaving.Look()
+		more, err := leaving.Free(false)
+		if size, _ := f.Size(); more || err != nil || size != want {
+			t.Errorf("linked: %v; more: %v, %d bytes are left, %v", linked, more, size, err)
+		}
+		m.Release()
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sort"
 
-	"chronik/protocol/batch"
 	"chronik/wal"
 	"chronik/wal/vfs"
 )
@@ -83,11 +82,11 @@ func (r *SegmentReader) ReadCommitted(c ColdRange) (batches [][]byte, aborted []
 		if batches, err = r.Read(c); err != nil || len(batches) == 0 || len(c.Txns) == 0 {
 			return batches, nil, err
 		}
-		var h batch.Header
-		if vfs.Guard(func() { h, _ = batch.ParseHeader(batches[len(batches)-1]) }) != nil {
+		end, ok := EndOf(batches)
+		if !ok {
 			continue // a drain has emptied the mapped file
 		}
-		if aborted, err = r.aborted(&c, int64(h.NextOffset())); err == nil {
+		if aborted, err = r.aborted(&c, int64(end)); err == nil {
 			return batches, aborted, nil
 		}
 		if !errors.Is(err, fs.ErrNotExist) {

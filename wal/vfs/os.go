@@ -184,7 +184,7 @@ func (o *osFile) WriteV(parts [][]byte, off int64) error {
 	for len(rest) > 0 {
 		window = append(window[:0], rest[:min(len(rest), maxIOV)]...)
 		rest = rest[len(window):]
-		window = advance(window, 0)
+		window = Advance(window, 0)
 		for len(window) > 0 {
 			n, err := writeSome(o.f, window, off)
 			if errors.Is(err, unix.EINTR) {
@@ -197,15 +197,15 @@ func (o *osFile) WriteV(parts [][]byte, off int64) error {
 				return fmt.Errorf("pwritev %s: %w", o.f.Name(), io.ErrShortWrite)
 			}
 			off += int64(n)
-			window = advance(window, n)
+			window = Advance(window, n)
 		}
 	}
 	return nil
 }
 
-// advance removes the first n bytes from parts. It may change the slice headers in parts, but never the
+// Advance removes the first n bytes from parts. It may change the slice headers in parts, but never the
 // bytes.
-func advance(parts [][]byte, n int) [][]byte {
+func Advance(parts [][]byte, n int) [][]byte {
 	for len(parts) > 0 && n >= len(parts[0]) {
 		n -= len(parts[0])
 		parts = parts[1:]

@@ -33,7 +33,8 @@ func TestRelease(t *testing.T) {
 	t.Parallel()
 	e2e.Needs(t, "git", "nfpm", "dpkg-deb", "tar", "sha256sum")
 	out, name := t.TempDir(), "chronik_1.2.3_linux_"+runtime.GOARCH
-	outputOf(t, "env", "OUT="+out, "VERSION=1.2.3", "PGO=off",
+	pgo := suite.Size(t, "PGO=off", "PGO=") // with the profile, all dependencies are compiled again
+	outputOf(t, "env", "OUT="+out, "VERSION=1.2.3", pgo,
 		filepath.Join(e2e.Root(), ".ci", "release"), "linux/"+runtime.GOARCH)
 	sums := outputOf(t, "env", "-C", out, "sha256sum", "--check", "SHA256SUMS")
 	if want := name + ".tar.gz: OK\n" + name + ".deb: OK"; sums != want {
