@@ -77,6 +77,20 @@ func TestBackoffBacklogIsReported(t *testing.T) {
 	}
 }
 
+func TestCompletedRetriesAreStoredAsOneRange(t *testing.T) {
+	s, _ := reader(t, 0)
+	setBackoff(s, "1000")
+	p := loadFailed(s, 3, &waits{})
+	p.w.Acquire(0, []int64{5}, window.Take{Member: "m", Until: s.Now().Add(time.Hour), Records: 6, Locks: 100})
+	s.Hand(p, &message.ShareAcknowledge{ReplyTo: message.ReplyTo{PID: s.Self()}, Member: "m",
+		Batches: []message.ShareAck{{First: 1, Last: 5, Types: []int8{window.TypeAccept}}}})
+	before := &facts{batches: []window.Batch{{Last: 2, Deliveries: 2}}}
+	after, _, _ := decide(before, stage.Sent[message.ShareCall](s).Request, 0, true)
+	if b := after.batches; len(b) != 2 || b[1].First != 1 || b[1].Last != 5 || b[1].State != window.Archived {
+		t.Errorf("stored: %+v", b)
+	}
+}
+
 func TestBackoffIsNotLagUntilItIsOver(t *testing.T) {
 	f := &facts{batches: []window.Batch{{Last: 1, Deliveries: 1}, {First: 2, Last: 2, Deliveries: 2},
 		{First: 3, Last: 9, Deliveries: 1, State: window.Acknowledged}}}

@@ -85,6 +85,7 @@ func (p *partition) save(ctx actor.Context) {
 	x.Partition, x.StateEpoch, x.LeaderEpoch = p.at.Index, p.stateEpoch, int32(p.epoch)
 	x.StartOffset, x.DeliveryCompleteCount = p.w.Stored()
 	for _, b := range slices.Concat(p.unsaved, p.acked) {
+		b = p.w.Uniform(b)
 		y := kmsg.NewWriteShareGroupStateRequestTopicPartitionStateBatch()
 		y.FirstOffset, y.LastOffset, y.DeliveryState, y.DeliveryCount = b.First, b.Last, int8(b.State), b.Deliveries
 		x.StateBatches = append(x.StateBatches, y)

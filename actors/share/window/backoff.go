@@ -74,12 +74,26 @@ func (w *Window) Waits() (waits []Wait, ok bool) {
 	return waits, w.backoff.On() && slices.ContainsFunc(w.runs, func(r run) bool { return r.retry() })
 }
 
-// Resume continues waits in a new window, since they are not stored.
+// Resume continues waits, which are in order, in a new window, since they are not stored.
 func (w *Window) Resume(waits []Wait) {
+	borders := make([]int64, 0, 2*len(waits))
+	for _, x := range waits {
+		borders = append(borders, x.First, x.Last+1)
+	}
+	w.cut(borders...) // all at once, since each cut copies the runs
 	for _, x := range waits {
 		w.each(x.First, x.Last, func(r *run) { w.startWait(r, x.Since) })
 	}
 	w.tidy()
+}
+
+// Uniform returns a batch as it is kept and stored. With a backoff, all completed records are alike, so that any number
+// of them after a waiting record form one run. They get the highest delivery count, since that prevails in the store.
+func (w *Window) Uniform(b Batch) Batch {
+	if w.backoff.On() && b.State.terminal() {
+		b.State, b.Deliveries = Archived, math.MaxInt16
+	}
+	return b
 }
 
 // count returns the number of records in the runs that meant selects.

@@ -84,6 +84,24 @@ func TestBackoffLetsOthersPass(t *testing.T) {
 	}
 }
 
+func TestCompletedRetriesLeaveNoBacklog(t *testing.T) {
+	w := newRetrying(t)
+	w.SetDeadLetters(false)
+	w.take(1) // stays locked
+	for offset := int64(1); offset < 100; offset++ {
+		for range offset % 3 {
+			w.take(offset + 1)
+			w.say(offset, offset, TypeRelease)
+			w.now = w.NextDue()
+		}
+		w.take(offset + 1)
+		w.say(offset, offset, []int8{TypeAccept, TypeReject}[offset%2])
+	}
+	if w.Backlog() != 2 || w.Complete() != 99 {
+		t.Errorf("the backlog is %d, and %d records are completed", w.Backlog(), w.Complete())
+	}
+}
+
 func TestBackoffKeepsLimits(t *testing.T) {
 	w := newRetrying(t)
 	for w.Acquirable(100) {

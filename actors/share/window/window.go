@@ -131,6 +131,7 @@ func (w *Window) tidy() {
 	out := w.runs[n:n:cap(w.runs)]
 	for i := n; i < len(w.runs); i++ {
 		r := w.runs[i]
+		r.Batch = w.Uniform(r.Batch)
 		if k := len(out); k > 0 && out[k-1].alike(&r) {
 			out[k-1].Last = r.Last
 			continue
