@@ -20,6 +20,9 @@ const maxParked = 100_000
 type parkedFetch struct {
 	m        *message.Fetch
 	deadline time.Time
+	// ahead is set if it began beyond the high watermark. It is answered once that has caught up, since a fetch
+	// that times out reports the last watermark that it was told.
+	ahead bool
 }
 
 type parkedFetches []*parkedFetch
@@ -32,7 +35,7 @@ func (ps *parkedFetches) fetch(ctx actor.Context, v reader, m *message.Fetch) {
 	reply, wait := v.plan(m)
 	if wait && m.Wait > 0 {
 		if len(*ps) < maxParked {
-			*ps = append(*ps, &parkedFetch{m, v.o.Node.Env.Clock.Now().Add(m.Wait)})
+			*ps = append(*ps, &parkedFetch{m, v.o.Node.Env.Clock.Now().Add(m.Wait), m.Offset > reply.HighWatermark})
 			return
 		}
 		reply.Crowded = true
@@ -196,6 +199,9 @@ func (ps *parkedFetches) wake(ctx actor.Context, v reader, onlyWatches bool) {
 			return false
 		}
 		reply, wait := v.plan(f.m)
+		if f.ahead && f.m.Offset <= reply.HighWatermark {
+			wait = false
+		}
 		if !wait {
 			f.m.Send(ctx, new(reply))
 		}

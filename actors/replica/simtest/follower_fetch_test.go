@@ -43,3 +43,20 @@ func TestFollowerServesCommittedRecordsAtOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestFollowerReportsTheWatermarkThatItLearnsLate(t *testing.T) {
+	a := newAccount(newBench(t, rig.Options{Nodes: 3}))
+	for range 3 {
+		a.data(0, "key", 1)
+	}
+	a.RunFor(5 * time.Millisecond)
+	f := fetchOf(a.end)
+	f.Follower = true
+	if r := a.fetch(a.follower(), f).Wait(); r.HighWatermark >= a.end {
+		t.Fatalf("the follower has learned of the commit at once: %+v", r)
+	}
+	f.Wait = time.Minute
+	if r := a.fetch(a.follower(), f).Within(time.Second); r == nil || r.HighWatermark != a.end {
+		t.Errorf("the log ends at %d: %+v", a.end, r)
+	}
+}
