@@ -86,6 +86,7 @@ func (m *Metadata) Apply(entries []wal.Entry) {
 	if int(m.pos.Index-m.snapped.Index) >= m.o.SnapshotEvery || replayed && len(m.image.Nodes) == 1 {
 		m.snapshot()
 	}
+	m.boundLog(entries)
 	if m.o.FileMetadata {
 		m.show()
 	}

@@ -82,6 +82,7 @@ type Metadata struct {
 	conf      *pb.ConfState
 	pos       wal.Position
 	snapped   wal.Position
+	span      span
 	replayEnd wal.Index // of the log at the start; 0 once it is applied
 	asked     time.Time // when this node last asked to update its registration
 	raising   raising

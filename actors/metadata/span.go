@@ -1,0 +1,24 @@
+package metadata
+
+import "chronik/wal"
+
+// spanBytes is the size of a span. Counting entries is not enough: the commit of a table lists all of its partitions.
+const spanBytes = 8 << 20
+
+// span is the newest part of the applied log.
+type span struct {
+	after wal.Index
+	bytes int
+}
+
+// boundLog is called with applied entries. It stores a snapshot after each span, and keeps only that span in memory, for
+// followers that are behind.
+func (m *Metadata) boundLog(applied []wal.Entry) {
+	m.span.bytes += wal.BytesOf(applied)
+	if m.span.bytes < spanBytes {
+		return
+	}
+	m.snapshot()
+	m.g.Node().Compact(min(m.span.after, m.snapped.Index))
+	m.span = span{after: m.pos.Index}
+}
