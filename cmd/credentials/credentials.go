@@ -239,7 +239,7 @@ func normalize(p map[string]string) error {
 func (c *Credentials) setLogin(p map[string]string) (err error) {
 	switch c.Mechanism = strings.ToUpper(cmp.Or(p["sasl.mechanism"], sasl.ScramSHA512)); {
 	case c.Mechanism == sasl.OAuthBearer || p[tokenFileKey] != "":
-		c.Mechanism = sasl.OAuthBearer
+		c.Mechanism, c.extensions = sasl.OAuthBearer, tokenExtensions(p)
 		c.Token, err = tokenSource(p)
 		return err
 	case c.Mechanism == sasl.GSSAPI || p["sasl.mechanism"] == "" && p[jaasPrefix+"principal"] != "": // Java's default
@@ -248,6 +248,7 @@ func (c *Credentials) setLogin(p map[string]string) (err error) {
 		return err
 	}
 	c.User, c.Password = p["sasl.username"], p["sasl.password"]
+	c.extensions = scramExtensions(p)
 	switch {
 	case c.mechanism() == nil:
 		return fmt.Errorf("unsupported SASL mechanism %q; use SCRAM-SHA-512, SCRAM-SHA-256, PLAIN, OAUTHBEARER or GSSAPI",

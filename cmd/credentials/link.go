@@ -49,9 +49,6 @@ func ForLink(addresses, file string) (source cluster.LinkSource, direct Credenti
 		return source, direct, err
 	}
 	direct, err = build(p, protocol.TLS(), protocol.SASL())
-	if source.SASL != nil {
-		direct.extensions = source.SASL.Extensions
-	}
 	return source, direct, err
 }
 
@@ -135,9 +132,7 @@ func linkSASL(p map[string]string) (*cluster.LinkSASL, error) {
 			return nil, errors.New("the login is incomplete; set sasl.jaas.config, or sasl.username and sasl.password" +
 				p[jaasErrorKey])
 		}
-		if strings.EqualFold(p[jaasPrefix+"tokenauth"], "true") {
-			out.Extensions = map[string]string{"tokenauth": "true"}
-		}
+		out.Extensions = scramExtensions(p)
 		return out, nil
 	case sasl.OAuthBearer:
 		g := grantOf(p)
@@ -156,6 +151,14 @@ func linkSASL(p map[string]string) (*cluster.LinkSASL, error) {
 		return out, nil
 	}
 	return nil, fmt.Errorf("a link cannot log in with %q; use a client certificate, or %s", out.Mechanism, supported)
+}
+
+// scramExtensions marks a login with a delegation token.
+func scramExtensions(p map[string]string) map[string]string {
+	if !strings.EqualFold(p[jaasPrefix+"tokenauth"], "true") {
+		return nil
+	}
+	return map[string]string{"tokenauth": "true"}
 }
 
 // tokenExtensions returns the SASL extensions of Java's login module, or of librdkafka.

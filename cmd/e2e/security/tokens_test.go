@@ -239,7 +239,14 @@ func TestJavaDelegationTokens(t *testing.T) {
 	if token == nil {
 		t.Fatal(out)
 	}
-	expectText(t, java([]string{"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-256",
+	login := []string{"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-256",
 		fmt.Sprintf(`sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=%q `+
-			`password=%q tokenauth="true";`, token[1], token[2])}, "kafka-topics", "--create", "--topic", "mine"), "Created")
+			`password=%q tokenauth="true";`, token[1], token[2])}
+	expectText(t, java(login, "kafka-topics", "--create", "--topic", "mine"), "Created")
+
+	// The command line logs in with the same file, and does not prune the token's owner.
+	n.run("acl", "add", "--principal", "User:app", "--operation", "all", "--cluster")
+	e2e.CommandLine{T: t, Addrs: []string{n.Addr}}.Pipe(fmt.Sprintf("users: [{name: app, password_file: %q}]", e2e.ConfigFile(t, "pw")), "apply -f - --yes")
+	r := e2e.CommandLine{T: t, Addrs: []string{n.sasl}}.Try("users: []\n...", "apply -f - --prune --yes -F", e2e.ConfigFile(t, login...))
+	expectText(t, r.Stdout+r.Stderr, "your login may depend on one of them")
 }
