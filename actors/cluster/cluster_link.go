@@ -170,11 +170,14 @@ func (l *ClusterLink) NamedTopics() (names []string) {
 	return names
 }
 
+// InternalName reports whether a topic is that of a coordinator.
+func InternalName(topic string) bool {
+	return topic == "__consumer_offsets" || topic == "__transaction_state" || topic == "__share_group_state"
+}
+
 // matches applies the patterns. The brokers' own topics never match.
 func (l *ClusterLink) matches(topic string) bool {
-	switch topic {
-	case "__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata",
-		"__remote_log_metadata", SchemasTopic:
+	if InternalName(topic) || slices.Contains([]string{"__cluster_metadata", "__remote_log_metadata", SchemasTopic}, topic) {
 		return false
 	}
 	if l.pattern == nil {

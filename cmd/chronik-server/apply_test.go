@@ -88,10 +88,13 @@ func TestApplyAndExport(t *testing.T) {
   - {name: last}
 schemas:
   - {subject: money, versions: [{file: other.proto}, {file: money.proto}]}
-  - {subject: bad, versions: [{type: avro, schema: "{"}, {file: order.avsc}]}`)
+  - {subject: bad, versions: [{file: order.avsc}, {type: avro, schema: '"int"'}]}`)
 	s.fails(applyYes, "fewer partitions", "retention.ms: -1 -> 604800000 (default)", "WARNING: retention.ms: shorter retention",
-		"or add --prune", "failed to create topic wide (line 2)", "would become the latest", "made 1 of 7 changes", "6 items failed")
+		"or add --prune", "cannot create topic wide (line 2)", "would become the latest", "failed to create schema", "made 2 of 7 changes", "5 items failed")
 	s.ok("topic describe last")
+
+	s.file(`schemas: [{subject: ":.team:orders/value", versions: [{file: order.avsc, metadata: {properties: {owner: sales}}}]}]`)
+	s.ok(applyDry, "in the file is 1, but the latest is 2")
 
 	// The default that counts is the one that the same file sets, if it can be set.
 	s.ok("cluster config set log.cleaner.max.compaction.lag.ms=5")
@@ -115,6 +118,27 @@ func TestApplyLowersADefaultLast(t *testing.T) {
 	s.file("configs: {log.retention.ms: 1d}\ntopics: [{name: keep, configs: {cleanup.policy: compact, retention.ms: 30d}}]\n...")
 	s.ok(applyYes+" --prune", "keeps deletion.protection=true", "made 2 of 2")
 	s.ok(applyDry, "nothing to change")
+}
+
+func TestExportHasWhatTopicsInherit(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(), Configs: map[string]string{"log.retention.hours": "-1",
+		"log.cleanup.policy": "compact", "default.replication.factor": "2", "super.users": "User:root"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Stop()
+	s, other := linkSide{t, c.Addrs()[0]}, linkSide{t, startNode(t)}
+	s.ok("topic create keep --replication-factor 1")
+	s.file(s.expect(true, "export", "replication_factor: 1"))
+	s.ok(applyDry, "nothing to change")
+	other.ok(applyYes, "log.retention.ms: 604800000 -> -1", "log.cleanup.policy: delete -> compact", "made 2 of 2")
+
+	t.Setenv("ROOT", "pw")
+	s.file("users: [{name: root, password_env: ROOT}]")
+	s.ok(applyYes)
+	s.file("users: []\n...")
+	s.ok(applyDry+" --prune", "it is a super user", "nothing to change")
 }
 
 func TestApplyKeepsTheCallersAccess(t *testing.T) {
@@ -157,9 +181,13 @@ acls: [{principal: "User:app", operations: read, topic: ord, prefixed: true}, {p
 
 	s.file(topics + "users: []\nacls: [{principal: 'User:*', operations: alter, cluster: true, deny: true}, " +
 		"{principal: 'User:ci', operations: read, topic: o, prefixed: true}]\n...")
-	s.fails(applyYes+ci+" --prune", `keeping user "ci"`, `- delete user "app"`, "you would lose ALTER on CLUSTER", "it is your own",
+	s.fails(applyYes+ci+" --prune", `keeping user "ci"`, `- delete user "app"`, "you would lose ALTER on CLUSTER", "it is your own", "opens it to everyone",
 		`keeping ACL ALLOW "User:*"`, "made 4 of 5")
 	s.ok("export"+ci, "name: orders", "name: ci")
+
+	// Neither a wrong --principal nor a file without topics uncovers the caller.
+	s.file("acls: [{principal: 'User:ci', operations: all, topic: '*', deny: true}]\n...")
+	s.fails(applyDry+ci+" --prune --principal User:CI", "it is your own", `you would lose`, `on TOPIC "*"`)
 }
 
 func TestApplyLeavesAMirrorToItsLink(t *testing.T) {
@@ -174,4 +202,7 @@ func TestApplyLeavesAMirrorToItsLink(t *testing.T) {
 	}
 	s.file("topics: [{name: orders, partitions: 5, configs: {max.message.bytes: 5}}]")
 	s.ok(applyDry, "is a mirror", "nothing to change")
+	s.ok("acl add --principal User:a --operation read --topic orders")
+	s.file("acls: []\n...")
+	s.ok(applyDry+" --prune", "link up copies ACLs", "nothing to change")
 }

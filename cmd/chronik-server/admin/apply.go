@@ -89,3 +89,18 @@ func (c *Client) GrowTopic(ctx context.Context, name string, total int) error {
 	c.awaitPartitions(ctx, name, func(n int) bool { return n >= total })
 	return nil
 }
+
+// CheckNewTopic returns why the cluster would refuse a topic, or nil. Its configs must have no units.
+func (c *Client) CheckNewTopic(ctx context.Context, t NewTopic) error {
+	configs := map[string]*string{}
+	for name, value := range t.Configs {
+		configs[name] = &value
+	}
+	r, err := c.adm.ValidateCreateTopics(ctx, cmp.Or(t.Partitions, -1), cmp.Or(t.ReplicationFactor, -1), configs, t.Name)
+	return cmp.Or(err, explain(r[t.Name].Err, r[t.Name].ErrMessage))
+}
+
+// CheckTopicChange returns why the cluster would refuse a change of configs, or nil. They must have no units.
+func (c *Client) CheckTopicChange(ctx context.Context, name string, change ConfigChange) error {
+	return alterError(c.adm.ValidateAlterTopicConfigs(ctx, change.operations(), name))
+}

@@ -85,18 +85,22 @@ func (p *plan) users() {
 			p.password(u, now, check)
 		}
 	}
-	principal := p.principal()
-	for _, own := range []string{p.r.Credentials.User, strings.TrimPrefix(principal, "User:")} {
-		if have[own].Name != "" {
-			delete(have, own)
-			p.note("keeping user %q, which the file lacks: you are logged in as that user", own)
+	keep := func(principals []string, why string) {
+		for _, principal := range principals {
+			if name := strings.TrimPrefix(principal, "User:"); have[name].Name != "" {
+				delete(have, name)
+				p.note("keeping user %q, which the file lacks: %s", name, why)
+			}
 		}
 	}
-	if principal == "" && p.r.Credentials.User != "" && p.prune && len(have) > 0 { // a delegation token ends with its owner
+	own := p.principals()
+	keep(own, "you are logged in as that user")
+	keep(p.policies()[0].SuperUsers, "it is a super user")
+	if len(own) == 0 && p.r.Credentials.User != "" && p.prune && len(have) > 0 { // a delegation token ends with its owner
 		p.add("delete", "users", "", 0, nil).fail("your login may depend on one of them; add --principal")
 		return
 	}
-	if p.prunes(len(have), "user") {
+	if p.prunesCopied(len(have), "user") {
 		for _, name := range sortedKeys(have) {
 			p.add("delete", "user", strconv.Quote(name), 0, func(ctx context.Context) error { return p.r.Client.DeleteUser(ctx, have[name]) })
 		}
@@ -226,16 +230,19 @@ func (p *plan) quotas() {
 			add("update", e, l.line, ops)
 		}
 	}
-	surplus := 0
+	surplus, count := map[quota.Entity][]admin.QuotaChange{}, 0
 	for _, x := range have.Entries() {
-		var ops []admin.QuotaChange
 		for _, key := range slices.DeleteFunc(sortedKeys(x.Values), func(key string) bool { return want[x.Entity][key] > 0 }) {
-			ops = append(ops, admin.QuotaChange{Key: key, Remove: true})
+			surplus[x.Entity] = append(surplus[x.Entity], admin.QuotaChange{Key: key, Remove: true})
+			count++
 		}
-		surplus += len(ops)
-		if p.prune && len(ops) > 0 {
+	}
+	if !p.prunesCopied(count, "quota") {
+		return
+	}
+	for _, x := range have.Entries() {
+		if ops := surplus[x.Entity]; len(ops) > 0 {
 			add("delete", x.Entity, 0, ops)
 		}
 	}
-	p.prunes(surplus, "quota")
 }

@@ -105,13 +105,16 @@ func (p *plan) acls() {
 		}
 	}
 	remove = slices.DeleteFunc(all, func(a acl.ACL) bool { return lines[a] > 0 || checkACL(a) != nil })
-	if !p.prunes(len(remove), "ACL") {
+	if !p.prunesCopied(len(remove), "ACL") {
 		remove = nil
 	}
 	if len(add)+len(remove) == 0 {
 		return
 	}
-	held := p.caller(have, add).holdBack(have, add, remove)
+	me := p.caller(have, add)
+	held := me.holdBack(have, add, remove)
+	isHeld := func(a acl.ACL) bool { return held[a] != "" }
+	next := have.With(slices.DeleteFunc(slices.Clone(add), isHeld)...).Without(slices.DeleteFunc(slices.Clone(remove), isHeld)...)
 	w := &aclWriter{r: p.r, additions: map[bool][]acl.ACL{}, addErrs: map[bool]error{}}
 	// Denies go first, so that an Allow knows whether they are in force.
 	slices.SortStableFunc(add, func(a, b acl.ACL) int { return cmp.Compare(a.Permission, b.Permission) })
@@ -130,8 +133,20 @@ func (p *plan) acls() {
 		}
 		w.removals = append(w.removals, acl.Filter{Resource: a.Resource, Pattern: a.Pattern, Name: &a.Name,
 			Principal: &a.Principal, Host: &a.Host, Operation: a.Operation, Permission: a.Permission})
-		p.add("delete", "ACL", a.String(), 0, w.remove)
+		c := p.add("delete", "ACL", a.String(), 0, w.remove)
+		if isOpen(me.policies, next, a) {
+			c.Warnings = []string{"its resource has no ACL left, so allow.everyone.if.no.acl.found=true opens it to everyone"}
+		}
 	}
+}
+
+// isOpen reports whether everyone may use the resource of an ACL, because none in a set covers it.
+func isOpen(policies []acl.Policy, set *acl.Set, a acl.ACL) bool {
+	r := acl.Request{Principal: "User:" + stranger, Host: stranger, Operation: acl.Describe, Resource: a.Resource, Name: a.Name}
+	return slices.ContainsFunc(policies, func(x acl.Policy) bool {
+		d := x.Decide(set, r)
+		return d.Allowed && d.Reason == acl.ByNoACL
+	})
 }
 
 // aclWriter adds ACLs together, and then removes the others together, since only those states are known to keep the

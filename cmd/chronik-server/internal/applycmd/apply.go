@@ -3,8 +3,11 @@ package applycmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
+	"chronik/actors/api/admincall"
+	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/acl"
@@ -45,7 +48,7 @@ type change struct {
 	Name    string   `json:"name,omitempty"`
 	Line    int      `json:"line,omitempty"`
 	Details []string `json:"details,omitempty"`
-	// Warnings say which records the change may delete.
+	// Warnings say which records the change may delete or expose.
 	Warnings []string `json:"warnings,omitempty"`
 	Status   string   `json:"status"`
 	Error    string   `json:"error,omitempty"`
@@ -112,6 +115,27 @@ func (p *plan) prunes(n int, noun string) bool {
 	return p.prune
 }
 
+// prunesCopied is prunes for things that a cluster link may own. It would copy them again, and until then a Deny is missing.
+func (p *plan) prunesCopied(n int, noun string) bool {
+	if !p.prunes(n, noun) || n == 0 {
+		return false
+	}
+	links, err := command.Query(p.r, func(ctx context.Context) ([]admincall.LinkInfo, error) {
+		return p.r.Client.Links(ctx, admincall.LinkStatusRequest{})
+	})
+	if !errors.Is(err, admin.ErrNoLinks) && p.unreadable(err, "links", "", 0) {
+		return false
+	}
+	for _, l := range links {
+		copies := noun == "ACL" || l.Chronik // only Chronik's users and quotas can be copied
+		if copies && l.State != admincall.LinkPassive && l.State != admincall.LinkDeleted {
+			p.note("keeping %s that the file lacks: link %s copies %ss from its source, so none is pruned", term.Plural(n, noun), l.Name, noun)
+			return false
+		}
+	}
+	return true
+}
+
 func (p *plan) count(status string) (n int) {
 	for _, c := range p.Changes {
 		if c.Status == status {
@@ -154,7 +178,7 @@ func (p *plan) execute() error {
 	}
 	question := "make " + term.Plural(total, "change")
 	if risky > 0 {
-		question += fmt.Sprintf(", %d of which may DELETE RECORDS,", risky)
+		question += fmt.Sprintf(", %d of them with a WARNING,", risky)
 	}
 	if err := p.r.Confirm(question); err != nil {
 		return err

@@ -3,6 +3,7 @@ package applycmd
 import (
 	"bytes"
 	"encoding"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -51,6 +52,17 @@ func (p *problems) check(line int, err error) {
 
 var endMarker = regexp.MustCompile(`(?m)^\.\.\.([ \t].*)?$`)
 
+var jsonEscape = regexp.MustCompile(`(?i)\\(ud[89ab]..\\ud[c-f]..|.)`)
+
+// yamlEscape rewrites the escapes of JSON that package yaml lacks: that of a slash, and surrogate pairs.
+func yamlEscape(escape []byte) []byte {
+	var s string
+	if len(escape) == 2 && escape[1] != '/' || json.Unmarshal(fmt.Appendf(nil, `"%s"`, escape), &s) != nil {
+		return escape
+	}
+	return fmt.Appendf(nil, `\U%08x`, []rune(s)[0])
+}
+
 // parse returns the only document of a file, and whether its end proves that the file is not truncated.
 func parse(data []byte) (root *yaml.Node, whole bool, err error) {
 	lines := textfile.Lines(data)
@@ -58,6 +70,9 @@ func parse(data []byte) (root *yaml.Node, whole bool, err error) {
 		return nil, false, fmt.Errorf("line %d is not UTF-8 text; save the file as UTF-8", at+1)
 	}
 	text := []byte(strings.Join(lines, "\n"))
+	if json.Valid(text) {
+		text = jsonEscape.ReplaceAllFunc(text, yamlEscape)
+	}
 	for documents := yaml.NewDecoder(bytes.NewReader(text)); ; {
 		var doc yaml.Node
 		switch err := documents.Decode(&doc); {
@@ -90,6 +105,8 @@ func syntaxError(err error, lines []string) error {
 	}
 	if slices.ContainsFunc(lines, func(s string) bool { return strings.HasPrefix(s, "\t") }) {
 		text += "; indent YAML with spaces, not tabs"
+	} else if strings.HasSuffix(text, "expected alphabetic or numeric character") {
+		text += "; put * and & in quotes"
 	}
 	return errors.New(text)
 }

@@ -4,7 +4,7 @@
 //	file.go       the file's format, and its checks
 //	decode.go     strict YAML, with line numbers and a bound on aliases
 //	apply.go      the command: a plan of changes, which it shows and makes
-//	topics.go     topics and cluster-wide configs; retention.go names the changes that delete records
+//	topics.go     topics and cluster-wide configs; retention.go has their defaults, and the changes that delete records
 //	access.go     users and quotas
 //	acls.go       ACLs; lockout.go holds back those that would lock the caller out
 //	schemas.go    subjects and their versions

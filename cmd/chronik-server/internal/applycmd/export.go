@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -57,10 +58,15 @@ func export(r *command.Run) error {
 		return err
 	}
 	e := &exporter{r: r}
-	if configs, err := command.Query(r, r.Client.ClusterConfigs); !e.unreadable(err, "the cluster's configs") {
+	node, err := nodeConfigs(r, admin.AllNodes)
+	configs, errCluster := command.Query(r, r.Client.ClusterConfigs)
+	if !e.unreadable(cmp.Or(errCluster, err), "the cluster's configs") {
 		e.Configs = e.configs(configs, "cluster", "the cluster")
+		for name, text := range ownDefaults(node) {
+			e.Configs[name] = cmp.Or(e.Configs[name], value{text: text})
+		}
 	}
-	e.topics()
+	e.topics(impliedFactor(r, node))
 	e.users()
 	e.acls()
 	e.quotas()
@@ -96,8 +102,18 @@ func (e *exporter) configs(all []admin.Config, source, owner string) values {
 	return out
 }
 
-func (e *exporter) topics() {
-	nodes, _ := command.Query(e.r, e.r.Client.NodeIDs)
+// impliedFactor returns the replication factor that is the default both of this cluster and of Chronik, or 0. A file that
+// omits it fits any number of nodes.
+func impliedFactor(r *command.Run, node []admin.Config) int {
+	nodes, err := command.Query(r, r.Client.Nodes)
+	factor, own := min(3, len(nodes)), valuesOf(node)["default.replication.factor"]
+	if err != nil || own != "-1" && own != strconv.Itoa(factor) {
+		return 0
+	}
+	return factor
+}
+
+func (e *exporter) topics(impliedFactor int) {
 	all, err := command.Query(e.r, func(ctx context.Context) (map[string]admin.FoundTopic, error) { return e.r.Client.FindTopics(ctx) })
 	if e.unreadable(err, "the topics") {
 		return
@@ -113,7 +129,7 @@ func (e *exporter) topics() {
 			continue
 		}
 		t := topic{Name: name, Partitions: int32(now.PartitionCount), Configs: e.configs(configs, "topic", "topic "+name)}
-		if now.ReplicationFactor != min(3, len(nodes)) { // Chronik's default, without which the file fits any number of nodes
+		if now.ReplicationFactor != impliedFactor {
 			t.ReplicationFactor = int16(now.ReplicationFactor)
 		}
 		for _, config := range sortedKeys(t.Configs) {

@@ -24,6 +24,9 @@ func TestInvalidFilesAreRefusedWithTheLine(t *testing.T) {
 		"topics: []\ntopics: []":                                                    `f:2: duplicate key "topics"; it is also on line 1`,
 		"topics:\n  name: a":                                                        "f:2: topics must be a list",
 		"topics:\n- name: a\n- name: a":                                             `f:3: duplicate topic "a"; it is also on line 2`,
+		"topics:\n- name: __consumer_offsets":                                       "f:2: topic __consumer_offsets is internal",
+		"acls:\n- topic: *":                                                         "put * and & in quotes",
+		version + "{type: avro, schema: '\"lng\"'}":                                 "f:4: ",
 		"topics:\n- name: a b":                                                      "f:2: Topic name is invalid",
 		"topics:\n- name: !secret a":                                                "f:2: name has a YAML tag",
 		"topics:\n- name: a\n  partitons: 1":                                        `f:3: unknown key "partitons"; available: name, partitions`,
@@ -87,6 +90,13 @@ topics:
 		if err != nil || !f.whole || f.Topics[0].Name != "007" || !reflect.DeepEqual(f.Topics[0].Configs.texts(), want) {
 			t.Errorf("%q: got %+v, %v", saved, f, err)
 		}
+	}
+}
+
+func TestEscapesOfJSON(t *testing.T) {
+	f, err := load("f", []byte(`{"users": [{"name": "a\/b\\/\uD83D\ude00\u00e9"}]}`))
+	if err != nil || f.Users[0].Name != `a/b\/😀é` {
+		t.Errorf("%+v, %v", f, err)
 	}
 }
 

@@ -1,13 +1,11 @@
 package applycmd
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
 
 	"chronik/cmd/chronik-server/admin"
-	"chronik/cmd/chronik-server/internal/command"
 	"chronik/protocol/acl"
 	"chronik/protocol/sasl"
 	"chronik/protocol/schemaapi"
@@ -19,7 +17,7 @@ type caller struct {
 	policies   []acl.Policy
 	principals []string
 	guessed    bool     // the login does not tell the principal
-	topics     []string // those that the file names
+	topics     []string // those that the file names, and the wildcard for all others
 	subjects   []string // the topics of its subjects
 }
 
@@ -27,18 +25,16 @@ type caller struct {
 const stranger = "\xff"
 
 func (p *plan) caller(have *acl.Set, add []acl.ACL) *caller {
-	c := &caller{policies: p.policies()}
+	c := &caller{policies: p.policies(), topics: []string{acl.Wildcard}, principals: p.principals()}
 	for _, t := range p.file.Topics {
 		c.topics = append(c.topics, t.Name)
 	}
 	for _, s := range p.file.Schemas {
 		c.subjects = append(c.subjects, schemaapi.TopicOf(s.Subject))
 	}
-	if own := p.principal(); own != "" {
-		c.principals = []string{own}
-		return c
+	if len(c.principals) == 0 {
+		c.guess(have, add)
 	}
-	c.guess(have, add)
 	return c
 }
 
@@ -61,11 +57,14 @@ func (c *caller) guess(have *acl.Set, add []acl.ACL) {
 	})
 }
 
-// principal returns "" if the login does not tell it.
-func (p *plan) principal() string {
+// principals returns who the caller is by the login and by --principal, as far as these tell.
+func (p *plan) principals() []string {
+	both := []string{p.loginPrincipal(), p.r.CLI.String("principal")}
+	return slices.DeleteFunc(slices.Compact(both), func(name string) bool { return name == "" })
+}
+
+func (p *plan) loginPrincipal() string {
 	switch login := p.r.Credentials; {
-	case p.r.CLI.IsSet("principal"):
-		return p.r.CLI.String("principal")
 	case login.Mechanism == sasl.Plain:
 		return "User:" + login.User
 	case login.Mechanism == sasl.ScramSHA256 || login.Mechanism == sasl.ScramSHA512:
@@ -81,9 +80,7 @@ func (p *plan) principal() string {
 // policies returns those that the cluster may have. Apache Kafka hides the values of both settings.
 func (p *plan) policies() []acl.Policy {
 	const allowIfNoACL = "allow.everyone.if.no.acl.found"
-	node, err := command.Query(p.r, func(ctx context.Context) ([]admin.Config, error) {
-		return p.r.Client.NodeConfigs(ctx, admin.AllNodes)
-	})
+	node, err := nodeConfigs(p.r, admin.AllNodes)
 	set := valuesOf(node)
 	policy := acl.Policy{AllowIfNoACL: canonical(set[allowIfNoACL]) == "true"}
 	for name := range strings.SplitSeq(set["super.users"], ";") {

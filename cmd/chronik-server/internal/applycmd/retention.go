@@ -1,6 +1,7 @@
 package applycmd
 
 import (
+	"context"
 	"maps"
 	"math"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"strings"
 
 	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
 	"chronik/protocol/config"
 )
 
@@ -29,6 +31,46 @@ func topicDefaults(node []admin.Config, x admin.ConfigChange) map[string]string 
 		delete(out, config.TopicDefault(name))
 	}
 	return out
+}
+
+func nodeConfigs(r *command.Run, id int32) ([]admin.Config, error) {
+	return command.Query(r, func(ctx context.Context) ([]admin.Config, error) { return r.Client.NodeConfigs(ctx, id) })
+}
+
+// ownDefaults returns the cluster-wide configs that stand for the topic defaults in one node's own settings, such as its
+// server.properties.
+func ownDefaults(node []admin.Config) map[string]string {
+	own := slices.DeleteFunc(slices.Clone(node), func(c admin.Config) bool { return c.Source != "static" && c.Source != "node" })
+	inherited, out := topicDefaults(own, admin.ConfigChange{}), map[string]string{}
+	for _, d := range config.DescribeTopic(nil, config.Default()) {
+		if inherited[d.Name] == *d.Value {
+			delete(inherited, d.Name)
+		}
+	}
+	for _, name := range config.BrokerConfigNames() {
+		if text, differs := inherited[config.TopicDefault(name)]; differs && checkConfig(name, text, false) == nil {
+			out[name] = text
+		}
+	}
+	return out
+}
+
+// commonDefaults returns the ownDefaults on which all running nodes are known to agree.
+func commonDefaults(r *command.Run, node []admin.Config) map[string]string {
+	common := ownDefaults(node)
+	if len(common) == 0 {
+		return nil
+	}
+	ids, err := command.Query(r, r.Client.NodeIDs)
+	if err != nil {
+		return nil
+	}
+	for _, id := range ids {
+		other, _ := nodeConfigs(r, id) // one that cannot be read agrees on nothing
+		own := ownDefaults(other)
+		maps.DeleteFunc(common, func(name, text string) bool { return own[name] != text })
+	}
+	return common
 }
 
 // retentions are the configs that delete more if they are lower, with what they delete.

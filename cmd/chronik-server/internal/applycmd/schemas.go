@@ -57,6 +57,9 @@ func (c *checker) subject(s *subject) {
 		}
 		if err := c.readSchema(v); err != nil {
 			c.add(v.line, "%s", strings.ReplaceAll(err.Error(), "--type", "type:"))
+		} else if len(v.References) == 0 { // the others need the registry
+			_, err := schema.ParseLax(schema.Definition{Type: v.Type, Text: v.Schema}, nil)
+			c.check(v.line, err)
 		}
 	}
 }
@@ -216,6 +219,12 @@ func (p *plan) schemas(registry *schemaclient.Client) {
 		for earlier := v.previous; v.number > 0 && earlier != nil && earlier.change != nil; earlier = earlier.previous {
 			earlier.change.fail("it would become the latest version, since the one on line %d is registered already; "+
 				"move it to the end, or remove it", v.line)
+		}
+		if v.number > 0 && v == &v.of.Versions[len(v.of.Versions)-1] {
+			latest, err := registry.Version(p.r.Ctx, v.of.Subject, schemaclient.Latest, false)
+			if !p.unreadable(err, "schema", name, v.line) && latest.Version != v.number {
+				p.note("the last version of subject %s in the file is %d, but the latest is %d; apply deletes no version", name, v.number, latest.Version)
+			}
 		}
 	}
 }

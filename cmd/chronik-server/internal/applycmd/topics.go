@@ -28,6 +28,9 @@ func (c *checker) topic(t *topic) {
 	if why := cluster.CheckTopicName(t.Name); why != "" {
 		c.add(t.line, "%s", why)
 	}
+	if cluster.InternalName(t.Name) {
+		c.add(t.line, "topic %s is internal; remove it from the file", t.Name)
+	}
 	c.unique(t.line, fmt.Sprintf("topic %q", t.Name))
 	c.configs(t.Configs, true)
 }
@@ -134,9 +137,7 @@ func (p *plan) configsAndTopics() {
 		return
 	}
 	// Without the right to read these, the plan takes the defaults for unknown.
-	node, _ := command.Query(p.r, func(ctx context.Context) ([]admin.Config, error) {
-		return p.r.Client.NodeConfigs(ctx, admin.AllNodes)
-	})
+	node, _ := nodeConfigs(p.r, admin.AllNodes)
 	var x admin.ConfigChange
 	if p.file.Configs != nil {
 		x = p.clusterConfigs(node)
@@ -155,6 +156,11 @@ func (p *plan) clusterConfigs(node []admin.Config) (x admin.ConfigChange) {
 		return x
 	}
 	x = diffConfigs(have, "cluster", p.file.Configs.texts())
+	for name, text := range commonDefaults(p.r, node) { // export writes these
+		if canonical(x.Set[name]) == canonical(text) {
+			delete(x.Set, name)
+		}
+	}
 	// Apache Kafka sets this one itself, and refuses to remove it.
 	x.Delete = slices.DeleteFunc(x.Delete, func(name string) bool { return name == "min.insync.replicas" })
 	if !p.prunes(len(x.Delete), "cluster-wide config") {
@@ -218,6 +224,7 @@ func (p *plan) createTopic(t topic) {
 		_, err := p.r.Client.CreateTopic(ctx, want)
 		return err
 	})
+	p.validate(c, func(ctx context.Context) error { return p.r.Client.CheckNewTopic(ctx, want) })
 	if t.Partitions > 0 {
 		c.Details = append(c.Details, fmt.Sprint("partitions: ", t.Partitions))
 	}
@@ -226,6 +233,16 @@ func (p *plan) createTopic(t topic) {
 	}
 	for _, name := range sortedKeys(want.Configs) {
 		c.Details = append(c.Details, name+": "+want.Configs[name])
+	}
+}
+
+// validate fails a topic's change that the cluster would refuse. It cannot tell if the plan also changes the defaults.
+func (p *plan) validate(c *change, check func(context.Context) error) {
+	if p.defaults != nil {
+		return
+	}
+	if err := p.r.Do(check); err != nil {
+		c.fail("%v", err)
 	}
 }
 
@@ -286,4 +303,5 @@ func (p *plan) topicConfigs(t topic, mirror bool, defaults map[string]string) {
 			return p.r.Client.AlterTopic(ctx, t.Name, admin.ConfigChange{Set: x.Set})
 		})
 	}
+	p.validate(c, func(ctx context.Context) error { return p.r.Client.CheckTopicChange(ctx, t.Name, x) })
 }
