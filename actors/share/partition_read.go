@@ -148,6 +148,10 @@ func (p *partition) give(ctx actor.Context, parts [][]byte) {
 	if c.ReadCommitted {
 		got = p.dropAborted(got, headers, raws)
 	}
+	if len(got) > 0 && onlyMarkers(got, headers) { // librdkafka never acknowledges such a response
+		p.unsaved = append(p.unsaved, p.w.Archive(got)...)
+		got = nil
+	}
 	out := &message.ShareAcquireReply{}
 	for _, g := range got {
 		out.Acquired = append(out.Acquired, message.ShareRange{First: g.First, Last: g.Last, Deliveries: g.Deliveries})
@@ -161,6 +165,20 @@ func (p *partition) give(ctx actor.Context, parts [][]byte) {
 	}
 	p.done(ctx, out)
 	p.save(ctx)
+}
+
+// onlyMarkers reports whether some offsets, which are in order, have nothing but transaction markers.
+func onlyMarkers(got []window.Batch, headers []batch.Header) bool {
+	for i := range headers {
+		h := &headers[i]
+		for len(got) > 0 && got[0].Last < int64(h.BaseOffset) {
+			got = got[1:]
+		}
+		if len(got) > 0 && got[0].First <= int64(h.LastOffset()) && !h.Control() {
+			return false
+		}
+	}
+	return true
 }
 
 // dropAborted archives records of aborted transactions, so that nobody gets them, and returns the others.

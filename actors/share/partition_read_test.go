@@ -135,3 +135,16 @@ func TestWatchingLetsRest(t *testing.T) {
 		t.Errorf("the partition is watched with %+v", f)
 	}
 }
+
+func TestMarkerAloneIsNotDelivered(t *testing.T) {
+	marker, record := batch.BuildMarker(batch.Producer{ID: 1}, batch.Marker{Commit: true}, 1), batch.Build(batch.Params{}, []batch.Record{{}})
+	batch.Stamp(record, 1, 0)
+	for want, batches := range [][][]byte{{marker}, {marker, record}} {
+		s, p := reader(t, 0)
+		s.Hand(p, &message.ShareAcquire{ReplyTo: message.ReplyTo{PID: s.Self()}, Member: "m", MaxBytes: 1000, MaxRecords: 10})
+		s.Hand(p, &message.FetchReply{Answered: message.Answered{Token: stage.Sent[message.Fetch](s).Token}, Batches: batches})
+		if r := stage.Sent[message.ShareAcquireReply](s); len(r.Acquired) != want || p.w.Start() != int64(1-want) {
+			t.Errorf("%d batches: acquired %v; the group is at offset %d", len(batches), r.Acquired, p.w.Start())
+		}
+	}
+}
