@@ -195,7 +195,7 @@ func (e *fetchEncoder) partitionTags(p *kmsg.FetchResponseTopicPartition) {
 	diverging := p.DivergingEpoch.Epoch != -1 || p.DivergingEpoch.EndOffset != -1
 	leader := p.CurrentLeader.LeaderID != -1 || p.CurrentLeader.LeaderEpoch != -1
 	snapshot := p.SnapshotID.EndOffset != -1 || p.SnapshotID.Epoch != -1
-	count := byte(0)
+	count := byte(p.UnknownTags.Len())
 	for _, set := range []bool{diverging, leader, snapshot} {
 		if set {
 			count++
@@ -220,6 +220,9 @@ func (e *fetchEncoder) partitionTags(p *kmsg.FetchResponseTopicPartition) {
 		e.int64(p.SnapshotID.EndOffset)
 		e.int32(p.SnapshotID.Epoch)
 		e.noTags()
+	}
+	if p.UnknownTags.Len() > 0 {
+		e.buf = p.UnknownTags.AppendEach(e.buf)
 	}
 }
 

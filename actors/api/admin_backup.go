@@ -2,6 +2,7 @@ package api
 
 import (
 	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/peerlink"
 	"chronik/protocol/extension"
@@ -11,7 +12,7 @@ import (
 // backupTask passes a command to the backup actor.
 func backupTask(c *Call, r *message.BackupRequest, reply respond[admincall.BackupTask]) {
 	switch {
-	case r.Op == message.BackupRestoreTopic && internalName(r.As):
+	case r.Op == message.BackupRestoreTopic && cluster.InternalName(r.As):
 		reply(nil, extension.Errorf(kerror.InvalidTopicException, "the new topic cannot have the name of an internal topic"))
 	case c.Client.Node.Backups == nil:
 		reply(nil, extension.Errorf(kerror.InvalidRequest,

@@ -8,6 +8,7 @@ import (
 
 	"chronik/actors/access/audit"
 	"chronik/actors/access/gate"
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
 )
@@ -18,7 +19,7 @@ const unknownOutcome = "unknown: the connection closed before the answer"
 func (c *Call) recorder() gate.Recorder { return c.Client.gate.Recorder(c.subject()) }
 
 func recordAutoCreation(r gate.Recorder, topic string) {
-	if !internalName(topic) {
+	if !cluster.InternalName(topic) {
 		r.AutoCreation(topic)
 	}
 }

@@ -106,7 +106,7 @@ func refuseTopic(x *kmsg.CreateTopicsResponseTopic, code kerror.Code, text strin
 // newTopic converts a topic of the request to a command, and refuses what is wrong whatever the metadata
 // says.
 func newTopic(t *kmsg.CreateTopicsRequestTopic) (cmd message.CreateTopic, code kerror.Code, text string) {
-	cmd = message.CreateTopic{Name: t.Topic, Partitions: t.NumPartitions, ReplicationFactor: t.ReplicationFactor, Configs: map[string]string{}, Internal: internalName(t.Topic)}
+	cmd = message.CreateTopic{Name: t.Topic, Partitions: t.NumPartitions, ReplicationFactor: t.ReplicationFactor, Configs: map[string]string{}, Internal: cluster.InternalName(t.Topic)}
 	for _, cfg := range t.Configs {
 		if cfg.Value == nil {
 			return cmd, kerror.InvalidConfig, "Null value not supported for topic configs: " + cfg.Name

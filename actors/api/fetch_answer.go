@@ -7,6 +7,7 @@ import (
 
 	"chronik/actors/message"
 	"chronik/protocol"
+	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal/vfs"
@@ -88,6 +89,7 @@ func (f *fetchCall) partition(p *fetchPart, leaders map[kafka.NodeID]bool) kmsg.
 	case kerror.None:
 		r := p.reply
 		x.HighWatermark, x.LastStableOffset, x.LogStartOffset = int64(r.HighWatermark), int64(r.LastStable), int64(r.LogStart)
+		extension.SetDelay(&x.UnknownTags, r.Delay)
 		if f.req.IsolationLevel == 1 {
 			x.AbortedTransactions = []kmsg.FetchResponseTopicPartitionAbortedTransaction{}
 			for _, a := range p.aborted {

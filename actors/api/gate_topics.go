@@ -114,7 +114,7 @@ var metadataRule = newRule(func(c *Call, req *kmsg.MetadataRequest) bool {
 				denied.Topic, denied.TopicID = nil, t.TopicID
 			}
 			uncreatable := creates && t.ErrorCode == int16(kerror.UnknownTopicOrPartition) &&
-				(c.Config().AutoCreateTopics || internalName(name)) &&
+				(c.Config().AutoCreateTopics || cluster.InternalName(name)) &&
 				!c.grant.Has(createInCluster, acl.ClusterName) && !c.grant.Sees(createTopic, name)
 			if !all && !c.grant.Need(describeTopic, name) || uncreatable {
 				*t = denied

@@ -7,10 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/cluster"
-	"chronik/actors/group"
 	"chronik/actors/message"
-	"chronik/actors/share"
-	"chronik/actors/transaction"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
@@ -119,7 +116,7 @@ func (c *Call) metadataFor(im *cluster.Image, t *kmsg.MetadataRequestTopic, req 
 	if found := im.Topics[name]; found != nil {
 		return c.metadataTopic(im, found, req), false
 	}
-	x.IsInternal = internalName(name)
+	x.IsInternal = cluster.InternalName(name)
 	switch allowed := req.Version < 4 || req.AllowAutoTopicCreation; {
 	case cluster.CheckTopicName(name) != "":
 		x.ErrorCode = int16(kerror.InvalidTopicException)
@@ -135,17 +132,13 @@ func (c *Call) metadataFor(im *cluster.Image, t *kmsg.MetadataRequestTopic, req 
 
 // mayCreate reports whether a topic is created on first use. Internal topics always are.
 func (c *Call) mayCreate(name string) bool {
-	return (c.Config().AutoCreateTopics && !c.Image().AwaitsMirror(name) || internalName(name)) &&
+	return (c.Config().AutoCreateTopics && !c.Image().AwaitsMirror(name) || cluster.InternalName(name)) &&
 		c.grant.MayAutoCreate(name)
-}
-
-func internalName(name string) bool {
-	return name == group.TopicName || name == transaction.TopicName || name == share.TopicName
 }
 
 func (c *Call) ensureTopic(name string) {
 	recordAutoCreation(c.recorder(), name)
-	m := &message.EnsureTopic{Name: name, Internal: internalName(name), Creator: c.Client.user}
+	m := &message.EnsureTopic{Name: name, Internal: cluster.InternalName(name), Creator: c.Client.user}
 	if !m.Internal { // those serve all clients
 		m.Mutations = c.quotas.Mutations()
 	}

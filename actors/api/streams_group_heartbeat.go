@@ -27,7 +27,7 @@ func streamsGroupHeartbeat(c *Call) {
 	var internal, bad []string
 	for _, name := range topologyTopics(req.Topology) {
 		switch {
-		case internalName(name):
+		case cluster.InternalName(name):
 			internal = append(internal, name)
 		case cluster.CheckTopicName(name) != "":
 			bad = append(bad, name)

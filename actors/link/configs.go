@@ -57,6 +57,9 @@ func (m *configMapper) translate(entries []kmsg.DescribeConfigsResponseResourceC
 		values["message.timestamp.after.max.ms"], values["message.timestamp.before.max.ms"] = limit, limit
 		delete(values, timestampDifference)
 	}
+	if config.DelayOf(values) > 0 && !explicit["message.timestamp.type"] { // the delay implies its value
+		delete(values, "message.timestamp.type")
+	}
 	configs = map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		value := values[name]

@@ -5,6 +5,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/protocol/batch"
+	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
@@ -82,6 +83,8 @@ type AppendMirrored struct {
 	LogStart kafka.Offset
 	// SourceEnd is its high watermark.
 	SourceEnd kafka.Offset
+	// Delay is the source's.
+	Delay extension.Delay
 	// Stop, unless empty, is stored as MirrorPosition.Stopped. Offsets and batches are then ignored.
 	Stop string
 	// Synced, if above 0, is stored as MirrorPosition.Synced.

@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"chronik/protocol/batch"
+	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
@@ -117,8 +118,9 @@ type FetchReply struct {
 	DivergingEpoch kafka.LeaderEpoch // set if the client's log diverges (KIP-595), otherwise NoLeaderEpoch
 	DivergingEnd   kafka.Offset
 	Aborted        []AbortedTransaction
-	Elsewhere      bool // nothing was read: Nearest has the data
-	Crowded        bool // there is nothing yet, and too many fetches wait already
+	Elsewhere      bool            // nothing was read: Nearest has the data
+	Crowded        bool            // there is nothing yet, and too many fetches wait already
+	Delay          extension.Delay // only for an Undelayed fetch
 }
 
 // AbortedTransaction is an aborted transaction in the response to a read_committed fetch.

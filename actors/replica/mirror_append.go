@@ -126,6 +126,7 @@ func (a *mirrorAppends) append(ctx actor.Context, v *view, m *message.AppendMirr
 		}
 	}
 	a.skip(ctx, v, m.SkipTo, m.LogStart)
+	v.delayer.followSource(ctx, v, m.Delay.Released)
 	a.followStart(ctx, v, m.LogStart)
 	if m.Synced > 0 {
 		a.propose(ctx, v, mirrorChange{Synced: m.Synced})

@@ -18,13 +18,29 @@ func DelayOf(overrides map[string]string) int64 {
 	return v.num
 }
 
+// fitDelay adapts the configs to the delivery delay. A default retention that has become too short since it was
+// checked counts from the release.
+func (t *Topic) fitDelay(overrides map[string]string) {
+	if t.DelayMs == 0 {
+		return
+	}
+	t.TimestampType = "LogAppendTime"
+	if _, own := overrides["retention.ms"]; !own && t.RetentionMs >= 0 && t.RetentionMs <= t.DelayMs {
+		t.RetentionMs += t.DelayMs
+	}
+}
+
 // checkDelay refuses configs that contradict the delivery delay.
-func (t *Topic) checkDelay(overrides map[string]string) error {
+func (t *Topic) checkDelay(overrides map[string]string, b *Broker) error {
+	retention := b.TopicDefaults.RetentionMs
+	if _, own := overrides["retention.ms"]; own {
+		retention = t.RetentionMs
+	}
 	switch {
 	case t.DelayMs == 0:
-	case t.Delete && t.RetentionMs >= 0 && t.RetentionMs <= t.DelayMs:
+	case t.Delete && retention >= 0 && retention <= t.DelayMs:
 		return refuse("retention.ms", "retention.ms (%d) would delete records before %s (%d) lets consumers read them; "+
-			"set a longer retention.ms", t.RetentionMs, DeliveryDelay, t.DelayMs)
+			"set a longer retention.ms", retention, DeliveryDelay, t.DelayMs)
 	case overrides["message.timestamp.type"] == "CreateTime":
 		return refuse("message.timestamp.type", "%s needs the append time in each batch; remove message.timestamp.type=CreateTime",
 			DeliveryDelay)

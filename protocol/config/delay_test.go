@@ -23,3 +23,14 @@ func TestDelayRefusesContradictions(t *testing.T) {
 		}
 	}
 }
+
+func TestShortDefaultRetentionCountsFromTheRelease(t *testing.T) {
+	b, overrides := *Default(), map[string]string{DeliveryDelay: "5000"}
+	b.TopicDefaults.RetentionMs = 1000
+	if topic, err := EffectiveTopic(overrides, &b); err != nil || topic.RetentionMs != 6000 {
+		t.Errorf("%+v, %v", topic, err)
+	}
+	if ValidateTopic(overrides, &b) == nil {
+		t.Error("a new topic is accepted with that retention")
+	}
+}

@@ -219,7 +219,7 @@ func ValidateTopic(overrides map[string]string, b *Broker) error {
 	if err := checkValidationSwitch(overrides); err != nil {
 		return err
 	}
-	return cmp.Or(t.checkDelay(overrides), t.contradiction())
+	return cmp.Or(t.checkDelay(overrides, b), t.contradiction())
 }
 
 // contradiction returns an error if configs that are valid by themselves contradict each other.
@@ -261,9 +261,7 @@ func (t *Topic) override(overrides map[string]string) (problem error) {
 			problem = err
 		}
 	}
-	if t.DelayMs > 0 {
-		t.TimestampType = "LogAppendTime"
-	}
+	t.fitDelay(overrides)
 	return problem
 }
 

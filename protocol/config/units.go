@@ -24,7 +24,7 @@ type measure struct {
 }
 
 var (
-	timeUnits = []unit{{"d", 86_400_000}, {"h", 3_600_000}, {"m", 60_000}, {"s", 1000}, {"ms", 1}}
+	timeUnits = []unit{{"d", 86_400_000}, {"h", 3_600_000}, {"min", 60_000}, {"s", 1000}, {"ms", 1}}
 	timeSteps = map[string]int64{"ms": 1, "seconds": 1000, "minutes": 60_000, "hours": 3_600_000}
 	sizeUnits = []unit{{"TiB", 1 << 40}, {"TB", 1e12}, {"GiB", 1 << 30}, {"GB", 1e9}, {"MiB", 1 << 20}, {"MB", 1e6},
 		{"KiB", 1 << 10}, {"KB", 1e3}, {"B", 1}}
@@ -39,14 +39,14 @@ func measureOf(name string) (measure, bool) {
 	last := words[len(words)-1]
 	switch {
 	case timeSteps[last] > 0:
-		return measure{timeUnits, unit{last, timeSteps[last]}, "ms, s, m, h or d"}, true
+		return measure{timeUnits, unit{last, timeSteps[last]}, "ms, s, min, h or d"}, true
 	case slices.Contains(words, "bytes"), strings.HasSuffix(name, ".buffer.size"), strings.HasSuffix(name, ".throttled.rate"):
 		return measure{sizeUnits, unit{"bytes", 1}, "B, KiB, MiB, GiB, TiB, or KB, MB, GB, TB for powers of 1000"}, true
 	}
 	return measure{}, false
 }
 
-// Plain converts a value with units, such as 7d, 1h30m or 1.5GiB, to the number that a broker expects for a config.
+// Plain converts a value with units, such as 7d, 1h30min or 1.5GiB, to the number that a broker expects for a config.
 // It returns any other value as it is, for the broker to judge.
 func Plain(name, text string) (string, error) {
 	m, ok := measureOf(name)
@@ -55,7 +55,7 @@ func Plain(name, text string) (string, error) {
 	}
 	total := new(big.Rat)
 	for _, match := range amount.FindAllStringSubmatch(text, -1) {
-		// The case matters: 1M might mean a month, and 1Mb a megabit.
+		// No unit is guessed: 6m might mean months, and 1Mb a megabit.
 		i := slices.IndexFunc(m.units, func(u unit) bool { return u.name == match[2] })
 		if i < 0 {
 			return "", refuse(name, "%s=%s: unknown unit %q; use %s", name, text, match[2], m.hint)

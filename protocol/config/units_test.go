@@ -9,11 +9,11 @@ import (
 
 func TestPlain(t *testing.T) {
 	for given, want := range map[string]string{
-		"retention.ms=7d": "604800000", "retention.ms= 1h 30m ": "5400000", "retention.ms=010s": "10000",
+		"retention.ms=7d": "604800000", "retention.ms= 1h 30min ": "5400000", "retention.ms=010s": "10000",
 		"retention.ms=-1": "-1", "retention.ms=soon": "soon", "retention.ms=-1d": "-1d", "retention.ms=1e3": "1e3",
 		"log.retention.hours=2d": "48", "segment.bytes=1GiB": "1073741824", "retention.bytes=1.5 GB": "1500000000",
 		"autopilot.move.bytes.per.second=1MiB": "1048576", "broker.rack=1d": "1d", "num.partitions=1KB": "1KB",
-		"log.retention.hours=90m": "whole number of hours", "retention.ms=1M": "unknown unit", "segment.bytes=1G": "unknown unit",
+		"log.retention.hours=90min": "whole number of hours", "retention.ms=6m": "unknown unit", "segment.bytes=1G": "unknown unit",
 		"retention.ms=1GiB": "unknown unit", "retention.bytes=9000000TiB": "too large",
 	} {
 		name, text, _ := strings.Cut(given, "=")

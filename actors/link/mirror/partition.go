@@ -11,6 +11,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/config"
+	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
@@ -209,7 +210,7 @@ func (p *partition) fetched(x *kmsg.FetchResponseTopicPartition, sent time.Time,
 		}
 		p.progress.observe(max(end, c.next), sent, p.position.End)
 		p.tombstones.reachedEnd = p.tombstones.reachedEnd || c.next >= end
-		p.append(from, got, min(kafka.Offset(x.LogStartOffset), c.next), buffer)
+		p.append(from, got, x, buffer)
 	}
 	c.recheck = c.recheck || got.unconfirmed
 	if c.offset() != asked {
@@ -235,13 +236,17 @@ func (p *partition) fetchError(x *kmsg.FetchResponseTopicPartition) error {
 }
 
 // append tells the replica what is new, if anything.
-func (p *partition) append(from kafka.Offset, got run, logStart kafka.Offset, buffer *sharedBuffer) {
+func (p *partition) append(from kafka.Offset, got run, x *kmsg.FetchResponseTopicPartition, buffer *sharedBuffer) {
+	logStart := min(kafka.Offset(x.LogStartOffset), p.cursor.next)
 	if from == p.cursor.next && logStart <= p.logStart {
 		return
 	}
 	p.logStart = max(p.logStart, logStart)
 	a := &message.AppendMirrored{From: from, Batches: got.batches, SkipTo: p.cursor.next, LogStart: p.logStart,
 		Synced: p.tombstones.toStore(p.progress.complete), KeysDoubted: p.doubtToStore()}
+	if p.source.link.Chronik && p.manager.node.View.Image().AtLeast(cluster.Level5) {
+		a.Delay = extension.DelayOf(&x.UnknownTags)
+	}
 	if got.bytes > 0 {
 		a.Free = buffer.retain()
 		if p.uncommitted == 0 {

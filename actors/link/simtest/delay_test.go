@@ -44,6 +44,40 @@ func TestMirrorCopiesAtOnceAndDelaysLikeItsSource(t *testing.T) {
 	}
 }
 
+// The link must not go by the configs: it learns of them later than of the records, and they lack the history.
+func TestMirrorReleasesWhatItsSourceHas(t *testing.T) {
+	for _, linkFirst := range []bool{false, true} {
+		a, b := newSites(t, 1)
+		a.createTopic("d", nil)
+		a.write("d", "readable")
+		if linkFirst {
+			b.link()
+			b.awaitCopy("d")
+		}
+		if _, err := a.client.Await("", &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "d",
+			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: config.DeliveryDelay, Value: new("3600000")}}}}}); err != nil {
+			t.Fatal(err)
+		}
+		a.RunFor(10 * time.Millisecond)
+		a.write("d", "waiting")
+		if !linkFirst {
+			b.link()
+			b.awaitState("d", cluster.Mirroring)
+		}
+		b.await("the copy", func() bool { return b.fetchAs(extension.Undelayed).HighWatermark == 2 })
+		for range 2 {
+			if there, here := a.fetchAs(-1).HighWatermark, b.fetchAs(-1).HighWatermark; there != 1 || here != 1 {
+				t.Errorf("link first: %v; the source serves %d records, and the mirror %d", linkFirst, there, here)
+			}
+			b.RunFor(time.Minute)
+		}
+		if configs := b.image().Topics["d"].Configs; configs["message.timestamp.type"] != "" || config.DelayOf(configs) == 0 {
+			t.Errorf("the mirror's configs are %v", configs)
+		}
+	}
+}
+
 func TestIgnoringTheDelayNeedsAlter(t *testing.T) {
 	a, b := newSites(t, 1, withACLs)
 	a.createTopic("d", delayed)
