@@ -82,12 +82,12 @@ func TestGroupOffsets(t *testing.T) {
 	s.ok("group delete-offsets h --topic a --yes", "deleted 1 offset")
 	s.fails("group delete-offsets h --topic a --yes", "has no offset")
 
-	// The broker would allow this, since the member does not read b.
 	s.client(kgo.ConsumerGroup("h"), kgo.ConsumeTopics("a"), kgo.DisableAutoCommit()).PollFetches(t.Context())
-	s.fails("group delete-offsets h --topic b --yes", "has members")
+	s.ok("group reset h --shift-by 1 --dry-run", "nothing was changed")
 	s.fails("group reset h --shift-by 1 --yes", "has members")
 	s.fails("group reset h --to-group g --yes", "has members")
 	s.ok("group reset g --to-group h --yes", "b 0 - 0 0")
+	s.ok("group delete-offsets h --topic b --yes", "deleted 1 offset") // the member does not read b
 
 	err := admin.New(s.client()).Reset(t.Context(), &admin.ResetPlan{Group: "queue", Type: "share",
 		Changes: []admin.OffsetChange{{TopicPartition: admin.TopicPartition{Topic: "a"}, New: 2}}})
@@ -110,7 +110,7 @@ func TestMovePartition(t *testing.T) {
 	s.ok("topic create a --partitions 1 --replication-factor 1")
 	s.writeRecords(&kgo.Record{Topic: "a", Value: []byte("kept")})
 	s.fails("cluster move-partition a-0 1,1", "more than once")
-	s.fails("cluster move-partition a-0 1,2", "name as many nodes")
+	s.fails("cluster move-partition a-0 1,2", "name as many nodes", "set-replication-factor a 2")
 	s.fails("cluster move-partition a-0 9", "node 9 is not")
 	s.fails("cluster move-partition a-1 1")
 	to := "2"
@@ -210,4 +210,16 @@ func unzip(t *testing.T, name string) map[string]string {
 		}
 	}
 	return files
+}
+
+func TestWaitingRecordsAreCounted(t *testing.T) {
+	s := linkSide{t, startNode(t)}
+	s.fails("topic create later --config delivery.delay.ms=6m", `unknown unit "m"`)
+	s.ok("topic create later --config delivery.delay.ms=60min")
+	s.send(s.client(), "later=a", "later=b")
+	s.ok("topic describe later", "2 not due yet")
+	s.ok("topic trim later --all --yes", "keeping 2 records not due yet")
+	s.ok("topic alter later --config delivery.delay.ms=0")
+	s.ok("topic consume later --from-beginning --max 2")
+	s.ok("topic trim later --all --yes", "deleted 2 records")
 }

@@ -119,13 +119,10 @@ func (c *Client) PlanDeleteOffsets(ctx context.Context, name string, topics map[
 }
 
 // DeleteOffsets applies the plan that PlanDeleteOffsets returned for topics. It fails with ErrConflict, and changes
-// nothing, if the group has members or has committed since.
+// nothing, if the group has committed since. The coordinator refuses the topics that members read.
 func (c *Client) DeleteOffsets(ctx context.Context, shown *ResetPlan, topics map[string][]int32) error {
 	now, err := c.PlanDeleteOffsets(ctx, shown.Group, topics)
 	if err != nil {
-		return err
-	}
-	if err := now.Check(); err != nil {
 		return err
 	}
 	same := func(a, b OffsetChange) bool { return a.TopicPartition == b.TopicPartition && a.Current == b.Current }
@@ -134,8 +131,10 @@ func (c *Client) DeleteOffsets(ctx context.Context, shown *ResetPlan, topics map
 	}
 	set := newOffsets(now.Changes).TopicsSet()
 	switch err := c.deleteOffsets(ctx, now, set); {
-	case errors.Is(err, kerr.NonEmptyGroup), errors.Is(err, kerr.GroupSubscribedToTopic):
+	case errors.Is(err, kerr.NonEmptyGroup):
 		return errActive(now.Group)
+	case errors.Is(err, kerr.GroupSubscribedToTopic):
+		return fail(ErrConflict, "group %q keeps its offsets in the topics that its members read; stop them first", now.Group)
 	case err != nil:
 		return fmt.Errorf("cannot delete all these offsets of group %q: %w", now.Group, err)
 	}

@@ -22,6 +22,19 @@ func (c *Client) addDelays(ctx context.Context, offsets []PartitionLag) {
 	}
 }
 
+// countWaiting returns how many records are known to follow the ends that consumers see.
+func (c *Client) countWaiting(ctx context.Context, bounds map[TopicPartition]span) (records int64) {
+	var ends []PartitionLag
+	for p, s := range bounds {
+		ends = append(ends, PartitionLag{TopicPartition: p, EndOffset: s.end})
+	}
+	c.addDelays(ctx, ends)
+	for _, x := range ends {
+		records += x.Waiting
+	}
+	return records
+}
+
 // SetAge sets LagSeconds from the timestamp of the first unconsumed record. The delay does not count.
 func (x *PartitionLag) SetAge(first, now time.Time) {
 	x.LagSeconds = LagSeconds(first, now.Add(-time.Duration(x.DelayMs)*time.Millisecond))

@@ -40,6 +40,8 @@ type TopicDescription struct {
 	Topic
 	Partitions []Partition `json:"partitions"`
 	Configs    []Config    `json:"configs"`
+	// Waiting counts the records of a delayed topic that are not due yet. Records lacks them.
+	Waiting int64 `json:"waiting,omitempty"`
 	// Table is for the caller to set; see TableOf.
 	Table *admincall.Table `json:"table,omitempty"`
 }
@@ -179,6 +181,9 @@ func (c *Client) DescribeTopic(ctx context.Context, name string) (*TopicDescript
 	sizes, bounds := c.sizes(ctx, topics.TopicsSet()), c.bounds(ctx, topics, partitionsOf(topics.TopicsSet()))
 	out := &TopicDescription{Topic: Summarize(t, sizes), Partitions: []Partition{}, Configs: list(configs)}
 	out.Records = countRecords(t, bounds)
+	if slices.ContainsFunc(configs, func(x Config) bool { return x.Name == config.DeliveryDelay }) {
+		out.Waiting = c.countWaiting(ctx, bounds)
+	}
 	for _, p := range t.Partitions.Sorted() {
 		key := TopicPartition{name, p.Partition}
 		size, ok := sizes[key]

@@ -22,7 +22,8 @@ export function configList(view, scopes, query) {
   const reset = c => ask(`Reset ${c.name}`, 'Reset',
     [h('p', `${scopes[c.source].label} will use the inherited value again.`), lossNotice(c)],
     () => change(c.source, {delete: [c.name]}));
-  const named = c => c.name.includes(view.query.q?.toLowerCase() ?? '');
+  const searched = () => view.query.q?.toLowerCase() ?? '';
+  const named = c => (c.name === searched()) + c.name.includes(searched());
   return [h('div.bar', searchBox(view, 'Search configs')),
     live(view, scopes[sources[0]].path, () => ({...query, q: view.query.q}), ({configs}) => card(null, table([
       ['Name', c => [c.name.split(/(?<=\.)/).map(part => [part, h('wbr')]), c.description && h('div.muted', c.description)],

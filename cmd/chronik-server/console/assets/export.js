@@ -72,7 +72,7 @@ export function exportSearch(topic, query) {
     const format = formats[name];
     const {rows, columns, full, cut, skipped, gaps} = await collect(topic, query, format, closed.signal, progress);
     save(new Blob([...format.head(columns), ...rows].map(row => row + format.end)), `${topic}.${name}`);
-    const whole = ['Use ', h('code', 'chronik-server consume'), ' to get all of them.'];
+    const whole = ['Use ', h('code', `chronik-server topic consume ${topic} --to-end -o json`), ' to get all of them.'];
     const result = modal('', h('div.stack', h('h2', `Exported ${plural(rows.length, 'record')}`), missing([...gaps]),
       full && notice('warning', 'More records match than an export holds. ', whole),
       cut > 0 && notice('warning', `The file marks ${plural(cut, 'record')} as cut. `, whole),

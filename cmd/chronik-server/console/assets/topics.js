@@ -103,6 +103,7 @@ const describe = name => api('GET', topicPath(name)).catch(() => ({records: -1})
 function deleteTopic(name) {
   const amount = h('b');
   describe(name).then(t => fill(amount, t.records > 0 && ` It has about ${plural(t.records, 'record')}.`,
+    t.waiting && ` It has ${plural(t.waiting, 'record')} not due yet.`,
     t.mirror && ' While its link exists, what the source still has is copied anew.'));
   askByName(`Delete ${name}`, 'Delete', 'topic', name,
     h('p', 'This deletes the topic and all its records. It cannot be undone. The files of its Iceberg table, ' +
@@ -141,7 +142,8 @@ export function topicPage(view) {
     ['table', tableTab], ['configs', configsTab]]).get(tab) ?? recordsTab;
   // If the topic cannot be described, the tab says why, and the broker still refuses what it must.
   const described = describe(name), records = muted(''), mirrorNotice = h('div.stack'), actions = h('div.bar');
-  const showCount = t => fill(records, t.records >= 0 && plural(t.records, 'record'));
+  const showCount = t => fill(records, t.records >= 0 && plural(t.records, 'record'),
+    t.waiting && `, ${count(t.waiting)} not due yet`);
   view.onUpdate.push(() => content === recordsTab && describe(name).then(showCount));
   described.then(t => {
     showCount(t);

@@ -3,6 +3,7 @@ package clustercmd
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"chronik/actors/autopilot/placement"
@@ -46,10 +47,13 @@ func movePartition(r *command.Run, result *moveResult) error {
 	}
 	if n := len(p.Target()); n != len(to) { // a node left out by mistake must not cost a replica
 		return fmt.Errorf("%s has %s, on nodes %s; name as many nodes, or first run %s", id, term.Plural(n, "replica"),
-			term.IDText(p.Target()), r.Remedy(remedy.SetReplicas.With()).Line())
+			term.IDText(p.Target()), r.Remedy(remedy.SetReplicas.With(id.Topic, strconv.Itoa(len(to)))).Line())
 	}
 	if err := checkTargets(v, placement.Missing(to, p.Replicas)); err != nil {
 		return err
+	}
+	if leader := v.Node(to[0]); leader == nil || !leader.Reachable() {
+		return fmt.Errorf("node %d is to lead, but is not running; start it, or name another node first", to[0])
 	}
 	plan := []placement.Change{{PartitionID: id, From: placement.Missing(p.Replicas, p.Adding), To: to}}
 	printPlan(r, result, v, plan)

@@ -52,7 +52,7 @@ func Group() command.Command {
 			{
 				Name: "delete-offsets", Args: "GROUP", Run: deleteOffsets, Confirm: command.Ask, Complete: command.GroupNames,
 				Aliases: []string{"offset-delete"}, Spellings: groupSpellings,
-				Summary: "show a plan, then delete some offsets of a group without members",
+				Summary: "show a plan, then delete a group's offsets in topics that it does not read",
 				Example: "billing --topic orders",
 				Options: []command.Option{
 					command.Repeated("topic", "NAME[:P,…]", "a topic or some of its partitions").Completing(command.TopicNames),
@@ -230,6 +230,12 @@ func resetGroup(r *command.Run) error {
 	if err != nil {
 		return err
 	}
+	if err := plan.Check(); err != nil {
+		if !r.CLI.Bool("dry-run") {
+			return err
+		}
+		r.Note("%v", err)
+	}
 	return applyOffsets(r, plan, "reset", "reset", func(ctx context.Context) error {
 		_, err := r.Client.ApplyReset(ctx, plan.Group, plan.Changes)
 		return err
@@ -266,9 +272,6 @@ func deleteOffsets(r *command.Run) error {
 
 // applyOffsets asks, applies a plan that was previewed, and prints the result. verb and past name the change.
 func applyOffsets(r *command.Run, plan *admin.ResetPlan, verb, past string, apply func(context.Context) error) error {
-	if err := plan.Check(); err != nil && !r.CLI.Bool("dry-run") {
-		return err
-	}
 	what := fmt.Sprintf("%s of group %q", term.Plural(len(plan.Changes), "offset"), plan.Group)
 	applied, err := r.Apply(verb+" "+what, apply)
 	if err != nil {

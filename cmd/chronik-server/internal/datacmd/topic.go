@@ -16,6 +16,7 @@ import (
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
+	"chronik/protocol/config"
 )
 
 // Topic returns the command topic.
@@ -237,6 +238,9 @@ func describeTopic(r *command.Run) error {
 		if t.Records > 0 {
 			records = ", up to " + term.Plural(int(t.Records), "record")
 		}
+		if t.Waiting > 0 {
+			records += fmt.Sprintf(", %d not due yet", t.Waiting)
+		}
 		s.Line("topic %s: %s, replication factor %d, size %s%s", t.Name, term.Plural(t.PartitionCount, "partition"),
 			t.ReplicationFactor, term.SizeText(t.SizeBytes), records)
 		if t.Mirror != nil {
@@ -308,6 +312,9 @@ func trimTopic(r *command.Run) error {
 		return term.Usage("--before %s is not in the past; to delete all records, use --all", r.CLI.String("before"))
 	}
 	plan, err := command.Query(r, func(ctx context.Context) ([]admin.OffsetChange, error) {
+		if t, err := r.Client.DescribeTopic(ctx, name); err == nil && t.Waiting > 0 {
+			r.Say("keeping %s not due yet; to trim those too, first lower %s", term.Plural(t.Waiting, "record"), config.DeliveryDelay)
+		}
 		return r.Client.PlanTrim(ctx, name, only, before)
 	})
 	if err != nil {
