@@ -78,7 +78,7 @@ func (p *fetchPart) news(x kmsg.FetchResponseTopicPartition) bool {
 
 func watermarksOf(x *kmsg.FetchResponseTopicPartition) message.Watermarks {
 	return message.Watermarks{High: kafka.Offset(x.HighWatermark), Stable: kafka.Offset(x.LastStableOffset),
-		Start: kafka.Offset(x.LogStartOffset)}
+		Start: kafka.Offset(x.LogStartOffset), DelayMs: extension.DelayOf(&x.UnknownTags).Ms}
 }
 
 func (f *fetchCall) partition(p *fetchPart, leaders map[kafka.NodeID]bool) kmsg.FetchResponseTopicPartition {

@@ -38,6 +38,8 @@ type MirrorPosition struct {
 	// KeysDoubted is the end of the offsets among which compaction at the source may have removed a tombstone before it
 	// was copied. It is NoOffset if there are none, and 0 if that is unknown. It needs feature level 5.
 	KeysDoubted kafka.Offset `json:"keysDoubted,omitempty"`
+	// DelayMs is the delivery delay in the log.
+	DelayMs int64 `json:"-"`
 	// State is the one in which the leader acts. It may not be committed yet.
 	State cluster.MirrorState `json:"state,omitempty"`
 	// Fenced and Promoted are the generations of the latest committed fence and promotion, or 0.
@@ -83,8 +85,8 @@ type AppendMirrored struct {
 	LogStart kafka.Offset
 	// SourceEnd is its high watermark.
 	SourceEnd kafka.Offset
-	// Delay is the source's.
-	Delay extension.Delay
+	// Delay is the source's, or nil if it is unknown. It needs feature level 5.
+	Delay *extension.Delay
 	// Stop, unless empty, is stored as MirrorPosition.Stopped. Offsets and batches are then ignored.
 	Stop string
 	// Synced, if above 0, is stored as MirrorPosition.Synced.

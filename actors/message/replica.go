@@ -81,7 +81,10 @@ type Fetch struct {
 }
 
 // Watermarks are a partition's high watermark, last stable offset and log start offset.
-type Watermarks struct{ High, Stable, Start kafka.Offset }
+type Watermarks struct {
+	High, Stable, Start kafka.Offset
+	DelayMs             int64 // only for an Undelayed fetch
+}
 
 // ReadBarrier asks the leader's replica to confirm that it still leads in LeaderEpoch, by a round of
 // heartbeats to a quorum (Raft ReadIndex, never a lease). What is applied then includes everything that was

@@ -25,7 +25,8 @@ const (
 //
 // The leader stamps each batch with its append time, so the log itself is the queue. It searches that for the first
 // batch that is not due, logs a release up to there, and sets one timer for that batch. All replicas serve what
-// committed releases cover, and need no clock for it.
+// committed releases cover, and need no clock for it. A mirror's log takes the delay from its source, not from the
+// configs, which arrive later than the records.
 type delivery struct {
 	proposals *proposals
 	box       *ask.Box
@@ -43,8 +44,6 @@ type delivery struct {
 	seen   kafka.Offset
 	seenAt time.Duration
 	swept  kafka.Offset // what was released at retention's last sweep
-	// sourceMs is the delay at a mirror's source, until the configs have followed it. Its records arrive sooner.
-	sourceMs int64
 }
 
 // basis is what a search or a timer is valid for. It is zero unless the replica may release.
@@ -73,17 +72,13 @@ func (d *delivery) restrict(v view) limits {
 }
 
 func (d *delivery) handle(ctx actor.Context, v view, event any) outcome {
-	switch m := event.(type) {
-	case *message.AppendMirrored:
-		if len(m.Batches) > 0 {
-			d.sourceMs = m.Delay.Ms
-		}
+	switch event.(type) {
 	case *message.Tick:
 		d.dropped = false
 		// A shorter delay cannot be undone, so like a deletion it waits until the configs are known to be current.
 		log := v.log.end.Delay
-		if log != nil && d.wanted(&v) < log.Ms && v.confirmed && v.o.Node.Expiry().Allows(v.now) {
-			d.proposals.command(ctx, &v, delayCommand(d.wanted(&v), log.Released))
+		if log != nil && !v.mirrored && v.cfg.DelayMs < log.Ms && v.confirmed && v.o.Node.Expiry().Allows(v.now) {
+			d.proposals.command(ctx, &v, delayCommand(v.cfg.DelayMs, log.Released))
 		}
 	case proposalsDropped:
 		d.dropped = true
@@ -92,27 +87,16 @@ func (d *delivery) handle(ctx actor.Context, v view, event any) outcome {
 	return passed
 }
 
-// wanted returns the delay that the log should have, in milliseconds.
-func (d *delivery) wanted(v *view) int64 { return max(v.cfg.DelayMs, d.sourceMs) }
-
 // begin logs a new or longer delay, and reports whether the log has one. A leader calls it before it appends. What the
 // log has by then stays readable. d may be nil.
 func (d *delivery) begin(ctx actor.Context, v *view) bool {
 	if d == nil {
 		return false
 	}
-	if end, ms := v.log.end, d.wanted(v); ms > 0 && (end.Delay == nil || end.Delay.Ms < ms) {
-		d.proposals.command(ctx, v, delayCommand(ms, min(end.Delay.hold(), end.NextOffset)))
+	if end := v.log.end; !v.mirrored && end.Delay.ms() < v.cfg.DelayMs {
+		d.proposals.command(ctx, v, delayCommand(v.cfg.DelayMs, min(end.Delay.hold(), end.NextOffset)))
 	}
 	return v.log.end.Delay != nil
-}
-
-// followSource releases the records of a mirror that its source has released. d may be nil.
-func (d *delivery) followSource(ctx actor.Context, v *view, released kafka.Offset) {
-	end := v.log.end
-	if to := min(released, end.NextOffset); d != nil && to > end.Delay.hold() {
-		d.proposals.command(ctx, v, delayCommand(end.Delay.Ms, to))
-	}
 }
 
 // deletable returns the offset below which a sweep may delete: what the previous one saw released, so that consumers
@@ -154,15 +138,12 @@ func (d *delivery) follow(v *view) {
 
 func (d *delivery) advance(ctx actor.Context, now view) bool {
 	v := &now
-	if !v.mirrored || !v.leading || v.cfg.DelayMs >= d.sourceMs {
-		d.sourceMs = 0
-	}
 	if v.leading && !v.closing && !d.dropped {
 		d.begin(ctx, v)
 	}
 	d.follow(v)
 	d.release(ctx, v)
-	return d.wanted(v) > 0 || v.log.end.Delay != nil || v.log.flushed.Delay != nil || d.committed(v.log) != nil
+	return v.cfg.DelayMs > 0 || v.log.end.Delay != nil || v.log.flushed.Delay != nil || d.committed(v.log) != nil
 }
 
 // release takes the leader's next step: it ends a search, or begins one.

@@ -27,6 +27,14 @@ func delayAfter(c command) *delayState {
 	return &delayState{Ms: int64(c.Before), Released: c.Offset}
 }
 
+// ms returns the delay. s is nil without one.
+func (s *delayState) ms() int64 {
+	if s == nil {
+		return 0
+	}
+	return s.Ms
+}
+
 // hold returns the first offset that is not due. s is nil without a delay.
 func (s *delayState) hold() kafka.Offset {
 	if s == nil {

@@ -114,13 +114,8 @@ func (r *Replica) joinFeatures() {
 
 // notify hands an event to all features, after adding the one that it is meant for.
 func (r *Replica) notify(ctx actor.Context, event any) {
-	switch fs := &r.features; m := event.(type) {
-	case *message.AppendMirrored:
-		r.joinMirror()
-		if m.Delay.Ms > 0 {
-			r.joinDelivery()
-		}
-	case *message.MirrorChanged, *mirrorChange:
+	switch fs := &r.features; event.(type) {
+	case *message.AppendMirrored, *message.MirrorChanged, *mirrorChange:
 		r.joinMirror()
 	case *message.Capture:
 		if fs.capture == nil {

@@ -132,7 +132,7 @@ func (v reader) nothingYet(m *message.Fetch, reply message.FetchReply) (message.
 		reply.Reason = kerror.NotLeaderOrFollower
 		return reply, false
 	}
-	now := message.Watermarks{High: reply.HighWatermark, Stable: reply.LastStable, Start: reply.LogStart}
+	now := message.Watermarks{High: reply.HighWatermark, Stable: reply.LastStable, Start: reply.LogStart, DelayMs: reply.Delay.Ms}
 	return reply, m.Watch == nil || *m.Watch == now
 }
 

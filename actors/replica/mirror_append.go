@@ -10,6 +10,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
+	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
@@ -107,7 +108,7 @@ func (a *mirrorAppends) append(ctx actor.Context, v *view, m *message.AppendMirr
 	if v.diskFull && len(m.Batches) > 0 {
 		return kerror.KafkaStorageError, diskFullText
 	}
-	v.delayer.begin(ctx, v)
+	a.followDelay(ctx, v, m.Delay) // before the batches that it holds back
 	if log.Term < v.term || log.Copied < m.Generation {
 		a.propose(ctx, v, mirrorChange{Copy: m.Generation, Term: v.term})
 	}
@@ -126,7 +127,7 @@ func (a *mirrorAppends) append(ctx actor.Context, v *view, m *message.AppendMirr
 		}
 	}
 	a.skip(ctx, v, m.SkipTo, m.LogStart)
-	v.delayer.followSource(ctx, v, m.Delay.Released)
+	a.followDelay(ctx, v, m.Delay)
 	a.followStart(ctx, v, m.LogStart)
 	if m.Synced > 0 {
 		a.propose(ctx, v, mirrorChange{Synced: m.Synced})
@@ -238,6 +239,19 @@ func (a *mirrorAppends) skip(ctx actor.Context, v *view, to, start kafka.Offset)
 		}
 		a.appender.command(ctx, v, command{Kind: cmdSkip, Offset: min(to, start)})
 		a.followStart(ctx, v, end.NextOffset)
+	}
+}
+
+// followDelay adopts the source's delivery delay, and releases what the source has. source is nil if it is unknown.
+func (a *mirrorAppends) followDelay(ctx actor.Context, v *view, source *extension.Delay) {
+	if source == nil {
+		return
+	}
+	end := v.log.end
+	released := min(end.Delay.hold(), end.NextOffset)
+	to := max(released, min(source.Released, end.NextOffset))
+	if source.Ms != end.Delay.ms() || to > released {
+		a.appender.command(ctx, v, delayCommand(source.Ms, to))
 	}
 }
 

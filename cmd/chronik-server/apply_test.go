@@ -133,6 +133,8 @@ func TestExportHasWhatTopicsInherit(t *testing.T) {
 	s.file(s.expect(true, "export", "replication_factor: 1"))
 	s.ok(applyDry, "nothing to change")
 	other.ok(applyYes, "log.retention.ms: 604800000 -> -1", "log.cleanup.policy: delete -> compact", "made 2 of 2")
+	s.ok("cluster config set log.retention.ms=1000")
+	s.ok(applyYes, "log.retention.ms: 1000 -> -1")
 
 	t.Setenv("ROOT", "pw")
 	s.file("users: [{name: root, password_env: ROOT}]")

@@ -82,12 +82,15 @@ func TestGroupOffsets(t *testing.T) {
 	s.ok("group delete-offsets h --topic a --yes", "deleted 1 offset")
 	s.fails("group delete-offsets h --topic a --yes", "has no offset")
 
-	s.client(kgo.ConsumerGroup("h"), kgo.ConsumeTopics("a"), kgo.DisableAutoCommit()).PollFetches(t.Context())
+	member := s.client(kgo.ConsumerGroup("h"), kgo.ConsumeTopics("a"), kgo.DisableAutoCommit())
+	member.PollFetches(t.Context())
 	s.ok("group reset h --shift-by 1 --dry-run", "nothing was changed")
 	s.fails("group reset h --shift-by 1 --yes", "has members")
 	s.fails("group reset h --to-group g --yes", "has members")
 	s.ok("group reset g --to-group h --yes", "b 0 - 0 0")
 	s.ok("group delete-offsets h --topic b --yes", "deleted 1 offset") // the member does not read b
+	s.must(member.CommitUncommittedOffsets(t.Context()))
+	s.fails("group delete-offsets h --topic a --yes", "keeps its offsets")
 
 	err := admin.New(s.client()).Reset(t.Context(), &admin.ResetPlan{Group: "queue", Type: "share",
 		Changes: []admin.OffsetChange{{TopicPartition: admin.TopicPartition{Topic: "a"}, New: 2}}})
@@ -218,7 +221,7 @@ func TestWaitingRecordsAreCounted(t *testing.T) {
 	s.ok("topic create later --config delivery.delay.ms=60min")
 	s.send(s.client(), "later=a", "later=b")
 	s.ok("topic describe later", "2 not due yet")
-	s.ok("topic trim later --all --yes", "keeping 2 records not due yet")
+	s.ok("topic trim later --all --yes", "has 2 records not due yet")
 	s.ok("topic alter later --config delivery.delay.ms=0")
 	s.ok("topic consume later --from-beginning --max 2")
 	s.ok("topic trim later --all --yes", "deleted 2 records")

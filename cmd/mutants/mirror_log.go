@@ -54,7 +54,7 @@ var mirrorLogMutants = []mutant{
 	{"MIRROR", "a gap raises no doubt after a long lag", "actors/link/mirror/tombstones.go",
 		"min(g.retentionMs, staleAfter.Milliseconds())", "g.retentionMs", fetcherTests},
 	{"MIRROR", "the doubt about deleted keys is not stored", "actors/link/mirror/partition.go",
-		"KeysDoubted: p.doubtToStore()}", "KeysDoubted: min(p.doubtToStore(), 0)}", fetcherTests},
+		"KeysDoubted: p.doubtToStore(),", "KeysDoubted: min(p.doubtToStore(), 0),", fetcherTests},
 	{"MIRROR", "a promotion does not wait for the comparison of keys", "actors/link/keys.go",
 		"item.Needs = checklist.Wait", "item.Needs = checklist.Confirmation",
 		[]string{"-count=1 -run TestPromotionWaitsForComparison ./actors/link ./actors/link/simtest"}},

@@ -30,6 +30,11 @@ func TestShortDefaultRetentionCountsFromTheRelease(t *testing.T) {
 	if topic, err := EffectiveTopic(overrides, &b); err != nil || topic.RetentionMs != 6000 {
 		t.Errorf("%+v, %v", topic, err)
 	}
+	for _, d := range DescribeTopic(overrides, &b) { // a link copies it
+		if d.Name == "retention.ms" && *d.Value != "6000" {
+			t.Errorf("retention.ms is described as %s", *d.Value)
+		}
+	}
 	if ValidateTopic(overrides, &b) == nil {
 		t.Error("a new topic is accepted with that retention")
 	}

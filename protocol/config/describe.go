@@ -2,6 +2,7 @@ package config
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -91,6 +92,10 @@ func describeTopic(overrides map[string]string, b *Broker, choose func([]Synonym
 		}
 		if r.name == "message.timestamp.type" && DelayOf(overrides) > 0 {
 			text = "LogAppendTime"
+		}
+		if r.name == "retention.ms" && DelayOf(overrides) > 0 {
+			t, _ := EffectiveTopic(overrides, b) // it skips invalid configs
+			text = strconv.FormatInt(t.RetentionMs, 10)
 		}
 		d.Value = &text
 		out = append(out, d)

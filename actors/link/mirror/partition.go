@@ -238,15 +238,17 @@ func (p *partition) fetchError(x *kmsg.FetchResponseTopicPartition) error {
 // append tells the replica what is new, if anything.
 func (p *partition) append(from kafka.Offset, got run, x *kmsg.FetchResponseTopicPartition, buffer *sharedBuffer) {
 	logStart := min(kafka.Offset(x.LogStartOffset), p.cursor.next)
-	if from == p.cursor.next && logStart <= p.logStart {
+	var delay *extension.Delay
+	if p.manager.image.AtLeast(cluster.Level5) {
+		delay = new(extension.DelayOf(&x.UnknownTags))
+	}
+	sameDelay := delay == nil || delay.Ms == p.position.DelayMs
+	if from == p.cursor.next && logStart <= p.logStart && sameDelay {
 		return
 	}
 	p.logStart = max(p.logStart, logStart)
 	a := &message.AppendMirrored{From: from, Batches: got.batches, SkipTo: p.cursor.next, LogStart: p.logStart,
-		Synced: p.tombstones.toStore(p.progress.complete), KeysDoubted: p.doubtToStore()}
-	if p.source.link.Chronik && p.manager.node.View.Image().AtLeast(cluster.Level5) {
-		a.Delay = extension.DelayOf(&x.UnknownTags)
-	}
+		Synced: p.tombstones.toStore(p.progress.complete), KeysDoubted: p.doubtToStore(), Delay: delay}
 	if got.bytes > 0 {
 		a.Free = buffer.retain()
 		if p.uncommitted == 0 {

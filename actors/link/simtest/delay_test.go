@@ -27,6 +27,15 @@ func (s *site) fetchAs(replica int32) kmsg.FetchResponseTopicPartition {
 	return r.(*kmsg.FetchResponse).Topics[0].Partitions[0]
 }
 
+func (s *site) setDelay(ms string) {
+	if _, err := s.client.Await("", &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "d",
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: config.DeliveryDelay, Value: &ms}}}}}); err != nil {
+		s.t.Fatal(err)
+	}
+	s.RunFor(10 * time.Millisecond)
+}
+
 func TestMirrorCopiesAtOnceAndDelaysLikeItsSource(t *testing.T) {
 	a, b := newSites(t, 1)
 	a.createTopic("d", delayed)
@@ -54,12 +63,7 @@ func TestMirrorReleasesWhatItsSourceHas(t *testing.T) {
 			b.link()
 			b.awaitCopy("d")
 		}
-		if _, err := a.client.Await("", &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
-			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "d",
-			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: config.DeliveryDelay, Value: new("3600000")}}}}}); err != nil {
-			t.Fatal(err)
-		}
-		a.RunFor(10 * time.Millisecond)
+		a.setDelay("3600000")
 		a.write("d", "waiting")
 		if !linkFirst {
 			b.link()
@@ -75,6 +79,8 @@ func TestMirrorReleasesWhatItsSourceHas(t *testing.T) {
 		if configs := b.image().Topics["d"].Configs; configs["message.timestamp.type"] != "" || config.DelayOf(configs) == 0 {
 			t.Errorf("the mirror's configs are %v", configs)
 		}
+		a.setDelay("0") // without a new record
+		b.await("the release", func() bool { return b.fetchAs(-1).HighWatermark == 2 })
 	}
 }
 

@@ -93,16 +93,19 @@ func (p *plan) users() {
 			}
 		}
 	}
-	own := p.principals()
+	own, policies := p.principals(), p.policies()
 	keep(own, "you are logged in as that user")
-	keep(p.policies()[0].SuperUsers, "it is a super user")
+	keep(policies[0].SuperUsers, "it is a super user")
 	if len(own) == 0 && p.r.Credentials.User != "" && p.prune && len(have) > 0 { // a delegation token ends with its owner
 		p.add("delete", "users", "", 0, nil).fail("your login may depend on one of them; add --principal")
 		return
 	}
 	if p.prunesCopied(len(have), "user") {
 		for _, name := range sortedKeys(have) {
-			p.add("delete", "user", strconv.Quote(name), 0, func(ctx context.Context) error { return p.r.Client.DeleteUser(ctx, have[name]) })
+			c := p.add("delete", "user", strconv.Quote(name), 0, func(ctx context.Context) error { return p.r.Client.DeleteUser(ctx, have[name]) })
+			if len(policies) > 1 {
+				c.Warnings = []string{"it may be a super user; the cluster does not tell"}
+			}
 		}
 	}
 }

@@ -157,7 +157,7 @@ func (p *plan) clusterConfigs(node []admin.Config) (x admin.ConfigChange) {
 	}
 	x = diffConfigs(have, "cluster", p.file.Configs.texts())
 	for name, text := range commonDefaults(p.r, node) { // export writes these
-		if canonical(x.Set[name]) == canonical(text) {
+		if _, overridden := valuesOf(have)[name]; !overridden && canonical(x.Set[name]) == canonical(text) {
 			delete(x.Set, name)
 		}
 	}

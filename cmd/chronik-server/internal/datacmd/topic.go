@@ -313,7 +313,7 @@ func trimTopic(r *command.Run) error {
 	}
 	plan, err := command.Query(r, func(ctx context.Context) ([]admin.OffsetChange, error) {
 		if t, err := r.Client.DescribeTopic(ctx, name); err == nil && t.Waiting > 0 {
-			r.Say("keeping %s not due yet; to trim those too, first lower %s", term.Plural(t.Waiting, "record"), config.DeliveryDelay)
+			r.Say("the topic has %s not due yet; to trim those, first lower %s", term.Plural(t.Waiting, "record"), config.DeliveryDelay)
 		}
 		return r.Client.PlanTrim(ctx, name, only, before)
 	})
