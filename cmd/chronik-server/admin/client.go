@@ -76,7 +76,7 @@ type Client struct {
 // of their own, with the same options.
 func New(kafka *kgo.Client) *Client { return &Client{kafka, kadm.NewClient(kafka), -1} }
 
-// undelayed returns a client of a Chronik cluster that also sees the records which are not due yet.
+// undelayed returns a client that also sees the records which are not due yet.
 func (c *Client) undelayed() *Client { return &Client{c.kafka, c.adm, extension.Undelayed} }
 
 func (c *Client) clone(opts ...kgo.Opt) (*kgo.Client, error) {

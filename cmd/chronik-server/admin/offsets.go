@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -12,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/protocol/extension"
 )
 
 // TopicPartition names a partition.
@@ -87,6 +90,11 @@ func (c *Client) listOffsets(ctx context.Context, parts []TopicPartition, timest
 	isolation int8) (map[TopicPartition]int64, error) {
 	found, err := c.askOffsets(ctx, parts, timestamp, isolation)
 	out := map[TopicPartition]int64{}
+	// Only the end of a delayed partition needs that replica id, with which Apache Kafka ignores the isolation level.
+	if c.replica == extension.Undelayed && timestamp == latest && err == nil {
+		out, err = New(c.kafka).listOffsets(ctx, parts, timestamp, isolation)
+		maps.DeleteFunc(found, func(_ TopicPartition, x kmsg.ListOffsetsResponseTopicPartition) bool { return x.Timestamp <= 0 })
+	}
 	for p, x := range found {
 		out[p] = x.Offset
 	}

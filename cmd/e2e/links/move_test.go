@@ -96,6 +96,10 @@ func (m *migration) awaitProgress(when string) {
 // move restarts an application on Chronik, once the link has copied its last commit.
 func (m *migration) move(a *application) {
 	a.stop(m.T)
+	m.await("a new connection, if Kafka's coordinator was killed", func() error {
+		_, err := m.source.committed(a.name)
+		return err
+	})
 	m.link("status orders --wait 2m")
 	m.target.Must(m.compareOffsets(a.name))
 	a.start(m.target)
