@@ -173,10 +173,11 @@ func clearMarkerTimes(resp *kmsg.FetchResponse) {
 }
 
 // continuesAfterResponse reports whether a request starts work that its response does not wait for, as in Apache
-// Kafka: transaction markers, and the removal of a deleted topic's offsets. It ends a pipeline.
+// Kafka: transaction markers, the removal of a deleted topic's offsets, and the initialization of a share group's state.
+// It ends a pipeline.
 func continuesAfterResponse(req kmsg.Request) bool {
 	key := kmsg.Key(req.Key())
-	return key == kmsg.EndTxn || key == kmsg.InitProducerID || key == kmsg.DeleteTopics
+	return key == kmsg.EndTxn || key == kmsg.InitProducerID || key == kmsg.DeleteTopics || key == kmsg.ShareGroupHeartbeat
 }
 
 // comparePipelined fails unless requests have the same results in one pipeline as one at a time.
