@@ -148,7 +148,7 @@ func results(t *testing.T, responses []kmsg.Response) (out []string) {
 	t.Helper()
 	for _, resp := range responses {
 		if fetch, ok := resp.(*kmsg.FetchResponse); ok {
-			clearMarkerTimes(fetch)
+			keepFirstBatches(fetch)
 		}
 		text, err := json.Marshal(resp)
 		if err != nil {
@@ -159,14 +159,19 @@ func results(t *testing.T, responses []kmsg.Response) (out []string) {
 	return out
 }
 
-func clearMarkerTimes(resp *kmsg.FetchResponse) {
+// keepFirstBatches leaves what does not depend on time. A fetch ends where a segment does, which a flush decides.
+func keepFirstBatches(resp *kmsg.FetchResponse) {
 	for _, topic := range resp.Topics {
-		for _, p := range topic.Partitions {
-			for h, b := range batch.Split(p.RecordBatches) {
-				if h.Control() {
-					clear(b[17:21]) // the CRC
-					clear(b[27:43])
-				}
+		for i := range topic.Partitions {
+			p := &topic.Partitions[i]
+			h, ok := batch.ParseHeader(p.RecordBatches)
+			if !ok {
+				continue
+			}
+			p.RecordBatches = p.RecordBatches[:h.Size]
+			if h.Control() {
+				clear(p.RecordBatches[17:21]) // the CRC
+				clear(p.RecordBatches[27:43]) // the times
 			}
 		}
 	}
