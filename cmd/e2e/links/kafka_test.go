@@ -129,7 +129,10 @@ func (s side) committed(group string) (map[string]int64, error) {
 	fetched, err := s.admin.FetchOffsets(kadm.RequireStable(e2e.Within(s.T)), group)
 	offsets := map[string]int64{}
 	fetched.Each(func(o kadm.OffsetResponse) { offsets[e2e.Key(o.Topic, o.Partition)] = o.At })
-	return offsets, cmp.Or(err, fetched.Error())
+	if err = cmp.Or(err, fetched.Error()); err != nil {
+		return nil, fmt.Errorf("reading the offsets at %s: %w", s.bootstrap(), err)
+	}
+	return offsets, nil
 }
 
 func (c *clusters) compareOffsets(group string) error {

@@ -2,7 +2,9 @@ package links
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"syscall"
@@ -96,12 +98,16 @@ func (m *migration) awaitProgress(when string) {
 // move restarts an application on Chronik, once the link has copied its last commit.
 func (m *migration) move(a *application) {
 	a.stop(m.T)
-	m.await("a new connection, if Kafka's coordinator was killed", func() error {
-		_, err := m.source.committed(a.name)
-		return err
-	})
 	m.link("status orders --wait 2m")
-	m.target.Must(m.compareOffsets(a.name))
+	var err error
+	m.await("new connections to the nodes that were killed", func() error { // a difference is final
+		err = m.compareOffsets(a.name)
+		if errors.Is(err, io.EOF) {
+			return err
+		}
+		return nil
+	})
+	m.target.Must(err)
 	a.start(m.target)
 	m.awaitProgress("after moving " + a.name)
 }
