@@ -134,8 +134,8 @@ func (c *Client) DeleteOffsets(ctx context.Context, shown *ResetPlan, topics map
 	case errors.Is(err, kerr.NonEmptyGroup):
 		return errActive(now.Group)
 	case errors.Is(err, kerr.GroupSubscribedToTopic):
-		return fail(ErrConflict, "group %q keeps its offsets in the topics that its members read, and has lost any others "+
-			"in the plan; stop the members to delete the rest", now.Group)
+		return fail(ErrConflict, "group %q keeps its offsets in the topics that its members read; any other offsets "+
+			"in the plan were deleted; stop the members to delete the rest", now.Group)
 	case err != nil:
 		return fmt.Errorf("cannot delete all these offsets of group %q: %w", now.Group, err)
 	}

@@ -104,7 +104,7 @@ func (p *plan) users() {
 		for _, name := range sortedKeys(have) {
 			c := p.add("delete", "user", strconv.Quote(name), 0, func(ctx context.Context) error { return p.r.Client.DeleteUser(ctx, have[name]) })
 			if len(policies) > 1 {
-				c.Warnings = []string{"it may be a super user; the cluster does not tell"}
+				c.Warnings = []string{"it may be a super user; super.users cannot be read"}
 			}
 		}
 	}
