@@ -186,26 +186,17 @@ func (p *partition) dropAborted(got []window.Batch, headers []batch.Header, raws
 	if len(got) == 0 {
 		return nil
 	}
-	open := map[kafka.ProducerID]bool{}
-	next := 0
-	aborted := p.reading.aborted
+	var filter batch.AbortFilter
+	for _, a := range p.reading.aborted {
+		filter.Add(a.ProducerID, a.FirstOffset)
+	}
 	var gone []window.Batch
 	for i := range headers {
 		h := &headers[i]
 		if int64(h.BaseOffset) > got[len(got)-1].Last {
 			break
 		}
-		for next < len(aborted) && aborted[next].FirstOffset <= h.LastOffset() {
-			open[aborted[next].ProducerID] = true
-			next++
-		}
-		switch {
-		case !h.Transactional():
-		case h.Control():
-			if m, ok := batch.ParseMarker(raws[i]); ok && !m.Commit {
-				delete(open, h.ProducerID)
-			}
-		case open[h.ProducerID]:
+		if filter.Aborted(h, raws[i]) {
 			gone = append(gone, window.Batch{First: int64(h.BaseOffset), Last: int64(h.LastOffset())})
 		}
 	}

@@ -13,7 +13,7 @@ var lakeMutants = []mutant{
 	{"LAKE", "compaction does not wait for a table", "actors/replica/clean.go",
 		"kafka.Offset(s.NextOffset) > needed || ", "needed < 0 || ", nil},
 	{"LAKE", "aborted records become rows", lakeDir + "convert.go",
-		", h.Transactional() && aborting[h.ProducerID]:", ":", nil},
+		"aborted := filter.Aborted(&h, raw)", "aborted := false", nil},
 	{"LAKE", "a batch is read from its start after a full file", lakeDir + "convert.go",
 		"case r.Offset < c.position.Next:", "case r.Offset < 0:", nil},
 	{"LAKE", "the sweep keeps only the current snapshot", lakeDir + "sweep.go",

@@ -28,5 +28,6 @@
 //	decompress.go, compress.go    codecs
 //	limits.go                     what decompression may cost
 //	rewrite.go                    changes to finished batches
+//	aborted.go                    what a read_committed consumer skips
 //	builder.go                    new batches
 package batch

@@ -1,15 +1,11 @@
 package logdiff
 
 import (
-	"cmp"
 	"fmt"
 	"hash/maphash"
-	"slices"
 
-	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
-	"chronik/protocol/kafka"
 )
 
 // maxEntries bounds the records that are decoded at a time.
@@ -20,16 +16,16 @@ var seed = maphash.MakeSeed()
 // decoder yields the records that a read_committed consumer gets from a chunk.
 type decoder struct {
 	batches []byte
-	aborted []cluster.AbortedTransaction // those that have not begun yet, in order
-	open    map[kafka.ProducerID]bool    // the others, until their markers
-	largest int                          // record; 0 for no limit
+	filter  batch.AbortFilter
+	largest int // record; 0 for no limit
 }
 
 func newDecoder(c *message.LogChunk, largest int) decoder {
-	aborted := slices.SortedFunc(slices.Values(c.Aborted), func(a, b cluster.AbortedTransaction) int {
-		return cmp.Compare(a.First, b.First)
-	})
-	return decoder{batches: c.Batches, aborted: aborted, open: map[kafka.ProducerID]bool{}, largest: largest}
+	d := decoder{batches: c.Batches, largest: largest}
+	for _, a := range c.Aborted {
+		d.filter.Add(a.Producer, a.First)
+	}
+	return d
 }
 
 // next returns records of the next batch, from an offset on. There may be none.
@@ -39,7 +35,8 @@ func (d *decoder) next(from int64) (entries []entry, err error) {
 		return nil, fmt.Errorf("the batch at offset %d is cut off", from)
 	}
 	raw := d.batches[:h.Size]
-	if d.visible(&h, raw) {
+	aborted := d.filter.Aborted(&h, raw)
+	if !aborted && !h.Control() {
 		for r, err := range batch.RecordsUpTo(raw, d.largest) {
 			switch {
 			case err != nil:
@@ -53,20 +50,6 @@ func (d *decoder) next(from int64) (entries []entry, err error) {
 	}
 	d.batches = d.batches[h.Size:]
 	return entries, nil
-}
-
-func (d *decoder) visible(h *batch.Header, raw []byte) bool {
-	for len(d.aborted) > 0 && d.aborted[0].First <= h.LastOffset() {
-		d.open[d.aborted[0].Producer] = true
-		d.aborted = d.aborted[1:]
-	}
-	if !h.Control() {
-		return !h.Transactional() || !d.open[h.ProducerID]
-	}
-	if m, ok := batch.ParseMarker(raw); ok && !m.Commit {
-		delete(d.open, h.ProducerID)
-	}
-	return false
 }
 
 func entryOf(r *batch.Record) entry {

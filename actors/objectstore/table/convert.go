@@ -23,24 +23,19 @@ func (c *cursor) addBatches(ctx context.Context, r *message.ColdRead) error {
 	if c.file == nil {
 		c.file = datafile.NewWriter(c.request.Schema, c.lookups.find, c.fileBytes)
 	}
-	aborted, aborting := r.Aborted, map[kafka.ProducerID]bool{}
+	var filter batch.AbortFilter
+	for _, a := range r.Aborted {
+		filter.Add(a.ProducerID, a.FirstOffset)
+	}
 	for _, part := range r.Batches {
 		for h, raw := range batch.Split(part) {
 			if h.BaseOffset >= c.end {
 				c.end = min(c.end, c.position.Next) // only a gap was left
 				return nil
 			}
-			for ; len(aborted) > 0 && aborted[0].FirstOffset <= h.LastOffset(); aborted = aborted[1:] {
-				aborting[aborted[0].ProducerID] = true
-			}
+			aborted := filter.Aborted(&h, raw)
 			present := h.BaseOffset
-			switch {
-			case h.Control():
-				if marker, ok := batch.ParseMarker(raw); ok && !marker.Commit {
-					delete(aborting, h.ProducerID)
-				}
-			case h.NextOffset() <= c.position.Next, h.Transactional() && aborting[h.ProducerID]:
-			default:
+			if !aborted && !h.Control() && h.NextOffset() > c.position.Next {
 				if err := c.addRecords(ctx, &h, raw); err != nil {
 					return err
 				}

@@ -90,11 +90,11 @@ func (c *Client) GrowTopic(ctx context.Context, name string, total int) error {
 	return nil
 }
 
-// CheckNewTopic returns why the cluster would refuse a topic, or nil. Its configs must have no units.
+// CheckNewTopic returns why the cluster would refuse a topic, or nil.
 func (c *Client) CheckNewTopic(ctx context.Context, t NewTopic) error {
-	configs := map[string]*string{}
-	for name, value := range t.Configs {
-		configs[name] = &value
+	configs, err := t.plainConfigs()
+	if err != nil {
+		return err
 	}
 	r, err := c.adm.ValidateCreateTopics(ctx, cmp.Or(t.Partitions, -1), cmp.Or(t.ReplicationFactor, -1), configs, t.Name)
 	return cmp.Or(err, explain(r[t.Name].Err, r[t.Name].ErrMessage))

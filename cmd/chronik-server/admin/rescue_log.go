@@ -1,13 +1,10 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
-	"slices"
 
-	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
@@ -52,19 +49,15 @@ func (l *logTail) batches(ctx context.Context, from, to int64, visit func(*store
 		if chunk.Next <= from {
 			return fail(ErrConflict, "offset %d is no longer readable; repeat the command", from)
 		}
-		upcoming, aborting := chunk.Aborted, map[kafka.ProducerID]bool{}
-		slices.SortFunc(upcoming, func(a, b cluster.AbortedTransaction) int { return cmp.Compare(a.First, b.First) })
+		var filter batch.AbortFilter
+		for _, a := range chunk.Aborted {
+			filter.Add(a.Producer, a.First)
+		}
 		for h, raw := range batch.Split(chunk.Batches) {
 			if int64(h.BaseOffset) >= to {
 				return nil
 			}
-			for ; len(upcoming) > 0 && upcoming[0].First <= h.LastOffset(); upcoming = upcoming[1:] {
-				aborting[upcoming[0].Producer] = true
-			}
-			b := &storedBatch{Header: h, raw: raw, aborted: h.Transactional() && aborting[h.ProducerID]}
-			if h.Control() {
-				delete(aborting, h.ProducerID)
-			}
+			b := &storedBatch{Header: h, raw: raw, aborted: filter.Aborted(&h, raw)}
 			if int64(h.NextOffset()) <= from {
 				continue
 			}

@@ -206,13 +206,9 @@ type NewTopic struct {
 
 // CreateTopic creates a topic. If it exists, the error wraps kerr.TopicAlreadyExists.
 func (c *Client) CreateTopic(ctx context.Context, t NewTopic) (Topic, error) {
-	plain, err := plainValues(t.Configs)
+	configs, err := t.plainConfigs()
 	if err != nil {
 		return Topic{}, fmt.Errorf("cannot create topic %q: %w", t.Name, err)
-	}
-	configs := map[string]*string{}
-	for name, value := range plain {
-		configs[name] = &value
 	}
 	r, err := c.adm.CreateTopic(ctx, cmp.Or(t.Partitions, -1), cmp.Or(t.ReplicationFactor, -1), configs, t.Name)
 	if err != nil {
@@ -225,6 +221,16 @@ func (c *Client) CreateTopic(ctx context.Context, t NewTopic) (Topic, error) {
 		}
 	}
 	return Topic{Name: t.Name, PartitionCount: int(r.NumPartitions), ReplicationFactor: int(r.ReplicationFactor)}, nil
+}
+
+// plainConfigs returns the configs without units, as kadm takes them.
+func (t NewTopic) plainConfigs() (map[string]*string, error) {
+	plain, err := plainValues(t.Configs)
+	configs := map[string]*string{}
+	for name, value := range plain {
+		configs[name] = &value
+	}
+	return configs, err
 }
 
 func (c *Client) awaitPartitions(ctx context.Context, topic string, ready func(count int) bool) {

@@ -17,6 +17,7 @@ import (
 	"chronik/actors/node/budget"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
 )
 
 const (
@@ -226,11 +227,11 @@ func (s *scan) read(p *position, fetched kmsg.FetchResponseTopicPartition, commi
 		p.stable = fetched.LastStableOffset
 	}
 	s.received = s.received || len(fetched.RecordBatches) > 0
-	aborted := fetched.AbortedTransactions
+	var filter batch.AbortFilter
+	for _, a := range fetched.AbortedTransactions {
+		filter.Add(kafka.ProducerID(a.ProducerID), kafka.Offset(a.FirstOffset))
+	}
 	for h, b := range batch.Split(fetched.RecordBatches) {
-		covers := func(a kmsg.FetchResponseTopicPartitionAbortedTransaction) bool {
-			return a.ProducerID == int64(h.ProducerID) && a.FirstOffset <= int64(h.BaseOffset)
-		}
 		r := record{partition: fetched.Partition}
 		switch {
 		case int64(h.BaseOffset) >= p.end:
@@ -240,14 +241,14 @@ func (s *scan) read(p *position, fetched kmsg.FetchResponseTopicPartition, commi
 			return nil
 		case !batch.Intact(b):
 			return kerr.CorruptMessage
+		case filter.Aborted(&h, b):
+			r.transaction = "aborted"
 		case h.Control():
-			aborted, p.next = slices.DeleteFunc(aborted, covers), max(p.next, int64(h.NextOffset()))
+			p.next = max(p.next, int64(h.NextOffset()))
 			continue
 		case !h.Transactional():
 		case !committed:
 			r.transaction = "unstable"
-		case slices.ContainsFunc(aborted, covers):
-			r.transaction = "aborted"
 		default:
 			r.transaction = "committed"
 		}
