@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/message"
+	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
@@ -194,7 +195,7 @@ func (s *session) watchEnded(p *fetchPart, reply any) {
 // assumeUnchanged sets the reply that stands if the fetch ends before the replica has sent one.
 func (p *fetchPart) assumeUnchanged() {
 	p.reply = &message.FetchReply{
-		HighWatermark: p.told.High, LastStable: p.told.Stable, LogStart: p.told.Start,
+		HighWatermark: p.told.High, LastStable: p.told.Stable, LogStart: p.told.Start, Delay: extension.Delay{Ms: p.told.DelayMs},
 		DivergingEpoch: kafka.NoLeaderEpoch, DivergingEnd: kafka.NoOffset,
 	}
 }

@@ -44,3 +44,14 @@ func TestCostOfKeepingUp(t *testing.T) {
 		}
 	}
 }
+
+// A link takes a partition without its delay for one that has released all records.
+func TestAssumedReplyIsNoNews(t *testing.T) {
+	p := &fetchPart{told: &message.Watermarks{High: 3, Stable: 2, Start: 1, DelayMs: 4}}
+	p.preferred = kafka.NoNode
+	p.assumeUnchanged()
+	f := &fetchCall{req: &kmsg.FetchRequest{Version: 12}}
+	if x := f.partition(p, nil); p.news(x) {
+		t.Errorf("the response has %+v, after %+v", watermarksOf(&x), *p.told)
+	}
+}

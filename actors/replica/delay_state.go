@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 )
 
@@ -52,6 +53,19 @@ func (v *view) readable(undelayed bool) (high, stable kafka.Offset) {
 	}
 	due := max(v.delivery.hold(), v.log.start)
 	return min(high, due), min(stable, due)
+}
+
+// delayForMirrors returns the committed state, or a longer delay at the log's end: a new leader may not know yet that
+// this is committed, and a mirror cannot take back what it has released under a shorter one.
+func (v *view) delayForMirrors() extension.Delay {
+	s := v.delivery
+	if end := v.log.end.Delay; end.ms() > s.ms() {
+		s = end
+	}
+	if s == nil {
+		return extension.Delay{}
+	}
+	return extension.Delay(*s)
 }
 
 const (

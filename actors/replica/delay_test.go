@@ -54,3 +54,13 @@ func TestRepairKeepsTheDelay(t *testing.T) {
 	s.NextOffset, s.Delay = 20, &delayState{Ms: 1000, Released: 15}
 	same(t, "after the end was lost", rebuild(newCheckpoint(s, wal.Position{}, confOf(nil)).encode()), delayState{Ms: 1000, Released: 8})
 }
+
+func TestMirrorsAreToldTheLongerDelay(t *testing.T) {
+	short, long := &delayState{Ms: 1, Released: 5}, &delayState{Ms: 2, Released: 5}
+	for _, c := range []struct{ committed, end *delayState }{{nil, long}, {short, long}, {long, short}, {long, nil}} {
+		l := newSoleLeader(t, nil)
+		v := l.view()
+		v.delivery, v.log.end.Delay = c.committed, c.end
+		same(t, "the delay", v.delayForMirrors().Ms, long.Ms)
+	}
+}

@@ -7,7 +7,6 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/message"
-	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
@@ -67,8 +66,8 @@ func (v reader) plan(m *message.Fetch) (reply message.FetchReply, wait bool) {
 	}
 	reply = message.FetchReply{Answered: message.Answered{Token: m.Token}, HighWatermark: high, LastStable: stable, LogStart: v.log.start,
 		LeaderEpoch: v.epoch(), DivergingEpoch: kafka.NoLeaderEpoch, DivergingEnd: kafka.NoOffset}
-	if m.Undelayed && v.delivery != nil {
-		reply.Delay = extension.Delay(*v.delivery)
+	if m.Undelayed {
+		reply.Delay = v.delayForMirrors()
 	}
 	if reply.Reason = v.checkLeader(m.LeaderEpoch, m.Follower); reply.Reason != kerror.None {
 		return reply, false

@@ -127,7 +127,7 @@ func (a *mirrorAppends) append(ctx actor.Context, v *view, m *message.AppendMirr
 		}
 	}
 	a.skip(ctx, v, m.SkipTo, m.LogStart)
-	a.followDelay(ctx, v, m.Delay)
+	a.followDelay(ctx, v, m.Delay) // the source may have released some of these batches
 	a.followStart(ctx, v, m.LogStart)
 	if m.Synced > 0 {
 		a.propose(ctx, v, mirrorChange{Synced: m.Synced})

@@ -167,7 +167,7 @@ func (p *partition) give(ctx actor.Context, parts [][]byte) {
 	p.save(ctx)
 }
 
-// onlyMarkers reports whether some offsets, which are in order, have nothing but transaction markers.
+// onlyMarkers reports whether the acquired offsets, which are in order, have nothing but transaction markers.
 func onlyMarkers(got []window.Batch, headers []batch.Header) bool {
 	for i := range headers {
 		h := &headers[i]

@@ -47,6 +47,7 @@ type partition struct {
 
 	cursor      cursor
 	logStart    kafka.Offset // as the replica was last told
+	delayMs     int64        // the same; -1 if the source's next word counts as news
 	tokens      []uint64     // of appends under way
 	uncommitted int64
 	copied      int64
@@ -141,6 +142,10 @@ func (p *partition) resume(sourceEpoch kafka.LeaderEpoch) {
 	p.routed++
 	p.sourceEpoch, p.logStart, p.served, p.limit = sourceEpoch, at.Start, 0, minFetch
 	p.cursor = cursor{next: at.Next, lastEpoch: at.LastEpoch, lastEnd: at.LastEnd, lastCRC: at.LastCRC}
+	p.delayMs = 0
+	if at.DelayMs > 0 { // the source may have released records meanwhile, even if its delay is the same again
+		p.delayMs = -1
+	}
 	p.tombstones.stored = timeOf(at.Synced)
 	p.keys.upTo = p.keys.end(at)
 }
@@ -231,6 +236,8 @@ func (p *partition) fetchError(x *kmsg.FetchResponseTopicPartition) error {
 		p.refusedAt = p.cursor.start + 1
 	case code == kerror.None && x.HighWatermark < 0:
 		return errOmitted
+	case code == kerror.None && extension.DelayOf(&x.UnknownTags).Ms > 0: // below that level, the mirror would serve waiting records at once
+		return p.manager.image.Require(cluster.Level5, "mirroring a topic with "+config.DeliveryDelay)
 	}
 	return p.refusal(x.ErrorCode)
 }
@@ -238,17 +245,13 @@ func (p *partition) fetchError(x *kmsg.FetchResponseTopicPartition) error {
 // append tells the replica what is new, if anything.
 func (p *partition) append(from kafka.Offset, got run, x *kmsg.FetchResponseTopicPartition, buffer *sharedBuffer) {
 	logStart := min(kafka.Offset(x.LogStartOffset), p.cursor.next)
-	var delay *extension.Delay
-	if p.manager.image.AtLeast(cluster.Level5) {
-		delay = new(extension.DelayOf(&x.UnknownTags))
-	}
-	sameDelay := delay == nil || delay.Ms == p.position.DelayMs
-	if from == p.cursor.next && logStart <= p.logStart && sameDelay {
+	delay := extension.DelayOf(&x.UnknownTags)
+	if from == p.cursor.next && logStart <= p.logStart && delay.Ms == p.delayMs {
 		return
 	}
-	p.logStart = max(p.logStart, logStart)
+	p.logStart, p.delayMs = max(p.logStart, logStart), delay.Ms
 	a := &message.AppendMirrored{From: from, Batches: got.batches, SkipTo: p.cursor.next, LogStart: p.logStart,
-		Synced: p.tombstones.toStore(p.progress.complete), KeysDoubted: p.doubtToStore(), Delay: delay}
+		Synced: p.tombstones.toStore(p.progress.complete), KeysDoubted: p.doubtToStore(), Delay: &delay}
 	if got.bytes > 0 {
 		a.Free = buffer.retain()
 		if p.uncommitted == 0 {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/protocol/config"
@@ -107,4 +108,45 @@ func TestIgnoringTheDelayNeedsAlter(t *testing.T) {
 		status, _ := json.Marshal(b.status())
 		return strings.Contains(string(status), "for the delayed records")
 	})
+}
+
+// The source's delay is the same before and after the outage, and no record follows.
+func TestMirrorLearnsOfAReleaseDuringAnOutage(t *testing.T) {
+	a, b := newSites(t, 1)
+	a.createTopic("d", map[string]string{config.DeliveryDelay: "3600000"})
+	a.write("d", "waiting")
+	b.link()
+	b.awaitState("d", cluster.Mirroring)
+	b.await("the copy", func() bool { return b.fetchAs(extension.Undelayed).HighWatermark == 1 })
+	a.Separate(b.Cluster)
+	a.setDelay("0")
+	a.await("the release at the source", func() bool { return a.fetchAs(-1).HighWatermark == 1 })
+	a.setDelay("3600000")
+	a.RunFor(time.Minute)
+	if b.fetchAs(-1).HighWatermark != 0 {
+		t.Fatal("the mirror has released the record without its source")
+	}
+	a.Net.Heal()
+	b.await("the release", func() bool { return b.fetchAs(-1).HighWatermark == 1 })
+}
+
+func TestMirrorBelowLevel5RefusesDelayedRecords(t *testing.T) {
+	f := cluster.FeatureOf(cluster.ChronikVersion)
+	most, levels := f.Max, []int16{f.Max, int16(cluster.Level4)}
+	a, b := newSites(t, 1, func(*actortest.Cluster) { f.Max, levels = levels[0], levels[1:] })
+	f.Max = most
+	a.createTopic("d", nil)
+	a.write("d", "readable")
+	b.link()
+	b.awaitCopy("d")
+	a.setDelay("3600000")
+	a.write("d", "waiting")
+	b.RunFor(time.Minute)
+	if end := b.fetchAs(-1).HighWatermark; end != 1 {
+		t.Errorf("the mirror serves %d records", end)
+	}
+	status, _ := json.Marshal(b.status())
+	if !strings.Contains(string(status), "mirroring a topic with delivery.delay.ms requires cluster feature level 5") {
+		t.Errorf("the status is %s", status)
+	}
 }
