@@ -2,6 +2,7 @@ package share
 
 import (
 	"math"
+	"slices"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -148,10 +149,7 @@ func (p *partition) give(ctx actor.Context, parts [][]byte) {
 	if c.ReadCommitted {
 		got = p.dropAborted(got, headers, raws)
 	}
-	if len(got) > 0 && onlyMarkers(got, headers) { // librdkafka never acknowledges such a response
-		p.unsaved = append(p.unsaved, p.w.Archive(got)...)
-		got = nil
-	}
+	got = p.dropEmpty(got, headers)
 	out := &message.ShareAcquireReply{}
 	for _, g := range got {
 		out.Acquired = append(out.Acquired, message.ShareRange{First: g.First, Last: g.Last, Deliveries: g.Deliveries})
@@ -167,18 +165,27 @@ func (p *partition) give(ctx actor.Context, parts [][]byte) {
 	p.save(ctx)
 }
 
-// onlyMarkers reports whether the acquired offsets, which are in order, have nothing but transaction markers.
-func onlyMarkers(got []window.Batch, headers []batch.Header) bool {
+// dropEmpty archives the acquired offsets of markers and of gaps between batches, and returns the others. As in Apache
+// Kafka, they may go with records once. But librdkafka never acknowledges a response without records, and after more
+// deliveries they would become dead letters.
+func (p *partition) dropEmpty(got []window.Batch, headers []batch.Header) []window.Batch {
+	data := make([]window.Batch, 0, len(headers))
 	for i := range headers {
-		h := &headers[i]
-		for len(got) > 0 && got[0].Last < int64(h.BaseOffset) {
-			got = got[1:]
-		}
-		if len(got) > 0 && got[0].First <= int64(h.LastOffset()) && !h.Control() {
-			return false
+		if h := &headers[i]; !h.Control() {
+			data = append(data, window.Batch{First: int64(h.BaseOffset), Last: int64(h.LastOffset())})
 		}
 	}
-	return true
+	empty := cut(got, data)
+	if len(empty) == 0 {
+		return got
+	}
+	records := cut(got, empty)
+	redelivered := slices.ContainsFunc(empty, func(b window.Batch) bool { return b.Deliveries > 1 })
+	if len(records) > 0 && !redelivered {
+		return got
+	}
+	p.unsaved = append(p.unsaved, p.w.Archive(empty)...)
+	return records
 }
 
 // dropAborted archives records of aborted transactions, so that nobody gets them, and returns the others.

@@ -1,6 +1,7 @@
 package share
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -146,5 +147,30 @@ func TestMarkerAloneIsNotDelivered(t *testing.T) {
 		if r := stage.Sent[message.ShareAcquireReply](s); len(r.Acquired) != want || p.w.Start() != int64(1-want) {
 			t.Errorf("%d batches: acquired %v; the group is at offset %d", len(batches), r.Acquired, p.w.Start())
 		}
+	}
+}
+
+// A consumer that dies with every delivery must not turn a marker or a compacted gap into a dead letter.
+func TestOnlyRecordsAreDeliveredAgain(t *testing.T) {
+	batches := [][]byte{batch.Build(batch.Params{}, []batch.Record{{}}),
+		batch.BuildMarker(batch.Producer{ID: 1}, batch.Marker{Commit: true}, 1), batch.Build(batch.Params{}, []batch.Record{{}})}
+	batch.Stamp(batches[1], 1, 0)
+	batch.Stamp(batches[2], 5, 0)
+	_, p := reader(t, 0)
+	var headers []batch.Header
+	for _, raw := range batches {
+		h, _ := batch.ParseHeader(raw)
+		headers = append(headers, h)
+	}
+	for i, want := range [][][2]int64{{{0, 5}}, {{0, 0}, {5, 5}}} {
+		var ranges [][2]int64
+		take := window.Take{Member: "m", Until: p.now().Add(time.Minute), Records: 10, Locks: 10}
+		for _, b := range p.dropEmpty(p.w.Acquire(0, []int64{0, 1, 5}, take), headers) {
+			ranges = append(ranges, [2]int64{b.First, b.Last})
+		}
+		if !slices.Equal(ranges, want) {
+			t.Errorf("delivery %d has the offsets %v, want %v", i+1, ranges, want)
+		}
+		p.w.Release("m")
 	}
 }
