@@ -3,6 +3,8 @@ package admin
 import (
 	"context"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 // addDelays fills in DelayMs and Waiting. A partition that does not answer has an unknown lag anyway.
@@ -22,15 +24,21 @@ func (c *Client) addDelays(ctx context.Context, offsets []PartitionLag) {
 	}
 }
 
-// countWaiting returns how many records are known to follow the ends that consumers see.
-func (c *Client) countWaiting(ctx context.Context, bounds map[TopicPartition]span) (records int64) {
+// WaitingCounts returns Topic.Waiting of some topics.
+func (c *Client) WaitingCounts(ctx context.Context, topics kadm.TopicDetails) map[string]int64 {
+	return c.countWaiting(ctx, c.bounds(ctx, topics, partitionsOf(topics.TopicsSet())))
+}
+
+// countWaiting returns how many records of each topic are known to follow the ends that consumers see.
+func (c *Client) countWaiting(ctx context.Context, bounds map[TopicPartition]span) map[string]int64 {
 	var ends []PartitionLag
 	for p, s := range bounds {
 		ends = append(ends, PartitionLag{TopicPartition: p, EndOffset: s.end})
 	}
 	c.addDelays(ctx, ends)
+	records := map[string]int64{}
 	for _, x := range ends {
-		records += x.Waiting
+		records[x.Topic] += x.Waiting
 	}
 	return records
 }

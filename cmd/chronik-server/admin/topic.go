@@ -31,6 +31,9 @@ type Topic struct {
 	// Records counts the offsets between the start and the end of all partitions, or is -1 if one does not answer. It
 	// is an upper bound: transaction markers, aborted records and those removed by compaction have offsets too.
 	Records int64 `json:"records"`
+	// Waiting counts the records of a delayed topic that are not due yet. Records lacks them.
+	// Client.Topics leaves it at 0.
+	Waiting int64 `json:"waiting,omitempty"`
 	// Mirror is set while the topic belongs to another cluster, if the user may see links.
 	Mirror *TopicMirror `json:"mirror,omitempty"`
 }
@@ -40,8 +43,6 @@ type TopicDescription struct {
 	Topic
 	Partitions []Partition `json:"partitions"`
 	Configs    []Config    `json:"configs"`
-	// Waiting counts the records of a delayed topic that are not due yet. Records lacks them.
-	Waiting int64 `json:"waiting,omitempty"`
 	// Table is for the caller to set; see TableOf.
 	Table *admincall.Table `json:"table,omitempty"`
 }
@@ -182,7 +183,7 @@ func (c *Client) DescribeTopic(ctx context.Context, name string) (*TopicDescript
 	out := &TopicDescription{Topic: Summarize(t, sizes), Partitions: []Partition{}, Configs: list(configs)}
 	out.Records = countRecords(t, bounds)
 	if slices.ContainsFunc(configs, func(x Config) bool { return x.Name == config.DeliveryDelay }) {
-		out.Waiting = c.countWaiting(ctx, bounds)
+		out.Waiting = c.countWaiting(ctx, bounds)[name]
 	}
 	for _, p := range t.Partitions.Sorted() {
 		key := TopicPartition{name, p.Partition}

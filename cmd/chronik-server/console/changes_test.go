@@ -143,3 +143,13 @@ func TestChangeSubjects(t *testing.T) {
 	equal(t, "live", fetch[subjectList](r, "GET /subjects", "").Total, 0)
 	equal(t, "soft-deleted", fetch[subjectList](r, "GET /subjects?deleted=true", "").Items[0].Version, 2)
 }
+
+func TestWaitingRecordsAreCounted(t *testing.T) {
+	t.Parallel()
+	r := start(t, config.Settings{Kafka: smallLogs})
+	r.expect(200, "POST /topics", `{"name":"t","partitions":2,"configs":{"delivery.delay.ms":"1h"}}`)
+	check(t, r.client(credential{}).ProduceSync(t.Context(), &kgo.Record{Topic: "t"}, &kgo.Record{Topic: "t"}).FirstErr())
+	for _, got := range []admin.Topic{fetch[admin.Topic](r, "GET /topics/t", ""), fetch[list[topicRow]](r, "GET /topics", "").Items[0].Topic} {
+		equal(t, "readable and waiting records", [2]int64{got.Records, got.Waiting}, [2]int64{0, 2})
+	}
+}

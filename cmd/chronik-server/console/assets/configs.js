@@ -33,8 +33,11 @@ export function configList(view, scopes, query) {
       ['Source', c => own(c) ? badge(c.source, 'ok') : muted(c.source), 'optional'],
       ['', c => !c.read_only && h('div.bar.end', own(c) && action('Reset', () => reset(c), 'link'),
         action('Edit', () => edit(c), 'link'))],
-    ], configs.toSorted((a, b) => named(b) - named(a) || own(b) - own(a)), 'No config matches the search.')), 30000)];
+    ], configs.toSorted((a, b) => named(b) - named(a) || own(b) - own(a) || inert(a) - inert(b)),
+    'No config matches the search.')), 30000)];
 }
+
+const inert = c => !!c.description?.startsWith('Has no effect');
 
 const lossNotice = ({name}) => /^(log\.|iceberg\.)?retention\.(ms|minutes|hours|bytes)$/.test(name) ?
   notice('warning', 'A lower value deletes the records beyond it. That cannot be undone.') :
