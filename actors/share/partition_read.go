@@ -1,6 +1,7 @@
 package share
 
 import (
+	"errors"
 	"math"
 	"slices"
 
@@ -149,7 +150,7 @@ func (p *partition) give(ctx actor.Context, parts [][]byte) {
 	if c.ReadCommitted {
 		got = p.dropAborted(got, headers, raws)
 	}
-	got = p.dropEmpty(got, headers)
+	got = p.dropEmpty(got, headers, raws)
 	out := &message.ShareAcquireReply{}
 	for _, g := range got {
 		out.Acquired = append(out.Acquired, message.ShareRange{First: g.First, Last: g.Last, Deliveries: g.Deliveries})
@@ -165,27 +166,45 @@ func (p *partition) give(ctx actor.Context, parts [][]byte) {
 	p.save(ctx)
 }
 
-// dropEmpty archives the acquired offsets of markers and of gaps between batches, and returns the others. As in Apache
+// dropEmpty archives the acquired offsets of markers and of compacted records, and returns the others. As in Apache
 // Kafka, they may go with records once. But librdkafka never acknowledges a response without records, and after more
 // deliveries they would become dead letters.
-func (p *partition) dropEmpty(got []window.Batch, headers []batch.Header) []window.Batch {
-	data := make([]window.Batch, 0, len(headers))
+func (p *partition) dropEmpty(got []window.Batch, headers []batch.Header, raws [][]byte) []window.Batch {
+	if len(got) == 0 {
+		return nil
+	}
+	redelivered := slices.ContainsFunc(got, func(b window.Batch) bool { return b.Deliveries > 1 })
+	var data []window.Batch
 	for i := range headers {
-		if h := &headers[i]; !h.Control() {
-			data = append(data, window.Batch{First: int64(h.BaseOffset), Last: int64(h.LastOffset())})
+		h := &headers[i]
+		whole := window.Batch{First: int64(h.BaseOffset), Last: int64(h.LastOffset())}
+		switch {
+		case h.Control(), h.RecordCount == 0, whole.Last < got[0].First, whole.First > got[len(got)-1].Last:
+		case redelivered && int64(h.RecordCount) <= whole.Last-whole.First:
+			data = append(data, remainingRecords(whole, raws[i])...)
+		default:
+			data = append(data, whole)
 		}
 	}
 	empty := cut(got, data)
-	if len(empty) == 0 {
-		return got
-	}
 	records := cut(got, empty)
-	redelivered := slices.ContainsFunc(empty, func(b window.Batch) bool { return b.Deliveries > 1 })
-	if len(records) > 0 && !redelivered {
+	if len(empty) == 0 || (len(records) > 0 && !redelivered) {
 		return got
 	}
 	p.unsaved = append(p.unsaved, p.w.Archive(empty)...)
 	return records
+}
+
+// remainingRecords returns the offsets that compaction has left in a batch, or all if it cannot be decoded.
+func remainingRecords(whole window.Batch, raw []byte) (left []window.Batch) {
+	const largest = 64 << 10 // only offsets matter
+	for r, err := range batch.RecordsOrStubs(raw, largest) {
+		if err != nil && !errors.Is(err, batch.ErrLargeRecord) {
+			return []window.Batch{whole}
+		}
+		left = append(left, window.Batch{First: int64(r.Offset), Last: int64(r.Offset)})
+	}
+	return left
 }
 
 // dropAborted archives records of aborted transactions, so that nobody gets them, and returns the others.

@@ -152,20 +152,28 @@ func TestMarkerAloneIsNotDelivered(t *testing.T) {
 
 // A consumer that dies with every delivery must not turn a marker or a compacted gap into a dead letter.
 func TestOnlyRecordsAreDeliveredAgain(t *testing.T) {
+	b := batch.NewBuilder(batch.Params{})
+	for _, size := range []int{1, 1 << 20, 1, 1} {
+		b.Add(1, nil, make([]byte, size))
+	}
+	compacted, err := batch.Filter(b.Build(), kafka.NoTimestamp, func(r *batch.Record) bool { return r.Offset == 1 || r.Offset == 2 })
+	if err != nil {
+		t.Fatal(err)
+	}
 	batches := [][]byte{batch.Build(batch.Params{}, []batch.Record{{}}),
-		batch.BuildMarker(batch.Producer{ID: 1}, batch.Marker{Commit: true}, 1), batch.Build(batch.Params{}, []batch.Record{{}})}
+		batch.BuildMarker(batch.Producer{ID: 1}, batch.Marker{Commit: true}, 1), compacted}
 	batch.Stamp(batches[1], 1, 0)
-	batch.Stamp(batches[2], 5, 0)
+	batch.Stamp(batches[2], 4, 0)
 	_, p := reader(t, 0)
 	var headers []batch.Header
 	for _, raw := range batches {
 		h, _ := batch.ParseHeader(raw)
 		headers = append(headers, h)
 	}
-	for i, want := range [][][2]int64{{{0, 5}}, {{0, 0}, {5, 5}}} {
+	for i, want := range [][][2]int64{{{0, 7}}, {{0, 0}, {5, 6}}} {
 		var ranges [][2]int64
 		take := window.Take{Member: "m", Until: p.now().Add(time.Minute), Records: 10, Locks: 10}
-		for _, b := range p.dropEmpty(p.w.Acquire(0, []int64{0, 1, 5}, take), headers) {
+		for _, b := range p.dropEmpty(p.w.Acquire(0, []int64{0, 1, 7}, take), headers, batches) {
 			ranges = append(ranges, [2]int64{b.First, b.Last})
 		}
 		if !slices.Equal(ranges, want) {

@@ -13,6 +13,8 @@ var delayMutants = []mutant{
 		"Ms: p.told.DelayMs", "Ms: 0", []string{"-count=1 -run ^TestAssumedReplyIsNoNews$ ./actors/api"}},
 	{"DELAY", "a link misses a release during its outage", "actors/link/mirror/partition.go",
 		"p.delayMs = -1", "p.delayMs = at.DelayMs", []string{"-count=1 -run ^TestMirrorLearnsOfARelease ./actors/link/simtest"}},
+	{"DELAY", "a marker is retried until it is a dead letter", "actors/share/partition_read.go",
+		"b.Deliveries > 1", "b.Deliveries < 0", []string{"-count=1 -run ^TestOnlyRecordsAreDeliveredAgain$ ./actors/share"}},
 	{"DELAY", "a new leader retries failed records at once", "actors/share/partition.go",
 		"	p.resumeWaits()\n", "", []string{"-count=1 -run Backoff ./actors/share"}},
 	{"DELAY", "a released record does not wait", "actors/share/window/acknowledge.go",

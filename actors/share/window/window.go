@@ -295,7 +295,7 @@ func (w *Window) Deadline() (at time.Time) {
 	return at
 }
 
-// Archive archives acquired records whose transactions were aborted, and returns the changes, which must be
+// Archive archives acquired offsets that have no record to deliver, and returns the changes, which must be
 // stored. gone is in order; only its offsets count.
 func (w *Window) Archive(gone []Batch) (changed []Batch) {
 	var at []int64
