@@ -47,7 +47,7 @@ type partition struct {
 
 	cursor      cursor
 	logStart    kafka.Offset // as the replica was last told
-	delayMs     int64        // the same; -1 if the source's next word counts as news
+	delayMs     int64        // the same; -1 forces the next append
 	tokens      []uint64     // of appends under way
 	uncommitted int64
 	copied      int64
@@ -236,7 +236,7 @@ func (p *partition) fetchError(x *kmsg.FetchResponseTopicPartition) error {
 		p.refusedAt = p.cursor.start + 1
 	case code == kerror.None && x.HighWatermark < 0:
 		return errOmitted
-	case code == kerror.None && extension.DelayOf(&x.UnknownTags).Ms > 0: // below that level, the mirror would serve waiting records at once
+	case code == kerror.None && extension.DelayOf(&x.UnknownTags).Ms > 0: // below level 5, the mirror would serve waiting records at once
 		return p.manager.image.Require(cluster.Level5, "mirroring a topic with "+config.DeliveryDelay)
 	}
 	return p.refusal(x.ErrorCode)

@@ -3,8 +3,6 @@ package admin
 import (
 	"context"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 // addDelays fills in DelayMs and Waiting. A partition that does not answer has an unknown lag anyway.
@@ -22,11 +20,6 @@ func (c *Client) addDelays(ctx context.Context, offsets []PartitionLag) {
 			x.Waiting += max(end.Offset-max(x.EndOffset, x.Offset), 0)
 		}
 	}
-}
-
-// WaitingCounts returns Topic.Waiting of some topics.
-func (c *Client) WaitingCounts(ctx context.Context, topics kadm.TopicDetails) map[string]int64 {
-	return c.countWaiting(ctx, c.bounds(ctx, topics, partitionsOf(topics.TopicsSet())))
 }
 
 // countWaiting returns how many records of each topic are known to follow the ends that consumers see.

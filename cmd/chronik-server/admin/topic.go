@@ -31,7 +31,7 @@ type Topic struct {
 	// Records counts the offsets between the start and the end of all partitions, or is -1 if one does not answer. It
 	// is an upper bound: transaction markers, aborted records and those removed by compaction have offsets too.
 	Records int64 `json:"records"`
-	// Waiting counts the records of a delayed topic that are not due yet. Records lacks them.
+	// Waiting counts the records of a delayed topic that are not due yet. Records excludes them.
 	// Client.Topics leaves it at 0.
 	Waiting int64 `json:"waiting,omitempty"`
 	// Mirror is set while the topic belongs to another cluster, if the user may see links.
@@ -85,11 +85,15 @@ func Summarize(t kadm.TopicDetail, sizes map[TopicPartition]int64) Topic {
 	return out
 }
 
-// RecordCounts returns Topic.Records of some topics.
-func (c *Client) RecordCounts(ctx context.Context, topics kadm.TopicDetails) map[string]int64 {
-	bounds, out := c.bounds(ctx, topics, partitionsOf(topics.TopicsSet())), map[string]int64{}
+// RecordCount has the fields of the same names in Topic.
+type RecordCount struct{ Records, Waiting int64 }
+
+// RecordCounts counts the records of some topics.
+func (c *Client) RecordCounts(ctx context.Context, topics kadm.TopicDetails) map[string]RecordCount {
+	bounds := c.bounds(ctx, topics, partitionsOf(topics.TopicsSet()))
+	waiting, out := c.countWaiting(ctx, bounds), map[string]RecordCount{}
 	for name, t := range topics {
-		out[name] = countRecords(t, bounds)
+		out[name] = RecordCount{countRecords(t, bounds), waiting[name]}
 	}
 	return out
 }

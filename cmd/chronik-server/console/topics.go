@@ -9,7 +9,6 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/cmd/chronik-server/admin"
-	"chronik/protocol/config"
 )
 
 type topicRow struct {
@@ -75,21 +74,14 @@ func (c *call) listTopics() (out list[topicRow], err error) {
 }
 
 func (c *call) addRecords(topics kadm.TopicDetails, rows []topicRow) {
-	wanted, delayed := kadm.TopicDetails{}, kadm.TopicDetails{}
-	known := c.console.Node.View.Image().Topics
+	wanted := kadm.TopicDetails{}
 	for _, row := range rows {
 		wanted[row.Name] = topics[row.Name]
-		if t := known[row.Name]; t != nil && config.DelayOf(t.Configs) > 0 {
-			delayed[row.Name] = topics[row.Name]
-		}
 	}
 	counts := c.admin.RecordCounts(c.ctx, wanted)
-	var waiting map[string]int64
-	if len(delayed) > 0 {
-		waiting = c.admin.WaitingCounts(c.ctx, delayed)
-	}
 	for i := range rows {
-		rows[i].Records, rows[i].Waiting = counts[rows[i].Name], waiting[rows[i].Name]
+		n := counts[rows[i].Name]
+		rows[i].Records, rows[i].Waiting = n.Records, n.Waiting
 	}
 }
 
@@ -100,9 +92,8 @@ func (c *call) describeTopic() (admin.Topic, error) {
 	if err != nil {
 		return admin.Topic{}, err
 	}
-	rows := []topicRow{{Topic: admin.Summarize(t, nil)}}
-	c.addRecords(kadm.TopicDetails{t.Topic: t}, rows)
-	out := rows[0].Topic
+	out, n := admin.Summarize(t, nil), c.admin.RecordCounts(c.ctx, kadm.TopicDetails{t.Topic: t})[t.Topic]
+	out.Records, out.Waiting = n.Records, n.Waiting
 	if known := c.console.Node.View.Image().Topics[t.Topic]; known != nil && known.Mirror != nil && known.Mirror.State != cluster.Promoted {
 		out.Mirror = cmp.Or(c.admin.Mirrors(c.ctx, t.Topic)[t.Topic], &admin.TopicMirror{State: known.Mirror.State})
 	}
