@@ -49,6 +49,7 @@ func TestCommandReference(t *testing.T) {
 }
 
 // runLine runs a command line on a tree, and returns its standard output.
+// Its callers must not be parallel tests, since package cli has global flags.
 func runLine(tree *command.Command, line string, more ...string) (string, error) {
 	var out strings.Builder
 	args, err := tree.Respell(append(strings.Fields("chronik-server "+line), more...))

@@ -93,7 +93,6 @@ func (s linkSide) follow(step remedy.Remedy, options string, texts ...string) {
 
 // split makes a standby of next, and stops it from copying once it has what prepare writes.
 func split(t *testing.T, topics []string, prepare func(old linkSide)) (old, next linkSide) {
-	t.Parallel()
 	old, next = linkSide{t, startNode(t)}, linkSide{t, startNode(t)}
 	for _, topic := range topics {
 		old.ok("topic create " + topic)
