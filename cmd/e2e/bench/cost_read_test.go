@@ -37,7 +37,8 @@ func TestReadCost(t *testing.T) {
 		sent := run("consume", "old", "--once").TotalBytes
 		copied := e2e.ProcField(t, pid, "io", read) - before
 		t.Logf("sent %d bytes, read %d; %d of files are resident", sent, copied, mapped)
-		if copied < sent/4 && mapped > sent/2 {
+		// Some reads are copied, 10 to 30 % of the bytes from run to run. Without mappings, all are.
+		if copied < sent/2 && mapped > sent/2 {
 			return
 		}
 	}
