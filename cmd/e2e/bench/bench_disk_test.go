@@ -7,12 +7,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"chronik/actors/actortest/suite"
 	"chronik/cmd/e2e"
+	"chronik/wal"
 )
 
 // benchReserve is the free space that a benchmark leaves on the disk.
@@ -103,6 +105,20 @@ func dropCaches(t testing.TB, dirs []string) {
 			t.Fatal(err)
 		}
 	}
+}
+
+// awaitUnmapped waits until a node has no mapping of a kept file, since mapped pages cannot be dropped.
+func awaitUnmapped(t testing.TB, pid int) {
+	t.Helper()
+	e2e.Eventually(t, time.Minute, "the node unmaps its files", func() error {
+		maps, err := os.ReadFile(fmt.Sprintf("/proc/%d/maps", pid))
+		for line := range strings.Lines(string(maps)) {
+			if wal.IsKept(strings.TrimSpace(line)) {
+				return errors.New(line)
+			}
+		}
+		return err
+	})
 }
 
 func dropCleanPages(dir string) error {

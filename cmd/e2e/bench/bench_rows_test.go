@@ -194,6 +194,7 @@ func measureConsumers(r *turnRun) {
 		var mb, seconds, cpu, read float64
 		r.profile(scope+" uncached", 5, func() {
 			for _, pass := range passes {
+				awaitUnmapped(r.t, r.broker.pids[0])
 				dropCaches(r.t, r.broker.dirs)
 				before := bytesRead()
 				f := r.load("consume", benchTopic, append(pass, "--once")...)
