@@ -187,8 +187,11 @@ func (p *partition) dropEmpty(got []window.Batch, headers []batch.Header, raws [
 		}
 	}
 	empty := cut(got, data)
+	if len(empty) == 0 {
+		return got
+	}
 	records := cut(got, empty)
-	if len(empty) == 0 || (len(records) > 0 && !redelivered) {
+	if len(records) > 0 && !redelivered {
 		return got
 	}
 	p.unsaved = append(p.unsaved, p.w.Archive(empty)...)
