@@ -26,7 +26,8 @@ var (
 	FirstRelease  = Release{"ef45ec623ea2759939101fce33cd4034c0ec1b7e", 1}
 	SecondRelease = Release{"db87c5c3e2bc19c818e4968ab85dddded58d0643", 3}
 	ThirdRelease  = Release{"077e020920f5e871c9ccc12143ae9fa08f70cc6b", 4}
-	Releases      = []Release{FirstRelease, SecondRelease, ThirdRelease}
+	FourthRelease = Release{"0140cc190891fc16b9f3391e4bb6d6e211e935d8", 5}
+	Releases      = []Release{FirstRelease, SecondRelease, ThirdRelease, FourthRelease}
 )
 
 func (r Release) String() string { return r.commit[:7] }
