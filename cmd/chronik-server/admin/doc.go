@@ -5,6 +5,7 @@
 //	offsets.go      positions in partitions
 //	topic.go        list, describe, create, grow, trim and delete topics
 //	config.go       topic and broker configs
+//	deletion.go     what a change would delete: deletion_preview.go asks the nodes, deletion_guess.go their configs
 //	record.go       a record and its JSON form; record_parser.go and strictjson.go read it
 //	produce.go      writing records; record_errors.go gets the broker's reason for a refusal
 //	consume.go      reading records, alone or in a group; fetch_limiter.go bounds its memory, topic_watch.go finds outages

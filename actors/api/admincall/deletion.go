@@ -1,0 +1,92 @@
+package admincall
+
+import (
+	"slices"
+
+	"chronik/protocol/config"
+	"chronik/protocol/extension"
+)
+
+// PreviewDeletion asks a node what a change would delete now from the partitions that it leads. It changes nothing.
+// The permissions depend on the change, so the handler checks them.
+var PreviewDeletion = &extension.Call[PreviewRequest, PreviewResponse]{Name: "preview-deletion",
+	Via: extension.Shared, Limit: large}
+
+// ConfigChange sets some configs, and removes the overrides of others.
+type ConfigChange struct {
+	Set    map[string]string `json:"set,omitempty"`
+	Delete []string          `json:"delete,omitempty"`
+}
+
+// Apply returns a copy of configs with the change.
+func (x ConfigChange) Apply(configs map[string]string) map[string]string {
+	next := config.Merge(configs, x.Set)
+	for _, name := range x.Delete {
+		delete(next, name)
+	}
+	return next
+}
+
+// Own reduces warnings to those about the configs that the change names.
+func (x ConfigChange) Own(warnings []config.Loss) []config.Loss {
+	return slices.DeleteFunc(warnings, func(l config.Loss) bool {
+		_, set := x.Set[l.Config]
+		return !set && !slices.Contains(x.Delete, l.Config)
+	})
+}
+
+// PreviewRequest has changes that are to be made together.
+type PreviewRequest struct {
+	Topics map[string]ConfigChange `json:"topics,omitempty"`
+	// Nodes is keyed by node id, with "" for the whole cluster.
+	Nodes map[string]ConfigChange `json:"nodes,omitempty"`
+	// Confirm is a subject of ConfirmExpiry.
+	Confirm string `json:"confirm,omitempty"`
+	// Trims has the new start offsets by topic and partition.
+	Trims map[string]map[int32]int64 `json:"trims,omitempty"`
+
+	// After and Through limit the response to a range of topic names. An empty one is no limit.
+	After   string `json:"after,omitempty"`
+	Through string `json:"through,omitempty"`
+}
+
+// PreviewResponse has the topics that a change affects or names, sorted, as far as the caller may see them.
+type PreviewResponse struct {
+	// Warnings are about the broker configs.
+	Warnings []config.Loss  `json:"warnings,omitempty"`
+	Topics   []TopicPreview `json:"topics"`
+	// Hidden says that the change is for all topics, and the caller may not describe some.
+	Hidden bool `json:"hidden,omitempty"`
+	// Next is the After of the next page, or empty on the last one.
+	Next string `json:"next,omitempty"`
+}
+
+// TopicPreview is one node's part of what a topic would lose.
+type TopicPreview struct {
+	Topic string `json:"topic"`
+	// Warnings are about the configs that the request names for this topic.
+	Warnings []config.Loss `json:"warnings,omitempty"`
+	// Affected is the number of partitions that may lose records, on all nodes. The amounts are those of Counted.
+	Affected int     `json:"affected"`
+	Counted  []int32 `json:"counted,omitempty"`
+	Amount
+	// Refused says that the topic cannot be trimmed.
+	Refused bool `json:"refused,omitempty"`
+}
+
+// Amount is how much would be deleted.
+type Amount struct {
+	// Records counts offsets, which transaction markers and aborted records have too.
+	Records int64 `json:"records"`
+	// Bytes is for one replica, and includes tiered data. For a part of a segment it is an estimate.
+	Bytes int64 `json:"bytes"`
+	// UpTo says that these are upper bounds, as with compaction.
+	UpTo bool `json:"up_to"`
+}
+
+// Add adds another amount.
+func (a *Amount) Add(b Amount) {
+	a.Records += b.Records
+	a.Bytes += b.Bytes
+	a.UpTo = a.UpTo || b.UpTo
+}

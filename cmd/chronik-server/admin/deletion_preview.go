@@ -1,0 +1,199 @@
+package admin
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"chronik/actors/api/admincall"
+	"chronik/protocol/config"
+	"chronik/protocol/extension"
+	"chronik/protocol/must"
+)
+
+// Changes are made together, and are previewed together.
+type Changes struct {
+	Topics map[string]ConfigChange
+	// Nodes is keyed by node id, or AllNodes.
+	Nodes map[int32]ConfigChange
+	// Confirm is a subject of ConfirmExpiry.
+	Confirm string
+}
+
+// PreviewDeletion returns what changes would delete now. It fails only for a value with an invalid unit. If no node can
+// tell, as with Apache Kafka, the warnings follow from the described configs and the amounts are unknown. Topics that
+// do not exist are ignored.
+func (c *Client) PreviewDeletion(ctx context.Context, x Changes) (*Deletion, error) {
+	req, err := x.request()
+	if err != nil {
+		return nil, err
+	}
+	out := &Deletion{Warnings: []config.Loss{}, Topics: []TopicDeletion{}}
+	forAll := len(req.Nodes) > 0 || req.Confirm != ""
+	if !forAll && len(req.Topics) == 0 {
+		return out, nil
+	}
+	sum := c.askLeaders(ctx, splitByTopics(req))
+	found := map[string]TopicDeletion{}
+	for name, t := range sum.topics {
+		found[name] = t.result()
+	}
+	out.Warnings, out.Incomplete = list(sum.warnings), sum.hidden
+	if forAll && !sum.answered {
+		c.guessCluster(ctx, req, out, found)
+	}
+	maps.DeleteFunc(req.Topics, func(name string, _ admincall.ConfigChange) bool { return sum.topics[name] != nil })
+	c.guessTopics(ctx, req, found)
+	for _, name := range sortedKeys(found) {
+		if !found[name].harmless() {
+			out.Topics = append(out.Topics, found[name])
+		}
+	}
+	return out, nil
+}
+
+// request returns the changes without units, and without the configs that have no say in what is deleted.
+func (x Changes) request() (admincall.PreviewRequest, error) {
+	req := admincall.PreviewRequest{Confirm: x.Confirm, Topics: map[string]admincall.ConfigChange{},
+		Nodes: map[string]admincall.ConfigChange{}}
+	add := func(to map[string]admincall.ConfigChange, key string, change ConfigChange) error {
+		set, err := plainValues(change.Set)
+		maps.DeleteFunc(set, func(name, _ string) bool { return !config.AffectsDeletion(name) })
+		removed := slices.DeleteFunc(slices.Clone(change.Delete), func(name string) bool { return !config.AffectsDeletion(name) })
+		if len(set)+len(removed) > 0 {
+			to[key] = admincall.ConfigChange{Set: set, Delete: removed}
+		}
+		return err
+	}
+	for name, change := range x.Topics {
+		if err := add(req.Topics, name, change); err != nil {
+			return req, err
+		}
+	}
+	for id, change := range x.Nodes {
+		key := ""
+		if id != AllNodes {
+			key = strconv.Itoa(int(id))
+		}
+		if err := add(req.Nodes, key, change); err != nil {
+			return req, err
+		}
+	}
+	return req, nil
+}
+
+// splitByTopics returns requests within the call's size limit, whose ranges of names cover all topics.
+func splitByTopics(whole admincall.PreviewRequest) (parts []admincall.PreviewRequest) {
+	part, size := whole, 0
+	part.Topics = map[string]admincall.ConfigChange{}
+	for _, name := range sortedKeys(whole.Topics) {
+		part.Topics[name] = whole.Topics[name]
+		size += len(name) + len(must.JSON(whole.Topics[name]))
+		if size > extension.MaxRequest/2 {
+			part.Through = name
+			parts = append(parts, part)
+			part.After, part.Through = name, ""
+			part.Topics, size = map[string]admincall.ConfigChange{}, 0
+		}
+	}
+	return append(parts, part)
+}
+
+// previewSum adds up the responses of the nodes.
+type previewSum struct {
+	answered bool // one node has answered all requests
+	hidden   bool
+	warnings []config.Loss
+	topics   map[string]*topicSum
+}
+
+type topicSum struct {
+	admincall.TopicPreview
+	counted map[int32]bool
+}
+
+func (s *previewSum) add(r *admincall.PreviewResponse) {
+	s.hidden = s.hidden || r.Hidden
+	s.warnings = addLosses(s.warnings, r.Warnings)
+	for _, t := range r.Topics {
+		sum := s.topics[t.Topic]
+		if sum == nil {
+			sum = &topicSum{admincall.TopicPreview{Topic: t.Topic}, map[int32]bool{}}
+			s.topics[t.Topic] = sum
+		}
+		sum.Warnings = addLosses(sum.Warnings, t.Warnings)
+		sum.Affected = max(sum.Affected, t.Affected)
+		sum.Refused = sum.Refused || t.Refused
+		sum.Add(t.Amount)
+		for _, p := range t.Counted {
+			sum.UpTo = sum.UpTo || sum.counted[p] // two nodes have led it
+			sum.counted[p] = true
+		}
+	}
+}
+
+// addLosses adds the warnings about configs that have none yet.
+func addLosses(have, more []config.Loss) []config.Loss {
+	for _, l := range more {
+		if !slices.ContainsFunc(have, func(h config.Loss) bool { return h.Config == l.Config }) {
+			have = append(have, l)
+		}
+	}
+	return have
+}
+
+func (t *topicSum) complete() bool { return len(t.counted) >= t.Affected }
+
+func (t *topicSum) result() TopicDeletion {
+	out := TopicDeletion{t.Topic, list(t.Warnings), t.Amount}
+	if !t.complete() {
+		out.Amount = unknownAmount
+	}
+	return out
+}
+
+// askLeaders sends the requests to every node. It tries again if all have answered, but partitions are missing: their
+// leaders may be changing.
+func (c *Client) askLeaders(ctx context.Context, requests []admincall.PreviewRequest) *previewSum {
+	const attempts = 3
+	for attempt := 1; ; attempt++ {
+		ids, _ := c.NodeIDs(ctx) // without nodes, nothing is known
+		pages, errs := make([][]admincall.PreviewResponse, len(ids)), make([]error, len(ids))
+		parallel(len(ids), concurrency, func(i int) { pages[i], errs[i] = c.previewAt(ctx, ids[i], requests) })
+		sum := &previewSum{answered: slices.Contains(errs, nil), topics: map[string]*topicSum{}}
+		for _, page := range slices.Concat(pages...) {
+			sum.add(&page)
+		}
+		failed := slices.ContainsFunc(errs, func(err error) bool { return err != nil })
+		missing := slices.ContainsFunc(slices.Collect(maps.Values(sum.topics)), func(t *topicSum) bool { return !t.complete() })
+		if failed || !missing || attempt == attempts {
+			return sum
+		}
+		select {
+		case <-ctx.Done():
+			return sum
+		case <-time.After(2 * retryInterval):
+		}
+	}
+}
+
+// previewAt returns the pages that a node has sent, also after an error.
+func (c *Client) previewAt(ctx context.Context, node int32, requests []admincall.PreviewRequest,
+) (pages []admincall.PreviewResponse, err error) {
+	for _, req := range requests {
+		for more := true; more; {
+			brief, cancel := context.WithTimeout(ctx, detailTimeout)
+			page, err := extension.Do(brief, c.toNodeBriefly(node), admincall.PreviewDeletion, req)
+			cancel()
+			if err != nil {
+				return pages, err
+			}
+			pages = append(pages, page)
+			more = page.Next > req.After
+			req.After = page.Next
+		}
+	}
+	return pages, nil
+}

@@ -1,0 +1,182 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Loss warns that a change of one config deletes data, or ends a protection of it.
+type Loss struct {
+	Config string `json:"config"`
+	// From and To are the values in force before and after the change, or UnknownValue.
+	From   string `json:"from"`
+	To     string `json:"to"`
+	Effect string `json:"effect"`
+}
+
+// UnknownValue stands for a value that could not be read.
+const UnknownValue = "unknown"
+
+// String shows the values with units, which reveals a forgotten one.
+func (l Loss) String() string {
+	show := func(text string) string {
+		m, measured := measureOf(l.Config)
+		n, err := strconv.ParseInt(text, 10, 64)
+		switch {
+		case !measured || err != nil:
+			return cmp.Or(text, `""`)
+		case n < 0:
+			return "unlimited"
+		}
+		return cmp.Or(Readable(l.Config, text), text+" "+m.step.name)
+	}
+	return fmt.Sprintf("%s: %s (%s -> %s)", l.Config, l.Effect, show(l.From), show(l.To))
+}
+
+const backupRetention = "backup.retention.ms"
+
+// retentions are the configs that delete more if they are lower, with what they delete.
+var retentions = map[string]string{
+	"retention.ms":          "older records",
+	"retention.bytes":       "the oldest records",
+	"delete.retention.ms":   "older tombstones",
+	"min.compaction.lag.ms": "replaced records",
+	TableRetention:          "older rows of the Iceberg table",
+	TableSnapshots:          "older snapshots of the Iceberg table",
+	backupRetention:         "older restore points",
+}
+
+// deleting has all configs that decide what is deleted.
+var deleting = slices.Concat(sortedKeys(retentions), []string{"cleanup.policy", "remote.storage.enable",
+	"remote.log.delete.on.disable", TableEnable, DeliveryDelay, DeletionProtection})
+
+// AffectsDeletion reports whether a topic or broker config has a say in what is deleted.
+func AffectsDeletion(name string) bool {
+	return slices.Contains(deleting, cmp.Or(TopicDefault(name), name))
+}
+
+// DeletionValues has the values of the configs that decide what is deleted. A broker config that is a default for
+// topics has the name and unit of the topic config. A missing value is unknown.
+type DeletionValues map[string]string
+
+// DeletionDefaults returns the values for a topic without configs of its own. If b is nil, it has only those that no
+// broker config can change.
+func DeletionDefaults(b *Broker) DeletionValues {
+	out := DeletionValues{}
+	for _, name := range deleting {
+		switch r := findTopic(name); {
+		case r != nil && len(synonymsOf(name)) == 0:
+			out[name] = r.def
+		case b == nil:
+		case r != nil:
+			out[name] = b.from.topicDefault(r)
+		default:
+			text, _ := b.from.resolve(name)
+			out[name] = *text
+		}
+	}
+	return out
+}
+
+// With returns the values for a topic with these configs of its own.
+func (v DeletionValues) With(overrides map[string]string) DeletionValues { return Merge(v, overrides) }
+
+// Losses returns the warnings for a topic whose values change from v to next.
+func (v DeletionValues) Losses(next DeletionValues) (out []Loss) {
+	for _, name := range deleting {
+		old, oldKnown := v[name]
+		now, nowKnown := next[name]
+		effect := lossOf(name, old, now, nowKnown)
+		if effect == "" {
+			continue
+		}
+		l := Loss{Config: name, From: UnknownValue, To: UnknownValue, Effect: effect}
+		if oldKnown {
+			l.From = CanonicalValue(old)
+		}
+		if nowKnown {
+			l.To = CanonicalValue(now)
+		}
+		out = append(out, l)
+	}
+	return out
+}
+
+// BrokerLosses is Losses under the names of the broker configs.
+func (v DeletionValues) BrokerLosses(next DeletionValues) []Loss {
+	out := v.Losses(next)
+	for i := range out {
+		if names := synonymsOf(out[i].Config); len(names) > 0 {
+			out[i].Config = names[0]
+		}
+	}
+	return out
+}
+
+// lossOf returns what a change of a config deletes, or "". An empty old value is unknown or unlimited.
+func lossOf(name, old, next string, nextKnown bool) string {
+	old, next = CanonicalValue(old), CanonicalValue(next)
+	gains := func(policy string) bool {
+		return !strings.Contains(old, policy) && (!nextKnown || strings.Contains(next, policy))
+	}
+	what, retains := retentions[name]
+	switch {
+	case retains && !nextKnown:
+		return "possibly shorter retention, since the default is not known; " + what + " may be deleted"
+	case retains && parseLimit(next) < parseLimit(old):
+		return "shorter retention; " + what + " will be deleted"
+	case name == "cleanup.policy" && !nextKnown && (gains("compact") || gains("delete")):
+		return "the default is not known; compaction or retention may begin to delete records"
+	case name == "cleanup.policy" && gains("compact") && gains("delete"):
+		return "turns compaction and retention on; replaced and older records will be deleted"
+	case name == "cleanup.policy" && gains("compact"):
+		return "turns compaction on; all but the latest record of each key will be deleted"
+	case name == "cleanup.policy" && gains("delete"):
+		return "turns retention on; older records will be deleted, even the latest of a key"
+	case name == "remote.storage.enable" && old == "true" && next != "true":
+		return "turns tiering off; records that only the object store has will be deleted"
+	case name == TableEnable && old == "true" && next != "true":
+		return "freezes the Iceberg table; records may be deleted before it has them"
+	case name == DeliveryDelay && old != "" && parseLimit(next) < parseLimit(old):
+		return "shorter delay; waiting records will be delivered earlier"
+	case name == DeletionProtection && old == "true" && next != "true":
+		return "the topic and its records can then be deleted"
+	}
+	return ""
+}
+
+// parseLimit reads a limit, in which a negative number means none.
+func parseLimit(text string) int64 {
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || n < 0 {
+		return math.MaxInt64
+	}
+	return n
+}
+
+// CanonicalValue returns the same text for all spellings of a value, since brokers describe values in their own.
+func CanonicalValue(text string) string {
+	items := strings.Split(text, ",")
+	for i, item := range items {
+		item = strings.TrimSpace(item)
+		if n, err := strconv.ParseInt(item, 10, 64); err == nil {
+			item = strconv.FormatInt(n, 10)
+		} else if x, err := strconv.ParseFloat(item, 64); err == nil {
+			item = strconv.FormatFloat(x, 'f', -1, 64)
+		} else if lower := strings.ToLower(item); lower == "true" || lower == "false" {
+			item = lower
+		}
+		items[i] = item
+	}
+	return strings.Join(items, ",")
+}
+
+// WithDynamic returns the configuration that this node would have with other dynamic and agreed configs.
+func (b *Broker) WithDynamic(clusterDefault, own, agreed map[string]string) *Broker {
+	next, _ := AgreedBroker(b.settings, clusterDefault, own, agreed) // valid despite an error
+	return next
+}
