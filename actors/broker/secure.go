@@ -47,6 +47,7 @@ func (p *provisioning) withSecurity(cfg *config.Broker, im *cluster.Image) *conf
 		if a.Policy.Migrating = ""; !sec.Closed {
 			a.Policy.Migrating = acl.Anonymous
 		}
+		cfg.ShowSecured(sec.Closed)
 	}
 	return cfg
 }

@@ -119,16 +119,6 @@ func TestCompactionDeferred(t *testing.T) {
 	}
 }
 
-func TestBrokerDescribesItsOwnValue(t *testing.T) {
-	const name = "log.retention.ms"
-	b, _ := AgreedBroker(nil, nil, map[string]string{name: "5"}, map[string]string{name: "-1"})
-	all := DescribeBroker(b)
-	d := all[slices.IndexFunc(all, func(d Described) bool { return d.Name == name })]
-	if *d.Value != "5" || d.Source != SourceDynamicBroker || b.Record().TopicDefaults["retention.ms"] != "-1" {
-		t.Errorf("described %s from source %d; recorded %v", *d.Value, d.Source, b.Record().TopicDefaults)
-	}
-}
-
 func TestSharedHasNoSecrets(t *testing.T) {
 	s := &Settings{Provided: []string{DeadLetterPrefix, "log.retention.hours", "cluster-secret"},
 		Kafka: map[string]string{"delegation.token.secret.key": "hush", "ssl.key.password": "hush",

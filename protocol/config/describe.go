@@ -1,6 +1,7 @@
 package config
 
 import (
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -110,9 +111,10 @@ func describeTopic(overrides map[string]string, b *Broker, choose func([]Synonym
 	return out
 }
 
-// DescribeBroker returns the configs of a broker, sorted by name. They are its own, even where another node's value
-// holds: tools compare them with what they have set.
+// DescribeBroker returns the configs that are in force on a broker, sorted by name. Where the cluster overrides the
+// broker's own value, that follows in the synonyms.
 func DescribeBroker(b *Broker) []Described {
+	agreed := b.from.agreed
 	b = new(*b)
 	b.from.agreed = nil
 	rows := byName(brokerRows, b.from.listenerConfigRows())
@@ -132,6 +134,9 @@ func DescribeBroker(b *Broker) []Described {
 		}
 		d.Value, _ = b.from.resolve(r.name)
 		b.hideProvided(&d)
+		if text, overridden := r.inForce(agreed); overridden {
+			d.override(text)
+		}
 		if d.Sensitive {
 			d.Value = nil
 			for i := range d.Synonyms {
@@ -141,6 +146,35 @@ func DescribeBroker(b *Broker) []Described {
 		out = append(out, d)
 	}
 	return out
+}
+
+// inForce returns the cluster's value of a config in that config's unit, if it overrides the broker's. It rounds up, so
+// that a copy of a retention never deletes more than the original.
+func (r *row) inForce(agreed map[string]string) (text string, overridden bool) {
+	text, overridden = agreed[r.spellings()[0]]
+	ms, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || ms <= 0 || r.scale() == 1 {
+		return text, overridden
+	}
+	return strconv.FormatInt(min((ms-1)/r.scale()+1, math.MaxInt32), 10), true
+}
+
+// override puts the cluster's value before the broker's own. A dynamic config of the broker keeps its source, by which
+// kafka-configs.sh lists and deletes it.
+func (d *Described) override(text string) {
+	own := "This node does not set it."
+	switch {
+	case d.Sensitive:
+		own = "This node's own value is hidden."
+	case d.Source != SourceDefault:
+		own = "This node's own value is " + *d.Value + "."
+	}
+	d.Doc = strings.TrimSpace(d.Doc + " The cluster's value is in force. " + own)
+	d.Value, d.Sensitive = &text, false
+	d.Synonyms = slices.Insert(d.Synonyms, 0, Synonym{d.Name, &text, SourceStaticBroker})
+	if d.Source != SourceDynamicBroker {
+		d.Source = SourceStaticBroker
+	}
 }
 
 // DescribeClusterDefault returns the dynamic configs that apply to all brokers. Like Kafka, it lists only

@@ -125,5 +125,5 @@ type layers struct {
 	static   map[string]string // from the config file
 	cluster  map[string]string // dynamic, for all brokers
 	broker   map[string]string // dynamic, for this broker
-	agreed   map[string]string // what the cluster uses instead of this node's values; see Agree
+	agreed   map[string]string // what the cluster uses instead of this node's values; see Agree and ShowSecured
 }

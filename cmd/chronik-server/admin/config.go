@@ -30,6 +30,8 @@ type Config struct {
 	Readable string `json:"readable,omitempty"`
 	// Description is set only by the searches.
 	Description string `json:"description,omitempty"`
+	// Overridden is the value that is set for the node, if the cluster uses another one.
+	Overridden *string `json:"overridden,omitempty"`
 }
 
 // ConfigChange sets some configs, and removes the overrides of others. Values may have units; see config.Plain.
@@ -52,6 +54,7 @@ func describeConfigs(ctx context.Context, via kmsg.Requestor, kind kmsg.ConfigRe
 	name string) ([]Config, error) {
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name}}
+	req.IncludeSynonyms = kind == kmsg.ConfigResourceTypeBroker
 	resp, err := req.RequestWith(ctx, via)
 	if err != nil {
 		return nil, err
@@ -63,11 +66,25 @@ func describeConfigs(ctx context.Context, via kmsg.Requestor, kind kmsg.ConfigRe
 		}
 		for _, x := range r.Configs {
 			out = append(out, Config{x.Name, x.Value, cmp.Or(sources[x.Source], "default"), x.ReadOnly, x.IsSensitive,
-				config.Readable(x.Name, deref(x.Value)), deref(x.Documentation)})
+				config.Readable(x.Name, deref(x.Value)), deref(x.Documentation), overridden(&x)})
 		}
 	}
 	slices.SortFunc(out, func(a, b Config) int { return cmp.Compare(a.Name, b.Name) })
 	return out, nil
+}
+
+// overridden returns the node's own value of a config that the cluster overrides, or nil. The cluster's value is then
+// the first synonym, as a static one. Otherwise no dynamic or second static value of the same name follows a static one.
+func overridden(x *kmsg.DescribeConfigsResponseResourceConfig) *string {
+	if len(x.ConfigSynonyms) == 0 || x.ConfigSynonyms[0].Source != kmsg.ConfigSourceStaticBrokerConfig {
+		return nil
+	}
+	for _, s := range x.ConfigSynonyms[1:] {
+		if s.Name == x.Name && s.Source != kmsg.ConfigSourceDefaultConfig && deref(s.Value) != deref(x.Value) {
+			return s.Value
+		}
+	}
+	return nil
 }
 
 // TopicConfigs returns all configs of a topic, sorted by name.
@@ -137,7 +154,7 @@ func (x ConfigChange) visible(configs []Config, source string) bool {
 		if c.Source != source {
 			continue
 		}
-		if value, ok := x.Set[c.Name]; ok && (c.Sensitive || deref(c.Value) == value) {
+		if value, ok := x.Set[c.Name]; ok && (c.Sensitive || deref(cmp.Or(c.Overridden, c.Value)) == value) {
 			delete(missing, c.Name)
 		} else if slices.Contains(x.Delete, c.Name) {
 			return false
