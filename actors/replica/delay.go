@@ -33,6 +33,7 @@ type delivery struct {
 	applied   *delayState
 	appliedAt wal.Index
 	eras      eras
+	grace     grace
 	dropped   bool // Raft has dropped proposals since the last tick
 
 	// The rest is the leader's.
@@ -43,7 +44,6 @@ type delivery struct {
 	// from a clock that was far ahead.
 	seen   kafka.Offset
 	seenAt time.Duration
-	swept  kafka.Offset // what was released at retention's last sweep
 }
 
 // basis is what a search or a timer is valid for. It is zero unless the replica may release.
@@ -99,15 +99,18 @@ func (d *delivery) begin(ctx actor.Context, v *view) bool {
 	return v.log.end.Delay != nil
 }
 
-// deletable returns the offset below which a sweep may delete: what the previous one saw released, so that consumers
-// have had time for it. d may be nil.
+// deletable returns the offset below which retention may delete: records that were released at least one
+// log.retention.check.interval.ms ago, however often it sweeps. d may be nil.
 func (d *delivery) deletable(v *view) kafka.Offset {
-	if d == nil || v.log.end.Delay == nil {
+	if d == nil {
 		return v.log.end.Delay.hold()
 	}
-	before := d.swept
-	d.swept = min(d.committed(v.log).hold(), v.log.end.Delay.hold())
-	return min(before, d.swept)
+	return min(d.hold(v.log), d.grace.end(v.o.Node.Env.Clock.Monotonic(), v.o.Node.Config().RetentionCheck))
+}
+
+// hold returns the first offset that is withheld, either now or once the whole log is committed.
+func (d *delivery) hold(l *partitionLog) kafka.Offset {
+	return min(d.committed(l).hold(), l.end.Delay.hold())
 }
 
 // stamp returns the append time of the batch that is about to end the log at an offset.
@@ -130,7 +133,7 @@ func (d *delivery) follow(v *view) {
 		clock = v.o.Node.Bounds().Early
 	}
 	d.eras.cover(end.NextOffset, clock)
-	d.eras.keep(min(end.Delay.Released, d.committed(v.log).hold(), v.log.high), end.NextOffset)
+	d.eras.keep(min(d.hold(v.log), v.log.high), end.NextOffset)
 	for i := range d.eras {
 		d.eras[i].clock = cmp.Or(d.eras[i].clock, clock)
 	}
@@ -143,7 +146,9 @@ func (d *delivery) advance(ctx actor.Context, now view) bool {
 	}
 	d.follow(v)
 	d.release(ctx, v)
-	return v.cfg.DelayMs > 0 || v.log.end.Delay != nil || v.log.flushed.Delay != nil || d.committed(v.log) != nil
+	d.grace.note(d.hold(v.log), v.o.Node.Env.Clock.Monotonic(), v.o.Node.Config().RetentionCheck)
+	// Ending the delay is a release too, so the feature stays for its grace period.
+	return v.cfg.DelayMs > 0 || v.log.flushed.Delay != nil || d.grace.over < noHold
 }
 
 // release takes the leader's next step: it ends a search, or begins one.

@@ -36,10 +36,13 @@ func (s *delayState) ms() int64 {
 	return s.Ms
 }
 
+// noHold is the first offset that is not due in a log without a delay.
+const noHold kafka.Offset = math.MaxInt64
+
 // hold returns the first offset that is not due. s is nil without a delay.
 func (s *delayState) hold() kafka.Offset {
 	if s == nil {
-		return math.MaxInt64
+		return noHold
 	}
 	return s.Released
 }
@@ -48,11 +51,16 @@ func (s *delayState) hold() kafka.Offset {
 // log ends where the waiting records begin: it then waits as at any end, and "latest" skips none of them.
 func (v *view) readable(undelayed bool) (high, stable kafka.Offset) {
 	high, stable = v.log.high, v.log.lastStable()
+	hold := v.holdFor(undelayed)
+	return min(high, hold), min(stable, hold)
+}
+
+// holdFor returns the first offset that is withheld from a reader, or noHold.
+func (v *view) holdFor(undelayed bool) kafka.Offset {
 	if undelayed {
-		return high, stable
+		return noHold
 	}
-	due := max(v.delivery.hold(), v.log.start)
-	return min(high, due), min(stable, due)
+	return max(v.delivery.hold(), v.log.start)
 }
 
 // delayForMirrors returns the committed state, or a longer delay at the log's end: a new leader may not know yet that

@@ -10,6 +10,7 @@ import (
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
 	"chronik/protocol/config"
+	"chronik/protocol/kafka"
 	"chronik/wal/segment"
 )
 
@@ -63,7 +64,8 @@ func (c *cleaning) reportUnfreed(v *view) {
 	if blocked {
 		first := &v.log.segments[0]
 		trimmed := first.Base < int64(v.log.start) && !first.Compacted
-		excess := v.cfg.RetentionBytes >= 0 && v.log.size() > v.cfg.RetentionBytes
+		withheld := kafka.Offset(first.NextOffset) > v.delayer.deletable(v) // by the delay, which ends by itself
+		excess := v.cfg.RetentionBytes >= 0 && v.log.size() > v.cfg.RetentionBytes && !withheld
 		blocked = first.NextOffset > int64(v.log.start) && (trimmed || excess)
 	}
 	all := &v.o.Node.Health.Conditions

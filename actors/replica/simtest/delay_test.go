@@ -205,6 +205,42 @@ func TestDelayHoldsRetention(t *testing.T) {
 	}
 }
 
+// Retention may sweep far more often than once in a check interval.
+func TestReleasedRecordsStayForACheckInterval(t *testing.T) {
+	const delay, interval = 20 * time.Second, time.Minute
+	for _, c := range []struct {
+		name   string
+		tiered bool
+		before func(b *bench) // runs while the record waits
+	}{
+		{"a full disk", false, func(b *bench) { b.full(nil, true) }},
+		{"tiering", true, func(*bench) {}},
+		{"a new leader", true, func(b *bench) { b.elect(b.follower()) }},
+		{"the delay is removed", false, func(b *bench) {
+			b.full(nil, true)
+			b.reconfigure(map[string]string{"retention.bytes": "0"})
+		}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			configs := delayOf(delay, "retention.bytes", "0", "remote.storage.enable", fmt.Sprint(c.tiered))
+			b := newTierRig(t, 3, configs, func(c *config.Broker) { c.RetentionCheck = interval }).bench
+			b.RunFor(2 * interval)
+			b.put(b.values("v"))
+			b.RunFor(10 * time.Second)
+			waited := b.Now // the last time at which the record was seen waiting
+			c.before(b)
+			for b.list(b.leader(), -1).Offset == 0 {
+				waited = b.Now
+				b.RunFor(time.Second)
+			}
+			b.RunFor(waited + interval - b.Now)
+			equal(t, "the log start within the interval", b.describe(b.leader()).LogStart, 0)
+			b.RunFor(15 * time.Second)
+			equal(t, "the log start after it", b.describe(b.leader()).LogStart, 1)
+		})
+	}
+}
+
 func TestDelayHoldsCompaction(t *testing.T) {
 	b := newBench(t, rig.Options{Configs: delayOf(time.Minute, "cleanup.policy", "compact", "segment.ms", "1",
 		"min.cleanable.dirty.ratio", "0"), Broker: func(c *config.Broker) { c.CleanerBackoff = time.Second }})
