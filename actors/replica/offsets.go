@@ -257,6 +257,9 @@ type pendingDelete struct {
 
 type pendingDeletes []pendingDelete
 
+// refusesTrim reports whether the log is read-only, or its records are deleted only by newer ones with the same key.
+func refusesTrim(v *view) bool { return v.readOnly || (v.cfg.Compact && !v.cfg.Delete) }
+
 // add answers a request, or returns the commands for which it waits.
 func (ds *pendingDeletes) add(ctx actor.Context, v *view, m *message.DeleteRecords) (commands []command) {
 	before := m.Before
@@ -269,9 +272,7 @@ func (ds *pendingDeletes) add(ctx actor.Context, v *view, m *message.DeleteRecor
 	switch {
 	case !v.leading:
 		reply(kerror.NotLeaderOrFollower)
-	case v.readOnly:
-		reply(kerror.PolicyViolation)
-	case v.cfg.Compact && !v.cfg.Delete: // records are deleted only by newer ones with the same key
+	case refusesTrim(v):
 		reply(kerror.PolicyViolation)
 	case !v.confirmed: // a new leader does not know the high watermark yet; clients retry
 		reply(kerror.NotLeaderOrFollower)

@@ -126,6 +126,44 @@ func (l *partitionLog) excessUnflushed(limit int64) kafka.Offset {
 	return 0
 }
 
+// retains reports whether retention.ms and retention.bytes apply. A mirror follows its source's log start instead.
+func retains(v *view) bool {
+	// Until a repair's adoption ends, an empty segment may stand for records that only the store has.
+	return v.cfg.Delete && !v.readOnly && (v.log.end.Repaired == 0 || !v.adopting)
+}
+
+// firstKept returns the offset below which retention.ms and retention.bytes keep no sealed segment.
+func (rt *retention) firstKept(v *view, segments []segment.SegmentInfo, size int64) kafka.Offset {
+	start := v.log.start
+	if v.cfg.RetentionMs >= 0 {
+		rt.ages.Pass(v.now, v.log.high, v.cfg.RetentionMs)
+		for _, s := range segments {
+			if !s.Sealed || s.Bytes > 0 && !rt.expired(v, kafka.Timestamp(s.MaxTimestamp), kafka.Offset(s.NextOffset)) {
+				break
+			}
+			start = max(start, kafka.Offset(s.NextOffset))
+		}
+		start = rt.expiredUnflushed(v, start, segments)
+	}
+	if limit := v.cfg.RetentionBytes; limit >= 0 {
+		for _, s := range segments {
+			if !s.Sealed || size-s.Bytes < limit {
+				break
+			}
+			size -= s.Bytes
+			start = max(start, kafka.Offset(s.NextOffset))
+		}
+		start = max(start, v.log.excessUnflushed(limit))
+	}
+	return start
+}
+
+// spentOpen reports whether retention keeps nothing of the open segment. Its age counts only if deletes is set.
+func (rt *retention) spentOpen(v *view, deletes bool) bool {
+	expired := deletes && v.cfg.RetentionMs >= 0 && rt.expired(v, v.log.end.OpenMax, v.log.end.NextOffset)
+	return expired || (v.cfg.Delete && v.cfg.RetentionBytes == 0)
+}
+
 // sweep returns the commands that move the log start offset past the segments that retention.ms and
 // retention.bytes no longer keep, seal an open segment that is too old, and forget producers that were silent for too long.
 func (rt *retention) sweep(v *view) (commands []command) {
@@ -137,30 +175,10 @@ func (rt *retention) sweep(v *view) (commands []command) {
 	}
 	now := kafka.Timestamp(expiry.Now.UnixMilli())
 	start := v.log.start
-	segments, size := retained(v)
-	// Until a repair's adoption ends, an empty segment may stand for records that only the store has.
-	deletes := v.cfg.Delete && allowed && (v.log.end.Repaired == 0 || !v.adopting)
-	deletes = deletes && !v.readOnly // a mirror follows its source's log start
-	byTime := v.cfg.RetentionMs >= 0 && deletes
-	if byTime {
-		rt.ages.Pass(v.now, v.log.high, v.cfg.RetentionMs)
-		for _, s := range segments {
-			if !s.Sealed || s.Bytes > 0 && !rt.expired(v, kafka.Timestamp(s.MaxTimestamp), kafka.Offset(s.NextOffset)) {
-				break
-			}
-			start = max(start, kafka.Offset(s.NextOffset))
-		}
-		start = rt.expiredUnflushed(v, start, segments)
-	}
-	if limit := v.cfg.RetentionBytes; limit >= 0 && deletes {
-		for _, s := range segments {
-			if !s.Sealed || size-s.Bytes < limit {
-				break
-			}
-			size -= s.Bytes
-			start = max(start, kafka.Offset(s.NextOffset))
-		}
-		start = max(start, v.log.excessUnflushed(limit))
+	deletes := allowed && retains(v)
+	if deletes {
+		segments, size := retained(v)
+		start = rt.firstKept(v, segments, size)
 	}
 	if needed := tableHold(v); start > max(needed, v.log.start) && !v.diskFull && !v.noRoom {
 		start, rt.swept = max(needed, v.log.start), false
@@ -179,7 +197,7 @@ func (rt *retention) sweep(v *view) (commands []command) {
 		// The open segment is sealed if all of it has expired, if nothing may be kept, or if its oldest
 		// record must be compacted, so that the next sweep can do that. If only segment.ms has passed, the
 		// next batch seals it (rollBefore), as in Apache Kafka.
-		if max(e.LogStart, start) >= e.NextOffset || byTime && rt.expired(v, e.OpenMax, e.NextOffset) || v.cfg.Delete && v.cfg.RetentionBytes == 0 || v.cfg.Compact && int64(now-e.OpenFirst) > v.cfg.MaxCompactionLagMs {
+		if max(e.LogStart, start) >= e.NextOffset || rt.spentOpen(v, deletes) || v.cfg.Compact && int64(now-e.OpenFirst) > v.cfg.MaxCompactionLagMs {
 			commands = append(commands, command{Kind: cmdRoll})
 		}
 	}
