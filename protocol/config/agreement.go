@@ -220,3 +220,9 @@ func Inheritable(name string) string {
 	}
 	return ""
 }
+
+// IsAgreed reports whether all nodes use one value of a broker config.
+func IsAgreed(name string) bool {
+	r := find(brokerRows, name)
+	return r != nil && r.scope.merge != nil
+}

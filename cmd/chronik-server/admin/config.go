@@ -76,7 +76,8 @@ func describeConfigs(ctx context.Context, via kmsg.Requestor, kind kmsg.ConfigRe
 // overridden returns the node's own value of a config that the cluster overrides, or nil. The cluster's value is then
 // the first synonym, as a static one. Otherwise no dynamic or second static value of the same name follows a static one.
 func overridden(x *kmsg.DescribeConfigsResponseResourceConfig) *string {
-	if len(x.ConfigSynonyms) == 0 || x.ConfigSynonyms[0].Source != kmsg.ConfigSourceStaticBrokerConfig {
+	staticFirst := len(x.ConfigSynonyms) > 0 && x.ConfigSynonyms[0].Source == kmsg.ConfigSourceStaticBrokerConfig
+	if !staticFirst || !config.IsAgreed(x.Name) {
 		return nil
 	}
 	for _, s := range x.ConfigSynonyms[1:] {
