@@ -45,6 +45,7 @@ var adminRows = []*adminRow{
 	bind(admincall.Maintenance, setMaintenance),
 	bind(admincall.NodeStates, nodeStates),
 	bind(admincall.Pin, pinPartitions),
+	bind(admincall.RecordFile, recordFile),
 	bind(admincall.Release, releaseName),
 	bind(admincall.RemoveNodes, removeNodes),
 	bind(admincall.ReplaceCA, replaceCA),

@@ -71,6 +71,8 @@ type Image struct {
 	ProducerSkip ProducerSkip
 	// Tables holds the Iceberg tables by their Topic. They need feature level 5. Restore points have only their names.
 	Tables map[kafka.TopicID]*Table
+	// AppliedFiles needs feature level 6.
+	AppliedFiles AppliedFiles
 }
 
 // ForcedOut says for each role whether the last node to leave was removed by force. It tells a cluster that has lost a

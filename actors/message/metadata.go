@@ -29,6 +29,7 @@ const (
 	CmdReached          CommandKind = "reached"
 	CmdUpdateFeatures   CommandKind = "update-features"
 	CmdAlterSessions    CommandKind = "alter-sessions"  // its body is a cluster.SessionChange
+	CmdRecordFile       CommandKind = "record-file"     // its body is a cluster.AppliedFile, its reply a FileRecorded
 	CmdDescribeQuorum   CommandKind = "describe-quorum" // changes nothing: the leader describes the replicas
 	CmdBarrier          CommandKind = "barrier"         // changes nothing: see MetaCommandReply.Caught
 )
@@ -62,6 +63,11 @@ func (r *MetaCommandReply) Caught() bool {
 
 // The bodies of commands and replies.
 type (
+	// FileRecorded describes a file before CmdRecordFile. If neither field is set, the cluster cannot tell.
+	FileRecorded struct {
+		Applied bool `json:"Applied,omitempty"`
+		New     bool `json:"New,omitempty"`
+	}
 	// CreateTopics creates topics; each succeeds or fails by itself.
 	CreateTopics struct {
 		Topics []CreateTopic `json:"Topics"`

@@ -104,6 +104,8 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		out, err = d.decideUsers(body)
 	case message.CmdAlterSessions:
 		out, err = d.alterSessions(body)
+	case message.CmdRecordFile:
+		out, err = d.recordFile(body)
 	case message.CmdAlterLink:
 		out, err = d.alterLink(body)
 	case message.CmdRestored:

@@ -44,6 +44,8 @@ type record struct {
 	ConfigsChecked bool `json:"ConfigsChecked,omitempty"` // needs feature level 5
 
 	Tables *tablesRecord `json:"Tables,omitempty"`
+
+	AppliedFile *cluster.AppliedFile `json:"AppliedFile,omitempty"` // needs feature level 6
 }
 
 type nodeRecord = cluster.Node

@@ -78,6 +78,9 @@ func Restore(initial []byte, from *cluster.Image, origin cluster.Origin, seeds m
 	}
 	im.GroupConfigs, im.ClientMetrics = from.GroupConfigs, from.ClientMetrics
 	im.ConfigCreators, im.Tables = from.ConfigCreators, from.Tables
+	if im.AtLeast(cluster.Level6) {
+		im.AppliedFiles = from.AppliedFiles
+	}
 	im.Access, im.Security = from.Access, from.Security
 	applyUsers(im, from.Users.All()) // they replace initial users of the same names
 	im.NextProducer = from.NextProducer + cluster.LossProducers

@@ -68,6 +68,8 @@ type snapshot struct {
 	FormerSources []cluster.FormerSource `json:"FormerSources,omitempty"`
 
 	Tables []*cluster.Table `json:"Tables,omitempty"`
+
+	AppliedFiles cluster.AppliedFiles `json:"AppliedFiles,omitzero"`
 }
 
 // conf returns the configuration of __meta at the snapshot.
@@ -90,6 +92,7 @@ func makeSnapshot(im *cluster.Image, pos wal.Position, conf *pb.ConfState) *snap
 	s.RecoveredBelow, s.Origin = im.RecoveredBelow, im.Origin
 	s.History, s.ForcedOut = im.History, im.ForcedOut
 	s.ConfigsUnchecked = im.ConfigsUnchecked
+	s.AppliedFiles = im.AppliedFiles
 	s.Security, s.Formation = im.Security, im.Formation
 	s.ObjectStore, s.DeletedTopics = im.ObjectStore, storedDeletedTopics(im)
 	for _, n := range im.Nodes {
@@ -168,6 +171,7 @@ func (s *snapshot) image() *cluster.Image {
 	im.LevelsEpoch, im.RecoveredBelow = s.LevelsEpoch, s.RecoveredBelow
 	im.History, im.ForcedOut = s.History, s.ForcedOut
 	im.ConfigsUnchecked = s.ConfigsUnchecked
+	im.AppliedFiles = s.AppliedFiles
 	applyAccess(im, s.Access)
 	applyUsers(im, s.Users)
 	im.ObjectStore, im.DeletedTopics = s.ObjectStore, s.DeletedTopics
@@ -210,6 +214,7 @@ func InitialSnapshot(clusterID string, nodes []*cluster.Node) []byte {
 	if im.AtLeast(cluster.Level4) {
 		im.Formation = cluster.Formation{Level: im.FeatureLevel(), Voters: len(voters)}
 	}
+	im.AppliedFiles.Complete = im.AtLeast(cluster.Level6)
 	sort.Slice(voters, func(i, j int) bool { return voters[i] < voters[j] })
 	return makeSnapshot(im, birthPosition, &pb.ConfState{Voters: voters, Learners: learners}).encode()
 }

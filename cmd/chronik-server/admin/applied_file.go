@@ -1,0 +1,13 @@
+package admin
+
+import (
+	"context"
+
+	"chronik/actors/api/admincall"
+)
+
+// RecordFile returns whether the cluster has seen a file of `apply` before, and records it. Of several callers with
+// the same file, at most one is told that it is new.
+func (c *Client) RecordFile(ctx context.Context, r admincall.RecordFileRequest) (admincall.RecordFileResponse, error) {
+	return onAnyNode(ctx, c, admincall.RecordFile, r)
+}
