@@ -48,6 +48,41 @@ func TestImage(t *testing.T) {
 	}
 }
 
+// TestBuildContext applies .dockerignore, whose patterns start at the root unless they begin with **/.
+func TestBuildContext(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	e2e.Needs(t, "git")
+	var patterns []*regexp.Regexp
+	toRegexp := strings.NewReplacer("**/", "(.*/)?", "*", "[^/]*", ".", `\.`)
+	for line := range strings.Lines(e2e.ReadText(t, filepath.Join(e2e.Root(), ".dockerignore"))) {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
+			continue
+		}
+		if !regexp.MustCompile(`^(\*\*/)?\*?[\w.]+$`).MatchString(line) {
+			t.Fatalf("this test does not know the syntax of %q", line)
+		}
+		patterns = append(patterns, regexp.MustCompile("^"+toRegexp.Replace(line)+"(/|$)"))
+	}
+	ignored := func(file string) bool {
+		return slices.ContainsFunc(patterns, func(p *regexp.Regexp) bool { return p.MatchString(file) })
+	}
+	for _, file := range []string{"data/node-1/wal/1", ".cache/e2e/x", "bin/chronik-server", "wal/wal.test", "testdata/java/target/a.jar"} {
+		if !ignored(file) {
+			t.Errorf("%s is sent to the builder", file)
+		}
+	}
+	tracked, err := e2e.Run(t, time.Minute, "", "git", "-C", e2e.Root(), "ls-files", "-z")
+	if err != nil || !strings.Contains(tracked, "go.mod") {
+		e2e.Unavailable(t, "this is no git checkout: "+tracked)
+	}
+	for _, file := range append(strings.Split(tracked, "\x00"), ".git/HEAD") {
+		if ignored(file) {
+			t.Errorf("the build lacks %s", file)
+		}
+	}
+}
+
 // The stand-in for nc blocks until its arguments are read, so a script that waits for it never ends.
 func TestImageZooKeeperDaemonReturns(t *testing.T) {
 	suite.Require(t, suite.Quick)
