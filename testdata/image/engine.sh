@@ -29,6 +29,7 @@ run() {
   echo '127.0.0.1 localhost kafka store' >"$root/etc/hosts"
   : >"$root/etc/resolv.conf"
   mount -t proc proc "$root/proc"
+  mount --mkdir -t tmpfs shm "$root/dev/shm"
   while shift && [ $# != 0 ]; do
     case $1 in
     --) shift && break ;;
