@@ -56,7 +56,7 @@ func TestHelmChartRestartsForANewSecret(t *testing.T) {
 		template := objects["StatefulSet/chronik"].Spec.Template
 		checksums[template.Metadata.Annotations["checksum/secret"]] = true
 		k := kubelet{t, t.TempDir(), objects}
-		_, overwrites := objects["Secret/chronik"].StringData["previous-cluster-secret"]
+		_, overwrites := objects["Secret/chronik"].Data["previous-cluster-secret"]
 		command := k.command(0, template.Spec, template.Spec.Containers[0])
 		if !overwrites || !strings.Contains(command, "CHRONIK_PREVIOUS_CLUSTER_SECRET="+previous+"'") {
 			t.Errorf("%s: the previous secret is not %q in %s", values, previous, command)
@@ -116,6 +116,7 @@ func TestHelmChartChecksUpgrades(t *testing.T) {
 		{running, "storage.size=1024Gi", ""},
 		{running, "storage.size=1099511627776", ""},
 		{running, "storage.size=1.5Ti", "to grow the volumes"},
+		{running, "storage.className=fast", "storage.className is"},
 		{running, "clusterSecret.value=new", "set clusterSecret.previous"},
 		{running, "clusterSecret.value=new,clusterSecret.previous=old", ""},
 		{stopped, "clusterSecret.value=new", ""},

@@ -1,6 +1,7 @@
 package release
 
 import (
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -19,11 +20,13 @@ import (
 
 // kubeObject has the fields of the chart's objects that the tests use.
 type kubeObject struct {
-	Kind       string
-	Metadata   struct{ Name string }
-	Data       map[string]string
-	StringData map[string]string `yaml:"stringData"`
-	Spec       struct {
+	Kind     string
+	Metadata struct {
+		Name, UID  string
+		Generation int
+	}
+	Data map[string]string
+	Spec struct {
 		Replicas       int
 		ServiceName    string `yaml:"serviceName"`
 		Policy         string `yaml:"podManagementPolicy"`
@@ -45,6 +48,16 @@ type kubeObject struct {
 			Spec     kubePod
 		}
 	}
+}
+
+// secret returns a value of a Secret.
+func (o kubeObject) secret(t *testing.T, key string) string {
+	t.Helper()
+	value, err := base64.StdEncoding.DecodeString(o.Data[key])
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(value)
 }
 
 type kubePod struct {
@@ -152,7 +165,7 @@ func (k *kubelet) command(n int, pod kubePod, c kubeContainer, exec ...string) s
 				fromFiles += fmt.Sprintf(` %s="$(<secrets/%s/%s)"`, v.Name, ref.Name, ref.Key)
 				continue
 			}
-			value = secret.StringData[ref.Key]
+			value = secret.secret(k.t, ref.Key)
 		}
 		words, known["$("+v.Name+")"] = append(words, v.Name+"="+value), value
 	}

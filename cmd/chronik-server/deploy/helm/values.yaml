@@ -7,7 +7,7 @@ imagePullSecrets: []
 
 # The number of nodes. Pod N is node N. If you lower it, Helm first drains and removes the surplus nodes.
 replicas: 3
-# The first pods create the cluster, and any others join it. Do not change this after the installation.
+# The first pods create the cluster, and any others join it. An upgrade does not raise this.
 founders: 3
 
 # Nodes authenticate each other with a shared secret. Give its value, or the name of a Secret with the key cluster-secret.
@@ -85,7 +85,7 @@ monitoring:
 
 storage:
   size: 20Gi # to change it later, see "Growing the volumes" in the manual
-  className: "" # the cluster's default
+  className: "" # the cluster's default; cannot be changed later
 
 resources:
   requests: {cpu: 500m, memory: 1Gi}
@@ -96,9 +96,17 @@ resources:
 minReadySeconds: 30
 # How long a pod that is deleted waits until the cluster can do without it. 0 turns the check off.
 stopWaitSeconds: 300
-# How long it waits while the other pods need it, because one of them is down or behind.
-maxStopWaitSeconds: 86400
+# How long it waits while the other pods need it, because one of them is down or behind. The grace period is 600 s longer, and
+# must stay well below the one of the hosts under Karpenter: a day in EKS Auto Mode.
+maxStopWaitSeconds: 10800
 clusterDomain: cluster.local
+
+# Added to a security context that meets the restricted Pod Security Standard. Set the three ids together, so that a new
+# user gets access to the volumes. On OpenShift, which assigns them, set each to null.
+podSecurityContext:
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
 
 env: []
 volumes: []

@@ -10,9 +10,24 @@ if ! status=$(/chronik-server cluster status --bootstrap-server "$BOOTSTRAP" -o 
   fi
   exit 0 # no pod goes away, and the upgrade may be the repair
 fi
-surplus=()
+surplus=() next=0
 while [[ $status =~ \"address\":\ *\""$NAME"-([0-9]+)\."$PODS":(.*) ]]; do
   status=${BASH_REMATCH[2]}
-  [ "${BASH_REMATCH[1]}" -lt "$REPLICAS" ] || surplus+=("${BASH_REMATCH[1]}")
+  node=${BASH_REMATCH[1]}
+  [ "$node" -lt "$REPLICAS" ] || surplus+=("$node")
+  [ "$node" -lt "$next" ] || next=$((node + 1))
 done
-[ ${#surplus[@]} = 0 ] || /chronik-server cluster remove-node --bootstrap-server "$BOOTSTRAP" "${surplus[@]}"
+
+# The templates cannot see the cluster in a rollback or under Argo CD, so their checks are repeated here.
+if [ "$next" -lt "$FOUNDERS" ] && ! getent hosts "$NAME-$((FOUNDERS - 1)).$PODS"; then
+  echo "with founders=$FOUNDERS, the new pods would never join this cluster; set founders=$next" >&2
+  exit 1
+fi
+[ ${#surplus[@]} != 0 ] || exit 0
+storage=${RECORDED_STORAGE:-$PRESENT_STORAGE}
+if [ "$storage" != "$STORAGE" ]; then
+  echo "no node was removed, because Kubernetes may refuse the storage $STORAGE (last known: ${storage:-none});" \
+    "first upgrade with replicas=$next, and then lower it" >&2
+  exit 1
+fi
+/chronik-server cluster remove-node --bootstrap-server "$BOOTSTRAP" "${surplus[@]}"

@@ -1,8 +1,23 @@
+{{/* Such a name is refused and not changed, because it works in newer clusters. */}}
+{{- define "chronik.checkName" -}}
+{{- $name := include "chronik.name" . }}
+{{- if and (regexMatch "^[0-9]" $name) (semverCompare "<1.36.0-0" .Capabilities.KubeVersion.Version) }}
+  {{- if not (lookup "v1" "Service" .Release.Namespace $name) }}
+    {{- fail (printf "before Kubernetes 1.36, a Service cannot be named %s; begin the release name with a letter" $name) }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
 {{/* Checks of an upgrade against what runs. Without access to the cluster, as in `helm template`, they find nothing. */}}
 {{- define "chronik.checkUpgrade" -}}
 {{- $name := include "chronik.name" . }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
-  {{- $present := (first .spec.volumeClaimTemplates).spec.resources.requests.storage }}
+  {{- $claim := (first .spec.volumeClaimTemplates).spec }}
+  {{- $class := $claim.storageClassName | default "" }}
+  {{- if ne $class ($.Values.storage.className | default "") }}
+    {{- fail (printf "storage.className is %q in the StatefulSet, which Kubernetes cannot change; keep that value" $class) }}
+  {{- end }}
+  {{- $present := $claim.resources.requests.storage }}
   {{- if ne (include "chronik.bytes" $present) (include "chronik.bytes" $.Values.storage.size) }}
     {{- fail (printf "storage.size is %v in the StatefulSet, which Kubernetes cannot change; to grow the volumes, see `chronik-server help kubernetes`" $present) }}
   {{- end }}
@@ -31,6 +46,11 @@
 {{- range .Values.secretConfig }}{{ $found = or $found (eq .setting "previous-cluster-secret") }}{{ end }}
 {{- range .Values.env }}{{ $found = or $found (eq (toString .name) "CHRONIK_PREVIOUS_CLUSTER_SECRET") }}{{ end }}
 {{- if $found }}true{{ end }}
+{{- end }}
+
+{{/* The values that Kubernetes cannot change in a StatefulSet, as text that the scale-down hook compares. */}}
+{{- define "chronik.storage" -}}
+className={{ .className | default "" }},size={{ include "chronik.bytes" .size }}
 {{- end }}
 
 {{/* A quantity in bytes, since Kubernetes stores 1024Mi as 1Gi. */}}

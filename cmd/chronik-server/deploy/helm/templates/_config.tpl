@@ -16,6 +16,11 @@
 {{- else }}KAFKA_{{ replace "_" "__" . | replace "-" "___" | replace "." "_" | upper }}{{ end }}
 {{- end }}
 
+{{/* "true" for a setting whose value belongs in the Secret. */}}
+{{- define "chronik.isSecret" -}}
+{{- if regexMatch `(password|passphrase|secret|secret\.key|keystore\.key|jaas\.config)$` . }}true{{ end }}
+{{- end }}
+
 {{/* All broker settings as JSON: "public" ones may be arguments, "secret" ones may not. */}}
 {{- define "chronik.config" -}}
 {{- $own := dict }}
@@ -54,8 +59,25 @@
 {{- end }}
 {{- $out := dict "public" dict "secret" dict }}
 {{- range $key, $value := merge $all $own }}
-  {{- $secret := regexMatch `(password|passphrase|secret|secret\.key|keystore\.key|jaas\.config)$` $key }}
+  {{- $secret := not (include "chronik.isSecret" $key | empty) }}
   {{- $_ := set (ternary $out.secret $out.public $secret) $key $value }}
 {{- end }}
 {{- toJson $out }}
+{{- end }}
+
+{{/* The content of the chart's Secret as JSON. Nothing is generated: that would change whenever the chart is rendered. */}}
+{{- define "chronik.secretData" -}}
+{{- $data := (include "chronik.config" . | fromJson).secret }}
+{{- /* The node reads a KAFKA_* variable as a line of a properties file. */}}
+{{- range $key, $value := $data }}
+  {{- if hasPrefix "KAFKA_" (include "chronik.variable" $key) }}{{ $_ := set $data $key (replace `\` `\\` $value) }}{{ end }}
+{{- end }}
+{{- if not .Values.clusterSecret.existingSecret }}
+  {{- $_ := set $data "cluster-secret" (required "set clusterSecret.value or clusterSecret.existingSecret" .Values.clusterSecret.value | toString) }}
+  {{- /* Empty, not absent, which overwrites the value of an older chart even without access to the cluster. */}}
+  {{- $_ := merge $data (dict "previous-cluster-secret" (.Values.clusterSecret.previous | default "" | toString)) }}
+{{- else if .Values.clusterSecret.previous }}
+  {{- fail "clusterSecret.previous needs clusterSecret.value; add the key previous-cluster-secret to your own Secret instead" }}
+{{- end }}
+{{- toJson $data }}
 {{- end }}

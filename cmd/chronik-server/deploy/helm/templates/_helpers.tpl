@@ -1,6 +1,8 @@
-{{/* Short enough for a StatefulSet, whose name becomes part of a label. */}}
+{{/* Valid for a Service, and short enough for a StatefulSet, whose name becomes part of a label.
+Never change a name that works: the volume claims are named after it. */}}
 {{- define "chronik.name" -}}
-{{- contains "chronik" .Release.Name | ternary .Release.Name (printf "chronik-%s" .Release.Name) | trunc 52 | trimSuffix "-" -}}
+{{- $name := contains "chronik" .Release.Name | ternary .Release.Name (printf "chronik-%s" .Release.Name) }}
+{{- regexReplaceAll "-+$" (replace "." "-" $name | trunc 52) "" -}}
 {{- end }}
 
 {{- define "chronik.domain" -}}
@@ -34,6 +36,25 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{/* The user's own Secret may have the release's name. */}}
 {{- define "chronik.secret" -}}
 {{ include "chronik.name" . }}{{ if .Values.clusterSecret.existingSecret }}-settings{{ end }}
+{{- end }}
+
+{{/* The number of founders. It never grows: a new pod that is listed in --peers would wait for a new cluster, not join. */}}
+{{- define "chronik.founders" -}}
+{{- $founders := int .Values.founders }}
+{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "chronik.name" .) }}
+{{- range dig "spec" "template" "spec" "containers" list $live }}
+  {{- if eq .name "chronik" }}
+    {{- range .args }}{{ if hasPrefix "--peers=" . }}{{ $founders = splitList "," . | len | min $founders }}{{ end }}{{ end }}
+  {{- end }}
+{{- end }}
+{{- $founders }}
+{{- end }}
+
+{{/* How long a deleted pod may wait while others need it, or 0. Of fewer than three nodes, none can ever be spared. */}}
+{{- define "chronik.maxStopWait" -}}
+{{- if and (ge (int .Values.replicas) 3) (gt (int .Values.stopWaitSeconds) 0) }}
+  {{- max .Values.stopWaitSeconds (dig "maxStopWaitSeconds" 10800 .Values.AsMap) }}
+{{- else }}0{{ end }}
 {{- end }}
 
 {{/* Sections are read as (.Values.x).y, because `helm upgrade --reuse-values` omits those that an older chart lacks. */}}

@@ -5,13 +5,12 @@ enableServiceLinks: false
 imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
 nodeSelector: {{ include "chronik.strings" .Values.nodeSelector }}
 tolerations: {{ toJson .Values.tolerations }}
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
-  fsGroup: 65532
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: {type: RuntimeDefault}
+{{- $context := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
+{{- $imageUser := dict "runAsUser" 65532 "runAsGroup" 65532 "fsGroup" 65532 }}
+{{- range $key, $value := dig "podSecurityContext" $imageUser .Values.AsMap }}
+  {{- if not (kindIs "invalid" $value) }}{{ $_ := set $context $key $value }}{{ end }}
+{{- end }}
+securityContext: {{ toJson $context }}
 {{- end }}
 
 {{- define "chronik.container" -}}

@@ -1,22 +1,22 @@
-{{- /* A generated value would change whenever the chart is rendered without access to the cluster. */}}
-{{- $data := (include "chronik.config" . | fromJson).secret }}
-{{- /* The node reads a KAFKA_* variable as a line of a properties file. */}}
-{{- range $key, $value := $data }}
-{{- if hasPrefix "KAFKA_" (include "chronik.variable" $key) }}{{ $_ := set $data $key (replace `\` `\\` $value) }}{{ end }}
-{{- end }}
-{{- if not .Values.clusterSecret.existingSecret }}
-{{- $_ := set $data "cluster-secret" (required "set clusterSecret.value or clusterSecret.existingSecret" .Values.clusterSecret.value | toString) }}
-{{- /* Empty, not absent: Kubernetes keeps a key that is removed from stringData. */}}
-{{- $_ := merge $data (dict "previous-cluster-secret" (.Values.clusterSecret.previous | default "" | toString)) }}
-{{- else if .Values.clusterSecret.previous }}
-{{- fail "clusterSecret.previous needs clusterSecret.value; add the key previous-cluster-secret to your own Secret instead" }}
-{{- end }}
+{{- $data := dict }}
+{{- range $key, $value := include "chronik.secretData" . | fromJson }}{{ $_ := set $data $key (b64enc $value) }}{{ end }}
 {{- if $data }}
+{{- $live := lookup "v1" "Secret" .Release.Namespace (include "chronik.secret" .) }}
+{{- $foreign := dict }}
+{{- range dig "metadata" "managedFields" list $live }}
+{{- if not (contains "helm" (lower .manager)) }}{{ $_ := merge $foreign (dig "fieldsV1" "f:data" dict .) }}{{ end }}
+{{- end }}
+{{- /* Charts before 0.5.0 wrote stringData, whose keys Helm cannot remove. So a password that is no longer wanted is
+emptied, and the next upgrade removes its key. Until then, pods that still refer to the key can restart. */}}
+{{- range $key, $value := $live.data }}
+{{- $ours := and (include "chronik.isSecret" $key) (not (hasKey $foreign (print "f:" $key))) }}
+{{- if and $ours $value (not (hasKey $data $key)) }}{{ $_ := set $data $key "" }}{{ end }}
+{{- end }}
 apiVersion: v1
 kind: Secret
 metadata:
   name: {{ include "chronik.secret" . }}
   labels:
     {{- include "chronik.labels" . | nindent 4 }}
-stringData: {{ toJson $data }}
+data: {{ toJson $data }}
 {{- end }}

@@ -5,17 +5,16 @@
 {{- $racks := (.Values.racks).enabled }}
 {{- $zoneLabel := (.Values.racks).label | default "topology.kubernetes.io/zone" }}
 {{- $wrapped := or $racks (.Values.external).enabled (.Values.sasl).usersSecret }}
-{{- /* Of fewer than three nodes, none can ever be spared. */}}
-{{- $stopWait := ternary (int .Values.stopWaitSeconds) 0 (ge (int .Values.replicas) 3) }}
-{{- $maxStopWait := ternary (max $stopWait (dig "maxStopWaitSeconds" 86400 .Values.AsMap)) 0 (gt $stopWait 0) }}
+{{- $maxStopWait := include "chronik.maxStopWait" . | int }}
 {{- $annotations := deepCopy (.Values.podAnnotations | default dict) }}
 {{- if or $config.secret (not .Values.clusterSecret.existingSecret) }}
-{{- $_ := set $annotations "checksum/secret" (include (print .Template.BasePath "/secret.yaml") . | sha256sum) }}
+{{- $_ := set $annotations "checksum/secret" (include "chronik.secretData" . | sha256sum) }}
 {{- end }}
-{{- $founders := int .Values.founders }}
+{{- $founders := include "chronik.founders" . | int }}
 {{- if or (lt $founders 1) (and (lt (int .Values.replicas) $founders) (gt (int .Values.replicas) 0)) }}
 {{- fail "founders must be between 1 and replicas; for a single node, install with replicas=1 and founders=1" }}
 {{- end }}
+{{- include "chronik.checkName" . }}
 {{- include "chronik.checkUpgrade" . }}
 {{- $peers := list }}
 {{- range until $founders }}
@@ -161,12 +160,12 @@ spec:
             {{- if (.Values.external).enabled }}
             - {name: external, containerPort: 9094}
             {{- end }}
-          {{- if $stopWait }}
+          {{- if $maxStopWait }}
           lifecycle:
             preStop:
               exec:
                 command: [bash, -c, {{ .Files.Get "files/pre-stop.sh" | toJson }}, pre-stop, "{{ $scheme }}://localhost:9093/can-stop",
-                  {{ quote $stopWait }}, {{ quote $maxStopWait }}, {{ $name }}-ready.{{ include "chronik.domain" . }}]
+                  {{ int .Values.stopWaitSeconds | quote }}, {{ quote $maxStopWait }}, {{ $name }}-ready.{{ include "chronik.domain" . }}]
           {{- end }}
           # /healthz answers during recovery and without a quorum, when a restart would not help.
           livenessProbe:
