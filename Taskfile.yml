@@ -148,7 +148,7 @@ tasks:
       - .ci/verify verify:vulns verify:cross verify:fuzz verify:extended verify:seeds gate verify:e2e mutants race verify:race verify:bench
 
   verify:e2e:
-    desc: real processes - the extended suite, and the integration suite at full size with new seeds and its time limits judged
+    desc: real processes - the extended suite (with the chart in a Kubernetes API server, and the arm64 build in qemu), and the integration suite at full size with new seeds and its time limits judged
     cmds:
       - .ci/install extended
       - . .ci/env && CHRONIK_CI=1 CHRONIK_SUITE=quick,integration,extended go test -count=1 -timeout 1h -p 1 ./cmd/e2e/...
