@@ -45,6 +45,7 @@ var adminRows = []*adminRow{
 	bind(admincall.Maintenance, setMaintenance),
 	bind(admincall.NodeStates, nodeStates),
 	bind(admincall.Pin, pinPartitions),
+	bind(admincall.PreviewDeletion, previewDeletion),
 	bind(admincall.RecordFile, recordFile),
 	bind(admincall.Release, releaseName),
 	bind(admincall.RemoveNodes, removeNodes),

@@ -112,7 +112,7 @@ func TestAdminRowsAreComplete(t *testing.T) {
 		if row.name == admincall.SchemaRegistry.Name {
 			return // its routes have the permissions and events
 		}
-		if row.name == admincall.ListTables.Name {
+		if row.name == admincall.ListTables.Name || row.name == admincall.PreviewDeletion.Name {
 			return // its handler filters by Describe
 		}
 		if names[row.name] || row.limit > extension.MaxRequest || len(row.needs) == 0 != (row.name == "release") {
@@ -154,7 +154,8 @@ func TestAdminCallsNeedFreshACLs(t *testing.T) {
 		d, _ := newAdminDesk(t, row.needs...)
 		d.pass(time.Minute)
 		d.send(row.sample(t, 0))
-		if served := len(d.answers)+len(d.asked) > 0; served != (len(row.needs) == 0) || served == (d.closed != "") {
+		open := len(row.needs) == 0 && row.name != admincall.PreviewDeletion.Name // its handler has the permissions
+		if served := len(d.answers)+len(d.asked) > 0; served != open || served == (d.closed != "") {
 			t.Errorf("served: %v, closed: %q", served, d.closed)
 		}
 	})
@@ -287,6 +288,8 @@ func adminTable() string {
 			needs = "[those of its route](#schema-registry)"
 		case admincall.ListTables.Name:
 			needs = "Describe on Topic, for each that is listed"
+		case admincall.PreviewDeletion.Name:
+			needs = "[those of the change](deletion.md#who-may-preview)"
 		}
 		table += fmt.Sprintf("| %s | %s | %s | %s | %s |\n", row.name, needs, row.event, limit,
 			protocol.Name(int16(row.via.Key)))

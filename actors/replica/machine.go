@@ -173,6 +173,8 @@ func (r *Replica) refuse(ctx actor.Context) bool {
 		m.Send(ctx, &message.FindEpochEndReply{Answered: message.Answered{Token: m.Token}, Reason: kerror.NotLeaderOrFollower})
 	case *message.DeleteRecords:
 		m.Send(ctx, &message.DeleteRecordsReply{Answered: message.Answered{Token: m.Token}, Reason: kerror.NotLeaderOrFollower})
+	case *message.PreviewDeletion:
+		m.Send(ctx, &message.PreviewDeletionReply{Answered: message.Answered{Token: m.Token}, Reason: kerror.NotLeaderOrFollower})
 	case *message.DescribeReplica:
 		m.Send(ctx, &message.DescribeReplicaReply{Answered: message.Answered{Token: m.Token}, Reason: kerror.NotLeaderOrFollower})
 	case *message.ReadBarrier:

@@ -250,6 +250,8 @@ func (r *Replica) receive(ctx actor.Context) {
 	case *message.DeleteRecords:
 		v := r.view()
 		r.appends.command(ctx, v, r.deletes.add(ctx, v, m)...)
+	case *message.PreviewDeletion:
+		m.Send(ctx, preview(r.retention, *r.view(), m))
 	case *message.DescribeReplica:
 		r.describe(ctx, m)
 	case *message.Tick:

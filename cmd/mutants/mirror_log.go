@@ -9,7 +9,7 @@ var fetcherTests = []string{"-count=1 ./actors/link/mirror/..."}
 // mirrorLogMutants make a mirror differ from its source, or lose writes during its promotion.
 var mirrorLogMutants = []mutant{
 	{"MIRROR", "a mirror applies its own retention", "actors/replica/retention.go",
-		"deletes && !v.readOnly", "deletes && v.confirmed", replicaTest("TestMirrorIsReadOnly")},
+		"v.cfg.Delete && !v.readOnly", "v.cfg.Delete && v.confirmed", replicaTest("TestMirrorIsReadOnly")},
 	{"MIRROR", "a request that follows a refused one leaves a gap", "actors/replica/mirror_append.go",
 		"case m.From != end.NextOffset:", "case m.From < end.NextOffset:", replicaTest("TestMirrorRefusesInvalidBatches")},
 	{"MIRROR", "a source's epoch reaches the term", "actors/replica/mirror_append.go",

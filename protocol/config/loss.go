@@ -37,6 +37,21 @@ func (l Loss) String() string {
 	return fmt.Sprintf("%s: %s (%s -> %s)", l.Config, l.Effect, show(l.From), show(l.To))
 }
 
+// ByRetention reports whether retention may delete a topic's records after the change that it kept before.
+func (l Loss) ByRetention() bool {
+	gained := l.Config == "cleanup.policy" && !strings.Contains(l.From, "delete")
+	return gained || slices.Contains([]string{"retention.ms", "retention.bytes", TableEnable, DeliveryDelay}, l.Config)
+}
+
+// ByCompaction is ByRetention for compaction.
+func (l Loss) ByCompaction() bool {
+	gained := l.Config == "cleanup.policy" && !strings.Contains(l.From, "compact")
+	return gained || l.Config == "delete.retention.ms" || l.Config == "min.compaction.lag.ms"
+}
+
+// ByUntiering reports whether the change turns tiering off.
+func (l Loss) ByUntiering() bool { return l.Config == "remote.storage.enable" }
+
 const backupRetention = "backup.retention.ms"
 
 // retentions are the configs that delete more if they are lower, with what they delete.

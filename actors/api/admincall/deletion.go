@@ -50,6 +50,9 @@ type PreviewRequest struct {
 	Through string `json:"through,omitempty"`
 }
 
+// ForAllTopics reports whether the changes can affect topics that they do not name.
+func (r *PreviewRequest) ForAllTopics() bool { return len(r.Nodes) > 0 || r.Confirm != "" }
+
 // PreviewResponse has the topics that a change affects or names, sorted, as far as the caller may see them.
 type PreviewResponse struct {
 	// Warnings are about the broker configs.

@@ -16,6 +16,14 @@ type ages struct {
 	end, old kafka.Offset // end is where the log ended then
 }
 
+// Clone returns a Tracker that shares nothing with a.
+func (a *Tracker) Clone() Tracker {
+	if a.ages == nil {
+		return Tracker{}
+	}
+	return Tracker{new(*a.ages)}
+}
+
 // Pass starts the next period once ms milliseconds have passed. high is the high watermark.
 func (a *Tracker) Pass(now time.Time, high kafka.Offset, ms int64) {
 	if a.ages != nil && now.Sub(a.since).Milliseconds() > ms {

@@ -105,16 +105,24 @@ func (t *Leader) Rest(most time.Duration) time.Duration {
 	return max(0, min(most, t.due-t.node.Env.Clock.Monotonic()))
 }
 
+// Disables reports whether configs make the partition give up its objects.
+func (l *Log) Disables(cfg *config.Topic) bool {
+	return !cfg.Tier.Enabled && cfg.Tier.DeleteOnDisable && l.Tier.Value().End != 0
+}
+
+// StartWithoutObjects returns the first offset that all replicas have locally.
+func (l *Log) StartWithoutObjects() int64 { return max(l.Tier.Value().LocalStart, l.LocalStart) }
+
 // disable gives up the objects, and with them the records that replicas may have deleted locally.
 func (t *Leader) disable(p *Plan, cfg *config.Topic, seen wal.Index) {
 	s := p.Tier.Value()
-	if cfg.Tier.Enabled || !cfg.Tier.DeleteOnDisable || s.End == 0 || uint64(seen) <= s.MetaIndex {
+	if !p.Disables(cfg) || uint64(seen) <= s.MetaIndex {
 		return
 	}
 	if t.node.Expiry().Paused {
 		return
 	}
-	start := max(s.LocalStart, p.LocalStart)
+	start := p.StartWithoutObjects()
 	t.node.Env.Log.Info("tiered storage disabled; deleting the partition's objects",
 		"partition", p.Name, "start_offset", start)
 	p.advanceStart(start)

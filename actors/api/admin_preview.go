@@ -1,0 +1,244 @@
+package api
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"chronik/actors/access/gate"
+	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/acl"
+	"chronik/protocol/config"
+	"chronik/protocol/extension"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+)
+
+const (
+	// A page of a preview ends with the topic that reaches one of these numbers.
+	previewTopics, previewPartitions = 1000, 5000
+	// previewWindow is how many replicas are asked at a time.
+	previewWindow = 256
+	// previewTimeout bounds the wait for the metadata leader, and that for all replicas of a page.
+	previewTimeout = 2 * time.Second
+)
+
+var (
+	previewCluster     = gate.On(acl.Cluster, acl.DescribeConfigs)
+	previewConfigs     = gate.On(acl.Topic, acl.DescribeConfigs)
+	previewAlter       = gate.On(acl.Topic, acl.AlterConfigs)
+	previewPermissions = []gate.Permission{describeTopic, previewCluster, previewConfigs, previewAlter}
+)
+
+func previewDeletion(c *Call, r *admincall.PreviewRequest, reply respond[admincall.PreviewResponse]) {
+	name := admincall.PreviewDeletion.Name
+	subject := c.subject()
+	subject.Action, subject.Detail = name, "call="+name
+	if c.Client.gate.Enforced() && !c.beginGrant(subject, previewPermissions) {
+		return
+	}
+	if r.ForAllTopics() {
+		if err := require(&c.grant, name, previewCluster, acl.ClusterName); err != nil {
+			reply(nil, err)
+			return
+		}
+	}
+	catchUpMetadata(c, previewTimeout, func(stale bool) {
+		if stale {
+			reply(nil, extension.Errorf(kerror.RequestTimedOut, "the node's metadata may be stale; see `cluster doctor`"))
+			return
+		}
+		p, err := newPreview(c, r)
+		if err != nil {
+			reply(nil, err)
+			return
+		}
+		p.selectTopics()
+		p.askReplicas(func() { reply(&p.out, nil) })
+	})
+}
+
+// preview computes one page of a response.
+type preview struct {
+	c   *Call
+	r   *admincall.PreviewRequest
+	im  *cluster.Image
+	out admincall.PreviewResponse
+
+	next          *config.Broker // the node's configuration after the change
+	before, after config.DeletionValues
+	questions     []previewQuestion
+}
+
+type previewQuestion struct {
+	topic     int // in out.Topics
+	partition *cluster.Partition
+	message   message.PreviewDeletion
+}
+
+func newPreview(c *Call, r *admincall.PreviewRequest) (*preview, *extension.Error) {
+	p := &preview{c: c, r: r, im: c.Image()}
+	was := c.Config()
+	if _, unknown := p.im.Members(nil); len(unknown) == 0 {
+		was = p.brokerConfig(p.im)
+	} else if len(r.Nodes) > 0 { // as below feature level 5
+		return nil, extension.Errorf(kerror.UnsupportedVersion, "node %d has not registered its settings", unknown[0])
+	}
+	p.next = was
+	if len(r.Nodes) > 0 || config.Inheritable(r.Confirm) != "" {
+		p.next = p.brokerConfig(imageAfter(p.im, r))
+	}
+	p.before, p.after = config.DeletionDefaults(was), config.DeletionDefaults(p.next)
+	p.out = admincall.PreviewResponse{Warnings: p.before.BrokerLosses(p.after), Topics: []admincall.TopicPreview{}}
+	return p, nil
+}
+
+// brokerConfig returns this node's configuration under an image. The node's own may not have followed the image yet.
+func (p *preview) brokerConfig(im *cluster.Image) *config.Broker {
+	self := p.c.View().NodeID
+	return p.c.Config().WithDynamic(im.BrokerConfigs[""], im.BrokerConfigs[strconv.Itoa(int(self))],
+		im.Agreement().Overrides(int32(self)))
+}
+
+// imageAfter returns a copy of an image with the request's broker configs and confirmation.
+func imageAfter(im *cluster.Image, r *admincall.PreviewRequest) *cluster.Image {
+	next := *im
+	next.Nodes, next.BrokerConfigs = map[kafka.NodeID]*cluster.Node{}, map[string]map[string]string{}
+	maps.Copy(next.BrokerConfigs, im.BrokerConfigs)
+	for key, change := range r.Nodes {
+		next.BrokerConfigs[key] = change.Apply(im.BrokerConfigs[key])
+	}
+	for id, n := range im.Nodes {
+		row := *n
+		for _, key := range []string{"", strconv.Itoa(int(id))} {
+			row.Disinherit(config.Changed(im.BrokerConfigs[key], next.BrokerConfigs[key])...)
+		}
+		row.Confirm(config.Inheritable(r.Confirm))
+		next.Nodes[id] = &row
+	}
+	return &next
+}
+
+// resumesExpiry reports whether the request ends a pause, after which all present configs take effect.
+func (p *preview) resumesExpiry() bool {
+	return p.r.Confirm == "clock" || p.r.Confirm == cluster.ConfirmConfigs
+}
+
+// selectTopics fills the page.
+func (p *preview) selectTopics() {
+	names := slices.Concat(slices.Collect(maps.Keys(p.r.Topics)), slices.Collect(maps.Keys(p.r.Trims)))
+	all := len(p.out.Warnings) > 0 || p.resumesExpiry()
+	if all {
+		for name, t := range p.im.Topics {
+			if !t.Internal {
+				names = append(names, name)
+			}
+		}
+	}
+	names = slices.DeleteFunc(names, func(name string) bool {
+		return name <= p.r.After || (p.r.Through != "" && name > p.r.Through)
+	})
+	slices.Sort(names)
+	examined := 0
+	for _, name := range slices.Compact(names) {
+		t := p.im.Topics[name]
+		switch {
+		case t == nil:
+		case p.permits(name):
+			p.addTopic(t)
+			examined++
+		case all && !p.c.grant.SeesTopic(name):
+			p.out.Hidden = true
+		}
+		if examined >= previewTopics || len(p.questions) >= previewPartitions {
+			p.out.Next = name
+			return
+		}
+	}
+}
+
+// permits reports whether the caller may learn about a topic. The warnings about its own configs reveal their values.
+func (p *preview) permits(name string) bool {
+	g := &p.c.grant
+	if _, named := p.r.Topics[name]; !named || !g.Enforced() {
+		return g.SeesTopic(name)
+	}
+	return g.Sees(previewAlter, name) || (g.SeesTopic(name) && g.Sees(previewConfigs, name))
+}
+
+// addTopic lists a topic that the request names or affects, and notes the questions for the partitions that this node
+// leads.
+func (p *preview) addTopic(t *cluster.Topic) {
+	change, named := p.r.Topics[t.Name]
+	trims, trimmed := p.r.Trims[t.Name]
+	own, nextOwn := t.Configs, change.Apply(t.Configs)
+	if t.Internal {
+		own, nextOwn = config.InternalTopic(own), config.InternalTopic(nextOwn)
+	}
+	before, after := p.before.With(own), p.after.With(nextOwn)
+	losses := before.Losses(after)
+	m := message.PreviewDeletion{Retention: p.resumesExpiry(), Compaction: p.resumesExpiry()}
+	m.Config, _ = config.EffectiveTopic(nextOwn, p.next) // valid despite an error
+	untiers := false
+	for _, l := range losses {
+		m.Retention = m.Retention || l.ByRetention()
+		m.Compaction = m.Compaction || l.ByCompaction()
+		untiers = untiers || l.ByUntiering()
+	}
+	m.Retention = m.Retention && m.Config.Delete
+	m.Compaction = m.Compaction && m.Config.Compact
+	deletes := m.Retention || m.Compaction || untiers
+	if !named && !trimmed && !deletes {
+		return
+	}
+	out := admincall.TopicPreview{Topic: t.Name, Warnings: change.Own(losses)}
+	for _, part := range t.Partitions {
+		m.Trim = kafka.Offset(trims[int32(part.Index)])
+		if !deletes && m.Trim <= 0 {
+			continue
+		}
+		out.Affected++
+		if p.c.View().Leader(part.Group).Leader == p.c.View().NodeID {
+			p.questions = append(p.questions, previewQuestion{len(p.out.Topics), part, m})
+		}
+	}
+	p.out.Topics = append(p.out.Topics, out)
+}
+
+// askReplicas adds up the answers. A partition without one is not counted, which the client notices.
+func (p *preview) askReplicas(done func()) {
+	deadline := p.c.Monotonic() + previewTimeout
+	var askFrom func(first int)
+	askFrom = func(first int) {
+		left := deadline - p.c.Monotonic()
+		if first >= len(p.questions) || left <= 0 {
+			done()
+			return
+		}
+		window := p.questions[first:min(first+previewWindow, len(p.questions))]
+		arrived := gather(len(window), func() { askFrom(first + previewWindow) })
+		for i := range window {
+			q := &window[i]
+			build := func(to message.ReplyTo) any { q.message.ReplyTo = to; return &q.message }
+			p.c.AskWithin(left, p.c.View().Replica(q.partition.Group), build, func(answer any) {
+				if r, ok := answer.(*message.PreviewDeletionReply); ok {
+					p.count(q, r)
+				}
+				arrived()
+			})
+		}
+	}
+	askFrom(0)
+}
+
+func (p *preview) count(q *previewQuestion, r *message.PreviewDeletionReply) {
+	t := &p.out.Topics[q.topic]
+	t.Refused = t.Refused || r.Reason == kerror.PolicyViolation
+	if r.Reason == kerror.None || r.Reason == kerror.PolicyViolation {
+		t.Counted = append(t.Counted, int32(q.partition.Index))
+		t.Add(admincall.Amount{Records: r.Records, Bytes: r.Bytes, UpTo: r.UpTo})
+	}
+}
