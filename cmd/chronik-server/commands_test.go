@@ -51,11 +51,16 @@ func TestCommandReference(t *testing.T) {
 // runLine runs a command line on a tree, and returns its standard output.
 // Its callers must not be parallel tests, since package cli has global flags.
 func runLine(tree *command.Command, line string, more ...string) (string, error) {
+	return runLineTo(io.Discard, tree, line, more...)
+}
+
+// runLineTo is runLine with a writer for standard error.
+func runLineTo(stderr io.Writer, tree *command.Command, line string, more ...string) (string, error) {
 	var out strings.Builder
 	args, err := tree.Respell(append(strings.Fields("chronik-server "+line), more...))
 	if err == nil {
 		app := newApp("none")
-		app.Commands, app.Writer, app.ErrWriter = tree.Build(args...), &out, io.Discard
+		app.Commands, app.Writer, app.ErrWriter = tree.Build(args...), &out, stderr
 		err = app.Run(tree.FlagsFirst(args))
 	}
 	return out.String(), err

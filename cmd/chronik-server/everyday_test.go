@@ -221,7 +221,7 @@ func TestWaitingRecordsAreCounted(t *testing.T) {
 	s.ok("topic create later --config delivery.delay.ms=60min")
 	s.send(s.client(), "later=a", "later=b")
 	s.ok("topic describe later", "2 not due yet")
-	s.ok("topic trim later --all --yes", "has 2 records not due yet")
+	s.ok("topic trim later --all --yes", "kept 2 records not due yet")
 	s.ok("topic alter later --config delivery.delay.ms=0")
 	s.ok("topic consume later --from-beginning --max 2")
 	s.ok("topic trim later --all --yes", "deleted 2 records")

@@ -177,17 +177,58 @@ func alterError(results kadm.AlterConfigsResponses, err error) error {
 	return err
 }
 
+func topicAlterError(name string, err error) error {
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return fail(ErrNotFound, "topic %q does not exist", name)
+	}
+	return fmt.Errorf("cannot alter topic %q: %w", name, err)
+}
+
+// CheckChanges returns why the cluster would refuse one of the changes by itself, or nil.
+func (c *Client) CheckChanges(ctx context.Context, x Changes) (err error) {
+	for _, name := range sortedKeys(x.Topics) {
+		change := x.Topics[name]
+		if change.Set, err = plainValues(change.Set); err != nil {
+			return err
+		}
+		if err := c.CheckTopicChange(ctx, name, change); err != nil {
+			return topicAlterError(name, err)
+		}
+	}
+	for id, change := range x.Nodes {
+		if change.Set, err = plainValues(change.Set); err != nil {
+			return err
+		}
+		if err := c.alterBrokers(ctx, id, change, c.adm.ValidateAlterBrokerConfigs); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// alterBrokers sends a change for one node or AllNodes.
+func (c *Client) alterBrokers(ctx context.Context, id int32, change ConfigChange,
+	send func(context.Context, []kadm.AlterConfig, ...int32) (kadm.AlterConfigsResponses, error)) error {
+	var ids []int32
+	if id != AllNodes {
+		if _, err := c.node(ctx, id); err != nil {
+			return err
+		}
+		ids = []int32{id}
+	}
+	if err := alterError(send(ctx, change.operations(), ids...)); err != nil {
+		return fmt.Errorf("cannot alter configs: %w", err)
+	}
+	return nil
+}
+
 // AlterTopic changes configs of a topic, all or none.
 func (c *Client) AlterTopic(ctx context.Context, name string, change ConfigChange) (err error) {
 	if change.Set, err = plainValues(change.Set); err != nil {
 		return err
 	}
-	err = alterError(c.adm.AlterTopicConfigs(ctx, change.operations(), name))
-	switch {
-	case errors.Is(err, kerr.UnknownTopicOrPartition):
-		return fail(ErrNotFound, "topic %q does not exist", name)
-	case err != nil:
-		return fmt.Errorf("cannot alter topic %q: %w", name, err)
+	if err := alterError(c.adm.AlterTopicConfigs(ctx, change.operations(), name)); err != nil {
+		return topicAlterError(name, err)
 	}
 	c.awaitNodes(ctx, func(ctx context.Context, node *kgo.Broker) (bool, error) {
 		configs, err := describeConfigs(ctx, node, kmsg.ConfigResourceTypeTopic, name)
@@ -201,15 +242,8 @@ func (c *Client) AlterNode(ctx context.Context, id int32, change ConfigChange) (
 	if change.Set, err = plainValues(change.Set); err != nil {
 		return err
 	}
-	var ids []int32
-	if id != AllNodes {
-		if _, err := c.node(ctx, id); err != nil {
-			return err
-		}
-		ids = []int32{id}
-	}
-	if err := alterError(c.adm.AlterBrokerConfigs(ctx, change.operations(), ids...)); err != nil {
-		return fmt.Errorf("cannot alter configs: %w", err)
+	if err := c.alterBrokers(ctx, id, change, c.adm.AlterBrokerConfigs); err != nil {
+		return err
 	}
 	c.awaitNodes(ctx, func(ctx context.Context, node *kgo.Broker) (bool, error) {
 		if id != AllNodes {

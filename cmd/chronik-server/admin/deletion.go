@@ -30,6 +30,8 @@ type TopicDeletion struct {
 
 var unknownAmount = admincall.Amount{Records: -1, Bytes: -1}
 
+func newDeletion() *Deletion { return &Deletion{Warnings: []config.Loss{}, Topics: []TopicDeletion{}} }
+
 // Harmless reports whether the change is known to delete nothing, now or later.
 func (d *Deletion) Harmless() bool {
 	return len(d.Warnings) == 0 && len(d.Topics) == 0 && !d.Incomplete
@@ -113,11 +115,6 @@ func (t TopicDeletion) Outcome() string {
 	case t.Records == 0:
 		return "no records will be deleted now"
 	}
-	return t.Quantity() + " will be deleted now"
-}
-
-// Quantity returns a known amount as text, such as "up to 300 records (12 KiB)".
-func (t TopicDeletion) Quantity() string {
 	text := term.Plural(t.Records, "record")
 	if t.UpTo {
 		text = "up to " + text
@@ -125,5 +122,5 @@ func (t TopicDeletion) Quantity() string {
 	if t.Bytes > 0 {
 		text += " (" + term.SizeText(t.Bytes) + ")"
 	}
-	return text
+	return text + " will be deleted now"
 }

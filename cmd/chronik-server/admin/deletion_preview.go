@@ -30,9 +30,8 @@ func (c *Client) PreviewDeletion(ctx context.Context, x Changes) (*Deletion, err
 	if err != nil {
 		return nil, err
 	}
-	out := &Deletion{Warnings: []config.Loss{}, Topics: []TopicDeletion{}}
-	forAll := len(req.Nodes) > 0 || req.Confirm != ""
-	if !forAll && len(req.Topics) == 0 {
+	out := newDeletion()
+	if !req.ForAllTopics() && len(req.Topics) == 0 {
 		return out, nil
 	}
 	sum := c.askLeaders(ctx, splitByTopics(req))
@@ -41,7 +40,7 @@ func (c *Client) PreviewDeletion(ctx context.Context, x Changes) (*Deletion, err
 		found[name] = t.result()
 	}
 	out.Warnings, out.Incomplete = list(sum.warnings), sum.hidden
-	if forAll && !sum.answered {
+	if req.ForAllTopics() && !sum.answered {
 		c.guessCluster(ctx, req, out, found)
 	}
 	maps.DeleteFunc(req.Topics, func(name string, _ admincall.ConfigChange) bool { return sum.topics[name] != nil })

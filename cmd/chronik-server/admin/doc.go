@@ -3,7 +3,7 @@
 //
 //	client.go       Client, errors, retries and metadata
 //	offsets.go      positions in partitions
-//	topic.go        list, describe, create, grow, trim and delete topics
+//	topic.go        list, describe, create, grow and delete topics; trim.go deletes their oldest records
 //	config.go       topic and broker configs
 //	deletion.go     what a change would delete: deletion_preview.go asks the nodes, deletion_guess.go their configs
 //	record.go       a record and its JSON form; record_parser.go and strictjson.go read it

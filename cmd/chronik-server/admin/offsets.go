@@ -79,6 +79,9 @@ func AtOffset(offset int64) Position { return Position{atOffset, offset} }
 // AtTime is the first record with a timestamp at or after t, or else the end.
 func AtTime(t time.Time) Position { return Position{atTime, max(t.UnixMilli(), 0)} }
 
+// Time returns the time of a position that is one.
+func (p Position) Time() (t time.Time, ok bool) { return time.UnixMilli(p.value), p.kind == atTime }
+
 // Special timestamps and isolation levels of ListOffsets.
 const (
 	latest, earliest, latestTiered = -1, -2, -5

@@ -319,59 +319,9 @@ type OffsetChange struct {
 	EndOffset int64 `json:"end_offset"`
 }
 
-// PlanTrim plans to delete the records before a position, in the given partitions or in all.
-func (c *Client) PlanTrim(ctx context.Context, name string, only []int32, before Position) ([]OffsetChange, error) {
-	t, err := c.userTopic(ctx, name, "trim")
-	if err == nil {
-		err = c.checkUnprotected(ctx, name)
-	}
-	if err != nil {
-		return nil, err
-	}
-	parts, err := selectPartitions(t, only)
-	if err != nil {
-		return nil, err
-	}
-	spans, err := c.locate(ctx, parts, before, readUncommitted)
-	if err != nil {
-		return nil, err
-	}
-	var plan []OffsetChange
-	for _, p := range parts {
-		s := spans[p]
-		if before.kind == atOffset && before.value > s.end { // a typing error must not empty the partition
-			return nil, fail(ErrConflict, "offset %d is beyond the end of %s, which is %d", before.value, p, s.end)
-		}
-		plan = append(plan, OffsetChange{p, s.start, s.at, s.end})
-	}
-	return plan, nil
-}
-
 func newOffsets(changes []OffsetChange) (out kadm.Offsets) {
 	for _, x := range changes {
 		out.AddOffset(x.Topic, x.Partition, x.New, -1)
 	}
 	return out
-}
-
-// Trim applies a plan of PlanTrim. After an error, some partitions may be trimmed.
-func (c *Client) Trim(ctx context.Context, plan []OffsetChange) error {
-	plan = slices.DeleteFunc(slices.Clone(plan), func(x OffsetChange) bool { return x.New <= x.Current })
-	if len(plan) == 0 {
-		return nil
-	}
-	results, err := c.adm.DeleteRecords(ctx, newOffsets(plan))
-	if err != nil {
-		return fmt.Errorf("cannot trim: %w", err)
-	}
-	for _, r := range results.Sorted() {
-		if errors.Is(r.Err, kerr.PolicyViolation) {
-			return fail(r.Err, "cannot trim topic %q: its cleanup.policy does not include delete, it has %s=true, "+
-				"or a cluster link has made it read-only",
-				r.Topic, config.DeletionProtection)
-		} else if r.Err != nil {
-			return fmt.Errorf("cannot trim %s: %w", TopicPartition{r.Topic, r.Partition}, r.Err)
-		}
-	}
-	return nil
 }

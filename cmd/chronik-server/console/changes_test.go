@@ -14,6 +14,26 @@ import (
 	"chronik/protocol/config"
 )
 
+func TestPreviewsAndWaitingRecords(t *testing.T) {
+	t.Parallel()
+	r := start(t, config.Settings{})
+	r.expect(200, "POST /topics", `{"name":"t","partitions":1}`)
+	r.expect(200, "POST /topics/t/records", `{"value":null}`)
+	r.says(200, "POST /topics/t/configs/preview", `{"set":{"retention.bytes":"0"}}`, "topic t: 1 record (")
+	r.says(200, "POST /nodes/all/configs/preview", `{"set":{"log.retention.bytes":"0"}}`, "topic t: 1 record (")
+	r.says(200, "POST /topics/t/configs/preview", `{"set":{"retention.ms":"30d"}}`, `"lines":[]`)
+	r.says(400, "POST /topics/t/configs/preview", `{"set":{"retention.ms":"-7"}}`, "Invalid value")
+
+	r.expect(200, "PATCH /topics/t/configs", `{"set":{"delivery.delay.ms":"1h"}}`)
+	r.expect(200, "POST /topics/t/records", `{"value":null}`)
+	r.says(200, "GET /topics/t/trim?to=end", "", `"kept":1`)
+	plan := r.expect(200, "GET /topics/t/trim?to=end&cancel_waiting=true", "")
+	r.expect(409, "POST /topics/t/trim", strings.Replace(plan, `"cancel_waiting":true,`, "", 1))
+	r.expect(200, "POST /topics/t/trim", plan)
+	left := fetch[admin.Topic](r, "GET /topics/t", "")
+	equal(t, "records", left.Records+left.Waiting, 0)
+}
+
 func TestTrimDeletesOnlyWhatWasShown(t *testing.T) {
 	t.Parallel()
 	r := start(t, config.Settings{})

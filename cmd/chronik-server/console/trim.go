@@ -29,6 +29,12 @@ func parsePosition(text string) (admin.Position, error) {
 type trimPlan struct {
 	TopicID string        `json:"topic_id"`
 	Changes []shownChange `json:"changes"`
+	// CancelWaiting allows changes that reach records which are not due yet.
+	CancelWaiting bool `json:"cancel_waiting,omitempty"`
+	// These are only for display; see admin.TrimPlan.
+	Bytes     int64 `json:"bytes,omitempty"`
+	Cancelled int64 `json:"cancelled,omitempty"`
+	Kept      int64 `json:"kept,omitempty"`
 }
 
 func (c *call) planTrim() (out trimPlan, err error) {
@@ -48,12 +54,17 @@ func (c *call) planTrim() (out trimPlan, err error) {
 	if err != nil {
 		return out, err
 	}
-	changes, err := c.admin.PlanTrim(c.ctx, t.Topic, only, to)
-	out.TopicID = hex.EncodeToString(t.ID[:])
-	for _, x := range changes {
+	cancel := c.query("cancel_waiting") == "true"
+	plan, err := c.admin.PlanTrim(c.ctx, admin.TrimRequest{Topic: t.Topic, Partitions: only, Before: to, CancelWaiting: cancel})
+	if err != nil {
+		return out, err
+	}
+	out = trimPlan{TopicID: hex.EncodeToString(t.ID[:]), CancelWaiting: cancel, Bytes: plan.Bytes,
+		Cancelled: plan.Cancelled, Kept: plan.Kept}
+	for _, x := range plan.Changes {
 		out.Changes = append(out.Changes, shownChange{x.Topic, &x.Partition, &x.Current, &x.New, x.EndOffset})
 	}
-	return out, err
+	return out, nil
 }
 
 // trim deletes what a plan has shown, and no record that was written since.
@@ -72,7 +83,9 @@ func (c *call) trim(in trimPlan) (done, error) {
 	if len(shown) == 0 || len(starts) != len(shown) {
 		return done{}, invalid("the plan is empty, repeats a partition or names another topic; pass it as it was shown")
 	}
-	plan, err := c.admin.PlanTrim(c.ctx, name, only, admin.End())
+	// Before is the start, since only the partitions' ends are needed.
+	current, err := c.admin.PlanTrim(c.ctx,
+		admin.TrimRequest{Topic: name, Partitions: only, Before: admin.Start(), CancelWaiting: in.CancelWaiting})
 	if err != nil {
 		return done{}, err
 	}
@@ -80,6 +93,7 @@ func (c *call) trim(in trimPlan) (done, error) {
 	if err != nil {
 		return done{}, err
 	}
+	plan := current.Changes
 	for i, now := range plan {
 		plan[i].New = starts[now.Partition]
 		if in.TopicID != hex.EncodeToString(t.ID[:]) || plan[i].New > now.EndOffset {

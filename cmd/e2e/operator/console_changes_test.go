@@ -80,6 +80,11 @@ func TestConsoleChanges(t *testing.T) {
 	}
 	b.resetAndTrim()
 	b.configureNode()
+	direct.expect(200, "POST /topics", `{"name":"later","partitions":1,"configs":{"delivery.delay.ms":"1h"}}`)
+	for range 2 {
+		direct.expect(200, "POST /topics/later/records", `{"value":null}`)
+	}
+	b.cancelWaiting()
 	b.changeSchemas()
 }
 
@@ -135,6 +140,23 @@ func (b *browser) resetAndTrim() {
 	b.fits("search-configs")
 }
 
+// cancelWaiting needs a topic "later" with two records that are not due.
+func (b *browser) cancelWaiting() {
+	b.open("/topic?name=later&tab=partitions")
+	b.click("Delete records")
+	b.click("Show plan")
+	b.sees("2 records not due yet will stay")
+	b.fits("trim-waiting")
+	b.until(`top.querySelector('[name=cancel_waiting]').checked = true`)
+	b.click("Show plan")
+	b.sees("Delete up to 2 records of later?", "will never be delivered")
+	b.fits("cancel-waiting")
+	b.enter("confirm", "later")
+	b.click("Delete")
+	b.sees("Records deleted")
+	b.lacks("not due")
+}
+
 func (b *browser) configureNode() {
 	b.open("/")
 	b.click("Node 1")
@@ -146,6 +168,9 @@ func (b *browser) configureNode() {
 	b.enter("value", "36h", "source", "cluster")
 	b.fits("edit-node")
 	b.click("Save")
+	b.sees("(7d -> 36h)", "no topic loses records now")
+	b.fits("preview-node")
+	b.click("Change anyway")
 	b.sees("129600000\n36h")
 	b.fits("node")
 	b.click("Reset")

@@ -7,20 +7,26 @@ import {action, ask, badge, bytes, card, count, empty, field, h, heading, input,
 /** scopes maps each source that can be changed to its label and path. Configs are read from the first. */
 export function configList(view, scopes, query) {
   const sources = Object.keys(scopes), own = c => sources.includes(c.source);
-  const change = async (source, body) => {
-    await api('PATCH', scopes[source].path, {body});
+  const save = async (path, body) => {
+    await api('PATCH', path, {body});
     toast('Saved');
     view.update({});
   };
+  const change = async (source, body) => {
+    const {path} = scopes[source], {lines} = await api('POST', `${path}/preview`, {body});
+    if (lines.length === 0) return save(path, body);
+    ask('This change can delete data', 'Change anyway',
+      [notice('warning', lines.map(line => h('p', line))), h('p', 'What it deletes cannot be brought back by undoing it.')],
+      () => save(path, body), 'danger');
+  };
   const edit = c => ask(`Set ${c.name}`, 'Save', [
     c.description && h('p', c.description),
-    lossNotice(c),
     field(`Value${unitHint(c.name)}`,
       input('value', {value: c.readable ?? c.value, type: c.sensitive && 'password', required: c.sensitive})),
     sources.length > 1 && field('For', select('source', sources.map(s => [s, scopes[s].label]), c.source)),
   ], ({value, source = sources[0]}) => change(source, {set: {[c.name]: value}}));
   const reset = c => ask(`Reset ${c.name}`, 'Reset',
-    [h('p', `${scopes[c.source].label} will use the inherited value again.`), lossNotice(c)],
+    h('p', `${scopes[c.source].label} will use the inherited value again.`),
     () => change(c.source, {delete: [c.name]}));
   const searched = () => view.query.q?.toLowerCase() ?? '';
   const named = c => (c.name === searched()) + c.name.includes(searched());
@@ -28,7 +34,8 @@ export function configList(view, scopes, query) {
     live(view, scopes[sources[0]].path, () => ({...query, q: view.query.q}), ({configs}) => card(null, table([
       ['Name', c => [c.name.split(/(?<=\.)/).map(part => [part, h('wbr')]), c.description && h('div.muted', c.description)],
         'wrap.broad'],
-      ['Value', c => c.value ? [h('code', c.value), c.readable && h('div.muted', c.readable)] :
+      ['Value', c => c.value ? [h('code', c.value), c.readable && h('div.muted', c.readable),
+        c.overridden != null && h('div.muted', `set here: ${c.overridden}`)] :
         muted(c.sensitive ? 'hidden' : c.value === null ? 'not set' : 'empty'), 'wrap'],
       ['Source', c => own(c) ? badge(c.source, 'ok') : muted(c.source), 'optional'],
       ['', c => !c.read_only && h('div.bar.end', own(c) && action('Reset', () => reset(c), 'link'),
@@ -38,10 +45,6 @@ export function configList(view, scopes, query) {
 }
 
 const inert = c => !!c.description?.startsWith('Has no effect');
-
-const lossNotice = ({name}) => /^(log\.|iceberg\.)?retention\.(ms|minutes|hours|bytes)$/.test(name) ?
-  notice('warning', 'A lower value deletes the records beyond it. That cannot be undone.') :
-  name.endsWith('cleanup.policy') && notice('warning', 'Another policy may delete records. That cannot be undone.');
 
 const unitHint = name => name.endsWith('.ms') ? ', in milliseconds or like 7d' :
   name.endsWith('.bytes') ? ', in bytes or like 1GiB' : '';

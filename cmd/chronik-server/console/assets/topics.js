@@ -1,4 +1,4 @@
-import {api, topicPath} from './api.js';
+import {Failure, api, topicPath} from './api.js';
 import {configList} from './configs.js';
 import {consumersTab} from './groups.js';
 import {recordsTab} from './records.js';
@@ -120,12 +120,17 @@ function deleteRecords(view, name) {
   ask(`Delete records of ${name}`, 'Show plan', [
     positionFields('Delete', [['end', 'All records'], ['offset', 'Those before an offset'], ['time', 'Those before a time']]),
     field('Partition', input('partition', {type: 'number', min: 0, placeholder: 'All', value: view.query.partition})),
-  ], async values => {
-    const plan = await api('GET', path, {query: {to: positionOf(values), partition: values.partition}});
+    h('label', input('cancel_waiting', {type: 'checkbox', value: 'true'}), ' Also cancel delayed records that are not due yet'),
+  ], async ({partition, cancel_waiting, ...position}) => {
+    const plan = await api('GET', path, {query: {to: positionOf(position), partition, cancel_waiting}});
     const total = sum(plan.changes, amount);
+    const kept = plan.kept > 0 && `${plural(plan.kept, 'record')} not due yet will stay and be delivered, unless you cancel them.`;
+    if (total === 0 && kept) throw new Failure(kept);
     if (total === 0) return toast('There are no such records');
     askByName(`Delete up to ${plural(total, 'record')} of ${name}?`, 'Delete', 'topic', name, [
-      h('p', 'This cannot be undone. Records that are not due yet or are written from now on stay.'),
+      h('p', plan.bytes > 0 && `That is about ${bytes(plan.bytes)}. `, 'This cannot be undone. Records that are written from now on stay.'),
+      kept && notice('warning', kept),
+      plan.cancelled > 0 && notice('warning', `${plural(plan.cancelled, 'record')} not due yet will never be delivered.`),
       planTable([['Partition', c => c.partition, 'number'], ['Start offset', c => count(c.current), 'number'],
         ['New start', c => count(c.new), 'number'], ['Deleted', c => h('b', count(amount(c))), 'number']], plan.changes),
     ], async () => {

@@ -26,12 +26,14 @@ func configCommand() command.Command {
 				},
 			},
 			{
-				Name: "set", Args: "[KEY=VALUE...]", Run: setConfigs,
+				Name: "set", Args: "[KEY=VALUE...]", Run: setConfigs, Confirm: command.AskOnTerminal,
 				Summary: "change configs of the whole cluster",
+				Details: command.DeletionHelp,
 				Example: "log.retention.ms=1d",
 				Options: []command.Option{
 					command.IntOr("node", "ID", admin.AllNodes, "override them on this node only"),
 					command.Repeated("delete", "KEY", "remove a value that was set"),
+					command.DryRun(),
 				},
 			},
 		},
@@ -70,7 +72,7 @@ func getConfigs(r *command.Run) error {
 		}
 		return c.Source == "default" && !r.CLI.Bool("all")
 	})
-	return r.Show(configs, func(s *term.Sheet) { command.ConfigTable(s, configs) })
+	return r.ShowConfigs(configs)
 }
 
 func setConfigs(r *command.Run) error {
@@ -82,14 +84,11 @@ func setConfigs(r *command.Run) error {
 	if err != nil {
 		return err
 	}
-	configs, err := command.Query(r, func(ctx context.Context) ([]admin.Config, error) {
+	changes := admin.Changes{Nodes: map[int32]admin.ConfigChange{int32(node): change}}
+	return r.ChangeConfigs("change the broker configs", changes, func(ctx context.Context) ([]admin.Config, error) {
 		if err := r.Client.AlterNode(ctx, int32(node), change); err != nil {
 			return nil, err
 		}
 		return r.Client.NodeConfigs(ctx, int32(node))
 	})
-	if err != nil {
-		return err
-	}
-	return r.ShowChanged(configs, change)
 }

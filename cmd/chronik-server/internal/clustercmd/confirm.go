@@ -3,9 +3,6 @@ package clustercmd
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"maps"
-	"slices"
 
 	"chronik/actors/cluster"
 	"chronik/cmd/chronik-server/admin"
@@ -65,16 +62,10 @@ func showExpiry(s *term.Sheet, plan *admin.ExpiryPlan) {
 	if plan.From != plan.To {
 		s.Line("%s changes from %s to %s", plan.Subject, cmp.Or(plan.From, "empty"), cmp.Or(plan.To, "empty"))
 	}
-	if len(plan.Records) == 0 {
-		s.Line("no records expire now in the topics that you can describe; other data is not counted")
-		return
+	if plan.Deletion.Harmless() {
+		s.Line("no records expire now; other data is not counted")
 	}
-	s.Row("TOPIC", "RECORDS THAT EXPIRE")
-	for _, topic := range slices.Sorted(maps.Keys(plan.Records)) {
-		count := "unknown"
-		if n := plan.Records[topic]; n >= 0 {
-			count = fmt.Sprint("up to ", n)
-		}
-		s.Row(topic, count)
+	for _, line := range plan.Deletion.Lines() {
+		s.Line("%s", line)
 	}
 }

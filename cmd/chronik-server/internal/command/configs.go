@@ -2,6 +2,8 @@ package command
 
 import (
 	"cmp"
+	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -15,6 +17,18 @@ func ConfigTable(s *term.Sheet, configs []admin.Config) {
 	for _, c := range configs {
 		s.Row(c.Name, c.Source, valueText(c))
 	}
+}
+
+// ShowConfigs prints a table of configs. What a node has set in vain goes to standard error, since scripts read the table.
+func (r *Run) ShowConfigs(configs []admin.Config) error {
+	err := r.Show(configs, func(s *term.Sheet) { ConfigTable(s, configs) })
+	for _, c := range configs {
+		if c.Overridden != nil {
+			r.Note("%s is set to %s on this node, but %s is in force; see %s", c.Name, *c.Overridden, valueText(c),
+				r.Suggest("cluster doctor"))
+		}
+	}
+	return err
 }
 
 func valueText(c admin.Config) string {
@@ -63,11 +77,60 @@ func ParseConfigChange(set, remove []string, syntax string) (admin.ConfigChange,
 	return admin.ConfigChange{Set: pairs, Delete: remove}, err
 }
 
-// ShowChanged prints the values that now apply for the configs of a change.
-func (r *Run) ShowChanged(configs []admin.Config, change admin.ConfigChange) error {
+// DeletionHelp describes ChangeConfigs.
+const DeletionHelp = "A change that can delete data first says how much, on standard error, and asks at a terminal."
+
+// DryRunNote ends the output of --dry-run.
+const DryRunNote = "dry run: nothing was changed"
+
+// ChangeConfigs makes a change of configs with apply, and prints the values that apply has read back. If the change can
+// delete data, it first says how much on standard error, and asks at a terminal. The command needs AskOnTerminal and
+// DryRun.
+func (r *Run) ChangeConfigs(question string, x admin.Changes, apply func(context.Context) ([]admin.Config, error)) error {
+	d, err := Query(r, func(ctx context.Context) (*admin.Deletion, error) { return r.Client.PreviewDeletion(ctx, x) })
+	if err != nil {
+		return err
+	}
+	dryRun := r.CLI.Bool("dry-run")
+	asks := !d.Harmless() && interactive() && !r.CLI.Bool("yes")
+	if dryRun || asks {
+		if err := r.Do(func(ctx context.Context) error { return r.Client.CheckChanges(ctx, x) }); err != nil {
+			return err
+		}
+	}
+	if dryRun {
+		return r.showDryRun(d)
+	}
+	for _, line := range d.Lines() {
+		r.Note("warning: %s", line)
+	}
+	if asks {
+		if err := r.Confirm(question); err != nil {
+			return err
+		}
+	}
+	configs, err := Query(r, apply)
+	if err != nil {
+		return err
+	}
+	changes := slices.AppendSeq(slices.Collect(maps.Values(x.Topics)), maps.Values(x.Nodes))
 	configs = slices.DeleteFunc(configs, func(c admin.Config) bool {
-		_, set := change.Set[c.Name]
-		return !set && !slices.Contains(change.Delete, c.Name)
+		return !slices.ContainsFunc(changes, func(change admin.ConfigChange) bool {
+			_, set := change.Set[c.Name]
+			return set || slices.Contains(change.Delete, c.Name)
+		})
 	})
-	return r.Show(configs, func(s *term.Sheet) { ConfigTable(s, configs) })
+	return r.ShowConfigs(configs)
+}
+
+func (r *Run) showDryRun(d *admin.Deletion) error {
+	return r.Show(d, func(s *term.Sheet) {
+		for _, line := range d.Lines() {
+			s.Line("%s", line)
+		}
+		if d.Harmless() {
+			s.Line("the change deletes no records")
+		}
+		s.Line(DryRunNote)
+	})
 }

@@ -17,7 +17,7 @@ type Confirmation int
 const (
 	// Announce names the change and the cluster, but does not ask.
 	Announce Confirmation = iota + 1
-	// AskOnTerminal is for changes that delete no records or offsets. Scripts need no --yes for them.
+	// AskOnTerminal is for changes that scripts may make without --yes.
 	AskOnTerminal
 	// Ask needs an answer on the terminal, or --yes.
 	Ask
@@ -40,8 +40,8 @@ func (r *Run) Confirm(change string) error {
 		return err
 	}
 	change += " " + target
-	switch interactive := term.IsTerminal(os.Stdin) && term.IsTerminal(os.Stderr); {
-	case level == Announce, level == AskOnTerminal && !interactive, r.CLI.Bool("yes"):
+	switch {
+	case level == Announce, level == AskOnTerminal && !interactive(), r.CLI.Bool("yes"):
 		r.Note("about to %s", change)
 		return nil
 	case !term.IsTerminal(os.Stdin):
@@ -50,6 +50,8 @@ func (r *Run) Confirm(change string) error {
 	r.Progress.Clear()
 	return askUser(r.Ctx, change)
 }
+
+func interactive() bool { return term.IsTerminal(os.Stdin) && term.IsTerminal(os.Stderr) }
 
 // checkTarget checks that requests reach what the user has named, and says where that is.
 func (r *Run) checkTarget() (string, error) {

@@ -2,16 +2,18 @@ package command
 
 import (
 	"math"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/term"
+	"chronik/protocol/config"
 )
 
 // TimeHelp describes what ParseTime reads.
-const TimeHelp = "TIME is an age such as 10m or 7d, or a date such as 2026-01-31, 2026-01-31T14:00 or " +
+const TimeHelp = "TIME is an age such as 10min or 7d, or a date such as 2026-01-31, 2026-01-31T14:00 or " +
 	"2026-01-31T14:00:00Z."
 
 // Number returns an option that must be within a range if it is given.
@@ -58,13 +60,12 @@ func ParsePartitions(lists ...string) (out []int32, err error) {
 
 // ParseTime reads a duration before now, or a date, which is local unless it has a zone.
 func ParseTime(text string, now time.Time) (time.Time, bool) {
-	const day = 24 * time.Hour
 	if d, err := time.ParseDuration(text); err == nil {
 		return now.Add(-d), d >= 0 && strings.TrimLeft(text, "+-") != "0" // a bare 0 could mean now, 1970 or an offset
 	}
-	if days, ok := strings.CutSuffix(text, "d"); ok {
-		n, err := strconv.ParseUint(days, 10, 32)
-		return now.Add(-time.Duration(n) * day), err == nil && n < math.MaxInt64/uint64(day)
+	if plain, err := config.Plain("age.ms", text); err == nil && plain != text { // the units of configs
+		ms, _ := strconv.ParseInt(plain, 10, 64)
+		return now.Add(-time.Duration(ms) * time.Millisecond), ms < math.MaxInt64/int64(time.Millisecond)
 	}
 	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
 		if t, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), now.Location()); err == nil {
@@ -73,6 +74,24 @@ func ParseTime(text string, now time.Time) (time.Time, bool) {
 	}
 	return time.Time{}, false
 }
+
+// minutesOrMonths matches the ages that configs refuse as ambiguous.
+var minutesOrMonths = regexp.MustCompile(`^\+?[0-9.]+m$`)
+
+// Time returns the value of an option for ParseTime. It warns of an ambiguous age if the command changes data, or runs at
+// a terminal.
+func (r *Run) Time(name string) (time.Time, bool) {
+	text := r.CLI.String(name)
+	t, ok := ParseTime(text, time.Now())
+	if ok && minutesOrMonths.MatchString(text) && (r.command.Confirm != 0 || interactive()) {
+		r.Note("warning: --%s %s means minutes, not months: %s; write %sin for minutes, or use days, such as 30d",
+			name, text, TimeText(t), text)
+	}
+	return t, ok
+}
+
+// TimeText returns a time in a form that ParseTime reads.
+func TimeText(t time.Time) string { return t.Local().Format("2006-01-02T15:04:05.999Z07:00") }
 
 // PositionFlags names the options with which a command takes a position. An empty name is not offered.
 type PositionFlags struct{ Start, End, Offset, Time string }
@@ -94,9 +113,9 @@ func (r *Run) Position(f PositionFlags, fallback *admin.Position) (admin.Positio
 		case name == f.Offset:
 			given = append(given, admin.AtOffset(r.CLI.Int64(name)))
 		case name == f.Time:
-			t, ok := ParseTime(r.CLI.String(name), time.Now())
+			t, ok := r.Time(name)
 			if !ok {
-				return admin.End(), term.Usage("--%s: invalid time %q; use an age such as 10m or 7d, "+
+				return admin.End(), term.Usage("--%s: invalid time %q; use an age such as 10min or 7d, "+
 					"or a date such as 2026-01-31, 2026-01-31T14:00 or 2026-01-31T14:00:00Z", name, r.CLI.String(name))
 			}
 			given = append(given, admin.AtTime(t))

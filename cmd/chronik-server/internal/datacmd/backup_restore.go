@@ -50,8 +50,8 @@ func restoreTopic(r *command.Run) (err error) {
 	} else if r.CLI.IsSet("at") {
 		if request.At, err = config.ParseRestoreTime(text); err != nil {
 			var ok bool
-			if request.At, ok = command.ParseTime(text, time.Now()); !ok || request.At.Unix() <= 0 {
-				return term.Usage("--at: %v; or give an age such as 10m", err)
+			if request.At, ok = r.Time("at"); !ok || request.At.Unix() <= 0 {
+				return term.Usage("--at: %v; or give an age such as 10min", err)
 			}
 		}
 	}

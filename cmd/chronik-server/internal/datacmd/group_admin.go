@@ -223,6 +223,9 @@ func resetGroup(r *command.Run) error {
 		for _, x := range plan.Changes {
 			s.Row(x.Topic, x.Partition, term.CountText(x.Current), x.New, x.EndOffset-x.New)
 		}
+		if t, ok := command.ParseTime(r.CLI.String("to-time"), time.Now()); ok {
+			s.Line("the new offsets are those of %s", command.TimeText(t.Truncate(time.Second)))
+		}
 		if !plan.Exists {
 			s.Line("group %s does not exist; the reset creates it", plan.Group)
 		}
@@ -284,7 +287,7 @@ func applyOffsets(r *command.Run, plan *admin.ResetPlan, verb, past string, appl
 		if applied {
 			s.Line("%s %s", past, what)
 		} else {
-			s.Line(dryRunNote)
+			s.Line(command.DryRunNote)
 		}
 	})
 }

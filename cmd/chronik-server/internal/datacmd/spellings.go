@@ -84,7 +84,7 @@ var (
 		command.Alias("--execute", "--yes"),
 		command.Alias("--all-topics", ""),
 		command.Refused("--to-datetime", "is ambiguous: Kafka's tools assume UTC; use --to-time, which is local without a zone"),
-		command.Refused("--by-duration", "is not supported; use --to-time with an age such as 10m"),
+		command.Refused("--by-duration", "is not supported; use --to-time with an age such as 10min"),
 	}
 )
 

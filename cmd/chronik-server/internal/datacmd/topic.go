@@ -9,14 +9,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
-	"chronik/protocol/config"
 )
 
 // Topic returns the command topic.
@@ -59,13 +57,15 @@ func Topic() command.Command {
 				},
 			},
 			{
-				Name: "alter", Args: "NAME", Run: alterTopic, Complete: command.TopicNames,
+				Name: "alter", Args: "NAME", Run: alterTopic, Confirm: command.AskOnTerminal, Complete: command.TopicNames,
 				Aliases: []string{"alter-config"}, Spellings: alterSpellings,
 				Summary: "change a topic's configs",
+				Details: command.DeletionHelp,
 				Example: "orders --config retention.ms=7d",
 				Options: []command.Option{
 					command.Repeated("config", "KEY=VALUE", "set a config"),
 					command.Repeated("delete-config", "KEY", "return a config to its default"),
+					command.DryRun(),
 				},
 			},
 			{
@@ -84,6 +84,7 @@ func Topic() command.Command {
 					command.Int("before-offset", "N", "the first offset to keep"),
 					command.String("before", "TIME", "the time of the first record to keep"),
 					command.Bool("all", "delete all records"),
+					command.Bool("cancel-waiting", "also delete delayed records that are not due yet, without delivering them"),
 					command.Repeated("partition", "P[,…]", "only these partitions"),
 					command.DryRun(),
 				},
@@ -269,16 +270,13 @@ func alterTopic(r *command.Run) error {
 		return err
 	}
 	name := r.CLI.Args().First()
-	configs, err := command.Query(r, func(ctx context.Context) ([]admin.Config, error) {
+	changes := admin.Changes{Topics: map[string]admin.ConfigChange{name: change}}
+	return r.ChangeConfigs("alter topic "+name, changes, func(ctx context.Context) ([]admin.Config, error) {
 		if err := r.Client.AlterTopic(ctx, name, change); err != nil {
 			return nil, err
 		}
 		return r.Client.TopicConfigs(ctx, name)
 	})
-	if err != nil {
-		return err
-	}
-	return r.ShowChanged(configs, change)
 }
 
 func addPartitions(r *command.Run) error {
@@ -295,59 +293,6 @@ func addPartitions(r *command.Run) error {
 		Name           string `json:"name"`
 		PartitionCount int    `json:"partition_count"`
 	}{name, total}, func(s *term.Sheet) { s.Line("topic %s now has %s", name, term.Plural(total, "partition")) })
-}
-
-const dryRunNote = "dry run: nothing was changed"
-
-func trimTopic(r *command.Run) error {
-	name := r.CLI.Args().First()
-	before, err1 := r.Position(command.PositionFlags{End: "all", Offset: "before-offset", Time: "before"}, nil)
-	_, err2 := r.Number("before-offset", 0, math.MaxInt64)
-	only, err3 := command.ParsePartitions(r.Values("partition")...)
-	if err := cmp.Or(err1, err2, err3); err != nil {
-		return err
-	}
-	now := time.Now()
-	if t, ok := command.ParseTime(r.CLI.String("before"), now); ok && !t.Before(now) {
-		return term.Usage("--before %s is not in the past; to delete all records, use --all", r.CLI.String("before"))
-	}
-	plan, err := command.Query(r, func(ctx context.Context) ([]admin.OffsetChange, error) {
-		if t, err := r.Client.DescribeTopic(ctx, name); err == nil && t.Waiting > 0 {
-			r.Say("the topic has %s not due yet; to trim those, first lower %s", term.Plural(t.Waiting, "record"), config.DeliveryDelay)
-		}
-		return r.Client.PlanTrim(ctx, name, only, before)
-	})
-	if err != nil {
-		return err
-	}
-	records := 0
-	for _, x := range plan {
-		records += int(x.New - x.Current)
-	}
-	err = r.Preview(func(s *term.Sheet) {
-		s.Row("PARTITION", "START", "NEW START", "END")
-		for _, x := range plan {
-			s.Row(x.Partition, x.Current, x.New, x.EndOffset)
-		}
-	})
-	if err != nil {
-		return err
-	}
-	what := fmt.Sprintf("%s of topic %s", term.Plural(records, "record"), name)
-	applied, err := r.Apply("delete "+what, func(ctx context.Context) error { return r.Client.Trim(ctx, plan) })
-	if err != nil {
-		return err
-	}
-	return r.Show(struct {
-		Changes []admin.OffsetChange `json:"changes"`
-		Applied bool                 `json:"applied"`
-	}{plan, applied}, func(s *term.Sheet) {
-		if applied {
-			s.Line("deleted %s", what)
-		} else {
-			s.Line(dryRunNote)
-		}
-	})
 }
 
 // deleteNamed deletes the topics or groups in the arguments, after check has accepted all of them.

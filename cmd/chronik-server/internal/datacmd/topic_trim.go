@@ -1,0 +1,123 @@
+package datacmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/term"
+)
+
+type trimResult struct {
+	*admin.TrimPlan
+	Before  string `json:"before,omitempty"` // the time of --before
+	Applied bool   `json:"applied"`
+}
+
+// describe says what the trim deletes.
+func (t trimResult) describe(topic string) string {
+	text := term.Plural(t.Records, "record") + " of topic " + topic
+	if t.UpTo {
+		text = "up to " + text
+	}
+	if t.Before != "" {
+		text += " before " + t.Before
+	}
+	var details []string
+	if t.Bytes > 0 {
+		details = append(details, term.SizeText(t.Bytes))
+	}
+	if t.Cancelled > 0 {
+		details = append(details, fmt.Sprint(t.Cancelled, " not due yet"))
+	}
+	if len(details) > 0 {
+		text += " (" + strings.Join(details, "; ") + ")"
+	}
+	return text
+}
+
+func trimTopic(r *command.Run) error {
+	req, err := parseTrim(r)
+	if err != nil {
+		return err
+	}
+	plan, err := command.Query(r, func(ctx context.Context) (*admin.TrimPlan, error) { return r.Client.PlanTrim(ctx, req) })
+	if errors.Is(err, admin.ErrNotDue) {
+		return fmt.Errorf("%w; %s", err, cancelAdvice(r, req))
+	}
+	if err != nil {
+		return err
+	}
+	result := trimResult{TrimPlan: plan}
+	if t, ok := req.Before.Time(); ok {
+		result.Before = command.TimeText(t)
+	}
+	what := result.describe(req.Topic)
+	err = r.Preview(func(s *term.Sheet) {
+		s.Row("PARTITION", "START", "NEW START", "END")
+		for _, x := range plan.Changes {
+			s.Row(x.Partition, x.Current, x.New, x.EndOffset)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	if plan.Kept > 0 {
+		r.Note("warning: the trim keeps %s not due yet, which consumers will still get; %s",
+			term.Plural(plan.Kept, "record"), cancelAdvice(r, req))
+	}
+	if plan.Records > 0 && r.Client.TableOf(r.Ctx, req.Topic) != nil {
+		r.Note("warning: the trim deletes no rows of the topic's Iceberg table")
+	}
+	result.Applied, err = r.Apply("delete "+what, func(ctx context.Context) error { return r.Client.Trim(ctx, plan.Changes) })
+	if err != nil {
+		return err
+	}
+	return r.Show(result, func(s *term.Sheet) {
+		if !result.Applied {
+			s.Line("would delete %s", what)
+			s.Line(command.DryRunNote)
+			return
+		}
+		s.Line("deleted %s", what)
+		if plan.Kept > 0 {
+			s.Line("kept %s not due yet", term.Plural(plan.Kept, "record"))
+		}
+	})
+}
+
+func parseTrim(r *command.Run) (admin.TrimRequest, error) {
+	before, err1 := r.Position(command.PositionFlags{End: "all", Offset: "before-offset", Time: "before"}, nil)
+	_, err2 := r.Number("before-offset", 0, math.MaxInt64)
+	only, err3 := command.ParsePartitions(r.Values("partition")...)
+	req := admin.TrimRequest{Topic: r.CLI.Args().First(), Partitions: only, Before: before,
+		CancelWaiting: r.CLI.Bool("cancel-waiting")}
+	if err := cmp.Or(err1, err2, err3); err != nil {
+		return req, err
+	}
+	now := time.Now()
+	if t, ok := command.ParseTime(r.CLI.String("before"), now); ok && !t.Before(now) {
+		return req, term.Usage("--before %s is not in the past; to delete all records, use --all", r.CLI.String("before"))
+	}
+	return req, nil
+}
+
+// cancelAdvice returns the same trim with --cancel-waiting.
+func cancelAdvice(r *command.Run, req admin.TrimRequest) string {
+	selection := "--all"
+	if t, ok := req.Before.Time(); ok {
+		selection = "--before " + command.TimeText(t)
+	} else if r.CLI.IsSet("before-offset") {
+		selection = fmt.Sprint("--before-offset ", r.CLI.Int64("before-offset"))
+	}
+	if len(req.Partitions) > 0 {
+		selection += " --partition " + term.IDText(req.Partitions)
+	}
+	return "to delete them undelivered, run " + r.Suggest("topic trim %s %s --cancel-waiting", req.Topic, selection)
+}
