@@ -231,6 +231,31 @@ func TestSeal(t *testing.T) {
 	}
 }
 
+func TestKeyFileAsUsersSaveIt(t *testing.T) {
+	t.Parallel()
+	read := func(name string) ([]byte, error) { return []byte(name), nil }
+	const first, second = "c2VjcmV0IGtleSBvZiB0aGlzIHRlc3Q", "gYW5kIG9mIG5vdGhpbmcgZWxzZQ=="
+	wide := "\xff\xfe" + strings.Join(strings.Split(first+"\r\n"+second+"\r\n", ""), "\x00") + "\x00"
+	files := []string{first + "\n" + second + "\n", "\ufeff" + first + "\n" + second,
+		first + "\r\n" + second + "\r\n", "\ufeff" + first + "\r\n" + second + "\r\n", wide}
+	for _, written := range files {
+		current, _ := ReadKey(read, written)
+		released := &Key{secret: bytes.TrimSpace([]byte(written))}
+		for _, given := range files {
+			key, _ := ReadKey(read, given)
+			for _, sealer := range []*Key{current, released} {
+				if got, err := key.Open(sealer.Seal([]byte("secret"), "id"), "id"); string(got) != "secret" {
+					t.Errorf("sealed with %q, opened with %q: %v", sealer.secret, given, err)
+				}
+			}
+		}
+	}
+	random := "\xff\xfe" + strings.Repeat("\x00\xd8\r\x81", 12) // it only looks like UTF-16
+	if key, _ := ReadKey(read, random); string(key.secret) != random {
+		t.Errorf("a binary key was read as %q", key.secret)
+	}
+}
+
 func FuzzManifest(f *testing.F) {
 	point := must.JSON(&Manifest{ID: "id"})
 	f.Add(must.JSON(envelope{version, hashOf(point), point}))

@@ -10,6 +10,14 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
+
+	"chronik/protocol/textfile"
 )
 
 // minKey is the least length of a key file's content. It is not a password: nothing slows down guessing.
@@ -19,7 +27,11 @@ const minKey = 32
 var ErrKey = errors.New("wrong or missing backup key")
 
 // Key encrypts the credentials in restore points. A nil *Key decrypts nothing.
-type Key struct{ secret []byte }
+type Key struct {
+	secret []byte
+	// spellings are the keys that releases up to 0.4.0 read from the same text, saved in other ways. They only decrypt.
+	spellings []*Key
+}
 
 // Sealed is data that is encrypted with AES-256-GCM, under a key that HKDF-SHA256 derives from Key and Salt.
 type Sealed struct {
@@ -37,11 +49,33 @@ func ReadKey(read func(name string) ([]byte, error), name string) (*Key, error) 
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the backup key: %w", err)
 	}
-	if b = bytes.TrimSpace(b); len(b) < minKey {
+	raw := bytes.TrimSpace(b)
+	if len(raw) < minKey {
 		return nil, fmt.Errorf("the backup key in %s has %d bytes, but needs %d; create one with "+
-			"`head -c 32 /dev/urandom | base64`", name, len(b), minKey)
+			"`head -c 32 /dev/urandom | base64`", name, len(raw), minKey)
 	}
-	return &Key{b}, nil
+	text := strings.TrimSpace(strings.Join(textfile.Lines(b), "\n"))
+	if strings.ContainsFunc(text, isBinary) || len(text) < minKey {
+		return &Key{secret: raw}, nil
+	}
+	return &Key{secret: []byte(text), spellings: append(savedAs(text), &Key{secret: raw})}, nil
+}
+
+// isBinary reports whether a decoded character shows that a key file holds random bytes, not text.
+func isBinary(r rune) bool { return r == utf8.RuneError || (r < ' ' && r != '\n' && r != '\t') }
+
+// savedAs returns the keys of a text that is saved with either line ending, and in the encodings of Windows.
+func savedAs(text string) (keys []*Key) {
+	encodings := []encoding.Encoding{unicode.UTF8, unicode.UTF8BOM, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)}
+	for _, newline := range []string{"\n", "\r\n"} {
+		for _, end := range []string{"", newline} {
+			for _, e := range encodings {
+				saved, _ := e.NewEncoder().Bytes([]byte(strings.ReplaceAll(text, "\n", newline) + end)) // the text is valid UTF-8
+				keys = append(keys, &Key{secret: bytes.TrimSpace(saved)})
+			}
+		}
+	}
+	return keys
 }
 
 func (k *Key) derive(salt []byte, purpose string) []byte {
@@ -76,15 +110,17 @@ func (k *Key) Seal(data []byte, id string) *Sealed {
 
 // Open decrypts what Seal returned for the same id.
 func (k *Key) Open(s *Sealed, id string) ([]byte, error) {
-	switch {
-	case k == nil:
+	if k == nil {
 		return nil, fmt.Errorf("%w: its credentials are encrypted with key %.16q; set backup.encryption.key.file",
 			ErrKey, s.KeyID)
-	case k.ID() != s.KeyID:
+	}
+	candidates := append([]*Key{k}, k.spellings...)
+	match := slices.IndexFunc(candidates, func(c *Key) bool { return c.ID() == s.KeyID })
+	if match < 0 {
 		return nil, fmt.Errorf("%w: its credentials are encrypted with key %.16q, but the key file has key %q",
 			ErrKey, s.KeyID, k.ID())
 	}
-	data, err := k.cipher(s.Salt).Open(nil, nil, s.Data, []byte(id))
+	data, err := candidates[match].cipher(s.Salt).Open(nil, nil, s.Data, []byte(id))
 	if err != nil {
 		return nil, fmt.Errorf("its encrypted credentials are %w", ErrCorrupt)
 	}
