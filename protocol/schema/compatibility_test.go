@@ -80,6 +80,10 @@ func TestProtobufChanges(t *testing.T) {
 		{proto3(a + b), proto3("optional " + a + "oneof o {" + b + "M c = 3; }"), ""},
 		{proto3("oneof o {" + a + b + "}"), proto3("oneof p {" + a + b + "}"), ""},
 		{proto3("oneof o {" + a + b + "}"), proto3("oneof o {" + a + "}"), "ONEOF_FIELD_REMOVED M.b"},
+		{proto3("oneof o {" + a + b + "}"), proto3("oneof p {" + a + "}"), "ONEOF_FIELD_REMOVED M.b"},
+		{proto3("oneof o {" + a + b + "}"), proto3(a + "oneof p {" + b + "}"), "ONEOF_FIELD_REMOVED M.a"},
+		{proto3("oneof o {" + a + b + "}"), proto3("oneof p {" + a + "} oneof q {" + b + "}"), "ONEOF_FIELD_REMOVED M.b"},
+		{proto3("oneof o {" + a + b + "}"), proto3(a + b), ""},
 		{proto3(a + "oneof o {" + b + "}"), proto3("oneof o {" + a + b + "}"), "FIELD_MOVED_TO_EXISTING_ONEOF M.a"},
 		{proto3(a + b), proto3("oneof o {" + a + b + "}"), "MULTIPLE_FIELDS_MOVED_TO_ONEOF M.b"},
 	})

@@ -186,15 +186,29 @@ func (f *field) oneof() protoreflect.Name {
 	return ""
 }
 
-func (c *comparer) oneofs(r, w *message) {
-	inReader, inWriter := map[protoreflect.Name]bool{}, map[protoreflect.Name]bool{}
+// readerOneofs maps each of the writer's oneofs to the reader's of the same name, or else to one that has a member of
+// it. A oneof's name is not on the wire, so renaming it changes nothing.
+func readerOneofs(r, w *message) map[protoreflect.Name]protoreflect.Name {
+	matches := map[protoreflect.Name]protoreflect.Name{}
 	for _, f := range r.fields {
-		inReader[f.oneof()] = true
+		matches[f.oneof()] = f.oneof()
 	}
 	for _, f := range w.fields {
-		name := f.oneof()
+		other := r.field(f.desc.Number())
+		if f.oneof() != "" && other != nil && matches[f.oneof()] == "" {
+			matches[f.oneof()] = other.oneof()
+		}
+	}
+	return matches
+}
+
+func (c *comparer) oneofs(r, w *message) {
+	matches, inWriter := readerOneofs(r, w), map[protoreflect.Name]bool{}
+	for _, f := range w.fields {
+		name, other := f.oneof(), r.field(f.desc.Number())
 		inWriter[name] = true
-		if other := r.field(f.desc.Number()); name != "" && inReader[name] && (other == nil || other.oneof() != name) {
+		stays := other != nil && other.oneof() == matches[name]
+		if matches[name] != "" && !stays {
 			c.Refuse("ONEOF_FIELD_REMOVED", path(f), fmt.Sprintf("the field was %s oneof %s", c.Pick("removed from", "added to"), name),
 				c.Pick("keep it there, and mark it deprecated", "declare it outside the oneof"))
 		}
