@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"chronik/actors/actortest/suite"
 	"chronik/actors/node/health/remedy"
 	"chronik/cmd/e2e"
@@ -82,12 +84,17 @@ func TestSecureDedicatedControllers(t *testing.T) {
 	nodes[3].WaitLine(t, "requiring the cluster secret", time.Minute)
 	killed.Kill()
 	restartAll(t, nodes)
-	next := strings.NewReplacer("NAME", "app", "TOPIC", "t").Replace(s.Succeeds("serves SASL_SSL"))
+	next := strings.NewReplacer("NAME", "app", "TOPIC", "t", "GROUP", "g").Replace(s.Succeeds("serves SASL_SSL"))
 	runAdvised(t, next, remedy.AddClient.With("app"))
-	runAdvised(t, next, remedy.AllowClient.With("User:app", "t"))
+	runAdvised(t, next, remedy.AllowClient.With("User:app", "t", "g"))
 	brokers := &e2e.Cluster{Nodes: nodes[3:]}
 	e2e.Eventually(t, time.Minute, "the ACL", func() error { return describeOnAll(t, brokers, s.Login("app"), "t") })
 	writeRecord(s, "hello")
+	consumer := e2e.Client(t, brokers.Addrs(), append(s.Login("app"), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"))...)
+	if fetched := consumer.PollFetches(e2e.Within(t)); fetched.NumRecords() != 1 {
+		t.Errorf("the advised ACLs do not let a consumer in a group read: %v", fetched.Err())
+	}
+	consumer.Close()
 	for _, path := range []string{"/debug/pprof/", "/registry/subjects"} {
 		resp, err := http.Get("http://" + controller.MetricsAddr() + path)
 		must(t, err)

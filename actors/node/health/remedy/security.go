@@ -19,7 +19,7 @@ var (
 	}
 	AllowClient = Safe{
 		Name:    "allow-client",
-		Command: "acl add --principal {PRINCIPAL} --operation read,write --topic {TOPIC}",
+		Command: "acl add --principal {PRINCIPAL} --operation read,write --topic {TOPIC} --group {GROUP}",
 		When:    "An application's new user has no rights yet.",
 	}
 	NewCA = Safe{

@@ -362,7 +362,7 @@ func (s *securer) showNext(v *survey) {
 	s.showPlaintext(v, provision.History)
 	s.Say(registryNotice)
 	const user = "NAME"
-	allow := remedy.AllowClient.With("User:"+user, "TOPIC").WithOptions("--command-config",
+	allow := remedy.AllowClient.With("User:"+user, "TOPIC", "GROUP").WithOptions("--command-config",
 		filepath.Join(s.dirFlag, javaFile(s.admin)))
 	if s.Seeds != "localhost:9092" {
 		allow = allow.WithOptions("--bootstrap-server", s.Seeds)
