@@ -84,6 +84,25 @@ func ValidatePrincipal(p string) error {
 	return nil
 }
 
+// PrincipalWarning says why a valid principal probably matches no client, or returns "".
+func PrincipalWarning(p string) string {
+	kind, name, _ := strings.Cut(p, ":")
+	trimmed := strings.TrimSpace(name)
+	switch {
+	case !strings.EqualFold(strings.TrimSpace(kind), "User"):
+		return fmt.Sprintf("principal %q matches no client of Chronik, whose principals are all User:NAME", p)
+	case trimmed == "":
+		return fmt.Sprintf("principal %q has no name; write User:NAME, or User:* for all users", p)
+	case kind != "User":
+		return fmt.Sprintf("principal %q matches no client, since its type must be exactly User; write %q", p, "User:"+trimmed)
+	case name != trimmed:
+		return fmt.Sprintf("principal %q matches only a name with the same spaces; you probably mean %q", p, "User:"+trimmed)
+	case name != Wildcard && strings.HasSuffix(name, "*"):
+		return fmt.Sprintf("principal %q matches only that exact name; * is a wildcard only in User:*", p)
+	}
+	return ""
+}
+
 // Compare orders ACLs by resource, then by principal.
 func Compare(a, b ACL) int {
 	if c := comparePattern(&a, b.Resource, b.Pattern, b.Name); c != 0 {

@@ -216,3 +216,15 @@ func TestWidensWhereNoACLMeansOpen(t *testing.T) {
 		t.Error("only a name without ACLs is wider than one that has some")
 	}
 }
+
+func TestPrincipalWarning(t *testing.T) {
+	for principal, want := range map[string]string{
+		"User:eve": "", "User:*": "", "User:CN=eve, O=example": "",
+		"user:eve": `write "User:eve"`, "USER:eve": `write "User:eve"`, "User :eve": `write "User:eve"`,
+		"User: eve": `mean "User:eve"`, "User:": "no name", "User:eve*": "exact name", "Users:eve": "matches no client",
+	} {
+		if got := PrincipalWarning(principal); !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("%q: got %q, want %q", principal, got, want)
+		}
+	}
+}

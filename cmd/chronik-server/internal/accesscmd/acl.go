@@ -233,6 +233,7 @@ func addACLs(r *command.Run) error {
 	if err := r.Client.AddACLs(r.Ctx, acls, r.Timeout); err != nil {
 		return err
 	}
+	warnOfPrincipals(r, acls)
 	return printACLs(r, acls)
 }
 
@@ -245,7 +246,27 @@ func listACLs(r *command.Run) error {
 	if err != nil {
 		return err
 	}
+	warnOfPrincipals(r, acls)
 	return printACLs(r, acls)
+}
+
+// warnOfPrincipals names principals that match nobody. A Deny for one of them looks like protection, but gives none.
+func warnOfPrincipals(r *command.Run, acls []acl.ACL) {
+	const most = 10
+	warned := map[string]bool{}
+	for _, a := range acls {
+		warning := acl.PrincipalWarning(a.Principal)
+		if warning == "" || warned[warning] {
+			continue
+		}
+		warned[warning] = true
+		if len(warned) <= most {
+			r.Note("warning: %s", warning)
+		}
+	}
+	if len(warned) > most {
+		r.Note("warning: %d more principals probably match no client", len(warned)-most)
+	}
 }
 
 func matchingACLs(r *command.Run, filters []acl.Filter) ([]acl.ACL, error) {
