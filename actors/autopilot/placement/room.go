@@ -23,6 +23,9 @@ func (d Disk) spare(r reserve) int64 {
 	return d.Free - keep
 }
 
+// HasRoom reports whether more bytes leave the reserve that even healing keeps. It is true if the disk is unknown.
+func (d Disk) HasRoom(bytes int64) bool { return !d.known() || bytes <= d.spare(minimal) }
+
 // lacks reports whether the node is known to have no disk space for more bytes.
 func (n *node) lacks(bytes int64, r reserve) bool {
 	return n.Disk.known() && n.incoming+bytes > n.Disk.spare(r)

@@ -1,6 +1,7 @@
 package clustercmd
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -94,4 +95,26 @@ func printPlan(r *command.Run, result *moveResult, v *admin.View, plan []placeme
 		s.Line("plan: reassign %s, copy %s, %s", term.Plural(len(plan), "partition"), term.Plural(copies, "replica"),
 			term.SizeText(bytes))
 	})
+	for _, warning := range roomWarnings(v, plan) {
+		r.Note("warning: %s", warning)
+	}
+}
+
+// roomWarnings names the nodes whose disks a plan would fill.
+func roomWarnings(v *admin.View, plan []placement.Change) (warnings []string) {
+	incoming := map[int32]int64{}
+	for _, c := range plan {
+		for _, id := range c.Adding() {
+			incoming[id] += v.Part(c.PartitionID).Size
+		}
+	}
+	for _, n := range v.Nodes {
+		bytes, receives := incoming[n.ID]
+		if receives && !v.PlanNode(n).Disk.HasRoom(bytes) {
+			warnings = append(warnings, fmt.Sprintf("node %d lacks room: it has %s free of %s, and is to receive %s. "+
+				"On a full disk, the copy waits and the node refuses writes; choose another node, or free space there",
+				n.ID, term.SizeText(n.Usable), term.SizeText(n.Total), term.SizeText(bytes)))
+		}
+	}
+	return warnings
 }

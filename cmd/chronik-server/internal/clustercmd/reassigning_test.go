@@ -8,6 +8,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"chronik/actors/autopilot/placement"
+	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 )
@@ -31,5 +33,23 @@ func TestReassignmentProgressStream(t *testing.T) {
 				t.Errorf("%s: stdout %q, stderr %q, %v", format, &out, &errs, err)
 			}
 		})
+	}
+}
+
+func TestRoomWarnings(t *testing.T) {
+	const gib = 1 << 30
+	first, second := placement.PartitionID{Topic: "t"}, placement.PartitionID{Topic: "t", Index: 1}
+	v := &admin.View{
+		Parts: []*admin.PartView{{PartitionID: first, Size: 5 * gib}, {PartitionID: second, Size: 5 * gib}},
+		Nodes: []*admin.NodeView{{ID: 1, Total: 50 * gib}, {ID: 2, Total: 50 * gib, Usable: 12 * gib},
+			{ID: 3, Total: -1, Usable: -1}},
+	}
+	plan := []placement.Change{{PartitionID: first, From: []int32{1}, To: []int32{1, 2, 3}},
+		{PartitionID: second, From: []int32{1}, To: []int32{1, 2, 3}}}
+	if got := roomWarnings(v, plan[:1]); len(got) != 0 {
+		t.Errorf("one partition fits, but: %q", got)
+	}
+	if got := roomWarnings(v, plan); len(got) != 1 || !strings.Contains(got[0], "node 2 lacks room") {
+		t.Errorf("two partitions do not fit on node 2, but: %q", got)
 	}
 }
