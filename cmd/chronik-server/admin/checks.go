@@ -181,9 +181,16 @@ func checkNodes(e *examination) {
 	e.findDownNodes()
 	// A short timeout ends the query early, but the nodes know whether they have a leader.
 	reported := e.quorumErr != nil && e.states.Outage.Quorum.Text != ""
-	if reported || errors.Is(e.quorumErr, errNoQuorum) {
+	denied := e.states.Voters > 0 && e.states.Outage.Quorum.Text == ""
+	// Silence says nothing about the quorum if this client reaches no node.
+	asked := slices.ContainsFunc(e.nodes, func(n nodeFacts) bool { return n.unreachable == nil })
+	silent := errors.Is(e.quorumErr, errNoQuorum)
+	switch {
+	case reported, silent && asked && !denied:
 		e.advise(Critical, availability.NoQuorum(), "%v, so topics and configs cannot be changed", errNoQuorum)
-	} else {
+	case silent:
+		e.failed(errors.New("no answer about the metadata quorum"))
+	default:
 		e.failed(e.quorumErr)
 	}
 }

@@ -85,6 +85,23 @@ func TestCertificateDatesPointToTheClock(t *testing.T) {
 	}
 }
 
+func TestSilenceIsNoLostQuorum(t *testing.T) {
+	for name, plant := range map[string]func(*facts){
+		"a node knows a leader": func(f *facts) { f.states.Voters = 3 },
+		"no node is reachable": func(f *facts) {
+			f.nodes = []nodeFacts{{id: 1, unreachable: errors.New("refused")}}
+		},
+	} {
+		e := &examination{facts: healthyFacts()}
+		e.quorumErr = errNoQuorum
+		plant(e.facts)
+		checkNodes(e)
+		if len(e.findings) != 1 || e.findings[0].Severity != Unknown || len(e.findings[0].Remedies) > 0 {
+			t.Errorf("%s: %+v", name, e.findings)
+		}
+	}
+}
+
 func expiring(left time.Duration) []health.Certificate {
 	return []health.Certificate{{NotBefore: now.Add(-365 * day), NotAfter: now.Add(left)}}
 }

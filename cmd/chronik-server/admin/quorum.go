@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,13 +15,14 @@ const askOthersAfter = time.Second
 type quorumState = kmsg.DescribeQuorumResponseTopicPartition
 
 // describeQuorum returns the metadata leader's view of its quorum. Every broker passes the request on, so one that
-// hangs does not pass for a lost quorum. An error is that of the node which the client chose.
+// hangs or advertises an unreachable address does not pass for a lost quorum. An error is that of the node which the
+// client chose.
 func (c *Client) describeQuorum(ctx context.Context) (*quorumState, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	found := make(chan *quorumState, 1)
 	others := time.AfterFunc(askOthersAfter, func() {
-		for _, broker := range c.kafka.DiscoveredBrokers() {
+		for _, broker := range slices.Concat(c.kafka.DiscoveredBrokers(), c.kafka.SeedBrokers()) {
 			go func() {
 				if state, err := quorumAt(ctx, broker); err == nil {
 					select {

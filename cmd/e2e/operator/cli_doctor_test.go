@@ -133,6 +133,9 @@ func TestDoctorFindsWrongAdvertisedAddress(t *testing.T) {
 	}()
 	c := e2e.CommandLine{T: t, Addrs: []string{e2e.StartStandalone(t, "--advertised-addr", l.Addr().String()).Addr}}
 	c.Must(c.Diagnosis(2, "", "advertises "+l.Addr().String()+", which cannot be reached from here"))
+	if out := c.Try("", "cluster doctor").Stdout; strings.Contains(out, "[nodes]") || strings.Contains(out, "recover") {
+		t.Errorf("a node that cannot be asked passes for a lost quorum:\n%s", out)
+	}
 }
 
 // cliHangingTransaction needs a broker that does not verify transactional writes, which Chronik always does.
