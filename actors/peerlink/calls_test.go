@@ -22,6 +22,8 @@ import (
 	"chronik/actors/node/health"
 	"chronik/actors/node/replicaload"
 	"chronik/protocol/extension"
+	"chronik/protocol/iceberg"
+	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/protocol/must"
 	"chronik/protocol/provision"
@@ -46,6 +48,7 @@ func newPair(t *testing.T) *pair {
 	n.SetBroker(pid)
 	n.Autopilot, n.Backups, n.ClusterLinks, n.Transactions, n.Shares = pid, pid, pid, pid, pid
 	n.Registry = pid
+	n.Tables.Store(pid)
 	send := func(frame []byte) { p.frames = append(p.frames, frame) }
 	p.box, p.near, p.far = n.NewBox(), NewExchange(n, 0, send), NewExchange(n, 0, send)
 	p.Hand(p, &actor.Started{})
@@ -168,6 +171,12 @@ func TestReleasedCalls(t *testing.T) {
 		enveloped(t, Backup, "backup", `{"Op":"list"}`, message.BackupRequest{Op: "list"}, admincall.BackupTask{ID: 3}),
 		enveloped(t, ClusterLinks, "links", `{"Name":"poll","Body":[1]}`,
 			message.LinkCall{Name: "poll", Body: []byte(`[1]`)}, json.RawMessage(`[2]`)),
+		enveloped(t, TablesDue, "tables-due", `[[7,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0]]`, []kafka.TopicID{{7}}, extension.None{}),
+		enveloped(t, WriteTable, "write-table", `{"Topic":[7,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0],"Generation":1,"Version":2,`+
+			`"Schema":{"type":"struct","schema-id":3,"fields":[{"id":1,"name":"a","required":false,"type":"long"}]}}`,
+			TableWrite{Topic: kafka.TopicID{7}, Generation: 1, Version: 2, Schema: iceberg.Schema{ID: 3,
+				Fields: []iceberg.Field{{ID: 1, Name: "a", Type: iceberg.Type{Kind: iceberg.Long}}}}},
+			TableWritten{Backlog: true}),
 		enveloped(t, AutopilotStatus, "autopilot", `null`, extension.None{}, message.AutopilotStatus{Leader: 2}),
 		enveloped(t, AutopilotPartitions, "autopilot", `{"from":0}`,
 			message.PartitionPageRequest{}, message.PartitionPage{Next: 9}),
