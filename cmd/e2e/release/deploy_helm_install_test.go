@@ -158,14 +158,18 @@ func (r *helmRelease) hasNoIDs(replicas int) {
 
 func userIDs(r *helmRelease) {
 	chart := deployFile("helm")
-	r.succeeds("install", chart, withSecret, noIDs)
+	r.succeeds("install", releasedChart(r.T, e2e.FourthRelease), withSecret)
 	r.nodes = 3
-	r.hasNoIDs(3)
-	r.succeeds("upgrade", chart, "--reuse-values")
-	r.hasNoIDs(3)
-	r.succeeds("upgrade", chart, withSecret, otherIDs)
-	r.has(3, `"runAsUser":1001`, `"runAsGroup":1002`, `"fsGroup":1003`)
-	r.succeeds("upgrade", chart, withSecret, noIDs)
+	for _, values := range []string{"--reuse-values", withSecret} {
+		r.succeeds("upgrade", chart, values, noIDs)
+		r.hasNoIDs(3)
+		r.succeeds("upgrade", chart, "--reuse-values")
+		r.hasNoIDs(3)
+		r.succeeds("upgrade", chart, values, otherIDs)
+		r.has(3, `"runAsUser":1001`, `"runAsGroup":1002`, `"fsGroup":1003`)
+	}
+	// Here null would only undo the earlier values, and bring back the chart's.
+	r.succeeds("upgrade", chart, "--reuse-values", strings.ReplaceAll(noIDs, "null", ""))
 	r.hasNoIDs(3)
 }
 

@@ -102,7 +102,7 @@ maxStopWaitSeconds: 10800
 clusterDomain: cluster.local
 
 # Added to a security context that meets the restricted Pod Security Standard. Set the three ids together, so that a new
-# user gets access to the volumes. On OpenShift, which assigns them, set each to null.
+# user gets access to the volumes. On OpenShift, which assigns them, set each to "".
 podSecurityContext:
   runAsUser: 65532
   runAsGroup: 65532

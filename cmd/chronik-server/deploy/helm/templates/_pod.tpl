@@ -8,7 +8,7 @@ tolerations: {{ toJson .Values.tolerations }}
 {{- $context := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
 {{- $imageUser := dict "runAsUser" 65532 "runAsGroup" 65532 "fsGroup" 65532 }}
 {{- range $key, $value := dig "podSecurityContext" $imageUser .Values.AsMap }}
-  {{- if not (kindIs "invalid" $value) }}{{ $_ := set $context $key $value }}{{ end }}
+  {{- if not (has (toJson $value) (list "null" `""`)) }}{{ $_ := set $context $key $value }}{{ end }}
 {{- end }}
 securityContext: {{ toJson $context }}
 {{- end }}
