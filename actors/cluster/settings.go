@@ -16,12 +16,16 @@ type Settings string
 
 // EncodeSettings encodes a map that is not nil.
 func EncodeSettings(configs map[string]string) Settings {
-	return Settings(must.JSON(configs))
+	return Settings(must.JSON(config.ToRegistered(configs)))
 }
 
 // Decode returns the configs, or nil if they are unknown or unusable.
 func (s Settings) Decode() (configs map[string]string) {
-	if s == "" || json.Unmarshal([]byte(s), &configs) != nil || config.CheckShared(configs) != nil {
+	if s == "" || json.Unmarshal([]byte(s), &configs) != nil {
+		return nil
+	}
+	configs = config.FromRegistered(configs)
+	if config.CheckShared(configs) != nil {
 		return nil
 	}
 	return configs

@@ -153,7 +153,7 @@ func DescribeBroker(b *Broker) []Described {
 func (r *row) inForce(agreed map[string]string) (text string, overridden bool) {
 	text, overridden = agreed[r.spellings()[0]]
 	ms, err := strconv.ParseInt(text, 10, 64)
-	if err != nil || ms <= 0 || r.scale() == 1 {
+	if err != nil || ms <= 0 || r.scale() == 1 || r.means == "" {
 		return text, overridden
 	}
 	return strconv.FormatInt(min((ms-1)/r.scale()+1, math.MaxInt32), 10), true

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 const (
@@ -36,6 +37,25 @@ func (s *Settings) Shared() map[string]string {
 		}
 	}
 	return out
+}
+
+// ToRegistered returns canonical settings as nodes store and send them. That format has offsets.retention.minutes in
+// milliseconds.
+func ToRegistered(settings map[string]string) map[string]string {
+	return withOffsetsRetention(settings, func(minutes int64) int64 { return minutes * time.Minute.Milliseconds() })
+}
+
+// FromRegistered is the reverse of ToRegistered.
+func FromRegistered(settings map[string]string) map[string]string {
+	return withOffsetsRetention(settings, func(millis int64) int64 { return millis / time.Minute.Milliseconds() })
+}
+
+func withOffsetsRetention(settings map[string]string, convert func(int64) int64) map[string]string {
+	n, err := strconv.ParseInt(settings[keyOffsetsRetention], 10, 64)
+	if err != nil {
+		return settings
+	}
+	return Merge(settings, map[string]string{keyOffsetsRetention: strconv.FormatInt(convert(n), 10)})
 }
 
 // CheckShared returns an error if another node has registered a value that this program would have to use, but cannot.
@@ -112,6 +132,9 @@ func (r *row) canonicalText(v value) string {
 	switch {
 	case r.typ == TypeInt, r.typ == TypeShort, r.typ == TypeLong:
 		v.text = strconv.FormatInt(v.num, 10)
+		if r.means == "" { // it has no synonym in another unit
+			return v.text
+		}
 		return r.scaled(v)
 	case r.typ == TypeDouble:
 		return strconv.FormatFloat(v.real, 'g', -1, 64)
