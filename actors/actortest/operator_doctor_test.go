@@ -64,7 +64,7 @@ func (o *operator) follow(r remedy.Remedy) bool {
 	node := func() *Node { return s.c.Nodes[number(0)-1] }
 	o.t.Log("    advised:", r)
 	switch {
-	case r.Is(remedy.AlignSetting):
+	case r.Is(remedy.AlignSetting), r.Is(remedy.KeepSetting):
 		for _, n := range s.c.Nodes {
 			if hasStrayFile(n) {
 				useCommonFile(n)
@@ -74,6 +74,8 @@ func (o *operator) follow(r remedy.Remedy) bool {
 	case r.Is(remedy.SyncClock):
 		node().Skew = 0
 		s.restart(node())
+	case r.Is(remedy.ConfirmExpiry) && slices.ContainsFunc(s.c.Nodes, hasStrayFile): // their own values are not intended
+		return false
 	case r.Is(remedy.ConfirmExpiry): // it follows the advice to correct the files or the clock
 		for _, n := range s.c.Nodes {
 			s.changeNode(n, message.SetNodeState{Confirm: r.Args[0]}, func(*cluster.Node) bool { return true })

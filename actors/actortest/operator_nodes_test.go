@@ -107,25 +107,30 @@ func (s *site) expectCondition(kind health.Kind) health.Condition {
 	return found[0]
 }
 
-// joinNode adds a broker that has the default retention.
+// joinNode adds a broker that does not set the retention.
 func (o *operator) joinNode() bool {
 	s := o.owner()
 	if len(s.c.Nodes) == 1 || len(s.c.brokers()) >= maxOperatorBrokers {
 		return false
 	}
-	like, n := s.c.brokers()[0].Settings, newCluster(s.c.Net, len(s.c.Nodes)+1, 1).Nodes[0]
-	n.cluster, n.Settings.Bootstrap = s.c, false
+	n := s.c.addBroker()
+	delete(n.Settings.Kafka, "log.retention.ms")
+	s.join(n)
+	s.lead(n)
+	o.checkSite(s)
+	return true
+}
+
+// addBroker prepares a broker with the next id and the settings of the first.
+func (c *Cluster) addBroker() *Node {
+	like, n := c.brokers()[0].Settings, newCluster(c.Net, len(c.Nodes)+1, 1).Nodes[0]
+	n.cluster, n.Settings.Bootstrap = c, false
 	if like.Role == config.BrokerOnly {
 		n.Settings.Role, n.Settings.Peers = like.Role, like.Peers
 	}
 	n.Settings.Kafka, n.Settings.ObjectStore = maps.Clone(like.Kafka), like.ObjectStore
-	delete(n.Settings.Kafka, "log.retention.ms")
-	s.c.Nodes = append(s.c.Nodes, n)
-	s.join(n)
-	s.lead(n)
-	o.checkSite(s)
-	s.expectCondition(health.SettingsDiffer)
-	return true
+	c.Nodes = append(c.Nodes, n)
+	return n
 }
 
 // changeFile leaves at least one broker with the common file. The difference lasts until the operator asks doctor.

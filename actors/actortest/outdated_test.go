@@ -250,10 +250,13 @@ func TestOutdatedSideHasChangesToo(t *testing.T) {
 }
 
 // atLevel4 runs a function while all nodes that start support only that level.
-func atLevel4(run func()) {
+func atLevel4(run func()) { atLevel(cluster.Level4, run) }
+
+// atLevel lets the nodes that start meanwhile support no higher level.
+func atLevel(level cluster.FeatureLevel, run func()) {
 	f := cluster.FeatureOf(cluster.ChronikVersion)
 	defer func(most int16) { f.Max = most }(f.Max)
-	f.Max = int16(cluster.Level4)
+	f.Max = int16(level)
 	run()
 }
 

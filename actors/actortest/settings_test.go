@@ -141,9 +141,11 @@ func (u unequal) node(id string) *Node {
 func TestSettingsChangeWithTheLastNode(t *testing.T) {
 	u := newUnequal(t, 4)
 	nodes := u.c.Nodes
-	setOn(nodes[:3], retentionHours, "-1")
+	setOn(nodes, retentionHours, "-1")
 	u.begin(nil)
 	u.send("t", Epoch.Add(-aMonth))
+	delete(nodes[3].Settings.Kafka, retentionHours)
+	u.restart(nodes[3])
 	u.keptUnder(nodes[3])
 	name := u.advised(health.SettingsDiffer, "-1 on nodes 1, 2, 3 (static), and 604800000 on node 4", remedy.AlignSetting)[0]
 	for _, n := range nodes[1:] {
@@ -242,7 +244,7 @@ func TestSettingsOutlastRemovalAndDiskLoss(t *testing.T) {
 			lose(u, u.node("4"))
 			u.c.RunFor(10 * time.Second)
 			u.restart(u.node("1"))
-			u.advised(health.SettingsDiffer, "(inherited from removed nodes); the value in force is -1", remedy.AlignSetting)
+			u.advised(health.SettingsDiffer, "or earlier settings); the value in force is -1", remedy.KeepSetting)
 		})
 	}
 }

@@ -2,8 +2,6 @@ package api
 
 import (
 	"cmp"
-	"maps"
-	"slices"
 
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
@@ -21,23 +19,16 @@ func confirmExpiry(c *Call, r *admincall.ConfirmExpiryRequest, reply respond[adm
 		return
 	}
 	im, change := c.Image(), message.SetNodeState{Confirm: cmp.Or(setting, r.Subject)}
-	for _, id := range slices.Sorted(maps.Keys(im.Nodes)) {
-		row := *im.Nodes[id]
-		row.Confirm(change.Confirm)
-		if row != *im.Nodes[id] {
-			change.Nodes = append(change.Nodes, id)
-		}
+	for _, n := range im.Confirmed(change.Confirm) {
+		change.Nodes = append(change.Nodes, n.ID)
 	}
 	out := &admincall.ConfirmExpiryResponse{Changed: len(change.Nodes) > 0, Now: c.Client.Node.Expiry().Now.UnixMilli()}
 	if r.Subject == cluster.ConfirmConfigs {
 		out.Changed = im.ConfigsUnchecked
 	}
 	if out.Changed && setting != "" {
-		members, _ := im.Members(nil)
-		for _, m := range members {
-			delete(m.Inherited, setting)
-		}
-		out.From, out.To = im.Agreement().Value(setting), config.Agree(members, im.BrokerConfigs).Value(setting)
+		agreed := im.Agreement()
+		out.From, out.To = agreed.Value(setting), agreed.Released(setting).Value(setting)
 	}
 	if r.DryRun || !out.Changed { // nothing changes below feature level 5
 		reply(out, nil)

@@ -8,6 +8,7 @@ import (
 	"chronik/actors/autopilot/availability"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -56,9 +57,10 @@ func setMaintenance(c *Call, r *admincall.MaintenanceRequest, reply respond[exte
 
 func nodeStates(c *Call, _ *extension.None, reply respond[admincall.NodeStatesResponse]) {
 	im, out := c.Image(), &admincall.NodeStatesResponse{Nodes: map[int32]admincall.NodeState{}}
+	vacated := im.Vacated()
 	for id, n := range im.Nodes {
 		out.Nodes[int32(id)] = admincall.NodeState{Maintenance: n.Maintenance, Removing: n.Removing, Cordoned: n.Cordoned,
-			Controller: n.ControllerOnly, Down: !c.View().Online(id)}
+			Controller: n.ControllerOnly, Down: !c.View().Online(id), Vacated: vacated[id]}
 	}
 	count := func(g wal.GroupID, voters int) {
 		switch l := c.View().Leader(g); {
@@ -85,5 +87,10 @@ func nodeStates(c *Call, _ *extension.None, reply respond[admincall.NodeStatesRe
 	out.Voters, out.ForcedOut = len(im.MetaVoters), im.ForcedOut
 	out.Outage = availability.Examine(c.View())
 	out.LeaderOutdated = c.View().LeaderOutdated.Load()
+	if paused := c.Client.Node.Health.Conditions.Of(health.RetentionPaused); len(paused) > 0 {
+		out.ExpiryProblem = paused[0].Problem
+	} else if c.Client.Node.PausesRetention() {
+		out.ExpiryProblem = "retention and compaction are paused after a repair"
+	}
 	reply(out, nil)
 }

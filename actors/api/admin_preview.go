@@ -81,45 +81,32 @@ type previewQuestion struct {
 
 func newPreview(c *Call, r *admincall.PreviewRequest) (*preview, *extension.Error) {
 	p := &preview{c: c, r: r, im: c.Image()}
-	was := c.Config()
-	if _, unknown := p.im.Members(nil); len(unknown) == 0 {
-		was = p.brokerConfig(p.im)
+	was, agreed := c.Config(), p.im.Agreement()
+	_, unknown := p.im.Members(nil)
+	unknown = slices.DeleteFunc(unknown, func(id kafka.NodeID) bool { return p.im.Nodes[id].Dead })
+	if len(unknown) == 0 {
+		was = p.brokerConfig(p.im.BrokerConfigs, agreed)
 	} else if len(r.Nodes) > 0 { // as below feature level 5
 		return nil, extension.Errorf(kerror.UnsupportedVersion, "node %d has not registered its settings", unknown[0])
 	}
 	p.next = was
-	if len(r.Nodes) > 0 || config.Inheritable(r.Confirm) != "" {
-		p.next = p.brokerConfig(imageAfter(p.im, r))
+	if setting := config.Inheritable(r.Confirm); len(r.Nodes) > 0 || setting != "" {
+		dynamic := map[string]map[string]string{}
+		maps.Copy(dynamic, p.im.BrokerConfigs)
+		for key, change := range r.Nodes {
+			dynamic[key] = change.Apply(dynamic[key])
+		}
+		p.next = p.brokerConfig(dynamic, agreed.Reconfigured(dynamic).Released(setting))
 	}
 	p.before, p.after = config.DeletionDefaults(was), config.DeletionDefaults(p.next)
 	p.out = admincall.PreviewResponse{Warnings: p.before.BrokerLosses(p.after), Topics: []admincall.TopicPreview{}}
 	return p, nil
 }
 
-// brokerConfig returns this node's configuration under an image. The node's own may not have followed the image yet.
-func (p *preview) brokerConfig(im *cluster.Image) *config.Broker {
+// brokerConfig returns this node's configuration under an agreement. The node's own may not have followed the image yet.
+func (p *preview) brokerConfig(dynamic map[string]map[string]string, agreed *config.Agreement) *config.Broker {
 	self := p.c.View().NodeID
-	return p.c.Config().WithDynamic(im.BrokerConfigs[""], im.BrokerConfigs[strconv.Itoa(int(self))],
-		im.Agreement().Overrides(int32(self)))
-}
-
-// imageAfter returns a copy of an image with the request's broker configs and confirmation.
-func imageAfter(im *cluster.Image, r *admincall.PreviewRequest) *cluster.Image {
-	next := *im
-	next.Nodes, next.BrokerConfigs = map[kafka.NodeID]*cluster.Node{}, map[string]map[string]string{}
-	maps.Copy(next.BrokerConfigs, im.BrokerConfigs)
-	for key, change := range r.Nodes {
-		next.BrokerConfigs[key] = change.Apply(im.BrokerConfigs[key])
-	}
-	for id, n := range im.Nodes {
-		row := *n
-		for _, key := range []string{"", strconv.Itoa(int(id))} {
-			row.Disinherit(config.Changed(im.BrokerConfigs[key], next.BrokerConfigs[key])...)
-		}
-		row.Confirm(config.Inheritable(r.Confirm))
-		next.Nodes[id] = &row
-	}
-	return &next
+	return p.c.Config().WithDynamic(dynamic[""], dynamic[strconv.Itoa(int(self))], agreed.Overrides(int32(self)))
 }
 
 // resumesExpiry reports whether the request ends a pause, after which all present configs take effect.

@@ -114,8 +114,9 @@ func (b *Broker) assemble() {
 	b.moving = &moving{node: node, log: log, life: life, peers: b.peers, leaders: b.leaders, replica: b.replicas.pid,
 		inUse: b.replicas.inUse}
 	b.catchUp = &catchUp{node: node, life: life}
-	b.expiry = &expiryGate{node: node, life: life, clocks: &clocks{node: node, peers: b.peers},
-		settings: &sharedSettings{node: node, peers: b.peers, own: cluster.EncodeSettings(settings.Shared()),
+	absent := &absences{peers: b.peers}
+	b.expiry = &expiryGate{node: node, life: life, clocks: &clocks{node: node, peers: b.peers, absent: absent},
+		settings: &sharedSettings{node: node, peers: b.peers, absent: absent, own: cluster.EncodeSettings(settings.Shared()),
 			heard: map[kafka.NodeID]cluster.Settings{}}}
 	node.SuspendExpiry()
 	b.topics = &topicCreator{node: node, log: log, box: b.box, creating: map[string]bool{}}

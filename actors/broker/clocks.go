@@ -14,8 +14,9 @@ import (
 
 // clocks derives the cluster's time from the clocks of this node and its connected peers.
 type clocks struct {
-	node  *actors.Node
-	peers *peers
+	node   *actors.Node
+	peers  *peers
+	absent *absences
 
 	time cluster.Time
 }
@@ -41,7 +42,8 @@ func (c *clocks) update() {
 			differing = append(differing, fmt.Sprintf("%s node %d", skew, p.id))
 		}
 	}
-	members := max(len(im.Nodes), len(readings))
+	// One clock is never a majority of a cluster, whoever is excused.
+	members := max(c.absent.expected(im), min(len(im.Nodes), 2), len(readings))
 	if !im.AtLeast(cluster.Level5) { // older releases never tell their time
 		members = len(readings)
 	}

@@ -75,8 +75,11 @@ func (g *expiryGate) obstacles() (out []health.Condition) {
 				remedy.Advise("%s and restart it, then run %s", remedy.SyncClock.With(fmt.Sprint(id)),
 					remedy.ConfirmExpiry.Losing("what has expired by its clock, now "+now+countHint, "clock")))
 		case n.PausesRetention && id != v.NodeID: // that node reports the loss itself
-			add(fmt.Sprint("node ", id), fmt.Sprintf("a repair of node %d may have brought back older configs", id),
-				remedy.EndRepairPause(fmt.Sprint(id), wal.AsidePrefix+"N/"+wal.LossReportName))
+			advice := remedy.EndRepairPause(fmt.Sprint(id), wal.AsidePrefix+"N/"+wal.LossReportName)
+			if n.Dead {
+				advice = remedy.Advise("%s; if the node will not return, remove it, and run doctor again", advice)
+			}
+			add(fmt.Sprint("node ", id), fmt.Sprintf("a repair of node %d may have brought back older configs", id), advice)
 		}
 	}
 	return out

@@ -17,9 +17,10 @@ import (
 
 // sharedSettings follows the settings that the members have registered, and reports where they differ.
 type sharedSettings struct {
-	node  *actors.Node
-	peers *peers
-	own   cluster.Settings
+	node   *actors.Node
+	peers  *peers
+	absent *absences
+	own    cluster.Settings
 
 	// heard has the settings from the hellos of members that have not registered any, as below feature level 5.
 	heard       map[kafka.NodeID]cluster.Settings
@@ -54,7 +55,7 @@ func (s *sharedSettings) agree(im *cluster.Image) *config.Agreement {
 	s.agreement = config.Agree(s.known, im.BrokerConfigs)
 	s.differences = nil
 	for _, d := range s.agreement.Differences {
-		s.differences = append(s.differences, describeDifference(d, s.agreement.CompactionDeferred))
+		s.differences = append(s.differences, describeDifference(d, s.agreement))
 	}
 	return s.agreement
 }
@@ -65,10 +66,11 @@ func sameSettings(a, b *cluster.Image) bool {
 		maps.EqualFunc(a.BrokerConfigs, b.BrokerConfigs, maps.Equal)
 }
 
-// awaited reports whether expiry must wait for a member's registration.
+// awaited reports whether expiry must wait for a member's registration. Before the raise to feature level 5, a node
+// that was down had no say either.
 func (s *sharedSettings) awaited(im *cluster.Image, n *cluster.Node) bool {
-	return im.AtLeast(cluster.Level5) && n.ID != s.node.View.NodeID &&
-		(n.Settings == "" || slices.Contains(s.unknown, n.ID))
+	unknown := n.Settings == "" || slices.Contains(s.unknown, n.ID)
+	return im.AtLeast(cluster.Level5) && n.ID != s.node.View.NodeID && unknown && !s.absent.excused(im, n.ID)
 }
 
 // speaksForCluster reports whether this is the first broker that runs. Only that one raises the conditions that all
@@ -104,21 +106,19 @@ func replaceConditions(n *actors.Node, kind health.Kind, active []health.Conditi
 // countHint ends the loss of remedy.ConfirmExpiry.
 const countHint = "; the command first shows how much"
 
-func describeDifference(d config.Difference, compactionDeferred bool) health.Condition {
+func shownValue(value string) string { return cmp.Or(value, "empty") }
+
+func describeDifference(d config.Difference, agreement *config.Agreement) health.Condition {
 	name := d.Names[0]
-	shown := func(value string) string { return cmp.Or(value, "empty") }
-	advice := remedy.Advise("%s", remedy.AlignSetting.With(name))
-	var variants, replaced []string
+	advice := adviseOnDifference(d, agreement)
+	var variants []string
 	for _, v := range d.Variants {
-		variants = append(variants, fmt.Sprintf("%s on %s (%s)", shown(v.Value), describeNodes(v.Nodes), v.Origin))
-		if v.Origin == config.OriginInherited {
-			replaced = append(replaced, shown(v.Own))
-		}
+		variants = append(variants, fmt.Sprintf("%s on %s (%s)", shownValue(v.Value), describeNodes(v.Nodes), v.Origin))
 		if v.Origin != config.OriginNode {
 			continue
 		}
 		for _, id := range v.Nodes {
-			advice = remedy.Advise("%s, then run %s", advice, remedy.UnsetNodeConfig.With(name, fmt.Sprint(id)))
+			advice = remedy.Advise("%s; to remove the dynamic value, run %s", advice, remedy.UnsetNodeConfig.With(name, fmt.Sprint(id)))
 		}
 	}
 	title, outcome := name, "each node uses its own value"
@@ -126,18 +126,55 @@ func describeDifference(d config.Difference, compactionDeferred bool) health.Con
 		title += " (or " + strings.Join(d.Names[1:], ", ") + ")"
 	}
 	if d.Agreed {
-		outcome = "the value in force is " + shown(d.Value)
-		advice = remedy.Advise("%s; to keep what is in force, use %s=%s", advice, name, d.Value)
+		outcome = "the value in force is " + shownValue(d.Value)
 	}
-	if compactionDeferred && name == "log.cleanup.policy" {
+	if agreement.CompactionDeferred && name == "log.cleanup.policy" {
 		outcome += ", and topics without their own policy refuse records without a key"
-	}
-	if len(replaced) > 0 {
-		loss := fmt.Sprintf("what expires with %s instead of %s", strings.Join(replaced, " or "), shown(d.Value)) + countHint
-		advice = remedy.Advise("%s; if the nodes' own value is right, run %s", advice, remedy.ConfirmExpiry.Losing(loss, name))
 	}
 	problem := fmt.Sprintf("%s is %s; %s", title, strings.Join(variants, ", and "), outcome)
 	return health.Condition{Subject: name, Problem: problem}.Advise("%s", advice)
+}
+
+// adviseOnDifference says how to get each of the values that the operator may have meant.
+func adviseOnDifference(d config.Difference, agreement *config.Agreement) remedy.Advice {
+	name := d.Names[0]
+	align := remedy.AlignSetting.With(name)
+	if !d.Agreed {
+		return remedy.Advise("%s", align)
+	}
+	released := agreement.Released(name).Value(name)
+	if released != d.Value {
+		return adviseOnInheritance(d, released)
+	}
+	var unset []int32
+	var choices []string
+	for _, v := range d.Variants {
+		switch {
+		case v.Origin == config.OriginDefault && v.Value == d.Value:
+			unset = v.Nodes
+		case v.Origin != config.OriginDefault:
+			choices = append(choices, v.Value)
+		}
+	}
+	if len(unset) > 0 && len(choices) == 1 && choices[0] != d.Value {
+		return remedy.Advise("%s: %s=%s if it is only missing on %s, or %s=%s if the default is intended",
+			align, name, choices[0], describeNodes(unset), name, d.Value)
+	}
+	return remedy.Advise("%s; to keep what is in force, use %s=%s", align, name, d.Value)
+}
+
+// adviseOnInheritance is for a value that no running node sets, and that a restart with the same file does not end. The
+// confirmation comes first only if several nodes ask for its result.
+func adviseOnInheritance(d config.Difference, released string) remedy.Advice {
+	name := d.Names[0]
+	loss := fmt.Sprintf("%s=%s, and any data that only this value keeps", name, shownValue(d.Value)) + countHint
+	confirm := remedy.Advise("if the running nodes' own value, %s, is intended, run %s", shownValue(released),
+		remedy.ConfirmExpiry.Losing(loss, name))
+	keep := remedy.Advise("to keep %s for good, %s", shownValue(d.Value), remedy.KeepSetting.With(name, d.Value))
+	if d.Corroborated {
+		return remedy.Advise("%s; %s", confirm, keep)
+	}
+	return remedy.Advise("%s; %s", keep, confirm)
 }
 
 func describeNodes(ids []int32) string {

@@ -116,9 +116,9 @@ type Node struct {
 	Removal Removal `json:"Removal,omitzero"`
 	Dead    bool    `json:"Dead,omitempty"`
 
-	// These need feature level 5. Settings are the static ones that concern the cluster. Inherited keep the retention
-	// that lost nodes had upheld. PausesRetention follows a repair, and holds for all. ClockAhead is the last verdict
-	// of a majority on the node's clock.
+	// These need feature level 5. Settings are the static ones that concern the cluster. Inherited are the values
+	// that it has from other nodes; see config.Agreement.Next. PausesRetention follows a repair, and holds for all.
+	// ClockAhead is the last verdict of a majority on the node's clock.
 	Settings        Settings `json:"Settings,omitempty"`
 	Inherited       Settings `json:"Inherited,omitempty"`
 	PausesRetention bool     `json:"PausesRetention,omitempty"`

@@ -45,8 +45,8 @@ func (im *Image) Members(unregistered map[kafka.NodeID]Settings) (known []config
 			unknown = append(unknown, id)
 			continue
 		}
-		known = append(known, config.Member{ID: int32(id), Controller: n.ControllerOnly, Static: static,
-			Inherited: n.Inherited.Decode()})
+		known = append(known, config.Member{ID: int32(id), Controller: n.ControllerOnly, Dead: n.Dead,
+			Static: static, Inherited: n.Inherited.Decode()})
 	}
 	return known, unknown
 }
@@ -74,12 +74,31 @@ func (n *Node) Disinherit(names ...string) {
 	n.Inherit(configs)
 }
 
-// Confirm applies an operator's word that the node's own value of a setting is right, or its "clock".
-func (n *Node) Confirm(subject string) {
-	n.Disinherit(subject)
-	if subject == "clock" {
-		n.ClockAhead = false
+// Heirs returns the registrations that must change for the nodes to inherit what they do in an agreement, sorted.
+func (im *Image) Heirs(next *config.Agreement) (rows []*Node) {
+	for _, id := range slices.Sorted(maps.Keys(im.Nodes)) {
+		row := *im.Nodes[id]
+		row.Inherit(next.Inherited(int32(id), row.Inherited.Decode()))
+		if row != *im.Nodes[id] {
+			rows = append(rows, &row)
+		}
 	}
+	return rows
+}
+
+// Confirmed returns the registrations that change by an operator's word that the nodes' own value of a setting is
+// right, or their "clock". They are sorted.
+func (im *Image) Confirmed(subject string) (rows []*Node) {
+	if subject != "clock" {
+		return im.Heirs(im.Agreement().Released(subject))
+	}
+	for _, id := range slices.Sorted(maps.Keys(im.Nodes)) {
+		if row := *im.Nodes[id]; row.ClockAhead {
+			row.ClockAhead = false
+			rows = append(rows, &row)
+		}
+	}
+	return rows
 }
 
 // ConfirmConfigs is the subject of the confirmation that clears Image.ConfigsUnchecked.

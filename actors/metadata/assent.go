@@ -31,7 +31,7 @@ type verdict struct {
 // assent decides whether expiry may go by a leader's metadata. Any member may have committed entries that the voters
 // lost by being put back from copies, so a new leader waits until one of these holds:
 //
-//   - Every member has answered it without an objection.
+//   - Every member that is not dead has answered it without an objection.
 //   - Every majority includes a voter that has run since a leader last passed this test. A disk is put back only
 //     between two processes.
 //   - The silent members have been awaited for autopilot.dead.node.timeout.ms.
@@ -134,7 +134,8 @@ func (a *assent) outvotes(im *cluster.Image) bool {
 	return a.hasMajority(im) && (a.wasCurrent || !contested)
 }
 
-// hasMajority reports whether most nodes, voters or not, agree with this leader.
+// hasMajority reports whether most nodes, voters or not, agree with this leader. Dead ones count, since an outdated
+// leader may itself have declared them dead.
 func (a *assent) hasMajority(im *cluster.Image) bool {
 	agreeing := 0
 	for _, n := range im.Nodes {
@@ -172,8 +173,9 @@ func (a *assent) unheard(im *cluster.Image) (ids []kafka.NodeID) {
 		return nil
 	}
 	for _, n := range sortedNodes(im) {
-		retired := n.Directory == wal.DirectoryID{} // by RecoverQuorum
-		if !heard(n.Replica) && !retired {
+		retired := n.Directory == wal.DirectoryID{}   // by RecoverQuorum
+		timedOut := n.Dead && !a.connected[n.Replica] // it has been awaited for as long already
+		if !heard(n.Replica) && !retired && !timedOut {
 			ids = append(ids, n.ID)
 		}
 	}

@@ -81,7 +81,7 @@ func (d *decider) setDead(ids []kafka.NodeID, dead bool) (changed []kafka.NodeID
 		}
 		row := *n
 		row.Dead = dead
-		d.add(record{Node: &row})
+		d.changeSettings(record{Node: &row})
 		changed = append(changed, id)
 	}
 	return changed

@@ -440,7 +440,7 @@ func (d *decider) updateNode(n *cluster.Node) decision {
 		row.ClockAhead = have.ClockAhead
 	}
 	if *have != row {
-		d.add(record{Node: &row})
+		d.changeSettings(record{Node: &row})
 	}
 	return decision{body: struct{}{}}
 }

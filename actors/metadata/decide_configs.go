@@ -97,11 +97,12 @@ func (d *decider) alter(r *message.AlterResource) (kerror.Code, string) {
 	if err := d.admitConfigs(r, old, next); err != nil {
 		return kerror.PolicyViolation, err.Error()
 	}
+	add := d.add
 	if r.Type == resourceBroker {
-		d.disinherit(r.Name, config.Changed(old, next))
+		add = func(r record) { d.changeSettings(r) }
 	}
 	if !maps.Equal(old, next) {
-		d.add(record{Configs: &configsRecord{Type: r.Type, Name: r.Name, Configs: next,
+		add(record{Configs: &configsRecord{Type: r.Type, Name: r.Name, Configs: next,
 			Creator: configCreator(d.im, r, old)}})
 	}
 	return kerror.None, ""

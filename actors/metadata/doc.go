@@ -53,7 +53,7 @@
 //	reassign.go, raise.go    moving replicas, and adding them to internal topics
 //	members.go, features.go  nodes and voters; features
 //	node_state.go, voters.go maintenance and removal; voters over racks
-//	inherit.go               retention settings that outlast their nodes
+//	inherit.go               settings that nodes take from others
 //	autopilot.go             checks of the autopilot's steps; pins
 //	access.go, tokens.go     ACLs and quotas; delegation tokens
 //	links.go, mirrors.go     cluster links; their topics

@@ -66,15 +66,18 @@ func (d *decider) updateFeatures(c *message.UpdateFeatures) decision {
 		wanted[f.Name] = f
 	}
 	level4 := d.im.AtLeast(cluster.Level4) || wanted[cluster.ChronikVersion].Level >= int16(cluster.Level4)
+	// A vacated node that returns is refused until it has a program that supports the levels.
+	vacated := d.im.Vacated()
+	nodes := slices.DeleteFunc(sortedNodes(d.im), func(n *cluster.Node) bool { return vacated[n.ID] && !d.online(n.ID) })
 	for _, f := range cluster.Features {
 		_, named := wanted[f.Name]
-		if !named && level4 && f.HeldBack(d.im) && all(sortedNodes(d.im), f.Name, f.Max) {
+		if !named && level4 && f.HeldBack(d.im) && all(nodes, f.Name, f.Max) {
 			wanted[f.Name] = message.UpdateFeature{Name: f.Name, Level: f.Max, Type: 1}
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
 		f := wanted[name]
-		if why := d.featureRefused(&f, level4); why != "" {
+		if why := d.featureRefused(&f, level4, nodes); why != "" {
 			return refuse(kerror.InvalidUpdateVersion, fmt.Sprintf("The update failed for all features since the following feature had an error: Invalid update version %d for feature %s. %s", f.Level, f.Name, why))
 		}
 		if f.Level != d.im.Level(name) {
@@ -84,7 +87,7 @@ func (d *decider) updateFeatures(c *message.UpdateFeatures) decision {
 	return decision{body: struct{}{}}
 }
 
-func (d *decider) featureRefused(f *message.UpdateFeature, level4 bool) string {
+func (d *decider) featureRefused(f *message.UpdateFeature, level4 bool, nodes []*cluster.Node) string {
 	own, level := cluster.FeatureOf(f.Name), d.im.Level(f.Name)
 	switch {
 	case f.Type < 1 || f.Type > 3:
@@ -108,7 +111,7 @@ func (d *decider) featureRefused(f *message.UpdateFeature, level4 bool) string {
 	case own.Level3Max > 0 && f.Level > own.Level3Max && !level4:
 		return d.im.Require(cluster.Level4, "It").Error()
 	}
-	for _, n := range sortedNodes(d.im) {
+	for _, n := range nodes {
 		switch least, most, ok := n.Supports.Range(f.Name); {
 		case n.Supports == "" || !ok && f.Level > 0:
 			return fmt.Sprintf("Broker %d does not support this feature.", n.ID)

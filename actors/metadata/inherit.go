@@ -1,39 +1,28 @@
 package metadata
 
 import (
-	"maps"
-	"strconv"
-
 	"chronik/actors/cluster"
 	"chronik/protocol/config"
+	"chronik/protocol/kafka"
 )
 
-// inheritSettings keeps the loss of nodes from shortening retention. was is the agreement with them, im the image
-// without them. add applies a record.
-func inheritSettings(was *config.Agreement, im *cluster.Image, add func(record)) {
-	lost := was.Lost(im.Agreement())
-	if len(lost) == 0 {
-		return
+// inheritSettings updates what the nodes inherit after a change of the members or their settings. was is the agreement
+// before it, im the image after it. joined has a node with a new directory. add applies a record.
+func inheritSettings(was *config.Agreement, im *cluster.Image, add func(record), joined ...kafka.NodeID) {
+	var ids []int32
+	for _, id := range joined {
+		ids = append(ids, int32(id))
 	}
-	for _, n := range sortedNodes(im) {
-		row, inherited := *n, config.Merge(n.Inherited.Decode(), lost)
-		if own := n.Settings.Decode(); n.ControllerOnly { // it has no say in the others
-			maps.DeleteFunc(inherited, func(name, _ string) bool { return own[name] == "" })
-		}
-		row.Inherit(inherited)
-		add(record{Node: &row})
+	for _, row := range im.Heirs(was.Next(im.Agreement(), ids...)) {
+		add(record{Node: row})
 	}
 }
 
-// disinherit ends the inheritance of the dynamic configs that an operator has changed, for one node or, with "", all.
-func (d *decider) disinherit(node string, changed []string) {
-	for _, n := range sortedNodes(d.im) {
-		row := *n
-		row.Disinherit(changed...)
-		if row != *n && (node == "" || node == strconv.Itoa(int(n.ID))) {
-			d.add(record{Node: &row})
-		}
-	}
+// changeSettings adds a record that may change the agreement on settings.
+func (d *decider) changeSettings(r record, joined ...kafka.NodeID) {
+	was := d.im.Agreement()
+	d.add(r)
+	inheritSettings(was, d.im, d.add, joined...)
 }
 
 // keepInherited copies what a node has inherited into its new registration, except for the settings that have changed.

@@ -60,10 +60,8 @@ func (d *decider) register(c *message.Register) decision {
 	if have != nil {
 		keepOperatorState(&row, have)
 	}
-	was := d.im.Agreement()
-	d.add(record{Node: &row})
+	d.changeSettings(record{Node: &row}, row.ID)
 	if have != nil {
-		inheritSettings(was, d.im, d.add)
 		d.replace(have.Replica, row.Replica)
 	}
 	return decision{body: struct{}{}}
@@ -98,9 +96,7 @@ func (d *decider) unregister(c *message.Unregister) decision {
 			c.Node, remedy.RemoveNode.With(fmt.Sprint(c.Node))))
 	}
 	id := c.Node
-	was := d.im.Agreement()
-	d.add(record{NodeGone: &id})
-	inheritSettings(was, d.im, d.add)
+	d.changeSettings(record{NodeGone: &id})
 	return decision{body: struct{}{}}
 }
 

@@ -25,6 +25,10 @@ func (d *decider) setNodeState(body json.RawMessage) (decision, error) {
 	if c.Confirm == cluster.ConfirmConfigs && d.im.ConfigsUnchecked {
 		d.add(record{ConfigsChecked: true})
 	}
+	var confirmed []*cluster.Node
+	if c.Confirm != "" {
+		confirmed = d.im.Confirmed(c.Confirm)
+	}
 	removes := c.Removing != nil && *c.Removing
 	for _, id := range c.Nodes {
 		have := d.im.Nodes[id]
@@ -32,8 +36,8 @@ func (d *decider) setNodeState(body json.RawMessage) (decision, error) {
 			return refuse(kerror.BrokerIDNotRegistered, fmt.Sprintf("node %d is not a cluster member", id)), nil
 		}
 		row := *have
-		if c.Confirm != "" {
-			row.Confirm(c.Confirm)
+		if i := slices.IndexFunc(confirmed, func(n *cluster.Node) bool { return n.ID == id }); i >= 0 {
+			row = *confirmed[i]
 		}
 		if c.Maintenance != nil {
 			row.Maintenance = *c.Maintenance

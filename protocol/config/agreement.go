@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -12,8 +11,9 @@ import (
 type Member struct {
 	ID         int32
 	Controller bool              // a dedicated one
+	Dead       bool              // the autopilot has given it up
 	Static     map[string]string // see Settings.Shared
-	Inherited  map[string]string // see Agreement.Lost; they hold where they keep more
+	Inherited  map[string]string // values from other nodes; see inherit.go
 }
 
 // Difference is a setting that needs an operator's attention.
@@ -23,13 +23,14 @@ type Difference struct {
 	// Agreed says that all nodes use Value. Otherwise each uses its own.
 	Agreed bool
 	Value  string
+	// Corroborated says that several nodes that are not dead set the setting.
+	Corroborated bool
 }
 
 // Variant is one value of a setting, and the nodes that have it from one origin.
 type Variant struct {
 	Value  string
 	Origin Origin
-	Own    string // the value that an inherited one replaces
 	Nodes  []int32
 }
 
@@ -42,7 +43,10 @@ const (
 	OriginStatic    Origin = "static"
 	OriginCluster   Origin = "dynamic default"
 	OriginNode      Origin = "dynamic"
-	OriginInherited Origin = "inherited from removed nodes"
+	OriginInherited Origin = "inherited from removed nodes or earlier settings"
+	OriginDead      Origin = "dead, with its last value"
+	// originFollowed is the value of the other nodes, in a node that has no say.
+	originFollowed Origin = "followed"
 )
 
 // Agreement is what follows from the settings of a cluster's members. It does not depend on which node computes it.
@@ -51,8 +55,12 @@ type Agreement struct {
 	// CompactionDeferred says that some brokers compact by default, and the policy in force does not.
 	CompactionDeferred bool
 
-	values    map[string]string // of the agreed settings that any member sets
+	members   []Member
+	dynamic   map[string]map[string]string
+	own       map[string][]choice // before inheritance, by setting; only of those that any member sets or inherits
+	values    map[string]string   // of the agreed settings that any member sets
 	overrides map[int32]map[string]string
+	lost      map[string]string // see bequeath
 }
 
 // choice is a member's value of one setting.
@@ -60,33 +68,29 @@ type choice struct {
 	member *Member
 	text   string
 	origin Origin
-	own    string // see Variant
+	sets   bool   // the member's file or its own dynamic config has the setting
+	own    string // the text before inheritance
 }
 
 func (c choice) compacts() bool {
-	return !c.member.Controller && strings.Contains(cmp.Or(c.own, c.text), "compact")
+	return !c.member.Controller && strings.Contains(c.own+c.text, "compact")
 }
 
 // Agree applies each setting's scope. members are ordered by id. dynamic has the dynamic broker configs by node id,
 // and the cluster's under "".
 func Agree(members []Member, dynamic map[string]map[string]string) *Agreement {
-	a := &Agreement{values: map[string]string{}, overrides: map[int32]map[string]string{}}
-	choices := map[string][]choice{}
+	a := &Agreement{members: members, dynamic: maps.Clone(dynamic), own: map[string][]choice{},
+		values: map[string]string{}, overrides: map[int32]map[string]string{}}
 	add := func(i int, origin Origin, source map[string]string) {
 		for name, text := range source {
 			r := find(brokerRows, name)
 			if r == nil || !r.scope.registered { // of a later release
 				continue
 			}
-			if choices[name] == nil {
-				choices[name] = defaultChoices(r, members)
-			}
-			c := &choices[name][i]
-			if origin != OriginInherited {
+			a.own[name] = a.ownChoices(r)
+			if c := &a.own[name][i]; origin != OriginInherited {
 				c.text, c.origin = text, origin
-			} else if r.scope.retains && r.keepsMore(text, c.text) {
-				c.own = c.text
-				c.text, c.origin = r.merged([]choice{*c, {text: text}}), origin
+				c.sets = c.sets || origin != OriginCluster
 			}
 		}
 	}
@@ -98,10 +102,19 @@ func Agree(members []Member, dynamic map[string]map[string]string) *Agreement {
 		add(i, OriginNode, canonical(dynamic[strconv.Itoa(int(m.ID))]))
 		add(i, OriginInherited, m.Inherited)
 	}
-	for _, name := range slices.Sorted(maps.Keys(choices)) {
-		a.settle(find(brokerRows, name), choices[name])
+	for _, name := range slices.Sorted(maps.Keys(a.own)) {
+		r := find(brokerRows, name)
+		a.settle(r, a.choices(r))
 	}
 	return a
+}
+
+// ownChoices returns each member's value of a setting before inheritance.
+func (a *Agreement) ownChoices(r *row) []choice {
+	if own := a.own[r.name]; own != nil {
+		return own
+	}
+	return defaultChoices(r, a.members)
 }
 
 func defaultChoices(r *row, members []Member) []choice {
@@ -114,7 +127,7 @@ func defaultChoices(r *row, members []Member) []choice {
 
 // settle decides one setting that at least one member sets.
 func (a *Agreement) settle(r *row, all []choice) {
-	counted := slices.DeleteFunc(slices.Clone(all), func(c choice) bool { return r.scope.abstains(c, all) })
+	counted := r.scope.counted(all)
 	if len(counted) == 0 {
 		return
 	}
@@ -123,13 +136,14 @@ func (a *Agreement) settle(r *row, all []choice) {
 	if d.Agreed {
 		d.Value = r.merged(counted)
 		a.values[r.name] = d.Value
+		d.Corroborated = a.basis(r).choices >= corroboration
 	}
 	if r.means == "cleanup.policy" && !strings.Contains(d.Value, "compact") {
 		a.CompactionDeferred = slices.ContainsFunc(counted, choice.compacts)
 	}
 	for _, c := range all {
 		switch {
-		case d.Agreed && (c.text != d.Value || c.origin == OriginInherited):
+		case d.Agreed && c.own != d.Value:
 			a.overrides[c.member.ID][r.name] = d.Value
 		case d.Agreed, c.origin != OriginDefault, strings.HasPrefix(first, digestPrefix):
 		case r.scope.abstains(c, all): // a controller validates configs as the brokers would
@@ -141,16 +155,23 @@ func (a *Agreement) settle(r *row, all []choice) {
 	}
 }
 
+func (s scope) counted(all []choice) []choice {
+	return slices.DeleteFunc(slices.Clone(all), func(c choice) bool { return s.abstains(c, all) })
+}
+
 // abstains reports whether a choice does not count. A role's file need not repeat what the other role applies.
 func (s scope) abstains(c choice, all []choice) bool {
-	if c.text == withheld {
+	if c.text == withheld || c.origin == originFollowed {
 		return true
 	}
 	mayOmit := !s.access && (c.member.Controller || s.controller)
 	return mayOmit && !slices.ContainsFunc(all, func(other choice) bool {
-		return other.member.Controller == c.member.Controller && other.origin != OriginDefault
+		return other.member.Controller == c.member.Controller && other.chosen()
 	})
 }
+
+// chosen reports whether an operator has given the value, to this member or to one that it inherits from.
+func (c choice) chosen() bool { return c.origin != OriginDefault && c.origin != originFollowed }
 
 // merged returns the value of an agreed setting that holds among some choices.
 func (r *row) merged(choices []choice) string {
@@ -173,10 +194,10 @@ func (r *row) merged(choices []choice) string {
 
 func variants(choices []choice) (out []Variant) {
 	for _, c := range choices {
-		i := slices.IndexFunc(out, func(v Variant) bool { return v.Value == c.text && v.Origin == c.origin && v.Own == c.own })
+		i := slices.IndexFunc(out, func(v Variant) bool { return v.Value == c.text && v.Origin == c.origin })
 		if i < 0 {
 			i = len(out)
-			out = append(out, Variant{Value: c.text, Origin: c.origin, Own: c.own})
+			out = append(out, Variant{Value: c.text, Origin: c.origin})
 		}
 		out[i].Nodes = append(out[i].Nodes, c.member.ID)
 	}
@@ -185,19 +206,6 @@ func variants(choices []choice) (out []Variant) {
 
 // Overrides returns the values that a member uses instead of its own.
 func (a *Agreement) Overrides(id int32) map[string]string { return a.overrides[id] }
-
-// Lost returns the present values of the retention settings that would delete more if only the members of next
-// remained. The loss of a node is no decision about retention, so those members inherit them.
-func (a *Agreement) Lost(next *Agreement) map[string]string {
-	lost := map[string]string{}
-	for name := range Merge(a.values, next.values) {
-		r := find(brokerRows, name)
-		if was := a.valueOf(r); r.scope.retains && r.keepsMore(was, next.valueOf(r)) {
-			lost[name] = was
-		}
-	}
-	return lost
-}
 
 func (a *Agreement) valueOf(r *row) string {
 	if text, set := a.values[r.name]; set {
@@ -215,10 +223,10 @@ func (a *Agreement) Value(name string) string { return a.valueOf(find(brokerRows
 
 // Inheritable returns the name under which a setting or its synonym is inherited, or "" if it never is.
 func Inheritable(name string) string {
-	if r := find(brokerRows, name); r != nil && r.scope.retains {
-		return r.spellings()[0]
+	if !IsAgreed(name) {
+		return ""
 	}
-	return ""
+	return find(brokerRows, name).spellings()[0]
 }
 
 // IsAgreed reports whether all nodes use one value of a broker config.

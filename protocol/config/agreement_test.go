@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -125,21 +124,5 @@ func TestSharedHasNoSecrets(t *testing.T) {
 			"super.users": "User:hush", DeadLetterPrefix: "hush", "log.retention.hours": "-1"}}
 	if got := s.Shared(); len(got) != 3 || got["log.retention.ms"] != "-1" || strings.Contains(fmt.Sprint(got), "hush") {
 		t.Errorf("registered %v", got)
-	}
-}
-
-func TestLostWithTheFirstNode(t *testing.T) {
-	for files, want := range map[string]map[string]string{
-		"log.retention.hours=-1 num.partitions=9|":     {"log.retention.ms": "-1"},
-		"log.retention.hours=-1|log.retention.hours=1": {"log.retention.ms": "-1"},
-		"|log.retention.bytes=1":                       {"log.retention.bytes": "-1"},
-		"log.retention.hours=1|":                       {},
-		"log.cleanup.policy=compact|":                  {"log.cleanup.policy": ""},
-		"controller backup.retention.ms=-1|":           {"backup.retention.ms": "-1"},
-	} {
-		members, _ := membersOf(files)
-		if got := Agree(members, nil).Lost(Agree(members[1:], nil)); !maps.Equal(got, want) {
-			t.Errorf("%s: %v", files, got)
-		}
 	}
 }

@@ -21,6 +21,8 @@
 //	scope.go        what holds when nodes differ in a setting
 //	shared.go       the settings that a node registers
 //	agreement.go    the values that follow from all registrations
+//	inherit.go      the values that joining, dead and remaining nodes take from others
+//	secured.go      how `cluster secure` shows in a broker's configs
 //	noeffect.go     configs without effect
 //	refused.go      configs that are refused, with the remedy
 //	typed.go        the values as the program uses them

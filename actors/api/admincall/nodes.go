@@ -51,6 +51,8 @@ type NodeStatesResponse struct {
 	Outage    availability.Outage `json:"outage,omitzero"`
 	// LeaderOutdated says that a member has committed metadata that the metadata leader lacks.
 	LeaderOutdated bool `json:"leader_outdated,omitempty"`
+	// ExpiryProblem says why nothing expires on the node that answers, or in the whole cluster.
+	ExpiryProblem string `json:"expiry_problem,omitempty"`
 }
 
 // NodeState is a node's flags, and the groups that it leads, the metadata log included.
@@ -60,6 +62,7 @@ type NodeState struct {
 	Cordoned    bool `json:"cordoned"`
 	Controller  bool `json:"controller,omitempty"` // a dedicated one
 	Down        bool `json:"down,omitempty"`
+	Vacated     bool `json:"vacated,omitempty"` // dead, and without replicas or a vote
 	Leaders     int  `json:"leaders"`
 	// Unreplicated is how many of Leaders have no other voter.
 	Unreplicated int `json:"unreplicated"`

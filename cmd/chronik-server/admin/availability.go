@@ -85,6 +85,8 @@ type Health struct {
 	Healthy       bool   `json:"healthy"`
 	QuorumProblem string `json:"quorum_problem,omitempty"`
 	Offline       int    `json:"offline_partitions"`
+	// ExpiryProblem says why nothing expires. The cluster still serves, so it may be Healthy.
+	ExpiryProblem string `json:"expiry_problem,omitempty"`
 }
 
 // Health checks that the metadata log and all partitions have a leader, and that the former is not outdated.
@@ -97,7 +99,7 @@ func (c *Client) Health(ctx context.Context) (*Health, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &Health{Offline: states.Offline}
+	h := &Health{Offline: states.Offline, ExpiryProblem: states.ExpiryProblem}
 	for _, p := range v.Parts {
 		if p.Leader < 0 {
 			h.Offline++

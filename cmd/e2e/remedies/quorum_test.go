@@ -149,10 +149,10 @@ func pausedRetention(s *site) {
 	s.advised("a repair of node 3", remedy.ResumeRetention)
 	s.ok("topic create aged")
 	s.succeeded("produce", s.try(`{"value":"old","timestamp":1000}`+"\n", "topic produce aged --json"))
-	s.contains(s.obey("a repair of node 3", remedy.CountExpiring), "aged   up to 1\n")
+	s.contains(s.obey("a repair of node 3", remedy.CountExpiring), "topic aged: 1 record (")
 	s.notAdvised(remedy.MoveSetAside, remedy.AcknowledgeLoss)
 	replaceDisk(s, 3)
 	s.advised("repair of a former node", remedy.ConfirmExpiry)
-	s.contains(s.ok("cluster confirm configs --dry-run"), "aged   up to 1\n")
+	s.contains(s.ok("cluster confirm configs --dry-run"), "topic aged: 1 record (")
 	s.obey("repair of a former node", remedy.ConfirmExpiry)
 }

@@ -22,6 +22,6 @@ func differentSettings(s *site) {
 	s.contains(s.try("", "cluster confirm log.retention.ms").Stderr, "add --yes")
 	plan := s.ok("cluster confirm log.retention.hours --dry-run")
 	s.contains(plan, "log.retention.ms changes from -1 to 604800000")
-	s.contains(plan, "aged   up to 1\n")
+	s.contains(plan, "topic aged: 1 record (")
 	s.obey("inherited from removed nodes", remedy.ConfirmExpiry)
 }

@@ -5,7 +5,12 @@ var (
 	AlignSetting = Safe{
 		Name:   "align-setting",
 		Action: "restart the nodes, one at a time, with the same {SETTING}",
-		When:   "Nodes disagree on a setting, or have inherited it from removed nodes.",
+		When:   "Nodes disagree on a setting.",
+	}
+	KeepSetting = Safe{
+		Name:   "keep-setting",
+		Action: "restart the nodes, one at a time, with {SETTING}={VALUE}",
+		When:   "The value in force stems from dead or removed nodes, or from earlier settings, and is to stay.",
 	}
 	UnsetNodeConfig = Safe{
 		Name:    "unset-node-config",
@@ -20,7 +25,7 @@ var (
 	ConfirmExpiry = Lossy{
 		Name:    "confirm-expiry",
 		Command: "cluster confirm {SETTING}",
-		When:    "The nodes that upheld a longer retention, or an earlier time, are gone, or a repaired node is gone with its lost.txt.",
+		When:    "The nodes that upheld a longer retention, or an earlier time, are dead or gone, or a repaired node is gone with its lost.txt.",
 		GivesUp: "what has expired by the remaining nodes' setting, clock or configs",
 	}
 	CountExpiring = Safe{
@@ -36,7 +41,7 @@ var (
 	}
 )
 
-var settingRows = []Entry{AlignSetting, UnsetNodeConfig, SyncClock, ConfirmExpiry, CountExpiring, ResumeRetention}
+var settingRows = []Entry{AlignSetting, KeepSetting, UnsetNodeConfig, SyncClock, ConfirmExpiry, CountExpiring, ResumeRetention}
 
 // EndRepairPause is the advice for a repair's report that pauses retention.
 func EndRepairPause(node, report string) Advice {

@@ -34,6 +34,9 @@ func clusterHealth(r *command.Run) error {
 		if h.Offline > 0 {
 			s.Line("unhealthy: %s; see %s", term.Plural(h.Offline, "offline partition"), r.Suggest("cluster status"))
 		}
+		if h.ExpiryProblem != "" {
+			s.Line("warning: %s; see %s", h.ExpiryProblem, r.Suggest("cluster doctor"))
+		}
 	})
 	if err != nil || h.Healthy {
 		return err

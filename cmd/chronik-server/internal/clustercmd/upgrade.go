@@ -71,7 +71,9 @@ func raiseLevel(r *command.Run, v *admin.View, result *upgradeResult) error {
 	for _, n := range v.Nodes {
 		got, err := versionOf(r, n)
 		if err != nil {
-			down = append(down, n.ID)
+			if !vacated(v, n) {
+				down = append(down, n.ID)
+			}
 			result.Nodes = append(result.Nodes, nodeRelease{ID: n.ID, Address: n.Addr})
 			continue
 		}
@@ -102,6 +104,11 @@ func raiseLevel(r *command.Run, v *admin.View, result *upgradeResult) error {
 	if level >= cluster.Level2 && level < cluster.Level4 && lowest >= cluster.Level4 {
 		warnOfRanges(r)
 	}
+	for _, n := range v.Nodes {
+		if vacated(v, n) {
+			r.Note("node %d is dead and has no replicas; it can return only with a release that supports level %d", n.ID, lowest)
+		}
+	}
 	dryRun := r.CLI.Bool("dry-run")
 	if !dryRun {
 		if err := r.Confirm(fmt.Sprintf("irreversibly raise the feature level to %d", lowest)); err != nil {
@@ -123,6 +130,9 @@ func raiseLevel(r *command.Run, v *admin.View, result *upgradeResult) error {
 	r.Say("raised the cluster feature level to %d", lowest)
 	return nil
 }
+
+// vacated reports whether the raise need not wait for a node.
+func vacated(v *admin.View, n *admin.NodeView) bool { return v.States[n.ID].Vacated && !n.Listed }
 
 // warnOfRanges lists the ACLs that an older release stored without effect.
 func warnOfRanges(r *command.Run) {
@@ -156,6 +166,9 @@ func versionOf(r *command.Run, n *admin.NodeView) (admin.NodeVersion, error) {
 func awaitLevel(r *command.Run, v *admin.View, level cluster.FeatureLevel) error {
 	return poll(r, r.Timeout, func() (bool, error) {
 		for _, n := range v.Nodes {
+			if vacated(v, n) {
+				continue
+			}
 			if got, err := versionOf(r, n); err != nil || got.Finalized < level {
 				return true, fmt.Errorf("raised the level to %d, but node %d has not confirmed it; check it with %s",
 					level, n.ID, r.Suggest("cluster status"))

@@ -1,0 +1,35 @@
+package broker
+
+import (
+	"chronik/actors/cluster"
+	"chronik/protocol/kafka"
+)
+
+// absences says which members expiry does not wait for.
+type absences struct {
+	peers *peers
+
+	dispensable map[kafka.NodeID]bool
+	fromImage   *cluster.Image
+}
+
+// excused reports whether a member is down and dispensable.
+func (a *absences) excused(im *cluster.Image, id kafka.NodeID) bool {
+	if id == a.peers.node.View.NodeID || a.peers.connected(id) != nil {
+		return false
+	}
+	if a.fromImage != im {
+		a.dispensable, a.fromImage = im.Dispensable(), im
+	}
+	return a.dispensable[id]
+}
+
+// expected returns the number of members that are not excused.
+func (a *absences) expected(im *cluster.Image) (count int) {
+	for id := range im.Nodes {
+		if !a.excused(im, id) {
+			count++
+		}
+	}
+	return count
+}
