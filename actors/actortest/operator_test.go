@@ -89,9 +89,9 @@ type operator struct {
 	hash        uint64          // of the worlds that have ended
 }
 
-// TestSimulationOperator runs CHRONIK_SIM_OPERATOR seeds from CHRONIK_SIM_FIRST on.
-func TestSimulationOperator(t *testing.T) {
-	first, seeds := uint64(1), suite.Size[uint64](t, 35, 200)
+// operatorSeeds returns CHRONIK_SIM_FIRST and CHRONIK_SIM_OPERATOR, or else 1 and the usual number of seeds.
+func operatorSeeds(t *testing.T, usual uint64) (first, seeds uint64) {
+	first, seeds = 1, usual
 	if n, err := strconv.ParseUint(os.Getenv("CHRONIK_SIM_OPERATOR"), 10, 64); err == nil {
 		seeds = n
 	} else {
@@ -100,6 +100,11 @@ func TestSimulationOperator(t *testing.T) {
 	if n, err := strconv.ParseUint(os.Getenv("CHRONIK_SIM_FIRST"), 10, 64); err == nil {
 		first = n
 	}
+	return first, seeds
+}
+
+func TestSimulationOperator(t *testing.T) {
+	first, seeds := operatorSeeds(t, suite.Size[uint64](t, 35, 200))
 	counts, ran := map[string]int{"deleted object": 0, "finding": 0, "commit": 0}, 0
 	for _, a := range operatorActions {
 		counts[a.name] = 0
@@ -192,6 +197,9 @@ func (o *operator) finish() {
 	for _, name := range s.names() {
 		s.send(name, Epoch)
 	}
+	s.await("expiry on all nodes", func() bool {
+		return !slices.ContainsFunc(s.c.Nodes, func(n *Node) bool { return n.Handle.Node.Expiry().Paused })
+	})
 	o.stop(s)
 }
 

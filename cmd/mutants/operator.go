@@ -4,6 +4,7 @@ var (
 	dataDirTests     = []string{"-count=1 -run NeverGuesses ./protocol/config"}
 	destructiveTests = []string{"-count=1 -run TestDestructive|TestDeletionProtection ./cmd/e2e/operator"}
 	operatorSeeds    = []string{"-count=1 -failfast -run ^TestSimulationOperator ./actors/actortest", operatorScripts[0]}
+	turnoverSeeds    = []string{"-count=1 -failfast -run ^TestSimulationTurnover ./actors/actortest"}
 	operatorScripts  = []string{"-count=1 -failfast -run ^TestOperatorScripts ./actors/actortest"}
 )
 
@@ -35,6 +36,10 @@ var operatorMutants = []mutant{
 		"agreed.Overrides(int32(b.node.View.NodeID))", "nil", operatorSeeds},
 	{"OPERATOR", "one node decides by its clock", "actors/broker/clocks.go",
 		"SetTime(new(c.time))", "SetTime(nil)", operatorSeeds},
+	{"OPERATOR", "a joining node's default lifts the retention", "actors/metadata/members.go",
+		"record{Node: &row}, row.ID)", "record{Node: &row})", turnoverSeeds},
+	{"OPERATOR", "dead nodes count in the majority of clocks", "actors/broker/clocks.go",
+		"c.absent.expected(im)", "len(im.Nodes)", turnoverSeeds},
 	{"OPERATOR", "one node decides by its outdated metadata", "actors/metadata/guard.go",
 		"case beyond:", "case beyond && false:", operatorSeeds},
 	{"OPERATOR", "doctor advises removing one node of three", "actors/autopilot/availability/down_node.go",
