@@ -52,7 +52,8 @@ type Client struct {
 	others map[string]Store
 }
 
-var errUnverified = fmt.Errorf("%w: the prefix is not known to belong to this cluster; see `cluster doctor`",
+// ErrUnverified is the ErrUnavailable of requests before SetOwned. The owner check reports it if it lasts.
+var ErrUnverified = fmt.Errorf("%w: the prefix is not known to belong to this cluster; see `cluster doctor`",
 	ErrUnavailable)
 
 // NewClient returns the client of a node whose own prefix is at url.

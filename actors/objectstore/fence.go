@@ -24,7 +24,7 @@ func (c *Client) SetFence(f Fence) { c.fence.Store(&f) }
 // Admit returns the error with which a request to the own prefix would be refused, or nil. It blocks.
 func (c *Client) Admit(ctx context.Context, op Operation, key string) error {
 	if !c.Owned() {
-		return errUnverified
+		return ErrUnverified
 	}
 	if f := c.fence.Load(); f != nil && (op == OpPut || op == OpDelete) {
 		return (*f).Admit(ctx, op, key)

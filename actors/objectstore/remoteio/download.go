@@ -21,6 +21,8 @@ const (
 	wholeSize = 2 << 20
 	// retryAfter is how long a failure is remembered.
 	retryAfter = time.Second
+	// ownerCheckTime is how long a starting node may take to verify its prefix before failed reads count as errors.
+	ownerCheckTime = time.Minute
 	// maxQueued is how many downloads may wait. Readers of further ranges have to ask again.
 	maxQueued = 4096
 	// entryOverhead is the memory of an entry without its content.
@@ -142,10 +144,14 @@ func (r *Reader) finish(m *downloaded) {
 	if e.content = m.content; e.err == nil {
 		_, n, _ := e.span()
 		r.downloadBytes.AddInt64(n)
+		r.startEnds = 0
 		r.cache.move(e, active, r.now)
 		return
 	}
 	r.cache.move(e, failed, r.now)
+	if errors.Is(e.err, objectstore.ErrUnverified) && r.now < r.startEnds { // readers retry
+		return
+	}
 	r.node.Metrics.GetOrCreateCounter(errorMetric(causeOf(e.err))).Inc()
 	if suppressed, ok := r.logs.Allow(r.now); ok {
 		r.node.Env.Log.Error("cannot read tiered data", "object", e.object.Name(), "error", e.err,

@@ -37,6 +37,8 @@ type Reader struct {
 	logs     loglimit.Limiter
 	broken   unreadable
 
+	startEnds time.Duration // until then, or the first download, the check of the prefix's owner may be under way
+
 	memory                                                               atomic.Int64
 	served, throttled, downloads, downloadBytes, hits, misses, evictions *metrics.Counter
 }
@@ -53,6 +55,7 @@ type waiter struct {
 func NewReader(node *actors.Node) func() actor.Actor {
 	counter, box := node.Metrics.GetOrCreateCounter, node.NewBox()
 	r := &Reader{node: node, box: box, logs: loglimit.Limiter{Burst: logBurst}, broken: unreadable{node: node, box: box},
+		startEnds:     node.Env.Clock.Monotonic() + ownerCheckTime,
 		served:        counter("chronik_remote_fetch_bytes_total"),
 		throttled:     counter("chronik_remote_fetch_throttled_total"),
 		downloads:     counter("chronik_remote_downloads_total"),
