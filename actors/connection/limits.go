@@ -30,5 +30,6 @@ func (s *Shared) socketLimits(b *config.Broker) env.SocketLimits {
 	}
 	l.MaxFrame = int(min(int64(l.MaxFrame), s.Budget.Memory()/8))
 	l.Memory, l.Overlaps = s.frames, overlaps
+	l.Pins = s.pins
 	return l
 }

@@ -30,6 +30,7 @@ type Shared struct {
 	decoding budget.Pool     // memory for decoding that large requests under way may need, in bytes
 	working  budget.Pool     // memory for decompression that handlers are using, in bytes
 	frames   env.FrameMemory // nil if the network cannot limit it
+	pins     env.PinLimit    // likewise
 	trickles quota.Meters    // see userTrickle
 	complain loglimit.Limiter
 
@@ -70,6 +71,10 @@ func NewShared(node *actors.Node) *Shared {
 			_, waiting := s.frames.Usage()
 			return float64(waiting)
 		})
+		s.pins = network.NewPinLimit(node.Budget.Mapped())
+		set.GetOrCreateGauge("chronik_zero_copy_pinned_bytes", func() float64 { return float64(s.pins.Usage().Pinned) })
+		set.GetOrCreateGauge("chronik_zero_copy_bytes_total", func() float64 { return float64(s.pins.Usage().Spliced) })
+		set.GetOrCreateGauge("chronik_zero_copy_fallback_bytes_total", func() float64 { return float64(s.pins.Usage().Copied) })
 	}
 	return s
 }

@@ -90,6 +90,8 @@ type SocketLimits struct {
 	// can begin before this one is released; if not, large frames are not read until then.
 	Memory   FrameMemory
 	Overlaps func(payload []byte) bool
+	// Pins, if not nil, lets the socket send parts of a vfs.Mapping without a copy.
+	Pins PinLimit
 }
 
 // Handler receives what arrives. Its methods run on the socket's goroutine, one at a time, and must only

@@ -2,10 +2,25 @@ package env
 
 import "errors"
 
-// MeteredNetwork is a Network whose sockets can share a limit on the memory of received frames.
+// MeteredNetwork is a Network whose sockets can share limits on their memory.
 type MeteredNetwork interface {
 	// NewFrameMemory returns a value for SocketLimits.Memory.
 	NewFrameMemory(bytes int64) FrameMemory
+	// NewPinLimit returns a value for SocketLimits.Pins.
+	NewPinLimit(bytes int64) PinLimit
+}
+
+// PinLimit is a limit on the page cache that a set of sockets keeps in memory by sending mapped files without a copy.
+// Beyond it, they copy. It is safe for concurrent use.
+type PinLimit interface {
+	Usage() PinUsage
+}
+
+// PinUsage is the state of a PinLimit, in bytes.
+type PinUsage struct {
+	Pinned  int64 // now
+	Spliced int64 // sent without a copy so far
+	Copied  int64 // because of the limit, so far
 }
 
 // FrameMemory is a limit on the frames that a set of sockets has begun to read, and whose Credit was not returned

@@ -10,6 +10,7 @@
 // stream (stream.go), and so is one whose peer has not authenticated yet.
 //
 // Parts of a frame that are in a vfs.Mapping are sent without a copy, where the system allows it (splice_linux.go).
+// That pins their whole folios in the page cache, so sockets share an env.PinLimit and copy beyond it (pins*.go).
 //
 // Sockets that share an env.FrameMemory wait for it before they read a frame (memory.go). One that stops in the
 // middle of a frame while others wait is closed.

@@ -115,6 +115,8 @@ type socket struct {
 	h      env.Handler
 	room   *sync.Cond // on mu: inflight may have decreased
 	until  time.Time  // the write deadline; used by the writer only
+	end    int64      // the position in the stream after the frames that are being written; used by the writer only
+	pins   pins
 
 	restricted atomic.Int64 // the largest frame while the peer has not authenticated; 0 afterwards
 
@@ -338,6 +340,7 @@ func (s *socket) write(out *outbox) {
 		dead := s.closed
 		s.mu.Unlock()
 		size := out.lineUp()
+		s.end += int64(len(out.heads) + size)
 		if !dead {
 			if err := s.send(&out.rest); err != nil {
 				s.fail(err)
@@ -414,6 +417,7 @@ func (s *socket) fail(err error) {
 	}
 	s.mu.Unlock()
 	if first {
+		s.pins.close()
 		_ = s.c.Close()
 		s.room.Broadcast()
 	}

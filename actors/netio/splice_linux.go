@@ -19,7 +19,8 @@ import (
 )
 
 // Parts in a vfs.Mapping reach a socket by reference, through a pipe: vmsplice puts their pages in, and splice moves
-// them on. Other parts are copied into the pipe, since their memory is reused.
+// them on. Other parts are copied into the pipe, since their memory is reused, and so are those beyond the socket's
+// env.PinLimit.
 const (
 	// pipeSize is the most that an unprivileged process may ask for by default.
 	pipeSize = 1 << 20
@@ -76,7 +77,8 @@ func takePipe() *pipe {
 // system refuses a call.
 func (s *socket) splice(out *net.Buffers) error {
 	c, ok := s.c.(syscall.Conn)
-	if !ok || !slices.ContainsFunc(*out, vfs.IsMapped) {
+	limit, _ := s.limits.Pins.(*pinLimit)
+	if !ok || limit == nil || !slices.ContainsFunc(*out, vfs.IsMapped) {
 		return nil
 	}
 	raw, err := c.SyscallConn()
@@ -87,7 +89,8 @@ func (s *socket) splice(out *net.Buffers) error {
 	if p == nil {
 		return nil
 	}
-	for filled := p.fill(out); filled > 0; filled = p.fill(out) {
+	s.pins.open(limit, s.c, raw)
+	for filled := p.fill(out, s.pinner(), limit); filled > 0; filled = p.fill(out, s.pinner(), limit) {
 		if err := s.drain(raw, p, filled, len(*out) > 0); err != nil {
 			p.close()
 			return err
@@ -97,29 +100,38 @@ func (s *socket) splice(out *net.Buffers) error {
 	return nil
 }
 
-// fill moves parts into the pipe until it is full or a call fails, and returns how many bytes it has.
-func (p *pipe) fill(out *net.Buffers) (filled int) {
-	*out = vfs.Advance(*out, 0)
-	for len(*out) > 0 {
-		parts, mapped := *out, vfs.IsMapped((*out)[0])
-		size := 0
-		p.vector = p.vector[:0]
-		for _, part := range parts[:min(len(parts), maxVector)] {
-			if vfs.IsMapped(part) != mapped {
-				break
-			}
-			v := unix.Iovec{Base: unsafe.SliceData(part)}
-			v.SetLen(len(part))
-			p.vector, size = append(p.vector, v), size+len(part)
+// pinner returns a function that pins a mapped part until all that is being written is delivered, or reports that it
+// cannot. At the limit, it checks once whether the socket's earlier pins have ended.
+func (s *socket) pinner() func(part []byte) bool {
+	refreshed := false
+	return func(part []byte) bool {
+		pinned := s.pins.add(part, s.end)
+		if pinned || refreshed {
+			return pinned
 		}
+		refreshed = true
+		return s.pins.refresh() && s.pins.add(part, s.end)
+	}
+}
+
+// fill moves parts into the pipe until it is full or a call fails, and returns how many bytes it has.
+func (p *pipe) fill(out *net.Buffers, pin func(part []byte) bool, limit *pinLimit) (filled int) {
+	*out = vfs.Advance(*out, 0)
+	for len(*out) > 0 && filled < pipeSize {
+		size, mapped, pinned := p.gather(*out, pipeSize-filled, pin)
 		var n int
-		if mapped {
+		if pinned {
 			n, _ = unix.Vmsplice(p.w, p.vector, unix.SPLICE_F_NONBLOCK)
 		} else {
-			n, _ = unix.Writev(p.w, parts[:len(p.vector)])
+			n, _ = unix.Writev(p.w, (*out)[:len(p.vector)])
 		}
 		clear(p.vector)
 		n = max(n, 0)
+		if pinned {
+			limit.spliced.Add(int64(n))
+		} else if mapped {
+			limit.copied.Add(int64(n))
+		}
 		*out = vfs.Advance(*out, n)
 		filled += n
 		if n < size {
@@ -127,6 +139,25 @@ func (p *pipe) fill(out *net.Buffers) (filled int) {
 		}
 	}
 	return filled
+}
+
+// gather sets the vector to the first parts that are alike, up to room bytes. Nothing beyond that is pinned.
+func (p *pipe) gather(parts [][]byte, room int, pin func(part []byte) bool) (size int, mapped, pinned bool) {
+	p.vector = p.vector[:0]
+	for i, part := range parts[:min(len(parts), maxVector)] {
+		part = part[:min(len(part), room-size)]
+		isMapped := vfs.IsMapped(part)
+		isPinned := isMapped && pin(part)
+		if i == 0 {
+			mapped, pinned = isMapped, isPinned
+		} else if size == room || isMapped != mapped || isPinned != pinned {
+			break
+		}
+		v := unix.Iovec{Base: unsafe.SliceData(part)}
+		v.SetLen(len(part))
+		p.vector, size = append(p.vector, v), size+len(part)
+	}
+	return size, mapped, pinned
 }
 
 // drain moves the n bytes of a pipe to the socket, however long that takes, as long as the peer keeps reading.

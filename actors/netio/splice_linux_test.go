@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"chronik/actors/actortest/pki"
 	"chronik/actors/env"
@@ -55,7 +56,7 @@ func TestPipesAreBounded(t *testing.T) {
 
 func TestMappedPartsArrive(t *testing.T) {
 	_, mapped := mappedFile(t)
-	for _, how := range []string{"pipes", "no pipes", "TLS"} {
+	for _, how := range []string{"pipes", "one pin", "no pipes", "TLS"} {
 		t.Run(how, func(t *testing.T) {
 			near, far := connectAs(t, how)
 			got := collectLarge(far)
@@ -85,13 +86,18 @@ func TestMappedPartsArrive(t *testing.T) {
 	}
 }
 
-func TestMappedPartsAreNotCopied(t *testing.T) {
-	f, mapped := mappedFile(t)
+func skipWithoutSplice(t *testing.T, mapped []byte) {
+	t.Helper()
 	p := takePipe()
-	if p == nil || p.fill(&net.Buffers{mapped[:1]}) == 0 {
+	if p == nil || p.fill(&net.Buffers{mapped[:1]}, func([]byte) bool { return true }, new(pinLimit)) == 0 {
 		t.Skip("this system does not allow splicing")
 	}
 	p.close()
+}
+
+func TestMappedPartsAreNotCopied(t *testing.T) {
+	f, mapped := mappedFile(t)
+	skipWithoutSplice(t, mapped)
 	near, far := connectAs(t, "pipes")
 	sent := make(chan struct{})
 	near.Send([][]byte{mapped[:4096]}, func() { close(sent) })
@@ -110,7 +116,7 @@ func TestFaultClosesConnection(t *testing.T) {
 	if err := f.Truncate(1 << 20); err != nil {
 		t.Fatal(err)
 	}
-	for _, how := range []string{"pipes", "no pipes", "TLS"} {
+	for _, how := range []string{"pipes", "one pin", "no pipes", "TLS"} {
 		t.Run(how, func(t *testing.T) {
 			near, far := connectAs(t, how)
 			got := collectLarge(far)
@@ -127,7 +133,10 @@ func connectAs(t *testing.T, how string) (near, far env.Socket) {
 	near, far = connect(t)
 	t.Cleanup(near.Close)
 	t.Cleanup(far.Close)
+	pinned := 2 * folioSize
 	switch how {
+	case "one pin":
+		pinned = folioSize
 	case "no pipes":
 		exhaustPipes(t)
 	case "TLS":
@@ -135,7 +144,8 @@ func connectAs(t *testing.T, how string) (near, far env.Socket) {
 		near.(env.SecureSocket).UseTLS(env.TLS{Config: ca.Config(ca.Issue("server"))})
 		far.(env.SecureSocket).UseTLS(env.TLS{Config: ca.Config(nil), Client: true})
 	}
-	collect(near)
+	near.Start(env.SocketLimits{MaxInflight: 1, WriteTimeout: time.Minute, Pins: Network{}.NewPinLimit(pinned)},
+		&taken{s: near, frames: make(chan []byte), closed: make(chan error, 1)})
 	return near, far
 }
 

@@ -17,6 +17,12 @@ type Mapping struct {
 	refs      atomic.Int32
 }
 
+// FileID is equal for all mappings of a file that is not written meanwhile.
+type FileID struct {
+	device, inode uint64
+	modified      int64 // the inode number of a deleted file is used again
+}
+
 // mappable is implemented by files that can tell when nobody has their pages any more.
 type mappable interface {
 	// mapAll calls unmapped when the mapping has ended.

@@ -17,8 +17,8 @@ import (
 
 // region is the address range of a mapping, and its file.
 type region struct {
-	from, to      uintptr
-	device, inode uint64
+	from, to uintptr
+	file     FileID
 }
 
 // regions has the mappings of the process, whose address space all its nodes share.
@@ -47,9 +47,18 @@ func address(b []byte) uintptr { return uintptr(unsafe.Pointer(unsafe.SliceData(
 // IsMapped reports whether b is a part of a Mapping of the real disk. Unlike other memory, its pages do not change when
 // the caller is done with them, so a socket may keep them.
 func IsMapped(b []byte) bool {
+	_, _, mapped := Locate(b)
+	return mapped
+}
+
+// Locate returns the file and the offset of b, if IsMapped.
+func Locate(b []byte) (file FileID, offset int64, mapped bool) {
 	all, at := mappedRegions(), address(b)
 	i, _ := slices.BinarySearchFunc(all, at+1, func(r region, at uintptr) int { return cmp.Compare(r.to, at) })
-	return len(b) > 0 && i < len(all) && all[i].from <= at
+	if len(b) == 0 || i == len(all) || all[i].from > at {
+		return FileID{}, 0, false
+	}
+	return all[i].file, int64(at - all[i].from), true
 }
 
 // tracksPages reports whether the file system drops exactly those clean pages that nobody has, when asked to.
@@ -87,7 +96,7 @@ func (o *osFile) mapAll(unmapped func()) (*Mapping, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := region{address(data), address(data) + uintptr(len(data)), st.Dev, st.Ino}
+	r := region{address(data), address(data) + uintptr(len(data)), FileID{st.Dev, st.Ino, st.Mtim.Nano()}}
 	changeRegions(func(all []region) []region { return append(all, r) })
 	unmap := sync.OnceFunc(func() {
 		changeRegions(func(all []region) []region { return slices.DeleteFunc(all, func(x region) bool { return x == r }) })
@@ -107,7 +116,7 @@ func (o *osFile) inUse() bool {
 	if unix.Fstat(int(o.f.Fd()), &st) != nil {
 		return true
 	}
-	if slices.ContainsFunc(mappedRegions(), func(r region) bool { return r.device == st.Dev && r.inode == st.Ino }) {
+	if slices.ContainsFunc(mappedRegions(), func(r region) bool { return r.file.device == st.Dev && r.file.inode == st.Ino }) {
 		return true
 	}
 	const tries = 3 // other readers fill the cache meanwhile

@@ -123,7 +123,7 @@ func (b Budget) Console() int64 { return min(b.Memory()/32, 32<<20) }
 func (b Budget) RemoteCache() int64 { return b.Memory() / 16 }
 
 // Mapped returns the bytes of kept files that may be mapped for consumers. Their pages belong to the page cache, not
-// to the heap, but they count as resident.
+// to the heap, but they count as resident. Sockets may pin as much by sending them without a copy.
 func (b Budget) Mapped() int64 { return b.Memory() / 16 }
 
 // Transfers returns the bytes for the parallel requests of uploads, backups and restores.

@@ -66,6 +66,10 @@ var catalog = []section{
 			"Memory held by requests that are being read, decoded or handled."},
 		{"chronik_response_memory_bytes", Gauge, "",
 			"Memory held by responses that are being built or sent."},
+		{"chronik_zero_copy_bytes_total", Counter, "", "Bytes of batches sent to consumers without a copy."},
+		{"chronik_zero_copy_pinned_bytes", Gauge, "", "Page cache that such batches may pin until they are delivered."},
+		{"chronik_zero_copy_fallback_bytes_total", Counter, "",
+			"Bytes of batches that were copied because the pinned page cache was at its limit."},
 		{"chronik_session_memory_bytes", Gauge, "", "Memory held by fetch sessions and share sessions."},
 	}},
 	{"Dead-letter queues", []family{
