@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/cmd/chronik-server/internal/term"
 )
 
 const (
@@ -47,7 +49,7 @@ type Query struct {
 	Timeout time.Duration
 	// Progress, if set, is told how many offsets were scanned, and how many lay before the end at the start.
 	Progress func(scanned, total int64)
-	// Notice, if set, is told why records are missing or late: open transactions, outages and new partitions.
+	// Notice, if set, is told why records are missing or late: open transactions, delays, outages and new partitions.
 	Notice func(text string)
 }
 
@@ -62,7 +64,7 @@ type reader struct {
 	matched            int64
 	scanned, remaining int64
 	failingSince       time.Time // zero while the partitions answer
-	withheld           string    // what open transactions hide from a query with ToEnd
+	withheld           []string  // what open transactions and delays hide from a query with ToEnd
 	topics             []*followedTopic
 
 	mu sync.Mutex // the group's callbacks run concurrently
@@ -124,7 +126,9 @@ func (c *Client) Consume(ctx context.Context, q Query, deliver func([]Record) er
 		}
 	}
 	if !r.full() {
-		r.notify(r.withheld)
+		for _, text := range r.withheld {
+			r.notify(text)
+		}
 	}
 	return nil
 }
@@ -178,6 +182,47 @@ func describeWithheld(parts []TopicPartition, stable map[TopicPartition]span, hi
 		"; read again when it has ended (see `transaction list`), or add --uncommitted"
 }
 
+// describeWaiting says how many records of each topic the query leaves out because they are not due. The spans must
+// still have the partitions' ends; high may have later ones.
+func (r *reader) describeWaiting(ctx context.Context, parts []TopicPartition, high map[TopicPartition]int64) []string {
+	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
+	defer cancel()
+	ends, err := r.undelayed().askOffsets(ctx, parts, latest, readUncommitted)
+	due := func(p TopicPartition) int64 { return max(r.spans[p].end, high[p]) }
+	parts = slices.DeleteFunc(slices.Clone(parts), func(p TopicPartition) bool {
+		return ends[p].Timestamp <= 0 || ends[p].Offset <= due(p) // the timestamp is the delay
+	})
+	var from, until map[TopicPartition]span
+	if err == nil {
+		from, err = r.undelayed().locate(ctx, parts, r.From, readUncommitted)
+	}
+	if err == nil {
+		until, err = r.undelayed().locate(ctx, parts, r.Until, readUncommitted)
+	}
+	if err != nil {
+		return []string{fmt.Sprintf("cannot tell whether delayed records were left out: %v", err)}
+	}
+	counts, delays := map[string]int64{}, map[string]int64{}
+	for _, p := range parts {
+		first, end := due(p), until[p].at
+		if r.From.absolute() && r.Group == "" {
+			first = max(first, from[p].at)
+		}
+		if r.Until == End() || r.Until.absolute() {
+			counts[p.Topic] += max(end-first, 0)
+			delays[p.Topic] = ends[p].Timestamp
+		}
+	}
+	var notices []string
+	for _, topic := range r.names() {
+		if n := counts[topic]; n > 0 {
+			notices = append(notices, fmt.Sprintf("left out %s not due yet: topic %q delays delivery by %v; read again later",
+				term.Plural(n, "record"), topic, time.Duration(delays[topic])*time.Millisecond))
+		}
+	}
+	return notices
+}
+
 func (r *reader) open(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -202,6 +247,9 @@ func (r *reader) open(ctx context.Context) error {
 	if r.spans, err = r.locate(ctx, parts, r.From, r.isolation); err != nil {
 		return err
 	}
+	if r.ToEnd && r.Notice != nil {
+		r.withheld = r.describeWaiting(ctx, parts, high)
+	}
 	if r.ToEnd && r.Until != End() {
 		until, err := r.locate(ctx, parts, r.Until, r.isolation)
 		if err != nil {
@@ -215,7 +263,7 @@ func (r *reader) open(ctx context.Context) error {
 			}
 		}
 	}
-	r.withheld = describeWithheld(parts, r.spans, high)
+	r.withheld = append(r.withheld, describeWithheld(parts, r.spans, high))
 	opts := []kgo.Opt{kgo.FetchIsolationLevel(level), kgo.KeepControlRecords(),
 		kgo.FetchMaxWait(idleInterval), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}
 	if r.Group != "" {

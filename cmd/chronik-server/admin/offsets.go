@@ -82,6 +82,9 @@ func AtTime(t time.Time) Position { return Position{atTime, max(t.UnixMilli(), 0
 // Time returns the time of a position that is one.
 func (p Position) Time() (t time.Time, ok bool) { return time.UnixMilli(p.value), p.kind == atTime }
 
+// absolute reports whether a position does not depend on where the partition ends.
+func (p Position) absolute() bool { return p.kind != atEnd && p.value >= 0 }
+
 // Special timestamps and isolation levels of ListOffsets.
 const (
 	latest, earliest, latestTiered = -1, -2, -5
