@@ -47,6 +47,7 @@ type FindRemoteTimestamp struct {
 	Group     wal.GroupID
 	Object    remote.Object
 	From      int64
+	To        int64 // a batch's base offset at which the search may end; with Largest it must. 0 is the object's end.
 	Timestamp int64
 	Largest   bool
 }

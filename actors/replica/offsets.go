@@ -1,7 +1,9 @@
 package replica
 
 import (
+	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -25,12 +27,40 @@ const (
 	askEarliestPending = -6
 )
 
-// lookup is a ListOffsets that waits for the segment reader or the remote reader.
+// query is a search by timestamp, or for the largest one.
+type query struct {
+	m          *message.ListOffsets
+	start, end int64 // the offsets that are still to be searched
+	best       match // of the others
+}
+
+// match is a record that a search has found.
+type match struct {
+	offset    kafka.Offset
+	timestamp kafka.Timestamp
+}
+
+var noMatch = match{kafka.NoOffset, kafka.NoTimestamp}
+
+// newest returns the match with the larger timestamp, or else the first.
+func newest(a, b match) match {
+	if cmp.Or(cmp.Compare(a.timestamp, b.timestamp), cmp.Compare(b.offset, a.offset)) < 0 && b.timestamp >= 0 {
+		return b
+	}
+	return a
+}
+
+// lookup is a query that waits for the segment reader or the remote reader.
 type lookup struct {
-	m      *message.ListOffsets
-	remote bool
-	from   int64
-	to     int64 // end of the offsets that are being searched; the segment may grow or be joined with the next one meanwhile
+	query
+	remote   bool
+	from, to int64 // the offsets that are being searched; the segment may grow or be joined with the next one meanwhile
+}
+
+// needsLargest reports whether the reader must find the largest timestamp itself. That of a segment or object is of no
+// use if only a part of it is searched.
+func (l lookup) needsLargest(base, next int64) bool {
+	return l.m.Timestamp == askMaxTimestamp && (base < l.from || l.to < next)
 }
 
 // lookups answers ListOffsets, and has those that wait by their tokens.
@@ -47,7 +77,7 @@ func (ls *lookups) listOffsets(ctx actor.Context, v reader, m *message.ListOffse
 	case m.Timestamp == askEarliest:
 		out.Offset, out.LeaderEpoch = v.withEpoch(v.log.start)
 	case m.Timestamp == askEarliestLocal:
-		out.Offset, out.LeaderEpoch = v.withEpoch(v.remoteEnd())
+		out.Offset, out.LeaderEpoch = v.withEpoch(min(v.remoteEnd(), v.holdFor(m.Undelayed)))
 	case !v.confirmed, v.adopting:
 		out.Reason = kerror.OffsetNotAvailable // KIP-207: the new leader does not know the high watermark yet
 	case m.Timestamp == askLatest:
@@ -56,9 +86,13 @@ func (ls *lookups) listOffsets(ctx actor.Context, v reader, m *message.ListOffse
 			out.Timestamp = kafka.Timestamp(v.delivery.Ms) // see extension.Undelayed
 		}
 	case m.Timestamp == askLatestTiered, m.Timestamp == askEarliestPending:
-		out.Offset, out.LeaderEpoch = v.tieredOffset(m.Timestamp)
+		out.Offset, out.LeaderEpoch = v.tieredOffset(m)
 	default:
-		ls.byTimestamp(ctx, v, m, int64(m.From))
+		q := query{m: m, start: int64(m.From), end: math.MaxInt64, best: noMatch}
+		if m.Timestamp == askMaxTimestamp { // it narrows its range from both ends
+			_, q.end = v.searched(q)
+		}
+		ls.byTimestamp(ctx, v, q)
 		return
 	}
 	m.Send(ctx, out)
@@ -97,52 +131,66 @@ func (ls *lookups) failLookup(ctx actor.Context, token uint64, code kerror.Code)
 		Offset: kafka.NoOffset, Timestamp: kafka.NoTimestamp})
 }
 
-// byTimestamp searches objects and segments (through their readers), then memory. from is the first offset that is
-// still to be searched.
-func (ls *lookups) byTimestamp(ctx actor.Context, v reader, m *message.ListOffsets, from int64) {
-	want := m.Timestamp
+// searched returns the offsets of a query that its client may read now.
+func (v reader) searched(q query) (from, to int64) {
+	high, _ := v.readable(q.m.Undelayed)
+	return max(q.start, int64(v.log.start)), min(q.end, int64(high))
+}
+
+// byTimestamp searches objects and segments (through their readers), then memory.
+func (ls *lookups) byTimestamp(ctx actor.Context, v reader, q query) {
+	from, end := v.searched(q)
+	want := q.m.Timestamp
 	if want == askMaxTimestamp {
-		if want = int64(v.maxTimestamp(from)); want < 0 {
-			v.answerOffset(ctx, m, kafka.NoOffset, kafka.NoTimestamp)
+		bound := match{kafka.Offset(from), v.maxTimestamp(from, end)}
+		if newest(q.best, bound) == q.best {
+			v.answerOffset(ctx, q.m, q.best)
 			return
 		}
+		want = int64(bound.timestamp)
 	}
-	begin, asked := ls.searchRemote(ctx, v, m, max(from, int64(v.log.start)), want)
+	begin, asked := ls.searchRemote(ctx, v, q, want)
 	if asked {
 		return
 	}
 	for i := range v.log.segments {
 		s := &v.log.segments[i]
-		if s.NextOffset <= begin || s.MaxTimestamp < want {
+		l := lookup{query: q, from: max(s.Base, begin), to: min(s.NextOffset, end)}
+		if l.from >= l.to || s.MaxTimestamp < want {
 			continue
 		}
-		// If the log starts within this segment, its largest timestamp may be that of a deleted record.
-		to := ls.newLookup(ctx, v, lookup{m: m, from: max(s.Base, begin), to: s.NextOffset})
-		ctx.Send(v.o.Node.SegmentReader, &message.FindTimestamp{ReplyTo: to, Timestamp: want,
-			Largest: m.Timestamp == askMaxTimestamp && s.Base < begin,
-			Range:   segment.ColdRange{Group: v.o.Group, Base: s.Base, Generation: s.Generation, Rows: s.Rows, From: max(s.Base, begin), To: min(s.NextOffset, int64(v.log.high))}})
+		ctx.Send(v.o.Node.SegmentReader, &message.FindTimestamp{ReplyTo: ls.newLookup(ctx, v, l), Timestamp: want,
+			Largest: l.needsLargest(s.Base, s.NextOffset),
+			Range:   segment.ColdRange{Group: v.o.Group, Base: s.Base, Generation: s.Generation, Rows: s.Rows, From: l.from, To: l.to}})
 		return
 	}
-	start := max(v.log.start, m.From)
+	start := max(v.log.start, q.m.From)
 	for i := max(v.log.flushedTo.Index+1, v.log.first+wal.Index(v.log.find(start))); i <= v.log.last(); i++ {
-		if row := v.log.row(i); !v.serves(row) || int64(row.max) < want {
+		if row := v.log.row(i); !v.serves(row, end) || int64(row.max) < want {
 			continue
 		}
 		if o, at, ok, err := batch.FindTimestampFrom(v.log.entry(i).Data, kafka.Timestamp(want), start); err == nil && ok {
-			v.answerOffset(ctx, m, o, at)
+			v.answerOffset(ctx, q.m, match{o, at})
 			return
 		}
 	}
-	v.answerOffset(ctx, m, kafka.NoOffset, kafka.NoTimestamp)
+	v.answerOffset(ctx, q.m, q.best)
 }
 
-func (v reader) answerOffset(ctx actor.Context, m *message.ListOffsets, o kafka.Offset, at kafka.Timestamp) {
-	if end, _ := v.latest(m); o >= end {
-		o, at = kafka.NoOffset, kafka.NoTimestamp
+// answerOffset ends a search. While delayed records wait, one by timestamp that finds no readable record gets the latest
+// offset. With "none", a consumer would have no position when they are released; with a later offset it would skip some.
+func (v reader) answerOffset(ctx actor.Context, m *message.ListOffsets, found match) {
+	end, _ := v.latest(m)
+	switch {
+	case found.offset >= 0 && found.offset < end:
+	case m.Timestamp != askMaxTimestamp && v.holdFor(m.Undelayed) < v.log.high:
+		found = match{end, kafka.Timestamp(m.Timestamp)} // the Java client refuses an offset without a timestamp
+	default:
+		found = noMatch
 	}
-	out := &message.ListOffsetsReply{Answered: message.Answered{Token: m.Token}, Offset: o, Timestamp: at, LeaderEpoch: kafka.NoLeaderEpoch}
-	if o >= 0 {
-		out.LeaderEpoch = v.log.end.epochAt(o)
+	out := &message.ListOffsetsReply{Answered: message.Answered{Token: m.Token}, Offset: found.offset, Timestamp: found.timestamp, LeaderEpoch: kafka.NoLeaderEpoch}
+	if found.offset >= 0 {
+		out.LeaderEpoch = v.log.end.epochAt(found.offset)
 	}
 	m.Send(ctx, out)
 }
@@ -157,14 +205,18 @@ func (ls *lookups) timestampFound(ctx actor.Context, v reader, m *message.Timest
 		return
 	}
 	delete(ls.waiting, m.Token)
+	q, found := l.query, match{kafka.Offset(m.Offset), kafka.Timestamp(m.Timestamp)}
 	switch {
 	case m.Offset < 0 && !l.remote && len(v.remoteOnly(l.from)) > 0: // the segment may have been deleted meanwhile
-		ls.byTimestamp(ctx, v, l.m, l.from)
-	case m.Offset >= 0 && (l.m.Timestamp != askMaxTimestamp || m.Timestamp >= int64(v.maxTimestamp(l.to))):
-		v.answerOffset(ctx, l.m, kafka.Offset(m.Offset), kafka.Timestamp(m.Timestamp))
+	case m.Offset >= 0 && q.m.Timestamp != askMaxTimestamp:
+		v.answerOffset(ctx, q.m, found)
+		return
+	case l.to == q.end: // the segment was chosen by a timestamp that may be beyond the range, so earlier ones are left
+		q.best, q.end = newest(q.best, found), l.from
 	default:
-		ls.byTimestamp(ctx, v, l.m, l.to)
+		q.best, q.start = newest(q.best, found), l.to
 	}
+	ls.byTimestamp(ctx, v, q)
 }
 
 // failLookups refuses everything that waits for the segment reader, since this replica ends.
@@ -174,33 +226,35 @@ func (ls *lookups) failLookups(ctx actor.Context) {
 	}
 }
 
-// maxTimestamp returns the largest timestamp of a committed record from an offset on. In segments it is known
-// only per segment, so earlier records of the segment that contains the offset, or the log start offset,
-// count as well.
-func (v reader) maxTimestamp(from int64) kafka.Timestamp {
+// maxTimestamp returns the largest timestamp in a range of readable offsets. For objects and segments only that of the
+// whole is known, so the records outside the range count as well if it begins or ends within one.
+func (v reader) maxTimestamp(from, to int64) kafka.Timestamp {
 	m := kafka.NoTimestamp
-	for _, o := range v.remoteOnly(max(from, int64(v.log.start))) {
-		m = max(m, kafka.Timestamp(o.MaxTimestamp))
+	for _, o := range v.remoteOnly(from) {
+		if max(from, o.Base) < to {
+			m = max(m, kafka.Timestamp(o.MaxTimestamp))
+		}
+		from = o.Next
 	}
 	for i := range v.log.segments {
-		if s := &v.log.segments[i]; s.NextOffset > max(from, int64(v.log.start)) {
+		if s := &v.log.segments[i]; max(from, s.Base) < min(to, s.NextOffset) {
 			m = max(m, kafka.Timestamp(s.MaxTimestamp))
 		}
 	}
 	for i := v.log.flushedTo.Index + 1; i <= v.log.last(); i++ {
-		if row := v.log.row(i); v.serves(row) && row.base >= v.log.start {
+		if row := v.log.row(i); v.serves(row, to) && row.base >= v.log.start {
 			m = max(m, row.max)
-		} else if v.serves(row) {
-			_, newest, _, _ := batch.NewestFrom(v.log.entry(i).Data, v.log.start) // no error: the batch was validated before it was appended
-			m = max(m, newest)
+		} else if v.serves(row, to) {
+			_, largest, _, _ := batch.NewestFrom(v.log.entry(i).Data, v.log.start) // no error: the batch was validated before it was appended
+			m = max(m, largest)
 		}
 	}
 	return m
 }
 
-// serves reports whether a row has committed records that are not deleted.
-func (v reader) serves(row *memRow) bool {
-	return row.base >= 0 && row.next <= v.log.high && row.next > v.log.start
+// serves reports whether a row has records before an offset that are not deleted.
+func (v reader) serves(row *memRow, end int64) bool {
+	return row.base >= 0 && int64(row.next) <= end && row.next > v.log.start
 }
 
 func (v reader) findEpochEnd(ctx actor.Context, m *message.FindEpochEnd) {

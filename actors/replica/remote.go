@@ -54,27 +54,30 @@ func (v reader) remoteOnly(from int64) []remote.Object {
 
 // searchRemote has the remote reader search the first object that may have a timestamp, and reports whether there is
 // one. If not, next is where the search continues.
-func (ls *lookups) searchRemote(ctx actor.Context, v reader, m *message.ListOffsets, from, want int64) (next int64, asked bool) {
+func (ls *lookups) searchRemote(ctx actor.Context, v reader, q query, want int64) (next int64, asked bool) {
+	from, end := v.searched(q)
 	next = from
 	for _, o := range v.remoteOnly(from) {
-		if next = o.Next; o.MaxTimestamp < want {
+		l := lookup{query: q, remote: true, from: max(from, o.Base), to: min(end, o.Next)}
+		if next = o.Next; l.from >= l.to || o.MaxTimestamp < want {
 			continue
 		}
-		to := ls.newLookup(ctx, v, lookup{m: m, to: o.Next, remote: true})
+		to := ls.newLookup(ctx, v, l)
 		if v.o.Node.RemoteReader == nil {
 			ls.failLookup(ctx, to.Token, kerror.KafkaStorageError)
 			return next, true
 		}
 		ctx.Send(v.o.Node.RemoteReader, &message.FindRemoteTimestamp{ReplyTo: to, Group: v.o.Group, Object: o,
-			From: max(from, o.Base), Timestamp: want, Largest: m.Timestamp == askMaxTimestamp && o.Base < from})
+			From: l.from, To: l.to, Timestamp: want, Largest: l.needsLargest(o.Base, o.Next)})
 		return next, true
 	}
 	return next, false
 }
 
-// tieredOffset answers ListOffsets for the last uploaded offset, or the first one that is not uploaded.
-func (v reader) tieredOffset(asked int64) (kafka.Offset, kafka.LeaderEpoch) {
-	end := kafka.Offset(v.log.tier().Value().End)
+// tieredOffset answers ListOffsets for the last uploaded offset, or the first one that is not uploaded. Uploads ignore
+// a delivery delay, but the answer does not.
+func (v reader) tieredOffset(m *message.ListOffsets) (kafka.Offset, kafka.LeaderEpoch) {
+	asked, end := m.Timestamp, min(kafka.Offset(v.log.tier().Value().End), v.holdFor(m.Undelayed))
 	switch {
 	case !v.cfg.Tier.Enabled, asked == askLatestTiered && end == 0:
 		return kafka.NoOffset, kafka.NoLeaderEpoch

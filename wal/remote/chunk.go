@@ -91,10 +91,13 @@ func (c *Chunk) FindTimestamp(from, want int64) (offset, timestamp int64, err er
 	return -1, -1, nil
 }
 
-// MaxTimestamp returns the largest timestamp of the records from an offset on, or -1.
-func (c *Chunk) MaxTimestamp(from int64) (int64, error) {
+// MaxTimestamp returns the largest timestamp of the records from an offset on, in batches that begin before to, or -1.
+func (c *Chunk) MaxTimestamp(from, to int64) (int64, error) {
 	largest := kafka.NoTimestamp
 	for h, b := range c.Batches(from) {
+		if int64(h.BaseOffset) >= to {
+			break
+		}
 		if int64(h.BaseOffset) >= from {
 			largest = max(largest, h.MaxTimestamp)
 		} else if _, t, ok, err := batch.NewestFrom(b, kafka.Offset(from)); err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"chronik/actors/actortest/stage"
 	"chronik/actors/message"
+	"chronik/actors/objectstore"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal/remote"
@@ -66,6 +67,12 @@ func checkSearches(f *fixture, random *rand.Rand, l *remotetest.Log, all remote.
 		m := &message.FindRemoteTimestamp{ReplyTo: replyTo, Object: all, From: random.Int64N(l.Next),
 			Timestamp: random.Int64N(all.MaxTimestamp + 50), Largest: i%2 == 0}
 		offset, timestamp, largest := l.Search(m.From, m.Timestamp)
+		if i%4 == 0 { // in a range that ends with some batch
+			first := l.Find(m.From)
+			n := first + 1 + random.IntN(len(l.Batches)-first)
+			m.To = int64(l.Headers[n-1].NextOffset())
+			_, _, largest = (&remotetest.Log{Batches: l.Batches[:n], Headers: l.Headers[:n]}).Search(m.From, 0)
+		}
 		if m.Largest {
 			offset, timestamp, _ = l.Search(m.From, largest)
 		}
@@ -268,6 +275,24 @@ func TestRateLimit(t *testing.T) {
 	}
 	if f.config.Rate *= 1000; read() != 100 {
 		t.Error("a higher limit has no effect at once")
+	}
+}
+
+// A delayed partition searches its objects as soon as it leads, which may be before the prefix's owner is checked.
+func TestReadBeforeTheOwnerCheckIsNoError(t *testing.T) {
+	f := newFixture(t)
+	_, list := smallLog(f)
+	search := func() error {
+		return request[message.TimestampFound](f, &message.FindRemoteTimestamp{ReplyTo: replyTo, Object: list[0]}).Err
+	}
+	f.Node.Env.Objects.SetOwned(false)
+	err, counted := search(), f.Node.Metrics.GetOrCreateCounter(errorMetric("unavailable")).Get()
+	if !objectstore.Retriable(err) || counted > 0 || f.logged.Len() > 0 {
+		t.Errorf("got %v; %d errors are counted, and the log has %q", err, counted, &f.logged)
+	}
+	f.pass(ownerCheckTime)
+	if search() == nil || f.logged.Len() == 0 {
+		t.Error("a check that does not end is not logged")
 	}
 }
 

@@ -1,6 +1,7 @@
 package remoteio
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -18,6 +19,7 @@ type search struct {
 	list   []remote.Object
 	start  int64
 	from   int64 // the first offset that is still to be searched
+	to     int64
 	want   int64
 	sizing bool // want is the largest timestamp before from, and the search for it has not begun
 
@@ -25,8 +27,8 @@ type search struct {
 }
 
 func (r *Reader) findTimestamp(ctx actor.Context, m *message.FindRemoteTimestamp) {
-	s := &search{r: r, list: []remote.Object{m.Object}, start: m.From, from: m.From, want: m.Timestamp, offset: -1,
-		timestamp: -1}
+	s := &search{r: r, list: []remote.Object{m.Object}, start: m.From, from: m.From, to: cmp.Or(m.To, m.Object.Next),
+		want: m.Timestamp, offset: -1, timestamp: -1}
 	if m.Largest {
 		s.want, s.sizing = -1, true
 	}
@@ -48,16 +50,20 @@ func (r *Reader) findTimestamp(ctx actor.Context, m *message.FindRemoteTimestamp
 // run continues the search. It returns the entry to wait for, or nil at the end.
 func (s *search) run() (*entry, error) {
 	for s.offset < 0 {
+		if s.from >= s.to {
+			if !s.sizing || s.want < 0 {
+				return nil, nil
+			}
+			s.from, s.sizing = s.start, false
+		}
 		o, h, err := objectAt(s.list, s.from, s.r.demand, func(o *remote.Object) bool {
-			return s.mustRead(o.Base, o.MaxTimestamp)
+			return s.mustRead(o.Base, o.Next, o.MaxTimestamp)
 		})
 		switch {
 		case err != nil:
 			return nil, err
-		case o == nil && s.sizing && s.want >= 0:
-			s.from, s.sizing = s.start, false
 		case o == nil:
-			return nil, nil
+			s.from = s.to
 		case h == nil:
 			s.pass(o.Next, o.MaxTimestamp)
 		case !h.loaded():
@@ -74,9 +80,9 @@ func (s *search) run() (*entry, error) {
 }
 
 // mustRead reports whether the summary of a range of offsets does not tell enough.
-func (s *search) mustRead(base, largest int64) bool {
+func (s *search) mustRead(base, next, largest int64) bool {
 	if s.sizing {
-		return base < s.from && largest > s.want
+		return (base < s.from || next > s.to) && largest > s.want
 	}
 	return largest >= s.want
 }
@@ -92,7 +98,7 @@ func (s *search) pass(next, largest int64) {
 func (s *search) inObject(h *entry) (on *entry, err error) {
 	x := h.index.Small()
 	i := x.ChunkAt(s.from)
-	if base, next := x.ChunkOffsets(i); !s.mustRead(base, x.ChunkMaxTimestamp(i)) {
+	if base, next := x.ChunkOffsets(i); !s.mustRead(base, next, x.ChunkMaxTimestamp(i)) {
 		s.pass(next, x.ChunkMaxTimestamp(i))
 		return nil, nil
 	}
@@ -102,7 +108,7 @@ func (s *search) inObject(h *entry) (on *entry, err error) {
 	}
 	largest := int64(-1)
 	if s.sizing {
-		largest, err = e.chunk.MaxTimestamp(s.from)
+		largest, err = e.chunk.MaxTimestamp(s.from, s.to)
 	} else {
 		s.offset, s.timestamp, err = e.chunk.FindTimestamp(s.from, s.want)
 	}

@@ -69,7 +69,7 @@ func TestDelayIsPunctual(t *testing.T) {
 		b.RunFor(time.Duration(i%7) * 30 * time.Millisecond)
 	}
 	b.readable(0)
-	if d := b.describe(l); d.Waiting != 60 || b.list(l, 0).Offset != kafka.NoOffset {
+	if d := b.describe(l); d.Waiting != 60 || b.list(l, 0).Offset != 0 {
 		t.Fatalf("%d records wait; the first timestamp is at %d", d.Waiting, b.list(l, 0).Offset)
 	}
 	undelayed := fetchOf(0)

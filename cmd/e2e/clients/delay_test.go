@@ -1,6 +1,8 @@
 package clients
 
 import (
+	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"testing"
@@ -78,11 +80,21 @@ func TestDelayedTopic(t *testing.T) {
 	}
 	fromEnd := kcat("end")
 	fromEnd.WaitLine(t, `Reached end of topic later \[0\] at offset 2`, time.Minute)
+	// Nor does one that starts at a time after them. It commits its position once it has one.
+	byDuration := e2e.StartJava(t, "kafka-console-consumer", "--bootstrap-server", addr, "--topic", "later", "--group", "recent",
+		"--consumer-property", "auto.offset.reset=by_duration:PT0S", "--consumer-property", "auto.commit.interval.ms=100")
+	e2e.Eventually(t, time.Minute, "the position by duration", func() error {
+		committed, err := adm.FetchOffsets(t.Context(), "recent")
+		if o, _ := committed.Lookup("later", 0); o.At != 2 {
+			return errors.Join(err, fmt.Errorf("it is %d", o.At))
+		}
+		return nil
+	})
 	if setDelay("later", "604800000") == nil || setDelay("__consumer_offsets", "1") == nil {
 		t.Error("a delay as long as the retention, or one of an internal topic, was accepted")
 	}
 	cli.Must(setDelay("later", "0"))
-	for _, c := range append(consumers, fromEnd) {
+	for _, c := range append(consumers, fromEnd, byDuration) {
 		c.WaitLine(t, "^third$", time.Minute)
 	}
 }
