@@ -7,15 +7,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"chronik/cmd/chronik-server/internal/term"
 )
 
 const (
@@ -158,69 +155,6 @@ func (r *reader) follow(t *followedTopic, state topicState) {
 	}
 	r.consumer.ForceMetadataRefresh() // a group's leader then rebalances
 	r.notify(fmt.Sprintf("topic %q now has %d partitions", t.name, t.partitionCount))
-}
-
-// describeWithheld compares the last stable offsets with high watermarks that were read before them.
-func describeWithheld(parts []TopicPartition, stable map[TopicPartition]span, high map[TopicPartition]int64) string {
-	var places []string
-	for _, p := range parts {
-		if end := stable[p].end; end < high[p] {
-			name := fmt.Sprint(p.Partition)
-			if parts[0].Topic != parts[len(parts)-1].Topic {
-				name = p.String()
-			}
-			places = append(places, fmt.Sprintf("partition %s at offset %d of %d", name, end, high[p]))
-		}
-	}
-	if len(places) == 0 {
-		return ""
-	}
-	if most := 5; len(places) > most {
-		places = append(places[:most], fmt.Sprintf("and %d more", len(places)-most))
-	}
-	return "stopped at an open transaction: " + strings.Join(places, ", ") +
-		"; read again when it has ended (see `transaction list`), or add --uncommitted"
-}
-
-// describeWaiting says how many records of each topic the query leaves out because they are not due. The spans must
-// still have the partitions' ends; high may have later ones.
-func (r *reader) describeWaiting(ctx context.Context, parts []TopicPartition, high map[TopicPartition]int64) []string {
-	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
-	defer cancel()
-	ends, err := r.undelayed().askOffsets(ctx, parts, latest, readUncommitted)
-	due := func(p TopicPartition) int64 { return max(r.spans[p].end, high[p]) }
-	parts = slices.DeleteFunc(slices.Clone(parts), func(p TopicPartition) bool {
-		return ends[p].Timestamp <= 0 || ends[p].Offset <= due(p) // the timestamp is the delay
-	})
-	var from, until map[TopicPartition]span
-	if err == nil {
-		from, err = r.undelayed().locate(ctx, parts, r.From, readUncommitted)
-	}
-	if err == nil {
-		until, err = r.undelayed().locate(ctx, parts, r.Until, readUncommitted)
-	}
-	if err != nil {
-		return []string{fmt.Sprintf("cannot tell whether delayed records were left out: %v", err)}
-	}
-	counts, delays := map[string]int64{}, map[string]int64{}
-	for _, p := range parts {
-		first, end := due(p), until[p].at
-		if r.From.absolute() && r.Group == "" {
-			first = max(first, from[p].at)
-		}
-		if r.Until == End() || r.Until.absolute() {
-			counts[p.Topic] += max(end-first, 0)
-			delays[p.Topic] = ends[p].Timestamp
-		}
-	}
-	var notices []string
-	for _, topic := range r.names() {
-		if n := counts[topic]; n > 0 {
-			notices = append(notices, fmt.Sprintf("left out %s not due yet: topic %q delays delivery by %v; read again later",
-				term.Plural(n, "record"), topic, time.Duration(delays[topic])*time.Millisecond))
-		}
-	}
-	return notices
 }
 
 func (r *reader) open(ctx context.Context) error {
