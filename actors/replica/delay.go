@@ -148,7 +148,7 @@ func (d *delivery) advance(ctx actor.Context, now view) bool {
 	d.release(ctx, v)
 	d.grace.note(d.hold(v.log), v.o.Node.Env.Clock.Monotonic(), v.o.Node.Config().RetentionCheck)
 	// Ending the delay is a release too, so the feature stays for its grace period.
-	return v.cfg.DelayMs > 0 || v.log.flushed.Delay != nil || d.grace.over < noHold
+	return v.cfg.DelayMs > 0 || v.log.flushed.Delay != nil || d.grace.lasts()
 }
 
 // release takes the leader's next step: it ends a search, or begins one.

@@ -15,6 +15,7 @@ const graceSteps = 16
 type grace struct {
 	over   kafka.Offset // records below it have had their period
 	recent []released   // oldest first
+	used   bool         // the log has had a delay
 }
 
 // released says that all records below an offset were readable at a monotonic time.
@@ -25,6 +26,7 @@ type released struct {
 
 // note records the first offset that is not released now.
 func (g *grace) note(hold kafka.Offset, now, period time.Duration) {
+	g.used = g.used || hold < noHold
 	g.over = min(g.end(now, period), hold)
 	g.recent = slices.DeleteFunc(g.recent, func(r released) bool { return r.below <= g.over || r.below > hold })
 	n, step := len(g.recent), max(period/graceSteps, 1)
@@ -36,6 +38,9 @@ func (g *grace) note(hold kafka.Offset, now, period time.Duration) {
 		g.recent = append(g.recent, released{hold, now})
 	}
 }
+
+// lasts reports whether the log has a delay, or had one less than a period ago.
+func (g *grace) lasts() bool { return g.used && g.over < noHold }
 
 // end returns the offset below which all records were released at least a period ago.
 func (g *grace) end(now, period time.Duration) kafka.Offset {
