@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"strings"
 	"time"
 
 	"chronik/cmd/chronik-server/admin"
@@ -29,15 +28,8 @@ func (t trimResult) describe(topic string) string {
 	if t.Before != "" {
 		text += " before " + t.Before
 	}
-	var details []string
-	if t.Bytes > 0 {
-		details = append(details, term.SizeText(t.Bytes))
-	}
 	if t.Cancelled > 0 {
-		details = append(details, fmt.Sprint(t.Cancelled, " not due yet"))
-	}
-	if len(details) > 0 {
-		text += " (" + strings.Join(details, "; ") + ")"
+		text += fmt.Sprintf(" (%d not due yet)", t.Cancelled)
 	}
 	return text
 }
@@ -63,6 +55,9 @@ func trimTopic(r *command.Run) error {
 		s.Row("PARTITION", "START", "NEW START", "END")
 		for _, x := range plan.Changes {
 			s.Row(x.Partition, x.Current, x.New, x.EndOffset)
+		}
+		if plan.Bytes > 0 {
+			s.Line("the records take about %s", term.SizeText(plan.Bytes))
 		}
 	})
 	if err != nil {
