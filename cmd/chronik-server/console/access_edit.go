@@ -86,7 +86,7 @@ func (c *call) addACL(a acl.ACL) (done, error) {
 	if err == nil {
 		err = c.admin.AddACLs(c.ctx, []acl.ACL{a}, requestTimeout)
 	}
-	return done{}, err
+	return done{acl.PrincipalWarning(a.Principal)}, err
 }
 
 // deleteACL takes one whole ACL, never a filter.

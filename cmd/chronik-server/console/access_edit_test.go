@@ -2,6 +2,7 @@ package console
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -30,6 +31,9 @@ func TestEditingAccess(t *testing.T) {
 		r.expect(400, "POST /acls", slip)
 	}
 	r.expect(200, "POST /acls", alter)
+	nobody := strings.Replace(alter, "User:", "user:", 1)
+	r.says(200, "POST /acls", nobody, `"warning":`)
+	r.expect(200, "POST /acls/delete", nobody)
 	r.expect(400, "POST /acls/delete", rule("Any", "Any", "Cluster", "kafka-cluster", "*"))
 	app.expect(409, "DELETE /users?name=app", "")
 	app.expect(400, "PATCH /users", `{"name":"app"}`)

@@ -17,7 +17,9 @@ type route struct {
 }
 
 // done is the response of a change that has no result.
-type done struct{}
+type done struct {
+	Warning string `json:"warning,omitempty"` // the change was made, but is probably a mistake
+}
 
 var routes = []route{
 	public(on("GET /session", (*call).getSession, "Tell whether a login is needed, and who is logged in")),

@@ -1,12 +1,16 @@
 // The dialogs that change users, ACLs and quotas. They trim names: a pasted space is invisible, and would match nothing.
 
 import {Failure, api, session} from './api.js';
-import {ask, button, field, fill, h, input, modal, muted, select, toast} from './ui.js';
+import {ask, button, field, fill, h, input, modal, muted, notice, select, toast} from './ui.js';
 
 async function change(view, text, ...request) {
   const result = await api(...request);
   toast(text);
   view.update({});
+  if (result.warning) {
+    const dialog = modal('', h('div.stack', h('h2', text), notice('warning', result.warning),
+      h('div.bar.end', button('Close', () => dialog.close()))));
+  }
   return result;
 }
 

@@ -16,7 +16,7 @@ export function configList(view, scopes, query) {
     const {path} = scopes[source], {lines} = await api('POST', `${path}/preview`, {body});
     if (lines.length === 0) return save(path, body);
     ask('This change can delete data', 'Change anyway',
-      [notice('warning', lines.map(line => h('p', line))), h('p', 'What it deletes cannot be brought back by undoing it.')],
+      [notice('warning', lines.map(line => h('p', line))), h('p', 'Undoing the change does not bring deleted records back.')],
       () => save(path, body), 'danger');
   };
   const edit = c => ask(`Set ${c.name}`, 'Save', [
