@@ -170,15 +170,11 @@ func TestTrimCancelsWaitingRecords(t *testing.T) {
 	standby.await("topic describe later", "50 not due yet")
 	standby.fails("topic trim later --all --cancel-waiting --dry-run", "read-only")
 
-	s.fails("topic trim later --before-offset 11 --yes", "not due yet", "--before-offset 11 --cancel-waiting")
+	s.fails("topic trim later --before-offset 11 --yes", "not due yet", "add --cancel-waiting")
 	s.ok("topic trim later --before-offset 11 --cancel-waiting --dry-run", "would delete 11 records", "10 not due yet")
 	warned := s.warnings("topic trim later --all --yes", "keeps 50 records not due yet")
-	_, advice, _ := strings.Cut(warned, "run chronik-server ")
-	advice, _, _ = strings.Cut(advice, "\n")
-	out, err := runLine(commands(), advice, "--yes")
-	if err != nil || !strings.Contains(out, "deleted 50 records") {
-		t.Fatalf("%s: %v\n%s", advice, err, out)
-	}
+	_, option, _ := strings.Cut(warned, ", add ")
+	s.ok("topic trim later --all --yes "+strings.Fields(option)[0], "deleted 50 records")
 
 	s.send(producer, "later=kept")
 	s.must(c.StopNode(1), c.Restart(1))

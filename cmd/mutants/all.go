@@ -18,6 +18,7 @@ var mutants = slices.Concat(
 	httpMutants,
 	idleMutants,
 	lakeMutants,
+	previewMutants,
 	backupMutants,
 	storeMutants,
 	operatorMutants,

@@ -13,6 +13,8 @@ import (
 	"chronik/cmd/chronik-server/internal/term"
 )
 
+const cancelAdvice = "to delete them undelivered, add --cancel-waiting"
+
 type trimResult struct {
 	*admin.TrimPlan
 	Before  string `json:"before,omitempty"` // the time of --before
@@ -41,7 +43,7 @@ func trimTopic(r *command.Run) error {
 	}
 	plan, err := command.Query(r, func(ctx context.Context) (*admin.TrimPlan, error) { return r.Client.PlanTrim(ctx, req) })
 	if errors.Is(err, admin.ErrNotDue) {
-		return fmt.Errorf("%w; %s", err, cancelAdvice(r, req))
+		return fmt.Errorf("%w; %s", err, cancelAdvice)
 	}
 	if err != nil {
 		return err
@@ -65,7 +67,7 @@ func trimTopic(r *command.Run) error {
 	}
 	if plan.Kept > 0 {
 		r.Note("warning: the trim keeps %s not due yet, which consumers will still get; %s",
-			term.Plural(plan.Kept, "record"), cancelAdvice(r, req))
+			term.Plural(plan.Kept, "record"), cancelAdvice)
 	}
 	if plan.Records > 0 && r.Client.TableOf(r.Ctx, req.Topic) != nil {
 		r.Note("warning: the trim deletes no rows of the topic's Iceberg table")
@@ -101,18 +103,4 @@ func parseTrim(r *command.Run) (admin.TrimRequest, error) {
 		return req, term.Usage("--before %s is not in the past; to delete all records, use --all", r.CLI.String("before"))
 	}
 	return req, nil
-}
-
-// cancelAdvice returns the same trim with --cancel-waiting.
-func cancelAdvice(r *command.Run, req admin.TrimRequest) string {
-	selection := "--all"
-	if t, ok := req.Before.Time(); ok {
-		selection = "--before " + command.TimeText(t)
-	} else if r.CLI.IsSet("before-offset") {
-		selection = fmt.Sprint("--before-offset ", r.CLI.Int64("before-offset"))
-	}
-	if len(req.Partitions) > 0 {
-		selection += " --partition " + term.IDText(req.Partitions)
-	}
-	return "to delete them undelivered, run " + r.Suggest("topic trim %s %s --cancel-waiting", req.Topic, selection)
 }
