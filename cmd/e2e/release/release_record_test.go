@@ -79,7 +79,8 @@ func (w *releaseWriter) setTopicConfig(name, value string, topics ...string) {
 // writeReleaseData returns the directory with the data directories of killed nodes.
 func writeReleaseData(t *testing.T, f e2e.Fixture) string {
 	nodes := f.Nodes
-	w := &releaseWriter{Cluster: e2e.ReleaseCluster(t, nodes, "log.cleaner.backoff.ms=100"), t: t}
+	// 0.4.0 compacts nothing if offsets are kept for longer.
+	w := &releaseWriter{Cluster: e2e.ReleaseCluster(t, nodes, "log.cleaner.backoff.ms=100", "offsets.retention.minutes=35000"), t: t}
 	if f.Level < f.By.Level { // a new cluster would start at the highest level
 		w.StartAll(t, e2e.FirstRelease.Binary(t))
 		w.StopAll(t)

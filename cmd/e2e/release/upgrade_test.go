@@ -13,12 +13,24 @@ import (
 	"chronik/cmd/e2e"
 )
 
-// TestRollingUpgrade replaces the nodes of a cluster of each release one at a time under load, rolls them
+// Each release that a test runs must be built first, so the integration suite runs only the first and the last.
+var (
+	outerReleases  = []e2e.Release{e2e.Releases[0], e2e.Releases[len(e2e.Releases)-1]}
+	middleReleases = e2e.Releases[1 : len(e2e.Releases)-1]
+)
+
+// TestRollingUpgrade replaces the nodes of a cluster of a release one at a time under load, rolls them
 // back, replaces them again and raises the feature level. From then on that release must stay out.
 func TestRollingUpgrade(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
-	eachRelease(t, e2e.Releases, rollingUpgrade)
+	eachRelease(t, outerReleases, rollingUpgrade)
+}
+
+func TestRollingUpgradeFromMiddleReleases(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	eachRelease(t, middleReleases, rollingUpgrade)
+	refuseNewCluster(t, middleReleases)
 }
 
 func eachRelease(t *testing.T, releases []e2e.Release, test func(*testing.T, e2e.Release)) {
@@ -120,10 +132,14 @@ func refuses(t *testing.T, r e2e.Release, n *e2e.Node, message string) {
 func TestReleasesRefuseNewCluster(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
+	refuseNewCluster(t, outerReleases)
+}
+
+func refuseNewCluster(t *testing.T, releases []e2e.Release) {
 	n := e2e.StartStandalone(t)
 	e2e.CreateTopic(t, []string{n.Addr}, "new", 1, 1, nil)
 	n.Kill()
-	for _, r := range e2e.Releases {
+	for _, r := range releases {
 		refuses(t, r, n, fmt.Sprint("chronik.version=", cluster.MaxLevel))
 	}
 }
