@@ -54,6 +54,9 @@ func (s *service) status(req *admincall.LinkStatusRequest, reply func(admincall.
 					items := r.checklist().For(pattern.MatchString)
 					info.Checklist = items[:min(len(items), admincall.MaxChecklist)]
 				}
+				if req.Claims && r.link != nil {
+					info.Claims = &admincall.LinkClaims{Passive: r.link.Passive, Copied: r.link.Copied}
+				}
 				resp.Links = append(resp.Links, info)
 				next(err)
 			})

@@ -14,6 +14,8 @@ type LinkStatusRequest struct {
 	Topics string `json:"topics,omitempty"`
 	// Partitions asks for all partitions, not only those with a problem.
 	Partitions bool `json:"partitions,omitempty"`
+	// Claims asks for LinkInfo.Claims.
+	Claims bool `json:"claims,omitempty"`
 }
 
 // LinkStatusResponse lists links by name.
@@ -70,6 +72,14 @@ type LinkInfo struct {
 	Syncs   []LinkSyncInfo `json:"syncs,omitempty"`
 	// Checklist has what stands before a promotion of the topics, up to MaxChecklist items.
 	Checklist checklist.List `json:"checklist,omitempty"`
+	// Claims needs no feature level: an older metadata leader omits it, which means unknown.
+	Claims *LinkClaims `json:"claims,omitempty"`
+}
+
+// LinkClaims tells a link's items from the cluster's own. The fields are those of cluster.ClusterLink.
+type LinkClaims struct {
+	Passive bool     `json:"passive,omitempty"`
+	Copied  []uint64 `json:"copied,omitempty"`
 }
 
 // MaxChecklist bounds LinkInfo.Checklist. A promotion checks all items.
