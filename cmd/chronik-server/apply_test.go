@@ -74,10 +74,10 @@ func TestApplyAndExport(t *testing.T) {
 
 	// Only sections that the file has are pruned, and only if it is whole.
 	s.file("users: [{name: alice}]\nquotas: []\nconfigs: {}\n")
-	s.ok(applyYes, "keeping 1 user", "keeping 2 quotas", "keeping 1 cluster-wide config", "nothing to change")
+	s.ok(applyYes, "keeping 1 user", "keeping 1 quota", "keeping 1 cluster-wide config", "nothing to change")
 	s.fails(applyYes+" --prune", "not truncated")
 	s.file("users: [{name: alice}]\nquotas: []\nconfigs: {}\ntopics: []\n...")
-	s.ok(applyYes+" --prune", "- delete user", "- delete quota", "possibly shorter retention", "made 3 of 3")
+	s.ok(applyYes+" --prune", "- delete user", "- delete quota", "shorter retention; older records will be deleted (10d -> 7d)", "made 3 of 3")
 	s.ok("acl list", "User:alice")
 	s.ok("topic list", "orders")
 
@@ -90,7 +90,7 @@ schemas:
   - {subject: money, versions: [{file: other.proto}, {file: money.proto}]}
   - {subject: bad, versions: [{file: order.avsc}, {type: avro, schema: '"int"'}]}`)
 	s.fails(applyYes, "fewer partitions", "retention.ms: -1 -> 604800000 (default)", "WARNING: retention.ms: shorter retention",
-		"or add --prune", "cannot create topic wide (line 2)", "would become the latest", "failed to create schema", "made 2 of 7 changes", "5 items failed")
+		"or add --prune", "cannot create topic wide (line 2)", "would become the latest", "is incompatible", "made 2 of 7 changes", "5 items failed")
 	s.ok("topic describe last")
 
 	s.file(`schemas: [{subject: ":.team:orders/value", versions: [{file: order.avsc, metadata: {properties: {owner: sales}}}]}]`)
@@ -206,5 +206,5 @@ func TestApplyLeavesAMirrorToItsLink(t *testing.T) {
 	s.ok(applyDry, "is a mirror", "nothing to change")
 	s.ok("acl add --principal User:a --operation read --topic orders")
 	s.file("acls: []\n...")
-	s.ok(applyDry+" --prune", "link up copies ACLs", "nothing to change")
+	s.ok(applyYes+" --prune", "- delete ACL", "made 1 of 1")
 }

@@ -3,13 +3,17 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
 	"chronik/protocol/extension"
 	"chronik/protocol/sasl"
 )
@@ -88,6 +92,38 @@ func (c *Client) GrowTopic(ctx context.Context, name string, total int) error {
 	}
 	c.awaitPartitions(ctx, name, func(n int) bool { return n >= total })
 	return nil
+}
+
+// CheckGrowTopic returns why the cluster would refuse GrowTopic, or nil.
+func (c *Client) CheckGrowTopic(ctx context.Context, name string, total int) error {
+	r, err := c.adm.ValidateUpdatePartitions(ctx, total, name)
+	return cmp.Or(err, explain(r[name].Err, r[name].ErrMessage))
+}
+
+// RunsChronik reports whether the cluster is known to be Chronik.
+func (c *Client) RunsChronik(ctx context.Context) (bool, error) { return c.isChronik(ctx), ctx.Err() }
+
+// HiddenTopics returns the sorted names of the topics that a listing has omitted because the user may not describe them.
+// They show in the nodes' log directories. After an error, there may be more.
+func (c *Client) HiddenTopics(ctx context.Context, listed map[string]FoundTopic) ([]string, error) {
+	nodes, err := c.adm.DescribeAllLogDirs(ctx, nil)
+	if err != nil {
+		err = fmt.Errorf("cannot look for them in the nodes' log directories, which needs Describe on the cluster: %w", err)
+	}
+	others := map[string]bool{}
+	for _, dirs := range nodes {
+		dirs.EachPartition(func(p kadm.DescribedLogDirPartition) {
+			if _, visible := listed[p.Topic]; !visible && !cluster.InternalName(p.Topic) {
+				others[p.Topic] = true
+			}
+		})
+	}
+	if len(others) == 0 {
+		return nil, err
+	}
+	found, errFind := c.FindTopics(ctx, sortedKeys(others)...) // some may be new, or deleted
+	maps.DeleteFunc(found, func(_ string, t FoundTopic) bool { return !errors.Is(t.Err, kerr.TopicAuthorizationFailed) })
+	return sortedKeys(found), cmp.Or(err, errFind)
 }
 
 // CheckNewTopic returns why the cluster would refuse a topic, or nil.

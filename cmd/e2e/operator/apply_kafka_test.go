@@ -41,10 +41,12 @@ quotas: [{default_user: true, values: {producer_byte_rate: 1000000}}, {ip: 192.0
 	kafka.Pipe(file, "apply -f - --yes")
 	settled(kafka, file)
 	kafka.Run("cluster config set custom.secret=hidden")
+	kafka.Run("topic create __amazon_msk_canary")
 	kafka.Run("group reset billing --to-end --topic orders --yes")
 
 	export := kafka.Try("", "export")
-	for _, want := range []string{"custom.secret of the cluster", "topic __consumer_offsets", "the passwords", "the schemas"} {
+	for _, want := range []string{"custom.secret of the cluster", "topic __consumer_offsets", "topic __amazon_msk_canary",
+		"the passwords", "the schemas"} {
 		if export.Code != 0 || !strings.Contains(export.Stderr, "left out "+want) {
 			t.Errorf("no word of %s: %+v", want, export)
 		}
@@ -60,4 +62,18 @@ quotas: [{default_user: true, values: {producer_byte_rate: 1000000}}, {ip: 192.0
 	if shorter.Code != 1 || !strings.Contains(shorter.Stdout, "retention.ms: -1 -> 864000000 (default)") {
 		t.Errorf("%+v", shorter)
 	}
+}
+
+func TestExportNamesKafkasHiddenTopics(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	k := e2e.StartKafka(t, "512m", "authorizer.class.name="+config.StandardAuthorizer, "allow.everyone.if.no.acl.found=true")
+	kafka := e2e.CommandLine{T: t, Addrs: []string{k.Addr}}
+	kafka.Run("topic create hidden")
+	kafka.Run("acl add --principal User:other --operation read --topic hidden")
+	e2e.Eventually(t, time.Minute, "a warning", func() error {
+		if r := kafka.Try("", "export"); r.Code != 0 || !strings.Contains(r.Stderr, "1 topic that you may not describe: hidden") {
+			return fmt.Errorf("%+v", r)
+		}
+		return nil
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"chronik/actors/link/linksync"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/credentials"
@@ -77,6 +78,7 @@ func (p *plan) users() {
 			p.note("user %q (line %d) is not created without password_file or password_env", u.Name, u.line)
 		case u.password == "":
 		case !exists:
+			p.noteLocal("user")
 			p.add("create", "user", strconv.Quote(u.Name), u.line, func(ctx context.Context) error {
 				_, err := p.r.Client.SetPassword(ctx, u.Name, u.password, sasl.Hashes[:], sasl.MinIterations)
 				return err
@@ -96,16 +98,16 @@ func (p *plan) users() {
 	own, policies := p.principals(), p.policies()
 	keep(own, "you are logged in as that user")
 	keep(policies[0].SuperUsers, "it is a super user")
-	if len(own) == 0 && p.r.Credentials.User != "" && p.prune && len(have) > 0 { // a delegation token ends with its owner
+	names := prunable(p, surplus[string]{"user", sortedKeys(have), strconv.Quote, linksync.Copied.User})
+	if len(own) == 0 && p.r.Credentials.User != "" && len(names) > 0 { // a delegation token ends with its owner
 		p.add("delete", "users", "", 0, nil).fail("your login may depend on one of them; add --principal")
 		return
 	}
-	if p.prunesCopied(len(have), "user") {
-		for _, name := range sortedKeys(have) {
-			c := p.add("delete", "user", strconv.Quote(name), 0, func(ctx context.Context) error { return p.r.Client.DeleteUser(ctx, have[name]) })
-			if len(policies) > 1 {
-				c.Warnings = []string{"it may be a super user; super.users cannot be read"}
-			}
+	for _, name := range names {
+		c := p.remove("user", strconv.Quote(name), func(ctx context.Context) error { return p.r.Client.DeleteUser(ctx, have[name]) })
+		c.irreversible = true // the password is lost
+		if len(policies) > 1 {
+			c.Warnings = []string{"it may be a super user; super.users cannot be read"}
 		}
 	}
 }
@@ -118,7 +120,7 @@ func (p *plan) password(u user, now admin.User, check func() func(user, password
 	} else if matches := check(); matches != nil {
 		differs = !matches(u.Name, u.password)
 	}
-	if !differs {
+	if !differs || leavesToLink(p, "user", strconv.Quote(u.Name), u.Name, linksync.Copied.User) {
 		return
 	}
 	c := p.add("update", "user", strconv.Quote(u.Name), u.line, func(ctx context.Context) error {
@@ -213,8 +215,8 @@ func (p *plan) quotas() {
 	if p.unreadable(err, "quotas", "", 0) {
 		return
 	}
-	add := func(action string, e quota.Entity, line int, ops []admin.QuotaChange) {
-		c := p.add(action, "quota", e.String(), line, func(ctx context.Context) error { return p.r.Client.SetQuotas(ctx, e, ops) })
+	fill := func(c *change, e quota.Entity, ops []admin.QuotaChange) {
+		c.do = func(ctx context.Context) error { return p.r.Client.SetQuotas(ctx, e, ops) }
 		for _, op := range ops {
 			c.Details = append(c.Details, fmt.Sprintf("%s: %s -> %s", op.Key, rate(have[e][op.Key]), rate(op.Value)))
 		}
@@ -229,23 +231,22 @@ func (p *plan) quotas() {
 				ops = append(ops, admin.QuotaChange{Key: key, Value: want[e][key]})
 			}
 		}
-		if len(ops) > 0 {
-			add("update", e, l.line, ops)
+		if len(ops) > 0 && !leavesToLink(p, "quota", e.String(), e, linksync.Copied.Quota) {
+			p.noteLocal("quota")
+			fill(p.add("update", "quota", e.String(), l.line, nil), e, ops)
 		}
 	}
-	surplus, count := map[quota.Entity][]admin.QuotaChange{}, 0
+	var entities []quota.Entity
+	removals := map[quota.Entity][]admin.QuotaChange{}
 	for _, x := range have.Entries() {
 		for _, key := range slices.DeleteFunc(sortedKeys(x.Values), func(key string) bool { return want[x.Entity][key] > 0 }) {
-			surplus[x.Entity] = append(surplus[x.Entity], admin.QuotaChange{Key: key, Remove: true})
-			count++
+			removals[x.Entity] = append(removals[x.Entity], admin.QuotaChange{Key: key, Remove: true})
+		}
+		if len(removals[x.Entity]) > 0 {
+			entities = append(entities, x.Entity)
 		}
 	}
-	if !p.prunesCopied(count, "quota") {
-		return
-	}
-	for _, x := range have.Entries() {
-		if ops := surplus[x.Entity]; len(ops) > 0 {
-			add("delete", x.Entity, 0, ops)
-		}
+	for _, e := range prunable(p, surplus[quota.Entity]{"quota", entities, quota.Entity.String, linksync.Copied.Quota}) {
+		fill(p.remove("quota", e.String(), nil), e, removals[e])
 	}
 }

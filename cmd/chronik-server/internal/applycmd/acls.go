@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"chronik/actors/link/linksync"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/protocol/acl"
@@ -101,13 +102,13 @@ func (p *plan) acls() {
 		for _, a := range g.acls {
 			if lines[a] = g.line; !have.Has(a) {
 				add = append(add, a)
+			} else if warning := acl.PrincipalWarning(a.Principal); warning != "" {
+				p.note("line %d: %s", g.line, warning)
 			}
 		}
 	}
 	remove = slices.DeleteFunc(all, func(a acl.ACL) bool { return lines[a] > 0 || checkACL(a) != nil })
-	if !p.prunesCopied(len(remove), "ACL") {
-		remove = nil
-	}
+	remove = prunable(p, surplus[acl.ACL]{"ACL", remove, acl.ACL.String, linksync.Copied.ACL})
 	if len(add)+len(remove) == 0 {
 		return
 	}
@@ -119,7 +120,11 @@ func (p *plan) acls() {
 	// Denies go first, so that an Allow knows whether they are in force.
 	slices.SortStableFunc(add, func(a, b acl.ACL) int { return cmp.Compare(a.Permission, b.Permission) })
 	for _, a := range add {
+		p.noteLocal("ACL")
 		c := p.add("create", "ACL", a.String(), lines[a], func(context.Context) error { return w.add(a) })
+		if warning := acl.PrincipalWarning(a.Principal); warning != "" {
+			c.Warnings = []string{warning}
+		}
 		if held[a] != "" {
 			c.fail("%s", held[a])
 		} else {
@@ -133,7 +138,7 @@ func (p *plan) acls() {
 		}
 		w.removals = append(w.removals, acl.Filter{Resource: a.Resource, Pattern: a.Pattern, Name: &a.Name,
 			Principal: &a.Principal, Host: &a.Host, Operation: a.Operation, Permission: a.Permission})
-		c := p.add("delete", "ACL", a.String(), 0, w.remove)
+		c := p.remove("ACL", a.String(), w.remove)
 		if isOpen(me.policies, next, a) {
 			c.Warnings = []string{"its resource has no ACL left, so allow.everyone.if.no.acl.found=true opens it to everyone"}
 		}

@@ -64,7 +64,10 @@ func yamlEscape(escape []byte) []byte {
 }
 
 // parse returns the only document of a file, and whether its end proves that the file is not truncated.
-func parse(data []byte) (root *yaml.Node, whole bool, err error) {
+func parse(data []byte, b *budget) (root *yaml.Node, whole bool, err error) {
+	if err := b.admit(data); err != nil {
+		return nil, false, err
+	}
 	lines := textfile.Lines(data)
 	if at := slices.IndexFunc(lines, func(s string) bool { return !utf8.ValidString(s) || strings.Contains(s, "\x00") }); at >= 0 {
 		return nil, false, fmt.Errorf("line %d is not UTF-8 text; save the file as UTF-8", at+1)
@@ -73,9 +76,11 @@ func parse(data []byte) (root *yaml.Node, whole bool, err error) {
 	if json.Valid(text) {
 		text = jsonEscape.ReplaceAllFunc(text, yamlEscape)
 	}
-	for documents := yaml.NewDecoder(bytes.NewReader(text)); ; {
+	for documents := yaml.NewDecoder(budgetReader{bytes.NewReader(text), b}); ; {
 		var doc yaml.Node
 		switch err := documents.Decode(&doc); {
+		case b.err != nil:
+			return nil, false, b.err
 		case errors.Is(err, io.EOF) && root == nil:
 			return nil, false, errors.New("the file is empty")
 		case errors.Is(err, io.EOF):
@@ -115,7 +120,8 @@ func syntaxError(err error, lines []string) error {
 // list, cut 1.5 to 1, quote values in its errors, and tell no lines for later checks.
 type decoder struct {
 	*problems
-	cost int
+	budget *budget
+	cost   int
 }
 
 // resolve follows an alias. It returns nil once the file has become too large.
@@ -123,6 +129,9 @@ func (d *decoder) resolve(n *yaml.Node) *yaml.Node {
 	line := n.Line
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
+	}
+	if d.budget.spend(nodeBytes) != nil {
+		d.cost = maxCost + 1
 	}
 	if d.cost > maxCost {
 		return nil

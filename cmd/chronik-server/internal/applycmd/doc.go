@@ -2,13 +2,17 @@
 // schemas in a YAML file.
 //
 //	file.go       the file's format, and its checks
-//	decode.go     strict YAML, with line numbers and a bound on aliases
-//	apply.go      the command: a plan of changes, which it shows and makes
-//	topics.go     topics and cluster-wide configs; retention.go has their defaults, and the changes that delete records
+//	decode.go     strict YAML, with line numbers and a bound on aliases; memory.go bounds it by the available memory
+//	apply.go      the command; plan.go has the changes, which it shows and makes
+//	configs.go    changes of configs, and what they delete; defaults.go finds the values that topics inherit
+//	topics.go     topics
 //	access.go     users and quotas
 //	acls.go       ACLs; lockout.go holds back those that would lock the caller out
-//	schemas.go    subjects and their versions
-//	export.go     the command export
+//	schemas.go    subjects and their versions; schema_check.go finds those that the registry would refuse
+//	prune.go      what --prune removes
+//	links.go      what is left to cluster links
+//	record.go     the cluster's record of applied files, for --at-start
+//	export.go     the command export; review.go writes its YAML
 //
 // Invariants:
 //  1. Nothing changes unless the whole file is valid, and the files and variables that it names can be read.
@@ -16,4 +20,6 @@
 //  3. An omission removes access or records only with --prune, which needs proof that the file is not truncated.
 //  4. What export leaves out, apply leaves alone.
 //  5. A password is held only in user.password, and is never printed.
+//  6. A topic or subject gets no irreversible step if another of its steps has failed.
+//  7. With --at-start, a deletion needs the cluster's word that the file is new, or that its first run has failed there.
 package applycmd

@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,6 +15,7 @@ import (
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/acl"
+	"chronik/protocol/config"
 	"chronik/protocol/quota"
 	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
@@ -26,7 +27,7 @@ func Export() command.Command {
 	return command.Command{
 		Name: "export", Run: export,
 		Summary: "print the cluster's topics, configs, users, ACLs, quotas and schemas as a file for apply",
-		Details: `It has no passwords, and only the topics and subjects that you may describe. Standard error says what else is left out.
+		Details: `It has no passwords, and only the topics and subjects that you may describe. Standard error says what is left out.
 If something cannot be read, the rest is printed, and the exit code is 1. Also works against Apache Kafka.`,
 		Options: command.RegistryOptions(),
 	}
@@ -58,15 +59,7 @@ func export(r *command.Run) error {
 		return err
 	}
 	e := &exporter{r: r}
-	node, err := nodeConfigs(r, admin.AllNodes)
-	configs, errCluster := command.Query(r, r.Client.ClusterConfigs)
-	if !e.unreadable(cmp.Or(errCluster, err), "the cluster's configs") {
-		e.Configs = e.configs(configs, "cluster", "the cluster")
-		for name, text := range ownDefaults(node) {
-			e.Configs[name] = cmp.Or(e.Configs[name], value{text: text})
-		}
-	}
-	e.topics(impliedFactor(r, node))
+	e.topics(impliedFactor(r, e.clusterConfigs()))
 	e.users()
 	e.acls()
 	e.quotas()
@@ -77,14 +70,34 @@ func export(r *command.Run) error {
 	case r.Format == "json":
 		err = r.Show(e.file, nil)
 	default:
-		if err = term.WriteYAML(r.Out, e.file); err == nil {
-			_, err = io.WriteString(r.Out, "...\n")
-		}
+		err = writeForReview(r.Out, &e.file)
 	}
 	if err == nil && e.failures > 0 {
 		return fmt.Errorf("the export is incomplete: %s could not be read", term.Plural(e.failures, "item"))
 	}
 	return err
+}
+
+// clusterConfigs exports the cluster-wide configs, and the defaults that topics inherit from the nodes' files.
+func (e *exporter) clusterConfigs() defaults {
+	d, err := readDefaults(e.r)
+	configs, errCluster := command.Query(e.r, e.r.Client.ClusterConfigs)
+	if e.unreadable(cmp.Or(errCluster, err), "the cluster's configs") {
+		return d
+	}
+	e.Configs = e.configs(configs, "cluster", "the cluster")
+	for name, text := range d.chosen() {
+		e.Configs[name] = cmp.Or(e.Configs[name], value{text: text})
+	}
+	for _, name := range sortedKeys(d.disputed) {
+		if text, agreed := d.values[name]; agreed {
+			e.r.Note("warning: the nodes differ in the default of %s; Chronik's rules put %s in force", name,
+				cmp.Or(config.Readable(name, text), text, `""`))
+		} else {
+			e.leaveOut("the nodes' own defaults of %s: they differ", name)
+		}
+	}
+	return d
 }
 
 func (e *exporter) configs(all []admin.Config, source, owner string) values {
@@ -104,10 +117,14 @@ func (e *exporter) configs(all []admin.Config, source, owner string) values {
 
 // impliedFactor returns the replication factor that is the default both of this cluster and of Chronik, or 0. A file that
 // omits it fits any number of nodes.
-func impliedFactor(r *command.Run, node []admin.Config) int {
+func impliedFactor(r *command.Run, d defaults) int {
 	nodes, err := command.Query(r, r.Client.Nodes)
-	factor, own := min(3, len(nodes)), valuesOf(node)["default.replication.factor"]
-	if err != nil || own != "-1" && own != strconv.Itoa(factor) {
+	factor := min(3, len(nodes))
+	differs := func(node []admin.Config) bool {
+		own := valuesOf(node)["default.replication.factor"]
+		return own != "-1" && own != strconv.Itoa(factor)
+	}
+	if err != nil || len(d.nodes) == 0 || slices.ContainsFunc(d.nodes, differs) {
 		return 0
 	}
 	return factor
@@ -118,13 +135,20 @@ func (e *exporter) topics(impliedFactor int) {
 	if e.unreadable(err, "the topics") {
 		return
 	}
+	e.hiddenTopics(all)
+	chronik, _ := command.Query(e.r, e.r.Client.RunsChronik)
+	everything := cluster.ClusterLink{}.Compiled()
 	for _, name := range sortedKeys(all) {
 		now := all[name]
 		if now.Internal {
 			e.leaveOut("topic %s: it is internal", name)
 			continue
 		}
-		configs, err := command.Query(e.r, func(ctx context.Context) ([]admin.Config, error) { return e.r.Client.TopicConfigs(ctx, name) })
+		if !chronik && !everything.Selects(name) {
+			e.leaveOut("topic %s: it belongs to the provider's own tools", name)
+			continue
+		}
+		configs, err := topicConfigs(e.r, name)
 		if e.unreadable(cmp.Or(now.Err, err), "topic "+name) {
 			continue
 		}
@@ -132,13 +156,24 @@ func (e *exporter) topics(impliedFactor int) {
 		if now.ReplicationFactor != impliedFactor {
 			t.ReplicationFactor = int16(now.ReplicationFactor)
 		}
-		for _, config := range sortedKeys(t.Configs) {
-			if now.Mirror != nil && cluster.FollowsSource(config) {
-				e.leaveOut("%s of topic %s: the mirror has it from its source", config, name)
-				delete(t.Configs, config)
+		for _, key := range sortedKeys(t.Configs) {
+			if now.Mirror != nil && cluster.FollowsSource(key) {
+				e.leaveOut("%s of topic %s: the mirror has it from its source", key, name)
+				delete(t.Configs, key)
 			}
 		}
 		e.Topics = append(e.Topics, t)
+	}
+}
+
+// hiddenTopics warns of the topics that a listing omits without notice, because the caller may not describe them.
+func (e *exporter) hiddenTopics(listed map[string]admin.FoundTopic) {
+	hidden, err := command.Query(e.r, func(ctx context.Context) ([]string, error) { return e.r.Client.HiddenTopics(ctx, listed) })
+	if len(hidden) > 0 {
+		e.r.Note("warning: left out %s that you may not describe: %s", term.Plural(len(hidden), "topic"), listNames(hidden, len(hidden)))
+	}
+	if err != nil {
+		e.r.Note("warning: any topics that you may not describe are left out: %v", err)
 	}
 }
 

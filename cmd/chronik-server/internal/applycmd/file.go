@@ -25,6 +25,7 @@ type file struct {
 	Compatibility level     `json:"schema_compatibility,omitempty"`
 	Schemas       []subject `json:"schemas,omitzero"`
 
+	digest   string
 	whole    bool       // it is proven not to be truncated
 	versions []*version // of all subjects, each after those that it depends on
 }
@@ -66,8 +67,9 @@ func (l *level) UnmarshalText(text []byte) error {
 // checker checks the entries of a file, and reads the files that they name.
 type checker struct {
 	*problems
-	dir   string
-	lines map[string]int
+	budget *budget
+	dir    string
+	lines  map[string]int
 }
 
 // unique reports a second entry for the same thing.
@@ -76,6 +78,7 @@ func (c *checker) unique(line int, what string) {
 		c.add(line, "duplicate %s; it is also on line %d", what, first)
 	}
 	c.lines[what] = line
+	_ = c.budget.spend(nodeBytes + len(what)) // checkEach stops
 }
 
 // path resolves a name in the file.
@@ -103,28 +106,33 @@ func readText(name string) (_ []byte, err error) {
 }
 
 // load decodes and checks a file. It needs no cluster.
-func load(name string, data []byte) (*file, error) {
-	root, whole, err := parse(data)
+func load(name string, data []byte, b *budget) (*file, error) {
+	root, whole, err := parse(data, b)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	f, found := &file{whole: whole}, &problems{name: name}
-	(&decoder{problems: found}).decode(root, reflect.ValueOf(f).Elem(), "the file")
-	if len(found.list) == 0 {
-		c := &checker{found, filepath.Dir(name), map[string]int{}}
+	f, found := &file{whole: whole, digest: digestOf(data)}, &problems{name: name}
+	(&decoder{problems: found, budget: b}).decode(root, reflect.ValueOf(f).Elem(), "the file")
+	if len(found.list) == 0 && b.err == nil {
+		c := &checker{found, b, filepath.Dir(name), map[string]int{}}
 		c.configs(f.Configs, false)
-		checkEach(f.Topics, c.topic)
-		checkEach(f.Users, c.user)
-		checkEach(f.ACLs, c.grant)
-		checkEach(f.Quotas, c.limit)
-		checkEach(f.Schemas, c.subject)
-		f.versions = c.order(f.Schemas)
+		checkEach(b, f.Topics, c.topic)
+		checkEach(b, f.Users, c.user)
+		checkEach(b, f.ACLs, c.grant)
+		checkEach(b, f.Quotas, c.limit)
+		checkEach(b, f.Schemas, c.subject)
+		if b.err == nil {
+			f.versions = c.order(f.Schemas)
+		}
+	}
+	if b.err != nil {
+		return nil, fmt.Errorf("%s: %w", name, b.err)
 	}
 	return f, errors.Join(found.list...)
 }
 
-func checkEach[T any](entries []T, check func(*T)) {
-	for i := range entries {
+func checkEach[T any](b *budget, entries []T, check func(*T)) {
+	for i := 0; i < len(entries) && b.err == nil; i++ {
 		check(&entries[i])
 	}
 }

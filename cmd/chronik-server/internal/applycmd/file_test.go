@@ -9,6 +9,8 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
+func ample() *budget { return newBudget(1 << 40) }
+
 func TestInvalidFilesAreRefusedWithTheLine(t *testing.T) {
 	const version = "schemas:\n- subject: a\n  versions:\n  - "
 	for text, want := range map[string]string{
@@ -56,7 +58,7 @@ func TestInvalidFilesAreRefusedWithTheLine(t *testing.T) {
 		version + "{schema: '\"int\"', references: [{name: a, subject: a}]}":        "f:4: the references of subject \"a\" lead back",
 		"x-a: &a {<<: [*a, *a]}\ntopics: [*a]":                                      "f:1: << is nested too deeply",
 	} {
-		_, err := load("f", []byte(text))
+		_, err := load("f", []byte(text), ample())
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "s3cr3") {
 			t.Errorf("%q: got %v, want %s", text, err, want)
 		}
@@ -68,7 +70,7 @@ func TestAliasesCannotBlowUp(t *testing.T) {
 	for i := range 25 {
 		text += fmt.Sprintf("x-%d: &a%[1]d {<<: [%s]}\n", i+1, strings.Repeat(fmt.Sprintf("*a%d, ", i), 9))
 	}
-	if _, err := load("f", []byte(text+"topics: [*a25]")); err == nil || !strings.Contains(err.Error(), "too large once its aliases") {
+	if _, err := load("f", []byte(text+"topics: [*a25]"), ample()); err == nil || !strings.Contains(err.Error(), "too large once its aliases") {
 		t.Error(err)
 	}
 }
@@ -86,7 +88,7 @@ topics:
 	want := map[string]string{"retention.ms": "9223372036854775807", "cleanup.policy": "compact,delete"}
 	for _, saved := range []string{text, "\ufeff" + text, utf16, strings.ReplaceAll(text, "\n", " \r\n"), strings.ReplaceAll(text, "\n", "\r"),
 		"---\n" + text + "# end", "{\n\t\"topics\": [{\"name\": \"007\",\n\t\"configs\": {\"retention.ms\": 9223372036854775807, \"cleanup.policy\": \"compact,delete\"}}]}"} {
-		f, err := load("f", []byte(saved))
+		f, err := load("f", []byte(saved), ample())
 		if err != nil || !f.whole || f.Topics[0].Name != "007" || !reflect.DeepEqual(f.Topics[0].Configs.texts(), want) {
 			t.Errorf("%q: got %+v, %v", saved, f, err)
 		}
@@ -94,7 +96,7 @@ topics:
 }
 
 func TestEscapesOfJSON(t *testing.T) {
-	f, err := load("f", []byte(`{"users": [{"name": "a\/b\\/\uD83D\ude00\u00e9"}]}`))
+	f, err := load("f", []byte(`{"users": [{"name": "a\/b\\/\uD83D\ude00\u00e9"}]}`), ample())
 	if err != nil || f.Users[0].Name != `a/b\/😀é` {
 		t.Errorf("%+v, %v", f, err)
 	}
@@ -103,7 +105,7 @@ func TestEscapesOfJSON(t *testing.T) {
 func TestNoTruncatedFileIsWhole(t *testing.T) {
 	for _, text := range []string{"---\n...\n---\nusers:\n- name: a...\n- name: |\n    ...\n- name: b\n...", `{"users": [{"name": "a"}, {"name": "b"}]}`} {
 		for n := range len(text) {
-			if f, err := load("f", []byte(text[:n])); err == nil && f.whole {
+			if f, err := load("f", []byte(text[:n]), ample()); err == nil && f.whole {
 				t.Errorf("%q is taken for whole", text[:n])
 			}
 		}
@@ -115,35 +117,8 @@ func FuzzDecode(f *testing.F) {
 	f.Add("acls: [{principal: 'User:a', operations: read, topic: t}]\nquotas: [{ip: '::1', values: {a: 1}}]")
 	f.Add("schemas: [{subject: a, versions: [{schema: a, metadata: {tags: {a: [b]}}, rule_set: {domainRules: [{name: a}]}}]}]")
 	f.Fuzz(func(_ *testing.T, text string) {
-		if root, _, err := parse([]byte(text)); err == nil { // not load, which would open the files that the text names
-			(&decoder{problems: &problems{}}).decode(root, reflect.ValueOf(&file{}).Elem(), "the file")
+		if root, _, err := parse([]byte(text), ample()); err == nil { // not load, which would open the files that the text names
+			(&decoder{problems: &problems{}, budget: ample()}).decode(root, reflect.ValueOf(&file{}).Elem(), "the file")
 		}
 	})
-}
-
-func TestCanonical(t *testing.T) {
-	for a, b := range map[string]string{"TRUE": "true", "compact, delete": "compact,delete", "0.00010": "1.0E-4", "+07": "7", "1": "1.0"} {
-		if canonical(a) != canonical(b) {
-			t.Errorf("%s differs from %s", a, b)
-		}
-	}
-	if canonical("9223372036854775807") == canonical("9223372036854775806") {
-		t.Error("large numbers are rounded")
-	}
-}
-
-func TestLoss(t *testing.T) {
-	for _, x := range [][4]string{
-		{"retention.ms", "-1", "5", "shorter retention"}, {"retention.ms", "5", "-1", ""}, {"retention.ms", "5", "6", ""},
-		{"log.retention.bytes", "6", "5", "shorter retention"}, {"retention.ms", "5", "?", "possibly shorter"},
-		{"iceberg.retention.ms", "", "5", "shorter retention; older rows"}, {"local.retention.ms", "6", "5", ""},
-		{"cleanup.policy", "delete", "compact,delete", "turns compaction on"}, {"log.cleanup.policy", "compact", "delete", "turns retention on"},
-		{"cleanup.policy", "compact,delete", "delete", ""}, {"cleanup.policy", "compact", "?", "the default is not known"},
-		{"iceberg.enable", "true", "false", "freezes"}, {"delivery.delay.ms", "5", "0", "shorter delay"}, {"delivery.delay.ms", "", "5", ""},
-		{"remote.storage.enable", "true", "FALSE", "turns tiering off"}, {"deletion.protection", "true", "?", "the topic"},
-	} {
-		if got := loss(x[0], x[1], x[2], x[2] != "?"); !strings.HasPrefix(got, x[3]) || (got == "") != (x[3] == "") {
-			t.Errorf("%v: got %q", x, got)
-		}
-	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"chronik/cmd/chronik-server/admin"
 	"chronik/protocol/acl"
+	"chronik/protocol/config"
 	"chronik/protocol/sasl"
 	"chronik/protocol/schemaapi"
 )
@@ -82,7 +83,7 @@ func (p *plan) policies() []acl.Policy {
 	const allowIfNoACL = "allow.everyone.if.no.acl.found"
 	node, err := nodeConfigs(p.r, admin.AllNodes)
 	set := valuesOf(node)
-	policy := acl.Policy{AllowIfNoACL: canonical(set[allowIfNoACL]) == "true"}
+	policy := acl.Policy{AllowIfNoACL: config.CanonicalValue(set[allowIfNoACL]) == "true"}
 	for name := range strings.SplitSeq(set["super.users"], ";") {
 		policy.SuperUsers = append(policy.SuperUsers, strings.TrimSpace(name))
 	}

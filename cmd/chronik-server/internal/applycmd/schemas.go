@@ -1,14 +1,17 @@
 package applycmd
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/schemacmd"
@@ -40,6 +43,9 @@ type version struct {
 	targets  []*version // for each reference; nil if the file lacks it
 	number   int32      // in the registry; 0 while it lacks this version
 	change   *change
+	draft    int32       // stands for number in the checks of a plan
+	guid     schema.GUID // of the canonical form, once a check has needed it
+	repeated bool        // an earlier draft has the same schema
 }
 
 func (c *checker) subject(s *subject) {
@@ -60,6 +66,9 @@ func (c *checker) subject(s *subject) {
 		} else if len(v.References) == 0 { // the others need the registry
 			_, err := schema.ParseLax(schema.Definition{Type: v.Type, Text: v.Schema}, nil)
 			c.check(v.line, err)
+		}
+		if c.budget.spend(len(v.Schema)) != nil { // aliases can name one file many times
+			return
 		}
 	}
 }
@@ -138,11 +147,14 @@ func (c *checker) order(subjects []subject) (ordered []*version) {
 
 var errPending = errors.New("a version that it refers to, or an earlier one, is not registered")
 
-// definition returns the schema with the registry's numbers in its references.
-func (v *version) definition(ctx context.Context, registry *schemaclient.Client) (schema.Definition, error) {
+// definition returns the schema with the registry's numbers in its references. With drafts, a target that the plan
+// adds need not be registered yet.
+func (v *version) definition(ctx context.Context, registry *schemaclient.Client, drafts bool) (schema.Definition, error) {
 	d := schema.Definition{Type: v.Type, Text: v.Schema, References: slices.Clone(v.References), Metadata: v.Metadata, RuleSet: v.RuleSet}
 	for i, target := range v.targets {
 		switch r := &d.References[i]; {
+		case target != nil && target.draft != 0 && drafts:
+			r.Version = target.draft
 		case target != nil && target.number == 0:
 			return d, errPending
 		case target != nil:
@@ -160,14 +172,14 @@ func (v *version) definition(ctx context.Context, registry *schemaclient.Client)
 
 // find sets the version's number if the registry has it.
 func (v *version) find(ctx context.Context, registry *schemaclient.Client) error {
-	d, err := v.definition(ctx, registry)
+	d, err := v.definition(ctx, registry, false)
 	if errors.Is(err, errPending) {
 		return nil
 	} else if err != nil {
 		return err
 	}
 	if v.Label > 0 { // a look-up would miss it if the subject has begun to normalize since
-		if s, err := registry.Version(ctx, v.of.Subject, v.Label, false); err == nil && s.Equal(d) {
+		if s, err := registry.Version(ctx, v.of.Subject, v.Label, false); err == nil && sameButLayout(s.Definition, d) {
 			v.number = v.Label
 			return nil
 		}
@@ -180,11 +192,20 @@ func (v *version) find(ctx context.Context, registry *schemaclient.Client) error
 	return err
 }
 
+// sameButLayout ignores the white space in JSON, which export adds.
+func sameButLayout(a, b schema.Definition) bool {
+	var x, y bytes.Buffer
+	if json.Compact(&x, []byte(a.Text)) == nil && json.Compact(&y, []byte(b.Text)) == nil {
+		a.Text, b.Text = x.String(), y.String()
+	}
+	return a.Equal(b)
+}
+
 func (v *version) register(ctx context.Context, registry *schemaclient.Client) error {
 	if v.previous != nil && v.previous.number == 0 {
 		return errPending
 	}
-	d, err := v.definition(ctx, registry)
+	d, err := v.definition(ctx, registry, false)
 	if err != nil {
 		return err
 	}
@@ -193,56 +214,131 @@ func (v *version) register(ctx context.Context, registry *schemaclient.Client) e
 	return err
 }
 
+func usesOutsideRegistry(r *command.Run) bool {
+	return r.CLI.IsSet("registry") || r.CLI.IsSet("registry-config") || r.CLI.IsSet("registry-ca")
+}
+
 // registryOf returns the registry that the options name. Run.Registry would keep Confirm from checking the cluster.
 func registryOf(r *command.Run) (*schemaclient.Client, error) {
-	if !r.CLI.IsSet("registry") && !r.CLI.IsSet("registry-config") && !r.CLI.IsSet("registry-ca") {
+	if !usesOutsideRegistry(r) {
 		return r.Client.Registry().WithTimeout(r.Timeout), nil
 	}
 	registry, _, err := r.OutsideRegistry("registry")
 	return registry, err
 }
 
+// schemaPlanner plans the levels and versions of one registry.
+type schemaPlanner struct {
+	*plan
+	checker schemaChecker
+	// levelChanges are keyed by scope.
+	levelChanges map[string]*change
+	// owners are the links to which subjects are left. It is false if they are unknown.
+	owners func() (map[string]string, bool)
+}
+
 func (p *plan) schemas(registry *schemaclient.Client) {
-	p.compatibility(registry, subject{Compatibility: p.file.Compatibility})
-	for _, s := range p.file.Schemas {
-		p.compatibility(registry, s)
+	s := &schemaPlanner{plan: p, levelChanges: map[string]*change{}, owners: sync.OnceValues(p.linkedSubjects),
+		checker: schemaChecker{ctx: p.r.Ctx, registry: registry, levels: map[string]schema.Level{}}}
+	s.compatibility(subject{Compatibility: p.file.Compatibility})
+	for _, x := range p.file.Schemas {
+		s.compatibility(x)
 	}
 	for _, v := range p.file.versions {
-		name := strconv.Quote(v.of.Subject)
-		err := v.find(p.r.Ctx, registry)
-		if p.unreadable(err, "schema", name, v.line) && schemaclient.Unavailable(err) {
-			return
+		if !s.version(v) {
+			break
 		}
-		if err == nil && v.number == 0 {
-			v.change = p.add("create", "schema", name, v.line, func(ctx context.Context) error { return v.register(ctx, registry) })
-		}
-		for earlier := v.previous; v.number > 0 && earlier != nil && earlier.change != nil; earlier = earlier.previous {
-			earlier.change.fail("it would become the latest version, since the one on line %d is registered already; "+
-				"move it to the end, or remove it", v.line)
-		}
-		if v.number > 0 && v == &v.of.Versions[len(v.of.Versions)-1] {
-			latest, err := registry.Version(p.r.Ctx, v.of.Subject, schemaclient.Latest, false)
-			if !p.unreadable(err, "schema", name, v.line) && latest.Version != v.number {
-				p.note("the last version of subject %s in the file is %d, but the latest is %d; apply deletes no version", name, v.number, latest.Version)
-			}
+	}
+	for _, v := range p.file.versions {
+		if v.change != nil {
+			s.check(v)
 		}
 	}
 }
 
+// leaves reports whether a subject that differs must not be changed, because a link may copy it.
+func (p *schemaPlanner) leaves(s *subject) bool {
+	if s.Subject == "" || usesOutsideRegistry(p.r) {
+		return false
+	}
+	owners, known := p.owners()
+	if owner := owners[s.Subject]; owner != "" {
+		p.note("subject %q (line %d) differs from the file, and is left to link %s, which copies it from its source", s.Subject, s.line, owner)
+		return true
+	}
+	return !known
+}
+
+// version plans one version. It returns false if the registry does not answer.
+func (p *schemaPlanner) version(v *version) bool {
+	name, registry := strconv.Quote(v.of.Subject), p.checker.registry
+	err := v.find(p.r.Ctx, registry)
+	if p.unreadable(err, "schema", name, v.line) {
+		return !schemaclient.Unavailable(err)
+	}
+	if v.number == 0 && !p.leaves(v.of) {
+		v.change = p.add("create", "schema", name, v.line, func(ctx context.Context) error { return v.register(ctx, registry) })
+		v.change.irreversible = true // producers use it at once, and its number and id are never free again
+	}
+	for earlier := v.previous; v.number > 0 && earlier != nil && earlier.change != nil; earlier = earlier.previous {
+		earlier.change.fail("it would become the latest version, since the one on line %d is registered already; "+
+			"move it to the end, or remove it", v.line)
+	}
+	if v.number > 0 && v == &v.of.Versions[len(v.of.Versions)-1] {
+		latest, err := registry.Version(p.r.Ctx, v.of.Subject, schemaclient.Latest, false)
+		if !p.unreadable(err, "schema", name, v.line) && latest.Version != v.number {
+			p.note("the last version of subject %s in the file is %d, but the latest is %d; apply deletes no version", name, v.number, latest.Version)
+		}
+	}
+	return true
+}
+
+// check fails a new version that the registry would refuse.
+func (p *schemaPlanner) check(v *version) {
+	c := v.change
+	for _, other := range append(slices.Clone(v.targets), v.previous) {
+		missing := other != nil && other.number == 0
+		if missing && c.Status == planned && (other.change == nil || other.change.Status == failed) {
+			c.fail("%v", errPending)
+		}
+	}
+	for _, scope := range scopesOf(v.of.Subject) {
+		c.needs = append(c.needs, p.levelChanges[scope])
+	}
+	if c.Status != planned {
+		return
+	}
+	byRegistry, err := p.checker.check(v)
+	switch _, refused := errors.AsType[refusal](err); {
+	case refused && (byRegistry || !usesOutsideRegistry(p.r)):
+		c.fail("%v", err)
+	case refused:
+		c.Warnings = []string{"by Chronik's rules, which the registry may not share, " + err.Error()}
+	case err != nil:
+		p.note("the version of subject %q on line %d was not checked for compatibility: %v", v.of.Subject, v.line, err)
+	}
+}
+
 // compatibility plans the level of a subject, or that of the registry if it has no name.
-func (p *plan) compatibility(registry *schemaclient.Client, s subject) {
+func (p *schemaPlanner) compatibility(s subject) {
 	if s.Compatibility == "" {
 		return
 	}
-	name, want := "", schema.Level(s.Compatibility)
+	name, want, registry := "", schema.Level(s.Compatibility), p.checker.registry
 	if s.Subject != "" {
 		name = strconv.Quote(s.Subject)
 	}
 	now, err := registry.OwnConfig(p.r.Ctx, s.Subject)
-	if p.unreadable(err, "schema compatibility", name, s.line) || now.Level == want {
+	if p.unreadable(err, "schema compatibility", name, s.line) {
+		p.levelChanges[s.Subject] = p.Changes[len(p.Changes)-1]
 		return
 	}
-	p.add("update", "schema compatibility", name, s.line, func(ctx context.Context) error {
+	if now.Level == want || p.leaves(&s) {
+		return
+	}
+	c := p.add("update", "schema compatibility", name, s.line, func(ctx context.Context) error {
 		return registry.SetConfig(ctx, s.Subject, schemaapi.Config{Level: want})
-	}).Details = []string{fmt.Sprintf("%s -> %s", cmp.Or(now.Level, "(inherited)"), want)}
+	})
+	c.Details = []string{fmt.Sprintf("%s -> %s", cmp.Or(now.Level, "(inherited)"), want)}
+	p.levelChanges[s.Subject], p.checker.levels[s.Subject] = c, want
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"unicode"
@@ -65,7 +66,7 @@ func WriteSheet(w io.Writer, fill func(*Sheet)) error {
 }
 
 // writeJSONAsYAML writes YAML with the names, order and values of the JSON form.
-func writeJSONAsYAML(w io.Writer, value any) error {
+func writeJSONAsYAML(w io.Writer, value any, blockKeys ...string) error {
 	encoded, err := json.Marshal(value)
 	if err != nil {
 		return err
@@ -76,7 +77,25 @@ func writeJSONAsYAML(w io.Writer, value any) error {
 	if err != nil {
 		return err
 	}
-	return writePrintableYAML(w, node)
+	return writePrintableYAML(w, node, blockKeys...)
+}
+
+// WriteYAMLWithBlocks writes a value as its JSON form. Under the given key, a text of several lines is written as a block.
+func WriteYAMLWithBlocks(w io.Writer, value any, key string) error {
+	return writeJSONAsYAML(w, value, key)
+}
+
+// useBlocks marks the texts under some keys that a block keeps exactly. Package yaml indents a block wrongly if it begins
+// with white space.
+func useBlocks(node *yaml.Node, keys []string) {
+	for i, child := range node.Content {
+		underKey := node.Kind == yaml.MappingNode && i%2 == 1 && slices.Contains(keys, node.Content[i-1].Value)
+		text := strings.TrimSuffix(child.Value, "\n")
+		if underKey && strings.Contains(text, "\n") && strings.TrimSpace(text) == text && PrintableLines(text) == text {
+			child.Style = yaml.LiteralStyle
+		}
+		useBlocks(child, keys)
+	}
 }
 
 func yamlNode(d *json.Decoder) (*yaml.Node, error) {
@@ -114,8 +133,9 @@ func plainInYAML(s string) bool {
 }
 
 // writePrintableYAML escapes the unprintable characters that YAML allows, such as direction overrides.
-func writePrintableYAML(w io.Writer, node *yaml.Node) error {
+func writePrintableYAML(w io.Writer, node *yaml.Node, blockKeys ...string) error {
 	quoteUnprintable(node)
+	useBlocks(node, blockKeys)
 	var encoded, escaped bytes.Buffer
 	e := yaml.NewEncoder(&encoded)
 	e.SetIndent(2)

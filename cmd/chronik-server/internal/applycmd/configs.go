@@ -1,0 +1,259 @@
+package applycmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/protocol/config"
+)
+
+func (c *checker) configs(configs values, ofTopic bool) {
+	for _, name := range sortedKeys(configs) {
+		v := configs[name]
+		plain, err := config.Plain(name, v.text)
+		if err == nil {
+			v.text = plain
+			configs[name] = v
+			err = checkConfig(name, plain, ofTopic)
+		}
+		c.check(v.line, err)
+	}
+}
+
+// checkConfig checks one config by itself. Whether it fits the others depends on the cluster's defaults.
+func checkConfig(name, text string, ofTopic bool) error {
+	one := map[string]string{name: text}
+	if ofTopic {
+		_, err := config.EffectiveTopic(one, config.Default())
+		return err
+	}
+	return config.ValidateBroker(one, true, config.Default())
+}
+
+// unmanaged returns why export leaves out a config that is set, and apply does not remove it, or "".
+func unmanaged(c admin.Config, ofTopic bool) string {
+	switch {
+	case c.Sensitive || c.Value == nil:
+		return "its value is hidden"
+	case strings.Contains(c.Name, ".replication.throttled."):
+		return "it belongs to a reassignment"
+	}
+	if err := checkConfig(c.Name, *c.Value, ofTopic); err != nil {
+		return "Chronik does not accept it: " + err.Error()
+	}
+	return ""
+}
+
+func valuesOf(configs []admin.Config) map[string]string {
+	out := map[string]string{}
+	for _, c := range configs {
+		if c.Value != nil {
+			out[c.Name] = *c.Value
+		}
+	}
+	return out
+}
+
+// configDiff is the change of the configs of a topic, or of the cluster if topic is empty.
+type configDiff struct {
+	admin.ConfigChange
+	topic  string
+	line   int
+	before map[string]string
+
+	losses   []config.Loss
+	warnings []string // the losses as text, and the numbers of records
+}
+
+// diffConfigs returns what turns the configs that are set at a source into the wanted ones.
+func diffConfigs(have []admin.Config, source string, want map[string]string) *configDiff {
+	d := &configDiff{ConfigChange: admin.ConfigChange{Set: maps.Clone(want)}, before: valuesOf(have)}
+	for _, c := range have {
+		text, wanted := want[c.Name]
+		switch {
+		case c.Source != source:
+		case wanted && c.Value != nil && config.CanonicalValue(*c.Value) == config.CanonicalValue(text):
+			delete(d.Set, c.Name)
+		case !wanted && unmanaged(c, source == "topic") == "":
+			d.Delete = append(d.Delete, c.Name)
+		}
+	}
+	return d
+}
+
+func (d *configDiff) size() int { return len(d.Set) + len(d.Delete) }
+
+// drop leaves the selected configs as they are.
+func (d *configDiff) drop(selects func(name string) bool) {
+	maps.DeleteFunc(d.Set, func(name, _ string) bool { return selects(name) })
+	d.Delete = slices.DeleteFunc(d.Delete, selects)
+}
+
+func (d *configDiff) loses(name string) bool {
+	return slices.ContainsFunc(d.losses, func(l config.Loss) bool { return l.Config == name })
+}
+
+// item returns the diff as an item of the plan, without its details.
+func (d *configDiff) item() *change {
+	c := &change{Action: "update", Kind: "topic", Name: d.topic, Line: d.line, Status: planned, Warnings: d.warnings}
+	if d.topic == "" {
+		c.Kind = "configs"
+	}
+	if len(d.losses) > 0 {
+		c.deletes = fmt.Sprint(d.losses)
+	}
+	return c
+}
+
+// details describes the diff. defaults has the values of removed configs, as far as they are known.
+func (d *configDiff) details(defaults map[string]string) (lines []string) {
+	for _, name := range slices.Concat(sortedKeys(d.Set), d.Delete) {
+		next, set := d.Set[name]
+		if !set {
+			next = strings.TrimSpace(defaults[name] + " (default)")
+		}
+		lines = append(lines, fmt.Sprintf("%s: %s -> %s", name, cmp.Or(d.before[name], "(unset)"), cmp.Or(next, `""`)))
+	}
+	return lines
+}
+
+func (p *plan) configsAndTopics() {
+	cluster, topics := p.diffCluster(), p.diffTopics()
+	diffs := []*configDiff{cluster}
+	for _, t := range topics {
+		if t.configs != nil {
+			diffs = append(diffs, t.configs)
+		}
+	}
+	for again := true; again; again = p.holdLosses(diffs) { // a default that stays changes what topics inherit
+		if p.unreadable(p.preview(diffs), "configs", "", 0) {
+			return
+		}
+	}
+	p.alterCluster(cluster)
+	for _, t := range topics {
+		p.planTopic(t, cluster.ConfigChange)
+	}
+	if p.exposed && p.clusterChange != nil && p.clusterChange.deletes != "" {
+		p.clusterChange.fail("it would also apply to a topic whose own configs cannot be set")
+	}
+}
+
+// preview asks the cluster what the diffs would delete together. The first is the cluster's own.
+func (p *plan) preview(diffs []*configDiff) error {
+	cluster, topics := diffs[0], diffs[1:]
+	x := admin.Changes{Nodes: map[int32]admin.ConfigChange{admin.AllNodes: cluster.ConfigChange}, Topics: map[string]admin.ConfigChange{}}
+	for _, d := range topics {
+		x.Topics[d.topic] = d.ConfigChange
+	}
+	all, err := command.Query(p.r, func(ctx context.Context) (*admin.Deletion, error) { return p.r.Client.PreviewDeletion(ctx, x) })
+	if err != nil {
+		return err
+	}
+	for _, d := range topics {
+		d.losses, d.warnings = nil, nil
+		if t := all.Topic(d.topic); len(t.Warnings) > 0 {
+			d.losses, d.warnings = t.Warnings, t.Lines()
+		}
+	}
+	cluster.losses, cluster.warnings = all.Warnings, nil
+	for _, l := range p.disputedLosses(cluster.Set) {
+		if !cluster.loses(l.Config) {
+			cluster.losses = append(cluster.losses, l)
+			all.Incomplete = true
+		}
+	}
+	if len(cluster.losses) > 0 {
+		all.Warnings = cluster.losses
+		all.Topics = slices.DeleteFunc(all.Topics, func(t admin.TopicDeletion) bool { return len(t.Warnings) > 0 }) // shown with the topic
+		cluster.warnings = all.Lines()
+	}
+	return nil
+}
+
+// disputedLosses returns the warnings that follow from values in force which no running node of an older release describes.
+func (p *plan) disputedLosses(set map[string]string) (losses []config.Loss) {
+	for _, name := range sortedKeys(set) {
+		topicConfig := config.TopicDefault(name)
+		if d := p.defaults(); d.disputed[topicConfig] {
+			before := config.DeletionDefaults(config.Default()).With(d.values)
+			losses = append(losses, before.BrokerLosses(before.With(map[string]string{topicConfig: set[name]}))...)
+		}
+	}
+	return losses
+}
+
+// holdLosses takes the configs that may not delete now out of the diffs, and reports whether there were any.
+func (p *plan) holdLosses(diffs []*configDiff) (found bool) {
+	for _, d := range diffs {
+		c := d.item()
+		if c.deletes == "" || !p.holds(c) {
+			continue
+		}
+		size := d.size()
+		d.drop(d.loses)
+		if d.size() == size { // the warnings name none of its configs
+			d.ConfigChange = admin.ConfigChange{}
+		}
+		found = found || d.size() < size
+	}
+	return found
+}
+
+func (p *plan) diffCluster() *configDiff {
+	if p.file.Configs == nil {
+		return &configDiff{}
+	}
+	have, err := command.Query(p.r, p.r.Client.ClusterConfigs)
+	if p.unreadable(err, "configs", "", 0) {
+		return &configDiff{}
+	}
+	d := diffConfigs(have, "cluster", p.file.Configs.texts())
+	// Apache Kafka sets this one itself, and refuses to remove it.
+	d.Delete = slices.DeleteFunc(d.Delete, func(name string) bool { return name == "min.insync.replicas" })
+	d.Delete = prunable(p, surplus[string]{kind: "cluster-wide config", items: d.Delete, name: func(name string) string { return name }})
+	if len(d.Set) == 0 {
+		return d
+	}
+	now, set := p.defaults(), d.before
+	for name, text := range now.chosen() { // export writes these
+		_, overridden := set[name]
+		same := config.CanonicalValue(d.Set[name]) == config.CanonicalValue(text)
+		inForce := now.enforced || !now.disputed[config.TopicDefault(name)]
+		if same && inForce && !overridden {
+			delete(d.Set, name)
+		}
+	}
+	if len(now.nodes) > 0 {
+		d.before = config.Merge(config.Merge(valuesOf(now.nodes[0]), clusterWide(now.values)), set)
+	}
+	return d
+}
+
+func (p *plan) alterCluster(d *configDiff) {
+	if d.size() == 0 {
+		return
+	}
+	c := d.item()
+	c.Details = d.details(nil)
+	for _, name := range sortedKeys(d.Set) {
+		if p.defaults().disputed[config.TopicDefault(name)] {
+			c.Details = append(c.Details, "the nodes' own values of "+name+" differ")
+		}
+	}
+	c.do = func(context.Context) error {
+		for i := 0; c.deletes != "" && i < len(p.overrides); i++ {
+			if err := p.r.Do(p.overrides[i]); err != nil {
+				return fmt.Errorf("it would also apply to a topic whose own configs cannot be set: %w", err)
+			}
+		}
+		return p.r.Do(func(ctx context.Context) error { return p.r.Client.AlterNode(ctx, admin.AllNodes, d.ConfigChange) })
+	}
+	p.clusterChange, p.Changes = c, append(p.Changes, c)
+}

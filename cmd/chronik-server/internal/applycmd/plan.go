@@ -1,0 +1,248 @@
+package applycmd
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/term"
+)
+
+// The states of a change.
+const (
+	planned = "planned"
+	done    = "done"
+	failed  = "failed" // also if planning has found that it cannot be made
+	held    = "held"   // by --at-start
+)
+
+// change is an item of a plan.
+type change struct {
+	Action  string   `json:"action"` // create, update or delete; read if the present state is unknown
+	Kind    string   `json:"kind"`
+	Name    string   `json:"name,omitempty"`
+	Line    int      `json:"line,omitempty"`
+	Details []string `json:"details,omitempty"`
+	// Warnings say which records the change may delete or expose, or why it may not have the effect that is meant.
+	Warnings []string `json:"warnings,omitempty"`
+	Status   string   `json:"status"`
+	Error    string   `json:"error,omitempty"`
+
+	do func(context.Context) error
+	// deletes identifies the records or the item that the change deletes; "" if there are none.
+	deletes string
+	// An irreversible change is made after all others.
+	irreversible bool
+	// needs are the changes whose failure makes this one be skipped. Some may be nil.
+	needs []*change
+}
+
+// removal returns the change that prunes an item.
+func removal(kind, name string) *change {
+	return &change{Action: "delete", Kind: kind, Name: name, Status: planned, deletes: "item"}
+}
+
+func (c *change) skipIfBlocked() {
+	for _, other := range c.needs {
+		if c.Status == planned && other != nil && other.Status == failed {
+			c.fail("skipped, since it cannot be undone and another step has failed: %s", other)
+		}
+	}
+}
+
+func (c *change) fail(format string, args ...any) {
+	c.Status, c.Error = failed, fmt.Sprintf(format, args...)
+}
+
+func (c *change) String() string {
+	text := c.Action + " " + c.Kind
+	if c.Name != "" {
+		text += " " + c.Name
+	}
+	if c.Line > 0 {
+		text += fmt.Sprintf(" (line %d)", c.Line)
+	}
+	return text
+}
+
+// plan is the difference between a file and a cluster.
+type plan struct {
+	Changes []*change `json:"changes"`
+	// Notes are about differences that stay, and are no drift.
+	Notes   []string `json:"notes"`
+	Applied bool     `json:"applied"`
+
+	r      *command.Run
+	file   *file
+	prune  bool
+	record *record
+	noted  map[string]bool
+	// defaults and links are read when they are first needed. Defaults that cannot be read are unknown.
+	defaults func() defaults
+	links    func() ([]link, error)
+	// clusterChange is the change of the cluster's configs, if there is one. It comes first, since topics depend on it.
+	clusterChange *change
+	// overrides set the topics' own configs, which must precede a default that deletes more. exposed says that some
+	// topic's cannot be set.
+	overrides []func(context.Context) error
+	exposed   bool
+}
+
+func newPlan(r *command.Run, f *file) *plan {
+	return &plan{Changes: []*change{}, Notes: []string{}, r: r, file: f, prune: r.CLI.Bool("prune"), noted: map[string]bool{},
+		record: &record{r: r, digest: f.digest, atStart: r.CLI.Bool("at-start"), entries: map[string]bool{}},
+		links:  sync.OnceValues(func() ([]link, error) { return readLinks(r) }),
+		defaults: sync.OnceValue(func() defaults {
+			d, _ := readDefaults(r)
+			return d
+		})}
+}
+
+func (p *plan) add(action, kind, name string, line int, do func(context.Context) error) *change {
+	c := &change{Action: action, Kind: kind, Name: name, Line: line, Status: planned, do: do}
+	p.Changes = append(p.Changes, c)
+	return c
+}
+
+func (p *plan) remove(kind, name string, do func(context.Context) error) *change {
+	c := removal(kind, name)
+	c.do, p.Changes = do, append(p.Changes, c)
+	return c
+}
+
+// note adds each text once.
+func (p *plan) note(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !p.noted[text] {
+		p.noted[text], p.Notes = true, append(p.Notes, text)
+	}
+}
+
+// unreadable reports whether a read has failed, and makes that an item of the plan.
+func (p *plan) unreadable(err error, kind, name string, line int) bool {
+	if err != nil {
+		p.add("read", kind, name, line, nil).fail("%v", err)
+	}
+	return err != nil
+}
+
+// arrange moves the irreversible changes to the end, and skips those that depend on a failed one.
+func (p *plan) arrange() {
+	last := slices.DeleteFunc(slices.Clone(p.Changes), func(c *change) bool { return !c.irreversible })
+	p.Changes = append(slices.DeleteFunc(p.Changes, func(c *change) bool { return c.irreversible }), last...)
+	for _, c := range p.Changes {
+		c.skipIfBlocked()
+	}
+}
+
+func (p *plan) count(status string) (n int) {
+	for _, c := range p.Changes {
+		if c.Status == status {
+			n++
+		}
+	}
+	return n
+}
+
+func (p *plan) print(s *term.Sheet) {
+	signs := map[string]string{"create": "+", "update": "~", "delete": "-"}
+	for _, c := range p.Changes {
+		switch c.Status {
+		case failed:
+			s.Line("! cannot %s: %s", c, c.Error)
+		case held:
+			s.Line("= will not %s: %s", c, c.Error)
+		default:
+			s.Line("%s %s", signs[c.Action], c)
+		}
+		for _, text := range c.Details {
+			s.Line("    %s", text)
+		}
+		for _, text := range c.Warnings {
+			if c.Status == held {
+				s.Line("    avoided: %s", text)
+			} else {
+				s.Line("    WARNING: %s", text)
+			}
+		}
+	}
+	for _, text := range p.Notes {
+		s.Line("note: %s", text)
+	}
+	if len(p.Changes) == 0 {
+		s.Line("nothing to change")
+	}
+}
+
+// warn repeats the warnings on standard error, unless the plan is on the terminal.
+func (p *plan) warn() {
+	shown := p.r.Format == "table" && term.IsTerminal(p.r.Out) && term.IsTerminal(os.Stderr)
+	for _, c := range p.Changes {
+		if c.Status == held && !shown {
+			p.r.Note("warning: will not %s: %s", c, c.Error)
+		}
+		for i := 0; c.Status == planned && !shown && i < len(c.Warnings); i++ {
+			p.r.Note("warning: %s: %s", c, c.Warnings[i])
+		}
+	}
+	if n := p.count(held); n > 0 {
+		p.r.Note("held back %s; if the file is right, apply it without --at-start", term.Plural(n, "deletion"))
+	}
+}
+
+// run asks, makes the changes, and updates the cluster's record. After an error in planning it does only the last.
+func (p *plan) run(err error) error {
+	if err == nil && p.count(planned) > 0 {
+		err = p.confirm()
+	}
+	if err != nil && !p.record.atStart {
+		return err
+	}
+	if !p.record.atStart {
+		p.record.byHand()
+	}
+	if err == nil && p.count(planned) > 0 {
+		err = p.execute()
+	}
+	p.record.finish(p.Changes)
+	return err
+}
+
+func (p *plan) confirm() error {
+	risky := 0
+	for _, c := range p.Changes {
+		if c.Status == planned && len(c.Warnings) > 0 {
+			risky++
+		}
+	}
+	question := "make " + term.Plural(p.count(planned), "change")
+	if risky > 0 {
+		question += fmt.Sprintf(", %d of them with a WARNING,", risky)
+	}
+	return p.r.Confirm(question)
+}
+
+// execute makes all changes that can be made.
+func (p *plan) execute() error {
+	p.Applied = true
+	for i, c := range p.Changes {
+		if c.Status != planned || p.r.Ctx.Err() != nil {
+			continue
+		}
+		p.r.Progress.Update("%d of %d changes", i, len(p.Changes))
+		c.skipIfBlocked()
+		if c.Status == planned {
+			c.Status = done
+			if err := p.r.Do(c.do); err != nil {
+				c.fail("%v", err)
+			}
+		}
+		if c.Status == failed {
+			p.r.Print(func(s *term.Sheet) { s.Line("! failed to %s: %s", c, c.Error) })
+		}
+	}
+	p.r.Say("made %d of %s", p.count(done), term.Plural(len(p.Changes), "change"))
+	return p.r.Ctx.Err()
+}

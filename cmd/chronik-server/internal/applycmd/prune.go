@@ -1,0 +1,83 @@
+package applycmd
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"chronik/actors/link/linksync"
+	"chronik/cmd/chronik-server/internal/term"
+)
+
+// namedInNote is the number of items that a note names.
+const namedInNote = 20
+
+// surplus has the items of one kind that the cluster has and the file lacks.
+type surplus[T any] struct {
+	kind  string
+	items []T
+	name  func(T) string
+	// copied reports whether a link owns an item. It is nil if no link copies the kind.
+	copied func(linksync.Copied, T) bool
+}
+
+// prunable returns the items to remove, and tells the plan why the others stay.
+func prunable[T any](p *plan, s surplus[T]) []T {
+	if len(s.items) == 0 {
+		return nil
+	}
+	if !p.prune {
+		p.note("keeping %s that the file lacks, which --prune would remove: %s", term.Plural(len(s.items), s.kind), s.list(s.items))
+		return nil
+	}
+	local, unknown := s.local(p)
+	return slices.DeleteFunc(local, func(item T) bool {
+		if p.holds(removal(s.kind, s.name(item))) {
+			return true
+		}
+		if unknown != nil {
+			p.remove(s.kind, s.name(item), nil).fail("cannot tell whether a cluster link has copied it: %v", unknown)
+		}
+		return unknown != nil
+	})
+}
+
+// local returns the items that no link is known to own. A link would copy its own again, and until then a Deny is missing.
+func (s surplus[T]) local(p *plan) (local []T, unknown error) {
+	if s.copied == nil {
+		return s.items, nil
+	}
+	links, unknown := readLinks(p.r) // after the items, since a link claims each before it creates it
+	byLink := map[string][]T{}
+	for _, item := range s.items {
+		owner := ownerOf(links, item, s.copied)
+		byLink[owner] = append(byLink[owner], item)
+	}
+	for _, l := range links {
+		if l.Claims == nil && l.copies(s.kind) {
+			unknown = fmt.Errorf("link %s copies %ss, and nodes before 0.5.0 do not say which; upgrade them, or remove it by hand", l.Name, s.kind)
+		}
+		if items := byLink[l.Name]; len(items) > 0 {
+			p.note("keeping %s that link %s has copied and the file lacks; remove at the source: %s",
+				term.Plural(len(items), s.kind), l.Name, s.list(items))
+		}
+	}
+	return byLink[""], unknown
+}
+
+func (s surplus[T]) list(items []T) string {
+	var names []string
+	for _, item := range items[:min(len(items), namedInNote)] {
+		names = append(names, s.name(item))
+	}
+	return listNames(names, len(items))
+}
+
+// listNames joins the first of a total number of names.
+func listNames(names []string, total int) string {
+	names = names[:min(len(names), namedInNote)]
+	if total > len(names) {
+		return fmt.Sprintf("%s; and %d more", strings.Join(names, "; "), total-len(names))
+	}
+	return strings.Join(names, "; ")
+}
