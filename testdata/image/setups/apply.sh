@@ -1,10 +1,11 @@
 # A file that is applied after each start, and one that is invalid.
 mkdir config
-echo 'topics: [{name: greetings, partitions: 2}]' >config/cluster.yaml
+echo 'topics: [{name: greetings, partitions: 2, configs: {retention.ms: 1d}}]' >config/cluster.yaml
 echo 'topics: [{name: greetings, partitons: 2}]' >config/wrong.yaml
 service=(-v ./config:/config:ro -v chronik:/data CHRONIK_ADVERTISED_ADDR=kafka)
 
 run first "${service[@]}" CHRONIK_APPLY_FILE=/config/cluster.yaml
+healthy first 'test -e /dev/shm/chronik-applied'
 healthy first 'test -e /tmp/chronik-applied'
 is "$(inside first 'chronik-server export | grep -c "partitions: 2"')" 1
 fails grep WARN first.log
@@ -13,10 +14,18 @@ stop first
 run second "${service[@]}" CHRONIK_APPLY_FILE=/config/cluster.yaml -- standalone
 logs second '^Applied /config/cluster.yaml'
 logs second '^nothing to change'
+inside second 'chronik-server topic alter greetings --config retention.ms=30d'
 stop second
+
+# A restart keeps a retention that was raised by hand. The health check also works with a read-only root.
+run raised --read-only "${service[@]}" CHRONIK_APPLY_FILE=/config/cluster.yaml
+logs raised '^Applied /config/cluster.yaml, except'
+healthy raised 'test -e /dev/shm/chronik-applied'
+is "$(inside raised 'chronik-server export | grep -c "retention.ms: .*30d"')" 1
+stop raised
 
 run third "${service[@]}" CHRONIK_APPLY_FILE=/config/wrong.yaml
 logs third '^Failed to apply'
 logs third 'wrong.yaml:1: unknown key "partitons"'
-fails inside third 'test -e /tmp/chronik-applied'
+fails inside third 'test -e /tmp/chronik-applied -o -e /dev/shm/chronik-applied'
 stop third

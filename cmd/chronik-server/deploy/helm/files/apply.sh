@@ -6,4 +6,7 @@ until [ "$(/chronik-server cluster status --bootstrap-server "$BOOTSTRAP" -o jso
   fi
   sleep 2
 done
-exec /chronik-server apply --bootstrap-server "$BOOTSTRAP" --file "$FILE" --prune="$PRUNE" --yes
+# An upgrade with an unchanged file must not delete. Images before 0.5.0 lack the option.
+options=(--prune="$PRUNE" --yes)
+[[ $(/chronik-server apply --help) == *--at-start* ]] && options+=(--at-start)
+exec /chronik-server apply --bootstrap-server "$BOOTSTRAP" --file "$FILE" "${options[@]}"
