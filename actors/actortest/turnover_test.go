@@ -56,8 +56,9 @@ func TestSettingsAreTakenByAJoiningNode(t *testing.T) {
 		u.admit(joiner)
 		u.expectExpiry(Epoch)
 		u.restart(joiner)
-		if own, found := joiner.Handle.Node.Config().TopicDefaults, u.findings(health.SettingsDiffer); own.RetentionBytes != 1 || len(found) > 0 {
-			t.Errorf("level %d: the new node uses %d; %v", level, own.RetentionBytes, found)
+		used := joiner.Handle.Node.Config().TopicDefaults.RetentionBytes
+		if found := u.findings(health.SettingsDiffer); used != 1 || len(found) > 0 {
+			t.Errorf("level %d: the new node uses %d; %v", level, used, found)
 		}
 		joiner.Crash()
 		u.node("1").ask(t, message.CmdUnregister, message.Unregister{Node: 4})
