@@ -270,7 +270,7 @@ func (o *turnover) write(topic string, at time.Time) {
 // check writes more than a replica may keep, and waits until all running brokers have freed the space.
 func (o *turnover) check() {
 	o.t.Helper()
-	o.write("t", Epoch.Add(o.c.Now-o.retention/2))
+	o.write("t", Epoch.Add(o.c.Now))
 	o.kept++
 	for _, topic := range turnoverTopics {
 		for range maxReplicaBytes/turnoverRecordBytes + 1 {
