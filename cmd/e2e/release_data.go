@@ -28,8 +28,8 @@ func ReleaseCluster(t *testing.T, nodes int, configs ...string) *Cluster {
 	file := ConfigFile(t, slices.Concat([]string{
 		"offsets.topic.num.partitions=2", "transaction.state.log.num.partitions=2",
 		"share.coordinator.state.topic.num.partitions=2", "group.initial.rebalance.delay.ms=0",
-		"transaction.abort.timed.out.transaction.cleanup.interval.ms="+never, "log.retention.check.interval.ms="+never,
-		"offsets.retention.check.interval.ms="+never, "offsets.retention.minutes=50000000",
+		"transaction.abort.timed.out.transaction.cleanup.interval.ms=" + never, "log.retention.check.interval.ms=" + never,
+		"offsets.retention.check.interval.ms=" + never, "offsets.retention.minutes=50000000",
 		"group.consumer.max.session.timeout.ms=1800000", "group.consumer.session.timeout.ms=1800000",
 		"group.streams.max.session.timeout.ms=1800000", "group.streams.session.timeout.ms=1800000"}, configs)...)
 	if nodes == 1 {
