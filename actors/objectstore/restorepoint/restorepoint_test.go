@@ -239,20 +239,16 @@ func TestKeyFileAsUsersSaveIt(t *testing.T) {
 	files := []string{first + "\n" + second + "\n", "\ufeff" + first + "\n" + second,
 		first + "\r\n" + second + "\r\n", "\ufeff" + first + "\r\n" + second + "\r\n", wide}
 	for _, written := range files {
-		current, _ := ReadKey(read, written)
-		released := &Key{secret: bytes.TrimSpace([]byte(written))}
+		sealer, _ := ReadKey(read, written)
+		if released := bytes.TrimSpace([]byte(written)); !bytes.Equal(sealer.secret, released) {
+			t.Errorf("%q seals with %q, which 0.4.0 cannot open", written, sealer.secret)
+		}
 		for _, given := range files {
 			key, _ := ReadKey(read, given)
-			for _, sealer := range []*Key{current, released} {
-				if got, err := key.Open(sealer.Seal([]byte("secret"), "id"), "id"); string(got) != "secret" {
-					t.Errorf("sealed with %q, opened with %q: %v", sealer.secret, given, err)
-				}
+			if got, err := key.Open(sealer.Seal([]byte("secret"), "id"), "id"); string(got) != "secret" {
+				t.Errorf("sealed with %q, opened with %q: %v", written, given, err)
 			}
 		}
-	}
-	random := "\xff\xfe" + strings.Repeat("\x00\xd8\r\x81", 12) // it only looks like UTF-16
-	if key, _ := ReadKey(read, random); string(key.secret) != random {
-		t.Errorf("a binary key was read as %q", key.secret)
 	}
 }
 

@@ -12,7 +12,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
@@ -29,7 +28,8 @@ var ErrKey = errors.New("wrong or missing backup key")
 // Key encrypts the credentials in restore points. A nil *Key decrypts nothing.
 type Key struct {
 	secret []byte
-	// spellings are the keys that releases up to 0.4.0 read from the same text, saved in other ways. They only decrypt.
+	// spellings are the keys of the same text, saved in other ways. They only decrypt, since 0.4.0 must be able to open
+	// what is sealed with the same file.
 	spellings []*Key
 }
 
@@ -55,14 +55,8 @@ func ReadKey(read func(name string) ([]byte, error), name string) (*Key, error) 
 			"`head -c 32 /dev/urandom | base64`", name, len(raw), minKey)
 	}
 	text := strings.TrimSpace(strings.Join(textfile.Lines(b), "\n"))
-	if strings.ContainsFunc(text, isBinary) || len(text) < minKey {
-		return &Key{secret: raw}, nil
-	}
-	return &Key{secret: []byte(text), spellings: append(savedAs(text), &Key{secret: raw})}, nil
+	return &Key{secret: raw, spellings: savedAs(text)}, nil
 }
-
-// isBinary reports whether a decoded character shows that a key file holds random bytes, not text.
-func isBinary(r rune) bool { return r == utf8.RuneError || (r < ' ' && r != '\n' && r != '\t') }
 
 // savedAs returns the keys of a text that is saved with either line ending, and in the encodings of Windows.
 func savedAs(text string) (keys []*Key) {
@@ -70,7 +64,7 @@ func savedAs(text string) (keys []*Key) {
 	for _, newline := range []string{"\n", "\r\n"} {
 		for _, end := range []string{"", newline} {
 			for _, e := range encodings {
-				saved, _ := e.NewEncoder().Bytes([]byte(strings.ReplaceAll(text, "\n", newline) + end)) // the text is valid UTF-8
+				saved, _ := e.NewEncoder().Bytes([]byte(strings.ReplaceAll(text, "\n", newline) + end)) // invalid bytes are replaced
 				keys = append(keys, &Key{secret: bytes.TrimSpace(saved)})
 			}
 		}
