@@ -11,7 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// delivered returns how many bytes of a socket's stream the kernel is known to have dropped. conn has its addresses.
+// delivered returns how many bytes of the stream the kernel no longer references: acknowledged, and read if the peer is
+// local. conn has the socket's addresses.
 func delivered(fd int, conn net.Conn) int64 {
 	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
 	if err != nil {

@@ -40,6 +40,12 @@ func (l *pinLimit) Usage() env.PinUsage {
 	return env.PinUsage{Pinned: int64(len(l.sockets)) * folioSize, Spliced: l.spliced.Load(), Copied: l.copied.Load()}
 }
 
+func (l *pinLimit) halfUsed() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return 2*len(l.sockets) >= l.most
+}
+
 // take charges a folio to one more socket. It returns false if that would exceed the limit.
 func (l *pinLimit) take(f folio) bool {
 	l.mu.Lock()

@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// The kernel does not report when it drops a page, so a socket with pins polls. It slows down while none ends.
+	// The kernel does not report when it releases a page, so a socket with pins polls. It does so often only while the
+	// limit is near, and the interval doubles while no pin ends.
 	firstPoll, slowestPoll = 10 * time.Millisecond, time.Second
 	// closeLinger is how long the peer of a closed socket has to take the pinned data. The connection is then reset.
 	closeLinger = 5 * time.Second
@@ -51,11 +52,18 @@ func (p *pins) add(part []byte, until int64) bool {
 		}
 		p.until[f] = until
 		if p.pause == 0 {
-			p.pause = firstPoll
+			p.pause = p.shortestPause()
 			time.AfterFunc(p.pause, p.poll)
 		}
 	}
 	return true
+}
+
+func (p *pins) shortestPause() time.Duration {
+	if p.limit.halfUsed() {
+		return firstPoll
+	}
+	return slowestPoll
 }
 
 // open prepares for add.
@@ -78,8 +86,9 @@ func (p *pins) poll() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.pause = min(2*p.pause, slowestPoll)
-	if p.dropDelivered() {
-		p.pause = firstPoll
+	dropped := p.dropDelivered()
+	if dropped {
+		p.pause = p.shortestPause()
 	}
 	if len(p.until) > 0 && p.closed && time.Since(p.closedAt) >= closeLinger {
 		p.abort(p.kept)
@@ -134,7 +143,7 @@ func (p *pins) close() {
 	if len(p.until) == 0 {
 		return
 	}
-	failed := p.raw.Control(func(fd uintptr) {
+	err := p.raw.Control(func(fd uintptr) {
 		var err error
 		if p.kept, err = unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0); err != nil {
 			p.abort(int(fd))
@@ -142,7 +151,7 @@ func (p *pins) close() {
 		}
 		_ = unix.Shutdown(p.kept, unix.SHUT_WR)
 	})
-	if failed != nil {
+	if err != nil {
 		p.drop(math.MaxInt64)
 	}
 }

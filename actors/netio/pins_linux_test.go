@@ -145,7 +145,11 @@ func TestStalledPeersPinWithinTheLimit(t *testing.T) {
 // awaitAcknowledged waits until the socket's send queue is empty.
 func awaitAcknowledged(s *socket) error {
 	raw, err := s.c.(*net.TCPConn).SyscallConn()
+	deadline := time.Now().Add(time.Minute)
 	for queued := 1; queued > 0 && err == nil; runtime.Gosched() {
+		if time.Now().After(deadline) {
+			return os.ErrDeadlineExceeded
+		}
 		err = raw.Control(func(fd uintptr) { queued, _ = unix.IoctlGetInt(int(fd), unix.SIOCOUTQ) })
 	}
 	return err
