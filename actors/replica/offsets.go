@@ -57,8 +57,8 @@ type lookup struct {
 	from, to int64 // the offsets that are being searched; the segment may grow or be joined with the next one meanwhile
 }
 
-// needsLargest reports whether the reader must find the largest timestamp itself. That of a segment or object is of no
-// use if only a part of it is searched.
+// needsLargest reports whether the reader must compute the largest timestamp, because only a part of the segment or
+// object is searched.
 func (l lookup) needsLargest(base, next int64) bool {
 	return l.m.Timestamp == askMaxTimestamp && (base < l.from || l.to < next)
 }
@@ -177,8 +177,8 @@ func (ls *lookups) byTimestamp(ctx actor.Context, v reader, q query) {
 	v.answerOffset(ctx, q.m, q.best)
 }
 
-// answerOffset ends a search. While delayed records wait, one by timestamp that finds no readable record gets the latest
-// offset. With "none", a consumer would have no position when they are released; with a later offset it would skip some.
+// answerOffset sends the result. If a search by timestamp finds nothing while delayed records wait, it returns the latest
+// offset, so that the consumer gets a position and skips none of them.
 func (v reader) answerOffset(ctx actor.Context, m *message.ListOffsets, found match) {
 	end, _ := v.latest(m)
 	switch {
@@ -207,7 +207,7 @@ func (ls *lookups) timestampFound(ctx actor.Context, v reader, m *message.Timest
 	delete(ls.waiting, m.Token)
 	q, found := l.query, match{kafka.Offset(m.Offset), kafka.Timestamp(m.Timestamp)}
 	switch {
-	case m.Offset < 0 && !l.remote && len(v.remoteOnly(l.from)) > 0: // the segment may have been deleted meanwhile
+	case m.Offset < 0 && !l.remote && len(v.remoteOnly(l.from)) > 0: // the segment may be gone; search the object store
 	case m.Offset >= 0 && q.m.Timestamp != askMaxTimestamp:
 		v.answerOffset(ctx, q.m, found)
 		return

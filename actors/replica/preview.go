@@ -42,7 +42,7 @@ func preview(rt retention, v view, m *message.PreviewDeletion) *message.PreviewD
 // previewRetention returns the log start after the next sweeps. upTo says that they may stop short of it.
 func previewRetention(rt *retention, v *view, l layout) (start kafka.Offset, upTo bool) {
 	segments := l.pieces[:l.stored]
-	if v.log.end.OpenBytes > 0 && rt.spentOpen(v, true) { // one sweep seals it, and the next one deletes it
+	if v.log.end.OpenBytes > 0 && rt.openSegmentExpired(v, true) { // one sweep seals it, and the next one deletes it
 		segments = slices.Clone(l.pieces)
 		for i := range segments {
 			segments[i].Sealed = true

@@ -158,8 +158,9 @@ func (rt *retention) firstKept(v *view, segments []segment.SegmentInfo, size int
 	return start
 }
 
-// spentOpen reports whether retention keeps nothing of the open segment. Its age counts only if deletes is set.
-func (rt *retention) spentOpen(v *view, deletes bool) bool {
+// openSegmentExpired reports whether retention keeps nothing of the open segment. Its age counts only if deletes
+// is set.
+func (rt *retention) openSegmentExpired(v *view, deletes bool) bool {
 	expired := deletes && v.cfg.RetentionMs >= 0 && rt.expired(v, v.log.end.OpenMax, v.log.end.NextOffset)
 	return expired || (v.cfg.Delete && v.cfg.RetentionBytes == 0)
 }
@@ -197,7 +198,8 @@ func (rt *retention) sweep(v *view) (commands []command) {
 		// The open segment is sealed if all of it has expired, if nothing may be kept, or if its oldest
 		// record must be compacted, so that the next sweep can do that. If only segment.ms has passed, the
 		// next batch seals it (rollBefore), as in Apache Kafka.
-		if max(e.LogStart, start) >= e.NextOffset || rt.spentOpen(v, deletes) || v.cfg.Compact && int64(now-e.OpenFirst) > v.cfg.MaxCompactionLagMs {
+		compactionOverdue := v.cfg.Compact && int64(now-e.OpenFirst) > v.cfg.MaxCompactionLagMs
+		if max(e.LogStart, start) >= e.NextOffset || rt.openSegmentExpired(v, deletes) || compactionOverdue {
 			commands = append(commands, command{Kind: cmdRoll})
 		}
 	}
