@@ -170,7 +170,8 @@ func (d *Described) override(text string) {
 		own = "This node's own value is " + *d.Value + "."
 	}
 	d.Doc = strings.TrimSpace(d.Doc + " The cluster's value is in force. " + own)
-	d.Value, d.Sensitive = &text, false
+	// An agreed value is a registered number or keyword. Any other is derived from the broker's own, and stays hidden.
+	d.Value, d.Sensitive = &text, d.Sensitive && !IsAgreed(d.Name)
 	d.Synonyms = slices.Insert(d.Synonyms, 0, Synonym{d.Name, &text, SourceStaticBroker})
 	if d.Source != SourceDynamicBroker {
 		d.Source = SourceStaticBroker

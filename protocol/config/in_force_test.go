@@ -69,3 +69,17 @@ func TestSecuredBrokerDescribesItsState(t *testing.T) {
 		}
 	}
 }
+
+func TestProvidedValuesStayHiddenWhenSecured(t *testing.T) {
+	const agreed = "log.retention.bytes"
+	s := &Settings{Provided: []string{"super.users", keyListeners, agreed},
+		Kafka: map[string]string{"super.users": "User:hush", keyListeners: "PLAINTEXT://hush:1", agreed: "5"}}
+	b, _ := AgreedBroker(s, nil, nil, map[string]string{agreed: "-1"})
+	b.Access.Policy.SuperUsers = []string{"User:hush", "User:admin"}
+	b.ShowSecured(true)
+	for name, want := range map[string]string{"super.users": "null/4", keyListeners: "null/4", agreed: "-1/4 -1/4 null/4"} {
+		if got := describedAs(b, name); !strings.HasPrefix(got, want) || strings.Contains(got, "hush") {
+			t.Errorf("%s is %s", name, got)
+		}
+	}
+}
