@@ -144,10 +144,10 @@ func (o *turnover) awaitHealing() {
 	}
 }
 
-// startEmpty lets a node join, perhaps without the file. Below feature level 5, the cluster has no record of settings.
+// startEmpty lets a node join, perhaps without the file. Below feature level 6, its defaults would count.
 func (o *turnover) startEmpty(n, member *Node) {
 	o.giveFile(n)
-	if o.newest().AtLeast(cluster.Level5) && o.rand.IntN(2) == 0 {
+	if o.newest().AtLeast(cluster.Level6) && o.rand.IntN(2) == 0 {
 		o.t.Logf("    node %d has no file", n.ID)
 		delete(n.Settings.Kafka, "log.retention.ms")
 		delete(n.Settings.Kafka, retentionBytes)
@@ -237,8 +237,13 @@ func (o *turnover) upgrade() bool {
 	return true
 }
 
-// shortenRetention changes the file where a node has one. A single file would not shorten the retention of others.
+// shortenRetention changes the file where a node has one. A single file would not shorten the retention of others,
+// and at feature level 5 a dead node keeps its last value in force.
 func (o *turnover) shortenRetention() bool {
+	im := o.newest()
+	if im.FeatureLevel() == cluster.Level5 && len(im.Vacated()) > 0 {
+		return false
+	}
 	nodes := slices.DeleteFunc(running(o.c.Nodes), func(n *Node) bool { return n.Settings.Kafka[retentionBytes] == "" })
 	if len(nodes) < 2 {
 		return false

@@ -244,7 +244,17 @@ func TestSettingsOutlastRemovalAndDiskLoss(t *testing.T) {
 			lose(u, u.node("4"))
 			u.c.RunFor(10 * time.Second)
 			u.restart(u.node("1"))
-			u.advised(health.SettingsDiffer, "or earlier settings); the value in force is -1", remedy.KeepSetting)
+			keep := u.advised(health.SettingsDiffer, "or earlier settings); the value in force is -1", remedy.KeepSetting)
+			for _, n := range u.c.Nodes {
+				if n.Alive() {
+					n.Settings.Kafka[keep[0]] = keep[1]
+					u.restart(n)
+				}
+			}
+			u.awaitNo(health.SettingsDiffer)
+			if got := u.newest().Agreement().Value(keep[0]); got != "-1" {
+				t.Errorf("the value in force is %s", got)
+			}
 		})
 	}
 }

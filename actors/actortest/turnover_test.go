@@ -1,12 +1,15 @@
 package actortest
 
 import (
+	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/metadata"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
 	"chronik/protocol/kafka"
@@ -47,25 +50,99 @@ func (u unequal) expectExpiry(at time.Time) {
 	u.await("expiry", func() bool { return u.client.ReadLog("t", 0).Start > first })
 }
 
-func TestSettingsAreTakenByAJoiningNode(t *testing.T) {
-	for _, level := range []cluster.FeatureLevel{cluster.Level5, cluster.MaxLevel} {
-		u := newUnequal(t, 4)
-		setOn(u.c.Nodes[:3], retentionBytes, "1")
-		u.found(3, level)
-		joiner := u.node("4")
-		u.admit(joiner)
-		u.expectExpiry(Epoch)
-		u.restart(joiner)
-		used := joiner.Handle.Node.Config().TopicDefaults.RetentionBytes
-		if found := u.findings(health.SettingsDiffer); used != 1 || len(found) > 0 {
-			t.Errorf("level %d: the new node uses %d; %v", level, used, found)
-		}
-		joiner.Crash()
-		u.node("1").ask(t, message.CmdUnregister, message.Unregister{Node: 4})
-		u.await("the removal", func() bool { return len(u.newest().Nodes) == 3 })
-		u.expectExpiry(Epoch)
-		u.awaitNo(health.SettingsDiffer)
+// joinWithoutFile lets a node that sets nothing join three that limit the size of partitions.
+func joinWithoutFile(t *testing.T, level cluster.FeatureLevel) (u unequal, joiner *Node) {
+	u = newUnequal(t, 4)
+	setOn(u.c.Nodes[:3], retentionBytes, "1")
+	u.found(3, level)
+	u.admit(u.node("4"))
+	return u, u.node("4")
+}
+
+func (u unequal) unregister(n *Node) {
+	u.t.Helper()
+	id := kafka.NodeID(n.ID)
+	n.Crash()
+	u.node("1").ask(u.t, message.CmdUnregister, message.Unregister{Node: id})
+	u.await("the removal", func() bool { return u.newest().Nodes[id] == nil })
+}
+
+func (u unequal) raise(by *Node) {
+	u.t.Helper()
+	by.ask(u.t, message.CmdUpdateFeatures, message.UpdateFeatures{Features: []message.UpdateFeature{
+		{Name: cluster.ChronikVersion, Level: int16(cluster.MaxLevel), Type: 1}}})
+	u.await("the raise", func() bool { return u.newest().AtLeast(cluster.MaxLevel) })
+}
+
+// confirmAsAdvised expects doctor's first advice to be a confirmation, and gives it.
+func (u unequal) confirmAsAdvised(problem string, by *Node) {
+	u.t.Helper()
+	u.await("the finding", func() bool {
+		found := u.findings(health.SettingsDiffer)
+		return len(found) == 1 && strings.Contains(found[0].Problem, problem)
+	})
+	first := u.findings(health.SettingsDiffer)[0].Remedies[0]
+	if !first.Is(remedy.ConfirmExpiry) {
+		u.t.Fatalf("the first advice is: %s", first)
 	}
+	nodes := slices.Sorted(maps.Keys(u.newest().Nodes))
+	by.ask(u.t, message.CmdSetNodeState, message.SetNodeState{Nodes: nodes, Confirm: first.Args[0]})
+	u.awaitNo(health.SettingsDiffer)
+}
+
+func (n *Node) retentionBytes() int64 { return n.Handle.Node.Config().TopicDefaults.RetentionBytes }
+
+func TestSettingsAreTakenByAJoiningNode(t *testing.T) {
+	u, joiner := joinWithoutFile(t, cluster.MaxLevel)
+	u.expectExpiry(Epoch)
+	joiner.Settings.Kafka["num.partitions"] = "1" // it registers again
+	u.restart(joiner)
+	if found := u.findings(health.SettingsDiffer); joiner.retentionBytes() != 1 || len(found) > 0 {
+		t.Errorf("the new node uses %d; %v", joiner.retentionBytes(), found)
+	}
+	u.unregister(joiner)
+	u.expectExpiry(Epoch)
+	u.awaitNo(health.SettingsDiffer)
+}
+
+func TestSettingsOfAJoiningNodeCountAtLevel5(t *testing.T) {
+	u, joiner := joinWithoutFile(t, cluster.Level5)
+	if n := u.newest().Nodes[4]; n.Followed != "" || n.Inherited != "" || joiner.retentionBytes() != -1 {
+		t.Errorf("the new node uses %d, and is stored as %+v", joiner.retentionBytes(), n)
+	}
+	u.unregister(joiner)
+	u.confirmAsAdvised("-1 on nodes 1, 2, 3 (inherited", u.node("1"))
+	u.expectExpiry(Epoch)
+}
+
+func TestSettingsThatANodeFollowsOutlastRecovery(t *testing.T) {
+	u := newUnequal(t, 4)
+	setOn(u.c.Nodes[:3], retentionHours, "-1")
+	u.begin(nil)
+	u.send("t", Epoch.Add(-aMonth))
+	u.recoverOn(u.node("4")) // it starts from a snapshot
+	if n := u.newest().Nodes[4]; n.Followed == "" {
+		t.Errorf("the survivor is stored as %+v", n)
+	}
+	u.confirm(u.node("4"), u.advised(health.SettingsDiffer, "-1 on node 4 (inherited", remedy.ConfirmExpiry)[0])
+	u.awaitExpiry()
+}
+
+func TestSettingsOfADeadDefaultOutlastTheRaise(t *testing.T) {
+	u := newUnequal(t, 3)
+	u.c.UseAutopilot(5 * time.Second)
+	setOn(u.c.Nodes[1:], retentionHours, "1")
+	atLevel(cluster.Level5, func() { u.begin(nil) })
+	u.restart(u.c.Nodes...)
+	u.send("t", Epoch.Add(-2*time.Hour))
+	u.node("1").Leave()
+	u.await("the death", func() bool { return u.newest().Nodes[1].Dead })
+	u.keptUnder(u.node("2"))
+	u.advised(health.SettingsDiffer, "604800000 on node 1 (default", remedy.StartNode)
+	u.raise(u.node("2"))
+	u.keptUnder(u.node("2"))
+	u.confirmAsAdvised("604800000 on node 1 (dead", u.node("2"))
+	u.awaitExpiry()
 }
 
 func TestSettingsOfAJoiningNodeFollowARollingRemoval(t *testing.T) {
@@ -100,15 +177,22 @@ func replaceFounders(t *testing.T, level cluster.FeatureLevel) (u unequal, succe
 
 func TestExpiryOutlastsTheFounders(t *testing.T) {
 	u, successors := replaceFounders(t, cluster.Level4)
-	successors[0].ask(t, message.CmdUpdateFeatures, message.UpdateFeatures{Features: []message.UpdateFeature{
-		{Name: cluster.ChronikVersion, Level: int16(cluster.MaxLevel), Type: 1}}})
-	u.await("the raise", func() bool { return u.newest().AtLeast(cluster.MaxLevel) })
+	u.raise(successors[0])
 	u.expectExpiry(Epoch.Add(-aMonth))
+}
 
+// The voters may have been put back from copies in which a node was dead that has returned since.
+func TestAssentOfDeadNodesIsAwaitedBriefly(t *testing.T) {
+	u, successors := replaceFounders(t, cluster.MaxLevel)
+	setOn(successors, "autopilot.dead.node.timeout.ms", "3600000")
 	u.restart(successors...)
-	u.c.RunFor(5 * time.Second)
-	if slices.ContainsFunc(successors, func(n *Node) bool { return n.Handle.Node.Expiry().Paused }) {
-		t.Error("a new metadata leader waits for dead nodes")
+	expires := func(n *Node) bool { return !n.Handle.Node.Expiry().Paused }
+	u.c.RunFor(metadata.StaleAfter / 2)
+	if slices.ContainsFunc(successors, expires) {
+		t.Error("a new metadata leader does not wait for dead nodes")
+	}
+	if !u.c.RunUntil(metadata.StaleAfter, func() bool { return expires(successors[0]) }) {
+		t.Error("a new metadata leader goes on waiting for dead nodes")
 	}
 }
 
@@ -162,18 +246,20 @@ func TestSkewedClocksOfAMinority(t *testing.T) {
 	}
 }
 
-func TestSettingsThatADeadNodeChoseAreConfirmed(t *testing.T) {
-	u := newUnequal(t, 3)
-	u.c.UseAutopilot(5 * time.Second)
-	setOn(u.c.Nodes, retentionHours, "1")
-	setOn(u.c.Nodes[:1], retentionHours, "-1")
-	u.begin(nil)
-	u.send("t", Epoch.Add(-aMonth))
-	u.node("1").Leave()
-	u.await("the death", func() bool { return u.newest().Nodes[1].Dead })
-	u.keptUnder(u.node("2"))
-	subject := u.advised(health.SettingsDiffer, "-1 on node 1 (dead", remedy.ConfirmExpiry)[0]
-	u.node("2").ask(t, message.CmdSetNodeState, message.SetNodeState{Nodes: []kafka.NodeID{1}, Confirm: subject})
-	u.awaitExpiry()
-	u.awaitNo(health.SettingsDiffer)
+func TestSettingsOfADeadNodeHoldUntilConfirmed(t *testing.T) {
+	for _, sets := range []bool{true, false} {
+		u := newUnequal(t, 3)
+		u.c.UseAutopilot(5 * time.Second)
+		setOn(u.c.Nodes[1:], retentionHours, "1")
+		if sets {
+			setOn(u.c.Nodes[:1], retentionHours, "-1")
+		}
+		u.begin(nil)
+		u.send("t", Epoch.Add(-2*time.Hour))
+		u.node("1").Leave()
+		u.await("the death", func() bool { return u.newest().Nodes[1].Dead })
+		u.keptUnder(u.node("2"))
+		u.confirmAsAdvised("on node 1 (dead", u.node("2"))
+		u.awaitExpiry()
+	}
 }

@@ -83,7 +83,8 @@ func newPreview(c *Call, r *admincall.PreviewRequest) (*preview, *extension.Erro
 	p := &preview{c: c, r: r, im: c.Image()}
 	was, agreed := c.Config(), p.im.Agreement()
 	_, unknown := p.im.Members(nil)
-	unknown = slices.DeleteFunc(unknown, func(id kafka.NodeID) bool { return p.im.Nodes[id].Dead })
+	excusable := p.im.Excusable()
+	unknown = slices.DeleteFunc(unknown, func(id kafka.NodeID) bool { return excusable[id] && !c.View().Online(id) })
 	if len(unknown) == 0 {
 		was = p.brokerConfig(p.im.BrokerConfigs, agreed)
 	} else if len(r.Nodes) > 0 { // as below feature level 5

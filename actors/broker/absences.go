@@ -9,19 +9,19 @@ import (
 type absences struct {
 	peers *peers
 
-	dispensable map[kafka.NodeID]bool
-	fromImage   *cluster.Image
+	excusable map[kafka.NodeID]bool
+	fromImage *cluster.Image
 }
 
-// excused reports whether a member is down and dispensable.
+// excused reports whether a member is down and excusable.
 func (a *absences) excused(im *cluster.Image, id kafka.NodeID) bool {
 	if id == a.peers.node.View.NodeID || a.peers.connected(id) != nil {
 		return false
 	}
 	if a.fromImage != im {
-		a.dispensable, a.fromImage = im.Dispensable(), im
+		a.excusable, a.fromImage = im.Excusable(), im
 	}
-	return a.dispensable[id]
+	return a.excusable[id]
 }
 
 // expected returns the number of members that are not excused.

@@ -67,8 +67,12 @@ func (g *expiryGate) obstacles() (out []health.Condition) {
 			if v.Online(id) {
 				advice = remedy.Advise("node %d is running, so check its connection to the metadata leader", id)
 			}
+			limit := "autopilot.dead.node.timeout.ms"
+			if n.Dead && !v.Online(id) {
+				limit = "at most " + metadata.StaleAfter.String()
+			}
 			add(fmt.Sprint("node ", id), fmt.Sprintf("node %d may have newer metadata than the new metadata leader", id),
-				remedy.Advise("%s; unless it objects, the pause ends after autopilot.dead.node.timeout.ms", advice))
+				remedy.Advise("%s; unless it objects, the pause ends after %s", advice, limit))
 		case n.ClockAhead && len(im.Nodes) == 1:
 			now := g.node.Env.Clock.Now().UTC().Format(time.RFC3339)
 			add("clock", "the clock was ahead of the former members', and no node is left to check it",

@@ -55,14 +55,15 @@ func (s *sharedSettings) agree(im *cluster.Image) *config.Agreement {
 	s.agreement = config.Agree(s.known, im.BrokerConfigs)
 	s.differences = nil
 	for _, d := range s.agreement.Differences {
-		s.differences = append(s.differences, describeDifference(d, s.agreement))
+		s.differences = append(s.differences, describeDifference(d, s.agreement, im))
 	}
 	return s.agreement
 }
 
-// sameSettings reports whether two images have the same registrations and dynamic configs, as most do.
+// sameSettings reports whether two images have the same level, registrations and dynamic configs, as most do.
 func sameSettings(a, b *cluster.Image) bool {
-	return maps.EqualFunc(a.Nodes, b.Nodes, func(x, y *cluster.Node) bool { return *x == *y }) &&
+	return a.FeatureLevel() == b.FeatureLevel() &&
+		maps.EqualFunc(a.Nodes, b.Nodes, func(x, y *cluster.Node) bool { return *x == *y }) &&
 		maps.EqualFunc(a.BrokerConfigs, b.BrokerConfigs, maps.Equal)
 }
 
@@ -108,9 +109,9 @@ const countHint = "; the command first shows how much"
 
 func shownValue(value string) string { return cmp.Or(value, "empty") }
 
-func describeDifference(d config.Difference, agreement *config.Agreement) health.Condition {
+func describeDifference(d config.Difference, agreement *config.Agreement, im *cluster.Image) health.Condition {
 	name := d.Names[0]
-	advice := adviseOnDifference(d, agreement)
+	advice := adviseOnDifference(d, agreement, im)
 	var variants []string
 	for _, v := range d.Variants {
 		variants = append(variants, fmt.Sprintf("%s on %s (%s)", shownValue(v.Value), describeNodes(v.Nodes), v.Origin))
@@ -136,7 +137,7 @@ func describeDifference(d config.Difference, agreement *config.Agreement) health
 }
 
 // adviseOnDifference says how to get each of the values that the operator may have meant.
-func adviseOnDifference(d config.Difference, agreement *config.Agreement) remedy.Advice {
+func adviseOnDifference(d config.Difference, agreement *config.Agreement, im *cluster.Image) remedy.Advice {
 	name := d.Names[0]
 	align := remedy.AlignSetting.With(name)
 	if !d.Agreed {
@@ -145,6 +146,10 @@ func adviseOnDifference(d config.Difference, agreement *config.Agreement) remedy
 	released := agreement.Released(name).Value(name)
 	if released != d.Value {
 		return adviseOnInheritance(d, released)
+	}
+	if dead := deadHolders(d, im); len(dead) > 0 && !im.AtLeast(cluster.Level6) {
+		return remedy.Advise("%s, with the other nodes' %s; if it will not return, remove it, and run doctor again",
+			remedy.StartNode.With(fmt.Sprint(dead[0])), name)
 	}
 	var unset []int32
 	var choices []string
@@ -163,15 +168,28 @@ func adviseOnDifference(d config.Difference, agreement *config.Agreement) remedy
 	return remedy.Advise("%s; to keep what is in force, use %s=%s", align, name, d.Value)
 }
 
-// adviseOnInheritance is for a value that no running node sets, and that a restart with the same file does not end. The
-// confirmation comes first only if several nodes ask for its result.
+// deadHolders returns the nodes that have the value in force, if all of them are dead.
+func deadHolders(d config.Difference, im *cluster.Image) (ids []int32) {
+	for _, v := range d.Variants {
+		if v.Value == d.Value {
+			ids = append(ids, v.Nodes...)
+		}
+	}
+	if slices.ContainsFunc(ids, func(id int32) bool { return !im.Nodes[kafka.NodeID(id)].Dead }) {
+		return nil
+	}
+	return ids
+}
+
+// adviseOnInheritance advises on a value that only inheritance or a dead node keeps in force. It suggests
+// `cluster confirm` first if at least two running nodes set the other value, or the value is the default.
 func adviseOnInheritance(d config.Difference, released string) remedy.Advice {
 	name := d.Names[0]
 	loss := fmt.Sprintf("%s=%s, and any data that only this value keeps", name, shownValue(d.Value)) + countHint
 	confirm := remedy.Advise("if the running nodes' own value, %s, is intended, run %s", shownValue(released),
 		remedy.ConfirmExpiry.Losing(loss, name))
 	keep := remedy.Advise("to keep %s for good, %s", shownValue(d.Value), remedy.KeepSetting.With(name, d.Value))
-	if d.Corroborated {
+	if d.OwnIsLikely {
 		return remedy.Advise("%s; %s", confirm, keep)
 	}
 	return remedy.Advise("%s; %s", keep, confirm)

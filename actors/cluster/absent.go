@@ -7,11 +7,11 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// Dispensable returns the nodes that no guard waits for while they are down: those that the autopilot has declared
+// Excusable returns the nodes that no guard waits for while they are down: those that the autopilot has declared
 // dead, and those without a replica and a vote. Only the metadata quorum can make a node one of them, so a node that is
 // cut off cannot dismiss the others.
-func (im *Image) Dispensable() map[kafka.NodeID]bool {
-	out := im.idle()
+func (im *Image) Excusable() map[kafka.NodeID]bool {
+	out := im.unassigned()
 	for id, n := range im.Nodes {
 		if n.Dead {
 			out[id] = true
@@ -22,13 +22,13 @@ func (im *Image) Dispensable() map[kafka.NodeID]bool {
 
 // Vacated returns the dead nodes whose replicas and votes have all gone to others.
 func (im *Image) Vacated() map[kafka.NodeID]bool {
-	out := im.idle()
+	out := im.unassigned()
 	maps.DeleteFunc(out, func(id kafka.NodeID, _ bool) bool { return !im.Nodes[id].Dead })
 	return out
 }
 
-// idle returns the nodes without a replica and a vote.
-func (im *Image) idle() map[kafka.NodeID]bool {
+// unassigned returns the nodes without a replica and a vote.
+func (im *Image) unassigned() map[kafka.NodeID]bool {
 	out := map[kafka.NodeID]bool{}
 	for id, n := range im.Nodes {
 		if !slices.Contains(im.MetaVoters, n.Replica) {

@@ -116,13 +116,17 @@ type Node struct {
 	Removal Removal `json:"Removal,omitzero"`
 	Dead    bool    `json:"Dead,omitempty"`
 
-	// These need feature level 5. Settings are the static ones that concern the cluster. Inherited are the values
-	// that it has from other nodes; see config.Agreement.Next. PausesRetention follows a repair, and holds for all.
-	// ClockAhead is the last verdict of a majority on the node's clock.
+	// These need feature level 5. Settings are the static ones that concern the cluster. Inherited keep the retention
+	// that lost nodes had upheld. PausesRetention follows a repair, and holds for all. ClockAhead is the last verdict
+	// of a majority on the node's clock.
 	Settings        Settings `json:"Settings,omitempty"`
 	Inherited       Settings `json:"Inherited,omitempty"`
 	PausesRetention bool     `json:"PausesRetention,omitempty"`
 	ClockAhead      bool     `json:"ClockAhead,omitempty"`
+
+	// Followed needs feature level 6. It has the other nodes' values of the settings that the node joined without, or that
+	// changed while it was dead; see config.Agreement.Next.
+	Followed Settings `json:"Followed,omitempty"`
 }
 
 // TakesReplicas reports whether new replicas may be placed on the node.

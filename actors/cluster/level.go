@@ -26,7 +26,7 @@ const (
 	Level4 FeatureLevel = 4
 	// Level5 makes deletions depend on the state of the cluster, not on one node's settings, clock or metadata.
 	Level5 FeatureLevel = 5
-	// Level6 records the files that were applied to the cluster.
+	// Level6 records the files that were applied to the cluster, and lets joining and dead nodes follow the others' settings.
 	Level6 FeatureLevel = 6
 	// MaxLevel is the highest level that this program supports. A new cluster starts at it.
 	MaxLevel = Level6

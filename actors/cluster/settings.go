@@ -35,50 +35,59 @@ func (s Settings) Decode() (configs map[string]string) {
 // settings that take the place of those in the image; it may be nil.
 func (im *Image) Members(unregistered map[kafka.NodeID]Settings) (known []config.Member, unknown []kafka.NodeID) {
 	for _, id := range slices.Sorted(maps.Keys(im.Nodes)) {
-		n := im.Nodes[id]
 		settings, ok := unregistered[id]
 		if !ok {
-			settings = n.Settings
+			settings = im.Nodes[id].Settings
 		}
-		static := settings.Decode()
-		if static == nil {
+		if m := im.member(id, settings); m.Static != nil {
+			known = append(known, m)
+		} else {
 			unknown = append(unknown, id)
-			continue
 		}
-		known = append(known, config.Member{ID: int32(id), Controller: n.ControllerOnly, Dead: n.Dead,
-			Static: static, Inherited: n.Inherited.Decode()})
 	}
 	return known, unknown
 }
 
+func (im *Image) member(id kafka.NodeID, settings Settings) config.Member {
+	n := im.Nodes[id]
+	m := config.Member{ID: int32(id), Controller: n.ControllerOnly, Static: settings.Decode(), Inherited: n.Inherited.Decode()}
+	if im.AtLeast(Level6) {
+		m.CanFollow, m.Dead, m.Followed = true, n.Dead, n.Followed.Decode()
+	}
+	return m
+}
+
 // Agreement returns what follows from the registered settings.
 func (im *Image) Agreement() *config.Agreement {
-	known, _ := im.Members(nil)
-	return config.Agree(known, im.BrokerConfigs)
-}
-
-// Inherit sets Inherited.
-func (n *Node) Inherit(configs map[string]string) {
-	n.Inherited = ""
-	if len(configs) > 0 {
-		n.Inherited = EncodeSettings(configs)
+	var members []config.Member
+	for _, id := range slices.Sorted(maps.Keys(im.Nodes)) {
+		members = append(members, im.member(id, im.Nodes[id].Settings))
 	}
+	return config.Agree(members, im.BrokerConfigs)
 }
 
-// Disinherit lets the node's own values of some settings count again.
-func (n *Node) Disinherit(names ...string) {
-	configs := n.Inherited.Decode()
+// encodeIfAny returns "" for no configs.
+func encodeIfAny(configs map[string]string) Settings {
+	if len(configs) == 0 {
+		return ""
+	}
+	return EncodeSettings(configs)
+}
+
+// Without returns the configs other than some, or "" if none remain.
+func (s Settings) Without(names ...string) Settings {
+	configs := s.Decode()
 	for _, name := range names {
 		delete(configs, name)
 	}
-	n.Inherit(configs)
+	return encodeIfAny(configs)
 }
 
-// Heirs returns the registrations that must change for the nodes to inherit what they do in an agreement, sorted.
+// Heirs returns the nodes whose Inherited or Followed differ from next, updated and sorted by id. next has the image's nodes.
 func (im *Image) Heirs(next *config.Agreement) (rows []*Node) {
 	for _, id := range slices.Sorted(maps.Keys(im.Nodes)) {
-		row := *im.Nodes[id]
-		row.Inherit(next.Inherited(int32(id), row.Inherited.Decode()))
+		row, m := *im.Nodes[id], next.Member(int32(id))
+		row.Inherited, row.Followed = encodeIfAny(m.Inherited), encodeIfAny(m.Followed)
 		if row != *im.Nodes[id] {
 			rows = append(rows, &row)
 		}
@@ -86,8 +95,7 @@ func (im *Image) Heirs(next *config.Agreement) (rows []*Node) {
 	return rows
 }
 
-// Confirmed returns the registrations that change by an operator's word that the nodes' own value of a setting is
-// right, or their "clock". They are sorted.
+// Confirmed returns the nodes that `cluster confirm subject` changes, updated and sorted by id.
 func (im *Image) Confirmed(subject string) (rows []*Node) {
 	if subject != "clock" {
 		return im.Heirs(im.Agreement().Released(subject))

@@ -31,7 +31,8 @@ type verdict struct {
 // assent decides whether expiry may go by a leader's metadata. Any member may have committed entries that the voters
 // lost by being put back from copies, so a new leader waits until one of these holds:
 //
-//   - Every member that is not dead has answered it without an objection.
+//   - Every member has answered it without an objection. A dead one is awaited only for StaleAfter: long enough to
+//     connect if it has returned since the copies were made.
 //   - Every majority includes a voter that has run since a leader last passed this test. A disk is put back only
 //     between two processes.
 //   - The silent members have been awaited for autopilot.dead.node.timeout.ms.
@@ -159,8 +160,12 @@ func (a *assent) seesLaterMember(im *cluster.Image) bool {
 
 // unheard returns the members that a new leader still waits for.
 func (a *assent) unheard(im *cluster.Image) (ids []kafka.NodeID) {
-	if a.doubtSince != nil && a.node.Env.Clock.Monotonic()-*a.doubtSince >= a.node.Config().Autopilot.DeadTimeout {
-		return nil
+	var waited time.Duration
+	if a.doubtSince != nil {
+		waited = a.node.Env.Clock.Monotonic() - *a.doubtSince
+		if waited >= a.node.Config().Autopilot.DeadTimeout {
+			return nil
+		}
 	}
 	heard := func(r wal.ReplicaID) bool { return a.heard[r] || r == a.node.Self() }
 	suspect := 0
@@ -173,8 +178,8 @@ func (a *assent) unheard(im *cluster.Image) (ids []kafka.NodeID) {
 		return nil
 	}
 	for _, n := range sortedNodes(im) {
-		retired := n.Directory == wal.DirectoryID{}   // by RecoverQuorum
-		timedOut := n.Dead && !a.connected[n.Replica] // it has been awaited for as long already
+		retired := n.Directory == wal.DirectoryID{} // by RecoverQuorum
+		timedOut := n.Dead && !a.connected[n.Replica] && waited >= StaleAfter
 		if !heard(n.Replica) && !retired && !timedOut {
 			ids = append(ids, n.ID)
 		}

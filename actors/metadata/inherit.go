@@ -27,8 +27,9 @@ func (d *decider) changeSettings(r record, joined ...kafka.NodeID) {
 
 // keepInherited copies what a node has inherited into its new registration, except for the settings that have changed.
 func keepInherited(row, have *cluster.Node) {
-	row.Inherited = have.Inherited
+	row.Inherited, row.Followed = have.Inherited, have.Followed
 	if have.Settings != "" && row.Settings != "" && have.Settings != row.Settings {
-		row.Disinherit(config.Changed(have.Settings.Decode(), row.Settings.Decode())...)
+		changed := config.Changed(have.Settings.Decode(), row.Settings.Decode())
+		row.Inherited, row.Followed = row.Inherited.Without(changed...), row.Followed.Without(changed...)
 	}
 }

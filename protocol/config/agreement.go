@@ -7,13 +7,17 @@ import (
 	"strings"
 )
 
-// Member is a node whose settings are known.
+// Member is a node of the cluster.
 type Member struct {
 	ID         int32
 	Controller bool              // a dedicated one
-	Dead       bool              // the autopilot has given it up
-	Static     map[string]string // see Settings.Shared
-	Inherited  map[string]string // values from other nodes; see inherit.go
+	Static     map[string]string // see Settings.Shared; nil if they are unknown, and then the member has no say
+	Inherited  map[string]string // the retention of lost members; see inherit.go
+
+	// These are zero below feature level 6.
+	CanFollow bool
+	Dead      bool              // the autopilot has declared it dead
+	Followed  map[string]string // the active members' values; see inherit.go
 }
 
 // Difference is a setting that needs an operator's attention.
@@ -23,8 +27,9 @@ type Difference struct {
 	// Agreed says that all nodes use Value. Otherwise each uses its own.
 	Agreed bool
 	Value  string
-	// Corroborated says that several nodes that are not dead set the setting.
-	Corroborated bool
+	// OwnIsLikely says that the running nodes' own value is more likely intended than an inherited Value: several of them
+	// set it, or Value is only the default.
+	OwnIsLikely bool
 }
 
 // Variant is one value of a setting, and the nodes that have it from one origin.
@@ -45,8 +50,6 @@ const (
 	OriginNode      Origin = "dynamic"
 	OriginInherited Origin = "inherited from removed nodes or earlier settings"
 	OriginDead      Origin = "dead, with its last value"
-	// originFollowed is the value of the other nodes, in a node that has no say.
-	originFollowed Origin = "followed"
 )
 
 // Agreement is what follows from the settings of a cluster's members. It does not depend on which node computes it.
@@ -56,11 +59,11 @@ type Agreement struct {
 	CompactionDeferred bool
 
 	members   []Member
+	known     []Member // those with settings
 	dynamic   map[string]map[string]string
 	own       map[string][]choice // before inheritance, by setting; only of those that any member sets or inherits
 	values    map[string]string   // of the agreed settings that any member sets
 	overrides map[int32]map[string]string
-	lost      map[string]string // see bequeath
 }
 
 // choice is a member's value of one setting.
@@ -81,6 +84,7 @@ func (c choice) compacts() bool {
 func Agree(members []Member, dynamic map[string]map[string]string) *Agreement {
 	a := &Agreement{members: members, dynamic: maps.Clone(dynamic), own: map[string][]choice{},
 		values: map[string]string{}, overrides: map[int32]map[string]string{}}
+	a.known = slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.Static == nil })
 	add := func(i int, origin Origin, source map[string]string) {
 		for name, text := range source {
 			r := find(brokerRows, name)
@@ -95,12 +99,13 @@ func Agree(members []Member, dynamic map[string]map[string]string) *Agreement {
 		}
 	}
 	forAll := canonical(dynamic[""])
-	for i, m := range members {
+	for i, m := range a.known {
 		a.overrides[m.ID] = map[string]string{}
 		add(i, OriginStatic, m.Static)
 		add(i, OriginCluster, forAll)
 		add(i, OriginNode, canonical(dynamic[strconv.Itoa(int(m.ID))]))
 		add(i, OriginInherited, m.Inherited)
+		add(i, OriginInherited, m.Followed)
 	}
 	for _, name := range slices.Sorted(maps.Keys(a.own)) {
 		r := find(brokerRows, name)
@@ -109,12 +114,12 @@ func Agree(members []Member, dynamic map[string]map[string]string) *Agreement {
 	return a
 }
 
-// ownChoices returns each member's value of a setting before inheritance.
+// ownChoices returns each known member's value of a setting before inheritance.
 func (a *Agreement) ownChoices(r *row) []choice {
 	if own := a.own[r.name]; own != nil {
 		return own
 	}
-	return defaultChoices(r, a.members)
+	return defaultChoices(r, a.known)
 }
 
 func defaultChoices(r *row, members []Member) []choice {
@@ -127,17 +132,22 @@ func defaultChoices(r *row, members []Member) []choice {
 
 // settle decides one setting that at least one member sets.
 func (a *Agreement) settle(r *row, all []choice) {
+	d := Difference{Names: r.spellings(), Agreed: r.scope.merge != nil}
+	if !d.Agreed { // a dead node uses nothing
+		all = slices.DeleteFunc(all, func(c choice) bool { return c.member.Dead })
+	}
 	counted := r.scope.counted(all)
 	if len(counted) == 0 {
 		return
 	}
-	d := Difference{Names: r.spellings(), Variants: variants(counted), Agreed: r.scope.merge != nil}
-	first := counted[0].text
+	first, shown := counted[0].text, counted
 	if d.Agreed {
 		d.Value = r.merged(counted)
 		a.values[r.name] = d.Value
-		d.Corroborated = a.basis(r).choices >= corroboration
+		d.OwnIsLikely = d.Value == r.canonicalDefault() || a.runningChoosers(r) >= minNodesToShorten
+		shown = a.reported(r, counted)
 	}
+	d.Variants = variants(shown)
 	if r.means == "cleanup.policy" && !strings.Contains(d.Value, "compact") {
 		a.CompactionDeferred = slices.ContainsFunc(counted, choice.compacts)
 	}
@@ -150,9 +160,34 @@ func (a *Agreement) settle(r *row, all []choice) {
 			a.overrides[c.member.ID][r.name] = first
 		}
 	}
-	if slices.ContainsFunc(counted, func(c choice) bool { return c.text != first || c.origin == OriginInherited }) {
+	if slices.ContainsFunc(shown, func(c choice) bool { return c.text != shown[0].text || c.origin == OriginInherited }) {
 		a.Differences = append(a.Differences, d)
 	}
+}
+
+// runningChoosers returns how many members that are not dead have a value of their own other than by default.
+func (a *Agreement) runningChoosers(r *row) (count int) {
+	for _, c := range a.ownChoices(r) {
+		if c.chosen() && !c.member.Dead {
+			count++
+		}
+	}
+	return count
+}
+
+// reported returns the choices of an agreed setting as an operator sees them: without the members that only follow.
+func (a *Agreement) reported(r *row, counted []choice) (out []choice) {
+	active := a.activeValue(r)
+	for _, c := range counted {
+		if active.covers(r, c) {
+			continue
+		}
+		if c.member.Dead && c.origin != OriginInherited {
+			c.origin = OriginDead
+		}
+		out = append(out, c)
+	}
+	return out
 }
 
 func (s scope) counted(all []choice) []choice {
@@ -161,7 +196,7 @@ func (s scope) counted(all []choice) []choice {
 
 // abstains reports whether a choice does not count. A role's file need not repeat what the other role applies.
 func (s scope) abstains(c choice, all []choice) bool {
-	if c.text == withheld || c.origin == originFollowed {
+	if c.text == withheld {
 		return true
 	}
 	mayOmit := !s.access && (c.member.Controller || s.controller)
@@ -171,7 +206,7 @@ func (s scope) abstains(c choice, all []choice) bool {
 }
 
 // chosen reports whether an operator has given the value, to this member or to one that it inherits from.
-func (c choice) chosen() bool { return c.origin != OriginDefault && c.origin != originFollowed }
+func (c choice) chosen() bool { return c.origin != OriginDefault }
 
 // merged returns the value of an agreed setting that holds among some choices.
 func (r *row) merged(choices []choice) string {

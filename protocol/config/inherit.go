@@ -6,131 +6,132 @@ import (
 	"strconv"
 )
 
-// Only a choice counts, and no change of the members is one. So members inherit the values of agreed settings:
+// Adding or losing a node must not change an agreed setting, so members inherit values in two ways:
 //
-//   - A node that joins takes the value in force of each setting that it does not set.
-//   - When a node is lost, the others take the retention that it alone upheld.
+//   - Member.Inherited preserves the retention that lost members upheld. It counts only where it keeps more.
+//   - Member.Followed replaces the value of a passive member: one that is dead, or has joined without the setting. It
+//     tracks the active members' value. If it may not, the member holds its last value until an operator releases it.
 //
-// A member is passive in a setting if it is dead, or has only an inherited value. While that value adds nothing to those
-// of the active members, it follows their changes and has no say. Otherwise it holds, until an operator releases it.
+// Below feature level 6 no member is passive, so that 0.4.0 computes the same values.
 
-// corroboration is how many active members it takes to shorten the retention of passive ones: one file may be wrong.
-const corroboration = 2
-
-// basis is what the active members say about an agreed setting.
-type basis struct {
-	value   string
-	choices int          // how many of them have more than the default
-	members map[bool]int // how many there are, by Member.Controller
-}
+// minNodesToShorten is how many active members it takes to shorten the retention of passive ones: one file may be wrong.
+const minNodesToShorten = 2
 
 func (c choice) passive(r *row) bool {
-	_, heir := c.member.Inherited[r.name]
-	return c.member.Dead || (heir && !c.sets)
+	_, follows := c.member.Followed[r.name]
+	return c.member.Dead || (follows && !c.sets)
 }
 
-func (a *Agreement) basis(r *row) basis {
-	active := slices.DeleteFunc(slices.Clone(a.ownChoices(r)), func(c choice) bool { return c.passive(r) })
-	b := basis{value: r.canonicalDefault(), members: map[bool]int{}}
-	for _, c := range active {
-		b.members[c.member.Controller]++
-		if c.chosen() {
-			b.choices++
-		}
-	}
-	if b.choices > 0 {
-		b.value = r.merged(r.scope.counted(active))
-	}
-	return b
-}
-
-// covers reports whether a passive member's value changes nothing.
-func (b basis) covers(r *row, c choice) bool {
-	return b.members[c.member.Controller] > 0 && (c.text == b.value || !r.keepsMore(c.text, b.value))
-}
-
-// choices returns each member's value of a setting.
+// choices returns each known member's value of a setting after inheritance.
 func (a *Agreement) choices(r *row) []choice {
 	all := slices.Clone(a.ownChoices(r))
-	var b basis
-	if r.scope.merge != nil {
-		b = a.basis(r)
-	}
 	for i := range all {
 		c := &all[i]
 		c.own = c.text
-		switch {
-		case r.scope.merge != nil:
-			c.inherit(r, b)
-		case c.member.Dead: // it uses nothing
-			c.origin = originFollowed
+		if text, ok := c.member.Followed[r.name]; ok && c.passive(r) {
+			c.text = text
+		}
+		if text, ok := c.member.Inherited[r.name]; ok && r.scope.retains {
+			c.text = r.merged([]choice{{text: c.text}, {text: text}})
+		}
+		if c.text != c.own {
+			c.origin = OriginInherited
 		}
 	}
 	return all
 }
 
-func (c *choice) inherit(r *row, b basis) {
-	switch text, heir := c.member.Inherited[r.name]; {
-	case !heir:
-	case c.passive(r) && c.origin != OriginCluster:
-		c.text = text
-	case r.scope.retains:
-		c.text = r.merged([]choice{*c, {text: text}})
+// activeValue is the value of an agreed setting among the active members.
+type activeValue struct {
+	text string
+	// These are by Member.Controller.
+	members map[bool]int
+	chosen  map[bool]bool // one of them has more than the default
+}
+
+func (a *Agreement) activeValue(r *row) activeValue {
+	active := slices.DeleteFunc(a.choices(r), func(c choice) bool { return c.passive(r) })
+	v := activeValue{text: r.canonicalDefault(), members: map[bool]int{}, chosen: map[bool]bool{}}
+	for _, c := range active {
+		v.members[c.member.Controller]++
+		if c.chosen() {
+			v.chosen[c.member.Controller] = true
+		}
 	}
+	if len(v.chosen) > 0 {
+		v.text = r.merged(r.scope.counted(active))
+	}
+	return v
+}
+
+// covers reports whether a member is passive, and adds nothing to the active members' value.
+func (v activeValue) covers(r *row, c choice) bool {
+	return c.passive(r) && v.members[c.member.Controller] > 0 && (c.text == v.text || !r.keepsMore(c.text, v.text))
+}
+
+// follow gives the passive member m, whose choice is c, the active members' value. Without any, it gets its own.
+func (v activeValue) follow(r *row, c choice, m *Member) {
+	delete(m.Inherited, r.name)
+	_, follows := m.Followed[r.name]
+	_, _, err := acceptBroker(r.name, v.text)
 	switch {
-	case c.passive(r) && b.covers(r, *c):
-		c.origin = originFollowed
-	case c.text != c.own:
-		c.origin = OriginInherited
-	case c.member.Dead && c.sets:
-		c.origin = OriginDead
+	case v.members[m.Controller] == 0, !v.chosen[m.Controller] && !c.sets:
+		delete(m.Followed, r.name)
+	case err != nil: // not every setting has a default
+	case follows || c.own != v.text:
+		m.Followed[r.name] = v.text
 	}
 }
 
-// succession computes what the members of next inherit.
-type succession struct {
-	next    *Agreement
-	members []Member // those of next, with their new Inherited
-}
-
-func newSuccession(next *Agreement) *succession {
-	s := &succession{next: next, members: slices.Clone(next.members)}
-	for i := range s.members {
-		s.members[i].Inherited = Merge(s.members[i].Inherited, nil)
+// edit returns the agreement after change has modified a copy of the members, which it gets by id.
+func (a *Agreement) edit(change func(members map[int32]*Member)) *Agreement {
+	members, byID := slices.Clone(a.members), map[int32]*Member{}
+	for i := range members {
+		m := &members[i]
+		m.Inherited, m.Followed = Merge(m.Inherited), Merge(m.Followed)
+		byID[m.ID] = m
 	}
-	return s
+	change(byID)
+	return Agree(members, a.dynamic)
 }
 
-func (s *succession) result() *Agreement { return Agree(s.members, s.next.dynamic) }
+// Member returns a member by its id, or nil.
+func (a *Agreement) Member(id int32) *Member {
+	if i := slices.IndexFunc(a.members, func(m Member) bool { return m.ID == id }); i >= 0 {
+		return &a.members[i]
+	}
+	return nil
+}
 
 // Next returns the agreement after a change of the members, their settings or the dynamic configs. changed is that
 // agreement with the inheritance of before. joined has the members that have a new directory.
 func (a *Agreement) Next(changed *Agreement, joined ...int32) *Agreement {
-	rows, s := agreedRows(a, changed), newSuccession(changed)
-	for _, id := range joined { // first, since their defaults must not count for the others
-		if i := changed.index(id); i >= 0 {
-			s.take(rows, i, a)
-			s = newSuccession(s.result())
-		}
-	}
-	reconfigured := map[string][]string{}
+	u := inheritanceUpdate{before: a, joined: joined, reconfigured: map[string][]string{}}
 	for node := range mergeKeys(a.dynamic, changed.dynamic) {
-		reconfigured[node] = Changed(a.dynamic[node], changed.dynamic[node])
-	}
-	for _, r := range rows {
-		var nodes []string
-		for node, names := range reconfigured {
-			if slices.Contains(names, r.name) {
-				nodes = append(nodes, node)
-			}
+		for _, name := range Changed(a.dynamic[node], changed.dynamic[node]) {
+			u.reconfigured[name] = append(u.reconfigured[name], node)
 		}
-		s.carry(r, a, joined, nodes)
 	}
-	stays := func(m Member) bool { return changed.index(m.ID) >= 0 && !slices.Contains(joined, m.ID) }
-	if slices.ContainsFunc(a.members, func(m Member) bool { return !stays(m) }) {
-		return a.bequeath(s.result())
+	rows := agreedRows(a, changed)
+	begun := changed.edit(func(members map[int32]*Member) { // first, since this changes the active members' value
+		for _, r := range rows {
+			u.disinherit(r, members)
+			u.inheritOnJoin(r, changed, members)
+		}
+	})
+	next := begun.edit(func(members map[int32]*Member) {
+		for _, r := range rows {
+			u.updateSetting(r, begun, members)
+		}
+	})
+	lostOrBack := func(m Member) bool {
+		now := changed.Member(m.ID)
+		return now == nil || now.Dead != m.Dead || slices.Contains(joined, m.ID)
 	}
-	return s.result()
+	if slices.ContainsFunc(a.members, lostOrBack) {
+		return a.preserveRetention(next)
+	}
+	return next
 }
 
 func mergeKeys[V any](a, b map[string]V) map[string]V {
@@ -150,78 +151,85 @@ func agreedRows(a, b *Agreement) (rows []*row) {
 	return rows
 }
 
-func (a *Agreement) index(id int32) int {
-	return slices.IndexFunc(a.members, func(m Member) bool { return m.ID == id })
+// inheritanceUpdate describes the change that Next handles.
+type inheritanceUpdate struct {
+	before       *Agreement
+	joined       []int32
+	reconfigured map[string][]string // by setting, the keys of the dynamic configs in which it has changed
 }
 
-// carry takes one setting across a change. reconfigured has the keys of the dynamic configs in which it has changed.
-func (s *succession) carry(r *row, before *Agreement, joined []int32, reconfigured []string) {
-	earlier, b := before.choices(r), s.next.basis(r)
-	for i, now := range s.next.ownChoices(r) {
-		id := now.member.ID
-		at := before.index(id)
-		if at < 0 || slices.Contains(joined, id) {
+// reconfigures reports whether the change is of a dynamic config that applies to a member.
+func (u inheritanceUpdate) reconfigures(r *row, id int32) bool {
+	keys := u.reconfigured[r.name]
+	return slices.Contains(keys, "") || slices.Contains(keys, strconv.Itoa(int(id)))
+}
+
+func (u inheritanceUpdate) disinherit(r *row, members map[int32]*Member) {
+	for id, m := range members {
+		if u.reconfigures(r, id) {
+			delete(m.Inherited, r.name)
+		}
+	}
+}
+
+// inheritOnJoin gives joining members the value in force, unless they set one, or no other member of their role has one.
+func (u inheritanceUpdate) inheritOnJoin(r *row, now *Agreement, members map[int32]*Member) {
+	for _, c := range now.ownChoices(r) {
+		m := members[c.member.ID]
+		if !m.CanFollow || !slices.Contains(u.joined, m.ID) {
 			continue
 		}
-		was := earlier[at]
-		followed := was.origin == originFollowed
-		diedUnset := now.member.Dead && !was.member.Dead && was.origin == OriginDefault
-		shortens := r.scope.retains && r.keepsMore(was.text, b.value)
-		permitted := !shortens || len(reconfigured) > 0 || b.members[now.member.Controller] >= corroboration
-		switch {
-		case slices.Contains(reconfigured, ""), slices.Contains(reconfigured, strconv.Itoa(int(id))):
-			s.release(r, i, b, followed)
-		case followed && !now.passive(r): // it is back, or has a value of its own now
-			delete(s.members[i].Inherited, r.name)
-		case (followed || diedUnset) && permitted:
-			s.follow(r, i, b)
-		}
-	}
-}
-
-// take gives a joining member the values in force, except where it has its own, or no other member of its role has one.
-func (s *succession) take(rows []*row, i int, before *Agreement) {
-	for _, r := range rows {
-		own := s.next.ownChoices(r)[i]
-		expected := slices.ContainsFunc(before.ownChoices(r), func(c choice) bool {
-			_, heir := c.member.Inherited[r.name]
-			peer := c.member.ID != own.member.ID && c.member.Controller == own.member.Controller
-			return peer && (c.sets || heir)
+		expected := slices.ContainsFunc(u.before.choices(r), func(other choice) bool {
+			_, follows := other.member.Followed[r.name]
+			peer := other.member.ID != m.ID && other.member.Controller == m.Controller
+			return peer && (other.sets || follows || other.origin == OriginInherited)
 		})
-		if value, set := before.values[r.name]; set && expected && !own.sets {
-			s.members[i].Inherited[r.name] = value
+		delete(m.Followed, r.name)
+		if value, set := u.before.values[r.name]; set && expected && !c.sets {
+			m.Followed[r.name] = value
 		}
 	}
 }
 
-// follow gives a passive member the value of the active ones, if there are any.
-func (s *succession) follow(r *row, i int, b basis) {
-	all := s.next.ownChoices(r)
-	own, inherited := all[i], s.members[i].Inherited
-	_, heir := inherited[r.name]
-	_, _, invalid := acceptBroker(r.name, b.value)
-	switch {
-	case b.members[own.member.Controller] == 0:
-	case b.choices == 0 && !own.sets:
-		delete(inherited, r.name)
-	case !heir && (own.text == b.value || r.scope.abstains(own, all)):
-	case invalid == nil: // not every setting has a default
-		inherited[r.name] = b.value
+// updateSetting lets the passive members follow a change of one setting.
+func (u inheritanceUpdate) updateSetting(r *row, now *Agreement, members map[int32]*Member) {
+	earlier, was, active := u.before.choices(r), u.before.activeValue(r), now.activeValue(r)
+	for _, c := range now.choices(r) {
+		m := members[c.member.ID]
+		followed := slices.ContainsFunc(earlier, func(e choice) bool {
+			return e.member.ID == m.ID && e.text == c.text && was.covers(r, e)
+		})
+		peers := active.members[m.Controller]
+		shortens := r.scope.retains && r.keepsMore(c.text, active.text)
+		permitted := !shortens || len(u.reconfigured[r.name]) > 0 || peers >= minNodesToShorten
+		switch {
+		case !c.passive(r): // it may be back, or have a value of its own now
+			delete(m.Followed, r.name)
+		case u.reconfigures(r, m.ID), followed && peers > 0 && permitted:
+			active.follow(r, c, m)
+		}
 	}
 }
 
-// release ends a member's hold on a setting. A passive member follows from then on, unless that would leave the decision
-// to one file and its default keeps no more than it has inherited.
-func (s *succession) release(r *row, i int, b basis, followed bool) {
-	own := s.next.ownChoices(r)[i]
-	text, heir := own.member.Inherited[r.name]
-	defaultLifts := heir && r.keepsMore(own.text, text)
-	follows := followed || own.member.Dead || b.choices >= corroboration || defaultLifts
-	if own.passive(r) && follows && b.members[own.member.Controller] > 0 {
-		s.follow(r, i, b)
-		return
+// preserveRetention keeps a change of the members from shortening retention. next is the agreement after it.
+func (a *Agreement) preserveRetention(next *Agreement) *Agreement {
+	lost := map[string]string{}
+	for _, r := range agreedRows(a, next) {
+		if was := a.valueOf(r); r.scope.retains && r.keepsMore(was, next.valueOf(r)) {
+			lost[r.name] = was
+		}
 	}
-	delete(s.members[i].Inherited, r.name)
+	if len(lost) == 0 {
+		return next
+	}
+	return next.edit(func(members map[int32]*Member) {
+		for _, m := range members {
+			maps.Copy(m.Inherited, lost)
+			if m.Controller { // it has no say in the others
+				maps.DeleteFunc(m.Inherited, func(name, _ string) bool { return m.Static[name] == "" })
+			}
+		}
+	})
 }
 
 // Released returns the agreement after an operator has confirmed the active members' own value of a setting, whose name
@@ -230,61 +238,23 @@ func (a *Agreement) Released(name string) *Agreement {
 	if !IsAgreed(name) {
 		return a
 	}
-	r, s := find(brokerRows, name), newSuccession(a)
-	b := a.basis(r)
-	for i, c := range a.choices(r) {
-		if c.origin != originFollowed {
-			s.release(r, i, b, false)
+	r := find(brokerRows, name)
+	own := a.edit(func(members map[int32]*Member) {
+		for _, m := range members {
+			delete(m.Inherited, name)
 		}
-	}
-	return s.result()
+	})
+	return own.edit(func(members map[int32]*Member) {
+		active := own.activeValue(r)
+		for _, c := range own.choices(r) {
+			if c.passive(r) && !active.covers(r, c) {
+				active.follow(r, c, members[c.member.ID])
+			}
+		}
+	})
 }
 
 // Reconfigured returns the agreement after a change of the dynamic configs, which are as for Agree.
 func (a *Agreement) Reconfigured(dynamic map[string]map[string]string) *Agreement {
 	return a.Next(Agree(a.members, dynamic))
-}
-
-// bequeath keeps the loss of members from shortening retention. next is the agreement without them.
-func (a *Agreement) bequeath(next *Agreement) *Agreement {
-	s, lost := newSuccession(next), map[string]string{}
-	for _, r := range agreedRows(a, next) {
-		if !r.scope.retains {
-			continue
-		}
-		was, now := a.valueOf(r), next.valueOf(r)
-		if next.basis(r).choices >= corroboration { // then a default is not worth keeping
-			was, now = a.chosenValue(r), next.chosenValue(r)
-		}
-		if !r.keepsMore(was, now) {
-			continue
-		}
-		lost[r.name] = was
-		for i, c := range next.choices(r) {
-			hasSay := c.sets || c.passive(r) || !c.member.Controller
-			if hasSay && r.keepsMore(was, c.text) {
-				s.members[i].Inherited[r.name] = r.merged([]choice{c, {text: was}})
-			}
-		}
-	}
-	out := s.result()
-	out.lost = lost
-	return out
-}
-
-// chosenValue returns the value that would be in force if defaults did not count, or the default if nobody has another.
-func (a *Agreement) chosenValue(r *row) string {
-	chosen := slices.DeleteFunc(a.choices(r), func(c choice) bool { return !c.chosen() })
-	if len(chosen) == 0 {
-		return r.canonicalDefault()
-	}
-	return r.merged(chosen)
-}
-
-// Inherited returns what a node inherits. If its settings are unknown, that is what it had, and what lost members upheld.
-func (a *Agreement) Inherited(id int32, had map[string]string) map[string]string {
-	if i := a.index(id); i >= 0 {
-		return a.members[i].Inherited
-	}
-	return Merge(had, a.lost)
 }

@@ -13,7 +13,8 @@ import (
 
 // history applies changes to a cluster as its metadata leader does. The nodes' files have at most one setting.
 type history struct {
-	name string
+	name   string
+	level6 bool
 	*Agreement
 }
 
@@ -26,11 +27,11 @@ func (h *history) file(value string) map[string]string {
 }
 
 // newHistory forms a cluster from values that are separated by "|". The ids begin with 1.
-func newHistory(name, values string) *history {
-	h := &history{name: name}
+func newHistory(name, values string, level6 bool) *history {
+	h := &history{name: name, level6: level6}
 	var members []Member
 	for i, value := range strings.Split(values, "|") {
-		members = append(members, Member{ID: int32(i + 1), Static: h.file(value)})
+		members = append(members, Member{ID: int32(i + 1), Static: h.file(value), CanFollow: h.level6})
 	}
 	h.Agreement = Agree(members, nil)
 	return h
@@ -41,21 +42,24 @@ func (h *history) step(text string) {
 	words := append(strings.Fields(text), "", "")
 	number, _ := strconv.Atoi(words[1])
 	id, value := int32(number), words[2]
-	members, i := slices.Clone(h.members), h.index(id)
+	members := slices.Clone(h.members)
+	i := slices.IndexFunc(members, func(m Member) bool { return m.ID == id })
 	var joined []int32
 	switch words[0] {
 	case "join":
-		members = append(slices.DeleteFunc(members, func(m Member) bool { return m.ID == id }), Member{ID: id, Static: h.file(value)})
+		members = append(slices.DeleteFunc(members, func(m Member) bool { return m.ID == id }),
+			Member{ID: id, Static: h.file(value), CanFollow: h.level6})
 		slices.SortFunc(members, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
 		joined = append(joined, id)
 	case "file":
 		if members[i].Static[h.name] != value {
-			members[i].Static, members[i].Inherited = h.file(value), nil
+			members[i].Static = h.file(value)
+			members[i].Inherited, members[i].Followed = nil, nil
 		}
 	case "remove":
 		members = slices.Delete(members, i, i+1)
 	case "die", "return":
-		members[i].Dead = words[0] == "die"
+		members[i].Dead = h.level6 && words[0] == "die"
 	case "dynamic":
 		dynamic := mergeKeys(h.dynamic, nil)
 		dynamic[strings.TrimPrefix(words[1], "0")] = h.file(value)
@@ -88,14 +92,14 @@ func TestOnlyAChoiceCounts(t *testing.T) {
 		"a file is missing for once":  {bytes, "4|4", "join 3; file 1 = -1!; file 1 4 = 4"},
 		"rolling removal of -1":       {ms, "-1|-1", "join 3; file 1 = -1!; file 2 = " + week},
 		"rolling addition":            {ms, "||", "join 4; file 1 1; file 2 1; file 3 1 = " + week + "!; file 4 1 = 1"},
-		"one file shortens nothing":   {ms, "-1", "join 2; join 3; file 1 1 = -1!; confirm = " + week + "!"},
+		"one file shortens nothing":   {ms, "-1", "join 2; join 3; file 1 1 = -1!; confirm = 1"},
 		"confirm lifts nothing":       {bytes, "4", "join 2; file 1 2 = 4!; confirm = 2"},
 		"the choosers leave":          {bytes, "4|4", "join 3; join 4; remove 1 = 4; remove 2 = 4!; file 3 4 = 4"},
 		"heirs outvote a joiner":      {ms, "-1|-1", "join 3; remove 1; remove 2 = -1!; join 4 1; join 5 1 = -1!; confirm = 1"},
 		"a choice outlasts its node":  {bytes, "4|4|-1", "join 4; remove 3 = -1!; confirm = 4"},
 		"a choice outlasts a default": {bytes, "4|4||-1", "remove 4 = -1!; remove 3 = -1!; confirm = 4"},
-		"a default does not":          {bytes, "4|4|4|", "remove 4 = 4"},
-		"unless one file would rule":  {ms, "1|", "remove 2 = " + week + "!; confirm = 1"},
+		"so does a default":           {bytes, "4|4|4|", "remove 4 = -1!; confirm = 4"},
+		"a default outlasts one file": {ms, "1|", "remove 2 = " + week + "!; confirm = 1"},
 		"a short choice is not taken": {ms, "1|1||5", "remove 4 = " + week + "!"},
 		"the state of 0.4.0":          {bytes, "4|4|4", "legacy 0 -1 = -1!; file 1 4 = -1!; join 4 = -1!; confirm = 4"},
 		"keeping what is inherited":   {bytes, "4|4", "legacy 0 -1; join 3; file 1 -1 = -1!; file 2 -1 = -1"},
@@ -103,12 +107,17 @@ func TestOnlyAChoiceCounts(t *testing.T) {
 		"a dynamic value of one node": {bytes, "4", "join 2; dynamic 1 8 = 8; dynamic 1 = 4"},
 		"dead nodes follow":           {ms, "9|9", "join 3 9; join 4 9; die 1; die 2; file 3 5 = 9!; file 4 5 = 5; remove 1 = 5"},
 		"a dead node returns":         {ms, "9|9|9", "die 1; file 2 5; file 3 5 = 5; return 1 = 9!"},
-		"a dead default":              {bytes, "|4|4", "die 1 = 4; remove 1 = 4"},
+		"a dead default":              {bytes, "|4|4", "die 1 = -1!; confirm = 4; remove 1 = 4"},
+		"a dead default is removed":   {ms, "|1|1", "die 1 = " + week + "!; remove 1 = " + week + "!; confirm = 1"},
+		"a default's disk is lost":    {ms, "|1|1", "join 1 1 = " + week + "!; confirm = 1"},
+		"an outage starts no cleaner": {"log.cleanup.policy", "|compact|compact", "die 1 = !; confirm = compact"},
+		"a dead node's new file":      {ms, "9|9|9", "die 1; file 2 5; file 3 5 = 5; file 1 -1 = -1!"},
+		"new files end inheritance":   {ms, "5|5|9", "join 4; remove 3 = 9!; file 1 3 = 9!; file 2 3 = 3"},
 		"dead defaults follow":        {ms, "||", "die 1; file 2 -1; file 3 -1 = -1; file 2 1; file 3 1 = 1"},
 		"a dead node's choice holds":  {ms, "9|5|5", "die 1 = 9!; confirm = 5; remove 1 = 5"},
 		"a setting without a default": {"autopilot.mode", "off|off", "join 3 = off; file 1; file 2 = "},
 	} {
-		h := newHistory(c.name, c.founders)
+		h := newHistory(c.name, c.founders, true)
 		for step := range strings.SplitSeq(c.steps, "; ") {
 			step, want, checked := strings.Cut(step, " = ")
 			h.step(step)
@@ -119,17 +128,17 @@ func TestOnlyAChoiceCounts(t *testing.T) {
 	}
 }
 
-// TestChangesOfMembersChooseNothing draws histories. No change of the members may shorten a retention below what was
-// chosen, a node without the setting changes nothing, and equal files with a confirmation always give their value.
+// TestChangesOfMembersChooseNothing draws histories. No change of the members may shorten the retention in force,
+// a node without the setting changes nothing, and equal files with a confirmation always give their value.
 func TestChangesOfMembersChooseNothing(t *testing.T) {
 	for seed := range uint64(150) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		value := func() string { return []string{"", "", "-1", "1", "5", "999999999"}[random.IntN(6)] }
 		name := []string{"log.retention.ms", "log.retention.bytes"}[seed%2]
-		h, r := newHistory(name, value()+"|"+value()+"|"+value()), find(brokerRows, name)
+		h, r := newHistory(name, value()+"|"+value()+"|"+value(), true), find(brokerRows, name)
 		var steps []string
 		for next := 4; len(steps) < 20; next++ {
-			m, before, chosen := h.members[random.IntN(len(h.members))], h.Value(name), h.chosenValue(r)
+			m, before := h.members[random.IntN(len(h.members))], h.Value(name)
 			step := []string{fmt.Sprint("join ", next), fmt.Sprint("join ", next, " ", value()), fmt.Sprint("remove ", m.ID),
 				fmt.Sprint("die ", m.ID), fmt.Sprint("return ", m.ID), fmt.Sprint("file ", m.ID, " ", value())}[random.IntN(6)]
 			if m.ID == 1 && (strings.HasPrefix(step, "remove") || strings.HasPrefix(step, "die")) {
@@ -141,8 +150,8 @@ func TestChangesOfMembersChooseNothing(t *testing.T) {
 			if step == fmt.Sprint("join ", next) && after != before {
 				t.Fatalf("seed %d: %s became %s by %q", seed, before, after, steps)
 			}
-			if !strings.HasPrefix(step, "file") && r.keepsMore(before, after) && r.keepsMore(chosen, after) {
-				t.Fatalf("seed %d: the choice %s became %s by %q", seed, chosen, after, steps)
+			if !strings.HasPrefix(step, "file") && r.keepsMore(before, after) {
+				t.Fatalf("seed %d: %s was shortened to %s by %q", seed, before, after, steps)
 			}
 		}
 		for _, m := range h.members {
@@ -166,9 +175,10 @@ func TestLostWithTheFirstNode(t *testing.T) {
 		"log.cleanup.policy=compact|":                  {"log.cleanup.policy": ""},
 		"controller backup.retention.ms=-1|":           {"backup.retention.ms": "-1"},
 		"log.retention.hours=-1|controller":            {},
+		"|log.retention.bytes=1|log.retention.bytes=1": {"log.retention.bytes": "-1"},
 	} {
 		members, _ := membersOf(files)
-		if got := Agree(members, nil).Next(Agree(members[1:], nil)).Inherited(1, nil); !maps.Equal(got, want) {
+		if got := Agree(members, nil).Next(Agree(members[1:], nil)).Member(1).Inherited; !maps.Equal(got, want) {
 			t.Errorf("%s: %v", files, got)
 		}
 	}
@@ -182,8 +192,88 @@ func TestJoinerTakesOnlyFromItsRole(t *testing.T) {
 		"controller backup.retention.ms=5|controller": {"backup.retention.ms": "5"},
 	} {
 		members, _ := membersOf(files)
-		if got := Agree(members[:1], nil).Next(Agree(members, nil), 1).Inherited(1, nil); !maps.Equal(got, want) {
+		members[1].CanFollow = true
+		if got := Agree(members[:1], nil).Next(Agree(members, nil), 1).Member(1).Followed; !maps.Equal(got, want) {
 			t.Errorf("%s: %v", files, got)
+		}
+	}
+}
+
+// TestLevel5KeepsItsRules compares drawn histories with a model of 0.4.0, in which each node's value is the longer of its
+// own and the inherited one, and a loss that would shorten the longest leaves that to all.
+func TestLevel5KeepsItsRules(t *testing.T) {
+	const name, week = "log.retention.ms", 604800000
+	for seed := range uint64(50) {
+		random := rand.New(rand.NewPCG(seed, 5))
+		own, inherited := map[int32]int{1: 5, 2: 5, 3: week}, map[int32]int{}
+		inForce := func() (longest int) {
+			for id := range own {
+				longest = max(longest, own[id], inherited[id])
+			}
+			return longest
+		}
+		h := newHistory(name, "5|5|", false)
+		for next := int32(4); next < 24; next++ {
+			id, before := h.members[random.IntN(len(h.members))].ID, inForce()
+			text := []string{"", "1", "5", "999999999"}[random.IntN(4)]
+			value, _ := strconv.Atoi(cmp.Or(text, fmt.Sprint(week)))
+			verb := []string{"join", "file", "remove", "die", "confirm"}[random.IntN(5)]
+			switch {
+			case verb == "join":
+				id, own[next] = next, value
+			case verb == "file" && own[id] != value:
+				own[id], inherited[id] = value, 0
+			case verb == "confirm":
+				clear(inherited)
+			case verb == "remove" && len(own) == 1:
+				continue
+			case verb == "remove":
+				delete(own, id)
+				if inForce() < before {
+					for heir := range own {
+						inherited[heir] = before
+					}
+				}
+			}
+			h.step(fmt.Sprint(verb, " ", id, " ", text))
+			for _, m := range h.members {
+				stored := cmp.Or(m.Inherited[name], "0")
+				if h.Value(name) != fmt.Sprint(inForce()) || stored != fmt.Sprint(inherited[m.ID]) || len(m.Followed) > 0 {
+					t.Fatalf("seed %d: after %s %d it is %s with %+v, expected %d with %v", seed, verb, id, h, m, inForce(), inherited)
+				}
+			}
+		}
+	}
+}
+
+func TestInheritedValueNeverShortens(t *testing.T) {
+	h := newHistory("log.retention.ms", "||", true)
+	h.step("legacy 0 1")
+	if h.String() != "604800000" {
+		t.Errorf("it is %s", h)
+	}
+}
+
+// The dead controller's choice is what makes the other controller's default count.
+func TestDeadMembersChangeNoValue(t *testing.T) {
+	members, _ := membersOf("controller log.retention.hours=1|controller|log.retention.hours=1|log.retention.hours=1")
+	members[0].Dead = true
+	if got := Agree(members, nil).Value("log.retention.ms"); got != "604800000" {
+		t.Errorf("it is %s", got)
+	}
+}
+
+func TestUnknownMemberInherits(t *testing.T) {
+	const name = "log.retention.ms"
+	members, _ := membersOf("log.retention.hours=-1||")
+	members[2].Static = nil
+	a := Agree(members, nil).Next(Agree(members[1:], nil))
+	if got := a.Member(2).Inherited[name]; got != "-1" {
+		t.Errorf("it has inherited %q", got)
+	}
+	for _, ended := range []*Agreement{a.Released(name), a.Reconfigured(map[string]map[string]string{"": {name: "5"}})} {
+		if got := ended.Member(2).Inherited; len(got) > 0 {
+			t.Errorf("it still has %v", got)
 		}
 	}
 }
