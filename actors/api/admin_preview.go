@@ -22,7 +22,7 @@ const (
 	previewTopics, previewPartitions = 1000, 5000
 	// previewWindow is how many replicas are asked at a time.
 	previewWindow = 256
-	// previewTimeout bounds the wait for the metadata leader, and that for all replicas of a page.
+	// previewTimeout bounds each of two waits: for the metadata leader, and for the replicas of a page.
 	previewTimeout = 2 * time.Second
 )
 
@@ -70,6 +70,7 @@ type preview struct {
 
 	next          *config.Broker // the node's configuration after the change
 	before, after config.DeletionValues
+	startsCleaner bool // the change turns log.cleaner.enable on
 	questions     []previewQuestion
 }
 
@@ -100,6 +101,7 @@ func newPreview(c *Call, r *admincall.PreviewRequest) (*preview, *extension.Erro
 		p.next = p.brokerConfig(dynamic, agreed.Reconfigured(dynamic).Released(setting))
 	}
 	p.before, p.after = config.DeletionDefaults(was), config.DeletionDefaults(p.next)
+	p.startsCleaner = !was.CleanerEnabled && p.next.CleanerEnabled
 	p.out = admincall.PreviewResponse{Warnings: p.before.BrokerLosses(p.after), Topics: []admincall.TopicPreview{}}
 	return p, nil
 }
@@ -118,11 +120,12 @@ func (p *preview) resumesExpiry() bool {
 // selectTopics fills the page.
 func (p *preview) selectTopics() {
 	names := slices.Concat(slices.Collect(maps.Keys(p.r.Topics)), slices.Collect(maps.Keys(p.r.Trims)))
-	all := len(p.out.Warnings) > 0 || p.resumesExpiry()
-	if all {
+	if len(p.out.Warnings) > 0 || p.resumesExpiry() || p.startsCleaner {
 		for name, t := range p.im.Topics {
 			if !t.Internal {
 				names = append(names, name)
+				// Hidden must not depend on the caller's range, or bisection would reveal the names.
+				p.out.Hidden = p.out.Hidden || !p.c.grant.SeesTopic(name)
 			}
 		}
 	}
@@ -132,14 +135,9 @@ func (p *preview) selectTopics() {
 	slices.Sort(names)
 	examined := 0
 	for _, name := range slices.Compact(names) {
-		t := p.im.Topics[name]
-		switch {
-		case t == nil:
-		case p.permits(name):
+		if t := p.im.Topics[name]; t != nil && p.permits(name) {
 			p.addTopic(t)
 			examined++
-		case all && !p.c.grant.SeesTopic(name):
-			p.out.Hidden = true
 		}
 		if examined >= previewTopics || len(p.questions) >= previewPartitions {
 			p.out.Next = name
@@ -168,7 +166,7 @@ func (p *preview) addTopic(t *cluster.Topic) {
 	}
 	before, after := p.before.With(own), p.after.With(nextOwn)
 	losses := before.Losses(after)
-	m := message.PreviewDeletion{Retention: p.resumesExpiry(), Compaction: p.resumesExpiry()}
+	m := message.PreviewDeletion{Retention: p.resumesExpiry(), Compaction: p.resumesExpiry() || p.startsCleaner}
 	m.Config, _ = config.EffectiveTopic(nextOwn, p.next) // valid despite an error
 	untiers := false
 	for _, l := range losses {

@@ -52,6 +52,8 @@ func TestPreviewShowsOnlyPermittedTopics(t *testing.T) {
 	trim := admincall.PreviewRequest{Trims: map[string]map[int32]int64{"t": {0: 5, 1: 5}}}
 	onTopic := func(op acl.Operation) acl.ACL { return allow(op, acl.Topic, "t") }
 	onCluster := allow(acl.AlterConfigs, acl.Cluster, acl.ClusterName)
+	otherRange := shorterDefault
+	otherRange.After, otherRange.Through = "a", "b"
 	for i, c := range []struct {
 		request admincall.PreviewRequest
 		acls    []acl.ACL
@@ -65,6 +67,7 @@ func TestPreviewShowsOnlyPermittedTopics(t *testing.T) {
 		{trim, []acl.ACL{onCluster}, nothing},
 		{shorterDefault, []acl.ACL{onCluster, onTopic(acl.Describe)}, counted},
 		{shorterDefault, []acl.ACL{onCluster}, hidden},
+		{otherRange, []acl.ACL{onCluster}, hidden}, // the response does not tell where the hidden names are
 	} {
 		d := newGatedDesk(t, c.acls...)
 		resp, err := d.preview(c.request)

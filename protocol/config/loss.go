@@ -37,7 +37,7 @@ func (l Loss) String() string {
 	return fmt.Sprintf("%s: %s (%s -> %s)", l.Config, l.Effect, show(l.From), show(l.To))
 }
 
-// ByRetention reports whether retention may delete a topic's records after the change that it kept before.
+// ByRetention reports whether the change can make retention delete more records.
 func (l Loss) ByRetention() bool {
 	gained := l.Config == "cleanup.policy" && !strings.Contains(l.From, "delete")
 	return gained || slices.Contains([]string{"retention.ms", "retention.bytes", TableEnable, DeliveryDelay}, l.Config)

@@ -42,3 +42,14 @@ func TestBrokerLossesConvertUnits(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestCanonicalValue(t *testing.T) {
+	for a, b := range map[string]string{"TRUE": "true", "compact, delete": "compact,delete", "0.00010": "1.0E-4", "+07": "7", "1": "1.0"} {
+		if CanonicalValue(a) != CanonicalValue(b) {
+			t.Errorf("%s differs from %s", a, b)
+		}
+	}
+	if CanonicalValue("9223372036854775807") == CanonicalValue("9223372036854775806") {
+		t.Error("large numbers are rounded")
+	}
+}
