@@ -155,9 +155,11 @@ quotas: []
 	s.ok(applyYes)
 	t.Setenv("PASSWORD", "rotated")
 	s.file(file)
-	s.exits(3, atStart+" -o json", `will not delete user "oncall": the cluster has applied this file before`, "held back 7 deletions")
+	s.exits(3, atStart+" -o json", "will not update configs: the cluster has applied this file before",
+		"held back 3 deletions; if the file is right, run: chronik-server apply -f cluster.yaml --prune --bootstrap-server "+s.addr)
 	s.exits(0, applyYes+" --at-start", "will not update topic b")
-	s.ok("export", `log.retention.ms: "30d"`, `max.message.bytes: "500" retention.ms: "30d"`, "oncall", "User:eve", "producer_byte_rate")
+	// Access is pruned at every start.
+	s.ok("export", `log.retention.ms: "30d"`, `max.message.bytes: "500" retention.ms: "30d"`, "users: - name: app acls: [] quotas: []")
 
 	s.file("# again\n" + file)
 	s.exits(0, atStart)
@@ -167,24 +169,37 @@ quotas: []
 	s.file("# by hand\n" + file)
 	s.ok(applyYes, "nothing to change")
 	s.ok("topic alter a --config retention.ms=30d")
-	s.exits(3, atStart)
-	s.ok(applyYes, "made 1 of 1")
+	if out := s.exits(3, atStart+" -o json"); !strings.Contains(out, `"status": "held"`) {
+		t.Error(out)
+	}
+	s.ok(applyYes+" --prune", "made 1 of 1")
 }
 
-func TestApplyAtStartRetriesOnlyWhatFailed(t *testing.T) {
+func TestApplyAtStartHoldsWhatHasFailed(t *testing.T) {
 	t.Chdir(t.TempDir())
 	s := linkSide{t, startNode(t)}
 	s.ok("topic create a")
 	s.ok("topic create b")
 	s.ok("cluster config set log.cleaner.max.compaction.lag.ms=5")
 	s.file("topics: [{name: a, configs: {retention.ms: 1d, min.compaction.lag.ms: 6}}, {name: b, configs: {retention.ms: 1d}}]\n...")
-	s.exits(1, atStart)
+	s.exits(4, atStart, "later runs with --at-start will delete nothing", "run: chronik-server apply -f cluster.yaml --prune")
 	s.ok("topic alter b --config retention.ms=30d")
-	s.exits(1, atStart, "will not update topic b")
+	s.exits(1, atStart, "will not update topic a", "will not update topic b")
 	s.ok("cluster config set log.cleaner.max.compaction.lag.ms=50")
-	s.exits(3, atStart, "warning: update topic a", "will not update topic b")
-	s.ok("topic alter a --config retention.ms=7d") // as it was when the change failed
-	s.exits(3, atStart, "will not update topic a")
+	s.exits(3, atStart, "will not update topic a", "will not update topic b")
+	s.ok(applyYes+" --prune", "made 2 of 2")
+}
+
+// The topics' own configs are set before a shorter default, so the default must be validated first.
+func TestApplyValidatesTheClusterConfigs(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := linkSide{t, startNode(t)}
+	s.ok("topic create a --config retention.ms=30d --config max.message.bytes=500")
+	s.file("configs: {log.retention.ms: 1d, log.cleaner.min.compaction.lag.ms: 6,\n" +
+		"  log.cleaner.max.compaction.lag.ms: 5}\ntopics: [{name: a, configs: {retention.ms: 2d}}]")
+	s.fails(applyDry, "! cannot update configs")
+	s.fails(applyYes, "made 0 of 2")
+	s.ok("export", `retention.ms: "30d"`)
 }
 
 func TestApplyWithRightsOnSomeTopics(t *testing.T) {

@@ -99,7 +99,7 @@ func TestPreviewOfManyTopics(t *testing.T) {
 }
 
 func TestPreviewUsesTheValuesInForce(t *testing.T) {
-	suite.Require(t, suite.Extended)
+	suite.Require(t, suite.Integration)
 	c, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(), Nodes: 3, NodeConfigs: func(node int) map[string]string {
 		return map[string]string{"log.retention.hours": []string{"24", "24", "-1"}[node-1]}
 	}})
@@ -115,6 +115,25 @@ func TestPreviewUsesTheValuesInForce(t *testing.T) {
 	s.ok("cluster config set log.retention.ms=1 --node 3 --dry-run", "(unlimited -> 1d) topic t: 300 records (")
 	s.must(c.StopNode(2))
 	s.await("topic alter t --config retention.ms=7 --dry-run", "an unknown number of records")
+}
+
+func TestConfirmingTheCleanerCountsCompactedTopics(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	c, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(), Nodes: 3, NodeConfigs: func(node int) map[string]string {
+		return map[string]string{"log.cleaner.enable": fmt.Sprint(node != 3)}
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Stop)
+	s := linkSide{t, c.Addrs()[0]}
+	s.ok("cluster remove-node 3 --force --yes")
+	s.ok("topic create keys --config cleanup.policy=compact")
+	s.ok("topic create t")
+	s.writeOld("keys", 20, 1)
+	s.writeOld("t", 5, 1)
+	s.await("cluster confirm log.cleaner.enable --dry-run", "topic keys: up to 20 records")
+	s.ok("cluster confirm log.cleaner.enable --dry-run -o json", `"records": { "keys": 20 }`)
 }
 
 func TestTrimPlan(t *testing.T) {

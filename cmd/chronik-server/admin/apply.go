@@ -100,15 +100,25 @@ func (c *Client) CheckGrowTopic(ctx context.Context, name string, total int) err
 	return cmp.Or(err, explain(r[name].Err, r[name].ErrMessage))
 }
 
-// RunsChronik reports whether the cluster is known to be Chronik.
-func (c *Client) RunsChronik(ctx context.Context) (bool, error) { return c.isChronik(ctx), ctx.Err() }
+// RunsChronik reports whether the cluster is Chronik. After an error, that is unknown.
+func (c *Client) RunsChronik(ctx context.Context) (bool, error) {
+	var v NodeVersion
+	id, err := c.node(ctx, AllNodes)
+	if err == nil {
+		v, err = c.Version(ctx, id)
+	}
+	if err != nil {
+		return false, fmt.Errorf("cannot tell whether the cluster runs Chronik: %w", err)
+	}
+	return v.Release != nil, nil
+}
 
 // HiddenTopics returns the sorted names of the topics that a listing has omitted because the user may not describe them.
 // They show in the nodes' log directories. After an error, there may be more.
 func (c *Client) HiddenTopics(ctx context.Context, listed map[string]FoundTopic) ([]string, error) {
 	nodes, err := c.adm.DescribeAllLogDirs(ctx, nil)
 	if err != nil {
-		err = fmt.Errorf("cannot look for them in the nodes' log directories, which needs Describe on the cluster: %w", err)
+		err = fmt.Errorf("cannot list log directories to find hidden topics (needs Describe on the cluster): %w", err)
 	}
 	others := map[string]bool{}
 	for _, dirs := range nodes {
@@ -138,5 +148,5 @@ func (c *Client) CheckNewTopic(ctx context.Context, t NewTopic) error {
 
 // CheckTopicChange returns why the cluster would refuse a change of configs, or nil. They must have no units.
 func (c *Client) CheckTopicChange(ctx context.Context, name string, change ConfigChange) error {
-	return alterError(c.adm.ValidateAlterTopicConfigs(ctx, change.operations(), name))
+	return alterError(c.adm.ValidateAlterTopicConfigs(ctx, operations(change), name))
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/api/admincall"
 	"chronik/protocol/config"
 )
 
@@ -35,10 +36,7 @@ type Config struct {
 }
 
 // ConfigChange sets some configs, and removes the overrides of others. Values may have units; see config.Plain.
-type ConfigChange struct {
-	Set    map[string]string
-	Delete []string
-}
+type ConfigChange = admincall.ConfigChange
 
 // AllNodes stands for the whole cluster in place of a node id.
 const AllNodes = -1
@@ -73,8 +71,8 @@ func describeConfigs(ctx context.Context, via kmsg.Requestor, kind kmsg.ConfigRe
 	return out, nil
 }
 
-// overridden returns the node's own value of a config that the cluster overrides, or nil. The cluster's value is then
-// the first synonym, as a static one. Otherwise no dynamic or second static value of the same name follows a static one.
+// overridden returns the node's own value if the cluster overrides it, or nil. The server then lists the cluster's value
+// as a first, static synonym, followed by the node's under the same name.
 func overridden(x *kmsg.DescribeConfigsResponseResourceConfig) *string {
 	staticFirst := len(x.ConfigSynonyms) > 0 && x.ConfigSynonyms[0].Source == kmsg.ConfigSourceStaticBrokerConfig
 	if !staticFirst || !config.IsAgreed(x.Name) {
@@ -137,7 +135,7 @@ func (c *Client) nodeConfigs(ctx context.Context, via kmsg.Requestor, id int32) 
 	return out, nil
 }
 
-func (x ConfigChange) operations() (out []kadm.AlterConfig) {
+func operations(x ConfigChange) (out []kadm.AlterConfig) {
 	for _, name := range sortedKeys(x.Set) {
 		out = append(out, kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: new(x.Set[name])})
 	}
@@ -148,7 +146,7 @@ func (x ConfigChange) operations() (out []kadm.AlterConfig) {
 }
 
 // visible reports whether configs show the change, which was made at the given source.
-func (x ConfigChange) visible(configs []Config, source string) bool {
+func visible(x ConfigChange, configs []Config, source string) bool {
 	missing := maps.Clone(x.Set)
 	maps.DeleteFunc(missing, func(name, _ string) bool { return reloadsStore(name) })
 	for _, c := range configs {
@@ -216,7 +214,7 @@ func (c *Client) alterBrokers(ctx context.Context, id int32, change ConfigChange
 		}
 		ids = []int32{id}
 	}
-	if err := alterError(send(ctx, change.operations(), ids...)); err != nil {
+	if err := alterError(send(ctx, operations(change), ids...)); err != nil {
 		return fmt.Errorf("cannot alter configs: %w", err)
 	}
 	return nil
@@ -227,12 +225,12 @@ func (c *Client) AlterTopic(ctx context.Context, name string, change ConfigChang
 	if change.Set, err = plainValues(change.Set); err != nil {
 		return err
 	}
-	if err := alterError(c.adm.AlterTopicConfigs(ctx, change.operations(), name)); err != nil {
+	if err := alterError(c.adm.AlterTopicConfigs(ctx, operations(change), name)); err != nil {
 		return topicAlterError(name, err)
 	}
 	c.awaitNodes(ctx, func(ctx context.Context, node *kgo.Broker) (bool, error) {
 		configs, err := describeConfigs(ctx, node, kmsg.ConfigResourceTypeTopic, name)
-		return change.visible(configs, "topic"), err
+		return visible(change, configs, "topic"), err
 	})
 	return nil
 }
@@ -248,10 +246,10 @@ func (c *Client) AlterNode(ctx context.Context, id int32, change ConfigChange) (
 	c.awaitNodes(ctx, func(ctx context.Context, node *kgo.Broker) (bool, error) {
 		if id != AllNodes {
 			configs, err := describeConfigs(ctx, c.kafka, kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(id)))
-			return change.visible(configs, "node"), err
+			return visible(change, configs, "node"), err
 		}
 		configs, err := describeConfigs(ctx, node, kmsg.ConfigResourceTypeBroker, "")
-		return change.visible(configs, "cluster"), err
+		return visible(change, configs, "cluster"), err
 	})
 	return nil
 }

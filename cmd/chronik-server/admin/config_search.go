@@ -39,7 +39,7 @@ func (c *Client) SearchTopicConfigs(ctx context.Context, topic, query string) ([
 	if err != nil {
 		return nil, err
 	}
-	if c.isChronik(ctx) {
+	if chronik, _ := c.RunsChronik(ctx); chronik {
 		for name, description := range config.Unlisted() {
 			if !slices.ContainsFunc(all, func(x Config) bool { return x.Name == name }) {
 				all = append(all, Config{Name: name, Source: "default", Description: description})
@@ -54,15 +54,6 @@ func (c *Client) SearchTopicConfigs(ctx context.Context, topic, query string) ([
 func (c *Client) SearchNodeConfigs(ctx context.Context, id int32, query string) ([]Config, error) {
 	all, err := c.nodeConfigs(ctx, documented{c.kafka}, id)
 	return matching(all, query), err
-}
-
-func (c *Client) isChronik(ctx context.Context) bool {
-	id, err := c.node(ctx, AllNodes)
-	if err != nil {
-		return false
-	}
-	v, err := c.Version(ctx, id)
-	return err == nil && v.Release != nil
 }
 
 func matching(configs []Config, query string) []Config {

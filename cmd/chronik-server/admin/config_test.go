@@ -9,7 +9,7 @@ import (
 func TestReloadIsNotAwaited(t *testing.T) {
 	for name, want := range map[string]bool{
 		"listener.name.a.ssl.keystore.location": true, "listener.name.ssl.max.connections": false} {
-		if got := (ConfigChange{Set: map[string]string{name: "1"}}).visible(nil, "node"); got != want {
+		if got := visible(ConfigChange{Set: map[string]string{name: "1"}}, nil, "node"); got != want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}
@@ -23,7 +23,7 @@ func TestOverriddenChangeIsVisible(t *testing.T) {
 			{Name: name, Value: new("5"), Source: kmsg.ConfigSourceDynamicBrokerConfig}}}
 	configs := []Config{{Name: name, Value: x.Value, Source: "node", Overridden: overridden(x)}}
 	for value, want := range map[string]bool{"5": true, "-1": false} {
-		if got := (ConfigChange{Set: map[string]string{name: value}}).visible(configs, "node"); got != want {
+		if got := visible(ConfigChange{Set: map[string]string{name: value}}, configs, "node"); got != want {
 			t.Errorf("%s: %v", value, got)
 		}
 	}

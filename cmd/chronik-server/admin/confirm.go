@@ -40,7 +40,7 @@ func (c *Client) PlanExpiry(ctx context.Context, subject string) (*ExpiryPlan, e
 	}
 	p := &ExpiryPlan{Subject: cmp.Or(setting, subject), Needed: r.Changed, From: r.From, To: r.To,
 		Records: map[string]int64{}, Deletion: newDeletion()}
-	ofRecords := setting == "" || config.AffectsDeletion(setting)
+	ofRecords := setting == "" || setting == "log.cleaner.enable" || config.AffectsDeletion(setting)
 	// The pause after a repair also ends without a confirmation, when its report is deleted.
 	mayExpire := p.Needed || subject == cluster.ConfirmConfigs
 	if !mayExpire || !ofRecords {

@@ -1,17 +1,15 @@
-package applycmd
+package admin
 
 import (
 	"maps"
 	"testing"
-
-	"chronik/cmd/chronik-server/admin"
 )
 
 func TestDefaultsNeverRestOnOneNode(t *testing.T) {
 	node := func(pairs ...string) map[string]string {
-		var configs []admin.Config
+		var configs []Config
 		for i := 0; i < len(pairs); i += 2 {
-			configs = append(configs, admin.Config{Name: pairs[i], Value: &pairs[i+1], Source: "static"})
+			configs = append(configs, Config{Name: pairs[i], Value: &pairs[i+1], Source: "static"})
 		}
 		return inherited(configs)
 	}
@@ -29,8 +27,8 @@ func TestDefaultsNeverRestOnOneNode(t *testing.T) {
 			map[string]string{"log.cleanup.policy": "compact"}, 1},
 		{[]map[string]string{node("compression.type", "zstd"), node()}, nil, 1},
 	} {
-		if d := agree(x.views); !maps.Equal(d.chosen(), x.want) || len(d.disputed) != x.disputed {
-			t.Errorf("got %v, disputed %v; want %v", d.chosen(), d.disputed, x.want)
+		if d := agree(x.views); !maps.Equal(d.Chosen(), x.want) || len(d.Disputed) != x.disputed {
+			t.Errorf("got %v, disputed %v; want %v", d.Chosen(), d.Disputed, x.want)
 		}
 	}
 }

@@ -15,64 +15,58 @@ import (
 // Warnings for clusters that cannot preview a deletion: Apache Kafka, and Chronik before 0.5.0. A node describes its own
 // configs, which may not be those in force, so the values of every node count.
 
-// defaultsChange has the defaults of one node's topics before and after a change of broker configs.
+// defaultsChange has one view of the topics' defaults before and after a change of broker configs.
 type defaultsChange struct{ before, after config.DeletionValues }
 
-// describedDefaults returns a defaultsChange for each node. It has unknown values for a node that cannot be read.
-func (c *Client) describedDefaults(ctx context.Context, changes map[string]admincall.ConfigChange) []defaultsChange {
-	ids, _ := c.NodeIDs(ctx)
-	if len(ids) == 0 {
-		ids = []int32{AllNodes}
+// describedDefaults returns a defaultsChange for the values in force, and then one for each node. Values that cannot be
+// read are unknown.
+func (c *Client) describedDefaults(ctx context.Context, changes map[string]ConfigChange) []defaultsChange {
+	d, err := c.Defaults(ctx)
+	if err != nil {
+		return []defaultsChange{changeDefaults(config.DeletionDefaults(nil), slices.Collect(maps.Values(changes))...)}
 	}
-	out := make([]defaultsChange, len(ids))
-	parallel(len(ids), concurrency, func(i int) {
-		ctx, cancel := context.WithTimeout(ctx, detailTimeout)
-		defer cancel()
+	inForce := config.DeletionDefaults(brokerOf(d.Nodes[0])).With(d.Values)
+	out := []defaultsChange{changeDefaults(inForce, changes[""])}
+	for i, id := range d.ids {
 		before := config.DeletionDefaults(nil)
-		if described, err := c.NodeConfigs(ctx, ids[i]); err == nil {
-			before = defaultsFrom(deletionValues(described))
+		if d.described[i] != nil {
+			before = config.DeletionDefaults(brokerOf(d.described[i]))
 		}
-		after := maps.Clone(before)
-		for _, x := range []admincall.ConfigChange{changes[""], changes[strconv.Itoa(int(ids[i]))]} {
-			for _, name := range x.Delete { // the value that it hides is not described
-				delete(after, valueName(name))
-			}
-			for name := range x.Set {
-				after[valueName(name)] = defaultsFrom(x.Set)[valueName(name)]
-			}
-		}
-		out[i] = defaultsChange{before, after}
-	})
+		out = append(out, changeDefaults(before, changes[""], changes[strconv.Itoa(int(id))]))
+	}
 	return out
+}
+
+func changeDefaults(before config.DeletionValues, changes ...ConfigChange) defaultsChange {
+	after := maps.Clone(before)
+	for _, x := range changes {
+		for _, name := range x.Delete { // the value that it hides is not described
+			delete(after, valueName(name))
+		}
+		converted := config.DeletionDefaults(brokerWith(x.Set))
+		for name := range x.Set {
+			after[valueName(name)] = converted[valueName(name)]
+		}
+	}
+	return defaultsChange{before, after}
 }
 
 // valueName returns the key of a broker config in config.DeletionValues.
 func valueName(name string) string { return cmp.Or(config.TopicDefault(name), name) }
 
-func defaultsFrom(brokerConfigs map[string]string) config.DeletionValues {
-	b, _ := config.EffectiveBroker(&config.Settings{Kafka: brokerConfigs}, nil, nil) // it skips what only Kafka accepts
-	return config.DeletionDefaults(b)
-}
-
-func deletionValues(configs []Config) map[string]string {
-	out := map[string]string{}
-	for _, c := range configs {
-		if c.Value != nil && config.AffectsDeletion(c.Name) {
-			out[c.Name] = *c.Value
-		}
-	}
-	return out
-}
-
 // guessCluster adds the warnings about broker configs to d. If there are any, the loss of every topic is unknown.
-func (c *Client) guessCluster(ctx context.Context, req admincall.PreviewRequest, d *Deletion, found map[string]TopicDeletion) {
+func (c *Client) guessCluster(ctx context.Context, req admincall.PreviewRequest, defaults []defaultsChange, d *Deletion,
+	found map[string]TopicDeletion) {
+	// Chronik may have inherited a value that neither a node nor a sampled topic shows.
+	chronik, err := c.RunsChronik(ctx)
+	d.Incomplete = d.Incomplete || chronik || err != nil
 	named := map[string]bool{}
 	for _, x := range req.Nodes {
 		for _, name := range slices.Concat(sortedKeys(x.Set), x.Delete) {
 			named[valueName(name)] = true
 		}
 	}
-	for _, x := range c.describedDefaults(ctx, req.Nodes) {
+	for _, x := range defaults {
 		d.Warnings = addLosses(d.Warnings, slices.DeleteFunc(x.before.BrokerLosses(x.after), func(l config.Loss) bool {
 			return !named[valueName(l.Config)]
 		}))
@@ -89,24 +83,23 @@ func (c *Client) guessCluster(ctx context.Context, req admincall.PreviewRequest,
 	}
 }
 
-// guessTopics adds the topics of a request that have a warning.
-func (c *Client) guessTopics(ctx context.Context, req admincall.PreviewRequest, found map[string]TopicDeletion) {
-	names := sortedKeys(req.Topics)
-	if len(names) == 0 {
-		return
-	}
-	defaults, losses := c.describedDefaults(ctx, req.Nodes), make([][]config.Loss, len(names))
+// guessTopics adds the topics whose change has a warning.
+func (c *Client) guessTopics(ctx context.Context, changes map[string]ConfigChange, defaults func() []defaultsChange,
+	found map[string]TopicDeletion) {
+	names := sortedKeys(changes)
+	losses := make([][]config.Loss, len(names))
 	parallel(len(names), concurrency, func(i int) {
+		x := changes[names[i]]
 		described, err := c.TopicConfigs(ctx, names[i])
-		if errors.Is(err, ErrNotFound) {
-			return
-		}
-		x, before := req.Topics[names[i]], config.DeletionValues{}
-		if err == nil {
-			before = config.DeletionDefaults(nil).With(deletionValues(described))
-		}
-		for _, d := range defaults {
-			losses[i] = addLosses(losses[i], x.Own(before.Losses(d.after.With(x.Set))))
+		switch {
+		case errors.Is(err, ErrNotFound):
+		case err != nil:
+			losses[i] = unknownLosses(x)
+		default:
+			before := config.DeletionDefaults(nil).With(ValuesOf(described))
+			for _, d := range defaults() {
+				losses[i] = addLosses(losses[i], x.Own(before.Losses(d.after.With(x.Set))))
+			}
 		}
 	})
 	for i, name := range names {
@@ -114,4 +107,13 @@ func (c *Client) guessTopics(ctx context.Context, req admincall.PreviewRequest, 
 			found[name] = TopicDeletion{name, losses[i], unknownAmount}
 		}
 	}
+}
+
+// unknownLosses returns a warning for each config of a change to a topic that cannot be read.
+func unknownLosses(x ConfigChange) (losses []config.Loss) {
+	for _, name := range slices.Concat(sortedKeys(x.Set), x.Delete) {
+		losses = append(losses, config.Loss{Config: name, From: config.UnknownValue, To: cmp.Or(x.Set[name], config.UnknownValue),
+			Effect: "the current value cannot be read; data may be deleted or exposed"})
+	}
+	return losses
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"chronik/actors/api/admincall"
@@ -40,11 +41,12 @@ func (c *Client) PreviewDeletion(ctx context.Context, x Changes) (*Deletion, err
 		found[name] = t.result()
 	}
 	out.Warnings, out.Incomplete = list(sum.warnings), sum.hidden
+	defaults := sync.OnceValue(func() []defaultsChange { return c.describedDefaults(ctx, req.Nodes) })
 	if req.ForAllTopics() && !sum.answered {
-		c.guessCluster(ctx, req, out, found)
+		c.guessCluster(ctx, req, defaults(), out, found)
 	}
-	maps.DeleteFunc(req.Topics, func(name string, _ admincall.ConfigChange) bool { return sum.topics[name] != nil })
-	c.guessTopics(ctx, req, found)
+	maps.DeleteFunc(req.Topics, func(name string, _ ConfigChange) bool { return sum.topics[name] != nil })
+	c.guessTopics(ctx, req.Topics, defaults, found)
 	for _, name := range sortedKeys(found) {
 		if !found[name].harmless() {
 			out.Topics = append(out.Topics, found[name])
@@ -55,14 +57,14 @@ func (c *Client) PreviewDeletion(ctx context.Context, x Changes) (*Deletion, err
 
 // request returns the changes without units, and without the configs that have no say in what is deleted.
 func (x Changes) request() (admincall.PreviewRequest, error) {
-	req := admincall.PreviewRequest{Confirm: x.Confirm, Topics: map[string]admincall.ConfigChange{},
-		Nodes: map[string]admincall.ConfigChange{}}
-	add := func(to map[string]admincall.ConfigChange, key string, change ConfigChange) error {
+	req := admincall.PreviewRequest{Confirm: x.Confirm, Topics: map[string]ConfigChange{},
+		Nodes: map[string]ConfigChange{}}
+	add := func(to map[string]ConfigChange, key string, change ConfigChange) error {
 		set, err := plainValues(change.Set)
 		maps.DeleteFunc(set, func(name, _ string) bool { return !config.AffectsDeletion(name) })
 		removed := slices.DeleteFunc(slices.Clone(change.Delete), func(name string) bool { return !config.AffectsDeletion(name) })
 		if len(set)+len(removed) > 0 {
-			to[key] = admincall.ConfigChange{Set: set, Delete: removed}
+			to[key] = ConfigChange{Set: set, Delete: removed}
 		}
 		return err
 	}
@@ -86,7 +88,7 @@ func (x Changes) request() (admincall.PreviewRequest, error) {
 // splitByTopics returns requests within the call's size limit, whose ranges of names cover all topics.
 func splitByTopics(whole admincall.PreviewRequest) (parts []admincall.PreviewRequest) {
 	part, size := whole, 0
-	part.Topics = map[string]admincall.ConfigChange{}
+	part.Topics = map[string]ConfigChange{}
 	for _, name := range sortedKeys(whole.Topics) {
 		part.Topics[name] = whole.Topics[name]
 		size += len(name) + len(must.JSON(whole.Topics[name]))
@@ -94,7 +96,7 @@ func splitByTopics(whole admincall.PreviewRequest) (parts []admincall.PreviewReq
 			part.Through = name
 			parts = append(parts, part)
 			part.After, part.Through = name, ""
-			part.Topics, size = map[string]admincall.ConfigChange{}, 0
+			part.Topics, size = map[string]ConfigChange{}, 0
 		}
 	}
 	return append(parts, part)

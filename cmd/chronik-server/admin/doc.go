@@ -4,7 +4,7 @@
 //	client.go       Client, errors, retries and metadata
 //	offsets.go      positions in partitions
 //	topic.go        list, describe, create, grow and delete topics; trim.go deletes their oldest records
-//	config.go       topic and broker configs
+//	config.go       topic and broker configs; defaults.go finds the values that topics inherit
 //	deletion.go     what a change would delete: deletion_preview.go asks the nodes, deletion_guess.go their configs
 //	record.go       a record and its JSON form; record_parser.go and strictjson.go read it
 //	produce.go      writing records; record_errors.go gets the broker's reason for a refusal

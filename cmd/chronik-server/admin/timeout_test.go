@@ -24,6 +24,8 @@ import (
 type fakeNode struct {
 	delays map[kmsg.Key]time.Duration
 	amend  func(kmsg.Response)
+	// describe answers DescribeConfigs for one resource.
+	describe func(kmsg.DescribeConfigsRequestResource) kmsg.DescribeConfigsResponseResource
 }
 
 func (f fakeNode) serve(ctx context.Context, conn net.Conn) {
@@ -44,6 +46,14 @@ func (f fakeNode) serve(ctx context.Context, conn net.Conn) {
 		}
 		resp, out := f.response(key), frame[4:8:8]
 		resp.SetVersion(int16(bin.BigEndian.Uint16(frame[2:])))
+		if r, ok := resp.(*kmsg.DescribeConfigsResponse); ok && f.describe != nil {
+			req := kmsg.DescribeConfigsRequest{Version: r.Version}
+			body := 10 + bin.BigEndian.Uint16(frame[8:]) + 1 // after the client id and the header's empty tags
+			if req.ReadFrom(frame[body:]) != nil {
+				return
+			}
+			r.Resources = append(r.Resources, f.describe(req.Resources[0]))
+		}
 		if resp.IsFlexible() && key != kmsg.ApiVersions {
 			out = append(out, 0)
 		}

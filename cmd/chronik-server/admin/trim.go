@@ -132,7 +132,7 @@ func (c *Client) measureTrim(ctx context.Context, topic string, plan *TrimPlan) 
 // checkNotCompacted gives the verdict of a broker that cannot preview a trim.
 func (c *Client) checkNotCompacted(ctx context.Context, topic string) error {
 	configs, _ := c.TopicConfigs(ctx, topic) // trimming does not need the right to read them; the broker decides
-	if config.CanonicalValue(deletionValues(configs)["cleanup.policy"]) == "compact" {
+	if config.CanonicalValue(ValuesOf(configs)["cleanup.policy"]) == "compact" {
 		return trimRefusal(topic)
 	}
 	return nil

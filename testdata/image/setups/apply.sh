@@ -1,7 +1,8 @@
-# A file that is applied after each start, and one that is invalid.
+# A file that is applied after each start, one whose deletion fails, and one that is invalid.
 mkdir config
 echo 'topics: [{name: greetings, partitions: 2, configs: {retention.ms: 1d}}]' >config/cluster.yaml
 echo 'topics: [{name: greetings, partitons: 2}]' >config/wrong.yaml
+echo 'topics: [{name: greetings}]' >config/refused.yaml
 service=(-v ./config:/config:ro -v chronik:/data CHRONIK_ADVERTISED_ADDR=kafka)
 
 run first "${service[@]}" CHRONIK_APPLY_FILE=/config/cluster.yaml
@@ -23,6 +24,13 @@ logs raised '^Applied /config/cluster.yaml, except'
 healthy raised 'test -e /dev/shm/chronik-applied'
 is "$(inside raised 'chronik-server export | grep -c "retention.ms: .*30d"')" 1
 stop raised
+
+# Without --prune, the first run fails to remove the retention. The retry holds that back, which is no success.
+run refused "${service[@]}" CHRONIK_APPLY_FILE=/config/refused.yaml
+logs refused '^Failed to apply'
+logs refused '^= will not update topic greetings'
+fails inside refused 'test -e /tmp/chronik-applied -o -e /dev/shm/chronik-applied'
+stop refused
 
 run third "${service[@]}" CHRONIK_APPLY_FILE=/config/wrong.yaml
 logs third '^Failed to apply'

@@ -120,7 +120,11 @@ func (p *plan) password(u user, now admin.User, check func() func(user, password
 	} else if matches := check(); matches != nil {
 		differs = !matches(u.Name, u.password)
 	}
-	if !differs || leavesToLink(p, "user", strconv.Quote(u.Name), u.Name, linksync.Copied.User) {
+	if !differs {
+		return
+	}
+	left := leaveToLink(p, "user", strconv.Quote(u.Name), u.Name, linksync.Copied.User)
+	if left {
 		return
 	}
 	c := p.add("update", "user", strconv.Quote(u.Name), u.line, func(ctx context.Context) error {
@@ -231,7 +235,11 @@ func (p *plan) quotas() {
 				ops = append(ops, admin.QuotaChange{Key: key, Value: want[e][key]})
 			}
 		}
-		if len(ops) > 0 && !leavesToLink(p, "quota", e.String(), e, linksync.Copied.Quota) {
+		if len(ops) == 0 {
+			continue
+		}
+		left := leaveToLink(p, "quota", e.String(), e, linksync.Copied.Quota)
+		if !left {
 			p.noteLocal("quota")
 			fill(p.add("update", "quota", e.String(), l.line, nil), e, ops)
 		}

@@ -8,10 +8,17 @@ import (
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/acl"
+	"chronik/protocol/schemaclient"
 )
 
-// exitDrift is the exit code of --detailed-exitcode if nothing has failed, and the cluster still differs from the file.
-const exitDrift = 3
+// The exit codes of --detailed-exitcode.
+const (
+	// exitDrift says that nothing has failed, and the cluster still differs from the file.
+	exitDrift = 3
+	// exitFirstStartFailed is for a failure of the only run in which --at-start may delete. A script that retries must
+	// not take a later exitDrift for success.
+	exitFirstStartFailed = 4
+)
 
 // Apply returns the command apply.
 func Apply() command.Command {
@@ -20,7 +27,7 @@ func Apply() command.Command {
 		Summary: "bring topics, configs, users, ACLs, quotas and schemas to what a file says",
 		Details: `Prints a plan, and asks. It never deletes a topic or a schema, or takes away your own access.
 Exit codes: 1 if an item has failed or, with --dry-run, differs; 2 if the file is invalid.
-With --detailed-exitcode, 1 is only for failures, and 3 for differences.
+With --detailed-exitcode, 1 is only for failures, 3 for differences, and 4 for failures of --at-start with a new file.
 See chronik-server help cluster-file.`,
 		Example:        "-f cluster.yaml",
 		AfterInterrupt: "repeat the command to make the remaining changes",
@@ -30,7 +37,7 @@ See chronik-server help cluster-file.`,
 			command.Bool("prune", "also remove the users, ACLs, quotas and cluster-wide configs that the file lacks, and topic configs that keep records"),
 			command.Bool("reset-passwords", "set the passwords of existing users even if they cannot be compared"),
 			command.Once("principal", "User:NAME", "who you are to the cluster, if you log in with a certificate, a token or Kerberos"),
-			command.Bool("at-start", "for runs at every start: delete records and prune only if the cluster has not applied this file before"),
+			command.Bool("at-start", "for runs at every start: make changes that delete data only if the cluster has not applied this file before"),
 			command.Bool("detailed-exitcode", "exit with 3 if nothing has failed and the cluster still differs from the file"),
 			command.DryRun(),
 		}, command.RegistryOptions()...),
@@ -81,9 +88,23 @@ func apply(r *command.Run) error {
 	if err := r.CheckSeeds(); err != nil {
 		return err
 	}
-	p, dry := newPlan(r, f), r.CLI.Bool("dry-run")
-	if p.record.atStart {
-		if err := p.record.start(dry); err != nil {
+	p := newPlan(r, f)
+	err = p.apply(registry)
+	if err == nil || !p.firstStart {
+		return err
+	}
+	r.Note("later runs with --at-start will delete nothing for this file; to make such changes, run: %s", p.commandByHand())
+	if r.CLI.Bool("detailed-exitcode") && r.Ctx.Err() == nil {
+		return &term.ExitError{Code: exitFirstStartFailed, Cause: err}
+	}
+	return err
+}
+
+// apply builds the plan, shows it, and runs it unless this is a dry run.
+func (p *plan) apply(registry *schemaclient.Client) error {
+	r, dry := p.r, p.r.CLI.Bool("dry-run")
+	if r.CLI.Bool("at-start") {
+		if err := p.start(dry); err != nil {
 			return err
 		}
 	}
@@ -93,12 +114,12 @@ func apply(r *command.Run) error {
 	p.quotas()
 	p.acls()
 	p.arrange()
-	err = cmp.Or(r.Ctx.Err(), r.Preview(p.print))
+	err := cmp.Or(r.Ctx.Err(), r.Preview(p.print))
 	if err == nil {
 		p.warn()
 	}
-	if !dry {
-		err = p.run(err)
+	if err == nil && !dry {
+		err = p.run()
 	}
 	if err != nil && !p.Applied {
 		return err

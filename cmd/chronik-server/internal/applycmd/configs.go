@@ -20,20 +20,10 @@ func (c *checker) configs(configs values, ofTopic bool) {
 		if err == nil {
 			v.text = plain
 			configs[name] = v
-			err = checkConfig(name, plain, ofTopic)
+			err = admin.CheckConfig(name, plain, ofTopic)
 		}
 		c.check(v.line, err)
 	}
-}
-
-// checkConfig checks one config by itself. Whether it fits the others depends on the cluster's defaults.
-func checkConfig(name, text string, ofTopic bool) error {
-	one := map[string]string{name: text}
-	if ofTopic {
-		_, err := config.EffectiveTopic(one, config.Default())
-		return err
-	}
-	return config.ValidateBroker(one, true, config.Default())
 }
 
 // unmanaged returns why export leaves out a config that is set, and apply does not remove it, or "".
@@ -44,20 +34,14 @@ func unmanaged(c admin.Config, ofTopic bool) string {
 	case strings.Contains(c.Name, ".replication.throttled."):
 		return "it belongs to a reassignment"
 	}
-	if err := checkConfig(c.Name, *c.Value, ofTopic); err != nil {
+	if err := admin.CheckConfig(c.Name, *c.Value, ofTopic); err != nil {
 		return "Chronik does not accept it: " + err.Error()
 	}
 	return ""
 }
 
-func valuesOf(configs []admin.Config) map[string]string {
-	out := map[string]string{}
-	for _, c := range configs {
-		if c.Value != nil {
-			out[c.Name] = *c.Value
-		}
-	}
-	return out
+func topicConfigs(r *command.Run, name string) ([]admin.Config, error) {
+	return command.Query(r, func(ctx context.Context) ([]admin.Config, error) { return r.Client.TopicConfigs(ctx, name) })
 }
 
 // configDiff is the change of the configs of a topic, or of the cluster if topic is empty.
@@ -73,7 +57,7 @@ type configDiff struct {
 
 // diffConfigs returns what turns the configs that are set at a source into the wanted ones.
 func diffConfigs(have []admin.Config, source string, want map[string]string) *configDiff {
-	d := &configDiff{ConfigChange: admin.ConfigChange{Set: maps.Clone(want)}, before: valuesOf(have)}
+	d := &configDiff{ConfigChange: admin.ConfigChange{Set: maps.Clone(want)}, before: admin.ValuesOf(have)}
 	for _, c := range have {
 		text, wanted := want[c.Name]
 		switch {
@@ -105,9 +89,7 @@ func (d *configDiff) item() *change {
 	if d.topic == "" {
 		c.Kind = "configs"
 	}
-	if len(d.losses) > 0 {
-		c.deletes = fmt.Sprint(d.losses)
-	}
+	c.deletes = len(d.losses) > 0
 	return c
 }
 
@@ -131,17 +113,19 @@ func (p *plan) configsAndTopics() {
 			diffs = append(diffs, t.configs)
 		}
 	}
-	for again := true; again; again = p.holdLosses(diffs) { // a default that stays changes what topics inherit
-		if p.unreadable(p.preview(diffs), "configs", "", 0) {
+	for again := true; again; {
+		err := p.preview(diffs)
+		if p.unreadable(err, "configs", "", 0) {
 			return
 		}
+		again = p.holdLosses(diffs) // a default that stays changes what topics inherit
 	}
 	p.alterCluster(cluster)
 	for _, t := range topics {
 		p.planTopic(t, cluster.ConfigChange)
 	}
-	if p.exposed && p.clusterChange != nil && p.clusterChange.deletes != "" {
-		p.clusterChange.fail("it would also apply to a topic whose own configs cannot be set")
+	if c := p.clusterChange; p.exposed && c != nil && c.deletes && c.Status == planned {
+		c.fail("it would also apply to a topic whose own configs cannot be set")
 	}
 }
 
@@ -163,39 +147,22 @@ func (p *plan) preview(diffs []*configDiff) error {
 		}
 	}
 	cluster.losses, cluster.warnings = all.Warnings, nil
-	for _, l := range p.disputedLosses(cluster.Set) {
-		if !cluster.loses(l.Config) {
-			cluster.losses = append(cluster.losses, l)
-			all.Incomplete = true
-		}
-	}
-	if len(cluster.losses) > 0 {
-		all.Warnings = cluster.losses
+	if len(cluster.losses) > 0 || all.Incomplete {
 		all.Topics = slices.DeleteFunc(all.Topics, func(t admin.TopicDeletion) bool { return len(t.Warnings) > 0 }) // shown with the topic
 		cluster.warnings = all.Lines()
 	}
 	return nil
 }
 
-// disputedLosses returns the warnings that follow from values in force which no running node of an older release describes.
-func (p *plan) disputedLosses(set map[string]string) (losses []config.Loss) {
-	for _, name := range sortedKeys(set) {
-		topicConfig := config.TopicDefault(name)
-		if d := p.defaults(); d.disputed[topicConfig] {
-			before := config.DeletionDefaults(config.Default()).With(d.values)
-			losses = append(losses, before.BrokerLosses(before.With(map[string]string{topicConfig: set[name]}))...)
-		}
-	}
-	return losses
-}
-
 // holdLosses takes the configs that may not delete now out of the diffs, and reports whether there were any.
 func (p *plan) holdLosses(diffs []*configDiff) (found bool) {
 	for _, d := range diffs {
 		c := d.item()
-		if c.deletes == "" || !p.holds(c) {
+		if !c.deletes || p.holdReason == "" {
 			continue
 		}
+		c.Status, c.Error = held, p.holdReason
+		p.Changes = append(p.Changes, c)
 		size := d.size()
 		d.drop(d.loses)
 		if d.size() == size { // the warnings name none of its configs
@@ -222,16 +189,16 @@ func (p *plan) diffCluster() *configDiff {
 		return d
 	}
 	now, set := p.defaults(), d.before
-	for name, text := range now.chosen() { // export writes these
+	for name, text := range now.Chosen() { // export writes these
 		_, overridden := set[name]
 		same := config.CanonicalValue(d.Set[name]) == config.CanonicalValue(text)
-		inForce := now.enforced || !now.disputed[config.TopicDefault(name)]
+		inForce := now.Enforced || !now.Disputed[config.TopicDefault(name)]
 		if same && inForce && !overridden {
 			delete(d.Set, name)
 		}
 	}
-	if len(now.nodes) > 0 {
-		d.before = config.Merge(config.Merge(valuesOf(now.nodes[0]), clusterWide(now.values)), set)
+	if len(now.Nodes) > 0 {
+		d.before = config.Merge(config.Merge(admin.ValuesOf(now.Nodes[0]), admin.ClusterWide(now.Values)), set)
 	}
 	return d
 }
@@ -243,17 +210,23 @@ func (p *plan) alterCluster(d *configDiff) {
 	c := d.item()
 	c.Details = d.details(nil)
 	for _, name := range sortedKeys(d.Set) {
-		if p.defaults().disputed[config.TopicDefault(name)] {
+		if p.defaults().Disputed[config.TopicDefault(name)] {
 			c.Details = append(c.Details, "the nodes' own values of "+name+" differ")
 		}
 	}
 	c.do = func(context.Context) error {
-		for i := 0; c.deletes != "" && i < len(p.overrides); i++ {
-			if err := p.r.Do(p.overrides[i]); err != nil {
-				return fmt.Errorf("it would also apply to a topic whose own configs cannot be set: %w", err)
+		if c.deletes {
+			for _, override := range p.overrides {
+				if err := p.r.Do(override); err != nil {
+					return fmt.Errorf("it would also apply to a topic whose own configs cannot be set: %w", err)
+				}
 			}
 		}
 		return p.r.Do(func(ctx context.Context) error { return p.r.Client.AlterNode(ctx, admin.AllNodes, d.ConfigChange) })
 	}
+	// The overrides may delete records, so a refusal must be known before them.
+	p.validate(c, func(ctx context.Context) error {
+		return p.r.Client.CheckChanges(ctx, admin.Changes{Nodes: map[int32]admin.ConfigChange{admin.AllNodes: d.ConfigChange}})
+	})
 	p.clusterChange, p.Changes = c, append(p.Changes, c)
 }

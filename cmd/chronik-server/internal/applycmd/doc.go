@@ -4,7 +4,7 @@
 //	file.go       the file's format, and its checks
 //	decode.go     strict YAML, with line numbers and a bound on aliases; memory.go bounds it by the available memory
 //	apply.go      the command; plan.go has the changes, which it shows and makes
-//	configs.go    changes of configs, and what they delete; defaults.go finds the values that topics inherit
+//	configs.go    changes of configs, and what they delete
 //	topics.go     topics
 //	access.go     users and quotas
 //	acls.go       ACLs; lockout.go holds back those that would lock the caller out
@@ -20,6 +20,7 @@
 //  3. An omission removes access or records only with --prune, which needs proof that the file is not truncated.
 //  4. What export leaves out, apply leaves alone.
 //  5. A password is held only in user.password, and is never printed.
-//  6. A topic or subject gets no irreversible step if another of its steps has failed.
-//  7. With --at-start, a deletion needs the cluster's word that the file is new, or that its first run has failed there.
+//  6. A topic or subject gets no irreversible step if another of its steps has failed. There is one exception: the
+//     configs that topics set precede a cluster-wide default that deletes more, once the cluster has validated it.
+//  7. With --at-start, a change that deletes or exposes data needs the cluster's word that the file is new.
 package applycmd

@@ -79,18 +79,18 @@ func export(r *command.Run) error {
 }
 
 // clusterConfigs exports the cluster-wide configs, and the defaults that topics inherit from the nodes' files.
-func (e *exporter) clusterConfigs() defaults {
-	d, err := readDefaults(e.r)
+func (e *exporter) clusterConfigs() admin.Defaults {
+	d, err := command.Query(e.r, e.r.Client.Defaults)
 	configs, errCluster := command.Query(e.r, e.r.Client.ClusterConfigs)
 	if e.unreadable(cmp.Or(errCluster, err), "the cluster's configs") {
 		return d
 	}
 	e.Configs = e.configs(configs, "cluster", "the cluster")
-	for name, text := range d.chosen() {
+	for name, text := range d.Chosen() {
 		e.Configs[name] = cmp.Or(e.Configs[name], value{text: text})
 	}
-	for _, name := range sortedKeys(d.disputed) {
-		if text, agreed := d.values[name]; agreed {
+	for _, name := range sortedKeys(d.Disputed) {
+		if text, agreed := d.Values[name]; agreed {
 			e.r.Note("warning: the nodes differ in the default of %s; Chronik's rules put %s in force", name,
 				cmp.Or(config.Readable(name, text), text, `""`))
 		} else {
@@ -117,14 +117,14 @@ func (e *exporter) configs(all []admin.Config, source, owner string) values {
 
 // impliedFactor returns the replication factor that is the default both of this cluster and of Chronik, or 0. A file that
 // omits it fits any number of nodes.
-func impliedFactor(r *command.Run, d defaults) int {
+func impliedFactor(r *command.Run, d admin.Defaults) int {
 	nodes, err := command.Query(r, r.Client.Nodes)
 	factor := min(3, len(nodes))
 	differs := func(node []admin.Config) bool {
-		own := valuesOf(node)["default.replication.factor"]
+		own := admin.ValuesOf(node)["default.replication.factor"]
 		return own != "-1" && own != strconv.Itoa(factor)
 	}
-	if err != nil || len(d.nodes) == 0 || slices.ContainsFunc(d.nodes, differs) {
+	if err != nil || len(d.Nodes) == 0 || slices.ContainsFunc(d.Nodes, differs) {
 		return 0
 	}
 	return factor
@@ -136,7 +136,7 @@ func (e *exporter) topics(impliedFactor int) {
 		return
 	}
 	e.hiddenTopics(all)
-	chronik, _ := command.Query(e.r, e.r.Client.RunsChronik)
+	chronik, errChronik := command.Query(e.r, e.r.Client.RunsChronik)
 	everything := cluster.ClusterLink{}.Compiled()
 	for _, name := range sortedKeys(all) {
 		now := all[name]
@@ -145,7 +145,9 @@ func (e *exporter) topics(impliedFactor int) {
 			continue
 		}
 		if !chronik && !everything.Selects(name) {
-			e.leaveOut("topic %s: it belongs to the provider's own tools", name)
+			if !e.unreadable(errChronik, "topic "+name) {
+				e.leaveOut("topic %s: it belongs to the provider's own tools", name)
+			}
 			continue
 		}
 		configs, err := topicConfigs(e.r, name)

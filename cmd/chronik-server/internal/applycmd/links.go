@@ -48,7 +48,7 @@ func copying(l admincall.LinkInfo) bool {
 
 // copies reports whether the link copies a kind of item. Apache Kafka's users and quotas cannot be copied.
 func (l link) copies(kind string) bool {
-	return l.Chronik || kind == "ACL" || kind == "schema" && l.Registry != ""
+	return l.Chronik || kind == "ACL" || (kind == "schema" && l.Registry != "")
 }
 
 // ownerOf returns the name of the link that has copied an item, or "".
@@ -75,8 +75,9 @@ func (p *plan) linksBeforeCreating(kind, name string, line int) ([]link, bool) {
 	return links, err == nil
 }
 
-// leavesTopicToLink reports whether a missing topic must not be created. A local one would never be mirrored.
-func (p *plan) leavesTopicToLink(t topic) bool {
+// leaveTopicToLink notes a missing topic that a link selects, and returns true if the topic must not be created. A local
+// one would never be mirrored.
+func (p *plan) leaveTopicToLink(t topic) bool {
 	links, ok := p.linksBeforeCreating("topic", t.Name, t.line)
 	for _, l := range links {
 		if l.selector.Selects(t.Name) {
@@ -88,8 +89,8 @@ func (p *plan) leavesTopicToLink(t topic) bool {
 	return !ok
 }
 
-// leavesToLink reports whether an existing item must stay as it is, because its link would undo the change.
-func leavesToLink[T any](p *plan, kind, name string, item T, copied func(linksync.Copied, T) bool) bool {
+// leaveToLink notes an existing item whose link would undo a change, and returns true if so.
+func leaveToLink[T any](p *plan, kind, name string, item T, copied func(linksync.Copied, T) bool) bool {
 	links, _ := p.links() // if they are unknown, the change is made, which does no harm
 	owner := ownerOf(links, item, copied)
 	if owner != "" {

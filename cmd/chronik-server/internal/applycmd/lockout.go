@@ -1,11 +1,13 @@
 package applycmd
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 
 	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
 	"chronik/protocol/sasl"
@@ -81,8 +83,8 @@ func (p *plan) loginPrincipal() string {
 // policies returns those that the cluster may have. Apache Kafka hides the values of both settings.
 func (p *plan) policies() []acl.Policy {
 	const allowIfNoACL = "allow.everyone.if.no.acl.found"
-	node, err := nodeConfigs(p.r, admin.AllNodes)
-	set := valuesOf(node)
+	node, err := command.Query(p.r, func(ctx context.Context) ([]admin.Config, error) { return p.r.Client.NodeConfigs(ctx, admin.AllNodes) })
+	set := admin.ValuesOf(node)
 	policy := acl.Policy{AllowIfNoACL: config.CanonicalValue(set[allowIfNoACL]) == "true"}
 	for name := range strings.SplitSeq(set["super.users"], ";") {
 		policy.SuperUsers = append(policy.SuperUsers, strings.TrimSpace(name))

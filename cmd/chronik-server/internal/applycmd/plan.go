@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 )
@@ -32,17 +33,12 @@ type change struct {
 	Error    string   `json:"error,omitempty"`
 
 	do func(context.Context) error
-	// deletes identifies the records or the item that the change deletes; "" if there are none.
-	deletes string
+	// deletes is set if the change may delete or expose data.
+	deletes bool
 	// An irreversible change is made after all others.
 	irreversible bool
 	// needs are the changes whose failure makes this one be skipped. Some may be nil.
 	needs []*change
-}
-
-// removal returns the change that prunes an item.
-func removal(kind, name string) *change {
-	return &change{Action: "delete", Kind: kind, Name: name, Status: planned, deletes: "item"}
 }
 
 func (c *change) skipIfBlocked() {
@@ -75,13 +71,16 @@ type plan struct {
 	Notes   []string `json:"notes"`
 	Applied bool     `json:"applied"`
 
-	r      *command.Run
-	file   *file
-	prune  bool
-	record *record
-	noted  map[string]bool
+	r     *command.Run
+	file  *file
+	prune bool
+	noted map[string]bool
+	// holdReason says why --at-start holds back the changes that delete; "" if it does not.
+	holdReason string
+	// firstStart is set if --at-start has recorded the file, or may have, so that no later start deletes.
+	firstStart bool
 	// defaults and links are read when they are first needed. Defaults that cannot be read are unknown.
-	defaults func() defaults
+	defaults func() admin.Defaults
 	links    func() ([]link, error)
 	// clusterChange is the change of the cluster's configs, if there is one. It comes first, since topics depend on it.
 	clusterChange *change
@@ -93,10 +92,9 @@ type plan struct {
 
 func newPlan(r *command.Run, f *file) *plan {
 	return &plan{Changes: []*change{}, Notes: []string{}, r: r, file: f, prune: r.CLI.Bool("prune"), noted: map[string]bool{},
-		record: &record{r: r, digest: f.digest, atStart: r.CLI.Bool("at-start"), entries: map[string]bool{}},
-		links:  sync.OnceValues(func() ([]link, error) { return readLinks(r) }),
-		defaults: sync.OnceValue(func() defaults {
-			d, _ := readDefaults(r)
+		links: sync.OnceValues(func() ([]link, error) { return readLinks(r) }),
+		defaults: sync.OnceValue(func() admin.Defaults {
+			d, _ := command.Query(r, r.Client.Defaults)
 			return d
 		})}
 }
@@ -108,9 +106,7 @@ func (p *plan) add(action, kind, name string, line int, do func(context.Context)
 }
 
 func (p *plan) remove(kind, name string, do func(context.Context) error) *change {
-	c := removal(kind, name)
-	c.do, p.Changes = do, append(p.Changes, c)
-	return c
+	return p.add("delete", kind, name, 0, do)
 }
 
 // note adds each text once.
@@ -180,34 +176,35 @@ func (p *plan) print(s *term.Sheet) {
 func (p *plan) warn() {
 	shown := p.r.Format == "table" && term.IsTerminal(p.r.Out) && term.IsTerminal(os.Stderr)
 	for _, c := range p.Changes {
-		if c.Status == held && !shown {
+		switch {
+		case shown:
+		case c.Status == held:
 			p.r.Note("warning: will not %s: %s", c, c.Error)
-		}
-		for i := 0; c.Status == planned && !shown && i < len(c.Warnings); i++ {
-			p.r.Note("warning: %s: %s", c, c.Warnings[i])
+		case c.Status == planned:
+			for _, text := range c.Warnings {
+				p.r.Note("warning: %s: %s", c, text)
+			}
 		}
 	}
 	if n := p.count(held); n > 0 {
-		p.r.Note("held back %s; if the file is right, apply it without --at-start", term.Plural(n, "deletion"))
+		p.r.Note("held back %s; if the file is right, run: %s", term.Plural(n, "deletion"), p.commandByHand())
 	}
 }
 
-// run asks, makes the changes, and updates the cluster's record. After an error in planning it does only the last.
-func (p *plan) run(err error) error {
-	if err == nil && p.count(planned) > 0 {
-		err = p.confirm()
+// run asks, and makes the changes.
+func (p *plan) run() error {
+	if p.count(planned) > 0 {
+		if err := p.confirm(); err != nil {
+			return err
+		}
 	}
-	if err != nil && !p.record.atStart {
-		return err
+	if !p.r.CLI.Bool("at-start") {
+		p.recordByHand()
 	}
-	if !p.record.atStart {
-		p.record.byHand()
+	if p.count(planned) == 0 {
+		return nil
 	}
-	if err == nil && p.count(planned) > 0 {
-		err = p.execute()
-	}
-	p.record.finish(p.Changes)
-	return err
+	return p.execute()
 }
 
 func (p *plan) confirm() error {

@@ -2,7 +2,6 @@ package applycmd
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"chronik/actors/link/linksync"
@@ -31,15 +30,13 @@ func prunable[T any](p *plan, s surplus[T]) []T {
 		return nil
 	}
 	local, unknown := s.local(p)
-	return slices.DeleteFunc(local, func(item T) bool {
-		if p.holds(removal(s.kind, s.name(item))) {
-			return true
-		}
-		if unknown != nil {
-			p.remove(s.kind, s.name(item), nil).fail("cannot tell whether a cluster link has copied it: %v", unknown)
-		}
-		return unknown != nil
-	})
+	if unknown == nil {
+		return local
+	}
+	for _, item := range local {
+		p.remove(s.kind, s.name(item), nil).fail("cannot tell whether a cluster link has copied it: %v", unknown)
+	}
+	return nil
 }
 
 // local returns the items that no link is known to own. A link would copy its own again, and until then a Deny is missing.

@@ -256,8 +256,8 @@ func (p *plan) schemas(registry *schemaclient.Client) {
 	}
 }
 
-// leaves reports whether a subject that differs must not be changed, because a link may copy it.
-func (p *schemaPlanner) leaves(s *subject) bool {
+// leaveToLink notes a subject that a link copies, and returns true if the subject must not be changed.
+func (p *schemaPlanner) leaveToLink(s *subject) bool {
 	if s.Subject == "" || usesOutsideRegistry(p.r) {
 		return false
 	}
@@ -276,7 +276,11 @@ func (p *schemaPlanner) version(v *version) bool {
 	if p.unreadable(err, "schema", name, v.line) {
 		return !schemaclient.Unavailable(err)
 	}
-	if v.number == 0 && !p.leaves(v.of) {
+	create := v.number == 0
+	if create {
+		create = !p.leaveToLink(v.of)
+	}
+	if create {
 		v.change = p.add("create", "schema", name, v.line, func(ctx context.Context) error { return v.register(ctx, registry) })
 		v.change.irreversible = true // producers use it at once, and its number and id are never free again
 	}
@@ -333,7 +337,11 @@ func (p *schemaPlanner) compatibility(s subject) {
 		p.levelChanges[s.Subject] = p.Changes[len(p.Changes)-1]
 		return
 	}
-	if now.Level == want || p.leaves(&s) {
+	if now.Level == want {
+		return
+	}
+	left := p.leaveToLink(&s)
+	if left {
 		return
 	}
 	c := p.add("update", "schema compatibility", name, s.line, func(ctx context.Context) error {

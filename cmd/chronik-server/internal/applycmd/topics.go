@@ -97,7 +97,8 @@ func (p *plan) diffTopic(t topic, now admin.FoundTopic) (*configDiff, error) {
 // all the others.
 func (p *plan) planTopic(t topicDiff, ofCluster admin.ConfigChange) {
 	if t.now == nil {
-		if !p.leavesTopicToLink(t.topic) {
+		left := p.leaveTopicToLink(t.topic)
+		if !left {
 			p.createTopic(t.topic)
 		}
 		return
@@ -136,7 +137,7 @@ func (p *plan) createTopic(t topic) {
 	}
 }
 
-// validate fails a topic's change that the cluster would refuse. It cannot tell if the plan also changes the defaults.
+// validate fails a change that the cluster would refuse. It cannot tell if an earlier change of the plan alters the defaults.
 func (p *plan) validate(c *change, check func(context.Context) error) {
 	if p.clusterChange != nil {
 		return
@@ -178,10 +179,10 @@ func (p *plan) alterTopic(d *configDiff, ofCluster admin.ConfigChange, others []
 	}
 	var inherits map[string]string
 	if len(d.Delete) > 0 {
-		inherits = p.defaults().after(ofCluster)
+		inherits = p.defaults().After(ofCluster)
 	}
 	c.Details = d.details(inherits)
-	if c.deletes != "" {
+	if c.deletes {
 		c.irreversible, c.needs = true, others
 	}
 	if slices.ContainsFunc(d.Delete, d.loses) && !p.prune {

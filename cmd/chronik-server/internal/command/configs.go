@@ -19,7 +19,7 @@ func ConfigTable(s *term.Sheet, configs []admin.Config) {
 	}
 }
 
-// ShowConfigs prints a table of configs. What a node has set in vain goes to standard error, since scripts read the table.
+// ShowConfigs prints a table of configs. Notes on overridden values go to standard error, since scripts read the table.
 func (r *Run) ShowConfigs(configs []admin.Config) error {
 	err := r.Show(configs, func(s *term.Sheet) { ConfigTable(s, configs) })
 	for _, c := range configs {

@@ -6,7 +6,17 @@ until [ "$(/chronik-server cluster status --bootstrap-server "$BOOTSTRAP" -o jso
   fi
   sleep 2
 done
-# An upgrade with an unchanged file must not delete. Images before 0.5.0 lack the option.
-options=(--prune="$PRUNE" --yes)
-[[ $(/chronik-server apply --help) == *--at-start* ]] && options+=(--at-start)
-exec /chronik-server apply --bootstrap-server "$BOOTSTRAP" --file "$FILE" "${options[@]}"
+apply=(/chronik-server apply --bootstrap-server "$BOOTSTRAP" --file "$FILE" --prune="$PRUNE" --yes)
+# An upgrade with an unchanged file must not delete data. Images before 0.5.0 lack the option.
+[[ $(/chronik-server apply --help) == *--at-start* ]] || exec "${apply[@]}"
+apply+=(--at-start --detailed-exitcode)
+"${apply[@]}"
+code=$?
+case $code in
+3) exit 0 ;; # a deletion was held back
+4) # The only run that may delete has failed. Status 4 ends the Job, whose next pod would hold the deletion back and succeed.
+  sleep 10
+  "${apply[@]}" || exit 4
+  ;;
+*) exit $code ;;
+esac

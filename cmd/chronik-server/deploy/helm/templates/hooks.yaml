@@ -78,6 +78,8 @@ metadata:
 spec:
   {{- if eq $hook "apply" }}
   ttlSecondsAfterFinished: 86400 # its log may have warnings
+  podFailurePolicy: # see files/apply.sh
+    rules: [{action: FailJob, onExitCodes: {operator: In, values: [4]}}]
   {{- end }}
   backoffLimit: 3
   template:
