@@ -88,6 +88,7 @@ type helmRelease struct {
 	server          *apiServer
 	name, namespace string
 	nodes           int    // the number of nodes that the scale-down hook finds
+	down            int    // the number of further members, whose pods have no address
 	removed         string // the ids that it has removed
 }
 
@@ -215,6 +216,7 @@ func (r *helmRelease) runJob(job kubeObject) (out string) {
 	const cluster = `server() {
   if [ "$2" = remove-node ]; then echo "removed ${*:5}"; return; fi
   for ((n = 0; n < NODES; n++)); do echo "\"address\": \"$NAME-$n.$PODS:9092\""; done
+  for ((; n < NODES + DOWN; n++)); do printf '"id": %d,\n  "address": ""\n' $n; done
 }
 getent() { [[ $2 =~ -([0-9]+)\. ]] && ((BASH_REMATCH[1] < NODES)); }
 `
@@ -222,7 +224,7 @@ getent() { [[ $2 =~ -([0-9]+)\. ]] && ((BASH_REMATCH[1] < NODES)); }
 	r.admit(object)
 	var err error
 	if c := job.Spec.Template.Spec.Containers[0]; strings.HasSuffix(object, "-scale-down") {
-		line, maps := []string{fmt.Sprint("NODES=", r.nodes)}, r.list("configmaps")
+		line, maps := []string{fmt.Sprint("NODES=", r.nodes), fmt.Sprint("DOWN=", r.down)}, r.list("configmaps")
 		for _, v := range c.Env {
 			if ref := v.From.ConfigMap; ref != nil {
 				v.Value = maps[ref.Name].Data[ref.Key]

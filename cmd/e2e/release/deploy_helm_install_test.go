@@ -24,6 +24,7 @@ func TestHelmChartInKubernetes(t *testing.T) {
 	run("rollback", rollbackThatScalesDown)
 	run("without lookup", upgradesWithoutLookup)
 	run("founders", foundersStay)
+	run("pending pod", upgradeWithAPendingPod)
 	run("user", userIDs)
 	// Helm 3 has only client-side patches, and Helm 4 keeps them for the releases of Helm 3.
 	for _, mode := range []string{"--server-side=true", "--server-side=false"} {
@@ -126,6 +127,15 @@ func upgradesWithoutLookup(r *helmRelease) {
 	r.has(3)
 	r.hasRemoved("3 4")
 	r.hasSecret("ssl.key.password", "")
+}
+
+// The last pod is replaced first, so a mistake in the values leaves it pending. The next upgrade is the repair.
+func upgradeWithAPendingPod(r *helmRelease) {
+	r.succeeds("install", deployFile("helm"), withSecret)
+	r.nodes, r.down = 2, 1
+	r.succeeds("upgrade", deployFile("helm"), withSecret, "--set=resources.requests.cpu=1")
+	r.has(3, `"cpu":"1"`)
+	r.hasRemoved("")
 }
 
 func (r *helmRelease) oneFounder() string {

@@ -11,6 +11,12 @@ if ! status=$(/chronik-server cluster status --bootstrap-server "$BOOTSTRAP" -o 
   exit 0 # no pod goes away, and the upgrade may be the repair
 fi
 surplus=() next=0
+# A member that is down has no address. Its id is the number of its pod.
+rest=$status
+while [[ $rest =~ \"id\":\ *([0-9]+),[[:space:]]*\"address\":\ *\"\"(.*) ]]; do
+  rest=${BASH_REMATCH[2]}
+  [ "${BASH_REMATCH[1]}" -lt "$next" ] || next=$((BASH_REMATCH[1] + 1))
+done
 while [[ $status =~ \"address\":\ *\""$NAME"-([0-9]+)\."$PODS":(.*) ]]; do
   status=${BASH_REMATCH[2]}
   node=${BASH_REMATCH[1]}
