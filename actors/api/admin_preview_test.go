@@ -16,10 +16,13 @@ import (
 )
 
 // preview makes the call. Partition 0 would lose 5 records, and partition 1 has just lost its leader.
-func (d *desk) preview(r admincall.PreviewRequest) (admincall.PreviewResponse, error) {
+func (d *desk) preview(r admincall.PreviewRequest, others ...*cluster.Node) (admincall.PreviewResponse, error) {
 	d.t.Helper()
 	im := *d.Node.View.Image()
 	im.Nodes = map[kafka.NodeID]*cluster.Node{1: {ID: 1, Settings: "{}"}}
+	for _, n := range others {
+		im.Nodes[n.ID] = n
+	}
 	d.Node.View.Publish(&im)
 	req, _ := admincall.PreviewDeletion.Request(r)
 	d.answers = nil
@@ -85,6 +88,18 @@ func TestPreviewShowsOnlyPermittedTopics(t *testing.T) {
 	_, err := newGatedDesk(t, onTopic(acl.All)).preview(shorterDefault)
 	if !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		t.Errorf("broker configs without a permission on the cluster: %v", err)
+	}
+}
+
+func TestPreviewExcusesTheNodesThatExpiryDoes(t *testing.T) {
+	t.Parallel()
+	for _, online := range []bool{false, true} {
+		d := newDesk(t)
+		unassigned := &cluster.Node{ID: 2, Replica: 2} // its settings are unknown
+		d.Node.View.SetOnline(2, online)
+		if _, err := d.preview(shorterDefault, unassigned); errors.Is(err, kerr.UnsupportedVersion) != online {
+			t.Errorf("online %v: %v", online, err)
+		}
 	}
 }
 

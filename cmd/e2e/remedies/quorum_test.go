@@ -153,6 +153,8 @@ func pausedRetention(s *site) {
 	s.notAdvised(remedy.MoveSetAside, remedy.AcknowledgeLoss)
 	replaceDisk(s, 3)
 	s.advised("repair of a former node", remedy.ConfirmExpiry)
+	s.contains(s.ok("cluster health"), "warning: retention and compaction are paused")
+	s.contains(s.ok("cluster health -o json"), `"expiry_problem"`)
 	s.contains(s.ok("cluster confirm configs --dry-run"), "topic aged: 1 record (")
 	s.obey("repair of a former node", remedy.ConfirmExpiry)
 }

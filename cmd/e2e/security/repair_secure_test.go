@@ -3,6 +3,7 @@ package security
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"chronik/actors/actortest/suite"
@@ -35,4 +36,8 @@ func TestRepairDoesNotOpenSecuredNode(t *testing.T) {
 	s.Succeeds("")
 	s.Succeeds("", "--finish", "--force")
 	e2e.WantNoPlaintext(t, n)
+	configs := e2e.MustRun(t, "", e2e.Binary(t), s.AsAdmin("cluster", "config", "get", "--node", "1", "--all")...)
+	if !strings.Contains(configs, "SASL_SSL://") || !strings.Contains(configs, "StandardAuthorizer") {
+		t.Errorf("the configs do not show that the node is secured:\n%s", configs)
+	}
 }
