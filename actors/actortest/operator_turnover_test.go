@@ -2,6 +2,7 @@ package actortest
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -43,6 +44,7 @@ type turnover struct {
 	supported cluster.FeatureLevel // by the program that nodes start with
 	retention time.Duration        // in the common file
 	kept      int                  // records in t
+	lostNode  bool
 }
 
 var turnoverActions = []struct {
@@ -173,7 +175,7 @@ func (o *turnover) replaceMachine() bool {
 		return false
 	}
 	o.awaitHealing()
-	old.Leave()
+	o.leave(old)
 	o.await("the death", func() bool { return o.newest().Nodes[kafka.NodeID(old.ID)].Dead })
 	o.awaitHealing()
 	return true
@@ -182,7 +184,7 @@ func (o *turnover) replaceMachine() bool {
 func (o *turnover) replaceDisk() bool {
 	n := o.anyBroker()
 	o.awaitHealing()
-	n.Leave()
+	o.leave(n)
 	o.startEmpty(n, o.anyBroker())
 	o.awaitHealing()
 	return true
@@ -194,7 +196,7 @@ func (o *turnover) remove(n *Node) {
 	o.propose(message.CmdSetNodeState, message.SetNodeState{Nodes: []kafka.NodeID{id}, Removing: new(true), Force: n.away},
 		func(im *cluster.Image) bool { return im.Nodes[id] == nil || im.Nodes[id].Removing })
 	o.await("the removal", func() bool { return o.newest().Nodes[id] == nil })
-	n.Leave()
+	o.leave(n)
 	o.awaitHealing()
 }
 
@@ -237,8 +239,9 @@ func (o *turnover) upgrade() bool {
 	return true
 }
 
-// shortenRetention changes the file where a node has one. A single file would not shorten the retention of others,
-// and at feature level 5 a dead node keeps its last value in force.
+// shortenRetention changes the file where a node has one. A single file would not shorten the retention of others.
+// Giving up the retention that a lost node chose is the one step that takes a confirmation. For a dead node, that needs
+// feature level 6.
 func (o *turnover) shortenRetention() bool {
 	im := o.newest()
 	if im.FeatureLevel() == cluster.Level5 && len(im.Vacated()) > 0 {
@@ -253,7 +256,19 @@ func (o *turnover) shortenRetention() bool {
 		o.giveFile(n)
 	}
 	o.roll(nodes)
+	if o.lostNode && im.AtLeast(cluster.Level6) {
+		const name = "log.retention.ms"
+		o.propose(message.CmdSetNodeState, message.SetNodeState{Nodes: slices.Sorted(maps.Keys(im.Nodes)), Confirm: name},
+			func(im *cluster.Image) bool {
+				return im.Agreement().Value(name) == fmt.Sprint(o.retention.Milliseconds())
+			})
+	}
 	return true
+}
+
+func (o *turnover) leave(n *Node) {
+	n.Leave()
+	o.lostNode = true
 }
 
 func (o *turnover) restartRunning() bool {

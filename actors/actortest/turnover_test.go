@@ -196,12 +196,17 @@ func TestAssentOfDeadNodesIsAwaitedBriefly(t *testing.T) {
 	}
 }
 
-func TestSettingsOfDeadNodesFollowTheOthers(t *testing.T) {
+func TestSettingsOfDeadNodesFollowOnceConfirmed(t *testing.T) {
 	u, successors := replaceFounders(t, cluster.MaxLevel)
-	setOn(successors, retentionHours, "1")
-	for _, n := range successors {
-		u.restart(n)
+	roll := func(hours string) {
+		setOn(successors, retentionHours, hours)
+		for _, n := range successors {
+			u.restart(n)
+		}
 	}
+	roll("3")
+	u.confirmAsAdvised("86400000 on nodes 1, 2, 3 (dead", successors[0])
+	roll("1")
 	u.expectExpiry(Epoch.Add(-2 * time.Hour))
 	u.awaitNo(health.SettingsDiffer)
 }

@@ -124,8 +124,8 @@ type Node struct {
 	PausesRetention bool     `json:"PausesRetention,omitempty"`
 	ClockAhead      bool     `json:"ClockAhead,omitempty"`
 
-	// Followed needs feature level 6. It has the other nodes' values of the settings that the node joined without, or that
-	// changed while it was dead; see config.Agreement.Next.
+	// Followed needs feature level 6. It has the other nodes' values of the settings that the node joined without, or has
+	// given up while dead; see config.Agreement.Next.
 	Followed Settings `json:"Followed,omitempty"`
 }
 

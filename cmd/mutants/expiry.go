@@ -33,7 +33,7 @@ var expiryMutants = []mutant{
 	{"LOG", "a node with unknown settings does not count", "actors/broker/expiry.go",
 		"g.settings.awaited(im, n)", "false", settingsTests},
 	{"LOG", "a node deletes by stale configs", "actors/broker/expiry.go",
-		"metadata.StaleAfter", "-metadata.StaleAfter", settingsTests},
+		"metadata.StaleAfter):", "-metadata.StaleAfter):", settingsTests},
 	{"LOG", "a repair pauses retention only on its node", "actors/broker/expiry.go",
 		"n.PausesRetention", "false", settingsTests},
 	{"LOG", "retention falls to the default with the last node that set it", "protocol/config/inherit.go",

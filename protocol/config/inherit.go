@@ -9,8 +9,8 @@ import (
 // Adding or losing a node must not change an agreed setting, so members inherit values in two ways:
 //
 //   - Member.Inherited preserves the retention that lost members upheld. It counts only where it keeps more.
-//   - Member.Followed replaces the value of a passive member: one that is dead, or has joined without the setting. It
-//     tracks the active members' value. If it may not, the member holds its last value until an operator releases it.
+//   - Member.Followed replaces the value of a passive member: one that has joined without the setting, or is dead. It
+//     tracks the active members' value. A dead member's own retention is given up only by a confirmation.
 //
 // Below feature level 6 no member is passive, so that 0.4.0 computes the same values.
 
@@ -71,7 +71,6 @@ func (v activeValue) covers(r *row, c choice) bool {
 
 // follow gives the passive member m, whose choice is c, the active members' value. Without any, it gets its own.
 func (v activeValue) follow(r *row, c choice, m *Member) {
-	delete(m.Inherited, r.name)
 	_, follows := m.Followed[r.name]
 	_, _, err := acceptBroker(r.name, v.text)
 	switch {
@@ -199,14 +198,18 @@ func (u inheritanceUpdate) updateSetting(r *row, now *Agreement, members map[int
 		followed := slices.ContainsFunc(earlier, func(e choice) bool {
 			return e.member.ID == m.ID && e.text == c.text && was.covers(r, e)
 		})
+		_, follows := m.Followed[r.name]
 		peers := active.members[m.Controller]
 		shortens := r.scope.retains && r.keepsMore(c.text, active.text)
 		permitted := !shortens || len(u.reconfigured[r.name]) > 0 || peers >= minNodesToShorten
 		switch {
 		case !c.passive(r): // it may be back, or have a value of its own now
 			delete(m.Followed, r.name)
+		case r.scope.retains && !follows: // a dead member's own retention
 		case u.reconfigures(r, m.ID), followed && peers > 0 && permitted:
 			active.follow(r, c, m)
+		case r.scope.retains && !active.covers(r, c): // it must go on holding, even if a default covers it for a while
+			m.Inherited[r.name] = c.text
 		}
 	}
 }
@@ -225,6 +228,9 @@ func (a *Agreement) preserveRetention(next *Agreement) *Agreement {
 	return next.edit(func(members map[int32]*Member) {
 		for _, m := range members {
 			maps.Copy(m.Inherited, lost)
+			if !m.CanFollow {
+				capForLevel5(m.Inherited)
+			}
 			if m.Controller { // it has no say in the others
 				maps.DeleteFunc(m.Inherited, func(name, _ string) bool { return m.Static[name] == "" })
 			}

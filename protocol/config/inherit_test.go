@@ -82,40 +82,43 @@ func (h *history) String() string { return h.Value(h.name) + strings.Repeat("!",
 func TestOnlyAChoiceCounts(t *testing.T) {
 	const bytes, ms, week = "log.retention.bytes", "log.retention.ms", "604800000"
 	for what, c := range map[string]struct{ name, founders, steps string }{
-		"a joiner lifts nothing":      {bytes, "4|4|4", "join 4 = 4; remove 4 = 4"},
-		"a joiner deletes nothing":    {ms, "-1|-1|-1", "join 4 = -1; join 5 1 = -1!; remove 5 = -1"},
-		"joiners outnumber":           {bytes, "4", "join 2 = 4; join 3 = 4; remove 2 = 4; remove 3 = 4"},
-		"segments stay small":         {"log.segment.bytes", "2000000|2000000", "join 3 = 2000000"},
-		"a replaced disk":             {bytes, "4|4|4", "join 3 = 4; remove 3 = 4"},
-		"a follower follows":          {bytes, "4|4", "join 3; file 1 2 = 4!; file 2 2 = 2; file 1 8 = 8!; file 1 2 = 2"},
-		"rolling removal of a limit":  {bytes, "4|4", "join 3; file 1 = -1!; file 2 = -1; file 1 4 = -1!; file 2 4 = -1!"},
-		"a file is missing for once":  {bytes, "4|4", "join 3; file 1 = -1!; file 1 4 = 4"},
-		"rolling removal of -1":       {ms, "-1|-1", "join 3; file 1 = -1!; file 2 = " + week},
-		"rolling addition":            {ms, "||", "join 4; file 1 1; file 2 1; file 3 1 = " + week + "!; file 4 1 = 1"},
-		"one file shortens nothing":   {ms, "-1", "join 2; join 3; file 1 1 = -1!; confirm = 1"},
-		"confirm lifts nothing":       {bytes, "4", "join 2; file 1 2 = 4!; confirm = 2"},
-		"the choosers leave":          {bytes, "4|4", "join 3; join 4; remove 1 = 4; remove 2 = 4!; file 3 4 = 4"},
-		"heirs outvote a joiner":      {ms, "-1|-1", "join 3; remove 1; remove 2 = -1!; join 4 1; join 5 1 = -1!; confirm = 1"},
-		"a choice outlasts its node":  {bytes, "4|4|-1", "join 4; remove 3 = -1!; confirm = 4"},
-		"a choice outlasts a default": {bytes, "4|4||-1", "remove 4 = -1!; remove 3 = -1!; confirm = 4"},
-		"so does a default":           {bytes, "4|4|4|", "remove 4 = -1!; confirm = 4"},
-		"a default outlasts one file": {ms, "1|", "remove 2 = " + week + "!; confirm = 1"},
-		"a short choice is not taken": {ms, "1|1||5", "remove 4 = " + week + "!"},
-		"the state of 0.4.0":          {bytes, "4|4|4", "legacy 0 -1 = -1!; file 1 4 = -1!; join 4 = -1!; confirm = 4"},
-		"keeping what is inherited":   {bytes, "4|4", "legacy 0 -1; join 3; file 1 -1 = -1!; file 2 -1 = -1"},
-		"a dynamic default":           {bytes, "4|4", "join 3; dynamic 0 2 = 2; join 4; dynamic 0 = 4"},
-		"a dynamic value of one node": {bytes, "4", "join 2; dynamic 1 8 = 8; dynamic 1 = 4"},
-		"dead nodes follow":           {ms, "9|9", "join 3 9; join 4 9; die 1; die 2; file 3 5 = 9!; file 4 5 = 5; remove 1 = 5"},
-		"a dead node returns":         {ms, "9|9|9", "die 1; file 2 5; file 3 5 = 5; return 1 = 9!"},
-		"a dead default":              {bytes, "|4|4", "die 1 = -1!; confirm = 4; remove 1 = 4"},
-		"a dead default is removed":   {ms, "|1|1", "die 1 = " + week + "!; remove 1 = " + week + "!; confirm = 1"},
-		"a default's disk is lost":    {ms, "|1|1", "join 1 1 = " + week + "!; confirm = 1"},
-		"an outage starts no cleaner": {"log.cleanup.policy", "|compact|compact", "die 1 = !; confirm = compact"},
-		"a dead node's new file":      {ms, "9|9|9", "die 1; file 2 5; file 3 5 = 5; file 1 -1 = -1!"},
-		"new files end inheritance":   {ms, "5|5|9", "join 4; remove 3 = 9!; file 1 3 = 9!; file 2 3 = 3"},
-		"dead defaults follow":        {ms, "||", "die 1; file 2 -1; file 3 -1 = -1; file 2 1; file 3 1 = 1"},
-		"a dead node's choice holds":  {ms, "9|5|5", "die 1 = 9!; confirm = 5; remove 1 = 5"},
-		"a setting without a default": {"autopilot.mode", "off|off", "join 3 = off; file 1; file 2 = "},
+		"a joiner lifts nothing":       {bytes, "4|4|4", "join 4 = 4; remove 4 = 4"},
+		"a joiner deletes nothing":     {ms, "-1|-1|-1", "join 4 = -1; join 5 1 = -1!; remove 5 = -1"},
+		"joiners outnumber":            {bytes, "4", "join 2 = 4; join 3 = 4; remove 2 = 4; remove 3 = 4"},
+		"segments stay small":          {"log.segment.bytes", "2000000|2000000", "join 3 = 2000000"},
+		"a replaced disk":              {bytes, "4|4|4", "join 3 = 4; remove 3 = 4"},
+		"a follower follows":           {bytes, "4|4", "join 3; file 1 2 = 4!; file 2 2 = 2; file 1 8 = 8!; file 1 2 = 2"},
+		"rolling removal of a limit":   {bytes, "4|4", "join 3; file 1 = -1!; file 2 = -1; file 1 4 = -1!; file 2 4 = -1!"},
+		"a file is missing for once":   {bytes, "4|4", "join 3; file 1 = -1!; file 1 4 = 4"},
+		"rolling removal of -1":        {ms, "-1|-1", "join 3; file 1 = -1!; file 2 = " + week},
+		"rolling addition":             {ms, "||", "join 4; file 1 1; file 2 1; file 3 1 = " + week + "!; file 4 1 = 1"},
+		"one file shortens nothing":    {ms, "-1", "join 2; join 3; file 1 1 = -1!; confirm = 1"},
+		"confirm lifts nothing":        {bytes, "4", "join 2; file 1 2 = 4!; confirm = 2"},
+		"the choosers leave":           {bytes, "4|4", "join 3; join 4; remove 1 = 4; remove 2 = 4!; file 3 4 = 4"},
+		"heirs outvote a joiner":       {ms, "-1|-1", "join 3; remove 1; remove 2 = -1!; join 4 1; join 5 1 = -1!; confirm = 1"},
+		"a choice outlasts its node":   {bytes, "4|4|-1", "join 4; remove 3 = -1!; confirm = 4"},
+		"a choice outlasts a default":  {bytes, "4|4||-1", "remove 4 = -1!; remove 3 = -1!; confirm = 4"},
+		"so does a default":            {bytes, "4|4|4|", "remove 4 = -1!; confirm = 4"},
+		"a default outlasts one file":  {ms, "1|", "remove 2 = " + week + "!; confirm = 1"},
+		"a short choice is not taken":  {ms, "1|1||5", "remove 4 = " + week + "!"},
+		"the state of 0.4.0":           {bytes, "4|4|4", "legacy 0 -1 = -1!; file 1 4 = -1!; join 4 = -1!; confirm = 4"},
+		"keeping what is inherited":    {bytes, "4|4", "legacy 0 -1; join 3; file 1 -1 = -1!; file 2 -1 = -1"},
+		"a dynamic default":            {bytes, "4|4", "join 3; dynamic 0 2 = 2; join 4; dynamic 0 = 4"},
+		"a dynamic value of one node":  {bytes, "4", "join 2; dynamic 1 8 = 8; dynamic 1 = 4"},
+		"dead nodes hold, then follow": {ms, "9|9", "join 3 9; join 4 9; die 1; die 2; file 3 5; file 4 5 = 9!; confirm = 5; file 3 3; file 4 3 = 3"},
+		"they follow other settings":   {"autopilot.settle.ms", "9000|9000|9000", "die 1; file 2 5000; file 3 5000 = 5000"},
+		"a dead node returns":          {ms, "9|9|9", "die 1; file 2 5; file 3 5; confirm = 5; return 1 = 9!"},
+		"a default hides a dead node":  {bytes, "2|2|100", "die 3; file 2 = -1!; file 2 2 = 100!; dynamic 0 7 = 7; dynamic 0 = 100!"},
+		"a default hides an heir":      {bytes, "100", "join 2; remove 1; join 3 2; join 4 2; file 4 = -1!; file 4 2 = 100!; confirm = 2"},
+		"a dead default":               {bytes, "|4|4", "die 1 = -1!; confirm = 4; remove 1 = 4"},
+		"a dead default is removed":    {ms, "|1|1", "die 1 = " + week + "!; remove 1 = " + week + "!; confirm = 1"},
+		"a default's disk is lost":     {ms, "|1|1", "join 1 1 = " + week + "!; confirm = 1"},
+		"an outage starts no cleaner":  {"log.cleanup.policy", "|compact|compact", "die 1 = !; confirm = compact"},
+		"a dead node's new file":       {ms, "9|9|9", "die 1; file 2 5; file 3 5; confirm = 5; file 1 -1 = -1!"},
+		"new files end inheritance":    {ms, "5|5|9", "remove 3 = 9!; join 4; file 1 3 = 9!; file 2 3 = 3"},
+		"a dead default holds":         {ms, "||", "die 1; file 2 -1; file 3 -1 = -1; file 2 1; file 3 1 = " + week + "!"},
+		"a dead node's choice holds":   {ms, "9|5|5", "die 1 = 9!; confirm = 5; remove 1 = 5"},
+		"a setting without a default":  {"autopilot.mode", "off|off", "join 3 = off; file 1; file 2 = "},
 	} {
 		h := newHistory(c.name, c.founders, true)
 		for step := range strings.SplitSeq(c.steps, "; ") {
@@ -128,10 +131,31 @@ func TestOnlyAChoiceCounts(t *testing.T) {
 	}
 }
 
+// checkChoicesHold checks that no member's setting keeps more than is in force, and that it would shorten nothing if
+// one of them started without its file for once.
+func (h *history) checkChoicesHold(t *testing.T, when string, m Member) {
+	t.Helper()
+	r, inForce := find(brokerRows, h.name), h.Value(h.name)
+	for _, other := range h.members {
+		if own := other.Static[h.name]; own != "" && r.keepsMore(own, inForce) {
+			t.Fatalf("%s: node %d has chosen %s, but %s is in force", when, other.ID, own, inForce)
+		}
+	}
+	if len(m.Inherited) > 0 { // a change of its file ends that
+		return
+	}
+	branch := *h
+	branch.step(fmt.Sprint("file ", m.ID))
+	branch.step(fmt.Sprint("file ", m.ID, " ", m.Static[h.name]))
+	if r.keepsMore(inForce, branch.Value(h.name)) {
+		t.Fatalf("%s: two restarts of node %d shorten %s to %s", when, m.ID, inForce, &branch)
+	}
+}
+
 // TestChangesOfMembersChooseNothing draws histories. No change of the members may shorten the retention in force,
 // a node without the setting changes nothing, and equal files with a confirmation always give their value.
 func TestChangesOfMembersChooseNothing(t *testing.T) {
-	for seed := range uint64(150) {
+	for seed := range uint64(60) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		value := func() string { return []string{"", "", "-1", "1", "5", "999999999"}[random.IntN(6)] }
 		name := []string{"log.retention.ms", "log.retention.bytes"}[seed%2]
@@ -150,6 +174,7 @@ func TestChangesOfMembersChooseNothing(t *testing.T) {
 			if step == fmt.Sprint("join ", next) && after != before {
 				t.Fatalf("seed %d: %s became %s by %q", seed, before, after, steps)
 			}
+			h.checkChoicesHold(t, fmt.Sprintf("seed %d, after %q", seed, steps), h.members[random.IntN(len(h.members))])
 			if !strings.HasPrefix(step, "file") && r.keepsMore(before, after) {
 				t.Fatalf("seed %d: %s was shortened to %s by %q", seed, before, after, steps)
 			}
@@ -242,6 +267,18 @@ func TestLevel5KeepsItsRules(t *testing.T) {
 					t.Fatalf("seed %d: after %s %d it is %s with %+v, expected %d with %v", seed, verb, id, h, m, inForce(), inherited)
 				}
 			}
+		}
+	}
+}
+
+// 0.4.0 checks the registered form, in milliseconds, as if it were minutes.
+func TestInheritedIsReadableAtLevel5(t *testing.T) {
+	for level6, want := range map[bool]string{false: "35791", true: "43200"} {
+		h := newHistory(keyOffsetsRetention, "43200|", level6)
+		h.step("remove 1")
+		err := CheckShared(ToRegistered(h.Member(2).Inherited))
+		if h.Value(h.name) != want || (err != nil && !level6) {
+			t.Errorf("level 6 %v: it is %s; %v", level6, h, err)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,6 +49,13 @@ func ToRegistered(settings map[string]string) map[string]string {
 // FromRegistered is the reverse of ToRegistered.
 func FromRegistered(settings map[string]string) map[string]string {
 	return withOffsetsRetention(settings, func(millis int64) int64 { return millis / time.Minute.Milliseconds() })
+}
+
+// capForLevel5 lowers offsets.retention.minutes to what 0.4.0 can decode. It reads the milliseconds as a 32-bit number,
+// and would reject all the settings with it.
+func capForLevel5(settings map[string]string) {
+	most := math.MaxInt32 / time.Minute.Milliseconds()
+	maps.Copy(settings, withOffsetsRetention(settings, func(minutes int64) int64 { return min(minutes, most) }))
 }
 
 func withOffsetsRetention(settings map[string]string, convert func(int64) int64) map[string]string {
