@@ -190,7 +190,6 @@ func TestApplyAtStartHoldsWhatHasFailed(t *testing.T) {
 	s.ok(applyYes+" --prune", "made 2 of 2")
 }
 
-// The topics' own configs are set before a shorter default, so the default must be validated first.
 func TestApplyValidatesTheClusterConfigs(t *testing.T) {
 	t.Chdir(t.TempDir())
 	s := linkSide{t, startNode(t)}
@@ -198,8 +197,19 @@ func TestApplyValidatesTheClusterConfigs(t *testing.T) {
 	s.file("configs: {log.retention.ms: 1d, log.cleaner.min.compaction.lag.ms: 6,\n" +
 		"  log.cleaner.max.compaction.lag.ms: 5}\ntopics: [{name: a, configs: {retention.ms: 2d}}]")
 	s.fails(applyDry, "! cannot update configs")
-	s.fails(applyYes, "made 0 of 2")
+	s.fails(applyYes, "skipped, since it cannot be undone", "2 items failed")
 	s.ok("export", `retention.ms: "30d"`)
+}
+
+func TestApplyAtStartKeepsAHaltOfCompaction(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := linkSide{t, startNode(t)}
+	s.file("topics: [{name: a, configs: {cleanup.policy: compact, segment.ms: 1s}}]\n...")
+	s.exits(0, atStart)
+	s.ok("topic alter a --config segment.ms=365d --config min.cleanable.dirty.ratio=1")
+	s.exits(3, atStart, "will not update topic a")
+	s.ok("export", `min.cleanable.dirty.ratio: "1" segment.ms: "365d"`)
+	s.ok(applyYes, "segments close sooner", "compaction runs sooner", "made 1 of 1") // it needs no --prune
 }
 
 func TestApplyWithRightsOnSomeTopics(t *testing.T) {
@@ -225,6 +235,16 @@ func TestApplyWithRightsOnSomeTopics(t *testing.T) {
 	s.exits(1, "export"+team, "any topics that you may not describe are left out")
 	s.ok("acl add --principal User:team --operation describe,describe-configs --cluster" + root)
 	s.exits(0, "export"+team, "left out 1 topic that you may not describe: other")
+
+	// The cluster's step is refused. The topic's was previewed only together with it.
+	s.ok("topic create team-keys --config cleanup.policy=compact --config retention.ms=1h" + team)
+	s.ok("topic create team-plain --config cleanup.policy=compact" + team)
+	for _, retention := range []string{"1d", "30d"} {
+		s.file("configs: {log.retention.ms: " + retention + "}\ntopics: [{name: team-keys, configs: {cleanup.policy: delete}}," +
+			" {name: team-plain, configs: {cleanup.policy: delete}}]\n...")
+		s.fails(applyYes+" --prune"+team, "cannot update configs", "3 items failed")
+		s.ok("export"+root, `cleanup.policy: compact retention.ms: "1h" - name: team-plain partitions: 1 configs: cleanup.policy: compact users`)
+	}
 }
 
 func TestApplyWarnsOfAPrincipalThatMatchesNobody(t *testing.T) {
@@ -265,6 +285,8 @@ func TestApplyToAPrimaryAndItsStandby(t *testing.T) {
 
 	standby.file("users: [{name: copied, password_env: HOME}]\nquotas: [{user: copied, values: {producer_byte_rate: 5}}]")
 	standby.ok(applyDry, `user "copied" differs from the file, and is left to link up`, "nothing to change")
+	standby.file("acls: [{principal: 'User:new', operations: read, group: g}]")
+	standby.exits(1, applyDry, "stay if the source of link up revokes it")
 	standby.file("users: []\nacls: []\nquotas: []\n...")
 	standby.ok(applyYes+" --prune", `- delete ACL ALLOW "User:local"`, "keeping 1 ACL that link up has copied", "made 3 of 3")
 	standby.ok("export", "name: copied", "User:copied", "user: copied")

@@ -99,7 +99,7 @@ schemas:
 	// The default that counts is the one that the same file sets, if it can be set.
 	s.ok("cluster config set log.cleaner.max.compaction.lag.ms=5")
 	s.file("configs: {log.retention.ms: -1, log.cleaner.min.compaction.lag.ms: 6}\ntopics: [{name: orders, configs: {cleanup.policy: compact}}]")
-	s.fails(applyYes, "other defaults than planned", "made 0 of 2")
+	s.fails(applyYes, "skipped, since it depends on a step that has failed", "2 items failed")
 	s.file("configs: {log.retention.ms: -1}\ntopics: [{name: orders, partitions: 3, configs: {cleanup.policy: compact}}]")
 	if out := s.expect(true, applyYes, "partitions: 2 -> 3", "made 3 of 3"); strings.Contains(out, "WARNING") {
 		t.Error(out)
@@ -114,7 +114,9 @@ func TestApplyLowersADefaultLast(t *testing.T) {
 	s.file("configs: {log.retention.ms: 1d}\ntopics: [{name: keep, configs: {retention.ms: 30d}}]")
 	s.fails(applyYes, "or add --prune", "whose own configs cannot be set", "2 items failed")
 	s.file("configs: {log.retention.ms: 1d}\ntopics: [{name: keep, configs: {cleanup.policy: compact, min.compaction.lag.ms: 2, max.compaction.lag.ms: 1}}]")
-	s.fails(applyYes, "whose own configs cannot be set", "made 0 of 2")
+	s.fails(applyYes, "failed to update topic keep", "made 1 of 2")
+	s.ok("topic describe keep", "retention.ms topic 604800000")
+	s.ok("cluster config set --delete log.retention.ms")
 	s.file("configs: {log.retention.ms: 1d}\ntopics: [{name: keep, configs: {cleanup.policy: compact, retention.ms: 30d}}]\n...")
 	s.ok(applyYes+" --prune", "keeps deletion.protection=true", "made 2 of 2")
 	s.ok(applyDry, "nothing to change")

@@ -27,6 +27,14 @@ func TestExportIsForReview(t *testing.T) {
 	s.ok("export -o json", `"retention.ms": "2592000000"`)
 }
 
+func TestExportInventsNoDefaultFromADelay(t *testing.T) {
+	s := linkSide{t, startNode(t)}
+	s.ok("topic create later --config delivery.delay.ms=1h")
+	if out := s.exits(0, "export"); strings.Contains(out, "log.") {
+		t.Error(out)
+	}
+}
+
 // oddText returns text of the kind that YAML or a terminal may treat specially.
 func oddText(rng *rand.Rand) string {
 	pieces := []string{"a", "b c", " ", "  ", "\t", "\n", "\n\n", "\r\n", "\r", "\n...\n", "\n---\n", "# ", ": ", "- ", "|", "'", `"`, `\`,

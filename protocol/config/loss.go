@@ -40,13 +40,19 @@ func (l Loss) String() string {
 // ByRetention reports whether the change can make retention delete more records.
 func (l Loss) ByRetention() bool {
 	gained := l.Config == "cleanup.policy" && !strings.Contains(l.From, "delete")
-	return gained || slices.Contains([]string{"retention.ms", "retention.bytes", TableEnable, DeliveryDelay}, l.Config)
+	return gained || slices.Contains(segmentLimits, l.Config) ||
+		slices.Contains([]string{"retention.ms", "retention.bytes", TableEnable, DeliveryDelay}, l.Config)
 }
 
 // ByCompaction is ByRetention for compaction.
 func (l Loss) ByCompaction() bool {
 	gained := l.Config == "cleanup.policy" && !strings.Contains(l.From, "compact")
-	return gained || l.Config == "delete.retention.ms" || l.Config == "min.compaction.lag.ms"
+	return gained || l.Hastens() || l.Config == "delete.retention.ms" || l.Config == "min.compaction.lag.ms"
+}
+
+// Hastens reports whether the change only deletes sooner what the topic's policy and retention already give up.
+func (l Loss) Hastens() bool {
+	return slices.Contains(hastening, cmp.Or(TopicDefault(l.Config), l.Config))
 }
 
 // ByUntiering reports whether the change turns tiering off.
@@ -65,8 +71,14 @@ var retentions = map[string]string{
 	backupRetention:         "older restore points",
 }
 
+// A lower value of these configs makes compaction run sooner. The segmentLimits do that for retention too.
+var (
+	segmentLimits = []string{"segment.bytes", "segment.ms"}
+	hastening     = slices.Concat(segmentLimits, []string{"max.compaction.lag.ms", "min.cleanable.dirty.ratio"})
+)
+
 // deleting has all configs that decide what is deleted.
-var deleting = slices.Concat(sortedKeys(retentions), []string{"cleanup.policy", "remote.storage.enable",
+var deleting = slices.Concat(sortedKeys(retentions), hastening, []string{"cleanup.policy", "remote.storage.enable",
 	"remote.log.delete.on.disable", TableEnable, DeliveryDelay, DeletionProtection})
 
 // AffectsDeletion reports whether a topic or broker config has a say in what is deleted.
@@ -101,7 +113,22 @@ func DeletionDefaults(b *Broker) DeletionValues {
 func (v DeletionValues) With(overrides map[string]string) DeletionValues { return Merge(v, overrides) }
 
 // Losses returns the warnings for a topic whose values change from v to next.
-func (v DeletionValues) Losses(next DeletionValues) (out []Loss) {
+func (v DeletionValues) Losses(next DeletionValues) []Loss {
+	return slices.DeleteFunc(v.possibleLosses(next), func(l Loss) bool { return l.Hastens() && !next.deletesBy(l.Config) })
+}
+
+// deletesBy reports whether a topic with these values may delete sooner if one of the hastening configs is lower.
+func (v DeletionValues) deletesBy(name string) bool {
+	policy, known := v["cleanup.policy"]
+	if !known || strings.Contains(policy, "compact") {
+		return true
+	}
+	limited := v["retention.ms"] != "-1" || v["retention.bytes"] != "-1"
+	return limited && strings.Contains(policy, "delete") && slices.Contains(segmentLimits, name)
+}
+
+// possibleLosses compares each config by itself.
+func (v DeletionValues) possibleLosses(next DeletionValues) (out []Loss) {
 	for _, name := range deleting {
 		old, oldKnown := v[name]
 		now, nowKnown := next[name]
@@ -121,9 +148,10 @@ func (v DeletionValues) Losses(next DeletionValues) (out []Loss) {
 	return out
 }
 
-// BrokerLosses is Losses under the names of the broker configs.
+// BrokerLosses returns the warnings for a change of defaults, under the names of the broker configs. They hold for
+// topics with any policy.
 func (v DeletionValues) BrokerLosses(next DeletionValues) []Loss {
-	out := v.Losses(next)
+	out := v.possibleLosses(next)
 	for i := range out {
 		if names := synonymsOf(out[i].Config); len(names) > 0 {
 			out[i].Config = names[0]
@@ -144,6 +172,12 @@ func lossOf(name, old, next string, nextKnown bool) string {
 		return "possibly shorter retention, since the default is not known; " + what + " may be deleted"
 	case retains && parseLimit(next) < parseLimit(old):
 		return "shorter retention; " + what + " will be deleted"
+	case slices.Contains(hastening, name) && !nextKnown:
+		return "possibly lower, since the default is not known; retention or compaction may delete records sooner"
+	case slices.Contains(segmentLimits, name) && parseLimit(next) < parseLimit(old):
+		return "segments close sooner, from the next write on; retention or compaction can then delete their records"
+	case slices.Contains(hastening, name) && parseNumber(next) < parseNumber(old):
+		return "compaction runs sooner; replaced records will be deleted earlier"
 	case name == "cleanup.policy" && !nextKnown && (gains("compact") || gains("delete")):
 		return "the default is not known; compaction or retention may begin to delete records"
 	case name == "cleanup.policy" && gains("compact") && gains("delete"):
@@ -171,6 +205,15 @@ func parseLimit(text string) int64 {
 		return math.MaxInt64
 	}
 	return n
+}
+
+// parseNumber reads a ratio or a duration. An unknown one is the highest.
+func parseNumber(text string) float64 {
+	x, err := strconv.ParseFloat(text, 64)
+	if err != nil {
+		return math.Inf(1)
+	}
+	return x
 }
 
 // CanonicalValue returns the same text for all spellings of a value, since brokers describe values in their own.

@@ -34,6 +34,32 @@ func TestLosses(t *testing.T) {
 	}
 }
 
+func TestHasteningDependsOnThePolicy(t *testing.T) {
+	type set = map[string]string
+	compacted, keptForever := set{"cleanup.policy": "compact"}, set{"retention.ms": "-1"}
+	for _, x := range []struct {
+		topic       set
+		name, value string
+		warns       bool
+	}{
+		{compacted, "segment.ms", "1000", true}, {compacted, "segment.ms", "604800001", false},
+		{compacted, "min.cleanable.dirty.ratio", "0.01", true}, {compacted, "min.cleanable.dirty.ratio", "1", false},
+		{compacted, "max.compaction.lag.ms", "5", true}, {nil, "max.compaction.lag.ms", "5", false},
+		{nil, "segment.bytes", "1048576", true}, {keptForever, "segment.bytes", "1048576", false},
+		{Merge(keptForever, set{"retention.bytes": "1"}), "segment.ms", "1000", true},
+	} {
+		before := DeletionDefaults(Default()).With(x.topic)
+		if got := before.Losses(before.With(set{x.name: x.value})); (len(got) > 0) != x.warns {
+			t.Errorf("%+v: got %v", x, got)
+		}
+	}
+	// Topics may have a policy of their own.
+	before := DeletionDefaults(Default())
+	if got := before.BrokerLosses(before.With(set{"min.cleanable.dirty.ratio": "0.01"})); len(got) != 1 || !got[0].Hastens() {
+		t.Errorf("a lower default: got %v", got)
+	}
+}
+
 func TestBrokerLossesConvertUnits(t *testing.T) {
 	next := Default().WithDynamic(map[string]string{"log.retention.hours": "24", backupRetention: "7"}, nil, nil)
 	got := DeletionDefaults(Default()).BrokerLosses(DeletionDefaults(next))

@@ -32,7 +32,7 @@ type Defaults struct {
 	described [][]Config // in the order of ids; nil if the node has not answered
 }
 
-// Defaults asks all running nodes and some topics. It fails if no node can be read.
+// Defaults asks all running nodes, and some topics if the nodes cannot tell. It fails if no node can be read.
 func (c *Client) Defaults(ctx context.Context) (Defaults, error) {
 	ids, err := c.NodeIDs(ctx)
 	described, errs := make([][]Config, len(ids)), make([]error, len(ids))
@@ -49,11 +49,22 @@ func (c *Client) Defaults(ctx context.Context) (Defaults, error) {
 	for _, node := range nodes {
 		views = append(views, inherited(node))
 	}
-	d := agree(append(views, config.Merge(views[0], c.sampleRetention(ctx))))
+	if slices.ContainsFunc(ids, func(id int32) bool { return c.hidesInherited(ctx, id) }) {
+		views = append(views, config.Merge(views[0], c.sampleRetention(ctx)))
+	}
+	d := agree(views)
 	d.ids, d.described = ids, described
 	d.Nodes = nodes
 	d.Enforced = len(d.Disputed) > 0 && c.agreesOnSettings(ctx)
 	return d, nil
+}
+
+// hidesInherited reports whether a node may run Chronik before 0.5.0, which does not describe the values that it inherits.
+func (c *Client) hidesInherited(ctx context.Context, id int32) bool {
+	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
+	defer cancel()
+	v, err := c.Version(ctx, id)
+	return err != nil || (v.Release != nil && v.Supported < cluster.Level6)
 }
 
 // agreesOnSettings reports whether the cluster is known to use one value where its nodes' settings differ.
@@ -108,6 +119,9 @@ func (c *Client) sampleRetention(ctx context.Context) map[string]string {
 	names = slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, "_") }) // may be internal
 	for i := 0; i < min(len(names), sampledTopics) && len(out) < len(wanted); i++ {
 		configs, _ := c.TopicConfigs(ctx, names[i])
+		if config.DelayOf(ValuesOf(configs)) > 0 { // its retention and timestamp type follow from the delay
+			continue
+		}
 		configs = slices.DeleteFunc(configs, func(x Config) bool { return !wanted[x.Name] || x.Source == "topic" })
 		for name, text := range ValuesOf(configs) {
 			if CheckConfig(name, text, true) == nil {

@@ -98,7 +98,8 @@ func (c *Client) guessTopics(ctx context.Context, changes map[string]ConfigChang
 		default:
 			before := config.DeletionDefaults(nil).With(ValuesOf(described))
 			for _, d := range defaults() {
-				losses[i] = addLosses(losses[i], x.Own(before.Losses(d.after.With(x.Set))))
+				after := d.after.With(x.Apply(before)) // a removed config takes the default
+				losses[i] = addLosses(losses[i], x.Own(before.Losses(after)))
 			}
 		}
 	})

@@ -19,6 +19,7 @@ type oldCluster struct {
 	// hours has each node's log.retention.hours, and inherited the retention.ms of the topic. "" cannot be read.
 	hours     []string
 	inherited string
+	delayed   bool
 }
 
 func (o oldCluster) node() fakeNode {
@@ -49,6 +50,10 @@ func (o oldCluster) describe(r kmsg.DescribeConfigsRequestResource) (out kmsg.De
 	default:
 		out.Configs = append(out.Configs, x)
 	}
+	if o.delayed && r.ResourceType == kmsg.ConfigResourceTypeTopic {
+		out.Configs = append(out.Configs, kmsg.DescribeConfigsResponseResourceConfig{Name: "delivery.delay.ms", Value: new("5"),
+			Source: kmsg.ConfigSourceDynamicTopicConfig})
+	}
 	return out
 }
 
@@ -64,17 +69,17 @@ func TestUnknownIsNeverHarmless(t *testing.T) {
 		changes Changes
 		want    string
 	}{
-		"a longer default in Kafka":   {oldCluster{false, []string{"24", "24"}, day}, week, harmless},
-		"a longer default in Chronik": {oldCluster{true, []string{"24", "24"}, day}, week, "are not counted"},
-		"nodes that differ":           {oldCluster{true, []string{"24", "-1"}, ""}, week, "(unlimited -> 7d)|topic t: an unknown number"},
-		"an inherited default":        {oldCluster{true, []string{"24", "24"}, "-1"}, week, "(unlimited -> 7d)|topic t: an unknown number"},
-		"an unreadable node":          {oldCluster{false, []string{"24", ""}, day}, week, "(unknown -> 7d)"},
-		"no readable node":            {oldCluster{false, []string{""}, day}, week, "(unknown -> 7d)"},
-		"a longer retention":          {oldCluster{true, []string{"24"}, day}, onTopic("t", "retention.ms", "2d"), harmless},
-		"a shorter retention":         {oldCluster{true, []string{"24"}, day}, onTopic("t", "retention.ms", "1h"), "(1d -> 1h)"},
-		"a reset to a node's default": {oldCluster{false, []string{"24", "1"}, day}, reset, "(1d -> 1h)"},
-		"a missing topic":             {oldCluster{true, []string{"24"}, day}, onTopic("missing", "retention.ms", "1h"), harmless},
-		"an unreadable topic": {oldCluster{true, []string{"24"}, ""}, onTopic("t", "remote.storage.enable", "false"),
+		"a longer default in Kafka":   {oldCluster{false, []string{"24", "24"}, day, false}, week, harmless},
+		"a longer default in Chronik": {oldCluster{true, []string{"24", "24"}, day, false}, week, "are not counted"},
+		"nodes that differ":           {oldCluster{true, []string{"24", "-1"}, "", false}, week, "(unlimited -> 7d)|topic t: an unknown number"},
+		"an inherited default":        {oldCluster{true, []string{"24", "24"}, "-1", false}, week, "(unlimited -> 7d)|topic t: an unknown number"},
+		"an unreadable node":          {oldCluster{false, []string{"24", ""}, day, false}, week, "(unknown -> 7d)"},
+		"no readable node":            {oldCluster{false, []string{""}, day, false}, week, "(unknown -> 7d)"},
+		"a longer retention":          {oldCluster{true, []string{"24"}, day, false}, onTopic("t", "retention.ms", "2d"), harmless},
+		"a shorter retention":         {oldCluster{true, []string{"24"}, day, false}, onTopic("t", "retention.ms", "1h"), "(1d -> 1h)"},
+		"a reset to a node's default": {oldCluster{false, []string{"24", "1"}, day, false}, reset, "(1d -> 1h)"},
+		"a missing topic":             {oldCluster{true, []string{"24"}, day, false}, onTopic("missing", "retention.ms", "1h"), harmless},
+		"an unreadable topic": {oldCluster{true, []string{"24"}, "", false}, onTopic("t", "remote.storage.enable", "false"),
 			"(unknown -> false)|topic t: an unknown number"},
 	} {
 		x.cluster.node().run(t, time.Minute, func(ctx context.Context, c *Client) {
@@ -85,6 +90,16 @@ func TestUnknownIsNeverHarmless(t *testing.T) {
 			}
 			if got := strings.Join(d.Lines(), "|"); d.Harmless() != (x.want == harmless) || !strings.Contains(got, x.want) {
 				t.Errorf("%s: got %q, want %q", name, got, x.want)
+			}
+		})
+	}
+}
+
+func TestDefaultsIgnoreWhatFollowsFromADelay(t *testing.T) {
+	for delayed, want := range map[bool]string{false: "259200000", true: "86400000"} {
+		oldCluster{true, []string{"24"}, "259200000", delayed}.node().run(t, time.Minute, func(ctx context.Context, c *Client) {
+			if d, err := c.Defaults(ctx); err != nil || d.Values["retention.ms"] != want {
+				t.Errorf("delayed %v: got %q, %v; want %q", delayed, d.Values["retention.ms"], err, want)
 			}
 		})
 	}

@@ -78,11 +78,11 @@ func (p *plan) users() {
 			p.note("user %q (line %d) is not created without password_file or password_env", u.Name, u.line)
 		case u.password == "":
 		case !exists:
-			p.noteLocal("user")
-			p.add("create", "user", strconv.Quote(u.Name), u.line, func(ctx context.Context) error {
+			c := p.add("create", "user", strconv.Quote(u.Name), u.line, func(ctx context.Context) error {
 				_, err := p.r.Client.SetPassword(ctx, u.Name, u.password, sasl.Hashes[:], sasl.MinIterations)
 				return err
 			})
+			p.warnLocal(c)
 		default:
 			p.password(u, now, check)
 		}
@@ -240,8 +240,9 @@ func (p *plan) quotas() {
 		}
 		left := leaveToLink(p, "quota", e.String(), e, linksync.Copied.Quota)
 		if !left {
-			p.noteLocal("quota")
-			fill(p.add("update", "quota", e.String(), l.line, nil), e, ops)
+			c := p.add("update", "quota", e.String(), l.line, nil)
+			fill(c, e, ops)
+			p.warnLocal(c)
 		}
 	}
 	var entities []quota.Entity

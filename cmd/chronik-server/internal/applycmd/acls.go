@@ -120,11 +120,11 @@ func (p *plan) acls() {
 	// Denies go first, so that an Allow knows whether they are in force.
 	slices.SortStableFunc(add, func(a, b acl.ACL) int { return cmp.Compare(a.Permission, b.Permission) })
 	for _, a := range add {
-		p.noteLocal("ACL")
 		c := p.add("create", "ACL", a.String(), lines[a], func(context.Context) error { return w.add(a) })
 		if warning := acl.PrincipalWarning(a.Principal); warning != "" {
 			c.Warnings = []string{warning}
 		}
+		p.warnLocal(c)
 		if held[a] != "" {
 			c.fail("%s", held[a])
 		} else {

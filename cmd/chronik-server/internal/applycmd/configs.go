@@ -50,6 +50,7 @@ type configDiff struct {
 	topic  string
 	line   int
 	before map[string]string
+	own    map[string]bool // the configs that are set, and not inherited
 
 	losses   []config.Loss
 	warnings []string // the losses as text, and the numbers of records
@@ -57,9 +58,10 @@ type configDiff struct {
 
 // diffConfigs returns what turns the configs that are set at a source into the wanted ones.
 func diffConfigs(have []admin.Config, source string, want map[string]string) *configDiff {
-	d := &configDiff{ConfigChange: admin.ConfigChange{Set: maps.Clone(want)}, before: admin.ValuesOf(have)}
+	d := &configDiff{ConfigChange: admin.ConfigChange{Set: maps.Clone(want)}, before: admin.ValuesOf(have), own: map[string]bool{}}
 	for _, c := range have {
 		text, wanted := want[c.Name]
+		d.own[c.Name] = c.Source == source
 		switch {
 		case c.Source != source:
 		case wanted && c.Value != nil && config.CanonicalValue(*c.Value) == config.CanonicalValue(text):
@@ -81,6 +83,32 @@ func (d *configDiff) drop(selects func(name string) bool) {
 
 func (d *configDiff) loses(name string) bool {
 	return slices.ContainsFunc(d.losses, func(l config.Loss) bool { return l.Config == name })
+}
+
+// pins returns the values that a topic inherits now, of those configs whose defaults will delete more. With them set, the
+// topic stays as it is until its own change, so it is never in a state that was not previewed. A topic needs none if its
+// change has no say in what is deleted.
+func (d *configDiff) pins(ofCluster []config.Loss) map[string]string {
+	pins := map[string]string{}
+	if !slices.ContainsFunc(slices.Concat(sortedKeys(d.Set), d.Delete), config.AffectsDeletion) {
+		return pins
+	}
+	for _, l := range ofCluster {
+		name := config.TopicDefault(l.Config)
+		if text, known := d.before[name]; known && !d.own[name] {
+			pins[name] = text
+		}
+	}
+	return pins
+}
+
+// unpinning returns the topic's change, extended to remove the pins that it does not overwrite.
+func (d *configDiff) unpinning(pins map[string]string) admin.ConfigChange {
+	unset := slices.DeleteFunc(sortedKeys(pins), func(name string) bool {
+		_, set := d.Set[name]
+		return set
+	})
+	return admin.ConfigChange{Set: d.Set, Delete: slices.Concat(d.Delete, unset)}
 }
 
 // item returns the diff as an item of the plan, without its details.
@@ -122,7 +150,7 @@ func (p *plan) configsAndTopics() {
 	}
 	p.alterCluster(cluster)
 	for _, t := range topics {
-		p.planTopic(t, cluster.ConfigChange)
+		p.planTopic(t, cluster)
 	}
 	if c := p.clusterChange; p.exposed && c != nil && c.deletes && c.Status == planned {
 		c.fail("it would also apply to a topic whose own configs cannot be set")
@@ -215,16 +243,14 @@ func (p *plan) alterCluster(d *configDiff) {
 		}
 	}
 	c.do = func(context.Context) error {
-		if c.deletes {
-			for _, override := range p.overrides {
-				if err := p.r.Do(override); err != nil {
-					return fmt.Errorf("it would also apply to a topic whose own configs cannot be set: %w", err)
-				}
+		for _, pin := range p.pins {
+			if err := p.r.Do(pin); err != nil {
+				return fmt.Errorf("it would also apply to a topic whose own configs cannot be set: %w", err)
 			}
 		}
 		return p.r.Do(func(ctx context.Context) error { return p.r.Client.AlterNode(ctx, admin.AllNodes, d.ConfigChange) })
 	}
-	// The overrides may delete records, so a refusal must be known before them.
+	// A refusal after the pins would leave them set.
 	p.validate(c, func(ctx context.Context) error {
 		return p.r.Client.CheckChanges(ctx, admin.Changes{Nodes: map[int32]admin.ConfigChange{admin.AllNodes: d.ConfigChange}})
 	})

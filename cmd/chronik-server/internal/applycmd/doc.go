@@ -20,7 +20,7 @@
 //  3. An omission removes access or records only with --prune, which needs proof that the file is not truncated.
 //  4. What export leaves out, apply leaves alone.
 //  5. A password is held only in user.password, and is never printed.
-//  6. A topic or subject gets no irreversible step if another of its steps has failed. There is one exception: the
-//     configs that topics set precede a cluster-wide default that deletes more, once the cluster has validated it.
+//  6. A topic or subject gets no irreversible step if another of its steps has failed.
+//     Whichever step fails, a topic deletes no more than with either its old configs or the planned ones.
 //  7. With --at-start, a change that deletes or exposes data needs the cluster's word that the file is new.
 package applycmd

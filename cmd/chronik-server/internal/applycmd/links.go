@@ -3,6 +3,7 @@ package applycmd
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -99,13 +100,14 @@ func leaveToLink[T any](p *plan, kind, name string, item T, copied func(linksync
 	return owner != ""
 }
 
-// noteLocal says that the new items of a kind will not follow the source. They are created nevertheless: the source may
-// never have them, and a Deny must not wait.
-func (p *plan) noteLocal(kind string) {
+// warnLocal warns that an item which the change creates or sets will not follow the source. The change is made
+// nevertheless: the source may never have the item, and a Deny must not wait.
+func (p *plan) warnLocal(c *change) {
 	links, _ := p.links()
 	for _, l := range links {
-		if l.copies(kind) {
-			p.note("new %ss are this cluster's own: link %s neither changes nor removes them along with its source", kind, l.Name)
+		if l.copies(c.Kind) {
+			c.Warnings = append(c.Warnings, fmt.Sprintf("it will be this cluster's own, and stay if the source of link %s revokes it; "+
+				"if the source has it, let the link copy it first", l.Name))
 		}
 	}
 }

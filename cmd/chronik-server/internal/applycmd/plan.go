@@ -43,8 +43,12 @@ type change struct {
 
 func (c *change) skipIfBlocked() {
 	for _, other := range c.needs {
-		if c.Status == planned && other != nil && other.Status == failed {
+		switch {
+		case c.Status != planned || other == nil || other.Status != failed:
+		case c.irreversible:
 			c.fail("skipped, since it cannot be undone and another step has failed: %s", other)
+		default:
+			c.fail("skipped, since it depends on a step that has failed: %s", other)
 		}
 	}
 }
@@ -84,10 +88,10 @@ type plan struct {
 	links    func() ([]link, error)
 	// clusterChange is the change of the cluster's configs, if there is one. It comes first, since topics depend on it.
 	clusterChange *change
-	// overrides set the topics' own configs, which must precede a default that deletes more. exposed says that some
-	// topic's cannot be set.
-	overrides []func(context.Context) error
-	exposed   bool
+	// pins set topics' configs to their present values, before a default that deletes more; see configDiff.pins. exposed
+	// says that the default would reach a topic whose own change cannot be made.
+	pins    []func(context.Context) error
+	exposed bool
 }
 
 func newPlan(r *command.Run, f *file) *plan {

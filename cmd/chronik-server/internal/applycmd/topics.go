@@ -2,7 +2,6 @@ package applycmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -95,7 +94,7 @@ func (p *plan) diffTopic(t topic, now admin.FoundTopic) (*configDiff, error) {
 
 // planTopic plans the steps for one topic, after a change of the cluster's configs. Those that cannot be undone need
 // all the others.
-func (p *plan) planTopic(t topicDiff, ofCluster admin.ConfigChange) {
+func (p *plan) planTopic(t topicDiff, ofCluster *configDiff) {
 	if t.now == nil {
 		left := p.leaveTopicToLink(t.topic)
 		if !left {
@@ -168,34 +167,33 @@ func (p *plan) resize(t topicDiff) *change {
 }
 
 // alterTopic plans the change of a topic's configs. If it deletes records, it is skipped if one of the others is refused.
-func (p *plan) alterTopic(d *configDiff, ofCluster admin.ConfigChange, others []*change) *change {
-	c := d.item()
+func (p *plan) alterTopic(d, ofCluster *configDiff, others []*change) *change {
+	c, pins := d.item(), d.pins(ofCluster.losses)
 	p.Changes = append(p.Changes, c)
-	c.do = func(ctx context.Context) error {
-		if len(d.Delete) > 0 && p.clusterChange != nil && p.clusterChange.Status == failed {
-			return errors.New("it would get other defaults than planned, since the cluster's configs were not changed")
-		}
-		return p.r.Client.AlterTopic(ctx, d.topic, d.ConfigChange)
-	}
+	c.do = func(ctx context.Context) error { return p.r.Client.AlterTopic(ctx, d.topic, d.unpinning(pins)) }
 	var inherits map[string]string
 	if len(d.Delete) > 0 {
-		inherits = p.defaults().After(ofCluster)
+		inherits = p.defaults().After(ofCluster.ConfigChange)
 	}
 	c.Details = d.details(inherits)
 	if c.deletes {
 		c.irreversible, c.needs = true, others
 	}
-	if slices.ContainsFunc(d.Delete, d.loses) && !p.prune {
+	if c.deletes || len(d.Delete) > 0 || len(pins) > 0 { // it was previewed with the new defaults
+		c.needs = append(c.needs, p.clusterChange)
+	}
+	removalDeletes := slices.ContainsFunc(d.losses, func(l config.Loss) bool { return slices.Contains(d.Delete, l.Config) && !l.Hastens() })
+	if removalDeletes && !p.prune {
 		c.fail("removing a config may delete records; write its value into the file, or add --prune")
 	}
 	c.skipIfBlocked()
 	if c.Status == failed {
-		p.exposed = p.exposed || len(d.Set) > 0
+		p.exposed = p.exposed || len(pins) > 0
 		return c
 	}
-	if len(d.Set) > 0 {
-		p.overrides = append(p.overrides, func(ctx context.Context) error {
-			return p.r.Client.AlterTopic(ctx, d.topic, admin.ConfigChange{Set: d.Set})
+	if len(pins) > 0 {
+		p.pins = append(p.pins, func(ctx context.Context) error {
+			return p.r.Client.AlterTopic(ctx, d.topic, admin.ConfigChange{Set: pins})
 		})
 	}
 	p.validate(c, func(ctx context.Context) error { return p.r.Client.CheckTopicChange(ctx, d.topic, d.ConfigChange) })
