@@ -16,8 +16,10 @@ func differentSettings(s *site) {
 		s.Errorf("an unknown setting was accepted: %+v", r)
 	}
 	s.ok("topic create aged")
-	const aged = `{"value":"old","timestamp":1000}` + "\n" + `{"value":"new"}` + "\n"
-	s.succeeded("produce", s.try(aged, "topic produce aged --json"))
+	// In one batch, the new record would keep the old one's segment.
+	for _, record := range []string{`{"value":"old","timestamp":1000}`, `{"value":"new"}`} {
+		s.succeeded("produce", s.try(record+"\n", "topic produce aged --json"))
+	}
 	s.advised("inherited from removed nodes", remedy.ConfirmExpiry)
 	s.contains(s.try("", "cluster confirm log.retention.ms").Stderr, "add --yes")
 	plan := s.ok("cluster confirm log.retention.hours --dry-run")
