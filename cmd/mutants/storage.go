@@ -147,7 +147,7 @@ var storageMutants = []mutant{
 	{"MAP", "a socket keeps the pages of a pooled buffer", "actors/netio/splice_linux.go",
 		"isPinned := isMapped && pin(part)", "isPinned := !isMapped || pin(part)", []string{"-count=1 -run Mapped ./actors/netio"}},
 	{"MAP", "sockets pin the page cache without a limit", "actors/netio/pins.go",
-		"len(l.sockets) >= l.most", "len(l.sockets) < 0", []string{"-count=1 -run Pin ./actors/netio"}},
+		"&& len(l.sockets) >= l.most", "&& len(l.sockets) < 0", []string{"-count=1 -run Pin ./actors/netio"}},
 	{"MAP", "pages in a local peer's queue are not charged", "actors/netio/delivered_linux.go",
 		"acked - unreadByPeer(conn)", "acked", []string{"-count=1 -run Pin ./actors/netio"}},
 	{"STORE", "shared files are deleted while a manifest is missing", "wal/segment/open.go",
