@@ -103,7 +103,30 @@ func newPreview(c *Call, r *admincall.PreviewRequest) (*preview, *extension.Erro
 	p.before, p.after = config.DeletionDefaults(was), config.DeletionDefaults(p.next)
 	p.startsCleaner = !was.CleanerEnabled && p.next.CleanerEnabled
 	p.out = admincall.PreviewResponse{Warnings: p.before.BrokerLosses(p.after), Topics: []admincall.TopicPreview{}}
+	if p.raiseShortensRetention() {
+		p.out.Warnings = append(p.out.Warnings, config.Loss{Config: "log.retention.ms", From: p.before["retention.ms"],
+			To: p.after["retention.ms"], Effect: "shorter retention for delayed topics, where it now counts from the append " +
+				"instead of the release; older records will be deleted"})
+	}
 	return p, nil
+}
+
+// raiseShortensRetention reports whether a longer default retention is a shorter one for some delayed topic.
+func (p *preview) raiseShortensRetention() bool {
+	shortens := func(l config.Loss) bool { return l.Config == "retention.ms" }
+	if p.before["retention.ms"] == p.after["retention.ms"] || slices.ContainsFunc(p.before.Losses(p.after), shortens) {
+		return false
+	}
+	for _, t := range p.im.Topics {
+		if t.Configs[config.DeliveryDelay] == "" {
+			continue
+		}
+		losses := p.before.ForTopic(t.Configs).Losses(p.after.ForTopic(t.Configs))
+		if slices.ContainsFunc(losses, shortens) {
+			return true
+		}
+	}
+	return false
 }
 
 // brokerConfig returns this node's configuration under an agreement. The node's own may not have followed the image yet.
@@ -164,7 +187,7 @@ func (p *preview) addTopic(t *cluster.Topic) {
 	if t.Internal {
 		own, nextOwn = config.InternalTopic(own), config.InternalTopic(nextOwn)
 	}
-	before, after := p.before.With(own), p.after.With(nextOwn)
+	before, after := p.before.ForTopic(own), p.after.ForTopic(nextOwn)
 	losses := before.Losses(after)
 	m := message.PreviewDeletion{Retention: p.resumesExpiry(), Compaction: p.resumesExpiry() || p.startsCleaner}
 	m.Config, _ = config.EffectiveTopic(nextOwn, p.next) // valid despite an error

@@ -72,6 +72,16 @@ func TestConfigChangesSayWhatTheyDelete(t *testing.T) {
 	s.warnings("cluster config set --delete log.retention.ms")
 }
 
+// A default retention of 1h counts from the release, so it is 3h here.
+func TestPreviewOfADelayedTopicWithAShortDefault(t *testing.T) {
+	s := linkSide{t, startNode(t)}
+	s.ok("topic create d --config delivery.delay.ms=2h")
+	s.ok("cluster config set log.retention.ms=1h")
+	s.ok("topic alter d --config retention.ms=150min --dry-run", "shorter retention", "(3h -> ")
+	s.ok("cluster config set log.retention.ms=150min --dry-run", "shorter retention for delayed topics")
+	s.ok("cluster config set log.retention.ms=3h --dry-run", "deletes no records")
+}
+
 func TestPreviewOfManyTopics(t *testing.T) {
 	s := linkSide{t, startNode(t)}
 	s.ok("topic create a z")

@@ -112,6 +112,19 @@ func DeletionDefaults(b *Broker) DeletionValues {
 // With returns the values for a topic with these configs of its own.
 func (v DeletionValues) With(overrides map[string]string) DeletionValues { return Merge(v, overrides) }
 
+// ForTopic is With, and also counts an inherited retention that is no longer than the delay from the release.
+func (v DeletionValues) ForTopic(overrides map[string]string) DeletionValues {
+	out := v.With(overrides)
+	retention, retentionErr := strconv.ParseInt(out["retention.ms"], 10, 64)
+	delay, delayErr := strconv.ParseInt(CanonicalValue(out[DeliveryDelay]), 10, 64)
+	if retentionErr == nil && delayErr == nil {
+		t := Topic{RetentionMs: retention, DelayMs: delay}
+		t.fitDelay(overrides)
+		out["retention.ms"] = strconv.FormatInt(t.RetentionMs, 10)
+	}
+	return out
+}
+
 // Losses returns the warnings for a topic whose values change from v to next.
 func (v DeletionValues) Losses(next DeletionValues) []Loss {
 	return slices.DeleteFunc(v.possibleLosses(next), func(l Loss) bool { return l.Hastens() && !next.deletesBy(l.Config) })
