@@ -114,12 +114,25 @@ func TestApplyLowersADefaultLast(t *testing.T) {
 	s.file("configs: {log.retention.ms: 1d}\ntopics: [{name: keep, configs: {retention.ms: 30d}}]")
 	s.fails(applyYes, "or add --prune", "whose own configs cannot be set", "2 items failed")
 	s.file("configs: {log.retention.ms: 1d}\ntopics: [{name: keep, configs: {cleanup.policy: compact, min.compaction.lag.ms: 2, max.compaction.lag.ms: 1}}]")
-	s.fails(applyYes, "failed to update topic keep", "made 1 of 2")
-	s.ok("topic describe keep", "retention.ms topic 604800000")
-	s.ok("cluster config set --delete log.retention.ms")
+	s.fails(applyYes, "cannot update topic keep", "2 items failed")
+	s.ok("topic describe keep --all-configs", "retention.ms default 604800000")
 	s.file("configs: {log.retention.ms: 1d}\ntopics: [{name: keep, configs: {cleanup.policy: compact, retention.ms: 30d}}]\n...")
 	s.ok(applyYes+" --prune", "keeps deletion.protection=true", "made 2 of 2")
 	s.ok(applyDry, "nothing to change")
+}
+
+// TestApplyMovesAPolicyToTheDefault: the topic must not inherit the old default on the way.
+func TestApplyMovesAPolicyToTheDefault(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := linkSide{t, startNode(t)}
+	s.ok("topic create keys --config cleanup.policy=compact")
+	s.file("configs: {log.cleanup.policy: compact, log.retention.ms: 30d}\ntopics: [{name: keys}]")
+	s.ok(applyYes, "as its own until the default has changed", "made 3 of 3")
+	s.ok(applyDry, "nothing to change")
+
+	// An interrupted run leaves the topic's own policy behind.
+	s.ok("topic alter keys --config cleanup.policy=compact")
+	s.ok(applyYes, "made 1 of 1")
 }
 
 func TestExportHasWhatTopicsInherit(t *testing.T) {
@@ -134,7 +147,7 @@ func TestExportHasWhatTopicsInherit(t *testing.T) {
 	s.ok("topic create keep --replication-factor 1")
 	s.file(s.expect(true, "export", "replication_factor: 1"))
 	s.ok(applyDry, "nothing to change")
-	other.ok(applyYes, "log.retention.ms: 604800000 -> -1", "log.cleanup.policy: delete -> compact", "made 2 of 2")
+	other.ok(applyYes, "log.retention.ms: 604800000 -> -1", "log.cleanup.policy: delete -> compact", "made 3 of 3")
 	s.ok("cluster config set log.retention.ms=1000")
 	s.ok(applyYes, "log.retention.ms: 1000 -> -1")
 

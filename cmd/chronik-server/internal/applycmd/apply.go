@@ -94,10 +94,13 @@ func apply(r *command.Run) error {
 		return err
 	}
 	r.Note("later runs with --at-start will delete nothing for this file; to make such changes, run: %s", p.commandByHand())
-	if r.CLI.Bool("detailed-exitcode") && r.Ctx.Err() == nil {
-		return &term.ExitError{Code: exitFirstStartFailed, Cause: err}
+	if !r.CLI.Bool("detailed-exitcode") {
+		return err
 	}
-	return err
+	if r.Ctx.Err() != nil { // any other cause would be replaced, together with the exit code
+		err = command.ErrInterrupted
+	}
+	return &term.ExitError{Code: exitFirstStartFailed, Cause: err}
 }
 
 // apply builds the plan, shows it, and runs it unless this is a dry run.

@@ -85,30 +85,61 @@ func (d *configDiff) loses(name string) bool {
 	return slices.ContainsFunc(d.losses, func(l config.Loss) bool { return l.Config == name })
 }
 
-// pins returns the values that a topic inherits now, of those configs whose defaults will delete more. With them set, the
-// topic stays as it is until its own change, so it is never in a state that was not previewed. A topic needs none if its
-// change has no say in what is deleted.
-func (d *configDiff) pins(ofCluster []config.Loss) map[string]string {
-	pins := map[string]string{}
-	if !slices.ContainsFunc(slices.Concat(sortedKeys(d.Set), d.Delete), config.AffectsDeletion) {
-		return pins
-	}
-	for _, l := range ofCluster {
-		name := config.TopicDefault(l.Config)
-		if text, known := d.before[name]; known && !d.own[name] {
-			pins[name] = text
-		}
-	}
-	return pins
+func (d *configDiff) affectsDeletion() bool {
+	return slices.ContainsFunc(slices.Concat(sortedKeys(d.Set), d.Delete), config.AffectsDeletion)
 }
 
-// unpinning returns the topic's change, extended to remove the pins that it does not overwrite.
-func (d *configDiff) unpinning(pins map[string]string) admin.ConfigChange {
-	unset := slices.DeleteFunc(sortedKeys(pins), func(name string) bool {
-		_, set := d.Set[name]
-		return set
-	})
-	return admin.ConfigChange{Set: d.Set, Delete: slices.Concat(d.Delete, unset)}
+// split divides the cluster's diff into the configs that delete more, and the others. The topics' steps go between the
+// two, so a topic always inherits the default that keeps more, the old or the new one.
+func (d *configDiff) split() (keeping, deleting *configDiff) {
+	deletesMore := func(name string) bool {
+		return slices.ContainsFunc(d.losses, func(l config.Loss) bool {
+			return cmp.Or(config.TopicDefault(l.Config), l.Config) == cmp.Or(config.TopicDefault(name), name)
+		})
+	}
+	keeping, deleting = d.clone(), d.clone()
+	keeping.drop(deletesMore)
+	deleting.drop(func(name string) bool { return !deletesMore(name) })
+	if deleting.size() > 0 {
+		keeping.losses, keeping.warnings = nil, nil
+	}
+	return keeping, deleting
+}
+
+func (d *configDiff) clone() *configDiff {
+	out := *d
+	out.Set, out.Delete = maps.Clone(d.Set), slices.Clone(d.Delete)
+	return &out
+}
+
+// inheritsAny reports whether a topic inherits one of the defaults that will delete more.
+func (d *configDiff) inheritsAny(ofCluster []config.Loss) bool {
+	return slices.ContainsFunc(ofCluster, func(l config.Loss) bool { return !d.own[config.TopicDefault(l.Config)] })
+}
+
+const cleanupPolicy = "cleanup.policy"
+
+// interimPolicy returns the new default cleanup policy if a topic is to inherit it, or "". Of two policies, neither may
+// keep more, so the topic's step sets the new one as its own until the default has changed.
+func (d *configDiff) interimPolicy(ofCluster []config.Loss) string {
+	_, set := d.Set[cleanupPolicy]
+	inherits := !set && (!d.own[cleanupPolicy] || slices.Contains(d.Delete, cleanupPolicy))
+	i := slices.IndexFunc(ofCluster, func(l config.Loss) bool { return config.TopicDefault(l.Config) == cleanupPolicy })
+	if i < 0 || !inherits || !d.affectsDeletion() {
+		return ""
+	}
+	return ofCluster[i].To
+}
+
+// withPolicy returns the topic's change with its interimPolicy.
+func (d *configDiff) withPolicy(policy string) admin.ConfigChange {
+	if policy == "" {
+		return d.ConfigChange
+	}
+	out := d.clone()
+	out.drop(func(name string) bool { return name == cleanupPolicy })
+	out.Set = config.Merge(out.Set, map[string]string{cleanupPolicy: policy})
+	return out.ConfigChange
 }
 
 // item returns the diff as an item of the plan, without its details.
@@ -152,8 +183,11 @@ func (p *plan) configsAndTopics() {
 	for _, t := range topics {
 		p.planTopic(t, cluster)
 	}
-	if c := p.clusterChange; p.exposed && c != nil && c.deletes && c.Status == planned {
-		c.fail("it would also apply to a topic whose own configs cannot be set")
+	if c := p.deletingDefaults; c != nil {
+		if p.exposed && c.Status == planned {
+			c.fail("it would also apply to a topic whose own configs cannot be set")
+		}
+		p.Changes = append(p.Changes, c)
 	}
 }
 
@@ -231,10 +265,41 @@ func (p *plan) diffCluster() *configDiff {
 	return d
 }
 
+// alterCluster plans the two steps of configDiff.split. The caller appends the second after the topics' steps.
 func (p *plan) alterCluster(d *configDiff) {
 	if d.size() == 0 {
 		return
 	}
+	refusal := p.r.Do(func(ctx context.Context) error {
+		return p.r.Client.CheckChanges(ctx, admin.Changes{Nodes: map[int32]admin.ConfigChange{admin.AllNodes: d.ConfigChange}})
+	})
+	if refusal != nil {
+		p.clusterChange = p.clusterStep(d)
+		p.clusterChange.fail("%v", refusal)
+		p.Changes = append(p.Changes, p.clusterChange)
+		return
+	}
+	keeping, deleting := d.split()
+	if keeping.size() > 0 {
+		p.clusterChange = p.clusterStep(keeping)
+		p.Changes = append(p.Changes, p.clusterChange)
+	}
+	if deleting.size() == 0 {
+		return
+	}
+	c := p.clusterStep(deleting)
+	c.irreversible, c.needs = true, []*change{p.clusterChange}
+	alter := c.do
+	c.do = func(ctx context.Context) error {
+		if err := alter(ctx); err != nil {
+			return err
+		}
+		return p.removeInterimPolicies()
+	}
+	p.deletingDefaults = c
+}
+
+func (p *plan) clusterStep(d *configDiff) *change {
 	c := d.item()
 	c.Details = d.details(nil)
 	for _, name := range sortedKeys(d.Set) {
@@ -242,17 +307,18 @@ func (p *plan) alterCluster(d *configDiff) {
 			c.Details = append(c.Details, "the nodes' own values of "+name+" differ")
 		}
 	}
-	c.do = func(context.Context) error {
-		for _, pin := range p.pins {
-			if err := p.r.Do(pin); err != nil {
-				return fmt.Errorf("it would also apply to a topic whose own configs cannot be set: %w", err)
-			}
+	c.do = func(ctx context.Context) error { return p.r.Client.AlterNode(ctx, admin.AllNodes, d.ConfigChange) }
+	return c
+}
+
+func (p *plan) removeInterimPolicies() error {
+	for _, topic := range p.interimPolicies {
+		err := p.r.Do(func(ctx context.Context) error {
+			return p.r.Client.AlterTopic(ctx, topic, admin.ConfigChange{Delete: []string{cleanupPolicy}})
+		})
+		if err != nil {
+			return fmt.Errorf("the default has changed, but topics still have their own %s; repeat the command: %w", cleanupPolicy, err)
 		}
-		return p.r.Do(func(ctx context.Context) error { return p.r.Client.AlterNode(ctx, admin.AllNodes, d.ConfigChange) })
 	}
-	// A refusal after the pins would leave them set.
-	p.validate(c, func(ctx context.Context) error {
-		return p.r.Client.CheckChanges(ctx, admin.Changes{Nodes: map[int32]admin.ConfigChange{admin.AllNodes: d.ConfigChange}})
-	})
-	p.clusterChange, p.Changes = c, append(p.Changes, c)
+	return nil
 }

@@ -9,11 +9,13 @@ import (
 	"chronik/protocol/config"
 )
 
-// TestEveryStateWasPreviewed: after each step of a random plan, a topic has the planned values, or deletes no more than
-// with the old ones.
+// TestEveryStateWasPreviewed: after each step of a random plan, a topic deletes no more than with the old values, or
+// than with the planned ones.
 func TestEveryStateWasPreviewed(t *testing.T) {
 	choices := map[string][]string{"retention.ms": {"-1", "5", "500"}, "retention.bytes": {"-1", "5", "500"},
 		"cleanup.policy": {"delete", "compact", "compact,delete"}, "segment.ms": {"5", "500"}}
+	brokerNames := map[string]string{"retention.ms": "log.retention.ms", "retention.bytes": "log.retention.bytes",
+		"cleanup.policy": "log.cleanup.policy", "segment.ms": "log.roll.ms"}
 	for seed := range uint64(2000) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		random := func() map[string]string {
@@ -37,15 +39,31 @@ func TestEveryStateWasPreviewed(t *testing.T) {
 			described = append(described, c)
 		}
 		d := diffConfigs(described, "topic", want)
-		pins := d.pins(oldDefaults.BrokerLosses(newDefaults))
-		pinned := config.Merge(own, pins)
-		for step, state := range []config.DeletionValues{oldDefaults.With(pinned), newDefaults.With(pinned)} {
-			if losses := old.Losses(state); len(losses) > 0 && !maps.Equal(state, planned) {
-				t.Fatalf("seed %d, step %d: %v", seed, step, losses)
+		cluster := &configDiff{ConfigChange: admin.ConfigChange{Set: map[string]string{}}, losses: oldDefaults.BrokerLosses(newDefaults)}
+		for name, ofBroker := range brokerNames {
+			cluster.Set[ofBroker] = newDefaults[name]
+		}
+		keeping, _ := cluster.split()
+		interim := maps.Clone(oldDefaults)
+		for name, text := range keeping.Set {
+			interim[config.TopicDefault(name)] = text
+		}
+		policy := d.interimPolicy(cluster.losses)
+		stepped := d.withPolicy(policy).Apply(own)
+		states := []config.DeletionValues{interim.With(own), interim.With(stepped), newDefaults.With(stepped)}
+		if !d.inheritsAny(cluster.losses) || !d.affectsDeletion() { // then the defaults change even if its step fails
+			states = append(states, newDefaults.With(own))
+		}
+		for step, state := range states {
+			if len(old.Losses(state)) > 0 && len(planned.Losses(state)) > 0 {
+				t.Fatalf("seed %d, step %d: %v, and %v", seed, step, old.Losses(state), planned.Losses(state))
 			}
 		}
-		if got := d.unpinning(pins).Apply(pinned); !maps.Equal(got, want) {
-			t.Fatalf("seed %d: the topic ends with %v, want %v", seed, got, want)
+		if policy != "" {
+			delete(stepped, cleanupPolicy)
+		}
+		if !maps.Equal(stepped, want) {
+			t.Fatalf("seed %d: the topic ends with %v, want %v", seed, stepped, want)
 		}
 	}
 }

@@ -86,12 +86,13 @@ type plan struct {
 	// defaults and links are read when they are first needed. Defaults that cannot be read are unknown.
 	defaults func() admin.Defaults
 	links    func() ([]link, error)
-	// clusterChange is the change of the cluster's configs, if there is one. It comes first, since topics depend on it.
-	clusterChange *change
-	// pins set topics' configs to their present values, before a default that deletes more; see configDiff.pins. exposed
-	// says that the default would reach a topic whose own change cannot be made.
-	pins    []func(context.Context) error
+	// deletingDefaults changes the cluster's configs that delete more, after the topics' steps. clusterChange changes the
+	// others, before them. Either may be nil.
+	clusterChange, deletingDefaults *change
+	// exposed says that deletingDefaults would reach a topic whose own change cannot be made.
 	exposed bool
+	// interimPolicies are the topics that have a configDiff.interimPolicy.
+	interimPolicies []string
 }
 
 func newPlan(r *command.Run, f *file) *plan {

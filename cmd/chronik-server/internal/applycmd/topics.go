@@ -168,34 +168,38 @@ func (p *plan) resize(t topicDiff) *change {
 
 // alterTopic plans the change of a topic's configs. If it deletes records, it is skipped if one of the others is refused.
 func (p *plan) alterTopic(d, ofCluster *configDiff, others []*change) *change {
-	c, pins := d.item(), d.pins(ofCluster.losses)
+	c, policy := d.item(), d.interimPolicy(ofCluster.losses)
 	p.Changes = append(p.Changes, c)
-	c.do = func(ctx context.Context) error { return p.r.Client.AlterTopic(ctx, d.topic, d.unpinning(pins)) }
+	step := d.withPolicy(policy)
+	c.do = func(ctx context.Context) error { return p.r.Client.AlterTopic(ctx, d.topic, step) }
 	var inherits map[string]string
 	if len(d.Delete) > 0 {
 		inherits = p.defaults().After(ofCluster.ConfigChange)
 	}
 	c.Details = d.details(inherits)
-	if c.deletes {
+	if policy != "" {
+		c.Details = append(c.Details, fmt.Sprintf("%s: %s, as its own until the default has changed", cleanupPolicy, policy))
+		p.interimPolicies = append(p.interimPolicies, d.topic)
+	}
+	if c.deletes || policy != "" {
 		c.irreversible, c.needs = true, others
 	}
-	if c.deletes || len(d.Delete) > 0 || len(pins) > 0 { // it was previewed with the new defaults
-		c.needs = append(c.needs, p.clusterChange)
+	if c.irreversible || len(d.Delete) > 0 { // it was previewed with the new defaults
+		c.needs = append(c.needs, p.clusterChange, p.deletingDefaults)
 	}
 	removalDeletes := slices.ContainsFunc(d.losses, func(l config.Loss) bool { return slices.Contains(d.Delete, l.Config) && !l.Hastens() })
 	if removalDeletes && !p.prune {
 		c.fail("removing a config may delete records; write its value into the file, or add --prune")
 	}
 	c.skipIfBlocked()
-	if c.Status == failed {
-		p.exposed = p.exposed || len(pins) > 0
-		return c
+	if c.Status == planned {
+		p.validate(c, func(ctx context.Context) error { return p.r.Client.CheckTopicChange(ctx, d.topic, step) })
 	}
-	if len(pins) > 0 {
-		p.pins = append(p.pins, func(ctx context.Context) error {
-			return p.r.Client.AlterTopic(ctx, d.topic, admin.ConfigChange{Set: pins})
-		})
+	// The topic's change may be what protects it from the new defaults.
+	shields := d.affectsDeletion() && d.inheritsAny(ofCluster.losses)
+	if p.deletingDefaults != nil && (shields || policy != "") {
+		p.deletingDefaults.needs = append(p.deletingDefaults.needs, c)
+		p.exposed = p.exposed || c.Status == failed
 	}
-	p.validate(c, func(ctx context.Context) error { return p.r.Client.CheckTopicChange(ctx, d.topic, d.ConfigChange) })
 	return c
 }

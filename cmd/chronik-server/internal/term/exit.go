@@ -49,3 +49,5 @@ type ExitError struct {
 }
 
 func (e *ExitError) Error() string { return fmt.Sprintf("exit code %d: %v", e.Code, e.Cause) }
+
+func (e *ExitError) Unwrap() error { return e.Cause }

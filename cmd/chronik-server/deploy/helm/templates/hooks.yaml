@@ -78,8 +78,8 @@ metadata:
 spec:
   {{- if eq $hook "apply" }}
   ttlSecondsAfterFinished: 86400 # its log may have warnings
-  podFailurePolicy: # see files/apply.sh
-    rules: [{action: FailJob, onExitCodes: {operator: In, values: [4]}}]
+  podFailurePolicy: # see files/apply.sh; a pod that is killed may also have recorded the file
+    rules: [{action: FailJob, onExitCodes: {operator: In, values: [4, 130, 137, 143]}}]
   {{- end }}
   backoffLimit: 3
   template:
