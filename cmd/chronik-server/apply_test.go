@@ -135,6 +135,19 @@ func TestApplyMovesAPolicyToTheDefault(t *testing.T) {
 	s.ok(applyYes, "made 1 of 1")
 }
 
+// TestApplyRaisesADefaultAboveADelay: the raise shortens d's retention, so it comes after the steps that need it.
+func TestApplyRaisesADefaultAboveADelay(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := linkSide{t, startNode(t)}
+	s.ok("topic create a --config retention.ms=2h")
+	s.ok("topic create d e --config delivery.delay.ms=2h")
+	s.ok("cluster config set log.retention.ms=1h")
+	s.file("configs: {log.retention.ms: 150min}\ntopics: [{name: a}, {name: new, configs: {delivery.delay.ms: 2h}},\n" +
+		"  {name: d, configs: {delivery.delay.ms: 2h, segment.ms: 30d}}, {name: e, configs: {delivery.delay.ms: 2h, max.message.bytes: 500}}]")
+	s.ok(applyYes, "retention.ms: 9000000, as its own until", "made 5 of 5")
+	s.ok(applyDry, "nothing to change")
+}
+
 func TestExportHasWhatTopicsInherit(t *testing.T) {
 	t.Chdir(t.TempDir())
 	c, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(), Configs: map[string]string{"log.retention.hours": "-1",

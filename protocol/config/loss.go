@@ -55,6 +55,11 @@ func (l Loss) Hastens() bool {
 	return slices.Contains(hastening, cmp.Or(TopicDefault(l.Config), l.Config))
 }
 
+// Raises reports whether the limit becomes higher. That is a loss only for the retention of a delayed topic.
+func (l Loss) Raises() bool {
+	return l.From != UnknownValue && l.To != UnknownValue && parseLimit(l.To) > parseLimit(l.From)
+}
+
 // ByUntiering reports whether the change turns tiering off.
 func (l Loss) ByUntiering() bool { return l.Config == "remote.storage.enable" }
 
@@ -112,7 +117,8 @@ func DeletionDefaults(b *Broker) DeletionValues {
 // With returns the values for a topic with these configs of its own.
 func (v DeletionValues) With(overrides map[string]string) DeletionValues { return Merge(v, overrides) }
 
-// ForTopic is With, and also counts an inherited retention that is no longer than the delay from the release.
+// ForTopic returns the effective values for a topic with these configs of its own. If it inherits a retention that is no
+// longer than its delay, the delay is added.
 func (v DeletionValues) ForTopic(overrides map[string]string) DeletionValues {
 	out := v.With(overrides)
 	retention, retentionErr := strconv.ParseInt(out["retention.ms"], 10, 64)

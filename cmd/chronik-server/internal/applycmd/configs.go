@@ -89,8 +89,8 @@ func (d *configDiff) affectsDeletion() bool {
 	return slices.ContainsFunc(slices.Concat(sortedKeys(d.Set), d.Delete), config.AffectsDeletion)
 }
 
-// split divides the cluster's diff into the configs that delete more, and the others. The topics' steps go between the
-// two, so a topic always inherits the default that keeps more, the old or the new one.
+// split divides the cluster's diff into the configs that delete more, and the others. Topic steps that affect deletion go
+// between the two, when each default has the value that keeps more. interimConfigs covers the exceptions.
 func (d *configDiff) split() (keeping, deleting *configDiff) {
 	deletesMore := func(name string) bool {
 		return slices.ContainsFunc(d.losses, func(l config.Loss) bool {
@@ -117,28 +117,38 @@ func (d *configDiff) inheritsAny(ofCluster []config.Loss) bool {
 	return slices.ContainsFunc(ofCluster, func(l config.Loss) bool { return !d.own[config.TopicDefault(l.Config)] })
 }
 
-const cleanupPolicy = "cleanup.policy"
+const cleanupPolicy, retentionMs = "cleanup.policy", "retention.ms"
 
-// interimPolicy returns the new default cleanup policy if a topic is to inherit it, or "". Of two policies, neither may
-// keep more, so the topic's step sets the new one as its own until the default has changed.
-func (d *configDiff) interimPolicy(ofCluster []config.Loss) string {
-	_, set := d.Set[cleanupPolicy]
-	inherits := !set && (!d.own[cleanupPolicy] || slices.Contains(d.Delete, cleanupPolicy))
-	i := slices.IndexFunc(ofCluster, func(l config.Loss) bool { return config.TopicDefault(l.Config) == cleanupPolicy })
-	if i < 0 || !inherits || !d.affectsDeletion() {
-		return ""
+// interimConfigs returns the planned values that a topic's step must set as its own until the defaults have changed.
+// That is needed where the old default may delete records that the new one keeps: for a cleanup policy, a retention
+// that is raised, and the retention of a delayed topic, which is not monotonic in the default.
+func (d *configDiff) interimConfigs(ofCluster []config.Loss) map[string]string {
+	delay, set := d.Set[config.DeliveryDelay]
+	if !set && !slices.Contains(d.Delete, config.DeliveryDelay) {
+		delay = d.before[config.DeliveryDelay]
 	}
-	return ofCluster[i].To
+	delayed := config.CanonicalValue(cmp.Or(delay, "0")) != "0"
+	interim := map[string]string{}
+	for _, l := range ofCluster {
+		name := config.TopicDefault(l.Config)
+		_, set := d.Set[name]
+		keepsOwn := d.own[name] && !slices.Contains(d.Delete, name)
+		switch {
+		case set || keepsOwn:
+		case name == cleanupPolicy:
+			interim[name] = l.To
+		case name == retentionMs && (delayed || l.Raises()):
+			interim[name] = config.DeletionValues{name: l.To, config.DeliveryDelay: delay}.ForTopic(nil)[name]
+		}
+	}
+	return interim
 }
 
-// withPolicy returns the topic's change with its interimPolicy.
-func (d *configDiff) withPolicy(policy string) admin.ConfigChange {
-	if policy == "" {
-		return d.ConfigChange
-	}
+// with returns the topic's change, extended to set more configs.
+func (d *configDiff) with(configs map[string]string) admin.ConfigChange {
 	out := d.clone()
-	out.drop(func(name string) bool { return name == cleanupPolicy })
-	out.Set = config.Merge(out.Set, map[string]string{cleanupPolicy: policy})
+	out.drop(func(name string) bool { return configs[name] != "" })
+	out.Set = config.Merge(out.Set, configs)
 	return out.ConfigChange
 }
 
@@ -184,11 +194,22 @@ func (p *plan) configsAndTopics() {
 		p.planTopic(t, cluster)
 	}
 	if c := p.deletingDefaults; c != nil {
-		if p.exposed && c.Status == planned {
+		if p.topicNotReady && c.Status == planned {
 			c.fail("it would also apply to a topic whose own configs cannot be set")
 		}
-		p.Changes = append(p.Changes, c)
+		p.Changes = slices.Concat(p.Changes, []*change{c}, p.afterDefaults)
 	}
+}
+
+// addAfterDefaults adds a topic step that has no say in what is deleted. The cluster may accept it only with all the
+// new defaults.
+func (p *plan) addAfterDefaults(c *change) {
+	if p.deletingDefaults == nil {
+		p.Changes = append(p.Changes, c)
+		return
+	}
+	c.late = true
+	p.afterDefaults = append(p.afterDefaults, c)
 }
 
 // preview asks the cluster what the diffs would delete together. The first is the cluster's own.
@@ -294,7 +315,7 @@ func (p *plan) alterCluster(d *configDiff) {
 		if err := alter(ctx); err != nil {
 			return err
 		}
-		return p.removeInterimPolicies()
+		return p.removeInterimConfigs()
 	}
 	p.deletingDefaults = c
 }
@@ -311,13 +332,13 @@ func (p *plan) clusterStep(d *configDiff) *change {
 	return c
 }
 
-func (p *plan) removeInterimPolicies() error {
-	for _, topic := range p.interimPolicies {
+func (p *plan) removeInterimConfigs() error {
+	for _, topic := range sortedKeys(p.interim) {
 		err := p.r.Do(func(ctx context.Context) error {
-			return p.r.Client.AlterTopic(ctx, topic, admin.ConfigChange{Delete: []string{cleanupPolicy}})
+			return p.r.Client.AlterTopic(ctx, topic, admin.ConfigChange{Delete: p.interim[topic]})
 		})
 		if err != nil {
-			return fmt.Errorf("the default has changed, but topics still have their own %s; repeat the command: %w", cleanupPolicy, err)
+			return fmt.Errorf("the defaults have changed, but topics still have them as their own configs; repeat the command: %w", err)
 		}
 	}
 	return nil

@@ -3,6 +3,7 @@ package applycmd
 import (
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"chronik/cmd/chronik-server/admin"
@@ -29,7 +30,12 @@ func TestEveryStateWasPreviewed(t *testing.T) {
 		}
 		oldDefaults, own, want := config.DeletionDefaults(config.Default()).With(random()), random(), random()
 		newDefaults := oldDefaults.With(random())
-		old, planned := oldDefaults.With(own), newDefaults.With(want)
+		for _, configs := range []map[string]string{own, want} {
+			if rng.IntN(3) == 0 {
+				configs[config.DeliveryDelay] = []string{"5", "499"}[rng.IntN(2)]
+			}
+		}
+		old, planned := oldDefaults.ForTopic(own), newDefaults.ForTopic(want)
 		var described []admin.Config
 		for name, text := range old {
 			c := admin.Config{Name: name, Value: &text, Source: "default"}
@@ -43,24 +49,33 @@ func TestEveryStateWasPreviewed(t *testing.T) {
 		for name, ofBroker := range brokerNames {
 			cluster.Set[ofBroker] = newDefaults[name]
 		}
+		// A raise is a loss if it shortens the retention of this delayed topic, or of another.
+		raise := config.Loss{Config: "log.retention.ms", From: oldDefaults[retentionMs], To: newDefaults[retentionMs]}
+		shortens := slices.ContainsFunc(old.Losses(newDefaults.ForTopic(own)), func(l config.Loss) bool { return l.Config == retentionMs })
+		if raise.Raises() && (shortens || rng.IntN(2) == 0) {
+			cluster.losses = append(cluster.losses, raise)
+		}
 		keeping, _ := cluster.split()
 		interim := maps.Clone(oldDefaults)
 		for name, text := range keeping.Set {
 			interim[config.TopicDefault(name)] = text
 		}
-		policy := d.interimPolicy(cluster.losses)
-		stepped := d.withPolicy(policy).Apply(own)
-		states := []config.DeletionValues{interim.With(own), interim.With(stepped), newDefaults.With(stepped)}
+		var pinned map[string]string
+		if d.affectsDeletion() {
+			pinned = d.interimConfigs(cluster.losses)
+		}
+		stepped := d.with(pinned).Apply(own)
+		states := []config.DeletionValues{interim.ForTopic(own), interim.ForTopic(stepped), newDefaults.ForTopic(stepped)}
 		if !d.inheritsAny(cluster.losses) || !d.affectsDeletion() { // then the defaults change even if its step fails
-			states = append(states, newDefaults.With(own))
+			states = append(states, newDefaults.ForTopic(own))
 		}
 		for step, state := range states {
 			if len(old.Losses(state)) > 0 && len(planned.Losses(state)) > 0 {
 				t.Fatalf("seed %d, step %d: %v, and %v", seed, step, old.Losses(state), planned.Losses(state))
 			}
 		}
-		if policy != "" {
-			delete(stepped, cleanupPolicy)
+		for name := range pinned {
+			delete(stepped, name)
 		}
 		if !maps.Equal(stepped, want) {
 			t.Fatalf("seed %d: the topic ends with %v, want %v", seed, stepped, want)

@@ -35,8 +35,8 @@ type change struct {
 	do func(context.Context) error
 	// deletes is set if the change may delete or expose data.
 	deletes bool
-	// An irreversible change is made after all others.
-	irreversible bool
+	// Irreversible and late changes are made after all others. A late one waits for plan.deletingDefaults.
+	irreversible, late bool
 	// needs are the changes whose failure makes this one be skipped. Some may be nil.
 	needs []*change
 }
@@ -87,17 +87,20 @@ type plan struct {
 	defaults func() admin.Defaults
 	links    func() ([]link, error)
 	// deletingDefaults changes the cluster's configs that delete more, after the topics' steps. clusterChange changes the
-	// others, before them. Either may be nil.
+	// others, before them; if the cluster refuses the configs, it has them all. Either may be nil.
 	clusterChange, deletingDefaults *change
-	// exposed says that deletingDefaults would reach a topic whose own change cannot be made.
-	exposed bool
-	// interimPolicies are the topics that have a configDiff.interimPolicy.
-	interimPolicies []string
+	// topicNotReady says that deletingDefaults would reach a topic whose own change cannot be made.
+	topicNotReady bool
+	// afterDefaults are the topic steps that follow deletingDefaults.
+	afterDefaults []*change
+	// interim has the names of configDiff.interimConfigs by topic.
+	interim map[string][]string
 }
 
 func newPlan(r *command.Run, f *file) *plan {
 	return &plan{Changes: []*change{}, Notes: []string{}, r: r, file: f, prune: r.CLI.Bool("prune"), noted: map[string]bool{},
-		links: sync.OnceValues(func() ([]link, error) { return readLinks(r) }),
+		interim: map[string][]string{},
+		links:   sync.OnceValues(func() ([]link, error) { return readLinks(r) }),
 		defaults: sync.OnceValue(func() admin.Defaults {
 			d, _ := command.Query(r, r.Client.Defaults)
 			return d
@@ -129,10 +132,11 @@ func (p *plan) unreadable(err error, kind, name string, line int) bool {
 	return err != nil
 }
 
-// arrange moves the irreversible changes to the end, and skips those that depend on a failed one.
+// arrange moves the irreversible and late changes to the end, and skips those that depend on a failed one.
 func (p *plan) arrange() {
-	last := slices.DeleteFunc(slices.Clone(p.Changes), func(c *change) bool { return !c.irreversible })
-	p.Changes = append(slices.DeleteFunc(p.Changes, func(c *change) bool { return c.irreversible }), last...)
+	isLast := func(c *change) bool { return c.irreversible || c.late }
+	last := slices.DeleteFunc(slices.Clone(p.Changes), func(c *change) bool { return !isLast(c) })
+	p.Changes = append(slices.DeleteFunc(p.Changes, isLast), last...)
 	for _, c := range p.Changes {
 		c.skipIfBlocked()
 	}

@@ -51,7 +51,7 @@ func (p *plan) diffTopics() (diffs []topicDiff) {
 		return p.r.Client.FindTopics(ctx, names...)
 	})
 	if p.unreadable(err, "topics", "", 0) {
-		p.exposed = true
+		p.topicNotReady = true
 		return nil
 	}
 	for _, t := range p.file.Topics {
@@ -62,7 +62,7 @@ func (p *plan) diffTopics() (diffs []topicDiff) {
 			p.add("update", "topic", t.Name, t.line, nil).fail("it is internal; remove it from the file")
 		default:
 			if d, err := p.diffTopic(t, now); p.unreadable(err, "topic", t.Name, t.line) {
-				p.exposed = true
+				p.topicNotReady = true
 			} else {
 				diffs = append(diffs, topicDiff{t, &now.Topic, d})
 			}
@@ -114,16 +114,19 @@ func (p *plan) planTopic(t topicDiff, ofCluster *configDiff) {
 		steps = append(steps, p.alterTopic(t.configs, ofCluster, append(slices.Clone(steps), resize)))
 	}
 	if resize != nil {
-		resize.needs, p.Changes = steps, append(p.Changes, resize)
+		resize.needs = steps
+		p.addAfterDefaults(resize)
 	}
 }
 
 func (p *plan) createTopic(t topic) {
 	want := admin.NewTopic{Name: t.Name, Partitions: t.Partitions, ReplicationFactor: t.ReplicationFactor, Configs: t.Configs.texts()}
-	c := p.add("create", "topic", t.Name, t.line, func(ctx context.Context) error {
+	c := &change{Action: "create", Kind: "topic", Name: t.Name, Line: t.line, Status: planned}
+	c.do = func(ctx context.Context) error {
 		_, err := p.r.Client.CreateTopic(ctx, want)
 		return err
-	})
+	}
+	p.addAfterDefaults(c)
 	p.validate(c, func(ctx context.Context) error { return p.r.Client.CheckNewTopic(ctx, want) })
 	if t.Partitions > 0 {
 		c.Details = append(c.Details, fmt.Sprint("partitions: ", t.Partitions))
@@ -138,7 +141,7 @@ func (p *plan) createTopic(t topic) {
 
 // validate fails a change that the cluster would refuse. It cannot tell if an earlier change of the plan alters the defaults.
 func (p *plan) validate(c *change, check func(context.Context) error) {
-	if p.clusterChange != nil {
+	if p.clusterChange != nil || c.late {
 		return
 	}
 	if err := p.r.Do(check); err != nil {
@@ -168,23 +171,32 @@ func (p *plan) resize(t topicDiff) *change {
 
 // alterTopic plans the change of a topic's configs. If it deletes records, it is skipped if one of the others is refused.
 func (p *plan) alterTopic(d, ofCluster *configDiff, others []*change) *change {
-	c, policy := d.item(), d.interimPolicy(ofCluster.losses)
-	p.Changes = append(p.Changes, c)
-	step := d.withPolicy(policy)
+	c := d.item()
+	var interim map[string]string
+	if d.affectsDeletion() {
+		interim = d.interimConfigs(ofCluster.losses)
+		p.Changes = append(p.Changes, c)
+	} else {
+		p.addAfterDefaults(c)
+	}
+	step := d.with(interim)
 	c.do = func(ctx context.Context) error { return p.r.Client.AlterTopic(ctx, d.topic, step) }
 	var inherits map[string]string
 	if len(d.Delete) > 0 {
 		inherits = p.defaults().After(ofCluster.ConfigChange)
 	}
 	c.Details = d.details(inherits)
-	if policy != "" {
-		c.Details = append(c.Details, fmt.Sprintf("%s: %s, as its own until the default has changed", cleanupPolicy, policy))
-		p.interimPolicies = append(p.interimPolicies, d.topic)
+	for _, name := range sortedKeys(interim) {
+		c.Details = append(c.Details, fmt.Sprintf("%s: %s, as its own until the default has changed", name, interim[name]))
+		p.interim[d.topic] = append(p.interim[d.topic], name)
+		if interim[name] == config.UnknownValue {
+			c.fail("the new default of %s is unknown; change the cluster's configs in a run of their own", name)
+		}
 	}
-	if c.deletes || policy != "" {
+	if c.deletes || len(interim) > 0 {
 		c.irreversible, c.needs = true, others
 	}
-	if c.irreversible || len(d.Delete) > 0 { // it was previewed with the new defaults
+	if !c.late && (c.irreversible || len(d.Delete) > 0) { // it was previewed with the new defaults
 		c.needs = append(c.needs, p.clusterChange, p.deletingDefaults)
 	}
 	removalDeletes := slices.ContainsFunc(d.losses, func(l config.Loss) bool { return slices.Contains(d.Delete, l.Config) && !l.Hastens() })
@@ -196,10 +208,10 @@ func (p *plan) alterTopic(d, ofCluster *configDiff, others []*change) *change {
 		p.validate(c, func(ctx context.Context) error { return p.r.Client.CheckTopicChange(ctx, d.topic, step) })
 	}
 	// The topic's change may be what protects it from the new defaults.
-	shields := d.affectsDeletion() && d.inheritsAny(ofCluster.losses)
-	if p.deletingDefaults != nil && (shields || policy != "") {
+	neededFirst := d.affectsDeletion() && d.inheritsAny(ofCluster.losses)
+	if p.deletingDefaults != nil && (neededFirst || len(interim) > 0) {
 		p.deletingDefaults.needs = append(p.deletingDefaults.needs, c)
-		p.exposed = p.exposed || c.Status == failed
+		p.topicNotReady = p.topicNotReady || c.Status == failed
 	}
 	return c
 }
