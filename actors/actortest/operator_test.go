@@ -90,12 +90,10 @@ type operator struct {
 }
 
 // operatorSeeds returns CHRONIK_SIM_FIRST and CHRONIK_SIM_OPERATOR, or else 1 and the usual number of seeds.
-func operatorSeeds(t *testing.T, usual uint64) (first, seeds uint64) {
+func operatorSeeds(usual uint64) (first, seeds uint64) {
 	first, seeds = 1, usual
 	if n, err := strconv.ParseUint(os.Getenv("CHRONIK_SIM_OPERATOR"), 10, 64); err == nil {
 		seeds = n
-	} else {
-		suite.Require(t, suite.Integration)
 	}
 	if n, err := strconv.ParseUint(os.Getenv("CHRONIK_SIM_FIRST"), 10, 64); err == nil {
 		first = n
@@ -104,7 +102,10 @@ func operatorSeeds(t *testing.T, usual uint64) (first, seeds uint64) {
 }
 
 func TestSimulationOperator(t *testing.T) {
-	first, seeds := operatorSeeds(t, suite.Size[uint64](t, 35, 200))
+	if os.Getenv("CHRONIK_SIM_OPERATOR") == "" {
+		suite.Require(t, suite.Integration)
+	}
+	first, seeds := operatorSeeds(suite.Size[uint64](t, 35, 200))
 	counts, ran := map[string]int{"deleted object": 0, "finding": 0, "commit": 0}, 0
 	for _, a := range operatorActions {
 		counts[a.name] = 0

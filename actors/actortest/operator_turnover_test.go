@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -63,7 +64,10 @@ var turnoverActions = []struct {
 }
 
 func TestSimulationTurnover(t *testing.T) {
-	first, seeds := operatorSeeds(t, suite.Size[uint64](t, 4, 100))
+	if os.Getenv("CHRONIK_SIM_OPERATOR") == "" {
+		suite.Require(t, suite.Integration)
+	}
+	first, seeds := operatorSeeds(suite.Size[uint64](t, 4, 100))
 	var deck []int
 	for i, a := range turnoverActions {
 		deck = append(deck, slices.Repeat([]int{i}, a.weight)...)
