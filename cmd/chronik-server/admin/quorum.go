@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -20,22 +22,30 @@ type quorumState = kmsg.DescribeQuorumResponseTopicPartition
 func (c *Client) describeQuorum(ctx context.Context) (*quorumState, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	found := make(chan *quorumState, 1)
-	others := time.AfterFunc(askOthersAfter, func() {
-		for _, broker := range slices.Concat(c.kafka.DiscoveredBrokers(), c.kafka.SeedBrokers()) {
-			go func() {
-				if state, err := quorumAt(ctx, broker); err == nil {
-					select {
-					case found <- state:
-						cancel()
-					default:
-					}
+	found, asked := make(chan *quorumState, 1), make(chan struct{})
+	askAll := sync.OnceFunc(func() {
+		defer close(asked)
+		brokers := slices.Concat(c.kafka.DiscoveredBrokers(), c.kafka.SeedBrokers())
+		parallel(len(brokers), len(brokers), func(i int) {
+			if state, err := quorumAt(ctx, brokers[i]); err == nil {
+				select {
+				case found <- state:
+					cancel()
+				default:
 				}
-			}()
-		}
+			}
+		})
 	})
+	others := time.AfterFunc(askOthersAfter, askAll)
 	defer others.Stop()
 	state, err := quorumAt(ctx, c.toCluster())
+	if _, answered := errors.AsType[*kerr.Error](err); err != nil && !answered {
+		go askAll() // a handshake with a node that hangs ignores ctx
+		select {
+		case <-asked:
+		case <-ctx.Done():
+		}
+	}
 	select {
 	case state = <-found:
 		return state, nil
