@@ -63,6 +63,16 @@ func (c CommandLine) Pipe(in, line string, more ...string) string {
 	return r.Stdout
 }
 
+// Warns runs a command that must succeed with a warning, and returns its output.
+func (c CommandLine) Warns(warning, line string) string {
+	c.Helper()
+	r := c.Try("", line)
+	if r.Code != 0 || !strings.Contains(r.Stderr, warning) {
+		c.Fatalf("%s: %+v; want a warning with %q", line, r, warning)
+	}
+	return r.Stdout
+}
+
 func (c CommandLine) Run(line string, more ...string) string {
 	c.Helper()
 	return c.Pipe("", line, more...)

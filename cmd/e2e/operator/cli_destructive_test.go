@@ -75,7 +75,7 @@ func TestDeletionProtection(t *testing.T) {
 	}
 	c.Prints("kept\n", "topic consume t --to-end")
 
-	c.Run("topic alter t --config deletion.protection=false")
+	c.Warns("can then be deleted", "topic alter t --config deletion.protection=false")
 	c.Run("topic trim t --all --yes")
 	c.Run("topic delete t --yes")
 }

@@ -42,13 +42,13 @@ func cliGroups(c e2e.CommandLine) {
 		c.Error("a plan changed the offset")
 	}
 	for to, want := range map[string]int64{"--to-start": 0, "--to-end": 5, "--to-offset 99": 5,
-		"--to-offset 1 --topic events:0": 1, "--to-time 150m": 3} {
+		"--to-offset 1 --topic events:0": 1, "--to-time 150min": 3} {
 		if c.Run("group reset readers --yes " + to); offset() != want {
 			c.Errorf("reset %s: offset %d, want %d", to, offset(), want)
 		}
 	}
 	c.Run("group reset readers --to-start --yes")
-	c.Run("topic trim events --before 90m --yes")
+	c.Warns("means minutes", "topic trim events --before 90m --yes")
 	if g := e2e.Decoded[admin.GroupDescription](c, "group describe readers"); g.Lag != 1 || int(g.LagSeconds/3600) != 1 {
 		c.Errorf("deleted records count as lag: %+v", g)
 	}

@@ -95,7 +95,7 @@ func cliTopics(c e2e.CommandLine) {
 		"alter --config flush.ms=1"} {
 		c.Fails(1, `topic "absent" does not exist`, "topic "+command+" absent")
 	}
-	c.Run("topic alter orders --config retention.ms=1d --delete-config cleanup.policy")
+	c.Warns("shorter retention", "topic alter orders --config retention.ms=1d --delete-config cleanup.policy")
 	c.Prints("topic orders now has 3 partitions\n", "topic add-partitions orders 1")
 	c.Pipe("a\nb\nc\nd\n", "topic produce orders --partition 2")
 
@@ -163,7 +163,7 @@ func cliRecords(c e2e.CommandLine) {
 	}
 
 	c.Prints("old\n", "topic consume source --partition 0 --from-beginning --max 1")
-	c.Prints(string(every)+"\n", "topic consume source --partition 0 --since 10m --max 1")
+	c.Prints(string(every)+"\n", "topic consume source --partition 0 --since 10min --max 1")
 	c.Prints("old\n", "topic consume source --partition 0 --max 1 --since",
 		hourAgo.Add(-time.Minute).Format(time.RFC3339))
 	c.Prints("", "topic consume source --to-end --since 2200-01-01")
@@ -211,8 +211,10 @@ func cliConfigs(c e2e.CommandLine) {
 		}
 	}
 	expect("default -1", "cluster config get "+key)
+	c.Warns("shorter retention", "cluster config set "+key+"=9000000000")
 	expect("cluster 9000000000", "cluster config set "+key+"=9000000000")
-	expect("node 8000000000", "cluster config set --node 1 "+key+"=8000000000")
+	expect("node 9500000000", "cluster config set --node 1 "+key+"=9500000000")
+	c.Warns("shorter retention", "cluster config set --node 1 --delete "+key)
 	expect("cluster 9000000000", "cluster config set --node 1 --delete "+key)
 	expect("cluster 9000000000", fmt.Sprint("cluster config get ", key, " --node ", len(c.Addrs)))
 	expect("default -1", "cluster config set --delete "+key)
