@@ -148,6 +148,16 @@ func TestApplyRaisesADefaultAboveADelay(t *testing.T) {
 	s.ok(applyDry, "nothing to change")
 }
 
+func TestApplyLowersADefaultBelowADelay(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := linkSide{t, startNode(t)}
+	s.ok("topic create d e --config delivery.delay.ms=2h")
+	s.file("configs: {log.retention.ms: 1h}\ntopics: [{name: d, configs: {delivery.delay.ms: 2h, segment.ms: 30d}},\n" +
+		"  {name: e, configs: {delivery.delay.ms: 2h, max.message.bytes: 500}}]")
+	s.ok(applyYes, "made 3 of 3")
+	s.ok(applyDry, "nothing to change")
+}
+
 func TestExportHasWhatTopicsInherit(t *testing.T) {
 	t.Chdir(t.TempDir())
 	c, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(), Configs: map[string]string{"log.retention.hours": "-1",

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
+	"chronik/actors/node/health"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/protocol/config"
@@ -119,29 +121,51 @@ func (d *configDiff) inheritsAny(ofCluster []config.Loss) bool {
 
 const cleanupPolicy, retentionMs = "cleanup.policy", "retention.ms"
 
-// interimConfigs returns the planned values that a topic's step must set as its own until the defaults have changed.
-// That is needed where the old default may delete records that the new one keeps: for a cleanup policy, a retention
-// that is raised, and the retention of a delayed topic, which is not monotonic in the default.
-func (d *configDiff) interimConfigs(ofCluster []config.Loss) map[string]string {
-	delay, set := d.Set[config.DeliveryDelay]
+// plannedDelay returns the topic's delivery delay after its change.
+func (d *configDiff) plannedDelay() int64 {
+	text, set := d.Set[config.DeliveryDelay]
 	if !set && !slices.Contains(d.Delete, config.DeliveryDelay) {
-		delay = d.before[config.DeliveryDelay]
+		text = d.before[config.DeliveryDelay]
 	}
-	delayed := config.CanonicalValue(cmp.Or(delay, "0")) != "0"
-	interim := map[string]string{}
+	delay, _ := strconv.ParseInt(config.CanonicalValue(text), 10, 64) // 0 if it is unset
+	return delay
+}
+
+// precedesDefaults reports whether the topic's step goes before the defaults that delete more. The cluster refuses any
+// change to a delayed topic once its inherited retention is no longer than the delay.
+func (d *configDiff) precedesDefaults() bool { return d.affectsDeletion() || d.plannedDelay() > 0 }
+
+// interimConfigs returns the new defaults that a topic's step must set as its own until the cluster has them, because
+// the old ones may delete records that the new ones keep. ok is false if no value is safe.
+func (d *configDiff) interimConfigs(ofCluster []config.Loss) (interim map[string]string, ok bool) {
+	interim = map[string]string{}
 	for _, l := range ofCluster {
 		name := config.TopicDefault(l.Config)
 		_, set := d.Set[name]
 		keepsOwn := d.own[name] && !slices.Contains(d.Delete, name)
+		needed, removable := name == cleanupPolicy, l.To != config.UnknownValue
+		if name == retentionMs && removable {
+			needed, removable = interimRetention(l, d.plannedDelay())
+		}
 		switch {
-		case set || keepsOwn:
-		case name == cleanupPolicy:
+		case set || keepsOwn || !needed:
+		case !removable:
+			return nil, false
+		default:
 			interim[name] = l.To
-		case name == retentionMs && (delayed || l.Raises()):
-			interim[name] = config.DeletionValues{name: l.To, config.DeliveryDelay: delay}.ForTopic(nil)[name]
 		}
 	}
-	return interim
+	return interim, true
+}
+
+// interimRetention reports whether a topic needs the new default retention early, and whether the cluster would let
+// it inherit that value afterwards. A default that is no longer than the delay counts from the release.
+func interimRetention(l config.Loss, delay int64) (needed, removable bool) {
+	effective := func(text string) string {
+		return config.DeletionValues{retentionMs: text, config.DeliveryDelay: strconv.FormatInt(delay, 10)}.ForTopic(nil)[retentionMs]
+	}
+	change := config.Loss{From: effective(l.From), To: effective(l.To)}
+	return change.Raises() || change.From != l.From, change.To == l.To
 }
 
 // with returns the topic's change, extended to set more configs.
@@ -333,13 +357,19 @@ func (p *plan) clusterStep(d *configDiff) *change {
 }
 
 func (p *plan) removeInterimConfigs() error {
+	var left []string
+	var first error
 	for _, topic := range sortedKeys(p.interim) {
 		err := p.r.Do(func(ctx context.Context) error {
 			return p.r.Client.AlterTopic(ctx, topic, admin.ConfigChange{Delete: p.interim[topic]})
 		})
 		if err != nil {
-			return fmt.Errorf("the defaults have changed, but topics still have them as their own configs; repeat the command: %w", err)
+			left, first = append(left, topic), cmp.Or(first, err)
 		}
+	}
+	if first != nil {
+		return fmt.Errorf("the defaults have changed, but these topics still have them as their own configs: %s; repeat the command: %w",
+			health.SomeOf(left), first)
 	}
 	return nil
 }

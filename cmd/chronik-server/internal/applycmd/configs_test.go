@@ -61,8 +61,15 @@ func TestEveryStateWasPreviewed(t *testing.T) {
 			interim[config.TopicDefault(name)] = text
 		}
 		var pinned map[string]string
-		if d.affectsDeletion() {
-			pinned = d.interimConfigs(cluster.losses)
+		if d.precedesDefaults() {
+			var safe bool
+			pinned, safe = d.interimConfigs(cluster.losses)
+			if !safe { // the step fails in the plan, and so do the defaults that it inherits
+				continue
+			}
+		}
+		if text, set := pinned[retentionMs]; set && planned[retentionMs] != newDefaults[retentionMs] {
+			t.Fatalf("seed %d: the cluster would refuse to remove the interim retention %s", seed, text)
 		}
 		stepped := d.with(pinned).Apply(own)
 		states := []config.DeletionValues{interim.ForTopic(own), interim.ForTopic(stepped), newDefaults.ForTopic(stepped)}

@@ -173,8 +173,12 @@ func (p *plan) resize(t topicDiff) *change {
 func (p *plan) alterTopic(d, ofCluster *configDiff, others []*change) *change {
 	c := d.item()
 	var interim map[string]string
-	if d.affectsDeletion() {
-		interim = d.interimConfigs(ofCluster.losses)
+	if d.precedesDefaults() {
+		var safe bool
+		interim, safe = d.interimConfigs(ofCluster.losses)
+		if !safe {
+			c.fail("it cannot safely inherit the new defaults; write its own %s and %s into the file", retentionMs, cleanupPolicy)
+		}
 		p.Changes = append(p.Changes, c)
 	} else {
 		p.addAfterDefaults(c)
@@ -189,9 +193,6 @@ func (p *plan) alterTopic(d, ofCluster *configDiff, others []*change) *change {
 	for _, name := range sortedKeys(interim) {
 		c.Details = append(c.Details, fmt.Sprintf("%s: %s, as its own until the default has changed", name, interim[name]))
 		p.interim[d.topic] = append(p.interim[d.topic], name)
-		if interim[name] == config.UnknownValue {
-			c.fail("the new default of %s is unknown; change the cluster's configs in a run of their own", name)
-		}
 	}
 	if c.deletes || len(interim) > 0 {
 		c.irreversible, c.needs = true, others
