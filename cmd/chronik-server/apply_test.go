@@ -152,7 +152,9 @@ func TestApplyLowersADefaultBelowADelay(t *testing.T) {
 	t.Chdir(t.TempDir())
 	s := linkSide{t, startNode(t)}
 	s.ok("topic create d e --config delivery.delay.ms=2h")
-	s.file("configs: {log.retention.ms: 1h}\ntopics: [{name: d, configs: {delivery.delay.ms: 2h, segment.ms: 30d}},\n" +
+	s.ok("topic alter d --config cleanup.policy=compact")
+	s.ok("cluster config set log.retention.ms=150min")
+	s.file("configs: {log.retention.ms: 1h}\ntopics: [{name: d, configs: {delivery.delay.ms: 2h, cleanup.policy: compact, segment.ms: 30d}},\n" +
 		"  {name: e, configs: {delivery.delay.ms: 2h, max.message.bytes: 500}}]")
 	s.ok(applyYes, "made 3 of 3")
 	s.ok(applyDry, "nothing to change")

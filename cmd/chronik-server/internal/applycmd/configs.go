@@ -146,6 +146,7 @@ func (d *configDiff) interimConfigs(ofCluster []config.Loss) (interim map[string
 		needed, removable := name == cleanupPolicy, l.To != config.UnknownValue
 		if name == retentionMs && removable {
 			needed, removable = interimRetention(l, d.plannedDelay())
+			needed = needed && (removable || d.changesExpiry(ofCluster))
 		}
 		switch {
 		case set || keepsOwn || !needed:
@@ -156,6 +157,30 @@ func (d *configDiff) interimConfigs(ofCluster []config.Loss) (interim map[string
 		}
 	}
 	return interim, true
+}
+
+// changesExpiry reports whether the topic's step changes how an inherited retention applies to it. If not, its records
+// expire as before until the default changes.
+func (d *configDiff) changesExpiry(ofCluster []config.Loss) bool {
+	changes := func(name string) bool {
+		_, set := d.Set[name]
+		return set || slices.Contains(d.Delete, name)
+	}
+	before := d.before[cleanupPolicy]
+	policy := cmp.Or(d.Set[cleanupPolicy], before)
+	if slices.Contains(d.Delete, cleanupPolicy) {
+		policy = "delete" // the default may have it
+	}
+	inherits := d.Set[cleanupPolicy] == "" && (!d.own[cleanupPolicy] || changes(cleanupPolicy))
+	for _, l := range ofCluster {
+		if inherits && config.TopicDefault(l.Config) == cleanupPolicy {
+			policy = l.To
+		}
+	}
+	if policy == "compact" {
+		return false
+	}
+	return !strings.Contains(before, "delete") || changes(retentionMs) || changes(config.DeliveryDelay)
 }
 
 // interimRetention reports whether a topic needs the new default retention early, and whether the cluster would let

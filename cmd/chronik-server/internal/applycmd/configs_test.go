@@ -10,6 +10,13 @@ import (
 	"chronik/protocol/config"
 )
 
+// deletesMore ignores the retention of a topic that is only compacted.
+func deletesMore(than, state config.DeletionValues) bool {
+	return slices.ContainsFunc(than.Losses(state), func(l config.Loss) bool {
+		return l.Config != retentionMs || state[cleanupPolicy] != "compact"
+	})
+}
+
 // TestEveryStateWasPreviewed: after each step of a random plan, a topic deletes no more than with the old values, or
 // than with the planned ones.
 func TestEveryStateWasPreviewed(t *testing.T) {
@@ -65,6 +72,9 @@ func TestEveryStateWasPreviewed(t *testing.T) {
 			var safe bool
 			pinned, safe = d.interimConfigs(cluster.losses)
 			if !safe { // the step fails in the plan, and so do the defaults that it inherits
+				if planned[retentionMs] == newDefaults[retentionMs] {
+					t.Fatalf("seed %d: a state that the cluster accepts is refused", seed)
+				}
 				continue
 			}
 		}
@@ -77,7 +87,7 @@ func TestEveryStateWasPreviewed(t *testing.T) {
 			states = append(states, newDefaults.ForTopic(own))
 		}
 		for step, state := range states {
-			if len(old.Losses(state)) > 0 && len(planned.Losses(state)) > 0 {
+			if deletesMore(old, state) && deletesMore(planned, state) {
 				t.Fatalf("seed %d, step %d: %v, and %v", seed, step, old.Losses(state), planned.Losses(state))
 			}
 		}

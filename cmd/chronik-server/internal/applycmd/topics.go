@@ -177,7 +177,8 @@ func (p *plan) alterTopic(d, ofCluster *configDiff, others []*change) *change {
 		var safe bool
 		interim, safe = d.interimConfigs(ofCluster.losses)
 		if !safe {
-			c.fail("it cannot safely inherit the new defaults; write its own %s and %s into the file", retentionMs, cleanupPolicy)
+			c.fail("it cannot safely inherit the new defaults; give it its own %s, longer than its delay, or its own %s "+
+				"if that default is removed", retentionMs, cleanupPolicy)
 		}
 		p.Changes = append(p.Changes, c)
 	} else {
