@@ -158,6 +158,14 @@ func TestApplyLowersADefaultBelowADelay(t *testing.T) {
 		"  {name: e, configs: {delivery.delay.ms: 2h, max.message.bytes: 500}}]")
 	s.ok(applyYes, "made 3 of 3")
 	s.ok(applyDry, "nothing to change")
+
+	// Smaller segments would first expire by the old default, which keeps less than the new one does here.
+	s.ok("cluster config set log.retention.ms=150min")
+	s.file("configs: {log.retention.ms: 1h}\ntopics: [{name: e, configs: {delivery.delay.ms: 2h, segment.ms: 1s}}]")
+	s.fails(applyYes, "cannot safely inherit", "2 items failed")
+
+	s.file("configs: {log.retention.ms: 1h, log.cleanup.policy: compact}\ntopics: [{name: d, configs: {delivery.delay.ms: 2h}}]\n...")
+	s.ok(applyYes+" --prune", "made 2 of 2")
 }
 
 func TestExportHasWhatTopicsInherit(t *testing.T) {

@@ -136,8 +136,9 @@ func (d *configDiff) plannedDelay() int64 {
 func (d *configDiff) precedesDefaults() bool { return d.affectsDeletion() || d.plannedDelay() > 0 }
 
 // interimConfigs returns the new defaults that a topic's step must set as its own until the cluster has them, because
-// the old ones may delete records that the new ones keep. ok is false if no value is safe.
-func (d *configDiff) interimConfigs(ofCluster []config.Loss) (interim map[string]string, ok bool) {
+// the old ones may delete records that the new ones keep. ok is false if no value is safe. defaultPolicy is the planned
+// default cleanup policy, or "" if it is unknown.
+func (d *configDiff) interimConfigs(ofCluster []config.Loss, defaultPolicy string) (interim map[string]string, ok bool) {
 	interim = map[string]string{}
 	for _, l := range ofCluster {
 		name := config.TopicDefault(l.Config)
@@ -146,7 +147,7 @@ func (d *configDiff) interimConfigs(ofCluster []config.Loss) (interim map[string
 		needed, removable := name == cleanupPolicy, l.To != config.UnknownValue
 		if name == retentionMs && removable {
 			needed, removable = interimRetention(l, d.plannedDelay())
-			needed = needed && (removable || d.changesExpiry(ofCluster))
+			needed = needed && (removable || d.changesExpiry(defaultPolicy))
 		}
 		switch {
 		case set || keepsOwn || !needed:
@@ -161,26 +162,20 @@ func (d *configDiff) interimConfigs(ofCluster []config.Loss) (interim map[string
 
 // changesExpiry reports whether the topic's step changes how an inherited retention applies to it. If not, its records
 // expire as before until the default changes.
-func (d *configDiff) changesExpiry(ofCluster []config.Loss) bool {
+func (d *configDiff) changesExpiry(defaultPolicy string) bool {
 	changes := func(name string) bool {
 		_, set := d.Set[name]
 		return set || slices.Contains(d.Delete, name)
 	}
-	before := d.before[cleanupPolicy]
-	policy := cmp.Or(d.Set[cleanupPolicy], before)
-	if slices.Contains(d.Delete, cleanupPolicy) {
-		policy = "delete" // the default may have it
+	before, policy := d.before[cleanupPolicy], cmp.Or(d.Set[cleanupPolicy], defaultPolicy)
+	if d.own[cleanupPolicy] && !changes(cleanupPolicy) {
+		policy = before
 	}
-	inherits := d.Set[cleanupPolicy] == "" && (!d.own[cleanupPolicy] || changes(cleanupPolicy))
-	for _, l := range ofCluster {
-		if inherits && config.TopicDefault(l.Config) == cleanupPolicy {
-			policy = l.To
-		}
-	}
-	if policy == "compact" {
+	if config.CanonicalValue(policy) == "compact" {
 		return false
 	}
-	return !strings.Contains(before, "delete") || changes(retentionMs) || changes(config.DeliveryDelay)
+	smallerSegments := d.loses("segment.ms") || d.loses("segment.bytes")
+	return !strings.Contains(before, "delete") || changes(retentionMs) || changes(config.DeliveryDelay) || smallerSegments
 }
 
 // interimRetention reports whether a topic needs the new default retention early, and whether the cluster would let

@@ -52,6 +52,7 @@ func TestEveryStateWasPreviewed(t *testing.T) {
 			described = append(described, c)
 		}
 		d := diffConfigs(described, "topic", want)
+		d.losses = d.Own(old.Losses(planned))
 		cluster := &configDiff{ConfigChange: admin.ConfigChange{Set: map[string]string{}}, losses: oldDefaults.BrokerLosses(newDefaults)}
 		for name, ofBroker := range brokerNames {
 			cluster.Set[ofBroker] = newDefaults[name]
@@ -70,9 +71,9 @@ func TestEveryStateWasPreviewed(t *testing.T) {
 		var pinned map[string]string
 		if d.precedesDefaults() {
 			var safe bool
-			pinned, safe = d.interimConfigs(cluster.losses)
+			pinned, safe = d.interimConfigs(cluster.losses, newDefaults[cleanupPolicy])
 			if !safe { // the step fails in the plan, and so do the defaults that it inherits
-				if planned[retentionMs] == newDefaults[retentionMs] {
+				if planned[retentionMs] == newDefaults[retentionMs] || planned[cleanupPolicy] == "compact" {
 					t.Fatalf("seed %d: a state that the cluster accepts is refused", seed)
 				}
 				continue

@@ -172,10 +172,13 @@ func (p *plan) resize(t topicDiff) *change {
 // alterTopic plans the change of a topic's configs. If it deletes records, it is skipped if one of the others is refused.
 func (p *plan) alterTopic(d, ofCluster *configDiff, others []*change) *change {
 	c := d.item()
-	var interim map[string]string
+	var inherits, interim map[string]string
+	if len(d.Delete) > 0 || len(ofCluster.losses) > 0 {
+		inherits = p.defaults().After(ofCluster.ConfigChange)
+	}
 	if d.precedesDefaults() {
 		var safe bool
-		interim, safe = d.interimConfigs(ofCluster.losses)
+		interim, safe = d.interimConfigs(ofCluster.losses, inherits[cleanupPolicy])
 		if !safe {
 			c.fail("it cannot safely inherit the new defaults; give it its own %s, longer than its delay, or its own %s "+
 				"if that default is removed", retentionMs, cleanupPolicy)
@@ -186,10 +189,6 @@ func (p *plan) alterTopic(d, ofCluster *configDiff, others []*change) *change {
 	}
 	step := d.with(interim)
 	c.do = func(ctx context.Context) error { return p.r.Client.AlterTopic(ctx, d.topic, step) }
-	var inherits map[string]string
-	if len(d.Delete) > 0 {
-		inherits = p.defaults().After(ofCluster.ConfigChange)
-	}
 	c.Details = d.details(inherits)
 	for _, name := range sortedKeys(interim) {
 		c.Details = append(c.Details, fmt.Sprintf("%s: %s, as its own until the default has changed", name, interim[name]))
