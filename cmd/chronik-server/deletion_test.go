@@ -137,7 +137,7 @@ func TestConfirmingTheCleanerCountsCompactedTopics(t *testing.T) {
 	}
 	t.Cleanup(c.Stop)
 	s := linkSide{t, c.Addrs()[0]}
-	s.ok("cluster remove-node 3 --force --yes")
+	s.ok("cluster remove-node 3 --yes")
 	s.ok("topic create keys --config cleanup.policy=compact")
 	s.ok("topic create t")
 	s.writeOld("keys", 20, 1)
