@@ -168,6 +168,21 @@ func TestApplyLowersADefaultBelowADelay(t *testing.T) {
 	s.ok(applyYes+" --prune", "made 2 of 2")
 }
 
+func TestApplyKnowsThePolicyBehindARemovedDefault(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(), Configs: map[string]string{"log.cleanup.policy": "compact"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Stop()
+	s := linkSide{t, c.Addrs()[0]}
+	s.ok("cluster config set log.retention.ms=210min log.cleanup.policy=delete")
+	s.ok("topic create u --config delivery.delay.ms=2h")
+	s.file("configs: {log.retention.ms: 1h}\ntopics: [{name: u, configs: {delivery.delay.ms: 3h}}]\n...")
+	s.ok(applyYes+" --prune", "made 2 of 2")
+	s.ok(applyDry, "nothing to change")
+}
+
 func TestExportHasWhatTopicsInherit(t *testing.T) {
 	t.Chdir(t.TempDir())
 	c, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(), Configs: map[string]string{"log.retention.hours": "-1",

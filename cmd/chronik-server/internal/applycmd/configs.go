@@ -160,6 +160,21 @@ func (d *configDiff) interimConfigs(ofCluster []config.Loss, defaultPolicy strin
 	return interim, true
 }
 
+// plannedPolicy returns the default cleanup policy after the cluster's change, if any default will delete more. A
+// removed one that causes no loss deletes no more than the present one, which is returned instead.
+func (p *plan) plannedPolicy(ofCluster *configDiff) string {
+	if len(ofCluster.losses) == 0 {
+		return ""
+	}
+	for _, l := range ofCluster.losses {
+		if config.TopicDefault(l.Config) == cleanupPolicy {
+			return l.To
+		}
+	}
+	now := p.defaults()
+	return cmp.Or(now.After(ofCluster.ConfigChange)[cleanupPolicy], now.Values[cleanupPolicy])
+}
+
 // changesExpiry reports whether the topic's step changes how an inherited retention applies to it. If not, its records
 // expire as before until the default changes.
 func (d *configDiff) changesExpiry(defaultPolicy string) bool {

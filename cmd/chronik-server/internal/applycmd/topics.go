@@ -173,12 +173,12 @@ func (p *plan) resize(t topicDiff) *change {
 func (p *plan) alterTopic(d, ofCluster *configDiff, others []*change) *change {
 	c := d.item()
 	var inherits, interim map[string]string
-	if len(d.Delete) > 0 || len(ofCluster.losses) > 0 {
+	if len(d.Delete) > 0 {
 		inherits = p.defaults().After(ofCluster.ConfigChange)
 	}
 	if d.precedesDefaults() {
 		var safe bool
-		interim, safe = d.interimConfigs(ofCluster.losses, inherits[cleanupPolicy])
+		interim, safe = d.interimConfigs(ofCluster.losses, p.plannedPolicy(ofCluster))
 		if !safe {
 			c.fail("it cannot safely inherit the new defaults; give it its own %s, longer than its delay, or its own %s "+
 				"if that default is removed", retentionMs, cleanupPolicy)
