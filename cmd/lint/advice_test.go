@@ -115,7 +115,7 @@ var followedElsewhere = map[remedy.Entry]struct{ file, quote string }{
 	remedy.TakeOverStore:    {"cmd/e2e/objectstore/fence_test.go", `c.Run("cluster take-over-store --yes")`},
 	remedy.DetachStore:      {"cmd/e2e/objectstore/fence_test.go", `c.Run("cluster detach-store --yes")`},
 	remedy.CreateUser:       {"cmd/e2e/objectstore/restore_lost_key_test.go", "user create app --password-file"},
-	remedy.SetTopicConfig:   {"cmd/e2e/operator/cli_test.go", `c.Run("topic alter orders --config`},
+	remedy.SetTopicConfig:   {"cmd/e2e/operator/cli_test.go", `"topic alter orders --config retention.ms=1d`},
 	remedy.RestoreTopic:     {"cmd/e2e/objectstore/restore_test.go", `c.Run("backup restore-topic orders --as earlier`},
 	remedy.AcceptGaps:       {"actors/link/mirror/simtest/mirror_test.go", `AcceptGaps: new("t")`},
 	remedy.CancelPromotion:  {"actors/link/simtest/promotion_test.go", "LinkPromoteRequest{Cancel: true}"},
