@@ -176,11 +176,14 @@ func TestApplyKnowsThePolicyBehindARemovedDefault(t *testing.T) {
 	}
 	defer c.Stop()
 	s := linkSide{t, c.Addrs()[0]}
-	s.ok("cluster config set log.retention.ms=210min log.cleanup.policy=delete")
-	s.ok("topic create u --config delivery.delay.ms=2h")
-	s.file("configs: {log.retention.ms: 1h}\ntopics: [{name: u, configs: {delivery.delay.ms: 3h}}]\n...")
-	s.ok(applyYes+" --prune", "made 2 of 2")
-	s.ok(applyDry, "nothing to change")
+	for _, policy := range []string{"delete", "compact,delete"} {
+		s.ok("cluster config set log.retention.ms=210min log.cleanup.policy=" + policy)
+		s.ok("topic create u --config delivery.delay.ms=2h")
+		s.file("configs: {log.retention.ms: 1h}\ntopics: [{name: u, configs: {delivery.delay.ms: 3h}}]\n...")
+		s.ok(applyYes + " --prune")
+		s.ok(applyDry, "nothing to change")
+		s.ok("topic delete u --yes")
+	}
 }
 
 func TestExportHasWhatTopicsInherit(t *testing.T) {

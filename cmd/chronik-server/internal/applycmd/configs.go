@@ -160,8 +160,8 @@ func (d *configDiff) interimConfigs(ofCluster []config.Loss, defaultPolicy strin
 	return interim, true
 }
 
-// plannedPolicy returns the default cleanup policy after the cluster's change, if any default will delete more. A
-// removed one that causes no loss deletes no more than the present one, which is returned instead.
+// plannedPolicy returns the default cleanup policy after the cluster's change, if any default will delete more. It
+// returns "" for one that is removed without a loss.
 func (p *plan) plannedPolicy(ofCluster *configDiff) string {
 	if len(ofCluster.losses) == 0 {
 		return ""
@@ -171,8 +171,7 @@ func (p *plan) plannedPolicy(ofCluster *configDiff) string {
 			return l.To
 		}
 	}
-	now := p.defaults()
-	return cmp.Or(now.After(ofCluster.ConfigChange)[cleanupPolicy], now.Values[cleanupPolicy])
+	return p.defaults().After(ofCluster.ConfigChange)[cleanupPolicy]
 }
 
 // changesExpiry reports whether the topic's step changes how an inherited retention applies to it. If not, its records

@@ -1,7 +1,9 @@
 package applycmd
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -169,6 +171,9 @@ func (p *plan) resize(t topicDiff) *change {
 	return c
 }
 
+var errUnsafeDefaults = errors.New("it cannot safely inherit the new defaults; give it its own retention.ms, longer than " +
+	"its delay, or its own cleanup.policy if that default is removed")
+
 // alterTopic plans the change of a topic's configs. If it deletes records, it is skipped if one of the others is refused.
 func (p *plan) alterTopic(d, ofCluster *configDiff, others []*change) *change {
 	c := d.item()
@@ -176,19 +181,32 @@ func (p *plan) alterTopic(d, ofCluster *configDiff, others []*change) *change {
 	if len(d.Delete) > 0 {
 		inherits = p.defaults().After(ofCluster.ConfigChange)
 	}
+	needsCompaction := false // the step is safe only if the default policy is compact
 	if d.precedesDefaults() {
 		var safe bool
-		interim, safe = d.interimConfigs(ofCluster.losses, p.plannedPolicy(ofCluster))
+		policy := p.plannedPolicy(ofCluster)
+		interim, safe = d.interimConfigs(ofCluster.losses, policy)
+		if !safe && policy == "" { // the cluster's first step reveals it
+			interim, safe = d.interimConfigs(ofCluster.losses, "compact")
+			needsCompaction = true
+		}
 		if !safe {
-			c.fail("it cannot safely inherit the new defaults; give it its own %s, longer than its delay, or its own %s "+
-				"if that default is removed", retentionMs, cleanupPolicy)
+			c.fail("%v", errUnsafeDefaults)
 		}
 		p.Changes = append(p.Changes, c)
 	} else {
 		p.addAfterDefaults(c)
 	}
 	step := d.with(interim)
-	c.do = func(ctx context.Context) error { return p.r.Client.AlterTopic(ctx, d.topic, step) }
+	c.do = func(ctx context.Context) error {
+		if needsCompaction {
+			now, err := p.r.Client.Defaults(ctx)
+			if err != nil || now.Values[cleanupPolicy] != "compact" {
+				return cmp.Or(err, errUnsafeDefaults)
+			}
+		}
+		return p.r.Client.AlterTopic(ctx, d.topic, step)
+	}
 	c.Details = d.details(inherits)
 	for _, name := range sortedKeys(interim) {
 		c.Details = append(c.Details, fmt.Sprintf("%s: %s, as its own until the default has changed", name, interim[name]))
