@@ -172,7 +172,7 @@ func (p *plan) resize(t topicDiff) *change {
 }
 
 var errUnsafeDefaults = errors.New("it cannot safely inherit the new defaults; give it its own retention.ms, longer than " +
-	"its delay, or its own cleanup.policy if that default is removed")
+	"its delay, or write the default log.cleanup.policy into the file if it is unknown")
 
 // alterTopic plans the change of a topic's configs. If it deletes records, it is skipped if one of the others is refused.
 func (p *plan) alterTopic(d, ofCluster *configDiff, others []*change) *change {
@@ -208,6 +208,9 @@ func (p *plan) alterTopic(d, ofCluster *configDiff, others []*change) *change {
 		return p.r.Client.AlterTopic(ctx, d.topic, step)
 	}
 	c.Details = d.details(inherits)
+	if needsCompaction && c.Status == planned {
+		c.Details = append(c.Details, "this step fails unless the nodes' own log.cleanup.policy is compact")
+	}
 	for _, name := range sortedKeys(interim) {
 		c.Details = append(c.Details, fmt.Sprintf("%s: %s, as its own until the default has changed", name, interim[name]))
 		p.interim[d.topic] = append(p.interim[d.topic], name)
