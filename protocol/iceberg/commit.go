@@ -24,7 +24,7 @@ const (
 )
 
 // Change describes a commit. Only Now and Rand are required. A commit adds one snapshot for each of these that has an
-// effect, in this order: Location, Merged, Append and DeleteBefore.
+// effect, in this order: Location, Merged, Append and DeleteBefore. Another may precede an append, to fold manifests.
 type Change struct {
 	// Location is the absolute URL of the directory. If it differs from the table's, all manifests are rewritten with
 	// the new paths, and older snapshots are dropped.
@@ -59,6 +59,7 @@ type draft struct {
 	files   Files
 	version int64
 	rand    *rand.Rand
+	list    []manifest // of the current snapshot, once it is read or written
 }
 
 // Commit writes the next version and returns it. After an error, files that no version names may be left.
@@ -170,7 +171,7 @@ func (d *draft) changeFiles(c Change) error {
 		}
 	}
 	if len(c.Append) > 0 {
-		if err := d.addSnapshot(edit{operation: "append", add: c.Append}); err != nil {
+		if err := d.addAppend(c.Append); err != nil {
 			return err
 		}
 	}
@@ -187,7 +188,7 @@ func (d *draft) changeFiles(c Change) error {
 
 // replace checks a merge against the manifests, since its plan may be of an earlier version.
 func (d *draft) replace(merged *Merged) error {
-	manifests, err := readList(d.files, d.current())
+	manifests, err := d.currentList()
 	if err != nil {
 		return err
 	}
@@ -197,7 +198,7 @@ func (d *draft) replace(merged *Merged) error {
 	}
 	var found, rows, sequence int64
 	holders := map[string]bool{}
-	for _, m := range mergeOrder(manifests) {
+	for _, m := range mergeOrder(slices.Clone(manifests)) {
 		if found == int64(len(inputs)) {
 			break
 		}

@@ -21,6 +21,6 @@
 //  4. A data file whose timestamps lie within one UTC day is listed under the partition spec day(kafka_timestamp),
 //     and any other under the empty spec.
 //
-//  5. Each spec has at most one head manifest, with the newest files. The others are sealed, and of bounded size.
-//     An append reads and writes only heads, unless one overflows (snapshot.go).
+//  5. An append rewrites no manifest, and lists its files in fresh ones. Any other snapshot folds those into the head,
+//     of which each spec has at most one. What overflows the head goes to sealed manifests of bounded size (snapshot.go).
 package iceberg

@@ -54,6 +54,14 @@ type hints struct {
 
 func (m manifest) live() int64 { return m.files[added] + m.files[existing] }
 
+// fresh reports whether the manifest has just the few files of an append, which are yet to be folded into the head.
+// Release 0.4.0 allows one head for each spec, and takes a fresh manifest for a sealed one.
+func (m manifest) fresh() bool {
+	return !m.head && m.files[existing]+m.files[deleted] == 0 && m.files[added] <= maxHead
+}
+
+func (m manifest) sealed() bool { return !m.head && !m.fresh() }
+
 // summarize returns the row of a manifest that the snapshot writes, without its name and length.
 func summarize(s *snapshot, spec int, head bool, entries []entry) manifest {
 	m := manifest{spec: spec, snapshot: s.ID, sequence: s.Sequence, minSequence: s.Sequence,
@@ -69,7 +77,7 @@ func summarize(s *snapshot, spec int, head bool, entries []entry) manifest {
 			m.oldest = min(m.oldest, e.newest())
 		}
 	}
-	if !head {
+	if m.sealed() {
 		m.mergeLimit = mergeLimit(entries)
 	}
 	return m

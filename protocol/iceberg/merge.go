@@ -37,7 +37,7 @@ const (
 )
 
 // PlanMerge returns files to merge, of at most limit bytes in all, or nil. After committing a merge, ask again.
-// It reads the manifest list, the heads, and at most one sealed manifest.
+// It reads the manifest list, the heads, the fresh manifests, and at most one sealed manifest.
 func (t *Table) PlanMerge(limit int64, now time.Time) (*Merge, error) {
 	manifests, err := readList(t.files, t.meta.current())
 	if err != nil || len(manifests) == 0 {
@@ -51,7 +51,7 @@ func (t *Table) PlanMerge(limit int64, now time.Time) (*Merge, error) {
 	}
 	var heads []entry
 	for _, m := range manifests {
-		if m.head {
+		if !m.sealed() {
 			entries, err := readManifest(t.files, m)
 			if err != nil {
 				return nil, err
@@ -83,7 +83,7 @@ func (t *Table) PlanMerge(limit int64, now time.Time) (*Merge, error) {
 // mergeOrder sorts manifests by how likely PlanMerge is to have chosen their files.
 func mergeOrder(manifests []manifest) []manifest {
 	rank := func(m manifest) int64 {
-		if m.head {
+		if !m.sealed() {
 			return 0
 		}
 		return cmp.Or(m.mergeLimit, math.MaxInt64)

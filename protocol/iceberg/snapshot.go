@@ -9,6 +9,8 @@ import (
 const (
 	// A head that grows beyond maxHead files is cut to half of that. Half must hold the files that await merging.
 	maxHead = 128
+	// maxFresh is how many fresh manifests may wait for a merge to fold them. Every query reads them.
+	maxFresh = 10
 	// sealedWeight is about the largest size of a sealed manifest.
 	sealedWeight = 2 << 20
 )
@@ -22,7 +24,7 @@ type edit struct {
 	drops     func(*DataFile) bool // selects the files to remove from them; nil for none
 }
 
-// rewrite writes the manifests of a new snapshot. It holds the entries of one head and one sealed manifest at a time.
+// rewrite writes the manifests of a new snapshot. It holds the entries of one new head and one sealed manifest at a time.
 type rewrite struct {
 	edit
 	draft     *draft
@@ -36,9 +38,37 @@ type part struct {
 	entries []entry
 }
 
+// addAppend adds an append snapshot, after one that folds the fresh manifests if there are too many.
+func (d *draft) addAppend(files []DataFile) error {
+	manifests, err := d.currentList()
+	if err != nil {
+		return err
+	}
+	fresh := 0
+	for _, m := range manifests {
+		if m.fresh() {
+			fresh++
+		}
+	}
+	if fresh >= maxFresh {
+		if err := d.addSnapshot(edit{operation: "replace"}); err != nil {
+			return err
+		}
+	}
+	return d.addSnapshot(edit{operation: "append", add: files})
+}
+
+// currentList returns the manifests of the current snapshot. The caller must not change them.
+func (d *draft) currentList() (_ []manifest, err error) {
+	if d.list == nil {
+		d.list, err = readList(d.files, d.current())
+	}
+	return d.list, err
+}
+
 func (d *draft) addSnapshot(e edit) error {
 	parent := d.current()
-	manifests, err := readList(d.files, parent)
+	manifests, err := d.currentList()
 	if err != nil {
 		return err
 	}
@@ -48,8 +78,13 @@ func (d *draft) addSnapshot(e edit) error {
 	for s.ID == 0 || d.hasSnapshot(s.ID) {
 		s.ID = d.rand.Int64N(math.MaxInt64)
 	}
+	write := w.fold
+	if e.operation == "append" {
+		write = w.extend
+	}
 	for spec := range specs {
-		if err := w.writeSpec(spec, manifests); err != nil {
+		own := slices.DeleteFunc(slices.Clone(manifests), func(m manifest) bool { return m.spec != spec || m.live() == 0 })
+		if err := write(spec, own); err != nil {
 			return err
 		}
 	}
@@ -66,37 +101,47 @@ func (d *draft) addSnapshot(e edit) error {
 	}
 	s.List = joinPath(d.Location, name)
 	d.Snapshots = append(d.Snapshots, *s)
+	d.list = w.manifests
 	d.SnapshotID = s.ID
 	d.LastSequence = s.Sequence
 	return nil
 }
 
-func (w *rewrite) writeSpec(spec int, manifests []manifest) error {
-	var head manifest
+// extend gives an append's files manifests of their own. Spark's streaming reader counts the existing entries of an
+// append's manifests as new files too, and would stop before the last new one.
+func (w *rewrite) extend(spec int, manifests []manifest) error {
+	w.manifests = append(w.manifests, manifests...)
+	for _, p := range split(w.newEntries(spec)) {
+		if err := w.writeManifest(spec, false, p.entries); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fold applies the edit to the manifests of a spec, and moves the files of the fresh ones into the head.
+func (w *rewrite) fold(spec int, manifests []manifest) error {
+	var open []manifest
 	var sealed []part
 	for _, m := range manifests {
-		switch {
-		case m.spec != spec || m.live() == 0:
-		case m.head:
-			head = m
-		default:
+		if m.sealed() {
 			sealed = append(sealed, part{manifest: m})
+		} else {
+			open = append(open, m)
 		}
 	}
 	entries := w.newEntries(spec)
-	if len(entries) == 0 && !w.touched(head) {
+	if len(entries) == 0 && !slices.ContainsFunc(open, func(m manifest) bool { return m.fresh() || w.touched(m) }) {
 		err := w.writeSealed(spec, sealed)
-		if head.name != "" {
-			w.manifests = append(w.manifests, head)
-		}
+		w.manifests = append(w.manifests, open...)
 		return err
 	}
-	if head.name != "" {
-		old, err := w.load(head)
+	for _, m := range open {
+		old, err := w.load(m)
 		if err != nil {
 			return err
 		}
-		entries = append(old, entries...)
+		entries = append(entries, old...)
 	}
 	slices.SortStableFunc(entries, byAge)
 	if len(entries) > maxHead {
@@ -115,7 +160,7 @@ func byAge(a, b entry) int {
 	return cmp.Or(cmp.Compare(a.sequence, b.sequence), cmp.Compare(b.fileSequence, a.fileSequence))
 }
 
-func (w *rewrite) touched(m manifest) bool { return m.name != "" && w.touches != nil && w.touches(m) }
+func (w *rewrite) touched(m manifest) bool { return w.touches != nil && w.touches(m) }
 
 func (w *rewrite) newEntries(spec int) []entry {
 	var entries []entry

@@ -143,12 +143,32 @@ func (f *fixture) sweep(gone map[string]bool) {
 	}
 }
 
-func TestIncrementalReadersSeeEachFileOnce(t *testing.T) {
+// streamed returns the files that Spark's streaming reader gets from a snapshot. It numbers the manifests that an append
+// wrote by their added and existing entries, reads the added ones, and stops at the summary's added-data-files.
+func (f *fixture) streamed(s snapshot) (names []string) {
+	first := int64(0)
+	for _, m := range f.manifests(s) {
+		if s.Summary.Operation != "append" || m.snapshot != s.ID {
+			continue
+		}
+		entries, err := readManifest(f.dir, m)
+		f.ok(err)
+		for i, e := range slices.DeleteFunc(entries, func(e entry) bool { return e.status != added }) {
+			if first+int64(i) < s.Summary.AddedFiles {
+				names = append(names, e.Name)
+			}
+		}
+		first += m.live()
+	}
+	return names
+}
+
+func TestStreamingReaderSeesEachFileOnce(t *testing.T) {
 	f := newFixture(t, 1)
 	var want, got []string
 	for i := range 60 {
 		c := Change{}
-		if i%4 == 0 {
+		if i%4 == 0 && i > 30 {
 			c.Merged = f.merged(1 << 20)
 		}
 		for j := range 9 {
@@ -158,10 +178,17 @@ func TestIncrementalReadersSeeEachFileOnce(t *testing.T) {
 		f.commit(c)
 	}
 	for _, s := range f.table.meta.Snapshots {
-		for _, e := range f.entries(s) {
-			if s.Summary.Operation == "append" && e.status == added && e.snapshot == s.ID {
-				got = append(got, e.Name)
+		got = append(got, f.streamed(s)...)
+		manifests := f.manifests(s)
+		if len(manifests) > maxFresh+2*len(specs) {
+			t.Fatalf("%d manifests", len(manifests))
+		}
+		heads := map[int]bool{}
+		for _, m := range slices.DeleteFunc(manifests, func(m manifest) bool { return !m.head }) {
+			if heads[m.spec] {
+				t.Fatal("a spec has two heads, of which release 0.4.0 would drop one")
 			}
+			heads[m.spec] = true
 		}
 	}
 	slices.Sort(want)
@@ -241,7 +268,7 @@ func TestBoundsAreWidened(t *testing.T) {
 	} {
 		f := newFixture(t, 1)
 		f.append(f.named(DataFile{Rows: 1, Size: 1, Columns: []ColumnStats{{ID: 1, NaNs: new(int64(3)), Lower: c.narrow}}}))
-		f.commit(Change{Schema: new(testSchema(c.kind)), Append: []DataFile{f.named(DataFile{Rows: 1, Size: 1})}})
+		f.commit(Change{Schema: new(testSchema(c.kind)), Location: "file:///rewritten"})
 		want := []ColumnStats{{ID: 1, NaNs: new(int64(3)), Lower: c.wider}}
 		if got := f.entries(f.table.meta.current())[0].Columns; !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %+v", c.kind, got)
