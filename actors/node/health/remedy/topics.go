@@ -41,6 +41,12 @@ var (
 		When:    "An Iceberg table is stalled or cannot keep up, and its topic's retention waits for it.",
 		GivesUp: "the rows of records that expire while the table is frozen",
 	}
+	RepairTable = Lossy{
+		Name:    "repair-table",
+		Command: "table repair {TOPIC}",
+		When:    "Files of an Iceberg table are lost or corrupt. The command shows what is lost, and asks.",
+		GivesUp: "the rows of those files whose records the topic no longer has",
+	}
 	DropTable = Lossy{
 		Name:    "drop-table",
 		Command: "table drop {TOPIC}",
@@ -62,4 +68,4 @@ var (
 )
 
 var topicRows = []Entry{PreviewTrim, Trim, TrimAll, DeleteTopic, RestoreTopic, SetTopicConfig,
-	FreezeTable, DropTable, AbortHanging, AbortTransaction}
+	FreezeTable, RepairTable, DropTable, AbortHanging, AbortTransaction}
