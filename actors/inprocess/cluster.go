@@ -112,7 +112,25 @@ func Start(o Options) (*Cluster, error) {
 			return nil, err
 		}
 	}
+	for began := time.Now(); !c.connected() && time.Since(began) < patience; {
+		time.Sleep(10 * time.Millisecond)
+	}
 	return c, nil
+}
+
+// connected reports whether every node lists all members to its clients. A node is ready once it has a majority.
+func (c *Cluster) connected() bool {
+	for _, n := range c.nodes {
+		view := n.handle.Node.View
+		for _, peer := range c.nodes {
+			id := peer.handle.Node.View.NodeID
+			registered, known := peer.handle.Node.View.Image().Nodes[id], view.Image().Nodes[id]
+			if registered != nil && (known == nil || known.Port != registered.Port || !view.Online(id)) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 func address(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
