@@ -80,7 +80,8 @@ func tryIsolated(t testing.TB, server, script string) (string, error) {
 	return e2e.Run(t, 3*time.Minute, "", "unshare", append(isolate, "env",
 		"PATH="+filepath.Join(support, "bin")+":"+clientWrappers(t, script)+":"+os.Getenv("PATH"),
 		"CHECKOUT="+e2e.Root(), "GOBIN="+state, "MANUAL_GO="+goProgram, "MANUAL_STATE="+state, "MANUAL_SERVER="+server,
-		"MANUAL_READY="+e2e.ReadyLine, "no_proxy=*", filepath.Join(state, "page.sh"))...)
+		"MANUAL_READY="+e2e.ReadyLine, "MANUAL_MACHINE_CHECKS="+e2e.MachineChecks, "no_proxy=*",
+		filepath.Join(state, "page.sh"))...)
 }
 
 // readmeCluster returns the README's three commands.

@@ -66,7 +66,7 @@ func TestMaintenance(t *testing.T) {
 	n.Restart(t)
 	awaitProbe(t, n, "/readyz", "ready")
 	awaitProbe(t, other, "/can-stop", "yes")
-	awaitOutput(cli, "cluster doctor --skip security,disk", 1, "cluster maintenance off "+id)
+	awaitOutput(cli, "cluster doctor --skip security,"+e2e.MachineChecks, 1, "cluster maintenance off "+id)
 	awaitLeading(t, n, false)
 	cli.Run("cluster maintenance off", id)
 	awaitLeading(t, n, true)
