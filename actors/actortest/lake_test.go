@@ -113,7 +113,7 @@ func (w lakeScene) command(kind message.CommandKind, body []byte) {
 }
 
 func (w lakeScene) drop() {
-	w.command(message.CmdDropTable, must.JSON(message.DropTable{Topic: w.table().Topic, Generation: w.table().Generation}))
+	w.command(message.CmdDropTable, must.JSON(message.DropTable{Topic: w.table().Topic, Home: w.table().Home, Generation: w.table().Generation}))
 }
 
 func (w lakeScene) deleteTopic() {

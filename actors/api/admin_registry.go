@@ -10,6 +10,7 @@ import (
 var adminRows = []*adminRow{
 	bind(admincall.ACLFindings, aclFindings),
 	bind(admincall.ACLObserve, aclObserve),
+	bind(admincall.AttachTable, attachTable),
 	bind(admincall.AutopilotPartitions, autopilotPartitions),
 	bind(admincall.AutopilotStatus, autopilotStatus),
 	bind(admincall.Backup[message.BackupCreate], backupTask),

@@ -3,15 +3,19 @@ package api
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
+	"time"
 
 	"chronik/actors/access/gate"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/peerlink"
 	"chronik/protocol/extension"
+	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
 
@@ -59,7 +63,7 @@ func listTables(c *Call, r *admincall.ListTablesRequest, reply respond[admincall
 		if len(out.Tables) > 0 { // the store's address is not for everyone
 			out.Catalog = describeCatalog(c)
 		}
-		reply(&out, nil)
+		markStalled(c, im, out.Tables, func() { reply(&out, nil) })
 	})
 }
 
@@ -103,17 +107,19 @@ func tableState(im *cluster.Image, t *cluster.Table) admincall.TableState {
 }
 
 func describeTable(c *Call, im *cluster.Image, t *cluster.Table) admincall.TablePositions {
-	p := &t.Progress
+	p := t.FinalProgress(kafka.Timestamp(c.Now().UnixMilli()))
 	out := admincall.TablePositions{Next: map[int32]int64{}, Table: admincall.Table{
-		Topic: tableName(im, t), ID: t.Topic.String(), Generation: t.Generation, State: tableState(im, t),
+		Topic: tableName(im, t), ID: t.ID().String(), Generation: t.Generation, State: tableState(im, t),
 		Rows: t.Rows, BadRows: p.BadRows, Files: t.Files, SizeBytes: t.Bytes, CommittedMs: int64(t.Committed),
 		Missed: p.Missed, Diverged: p.Diverged, Gap: p.Gap, GapMs: int64(p.GapAt), Metadata: t.Metadata}}
+	out.Table.Stranded = im.Stranded(t)
+	out.Table.RetentionMs = max(im.TableConfig(t.Topic).Retention.Milliseconds(), 0)
 	if store := c.Client.Node.Env.Tables; store != nil {
 		out.Table.Location = store.URL() + "/" + t.Dir()
 	}
 	if topic := im.Stored(t.Topic); topic != nil {
 		for _, partition := range topic.Partitions {
-			if position, known := t.Position(partition.Index); known {
+			if position, known := t.Position(partition.Index); known && !position.Attached {
 				out.Next[int32(partition.Index)] = int64(position.Next)
 			}
 		}
@@ -133,17 +139,66 @@ func describeCatalog(c *Call) (out admincall.Catalog) {
 	return out
 }
 
-func dropTable(c *Call, r *admincall.DropTableRequest, reply respond[extension.None]) {
+// withTable finds a listed table. Its name must match too, since only the name was authorized.
+func withTable[Resp any](c *Call, name, id string, reply respond[Resp], then func(*cluster.Image, *cluster.Table)) {
 	withCurrentImage(c, reply, func(im *cluster.Image) {
-		for id, t := range im.Tables {
-			if id.String() == r.ID && tableName(im, t) == r.Topic { // only the name was authorized
-				drop := message.DropTable{Topic: id, Generation: r.Generation}
-				c.propose(message.CmdDropTable, drop, false, commandPatience, &struct{}{}, func(code kerror.Code, text string) {
-					reply(&extension.None{}, extension.ErrorFor(code, text))
-				})
+		for _, t := range im.Tables {
+			if t.ID().String() == id && tableName(im, t) == name {
+				then(im, t)
 				return
 			}
 		}
-		reply(nil, extension.Errorf(kerror.ResourceNotFound, "topic %.255q has no such table; see `table list`", r.Topic))
+		reply(nil, extension.Errorf(kerror.ResourceNotFound, "topic %.255q has no such table; see `table list`", name))
 	})
+}
+
+func dropTable(c *Call, r *admincall.DropTableRequest, reply respond[extension.None]) {
+	withTable(c, r.Topic, r.ID, reply, func(_ *cluster.Image, t *cluster.Table) {
+		drop := message.DropTable{Topic: t.Topic, Home: t.Home, Generation: r.Generation}
+		c.propose(message.CmdDropTable, drop, false, commandPatience, &struct{}{}, func(code kerror.Code, text string) {
+			reply(&extension.None{}, extension.ErrorFor(code, text))
+		})
+	})
+}
+
+func attachTable(c *Call, r *admincall.AttachTableRequest, reply respond[admincall.AttachedTable]) {
+	withTable(c, r.From, r.ID, reply, func(im *cluster.Image, t *cluster.Table) {
+		topic := im.Topics[r.Topic]
+		if topic == nil {
+			reply(nil, extension.Errorf(kerror.UnknownTopicOrPartition, "topic %.255q does not exist", r.Topic))
+			return
+		}
+		attach := message.AttachTable{Table: t.ID(), Topic: topic.StoredAs()}
+		var retention time.Duration
+		c.propose(message.CmdAttachTable, attach, r.DryRun, commandPatience, &retention, func(code kerror.Code, text string) {
+			reply(&admincall.AttachedTable{RetentionMs: max(retention.Milliseconds(), 0)}, extension.ErrorFor(code, text))
+		})
+	})
+}
+
+// markStalled asks every node which of the listed tables are stalled. A node that does not answer soon loses its tables.
+func markStalled(c *Call, im *cluster.Image, tables []admincall.TablePositions, done func()) {
+	if len(tables) == 0 {
+		done()
+		return
+	}
+	stalled, open := map[string]bool{}, len(im.Nodes)
+	answered := func(topics []kafka.TopicID, _ error) {
+		for _, id := range topics {
+			stalled[cmp.Or(im.Tables[id], &cluster.Table{Topic: id}).ID().String()] = true
+		}
+		open--
+		if open > 0 {
+			return
+		}
+		for i := range tables {
+			if t := &tables[i].Table; stalled[t.ID] && t.State.Enabled() {
+				t.State = admincall.TableStalled
+			}
+		}
+		done()
+	}
+	for _, id := range slices.Sorted(maps.Keys(im.Nodes)) {
+		callNode(c, peerlink.StalledTables, im.Nodes[id].Replica, time.Second, extension.None{}, answered)
+	}
 }

@@ -69,7 +69,7 @@ func deleteTopics(c *Call) {
 		return
 	}
 	var got message.TopicResults
-	c.command(message.CmdDeleteTopics, want, false, millis(req.TimeoutMillis), &got, func(code kerror.Code, text string) {
+	drainAndDelete(c, want, millis(req.TimeoutMillis), &got, func(code kerror.Code, text string) {
 		for i, at := range place {
 			x := &resp.Topics[at]
 			code, text := code, text

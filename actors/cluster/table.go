@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -19,6 +20,10 @@ type Table struct {
 	// Topic is the topic's StoredAs, and Name its name at the last commit.
 	Topic kafka.TopicID `json:"Topic"`
 	Name  string        `json:"Name"`
+	// Home names the table's directory, if Topic does not. Former is set while the table has no topic. Both need
+	// feature level 6.
+	Home   kafka.TopicID `json:"Home,omitzero"`
+	Former *FormerTopic  `json:"Former,omitempty"`
 	// Generation counts the drops. Dropping says that files of earlier generations may be left.
 	Generation int64 `json:"Generation,omitempty"`
 	Dropping   bool  `json:"Dropping,omitempty"`
@@ -40,6 +45,8 @@ type Table struct {
 
 // TableProgress is what a table has read of its topic. Each metadata file has a copy.
 type TableProgress struct {
+	// Topic is the topic to which the positions refer, once the table was attached to one. It needs feature level 6.
+	Topic kafka.TopicID `json:"Topic,omitzero"`
 	// Positions lacks the partitions that were never read. They are read from the log start.
 	Positions map[kafka.PartitionIndex]TablePosition `json:"Positions,omitempty"`
 	// Partitions is how many the topic had at the first commit. Later ones are read from offset 0.
@@ -71,6 +78,9 @@ type TablePosition struct {
 	Adopted  bool              `json:"Adopted,omitempty"`
 	OwnNext  kafka.Offset      `json:"OwnNext,omitempty"`
 	OwnEpoch kafka.LeaderEpoch `json:"OwnEpoch,omitempty"`
+	// Attached says that the position was reached in another topic, and is not yet placed in this one. The two logs are
+	// equal before OwnNext, or to the end of OwnEpoch; each is -1 if unknown. It needs feature level 6.
+	Attached bool `json:"Attached,omitempty"`
 }
 
 // Position returns where the table continues in a partition. If that is not known, it is the log start. t may be nil.
@@ -88,8 +98,11 @@ func (t *Table) Position(p kafka.PartitionIndex) (TablePosition, bool) {
 // TablesDir is the directory of all tables in the object store.
 const TablesDir = "tables/"
 
+// ID identifies the table, whichever topic it belongs to.
+func (t *Table) ID() kafka.TopicID { return cmp.Or(t.Home, t.Topic) }
+
 // Root returns the directory of all generations, with a slash.
-func (t *Table) Root() string { return TablesDir + t.Topic.String() + "/" }
+func (t *Table) Root() string { return TablesDir + t.ID().String() + "/" }
 
 // Dir returns the directory of the table's files, with a slash. Those of later generations sort after it.
 func (t *Table) Dir() string { return fmt.Sprintf("%s%06d/", t.Root(), t.Generation) }
@@ -115,8 +128,8 @@ func (im *Image) TableHold(ref PartitionRef) (_ kafka.Offset, held bool) {
 		return 0, false
 	}
 	position, _ := im.Tables[ref.Topic.StoredAs()].Position(ref.Partition.Index)
-	if position.Adopted {
-		return min(position.Next, position.OwnNext), true
+	if position.Adopted || position.Attached {
+		return min(position.Next, max(position.OwnNext, 0)), true
 	}
 	return position.Next, true
 }

@@ -104,6 +104,8 @@ type (
 	// DeleteTopics deletes by name or, when Name is empty, by id.
 	DeleteTopics struct {
 		Topics []TopicName `json:"Topics"`
+		// Drained describes those that fill a table. It needs feature level 6.
+		Drained []TopicLogs `json:"Drained,omitempty"`
 	}
 	// TopicName names a topic by name or id.
 	TopicName struct {

@@ -1,6 +1,8 @@
 package message
 
 import (
+	"slices"
+
 	"chronik/actors/cluster"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -24,7 +26,28 @@ const CmdDropTable CommandKind = "drop-table"
 // DropTable ends a generation of a table, whose files are then deleted. Repeating it changes nothing.
 type DropTable struct {
 	Topic      kafka.TopicID `json:"Topic"` // as in cluster.Table
+	Home       kafka.TopicID `json:"Home,omitzero"`
 	Generation int64         `json:"Generation"`
+}
+
+// CmdAttachTable applies an AttachTable, and replies with the table's retention. It needs feature level 6.
+const CmdAttachTable CommandKind = "attach-table"
+
+// AttachTable makes a stranded table that of a topic. Repeating it changes nothing.
+type AttachTable struct {
+	Table kafka.TopicID `json:"Table"` // its ID
+	Topic kafka.TopicID `json:"Topic"` // its StoredAs
+}
+
+// TopicLogs has the bounds of the partitions of the topic with this StoredAs.
+type TopicLogs struct {
+	Topic kafka.TopicID       `json:"Topic"`
+	Logs  []cluster.LogBounds `json:"Logs"`
+}
+
+// UnknownLogs returns unknown bounds for each partition of a topic.
+func UnknownLogs(t *cluster.Topic) TopicLogs {
+	return TopicLogs{Topic: t.StoredAs(), Logs: slices.Repeat([]cluster.LogBounds{{End: kafka.NoOffset}}, len(t.Partitions))}
 }
 
 // TablesChanged tells the table actor about a new image, or with a Group about a change of its leader.

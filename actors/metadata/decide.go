@@ -98,6 +98,8 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		out, err = d.changeFence(body)
 	case message.CmdCommitTables:
 		out, err = d.commitTables(body)
+	case message.CmdAttachTable:
+		out, err = d.decideAttach(body)
 	case message.CmdDropTable:
 		out, err = d.dropTable(body)
 	case message.CmdAlterUsers:
@@ -343,6 +345,7 @@ func (d *decider) deleteTopics(c *message.DeleteTopics) decision {
 			r.Name, r.ID = t.Name, t.ID
 			id := t.ID
 			d.unlinkDeleted(t)
+			d.keepTable(t, c.Drained)
 			d.add(record{Deleted: &id})
 		}
 		res.Topics = append(res.Topics, r)

@@ -21,7 +21,7 @@ func Export(im *cluster.Image) (whole, public []byte, credentials []string) {
 	s.Sessions = nil             // a restore must not undo a logout
 	s.History = nil              // a restore begins a new one
 	for i, t := range s.Tables { // a point has none of their files; the restored cluster adopts those that were copied
-		s.Tables[i] = &cluster.Table{Topic: t.Topic, Name: t.Name, Generation: t.Generation, Dropping: t.Dropping}
+		s.Tables[i] = &cluster.Table{Topic: t.Topic, Name: t.Name, Home: t.Home, Former: t.Former, Generation: t.Generation, Dropping: t.Dropping}
 	}
 	whole = s.encode()
 	count := func(n int, what string) {

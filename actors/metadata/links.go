@@ -299,6 +299,7 @@ func (d *decider) discardDrill(c *message.MirrorChange) decision {
 		return refuse(kerror.InvalidRequest, fmt.Sprintf("topic %s was not promoted for a drill", t.Name))
 	}
 	d.unlinkDeleted(t)
+	d.keepTable(t, nil)
 	d.add(record{Deleted: new(t.ID)})
 	return decision{}
 }

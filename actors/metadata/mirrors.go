@@ -67,7 +67,7 @@ func (d *decider) changeMirror(c *message.MirrorChange) decision {
 		m.Generation++
 	}
 	if m.DivergedFrom != "" && old.DivergedFrom == "" {
-		t = d.setAside(t)
+		t = d.setAside(d.takeDivergedTable(t, &m))
 		if l := d.im.Links[m.FormerLink]; l != nil && !l.Diverged {
 			marked := *l
 			marked.Diverged = true
@@ -126,8 +126,12 @@ func (d *decider) createMirror(l *cluster.ClusterLink, s *message.SourceTopic) m
 	}
 	factor := max(d.defaultReplication(d.broker.DefaultReplicationFactor),
 		min(s.ReplicationFactor, int16(countNodes(d.im, staysBroker))))
-	return d.createTopic(&message.CreateTopic{Name: s.Name, Partitions: s.Partitions, ReplicationFactor: factor,
+	created := d.createTopic(&message.CreateTopic{Name: s.Name, Partitions: s.Partitions, ReplicationFactor: factor,
 		Configs: s.Configs, Mirror: m})
+	if created.Code == kerror.None {
+		d.inheritTable(d.im.Topics[s.Name])
+	}
+	return created
 }
 
 func (d *decider) followConfigs(t *cluster.Topic, source map[string]string) error {

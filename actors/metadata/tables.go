@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -50,6 +51,12 @@ func (d *decider) commitTables(body json.RawMessage) (decision, error) {
 		next := &commits[i].Next
 		have, topic := d.im.Tables[next.Topic], d.im.Stored(next.Topic)
 		changed := have != nil && (have.Generation != commits[i].Generation || have.Version != commits[i].Version)
+		if have != nil {
+			changed = changed || have.ID() != next.ID()
+			next.Former = cmp.Or(next.Former, have.Former) // the topic may have been deleted during the round
+		} else if d.im.TableByID(next.ID()) != nil { // the topic's earlier table has taken the directory along
+			next.Home = d.newID()
+		}
 		switch {
 		case changed, seen[next.Topic], have == nil && (topic == nil || next.Version != 0):
 			refusals[i] = "the table has changed"
@@ -75,7 +82,7 @@ func (d *decider) dropTable(body json.RawMessage) (decision, error) {
 		return decision{}, err
 	}
 	have := d.im.Tables[c.Topic]
-	if have == nil {
+	if have == nil || have.Home != c.Home {
 		return refuse(kerror.ResourceNotFound, "the table does not exist; see `table list`"), nil
 	}
 	if t := d.im.Stored(c.Topic); t != nil {
@@ -85,7 +92,7 @@ func (d *decider) dropTable(body json.RawMessage) (decision, error) {
 	}
 	if have.Generation == c.Generation {
 		d.add(record{Tables: &tablesRecord{Set: []*cluster.Table{
-			{Topic: have.Topic, Name: have.Name, Generation: have.Generation + 1, Dropping: true}}}})
+			{Topic: have.Topic, Name: have.Name, Home: have.Home, Generation: have.Generation + 1, Dropping: true}}}})
 	}
 	return decision{}, nil
 }

@@ -46,6 +46,18 @@ var (
 	TablesDue = add(Call[[]kafka.TopicID, extension.None]{Name: "tables-due", Level: cluster.Level5, Limit: small,
 		Server: tables})
 
+	// FlushTables is like TablesDue, but overrides the commit interval.
+	FlushTables = add(Call[[]kafka.TopicID, extension.None]{Name: "flush-tables", Level: cluster.Level6, Limit: small,
+		Server: tables})
+
+	// DrainTables precedes the deletion of topics, and returns the last bounds of their logs.
+	DrainTables = add(Call[TableDrain, []message.TopicLogs]{Name: "drain-tables", Level: cluster.Level6, Limit: small,
+		Server: tables})
+
+	// StalledTables returns the topics of the tables that a node knows to be stalled.
+	StalledTables = add(Call[extension.None, []kafka.TopicID]{Name: "stalled-tables", Level: cluster.Level6, Limit: small,
+		Server: tables})
+
 	// WriteTable has a node write a data file for a table's next version.
 	WriteTable = add(Call[TableWrite, TableWritten]{Name: "write-table", Level: cluster.Level5, Limit: large,
 		Server: tables})

@@ -1,6 +1,8 @@
 package peerlink
 
 import (
+	"time"
+
 	"chronik/actors/cluster"
 	"chronik/protocol/iceberg"
 	"chronik/protocol/kafka"
@@ -9,8 +11,9 @@ import (
 
 // TableWrite asks a node to put the new records of the partitions that it leads into one file.
 type TableWrite struct {
-	// Topic, Generation and Version name the state of the table whose positions the node must continue.
+	// Topic, Home, Generation and Version name the state of the table whose positions the node must continue.
 	Topic      kafka.TopicID  `json:"Topic"`
+	Home       kafka.TopicID  `json:"Home,omitzero"`
 	Generation int64          `json:"Generation"`
 	Version    int64          `json:"Version"`
 	Schema     iceberg.Schema `json:"Schema"`
@@ -28,4 +31,10 @@ type TableWritten struct {
 	Backlog bool `json:"Backlog,omitempty"`
 	// Problem says why a partition could not be read.
 	Problem string `json:"Problem,omitempty"`
+}
+
+// TableDrain asks a node to wait, at most for Wait, until the tables of some topics have all their records.
+type TableDrain struct {
+	Topics []kafka.TopicID `json:"Topics"`
+	Wait   time.Duration   `json:"Wait"`
 }

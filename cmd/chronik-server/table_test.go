@@ -102,6 +102,8 @@ func TestTableCommands(t *testing.T) {
 	produce(1)
 	run("topic alter a.b --config iceberg.enable=true", ok)
 	await("filling 1 0", "topic deleted 3 -1")
+	run("table attach absent --from a.b --dry-run", `"absent" does not exist`)
+	run("table attach a.b --dry-run", "would attach the table "+first.Tables[0].ID+" with its 3 rows")
 	run("table drop a.b --yes", "--id="+first.Tables[0].ID+" (topic deleted, rows: 3)")
 	run("table drop a.b --yes --id=x", "no table with the id")
 	run("table drop a.b --yes --id="+first.Tables[0].ID, `dropped the table of the deleted topic "a.b" with its 3 rows`)
@@ -112,4 +114,13 @@ func TestTableCommands(t *testing.T) {
 			t.Errorf("after a drop: %+v", x)
 		}
 	}
+
+	run("table attach a.b --yes", "no table to attach")
+	produce(2)
+	run("topic delete a.b --yes", ok)
+	await("topic deleted 3 -1")
+	run("topic create a.b", ok)
+	produce(1)
+	run("table attach a.b --yes", "attached the table")
+	await("filling 4 0")
 }

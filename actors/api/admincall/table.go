@@ -36,14 +36,20 @@ type TablePositions struct {
 // TableState says what happens to a table.
 type TableState string
 
-// The states of a table. The catalog has those that are filling or frozen.
+// The states of a table. The catalog has those that are filling, stalled or frozen.
 const (
 	TableStarting TableState = "starting"
 	TableFilling  TableState = "filling"
+	TableStalled  TableState = "stalled"
 	TableFrozen   TableState = "frozen"
 	TableOrphaned TableState = "topic deleted"
 	TableDropping TableState = "being dropped"
 )
+
+// Enabled reports whether a table in this state is meant to get its topic's records.
+func (s TableState) Enabled() bool {
+	return s == TableStarting || s == TableFilling || s == TableStalled
+}
 
 // Table describes a topic's Iceberg table; see cluster.Table. Times are in Unix milliseconds, or 0 for never.
 type Table struct {
@@ -51,6 +57,9 @@ type Table struct {
 	ID         string     `json:"id"`
 	Generation int64      `json:"generation"`
 	State      TableState `json:"state"`
+	// Stranded says that the table can be attached to a topic. RetentionMs is 0 if its rows do not expire.
+	Stranded    bool  `json:"stranded"`
+	RetentionMs int64 `json:"retention_ms"`
 
 	Rows        int64  `json:"rows"`
 	BadRows     int64  `json:"bad_rows"`
@@ -93,4 +102,31 @@ type DropTableRequest struct {
 
 func tableTarget(r *DropTableRequest) extension.Target {
 	return extension.Target{Resource: acl.Topic, Name: r.Topic, Detail: fmt.Sprintf("id=%.32s generation=%d", r.ID, r.Generation)}
+}
+
+// AttachTable is the call of `table attach`. The rows pass to the ACLs of another name, and the topic's own table
+// leaves the catalog.
+var AttachTable = &extension.Call[AttachTableRequest, AttachedTable]{Name: "attach-table", Via: extension.Shared, Limit: small,
+	Event: "attach-table", Target: attachTarget, Needs: []extension.Need[AttachTableRequest]{
+		{Operation: acl.Read, Resource: acl.Topic, Name: func(r *AttachTableRequest) string { return r.From }},
+		{Operation: acl.Delete, Resource: acl.Topic, Name: func(r *AttachTableRequest) string { return r.From }},
+		{Operation: acl.AlterConfigs, Resource: acl.Topic, Name: func(r *AttachTableRequest) string { return r.Topic }},
+		{Operation: acl.Delete, Resource: acl.Topic, Name: func(r *AttachTableRequest) string { return r.Topic }}}}
+
+// AttachTableRequest gives Topic the table that is listed with the topic From and with ID.
+type AttachTableRequest struct {
+	Topic  string `json:"topic"`
+	From   string `json:"from"`
+	ID     string `json:"id"`
+	DryRun bool   `json:"dry_run"`
+}
+
+// AttachedTable answers AttachTable.
+type AttachedTable struct {
+	// RetentionMs applies to the table from now on. It is 0 if its rows do not expire.
+	RetentionMs int64 `json:"retention_ms"`
+}
+
+func attachTarget(r *AttachTableRequest) extension.Target {
+	return extension.Target{Resource: acl.Topic, Name: r.Topic, Detail: fmt.Sprintf("from=%.255q id=%.32q dry_run=%v", r.From, r.ID, r.DryRun)}
 }

@@ -24,12 +24,12 @@ const writeTimeout = 5 * time.Minute
 func (r *round) collect() {
 	leaders := map[wal.ReplicaID]bool{r.node.Self(): true}
 	for _, p := range r.topic.Partitions {
-		leaders[peerlink.LeaderOf(r.node, p.Group)] = true
+		leaders[r.leaderOf(p.Group)] = true
 	}
 	delete(leaders, 0)
 	r.duty.wanted = false
-	request := peerlink.TableWrite{Topic: r.state.Topic, Generation: r.state.Generation, Version: r.state.Version,
-		Schema: r.table.Schema()}
+	request := peerlink.TableWrite{Topic: r.state.Topic, Home: r.state.Home, Generation: r.state.Generation,
+		Version: r.state.Version, Schema: r.table.Schema()}
 	results, open := make([]peerlink.TableWritten, len(leaders)), len(leaders)
 	for i, to := range slices.Sorted(maps.Keys(leaders)) {
 		peerlink.WriteTable.Ask(r.box, r.node, to, writeTimeout, request, func(w peerlink.TableWritten, err error) {

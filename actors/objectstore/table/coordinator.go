@@ -32,6 +32,7 @@ const (
 type coordinator struct {
 	*host
 	duties    map[kafka.TopicID]*duty
+	outages   map[kafka.TopicID]outage // only on the metadata leader
 	committer committer
 	sweeping  semaphore
 
@@ -68,6 +69,7 @@ type duty struct {
 // inputs are what a quiet table's schedule depends on. Any change calls for a round.
 type inputs struct {
 	config     config.TopicTable
+	home       kafka.TopicID
 	generation int64
 	era        uint64
 	hasTopic   bool
@@ -84,7 +86,7 @@ func (c *coordinator) inCharge(im *cluster.Image, id kafka.TopicID) bool {
 	case im.Fence().Detached:
 		return false
 	case topic != nil:
-		return (table != nil || im.FillsTable(topic)) && c.leads(topic.Partitions[0].Group)
+		return (table != nil || im.FillsTable(topic)) && c.coordinates(topic)
 	default:
 		return table != nil && c.leads(wal.MetaGroup)
 	}
@@ -109,14 +111,17 @@ func (c *coordinator) reconcile(im *cluster.Image, id kafka.TopicID) {
 		}
 		return
 	}
-	now, subject := inputs{era: im.Fence().Era(), hasTopic: topic != nil}, id.String()
+	now := inputs{config: im.TableConfig(id), era: im.Fence().Era(), hasTopic: topic != nil}
+	var subject string
 	if topic != nil {
-		now.config, subject = config.TableOf(topic.Configs), topic.Name
+		subject = topic.Name
+	} else {
+		subject = table.ID().String()
 	}
 	if table != nil {
-		now.generation = table.Generation
+		now.home, now.generation = table.Home, table.Generation
 	}
-	if d != nil && d.subject != subject {
+	if d != nil && (d.subject != subject || d.inputs.home != now.home) {
 		c.end(d)
 		d = nil
 	}

@@ -52,6 +52,10 @@ func askReplica[Q any, R message.Reply](c *cursor, build func(message.ReplyTo) Q
 
 // locate finds the position in the log, and moves it if the log no longer has it.
 func (c *cursor) locate(done func(error)) {
+	if c.position.Attached {
+		(&placement{cursor: c, done: done}).start()
+		return
+	}
 	build := func(to message.ReplyTo) *message.Fetch { return probe(to, c.position) }
 	askReplica(c, build, done, func(m *message.FetchReply) {
 		switch {
@@ -124,6 +128,14 @@ func lastingCRC(h *batch.Header) uint32 {
 	return h.CRC
 }
 
+// moveBack continues at an earlier offset, and reports that as a gap.
+func (c *cursor) moveBack(to kafka.Offset) {
+	c.result.Progress.Diverged += int64(c.position.Next - to)
+	c.result.Progress.Gap = fmt.Sprintf("partition %d no longer has the records that the table read up to offset %d; "+
+		"their rows stay, and the table continues at offset %d", c.partition.Index, c.position.Next-1, to)
+	c.position = cluster.TablePosition{Next: to, Epoch: kafka.NoLeaderEpoch}
+}
+
 // rewind moves back to where the log and the table have parted. The rows beyond that stay.
 func (c *cursor) rewind(m *message.FetchReply, done func(error)) {
 	from, to := c.position, min(c.position.Next, m.HighWatermark)
@@ -132,10 +144,7 @@ func (c *cursor) rewind(m *message.FetchReply, done func(error)) {
 		to = min(from.Next, m.DivergingEnd)
 	}
 	move := func(to kafka.Offset) {
-		c.result.Progress.Diverged += int64(from.Next - to)
-		c.result.Progress.Gap = fmt.Sprintf("partition %d no longer has the records that the table read up to offset %d; "+
-			"their rows stay, and the table continues at offset %d", c.partition.Index, from.Next-1, to)
-		c.position = cluster.TablePosition{Next: to, Epoch: kafka.NoLeaderEpoch}
+		c.moveBack(to)
 		c.locate(done)
 	}
 	// A deposed leader knows nothing of later epochs either.

@@ -11,7 +11,6 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/protocol/iceberg"
-	"chronik/protocol/kafka"
 )
 
 // progressProperty is the table property that has a cluster.TableProgress.
@@ -116,7 +115,7 @@ func (d *directory) newer(t *cluster.Table) (*cluster.Table, *iceberg.Table, err
 	case len(candidates) == 0:
 		return nil, nil, nil
 	}
-	found := &cluster.Table{Topic: t.Topic, Name: t.Name, Generation: newest.generation,
+	found := &cluster.Table{Topic: t.Topic, Name: t.Name, Home: t.Home, Former: t.Former, Generation: newest.generation,
 		Dropping: t.Dropping || newest.generation > t.Generation}
 	d.path = found.Dir()
 	present := map[string]bool{}
@@ -159,17 +158,21 @@ func (d *directory) openWhole(name string, present map[string]bool, progress *cl
 
 // markAdopted has the positions of an adopted version checked against the log. topic may be nil.
 func markAdopted(adopted, own *cluster.Table, topic *cluster.Topic) {
+	if adopted.Progress.Topic != own.Progress.Topic {
+		markAttached(adopted, own)
+		return
+	}
 	for index, p := range adopted.Progress.Positions {
 		was, known := own.Position(index)
 		switch partition := topic.Partition(int32(index)); {
-		case known && p == was:
+		case known && p == was, p.Attached:
 			continue
+		case was.Attached:
+			was = cluster.TablePosition{Next: min(was.Next, max(was.OwnNext, 0)), Epoch: was.OwnEpoch}
 		case was.Adopted:
 			was = cluster.TablePosition{Next: was.OwnNext, Epoch: was.OwnEpoch}
-		case !known && partition != nil && partition.Seed != nil:
-			was.Epoch = kafka.LeaderEpoch(partition.Seed.Term)
-		case !known && partition != nil && partition.RestoredTerm != 0:
-			was.Epoch = kafka.LeaderEpoch(partition.RestoredTerm)
+		case !known && partition != nil:
+			was.Epoch = partition.SeedEpoch()
 		}
 		p.Adopted, p.OwnNext, p.OwnEpoch = true, was.Next, was.Epoch
 		adopted.Progress.Positions[index] = p

@@ -76,9 +76,7 @@ func (r *round) start() {
 	r.box.CatchUp(replyTimeout, func(current bool) {
 		im, id := r.image(), r.duty.id
 		r.topic, r.state, r.era = im.Stored(id), im.Tables[id], im.Fence().Era()
-		if r.topic != nil {
-			r.config = config.TableOf(r.topic.Configs)
-		}
+		r.config = im.TableConfig(id)
 		switch {
 		case !current:
 			r.abort(errStale)
@@ -122,6 +120,8 @@ func (r *round) open() {
 				"version", r.table.Version(), "committed", r.state.Version)
 			markAdopted(adopted, r.state, r.topic)
 			r.install(adopted, r.again)
+		case r.state.Former != nil && len(r.state.Former.Logs) > 0 && r.state.Version > 0:
+			r.recordUnread()
 		case dropFinished, r.topic == nil && r.state.Version == 0 && !r.state.Dropping:
 			next := *r.state
 			next.Dropping = false // which removes an empty table without a topic
@@ -135,16 +135,20 @@ func (r *round) open() {
 	})
 }
 
+// expiresSnapshots reports whether old snapshots go. Engines read the table of a deleted topic by its last metadata
+// file, so that table changes only if it has a retention.
+func (r *round) expiresSnapshots() bool { return r.topic != nil || r.config.Retention > 0 }
+
 // deadlines returns the times before which snapshots and rows expire. They are zero while nothing may.
 func (r *round) deadlines() (snapshots, rows time.Time) {
 	expiry := r.node.Expiry()
 	if expiry.Paused || r.objects.MayExpire() != nil {
 		return snapshots, rows
 	}
-	if r.config.Enabled && r.config.Retention > 0 {
+	if r.config.Retention > 0 {
 		rows = expiry.Now.Add(-r.config.Retention)
 	}
-	if r.topic != nil && r.mayExpire(r.duty) { // engines read the table of a deleted topic by its last metadata file
+	if r.expiresSnapshots() && r.mayExpire(r.duty) {
 		snapshots = expiry.Now.Add(-r.config.SnapshotRetention())
 	}
 	return snapshots, rows
@@ -209,10 +213,10 @@ func (r *round) maintain() {
 		case due && !r.committed:
 			r.commit(iceberg.Change{}, r.state.Progress, r.maintain)
 		default:
-			if r.topic != nil {
+			if r.expiresSnapshots() {
 				r.wakeAfter(oldestSnapshot, r.config.SnapshotRetention())
 			}
-			if r.config.Enabled && r.config.Retention > 0 {
+			if r.config.Retention > 0 {
 				r.wakeAfter(oldestRows, r.config.Retention)
 			}
 			if r.merged == maxMerges && r.problem == nil {

@@ -87,6 +87,8 @@ func New(node *actors.Node, fileBytes int64) func() actor.Actor {
 func (s *service) Receive(ctx actor.Context) {
 	s.box.Receive(ctx)
 	switch m := ctx.Message().(type) {
+	case *actor.Started:
+		s.box.Every(outageCheck, s.coordinator.checkOutages)
 	case *message.TablesChanged:
 		if m.Group == nil || *m.Group == wal.MetaGroup {
 			s.newImage = true
@@ -95,7 +97,9 @@ func (s *service) Receive(ctx actor.Context) {
 			s.lookSoon(ref.Topic.StoredAs())
 		}
 	case *peerlink.Request:
-		m.Serve(ctx, peerlink.TablesDue.With(s.coordinator.due), peerlink.WriteTable.With(s.worker.write))
+		m.Serve(ctx, peerlink.TablesDue.With(s.coordinator.due), peerlink.WriteTable.With(s.worker.write),
+			peerlink.FlushTables.With(s.coordinator.flush), peerlink.DrainTables.With(s.drain),
+			peerlink.StalledTables.With(s.coordinator.listStalled))
 	}
 }
 

@@ -150,7 +150,7 @@ func (s *source) unwatch(p kafka.PartitionIndex) {
 
 func (w *worker) watch(s *source, p *cluster.Partition, x *watch) {
 	s.watches[p.Index] = x
-	if !x.known || x.position.Adopted {
+	if !x.known || x.position.Adopted || x.position.Attached {
 		w.found(s, x)
 		return
 	}
@@ -206,7 +206,7 @@ func (w *worker) report(again bool) {
 	byNode := map[wal.ReplicaID][]kafka.TopicID{}
 	for _, id := range sortedIDs(w.sources) {
 		if s := w.sources[id]; s.due > 0 && (again || !s.told) {
-			to := peerlink.LeaderOf(w.node, s.topic.Partitions[0].Group)
+			to := w.coordinatorOf(s.topic)
 			byNode[to], s.told = append(byNode[to], id), true
 		}
 	}

@@ -63,7 +63,8 @@ func (w *write) start() {
 func (w *write) current() bool {
 	im := w.image()
 	w.topic, w.table = im.Stored(w.request.Topic), im.Tables[w.request.Topic]
-	return w.topic != nil && w.table != nil && w.table.Generation == w.request.Generation && w.table.Version == w.request.Version
+	return w.topic != nil && w.table != nil && w.table.Home == w.request.Home &&
+		w.table.Generation == w.request.Generation && w.table.Version == w.request.Version
 }
 
 // locate fixes the end of every partition before any schema is looked up.

@@ -87,20 +87,20 @@ func (c *Client) TableOf(ctx context.Context, topic string) *admincall.Table {
 	return nil
 }
 
-// PlanDropTable returns the table to drop. id may be "" if only one table has the name.
-func (c *Client) PlanDropTable(ctx context.Context, topic, id string) (admincall.Table, error) {
+// pickTable returns the one eligible table of a name. id may be "" if there is no other. verb is for the errors.
+func (c *Client) pickTable(ctx context.Context, topic, id, verb string, eligible func(admincall.Table) bool) (admincall.Table, error) {
 	got, err := c.listTables(ctx, topic)
 	if err != nil {
 		return admincall.Table{}, err
 	}
 	found := slices.DeleteFunc(got.Tables, func(t admincall.TablePositions) bool {
-		return t.Table.State == admincall.TableDropping || id != "" && t.Table.ID != id
+		return !eligible(t.Table) || (id != "" && t.Table.ID != id)
 	})
 	switch {
 	case len(found) == 0 && id != "":
-		return admincall.Table{}, fail(ErrNotFound, "topic %q has no table with the id %q to drop; see `table list`", topic, id)
+		return admincall.Table{}, fail(ErrNotFound, "topic %q has no table with the id %q to %s; see `table list`", topic, id, verb)
 	case len(found) == 0:
-		return admincall.Table{}, fail(ErrNotFound, "topic %q has no table to drop; see `table list`", topic)
+		return admincall.Table{}, fail(ErrNotFound, "topic %q has no table to %s; see `table list`", topic, verb)
 	case len(found) > 1:
 		var choices []string
 		for _, t := range found {
@@ -108,10 +108,17 @@ func (c *Client) PlanDropTable(ctx context.Context, topic, id string) (admincall
 		}
 		return admincall.Table{}, fail(ErrConflict, "%d tables have the name %q; add %s", len(found), topic,
 			strings.Join(choices, " or "))
-	case followsTopic(found[0].Table):
+	}
+	return found[0].Table, nil
+}
+
+// PlanDropTable returns the table to drop. id may be "" if only one table has the name.
+func (c *Client) PlanDropTable(ctx context.Context, topic, id string) (admincall.Table, error) {
+	t, err := c.pickTable(ctx, topic, id, "drop", func(t admincall.Table) bool { return t.State != admincall.TableDropping })
+	if err == nil && followsTopic(t) {
 		err = c.checkUnprotected(ctx, topic)
 	}
-	return found[0].Table, err
+	return t, err
 }
 
 // DropTable applies a plan of PlanDropTable.

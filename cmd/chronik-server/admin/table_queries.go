@@ -24,11 +24,11 @@ type TableQuery struct {
 func (l *TableList) Queries() TableQueries {
 	out, c, topic := TableQueries{Notes: []string{}, Queries: []TableQuery{}}, engineSetup{l.Catalog}, ""
 	for _, t := range l.Tables {
-		if t.State == admincall.TableFilling || t.State == admincall.TableFrozen {
+		if followsTopic(t.Table) && t.Metadata != "" {
 			topic = t.Topic
 			break
 		}
-		if topic == "" && t.State == admincall.TableStarting {
+		if topic == "" && t.State.Enabled() {
 			topic = t.Topic
 		}
 	}

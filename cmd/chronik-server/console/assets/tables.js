@@ -1,7 +1,7 @@
 import {api, topicPath} from './api.js';
 import {action, ask, badge, bytes, card, count, empty, h, live, muted, notice, plural, table, tiles, time, toast} from './ui.js';
 
-const tones = {filling: 'ok', starting: 'warning'};
+const tones = {filling: 'ok', starting: 'warning', stalled: 'warning'};
 
 function enable(view, topic) {
   ask(`Fill a table from ${topic}`, 'Enable', h('p', 'This sets iceberg.enable. The table starts with the topic\'s ' +
@@ -24,7 +24,7 @@ function summary(t) {
 
 export function tableTab(view, topic) {
   return live(view, `${topicPath(topic)}/tables`, () => ({}), data => {
-    const own = data.tables.find(t => ['starting', 'filling', 'frozen'].includes(t.state));
+    const own = data.tables.find(t => ['starting', 'filling', 'stalled', 'frozen'].includes(t.state));
     const earlier = data.tables.filter(t => t !== own);
     return [
       own ? summary(own) : card(null, empty('This topic has no Iceberg table.')),

@@ -19,12 +19,22 @@ func Table() command.Command {
 	return command.Command{
 		Name:    "table",
 		Aliases: []string{"tables"},
-		Summary: "list and drop the Iceberg tables of topics",
+		Summary: "manage the Iceberg tables of topics",
 		Subcommands: []command.Command{
 			{
 				Name: "list", Args: "[TOPIC...]", Run: listTables, Complete: command.TopicNames,
 				Summary: "show each table's lag and rows, and how to query it with DuckDB, pyiceberg or Spark",
 				Details: "A topic has a table if " + config.TableEnable + " is true. With topics, it also shows where the files are.",
+			},
+			{
+				Name: "attach", Args: "TOPIC", Run: attachTable, Confirm: command.Ask, Complete: command.TopicNames,
+				Summary: "continue the table of a deleted or diverged topic with the records of TOPIC",
+				Details: "It sets " + config.TableEnable + ". If TOPIC has a table already, that one leaves the catalog and keeps its files.",
+				Example: "orders",
+				Options: []command.Option{
+					command.String("from", "TOPIC", "the topic that had the table, if it had another name"),
+					command.String("id", "ID", "which table, if deleted topics had the same name"),
+				},
 			},
 			{
 				Name: "drop", Args: "TOPIC", Run: dropTable, Confirm: command.Ask, Complete: command.TopicNames,
@@ -121,7 +131,7 @@ func dropTable(r *command.Run) error {
 	if t.State == admincall.TableOrphaned {
 		what = fmt.Sprintf("the table of the deleted topic %q with its %s", t.Topic, term.Plural(t.Rows, "row"))
 	}
-	if t.State == admincall.TableFilling || t.State == admincall.TableStarting {
+	if t.State.Enabled() {
 		r.Note("%s is true, so a new table starts at the log start, with only the records that the topic still has",
 			config.TableEnable)
 	}
@@ -133,10 +143,51 @@ func dropTable(r *command.Run) error {
 	})
 }
 
-// noteKeptTable says that deleting a topic keeps the files of its table.
-func noteKeptTable(ctx context.Context, r *command.Run, topic string) {
-	if t := r.Client.TableOf(ctx, topic); t != nil && t.State != admincall.TableStarting {
-		r.Note("the Iceberg table of %s leaves the catalog, but its files (%s, %s) stay until it is dropped; see %s",
-			topic, term.Plural(t.Rows, "row"), term.SizeText(t.SizeBytes), r.Suggest("table list %s", topic))
+// keptTables tells what the deletion of topics does to their tables. It has each as it was before.
+type keptTables map[string]admin.Table
+
+// listed returns the tables of a name, or none if the cluster does not tell.
+func (keptTables) listed(ctx context.Context, r *command.Run, topic string) []admin.Table {
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout/4)
+	defer cancel()
+	list, err := r.Client.Tables(ctx, topic)
+	if err != nil {
+		return nil
+	}
+	return list.Tables
+}
+
+func (k keptTables) noteBefore(ctx context.Context, r *command.Run, topic string) {
+	own := r.Client.TableOf(ctx, topic)
+	if own == nil {
+		return
+	}
+	r.Note("the Iceberg table of %s leaves the catalog, but its files (%s, %s) stay until it is dropped or attached; see %s",
+		topic, term.Plural(own.Rows, "row"), term.SizeText(own.SizeBytes), r.Suggest("table list %s", topic))
+	for _, t := range k.listed(ctx, r, topic) {
+		if t.ID != own.ID {
+			continue
+		}
+		k[topic] = t
+		if t.Lag != 0 {
+			r.Note("warning: the table is %s, with a lag of %s; it misses the records that it lacks after a short wait",
+				t.State, term.CountText(t.Lag))
+		}
+	}
+}
+
+func (k keptTables) noteAfter(ctx context.Context, r *command.Run, topic string) {
+	before, known := k[topic]
+	if !known {
+		return
+	}
+	for _, t := range k.listed(ctx, r, topic) {
+		switch {
+		case t.ID != before.ID:
+		case t.GapMs != before.GapMs:
+			r.Note("warning: %s", t.Gap)
+		case t.Rows != before.Rows:
+			r.Note("the table of %s now has %s", topic, term.Plural(t.Rows, "row"))
+		}
 	}
 }

@@ -326,12 +326,19 @@ func deleteNamed(r *command.Run, kind, contents string, check, remove func(conte
 }
 
 func deleteTopics(r *command.Run) error {
+	tables := keptTables{}
 	check := func(ctx context.Context, name string) error {
 		err := r.Client.CheckDeleteTopic(ctx, name)
 		if err == nil {
-			noteKeptTable(ctx, r, name)
+			tables.noteBefore(ctx, r, name)
 		}
 		return err
 	}
-	return deleteNamed(r, "topic", "records", check, r.Client.DeleteTopic)
+	return deleteNamed(r, "topic", "records", check, func(ctx context.Context, name string) error {
+		err := r.Client.DeleteTopic(ctx, name)
+		if err == nil {
+			tables.noteAfter(ctx, r, name)
+		}
+		return err
+	})
 }

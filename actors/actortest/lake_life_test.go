@@ -1,0 +1,121 @@
+package actortest
+
+import (
+	"path"
+	"slices"
+	"testing"
+	"time"
+
+	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/actors/node/health"
+	"chronik/actors/objectstore"
+	"chronik/protocol/config"
+	"chronik/protocol/kafka"
+	"chronik/protocol/must"
+)
+
+func (w lakeScene) attach(table kafka.TopicID) {
+	w.command(message.CmdAttachTable, must.JSON(message.AttachTable{Table: table, Topic: w.newest().Topics["t"].StoredAs()}))
+}
+
+func TestTableIsDrainedBeforeItsTopicGoes(t *testing.T) {
+	for _, outage := range []bool{false, true} {
+		w := lakeScene{newTieredCluster(t, 3)}
+		w.createTable(3, 3, config.TableInterval+"=3600000")
+		w.put(0, "a")
+		w.expectRows("0a")
+		w.put(1, "b")
+		w.put(2, "c", "d")
+		rows, missed := "0a 0b 0c 1d", int64(0)
+		if outage {
+			w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
+			rows, missed = "0a", 3
+		}
+		w.deleteTopic()
+		w.expectRows(rows)
+		w.expectGaps(missed, 0)
+	}
+}
+
+func TestTableRetentionInEveryState(t *testing.T) {
+	for name, enter := range map[string]func(lakeScene){
+		"frozen":        func(w lakeScene) { w.setConfigs("t", config.TableEnable+"=false") },
+		"topic deleted": func(w lakeScene) { w.deleteTopic(); w.restartAll() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newLakeScene(t, 1, config.TableSnapshots+"=1000", config.TableRetention+"=30000")
+			w.put(0, "a")
+			w.expectRows("0a")
+			enter(w)
+			w.expectRows("0a")
+			w.await("the expiry", func() bool {
+				return !slices.ContainsFunc(w.files(), func(key string) bool { return path.Ext(key) == ".parquet" })
+			})
+			w.expectRows("")
+		})
+	}
+}
+
+func TestTableGoesOnWithoutPartitionZero(t *testing.T) {
+	w := lakeScene{newTieredCluster(t, 3)}
+	w.createTable(3, 1)
+	w.put(0, "a")
+	w.expectRows("0a")
+	lost := w.c.Nodes[w.newest().Topics["t"].Partitions[0].Replicas[0]-1]
+	lost.Crash()
+	w.put(1, "b")
+	w.expectRows("0a 0b")
+	w.c.awaitProblem(t, health.TableStalled, "partition 0, which has no leader")
+	list, err := AwaitCall(w.client, admincall.ListTables, admincall.ListTablesRequest{})
+	if err != nil || list.Tables[0].Table.State != admincall.TableStalled {
+		t.Fatalf("%+v, %v", list, err)
+	}
+	lost.Start()
+	w.put(0, "c")
+	w.expectRows("0a 0b 1c")
+	w.c.awaitProblem(t, health.TableStalled, "")
+}
+
+// TestTableAttachedToAnotherLog: the new topic has other records at the same offsets, and a table of its own.
+func TestTableAttachedToAnotherLog(t *testing.T) {
+	w := newLakeScene(t, 1, config.TableRetention+"=86400000")
+	w.put(0, "a", "b")
+	w.expectRows("0a 1b")
+	old := w.table()
+	w.deleteTopic()
+	w.createTable(1, 1)
+	w.put(0, "c", "d", "e")
+	w.c.RunFor(3 * time.Second)
+	id := w.newest().Topics["t"].StoredAs()
+	own := w.newest().Tables[id]
+	w.attach(old.ID())
+	w.attach(old.ID())
+
+	w.c.RunFor(3 * time.Second)
+	attached := w.newest().Tables[id]
+	stale := []message.TableCommit{{Version: attached.Version, Next: *own}}
+	w.command(message.CmdCommitTables, must.JSON(stale))
+	w.command(message.CmdDropTable, must.JSON(message.DropTable{Topic: id}))
+	if now := w.newest().Tables[id]; now != attached || now.Dir() != old.Dir() || w.newest().TableConfig(id).Retention != 24*time.Hour {
+		t.Fatalf("the topic has the table %+v", now)
+	}
+	replaced := w.newest().TableByID(own.ID())
+	if rows, err := TableRows(w.c.Objects.At(ObjectStoreURL), replaced); err != nil || len(rows) != 3 {
+		t.Fatalf("the replaced table has %d rows: %v", len(rows), err)
+	}
+	dropped := func(table *cluster.Table) {
+		w.command(message.CmdDropTable, must.JSON(message.DropTable{Topic: table.Topic, Home: table.Home}))
+		w.await("the drop", func() bool { return len(w.newest().Tables) == 1 })
+	}
+	// On the way back and forth, each table recognizes the log that it has read.
+	w.attach(own.ID())
+	w.c.RunFor(3 * time.Second)
+	w.attach(old.ID())
+	dropped(w.newest().TableByID(own.ID()))
+	w.restartAll()
+	w.put(0, "f")
+	w.expectRows("0a 0c 1b 1d 2e 3f")
+	w.expectGaps(0, 2)
+}

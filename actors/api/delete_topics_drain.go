@@ -1,0 +1,42 @@
+package api
+
+import (
+	"cmp"
+	"time"
+
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/actors/peerlink"
+	"chronik/protocol/config"
+	"chronik/protocol/kerror"
+)
+
+// minDrain and maxDrain bound how long a deletion waits for Iceberg tables. drainSlack is for reading the logs' bounds.
+const (
+	minDrain, maxDrain = time.Second, 30 * time.Second
+	drainSlack         = 3 * time.Second
+)
+
+// drainAndDelete gives the topics' Iceberg tables half of the timeout to catch up, and then deletes the topics anyway.
+func drainAndDelete(c *Call, want message.DeleteTopics, timeout time.Duration, got *message.TopicResults,
+	then func(kerror.Code, string)) {
+	im := c.Image()
+	drain := peerlink.TableDrain{Wait: min(max(timeout/2, minDrain), maxDrain)}
+	for _, name := range want.Topics {
+		t := cmp.Or(im.Topics[name.Name], im.ByID[name.ID])
+		if im.FillsTable(t) && im.AtLeast(cluster.Level6) && config.CheckDeletable(t.Name, t.Configs) == nil {
+			drain.Topics = append(drain.Topics, t.StoredAs())
+			want.Drained = append(want.Drained, message.UnknownLogs(t))
+		}
+	}
+	if len(drain.Topics) == 0 {
+		c.command(message.CmdDeleteTopics, want, false, timeout, got, then)
+		return
+	}
+	callNode(c, peerlink.DrainTables, c.Client.Node.Self(), drain.Wait+drainSlack, drain, func(logs []message.TopicLogs, err error) {
+		if err == nil {
+			want.Drained = logs
+		}
+		c.command(message.CmdDeleteTopics, want, false, timeout/2, got, then)
+	})
+}

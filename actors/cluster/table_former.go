@@ -1,0 +1,111 @@
+package cluster
+
+import (
+	"fmt"
+
+	"chronik/protocol/config"
+	"chronik/protocol/kafka"
+)
+
+// FormerTopic is what a table remembers of the topic that it has lost.
+type FormerTopic struct {
+	// Configs has the topic's table configs. Their retention still applies.
+	Configs map[string]string `json:"Configs,omitempty"`
+	// Logs has the bounds of each partition at the deletion of a topic that was filling the table, until the
+	// coordinator has recorded the FinalProgress.
+	Logs []LogBounds `json:"Logs,omitempty"`
+
+	// Cluster and SourceID name a link's source topic, whose next mirror takes over the table. Shared has, for each
+	// partition, the offset before which the source has the same records, if that is known.
+	Cluster  string         `json:"Cluster,omitempty"`
+	SourceID kafka.TopicID  `json:"SourceID,omitzero"`
+	Shared   []kafka.Offset `json:"Shared,omitempty"`
+}
+
+// LogBounds is a partition's log start offset and high watermark. End is NoOffset if they are unknown.
+type LogBounds struct {
+	Start kafka.Offset `json:"Start"`
+	End   kafka.Offset `json:"End"`
+}
+
+// Unread returns how many offsets of the logs the table has not read, and how many logs have unknown bounds.
+// t may be nil.
+func (t *Table) Unread(logs []LogBounds) (offsets int64, unknown int) {
+	for index, log := range logs {
+		position, known := t.Position(kafka.PartitionIndex(index))
+		switch {
+		case log.End == kafka.NoOffset:
+			unknown++
+		case known && !position.Attached:
+			offsets += int64(max(log.End-position.Next, 0))
+		default:
+			offsets += int64(log.End - log.Start)
+		}
+	}
+	return offsets, unknown
+}
+
+// FinalProgress returns the table's progress, with what it lacked at the deletion of its topic as a gap.
+func (t *Table) FinalProgress(now kafka.Timestamp) TableProgress {
+	p := t.Progress
+	if t.Former == nil {
+		return p
+	}
+	offsets, unknown := t.Unread(t.Former.Logs)
+	if offsets == 0 && unknown == 0 {
+		return p
+	}
+	p.Missed += offsets
+	p.Gap, p.GapAt = fmt.Sprintf("topic %s was deleted before the table had %d of its offsets", t.Name, offsets), now
+	if unknown > 0 {
+		p.Gap = fmt.Sprintf("topic %s was deleted while %d of its partitions did not answer, so the table may lack records",
+			t.Name, unknown)
+	}
+	return p
+}
+
+// TableConfig returns the configs of the table with this Topic. A table without a topic is never enabled.
+func (im *Image) TableConfig(id kafka.TopicID) (c config.TopicTable) {
+	if topic := im.Stored(id); topic != nil {
+		return config.TableOf(topic.Configs)
+	}
+	if t := im.Tables[id]; t != nil && t.Former != nil {
+		c = config.TableOf(t.Former.Configs)
+		c.Enabled = false
+	}
+	return c
+}
+
+// TableByID returns the table with an ID, or nil.
+func (im *Image) TableByID(id kafka.TopicID) *Table {
+	for _, t := range im.Tables {
+		if t.ID() == id {
+			return t
+		}
+	}
+	return nil
+}
+
+// Stranded reports whether a table can be attached to another topic: its own was deleted, or set aside by a link.
+func (im *Image) Stranded(t *Table) bool {
+	topic := im.Stored(t.Topic)
+	diverged := topic != nil && topic.Mirror != nil && topic.Mirror.DivergedFrom != ""
+	return t.Version > 0 && (topic == nil || diverged)
+}
+
+// AsAttached returns the position as one of another topic, of whose relation to this one nothing is known.
+func (p TablePosition) AsAttached() TablePosition {
+	return TablePosition{Next: p.Next, Epoch: kafka.NoLeaderEpoch, CRC: p.CRC, Time: p.Time,
+		Attached: true, OwnNext: kafka.NoOffset, OwnEpoch: kafka.NoLeaderEpoch}
+}
+
+// SeedEpoch returns the leader epoch with which a partition's restored records end, or NoLeaderEpoch.
+func (p *Partition) SeedEpoch() kafka.LeaderEpoch {
+	switch {
+	case p.Seed != nil:
+		return kafka.LeaderEpoch(p.Seed.Term)
+	case p.RestoredTerm != 0:
+		return kafka.LeaderEpoch(p.RestoredTerm)
+	}
+	return kafka.NoLeaderEpoch
+}

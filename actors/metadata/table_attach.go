@@ -1,0 +1,198 @@
+package metadata
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/config"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+)
+
+// tableOf returns a topic's table if it has one, and the feature level lets tables change topics.
+func (d *decider) tableOf(t *cluster.Topic) *cluster.Table {
+	if !d.im.AtLeast(cluster.Level6) {
+		return nil
+	}
+	return d.im.Tables[t.StoredAs()]
+}
+
+// formerTopic describes a topic that loses its table. mirror is nil unless a link will copy the topic again.
+func formerTopic(t *cluster.Topic, mirror *cluster.Mirror) *cluster.FormerTopic {
+	former := &cluster.FormerTopic{Configs: maps.Clone(t.Configs)}
+	maps.DeleteFunc(former.Configs, func(name, _ string) bool { return !slices.Contains(config.TableConfigs, name) })
+	if mirror == nil {
+		return former
+	}
+	former.Cluster, former.SourceID = mirror.Cluster, mirror.SourceID
+	if mirror.Cutover != nil && !mirror.Copying() {
+		for _, p := range mirror.Cutover.Partitions {
+			former.Shared = append(former.Shared, p.End)
+		}
+	}
+	return former
+}
+
+// keepTable prepares a topic's table for the deletion of the topic.
+func (d *decider) keepTable(t *cluster.Topic, drained []message.TopicLogs) {
+	table := d.tableOf(t)
+	if table == nil {
+		return
+	}
+	var copiedAgain *cluster.Mirror
+	if m := t.Mirror; m != nil && (m.Copying() || m.Discardable) {
+		copiedAgain = m
+	}
+	kept := *table
+	kept.Former = formerTopic(t, copiedAgain)
+	if i := slices.IndexFunc(drained, func(l message.TopicLogs) bool { return l.Topic == table.Topic }); i >= 0 {
+		kept.Former.Logs = drained[i].Logs
+	}
+	d.add(record{Tables: &tablesRecord{Set: []*cluster.Table{&kept}}})
+}
+
+// moveTable stores a changed table under another topic id. Its directory stays.
+func (d *decider) moveTable(table cluster.Table, to kafka.TopicID) {
+	from := table.Topic
+	table.Home = table.ID()
+	table.Topic = to
+	d.add(record{Tables: &tablesRecord{Set: []*cluster.Table{&table}, Removed: []kafka.TopicID{from}}})
+}
+
+// detachTable takes a table from a topic that goes on. It is then like the table of a deleted topic.
+func (d *decider) detachTable(table cluster.Table, former *cluster.FormerTopic) {
+	table.Former = former
+	d.moveTable(table, d.newID())
+}
+
+// takeDivergedTable keeps the table of a diverged topic for the mirror that replaces it, if the two have records in
+// common. It returns the topic, then without its table configs.
+func (d *decider) takeDivergedTable(t *cluster.Topic, next *cluster.Mirror) *cluster.Topic {
+	table, former := d.tableOf(t), formerTopic(t, next)
+	if table == nil || !slices.ContainsFunc(former.Shared, func(end kafka.Offset) bool { return end > 0 }) {
+		return t
+	}
+	d.detachTable(*table, former)
+	d.removeTableConfigs(t)
+	return d.im.Topics[t.Name]
+}
+
+func (d *decider) removeTableConfigs(t *cluster.Topic) {
+	configs := maps.Clone(t.Configs)
+	for _, name := range config.TableConfigs {
+		delete(configs, name)
+	}
+	d.add(record{Configs: &configsRecord{Type: resourceTopic, Name: t.Name, Configs: configs}})
+}
+
+// inheritTable gives a new mirror the table of the topic that it replaces. If the table's configs are refused, the
+// table stays stranded, and `table attach` says why.
+func (d *decider) inheritTable(t *cluster.Topic) {
+	var heir *cluster.Table
+	for _, table := range d.im.Tables {
+		if table.Name != t.Name || !mirrorsFormer(t, table.Former) || !d.im.Stranded(table) {
+			continue
+		}
+		if heir == nil || cmp.Or(cmp.Compare(table.Committed, heir.Committed), slices.Compare(table.Topic[:], heir.Topic[:])) > 0 {
+			heir = table
+		}
+	}
+	if heir == nil {
+		return
+	}
+	if code, _ := d.addTableConfigs(t, heir.Former.Configs, false); code == kerror.None {
+		d.attachTable(heir, t.StoredAs())
+	}
+}
+
+// mirrorsFormer reports whether a topic is a new mirror of a former topic's source. former may be nil.
+func mirrorsFormer(t *cluster.Topic, former *cluster.FormerTopic) bool {
+	return former != nil && t.Mirror != nil && former.Cluster != "" &&
+		former.Cluster == t.Mirror.Cluster && former.SourceID == t.Mirror.SourceID
+}
+
+// addTableConfigs sets those of the configs that a topic lacks.
+func (d *decider) addTableConfigs(t *cluster.Topic, configs map[string]string, enable bool) (kerror.Code, string) {
+	r := &message.AlterResource{Type: resourceTopic, Name: t.Name}
+	for _, name := range config.TableConfigs {
+		value, wanted := configs[name]
+		_, has := t.Configs[name]
+		if name == config.TableEnable && enable {
+			r.Ops = append(r.Ops, message.AlterConfig{Key: name, Op: config.OpSet, Value: new("true")})
+		} else if wanted && !has {
+			r.Ops = append(r.Ops, message.AlterConfig{Key: name, Op: config.OpSet, Value: &value})
+		}
+	}
+	return d.alter(r)
+}
+
+// attachTable gives a stranded table to the topic that is stored under an id, whose own table is then stranded. The
+// workers place the positions in the topic's log.
+func (d *decider) attachTable(table *cluster.Table, to kafka.TopicID) {
+	t := d.im.Stored(to)
+	if own := d.im.Tables[to]; own != nil {
+		d.detachTable(*own, formerTopic(t, nil))
+	}
+	next := *table
+	next.Name, next.Former = t.Name, nil
+	next.Progress.Topic = to
+	next.Progress.Partitions = min(next.Progress.Partitions, int32(len(t.Partitions)))
+	next.Progress.Positions = map[kafka.PartitionIndex]cluster.TablePosition{}
+	for i, p := range t.Partitions {
+		old, read := table.Progress.Positions[p.Index]
+		if !read {
+			continue
+		}
+		position := old.AsAttached()
+		switch {
+		case old.Attached: // it was never placed in the former topic
+		case p.Seed != nil && p.Seed.Topic == table.Topic:
+			position.OwnEpoch = p.SeedEpoch()
+		case mirrorsFormer(t, table.Former) && i < len(table.Former.Shared):
+			position.OwnNext = table.Former.Shared[i]
+		}
+		next.Progress.Positions[p.Index] = position
+	}
+	d.moveTable(next, to)
+}
+
+// decideAttach decides CmdAttachTable.
+func (d *decider) decideAttach(body json.RawMessage) (decision, error) {
+	if err := d.im.Require(cluster.Level6, "attaching a table"); err != nil {
+		return refuse(kerror.UnsupportedVersion, err.Error()), nil
+	}
+	var c message.AttachTable
+	if err := json.Unmarshal(body, &c); err != nil {
+		return decision{}, err
+	}
+	table, t := d.im.TableByID(c.Table), d.im.Stored(c.Topic)
+	switch {
+	case table == nil || t == nil:
+		return refuse(kerror.ResourceNotFound, "the table or the topic does not exist; see `table list`"), nil
+	case table.Topic == c.Topic:
+		return decision{body: d.im.TableConfig(c.Topic).Retention}, nil
+	case !d.im.Stranded(table):
+		return refuse(kerror.InvalidRequest, "only the table of a deleted or diverged topic can be attached; see `table list`"), nil
+	}
+	if own := d.im.Tables[c.Topic]; own != nil && own.Rows > 0 { // nothing protects a stranded table from a drop
+		if err := config.CheckDeletable(t.Name, t.Configs); err != nil {
+			return refuse(kerror.PolicyViolation, err.Error()), nil
+		}
+	}
+	former := cmp.Or(table.Former, &cluster.FormerTopic{})
+	if diverged := d.im.Stored(table.Topic); diverged != nil {
+		former = formerTopic(diverged, diverged.Mirror)
+		d.removeTableConfigs(diverged)
+	}
+	if code, text := d.addTableConfigs(t, former.Configs, true); code != kerror.None {
+		return refuse(code, text), nil
+	}
+	stranded := *table
+	stranded.Former = former
+	d.attachTable(&stranded, c.Topic)
+	return decision{body: d.im.TableConfig(c.Topic).Retention}, nil
+}

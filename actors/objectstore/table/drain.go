@@ -1,0 +1,125 @@
+package table
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"chronik/actors/ask"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/actors/peerlink"
+	"chronik/protocol/extension"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+	"chronik/wal"
+)
+
+const (
+	// flushEvery is how often a drain looks at its tables, and reminds their coordinators.
+	flushEvery = 100 * time.Millisecond
+	// boundsTimeout is how long a drain waits for the bounds of all logs. It asks for maxBoundsCalls at a time.
+	boundsTimeout  = time.Second
+	maxBoundsCalls = 64
+)
+
+// drain has tables commit what their topics have, before those are deleted.
+type drain struct {
+	*host
+	topics   []*cluster.Topic
+	deadline time.Duration
+	reply    func([]message.TopicLogs, error)
+}
+
+// drain serves the call DrainTables.
+func (h *host) drain(req peerlink.TableDrain, reply func([]message.TopicLogs, error)) {
+	d := &drain{host: h, deadline: h.now() + req.Wait, reply: reply}
+	im := h.image()
+	for _, id := range req.Topics {
+		if t := im.Stored(id); t != nil {
+			d.topics = append(d.topics, t)
+		}
+	}
+	d.readBounds(d.flush)
+}
+
+// flush waits until the tables have reached the ends of the logs. It replies with new bounds, since producers go on.
+func (d *drain) flush(wanted []message.TopicLogs) {
+	im, behind := d.image(), map[wal.ReplicaID][]kafka.TopicID{}
+	for _, w := range wanted {
+		topic := im.Stored(w.Topic)
+		if offsets, _ := im.Tables[w.Topic].Unread(w.Logs); offsets > 0 && im.FillsTable(topic) {
+			to := d.coordinatorOf(topic)
+			behind[to] = append(behind[to], w.Topic)
+		}
+	}
+	if len(behind) == 0 || d.now() >= d.deadline {
+		d.readBounds(func(logs []message.TopicLogs) { d.reply(logs, nil) })
+		return
+	}
+	for _, to := range slices.Sorted(maps.Keys(behind)) {
+		peerlink.FlushTables.Ask(d.box, d.node, to, replyTimeout, behind[to], func(extension.None, error) {})
+	}
+	d.box.After(flushEvery, func() { d.flush(wanted) })
+}
+
+// readBounds asks the leaders of all partitions.
+func (d *drain) readBounds(done func([]message.TopicLogs)) {
+	scope, calls := d.box.Scope(), &semaphore{free: maxBoundsCalls}
+	var all []message.TopicLogs
+	finish := func() {
+		scope.Close()
+		done(all)
+	}
+	scope.After(boundsTimeout, finish)
+	open := 0
+	for _, t := range d.topics {
+		logs := message.UnknownLogs(t)
+		all = append(all, logs)
+		open += len(t.Partitions)
+		for i, p := range t.Partitions {
+			described := func(m *message.DescribeReplicaReply, err error) {
+				if err == nil && m.Reason == kerror.None {
+					logs.Logs[i] = cluster.LogBounds{Start: m.LogStart, End: m.HighWatermark}
+				}
+				calls.release()
+				open--
+				if open == 0 {
+					finish()
+				}
+			}
+			calls.acquire(d.now(), func() { d.describeLeader(scope, p.Group, described) })
+		}
+	}
+}
+
+func (d *drain) describeLeader(scope *ask.Box, g wal.GroupID, done func(*message.DescribeReplicaReply, error)) {
+	if !d.leads(g) {
+		peerlink.DescribeReplica.Ask(scope, d.node, d.leaderOf(g), replyTimeout, g, done)
+		return
+	}
+	build := func(to message.ReplyTo) *message.DescribeReplica { return &message.DescribeReplica{ReplyTo: to} }
+	ask.For(scope, d.node.View.Replica(g), replyTimeout, build, done)
+}
+
+// flush serves the call FlushTables.
+func (c *coordinator) flush(ids []kafka.TopicID, reply func(extension.None, error)) {
+	for _, id := range ids {
+		if d := c.duties[id]; d != nil && !d.running {
+			d.wanted, d.appendAt = true, 0
+			d.retryAt = min(d.retryAt, c.now()+firstRetry)
+			c.schedule(d)
+		}
+	}
+	reply(extension.None{}, nil)
+}
+
+// recordUnread turns what the table lacked at the deletion of its topic into a gap.
+func (r *round) recordUnread() {
+	next := *r.state
+	next.Progress = r.state.FinalProgress(kafka.Timestamp(r.node.Stamp().UnixMilli()))
+	former := *next.Former
+	former.Logs = nil
+	next.Former = &former
+	r.committer.commit(r.state, &next, r.then(r.again))
+}

@@ -1,0 +1,94 @@
+package table
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"chronik/actors/cluster"
+	"chronik/actors/node/health"
+	"chronik/actors/peerlink"
+	"chronik/protocol/extension"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+)
+
+// outageCheck is how often the metadata leader looks for partitions without a leader. One that has none at two
+// successive checks is not just holding an election.
+const outageCheck = 5 * time.Second
+
+// outage is a table's first partition without a leader.
+type outage struct {
+	subject string // TOPIC/PARTITION
+	lasts   bool
+}
+
+// leaderOf returns a group's leader, or 0 if it has none that is online.
+func (h *host) leaderOf(g wal.GroupID) wal.ReplicaID {
+	if !h.node.View.Online(h.node.View.Leader(g).Leader) {
+		return 0
+	}
+	return peerlink.LeaderOf(h.node, g)
+}
+
+// coordinatorOf returns the leader of partition 0, or else the metadata leader, which stands in for it.
+func (h *host) coordinatorOf(t *cluster.Topic) wal.ReplicaID {
+	return cmp.Or(h.leaderOf(t.Partitions[0].Group), h.leaderOf(wal.MetaGroup))
+}
+
+// coordinates reports whether this node coordinates a topic's table.
+func (c *coordinator) coordinates(t *cluster.Topic) bool {
+	standsIn := c.outages[t.StoredAs()].lasts && c.coordinatorOf(t) == c.node.Self()
+	return standsIn || c.leads(t.Partitions[0].Group)
+}
+
+// checkOutages reports the tables that lack a partition's records, and takes over or hands back their coordination.
+func (c *coordinator) checkOutages() {
+	im, before := c.image(), c.outages
+	c.outages = map[kafka.TopicID]outage{}
+	if c.leads(wal.MetaGroup) {
+		for _, t := range im.Topics {
+			if id := t.StoredAs(); im.Tables[id] != nil || im.FillsTable(t) {
+				c.noteOutage(im, t, before[id])
+			}
+		}
+	}
+	for _, id := range sortedIDs(before) {
+		if c.outages[id].subject != before[id].subject || !im.FillsTable(im.Stored(id)) {
+			c.node.Health.Conditions.Clear(health.TableStalled, before[id].subject)
+		}
+		c.look(id)
+	}
+}
+
+func (c *coordinator) noteOutage(im *cluster.Image, t *cluster.Topic, before outage) {
+	index := slices.IndexFunc(t.Partitions, func(p *cluster.Partition) bool { return c.leaderOf(p.Group) == 0 })
+	if index < 0 {
+		return
+	}
+	subject := fmt.Sprint(t.Name, "/", index)
+	lasts := subject == before.subject
+	c.outages[t.StoredAs()] = outage{subject: subject, lasts: lasts}
+	if lasts && im.FillsTable(t) {
+		c.node.Health.Conditions.Raise(health.TableStalled, health.Condition{Subject: subject,
+			Problem: fmt.Sprintf("the table of %s gets no records of partition %d, which has no leader", t.Name, index),
+			Advice:  "see the other findings; the partitions that have a leader go on"})
+	}
+}
+
+// listStalled serves the call StalledTables.
+func (c *coordinator) listStalled(_ extension.None, reply func([]kafka.TopicID, error)) {
+	stalled := map[kafka.TopicID]bool{}
+	for id, o := range c.outages {
+		if o.lasts {
+			stalled[id] = true
+		}
+	}
+	for id, d := range c.duties {
+		if d.failing && c.now()-d.failingSince >= stalledAfter {
+			stalled[id] = true
+		}
+	}
+	reply(sortedIDs(stalled), nil)
+}

@@ -1,0 +1,161 @@
+package table
+
+import (
+	"errors"
+	"slices"
+
+	"chronik/actors/ask"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+)
+
+var errMirrorBehind = errors.New("the mirror has not copied that far yet; see `link status`")
+
+// placement finds where an attached table continues in a partition of its new topic. Without evidence that the table
+// has a record, it reads the record: a repeated row is better than a missing one.
+type placement struct {
+	*cursor
+	done func(error)
+	log  *message.FetchReply
+}
+
+// start reads the bounds of the log.
+func (p *placement) start() {
+	build := func(to message.ReplyTo) *message.Fetch {
+		return probe(to, cluster.TablePosition{Epoch: kafka.NoLeaderEpoch})
+	}
+	askReplica(p.cursor, build, p.done, func(m *message.FetchReply) {
+		p.log = m
+		needed := p.position.Next
+		if p.position.OwnNext != kafka.NoOffset {
+			needed = min(needed, p.position.OwnNext)
+		}
+		switch {
+		case m.Reason != kerror.None && m.Reason != kerror.OffsetOutOfRange:
+			p.done(m.Reason)
+		case p.topic.Mirror.Copying() && m.HighWatermark < needed:
+			p.awaitMirror()
+		default:
+			p.choose()
+		}
+	})
+}
+
+// awaitMirror goes on only if the source's log is no longer than the mirror's.
+func (p *placement) awaitMirror() {
+	build := func(to message.ReplyTo) *message.DescribeMirrors {
+		return &message.DescribeMirrors{ReplyTo: to, Topics: []string{p.topic.Name}}
+	}
+	complete := func(r message.MirrorReport) bool {
+		return r.Group == p.partition.Group && r.SourceEnd != kafka.NoOffset && r.SourceEnd <= p.log.HighWatermark
+	}
+	ask.For(p.box, p.node.Mirrors, replyTimeout, build, func(m *message.DescribeMirrorsReply, err error) {
+		if err != nil || !slices.ContainsFunc(m.Partitions, complete) {
+			p.done(errMirrorBehind)
+			return
+		}
+		p.choose()
+	})
+}
+
+func (p *placement) choose() {
+	switch at := p.position; {
+	case at.OwnNext != kafka.NoOffset:
+		p.continueAt(min(at.OwnNext, p.mirroredEnd()))
+	case at.OwnEpoch != kafka.NoLeaderEpoch:
+		p.epochEnd(at.OwnEpoch, p.continueAt)
+	default:
+		p.tryOffset(at.Next, func(h *batch.Header) bool { return at.CRC != 0 && lastingCRC(h) == at.CRC }, p.guessOrigin)
+	}
+}
+
+// mirroredEnd returns the end of the records that came from the source.
+func (p *placement) mirroredEnd() kafka.Offset {
+	m, index := p.topic.Mirror, int(p.partition.Index)
+	if m == nil || m.Copying() || m.Cutover == nil || index >= len(m.Cutover.Partitions) {
+		return p.log.HighWatermark
+	}
+	return max(m.Cutover.Partitions[index].End, 0)
+}
+
+// guessOrigin skips the records that the topic has from a restore point or in common with a diverged topic. They
+// count as the former topic's only if they end before the table's position, and are no newer than its last row.
+func (p *placement) guessOrigin() {
+	fromStart := func() { p.continueAt(p.log.LogStart) }
+	try := func(end kafka.Offset) {
+		p.tryOffset(end, func(h *batch.Header) bool { return end < p.position.Next && h.MaxTimestamp <= p.position.Time }, fromStart)
+	}
+	switch m, index := p.topic.Mirror, int(p.partition.Index); {
+	case m != nil && m.Replaces != nil && index < len(m.Replaces.Partitions):
+		try(m.Replaces.Partitions[index].End)
+	case p.partition.SeedEpoch() != kafka.NoLeaderEpoch:
+		p.epochEnd(p.partition.SeedEpoch(), try)
+	default:
+		fromStart()
+	}
+}
+
+func (p *placement) epochEnd(epoch kafka.LeaderEpoch, next func(kafka.Offset)) {
+	askReplica(p.cursor, func(to message.ReplyTo) *message.FindEpochEnd {
+		return &message.FindEpochEnd{ReplyTo: to, Current: p.log.LeaderEpoch, Requested: epoch}
+	}, p.done, func(m *message.FindEpochEndReply) {
+		if m.Reason != kerror.None {
+			p.done(m.Reason)
+			return
+		}
+		next(max(m.EndOffset, p.log.LogStart))
+	})
+}
+
+// tryOffset continues at an offset if the log has the batch before it, and that batch matches.
+func (p *placement) tryOffset(offset kafka.Offset, matches func(*batch.Header) bool, otherwise func()) {
+	if offset <= p.log.LogStart || offset > p.log.HighWatermark {
+		otherwise()
+		return
+	}
+	p.read(offset-1, kafka.NoLeaderEpoch, 1, func(r *message.ColdRead, err error) {
+		if err != nil {
+			p.done(err)
+			return
+		}
+		found := false
+		if len(r.Batches) > 0 {
+			h, _ := batch.ParseHeader(r.Batches[0])
+			found = h.BaseOffset < offset && matches(&h)
+		}
+		if r.Free != nil {
+			r.Free()
+		}
+		if found {
+			p.continueAt(offset)
+		} else {
+			otherwise()
+		}
+	})
+}
+
+// continueAt ends the placement at an offset, or at the table's position if that is lower.
+func (p *placement) continueAt(offset kafka.Offset) {
+	if offset < p.position.Next {
+		p.moveBack(offset)
+	} else {
+		p.position = cluster.TablePosition{Next: p.position.Next, Epoch: kafka.NoLeaderEpoch, CRC: p.position.CRC, Time: p.position.Time}
+	}
+	p.locate(p.done)
+}
+
+// markAttached has the positions of an adopted version placed, which was written for another topic. A round that
+// was under way while the table was attached leaves such a version.
+func markAttached(adopted, own *cluster.Table) {
+	adopted.Progress.Topic = own.Progress.Topic
+	for index, position := range adopted.Progress.Positions {
+		position = position.AsAttached()
+		if was, _ := own.Position(index); was.Attached {
+			position.OwnNext, position.OwnEpoch = was.OwnNext, was.OwnEpoch
+		}
+		adopted.Progress.Positions[index] = position
+	}
+}
