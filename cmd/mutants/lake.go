@@ -8,6 +8,12 @@ var lakeTests = []string{"-count=1 -run Table|^TestStaleCommit|^TestLostDataFile
 var lakeMutants = []mutant{
 	{"LAKE", "a commit for another version is applied", "actors/metadata/tables.go",
 		" || have.Version != commits[i].Version)", ")", lakeTests},
+	{"LAKE", "a commit replaces the table that was attached meanwhile", "actors/metadata/tables.go",
+		"changed || have.ID() != next.ID()", "changed || have == next", lakeTests},
+	{"LAKE", "an attached table skips records of an unrelated log", lakeDir + "placement.go",
+		"at.CRC != 0 && lastingCRC(h) == at.CRC", "at.CRC != 0", lakeTests},
+	{"LAKE", "a topic is deleted before its table has caught up", lakeDir + "drain.go",
+		"len(behind) == 0 ||", "len(behind) >= 0 ||", lakeTests},
 	{"LAKE", "retention does not wait for a table", "actors/replica/retention.go",
 		"start > max(needed, v.log.start) && !v.diskFull", "start < 0 && !v.diskFull", nil},
 	{"LAKE", "compaction does not wait for a table", "actors/replica/clean.go",

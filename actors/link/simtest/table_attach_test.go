@@ -39,6 +39,7 @@ func TestTableFollowsANewMirror(t *testing.T) {
 		a.wantRows("first uncopied")
 		b.write("t", "x")
 		a.link()
+		call(a, admincall.LinkDemote, admincall.LinkSelection{Name: "l"})
 		a.wantOnlyTable("0first 1uncopied 1x", 1)
 	})
 }

@@ -1,11 +1,12 @@
 // Package table keeps the Iceberg tables of topics with iceberg.enable=true. Package iceberg has their metadata, and
 // package datafile their rows. A node starts its one actor when the cluster first has a table. The actor is the worker
 // for the partitions that its node leads, and the coordinator of the tables whose partition 0 it leads. The metadata
-// leader coordinates those of deleted topics. Decoding and requests to the store run as jobs.
+// leader coordinates those of deleted topics, and those whose partition 0 has no leader.
+// Decoding and requests to the store run as jobs.
 //
 //   - Receives: TablesChanged, peerlink.Request, and the replies to what it sends.
 //   - Sends: Fetch, ReadBarrier and FindEpochEnd to replicas; reads to the segment and remote readers; look-ups to the
-//     schema registry; MetaCommand; the calls TablesDue and WriteTable.
+//     schema registry; MetaCommand; the calls TablesDue, FlushTables, WriteTable and DescribeReplica.
 //
 // # A round
 //
@@ -36,6 +37,9 @@
 //	worker.go       which partitions have new records; lag
 //	write.go        a worker's file
 //	cursor.go       a position in the log: gaps and divergence
+//	placement.go    where an attached table continues in its new topic
+//	drain.go        the last commit before a topic is deleted
+//	leaderless.go   who coordinates; partitions without a leader
 //	convert.go      which records become rows
 //	lookup.go       schemas
 //	coordinator.go  which tables need a round, and when; conditions

@@ -34,6 +34,7 @@ func Table() command.Command {
 				Options: []command.Option{
 					command.String("from", "TOPIC", "the topic that had the table, if it had another name"),
 					command.String("id", "ID", "which table, if deleted topics had the same name"),
+					command.DryRun(),
 				},
 			},
 			{
