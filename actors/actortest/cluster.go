@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"math/rand/v2"
+	"net/http"
 	"runtime/debug"
 	"strings"
 	"syscall"
@@ -34,6 +35,8 @@ type Node struct {
 	NoSync bool
 	// Boot, if set, starts only some actors instead of a broker, for their own tests (package rig).
 	Boot func(e *env.Env, rt *actors.Runtime) error
+	// Exchange, if set, answers the requests to an outside catalog.
+	Exchange func(*http.Request) (env.HTTPResponse, error)
 	// Handle is the running broker; nil while the node is down, or if Boot is set.
 	Handle *broker.Handle
 
@@ -131,7 +134,7 @@ func (n *Node) Start() {
 	n.Disk.Before = n.beforeDisk
 	e := &env.Env{Clock: clock{n}, Rand: source(), NewRand: source, Network: &network{world: n.world, node: n, net: n.net}, FS: n.Disk,
 		Log: n.logger(), Buffer: buffer, Fatal: n.fatal, Meanwhile: n.meanwhile, Objects: n.objectClient()}
-	e.Tables = e.Objects
+	e.Tables, e.Exchange = e.Objects, n.Exchange
 	if n.Boot != nil {
 		if err := n.Boot(e, n.runtime()); err != nil {
 			n.world.Fail("node %d does not start: %v", n.ID, err)

@@ -21,6 +21,8 @@ var adminRows = []*adminRow{
 	bind(admincall.Backup[message.BackupVerify], backupTask),
 	bind(admincall.CanStop, canStop),
 	bind(admincall.DetachStore, alterFence(message.FenceDetach)),
+	bind(admincall.PublishTables, publishTables),
+	bind(admincall.PendingEntries, pendingEntries),
 	bind(admincall.DropTable, dropTable),
 	bind(admincall.ExportUsers, exportUsers),
 	bind(admincall.GroupWhy, groupWhy),

@@ -118,6 +118,7 @@ func describeTable(c *Call, im *cluster.Image, t *cluster.Table) admincall.Table
 		out.Table.Location = store.URL() + "/" + t.Dir()
 	}
 	if topic := im.Stored(t.Topic); topic != nil {
+		out.Table.Name = topic.TableName()
 		for _, partition := range topic.Partitions {
 			if position, known := t.Position(partition.Index); known && !position.Attached {
 				out.Next[int32(partition.Index)] = int64(position.Next)

@@ -71,6 +71,8 @@ type Image struct {
 	ProducerSkip ProducerSkip
 	// Tables holds the Iceberg tables by their Topic. They need feature level 5. Restore points have only their names.
 	Tables map[kafka.TopicID]*Table
+	// Outside needs feature level 6.
+	Outside OutsideCatalog
 	// AppliedFiles needs feature level 6.
 	AppliedFiles AppliedFiles
 }

@@ -134,12 +134,12 @@ func (im *Image) TableHold(ref PartitionRef) (_ kafka.Offset, held bool) {
 	return position.Next, true
 }
 
-// HasTables reports whether any topic has a table, or is to get one.
+// HasTables reports whether any topic has a table, or is to get one, or the outside catalog still has one.
 func (im *Image) HasTables() bool {
 	for _, t := range im.Topics {
 		if im.FillsTable(t) {
 			return true
 		}
 	}
-	return len(im.Tables) > 0
+	return len(im.Tables) > 0 || len(im.Outside.Entries) > 0
 }

@@ -45,6 +45,8 @@ type Env struct {
 	Fetch func(u *url.URL, roots *x509.CertPool) ([]byte, error)
 	// Exchange makes a request to a service that a setting names, with the system's CAs and without redirects. It blocks.
 	Exchange func(*http.Request) (HTTPResponse, error)
+	// SignAWS signs a request to a service of AWS. It blocks.
+	SignAWS func(r *http.Request, body []byte, service, region string) error
 	// Objects is the object store. It is nil without --object-store.
 	Objects *objectstore.Client
 	// Tables stores Iceberg tables. It is Objects, or on a standalone node without one the data directory, or nil.

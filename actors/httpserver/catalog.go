@@ -163,15 +163,14 @@ func (c *catalog) listTables(w http.ResponseWriter, r *http.Request) *catalogErr
 	}
 	im, current := c.image()
 	found, namespace := []identifier{}, []string{admincall.CatalogNamespace}
-	for id, t := range im.Tables {
-		topic := im.Stored(id)
-		if topic == nil || t.Version == 0 {
+	for name, topic := range im.TopicsByTableName() {
+		if im.Tables[topic.StoredAs()].Version == 0 {
 			continue
 		}
 		if visible, err := CallerOf(r).Visible(describeTopic, topic.Name); err != nil {
 			return catalogErrorf(StatusOf(err), "%v", err)
 		} else if visible {
-			found = append(found, identifier{namespace, topic.Name})
+			found = append(found, identifier{namespace, name})
 		}
 	}
 	if len(found) == 0 && !current {
@@ -192,13 +191,17 @@ func (c *catalog) findTable(r *http.Request, need gate.Permission) (*cluster.Tab
 		return nil, absent
 	}
 	im, current := c.image()
+	topic := im.TopicsByTableName()[name]
+	if topic != nil {
+		name = topic.Name
+	}
 	denied := caller.Authorize(need, name)
 	visible, err := denied == nil, denied
 	if errors.Is(denied, gate.ErrDenied) {
 		visible, err = caller.Visible(describeTopic, name)
 	}
 	var table *cluster.Table
-	if topic := im.Topics[name]; topic != nil && visible {
+	if topic != nil && visible {
 		table = im.Tables[topic.StoredAs()]
 	}
 	switch exists := table != nil && table.Version > 0; {

@@ -281,7 +281,23 @@ func TestTablesObeyACLs(t *testing.T) {
 		}
 	}
 
-	for _, event := range []string{`"action":"HTTP","operation":"READ","resourceType":"TOPIC","name":"hidden"`,
+	_, err = extension.Do(t.Context(), client, admincall.PublishTables, admincall.PublishTablesRequest{Topic: "read"})
+	if !strings.Contains(fmt.Sprint(err), "needs ALTER") {
+		t.Errorf("publish-tables: %v", err)
+	}
+
+	// Rights follow the topic, not the table's name.
+	for _, rename := range [][2]string{{"read", "renamed"}, {"hidden", "read"}} {
+		got, err := kadm.NewClient(r.kafka).AlterTopicConfigs(t.Context(),
+			[]kadm.AlterConfig{{Name: config.TableName, Value: &rename[1]}}, rename[0])
+		check(t, err)
+		check(t, got[0].Err)
+	}
+	r.expect(app, "GET "+tables, 200, `"name":"listed"},{"namespace":["topics"],"name":"renamed"}]`)
+	r.expect(app, "GET "+tables+"/renamed", 200, `"of":"read"`)
+	r.expect(app, "GET "+tables+"/read", 404, "")
+
+	for _, event := range []string{`"action":"publish-tables"`, `"action":"HTTP","operation":"READ","resourceType":"TOPIC","name":"hidden"`,
 		`"action":"drop-table","resourceType":"TOPIC","name":"read"`} {
 		if !poll(t.Context(), time.Minute, func() bool {
 			log, _ := os.ReadFile(r.settings.Kafka["audit.log.file"])

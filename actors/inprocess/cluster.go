@@ -197,6 +197,7 @@ func (c *Cluster) launch(i int) error {
 	if e.Tables, err = backend.NewTables(&settings, e.Objects); err != nil {
 		return err
 	}
+	e.SignAWS = backend.NewSigner(&settings).Sign
 	o := broker.Options{Settings: &settings, Env: e, Runtime: n.runtime, Metrics: m, Release: version.Number}
 	if err := n.start(o); err != nil {
 		return fmt.Errorf("node %d: %w", i+1, err)

@@ -99,6 +99,8 @@ func apply(d *cluster.Image, r *record) {
 		applyMirror(d, r.Mirror)
 	case r.Tables != nil:
 		applyTables(d, r.Tables)
+	case r.Outside != nil:
+		applyOutside(d, r.Outside)
 	case r.AppliedFile != nil:
 		d.AppliedFiles = d.AppliedFiles.With(*r.AppliedFile)
 	case r.Producers != nil:

@@ -108,6 +108,10 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		out, err = d.alterSessions(body)
 	case message.CmdRecordFile:
 		out, err = d.recordFile(body)
+	case message.CmdRecordEntries:
+		out, err = d.recordEntries(body)
+	case message.CmdPublishTables:
+		out, err = d.publishTables(body)
 	case message.CmdAlterLink:
 		out, err = d.alterLink(body)
 	case message.CmdRestored:
@@ -211,7 +215,7 @@ func (d *decider) createTopic(t *message.CreateTopic) message.TopicResult {
 		return fail(kerror.UnsupportedVersion, "%s", err)
 	}
 	if err := cmp.Or(config.ValidateTiering(nil, t.Configs, d.broker), d.checkTable(nil, t.Configs),
-		checkInternal(t.Internal, t.Configs)); err != nil {
+		d.im.CheckTableName(t.Name, t.Configs), checkInternal(t.Internal, t.Configs)); err != nil {
 		return fail(kerror.InvalidConfig, "%s", err)
 	}
 	if len(t.Assignments) > 0 {

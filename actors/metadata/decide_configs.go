@@ -111,7 +111,7 @@ func (d *decider) alter(r *message.AlterResource) (kerror.Code, string) {
 func (d *decider) validateConfigs(r *message.AlterResource, old, next map[string]string) error {
 	switch r.Type {
 	case resourceTopic:
-		return cmp.Or(config.ValidateTopic(next, d.broker), d.validateTiering(old, next),
+		return cmp.Or(config.ValidateTopic(next, d.broker), d.validateTiering(old, next), d.im.CheckTableName(r.Name, next),
 			checkSchemasKept(d.im.Topics[r.Name], next), checkMirrorConfigs(d.im.Topics[r.Name], next),
 			d.checkTable(d.im.Topics[r.Name], next), checkInternal(d.im.Topics[r.Name] != nil && d.im.Topics[r.Name].Internal, next))
 	case resourceGroup:

@@ -20,7 +20,16 @@ var level4Configs = []string{config.DeletionProtection, config.PreferredLeaderRa
 // level5Configs are the same for Level5.
 var level5Configs = append([]string{config.DeliveryDelay, config.RetryBackoff, config.RetryBackoffMax}, config.TableConfigs...)
 
+// level6Configs are the same for Level6.
+var level6Configs = []string{config.TableName}
+
+// checkLevel5 checks the configs of Level5 and later.
 func checkLevel5(im *cluster.Image, configs map[string]string) error {
+	for _, name := range level6Configs {
+		if _, set := configs[name]; set {
+			return im.Require(cluster.Level6, name)
+		}
+	}
 	for _, name := range level5Configs {
 		if _, set := configs[name]; set {
 			return im.Require(cluster.Level5, name)

@@ -43,7 +43,8 @@ type record struct {
 
 	ConfigsChecked bool `json:"ConfigsChecked,omitempty"` // needs feature level 5
 
-	Tables *tablesRecord `json:"Tables,omitempty"`
+	Tables  *tablesRecord  `json:"Tables,omitempty"`
+	Outside *outsideRecord `json:"Outside,omitempty"`
 
 	AppliedFile *cluster.AppliedFile `json:"AppliedFile,omitempty"` // needs feature level 6
 }

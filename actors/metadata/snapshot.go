@@ -69,7 +69,8 @@ type snapshot struct {
 
 	Tables []*cluster.Table `json:"Tables,omitempty"`
 
-	AppliedFiles cluster.AppliedFiles `json:"AppliedFiles,omitzero"`
+	AppliedFiles cluster.AppliedFiles   `json:"AppliedFiles,omitzero"`
+	Outside      cluster.OutsideCatalog `json:"Outside,omitzero"`
 }
 
 // conf returns the configuration of __meta at the snapshot.
@@ -93,6 +94,7 @@ func makeSnapshot(im *cluster.Image, pos wal.Position, conf *pb.ConfState) *snap
 	s.History, s.ForcedOut = im.History, im.ForcedOut
 	s.ConfigsUnchecked = im.ConfigsUnchecked
 	s.AppliedFiles = im.AppliedFiles
+	s.Outside = im.Outside
 	s.Security, s.Formation = im.Security, im.Formation
 	s.ObjectStore, s.DeletedTopics = im.ObjectStore, storedDeletedTopics(im)
 	for _, n := range im.Nodes {
@@ -172,6 +174,7 @@ func (s *snapshot) image() *cluster.Image {
 	im.History, im.ForcedOut = s.History, s.ForcedOut
 	im.ConfigsUnchecked = s.ConfigsUnchecked
 	im.AppliedFiles = s.AppliedFiles
+	im.Outside = s.Outside
 	applyAccess(im, s.Access)
 	applyUsers(im, s.Users)
 	im.ObjectStore, im.DeletedTopics = s.ObjectStore, s.DeletedTopics

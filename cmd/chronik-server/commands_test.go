@@ -167,7 +167,7 @@ func TestConfirmationWithoutTerminal(t *testing.T) {
 	if term.IsTerminal(os.Stdin) {
 		t.Skip("standard input is a terminal")
 	}
-	needYes := []string{"topic trim", "topic delete", "group reset", "group delete", "transaction abort", "backup delete",
+	needYes := []string{"table publish", "topic trim", "topic delete", "group reset", "group delete", "transaction abort", "backup delete",
 		"cluster take-over-store", "cluster detach-store", "schema delete", "link promote", "link switchover",
 		"link copy-offsets", "link end-drill", "link demote", "link rescue", "cluster delete-strays", "cluster confirm",
 		"table drop", "apply", "group delete-offsets"}
@@ -199,7 +199,7 @@ func TestExamplesPrintOneDocument(t *testing.T) {
 	instead := map[string]string{"cluster transfer-leader": "orders-0 1", "cluster set-replication-factor": "orders 1",
 		"cluster move-partition": "orders-0 1", "cluster secure": "--dry-run", "topic create": "other", "user create": "bob", "acl learn": "User:alice --duration 1ms"}
 	// These need more than an idle node. The end-to-end tests read their output.
-	skipped := []string{"cluster remove-node", "topic produce", "topic consume", "transaction describe",
+	skipped := []string{"cluster remove-node", "table publish", "topic produce", "topic consume", "transaction describe",
 		"transaction abort", "backup delete", "schema import", "cluster adopt-strays", "cluster delete-strays", "cluster confirm",
 		"table drop"}
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {

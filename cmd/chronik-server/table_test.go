@@ -15,6 +15,7 @@ import (
 
 	"chronik/actors/actortest/suite"
 	"chronik/actors/inprocess"
+	"chronik/actors/node/health/remedy"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/term"
 )
@@ -85,6 +86,12 @@ func TestTableCommands(t *testing.T) {
 	if err != nil || resp.Body.Close() != nil || resp.StatusCode != http.StatusOK {
 		t.Fatal(resp, err)
 	}
+	run("table publish --yes", "no outside catalog")
+	run("table list", remedy.NameTable.With("a.b", "a_b").String())
+	run("topic alter a.b --config iceberg.table.name=a_b", ok)
+	run("table list", `FROM chronik.topics."a_b" LIMIT`)
+	run("topic create other --config iceberg.table.name=a_b", "belongs to another topic")
+	run("topic create other --config iceberg.table.name=a.c", "a-z, 0-9 and _")
 	run("table drop a.b --yes", "deletion.protection")
 
 	run("topic alter a.b --config iceberg.enable=false --delete-config deletion.protection", ok)

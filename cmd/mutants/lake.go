@@ -4,6 +4,8 @@ const lakeDir = "actors/objectstore/table/"
 
 var lakeTests = []string{"-count=1 -run Table|^TestStaleCommit|^TestLostDataFile|^TestUnreadableSnapshot ./actors/actortest"}
 
+var entryTests = []string{"-run OverwritingAnEntry ./protocol/iceberg"}
+
 // lakeMutants lose, repeat or invent the rows of Iceberg tables.
 var lakeMutants = []mutant{
 	{"LAKE", "a commit for another version is applied", "actors/metadata/tables.go",
@@ -14,6 +16,15 @@ var lakeMutants = []mutant{
 		"at.CRC != 0 && lastingCRC(h) == at.CRC", "at.CRC != 0", lakeTests},
 	{"LAKE", "a topic is deleted before its table has caught up", lakeDir + "drain.go",
 		"len(behind) == 0 ||", "len(behind) >= 0 ||", lakeTests},
+	{"LAKE", "a restored cluster publishes unasked", "actors/cluster/table_catalog.go",
+		"return im.Origin != nil", "return false", []string{"-run PublishingPaused ./actors/cluster"}},
+	{"LAKE", "a paused cluster publishes", lakeDir + "publish_plan.go", "if !plan.paused {", "if im != nil {", lakeTests},
+	{"LAKE", "the permission to take over an entry lasts", lakeDir + "publish.go", "if entry.TakeOver {", "if false {", lakeTests},
+	{"LAKE", "an outside catalog keeps expired rows", lakeDir + "publish.go", " && !d.publication.overdue", "", lakeTests},
+	{"LAKE", "a copy takes over an entry unasked", "protocol/iceberg/rest.go",
+		"case !o.at(t.Location()) && !p.TakeOver:", "case false:", entryTests},
+	{"LAKE", "another table's entry is dropped", "protocol/iceberg/rest_entry.go", " && s.outside.at(location)", "", entryTests},
+	{"LAKE", "a drop lets the catalog purge", "protocol/iceberg/rest_entry.go", `+"?purgeRequested=false"`, "", entryTests},
 	{"LAKE", "retention does not wait for a table", "actors/replica/retention.go",
 		"start > max(needed, v.log.start) && !v.diskFull", "start < 0 && !v.diskFull", nil},
 	{"LAKE", "compaction does not wait for a table", "actors/replica/clean.go",

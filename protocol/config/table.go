@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"net/url"
+	"regexp"
 	"strings"
 	"time"
 )
@@ -11,16 +12,18 @@ import (
 const (
 	TableEnable    = "iceberg.enable"
 	TableInterval  = "iceberg.commit.interval.ms"
+	TableName      = "iceberg.table.name"
 	TableRetention = "iceberg.retention.ms"
 	TableSnapshots = "iceberg.snapshot.retention.ms"
 )
 
 // TableConfigs lists them.
-var TableConfigs = []string{TableEnable, TableInterval, TableRetention, TableSnapshots}
+var TableConfigs = []string{TableEnable, TableInterval, TableName, TableRetention, TableSnapshots}
 
 // TopicTable has the configs of a topic's Iceberg table.
 type TopicTable struct {
 	Enabled   bool
+	Name      string        // "" for the topic's
 	Retention time.Duration // no limit unless it is positive
 
 	interval, snapshots time.Duration // 0 unless they are set
@@ -55,11 +58,33 @@ func positiveOrUnlimited(name string, v value) error {
 	return atLeast(1)(name, v)
 }
 
+var plainTableName, awsRegion = regexp.MustCompile(`^([a-z_][a-z0-9_]*)?$`), regexp.MustCompile(`^[a-z0-9-]+$`)
+
+// tableName accepts the names that every engine and catalog can use.
+func tableName(name string, v value) error {
+	if len(v.text) <= 255 && plainTableName.MatchString(v.text) {
+		return nil
+	}
+	return refuse(name, "Invalid value for configuration %s: use up to 255 of a-z, 0-9 and _, and no digit at the start", name)
+}
+
+func regionName(name string, v value) error {
+	if awsRegion.MatchString(v.text) {
+		return nil
+	}
+	return refuse(name, "Invalid value for configuration %s: use a name such as eu-west-1", name)
+}
+
+// DefaultCatalogScope is the OAuth 2 scope that Iceberg's specification names.
+const DefaultCatalogScope = "catalog"
+
 // TableCatalog names an outside Iceberg REST catalog, to which all tables are committed as well.
 type TableCatalog struct {
 	URI, Warehouse, Namespace string
 	// Credential is exchanged for a token at TokenURI. Without one, Token is sent as it is.
 	Credential, TokenURI, Scope, Token string
+	// GlueRegion is set if the catalog is AWS Glue.
+	GlueRegion string
 }
 
 // tableRows are static, so that no client can send the node's credential elsewhere.
@@ -67,15 +92,18 @@ var tableRows = []row{
 	{name: "iceberg.catalog.credential", scope: perNode, typ: TypePassword, none: true, own: true,
 		broker: func(b *Broker, v value) { b.TableCatalog.Credential = v.text },
 		doc:    "CLIENT_ID:SECRET, with which the node logs in at the outside catalog by OAuth 2."},
+	{name: "iceberg.catalog.glue.region", scope: compared, typ: TypeString, none: true, check: regionName, own: true,
+		broker: func(b *Broker, v value) { b.TableCatalog.GlueRegion = v.text },
+		doc:    "Region of AWS Glue, if that is the outside catalog. Requests are then signed with the object store's credentials."},
 	{name: "iceberg.catalog.namespace", scope: compared, typ: TypeString, def: "topics", own: true,
 		broker: func(b *Broker, v value) { b.TableCatalog.Namespace = v.text },
 		doc:    "Namespace of the tables in the outside catalog."},
 	{name: "iceberg.catalog.oauth2.server.uri", scope: compared, typ: TypeString, none: true, check: serviceURL, own: true,
 		broker: func(b *Broker, v value) { b.TableCatalog.TokenURI = v.text },
 		doc:    "Token endpoint for iceberg.catalog.credential, if it is not the catalog's own."},
-	{name: "iceberg.catalog.scope", scope: compared, typ: TypeString, def: "catalog", own: true,
+	{name: "iceberg.catalog.scope", scope: compared, typ: TypeString, def: DefaultCatalogScope, own: true,
 		broker: func(b *Broker, v value) { b.TableCatalog.Scope = v.text },
-		doc:    "OAuth 2 scope of that login."},
+		doc:    "OAuth 2 scope of that login. If the default is refused as invalid, Polaris's PRINCIPAL_ROLE:ALL is tried."},
 	{name: "iceberg.catalog.token", scope: perNode, typ: TypePassword, none: true, own: true,
 		broker: func(b *Broker, v value) { b.TableCatalog.Token = v.text },
 		doc:    "Bearer token for the outside catalog, instead of a credential."},

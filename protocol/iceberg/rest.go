@@ -1,26 +1,24 @@
 package iceberg
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"net/url"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"chronik/protocol/must"
 )
 
-// Catalog is an outside Iceberg REST catalog. A path begins with /v1/, is escaped, and may have a query.
-type Catalog interface {
-	Do(method, path string, body []byte) (status int, response []byte, err error)
-}
-
 // ErrForeign means that the table in an outside catalog is another table, or that someone else has changed it.
 var ErrForeign = errors.New("the table in the outside catalog has another writer")
+
+// ErrAhead means that the outside catalog has a later version. That passes if the caller was deposed, or catches up.
+var ErrAhead = errors.New("the outside catalog is ahead")
 
 // These properties record in the outside table what was published. Each is set in the same commit as what it describes.
 const (
@@ -51,114 +49,66 @@ type outside struct {
 
 // publisher is one call of Publish.
 type publisher struct {
-	catalog Catalog
-	table   *Table
-	path    string  // of the table
-	outside outside // from the latest response
+	session
+	table *Table
 }
 
-// Publish brings a table in an outside catalog to this version's schema, location and snapshots, and returns the id
-// of the current snapshot, or 0. last is the previous result, or 0. A missing table is registered. After any error
-// but ErrForeign, call it again with this or a later version.
+// Publish brings an entry to this version's schema, location and snapshots. A missing one is registered. After an
+// error, call it again with this or a later version.
 //
 // The catalog keeps its own metadata files below the table's directory. ParseName accepts none of their names.
-func (t *Table) Publish(c Catalog, warehouse, namespace, name string, last int64) (snapshot int64, err error) {
-	p := &publisher{catalog: c, table: t}
-	root, err := p.root(warehouse)
+func (t *Table) Publish(e Entry) error {
+	p := &publisher{session: session{Entry: e}, table: t}
+	found, err := p.open()
+	if found && err == nil {
+		err = p.check()
+	}
+	switch {
+	case !found && e.Unwanted != nil && e.Unwanted():
+		return err
+	case p.replaces(err):
+		err = p.drop()
+		found = false
+	}
+	if err == nil && !found {
+		if err = p.register(t); err == nil {
+			err = p.check()
+		}
+	}
 	if err != nil {
-		return 0, err
-	}
-	p.path = root + "/namespaces/" + url.PathEscape(namespace) + "/tables/" + url.PathEscape(name)
-	status, err := p.load("GET", p.path, nil)
-	if status == 404 {
-		err = p.register(root, namespace, name)
-	}
-	if err != nil {
-		return 0, err
-	}
-	if err := p.check(last); err != nil {
-		return 0, err
-	}
-	// The catalog assigns the schema's id, which the snapshots need. So this is a commit of its own.
-	if err := p.commit(p.schemaUpdates()); err != nil {
-		return 0, err
-	}
-	if err := p.commit(p.snapshotUpdates()); err != nil {
-		return 0, err
-	}
-	return t.Snapshot(), nil
-}
-
-// call returns the status also with an error.
-func (p *publisher) call(method, path string, request object, response any) (status int, err error) {
-	var body []byte
-	if request != nil {
-		body = must.JSON(request)
-	}
-	status, data, err := p.catalog.Do(method, path, body)
-	if err != nil {
-		return 0, fmt.Errorf("%s %s: %w", method, path, err)
-	}
-	if status != 200 {
-		var failure struct{ Error struct{ Message string } }
-		_ = json.Unmarshal(data, &failure) // a proxy's error is not JSON
-		return status, fmt.Errorf("%s %s: status %d: %.300q", method, path, status, cmp.Or(failure.Error.Message, string(data)))
-	}
-	if err := json.Unmarshal(data, response); err != nil {
-		return status, fmt.Errorf("%s %s: invalid response: %w", method, path, err)
-	}
-	return status, nil
-}
-
-// load makes a call that returns the table.
-func (p *publisher) load(method, path string, request object) (status int, err error) {
-	var response struct{ Metadata outside }
-	status, err = p.call(method, path, request, &response)
-	p.outside = response.Metadata
-	if err == nil && p.outside.UUID == "" {
-		err = fmt.Errorf("%s %s: the response has no table", method, path)
-	}
-	return status, err
-}
-
-func (p *publisher) root(warehouse string) (string, error) {
-	path := "/v1/config"
-	if warehouse != "" {
-		path += "?warehouse=" + url.QueryEscape(warehouse)
-	}
-	var config struct{ Defaults, Overrides struct{ Prefix string } }
-	_, err := p.call("GET", path, nil, &config)
-	prefix := strings.Trim(cmp.Or(config.Overrides.Prefix, config.Defaults.Prefix), "/")
-	return strings.TrimSuffix("/v1/"+prefix, "/"), err
-}
-
-// register begins with an empty table. Creating one instead would have the catalog reassign the field ids.
-// The catalog needs the registered file until its first commit, so the name is not one that expires.
-func (p *publisher) register(root, namespace, name string) error {
-	t := p.table
-	empty := emptyMetadata(t.meta.UUID, t.Schema())
-	empty.Location = t.Location()
-	empty.Properties = map[string]string{
-		publishedSchema: checksum(must.JSON(t.Schema())),
-		// Engines must not delete data files, but the catalog should delete its old metadata files.
-		"gc.enabled": "false",
-		"write.metadata.delete-after-commit.enabled": "true",
-	}
-	data := empty.encode()
-	file := fmt.Sprintf("catalog-%08x%s", crc32.ChecksumIEEE(data), metadataExt)
-	if err := t.files.Write(file, data); err != nil {
-		return fmt.Errorf("writing %s: %w", file, err)
-	}
-	path := root + "/namespaces/" + url.PathEscape(namespace) + "/register"
-	request := object{"name": name, "metadata-location": joinPath(t.Location(), file)}
-	if status, err := p.load("POST", path, request); status != 404 {
 		return err
 	}
-	status, err := p.call("POST", root+"/namespaces", object{"namespace": []string{namespace}}, &struct{}{})
-	if err == nil || status == 409 {
-		_, err = p.load("POST", path, request)
+	// The catalog assigns the schemas' ids, which the snapshots need. So this is a commit of its own.
+	if err := p.commit(p.schemaUpdates()); err != nil {
+		return err
 	}
-	return err
+	return p.commit(p.snapshotUpdates())
+}
+
+// replaces reports whether the entry is to be dropped, given the result of loading and checking it. An entry that can be
+// continued stays, since a catalog's grants end with it.
+func (p *publisher) replaces(err error) bool {
+	switch o := &p.outside; {
+	case errors.Is(err, ErrForeign), errors.Is(err, ErrAhead):
+		return p.Replace || (p.TakeOver && p.ofCopy())
+	case err == nil: // an entry that the catalog denies having may still block its name
+		return p.Replace && (o.UUID == "" || p.renumbered())
+	}
+	return p.Replace && errors.Is(err, ErrUnloadable)
+}
+
+// ofCopy reports whether the entry was published for the same table in another store. A table that was restored without
+// its files has a new UUID, but its location ends in the same id and generation.
+func (p *publisher) ofCopy() bool {
+	o, t := &p.outside, p.table
+	location := path.Clean(t.Location())
+	sameDir := strings.HasSuffix(path.Clean(o.Location), strings.TrimPrefix(location, path.Dir(path.Dir(location))))
+	return !o.at(t.Location()) && o.Properties[publishedSchema] != "" && (o.UUID == t.meta.UUID || sameDir)
+}
+
+// renumbered reports whether the entry has the current schema under another id, as those of release 0.4.0 can.
+func (p *publisher) renumbered() bool {
+	return len(p.schemaUpdates()) == 0 && p.outside.SchemaID != p.table.meta.SchemaID
 }
 
 // checksum identifies a schema, whatever its id and formatting.
@@ -188,29 +138,39 @@ func (o *outside) number(property string) int64 {
 	return n
 }
 
-func (p *publisher) check(last int64) error {
-	o, t := &p.outside, p.table
-	sameSchema := slices.ContainsFunc(o.Schemas, func(schema json.RawMessage) bool {
+func (o *outside) at(location string) bool { return joinPath(o.Location, "") == joinPath(location, "") }
+
+// checksums returns those of the schemas, by id.
+func (o *outside) checksums() map[int]string {
+	sums := map[int]string{}
+	for _, schema := range o.Schemas {
 		var s struct {
 			ID int `json:"schema-id"`
 		}
-		return json.Unmarshal(schema, &s) == nil && s.ID == o.SchemaID && checksum(schema) == o.Properties[publishedSchema]
-	})
-	// A lost response may have left a snapshot that has expired since. The one published before it is then still there.
-	known := o.current() == 0 || t.meta.hasSnapshot(o.current()) || last == 0 || o.sequence(last) != 0
+		if json.Unmarshal(schema, &s) == nil {
+			sums[s.ID] = checksum(schema)
+		}
+	}
+	return sums
+}
+
+// check does not ask for a snapshot in common, since erasing rows ends all earlier ones. Only one cluster at a time can
+// write to a location, so the location tells the table from its copies.
+func (p *publisher) check() error {
+	o, t := &p.outside, p.table
+	sum, hasSchema := o.checksums()[o.SchemaID]
 	behind := t.meta.LastSequence <= o.LastSequence && t.Snapshot() != o.current()
 	switch {
 	case o.UUID != t.meta.UUID:
 		return fmt.Errorf("%w: its UUID is %.40q, not %q", ErrForeign, o.UUID, t.meta.UUID)
-	case !sameSchema || o.SpecID != daySpec:
+	case !o.at(t.Location()) && !p.TakeOver:
+		return fmt.Errorf("%w: it belongs to the copy at %.300q", ErrForeign, o.Location)
+	case !hasSchema || sum != o.Properties[publishedSchema] || o.SpecID != daySpec:
 		return fmt.Errorf("%w: its schema or partition spec was changed", ErrForeign)
 	case o.current() != o.number(publishedSnapshot) || o.sequence(o.current()) != o.LastSequence || len(o.Refs) > 1:
 		return fmt.Errorf("%w: it has a snapshot, branch or tag that Chronik did not commit", ErrForeign)
 	case o.number(publishedVersion) > t.version || behind:
-		// As for a deposed writer. This is not final, since the caller may have a later version soon.
-		return fmt.Errorf("the outside catalog is ahead of version %d", t.version)
-	case !known:
-		return fmt.Errorf("%w: a copy of this table committed snapshot %d", ErrForeign, o.current())
+		return fmt.Errorf("%w of version %d", ErrAhead, t.version)
 	}
 	return nil
 }
@@ -225,22 +185,40 @@ func (p *publisher) schemaUpdates() []object {
 	if sum == p.outside.Properties[publishedSchema] {
 		return nil
 	}
-	return []object{
-		{"action": "add-schema", "schema": schema, "last-column-id": p.table.meta.LastColumnID},
-		{"action": "set-current-schema", "schema-id": -1}, // the one just added
-		setProperty(publishedSchema, sum),
+	// Manifests name their schemas by our ids, and a catalog numbers schemas as they come. So none is left out.
+	var updates []object
+	for id := min(max(p.outside.SchemaID+1, 0), schema.ID); id <= schema.ID; id++ {
+		updates = append(updates, object{"action": "add-schema", "schema": p.table.schemaOrFiller(id),
+			"last-column-id": p.table.meta.LastColumnID})
 	}
+	const lastAdded = -1
+	return append(updates, object{"action": "set-current-schema", "schema-id": lastAdded}, setProperty(publishedSchema, sum))
+}
+
+// schemaOrFiller returns a schema by its id, or for an expired one a small schema that equals no other.
+func (t *Table) schemaOrFiller(id int) Schema {
+	if i := slices.IndexFunc(t.meta.Schemas, func(s Schema) bool { return s.ID == id }); i >= 0 {
+		return t.meta.Schemas[i]
+	}
+	fields := slices.DeleteFunc(slices.Clone(t.Schema().Fields), func(f Field) bool { return f.ID != TimestampField })
+	for i := range fields {
+		fields[i].Doc = fmt.Sprintf("Schema %d has expired.", id)
+	}
+	return Schema{ID: id, Fields: fields}
 }
 
 func (p *publisher) snapshotUpdates() []object {
 	o, t := &p.outside, p.table
 	var updates []object
-	if strings.TrimSuffix(o.Location, "/") != strings.TrimSuffix(t.Location(), "/") {
+	if !o.at(t.Location()) {
 		updates = append(updates, object{"action": "set-location", "location": t.Location()})
 	}
+	sums := o.checksums()
 	for _, s := range t.meta.Snapshots {
 		if s.Sequence > o.LastSequence {
-			s.SchemaID = o.SchemaID // can read older files, since evolution only adds
+			if s.SchemaID != o.SchemaID && sums[s.SchemaID] != checksum(must.JSON(t.schemaOrFiller(s.SchemaID))) {
+				s.SchemaID = o.SchemaID // can read older files, since evolution only adds
+			}
 			// Catalogs refuse a snapshot that is over a minute older than their last commit.
 			s.Time = max(s.Time, o.LastUpdated)
 			updates = append(updates, object{"action": "add-snapshot", "snapshot": s})
@@ -278,4 +256,11 @@ func (p *publisher) commit(updates []object) error {
 		"updates": append(updates, setProperty(publishedVersion, strconv.FormatInt(p.table.version, 10))),
 	})
 	return err
+}
+
+// HoldsRowsBefore reports whether any snapshot has a file that a commit with this DeleteBefore would drop.
+func (t *Table) HoldsRowsBefore(deadline time.Time) bool {
+	return slices.ContainsFunc(t.meta.Snapshots, func(s snapshot) bool {
+		return s.Summary.Oldest != noBound && time.UnixMicro(s.Summary.Oldest).Before(deadline)
+	})
 }

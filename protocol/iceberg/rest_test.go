@@ -14,12 +14,14 @@ import (
 // fakeCatalog has one table, and refuses what Apache Iceberg's catalog refuses.
 type fakeCatalog struct {
 	*fixture
-	namespace bool
-	meta      *metadata
-	calls     int
-	loseAt    int    // the call whose response is lost, if not 0
-	meddle    func() // runs before each commit
-	last      int64
+	namespace  bool
+	meta       *metadata
+	calls      int
+	loseAt     int    // the call whose response is lost, if not 0
+	meddle     func() // runs before each commit
+	last       int64
+	unloadable string // the message with which loading fails
+	drops      int
 }
 
 func (c *fakeCatalog) Do(method, path string, body []byte) (int, []byte, error) {
@@ -53,7 +55,14 @@ func (c *fakeCatalog) serve(route string, body []byte) (int, []byte) {
 		if !c.update(body) {
 			return 409, []byte(`{"error":{"message":"requirement failed"}}`)
 		}
+	case "DELETE /v1/p/namespaces/n%2F/tables/t?purgeRequested=false":
+		c.meta, c.unloadable = nil, ""
+		c.drops++
+		return 204, nil
 	case "GET /v1/p/namespaces/n%2F/tables/t":
+		if c.unloadable != "" {
+			return 404, []byte(c.unloadable)
+		}
 	default:
 		c.Fatalf("unexpected %s", route)
 	}
@@ -86,7 +95,7 @@ func (c *fakeCatalog) update(body []byte) bool {
 	for _, u := range request.Updates {
 		switch u.Action {
 		case "add-schema":
-			u.Schema.ID = m.SchemaID + 1
+			u.Schema.ID = m.schema().ID + 1
 			m.Schemas = append(m.Schemas, u.Schema)
 			m.LastUpdated = c.now.UnixMilli()
 		case "set-current-schema":
@@ -111,10 +120,14 @@ func (c *fakeCatalog) update(body []byte) bool {
 	return true
 }
 
+func (c *fakeCatalog) entry() Entry {
+	return Entry{Catalog: c, Warehouse: "a b", Namespace: "n/", Name: "t"}
+}
+
 func (c *fakeCatalog) publish(t *Table) error {
-	id, err := t.Publish(c, "a b", "n/", "t", c.last)
+	err := t.Publish(c.entry())
 	if err == nil {
-		c.last = id
+		c.last = t.Snapshot()
 	}
 	return err
 }
@@ -127,11 +140,11 @@ func TestPublish(t *testing.T) {
 			for range f.rand.IntN(4) {
 				change := Change{KeepSnapshot: c.last, ExpireBefore: f.now.Add(-2 * time.Hour)}
 				switch f.rand.IntN(8) {
-				case 0:
-					change.Location = testLocation + strings.Repeat("x", f.rand.IntN(3))
+				case 0: // as erasing does, this ends the published snapshot
+					change = Change{Append: []DataFile{f.file(1, epoch, epoch)}, ExpireBefore: f.now.Add(time.Hour)}
 				case 1:
 					change.Schema = new(testSchema(Long))
-					change.Schema.Fields[0].Doc = strings.Repeat("\xff", f.rand.IntN(9))
+					change.Schema.Fields[0].Doc = strings.Repeat("\xff", int(f.table.Version()))
 				case 2:
 				default:
 					change.Append = []DataFile{f.file(1, epoch, epoch)}
@@ -145,10 +158,12 @@ func TestPublish(t *testing.T) {
 				continue
 			}
 			f.ok(err)
-			same := func(a, b snapshot) bool { return a.ID == b.ID && a.List == b.List && a.Summary == b.Summary }
+			same := func(a, b snapshot) bool {
+				return a.ID == b.ID && a.List == b.List && a.Summary == b.Summary && a.SchemaID == b.SchemaID
+			}
 			got, want := c.meta, f.table.meta
 			if !slices.EqualFunc(got.Snapshots, want.Snapshots, same) || got.SnapshotID != want.SnapshotID || c.last != want.current().ID ||
-				got.Location != want.Location || checksum(must.JSON(got.schema())) != checksum(must.JSON(want.schema())) {
+				got.SchemaID != want.SchemaID || checksum(must.JSON(got.schema())) != checksum(must.JSON(want.schema())) {
 				t.Fatalf("got %+v, want %+v", got, want)
 			}
 		}
@@ -190,29 +205,56 @@ func TestPublishRefusesOtherVersions(t *testing.T) {
 	old := f.table
 	f.commit(Change{Schema: new(testSchema(Long))})
 	f.ok(c.publish(f.table))
-	if err := c.publish(old); err == nil || errors.Is(err, ErrForeign) {
+	if err := c.publish(old); !errors.Is(err, ErrAhead) {
 		t.Errorf("an older version: %v", err)
 	}
 	if err := c.publish(newFixture(t, 2).table); !errors.Is(err, ErrForeign) {
 		t.Errorf("another table: %v", err)
 	}
-	// Two copies of the table diverge, and publish in turn.
-	shared, sharedLast := f.table, c.last
-	f.append(f.file(1, epoch, epoch))
-	f.ok(c.publish(f.table))
-	first, firstLast := f.table, c.last
-	f.table, c.last = shared, sharedLast
-	f.append(f.file(1, epoch, epoch))
-	if err := c.publish(f.table); err == nil {
-		t.Error("published a snapshot whose sequence number is taken")
-	}
-	f.append(f.file(1, epoch, epoch))
-	f.ok(c.publish(f.table))
-	f.table, c.last = first, firstLast
-	f.append(f.file(1, epoch, epoch))
-	f.append(f.file(1, epoch, epoch))
-	if err := c.publish(f.table); !errors.Is(err, ErrForeign) {
-		t.Errorf("a copy: %v", err)
+}
+
+func TestOverwritingAnEntry(t *testing.T) {
+	const unasked, takeOver, replace = 0, 1, 2
+	for name, test := range map[string]struct {
+		change       func(*fakeCatalog)
+		needs, drops int
+		ours         bool // for Drop
+	}{
+		"unchanged": {func(*fakeCatalog) {}, unasked, 0, true},
+		"moved":     {func(c *fakeCatalog) { c.commit(Change{Location: testLocation + "x"}) }, takeOver, 0, false},
+		"a copy that is ahead": {func(c *fakeCatalog) {
+			c.meta.Location, c.meta.Properties[publishedVersion] = "s3://copy", "99"
+		}, takeOver, 1, false},
+		"a copy without its files": {func(c *fakeCatalog) {
+			c.meta.Location, c.meta.UUID = strings.Replace(testLocation, "://", "://copy/", 1), "other"
+		}, takeOver, 1, false},
+		"another table":        {func(c *fakeCatalog) { c.meta.Location, c.meta.UUID = "s3://other", "other" }, replace, 1, false},
+		"registered by a user": {func(c *fakeCatalog) { clear(c.meta.Properties) }, replace, 1, false},
+		"our file is gone":     {func(c *fakeCatalog) { c.unloadable = joinPath(testLocation, "metadata/1.metadata.json") }, replace, 1, true},
+		"another file is gone": {func(c *fakeCatalog) { c.unloadable = "s3://other/metadata/1.metadata.json" }, replace, 1, false},
+	} {
+		start := func() *fakeCatalog {
+			c := &fakeCatalog{fixture: newFixture(t, 1)}
+			c.append(c.file(1, epoch, epoch))
+			c.ok(c.publish(c.table))
+			test.change(c)
+			return c
+		}
+		for given := range replace + 1 {
+			c := start()
+			e := c.entry()
+			e.TakeOver, e.Replace = given >= takeOver, given == replace
+			err := c.table.Publish(e)
+			refused := err != nil && c.drops == 0
+			published := err == nil && c.drops == test.drops && c.publish(c.table) == nil
+			if refused != (given < test.needs) || published == refused {
+				t.Errorf("%s, permission %d: %d drops, %v", name, given, c.drops, err)
+			}
+		}
+		c := start()
+		if err := c.entry().Drop(c.table.Location()); (c.drops == 1) != test.ours {
+			t.Errorf("%s: %d drops, %v", name, c.drops, err)
+		}
 	}
 }
 
@@ -227,7 +269,7 @@ func FuzzPublish(f *testing.F) {
 	f.Add([]byte(`{"metadata":` + string(c.meta.encode()) + `}`))
 	c.append(c.file(1, epoch, epoch))
 	f.Fuzz(func(t *testing.T, response []byte) {
-		if _, err := c.table.Publish(fixedCatalog(response), "", "n", "t", c.last); err == nil && !json.Valid(response) {
+		if err := c.table.Publish(Entry{Catalog: fixedCatalog(response)}); err == nil && !json.Valid(response) {
 			t.Fatal("accepted a response that is not JSON")
 		}
 	})

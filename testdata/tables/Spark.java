@@ -12,6 +12,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import org.apache.logging.log4j.Level;
 import org.apache.logging.log4j.core.config.Configurator;
+import org.apache.spark.sql.Dataset;
 import org.apache.spark.sql.Row;
 import org.apache.spark.sql.SparkSession;
 import scala.jdk.javaapi.CollectionConverters;
@@ -39,13 +40,23 @@ public class Spark {
         for (String sql; (sql = in.readLine()) != null; ) {
             Object result;
             try {
-                result = spark.sql(sql).collectAsList().stream().map(Spark::plain).toList();
+                var rows = sql.startsWith("STREAM ") ? stream(spark, sql.substring("STREAM ".length())) : spark.sql(sql);
+                result = rows.collectAsList().stream().map(Spark::plain).toList();
             } catch (Exception e) {
                 result = e.toString();
             }
             out.println(json.writeValueAsString(result));
         }
         System.exit(0);
+    }
+
+    /** Answers "STREAM TABLE" with all that the streaming reader delivers. */
+    static Dataset<Row> stream(SparkSession spark, String table) throws Exception {
+        var query = spark.readStream().format("iceberg").option("streaming-max-files-per-micro-batch", 4).load(table)
+            .writeStream().format("memory").queryName("streamed").start();
+        query.processAllAvailable();
+        query.stop();
+        return spark.table("streamed");
     }
 
     /** Tags the types that JSON lacks. */

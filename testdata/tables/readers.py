@@ -176,10 +176,15 @@ class Spark(SQL):
 READERS = {"pyiceberg": PyIceberg, "DuckDB": DuckDB, "Spark": Spark}
 
 
+def printed(site, title):
+    """Returns one of the texts of `table list`."""
+    listing = subprocess.run(site["table_list"], check=True, stdout=subprocess.PIPE).stdout
+    return next(q["text"] for q in json.loads(listing)["queries"] if q["engine"].startswith(title))
+
+
 def connect(site):
     """Returns a reader that has run the query that `table list` prints."""
-    listing = subprocess.run(site["table_list"], check=True, stdout=subprocess.PIPE).stdout
-    text = next(q["text"] for q in json.loads(listing)["queries"] if q["engine"].startswith(site["reader"]))
+    text = printed(site, site["reader"])
     if site["user"]:
         text = text.replace("USER", site["user"][0]).replace("PASSWORD", site["user"][1])
     return READERS[site["reader"]](text)

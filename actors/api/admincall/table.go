@@ -60,6 +60,8 @@ type Table struct {
 	// Stranded says that the table can be attached to a topic. RetentionMs is 0 if its rows do not expire.
 	Stranded    bool  `json:"stranded"`
 	RetentionMs int64 `json:"retention_ms"`
+	// Name is the table's name in the catalog, or "" if its topic was deleted.
+	Name string `json:"name"`
 
 	Rows        int64  `json:"rows"`
 	BadRows     int64  `json:"bad_rows"`

@@ -157,7 +157,7 @@ var kinds = [kindCount]KindInfo{
 	TableStalled:     {"table_stalled", "tables", Warning, "An Iceberg table cannot be committed or maintained."},
 	TableLagging:     {"table_lagging", "tables", Warning, "An Iceberg table does not catch up, and retention waits for it."},
 	TableGap:         {"table_gap", "tables", Warning, "An Iceberg table has missed records, or has some that the log has lost."},
-	TableUnpublished: {"table_unpublished", "tables", Warning, "The outside catalog lacks an Iceberg table's newest version."},
+	TableUnpublished: {"table_unpublished", "tables", Warning, "The outside catalog lacks an Iceberg table's newest version or has an obsolete table, or publishing is paused."},
 }
 
 // Info returns the kind's row.

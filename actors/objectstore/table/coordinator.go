@@ -35,9 +35,7 @@ type coordinator struct {
 	outages   map[kafka.TopicID]outage // only on the metadata leader
 	committer committer
 	sweeping  semaphore
-
-	publishing semaphore
-	token      string // for the outside catalog
+	outside   outsideState
 }
 
 // duty is the coordination of one table. Times are monotonic.
@@ -77,7 +75,7 @@ type inputs struct {
 
 func newCoordinator(h *host) *coordinator {
 	return &coordinator{host: h, duties: map[kafka.TopicID]*duty{}, committer: committer{box: h.box},
-		sweeping: semaphore{free: 1}, publishing: semaphore{free: maxPublishing}}
+		sweeping: semaphore{free: 1}, outside: outsideState{slots: semaphore{free: maxPublishing}, drops: map[string]*attempts{}}}
 }
 
 // inCharge reports whether this node coordinates a table.
@@ -93,6 +91,7 @@ func (c *coordinator) inCharge(im *cluster.Image, id kafka.TopicID) bool {
 }
 
 func (c *coordinator) reconcileAll(im *cluster.Image) {
+	c.reconcileOutside()
 	for _, id := range sortedIDs(c.duties) {
 		c.reconcile(im, id)
 	}
@@ -135,6 +134,9 @@ func (c *coordinator) reconcile(im *cluster.Image, id kafka.TopicID) {
 	}
 	c.reportGap(d, table)
 	c.schedule(d)
+	if !d.running { // a round publishes at its end
+		c.publish(d)
+	}
 }
 
 func (c *coordinator) end(d *duty) {

@@ -48,5 +48,5 @@
 //	commits.go      the metadata command
 //	directory.go    a table's files; adoption
 //	sweep.go        deletions
-//	publish.go      the outside catalog
+//	publish*.go     the outside catalog: commits, obsolete entries, logins, AWS Glue
 package table

@@ -1,46 +1,53 @@
 package table
 
 import (
-	"bytes"
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
 	"strings"
+	"time"
 
-	"chronik/actors/ask"
 	"chronik/actors/cluster"
-	"chronik/actors/env"
+	"chronik/actors/message"
 	"chronik/actors/node/health"
-	"chronik/actors/objectstore"
-	"chronik/protocol/config"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/iceberg"
-	"chronik/protocol/sasl"
 )
 
-// maxPublishing is how many tables a node commits to the outside catalog at a time.
+// maxPublishing is how many entries of the outside catalog a node changes at a time.
 const maxPublishing = 4
+
+var (
+	errObsoleteEntry = errors.New("the metadata leader must first drop obsolete tables there")
+	errNotRelocated  = errors.New("the table still names the files of its former location")
+)
 
 // publication is how far the outside catalog has a table. No round waits for it.
 type publication struct {
-	of      string // the metadata file that it has
-	running bool
+	attempts
+	// name and entry are those of the last attempt, and of is the metadata file that was published for them.
+	name  string
+	entry cluster.CatalogEntry
+	of    string
 	// certain says that this node knows the outside table's snapshot: it has had an answer, and lost none since.
 	certain bool
-	retry   ask.Backoff
-	timer   ask.Handle
-	// snapshot is the outside table's current one, as of a generation. The next commit records it.
-	snapshot, generation int64
+	// overdue says that publishing fails while snapshots have rows beyond the table's retention, which takes precedence.
+	overdue bool
+	// snapshot is the outside table's current one, for the table in dir. The next commit records it.
+	snapshot int64
+	dir      string
+}
+
+// holdsSnapshots reports whether the outside catalog has a say in which snapshots expire. t may be nil.
+func (c *coordinator) holdsSnapshots(d *duty, t *cluster.Table) bool {
+	return t != nil && c.catalogPlan().names[t.Dir()] != "" && !d.publication.overdue
 }
 
 // kept returns the snapshot that must not expire, or 0.
 func (c *coordinator) kept(d *duty, t *cluster.Table) int64 {
 	switch p := &d.publication; {
-	case c.node.Config().TableCatalog.URI == "":
+	case !c.holdsSnapshots(d, t):
 		return 0
-	case p.snapshot != 0 && p.generation == t.Generation:
+	case p.snapshot != 0 && p.dir == t.Dir():
 		return p.snapshot
 	}
 	return t.Published
@@ -48,124 +55,153 @@ func (c *coordinator) kept(d *duty, t *cluster.Table) int64 {
 
 // mayExpire reports whether snapshots other than the kept one may expire by their age.
 func (c *coordinator) mayExpire(d *duty) bool {
-	return c.node.Config().TableCatalog.URI == "" || d.publication.certain
+	return d.publication.certain || !c.holdsSnapshots(d, c.image().Tables[d.id])
+}
+
+// publishable returns a table and its name in the outside catalog, or nil if it is not to be there.
+func (plan catalogPlan) publishable(d *duty) (*cluster.Table, string) {
+	t := plan.image.Tables[d.id]
+	if d.ended || len(plan.names) == 0 || t == nil || t.Version == 0 || plan.names[t.Dir()] == "" {
+		return nil, ""
+	}
+	return t, plan.names[t.Dir()]
 }
 
 // publish brings the outside catalog up to date, if there is one.
 func (c *coordinator) publish(d *duty) {
-	p, im := &d.publication, c.image()
-	t, topic, settings := im.Tables[d.id], im.Stored(d.id), c.node.Config().TableCatalog
-	if settings.URI == "" || d.ended || p.running || p.timer.Pending() {
+	p, plan := &d.publication, c.catalogPlan()
+	if d.ended || p.running {
 		return
 	}
-	if t == nil || t.Version == 0 || topic == nil || t.Metadata == p.of {
+	t, name := plan.publishable(d)
+	if entry := plan.image.Outside.Entries[name]; name != p.name || entry != p.entry {
+		p.name, p.entry = name, entry
+		p.of = ""
+		p.timer.Cancel()
+	}
+	unrecorded := plan.image.AtLeast(cluster.Level6) && p.entry.Dir == ""
+	if t == nil || (t.Metadata == p.of && !unrecorded) {
 		c.node.Health.Conditions.Clear(health.TableUnpublished, d.subject)
 		return
 	}
+	if p.busy() {
+		return
+	}
 	p.running = true
-	c.publishing.acquire(c.now(), func() {
-		catalog, snapshot := &outsideCatalog{env: c.node.Env, settings: settings, token: c.token}, c.kept(d, t)
-		c.job(func(ctx context.Context) error {
-			if err := c.objects.Admit(ctx, objectstore.OpPut, t.Dir()); err != nil { // a fenced copy writes nothing
-				return err
+	c.outside.slots.acquire(c.now(), func() {
+		finish := func(err error) {
+			c.published(d, t.Name, err)
+			c.outside.slots.release()
+		}
+		if !unrecorded {
+			c.commitOutside(d, finish)
+			return
+		}
+		c.recordEntries(message.RecordEntries{}, func(err error) {
+			if err != nil {
+				finish(err)
+				return
 			}
-			catalog.ctx = ctx
-			opened, err := iceberg.Open(c.directory(ctx, t), t.Metadata)
-			if err == nil {
-				snapshot, err = opened.Publish(catalog, settings.Warehouse, settings.Namespace, topic.Name, snapshot)
-			}
-			return err
-		}, func(err error) {
-			p.running, c.token = false, catalog.token
-			p.certain = err == nil || p.certain && !catalog.wrote
-			if err == nil {
-				p.of, p.snapshot, p.generation = t.Metadata, snapshot, t.Generation
-				d.checkAt = min(d.checkAt, c.now()+d.inputs.config.SnapshotRetention()) // the previous one may expire now
-				c.schedule(d)
-			}
-			c.published(d, t, err)
-			c.publishing.release()
+			c.commitOutside(d, finish)
 		})
 	})
 }
 
-func (c *coordinator) published(d *duty, t *cluster.Table, err error) {
+// commitOutside publishes the newest version.
+func (c *coordinator) commitOutside(d *duty, finish func(error)) {
+	p, plan := &d.publication, c.catalogPlan()
+	t, name := plan.publishable(d)
+	if t == nil {
+		c.box.Post(func() { finish(nil) })
+		return
+	}
+	entry := plan.image.Outside.Entries[name]
+	p.name, p.entry = name, entry
+	p.of = ""
+	blocked := plan.image.AtLeast(cluster.Level6) && entry.Dir != t.Dir()
+	entry.Dir = t.Dir()
+	var opened *iceberg.Table
+	c.entryJob(name, entry, func(dir *directory, e iceberg.Entry) (err error) {
+		opened, err = iceberg.Open(dir, t.Metadata)
+		switch {
+		case err != nil:
+			return err
+		case blocked:
+			return errObsoleteEntry
+		case opened.Location() != dir.location():
+			return errNotRelocated
+		}
+		e.Unwanted = func() bool { // the metadata leader may have dropped the entry since this job began
+			im := c.image()
+			topic, table := im.Stored(d.id), im.Tables[d.id]
+			return topic == nil || topic.TableName() != name || table == nil || table.Dir() != t.Dir()
+		}
+		return opened.Publish(e)
+	}, func(wrote bool, err error) {
+		if err != nil {
+			p.certain = p.certain && !wrote
+			if retention := d.inputs.config.Retention; retention > 0 && opened != nil && !p.overdue {
+				p.overdue = opened.HoldsRowsBefore(c.node.Expiry().Now.Add(-retention))
+				if p.overdue {
+					c.expireSoon(d)
+				}
+			}
+			finish(err)
+			return
+		}
+		p.certain, p.overdue = true, false
+		p.snapshot, p.dir = opened.Snapshot(), t.Dir()
+		c.expireSoon(d)
+		if entry.TakeOver {
+			c.recordEntries(message.RecordEntries{Published: map[string]cluster.CatalogEntry{name: entry}}, finish)
+			return
+		}
+		p.of = t.Metadata
+		finish(nil)
+	})
+}
+
+// expireSoon schedules a round for a snapshot that is no longer kept.
+func (c *coordinator) expireSoon(d *duty) {
+	d.checkAt = min(d.checkAt, c.now()+d.inputs.config.SnapshotRetention())
+	c.schedule(d)
+}
+
+func (c *coordinator) published(d *duty, topic string, err error) {
 	p := &d.publication
-	if err == nil || d.ended {
+	p.running = false
+	switch {
+	case d.ended:
+	case err == nil:
 		p.retry.Reset()
 		c.node.Health.Conditions.Clear(health.TableUnpublished, d.subject)
-		c.publish(d)
-		return
+	default:
+		pause := p.retry.Next(firstRetry, lastRetry)
+		p.timer = c.box.After(pause, func() { c.publish(d) })
+		c.reportOutside(health.Condition{Subject: d.subject,
+			Problem: fmt.Sprintf("the outside catalog lacks the newest version of the table of %s: %v", topic, err)}, topic, pause, err)
 	}
+	c.publish(d)
+}
+
+// reportOutside counts a failure, and raises its condition once it has lasted, or if it will not pass.
+func (c *coordinator) reportOutside(condition health.Condition, topic string, pause time.Duration, err error) {
 	c.failures.Inc()
-	pause, foreign := p.retry.Next(firstRetry, lastRetry), errors.Is(err, iceberg.ErrForeign)
-	p.timer = c.box.After(pause, func() { c.publish(d) })
-	if pause < stalledAfter/2 && !foreign {
+	replace := remedy.ReplaceEntry.Losing("that entry and its grants, but no files", topic)
+	switch {
+	case errors.Is(err, iceberg.ErrForeign):
+		condition = condition.Advise("if this table is to have the name, run %s", replace)
+	case pause < stalledAfter/2:
 		return
-	}
-	condition := health.Condition{Subject: d.subject, Advice: "check the catalog and the settings iceberg.catalog.*",
-		Problem: fmt.Sprintf("the outside catalog lacks the newest version of the table of %s: %v", d.subject, err)}
-	const replace = "drop the table in that catalog, without purging its files; it is then registered again"
-	if foreign {
-		condition.Advice = replace
-	} else if t.Generation > 0 && c.kept(d, t) == 0 { // the catalog cannot load the dropped table, whose files are gone
-		condition.Advice += "; if it still has the table from before `table drop`, " + replace
+	case errors.Is(err, iceberg.ErrUnloadable), errors.Is(err, iceberg.ErrAhead):
+		condition = condition.Advise("check the catalog and its access to the store; if its entry is obsolete, run %s", replace)
+	case strings.Contains(err.Error(), "Invalid locations"): // from Polaris
+		condition.Advice = fmt.Sprintf("let the catalog's namespace have tables in %s/%s; see `chronik-server help table-reference`",
+			c.objects.URL(), cluster.TablesDir)
+	default:
+		condition.Advice = "check the catalog, and the settings iceberg.catalog.* of every node"
 	}
 	if c.node.Health.Conditions.Raise(health.TableUnpublished, condition) {
-		c.node.Env.Log.Warn("cannot commit table to the outside catalog; will retry", "topic", d.subject, "error", err)
+		c.node.Env.Log.Warn("cannot commit table to the outside catalog; will retry", "topic", topic, "error", err)
 	}
-}
-
-// outsideCatalog implements iceberg.Catalog for one job.
-type outsideCatalog struct {
-	ctx      context.Context
-	env      *env.Env
-	settings config.TableCatalog
-	token    string // from the last login
-	wrote    bool   // a request may have changed the table
-}
-
-// Do logs in when it has no token, or when that is refused.
-func (o *outsideCatalog) Do(method, path string, body []byte) (status int, response []byte, err error) {
-	o.wrote = o.wrote || method != http.MethodGet
-	for fresh := false; ; o.token = "" {
-		if o.token == "" && o.settings.Credential != "" {
-			if err := o.logIn(); err != nil {
-				return 0, nil, err
-			}
-			fresh = true
-		}
-		r, err := o.exchange(method, o.settings.URI+path, "application/json", cmp.Or(o.token, o.settings.Token), body)
-		const tokenExpired = 419 // Iceberg's own status
-		if refused := r.Status == http.StatusUnauthorized || r.Status == tokenExpired; !refused || fresh || o.token == "" {
-			return r.Status, r.Body, err
-		}
-	}
-}
-
-func (o *outsideCatalog) logIn() error {
-	form := url.Values{"grant_type": {"client_credentials"}, "scope": {o.settings.Scope}, "client_secret": {o.settings.Credential}}
-	if id, secret, ok := strings.Cut(o.settings.Credential, ":"); ok {
-		form["client_id"], form["client_secret"] = []string{id}, []string{secret}
-	}
-	r, err := o.exchange(http.MethodPost, cmp.Or(o.settings.TokenURI, o.settings.URI+"/v1/oauth/tokens"),
-		"application/x-www-form-urlencoded", "", []byte(form.Encode()))
-	if err != nil {
-		return fmt.Errorf("cannot log in: %w", err)
-	}
-	grant, err := sasl.ParseGrant(r.Status, r.Body)
-	o.token = grant.Token
-	return err
-}
-
-func (o *outsideCatalog) exchange(method, address, contentType, token string, body []byte) (env.HTTPResponse, error) {
-	r, err := http.NewRequestWithContext(o.ctx, method, address, bytes.NewReader(body))
-	if err != nil {
-		return env.HTTPResponse{}, err
-	}
-	r.Header.Set("Content-Type", contentType)
-	if token != "" {
-		r.Header.Set("Authorization", "Bearer "+token)
-	}
-	return o.env.Exchange(r)
 }

@@ -2,6 +2,7 @@ package table
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -48,4 +49,44 @@ func TestOutsideCatalogLogsInWhenNeeded(t *testing.T) {
 	}
 	o.settings.Credential, o.settings.Token = "", valid
 	expect(http.StatusOK, call)
+}
+
+func TestOutsideCatalogTriesPolarisScope(t *testing.T) {
+	exchange := func(r *http.Request) (env.HTTPResponse, error) {
+		if r.Method == http.MethodPost && !strings.HasPrefix(r.PostFormValue("scope"), "PRINCIPAL_ROLE:") {
+			return env.HTTPResponse{Status: http.StatusBadRequest, Body: []byte(`{"error":"invalid_scope"}`)}, nil
+		}
+		return env.HTTPResponse{Status: http.StatusOK, Body: []byte(`{"access_token":"t"}`)}, nil
+	}
+	for scope, accepted := range map[string]bool{config.DefaultCatalogScope: true, "chosen": false} {
+		o := &outsideCatalog{ctx: t.Context(), env: &env.Env{Exchange: exchange},
+			settings: config.TableCatalog{URI: "https://catalog", Credential: "id:a", Scope: scope}}
+		if _, _, err := o.Do(http.MethodGet, "/v1/config", nil); (err == nil) != accepted {
+			t.Errorf("scope %s: %v", scope, err)
+		}
+	}
+}
+
+func TestRegisterInGlue(t *testing.T) {
+	var got string
+	e := &env.Env{
+		SignAWS: func(r *http.Request, _ []byte, service, region string) error {
+			r.Header.Set("Authorization", region+"/"+service)
+			r.Header.Set("X-Amz-Security-Token", "secret")
+			return nil
+		},
+		Exchange: func(r *http.Request) (env.HTTPResponse, error) {
+			body, err := io.ReadAll(r.Body)
+			got = fmt.Sprintf("%s %s %s %s", r.URL, r.Header.Get("Authorization"), r.Header.Get("X-Amz-Target"), body)
+			return env.HTTPResponse{Status: http.StatusBadRequest, Body: []byte(`{"__type":"EntityNotFoundException","Message":"secret"}`)}, err
+		}}
+	o := &outsideCatalog{ctx: t.Context(), env: e,
+		settings: config.TableCatalog{URI: "https://glue/iceberg", Warehouse: "123", Namespace: "n", GlueRegion: "r"}}
+	status, err := o.entry("t").Register("s3://b", "s3://b/f")
+	const want = `https://glue/ r/glue AWSGlue.CreateTable {"CatalogId":"123","DatabaseName":"n","TableInput":{"Name":"t",` +
+		`"TableType":"EXTERNAL_TABLE","Parameters":{"metadata_location":"s3://b/f","table_type":"ICEBERG"},` +
+		`"StorageDescriptor":{"Location":"s3://b"}}}`
+	if got != want || status != http.StatusNotFound || err == nil || strings.Contains(err.Error(), "secret") {
+		t.Errorf("status %d and %v after %s", status, err, got)
+	}
 }

@@ -1,10 +1,14 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
+	"unicode"
 
 	"chronik/actors/api/admincall"
+	"chronik/actors/node/health/remedy"
 )
 
 // TableQueries is what to paste into query engines to read a table. It has placeholders for secrets.
@@ -22,19 +26,16 @@ type TableQuery struct {
 
 // Queries returns the queries for the first table that the catalog has or is about to have.
 func (l *TableList) Queries() TableQueries {
-	out, c, topic := TableQueries{Notes: []string{}, Queries: []TableQuery{}}, engineSetup{l.Catalog}, ""
-	for _, t := range l.Tables {
-		if followsTopic(t.Table) && t.Metadata != "" {
-			topic = t.Topic
-			break
-		}
-		if topic == "" && t.State.Enabled() {
-			topic = t.Topic
-		}
+	out, c := TableQueries{Notes: []string{}, Queries: []TableQuery{}}, engineSetup{l.Catalog}
+	i := slices.IndexFunc(l.Tables, func(t Table) bool { return followsTopic(t.Table) && t.Metadata != "" })
+	if i < 0 {
+		i = slices.IndexFunc(l.Tables, func(t Table) bool { return t.State.Enabled() })
 	}
-	if topic == "" {
+	if i < 0 {
 		return out
 	}
+	table := l.Tables[i]
+	name := table.catalogName()
 	note := func(applies bool, text string) {
 		if applies {
 			out.Notes = append(out.Notes, text)
@@ -48,15 +49,59 @@ func (l *TableList) Queries() TableQueries {
 	note(strings.HasPrefix(c.URL, "https:"), "Engines must trust the certificate of the node's HTTP port.")
 	note(c.s3(), "Engines need their own AWS credentials, which should allow only reading "+c.Store+"*.")
 	note(strings.HasPrefix(c.Store, "file:"), "Engines read the files at "+strings.TrimPrefix(c.Store, "file://")+".")
-	out.Queries = []TableQuery{{"DuckDB", c.duckDB(topic)}, {"pyiceberg", c.pyiceberg(topic)}, {"Spark 4.1", c.spark(topic)}}
+	note(table.Diverged > 0, "Offsets repeat in this table, so the query for the current state orders by time.")
+	out.Notes = append(out.Notes, l.nameNotes()...)
+	out.Queries = []TableQuery{{"DuckDB", c.duckDB(name)}, {"pyiceberg", c.pyiceberg(name)}, {"Spark 4.1", c.spark(name)},
+		{"Current state by key (for Spark, replace \" with `)", table.currentState()}}
 	return out
+}
+
+// catalogName allows for nodes that predate names of tables.
+func (t Table) catalogName() string { return cmp.Or(t.Name, t.Topic) }
+
+// nameNotes lists the tables that have names of their own, and suggests one for the first table that needs it.
+func (l *TableList) nameNotes() (notes []string) {
+	suggested := false
+	for _, t := range l.Tables {
+		switch lower := strings.ToLower(t.Topic); {
+		case !followsTopic(t.Table):
+		case t.catalogName() != t.Topic:
+			notes = append(notes, fmt.Sprintf("The table of %s is named %s.", t.Topic, t.Name))
+		case !suggested && (lower != t.Topic || strings.Contains(lower, ".")):
+			plain := strings.NewReplacer(".", "_", "-", "_").Replace(lower)
+			if unicode.IsDigit(rune(plain[0])) {
+				plain = "_" + plain
+			}
+			notes = append(notes, fmt.Sprintf("ClickHouse cannot open a table with dots in its name, nor Trino one with capitals; "+
+				"to rename one, run %s.", remedy.NameTable.With(t.Topic, plain)))
+			suggested = true
+		}
+	}
+	return notes
+}
+
+// currentState returns the query for the newest row of each key, unless that is a tombstone. Only times can be compared
+// between partitions. The ranks have a space in their names, which no column has.
+func (t Table) currentState() string {
+	order := "kafka_offset DESC"
+	if t.Diverged > 0 {
+		order = "kafka_timestamp DESC, " + order
+	}
+	return fmt.Sprintf(`SELECT * FROM (
+  SELECT *, row_number() OVER (PARTITION BY kafka_key, kafka_key_bytes ORDER BY kafka_timestamp DESC, kafka_partition DESC) AS "key rank"
+  FROM (
+    SELECT *, row_number() OVER (PARTITION BY kafka_key, kafka_key_bytes, kafka_partition ORDER BY %s) AS "row rank"
+    FROM chronik.%s.%q WHERE kafka_key IS NOT NULL OR kafka_key_bytes IS NOT NULL)
+  WHERE "row rank" = 1)
+WHERE "key rank" = 1 AND NOT (kafka_schema_id IS NULL AND kafka_value IS NULL AND kafka_value_bytes IS NULL AND kafka_error IS NULL);`,
+		order, admincall.CatalogNamespace, t.catalogName())
 }
 
 type engineSetup struct{ admincall.Catalog }
 
 func (c engineSetup) s3() bool { return strings.HasPrefix(c.Store, "s3:") }
 
-func (c engineSetup) duckDB(topic string) string {
+func (c engineSetup) duckDB(table string) string {
 	text, options := "", ", AUTHORIZATION_TYPE 'none'"
 	if c.Login {
 		options = ", CLIENT_ID 'USER', CLIENT_SECRET 'PASSWORD'"
@@ -76,7 +121,7 @@ func (c engineSetup) duckDB(topic string) string {
 		options += ", ACCESS_DELEGATION_MODE 'none'"
 	}
 	return text + fmt.Sprintf("ATTACH '' AS chronik (TYPE iceberg, ENDPOINT '%s'%s);\nSELECT * FROM chronik.%s.%q LIMIT 10;",
-		c.URL, options, admincall.CatalogNamespace, topic)
+		c.URL, options, admincall.CatalogNamespace, table)
 }
 
 // properties returns the settings that pyiceberg and Spark name alike.
@@ -94,7 +139,7 @@ func (c engineSetup) properties() [][2]string {
 	return all
 }
 
-func (c engineSetup) pyiceberg(topic string) string {
+func (c engineSetup) pyiceberg(table string) string {
 	properties := c.properties()
 	if c.S3Endpoint != "" && !c.S3PathStyle {
 		properties = append(properties, [2]string{"s3.force-virtual-addressing", "true"})
@@ -105,10 +150,10 @@ func (c engineSetup) pyiceberg(topic string) string {
 	}
 	return fmt.Sprintf("from pyiceberg.catalog import load_catalog\ncatalog = load_catalog(\"chronik\", **{%s})\n"+
 		"print(catalog.load_table((%q, %q)).scan(limit=10).to_arrow())",
-		strings.Join(pairs, ", "), admincall.CatalogNamespace, topic)
+		strings.Join(pairs, ", "), admincall.CatalogNamespace, table)
 }
 
-func (c engineSetup) spark(topic string) string {
+func (c engineSetup) spark(table string) string {
 	const catalog, version = "  --conf spark.sql.catalog.chronik", "1.12.0"
 	packages, properties := "org.apache.iceberg:iceberg-spark-runtime-4.1_2.13:"+version, c.properties()
 	if c.s3() {
@@ -121,6 +166,6 @@ func (c engineSetup) spark(topic string) string {
 	for _, p := range properties {
 		lines = append(lines, catalog+"."+p[0]+"="+p[1])
 	}
-	lines = append(lines, fmt.Sprintf("  -e 'SELECT * FROM chronik.%s.`%s` LIMIT 10'", admincall.CatalogNamespace, topic))
+	lines = append(lines, fmt.Sprintf("  -e 'SELECT * FROM chronik.%s.`%s` LIMIT 10'", admincall.CatalogNamespace, table))
 	return strings.Join(lines, " \\\n")
 }

@@ -33,7 +33,7 @@ const (
 	otherChecks            = "--skip security," + e2e.MachineChecks
 	clientID, clientSecret = "chronik", "s3:cr&t ="
 	unpublished            = "the outside catalog lacks the newest version"
-	dropAdvice             = "drop the table in that catalog, without purging its files"
+	replace                = "table publish " + topic + " --replace"
 )
 
 // TestOutsideCatalog commits to Apache Iceberg's own REST catalog.
@@ -49,13 +49,34 @@ func TestOutsideCatalog(t *testing.T) {
 	o.writeTyped(`{"name":"n","type":"long"},{"name":"m","type":"int"}`, "n=1099511627776,m=2", 1<<40, 2)
 	o.awaitPublished()
 
+	o.Log("the catalog misses a schema")
+	o.gate.down.Store(true)
+	o.writeTyped(`{"name":"p","type":"int"}`, "p=3", 3)
+	o.writeTyped(`{"name":"q","type":"int"}`, "q=4", 4)
+	o.write([]byte("later"), "later")
+	o.gate.down.Store(false)
+	o.awaitPublished()
+
 	o.Log("someone else changes the table")
 	o.client(o.direct, "add-column", outsideNamespace)
 	before := o.rows
 	o.write([]byte("after-change"), "after-change")
-	o.awaitFinding(unpublished, dropAdvice)
+	o.awaitFinding(unpublished, replace)
 	o.wantRows(o.direct, outsideNamespace, before)
-	o.client(o.direct, "drop", outsideNamespace)
+	o.Run(replace + " --yes")
+	o.awaitPublished()
+
+	o.Log("a copy of the node replaces it")
+	o.node.Stopped(t)
+	copied := filepath.Join(t.TempDir(), "copy")
+	o.Must(os.CopyFS(copied, os.DirFS(o.node.Dir)))
+	o.node.MoveData(copied)
+	o.node.Restart(t)
+	before = o.rows
+	o.write([]byte("copied"), "copied")
+	e2e.Eventually(t, time.Minute, "the pause", func() error { return o.Diagnosis(1, otherChecks, "is paused", "table publish") })
+	o.wantRows(o.direct, outsideNamespace, before)
+	o.Run("table publish --yes")
 	o.awaitPublished()
 }
 
@@ -109,7 +130,7 @@ func TestOutsideCatalogOutageAtStart(t *testing.T) {
 	o.outliveSnapshot()
 }
 
-// TestOutsideCatalogAfterDrop follows the advice before and after the dropped table's files are deleted.
+// TestOutsideCatalogAfterDrop: the node replaces its entry, before and after the dropped table's files are deleted.
 func TestOutsideCatalogAfterDrop(t *testing.T) {
 	suite.Require(t, suite.Extended)
 	t.Parallel()
@@ -130,8 +151,6 @@ func TestOutsideCatalogAfterDrop(t *testing.T) {
 			}
 			o.gate.down.Store(false)
 			o.write([]byte("b"), "b")
-			o.awaitFinding(unpublished, dropAdvice)
-			o.client(o.direct, "drop", outsideNamespace)
 			o.awaitPublished()
 		})
 	}
@@ -207,6 +226,7 @@ func (o *outside) writeTyped(fields, row string, values ...int64) {
 type snapshots struct {
 	Metadata struct {
 		Location  string
+		Schema    int   `json:"current-schema-id"`
 		Current   int64 `json:"current-snapshot-id"`
 		Snapshots []struct {
 			ID   int64  `json:"snapshot-id"`
@@ -273,7 +293,8 @@ func (o *outside) awaitPublished() {
 			return err
 		}
 		other, err := loadSnapshots(o.direct, outsideNamespace)
-		if err == nil && max(other.Metadata.Current, 0) != max(own.Metadata.Current, 0) { // none is 0 or -1
+		sameSnapshot := max(other.Metadata.Current, 0) == max(own.Metadata.Current, 0) // none is 0 or -1
+		if err == nil && (!sameSnapshot || other.Metadata.Schema != own.Metadata.Schema) {
 			err = fmt.Errorf("it has %+v, and the node %+v", other, own)
 		}
 		return err

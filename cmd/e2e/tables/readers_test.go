@@ -22,19 +22,27 @@ func TestPyiceberg(t *testing.T) {
 
 func TestDuckDB(t *testing.T) {
 	suite.Require(t, suite.Extended)
-	needsPyiceberg(t)
-	needsModules(t, ".ci/install extended", "duckdb", "duckdb_extension_iceberg")
+	needsDuckDB(t)
 	compare(t, "DuckDB", 1)
 }
 
 func TestSpark(t *testing.T) {
 	suite.Require(t, suite.Extended)
+	needsSpark(t)
+	compare(t, "Spark", 1)
+}
+
+func needsDuckDB(t *testing.T) {
+	needsPyiceberg(t)
+	needsModules(t, ".ci/install extended", "duckdb", "duckdb_extension_iceberg")
+}
+
+func needsSpark(t *testing.T) {
 	needsPyiceberg(t)
 	e2e.Needs(t, "java")
 	if _, err := os.Stat(scriptPath("target", "dependency")); err != nil {
 		e2e.Unavailable(t, "Spark is not installed: run .ci/install extended")
 	}
-	compare(t, "Spark", 1)
 }
 
 // compare has a reader check each value of the fixture, and every nth filter.

@@ -1,4 +1,4 @@
-"""Another user of a catalog: client.py SITE.json read|add-column|drop NAMESPACE TABLE"""
+"""Another user of a catalog: client.py SITE.json read|add-column NAMESPACE TABLE"""
 import json
 import sys
 
@@ -17,7 +17,5 @@ if command == "read":  # a word for each row: its raw value, or its typed column
 elif command == "add-column":
     with catalog.load_table(name).update_schema() as update:
         update.add_column("foreign", StringType())
-elif command == "drop":
-    catalog.drop_table(name, purge_requested=False)
 else:
     sys.exit(f"unknown command {command}")

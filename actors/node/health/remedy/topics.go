@@ -35,6 +35,22 @@ var (
 		Command: "topic alter {TOPIC} --config {KEY}={VALUE}",
 		When:    "A restore or a link has not taken over one of a topic's configs.",
 	}
+	NameTable = Safe{
+		Name:    "name-table",
+		Command: "topic alter {TOPIC} --config iceberg.table.name={NAME}",
+		When:    "An engine cannot open an Iceberg table whose name has dots or capitals.",
+	}
+	PublishTables = Safe{
+		Name:    "publish-tables",
+		Command: "table publish",
+		When:    "A restored or copied cluster is to replace the original in the outside catalog. The command asks.",
+	}
+	ReplaceEntry = Lossy{
+		Name:    "replace-catalog-entry",
+		Command: "table publish {TOPIC} --replace",
+		When:    "The outside catalog has another table of that name, or one that was changed or is unreadable. The command asks.",
+		GivesUp: "that entry with its grants and others' changes, but no files",
+	}
 	FreezeTable = Lossy{
 		Name:    "freeze-table",
 		Command: "topic alter {TOPIC} --config iceberg.enable=false",
@@ -68,4 +84,5 @@ var (
 )
 
 var topicRows = []Entry{PreviewTrim, Trim, TrimAll, DeleteTopic, RestoreTopic, SetTopicConfig,
+	NameTable, PublishTables, ReplaceEntry,
 	FreezeTable, RepairTable, DropTable, AbortHanging, AbortTransaction}

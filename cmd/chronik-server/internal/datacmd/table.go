@@ -38,6 +38,14 @@ func Table() command.Command {
 				},
 			},
 			{
+				Name: "publish", Args: "[TOPIC]", Run: publishTables, Confirm: command.Ask, Complete: command.TopicNames,
+				Summary: "let a restored or copied cluster write to the outside catalog, or replace a table there",
+				Details: "The tables take over the entries of the original cluster, which is refused from then on. No files are deleted.",
+				Options: []command.Option{
+					command.Bool("replace", "also replace entries that belong to other tables, were changed, or are unreadable"),
+				},
+			},
+			{
 				Name: "drop", Args: "TOPIC", Run: dropTable, Confirm: command.Ask, Complete: command.TopicNames,
 				Summary: "delete a table's rows and files, also after its topic was deleted",
 				Details: "The files are deleted after object.store.delete.delay.ms, or at once from a data directory. If " + config.TableEnable +

@@ -161,6 +161,7 @@ func (n *server) start() error {
 	if e.Tables, err = backend.NewTables(n.settings, e.Objects); err != nil {
 		return err
 	}
+	e.SignAWS = backend.NewSigner(n.settings).Sign
 	if n.auth, err = auth.Open(e, n.settings); err != nil {
 		return err
 	}

@@ -1,0 +1,29 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"chronik/actors/api/admincall"
+	"chronik/protocol/extension"
+)
+
+// PublishTables has a topic's table, or with "" all tables, overwrite their entries in the outside catalog. It waits
+// until they have.
+func (c *Client) PublishTables(ctx context.Context, topic string, replace bool) error {
+	_, err := extension.Do(ctx, c.toCluster(), admincall.PublishTables, admincall.PublishTablesRequest{Topic: topic, Replace: replace})
+	if err != nil {
+		return fmt.Errorf("cannot publish: %w", err)
+	}
+	for {
+		pending, err := extension.Do(ctx, c.toCluster(), admincall.PendingEntries, admincall.PendingEntriesRequest{Topic: topic})
+		if err == nil && pending.Entries == 0 {
+			return nil
+		}
+		if !pause(ctx, 200*time.Millisecond) {
+			return errors.New("not all tables are published yet, and the cluster keeps trying; see `cluster doctor`")
+		}
+	}
+}
