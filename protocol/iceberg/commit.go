@@ -24,7 +24,8 @@ const (
 )
 
 // Change describes a commit. Only Now and Rand are required. A commit adds one snapshot for each of these that has an
-// effect, in this order: Location, Merged, Append and DeleteBefore. Another may precede an append, to fold manifests.
+// effect, in this order: Overwrite or Location, Merged, Append and DeleteBefore. Another may precede an append, to
+// fold manifests.
 type Change struct {
 	// Location is the absolute URL of the directory. If it differs from the table's, all manifests are rewritten with
 	// the new paths, and older snapshots are dropped.
@@ -37,11 +38,12 @@ type Change struct {
 	// Append has new files, which must be named for the new version.
 	Append     []DataFile
 	Merged     *Merged
+	Overwrite  *Overwrite
 	Properties map[string]string
 	// ExpireBefore drops the snapshots that were replaced before it. Counting from a snapshot's creation instead would
 	// take a quiet table's files from under running queries. At most 1,000 snapshots stay.
 	ExpireBefore time.Time
-	// KeepSnapshot is the id of a snapshot that is not dropped for any reason.
+	// KeepSnapshot is the id of a snapshot that only an Overwrite drops.
 	KeepSnapshot int64
 	// DeleteBefore drops the files whose upper bound of TimestampField is before it.
 	DeleteBefore time.Time
@@ -64,7 +66,7 @@ type draft struct {
 
 // Commit writes the next version and returns it. After an error, files that no version names may be left.
 func (t *Table) Commit(c Change) (*Table, error) {
-	d := &draft{metadata: t.meta, files: t.files, version: t.version + 1, rand: c.Rand}
+	d := &draft{metadata: t.meta, files: t.files, version: t.version + 1, rand: c.Rand, list: t.salvaged}
 	d.Schemas = slices.Clone(d.Schemas)
 	d.Snapshots = slices.Clone(d.Snapshots)
 	d.Properties = maps.Clone(d.Properties)
@@ -77,9 +79,16 @@ func (t *Table) Commit(c Change) (*Table, error) {
 	if err := d.check(c); err != nil {
 		return nil, err
 	}
-	if d.Location == t.meta.Location {
+	var err error
+	switch {
+	case c.Overwrite != nil:
+		err = d.overwrite(c.Overwrite)
+	case d.Location != t.meta.Location:
+		err = d.relocate(c.KeepSnapshot)
+	default:
 		d.logMetadata(t)
-	} else if err := d.relocate(c.KeepSnapshot); err != nil {
+	}
+	if err != nil {
 		return nil, err
 	}
 	if err := d.changeFiles(c); err != nil {
@@ -128,6 +137,9 @@ func (d *draft) check(c Change) error {
 	files := c.Append
 	if c.Merged != nil {
 		files = append(slices.Clip(files), c.Merged.Into)
+	}
+	if c.Overwrite != nil {
+		files = slices.Concat(files, c.Overwrite.Add)
 	}
 	seen := map[string]bool{}
 	for _, f := range files {

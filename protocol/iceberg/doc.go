@@ -3,7 +3,7 @@
 // It has no state, clock or randomness of its own, and reads only files that it wrote. A Table is one version of a
 // table: New or Open returns one, and Commit writes the next. PlanMerge chooses data files to merge, and Names lists the
 // files that must not be deleted. Publish copies a version to an outside REST catalog. Package datafile writes the
-// Parquet files.
+// Parquet files. An Overwrite erases data files with all their history, and a Salvage opens a version that has lost files.
 //
 // A table is one flat directory of files named VERSION-RANDOM.EXT (name.go). Paths in the metadata are absolute, as
 // the specification demands, but this package reads by base name.

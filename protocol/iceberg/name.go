@@ -28,6 +28,7 @@ const (
 	dataExt     = ".parquet"
 	manifestExt = ".avro"
 	listExt     = ".list.avro"
+	sidecarExt  = ".sidecar"
 	metadataExt = ".metadata.json"
 )
 
@@ -55,7 +56,7 @@ func splitName(name string) (version int64, ext string) {
 	}
 	n, err := strconv.ParseUint(name[:versionDigits], 10, 63)
 	ext = name[stem:]
-	known := ext == dataExt || ext == manifestExt || ext == listExt || ext == metadataExt
+	known := ext == dataExt || ext == manifestExt || ext == listExt || ext == sidecarExt || ext == metadataExt
 	if err != nil || !known {
 		return 0, ""
 	}

@@ -30,6 +30,7 @@ type rewrite struct {
 	draft     *draft
 	snapshot  snapshot
 	manifests []manifest
+	written   Totals // of the live files in the manifests that it wrote
 }
 
 // part is a sealed manifest, or entries that have left the head.
@@ -92,6 +93,11 @@ func (d *draft) addSnapshot(e edit) error {
 	sum.Files = parent.Summary.Files + sum.AddedFiles - sum.DeletedFiles
 	sum.Rows = parent.Summary.Rows + sum.AddedRows - sum.DeletedRows
 	sum.Bytes = parent.Summary.Bytes + sum.AddedBytes - sum.DeletedBytes
+	if e.operation == "overwrite" { // the parent's totals would include lost manifests
+		sum.Files = w.written.Files
+		sum.Rows = w.written.Rows
+		sum.Bytes = w.written.Bytes
+	}
 	for _, m := range w.manifests {
 		sum.Oldest = min(sum.Oldest, m.oldest)
 	}
@@ -186,6 +192,8 @@ func (w *rewrite) load(m manifest) ([]entry, error) {
 		e.status = existing
 		if w.drops != nil && w.drops(&e.DataFile) {
 			e.status, e.snapshot = deleted, s.ID
+			// The other bounds are values of rows that are to be gone.
+			e.Columns = slices.DeleteFunc(e.Columns, func(c ColumnStats) bool { return c.ID != TimestampField })
 			s.Summary.DeletedFiles++
 			s.Summary.DeletedRows += e.Rows
 			s.Summary.DeletedBytes += e.Size
@@ -239,6 +247,11 @@ func (w *rewrite) writeSealed(spec int, parts []part) error {
 }
 
 func (w *rewrite) writeManifest(spec int, head bool, entries []entry) (err error) {
+	for i := range entries {
+		if entries[i].status != deleted {
+			w.written.add(&entries[i].DataFile)
+		}
+	}
 	data := encodeManifest(w.draft.Location, w.draft.schema(), spec, entries)
 	m := summarize(&w.snapshot, spec, head, entries)
 	m.length = int64(len(data))

@@ -13,10 +13,18 @@ type Table struct {
 	name    string
 	version int64
 	meta    metadata
+	// salvaged, unless nil, stands for the current snapshot's manifests; see Salvage.
+	salvaged []manifest
 }
 
 // Totals describes the live data files.
 type Totals struct{ Rows, Files, Bytes int64 }
+
+func (t *Totals) add(f *DataFile) {
+	t.Rows += f.Rows
+	t.Files++
+	t.Bytes += f.Size
+}
 
 // New returns version 0 of a table, which has no files. Its first commit needs a Location.
 func New(files Files, schema Schema, r *rand.Rand) *Table {
@@ -83,8 +91,8 @@ func (t *Table) Due(keep int64) (expire, oldestData time.Time) {
 	return expire, oldestData
 }
 
-// Names visits, once each, all files that must not be deleted: the metadata file, its recent predecessors, and the
-// files of all snapshots. After an error the list is incomplete.
+// Names visits, once each, all files that must not be deleted: the metadata file, its recent predecessors, the sidecars,
+// and the files of all snapshots. After an error the list is incomplete.
 func (t *Table) Names(visit func(name string)) error {
 	for _, item := range t.meta.MetadataLog {
 		visit(baseName(item.File))
@@ -92,7 +100,7 @@ func (t *Table) Names(visit func(name string)) error {
 	return t.names(t.meta.Snapshots, visit)
 }
 
-// CurrentNames is like Names, but visits only the metadata file and the files of the current snapshot.
+// CurrentNames is like Names, but visits only the metadata file, the sidecars and the files of the current snapshot.
 func (t *Table) CurrentNames(visit func(name string)) error {
 	return t.names(t.meta.Snapshots[max(0, len(t.meta.Snapshots)-1):], visit)
 }
@@ -100,6 +108,9 @@ func (t *Table) CurrentNames(visit func(name string)) error {
 func (t *Table) names(snapshots []snapshot, visit func(name string)) error {
 	if t.name != "" {
 		visit(t.name)
+	}
+	for _, name := range t.sidecars() {
+		visit(name)
 	}
 	seen := map[string]bool{}
 	once := func(name string) {

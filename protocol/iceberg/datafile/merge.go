@@ -17,8 +17,11 @@ const (
 	pageCost   = 256 // the work that any page takes, in bytes
 )
 
-// ErrCorrupt means that an input of Merge is corrupt, or is no file of the table.
+// ErrCorrupt means that an input is corrupt, or is no file of the table.
 var ErrCorrupt = errors.New("invalid data file")
+
+// ErrOtherSchema comes with ErrCorrupt if the input has columns that the table lacks.
+var ErrOtherSchema = errors.New("schema mismatch")
 
 // Merge rewrites files of s, or of earlier versions of s, into one with the same rows in the same order.
 // Beside the inputs, it holds a few pages and twice the result. It calls pause after each 256 KiB or so of
@@ -91,38 +94,52 @@ type storedLeaf struct {
 type inputGroup struct {
 	*input
 	groupMetadata
+	keep []bool // marks the rows to copy; nil for all
 }
 
 func openInput(l *layout, number int, data []byte) (groups []inputGroup, footerSize int, err error) {
+	footer, err := verifiedFooter(data)
+	if err != nil {
+		return nil, 0, err
+	}
+	in := &input{number: number, data: data}
+	groups, err = in.parseFooter(l, footer)
+	return groups, len(footer), err
+}
+
+// verifiedFooter returns the footer of a file that matches its checksum.
+func verifiedFooter(data []byte) ([]byte, error) {
 	end := len(data) - 4 - len(magic)
 	if end < 0 || !bytes.HasSuffix(data, []byte(magic)) {
-		return nil, 0, errors.New("no Parquet footer")
+		return nil, errors.New("no Parquet footer")
 	}
-	footerSize = int(le.Uint32(data[end:]))
-	at := end - footerSize - 4
+	at := end - int(le.Uint32(data[end:])) - 4
 	if at < len(magic) || le.Uint32(data[at:]) != checksum(data, at) {
-		return nil, 0, errors.New("file checksum mismatch")
+		return nil, errors.New("file checksum mismatch")
 	}
+	return data[at+4 : end], nil
+}
+
+func (in *input) parseFooter(l *layout, footer []byte) (groups []inputGroup, err error) {
 	var meta inputFooter
-	if err := thrift.NewDecoder(compact.NewReaderFromBytes(data[at+4 : end])).Decode(&meta); err != nil {
-		return nil, 0, fmt.Errorf("footer: %w", err)
+	if err := thrift.NewDecoder(compact.NewReaderFromBytes(footer)).Decode(&meta); err != nil {
+		return nil, fmt.Errorf("footer: %w", err)
 	}
-	in := &input{number: number, data: data[:at]}
 	if in.leaves, err = matchLeaves(l, meta.Schema); err != nil {
-		return nil, 0, err
+		return nil, fmt.Errorf("%w: %w", ErrOtherSchema, err)
 	}
 	rows := int64(0)
 	for _, g := range meta.RowGroups {
 		if len(g.Columns) != len(in.leaves) {
-			return nil, 0, errors.New("a row group does not match the schema")
+			return nil, errors.New("a row group does not match the schema")
 		}
 		rows += g.NumRows
-		groups = append(groups, inputGroup{in, g})
+		groups = append(groups, inputGroup{input: in, groupMetadata: g})
 	}
 	if rows != meta.NumRows {
-		return nil, 0, fmt.Errorf("the row groups have %d rows instead of %d", rows, meta.NumRows)
+		return nil, fmt.Errorf("the row groups have %d rows instead of %d", rows, meta.NumRows)
 	}
-	return groups, footerSize, nil
+	return groups, nil
 }
 
 // matchLeaves finds the stored columns in the layout. Evolution only inserts elements, so it keeps their order.
@@ -200,7 +217,7 @@ func (m *merger) join(run []inputGroup) error {
 		buffers, c.page = c.page, page{}
 	}
 	for _, g := range run {
-		m.file.group.rows += g.NumRows
+		m.file.group.rows += g.kept()
 	}
 	m.file.endGroup()
 	return nil
@@ -229,10 +246,14 @@ func (m *merger) copyChunk(c *column, g inputGroup) error {
 		if chunk, err = m.codec.decode(p, chunk, from, stored.physical); err != nil {
 			return corrupt(g.number, fmt.Errorf("column %s: %w", from.node.Name, err))
 		}
+		first, size := rows, p.size()
 		if from.maxRep == 0 {
 			rows += int64(len(p.defs))
 		} else {
 			rows += int64(bytes.Count(p.reps, []byte{0}))
+		}
+		if g.keep != nil {
+			p.filter(g.keep, first, from.maxDef, stored.physical)
 		}
 		if c.size()+p.size() > pageSize {
 			m.file.endPage(c)
@@ -242,7 +263,7 @@ func (m *merger) copyChunk(c *column, g inputGroup) error {
 		} else {
 			c.appendNulls(p, shared)
 		}
-		if err := m.work(p.size() + pageCost); err != nil {
+		if err := m.work(size + pageCost); err != nil {
 			return err
 		}
 	}
