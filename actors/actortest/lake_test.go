@@ -250,7 +250,7 @@ func TestUnreadableTableStops(t *testing.T) {
 			putBack := w.loseObjects(slices.DeleteFunc(w.files(), func(key string) bool { return !strings.HasSuffix(key, suffix) })...)
 			files := w.files()
 			w.put(0, "b")
-			w.awaitRemedy(health.TableStalled, remedy.DropTable)
+			w.awaitRemedy(health.TableStalled, remedy.RepairTable)
 			if lost := slices.DeleteFunc(files, func(key string) bool { return slices.Contains(w.files(), key) }); len(lost) > 0 {
 				t.Fatalf("%q were deleted", lost)
 			}
@@ -264,8 +264,8 @@ func TestUnreadableTableStops(t *testing.T) {
 				}
 			}
 			w.put(0, "c")
-			w.awaitRemedy(health.TableStalled, remedy.DropTable)
-			w.drop()
+			w.awaitRemedy(health.TableStalled, remedy.RepairTable)
+			w.repairTable()
 			w.expectRows("0a 1b 2c")
 			w.expectCondition(health.TableStalled, false)
 		})
@@ -282,7 +282,7 @@ func TestLostDataFileStopsOnlyMerges(t *testing.T) {
 		w.put(0, "b")
 		w.c.RunFor(1500 * time.Millisecond)
 	}
-	if w.awaitRemedy(health.TableStalled, remedy.DropTable); w.table().Rows != 41 {
+	if w.awaitRemedy(health.TableStalled, remedy.RepairTable); w.table().Rows != 41 {
 		t.Fatalf("%d rows", w.table().Rows)
 	}
 	putBack()

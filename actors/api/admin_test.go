@@ -107,7 +107,7 @@ func eachAdminRow(t *testing.T, test func(*testing.T, *adminRow)) {
 }
 
 func TestAdminRowsAreComplete(t *testing.T) {
-	names, privileged := map[string]bool{}, []string{"acl-findings", "link-read", "secure-describe"} // these only read
+	names, privileged := map[string]bool{}, []string{"acl-findings", "link-read", "secure-describe", "describe-table-task"} // these only read
 	eachAdminRow(t, func(t *testing.T, row *adminRow) {
 		if row.name == admincall.SchemaRegistry.Name {
 			return // its routes have the permissions and events
@@ -115,7 +115,8 @@ func TestAdminRowsAreComplete(t *testing.T) {
 		if row.name == admincall.ListTables.Name || row.name == admincall.PreviewDeletion.Name {
 			return // its handler filters by Describe
 		}
-		if names[row.name] || row.limit > extension.MaxRequest || len(row.needs) == 0 != (row.name == "release") {
+		tooLarge := row.limit > extension.MaxRequest && row.name != admincall.EraseRows.Name
+		if names[row.name] || tooLarge || len(row.needs) == 0 != (row.name == "release") {
 			t.Errorf("a duplicate, too high a limit, or no permission: %+v", row)
 		}
 		names[row.name] = true

@@ -60,6 +60,8 @@ type TableProgress struct {
 	// Gap describes the latest of these, which was found at GapAt.
 	Gap   string          `json:"Gap,omitempty"`
 	GapAt kafka.Timestamp `json:"GapAt,omitempty"`
+
+	Rewrites TableRewrites `json:"Rewrites,omitzero"`
 }
 
 // TablePosition is where a table continues in a partition.

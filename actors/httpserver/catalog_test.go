@@ -279,6 +279,12 @@ func TestTablesObeyACLs(t *testing.T) {
 		if !strings.Contains(fmt.Sprint(err), want) || r.node.View.Image().Tables[id].Version == 0 {
 			t.Errorf("drop-table under the name %s: %v", name, err)
 		}
+		for _, call := range []*admincall.TableTaskCall{admincall.EraseRows, admincall.RepairTable, admincall.DescribeTableTask} {
+			_, err := extension.Do(t.Context(), client, call, admincall.TableTaskRequest{Topic: name, ID: id.String(), Digests: make([]byte, 32)})
+			if !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("%s under the name %s: %v", call.Name, name, err)
+			}
+		}
 	}
 
 	_, err = extension.Do(t.Context(), client, admincall.PublishTables, admincall.PublishTablesRequest{Topic: "read"})
@@ -298,6 +304,7 @@ func TestTablesObeyACLs(t *testing.T) {
 	r.expect(app, "GET "+tables+"/read", 404, "")
 
 	for _, event := range []string{`"action":"publish-tables"`, `"action":"HTTP","operation":"READ","resourceType":"TOPIC","name":"hidden"`,
+		`"action":"erase-rows","resourceType":"TOPIC","name":"read"`, "dry_run=false keys=2",
 		`"action":"drop-table","resourceType":"TOPIC","name":"read"`} {
 		if !poll(t.Context(), time.Minute, func() bool {
 			log, _ := os.ReadFile(r.settings.Kafka["audit.log.file"])

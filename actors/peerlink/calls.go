@@ -58,6 +58,10 @@ var (
 	StalledTables = add(Call[extension.None, []kafka.TopicID]{Name: "stalled-tables", Level: cluster.Level6, Limit: small,
 		Server: tables})
 
+	// RunTableTask starts an erasure or a repair, or returns its state.
+	RunTableTask = add(Call[TableTask, admincall.TableTask]{Name: "run-table-task", Level: cluster.Level6, Limit: large,
+		Server: tables})
+
 	// WriteTable has a node write a data file for a table's next version.
 	WriteTable = add(Call[TableWrite, TableWritten]{Name: "write-table", Level: cluster.Level5, Limit: large,
 		Server: tables})

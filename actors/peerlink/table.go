@@ -3,11 +3,23 @@ package peerlink
 import (
 	"time"
 
+	"chronik/actors"
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/protocol/iceberg"
 	"chronik/protocol/kafka"
 	"chronik/protocol/schema"
+	"chronik/wal"
 )
+
+// TableCoordinator returns the leader of a topic's partition 0, or else the metadata leader, which stands in for it.
+// t is nil for a deleted topic.
+func TableCoordinator(n *actors.Node, t *cluster.Topic) wal.ReplicaID {
+	if t != nil && n.View.Online(n.View.Leader(t.Partitions[0].Group).Leader) {
+		return LeaderOf(n, t.Partitions[0].Group)
+	}
+	return LeaderOf(n, wal.MetaGroup)
+}
 
 // TableWrite asks a node to put the new records of the partitions that it leads into one file.
 type TableWrite struct {
@@ -17,6 +29,8 @@ type TableWrite struct {
 	Generation int64          `json:"Generation"`
 	Version    int64          `json:"Version"`
 	Schema     iceberg.Schema `json:"Schema"`
+	// Refill asks for lost rows instead of new ones. It needs feature level 6.
+	Refill *TableRefill `json:"Refill,omitempty"`
 }
 
 // TableWritten answers TableWrite.
@@ -37,4 +51,29 @@ type TableWritten struct {
 type TableDrain struct {
 	Topics []kafka.TopicID `json:"Topics"`
 	Wait   time.Duration   `json:"Wait"`
+}
+
+// TableRefill selects the records that a repair reads again. The positions in the answer say how far the node has read.
+type TableRefill struct {
+	Lost    cluster.LostRows                          `json:"Lost"`
+	Offsets map[kafka.PartitionIndex]cluster.Interval `json:"Offsets"`
+	// Covered has the encoded runs of the rows to leave out.
+	Covered []byte `json:"Covered,omitempty"`
+}
+
+// TableOp is what a TableTask asks for.
+type TableOp string
+
+// The operations of a TableTask.
+const (
+	TableErase      TableOp = "erase"
+	TableRepair     TableOp = "repair"
+	TableTaskStatus TableOp = "status"
+)
+
+// TableTask is an authorized admin call for the coordinator of a table.
+type TableTask struct {
+	Op      TableOp                    `json:"Op"`
+	Topic   kafka.TopicID              `json:"Topic"` // as in cluster.Table
+	Request admincall.TableTaskRequest `json:"Request"`
 }

@@ -101,7 +101,7 @@ func TestTableCommands(t *testing.T) {
 		run("table drop a.b", `add --yes to drop the table of topic "a.b" with its 3 rows`)
 	}
 	await("frozen 3 2")
-	run("topic trim a.b --before-offset 4 --yes", ok)
+	run("topic trim a.b --before-offset 4 --yes", "the rows stay")
 	await("frozen 3 1")
 
 	run("topic delete a.b --yes", ok)

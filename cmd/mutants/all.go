@@ -17,7 +17,7 @@ var mutants = slices.Concat(
 	expiryMutants,
 	httpMutants,
 	idleMutants,
-	lakeMutants,
+	lakeMutants, rewriteMutants,
 	previewMutants,
 	backupMutants,
 	storeMutants,

@@ -75,14 +75,26 @@ func hasExt(name, want string) bool {
 	return ext == want
 }
 
-func corrupt(name string, err error) error { return fmt.Errorf("%w: %s: %w", ErrCorrupt, name, err) }
+// FileError is the failure to read or decode one file.
+type FileError struct {
+	Name string
+	Err  error
+}
+
+func (e *FileError) Error() string { return fmt.Sprintf("reading %s: %v", e.Name, e.Err) }
+
+func (e *FileError) Unwrap() error { return e.Err }
+
+func corrupt(name string, err error) error {
+	return &FileError{name, fmt.Errorf("%w: %w", ErrCorrupt, err)}
+}
 
 // readFile reads a file and verifies the checksum in its name. Neither JSON nor Avro has one, and a flipped bit in a
 // path would have a live file deleted.
 func readFile(files Files, name string) ([]byte, error) {
 	data, err := files.Read(name)
 	if err != nil {
-		return nil, fmt.Errorf("reading %s: %w", name, err)
+		return nil, &FileError{name, err}
 	}
 	if !strings.Contains(name, fmt.Sprintf("%08x.", crc32.ChecksumIEEE(data))) {
 		return nil, corrupt(name, errors.New("checksum mismatch"))

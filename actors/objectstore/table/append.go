@@ -20,16 +20,21 @@ import (
 // writeTimeout is how long a worker may take, with its wait for memory. A later one is left out.
 const writeTimeout = 5 * time.Minute
 
-// collect has each leader of the topic's partitions write a file.
+// collect appends the topic's new records.
 func (r *round) collect() {
+	r.duty.wanted = false
+	r.askWorkers(nil, func(results []peerlink.TableWritten) { r.append(combine(r.state.Progress, results, r.node.Stamp())) })
+}
+
+// askWorkers has each leader of the topic's partitions write a file, with new records unless there is a refill.
+func (r *round) askWorkers(refill *peerlink.TableRefill, next func([]peerlink.TableWritten)) {
 	leaders := map[wal.ReplicaID]bool{r.node.Self(): true}
 	for _, p := range r.topic.Partitions {
 		leaders[r.leaderOf(p.Group)] = true
 	}
 	delete(leaders, 0)
-	r.duty.wanted = false
 	request := peerlink.TableWrite{Topic: r.state.Topic, Home: r.state.Home, Generation: r.state.Generation,
-		Version: r.state.Version, Schema: r.table.Schema()}
+		Version: r.state.Version, Schema: r.table.Schema(), Refill: refill}
 	results, open := make([]peerlink.TableWritten, len(leaders)), len(leaders)
 	for i, to := range slices.Sorted(maps.Keys(leaders)) {
 		peerlink.WriteTable.Ask(r.box, r.node, to, writeTimeout, request, func(w peerlink.TableWritten, err error) {
@@ -44,7 +49,7 @@ func (r *round) collect() {
 			}
 			open--
 			if open == 0 {
-				r.then(func() { r.append(combine(r.state.Progress, results, r.node.Stamp())) })(nil)
+				r.then(func() { next(results) })(nil)
 			}
 		})
 	}
@@ -101,12 +106,7 @@ func (r *round) append(all combined) {
 	}
 	r.duty.appendAt = 0 // if the commit fails
 	r.step(func() error {
-		columns := r.table.Schema()
-		for _, shape := range all.shapes {
-			if evolved, changed := datafile.Evolve(columns, shape); changed {
-				columns, change.Schema = evolved, &evolved
-			}
-		}
+		change.Schema = r.evolved(all.shapes)
 		if change.Schema == nil && !all.moved {
 			return errors.New("a node asks for columns that the table has; run the same release on every node")
 		}
@@ -126,6 +126,17 @@ func (r *round) append(all combined) {
 			r.maintain()
 		})
 	})
+}
+
+// evolved returns the table's schema with columns for some shapes, or nil if it has them all.
+func (r *round) evolved(shapes []*schema.Shape) (next *iceberg.Schema) {
+	columns := r.table.Schema()
+	for _, shape := range shapes {
+		if evolved, changed := datafile.Evolve(columns, shape); changed {
+			columns, next = evolved, &evolved
+		}
+	}
+	return next
 }
 
 func overlaps(a, b map[kafka.PartitionIndex]cluster.TablePosition) bool {

@@ -67,6 +67,8 @@ func (c *cursor) addRecords(ctx context.Context, h *batch.Header, raw []byte) er
 			return c.addUnreadable(h, err)
 		case r.Offset < c.position.Next:
 			continue
+		case c.skips(&r):
+			err = nil
 		case c.file.Full():
 			return errFull
 		case err != nil:
@@ -92,6 +94,9 @@ func (c *cursor) addUnreadable(h *batch.Header, cause error) error {
 			return errFull
 		}
 		r := &batch.Record{Offset: offset, Timestamp: h.MaxTimestamp}
+		if c.skips(r) {
+			continue
+		}
 		if err := c.file.AddUnreadable(int32(c.partition.Index), r, "invalid batch: "+cause.Error()); err != nil {
 			return err
 		}

@@ -13,7 +13,6 @@ import (
 	"chronik/actors/objectstore"
 	"chronik/protocol/config"
 	"chronik/protocol/extension"
-	"chronik/protocol/iceberg"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
@@ -55,6 +54,9 @@ type duty struct {
 
 	expired, dropped *sweep
 	sweptBelow       int64 // the generation whose predecessors have no files left
+
+	task   *task
+	refill *refill
 
 	retry        ask.Backoff
 	retryAt      time.Duration
@@ -141,6 +143,7 @@ func (c *coordinator) reconcile(im *cluster.Image, id kafka.TopicID) {
 
 func (c *coordinator) end(d *duty) {
 	d.ended = true
+	d.forgetTask()
 	d.timer.Cancel()
 	d.gapTimer.Cancel()
 	d.publication.timer.Cancel()
@@ -196,6 +199,7 @@ func (c *coordinator) finished(d *duty, err error, committed bool) {
 		}
 	default:
 		c.failures.Inc()
+		d.task.roundFailed(err, c.now())
 		if !d.failing {
 			d.failing, d.failingSince = true, c.now()
 		}
@@ -213,12 +217,14 @@ func (c *coordinator) stalled(d *duty, err error) health.Condition {
 	problem, advice := objectstore.SplitAdvice(err, "see the other findings")
 	condition := health.Condition{Subject: d.subject, Problem: fmt.Sprintf("the table of %s is stalled: %s", d.subject, problem)}
 	table := c.image().Tables[d.id]
-	unreadable := errors.Is(err, iceberg.ErrCorrupt) || errors.Is(err, objectstore.ErrNotFound) ||
-		errors.Is(err, objectstore.ErrRange) || errors.Is(err, errIncomplete) || errors.Is(err, errUnmergeable)
+	incomplete := errors.Is(err, errIncomplete)
 	switch {
-	case unreadable && table != nil:
-		return condition.Advise("copy the table's files to %s/%s, or run %s", c.objects.URL(), table.Root(),
-			remedy.DropTable.Losing(fmt.Sprintf("those of its %d rows that the topic no longer has", table.Rows), table.Name))
+	case (incomplete || isLoss(err)) && table != nil:
+		step := repairRemedy(table)
+		if incomplete || !c.image().AtLeast(cluster.Level6) {
+			step = dropRemedy(table)
+		}
+		return condition.Advise("copy the table's files to %s/%s, or run %s", c.objects.URL(), table.Root(), step)
 	case d.inputs.config.Enabled:
 		return condition.Advise("%s; retention waits for the table until the disk is full, unless you run %s", advice,
 			remedy.FreezeTable.Losing("the records that expire while the table is frozen", d.subject))

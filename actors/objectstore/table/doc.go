@@ -30,6 +30,8 @@
 //  5. A position moves back only when a majority has confirmed the leader whose log lacks it.
 //  6. A schema counts as unknown only by a look-up that began after its record was committed.
 //  7. A table without new records costs no requests, apart from a few while its snapshots and files expire.
+//  8. An erasure or a repair succeeds only once its last commit has. Nothing stored has a key or a digest of one.
+//  9. A refill adds only rows that the committed version neither has, nor has erased, nor lets expire.
 //
 // # Where to change what
 //
@@ -45,6 +47,12 @@
 //	coordinator.go  which tables need a round, and when; conditions
 //	round.go        the steps of a round
 //	append.go       the workers' files and new columns
+//	merge.go        merging small files
+//	task.go         the requests and the status of erasures and repairs
+//	rewrite.go      their turn in a round, which comes before step 3
+//	erase.go        which rows are erased
+//	repair.go       finding lost files
+//	refill.go       finding their rows; reread.go is the worker's part, and runs.go has the sets of rows
 //	commits.go      the metadata command
 //	directory.go    a table's files; adoption
 //	sweep.go        deletions

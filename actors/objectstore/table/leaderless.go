@@ -1,7 +1,6 @@
 package table
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -32,9 +31,8 @@ func (h *host) leaderOf(g wal.GroupID) wal.ReplicaID {
 	return peerlink.LeaderOf(h.node, g)
 }
 
-// coordinatorOf returns the leader of partition 0, or else the metadata leader, which stands in for it.
 func (h *host) coordinatorOf(t *cluster.Topic) wal.ReplicaID {
-	return cmp.Or(h.leaderOf(t.Partitions[0].Group), h.leaderOf(wal.MetaGroup))
+	return peerlink.TableCoordinator(h.node, t)
 }
 
 // coordinates reports whether this node coordinates a topic's table.

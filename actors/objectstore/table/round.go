@@ -1,10 +1,9 @@
 package table
 
 import (
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"time"
 
 	"chronik/actors/cluster"
@@ -23,10 +22,7 @@ const (
 	maxQuiet = time.Hour
 )
 
-var (
-	errStale       = errors.New("this node cannot reach the metadata leader")
-	errUnmergeable = errors.New("a data file is unreadable")
-)
+var errStale = errors.New("this node cannot reach the metadata leader")
 
 // round brings one table up to date. It belongs to a job while that runs.
 type round struct {
@@ -38,7 +34,8 @@ type round struct {
 	era    uint64
 	state  *cluster.Table
 	dir    *directory
-	table  *iceberg.Table // at the version of state
+	table  *iceberg.Table // at the version of state; nil while a repair finds it unreadable
+	names  *rand.Rand     // for the files that its jobs write
 
 	committed bool
 	merged    int
@@ -46,12 +43,7 @@ type round struct {
 }
 
 // step runs work in a job, and goes on unless that fails.
-func (r *round) step(work func() error, next func()) {
-	r.job(func(ctx context.Context) error {
-		r.dir.ctx = ctx
-		return work()
-	}, r.then(next))
-}
+func (r *round) step(work func() error, next func()) { r.inJob(work, r.then(next)) }
 
 func (r *round) then(next func()) func(error) {
 	return func(err error) {
@@ -96,17 +88,24 @@ func (r *round) start() {
 func (r *round) open() {
 	r.dir = &directory{host: r.host, path: r.state.Dir()}
 	var adopted *cluster.Table
-	random := r.newRandom()
+	r.names = r.newRandom()
+	repairing := r.duty.task.verifying()
 	r.step(func() (err error) {
 		if err := r.objects.Admit(r.dir.ctx, objectstore.OpPut, r.state.Dir()); err != nil {
 			return err
 		}
 		switch adopted, r.table, err = r.dir.newer(r.state); {
+		case isLoss(err): // no repair of the committed version would help
+			err = fmt.Errorf("%w: %w", errIncomplete, err)
 		case err != nil, adopted != nil:
 		case r.state.Version == 0:
-			r.table = iceberg.New(r.dir, datafile.BaseSchema(), random)
+			r.table = iceberg.New(r.dir, datafile.BaseSchema(), r.names)
 		default:
 			r.table, err = iceberg.Open(r.dir, r.state.Metadata)
+			if repairing && isLoss(err) {
+				r.problem = err
+				return nil
+			}
 		}
 		return err
 	}, func() {
@@ -126,13 +125,23 @@ func (r *round) open() {
 			next := *r.state
 			next.Dropping = false // which removes an empty table without a topic
 			r.committer.commit(r.state, &next, r.then(r.again))
-		case r.config.Enabled && r.now() >= r.duty.appendAt:
-			r.collect()
 		default:
-			r.duty.wanted = r.duty.wanted && r.config.Enabled
-			r.maintain()
+			r.rewrite()
 		}
 	})
+}
+
+// fill appends new records if they are due, and maintains the table.
+func (r *round) fill() {
+	switch {
+	case r.table == nil:
+		r.abort(r.problem)
+	case r.config.Enabled && r.now() >= r.duty.appendAt:
+		r.collect()
+	default:
+		r.duty.wanted = r.duty.wanted && r.config.Enabled
+		r.maintain()
+	}
 }
 
 // expiresSnapshots reports whether old snapshots go. Engines read the table of a deleted topic by its last metadata
@@ -161,6 +170,7 @@ func (r *round) commit(change iceberg.Change, progress cluster.TableProgress, ne
 		change.Now = expiry.Now // a snapshot from the future would not expire
 	}
 	change.ExpireBefore, change.DeleteBefore = r.deadlines()
+	progress.Rewrites = r.withExpiry(progress.Rewrites, change.DeleteBefore)
 	change.KeepSnapshot = r.kept(r.duty, r.state)
 	r.step(func() (err error) {
 		change.Properties = map[string]string{progressProperty: string(must.JSON(progress))}
@@ -236,44 +246,10 @@ func (r *round) wakeAfter(oldest time.Time, age time.Duration) {
 	}
 }
 
-// merge replaces small files by one. A failure does not keep new records out of the table.
-func (r *round) merge(plan *iceberg.Merge) {
-	var merged datafile.File
-	name := iceberg.DataFileName(r.state.Version+1, r.random)
-	r.job(func(ctx context.Context) (err error) {
-		r.dir.ctx = ctx
-		inputs := make([][]byte, len(plan.Files))
-		for i, f := range plan.Files {
-			if inputs[i], err = r.objects.Get(ctx, r.dir.path+f.Name, f.Size); err != nil {
-				return err
-			}
-		}
-		merged, err = datafile.Merge(r.table.Schema(), inputs, func(bytes int) error { return r.pause(ctx, bytes) })
-		if err != nil {
-			return cmp.Or(objectstore.Interrupted(ctx), fmt.Errorf("%w: merging from %s: %w", errUnmergeable, plan.Files[0].Name, err))
-		}
-		err = r.dir.Write(name, merged.Data)
-		merged.Data, merged.Stats.Name = nil, name
-		return err
-	}, func(err error) {
-		r.slots.release()
-		r.merged++
-		if err != nil {
-			r.merged, r.problem = maxMerges, cmp.Or(r.problem, err)
-			r.then(r.maintain)(nil)
-			return
-		}
-		r.commit(iceberg.Change{Merged: &iceberg.Merged{Plan: plan, Into: merged.Stats}}, r.state.Progress, func() {
-			r.merges.Inc()
-			r.maintain()
-		})
-	})
-}
-
 // offerSweeps tells the sweeps about the committed state. That does not wait for writes, which a full store refuses.
 func (r *round) offerSweeps() {
 	p := proof{r.state, r.era}
-	if r.state.Version > 0 {
+	if r.state.Version > 0 && r.state.Progress.Rewrites.Refill == nil {
 		r.duty.expired.offer(p, r.state.Metadata)
 	}
 	if r.state.Dropping {

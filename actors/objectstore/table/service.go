@@ -99,7 +99,7 @@ func (s *service) Receive(ctx actor.Context) {
 	case *peerlink.Request:
 		m.Serve(ctx, peerlink.TablesDue.With(s.coordinator.due), peerlink.WriteTable.With(s.worker.write),
 			peerlink.FlushTables.With(s.coordinator.flush), peerlink.DrainTables.With(s.drain),
-			peerlink.StalledTables.With(s.coordinator.listStalled))
+			peerlink.StalledTables.With(s.coordinator.listStalled), peerlink.RunTableTask.With(s.coordinator.serveTask))
 	}
 }
 

@@ -254,7 +254,7 @@ func (w *worker) write(req peerlink.TableWrite, reply func(peerlink.TableWritten
 		s.queuedAt = 0
 		x := &write{host: w.host, request: req}
 		x.done = func(err error) {
-			if s := w.sources[req.Topic]; s != nil && err == nil {
+			if s := w.sources[req.Topic]; s != nil && err == nil && req.Refill == nil {
 				w.wrote(s, x)
 			}
 			if err != nil {

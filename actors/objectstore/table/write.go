@@ -42,7 +42,8 @@ type write struct {
 	queue   []*cursor // those with records to read, oldest first
 	file    *datafile.Writer
 	lookups lookups
-	unpaced int // bytes since the last pause
+	missing *wanted // of a refill
+	unpaced int     // bytes since the last pause
 }
 
 // start waits for the version that the coordinator has named.
@@ -71,7 +72,7 @@ func (w *write) current() bool {
 func (w *write) locate() {
 	w.began = w.now()
 	for _, p := range w.topic.Partitions {
-		if w.leads(p.Group) {
+		if w.reads(p) {
 			position, known := w.table.Position(p.Index)
 			w.all = append(w.all, &cursor{write: w, partition: p, position: position, known: known,
 				history: position.HistoryEnd, end: kafka.NoOffset})
@@ -82,7 +83,7 @@ func (w *write) locate() {
 		w.box.Post(w.finish)
 	}
 	for _, c := range w.all {
-		c.locate(func(err error) {
+		c.seek(func(err error) {
 			if err != nil {
 				c.failed(err)
 			} else {
@@ -198,6 +199,9 @@ func (w *write) finish() {
 		if old, _ := w.table.Position(c.partition.Index); c.position != old || firstRead {
 			positions[c.partition.Index] = c.position
 		}
+	}
+	if w.request.Refill != nil {
+		positions = w.refilled()
 	}
 	w.result.Progress.Positions = positions
 	if w.file == nil || w.file.Rows() == 0 {

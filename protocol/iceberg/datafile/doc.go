@@ -4,6 +4,8 @@
 // the other columns (evolve.go), and splits the value among them (shred.go). Columns compress their own pages
 // (column.go), and a builder joins those to row groups and a file (builder.go).
 //
+// Scan reads the keys or positions of a file by ranges, and Filter is Merge with only some rows.
+//
 // Only the structures and encodings of parquet-go are used. Its writer cannot take back a part of a row, and allocates
 // too much for each column. Package datafiletest reads files with its reader.
 //

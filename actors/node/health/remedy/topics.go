@@ -66,7 +66,7 @@ var (
 	DropTable = Lossy{
 		Name:    "drop-table",
 		Command: "table drop {TOPIC}",
-		When:    "Files of an Iceberg table are lost or corrupt. The command asks.",
+		When:    "An Iceberg table cannot be repaired. The command asks.",
 		GivesUp: "the rows of records that the topic no longer has",
 	}
 	AbortHanging = Lossy{

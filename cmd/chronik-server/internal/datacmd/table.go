@@ -46,6 +46,34 @@ func Table() command.Command {
 				},
 			},
 			{
+				Name: "erase", Args: "TOPIC", Run: eraseRows, Confirm: command.Ask, Complete: command.TopicNames,
+				Summary: "erase a table's rows by key or by time, also from its history",
+				Details: "It says when the last copy will be gone. The topic keeps its records.",
+				Example: "orders --key ada",
+				Timeout: 24 * time.Hour, WaitsFor: "the search, and then the erasure",
+				AfterInterrupt: "the erasure may be incomplete; run the command again",
+				Options: []command.Option{
+					command.Repeated("key", "KEY", "erase the rows with this key; give a key with a schema as JSON"),
+					command.Repeated("keys-file", "FILE", "read a key from each line of FILE; - is standard input"),
+					command.StringOr("key-format", "FORMAT", "text", "how keys are written: text, hex or base64"),
+					command.String("before", "TIME", "erase the rows older than a date, or an age such as 30d"),
+					command.String("id", "ID", "which table, if deleted topics had the same name"),
+					command.DryRun(),
+				},
+			},
+			{
+				Name: "repair", Args: "TOPIC", Run: repairTable, Confirm: command.Ask, Complete: command.TopicNames,
+				Summary: "continue a table without its lost or corrupt files, and refill their rows",
+				Details: "It reads every file. Rows come back from other files and from the topic, unless they were erased or have expired.",
+				Example: "orders",
+				Timeout: 24 * time.Hour, WaitsFor: "the check, and then the repair",
+				AfterInterrupt: "a refill that has begun continues; run the command again to wait for it",
+				Options: []command.Option{
+					command.String("id", "ID", "which table, if deleted topics had the same name"),
+					command.DryRun(),
+				},
+			},
+			{
 				Name: "drop", Args: "TOPIC", Run: dropTable, Confirm: command.Ask, Complete: command.TopicNames,
 				Summary: "delete a table's rows and files, also after its topic was deleted",
 				Details: "The files are deleted after object.store.delete.delay.ms, or at once from a data directory. If " + config.TableEnable +

@@ -19,6 +19,8 @@ type trimResult struct {
 	*admin.TrimPlan
 	Before  string `json:"before,omitempty"` // the time of --before
 	Applied bool   `json:"applied"`
+	// RowsStay says that the topic has an Iceberg table, which a trim does not change.
+	RowsStay bool `json:"table_rows_stay,omitempty"`
 }
 
 // describe says what the trim deletes.
@@ -69,7 +71,8 @@ func trimTopic(r *command.Run) error {
 		r.Note("warning: the trim keeps %s not due yet, which consumers will still get; %s",
 			term.Plural(plan.Kept, "record"), cancelAdvice)
 	}
-	if plan.Records > 0 && r.Client.TableOf(r.Ctx, req.Topic) != nil {
+	result.RowsStay = r.Client.TableOf(r.Ctx, req.Topic) != nil
+	if plan.Records > 0 && result.RowsStay {
 		r.Note("warning: the trim deletes no rows of the topic's Iceberg table")
 	}
 	result.Applied, err = r.Apply("delete "+what, func(ctx context.Context) error { return r.Client.Trim(ctx, plan.Changes) })
@@ -83,6 +86,9 @@ func trimTopic(r *command.Run) error {
 			return
 		}
 		s.Line("deleted %s", what)
+		if result.RowsStay {
+			s.Line("the rows stay in the topic's Iceberg table; see `help tables` for erasing them")
+		}
 		if plan.Kept > 0 {
 			s.Line("kept %s not due yet", term.Plural(plan.Kept, "record"))
 		}

@@ -1,0 +1,309 @@
+package actortest
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
+	"chronik/actors/node/health"
+	"chronik/actors/objectstore"
+	"chronik/protocol/batch"
+	"chronik/protocol/config"
+	"chronik/protocol/iceberg/datafile"
+)
+
+// tableTaskFor returns the request for a repair, or for erasing some keys.
+func tableTaskFor(c *Cluster, t *cluster.Table, keys ...string) admincall.TableTaskRequest {
+	req := admincall.TableTaskRequest{Topic: t.Name, ID: t.ID().String(), Generation: t.Generation, Task: 1 + c.Rand.Int64N(1<<62)}
+	for _, key := range keys {
+		digest := datafile.DigestKey([]byte(key))
+		req.Digests = append(req.Digests, digest[:]...)
+	}
+	return req
+}
+
+// runTableTask repeats a request until its task has finished, or gives up with an Error.
+func runTableTask(c *Cluster, client *Client, call *admincall.TableTaskCall, req admincall.TableTaskRequest) admincall.TableTask {
+	for end := c.Now + 3*time.Minute; ; c.RunFor(300 * time.Millisecond) {
+		status, err := AwaitCall(client, call, req)
+		if status.Finished {
+			return status
+		}
+		if c.Now > end || c.Violation != nil {
+			return admincall.TableTask{Error: fmt.Sprintf("unfinished: %+v, %v, %v", status, err, c.Violation)}
+		}
+	}
+}
+
+// putKeys commits a file with a record for each letter, whose key is "key-" and the letter.
+func (w lakeScene) putKeys(letters string) {
+	w.t.Helper()
+	rows := w.table().Rows + int64(len(letters))
+	w.setConfigs("t", config.TableEnable+"=false")
+	for _, letter := range strings.Split(letters, "") {
+		w.putRecord(0, batch.Record{Key: []byte("key-" + letter), Value: []byte(letter)})
+	}
+	w.setConfigs("t", config.TableEnable+"=true")
+	w.await("the rows", func() bool { return w.table().Rows == rows })
+}
+
+func (w lakeScene) erase(keys ...string) admincall.TableTask {
+	return runTableTask(w.c, w.client, admincall.EraseRows, tableTaskFor(w.c, w.table(), keys...))
+}
+
+func (w lakeScene) repairTable() admincall.TableTask {
+	return runTableTask(w.c, w.client, admincall.RepairTable, tableTaskFor(w.c, w.table()))
+}
+
+func (w lakeScene) expectTask(got admincall.TableTask, rows, refilled int64) {
+	w.t.Helper()
+	if got.Error != "" || got.Rows != rows || got.Refilled != refilled {
+		w.t.Fatalf("got %+v, expected %d rows and %d refilled", got, rows, refilled)
+	}
+}
+
+func (w lakeScene) expectTaskError(got admincall.TableTask, text string) {
+	w.t.Helper()
+	if !strings.Contains(got.Error, text) {
+		w.t.Fatalf("got %+v, expected %q", got, text)
+	}
+}
+
+// filesOf returns the files with an extension, newest first.
+func (w lakeScene) filesOf(ext string) []string {
+	keys := slices.DeleteFunc(w.files(), func(key string) bool { return key[strings.Index(key, ".")+1:] != ext })
+	slices.Reverse(keys)
+	return keys
+}
+
+// keepOldFiles stands for the delete delay, or for a restore point.
+func (w lakeScene) keepOldFiles() { w.failTables(objectstore.ErrUnavailable, objectstore.OpDelete) }
+
+func TestTableEraseLeavesNoTrace(t *testing.T) {
+	w := newLakeScene(t, 3, config.TableInterval+"=3600000", config.DeletionProtection+"=true")
+	w.putKeys("bc")
+	without := w.filesOf("parquet")[0]
+	w.putKeys("abaa")
+	w.putRecord(0, batch.Record{Key: []byte("key-a")}) // not in the table yet
+	w.expectTaskError(w.erase("key-a"), config.DeletionProtection)
+	w.setConfigs("t", config.DeletionProtection+"=false")
+
+	req := tableTaskFor(w.c, w.table(), "key-a", "absent")
+	req.DryRun = true
+	plan := runTableTask(w.c, w.client, admincall.EraseRows, req)
+	if w.expectTask(plan, 4, 0); !slices.Equal(plan.UnmatchedKeys, []int{1}) || w.table().Rows != 7 {
+		t.Fatalf("the dry run gave %+v, and left %d rows", plan, w.table().Rows)
+	}
+	req.DryRun = false
+	w.expectTask(runTableTask(w.c, w.client, admincall.EraseRows, req), 4, 0)
+	w.expectRows("0b 1c 3b")
+	w.c.RunFor(10 * time.Second)
+	for _, key := range w.files() { // as the lowest key, it was a bound in footers and manifests
+		if data, err := w.c.Objects.At(ObjectStoreURL).Get(t.Context(), key, 1<<20); err != nil || bytes.Contains(data, []byte("key-a")) {
+			t.Errorf("%s has the key (%v)", key, err)
+		}
+	}
+	if !slices.Contains(w.files(), without) {
+		t.Error("a file without the key was rewritten")
+	}
+	if left := w.filesOf("metadata.json"); len(left) != 1 {
+		t.Errorf("%q are left", left)
+	}
+}
+
+func TestTableEraseInEveryState(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.putKeys("abc")
+	w.setConfigs("t", config.TableEnable+"=false")
+	w.put(0, "d")
+	if got := w.erase("key-a"); got.Rows != 1 || got.Unread != 1 || got.Error != "" {
+		t.Fatalf("frozen: %+v", got)
+	}
+	w.deleteTopic()
+	w.expectTask(w.erase("key-b"), 1, 0)
+	w.expectRows("2c")
+	w.expectTask(w.erase("key-c"), 1, 0)
+	w.expectRows("")
+}
+
+func TestTableEraseReportsLostFiles(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.putKeys("ab")
+	w.putKeys("ac")
+	w.loseObjects(w.filesOf("parquet")[1])
+	w.expectTaskError(w.erase("key-a"), "table repair t")
+	w.expectTask(w.repairTable(), 2, 2)
+	w.expectRows("0a 1b 3c")
+	w.expectTask(w.erase("key-a"), 1, 0)
+	w.expectRows("1b 3c")
+}
+
+// TestTableRepairKeepsRows: the topic has no records, and the directory has merged, erased and uncommitted files.
+func TestTableRepairKeepsRows(t *testing.T) {
+	for name, c := range map[string]struct {
+		exts    []string
+		newest  bool
+		refills int64
+	}{
+		"metadata file":  {[]string{"metadata.json"}, true, 0},
+		"metadata files": {[]string{"metadata.json"}, false, 0},
+		"list":           {[]string{"list.avro"}, true, 1},
+		"manifest":       {[]string{"avro"}, true, 1},
+		"manifests":      {[]string{"avro"}, false, 10},
+		"all but those":  {[]string{"metadata.json", "list.avro"}, false, 10},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newLakeScene(t, 1)
+			w.keepOldFiles()
+			for _, letter := range "abcdefghij" {
+				w.putKeys(string(letter))
+			}
+			w.await("the merge", func() bool { return w.table().Files == 1 })
+			w.expectTask(w.erase("key-b"), 1, 0)
+			w.putKeys("k")
+			w.trim("t", 11)
+			for _, ext := range c.exts {
+				if keys := w.filesOf(ext); c.newest {
+					flipStoredBit(t, w.c.Objects.At(ObjectStoreURL), keys[0], 100)
+				} else {
+					w.loseObjects(keys...)
+				}
+			}
+			w.put(0, "l")
+			w.c.RunFor(2 * time.Second)
+			w.expectTask(w.repairTable(), c.refills, c.refills)
+			w.c.Objects.Before = nil
+			w.expectRows("0a 10k 11l 2c 3d 4e 5f 6g 7h 8i 9j")
+			w.expectGaps(0, 0)
+			if again := w.repairTable(); again.Lost != 0 || again.Error != "" {
+				t.Fatalf("%+v", again)
+			}
+		})
+	}
+}
+
+func TestTableRepairBringsBackNoRemovedRows(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.putKeys("a")
+	w.c.RunFor(time.Minute)
+	w.putKeys("bcde")
+	w.setConfigs("t", config.TableRetention+"=40000")
+	w.await("retention", func() bool { return w.table().Rows == 4 })
+	w.setConfigs("t", config.TableRetention+"=-1")
+	req := tableTaskFor(w.c, w.table())
+	req.BeforeMs = w.rows()[1].Timestamp
+	w.expectTask(runTableTask(w.c, w.client, admincall.EraseRows, req), 1, 0)
+	w.expectTask(w.erase("key-d"), 1, 0)
+	w.loseObjects(append(w.filesOf("avro"), w.filesOf("parquet")...)...)
+	w.expectTask(w.repairTable(), 2, 2)
+	w.expectRows("2c 4e")
+
+	w.loseObjects(append(w.filesOf("sidecar"), w.filesOf("parquet")...)...)
+	w.expectTask(w.repairTable(), 2, 0)
+	w.expectRows("")
+}
+
+func TestTableRepairSaysWhatIsGone(t *testing.T) {
+	w := newLakeScene(t, 3)
+	w.putKeys("abc")
+	w.putKeys("d")
+	w.trim("t", 1)
+	flipStoredBit(t, w.c.Objects.At(ObjectStoreURL), w.filesOf("parquet")[1], 40)
+	w.expectTask(w.repairTable(), 3, 2)
+	w.expectRows("1b 2c 3d")
+	w.expectGaps(1, 0)
+}
+
+func TestTableRepairTakesNoOutageForALoss(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.putKeys("a")
+	version := w.table().Version
+	for _, ext := range []string{".parquet", ".avro", ".json"} {
+		w.c.Objects.Before = func(_ *Node, _ string, _ objectstore.Operation, key string) error {
+			if strings.HasPrefix(key, cluster.TablesDir) && strings.HasSuffix(key, ext) {
+				return objectstore.ErrUnavailable
+			}
+			return nil
+		}
+		req := tableTaskFor(w.c, w.table())
+		req.DryRun = true
+		w.expectTaskError(runTableTask(w.c, w.client, admincall.RepairTable, req), "unavailable")
+	}
+	w.c.Objects.Before = nil
+	if w.expectTask(w.repairTable(), 0, 0); w.table().Version != version {
+		t.Fatal("an intact table was changed")
+	}
+}
+
+// TestTableRefillOutlastsItsClient: until it ends, the files of the lost manifests are the only copy.
+func TestTableRefillOutlastsItsClient(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.putKeys("ab")
+	w.trim("t", 2)
+	only := w.filesOf("parquet")[0]
+	w.loseObjects(w.filesOf("avro")...)
+	w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+		if key == only && op != objectstore.OpDelete {
+			return objectstore.ErrUnavailable
+		}
+		return nil
+	}
+	w.expectTaskError(w.repairTable(), "unavailable")
+	w.expectCondition(health.TableStalled, true)
+	w.put(0, "c")
+	w.expectRows("2c")
+	w.c.Objects.Before = nil
+	w.restartAll()
+	w.expectRows("0a 1b 2c")
+}
+
+// TestTableRewritesAmidFaults: the store fails now and then, and the coordinator crashes at a random moment.
+func TestTableRewritesAmidFaults(t *testing.T) {
+	w := lakeScene{newTieredCluster(t, 3)}
+	w.createTable(3, 3)
+	run := func(call *admincall.TableTaskCall, keys ...string) admincall.TableTask {
+		left := 1 + w.c.Rand.IntN(8)
+		w.c.Objects.Before = func(n *Node, _ string, op objectstore.Operation, key string) error {
+			if op == objectstore.OpPut && strings.HasPrefix(key, cluster.TablesDir) {
+				left--
+				if left == 0 {
+					w.c.After(time.Duration(w.c.Rand.IntN(40))*time.Millisecond, n.Crash)
+					w.c.After(2*time.Second, n.Start)
+				}
+			}
+			return nil
+		}
+		w.c.Objects.FaultRate = 0.03
+		status := runTableTask(w.c, w.client, call, tableTaskFor(w.c, w.table(), keys...))
+		w.c.Objects.FaultRate, w.c.Objects.Before = 0, nil
+		w.c.RunFor(5 * time.Second)
+		return status
+	}
+	var want []string
+	for round := range 5 {
+		for i := range 9 {
+			value := fmt.Sprint(round, "-", i)
+			w.putRecord(int32(i%3), batch.Record{Key: []byte(fmt.Sprint(i % 2)), Value: []byte(value)})
+			if i%2 == 0 {
+				want = append(want, value)
+			}
+		}
+		w.expectTask(run(admincall.EraseRows, "1"), 4, 0)
+		files := w.filesOf([]string{"parquet", "avro"}[round%2])
+		w.loseObjects(files[:1+len(files)/2]...)
+		repaired := run(admincall.RepairTable)
+		w.expectTask(repaired, max(repaired.Rows, 1), repaired.Rows)
+		var got []string
+		for _, row := range w.rows() {
+			got = append(got, string(row.Value))
+		}
+		if slices.Sort(got); !slices.Equal(got, want) {
+			t.Fatalf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -1,0 +1,88 @@
+package admincall
+
+import (
+	"fmt"
+
+	"chronik/protocol/acl"
+	"chronik/protocol/extension"
+)
+
+// MaxEraseKeys is how many keys one erasure takes. Their digests have keyDigestSize bytes each.
+const (
+	MaxEraseKeys  = 100_000
+	keyDigestSize = 16
+)
+
+// TableTaskCall is the type of the calls for the tasks of a table's coordinator.
+type TableTaskCall = extension.Call[TableTaskRequest, TableTask]
+
+var (
+	// EraseRows starts `table erase`, and RepairTable `table repair`. Repeating a request starts nothing new.
+	EraseRows = &TableTaskCall{Name: "erase-rows", Via: extension.Shared, Limit: MaxEraseKeys*keyDigestSize/3*4 + small,
+		Event: "erase-rows", Target: taskTarget, Needs: taskNeeds}
+	RepairTable = &TableTaskCall{Name: "repair-table", Via: extension.Shared, Limit: small,
+		Event: "repair-table", Target: taskTarget, Needs: taskNeeds}
+	// DescribeTableTask returns the state of either.
+	DescribeTableTask = &TableTaskCall{Name: "describe-table-task", Via: extension.Shared, Limit: small, Needs: taskNeeds}
+)
+
+var taskNeeds = []extension.Need[TableTaskRequest]{
+	{Operation: acl.Delete, Resource: acl.Topic, Name: func(r *TableTaskRequest) string { return r.Topic }}}
+
+// TableTaskRequest names a listed Table and a task.
+type TableTaskRequest struct {
+	Topic      string `json:"topic"`
+	ID         string `json:"id"`
+	Generation int64  `json:"generation"`
+	// Task is a random number. A task with the number of its dry run skips the files in which that found no work.
+	Task   int64 `json:"task"`
+	DryRun bool  `json:"dry_run,omitempty"`
+
+	// An erasure has either Digests, which are results of datafile.DigestKey one after the other, or BeforeMs.
+	Digests  []byte `json:"digests,omitempty"`
+	BeforeMs int64  `json:"before_ms,omitempty"`
+}
+
+// taskTarget has no digests, since short keys can be guessed from them.
+func taskTarget(r *TableTaskRequest) extension.Target {
+	target := tableTarget(&DropTableRequest{Topic: r.Topic, ID: r.ID, Generation: r.Generation})
+	target.Detail += fmt.Sprintf(" task=%d dry_run=%t", r.Task, r.DryRun)
+	if len(r.Digests) > 0 {
+		target.Detail += fmt.Sprintf(" keys=%d", len(r.Digests)/keyDigestSize)
+	}
+	if r.BeforeMs != 0 {
+		target.Detail += fmt.Sprintf(" before_ms=%d", r.BeforeMs)
+	}
+	return target
+}
+
+// TableTask is the state of an erasure or a repair.
+type TableTask struct {
+	// Unknown says that the table's coordinator does not have the task, which must then be started again.
+	Unknown  bool   `json:"unknown,omitempty"`
+	Finished bool   `json:"finished,omitempty"`
+	Error    string `json:"error,omitempty"`
+	Progress string `json:"progress,omitempty"`
+
+	// Rows counts the erased rows, or the lost ones, and Refilled those that a repair has brought back.
+	Rows     int64 `json:"rows"`
+	Refilled int64 `json:"refilled,omitempty"`
+	// Lost counts the missing and corrupt files, and LostNames has the first few.
+	Lost      int      `json:"lost,omitempty"`
+	LostNames []string `json:"lost_names,omitempty"`
+	// ErasuresLost says that one of them listed erased rows, so that no row of today can be refilled.
+	ErasuresLost bool `json:"erasures_lost,omitempty"`
+	// Unmatched counts the keys for which a dry run found no row, and UnmatchedKeys has the indexes of the first few.
+	Unmatched     int   `json:"unmatched,omitempty"`
+	UnmatchedKeys []int `json:"unmatched_keys,omitempty"`
+	// Unread counts the offsets that the topic had when the erasure began, and the table did not get; -1 if unknown.
+	Unread int64 `json:"unread,omitempty"`
+
+	// Metadata is the table's metadata file at the end.
+	Metadata string `json:"metadata_file,omitempty"`
+	// SweepMs is how long an unused file may stay, or -1 while deletions are paused.
+	SweepMs int64 `json:"sweep_ms,omitempty"`
+	// HasPoints says that the cluster can have restore points. Scheduled ones expire within PointsMs, or never if it is -1.
+	HasPoints bool  `json:"has_points,omitempty"`
+	PointsMs  int64 `json:"points_ms,omitempty"`
+}

@@ -1,0 +1,44 @@
+package cluster
+
+import "chronik/protocol/kafka"
+
+// TableRewrites is what retention, `table erase` and `table repair` have done to a table. It has no keys.
+// It needs feature level 6.
+type TableRewrites struct {
+	// A repair brings back no row from before Expired, and none that the sidecar files in Erased list.
+	Expired kafka.Timestamp `json:"Expired,omitempty"`
+	Erased  []string        `json:"Erased,omitempty"`
+
+	// Task is the last erasure or repair. Removed and Refilled count its rows, over all its coordinators.
+	Task     int64 `json:"Task,omitempty"`
+	Removed  int64 `json:"Removed,omitempty"`
+	Refilled int64 `json:"Refilled,omitempty"`
+	// Refill is set until a repair has looked everywhere for the lost rows. No file is deleted meanwhile.
+	Refill *LostRows `json:"Refill,omitempty"`
+}
+
+// LostRows bounds the rows that a version of a table has lost.
+type LostRows struct {
+	Version int64    `json:"Version"`
+	Offsets Interval `json:"Offsets"`
+	Times   Interval `json:"Times"` // in milliseconds
+}
+
+// Interval is a range of numbers that includes both its ends.
+type Interval struct {
+	First int64 `json:"First"`
+	Last  int64 `json:"Last"`
+}
+
+// Has reports whether n lies in the interval.
+func (i Interval) Has(n int64) bool { return i.First <= n && n <= i.Last }
+
+// Overlaps reports whether two intervals share a number.
+func (i Interval) Overlaps(other Interval) bool {
+	return max(i.First, other.First) <= min(i.Last, other.Last)
+}
+
+// Join returns the smallest interval that contains both.
+func (i Interval) Join(other Interval) Interval {
+	return Interval{min(i.First, other.First), max(i.Last, other.Last)}
+}

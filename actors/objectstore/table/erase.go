@@ -1,0 +1,301 @@
+package table
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/config"
+	"chronik/protocol/extension"
+	"chronik/protocol/iceberg"
+	"chronik/protocol/iceberg/datafile"
+	"chronik/protocol/kerror"
+)
+
+// maxRewrites bounds the new files of one commit, whose statistics are in memory.
+const maxRewrites = 64
+
+// catchUp is an erasure's wait for the records that the topic had when it began.
+type catchUp struct {
+	logs     []cluster.LogBounds
+	unread   int64
+	gainedAt time.Duration
+}
+
+// erasure is one turn of `table erase`. It ends with a commit if it has rewritten files.
+type erasure struct {
+	*round
+	task *task
+
+	change  iceberg.Overwrite
+	removed int64
+	erased  *runBuilder
+	unsaved []run // erased rows that no sidecar lists yet
+}
+
+func (t *task) readKeys() error {
+	count := len(t.Digests) / datafile.KeyDigestSize
+	if len(t.Digests)%datafile.KeyDigestSize != 0 || count > admincall.MaxEraseKeys || t.BeforeMs < 0 || (count > 0) == (t.BeforeMs > 0) {
+		return extension.Errorf(kerror.InvalidRequest, "an erasure needs either 1 to %d keys, or a time after 1970", admincall.MaxEraseKeys)
+	}
+	t.keys = make(map[datafile.KeyDigest]bool, count)
+	for digest := range slices.Chunk(t.Digests, datafile.KeyDigestSize) {
+		t.keys[datafile.KeyDigest(digest)] = false
+	}
+	return nil
+}
+
+// matches reports whether a row is to be erased.
+func (t *task) matches(row *datafile.Row) (match bool) {
+	if t.BeforeMs > 0 {
+		return row.Time != datafile.NoTime && row.Time < t.BeforeMs
+	}
+	for _, key := range [...][]byte{row.Key, row.KeyBytes} {
+		if key == nil {
+			continue
+		}
+		digest := datafile.DigestKey(key)
+		if _, named := t.keys[digest]; named {
+			t.keys[digest], match = true, true
+		}
+	}
+	return match
+}
+
+func (t *task) noteUnmatched() {
+	for i := range len(t.Digests) / datafile.KeyDigestSize {
+		if t.keys[datafile.KeyDigest(t.Digests[i*datafile.KeyDigestSize:])] {
+			continue
+		}
+		t.status.Unmatched++
+		if len(t.status.UnmatchedKeys) < maxExamples {
+			t.status.UnmatchedKeys = append(t.status.UnmatchedKeys, i)
+		}
+	}
+}
+
+func (e *erasure) erase() {
+	if e.topic != nil {
+		if err := config.CheckDeletable(e.topic.Name, e.topic.Configs); err != nil {
+			e.task.fail(err)
+			e.fill()
+			return
+		}
+	}
+	switch c := &e.task.catchUp; {
+	case e.task.cutoff > 0:
+		e.search()
+	case e.topic != nil && (c.logs == nil || e.task.status.Unread < 0):
+		(&drain{host: e.host, topics: []*cluster.Topic{e.topic}}).readBounds(func(all []message.TopicLogs) {
+			if c.logs == nil {
+				c.gainedAt = e.now()
+			}
+			c.logs = all[0].Logs
+			e.awaitRecords()
+		})
+	default:
+		e.awaitRecords()
+	}
+}
+
+// awaitRecords has the table catch up first, since records on their way would bring the key back. It waits only while
+// the table gains on them, and reports the rest.
+func (e *erasure) awaitRecords() {
+	t, c := e.task, &e.task.catchUp
+	unread, unknown := e.state.Unread(c.logs)
+	if unread < c.unread && unknown == 0 {
+		c.gainedAt = e.now()
+	}
+	c.unread, t.status.Unread = unread, unread
+	if unknown > 0 {
+		t.status.Unread = -1
+	}
+	if t.status.Unread == 0 || !e.config.Enabled || e.now()-c.gainedAt > stalledAfter {
+		t.cutoff = e.state.Version
+		e.search()
+		return
+	}
+	t.status.Progress = "waiting for the table to catch up with its topic"
+	e.duty.appendAt = 0
+	e.yield(firstRetry)
+}
+
+func (e *erasure) search() {
+	t := e.task
+	e.change = iceberg.Overwrite{Drop: map[string]bool{}, Sidecars: e.state.Progress.Rewrites.Erased}
+	e.erased = newRunBuilder(func(r run) { e.unsaved = append(e.unsaved, r) })
+	e.erased.gaps = t.BeforeMs > 0 // the times alone tell the erased rows
+	var files []dataFile
+	e.try(func() (err error) {
+		files, err = dataFiles(e.table)
+		return err
+	}, func() {
+		known := len(t.checked)
+		left := slices.DeleteFunc(slices.Clone(files), func(f dataFile) bool {
+			rows, checked := t.checked[f.name]
+			return !t.covers(f) || (checked && (rows <= 0 || t.DryRun))
+		})
+		e.eachFile(left, e.eraseFrom, func(err error) {
+			if len(t.checked) > known {
+				e.advanced()
+			}
+			rows := t.tally(files)
+			switch {
+			case t.DryRun && err == nil:
+				t.status.Rows = rows
+				t.noteUnmatched()
+				e.succeed(t)
+				e.endTurn(nil)
+			case err == nil, e.removed > 0: // also without a match, since older snapshots may have expired rows
+				e.overwrite(err == nil)
+			default:
+				e.endTurn(err)
+			}
+		})
+	})
+}
+
+// eraseFrom leaves a lost file to a repair, so that the other files are still erased.
+func (e *erasure) eraseFrom(f dataFile) error {
+	t := e.task
+	if len(e.change.Add) == maxRewrites {
+		return errTurnOver
+	}
+	err := confirmLoss(func() error {
+		if _, checked := t.checked[f.name]; !checked {
+			rows, err := e.count(f)
+			if err != nil {
+				return err
+			}
+			t.checked[f.name] = rows
+		}
+		if t.checked[f.name] == 0 || t.DryRun {
+			return nil
+		}
+		return e.replace(f)
+	})
+	if isLoss(err) {
+		t.checked[f.name] = lostFile
+		return nil
+	}
+	return err
+}
+
+// count returns the number of a file's rows that match.
+func (e *erasure) count(f dataFile) (rows int64, err error) {
+	columns := datafile.Positions
+	switch before := e.task.BeforeMs; {
+	case before == 0:
+		columns = datafile.Keys
+	case f.times.First >= before:
+		return 0, nil
+	case f.times != unbounded && f.times.Last < before:
+		return f.rows, nil
+	}
+	err = e.dir.scan(e.table.Schema(), f, columns, func(row *datafile.Row) {
+		if e.task.matches(row) {
+			rows++
+		}
+	})
+	return rows, err
+}
+
+// replace writes a file without the rows that match.
+func (e *erasure) replace(f dataFile) (err error) {
+	var rest datafile.File
+	if e.task.BeforeMs > 0 && e.task.checked[f.name] == f.rows {
+		err = e.dir.scan(e.table.Schema(), f, datafile.Positions, e.erased.add)
+	} else {
+		rest, err = e.filter(f)
+	}
+	if err == nil {
+		err = e.store(rest, &e.change.Add)
+	}
+	if err == nil {
+		e.change.Drop[f.name] = true
+		e.removed += f.rows - rest.Stats.Rows
+	}
+	return err
+}
+
+func (e *erasure) filter(f dataFile) (datafile.File, error) {
+	data, err := e.dir.load(f)
+	if err != nil {
+		return datafile.File{}, err
+	}
+	keep := func(row *datafile.Row) bool {
+		match := e.task.matches(row)
+		if match {
+			e.erased.add(row)
+		}
+		return !match
+	}
+	pause := func(bytes int) error { return errors.Join(e.saveRuns(maxRuns), e.dir.pace(bytes)) }
+	rest, err := datafile.Filter(e.table.Schema(), data, keep, pause)
+	if err != nil {
+		return rest, err
+	}
+	return rest, e.saveRuns(maxRuns)
+}
+
+// saveRuns lists the erased rows in a sidecar, if there are enough. It replaces the last sidecar unless that is full.
+func (e *erasure) saveRuns(least int) error {
+	if len(e.unsaved) < least {
+		return nil
+	}
+	names, runs := e.change.Sidecars, e.unsaved
+	if last := len(names) - 1; last >= 0 {
+		data, err := e.table.ReadSidecar(names[last])
+		if earlier := decodeRuns(data); err == nil && len(earlier) < maxRuns {
+			names, runs = names[:last], append(earlier, runs...)
+		}
+	}
+	name, err := e.table.WriteSidecar(encodeRuns(runs), e.names)
+	if err == nil {
+		e.change.Sidecars, e.unsaved = append(slices.Clip(names), name), nil
+	}
+	return err
+}
+
+// overwrite commits the turn's files. last says that no other file has rows to erase.
+func (e *erasure) overwrite(last bool) {
+	t, progress := e.task, e.state.Progress
+	e.erased.flush()
+	e.try(func() error { return e.saveRuns(1) }, func() {
+		w := &progress.Rewrites
+		if w.Task != t.Task {
+			*w = cluster.TableRewrites{Expired: w.Expired, Task: t.Task}
+		}
+		w.Erased = e.change.Sidecars
+		w.Removed += e.removed
+		e.commit(iceberg.Change{Overwrite: &e.change}, progress, func() {
+			for _, f := range e.change.Add {
+				t.checked[f.Name] = 0
+			}
+			t.status.Rows = w.Removed
+			t.status.Progress += fmt.Sprintf("; rows erased: %d", w.Removed)
+			if last {
+				e.conclude()
+			}
+			e.endTurn(nil)
+		})
+	})
+}
+
+// conclude fails an erasure after which matching rows may still appear by themselves.
+func (e *erasure) conclude() {
+	switch t := e.task; {
+	case t.status.Lost > 0:
+		t.fail(fmt.Errorf("only the readable files were rewritten, but %s is missing or corrupt; run %s, and erase again",
+			t.status.LostNames[0], repairRemedy(e.state)))
+	case t.status.Unread != 0 && e.config.Enabled:
+		t.fail(errors.New("the table's rows were erased, but it cannot read the newest records yet; " +
+			"see `cluster doctor` and `transaction list`, and erase again"))
+	default:
+		e.succeed(t)
+	}
+}

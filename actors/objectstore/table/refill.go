@@ -1,0 +1,253 @@
+package table
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"chronik/actors/cluster"
+	"chronik/actors/peerlink"
+	"chronik/protocol/iceberg"
+	"chronik/protocol/iceberg/datafile"
+	"chronik/protocol/kafka"
+)
+
+// refill is the second half of a repair. It adds the rows that the table neither has nor has erased: first from files
+// that the table no longer names, and then from the topic. Before each commit it has read the positions of all rows
+// of the committed version, so it adds no row twice, and any coordinator can begin it anew.
+type refill struct {
+	lost cluster.LostRows
+	era  uint64
+	// reached is the table when the refill began. Later records are not lost.
+	reached *cluster.Table
+
+	window window
+	// seen has the files whose rows the window has, and the unnamed files that have none to add.
+	seen map[string]bool
+	// next is where the refill continues in the topic.
+	next map[kafka.PartitionIndex]kafka.Offset
+}
+
+func (f *refill) openWindow(start place) {
+	f.window, f.seen = window{start: start, end: lastPlace}, map[string]bool{}
+}
+
+// mayRefill reports whether the node has room for one more refill. One that keeps failing gives way.
+func (c *coordinator) mayRefill() bool {
+	refills := 0
+	for _, d := range c.duties {
+		if d.failing && !d.running && c.now()-d.failingSince > taskExpiry {
+			d.refill = nil
+		}
+		if d.refill != nil {
+			refills++
+		}
+	}
+	return refills < maxTasks
+}
+
+// refillTurn is one turn of a refill.
+type refillTurn struct {
+	*round
+	work   *refill
+	bounds cluster.LostRows // without the rows that have expired
+}
+
+func (r *round) refill() {
+	w, f := r.state.Progress.Rewrites, r.duty.refill
+	if t := r.duty.task; t.running() {
+		t.status.Progress = fmt.Sprintf("refilled %d of %d lost rows", w.Refilled, w.Removed)
+	}
+	if f == nil && !r.mayRefill() {
+		r.yield(maxTurn)
+		return
+	}
+	if f == nil || f.lost != *w.Refill || f.era != r.era {
+		f = &refill{lost: *w.Refill, era: r.era, reached: r.state, next: map[kafka.PartitionIndex]kafka.Offset{}}
+		f.openWindow(place{})
+		r.duty.refill = f
+	}
+	turn := &refillTurn{round: r, work: f, bounds: f.lost}
+	if w.Expired > 0 {
+		turn.bounds.Times.First = max(f.lost.Times.First, int64(w.Expired))
+	}
+	turn.readPositions()
+}
+
+// readPositions adds the rows that the table has, or has erased, to the window.
+func (r *refillTurn) readPositions() {
+	f := r.work
+	var files []dataFile
+	r.try(func() (err error) {
+		if files, err = dataFiles(r.table); err != nil {
+			return err
+		}
+		for _, file := range files {
+			if !file.offsets.Overlaps(f.lost.Offsets) || !file.times.Overlaps(f.lost.Times) {
+				f.seen[file.name] = true
+			}
+		}
+		for _, name := range r.state.Progress.Rewrites.Erased {
+			files = append(files, dataFile{name: name})
+		}
+		return nil
+	}, func() { r.eachUnseen(files, r.addPositions, r.readUnnamed) })
+}
+
+// eachUnseen goes on with next if work has succeeded for all files that the refill has not seen.
+func (r *refillTurn) eachUnseen(files []dataFile, work func(dataFile) error, next func()) {
+	seen := r.work.seen
+	known := len(seen)
+	r.eachFile(slices.DeleteFunc(files, func(f dataFile) bool { return seen[f.name] }), work, func(err error) {
+		if len(seen) > known {
+			r.advanced()
+		}
+		if err != nil && !errors.Is(err, errCopied) {
+			r.endTurn(err)
+			return
+		}
+		next()
+	})
+}
+
+func (r *refillTurn) addPositions(file dataFile) (err error) {
+	if iceberg.IsDataFile(file.name) {
+		runs := newRunBuilder(r.work.window.add)
+		if err = r.dir.scan(r.table.Schema(), file, datafile.Positions, runs.add); err == nil {
+			runs.flush()
+		}
+	} else {
+		var data []byte
+		data, err = r.table.ReadSidecar(file.name)
+		for _, erased := range decodeRuns(data) {
+			r.work.window.add(erased)
+		}
+	}
+	if err == nil {
+		r.work.seen[file.name] = true
+	}
+	return err
+}
+
+// errCopied ends the search in unnamed files, since the next one may have the same rows.
+var errCopied = errors.New("rows were copied")
+
+// readUnnamed looks for the rows in corrupt files, in those of lost manifests, and in the inputs of merges. It copies
+// them, since a sweep that began earlier may delete an unnamed file at any time.
+func (r *refillTurn) readUnnamed() {
+	var files []dataFile
+	var missing *wanted
+	keep := func(row *datafile.Row) bool {
+		// A file that was never committed may have records that are yet to be appended.
+		position, _ := r.state.Position(kafka.PartitionIndex(row.Partition))
+		committed := row.Offset < int64(position.Next) || r.state.Progress.Diverged > 0
+		at := place{row.Partition, row.Offset}
+		return committed && r.work.window.has(at) && missing.has(at, row.Time)
+	}
+	var copies []iceberg.DataFile
+	copyRows := func(file dataFile) error {
+		err := confirmLoss(func() error { return r.copyRows(file, keep, &copies) })
+		switch {
+		case len(copies) > 0:
+			return errCopied
+		case err != nil && !isLoss(err):
+			return err
+		}
+		r.work.seen[file.name] = true
+		return nil
+	}
+	r.try(func() (err error) {
+		missing = newWanted(r.bounds, r.work.window.runs)
+		_, files, err = r.dir.stored(r.bounds.Version)
+		slices.Reverse(files) // a merged file before its inputs
+		return err
+	}, func() {
+		r.eachUnseen(files, copyRows, func() {
+			if len(copies) > 0 {
+				r.add(iceberg.Change{Append: copies}, func() {})
+			} else {
+				r.readTopic()
+			}
+		})
+	})
+}
+
+func (r *refillTurn) copyRows(file dataFile, keep func(*datafile.Row) bool, copies *[]iceberg.DataFile) error {
+	found := false
+	err := r.dir.scan(r.table.Schema(), file, datafile.Positions, func(row *datafile.Row) { found = found || keep(row) })
+	if !found && !errors.Is(err, datafile.ErrCorrupt) {
+		return err
+	}
+	data, err := r.dir.load(file)
+	if err != nil {
+		return err
+	}
+	rows, err := datafile.Salvage(r.table.Schema(), data, keep, r.dir.pace)
+	if err != nil {
+		return err
+	}
+	return r.store(rows, copies)
+}
+
+// unread returns the offsets of the window that the refill has yet to read from the topic.
+func (r *refillTurn) unread() map[kafka.PartitionIndex]cluster.Interval {
+	left := map[kafka.PartitionIndex]cluster.Interval{}
+	for index, position := range r.work.reached.Progress.Positions {
+		offsets := r.work.window.clip(int32(index), r.bounds.Offsets)
+		offsets.First = max(offsets.First, int64(r.work.next[index]))
+		offsets.Last = min(offsets.Last, int64(position.Next)-1)
+		if offsets.First <= offsets.Last && r.topic.Partition(int32(index)) != nil {
+			left[index] = offsets
+		}
+	}
+	return left
+}
+
+func (r *refillTurn) readTopic() {
+	switch f, left := r.work, r.unread(); {
+	case len(left) > 0:
+		r.askWorkers(&peerlink.TableRefill{Lost: r.bounds, Offsets: left, Covered: encodeRuns(f.window.runs)}, r.addRecords)
+	case f.window.end != lastPlace:
+		f.openWindow(f.window.end)
+		r.endTurn(nil)
+	default:
+		r.endRefill()
+	}
+}
+
+func (r *refillTurn) addRecords(results []peerlink.TableWritten) {
+	all := combine(cluster.TableProgress{}, results, time.Time{})
+	change := iceberg.Change{Append: all.files}
+	advance := func() {
+		for index, position := range all.progress.Positions {
+			r.work.next[index] = position.Next
+		}
+	}
+	r.try(func() error {
+		change.Schema = r.evolved(all.shapes)
+		return nil
+	}, func() {
+		switch {
+		case len(change.Append) > 0, change.Schema != nil:
+			r.add(change, advance)
+		case all.moved, all.backlog:
+			advance()
+			r.endTurn(nil)
+		default:
+			r.endTurn(cmp.Or(r.problem, errors.New("a repair waits for a partition that cannot be read")))
+		}
+	})
+}
+
+func (r *refillTurn) add(change iceberg.Change, committed func()) {
+	progress := r.state.Progress
+	for _, f := range change.Append {
+		progress.Rewrites.Refilled += f.Rows
+	}
+	r.commit(change, progress, func() {
+		committed()
+		r.endTurn(nil)
+	})
+}

@@ -1,0 +1,248 @@
+package table
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"chronik/actors/cluster"
+	"chronik/actors/node/health/remedy"
+	"chronik/protocol/iceberg"
+	"chronik/protocol/iceberg/datafile"
+	"chronik/protocol/kafka"
+)
+
+// repair is one turn of the first half of `table repair`, which reads every file and commits without the lost ones.
+// That commit starts the refill.
+type repair struct {
+	*round
+	task *task
+
+	salvage  iceberg.Salvage
+	opened   *iceberg.Table
+	files    []dataFile // of opened
+	stored   []dataFile // all in the directory
+	sidecars []string   // the readable ones
+}
+
+func (r *repair) verify() {
+	t := r.task
+	t.cutoff = cmp.Or(t.cutoff, r.state.Version)
+	r.try(r.openSalvage, func() {
+		known := len(t.checked)
+		left := slices.DeleteFunc(slices.Clone(r.files), func(f dataFile) bool {
+			result, checked := t.checked[f.name]
+			return result == lostFile || (r.listed(f.name) && (checked || !t.covers(f)))
+		})
+		r.eachFile(left, r.verifyFile, func(err error) {
+			if len(t.checked) > known {
+				r.advanced()
+			}
+			t.tally(r.files)
+			if err != nil {
+				r.endTurn(err)
+				return
+			}
+			r.try(r.verifyOthers, r.conclude)
+		})
+	})
+}
+
+func (r *repair) listed(name string) bool {
+	_, found := slices.BinarySearch(r.salvage.Listing, name)
+	return found
+}
+
+func (r *repair) openSalvage() (err error) {
+	s := &r.salvage
+	*s = iceberg.Salvage{Files: r.dir, Metadata: r.state.Metadata, IsLoss: isLoss, Schema: datafile.BaseSchema(), Rand: r.names,
+		Totals: iceberg.Totals{Rows: r.state.Rows, Files: r.state.Files, Bytes: r.state.Bytes}}
+	if s.Listing, r.stored, err = r.dir.stored(r.state.Version); err != nil {
+		return err
+	}
+	r.opened, err = s.Open()
+	if err == nil && len(s.Lost) > 0 { // as in confirmLoss
+		s.Lost = nil
+		r.opened, err = s.Open()
+	}
+	if err != nil {
+		return err
+	}
+	if len(s.Lost) > 0 {
+		// Appends wait for the repair's commit.
+		r.table, r.problem = nil, fmt.Errorf("%w: %s is unreadable", iceberg.ErrCorrupt, s.Lost[0])
+	}
+	r.files, err = dataFiles(r.opened)
+	return err
+}
+
+func (r *repair) verifyFile(f dataFile) error {
+	err := confirmLoss(func() error {
+		data, err := r.dir.load(f)
+		if err != nil {
+			return err
+		}
+		return datafile.Verify(data)
+	})
+	switch {
+	case err == nil:
+		r.task.checked[f.name] = 0
+	case isLoss(err):
+		r.task.checked[f.name] = lostFile
+	default:
+		return err
+	}
+	return nil
+}
+
+// verifyOthers checks the sidecars and the older snapshots.
+func (r *repair) verifyOthers() error {
+	s := &r.salvage
+	for _, name := range r.state.Progress.Rewrites.Erased {
+		err := confirmLoss(func() error {
+			_, err := r.opened.ReadSidecar(name)
+			return err
+		})
+		switch {
+		case err == nil:
+			r.sidecars = append(r.sidecars, name)
+		case isLoss(err):
+			s.Lost = append(s.Lost, name)
+		default:
+			return err
+		}
+	}
+	if slices.Contains(s.Lost, r.state.Metadata) {
+		return r.verifySchema()
+	}
+	if len(s.Lost) > 0 {
+		return nil // the older snapshots end anyway
+	}
+	err := r.opened.Names(func(name string) {
+		if _, current := r.task.checked[name]; !current && !r.listed(name) {
+			s.Lost = append(s.Lost, name)
+		}
+	})
+	if unreadable, ok := errors.AsType[*iceberg.FileError](err); ok && isLoss(err) {
+		s.Lost = append(s.Lost, unreadable.Name)
+		return nil
+	}
+	return err
+}
+
+// verifySchema refuses a rebuilt table that lacks columns of its newest file. The refill would give up intact files.
+func (r *repair) verifySchema() error {
+	for _, f := range slices.Backward(r.stored) {
+		err := r.dir.scan(r.opened.Schema(), f, datafile.Positions, func(*datafile.Row) {})
+		if errors.Is(err, datafile.ErrOtherSchema) {
+			return fmt.Errorf("no metadata file or manifest with the table's columns is left (%w); copy one back, or run %s",
+				err, dropRemedy(r.state))
+		}
+		if !isLoss(err) {
+			return err
+		}
+	}
+	return nil
+}
+
+func dropRemedy(t *cluster.Table) remedy.Remedy {
+	return remedy.DropTable.Losing(fmt.Sprintf("those of its %d rows that the topic no longer has", t.Rows), t.Name).
+		WithOptions("--id=" + t.ID().String())
+}
+
+func repairRemedy(t *cluster.Table) remedy.Remedy {
+	return remedy.RepairTable.Losing("the rows of lost files that the topic no longer has", t.Name).WithOptions("--id=" + t.ID().String())
+}
+
+// addLoss adds rows to those that a refill looks for.
+func (r *repair) addLoss(w *cluster.TableRewrites, f dataFile) {
+	lost := cluster.LostRows{Version: r.state.Version, Offsets: f.offsets, Times: f.times}
+	if w.Refill != nil {
+		lost.Offsets, lost.Times = lost.Offsets.Join(w.Refill.Offsets), lost.Times.Join(w.Refill.Times)
+	}
+	w.Refill = &lost
+	w.Removed += f.rows
+}
+
+func (r *repair) conclude() {
+	t, progress := r.task, r.state.Progress
+	w := &progress.Rewrites
+	if w.Refill == nil && w.Task != t.Task { // otherwise this repair continues an earlier one
+		w.Removed, w.Refilled = 0, 0
+	}
+	change := &iceberg.Overwrite{Drop: map[string]bool{}, Sidecars: r.sidecars}
+	unlisted := dataFile{rows: r.state.Rows, offsets: unbounded, times: unbounded}
+	for _, f := range r.files {
+		unlisted.rows -= f.rows
+		if t.checked[f.name] == lostFile {
+			change.Drop[f.name] = true
+			r.addLoss(w, f)
+		}
+	}
+	if unlisted.rows > 0 {
+		r.addLoss(w, unlisted)
+	}
+	for _, name := range r.salvage.Lost {
+		t.noteLost(name)
+	}
+	t.status.Rows, t.status.ErasuresLost = w.Removed, len(r.sidecars) < len(w.Erased)
+	switch {
+	case t.DryRun:
+		r.succeed(t)
+		r.endTurn(nil)
+	case t.status.Lost == 0:
+		t.verified = true
+		r.endTurn(nil)
+	default:
+		r.overwrite(change, progress)
+	}
+}
+
+func (r *repair) overwrite(change *iceberg.Overwrite, progress cluster.TableProgress) {
+	w := &progress.Rewrites
+	r.try(func() error {
+		if len(change.Sidecars) == len(w.Erased) {
+			return nil
+		}
+		// Any row that the table has had so far may be an erased one.
+		var all []run
+		for _, index := range slices.Sorted(maps.Keys(progress.Positions)) {
+			if next := int64(progress.Positions[index].Next); next > 0 {
+				all = append(all, run{Partition: int32(index), Offsets: cluster.Interval{Last: next - 1}, Times: unbounded})
+			}
+		}
+		name, err := r.opened.WriteSidecar(encodeRuns(all), r.names)
+		change.Sidecars = append(change.Sidecars, name)
+		return err
+	}, func() {
+		w.Task, w.Erased = r.task.Task, change.Sidecars
+		r.table, r.problem = r.opened, nil
+		r.commit(iceberg.Change{Overwrite: change}, progress, func() {
+			r.node.Env.Log.Warn("table committed without lost files", "topic", r.duty.subject, "rows", w.Removed)
+			r.task.verified, r.duty.refill = true, nil
+			r.endTurn(nil)
+		})
+	})
+}
+
+// finishRepair reports the result of the refill, if there was one.
+func (r *round) finishRepair(t *task) {
+	if w := r.state.Progress.Rewrites; t.status.Rows > 0 {
+		t.status.Rows, t.status.Refilled = w.Removed, w.Refilled
+	}
+	r.succeed(t)
+}
+
+// endRefill records the rows that are gone for good as a gap.
+func (r *round) endRefill() {
+	progress := r.state.Progress
+	progress.Rewrites.Refill = nil
+	if gone := progress.Rewrites.Removed - progress.Rewrites.Refilled; gone > 0 {
+		progress.Missed += gone
+		progress.Gap = fmt.Sprintf("a repair could not refill %d of the rows of lost files", gone)
+		progress.GapAt = kafka.Timestamp(r.node.Stamp().UnixMilli())
+	}
+	r.commit(iceberg.Change{}, progress, func() { r.endTurn(nil) })
+}

@@ -1,0 +1,73 @@
+package table
+
+import (
+	"chronik/actors/cluster"
+	"chronik/protocol/batch"
+	"chronik/protocol/iceberg/datafile"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+)
+
+// reads reports whether a write is to read a partition.
+func (w *write) reads(p *cluster.Partition) bool {
+	if refill := w.request.Refill; refill != nil {
+		if _, asked := refill.Offsets[p.Index]; !asked {
+			return false
+		}
+	}
+	return w.leads(p.Group)
+}
+
+// seek puts the cursor before the records to read. A refill ends where the table continues in this log, which is
+// before its position if the log has diverged.
+func (c *cursor) seek(done func(error)) {
+	c.locate(func(err error) {
+		if err != nil || c.request.Refill == nil {
+			done(err)
+			return
+		}
+		offsets := c.request.Refill.Offsets[c.partition.Index]
+		end := min(kafka.Offset(offsets.Last+1), c.position.Next)
+		c.position = cluster.TablePosition{Next: min(kafka.Offset(offsets.First), end), Epoch: kafka.NoLeaderEpoch}
+		c.end = kafka.NoOffset
+		c.locate(func(err error) {
+			switch {
+			case err != nil:
+				done(err)
+			case c.end < end: // a new leader does not know yet that the records are stable
+				c.end = kafka.NoOffset
+				done(kerror.NotLeaderOrFollower)
+			default:
+				c.end = end
+				done(nil)
+			}
+		})
+	})
+}
+
+// skips reports whether a refill leaves out a record. It runs in a job.
+func (c *cursor) skips(r *batch.Record) bool {
+	refill := c.request.Refill
+	if refill == nil {
+		return false
+	}
+	if c.missing == nil {
+		c.missing = newWanted(refill.Lost, decodeRuns(refill.Covered))
+	}
+	at := place{int32(c.partition.Index), int64(r.Offset)}
+	return r.Offset >= c.end || !c.missing.has(at, datafile.RowTime(int64(r.Timestamp)))
+}
+
+// refilled returns where a refill continues in the partitions in which it has advanced.
+func (w *write) refilled() map[kafka.PartitionIndex]cluster.TablePosition {
+	positions := map[kafka.PartitionIndex]cluster.TablePosition{}
+	for _, c := range w.all {
+		switch offsets := w.request.Refill.Offsets[c.partition.Index]; {
+		case c.left() == 0:
+			positions[c.partition.Index] = cluster.TablePosition{Next: kafka.Offset(offsets.Last + 1)}
+		case c.end != kafka.NoOffset && int64(c.position.Next) > offsets.First:
+			positions[c.partition.Index] = c.position
+		}
+	}
+	return positions
+}

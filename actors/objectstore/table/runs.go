@@ -1,0 +1,153 @@
+package table
+
+import (
+	"cmp"
+	"encoding/binary"
+	"maps"
+	"math"
+	"slices"
+	"sort"
+
+	"chronik/actors/cluster"
+	"chronik/protocol/iceberg/datafile"
+)
+
+// maxRuns is about how many runs a sidecar file has, and half of what a refill holds at a time.
+const maxRuns = 1 << 15
+
+// unbounded contains every offset and time.
+var unbounded = cluster.Interval{First: datafile.NoTime, Last: math.MaxInt64 - 1}
+
+// run stands for rows with consecutive offsets. Their times tell them from other rows with the same offsets, which a
+// table has once its log has diverged. Sidecar files and calls have the fields in this order, in little endian.
+type run struct {
+	Partition      int32
+	Offsets, Times cluster.Interval
+}
+
+func encodeRuns(runs []run) []byte {
+	data, _ := binary.Append(nil, binary.LittleEndian, runs) // the type has a fixed size
+	return data
+}
+
+func decodeRuns(data []byte) []run {
+	runs := make([]run, len(data)/binary.Size(run{}))
+	_, _ = binary.Decode(data, binary.LittleEndian, runs) // data is long enough
+	return runs
+}
+
+// place orders rows by partition and offset.
+type place struct {
+	partition int32
+	offset    int64
+}
+
+var lastPlace = place{partition: math.MaxInt32}
+
+func (p place) compare(other place) int {
+	return cmp.Or(cmp.Compare(p.partition, other.partition), cmp.Compare(p.offset, other.offset))
+}
+
+func (p place) before(other place) bool { return p.compare(other) < 0 }
+
+func (r run) first() place { return place{r.Partition, r.Offsets.First} }
+func (r run) last() place  { return place{r.Partition, r.Offsets.Last} }
+
+func sortRuns(runs []run) {
+	slices.SortFunc(runs, func(a, b run) int { return a.first().compare(b.first()) })
+}
+
+// runBuilder joins rows to runs.
+type runBuilder struct {
+	emit func(run)
+	gaps bool // a run may span offsets without a row
+	open map[int32]*run
+}
+
+func newRunBuilder(emit func(run)) *runBuilder {
+	return &runBuilder{emit: emit, open: map[int32]*run{}}
+}
+
+func (b *runBuilder) add(row *datafile.Row) {
+	next := run{Partition: row.Partition, Offsets: cluster.Interval{First: row.Offset, Last: row.Offset},
+		Times: cluster.Interval{First: row.Time, Last: row.Time}}
+	switch r := b.open[row.Partition]; {
+	case r == nil:
+		b.open[row.Partition] = new(next)
+	case b.gaps || row.Offset == r.Offsets.Last+1:
+		r.Offsets, r.Times = r.Offsets.Join(next.Offsets), r.Times.Join(next.Times)
+	default:
+		b.emit(*r)
+		*r = next
+	}
+}
+
+func (b *runBuilder) flush() {
+	for _, partition := range slices.Sorted(maps.Keys(b.open)) {
+		b.emit(*b.open[partition])
+	}
+	clear(b.open)
+}
+
+// window collects the runs from one place up to another. To bound its memory, it lowers its end.
+type window struct {
+	start, end place
+	runs       []run
+}
+
+func (w *window) has(p place) bool { return !p.before(w.start) && p.before(w.end) }
+
+func (w *window) add(r run) {
+	if r.last().before(w.start) || !r.first().before(w.end) {
+		return
+	}
+	w.runs = append(w.runs, r)
+	if len(w.runs)%(2*maxRuns) == 0 {
+		sortRuns(w.runs)
+		if end := w.runs[len(w.runs)/2].first(); w.start.before(end) {
+			w.end, w.runs = end, w.runs[:len(w.runs)/2]
+		}
+	}
+}
+
+// clip returns the part of a partition's offsets that lies in the window. It may be empty.
+func (w *window) clip(partition int32, offsets cluster.Interval) cluster.Interval {
+	if partition < w.start.partition || partition > w.end.partition {
+		return cluster.Interval{Last: -1}
+	}
+	if partition == w.start.partition {
+		offsets.First = max(offsets.First, w.start.offset)
+	}
+	if partition == w.end.partition {
+		offsets.Last = min(offsets.Last, w.end.offset-1)
+	}
+	return offsets
+}
+
+// wanted selects the rows that a refill adds: those within the bounds of the lost rows that no run covers.
+type wanted struct {
+	lost   cluster.LostRows
+	layers [][]run // each is sorted and has no overlaps
+}
+
+// newWanted sorts the runs.
+func newWanted(lost cluster.LostRows, covered []run) *wanted {
+	w := &wanted{lost: lost}
+	sortRuns(covered)
+	for _, r := range covered {
+		if i := slices.IndexFunc(w.layers, func(l []run) bool { return l[len(l)-1].last().before(r.first()) }); i >= 0 {
+			w.layers[i] = append(w.layers[i], r)
+		} else {
+			w.layers = append(w.layers, []run{r})
+		}
+	}
+	return w
+}
+
+func (w *wanted) has(p place, time int64) bool {
+	covers := func(layer []run) bool {
+		i := sort.Search(len(layer), func(i int) bool { return !layer[i].last().before(p) })
+		return i < len(layer) && !p.before(layer[i].first()) && layer[i].Times.Has(time)
+	}
+	return w.lost.Offsets.Has(p.offset) && w.lost.Times.Has(time) && !slices.ContainsFunc(w.layers, covers)
+}

@@ -1,0 +1,63 @@
+package table
+
+import (
+	"encoding/hex"
+	"slices"
+	"testing"
+
+	"chronik/actors/cluster"
+	"chronik/protocol/iceberg/datafile"
+)
+
+var anywhere = cluster.LostRows{Offsets: unbounded, Times: unbounded}
+
+// With a marker after each record, the runs of a table do not fit into one window.
+func TestWindowsFindEachMissingRowOnce(t *testing.T) {
+	const partitions, offsets = 3, 2 * maxRuns
+	windows, found := 0, 0
+	for start := (place{}); start != lastPlace; windows++ {
+		w := window{start: start, end: lastPlace}
+		present := newRunBuilder(w.add)
+		for i := range partitions * offsets / 2 {
+			present.add(&datafile.Row{Partition: int32(i % partitions), Offset: int64(i / partitions * 2)})
+		}
+		present.flush()
+		missing := newWanted(anywhere, w.runs)
+		for p := range int32(partitions) {
+			for in := w.clip(p, cluster.Interval{Last: offsets - 1}); in.First <= in.Last; in.First++ {
+				at := place{p, in.First}
+				if !w.has(at) || missing.has(at, 0) != (at.offset%2 == 1) || len(w.runs) >= 2*maxRuns {
+					t.Fatalf("%v in a window of %d runs", at, len(w.runs))
+				}
+				found++
+			}
+		}
+		start = w.end
+	}
+	if windows < 2 || found != partitions*offsets {
+		t.Fatalf("%d windows had %d offsets", windows, found)
+	}
+}
+
+func TestRepeatedOffsetsDifferByTime(t *testing.T) {
+	var runs []run
+	present := newRunBuilder(func(r run) { runs = append(runs, r) })
+	for _, row := range [][2]int64{{0, 10}, {1, 11}, {2, 12}, {1, 31}} {
+		present.add(&datafile.Row{Offset: row[0], Time: row[1]})
+	}
+	present.flush()
+	missing := newWanted(anywhere, runs)
+	for row, want := range map[[2]int64]bool{{1, 11}: false, {2, 12}: false, {1, 31}: false, {1, 21}: true, {2, 31}: true} {
+		if missing.has(place{offset: row[0]}, row[1]) != want {
+			t.Errorf("offset %d at time %d", row[0], row[1])
+		}
+	}
+}
+
+func TestSidecarFormatIsPinned(t *testing.T) {
+	runs := []run{{Partition: 1, Offsets: cluster.Interval{First: 2, Last: 3}, Times: cluster.Interval{First: -1, Last: 5}}}
+	data := encodeRuns(runs)
+	if hex.EncodeToString(data) != "0100000002000000000000000300000000000000ffffffffffffffff0500000000000000" || !slices.Equal(decodeRuns(data), runs) {
+		t.Fatalf("%x", data)
+	}
+}

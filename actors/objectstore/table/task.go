@@ -1,0 +1,201 @@
+package table
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"time"
+
+	"chronik/actors/api/admincall"
+	"chronik/actors/ask"
+	"chronik/actors/peerlink"
+	"chronik/protocol/extension"
+	"chronik/protocol/iceberg/datafile"
+	"chronik/protocol/kerror"
+)
+
+const (
+	// maxTasks is how many tasks a node holds, and how many refills.
+	maxTasks = 2
+	// A task for which no client has asked gives way to another after taskIdle, and is forgotten after taskExpiry.
+	taskIdle, taskExpiry = 10 * time.Second, 10 * time.Minute
+	// taskTimeout is how long rounds may fail without progress before their task fails. By then, doctor has advice.
+	taskTimeout = stalledAfter + 10*time.Second
+	// maxExamples bounds the lists in a task's status.
+	maxExamples = 10
+	// lostFile marks a missing or corrupt file in task.checked.
+	lostFile = -1
+)
+
+// task is an erasure or a repair. Only its coordinator's memory has it, so that no log has a trace of the keys.
+// After a change of the coordinator, the client starts it again.
+type task struct {
+	admincall.TableTaskRequest
+	op peerlink.TableOp
+
+	status       admincall.TableTask
+	askedAt      time.Duration
+	expiry       ask.Handle
+	failingSince time.Duration // or 0
+
+	// The other fields belong to the current round.
+
+	// cutoff is the version after which appended files are not looked at, or 0 before the first is.
+	cutoff int64
+	// checked has the number of rows to erase in each data file that was read, or lostFile.
+	checked map[string]int64
+	// keys says for each key whether a row has it.
+	keys     map[datafile.KeyDigest]bool
+	catchUp  catchUp
+	verified bool // a repair only waits for the refill
+}
+
+// serveTask serves the call RunTableTask.
+func (c *coordinator) serveTask(call peerlink.TableTask, reply func(admincall.TableTask, error)) {
+	d, req := c.duties[call.Topic], call.Request
+	if d == nil {
+		reply(admincall.TableTask{}, extension.Errorf(kerror.NotLeaderOrFollower, "the table has no coordinator; see `cluster doctor`"))
+		return
+	}
+	if call.Op != peerlink.TableTaskStatus {
+		if err := c.startTask(d, &task{TableTaskRequest: req, op: call.Op, checked: map[string]int64{}}); err != nil {
+			reply(admincall.TableTask{}, err)
+			return
+		}
+	}
+	t := d.task
+	if t == nil || t.Task != req.Task || t.DryRun != req.DryRun {
+		reply(admincall.TableTask{Unknown: true}, nil)
+		return
+	}
+	t.askedAt = c.now()
+	t.expiry.Cancel()
+	t.expiry = c.box.After(taskExpiry, d.forgetTask)
+	reply(t.status, nil)
+}
+
+func (c *coordinator) startTask(d *duty, t *task) error {
+	if t.Task == 0 || (t.op != peerlink.TableErase && t.op != peerlink.TableRepair) {
+		return extension.Errorf(kerror.InvalidRequest, "a task needs a number and a known operation")
+	}
+	if t.op == peerlink.TableErase {
+		if err := t.readKeys(); err != nil {
+			return err
+		}
+	}
+	old := d.task
+	same := old != nil && old.Task == t.Task && old.op == t.op && old.BeforeMs == t.BeforeMs && bytes.Equal(old.Digests, t.Digests)
+	switch {
+	case same && old.DryRun == t.DryRun:
+		return nil
+	case same && old.planned():
+		t.checked = old.checked
+		maps.DeleteFunc(t.checked, func(_ string, rows int64) bool { return rows == lostFile }) // it may have been put back
+	case old != nil && !c.givesWay(old), old == nil && !c.makeRoom():
+		return extension.Errorf(kerror.ThrottlingQuotaExceeded, "another erasure or repair is running; try again when it has ended")
+	}
+	d.forgetTask()
+	d.task = t
+	d.checkAt, d.retryAt = 0, 0
+	c.schedule(d)
+	return nil
+}
+
+// planned reports whether the task is a dry run that has succeeded.
+func (t *task) planned() bool { return t.DryRun && t.status.Finished && t.status.Error == "" }
+
+func (c *coordinator) givesWay(t *task) bool {
+	return t.status.Finished || c.now()-t.askedAt > taskIdle
+}
+
+// makeRoom reports whether the node can hold one more task.
+func (c *coordinator) makeRoom() bool {
+	var spare *duty
+	tasks := 0
+	for _, id := range sortedIDs(c.duties) {
+		if d := c.duties[id]; d.task != nil {
+			tasks++
+			if c.givesWay(d.task) {
+				spare = d
+			}
+		}
+	}
+	if tasks >= maxTasks && spare != nil {
+		spare.forgetTask()
+		tasks--
+	}
+	return tasks < maxTasks
+}
+
+func (d *duty) forgetTask() {
+	if d.task != nil {
+		d.task.expiry.Cancel()
+		d.task = nil
+	}
+}
+
+// running reports whether there is a task with work left. t may be nil.
+func (t *task) running() bool { return t != nil && !t.status.Finished }
+
+// verifying reports whether a repair is looking for lost files. t may be nil.
+func (t *task) verifying() bool { return t.running() && t.op == peerlink.TableRepair && !t.verified }
+
+func (t *task) fail(err error) { t.status.Finished, t.status.Error = true, err.Error() }
+
+// roundFailed ends a task whose rounds keep failing. t may be nil.
+func (t *task) roundFailed(err error, now time.Duration) {
+	switch {
+	case !t.running():
+	case t.failingSince == 0:
+		t.failingSince = now
+	case now-t.failingSince > taskTimeout:
+		t.fail(fmt.Errorf("%w; see `cluster doctor`", err))
+	default:
+		t.status.Progress = "retrying: " + err.Error()
+	}
+}
+
+// covers reports whether the task has to look at a file.
+func (t *task) covers(f dataFile) bool { return !f.appended || f.version <= t.cutoff }
+
+// tally updates the status with what is known of the table's files, and returns the rows to erase in them.
+func (t *task) tally(files []dataFile) (rows int64) {
+	t.status.Lost, t.status.LostNames = 0, nil
+	done := 0
+	for _, f := range files {
+		n, checked := t.checked[f.name]
+		if n == lostFile {
+			t.noteLost(f.name)
+		}
+		if checked || !t.covers(f) {
+			done++
+		}
+		rows += max(n, 0)
+	}
+	t.status.Progress = fmt.Sprintf("read %d of %d files", done, len(files))
+	return rows
+}
+
+func (t *task) noteLost(name string) {
+	t.status.Lost++
+	if len(t.status.LostNames) < maxExamples {
+		t.status.LostNames = append(t.status.LostNames, name)
+	}
+}
+
+// succeed finishes a task whose work is committed.
+func (r *round) succeed(t *task) {
+	s, settings := &t.status, r.node.Config()
+	s.Finished, s.Metadata = true, r.state.Metadata
+	s.SweepMs, s.PointsMs = -1, -1
+	if r.objects.MayExpire() == nil {
+		s.SweepMs = settings.Tiering.Sweep.Milliseconds() + 2*settings.Tiering.DeleteDelay.Milliseconds()
+	}
+	s.HasPoints = !r.inDataDir()
+	if b := settings.Backup; b.Interval > 0 && b.Retention >= 0 {
+		s.PointsMs = b.Retention.Milliseconds() + b.Interval.Milliseconds() // the newest point stays until the next
+	}
+	if !t.DryRun {
+		r.node.Env.Log.Info("table task finished", "topic", r.duty.subject, "operation", string(t.op), "task", t.Task, "rows", s.Rows)
+	}
+}

@@ -1,0 +1,143 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"chronik/actors/api/admincall"
+	"chronik/actors/message"
+	"chronik/protocol/extension"
+	"chronik/protocol/iceberg/datafile"
+)
+
+// tableTaskTimeout is how long a table may be without a coordinator that takes the task.
+const tableTaskTimeout = 2 * time.Minute
+
+// TableTask is an erasure or a repair of a table.
+type TableTask struct {
+	Table   admincall.Table
+	call    *admincall.TableTaskCall
+	request admincall.TableTaskRequest
+}
+
+func (c *Client) newTableTask(ctx context.Context, topic, id, verb string, call *admincall.TableTaskCall) (*TableTask, error) {
+	t, err := c.pickTable(ctx, topic, id, verb, func(t admincall.Table) bool { return t.State != admincall.TableDropping })
+	return &TableTask{Table: t, call: call,
+		request: admincall.TableTaskRequest{Topic: t.Topic, ID: t.ID, Generation: t.Generation, Task: 1 + rand.Int64N(math.MaxInt64)}}, err
+}
+
+// NewErasure prepares erasing the rows with some keys, or without keys those before a time. id is as for PlanDropTable.
+func (c *Client) NewErasure(ctx context.Context, topic, id string, keys [][]byte, before time.Time) (*TableTask, error) {
+	t, err := c.newTableTask(ctx, topic, id, "erase from", admincall.EraseRows)
+	for _, key := range keys {
+		digest := datafile.DigestKey(key)
+		t.request.Digests = append(t.request.Digests, digest[:]...)
+	}
+	if len(keys) == 0 {
+		t.request.BeforeMs = before.UnixMilli()
+	}
+	if err == nil && followsTopic(t.Table) {
+		err = c.checkUnprotected(ctx, topic)
+	}
+	return t, err
+}
+
+// NewRepair prepares the repair of a table.
+func (c *Client) NewRepair(ctx context.Context, topic, id string) (*TableTask, error) {
+	return c.newTableTask(ctx, topic, id, "repair", admincall.RepairTable)
+}
+
+// RunTableTask returns when a task has finished. If the table's coordinator changes, it hands the task to the next.
+func (c *Client) RunTableTask(ctx context.Context, t *TableTask, dryRun bool, progress func(string)) (admincall.TableTask, error) {
+	start := t.request
+	start.DryRun = dryRun
+	poll := start
+	poll.Digests = nil
+	status := admincall.TableTask{Unknown: true}
+	for wait := 5 * time.Millisecond; !status.Finished; wait = min(wait+wait/8, time.Second) {
+		call, request := admincall.DescribeTableTask, poll
+		if status.Unknown {
+			call, request = t.call, start
+		}
+		select {
+		case <-ctx.Done():
+			return status, fmt.Errorf("the work has not finished; run the command again: %w", ctx.Err())
+		case <-time.After(wait):
+		}
+		var err error
+		if status, err = c.askTableTask(ctx, t, call, request); err != nil {
+			return status, err
+		}
+		if status.Progress != "" {
+			progress(status.Progress)
+		}
+	}
+	if status.Error != "" {
+		return status, errors.New(status.Error)
+	}
+	return status, nil
+}
+
+func (c *Client) askTableTask(ctx context.Context, t *TableTask, call *admincall.TableTaskCall, r admincall.TableTaskRequest,
+) (status admincall.TableTask, err error) {
+	ctx, cancel := context.WithTimeout(ctx, tableTaskTimeout)
+	defer cancel()
+	err = Retry(ctx, time.Second, func() (again bool, err error) {
+		status, err = extension.Do(ctx, c.toCluster(), call, r)
+		_, answered := errors.AsType[*extension.Error](err)
+		starting := t.Table.State == admincall.TableStarting && errors.Is(err, kerr.ResourceNotFound)
+		return err != nil && (!answered || starting || kerr.IsRetriable(err)), err
+	})
+	return status, err
+}
+
+// LastCopy says how long the files with erased rows stay. Times are in Unix milliseconds, or -1 if they are unknown.
+type LastCopy struct {
+	// FilesMs is when the files are deleted that no restore point keeps, and GoneMs when all are.
+	FilesMs int64 `json:"files_deleted_ms"`
+	GoneMs  int64 `json:"gone_ms"`
+	// Points are the restore points that may have the rows or their records. Permanent are those that do not expire.
+	Points    []string `json:"restore_points"`
+	Permanent []string `json:"permanent_restore_points"`
+	// Problem says why the restore points are unknown.
+	Problem string `json:"problem,omitempty"`
+}
+
+// LastCopyAfter estimates that for an erasure that has just finished.
+func (c *Client) LastCopyAfter(ctx context.Context, erasure admincall.TableTask) LastCopy {
+	if !erasure.HasPoints {
+		return lastCopy(erasure, nil, time.Now())
+	}
+	list, err := c.Backup(ctx, message.BackupRequest{Op: message.BackupList})
+	if err != nil {
+		out := lastCopy(erasure, nil, time.Now())
+		out.GoneMs, out.Problem = -1, err.Error()
+		return out
+	}
+	return lastCopy(erasure, list.Points, time.Now())
+}
+
+func lastCopy(erasure admincall.TableTask, points []admincall.RestorePoint, now time.Time) LastCopy {
+	out := LastCopy{FilesMs: -1, GoneMs: -1, Points: []string{}, Permanent: []string{}}
+	released := now.UnixMilli()
+	for _, p := range points {
+		out.Points = append(out.Points, p.ID)
+		if !p.Scheduled || p.Error != "" || erasure.PointsMs < 0 {
+			out.Permanent = append(out.Permanent, p.ID)
+		}
+		released = max(released, p.Time.UnixMilli()+erasure.PointsMs)
+	}
+	if erasure.SweepMs >= 0 {
+		out.FilesMs = now.UnixMilli() + erasure.SweepMs
+		if len(out.Permanent) == 0 {
+			out.GoneMs = released + erasure.SweepMs
+		}
+	}
+	return out
+}
