@@ -71,8 +71,9 @@ func (e Entry) Drop(location string) error {
 	ours := found && err == nil && s.outside.at(location) && s.outside.Properties[publishedSchema] != ""
 	if errors.Is(err, ErrUnloadable) {
 		// Once the table's files are deleted, the proof is that the catalog misses one of its own among them.
-		ours = e.Replace || strings.Contains(s.refusal, joinPath(location, "metadata/")) ||
-			strings.Contains(s.refusal, joinPath(location, registeredPrefix))
+		refusal := strings.ReplaceAll(s.refusal, "file:///", "file:/") // Hadoop's spelling
+		dir := strings.ReplaceAll(joinPath(location, ""), "file:///", "file:/")
+		ours = e.Replace || strings.Contains(refusal, dir+"metadata/") || strings.Contains(refusal, dir+registeredPrefix)
 	}
 	if !ours {
 		return err
