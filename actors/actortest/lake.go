@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"path"
@@ -15,6 +16,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/iceberg"
@@ -251,13 +253,23 @@ func (l *Lake) every(d time.Duration, holds func() bool) func() bool {
 // unswept names a table that has unused files, other than those whose Put took effect after it had failed.
 func (l *Lake) unswept() string {
 	store := l.c.Objects.At(ObjectStoreURL)
+	pins, err := new(restorepoint.TablePins).Read(context.Background(), store)
+	if errors.Is(err, restorepoint.ErrUnderWay) { // the marker of a failed point stays for ten minutes
+		return ""
+	}
 	for _, t := range l.image().SortedTables() {
 		var names []string
 		for _, key := range storedKeys(store, t.Dir()) {
 			names = append(names, path.Base(key))
 		}
+		pinned := map[string]bool{}
+		for _, metadata := range pins[t.Dir()] {
+			if opened, err := iceberg.Open(tableFiles{store, t.Dir()}, metadata); err == nil {
+				_ = opened.CurrentNames(func(name string) { pinned[name] = true }) // the points are verified elsewhere
+			}
+		}
 		const late = 5
-		if named, err := namedFiles(tableFiles{store, t.Dir()}, t.Metadata, names); err != nil || len(names) > named+late {
+		if named, err := namedFiles(tableFiles{store, t.Dir()}, t.Metadata, names); err != nil || len(names) > named+len(pinned)+late {
 			return fmt.Sprintf("%s has %d files, and names %d (%v)", t.Name, len(names), named, err)
 		}
 	}

@@ -133,7 +133,7 @@ func (w lakeScene) failTables(err error, ops ...objectstore.Operation) {
 	}
 }
 
-func TestQuietTableCostsNothing(t *testing.T) {
+func TestQuietTableCostsOnlyListings(t *testing.T) {
 	w := lakeScene{newTieredCluster(t, 3)}
 	w.create("plain", 3)
 	if w.fill("plain", 1); slices.ContainsFunc(w.c.Nodes, func(n *Node) bool { return n.Handle.Node.Tables.Load() != nil }) {
@@ -151,7 +151,7 @@ func TestQuietTableCostsNothing(t *testing.T) {
 	w.expectRows("0a 0b")
 	w.c.RunFor(70 * time.Second)
 	w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
-		if strings.HasPrefix(key, cluster.TablesDir) {
+		if strings.HasPrefix(key, cluster.TablesDir) && op != objectstore.OpList { // sweeps look for missing files
 			t.Errorf("%v %s", op, key)
 		}
 		return nil

@@ -20,7 +20,10 @@ type diskSnapshot struct {
 
 type savedPoint struct {
 	*dataModel
-	id string
+	id   string
+	lake lakeModel
+	// tableOf has the directories of the topics' tables.
+	tableOf map[string]string
 }
 
 // announceTime is enough for a copy with a metadata leader to leave its notice, and for the owner to see it.
@@ -163,7 +166,7 @@ func (o *operator) takePoint() bool {
 	}
 	o.t.Log("   ", task.Points[0].ID, task.Points[0].Lacks)
 	if len(task.Points[0].Lacks) == 0 {
-		p := savedPoint{s.dataModel.clone(), task.Points[0].ID}
+		p := savedPoint{s.dataModel.clone(), task.Points[0].ID, o.lake.clone(), s.tableDirs()}
 		p.missing, o.points = nil, append(o.points, p)
 	}
 	return true
@@ -188,6 +191,7 @@ func (o *operator) restoreAs(p savedPoint, name, as string) {
 		o.t.Fatalf("restoring %s from %s: %s", name, p.id, task.Error)
 	}
 	t.id = s.metadata(as).ID
+	o.expectRestoredTable(p, name, as)
 	o.t.Logf("    %s of %s as %s %v", name, p.id, as, t.id)
 }
 
@@ -220,6 +224,7 @@ func (o *operator) restoreCluster() bool {
 	s.boot()
 	s.awaitWritable()
 	o.checkSite(s)
+	o.expectRestoredTables(p)
 	for _, n := range s.c.Nodes {
 		n.Settings.RestoreFrom, n.Settings.RestorePoint = "", ""
 		useCommonFile(n)

@@ -40,6 +40,9 @@ func (o *operator) checkRequest(n *Node, url string, op objectstore.Operation, k
 	if op == objectstore.OpPut && o.bucketFull {
 		return objectstore.ErrDenied
 	}
+	if op == objectstore.OpDelete && o.lake.isForeign(key) {
+		n.world.Fail("%s of another table is deleted", key)
+	}
 	k, tiered := tier.ParseKey(key)
 	if !tiered || op != objectstore.OpDelete {
 		return nil

@@ -16,6 +16,8 @@ type dataModel struct {
 	deleted []kafka.TopicID
 	// missing are objects that the owner of the prefix was free to delete, since this history was stopped or detached.
 	missing []tier.Key
+	// tables has the directories of the tables that this history has had.
+	tables []string
 }
 
 // topicModel is a topic with one partition.
@@ -37,7 +39,7 @@ type ackedRecord struct {
 }
 
 func (m *dataModel) clone() *dataModel {
-	c := &dataModel{map[string]*topicModel{}, slices.Clone(m.deleted), slices.Clone(m.missing)}
+	c := &dataModel{map[string]*topicModel{}, slices.Clone(m.deleted), slices.Clone(m.missing), slices.Clone(m.tables)}
 	for name, t := range m.topics {
 		c.topics[name] = t.clone()
 	}

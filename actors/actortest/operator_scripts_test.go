@@ -116,6 +116,17 @@ func TestOperatorScripts(t *testing.T) {
 			nodes := o.owner().c.Nodes
 			o.recoverFrom(nodes[slices.IndexFunc(nodes, hasStrayFile)])
 		}},
+		{"a table is restored, and copied late", layout{1, 0}, func(o *operator) {
+			o.setTable(first, true)
+			o.checkTables()
+			end := o.owner().listOffset(first, latestOffset)
+			o.owner().topics[first].giveUp(end)
+			o.owner().trim(first, end)
+			o.takePoint()
+			o.restoreCluster()
+			o.copyTableLate()
+			o.produce(o.owner(), first, 3)
+		}},
 		{"full disks again and again", layout{1, 0}, func(o *operator) {
 			for range 4 {
 				o.fillDisks()

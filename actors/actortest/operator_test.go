@@ -63,9 +63,16 @@ var operatorActions = []operatorAction{
 	{"put one node back from a copy", 3, (*operator).putNodeBack},
 	{"lose the controllers", 2, (*operator).loseControllers},
 	{"lose a node", 2, (*operator).loseNode},
+	{"start or freeze a table", 3, (*operator).toggleTable},
+	{"set a table's retention", 1, (*operator).expireRows},
+	{"drop a table", 1, (*operator).dropTable},
+	{"erase a key", 2, (*operator).eraseKey},
+	{"lose a table's file and repair it", 2, (*operator).repairTable},
+	{"attach a table", 3, (*operator).attachTable},
+	{"copy another cluster's table late", 5, (*operator).copyTableLate},
 }
 
-// operator runs a cluster with tiering, backups, compaction, transactions and ACLs, and draws one action after the
+// operator runs a cluster with tiering, tables, backups, compaction, transactions and ACLs, and draws one action after the
 // other. Each copy of the cluster has a world of its own; they share the store, and their clocks advance together.
 type operator struct {
 	t      *testing.T
@@ -78,6 +85,7 @@ type operator struct {
 	sites    []*site // the owner of the prefix, and perhaps a clone
 	snapshot *diskSnapshot
 	points   []savedPoint
+	lake     lakeModel
 	// deleted has the topics that an owner has deleted, and that no later owner has had. That consent outlasts a rollback.
 	deleted map[kafka.TopicID]bool
 
@@ -134,6 +142,9 @@ func TestOperatorIsDeterministic(t *testing.T) {
 // operate runs a seed, and returns the hash of its trace.
 func operate(t *testing.T, seed uint64, counts map[string]int) uint64 {
 	o := newOperator(t, seed, operatorLayouts[seed%uint64(len(operatorLayouts))], counts)
+	o.setTable(o.owner().names()[0], true)
+	o.checkTables()
+	o.copyDisks()
 	var deck []operatorAction
 	for _, a := range operatorActions {
 		deck = append(deck, slices.Repeat([]operatorAction{a}, a.weight)...)
@@ -157,6 +168,7 @@ func operate(t *testing.T, seed uint64, counts map[string]int) uint64 {
 			o.write(s)
 			o.checkSite(s)
 		}
+		o.checkTables()
 	}
 	o.finish()
 	return o.hash
@@ -165,7 +177,7 @@ func operate(t *testing.T, seed uint64, counts map[string]int) uint64 {
 // newOperator starts a cluster with a tiered and a compacted topic, and copies its disks.
 func newOperator(t *testing.T, seed uint64, nodes layout, counts map[string]int) *operator {
 	o := &operator{t: t, rand: rand.New(rand.NewPCG(seed, 0x09e7a)), counts: counts, uncommitted: map[string]bool{},
-		deleted: map[kafka.TopicID]bool{}, schedule: fmt.Sprint(seed % 2 * 3000)}
+		deleted: map[kafka.TopicID]bool{}, lake: lakeModel{}, schedule: fmt.Sprint(seed % 2 * 3000)}
 	o.stores = &ObjectStores{Before: o.checkRequest}
 	s := o.newSite(nodes, ObjectStoreURL, &dataModel{topics: map[string]*topicModel{}})
 	s.boot()
@@ -195,6 +207,7 @@ func (o *operator) finish() {
 	maps.DeleteFunc(o.stores.stores, func(url string, _ *objectstore.Memory) bool { return url != s.url() })
 	s.restartAll()
 	o.checkSite(s)
+	o.checkTables()
 	for _, name := range s.names() {
 		s.send(name, Epoch)
 	}

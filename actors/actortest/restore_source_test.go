@@ -282,6 +282,6 @@ func (w *lossClients) awaitIndependence() {
 				return false
 			}
 		}
-		return true
+		return !slices.ContainsFunc(im.SortedTables(), func(t *cluster.Table) bool { return t.Seed != nil })
 	})
 }

@@ -70,7 +70,7 @@ func listTables(c *Call, r *admincall.ListTablesRequest, reply respond[admincall
 // listedTables adds the tables that are about to be created, and omits what finished drops have left.
 func listedTables(im *cluster.Image) (tables []*cluster.Table) {
 	for id, t := range im.Tables {
-		if t.Version > 0 || t.Dropping || im.FillsTable(im.Stored(id)) {
+		if t.Version > 0 || t.Seed != nil || t.Dropping || im.FillsTable(im.Stored(id)) {
 			tables = append(tables, t)
 		}
 	}
@@ -92,6 +92,8 @@ func tableName(im *cluster.Image, t *cluster.Table) string {
 
 func tableState(im *cluster.Image, t *cluster.Table) admincall.TableState {
 	switch topic := im.Stored(t.Topic); {
+	case t.Seed != nil:
+		return admincall.TableRestoring
 	case im.FillsTable(topic) && im.Fence().Detached:
 		return admincall.TableFrozen
 	case im.FillsTable(topic) && t.Version == 0:
@@ -114,6 +116,9 @@ func describeTable(c *Call, im *cluster.Image, t *cluster.Table) admincall.Table
 		Missed: p.Missed, Diverged: p.Diverged, Gap: p.Gap, GapMs: int64(p.GapAt), Metadata: t.Metadata}}
 	out.Table.Stranded = im.Stranded(t)
 	out.Table.RetentionMs = max(im.TableConfig(t.Topic).Retention.Milliseconds(), 0)
+	if t.Seed != nil {
+		out.Table.Rows = t.Seed.Rows
+	}
 	if store := c.Client.Node.Env.Tables; store != nil {
 		out.Table.Location = store.URL() + "/" + t.Dir()
 	}

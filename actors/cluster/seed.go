@@ -68,10 +68,15 @@ func (im *Image) FirstProducer() kafka.ProducerID {
 	return im.Origin.Producers
 }
 
-// PointInUse reports whether a topic is being restored from a point in the cluster's own object store.
+// PointInUse reports whether a topic or table is being restored from a point in the cluster's own object store.
 func (im *Image) PointInUse(point string) bool {
 	for _, ref := range im.ByGroup {
 		if s := ref.Partition.Seed; s != nil && s.Source == "" && s.Point == point {
+			return true
+		}
+	}
+	for _, t := range im.Tables {
+		if t.Seed != nil && t.Seed.Point != "" && t.Seed.Point == point {
 			return true
 		}
 	}

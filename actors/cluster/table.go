@@ -41,6 +41,9 @@ type Table struct {
 	Bytes     int64           `json:"Bytes,omitempty"`
 
 	Progress TableProgress `json:"Progress,omitzero"`
+
+	// Seed is set while a restore copies the table.
+	Seed *TableSeed `json:"Seed,omitempty"`
 }
 
 // TableProgress is what a table has read of its topic. Each metadata file has a copy.
@@ -51,6 +54,14 @@ type TableProgress struct {
 	Positions map[kafka.PartitionIndex]TablePosition `json:"Positions,omitempty"`
 	// Partitions is how many the topic had at the first commit. Later ones are read from offset 0.
 	Partitions int32 `json:"Partitions,omitempty"`
+	// Appended counts the rows that were added, and Era is that of the fence at the last commit. Both need feature
+	// level 6.
+	Era      uint64 `json:"Era,omitempty"`
+	Appended int64  `json:"Appended,omitempty"`
+	// Signature is in the names of all files from the version SignedFrom on; see iceberg.Signature. Only a restored
+	// cluster records them, from feature level 6 on.
+	Signature  string `json:"Signature,omitempty"`
+	SignedFrom int64  `json:"SignedFrom,omitempty"`
 	// BadRows counts the rows that were written with an error.
 	BadRows int64 `json:"BadRows,omitempty"`
 	// Missed counts the offsets that were deleted before they were read, and Diverged those whose rows stay although

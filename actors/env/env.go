@@ -51,6 +51,8 @@ type Env struct {
 	Objects *objectstore.Client
 	// Tables stores Iceberg tables. It is Objects, or on a standalone node without one the data directory, or nil.
 	Tables *objectstore.Client
+	// DataDirURL is the data directory as a store, where a standalone node may have left tables. It may be "".
+	DataDirURL string
 	// Fatal ends the process. In production it logs the text and does not return. In a simulation it marks
 	// the node as crashed, and fails the run if the text starts with BUG:.
 	Fatal func(text string)

@@ -194,6 +194,7 @@ func (c *Cluster) launch(i int) error {
 	if e.Objects, err = backend.NewClient(&settings); err != nil {
 		return err
 	}
+	e.DataDirURL = backend.DataDirURL(&settings)
 	if e.Tables, err = backend.NewTables(&settings, e.Objects); err != nil {
 		return err
 	}

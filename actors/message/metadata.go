@@ -83,6 +83,8 @@ type (
 		Internal          bool              `json:"Internal"`
 		// Seed makes it a copy of a topic in a restore point. It needs feature level 3.
 		Seed *cluster.Seed `json:"Seed,omitempty"`
+		// Table is that topic's table in the point. It needs feature level 6.
+		Table *cluster.TableSeed `json:"Table,omitempty"`
 		// Creator becomes cluster.Topic.Creator. It is ignored below feature level 4.
 		Creator string `json:"Creator,omitempty"`
 		// Mirror is set only within CmdAlterLink.

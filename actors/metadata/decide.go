@@ -273,6 +273,9 @@ func (d *decider) newTopic(t *message.CreateTopic, ps []*cluster.Partition) mess
 	if err == nil && !t.Internal {
 		err = d.capacity.admitConfigs(d.im, t.Creator, t.Name, nil, t.Configs)
 	}
+	if err == nil {
+		err = d.admitRestoredTable(t)
+	}
 	if err != nil {
 		return message.TopicResult{Name: t.Name, Code: kerror.PolicyViolation, Message: err.Error(),
 			Partitions: -1, ReplicationFactor: -1}
@@ -286,6 +289,7 @@ func (d *decider) newTopic(t *message.CreateTopic, ps []*cluster.Partition) mess
 		r.ID, r.StorageID = t.Mirror.SourceID, r.ID
 	}
 	d.add(record{Topic: &r})
+	d.restoreTable(t, r.ID)
 	d.flatten(t.Name)
 	return message.TopicResult{Name: t.Name, ID: r.ID, Partitions: int32(len(ps)), ReplicationFactor: int16(len(ps[0].Replicas))}
 }

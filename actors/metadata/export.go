@@ -20,7 +20,7 @@ func Export(im *cluster.Image) (whole, public []byte, credentials []string) {
 	s := makeSnapshot(im, wal.Position{Index: im.Index}, &pb.ConfState{})
 	s.Sessions = nil             // a restore must not undo a logout
 	s.History = nil              // a restore begins a new one
-	for i, t := range s.Tables { // a point has none of their files; the restored cluster adopts those that were copied
+	for i, t := range s.Tables { // their versions are in the point's catalog, since a restore must first copy the files
 		s.Tables[i] = &cluster.Table{Topic: t.Topic, Name: t.Name, Home: t.Home, Former: t.Former, Generation: t.Generation, Dropping: t.Dropping}
 	}
 	whole = s.encode()

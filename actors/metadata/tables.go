@@ -62,7 +62,7 @@ func (d *decider) commitTables(body json.RawMessage) (decision, error) {
 			refusals[i] = "the table has changed"
 		case have == nil && len(d.im.Tables)+len(r.Set) >= cluster.MaxTables:
 			refusals[i] = errTooManyTables.Error()
-		case topic == nil && next.Version == 0 && !next.Dropping:
+		case topic == nil && next.Version == 0 && next.Seed == nil && !next.Dropping:
 			r.Removed = append(r.Removed, next.Topic)
 		default:
 			r.Set = append(r.Set, next)

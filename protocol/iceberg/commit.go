@@ -108,7 +108,7 @@ func (t *Table) Commit(c Change) (*Table, error) {
 }
 
 func (d *draft) write(ext string, data []byte) (name string, err error) {
-	return writeFile(d.files, d.version, d.rand, ext, data)
+	return writeFile(d.files, d.Location, d.version, d.rand, ext, data)
 }
 
 func (d *draft) setSchema(s Schema) {

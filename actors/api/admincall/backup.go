@@ -56,6 +56,8 @@ type BackupTask struct {
 	Configs map[string]string `json:"Configs,omitempty"`
 	Lifted  map[string]string `json:"Lifted,omitempty"`
 	Missing []string          `json:"Missing,omitempty"`
+	// Table says what the table of a restored topic begins with.
+	Table string `json:"table,omitempty"`
 }
 
 // RestorePoint is a restore point as the commands show it.
@@ -66,6 +68,7 @@ type RestorePoint struct {
 	Scheduled     bool      `json:"scheduled"`
 	Topics        int       `json:"topics"`
 	Partitions    int       `json:"partitions"`
+	Tables        int       `json:"tables,omitempty"`
 	Bytes         int64     `json:"bytes"`
 	UploadedBytes int64     `json:"uploaded_bytes"`
 	PauseMillis   int64     `json:"pause_ms"`

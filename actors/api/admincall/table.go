@@ -44,6 +44,8 @@ const (
 	TableFrozen   TableState = "frozen"
 	TableOrphaned TableState = "topic deleted"
 	TableDropping TableState = "being dropped"
+	// TableRestoring lasts until a restore has copied all files. Its Rows are those of the restore point, if known.
+	TableRestoring TableState = "restoring"
 )
 
 // Enabled reports whether a table in this state is meant to get its topic's records.

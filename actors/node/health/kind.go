@@ -72,6 +72,7 @@ const (
 	TableStalled
 	TableLagging
 	TableGap
+	TableFilesMissing
 	TableUnpublished
 	RetryBacklogFull
 	kindCount
@@ -154,8 +155,10 @@ var kinds = [kindCount]KindInfo{
 	SourceUnfenced:        {"source_unfenced", "links", Warning, "An old primary would still accept writes."},
 	TopicDiverged:         {"topic_diverged", "links", Warning, "Records that the new primary lacks are kept."},
 
-	TableStalled:     {"table_stalled", "tables", Warning, "An Iceberg table cannot be committed or maintained."},
-	TableLagging:     {"table_lagging", "tables", Warning, "An Iceberg table does not catch up, and retention waits for it."},
+	TableStalled:      {"table_stalled", "tables", Warning, "An Iceberg table cannot be committed or maintained."},
+	TableLagging:      {"table_lagging", "tables", Warning, "An Iceberg table does not catch up, and retention waits for it."},
+	TableFilesMissing: {"table_files_missing", "tables", Critical, "The store lacks files of an Iceberg table."},
+
 	TableGap:         {"table_gap", "tables", Warning, "An Iceberg table has missed records, or has some that the log has lost."},
 	TableUnpublished: {"table_unpublished", "tables", Warning, "The outside catalog lacks an Iceberg table's newest version or has an obsolete table, or publishing is paused."},
 }

@@ -70,3 +70,12 @@ func NewTables(s *config.Settings, objects *objectstore.Client) (*objectstore.Cl
 	}
 	return client, err
 }
+
+// DataDirURL returns a node's Env.DataDirURL.
+func DataDirURL(s *config.Settings) string {
+	dir, err := filepath.Abs(s.DataDir)
+	if err != nil {
+		return ""
+	}
+	return "file://" + dir
+}

@@ -64,7 +64,7 @@ func reportPoints(conditions *health.Conditions, h restorepoint.History, corrupt
 	if m := h.Newest().Manifest; m != nil && !m.Complete() {
 		c := health.Condition{Problem: fmt.Sprintf("%v; last complete point: %s", partialError(m),
 			cmp.Or(h.Last((*restorepoint.Manifest).Complete).ID, "none"))}
-		advice := "start the nodes of partitions without a leader, and put missing tiered objects back or follow the " +
+		advice := "start the nodes of partitions without a leader, and put missing tiered objects or table files back or follow the " +
 			"finding of the next sweep about them; then run %s"
 		if len(m.Lacks) == 0 {
 			advice = "it has all topics that still exist, and can be restored; to get a complete point, run %s " +

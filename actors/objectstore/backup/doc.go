@@ -49,6 +49,7 @@
 //	verifier.go     scheduled verification
 //	conditions.go   what `cluster doctor` is told
 //	partial.go      what a point may lack
+//	tables.go       the Iceberg tables of a point
 //	tasks.go        the operators' commands
 //	restore_topic.go  `backup restore-topic`, up to the creation of the topic
 //	run.go, cut.go  one restore point; the steps of an attempt

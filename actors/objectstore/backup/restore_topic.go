@@ -100,11 +100,19 @@ func (x *topicRestore) plan() {
 			return
 		}
 		topic, point := plan.Create, plan.Point
+		im := c.node.View.Image()
+		if !im.AtLeast(cluster.Level6) {
+			topic.Table = nil
+		}
+		if _, given := x.request.Configs[config.TableName]; !given && im.CheckTableName(topic.Name, topic.Configs) != nil {
+			delete(topic.Configs, config.TableName) // the original's table has that name
+		}
 		x.create(topic, false, func(id kafka.TopicID) {
 			c.restores.choosing--
 			c.node.Env.Log.Info("restoring topic", "topic", topic.Name, "original", x.request.Name, "point", point.ID)
 			x.task.Phase, x.task.Points = "restoring", []admincall.RestorePoint{pointOf(point)}
 			x.task.Configs, x.task.Lifted, x.task.Missing = topic.Configs, plan.Lifted, plan.Missing
+			x.task.Table = tableOutcome(c.node.View.Image(), id)
 			for _, what := range plan.Missing {
 				c.node.Env.Log.Error("records not restored", "topic", topic.Name, "missing", what)
 			}

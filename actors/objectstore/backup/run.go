@@ -150,6 +150,8 @@ func describe(m *restorepoint.Manifest, c *restorepoint.Catalog, im *cluster.Ima
 		c.Topics = append(c.Topics, restorepoint.Topic{Name: name, ID: t.StoredAs(), Internal: t.Internal, Configs: t.Configs,
 			Partitions: int32(len(t.Partitions)), ReplicationFactor: int16(len(replicas))})
 	}
+	c.Tables = describeTables(im)
+	m.Tables = len(c.Tables)
 	whole, public, credentials := metadata.Export(im)
 	switch c.Public = public; {
 	case len(credentials) == 0:
@@ -181,9 +183,13 @@ func (r *run) check(m *restorepoint.Manifest, im *cluster.Image, c *restorepoint
 		}
 		r.lost = lostOffsets(problems)
 		for _, p := range problems {
-			if p.TieredTo == 0 || r.attempts <= reuploadAttempts {
+			if (p.TieredTo == 0 && p.Table == "") || r.attempts <= reuploadAttempts {
 				r.retry(m, fmt.Errorf("object %s is missing or corrupt", p.Object))
 				return
+			}
+			if p.Table != "" {
+				m.Lacks = append(m.Lacks, fmt.Sprintf("rows of the table of %s (%s)", p.Table, p.Object))
+				continue
 			}
 			m.Lacks = append(m.Lacks, fmt.Sprintf("records of %s below offset %d (tiered object %s)",
 				p.Partitions[0], p.TieredTo, p.Object))

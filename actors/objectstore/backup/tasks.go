@@ -29,7 +29,7 @@ const (
 func pointOf(m *restorepoint.Manifest) admincall.RestorePoint {
 	return admincall.RestorePoint{ID: m.ID, Time: m.Time, ClusterID: m.ClusterID, Scheduled: m.Scheduled, Topics: m.Topics,
 		Partitions: m.Partitions, Bytes: m.Bytes, UploadedBytes: m.Uploaded, PauseMillis: m.Pause.Milliseconds(),
-		KeyID: m.KeyID, Omitted: m.Omitted, Lacks: m.Lacking()}
+		Tables: m.Tables, KeyID: m.KeyID, Omitted: m.Omitted, Lacks: m.Lacking()}
 }
 
 // List returns the points of a store, oldest first.
@@ -70,6 +70,7 @@ func Verify(ctx context.Context, v restorepoint.Verifier, id string) (*restorepo
 		}
 		id = history[len(history)-1].ID
 	}
+	v.ScanDataFile = scanDataFile
 	return v.Verify(ctx, id)
 }
 
@@ -253,7 +254,7 @@ func (c *coordinatorState) verify(t *task, r *message.BackupRequest) {
 func (c *coordinatorState) delete(t *task, r *message.BackupRequest) {
 	if c.node.View.Image().PointInUse(r.Point) {
 		t.finish(fmt.Errorf("a topic is being restored from restore point %s; wait until it is done, or "+
-			"delete that topic", r.Point))
+			"delete that topic and drop its table", r.Point))
 		return
 	}
 	if c.restores.choosing > 0 {

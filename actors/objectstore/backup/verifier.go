@@ -73,7 +73,7 @@ func (v *verifier) verify(id string) {
 	check := restorepoint.Verifier{Open: restorepoint.Retrying(v.objects), QuickTiered: v.corrupt[id] == ""}
 	var report *restorepoint.Report
 	v.cancel = v.job(objectstore.Backup, func(ctx context.Context) (err error) {
-		if report, err = check.Verify(v.node.PacedTransfers(ctx, background.Download), id); err == nil {
+		if report, err = Verify(v.node.PacedTransfers(ctx, background.Download), check, id); err == nil {
 			v.store(ctx, report, !check.QuickTiered)
 		}
 		return err

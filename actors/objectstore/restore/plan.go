@@ -38,6 +38,9 @@ type Plan struct {
 
 	gaps    map[kafka.TopicID][]cluster.Gap
 	missing []string
+
+	tables       map[kafka.TopicID]*cluster.TableSeed
+	tablesCopied bool // the new prefix has tables already
 }
 
 // NewPlan reads the restore point that the settings select. It blocks.
@@ -55,7 +58,7 @@ func NewPlan(ctx context.Context, e *env.Env, s *config.Settings) (*Plan, error)
 
 func (p *Plan) read(ctx context.Context, e *env.Env) error {
 	s := p.settings
-	if err := checkTarget(ctx, e.Objects, s); err != nil {
+	if err := p.checkTarget(ctx, e.Objects); err != nil {
 		return err
 	}
 	stores := restorepoint.Retrying(e.Objects)
@@ -106,6 +109,7 @@ func (p *Plan) read(ctx context.Context, e *env.Env) error {
 		return err
 	}
 	p.terms = rows.terms()
+	p.tables = tableSeeds(p.image, catalog.Tables, rows, s.RestorePartial)
 	if !s.RestorePartial {
 		return nil
 	}
@@ -147,7 +151,8 @@ func (p *Plan) findGaps(ctx context.Context, open opener, topics []restorepoint.
 
 // checkTarget refuses a prefix that is in use. That also stops a node that has lost its disk, but still has the
 // option, from restoring an old point over a cluster that has lived on.
-func checkTarget(ctx context.Context, objects *objectstore.Client, s *config.Settings) error {
+func (p *Plan) checkTarget(ctx context.Context, objects *objectstore.Client) error {
+	s := p.settings
 	if objects == nil {
 		return errNoStore
 	}
@@ -167,6 +172,7 @@ func checkTarget(ctx context.Context, objects *objectstore.Client, s *config.Set
 		return fmt.Errorf("--object-store %s is not empty: it has %s; give the restored cluster a new prefix",
 			s.ObjectStore, page.Objects[0].Key)
 	}
+	p.tablesCopied = len(page.Objects) > 0
 	return nil
 }
 
@@ -190,6 +196,9 @@ func (p *Plan) Snapshot(initial []byte, log *slog.Logger) (_ []byte, err error) 
 		seeds[id].Gaps = p.gaps[id]
 		// A mirror's transactions end at its source. A marker of our own would take the offset of one of its records.
 		seeds[id].EndsTransactions = transactions != nil && len(p.gaps[transactions.ID]) > 0 && !t.Mirror.Copying()
+	}
+	if err := p.seedTables(initial); err != nil {
+		return nil, err
 	}
 	origin := cluster.Origin{Source: source, Point: m.ID,
 		Missing: restorepoint.Abridge(p.missing, restorepoint.MaxListed)}

@@ -63,7 +63,7 @@ func (r *reporter) tick() bool {
 			}
 		}
 	}
-	return len(r.groups) > 0
+	return len(r.groups) > 0 || r.source
 }
 
 // follow takes a new image, and logs what has been restored.
@@ -78,7 +78,7 @@ func (r *reporter) follow(im *cluster.Image) {
 		}
 	}
 	reportSource(&r.node.Health.Conditions, im, dependent)
-	source := dependent > 0
+	source := dependent > 0 || tablesNeedSource(im)
 	for _, g := range r.groups {
 		was := r.image.ByGroup[g]
 		if name := was.Topic.Name; was.Partition.Seed.Source == "" && !pending[name] && im.ByID[was.Topic.ID] != nil {

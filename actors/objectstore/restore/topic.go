@@ -73,10 +73,17 @@ func PlanTopic(ctx context.Context, objects *objectstore.Client, r *restorepoint
 	}
 	configs = config.Merge(metadata.FitConfigs(configs, r.Nodes), r.Configs)
 	lifted := liftRetention(r, configs, size)
+	table, err := topicTableSeed(catalog, m.ID, t.ID, rows, r.Partial)
+	if err != nil {
+		return nil, fmt.Errorf("restore point %s: %w", m.ID, err)
+	}
+	if _, given := r.Configs[config.TableEnable]; given && !config.TableOf(configs).Enabled {
+		table = nil // the operator wants only the records
+	}
 	seed, err := newSeed("", m.ID, t.ID, rows.terms()[t.ID], configs, r.Broker)
 	seed.Gaps = s.gaps
 	return &restorepoint.TopicPlan{Point: m, Lifted: lifted, Missing: s.missing, Create: &message.CreateTopic{Name: r.As, Seed: seed,
-		Partitions: t.Partitions, Configs: configs, ReplicationFactor: int16(min(int(t.ReplicationFactor), r.Nodes))}}, err
+		Table: table, Partitions: t.Partitions, Configs: configs, ReplicationFactor: int16(min(int(t.ReplicationFactor), r.Nodes))}}, err
 }
 
 // checkSizes returns an error if an object with pieces of a topic is missing or too short.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"chronik/actors/cluster"
 	"chronik/actors/objectstore"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -21,6 +22,16 @@ type Catalog struct {
 	Sealed *Sealed `json:"Sealed,omitempty"`
 	// Config is that of the metadata leader; nil below feature level 4.
 	Config *config.Recorded `json:"Config,omitempty"`
+	// Tables needs feature level 6.
+	Tables []Table `json:"Tables,omitempty"`
+}
+
+// Table is an Iceberg table as of a restore point. Topic and Name are those of cluster.Table.
+type Table struct {
+	Topic kafka.TopicID `json:"Topic"`
+	Name  string        `json:"Name"`
+	// Seed has the table's own directory as its first source.
+	Seed *cluster.TableSeed `json:"Seed"`
 }
 
 // Topic is a topic as of a restore point.
@@ -49,6 +60,11 @@ func (m *Manifest) ReadCatalog(ctx context.Context, s objectstore.Store) (*Catal
 	c := &Catalog{}
 	if err := d.Decode(c); err != nil {
 		return nil, corrupt(m.Catalog.Key, "%v", err)
+	}
+	for _, t := range c.Tables {
+		if t.Seed == nil || len(t.Seed.Sources) == 0 {
+			return nil, corrupt(m.Catalog.Key, "table %q has no directory", t.Name)
+		}
 	}
 	return c, nil
 }

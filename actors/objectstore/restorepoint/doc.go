@@ -4,7 +4,7 @@
 //	backups/pending/ID         marks a point that is being taken
 //	backups/data/ID/pack-…     pieces of many partitions, each in the format of package remote
 //	backups/data/ID/part-…     one node's partitions: their state, and the pieces and tiered objects of their logs
-//	backups/data/ID/catalog-…  the topics and the metadata
+//	backups/data/ID/catalog-…  the topics, the tables and the metadata
 //	backups/points/ID          the manifest, which names the catalog and the parts
 //	backups/copies/ID          a copy of the manifest, from feature level 4 on
 //	backups/corrupt/ID         the verdict of a failed verification
@@ -24,4 +24,6 @@
 //  6. Credentials are stored encrypted or not at all (seal.go).
 //  7. Points are ordered by their sequence numbers, not by their ids or times (history.go).
 //  8. A point that names tiered objects of another prefix also needs their later copies in its own (copies.go).
+//  9. A point names one metadata file of each Iceberg table, and needs the files of its current snapshot (table_pins.go).
+//     A table that is still being restored names its sources instead; its finished copy stands in for them.
 package restorepoint

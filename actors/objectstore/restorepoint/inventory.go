@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"chronik/actors/cluster"
 	"chronik/actors/objectstore"
 	"chronik/wal/remote"
 )
@@ -13,6 +14,8 @@ import (
 type Inventory struct {
 	pages, earlier map[string][]remote.Object // by name
 	sizes          map[directory]map[string]int64
+
+	tables, earlierTables map[cluster.TableSource]*TableVersion
 }
 
 type directory struct{ store, prefix string }
@@ -25,9 +28,11 @@ func (n *Inventory) Check(ctx context.Context, open func(string) (objectstore.St
 		return nil, err
 	}
 	n.earlier, n.pages, n.sizes = n.pages, map[string][]remote.Object{}, map[directory]map[string]int64{}
-	defer func() { n.earlier, n.sizes = nil, nil }()
+	n.earlierTables, n.tables = n.tables, map[cluster.TableSource]*TableVersion{}
+	defer func() { n.earlier, n.earlierTables, n.sizes = nil, nil, nil }()
 	x := Verifier{Open: open, Quick: true}.begin(m.ID)
 	x.listed, x.page = n.stat, n.page
+	x.table = n.table
 	if err := x.readRows(ctx, s, m); err != nil {
 		return nil, err
 	}
@@ -39,6 +44,8 @@ func (n *Inventory) stat(ctx context.Context, s objectstore.Store, o remote.Obje
 	dir := directory{o.Store, objectstore.SegmentsDir}
 	if strings.HasPrefix(o.Key, DataDir) {
 		dir.prefix = DataDir
+	} else if isTableKey(o.Key) {
+		dir.prefix = cluster.TablesDir
 	}
 	if n.sizes[dir] == nil {
 		n.sizes[dir] = map[string]int64{}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"chronik/actors/objectstore"
+	"chronik/protocol/iceberg"
 	"chronik/protocol/must"
 	"chronik/wal"
 	"chronik/wal/remote"
@@ -71,6 +72,7 @@ type Manifest struct {
 
 	Topics     int           `json:"Topics"`
 	Partitions int           `json:"Partitions"`
+	Tables     int           `json:"Tables,omitempty"`
 	Bytes      int64         `json:"Bytes"`    // of all its batches, tiered ones included
 	Uploaded   int64         `json:"Uploaded"` // bytes of the packs that it wrote
 	Pause      time.Duration `json:"Pause"`    // the longest time for which a coordinator held back decisions
@@ -273,7 +275,7 @@ func listIDs(ctx context.Context, s objectstore.Store, dir string) (ids []string
 
 // Damaged reports whether an error means that an object is missing or corrupt, rather than out of reach.
 func Damaged(err error) bool {
-	if _, wrong := errors.AsType[*remote.CorruptionError](err); wrong {
+	if _, wrong := errors.AsType[*remote.CorruptionError](err); wrong || errors.Is(err, iceberg.ErrCorrupt) {
 		return true
 	}
 	return errors.Is(err, ErrCorrupt) || errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrRange)

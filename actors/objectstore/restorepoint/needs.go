@@ -25,6 +25,7 @@ type Needs struct {
 	pages  map[string][]remote.Object
 	copies neededCopies
 
+	tables  bool     // it has the metadata files of tables instead of the objects of partitions
 	orphans []string // as of the last Sweep
 }
 
@@ -127,6 +128,13 @@ func (n *Needs) add(ctx context.Context, s objectstore.Store, id string) error {
 	if err != nil {
 		return err
 	}
+	if n.tables {
+		if m.Tables > 0 {
+			err = n.addTables(ctx, s, m.Catalog, id)
+		}
+		n.read[id] = err == nil
+		return err
+	}
 	n.name(m.Catalog.Key, id)
 	for _, part := range m.Parts {
 		if err := n.addPart(ctx, s, part, id); err != nil {
@@ -139,10 +147,13 @@ func (n *Needs) add(ctx context.Context, s objectstore.Store, id string) error {
 
 // addLost keeps all that a point needs if its manifest is put back.
 func (n *Needs) addLost(ctx context.Context, s objectstore.Store, id string, stored blobs) error {
+	if n.tables {
+		return stored.each(ctx, s, id, "catalog", func(catalog Blob) error { return n.addTables(ctx, s, catalog, id) })
+	}
 	for _, key := range stored[id] {
 		n.name(key, id)
 	}
-	return stored.eachPart(ctx, s, id, func(part Blob) error { return n.addPart(ctx, s, part, id) })
+	return stored.each(ctx, s, id, "part", func(part Blob) error { return n.addPart(ctx, s, part, id) })
 }
 
 func (n *Needs) addPart(ctx context.Context, s objectstore.Store, part Blob, id string) error {

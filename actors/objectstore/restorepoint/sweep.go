@@ -32,12 +32,12 @@ func (b blobs) of(id, kind string) []string {
 	return slices.DeleteFunc(slices.Clone(b[id]), func(key string) bool { return !strings.HasPrefix(key, prefix) })
 }
 
-// eachPart visits the intact parts of a point that has no manifest. The hashes in their keys verify them.
-func (b blobs) eachPart(ctx context.Context, s objectstore.Store, id string, visit func(Blob) error) error {
-	for _, key := range b.of(id, "part") {
+// each visits the intact parts or catalogs of a point that has no manifest. The hashes in their keys verify them.
+func (b blobs) each(ctx context.Context, s objectstore.Store, id, kind string, visit func(Blob) error) error {
+	for _, key := range b.of(id, kind) {
 		data, err := s.Get(ctx, key, maxBlob)
-		if part := blobOf(id, "part", data); err == nil && part.Key == key {
-			err = visit(part)
+		if blob := blobOf(id, kind, data); err == nil && blob.Key == key {
+			err = visit(blob)
 		}
 		if err != nil && !Damaged(err) {
 			return err
@@ -123,7 +123,7 @@ func (n *Needs) unused(ctx context.Context, s objectstore.Store, l *listing) (ke
 		if len(unexplained) == 0 {
 			break
 		}
-		if err := l.blobs.eachPart(ctx, s, id, release); err != nil {
+		if err := l.blobs.each(ctx, s, id, "part", release); err != nil {
 			return nil, nil, err
 		}
 	}

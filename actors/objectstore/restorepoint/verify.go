@@ -5,10 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
+	"chronik/actors/cluster"
 	"chronik/actors/objectstore"
+	"chronik/protocol/iceberg"
 	"chronik/wal/remote"
 	"chronik/wal/segment"
 )
@@ -26,6 +29,8 @@ type Problem struct {
 	Affected   int      `json:"affected_partitions"`
 	// TieredTo is the offset after it if it is tiered data. The live partition may have another copy.
 	TieredTo int64 `json:"tiered_to,omitempty"`
+	// Table is the topic to whose Iceberg table it belongs.
+	Table string `json:"table,omitempty"`
 }
 
 // Report is the result of a verification.
@@ -49,8 +54,10 @@ type Verifier struct {
 	Open func(url string) (objectstore.Store, error)
 	// Quick checks only that objects with records exist and are long enough.
 	Quick bool
-	// QuickTiered is Quick for tiered objects alone.
+	// QuickTiered is Quick for tiered objects and tables alone.
 	QuickTiered bool
+	// ScanDataFile, if set, reads and verifies a data file of a table.
+	ScanDataFile func(size int64, readAt func(p []byte, offset int64) error) error
 	// Key, if set, must decrypt the point's credentials.
 	Key *Key
 	// Progress, if set, is told how many bytes are done.
@@ -67,17 +74,18 @@ type verification struct {
 	// listed, if set, saves the request for each object.
 	listed func(context.Context, objectstore.Store, remote.Object) (objectstore.Object, error)
 	page   func(context.Context, objectstore.Store, remote.Object) ([]remote.Object, error)
+	table  func(context.Context, objectstore.Store, cluster.TableSource) (*TableVersion, error)
 }
 
 func (v Verifier) begin(id string) *verification {
 	return &verification{Verifier: v, report: Report{ID: id, Objects: 1, Problems: []Problem{}},
-		names: map[PartitionID]string{}, found: map[string]int{}, page: ReadPage}
+		names: map[PartitionID]string{}, found: map[string]int{}, page: ReadPage, table: ReadTable}
 }
 
-// use is a range of an object that a partition needs.
+// use is a range of an object that a partition or a table needs.
 type use struct {
 	remote.Object
-	partition string
+	partition, table string
 }
 
 // Verify names every object of a point that is missing or corrupt. An error means that it could not find out.
@@ -136,6 +144,7 @@ func (x *verification) noteUse(u use, err error) error {
 	if other := x.note(u.Name(), u.partition, err); err == nil || other != nil {
 		return other
 	}
+	x.report.Problems[x.found[u.Name()]].Table = u.table
 	if strings.HasPrefix(u.Key, objectstore.SegmentsDir) {
 		x.report.Problems[x.found[u.Name()]].TieredTo = u.Next
 	}
@@ -180,7 +189,7 @@ func (x *verification) readRows(ctx context.Context, s objectstore.Store, m *Man
 	if missing > m.Absent && len(x.report.Problems) == 0 {
 		return x.note(PointsDir+m.ID, "", corrupt(PointsDir+m.ID, "%d partitions are in no part", missing))
 	}
-	return nil
+	return x.readTables(ctx, s, cmp.Or(c, &Catalog{}).Tables)
 }
 
 func (x *verification) expand(ctx context.Context, list []remote.Object, start int64, partition string) error {
@@ -189,7 +198,7 @@ func (x *verification) expand(ctx context.Context, list []remote.Object, start i
 			continue
 		}
 		if !o.IsPage() {
-			x.uses = append(x.uses, use{o, partition})
+			x.uses = append(x.uses, use{Object: o, partition: partition})
 			continue
 		}
 		s, err := x.Open(o.Store)
@@ -198,7 +207,7 @@ func (x *verification) expand(ctx context.Context, list []remote.Object, start i
 		}
 		x.report.Objects++
 		rows, err := x.page(ctx, s, o)
-		if err := cmp.Or(x.noteUse(use{o, partition}, err), x.expand(ctx, rows, start, partition)); err != nil {
+		if err := cmp.Or(x.noteUse(use{Object: o, partition: partition}, err), x.expand(ctx, rows, start, partition)); err != nil {
 			return err
 		}
 	}
@@ -236,6 +245,10 @@ func (x *verification) readRecords(ctx context.Context) error {
 				return buffer, ahead.ReadAt(ctx, o.store, u.Store, u.Key, buffer, at)
 			}, func([]byte, *segment.AbortedTxn) error { return nil })
 		}
+		if err == nil && x.scansDataFile(u) {
+			x.report.Bytes += u.Size
+			err = x.ScanDataFile(u.Size, func(p []byte, at int64) error { return o.store.ReadAt(ctx, u.Key, p, at) })
+		}
 		if err := x.noteUse(u, err); err != nil {
 			return err
 		}
@@ -266,7 +279,11 @@ func CheckSizes(ctx context.Context, open func(url string) (objectstore.Store, e
 
 // scans reports whether the records of a use are read.
 func (x *verification) scans(u use) bool {
-	return !x.Quick && (!x.QuickTiered || !strings.HasPrefix(u.Key, objectstore.SegmentsDir))
+	return !x.Quick && !isTableKey(u.Key) && (!x.QuickTiered || !strings.HasPrefix(u.Key, objectstore.SegmentsDir))
+}
+
+func (x *verification) scansDataFile(u use) bool {
+	return !x.Quick && !x.QuickTiered && x.ScanDataFile != nil && iceberg.IsDataFile(path.Base(u.Key))
 }
 
 // storedObject is what a store says of an object.

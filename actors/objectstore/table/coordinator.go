@@ -34,6 +34,7 @@ type coordinator struct {
 	outages   map[kafka.TopicID]outage // only on the metadata leader
 	committer committer
 	sweeping  semaphore
+	pins      pins
 	outside   outsideState
 }
 
@@ -52,8 +53,9 @@ type duty struct {
 	// checkAt is when a round is due without new records.
 	checkAt time.Duration
 
-	expired, dropped *sweep
-	sweptBelow       int64 // the generation whose predecessors have no files left
+	copy       *tableCopy // between the rounds of a restore
+	sweep      *sweep
+	sweptBelow int64 // the generation whose predecessors have no files left
 
 	task   *task
 	refill *refill
@@ -128,13 +130,14 @@ func (c *coordinator) reconcile(im *cluster.Image, id kafka.TopicID) {
 	}
 	if d == nil {
 		d = &duty{id: id, subject: subject, inputs: now}
-		d.expired, d.dropped = c.newSweeps(d)
+		d.sweep = c.newSweep(d)
 		c.duties[id] = d
 	}
 	if now != d.inputs {
 		d.inputs, d.checkAt, d.appendAt, d.retryAt = now, 0, 0, 0
 	}
 	c.reportGap(d, table)
+	c.reportRestore(d, table)
 	c.schedule(d)
 	if !d.running { // a round publishes at its end
 		c.publish(d)
@@ -146,9 +149,11 @@ func (c *coordinator) end(d *duty) {
 	d.forgetTask()
 	d.timer.Cancel()
 	d.gapTimer.Cancel()
+	d.sweep.timer.Cancel()
+	c.reportRestore(d, nil)
 	d.publication.timer.Cancel()
 	delete(c.duties, d.id)
-	for _, kind := range []health.Kind{health.TableStalled, health.TableGap, health.TableUnpublished} {
+	for _, kind := range []health.Kind{health.TableStalled, health.TableGap, health.TableFilesMissing, health.TableUnpublished} {
 		c.node.Health.Conditions.Clear(kind, d.subject)
 	}
 	c.node.Health.Conditions.Clear(health.SweepBlocked, cluster.TablesDir+d.subject)
@@ -219,6 +224,10 @@ func (c *coordinator) stalled(d *duty, err error) health.Condition {
 	table := c.image().Tables[d.id]
 	incomplete := errors.Is(err, errIncomplete)
 	switch {
+	case table != nil && errors.Is(err, errNotCopied):
+		return c.adviseRestore(condition, table)
+	case table != nil && errors.Is(err, errForeign):
+		return c.adviseForeign(condition, table)
 	case (incomplete || isLoss(err)) && table != nil:
 		step := repairRemedy(table)
 		if incomplete || !c.image().AtLeast(cluster.Level6) {

@@ -6,15 +6,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"chronik/actors/cluster"
+	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol/iceberg"
 )
 
 // progressProperty is the table property that has a cluster.TableProgress.
-const progressProperty = "chronik.progress"
+const progressProperty = restorepoint.ProgressProperty
 
 var (
 	// errIncomplete means that the store has some files of a version, and lacks others.
@@ -57,6 +57,7 @@ func (d *directory) Write(name string, data []byte) error {
 type file struct {
 	generation, version int64
 	name                string
+	size                int64
 	metadata            bool
 }
 
@@ -69,12 +70,11 @@ func (d *directory) walk(t *cluster.Table, after string, visit func(key string, 
 			return err
 		}
 		for _, o := range page.Objects {
-			dir, name, _ := strings.Cut(strings.TrimPrefix(o.Key, t.Root()), "/")
-			generation, err := strconv.ParseUint(dir, 10, 31)
-			if err != nil || name == "" {
+			generation, name, ok := restorepoint.ParseTableKey(t.Root(), o.Key)
+			if !ok {
 				continue
 			}
-			f := file{generation: int64(generation), name: name}
+			f := file{generation: generation, name: name, size: o.Size}
 			f.version, f.metadata, _ = iceberg.ParseName(name)
 			if err := visit(o.Key, f); err != nil {
 				return err
@@ -93,6 +93,9 @@ func (d *directory) newer(t *cluster.Table) (*cluster.Table, *iceberg.Table, err
 	var candidates []string // the metadata files of that version
 	var stray *file
 	err := d.walk(t, t.Dir()+iceberg.After(t.Version), func(_ string, f file) error {
+		if d.foreign(t, f) {
+			return nil
+		}
 		if f.generation != newest.generation && (f.metadata || f.version > 1) {
 			newest, candidates = file{generation: f.generation}, nil
 		}
@@ -126,16 +129,23 @@ func (d *directory) newer(t *cluster.Table) (*cluster.Table, *iceberg.Table, err
 	if err != nil {
 		return nil, nil, err
 	}
+	// The next version shares the losses of the committed one, which a repair can handle only after the adoption.
+	successor := newest.generation == t.Generation && newest.version == t.Version+1
+	shared := func(name string) bool {
+		version, _, _ := iceberg.ParseName(name)
+		return successor && version <= t.Version
+	}
 	for _, name := range candidates {
 		var opened *iceberg.Table
-		if opened, err = d.openWhole(name, present, &found.Progress); err == nil {
-			return found, opened, nil
+		if opened, err = d.openWhole(name, present, shared, &found.Progress); err == nil {
+			return found, opened, d.checkAdoption(t, opened)
 		}
 	}
 	return nil, nil, err
 }
 
-func (d *directory) openWhole(name string, present map[string]bool, progress *cluster.TableProgress) (*iceberg.Table, error) {
+func (d *directory) openWhole(name string, present map[string]bool, mayLack func(name string) bool,
+	progress *cluster.TableProgress) (*iceberg.Table, error) {
 	t, err := iceberg.Open(d, name)
 	if err != nil {
 		return nil, err
@@ -146,10 +156,13 @@ func (d *directory) openWhole(name string, present map[string]bool, progress *cl
 	}
 	missing := ""
 	err = t.CurrentNames(func(name string) {
-		if !present[name] {
+		if !present[name] && !mayLack(name) {
 			missing = name
 		}
 	})
+	if unreadable, ok := errors.AsType[*iceberg.FileError](err); ok && isLoss(err) && mayLack(unreadable.Name) {
+		err = nil
+	}
 	if err == nil && missing != "" {
 		err = fmt.Errorf("%w: %s is missing", errIncomplete, missing)
 	}

@@ -29,9 +29,11 @@
 //  4. Nothing is deleted while a metadata file or manifest of any snapshot is unreadable.
 //  5. A position moves back only when a majority has confirmed the leader whose log lacks it.
 //  6. A schema counts as unknown only by a look-up that began after its record was committed.
-//  7. A table without new records costs no requests, apart from a few while its snapshots and files expire.
+//  7. A table without new records costs one listing for each sweep, and a few requests while snapshots and files expire.
 //  8. An erasure or a repair succeeds only once its last commit has. Nothing stored has a key or a digest of one.
 //  9. A refill adds only rows that the committed version neither has, nor has erased, nor lets expire.
+//  10. No file is deleted that a restore point needs, or that another cluster has written (foreign.go).
+//  11. A table with a seed gets no version, and so no rows, until all files of its source are in its own directory.
 //
 // # Where to change what
 //
@@ -55,6 +57,11 @@
 //	refill.go       finding their rows; reread.go is the worker's part, and runs.go has the sets of rows
 //	commits.go      the metadata command
 //	directory.go    a table's files; adoption
-//	sweep.go        deletions
+//	foreign.go      files that were copied from another cluster
+//	restore.go      copying a restored table
+//	sweep.go        when a directory is listed; its conditions
+//	census.go       missing and unused files
+//	deletion.go     deletions
+//	pins.go         the files that restore points need
 //	publish*.go     the outside catalog: commits, obsolete entries, logins, AWS Glue
 package table

@@ -254,7 +254,7 @@ func (e *erasure) saveRuns(least int) error {
 			names, runs = names[:last], append(earlier, runs...)
 		}
 	}
-	name, err := e.table.WriteSidecar(encodeRuns(runs), e.names)
+	name, err := e.table.WriteSidecar(e.dir.location(), encodeRuns(runs), e.names)
 	if err == nil {
 		e.change.Sidecars, e.unsaved = append(slices.Clip(names), name), nil
 	}

@@ -160,7 +160,7 @@ func (r *refillTurn) readUnnamed() {
 	}
 	r.try(func() (err error) {
 		missing = newWanted(r.bounds, r.work.window.runs)
-		_, files, err = r.dir.stored(r.bounds.Version)
+		_, files, err = r.dir.stored(r.state, r.bounds.Version)
 		slices.Reverse(files) // a merged file before its inputs
 		return err
 	}, func() {

@@ -59,7 +59,7 @@ func (r *repair) openSalvage() (err error) {
 	s := &r.salvage
 	*s = iceberg.Salvage{Files: r.dir, Metadata: r.state.Metadata, IsLoss: isLoss, Schema: datafile.BaseSchema(), Rand: r.names,
 		Totals: iceberg.Totals{Rows: r.state.Rows, Files: r.state.Files, Bytes: r.state.Bytes}}
-	if s.Listing, r.stored, err = r.dir.stored(r.state.Version); err != nil {
+	if s.Listing, r.stored, err = r.dir.stored(r.state, r.state.Version); err != nil {
 		return err
 	}
 	r.opened, err = s.Open()
@@ -213,7 +213,7 @@ func (r *repair) overwrite(change *iceberg.Overwrite, progress cluster.TableProg
 				all = append(all, run{Partition: int32(index), Offsets: cluster.Interval{Last: next - 1}, Times: unbounded})
 			}
 		}
-		name, err := r.opened.WriteSidecar(encodeRuns(all), r.names)
+		name, err := r.opened.WriteSidecar(r.dir.location(), encodeRuns(all), r.names)
 		change.Sidecars = append(change.Sidecars, name)
 		return err
 	}, func() {

@@ -171,12 +171,16 @@ func dataFiles(t *iceberg.Table) (files []dataFile, err error) {
 }
 
 // stored returns the names in the directory, and the data files among them up to a version. Both are sorted.
-func (d *directory) stored(upTo int64) (names []string, files []dataFile, err error) {
+func (d *directory) stored(t *cluster.Table, upTo int64) (names []string, files []dataFile, err error) {
 	err = objectstore.Walk(d.ctx, d.objects, d.path, func(o objectstore.Object) error {
 		name := strings.TrimPrefix(o.Key, d.path)
+		version, _, _ := iceberg.ParseName(name)
+		if d.foreign(t, file{generation: t.Generation, version: version, name: name}) {
+			return nil
+		}
 		names = append(names, name)
 		plausible := iceberg.IsDataFile(name) && o.Size <= fileCopies*maxFileBytes
-		if version, _, _ := iceberg.ParseName(name); plausible && version <= upTo {
+		if plausible && version <= upTo {
 			files = append(files, dataFile{name: name, size: o.Size})
 		}
 		return nil
@@ -204,7 +208,7 @@ func (r *round) store(f datafile.File, list *[]iceberg.DataFile) error {
 	if f.Stats.Rows == 0 {
 		return nil
 	}
-	f.Stats.Name = iceberg.DataFileName(r.state.Version+1, r.names)
+	f.Stats.Name = r.dir.dataFileName(r.state.Version+1, r.names)
 	if err := r.dir.Write(f.Stats.Name, f.Data); err != nil {
 		return err
 	}

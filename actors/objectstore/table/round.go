@@ -87,7 +87,11 @@ func (r *round) start() {
 
 func (r *round) open() {
 	r.dir = &directory{host: r.host, path: r.state.Dir()}
-	var adopted *cluster.Table
+	if r.state.Seed != nil {
+		r.restore()
+		return
+	}
+	var adopted, moving *cluster.Table
 	r.names = r.newRandom()
 	repairing := r.duty.task.verifying()
 	r.step(func() (err error) {
@@ -102,6 +106,12 @@ func (r *round) open() {
 			r.table = iceberg.New(r.dir, datafile.BaseSchema(), r.names)
 		default:
 			r.table, err = iceberg.Open(r.dir, r.state.Metadata)
+			if errors.Is(err, objectstore.ErrNotFound) {
+				moving = r.dir.leftInDataDir(r.state)
+			}
+			if moving != nil {
+				return nil
+			}
 			if repairing && isLoss(err) {
 				r.problem = err
 				return nil
@@ -109,6 +119,10 @@ func (r *round) open() {
 		}
 		return err
 	}, func() {
+		if moving != nil {
+			r.committer.commit(r.state, moving, r.then(r.again))
+			return
+		}
 		if adopted == nil {
 			r.offerSweeps()
 		}
@@ -169,6 +183,7 @@ func (r *round) commit(change iceberg.Change, progress cluster.TableProgress, ne
 	if expiry := r.node.Expiry(); !expiry.Paused && expiry.Now.Before(change.Now.Add(-cluster.MaxSkew)) {
 		change.Now = expiry.Now // a snapshot from the future would not expire
 	}
+	r.dir.stamp(&progress, r.state.Version+1, change.Append)
 	change.ExpireBefore, change.DeleteBefore = r.deadlines()
 	progress.Rewrites = r.withExpiry(progress.Rewrites, change.DeleteBefore)
 	change.KeepSnapshot = r.kept(r.duty, r.state)
@@ -248,13 +263,7 @@ func (r *round) wakeAfter(oldest time.Time, age time.Duration) {
 
 // offerSweeps tells the sweeps about the committed state. That does not wait for writes, which a full store refuses.
 func (r *round) offerSweeps() {
-	p := proof{r.state, r.era}
-	if r.state.Version > 0 && r.state.Progress.Rewrites.Refill == nil {
-		r.duty.expired.offer(p, r.state.Metadata)
-	}
-	if r.state.Dropping {
-		r.duty.dropped.offer(p, r.state.Dir())
-	}
+	r.duty.sweep.offer(proof{r.state, r.era})
 }
 
 // finish ends a round that has gone through all steps.

@@ -45,6 +45,8 @@ type host struct {
 	box       *ask.Box
 	random    *rand.Rand
 	fileBytes int64
+	// restorePartial is the option --restore-partial.
+	restorePartial bool
 	// slots bounds the files in memory, and rounds the tables that are open.
 	slots, rounds semaphore
 	// look has a table compared with the image soon.
@@ -64,9 +66,9 @@ type service struct {
 
 // New returns the producer of a node's table actor, which is to be spawned as Node.Tables. Tests may limit the size of
 // files; 0 derives it from the node's memory.
-func New(node *actors.Node, fileBytes int64) func() actor.Actor {
+func New(node *actors.Node, fileBytes int64, restorePartial bool) func() actor.Actor {
 	m, memory := node.Metrics, node.Budget.Tables()
-	h := &host{node: node, objects: node.Env.Tables, box: node.NewBox(), random: node.Env.NewRand(),
+	h := &host{node: node, objects: node.Env.Tables, box: node.NewBox(), random: node.Env.NewRand(), restorePartial: restorePartial,
 		fileBytes: cmp.Or(fileBytes, min(maxFileBytes, memory/fileCopies)),
 		rows:      m.GetOrCreateCounter("chronik_table_rows_total"),
 		badRows:   m.GetOrCreateCounter("chronik_table_bad_rows_total"),

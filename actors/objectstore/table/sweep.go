@@ -3,19 +3,18 @@ package table
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
-	"chronik/protocol/iceberg"
+	"chronik/actors/objectstore/restorepoint"
 )
 
-// maxFailures is how many deletions the store may refuse, as for locked objects, before a sweep ends.
-const maxFailures = 100
-
-var errEndOfRange = errors.New("end of the range")
+// sweepRetry bounds the pause after a sweep that was held up or has found a fault.
+const sweepRetry = time.Minute
 
 // proof is a committed state of a table, beyond which the store had nothing in an era of the fence. The files that it
 // does not need stay unused, whoever coordinates the table later.
@@ -24,168 +23,124 @@ type proof struct {
 	era   uint64
 }
 
-// sweep deletes one kind of a table's unused files, object.store.delete.delay.ms after it was given the proof.
+// sweep lists a table's directory every object.store.sweep.interval.ms. It reports the files that are missing, and
+// deletes the unused ones.
 type sweep struct {
 	*coordinator
-	duty   *duty
-	remove func(*deletion) error
-	// pause returns the least time between two sweeps.
-	pause  func() time.Duration
-	swept  func(proof)
-	atOnce bool // without the delay
+	duty  *duty
+	proof proof // the latest; it has no table before the first round
 
-	last, next proof // next has no table if there is nothing new
-	files      string
-	running    bool
-	timer      ask.Handle
+	census  census // belongs to the job
+	running bool
+	began   time.Duration
+	due     time.Duration // of a sweep ahead of the interval
+	timer   ask.Handle
 }
 
-// newSweeps returns the sweeps of what a table's snapshots no longer name, and of its dropped generations.
-func (c *coordinator) newSweeps(d *duty) (expired, dropped *sweep) {
-	interval := func() time.Duration { return c.node.Config().Tiering.Sweep }
-	expired = &sweep{coordinator: c, duty: d, remove: (*deletion).unnamed, pause: interval, swept: func(proof) {}}
-	dropped = &sweep{coordinator: c, duty: d, remove: (*deletion).earlierGenerations,
-		atOnce: c.inDataDir(), // a drop is how an operator frees that disk
-		pause:  func() time.Duration { return min(interval(), lastRetry) },
-		swept: func(p proof) {
-			d.sweptBelow, d.checkAt = p.table.Generation, 0
-			c.schedule(d)
-		}}
-	return expired, dropped
+func (c *coordinator) newSweep(d *duty) *sweep {
+	s := &sweep{coordinator: c, duty: d, began: c.now(), due: c.now() + stalledAfter}
+	s.schedule()
+	return s
 }
 
-// offer takes a proof, unless the last one was about the same files in the same era.
-func (s *sweep) offer(p proof, files string) {
-	if files != s.files || p.era != s.last.era {
-		s.last, s.next, s.files = p, p, files
-		s.start()
+// offer takes a proof. The first one, a drop, an erasure and a repair do not wait for the interval.
+func (s *sweep) offer(p proof) {
+	last := s.proof
+	s.proof = p
+	first := last.table == nil || last.era != p.era || last.table.Generation != p.table.Generation
+	if first || last.table.Progress.Rewrites.Task != p.table.Progress.Rewrites.Task {
+		s.due = 0
+		s.schedule()
 	}
 }
 
-func (s *sweep) start() {
-	if s.running || s.timer.Pending() || s.next.table == nil || s.duty.ended {
+func (s *sweep) schedule() {
+	s.timer.Cancel()
+	if s.running || s.duty.ended {
 		return
 	}
-	p := s.next
-	s.next, s.running = proof{}, true
-	s.await(p, s.now())
-}
-
-func (s *sweep) await(p proof, since time.Duration) {
-	if left := since + s.node.Config().Tiering.DeleteDelay - s.now(); left > 0 && !s.atOnce {
-		s.box.After(min(left, time.Minute), func() { s.await(p, since) }) // the setting may change meanwhile
+	left := max(min(s.due-s.began, s.node.Config().Tiering.Sweep), firstRetry) - (s.now() - s.began)
+	if left > 0 {
+		s.timer = s.box.After(min(left, time.Minute), s.schedule) // the setting may change meanwhile
 		return
 	}
-	s.sweeping.acquire(s.now(), func() {
-		s.job(func(ctx context.Context) error {
-			d := &deletion{directory: s.directory(ctx, p.table), proof: p}
-			if err := d.allowed(); err != nil {
-				return err
+	s.running = true
+	s.sweeping.acquire(s.now(), s.run)
+}
+
+// run needs no proof to find missing files, which may be the reason why no round has offered one.
+func (s *sweep) run() {
+	s.began, s.due = s.now(), never
+	im := s.image()
+	t := im.Tables[s.duty.id]
+	d := &deletion{census: &s.census, pins: &s.pins, proof: proof{t, im.Fence().Era()},
+		delay: s.node.Config().Tiering.DeleteDelay, due: never}
+	d.proven = t != nil && s.proof.table != nil && s.proof.table.Source() == t.Source() && s.proof.era == d.era
+	s.job(func(ctx context.Context) error {
+		if t == nil || (t.Version == 0 && !t.Dropping) {
+			*d.census = census{}
+			return nil
+		}
+		d.directory = s.directory(ctx, t)
+		return d.sweep()
+	}, func(err error) {
+		s.running = false
+		s.due = min(s.due, d.due)
+		if err != nil || len(s.census.lost) > 0 || !d.proven {
+			s.due = min(s.due, s.now()+sweepRetry)
+		}
+		now := s.image().Tables[s.duty.id]
+		if !s.duty.ended && t != nil && now != nil && now.Dir() == t.Dir() {
+			s.reportMissing(t)
+			s.report(t, err)
+			if d.dropped {
+				s.duty.sweptBelow, s.duty.checkAt = t.Generation, 0
+				s.coordinator.schedule(s.duty)
 			}
-			return s.remove(d)
-		}, func(err error) {
-			s.running = false
-			s.timer = s.box.After(max(since+s.pause()-s.now(), firstRetry), s.start)
-			if err == nil {
-				s.swept(p)
-			} else if s.next.table == nil {
-				s.next = s.last
-			}
-			s.report(err)
-			s.sweeping.release()
-		})
+		}
+		s.schedule()
+		s.sweeping.release()
 	})
 }
 
-// report raises a condition if files cannot be deleted. The fence and outages have findings of their own.
-func (s *sweep) report(err error) {
+func (s *sweep) reportMissing(t *cluster.Table) {
+	lost := s.census.lost
+	if len(lost) == 0 {
+		s.node.Health.Conditions.Clear(health.TableFilesMissing, s.duty.subject)
+		return
+	}
+	step := repairRemedy(t)
+	if !s.image().AtLeast(cluster.Level6) {
+		step = dropRemedy(t)
+	}
+	c := health.Condition{Subject: s.duty.subject,
+		Problem: fmt.Sprintf("files of the table of %s are missing or corrupt (%d), such as %s", t.Name, len(lost), lost[0]),
+	}.Advise("put them back, or run %s", step)
+	if s.node.Health.Conditions.Raise(health.TableFilesMissing, c) {
+		s.node.Env.Log.Error("table files missing", "topic", t.Name, "error", c.Problem)
+	}
+}
+
+// report raises a condition if files cannot be deleted. The fence, outages and restore points that never end have
+// findings of their own.
+func (s *sweep) report(t *cluster.Table, err error) {
 	subject := cluster.TablesDir + s.duty.subject
 	switch {
-	case s.duty.ended, errors.Is(err, objectstore.ErrFenced): // the next coordinator may have swept further
-	case err == nil:
+	case err == nil, len(s.census.lost) > 0:
 		s.node.Health.Conditions.Clear(health.SweepBlocked, subject)
+	case errors.Is(err, objectstore.ErrFenced), errors.Is(err, restorepoint.ErrUnderWay), errors.Is(err, errNoStore):
 	case errors.Is(err, objectstore.ErrUnavailable):
 		s.failures.Inc()
 	default:
 		s.failures.Inc()
 		problem, advice := objectstore.SplitAdvice(err, "check the object store; the next sweep tries again")
-		if s.node.Health.Conditions.Raise(health.SweepBlocked, health.Condition{Subject: subject,
-			Problem: "unused files of the table of " + s.duty.subject + " are not deleted: " + problem, Advice: advice}) {
+		c := health.Condition{Subject: subject, Advice: advice,
+			Problem: "unused files of the table of " + s.duty.subject + " are not deleted: " + problem}
+		if errors.Is(err, errForeign) {
+			c = s.adviseForeign(c, t)
+		}
+		if s.node.Health.Conditions.Raise(health.SweepBlocked, c) {
 			s.node.Env.Log.Warn("cannot delete unused table files; will retry", "topic", s.duty.subject, "error", err)
 		}
 	}
-}
-
-// deletion is the blocking part of a sweep.
-type deletion struct {
-	*directory
-	proof
-	refusals int
-	refusal  error
-}
-
-// unnamed deletes the files up to the proof's version that none of its snapshots names.
-func (d *deletion) unnamed() error {
-	t, err := iceberg.Open(d.directory, d.table.Metadata)
-	if err != nil {
-		return err
-	}
-	named := map[string]bool{}
-	if err := t.Names(func(name string) { named[name] = true }); err != nil {
-		return err
-	}
-	return d.deleteAll(d.table.Dir()+iceberg.After(0),
-		func(f file) bool { return f.generation != d.table.Generation || f.version > d.table.Version },
-		func(f file) bool { return f.version > 0 && !named[f.name] })
-}
-
-func (d *deletion) earlierGenerations() error {
-	return d.deleteAll("", func(f file) bool { return f.generation >= d.table.Generation }, func(file) bool { return true })
-}
-
-// deleteAll deletes the unused files of a range. The metadata files go first, so that each one left is a whole table.
-func (d *deletion) deleteAll(after string, beyond, unused func(file) bool) error {
-	for _, metadata := range []bool{true, false} {
-		err := d.walk(d.table, after, func(key string, f file) error {
-			switch {
-			case beyond(f):
-				return errEndOfRange
-			case f.metadata != metadata || !unused(f):
-				return nil
-			}
-			return d.delete(key, f)
-		})
-		if err != nil && !errors.Is(err, errEndOfRange) {
-			return err
-		}
-	}
-	return d.refusal
-}
-
-// allowed fails after a takeover, when the table may have adopted another history.
-func (d *deletion) allowed() error {
-	if d.image().Fence().Era() != d.era {
-		return objectstore.ErrFenced
-	}
-	if err := d.objects.MayExpire(); err != nil {
-		return errors.Join(objectstore.ErrFenced, err)
-	}
-	return nil
-}
-
-func (d *deletion) delete(key string, f file) error {
-	if err := d.allowed(); err != nil {
-		return err
-	}
-	err := d.objects.Delete(d.ctx, key)
-	if err == nil {
-		d.deleted.Inc()
-		return nil
-	}
-	d.refusal = err
-	d.refusals++
-	if f.metadata || d.refusals >= maxFailures || errors.Is(err, objectstore.ErrUnavailable) {
-		return err
-	}
-	return nil
 }

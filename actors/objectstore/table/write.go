@@ -12,7 +12,6 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/peerlink"
-	"chronik/protocol/iceberg"
 	"chronik/protocol/iceberg/datafile"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -208,7 +207,7 @@ func (w *write) finish() {
 		w.done(nil)
 		return
 	}
-	name := iceberg.DataFileName(w.table.Version+1, w.random)
+	name := (&directory{host: w.host, path: w.table.Dir()}).dataFileName(w.table.Version+1, w.random)
 	w.job(func(ctx context.Context) error {
 		f, err := w.file.Close()
 		w.file = nil

@@ -291,6 +291,9 @@ func verifyBackup(r *command.Run) error {
 			} else if p.Affected > 0 {
 				s.Line("  affects %s", strings.Join(p.Partitions, ", "))
 			}
+			if p.Table != "" {
+				s.Line("  affects the table of %s", p.Table)
+			}
 			if p.TieredTo > 0 {
 				s.Line("  tiered data that ends at offset %d", p.TieredTo-1)
 			}

@@ -83,7 +83,8 @@ func restoreTopic(r *command.Run) (err error) {
 		Point      *admincall.RestorePoint `json:"point"`
 		Lifted     map[string]string       `json:"lifted_limits,omitempty"`
 		Missing    []string                `json:"missing,omitempty"`
-	}{request.As, t.Total, p, t.Lifted, t.Missing}, func(s *term.Sheet) {
+		Table      string                  `json:"table,omitempty"`
+	}{request.As, t.Total, p, t.Lifted, t.Missing, t.Table}, func(s *term.Sheet) {
 		s.Line("restored topic %s as %s: %s, from restore point %s of %s", request.Topic, request.As,
 			term.Plural(int(t.Total), "partition"), p.ID, p.Time.Local().Format(time.DateTime))
 		for _, name := range slices.Sorted(maps.Keys(t.Lifted)) {
@@ -92,6 +93,9 @@ func restoreTopic(r *command.Run) (err error) {
 		}
 		for _, what := range t.Missing {
 			s.Line("missing: %s", what)
+		}
+		if t.Table != "" {
+			s.Line("%s", t.Table)
 		}
 		if t.Phase == backup.PhaseInheriting {
 			s.Line("tiered history is copied and verified in the background; `cluster doctor` reports a failure")

@@ -158,6 +158,7 @@ func (n *server) start() error {
 	if e.Objects, err = backend.NewClient(n.settings); err != nil {
 		return err
 	}
+	e.DataDirURL = backend.DataDirURL(n.settings)
 	if e.Tables, err = backend.NewTables(n.settings, e.Objects); err != nil {
 		return err
 	}

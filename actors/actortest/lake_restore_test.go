@@ -1,0 +1,395 @@
+package actortest
+
+import (
+	"bytes"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
+	"chronik/actors/objectstore"
+	"chronik/protocol/config"
+	"chronik/protocol/iceberg"
+)
+
+// newTableWithHistory has the rows "0a 1b", of which the topic has lost the first.
+func newTableWithHistory(t *testing.T, level cluster.FeatureLevel) lakeScene {
+	var w lakeScene
+	atLevel(level, func() { w = newLakeScene(t, 1, config.TableSnapshots+"=1000") })
+	w.put(0, "a")
+	w.expectRows("0a")
+	w.put(0, "b")
+	w.expectRows("0a 1b")
+	w.trim("t", 1)
+	return w
+}
+
+func (w lakeScene) prefix() string { return w.c.Nodes[0].Settings.ObjectStore }
+
+func (w lakeScene) bucket() objectstore.Store { return w.c.Objects.At(w.prefix()) }
+
+// successor prepares a cluster that restores the newest point.
+func (w lakeScene) successor(nodes int) lakeScene {
+	url := w.prefix() + "-next"
+	next := lakeScene{&tieredCluster{lossClients: newRestoreCluster(w.t, w.c.Seed+1, nodes, w.c.Objects, url)}}
+	for _, n := range next.c.Nodes {
+		n.Skew, n.Settings.RestoreFrom = w.c.Nodes[0].Skew+w.c.Now, w.prefix()
+	}
+	return next
+}
+
+// contents returns the files of the tables whose keys have a suffix.
+func (w lakeScene) contents(suffix string) map[string][]byte {
+	all := map[string][]byte{}
+	for _, key := range w.filesWith(suffix) {
+		all[key], _ = w.bucket().Get(w.t.Context(), key, 1<<20)
+	}
+	return all
+}
+
+func (w lakeScene) filesWith(suffix string) []string {
+	return slices.DeleteFunc(w.files(), func(key string) bool { return !strings.HasSuffix(key, suffix) })
+}
+
+func (w lakeScene) store(files map[string][]byte) {
+	for key, data := range files {
+		if err := w.bucket().Put(w.t.Context(), key, int64(len(data)), bytes.NewReader(data)); err != nil {
+			w.t.Fatal(err)
+		}
+	}
+}
+
+func (w lakeScene) problems(point string) (objects []string) {
+	task := w.runBackupTask(message.BackupRequest{Op: message.BackupVerify, Point: point})
+	if task.Error != "" {
+		w.t.Fatal(task.Error)
+	}
+	for _, p := range task.Report.Problems {
+		objects = append(objects, p.Table+" "+p.Object)
+	}
+	return objects
+}
+
+func (w lakeScene) expectRestoring() {
+	w.t.Helper()
+	w.c.awaitProblem(w.t, health.RestoreNeedsSource, "the table of t")
+	w.c.RunFor(5 * time.Second)
+	list, err := AwaitCall(w.client, admincall.ListTables, admincall.ListTablesRequest{})
+	if err != nil || list.Tables[0].Table.State != admincall.TableRestoring || w.table().Version != 0 {
+		w.t.Fatalf("%+v, %v", list, err)
+	}
+}
+
+// TestTableAfterRestore: the table comes along, with the rows that it got after the point.
+func TestTableAfterRestore(t *testing.T) {
+	for _, level := range []cluster.FeatureLevel{cluster.Level5, cluster.Level6} {
+		for _, byHand := range []string{"nothing", ".avro", ""} {
+			t.Run(fmt.Sprint(level, byHand), func(t *testing.T) {
+				w := newTableWithHistory(t, level)
+				if m := w.takePoint(); (m.Tables == 1) != (level == cluster.Level6) {
+					t.Fatalf("the point has %d tables", m.Tables)
+				}
+				w.put(0, "c")
+				w.expectRows("0a 1b 2c")
+				next := w.successor(1)
+				next.store(w.contents(byHand))
+				next.boot()
+				next.put(0, "x", "y")
+				next.expectRows("0a 1b 2c 2x 3y")
+				next.expectGaps(0, 1)
+				next.c.awaitProblem(t, health.RestoreNeedsSource, "")
+				next.await("the end of all references to the source", func() bool {
+					return !strings.Contains(fmt.Sprintf("%s", next.contents("")), w.prefix()+"/")
+				})
+			})
+		}
+	}
+}
+
+// TestRestoredTableGetsSkippedRecords: the old table has passed over a record that the point has.
+func TestRestoredTableGetsSkippedRecords(t *testing.T) {
+	w := newTableWithHistory(t, cluster.MaxLevel)
+	w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
+	w.put(0, "c")
+	w.takePoint()
+	w.trim("t", 3)
+	w.c.RunFor(time.Second)
+	w.c.Objects.Before = nil
+	w.put(0, "d")
+	w.expectRows("0a 1b 3d")
+	next := w.successor(1)
+	next.boot()
+	next.expectRows("0a 1b 2c 3d")
+	w.deleteTopic()
+	w.restoreTopic("t", "t", time.Time{})
+	w.expectRows("0a 1b 2c 3d")
+}
+
+// TestIdleTablesAfterRestore: a frozen table, and that of a deleted topic, come back.
+func TestIdleTablesAfterRestore(t *testing.T) {
+	for _, deleted := range []bool{false, true} {
+		w := newTableWithHistory(t, cluster.MaxLevel)
+		w.setConfigs("t", config.TableEnable+"=false")
+		if deleted {
+			w.deleteTopic()
+		}
+		w.takePoint()
+		next := w.successor(3)
+		next.boot()
+		next.expectRows("0a 1b")
+	}
+}
+
+// TestPointKeepsTable: a restore undoes a drop or a retention, and says where the later rows are.
+func TestPointKeepsTable(t *testing.T) {
+	for _, dropped := range []bool{false, true} {
+		w := newTableWithHistory(t, cluster.MaxLevel)
+		point, pinned := w.takePoint().ID, w.filesWith(".parquet")
+		if dropped {
+			w.drop()
+		} else {
+			w.setConfigs("t", config.TableRetention+"=1000")
+			w.await("retention", func() bool { return w.table().Rows == 0 })
+			w.setConfigs("t", config.TableRetention+"=-1")
+		}
+		w.put(0, "c")
+		w.c.RunFor(20 * time.Second)
+		if problems := w.problems(point); len(problems) > 0 {
+			t.Fatal(problems)
+		}
+		next := w.successor(1)
+		next.boot()
+		next.expectRows("0a 1b")
+		next.c.awaitProblem(t, health.TableGap, w.table().Metadata)
+
+		w.runBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: point})
+		w.await("the sweep", func() bool { return !slices.Contains(w.files(), pinned[0]) && !w.table().Dropping })
+	}
+}
+
+func TestPointVerifiesTable(t *testing.T) {
+	w := newTableWithHistory(t, cluster.MaxLevel)
+	point, intact := w.takePoint().ID, w.contents("")
+	for _, key := range []string{w.filesWith(".parquet")[0], w.table().Dir() + w.table().Metadata} {
+		flipStoredBit(t, w.bucket(), key, 20)
+		corrupt := w.problems(point)
+		w.loseObjects(key)
+		if want := []string{"t " + key}; !slices.Equal(corrupt, want) || !slices.Equal(w.problems(point), want) {
+			t.Errorf("%s: %q, and then %q", key, corrupt, w.problems(point))
+		}
+		if task := w.runBackupTask(message.BackupRequest{Op: message.BackupCreate}); !strings.Contains(task.Error, "rows of the table of t") {
+			t.Errorf("a point without %s: %+v", key, task)
+		}
+		w.store(intact)
+	}
+}
+
+// TestTableWaitsForItsSource follows each advice for a source that is lost.
+func TestTableWaitsForItsSource(t *testing.T) {
+	for _, level := range []cluster.FeatureLevel{cluster.Level5, cluster.Level6} {
+		for _, way := range []string{"put back", "copy", "drop"} {
+			t.Run(fmt.Sprint(level, way), func(t *testing.T) {
+				w := newTableWithHistory(t, level)
+				w.takePoint()
+				metadata, all := w.contents(".json"), w.contents("")
+				putBack := w.loseObjects(w.files()...)
+				next, want := w.successor(1), "0a 1b 2x"
+				next.boot()
+				next.put(0, "x")
+				next.store(metadata)
+				next.expectRestoring()
+				next.awaitRemedy(health.TableStalled, remedy.DropTable)
+				switch way {
+				case "put back":
+					putBack()
+				case "copy":
+					next.store(all)
+				default:
+					next.drop()
+					want = "1b 2x"
+				}
+				next.expectRows(want)
+				next.expectCondition(health.TableStalled, false)
+				next.expectCondition(health.RestoreNeedsSource, false)
+			})
+		}
+	}
+}
+
+func TestLostTableFileNeedsPartialRestore(t *testing.T) {
+	for _, corrupt := range []bool{false, true} {
+		w := newTableWithHistory(t, cluster.MaxLevel)
+		w.takePoint()
+		key := w.filesWith(".parquet")[1]
+		if corrupt {
+			flipStoredBit(t, w.bucket(), key, 20)
+		} else {
+			w.loseObjects(key)
+		}
+		next := w.successor(1)
+		next.boot()
+		next.c.awaitProblem(t, health.TableStalled, path.Base(key))
+		if task := runTableTask(next.c, next.client, admincall.EraseRows, tableTaskFor(next.c, next.table(), "k")); !strings.Contains(task.Error, "being restored") {
+			t.Fatalf("an erasure during the copy: %+v", task)
+		}
+		next.c.Nodes[0].Settings.RestorePartial = true
+		next.restartAll()
+		next.followRepairAdvice()
+		next.expectRows("0a 1b")
+	}
+}
+
+func (w lakeScene) followRepairAdvice() {
+	w.t.Helper()
+	w.awaitRemedy(health.TableFilesMissing, remedy.RepairTable)
+	if task := runTableTask(w.c, w.client, admincall.RepairTable, tableTaskFor(w.c, w.table())); task.Error != "" {
+		w.t.Fatal(task.Error)
+	}
+	w.c.awaitProblem(w.t, health.TableFilesMissing, "")
+}
+
+// TestTableWithLostFileAdoptsItsSuccessor: the coordinator dies between a metadata file and its command.
+func TestTableWithLostFileAdoptsItsSuccessor(t *testing.T) {
+	w := newTableWithHistory(t, cluster.MaxLevel)
+	w.c.RunFor(5 * time.Second)
+	w.loseObjects(w.filesWith(".parquet")[1])
+	opened, err := iceberg.Open(lateCopy{tableFiles: tableFiles{w.bucket(), w.table().Dir()}, model: &tableModel{}}, w.table().Metadata)
+	if err == nil {
+		_, err = opened.Commit(iceberg.Change{Now: Epoch, Rand: w.c.Rand})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.restartAll()
+	w.followRepairAdvice()
+	w.expectRows("0a 1b")
+}
+
+// TestPointDuringTableCopy: such a point is restored from the first prefix, or from the finished copy.
+func TestPointDuringTableCopy(t *testing.T) {
+	for _, finished := range []bool{false, true} {
+		w := newTableWithHistory(t, cluster.MaxLevel)
+		w.takePoint()
+		second := w.successor(1)
+		w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
+		second.boot()
+		second.put(0, "x")
+		second.expectRestoring()
+		point := second.takePoint().ID
+		if finished {
+			w.c.Objects.Before = nil
+			second.expectRows("0a 1b 2x")
+			w.loseObjects(w.files()...)
+		}
+		if problems := second.problems(point); len(problems) > 0 {
+			t.Fatal(problems)
+		}
+		w.c.Objects.Before = nil
+		third := second.successor(1)
+		third.boot()
+		third.expectRows("0a 1b 2x")
+	}
+}
+
+func TestRestoredTopicHasItsTable(t *testing.T) {
+	for original, want := range map[string]string{"in use": "0a 1b", "deleted": "0a 1b 2c", "dropped": "0a 1b"} {
+		t.Run(original, func(t *testing.T) {
+			w := newTableWithHistory(t, cluster.MaxLevel)
+			point, dir := w.takePoint().ID, w.table().Dir()
+			w.put(0, "c")
+			w.expectRows("0a 1b 2c")
+			if original != "in use" {
+				w.deleteTopic()
+			}
+			if original == "dropped" {
+				w.drop()
+			}
+			w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
+			w.restoreTopic("t", "restored", time.Time{}) // its table sorts first
+			w.c.RunFor(10 * time.Second)
+			deletion := w.runBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: point})
+			if kept := original == "deleted"; (w.table().Dir() == dir) != kept || (deletion.Error == "") != kept {
+				t.Fatalf("%+v; deleting its point: %q", w.table(), deletion.Error)
+			}
+			w.c.Objects.Before = nil
+			w.expectRows(want)
+			w.send("restored", Epoch)
+			w.await("the new row", func() bool { return len(w.rows()) == len(strings.Fields(want))+1 })
+		})
+	}
+}
+
+// TestLateCopyOfTable: both clusters have started a table since the point. Neither loses a file or a row.
+func TestLateCopyOfTable(t *testing.T) {
+	for _, c := range []struct {
+		level       cluster.FeatureLevel
+		theirs, own int // commits
+		suffix      string
+	}{{cluster.Level6, 4, 1, ""}, {cluster.Level6, 1, 4, ""}, {cluster.Level6, 1, 4, ".parquet"}, {cluster.Level6, 4, 1, ".parquet"},
+		{cluster.Level5, 4, 1, ""}, {cluster.Level5, 1, 4, ""}, {cluster.Level5, 4, 1, ".parquet"}} {
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			fill := func(w lakeScene, value string, commits int) (rows []string) {
+				w.setConfigs("t", config.TableEnable+"=true", config.TableInterval+"=500")
+				for i := range commits {
+					w.put(0, value)
+					rows = append(rows, fmt.Sprint(i, value))
+					w.expectRows(strings.Join(rows, " "))
+				}
+				w.trim("t", int64(commits))
+				return rows
+			}
+			w, created := lakeScene{}, false
+			atLevel(c.level, func() { w.tieredCluster = newTieredCluster(t, 1) })
+			w.client.CreateTopicWith("t", 1, 1, nil, func() { created = true })
+			w.await("the topic", func() bool { return created })
+			w.takePoint()
+			theirs, next := fill(w, "a", c.theirs), w.successor(1)
+			atLevel(c.level, func() {
+				next.boot()
+				next.awaitIndependence()
+			})
+			own := fill(next, "x", c.own)
+			next.store(w.contents(c.suffix))
+			next.awaitRemedy(health.SweepBlocked, remedy.DropTable)
+			next.restartAll()
+			next.c.RunFor(10 * time.Second)
+			next.expectRows(strings.Join(own, " "))
+			for key := range w.contents(c.suffix) {
+				if !slices.Contains(next.files(), key) {
+					t.Fatalf("%s was deleted", key)
+				}
+				_ = next.bucket().Delete(t.Context(), key)
+			}
+			next.c.awaitProblem(t, health.SweepBlocked, "")
+
+			for key, data := range w.contents("") {
+				next.store(map[string][]byte{next.table().Root() + "000001/" + path.Base(key): data})
+			}
+			next.drop()
+			next.expectRows(strings.Join(theirs, " "))
+		})
+	}
+}
+
+// TestSweepFindsMissingTableFiles: the table is quiet, and its node may not have opened it since it started.
+func TestSweepFindsMissingTableFiles(t *testing.T) {
+	w := newTableWithHistory(t, cluster.MaxLevel)
+	w.c.RunFor(5 * time.Second)
+	intact := w.contents("")
+	for _, key := range slices.Concat(w.filesWith(".parquet")[:1], w.filesWith(".avro"), []string{w.table().Dir() + w.table().Metadata}) {
+		w.store(map[string][]byte{key: intact[key][:10]})
+		w.c.awaitProblem(t, health.TableFilesMissing, key)
+		w.loseObjects(key)
+		w.restartAll()
+		w.awaitRemedy(health.TableFilesMissing, remedy.RepairTable)
+		w.store(intact)
+		w.c.awaitProblem(t, health.TableFilesMissing, "")
+	}
+}

@@ -1,0 +1,311 @@
+package actortest
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/actors/node/health"
+	"chronik/protocol/config"
+	"chronik/protocol/iceberg"
+	"chronik/protocol/iceberg/datafile/datafiletest"
+)
+
+// lakeModel has the tables of the owner's prefix, by directory. It outlasts a rollback or takeover, as the files do.
+// A row that a table was seen with leaves it only by table retention, or by a command that names the row.
+type lakeModel map[string]*tableModel
+
+type tableModel struct {
+	rows    map[string]int64 // timestamps by value
+	givenUp map[string]bool  // values
+	expired int64            // rows before this time may go
+	dropped bool
+	foreign []string // names of the files that were copied from another cluster
+}
+
+func (l lakeModel) of(dir string) *tableModel {
+	if l[dir] == nil {
+		l[dir] = &tableModel{rows: map[string]int64{}, givenUp: map[string]bool{}, expired: -1 << 63}
+	}
+	return l[dir]
+}
+
+func (t *tableModel) clone() *tableModel {
+	return &tableModel{rows: maps.Clone(t.rows), givenUp: maps.Clone(t.givenUp), expired: t.expired, dropped: t.dropped}
+}
+
+func (l lakeModel) clone() lakeModel {
+	c := lakeModel{}
+	for dir, t := range l {
+		c[dir] = t.clone()
+	}
+	return c
+}
+
+func (l lakeModel) isForeign(key string) bool {
+	dir, name := path.Split(key)
+	return l[dir] != nil && !l[dir].dropped && slices.Contains(l[dir].foreign, name)
+}
+
+// lacking returns the values of want that a table owes, and that are not in have.
+func (t *tableModel) lacking(want, have map[string]int64) (values []string) {
+	for _, value := range slices.Sorted(maps.Keys(want)) {
+		if _, found := have[value]; !found && !t.dropped && !t.givenUp[value] && want[value] >= t.expired {
+			values = append(values, strings.TrimRight(value, "."))
+		}
+	}
+	return values
+}
+
+func (s *site) tableDirs() map[string]string {
+	dirs := map[string]string{}
+	for name, topic := range s.topics {
+		if t := s.newest().Tables[topic.id]; t != nil {
+			dirs[name] = t.Dir()
+		}
+	}
+	return dirs
+}
+
+// checkTables waits until the owner's tables have all rows of the model, and those that fill all records of their topics.
+func (o *operator) checkTables() {
+	s := o.owner()
+	for end := s.c.Now + 3*time.Minute; ; s.c.RunFor(500 * time.Millisecond) {
+		o.must(s.c.Violation)
+		err := o.compareTables(s)
+		if err == nil {
+			return
+		}
+		if s.c.Now > end {
+			o.t.Fatalf("%v\n%+v", err, s.conditions())
+		}
+	}
+}
+
+func (o *operator) compareTables(s *site) error {
+	im, have := s.newest(), map[string]map[string]int64{}
+	for _, t := range im.SortedTables() {
+		if o.lake.of(t.Dir()).dropped { // by a history that this one has replaced
+			s.runningBroker().ask(o.t, message.CmdDropTable, message.DropTable{Topic: t.Topic, Home: t.Home, Generation: t.Generation})
+			return fmt.Errorf("%s is not dropped", t.Dir())
+		}
+		if t.Seed != nil {
+			return fmt.Errorf("the table of %s is not restored", t.Name)
+		}
+		if t.Version == 0 {
+			continue
+		}
+		rows, err := TableRows(o.stores.At(s.url()), t)
+		if err != nil {
+			return fmt.Errorf("the table of %s: %w", t.Name, err)
+		}
+		have[t.Dir()] = map[string]int64{}
+		for _, row := range rows {
+			have[t.Dir()][string(row.Value)] = row.Timestamp
+		}
+		m := o.lake.of(t.Dir())
+		maps.Copy(m.rows, have[t.Dir()])
+		if retention := im.TableConfig(t.Topic).Retention; retention > 0 {
+			m.expired = max(m.expired, Epoch.Add(time.Hour-retention).UnixMilli())
+		}
+		if !slices.Contains(s.tables, t.Dir()) {
+			s.tables = append(s.tables, t.Dir())
+		}
+	}
+	for _, dir := range s.tables {
+		m := o.lake.of(dir)
+		if lost := m.lacking(m.rows, have[dir]); len(lost) > 0 {
+			return fmt.Errorf("%s has lost the rows %v", dir, lost)
+		}
+	}
+	dirs := s.tableDirs()
+	for _, name := range s.names() {
+		records := map[string]int64{}
+		for _, r := range s.topics[name].records {
+			records[r.value] = r.time.UnixMilli()
+		}
+		lacking := o.lake.of(dirs[name]).lacking(records, have[dirs[name]])
+		if len(lacking) > 0 && im.FillsTable(im.Topics[name]) && !s.topics[name].compacted {
+			return fmt.Errorf("the table of %s does not get %v: %+v", name, lacking, im.Tables[s.topics[name].id])
+		}
+	}
+	return nil
+}
+
+// expectRestoredTable has a restored topic's table owe the rows of the point, unless it is the kept table itself.
+func (o *operator) expectRestoredTable(p savedPoint, name, as string) {
+	s := o.owner()
+	switch from, to := p.tableOf[name], s.tableDirs()[as]; {
+	case from == "", from == to:
+	case to == "":
+		o.t.Fatalf("%s was restored without its table", name)
+	default:
+		o.lake[to], s.tables = p.lake.of(from).clone(), append(s.tables, to)
+	}
+}
+
+// expectRestoredTables returns to the rows of a point. Later ones must be there too, or be reported.
+func (o *operator) expectRestoredTables(p savedPoint) {
+	latest := o.lake
+	o.lake = p.lake
+	o.checkTables()
+	for _, t := range o.owner().newest().SortedTables() {
+		old := latest.of(t.Dir())
+		if later := old.lacking(old.rows, o.lake.of(t.Dir()).rows); len(later) > 0 {
+			o.t.Logf("    %s lacks the later rows %v", t.Name, later)
+			o.owner().expectCondition(health.TableGap)
+		}
+	}
+}
+
+func (o *operator) setTable(topic string, enabled bool) {
+	o.owner().alter(topic, config.TableEnable, fmt.Sprint(enabled), config.TableInterval, "500", config.TableSnapshots, "1000")
+}
+
+func (o *operator) toggleTable() bool {
+	s := o.owner()
+	name := oneOf(o.rand, s.names()...)
+	o.setTable(name, !s.newest().FillsTable(s.metadata(name)))
+	return true
+}
+
+// anyTable returns one of the owner's tables that has rows, or nil.
+func (o *operator) anyTable() *cluster.Table {
+	tables := slices.DeleteFunc(o.owner().newest().SortedTables(), func(t *cluster.Table) bool { return t.Rows == 0 || len(o.lake.of(t.Dir()).rows) == 0 })
+	if len(tables) == 0 {
+		return nil
+	}
+	t := oneOf(o.rand, tables...)
+	o.t.Log("   ", t.Name, t.Dir())
+	return t
+}
+
+func (o *operator) expireRows() bool {
+	s, t := o.owner(), o.anyTable()
+	if t == nil || s.newest().Stored(t.Topic) == nil {
+		return false
+	}
+	oldest := time.UnixMilli(oneOf(o.rand, slices.Sorted(maps.Values(o.lake.of(t.Dir()).rows))...))
+	s.alter(t.Name, config.TableRetention, fmt.Sprint((Epoch.Sub(oldest) + 12*time.Hour).Milliseconds()))
+	return true
+}
+
+func (o *operator) dropTable() bool {
+	t := o.anyTable()
+	if t != nil {
+		o.lake.of(t.Dir()).dropped = true
+		o.checkTables() // which sends the command
+	}
+	return t != nil
+}
+
+func (o *operator) attachTable() bool {
+	s, t := o.owner(), o.anyTable()
+	if t == nil || !s.newest().Stranded(t) {
+		return false
+	}
+	name := oneOf(o.rand, s.names()...)
+	o.t.Log("    to", name)
+	s.await("the attached table", func() bool {
+		s.runningBroker().ask(o.t, message.CmdAttachTable, message.AttachTable{Table: t.ID(), Topic: s.topics[name].id})
+		return s.tableDirs()[name] == t.Dir()
+	})
+	return true
+}
+
+func (o *operator) runTableTask(call *admincall.TableTaskCall, t *cluster.Table, keys ...string) {
+	s := o.owner()
+	if task := runTableTask(s.c, s.client, call, tableTaskFor(s.c, t, keys...)); task.Error != "" {
+		o.t.Fatalf("%s: %s", call.Name, task.Error)
+	}
+}
+
+func (o *operator) eraseKey() bool {
+	s, t := o.owner(), o.anyTable()
+	if t == nil {
+		return false
+	}
+	rows, err := TableRows(o.stores.At(s.url()), t)
+	o.must(err)
+	key := oneOf(o.rand, rows...).Key
+	for _, row := range rows {
+		if bytes.Equal(row.Key, key) {
+			o.lake.of(t.Dir()).givenUp[string(row.Value)] = true
+		}
+	}
+	o.runTableTask(admincall.EraseRows, t, string(key))
+	return true
+}
+
+// repairTable gives up only the rows of a lost data file that the topic lacks. It then puts the file back for the points.
+func (o *operator) repairTable() bool {
+	s := o.owner()
+	s.c.RunFor(4 * time.Second) // until no commit replaces the file
+	t := o.anyTable()
+	if t == nil {
+		return false
+	}
+	store, m := o.stores.At(s.url()), o.lake.of(t.Dir())
+	opened, err := iceberg.Open(tableFiles{store, t.Dir()}, t.Metadata)
+	o.must(err)
+	var names []string
+	o.must(opened.CurrentNames(func(name string) { names = append(names, name) }))
+	name := oneOf(o.rand, slices.DeleteFunc(names, iceberg.IsSidecar)...)
+	key := t.Dir() + name
+	content := o.object(key)
+	o.t.Log("   ", name)
+	if iceberg.IsDataFile(name) {
+		for row, err := range datafiletest.Read(content) {
+			o.must(err)
+			topic, value := s.byID(t.Topic), string(row.Value)
+			if topic == nil || topic.compacted || !slices.ContainsFunc(topic.records, func(r ackedRecord) bool { return r.value == value }) {
+				m.givenUp[value] = true
+			}
+		}
+	}
+	o.must(store.Delete(o.t.Context(), key))
+	s.expectCondition(health.TableFilesMissing)
+	o.runTableTask(admincall.RepairTable, t)
+	s.await("the end of the finding", func() bool { return !s.has(health.TableFilesMissing) })
+	o.must(store.Put(o.t.Context(), key, int64(len(content)), bytes.NewReader(content)))
+	return true
+}
+
+// lateCopy stores the files that another cluster writes.
+type lateCopy struct {
+	tableFiles
+	model    *tableModel
+	halfDone bool // it lacks the metadata files
+}
+
+func (c lateCopy) Write(name string, data []byte) error {
+	if _, metadata, _ := iceberg.ParseName(name); metadata && c.halfDone {
+		return nil
+	}
+	c.model.foreign = append(c.model.foreign, name)
+	return c.store.Put(context.Background(), c.dir+name, int64(len(data)), bytes.NewReader(data))
+}
+
+// copyTableLate adds a few versions of a source that has gone on since the restore, and has deleted all rows.
+func (o *operator) copyTableLate() bool {
+	s, t := o.owner(), o.anyTable()
+	origin := s.newest().Origin
+	if t == nil || origin == nil {
+		return false
+	}
+	other, err := iceberg.Open(lateCopy{tableFiles{o.stores.At(s.url()), t.Dir()}, o.lake.of(t.Dir()), o.rand.IntN(2) == 0}, t.Metadata)
+	o.must(err)
+	for range 1 + o.rand.IntN(4) {
+		other, err = other.Commit(iceberg.Change{Location: origin.Source + "/" + path.Clean(t.Dir()), Now: Epoch, DeleteBefore: Epoch, Rand: o.rand})
+		o.must(err)
+	}
+	return true
+}

@@ -1,0 +1,188 @@
+package restorepoint
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"chronik/actors/cluster"
+	"chronik/actors/objectstore"
+	"chronik/protocol/iceberg"
+)
+
+// ProgressProperty is the property of a table that has its cluster.TableProgress.
+const ProgressProperty = "chronik.progress"
+
+// TableFiles implements iceberg.Files for reading, within one job.
+type TableFiles struct {
+	Ctx   context.Context
+	Store objectstore.Store
+	Dir   string
+}
+
+func (f TableFiles) Read(name string) ([]byte, error) {
+	return f.Store.Get(f.Ctx, f.Dir+name, iceberg.MaxFileSize)
+}
+
+func (TableFiles) Write(string, []byte) error {
+	panic("BUG: a write to a table that is open for reading")
+}
+
+// TableVersion is a metadata file of a table, with the files of its current snapshot.
+type TableVersion struct {
+	cluster.TableSource
+	Location string
+	Rows     int64
+	Progress cluster.TableProgress
+	// Files begin with the metadata file. A size of 0 is unknown.
+	Files []objectstore.Object
+	// Err says that the last of Files is missing or corrupt, so that the others are unknown.
+	Err error
+	// Lost has the keys of the files that are missing or have another size, after Compare.
+	Lost []string
+}
+
+// ReadTable reads the version that a source names. It fails only if the store cannot be asked.
+func ReadTable(ctx context.Context, s objectstore.Store, source cluster.TableSource) (*TableVersion, error) {
+	dir := source.Dir()
+	v := &TableVersion{TableSource: source, Files: []objectstore.Object{{Key: dir + source.Metadata}}}
+	t, err := iceberg.Open(TableFiles{ctx, s, dir}, source.Metadata)
+	if err == nil && json.Unmarshal([]byte(t.Property(ProgressProperty)), &v.Progress) != nil {
+		err = corrupt(dir+source.Metadata, "it has no positions")
+	}
+	if err == nil {
+		v.Location, v.Rows = t.Location(), t.Totals().Rows
+		err = t.CurrentFiles(func(name string, size int64) bool {
+			v.Files = append(v.Files, objectstore.Object{Key: dir + name, Size: size})
+			return true
+		})
+	}
+	if Damaged(err) {
+		v.Err, err = err, nil
+	}
+	return v, err
+}
+
+// Compare sets Lost, given the sizes of a listing by key.
+func (v *TableVersion) Compare(sizes map[string]int64) {
+	for i, f := range v.Files {
+		size, found := sizes[f.Key]
+		resized, unreadable := f.Size != 0 && size != f.Size, v.Err != nil && i == len(v.Files)-1
+		if !found || resized || unreadable {
+			v.Lost = append(v.Lost, f.Key)
+		}
+	}
+}
+
+// URL returns where the metadata file is.
+func (v *TableVersion) URL() string { return strings.TrimPrefix(v.Store+"/"+v.Files[0].Key, "/") }
+
+// ParseTableKey splits a key below the root of a table.
+func ParseTableKey(root, key string) (generation int64, name string, ok bool) {
+	dir, name, _ := strings.Cut(strings.TrimPrefix(key, root), "/")
+	n, err := strconv.ParseUint(dir, 10, 31)
+	return int64(n), name, err == nil && name != ""
+}
+
+// TableVersions returns a source's highest versions, also of later generations, and then the one that it names.
+func TableVersions(ctx context.Context, s objectstore.Store, source cluster.TableSource) (all []*TableVersion, _ error) {
+	sizes := map[string]int64{}
+	var highest []cluster.TableSource // coordinators may have competed for a version
+	top := source
+	err := objectstore.Walk(ctx, s, source.Root(), func(o objectstore.Object) error {
+		sizes[o.Key] = o.Size
+		generation, name, ok := ParseTableKey(source.Root(), o.Key)
+		version, metadata, _ := iceberg.ParseName(name)
+		topVersion, _, _ := iceberg.ParseName(top.Metadata)
+		order := cmp.Or(cmp.Compare(generation, top.Generation), cmp.Compare(version, topVersion))
+		if !ok || !metadata || order < 0 || foreignVersion(source, name) {
+			return nil
+		}
+		if order > 0 {
+			highest = slices.DeleteFunc(highest, func(h cluster.TableSource) bool { return h.Generation == generation })
+		}
+		if order > 0 || len(highest) > 0 {
+			top.Generation, top.Metadata = generation, name
+			highest = append(highest, top)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	if source.Metadata != "" {
+		highest = append(highest, source)
+	}
+	for _, h := range highest {
+		v, err := ReadTable(ctx, s, h)
+		if err != nil {
+			return nil, err
+		}
+		v.Compare(sizes)
+		all = append(all, v)
+	}
+	return all, nil
+}
+
+// foreignVersion reports whether a metadata file was copied into a source's directory from another cluster.
+func foreignVersion(source cluster.TableSource, name string) bool {
+	moved := iceberg.Signature(source.Store + "/" + source.Root())
+	return source.Signature != "" && !iceberg.HasSignature(name, source.Signature) && !iceberg.HasSignature(name, moved)
+}
+
+// ChooseTable returns the version from which to restore the table whose directory is own. That is the source's newest
+// one if the table has only gained rows since the point, and otherwise the point's. note describes the rows that this
+// leaves out. There is no version if the table is empty.
+func ChooseTable(ctx context.Context, open func(string) (objectstore.Store, error), seed *cluster.TableSeed,
+	own cluster.TableSource) (chosen *TableVersion, note string, _ error) {
+	var passed []*TableVersion
+	usable := func(v *TableVersion) bool { return len(v.Lost) == 0 || (seed.Partial && v.Err == nil) }
+	for _, source := range seed.Sources {
+		s, err := open(source.Store)
+		if err != nil {
+			return nil, "", err
+		}
+		versions, err := TableVersions(ctx, s, source)
+		if err != nil {
+			return nil, "", err
+		}
+		for _, v := range versions {
+			continues := v.ID == own.ID && v.Generation == own.Generation
+			onlyGained := seed.OnlyGained(v.Rows, &v.Progress)
+			if usable(v) && (v.TableSource == source || (continues && onlyGained)) {
+				return v, laterRows(v, passed, own), nil
+			}
+			passed = append(passed, v)
+		}
+	}
+	if i := slices.IndexFunc(passed, usable); i >= 0 {
+		if seed.Rows > 0 {
+			note = fmt.Sprintf("the version of the restore point, with %d rows, is lost; restored %s instead", seed.Rows, passed[i].URL())
+		}
+		return passed[i], cmp.Or(note, laterRows(passed[i], passed[i+1:], own)), nil
+	}
+	if len(passed) > 0 {
+		v := passed[len(passed)-1]
+		return nil, "", fmt.Errorf("%w: %s of %s is missing or corrupt", objectstore.ErrNotFound, path.Base(v.Lost[0]), v.URL())
+	}
+	if seed.MayBeEmpty {
+		return nil, "", nil
+	}
+	return nil, "", fmt.Errorf("%w: %s/%s has no metadata file", objectstore.ErrNotFound, seed.Sources[0].Store, seed.Sources[0].Dir())
+}
+
+// laterRows names a version of the same table that has, or may have, rows that the chosen one lacks.
+func laterRows(chosen *TableVersion, others []*TableVersion, own cluster.TableSource) string {
+	for _, v := range others {
+		refilled := v.Generation > chosen.Generation && v.Rows > 0
+		if v.ID == own.ID && (refilled || v.Err != nil || v.Progress.Appended > chosen.Progress.Appended) {
+			return "the rows that the table got after the restore point were not restored, and are only in " + v.URL()
+		}
+	}
+	return ""
+}

@@ -1,0 +1,101 @@
+package table
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"chronik/actors/objectstore"
+)
+
+// maxFailures is how many deletions the store may refuse, as for locked objects, before a sweep ends.
+const maxFailures = 100
+
+// deletion is the blocking part of a sweep.
+type deletion struct {
+	*directory
+	*census
+	proof
+	proven bool // without that, the table is just the committed state, and nothing is deleted
+	pins   *pins
+	delay  time.Duration
+
+	due     time.Duration // when the delay of the next file ends
+	dropped bool          // no file of an earlier generation is left
+}
+
+func (d *deletion) sweep() error {
+	err := d.objects.Admit(d.ctx, objectstore.OpPut, d.path)
+	if errors.Is(err, objectstore.ErrFenced) { // the owner of the prefix has gone on without this cluster
+		*d.census = census{}
+	}
+	if err == nil {
+		err = d.count()
+	}
+	if err != nil || !d.proven {
+		return err
+	}
+	var ripe []unusedFile
+	earlier := func(u unusedFile) bool { return u.generation < d.table.Generation }
+	for _, u := range d.unused {
+		left := d.delay - (d.now() - u.since)
+		if left <= 0 || (earlier(u) && d.inDataDir()) { // a drop is how an operator frees that disk
+			ripe = append(ripe, u)
+		} else {
+			d.due = min(d.due, d.now()+min(left, maxQuiet))
+		}
+	}
+	if len(ripe) > 0 {
+		err = d.deleteAll(ripe)
+	} else {
+		d.held = nil
+	}
+	d.dropped = d.table.Dropping && !slices.ContainsFunc(d.unused, earlier)
+	return cmp.Or(d.blocked, err)
+}
+
+// deleteAll deletes the files that no restore point needs. Metadata files go first, so that each one left has its files.
+func (d *deletion) deleteAll(files []unusedFile) (refusal error) {
+	if err := d.allowed(); err != nil {
+		return err
+	}
+	files, err := d.unpinned(files)
+	if err != nil {
+		return err
+	}
+	gone, refusals := map[string]bool{}, 0
+	defer func() { d.unused = slices.DeleteFunc(d.unused, func(u unusedFile) bool { return gone[u.key] }) }()
+	for _, metadata := range []bool{true, false} {
+		for _, u := range files {
+			if u.metadata != metadata {
+				continue
+			}
+			if err := d.allowed(); err != nil {
+				return err
+			}
+			switch err := d.objects.Delete(d.ctx, u.key); {
+			case err == nil:
+				gone[u.key], d.digest = true, ""
+				d.deleted.Inc()
+			case metadata, refusals == maxFailures, errors.Is(err, objectstore.ErrUnavailable):
+				return err
+			default:
+				refusal = err
+				refusals++
+			}
+		}
+	}
+	return refusal
+}
+
+// allowed fails after a takeover, when the table may have adopted another history.
+func (d *deletion) allowed() error {
+	if d.image().Fence().Era() != d.era {
+		return objectstore.ErrFenced
+	}
+	if err := d.objects.MayExpire(); err != nil {
+		return errors.Join(objectstore.ErrFenced, err)
+	}
+	return nil
+}

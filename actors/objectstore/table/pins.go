@@ -1,0 +1,109 @@
+package table
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"chronik/actors/objectstore/restorepoint"
+	"chronik/protocol/iceberg"
+)
+
+// pins has the versions that restore points need. A node's sweeps share it, and run one at a time.
+type pins struct {
+	points restorepoint.TablePins
+	byDir  map[string][]string // the sorted names of metadata files
+	readAt time.Duration       // when that reading began
+}
+
+// heldFiles has the files of a directory's pinned versions, so that each version is read only once.
+type heldFiles struct {
+	read     map[string]bool  // metadata files
+	versions []int64          // that are pinned, in order
+	last     map[string]int64 // the highest of them that has named a file
+	// unreadable is the highest pinned version whose files are unknown. Any file up to it may be one of them.
+	unreadable int64
+}
+
+// unpinned returns the files that no restore point needs. The points are read after the files were found unused, so a
+// point that begins later cannot name them.
+func (d *deletion) unpinned(files []unusedFile) (free []unusedFile, _ error) {
+	if d.inDataDir() {
+		return files, nil
+	}
+	found := slices.MaxFunc(files, func(a, b unusedFile) int { return cmp.Compare(a.since, b.since) }).since
+	if now := d.now(); d.pins.readAt <= found || now-d.pins.readAt >= min(d.node.Config().Tiering.Sweep, sweepRetry) {
+		byDir, err := d.pins.points.Read(d.ctx, d.objects)
+		if err != nil {
+			return nil, err
+		}
+		d.pins.byDir, d.pins.readAt = byDir, now
+	}
+	held := map[string]*heldFiles{}
+	for _, u := range files {
+		dir := strings.TrimSuffix(u.key, u.name)
+		if held[dir] == nil {
+			held[dir] = cmp.Or(d.held[dir], &heldFiles{last: map[string]int64{}})
+			if err := held[dir].update(&directory{host: d.host, ctx: d.ctx, path: dir}, d.pins.byDir[dir]); err != nil {
+				return nil, err
+			}
+		}
+		if !held[dir].has(u.file) {
+			free = append(free, u)
+		}
+	}
+	d.held = held
+	return free, nil
+}
+
+func (h *heldFiles) update(dir iceberg.Files, pinned []string) error {
+	read := map[string]bool{}
+	h.versions, h.unreadable = make([]int64, len(pinned)), 0
+	for i, name := range slices.Backward(pinned) { // the highest first, so that a manifest is read once
+		h.versions[i], _, _ = iceberg.ParseName(name)
+		switch err := h.add(dir, name, h.versions[i]); {
+		case err == nil:
+			read[name] = true
+		case restorepoint.Damaged(err):
+			h.unreadable = max(h.unreadable, h.versions[i])
+		default:
+			return err
+		}
+	}
+	h.read = read
+	for name := range h.last {
+		if version, _, _ := iceberg.ParseName(name); !h.has(file{name: name, version: version}) {
+			delete(h.last, name)
+		}
+	}
+	return nil
+}
+
+func (h *heldFiles) add(dir iceberg.Files, metadata string, version int64) error {
+	if h.read[metadata] {
+		return nil
+	}
+	t, err := iceberg.Open(dir, metadata)
+	if err != nil {
+		return err
+	}
+	names := []string{metadata}
+	err = t.CurrentFiles(func(name string, _ int64) bool {
+		names = append(names, name)
+		return h.last[name] < version
+	})
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		h.last[name] = max(h.last[name], version)
+	}
+	return nil
+}
+
+// has reports whether a version is pinned between a file's own and the last one that has named it.
+func (h *heldFiles) has(f file) bool {
+	i, _ := slices.BinarySearch(h.versions, f.version)
+	return i < len(h.versions) && h.versions[i] <= max(h.last[f.name], h.unreadable)
+}
