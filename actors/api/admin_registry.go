@@ -59,6 +59,7 @@ var adminRows = []*adminRow{
 	bind(admincall.ResolveStrays, resolveStrays),
 	bind(admincall.SchemaRegistry, callSchemaRegistry),
 	bind(admincall.SchemaViolations, schemaViolations),
+	bind(admincall.TableColumns, tableColumns),
 	bind(admincall.Secure[provision.Close], closePlaintext),
 	bind(admincall.Secure[provision.Describe], provisionStep),
 	bind(admincall.Secure[provision.Enable], provisionStep),

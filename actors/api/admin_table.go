@@ -119,6 +119,7 @@ func describeTable(c *Call, im *cluster.Image, t *cluster.Table) admincall.Table
 	if t.Seed != nil {
 		out.Table.Rows = t.Seed.Rows
 	}
+	describeColumns(&out.Table, &p)
 	if store := c.Client.Node.Env.Tables; store != nil {
 		out.Table.Location = store.URL() + "/" + t.Dir()
 	}

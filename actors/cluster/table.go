@@ -73,6 +73,10 @@ type TableProgress struct {
 	GapAt kafka.Timestamp `json:"GapAt,omitempty"`
 
 	Rewrites TableRewrites `json:"Rewrites,omitzero"`
+
+	// Columns and Quality need feature level 6.
+	Columns TableColumns `json:"Columns,omitzero"`
+	Quality RowQuality   `json:"Quality,omitzero"`
 }
 
 // TablePosition is where a table continues in a partition.

@@ -21,7 +21,7 @@ var level4Configs = []string{config.DeletionProtection, config.PreferredLeaderRa
 var level5Configs = append([]string{config.DeliveryDelay, config.RetryBackoff, config.RetryBackoffMax}, config.TableConfigs...)
 
 // level6Configs are the same for Level6.
-var level6Configs = []string{config.TableName}
+var level6Configs = []string{config.TableName, config.TableUpgrade, config.TableFormat, config.TableMessage, config.TableSubject}
 
 // checkLevel5 checks the configs of Level5 and later.
 func checkLevel5(im *cluster.Image, configs map[string]string) error {

@@ -62,6 +62,9 @@ var (
 	RunTableTask = add(Call[TableTask, admincall.TableTask]{Name: "run-table-task", Level: cluster.Level6, Limit: large,
 		Server: tables})
 
+	// TableColumns reads a table's columns from the store.
+	TableColumns = add(Call[kafka.TopicID, []admincall.Column]{Name: "table-columns", Level: cluster.Level6, Limit: large,
+		Server: tables})
 	// WriteTable has a node write a data file for a table's next version.
 	WriteTable = add(Call[TableWrite, TableWritten]{Name: "write-table", Level: cluster.Level5, Limit: large,
 		Server: tables})

@@ -41,6 +41,8 @@ type TableWritten struct {
 	Progress cluster.TableProgress `json:"Progress"`
 	// Shapes are those of the next records, for which the table lacks columns.
 	Shapes []*schema.Shape `json:"Shapes,omitempty"`
+	// Schema takes their place for an upgraded table: it is the request's, with those columns. It needs feature level 6.
+	Schema *iceberg.Schema `json:"Schema,omitempty"`
 	// Backlog says that the node stopped before it had read everything.
 	Backlog bool `json:"Backlog,omitempty"`
 	// Problem says why a partition could not be read.

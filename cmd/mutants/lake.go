@@ -2,6 +2,8 @@ package main
 
 const lakeDir = "actors/objectstore/table/"
 
+const columnsDir = "protocol/iceberg/datafile/"
+
 var lakeTests = []string{"-count=1 -run Table|^TestStaleCommit|^TestLostDataFile|^TestUnreadableSnapshot ./actors/actortest"}
 
 var entryTests = []string{"-run OverwritingAnEntry ./protocol/iceberg"}
@@ -31,6 +33,18 @@ var lakeMutants = []mutant{
 		"start > max(needed, v.log.start) && !v.diskFull", "start < 0 && !v.diskFull", nil},
 	{"LAKE", "compaction does not wait for a table", "actors/replica/clean.go",
 		"kafka.Offset(s.NextOffset) > needed || ", "needed < 0 || ", nil},
+	{"LAKE", "a time beyond the year 9999 is stored", "protocol/schema/internal/shape/time.go",
+		" || x > maxMicros/micros:", ":", []string{"./" + columnsDir}},
+	{"LAKE", "a field that does not fit is dropped", columnsDir + "value.go",
+		"v.complete = false\n		v.problem,", "v.problem,", []string{"./" + columnsDir}},
+	{"LAKE", "a rounded value is not kept raw", columnsDir + "value.go",
+		"(loss.Rounded && w.upgraded)", "false", []string{"./" + columnsDir}},
+	{"LAKE", "a number is decoded with another topic's schema", columnsDir + "value.go",
+		"size == numberSize ||", "size == -numberSize ||", []string{"./" + columnsDir}},
+	{"LAKE", "the reason for a bad row quotes its record", columnsDir + "writer.go",
+		"v.problem.Error(), v.reason)", "v.problem.Error(), v.problem.Error())", []string{"./" + columnsDir}},
+	{"LAKE", "the old column of a split gets no values", columnsDir + "plan.go",
+		"if at != main {", "if at != main && isCopy {", []string{"./" + columnsDir}},
 	{"LAKE", "aborted records become rows", lakeDir + "convert.go",
 		"aborted := filter.Aborted(&h, raw)", "aborted := false", nil},
 	{"LAKE", "a batch is read from its start after a full file", lakeDir + "convert.go",

@@ -18,13 +18,15 @@ const (
 )
 
 // TableConfigs lists them.
-var TableConfigs = []string{TableEnable, TableInterval, TableName, TableRetention, TableSnapshots}
+var TableConfigs = []string{TableEnable, TableInterval, TableName, TableRetention, TableSnapshots,
+	TableUpgrade, TableFormat, TableMessage, TableSubject}
 
 // TopicTable has the configs of a topic's Iceberg table.
 type TopicTable struct {
 	Enabled   bool
 	Name      string        // "" for the topic's
 	Retention time.Duration // no limit unless it is positive
+	Values    TableValues
 
 	interval, snapshots time.Duration // 0 unless they are set
 }

@@ -10,5 +10,6 @@
 //     change between releases.
 //  4. Size, depth and work are bounded. A check that runs out of work fails; it never passes.
 //
-// Shape and Walk give the values of all formats one model, for typed columns. Each format is a package below internal.
+// Outline and Walk give the values of all formats one model, for typed columns. Shape is the outline that tables of
+// release 0.4.0 use, and must not change. Each format is a package below internal.
 package schema

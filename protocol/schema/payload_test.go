@@ -176,7 +176,7 @@ func TestConcurrentUse(t *testing.T) {
 			group.Go(func() {
 				payload, encodeErr := s.Encode(nil, []byte(order))
 				_, decodeErr := s.Decode(nil, payload, MaxSize)
-				_, walkErr := s.Walk(nil, payload, discard{})
+				_, walkErr := s.Walk(nil, payload, targetOf(t, s), discard{})
 				_, parseErr := Parse(s.Normalized(), nil)
 				wantError(t, string(s.Type()), errors.Join(encodeErr, decodeErr, walkErr, parseErr, s.CanRead(s, nil, payload)), "")
 			})

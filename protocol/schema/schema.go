@@ -43,7 +43,8 @@ type format interface {
 	Decode(indexes []int, payload []byte, size int) ([]byte, error)
 	Encode(indexes []int, json []byte) ([]byte, error)
 	Shape(indexes []int, payload []byte) (*Shape, error)
-	Walk(indexes []int, payload []byte, v Visitor) (undeclared bool, err error)
+	Outline(indexes []int, payload []byte) (*Outline, error)
+	Walk(indexes []int, payload []byte, t *Target, v Visitor) (Loss, error)
 }
 
 // Schema is a parsed definition with all that it references.

@@ -9,6 +9,16 @@ type (
 	Field = shape.Field
 	// Kind is the kind of a Shape.
 	Kind = shape.Kind
+	// Outline is the type of a value in any format, as a graph.
+	Outline = shape.Outline
+	// Member is a field of an Outline.
+	Member = shape.Member
+	// Target is the form in which Walk passes on a value.
+	Target = shape.Target
+	// Part is a field of a Target.
+	Part = shape.Part
+	// Loss says what Walk has not passed on.
+	Loss = shape.Loss
 	// Visitor gets the parts of a value.
 	Visitor = shape.Visitor
 )
@@ -43,11 +53,17 @@ func (s *Schema) Shape(indexes []int, payload []byte) (*Shape, error) {
 	return s.format.Shape(indexes, payload)
 }
 
-// Walk visits one value. On an error, the visitor may have seen a part of it. Undeclared reports data for which the
-// Shape has no place: unknown Protobuf fields, or JSON properties that are not declared.
+// Outline returns the type of a payload: for the same message, or branch of a top-level Avro union, always the same
+// pointer. Unlike Shape, it knows the times of Kafka Connect and the properties of all JSON subschemas.
+func (s *Schema) Outline(indexes []int, payload []byte) (*Outline, error) {
+	return s.format.Outline(indexes, payload)
+}
+
+// Walk visits one value in the form of t, which must be derived from the payload's Shape or Outline. A part that does not
+// fit its kind is null. On an error, the visitor may have seen a part of the value.
 //
-// It returns a *PayloadError if Validate does, or if a value does not fit its kind. It returns ErrTooLarge if Shape does,
-// or if JSON text, enum names and 4 bytes for each field of each Struct exceed 1 MiB plus 64 times the payload's size.
-func (s *Schema) Walk(indexes []int, payload []byte, v Visitor) (undeclared bool, err error) {
-	return s.format.Walk(indexes, payload, v)
+// It returns a *PayloadError if Validate does. It returns ErrTooLarge if JSON text, enum names and 4 bytes for each field
+// of each Struct exceed 1 MiB plus 64 times the payload's size.
+func (s *Schema) Walk(indexes []int, payload []byte, t *Target, v Visitor) (Loss, error) {
+	return s.format.Walk(indexes, payload, t, v)
 }

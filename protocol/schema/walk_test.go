@@ -68,8 +68,9 @@ func (v *visited) String() string {
 
 // recorder is a Visitor that checks the contract.
 type recorder struct {
-	t    testing.TB
-	open []*visited // the first is a list for the root
+	t       testing.TB
+	open    []*visited // the first is a list for the root
+	failure error
 }
 
 func (r *recorder) require(ok bool, what string) {
@@ -102,8 +103,9 @@ func (r *recorder) add(text string, kinds ...Kind) *visited {
 	return v
 }
 
-func (r *recorder) Null()       { r.add("") }
-func (r *recorder) Bool(b bool) { r.add(fmt.Sprint(b), KindBoolean) }
+func (r *recorder) Fail(reason string) { r.failure = &PayloadError{Reason: reason} }
+func (r *recorder) Null()              { r.add("") }
+func (r *recorder) Bool(b bool)        { r.add(fmt.Sprint(b), KindBoolean) }
 
 func (r *recorder) Int(x int64) {
 	kind := r.add(fmt.Sprint(x), KindInt, KindLong, KindDate, KindTimestamp, KindLocalTimestamp).shape.Kind
@@ -154,24 +156,27 @@ func (r *recorder) End() {
 	r.open = r.open[:len(r.open)-1]
 }
 
-// walk runs Walk, and checks what holds for every payload.
+// walk runs Walk, and checks what holds for every payload. It also returns the failure of a part as an error.
 func walk(t testing.TB, s *Schema, indexes []int, payload []byte) (_ *visited, undeclared bool, err error) {
 	t.Helper()
-	shape, shapeErr := s.Shape(indexes, payload)
+	shape, err := s.Shape(indexes, payload)
+	if err != nil {
+		return nil, false, err
+	}
 	root := &visited{shape: &Shape{Kind: KindList, Element: shape}}
-	r := recorder{t, []*visited{root}}
-	undeclared, err = s.Walk(indexes, payload, &r)
+	r := recorder{t: t, open: []*visited{root}}
+	loss, err := s.Walk(indexes, payload, shape.Target(), &r)
 	if _, ok := errors.AsType[*PayloadError](err); err != nil && !ok && !errors.Is(err, ErrTooLarge) {
 		t.Fatalf("%q: %v is of the wrong kind", payload, err)
 	}
 	if err != nil {
 		return nil, false, err
 	}
-	if err := errors.Join(shapeErr, s.Validate(indexes, payload)); err != nil {
+	if err := s.Validate(indexes, payload); err != nil {
 		t.Fatalf("%q was walked despite: %v", payload, err)
 	}
 	r.require(len(r.open) == 1 && len(root.parts) == 1, "not one value")
-	return root.parts[0], undeclared, nil
+	return root.parts[0], loss.Undeclared, r.failure
 }
 
 func logical(typ, name string) string { return `{"type":"` + typ + `","logicalType":"` + name + `"}` }
@@ -211,7 +216,12 @@ func TestWalk(t *testing.T) {
 		{Avro, logical("long", "time-micros"), "long", "5", "5"},
 		{Avro, logical("long", "timestamp-nanos"), "long", "5", "5"},
 		{Avro, logical("long", "timestamp-micros"), "timestamp", "5", "5"},
-		{Avro, logical("long", "local-timestamp-millis"), "local", "-9223372036854775", "-9223372036854775000"},
+		{Avro, logical("long", "local-timestamp-millis"), "local", "-62135596800000", "-62135596800000000"},
+		{Avro, logical("long", "local-timestamp-millis"), "", "-62135596800001", "!out of range"},
+		{Avro, logical("long", "timestamp-micros"), "", "253402300799999999", "253402300799999999"},
+		{Avro, logical("long", "timestamp-micros"), "", "253402300800000000", "!out of range"},
+		{Avro, logical("int", "date"), "", "2932896", "2932896"},
+		{Avro, logical("int", "date"), "", "2932897", "!out of range"},
 		{Avro, logical("long", "timestamp-millis"), "timestamp", "9223372036854776", "!out of range"},
 		{Avro, logical("long", "timestamp-millis"), "", "-9223372036854776", "!out of range"},
 		{Avro, logical("int", "timestamp-millis"), "int", "5", "5"},
@@ -237,9 +247,9 @@ func TestWalk(t *testing.T) {
 			"{t:timestamp,w:int,s:json,a:json,d:{seconds:long,nanos:int},e:json}",
 			`{"t":"1969-12-31T23:59:59.0000019Z","w":0,"s":{"a":[1e20]},"a":{"@type":"x/M"},"d":"1.5s","e":{}}`,
 			`(t=-999999 w=0 s={"a":[100000000000000000000]} a={"@type":"x/M"} d=(seconds=1 nanos=500000000) e={})`},
-		{Protobuf, withImports(proto3("G.Timestamp t = 1;")), "", `{"t":{"nanos":-1}}`, `!"t": the timestamp is out of range`},
+		{Protobuf, withImports(proto3("G.Timestamp t = 1;")), "", `{"t":{"nanos":-1}}`, `!the timestamp is out of range`},
 		{Protobuf, proto2("enum E { A = 3; } map<int32, E> m = 1;"), "", "=\x0a\x00", "(m=(0 A))"},
-		{Protobuf, proto2("repeated string s = 1;"), "", "=\x0a\x00\x0a\x01\xff", `!"s[1]": the string is not UTF-8`},
+		{Protobuf, proto2("repeated string s = 1;"), "", "=\x0a\x00\x0a\x01\xff", `!the string is not UTF-8`},
 		{Protobuf, proto2("map<string, int32> m = 1;"), "", "=\x0a\x03\x0a\x01\xff", `!key is not UTF-8`},
 		{Protobuf, readFile(t, "legacy.proto"), "{id:int,ratio:float,far:double,raw:binary,Part:[{name:string}],codes:[long],[more]:json}",
 			`{"id":1,"Part":[{"name":"x"},{}]}`, "(id=1 Part=((name=x) ()) codes=())"},
@@ -249,7 +259,7 @@ func TestWalk(t *testing.T) {
 		{JSON, jsonOrder, "", `{"id":1,"more":2}`, "(id=1)+"},
 		{JSON, jsonOrder, "", `{"id":1,"items":7}`, "(id=1)+"},
 		{JSON, jsonOrder, "", `={}`, "!required"},
-		{JSON, jsonOrder, "", `{"id":9223372036854775808}`, `!"id": the integer is out`},
+		{JSON, jsonOrder, "", `{"id":9223372036854775808}`, `!the integer is out`},
 		{JSON, jsonOrder, "", `{"id":1e99}`, "!the integer is out"},
 		{JSON, `{"type":["number","null"]}`, "double", "1e999", "!out of the range"},
 		{JSON, `{"type":["number","string"]}`, "json", "1.10", "1.10"},
@@ -341,7 +351,8 @@ func TestWalkIsBounded(t *testing.T) {
 		{Avro, record(`{"name":"` + long + `","type":{"type":"array","items":"R"}}`), "\x02\x80\x7d" + strings.Repeat("\x00", 8002)},
 		{JSON, `{"items":{"properties":{` + chain(900, `"f@":{}`, ",") + `}}}`, "[" + chain(2000, "{}", ",") + "]"},
 	} {
-		if _, err := mustParse(t, c.typ, c.schema).Walk(nil, []byte(c.payload), discard{}); !errors.Is(err, ErrTooLarge) {
+		s := mustParse(t, c.typ, c.schema)
+		if _, err := s.Walk(nil, []byte(c.payload), targetOf(t, s), discard{}); !errors.Is(err, ErrTooLarge) {
 			t.Errorf("%.60s: got %v", c.schema, err)
 		}
 	}
@@ -430,8 +441,17 @@ func TestWalkAgreesWithDecode(t *testing.T) {
 	}
 }
 
+func targetOf(t testing.TB, s *Schema) *Target {
+	shape, err := s.Shape(nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return shape.Target()
+}
+
 type discard struct{}
 
+func (discard) Fail(string)   {}
 func (discard) Null()         {}
 func (discard) Bool(bool)     {}
 func (discard) Int(int64)     {}
@@ -444,40 +464,12 @@ func (discard) End()          {}
 func TestWalkDoesNotAllocate(t *testing.T) {
 	for _, s := range orderSchemas(t)[:2] {
 		payload, least := mustEncode(t, s, order), math.Inf(1)
+		target := targetOf(t, s)
 		for range 20 { // with the race detector, a pool drops some of what it is given
-			least = min(least, testing.AllocsPerRun(1, func() { _, _ = s.Walk(nil, payload, discard{}) }))
+			least = min(least, testing.AllocsPerRun(1, func() { _, _ = s.Walk(nil, payload, target, discard{}) }))
 		}
 		if least != 0 {
 			t.Errorf("%s: %v allocations", s.Type(), least)
 		}
 	}
-}
-
-func benchmarkOrders(b *testing.B, run func(s *Schema, payload []byte) error) {
-	for _, s := range orderSchemas(b) {
-		b.Run(string(s.Type()), func(b *testing.B) {
-			payload := mustEncode(b, s, order)
-			b.SetBytes(int64(len(payload)))
-			b.ReportAllocs()
-			for b.Loop() {
-				if err := run(s, payload); err != nil {
-					b.Fatal(err)
-				}
-			}
-		})
-	}
-}
-
-func BenchmarkWalk(b *testing.B) {
-	benchmarkOrders(b, func(s *Schema, payload []byte) error {
-		_, err := s.Walk(nil, payload, discard{})
-		return err
-	})
-}
-
-func BenchmarkDecode(b *testing.B) {
-	benchmarkOrders(b, func(s *Schema, payload []byte) error {
-		_, err := s.Decode(nil, payload, MaxSize)
-		return err
-	})
 }

@@ -72,7 +72,7 @@ class Lake:
             assert r.row.keys() <= (BASE | table.columns).keys(), r.row
             rows.append(dict.fromkeys(BASE | table.columns) | r.row | {
                 "kafka_partition": partition, "kafka_offset": offset + i, "kafka_timestamp": None if r.timestamp else at,
-                "kafka_headers": [{"key": k, "value": v} for k, v in r.headers]})
+                "kafka_diverged": 0, "kafka_headers": [{"key": k, "value": v} for k, v in r.headers]})
         self.files[table.topic].append(rows)
 
     def commit(self):

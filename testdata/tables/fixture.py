@@ -18,6 +18,7 @@ BASE = {
     "kafka_partition": "int", "kafka_offset": "long", "kafka_timestamp": "timestamptz", "kafka_key": "string",
     "kafka_key_bytes": "binary", "kafka_value": "string", "kafka_value_bytes": "binary",
     "kafka_headers": [{"key": "string", "value": "binary"}], "kafka_schema_id": "int", "kafka_error": "string",
+    "kafka_diverged": "long", "kafka_type": "string",
 }
 BATCHES = 6
 PAGE = 140000  # bytes that end a Parquet page
@@ -86,6 +87,11 @@ def frame(schema_id, payload):
 def bad(schema_id, payload, error=""):
     value = frame(schema_id, payload)
     return Record(value, {"kafka_schema_id": schema_id, "kafka_value_bytes": value, "kafka_error": Error(error)})
+
+
+def with_raw(record, **row):
+    """Says that the typed columns lack something of a record's value."""
+    return Record(record.value, record.row | {"kafka_value_bytes": record.value} | row)
 
 
 def deal(topic, columns, make, more):
@@ -179,6 +185,7 @@ def avro_table(register):
         "at_ns": (logical("long", "timestamp-nanos"), "long", [-2**63, 2**63 - 1]),
         "local_ms": (logical("long", "local-timestamp-millis"), "timestamp", times(MILLIS, None, milliseconds=1)),
         "local_us": (logical("long", "local-timestamp-micros"), "timestamp", times(MICROS, None, microseconds=1)),
+        "debezium": ({"type": "long", "connect.name": "io.debezium.time.Timestamp"}, "timestamp", times(MILLIS, None, milliseconds=1)),
         "maybe": (["null", "long"], "long", [None, None, None, 7, 8, 9]),
         "never": (["string", "null"], "string", [None]),
         "point": (["null", record("Point", x=["null", "int"], label="string")], point,
@@ -204,15 +211,15 @@ def avro_table(register):
         return avro(schema, {n: sent(v) for n, v in values.items()})
 
     def make(values):
-        return Record(frame(schema_id, payload(values)), {n: read(v) for n, v in values.items()} | {"kafka_schema_id": schema_id})
+        return Record(frame(schema_id, payload(values)),
+                      {n: read(v) for n, v in values.items()} | {"kafka_schema_id": schema_id, "kafka_type": "Everything"})
 
     first = {name: c[2][0] for name, c in columns.items()}
-    wide = record("Wide", **{f"c{i}": "boolean" for i in range(1001)})
     return deal("avro", {name: c[1:] for name, c in columns.items()}, make, [
         bad(999999, b"\2", "unknown schema id 999999"),
         bad(schema_id, payload(first)[:-1]),
-        bad(schema_id, payload(first | {"at_ms": 2**63 - 1}), "out of range"),
-        bad(register("wide", "AVRO", json.dumps(wide)), bytes(1001)),
+        with_raw(make(first | {"at_ms": As(2**63 - 1, None)}), kafka_error=Error("column at_ms")),
+        with_raw(make(first | {"at_us": As(9223372036825200000, None)}), kafka_error=Error("out of range")),
         Record(None, {"kafka_key": "deleted"}, key=b"deleted"),
         Record(b"not Avro", {"kafka_value": "not Avro"}),
     ])
@@ -243,9 +250,9 @@ def protobuf_table(register):
     def item(sku, count):
         return proto(1, "string", sku) + proto(2, "int32", count)
 
-    def timestamp(t):
+    def timestamp(t, nanos=0):
         seconds, micros = divmod(since_1970(t, microseconds=1), 10**6)
-        return As(proto(1, "int64", seconds) + proto(2, "int32", micros * 1000 + 999), t)
+        return As(proto(1, "int64", seconds) + proto(2, "int32", micros * 1000 + nanos), t)
 
     def entry(key_kind, key, value_kind, value):
         return proto(1, key_kind, key) + proto(2, value_kind, value)
@@ -309,15 +316,17 @@ def protobuf_table(register):
         for name, v in values.items():
             for one in sent(v) if isinstance(sent(v), list) else [sent(v)]:
                 payload += b"" if one is None else proto(numbers[name], columns[name][0].split()[-1], one)
-        return Record(frame(schema_id, payload), {n: read(v) for n, v in values.items()} | {"kafka_schema_id": schema_id})
+        return Record(frame(schema_id, payload),
+                      {n: read(v) for n, v in values.items()} | {"kafka_schema_id": schema_id, "kafka_type": "Everything"})
 
-    undeclared = make({name: c[2][0] for name, c in columns.items()})
+    first = {name: c[2][0] for name, c in columns.items()}
+    undeclared = make(first)
     undeclared.value += proto(500, "int32", 1)
-    undeclared.row["kafka_value_bytes"] = undeclared.value
     return deal("protobuf", {name: c[1:] for name, c in columns.items()}, make, [
-        undeclared,
+        with_raw(undeclared),
+        with_raw(make(first | {"at": timestamp(MICROS[1], 999)})),
         bad(schema_id, b"\0" + proto(numbers["s"], "string", "cut off")[:-1]),
-        bad(schema_id, b"\0" + proto(numbers["at"], "", proto(1, "int64", 2**62)), "out of range"),
+        with_raw(make(first | {"at": As(proto(1, "int64", 2**62), None)}), kafka_error=Error("out of range")),
         bad(schema_id, b"\2\x7e"),  # no such message
     ])
 
@@ -340,8 +349,7 @@ def json_table(register):
         "size": (of("string", enum=["S", "M"]), "string", ["S", "M", "M"]),
         "bare_enum": ({"enum": ["S", "M"]}, "string", ["S", "M", "M"]),
         "day": (of("string", format="date"), "date", [As(d.isoformat(), d) for d in DATES]),
-        "at": (of("string", format="date-time"), "timestamptz",
-               [As(t.isoformat(), t) for t in MICROS] + [As("2024-03-01T01:30:00+02:00", utc(2024, 2, 29, 23, 30))]),
+        "at": (of("string", format="date-time"), "timestamptz", [As(t.isoformat(), t) for t in MICROS]),
         "address": (of("object", properties={"city": of("string"), "zip": of("integer")}), {"city": "string", "zip": "long"},
                     [ABSENT, As({}, {"city": None, "zip": None}), {"city": "Köln", "zip": 50667}]),
         "lists": (of("array", items=of(["array", "null"], items=of("integer"))), [["long"]], [ABSENT, [], [None, [], [1, 2]]]),
@@ -376,7 +384,8 @@ def json_table(register):
         plain('{"n": "six"}', kafka_value='{"n": "six"}', kafka_error=Error()),
         plain('{"n": ', kafka_value='{"n": ', kafka_error=Error()),
         bad(schema_id, b'{"n": 9223372036854775808}', "range"),
-        bad(schema_id, b'{"at": "yesterday"}'),
+        with_raw(make({"n": 7, "at": As("2026-03-01T12:00:00", None)}), kafka_error=Error("time zone")),
+        with_raw(make({"at": As("2024-03-01T01:30:00+02:00", utc(2024, 2, 29, 23, 30))})),
     ])
 
 
@@ -384,7 +393,8 @@ def changing_table(register):
     """The first two files have the narrow types, and the next two one narrow and one wide, before they are merged."""
     def version(schema):
         schema_id = register("changing-value", "AVRO", json.dumps(schema))
-        return lambda value, /, **row: Record(frame(schema_id, avro(schema, value)), row | {"kafka_schema_id": schema_id})
+        named = {"kafka_schema_id": schema_id, "kafka_type": None if schema == "string" else "V"}
+        return lambda value, /, **row: Record(frame(schema_id, avro(schema, value)), row | named)
 
     def inner(**fields):
         return record("Inner", **fields)
@@ -396,7 +406,7 @@ def changing_table(register):
     first, added = version(record("V", **narrow)), version(record("V", **narrow, note="string"))
     widened = version(record("V", **wide))
     renamed = version(record("V", title={"type": "string", "aliases": ["name"]}, n="int"))
-    retyped = version(record("V", n="string", price=decimal(5, 3), inner=array("int")))
+    retyped = version(record("V", title={"type": "string", "aliases": ["name"]}, n="string", price=decimal(5, 3), inner=array("int")))
     colliding = version(record("V", Name="string", NAME="long", name="string", inner=inner(A="string", a="int")))
     scalar = version("string")
 
@@ -417,8 +427,9 @@ def changing_table(register):
         [old(added, 1, 0.2, "0.00", note="added"), old(first, 2, 0.3, "1.28")],
         [old(first, 100, 1e30, "2.56"), old(added, 2**31 - 1, NAN, "999.99", note="")],
         [new(-2**63, 0.1, "-" + "9" * 23 + ".99"), new(2**63 - 1, 1e300, "9" * 23 + ".99")],
-        # A file ends before a record that needs new columns, so only the first of a batch may.
-        [retyped({"n": "seven", "price": Decimal("1.234"), "inner": [1]}, n_2="seven", price_2=Decimal("1.234"), inner_2=[1]),
+        # A file ends before a record that needs new columns or aliases, so only the first of a batch may.
+        [retyped({"title": "retyped", "n": "seven", "price": Decimal("1.234"), "inner": [1]},
+                 name="retyped", n_2="seven", price_2=Decimal("1.234"), inner_2=[1]),
          renamed({"title": "by alias", "n": 3}, name="by alias", n=3)],
         [colliding({"Name": "upper", "NAME": 9, "name": "lower", "inner": {"A": "upper", "a": 4}},
                    Name_2="upper", NAME_3=9, name="lower", inner={"a": 4, "b": None, "A_2": "upper"}),

@@ -77,6 +77,13 @@ type Table struct {
 	// Location is the table's directory, or "" if the node has no store. Metadata is its current file there, if any.
 	Location string `json:"location"`
 	Metadata string `json:"metadata_file"`
+
+	// See cluster.TableColumns and cluster.RowQuality.
+	UpgradedColumns bool           `json:"upgraded_columns"`
+	Splits          []string       `json:"splits"`
+	SplitCount      int            `json:"split_count"`
+	MostlyBad       bool           `json:"mostly_bad"`
+	BadRowReasons   []BadRowReason `json:"bad_row_reasons"`
 }
 
 // Catalog is what a query engine needs to read tables through the node that answered.

@@ -118,7 +118,7 @@ func (s *site) wantRows(want string) {
 		text := string(row.Value)
 		for _, field := range []string{"a", "b", "c", "d"} {
 			if values := row.Leaves[field]; len(values) > 0 && !values[0].IsNull() {
-				text += fmt.Sprint(field, "=", values[0].Int64())
+				text = fmt.Sprint(field, "=", values[0].Int64())
 			}
 		}
 		if row.Error != "" {

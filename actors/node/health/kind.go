@@ -73,6 +73,7 @@ const (
 	TableLagging
 	TableGap
 	TableFilesMissing
+	TableBadRows
 	TableUnpublished
 	RetryBacklogFull
 	kindCount
@@ -159,6 +160,7 @@ var kinds = [kindCount]KindInfo{
 	TableLagging:      {"table_lagging", "tables", Warning, "An Iceberg table does not catch up, and retention waits for it."},
 	TableFilesMissing: {"table_files_missing", "tables", Critical, "The store lacks files of an Iceberg table."},
 
+	TableBadRows:     {"table_bad_rows", "tables", Warning, "Most new rows of an Iceberg table have a kafka_error."},
 	TableGap:         {"table_gap", "tables", Warning, "An Iceberg table has missed records, or has some that the log has lost."},
 	TableUnpublished: {"table_unpublished", "tables", Warning, "The outside catalog lacks an Iceberg table's newest version or has an obsolete table, or publishing is paused."},
 }

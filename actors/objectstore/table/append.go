@@ -59,6 +59,7 @@ func (r *round) askWorkers(refill *peerlink.TableRefill, next func([]peerlink.Ta
 type combined struct {
 	files    []iceberg.DataFile
 	shapes   []*schema.Shape
+	schema   *iceberg.Schema       // the first worker's; the others ask again
 	progress cluster.TableProgress // as of the next version
 	moved    bool                  // a position has changed
 	backlog  bool
@@ -68,6 +69,7 @@ type combined struct {
 // since a deposed leader may have answered too.
 func combine(from cluster.TableProgress, results []peerlink.TableWritten, now time.Time) combined {
 	all, moved := combined{progress: from}, map[kafka.PartitionIndex]cluster.TablePosition{}
+	var quality cluster.RowQuality
 	for _, w := range results {
 		if overlaps(moved, w.Progress.Positions) {
 			continue
@@ -82,8 +84,13 @@ func combine(from cluster.TableProgress, results []peerlink.TableWritten, now ti
 		if w.Progress.Gap != "" {
 			all.progress.Gap, all.progress.GapAt = w.Progress.Gap, kafka.Timestamp(now.UnixMilli())
 		}
+		quality.Rows += w.Progress.Quality.Rows
+		quality.Bad += w.Progress.Quality.Bad
+		quality.Reasons = append(quality.Reasons, w.Progress.Quality.Reasons...)
+		all.schema = cmp.Or(all.schema, w.Schema)
 		all.shapes, all.backlog = append(all.shapes, w.Shapes...), all.backlog || w.Backlog
 	}
+	all.progress.Quality = from.Quality.After(quality, kafka.Timestamp(now.UnixMilli()))
 	all.moved, all.progress.Positions = len(moved) > 0, map[kafka.PartitionIndex]cluster.TablePosition{}
 	maps.Copy(all.progress.Positions, from.Positions)
 	maps.Copy(all.progress.Positions, moved)
@@ -99,14 +106,14 @@ func (r *round) append(all combined) {
 	if empty || !all.moved {
 		interval = min(interval, time.Second)
 	}
-	if !all.moved && len(all.shapes) == 0 {
+	if !all.moved && len(all.shapes) == 0 && all.schema == nil {
 		r.duty.appendAt = r.now() + interval
 		r.maintain()
 		return
 	}
 	r.duty.appendAt = 0 // if the commit fails
 	r.step(func() error {
-		change.Schema = r.evolved(all.shapes)
+		change.Schema = r.evolved(all)
 		if change.Schema == nil && !all.moved {
 			return errors.New("a node asks for columns that the table has; run the same release on every node")
 		}
@@ -128,10 +135,13 @@ func (r *round) append(all combined) {
 	})
 }
 
-// evolved returns the table's schema with columns for some shapes, or nil if it has them all.
-func (r *round) evolved(shapes []*schema.Shape) (next *iceberg.Schema) {
+// evolved returns the table's schema with the columns that the workers ask for, or nil if it has them all.
+func (r *round) evolved(all combined) (next *iceberg.Schema) {
+	if all.schema != nil {
+		return all.schema
+	}
 	columns := r.table.Schema()
-	for _, shape := range shapes {
+	for _, shape := range all.shapes {
 		if evolved, changed := datafile.Evolve(columns, shape); changed {
 			columns, next = evolved, &evolved
 		}

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/node/background"
 	"chronik/protocol/batch"
+	"chronik/protocol/config"
 	"chronik/protocol/iceberg/datafile"
 	"chronik/protocol/kafka"
 )
@@ -22,6 +24,8 @@ var errFull = errors.New("the file is full")
 func (c *cursor) addBatches(ctx context.Context, r *message.ColdRead) error {
 	if c.file == nil {
 		c.file = datafile.NewWriter(c.request.Schema, c.lookups.find, c.fileBytes)
+		c.file.SetFormat(config.TableOf(c.topic.Configs).Values.Format)
+		c.file.Diverged = c.table.Progress.Diverged + c.result.Progress.Diverged
 	}
 	var filter batch.AbortFilter
 	for _, a := range r.Aborted {
@@ -77,6 +81,7 @@ func (c *cursor) addRecords(ctx context.Context, h *batch.Header, raw []byte) er
 			err = c.file.Add(partition, &r)
 		}
 		if err != nil {
+			c.askForColumns(err)
 			return err
 		}
 		c.pass(h, r.Offset, r.Offset)
@@ -85,6 +90,14 @@ func (c *cursor) addRecords(ctx context.Context, h *batch.Header, raw []byte) er
 		}
 	}
 	return nil
+}
+
+// askForColumns puts the columns into the result that an upgraded table lacks, if that is the error.
+func (w *write) askForColumns(err error) {
+	if lacking, ok := errors.AsType[*datafile.ColumnsError](err); ok && lacking.Outline != nil {
+		grown, _ := datafile.Grow(*cmp.Or(w.result.Schema, &w.request.Schema), lacking.Outline)
+		w.result.Schema = &grown
+	}
 }
 
 // addUnreadable adds a row for each remaining offset of a batch that cannot be decoded.

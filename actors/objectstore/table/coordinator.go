@@ -64,6 +64,7 @@ type duty struct {
 	retryAt      time.Duration
 	failing      bool
 	failingSince time.Duration
+	badRowsTimer ask.Handle
 	gapTimer     ask.Handle
 	publication  publication
 }
@@ -138,6 +139,7 @@ func (c *coordinator) reconcile(im *cluster.Image, id kafka.TopicID) {
 	}
 	c.reportGap(d, table)
 	c.reportRestore(d, table)
+	c.reportBadRows(d, table)
 	c.schedule(d)
 	if !d.running { // a round publishes at its end
 		c.publish(d)
@@ -151,6 +153,7 @@ func (c *coordinator) end(d *duty) {
 	d.gapTimer.Cancel()
 	d.sweep.timer.Cancel()
 	c.reportRestore(d, nil)
+	c.reportBadRows(d, nil)
 	d.publication.timer.Cancel()
 	delete(c.duties, d.id)
 	for _, kind := range []health.Kind{health.TableStalled, health.TableGap, health.TableFilesMissing, health.TableUnpublished} {

@@ -46,6 +46,8 @@
 //	leaderless.go   who coordinates; partitions without a leader
 //	convert.go      which records become rows
 //	lookup.go       schemas
+//	columns.go      what is shown of a table's columns
+//	quality.go      why rows are bad, and the condition for it
 //	coordinator.go  which tables need a round, and when; conditions
 //	round.go        the steps of a round
 //	append.go       the workers' files and new columns

@@ -1,10 +1,13 @@
 package table
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
 
 	"chronik/actors/ask"
 	"chronik/actors/message"
@@ -37,12 +40,10 @@ func (l *lookups) find(ref datafile.Ref) (datafile.Known, bool) {
 
 func (l *lookups) full(b budget.Budget) bool { return l.memory > b.SchemaCache()/2 }
 
-func (l *lookups) add(ref datafile.Ref, e *registry.Entry) {
-	var k datafile.Known
+func (l *lookups) add(ref datafile.Ref, k datafile.Known) {
 	l.memory += answerBytes
-	if e != nil {
-		k = datafile.Known{ID: e.ID, Schema: e.Schema}
-		l.memory += int64(e.Schema.Memory())
+	if k.Schema != nil {
+		l.memory += int64(k.Schema.Memory())
 	}
 	if l.answers == nil {
 		l.answers = map[datafile.Ref]datafile.Known{}
@@ -73,10 +74,43 @@ func (w *write) resolve(ref datafile.Ref, done func(error)) {
 					w.resolve(ref, done)
 				})
 		default:
-			l.add(ref, e)
-			done(nil)
+			k, err := w.interpret(ref, e)
+			if err == nil {
+				l.add(ref, k)
+			}
+			l.outage = err
+			done(err)
 		}
 	})
+}
+
+// subject returns the subject of values without a schema id.
+func (w *write) subject(cfg *config.Topic) string {
+	return cfg.Validation.Context + cmp.Or(cfg.Table.Values.Subject, w.topic.Name+"-value")
+}
+
+// interpret applies the topic's configs to the registry's answer, which may be nil. If they name a subject or message
+// that does not exist, the table waits: rows are never decoded again.
+func (w *write) interpret(ref datafile.Ref, e *registry.Entry) (k datafile.Known, err error) {
+	cfg, _ := config.EffectiveTopic(w.topic.Configs, w.node.Config()) // valid despite an error
+	required, subject := ref.Latest && cfg.Table.Values.Format == config.LatestValues, w.subject(cfg)
+	switch {
+	case e == nil && required:
+		return k, fmt.Errorf("subject %.255q has no schema; register one, or correct %s", subject, config.TableSubject)
+	case e == nil:
+		return k, nil
+	case required:
+		if k.Indexes, err = e.Schema.MessageIndexes(cfg.Table.Values.Message); err != nil {
+			return k, fmt.Errorf("subject %.255q has no message %.255q; correct %s", subject, cfg.Table.Values.Message, config.TableMessage)
+		}
+	}
+	ofTopic := func(s string) bool { // TOPIC-value, or TOPIC and a record's name
+		name, ok := strings.CutPrefix(s, cfg.Validation.Context+w.topic.Name+"-")
+		return s == subject || (ok && name != "key" && !strings.Contains(name, "-"))
+	}
+	k.ID, k.Schema = e.ID, e.Schema
+	k.Foreign = cfg.Validation.Strategy[1] != config.RecordNameStrategy && !slices.ContainsFunc(e.Subjects, ofTopic)
+	return k, nil
 }
 
 // lookUp asks the registry. The entry is nil if that has no such schema.
@@ -104,7 +138,7 @@ func (w *write) lookUp(ref datafile.Ref, done func(*registry.Entry, error)) {
 		byKey()
 		return
 	}
-	path := "/subjects/" + url.PathEscape(key.Context+w.topic.Name+"-value") + "/versions/latest"
+	path := "/subjects/" + url.PathEscape(w.subject(cfg)) + "/versions/latest"
 	ask.For(w.box, w.node.Registry, registrycall.ReplyTimeout, func(to message.ReplyTo) *registrycall.Call {
 		return &registrycall.Call{ReplyTo: to, Request: schemaapi.Request{Method: http.MethodGet, Path: path}, Internal: true}
 	}, func(r *registrycall.CallReply, err error) {

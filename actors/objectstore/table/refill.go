@@ -226,7 +226,7 @@ func (r *refillTurn) addRecords(results []peerlink.TableWritten) {
 		}
 	}
 	r.try(func() error {
-		change.Schema = r.evolved(all.shapes)
+		change.Schema = r.evolved(all)
 		return nil
 	}, func() {
 		switch {

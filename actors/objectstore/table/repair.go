@@ -57,7 +57,8 @@ func (r *repair) listed(name string) bool {
 
 func (r *repair) openSalvage() (err error) {
 	s := &r.salvage
-	*s = iceberg.Salvage{Files: r.dir, Metadata: r.state.Metadata, IsLoss: isLoss, Schema: datafile.BaseSchema(), Rand: r.names,
+	*s = iceberg.Salvage{Files: r.dir, Metadata: r.state.Metadata, IsLoss: isLoss, Rand: r.names,
+		Schema: firstSchema(r.state.Progress.Columns.Upgraded),
 		Totals: iceberg.Totals{Rows: r.state.Rows, Files: r.state.Files, Bytes: r.state.Bytes}}
 	if s.Listing, r.stored, err = r.dir.stored(r.state, r.state.Version); err != nil {
 		return err

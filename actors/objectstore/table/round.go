@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -103,7 +104,7 @@ func (r *round) open() {
 			err = fmt.Errorf("%w: %w", errIncomplete, err)
 		case err != nil, adopted != nil:
 		case r.state.Version == 0:
-			r.table = iceberg.New(r.dir, datafile.BaseSchema(), r.names)
+			r.table = iceberg.New(r.dir, firstSchema(r.image().AtLeast(cluster.Level6)), r.names)
 		default:
 			r.table, err = iceberg.Open(r.dir, r.state.Metadata)
 			if errors.Is(err, objectstore.ErrNotFound) {
@@ -150,6 +151,8 @@ func (r *round) fill() {
 	switch {
 	case r.table == nil:
 		r.abort(r.problem)
+	case r.config.Enabled && r.config.Values.Upgrade && !datafile.Upgraded(r.table.Schema()):
+		r.commit(iceberg.Change{Schema: new(datafile.Upgrade(r.table.Schema()))}, r.state.Progress, r.again)
 	case r.config.Enabled && r.now() >= r.duty.appendAt:
 		r.collect()
 	default:
@@ -188,6 +191,9 @@ func (r *round) commit(change iceberg.Change, progress cluster.TableProgress, ne
 	progress.Rewrites = r.withExpiry(progress.Rewrites, change.DeleteBefore)
 	change.KeepSnapshot = r.kept(r.duty, r.state)
 	r.step(func() (err error) {
+		if r.image().AtLeast(cluster.Level6) {
+			progress.Columns = summarize(*cmp.Or(change.Schema, new(r.table.Schema())))
+		}
 		change.Properties = map[string]string{progressProperty: string(must.JSON(progress))}
 		r.table, err = r.table.Commit(change)
 		return err

@@ -62,6 +62,7 @@ type service struct {
 	changed     map[kafka.TopicID]bool
 	newImage    bool // an image has come since the last look
 	looking     ask.Handle
+	describing  semaphore
 }
 
 // New returns the producer of a node's table actor, which is to be spawned as Node.Tables. Tests may limit the size of
@@ -81,6 +82,7 @@ func New(node *actors.Node, fileBytes int64, restorePartial bool) func() actor.A
 	h.slots.free = min(int(memory/(fileCopies*h.fileBytes)), threads)
 	h.rounds.free = min(max(2, int(memory/roundBytes)), objectstore.Table.Width()/2)
 	s := &service{host: h, worker: newWorker(h), coordinator: newCoordinator(h), changed: map[kafka.TopicID]bool{}}
+	s.describing.free = 1
 	h.look = s.lookSoon
 	return func() actor.Actor { return s }
 }
@@ -100,6 +102,7 @@ func (s *service) Receive(ctx actor.Context) {
 		}
 	case *peerlink.Request:
 		m.Serve(ctx, peerlink.TablesDue.With(s.coordinator.due), peerlink.WriteTable.With(s.worker.write),
+			peerlink.TableColumns.With(s.describeColumns),
 			peerlink.FlushTables.With(s.coordinator.flush), peerlink.DrainTables.With(s.drain),
 			peerlink.StalledTables.With(s.coordinator.listStalled), peerlink.RunTableTask.With(s.coordinator.serveTask))
 	}

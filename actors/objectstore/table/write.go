@@ -166,6 +166,7 @@ func (w *write) convert(c *cursor, r *message.ColdRead) {
 				w.convert(c, r)
 			})
 			return
+		case columns != nil && columns.Outline != nil: // addRecords has asked for them
 		case columns != nil:
 			same := func(s *schema.Shape) bool { return reflect.DeepEqual(s, columns.Shape) }
 			if len(w.result.Shapes) < maxShapes && !slices.ContainsFunc(w.result.Shapes, same) {
@@ -210,6 +211,9 @@ func (w *write) finish() {
 	name := (&directory{host: w.host, path: w.table.Dir()}).dataFileName(w.table.Version+1, w.random)
 	w.job(func(ctx context.Context) error {
 		f, err := w.file.Close()
+		if w.image().AtLeast(cluster.Level6) {
+			w.result.Progress.Quality = cluster.RowQuality{Rows: f.Stats.Rows, Bad: f.BadRows, Reasons: sortedReasons(w.file.Reasons())}
+		}
 		w.file = nil
 		if err != nil {
 			return err

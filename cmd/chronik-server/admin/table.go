@@ -69,6 +69,15 @@ func (c *Client) Tables(ctx context.Context, topics ...string) (*TableList, erro
 	return out, nil
 }
 
+// TableColumns returns the columns of a topic's table.
+func (c *Client) TableColumns(ctx context.Context, topic string) ([]admincall.Column, error) {
+	columns, err := extension.Do(ctx, c.toCluster(), admincall.TableColumns, admincall.TableColumnsRequest{Topic: topic})
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the columns of the table of topic %q: %w", topic, err)
+	}
+	return columns, nil
+}
+
 // followsTopic tells a topic's own table from those of earlier topics with its name, and from a dropped one.
 func followsTopic(t admincall.Table) bool {
 	return t.State != admincall.TableOrphaned && t.State != admincall.TableDropping

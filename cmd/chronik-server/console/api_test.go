@@ -51,6 +51,7 @@ func TestTopics(t *testing.T) {
 	equal(t, "software", strings.HasPrefix(clients[0].Software, "kgo "), true)
 	equal(t, "autopilot moves", fetch[autopilotStatus](r, "GET /autopilot", "").MovingCount, 0)
 	equal(t, "tables", len(fetch[topicTables](r, "GET /topics/wide/tables", "").Tables), 0)
+	r.expect(404, "GET /topics/wide/tables/columns", "")
 	equal(t, "links", fetch[list[linkRow]](r, "GET /links", "").Total, 0)
 	equal(t, "reassignments", fetch[list[reassignment]](r, "GET /reassignments", "").Total, 0)
 	equal(t, "enforced", fetch[aclList](r, "GET /acls", "").Enforced, false)

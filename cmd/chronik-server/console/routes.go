@@ -65,6 +65,7 @@ var routes = []route{
 	on("GET /topics/{topic}/violations?sort&page", (*call).listViolations,
 		"Get the validation mode, and the producers that are or would be refused"),
 	on("GET /topics/{topic}/tables", (*call).topicTables, "Get a topic's Iceberg table, and how to query it"),
+	on("GET /topics/{topic}/tables/columns", (*call).tableColumns, "List the columns of a topic's Iceberg table"),
 
 	on("GET /subjects?q&topic&deleted&sort&page", (*call).listSubjects,
 		"List subjects, or those that are named after a topic; deleted=true includes what is soft-deleted"),

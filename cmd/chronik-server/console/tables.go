@@ -27,3 +27,12 @@ func (c *call) topicTables() (topicTables, error) {
 	}
 	return topicTables{found.Tables, found.Queries()}, nil
 }
+
+type tableColumns struct {
+	Columns []admincall.Column `json:"columns"`
+}
+
+func (c *call) tableColumns() (tableColumns, error) {
+	columns, err := c.admin.TableColumns(c.ctx, c.r.PathValue("topic"))
+	return tableColumns{columns}, err
+}

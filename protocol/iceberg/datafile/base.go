@@ -1,6 +1,10 @@
 package datafile
 
-import "chronik/protocol/iceberg"
+import (
+	"slices"
+
+	"chronik/protocol/iceberg"
+)
 
 // The positions of the base columns among the leaves of every schema.
 const (
@@ -38,4 +42,32 @@ func BaseSchema() iceberg.Schema {
 		field(9, "kafka_schema_id", iceberg.Int),
 		field(10, "kafka_error", iceberg.String),
 	}}
+}
+
+// The Docs of the columns that Upgrade adds. They are a stored format, and no field's column can have them.
+const (
+	divergedDoc = "Grows whenever offsets repeat."
+	typeDoc     = "The name of the value's type."
+)
+
+// Upgrade adds kafka_diverged and kafka_type, which also mark the table as one whose columns follow Grow, not Evolve.
+// Release 0.4.0 must not write such a table.
+func Upgrade(s iceberg.Schema) iceberg.Schema {
+	names, last := topLevelNames(s), s.LastID()
+	return iceberg.Schema{ID: s.ID + 1, Fields: append(slices.Clip(s.Fields),
+		iceberg.Field{ID: last + 1, Name: names.choose("kafka_diverged"), Doc: divergedDoc, Type: iceberg.Type{Kind: iceberg.Long}},
+		iceberg.Field{ID: last + 2, Name: names.choose("kafka_type"), Doc: typeDoc, Type: iceberg.Type{Kind: iceberg.String}})}
+}
+
+// Upgraded reports whether s has the columns of Upgrade.
+func Upgraded(s iceberg.Schema) bool { return typeID(s) != 0 }
+
+// typeID returns the id of kafka_type, or 0.
+func typeID(s iceberg.Schema) int {
+	for _, f := range s.Fields {
+		if f.Doc == typeDoc {
+			return f.ID
+		}
+	}
+	return 0
 }

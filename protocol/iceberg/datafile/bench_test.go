@@ -77,7 +77,8 @@ func measure(b *testing.B, size int64, run func()) {
 func BenchmarkOrders(b *testing.B) {
 	for _, r := range []registry{{avroRecord(b, orderAvro)}, {parse(b, schema.Protobuf, orderProtobuf)}} {
 		records, size := orders(b, r)
-		s := r.evolve(b, records[:1])
+		o, _ := r[0].Outline(nil, nil)
+		s, _ := Grow(Upgrade(BaseSchema()), o)
 		write := func(b *testing.B, records []batch.Record) File {
 			w := NewWriter(s, r.lookUp, 64<<20)
 			for i := range records {

@@ -30,7 +30,7 @@ var kinds = map[schema.Kind]iceberg.Kind{
 	schema.KindStruct: iceberg.Struct, schema.KindList: iceberg.List, schema.KindMap: iceberg.Map,
 }
 
-// Evolve adds and widens columns so that s can hold the values of a shape, and increments the schema's id.
+// Evolve adds and widens columns so that s, which is not upgraded, can hold a shape, and increments the schema's id.
 // It returns s and false if s already can, or if no table can: then a Writer makes bad rows of such values.
 func Evolve(s iceberg.Schema, shape *schema.Shape) (iceberg.Schema, bool) {
 	fields, _, changed, err := match(s, shape)
@@ -59,16 +59,9 @@ func match(s iceberg.Schema, shape *schema.Shape) (fields []iceberg.Field, route
 	if shape.Kind != schema.KindStruct {
 		wanted = []schema.Field{{Name: "value", Shape: shape}}
 	}
-	base, names := s.Fields[:baseFields], nameSet{}
-	for _, f := range base {
-		names.add(f.Name)
-	}
-	for _, name := range reserved {
-		names.add(name)
-	}
 	m := matcher{lastID: s.LastID()}
-	fields, routes = m.fields(s.Fields[baseFields:], wanted, names)
-	fields = slices.Concat(base, fields)
+	fields, routes = m.fields(s.Fields[baseFields:], wanted, topLevelNames(s))
+	fields = slices.Concat(s.Fields[:baseFields], fields)
 	if countLeaves(fields) > maxColumns {
 		return nil, nil, false, errTooWide
 	}
@@ -145,7 +138,7 @@ func holds(wide, narrow iceberg.Type) bool {
 
 // compatible reports whether the column holds the shape, or can evolve to. No evolution changes the answer.
 func compatible(f iceberg.Field, s *schema.Shape) bool {
-	return holdsJSON(f) == isJSON(s) && related(f.Type, s)
+	return notesOf(f).json == isJSON(s) && related(f.Type, s)
 }
 
 func related(t iceberg.Type, s *schema.Shape) bool {
@@ -175,7 +168,8 @@ func (m *matcher) fields(columns []iceberg.Field, wanted []schema.Field, names n
 	bySource := map[string][]int{}
 	for i, f := range columns {
 		names.add(f.Name)
-		bySource[sourceOf(f)] = append(bySource[sourceOf(f)], i)
+		name := notesOf(f).source
+		bySource[name] = append(bySource[name], i)
 	}
 	declared := map[string]bool{}
 	for _, w := range wanted {
@@ -201,7 +195,7 @@ func (m *matcher) fields(columns []iceberg.Field, wanted []schema.Field, names n
 		}
 		if at == len(columns) {
 			columns = append(columns, m.newField(names.choose(name), w.Shape))
-			columns[at].Doc = doc(columns[at].Name, name, w.Shape)
+			columns[at].Doc = notes{json: isJSON(w.Shape), source: name}.doc(columns[at].Name)
 		} else {
 			taken[at] = true
 		}

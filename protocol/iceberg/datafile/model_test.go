@@ -118,7 +118,7 @@ func (g generator) visit(v schema.Visitor, s *schema.Shape, t iceberg.Type, rout
 		v.Begin()
 		for i, f := range s.Fields {
 			if column := t.Fields[routes[i].at]; g.IntN(6) > 0 {
-				v.Field(i)
+				v.Field(routes[i].at)
 				o[column.ID] = g.visit(v, f.Shape, column.Type, routes[i].parts, true)
 			}
 		}

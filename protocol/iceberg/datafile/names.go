@@ -14,10 +14,6 @@ import (
 const (
 	maxNameRunes   = 128
 	maxSourceRunes = 256
-
-	// A column's Doc has one of these notes or both, in this order.
-	jsonNote   = "JSON text."
-	sourceNote = "Source field: "
 )
 
 // reserved has the names that query engines and the partition spec use beside a table's top-level columns.
@@ -39,27 +35,6 @@ func source(name string) string {
 	return name
 }
 
-// sourceOf returns the source of the field for which the column was added.
-func sourceOf(f iceberg.Field) string {
-	if _, quoted, ok := strings.Cut(f.Doc, sourceNote); ok {
-		if name, err := strconv.Unquote(quoted); err == nil {
-			return name
-		}
-	}
-	return f.Name
-}
-
-func doc(column, source string, s *schema.Shape) string {
-	var notes []string
-	if isJSON(s) {
-		notes = append(notes, jsonNote)
-	}
-	if column != source {
-		notes = append(notes, sourceNote+strconv.Quote(source))
-	}
-	return strings.Join(notes, " ")
-}
-
 // isJSON looks through lists and maps, since Iceberg has no Doc for their elements.
 func isJSON(s *schema.Shape) bool {
 	for s.Kind == schema.KindList || s.Kind == schema.KindMap {
@@ -68,10 +43,20 @@ func isJSON(s *schema.Shape) bool {
 	return s.Kind == schema.KindJSON
 }
 
-func holdsJSON(f iceberg.Field) bool { return strings.HasPrefix(f.Doc, jsonNote) }
-
 // nameSet has the column names of one struct, without regard to case.
 type nameSet map[string]bool
+
+// topLevelNames returns the names that a new top-level column cannot have.
+func topLevelNames(s iceberg.Schema) nameSet {
+	names := nameSet{}
+	for _, f := range s.Fields {
+		names.add(f.Name)
+	}
+	for _, name := range reserved {
+		names.add(name)
+	}
+	return names
+}
 
 // add reports whether the name was free.
 func (s nameSet) add(name string) bool {

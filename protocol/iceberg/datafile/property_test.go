@@ -27,18 +27,19 @@ func viaJSON[T any](t *testing.T, v T) (out T) {
 
 // addRandom adds a row with a value of the shape, and takes some of the values back.
 func (g generator) addRandom(t *testing.T, w *Writer, shape *schema.Shape) object {
-	p := w.values.plan(shape)
-	if p.lacking || p.problem != nil {
-		t.Fatalf("the table does not hold %s: %v", must.JSON(shape), p.problem)
+	_, routes, lacking, err := match(w.values.table, shape)
+	if lacking || err != nil {
+		t.Fatalf("the table does not hold %s: %v", must.JSON(shape), err)
 	}
 	s, table := &w.values.shredder, iceberg.Type{Fields: w.values.table.Fields[baseFields:]}
-	s.start(p.routes, shape.Kind != schema.KindStruct, 0)
+	s.start(0)
+	s.startPass(planShape(w.values.table, shape).passes[0].column)
 	var row object
 	if shape.Kind == schema.KindStruct {
-		row, _ = g.visit(s, shape, table, p.routes, true).(object)
+		row, _ = g.visit(s, shape, table, routes, true).(object)
 	} else {
-		column := table.Fields[p.routes[0].at]
-		row = object{column.ID: g.visit(s, shape, column.Type, p.routes[0].parts, true)}
+		column := table.Fields[routes[0].at]
+		row = object{column.ID: g.visit(s, shape, column.Type, routes[0].parts, true)}
 	}
 	var problem error
 	if g.IntN(10) == 0 {
@@ -125,7 +126,7 @@ func checkEvolved(t *testing.T, old, fields []iceberg.Field, lastID int, ids map
 		change := string(o.Type.Kind + " " + f.Type.Kind)
 		kind := o.Type.Kind == f.Type.Kind || change == "int long" || change == "float double"
 		key := f.Type.Kind != iceberg.Map || reflect.DeepEqual(o.Type.Fields[0], f.Type.Fields[0])
-		same := o.ID == f.ID && o.Name == f.Name && o.Doc == f.Doc && o.Type.Scale == f.Type.Scale
+		same := o.ID == f.ID && o.Name == f.Name && strings.HasPrefix(f.Doc, o.Doc) && o.Type.Scale == f.Type.Scale
 		if !kind || !key || !same || o.Type.Precision > f.Type.Precision {
 			t.Fatalf("%+v became %+v", o, f)
 		}

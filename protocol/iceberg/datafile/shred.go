@@ -17,40 +17,41 @@ var errExpansion = errors.New("the value is too large when it is split into colu
 // shredder is the schema.Visitor that splits a value among the typed columns, with Parquet's repetition and definition
 // levels. It relies on the Visitor's contract. After an error it ignores all calls.
 type shredder struct {
-	root    node // a struct of the fields after the base columns
-	routes  []route
-	wrapped bool // the value is no struct, and has a column of its own
-	stack   []frame
-	visits  uint64
-	room    int // the bytes that the row may still take
-	err     error
+	root   node // a struct of the fields after the base columns
+	stack  []frame
+	visits uint64
+	room   int // the bytes that the row may still take
+	err    error
+	unfit  error // names the row's first column that is null in place of its value
 }
 
 // frame is a struct, list or map that has begun.
 type frame struct {
-	node   *node
-	routes []route
-	part   int    // the route of the next value
-	rep    uint8  // the repetition level of the next value
-	empty  bool   // no value has come yet
-	visit  uint64 // marks the fields that have come
+	node  *node
+	part  int    // the child that takes the next value
+	rep   uint8  // the repetition level of the next value
+	empty bool   // no value has come yet
+	visit uint64 // marks the fields that have come
 }
 
-func (s *shredder) start(routes []route, wrapped bool, recordSize int) {
-	s.routes, s.wrapped = routes, wrapped
-	s.stack, s.err = s.stack[:0], nil
+// start begins a row.
+func (s *shredder) start(recordSize int) {
+	s.err, s.unfit = nil, nil
 	s.room = recordSize + maxExpansion
-	if wrapped {
-		s.push(&s.root, routes, 0)
+}
+
+// startPass begins a walk for a top-level column, or for allColumns.
+func (s *shredder) startPass(column int) {
+	s.stack = s.stack[:0]
+	if column != allColumns {
+		s.push(&s.root, 0)
+		s.Field(column)
 	}
 }
 
 // finish takes the value back if the walk or the shredder has failed.
 func (s *shredder) finish(walkErr error) error {
 	s.err = cmp.Or(walkErr, s.err)
-	if s.wrapped {
-		s.End()
-	}
 	if s.err != nil {
 		for _, c := range s.root.columns {
 			c.rollBack()
@@ -59,28 +60,27 @@ func (s *shredder) finish(walkErr error) error {
 	return s.err
 }
 
-func (s *shredder) push(n *node, routes []route, rep uint8) {
+func (s *shredder) push(n *node, rep uint8) {
 	s.visits++
-	s.stack = append(s.stack, frame{node: n, routes: routes, rep: rep, empty: true, visit: s.visits})
+	s.stack = append(s.stack, frame{node: n, rep: rep, empty: true, visit: s.visits})
 }
 
 // next returns the place of the value that begins, or a nil node after an error. Size is what the value takes.
-func (s *shredder) next(size int) (n *node, parts []route, rep uint8) {
+func (s *shredder) next(size int) (n *node, rep uint8) {
 	if !s.take(size) {
-		return nil, nil, 0
+		return nil, 0
 	}
 	f := &s.stack[len(s.stack)-1]
-	r := &f.routes[f.part]
-	n, rep = f.node.children[r.at], f.rep
+	n, rep = f.node.children[f.part], f.rep
 	n.visit = f.visit
 	f.empty = false
 	if f.node.repeated {
 		f.part++
-		if f.part == len(f.routes) {
+		if f.part == len(f.node.children) {
 			f.part, f.rep = 0, f.node.rep
 		}
 	}
-	return n, r.parts, rep
+	return n, rep
 }
 
 func (s *shredder) take(size int) bool {
@@ -99,10 +99,24 @@ func (s *shredder) absent(n *node, rep, def uint8) {
 	}
 }
 
+func (s *shredder) Fail(reason string) {
+	if s.err != nil || s.unfit != nil {
+		return
+	}
+	f := s.stack[len(s.stack)-1]
+	n := f.node.children[f.part]
+	path := n.Name
+	for n = n.parent; n.parent != nil; n = n.parent {
+		path = n.Name + "." + path
+	}
+	s.unfit = fmt.Errorf("column %s: %s", path, reason)
+}
+
 func (s *shredder) Null() {
 	if len(s.stack) == 0 {
-		s.absent(&s.root, 0, 0)
-	} else if n, _, rep := s.next(0); n != nil {
+		return
+	}
+	if n, rep := s.next(0); n != nil {
 		s.absent(n, rep, n.def-1)
 	}
 }
@@ -116,7 +130,7 @@ func (s *shredder) Bool(v bool) {
 }
 
 func (s *shredder) Int(v int64) {
-	n, _, rep := s.next(10)
+	n, rep := s.next(10)
 	if n == nil {
 		return
 	}
@@ -128,13 +142,13 @@ func (s *shredder) Int(v int64) {
 }
 
 func (s *shredder) Float(v float64) {
-	if n, _, rep := s.next(10); n != nil {
+	if n, rep := s.next(10); n != nil {
 		n.columns[0].addFloat(rep, v)
 	}
 }
 
 func (s *shredder) Bytes(v []byte) {
-	n, _, rep := s.next(6 + len(v))
+	n, rep := s.next(6 + len(v))
 	if n == nil {
 		return
 	}
@@ -156,9 +170,9 @@ func (s *shredder) Bytes(v []byte) {
 
 func (s *shredder) Begin() {
 	if len(s.stack) == 0 {
-		s.push(&s.root, s.routes, 0)
-	} else if n, parts, rep := s.next(0); n != nil {
-		s.push(n, parts, rep)
+		s.push(&s.root, 0)
+	} else if n, rep := s.next(0); n != nil {
+		s.push(n, rep)
 	}
 }
 
@@ -174,6 +188,9 @@ func (s *shredder) End() {
 	}
 	f := &s.stack[len(s.stack)-1]
 	s.stack = s.stack[:len(s.stack)-1]
+	if f.node == &s.root {
+		return // another pass may fill the other columns, and Writer.endRow makes the rest null
+	}
 	if f.empty {
 		s.absent(f.node, f.rep, f.node.def)
 	} else if !f.node.repeated {

@@ -24,7 +24,8 @@ func TestShredderRefusesWhatDoesNotFit(t *testing.T) {
 		table, _ := Evolve(BaseSchema(), &c.shape)
 		w := NewWriter(table, nil, 1)
 		s := &w.values.shredder
-		s.start(w.values.plan(&c.shape).routes, true, 0)
+		s.start(0)
+		s.startPass(0)
 		c.visit(s)
 		if err := s.finish(nil); err == nil || s.root.columns[0].size() > 0 {
 			t.Errorf("case %d was stored: %v", i, err)

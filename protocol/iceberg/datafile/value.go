@@ -2,28 +2,32 @@ package datafile
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 
 	"chronik/protocol/batch"
+	"chronik/protocol/config"
 	"chronik/protocol/iceberg"
 	"chronik/protocol/schema"
 )
 
-// maxPlanned bounds the routes that a Writer remembers.
+// maxPlanned bounds the targets that a Writer remembers.
 const maxPlanned = 16 * maxColumns
 
 // Ref names a schema in one of three ways.
 type Ref struct {
 	ID     int32
 	GUID   schema.GUID
-	Latest bool // the latest version of the subject TOPIC-value
+	Latest bool // the latest version of the topic's subject
 }
 
 // Known is the registry's answer for a Ref.
 type Known struct {
-	ID     int32
-	Schema *schema.Schema // nil if the registry has proved that there is none
+	ID      int32
+	Schema  *schema.Schema // nil if the registry has proved that there is none
+	Foreign bool           // it is in none of the topic's subjects
+	Indexes []int          // of the Protobuf message for values without a schema id
 }
 
 // Schemas returns the answers that the caller already has.
@@ -34,8 +38,12 @@ type UnresolvedError struct{ Ref Ref }
 
 func (e *UnresolvedError) Error() string { return "the record's schema has not been looked up" }
 
-// ColumnsError asks the caller to add the record to a Writer whose schema has evolved for Shape.
-type ColumnsError struct{ Shape *schema.Shape }
+// ColumnsError asks the caller to add the record to a Writer whose schema has evolved for Shape, or
+// if it is upgraded, has grown for Outline.
+type ColumnsError struct {
+	Shape   *schema.Shape
+	Outline *schema.Outline
+}
 
 func (e *ColumnsError) Error() string { return "the table lacks columns for the record's schema" }
 
@@ -91,58 +99,97 @@ func (s Schemas) decodeKey(r *batch.Record) ([]byte, error) {
 // valueWriter fills the typed columns.
 type valueWriter struct {
 	table    iceberg.Schema
+	upgraded bool
+	untyped  bool // no value has added a column yet
+	format   config.ValueFormat
 	schemas  Schemas
 	shredder shredder
-	plans    map[*schema.Shape]plan
+	plans    map[ColumnsError]*plan // by the type, as it would be asked for
 	planned  int
-}
-
-// plan is the result of match for a shape.
-type plan struct {
-	routes  []route
-	lacking bool
-	problem error
 }
 
 // outcome says what became of a value.
 type outcome struct {
-	schemaID   int32
-	typed      bool // it is in the typed columns
-	undeclared bool // it has fields that they lack
-	problem    error
+	schemaID int32
+	typeName []byte
+	complete bool   // the typed columns have all of it
+	json     []byte // the whole value, if the table has no room for some of its fields
+	problem  error
+	reason   string // the problem, without anything from the record
 }
 
-// add leaves the columns as they were unless the outcome is typed.
+func failed(id int32, problem error, reason string) outcome {
+	return outcome{schemaID: id, problem: problem, reason: reason}
+}
+
+func undecodable(id int32, problem error) outcome {
+	if errors.Is(problem, schema.ErrTooLarge) || errors.Is(problem, errExpansion) {
+		return failed(id, problem, "the decoded value is too large")
+	}
+	return failed(id, problem, fmt.Sprintf("the value does not match schema id %d", id))
+}
+
+// add leaves the columns as they were if it returns an error.
 func (w *valueWriter) add(r *batch.Record) (outcome, error) {
-	if r.Value == nil {
+	if r.Value == nil || w.format == config.RawValues {
 		return outcome{}, nil
 	}
 	header := lastHeader(r, schema.ValueHeader)
 	f, err := schema.ParseFrame(header, r.Value)
 	switch {
 	case err != nil && header != nil:
-		return outcome{problem: fmt.Errorf("invalid header %s: %w", schema.ValueHeader, err)}, nil
+		const reason = "invalid header " + schema.ValueHeader
+		return failed(0, fmt.Errorf("%s: %w", reason, err), reason), nil
+	case header == nil && w.format == config.LatestValues:
+		k, lookUpErr := w.schemas.resolve(Ref{Latest: true})
+		if k.Schema == nil {
+			return outcome{}, lookUpErr
+		}
+		// Protobuf and JSON never begin with byte 0, so some producers may send an id.
+		if k.Schema.Type() == schema.Avro || err != nil {
+			return w.addByLatest(k, r.Value)
+		}
+	case err != nil && w.format == config.SchemaIDValues:
+		return failed(0, err, "no schema id"), nil
 	case err != nil:
 		return w.addUnframed(r.Value)
 	}
+	return w.addFramed(f, len(r.Value), header == nil && w.format == config.AutoValues)
+}
+
+// addFramed adds a value with a schema id. If that is a guess, the value may be binary data that begins with byte 0.
+func (w *valueWriter) addFramed(f schema.Frame, size int, guess bool) (outcome, error) {
+	// A number or a short key can be a valid record by chance, and so can anything if the type has no fields.
+	const numberSize, shortSize = 8, 32
 	k, err := w.schemas.ofFrame(f)
 	switch {
 	case err != nil:
 		return outcome{}, err
 	case k.Schema != nil:
 	case f.HasGUID:
-		return outcome{problem: fmt.Errorf("unknown schema GUID %s", f.GUID)}, nil
-	case header == nil && len(w.table.Fields) == baseFields:
-		// No value of this topic has had a schema, so this is probably binary data that begins with byte 0.
+		return failed(0, fmt.Errorf("unknown schema GUID %s", f.GUID), "unknown schema GUID"), nil
+	case guess && w.untyped:
 		return outcome{}, nil
 	default:
-		return outcome{schemaID: f.ID, problem: fmt.Errorf("unknown schema id %d", f.ID)}, nil
+		return failed(f.ID, fmt.Errorf("unknown schema id %d", f.ID), "unknown schema id"), nil
 	}
+	doubtful := guess && k.Foreign
+	var p *plan
 	indexes, payload, err := f.Payload(k.Schema.Type())
-	if err != nil {
-		return outcome{schemaID: k.ID, problem: err}, nil
+	if err == nil {
+		p, err = w.plan(k.Schema, indexes, payload)
 	}
-	return w.addPayload(k, indexes, payload)
+	switch {
+	case doubtful && w.untyped && (err != nil || size == numberSize || !p.isStruct || k.Schema.Validate(indexes, payload) != nil):
+		return outcome{}, nil
+	case err != nil:
+		return undecodable(k.ID, err), nil
+	}
+	v, err := w.fill(k, p, indexes, payload)
+	if doubtful && (size <= shortSize || !p.isStruct) {
+		v.complete = false
+	}
+	return v, err
 }
 
 func (w *valueWriter) addUnframed(value []byte) (outcome, error) {
@@ -154,52 +201,80 @@ func (w *valueWriter) addUnframed(value []byte) (outcome, error) {
 	if k.Schema == nil || k.Schema.Type() != schema.JSON {
 		return outcome{}, err
 	}
-	return w.addPayload(k, nil, value)
+	return w.addByLatest(k, value)
 }
 
-func (w *valueWriter) addPayload(k Known, indexes []int, payload []byte) (outcome, error) {
-	bad := func(problem error) (outcome, error) { return outcome{schemaID: k.ID, problem: problem}, nil }
-	shape, err := k.Schema.Shape(indexes, payload)
+// addByLatest adds a value without a schema id.
+func (w *valueWriter) addByLatest(k Known, value []byte) (outcome, error) {
+	p, err := w.plan(k.Schema, k.Indexes, value)
 	if err != nil {
-		return bad(err)
+		return undecodable(k.ID, err), nil
 	}
-	p := w.plan(shape)
+	v, err := w.fill(k, p, k.Indexes, value)
+	if k.Schema.Type() == schema.Avro { // data of another version can decode to wrong values
+		v.complete = false
+	}
+	return v, err
+}
+
+func (w *valueWriter) fill(k Known, p *plan, indexes []int, payload []byte) (outcome, error) {
 	if p.problem != nil {
-		return bad(p.problem)
+		return failed(k.ID, p.problem, fmt.Sprintf("schema id %d needs too many columns; set %s=true", k.ID, config.TableUpgrade)), nil
 	}
-	if p.lacking {
+	if len(p.passes) == 0 {
 		// Columns are never dropped, so an invalid value must not add any.
 		if err := k.Schema.Validate(indexes, payload); err != nil {
-			return bad(err)
+			return undecodable(k.ID, err), nil
 		}
-		return outcome{}, &ColumnsError{shape}
 	}
-	w.shredder.start(p.routes, shape.Kind != schema.KindStruct, len(payload))
-	undeclared, err := k.Schema.Walk(indexes, payload, &w.shredder)
-	if err := w.shredder.finish(err); err != nil {
-		return bad(err)
+	if p.lacking != nil {
+		return outcome{}, p.lacking
 	}
-	return outcome{schemaID: k.ID, typed: true, undeclared: undeclared}, nil
+	v := outcome{schemaID: k.ID, typeName: p.typeName, complete: !p.partial}
+	w.shredder.start(len(payload))
+	for _, pass := range p.passes {
+		w.shredder.startPass(pass.column)
+		loss, err := k.Schema.Walk(indexes, payload, pass.target, &w.shredder)
+		if err := w.shredder.finish(err); err != nil {
+			return undecodable(k.ID, err), nil
+		}
+		if loss.Undeclared || (loss.Rounded && w.upgraded) {
+			v.complete = false
+		}
+	}
+	if unfit := w.shredder.unfit; unfit != nil {
+		v.complete = false
+		v.problem, v.reason = unfit, unfit.Error()
+	}
+	if p.partial {
+		v.json, _ = k.Schema.Decode(indexes, payload, w.shredder.room) // the raw value is kept in any case
+	}
+	return v, nil
 }
 
-func (w *valueWriter) plan(shape *schema.Shape) plan {
-	p, ok := w.plans[shape]
-	if ok {
-		return p
+func (w *valueWriter) plan(s *schema.Schema, indexes []int, payload []byte) (_ *plan, err error) {
+	var key ColumnsError
+	if w.upgraded {
+		key.Outline, err = s.Outline(indexes, payload)
+	} else {
+		key.Shape, err = s.Shape(indexes, payload)
+	}
+	if errors.Is(err, schema.ErrTooLarge) {
+		return &plan{isStruct: true, problem: err}, nil
+	}
+	p := w.plans[key]
+	if p != nil || err != nil {
+		return p, err
 	}
 	if w.plans == nil || w.planned > maxPlanned {
-		w.plans, w.planned = map[*schema.Shape]plan{}, 0
+		w.plans, w.planned = map[ColumnsError]*plan{}, 0
 	}
-	_, p.routes, p.lacking, p.problem = match(w.table, shape)
-	w.plans[shape] = p
-	w.planned += 1 + countRoutes(p.routes)
-	return p
-}
-
-func countRoutes(routes []route) int {
-	n := len(routes)
-	for _, r := range routes {
-		n += countRoutes(r.parts)
+	if w.upgraded {
+		p = planOutline(w.table, key.Outline)
+	} else {
+		p = planShape(w.table, key.Shape)
 	}
-	return n
+	w.plans[key] = p
+	w.planned += 1 + p.targets
+	return p, nil
 }

@@ -6,31 +6,56 @@ import (
 	"unicode/utf8"
 
 	"chronik/protocol/batch"
+	"chronik/protocol/config"
 	"chronik/protocol/iceberg"
 )
 
 const (
 	maxTimestamp = 253402300799999 // the last millisecond of the year 9999, beyond which readers fail
 	maxProblem   = 1024            // bytes of a kafka_error
+	maxReasons   = 16              // that a Writer counts
 	// minGroupMemory keeps a small limit from causing row groups that are mostly metadata.
 	minGroupMemory = 256 << 10
 )
 
 // Writer builds one file in memory.
 type Writer struct {
+	// Diverged is the kafka_diverged of the next rows.
+	Diverged int64
+
 	file   *builder
 	values valueWriter
 	limit  int64
 	open   int64 // the bytes in open pages
+
+	diverged, typeName *column // nil unless the table is upgraded
+	reasons            map[string]int64
 }
 
 // NewWriter returns a Writer for a schema that is BaseSchema or has evolved from it.
 // It takes about twice limit bytes of memory if it is closed as soon as it is Full.
 func NewWriter(s iceberg.Schema, schemas Schemas, limit int64) *Writer {
 	w := &Writer{file: newBuilder(s), limit: limit, values: valueWriter{table: s, schemas: schemas}}
+	w.values.upgraded, w.values.untyped = Upgraded(s), true
 	w.values.shredder.root = node{children: w.file.root.children[baseFields:], columns: w.file.columns[baseLeaves:]}
+	for _, n := range w.values.shredder.root.children {
+		switch n.Doc {
+		case divergedDoc:
+			w.diverged = n.columns[0]
+		case typeDoc:
+			w.typeName = n.columns[0]
+		default:
+			w.values.untyped = false
+		}
+	}
 	return w
 }
+
+// SetFormat says how the next values are decoded.
+func (w *Writer) SetFormat(f config.ValueFormat) { w.values.format = f }
+
+// Reasons counts the bad rows by their first few reasons. These name columns and schemas, but have nothing of a record.
+func (w *Writer) Reasons() map[string]int64 { return w.reasons }
 
 // Add adds one row, also for a bad record, and keeps nothing of r. It adds none if it returns an error, which is an
 // *UnresolvedError or a *ColumnsError.
@@ -45,7 +70,13 @@ func (w *Writer) Add(partition int32, r *batch.Record) error {
 	}
 	columns := w.file.columns
 	w.addIdentity(partition, r, keyJSON)
-	if !v.typed || v.undeclared {
+	if len(v.typeName) > 0 {
+		w.typeName.addBytes(0, v.typeName)
+	}
+	if v.json != nil {
+		columns[colValue].addBytes(0, bytes.ToValidUTF8(v.json, []byte("\uFFFD")))
+		columns[colValueBytes].addBytes(0, r.Value)
+	} else if !v.complete {
 		addRaw(columns[colValue], columns[colValueBytes], r.Value)
 	}
 	addHeaders(columns[colHeaderKey], columns[colHeaderValue], r.Headers)
@@ -53,7 +84,7 @@ func (w *Writer) Add(partition int32, r *batch.Record) error {
 		columns[colSchemaID].addInteger(0, fromInt64(int64(v.schemaID)))
 	}
 	if v.problem != nil {
-		w.addProblem(v.problem.Error())
+		w.addProblem(v.problem.Error(), v.reason)
 	}
 	w.endRow()
 	return nil
@@ -66,7 +97,7 @@ func (w *Writer) AddUnreadable(partition int32, r *batch.Record, problem string)
 		return err
 	}
 	w.addIdentity(partition, r, keyJSON)
-	w.addProblem(problem)
+	w.addProblem(problem, "the record is too large, or its batch is invalid")
 	w.endRow()
 	return nil
 }
@@ -97,12 +128,21 @@ func (w *Writer) Close() (File, error) { return w.file.finish(), nil }
 func (w *Writer) addPosition(partition int32, offset, timestamp int64) {
 	w.file.columns[colPartition].addInteger(0, fromInt64(int64(partition)))
 	w.file.columns[colOffset].addInteger(0, fromInt64(offset))
+	if w.diverged != nil {
+		w.diverged.addInteger(0, fromInt64(w.Diverged))
+	}
 	if timestamp >= 0 && timestamp <= maxTimestamp {
 		w.file.columns[colTimestamp].addInteger(0, fromInt64(timestamp*1000))
 	}
 }
 
-func (w *Writer) addProblem(problem string) {
+func (w *Writer) addProblem(problem, reason string) {
+	if w.reasons == nil {
+		w.reasons = map[string]int64{}
+	}
+	if len(w.reasons) < maxReasons || w.reasons[reason] > 0 {
+		w.reasons[reason]++
+	}
 	if len(problem) > maxProblem {
 		problem = problem[:maxProblem] + "..."
 	}

@@ -39,7 +39,7 @@ func (r registry) lookUp(ref Ref) (Known, bool) {
 		id := int32(i + 1)
 		byGUID := ref.ID == 0 && ref.GUID == s.Canonical().GUID()
 		if ref.ID == id || byGUID || (ref.Latest && i == len(r)-1) {
-			return Known{id, s}, true
+			return Known{ID: id, Schema: s}, true
 		}
 	}
 	return Known{}, true
@@ -132,7 +132,7 @@ func TestRecords(t *testing.T) {
 		{batch.Record{Key: []byte("é"), Value: []byte("\xff")}, "key=[é] value_bytes"},
 		{batch.Record{Value: order}, "price=[5] schema_id=[1] tags=[a b]"},
 		{batch.Record{Value: order[:len(order)-1]}, "error schema_id=[1] value_bytes"},
-		{batch.Record{Value: append(bytes.Clone(order[:len(order)-1]), 100)}, "error schema_id=[1] value_bytes"},
+		{batch.Record{Value: append(bytes.Clone(order[:len(order)-1]), 100)}, "error schema_id=[1] tags=[a b] value_bytes"},
 		{batch.Record{Value: order[5:], Headers: guid(schema.ValueHeader, r[0])}, "price=[5] schema_id=[1] tags=[a b]"},
 		{batch.Record{Headers: guid(schema.ValueHeader, r[0])}, ""},
 		{batch.Record{Value: []byte("x"), Headers: guid(schema.ValueHeader, parse(t, schema.Avro, `"int"`))}, "error value=[x]"},

@@ -18,14 +18,32 @@ function summary(t) {
       Size: bytes(t.size_bytes)}),
     t.last_gap && notice('warning', `The table has missed ${plural(t.missed_offsets, 'offset')}, and keeps the rows of ` +
       `${plural(t.diverged_offsets, 'offset')} that the log has lost. Last gap, ${time(t.last_gap_ms)}: ${t.last_gap}`),
+    t.mostly_bad && notice('warning', 'Most new rows are bad.'),
     t.committed_ms > 0 && muted(`${plural(t.files, 'data file')}; last commit ${time(t.committed_ms)}`),
+    t.bad_row_reasons?.length > 0 && card('Why rows are bad', table([
+      ['Reason', r => r.reason, 'wrap'],
+      ['Rows', r => count(r.rows), 'number'],
+      ['Last seen', r => time(r.last_ms)],
+    ], t.bad_row_reasons)),
   ];
 }
 
+// Each request reads a file from the store, so the columns are refreshed only once a minute.
+function columns(view, topic) {
+  return live(view, `${topicPath(topic)}/tables/columns`, () => ({}), data => card('Columns', table([
+    ['Name', c => h('code', c.name), 'wrap'],
+    ['Type', c => c.type],
+    ['Note', c => [c.continues && badge(`continues ${c.continues}`, 'warning'), ' ', c.note], 'wrap'],
+  ], data.columns)), 60000);
+}
+
 export function tableTab(view, topic) {
-  return live(view, `${topicPath(topic)}/tables`, () => ({}), data => {
+  const below = h('div.stack');
+  const state = live(view, `${topicPath(topic)}/tables`, () => ({}), data => {
     const own = data.tables.find(t => ['starting', 'filling', 'stalled', 'frozen'].includes(t.state));
     const earlier = data.tables.filter(t => t !== own);
+    if (own?.metadata_file && !below.firstChild) below.append(columns(view, topic));
+    below.hidden = !own;
     return [
       own ? summary(own) : card(null, empty('This topic has no Iceberg table.')),
       !tones[own?.state] && h('div', action(own ? 'Resume table' : 'Enable table', () => enable(view, topic))),
@@ -39,4 +57,5 @@ export function tableTab(view, topic) {
       ], earlier)),
     ];
   });
+  return h('div.stack', state, below);
 }

@@ -143,6 +143,17 @@ func showTables(s *term.Sheet, tables []admin.Table, locations bool) {
 		if t.Gap != "" {
 			s.Line("%s: last gap %s: %s", t.Topic, ago(t.GapMs), t.Gap)
 		}
+		for _, split := range t.Splits {
+			s.Line("%s: split column: %s", t.Topic, split)
+		}
+		if more := t.SplitCount - len(t.Splits); more > 0 {
+			s.Line("%s: %s; the console shows all", t.Topic, term.Plural(more, "older split"))
+		}
+		for _, r := range t.BadRowReasons {
+			if locations || t.MostlyBad {
+				s.Line("%s: %s, last %s: %s", t.Topic, term.Plural(r.Rows, "bad row"), ago(r.LastMs), r.Reason)
+			}
+		}
 		// The catalog does not lead to the table of a deleted topic.
 		if t.State == admincall.TableOrphaned || locations && t.State != admincall.TableDropping {
 			s.Line("%s (%s): id %s, at %s", t.Topic, t.State, t.ID, term.Dash(t.Location+t.Metadata))

@@ -44,6 +44,7 @@ func Parse(text string, references []string, strict bool) (*Schema, error) {
 	}
 	s := &Schema{root: root, types: p.types, memory: p.memory + p.names}
 	s.buildShape()
+	s.buildOutlines()
 	s.canonical = s.format(false)
 	if s.canonical != text {
 		// Printing moves each definition to its first use, which can nest it more deeply.
@@ -133,6 +134,7 @@ func (p *parser) parse(v *jsontree.Value, space, path string) (n *node, err erro
 		return nil, err
 	}
 	n.logical = v.Get("logicalType").Str()
+	n.epochUnit = n.findEpochUnit()
 	if n.logical == "decimal" && (n.kind == kindBytes || n.kind == kindFixed) {
 		precision, scale := natural(v.Get("precision")), 0
 		if v.Get("scale") != nil {

@@ -3,6 +3,7 @@ package avro
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"chronik/protocol/schema/internal/jsontree"
 	"chronik/protocol/schema/internal/shape"
@@ -49,7 +50,8 @@ type node struct {
 	source   *jsontree.Value
 
 	logical          string
-	precision, scale int // precision is 0 unless this is a valid decimal
+	epochUnit        time.Duration // 0 unless this is a number that counts time since 1970
+	precision, scale int           // precision is 0 unless this is a valid decimal
 }
 
 type field struct {
@@ -68,6 +70,7 @@ type Schema struct {
 	memory    int
 	shape     *shape.Shape
 	shapeErr  error
+	outlines  []*shape.Outline // of the root, or of each of its branches
 }
 
 // Memory estimates the bytes that s holds.

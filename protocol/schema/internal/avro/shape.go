@@ -62,24 +62,30 @@ func (n *node) scalarKind() shape.Kind {
 	return shape.LocalTimestamp
 }
 
-// unionShape has a field for each branch but null. Its name lacks the namespace, unless two branches would share it.
+// unionShape has a field for each branch but null.
 func (n *node) unionShape(b *shape.Builder) *shape.Shape {
-	var branches []*node
+	branches, names := namedBranches(n.branches[:min(len(n.branches), shape.MaxLeaves+2)]) // enough to be too large
+	if len(branches) == 1 {
+		return branches[0].shape(b)
+	}
+	return b.Struct(n, len(branches), func(i int) shape.Field { return shape.Field{Name: names[i], Shape: branches[i].shape(b)} })
+}
+
+// namedBranches leaves out null. A name lacks the namespace, unless two branches would share it.
+func namedBranches(all []*node) (branches []*node, names []string) {
 	uses := map[string]int{}
-	for _, branch := range n.branches[:min(len(n.branches), shape.MaxLeaves+2)] { // enough to be too large
+	for _, branch := range all {
 		if branch.kind != kindNull {
 			branches = append(branches, branch)
 			uses[simpleName(branch.label())]++
 		}
 	}
-	if len(branches) == 1 {
-		return branches[0].shape(b)
-	}
-	return b.Struct(n, len(branches), func(i int) shape.Field {
-		name := branches[i].label()
+	for _, branch := range branches {
+		name := branch.label()
 		if uses[simpleName(name)] == 1 {
 			name = simpleName(name)
 		}
-		return shape.Field{Name: name, Shape: branches[i].shape(b)}
-	})
+		names = append(names, name)
+	}
+	return branches, names
 }

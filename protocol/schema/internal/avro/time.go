@@ -3,6 +3,8 @@ package avro
 import (
 	"strings"
 	"time"
+
+	"chronik/protocol/schema/internal/shape"
 )
 
 // timeUnits has the logical types that count time.
@@ -28,6 +30,26 @@ func (n *node) timeUnit() time.Duration {
 		return 0
 	}
 	return timeUnits[n.logical]
+}
+
+// connectTime returns the time that n is by its name in Kafka Connect, if any. A logical type takes precedence.
+func (n *node) connectTime() shape.TimeType {
+	t := shape.ConnectTimes[n.source.Get("connect.name").Str()]
+	fits := n.kind == kindInt || n.kind == kindLong
+	if t.Unit == 0 {
+		fits = n.kind == kindString
+	}
+	if !fits || n.timeUnit() != 0 {
+		return shape.TimeType{}
+	}
+	return t
+}
+
+func (n *node) findEpochUnit() time.Duration {
+	if unit := n.timeUnit(); unit != 0 && !strings.HasPrefix(n.logical, "time-") {
+		return unit
+	}
+	return n.connectTime().Unit
 }
 
 // takesText reports whether n is a date or timestamp that Encode also accepts as a string.

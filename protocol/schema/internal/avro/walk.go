@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"encoding/hex"
+	"fmt"
 	"math"
 	"math/bits"
 	"slices"
@@ -27,96 +28,93 @@ type entry struct{ key, value int }
 var walkers = sync.Pool{New: func() any { return new(walker) }}
 
 // Walk visits the value of a payload.
-func (s *Schema) Walk(_ []int, payload []byte, v shape.Visitor) (undeclared bool, err error) {
-	if s.shapeErr != nil {
-		return false, s.shapeErr
-	}
+func (s *Schema) Walk(_ []int, payload []byte, t *shape.Target, v shape.Visitor) (shape.Loss, error) {
 	w := walkers.Get().(*walker)
 	w.cursor, w.Output = newCursor(payload), shape.NewOutput(v, payload)
+	var invalid *verdict.PayloadError
 	if s.bare() {
-		err = w.Result(w.binary(s.root, s.shape, payload))
+		invalid = w.binary(s.root, t, payload)
 	} else {
-		err = w.Result(cmp.Or(w.visit(s.root, s.shape, 0), w.end()))
+		invalid = cmp.Or(w.visit(s.root, t, 0), w.end())
 	}
+	loss, err := w.Result(invalid)
 	if err == nil && max(cap(w.out), cap(w.entries)) <= shape.MaxScratch {
 		w.data, w.Visitor = nil, nil
 		walkers.Put(w)
 	}
-	return false, err
+	return loss, err
 }
 
-func (w *walker) visit(n *node, s *shape.Shape, depth int) *verdict.PayloadError {
-	switch n.kind {
-	case kindUnion:
-		return w.union(n, s, depth)
-	case kindRecord, kindArray, kindMap:
-		return w.nested(n, s, depth)
+func (w *walker) visit(n *node, t *shape.Target, depth int) *verdict.PayloadError {
+	switch {
+	case n.kind == kindUnion:
+		return w.union(n, t, depth)
+	case n.kind == kindNull, t == nil:
+		w.Null()
+		return w.check(n, depth)
+	case t.Wrap:
+		return w.branch(n, 0, t, depth)
+	case t.Kind == shape.JSON:
+		return w.asJSON(n, t, depth)
+	case n.kind == kindRecord, n.kind == kindArray, n.kind == kindMap:
+		return w.nested(n, t, depth)
 	}
 	start := w.pos
 	if err := w.check(n, depth); err != nil {
 		return err
 	}
 	switch x := w.number; n.kind {
-	case kindNull:
-		w.Null()
 	case kindBoolean:
-		w.Bool(w.data[start] == 1)
-	case kindInt:
-		w.Int(x)
-	case kindLong:
-		if n.logical == "timestamp-millis" || n.logical == "local-timestamp-millis" {
-			if x > math.MaxInt64/1000 || x < math.MinInt64/1000 {
-				return verdict.Errorf("the timestamp is out of range")
-			}
-			x *= 1000
+		if t.Kind == shape.Boolean {
+			w.Bool(w.data[start] == 1)
+		} else {
+			w.Mismatch(t)
 		}
-		w.Int(x)
+	case kindInt, kindLong:
+		if t.Kind == shape.Boolean {
+			w.Mismatch(t)
+		} else {
+			w.Count(t, x, n.epochUnit)
+		}
 	case kindFloat:
-		w.Float(float64(math.Float32frombits(binary.LittleEndian.Uint32(w.data[start:]))))
+		w.Real(t, float64(math.Float32frombits(binary.LittleEndian.Uint32(w.data[start:]))))
 	case kindDouble:
-		w.Float(math.Float64frombits(binary.LittleEndian.Uint64(w.data[start:])))
+		w.Real(t, math.Float64frombits(binary.LittleEndian.Uint64(w.data[start:])))
 	case kindString:
-		w.Bytes(w.data[w.pos-int(x) : w.pos])
+		w.Data(t, w.data[w.pos-int(x):w.pos], true)
 	case kindBytes:
-		return w.binary(n, s, w.data[w.pos-int(x):w.pos])
+		return w.binary(n, t, w.data[w.pos-int(x):w.pos])
 	case kindFixed:
-		return w.binary(n, s, w.data[start:w.pos])
+		return w.binary(n, t, w.data[start:w.pos])
 	case kindEnum:
 		w.out = append(w.out[:0], n.symbols[x]...)
-		return w.Text(w.out)
+		w.Data(t, w.out, true)
+		return w.Spend(len(w.out))
 	}
 	return nil
 }
 
-func (w *walker) nested(n *node, s *shape.Shape, depth int) (err *verdict.PayloadError) {
+func (w *walker) nested(n *node, t *shape.Target, depth int) (err *verdict.PayloadError) {
 	switch {
-	case s.Kind == shape.JSON:
-		start := w.pos
-		if err := w.check(n, depth); err != nil {
+	case n.kind == kindRecord && t.Kind == shape.Struct:
+		if err := cmp.Or(w.admit(int64(len(n.fields)), depth), w.BeginStruct(t)); err != nil {
 			return err
 		}
-		w.pos = start
-		values := w.values
-		w.values = math.MaxInt // they are counted
-		err = w.json(func() *verdict.PayloadError { return w.value(n) })
-		w.values = values
-		return err
-	case n.kind == kindRecord:
-		if err := cmp.Or(w.admit(int64(len(n.fields)), depth), w.BeginStruct(s)); err != nil {
-			return err
-		}
+		parts := t.Parts
 		for i := range n.fields {
-			w.Field(i)
-			if err := w.visit(n.fields[i].typ, s.Fields[i].Shape, depth+1); err != nil {
+			if parts, err = w.field(n.fields[i].typ, i, parts, depth+1); err != nil {
 				return err.In(n.fields[i].name)
 			}
 		}
-	case n.kind == kindArray:
+	case n.kind == kindArray && t.Kind == shape.List:
 		w.Begin()
-		err = w.items(n, depth, func([]byte) *verdict.PayloadError { return w.visit(n.elem, s.Element, depth+1) })
+		err = w.items(n, depth, func([]byte) *verdict.PayloadError { return w.visit(n.elem, t.Element, depth+1) })
+	case n.kind == kindMap && t.Kind == shape.Map:
+		w.Begin()
+		err = w.pairs(n, t, depth)
 	default:
-		w.Begin()
-		err = w.pairs(n, s, depth)
+		w.Mismatch(t)
+		return w.check(n, depth)
 	}
 	if err == nil {
 		w.End()
@@ -124,42 +122,88 @@ func (w *walker) nested(n *node, s *shape.Shape, depth int) (err *verdict.Payloa
 	return err
 }
 
-// json visits what write decodes.
-func (w *walker) json(write func() *verdict.PayloadError) *verdict.PayloadError {
+// field visits one value for each of the leading parts that select it, and returns the other parts.
+func (w *walker) field(n *node, index int, parts []shape.Part, depth int) ([]shape.Part, *verdict.PayloadError) {
+	if len(parts) == 0 || parts[0].From != index {
+		return parts, w.check(n, depth)
+	}
+	for pos, values := w.pos, w.values; len(parts) > 0 && parts[0].From == index; parts = parts[1:] {
+		w.pos, w.values = pos, values
+		w.Field(parts[0].To)
+		if err := w.visit(n, parts[0].Target, depth); err != nil {
+			return nil, err
+		}
+	}
+	return parts, nil
+}
+
+func (w *walker) asJSON(n *node, t *shape.Target, depth int) *verdict.PayloadError {
+	start := w.pos
+	if err := w.check(n, depth); err != nil {
+		return err
+	}
+	after := w.cursor
+	w.pos, w.values = start, math.MaxInt // they are counted
+	err := w.json(t, func() *verdict.PayloadError { return w.value(n) })
+	w.cursor = after
+	return err
+}
+
+// json visits what write decodes. Of valid data, only a decimal can fail.
+func (w *walker) json(t *shape.Target, write func() *verdict.PayloadError) *verdict.PayloadError {
 	w.out, w.times, w.size = w.out[:0], w.times[:0], w.Room
 	err := write()
 	switch {
 	case w.full:
 		return w.Spend(w.Room + 1)
 	case err != nil:
-		return err
+		w.Unfit(t, "a decimal is empty or too long")
+		return w.Spend(len(w.out))
 	}
 	return w.Text(w.out)
 }
 
-func (w *walker) union(n *node, s *shape.Shape, depth int) *verdict.PayloadError {
-	start := w.pos
-	i, ok := w.long()
+// branchIndex reads the start of a union's value.
+func (c *cursor) branchIndex(n *node) (int, *verdict.PayloadError) {
+	start := c.pos
+	i, ok := c.long()
 	if !ok || uint64(i) >= uint64(len(n.branches)) {
-		w.pos = start
-		return w.check(n, depth) // says what is wrong
+		c.pos = start
+		return 0, c.check(n, 0) // says what is wrong
 	}
-	branch := n.branches[i]
-	if n.optional() || branch.kind == kindNull {
-		return w.visit(branch, s, depth)
-	}
-	if s.Kind == shape.JSON {
-		w.pos = start
-		return w.nested(n, s, depth)
-	}
-	if err := w.BeginStruct(s); err != nil {
+	return int(i), nil
+}
+
+func (w *walker) union(n *node, t *shape.Target, depth int) *verdict.PayloadError {
+	start := w.pos
+	i, err := w.branchIndex(n)
+	if err != nil {
 		return err
 	}
-	if len(s.Fields) < len(n.branches) && int(i) > n.index["null"] {
+	branch := n.branches[i]
+	if n.optional() || branch.kind == kindNull || t.Unwrap {
+		return w.visit(branch, t, depth)
+	}
+	if null, ok := n.index["null"]; ok && i > null && n.branches[null].kind == kindNull {
 		i--
 	}
-	w.Field(int(i))
-	err := w.visit(branch, s.Fields[i].Shape, depth)
+	switch {
+	case t.Branches != nil:
+		return w.visit(branch, t.Branches[i], depth)
+	case t.Kind == shape.JSON:
+		w.pos = start
+		return w.asJSON(n, t, depth)
+	}
+	return w.branch(branch, i, t, depth)
+}
+
+// branch visits a value as a field of a union's struct.
+func (w *walker) branch(n *node, index int, t *shape.Target, depth int) *verdict.PayloadError {
+	if err := w.BeginStruct(t); err != nil {
+		return err
+	}
+	first, _ := slices.BinarySearchFunc(t.Parts, index, func(p shape.Part, index int) int { return p.From - index })
+	_, err := w.field(n, index, t.Parts[first:], depth)
 	if err == nil {
 		w.End()
 	}
@@ -167,7 +211,7 @@ func (w *walker) union(n *node, s *shape.Shape, depth int) *verdict.PayloadError
 }
 
 // pairs visits the entries of a map, sorted by key. Of those with the same key, the last one counts.
-func (w *walker) pairs(n *node, s *shape.Shape, depth int) *verdict.PayloadError {
+func (w *walker) pairs(n *node, t *shape.Target, depth int) *verdict.PayloadError {
 	base := len(w.entries)
 	if err := w.items(n, depth, func(key []byte) *verdict.PayloadError {
 		w.entries = append(w.entries, entry{w.pos - len(key), w.pos})
@@ -185,7 +229,7 @@ func (w *walker) pairs(n *node, s *shape.Shape, depth int) *verdict.PayloadError
 		}
 		w.Bytes(key(e))
 		w.pos = e.value
-		if err := w.visit(n.elem, s.Element, depth+1); err != nil {
+		if err := w.visit(n.elem, t.Element, depth+1); err != nil {
 			return err.In(string(key(e)))
 		}
 	}
@@ -195,28 +239,32 @@ func (w *walker) pairs(n *node, s *shape.Shape, depth int) *verdict.PayloadError
 }
 
 // binary visits the content of bytes or a fixed.
-func (w *walker) binary(n *node, s *shape.Shape, b []byte) *verdict.PayloadError {
-	switch s.Kind {
-	case shape.JSON:
-		return w.json(func() *verdict.PayloadError { return w.decimal(n, b) })
-	case shape.String:
+func (w *walker) binary(n *node, t *shape.Target, b []byte) *verdict.PayloadError {
+	switch {
+	case t.Kind == shape.JSON:
+		return w.json(t, func() *verdict.PayloadError { return w.text(n, b) })
+	case t.Kind == shape.String && n.logical == "uuid" && n.size == uuidSize:
 		w.out = hex.AppendEncode(w.out[:0], b[:4])
 		for _, part := range [][]byte{b[4:6], b[6:8], b[8:10], b[10:]} {
 			w.out = hex.AppendEncode(append(w.out, '-'), part)
 		}
-		b = w.out
-	case shape.Decimal:
-		if len(b) == 0 {
-			return verdict.Errorf("invalid decimal of 0 bytes")
-		}
+		w.Bytes(w.out)
+	case n.precision == 0, t.Kind == shape.Binary:
+		w.Data(t, b, false)
+	case t.Kind != shape.Decimal || t.Scale != n.scale:
+		w.Mismatch(t)
+	case len(b) == 0:
+		w.Unfit(t, "invalid decimal of 0 bytes")
+	default:
 		for len(b) > 1 && int8(b[0]) == int8(b[1])>>7 { // only repeats the sign
 			b = b[1:]
 		}
-		if !withinDigits(b, n.precision) {
-			return verdict.Errorf("the decimal has more than %d digits", n.precision)
+		if withinDigits(b, t.Precision) {
+			w.Bytes(b)
+		} else {
+			w.Unfit(t, fmt.Sprintf("the decimal has more than %d digits", t.Precision))
 		}
 	}
-	w.Bytes(b)
 	return nil
 }
 

@@ -90,6 +90,7 @@ func Parse(text string, references map[string]string, strict bool) (*Schema, err
 	}
 	s.memory = p.memory + 608*len(p.nodes) + 48*(dispatchSteps-max(work.Steps, 0))
 	s.buildShape()
+	s.buildOutline()
 	return s, nil
 }
 

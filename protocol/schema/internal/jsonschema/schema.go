@@ -20,6 +20,7 @@ type Schema struct {
 	memory    int
 	shape     *shape.Shape
 	shapeErr  error
+	outline   *shape.Outline
 }
 
 // Canonical returns the text without whitespace.

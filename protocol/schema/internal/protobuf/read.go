@@ -158,13 +158,16 @@ func last(spans []span) span {
 func (r *reader) elements(f *field, spans []span, visit func([]span) *failure) *failure {
 	index := 0
 	for i, s := range spans {
+		whole := s
 		for more := true; more; more = s.start < s.end {
 			spans[i] = s // a slice of its own would be allocated
 			if f.message == nil && f.wire != protowire.BytesType {
 				spans[i].end = skipNumber(r.data, s.start, f.wire)
 			}
 			s.start = spans[i].end
-			if err := visit(spans[i : i+1]); err != nil {
+			err := visit(spans[i : i+1])
+			spans[i] = whole // the field may be read again
+			if err != nil {
 				return err.At(index)
 			}
 			index++

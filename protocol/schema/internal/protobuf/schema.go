@@ -58,6 +58,7 @@ func Parse(text string, references map[string]string, strict bool) (s *Schema, e
 		m.assignSlots()
 	}
 	s.buildShapes()
+	s.buildOutlines()
 	return s, nil
 }
 

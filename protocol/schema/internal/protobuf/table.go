@@ -28,6 +28,7 @@ type message struct {
 	oneofs     int
 	shape      *shape.Shape // of a message that a record can name
 	shapeErr   error
+	outline    *shape.Outline // likewise
 }
 
 type field struct {

@@ -18,12 +18,13 @@ const MaxScratch = 1 << 14
 // Output is the Visitor of one walk, with the room that is left.
 type Output struct {
 	Visitor
+	Loss
 	Room int
 }
 
 // NewOutput returns the Output for a payload.
 func NewOutput(v Visitor, payload []byte) Output {
-	return Output{v, baseRoom + roomPerByte*len(payload)}
+	return Output{Visitor: v, Room: baseRoom + roomPerByte*len(payload)}
 }
 
 // Spend takes n bytes of the room.
@@ -35,10 +36,10 @@ func (o *Output) Spend(n int) *verdict.PayloadError {
 	return nil
 }
 
-// BeginStruct begins a value of s.
-func (o *Output) BeginStruct(s *Shape) *verdict.PayloadError {
+// BeginStruct begins a value of t.
+func (o *Output) BeginStruct(t *Target) *verdict.PayloadError {
 	o.Begin()
-	return o.Spend(fieldSize * len(s.Fields))
+	return o.Spend(fieldSize * len(t.Parts))
 }
 
 // Text passes on bytes that are not in the payload.
@@ -50,10 +51,10 @@ func (o *Output) Text(b []byte) *verdict.PayloadError {
 	return err
 }
 
-// Result returns the error of a walk that ended with err.
-func (o *Output) Result(err *verdict.PayloadError) error {
+// Result returns the outcome of a walk that ended with err.
+func (o *Output) Result(err *verdict.PayloadError) (Loss, error) {
 	if o.Room < 0 {
-		return limit.Exceeded("the decoded value exceeds %d bytes plus %d times its encoded size", baseRoom, roomPerByte)
+		return Loss{}, limit.Exceeded("the decoded value exceeds %d bytes plus %d times its encoded size", baseRoom, roomPerByte)
 	}
-	return err.Err()
+	return o.Loss, err.Err()
 }

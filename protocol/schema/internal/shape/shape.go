@@ -18,7 +18,7 @@ const (
 	String         Kind = "string"    // Bytes: UTF-8
 	Binary         Kind = "binary"    // Bytes
 	JSON           Kind = "json"      // Bytes: compact JSON, for what no other kind can describe
-	Struct         Kind = "struct"    // Begin, Field and a value for some fields in ascending order, End
+	Struct         Kind = "struct"    // Begin, Field and a value for some fields, End
 	List           Kind = "list"      // Begin, the elements, End
 	Map            Kind = "map"       // Begin, keys and values in turn, End
 )
@@ -40,9 +40,11 @@ type Field struct {
 	Shape   *Shape   `json:"shape"`
 }
 
-// Visitor gets the parts of a value in the order of its Shape. Any value but a map's key may be Null, and so is a
+// Visitor gets the parts of a value in the order of its Target. Any value but a map's key may be Null, and so is a
 // field that is left out. No key is repeated within a map. Slices are valid only during the call.
 type Visitor interface {
+	// Fail says why the next value is Null, or why a map's entry is left out. The reason has nothing of the payload.
+	Fail(reason string)
 	Null()
 	Bool(bool)
 	Int(int64)

@@ -1,0 +1,134 @@
+package actortest
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/actors/node/health"
+	"chronik/protocol/config"
+	"chronik/protocol/iceberg/datafile/datafiletest"
+	"chronik/protocol/must"
+)
+
+// registerField registers a record with the field "a".
+func (w lakeScene) registerField(subject, typ string) int32 {
+	w.t.Helper()
+	s, err := w.askRegistry(w.c.Nodes[0], "POST", "/subjects/"+subject+"/versions",
+		`{"type":"record","name":"R","fields":[{"name":"a","type":`+typ+`}]}`)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return s.ID
+}
+
+// rowOf produces a value to partition 0, and returns its row.
+func (w lakeScene) rowOf(value []byte) (last datafiletest.Row) {
+	w.t.Helper()
+	before := w.table().Rows
+	w.put(0, string(value))
+	w.await("the row", func() bool { return w.table().Rows > before })
+	for _, row := range w.rows() {
+		if row.Offset >= last.Offset {
+			last = row
+		}
+	}
+	return last
+}
+
+func TestTableOfMostlyBadRows(t *testing.T) {
+	w := newLakeScene(t, 1)
+	id := w.registerField("t-value", `{"type":"int","logicalType":"date"}`)
+	write := func(n int, payload string, want bool) {
+		t.Helper()
+		for range n {
+			w.put(0, string(framed(id, payload)))
+		}
+		w.c.RunFor(3 * time.Second)
+		w.expectCondition(health.TableBadRows, want)
+	}
+	const good, bad = "\x02", "\xfe\xff\xff\xff\x0f"
+	write(30, good, false)
+	write(1, bad, false)
+	write(25, bad, true)
+	if r := w.table().Progress.Quality.Reasons; len(r) != 1 || r[0].Rows != 26 || !strings.HasPrefix(r[0].Text, "column a: ") {
+		t.Errorf("%+v", r)
+	}
+	write(25, good, false)
+	write(25, bad, true)
+	for _, skew := range []time.Duration{0, 25 * time.Hour} {
+		w.c.Nodes[0].Crash()
+		w.c.Nodes[0].Skew = skew
+		w.boot()
+		w.c.RunFor(20 * time.Second)
+		w.expectCondition(health.TableBadRows, skew == 0)
+	}
+}
+
+func TestTableDecodesByConfig(t *testing.T) {
+	w := newLakeScene(t, 1)
+	id := w.registerField("t-eu-value", `"string"`)
+	if row := w.rowOf(framed(id, "\x04AB")); row.SchemaID != 0 || len(row.Value) != 8 {
+		t.Errorf("a number: %+v", row)
+	}
+	w.registerField("t-R", `"string"`)
+	if row := w.rowOf(framed(id, "\x04AB")); row.SchemaID != id || row.Value != nil {
+		t.Errorf("a record: %+v", row)
+	}
+	w.setConfigs("t", config.TableFormat+"=latest")
+	w.put(0, "\x02x")
+	w.c.awaitProblem(t, health.TableStalled, `subject "t-value" has no schema`)
+	w.setConfigs("t", config.TableSubject+"=t-R")
+	w.await("the waiting row", func() bool { return w.table().Rows == 3 })
+	if row := w.rowOf([]byte("\x02y")); fmt.Sprint(row.Leaves["a"]) != "[y]" || w.table().Progress.BadRows != 0 {
+		t.Errorf("without an id: %+v", row)
+	}
+}
+
+// TestTableColumnsAreUpgraded: neither this release nor the feature level changes a table's columns, but the config does.
+func TestTableColumnsAreUpgraded(t *testing.T) {
+	var w lakeScene
+	atLevel(cluster.Level5, func() { w = newLakeScene(t, 1) })
+	value := framed(w.registerField("t-value", `{"type":"long","connect.name":"io.debezium.time.Timestamp"}`), "\x02")
+	expect := func(want string) {
+		t.Helper()
+		l := w.rowOf(value).Leaves
+		if got := fmt.Sprint(l["a"], l["a_2"], l["kafka_type"], w.table().Progress.Columns); got != want {
+			t.Fatalf("got %s, want %s", got, want)
+		}
+	}
+	expect("[1] [] [] {false [] 0}")
+	if q := w.table().Progress.Quality; !reflect.ValueOf(q).IsZero() {
+		t.Errorf("level 5 has stored %+v", q)
+	}
+	w.c.Nodes[0].Crash()
+	w.boot()
+	w.awaitWritable()
+	w.command(message.CmdUpdateFeatures, must.JSON(message.UpdateFeatures{Features: []message.UpdateFeature{
+		{Name: cluster.ChronikVersion, Level: int16(cluster.Level6), Type: 1}}}))
+	w.await("the raise", func() bool { return w.newest().AtLeast(cluster.Level6) })
+	expect("[1] [] [] {false [] 0}")
+	for _, upgrade := range []string{"=true", "=false"} {
+		w.setConfigs("t", config.TableUpgrade+upgrade)
+		expect("[1] [1000] [R] {true [a continues in a_2] 1}")
+	}
+}
+
+// TestTableGetsColumnsFromAllNodes: a round takes only one node's new columns.
+func TestTableGetsColumnsFromAllNodes(t *testing.T) {
+	w := lakeScene{newTieredCluster(t, 3)}
+	w.createTable(3, 3)
+	w.setConfigs("t", config.TableEnable+"=false")
+	for i, typ := range []string{`"int"`, `"string"`, `"boolean"`} {
+		w.put(int32(i), string(framed(w.registerField(fmt.Sprint("t-R", i), typ), "\x00")))
+	}
+	w.setConfigs("t", config.TableEnable+"=true")
+	w.expectRows("0 0 0")
+	if p := w.table().Progress; p.Columns.SplitCount != 2 || p.BadRows != 0 {
+		t.Errorf("%+v", p)
+	}
+}

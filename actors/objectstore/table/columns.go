@@ -1,0 +1,95 @@
+package table
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
+	"chronik/protocol/extension"
+	"chronik/protocol/iceberg"
+	"chronik/protocol/iceberg/datafile"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+)
+
+const (
+	// maxListedSplits and maxText keep a cluster.Table small, since every commit copies it.
+	maxListedSplits = 5
+	maxText         = 160
+	// maxDescribed bounds the fields in a description of a table.
+	maxDescribed = 2000
+)
+
+// firstSchema returns the columns of a new table.
+func firstSchema(upgraded bool) iceberg.Schema {
+	if upgraded {
+		return datafile.Upgrade(datafile.BaseSchema())
+	}
+	return datafile.BaseSchema()
+}
+
+func summarize(s iceberg.Schema) cluster.TableColumns {
+	splits := datafile.Splits(s)
+	c := cluster.TableColumns{Upgraded: datafile.Upgraded(s), SplitCount: len(splits)}
+	for _, split := range splits[:min(len(splits), maxListedSplits)] {
+		c.Splits = append(c.Splits, clip(split.String()))
+	}
+	return c
+}
+
+// clip leaves out the middle of a long text.
+func clip(s string) string {
+	if len(s) <= maxText {
+		return s
+	}
+	return strings.ToValidUTF8(s[:maxText/2]+"..."+s[len(s)-maxText/2:], "")
+}
+
+// describeColumns serves the call TableColumns. It reads one metadata file at a time, beside the rounds.
+func (s *service) describeColumns(id kafka.TopicID, reply func([]admincall.Column, error)) {
+	var withdraw func()
+	busy := s.box.After(replyTimeout, func() {
+		withdraw()
+		reply(nil, extension.Errorf(kerror.RequestTimedOut, "too many tables are being read; try again"))
+	})
+	withdraw = s.describing.acquire(s.now(), func() {
+		busy.Cancel()
+		state, columns := s.image().Tables[id], []admincall.Column{}
+		s.job(func(ctx context.Context) error {
+			if state == nil || state.Version == 0 {
+				return nil
+			}
+			t, err := iceberg.Open(s.directory(ctx, state), state.Metadata)
+			if err == nil {
+				columns = listColumns(t.Schema())
+			}
+			return err
+		}, func(err error) {
+			if err != nil {
+				err = extension.Errorf(kerror.KafkaStorageError, "cannot read the table: %v; see `cluster doctor`", err)
+			}
+			reply(columns, err)
+			s.describing.release()
+		})
+	})
+}
+
+func listColumns(s iceberg.Schema) (columns []admincall.Column) {
+	continues := map[string]string{}
+	for _, split := range datafile.Splits(s) {
+		continues[split.Next] = split.First
+	}
+	for path, f := range datafile.Fields(s) {
+		if len(columns) == maxDescribed {
+			break
+		}
+		c := admincall.Column{Name: clip(path), Type: string(f.Type.Kind), Note: clip(f.Doc), Continues: clip(continues[path])}
+		if f.Type.Kind == iceberg.Decimal {
+			c.Type = fmt.Sprintf("decimal(%d, %d)", f.Type.Precision, f.Type.Scale)
+		}
+		columns = append(columns, c)
+	}
+	return columns
+}

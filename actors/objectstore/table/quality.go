@@ -1,0 +1,46 @@
+package table
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"chronik/actors/cluster"
+	"chronik/actors/node/health"
+)
+
+// badRowsReported is how long bad rows stay a condition if no other rows follow.
+const badRowsReported = 24 * time.Hour
+
+// sortedReasons puts the most frequent reason last.
+func sortedReasons(counts map[string]int64) (reasons []cluster.BadRowReason) {
+	for text, rows := range counts {
+		reasons = append(reasons, cluster.BadRowReason{Text: clip(text), Rows: rows})
+	}
+	slices.SortFunc(reasons, func(a, b cluster.BadRowReason) int {
+		return cmp.Or(cmp.Compare(a.Rows, b.Rows), cmp.Compare(a.Text, b.Text))
+	})
+	return reasons
+}
+
+// reportBadRows goes by the committed state, so the condition survives a change of the coordinator. t may be nil.
+func (c *coordinator) reportBadRows(d *duty, t *cluster.Table) {
+	d.badRowsTimer.Cancel()
+	var left time.Duration
+	if t != nil && d.inputs.config.Enabled && t.Progress.Quality.MostlyBad() {
+		left = time.UnixMilli(int64(t.Progress.Quality.Reasons[0].LastAt)).Add(badRowsReported).Sub(c.node.Stamp())
+	}
+	if left <= 0 {
+		c.node.Health.Conditions.Clear(health.TableBadRows, d.subject)
+		return
+	}
+	reason := t.Progress.Quality.Reasons[0].Text
+	if c.node.Health.Conditions.Raise(health.TableBadRows, health.Condition{Subject: d.subject,
+		Problem: fmt.Sprintf("most new rows in the table of %s are bad: %s", d.subject, reason),
+		Advice: "correct the producers, the schema or the topic's configs; the column kafka_error has details. " +
+			"This finding ends when most new rows are good, or a day after the last bad one"}) {
+		c.node.Env.Log.Warn("most new table rows are bad", "topic", d.subject, "detail", reason)
+	}
+	d.badRowsTimer = c.box.After(left, func() { c.look(d.id) })
+}

@@ -1,0 +1,45 @@
+package config
+
+import (
+	"slices"
+	"strings"
+)
+
+// The configs that say how a topic's values become columns.
+const (
+	TableUpgrade = "iceberg.columns.upgrade"
+	TableFormat  = "iceberg.value.format"
+	TableMessage = "iceberg.value.message"
+	TableSubject = "iceberg.value.subject"
+)
+
+// TableValues has these configs.
+type TableValues struct {
+	Upgrade bool
+	Format  ValueFormat
+	Subject string // "" for TOPIC-value
+	Message string // "" for the first
+}
+
+// ValueFormat says how a table finds the schema of a value.
+type ValueFormat int
+
+// The values of TableFormat.
+const (
+	AutoValues     ValueFormat = iota // by what the value looks like
+	SchemaIDValues                    // by its id, in any subject
+	LatestValues                      // it is the subject's latest version
+	RawValues                         // it has none
+)
+
+var valueFormats = []string{"auto", "schema-id", "latest", "raw"}
+
+func valueFormatOf(v value) ValueFormat { return ValueFormat(slices.Index(valueFormats, v.text)) }
+
+// unqualifiedSubject refuses a context, since ids are looked up in the topic's own.
+func unqualifiedSubject(name string, v value) error {
+	if len(v.text) <= 255 && !strings.HasPrefix(v.text, ":") {
+		return nil
+	}
+	return refuse(name, "Invalid value for configuration %s: use up to 255 bytes, and name a context with %s", name, ValidationContext)
+}

@@ -1,0 +1,51 @@
+package datafile
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+
+	"chronik/protocol/iceberg"
+)
+
+// Fields yields all fields of a schema by their paths, such as "items.element.price", each before its parts.
+func Fields(s iceberg.Schema) iter.Seq2[string, iceberg.Field] {
+	return func(yield func(string, iceberg.Field) bool) { eachField("", s.Fields, yield) }
+}
+
+func eachField(prefix string, fields []iceberg.Field, yield func(string, iceberg.Field) bool) bool {
+	for _, f := range fields {
+		if !yield(prefix+f.Name, f) || !eachField(prefix+f.Name+".", f.Type.Fields, yield) {
+			return false
+		}
+	}
+	return true
+}
+
+// Split is a field that has got another column, because its first one cannot hold all of its values.
+type Split struct {
+	First, Next string // paths
+	id          int    // of Next
+}
+
+func (s Split) String() string { return fmt.Sprintf("%s continues in %s", s.First, s.Next) }
+
+// Splits returns the splits of a table, newest first.
+func Splits(s iceberg.Schema) (splits []Split) {
+	add := func(prefix string, fields []iceberg.Field) {
+		first := map[string]string{}
+		for _, c := range slotsOf(fields, 0) {
+			if f := fields[c.at]; first[c.source] == "" {
+				first[c.source] = prefix + f.Name
+			} else {
+				splits = append(splits, Split{first[c.source], prefix + f.Name, f.ID})
+			}
+		}
+	}
+	add("", s.Fields[baseFields:])
+	for path, f := range Fields(s) {
+		add(path+".", f.Type.Fields)
+	}
+	slices.SortFunc(splits, func(a, b Split) int { return b.id - a.id })
+	return splits
+}

@@ -1,0 +1,209 @@
+package datafile
+
+import (
+	"cmp"
+	"slices"
+
+	"chronik/protocol/iceberg"
+	"chronik/protocol/schema"
+)
+
+const (
+	// spareColumns are left for later fields by a type that does not fit as a whole.
+	spareColumns = 100
+	// maxDocBytes bounds the keys that a table remembers. Further fields match by name alone.
+	maxDocBytes = 256 << 10
+)
+
+// Grow is Evolve for an upgraded table. Nested types get columns level by level while there is room, and are JSON text
+// from there on.
+func Grow(s iceberg.Schema, o *schema.Outline) (iceberg.Schema, bool) {
+	fields, g := grow(s, o, maxColumns)
+	if g.crowded {
+		fields, g = grow(s, o, maxColumns-spareColumns)
+	}
+	if !g.changed {
+		return s, false
+	}
+	return iceberg.Schema{ID: s.ID + 1, Fields: slices.Concat(s.Fields[:baseFields], fields)}, true
+}
+
+// grower fits columns to an outline. It changes only copies.
+type grower struct {
+	typeID, lastID   int
+	leaves, docBytes int
+	copies           int // types that followNames has visited
+	folded           []folded
+	changed          bool
+	crowded          bool // a type has stayed JSON for lack of room
+}
+
+// folded is a new column, or the element of one, that is JSON text until it is unfolded.
+type folded struct {
+	column *iceberg.Field
+	typ    *iceberg.Type
+	of     *schema.Outline
+	above  []*schema.Outline
+}
+
+// cost returns the leaves that unfolding adds.
+func (f folded) cost() int {
+	if f.of.Kind == schema.KindMap {
+		return 1
+	}
+	return max(0, len(f.of.Members)-1)
+}
+
+func grow(s iceberg.Schema, o *schema.Outline, limit int) ([]iceberg.Field, *grower) {
+	g := &grower{typeID: typeID(s), lastID: s.LastID(), leaves: countLeaves(s.Fields), docBytes: docBytes(s.Fields)}
+	fields := g.fields(s.Fields[baseFields:], asStruct(o), topLevelNames(s), nil)
+	for len(g.folded) > 0 {
+		level := g.folded
+		g.folded = nil
+		slices.Reverse(level) // so that a change event's "after" precedes its "before"
+		slices.SortStableFunc(level, func(a, b folded) int { return a.cost() - b.cost() })
+		for _, f := range level {
+			g.unfold(f, limit)
+		}
+	}
+	return fields, g
+}
+
+func docBytes(fields []iceberg.Field) (n int) {
+	for _, f := range fields {
+		n += len(f.Doc) + docBytes(f.Type.Fields)
+	}
+	return n
+}
+
+// fields gives each member a column that accepts it, while the table has room.
+func (g *grower) fields(old []iceberg.Field, o *schema.Outline, names nameSet, above []*schema.Outline) []iceberg.Field {
+	above = append(slices.Clip(above), o)
+	filled, _ := assign(slotsOf(old, g.typeID), o)
+	columns := slices.Clone(old)
+	for _, f := range old {
+		names.add(f.Name)
+	}
+	var added []*schema.Outline
+	for i, m := range membersOf(o) {
+		n := notes{source: source(m.Name)}
+		main := mainSlot(filled[i], m.Type)
+		for at, s := range slices.Backward(filled[i]) {
+			if at != main {
+				columns[s.at].Type = g.followNames(s, m.Type)
+			}
+			g.remember(&columns[s.at], s.notes, keysOf(o, m, s.source))
+			n.source = s.source // the columns of a split share the oldest one's
+		}
+		if main >= 0 {
+			s := filled[i][main]
+			columns[s.at].Type = g.widen(s, m.Type, above)
+		} else if g.leaves < maxColumns {
+			g.leaves++
+			f := g.newField(names.choose(n.source))
+			keys := keysOf(o, m, n.source)
+			n.keys = keys[:min(len(keys), 1)] // needed to find the column again, so beyond the limit too
+			f.Doc = n.doc(f.Name)
+			g.docBytes += len(f.Doc)
+			g.remember(&f, n, keys)
+			columns, added = append(columns, f), append(added, m.Type)
+		}
+	}
+	for i, of := range added {
+		f := &columns[len(old)+i]
+		g.folded = append(g.folded, folded{f, &f.Type, of, above})
+	}
+	return columns
+}
+
+// followNames returns the type of s, which takes copies of o, with the keys of o's fields. It adds no column.
+func (g *grower) followNames(s slot, o *schema.Outline) iceberg.Type {
+	g.copies++
+	if s.Fields == nil || o.Open || g.copies > maxTargets {
+		return s.Type
+	}
+	s.Fields = slices.Clone(s.Fields)
+	switch o = s.wrap(o); {
+	case o.Union && !s.isUnion(o):
+		for _, m := range membersOf(o) {
+			s.Type = g.followNames(s, m.Type)
+		}
+	case s.Kind != iceberg.Struct:
+		s.Fields[len(s.Fields)-1].Type = g.followNames(s.element(), cmp.Or(o.Element, o))
+	case o.Kind == schema.KindList:
+		return g.followNames(s, o.Element)
+	default:
+		g.copies += len(s.Fields)
+		filled, _ := assign(slotsOf(s.Fields, g.typeID), o)
+		for i, m := range membersOf(o) {
+			for _, part := range filled[i] {
+				g.remember(&s.Fields[part.at], part.notes, keysOf(o, m, part.source))
+				s.Fields[part.at].Type = g.followNames(part, m.Type)
+			}
+		}
+	}
+	return s.Type
+}
+
+func (g *grower) remember(f *iceberg.Field, n notes, keys []string) {
+	for _, key := range keys {
+		if g.docBytes < maxDocBytes && !slices.Contains(n.keys, key) {
+			n.keys = append(slices.Clip(n.keys), key)
+			g.docBytes += len(key)
+			g.changed = true
+		}
+	}
+	f.Doc = n.doc(f.Name)
+}
+
+func (g *grower) newField(name string) iceberg.Field {
+	g.lastID++
+	g.changed = true
+	return iceberg.Field{ID: g.lastID, Name: name, Type: iceberg.Type{Kind: iceberg.String}}
+}
+
+// widen returns the type with which s, which accepts o, holds it.
+func (g *grower) widen(s slot, o *schema.Outline, above []*schema.Outline) iceberg.Type {
+	t := s.Type
+	switch o = s.wrap(o); {
+	case s.isJSON():
+	case o.Kind == schema.KindStruct:
+		t.Fields = g.fields(t.Fields, o, nameSet{}, above)
+	case o.Element != nil:
+		t.Fields = slices.Clone(t.Fields)
+		t.Fields[len(t.Fields)-1].Type = g.widen(s.element(), o.Element, append(slices.Clip(above), o))
+	case !holds(t, columnType(o)):
+		t, g.changed = columnType(o), true
+	}
+	return t
+}
+
+// unfold gives f its own type, unless that is empty, recurs, lies too deep or has too many fields.
+func (g *grower) unfold(f folded, limit int) {
+	o, n := f.of, notesOf(*f.column)
+	isStruct := o.Kind == schema.KindStruct
+	n.json, n.union = o.Kind == schema.KindJSON, o.Union
+	switch {
+	case !isStruct && o.Element == nil:
+		*f.typ, n.unit = columnType(o), o.Unit
+	case isStruct && len(o.Members) == 0, len(f.above) >= maxDepth, slices.Contains(f.above, o):
+		n.json, n.list = true, o.Kind == schema.KindList
+	case (isStruct || f.cost() > 0) && g.leaves+f.cost() > limit:
+		n.json, g.crowded = true, true
+	case isStruct:
+		g.leaves--
+		*f.typ = iceberg.Type{Kind: iceberg.Struct, Fields: g.fields(nil, o, nameSet{}, f.above)}
+	default:
+		var parts []iceberg.Field
+		if o.Kind == schema.KindMap {
+			g.leaves++
+			parts = append(parts, g.newField("key"), g.newField("value"))
+			parts[0].Type = columnType(o.Key)
+		} else {
+			parts = append(parts, g.newField("element"))
+		}
+		*f.typ = iceberg.Type{Kind: kinds[o.Kind], Fields: parts}
+		g.folded = append(g.folded, folded{f.column, &parts[len(parts)-1].Type, o.Element, append(slices.Clip(f.above), o)})
+	}
+	f.column.Doc = n.doc(f.column.Name)
+}

@@ -1,0 +1,91 @@
+package shape
+
+import (
+	"strings"
+	"time"
+)
+
+const (
+	day = 24 * time.Hour
+	// Query engines fail on times outside the years 1 to 9999.
+	minMicros, maxMicros = -62135596800_000000, 253402300799_999999
+
+	outOfRange = "the time is out of range: its year must be 1 to 9999"
+)
+
+// TimeType says how a number or string stands for a point in time.
+type TimeType struct {
+	Kind Kind
+	Unit time.Duration // 0 for a string
+}
+
+// ConnectTimes has the types of Kafka Connect and Debezium by name. Times of day stay numbers.
+var ConnectTimes = map[string]TimeType{
+	"org.apache.kafka.connect.data.Date":      {Date, day},
+	"org.apache.kafka.connect.data.Timestamp": {Timestamp, time.Millisecond},
+	"io.debezium.time.Date":                   {Date, day},
+	"io.debezium.time.Timestamp":              {LocalTimestamp, time.Millisecond},
+	"io.debezium.time.MicroTimestamp":         {LocalTimestamp, time.Microsecond},
+	"io.debezium.time.NanoTimestamp":          {LocalTimestamp, time.Nanosecond},
+	"io.debezium.time.ZonedTimestamp":         {Timestamp, 0},
+}
+
+// IsTime reports whether k is a date or a timestamp.
+func (k Kind) IsTime() bool { return k == Date || k == Timestamp || k == LocalTimestamp }
+
+// Count passes on a number, which counts units since 1970 unless unit is 0.
+func (o *Output) Count(t *Target, x int64, unit time.Duration) {
+	switch micros := unit.Microseconds(); {
+	case unit == 0 || !t.Kind.IsTime():
+		o.Integer(t, x)
+	case (t.Kind == Date) != (unit == day):
+		o.Mismatch(t)
+	case unit == time.Nanosecond:
+		o.Time(t, time.Unix(0, x))
+	case x < minMicros/micros || x > maxMicros/micros:
+		o.Unfit(t, outOfRange)
+	case t.Kind == Date:
+		o.Int(x)
+	default:
+		o.Int(x * micros)
+	}
+}
+
+// Time passes on a timestamp.
+func (o *Output) Time(t *Target, at time.Time) {
+	if !t.Kind.IsTime() {
+		o.Mismatch(t)
+		return
+	}
+	if at.Nanosecond()%1000 != 0 {
+		o.Round(t)
+	}
+	o.Count(t, at.UnixMicro(), time.Microsecond)
+}
+
+// TimeText passes on a date or timestamp in the form of RFC 3339.
+func (o *Output) TimeText(t *Target, text string) {
+	if t.Kind == Date {
+		if at, err := time.Parse(time.DateOnly, text); err == nil {
+			o.Count(t, at.Unix()/int64(day/time.Second), day)
+		} else {
+			o.Unfit(t, "expected a date such as 2030-01-31")
+		}
+		return
+	}
+	// Unlike package time, the RFC allows lower case and leap seconds.
+	const seconds = len("2006-01-02T15:04")
+	var leap time.Duration
+	if len(text) > seconds && strings.HasPrefix(text[seconds:], ":60") {
+		text, leap = text[:seconds]+":59"+text[seconds+3:], time.Second
+	}
+	at, err := time.ParseInLocation(time.RFC3339, strings.ToUpper(text), time.UTC)
+	if err != nil {
+		o.Unfit(t, "expected a date-time with a time zone, such as 2030-01-31T12:00:00Z")
+		return
+	}
+	if _, offset := at.Zone(); offset != 0 || leap != 0 {
+		o.Round(t)
+	}
+	o.Time(t, at.Add(leap))
+}
