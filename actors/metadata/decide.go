@@ -96,22 +96,14 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		out, err = d.setObjectStore(body)
 	case message.CmdFence:
 		out, err = d.changeFence(body)
-	case message.CmdCommitTables:
-		out, err = d.commitTables(body)
-	case message.CmdAttachTable:
-		out, err = d.decideAttach(body)
-	case message.CmdDropTable:
-		out, err = d.dropTable(body)
+	case message.CmdCommitTables, message.CmdAttachTable, message.CmdDropTable, message.CmdRecordEntries, message.CmdPublishTables:
+		out, err = d.decideTables(kind, body)
 	case message.CmdAlterUsers:
 		out, err = d.decideUsers(body)
 	case message.CmdAlterSessions:
 		out, err = d.alterSessions(body)
 	case message.CmdRecordFile:
 		out, err = d.recordFile(body)
-	case message.CmdRecordEntries:
-		out, err = d.recordEntries(body)
-	case message.CmdPublishTables:
-		out, err = d.publishTables(body)
 	case message.CmdAlterLink:
 		out, err = d.alterLink(body)
 	case message.CmdRestored:

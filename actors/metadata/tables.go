@@ -36,6 +36,23 @@ func applyTables(d *cluster.Image, r *tablesRecord) {
 var errTooManyTables = fmt.Errorf("the cluster has %d tables, which is the limit; see `table list` for those of deleted topics",
 	cluster.MaxTables)
 
+// decideTables is decide for the commands about tables.
+func (d *decider) decideTables(kind message.CommandKind, body json.RawMessage) (decision, error) {
+	switch kind {
+	case message.CmdCommitTables:
+		return d.commitTables(body)
+	case message.CmdAttachTable:
+		return d.decideAttach(body)
+	case message.CmdDropTable:
+		return d.dropTable(body)
+	case message.CmdRecordEntries:
+		return d.recordEntries(body)
+	case message.CmdPublishTables:
+		return d.publishTables(body)
+	}
+	panic(fmt.Sprintf("BUG: %s is not a command about tables", kind))
+}
+
 // commitTables decides CmdCommitTables.
 func (d *decider) commitTables(body json.RawMessage) (decision, error) {
 	if err := d.im.Require(cluster.Level5, "a table"); err != nil {

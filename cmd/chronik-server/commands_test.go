@@ -167,10 +167,10 @@ func TestConfirmationWithoutTerminal(t *testing.T) {
 	if term.IsTerminal(os.Stdin) {
 		t.Skip("standard input is a terminal")
 	}
-	needYes := []string{"table publish", "topic trim", "topic delete", "group reset", "group delete", "transaction abort", "backup delete",
+	needYes := []string{"topic trim", "topic delete", "group reset", "group delete", "transaction abort", "backup delete",
 		"cluster take-over-store", "cluster detach-store", "schema delete", "link promote", "link switchover",
 		"link copy-offsets", "link end-drill", "link demote", "link rescue", "cluster delete-strays", "cluster confirm",
-		"table drop", "apply", "group delete-offsets"}
+		"table attach", "table drop", "table erase", "table publish", "table repair", "apply", "group delete-offsets"}
 	addr := startNode(t)
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
 		if c.Confirm == 0 && !slices.Contains(needYes, path) {
@@ -199,9 +199,9 @@ func TestExamplesPrintOneDocument(t *testing.T) {
 	instead := map[string]string{"cluster transfer-leader": "orders-0 1", "cluster set-replication-factor": "orders 1",
 		"cluster move-partition": "orders-0 1", "cluster secure": "--dry-run", "topic create": "other", "user create": "bob", "acl learn": "User:alice --duration 1ms"}
 	// These need more than an idle node. The end-to-end tests read their output.
-	skipped := []string{"cluster remove-node", "table publish", "topic produce", "topic consume", "transaction describe",
+	skipped := []string{"cluster remove-node", "topic produce", "topic consume", "transaction describe",
 		"transaction abort", "backup delete", "schema import", "cluster adopt-strays", "cluster delete-strays", "cluster confirm",
-		"table drop"}
+		"table attach", "table drop", "table erase", "table publish", "table repair"}
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
 		if c.HTTP || slices.Contains(skipped, path) || strings.HasPrefix(path, "link ") && path != "link list" {
 			return
