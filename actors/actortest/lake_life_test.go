@@ -68,10 +68,10 @@ func TestTableGoesOnWithoutPartitionZero(t *testing.T) {
 	w.put(1, "b")
 	w.expectRows("0a 0b")
 	w.c.awaitProblem(t, health.TableStalled, "partition 0, which has no leader")
-	list, err := AwaitCall(w.client, admincall.ListTables, admincall.ListTablesRequest{})
-	if err != nil || list.Tables[0].Table.State != admincall.TableStalled {
-		t.Fatalf("%+v, %v", list, err)
-	}
+	w.await("the state stalled", func() bool { // the client may ask the lost node
+		list, err := AwaitCall(w.client, admincall.ListTables, admincall.ListTablesRequest{})
+		return err == nil && list.Tables[0].Table.State == admincall.TableStalled
+	})
 	lost.Start()
 	w.put(0, "c")
 	w.expectRows("0a 0b 1c")

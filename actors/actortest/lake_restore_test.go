@@ -98,6 +98,8 @@ func TestTableAfterRestore(t *testing.T) {
 				}
 				w.put(0, "c")
 				w.expectRows("0a 1b 2c")
+				unfinished := w.table().Dir() + iceberg.DataFileName(w.table().Version+1, w.c.Rand)
+				w.store(map[string][]byte{unfinished: []byte(w.prefix() + "/")})
 				next := w.successor(1)
 				next.store(w.contents(byHand))
 				next.boot()
@@ -130,6 +132,45 @@ func TestRestoredTableGetsSkippedRecords(t *testing.T) {
 	w.deleteTopic()
 	w.restoreTopic("t", "t", time.Time{})
 	w.expectRows("0a 1b 2c 3d")
+}
+
+// TestTableCopiedByHandAtLevel5: such a cluster copies nothing itself. It neither adopts nor overwrites half a copy.
+func TestTableCopiedByHandAtLevel5(t *testing.T) {
+	w := newTableWithHistory(t, cluster.Level5)
+	w.takePoint()
+	atLevel(cluster.Level5, func() {
+		refused := w.successor(1)
+		refused.boot()
+		refused.c.RunFor(5 * time.Second)
+		if !strings.Contains(fmt.Sprint(refused.c.Violation), "first copy tables/") {
+			t.Fatalf("a restore without the tables: %v", refused.c.Violation)
+		}
+		next := w.successor(1)
+		next.store(w.contents(".avro"))
+		next.boot()
+		next.put(0, "x")
+		next.c.awaitProblem(t, health.TableStalled, "has no metadata file")
+		next.store(w.contents(".json"))
+		next.c.awaitProblem(t, health.TableStalled, "is missing")
+		next.store(w.contents(".parquet"))
+		next.expectRows("0a 1b 2x")
+	})
+}
+
+// TestRestoredTableRemembersErasures: a repair after the restore does not bring an erased row back.
+func TestRestoredTableRemembersErasures(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.putKeys("abc")
+	runTableTask(w.c, w.client, admincall.EraseRows, tableTaskFor(w.c, w.table(), "key-b"))
+	w.takePoint()
+	next := w.successor(1)
+	next.boot()
+	next.expectRows("0a 2c")
+	for _, key := range next.filesWith(".parquet") {
+		next.store(map[string][]byte{key: nil})
+	}
+	next.followRepairAdvice()
+	next.expectRows("0a 2c")
 }
 
 // TestIdleTablesAfterRestore: a frozen table, and that of a deleted topic, come back.

@@ -8,8 +8,6 @@ var lakeTests = []string{"-count=1 -run Table|^TestStaleCommit|^TestLostDataFile
 
 var entryTests = []string{"-run OverwritingAnEntry ./protocol/iceberg"}
 
-var lakeOperator = []string{"-count=1 -run TestOperatorScripts/a_table ./actors/actortest"}
-
 // lakeMutants lose, repeat or invent the rows of Iceberg tables.
 var lakeMutants = []mutant{
 	{"LAKE", "a commit for another version is applied", "actors/metadata/tables.go",
@@ -62,17 +60,17 @@ var lakeMutants = []mutant{
 	{"LAKE", "files found unused before a takeover are deleted after it", lakeDir + "census.go",
 		"if d.of == d.era {", "if d.of <= d.era {", lakeTests},
 	{"LAKE", "a restored table starts anew", "actors/objectstore/restore/tables.go",
-		"t.Seed = seed.In(", "_ = seed.In(", lakeOperator},
+		"t.Seed = seed.In(", "_ = seed.In(", operatorScripts},
 	{"LAKE", "the sweep deletes the files of a late copy", lakeDir + "census.go",
-		`if foreign == "" {`, `if foreign != "/" {`, lakeOperator},
+		`if foreign == "" {`, `if foreign != "/" {`, operatorScripts},
 	{"LAKE", "a late copy replaces the cluster's own rows", lakeDir + "foreign.go",
 		"if err == nil && d.elsewhere(found, own) {", "if err == nil && own == nil {", lakeTests},
 	{"LAKE", "the sweep ignores restore points", lakeDir + "pins.go",
 		"if !held[dir].has(u.file) {", "if held[dir] != nil {", lakeTests},
 	{"LAKE", "a restore prefers a version that has lost rows", "actors/objectstore/restorepoint/table_version.go",
 		"(continues && onlyGained)", "continues || onlyGained", lakeTests},
-	{"LAKE", "a restored table skips what the old one has missed", "actors/cluster/table_seed.go",
-		" || later.Missed > point.Missed", "", lakeTests},
+	{"LAKE", "a restored table skips what the old one has missed", lakeDir + "restore.go",
+		"case !c.seed.Rewind(p, now):", "default:", lakeTests},
 	{"LAKE", "a truncated file counts as present", "actors/objectstore/restorepoint/table_version.go",
 		"f.Size != 0 && size != f.Size", "size < 0", lakeTests},
 	{"LAKE", "a deposed leader moves a position back", lakeDir + "cursor.go",

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"chronik/actors/cluster"
@@ -33,6 +34,8 @@ type tableCopy struct {
 	note    string
 	next    cluster.Table
 	pending []objectstore.Object // data files and sidecars
+	// orphans says that a copy by hand has brought files of a commit that the source never finished.
+	orphans bool
 }
 
 // restore takes the place of all other steps while the table has a seed. It copies the data files, and then commits
@@ -81,13 +84,21 @@ func (d *directory) planCopy(t *cluster.Table) (c *tableCopy, err error) {
 		c.next.Generation, c.next.Dropping = c.from.Generation, true
 	}
 	copied := map[string]int64{}
+	var highest, highestMetadata int64
 	err = objectstore.Walk(d.ctx, d.objects, c.next.Dir(), func(o objectstore.Object) error {
 		copied[path.Base(o.Key)] = o.Size
+		version, metadata, _ := iceberg.ParseName(strings.TrimPrefix(o.Key, c.next.Dir()))
+		highest = max(highest, version)
+		if metadata {
+			highestMetadata = version
+		}
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
+	version, _, _ := iceberg.ParseName(c.from.Metadata)
+	c.orphans = highestMetadata == version && highest == version+1
 	c.pending = slices.DeleteFunc(slices.Clone(c.from.Files), func(f objectstore.Object) bool {
 		name := path.Base(f.Key)
 		needed := iceberg.IsSidecar(name) || (iceberg.IsDataFile(name) && copied[name] != f.Size)
@@ -198,7 +209,11 @@ func (r *round) commitCopy(c *tableCopy) {
 	change := iceberg.Change{Location: r.dir.location(), Rand: r.newRandom(), Now: r.node.Stamp()}
 	version, _, _ := iceberg.ParseName(c.from.Metadata)
 	r.resume(c, kafka.Timestamp(change.Now.UnixMilli()))
-	r.dir.stamp(&next.Progress, version+1, nil)
+	signedFrom := version + 1
+	if c.orphans { // they are swept, not reported as foreign
+		signedFrom++
+	}
+	r.dir.stamp(&next.Progress, signedFrom, nil)
 	change.Properties = map[string]string{progressProperty: string(must.JSON(next.Progress))}
 	r.step(func() error {
 		source := restorepoint.TableFiles{Ctx: r.dir.ctx, Store: c.store, Dir: c.from.Dir()}
