@@ -10,11 +10,13 @@ import (
 
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
+	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/iceberg/datafile"
+	"chronik/protocol/must"
 )
 
 // tableTaskFor returns the request for a repair, or for erasing some keys.
@@ -305,5 +307,46 @@ func TestTableRewritesAmidFaults(t *testing.T) {
 		if slices.Sort(got); !slices.Equal(got, want) {
 			t.Fatalf("got %q, want %q", got, want)
 		}
+	}
+}
+
+// TestTableRepairWithRepeatedOffsets: rows of a former topic neither hide the lost rows nor outrank them.
+func TestTableRepairWithRepeatedOffsets(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.putKeys("abc")
+	w.deleteTopic()
+	w.createTable(1, 1, config.TableEnable+"=false")
+	w.command(message.CmdAttachTable, must.JSON(message.AttachTable{Table: w.table().ID(), Topic: w.newest().Topics["t"].StoredAs()}))
+	w.putKeys("d")
+	w.loseObjects(w.filesOf("parquet")[0])
+	w.expectTask(w.repairTable(), 1, 1)
+	w.loseObjects(w.filesOf("avro")...)
+	w.expectTask(w.repairTable(), 4, 4)
+	w.expectRows("0a 0d 1b 2c")
+	for _, row := range w.rows() {
+		if diverged := row.Leaves["kafka_diverged"][0].Int64(); (diverged > 0) != (string(row.Value) == "d") {
+			t.Errorf("%s has kafka_diverged %d", row.Value, diverged)
+		}
+	}
+}
+
+func TestTableRepairNeedsTheColumns(t *testing.T) {
+	w := newLakeScene(t, 1)
+	s, err := w.askRegistry(w.c.Nodes[0], "POST", "/subjects/t-value/versions",
+		`{"type":"record","name":"R","fields":[{"name":"n","type":"int"}]}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.put(0, string(framed(s.ID, "\x02")))
+	w.expectRows("0")
+	w.loseObjects(w.filesOf("metadata.json")...)
+	putBack := w.loseObjects(w.filesOf("avro")...)
+	w.expectTaskError(w.repairTable(), "copy one back")
+	putBack()
+	w.expectTask(w.repairTable(), 0, 0)
+	w.loseObjects(w.filesOf("parquet")...)
+	w.expectTask(w.repairTable(), 1, 1)
+	if row := w.rows()[0]; row.Leaves["n"][0].Int32() != 1 {
+		t.Errorf("%+v", row)
 	}
 }

@@ -22,6 +22,8 @@ type LostRows struct {
 	Version int64    `json:"Version"`
 	Offsets Interval `json:"Offsets"`
 	Times   Interval `json:"Times"` // in milliseconds
+	// Diverged is their lowest kafka_diverged. Rows from the topic get it, so that they outrank no later row.
+	Diverged int64 `json:"Diverged,omitempty"`
 }
 
 // Interval is a range of numbers that includes both its ends.

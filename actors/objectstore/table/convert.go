@@ -26,6 +26,9 @@ func (c *cursor) addBatches(ctx context.Context, r *message.ColdRead) error {
 		c.file = datafile.NewWriter(c.request.Schema, c.lookups.find, c.fileBytes)
 		c.file.SetFormat(config.TableOf(c.topic.Configs).Values.Format)
 		c.file.Diverged = c.table.Progress.Diverged + c.result.Progress.Diverged
+		if refill := c.request.Refill; refill != nil {
+			c.file.Diverged = refill.Lost.Diverged
+		}
 	}
 	var filter batch.AbortFilter
 	for _, a := range r.Aborted {

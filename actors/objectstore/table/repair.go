@@ -159,9 +159,10 @@ func repairRemedy(t *cluster.Table) remedy.Remedy {
 
 // addLoss adds rows to those that a refill looks for.
 func (r *repair) addLoss(w *cluster.TableRewrites, f dataFile) {
-	lost := cluster.LostRows{Version: r.state.Version, Offsets: f.offsets, Times: f.times}
+	lost := cluster.LostRows{Version: r.state.Version, Offsets: f.offsets, Times: f.times, Diverged: f.diverged}
 	if w.Refill != nil {
 		lost.Offsets, lost.Times = lost.Offsets.Join(w.Refill.Offsets), lost.Times.Join(w.Refill.Times)
+		lost.Diverged = min(lost.Diverged, w.Refill.Diverged)
 	}
 	w.Refill = &lost
 	w.Removed += f.rows

@@ -152,10 +152,12 @@ type dataFile struct {
 	size, rows, version int64
 	appended            bool
 	offsets, times      cluster.Interval
+	diverged            int64 // the lowest kafka_diverged, or 0 if unknown
 }
 
 // dataFiles returns the files of a table's current snapshot.
 func dataFiles(t *iceberg.Table) (files []dataFile, err error) {
+	divergedField := datafile.DivergedField(t.Schema())
 	err = t.DataFiles(func(f *iceberg.DataFile, appended bool) {
 		bounds := func(column int, unit int64) cluster.Interval {
 			if lower, upper, ok := f.Bounds(column); ok {
@@ -164,8 +166,9 @@ func dataFiles(t *iceberg.Table) (files []dataFile, err error) {
 			return unbounded
 		}
 		version, _, _ := iceberg.ParseName(f.Name)
+		diverged, _, _ := f.Bounds(divergedField)
 		files = append(files, dataFile{name: f.Name, size: f.Size, rows: f.Rows, version: version, appended: appended,
-			offsets: bounds(datafile.OffsetField, 1), times: bounds(iceberg.TimestampField, 1000)})
+			offsets: bounds(datafile.OffsetField, 1), times: bounds(iceberg.TimestampField, 1000), diverged: diverged})
 	})
 	return files, err
 }
