@@ -350,3 +350,24 @@ func TestTableRepairNeedsTheColumns(t *testing.T) {
 		t.Errorf("%+v", row)
 	}
 }
+
+func TestTableRepairSkipsUncommittedRows(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.putKeys("ab")
+	w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+		if op == objectstore.OpPut && strings.HasSuffix(key, ".avro") {
+			return objectstore.ErrUnavailable
+		}
+		return nil
+	}
+	w.put(0, "c")
+	w.await("an uncommitted file", func() bool { return len(w.filesOf("parquet")) > 1 })
+	w.setConfigs("t", config.TableEnable+"=false")
+	w.c.RunFor(time.Second)
+	w.keepOldFiles()
+	w.expectTask(w.erase("key-a"), 1, 0) // commits that file's version without it
+	w.loseObjects(w.filesOf("avro")...)
+	w.expectTask(w.repairTable(), 1, 1)
+	w.setConfigs("t", config.TableEnable+"=true")
+	w.expectRows("1b 2c")
+}
