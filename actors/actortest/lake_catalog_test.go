@@ -3,6 +3,7 @@ package actortest
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"net/http"
 	"path"
@@ -16,6 +17,7 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
+	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/iceberg"
 	"chronik/protocol/must"
@@ -207,13 +209,15 @@ func TestForeignOutsideTableStays(t *testing.T) {
 
 func TestOutsideTableOfACopy(t *testing.T) {
 	const url = "s3://simulated/copy"
+	restore := func(w publishingScene) publishingScene {
+		w.takePoint()
+		x := newRestoreCluster(w.t, 2, 1, w.c.Objects, url)
+		x.c.Nodes[0].Skew, x.c.Nodes[0].Settings.RestoreFrom = w.c.Now, ObjectStoreURL
+		return w.outside.boot(&tieredCluster{lossClients: x})
+	}
 	for name, start := range map[string]func(publishingScene) publishingScene{
-		"restored": func(w publishingScene) publishingScene {
-			w.takePoint()
-			x := newRestoreCluster(w.t, 2, 1, w.c.Objects, url)
-			x.c.Nodes[0].Skew, x.c.Nodes[0].Settings.RestoreFrom = w.c.Now, ObjectStoreURL
-			return w.outside.boot(&tieredCluster{lossClients: x})
-		},
+		"restored":              restore,
+		"restored from level 5": restore,
 		"copied with its store": func(w publishingScene) publishingScene {
 			for _, key := range storedKeys(w.c.Objects.At(ObjectStoreURL), "") {
 				data, _ := w.c.Objects.At(ObjectStoreURL).Get(w.t.Context(), key, 1<<20)
@@ -225,7 +229,12 @@ func TestOutsideTableOfACopy(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newPublishingScene(t, 1)
+			var w publishingScene
+			level := cluster.MaxLevel
+			if strings.HasSuffix(name, "level 5") {
+				level = cluster.Level5
+			}
+			atLevel(level, func() { w = newPublishingScene(t, 1) })
 			w.put(0, "b") // its commit records the published snapshot
 			w.expectPublished("t")
 			next := start(w)
@@ -244,6 +253,12 @@ func TestOutsideTableOfACopy(t *testing.T) {
 			next.expectPublished("t")
 			w.put(0, "d")
 			w.awaitRemedy(health.TableUnpublished, remedy.ReplaceEntry)
+			if level == cluster.Level5 {
+				if recorded := w.newest().Outside; recorded.Store != "" {
+					t.Errorf("level 5 has recorded %+v", recorded)
+				}
+				return
+			}
 
 			w.publish("t", true) // the way back
 			w.expectPublished("t")
@@ -270,4 +285,40 @@ func TestOutsideTableOfADeletedTopicExpires(t *testing.T) {
 	w.deleteTopic()
 	w.await("the expiry", func() bool { return w.table().Rows == 0 })
 	w.expectPublished("t")
+}
+
+func TestOutsideTableKeepsNoErasedRows(t *testing.T) {
+	w := newPublishingScene(t, 1)
+	entry := w.outside.tables["t"]
+	for _, event := range []func(){func() {}, w.restartAll, w.deleteTopic} {
+		w.putRecord(0, batch.Record{Key: []byte("k"), Value: []byte("b")})
+		w.expectPublished("t")
+		published := entry.Refs["main"].ID
+		w.outside.down = true
+		event()
+		w.c.RunFor(5 * time.Second)
+		w.expectTask(w.erase("k"), 1, 0)
+		metadata, err := w.outside.read(w.store() + "/" + w.table().Dir() + w.table().Metadata)
+		if err != nil || bytes.Contains(metadata, fmt.Append(nil, `"snapshot-id":`, published)) {
+			t.Fatalf("the published snapshot is kept (%v)", err)
+		}
+		w.outside.down = false
+		w.expectPublished("t")
+	}
+}
+
+func TestOutsideTableOfARestoredTopic(t *testing.T) {
+	w := newPublishingScene(t, 1)
+	w.setConfigs("t", config.TableName+"=named")
+	w.expectPublished("named")
+	original := w.outside.tables["named"]
+	w.takePoint()
+	w.restoreTopic("t", "beside", time.Time{})
+	w.await("its own entry", func() bool { return w.outside.tables["beside"] != nil })
+	w.deleteTopic()
+	w.restoreTopic("t", "again", time.Time{})
+	w.c.RunFor(5 * time.Second)
+	if name := w.newest().Topics["again"].TableName(); name != "named" || w.outside.tables[name] != original {
+		t.Errorf("the table is named %s, and the catalog has %v", name, w.outside.tables)
+	}
 }

@@ -24,7 +24,7 @@ func (im *Image) hasTable(t *Topic) bool {
 		return false
 	}
 	table := im.Tables[t.StoredAs()]
-	return (table != nil && table.Version > 0) || im.FillsTable(t)
+	return (table != nil && (table.Version > 0 || table.Seed != nil)) || im.FillsTable(t)
 }
 
 // TopicsByTableName returns the topics that have tables. If two have one name, the topic that has configured it wins.

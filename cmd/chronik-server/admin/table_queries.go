@@ -49,10 +49,12 @@ func (l *TableList) Queries() TableQueries {
 	note(strings.HasPrefix(c.URL, "https:"), "Engines must trust the certificate of the node's HTTP port.")
 	note(c.s3(), "Engines need their own AWS credentials, which should allow only reading "+c.Store+"*.")
 	note(strings.HasPrefix(c.Store, "file:"), "Engines read the files at "+strings.TrimPrefix(c.Store, "file://")+".")
-	note(table.Diverged > 0, "Offsets repeat in this table, so the query for the current state orders by time.")
+	note(table.Diverged > 0 && !table.UpgradedColumns, "Offsets repeat in this table, so the query for the current state orders by time.")
 	out.Notes = append(out.Notes, l.nameNotes()...)
-	out.Queries = []TableQuery{{"DuckDB", c.duckDB(name)}, {"pyiceberg", c.pyiceberg(name)}, {"Spark 4.1", c.spark(name)},
-		{"Current state by key (for Spark, replace \" with `)", table.currentState()}}
+	out.Queries = []TableQuery{{"DuckDB", c.duckDB(name)}, {"pyiceberg", c.pyiceberg(name)}, {"Spark 4.1", c.spark(name)}}
+	if table.Metadata != "" { // its columns are unknown before the first commit
+		out.Queries = append(out.Queries, TableQuery{"Current state by key (for Spark, replace \" with `)", table.currentState()})
+	}
 	return out
 }
 
@@ -84,7 +86,12 @@ func (l *TableList) nameNotes() (notes []string) {
 // between partitions. The ranks have a space in their names, which no column has.
 func (t Table) currentState() string {
 	order := "kafka_offset DESC"
-	if t.Diverged > 0 {
+	switch {
+	case t.UpgradedColumns && t.Diverged > 0: // offsets may have repeated before the table had the column
+		order = "kafka_diverged DESC NULLS LAST,\n      CASE WHEN kafka_diverged IS NULL THEN kafka_timestamp END DESC, " + order
+	case t.UpgradedColumns:
+		order = "kafka_diverged DESC NULLS LAST, " + order
+	case t.Diverged > 0:
 		order = "kafka_timestamp DESC, " + order
 	}
 	return fmt.Sprintf(`SELECT * FROM (

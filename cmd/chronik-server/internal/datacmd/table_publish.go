@@ -22,7 +22,7 @@ func publishTables(r *command.Run) error {
 	if replace {
 		overwritten = "any table of the same name"
 	}
-	question := fmt.Sprintf("publish %s to the outside catalog, in place of %s", what, overwritten)
+	question := fmt.Sprintf("overwrite %s in the outside catalog with %s", overwritten, what)
 	if _, err := r.Apply(question, func(ctx context.Context) error { return r.Client.PublishTables(ctx, topic, replace) }); err != nil {
 		return err
 	}
