@@ -214,12 +214,12 @@ def avro_table(register):
         return Record(frame(schema_id, payload(values)),
                       {n: read(v) for n, v in values.items()} | {"kafka_schema_id": schema_id, "kafka_type": "Everything"})
 
-    first = {name: c[2][0] for name, c in columns.items()}
+    sample = {name: c[2][1 % len(c[2])] for name, c in columns.items()}  # the lowest values stay out of some files
     return deal("avro", {name: c[1:] for name, c in columns.items()}, make, [
         bad(999999, b"\2", "unknown schema id 999999"),
-        bad(schema_id, payload(first)[:-1]),
-        with_raw(make(first | {"at_ms": As(2**63 - 1, None)}), kafka_error=Error("column at_ms")),
-        with_raw(make(first | {"at_us": As(9223372036825200000, None)}), kafka_error=Error("out of range")),
+        bad(schema_id, payload(sample)[:-1]),
+        with_raw(make(sample | {"at_ms": As(2**63 - 1, None)}), kafka_error=Error("column at_ms")),
+        with_raw(make(sample | {"at_us": As(9223372036825200000, None)}), kafka_error=Error("out of range")),
         Record(None, {"kafka_key": "deleted"}, key=b"deleted"),
         Record(b"not Avro", {"kafka_value": "not Avro"}),
     ])
@@ -319,14 +319,14 @@ def protobuf_table(register):
         return Record(frame(schema_id, payload),
                       {n: read(v) for n, v in values.items()} | {"kafka_schema_id": schema_id, "kafka_type": "Everything"})
 
-    first = {name: c[2][0] for name, c in columns.items()}
-    undeclared = make(first)
+    sample = {name: c[2][1 % len(c[2])] for name, c in columns.items()}  # the lowest values stay out of some files
+    undeclared = make(sample)
     undeclared.value += proto(500, "int32", 1)
     return deal("protobuf", {name: c[1:] for name, c in columns.items()}, make, [
         with_raw(undeclared),
-        with_raw(make(first | {"at": timestamp(MICROS[1], 999)})),
+        with_raw(make(sample | {"at": timestamp(MICROS[1], 999)})),
         bad(schema_id, b"\0" + proto(numbers["s"], "string", "cut off")[:-1]),
-        with_raw(make(first | {"at": As(proto(1, "int64", 2**62), None)}), kafka_error=Error("out of range")),
+        with_raw(make(sample | {"at": As(proto(1, "int64", 2**62), None)}), kafka_error=Error("out of range")),
         bad(schema_id, b"\2\x7e"),  # no such message
     ])
 
