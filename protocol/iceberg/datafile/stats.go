@@ -59,7 +59,11 @@ func (s *summary) addPage(c *column) (nulls int64) {
 	if c.maxRep > 0 && !float {
 		return nulls
 	}
-	for rest := c.values; len(rest) > 0; {
+	rest := c.values
+	if len(rest) > 0 && !float {
+		rest = c.candidates(rest)
+	}
+	for len(rest) > 0 {
 		var v []byte
 		v, rest = c.cut(rest)
 		if float && math.IsNaN(c.float(v)) {
@@ -69,6 +73,22 @@ func (s *summary) addPage(c *column) (nulls int64) {
 		}
 	}
 	return nulls
+}
+
+// candidates returns some of a page's values, among them the lowest and the highest.
+func (p physical) candidates(values []byte) []byte {
+	if _, rest := p.cut(values); bytes.HasPrefix(values, rest) { // all are equal
+		return values[:len(values)-len(rest)]
+	}
+	if p.typ != format.Int32 && p.typ != format.Int64 {
+		return values
+	}
+	low, high := int64(math.MaxInt64), int64(math.MinInt64)
+	for ; len(values) > 0; values = values[p.width:] {
+		x := int64(p.integer(values).lo)
+		low, high = min(low, x), max(high, x)
+	}
+	return p.appendInteger(p.appendInteger(nil, fromInt64(low)), fromInt64(high))
 }
 
 func (s *summary) include(p physical, v []byte) {
