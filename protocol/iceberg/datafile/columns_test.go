@@ -303,3 +303,10 @@ func TestReasonsHaveNoContent(t *testing.T) {
 		}
 	}
 }
+
+func TestInexactJSONIsKept(t *testing.T) {
+	x := newTable(t)
+	x.register(schema.JSON, `{"properties":{"s":{"type":"string"}}}`)
+	x.expect([]byte(`{"s":"a","s":"b"}`), `s=[b] value=[{"s":"a","s":"b"}]`)
+	x.expect([]byte(`{"s":"\ud83d"}`), "s=[\uFFFD] "+`value=[{"s":"\ud83d"}]`)
+}

@@ -12,14 +12,18 @@ import (
 
 // Walk visits a valid document.
 func (s *Schema) Walk(_ []int, payload []byte, t *shape.Target, v shape.Visitor) (shape.Loss, error) {
-	tree, err := jsontree.Parse(payload)
+	w := walker{Output: shape.NewOutput(v, payload)}
+	tree, err := jsontree.ParseExact(payload)
+	if err != nil { // perhaps only for a duplicate key, or half a surrogate pair
+		w.Rounded = true
+		tree, err = jsontree.Parse(payload)
+	}
 	if err != nil {
 		return shape.Loss{}, verdict.Errorf("%v", err)
 	}
 	if err := s.check(tree, len(payload), new(math.MaxInt)); err != nil {
 		return shape.Loss{}, err
 	}
-	w := walker{Output: shape.NewOutput(v, payload)}
 	return w.Result(w.visit(t, tree))
 }
 

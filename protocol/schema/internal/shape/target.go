@@ -44,5 +44,5 @@ func (s *Shape) Target() *Target {
 // Loss says what a Visitor has not seen of a value, apart from failures and the fields that the Target leaves out.
 type Loss struct {
 	Undeclared bool // unknown Protobuf fields, or JSON that its schema does not describe
-	Rounded    bool // nanoseconds, a time's offset from UTC, or digits beyond those of a double
+	Rounded    bool // such as nanoseconds, a time's offset from UTC, or digits beyond those of a double
 }
