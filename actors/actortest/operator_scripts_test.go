@@ -124,6 +124,7 @@ func TestOperatorScripts(t *testing.T) {
 			o.owner().trim(first, end)
 			o.takePoint()
 			o.restoreCluster()
+			o.checkSite(o.owner())
 			o.copyTableLate()
 			o.produce(o.owner(), first, 3)
 		}},

@@ -200,11 +200,18 @@ func (o *operator) expireRows() bool {
 
 func (o *operator) dropTable() bool {
 	t := o.anyTable()
-	if t != nil {
-		o.lake.of(t.Dir()).dropped = true
-		o.checkTables() // which sends the command
+	if t == nil {
+		return false
 	}
-	return t != nil
+	m := o.lake.of(t.Dir())
+	m.dropped = true
+	// The next table starts at this history's log start, even if another history still has earlier records.
+	next, topic := o.lake.of(cluster.TableSource{ID: t.ID(), Generation: t.Generation + 1}.Dir()), o.owner().byID(t.Topic)
+	for value := range m.rows {
+		next.givenUp[value] = topic == nil || !slices.ContainsFunc(topic.records, func(r ackedRecord) bool { return r.value == value })
+	}
+	o.checkTables() // which sends the command
+	return true
 }
 
 func (o *operator) attachTable() bool {
