@@ -67,7 +67,11 @@ func (t *Table) FinalProgress(now kafka.Timestamp) TableProgress {
 // TableConfig returns the configs of the table with this Topic. A table without a topic is never enabled.
 func (im *Image) TableConfig(id kafka.TopicID) (c config.TopicTable) {
 	if topic := im.Stored(id); topic != nil {
-		return config.TableOf(topic.Configs)
+		c = config.TableOf(topic.Configs)
+		if !c.Enabled && !im.AtLeast(Level6) { // a rollback could not bring the rows back
+			c.Retention = 0
+		}
+		return c
 	}
 	if t := im.Tables[id]; t != nil && t.Former != nil {
 		c = config.TableOf(t.Former.Configs)

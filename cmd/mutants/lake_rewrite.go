@@ -1,6 +1,6 @@
 package main
 
-var rewriteTests = []string{"-count=1 -run ^TestTable(Erase|Repair|Refill|Rewrites) ./actors/actortest"}
+var rewriteTests = []string{"-count=1 -run ^TestTableErase|^TestTableRepair|^TestTableRefill|^TestTableRewrites ./actors/actortest"}
 
 // rewriteMutants keep rows that were to be erased, or have a repair lose or repeat rows.
 var rewriteMutants = []mutant{
