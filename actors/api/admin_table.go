@@ -183,7 +183,8 @@ func attachTable(c *Call, r *admincall.AttachTableRequest, reply respond[adminca
 	})
 }
 
-// markStalled asks every node which of the listed tables are stalled. A node that does not answer soon loses its tables.
+// markStalled asks every node which of the listed tables are stalled. Nodes that do not answer within a second are
+// ignored, since their partitions, and so their tables, pass to other nodes.
 func markStalled(c *Call, im *cluster.Image, tables []admincall.TablePositions, done func()) {
 	if len(tables) == 0 {
 		done()
@@ -199,7 +200,9 @@ func markStalled(c *Call, im *cluster.Image, tables []admincall.TablePositions, 
 			return
 		}
 		for i := range tables {
-			if t := &tables[i].Table; stalled[t.ID] && t.State.Enabled() {
+			t := &tables[i].Table
+			t.Stalled = stalled[t.ID]
+			if t.Stalled && t.State.Enabled() {
 				t.State = admincall.TableStalled
 			}
 		}

@@ -69,7 +69,7 @@ type Image struct {
 	FormerSources []FormerSource
 	// ProducerSkip is zero until the cluster has had a link.
 	ProducerSkip ProducerSkip
-	// Tables holds the Iceberg tables by their Topic. They need feature level 5. Restore points have only their names.
+	// Tables holds the Iceberg tables by their Topic. They need feature level 5.
 	Tables map[kafka.TopicID]*Table
 	// Outside needs feature level 6.
 	Outside OutsideCatalog

@@ -112,6 +112,7 @@ func Start(o Options) (*Cluster, error) {
 			return nil, err
 		}
 	}
+	// A cluster with a cut link still works, so the end of this wait is no error.
 	for began := time.Now(); !c.connected() && time.Since(began) < patience; {
 		time.Sleep(10 * time.Millisecond)
 	}

@@ -59,6 +59,8 @@ type Table struct {
 	ID         string     `json:"id"`
 	Generation int64      `json:"generation"`
 	State      TableState `json:"state"`
+	// Stalled is also set in the states that get no records, such as restoring.
+	Stalled bool `json:"stalled"`
 	// Stranded says that the table can be attached to a topic. RetentionMs is 0 if its rows do not expire.
 	Stranded    bool  `json:"stranded"`
 	RetentionMs int64 `json:"retention_ms"`

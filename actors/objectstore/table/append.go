@@ -59,7 +59,7 @@ func (r *round) askWorkers(refill *peerlink.TableRefill, next func([]peerlink.Ta
 type combined struct {
 	files    []iceberg.DataFile
 	shapes   []*schema.Shape
-	schema   *iceberg.Schema       // the first worker's; the others ask again
+	schema   *iceberg.Schema       // the first one proposed; other workers retry in the next round
 	progress cluster.TableProgress // as of the next version
 	moved    bool                  // a position has changed
 	backlog  bool

@@ -225,24 +225,29 @@ func (c *coordinator) stalled(d *duty, err error) health.Condition {
 	problem, advice := objectstore.SplitAdvice(err, "see the other findings")
 	condition := health.Condition{Subject: d.subject, Problem: fmt.Sprintf("the table of %s is stalled: %s", d.subject, problem)}
 	table := c.image().Tables[d.id]
-	incomplete := errors.Is(err, errIncomplete)
 	switch {
 	case table != nil && errors.Is(err, errNotCopied):
 		return c.adviseRestore(condition, table)
 	case table != nil && errors.Is(err, errForeign):
 		return c.adviseForeign(condition, table)
-	case (incomplete || isLoss(err)) && table != nil:
-		step := repairRemedy(table)
-		if incomplete || !c.image().AtLeast(cluster.Level6) {
-			step = dropRemedy(table)
-		}
-		return condition.Advise("copy the table's files to %s/%s, or run %s", c.objects.URL(), table.Root(), step)
+	case table != nil && errors.Is(err, errIncomplete):
+		return condition.Advise("copy the table's files to %s/%s, or run %s", c.objects.URL(), table.Root(), dropRemedy(table))
+	case table != nil && isLoss(err):
+		return c.adviseRepair(condition, table)
 	case d.inputs.config.Enabled:
 		return condition.Advise("%s; retention waits for the table until the disk is full, unless you run %s", advice,
 			remedy.FreezeTable.Losing("the records that expire while the table is frozen", d.subject))
 	}
 	condition.Advice = advice
 	return condition
+}
+
+func (c *coordinator) adviseRepair(condition health.Condition, t *cluster.Table) health.Condition {
+	const putBack = "copy the table's files to %s/%s, or run %s"
+	if !c.image().AtLeast(cluster.Level6) {
+		return condition.Advise(putBack+" and then %s", c.objects.URL(), t.Root(), remedy.Upgrade.With(), repairRemedy(t))
+	}
+	return condition.Advise(putBack, c.objects.URL(), t.Root(), repairRemedy(t))
 }
 
 func (c *coordinator) reportGap(d *duty, t *cluster.Table) {

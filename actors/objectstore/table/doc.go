@@ -15,7 +15,7 @@
 //  3. Each worker writes one file for the next version. It stops before a record for which the table lacks columns.
 //  4. The coordinator adds those columns, and writes the manifests and last the metadata file, with the positions.
 //  5. One metadata command sets the file and the positions, if the version is unchanged.
-//  6. Small files are merged, in a commit of their own. The new state goes to the sweeps and the outside catalog.
+//  6. Small files are merged, in a commit of their own. The new state goes to the sweep and the outside catalog.
 //
 // # Invariants
 //
@@ -30,7 +30,7 @@
 //  5. A position moves back only when a majority has confirmed the leader whose log lacks it.
 //  6. A schema counts as unknown only by a look-up that began after its record was committed.
 //  7. A table without new records costs one listing for each sweep, and a few requests while snapshots and files expire.
-//  8. An erasure or a repair succeeds only once its last commit has. Nothing stored has a key or a digest of one.
+//  8. An erasure or a repair succeeds only once its last commit has. Keys to erase and their digests are never stored.
 //  9. A refill adds only rows that the committed version neither has, nor has erased, nor lets expire.
 //  10. No file is deleted that a restore point needs, or that another cluster has written (foreign.go).
 //  11. A table with a seed gets no version, and so no rows, until all files of its source are in its own directory.

@@ -92,58 +92,75 @@ func (r *round) open() {
 		r.restore()
 		return
 	}
-	var adopted, moving *cluster.Table
 	r.names = r.newRandom()
 	repairing := r.duty.task.verifying()
+	var found loaded
 	r.step(func() (err error) {
-		if err := r.objects.Admit(r.dir.ctx, objectstore.OpPut, r.state.Dir()); err != nil {
-			return err
-		}
-		switch adopted, r.table, err = r.dir.newer(r.state); {
-		case isLoss(err): // no repair of the committed version would help
-			err = fmt.Errorf("%w: %w", errIncomplete, err)
-		case err != nil, adopted != nil:
-		case r.state.Version == 0:
-			r.table = iceberg.New(r.dir, firstSchema(r.image().AtLeast(cluster.Level6)), r.names)
-		default:
-			r.table, err = iceberg.Open(r.dir, r.state.Metadata)
-			if errors.Is(err, objectstore.ErrNotFound) {
-				moving = r.dir.leftInDataDir(r.state)
-			}
-			if moving != nil {
-				return nil
-			}
-			if repairing && isLoss(err) {
-				r.problem = err
-				return nil
-			}
-		}
+		found, err = r.load(repairing)
 		return err
-	}, func() {
-		if moving != nil {
-			r.committer.commit(r.state, moving, r.then(r.again))
-			return
-		}
-		if adopted == nil {
-			r.offerSweeps()
-		}
-		dropFinished := r.state.Dropping && r.duty.sweptBelow == r.state.Generation
-		switch {
-		case adopted != nil:
-			r.node.Env.Log.Info("adopting table version from the object store", "topic", r.state.Name,
-				"version", r.table.Version(), "committed", r.state.Version)
-			markAdopted(adopted, r.state, r.topic)
-			r.install(adopted, r.again)
-		case r.state.Former != nil && len(r.state.Former.Logs) > 0 && r.state.Version > 0:
-			r.recordUnread()
-		case dropFinished, r.topic == nil && r.state.Version == 0 && !r.state.Dropping:
-			next := *r.state
-			next.Dropping = false // which removes an empty table without a topic
-			r.committer.commit(r.state, &next, r.then(r.again))
-		default:
-			r.rewrite()
-		}
-	})
+	}, func() { r.dispatch(found) })
+}
+
+// loaded has the state that must be committed before a round can go on, if any.
+type loaded struct {
+	adopted *cluster.Table // the store has a newer version
+	moving  *cluster.Table // the files are still in the data directory
+}
+
+// load opens the store's newest version of the table. It runs in a job.
+func (r *round) load(repairing bool) (found loaded, err error) {
+	if err := r.objects.Admit(r.dir.ctx, objectstore.OpPut, r.state.Dir()); err != nil {
+		return found, err
+	}
+	found.adopted, r.table, err = r.dir.newer(r.state)
+	switch {
+	case isLoss(err): // no repair of the committed version would help
+		return found, fmt.Errorf("%w: %w", errIncomplete, err)
+	case err != nil, found.adopted != nil:
+		return found, err
+	case r.state.Version == 0:
+		r.table = iceberg.New(r.dir, firstSchema(r.image().AtLeast(cluster.Level6)), r.names)
+		return found, nil
+	}
+	r.table, err = iceberg.Open(r.dir, r.state.Metadata)
+	if errors.Is(err, objectstore.ErrNotFound) {
+		found.moving = r.dir.leftInDataDir(r.state)
+	}
+	if found.moving != nil {
+		return found, nil
+	}
+	if repairing && isLoss(err) {
+		r.problem = err
+		return found, nil
+	}
+	return found, err
+}
+
+// dispatch chooses the next step for a loaded table.
+func (r *round) dispatch(found loaded) {
+	if found.moving != nil {
+		r.committer.commit(r.state, found.moving, r.then(r.again))
+		return
+	}
+	if found.adopted != nil {
+		r.node.Env.Log.Info("adopting table version from the object store", "topic", r.state.Name,
+			"version", r.table.Version(), "committed", r.state.Version)
+		markAdopted(found.adopted, r.state, r.topic)
+		r.install(found.adopted, r.again)
+		return
+	}
+	r.offerProof()
+	dropFinished := r.state.Dropping && r.duty.sweptBelow == r.state.Generation
+	switch {
+	case r.state.Former != nil && len(r.state.Former.Logs) > 0 && r.state.Version > 0:
+		r.recordUnread()
+	case dropFinished, r.topic == nil && r.state.Version == 0 && !r.state.Dropping:
+		next := *r.state
+		next.Dropping = false // which removes an empty table without a topic
+		r.committer.commit(r.state, &next, r.then(r.again))
+	default:
+		r.rewrite()
+	}
 }
 
 // fill appends new records if they are due, and maintains the table.
@@ -215,7 +232,7 @@ func (r *round) install(state *cluster.Table, next func()) {
 	r.committer.commit(r.state, state, r.then(func() {
 		r.commits.Inc()
 		r.state, r.committed = state, true
-		r.offerSweeps()
+		r.offerProof()
 		next()
 	}))
 }
@@ -267,8 +284,8 @@ func (r *round) wakeAfter(oldest time.Time, age time.Duration) {
 	}
 }
 
-// offerSweeps tells the sweeps about the committed state. That does not wait for writes, which a full store refuses.
-func (r *round) offerSweeps() {
+// offerProof tells the sweep about the committed state. That does not wait for writes, which a full store refuses.
+func (r *round) offerProof() {
 	r.duty.sweep.offer(proof{r.state, r.era})
 }
 

@@ -16,6 +16,7 @@ import (
 
 // Table returns the command table.
 func Table() command.Command {
+	id := command.String("id", "ID", "which table, if deleted topics had the same name")
 	return command.Command{
 		Name:    "table",
 		Aliases: []string{"tables"},
@@ -33,7 +34,7 @@ func Table() command.Command {
 				Example: "orders",
 				Options: []command.Option{
 					command.String("from", "TOPIC", "the topic that had the table, if it had another name"),
-					command.String("id", "ID", "which table, if deleted topics had the same name"),
+					id,
 					command.DryRun(),
 				},
 			},
@@ -57,7 +58,7 @@ func Table() command.Command {
 					command.Repeated("keys-file", "FILE", "read a key from each line of FILE; - is standard input"),
 					command.StringOr("key-format", "FORMAT", "text", "how keys are written: text, hex or base64"),
 					command.String("before", "TIME", "erase the rows older than a date, or an age such as 30d"),
-					command.String("id", "ID", "which table, if deleted topics had the same name"),
+					id,
 					command.DryRun(),
 				},
 			},
@@ -69,7 +70,7 @@ func Table() command.Command {
 				Timeout: 24 * time.Hour, WaitsFor: "the check, and then the repair",
 				AfterInterrupt: "a refill that has begun continues; run the command again to wait for it",
 				Options: []command.Option{
-					command.String("id", "ID", "which table, if deleted topics had the same name"),
+					id,
 					command.DryRun(),
 				},
 			},
@@ -80,7 +81,7 @@ func Table() command.Command {
 					" is still true, a new table starts at the log start.",
 				Example: "orders",
 				Options: []command.Option{
-					command.String("id", "ID", "which table, if deleted topics had the same name"),
+					id,
 				},
 			},
 		},
@@ -134,6 +135,9 @@ func showTables(s *term.Sheet, tables []admin.Table, locations bool) {
 		s.Row(t.Topic, t.State, term.CountText(t.Lag), t.Rows, t.BadRows, t.Files, term.SizeText(t.SizeBytes), ago(t.CommittedMs))
 	}
 	for _, t := range tables {
+		if t.Stalled {
+			s.Line("%s: stalled; see `cluster doctor`", t.Topic)
+		}
 		if t.Missed > 0 {
 			s.Line("%s: missed %s", t.Topic, term.Plural(t.Missed, "offset"))
 		}
