@@ -16,6 +16,7 @@ import (
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/iceberg/datafile"
+	"chronik/protocol/kafka"
 	"chronik/protocol/must"
 )
 
@@ -85,6 +86,22 @@ func (w lakeScene) filesOf(ext string) []string {
 
 // keepOldFiles stands for the delete delay, or for a restore point.
 func (w lakeScene) keepOldFiles() { w.failTables(objectstore.ErrUnavailable, objectstore.OpDelete) }
+
+func (w lakeScene) failWrites(suffix string) {
+	w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+		if op == objectstore.OpPut && strings.HasSuffix(key, suffix) {
+			return objectstore.ErrUnavailable
+		}
+		return nil
+	}
+}
+
+// repeatOffsets attaches the table to a new topic.
+func (w lakeScene) repeatOffsets() {
+	w.deleteTopic()
+	w.createTable(1, 1, config.TableEnable+"=false")
+	w.command(message.CmdAttachTable, must.JSON(message.AttachTable{Table: w.table().ID(), Topic: w.newest().Topics["t"].StoredAs()}))
+}
 
 func TestTableEraseLeavesNoTrace(t *testing.T) {
 	w := newLakeScene(t, 3, config.TableInterval+"=3600000", config.DeletionProtection+"=true")
@@ -205,9 +222,49 @@ func TestTableRepairBringsBackNoRemovedRows(t *testing.T) {
 	w.expectTask(w.repairTable(), 2, 2)
 	w.expectRows("2c 4e")
 
-	w.loseObjects(append(w.filesOf("sidecar"), w.filesOf("parquet")...)...)
-	w.expectTask(w.repairTable(), 2, 0)
-	w.expectRows("")
+	// Without the list of erased rows, only the topic brings them back, and that is reported.
+	w.c.RunFor(10 * time.Second)
+	w.loseObjects(append(w.filesOf("sidecar"), w.filesOf("avro")...)...)
+	w.expectTask(w.repairTable(), 2, 2)
+	w.expectRows("2c 4e")
+	w.loseObjects(w.filesOf("parquet")...)
+	got := w.repairTable()
+	if w.expectTask(got, 2, 3); !got.ErasuresLost {
+		t.Error("the lost list was forgotten")
+	}
+	w.expectCondition(health.TableGap, true)
+}
+
+func TestTableRepairKeepsOldRowsThatNeverExpired(t *testing.T) {
+	w := newLakeScene(t, 1, config.TableRetention+"=40000")
+	w.keepOldFiles()
+	w.put(0, "a")
+	w.c.RunFor(2 * time.Minute)
+	w.putRecord(0, batch.Record{Value: []byte("b"), Timestamp: -1})
+	w.expectRows("1b")
+	w.setConfigs("t", config.TableRetention+"=-1")
+	w.putRecord(0, batch.Record{Value: []byte("c"), Timestamp: 1})
+	w.expectRows("1b 2c")
+	w.loseObjects(w.filesOf("parquet")[0])
+	w.expectTask(w.repairTable(), 1, 1)
+	w.loseObjects(w.filesOf("avro")...)
+	w.expectTask(w.repairTable(), 2, 2)
+	w.expectRows("1b 2c")
+}
+
+func TestTableRefillHoldsRetention(t *testing.T) {
+	w := lakeScene{newRetainingCluster(t)}
+	w.createTable(1, 1)
+	w.put(0, "a")
+	w.expectRows("0a")
+	w.loseObjects(w.filesOf("parquet")...)
+	w.failWrites(".parquet")
+	w.expectTaskError(w.repairTable(), "unavailable")
+	w.setConfigs("t", "retention.bytes=0")
+	w.c.RunFor(time.Minute)
+	w.c.Objects.Before = nil
+	w.expectRows("0a")
+	w.await("retention", func() bool { return w.logStart() == 1 })
 }
 
 func TestTableRepairSaysWhatIsGone(t *testing.T) {
@@ -314,9 +371,7 @@ func TestTableRewritesAmidFaults(t *testing.T) {
 func TestTableRepairWithRepeatedOffsets(t *testing.T) {
 	w := newLakeScene(t, 1)
 	w.putKeys("abc")
-	w.deleteTopic()
-	w.createTable(1, 1, config.TableEnable+"=false")
-	w.command(message.CmdAttachTable, must.JSON(message.AttachTable{Table: w.table().ID(), Topic: w.newest().Topics["t"].StoredAs()}))
+	w.repeatOffsets()
 	w.putKeys("d")
 	w.loseObjects(w.filesOf("parquet")[0])
 	w.expectTask(w.repairTable(), 1, 1)
@@ -351,21 +406,31 @@ func TestTableRepairNeedsTheColumns(t *testing.T) {
 	}
 }
 
+func TestTableRepairWithRepeatedOffsetsAndTimes(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.putRecord(0, batch.Record{Value: []byte("a"), Timestamp: kafka.Timestamp(Epoch.UnixMilli())})
+	w.expectRows("0a")
+	w.repeatOffsets()
+	w.setConfigs("t", config.TableEnable+"=true")
+	w.putRecord(0, batch.Record{Value: []byte("b"), Timestamp: kafka.Timestamp(Epoch.UnixMilli())})
+	w.expectRows("0a 0b")
+	w.loseObjects(w.filesOf("avro")...)
+	w.expectTask(w.repairTable(), 2, 2)
+	w.expectRows("0a 0b")
+}
+
 func TestTableRepairSkipsUncommittedRows(t *testing.T) {
 	w := newLakeScene(t, 1)
+	w.putKeys("a")
+	w.repeatOffsets()
 	w.putKeys("ab")
-	w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
-		if op == objectstore.OpPut && strings.HasSuffix(key, ".avro") {
-			return objectstore.ErrUnavailable
-		}
-		return nil
-	}
+	w.failWrites(".avro")
 	w.put(0, "c")
-	w.await("an uncommitted file", func() bool { return len(w.filesOf("parquet")) > 1 })
+	w.await("an uncommitted file", func() bool { return len(w.filesOf("parquet")) > 2 })
 	w.setConfigs("t", config.TableEnable+"=false")
 	w.c.RunFor(time.Second)
 	w.keepOldFiles()
-	w.expectTask(w.erase("key-a"), 1, 0) // commits that file's version without it
+	w.expectTask(w.erase("key-a"), 2, 0) // commits that file's version without it
 	w.loseObjects(w.filesOf("avro")...)
 	w.expectTask(w.repairTable(), 1, 1)
 	w.setConfigs("t", config.TableEnable+"=true")

@@ -62,7 +62,9 @@ func (w lakeScene) put(partition int32, values ...string) {
 
 func (w lakeScene) putRecord(partition int32, record batch.Record) {
 	w.t.Helper()
-	record.Timestamp = kafka.Timestamp(Epoch.Add(w.c.Now).UnixMilli())
+	if record.Timestamp == 0 {
+		record.Timestamp = kafka.Timestamp(Epoch.Add(w.c.Now).UnixMilli())
+	}
 	req := &kmsg.ProduceRequest{Version: 8, Acks: -1, TimeoutMillis: 3000, Topics: []kmsg.ProduceRequestTopic{{Topic: "t",
 		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition,
 			Records: batch.Build(batch.Params{Codec: batch.Zstd}, []batch.Record{record})}}}}}

@@ -144,7 +144,11 @@ func (im *Image) TableHold(ref PartitionRef) (_ kafka.Offset, held bool) {
 	if !im.FillsTable(ref.Topic) || im.Fence().Detached {
 		return 0, false
 	}
-	position, _ := im.Tables[ref.Topic.StoredAs()].Position(ref.Partition.Index)
+	t := im.Tables[ref.Topic.StoredAs()]
+	position, _ := t.Position(ref.Partition.Index)
+	if t != nil && t.Progress.Rewrites.Refill != nil {
+		position.Next = min(position.Next, kafka.Offset(max(t.Progress.Rewrites.Refill.Offsets.First, 0)))
+	}
 	if position.Adopted || position.Attached {
 		return min(position.Next, max(position.OwnNext, 0)), true
 	}

@@ -5,15 +5,18 @@ import "chronik/protocol/kafka"
 // TableRewrites is what retention, `table erase` and `table repair` have done to a table. It has no keys.
 // It needs feature level 6.
 type TableRewrites struct {
-	// A repair brings back no row from before Expired, and none that the sidecar files in Erased list.
-	Expired kafka.Timestamp `json:"Expired,omitempty"`
-	Erased  []string        `json:"Erased,omitempty"`
+	// Retention has removed the files up to the version ExpiredAt whose rows all precede Expired.
+	Expired   kafka.Timestamp `json:"Expired,omitempty"`
+	ExpiredAt int64           `json:"ExpiredAt,omitempty"`
+	// Erased has the sidecar files that list the erased rows. ErasuresLost says that another one was lost.
+	Erased       []string `json:"Erased,omitempty"`
+	ErasuresLost bool     `json:"ErasuresLost,omitempty"`
 
 	// Task is the last erasure or repair. Removed and Refilled count its rows, over all its coordinators.
 	Task     int64 `json:"Task,omitempty"`
 	Removed  int64 `json:"Removed,omitempty"`
 	Refilled int64 `json:"Refilled,omitempty"`
-	// Refill is set until a repair has looked everywhere for the lost rows. No file is deleted meanwhile.
+	// Refill is set until a repair has looked everywhere for the lost rows. No file or record is deleted meanwhile.
 	Refill *LostRows `json:"Refill,omitempty"`
 }
 

@@ -21,7 +21,7 @@ var rewriteMutants = []mutant{
 	{"LAKE", "a repair brings back erased rows", lakeDir + "refill.go",
 		"range decodeRuns(data)", "range decodeRuns(data[:0])", rewriteTests},
 	{"LAKE", "a repair brings back expired rows", lakeDir + "refill.go",
-		"if w.Expired > 0 {", "if w.Expired < 0 {", rewriteTests},
+		"if w.Expired > 0 &&", "if w.Expired < 0 &&", rewriteTests},
 	{"LAKE", "a refill copies rows that were never committed", lakeDir + "refill.go",
-		"r.state.Progress.Diverged > 0", "r.state.Progress.Diverged >= 0", rewriteTests},
+		"row.Diverged < r.state", "0 < r.state", rewriteTests},
 }

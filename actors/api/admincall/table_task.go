@@ -70,7 +70,7 @@ type TableTask struct {
 	// Lost counts the missing and corrupt files, and LostNames has the first few.
 	Lost      int      `json:"lost,omitempty"`
 	LostNames []string `json:"lost_names,omitempty"`
-	// ErasuresLost says that one of them listed erased rows, so that no row of today can be refilled.
+	// ErasuresLost says that a list of erased rows is or was lost, so that a refill may bring them back.
 	ErasuresLost bool `json:"erasures_lost,omitempty"`
 	// Unmatched counts the keys for which a dry run found no row, and UnmatchedKeys has the indexes of the first few.
 	Unmatched     int   `json:"unmatched,omitempty"`
@@ -80,7 +80,7 @@ type TableTask struct {
 
 	// Metadata is the table's metadata file at the end.
 	Metadata string `json:"metadata_file,omitempty"`
-	// SweepMs is how long an unused file may stay, or -1 while deletions are paused.
+	// SweepMs is how long an unused file may stay, or -1 while deletions are paused or fail.
 	SweepMs int64 `json:"sweep_ms,omitempty"`
 	// HasPoints says that the cluster can have restore points. Scheduled ones expire within PointsMs, or never if it is -1.
 	HasPoints bool  `json:"has_points,omitempty"`

@@ -128,7 +128,7 @@ func (e *erasure) search() {
 	t := e.task
 	e.change = iceberg.Overwrite{Drop: map[string]bool{}, Sidecars: e.state.Progress.Rewrites.Erased}
 	e.erased = newRunBuilder(func(r run) { e.unsaved = append(e.unsaved, r) })
-	e.erased.gaps = t.BeforeMs > 0 // the times alone tell the erased rows
+	e.erased.gaps = t.BeforeMs > 0 // the range of times then identifies the rows
 	var files []dataFile
 	e.try(func() (err error) {
 		files, err = dataFiles(e.table)
@@ -268,7 +268,7 @@ func (e *erasure) overwrite(last bool) {
 	e.try(func() error { return e.saveRuns(1) }, func() {
 		w := &progress.Rewrites
 		if w.Task != t.Task {
-			*w = cluster.TableRewrites{Expired: w.Expired, Task: t.Task}
+			w.Task, w.Removed, w.Refilled = t.Task, 0, 0
 		}
 		w.Erased = e.change.Sidecars
 		w.Removed += e.removed

@@ -52,7 +52,7 @@ func (c *coordinator) mayRefill() bool {
 type refillTurn struct {
 	*round
 	work   *refill
-	bounds cluster.LostRows // without the rows that have expired
+	bounds cluster.LostRows // of the records to read from the topic
 }
 
 func (r *round) refill() {
@@ -70,8 +70,8 @@ func (r *round) refill() {
 		r.duty.refill = f
 	}
 	turn := &refillTurn{round: r, work: f, bounds: f.lost}
-	if w.Expired > 0 {
-		turn.bounds.Times.First = max(f.lost.Times.First, int64(w.Expired))
+	if w.Expired > 0 && f.lost.Times == unbounded {
+		turn.bounds.Times.First = int64(w.Expired)
 	}
 	turn.readPositions()
 }
@@ -122,6 +122,7 @@ func (r *refillTurn) addPositions(file dataFile) (err error) {
 		var data []byte
 		data, err = r.table.ReadSidecar(file.name)
 		for _, erased := range decodeRuns(data) {
+			erased.Diverged = anyDiverged
 			r.work.window.add(erased)
 		}
 	}
@@ -138,13 +139,13 @@ var errCopied = errors.New("rows were copied")
 // them, since a sweep that began earlier may delete an unnamed file at any time.
 func (r *refillTurn) readUnnamed() {
 	var files []dataFile
-	var missing *wanted
+	var missing *missingRows
 	keep := func(row *datafile.Row) bool {
 		// A file that was never committed may have records that are yet to be appended.
 		position, _ := r.state.Position(kafka.PartitionIndex(row.Partition))
-		committed := row.Offset < int64(position.Next) || r.state.Progress.Diverged > 0
+		committed := row.Offset < int64(position.Next) || row.Diverged < r.state.Progress.Diverged
 		at := place{row.Partition, row.Offset}
-		return committed && r.work.window.has(at) && missing.has(at, row.Time)
+		return committed && r.work.window.has(at) && missing.has(at, row.Time, row.Diverged)
 	}
 	var copies []iceberg.DataFile
 	copyRows := func(file dataFile) error {
@@ -159,7 +160,7 @@ func (r *refillTurn) readUnnamed() {
 		return nil
 	}
 	r.try(func() (err error) {
-		missing = newWanted(r.bounds, r.work.window.runs)
+		missing = newMissingRows(r.work.lost, r.work.window.runs)
 		_, files, err = r.dir.stored(r.state, r.bounds.Version)
 		slices.Reverse(files) // a merged file before its inputs
 		return err
@@ -175,9 +176,14 @@ func (r *refillTurn) readUnnamed() {
 }
 
 func (r *refillTurn) copyRows(file dataFile, keep func(*datafile.Row) bool, copies *[]iceberg.DataFile) error {
-	found := false
-	err := r.dir.scan(r.table.Schema(), file, datafile.Positions, func(row *datafile.Row) { found = found || keep(row) })
-	if !found && !errors.Is(err, datafile.ErrCorrupt) {
+	found, newest := false, int64(datafile.NoTime)
+	err := r.dir.scan(r.table.Schema(), file, datafile.Positions, func(row *datafile.Row) {
+		found = found || keep(row)
+		newest = max(newest, row.Time)
+	})
+	w := r.state.Progress.Rewrites
+	expired := file.version <= w.ExpiredAt && newest != datafile.NoTime && newest < int64(w.Expired)
+	if (!found || expired) && !errors.Is(err, datafile.ErrCorrupt) {
 		return err
 	}
 	data, err := r.dir.load(file)
@@ -206,8 +212,10 @@ func (r *refillTurn) unread() map[kafka.PartitionIndex]cluster.Interval {
 }
 
 func (r *refillTurn) readTopic() {
+	// The topic is not read if the files had all rows, since it also has those that expired below feature level 6.
+	w := r.state.Progress.Rewrites
 	switch f, left := r.work, r.unread(); {
-	case len(left) > 0:
+	case len(left) > 0 && (w.Refilled != w.Removed || len(f.next) > 0):
 		r.askWorkers(&peerlink.TableRefill{Lost: r.bounds, Offsets: left, Covered: encodeRuns(f.window.runs)}, r.addRecords)
 	case f.window.end != lastPlace:
 		f.openWindow(f.window.end)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"chronik/actors/cluster"
@@ -189,7 +188,8 @@ func (r *repair) conclude() {
 	for _, name := range r.salvage.Lost {
 		t.noteLost(name)
 	}
-	t.status.Rows, t.status.ErasuresLost = w.Removed, len(r.sidecars) < len(w.Erased)
+	w.ErasuresLost = w.ErasuresLost || len(r.sidecars) < len(w.Erased)
+	t.status.Rows, t.status.ErasuresLost = w.Removed, w.ErasuresLost
 	switch {
 	case t.DryRun:
 		r.succeed(t)
@@ -198,27 +198,6 @@ func (r *repair) conclude() {
 		t.verified = true
 		r.endTurn(nil)
 	default:
-		r.overwrite(change, progress)
-	}
-}
-
-func (r *repair) overwrite(change *iceberg.Overwrite, progress cluster.TableProgress) {
-	w := &progress.Rewrites
-	r.try(func() error {
-		if len(change.Sidecars) == len(w.Erased) {
-			return nil
-		}
-		// Any row that the table has had so far may be an erased one.
-		var all []run
-		for _, index := range slices.Sorted(maps.Keys(progress.Positions)) {
-			if next := int64(progress.Positions[index].Next); next > 0 {
-				all = append(all, run{Partition: int32(index), Offsets: cluster.Interval{Last: next - 1}, Times: unbounded})
-			}
-		}
-		name, err := r.opened.WriteSidecar(r.dir.location(), encodeRuns(all), r.names)
-		change.Sidecars = append(change.Sidecars, name)
-		return err
-	}, func() {
 		w.Task, w.Erased = r.task.Task, change.Sidecars
 		r.table, r.problem = r.opened, nil
 		r.commit(iceberg.Change{Overwrite: change}, progress, func() {
@@ -226,7 +205,7 @@ func (r *repair) overwrite(change *iceberg.Overwrite, progress cluster.TableProg
 			r.task.verified, r.duty.refill = true, nil
 			r.endTurn(nil)
 		})
-	})
+	}
 }
 
 // finishRepair reports the result of the refill, if there was one.
@@ -237,13 +216,16 @@ func (r *round) finishRepair(t *task) {
 	r.succeed(t)
 }
 
-// endRefill records the rows that are gone for good as a gap.
+// endRefill records a gap unless as many rows have come back as were lost.
 func (r *round) endRefill() {
 	progress := r.state.Progress
 	progress.Rewrites.Refill = nil
-	if gone := progress.Rewrites.Removed - progress.Rewrites.Refilled; gone > 0 {
-		progress.Missed += gone
+	if gone := progress.Rewrites.Removed - progress.Rewrites.Refilled; gone != 0 {
+		progress.Missed += max(gone, 0)
 		progress.Gap = fmt.Sprintf("a repair could not refill %d of the rows of lost files", gone)
+		if gone < 0 {
+			progress.Gap = fmt.Sprintf("a repair added %d more than the lost rows; expired or erased ones may be back", -gone)
+		}
 		progress.GapAt = kafka.Timestamp(r.node.Stamp().UnixMilli())
 	}
 	r.commit(iceberg.Change{}, progress, func() { r.endTurn(nil) })

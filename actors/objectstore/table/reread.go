@@ -52,10 +52,10 @@ func (c *cursor) skips(r *batch.Record) bool {
 		return false
 	}
 	if c.missing == nil {
-		c.missing = newWanted(refill.Lost, decodeRuns(refill.Covered))
+		c.missing = newMissingRows(refill.Lost, decodeRuns(refill.Covered))
 	}
 	at := place{int32(c.partition.Index), int64(r.Offset)}
-	return r.Offset >= c.end || !c.missing.has(at, datafile.RowTime(int64(r.Timestamp)))
+	return r.Offset >= c.end || !c.missing.has(at, datafile.RowTime(int64(r.Timestamp)), anyDiverged)
 }
 
 // refilled returns where a refill continues in the partitions in which it has advanced.

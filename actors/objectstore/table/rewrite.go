@@ -140,8 +140,8 @@ func (r *round) eachFile(files []dataFile, work func(dataFile) error, done func(
 
 // withExpiry records that a commit may drop the rows before a time, which no repair must then bring back.
 func (r *round) withExpiry(w cluster.TableRewrites, before time.Time) cluster.TableRewrites {
-	if !before.IsZero() && r.image().AtLeast(cluster.Level6) {
-		w.Expired = max(w.Expired, kafka.Timestamp(before.UnixMilli()))
+	if !before.IsZero() && r.image().AtLeast(cluster.Level6) && before.UnixMilli() >= int64(w.Expired) {
+		w.Expired, w.ExpiredAt = kafka.Timestamp(before.UnixMilli()), r.state.Version+1
 	}
 	return w
 }
@@ -184,7 +184,7 @@ func (d *directory) stored(t *cluster.Table, upTo int64) (names []string, files 
 		names = append(names, name)
 		plausible := iceberg.IsDataFile(name) && o.Size <= fileCopies*maxFileBytes
 		if plausible && version <= upTo {
-			files = append(files, dataFile{name: name, size: o.Size})
+			files = append(files, dataFile{name: name, size: o.Size, version: version})
 		}
 		return nil
 	})

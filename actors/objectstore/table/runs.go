@@ -18,11 +18,15 @@ const maxRuns = 1 << 15
 // unbounded contains every offset and time.
 var unbounded = cluster.Interval{First: datafile.NoTime, Last: math.MaxInt64 - 1}
 
-// run stands for rows with consecutive offsets. Their times tell them from other rows with the same offsets, which a
-// table has once its log has diverged. Sidecar files and calls have the fields in this order, in little endian.
+// anyDiverged equals every kafka_diverged. It stands for a record, which gets another one each time it is read.
+const anyDiverged = -1
+
+// run stands for rows with consecutive offsets. Times and Diverged tell them from other rows with the same offsets,
+// which a table has once its log has diverged. Sidecar files and calls have the fields in this order, in little endian.
 type run struct {
 	Partition      int32
 	Offsets, Times cluster.Interval
+	Diverged       int64
 }
 
 func encodeRuns(runs []run) []byte {
@@ -70,11 +74,11 @@ func newRunBuilder(emit func(run)) *runBuilder {
 
 func (b *runBuilder) add(row *datafile.Row) {
 	next := run{Partition: row.Partition, Offsets: cluster.Interval{First: row.Offset, Last: row.Offset},
-		Times: cluster.Interval{First: row.Time, Last: row.Time}}
+		Times: cluster.Interval{First: row.Time, Last: row.Time}, Diverged: row.Diverged}
 	switch r := b.open[row.Partition]; {
 	case r == nil:
 		b.open[row.Partition] = new(next)
-	case b.gaps || row.Offset == r.Offsets.Last+1:
+	case b.gaps || (row.Offset == r.Offsets.Last+1 && row.Diverged == r.Diverged):
 		r.Offsets, r.Times = r.Offsets.Join(next.Offsets), r.Times.Join(next.Times)
 	default:
 		b.emit(*r)
@@ -124,15 +128,15 @@ func (w *window) clip(partition int32, offsets cluster.Interval) cluster.Interva
 	return offsets
 }
 
-// wanted selects the rows that a refill adds: those within the bounds of the lost rows that no run covers.
-type wanted struct {
+// missingRows selects the rows that a refill adds: those within the bounds of the lost rows that no run covers.
+type missingRows struct {
 	lost   cluster.LostRows
 	layers [][]run // each is sorted and has no overlaps
 }
 
-// newWanted sorts the runs.
-func newWanted(lost cluster.LostRows, covered []run) *wanted {
-	w := &wanted{lost: lost}
+// newMissingRows sorts the runs.
+func newMissingRows(lost cluster.LostRows, covered []run) *missingRows {
+	w := &missingRows{lost: lost}
 	sortRuns(covered)
 	for _, r := range covered {
 		if i := slices.IndexFunc(w.layers, func(l []run) bool { return l[len(l)-1].last().before(r.first()) }); i >= 0 {
@@ -144,10 +148,12 @@ func newWanted(lost cluster.LostRows, covered []run) *wanted {
 	return w
 }
 
-func (w *wanted) has(p place, time int64) bool {
+func (w *missingRows) has(p place, time, diverged int64) bool {
 	covers := func(layer []run) bool {
 		i := sort.Search(len(layer), func(i int) bool { return !layer[i].last().before(p) })
-		return i < len(layer) && !p.before(layer[i].first()) && layer[i].Times.Has(time)
+		return i < len(layer) && !p.before(layer[i].first()) && layer[i].Times.Has(time) &&
+			(layer[i].Diverged == diverged || min(layer[i].Diverged, diverged) == anyDiverged)
 	}
-	return w.lost.Offsets.Has(p.offset) && w.lost.Times.Has(time) && !slices.ContainsFunc(w.layers, covers)
+	inTime := w.lost.Times.Has(time) || (time == datafile.NoTime && w.lost.Times.Last == unbounded.Last) // nulls do not expire
+	return w.lost.Offsets.Has(p.offset) && inTime && !slices.ContainsFunc(w.layers, covers)
 }

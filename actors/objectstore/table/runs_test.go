@@ -22,11 +22,11 @@ func TestWindowsFindEachMissingRowOnce(t *testing.T) {
 			present.add(&datafile.Row{Partition: int32(i % partitions), Offset: int64(i / partitions * 2)})
 		}
 		present.flush()
-		missing := newWanted(anywhere, w.runs)
+		missing := newMissingRows(anywhere, w.runs)
 		for p := range int32(partitions) {
 			for in := w.clip(p, cluster.Interval{Last: offsets - 1}); in.First <= in.Last; in.First++ {
 				at := place{p, in.First}
-				if !w.has(at) || missing.has(at, 0) != (at.offset%2 == 1) || len(w.runs) >= 2*maxRuns {
+				if !w.has(at) || missing.has(at, 0, 0) != (at.offset%2 == 1) || len(w.runs) >= 2*maxRuns {
 					t.Fatalf("%v in a window of %d runs", at, len(w.runs))
 				}
 				found++
@@ -46,18 +46,19 @@ func TestRepeatedOffsetsDifferByTime(t *testing.T) {
 		present.add(&datafile.Row{Offset: row[0], Time: row[1]})
 	}
 	present.flush()
-	missing := newWanted(anywhere, runs)
+	missing := newMissingRows(anywhere, runs)
 	for row, want := range map[[2]int64]bool{{1, 11}: false, {2, 12}: false, {1, 31}: false, {1, 21}: true, {2, 31}: true} {
-		if missing.has(place{offset: row[0]}, row[1]) != want {
+		if missing.has(place{offset: row[0]}, row[1], anyDiverged) != want {
 			t.Errorf("offset %d at time %d", row[0], row[1])
 		}
 	}
 }
 
 func TestSidecarFormatIsPinned(t *testing.T) {
-	runs := []run{{Partition: 1, Offsets: cluster.Interval{First: 2, Last: 3}, Times: cluster.Interval{First: -1, Last: 5}}}
+	runs := []run{{Partition: 1, Offsets: cluster.Interval{First: 2, Last: 3}, Times: cluster.Interval{First: -1, Last: 5}, Diverged: 6}}
 	data := encodeRuns(runs)
-	if hex.EncodeToString(data) != "0100000002000000000000000300000000000000ffffffffffffffff0500000000000000" || !slices.Equal(decodeRuns(data), runs) {
+	const want = "0100000002000000000000000300000000000000ffffffffffffffff05000000000000000600000000000000"
+	if hex.EncodeToString(data) != want || !slices.Equal(decodeRuns(data), runs) {
 		t.Fatalf("%x", data)
 	}
 }

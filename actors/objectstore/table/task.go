@@ -4,10 +4,13 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"chronik/actors/api/admincall"
 	"chronik/actors/ask"
+	"chronik/actors/cluster"
+	"chronik/actors/node/health"
 	"chronik/actors/peerlink"
 	"chronik/protocol/extension"
 	"chronik/protocol/iceberg/datafile"
@@ -40,7 +43,7 @@ type task struct {
 
 	// The other fields belong to the current round.
 
-	// cutoff is the version after which appended files are not looked at, or 0 before the first is.
+	// cutoff is the version after which appended files are not looked at, or 0 until the search starts.
 	cutoff int64
 	// checked has the number of rows to erase in each data file that was read, or lostFile.
 	checked map[string]int64
@@ -188,7 +191,10 @@ func (r *round) succeed(t *task) {
 	s, settings := &t.status, r.node.Config()
 	s.Finished, s.Metadata = true, r.state.Metadata
 	s.SweepMs, s.PointsMs = -1, -1
-	if r.objects.MayExpire() == nil {
+	blocked := slices.ContainsFunc(r.node.Health.Conditions.Of(health.SweepBlocked), func(c health.Condition) bool {
+		return c.Subject == cluster.TablesDir+r.duty.subject
+	})
+	if r.objects.MayExpire() == nil && !blocked {
 		s.SweepMs = settings.Tiering.Sweep.Milliseconds() + 2*settings.Tiering.DeleteDelay.Milliseconds()
 	}
 	s.HasPoints = !r.inDataDir()

@@ -41,8 +41,8 @@ type write struct {
 	queue   []*cursor // those with records to read, oldest first
 	file    *datafile.Writer
 	lookups lookups
-	missing *wanted // of a refill
-	unpaced int     // bytes since the last pause
+	missing *missingRows // of a refill
+	unpaced int          // bytes since the last pause
 }
 
 // start waits for the version that the coordinator has named.

@@ -109,7 +109,7 @@ type LastCopy struct {
 	Problem string `json:"problem,omitempty"`
 }
 
-// LastCopyAfter estimates that for an erasure that has just finished.
+// LastCopyAfter estimates when the last copy is deleted of the rows that were just erased.
 func (c *Client) LastCopyAfter(ctx context.Context, erasure admincall.TableTask) LastCopy {
 	if !erasure.HasPoints {
 		return lastCopy(erasure, nil, time.Now())
@@ -125,13 +125,18 @@ func (c *Client) LastCopyAfter(ctx context.Context, erasure admincall.TableTask)
 
 func lastCopy(erasure admincall.TableTask, points []admincall.RestorePoint, now time.Time) LastCopy {
 	out := LastCopy{FilesMs: -1, GoneMs: -1, Points: []string{}, Permanent: []string{}}
-	released := now.UnixMilli()
+	released := now.UnixMilli() + max(erasure.PointsMs, 0) // a point that is being taken is not listed yet
+	lastComplete := ""                                     // stays while the newer points are partial
 	for _, p := range points {
+		if len(p.Lacks) == 0 && p.Error == "" {
+			lastComplete = p.ID
+		}
+	}
+	for i, p := range points {
 		out.Points = append(out.Points, p.ID)
-		if !p.Scheduled || p.Error != "" || erasure.PointsMs < 0 {
+		if !p.Scheduled || p.Error != "" || erasure.PointsMs < 0 || (p.ID == lastComplete && i < len(points)-1) {
 			out.Permanent = append(out.Permanent, p.ID)
 		}
-		released = max(released, p.Time.UnixMilli()+erasure.PointsMs)
 	}
 	if erasure.SweepMs >= 0 {
 		out.FilesMs = now.UnixMilli() + erasure.SweepMs

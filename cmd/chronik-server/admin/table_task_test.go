@@ -8,15 +8,16 @@ import (
 )
 
 func TestLastCopy(t *testing.T) {
-	scheduled := admincall.RestorePoint{Time: time.UnixMilli(900), Scheduled: true}
+	scheduled := admincall.RestorePoint{ID: "a", Scheduled: true}
 	for name, c := range map[string]struct {
 		sweep, retention int64
 		points           []admincall.RestorePoint
 		want             int64
 	}{
-		"no points":        {10, 500, nil, 1010},
-		"scheduled":        {10, 500, []admincall.RestorePoint{scheduled}, 1410},
-		"overdue":          {10, 50, []admincall.RestorePoint{scheduled}, 1010},
+		"no points":        {10, -1, nil, 1010},
+		"scheduled":        {10, 500, []admincall.RestorePoint{scheduled}, 1510},
+		"being taken":      {10, 500, nil, 1510},
+		"last complete":    {10, 500, []admincall.RestorePoint{scheduled, {ID: "b", Scheduled: true, Lacks: []string{"t"}}}, -1},
 		"manual":           {10, 500, []admincall.RestorePoint{{}, scheduled}, -1},
 		"kept for ever":    {10, -1, []admincall.RestorePoint{scheduled}, -1},
 		"deletions paused": {-1, 500, nil, -1},

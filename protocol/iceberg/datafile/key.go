@@ -16,7 +16,7 @@ const KeyDigestSize = 16
 type KeyDigest [KeyDigestSize]byte
 
 // DigestKey returns the digest of a kafka_key or kafka_key_bytes. A JSON string equals its content, and a JSON object
-// equals its other spellings, since users cannot know how a key with a schema was printed.
+// or array equals its other spellings, since users cannot know how a key with a schema was printed.
 // Clients and nodes of all releases must agree on the result.
 func DigestKey(key []byte) KeyDigest {
 	sum := sha256.Sum256(canonicalKey(key))
@@ -24,22 +24,21 @@ func DigestKey(key []byte) KeyDigest {
 }
 
 func canonicalKey(key []byte) []byte {
-	between := func(first, last byte) bool {
-		return len(key) > 1 && key[0] == first && key[len(key)-1] == last && utf8.Valid(key) && json.Valid(key)
+	text := bytes.TrimSpace(key)
+	if len(text) == 0 || !bytes.ContainsAny(text[:1], `"{[`) || !utf8.Valid(text) || !json.Valid(text) {
+		return key
 	}
-	switch {
-	case between('"', '"'):
-		var text string
-		if json.Unmarshal(key, &text) == nil {
-			return []byte(text)
-		}
-	case between('{', '}'):
-		var fields map[string]any
-		d := json.NewDecoder(bytes.NewReader(key))
-		d.UseNumber() // a float64 would confuse large ids
-		if d.Decode(&fields) == nil && len(fields) > 0 {
-			return must.JSON(fields)
-		}
+	if len(key) <= 4 && (key[0] != '"' || len(text) < len(key)) { // more likely a binary number, such as 0x7b20207d
+		return key
 	}
-	return key
+	var value any
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.UseNumber() // a float64 would confuse large ids
+	if d.Decode(&value) != nil {
+		return key
+	}
+	if content, ok := value.(string); ok {
+		return []byte(content)
+	}
+	return must.JSON(value)
 }

@@ -100,6 +100,9 @@ func TestDigestKey(t *testing.T) {
 		{`{"a":1,"b":"é"}`, `{ "b": "\u00e9", "a": 1 }`}:       true,
 		{`{"id":9007199254740993}`, `{"id":9007199254740992}`}: false,
 		{`{"id":1}`, `{"id":1,"b":2}`}:                         false,
+		{`{"id":7}`, "{\"id\": 7}\n"}:                          true,
+		{`["eu",7]`, `["eu", 7]`}:                              true,
+		{"{  }", "{\t }"}:                                      false,
 		{`ada`, `Ada`}:                                         false,
 		{"\"\xfe\"", "\"\xff\""}:                               false,
 	} {

@@ -36,13 +36,14 @@ type Row struct {
 	Partition     int32
 	Offset        int64
 	Time          int64  // in milliseconds
+	Diverged      int64  // 0 if null
 	Key, KeyBytes []byte // nil if null
 }
 
 // Columns selects fields of a Row. They are adjacent in a file, so one read gets them for a row group.
 type Columns struct{ first, last int }
 
-// Positions selects the partition, offset and time, and Keys both forms of the key.
+// Positions selects the partition, offset and time, and with a second read kafka_diverged. Keys selects both forms of the key.
 var (
 	Positions = Columns{colPartition, colTimestamp}
 	Keys      = Columns{colKey, colKeyBytes}
@@ -129,6 +130,18 @@ func (r *valueReader) read(m *merger) (value []byte, err error) {
 	return value, nil
 }
 
+// divergedReader returns nil if a row group has no kafka_diverged.
+func (m *merger) divergedReader(src Source, g inputGroup) (r *valueReader, err error) {
+	for _, c := range m.file.columns {
+		if leaf, stored := g.leaves[c]; stored && c.node.Doc == divergedDoc {
+			place := g.Columns[leaf.index].Chunk
+			r = &valueReader{column: c}
+			r.chunk, err = src.read(place.Offset, place.Size)
+		}
+	}
+	return r, err
+}
+
 func (m *merger) scan(src Source, g inputGroup, columns Columns, visit func(*Row)) error {
 	first, last := g.Columns[columns.first].Chunk, g.Columns[columns.last].Chunk
 	data, err := src.read(first.Offset, last.Offset+last.Size-first.Offset)
@@ -144,6 +157,12 @@ func (m *merger) scan(src Source, g inputGroup, columns Columns, visit func(*Row
 		}
 		readers = append(readers, &valueReader{column: c, chunk: chunk})
 	}
+	var diverged *valueReader
+	if columns != Keys {
+		if diverged, err = m.divergedReader(src, g); err != nil {
+			return err
+		}
+	}
 	var row Row
 	var values [colKeyBytes + 1][]byte
 	for range g.NumRows {
@@ -158,6 +177,15 @@ func (m *merger) scan(src Source, g inputGroup, columns Columns, visit func(*Row
 		}
 		if micros := values[colTimestamp]; micros != nil {
 			row.Time = int64(le.Uint64(micros)) / 1000
+		}
+		if diverged != nil {
+			value, err := diverged.read(m)
+			if err != nil {
+				return err
+			}
+			if value != nil {
+				row.Diverged = int64(le.Uint64(value))
+			}
 		}
 		visit(&row)
 	}

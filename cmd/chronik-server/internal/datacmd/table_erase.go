@@ -139,6 +139,7 @@ func eraseRows(r *command.Run) error {
 			s.Line("would erase %s", what())
 		}
 		showLastCopy(s, result.LastCopy)
+		s.Line("other tables keep their rows, and so does any directory from which this one was restored or moved")
 		if task.Table.State != admincall.TableOrphaned {
 			s.Line("the topic keeps its own records until retention, compaction or a trim removes them")
 		}
@@ -154,7 +155,7 @@ func warnOfErasure(r *command.Run, plan admincall.TableTask, list keyList) {
 		}
 	}
 	if plan.Unmatched > 0 {
-		r.Note("warning: no row has the key of %s; a key must equal kafka_key or kafka_key_bytes as a whole", someOf(sources, plan.Unmatched))
+		r.Note("warning: no row matches %s; a key must equal kafka_key or kafka_key_bytes as a whole", someOf(sources, plan.Unmatched))
 	}
 	if plan.Lost > 0 {
 		r.Note("warning: missing or corrupt files cannot be searched: %s", someOf(plan.LostNames, plan.Lost))
@@ -170,12 +171,13 @@ func showLastCopy(s *term.Sheet, c admin.LastCopy) {
 		return command.TimeText(time.UnixMilli(ms).Truncate(time.Minute).Add(time.Minute))
 	}
 	switch {
-	case c.FilesMs < 0:
-		s.Line("the old files stay while deletions are paused; see `cluster doctor`")
-	case c.Problem != "":
-		s.Line("the old files are deleted by about %s, unless restore points keep them; cannot list those: %s", at(c.FilesMs), c.Problem)
 	case len(c.Permanent) > 0:
 		s.Line("copies stay until you delete these restore points, which do not expire: %s", someOf(c.Permanent, len(c.Permanent)))
+	case c.FilesMs < 0:
+		s.Line("the old files stay while deletions are paused, as briefly after a restart; " +
+			"see `cluster doctor`, and get the time later with --dry-run")
+	case c.Problem != "":
+		s.Line("the old files are deleted by about %s, unless restore points keep them; cannot list those: %s", at(c.FilesMs), c.Problem)
 	default:
 		s.Line("the last copy of these rows is deleted by about %s", at(c.GoneMs))
 	}

@@ -45,7 +45,7 @@ func repairTable(r *command.Run) error {
 		return err
 	}
 	if plan.ErasuresLost {
-		r.Note("warning: a list of erased rows is lost, so no row that the table has had so far can be refilled, now or later")
+		r.Note("warning: a list of erased rows is lost, so refills may bring them back; erase them again afterwards")
 	}
 	status := plan
 	applied, err := r.Apply("repair "+table, func(context.Context) (err error) {
@@ -61,6 +61,10 @@ func repairTable(r *command.Run) error {
 	result := repairResult{resultOf(task, status, applied), status.Rows, status.Refilled, max(status.Rows-status.Refilled, 0)}
 	if !applied && plan.Rows > 0 {
 		result.Refilled, result.Gone = -1, -1
+	}
+	if extra := status.Refilled - status.Rows; extra > 0 {
+		r.Note("warning: %s more than the lost ones came back; repeat earlier erasures, and erase expired rows with --before",
+			term.Plural(extra, "row"))
 	}
 	return r.Show(result, func(s *term.Sheet) {
 		if applied {
