@@ -119,3 +119,31 @@ func TestTableAttachedToAnotherLog(t *testing.T) {
 	w.expectRows("0a 0c 1b 1d 2e 3f")
 	w.expectGaps(0, 2)
 }
+
+// TestAttachedTableKeepsItsGap: the table is attached before its coordinator could record what it has missed.
+func TestAttachedTableKeepsItsGap(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.put(0, "a")
+	w.expectRows("0a")
+	id := w.table().ID()
+	w.failTables(objectstore.ErrUnavailable, objectstore.OpList)
+	w.put(0, "b")
+	w.deleteTopic()
+	w.createTable(1, 1)
+	w.attach(id)
+	if p := w.newest().TableByID(id).Progress; p.Missed != 1 {
+		t.Fatalf("%+v", p)
+	}
+}
+
+// TestTableDrainSparesANewTopic: the topic is deleted and created again while another deletion waits for its table.
+func TestTableDrainSparesANewTopic(t *testing.T) {
+	w := newLakeScene(t, 1)
+	late := message.DeleteTopics{Topics: []message.TopicName{{Name: "t", ID: w.newest().Topics["t"].ID}}}
+	w.deleteTopic()
+	w.createTable(1, 1)
+	w.command(message.CmdDeleteTopics, must.JSON(late))
+	if w.newest().Topics["t"] == nil {
+		t.Fatal("the new topic was deleted")
+	}
+}

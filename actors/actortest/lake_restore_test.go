@@ -208,10 +208,28 @@ func TestPointKeepsTable(t *testing.T) {
 		next := w.successor(1)
 		next.boot()
 		next.expectRows("0a 1b")
-		next.c.awaitProblem(t, health.TableGap, w.table().Metadata)
+		next.acceptLaterRows(w.table().Metadata)
 
 		w.runBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: point})
 		w.await("the sweep", func() bool { return !slices.Contains(w.files(), pinned[0]) && !w.table().Dropping })
+	}
+}
+
+// TestTableWithLostMetadataIsRestored: the data files are intact, so no row may be lost.
+func TestTableWithLostMetadataIsRestored(t *testing.T) {
+	for _, c := range []struct {
+		level  cluster.FeatureLevel
+		suffix string
+	}{{cluster.Level6, ".json"}, {cluster.Level6, ".avro"}, {cluster.Level5, ".avro"}} {
+		w := newTableWithHistory(t, c.level)
+		w.takePoint()
+		w.loseObjects(w.filesWith(c.suffix)...)
+		next := w.successor(1)
+		next.c.Nodes[0].Settings.RestorePartial = true
+		next.boot()
+		next.followRepairAdvice()
+		next.put(0, "x")
+		next.expectRows("0a 1b 2x")
 	}
 }
 

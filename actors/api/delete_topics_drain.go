@@ -33,6 +33,11 @@ func drainAndDelete(c *Call, want message.DeleteTopics, timeout time.Duration, g
 		c.command(message.CmdDeleteTopics, want, false, timeout, got, then)
 		return
 	}
+	for i, name := range want.Topics {
+		if t := im.Topics[name.Name]; t != nil { // the name may be another topic's after the wait
+			want.Topics[i].ID = t.ID
+		}
+	}
 	callNode(c, peerlink.DrainTables, c.Client.Node.Self(), drain.Wait+drainSlack, drain, func(logs []message.TopicLogs, err error) {
 		if err == nil {
 			want.Drained = logs

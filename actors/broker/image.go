@@ -44,7 +44,7 @@ func (b *Broker) published(ctx actor.Context, m *message.ImagePublished) {
 func (b *Broker) tellTables(ctx actor.Context) {
 	n := b.node
 	if n.Tables.Load() == nil && n.View.Image().HasTables() {
-		n.Tables.Store(ctx.Spawn(n.Runtime.Props(actors.KindTable, table.New(n, b.o.TableFileBytes, b.o.Settings.RestorePartial))))
+		n.Tables.Store(ctx.Spawn(n.Runtime.Props(actors.KindTable, table.New(n, b.o.TableFileBytes, b.o.Settings))))
 	}
 	if tables := n.Tables.Load(); tables != nil {
 		ctx.Send(tables, &message.TablesChanged{})

@@ -58,6 +58,9 @@ type Origin struct {
 	Producers kafka.ProducerID `json:"Producers"`
 	// Missing describes what a partial restore has left out; abridged. It needs feature level 4.
 	Missing []string `json:"Missing,omitempty"`
+	// LaterTables has the directories in Source of tables that were started after the point; abridged. It needs feature
+	// level 6.
+	LaterTables []string `json:"LaterTables,omitempty"`
 }
 
 // FirstProducer returns the lowest producer id that this cluster can have given out.

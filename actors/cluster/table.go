@@ -72,6 +72,10 @@ type TableProgress struct {
 	Gap   string          `json:"Gap,omitempty"`
 	GapAt kafka.Timestamp `json:"GapAt,omitempty"`
 
+	// NotRestored has the URLs of metadata files with rows that the cluster's restore has left in the old prefix. It
+	// needs feature level 6.
+	NotRestored []string `json:"NotRestored,omitempty"`
+
 	Rewrites TableRewrites `json:"Rewrites,omitzero"`
 
 	// Columns and Quality need feature level 6.

@@ -77,32 +77,41 @@ func (s *TableSeed) NeedsOtherStore() bool {
 	return s != nil && s.Sources[len(s.Sources)-1].Store != ""
 }
 
+// KeptTable returns the table from which a seed was taken, if its topic has been deleted. Otherwise it returns nil.
+func (im *Image) KeptTable(s *TableSeed) *Table {
+	t := im.TableByID(s.Sources[0].ID)
+	if t == nil || t.Generation != s.Sources[0].Generation || im.Stored(t.Topic) != nil || (t.Version == 0 && t.Seed == nil) {
+		return nil
+	}
+	return t
+}
+
 // OnlyGained reports whether no row was removed between the point and a later version, as far as that is known.
 func (s *TableSeed) OnlyGained(rows int64, later *TableProgress) bool {
 	return s.Progress == nil || rows-s.Rows >= later.Appended-s.Progress.Appended
 }
 
 // Rewind returns a later version to the point's positions if it may have passed over records that the point's log has:
-// after a gap, a takeover, an election, or with another topic. An election may have been unclean, or have followed a
-// rollback. It reports whether it did. s may be nil.
+// after a gap, a takeover, an election, or with another topic. Any election counts, since a rollback to a recent copy
+// leaves no other trace. It reports whether it did. s may be nil.
 func (s *TableSeed) Rewind(later *TableProgress, now kafka.Timestamp) bool {
 	if s == nil || s.Progress == nil || len(s.Sources) > 1 { // the latter has the positions of an earlier point
 		return false
 	}
-	point, again := s.Progress, kafka.Offset(0)
-	parted := later.Era != point.Era || later.Topic != point.Topic || later.Missed > point.Missed || later.Diverged > point.Diverged
+	point, repeated := s.Progress, kafka.Offset(0)
+	diverged := later.Era != point.Era || later.Topic != point.Topic || later.Missed > point.Missed || later.Diverged > point.Diverged
 	for index, p := range later.Positions {
-		again += max(p.Next-point.Positions[index].Next, 0)
+		repeated += max(p.Next-point.Positions[index].Next, 0)
 		term, known := s.Terms[index]
-		parted = parted || (known && int64(p.Epoch) > int64(term))
+		diverged = diverged || (known && int64(p.Epoch) > int64(term))
 	}
-	if !parted {
+	if !diverged {
 		return false
 	}
 	later.Topic, later.Partitions = point.Topic, point.Partitions
 	later.Positions = maps.Clone(point.Positions)
-	if again > 0 {
-		later.Diverged += int64(again)
+	if repeated > 0 {
+		later.Diverged += int64(repeated)
 		later.Gap, later.GapAt = "the table continues where it was at the restore point; its later rows stay, and some may repeat", now
 	}
 	return true

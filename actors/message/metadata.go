@@ -103,7 +103,7 @@ type (
 	TopicResults struct {
 		Topics []TopicResult `json:"Topics"`
 	}
-	// DeleteTopics deletes by name or, when Name is empty, by id.
+	// DeleteTopics deletes by name or, when Name is empty, by id. With both, the topic must have that id.
 	DeleteTopics struct {
 		Topics []TopicName `json:"Topics"`
 		// Drained describes those that fill a table. It needs feature level 6.

@@ -337,7 +337,7 @@ func (d *decider) deleteTopics(c *message.DeleteTopics) decision {
 		if n.Name == "" {
 			t, missing = d.im.ByID[kafka.TopicID(n.ID)], kerror.UnknownTopicID
 		}
-		if t == nil {
+		if t == nil || (n.ID != [16]byte{} && n.ID != t.ID) {
 			r.Code, r.Message = missing, missing.Text()
 		} else if err := checkDeletable(t); err != nil {
 			r.Name, r.ID, r.Code, r.Message = t.Name, t.ID, kerror.PolicyViolation, err.Error()

@@ -92,20 +92,20 @@ func (d *decider) removeTableConfigs(t *cluster.Topic) {
 // inheritTable gives a new mirror the table of the topic that it replaces. If the table's configs are refused, the
 // table stays stranded, and `table attach` says why.
 func (d *decider) inheritTable(t *cluster.Topic) {
-	var heir *cluster.Table
+	var kept *cluster.Table
 	for _, table := range d.im.Tables {
 		if table.Name != t.Name || !mirrorsFormer(t, table.Former) || !d.im.Stranded(table) {
 			continue
 		}
-		if heir == nil || cmp.Or(cmp.Compare(table.Committed, heir.Committed), slices.Compare(table.Topic[:], heir.Topic[:])) > 0 {
-			heir = table
+		if kept == nil || cmp.Or(cmp.Compare(table.Committed, kept.Committed), slices.Compare(table.Topic[:], kept.Topic[:])) > 0 {
+			kept = table
 		}
 	}
-	if heir == nil {
+	if kept == nil {
 		return
 	}
-	if code, _ := d.addTableConfigs(t, heir.Former.Configs, false); code == kerror.None {
-		d.attachTable(heir, t.StoredAs())
+	if code, _ := d.addTableConfigs(t, kept.Former.Configs, false); code == kerror.None {
+		d.attachTable(kept, t.StoredAs())
 	}
 }
 
@@ -185,6 +185,10 @@ func (d *decider) decideAttach(body json.RawMessage) (decision, error) {
 	}
 	former := cmp.Or(table.Former, &cluster.FormerTopic{})
 	if diverged := d.im.Stored(table.Topic); diverged != nil {
+		unprotected := config.CheckDeletable(t.Name, t.Configs) == nil
+		if err := config.CheckDeletable(diverged.Name, diverged.Configs); err != nil && unprotected { // it could be dropped there
+			return refuse(kerror.PolicyViolation, err.Error()), nil
+		}
 		former = formerTopic(diverged, diverged.Mirror)
 		d.removeTableConfigs(diverged)
 	}
@@ -192,7 +196,7 @@ func (d *decider) decideAttach(body json.RawMessage) (decision, error) {
 		return refuse(code, text), nil
 	}
 	stranded := *table
-	stranded.Former = former
+	stranded.Former, stranded.Progress = former, table.FinalProgress(table.Committed)
 	d.attachTable(&stranded, c.Topic)
 	return decision{body: d.im.TableConfig(c.Topic).Retention}, nil
 }

@@ -86,6 +86,7 @@ func (x *topicRestore) plan() {
 		return
 	}
 	x.request.Nodes, x.request.Broker = c.node.View.Image().Brokers(), c.node.Config()
+	x.request.Image = c.node.View.Image()
 	x.request.Now, x.request.Known = c.node.Stamp(), c.history
 	var plan *restorepoint.TopicPlan
 	stop := c.job(objectstore.Backup, func(ctx context.Context) (err error) {
@@ -101,9 +102,6 @@ func (x *topicRestore) plan() {
 		}
 		topic, point := plan.Create, plan.Point
 		im := c.node.View.Image()
-		if !im.AtLeast(cluster.Level6) {
-			topic.Table = nil
-		}
 		if _, given := x.request.Configs[config.TableName]; !given && im.CheckTableName(topic.Name, topic.Configs) != nil {
 			delete(topic.Configs, config.TableName) // the original's table has that name
 		}

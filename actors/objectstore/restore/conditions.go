@@ -16,7 +16,7 @@ const (
 	partialSubject = "--restore-partial"
 )
 
-// CheckOptions reports restore options that the node's cluster was not formed by, and what a partial restore lacks.
+// CheckOptions reports restore options that the node's cluster was not formed by, and what its restore lacks.
 // origin may be nil. It returns true when it first finds the options ignored.
 func CheckOptions(conditions *health.Conditions, s *config.Settings, origin *cluster.Origin) bool {
 	if s.RestoreFrom == "" {
@@ -27,6 +27,11 @@ func CheckOptions(conditions *health.Conditions, s *config.Settings, origin *clu
 			Problem: "--restore-from and its options are ignored, because the node already has data",
 			Advice: "remove them; to restore, start all nodes with empty data directories and a new " +
 				"--object-store prefix"})
+	}
+	if len(origin.LaterTables) > 0 {
+		conditions.Raise(health.RestoreNeedsSource, health.Condition{Subject: optionSubject, Advice: restorepoint.SaveLaterRows,
+			Problem: fmt.Sprintf("tables that were started after the restore point are only in %s: %s", origin.Source,
+				restorepoint.Summary(origin.LaterTables))})
 	}
 	if s.RestorePartial && len(origin.Missing) > 0 {
 		conditions.Raise(health.RestoreIncomplete, health.Condition{Subject: partialSubject,

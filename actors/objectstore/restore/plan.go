@@ -40,6 +40,7 @@ type Plan struct {
 	missing []string
 
 	tables       map[kafka.TopicID]*cluster.TableSeed
+	laterTables  []string
 	tablesCopied bool // the new prefix has tables already
 }
 
@@ -109,6 +110,7 @@ func (p *Plan) read(ctx context.Context, e *env.Env) error {
 		return err
 	}
 	p.terms = rows.terms()
+	p.laterTables = laterTables(ctx, store, p.image)
 	p.tables = tableSeeds(p.image, catalog.Tables, rows, s.RestorePartial)
 	if !s.RestorePartial {
 		return nil
@@ -197,11 +199,11 @@ func (p *Plan) Snapshot(initial []byte, log *slog.Logger) (_ []byte, err error) 
 		// A mirror's transactions end at its source. A marker of our own would take the offset of one of its records.
 		seeds[id].EndsTransactions = transactions != nil && len(p.gaps[transactions.ID]) > 0 && !t.Mirror.Copying()
 	}
-	if err := p.seedTables(initial); err != nil {
-		return nil, err
-	}
 	origin := cluster.Origin{Source: source, Point: m.ID,
 		Missing: restorepoint.Abridge(p.missing, restorepoint.MaxListed)}
+	if err := p.seedTables(initial, &origin); err != nil {
+		return nil, err
+	}
 	snapshot, notes, err := metadata.Restore(initial, p.image, origin, seeds)
 	if err != nil {
 		return nil, err

@@ -73,12 +73,13 @@ func PlanTopic(ctx context.Context, objects *objectstore.Client, r *restorepoint
 	}
 	configs = config.Merge(metadata.FitConfigs(configs, r.Nodes), r.Configs)
 	lifted := liftRetention(r, configs, size)
-	table, err := topicTableSeed(catalog, m.ID, t.ID, rows, r.Partial)
+	table, err := topicTableSeed(r, catalog, rows)
 	if err != nil {
 		return nil, fmt.Errorf("restore point %s: %w", m.ID, err)
 	}
-	if _, given := r.Configs[config.TableEnable]; given && !config.TableOf(configs).Enabled {
-		table = nil // the operator wants only the records
+	if table != nil {
+		table.Point = m.ID
+		keepTableConfigs(r, r.Image.KeptTable(table), configs, lifted)
 	}
 	seed, err := newSeed("", m.ID, t.ID, rows.terms()[t.ID], configs, r.Broker)
 	seed.Gaps = s.gaps

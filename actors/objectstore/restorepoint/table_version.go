@@ -18,6 +18,10 @@ import (
 // ProgressProperty is the property of a table that has its cluster.TableProgress.
 const ProgressProperty = "chronik.progress"
 
+// SaveLaterRows is the advice for rows that a restore has left in the old prefix.
+const SaveLaterRows = "keep the old prefix until you have saved the rows that you need; engines can open a metadata file " +
+	"without a catalog; then restart the nodes without the restore options"
+
 // TableFiles implements iceberg.Files for reading, within one job.
 type TableFiles struct {
 	Ctx   context.Context
@@ -45,6 +49,8 @@ type TableVersion struct {
 	Err error
 	// Lost has the keys of the files that are missing or have another size, after Compare.
 	Lost []string
+	// Later has the URLs of versions that may have rows which this one lacks, after ChooseTable.
+	Later []string
 }
 
 // ReadTable reads the version that a source names. It fails only if the store cannot be asked.
@@ -136,11 +142,11 @@ func foreignVersion(source cluster.TableSource, name string) bool {
 }
 
 // ChooseTable returns the version from which to restore the table whose directory is own. That is the source's newest
-// one if the table has only gained rows since the point, and otherwise the point's. note describes the rows that this
-// leaves out. There is no version if the table is empty.
+// one if the table has only gained rows since the point, and otherwise the point's. note is to be reported as
+// a gap. There is no version if the table is empty.
 func ChooseTable(ctx context.Context, open func(string) (objectstore.Store, error), seed *cluster.TableSeed,
 	own cluster.TableSource) (chosen *TableVersion, note string, _ error) {
-	var passed []*TableVersion
+	var rejected []*TableVersion
 	usable := func(v *TableVersion) bool { return len(v.Lost) == 0 || (seed.Partial && v.Err == nil) }
 	for _, source := range seed.Sources {
 		s, err := open(source.Store)
@@ -155,19 +161,19 @@ func ChooseTable(ctx context.Context, open func(string) (objectstore.Store, erro
 			continues := v.ID == own.ID && v.Generation == own.Generation
 			onlyGained := seed.OnlyGained(v.Rows, &v.Progress)
 			if usable(v) && (v.TableSource == source || (continues && onlyGained)) {
-				return v, laterRows(v, passed, own), nil
+				return v, v.compareLater(rejected, own), nil
 			}
-			passed = append(passed, v)
+			rejected = append(rejected, v)
 		}
 	}
-	if i := slices.IndexFunc(passed, usable); i >= 0 {
+	if i := slices.IndexFunc(rejected, usable); i >= 0 {
 		if seed.Rows > 0 {
-			note = fmt.Sprintf("the version of the restore point, with %d rows, is lost; restored %s instead", seed.Rows, passed[i].URL())
+			note = fmt.Sprintf("the version of the restore point, with %d rows, is lost; restored %s instead", seed.Rows, rejected[i].URL())
 		}
-		return passed[i], cmp.Or(note, laterRows(passed[i], passed[i+1:], own)), nil
+		return rejected[i], cmp.Or(note, rejected[i].compareLater(rejected[i+1:], own)), nil
 	}
-	if len(passed) > 0 {
-		v := passed[len(passed)-1]
+	if len(rejected) > 0 {
+		v := rejected[len(rejected)-1]
 		return nil, "", fmt.Errorf("%w: %s of %s is missing or corrupt", objectstore.ErrNotFound, path.Base(v.Lost[0]), v.URL())
 	}
 	if seed.MayBeEmpty {
@@ -176,13 +182,17 @@ func ChooseTable(ctx context.Context, open func(string) (objectstore.Store, erro
 	return nil, "", fmt.Errorf("%w: %s/%s has no metadata file", objectstore.ErrNotFound, seed.Sources[0].Store, seed.Sources[0].Dir())
 }
 
-// laterRows names a version of the same table that has, or may have, rows that the chosen one lacks.
-func laterRows(chosen *TableVersion, others []*TableVersion, own cluster.TableSource) string {
-	for _, v := range others {
-		refilled := v.Generation > chosen.Generation && v.Rows > 0
-		if v.ID == own.ID && (refilled || v.Err != nil || v.Progress.Appended > chosen.Progress.Appended) {
-			return "the rows that the table got after the restore point were not restored, and are only in " + v.URL()
+// compareLater sets Later, and describes how v differs from the rejected versions of the table.
+func (v *TableVersion) compareLater(rejected []*TableVersion, own cluster.TableSource) (note string) {
+	for _, other := range rejected {
+		refilled := other.Generation > v.Generation && other.Rows > 0
+		if other.ID == own.ID && (refilled || other.Err != nil || other.Progress.Appended > v.Progress.Appended) {
+			v.Later = append(v.Later, other.URL())
+			note = cmp.Or(note, "the rows that the table got after the restore point were not restored, and are only in "+other.URL())
+		}
+		if erased := other.Progress.Rewrites.Erased; len(erased) > 0 && !slices.Equal(erased, v.Progress.Rewrites.Erased) {
+			note = "rows that were erased after the restore point are back; erase them again"
 		}
 	}
-	return ""
+	return note
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/protocol/config"
@@ -15,6 +16,7 @@ type TopicRequest struct {
 	At       time.Time // zero: no limit
 	Point    string    // "": any
 	Nodes    int       // of the cluster
+	Image    *cluster.Image
 	Broker   *config.Broker
 	Now      time.Time
 	Known    History // need not be read again

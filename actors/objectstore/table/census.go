@@ -15,10 +15,10 @@ import (
 // census is what the last listing of a table's directory has shown.
 type census struct {
 	// digest covers the listing and the proof. While it is unchanged, no file is read again.
-	digest string
-	of     uint64   // the era
-	lost   []string // keys of the current snapshot
-	unused []unusedFile
+	digest    string
+	listedEra uint64
+	lost      []string // keys of the current snapshot
+	unused    []unusedFile
 	// blocked says why some unused files may be left out.
 	blocked error
 	held    map[string]*heldFiles // by directory
@@ -30,8 +30,8 @@ type unusedFile struct {
 	since time.Duration // when a listing first had it unused
 }
 
-// count brings the census up to date. Only files of this listing are deleted, never ones that arrive after it.
-func (d *deletion) count() error {
+// refresh brings the census up to date. Only files of this listing are deleted, never ones that arrive after it.
+func (d *deletion) refresh() error {
 	t, digest := d.table, sha256.New()
 	var listed []unusedFile
 	sizes := map[string]int64{}
@@ -50,7 +50,7 @@ func (d *deletion) count() error {
 		return err
 	}
 	since := map[string]time.Duration{}
-	if d.of == d.era {
+	if d.listedEra == d.era {
 		for _, u := range d.unused {
 			since[u.key] = u.since
 		}
@@ -61,7 +61,7 @@ func (d *deletion) count() error {
 	}
 	dropped := slices.DeleteFunc(listed, func(u unusedFile) bool { return !t.Dropping || u.generation >= t.Generation })
 	d.unused, d.blocked = slices.Concat(dropped, unnamed), blocked
-	d.digest, d.of = sum, d.era
+	d.digest, d.listedEra = sum, d.era
 	for i, u := range d.unused {
 		d.unused[i].since = cmp.Or(since[u.key], u.since)
 	}

@@ -17,7 +17,7 @@ type deletion struct {
 	*directory
 	*census
 	proof
-	proven bool // without that, the table is just the committed state, and nothing is deleted
+	proven bool // if false, the sweep only reports missing files
 	pins   *pins
 	delay  time.Duration
 
@@ -31,23 +31,23 @@ func (d *deletion) sweep() error {
 		*d.census = census{}
 	}
 	if err == nil {
-		err = d.count()
+		err = d.refresh()
 	}
 	if err != nil || !d.proven {
 		return err
 	}
-	var ripe []unusedFile
+	var deletable []unusedFile
 	earlier := func(u unusedFile) bool { return u.generation < d.table.Generation }
 	for _, u := range d.unused {
 		left := d.delay - (d.now() - u.since)
 		if left <= 0 || (earlier(u) && d.inDataDir()) { // a drop is how an operator frees that disk
-			ripe = append(ripe, u)
+			deletable = append(deletable, u)
 		} else {
 			d.due = min(d.due, d.now()+min(left, maxQuiet))
 		}
 	}
-	if len(ripe) > 0 {
-		err = d.deleteAll(ripe)
+	if len(deletable) > 0 {
+		err = d.deleteAll(deletable)
 	} else {
 		d.held = nil
 	}

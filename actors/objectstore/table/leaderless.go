@@ -19,8 +19,8 @@ const outageCheck = 5 * time.Second
 
 // outage is a table's first partition without a leader.
 type outage struct {
-	subject string // TOPIC/PARTITION
-	lasts   bool
+	subject   string // TOPIC/PARTITION
+	confirmed bool
 }
 
 // leaderOf returns a group's leader, or 0 if it has none that is online.
@@ -37,7 +37,7 @@ func (h *host) coordinatorOf(t *cluster.Topic) wal.ReplicaID {
 
 // coordinates reports whether this node coordinates a topic's table.
 func (c *coordinator) coordinates(t *cluster.Topic) bool {
-	standsIn := c.outages[t.StoredAs()].lasts && c.coordinatorOf(t) == c.node.Self()
+	standsIn := c.outages[t.StoredAs()].confirmed && c.coordinatorOf(t) == c.node.Self()
 	return standsIn || c.leads(t.Partitions[0].Group)
 }
 
@@ -66,9 +66,9 @@ func (c *coordinator) noteOutage(im *cluster.Image, t *cluster.Topic, before out
 		return
 	}
 	subject := fmt.Sprint(t.Name, "/", index)
-	lasts := subject == before.subject
-	c.outages[t.StoredAs()] = outage{subject: subject, lasts: lasts}
-	if lasts && im.FillsTable(t) {
+	confirmed := subject == before.subject
+	c.outages[t.StoredAs()] = outage{subject: subject, confirmed: confirmed}
+	if confirmed && im.FillsTable(t) {
 		c.node.Health.Conditions.Raise(health.TableStalled, health.Condition{Subject: subject,
 			Problem: fmt.Sprintf("the table of %s gets no records of partition %d, which has no leader", t.Name, index),
 			Advice:  "see the other findings; the partitions that have a leader go on"})
@@ -79,7 +79,7 @@ func (c *coordinator) noteOutage(im *cluster.Image, t *cluster.Topic, before out
 func (c *coordinator) listStalled(_ extension.None, reply func([]kafka.TopicID, error)) {
 	stalled := map[kafka.TopicID]bool{}
 	for id, o := range c.outages {
-		if o.lasts {
+		if o.confirmed {
 			stalled[id] = true
 		}
 	}

@@ -21,7 +21,7 @@ type pins struct {
 type heldFiles struct {
 	read     map[string]bool  // metadata files
 	versions []int64          // that are pinned, in order
-	last     map[string]int64 // the highest of them that has named a file
+	last     map[string]int64 // by file, the highest pinned version that names it
 	// unreadable is the highest pinned version whose files are unknown. Any file up to it may be one of them.
 	unreadable int64
 }

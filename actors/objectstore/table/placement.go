@@ -68,8 +68,17 @@ func (p *placement) choose() {
 	case at.OwnEpoch != kafka.NoLeaderEpoch:
 		p.epochEnd(at.OwnEpoch, p.continueAt)
 	default:
-		p.tryOffset(at.Next, func(h *batch.Header) bool { return at.CRC != 0 && lastingCRC(h) == at.CRC }, p.guessOrigin)
+		p.tryOffset(at.Next, func(h *batch.Header) bool { return isLastRead(h, at, p.topic.Mirror != nil) }, p.guessOrigin)
 	}
+}
+
+// isLastRead reports whether a batch is the one before a position. Compaction changes a batch's CRC; a mirror has its
+// source's offsets, so there the end and the time identify it.
+func isLastRead(h *batch.Header, at cluster.TablePosition, mirror bool) bool {
+	if crc := lastingCRC(h); crc != 0 && at.CRC != 0 {
+		return crc == at.CRC
+	}
+	return mirror && at.Time > 0 && h.MaxTimestamp == at.Time && h.BaseOffset+kafka.Offset(h.LastDelta)+1 == at.Next
 }
 
 // mirroredEnd returns the end of the records that came from the source.
@@ -147,7 +156,7 @@ func (p *placement) continueAt(offset kafka.Offset) {
 	p.locate(p.done)
 }
 
-// markAttached has the positions of an adopted version placed, which was written for another topic. A round that
+// markAttached marks the positions of a version that was written for another topic as unplaced. A round that
 // was under way while the table was attached leaves such a version.
 func markAttached(adopted, own *cluster.Table) {
 	adopted.Progress.Topic = own.Progress.Topic

@@ -33,7 +33,7 @@ type tableCopy struct {
 	store   objectstore.Store          // of from
 	note    string
 	next    cluster.Table
-	pending []objectstore.Object // data files and sidecars
+	pending []objectstore.Object
 	// orphans says that a copy by hand has brought files of a commit that the source never finished.
 	orphans bool
 }
@@ -101,7 +101,8 @@ func (d *directory) planCopy(t *cluster.Table) (c *tableCopy, err error) {
 	c.orphans = highestMetadata == version && highest == version+1
 	c.pending = slices.DeleteFunc(slices.Clone(c.from.Files), func(f objectstore.Object) bool {
 		name := path.Base(f.Key)
-		needed := iceberg.IsSidecar(name) || (iceberg.IsDataFile(name) && copied[name] != f.Size)
+		wanted := iceberg.IsDataFile(name) || c.from.Err != nil
+		needed := iceberg.IsSidecar(name) || (wanted && copied[name] != f.Size)
 		return !needed || slices.Contains(c.from.Lost, f.Key)
 	})
 	c.store, err = d.objects.Open(c.from.Store)
@@ -136,10 +137,47 @@ func (d *directory) chooseSource(t *cluster.Table) (_ *restorepoint.TableVersion
 		}
 	}
 	v, note, _ = restorepoint.ChooseTable(d.ctx, d.objects.Open, &seed, own) // the source's error says more
+	if v == nil && seed.Partial && isLoss(err) {
+		v = d.damagedSource(t.Seed)
+	}
 	if v == nil {
 		return nil, "", err
 	}
 	return v, note, nil
+}
+
+// damagedSource returns the version of a seed that has lost its metadata file or a manifest, with every file that a
+// repair may need. It returns nil if the source cannot be read, or has nothing to repair.
+func (d *directory) damagedSource(seed *cluster.TableSeed) *restorepoint.TableVersion {
+	source := seed.Sources[len(seed.Sources)-1]
+	store, err := d.objects.Open(source.Store)
+	if err != nil {
+		return nil
+	}
+	versions, err := restorepoint.TableVersions(d.ctx, store, source)
+	if err != nil || len(versions) == 0 {
+		return nil
+	}
+	v := versions[len(versions)-1]
+	if v.TableSource == source && seed.Progress != nil {
+		v.Rows, v.Progress = seed.Rows, *seed.Progress
+	}
+	for _, later := range versions[:len(versions)-1] {
+		v.Later = append(v.Later, later.URL())
+	}
+	last, _, _ := iceberg.ParseName(v.Metadata)
+	v.Files = nil
+	err = objectstore.Walk(d.ctx, store, v.Dir(), func(o objectstore.Object) error {
+		if version, _, _ := iceberg.ParseName(strings.TrimPrefix(o.Key, v.Dir())); version > 0 && version <= last {
+			v.Files = append(v.Files, o)
+		}
+		return nil
+	})
+	if err != nil || v.Err == nil || v.Rows == 0 || len(v.Files) == 0 {
+		return nil
+	}
+	slices.Reverse(v.Files) // an interrupted copy must not look like a whole earlier version
+	return v
 }
 
 // partial reports whether to skip lost files. The option can be added to a restored cluster that is already in use.
@@ -152,7 +190,7 @@ func (d *directory) copyFile(c *tableCopy) error {
 	f := c.pending[0]
 	c.pending = c.pending[1:]
 	key := c.next.Dir() + path.Base(f.Key)
-	if iceberg.IsSidecar(path.Base(key)) {
+	if !iceberg.IsDataFile(path.Base(key)) {
 		data, err := c.store.Get(d.ctx, f.Key, iceberg.MaxFileSize)
 		if err != nil {
 			return err
@@ -198,6 +236,12 @@ func (r *round) resume(c *tableCopy, now kafka.Timestamp) {
 		markAdopted(&c.next, &own, r.topic)
 	}
 	p.Topic = cmp.Or(r.state.Progress.Topic, p.Topic) // the table may have been attached during the copy
+	switch {
+	case !c.seed.NeedsOtherStore():
+		p.NotRestored = nil
+	case c.from.Location != r.dir.location():
+		p.NotRestored = c.from.Later
+	}
 	if c.note != "" {
 		p.Gap, p.GapAt = c.note, now
 	}
@@ -214,6 +258,11 @@ func (r *round) commitCopy(c *tableCopy) {
 		signedFrom++
 	}
 	r.dir.stamp(&next.Progress, signedFrom, nil)
+	if c.from.Err != nil { // the sweep reports what is lost, and a repair writes the new manifests
+		next.Version, next.Metadata, next.Rows = version, c.from.Metadata, c.from.Rows
+		r.committer.commit(r.state, next, r.then(r.again))
+		return
+	}
 	change.Properties = map[string]string{progressProperty: string(must.JSON(next.Progress))}
 	r.step(func() error {
 		source := restorepoint.TableFiles{Ctx: r.dir.ctx, Store: c.store, Dir: c.from.Dir()}
@@ -255,9 +304,15 @@ func (d *directory) leftInDataDir(t *cluster.Table) *cluster.Table {
 	return &moving
 }
 
-// reportRestore keeps the condition of a table that is being restored. t may be nil.
+// reportRestore keeps the condition of a table whose rows are not all in its own directory. t may be nil.
 func (c *coordinator) reportRestore(d *duty, t *cluster.Table) {
 	subject := cluster.TablesDir + d.subject
+	if t != nil && len(t.Progress.NotRestored) > 0 && c.restoreFrom != "" {
+		c.node.Health.Conditions.Raise(health.RestoreNeedsSource, health.Condition{Subject: subject, Advice: restorepoint.SaveLaterRows,
+			Problem: fmt.Sprintf("the rows that the table of %s got after the restore point are only in %s", t.Name,
+				restorepoint.Summary(t.Progress.NotRestored))})
+		return
+	}
 	if t == nil || t.Seed == nil || c.objects == nil {
 		c.node.Health.Conditions.Clear(health.RestoreNeedsSource, subject)
 		return
@@ -273,7 +328,7 @@ func (c *coordinator) reportRestore(d *duty, t *cluster.Table) {
 
 // adviseRestore adds the ways out to the condition of a copy that fails.
 func (c *coordinator) adviseRestore(stalled health.Condition, t *cluster.Table) health.Condition {
-	return stalled.Advise("make the table's source readable, or copy its files to %s/%s; if some data files are lost, "+
+	return stalled.Advise("make the table's source readable, or copy its files to %s/%s; if some files are lost, "+
 		"add --restore-partial to the nodes' restore options, or restore a topic again with --partial; "+
 		"if the source is gone for good, run %s",
 		c.objects.URL(), t.Dir(), remedy.DropTable.Losing("all its rows that the topic no longer has", t.Name).WithOptions("--id="+t.ID().String()))

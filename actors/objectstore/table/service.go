@@ -19,6 +19,7 @@ import (
 	"chronik/actors/node/background"
 	"chronik/actors/objectstore"
 	"chronik/actors/peerlink"
+	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
@@ -45,7 +46,8 @@ type host struct {
 	box       *ask.Box
 	random    *rand.Rand
 	fileBytes int64
-	// restorePartial is the option --restore-partial.
+	// restoreFrom and restorePartial are the options --restore-from and --restore-partial.
+	restoreFrom    string
 	restorePartial bool
 	// slots bounds the files in memory, and rounds the tables that are open.
 	slots, rounds semaphore
@@ -67,9 +69,10 @@ type service struct {
 
 // New returns the producer of a node's table actor, which is to be spawned as Node.Tables. Tests may limit the size of
 // files; 0 derives it from the node's memory.
-func New(node *actors.Node, fileBytes int64, restorePartial bool) func() actor.Actor {
+func New(node *actors.Node, fileBytes int64, settings *config.Settings) func() actor.Actor {
 	m, memory := node.Metrics, node.Budget.Tables()
-	h := &host{node: node, objects: node.Env.Tables, box: node.NewBox(), random: node.Env.NewRand(), restorePartial: restorePartial,
+	h := &host{node: node, objects: node.Env.Tables, box: node.NewBox(), random: node.Env.NewRand(),
+		restoreFrom: settings.RestoreFrom, restorePartial: settings.RestorePartial,
 		fileBytes: cmp.Or(fileBytes, min(maxFileBytes, memory/fileCopies)),
 		rows:      m.GetOrCreateCounter("chronik_table_rows_total"),
 		badRows:   m.GetOrCreateCounter("chronik_table_bad_rows_total"),

@@ -16,7 +16,7 @@ import (
 // sweepRetry bounds the pause after a sweep that was held up or has found a fault.
 const sweepRetry = time.Minute
 
-// proof is a committed state of a table, beyond which the store had nothing in an era of the fence. The files that it
+// proof is a committed version that was the store's newest while the cluster owned the prefix. The files that it
 // does not need stay unused, whoever coordinates the table later.
 type proof struct {
 	table *cluster.Table
@@ -109,13 +109,8 @@ func (s *sweep) reportMissing(t *cluster.Table) {
 		s.node.Health.Conditions.Clear(health.TableFilesMissing, s.duty.subject)
 		return
 	}
-	step := repairRemedy(t)
-	if !s.image().AtLeast(cluster.Level6) {
-		step = dropRemedy(t)
-	}
-	c := health.Condition{Subject: s.duty.subject,
-		Problem: fmt.Sprintf("files of the table of %s are missing or corrupt (%d), such as %s", t.Name, len(lost), lost[0]),
-	}.Advise("put them back, or run %s", step)
+	c := s.adviseRepair(health.Condition{Subject: s.duty.subject,
+		Problem: fmt.Sprintf("files of the table of %s are missing or corrupt (%d), such as %s", t.Name, len(lost), lost[0])}, t)
 	if s.node.Health.Conditions.Raise(health.TableFilesMissing, c) {
 		s.node.Env.Log.Error("table files missing", "topic", t.Name, "error", c.Problem)
 	}

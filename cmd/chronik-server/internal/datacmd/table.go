@@ -222,7 +222,7 @@ func (k keptTables) noteBefore(ctx context.Context, r *command.Run, topic string
 		}
 		k[topic] = t
 		if t.Lag != 0 {
-			r.Note("warning: the table is %s, with a lag of %s; it misses the records that it lacks after a short wait",
+			r.Note("warning: the table is %s, with a lag of %s; records that it has not read by the deletion will be missing",
 				t.State, term.CountText(t.Lag))
 		}
 	}
