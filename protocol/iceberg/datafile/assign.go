@@ -3,6 +3,7 @@ package datafile
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"chronik/protocol/iceberg"
 	"chronik/protocol/schema"
@@ -37,35 +38,39 @@ func keyOf(o *schema.Outline, m schema.Member, name string) string {
 }
 
 // keysOf returns the keys by which a column with that source finds the member in other versions of its schema.
+// The first is the current one.
 func keysOf(o *schema.Outline, m schema.Member, columnSource string) (keys []string) {
-	for _, name := range append([]string{m.Name}, m.Aliases...) {
-		if m.Number > 0 || source(name) != columnSource {
+	if m.Number > 0 || len(m.Aliases) > 0 || source(m.Name) != columnSource {
+		keys = append(keys, keyOf(o, m, m.Name))
+	}
+	for _, name := range m.Aliases {
+		if source(name) != columnSource {
 			keys = append(keys, keyOf(o, m, name))
 		}
 	}
 	return keys
 }
 
-// slot is a column, or the element of one, with what decides the values that it takes.
+// slot is a column, or the element of one, with its notes.
 type slot struct {
 	iceberg.Type
 	notes
-	at       int  // its position among its siblings
-	released bool // it was added before Upgrade, and so has no note for a union
+	at         int  // its position among its siblings
+	preUpgrade bool // such a column has no note for a union
 }
 
 // slotsOf leaves out the columns that Upgrade has added. typeID is the id of kafka_type.
 func slotsOf(columns []iceberg.Field, typeID int) (slots []slot) {
 	for i, f := range columns {
 		if f.Doc != typeDoc && f.Doc != divergedDoc {
-			slots = append(slots, slot{Type: f.Type, notes: notesOf(f), at: i, released: f.ID < typeID})
+			slots = append(slots, slot{Type: f.Type, notes: notesOf(f), at: i, preUpgrade: f.ID < typeID})
 		}
 	}
 	return slots
 }
 
 // assign returns the columns that each member of o fills, oldest first, and those that none fills.
-// A column prefers a member by its Protobuf number, then by its name, and last by its other names.
+// A column prefers a member by its newest key, then by its name, and last by its aliases.
 func assign(slots []slot, o *schema.Outline) (filled [][]slot, rest []slot) {
 	members := membersOf(o)
 	byKey, byName, byAlias := map[string]int{}, map[string]int{}, map[string]int{}
@@ -75,27 +80,27 @@ func assign(slots []slot, o *schema.Outline) (filled [][]slot, rest []slot) {
 			byAlias[keyOf(o, m, alias)], byAlias[source(alias)] = i, i
 		}
 	}
-	owners := make([]int, len(slots))
-	numbered := make([]bool, len(members)) // found by its number, so that its name does not count
-	for c, s := range slots {
-		owners[c] = firstOf(byKey, s.keys...)
-		if named := firstOf(byName, s.source); named >= 0 && owners[c] >= 0 {
-			if m := members[named]; m.Number == 0 || slices.Contains(s.keys, keyOf(o, m, m.Name)) {
-				owners[c] = named
+	known := make([]bool, len(members)) // some column has the member's key
+	for _, s := range slots {
+		for _, key := range s.keys {
+			if i, ok := byKey[key]; ok {
+				known[i] = true
 			}
 		}
-		if owners[c] >= 0 {
-			numbered[owners[c]] = members[owners[c]].Number > 0
-		}
 	}
+	ofThisMessage := func(key string) bool { return strings.HasPrefix(key, o.Name+"#") }
 	filled = make([][]slot, len(members))
-	for c, s := range slots {
-		owner := owners[c]
-		if named := firstOf(byName, s.source); owner < 0 && named >= 0 && !numbered[named] {
-			owner = named
+	for _, s := range slots {
+		owner := lastOf(byKey, s.keys...)
+		if named := lastOf(byName, s.source); named >= 0 {
+			m := members[named]
+			otherNumber := m.Number > 0 && known[named] && slices.ContainsFunc(s.keys, ofThisMessage)
+			if slices.Contains(s.keys, keyOf(o, m, m.Name)) || (owner < 0 && !otherNumber) {
+				owner = named
+			}
 		}
 		if owner < 0 {
-			owner = firstOf(byAlias, append([]string{s.source}, s.keys...)...)
+			owner = lastOf(byAlias, append(slices.Clip(s.keys), s.source)...)
 		}
 		if owner < 0 {
 			rest = append(rest, s)
@@ -106,9 +111,9 @@ func assign(slots []slot, o *schema.Outline) (filled [][]slot, rest []slot) {
 	return filled, rest
 }
 
-// firstOf returns the value of the first key that m has, or -1.
-func firstOf(m map[string]int, keys ...string) int {
-	for _, key := range keys {
+// lastOf returns the value of the last key that m has, or -1.
+func lastOf(m map[string]int, keys ...string) int {
+	for _, key := range slices.Backward(keys) {
 		if i, ok := m[key]; ok {
 			return i
 		}
@@ -126,8 +131,8 @@ func (s slot) accepts(o *schema.Outline) bool {
 	switch o = s.wrap(o); {
 	case s.isJSON():
 		// A union or a list puts its own JSON around that of a value.
-		return o.Open || s.released || (s.union == o.Union && s.list == (o.Kind == schema.KindList))
-	case o.Kind == schema.KindJSON, !holds(s.Type, columnType(o)) && !holds(columnType(o), s.Type):
+		return o.Open || s.preUpgrade || (s.union == o.Union && s.list == (o.Kind == schema.KindList))
+	case o.Kind == schema.KindJSON, s.hasOtherUnit(o), !holds(s.Type, columnType(o)) && !holds(columnType(o), s.Type):
 		return false
 	case o.Kind == schema.KindStruct:
 		return s.isUnion(o) == o.Union
@@ -137,14 +142,19 @@ func (s slot) accepts(o *schema.Outline) bool {
 	return o.Element == nil || s.element().accepts(o.Element)
 }
 
+// hasOtherUnit reports whether s has times as plain numbers, among which those of o would be misread.
+func (s slot) hasOtherUnit(o *schema.Outline) bool {
+	return (s.Kind == iceberg.Int || s.Kind == iceberg.Long) && s.unit != 0 && o.Unit != 0 && s.unit != o.Unit
+}
+
 func (s slot) isJSON() bool { return s.json && s.Kind == iceberg.String }
 
-// isUnion reports whether s is a struct of branches. A released column is one if it has a branch of o.
+// isUnion reports whether s is a struct of branches. A pre-upgrade column is one if it has a branch of o.
 func (s slot) isUnion(o *schema.Outline) bool {
 	if s.Kind != iceberg.Struct {
 		return false
 	}
-	if s.released && o.Union {
+	if s.preUpgrade && o.Union {
 		_, rest := assign(slotsOf(s.Fields, 0), o)
 		return len(rest) < len(s.Fields)
 	}

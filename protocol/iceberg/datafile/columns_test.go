@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -105,6 +106,9 @@ func TestColumns(t *testing.T) {
 	const derived = `{"allOf":[{"$ref":"#/$defs/base"},{"properties":{"b":{"type":"string"},"a":{"minimum":0}}}],
 		"$defs":{"base":{"properties":{"a":{"type":"integer"}}}}}`
 	paid, cancelled := recordOf("Paid", `id:"int"`), recordOf("Cancelled", `id:"int"`)
+	decimal := func(scale int) string {
+		return recordOf("R", fmt.Sprintf(`a:{"type":"bytes","logicalType":"decimal","precision":3,"scale":%d}`, scale))
+	}
 	type steps = [][3]string // a new schema if any, a value, and its row
 	for name, c := range map[string]struct {
 		typ             schema.Type
@@ -126,6 +130,33 @@ func TestColumns(t *testing.T) {
 			{"message M { int32 a = 1; }", `{"a":1}`, "a=[1] type=[M]"},
 			{"message M { int32 old = 1; int32 a = 2; }", `{"old":1,"a":2}`, "a=[1] a_2=[2] type=[M]"},
 			{"message M { int32 a = 1; }", `{"a":1}`, "a=[1] type=[M]"}}},
+		"renumbered, then renamed": {typ: schema.Protobuf, steps: steps{
+			{"message M { int32 a = 1; }", `{"a":1}`, "a=[1] type=[M]"},
+			{"message M { int32 a = 2; }", `{"a":2}`, "a=[2] type=[M]"},
+			{"message M { int32 z = 1; int32 b = 2; }", `{"z":1,"b":2}`, "a=[2] type=[M] z=[1]"}}},
+		"renamed before the upgrade": {typ: schema.Protobuf, steps: steps{{release},
+			{"message M { int32 a = 1; }", `{"a":1}`, "a=[1]"},
+			{"message M { int32 b = 1; }", `{"b":1}`, "b=[1]"}, {upgrade},
+			{"message M { int32 a = 1; }", `{"a":1}`, "a=[1] type=[M]"},
+			{"message M { int32 b = 1; }", `{"b":1}`, "a=[1] b=[1] type=[M]"}}},
+		"renamed like another message's field": {typ: schema.Protobuf, steps: steps{
+			{"message M { int32 a = 1; }", `{"a":1}`, "a=[1] type=[M]"},
+			{"message N { int32 b = 1; }", `{"b":1}`, "b=[1] type=[N]"},
+			{"message M { int32 b = 1; }", `{"b":1}`, "a=[1] b=[1] type=[M]"}}},
+		"alias used again": {typ: schema.Avro, splits: "a continues in a_2", steps: steps{
+			{recordOf("R", `a:"int"`), `{"a":1}`, "a=[1] type=[R]"},
+			{recordOf("R", `b:"int","aliases":["a"]`), `{"b":1}`, "a=[1] type=[R]"},
+			{recordOf("R", `b:"int"`, `a:"int"`), `{"b":1,"a":2}`, "a=[1] a_2=[2] type=[R]"}}},
+		"alias from before the table used again": {typ: schema.Avro, steps: steps{
+			{recordOf("R", `b:"int","aliases":["a"]`), `{"b":1}`, "b=[1] type=[R]"},
+			{recordOf("R", `b:"int"`, `a:"int"`), `{"b":1,"a":2}`, "a=[2] b=[1] type=[R]"}}},
+		"another unit": {typ: schema.Avro, splits: "a continues in a_2", steps: steps{
+			{recordOf("R", "a:"+debezium("int", "Time")), `{"a":1}`, "a=[1] type=[R]"},
+			{recordOf("R", `a:{"type":"long","logicalType":"time-micros"}`), `{"a":1000}`, "a_2=[1000] type=[R]"}}},
+		"another scale": {typ: schema.Avro, splits: "a continues in a_2", steps: steps{
+			{decimal(1), `{"a":1.5}`, "a=[15] type=[R]"},
+			{decimal(2), `{"a":-1.5}`, "a=[-15] a_2=[-150] type=[R]"}, {"", `{"a":1.55}`, "a_2=[155] type=[R]"},
+			{decimal(1), `{"a":1.5}`, "a=[15] a_2=[150] type=[R]"}, {"", `{"a":10}`, "a=[100] type=[R]"}}},
 		"repeated": {typ: schema.Protobuf, splits: "a continues in a_3 a continues in a_2", steps: steps{
 			{"message M { int32 a = 1; }", `{"a":1}`, "a=[1] type=[M]"},
 			{"message M { repeated int32 a = 1; }", `{"a":[1,2]}`, "a_2=[1 2] type=[M]"},
@@ -170,7 +201,7 @@ func TestColumns(t *testing.T) {
 				`{"a":"x","next":{"a":1}}`, `a=["x"] next=[{"a":1}] type=[T]`}}},
 		"properties come and go": {typ: schema.JSON, steps: steps{
 			{`{"type":"object"}`, `{"n":1}`, `typed=[{"n":1}]`}, {dateTime, `{"n":1}`, `n=[1] typed=[{"n":1}]`}, {`{}`, `{"n":1}`, `n=[1] typed=[{"n":1}]`}}},
-		"Debezium": {typ: schema.Avro, columns: "d:date t:timestamp z:timestamptz o:long", steps: steps{
+		"Debezium": {typ: schema.Avro, columns: `d:date t:timestamp z:timestamptz o:long[Source unit: "1µs"]`, steps: steps{
 			{recordOf("R", "d:"+debezium("int", "Date"), "t:"+debezium("long", "Timestamp"), "z:"+debezium("string", "ZonedTimestamp"), "o:"+debezium("long", "MicroTime")),
 				`{"d":1,"t":2,"z":"1970-01-01T00:00:03Z","o":4}`, "d=[1] o=[4] t=[2000] type=[R] z=[3000000]"}}},
 		"released Debezium": {typ: schema.Avro, splits: "t continues in t_2", steps: steps{{release},
@@ -200,6 +231,35 @@ func TestColumns(t *testing.T) {
 				t.Errorf("splits: %s", got)
 			}
 		})
+	}
+}
+
+// A schema that asked for columns again and again would stall its table.
+func TestShuffledNamesSettle(t *testing.T) {
+	for seed := range uint64(400) {
+		r, x := rand.New(rand.NewPCG(seed, 0)), newTable(t)
+		for range 6 {
+			var avro, proto []string
+			numbers := r.Perm(4)
+			for i, name := range r.Perm(4)[:1+r.IntN(3)] {
+				aliases := []string{"", fmt.Sprintf(`"f%d"`, numbers[i])}[r.IntN(2)]
+				avro = append(avro, fmt.Sprintf(`f%d:"int","aliases":[%s]`, name, aliases))
+				proto = append(proto, fmt.Sprintf("int32 f%d = %d;", name, 1+numbers[i]))
+			}
+			if name := fmt.Sprint("M", r.IntN(2)); seed%2 == 0 {
+				x.register(schema.Avro, recordOf(name, avro...))
+			} else {
+				x.register(schema.Protobuf, "message "+name+" {"+strings.Join(proto, "")+"}")
+			}
+			o, err := x.registry[len(x.registry)-1].Outline(nil, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			x.columns, _ = Grow(x.columns, o)
+			if _, again := Grow(x.columns, o); again {
+				t.Fatalf("seed %d: %v %v asks again of %s", seed, avro, proto, columnsOf(x.columns.Fields[baseFields:]))
+			}
+		}
 	}
 }
 
@@ -254,16 +314,29 @@ func TestSchemaOfAnotherTopic(t *testing.T) {
 			x := &testTable{t: t, columns: columns, foreign: true}
 			x.register(schema.Avro, text)
 			x.expect(number, "value_bytes")
-			x.expect(append(bytes.Clone(number), number...), "value_bytes")
+			if text != `"bytes"` { // for which any data is valid
+				x.expect(append(bytes.Clone(number), number...), "value_bytes")
+			}
 		}
 	}
 	// A copy of a topic has no subject either.
 	x := newTable(t)
 	x.foreign = true
+	x.register(schema.Avro, `"string"`)
+	x.expect(x.encode(`"hello"`), "typed=[hello] value_bytes")
+	x = newTable(t)
+	x.foreign = true
 	x.register(schema.Avro, recordOf("R", `s:"string"`))
 	long := strings.Repeat("x", 30)
 	x.expect(x.encode(`{"s":"`+long+`"}`), "s=["+long+"] type=[R]")
 	x.expect(number, "s=[AB] type=[R] value_bytes")
+}
+
+func TestUnknownIDIsBadOnceTheTopicHasASubject(t *testing.T) {
+	x, value := newTable(t), []byte{0, 0, 0, 0, 9, 2}
+	x.expect(value, "value_bytes")
+	x.register(schema.Avro, `"int"`)
+	x.expect(value, "error value_bytes")
 }
 
 func TestValueFormats(t *testing.T) {

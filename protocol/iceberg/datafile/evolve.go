@@ -30,7 +30,7 @@ var kinds = map[schema.Kind]iceberg.Kind{
 	schema.KindStruct: iceberg.Struct, schema.KindList: iceberg.List, schema.KindMap: iceberg.Map,
 }
 
-// Evolve adds and widens columns so that s, which is not upgraded, can hold a shape, and increments the schema's id.
+// Evolve is the legacy Grow. It adds and widens columns so that s can hold a shape, and increments the schema's id.
 // It returns s and false if s already can, or if no table can: then a Writer makes bad rows of such values.
 func Evolve(s iceberg.Schema, shape *schema.Shape) (iceberg.Schema, bool) {
 	fields, _, changed, err := match(s, shape)

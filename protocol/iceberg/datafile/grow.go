@@ -19,7 +19,7 @@ const (
 // from there on.
 func Grow(s iceberg.Schema, o *schema.Outline) (iceberg.Schema, bool) {
 	fields, g := grow(s, o, maxColumns)
-	if g.crowded {
+	if g.outOfColumns {
 		fields, g = grow(s, o, maxColumns-spareColumns)
 	}
 	if !g.changed {
@@ -35,7 +35,7 @@ type grower struct {
 	copies           int // types that followNames has visited
 	folded           []folded
 	changed          bool
-	crowded          bool // a type has stayed JSON for lack of room
+	outOfColumns     bool // a type has stayed JSON for lack of room
 }
 
 // folded is a new column, or the element of one, that is JSON text until it is unfolded.
@@ -146,9 +146,13 @@ func (g *grower) followNames(s slot, o *schema.Outline) iceberg.Type {
 }
 
 func (g *grower) remember(f *iceberg.Field, n notes, keys []string) {
-	for _, key := range keys {
+	for i, key := range keys {
 		if g.docBytes < maxDocBytes && !slices.Contains(n.keys, key) {
-			n.keys = append(slices.Clip(n.keys), key)
+			at := len(n.keys)
+			if i > 0 { // an alias is an older name
+				at = 0
+			}
+			n.keys = slices.Insert(slices.Clip(n.keys), at, key)
 			g.docBytes += len(key)
 			g.changed = true
 		}
@@ -185,11 +189,14 @@ func (g *grower) unfold(f folded, limit int) {
 	n.json, n.union = o.Kind == schema.KindJSON, o.Union
 	switch {
 	case !isStruct && o.Element == nil:
-		*f.typ, n.unit = columnType(o), o.Unit
+		*f.typ = columnType(o)
+		if o.Open || !o.Kind.IsTime() { // Avro's walk converts the units of time columns
+			n.unit = o.Unit
+		}
 	case isStruct && len(o.Members) == 0, len(f.above) >= maxDepth, slices.Contains(f.above, o):
 		n.json, n.list = true, o.Kind == schema.KindList
 	case (isStruct || f.cost() > 0) && g.leaves+f.cost() > limit:
-		n.json, g.crowded = true, true
+		n.json, g.outOfColumns = true, true
 	case isStruct:
 		g.leaves--
 		*f.typ = iceberg.Type{Kind: iceberg.Struct, Fields: g.fields(nil, o, nameSet{}, f.above)}

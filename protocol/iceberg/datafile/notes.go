@@ -23,9 +23,9 @@ const (
 type notes struct {
 	json, union bool
 	list        bool          // the JSON text stands for a list
-	unit        time.Duration // of a time that JSON has as a number
+	unit        time.Duration // of a time that the source has as a number
 	source      string        // the name of the field for which the column was added
-	keys        []string      // identify fields whatever their names; see keysOf
+	keys        []string      // identify fields whatever their names, oldest first; see keysOf
 }
 
 func notesOf(f iceberg.Field) notes {

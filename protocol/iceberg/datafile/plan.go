@@ -98,7 +98,7 @@ func planOutline(table iceberg.Schema, o *schema.Outline) *plan {
 // hadWhole reports whether a top-level column has taken such values as a whole: before their JSON schema had
 // properties, or before the table was upgraded.
 func (s slot) hadWhole(o *schema.Outline) bool {
-	if s.released {
+	if s.preUpgrade {
 		wasJSON := s.source == "value" && s.isJSON() && (o.Open || len(o.Members) == 0)
 		if wasJSON || slices.Contains(o.Labels, s.source) {
 			return true
@@ -150,10 +150,10 @@ func (p *planner) appendCopy(parts []schema.Part, s slot, from int, o *schema.Ou
 	return parts
 }
 
-// target returns the form in which s takes values of o. That of a copy is nil if s takes none.
+// target returns the form in which s takes values of o. It returns nil for a copy that s cannot hold.
 func (p *planner) target(s slot, o *schema.Outline, isCopy bool) *schema.Target {
 	p.targets++
-	if isCopy && p.targets > maxTargets {
+	if isCopy && (p.targets > maxTargets || s.hasOtherUnit(o)) {
 		return nil
 	}
 	t := targetOf(s.Type)

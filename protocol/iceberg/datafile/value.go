@@ -104,8 +104,14 @@ type valueWriter struct {
 	format   config.ValueFormat
 	schemas  Schemas
 	shredder shredder
-	plans    map[ColumnsError]*plan // by the type, as it would be asked for
+	plans    map[typeKey]*plan
 	planned  int
+}
+
+// typeKey identifies the type of a value. One of its fields is set.
+type typeKey struct {
+	shape   *schema.Shape
+	outline *schema.Outline
 }
 
 // outcome says what became of a value.
@@ -168,25 +174,30 @@ func (w *valueWriter) addFramed(f schema.Frame, size int, guess bool) (outcome, 
 	case k.Schema != nil:
 	case f.HasGUID:
 		return failed(0, fmt.Errorf("unknown schema GUID %s", f.GUID), "unknown schema GUID"), nil
-	case guess && w.untyped:
+	case guess && w.untyped && !w.upgraded:
 		return outcome{}, nil
+	case guess && w.untyped:
+		if latest, err := w.schemas.resolve(Ref{Latest: true}); latest.Schema == nil {
+			return outcome{}, err
+		}
+		fallthrough // a topic with a subject is not binary data
 	default:
 		return failed(f.ID, fmt.Errorf("unknown schema id %d", f.ID), "unknown schema id"), nil
 	}
-	doubtful := guess && k.Foreign
+	maybeBinary := guess && k.Foreign
 	var p *plan
 	indexes, payload, err := f.Payload(k.Schema.Type())
 	if err == nil {
 		p, err = w.plan(k.Schema, indexes, payload)
 	}
 	switch {
-	case doubtful && w.untyped && (err != nil || size == numberSize || !p.isStruct || k.Schema.Validate(indexes, payload) != nil):
+	case maybeBinary && w.untyped && (err != nil || size == numberSize || k.Schema.Validate(indexes, payload) != nil):
 		return outcome{}, nil
 	case err != nil:
 		return undecodable(k.ID, err), nil
 	}
 	v, err := w.fill(k, p, indexes, payload)
-	if doubtful && (size <= shortSize || !p.isStruct) {
+	if maybeBinary && (size <= shortSize || !p.isStruct) {
 		v.complete = false
 	}
 	return v, err
@@ -253,11 +264,11 @@ func (w *valueWriter) fill(k Known, p *plan, indexes []int, payload []byte) (out
 }
 
 func (w *valueWriter) plan(s *schema.Schema, indexes []int, payload []byte) (_ *plan, err error) {
-	var key ColumnsError
+	var key typeKey
 	if w.upgraded {
-		key.Outline, err = s.Outline(indexes, payload)
+		key.outline, err = s.Outline(indexes, payload)
 	} else {
-		key.Shape, err = s.Shape(indexes, payload)
+		key.shape, err = s.Shape(indexes, payload)
 	}
 	if errors.Is(err, schema.ErrTooLarge) {
 		return &plan{isStruct: true, problem: err}, nil
@@ -267,12 +278,12 @@ func (w *valueWriter) plan(s *schema.Schema, indexes []int, payload []byte) (_ *
 		return p, err
 	}
 	if w.plans == nil || w.planned > maxPlanned {
-		w.plans, w.planned = map[ColumnsError]*plan{}, 0
+		w.plans, w.planned = map[typeKey]*plan{}, 0
 	}
 	if w.upgraded {
-		p = planOutline(w.table, key.Outline)
+		p = planOutline(w.table, key.outline)
 	} else {
-		p = planShape(w.table, key.Shape)
+		p = planShape(w.table, key.shape)
 	}
 	w.plans[key] = p
 	w.planned += 1 + p.targets

@@ -143,11 +143,19 @@ func (d *decoder) decimal(n *node, b []byte) *verdict.PayloadError {
 	if len(b) == 0 || len(b) > maxPrecision {
 		return verdict.Errorf("invalid decimal of %d bytes", len(b))
 	}
+	d.out = append(d.out, decimalOf(b, n.scale).FloatString(n.scale)...)
+	return nil
+}
+
+// decimalOf reads a number in two's complement. The scale may be negative.
+func decimalOf(b []byte, scale int) *big.Rat {
 	x := new(big.Int).SetBytes(b)
 	if b[0] >= 0x80 {
 		x.Sub(x, new(big.Int).Lsh(big.NewInt(1), uint(8*len(b))))
 	}
-	unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n.scale)), nil)
-	d.out = append(d.out, new(big.Rat).SetFrac(x, unit).FloatString(n.scale)...)
-	return nil
+	unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(max(scale, -scale))), nil)
+	if scale < 0 {
+		return new(big.Rat).SetInt(x.Mul(x, unit))
+	}
+	return new(big.Rat).SetFrac(x, unit)
 }

@@ -53,7 +53,7 @@ func (n *node) outline(g *shape.Graph[*node]) *shape.Outline {
 }
 
 func (n *node) describe(g *shape.Graph[*node]) shape.Outline {
-	o := shape.Outline{Name: n.name, Labels: n.labels()}
+	o := shape.Outline{Name: n.name, Labels: n.labels(), Unit: n.unit()}
 	switch {
 	case n.kind == kindRecord:
 		o.Kind = shape.Struct

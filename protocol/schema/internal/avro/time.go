@@ -1,6 +1,7 @@
 package avro
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -43,6 +44,18 @@ func (n *node) connectTime() shape.TimeType {
 		return shape.TimeType{}
 	}
 	return t
+}
+
+// timesOfDay has Debezium's types, among which it chooses by a column's precision.
+var timesOfDay = map[string]time.Duration{
+	"io.debezium.time.Time":      time.Millisecond,
+	"io.debezium.time.MicroTime": time.Microsecond,
+	"io.debezium.time.NanoTime":  time.Nanosecond,
+}
+
+// unit is timeUnit with the types of Kafka Connect.
+func (n *node) unit() time.Duration {
+	return cmp.Or(n.timeUnit(), n.connectTime().Unit, timesOfDay[n.source.Get("connect.name").Str()])
 }
 
 func (n *node) findEpochUnit() time.Duration {

@@ -251,11 +251,19 @@ func (w *walker) binary(n *node, t *shape.Target, b []byte) *verdict.PayloadErro
 		w.Bytes(w.out)
 	case n.precision == 0, t.Kind == shape.Binary:
 		w.Data(t, b, false)
-	case t.Kind != shape.Decimal || t.Scale != n.scale:
+	case t.Kind != shape.Decimal, t.Scale != n.scale && len(b) > maxPrecision:
 		w.Mismatch(t)
 	case len(b) == 0:
 		w.Unfit(t, "invalid decimal of 0 bytes")
 	default:
+		if t.Scale != n.scale {
+			x := decimalOf(b, n.scale-t.Scale)
+			if !x.IsInt() {
+				w.Mismatch(t)
+				return nil
+			}
+			b = twosComplement(x.Num(), 1)
+		}
 		for len(b) > 1 && int8(b[0]) == int8(b[1])>>7 { // only repeats the sign
 			b = b[1:]
 		}

@@ -7,7 +7,7 @@ import "time"
 type Outline struct {
 	Kind             Kind
 	Precision, Scale int
-	Unit             time.Duration // of a time that JSON has as a number
+	Unit             time.Duration // of a time that is encoded as a number
 	Name             string        // of a record or message; the title of a JSON schema
 	Members          []Member      // of a Struct, which may have none
 	Key, Element     *Outline
