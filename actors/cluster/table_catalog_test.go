@@ -25,6 +25,18 @@ func TestPublishingPaused(t *testing.T) {
 	}
 }
 
+func TestCheckKeptTableName(t *testing.T) {
+	im := &Image{Tables: map[kafka.TopicID]*Table{
+		{1}: {Version: 1, Name: "Deleted"},
+		{2}: {Version: 1, Name: "db.Kept", Former: &FormerTopic{Configs: map[string]string{config.TableName: "kept"}}},
+	}}
+	for c, ok := range map[[2]string]bool{{"t", "deleted"}: false, {"t", " kept"}: false, {"db.Kept", "kept"}: true, {"t", "x"}: true} {
+		if err := im.CheckKeptTableName(c[0], c[1]); (err == nil) != ok {
+			t.Errorf("%q: %v", c, err)
+		}
+	}
+}
+
 func TestCheckTableName(t *testing.T) {
 	im := &Image{Tables: map[kafka.TopicID]*Table{{1}: {Version: 1}, {2}: {Version: 1}}, Topics: map[string]*Topic{
 		"db.Orders": {ID: kafka.TopicID{1}, Name: "db.Orders", Configs: map[string]string{config.TableName: "orders"}},

@@ -59,3 +59,19 @@ func (im *Image) CheckTableName(topic string, configs map[string]string) error {
 	}
 	return nil
 }
+
+// CheckKeptTableName refuses to configure the name of a deleted topic's table for another topic. Otherwise the right to
+// alter any topic would suffice to replace that table in catalogs.
+func (im *Image) CheckKeptTableName(topic, name string) error {
+	name = strings.TrimSpace(name)
+	if old := im.Topics[topic]; name == "" || (old != nil && old.TableName() == name) {
+		return nil
+	}
+	for id, t := range im.Tables {
+		kept := t.Version > 0 && im.Stored(id) == nil
+		if kept && t.Name != topic && strings.EqualFold(cmp.Or(im.TableConfig(id).Name, t.Name), name) {
+			return fmt.Errorf("the table of a deleted topic has the name %q; attach or drop that table, or use another name", name)
+		}
+	}
+	return nil
+}

@@ -210,6 +210,10 @@ func (d *decider) createTopic(t *message.CreateTopic) message.TopicResult {
 		d.im.CheckTableName(t.Name, t.Configs), checkInternal(t.Internal, t.Configs)); err != nil {
 		return fail(kerror.InvalidConfig, "%s", err)
 	}
+	// A restored topic gets the kept table with its name.
+	if err := d.im.CheckKeptTableName(t.Name, t.Configs[config.TableName]); err != nil && t.Seed == nil {
+		return fail(kerror.InvalidConfig, "%s", err)
+	}
 	if len(t.Assignments) > 0 {
 		ps, code, why := d.assigned(t.Assignments, 0, -1)
 		if code != kerror.None {

@@ -21,10 +21,22 @@ func (d *decider) alterConfigs(c *message.AlterConfigs) decision {
 	res := message.AlterResults{}
 	for i := range c.Resources {
 		r := &c.Resources[i]
-		code, text := d.alter(r)
+		code, text := d.alterForClient(r)
 		res.Resources = append(res.Resources, message.AlterResult{Type: r.Type, Name: r.Name, Code: code, Message: text})
 	}
 	return decision{body: res}
+}
+
+// alterForClient adds the check from which attaching a table is exempt.
+func (d *decider) alterForClient(r *message.AlterResource) (kerror.Code, string) {
+	for _, op := range r.Ops {
+		if r.Type == resourceTopic && op.Key == config.TableName && op.Op == config.OpSet && op.Value != nil {
+			if err := d.im.CheckKeptTableName(r.Name, *op.Value); err != nil {
+				return kerror.InvalidConfig, err.Error()
+			}
+		}
+	}
+	return d.alter(r)
 }
 
 // opDelete is the one operation that needs no value.
