@@ -85,6 +85,8 @@ func (l *TableList) nameNotes() (notes []string) {
 // currentState returns the query for the newest row of each key, unless that is a tombstone. Only times can be compared
 // between partitions. The ranks have a space in their names, which no column has.
 func (t Table) currentState() string {
+	// The text of a binary key depends on what the registry had when the row was written.
+	const key = "coalesce(hex(kafka_key_bytes), hex(kafka_key))"
 	order := "kafka_offset DESC"
 	switch {
 	case t.UpgradedColumns && t.Diverged > 0: // offsets may have repeated before the table had the column
@@ -95,13 +97,13 @@ func (t Table) currentState() string {
 		order = "kafka_timestamp DESC, " + order
 	}
 	return fmt.Sprintf(`SELECT * FROM (
-  SELECT *, row_number() OVER (PARTITION BY kafka_key, kafka_key_bytes ORDER BY kafka_timestamp DESC, kafka_partition DESC) AS "key rank"
+  SELECT *, row_number() OVER (PARTITION BY %[1]s ORDER BY kafka_timestamp DESC, kafka_partition DESC) AS "key rank"
   FROM (
-    SELECT *, row_number() OVER (PARTITION BY kafka_key, kafka_key_bytes, kafka_partition ORDER BY %s) AS "row rank"
+    SELECT *, row_number() OVER (PARTITION BY %[1]s, kafka_partition ORDER BY %s) AS "row rank"
     FROM chronik.%s.%q WHERE kafka_key IS NOT NULL OR kafka_key_bytes IS NOT NULL)
   WHERE "row rank" = 1)
 WHERE "key rank" = 1 AND NOT (kafka_schema_id IS NULL AND kafka_value IS NULL AND kafka_value_bytes IS NULL AND kafka_error IS NULL);`,
-		order, admincall.CatalogNamespace, t.catalogName())
+		key, order, admincall.CatalogNamespace, t.catalogName())
 }
 
 type engineSetup struct{ admincall.Catalog }

@@ -70,23 +70,28 @@ func TestCurrentState(t *testing.T) {
 		return &kgo.Record{Key: []byte(key), Value: fmt.Appendf(nil, `{"age":%d,"row rank":7}`, age), Partition: partition,
 			Timestamp: start.Add(second * time.Second)}
 	}
+	const framed = "\x00\x00\x00\x00\x02\x02" // its schema is registered between its two records
 	l.produce(set("late", 1, 0, 9), set("late", 2, 0, 1), set("moved", 1, 0, 1), set("moved", 2, 1, 2),
 		set("deleted", 1, 0, 1), &kgo.Record{Key: []byte("deleted")}, &kgo.Record{Key: []byte("back")}, set("back", 2, 0, 1),
 		set("\xfe", 1, 0, 1), set("\xff", 2, 0, 1), &kgo.Record{Value: []byte(`{"age":1}`)},
-		&kgo.Record{Key: []byte("empty"), Value: []byte("{}")})
-	l.awaitRows(12)
+		&kgo.Record{Key: []byte("empty"), Value: []byte("{}")}, set(framed, 1, 0, 1))
+	l.awaitRows(13)
+	l.Must(os.WriteFile(schema, []byte(`"int"`), 0o600))
+	l.Run("schema register " + topic + "-key " + schema + " --type avro")
+	l.produce(&kgo.Record{Key: []byte(framed)})
+	l.awaitRows(14)
 	n.Stopped(t)
 	l.Must(os.CopyFS(earlier, os.DirFS(n.Dir)))
 	n.Restart(t)
 	l.produce(set("repeated", 1, 0, 8), set("repeated", 2, 0, 9))
-	l.awaitRows(14)
+	l.awaitRows(16)
 	n.Stopped(t)
 	l.Must(os.RemoveAll(filepath.Join(earlier, "tables")))
 	l.Must(os.Rename(filepath.Join(n.Dir, "tables"), filepath.Join(earlier, "tables")))
 	n.MoveData(earlier)
 	n.Restart(t)
 	l.produce(set("repeated", 3, 0, 1))
-	l.awaitRows(15)
+	l.awaitRows(17)
 	for reader, needs := range map[string]func(*testing.T){"DuckDB": needsDuckDB, "Spark": needsSpark} {
 		t.Run(reader, func(t *testing.T) {
 			needs(t)

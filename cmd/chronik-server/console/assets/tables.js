@@ -1,7 +1,7 @@
 import {api, topicPath} from './api.js';
 import {action, ask, badge, bytes, card, count, empty, h, live, muted, notice, plural, table, tiles, time, toast} from './ui.js';
 
-const tones = {filling: 'ok', starting: 'warning', stalled: 'warning'};
+const tones = {filling: 'ok', starting: 'warning', stalled: 'warning', restoring: 'warning'};
 
 function enable(view, topic) {
   ask(`Fill a table from ${topic}`, 'Enable', h('p', 'This sets iceberg.enable. The table starts with the topic\'s ' +
@@ -40,7 +40,7 @@ function columns(view, topic) {
 export function tableTab(view, topic) {
   const below = h('div.stack');
   const state = live(view, `${topicPath(topic)}/tables`, () => ({}), data => {
-    const own = data.tables.find(t => ['starting', 'filling', 'stalled', 'frozen'].includes(t.state));
+    const own = data.tables.find(t => tones[t.state] || t.state === 'frozen');
     const earlier = data.tables.filter(t => t !== own);
     if (own?.metadata_file && !below.firstChild) below.append(columns(view, topic));
     below.hidden = !own;
