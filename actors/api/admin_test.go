@@ -64,7 +64,7 @@ func (row *adminRow) sample(t *testing.T, size int) kmsg.Request {
 	case admincall.GroupWhy.Name:
 		body = `["g"]`
 	}
-	req, err := row.via.Wrap(row.name, fmt.Appendf(nil, "%-*s", size, body))
+	req, err := row.via.Wrap(row.name, []byte(body+strings.Repeat(" ", max(size-len(body), 0)))) // fmt pads to at most a million
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -134,11 +134,11 @@ func TestAdminRowsAreComplete(t *testing.T) {
 
 func TestAdminCallsNeedEachPermission(t *testing.T) {
 	eachAdminRow(t, func(t *testing.T, row *adminRow) {
-		for i, missing := range row.needs {
+		for _, missing := range row.needs {
 			if row.via == extension.GroupWhy && missing == describeTopic {
 				continue // the API's rule checks it in the coordinator's response
 			}
-			d, log := newAdminDesk(t, slices.Delete(slices.Clone(row.needs), i, i+1)...)
+			d, log := newAdminDesk(t, slices.DeleteFunc(slices.Clone(row.needs), func(p gate.Permission) bool { return p == missing })...)
 			err := d.refusal(row.via, row.sample(t, 0))
 			if e := log.events; !strings.HasSuffix(err.Code.String(), "AUTHORIZATION_FAILED") || len(e) != 1 ||
 				e[0].Kind != audit.Denial || gate.On(e[0].Resource, e[0].Operation) != missing {

@@ -2,12 +2,14 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"chronik/actors/api/admincall"
 	"chronik/protocol/extension"
@@ -72,6 +74,9 @@ func (c *Client) Tables(ctx context.Context, topics ...string) (*TableList, erro
 // TableColumns returns the columns of a topic's table.
 func (c *Client) TableColumns(ctx context.Context, topic string) ([]admincall.Column, error) {
 	columns, err := extension.Do(ctx, c.toCluster(), admincall.TableColumns, admincall.TableColumnsRequest{Topic: topic})
+	if errors.Is(err, kerr.ResourceNotFound) {
+		return nil, fail(ErrNotFound, "topic %q has no table; see `table list`", topic)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the columns of the table of topic %q: %w", topic, err)
 	}
