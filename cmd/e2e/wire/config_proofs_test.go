@@ -32,6 +32,7 @@ var otherTests = map[string]proof{
 	"autopilot.settle.ms":                                {elsewhere: "actors/autopilot.TestBrakes"},
 	"autopilot.voters":                                   {elsewhere: "actors/actortest.TestAutopilotAdvisesThenSpreadsVoters"},
 	"iceberg.catalog.credential":                         {elsewhere: "cmd/e2e/tables.TestOutsideCatalog"},
+	"iceberg.catalog.glue.region":                        {elsewhere: "actors/objectstore/table.TestRegisterInGlue"},
 	"iceberg.catalog.namespace":                          {elsewhere: "cmd/e2e/tables.TestOutsideCatalog"},
 	"iceberg.catalog.oauth2.server.uri":                  {elsewhere: "actors/objectstore/table.TestOutsideCatalogLogsInWhenNeeded"},
 	"iceberg.catalog.scope":                              {elsewhere: "cmd/e2e/tables.TestOutsideCatalog"},
