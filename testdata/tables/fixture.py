@@ -410,9 +410,9 @@ def changing_table(register):
     colliding = version(record("V", Name="string", NAME="long", name="string", inner=inner(A="string", a="int")))
     scalar = version("string")
 
-    def old(write, n, x, price, **more):
+    def old(write, n, x, price, price_2=None, **more):
         values = dict(n=n, x=f32(x), price=Decimal(price), name=f"old {n}", list=[n], scores={"k": f32(x)}, **more)
-        return write(values | {"inner": {"a": n}}, inner={"a": n, "b": None, "A_2": None}, **values)
+        return write(values | {"inner": {"a": n}}, inner={"a": n, "b": None, "A_2": None}, price_2=price_2, **values)
 
     def new(n, x, price):
         values = dict(n=n, x=x, price=Decimal(price), name=f"new {n}", list=[n], scores={"k": x})
@@ -433,7 +433,8 @@ def changing_table(register):
          renamed({"title": "by alias", "n": 3}, name="by alias", n=3)],
         [colliding({"Name": "upper", "NAME": 9, "name": "lower", "inner": {"A": "upper", "a": 4}},
                    Name_2="upper", NAME_3=9, name="lower", inner={"a": 4, "b": None, "A_2": "upper"}),
-         old(first, 5, 0.5, "5.00"), new(2**40, -1e-300, "1000.00")],
+         # Earlier versions still fill price, and price_2 gets a copy if it fits.
+         old(first, 5, 0.5, "5.00", price_2=Decimal("5.000")), new(2**40, -1e-300, "1000.00")],
     ], scalar("no record", value="no record"), late=("value",), widened=("x", "price"))
 
 
