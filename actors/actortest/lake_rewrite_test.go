@@ -2,6 +2,7 @@ package actortest
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -221,18 +222,170 @@ func TestTableRepairBringsBackNoRemovedRows(t *testing.T) {
 	w.loseObjects(append(w.filesOf("avro"), w.filesOf("parquet")...)...)
 	w.expectTask(w.repairTable(), 2, 2)
 	w.expectRows("2c 4e")
+}
 
-	// Without the list of erased rows, only the topic brings them back, and that is reported.
+func (w lakeScene) repairAllowingErased() admincall.TableTask {
+	w.t.Helper()
+	w.expectTaskError(w.repairTable(), "--allow-erased")
+	req := tableTaskFor(w.c, w.table())
+	req.AllowErased = true
+	return runTableTask(w.c, w.client, admincall.RepairTable, req)
+}
+
+func TestTableRepairWithoutSidecar(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.putKeys("abc")
+	w.expectTask(w.erase("key-b"), 1, 0)
 	w.c.RunFor(10 * time.Second)
-	w.loseObjects(append(w.filesOf("sidecar"), w.filesOf("avro")...)...)
-	w.expectTask(w.repairTable(), 2, 2)
-	w.expectRows("2c 4e")
+	w.putKeys("d")
+	w.loseObjects(append(w.filesOf("sidecar"), w.filesOf("parquet")[0])...)
+	w.expectTask(w.repairTable(), 1, 1) // no erased row was that late
+	w.expectRows("0a 2c 3d")
+
+	// The erased row makes up for the trimmed one in the count.
+	w.trim("t", 1)
 	w.loseObjects(w.filesOf("parquet")...)
-	got := w.repairTable()
-	if w.expectTask(got, 2, 3); !got.ErasuresLost {
-		t.Error("the lost list was forgotten")
+	got := w.repairAllowingErased()
+	w.expectTask(got, 3, 3)
+	if !got.Inexact {
+		t.Error("a loss looks like a full repair")
 	}
-	w.expectCondition(health.TableGap, true)
+	w.expectRows("1b 2c 3d")
+	w.c.awaitProblem(t, health.TableGap, "cannot tell")
+}
+
+// putAt produces a record for each letter, all with one timestamp.
+func (w lakeScene) putAt(at kafka.Timestamp, letters string) {
+	for letter := range strings.SplitSeq(letters, "") {
+		w.putRecord(0, batch.Record{Key: []byte("key-" + letter), Value: []byte(letter), Timestamp: at})
+	}
+}
+
+func (w lakeScene) eraseBefore(ms int64) admincall.TableTask {
+	req := tableTaskFor(w.c, w.table())
+	req.BeforeMs = ms
+	return runTableTask(w.c, w.client, admincall.EraseRows, req)
+}
+
+func TestTableEraseDropsNoNewRecords(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.putAt(1, "a")
+	w.putAt(5, "bbb")
+	w.expectTask(w.eraseBefore(2), 1, 0)
+	w.expectTask(w.erase("key-b"), 3, 0)
+	w.repeatOffsets()
+	putBack := w.loseObjects(w.filesOf("sidecar")...)
+	w.putAt(1, "x")
+	w.putAt(5, "by") // only the first is a copy of an erased record
+	w.putAt(4, "b")
+	w.c.awaitProblem(t, health.TableStalled, "list of erased rows")
+	putBack()
+	w.expectRows("0x 2y 3b")
+	w.loseObjects(w.filesOf("avro")...)
+	w.expectTask(w.repairTable(), 3, 3)
+	w.expectRows("0x 2y 3b")
+}
+
+// TestTableEraseOutlastsRereading: the table has had another topic, and so returns to the point's positions.
+func TestTableEraseOutlastsRereading(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.setConfigs("t", config.TableEnable+"=false")
+	w.putAt(1, "a")
+	w.putAt(5, "bc")
+	w.takePoint()
+	w.setConfigs("t", config.TableEnable+"=true")
+	w.expectTask(w.eraseBefore(2), 1, 0)
+	w.expectTask(w.erase("key-b"), 1, 0)
+	w.repeatOffsets()
+	w.await("the rewind", func() bool { return w.table().Progress.Diverged > 0 })
+	w.deleteTopic()
+	w.restoreTopic("t", "t", time.Time{})
+	w.setConfigs("t", config.TableEnable+"=true")
+	w.expectRows("2c 2c")
+
+	w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+		if op == objectstore.OpGet && strings.HasSuffix(key, ".sidecar") {
+			return objectstore.ErrUnavailable
+		}
+		return nil
+	}
+	w.putAt(5, "b") // a new offset needs no sidecar
+	w.expectRows("2c 2c 3b")
+}
+
+// stallRefill loses the oldest data file, whose records then lack a schema.
+func (w lakeScene) stallRefill() {
+	w.loseObjects(slices.Min(w.filesOf("parquet")))
+	w.setConfigs("t", config.TableFormat+"=latest")
+	w.expectTaskError(w.repairTable(), "has no schema")
+}
+
+func TestTableRefillTimesOut(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.putKeys("a")
+	w.putKeys("bc")
+	withKey := w.filesOf("parquet")[0]
+	w.stallRefill()
+	w.expectTaskError(w.erase("key-b"), "stalled repair")
+	w.expectRows("2c")
+	w.c.RunFor(time.Hour)
+	w.c.awaitProblem(t, health.TableGap, "repair the table again")
+	w.expectGaps(1, 0)
+	w.await("the sweep", func() bool { return !slices.Contains(w.files(), withKey) })
+	w.expectTask(w.erase("key-b"), 0, 0)
+
+	w.setConfigs("t", config.TableFormat+"=auto")
+	w.expectTask(w.repairAllowingErased(), 1, 1)
+	w.expectRows("0a 2c")
+	if p := w.table().Progress; p.Missed != 0 || p.Gap != "" {
+		t.Errorf("%+v", p)
+	}
+}
+
+func TestTableRefillCommitsCopiesTogether(t *testing.T) {
+	w := newLakeScene(t, 1)
+	for _, letter := range "abc" {
+		w.putKeys(string(letter))
+	}
+	w.trim("t", 3)
+	w.loseObjects(w.filesOf("avro")...)
+	version, failed := w.table().Version, w.c.Now+5*time.Second
+	w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+		if op == objectstore.OpPut && strings.HasSuffix(key, ".avro") && w.table().Version > version && w.c.Now < failed {
+			return errors.New("refused")
+		}
+		return nil
+	}
+	w.expectTask(w.repairTable(), 3, 3)
+	w.expectRows("0a 1b 2c")
+	if commits := w.table().Version - version; commits != 3 {
+		t.Errorf("%d commits, expected one each for the loss, the copies and the end", commits)
+	}
+}
+
+func TestTableRefillAcrossColumnUpgrade(t *testing.T) {
+	var w lakeScene
+	atLevel(cluster.Level5, func() { w = newLakeScene(t, 1) })
+	value := framed(w.registerField("t-value", `{"type":"long","connect.name":"io.debezium.time.Timestamp"}`), "\x02")
+	w.rowOf(value)
+	w.rowOf(value)
+	w.c.Nodes[0].Crash()
+	w.boot()
+	w.awaitWritable()
+	w.command(message.CmdUpdateFeatures, must.JSON(message.UpdateFeatures{Features: []message.UpdateFeature{
+		{Name: cluster.ChronikVersion, Level: int16(cluster.Level6), Type: 1}}}))
+	w.loseObjects(append(w.filesOf("avro"), w.filesOf("parquet")[0])...)
+	w.failWrites(".parquet")
+	w.expectTaskError(w.repairTable(), "unavailable")
+	w.setConfigs("t", config.TableUpgrade+"=true")
+	w.await("the upgrade", func() bool { return w.table().Progress.Columns.Upgraded })
+	w.c.Objects.Before = nil
+	w.expectRows("0 1")
+	for _, row := range w.rows() { // the first was copied, and the second decoded again
+		if fmt.Sprint(row.Leaves["a"]) != "[1]" || (fmt.Sprint(row.Leaves["a_2"]) == "[1000]") != (row.Offset == 1) {
+			t.Errorf("%+v", row)
+		}
+	}
 }
 
 func TestTableRepairKeepsOldRowsThatNeverExpired(t *testing.T) {

@@ -11,13 +11,40 @@ type TableRewrites struct {
 	// Erased has the sidecar files that list the erased rows. ErasuresLost says that another one was lost.
 	Erased       []string `json:"Erased,omitempty"`
 	ErasuresLost bool     `json:"ErasuresLost,omitempty"`
+	// ErasedEnds has the offset after each partition's last erased row, and ErasedTimes bounds the times of all.
+	ErasedEnds  map[kafka.PartitionIndex]kafka.Offset `json:"ErasedEnds,omitempty"`
+	ErasedTimes Interval                              `json:"ErasedTimes,omitzero"`
 
-	// Task is the last erasure or repair. Removed and Refilled count its rows, over all its coordinators.
-	Task     int64 `json:"Task,omitempty"`
-	Removed  int64 `json:"Removed,omitempty"`
+	// Task is the last erasure or repair. Removed counts the rows that it has erased, over all its coordinators.
+	Task    int64 `json:"Task,omitempty"`
+	Removed int64 `json:"Removed,omitempty"`
+
+	// Lost and Refilled count the rows of the last repair. Inexact says that Refilled may include rows that were not lost.
+	Lost     int64 `json:"Lost,omitempty"`
 	Refilled int64 `json:"Refilled,omitempty"`
-	// Refill is set until a repair has looked everywhere for the lost rows. No file or record is deleted meanwhile.
+	Inexact  bool  `json:"Inexact,omitempty"`
+	// Refill is set while a repair looks for the lost rows. No file or record is deleted meanwhile.
 	Refill *LostRows `json:"Refill,omitempty"`
+	// Postponed is a refill that could not read all partitions. It holds nothing back, and the next repair resumes it.
+	// ErasedSince says that an erasure has not seen its rows.
+	Postponed   *LostRows `json:"Postponed,omitempty"`
+	ErasedSince bool      `json:"ErasedSince,omitempty"`
+}
+
+// Gone returns how many rows the last repair has not brought back. It is a lower bound if Inexact is set.
+func (w *TableRewrites) Gone() int64 { return max(w.Lost-w.Refilled, 0) }
+
+// MayRefillErased reports whether the lost rows may lie among erased ones that no sidecar lists.
+func (w *TableRewrites) MayRefillErased() bool {
+	if w.Refill == nil || !w.ErasuresLost || !w.Refill.Times.Overlaps(w.ErasedTimes) {
+		return false
+	}
+	for _, end := range w.ErasedEnds {
+		if w.Refill.Offsets.First < int64(end) {
+			return true
+		}
+	}
+	return false
 }
 
 // LostRows bounds the rows that a version of a table has lost.

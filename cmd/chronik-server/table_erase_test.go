@@ -80,3 +80,33 @@ func TestEraseAndRepairCommands(t *testing.T) {
 	run("topic delete t --yes", ok)
 	run("table erase t --before 1ms --yes", "erased 1 row before", "engines must now open")
 }
+
+// onWrite calls a function for each write.
+type onWrite func(text string)
+
+func (f onWrite) Write(p []byte) (int, error) {
+	f(string(p))
+	return len(p), nil
+}
+
+func TestEraseOutlastsItsBootstrapServer(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	c, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(), Nodes: 3, ObjectStore: "file://" + t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Stop)
+	seed := c.Addrs()[0]
+	if _, err := runLine(commands(), "topic create t --replication-factor 3 --config iceberg.enable=true", "-b", seed); err != nil {
+		t.Fatal(err)
+	}
+	stopped := false
+	afterPreview := onWrite(func(text string) {
+		if strings.Contains(text, "older snapshots end") {
+			stopped = c.StopNode(1) == nil
+		}
+	})
+	if out, err := runLineTo(afterPreview, commands(), "table erase t --key ada --yes", "-b", seed); err != nil || !stopped {
+		t.Fatalf("stopped: %t, error: %v\n%s", stopped, err, out)
+	}
+}

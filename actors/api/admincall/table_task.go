@@ -1,6 +1,7 @@
 package admincall
 
 import (
+	"errors"
 	"fmt"
 
 	"chronik/protocol/acl"
@@ -12,6 +13,10 @@ const (
 	MaxEraseKeys  = 100_000
 	keyDigestSize = 16
 )
+
+// ErrMayRefillErased refuses a repair without AllowErased.
+var ErrMayRefillErased = errors.New("the refill may bring back erased rows, because a list of them (*.sidecar) is lost, " +
+	"or an erasure followed an incomplete repair; add --allow-erased, and repeat your erasures afterwards")
 
 // TableTaskCall is the type of the calls for the tasks of a table's coordinator.
 type TableTaskCall = extension.Call[TableTaskRequest, TableTask]
@@ -41,6 +46,8 @@ type TableTaskRequest struct {
 	// An erasure has either Digests, which are results of datafile.DigestKey one after the other, or BeforeMs.
 	Digests  []byte `json:"digests,omitempty"`
 	BeforeMs int64  `json:"before_ms,omitempty"`
+	// AllowErased lets a repair go ahead that may bring back erased rows.
+	AllowErased bool `json:"allow_erased,omitempty"`
 }
 
 // taskTarget has no digests, since short keys can be guessed from them.
@@ -52,6 +59,9 @@ func taskTarget(r *TableTaskRequest) extension.Target {
 	}
 	if r.BeforeMs != 0 {
 		target.Detail += fmt.Sprintf(" before_ms=%d", r.BeforeMs)
+	}
+	if r.AllowErased {
+		target.Detail += " allow_erased=true"
 	}
 	return target
 }
@@ -67,11 +77,13 @@ type TableTask struct {
 	// Rows counts the erased rows, or the lost ones, and Refilled those that a repair has brought back.
 	Rows     int64 `json:"rows"`
 	Refilled int64 `json:"refilled,omitempty"`
+	// Inexact says that Refilled may include rows that were not lost, so that more may be gone than the difference.
+	Inexact bool `json:"inexact,omitempty"`
 	// Lost counts the missing and corrupt files, and LostNames has the first few.
 	Lost      int      `json:"lost,omitempty"`
 	LostNames []string `json:"lost_names,omitempty"`
-	// ErasuresLost says that a list of erased rows is or was lost, so that a refill may bring them back.
-	ErasuresLost bool `json:"erasures_lost,omitempty"`
+	// MayRefillErased says that the repair needs AllowErased.
+	MayRefillErased bool `json:"may_refill_erased,omitempty"`
 	// Unmatched counts the keys for which a dry run found no row, and UnmatchedKeys has the indexes of the first few.
 	Unmatched     int   `json:"unmatched,omitempty"`
 	UnmatchedKeys []int `json:"unmatched_keys,omitempty"`

@@ -84,9 +84,6 @@ func combine(from cluster.TableProgress, results []peerlink.TableWritten, now ti
 		if w.Progress.Gap != "" {
 			all.progress.Gap, all.progress.GapAt = w.Progress.Gap, kafka.Timestamp(now.UnixMilli())
 		}
-		if w.Progress.Diverged > 0 && len(from.Rewrites.Erased) > 0 {
-			all.progress.Gap += "; erased rows may be back, so erase them again"
-		}
 		quality.Rows += w.Progress.Quality.Rows
 		quality.Bad += w.Progress.Quality.Bad
 		quality.Reasons = append(quality.Reasons, w.Progress.Quality.Reasons...)

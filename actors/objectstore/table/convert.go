@@ -71,10 +71,14 @@ func (c *cursor) addRecords(ctx context.Context, h *batch.Header, raw []byte) er
 	for r, err := range batch.RecordsOrStubs(raw, limit) {
 		switch {
 		case err != nil && !errors.Is(err, batch.ErrLargeRecord):
-			return c.addUnreadable(h, err)
+			return c.addUnreadable(ctx, h, err)
 		case r.Offset < c.position.Next:
 			continue
-		case c.skips(&r):
+		}
+		switch skip, failure := c.skips(ctx, h, &r); {
+		case failure != nil:
+			return failure
+		case skip:
 			err = nil
 		case c.file.Full():
 			return errFull
@@ -104,13 +108,17 @@ func (w *write) askForColumns(err error) {
 }
 
 // addUnreadable adds a row for each remaining offset of a batch that cannot be decoded.
-func (c *cursor) addUnreadable(h *batch.Header, cause error) error {
+func (c *cursor) addUnreadable(ctx context.Context, h *batch.Header, cause error) error {
 	for offset := max(c.position.Next, h.BaseOffset); offset <= h.LastOffset(); offset++ {
 		if c.file.Full() {
 			return errFull
 		}
 		r := &batch.Record{Offset: offset, Timestamp: h.MaxTimestamp}
-		if c.skips(r) {
+		skip, err := c.skips(ctx, h, r)
+		if err != nil {
+			return err
+		}
+		if skip {
 			continue
 		}
 		if err := c.file.AddUnreadable(int32(c.partition.Index), r, "invalid batch: "+cause.Error()); err != nil {

@@ -19,8 +19,8 @@
 //
 // # Invariants
 //
-//  1. Version V+1 has the rows of V and the committed records between their positions. A worker starts from the
-//     positions of exactly V, and no two files of a commit share a partition.
+//  1. Version V+1 has the rows of V and the committed records between their positions, unless they were erased.
+//     A worker starts from the positions of exactly V, and no two files of a commit share a partition.
 //  2. Every metadata file is a whole table, committed or not. So the highest one can be adopted, which is how a table
 //     survives a lost reply, a rollback of the metadata, a restore and a takeover.
 //  3. A file's name has the version for which it was written. Once that is committed, a file that the table does not
@@ -30,8 +30,9 @@
 //  5. A position moves back only when a majority has confirmed the leader whose log lacks it.
 //  6. A schema counts as unknown only by a look-up that began after its record was committed.
 //  7. A table without new records costs one listing for each sweep, and a few requests while snapshots and files expire.
-//  8. An erasure or a repair succeeds only once its last commit has. Keys to erase and their digests are never stored.
-//  9. A refill adds only rows that the committed version neither has, nor has erased, nor lets expire.
+//  8. An erasure or a repair succeeds only once its last commit has. Of an erased key, only a 16-bit tag is stored.
+//  9. No append or refill adds a row that a sidecar lists, and no refill one that the committed version has. A refill
+//     that may add other erased rows needs consent, and one that may have added rows that were not lost reports that.
 //  10. No file is deleted that a restore point needs, or that another cluster has written (foreign.go).
 //  11. A table with a seed gets no version, and so no rows, until all files of its source are in its own directory.
 //
@@ -55,6 +56,7 @@
 //	task.go         the requests and the status of erasures and repairs
 //	rewrite.go      their turn in a round, which comes before step 3
 //	erase.go        which rows are erased
+//	erased.go       keeping them out when their records are read again
 //	repair.go       finding lost files
 //	refill.go       finding their rows; reread.go is the worker's part, and runs.go has the sets of rows
 //	commits.go      the metadata command

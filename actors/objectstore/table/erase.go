@@ -13,6 +13,7 @@ import (
 	"chronik/protocol/extension"
 	"chronik/protocol/iceberg"
 	"chronik/protocol/iceberg/datafile"
+	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
 
@@ -31,10 +32,11 @@ type erasure struct {
 	*round
 	task *task
 
-	change  iceberg.Overwrite
-	removed int64
-	erased  *runBuilder
-	unsaved []run // erased rows that no sidecar lists yet
+	change   iceberg.Overwrite
+	rewrites cluster.TableRewrites // as of the next version
+	removed  int64
+	erased   *runBuilder
+	unsaved  []run // erased rows that no sidecar lists yet
 }
 
 func (t *task) readKeys() error {
@@ -127,8 +129,9 @@ func (e *erasure) awaitRecords() {
 func (e *erasure) search() {
 	t := e.task
 	e.change = iceberg.Overwrite{Drop: map[string]bool{}, Sidecars: e.state.Progress.Rewrites.Erased}
-	e.erased = newRunBuilder(func(r run) { e.unsaved = append(e.unsaved, r) })
-	e.erased.gaps = t.BeforeMs > 0 // the range of times then identifies the rows
+	e.rewrites = e.state.Progress.Rewrites
+	e.erased = newRunBuilder(e.noteErased)
+	e.erased.gaps, e.erased.keys = t.BeforeMs > 0, t.BeforeMs == 0
 	var files []dataFile
 	e.try(func() (err error) {
 		files, err = dataFiles(e.table)
@@ -157,6 +160,13 @@ func (e *erasure) search() {
 			}
 		})
 	})
+}
+
+func (e *erasure) noteErased(r run) {
+	if e.task.BeforeMs > 0 {
+		r.Diverged, r.Read = e.state.Progress.Diverged, markOf(e.state, kafka.PartitionIndex(r.Partition))
+	}
+	e.unsaved = append(e.unsaved, r)
 }
 
 // eraseFrom leaves a lost file to a repair, so that the other files are still erased.
@@ -256,6 +266,7 @@ func (e *erasure) saveRuns(least int) error {
 	}
 	name, err := e.table.WriteSidecar(e.dir.location(), encodeRuns(runs), e.names)
 	if err == nil {
+		widenErased(&e.rewrites, e.unsaved)
 		e.change.Sidecars, e.unsaved = append(slices.Clip(names), name), nil
 	}
 	return err
@@ -266,11 +277,13 @@ func (e *erasure) overwrite(last bool) {
 	t, progress := e.task, e.state.Progress
 	e.erased.flush()
 	e.try(func() error { return e.saveRuns(1) }, func() {
+		progress.Rewrites = e.rewrites
 		w := &progress.Rewrites
 		if w.Task != t.Task {
-			w.Task, w.Removed, w.Refilled = t.Task, 0, 0
+			w.Task, w.Removed = t.Task, 0
 		}
 		w.Erased = e.change.Sidecars
+		w.ErasedSince = w.Postponed != nil
 		w.Removed += e.removed
 		e.commit(iceberg.Change{Overwrite: &e.change}, progress, func() {
 			for _, f := range e.change.Add {
@@ -292,6 +305,9 @@ func (e *erasure) conclude() {
 	case t.status.Lost > 0:
 		t.fail(fmt.Errorf("only the readable files were rewritten, but %s is missing or corrupt; run %s, and erase again",
 			t.status.LostNames[0], repairRemedy(e.state)))
+	case e.rewrites.Refill != nil:
+		t.fail(errors.New("the table's rows were erased, but a stalled repair may bring back others that match; " +
+			"see `cluster doctor`, and erase again once the repair has ended"))
 	case t.status.Unread != 0 && e.config.Enabled:
 		t.fail(errors.New("the table's rows were erased, but it cannot read the newest records yet; " +
 			"see `cluster doctor` and `transaction list`, and erase again"))

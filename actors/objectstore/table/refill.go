@@ -14,6 +14,9 @@ import (
 	"chronik/protocol/kafka"
 )
 
+// refillTimeout is how long a refill waits for partitions that cannot be read. It holds back deletions meanwhile.
+const refillTimeout = time.Hour
+
 // refill is the second half of a repair. It adds the rows that the table neither has nor has erased: first from files
 // that the table no longer names, and then from the topic. Before each commit it has read the positions of all rows
 // of the committed version, so it adds no row twice, and any coordinator can begin it anew.
@@ -25,27 +28,38 @@ type refill struct {
 
 	window window
 	// seen has the files whose rows the window has, and the unnamed files that have none to add.
+	// It is nil while the window is closed.
 	seen map[string]bool
+	// uncommitted says that the window has rows that were copied for the next version.
+	uncommitted bool
 	// next is where the refill continues in the topic.
 	next map[kafka.PartitionIndex]kafka.Offset
+	// waitingSince is when the topic stopped yielding records, or 0. skipped says that such a wait has timed out.
+	waitingSince time.Duration
+	skipped      bool
 }
 
 func (f *refill) openWindow(start place) {
-	f.window, f.seen = window{start: start, end: lastPlace}, map[string]bool{}
+	f.window, f.seen = window{start: start, end: lastPlace, size: maxRuns}, map[string]bool{}
+	f.uncommitted = false
 }
+
+// hasWindow reports whether the refill takes memory. f may be nil.
+func (f *refill) hasWindow() bool { return f != nil && f.seen != nil }
 
 // mayRefill reports whether the node has room for one more refill. One that keeps failing gives way.
 func (c *coordinator) mayRefill() bool {
 	refills := 0
 	for _, d := range c.duties {
-		if d.failing && !d.running && c.now()-d.failingSince > taskExpiry {
-			d.refill = nil
-		}
-		if d.refill != nil {
+		switch {
+		case !d.refill.hasWindow():
+		case d.failing && !d.running && c.now()-d.failingSince > stalledAfter:
+			d.refill.window.runs, d.refill.seen = nil, nil
+		default:
 			refills++
 		}
 	}
-	return refills < maxTasks
+	return refills < c.maxTasks()
 }
 
 // refillTurn is one turn of a refill.
@@ -58,16 +72,18 @@ type refillTurn struct {
 func (r *round) refill() {
 	w, f := r.state.Progress.Rewrites, r.duty.refill
 	if t := r.duty.task; t.running() {
-		t.status.Progress = fmt.Sprintf("refilled %d of %d lost rows", w.Refilled, w.Removed)
+		t.status.Progress = fmt.Sprintf("refilled %d of %d lost rows", w.Refilled, w.Lost)
 	}
-	if f == nil && !r.mayRefill() {
+	if !f.hasWindow() && !r.mayRefill() {
 		r.yield(maxTurn)
 		return
 	}
 	if f == nil || f.lost != *w.Refill || f.era != r.era {
 		f = &refill{lost: *w.Refill, era: r.era, reached: r.state, next: map[kafka.PartitionIndex]kafka.Offset{}}
-		f.openWindow(place{})
 		r.duty.refill = f
+	}
+	if !f.hasWindow() || f.uncommitted {
+		f.openWindow(f.window.start)
 	}
 	turn := &refillTurn{round: r, work: f, bounds: f.lost}
 	if w.Expired > 0 && f.lost.Times == unbounded {
@@ -93,22 +109,28 @@ func (r *refillTurn) readPositions() {
 			files = append(files, dataFile{name: name})
 		}
 		return nil
-	}, func() { r.eachUnseen(files, r.addPositions, r.readUnnamed) })
+	}, func() {
+		r.eachUnseen(files, r.addPositions, func(err error) {
+			if err != nil {
+				r.endTurn(err)
+				return
+			}
+			r.readUnnamed()
+		})
+	})
 }
 
-// eachUnseen goes on with next if work has succeeded for all files that the refill has not seen.
-func (r *refillTurn) eachUnseen(files []dataFile, work func(dataFile) error, next func()) {
+// eachUnseen is eachFile for the files that the refill has not seen.
+func (r *refillTurn) eachUnseen(files []dataFile, work func(dataFile) error, done func(error)) {
 	seen := r.work.seen
-	known := len(seen)
-	r.eachFile(slices.DeleteFunc(files, func(f dataFile) bool { return seen[f.name] }), work, func(err error) {
-		if len(seen) > known {
+	files = slices.DeleteFunc(files, func(f dataFile) bool { return seen[f.name] })
+	r.eachFile(files, work, func(err error) {
+		// Reading new appends is no progress, since they never end.
+		gained := slices.ContainsFunc(files, func(f dataFile) bool { return seen[f.name] && f.version <= r.work.reached.Version })
+		if gained && r.work.waitingSince == 0 {
 			r.advanced()
 		}
-		if err != nil && !errors.Is(err, errCopied) {
-			r.endTurn(err)
-			return
-		}
-		next()
+		done(err)
 	})
 }
 
@@ -122,7 +144,6 @@ func (r *refillTurn) addPositions(file dataFile) (err error) {
 		var data []byte
 		data, err = r.table.ReadSidecar(file.name)
 		for _, erased := range decodeRuns(data) {
-			erased.Diverged = anyDiverged
 			r.work.window.add(erased)
 		}
 	}
@@ -131,9 +152,6 @@ func (r *refillTurn) addPositions(file dataFile) (err error) {
 	}
 	return err
 }
-
-// errCopied ends the search in unnamed files, since the next one may have the same rows.
-var errCopied = errors.New("rows were copied")
 
 // readUnnamed looks for the rows in corrupt files, in those of lost manifests, and in the inputs of merges. It copies
 // them, since a sweep that began earlier may delete an unnamed file at any time.
@@ -144,20 +162,27 @@ func (r *refillTurn) readUnnamed() {
 		// A file that was never committed may have records that are yet to be appended.
 		position, _ := r.state.Position(kafka.PartitionIndex(row.Partition))
 		committed := row.Offset < int64(position.Next) || row.Diverged < r.state.Progress.Diverged
-		at := place{row.Partition, row.Offset}
-		return committed && r.work.window.has(at) && missing.has(at, row.Time, row.Diverged)
+		id := idOf(row)
+		return committed && r.work.window.has(id.place) && missing.has(id)
 	}
 	var copies []iceberg.DataFile
 	copyRows := func(file dataFile) error {
-		err := confirmLoss(func() error { return r.copyRows(file, keep, &copies) })
-		switch {
-		case len(copies) > 0:
-			return errCopied
-		case err != nil && !isLoss(err):
+		before := len(copies)
+		if before == maxRewrites {
+			return errTurnOver
+		}
+		if err := confirmLoss(func() error { return r.copyRows(file, keep, &copies) }); err != nil && !isLoss(err) {
 			return err
 		}
 		r.work.seen[file.name] = true
-		return nil
+		if len(copies) == before {
+			return nil
+		}
+		// The next file may have the same rows.
+		r.work.uncommitted = true
+		err := r.addPositions(dataFile{name: copies[before].Name, size: copies[before].Size})
+		missing = newMissingRows(r.work.lost, r.work.window.runs)
+		return err
 	}
 	r.try(func() (err error) {
 		missing = newMissingRows(r.work.lost, r.work.window.runs)
@@ -165,10 +190,14 @@ func (r *refillTurn) readUnnamed() {
 		slices.Reverse(files) // a merged file before its inputs
 		return err
 	}, func() {
-		r.eachUnseen(files, copyRows, func() {
-			if len(copies) > 0 {
-				r.add(iceberg.Change{Append: copies}, func() {})
-			} else {
+		r.eachUnseen(files, copyRows, func(err error) {
+			switch {
+			case len(copies) > 0:
+				// Where offsets repeat, a file that was never committed looks like one that was.
+				r.add(iceberg.Change{Append: copies}, r.state.Progress.Diverged > 0, func() { r.work.uncommitted = false })
+			case err != nil:
+				r.endTurn(err)
+			default:
 				r.readTopic()
 			}
 		})
@@ -215,13 +244,13 @@ func (r *refillTurn) readTopic() {
 	// The topic is not read if the files had all rows, since it also has those that expired below feature level 6.
 	w := r.state.Progress.Rewrites
 	switch f, left := r.work, r.unread(); {
-	case len(left) > 0 && (w.Refilled != w.Removed || len(f.next) > 0):
+	case len(left) > 0 && (w.Refilled != w.Lost || w.Inexact || len(f.next) > 0):
 		r.askWorkers(&peerlink.TableRefill{Lost: r.bounds, Offsets: left, Covered: encodeRuns(f.window.runs)}, r.addRecords)
 	case f.window.end != lastPlace:
 		f.openWindow(f.window.end)
 		r.endTurn(nil)
 	default:
-		r.endRefill()
+		r.endRefill(f.skipped)
 	}
 }
 
@@ -229,6 +258,7 @@ func (r *refillTurn) addRecords(results []peerlink.TableWritten) {
 	all := combine(cluster.TableProgress{}, results, time.Time{})
 	change := iceberg.Change{Append: all.files}
 	advance := func() {
+		r.work.waitingSince = 0
 		for index, position := range all.progress.Positions {
 			r.work.next[index] = position.Next
 		}
@@ -239,21 +269,49 @@ func (r *refillTurn) addRecords(results []peerlink.TableWritten) {
 	}, func() {
 		switch {
 		case len(change.Append) > 0, change.Schema != nil:
-			r.add(change, advance)
+			r.add(change, slices.ContainsFunc(change.Append, r.mayHaveExpired), advance)
 		case all.moved, all.backlog:
 			advance()
 			r.endTurn(nil)
 		default:
-			r.endTurn(cmp.Or(r.problem, errors.New("a repair waits for a partition that cannot be read")))
+			r.awaitTopic()
 		}
 	})
 }
 
-func (r *refillTurn) add(change iceberg.Change, committed func()) {
-	progress := r.state.Progress
-	for _, f := range change.Append {
-		progress.Rewrites.Refilled += f.Rows
+// awaitTopic ends a turn in which no partition could be read. After refillTimeout, the refill goes on without them.
+func (r *refillTurn) awaitTopic() {
+	f := r.work
+	f.waitingSince = cmp.Or(f.waitingSince, r.now())
+	if r.now()-f.waitingSince < refillTimeout {
+		r.endTurn(cmp.Or(r.problem, errors.New("a repair waits for a partition that cannot be read")))
+		return
 	}
+	for index := range r.unread() {
+		f.next[index] = f.reached.Progress.Positions[index].Next
+	}
+	f.skipped = true
+	r.endTurn(nil)
+}
+
+// mayHaveExpired reports whether a file with records of the topic may have rows that retention had removed.
+func (r *refillTurn) mayHaveExpired(f iceberg.DataFile) bool {
+	p := &r.state.Progress
+	if r.work.lost.Times == unbounded { // the bounds exclude such rows, but retention left no record below feature level 6
+		return p.Rewrites.Expired == 0 && !p.Columns.Upgraded
+	}
+	oldest, _, _ := f.Bounds(iceberg.TimestampField)
+	return oldest/1000 < int64(p.Rewrites.Expired)
+}
+
+// add commits refilled rows. inexact says that some may not be among the lost ones.
+func (r *refillTurn) add(change iceberg.Change, inexact bool, committed func()) {
+	progress := r.state.Progress
+	w := &progress.Rewrites
+	for _, f := range change.Append {
+		w.Refilled += f.Rows
+	}
+	w.Inexact = w.Inexact || inexact || w.MayRefillErased() || w.Refilled > w.Lost
 	r.commit(change, progress, func() {
 		committed()
 		r.endTurn(nil)

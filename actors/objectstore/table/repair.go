@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/node/health/remedy"
 	"chronik/protocol/iceberg"
@@ -164,14 +165,23 @@ func (r *repair) addLoss(w *cluster.TableRewrites, f dataFile) {
 		lost.Diverged = min(lost.Diverged, w.Refill.Diverged)
 	}
 	w.Refill = &lost
-	w.Removed += f.rows
+	w.Lost += f.rows
 }
 
 func (r *repair) conclude() {
 	t, progress := r.task, r.state.Progress
 	w := &progress.Rewrites
-	if w.Refill == nil && w.Task != t.Task { // otherwise this repair continues an earlier one
-		w.Removed, w.Refilled = 0, 0
+	resumes := w.Postponed != nil
+	switch {
+	case resumes:
+		if progress.Gap == describeRefill(w) {
+			progress.Gap, progress.GapAt = "", 0
+		}
+		progress.Missed -= w.Gone() // the end of the refill counts them again
+		w.Refill, w.Postponed = w.Postponed, nil
+	case w.Refill == nil && w.Task != t.Task: // otherwise this repair continues an earlier one
+		w.Lost, w.Refilled = 0, 0
+		w.Inexact = false
 	}
 	change := &iceberg.Overwrite{Drop: map[string]bool{}, Sidecars: r.sidecars}
 	unlisted := dataFile{rows: r.state.Rows, offsets: unbounded, times: unbounded}
@@ -189,19 +199,25 @@ func (r *repair) conclude() {
 		t.noteLost(name)
 	}
 	w.ErasuresLost = w.ErasuresLost || len(r.sidecars) < len(w.Erased)
-	t.status.Rows, t.status.ErasuresLost = w.Removed, w.ErasuresLost
+	changes := t.status.Lost > 0 || resumes
+	t.status.Rows = w.Lost
+	t.status.MayRefillErased = changes && (w.MayRefillErased() || w.ErasedSince)
 	switch {
 	case t.DryRun:
 		r.succeed(t)
 		r.endTurn(nil)
-	case t.status.Lost == 0:
+	case !changes:
 		t.verified = true
+		r.endTurn(nil)
+	case t.status.MayRefillErased && !t.AllowErased:
+		t.fail(admincall.ErrMayRefillErased)
 		r.endTurn(nil)
 	default:
 		w.Task, w.Erased = r.task.Task, change.Sidecars
+		w.ErasedSince = false
 		r.table, r.problem = r.opened, nil
 		r.commit(iceberg.Change{Overwrite: change}, progress, func() {
-			r.node.Env.Log.Warn("table committed without lost files", "topic", r.duty.subject, "rows", w.Removed)
+			r.node.Env.Log.Warn("table committed without lost files", "topic", r.duty.subject, "rows", w.Lost)
 			r.task.verified, r.duty.refill = true, nil
 			r.endTurn(nil)
 		})
@@ -210,23 +226,42 @@ func (r *repair) conclude() {
 
 // finishRepair reports the result of the refill, if there was one.
 func (r *round) finishRepair(t *task) {
-	if w := r.state.Progress.Rewrites; t.status.Rows > 0 {
-		t.status.Rows, t.status.Refilled = w.Removed, w.Refilled
+	w := r.state.Progress.Rewrites
+	if w.Postponed != nil {
+		t.fail(errors.New(describeRefill(&w)))
+		return
+	}
+	if t.status.Rows > 0 {
+		t.status.Rows, t.status.Refilled = w.Lost, w.Refilled
+		t.status.Inexact = w.Inexact
 	}
 	r.succeed(t)
 }
 
-// endRefill records a gap unless as many rows have come back as were lost.
-func (r *round) endRefill() {
+// endRefill records a gap unless all lost rows are known to be back. skipped says that some partitions were not read.
+func (r *round) endRefill(skipped bool) {
 	progress := r.state.Progress
-	progress.Rewrites.Refill = nil
-	if gone := progress.Rewrites.Removed - progress.Rewrites.Refilled; gone != 0 {
-		progress.Missed += max(gone, 0)
-		progress.Gap = fmt.Sprintf("a repair could not refill %d of the rows of lost files", gone)
-		if gone < 0 {
-			progress.Gap = fmt.Sprintf("a repair added %d more than the lost rows; expired or erased ones may be back", -gone)
+	w := &progress.Rewrites
+	if w.Gone() > 0 || w.Inexact {
+		if skipped {
+			w.Postponed = w.Refill
 		}
-		progress.GapAt = kafka.Timestamp(r.node.Stamp().UnixMilli())
+		progress.Missed += w.Gone()
+		progress.Gap, progress.GapAt = describeRefill(w), kafka.Timestamp(r.node.Stamp().UnixMilli())
 	}
+	w.Refill = nil
 	r.commit(iceberg.Change{}, progress, func() { r.endTurn(nil) })
+}
+
+// describeRefill says why a refill that has ended may be incomplete.
+func describeRefill(w *cluster.TableRewrites) string {
+	switch {
+	case w.Postponed != nil:
+		return fmt.Sprintf("a repair timed out on the topic (lost rows: %d, refilled: %d); "+
+			"repair the table again once all partitions can be read, before their records expire", w.Lost, w.Refilled)
+	case w.Inexact:
+		return fmt.Sprintf("a repair cannot tell whether all lost rows are back (lost: %d, refilled: %d), "+
+			"since the refilled ones may include expired, erased or repeated rows", w.Lost, w.Refilled)
+	}
+	return fmt.Sprintf("a repair could not refill %d of the rows of lost files", w.Gone())
 }

@@ -1,6 +1,8 @@
 package table
 
 import (
+	"context"
+
 	"chronik/actors/cluster"
 	"chronik/protocol/batch"
 	"chronik/protocol/iceberg/datafile"
@@ -45,17 +47,21 @@ func (c *cursor) seek(done func(error)) {
 	})
 }
 
-// skips reports whether a refill leaves out a record. It runs in a job.
-func (c *cursor) skips(r *batch.Record) bool {
-	refill := c.request.Refill
+// skips reports whether to leave out a record: in an append if its row was erased, and in a refill unless its row is
+// missing. It runs in a job.
+func (c *cursor) skips(ctx context.Context, h *batch.Header, r *batch.Record) (bool, error) {
+	refill, time := c.request.Refill, datafile.RowTime(int64(r.Timestamp))
+	if refill == nil && !c.mayBeErased(r.Offset, time) {
+		return false, nil
+	}
+	id := rowID{place{int32(c.partition.Index), int64(r.Offset)}, time, anyDiverged, keyTag(r.Key)}
 	if refill == nil {
-		return false
+		return c.wasErased(ctx, h, id)
 	}
 	if c.missing == nil {
 		c.missing = newMissingRows(refill.Lost, decodeRuns(refill.Covered))
 	}
-	at := place{int32(c.partition.Index), int64(r.Offset)}
-	return r.Offset >= c.end || !c.missing.has(at, datafile.RowTime(int64(r.Timestamp)), anyDiverged)
+	return r.Offset >= c.end || !c.missing.has(id), nil
 }
 
 // refilled returns where a refill continues in the partitions in which it has advanced.

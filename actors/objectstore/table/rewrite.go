@@ -53,7 +53,7 @@ func (r *round) rewrite() {
 		(&repair{round: r, task: t}).verify()
 		return
 	case r.table == nil: // the repair has ended while the round was opening the table
-	case refilling: // before an erasure, which would miss the rows that are yet to come back
+	case refilling && !r.erasesFirst(t):
 		r.refill()
 		return
 	case t.running() && t.op == peerlink.TableErase:
@@ -63,6 +63,19 @@ func (r *round) rewrite() {
 		r.finishRepair(t)
 	}
 	r.fill()
+}
+
+// erasesFirst reports whether an erasure goes before a refill, and so misses the rows that are yet to come back.
+// It does once the refill has stalled.
+func (r *round) erasesFirst(t *task) bool {
+	if !t.running() || t.op != peerlink.TableErase {
+		return false
+	}
+	if t.failingSince != 0 && r.now()-t.failingSince > maxTurn && !t.overtakes {
+		t.overtakes = true
+		r.advanced()
+	}
+	return t.overtakes
 }
 
 // endTurn goes on with new records, also after an error, and has another round follow.

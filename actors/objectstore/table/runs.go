@@ -12,8 +12,8 @@ import (
 	"chronik/protocol/iceberg/datafile"
 )
 
-// maxRuns is about how many runs a sidecar file has, and half of what a refill holds at a time.
-const maxRuns = 1 << 15
+// maxRuns is about how many runs a sidecar file has, and the size of a window.
+const maxRuns = 1 << 14
 
 // unbounded contains every offset and time.
 var unbounded = cluster.Interval{First: datafile.NoTime, Last: math.MaxInt64 - 1}
@@ -21,12 +21,44 @@ var unbounded = cluster.Interval{First: datafile.NoTime, Last: math.MaxInt64 - 1
 // anyDiverged equals every kafka_diverged. It stands for a record, which gets another one each time it is read.
 const anyDiverged = -1
 
-// run stands for rows with consecutive offsets. Times and Diverged tell them from other rows with the same offsets,
+// run stands for rows with consecutive offsets. The other fields tell them from other rows with the same offsets,
 // which a table has once its log has diverged. Sidecar files and calls have the fields in this order, in little endian.
 type run struct {
 	Partition      int32
+	Key            int32 // the keyTag of rows that were erased by key, otherwise 0
 	Offsets, Times cluster.Interval
-	Diverged       int64
+	Diverged       int64   // an upper bound for rows that were erased by time
+	Read           logMark // only for rows that were erased by time
+}
+
+// rowID identifies a row or a record.
+type rowID struct {
+	place
+	time, diverged int64
+	key            int32 // see keyTag
+}
+
+func idOf(row *datafile.Row) rowID {
+	key := row.KeyBytes
+	if key == nil {
+		key = row.Key
+	}
+	return rowID{place{row.Partition, row.Offset}, row.Time, row.Diverged, keyTag(key)}
+}
+
+func (r run) erasedByTime() bool { return r.Read != logMark{} }
+
+// covers reports whether a row at one of the run's offsets belongs to the run.
+func (r run) covers(id rowID) bool {
+	switch {
+	case !r.Times.Has(id.time):
+		return false
+	case r.Key != 0:
+		return id.key == r.Key
+	case r.erasedByTime():
+		return id.diverged <= r.Diverged
+	}
+	return id.diverged == r.Diverged || id.diverged == anyDiverged
 }
 
 func encodeRuns(runs []run) []byte {
@@ -65,6 +97,7 @@ func sortRuns(runs []run) {
 type runBuilder struct {
 	emit func(run)
 	gaps bool // a run may span offsets without a row
+	keys bool // the rows of a run have one key and one time
 	open map[int32]*run
 }
 
@@ -75,15 +108,25 @@ func newRunBuilder(emit func(run)) *runBuilder {
 func (b *runBuilder) add(row *datafile.Row) {
 	next := run{Partition: row.Partition, Offsets: cluster.Interval{First: row.Offset, Last: row.Offset},
 		Times: cluster.Interval{First: row.Time, Last: row.Time}, Diverged: row.Diverged}
+	if b.keys {
+		next.Key = idOf(row).key
+	}
 	switch r := b.open[row.Partition]; {
 	case r == nil:
 		b.open[row.Partition] = new(next)
-	case b.gaps || (row.Offset == r.Offsets.Last+1 && row.Diverged == r.Diverged):
+	case b.gaps || b.continues(r, &next):
 		r.Offsets, r.Times = r.Offsets.Join(next.Offsets), r.Times.Join(next.Times)
 	default:
 		b.emit(*r)
 		*r = next
 	}
+}
+
+func (b *runBuilder) continues(r, next *run) bool {
+	if b.keys && (next.Key != r.Key || next.Times != r.Times) {
+		return false
+	}
+	return next.Offsets.First == r.Offsets.Last+1 && next.Diverged == r.Diverged
 }
 
 func (b *runBuilder) flush() {
@@ -96,6 +139,7 @@ func (b *runBuilder) flush() {
 // window collects the runs from one place up to another. To bound its memory, it lowers its end.
 type window struct {
 	start, end place
+	size       int // it holds up to twice as many runs
 	runs       []run
 }
 
@@ -106,7 +150,7 @@ func (w *window) add(r run) {
 		return
 	}
 	w.runs = append(w.runs, r)
-	if len(w.runs)%(2*maxRuns) == 0 {
+	if len(w.runs)%(2*w.size) == 0 {
 		sortRuns(w.runs)
 		if end := w.runs[len(w.runs)/2].first(); w.start.before(end) {
 			w.end, w.runs = end, w.runs[:len(w.runs)/2]
@@ -128,32 +172,41 @@ func (w *window) clip(partition int32, offsets cluster.Interval) cluster.Interva
 	return offsets
 }
 
-// missingRows selects the rows that a refill adds: those within the bounds of the lost rows that no run covers.
-type missingRows struct {
-	lost   cluster.LostRows
-	layers [][]run // each is sorted and has no overlaps
-}
+// runIndex finds runs by place. Each of its layers is sorted and has no overlaps.
+type runIndex [][]run
 
-// newMissingRows sorts the runs.
-func newMissingRows(lost cluster.LostRows, covered []run) *missingRows {
-	w := &missingRows{lost: lost}
-	sortRuns(covered)
-	for _, r := range covered {
-		if i := slices.IndexFunc(w.layers, func(l []run) bool { return l[len(l)-1].last().before(r.first()) }); i >= 0 {
-			w.layers[i] = append(w.layers[i], r)
+// newRunIndex sorts the runs.
+func newRunIndex(runs []run) (layers runIndex) {
+	sortRuns(runs)
+	for _, r := range runs {
+		if i := slices.IndexFunc(layers, func(l []run) bool { return l[len(l)-1].last().before(r.first()) }); i >= 0 {
+			layers[i] = append(layers[i], r)
 		} else {
-			w.layers = append(w.layers, []run{r})
+			layers = append(layers, []run{r})
 		}
 	}
-	return w
+	return layers
 }
 
-func (w *missingRows) has(p place, time, diverged int64) bool {
-	covers := func(layer []run) bool {
+// contains reports whether any run at a place matches.
+func (x runIndex) contains(p place, matches func(*run) bool) bool {
+	return slices.ContainsFunc(x, func(layer []run) bool {
 		i := sort.Search(len(layer), func(i int) bool { return !layer[i].last().before(p) })
-		return i < len(layer) && !p.before(layer[i].first()) && layer[i].Times.Has(time) &&
-			(layer[i].Diverged == diverged || min(layer[i].Diverged, diverged) == anyDiverged)
-	}
-	inTime := w.lost.Times.Has(time) || (time == datafile.NoTime && w.lost.Times.Last == unbounded.Last) // nulls do not expire
-	return w.lost.Offsets.Has(p.offset) && inTime && !slices.ContainsFunc(w.layers, covers)
+		return i < len(layer) && !p.before(layer[i].first()) && matches(&layer[i])
+	})
+}
+
+// missingRows selects the rows that a refill adds: those within the bounds of the lost rows that no run covers.
+type missingRows struct {
+	lost    cluster.LostRows
+	covered runIndex
+}
+
+func newMissingRows(lost cluster.LostRows, covered []run) *missingRows {
+	return &missingRows{lost, newRunIndex(covered)}
+}
+
+func (m *missingRows) has(id rowID) bool {
+	inTime := m.lost.Times.Has(id.time) || (id.time == datafile.NoTime && m.lost.Times.Last == unbounded.Last) // nulls do not expire
+	return m.lost.Offsets.Has(id.offset) && inTime && !m.covered.contains(id.place, func(r *run) bool { return r.covers(id) })
 }

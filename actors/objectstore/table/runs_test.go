@@ -16,7 +16,7 @@ func TestWindowsFindEachMissingRowOnce(t *testing.T) {
 	const partitions, offsets = 3, 2 * maxRuns
 	windows, found := 0, 0
 	for start := (place{}); start != lastPlace; windows++ {
-		w := window{start: start, end: lastPlace}
+		w := window{start: start, end: lastPlace, size: maxRuns}
 		present := newRunBuilder(w.add)
 		for i := range partitions * offsets / 2 {
 			present.add(&datafile.Row{Partition: int32(i % partitions), Offset: int64(i / partitions * 2)})
@@ -26,7 +26,7 @@ func TestWindowsFindEachMissingRowOnce(t *testing.T) {
 		for p := range int32(partitions) {
 			for in := w.clip(p, cluster.Interval{Last: offsets - 1}); in.First <= in.Last; in.First++ {
 				at := place{p, in.First}
-				if !w.has(at) || missing.has(at, 0, 0) != (at.offset%2 == 1) || len(w.runs) >= 2*maxRuns {
+				if !w.has(at) || missing.has(rowID{place: at}) != (at.offset%2 == 1) || len(w.runs) >= 2*maxRuns {
 					t.Fatalf("%v in a window of %d runs", at, len(w.runs))
 				}
 				found++
@@ -48,16 +48,18 @@ func TestRepeatedOffsetsDifferByTime(t *testing.T) {
 	present.flush()
 	missing := newMissingRows(anywhere, runs)
 	for row, want := range map[[2]int64]bool{{1, 11}: false, {2, 12}: false, {1, 31}: false, {1, 21}: true, {2, 31}: true} {
-		if missing.has(place{offset: row[0]}, row[1], anyDiverged) != want {
+		if missing.has(rowID{place: place{offset: row[0]}, time: row[1], diverged: anyDiverged}) != want {
 			t.Errorf("offset %d at time %d", row[0], row[1])
 		}
 	}
 }
 
 func TestSidecarFormatIsPinned(t *testing.T) {
-	runs := []run{{Partition: 1, Offsets: cluster.Interval{First: 2, Last: 3}, Times: cluster.Interval{First: -1, Last: 5}, Diverged: 6}}
+	runs := []run{{Partition: 1, Offsets: cluster.Interval{First: 2, Last: 3}, Times: cluster.Interval{First: -1, Last: 5}, Diverged: 6,
+		Key: 7, Read: logMark{End: 8, Epoch: 9, Topic: 10}}}
 	data := encodeRuns(runs)
-	const want = "0100000002000000000000000300000000000000ffffffffffffffff05000000000000000600000000000000"
+	const want = "010000000700000002000000000000000300000000000000ffffffffffffffff05000000000000000600000000000000" +
+		"0800000000000000090000000a000000"
 	if hex.EncodeToString(data) != want || !slices.Equal(decodeRuns(data), runs) {
 		t.Fatalf("%x", data)
 	}

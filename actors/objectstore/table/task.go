@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// maxTasks is how many tasks a node holds, and how many refills.
-	maxTasks = 2
+	// taskBytes is about the most that a task or a refill holds, apart from its list of files and the file it works on.
+	taskBytes = 12 << 20
 	// A task for which no client has asked gives way to another after taskIdle, and is forgotten after taskExpiry.
 	taskIdle, taskExpiry = 10 * time.Second, 10 * time.Minute
 	// taskTimeout is how long rounds may fail without progress before their task fails. By then, doctor has advice.
@@ -37,6 +37,7 @@ type task struct {
 	op peerlink.TableOp
 
 	status       admincall.TableTask
+	reported     bool // the client has been sent the result
 	askedAt      time.Duration
 	expiry       ask.Handle
 	failingSince time.Duration // or 0
@@ -48,9 +49,10 @@ type task struct {
 	// checked has the number of rows to erase in each data file that was read, or lostFile.
 	checked map[string]int64
 	// keys says for each key whether a row has it.
-	keys     map[datafile.KeyDigest]bool
-	catchUp  catchUp
-	verified bool // a repair only waits for the refill
+	keys      map[datafile.KeyDigest]bool
+	catchUp   catchUp
+	overtakes bool // an erasure no longer waits for a refill
+	verified  bool // a repair only waits for the refill
 }
 
 // serveTask serves the call RunTableTask.
@@ -71,7 +73,7 @@ func (c *coordinator) serveTask(call peerlink.TableTask, reply func(admincall.Ta
 		reply(admincall.TableTask{Unknown: true}, nil)
 		return
 	}
-	t.askedAt = c.now()
+	t.askedAt, t.reported = c.now(), t.status.Finished
 	t.expiry.Cancel()
 	t.expiry = c.box.After(taskExpiry, d.forgetTask)
 	reply(t.status, nil)
@@ -108,7 +110,12 @@ func (c *coordinator) startTask(d *duty, t *task) error {
 func (t *task) planned() bool { return t.DryRun && t.status.Finished && t.status.Error == "" }
 
 func (c *coordinator) givesWay(t *task) bool {
-	return t.status.Finished || c.now()-t.askedAt > taskIdle
+	return t.reported || c.now()-t.askedAt > taskIdle
+}
+
+// maxTasks returns how many tasks the node may hold, and how many refills.
+func (c *coordinator) maxTasks() int {
+	return int(min(max(c.node.Budget.Tables()/(2*taskBytes), 1), 2))
 }
 
 // makeRoom reports whether the node can hold one more task.
@@ -123,11 +130,11 @@ func (c *coordinator) makeRoom() bool {
 			}
 		}
 	}
-	if tasks >= maxTasks && spare != nil {
+	if tasks >= c.maxTasks() && spare != nil {
 		spare.forgetTask()
 		tasks--
 	}
-	return tasks < maxTasks
+	return tasks < c.maxTasks()
 }
 
 func (d *duty) forgetTask() {

@@ -41,8 +41,9 @@ type write struct {
 	queue   []*cursor // those with records to read, oldest first
 	file    *datafile.Writer
 	lookups lookups
-	missing *missingRows // of a refill
-	unpaced int          // bytes since the last pause
+	missing *missingRows          // of a refill
+	erased  map[int32]*erasedRows // by partition; nil until a record may have been erased
+	unpaced int                   // bytes since the last pause
 }
 
 // start waits for the version that the coordinator has named.

@@ -52,7 +52,11 @@ func (c *Client) Seed() kmsg.Requestor { return c.kafka.SeedBrokers()[0] }
 
 // SeedNodes returns the address of each node that is up, according to the first bootstrap server. It does not retry.
 func (c *Client) SeedNodes(ctx context.Context) (map[int32]string, error) {
-	m, err := identify(ctx, c.Seed())
+	return nodesKnownTo(ctx, c.Seed())
+}
+
+func nodesKnownTo(ctx context.Context, node kmsg.Requestor) (map[int32]string, error) {
+	m, err := identify(ctx, node)
 	if err != nil {
 		return nil, err
 	}
@@ -69,12 +73,17 @@ func (c *Client) UseSeeds(addrs ...string) error { return c.kafka.UpdateSeedBrok
 // ForeignCluster returns another cluster than the given one that requests would go to, or "". This happens when a node
 // behind a forwarded port advertises localhost:9092.
 func (c *Client) ForeignCluster(ctx context.Context, id string) (other string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, NodeTimeout)
-	defer cancel()
-	nodes, err := c.SeedNodes(ctx)
+	seedCtx, cancelSeed := context.WithTimeout(ctx, NodeTimeout)
+	defer cancelSeed()
+	nodes, err := c.SeedNodes(seedCtx)
+	if err != nil { // it may have stopped during a long preview
+		nodes, err = nodesKnownTo(ctx, c.toCluster())
+	}
 	if err != nil {
 		return "", err
 	}
+	ctx, cancel := context.WithTimeout(ctx, NodeTimeout)
+	defer cancel()
 	// Only as a seed does a node of another cluster name that cluster, instead of refusing the connection (KIP-1242).
 	probe, err := c.clone(kgo.SeedBrokers(slices.Sorted(maps.Values(nodes))...))
 	if err != nil {

@@ -28,6 +28,9 @@ type TableTask struct {
 
 func (c *Client) newTableTask(ctx context.Context, topic, id, verb string, call *admincall.TableTaskCall) (*TableTask, error) {
 	t, err := c.pickTable(ctx, topic, id, verb, func(t admincall.Table) bool { return t.State != admincall.TableDropping })
+	if err == nil { // the client must know the other nodes before its bootstrap server fails
+		_, err = c.brokerMetadata(ctx)
+	}
 	return &TableTask{Table: t, call: call,
 		request: admincall.TableTaskRequest{Topic: t.Topic, ID: t.ID, Generation: t.Generation, Task: 1 + rand.Int64N(math.MaxInt64)}}, err
 }
@@ -48,9 +51,11 @@ func (c *Client) NewErasure(ctx context.Context, topic, id string, keys [][]byte
 	return t, err
 }
 
-// NewRepair prepares the repair of a table.
-func (c *Client) NewRepair(ctx context.Context, topic, id string) (*TableTask, error) {
-	return c.newTableTask(ctx, topic, id, "repair", admincall.RepairTable)
+// NewRepair prepares the repair of a table. Without allowErased, one that may bring back erased rows fails.
+func (c *Client) NewRepair(ctx context.Context, topic, id string, allowErased bool) (*TableTask, error) {
+	t, err := c.newTableTask(ctx, topic, id, "repair", admincall.RepairTable)
+	t.request.AllowErased = allowErased
+	return t, err
 }
 
 // RunTableTask returns when a task has finished. If the table's coordinator changes, it hands the task to the next.

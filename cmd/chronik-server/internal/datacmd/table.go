@@ -70,6 +70,7 @@ func Table() command.Command {
 				Timeout: 24 * time.Hour, WaitsFor: "the check, and then the repair",
 				AfterInterrupt: "a refill that has begun continues; run the command again to wait for it",
 				Options: []command.Option{
+					command.Bool("allow-erased", "repair even if that may bring back erased rows"),
 					id,
 					command.DryRun(),
 				},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"chronik/actors/api/admincall"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
@@ -12,14 +13,15 @@ import (
 type repairResult struct {
 	tableTaskResult
 	LostRows int64 `json:"lost_rows"`
-	// Refilled and Gone are -1 in a dry run that has found lost rows.
+	// Refilled and Gone are -1 in a dry run that has found lost rows. Gone is also -1 if it is unknown.
 	Refilled int64 `json:"refilled_rows"`
 	Gone     int64 `json:"gone_rows"`
 }
 
 func repairTable(r *command.Run) error {
+	allowErased := r.CLI.Bool("allow-erased")
 	task, err := command.Query(r, func(ctx context.Context) (*admin.TableTask, error) {
-		return r.Client.NewRepair(ctx, r.CLI.Args().First(), r.CLI.String("id"))
+		return r.Client.NewRepair(ctx, r.CLI.Args().First(), r.CLI.String("id"), allowErased)
 	})
 	if err != nil {
 		return err
@@ -35,17 +37,21 @@ func repairTable(r *command.Run) error {
 	err = r.Preview(func(s *term.Sheet) {
 		if plan.Lost > 0 {
 			s.Line("missing or corrupt in %s: %s", task.Table.Location, someOf(plan.LostNames, plan.Lost))
-			s.Line("if you have copies, put them back instead; after a repair, %s", snapshotsNote)
+			s.Line("if you have copies, put them back instead")
 		}
 		if plan.Rows > 0 {
 			s.Line("%s must be refilled; those that neither the topic nor another file has are gone for good", term.Plural(plan.Rows, "row"))
 		}
+		s.Line("after a repair, %s", snapshotsNote)
 	})
 	if err != nil {
 		return err
 	}
-	if plan.ErasuresLost {
-		r.Note("warning: a list of erased rows is lost, so refills may bring them back; erase them again afterwards")
+	if plan.MayRefillErased {
+		if !allowErased {
+			return fmt.Errorf("nothing was changed: %w", admincall.ErrMayRefillErased)
+		}
+		r.Note("warning: the refill may bring back erased rows; repeat your erasures afterwards")
 	}
 	status := plan
 	applied, err := r.Apply("repair "+table, func(context.Context) (err error) {
@@ -62,13 +68,14 @@ func repairTable(r *command.Run) error {
 	if !applied && plan.Rows > 0 {
 		result.Refilled, result.Gone = -1, -1
 	}
-	if extra := status.Refilled - status.Rows; extra > 0 {
-		r.Note("warning: %s more than the lost ones came back; repeat earlier erasures, and erase expired rows with --before",
-			term.Plural(extra, "row"))
+	gone := fmt.Sprint(result.Gone, " gone for good")
+	if status.Inexact {
+		result.Gone, gone = -1, fmt.Sprintf("%d lost; how many of those are gone is unknown", status.Rows)
+		r.Note("warning: the refilled rows may include expired, erased or repeated ones, so their number does not prove a full repair")
 	}
 	return r.Show(result, func(s *term.Sheet) {
 		if applied {
-			s.Line("repaired %s: %s refilled, %d gone for good", table, term.Plural(result.Refilled, "row"), result.Gone)
+			s.Line("repaired %s: %s refilled, %s", table, term.Plural(result.Refilled, "row"), gone)
 		}
 		result.showEnd(s, task.Table)
 	})

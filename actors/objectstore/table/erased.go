@@ -1,0 +1,143 @@
+package table
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"math"
+
+	"chronik/actors/cluster"
+	"chronik/protocol/batch"
+	"chronik/protocol/iceberg"
+	"chronik/protocol/kafka"
+)
+
+// minWindow is how many erased runs a write may hold for each partition, however many it reads.
+const minWindow = 16
+
+// keyTag returns 16 bits of a key's checksum, plus one: enough to tell two records at one offset and time apart, and
+// too few to recover the key. The tag of a null key equals no other.
+func keyTag(key []byte) int32 {
+	if key == nil {
+		return -1
+	}
+	return 1 + int32(crc32.ChecksumIEEE(key)&math.MaxUint16)
+}
+
+// logMark is how far a table had read a partition when rows were erased by time. It tells their records from newer
+// ones with old timestamps, without an entry for each row.
+type logMark struct {
+	End   kafka.Offset
+	Epoch kafka.LeaderEpoch
+	Topic uint32 // see topicTag; 0 for a former topic
+}
+
+// topicTag stands for the topic to which a table's positions refer.
+func topicTag(t *cluster.Table) uint32 {
+	id := cmp.Or(t.Progress.Topic, t.ID())
+	return crc32.ChecksumIEEE(id[:])
+}
+
+func markOf(t *cluster.Table, partition kafka.PartitionIndex) logMark {
+	position, known := t.Progress.Positions[partition]
+	if !known || position.Attached {
+		return logMark{End: math.MaxInt64}
+	}
+	if position.Epoch == kafka.NoLeaderEpoch {
+		position.Epoch = math.MaxInt32
+	}
+	return logMark{End: position.Next, Epoch: position.Epoch, Topic: topicTag(t)}
+}
+
+// widenErased extends the bounds of a table's erased rows.
+func widenErased(w *cluster.TableRewrites, runs []run) {
+	ends := map[kafka.PartitionIndex]kafka.Offset{}
+	maps.Copy(ends, w.ErasedEnds)
+	for _, r := range runs {
+		if len(ends) == 0 {
+			w.ErasedTimes = r.Times
+		}
+		partition := kafka.PartitionIndex(r.Partition)
+		ends[partition] = max(ends[partition], kafka.Offset(r.Offsets.Last+1))
+		w.ErasedTimes = w.ErasedTimes.Join(r.Times)
+	}
+	w.ErasedEnds = ends
+}
+
+// erasedRows has the erased rows of a partition, from a cursor's position up to the window's end.
+type erasedRows struct {
+	window window
+	index  runIndex
+}
+
+// mayBeErased is false unless the table has moved back, so other appends read no sidecar.
+func (c *cursor) mayBeErased(offset kafka.Offset, time int64) bool {
+	w := &c.table.Progress.Rewrites
+	return len(w.ErasedEnds) > 0 && w.ErasedTimes.Has(time) && offset < w.ErasedEnds[c.partition.Index]
+}
+
+// wasErased reports whether the table has had a record's row, and has erased it. It runs in a job.
+func (c *cursor) wasErased(ctx context.Context, h *batch.Header, id rowID) (bool, error) {
+	if rows := c.erased[id.partition]; rows == nil || !rows.window.has(id.place) {
+		if err := c.loadErased(ctx, id.place); err != nil {
+			return false, fmt.Errorf("reading the list of erased rows: %w", err)
+		}
+	}
+	erased := c.erased[id.partition].index.contains(id.place, func(r *run) bool {
+		return r.covers(id) && (!r.erasedByTime() || c.predates(r.Read, h, kafka.Offset(id.offset)))
+	})
+	if !erased && c.table.Progress.Rewrites.ErasuresLost {
+		c.result.Progress.Gap = "offsets repeat, and a list of erased rows is lost; erased rows may be back, so erase them again"
+	}
+	return erased, nil
+}
+
+// predates reports whether a record may have been in the log that a mark describes.
+func (c *cursor) predates(mark logMark, h *batch.Header, offset kafka.Offset) bool {
+	switch {
+	case offset >= mark.End:
+		return false
+	case mark.Topic == topicTag(c.table):
+		return h.LeaderEpoch <= mark.Epoch || c.topic.Mirror.Copying()
+	default: // another topic has the record only as a copy
+		return h.LeaderEpoch <= c.partition.SeedEpoch() || c.topic.Mirror != nil
+	}
+}
+
+// loadErased reads the sidecars for all partitions of a write: for one from a place on, and otherwise from the cursor.
+func (w *write) loadErased(ctx context.Context, from place) error {
+	t, err := iceberg.Open(w.directory(ctx, w.table), w.table.Metadata)
+	if err != nil {
+		return err
+	}
+	w.erased = nil
+	erased := map[int32]*erasedRows{}
+	for _, c := range w.all {
+		partition := int32(c.partition.Index)
+		erased[partition] = &erasedRows{window: window{start: place{partition, int64(c.position.Next)}, end: lastPlace,
+			size: max(maxRuns/len(w.all), minWindow)}}
+	}
+	erased[from.partition].window.start = from
+	for _, name := range w.table.Progress.Rewrites.Erased {
+		data, err := t.ReadSidecar(name)
+		if isLoss(err) {
+			return fmt.Errorf("%w; copy it back, or run %s", err, repairRemedy(w.table))
+		}
+		if err != nil {
+			return err
+		}
+		for _, r := range decodeRuns(data) {
+			if rows := erased[r.Partition]; rows != nil {
+				rows.window.add(r)
+			}
+		}
+	}
+	for _, rows := range erased {
+		rows.index = newRunIndex(rows.window.runs)
+		rows.window.runs = nil
+	}
+	w.erased = erased
+	return nil
+}
