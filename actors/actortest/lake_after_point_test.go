@@ -1,6 +1,7 @@
 package actortest
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
+	"chronik/actors/objectstore"
 	"chronik/protocol/config"
 	"chronik/protocol/must"
 )
@@ -85,4 +87,81 @@ func TestRestoredTableReportsUndoneErasure(t *testing.T) {
 	next := w.successor(1)
 	next.boot()
 	next.c.awaitProblem(t, health.TableGap, "erase them again")
+}
+
+// TestElectionsAfterThePoint: the table was behind at the point, and gets each record once.
+func TestElectionsAfterThePoint(t *testing.T) {
+	for _, electedBefore := range []bool{false, true} {
+		t.Run(fmt.Sprint(electedBefore), func(t *testing.T) {
+			w := newTableWithHistory(t, cluster.MaxLevel)
+			w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
+			if electedBefore {
+				w.restartAll()
+			}
+			w.put(0, "c")
+			w.takePoint()
+			if electedBefore {
+				w.restartAll()
+			}
+			w.put(0, "d")
+			w.restartAll()
+			w.put(0, "e")
+			w.c.Objects.Before = nil
+			w.expectRows("0a 1b 2c 3d 4e")
+			next := w.successor(1)
+			next.boot()
+			next.put(0, "x")
+			next.expectRows("0a 1b 2c 3d 3x 4e")
+			next.expectGaps(0, 2)
+			w.deleteTopic()
+			w.restoreTopic("t", "t", time.Time{})
+			w.put(0, "x")
+			w.expectRows("0a 1b 2c 3d 3x 4e")
+		})
+	}
+}
+
+func TestCopiedTableOutlivesItsRetention(t *testing.T) {
+	for retention, lifted := range map[string]string{"30000": "30000", "86400000": ""} {
+		w := newTableWithHistory(t, cluster.MaxLevel)
+		w.setConfigs("t", config.TableRetention+"="+retention)
+		w.takePoint()
+		w.c.RunFor(time.Minute)
+		task := w.runBackupTask(message.BackupRequest{Op: message.BackupRestoreTopic, Topic: "t", As: "restored"})
+		if task.Error != "" || task.Lifted[config.TableRetention] != lifted {
+			t.Fatalf("%+v", task)
+		}
+		w.c.RunFor(20 * time.Second)
+		w.expectRows("0a 1b")
+	}
+}
+
+// TestRestoreGoesOnWithoutATable: an old point keeps no files, and a cluster at level 5 copies none.
+func TestRestoreGoesOnWithoutATable(t *testing.T) {
+	for _, why := range []string{"level 5", "dropped", "dropped twice"} {
+		t.Run(why, func(t *testing.T) {
+			w, level := newTableWithHistory(t, cluster.Level5), cluster.Level5
+			if why == "dropped twice" {
+				w.drop()
+				w.expectRows("1b")
+			}
+			w.setConfigs("t", config.TableEnable+"=false")
+			w.takePoint()
+			if why != "level 5" {
+				level = cluster.Level6
+				w.drop()
+				w.awaitDeletion(w.files()...)
+			}
+			atLevel(level, func() {
+				next := w.successor(1)
+				next.boot()
+				next.c.awaitProblem(t, health.TableGap, "not restored")
+				next.acceptLaterRows(w.table().Root())
+				next.takePoint()
+				next.setConfigs("t", config.TableEnable+"=true")
+				next.expectRows("1b")
+				next.expectCondition(health.TableGap, true)
+			})
+		})
+	}
 }

@@ -139,12 +139,6 @@ func TestTableCopiedByHandAtLevel5(t *testing.T) {
 	w := newTableWithHistory(t, cluster.Level5)
 	w.takePoint()
 	atLevel(cluster.Level5, func() {
-		refused := w.successor(1)
-		refused.boot()
-		refused.c.RunFor(5 * time.Second)
-		if !strings.Contains(fmt.Sprint(refused.c.Violation), "first copy tables/") {
-			t.Fatalf("a restore without the tables: %v", refused.c.Violation)
-		}
 		next := w.successor(1)
 		next.store(w.contents(".avro"))
 		next.boot()
@@ -260,9 +254,9 @@ func TestTableWaitsForItsSource(t *testing.T) {
 				metadata, all := w.contents(".json"), w.contents("")
 				putBack := w.loseObjects(w.files()...)
 				next, want := w.successor(1), "0a 1b 2x"
+				next.store(metadata)
 				next.boot()
 				next.put(0, "x")
-				next.store(metadata)
 				next.expectRestoring()
 				next.awaitRemedy(health.TableStalled, remedy.DropTable)
 				switch way {
@@ -392,7 +386,7 @@ func TestLateCopyOfTable(t *testing.T) {
 		theirs, own int // commits
 		suffix      string
 	}{{cluster.Level6, 4, 1, ""}, {cluster.Level6, 1, 4, ""}, {cluster.Level6, 1, 4, ".parquet"}, {cluster.Level6, 4, 1, ".parquet"},
-		{cluster.Level5, 4, 1, ""}, {cluster.Level5, 1, 4, ""}, {cluster.Level5, 4, 1, ".parquet"}} {
+		{cluster.Level5, 4, 1, ""}, {cluster.Level5, 1, 4, ""}, {cluster.Level5, 4, 1, ".parquet"}, {cluster.Level5, 1, 4, ".parquet"}} {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
 			fill := func(w lakeScene, value string, commits int) (rows []string) {
 				w.setConfigs("t", config.TableEnable+"=true", config.TableInterval+"=500")
@@ -451,4 +445,84 @@ func TestSweepFindsMissingTableFiles(t *testing.T) {
 		w.store(intact)
 		w.c.awaitProblem(t, health.TableFilesMissing, "")
 	}
+}
+
+// TestRestoredClusterDeletesOnlyItsOwnFiles: a stranger among the old versions outlasts an erasure and a drop.
+func TestRestoredClusterDeletesOnlyItsOwnFiles(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.putKeys("ab")
+	w.expectRows("0a 1b")
+	w.takePoint()
+	next := w.successor(1)
+	next.boot()
+	next.expectRows("0a 1b")
+	dir, inherited := next.table().Dir(), next.filesWith(".parquet")
+	stranger := dir + iceberg.DataFileName(1, w.c.Rand)
+	next.store(map[string][]byte{stranger: []byte("x")})
+	next.c.awaitProblem(t, health.SweepBlocked, stranger)
+	runTableTask(next.c, next.client, admincall.EraseRows, tableTaskFor(next.c, next.table(), "key-a", "key-b"))
+	next.awaitDeletion(inherited...)
+	own := next.filesWith(".json")
+	next.drop()
+	next.awaitDeletion(own...)
+	next.c.RunFor(10 * time.Second)
+	next.c.awaitProblem(t, health.SweepBlocked, stranger)
+	next.remove(stranger)
+	next.await("the drop", func() bool { return !next.table().Dropping && len(storedKeys(next.bucket(), dir)) == 0 })
+}
+
+func (w lakeScene) remove(keys ...string) {
+	for _, key := range keys {
+		if err := w.bucket().Delete(w.t.Context(), key); err != nil {
+			w.t.Fatal(err)
+		}
+	}
+}
+
+func (w lakeScene) awaitDeletion(keys ...string) {
+	w.t.Helper()
+	w.await(fmt.Sprint("the deletion of ", keys), func() bool {
+		return !slices.ContainsFunc(w.files(), func(key string) bool { return slices.Contains(keys, key) })
+	})
+}
+
+// TestRestoredClusterOwnsWhatItsVersionsName: release 0.4.0 wrote no ownership lists.
+func TestRestoredClusterOwnsWhatItsVersionsName(t *testing.T) {
+	w := newTableWithHistory(t, cluster.MaxLevel)
+	w.takePoint()
+	next := w.successor(1)
+	next.boot()
+	next.expectRows("0a 1b")
+	next.failTables(objectstore.ErrUnavailable, objectstore.OpList)
+	files := next.files()
+	next.drop()
+	next.remove(next.filesWith(".txt")...)
+	next.c.Objects.Before = nil
+	next.awaitDeletion(files...)
+	next.await("the drop", func() bool { return !next.table().Dropping })
+}
+
+// TestAbandonedTableCopyIsSwept: the source's newest version loses a file during the copy, so the point's is restored.
+func TestAbandonedTableCopyIsSwept(t *testing.T) {
+	w := newTableWithHistory(t, cluster.MaxLevel)
+	w.takePoint()
+	w.put(0, "c")
+	w.expectRows("0a 1b 2c")
+	later := slices.Max(w.filesWith(".parquet"))
+	w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+		if op == objectstore.OpPut && strings.HasSuffix(key, ".avro") {
+			return objectstore.ErrUnavailable
+		}
+		return nil
+	}
+	next := w.successor(1)
+	next.boot()
+	next.await("the copy", func() bool { return slices.Contains(next.files(), later) })
+	next.c.RunFor(time.Second)
+	w.loseObjects(later)
+	next.restartAll()
+	w.c.Objects.Before = nil
+	next.expectRows("0a 1b")
+	next.awaitDeletion(later)
+	next.expectCondition(health.SweepBlocked, false)
 }

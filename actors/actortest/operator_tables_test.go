@@ -52,7 +52,7 @@ func (l lakeModel) clone() lakeModel {
 
 func (l lakeModel) isForeign(key string) bool {
 	dir, name := path.Split(key)
-	return l[dir] != nil && !l[dir].dropped && slices.Contains(l[dir].foreign, name)
+	return l[dir] != nil && slices.Contains(l[dir].foreign, name)
 }
 
 // lacking returns the values of want that a table owes, and that are not in have.

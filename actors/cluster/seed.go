@@ -56,11 +56,9 @@ type Origin struct {
 	Point  string `json:"Point"`
 	// Producers is the first producer id of this cluster. Lower ones belong to the lost cluster.
 	Producers kafka.ProducerID `json:"Producers"`
-	// Missing describes what a partial restore has left out; abridged. It needs feature level 4.
+	// Missing describes what a partial restore has left out; abridged. It needs feature level 4. After any restore,
+	// a last entry that begins with TablesDir names the tables that were left out.
 	Missing []string `json:"Missing,omitempty"`
-	// LaterTables has the directories in Source of tables that were started after the point; abridged. It needs feature
-	// level 6.
-	LaterTables []string `json:"LaterTables,omitempty"`
 }
 
 // FirstProducer returns the lowest producer id that this cluster can have given out.

@@ -31,7 +31,8 @@ type Table struct {
 	Version  int64  `json:"Version,omitempty"`
 	Metadata string `json:"Metadata,omitempty"`
 
-	// Published is the snapshot that an outside catalog was last known to have, or 0.
+	// Published is the snapshot that an outside catalog was last known to have, or 0. See PublishAllowed for negative
+	// values.
 	Published int64 `json:"Published,omitempty"`
 
 	// Committed is the time of the last commit. Rows, Files and Bytes are those of its snapshot.
@@ -91,6 +92,10 @@ type TablePosition struct {
 	CRC   uint32            `json:"CRC,omitempty"`
 	// Time is that batch's newest timestamp. The partition with the oldest is read first.
 	Time kafka.Timestamp `json:"Time,omitempty"`
+	// Ends tell a restore how far the table has read before an election. WholeCRC is the batch's checksum as a restore
+	// point has it, which covers the offset and epoch too. Both need feature level 6.
+	Ends     EpochEnds `json:"Ends,omitempty"`
+	WholeCRC uint32    `json:"WholeCRC,omitempty"`
 	// HistoryEnd is where the log ended when it was first read, until Next has passed that. Only beyond it are offsets
 	// that compaction has removed a gap.
 	HistoryEnd kafka.Offset `json:"HistoryEnd,omitempty"`

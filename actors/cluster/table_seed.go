@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -18,12 +19,37 @@ type TableSeed struct {
 	// Rows and Progress are the table's at the time of the point. Progress is nil if the point did not record them.
 	Rows     int64          `json:"Rows,omitempty"`
 	Progress *TableProgress `json:"Progress,omitempty"`
-	// Terms has the terms of the topic's partitions in the point. A restore adds them.
-	Terms map[kafka.PartitionIndex]wal.Term `json:"Terms,omitempty"`
+	// Logs describes the topic's partitions in the point. A restore adds them.
+	Logs map[kafka.PartitionIndex]RestoredLog `json:"Logs,omitempty"`
 	// MayBeEmpty says that the table was new or dropped at that time, so that a lack of files is no loss.
 	MayBeEmpty bool `json:"MayBeEmpty,omitempty"`
 	// Partial skips the data files that are missing or corrupt.
 	Partial bool `json:"Partial,omitempty"`
+}
+
+// RestoredLog is the end of a partition in a restore point: its leader's term, next offset and last batch's CRC.
+type RestoredLog struct {
+	Term wal.Term     `json:"Term"`
+	End  kafka.Offset `json:"End"`
+	CRC  uint32       `json:"CRC,omitempty"`
+}
+
+// lastShared returns the furthest position up to which a table has provably skipped none of the log's records, given
+// its position at the point and a later one. An election looks like a rollback to a recent copy, after which the same
+// offsets have other records. So a position counts only in the point's own epoch, or behind the log's last batch.
+func (l RestoredLog) lastShared(point, later TablePosition) (_ TablePosition, found bool) {
+	if point.Adopted || point.Attached || later.Adopted || later.Attached {
+		return point, false
+	}
+	for _, p := range append([]TablePosition{later}, later.Ends.positions()...) {
+		sameEpoch := p.Epoch == point.Epoch && p.Epoch != kafka.NoLeaderEpoch
+		sameEnd := p.Next == l.End && p.WholeCRC == l.CRC && l.CRC != 0
+		if sameEpoch || sameEnd {
+			p.Time, p.HistoryEnd = cmp.Or(p.Time, point.Time), point.HistoryEnd
+			return p, true
+		}
+	}
+	return point, false
 }
 
 // TableSource is the directory of a table in any object store.
@@ -91,28 +117,40 @@ func (s *TableSeed) OnlyGained(rows int64, later *TableProgress) bool {
 	return s.Progress == nil || rows-s.Rows >= later.Appended-s.Progress.Appended
 }
 
-// Rewind returns a later version to the point's positions if it may have passed over records that the point's log has:
-// after a gap, a takeover, an election, or with another topic. Any election counts, since a rollback to a recent copy
-// leaves no other trace. It reports whether it did. s may be nil.
+// Rewind moves a later version's positions back if it may have passed over records that the point's log has: to the
+// point's after a gap, a takeover or with another topic, and to lastShared after an election. It reports whether it
+// did. s may be nil.
 func (s *TableSeed) Rewind(later *TableProgress, now kafka.Timestamp) bool {
 	if s == nil || s.Progress == nil || len(s.Sources) > 1 { // the latter has the positions of an earlier point
 		return false
 	}
-	point, repeated := s.Progress, kafka.Offset(0)
+	point, elected := s.Progress, false
 	diverged := later.Era != point.Era || later.Topic != point.Topic || later.Missed > point.Missed || later.Diverged > point.Diverged
 	for index, p := range later.Positions {
-		repeated += max(p.Next-point.Positions[index].Next, 0)
-		term, known := s.Terms[index]
-		diverged = diverged || (known && int64(p.Epoch) > int64(term))
+		log, known := s.Logs[index]
+		elected = elected || (known && int64(p.Epoch) > int64(log.Term))
 	}
-	if !diverged {
+	if !diverged && !elected {
 		return false
 	}
-	later.Topic, later.Partitions = point.Topic, point.Partitions
-	later.Positions = maps.Clone(point.Positions)
-	if repeated > 0 {
-		later.Diverged += int64(repeated)
-		later.Gap, later.GapAt = "the table continues where it was at the restore point; its later rows stay, and some may repeat", now
+	positions := map[kafka.PartitionIndex]TablePosition{}
+	maps.Copy(positions, point.Positions)
+	atPoint, rewound, mayRepeat := &Table{Progress: *point}, kafka.Offset(0), false
+	for index, p := range later.Positions {
+		from, _ := atPoint.Position(index)
+		if shared, found := s.Logs[index].lastShared(from, p); found && !diverged {
+			positions[index] = shared
+		}
+		rewound += max(p.Next-positions[index].Next, 0)
+		mayRepeat = mayRepeat || positions[index].Next < min(p.Next, s.Logs[index].End)
+	}
+	later.Topic, later.Partitions, later.Positions = point.Topic, point.Partitions, positions
+	if rewound > 0 {
+		later.Diverged += int64(rewound)
+		later.Gap, later.GapAt = "the rows from after the restore point stay, and their offsets occur again", now
+	}
+	if mayRepeat {
+		later.Gap += "; the rows that the table had not yet read at that point may repeat"
 	}
 	return true
 }

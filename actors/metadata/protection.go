@@ -23,8 +23,8 @@ var level5Configs = append([]string{config.DeliveryDelay, config.RetryBackoff, c
 // level6Configs are the same for Level6.
 var level6Configs = []string{config.TableName, config.TableUpgrade, config.TableFormat, config.TableMessage, config.TableSubject}
 
-// checkLevel5 checks the configs of Level5 and later.
-func checkLevel5(im *cluster.Image, configs map[string]string) error {
+// requireConfigLevels refuses the configs of Level5 and later that the cluster's level lacks.
+func requireConfigLevels(im *cluster.Image, configs map[string]string) error {
 	for _, name := range level6Configs {
 		if _, set := configs[name]; set {
 			return im.Require(cluster.Level6, name)
@@ -40,7 +40,7 @@ func checkLevel5(im *cluster.Image, configs map[string]string) error {
 
 // checkConfigLevel refuses a config while a node may run a release that ignores it.
 func checkConfigLevel(im *cluster.Image, configs map[string]string) error {
-	if err := checkLevel5(im, configs); err != nil {
+	if err := requireConfigLevels(im, configs); err != nil {
 		return err
 	}
 	for _, name := range level4Configs {

@@ -64,7 +64,7 @@ func Restore(initial []byte, from *cluster.Image, origin cluster.Origin, seeds m
 		configs = append(configs, t.Configs)
 	}
 	for _, c := range configs {
-		if err := checkLevel5(im, c); err != nil {
+		if err := requireConfigLevels(im, c); err != nil {
 			return nil, nil, err
 		}
 	}

@@ -21,6 +21,7 @@ func (d *decider) restoreTable(t *message.CreateTopic, id kafka.TopicID) {
 	}
 	if kept := d.im.KeptTable(t.Table); kept != nil {
 		table := *kept
+		table.Progress = kept.FinalProgress(kept.Committed)
 		t.Table.Rewind(&table.Progress, table.Committed)
 		d.attachTable(&table, id)
 	} else {

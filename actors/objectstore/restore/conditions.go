@@ -2,6 +2,7 @@ package restore
 
 import (
 	"fmt"
+	"strings"
 
 	"chronik/actors/cluster"
 	"chronik/actors/node/health"
@@ -28,14 +29,15 @@ func CheckOptions(conditions *health.Conditions, s *config.Settings, origin *clu
 			Advice: "remove them; to restore, start all nodes with empty data directories and a new " +
 				"--object-store prefix"})
 	}
-	if len(origin.LaterTables) > 0 {
+	missing := origin.Missing
+	if last := len(missing) - 1; last >= 0 && strings.HasPrefix(missing[last], cluster.TablesDir) {
 		conditions.Raise(health.RestoreNeedsSource, health.Condition{Subject: optionSubject, Advice: restorepoint.SaveLaterRows,
-			Problem: fmt.Sprintf("tables that were started after the restore point are only in %s: %s", origin.Source,
-				restorepoint.Summary(origin.LaterTables))})
+			Problem: fmt.Sprintf("some tables were not restored from %s: %s", origin.Source, missing[last])})
+		missing = missing[:last]
 	}
-	if s.RestorePartial && len(origin.Missing) > 0 {
+	if s.RestorePartial && len(missing) > 0 {
 		conditions.Raise(health.RestoreIncomplete, health.Condition{Subject: partialSubject,
-			Problem: "the cluster was restored without " + restorepoint.Summary(origin.Missing),
+			Problem: "the cluster was restored without " + restorepoint.Summary(missing),
 			Advice: "the log of the first node has the whole list; to accept the loss, restart the nodes without " +
 				"--restore-partial"})
 	}

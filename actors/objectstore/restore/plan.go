@@ -39,9 +39,8 @@ type Plan struct {
 	gaps    map[kafka.TopicID][]cluster.Gap
 	missing []string
 
-	tables       map[kafka.TopicID]*cluster.TableSeed
-	laterTables  []string
-	tablesCopied bool // the new prefix has tables already
+	tables tablePlan
+	target objectstore.Store // the new prefix, if it has tables already
 }
 
 // NewPlan reads the restore point that the settings select. It blocks.
@@ -110,8 +109,8 @@ func (p *Plan) read(ctx context.Context, e *env.Env) error {
 		return err
 	}
 	p.terms = rows.terms()
-	p.laterTables = laterTables(ctx, store, p.image)
-	p.tables = tableSeeds(p.image, catalog.Tables, rows, s.RestorePartial)
+	p.tables = tablePlan{seeds: tableSeeds(p.image, catalog.Tables, rows, s.RestorePartial), now: kafka.Timestamp(e.Clock.Now().UnixMilli())}
+	p.tables.locate(ctx, store, p.target, p.image)
 	if !s.RestorePartial {
 		return nil
 	}
@@ -174,7 +173,9 @@ func (p *Plan) checkTarget(ctx context.Context, objects *objectstore.Client) err
 		return fmt.Errorf("--object-store %s is not empty: it has %s; give the restored cluster a new prefix",
 			s.ObjectStore, page.Objects[0].Key)
 	}
-	p.tablesCopied = len(page.Objects) > 0
+	if len(page.Objects) > 0 {
+		p.target = objects.Unverified()
+	}
 	return nil
 }
 
@@ -201,7 +202,7 @@ func (p *Plan) Snapshot(initial []byte, log *slog.Logger) (_ []byte, err error) 
 	}
 	origin := cluster.Origin{Source: source, Point: m.ID,
 		Missing: restorepoint.Abridge(p.missing, restorepoint.MaxListed)}
-	if err := p.seedTables(initial, &origin); err != nil {
+	if err := p.seedTables(initial, &origin, log); err != nil {
 		return nil, err
 	}
 	snapshot, notes, err := metadata.Restore(initial, p.image, origin, seeds)

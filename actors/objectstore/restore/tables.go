@@ -3,56 +3,100 @@ package restore
 import (
 	"context"
 	"fmt"
+	"log/slog"
+	"slices"
 	"strings"
+	"time"
 
 	"chronik/actors/cluster"
 	"chronik/actors/metadata"
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol/config"
+	"chronik/protocol/iceberg"
 	"chronik/protocol/kafka"
-	"chronik/wal"
 )
 
 // tableSeeds returns the seeds of a point's tables, by topic. im is the point's metadata.
 func tableSeeds(im *cluster.Image, recorded []restorepoint.Table, rows storedRows, partial bool) map[kafka.TopicID]*cluster.TableSeed {
 	seeds := map[kafka.TopicID]*cluster.TableSeed{}
 	for id, t := range im.Tables { // a point below feature level 6 tells only their directories
-		mayBeDropped := t.Generation > 0 && !im.FillsTable(im.Stored(id))
-		seeds[id] = &cluster.TableSeed{Sources: []cluster.TableSource{t.Source()}, MayBeEmpty: mayBeDropped}
+		seeds[id] = &cluster.TableSeed{Sources: []cluster.TableSource{t.Source()}}
 	}
 	for _, t := range recorded {
 		seeds[t.Topic] = t.Seed
 	}
 	for _, seed := range seeds {
 		seed.Partial = seed.Partial || partial
-		seed.Terms = map[kafka.PartitionIndex]wal.Term{}
+		seed.Logs = map[kafka.PartitionIndex]cluster.RestoredLog{}
 	}
 	for id, p := range rows {
 		if seed := seeds[id.Topic]; seed != nil {
-			seed.Terms[id.Index] = p.Term
+			seed.Logs[id.Index] = cluster.RestoredLog{Term: p.Term, End: kafka.Offset(p.End), CRC: p.LastCRC}
 		}
 	}
 	return seeds
 }
 
-// seedTables has the new cluster copy the point's tables. initial is its first snapshot.
-func (p *Plan) seedTables(initial []byte, origin *cluster.Origin) error {
+// tablePlan is what a restore does about the tables.
+type tablePlan struct {
+	seeds  map[kafka.TopicID]*cluster.TableSeed
+	copied map[kafka.TopicID]bool // the new prefix has files of the table
+	gone   map[kafka.TopicID]bool // the point has not kept its files, and the old prefix has none
+	later  []string
+	now    kafka.Timestamp
+}
+
+// locate looks for the tables' files in both prefixes. im is the point's metadata. target is nil if it is empty.
+func (p *tablePlan) locate(ctx context.Context, source, target objectstore.Store, im *cluster.Image) {
+	p.later = laterTables(ctx, source, im)
+	p.copied, p.gone = map[kafka.TopicID]bool{}, map[kafka.TopicID]bool{}
+	var sourceErr, targetErr error // after an error, a table waits for its source, or is reported as left there
+	for _, t := range im.SortedTables() {
+		if target != nil && targetErr == nil {
+			p.copied[t.Topic], targetErr = hasFiles(ctx, target, t)
+		}
+		if seed := p.seeds[t.Topic]; seed.Progress == nil && len(seed.Sources) == 1 && sourceErr == nil {
+			var found bool
+			found, sourceErr = hasFiles(ctx, source, t)
+			p.gone[t.Topic] = sourceErr == nil && !found
+		}
+	}
+}
+
+// hasFiles reports whether a store has files of a table's generation, or of a later one.
+func hasFiles(ctx context.Context, store objectstore.Store, t *cluster.Table) (bool, error) {
+	page, err := store.List(ctx, t.Root(), strings.TrimSuffix(t.Dir(), "/"))
+	return len(page.Objects) > 0 || page.Next != "", err
+}
+
+// seedTables has the new cluster copy the point's tables, and records those that it cannot. initial is its first snapshot.
+func (p *Plan) seedTables(initial []byte, origin *cluster.Origin, log *slog.Logger) error {
 	im, err := metadata.Import(initial)
 	if err != nil {
 		return err
 	}
-	if err := im.Require(cluster.Level6, "copying the restore point's tables"); err != nil {
-		if len(p.image.Tables) == 0 || p.tablesCopied || p.settings.RestorePartial {
-			return nil
-		}
-		return fmt.Errorf("%w; or first copy %s to the new prefix, or give up their rows with --restore-partial", err, cluster.TablesDir)
+	var left []string
+	leave := func(t *cluster.Table, reason string) {
+		t.Progress.Gap, t.Progress.GapAt = "its rows were not restored, so it starts anew: "+reason, p.tables.now
+		left = append(left, fmt.Sprintf("%s (of %s: %s)", t.Root(), t.Name, reason))
 	}
-	origin.LaterTables = restorepoint.Abridge(p.laterTables, restorepoint.MaxListed)
-	for id, seed := range p.tables {
-		if t := p.image.Tables[id]; t != nil {
-			t.Seed = seed.In(p.settings.RestoreFrom) // the image is the plan's own
+	for _, t := range p.image.SortedTables() { // the image is the plan's own
+		switch copied := p.tables.copied[t.Topic]; {
+		case p.tables.gone[t.Topic] && !copied:
+			leave(t, "its files were dropped or lost")
+		case im.AtLeast(cluster.Level6):
+			t.Seed = p.tables.seeds[t.Topic].In(p.settings.RestoreFrom)
+		case !copied:
+			leave(t, "a cluster below feature level 6 does not copy tables")
 		}
+	}
+	left = append(left, p.tables.later...)
+	for _, what := range left {
+		log.Warn("table not restored", "table", what)
+	}
+	if len(left) > 0 && im.AtLeast(cluster.Level4) {
+		origin.Missing = append(slices.Clip(origin.Missing), restorepoint.Summary(left))
 	}
 	return nil
 }
@@ -71,7 +115,7 @@ func topicTableSeed(r *restorepoint.TopicRequest, c *restorepoint.Catalog, rows 
 	topic := c.Topics[0].ID
 	if seed := tableSeeds(im, c.Tables, rows, r.Partial)[topic]; seed != nil {
 		now := r.Image.TableByID(seed.Sources[0].ID)
-		dropped := now == nil || now.Generation != seed.Sources[0].Generation
+		dropped := now == nil || now.Generation != seed.Sources[0].Generation || (now.Version == 0 && now.Seed == nil)
 		if !dropped || len(c.Tables) > 0 { // a point below feature level 6 has not kept the files
 			return seed, nil
 		}
@@ -84,17 +128,38 @@ func topicTableSeed(r *restorepoint.TopicRequest, c *restorepoint.Catalog, rows 
 	return nil, nil
 }
 
+// liftTableRetention turns off a retention that may expire the rows of a table's copy, unless the request sets it.
+func liftTableRetention(r *restorepoint.TopicRequest, oldest time.Time, configs, lifted map[string]string) {
+	const name = config.TableRetention
+	_, given := r.Configs[name]
+	if retention := config.TableOf(configs).Retention; !given && retention > 0 && oldest.Before(r.Now.Add(retentionMargin-retention)) {
+		lifted[name], configs[name] = configs[name], "-1"
+	}
+}
+
+// oldestRows returns the time by which a seed's first data file expires, or zero if that is unknown.
+func oldestRows(ctx context.Context, store objectstore.Store, seed *cluster.TableSeed) (oldest time.Time) {
+	source := seed.Sources[0]
+	if source.Metadata == "" {
+		return oldest
+	}
+	if t, err := iceberg.Open(restorepoint.TableFiles{Ctx: ctx, Store: store, Dir: source.Dir()}, source.Metadata); err == nil {
+		_, oldest = t.Due(0)
+	}
+	return oldest
+}
+
 // keepTableConfigs replaces a point's table configs by those of the kept table, unless the request sets them. An older
-// retention could delete the only copy of its rows. kept may be nil.
+// retention could delete the only copy of its rows.
 func keepTableConfigs(r *restorepoint.TopicRequest, kept *cluster.Table, configs, lifted map[string]string) {
+	if kept.Former == nil { // its topic was deleted below feature level 6, so its last configs are unknown
+		liftTableRetention(r, time.Time{}, configs, lifted)
+		return
+	}
 	for _, name := range config.TableConfigs {
 		_, given := r.Configs[name]
 		switch {
-		case kept == nil, given, name == config.TableEnable && config.TableOf(configs).Enabled:
-		case kept.Former == nil: // its topic was deleted below feature level 6, so its last configs are unknown
-			if name == config.TableRetention && config.TableOf(configs).Retention > 0 {
-				lifted[name], configs[name] = configs[name], "-1"
-			}
+		case given, name == config.TableEnable && config.TableOf(configs).Enabled:
 		case kept.Former.Configs[name] == "":
 			delete(configs, name)
 		default:
@@ -103,7 +168,7 @@ func keepTableConfigs(r *restorepoint.TopicRequest, kept *cluster.Table, configs
 	}
 }
 
-// laterTables returns the directories of the tables that a store has, and a point's metadata lacks.
+// laterTables describes the tables that a store has, and a point's metadata lacks.
 func laterTables(ctx context.Context, store objectstore.Store, im *cluster.Image) (later []string) {
 	seen := map[string]bool{}
 	for _, t := range im.Tables {
@@ -112,7 +177,7 @@ func laterTables(ctx context.Context, store objectstore.Store, im *cluster.Image
 	for after := ""; ; {
 		page, err := store.List(ctx, cluster.TablesDir, after)
 		if err != nil { // that must not stop the restore of the topics
-			return append(later, fmt.Sprintf("maybe any in %s (%v)", cluster.TablesDir, err))
+			return append(later, fmt.Sprintf("%s (cannot check for tables started after the restore point: %v)", cluster.TablesDir, err))
 		}
 		after = page.Next
 		for _, o := range page.Objects {
@@ -123,7 +188,7 @@ func laterTables(ctx context.Context, store objectstore.Store, im *cluster.Image
 			}
 			if !seen[root] {
 				seen[root] = true
-				later = append(later, root)
+				later = append(later, root+" (started after the restore point)")
 			}
 			after = max(after, root+"_") // skips the table's other files
 		}

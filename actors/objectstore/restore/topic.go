@@ -79,7 +79,11 @@ func PlanTopic(ctx context.Context, objects *objectstore.Client, r *restorepoint
 	}
 	if table != nil {
 		table.Point = m.ID
-		keepTableConfigs(r, r.Image.KeptTable(table), configs, lifted)
+		if kept := r.Image.KeptTable(table); kept != nil {
+			keepTableConfigs(r, kept, configs, lifted)
+		} else {
+			liftTableRetention(r, oldestRows(ctx, store, table), configs, lifted)
+		}
 	}
 	seed, err := newSeed("", m.ID, t.ID, rows.terms()[t.ID], configs, r.Broker)
 	seed.Gaps = s.gaps

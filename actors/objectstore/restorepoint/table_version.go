@@ -169,6 +169,8 @@ func ChooseTable(ctx context.Context, open func(string) (objectstore.Store, erro
 	if i := slices.IndexFunc(rejected, usable); i >= 0 {
 		if seed.Rows > 0 {
 			note = fmt.Sprintf("the version of the restore point, with %d rows, is lost; restored %s instead", seed.Rows, rejected[i].URL())
+		} else if seed.Progress == nil && rejected[i].Generation > seed.Sources[0].Generation {
+			note = "the table was dropped after the restore point, which has not kept its rows; restored " + rejected[i].URL() + " instead"
 		}
 		return rejected[i], cmp.Or(note, rejected[i].compareLater(rejected[i+1:], own)), nil
 	}

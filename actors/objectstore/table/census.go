@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"chronik/actors/objectstore"
@@ -22,6 +23,10 @@ type census struct {
 	// blocked says why some unused files may be left out.
 	blocked error
 	held    map[string]*heldFiles // by directory
+	// examined has the metadata files that need not be read again to find the owner of a file.
+	examined map[string]bool
+	// earlierForeign says that a dropped generation has files that the cluster does not own.
+	earlierForeign bool
 }
 
 type unusedFile struct {
@@ -29,6 +34,8 @@ type unusedFile struct {
 	key   string
 	since time.Duration // when a listing first had it unused
 }
+
+func (u unusedFile) dir() string { return strings.TrimSuffix(u.key, u.name) }
 
 // refresh brings the census up to date. Only files of this listing are deleted, never ones that arrive after it.
 func (d *deletion) refresh() error {
@@ -55,12 +62,20 @@ func (d *deletion) refresh() error {
 			since[u.key] = u.since
 		}
 	}
-	unnamed, blocked := d.unnamed(listed, since)
+	unowned, err := d.findUnowned(listed)
+	if err != nil {
+		return err
+	}
+	unnamed, blocked := d.unnamed(listed)
 	if objectstore.Retriable(blocked) {
 		return blocked
 	}
+	d.blocked = cmp.Or(blocked, d.checkOwned(listed, unowned))
 	dropped := slices.DeleteFunc(listed, func(u unusedFile) bool { return !t.Dropping || u.generation >= t.Generation })
-	d.unused, d.blocked = slices.Concat(dropped, unnamed), blocked
+	d.earlierForeign = slices.ContainsFunc(dropped, func(u unusedFile) bool { return unowned[u.key] })
+	d.unused = slices.DeleteFunc(slices.Concat(dropped, unnamed), func(u unusedFile) bool {
+		return unowned[u.key] || (u.version == 0 && d.earlierForeign) // the latter may be part of the copy
+	})
 	d.digest, d.listedEra = sum, d.era
 	for i, u := range d.unused {
 		d.unused[i].since = cmp.Or(since[u.key], u.since)
@@ -87,9 +102,8 @@ func (d *deletion) findLost(listed []unusedFile, sizes map[string]int64) error {
 	return err
 }
 
-// unnamed returns the files up to the proof's version that none of its snapshots names. Beside foreign files, it returns
-// only those that were written here, and errForeign. known has the keys of the last result.
-func (d *deletion) unnamed(listed []unusedFile, known map[string]time.Duration) (unused []unusedFile, _ error) {
+// unnamed returns the files that no snapshot names, and that no later version can name.
+func (d *deletion) unnamed(listed []unusedFile) (unused []unusedFile, _ error) {
 	needsRepair := len(d.lost) > 0 || d.table.Progress.Rewrites.Refill != nil
 	if d.table.Version == 0 || needsRepair { // a repair takes rows from unnamed files
 		return nil, nil
@@ -102,33 +116,29 @@ func (d *deletion) unnamed(listed []unusedFile, known map[string]time.Duration) 
 	if err := t.Names(func(name string) { named[name] = true }); err != nil {
 		return nil, err
 	}
-	foreign := ""
 	for _, u := range listed {
-		current := u.generation == d.table.Generation
-		if u.version == 0 || u.generation < d.table.Generation || (current && named[u.name]) {
-			continue
-		}
-		if current && u.version <= d.table.Version {
+		settled := u.version <= d.table.Version || d.foreign(d.table, u.file) // the latter is never adopted
+		if u.version > 0 && u.generation == d.table.Generation && settled && !named[u.name] {
 			unused = append(unused, u)
 		}
-		ahead := current && u.version > d.table.Version+1 && d.image().Origin != nil
-		switch {
-		case foreign != "", known[u.key] != 0, d.wroteHere(d.table, u.file):
-		case d.foreign(d.table, u.file), ahead:
-			foreign = u.key
-		case current && u.metadata:
-			other, err := iceberg.Open(d.directory, u.name)
-			if err != nil && !restorepoint.Damaged(err) {
-				return nil, err
-			}
-			if err == nil && d.elsewhere(other, t) && (other.UUID() != t.UUID() || u.version >= d.table.Version) {
-				foreign = u.key
-			}
+	}
+	return unused, nil
+}
+
+// checkOwned returns errForeign for the unowned files that the table cannot take in any more.
+func (d *deletion) checkOwned(listed []unusedFile, unowned map[string]bool) error {
+	t := d.table
+	var keys []string
+	for _, u := range listed {
+		adoptable := t.Version == 0 && u.generation >= t.Generation
+		// A node of release 0.4.0 does not sign the files of the next commit.
+		underWay := u.generation == t.Generation && u.version == t.Version+1 && !d.foreign(t, u.file)
+		if unowned[u.key] && !adoptable && !underWay {
+			keys = append(keys, u.key)
 		}
 	}
-	if foreign == "" {
-		return unused, nil
+	if len(keys) == 0 {
+		return nil
 	}
-	unused = slices.DeleteFunc(unused, func(u unusedFile) bool { return !d.wroteHere(d.table, u.file) })
-	return unused, fmt.Errorf("%w, such as %s", errForeign, foreign)
+	return fmt.Errorf("%w: %s", errForeign, strings.Join(restorepoint.Abridge(keys, 3), ", "))
 }

@@ -10,8 +10,8 @@ import (
 	"chronik/actors/message"
 )
 
-// maxCommitPositions bounds a command, at about 80 bytes each, unless one table has more.
-const maxCommitPositions = 10_000
+// maxCommitPositions bounds a command, at about 200 bytes each, unless one table has more.
+const maxCommitPositions = 4000
 
 // committer sends a node's commits together, since each metadata command copies the image.
 type committer struct {

@@ -49,6 +49,9 @@ func (c *cursor) addBatches(ctx context.Context, r *message.ColdRead) error {
 				present = h.NextOffset()
 			}
 			c.pass(&h, present, h.LastOffset())
+			if c.position.Next == h.NextOffset() && c.image().AtLeast(cluster.Level6) {
+				c.position.WholeCRC = batch.Whole(raw)
+			}
 		}
 	}
 	return nil
@@ -63,7 +66,11 @@ func (c *cursor) pass(h *batch.Header, first, last kafka.Offset) {
 	if !c.topic.Mirror.Copying() {
 		c.miss(max(c.position.Next, c.history), first)
 	}
-	c.position = cluster.TablePosition{Next: last + 1, Epoch: h.LeaderEpoch, CRC: lastingCRC(h), Time: h.MaxTimestamp}
+	ends := c.position.EndsAt(h.LeaderEpoch)
+	if ends != c.position.Ends && !c.image().AtLeast(cluster.Level6) {
+		ends = ""
+	}
+	c.position = cluster.TablePosition{Next: last + 1, Epoch: h.LeaderEpoch, CRC: lastingCRC(h), Time: h.MaxTimestamp, Ends: ends}
 }
 
 func (c *cursor) addRecords(ctx context.Context, h *batch.Header, raw []byte) error {

@@ -23,6 +23,7 @@ type deletion struct {
 
 	due     time.Duration // when the delay of the next file ends
 	dropped bool          // no file of an earlier generation is left
+	claimed bool          // it has written an ownership list, which its listing lacks
 }
 
 func (d *deletion) sweep() error {
@@ -36,14 +37,18 @@ func (d *deletion) sweep() error {
 	if err != nil || !d.proven {
 		return err
 	}
-	var deletable []unusedFile
+	var deletable, lists []unusedFile
 	earlier := func(u unusedFile) bool { return u.generation < d.table.Generation }
 	for _, u := range d.unused {
 		left := d.delay - (d.now() - u.since)
-		if left <= 0 || (earlier(u) && d.inDataDir()) { // a drop is how an operator frees that disk
-			deletable = append(deletable, u)
-		} else {
+		due := left <= 0 || (earlier(u) && d.inDataDir()) // a drop is how an operator frees that disk
+		switch {
+		case !due:
 			d.due = min(d.due, d.now()+min(left, maxQuiet))
+		case d.isList(u.file):
+			lists = append(lists, u)
+		default:
+			deletable = append(deletable, u)
 		}
 	}
 	if len(deletable) > 0 {
@@ -51,7 +56,11 @@ func (d *deletion) sweep() error {
 	} else {
 		d.held = nil
 	}
-	d.dropped = d.table.Dropping && !slices.ContainsFunc(d.unused, earlier)
+	needsList := func(u unusedFile) bool { return earlier(u) && u.version > 0 }
+	if err == nil && len(lists) > 0 && !slices.ContainsFunc(d.unused, needsList) {
+		err = d.deleteAll(lists)
+	}
+	d.dropped = d.table.Dropping && !d.earlierForeign && !d.claimed && !slices.ContainsFunc(d.unused, earlier)
 	return cmp.Or(d.blocked, err)
 }
 

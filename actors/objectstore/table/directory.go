@@ -2,6 +2,7 @@ package table
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -87,8 +88,16 @@ func (d *directory) walk(t *cluster.Table, after string, visit func(key string, 
 }
 
 // newer returns the store's highest version of a table, or nil unless that is beyond the committed one. It leaves the
-// directory at that version's generation.
+// directory at that version's generation, and takes ownership of the files if they have come from another prefix.
 func (d *directory) newer(t *cluster.Table) (*cluster.Table, *iceberg.Table, error) {
+	found, opened, err := d.findNewer(t)
+	if err == nil {
+		err = d.inheritMoved(cmp.Or(found, t))
+	}
+	return found, opened, err
+}
+
+func (d *directory) findNewer(t *cluster.Table) (*cluster.Table, *iceberg.Table, error) {
 	newest := file{generation: t.Generation, version: t.Version}
 	var candidates []string // the metadata files of that version
 	var stray *file
@@ -138,6 +147,7 @@ func (d *directory) newer(t *cluster.Table) (*cluster.Table, *iceberg.Table, err
 	for _, name := range candidates {
 		var opened *iceberg.Table
 		if opened, err = d.openWhole(name, present, shared, &found.Progress); err == nil {
+			found.Version, found.Metadata = opened.Version(), name
 			return found, opened, d.checkAdoption(t, opened)
 		}
 	}

@@ -12,9 +12,9 @@ import (
 )
 
 // A restored cluster has the table ids of its source, so an operator can copy another table, or another history of this
-// one, into a directory that is in use. Such foreign files are neither adopted nor deleted.
+// one, into a directory that is in use. Such foreign files are neither adopted nor deleted (owned.go).
 
-var errForeign = errors.New("its directory has files that were copied from another cluster")
+var errForeign = errors.New("its directory has files that may be another cluster's")
 
 // dataFileName returns a new name for a data file of a version.
 func (d *directory) dataFileName(version int64, r *rand.Rand) string {
@@ -38,28 +38,22 @@ func (d *directory) stamp(p *cluster.TableProgress, version int64, appended []ic
 
 // wroteHere reports whether a file's name shows that it was written for this prefix.
 func (d *directory) wroteHere(t *cluster.Table, f file) bool {
-	return iceberg.HasSignature(f.name, t.Progress.Signature) || iceberg.HasSignature(f.name, iceberg.Signature(d.location()))
+	return iceberg.HasSignature(f.name, t.Progress.Signature) || d.signedHere(f.name)
 }
 
-// foreign reports whether a file's name shows that it is foreign. Older files are told by their metadata files.
+// foreign reports whether a file's name shows that it belongs to another history of the table.
 func (d *directory) foreign(t *cluster.Table, f file) bool {
 	signed := f.generation > t.Generation || (f.generation == t.Generation && f.version >= t.Progress.SignedFrom)
 	return t.Progress.Signature != "" && f.version > 0 && signed && !d.wroteHere(t, f)
 }
 
-// elsewhere reports whether a version was written in another prefix than this one, or the one that own has moved from.
-func (d *directory) elsewhere(other, own *iceberg.Table) bool {
-	root := path.Dir(other.Location())
-	return root != path.Dir(d.location()) && root != path.Dir(own.Location())
-}
-
 // checkAdoption refuses a version that would replace a table's rows by those of another cluster.
 func (d *directory) checkAdoption(t *cluster.Table, found *iceberg.Table) error {
-	if t.Rows == 0 || d.image().Origin == nil || path.Dir(found.Location()) == path.Dir(d.location()) {
+	if t.Rows == 0 || d.image().Origin == nil || d.writtenHere(found) {
 		return nil
 	}
 	own, err := iceberg.Open(d.directory(d.ctx, t), t.Metadata)
-	if err == nil && d.elsewhere(found, own) {
+	if err == nil && path.Dir(found.Location()) != path.Dir(own.Location()) { // the prefix may have moved
 		return errForeign
 	}
 	return err
@@ -68,7 +62,7 @@ func (d *directory) checkAdoption(t *cluster.Table, found *iceberg.Table) error 
 // adviseForeign adds the ways to keep either table.
 func (c *coordinator) adviseForeign(condition health.Condition, t *cluster.Table) health.Condition {
 	next := cluster.TableSource{ID: t.ID(), Generation: t.Generation + 1}
-	return condition.Advise("to keep this cluster's table, delete the files that the copy has added; to replace it, "+
+	return condition.Advise("to keep this cluster's table, move those files elsewhere or delete them; to replace it, "+
 		"copy the other table's files to %s/%s, and then run %s", c.objects.URL(), next.Dir(),
 		remedy.DropTable.Losing("the rows that neither the other table nor the topic has", t.Name).WithOptions("--id="+t.ID().String()))
 }

@@ -3,7 +3,6 @@ package table
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"chronik/actors/objectstore/restorepoint"
@@ -42,7 +41,7 @@ func (d *deletion) unpinned(files []unusedFile) (free []unusedFile, _ error) {
 	}
 	held := map[string]*heldFiles{}
 	for _, u := range files {
-		dir := strings.TrimSuffix(u.key, u.name)
+		dir := u.dir()
 		if held[dir] == nil {
 			held[dir] = cmp.Or(d.held[dir], &heldFiles{last: map[string]int64{}})
 			if err := held[dir].update(&directory{host: d.host, ctx: d.ctx, path: dir}, d.pins.byDir[dir]); err != nil {

@@ -34,8 +34,6 @@ type tableCopy struct {
 	note    string
 	next    cluster.Table
 	pending []objectstore.Object
-	// orphans says that a copy by hand has brought files of a commit that the source never finished.
-	orphans bool
 }
 
 // restore takes the place of all other steps while the table has a seed. It copies the data files, and then commits
@@ -84,21 +82,13 @@ func (d *directory) planCopy(t *cluster.Table) (c *tableCopy, err error) {
 		c.next.Generation, c.next.Dropping = c.from.Generation, true
 	}
 	copied := map[string]int64{}
-	var highest, highestMetadata int64
 	err = objectstore.Walk(d.ctx, d.objects, c.next.Dir(), func(o objectstore.Object) error {
 		copied[path.Base(o.Key)] = o.Size
-		version, metadata, _ := iceberg.ParseName(strings.TrimPrefix(o.Key, c.next.Dir()))
-		highest = max(highest, version)
-		if metadata {
-			highestMetadata = version
-		}
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	version, _, _ := iceberg.ParseName(c.from.Metadata)
-	c.orphans = highestMetadata == version && highest == version+1
 	c.pending = slices.DeleteFunc(slices.Clone(c.from.Files), func(f objectstore.Object) bool {
 		name := path.Base(f.Key)
 		wanted := iceberg.IsDataFile(name) || c.from.Err != nil
@@ -106,7 +96,26 @@ func (d *directory) planCopy(t *cluster.Table) (c *tableCopy, err error) {
 		return !needed || slices.Contains(c.from.Lost, f.Key)
 	})
 	c.store, err = d.objects.Open(c.from.Store)
-	return c, err
+	if err != nil {
+		return nil, err
+	}
+	return c, d.directory(d.ctx, &c.next).inheritCopy(c)
+}
+
+// inheritCopy takes ownership of the files before they are copied, so that those of an abandoned plan are swept.
+func (d *directory) inheritCopy(c *tableCopy) error {
+	source := c.next
+	source.Progress = c.from.Progress
+	source.Version, _, _ = iceberg.ParseName(c.from.Metadata)
+	if c.from.Store != "" && len(c.from.Later) == 0 {
+		source.Version++ // a copy by hand may have brought files of a commit that the source never finished
+	}
+	files := make([]file, len(c.pending))
+	for i, o := range c.pending {
+		files[i].name = path.Base(o.Key)
+		files[i].version, _, _ = iceberg.ParseName(files[i].name)
+	}
+	return d.inherit(&source, files)
 }
 
 // chooseSource prefers what this cluster has already written, then the seed's sources, and then an operator's copy.
@@ -132,7 +141,7 @@ func (d *directory) chooseSource(t *cluster.Table) (_ *restorepoint.TableVersion
 	own.Signature, own.Metadata = "", t.Seed.Sources[len(t.Seed.Sources)-1].Metadata
 	seed.Sources, seed.MayBeEmpty = []cluster.TableSource{own}, false
 	if own.Metadata == "" && !seed.Partial {
-		if _, _, err := d.directory(d.ctx, t).newer(t); err != nil {
+		if _, _, err := d.directory(d.ctx, t).findNewer(t); err != nil {
 			return nil, "", err
 		}
 	}
@@ -253,11 +262,7 @@ func (r *round) commitCopy(c *tableCopy) {
 	change := iceberg.Change{Location: r.dir.location(), Rand: r.newRandom(), Now: r.node.Stamp()}
 	version, _, _ := iceberg.ParseName(c.from.Metadata)
 	r.resume(c, kafka.Timestamp(change.Now.UnixMilli()))
-	signedFrom := version + 1
-	if c.orphans { // they are swept, not reported as foreign
-		signedFrom++
-	}
-	r.dir.stamp(&next.Progress, signedFrom, nil)
+	r.dir.stamp(&next.Progress, version+1, nil)
 	if c.from.Err != nil { // the sweep reports what is lost, and a repair writes the new manifests
 		next.Version, next.Metadata, next.Rows = version, c.from.Metadata, c.from.Rows
 		r.committer.commit(r.state, next, r.then(r.again))

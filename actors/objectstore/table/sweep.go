@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"chronik/actors/ask"
@@ -138,4 +139,13 @@ func (s *sweep) report(t *cluster.Table, err error) {
 			s.node.Env.Log.Warn("cannot delete unused table files; will retry", "topic", s.duty.subject, "error", err)
 		}
 	}
+}
+
+// deletesWithin returns how long a file that is unused now may stay. That is unknown while deletions are paused or fail.
+func (s *sweep) deletesWithin(t *cluster.Table) (_ time.Duration, known bool) {
+	blocked := slices.ContainsFunc(s.node.Health.Conditions.Of(health.SweepBlocked), func(c health.Condition) bool {
+		return c.Subject == cluster.TablesDir+s.duty.subject
+	})
+	settings := s.node.Config().Tiering
+	return settings.Sweep + 2*settings.DeleteDelay, !blocked && s.objects.MayExpire() == nil && t.Progress.Rewrites.Refill == nil
 }

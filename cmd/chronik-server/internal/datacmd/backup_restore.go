@@ -88,7 +88,11 @@ func restoreTopic(r *command.Run) (err error) {
 		s.Line("restored topic %s as %s: %s, from restore point %s of %s", request.Topic, request.As,
 			term.Plural(int(t.Total), "partition"), p.ID, p.Time.Local().Format(time.DateTime))
 		for _, name := range slices.Sorted(maps.Keys(t.Lifted)) {
-			s.Line("set %s=-1 to keep the restored records; to undo: %s", name,
+			kept := "records"
+			if name == config.TableRetention {
+				kept = "table's rows"
+			}
+			s.Line("set %s=-1 to keep the restored %s; to undo: %s", name, kept,
 				r.Remedy(remedy.SetTopicConfig.With(request.As, name, t.Lifted[name])).Line())
 		}
 		for _, what := range t.Missing {

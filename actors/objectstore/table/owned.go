@@ -1,0 +1,165 @@
+package table
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"chronik/actors/cluster"
+	"chronik/actors/objectstore/restorepoint"
+	"chronik/protocol/iceberg"
+)
+
+// A restored cluster owns a file if the name is signed for its prefix, or is in an ownership list. Such a list is an
+// immutable text file in the same directory, with one name to a line. It is written when the table takes in another
+// prefix's files, or when one of its own versions is found to name unsigned files, as release 0.4.0 wrote them.
+
+// maxListNames keeps an ownership list below iceberg.MaxFileSize.
+const maxListNames = 100_000
+
+func (d *directory) listPrefix() string { return "owned-" + iceberg.Signature(d.location()) + "-" }
+
+func (d *directory) isList(f file) bool { return strings.HasPrefix(f.name, d.listPrefix()) }
+
+func (d *directory) signedHere(name string) bool {
+	return iceberg.HasSignature(name, iceberg.Signature(d.location()))
+}
+
+// unowned returns the names of those of the directory's files that are neither signed nor in one of its lists.
+func (d *directory) unowned(files []file) (map[string]bool, error) {
+	names := map[string]bool{}
+	for _, f := range files {
+		if f.version > 0 && !d.signedHere(f.name) {
+			names[f.name] = true
+		}
+	}
+	for _, f := range files {
+		if !d.isList(f) || len(names) == 0 {
+			continue
+		}
+		data, err := d.Read(f.name)
+		if err != nil {
+			return nil, err
+		}
+		for name := range strings.FieldsSeq(string(data)) {
+			delete(names, name)
+		}
+	}
+	return names, nil
+}
+
+func (d *directory) writeLists(names []string) error {
+	slices.Sort(names)
+	for chunk := range slices.Chunk(names, maxListNames) {
+		data := []byte(strings.Join(chunk, "\n") + "\n")
+		if err := d.Write(fmt.Sprintf("%s%.12x.txt", d.listPrefix(), sha256.Sum256(data)), data); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// inherit takes ownership of the directory's files up to t's version, and of those that are about to be copied there.
+func (d *directory) inherit(t *cluster.Table, files []file) error {
+	if d.image().Origin == nil {
+		return nil
+	}
+	err := d.walk(t, strings.TrimSuffix(d.path, "/"), func(_ string, f file) error {
+		if f.generation == t.Generation && f.version <= t.Version && !d.foreign(t, f) {
+			files = append(files, f)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	names, err := d.unowned(files)
+	if err != nil {
+		return err
+	}
+	return d.writeLists(slices.Sorted(maps.Keys(names)))
+}
+
+// inheritMoved calls inherit if t's version was written in another prefix. The next commit leaves no trace of that.
+func (d *directory) inheritMoved(t *cluster.Table) error {
+	if d.image().Origin == nil || t.Version == 0 || d.signedHere(t.Metadata) {
+		return nil
+	}
+	opened, err := iceberg.Open(d, t.Metadata)
+	switch {
+	case isLoss(err): // the round reports or repairs it
+		return nil
+	case err != nil, d.writtenHere(opened):
+		return err
+	}
+	return d.inherit(t, nil)
+}
+
+func (d *directory) writtenHere(t *iceberg.Table) bool {
+	return path.Dir(t.Location()) == path.Dir(d.location())
+}
+
+// findUnowned returns the keys of a listing that the cluster must not delete.
+func (d *deletion) findUnowned(listed []unusedFile) (map[string]bool, error) {
+	keys, examined := map[string]bool{}, map[string]bool{}
+	if d.image().Origin == nil {
+		return keys, nil
+	}
+	byDir := map[string][]file{}
+	for _, u := range listed {
+		byDir[u.dir()] = append(byDir[u.dir()], u.file)
+	}
+	for _, key := range slices.Sorted(maps.Keys(byDir)) {
+		dir := &directory{host: d.host, ctx: d.ctx, path: key}
+		names, err := dir.unowned(byDir[key])
+		if err == nil {
+			err = d.claimNamed(dir, byDir[key], names, examined)
+		}
+		if err != nil {
+			return nil, err
+		}
+		for name := range names {
+			keys[key+name] = true
+		}
+	}
+	d.examined = examined
+	return keys, nil
+}
+
+// claimNamed moves the files that the cluster's own versions name from unowned to a new list, which outlasts those
+// versions. It adds the keys of their metadata files to examined.
+func (d *deletion) claimNamed(dir *directory, files []file, unowned, examined map[string]bool) error {
+	var claimed []string
+	claim := func(name string) {
+		if unowned[name] {
+			delete(unowned, name)
+			claimed = append(claimed, name)
+		}
+	}
+	for _, f := range slices.Backward(files) {
+		if !f.metadata || len(unowned) == 0 {
+			continue
+		}
+		key := dir.path + f.name
+		committed := key == d.table.Dir()+d.table.Metadata
+		examined[key] = true
+		if d.examined[key] && !committed {
+			continue
+		}
+		t, err := iceberg.Open(dir, f.name)
+		if err == nil && (committed || dir.writtenHere(t)) {
+			err = t.CurrentNames(claim)
+			if err == nil && (committed || !dir.signedHere(f.name)) {
+				err = t.Names(claim)
+			}
+		}
+		if err != nil && !restorepoint.Damaged(err) { // the snapshots of an old version may have expired
+			return err
+		}
+	}
+	d.claimed = d.claimed || len(claimed) > 0
+	return dir.writeLists(claimed)
+}
