@@ -33,7 +33,7 @@ func (s *Schema) buildOutline() {
 	g := outliner{work: limit.Work{Steps: outlineSteps}, types: map[*node]typeSet{}}
 	s.outline = g.outline([]*node{s.root}, true)
 	s.memory += g.Finish()
-	s.outline.Name = s.RecordName(nil)
+	_, s.outline.Name = s.root.definition()
 }
 
 // outline describes a value that has several declarations, such as a property of several branches.

@@ -70,9 +70,12 @@ func (s *Schema) Encode(_ []int, text []byte) ([]byte, error) {
 	return payload, nil
 }
 
+func (s *Schema) allowedSteps(size int) int {
+	return baseSteps + stepsPerNode*s.nodes + stepsPerByte*size + stepsPerHeadByte*min(size, headSize) + min(s.widest*size, maxUnionSteps)
+}
+
 func (s *Schema) check(v *jsontree.Value, size int, steps *int) error {
-	allowed := baseSteps + stepsPerNode*s.nodes + stepsPerByte*size + stepsPerHeadByte*min(size, headSize)
-	allowed = min(*steps, allowed+min(s.widest*size, maxUnionSteps))
+	allowed := min(*steps, s.allowedSteps(size))
 	c := validator{Work: limit.Work{Steps: allowed}}
 	err := c.check(s.root, v, nil)
 	*steps -= allowed - max(c.Steps, -1)

@@ -24,6 +24,7 @@ func (s *Schema) Walk(_ []int, payload []byte, t *shape.Target, v shape.Visitor)
 	if err := s.check(tree, len(payload), new(math.MaxInt)); err != nil {
 		return shape.Loss{}, err
 	}
+	w.Branch = s.branchName(tree, len(payload))
 	return w.Result(w.visit(t, tree))
 }
 

@@ -43,6 +43,7 @@ func (s *Shape) Target() *Target {
 
 // Loss says what a Visitor has not seen of a value, apart from failures and the fields that the Target leaves out.
 type Loss struct {
-	Undeclared bool // unknown Protobuf fields, or JSON that its schema does not describe
-	Rounded    bool // such as nanoseconds, a time's offset from UTC, or digits beyond those of a double
+	Undeclared bool   // unknown Protobuf fields, or JSON that its schema does not describe
+	Rounded    bool   // such as nanoseconds, a time's offset from UTC, or digits beyond those of a double
+	Branch     string // the name of the branch of a top-level JSON union
 }

@@ -63,7 +63,20 @@ func (o *Output) Time(t *Target, at time.Time) {
 	o.Count(t, at.UnixMicro(), time.Microsecond)
 }
 
-// TimeText passes on a date or timestamp in the form of RFC 3339.
+// timeLayouts has RFC 3339, and the other forms of ISO 8601 that Python, Java and PostgreSQL write.
+var timeLayouts = []string{time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05Z07", "2006-01-02T15:04Z07:00"}
+
+func parseTime(text string) (time.Time, bool) {
+	text = strings.Replace(strings.ToUpper(text), " ", "T", 1)
+	for _, layout := range timeLayouts {
+		if at, err := time.ParseInLocation(layout, text, time.UTC); err == nil {
+			return at, true
+		}
+	}
+	return time.Time{}, false
+}
+
+// TimeText passes on a date, or a timestamp with an offset from UTC.
 func (o *Output) TimeText(t *Target, text string) {
 	if t.Kind == Date {
 		if at, err := time.Parse(time.DateOnly, text); err == nil {
@@ -79,8 +92,12 @@ func (o *Output) TimeText(t *Target, text string) {
 	if len(text) > seconds && strings.HasPrefix(text[seconds:], ":60") {
 		text, leap = text[:seconds]+":59"+text[seconds+3:], time.Second
 	}
-	at, err := time.ParseInLocation(time.RFC3339, strings.ToUpper(text), time.UTC)
-	if err != nil {
+	if strings.HasSuffix(text, "]") { // Java's ZonedDateTime appends the zone's name
+		text, _, _ = strings.Cut(text, "[")
+		o.Undeclared = o.Undeclared || !t.Copy
+	}
+	at, ok := parseTime(text)
+	if !ok {
 		o.Unfit(t, "expected a date-time with a time zone, such as 2030-01-31T12:00:00Z")
 		return
 	}
