@@ -75,6 +75,9 @@ func TestTableDecodesByConfig(t *testing.T) {
 	if row := w.rowOf(framed(id, "\x04AB")); row.SchemaID != 0 || len(row.Value) != 8 {
 		t.Errorf("a number: %+v", row)
 	}
+	if q := w.table().Progress.Quality; q.Bad != 0 || len(q.Reasons) != 1 || !strings.HasPrefix(q.Reasons[0].Text, "not decoded") {
+		t.Errorf("%+v", q)
+	}
 	w.registerField("t-R", `"string"`)
 	if row := w.rowOf(framed(id, "\x04AB")); row.SchemaID != id || row.Value != nil {
 		t.Errorf("a record: %+v", row)
@@ -101,7 +104,7 @@ func TestTableColumnsAreUpgraded(t *testing.T) {
 			t.Fatalf("got %s, want %s", got, want)
 		}
 	}
-	expect("[1] [] [] {false [] 0}")
+	expect("[1] [] [] {false  [] 0 [] 0}")
 	if q := w.table().Progress.Quality; !reflect.ValueOf(q).IsZero() {
 		t.Errorf("level 5 has stored %+v", q)
 	}
@@ -111,10 +114,10 @@ func TestTableColumnsAreUpgraded(t *testing.T) {
 	w.command(message.CmdUpdateFeatures, must.JSON(message.UpdateFeatures{Features: []message.UpdateFeature{
 		{Name: cluster.ChronikVersion, Level: int16(cluster.Level6), Type: 1}}}))
 	w.await("the raise", func() bool { return w.newest().AtLeast(cluster.Level6) })
-	expect("[1] [] [] {false [] 0}")
+	expect("[1] [] [] {false  [] 0 [] 0}")
 	for _, upgrade := range []string{"=true", "=false"} {
 		w.setConfigs("t", config.TableUpgrade+upgrade)
-		expect("[1] [1000] [R] {true [a continues in a_2] 1}")
+		expect("[1] [1000] [R] {true kafka_diverged [a continues in a_2] 1 [] 0}")
 	}
 }
 

@@ -23,6 +23,8 @@ func tableColumns(c *Call, r *admincall.TableColumnsRequest, reply respond[[]adm
 func describeColumns(t *admincall.Table, p *cluster.TableProgress) {
 	t.UpgradedColumns, t.MostlyBad = p.Columns.Upgraded, p.Quality.MostlyBad()
 	t.Splits, t.SplitCount = append([]string{}, p.Columns.Splits...), p.Columns.SplitCount
+	t.Renames, t.RenameCount = append([]string{}, p.Columns.Renames...), p.Columns.RenameCount
+	t.DivergedColumn = p.Columns.Diverged
 	t.BadRowReasons = []admincall.BadRowReason{}
 	for _, r := range p.Quality.Reasons {
 		t.BadRowReasons = append(t.BadRowReasons, admincall.BadRowReason{Reason: r.Text, Rows: r.Rows, LastMs: int64(r.LastAt)})

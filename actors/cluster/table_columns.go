@@ -10,9 +10,14 @@ import (
 type TableColumns struct {
 	// Upgraded says that the table has kafka_diverged and kafka_type.
 	Upgraded bool `json:"Upgraded,omitempty"`
+	// Diverged is the name of kafka_diverged in this table.
+	Diverged string `json:"Diverged,omitempty"`
 	// Splits describes the newest few fields that have got another column, and SplitCount counts all.
 	Splits     []string `json:"Splits,omitempty"`
 	SplitCount int      `json:"SplitCount,omitempty"`
+	// Renames and RenameCount do the same for Protobuf fields that fill a column of another name.
+	Renames     []string `json:"Renames,omitempty"`
+	RenameCount int      `json:"RenameCount,omitempty"`
 }
 
 // RowQuality says how many of a table's new rows are bad, and why.
@@ -24,7 +29,7 @@ type RowQuality struct {
 	Reasons []BadRowReason `json:"Reasons,omitempty"`
 }
 
-// BadRowReason counts bad rows since their reason entered the list. Text has nothing of a record.
+// BadRowReason counts bad or undecoded rows since their reason entered the list. Text has nothing of a record.
 type BadRowReason struct {
 	Text   string          `json:"Text"`
 	Rows   int64           `json:"Rows"`

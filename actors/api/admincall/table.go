@@ -82,8 +82,11 @@ type Table struct {
 
 	// See cluster.TableColumns and cluster.RowQuality.
 	UpgradedColumns bool           `json:"upgraded_columns"`
+	DivergedColumn  string         `json:"diverged_column"`
 	Splits          []string       `json:"splits"`
 	SplitCount      int            `json:"split_count"`
+	Renames         []string       `json:"renames"`
+	RenameCount     int            `json:"rename_count"`
 	MostlyBad       bool           `json:"mostly_bad"`
 	BadRowReasons   []BadRowReason `json:"bad_row_reasons"`
 }

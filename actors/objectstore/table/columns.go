@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// maxListedSplits and maxText keep a cluster.Table small, since every commit copies it.
-	maxListedSplits = 5
-	maxText         = 160
+	// maxListedChanges and maxText keep a cluster.Table small, since every commit copies it.
+	maxListedChanges = 5
+	maxText          = 160
 	// maxDescribed bounds the fields in a description of a table.
 	maxDescribed = 2000
 )
@@ -31,12 +31,16 @@ func firstSchema(upgraded bool) iceberg.Schema {
 }
 
 func summarize(s iceberg.Schema) cluster.TableColumns {
-	splits := datafile.Splits(s)
-	c := cluster.TableColumns{Upgraded: datafile.Upgraded(s), SplitCount: len(splits)}
-	for _, split := range splits[:min(len(splits), maxListedSplits)] {
-		c.Splits = append(c.Splits, clip(split.String()))
+	splits, renames := datafile.Splits(s), datafile.Renames(s)
+	return cluster.TableColumns{Upgraded: datafile.Upgraded(s), Diverged: datafile.DivergedName(s),
+		Splits: firstFew(splits), SplitCount: len(splits), Renames: firstFew(renames), RenameCount: len(renames)}
+}
+
+func firstFew[T fmt.Stringer](changes []T) (texts []string) {
+	for _, c := range changes[:min(len(changes), maxListedChanges)] {
+		texts = append(texts, clip(c.String()))
 	}
-	return c
+	return texts
 }
 
 // clip leaves out the middle of a long text.

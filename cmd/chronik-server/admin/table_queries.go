@@ -83,27 +83,33 @@ func (l *TableList) nameNotes() (notes []string) {
 }
 
 // currentState returns the query for the newest row of each key, unless that is a tombstone. Only times can be compared
-// between partitions. The ranks have a space in their names, which no column has.
+// between partitions. The added columns have a space in their names, which no other has.
+//
+// A decoded key is compared without its schema id. Its text comes from any row with the same bytes, since the registry may
+// have lacked the schema for some. Numbers of 8 bytes can decode by chance, but most of them do not.
 func (t Table) currentState() string {
-	// The text of a binary key depends on what the registry had when the row was written.
-	const key = "coalesce(hex(kafka_key_bytes), hex(kafka_key))"
 	order := "kafka_offset DESC"
 	switch {
-	case t.UpgradedColumns && t.Diverged > 0: // offsets may have repeated before the table had the column
-		order = "kafka_diverged DESC NULLS LAST,\n      CASE WHEN kafka_diverged IS NULL THEN kafka_timestamp END DESC, " + order
-	case t.UpgradedColumns:
-		order = "kafka_diverged DESC NULLS LAST, " + order
+	case t.DivergedColumn != "" && t.Diverged > 0: // offsets may have repeated before the table had the column
+		order = fmt.Sprintf("%s DESC NULLS LAST,\n      CASE WHEN %[1]s IS NULL THEN kafka_timestamp END DESC, %s", t.DivergedColumn, order)
+	case t.DivergedColumn != "":
+		order = t.DivergedColumn + " DESC NULLS LAST, " + order
 	case t.Diverged > 0:
 		order = "kafka_timestamp DESC, " + order
 	}
 	return fmt.Sprintf(`SELECT * FROM (
-  SELECT *, row_number() OVER (PARTITION BY %[1]s ORDER BY kafka_timestamp DESC, kafka_partition DESC) AS "key rank"
+  SELECT *, row_number() OVER (PARTITION BY "key id" ORDER BY kafka_timestamp DESC, kafka_partition DESC) AS "key rank"
   FROM (
-    SELECT *, row_number() OVER (PARTITION BY %[1]s, kafka_partition ORDER BY %s) AS "row rank"
-    FROM chronik.%s.%q WHERE kafka_key IS NOT NULL OR kafka_key_bytes IS NOT NULL)
+    SELECT *, row_number() OVER (PARTITION BY "key id", kafka_partition ORDER BY %s) AS "row rank"
+    FROM (
+      SELECT *, coalesce(CASE WHEN "key hex" LIKE '00%%' AND (length("key hex") <> 16
+          OR (SELECT 2 * count(kafka_key) > count(*) FROM %[2]s WHERE length(hex(kafka_key_bytes)) = 16))
+        THEN substr("key hex", 11) || ' ' || max(kafka_key) OVER (PARTITION BY "key hex") END, "key hex") AS "key id"
+      FROM (SELECT *, coalesce(hex(kafka_key_bytes), hex(kafka_key)) AS "key hex" FROM %[2]s)
+      WHERE "key hex" IS NOT NULL))
   WHERE "row rank" = 1)
 WHERE "key rank" = 1 AND NOT (kafka_schema_id IS NULL AND kafka_value IS NULL AND kafka_value_bytes IS NULL AND kafka_error IS NULL);`,
-		key, order, admincall.CatalogNamespace, t.catalogName())
+		order, fmt.Sprintf("chronik.%s.%q", admincall.CatalogNamespace, t.catalogName()))
 }
 
 type engineSetup struct{ admincall.Catalog }

@@ -12,7 +12,7 @@ import (
 	"chronik/cmd/e2e"
 )
 
-// TestProtobufWithoutAnID also follows a split and a bad row to `table list` and the console.
+// TestProtobufWithoutAnID also follows a split, a rename and a bad row to `table list` and the console.
 func TestProtobufWithoutAnID(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
@@ -36,9 +36,9 @@ func TestProtobufWithoutAnID(t *testing.T) {
 
 	run("", "topic", "create", "t", "--config", "iceberg.enable=true", "--config", "iceberg.commit.interval.ms=100",
 		"--config", "iceberg.value.format=latest", "--config", "iceberg.value.subject=shop", "--config", "iceberg.value.message=Order")
-	for _, c := range [][2]string{{"int32", `"name":"price","type":"int"`}, {"uint64", `"continues":"price"`}} {
+	for _, c := range [][2]string{{"int32 price", `"name":"price","type":"int"`}, {"uint64 cost", `"continues":"price"`}} {
 		file := filepath.Join(t.TempDir(), "shop.proto")
-		if err := os.WriteFile(file, []byte(`syntax = "proto3"; message Other {} message Order { `+c[0]+` price = 1; }`), 0o600); err != nil {
+		if err := os.WriteFile(file, []byte(`syntax = "proto3"; message Other {} message Order { `+c[0]+` = 1; }`), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		run("", "schema", "register", "shop", file)
@@ -46,5 +46,6 @@ func TestProtobufWithoutAnID(t *testing.T) {
 		expect(c[1], columns)
 	}
 	expect("t: split column: price continues in price_2", list)
+	expect("t: renamed or replaced field: column price gets Order#1 as cost in schema 2", list)
 	expect("the value does not match schema id 2", list)
 }

@@ -78,26 +78,34 @@ func TestCurrentState(t *testing.T) {
 	l.awaitRows(13)
 	l.Must(os.WriteFile(schema, []byte(`"int"`), 0o600))
 	l.Run("schema register " + topic + "-key " + schema + " --type avro")
-	l.produce(&kgo.Record{Key: []byte(framed)})
-	l.awaitRows(14)
+	l.Must(os.WriteFile(schema, []byte(`"long"`), 0o600))
+	l.Run("schema register " + topic + "-key " + schema + " --type avro")
+	const first, second = "\x00\x00\x00\x00\x02", "\x00\x00\x00\x00\x03" // schema ids
+	l.produce(&kgo.Record{Key: []byte(framed)}, set(first+"\x04", 1, 0, 1), set(second+"\x04", 2, 1, 2),
+		set(first+"\x06", 1, 0, 1), &kgo.Record{Key: []byte(second + "\x06")})
+	// Of these four numbers, two decode alike by chance.
+	l.produce(set(first+"\x80\x80\x01", 1, 0, 1), set(second+"\x80\x80\x01", 2, 0, 1),
+		&kgo.Record{Key: []byte(first + "abc")}, &kgo.Record{Key: []byte(second + "abc")})
+	l.awaitRows(22)
 	n.Stopped(t)
 	l.Must(os.CopyFS(earlier, os.DirFS(n.Dir)))
 	n.Restart(t)
 	l.produce(set("repeated", 1, 0, 8), set("repeated", 2, 0, 9))
-	l.awaitRows(16)
+	l.awaitRows(24)
 	n.Stopped(t)
 	l.Must(os.RemoveAll(filepath.Join(earlier, "tables")))
 	l.Must(os.Rename(filepath.Join(n.Dir, "tables"), filepath.Join(earlier, "tables")))
 	n.MoveData(earlier)
 	n.Restart(t)
 	l.produce(set("repeated", 3, 0, 1))
-	l.awaitRows(17)
+	l.awaitRows(25)
 	for reader, needs := range map[string]func(*testing.T){"DuckDB": needsDuckDB, "Spark": needsSpark} {
 		t.Run(reader, func(t *testing.T) {
 			needs(t)
 			s := siteOf(t, n)
 			s.Reader = reader
-			s.expect(t, "state", topic, "late=2", "moved=2", "back=2", "fe=1", "ff=2", "empty=None", "repeated=3")
+			s.expect(t, "state", topic, "late=2", "moved=2", "back=2", "fe=1", "ff=2", "empty=None", "repeated=3",
+				"2=2", "8192=1", "8192=2")
 		})
 	}
 }

@@ -71,7 +71,7 @@ func slotsOf(columns []iceberg.Field, typeID int) (slots []slot) {
 
 // assign returns the columns that each member of o fills, oldest first, and those that none fills.
 // A column prefers a member by its newest key, then by its name, and last by its aliases.
-func assign(slots []slot, o *schema.Outline) (filled [][]slot, rest []slot) {
+func assign(slots []slot, o *schema.Outline, schemaID int32) (filled [][]slot, rest []slot) {
 	members := membersOf(o)
 	byKey, byName, byAlias := map[string]int{}, map[string]int{}, map[string]int{}
 	for i, m := range slices.Backward(members) {
@@ -80,18 +80,21 @@ func assign(slots []slot, o *schema.Outline) (filled [][]slot, rest []slot) {
 			byAlias[keyOf(o, m, alias)], byAlias[source(alias)] = i, i
 		}
 	}
-	known := make([]bool, len(members)) // some column has the member's key
-	for _, s := range slots {
+	numbers := numberingOf(slots, schemaID)
+	known := make([]bool, len(members))  // some column has the member's key
+	keys := make([][]string, len(slots)) // those of each column that identify a member
+	for at, s := range slots {
 		for _, key := range s.keys {
-			if i, ok := byKey[key]; ok {
+			if i, ok := byKey[key]; ok && !numbers.reused(s, key, source(members[i].Name)) {
 				known[i] = true
+				keys[at] = append(keys[at], key)
 			}
 		}
 	}
 	ofThisMessage := func(key string) bool { return strings.HasPrefix(key, o.Name+"#") }
 	filled = make([][]slot, len(members))
-	for _, s := range slots {
-		owner := lastOf(byKey, s.keys...)
+	for at, s := range slots {
+		owner := lastOf(byKey, keys[at]...)
 		if named := lastOf(byName, s.source); named >= 0 {
 			m := members[named]
 			otherNumber := m.Number > 0 && known[named] && slices.ContainsFunc(s.keys, ofThisMessage)
@@ -155,7 +158,7 @@ func (s slot) isUnion(o *schema.Outline) bool {
 		return false
 	}
 	if s.preUpgrade && o.Union {
-		_, rest := assign(slotsOf(s.Fields, 0), o)
+		_, rest := assign(slotsOf(s.Fields, 0), o, 0)
 		return len(rest) < len(s.Fields)
 	}
 	return s.union

@@ -62,6 +62,16 @@ func Upgrade(s iceberg.Schema) iceberg.Schema {
 // Upgraded reports whether s has the columns of Upgrade.
 func Upgraded(s iceberg.Schema) bool { return typeID(s) != 0 }
 
+// DivergedName returns the name of kafka_diverged, which has a suffix if a field had taken it, or "".
+func DivergedName(s iceberg.Schema) string {
+	for _, f := range s.Fields {
+		if f.Doc == divergedDoc {
+			return f.Name
+		}
+	}
+	return ""
+}
+
 // typeID returns the id of kafka_type, or 0.
 func typeID(s iceberg.Schema) int {
 	for _, f := range s.Fields {

@@ -78,7 +78,7 @@ func BenchmarkOrders(b *testing.B) {
 	for _, r := range []registry{{avroRecord(b, orderAvro)}, {parse(b, schema.Protobuf, orderProtobuf)}} {
 		records, size := orders(b, r)
 		o, _ := r[0].Outline(nil, nil)
-		s, _ := Grow(Upgrade(BaseSchema()), o)
+		s, _ := Grow(Upgrade(BaseSchema()), &Outline{o, 1})
 		write := func(b *testing.B, records []batch.Record) File {
 			w := NewWriter(s, r.lookUp, 64<<20)
 			for i := range records {

@@ -21,9 +21,10 @@ type testTable struct {
 	t       *testing.T
 	columns iceberg.Schema
 	registry
-	format  config.ValueFormat
-	foreign bool
-	reasons map[string]int64 // of the last row
+	format    config.ValueFormat
+	foreign   bool // the schemas are in other subjects
+	noSubject bool
+	reasons   map[string]int64 // of the last row
 }
 
 func newTable(t *testing.T) *testTable { return &testTable{t: t, columns: Upgrade(BaseSchema())} }
@@ -51,6 +52,9 @@ func (x *testTable) add(value []byte) datafiletest.Row {
 	x.t.Helper()
 	for range 2 {
 		w := NewWriter(x.columns, func(ref Ref) (Known, bool) {
+			if ref.Latest && x.noSubject {
+				return Known{}, true
+			}
 			k, _ := x.lookUp(ref)
 			k.Foreign = x.foreign
 			return k, true
@@ -105,6 +109,8 @@ func TestColumns(t *testing.T) {
 	const dateTime = `{"properties":{"n":{"type":"integer"},"at":{"type":"string","format":"date-time"}}}`
 	const derived = `{"allOf":[{"$ref":"#/$defs/base"},{"properties":{"b":{"type":"string"},"a":{"minimum":0}}}],
 		"$defs":{"base":{"properties":{"a":{"type":"integer"}}}}}`
+	const models = `"$defs":{"A":{"title":"Paid","properties":{"a":{"type":"integer"}},"required":["a"]},
+		"B":{"properties":{"b":{"type":"integer"}},"required":["b"]}}}`
 	paid, cancelled := recordOf("Paid", `id:"int"`), recordOf("Cancelled", `id:"int"`)
 	decimal := func(scale int) string {
 		return recordOf("R", fmt.Sprintf(`a:{"type":"bytes","logicalType":"decimal","precision":3,"scale":%d}`, scale))
@@ -120,9 +126,24 @@ func TestColumns(t *testing.T) {
 			{"", `{"at":"1970-01-01T01:00:00+01:00"}`, "at=[0]"}, {upgrade},
 			{"", `{"n":1,"at":"2026-03-01T12:00:00"}`, "error n=[1] value_bytes"},
 			{"", `{"at":"1970-01-01T01:00:00+01:00"}`, "at=[0] value_bytes"}}},
+		"times of Python and Java": {typ: schema.JSON, steps: steps{
+			{dateTime, `{"at":"1970-01-01 00:00:01.000002+00:00"}`, "at=[1000002]"},
+			{"", `{"at":"1970-01-01T00:00:01.000+0000"}`, "at=[1000000]"},
+			{"", `{"at":"1970-01-01 02:00:00+02"}`, "at=[0] value_bytes"},
+			{"", `{"at":"1970-01-01T00:01Z"}`, "at=[60000000]"},
+			{"", `{"at":"1970-01-01T00:00Z[UTC]"}`, "at=[0] value_bytes"},
+			{"", `{"at":"1970-01-01 00:00:00"}`, "error value_bytes"}}},
+		"names of JSON types": {typ: schema.JSON, steps: steps{
+			{`{"$ref":"#/$defs/A",` + models, `{"a":1}`, "a=[1] type=[Paid]"},
+			{`{"allOf":[{"$ref":"#/$defs/B"}],` + models, `{"b":1}`, "b=[1] type=[B]"},
+			{`{"oneOf":[{"$ref":"#/$defs/A"},{"$ref":"#/$defs/B"}],` + models, `{"a":1}`, "a=[1] type=[Paid]"},
+			{"", `{"b":1}`, "b=[1] type=[B]"},
+			{`{"title":"Event","anyOf":[{"$ref":"#/$defs/A"},{"oneOf":[{"$ref":"#/$defs/B"}]}],` + models, `{"b":1}`, "b=[1] type=[B]"},
+			{"", `{"a":1,"b":1}`, "a=[1] b=[1] type=[Event]"}}},
 		"infinity": {typ: schema.Avro, steps: steps{{release},
 			{recordOf("R", `n:"int"`, `at:{"type":"long","logicalType":"timestamp-micros"}`), `{"n":1,"at":9223372036825200000}`, "error n=[1] value_bytes"}}},
-		"renamed and swapped": {typ: schema.Protobuf, columns: `a:int[Filled from: "M#1"] b:int[Filled from: "M#2"]`, steps: steps{
+		"renamed and swapped": {typ: schema.Protobuf, columns: `a:int[Filled from: "M#1" "M#1 as a in schema 1" "M#1 as c in schema 2" ` +
+			`"M#1 as b in schema 3"] b:int[Filled from: "M#2" "M#2 as b in schema 1" "M#2 as a in schema 3"]`, steps: steps{
 			{"message M { int32 a = 1; int32 b = 2; }", `{"a":1,"b":2}`, "a=[1] b=[2] type=[M]"},
 			{"message M { int32 c = 1; int32 b = 2; }", `{"c":1,"b":2}`, "a=[1] b=[2] type=[M]"},
 			{"message M { int32 b = 1; int32 a = 2; }", `{"b":1,"a":2}`, "a=[1] b=[2] type=[M]"}}},
@@ -238,7 +259,7 @@ func TestColumns(t *testing.T) {
 func TestShuffledNamesSettle(t *testing.T) {
 	for seed := range uint64(400) {
 		r, x := rand.New(rand.NewPCG(seed, 0)), newTable(t)
-		for range 6 {
+		for _, id := range r.Perm(10) {
 			var avro, proto []string
 			numbers := r.Perm(4)
 			for i, name := range r.Perm(4)[:1+r.IntN(3)] {
@@ -255,10 +276,46 @@ func TestShuffledNamesSettle(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			x.columns, _ = Grow(x.columns, o)
-			if _, again := Grow(x.columns, o); again {
+			x.columns, _ = Grow(x.columns, &Outline{o, int32(1 + id)})
+			if _, again := Grow(x.columns, &Outline{o, int32(1 + id)}); again {
 				t.Fatalf("seed %d: %v %v asks again of %s", seed, avro, proto, columnsOf(x.columns.Fields[baseFields:]))
 			}
+		}
+	}
+}
+
+func TestReusedNumber(t *testing.T) {
+	for _, c := range []struct {
+		names   []string // of field 2 in each schema
+		order   []int    // the schema ids of the records
+		columns []string // that get the field
+		renames string
+	}{
+		{[]string{"a", "", "b", "c"}, []int{1, 2, 3, 1, 4, 3}, []string{"a", "", "b", "a", "b", "b"}, "column b gets M#2 as c in schema 4"},
+		{[]string{"", "a", "b"}, []int{2, 1, 3}, []string{"a", "", "a"}, "column a gets M#2 as b in schema 3"},
+		{[]string{"a", "b", ""}, []int{1, 3, 2}, []string{"a", "", "a"}, "column a gets M#2 as b in schema 2"},
+		{[]string{"a", "", "b"}, []int{1, 3, 2, 3}, []string{"a", "a", "", "a"}, "column a gets M#2 as b in schema 3"},
+		{[]string{"a", "", "a", "b"}, []int{1, 2, 3, 4}, []string{"a", "", "a", "a"}, "column a gets M#2 as b in schema 4"},
+	} {
+		x := newTable(t)
+		var values [][]byte
+		for _, name := range c.names {
+			field, value := "", "{}"
+			if name != "" {
+				field, value = "int32 "+name+" = 2;", `{"`+name+`":7}`
+			}
+			x.register(schema.Protobuf, "message M { optional int32 id = 1; "+field+" }")
+			values = append(values, x.encode(value))
+		}
+		for i, id := range c.order {
+			want := "type=[M]"
+			if c.columns[i] != "" {
+				want = c.columns[i] + "=[7] " + want
+			}
+			x.expect(values[id-1], want)
+		}
+		if got := fmt.Sprint(Renames(x.columns)); got != "["+c.renames+"]" {
+			t.Errorf("%q: renames: %s", c.names, got)
 		}
 	}
 }
@@ -279,6 +336,15 @@ func TestMessagesOfOneFile(t *testing.T) {
 	x.register(schema.Protobuf, text)
 	x.expect(x.encode(`{"m1":{"n1":1,"m0":{"n0":2}}}`), `m1.m0=[{"n0":2}] m1.n1=[1] type=[M0]`)
 	x.expect(x.encode(`{"n5":3}`, 5), `n5=[3] type=[M5]`)
+}
+
+func TestDivergedNameIsTaken(t *testing.T) {
+	x := &testTable{t: t, columns: BaseSchema()}
+	x.register(schema.Avro, recordOf("R", `kafka_diverged:"long"`))
+	x.add(x.encode(`{"kafka_diverged":1}`))
+	if before, after := DivergedName(x.columns), DivergedName(Upgrade(x.columns)); before != "" || after != "kafka_diverged_2" {
+		t.Errorf("got %q, then %q", before, after)
+	}
 }
 
 func TestWideSchemas(t *testing.T) {
@@ -311,7 +377,7 @@ func TestSchemaOfAnotherTopic(t *testing.T) {
 	number := binary.BigEndian.AppendUint64(nil, 17056066)
 	for _, columns := range []iceberg.Schema{BaseSchema(), Upgrade(BaseSchema())} {
 		for _, text := range []string{`"string"`, `"bytes"`, `"long"`, recordOf("R", `s:"string"`)} {
-			x := &testTable{t: t, columns: columns, foreign: true}
+			x := &testTable{t: t, columns: columns, foreign: true, noSubject: true}
 			x.register(schema.Avro, text)
 			x.expect(number, "value_bytes")
 			if text != `"bytes"` { // for which any data is valid
@@ -321,15 +387,28 @@ func TestSchemaOfAnotherTopic(t *testing.T) {
 	}
 	// A copy of a topic has no subject either.
 	x := newTable(t)
-	x.foreign = true
+	x.foreign, x.noSubject = true, true
 	x.register(schema.Avro, `"string"`)
 	x.expect(x.encode(`"hello"`), "typed=[hello] value_bytes")
 	x = newTable(t)
-	x.foreign = true
+	x.foreign, x.noSubject = true, true
 	x.register(schema.Avro, recordOf("R", `s:"string"`))
 	long := strings.Repeat("x", 30)
 	x.expect(x.encode(`{"s":"`+long+`"}`), "s=["+long+"] type=[R]")
 	x.expect(number, "s=[AB] type=[R] value_bytes")
+}
+
+func TestEightBytesAreReportedOrDecoded(t *testing.T) {
+	x := newTable(t)
+	x.foreign, x.noSubject = true, true
+	x.register(schema.Avro, recordOf("R", `s:"string"`))
+	x.expect(x.encode(`{"s":"AB"}`), "value_bytes")
+	if x.reasons[maybeNumber] != 1 {
+		t.Errorf("reasons: %v", x.reasons)
+	}
+	x.noSubject = false
+	x.expect(x.encode(`{"s":"ABC"}`)[:8], "error value_bytes")
+	x.expect(x.encode(`{"s":"AB"}`), "s=[AB] type=[R] value_bytes")
 }
 
 func TestUnknownIDIsBadOnceTheTopicHasASubject(t *testing.T) {

@@ -49,3 +49,25 @@ func Splits(s iceberg.Schema) (splits []Split) {
 	slices.SortFunc(splits, func(a, b Split) int { return b.id - a.id })
 	return splits
 }
+
+// Rename is a Protobuf field that fills a column by its number, under another name. It may really be a new field.
+type Rename struct {
+	column string
+	field  sighting
+}
+
+func (r Rename) String() string { return fmt.Sprintf("column %s gets %s", r.column, r.field) }
+
+// Renames returns the renames of a table, newest first.
+func Renames(s iceberg.Schema) (renames []Rename) {
+	for path, f := range Fields(s) {
+		n := notesOf(f)
+		for _, seen := range n.sightings() {
+			if seen.name != "" && seen.name != n.source {
+				renames = append(renames, Rename{path, seen})
+			}
+		}
+	}
+	slices.SortStableFunc(renames, func(a, b Rename) int { return int(b.field.schemaID - a.field.schemaID) })
+	return renames
+}

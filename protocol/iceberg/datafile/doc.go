@@ -5,7 +5,8 @@
 // their own pages (column.go), and a builder joins those to row groups and a file (builder.go).
 //
 // An upgraded table (base.go) adds columns by grow.go. Each field has one main column, which holds all of its values, and
-// is copied to its other columns where it fits (assign.go). Any other table follows release 0.4.0 (evolve.go).
+// is copied to its other columns where it fits (assign.go). A Protobuf field is followed by its number (numbers.go).
+// Any other table follows release 0.4.0 (evolve.go).
 //
 // Scan reads the keys or positions of a file by ranges, and Filter is Merge with only some rows.
 //

@@ -15,9 +15,15 @@ const (
 	maxDocBytes = 256 << 10
 )
 
+// Outline is the type of a value, with the id of its schema.
+type Outline struct {
+	Root     *schema.Outline
+	SchemaID int32
+}
+
 // Grow is Evolve for an upgraded table. Nested types get columns level by level while there is room, and are JSON text
 // from there on.
-func Grow(s iceberg.Schema, o *schema.Outline) (iceberg.Schema, bool) {
+func Grow(s iceberg.Schema, o *Outline) (iceberg.Schema, bool) {
 	fields, g := grow(s, o, maxColumns)
 	if g.outOfColumns {
 		fields, g = grow(s, o, maxColumns-spareColumns)
@@ -30,6 +36,7 @@ func Grow(s iceberg.Schema, o *schema.Outline) (iceberg.Schema, bool) {
 
 // grower fits columns to an outline. It changes only copies.
 type grower struct {
+	schemaID         int32
 	typeID, lastID   int
 	leaves, docBytes int
 	copies           int // types that followNames has visited
@@ -54,9 +61,9 @@ func (f folded) cost() int {
 	return max(0, len(f.of.Members)-1)
 }
 
-func grow(s iceberg.Schema, o *schema.Outline, limit int) ([]iceberg.Field, *grower) {
-	g := &grower{typeID: typeID(s), lastID: s.LastID(), leaves: countLeaves(s.Fields), docBytes: docBytes(s.Fields)}
-	fields := g.fields(s.Fields[baseFields:], asStruct(o), topLevelNames(s), nil)
+func grow(s iceberg.Schema, o *Outline, limit int) ([]iceberg.Field, *grower) {
+	g := &grower{schemaID: o.SchemaID, typeID: typeID(s), lastID: s.LastID(), leaves: countLeaves(s.Fields), docBytes: docBytes(s.Fields)}
+	fields := g.fields(s.Fields[baseFields:], asStruct(o.Root), topLevelNames(s), nil)
 	for len(g.folded) > 0 {
 		level := g.folded
 		g.folded = nil
@@ -79,7 +86,7 @@ func docBytes(fields []iceberg.Field) (n int) {
 // fields gives each member a column that accepts it, while the table has room.
 func (g *grower) fields(old []iceberg.Field, o *schema.Outline, names nameSet, above []*schema.Outline) []iceberg.Field {
 	above = append(slices.Clip(above), o)
-	filled, _ := assign(slotsOf(old, g.typeID), o)
+	filled, _ := assign(slotsOf(old, g.typeID), o, g.schemaID)
 	columns := slices.Clone(old)
 	for _, f := range old {
 		names.add(f.Name)
@@ -109,6 +116,7 @@ func (g *grower) fields(old []iceberg.Field, o *schema.Outline, names nameSet, a
 			columns, added = append(columns, f), append(added, m.Type)
 		}
 	}
+	g.recordNumbers(columns, o)
 	for i, of := range added {
 		f := &columns[len(old)+i]
 		g.folded = append(g.folded, folded{f, &f.Type, of, above})
@@ -134,15 +142,30 @@ func (g *grower) followNames(s slot, o *schema.Outline) iceberg.Type {
 		return g.followNames(s, o.Element)
 	default:
 		g.copies += len(s.Fields)
-		filled, _ := assign(slotsOf(s.Fields, g.typeID), o)
+		filled, _ := assign(slotsOf(s.Fields, g.typeID), o, g.schemaID)
 		for i, m := range membersOf(o) {
 			for _, part := range filled[i] {
 				g.remember(&s.Fields[part.at], part.notes, keysOf(o, m, part.source))
 				s.Fields[part.at].Type = g.followNames(part, m.Type)
 			}
 		}
+		g.recordNumbers(s.Fields, o)
 	}
 	return s.Type
+}
+
+// recordNumbers notes in the columns which Protobuf fields o has added, renamed or removed.
+func (g *grower) recordNumbers(columns []iceberg.Field, o *schema.Outline) {
+	if o.Open || o.Union || o.Labels != nil {
+		return
+	}
+	slots := slotsOf(columns, g.typeID)
+	found := numberingOf(slots, g.schemaID).unrecorded(slots, o)
+	for i := range columns {
+		for _, seen := range found[i] {
+			g.remember(&columns[i], notesOf(columns[i]), []string{seen.String()})
+		}
+	}
 }
 
 func (g *grower) remember(f *iceberg.Field, n notes, keys []string) {

@@ -63,16 +63,18 @@ func (p *plan) follow(t *schema.Target, routes []route) *schema.Target {
 // planner plans for an upgraded table.
 type planner struct {
 	plan
-	typeID int
+	typeID   int
+	schemaID int32
 }
 
 // anyJSON stands for JSON that its schema does not describe.
 var anyJSON = &schema.Outline{Kind: schema.KindJSON, Open: true, Key: &schema.Outline{Kind: schema.KindString}}
 
-func planOutline(table iceberg.Schema, o *schema.Outline) *plan {
-	p := planner{plan{typeName: []byte(source(o.Name)), isStruct: o.Kind == schema.KindStruct}, typeID(table)}
-	if _, changed := Grow(table, o); changed {
-		p.lacking = &ColumnsError{Outline: o}
+func planOutline(table iceberg.Schema, outline Outline) *plan {
+	o := outline.Root
+	p := planner{plan{typeName: []byte(source(o.Name)), isStruct: o.Kind == schema.KindStruct}, typeID(table), outline.SchemaID}
+	if _, changed := Grow(table, &outline); changed {
+		p.lacking = &ColumnsError{Outline: &outline}
 		return &p.plan
 	}
 	parts, rest := p.parts(slotsOf(table.Fields[baseFields:], p.typeID), asStruct(o), false)
@@ -116,7 +118,7 @@ func (p *planner) addPass(column int, t *schema.Target) {
 
 // parts sends each member to all of its columns, and also returns the other columns.
 func (p *planner) parts(slots []slot, o *schema.Outline, isCopy bool) (parts []schema.Part, rest []slot) {
-	filled, rest := assign(slots, o)
+	filled, rest := assign(slots, o, p.schemaID)
 	p.partial = p.partial || (!isCopy && len(o.Members) > maxMembers)
 	for i, m := range membersOf(o) {
 		main := -1

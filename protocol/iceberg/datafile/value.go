@@ -27,6 +27,7 @@ type Known struct {
 	ID      int32
 	Schema  *schema.Schema // nil if the registry has proved that there is none
 	Foreign bool           // it is in none of the topic's subjects
+	Denied  bool           // Schema is nil because the ACLs hide it from a user of the topic
 	Indexes []int          // of the Protobuf message for values without a schema id
 }
 
@@ -42,7 +43,7 @@ func (e *UnresolvedError) Error() string { return "the record's schema has not b
 // if it is upgraded, has grown for Outline.
 type ColumnsError struct {
 	Shape   *schema.Shape
-	Outline *schema.Outline
+	Outline *Outline
 }
 
 func (e *ColumnsError) Error() string { return "the table lacks columns for the record's schema" }
@@ -106,12 +107,14 @@ type valueWriter struct {
 	shredder shredder
 	plans    map[typeKey]*plan
 	planned  int
+	lastKey  typeKey // saves most values the lookup in plans
+	lastPlan *plan
 }
 
 // typeKey identifies the type of a value. One of its fields is set.
 type typeKey struct {
 	shape   *schema.Shape
-	outline *schema.Outline
+	outline Outline
 }
 
 // outcome says what became of a value.
@@ -121,7 +124,7 @@ type outcome struct {
 	complete bool   // the typed columns have all of it
 	json     []byte // the whole value, if the table has no room for some of its fields
 	problem  error
-	reason   string // the problem, without anything from the record
+	reason   string // the problem, or why a valid value was not decoded, without anything from the record
 }
 
 func failed(id int32, problem error, reason string) outcome {
@@ -163,6 +166,9 @@ func (w *valueWriter) add(r *batch.Record) (outcome, error) {
 	return w.addFramed(f, len(r.Value), header == nil && w.format == config.AutoValues)
 }
 
+const maybeNumber = "not decoded: 8 bytes may be a number, or have the id of another topic's schema; set " +
+	config.TableFormat + " to raw or schema-id"
+
 // addFramed adds a value with a schema id. If that is a guess, the value may be binary data that begins with byte 0.
 func (w *valueWriter) addFramed(f schema.Frame, size int, guess bool) (outcome, error) {
 	// A number or a short key can be a valid record by chance, and so can anything if the type has no fields.
@@ -172,6 +178,9 @@ func (w *valueWriter) addFramed(f schema.Frame, size int, guess bool) (outcome, 
 	case err != nil:
 		return outcome{}, err
 	case k.Schema != nil:
+	case k.Denied && (!guess || !w.untyped || size != numberSize):
+		const reason = "a user of the topic lacks Describe on the schema's subject; see the node's log"
+		return failed(f.ID, errors.New(reason), reason), nil
 	case f.HasGUID:
 		return failed(0, fmt.Errorf("unknown schema GUID %s", f.GUID), "unknown schema GUID"), nil
 	case guess && w.untyped && !w.upgraded:
@@ -188,12 +197,21 @@ func (w *valueWriter) addFramed(f schema.Frame, size int, guess bool) (outcome, 
 	var p *plan
 	indexes, payload, err := f.Payload(k.Schema.Type())
 	if err == nil {
-		p, err = w.plan(k.Schema, indexes, payload)
+		p, err = w.plan(k, indexes, payload)
 	}
-	switch {
-	case maybeBinary && w.untyped && (err != nil || size == numberSize || k.Schema.Validate(indexes, payload) != nil):
-		return outcome{}, nil
-	case err != nil:
+	if maybeBinary && w.untyped {
+		invalid := err != nil || k.Schema.Validate(indexes, payload) != nil
+		if size == numberSize || invalid {
+			switch latest, err := w.schemas.resolve(Ref{Latest: true}); {
+			case latest.Schema != nil:
+			case invalid:
+				return outcome{}, err
+			default:
+				return outcome{reason: maybeNumber}, err
+			}
+		}
+	}
+	if err != nil {
 		return undecodable(k.ID, err), nil
 	}
 	v, err := w.fill(k, p, indexes, payload)
@@ -217,7 +235,7 @@ func (w *valueWriter) addUnframed(value []byte) (outcome, error) {
 
 // addByLatest adds a value without a schema id.
 func (w *valueWriter) addByLatest(k Known, value []byte) (outcome, error) {
-	p, err := w.plan(k.Schema, k.Indexes, value)
+	p, err := w.plan(k, k.Indexes, value)
 	if err != nil {
 		return undecodable(k.ID, err), nil
 	}
@@ -249,6 +267,9 @@ func (w *valueWriter) fill(k Known, p *plan, indexes []int, payload []byte) (out
 		if err := w.shredder.finish(err); err != nil {
 			return undecodable(k.ID, err), nil
 		}
+		if loss.Branch != "" && w.upgraded {
+			v.typeName = []byte(source(loss.Branch))
+		}
 		if loss.Undeclared || (loss.Rounded && w.upgraded) {
 			v.complete = false
 		}
@@ -263,19 +284,29 @@ func (w *valueWriter) fill(k Known, p *plan, indexes []int, payload []byte) (out
 	return v, nil
 }
 
-func (w *valueWriter) plan(s *schema.Schema, indexes []int, payload []byte) (_ *plan, err error) {
+func (w *valueWriter) plan(k Known, indexes []int, payload []byte) (_ *plan, err error) {
 	var key typeKey
 	if w.upgraded {
-		key.outline, err = s.Outline(indexes, payload)
+		key.outline.SchemaID = k.ID
+		key.outline.Root, err = k.Schema.Outline(indexes, payload)
 	} else {
-		key.shape, err = s.Shape(indexes, payload)
+		key.shape, err = k.Schema.Shape(indexes, payload)
 	}
-	if errors.Is(err, schema.ErrTooLarge) {
+	switch {
+	case errors.Is(err, schema.ErrTooLarge):
 		return &plan{isStruct: true, problem: err}, nil
+	case err != nil:
+		return nil, err
+	case key != w.lastKey:
+		w.lastKey, w.lastPlan = key, w.planFor(key)
 	}
+	return w.lastPlan, nil
+}
+
+func (w *valueWriter) planFor(key typeKey) *plan {
 	p := w.plans[key]
-	if p != nil || err != nil {
-		return p, err
+	if p != nil {
+		return p
 	}
 	if w.plans == nil || w.planned > maxPlanned {
 		w.plans, w.planned = map[typeKey]*plan{}, 0
@@ -287,5 +318,5 @@ func (w *valueWriter) plan(s *schema.Schema, indexes []int, payload []byte) (_ *
 	}
 	w.plans[key] = p
 	w.planned += 1 + p.targets
-	return p, nil
+	return p
 }

@@ -54,7 +54,8 @@ func NewWriter(s iceberg.Schema, schemas Schemas, limit int64) *Writer {
 // SetFormat says how the next values are decoded.
 func (w *Writer) SetFormat(f config.ValueFormat) { w.values.format = f }
 
-// Reasons counts the bad rows by their first few reasons. These name columns and schemas, but have nothing of a record.
+// Reasons counts the bad rows, and those left undecoded by a guess, by their first few reasons.
+// These name columns and schemas, but have nothing of a record.
 func (w *Writer) Reasons() map[string]int64 { return w.reasons }
 
 // Add adds one row, also for a bad record, and keeps nothing of r. It adds none if it returns an error, which is an
@@ -85,6 +86,8 @@ func (w *Writer) Add(partition int32, r *batch.Record) error {
 	}
 	if v.problem != nil {
 		w.addProblem(v.problem.Error(), v.reason)
+	} else if v.reason != "" {
+		w.countReason(v.reason)
 	}
 	w.endRow()
 	return nil
@@ -136,13 +139,17 @@ func (w *Writer) addPosition(partition int32, offset, timestamp int64) {
 	}
 }
 
-func (w *Writer) addProblem(problem, reason string) {
+func (w *Writer) countReason(reason string) {
 	if w.reasons == nil {
 		w.reasons = map[string]int64{}
 	}
 	if len(w.reasons) < maxReasons || w.reasons[reason] > 0 {
 		w.reasons[reason]++
 	}
+}
+
+func (w *Writer) addProblem(problem, reason string) {
+	w.countReason(reason)
 	if len(problem) > maxProblem {
 		problem = problem[:maxProblem] + "..."
 	}

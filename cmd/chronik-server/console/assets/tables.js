@@ -20,7 +20,7 @@ function summary(t) {
       `${plural(t.diverged_offsets, 'offset')} that the log has lost. Last gap, ${time(t.last_gap_ms)}: ${t.last_gap}`),
     t.mostly_bad && notice('warning', 'Most new rows are bad.'),
     t.committed_ms > 0 && muted(`${plural(t.files, 'data file')}; last commit ${time(t.committed_ms)}`),
-    t.bad_row_reasons?.length > 0 && card('Why rows are bad', table([
+    t.bad_row_reasons?.length > 0 && card('Why rows are bad or not decoded', table([
       ['Reason', r => r.reason, 'wrap'],
       ['Rows', r => count(r.rows), 'number'],
       ['Last seen', r => time(r.last_ms)],

@@ -148,15 +148,19 @@ func showTables(s *term.Sheet, tables []admin.Table, locations bool) {
 		if t.Gap != "" {
 			s.Line("%s: last gap %s: %s", t.Topic, ago(t.GapMs), t.Gap)
 		}
-		for _, split := range t.Splits {
-			s.Line("%s: split column: %s", t.Topic, split)
+		changes := func(kind string, newest []string, count int) {
+			for _, change := range newest {
+				s.Line("%s: %s: %s", t.Topic, kind, change)
+			}
+			if more := count - len(newest); more > 0 {
+				s.Line("%s: %s; the console shows all", t.Topic, term.Plural(more, "older "+kind))
+			}
 		}
-		if more := t.SplitCount - len(t.Splits); more > 0 {
-			s.Line("%s: %s; the console shows all", t.Topic, term.Plural(more, "older split"))
-		}
+		changes("split column", t.Splits, t.SplitCount)
+		changes("renamed or replaced field", t.Renames, t.RenameCount)
 		for _, r := range t.BadRowReasons {
 			if locations || t.MostlyBad {
-				s.Line("%s: %s, last %s: %s", t.Topic, term.Plural(r.Rows, "bad row"), ago(r.LastMs), r.Reason)
+				s.Line("%s: %s, last %s: %s", t.Topic, term.Plural(r.Rows, "row"), ago(r.LastMs), r.Reason)
 			}
 		}
 		// The catalog does not lead to the table of a deleted topic.
