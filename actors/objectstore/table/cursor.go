@@ -102,21 +102,33 @@ func (c *cursor) miss(from, to kafka.Offset) {
 
 // compare checks the batch before an adopted position, since two copies of a cluster can reach the same epoch.
 func (c *cursor) compare(probed *message.FetchReply, done func(error)) {
-	last := c.position.Next - 1
-	c.read(last, kafka.NoLeaderEpoch, 1, func(r *message.ColdRead, err error) {
-		if err != nil {
-			done(err)
+	c.headerBefore(c.position.Next, done, func(h *batch.Header) {
+		if h != nil && lastingCRC(h) != 0 && h.CRC != c.position.CRC {
+			c.rewind(probed, done)
 			return
-		}
-		if len(r.Batches) > 0 {
-			h, _ := batch.ParseHeader(r.Batches[0])
-			if crc := lastingCRC(&h); h.BaseOffset <= last && crc != 0 && crc != c.position.CRC {
-				c.rewind(probed, done)
-				return
-			}
 		}
 		c.accept(probed)
 		done(nil)
+	})
+}
+
+// headerBefore reads the header of the batch with the preceding offset. It is nil if compaction has removed that batch.
+func (c *cursor) headerBefore(offset kafka.Offset, failed func(error), next func(*batch.Header)) {
+	c.read(offset-1, kafka.NoLeaderEpoch, 1, func(r *message.ColdRead, err error) {
+		if err != nil {
+			failed(err)
+			return
+		}
+		var found *batch.Header
+		if len(r.Batches) > 0 {
+			if h, _ := batch.ParseHeader(r.Batches[0]); h.BaseOffset < offset {
+				found = &h
+			}
+		}
+		if r.Free != nil {
+			r.Free()
+		}
+		next(found)
 	})
 }
 

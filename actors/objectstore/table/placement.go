@@ -78,7 +78,7 @@ func isLastRead(h *batch.Header, at cluster.TablePosition, mirror bool) bool {
 	if crc := lastingCRC(h); crc != 0 && at.CRC != 0 {
 		return crc == at.CRC
 	}
-	return mirror && at.Time > 0 && h.MaxTimestamp == at.Time && h.BaseOffset+kafka.Offset(h.LastDelta)+1 == at.Next
+	return mirror && at.Time > 0 && h.MaxTimestamp == at.Time && h.NextOffset() == at.Next
 }
 
 // mirroredEnd returns the end of the records that came from the source.
@@ -125,20 +125,8 @@ func (p *placement) tryOffset(offset kafka.Offset, matches func(*batch.Header) b
 		otherwise()
 		return
 	}
-	p.read(offset-1, kafka.NoLeaderEpoch, 1, func(r *message.ColdRead, err error) {
-		if err != nil {
-			p.done(err)
-			return
-		}
-		found := false
-		if len(r.Batches) > 0 {
-			h, _ := batch.ParseHeader(r.Batches[0])
-			found = h.BaseOffset < offset && matches(&h)
-		}
-		if r.Free != nil {
-			r.Free()
-		}
-		if found {
+	p.headerBefore(offset, p.done, func(h *batch.Header) {
+		if h != nil && matches(h) {
 			p.continueAt(offset)
 		} else {
 			otherwise()
