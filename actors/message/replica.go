@@ -200,6 +200,8 @@ type DeleteRecordsReply struct {
 type DescribeReplica struct {
 	ReplyTo
 	Producers bool // list active producers too
+	// PauseWrites has the replica refuse records for that long, so that none follows LogEnd.
+	PauseWrites time.Duration
 }
 
 // DescribeReplicaReply answers DescribeReplica.

@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"time"
+
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/message"
@@ -28,6 +30,8 @@ type appender struct {
 	verifying map[kafka.ProducerID]*verification
 	unseen    unseenBatches
 	memory    producerMemory
+
+	pausedUntil time.Duration // monotonic; see DescribeReplica.PauseWrites
 }
 
 // heldBack has the batches with acks=0 that wait for room, in order; at least one.
@@ -146,6 +150,10 @@ func (a *appender) appendVerified(ctx actor.Context, v *view, m *message.AppendB
 	}
 	if m.Refusal != kerror.None {
 		a.refuseForNow(ctx, v, m, m.Refusal, "")
+		return
+	}
+	if a.pausedUntil > 0 && !h.Control() && v.o.Node.Env.Clock.Monotonic() < a.pausedUntil {
+		a.refuseForNow(ctx, v, m, kerror.NotEnoughReplicas, "the topic is being deleted")
 		return
 	}
 	p := spareAppends.Get().(*pendingAppend)

@@ -22,7 +22,7 @@ type cleaning struct {
 	swept   bool          // sweepTrimmed has run since the start
 	blocked bool          // reportUnfreed has raised its condition
 	looked  time.Duration // by the monotonic clock
-	served  time.Time     // when a peer last copied from here
+	served  *time.Time    // when a peer last copied from here; nil: never
 	ages    age.Tracker
 	trim    *trimming
 }
@@ -39,7 +39,7 @@ func (c *cleaning) sweepCleaning(ctx actor.Context, v *view) {
 	if len(v.log.remote()) > 0 { // a tombstone must not go while an object has what it deletes
 		return
 	}
-	if v.pin.holds() || !c.served.IsZero() && v.now.Sub(c.served) < servedRest {
+	if v.pin.holds() || c.served != nil && v.now.Sub(*c.served) < servedRest {
 		return
 	}
 	expiry := v.o.Node.Expiry()

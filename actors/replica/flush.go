@@ -276,7 +276,7 @@ func (r *Replica) compact() {
 	}
 	lately := upTo
 	// A replica that copies segments continues with what was written meanwhile.
-	if !r.cleaning.served.IsZero() && r.now.Sub(r.cleaning.served) < time.Second {
+	if r.cleaning.served != nil && r.now.Sub(*r.cleaning.served) < time.Second {
 		lately = r.g.Lately()
 	}
 	for upTo >= r.log.first && (keep < limit || upTo > lately && keep < keepServed) {

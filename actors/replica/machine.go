@@ -132,6 +132,9 @@ func (r *Replica) Progress() {
 // describe answers DescribeReplica. What was appended before is part of LogEnd: a coordinator that loads its
 // log again must not miss its own writes.
 func (r *Replica) describe(ctx actor.Context, m *message.DescribeReplica) {
+	if m.PauseWrites > 0 {
+		r.appends.pausedUntil = r.o.Node.Env.Clock.Monotonic() + m.PauseWrites
+	}
 	if r.g.Leading() {
 		r.g.Finish()
 	}

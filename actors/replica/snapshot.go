@@ -155,7 +155,7 @@ func (r *Replica) segmentRequest(ctx actor.Context, m *message.SegmentRequest) {
 	}
 	if !m.Repair {
 		r.g.SnapshotMoves(m.From)
-		r.cleaning.served = r.o.Node.Env.Clock.Now()
+		r.cleaning.served = new(r.o.Node.Env.Clock.Now())
 		read.Unpaced = r.isr.unpaced(&r.log, m)
 	}
 	read.Throttled = r.throttled(r.cfg.LeaderThrottled)
