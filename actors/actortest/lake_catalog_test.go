@@ -209,6 +209,12 @@ func TestForeignOutsideTableStays(t *testing.T) {
 
 func TestOutsideTableOfACopy(t *testing.T) {
 	const url = "s3://simulated/copy"
+	copyObjects := func(w publishingScene, prefix string) {
+		for _, key := range storedKeys(w.c.Objects.At(ObjectStoreURL), prefix) {
+			data, _ := w.c.Objects.At(ObjectStoreURL).Get(w.t.Context(), key, 1<<20)
+			_ = w.c.Objects.At(url).Put(w.t.Context(), key, int64(len(data)), bytes.NewReader(data))
+		}
+	}
 	restore := func(w publishingScene) publishingScene {
 		w.takePoint()
 		x := newRestoreCluster(w.t, 2, 1, w.c.Objects, url)
@@ -218,11 +224,13 @@ func TestOutsideTableOfACopy(t *testing.T) {
 	for name, start := range map[string]func(publishingScene) publishingScene{
 		"restored":              restore,
 		"restored from level 5": restore,
+		"restored at level 5": func(w publishingScene) (next publishingScene) {
+			copyObjects(w, cluster.TablesDir)
+			atLevel(cluster.Level5, func() { next = restore(w) })
+			return next
+		},
 		"copied with its store": func(w publishingScene) publishingScene {
-			for _, key := range storedKeys(w.c.Objects.At(ObjectStoreURL), "") {
-				data, _ := w.c.Objects.At(ObjectStoreURL).Get(w.t.Context(), key, 1<<20)
-				_ = w.c.Objects.At(url).Put(w.t.Context(), key, int64(len(data)), bytes.NewReader(data))
-			}
+			copyObjects(w, "")
 			x := w.clone()
 			x.c.Nodes[0].Settings.ObjectStore = url
 			return w.outside.boot(x)
@@ -253,18 +261,18 @@ func TestOutsideTableOfACopy(t *testing.T) {
 			next.expectPublished("t")
 			w.put(0, "d")
 			w.awaitRemedy(health.TableUnpublished, remedy.ReplaceEntry)
-			if level == cluster.Level5 {
-				if recorded := w.newest().Outside; recorded.Store != "" {
-					t.Errorf("level 5 has recorded %+v", recorded)
-				}
-				return
-			}
 
 			w.publish("t", true) // the way back
 			w.expectPublished("t")
 			next.put(0, "y")
 			next.awaitRemedy(health.TableUnpublished, remedy.ReplaceEntry)
 			w.expectPublished("t")
+			if recorded := w.newest().Outside; level == cluster.Level5 && recorded.Store != "" {
+				t.Errorf("level 5 has recorded %+v", recorded)
+			}
+			if raised := next.newest().AtLeast(cluster.Level6); raised == (name == "restored at level 5") {
+				t.Errorf("the copy is at level 6: %v", raised)
+			}
 		})
 	}
 }

@@ -6,11 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
+	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/protocol/must"
@@ -102,6 +105,9 @@ func TestTableAttachedToAnotherLog(t *testing.T) {
 		t.Fatalf("the topic has the table %+v", now)
 	}
 	replaced := w.newest().TableByID(own.ID())
+	if retention := w.newest().TableConfig(replaced.Topic).Retention; retention > 0 {
+		t.Fatalf("the replaced table has got the retention %v", retention)
+	}
 	if rows, err := TableRows(w.c.Objects.At(ObjectStoreURL), replaced); err != nil || len(rows) != 3 {
 		t.Fatalf("the replaced table has %d rows: %v", len(rows), err)
 	}
@@ -146,4 +152,43 @@ func TestTableDrainSparesANewTopic(t *testing.T) {
 	if w.newest().Topics["t"] == nil {
 		t.Fatal("the new topic was deleted")
 	}
+}
+
+func TestTableDrainStopsProducers(t *testing.T) {
+	w := newLakeScene(t, 3, config.TableInterval+"=3600000")
+	leader, _ := w.leaderOf(w.newest().Topics["t"].Partitions[0])
+	req := &kmsg.ProduceRequest{Version: 8, Acks: 1, TimeoutMillis: 3000, Topics: []kmsg.ProduceRequestTopic{{Topic: "t",
+		Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch.Build(batch.Params{}, []batch.Record{{Value: []byte("v")}})}}}}}
+	producer, acked := w.c.NewClient("producer"), int64(0)
+	var produce func()
+	produce = func() {
+		producer.Ask(leader, req, func(r kmsg.Response, err error) {
+			if err == nil && r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0 {
+				acked++
+			}
+			if w.newest().Topics["t"] != nil {
+				w.c.After(time.Millisecond, produce)
+			}
+		})
+	}
+	produce()
+	w.await("records", func() bool { return acked > 10 })
+	w.deleteTopic()
+	w.c.RunFor(3 * time.Second)
+	if table := w.table(); table.Rows != acked || table.Progress.Gap != "" {
+		t.Fatalf("%d records were acknowledged: %+v", acked, table)
+	}
+}
+
+// TestTableDrainWithoutDeletion: the pause ends by itself, and a deletion without a count is a gap.
+func TestTableDrainWithoutDeletion(t *testing.T) {
+	w := newLakeScene(t, 1)
+	n, began := w.runningBroker().Handle.Node, w.c.Now
+	n.Runtime.System.Root.Send(n.View.Replica(w.newest().Topics["t"].Partitions[0].Group), &message.DescribeReplica{PauseWrites: time.Second})
+	w.put(0, "a")
+	if w.c.Now-began < time.Second {
+		t.Error("a record was accepted during the pause")
+	}
+	w.command(message.CmdDeleteTopics, must.JSON(message.DeleteTopics{Topics: []message.TopicName{{Name: "t"}}}))
+	w.c.awaitProblem(t, health.TableGap, "may lack records")
 }

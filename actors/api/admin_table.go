@@ -19,11 +19,13 @@ import (
 	"chronik/protocol/kerror"
 )
 
+const staleText = "the node's metadata may be stale; see `cluster doctor`"
+
 // withCurrentImage catches up with the cluster first, since a table that is missing here may exist.
 func withCurrentImage[Resp any](c *Call, reply respond[Resp], then func(*cluster.Image)) {
 	catchUpMetadata(c, commandPatience, func(stale bool) {
 		if stale {
-			reply(nil, extension.Errorf(kerror.RequestTimedOut, "the node's metadata may be stale; see `cluster doctor`"))
+			reply(nil, extension.ErrorFor(kerror.RequestTimedOut, staleText))
 			return
 		}
 		then(c.Client.Node.View.Image())
@@ -119,6 +121,10 @@ func describeTable(c *Call, im *cluster.Image, t *cluster.Table) admincall.Table
 	if t.Seed != nil {
 		out.Table.Rows = t.Seed.Rows
 	}
+	if readable, _ := c.Client.gate.Visible(c.subject(), readTopic, out.Table.Topic); !readable {
+		p.Columns.Splits, p.Columns.Renames = nil, nil // these and the reasons name columns
+		p.Quality.Reasons = nil
+	}
 	describeColumns(&out.Table, &p)
 	if store := c.Client.Node.Env.Tables; store != nil {
 		out.Table.Location = store.URL() + "/" + t.Dir()
@@ -173,6 +179,10 @@ func attachTable(c *Call, r *admincall.AttachTableRequest, reply respond[adminca
 		topic := im.Topics[r.Topic]
 		if topic == nil {
 			reply(nil, extension.Errorf(kerror.UnknownTopicOrPartition, "topic %.255q does not exist", r.Topic))
+			return
+		}
+		if err := authorizeSubject(c, admincall.AttachTable.Name, im.TableConfig(t.Topic).Values.Subject); err != nil {
+			reply(nil, err)
 			return
 		}
 		attach := message.AttachTable{Table: t.ID(), Topic: topic.StoredAs()}

@@ -30,7 +30,7 @@ func pendingEntries(c *Call, r *admincall.PendingEntriesRequest, reply respond[a
 	withCurrentImage(c, reply, func(im *cluster.Image) {
 		var pending admincall.EntryCount
 		wanted := im.WantedEntries()
-		for name, e := range im.Outside.Entries {
+		for name, e := range im.RecordedEntries() {
 			if e.TakeOver && (r.Topic == "" || r.Topic == e.Topic || r.Topic == wanted[name].Topic) {
 				pending.Entries++
 			}

@@ -20,11 +20,28 @@ const (
 // drainAndDelete gives the topics' Iceberg tables half of the timeout to catch up, and then deletes the topics anyway.
 func drainAndDelete(c *Call, want message.DeleteTopics, timeout time.Duration, got *message.TopicResults,
 	then func(kerror.Code, string)) {
-	im := c.Image()
+	if im := c.Image(); !im.AtLeast(cluster.Level6) || !im.HasTables() {
+		c.command(message.CmdDeleteTopics, want, false, timeout, got, then)
+		return
+	}
+	began := c.Now()
+	catchUpMetadata(c, max(timeout, minDrain), func(stale bool) {
+		if stale { // the topics may have tables, or be protected
+			c.audited(message.CmdDeleteTopics, want, got, then)(kerror.RequestTimedOut, staleText)
+			return
+		}
+		drainCurrent(c, want, max(timeout-c.Now().Sub(began), minDrain), got, then)
+	})
+}
+
+// drainCurrent is drainAndDelete once the node's metadata are current.
+func drainCurrent(c *Call, want message.DeleteTopics, timeout time.Duration, got *message.TopicResults,
+	then func(kerror.Code, string)) {
+	im := c.Client.Node.View.Image()
 	drain := peerlink.TableDrain{Wait: min(max(timeout/2, minDrain), maxDrain)}
 	for _, name := range want.Topics {
 		t := cmp.Or(im.Topics[name.Name], im.ByID[name.ID])
-		if im.FillsTable(t) && im.AtLeast(cluster.Level6) && config.CheckDeletable(t.Name, t.Configs) == nil {
+		if im.FillsTable(t) && config.CheckDeletable(t.Name, t.Configs) == nil {
 			drain.Topics = append(drain.Topics, t.StoredAs())
 			want.Drained = append(want.Drained, message.UnknownLogs(t))
 		}
@@ -42,6 +59,6 @@ func drainAndDelete(c *Call, want message.DeleteTopics, timeout time.Duration, g
 		if err == nil {
 			want.Drained = logs
 		}
-		c.command(message.CmdDeleteTopics, want, false, timeout/2, got, then)
+		c.command(message.CmdDeleteTopics, want, false, min(timeout/2, peerlink.DrainPause/2), got, then)
 	})
 }

@@ -161,16 +161,16 @@ var (
 		func(r *kmsg.DescribeConfigsRequestResource) (kmsg.ConfigResourceType, string) {
 			return r.ResourceType, r.ResourceName
 		})
-	alterConfigsRule = configsRule(acl.AlterConfigs,
+	alterConfigsRule = withSubjects(configsRule(acl.AlterConfigs,
 		func(r *kmsg.AlterConfigsRequest) *[]kmsg.AlterConfigsRequestResource { return &r.Resources },
 		func(r *kmsg.AlterConfigsRequestResource) (kmsg.ConfigResourceType, string) {
 			return r.ResourceType, r.ResourceName
-		})
-	incrementalConfigsRule = configsRule(acl.AlterConfigs,
+		}), guardAlteredSubjects)
+	incrementalConfigsRule = withSubjects(configsRule(acl.AlterConfigs,
 		func(r *kmsg.IncrementalAlterConfigsRequest) *[]kmsg.IncrementalAlterConfigsRequestResource {
 			return &r.Resources
 		},
 		func(r *kmsg.IncrementalAlterConfigsRequestResource) (kmsg.ConfigResourceType, string) {
 			return r.ResourceType, r.ResourceName
-		})
+		}), guardIncrementalSubjects)
 )

@@ -202,7 +202,7 @@ var consumerHeartbeatRule = newRule(func(c *Call, req *kmsg.ConsumerGroupHeartbe
 }, "a regular expression matches only topics that the client may describe", readGroup, describeTopic)
 
 var streamsHeartbeatRule = newRule(func(c *Call, req *kmsg.StreamsGroupHeartbeatRequest) bool {
-	return c.maySubscribe(req.Group, topologyTopics(req.Topology))
+	return c.maySubscribe(req.Group, append(topologyTopics(req.Topology), topologySubjectOwners(req.Topology)...))
 }, "either Create to create missing internal topics", readGroup, describeTopic, createTopic, createInCluster)
 
 // hiddenTopics is the error of a group that uses a topic which the client may not describe.

@@ -149,7 +149,7 @@ var topicPartitionsRule = newRule(func(c *Call, req *kmsg.DescribeTopicPartition
 	return true
 }, "a listing of all topics is filtered", describeTopic)
 
-var createTopicsRule = newRule(func(c *Call, req *kmsg.CreateTopicsRequest) bool {
+var createTopicsRule = withSubjects(newRule(func(c *Call, req *kmsg.CreateTopicsRequest) bool {
 	amend(c, func(resp *kmsg.CreateTopicsResponse) {
 		for i := range resp.Topics {
 			if t := &resp.Topics[i]; t.ErrorCode == 0 && !c.grant.Sees(describeTopicConfigs, t.Topic) {
@@ -160,7 +160,8 @@ var createTopicsRule = newRule(func(c *Call, req *kmsg.CreateTopicsRequest) bool
 	})
 	return strip(c, &req.Topics, explained(kerror.TopicAuthorizationFailed),
 		func(t *kmsg.CreateTopicsRequestTopic) bool { return c.grant.MayCreateTopic(t.Topic) })
-}, "either Create; DescribeConfigs to see the new topic's configs", createTopic, createInCluster, describeTopicConfigs)
+}, "either Create; DescribeConfigs to see the new topic's configs", createTopic, createInCluster, describeTopicConfigs),
+	guardCreatedSubjects)
 
 var createPartitionsRule = newRule(func(c *Call, req *kmsg.CreatePartitionsRequest) bool {
 	return strip(c, &req.Topics, bare(kerror.TopicAuthorizationFailed),

@@ -24,6 +24,45 @@ type CatalogEntry struct {
 	Replace  bool `json:"Replace,omitempty"`
 }
 
+// Below feature level 6 there is no OutsideCatalog, so Table.Published records `table publish` with these values. No
+// snapshot has such an id, which makes them harmless to release 0.4.0.
+const (
+	PublishAllowed  int64 = -1
+	PublishTakeOver int64 = -2
+	PublishReplace  int64 = -3
+)
+
+// TakingOver reports whether `table publish` has yet to take effect on a table, below feature level 6.
+func (t *Table) TakingOver() bool {
+	return t.Published == PublishTakeOver || t.Published == PublishReplace
+}
+
+// RecordedEntries returns Outside.Entries, or below feature level 6 the entries that are to be taken over.
+func (im *Image) RecordedEntries() map[string]CatalogEntry {
+	if im.AtLeast(Level6) {
+		return im.Outside.Entries
+	}
+	entries := map[string]CatalogEntry{}
+	for name, t := range im.WantedTables() {
+		if t.TakingOver() {
+			entries[name] = CatalogEntry{Dir: t.Dir(), Topic: name, TakeOver: true, Replace: t.Published == PublishReplace}
+		}
+	}
+	return entries
+}
+
+// WantedTables returns the tables of WantedEntries, by the entries' names.
+func (im *Image) WantedTables() map[string]*Table {
+	byDir, wanted := map[string]*Table{}, map[string]*Table{}
+	for _, t := range im.Tables {
+		byDir[t.Dir()] = t
+	}
+	for name, e := range im.WantedEntries() {
+		wanted[name] = byDir[e.Dir]
+	}
+	return wanted
+}
+
 // PublishingPaused reports whether the cluster must leave the outside catalog alone, since it was restored or its tables
 // are in another store now. As with links, the original cluster may still run.
 func (im *Image) PublishingPaused(store string) bool {

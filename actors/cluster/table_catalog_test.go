@@ -25,13 +25,13 @@ func TestPublishingPaused(t *testing.T) {
 	}
 }
 
-func TestCheckKeptTableName(t *testing.T) {
+func TestKeptTableReservesItsName(t *testing.T) {
 	im := &Image{Tables: map[kafka.TopicID]*Table{
 		{1}: {Version: 1, Name: "Deleted"},
 		{2}: {Version: 1, Name: "db.Kept", Former: &FormerTopic{Configs: map[string]string{config.TableName: "kept"}}},
 	}}
 	for c, ok := range map[[2]string]bool{{"t", "deleted"}: false, {"t", " kept"}: false, {"db.Kept", "kept"}: true, {"t", "x"}: true} {
-		if err := im.CheckKeptTableName(c[0], c[1]); (err == nil) != ok {
+		if err := im.CheckTableName(c[0], map[string]string{config.TableName: c[1]}, nil); (err == nil) != ok {
 			t.Errorf("%q: %v", c, err)
 		}
 	}
@@ -59,7 +59,7 @@ func TestCheckTableName(t *testing.T) {
 		{"ORDERS", "", "true", false},
 		{"orders", "", "false", false}, // its frozen table would get the topic's name back
 	} {
-		err := im.CheckTableName(c.topic, map[string]string{config.TableName: c.name, config.TableEnable: c.enable})
+		err := im.CheckTableName(c.topic, map[string]string{config.TableName: c.name, config.TableEnable: c.enable}, nil)
 		if (err == nil) != c.ok {
 			t.Errorf("%+v: %v", c, err)
 		}

@@ -9,7 +9,7 @@ import (
 
 // FormerTopic is what a table remembers of the topic that it has lost.
 type FormerTopic struct {
-	// Configs has the topic's table configs. Their retention still applies.
+	// Configs has the topic's table configs and its deletion protection. Retention and protection still apply.
 	Configs map[string]string `json:"Configs,omitempty"`
 	// Logs has the bounds of each partition at the deletion of a topic that was filling the table, until the
 	// coordinator has recorded the FinalProgress.
@@ -22,7 +22,7 @@ type FormerTopic struct {
 	Shared   []kafka.Offset `json:"Shared,omitempty"`
 }
 
-// LogBounds is a partition's log start offset and high watermark. End is NoOffset if they are unknown.
+// LogBounds is a partition's log start offset and end. End is NoOffset if they are unknown.
 type LogBounds struct {
 	Start kafka.Offset `json:"Start"`
 	End   kafka.Offset `json:"End"`
@@ -78,6 +78,18 @@ func (im *Image) TableConfig(id kafka.TopicID) (c config.TopicTable) {
 		c.Enabled = false
 	}
 	return c
+}
+
+// CheckTableDeletable refuses to remove the rows of a protected table. A link takes tables from protected topics too.
+func (im *Image) CheckTableDeletable(t *Table) error {
+	if topic := im.Stored(t.Topic); topic != nil {
+		return config.CheckDeletable(topic.Name, topic.Configs)
+	}
+	if t.Former == nil || t.Rows == 0 || config.CheckDeletable(t.Name, t.Former.Configs) == nil {
+		return nil
+	}
+	return fmt.Errorf("the table keeps %s=true from topic %q; attach it to a protected topic, and then set that to false",
+		config.DeletionProtection, t.Name)
 }
 
 // TableByID returns the table with an ID, or nil.

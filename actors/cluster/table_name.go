@@ -41,7 +41,8 @@ func (im *Image) TopicsByTableName() map[string]*Topic {
 
 // CheckTableName refuses the configs of a new or existing topic if they give its table a name that is taken. A
 // configured name must also differ from those of topics without tables, and by more than case, which engines ignore.
-func (im *Image) CheckTableName(topic string, configs map[string]string) error {
+// seed is nil unless the topic is restored with a table.
+func (im *Image) CheckTableName(topic string, configs map[string]string, seed *TableSeed) error {
 	old, configured := im.Topics[topic], configuredName(configs)
 	name, enabled := cmp.Or(configured, topic), config.TableOf(configs).Enabled
 	switch {
@@ -57,21 +58,25 @@ func (im *Image) CheckTableName(topic string, configs map[string]string) error {
 			return fmt.Errorf("the table name %q belongs to another topic; set %s to an unused name", name, config.TableName)
 		}
 	}
+	renamed := configured != "" && (old == nil || old.TableName() != name)
+	if renamed && im.reserved(name, topic, seed) {
+		return fmt.Errorf("the table of a deleted topic has the name %q; attach or drop that table, or use another name", name)
+	}
 	return nil
 }
 
-// CheckKeptTableName refuses to configure the name of a deleted topic's table for another topic. Otherwise the right to
-// alter any topic would suffice to replace that table in catalogs.
-func (im *Image) CheckKeptTableName(topic, name string) error {
-	name = strings.TrimSpace(name)
-	if old := im.Topics[topic]; name == "" || (old != nil && old.TableName() == name) {
-		return nil
-	}
+// reserved reports whether deleted topics' tables have a name, and none of them is this topic's to continue. Otherwise
+// the right to alter any topic would suffice to replace such a table in catalogs.
+func (im *Image) reserved(name, topic string, seed *TableSeed) (taken bool) {
 	for id, t := range im.Tables {
 		kept := t.Version > 0 && im.Stored(id) == nil
-		if kept && t.Name != topic && strings.EqualFold(cmp.Or(im.TableConfig(id).Name, t.Name), name) {
-			return fmt.Errorf("the table of a deleted topic has the name %q; attach or drop that table, or use another name", name)
+		if !kept || !strings.EqualFold(cmp.Or(im.TableConfig(id).Name, t.Name), name) {
+			continue
 		}
+		if t.Name == topic || (seed != nil && im.KeptTable(seed) == t) {
+			return false
+		}
+		taken = true
 	}
-	return nil
+	return taken
 }

@@ -207,11 +207,7 @@ func (d *decider) createTopic(t *message.CreateTopic) message.TopicResult {
 		return fail(kerror.UnsupportedVersion, "%s", err)
 	}
 	if err := cmp.Or(config.ValidateTiering(nil, t.Configs, d.broker), d.checkTable(nil, t.Configs),
-		d.im.CheckTableName(t.Name, t.Configs), checkInternal(t.Internal, t.Configs)); err != nil {
-		return fail(kerror.InvalidConfig, "%s", err)
-	}
-	// A restored topic gets the kept table with its name.
-	if err := d.im.CheckKeptTableName(t.Name, t.Configs[config.TableName]); err != nil && t.Seed == nil {
+		d.im.CheckTableName(t.Name, t.Configs, t.Table), checkInternal(t.Internal, t.Configs)); err != nil {
 		return fail(kerror.InvalidConfig, "%s", err)
 	}
 	if len(t.Assignments) > 0 {

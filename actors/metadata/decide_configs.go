@@ -21,22 +21,10 @@ func (d *decider) alterConfigs(c *message.AlterConfigs) decision {
 	res := message.AlterResults{}
 	for i := range c.Resources {
 		r := &c.Resources[i]
-		code, text := d.alterForClient(r)
+		code, text := d.alter(r)
 		res.Resources = append(res.Resources, message.AlterResult{Type: r.Type, Name: r.Name, Code: code, Message: text})
 	}
 	return decision{body: res}
-}
-
-// alterForClient adds the check from which attaching a table is exempt.
-func (d *decider) alterForClient(r *message.AlterResource) (kerror.Code, string) {
-	for _, op := range r.Ops {
-		if r.Type == resourceTopic && op.Key == config.TableName && op.Op == config.OpSet && op.Value != nil {
-			if err := d.im.CheckKeptTableName(r.Name, *op.Value); err != nil {
-				return kerror.InvalidConfig, err.Error()
-			}
-		}
-	}
-	return d.alter(r)
 }
 
 // opDelete is the one operation that needs no value.
@@ -123,7 +111,7 @@ func (d *decider) alter(r *message.AlterResource) (kerror.Code, string) {
 func (d *decider) validateConfigs(r *message.AlterResource, old, next map[string]string) error {
 	switch r.Type {
 	case resourceTopic:
-		return cmp.Or(config.ValidateTopic(next, d.broker), d.validateTiering(old, next), d.im.CheckTableName(r.Name, next),
+		return cmp.Or(config.ValidateTopic(next, d.broker), d.validateTiering(old, next), d.im.CheckTableName(r.Name, next, nil),
 			checkSchemasKept(d.im.Topics[r.Name], next), checkMirrorConfigs(d.im.Topics[r.Name], next),
 			d.checkTable(d.im.Topics[r.Name], next), checkInternal(d.im.Topics[r.Name] != nil && d.im.Topics[r.Name].Internal, next))
 	case resourceGroup:

@@ -24,7 +24,9 @@ func (d *decider) tableOf(t *cluster.Topic) *cluster.Table {
 // formerTopic describes a topic that loses its table. mirror is nil unless a link will copy the topic again.
 func formerTopic(t *cluster.Topic, mirror *cluster.Mirror) *cluster.FormerTopic {
 	former := &cluster.FormerTopic{Configs: maps.Clone(t.Configs)}
-	maps.DeleteFunc(former.Configs, func(name, _ string) bool { return !slices.Contains(config.TableConfigs, name) })
+	maps.DeleteFunc(former.Configs, func(name, _ string) bool {
+		return name != config.DeletionProtection && !slices.Contains(config.TableConfigs, name)
+	})
 	if mirror == nil {
 		return former
 	}
@@ -49,8 +51,12 @@ func (d *decider) keepTable(t *cluster.Topic, drained []message.TopicLogs) {
 	}
 	kept := *table
 	kept.Former = formerTopic(t, copiedAgain)
-	if i := slices.IndexFunc(drained, func(l message.TopicLogs) bool { return l.Topic == table.Topic }); i >= 0 {
-		kept.Former.Logs = drained[i].Logs
+	i := slices.IndexFunc(drained, func(l message.TopicLogs) bool { return l.Topic == table.Topic })
+	if i >= 0 || (d.im.FillsTable(t) && copiedAgain == nil) {
+		kept.Former.Logs = message.UnknownLogs(t).Logs // the drain may not have known of the table, or of all partitions
+	}
+	if i >= 0 {
+		copy(kept.Former.Logs, drained[i].Logs)
 	}
 	d.add(record{Tables: &tablesRecord{Set: []*cluster.Table{&kept}}})
 }
@@ -178,25 +184,27 @@ func (d *decider) decideAttach(body json.RawMessage) (decision, error) {
 	case !d.im.Stranded(table):
 		return refuse(kerror.InvalidRequest, "only the table of a deleted or diverged topic can be attached; see `table list`"), nil
 	}
-	if own := d.im.Tables[c.Topic]; own != nil && own.Rows > 0 { // nothing protects a stranded table from a drop
-		if err := config.CheckDeletable(t.Name, t.Configs); err != nil {
-			return refuse(kerror.PolicyViolation, err.Error()), nil
-		}
+	protection := config.CheckDeletable(t.Name, t.Configs)
+	if err := d.im.CheckTableDeletable(table); err != nil && protection == nil { // it could be dropped there
+		return refuse(kerror.PolicyViolation, err.Error()), nil
 	}
-	former := cmp.Or(table.Former, &cluster.FormerTopic{})
-	if diverged := d.im.Stored(table.Topic); diverged != nil {
-		unprotected := config.CheckDeletable(t.Name, t.Configs) == nil
-		if err := config.CheckDeletable(diverged.Name, diverged.Configs); err != nil && unprotected { // it could be dropped there
-			return refuse(kerror.PolicyViolation, err.Error()), nil
+	if own := d.im.Tables[c.Topic]; own != nil {
+		if own.Rows > 0 && protection != nil {
+			return refuse(kerror.PolicyViolation, protection.Error()), nil
 		}
-		former = formerTopic(diverged, diverged.Mirror)
-		d.removeTableConfigs(diverged)
-	}
-	if code, text := d.addTableConfigs(t, former.Configs, true); code != kerror.None {
-		return refuse(code, text), nil
+		d.detachTable(*own, formerTopic(t, nil)) // before the topic gets the other table's retention
 	}
 	stranded := *table
-	stranded.Former, stranded.Progress = former, table.FinalProgress(table.Committed)
+	stranded.Name, stranded.Progress = t.Name, table.FinalProgress(table.Committed)
+	stranded.Former = cmp.Or(table.Former, &cluster.FormerTopic{})
+	if diverged := d.im.Stored(table.Topic); diverged != nil {
+		stranded.Former = formerTopic(diverged, diverged.Mirror)
+		d.removeTableConfigs(diverged)
+	}
+	d.add(record{Tables: &tablesRecord{Set: []*cluster.Table{&stranded}}}) // lets the topic configure the table's name
+	if code, text := d.addTableConfigs(t, stranded.Former.Configs, true); code != kerror.None {
+		return refuse(code, text), nil
+	}
 	d.attachTable(&stranded, c.Topic)
 	return decision{body: d.im.TableConfig(c.Topic).Retention}, nil
 }

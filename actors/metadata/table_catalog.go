@@ -31,15 +31,17 @@ func applyOutside(d *cluster.Image, r *outsideRecord) {
 
 // recordEntries decides CmdRecordEntries.
 func (d *decider) recordEntries(body json.RawMessage) (decision, error) {
-	if err := d.im.Require(cluster.Level6, "recording the outside catalog's tables"); err != nil {
-		return refuse(kerror.UnsupportedVersion, err.Error()), nil
-	}
 	var c message.RecordEntries
 	if err := json.Unmarshal(body, &c); err != nil {
 		return decision{}, err
 	}
 	if d.im.PublishingPaused(c.Store) {
 		return refusePaused(), nil
+	}
+	if !d.im.AtLeast(cluster.Level6) {
+		recorded := d.im.RecordedEntries()
+		d.markTables(cluster.PublishAllowed, func(name string) bool { return recorded[name].TakeOver && recorded[name] == c.Published[name] })
+		return decision{}, nil
 	}
 	changed := map[string]cluster.CatalogEntry{}
 	for name, e := range c.Dropped {
@@ -80,15 +82,15 @@ func refusePaused() decision {
 
 // publishTables decides CmdPublishTables.
 func (d *decider) publishTables(body json.RawMessage) (decision, error) {
-	if err := d.im.Require(cluster.Level6, "this command"); err != nil {
-		return refuse(kerror.UnsupportedVersion, err.Error()), nil
-	}
 	var c message.PublishTables
 	if err := json.Unmarshal(body, &c); err != nil {
 		return decision{}, err
 	}
 	if c.Topic != "" && d.im.PublishingPaused(c.Store) {
 		return refusePaused(), nil
+	}
+	if !d.im.AtLeast(cluster.Level6) {
+		return d.publishByMarks(c), nil
 	}
 	changed, wanted := d.newEntries(), d.im.WantedEntries()
 	all := maps.Clone(changed)
@@ -109,4 +111,46 @@ func (d *decider) publishTables(body json.RawMessage) (decision, error) {
 	}
 	d.add(record{Outside: &outsideRecord{Store: c.Store, Entries: changed}})
 	return decision{}, nil
+}
+
+// publishByMarks is publishTables below feature level 6, where tables have the names of their topics.
+func (d *decider) publishByMarks(c message.PublishTables) decision {
+	mark := cluster.PublishTakeOver
+	if c.Replace {
+		mark = cluster.PublishReplace
+	}
+	if d.markTables(mark, func(name string) bool { return c.Topic == "" || c.Topic == name }) == 0 {
+		return refuse(kerror.ResourceNotFound, "there is no such table to publish; see `table list`")
+	}
+	return decision{}
+}
+
+// markTables sets Published in the tables of the selected entries, and returns their number.
+func (d *decider) markTables(mark int64, selected func(name string) bool) int {
+	var r tablesRecord
+	wanted := d.im.WantedTables()
+	for _, name := range slices.Sorted(maps.Keys(wanted)) {
+		if selected(name) {
+			table := *wanted[name]
+			table.Published = mark
+			r.Set = append(r.Set, &table)
+		}
+	}
+	if len(r.Set) > 0 {
+		d.add(record{Tables: &r})
+	}
+	return len(r.Set)
+}
+
+// nextPublished returns Published for a table's next state. A commit neither undoes nor repeats `table publish`.
+func (d *decider) nextPublished(have *cluster.Table, proposed int64) int64 {
+	switch {
+	case d.im.AtLeast(cluster.Level6):
+		return proposed
+	case have.TakingOver(), proposed < 0:
+		return have.Published
+	case proposed == 0 && have.Published != 0 && d.im.Origin != nil:
+		return cluster.PublishAllowed
+	}
+	return proposed
 }

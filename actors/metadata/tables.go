@@ -70,6 +70,7 @@ func (d *decider) commitTables(body json.RawMessage) (decision, error) {
 		changed := have != nil && (have.Generation != commits[i].Generation || have.Version != commits[i].Version)
 		if have != nil {
 			changed = changed || have.ID() != next.ID()
+			next.Published = d.nextPublished(have, next.Published)
 			next.Former = cmp.Or(next.Former, have.Former) // the topic may have been deleted during the round
 		} else if d.im.TableByID(next.ID()) != nil { // the topic's earlier table has taken the directory along
 			next.Home = d.newID()
@@ -102,14 +103,13 @@ func (d *decider) dropTable(body json.RawMessage) (decision, error) {
 	if have == nil || have.Home != c.Home {
 		return refuse(kerror.ResourceNotFound, "the table does not exist; see `table list`"), nil
 	}
-	if t := d.im.Stored(c.Topic); t != nil {
-		if err := config.CheckDeletable(t.Name, t.Configs); err != nil {
-			return refuse(kerror.PolicyViolation, err.Error()), nil
-		}
+	if err := d.im.CheckTableDeletable(have); err != nil {
+		return refuse(kerror.PolicyViolation, err.Error()), nil
 	}
 	if have.Generation == c.Generation {
 		d.add(record{Tables: &tablesRecord{Set: []*cluster.Table{
-			{Topic: have.Topic, Name: have.Name, Home: have.Home, Generation: have.Generation + 1, Dropping: true}}}})
+			{Topic: have.Topic, Name: have.Name, Home: have.Home, Generation: have.Generation + 1, Dropping: true,
+				Published: d.nextPublished(have, 0)}}}})
 	}
 	return decision{}, nil
 }

@@ -50,6 +50,10 @@ var (
 	FlushTables = add(Call[[]kafka.TopicID, extension.None]{Name: "flush-tables", Level: cluster.Level6, Limit: small,
 		Server: tables})
 
+	// LogBounds returns the bounds of a partition that the node leads.
+	LogBounds = add(Call[BoundsRequest, cluster.LogBounds]{Name: "log-bounds", Level: cluster.Level6, Limit: small,
+		Server: tables})
+
 	// DrainTables precedes the deletion of topics, and returns the last bounds of their logs.
 	DrainTables = add(Call[TableDrain, []message.TopicLogs]{Name: "drain-tables", Level: cluster.Level6, Limit: small,
 		Server: tables})

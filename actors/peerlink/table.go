@@ -49,6 +49,15 @@ type TableWritten struct {
 	Problem string `json:"Problem,omitempty"`
 }
 
+// BoundsRequest asks for a log's start and high watermark. With Pause, it stops writes and asks for the log's end instead.
+type BoundsRequest struct {
+	Group wal.GroupID `json:"Group"`
+	Pause bool        `json:"Pause"`
+}
+
+// DrainPause is how long a partition refuses writes after a BoundsRequest with Pause.
+const DrainPause = 30 * time.Second
+
 // TableDrain asks a node to wait, at most for Wait, until the tables of some topics have all their records.
 type TableDrain struct {
 	Topics []kafka.TopicID `json:"Topics"`

@@ -112,6 +112,7 @@ type Broker struct {
 	Tiering                   Tiering
 	Backup                    Backup
 	TableCatalog              TableCatalog
+	StrictTableACLs           bool
 	Autopilot                 Autopilot
 	TopicDefaults             Topic
 

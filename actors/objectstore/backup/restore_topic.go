@@ -102,7 +102,7 @@ func (x *topicRestore) plan() {
 		}
 		topic, point := plan.Create, plan.Point
 		im := c.node.View.Image()
-		if _, given := x.request.Configs[config.TableName]; !given && im.CheckTableName(topic.Name, topic.Configs) != nil {
+		if _, given := x.request.Configs[config.TableName]; !given && im.CheckTableName(topic.Name, topic.Configs, topic.Table) != nil {
 			delete(topic.Configs, config.TableName) // the original's table has that name
 		}
 		x.create(topic, false, func(id kafka.TopicID) {

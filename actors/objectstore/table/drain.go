@@ -27,13 +27,14 @@ const (
 type drain struct {
 	*host
 	topics   []*cluster.Topic
+	pause    bool // stops the producers, so that no record follows the bounds
 	deadline time.Duration
 	reply    func([]message.TopicLogs, error)
 }
 
 // drain serves the call DrainTables.
 func (h *host) drain(req peerlink.TableDrain, reply func([]message.TopicLogs, error)) {
-	d := &drain{host: h, deadline: h.now() + req.Wait, reply: reply}
+	d := &drain{host: h, pause: true, deadline: h.now() + req.Wait, reply: reply}
 	im := h.image()
 	for _, id := range req.Topics {
 		if t := im.Stored(id); t != nil {
@@ -43,7 +44,8 @@ func (h *host) drain(req peerlink.TableDrain, reply func([]message.TopicLogs, er
 	d.readBounds(d.flush)
 }
 
-// flush waits until the tables have reached the ends of the logs. It replies with new bounds, since producers go on.
+// flush waits until the tables have reached the ends of the logs. It then reads them again, which renews the pause and
+// reaches new leaders.
 func (d *drain) flush(wanted []message.TopicLogs) {
 	im, behind := d.image(), map[wal.ReplicaID][]kafka.TopicID{}
 	for _, w := range wanted {
@@ -78,9 +80,9 @@ func (d *drain) readBounds(done func([]message.TopicLogs)) {
 		all = append(all, logs)
 		open += len(t.Partitions)
 		for i, p := range t.Partitions {
-			described := func(m *message.DescribeReplicaReply, err error) {
-				if err == nil && m.Reason == kerror.None {
-					logs.Logs[i] = cluster.LogBounds{Start: m.LogStart, End: m.HighWatermark}
+			described := func(bounds cluster.LogBounds, err error) {
+				if err == nil {
+					logs.Logs[i] = bounds
 				}
 				calls.release()
 				open--
@@ -88,18 +90,34 @@ func (d *drain) readBounds(done func([]message.TopicLogs)) {
 					finish()
 				}
 			}
-			calls.acquire(d.now(), func() { d.describeLeader(scope, p.Group, described) })
+			calls.acquire(d.now(), func() {
+				request := peerlink.BoundsRequest{Group: p.Group, Pause: d.pause}
+				peerlink.LogBounds.Ask(scope, d.node, d.leaderOf(p.Group), replyTimeout, request, described)
+			})
 		}
 	}
 }
 
-func (d *drain) describeLeader(scope *ask.Box, g wal.GroupID, done func(*message.DescribeReplicaReply, error)) {
-	if !d.leads(g) {
-		peerlink.DescribeReplica.Ask(scope, d.node, d.leaderOf(g), replyTimeout, g, done)
-		return
-	}
-	build := func(to message.ReplyTo) *message.DescribeReplica { return &message.DescribeReplica{ReplyTo: to} }
-	ask.For(scope, d.node.View.Replica(g), replyTimeout, build, done)
+// logBounds serves the call LogBounds.
+func (h *host) logBounds(req peerlink.BoundsRequest, reply func(cluster.LogBounds, error)) {
+	ask.For(h.box, h.node.View.Replica(req.Group), replyTimeout, func(to message.ReplyTo) *message.DescribeReplica {
+		m := &message.DescribeReplica{ReplyTo: to}
+		if req.Pause {
+			m.PauseWrites = peerlink.DrainPause
+		}
+		return m
+	}, func(m *message.DescribeReplicaReply, err error) {
+		switch {
+		case err != nil:
+			reply(cluster.LogBounds{}, err)
+		case !m.Leader:
+			reply(cluster.LogBounds{}, kerror.NotLeaderOrFollower)
+		case req.Pause:
+			reply(cluster.LogBounds{Start: m.LogStart, End: m.LogEnd}, nil)
+		default:
+			reply(cluster.LogBounds{Start: m.LogStart, End: m.HighWatermark}, nil)
+		}
+	})
 }
 
 // flush serves the call FlushTables.

@@ -30,6 +30,7 @@ type lookups struct {
 	answers map[datafile.Ref]datafile.Known
 	memory  int64
 	copied  bool  // a mirror's link has copied the schemas since the write began
+	warned  bool  // of a schema that the ACLs hide
 	outage  error // ends the look-ups, so that the other partitions do not wait for it again
 }
 
@@ -74,12 +75,17 @@ func (w *write) resolve(ref datafile.Ref, done func(error)) {
 					w.resolve(ref, done)
 				})
 		default:
-			k, err := w.interpret(ref, e)
-			if err == nil {
-				l.add(ref, k)
-			}
-			l.outage = err
-			done(err)
+			w.authorize(e, func(allowed bool, err error) {
+				k := datafile.Known{Denied: !allowed}
+				if allowed && err == nil {
+					k, err = w.interpret(ref, e)
+				}
+				if err == nil {
+					l.add(ref, k)
+				}
+				l.outage = err
+				done(err)
+			})
 		}
 	})
 }
@@ -139,20 +145,29 @@ func (w *write) lookUp(ref datafile.Ref, done func(*registry.Entry, error)) {
 		return
 	}
 	path := "/subjects/" + url.PathEscape(w.subject(cfg)) + "/versions/latest"
+	askRegistry(w, path, func(latest schemaapi.Schema, found bool, err error) {
+		if !found {
+			done(nil, err)
+			return
+		}
+		key.ID = latest.ID
+		byKey()
+	})
+}
+
+// askRegistry sends a GET request with the node's own rights.
+func askRegistry[T any](w *write, path string, done func(answer T, found bool, err error)) {
 	ask.For(w.box, w.node.Registry, registrycall.ReplyTimeout, func(to message.ReplyTo) *registrycall.Call {
 		return &registrycall.Call{ReplyTo: to, Request: schemaapi.Request{Method: http.MethodGet, Path: path}, Internal: true}
 	}, func(r *registrycall.CallReply, err error) {
-		var latest schemaapi.Schema
+		var answer T
 		switch {
-		case err != nil:
-			done(nil, err)
-		case r.Status == http.StatusNotFound:
-			done(nil, nil)
-		case r.Status != http.StatusOK || json.Unmarshal(r.Body, &latest) != nil:
-			done(nil, fmt.Errorf("the schema registry answered %d: %.200s", r.Status, r.Body))
+		case err != nil, r.Status == http.StatusNotFound:
+			done(answer, false, err)
+		case r.Status != http.StatusOK || json.Unmarshal(r.Body, &answer) != nil:
+			done(answer, false, fmt.Errorf("the schema registry answered %d: %.200s", r.Status, r.Body))
 		default:
-			key.ID = latest.ID
-			byKey()
+			done(answer, true, nil)
 		}
 	})
 }

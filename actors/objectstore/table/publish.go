@@ -50,7 +50,7 @@ func (c *coordinator) kept(d *duty, t *cluster.Table) int64 {
 	case p.snapshot != 0 && p.dir == t.Dir():
 		return p.snapshot
 	}
-	return t.Published
+	return max(t.Published, 0)
 }
 
 // mayExpire reports whether snapshots other than the kept one may expire by their age.
@@ -74,7 +74,7 @@ func (c *coordinator) publish(d *duty) {
 		return
 	}
 	t, name := plan.publishable(d)
-	if entry := plan.image.Outside.Entries[name]; name != p.name || entry != p.entry {
+	if entry := plan.entries[name]; name != p.name || entry != p.entry {
 		p.name, p.entry = name, entry
 		p.of = ""
 		p.timer.Cancel()
@@ -115,7 +115,7 @@ func (c *coordinator) commitOutside(d *duty, finish func(error)) {
 		c.box.Post(func() { finish(nil) })
 		return
 	}
-	entry := plan.image.Outside.Entries[name]
+	entry := plan.entries[name]
 	p.name, p.entry = name, entry
 	p.of = ""
 	blocked := plan.image.AtLeast(cluster.Level6) && entry.Dir != t.Dir()

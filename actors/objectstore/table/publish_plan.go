@@ -33,6 +33,7 @@ type catalogPlan struct {
 	image    *cluster.Image
 	paused   bool
 	names    map[string]string // of the tables to publish, by directory
+	entries  map[string]cluster.CatalogEntry
 	obsolete map[string]cluster.CatalogEntry
 }
 
@@ -58,6 +59,7 @@ func (c *coordinator) catalogPlan() catalogPlan {
 		for name, e := range im.WantedEntries() {
 			plan.names[e.Dir] = name
 		}
+		plan.entries = im.RecordedEntries()
 		plan.obsolete = maps.Clone(im.Outside.Entries)
 		maps.DeleteFunc(plan.obsolete, func(name string, e cluster.CatalogEntry) bool { return plan.names[e.Dir] == name })
 	}

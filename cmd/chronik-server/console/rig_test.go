@@ -21,6 +21,7 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/netio"
 	"chronik/actors/node/budget"
+	"chronik/actors/objectstore/backend"
 	"chronik/protocol/config"
 )
 
@@ -54,6 +55,8 @@ func startWith(t testing.TB, settings config.Settings, memory budget.Budget) *ri
 	settings.BindAddr, settings.KafkaPort = "127.0.0.1", l.Addr().(*net.TCPAddr).Port
 	log, set, fatal := slog.New(slog.DiscardHandler), metrics.NewSet(), func(why string) { panic(why) }
 	e, runtime := netio.NewEnv(log, fatal), actors.NewRuntime(set, log, fatal)
+	e.Tables, err = backend.NewTables(&settings, nil)
+	check(t, err)
 	service, err := auth.Open(e, &settings)
 	check(t, err)
 	h, err := broker.Start(broker.Options{Settings: &settings, Env: e, Runtime: runtime, Metrics: set, Auth: service,

@@ -39,6 +39,7 @@ var otherTests = map[string]proof{
 	"iceberg.catalog.token":                              {elsewhere: "actors/objectstore/table.TestOutsideCatalogLogsInWhenNeeded"},
 	"iceberg.catalog.uri":                                {elsewhere: "cmd/e2e/tables.TestOutsideCatalog"},
 	"iceberg.catalog.warehouse":                          {elsewhere: "protocol/iceberg.TestPublish"},
+	"iceberg.schema.acls.strict":                         {elsewhere: "cmd/chronik-server.TestTableShowsOnlyReadableSchemas"},
 	"backup.encryption.key.file":                         {elsewhere: "cmd/e2e/objectstore.TestBackupCommands"},
 	"backup.interval.ms":                                 {elsewhere: "actors/actortest.TestBackupSchedule"},
 	"backup.max.hold.ms":                                 {elsewhere: "actors/actortest.TestBackupHoldExpires"},
