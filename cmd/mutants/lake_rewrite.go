@@ -11,7 +11,7 @@ var rewriteMutants = []mutant{
 	{"LAKE", "an erasure keeps the older snapshots", "protocol/iceberg/overwrite.go",
 		"d.expire(time.Time{}, 0, 1)", "d.expire(time.Time{}, 0, maxSnapshots)", rewriteTests},
 	{"LAKE", "an erasure ignores deletion.protection", lakeDir + "erase.go",
-		"e.topic.Name, e.topic.Configs)", "e.topic.Name, nil)", rewriteTests},
+		"CheckTableDeletable(e.state)", "CheckTableDeletable(&cluster.Table{})", rewriteTests},
 	{"LAKE", "an erasure does not wait for records on their way", lakeDir + "erase.go",
 		"if t.status.Unread == 0 ||", "if t.status.Unread >= 0 ||", rewriteTests},
 	{"LAKE", "an erasure succeeds despite a lost file", lakeDir + "erase.go",

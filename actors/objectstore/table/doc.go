@@ -6,7 +6,7 @@
 //
 //   - Receives: TablesChanged, peerlink.Request, and the replies to what it sends.
 //   - Sends: Fetch, ReadBarrier and FindEpochEnd to replicas; reads to the segment and remote readers; look-ups to the
-//     schema registry; MetaCommand; the calls TablesDue, FlushTables, WriteTable and DescribeReplica.
+//     schema registry; MetaCommand; the calls TablesDue, FlushTables, WriteTable and LogBounds.
 //
 // # A round
 //
@@ -33,7 +33,7 @@
 //  8. An erasure or a repair succeeds only once its last commit has. Of an erased key, only a 16-bit tag is stored.
 //  9. No append or refill adds a row that a sidecar lists, and no refill one that the committed version has. A refill
 //     that may add other erased rows needs consent, and one that may have added rows that were not lost reports that.
-//  10. No file is deleted that a restore point needs, or that another cluster has written (foreign.go).
+//  10. No file is deleted that a restore point needs. A restored cluster deletes only files that it provably owns.
 //  11. A table with a seed gets no version, and so no rows, until all files of its source are in its own directory.
 //
 // # Where to change what
@@ -62,6 +62,7 @@
 //	commits.go      the metadata command
 //	directory.go    a table's files; adoption
 //	foreign.go      files that were copied from another cluster
+//	owned.go        which files a restored cluster may delete
 //	restore.go      copying a restored table
 //	sweep.go        when a directory is listed; its conditions
 //	census.go       missing and unused files

@@ -9,7 +9,6 @@ import (
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
-	"chronik/protocol/config"
 	"chronik/protocol/extension"
 	"chronik/protocol/iceberg"
 	"chronik/protocol/iceberg/datafile"
@@ -81,12 +80,10 @@ func (t *task) noteUnmatched() {
 }
 
 func (e *erasure) erase() {
-	if e.topic != nil {
-		if err := config.CheckDeletable(e.topic.Name, e.topic.Configs); err != nil {
-			e.task.fail(err)
-			e.fill()
-			return
-		}
+	if err := e.image().CheckTableDeletable(e.state); err != nil {
+		e.task.fail(err)
+		e.fill()
+		return
 	}
 	switch c := &e.task.catchUp; {
 	case e.task.cutoff > 0:

@@ -4,13 +4,10 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 
 	"chronik/actors/api/admincall"
 	"chronik/actors/ask"
-	"chronik/actors/cluster"
-	"chronik/actors/node/health"
 	"chronik/actors/peerlink"
 	"chronik/protocol/extension"
 	"chronik/protocol/iceberg/datafile"
@@ -198,11 +195,8 @@ func (r *round) succeed(t *task) {
 	s, settings := &t.status, r.node.Config()
 	s.Finished, s.Metadata = true, r.state.Metadata
 	s.SweepMs, s.PointsMs = -1, -1
-	blocked := slices.ContainsFunc(r.node.Health.Conditions.Of(health.SweepBlocked), func(c health.Condition) bool {
-		return c.Subject == cluster.TablesDir+r.duty.subject
-	})
-	if r.objects.MayExpire() == nil && !blocked {
-		s.SweepMs = settings.Tiering.Sweep.Milliseconds() + 2*settings.Tiering.DeleteDelay.Milliseconds()
+	if within, known := r.duty.sweep.deletesWithin(r.state); known {
+		s.SweepMs = within.Milliseconds()
 	}
 	s.HasPoints = !r.inDataDir()
 	if b := settings.Backup; b.Interval > 0 && b.Retention >= 0 {

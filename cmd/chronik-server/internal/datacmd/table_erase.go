@@ -174,7 +174,7 @@ func showLastCopy(s *term.Sheet, c admin.LastCopy) {
 	case len(c.Permanent) > 0:
 		s.Line("copies stay until you delete these restore points, which do not expire: %s", someOf(c.Permanent, len(c.Permanent)))
 	case c.FilesMs < 0:
-		s.Line("the old files stay while deletions are paused, as briefly after a restart; " +
+		s.Line("the old files stay until deletions resume (a restart pauses them briefly); " +
 			"see `cluster doctor`, and get the time later with --dry-run")
 	case c.Problem != "":
 		s.Line("the old files are deleted by about %s, unless restore points keep them; cannot list those: %s", at(c.FilesMs), c.Problem)
