@@ -192,3 +192,15 @@ func TestTableDrainWithoutDeletion(t *testing.T) {
 	w.command(message.CmdDeleteTopics, must.JSON(message.DeleteTopics{Topics: []message.TopicName{{Name: "t"}}}))
 	w.c.awaitProblem(t, health.TableGap, "may lack records")
 }
+
+func TestTableOfAProtectedFormerTopicRefusesErasure(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.putRecord(0, batch.Record{Key: []byte("k"), Value: []byte("a")})
+	w.deleteTopic()
+	w.expectRows("0a")
+	detached := *w.table() // as a link leaves it
+	detached.Former = &cluster.FormerTopic{Configs: map[string]string{config.DeletionProtection: "true"}}
+	w.command(message.CmdCommitTables, must.JSON([]message.TableCommit{{Version: detached.Version, Next: detached}}))
+	w.expectTaskError(w.erase("k"), config.DeletionProtection)
+	w.expectRows("0a")
+}

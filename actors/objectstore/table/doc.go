@@ -46,7 +46,7 @@
 //	drain.go        the last commit before a topic is deleted
 //	leaderless.go   who coordinates; partitions without a leader
 //	convert.go      which records become rows
-//	lookup.go       schemas
+//	lookup*.go      schemas, and which of them the ACLs allow
 //	columns.go      what is shown of a table's columns
 //	quality.go      why rows are bad, and the condition for it
 //	coordinator.go  which tables need a round, and when; conditions
