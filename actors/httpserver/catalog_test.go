@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -56,11 +55,10 @@ func check(t *testing.T, err error) {
 
 func startCatalog(t *testing.T, logins bool) *catalogRig {
 	t.Parallel()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	port, err := netio.ReservePort()
 	check(t, err)
-	check(t, l.Close())
 	r := &catalogRig{t: t, settings: config.Settings{Mode: config.Standalone, NodeID: 1, DataDir: t.TempDir(),
-		BindAddr: "127.0.0.1", KafkaPort: l.Addr().(*net.TCPAddr).Port}}
+		BindAddr: "127.0.0.1", KafkaPort: port}}
 	if logins {
 		r.settings.Kafka = map[string]string{
 			"listeners": "SASL_PLAINTEXT://:1", "sasl.enabled.mechanisms": "PLAIN", "super.users": "User:admin",

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -138,13 +139,14 @@ func address(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Ito
 
 // freePorts returns n ports on which nobody listens.
 func freePorts(n int) (ports []int, err error) {
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+	for len(ports) < n {
+		port, err := netio.ReservePort()
 		if err != nil {
 			return nil, err
 		}
-		defer l.Close() // not before the end, so that all ports differ
-		ports = append(ports, l.Addr().(*net.TCPAddr).Port)
+		if !slices.Contains(ports, port) {
+			ports = append(ports, port)
+		}
 	}
 	return ports, nil
 }

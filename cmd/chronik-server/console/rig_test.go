@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -48,11 +47,10 @@ func start(t testing.TB, settings config.Settings) *rig {
 }
 
 func startWith(t testing.TB, settings config.Settings, memory budget.Budget) *rig {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	port, err := netio.ReservePort()
 	check(t, err)
-	check(t, l.Close())
 	settings.Mode, settings.NodeID, settings.DataDir = config.Standalone, 1, t.TempDir()
-	settings.BindAddr, settings.KafkaPort = "127.0.0.1", l.Addr().(*net.TCPAddr).Port
+	settings.BindAddr, settings.KafkaPort = "127.0.0.1", port
 	log, set, fatal := slog.New(slog.DiscardHandler), metrics.NewSet(), func(why string) { panic(why) }
 	e, runtime := netio.NewEnv(log, fatal), actors.NewRuntime(set, log, fatal)
 	e.Tables, err = backend.NewTables(&settings, nil)
