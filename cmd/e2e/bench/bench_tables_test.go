@@ -15,7 +15,9 @@ import (
 
 	"chronik/actors/objectstore"
 	"chronik/cmd/e2e"
+	"chronik/protocol/batch"
 	"chronik/protocol/config"
+	"chronik/protocol/kafka"
 )
 
 const (
@@ -23,6 +25,8 @@ const (
 	figureShrunk    = "bytes of Parquet per byte"
 	figureFiles     = "data files"
 	figureDuration  = "seconds"
+	figureErased    = "seconds to erase a key"
+	figureEraseRead = "share of the table read to erase it"
 )
 
 // tableLoadMB is what producers send per second beside a table. One core cannot convert the 50 MB of uploadRow.
@@ -88,15 +92,41 @@ func tableBacklogRow() experiment {
 		r.use(n)
 		e2e.AwaitSeries(r.t, n, fmt.Sprint("chronik_memory_budget_bytes ", memory))
 		o := newOrderTopic(r, avroOrders, 16)
+		o.sendTombstone("ada")
 		o.fill(r.run.bytes(10))
 		r.record(figureDuration, o.convert().Seconds())
+		o.erase("ada")
 		r.record(figureMemory, float64(e2e.ProcField(r.t, n.Cmd.Process.Pid, "status", `VmHWM:\s+(\d+) kB`)<<10)/1e6)
 		r.record(figureFiles, float64(o.table().Files))
 	}}
 	return experiment{name: "table-backlog", optional: true, once: true, turns: []benchTurn{turn},
 		method: "The same Avro records in 16 partitions. A cgroup limits the node's memory, including its page cache. " +
-			"The time ends when the table has every row. Memory is the peak since the node started.",
-		lines: []benchLine{turn.line(figureDuration), turn.line(figureConverted), turn.line(figureMemory), turn.line(figureFiles)}}
+			"The time ends when the table has every row. Then `table erase` removes a key that has one row; " +
+			"its reads include those of merges meanwhile. Memory is the peak since the node started.",
+		lines: []benchLine{turn.line(figureDuration), turn.line(figureConverted), turn.line(figureMemory), turn.line(figureFiles),
+			turn.line(figureErased), turn.line(figureEraseRead)}}
+}
+
+func (o *orderTopic) sendTombstone(key string) {
+	b := batch.NewBuilder(batch.Params{})
+	b.Add(kafka.Timestamp(time.Now().UnixMilli()), []byte(key), nil)
+	o.send(0, b.Build(), 1)
+}
+
+// erase records what it costs to erase a key that has one row.
+func (o *orderTopic) erase(key string) {
+	const downloaded = `chronik_object_store_bytes_total{operation="get"}`
+	r := o.turn
+	cli := e2e.CommandLine{T: r.t, Addrs: []string{r.broker.addr}}
+	before := e2e.Metric(r.t, r.nodes[0], downloaded)
+	began := time.Now()
+	result := cli.Try("", "table erase --yes", o.name, "--key", key)
+	r.record(figureErased, time.Since(began).Seconds())
+	table := o.table()
+	if result.Code != 0 || table.Rows != o.records.Load()-1 {
+		r.t.Fatalf("%d of %d rows are left after %+v", table.Rows, o.records.Load(), result)
+	}
+	r.record(figureEraseRead, float64(e2e.Metric(r.t, r.nodes[0], downloaded)-before)/float64(table.SizeBytes))
 }
 
 // convert enables the table, records what the backlog cost, and returns how long it took.
