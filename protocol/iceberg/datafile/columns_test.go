@@ -291,7 +291,9 @@ func TestReusedNumber(t *testing.T) {
 		columns []string // that get the field
 		renames string
 	}{
-		{[]string{"a", "", "b", "c"}, []int{1, 2, 3, 1, 4, 3}, []string{"a", "", "b", "a", "b", "b"}, "column b gets M#2 as c in schema 4"},
+		{[]string{"a", "", "b", "c"}, []int{1, 2, 3, 1, 4, 3}, []string{"a", "", "b", "a", "b", "b"},
+			"column b gets M#2 as c in schema 4 column b, not a, gets M#2 as b in schema 3"},
+		{[]string{"a", "", "b"}, []int{2, 1, 2, 3}, []string{"", "a", "", "b"}, "column b, not a, gets M#2 as b in schema 3"},
 		{[]string{"", "a", "b"}, []int{2, 1, 3}, []string{"a", "", "a"}, "column a gets M#2 as b in schema 3"},
 		{[]string{"a", "b", ""}, []int{1, 3, 2}, []string{"a", "", "a"}, "column a gets M#2 as b in schema 2"},
 		{[]string{"a", "", "b"}, []int{1, 3, 2, 3}, []string{"a", "a", "", "a"}, "column a gets M#2 as b in schema 3"},

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 
 	"chronik/protocol/iceberg"
 )
@@ -50,21 +51,40 @@ func Splits(s iceberg.Schema) (splits []Split) {
 	return splits
 }
 
-// Rename is a Protobuf field that fills a column by its number, under another name. It may really be a new field.
+// Rename is a Protobuf field number with a new name. Whether that is still the same field is a guess, so it is reported
+// both when the number keeps its column and when it gets a new one.
 type Rename struct {
 	column string
+	former string // the number's first column, if it was taken for a new field
 	field  sighting
 }
 
-func (r Rename) String() string { return fmt.Sprintf("column %s gets %s", r.column, r.field) }
+func (r Rename) String() string {
+	if r.former != "" {
+		return fmt.Sprintf("column %s, not %s, gets %s", r.column, r.former, r.field)
+	}
+	return fmt.Sprintf("column %s gets %s", r.column, r.field)
+}
 
 // Renames returns the renames of a table, newest first.
 func Renames(s iceberg.Schema) (renames []Rename) {
+	type number struct{ parent, key string }
+	firstColumn := map[number]iceberg.Field{}
 	for path, f := range Fields(s) {
 		n := notesOf(f)
 		for _, seen := range n.sightings() {
-			if seen.name != "" && seen.name != n.source {
-				renames = append(renames, Rename{path, seen})
+			at := number{strings.TrimSuffix(path, f.Name), seen.key}
+			if _, ok := firstColumn[at]; !ok {
+				firstColumn[at] = f
+			}
+			first := firstColumn[at]
+			sameField := func(other sighting) bool { return other.key == seen.key && other.name == seen.name }
+			switch {
+			case seen.name == "":
+			case seen.name != n.source:
+				renames = append(renames, Rename{column: path, field: seen})
+			case first.ID != f.ID && !slices.ContainsFunc(notesOf(first).sightings(), sameField):
+				renames = append(renames, Rename{column: path, former: at.parent + first.Name, field: seen})
 			}
 		}
 	}
