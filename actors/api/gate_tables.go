@@ -41,10 +41,15 @@ func guardCreatedSubjects(c *Call, req *kmsg.CreateTopicsRequest) bool {
 		func(t *kmsg.CreateTopicsRequestTopic) bool { return !slices.ContainsFunc(t.Configs, denied) })
 }
 
+// guardAlteredSubjects allows an unchanged subject, since AlterConfigs has to repeat all configs.
 func guardAlteredSubjects(c *Call, req *kmsg.AlterConfigsRequest) bool {
-	denied := func(x kmsg.AlterConfigsRequestResourceConfig) bool { return c.deniesSubject(x.Name, x.Value) }
-	return strip(c, &req.Resources, subjectDenied,
-		func(r *kmsg.AlterConfigsRequestResource) bool { return !slices.ContainsFunc(r.Configs, denied) })
+	return strip(c, &req.Resources, subjectDenied, func(r *kmsg.AlterConfigsRequestResource) bool {
+		topic := c.Image().Topics[r.ResourceName]
+		return !slices.ContainsFunc(r.Configs, func(x kmsg.AlterConfigsRequestResourceConfig) bool {
+			unchanged := topic != nil && x.Value != nil && topic.Configs[x.Name] == *x.Value
+			return !unchanged && c.deniesSubject(x.Name, x.Value)
+		})
+	})
 }
 
 func guardIncrementalSubjects(c *Call, req *kmsg.IncrementalAlterConfigsRequest) bool {

@@ -105,6 +105,12 @@ func TestTableSubjectNeedsDescribe(t *testing.T) {
 	if err != nil || !errors.Is(altered[0].Err, kerr.TopicAuthorizationFailed) {
 		t.Errorf("AlterConfigs: %+v, %v", altered, err)
 	}
+	s.ok("topic create t-set" + subject + asRoot)
+	altered, err = kadm.NewClient(team).AlterTopicConfigsState(t.Context(),
+		[]kadm.AlterConfig{{Name: config.TableSubject, Value: new("secret-value")}, {Name: "retention.ms", Value: new("-1")}}, "t-set")
+	if err != nil || altered[0].Err != nil {
+		t.Errorf("AlterConfigs with the same subject: %+v, %v", altered, err)
+	}
 	heartbeat := kmsg.StreamsGroupHeartbeatRequest{Group: "g", Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{
 		Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{StateChangelogTopics: []kmsg.TopicInfo{{
 			Topic: "t5", Configs: []kmsg.TopicInfoConfig{{Key: config.TableSubject, Value: "secret-value"}}}}}}}}

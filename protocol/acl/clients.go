@@ -2,24 +2,21 @@ package acl
 
 import (
 	"maps"
+	"net/netip"
 	"slices"
-	"strings"
 )
 
 // Client is a principal at an address.
 type Client struct{ Principal, Host string }
 
 // Clients returns the clients that the ACLs of some topics tell apart, in order. Everyone and Wildcard stand for the
-// principals and addresses that none of them names, and a range's first address for the range.
+// principals and addresses that none of them names, and the first address of each part of a range for that part.
 func (s *Set) Clients(topics []string) (clients []Client) {
 	hosts := map[string][]string{Everyone: {Wildcard}}
 	for _, topic := range topics {
 		for acls := range s.covering(Topic, topic) {
 			for _, a := range acls {
-				host, _, _ := strings.Cut(a.Host, "/")
-				if !slices.Contains(hosts[a.Principal], host) {
-					hosts[a.Principal] = append(hosts[a.Principal], host)
-				}
+				hosts[a.Principal] = append(hosts[a.Principal], boundaries(a.Host)...)
 			}
 		}
 	}
@@ -31,4 +28,26 @@ func (s *Set) Clients(topics []string) (clients []Client) {
 		}
 	}
 	return clients
+}
+
+// boundaries returns the first address that an ACL's host matches, and the first one after it that it does not.
+func boundaries(host string) []string {
+	p, err := netip.ParsePrefix(host)
+	if err != nil {
+		addr, err := netip.ParseAddr(host)
+		if err != nil {
+			return []string{host}
+		}
+		p = netip.PrefixFrom(addr, addr.BitLen())
+	}
+	first := p.Masked().Addr()
+	octets := first.AsSlice()
+	for bit := p.Bits(); bit < first.BitLen(); bit++ {
+		octets[bit/8] |= 0x80 >> (bit % 8)
+	}
+	last, _ := netip.AddrFromSlice(octets)
+	if next := last.Next(); next.IsValid() {
+		return []string{first.String(), next.String()}
+	}
+	return []string{first.String()}
 }

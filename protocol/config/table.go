@@ -117,7 +117,7 @@ var tableRows = []row{
 		doc:    "Warehouse in the outside catalog, if it has several."},
 	{name: "iceberg.schema.acls.strict", scope: compared, typ: TypeBoolean, def: "false", own: true,
 		broker: func(b *Broker, v value) { b.StrictTableACLs = v.num != 0 },
-		doc:    "An Iceberg table uses only schemas that all readers of its topic may read, not just those who may also write to it or alter it."},
+		doc:    "Every Iceberg table, also one from release 0.4.0, uses only schemas that all readers of its topic may read."},
 }
 
 // serviceURL does not quote the value, which may contain a password by mistake.

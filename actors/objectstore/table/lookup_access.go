@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"chronik/actors/registry"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
+	"chronik/protocol/iceberg/datafile"
 	"chronik/protocol/schemaapi"
 )
 
@@ -17,7 +19,7 @@ func (w *write) authorize(e *registry.Entry, done func(allowed bool, err error))
 		done(true, nil)
 		return
 	}
-	// The registry also lets a deleted version's subject count.
+	// As in the registry, subjects of soft-deleted versions grant access too.
 	path := fmt.Sprintf("/schemas/ids/%d/subjects?deleted=true&subject=%s", e.ID, url.QueryEscape(e.Context))
 	askRegistry(w, path, func(subjects []string, _ bool, err error) {
 		reader := w.deniedReader(slices.Concat(subjects, e.Subjects))
@@ -30,12 +32,17 @@ func (w *write) authorize(e *registry.Entry, done func(allowed bool, err error))
 	})
 }
 
-// deniedReader returns a principal who may read the table but no schema of these subjects, or "". A record does not say
-// who wrote it, so each reader who could have chosen the schema counts: by a record's id, or by the topic's context.
-func (w *write) deniedReader(subjects []string) string {
+// deniedReader returns a reader of the table from whom a schema of these subjects must be hidden, or "".
+//
+// A record does not say who wrote it. So unless the check is strict, a schema that some producer may read counts as a
+// part of the topic's data. Any other is hidden from readers who could have chosen it, by a record's id or the topic's context.
+func (w *write) deniedReader(subjects []string) (denied string) {
 	broker := w.node.Config()
-	cfg, _ := config.EffectiveTopic(w.topic.Configs, broker)                   // valid despite an error
-	if !broker.Access.Authorize || slices.Contains(subjects, w.subject(cfg)) { // setting a subject needs the right to read it
+	strict := broker.StrictTableACLs
+	// Tables of release 0.4.0 keep decoding: their producers may be super users, or log in to the registry as another user.
+	enforced := broker.Access.Authorize && (strict || datafile.Upgraded(w.request.Schema))
+	cfg, _ := config.EffectiveTopic(w.topic.Configs, broker)    // valid despite an error
+	if !enforced || slices.Contains(subjects, w.subject(cfg)) { // setting a subject needs the right to read it
 		return ""
 	}
 	var owners []string
@@ -44,14 +51,21 @@ func (w *write) deniedReader(subjects []string) string {
 	}
 	acls, topic := w.image().Rules().ACLs, w.topic.Name
 	for _, c := range acls.Clients(append([]string{topic}, owners...)) {
-		may := func(op acl.Operation, name string) bool {
-			r := acl.Request{Principal: c.Principal, Host: c.Host, Operation: op, Resource: acl.Topic, Name: name}
+		allowed := func(op acl.Operation, resource acl.ResourceType, name string) bool {
+			r := acl.Request{Principal: c.Principal, Host: c.Host, Operation: op, Resource: resource, Name: name}
 			return broker.Access.Policy.Decide(acls, r).Allowed
 		}
-		counts := may(acl.Read, topic) && (broker.StrictTableACLs || may(acl.Write, topic) || may(acl.AlterConfigs, topic))
-		if counts && !slices.ContainsFunc(owners, func(owner string) bool { return may(acl.Describe, owner) }) {
-			return c.Principal
+		may := func(op acl.Operation) bool { return allowed(op, acl.Topic, topic) }
+		switch {
+		case !strict && allowed(acl.Alter, acl.Cluster, acl.ClusterName):
+			// Administrators can grant themselves any right, and their rights say nothing about the topic's producers.
+		case slices.ContainsFunc(owners, func(owner string) bool { return allowed(acl.Describe, acl.Topic, owner) }):
+			if !strict && may(acl.Write) {
+				return ""
+			}
+		case may(acl.Read) && (strict || may(acl.Write) || may(acl.AlterConfigs)):
+			denied = cmp.Or(denied, c.Principal)
 		}
 	}
-	return ""
+	return denied
 }

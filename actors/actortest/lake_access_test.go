@@ -1,0 +1,66 @@
+package actortest
+
+import (
+	"fmt"
+	"testing"
+
+	"chronik/actors/cluster"
+	"chronik/protocol/acl"
+	"chronik/protocol/config"
+)
+
+// TestTableWithSharedSchema: the user ops has all rights on the topic from most of a network, and none on the subject.
+func TestTableWithSharedSchema(t *testing.T) {
+	allow := func(user string, op acl.Operation, topic string) acl.ACL {
+		return acl.ACL{Resource: acl.Topic, Pattern: acl.Literal, Name: topic, Principal: "User:" + user,
+			Host: acl.Wildcard, Operation: op, Permission: acl.Allow}
+	}
+	admin := func(user string) acl.ACL {
+		a := allow(user, acl.Alter, acl.ClusterName)
+		a.Resource = acl.Cluster
+		return a
+	}
+	ops := allow("ops", acl.All, "t")
+	ops.Host = "10.0.0.0/8"
+	subnet := ops
+	subnet.Host, subnet.Permission = "10.0.0.0/24", acl.Deny
+	producer := []acl.ACL{allow("shop", acl.Write, "t"), allow("shop", acl.Describe, "com.R")}
+	for _, c := range []struct {
+		name                      string
+		acls                      []acl.ACL
+		released, strict, decoded bool
+	}{
+		{name: "no producer may read it"},
+		{name: "a denied subnet", acls: []acl.ACL{subnet}},
+		{name: "a producer may read it", acls: producer, decoded: true},
+		{name: "strict despite a producer", acls: producer, strict: true},
+		{name: "an engine may read it", acls: []acl.ACL{allow("engine", acl.Read, "*")}},
+		{name: "an administrator may read it", acls: []acl.ACL{allow("root", acl.All, "*"), admin("root")}},
+		{name: "ops is an administrator", acls: []acl.ACL{admin("ops")}, decoded: true},
+		{name: "a table of 0.4.0", released: true, decoded: true},
+		{name: "strict with a table of 0.4.0", released: true, strict: true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			level := cluster.Level6
+			if c.released {
+				level = cluster.Level5
+			}
+			var w lakeScene
+			atLevel(level, func() { w = newLakeScene(t, 1) })
+			w.c.Nodes[0].Crash()
+			setOn(w.c.Nodes, "authorizer.class.name", config.StandardAuthorizer)
+			setOn(w.c.Nodes, "super.users", acl.Anonymous)
+			setOn(w.c.Nodes, "iceberg.schema.acls.strict", fmt.Sprint(c.strict))
+			w.boot()
+			w.awaitWritable()
+			for _, a := range append([]acl.ACL{ops}, c.acls...) {
+				insist(w.c, createACLRequest(a), func() {})
+				w.await("the ACL", func() bool { return w.newest().Rules().ACLs.Has(a) })
+			}
+			row := w.rowOf(framed(w.registerField("com.R", `"int"`), "\x02"))
+			if decoded := len(row.Leaves["a"]) > 0; decoded != c.decoded {
+				t.Errorf("decoded is %v: %+v", decoded, row)
+			}
+		})
+	}
+}
