@@ -16,6 +16,7 @@ import (
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
 	"chronik/protocol/must"
 )
 
@@ -203,4 +204,32 @@ func TestTableOfAProtectedFormerTopicRefusesErasure(t *testing.T) {
 	w.command(message.CmdCommitTables, must.JSON([]message.TableCommit{{Version: detached.Version, Next: detached}}))
 	w.expectTaskError(w.erase("k"), config.DeletionProtection)
 	w.expectRows("0a")
+}
+
+// TestTableDrainStopsANewLeader: the store holds up the deletion, and the leadership moves meanwhile.
+func TestTableDrainStopsANewLeader(t *testing.T) {
+	w := newLakeScene(t, 3)
+	w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
+	w.put(0, "a")
+	p := w.newest().Topics["t"].Partitions[0]
+	old, _ := w.leaderOf(p)
+	w.c.NewClient("admin").Ask(old, &kmsg.DeleteTopicsRequest{Version: 4, TopicNames: []string{"t"}, TimeoutMillis: 30000},
+		func(kmsg.Response, error) {})
+	w.c.RunFor(time.Second)
+	next := w.c.Nodes[0]
+	if KafkaAddr(next.ID) == old {
+		next = w.c.Nodes[1]
+	}
+	w.c.transferTo(next, p.Group)
+	w.c.RunFor(time.Second)
+	req := &kmsg.ProduceRequest{Version: 8, Acks: 1, TimeoutMillis: 3000, Topics: []kmsg.ProduceRequestTopic{{Topic: "t",
+		Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch.Build(batch.Params{}, []batch.Record{{Value: []byte("b")}})}}}}}
+	var code kerror.Code
+	w.ask(func() string { return KafkaAddr(next.ID) }, req, func(r kmsg.Response) bool {
+		code = kerror.Code(r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode)
+		return true
+	})
+	if code != kerror.NotEnoughReplicas {
+		t.Fatalf("the new leader answered %v", code)
+	}
 }

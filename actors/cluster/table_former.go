@@ -80,12 +80,15 @@ func (im *Image) TableConfig(id kafka.TopicID) (c config.TopicTable) {
 	return c
 }
 
+// MayHaveRows reports whether the table has rows, or is being restored.
+func (t *Table) MayHaveRows() bool { return t.Rows > 0 || t.Seed != nil }
+
 // CheckTableDeletable refuses to remove the rows of a protected table. A link takes tables from protected topics too.
 func (im *Image) CheckTableDeletable(t *Table) error {
 	if topic := im.Stored(t.Topic); topic != nil {
 		return config.CheckDeletable(topic.Name, topic.Configs)
 	}
-	if t.Former == nil || t.Rows == 0 || config.CheckDeletable(t.Name, t.Former.Configs) == nil {
+	if t.Former == nil || !t.MayHaveRows() || config.CheckDeletable(t.Name, t.Former.Configs) == nil {
 		return nil
 	}
 	return fmt.Errorf("the table keeps %s=true from topic %q; attach it to a protected topic, and then set that to false",

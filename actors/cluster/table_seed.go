@@ -36,7 +36,7 @@ type RestoredLog struct {
 
 // lastShared returns the furthest position up to which a table has provably skipped none of the log's records, given
 // its position at the point and a later one. An election looks like a rollback to a recent copy, after which the same
-// offsets have other records. So a position counts only in the point's own epoch, or behind the log's last batch.
+// offsets have other records. So a position counts only in the point's own epoch, or directly after the log's last batch.
 func (l RestoredLog) lastShared(point, later TablePosition) (_ TablePosition, found bool) {
 	if point.Adopted || point.Attached || later.Adopted || later.Attached {
 		return point, false

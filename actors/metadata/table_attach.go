@@ -137,11 +137,17 @@ func (d *decider) addTableConfigs(t *cluster.Topic, configs map[string]string, e
 }
 
 // attachTable gives a stranded table to the topic that is stored under an id, whose own table is then stranded. The
-// workers place the positions in the topic's log.
+// workers place the positions in the topic's log. The topic inherits the table's deletion protection.
 func (d *decider) attachTable(table *cluster.Table, to kafka.TopicID) {
 	t := d.im.Stored(to)
 	if own := d.im.Tables[to]; own != nil {
 		d.detachTable(*own, formerTopic(t, nil))
+	}
+	if d.im.CheckTableDeletable(table) != nil {
+		configs := map[string]string{}
+		maps.Copy(configs, t.Configs)
+		configs[config.DeletionProtection] = "true"
+		d.add(record{Configs: &configsRecord{Type: resourceTopic, Name: t.Name, Configs: configs}})
 	}
 	next := *table
 	next.Name, next.Former = t.Name, nil
@@ -189,7 +195,7 @@ func (d *decider) decideAttach(body json.RawMessage) (decision, error) {
 		return refuse(kerror.PolicyViolation, err.Error()), nil
 	}
 	if own := d.im.Tables[c.Topic]; own != nil {
-		if own.Rows > 0 && protection != nil {
+		if own.MayHaveRows() && protection != nil {
 			return refuse(kerror.PolicyViolation, protection.Error()), nil
 		}
 		d.detachTable(*own, formerTopic(t, nil)) // before the topic gets the other table's retention

@@ -33,3 +33,36 @@ func TestDetachedTableStaysProtected(t *testing.T) {
 	l.run(message.CmdAlterConfigs, message.AlterConfigs{Resources: []message.AlterResource{{Type: resourceTopic, Name: "safe", Replace: true}}})
 	expect(kerror.None, l.run(message.CmdDropTable, message.DropTable{Topic: safe, Home: id}))
 }
+
+// leaderWithKeptTable has the topic t, and the table of a protected mirror that was deleted.
+func leaderWithKeptTable(t *testing.T, configs map[string]string) (*leader, *cluster.Table) {
+	l := newLeader(t, 1)
+	l.image.Levels = map[string]int16{cluster.ChronikVersion: int16(cluster.Level6)}
+	l.image.ObjectStore = &cluster.ObjectStore{}
+	l.create(message.CreateTopic{Name: "t", Partitions: 1, ReplicationFactor: 1, Configs: configs})
+	kept := &cluster.Table{Topic: kafka.TopicID{99}, Name: "old", Version: 1, Rows: 1,
+		Former: &cluster.FormerTopic{Configs: map[string]string{config.DeletionProtection: "true"}}}
+	l.image.Tables = map[kafka.TopicID]*cluster.Table{kept.Topic: kept}
+	return l, kept
+}
+
+func TestReattachedTableStaysProtected(t *testing.T) {
+	l, kept := leaderWithKeptTable(t, nil)
+	l.create(message.CreateTopic{Name: "restored", Partitions: 1, ReplicationFactor: 1, Table: kept.AsSeed(0)})
+	drop := message.DropTable{Topic: l.image.Topics["restored"].ID, Home: kept.ID()}
+	if got := l.run(message.CmdDropTable, drop); got.code != kerror.PolicyViolation {
+		t.Errorf("drop: %+v", got)
+	}
+}
+
+func TestRestoringTableIsProtected(t *testing.T) {
+	l, kept := leaderWithKeptTable(t, map[string]string{config.DeletionProtection: "true"})
+	id := l.image.Topics["t"].ID
+	l.image.Tables[id] = &cluster.Table{Topic: id, Name: "t", Seed: kept.AsSeed(0)}
+	if got := l.run(message.CmdAttachTable, message.AttachTable{Table: kept.ID(), Topic: id}); got.code != kerror.PolicyViolation {
+		t.Errorf("attach: %+v", got)
+	}
+	if l.image.CheckTableDeletable(&cluster.Table{Seed: kept.AsSeed(0), Former: kept.Former}) == nil {
+		t.Error("a restoring table without a topic can be dropped")
+	}
+}

@@ -55,8 +55,8 @@ type BoundsRequest struct {
 	Pause bool        `json:"Pause"`
 }
 
-// DrainPause is how long a partition refuses writes after a BoundsRequest with Pause.
-const DrainPause = 30 * time.Second
+// DrainPause is how long a partition refuses writes after a BoundsRequest with Pause. It outlasts the longest drain.
+const DrainPause = 45 * time.Second
 
 // TableDrain asks a node to wait, at most for Wait, until the tables of some topics have all their records.
 type TableDrain struct {

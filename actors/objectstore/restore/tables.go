@@ -84,7 +84,7 @@ func (p *Plan) seedTables(initial []byte, origin *cluster.Origin, log *slog.Logg
 	for _, t := range p.image.SortedTables() { // the image is the plan's own
 		switch copied := p.tables.copied[t.Topic]; {
 		case p.tables.gone[t.Topic] && !copied:
-			leave(t, "its files were dropped or lost")
+			leave(t, "the old prefix has no files of it")
 		case im.AtLeast(cluster.Level6):
 			t.Seed = p.tables.seeds[t.Topic].In(p.settings.RestoreFrom)
 		case !copied:

@@ -65,7 +65,7 @@ func (d *drain) flush(wanted []message.TopicLogs) {
 	d.box.After(flushEvery, func() { d.flush(wanted) })
 }
 
-// readBounds asks the leaders of all partitions.
+// readBounds asks the leaders of all partitions. A pause also goes to the followers, since they may be elected.
 func (d *drain) readBounds(done func([]message.TopicLogs)) {
 	scope, calls := d.box.Scope(), &semaphore{free: maxBoundsCalls}
 	var all []message.TopicLogs
@@ -75,27 +75,48 @@ func (d *drain) readBounds(done func([]message.TopicLogs)) {
 	}
 	scope.After(boundsTimeout, finish)
 	open := 0
-	for _, t := range d.topics {
-		logs := message.UnknownLogs(t)
-		all = append(all, logs)
-		open += len(t.Partitions)
-		for i, p := range t.Partitions {
-			described := func(bounds cluster.LogBounds, err error) {
-				if err == nil {
-					logs.Logs[i] = bounds
-				}
-				calls.release()
-				open--
-				if open == 0 {
-					finish()
-				}
+	call := func(to wal.ReplicaID, group wal.GroupID, result *cluster.LogBounds) {
+		described := func(bounds cluster.LogBounds, err error) {
+			if err == nil && bounds.End > result.End { // a deposed leader may answer too
+				*result = bounds
 			}
-			calls.acquire(d.now(), func() {
-				request := peerlink.BoundsRequest{Group: p.Group, Pause: d.pause}
-				peerlink.LogBounds.Ask(scope, d.node, d.leaderOf(p.Group), replyTimeout, request, described)
-			})
+			calls.release()
+			open--
+			if open == 0 {
+				finish()
+			}
+		}
+		open++
+		calls.acquire(d.now(), func() {
+			peerlink.LogBounds.Ask(scope, d.node, to, replyTimeout, peerlink.BoundsRequest{Group: group, Pause: d.pause}, described)
+		})
+	}
+	for i, t := range d.topics {
+		all = append(all, message.UnknownLogs(t))
+		for j, p := range t.Partitions {
+			call(d.leaderOf(p.Group), p.Group, &all[i].Logs[j])
 		}
 	}
+	if !d.pause {
+		return
+	}
+	for i, t := range d.topics { // last, so that a slow follower holds up no leader's answer
+		for j, p := range t.Partitions {
+			for _, to := range d.followersOf(p) {
+				call(to, p.Group, &all[i].Logs[j])
+			}
+		}
+	}
+}
+
+// followersOf returns the nodes of a partition's followers that are online.
+func (h *host) followersOf(p *cluster.Partition) (followers []wal.ReplicaID) {
+	for _, id := range p.All() {
+		if n := h.image().Nodes[id]; n != nil && h.node.View.Online(id) && n.Replica != h.leaderOf(p.Group) {
+			followers = append(followers, n.Replica)
+		}
+	}
+	return followers
 }
 
 // logBounds serves the call LogBounds.

@@ -147,7 +147,7 @@ func (d *directory) chooseSource(t *cluster.Table) (_ *restorepoint.TableVersion
 	}
 	v, note, _ = restorepoint.ChooseTable(d.ctx, d.objects.Open, &seed, own) // the source's error says more
 	if v == nil && seed.Partial && isLoss(err) {
-		v = d.damagedSource(t.Seed)
+		v = d.corruptSource(t.Seed)
 	}
 	if v == nil {
 		return nil, "", err
@@ -155,9 +155,9 @@ func (d *directory) chooseSource(t *cluster.Table) (_ *restorepoint.TableVersion
 	return v, note, nil
 }
 
-// damagedSource returns the version of a seed that has lost its metadata file or a manifest, with every file that a
+// corruptSource returns the version of a seed that has lost its metadata file or a manifest, with every file that a
 // repair may need. It returns nil if the source cannot be read, or has nothing to repair.
-func (d *directory) damagedSource(seed *cluster.TableSeed) *restorepoint.TableVersion {
+func (d *directory) corruptSource(seed *cluster.TableSeed) *restorepoint.TableVersion {
 	source := seed.Sources[len(seed.Sources)-1]
 	store, err := d.objects.Open(source.Store)
 	if err != nil {
