@@ -59,6 +59,9 @@ type TableProgress struct {
 	// level 6.
 	Era      uint64 `json:"Era,omitempty"`
 	Appended int64  `json:"Appended,omitempty"`
+	// Writer identifies the process that made the last commit, by its table actor's start in microseconds. While it
+	// stays the same, the cluster has not been rolled back. It needs feature level 6.
+	Writer int64 `json:"Writer,omitempty"`
 	// Signature is in the names of all files from the version SignedFrom on; see iceberg.Signature. Only a restored
 	// cluster records them, from feature level 6 on.
 	Signature  string `json:"Signature,omitempty"`

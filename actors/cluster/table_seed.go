@@ -125,17 +125,20 @@ func (s *TableSeed) Rewind(later *TableProgress, now kafka.Timestamp) bool {
 		return false
 	}
 	point, elected := s.Progress, false
+	atPoint := &Table{Progress: *point}
 	diverged := later.Era != point.Era || later.Topic != point.Topic || later.Missed > point.Missed || later.Diverged > point.Diverged
 	for index, p := range later.Positions {
 		log, known := s.Logs[index]
-		elected = elected || (known && int64(p.Epoch) > int64(log.Term))
+		from, _ := atPoint.Position(index)
+		mayBeReused := later.Writer != point.Writer && p.Epoch > from.Epoch // a rollback repeats epochs
+		elected = elected || (known && (mayBeReused || int64(p.Epoch) > int64(log.Term)))
 	}
 	if !diverged && !elected {
 		return false
 	}
 	positions := map[kafka.PartitionIndex]TablePosition{}
 	maps.Copy(positions, point.Positions)
-	atPoint, rewound, mayRepeat := &Table{Progress: *point}, kafka.Offset(0), false
+	rewound, mayRepeat := kafka.Offset(0), false
 	for index, p := range later.Positions {
 		from, _ := atPoint.Position(index)
 		if shared, found := s.Logs[index].lastShared(from, p); found && !diverged {

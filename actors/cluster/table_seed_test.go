@@ -25,3 +25,17 @@ func TestRewindAfterElection(t *testing.T) {
 		}
 	}
 }
+
+// TestRewindAfterRollback: a rollback that the fence has missed uses the point's term again, for other records.
+func TestRewindAfterRollback(t *testing.T) {
+	type positions = map[kafka.PartitionIndex]TablePosition
+	seed := &TableSeed{Progress: &TableProgress{Writer: 1, Positions: positions{0: {Next: 5, Epoch: 2}}},
+		Logs: map[kafka.PartitionIndex]RestoredLog{0: {Term: 3, End: 10, CRC: 0xa}}}
+	for writer, want := range map[int64]kafka.Offset{1: 20, 2: 7} {
+		later := &TableProgress{Writer: writer, Positions: positions{0: {Next: 20, Epoch: 3, Ends: "2:7:b"}}}
+		seed.Rewind(later, 1)
+		if later.Positions[0].Next != want {
+			t.Errorf("writer %d: %+v, expected offset %d", writer, later, want)
+		}
+	}
+}

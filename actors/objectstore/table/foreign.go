@@ -28,6 +28,7 @@ func (d *directory) stamp(p *cluster.TableProgress, version int64, appended []ic
 		return
 	}
 	p.Era = im.Fence().Era()
+	p.Writer = d.started.UnixMicro()
 	for _, f := range appended {
 		p.Appended += f.Rows
 	}

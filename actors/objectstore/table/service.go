@@ -46,6 +46,7 @@ type host struct {
 	box       *ask.Box
 	random    *rand.Rand
 	fileBytes int64
+	started   time.Time
 	// restoreFrom and restorePartial are the options --restore-from and --restore-partial.
 	restoreFrom    string
 	restorePartial bool
@@ -72,7 +73,7 @@ type service struct {
 func New(node *actors.Node, fileBytes int64, settings *config.Settings) func() actor.Actor {
 	m, memory := node.Metrics, node.Budget.Tables()
 	h := &host{node: node, objects: node.Env.Tables, box: node.NewBox(), random: node.Env.NewRand(),
-		restoreFrom: settings.RestoreFrom, restorePartial: settings.RestorePartial,
+		restoreFrom: settings.RestoreFrom, restorePartial: settings.RestorePartial, started: node.Env.Clock.Now(),
 		fileBytes: cmp.Or(fileBytes, min(maxFileBytes, memory/fileCopies)),
 		rows:      m.GetOrCreateCounter("chronik_table_rows_total"),
 		badRows:   m.GetOrCreateCounter("chronik_table_bad_rows_total"),
