@@ -330,3 +330,19 @@ func TestOutsideTableOfARestoredTopic(t *testing.T) {
 		t.Errorf("the table is named %s, and the catalog has %v", name, w.outside.tables)
 	}
 }
+
+func TestOutsideTakeoverOutlastsTheUpgrade(t *testing.T) {
+	var w publishingScene
+	atLevel(cluster.Level5, func() { w = newPublishingScene(t, 1) })
+	w.outside.down = true
+	w.publish("t", true)
+	w.c.Nodes[0].Crash()
+	w.boot()
+	w.awaitWritable()
+	w.command(message.CmdUpdateFeatures, must.JSON(message.UpdateFeatures{Features: []message.UpdateFeature{
+		{Name: cluster.ChronikVersion, Level: int16(cluster.Level6), Type: 1}}}))
+	w.await("the pending entry", func() bool { return w.newest().Outside.Entries["t"].Replace })
+	w.outside.down = false
+	w.await("the takeover", func() bool { return !w.newest().Outside.Entries["t"].Replace })
+	w.expectPublished("t")
+}

@@ -42,6 +42,11 @@ func (im *Image) RecordedEntries() map[string]CatalogEntry {
 	if im.AtLeast(Level6) {
 		return im.Outside.Entries
 	}
+	return im.MarkedEntries()
+}
+
+// MarkedEntries returns the entries of the tables that are TakingOver.
+func (im *Image) MarkedEntries() map[string]CatalogEntry {
 	entries := map[string]CatalogEntry{}
 	for name, t := range im.WantedTables() {
 		if t.TakingOver() {

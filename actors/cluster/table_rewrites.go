@@ -14,6 +14,8 @@ type TableRewrites struct {
 	// ErasedEnds has the offset after each partition's last erased row, and ErasedTimes bounds the times of all.
 	ErasedEnds  map[kafka.PartitionIndex]kafka.Offset `json:"ErasedEnds,omitempty"`
 	ErasedTimes Interval                              `json:"ErasedTimes,omitzero"`
+	// RestoredFrom is the original of the table's topic, if the table was attached while that was being restored.
+	RestoredFrom kafka.TopicID `json:"RestoredFrom,omitzero"`
 
 	// Task is the last erasure or repair. Removed counts the rows that it has erased, over all its coordinators.
 	Task    int64 `json:"Task,omitempty"`
@@ -25,6 +27,8 @@ type TableRewrites struct {
 	Inexact  bool  `json:"Inexact,omitempty"`
 	// Refill is set while a repair looks for the lost rows. No file or record is deleted meanwhile.
 	Refill *LostRows `json:"Refill,omitempty"`
+	// RefilledAt is when the refill began, or last added rows.
+	RefilledAt kafka.Timestamp `json:"RefilledAt,omitempty"`
 	// Postponed is a refill that could not read all partitions. It holds nothing back, and the next repair resumes it.
 	// ErasedSince says that an erasure has not seen its rows.
 	Postponed   *LostRows `json:"Postponed,omitempty"`

@@ -152,6 +152,10 @@ func (d *decider) attachTable(table *cluster.Table, to kafka.TopicID) {
 	next := *table
 	next.Name, next.Former = t.Name, nil
 	next.Progress.Topic = to
+	next.Progress.Rewrites.RestoredFrom = kafka.TopicID{}
+	if seed := t.Partitions[0].Seed; seed != nil {
+		next.Progress.Rewrites.RestoredFrom = seed.Topic
+	}
 	next.Progress.Partitions = min(next.Progress.Partitions, int32(len(t.Partitions)))
 	next.Progress.Positions = map[kafka.PartitionIndex]cluster.TablePosition{}
 	for i, p := range t.Partitions {

@@ -72,6 +72,9 @@ func (d *decider) newEntries() map[string]cluster.CatalogEntry {
 			added[name] = wanted[name]
 		}
 	}
+	if d.im.Outside.Store == "" { // `table publish` may be pending from below feature level 6
+		maps.Copy(added, d.im.MarkedEntries())
+	}
 	return added
 }
 

@@ -77,6 +77,18 @@ func TestEraseAndRepairCommands(t *testing.T) {
 	}
 	run("table repair t --dry-run", "2 rows must be refilled", ok)
 	run("table repair t --yes", "1 row refilled, 1 gone for good", ok)
+	for _, pattern := range []string{"*.sidecar", "*.avro"} {
+		files, _ = filepath.Glob(store + "/tables/*/*/" + pattern)
+		for _, name := range files {
+			if err := os.Truncate(name, 10); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	run("table repair t --dry-run -o json", `"lost_rows": 1`, ok)
+	run("table repair t --yes", "nothing was changed", "--allow-erased")
+	run("topic trim t --all --yes", ok)
+	run("table repair t --allow-erased --yes", "1 row refilled", ok)
 	run("topic delete t --yes", ok)
 	run("table erase t --before 1ms --yes", "erased 1 row before", "engines must now open")
 }

@@ -31,7 +31,7 @@
 //  6. A schema counts as unknown only by a look-up that began after its record was committed.
 //  7. A table without new records costs one listing for each sweep, and a few requests while snapshots and files expire.
 //  8. An erasure or a repair succeeds only once its last commit has. Of an erased key, only a 16-bit tag is stored.
-//  9. No append or refill adds a row that a sidecar lists, and no refill one that the committed version has. A refill
+//  9. No append or refill adds a row that is known to be erased, and no refill one that the committed version has. A refill
 //     that may add other erased rows needs consent, and one that may have added rows that were not lost reports that.
 //  10. No file is deleted that a restore point needs. A restored cluster deletes only files that it provably owns.
 //  11. A table with a seed gets no version, and so no rows, until all files of its source are in its own directory.

@@ -19,6 +19,9 @@ import (
 // maxRewrites bounds the new files of one commit, whose statistics are in memory.
 const maxRewrites = 64
 
+// maxKeyForms bounds an erasure's keys together with their encodings.
+const maxKeyForms = 2 * admincall.MaxEraseKeys
+
 // catchUp is an erasure's wait for the records that the topic had when it began.
 type catchUp struct {
 	logs     []cluster.LogBounds
@@ -44,13 +47,15 @@ func (t *task) readKeys() error {
 		return extension.Errorf(kerror.InvalidRequest, "an erasure needs either 1 to %d keys, or a time after 1970", admincall.MaxEraseKeys)
 	}
 	t.keys = make(map[datafile.KeyDigest]bool, count)
+	t.undecoded = map[string]int{}
 	for digest := range slices.Chunk(t.Digests, datafile.KeyDigestSize) {
 		t.keys[datafile.KeyDigest(digest)] = false
 	}
 	return nil
 }
 
-// matches reports whether a row is to be erased.
+// matches reports whether a row is to be erased. It adds the bytes of a matching key to the keys, since rows that were
+// written while the key's schema was unknown or denied have only those.
 func (t *task) matches(row *datafile.Row) (match bool) {
 	if t.BeforeMs > 0 {
 		return row.Time != datafile.NoTime && row.Time < t.BeforeMs
@@ -64,7 +69,16 @@ func (t *task) matches(row *datafile.Row) (match bool) {
 			t.keys[digest], match = true, true
 		}
 	}
+	if match && row.KeyBytes != nil && len(t.keys) <= maxKeyForms {
+		t.keys[datafile.DigestKey(row.KeyBytes)] = true
+	}
 	return match
+}
+
+// needsRecount reports whether a file has undecoded keys, and was counted before the last key was added.
+func (t *task) needsRecount(name string) bool {
+	keys, found := t.undecoded[name]
+	return found && keys < len(t.keys)
 }
 
 func (t *task) noteUnmatched() {
@@ -134,17 +148,31 @@ func (e *erasure) search() {
 		files, err = dataFiles(e.table)
 		return err
 	}, func() {
+		for name := range t.undecoded {
+			if t.needsRecount(name) {
+				delete(t.checked, name)
+				delete(t.undecoded, name)
+			}
+		}
 		known := len(t.checked)
 		left := slices.DeleteFunc(slices.Clone(files), func(f dataFile) bool {
 			rows, checked := t.checked[f.name]
 			return !t.covers(f) || (checked && (rows <= 0 || t.DryRun))
 		})
+		// Decoded rows go last, since another coordinator would need them to find the undecoded ones.
+		slices.SortStableFunc(left, func(a, b dataFile) int { return t.undecoded[b.name] - t.undecoded[a.name] })
 		e.eachFile(left, e.eraseFrom, func(err error) {
 			if len(t.checked) > known {
 				e.advanced()
 			}
 			rows := t.tally(files)
+			if err == nil && slices.ContainsFunc(files, func(f dataFile) bool { return t.needsRecount(f.name) }) {
+				err = errTurnOver
+			}
 			switch {
+			case len(t.keys) > maxKeyForms && len(t.undecoded) > 0:
+				t.fail(errors.New("the keys have too many encodings; erase fewer keys at a time"))
+				e.endTurn(nil)
 			case t.DryRun && err == nil:
 				t.status.Rows = rows
 				t.noteUnmatched()
@@ -203,11 +231,16 @@ func (e *erasure) count(f dataFile) (rows int64, err error) {
 	case f.times != unbounded && f.times.Last < before:
 		return f.rows, nil
 	}
+	keys, undecoded := len(e.task.keys), false
 	err = e.dir.scan(e.table.Schema(), f, columns, func(row *datafile.Row) {
+		undecoded = undecoded || (row.Key == nil) != (row.KeyBytes == nil)
 		if e.task.matches(row) {
 			rows++
 		}
 	})
+	if undecoded {
+		e.task.undecoded[f.name] = keys
+	}
 	return rows, err
 }
 
@@ -222,11 +255,15 @@ func (e *erasure) replace(f dataFile) (err error) {
 	if err == nil {
 		err = e.store(rest, &e.change.Add)
 	}
-	if err == nil {
-		e.change.Drop[f.name] = true
-		e.removed += f.rows - rest.Stats.Rows
+	if err != nil {
+		return err
 	}
-	return err
+	e.change.Drop[f.name] = true
+	e.removed += f.rows - rest.Stats.Rows
+	if keys, found := e.task.undecoded[f.name]; found && rest.Stats.Rows > 0 {
+		e.task.undecoded[e.change.Add[len(e.change.Add)-1].Name] = keys
+	}
+	return nil
 }
 
 func (e *erasure) filter(f dataFile) (datafile.File, error) {

@@ -35,10 +35,9 @@ type logMark struct {
 }
 
 // topicTag stands for the topic to which a table's positions refer.
-func topicTag(t *cluster.Table) uint32 {
-	id := cmp.Or(t.Progress.Topic, t.ID())
-	return crc32.ChecksumIEEE(id[:])
-}
+func topicTag(t *cluster.Table) uint32 { return idTag(cmp.Or(t.Progress.Topic, t.ID())) }
+
+func idTag(id kafka.TopicID) uint32 { return crc32.ChecksumIEEE(id[:]) }
 
 func markOf(t *cluster.Table, partition kafka.PartitionIndex) logMark {
 	position, known := t.Progress.Positions[partition]
@@ -85,24 +84,35 @@ func (c *cursor) wasErased(ctx context.Context, h *batch.Header, id rowID) (bool
 			return false, fmt.Errorf("reading the list of erased rows: %w", err)
 		}
 	}
+	doubtful := c.table.Progress.Rewrites.ErasuresLost
 	erased := c.erased[id.partition].index.contains(id.place, func(r *run) bool {
-		return r.covers(id) && (!r.erasedByTime() || c.predates(r.Read, h, kafka.Offset(id.offset)))
+		if !r.erasedByTime() || !r.covers(id) {
+			return r.covers(id)
+		}
+		predates, known := c.predates(r.Read, h, kafka.Offset(id.offset))
+		doubtful = doubtful || !known
+		return predates
 	})
-	if !erased && c.table.Progress.Rewrites.ErasuresLost {
-		c.result.Progress.Gap = "offsets repeat, and a list of erased rows is lost; erased rows may be back, so erase them again"
+	if !erased && doubtful {
+		c.result.Progress.Gap = "offsets repeat, and the table cannot tell new records from erased ones; " +
+			"erased rows may be back, so erase them again"
 	}
 	return erased, nil
 }
 
-// predates reports whether a record may have been in the log that a mark describes.
-func (c *cursor) predates(mark logMark, h *batch.Header, offset kafka.Offset) bool {
+// predates reports whether a record was in the log that a mark describes. That is unknown for a copy from another
+// origin, which then becomes a row: an erasure can be repeated, but a skipped record is lost.
+func (c *cursor) predates(mark logMark, h *batch.Header, offset kafka.Offset) (predates, known bool) {
+	restored := h.LeaderEpoch <= c.partition.SeedEpoch()
 	switch {
 	case offset >= mark.End:
-		return false
+		return false, true
 	case mark.Topic == topicTag(c.table):
-		return h.LeaderEpoch <= mark.Epoch || c.topic.Mirror.Copying()
-	default: // another topic has the record only as a copy
-		return h.LeaderEpoch <= c.partition.SeedEpoch() || c.topic.Mirror != nil
+		return h.LeaderEpoch <= mark.Epoch || c.topic.Mirror.Copying(), true
+	case restored && mark.Topic == idTag(c.table.Progress.Rewrites.RestoredFrom):
+		return true, true
+	default:
+		return false, !restored && c.topic.Mirror == nil
 	}
 }
 

@@ -15,7 +15,8 @@ import (
 )
 
 // refillTimeout is how long a refill waits for partitions that cannot be read. It holds back deletions meanwhile.
-const refillTimeout = time.Hour
+// The wait counts from its last commit, but each coordinator tries for at least minRefillWait.
+const refillTimeout, minRefillWait = time.Hour, 10 * time.Minute
 
 // refill is the second half of a repair. It adds the rows that the table neither has nor has erased: first from files
 // that the table no longer names, and then from the topic. Before each commit it has read the positions of all rows
@@ -283,14 +284,16 @@ func (r *refillTurn) addRecords(results []peerlink.TableWritten) {
 func (r *refillTurn) awaitTopic() {
 	f := r.work
 	f.waitingSince = cmp.Or(f.waitingSince, r.now())
-	if r.now()-f.waitingSince < refillTimeout {
+	waited := r.now() - f.waitingSince
+	idle := r.node.Stamp().Sub(time.UnixMilli(int64(r.state.Progress.Rewrites.RefilledAt)))
+	if waited < minRefillWait || max(waited, idle) < refillTimeout {
 		r.endTurn(cmp.Or(r.problem, errors.New("a repair waits for a partition that cannot be read")))
 		return
 	}
 	for index := range r.unread() {
 		f.next[index] = f.reached.Progress.Positions[index].Next
 	}
-	f.skipped = true
+	f.skipped, f.waitingSince = true, 0
 	r.endTurn(nil)
 }
 
@@ -311,6 +314,7 @@ func (r *refillTurn) add(change iceberg.Change, inexact bool, committed func()) 
 	for _, f := range change.Append {
 		w.Refilled += f.Rows
 	}
+	w.RefilledAt = kafka.Timestamp(r.node.Stamp().UnixMilli())
 	w.Inexact = w.Inexact || inexact || w.MayRefillErased() || w.Refilled > w.Lost
 	r.commit(change, progress, func() {
 		committed()

@@ -215,6 +215,7 @@ func (r *repair) conclude() {
 	default:
 		w.Task, w.Erased = r.task.Task, change.Sidecars
 		w.ErasedSince = false
+		w.RefilledAt = kafka.Timestamp(r.node.Stamp().UnixMilli())
 		r.table, r.problem = r.opened, nil
 		r.commit(iceberg.Change{Overwrite: change}, progress, func() {
 			r.node.Env.Log.Warn("table committed without lost files", "topic", r.duty.subject, "rows", w.Lost)

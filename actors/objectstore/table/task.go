@@ -46,7 +46,9 @@ type task struct {
 	// checked has the number of rows to erase in each data file that was read, or lostFile.
 	checked map[string]int64
 	// keys says for each key whether a row has it.
-	keys      map[datafile.KeyDigest]bool
+	keys map[datafile.KeyDigest]bool
+	// undecoded has the files with keys that no schema has decoded, and len(keys) when each was counted.
+	undecoded map[string]int
 	catchUp   catchUp
 	overtakes bool // an erasure no longer waits for a refill
 	verified  bool // a repair only waits for the refill
@@ -92,6 +94,7 @@ func (c *coordinator) startTask(d *duty, t *task) error {
 		return nil
 	case same && old.planned():
 		t.checked = old.checked
+		t.keys, t.undecoded = old.keys, old.undecoded
 		maps.DeleteFunc(t.checked, func(_ string, rows int64) bool { return rows == lostFile }) // it may have been put back
 	case old != nil && !c.givesWay(old), old == nil && !c.makeRoom():
 		return extension.Errorf(kerror.ThrottlingQuotaExceeded, "another erasure or repair is running; try again when it has ended")

@@ -48,10 +48,10 @@ func repairTable(r *command.Run) error {
 		return err
 	}
 	if plan.MayRefillErased {
-		if !allowErased {
+		if !allowErased && !r.CLI.Bool("dry-run") {
 			return fmt.Errorf("nothing was changed: %w", admincall.ErrMayRefillErased)
 		}
-		r.Note("warning: the refill may bring back erased rows; repeat your erasures afterwards")
+		r.Note("warning: the refill may bring back erased rows, which needs --allow-erased; repeat your erasures afterwards")
 	}
 	status := plan
 	applied, err := r.Apply("repair "+table, func(context.Context) (err error) {
