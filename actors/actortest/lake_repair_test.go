@@ -3,6 +3,7 @@ package actortest
 import (
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -180,6 +181,9 @@ func TestTableRefillAcrossColumnUpgrade(t *testing.T) {
 	w.c.Objects.Before = nil
 	w.expectRows("0 1")
 	for _, row := range w.rows() { // the first was copied, and the second decoded again
+		if diverged := row.Leaves["kafka_diverged"]; len(diverged) > 0 && !diverged[0].IsNull() {
+			t.Errorf("row %d outranks later rows from before the upgrade", row.Offset)
+		}
 		if fmt.Sprint(row.Leaves["a"]) != "[1]" || (fmt.Sprint(row.Leaves["a_2"]) == "[1000]") != (row.Offset == 1) {
 			t.Errorf("%+v", row)
 		}
@@ -368,4 +372,35 @@ func TestTableRefillAfterASecondLoss(t *testing.T) {
 	w.awaitRemedy(health.TableStalled, remedy.RepairTable)
 	w.expectTask(w.repairTable(), 1, 1)
 	w.expectRows("0a")
+}
+
+func TestTableRefillKeepsTheOrderOfRows(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.putKeys("ab")
+	w.repeatOffsets()
+	w.putKeys("b")
+	w.loseObjects(append(w.filesOf("avro"), w.filesOf("parquet")[0])...)
+	w.expectTask(w.repairTable(), 3, 3)
+	var got []string
+	for _, row := range w.rows() {
+		got = append(got, fmt.Sprint(row.Leaves["kafka_diverged"], row.Offset, string(row.Value)))
+	}
+	slices.Sort(got)
+	if want := []string{"[0] 0a", "[0] 1b", "[2] 0b"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestTableRepairOfAnUncommittedVersion(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.putKeys("a")
+	next := w.table().Dir() + strings.Replace(w.table().Metadata, fmt.Sprint(w.table().Version), fmt.Sprint(w.table().Version+1), 1)
+	w.store(map[string][]byte{next: []byte("{")})
+	w.put(0, "b")
+	w.c.awaitProblem(t, health.TableStalled, "incomplete")
+	if got := fmt.Sprint(w.c.Nodes[0].Handle.Node.Health.Conditions.Of(health.TableStalled)); !strings.Contains(got, "move "+path.Base(next)) {
+		t.Fatal(got)
+	}
+	w.loseObjects(next)
+	w.expectRows("0a 1b")
 }

@@ -299,3 +299,66 @@ func TestTableEraseDropsNoRecordsOfAnUnrelatedCopy(t *testing.T) {
 	w.expectRows("0x 1y 2z")
 	w.c.awaitProblem(t, health.TableGap, "erase them again")
 }
+
+func TestTableEraseFindsUndecodedKeysAfterACrash(t *testing.T) {
+	for _, rewritten := range []string{"x", "y"} { // which changes the order of the files
+		w := newLakeScene(t, 1)
+		for _, letters := range []string{"ax", "by"} {
+			w.setConfigs("t", config.TableEnable+"=false")
+			w.putRecord(0, batch.Record{Key: framed(1, "\x02")})
+			w.putAt(1, letters)
+			w.setConfigs("t", config.TableEnable+"=true")
+			w.c.RunFor(3 * time.Second)
+			w.registerField("t-key", `"int"`)
+		}
+		w.expectTask(w.erase("key-"+rewritten), 1, 0)
+		writes := 0
+		w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+			if op == objectstore.OpPut && strings.HasSuffix(key, ".parquet") {
+				writes++
+				if writes > 1 {
+					return objectstore.ErrUnavailable
+				}
+			}
+			return nil
+		}
+		w.expectTaskError(w.erase(`{"a":1}`), "unavailable")
+		w.restartAll()
+		w.awaitWritable()
+		w.c.Objects.Before = nil
+		w.expectTask(w.erase(`{"a":1}`), 1, 0)
+		w.expectRows(map[string]string{"x": "1a 4b 5y", "y": "1a 2x 4b"}[rewritten])
+	}
+}
+
+// TestTableEraseRewritesMixedFiles: two merged files each have a key both decoded and undecoded.
+func TestTableEraseRewritesMixedFiles(t *testing.T) {
+	w := newLakeScene(t, 1)
+	for i, typ := range []string{`"int"`, `"long"`} {
+		for range 10 {
+			rows := w.table().Rows
+			w.putRecord(0, batch.Record{Key: framed(int32(i+1), "\x02")})
+			w.await("the row", func() bool { return w.table().Rows > rows })
+			w.registerField("t-key", typ)
+		}
+	}
+	w.await("the merges", func() bool { return w.table().Files == 2 })
+	version := w.table().Version
+	w.expectTask(w.erase(`{"a":1}`), 20, 0)
+	w.expectRows("")
+	if w.table().Version < version+2 {
+		t.Error("the first file lost its decoded rows while the second had an undecoded one")
+	}
+}
+
+func TestTableErasePromisesNoDeletionWhileFilesAreMissing(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.putAt(1, "a")
+	w.expectRows("0a")
+	w.putKeys("b")
+	w.loseObjects(w.filesOf("parquet")[0])
+	w.expectCondition(health.TableFilesMissing, true)
+	if got := w.eraseBefore(2); got.Rows != 1 || got.SweepMs != -1 {
+		t.Errorf("%+v", got)
+	}
+}

@@ -249,6 +249,11 @@ func (o *operator) eraseKey() bool {
 		}
 	}
 	o.runTableTask(admincall.EraseRows, t, string(key))
+	rows, err = TableRows(o.stores.At(s.url()), s.newest().Tables[t.Topic])
+	o.must(err)
+	if key != nil && slices.ContainsFunc(rows, func(row datafiletest.Row) bool { return bytes.Equal(row.Key, key) }) {
+		o.t.Fatalf("%s still has the key %q", t.Dir(), key)
+	}
 	return true
 }
 

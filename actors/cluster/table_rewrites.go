@@ -1,6 +1,10 @@
 package cluster
 
-import "chronik/protocol/kafka"
+import (
+	"slices"
+
+	"chronik/protocol/kafka"
+)
 
 // TableRewrites is what retention, `table erase` and `table repair` have done to a table. It has no keys.
 // It needs feature level 6.
@@ -21,7 +25,7 @@ type TableRewrites struct {
 	Task    int64 `json:"Task,omitempty"`
 	Removed int64 `json:"Removed,omitempty"`
 
-	// Lost and Refilled count the rows of the last repair. Inexact says that Refilled may include rows that were not lost.
+	// Lost and Refilled count the rows of the last repair. Inexact says that the refilled rows may differ from the lost ones.
 	Lost     int64 `json:"Lost,omitempty"`
 	Refilled int64 `json:"Refilled,omitempty"`
 	Inexact  bool  `json:"Inexact,omitempty"`
@@ -33,6 +37,9 @@ type TableRewrites struct {
 	// ErasedSince says that an erasure has not seen its rows.
 	Postponed   *LostRows `json:"Postponed,omitempty"`
 	ErasedSince bool      `json:"ErasedSince,omitempty"`
+
+	// Ranks lets a refill give each record the kafka_diverged that its row had.
+	Ranks map[kafka.PartitionIndex]RowRanks `json:"Ranks,omitempty"`
 }
 
 // Gone returns how many rows the last repair has not brought back. It is a lower bound if Inexact is set.
@@ -56,8 +63,44 @@ type LostRows struct {
 	Version int64    `json:"Version"`
 	Offsets Interval `json:"Offsets"`
 	Times   Interval `json:"Times"` // in milliseconds
-	// Diverged is their lowest kafka_diverged. Rows from the topic get it, so that they outrank no later row.
+	// Diverged is their lowest kafka_diverged. It improves on an inexact RowRank.
 	Diverged int64 `json:"Diverged,omitempty"`
+}
+
+// maxRowRanks bounds the RowRanks of a partition, since every commit has them.
+const maxRowRanks = 4
+
+// RowRank is the kafka_diverged of a partition's records from an offset on. It is a lower bound if Inexact is set.
+type RowRank struct {
+	From     kafka.Offset `json:"From,omitempty"`
+	Diverged int64        `json:"Diverged,omitempty"`
+	Inexact  bool         `json:"Inexact,omitempty"`
+}
+
+// RowRanks is sorted by offset.
+type RowRanks []RowRank
+
+// At returns the rank of a record. Its Diverged is -1, for null, if the table lacked the column when it read the record.
+func (r RowRanks) At(offset kafka.Offset) RowRank {
+	for _, rank := range slices.Backward(r) {
+		if rank.From <= offset {
+			return rank
+		}
+	}
+	return RowRank{Diverged: -1}
+}
+
+// With returns a copy in which next applies to all offsets from its own on. To make room, it joins the two oldest ranks.
+func (r RowRanks) With(next RowRank) RowRanks {
+	ranks := slices.DeleteFunc(slices.Clone(r), func(rank RowRank) bool { return rank.From >= next.From })
+	if ranks.At(next.From).Diverged != next.Diverged {
+		ranks = append(ranks, next)
+	}
+	if len(ranks) > maxRowRanks {
+		ranks = slices.Delete(ranks, 1, 2)
+		ranks[0].Inexact = true
+	}
+	return ranks
 }
 
 // Interval is a range of numbers that includes both its ends.

@@ -148,6 +148,9 @@ func (s *TableSeed) Rewind(later *TableProgress, now kafka.Timestamp) bool {
 		mayRepeat = mayRepeat || positions[index].Next < min(p.Next, s.Logs[index].End)
 	}
 	later.Topic, later.Partitions, later.Positions = point.Topic, point.Partitions, positions
+	if diverged {
+		later.Rewrites.Ranks = point.Rewrites.Ranks
+	}
 	if rewound > 0 {
 		later.Diverged += int64(rewound)
 		later.Gap, later.GapAt = "the rows from after the restore point stay, and their offsets occur again", now

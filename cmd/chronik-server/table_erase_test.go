@@ -112,13 +112,22 @@ func TestEraseOutlastsItsBootstrapServer(t *testing.T) {
 	if _, err := runLine(commands(), "topic create t --replication-factor 3 --config iceberg.enable=true", "-b", seed); err != nil {
 		t.Fatal(err)
 	}
+	producer, err := kgo.NewClient(kgo.SeedBrokers(seed))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(producer.Close)
+	if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Key: []byte("ada")}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
 	stopped := false
 	afterPreview := onWrite(func(text string) {
 		if strings.Contains(text, "older snapshots end") {
 			stopped = c.StopNode(1) == nil
 		}
 	})
-	if out, err := runLineTo(afterPreview, commands(), "table erase t --key ada --yes", "-b", seed); err != nil || !stopped {
+	out, err := runLineTo(afterPreview, commands(), "table erase t --key ada --yes", "-b", seed)
+	if err != nil || !stopped || !strings.Contains(out, "erased 1 row") {
 		t.Fatalf("stopped: %t, error: %v\n%s", stopped, err, out)
 	}
 }

@@ -28,6 +28,10 @@ var rewriteMutants = []mutant{
 		"r.work.uncommitted = true", "r.work.uncommitted = false", rewriteTests},
 	{"LAKE", "a repair brings back expired rows", lakeDir + "refill.go",
 		"if w.Expired > 0 &&", "if w.Expired < 0 &&", rewriteTests},
+	{"LAKE", "a refilled row ranks below older rows", lakeDir + "reread.go",
+		"c.file.Diverged = rank.Diverged", "c.file.Diverged = 0", rewriteTests},
+	{"LAKE", "an erasure removes decoded rows first", lakeDir + "erase.go",
+		"t.undecoded[f.name].matches > 0", "t.undecoded[f.name].matches < 0", rewriteTests},
 	{"LAKE", "a refill copies rows that were never committed", lakeDir + "refill.go",
 		"row.Diverged < r.state", "0 < r.state", rewriteTests},
 }

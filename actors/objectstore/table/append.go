@@ -63,6 +63,8 @@ type combined struct {
 	progress cluster.TableProgress // as of the next version
 	moved    bool                  // a position has changed
 	backlog  bool
+	// misranked says that refilled rows may have too low a kafka_diverged.
+	misranked bool
 }
 
 // combine adds results to a table's progress. It leaves out a result that shares a partition with an earlier one,
@@ -70,11 +72,19 @@ type combined struct {
 func combine(from cluster.TableProgress, results []peerlink.TableWritten, now time.Time) combined {
 	all, moved := combined{progress: from}, map[kafka.PartitionIndex]cluster.TablePosition{}
 	var quality cluster.RowQuality
+	ranks := map[kafka.PartitionIndex]cluster.RowRanks{}
+	maps.Copy(ranks, from.Rewrites.Ranks)
 	for _, w := range results {
 		if overlaps(moved, w.Progress.Positions) {
 			continue
 		}
 		maps.Copy(moved, w.Progress.Positions)
+		for index := range w.Progress.Positions {
+			if changed, found := w.Progress.Rewrites.Ranks[index]; found {
+				ranks[index] = changed
+			}
+		}
+		all.misranked = all.misranked || w.Progress.Rewrites.Inexact
 		if w.File != nil {
 			all.files = append(all.files, *w.File)
 		}
@@ -89,6 +99,9 @@ func combine(from cluster.TableProgress, results []peerlink.TableWritten, now ti
 		quality.Reasons = append(quality.Reasons, w.Progress.Quality.Reasons...)
 		all.schema = cmp.Or(all.schema, w.Schema)
 		all.shapes, all.backlog = append(all.shapes, w.Shapes...), all.backlog || w.Backlog
+	}
+	if len(ranks) > 0 {
+		all.progress.Rewrites.Ranks = ranks
 	}
 	all.progress.Quality = from.Quality.After(quality, kafka.Timestamp(now.UnixMilli()))
 	all.moved, all.progress.Positions = len(moved) > 0, map[kafka.PartitionIndex]cluster.TablePosition{}

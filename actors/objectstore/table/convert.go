@@ -25,10 +25,7 @@ func (c *cursor) addBatches(ctx context.Context, r *message.ColdRead) error {
 	if c.file == nil {
 		c.file = datafile.NewWriter(c.request.Schema, c.lookups.find, c.fileBytes)
 		c.file.SetFormat(config.TableOf(c.topic.Configs).Values.Format)
-		c.file.Diverged = c.table.Progress.Diverged + c.result.Progress.Diverged
-		if refill := c.request.Refill; refill != nil {
-			c.file.Diverged = refill.Lost.Diverged
-		}
+		c.file.Diverged = c.diverged()
 	}
 	var filter batch.AbortFilter
 	for _, a := range r.Aborted {
@@ -90,8 +87,10 @@ func (c *cursor) addRecords(ctx context.Context, h *batch.Header, raw []byte) er
 		case c.file.Full():
 			return errFull
 		case err != nil:
+			c.restoreRank(r.Offset)
 			err = c.file.AddUnreadable(partition, &r, fmt.Sprintf("the record has more than %d bytes", limit))
 		default:
+			c.restoreRank(r.Offset)
 			err = c.file.Add(partition, &r)
 		}
 		if err != nil {
@@ -128,6 +127,7 @@ func (c *cursor) addUnreadable(ctx context.Context, h *batch.Header, cause error
 		if skip {
 			continue
 		}
+		c.restoreRank(offset)
 		if err := c.file.AddUnreadable(int32(c.partition.Index), r, "invalid batch: "+cause.Error()); err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
 	"chronik/actors/ask"
@@ -225,11 +226,17 @@ func (c *coordinator) stalled(d *duty, err error) health.Condition {
 	problem, advice := objectstore.SplitAdvice(err, "see the other findings")
 	condition := health.Condition{Subject: d.subject, Problem: fmt.Sprintf("the table of %s is stalled: %s", d.subject, problem)}
 	table := c.image().Tables[d.id]
+	successor, _ := errors.AsType[*successorError](err)
 	switch {
 	case table != nil && errors.Is(err, errNotCopied):
 		return c.adviseRestore(condition, table)
 	case table != nil && errors.Is(err, errForeign):
 		return c.adviseForeign(condition, table)
+	case table != nil && successor != nil:
+		condition.Advice = fmt.Sprintf("copy the missing or corrupt file to %s/%s, or move %s out of that directory, which "+
+			"discards an uncommitted version: its rows are read again if the topic still has them",
+			c.objects.URL(), table.Dir(), strings.Join(successor.metadata, " and "))
+		return condition
 	case table != nil && errors.Is(err, errIncomplete):
 		return condition.Advise("copy the table's files to %s/%s, or run %s", c.objects.URL(), table.Root(), dropRemedy(table))
 	case table != nil && isLoss(err):

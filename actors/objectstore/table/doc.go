@@ -17,6 +17,8 @@
 //  5. One metadata command sets the file and the positions, if the version is unchanged.
 //  6. Small files are merged, in a commit of their own. The new state goes to the sweep and the outside catalog.
 //
+// A turn is the part of a round, up to 10 s, that an erasure, a repair or a refill gets.
+//
 // # Invariants
 //
 //  1. Version V+1 has the rows of V and the committed records between their positions, unless they were erased.

@@ -29,6 +29,14 @@ type catchUp struct {
 	gainedAt time.Duration
 }
 
+// undecodedKeys describes the rows of a file whose keys no schema has decoded.
+type undecodedKeys struct {
+	keys    int // len(task.keys) when the file was counted
+	matches int64
+}
+
+func hasDecodedKey(row *datafile.Row) bool { return row.Key != nil && row.KeyBytes != nil }
+
 // erasure is one turn of `table erase`. It ends with a commit if it has rewritten files.
 type erasure struct {
 	*round
@@ -39,6 +47,9 @@ type erasure struct {
 	removed  int64
 	erased   *runBuilder
 	unsaved  []run // erased rows that no sidecar lists yet
+
+	undecodedFiles int  // files with undecoded matches that the turn has yet to rewrite
+	spared         bool // a new file still has decoded matches
 }
 
 func (t *task) readKeys() error {
@@ -47,7 +58,7 @@ func (t *task) readKeys() error {
 		return extension.Errorf(kerror.InvalidRequest, "an erasure needs either 1 to %d keys, or a time after 1970", admincall.MaxEraseKeys)
 	}
 	t.keys = make(map[datafile.KeyDigest]bool, count)
-	t.undecoded = map[string]int{}
+	t.undecoded = map[string]undecodedKeys{}
 	for digest := range slices.Chunk(t.Digests, datafile.KeyDigestSize) {
 		t.keys[datafile.KeyDigest(digest)] = false
 	}
@@ -77,8 +88,8 @@ func (t *task) matches(row *datafile.Row) (match bool) {
 
 // needsRecount reports whether a file has undecoded keys, and was counted before the last key was added.
 func (t *task) needsRecount(name string) bool {
-	keys, found := t.undecoded[name]
-	return found && keys < len(t.keys)
+	counted, found := t.undecoded[name]
+	return found && counted.keys < len(t.keys)
 }
 
 func (t *task) noteUnmatched() {
@@ -137,6 +148,7 @@ func (e *erasure) awaitRecords() {
 	e.yield(firstRetry)
 }
 
+// search counts the matches in all files before any is rewritten, since each may have another encoding of a key.
 func (e *erasure) search() {
 	t := e.task
 	e.change = iceberg.Overwrite{Drop: map[string]bool{}, Sidecars: e.state.Progress.Rewrites.Erased}
@@ -156,14 +168,12 @@ func (e *erasure) search() {
 		}
 		known := len(t.checked)
 		left := slices.DeleteFunc(slices.Clone(files), func(f dataFile) bool {
-			rows, checked := t.checked[f.name]
-			return !t.covers(f) || (checked && (rows <= 0 || t.DryRun))
+			_, checked := t.checked[f.name]
+			return checked || !t.covers(f)
 		})
-		// Decoded rows go last, since another coordinator would need them to find the undecoded ones.
-		slices.SortStableFunc(left, func(a, b dataFile) int { return t.undecoded[b.name] - t.undecoded[a.name] })
-		e.eachFile(left, e.eraseFrom, func(err error) {
+		e.eachFile(left, e.check, func(err error) {
 			if len(t.checked) > known {
-				e.advanced()
+				e.noteProgress()
 			}
 			rows := t.tally(files)
 			if err == nil && slices.ContainsFunc(files, func(f dataFile) bool { return t.needsRecount(f.name) }) {
@@ -173,17 +183,42 @@ func (e *erasure) search() {
 			case len(t.keys) > maxKeyForms && len(t.undecoded) > 0:
 				t.fail(errors.New("the keys have too many encodings; erase fewer keys at a time"))
 				e.endTurn(nil)
-			case t.DryRun && err == nil:
+			case err != nil:
+				e.endTurn(err)
+			case t.DryRun:
 				t.status.Rows = rows
 				t.noteUnmatched()
 				e.succeed(t)
 				e.endTurn(nil)
-			case err == nil, e.removed > 0: // also without a match, since older snapshots may have expired rows
-				e.overwrite(err == nil)
 			default:
-				e.endTurn(err)
+				e.replaceAll(files)
 			}
 		})
+	})
+}
+
+// replaceAll removes no decoded row while an undecoded match is left. An erasure that starts again, as on another
+// coordinator, needs the decoded rows to learn the keys' bytes.
+func (e *erasure) replaceAll(files []dataFile) {
+	t := e.task
+	var undecoded, others []dataFile
+	for _, f := range files {
+		switch {
+		case t.checked[f.name] <= 0:
+		case t.undecoded[f.name].matches > 0:
+			undecoded = append(undecoded, f)
+		default:
+			others = append(others, f)
+		}
+	}
+	e.undecodedFiles = len(undecoded)
+	e.eachFile(slices.Concat(undecoded, others), e.eraseFrom, func(err error) {
+		t.tally(files)
+		if err != nil && e.removed == 0 {
+			e.endTurn(err)
+			return
+		}
+		e.overwrite(err == nil && !e.spared) // also without a match, since older snapshots may have expired rows
 	})
 }
 
@@ -194,30 +229,32 @@ func (e *erasure) noteErased(r run) {
 	e.unsaved = append(e.unsaved, r)
 }
 
-// eraseFrom leaves a lost file to a repair, so that the other files are still erased.
-func (e *erasure) eraseFrom(f dataFile) error {
-	t := e.task
-	if len(e.change.Add) == maxRewrites {
-		return errTurnOver
-	}
-	err := confirmLoss(func() error {
-		if _, checked := t.checked[f.name]; !checked {
-			rows, err := e.count(f)
-			if err != nil {
-				return err
-			}
-			t.checked[f.name] = rows
-		}
-		if t.checked[f.name] == 0 || t.DryRun {
-			return nil
-		}
-		return e.replace(f)
-	})
+// unlessLost leaves a lost file to a repair, so that the other files are still erased.
+func (e *erasure) unlessLost(f dataFile, work func() error) error {
+	err := confirmLoss(work)
 	if isLoss(err) {
-		t.checked[f.name] = lostFile
+		e.task.checked[f.name] = lostFile
 		return nil
 	}
 	return err
+}
+
+func (e *erasure) check(f dataFile) error {
+	return e.unlessLost(f, func() error {
+		rows, err := e.count(f)
+		if err == nil {
+			e.task.checked[f.name] = rows
+		}
+		return err
+	})
+}
+
+func (e *erasure) eraseFrom(f dataFile) error {
+	if len(e.change.Add) == maxRewrites {
+		return errTurnOver
+	}
+	e.undecodedFiles = max(e.undecodedFiles-1, 0)
+	return e.unlessLost(f, func() error { return e.replace(f) })
 }
 
 // count returns the number of a file's rows that match.
@@ -231,15 +268,18 @@ func (e *erasure) count(f dataFile) (rows int64, err error) {
 	case f.times != unbounded && f.times.Last < before:
 		return f.rows, nil
 	}
-	keys, undecoded := len(e.task.keys), false
+	counted, undecoded := undecodedKeys{keys: len(e.task.keys)}, false
 	err = e.dir.scan(e.table.Schema(), f, columns, func(row *datafile.Row) {
 		undecoded = undecoded || (row.Key == nil) != (row.KeyBytes == nil)
 		if e.task.matches(row) {
 			rows++
+			if !hasDecodedKey(row) {
+				counted.matches++
+			}
 		}
 	})
 	if undecoded {
-		e.task.undecoded[f.name] = keys
+		e.task.undecoded[f.name] = counted
 	}
 	return rows, err
 }
@@ -259,9 +299,19 @@ func (e *erasure) replace(f dataFile) (err error) {
 		return err
 	}
 	e.change.Drop[f.name] = true
-	e.removed += f.rows - rest.Stats.Rows
-	if keys, found := e.task.undecoded[f.name]; found && rest.Stats.Rows > 0 {
-		e.task.undecoded[e.change.Add[len(e.change.Add)-1].Name] = keys
+	removed := f.rows - rest.Stats.Rows
+	e.removed += removed
+	if rest.Stats.Rows == 0 {
+		return nil
+	}
+	t, name := e.task, e.change.Add[len(e.change.Add)-1].Name
+	t.checked[name] = 0
+	if e.undecodedFiles > 0 && t.checked[f.name] > removed {
+		t.checked[name] = t.checked[f.name] - removed
+		e.spared = true
+	}
+	if counted, found := t.undecoded[f.name]; found {
+		t.undecoded[name] = undecodedKeys{keys: counted.keys}
 	}
 	return nil
 }
@@ -272,6 +322,9 @@ func (e *erasure) filter(f dataFile) (datafile.File, error) {
 		return datafile.File{}, err
 	}
 	keep := func(row *datafile.Row) bool {
+		if e.undecodedFiles > 0 && hasDecodedKey(row) {
+			return true
+		}
 		match := e.task.matches(row)
 		if match {
 			e.erased.add(row)
@@ -320,9 +373,6 @@ func (e *erasure) overwrite(last bool) {
 		w.ErasedSince = w.Postponed != nil
 		w.Removed += e.removed
 		e.commit(iceberg.Change{Overwrite: &e.change}, progress, func() {
-			for _, f := range e.change.Add {
-				t.checked[f.Name] = 0
-			}
 			t.status.Rows = w.Removed
 			t.status.Progress += fmt.Sprintf("; rows erased: %d", w.Removed)
 			if last {

@@ -79,13 +79,13 @@ func (c *cursor) mayBeErased(offset kafka.Offset, time int64) bool {
 
 // wasErased reports whether the table has had a record's row, and has erased it. It runs in a job.
 func (c *cursor) wasErased(ctx context.Context, h *batch.Header, id rowID) (bool, error) {
-	if rows := c.erased[id.partition]; rows == nil || !rows.window.has(id.place) {
-		if err := c.loadErased(ctx, id.place); err != nil {
+	if rows := c.erased[id.partition]; rows == nil || !rows.window.has(id.rowPosition) {
+		if err := c.loadErased(ctx, id.rowPosition); err != nil {
 			return false, fmt.Errorf("reading the list of erased rows: %w", err)
 		}
 	}
 	doubtful := c.table.Progress.Rewrites.ErasuresLost
-	erased := c.erased[id.partition].index.contains(id.place, func(r *run) bool {
+	erased := c.erased[id.partition].index.contains(id.rowPosition, func(r *run) bool {
 		if !r.erasedByTime() || !r.covers(id) {
 			return r.covers(id)
 		}
@@ -116,8 +116,8 @@ func (c *cursor) predates(mark logMark, h *batch.Header, offset kafka.Offset) (p
 	}
 }
 
-// loadErased reads the sidecars for all partitions of a write: for one from a place on, and otherwise from the cursor.
-func (w *write) loadErased(ctx context.Context, from place) error {
+// loadErased reads the sidecars for all partitions of a write: for one from a position on, and otherwise from the cursor.
+func (w *write) loadErased(ctx context.Context, from rowPosition) error {
 	t, err := iceberg.Open(w.directory(ctx, w.table), w.table.Metadata)
 	if err != nil {
 		return err
@@ -126,7 +126,7 @@ func (w *write) loadErased(ctx context.Context, from place) error {
 	erased := map[int32]*erasedRows{}
 	for _, c := range w.all {
 		partition := int32(c.partition.Index)
-		erased[partition] = &erasedRows{window: window{start: place{partition, int64(c.position.Next)}, end: lastPlace,
+		erased[partition] = &erasedRows{window: window{start: rowPosition{partition, int64(c.position.Next)}, end: lastRowPosition,
 			size: max(maxRuns/len(w.all), minWindow)}}
 	}
 	erased[from.partition].window.start = from

@@ -40,8 +40,8 @@ type refill struct {
 	skipped      bool
 }
 
-func (f *refill) openWindow(start place) {
-	f.window, f.seen = window{start: start, end: lastPlace, size: maxRuns}, map[string]bool{}
+func (f *refill) openWindow(start rowPosition) {
+	f.window, f.seen = window{start: start, end: lastRowPosition, size: maxRuns}, map[string]bool{}
 	f.uncommitted = false
 }
 
@@ -126,10 +126,10 @@ func (r *refillTurn) eachUnseen(files []dataFile, work func(dataFile) error, don
 	seen := r.work.seen
 	files = slices.DeleteFunc(files, func(f dataFile) bool { return seen[f.name] })
 	r.eachFile(files, work, func(err error) {
-		// Reading new appends is no progress, since they never end.
+		// Newly appended files do not count as progress, or a busy table would never time out.
 		gained := slices.ContainsFunc(files, func(f dataFile) bool { return seen[f.name] && f.version <= r.work.reached.Version })
 		if gained && r.work.waitingSince == 0 {
-			r.advanced()
+			r.noteProgress()
 		}
 		done(err)
 	})
@@ -164,7 +164,7 @@ func (r *refillTurn) readUnnamed() {
 		position, _ := r.state.Position(kafka.PartitionIndex(row.Partition))
 		committed := row.Offset < int64(position.Next) || row.Diverged < r.state.Progress.Diverged
 		id := idOf(row)
-		return committed && r.work.window.has(id.place) && missing.has(id)
+		return committed && r.work.window.has(id.rowPosition) && missing.has(id)
 	}
 	var copies []iceberg.DataFile
 	copyRows := func(file dataFile) error {
@@ -247,7 +247,7 @@ func (r *refillTurn) readTopic() {
 	switch f, left := r.work, r.unread(); {
 	case len(left) > 0 && (w.Refilled != w.Lost || w.Inexact || len(f.next) > 0):
 		r.askWorkers(&peerlink.TableRefill{Lost: r.bounds, Offsets: left, Covered: encodeRuns(f.window.runs)}, r.addRecords)
-	case f.window.end != lastPlace:
+	case f.window.end != lastRowPosition:
 		f.openWindow(f.window.end)
 		r.endTurn(nil)
 	default:
@@ -270,7 +270,7 @@ func (r *refillTurn) addRecords(results []peerlink.TableWritten) {
 	}, func() {
 		switch {
 		case len(change.Append) > 0, change.Schema != nil:
-			r.add(change, slices.ContainsFunc(change.Append, r.mayHaveExpired), advance)
+			r.add(change, all.misranked || slices.ContainsFunc(change.Append, r.mayHaveExpired), advance)
 		case all.moved, all.backlog:
 			advance()
 			r.endTurn(nil)
@@ -307,7 +307,7 @@ func (r *refillTurn) mayHaveExpired(f iceberg.DataFile) bool {
 	return oldest/1000 < int64(p.Rewrites.Expired)
 }
 
-// add commits refilled rows. inexact says that some may not be among the lost ones.
+// add commits refilled rows. inexact says that some may differ from the lost ones.
 func (r *refillTurn) add(change iceberg.Change, inexact bool, committed func()) {
 	progress := r.state.Progress
 	w := &progress.Rewrites

@@ -38,7 +38,7 @@ func (r *repair) verify() {
 		})
 		r.eachFile(left, r.verifyFile, func(err error) {
 			if len(t.checked) > known {
-				r.advanced()
+				r.noteProgress()
 			}
 			t.tally(r.files)
 			if err != nil {
@@ -262,7 +262,7 @@ func describeRefill(w *cluster.TableRewrites) string {
 			"repair the table again once all partitions can be read, before their records expire", w.Lost, w.Refilled)
 	case w.Inexact:
 		return fmt.Sprintf("a repair cannot tell whether all lost rows are back (lost: %d, refilled: %d), "+
-			"since the refilled ones may include expired, erased or repeated rows", w.Lost, w.Refilled)
+			"since the refilled ones may include expired, erased or repeated rows, or rank below older rows of their keys", w.Lost, w.Refilled)
 	}
 	return fmt.Sprintf("a repair could not refill %d of the rows of lost files", w.Gone())
 }

@@ -54,7 +54,7 @@ func (c *cursor) skips(ctx context.Context, h *batch.Header, r *batch.Record) (b
 	if refill == nil && !c.mayBeErased(r.Offset, time) {
 		return false, nil
 	}
-	id := rowID{place{int32(c.partition.Index), int64(r.Offset)}, time, anyDiverged, keyTag(r.Key)}
+	id := rowID{rowPosition{int32(c.partition.Index), int64(r.Offset)}, time, anyDiverged, keyTag(r.Key)}
 	if refill == nil {
 		return c.wasErased(ctx, h, id)
 	}
@@ -62,6 +62,19 @@ func (c *cursor) skips(ctx context.Context, h *batch.Header, r *batch.Record) (b
 		c.missing = newMissingRows(refill.Lost, decodeRuns(refill.Covered))
 	}
 	return r.Offset >= c.end || !c.missing.has(id), nil
+}
+
+// restoreRank gives the next row of a refill its former kafka_diverged, by which queries order the rows of a key.
+func (c *cursor) restoreRank(offset kafka.Offset) {
+	if c.request.Refill == nil {
+		return
+	}
+	rank := c.table.Progress.Rewrites.Ranks[c.partition.Index].At(offset)
+	c.file.Diverged = rank.Diverged
+	if rank.Inexact {
+		c.file.Diverged = max(rank.Diverged, c.request.Refill.Lost.Diverged)
+		c.result.Progress.Rewrites.Inexact = true
+	}
 }
 
 // refilled returns where a refill continues in the partitions in which it has advanced.

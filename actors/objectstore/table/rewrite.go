@@ -73,7 +73,7 @@ func (r *round) erasesFirst(t *task) bool {
 	}
 	if t.failingSince != 0 && r.now()-t.failingSince > maxTurn && !t.overtakes {
 		t.overtakes = true
-		r.advanced()
+		r.noteProgress()
 	}
 	return t.overtakes
 }
@@ -81,7 +81,7 @@ func (r *round) erasesFirst(t *task) bool {
 // endTurn goes on with new records, also after an error, and has another round follow.
 func (r *round) endTurn(err error) {
 	if err == nil || errors.Is(err, errTurnOver) {
-		r.advanced()
+		r.noteProgress()
 	} else {
 		r.problem = err
 	}
@@ -95,8 +95,8 @@ func (r *round) yield(pause time.Duration) {
 	r.then(r.fill)(nil)
 }
 
-// advanced keeps the failures of a round's other steps from delaying or ending a task.
-func (r *round) advanced() {
+// noteProgress keeps the failures of a round's other steps from delaying or ending a task.
+func (r *round) noteProgress() {
 	r.duty.retry.Reset()
 	if t := r.duty.task; t != nil {
 		t.failingSince = 0

@@ -115,7 +115,9 @@ func (r *round) load(repairing bool) (found loaded, err error) {
 	found.adopted, r.table, err = r.dir.newer(r.state)
 	switch {
 	case isLoss(err): // no repair of the committed version would help
-		return found, fmt.Errorf("%w: %w", errIncomplete, err)
+		return found, r.withSuccessor(fmt.Errorf("%w: %w", errIncomplete, err))
+	case errors.Is(err, errIncomplete):
+		return found, r.withSuccessor(err)
 	case err != nil, found.adopted != nil:
 		return found, err
 	case r.state.Version == 0:
@@ -134,6 +136,38 @@ func (r *round) load(repairing bool) (found loaded, err error) {
 		return found, nil
 	}
 	return found, err
+}
+
+// successorError is an errIncomplete that concerns only the version after the committed one.
+type successorError struct {
+	cause    error
+	metadata []string // that version's metadata files
+}
+
+// Error implements error.
+func (e *successorError) Error() string { return e.cause.Error() }
+
+// Unwrap returns the cause.
+func (e *successorError) Unwrap() error { return e.cause }
+
+// withSuccessor returns a successorError if the table could go on without the next version. It runs in a job.
+func (r *round) withSuccessor(cause error) error {
+	t := r.state
+	var names []string
+	err := r.dir.walk(t, t.Dir()+iceberg.After(t.Version), func(_ string, f file) error {
+		switch {
+		case f.version == 0, r.dir.foreign(t, f):
+		case f.generation != t.Generation, f.version != t.Version+1:
+			return cause
+		case f.metadata:
+			names = append(names, f.name)
+		}
+		return nil
+	})
+	if err != nil || len(names) == 0 {
+		return cause
+	}
+	return &successorError{cause, names}
 }
 
 // dispatch chooses the next step for a loaded table.

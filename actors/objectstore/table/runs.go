@@ -33,7 +33,7 @@ type run struct {
 
 // rowID identifies a row or a record.
 type rowID struct {
-	place
+	rowPosition
 	time, diverged int64
 	key            int32 // see keyTag
 }
@@ -43,7 +43,7 @@ func idOf(row *datafile.Row) rowID {
 	if key == nil {
 		key = row.Key
 	}
-	return rowID{place{row.Partition, row.Offset}, row.Time, row.Diverged, keyTag(key)}
+	return rowID{rowPosition{row.Partition, row.Offset}, row.Time, row.Diverged, keyTag(key)}
 }
 
 func (r run) erasedByTime() bool { return r.Read != logMark{} }
@@ -72,22 +72,22 @@ func decodeRuns(data []byte) []run {
 	return runs
 }
 
-// place orders rows by partition and offset.
-type place struct {
+// rowPosition orders rows by partition and offset.
+type rowPosition struct {
 	partition int32
 	offset    int64
 }
 
-var lastPlace = place{partition: math.MaxInt32}
+var lastRowPosition = rowPosition{partition: math.MaxInt32}
 
-func (p place) compare(other place) int {
+func (p rowPosition) compare(other rowPosition) int {
 	return cmp.Or(cmp.Compare(p.partition, other.partition), cmp.Compare(p.offset, other.offset))
 }
 
-func (p place) before(other place) bool { return p.compare(other) < 0 }
+func (p rowPosition) before(other rowPosition) bool { return p.compare(other) < 0 }
 
-func (r run) first() place { return place{r.Partition, r.Offsets.First} }
-func (r run) last() place  { return place{r.Partition, r.Offsets.Last} }
+func (r run) first() rowPosition { return rowPosition{r.Partition, r.Offsets.First} }
+func (r run) last() rowPosition  { return rowPosition{r.Partition, r.Offsets.Last} }
 
 func sortRuns(runs []run) {
 	slices.SortFunc(runs, func(a, b run) int { return a.first().compare(b.first()) })
@@ -136,14 +136,14 @@ func (b *runBuilder) flush() {
 	clear(b.open)
 }
 
-// window collects the runs from one place up to another. To bound its memory, it lowers its end.
+// window collects the runs from one position up to another. To bound its memory, it lowers its end.
 type window struct {
-	start, end place
+	start, end rowPosition
 	size       int // it holds up to twice as many runs
 	runs       []run
 }
 
-func (w *window) has(p place) bool { return !p.before(w.start) && p.before(w.end) }
+func (w *window) has(p rowPosition) bool { return !p.before(w.start) && p.before(w.end) }
 
 func (w *window) add(r run) {
 	if r.last().before(w.start) || !r.first().before(w.end) {
@@ -172,7 +172,7 @@ func (w *window) clip(partition int32, offsets cluster.Interval) cluster.Interva
 	return offsets
 }
 
-// runIndex finds runs by place. Each of its layers is sorted and has no overlaps.
+// runIndex finds runs by position. Each of its layers is sorted and has no overlaps.
 type runIndex [][]run
 
 // newRunIndex sorts the runs.
@@ -188,8 +188,8 @@ func newRunIndex(runs []run) (layers runIndex) {
 	return layers
 }
 
-// contains reports whether any run at a place matches.
-func (x runIndex) contains(p place, matches func(*run) bool) bool {
+// contains reports whether any run at a position matches.
+func (x runIndex) contains(p rowPosition, matches func(*run) bool) bool {
 	return slices.ContainsFunc(x, func(layer []run) bool {
 		i := sort.Search(len(layer), func(i int) bool { return !layer[i].last().before(p) })
 		return i < len(layer) && !p.before(layer[i].first()) && matches(&layer[i])
@@ -208,5 +208,5 @@ func newMissingRows(lost cluster.LostRows, covered []run) *missingRows {
 
 func (m *missingRows) has(id rowID) bool {
 	inTime := m.lost.Times.Has(id.time) || (id.time == datafile.NoTime && m.lost.Times.Last == unbounded.Last) // nulls do not expire
-	return m.lost.Offsets.Has(id.offset) && inTime && !m.covered.contains(id.place, func(r *run) bool { return r.covers(id) })
+	return m.lost.Offsets.Has(id.offset) && inTime && !m.covered.contains(id.rowPosition, func(r *run) bool { return r.covers(id) })
 }

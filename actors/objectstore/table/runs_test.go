@@ -15,8 +15,8 @@ var anywhere = cluster.LostRows{Offsets: unbounded, Times: unbounded}
 func TestWindowsFindEachMissingRowOnce(t *testing.T) {
 	const partitions, offsets = 3, 2 * maxRuns
 	windows, found := 0, 0
-	for start := (place{}); start != lastPlace; windows++ {
-		w := window{start: start, end: lastPlace, size: maxRuns}
+	for start := (rowPosition{}); start != lastRowPosition; windows++ {
+		w := window{start: start, end: lastRowPosition, size: maxRuns}
 		present := newRunBuilder(w.add)
 		for i := range partitions * offsets / 2 {
 			present.add(&datafile.Row{Partition: int32(i % partitions), Offset: int64(i / partitions * 2)})
@@ -25,8 +25,8 @@ func TestWindowsFindEachMissingRowOnce(t *testing.T) {
 		missing := newMissingRows(anywhere, w.runs)
 		for p := range int32(partitions) {
 			for in := w.clip(p, cluster.Interval{Last: offsets - 1}); in.First <= in.Last; in.First++ {
-				at := place{p, in.First}
-				if !w.has(at) || missing.has(rowID{place: at}) != (at.offset%2 == 1) || len(w.runs) >= 2*maxRuns {
+				at := rowPosition{p, in.First}
+				if !w.has(at) || missing.has(rowID{rowPosition: at}) != (at.offset%2 == 1) || len(w.runs) >= 2*maxRuns {
 					t.Fatalf("%v in a window of %d runs", at, len(w.runs))
 				}
 				found++
@@ -48,7 +48,7 @@ func TestRepeatedOffsetsDifferByTime(t *testing.T) {
 	present.flush()
 	missing := newMissingRows(anywhere, runs)
 	for row, want := range map[[2]int64]bool{{1, 11}: false, {2, 12}: false, {1, 31}: false, {1, 21}: true, {2, 31}: true} {
-		if missing.has(rowID{place: place{offset: row[0]}, time: row[1], diverged: anyDiverged}) != want {
+		if missing.has(rowID{rowPosition: rowPosition{offset: row[0]}, time: row[1], diverged: anyDiverged}) != want {
 			t.Errorf("offset %d at time %d", row[0], row[1])
 		}
 	}

@@ -143,9 +143,10 @@ func (s *sweep) report(t *cluster.Table, err error) {
 
 // deletesWithin returns how long a file that is unused now may stay. That is unknown while deletions are paused or fail.
 func (s *sweep) deletesWithin(t *cluster.Table) (_ time.Duration, known bool) {
-	blocked := slices.ContainsFunc(s.node.Health.Conditions.Of(health.SweepBlocked), func(c health.Condition) bool {
-		return c.Subject == cluster.TablesDir+s.duty.subject
-	})
+	holds := func(kind health.Kind, subject string) bool {
+		return slices.ContainsFunc(s.node.Health.Conditions.Of(kind), func(c health.Condition) bool { return c.Subject == subject })
+	}
+	blocked := holds(health.SweepBlocked, cluster.TablesDir+s.duty.subject) || holds(health.TableFilesMissing, s.duty.subject)
 	settings := s.node.Config().Tiering
 	return settings.Sweep + 2*settings.DeleteDelay, !blocked && s.objects.MayExpire() == nil && t.Progress.Rewrites.Refill == nil
 }

@@ -47,8 +47,8 @@ type task struct {
 	checked map[string]int64
 	// keys says for each key whether a row has it.
 	keys map[datafile.KeyDigest]bool
-	// undecoded has the files with keys that no schema has decoded, and len(keys) when each was counted.
-	undecoded map[string]int
+	// undecoded has the files with keys that no schema has decoded.
+	undecoded map[string]undecodedKeys
 	catchUp   catchUp
 	overtakes bool // an erasure no longer waits for a refill
 	verified  bool // a repair only waits for the refill
@@ -92,11 +92,11 @@ func (c *coordinator) startTask(d *duty, t *task) error {
 	switch {
 	case same && old.DryRun == t.DryRun:
 		return nil
-	case same && old.planned():
+	case same && old.dryRunSucceeded():
 		t.checked = old.checked
 		t.keys, t.undecoded = old.keys, old.undecoded
 		maps.DeleteFunc(t.checked, func(_ string, rows int64) bool { return rows == lostFile }) // it may have been put back
-	case old != nil && !c.givesWay(old), old == nil && !c.makeRoom():
+	case old != nil && !c.evictable(old), old == nil && !c.makeRoom():
 		return extension.Errorf(kerror.ThrottlingQuotaExceeded, "another erasure or repair is running; try again when it has ended")
 	}
 	d.forgetTask()
@@ -106,10 +106,10 @@ func (c *coordinator) startTask(d *duty, t *task) error {
 	return nil
 }
 
-// planned reports whether the task is a dry run that has succeeded.
-func (t *task) planned() bool { return t.DryRun && t.status.Finished && t.status.Error == "" }
+// dryRunSucceeded reports whether the task is a dry run that has succeeded.
+func (t *task) dryRunSucceeded() bool { return t.DryRun && t.status.Finished && t.status.Error == "" }
 
-func (c *coordinator) givesWay(t *task) bool {
+func (c *coordinator) evictable(t *task) bool {
 	return t.reported || c.now()-t.askedAt > taskIdle
 }
 
@@ -125,7 +125,7 @@ func (c *coordinator) makeRoom() bool {
 	for _, id := range sortedIDs(c.duties) {
 		if d := c.duties[id]; d.task != nil {
 			tasks++
-			if c.givesWay(d.task) {
+			if c.evictable(d.task) {
 				spare = d
 			}
 		}

@@ -91,9 +91,30 @@ func (w *write) locate() {
 			}
 			open--
 			if open == 0 {
+				w.noteRanks()
 				w.next()
 			}
 		})
+	}
+}
+
+// diverged returns the kafka_diverged of new rows, once all partitions are located.
+func (w *write) diverged() int64 { return w.table.Progress.Diverged + w.result.Progress.Diverged }
+
+// noteRanks adds the ranks of the partitions whose new rows get another kafka_diverged to the result.
+func (w *write) noteRanks() {
+	if w.request.Refill != nil || !datafile.Upgraded(w.request.Schema) {
+		return
+	}
+	changed := map[kafka.PartitionIndex]cluster.RowRanks{}
+	for _, c := range w.all {
+		old := w.table.Progress.Rewrites.Ranks[c.partition.Index]
+		if ranks := old.With(cluster.RowRank{From: c.position.Next, Diverged: w.diverged()}); !slices.Equal(ranks, old) {
+			changed[c.partition.Index] = ranks
+		}
+	}
+	if len(changed) > 0 {
+		w.result.Progress.Rewrites.Ranks = changed
 	}
 }
 

@@ -30,7 +30,7 @@ func TestKeysFile(t *testing.T) {
 			if c.problem == "" || !strings.Contains(err.Error(), c.problem) {
 				t.Errorf("%.40q: %v", c.file, err)
 			}
-		} else if got := bytes.Join(list.keys, []byte("|")); string(got) != c.keys {
+		} else if got := bytes.Join(list.keys, []byte("|")); string(got) != c.keys || c.problem != "" {
 			t.Errorf("%.40q: got %.40q", c.file, got)
 		}
 	}
