@@ -357,7 +357,7 @@ func TestTableErasePromisesNoDeletionWhileFilesAreMissing(t *testing.T) {
 	w.expectRows("0a")
 	w.putKeys("b")
 	w.loseObjects(w.filesOf("parquet")[0])
-	w.expectCondition(health.TableFilesMissing, true)
+	w.c.awaitProblem(t, health.TableFilesMissing, "missing")
 	if got := w.eraseBefore(2); got.Rows != 1 || got.SweepMs != -1 {
 		t.Errorf("%+v", got)
 	}

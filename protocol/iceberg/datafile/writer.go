@@ -20,7 +20,7 @@ const (
 
 // Writer builds one file in memory.
 type Writer struct {
-	// Diverged is the kafka_diverged of the next rows.
+	// Diverged is the kafka_diverged of the next rows, or -1 for null.
 	Diverged int64
 
 	file   *builder
@@ -131,7 +131,7 @@ func (w *Writer) Close() (File, error) { return w.file.finish(), nil }
 func (w *Writer) addPosition(partition int32, offset, timestamp int64) {
 	w.file.columns[colPartition].addInteger(0, fromInt64(int64(partition)))
 	w.file.columns[colOffset].addInteger(0, fromInt64(offset))
-	if w.diverged != nil {
+	if w.diverged != nil && w.Diverged >= 0 {
 		w.diverged.addInteger(0, fromInt64(w.Diverged))
 	}
 	if timestamp >= 0 && timestamp <= maxTimestamp {
