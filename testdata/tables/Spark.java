@@ -52,7 +52,8 @@ public class Spark {
 
     /** Answers "STREAM TABLE" with all that the streaming reader delivers. */
     static Dataset<Row> stream(SparkSession spark, String table) throws Exception {
-        var query = spark.readStream().format("iceberg").option("streaming-max-files-per-micro-batch", 4).load(table)
+        var query = spark.readStream().format("iceberg").option("streaming-max-files-per-micro-batch", 4)
+            .option("streaming-skip-overwrite-snapshots", true).option("streaming-skip-delete-snapshots", true).load(table)
             .writeStream().format("memory").queryName("streamed").start();
         query.processAllAvailable();
         query.stop();

@@ -54,6 +54,12 @@ func TestSparkStream(t *testing.T) {
 	s := siteOf(t, l.node)
 	s.Reader = "Spark"
 	s.expect(t, "stream", topic, values...)
+
+	// After an erasure, a new stream begins at an overwrite snapshot.
+	l.Warns("streaming-skip-overwrite-snapshots", "table erase "+topic+" --before 12h --yes")
+	l.produce(&kgo.Record{Value: []byte("later")})
+	l.awaitRows(int64(len(values)*3/4 + 1))
+	s.expect(t, "stream", topic, "later")
 }
 
 // TestCurrentState runs the query that `table list` prints, after a rollback of the log has made offsets repeat.

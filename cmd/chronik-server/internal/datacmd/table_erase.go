@@ -12,7 +12,8 @@ import (
 	"chronik/cmd/chronik-server/internal/term"
 )
 
-const snapshotsNote = "all older snapshots end, and streaming readers need a new checkpoint"
+const snapshotsNote = "all older snapshots end, and streaming readers need a new checkpoint " +
+	"(Spark also streaming-skip-overwrite-snapshots=true)"
 
 type eraseResult struct {
 	tableTaskResult
