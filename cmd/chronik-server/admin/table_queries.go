@@ -63,6 +63,17 @@ func (t Table) catalogName() string { return cmp.Or(t.Name, t.Topic) }
 
 // nameNotes lists the tables that have names of their own, and suggests one for the first table that needs it.
 func (l *TableList) nameNotes() (notes []string) {
+	taken := map[string]string{} // the names, by their lower case
+	for _, t := range l.Tables {
+		if !followsTopic(t.Table) {
+			continue
+		}
+		name := t.catalogName()
+		if other := taken[strings.ToLower(name)]; other != "" && other != name {
+			notes = append(notes, fmt.Sprintf("Engines that ignore case, such as DuckDB, confuse the tables %s and %s; rename one.", other, name))
+		}
+		taken[strings.ToLower(name)] = name
+	}
 	suggested := false
 	for _, t := range l.Tables {
 		switch lower := strings.ToLower(t.Topic); {
@@ -70,16 +81,26 @@ func (l *TableList) nameNotes() (notes []string) {
 		case t.catalogName() != t.Topic:
 			notes = append(notes, fmt.Sprintf("The table of %s is named %s.", t.Topic, t.Name))
 		case !suggested && (lower != t.Topic || strings.Contains(lower, ".")):
-			plain := strings.NewReplacer(".", "_", "-", "_").Replace(lower)
-			if unicode.IsDigit(rune(plain[0])) {
-				plain = "_" + plain
-			}
 			notes = append(notes, fmt.Sprintf("ClickHouse cannot open a table with dots in its name, nor Trino one with capitals; "+
-				"to rename one, run %s.", remedy.NameTable.With(t.Topic, plain)))
+				"to rename one, run %s.", remedy.NameTable.With(t.Topic, l.plainName(t.Topic))))
 			suggested = true
 		}
 	}
 	return notes
+}
+
+// plainName returns a name for a topic's table that all engines accept, and that no other listed table has.
+func (l *TableList) plainName(topic string) string {
+	base := strings.NewReplacer(".", "_", "-", "_").Replace(strings.ToLower(topic))
+	if unicode.IsDigit(rune(base[0])) {
+		base = "_" + base
+	}
+	name := base
+	hasName := func(t Table) bool { return t.Topic != topic && strings.EqualFold(t.catalogName(), name) }
+	for n := 2; slices.ContainsFunc(l.Tables, hasName); n++ {
+		name = fmt.Sprint(base, "_", n)
+	}
+	return name
 }
 
 // currentState returns the query for the newest row of each key, unless that is a tombstone. Only times can be compared

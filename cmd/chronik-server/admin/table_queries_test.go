@@ -18,3 +18,16 @@ func TestCurrentStateUsesTheTablesColumns(t *testing.T) {
 		}
 	}
 }
+
+func TestNamesThatDifferInCase(t *testing.T) {
+	var l TableList
+	for _, topic := range []string{"Orders", "orders", "orders_2"} {
+		l.Tables = append(l.Tables, Table{Table: admincall.Table{Topic: topic, State: admincall.TableFilling}})
+	}
+	notes := strings.Join(l.nameNotes(), "\n")
+	for _, want := range []string{"confuse the tables Orders and orders", "iceberg.table.name=orders_3"} {
+		if !strings.Contains(notes, want) {
+			t.Errorf("missing %q in:\n%s", want, notes)
+		}
+	}
+}
