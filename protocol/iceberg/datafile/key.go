@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/json"
+	"strings"
 	"unicode/utf8"
 
 	"chronik/protocol/must"
@@ -37,8 +38,12 @@ func canonicalKey(key []byte) []byte {
 	if d.Decode(&value) != nil {
 		return key
 	}
-	if content, ok := value.(string); ok {
+	content, isString := value.(string)
+	switch {
+	case !isString:
+		return must.JSON(value)
+	case strings.HasPrefix(strings.TrimSpace(content), `"`): // only one level of quotes comes from a schema
 		return []byte(content)
 	}
-	return must.JSON(value)
+	return canonicalKey([]byte(content))
 }

@@ -103,6 +103,8 @@ func TestDigestKey(t *testing.T) {
 		{`{"id":7}`, "{\"id\": 7}\n"}:                          true,
 		{`["eu",7]`, `["eu", 7]`}:                              true,
 		{"{  }", "{\t }"}:                                      false,
+		{`{"b": 1}`, `"{\"b\": 1}"`}:                           true,
+		{`ada`, `"\"ada\""`}:                                   false,
 		{`ada`, `Ada`}:                                         false,
 		{"\"\xfe\"", "\"\xff\""}:                               false,
 	} {
