@@ -1,6 +1,7 @@
 package actortest
 
 import (
+	"cmp"
 	"fmt"
 	"testing"
 
@@ -25,14 +26,19 @@ func TestTableWithSharedSchema(t *testing.T) {
 	subnet := ops
 	subnet.Host, subnet.Permission = "10.0.0.0/24", acl.Deny
 	producer := []acl.ACL{allow("shop", acl.Write, "t"), allow("shop", acl.Describe, "com.R")}
+	connect := []acl.ACL{allow("connect", acl.Write, "*")}
 	for _, c := range []struct {
-		name                      string
+		name, subject             string
 		acls                      []acl.ACL
 		released, strict, decoded bool
 	}{
 		{name: "no producer may read it"},
 		{name: "a denied subnet", acls: []acl.ACL{subnet}},
 		{name: "a producer may read it", acls: producer, decoded: true},
+		{name: "a writer of all topics", acls: connect, decoded: true},
+		{name: "another topic's, with a writer of all topics", subject: "hr-value", acls: connect},
+		{name: "another topic's, whose consumer writes", subject: "hr-value", decoded: true,
+			acls: []acl.ACL{allow("shop", acl.Write, "t"), allow("shop", acl.Read, "hr")}},
 		{name: "strict despite a producer", acls: producer, strict: true},
 		{name: "an engine may read it", acls: []acl.ACL{allow("engine", acl.Read, "*")}},
 		{name: "an administrator may read it", acls: []acl.ACL{allow("root", acl.All, "*"), admin("root")}},
@@ -57,7 +63,7 @@ func TestTableWithSharedSchema(t *testing.T) {
 				insist(w.c, createACLRequest(a), func() {})
 				w.await("the ACL", func() bool { return w.newest().Rules().ACLs.Has(a) })
 			}
-			row := w.rowOf(framed(w.registerField("com.R", `"int"`), "\x02"))
+			row := w.rowOf(framed(w.registerField(cmp.Or(c.subject, "com.R"), `"int"`), "\x02"))
 			if decoded := len(row.Leaves["a"]) > 0; decoded != c.decoded {
 				t.Errorf("decoded is %v: %+v", decoded, row)
 			}

@@ -58,6 +58,9 @@ func TestTableOfMostlyBadRows(t *testing.T) {
 	if r := w.table().Progress.Quality.Reasons; len(r) != 1 || r[0].Rows != 26 || !strings.HasPrefix(r[0].Text, "column a: ") {
 		t.Errorf("%+v", r)
 	}
+	if problem := w.c.reportedProblems(health.TableBadRows); strings.Contains(problem, "column a") {
+		t.Errorf("the condition shows a column to users without Read: %s", problem)
+	}
 	write(25, good, false)
 	write(25, bad, true)
 	for _, skew := range []time.Duration{0, 25 * time.Hour} {

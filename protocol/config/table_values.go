@@ -13,7 +13,7 @@ const (
 	TableSubject = "iceberg.value.subject"
 )
 
-// TableValues has these configs.
+// TableValues says how a topic's values become columns.
 type TableValues struct {
 	Upgrade bool
 	Format  ValueFormat

@@ -17,7 +17,8 @@ import (
 // ErrForeign means that the table in an outside catalog is another table, or that someone else has changed it.
 var ErrForeign = errors.New("the table in the outside catalog has another writer")
 
-// ErrAhead means that the outside catalog has a later version. That passes if the caller was deposed, or catches up.
+// ErrAhead means that the outside catalog has a later version.
+// The error is temporary: the caller is either deposed or about to catch up.
 var ErrAhead = errors.New("the outside catalog is ahead")
 
 // These properties record in the outside table what was published. Each is set in the same commit as what it describes.

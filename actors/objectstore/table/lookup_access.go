@@ -46,8 +46,12 @@ func (w *write) deniedReader(subjects []string) (denied string) {
 		return ""
 	}
 	var owners []string
+	shared := false // some subject is not a topic's key or value
 	for _, subject := range subjects {
-		owners = append(owners, schemaapi.TopicOf(subject))
+		_, name := schemaapi.SplitSubject(subject)
+		owner := schemaapi.TopicOf(subject)
+		owners = append(owners, owner)
+		shared = shared || owner == name
 	}
 	acls, topic := w.image().Rules().ACLs, w.topic.Name
 	for _, c := range acls.Clients(append([]string{topic}, owners...)) {
@@ -60,7 +64,9 @@ func (w *write) deniedReader(subjects []string) (denied string) {
 		case !strict && allowed(acl.Alter, acl.Cluster, acl.ClusterName):
 			// Administrators can grant themselves any right, and their rights say nothing about the topic's producers.
 		case slices.ContainsFunc(owners, func(owner string) bool { return allowed(acl.Describe, acl.Topic, owner) }):
-			if !strict && may(acl.Write) {
+			// Otherwise one user with rights on all topics, such as Kafka Connect, would open all their schemas.
+			vouches := shared || !allowed(acl.Describe, acl.Topic, acl.Wildcard)
+			if !strict && vouches && may(acl.Write) {
 				return ""
 			}
 		case may(acl.Read) && (strict || may(acl.Write) || may(acl.AlterConfigs)):

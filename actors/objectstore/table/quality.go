@@ -35,12 +35,12 @@ func (c *coordinator) reportBadRows(d *duty, t *cluster.Table) {
 		c.node.Health.Conditions.Clear(health.TableBadRows, d.subject)
 		return
 	}
-	reason := t.Progress.Quality.Reasons[0].Text
+	// The reasons name columns, and reading a condition needs no right on the topic.
 	if c.node.Health.Conditions.Raise(health.TableBadRows, health.Condition{Subject: d.subject,
-		Problem: fmt.Sprintf("most new rows in the table of %s are bad: %s", d.subject, reason),
-		Advice: "correct the producers, the schema or the topic's configs; the column kafka_error has details. " +
+		Problem: fmt.Sprintf("most new rows in the table of %s are bad", d.subject),
+		Advice: "correct the producers, the schema or the topic's configs; `table list` and the column kafka_error have the reasons. " +
 			"This finding ends when most new rows are good, or a day after the last bad one"}) {
-		c.node.Env.Log.Warn("most new table rows are bad", "topic", d.subject, "detail", reason)
+		c.node.Env.Log.Warn("most new table rows are bad", "topic", d.subject, "detail", t.Progress.Quality.Reasons[0].Text)
 	}
 	d.badRowsTimer = c.box.After(left, func() { c.look(d.id) })
 }

@@ -43,7 +43,7 @@ var notes = map[string]string{
 	"oauth_token":   "A JWT for OAUTHBEARER, instead of user and password.",
 	"decode":        "true decodes keys and values that name a schema. where and columns imply it.",
 	"where":         "A condition such as value.amount > 100.",
-	"columns":       "Expressions such as value.id,total=value.price*value.count. Each record has a cell for each.",
+	"columns":       "A table's columns; for records, expressions such as value.id,total=value.price*value.count, each giving a cell.",
 	"context":       "The registry's context for schema ids; by default that of the topic's validation.",
 	"unevaluated":   "Records that are left out because where failed for them.",
 	"key_schema":    "SUBJECT[@VERSION]. The body's key is then the JSON to encode, not a Blob.",

@@ -63,21 +63,19 @@ func Upgrade(s iceberg.Schema) iceberg.Schema {
 func Upgraded(s iceberg.Schema) bool { return typeID(s) != 0 }
 
 // DivergedName returns the name of kafka_diverged, which has a suffix if a field had taken it, or "".
-func DivergedName(s iceberg.Schema) string {
-	for _, f := range s.Fields {
-		if f.Doc == divergedDoc {
-			return f.Name
-		}
-	}
-	return ""
-}
+func DivergedName(s iceberg.Schema) string { return fieldWithDoc(s, divergedDoc).Name }
+
+// DivergedField returns the id of kafka_diverged, or 0.
+func DivergedField(s iceberg.Schema) int { return fieldWithDoc(s, divergedDoc).ID }
 
 // typeID returns the id of kafka_type, or 0.
-func typeID(s iceberg.Schema) int {
+func typeID(s iceberg.Schema) int { return fieldWithDoc(s, typeDoc).ID }
+
+func fieldWithDoc(s iceberg.Schema, doc string) iceberg.Field {
 	for _, f := range s.Fields {
-		if f.Doc == typeDoc {
-			return f.ID
+		if f.Doc == doc {
+			return f
 		}
 	}
-	return 0
+	return iceberg.Field{}
 }

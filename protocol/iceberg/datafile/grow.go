@@ -21,8 +21,8 @@ type Outline struct {
 	SchemaID int32
 }
 
-// Grow is Evolve for an upgraded table. Nested types get columns level by level while there is room, and are JSON text
-// from there on.
+// Grow adds and widens the columns of an upgraded table so that it can hold o, and reports whether it had to.
+// Nested types get columns level by level while there is room, and are JSON text from there on.
 func Grow(s iceberg.Schema, o *Outline) (iceberg.Schema, bool) {
 	fields, g := grow(s, o, maxColumns)
 	if g.outOfColumns {

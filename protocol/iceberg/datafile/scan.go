@@ -10,16 +10,6 @@ import (
 // OffsetField is the id of the column kafka_offset.
 const OffsetField = 2
 
-// DivergedField returns the id of the column kafka_diverged, or 0 if the table has none.
-func DivergedField(s iceberg.Schema) int {
-	for _, f := range s.Fields {
-		if f.Doc == divergedDoc {
-			return f.ID
-		}
-	}
-	return 0
-}
-
 // NoTime is the Time of a row whose kafka_timestamp is null.
 const NoTime = -1
 

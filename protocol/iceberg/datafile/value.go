@@ -75,26 +75,34 @@ func lastHeader(r *batch.Record, key string) []byte {
 	return nil
 }
 
-// decodeKey returns the key as JSON, or nil. A key never makes a row bad: many binary keys look as if they had an id.
-func (s Schemas) decodeKey(r *batch.Record) ([]byte, error) {
+// deniedReason explains a key or value whose schema the ACLs hide.
+const deniedReason = "a user of the topic lacks Describe on the schema's subject; see the node's log"
+
+type decodedKey struct {
+	json   []byte // nil if the key was not decoded
+	denied bool   // the ACLs hide its schema
+}
+
+// decodeKey returns the key as JSON. A key never makes a row bad: many binary keys look as if they had an id.
+func (s Schemas) decodeKey(r *batch.Record) (decodedKey, error) {
 	f, err := schema.ParseFrame(lastHeader(r, schema.KeyHeader), r.Key)
 	if r.Key == nil || err != nil {
-		return nil, nil
+		return decodedKey{}, nil
 	}
 	k, err := s.ofFrame(f)
 	if k.Schema == nil {
-		return nil, err
+		return decodedKey{denied: k.Denied}, err
 	}
 	indexes, payload, err := f.Payload(k.Schema.Type())
 	if err != nil {
-		return nil, nil
+		return decodedKey{}, nil
 	}
 	const maxKeyJSON = 1 << 20 // decoding takes a multiple of it
 	text, err := k.Schema.Decode(indexes, payload, maxKeyJSON)
 	if err != nil {
-		return nil, nil
+		return decodedKey{}, nil
 	}
-	return bytes.ToValidUTF8(text, []byte("\uFFFD")), nil
+	return decodedKey{json: bytes.ToValidUTF8(text, []byte("\uFFFD"))}, nil
 }
 
 // valueWriter fills the typed columns.
@@ -179,8 +187,7 @@ func (w *valueWriter) addFramed(f schema.Frame, size int, guess bool) (outcome, 
 		return outcome{}, err
 	case k.Schema != nil:
 	case k.Denied && (!guess || !w.untyped || size != numberSize):
-		const reason = "a user of the topic lacks Describe on the schema's subject; see the node's log"
-		return failed(f.ID, errors.New(reason), reason), nil
+		return failed(f.ID, errors.New(deniedReason), deniedReason), nil
 	case f.HasGUID:
 		return failed(0, fmt.Errorf("unknown schema GUID %s", f.GUID), "unknown schema GUID"), nil
 	case guess && w.untyped && !w.upgraded:

@@ -54,14 +54,14 @@ func NewWriter(s iceberg.Schema, schemas Schemas, limit int64) *Writer {
 // SetFormat says how the next values are decoded.
 func (w *Writer) SetFormat(f config.ValueFormat) { w.values.format = f }
 
-// Reasons counts the bad rows, and those left undecoded by a guess, by their first few reasons.
+// Reasons counts the bad rows, and those left undecoded by a guess or an ACL, by their first few reasons.
 // These name columns and schemas, but have nothing of a record.
 func (w *Writer) Reasons() map[string]int64 { return w.reasons }
 
 // Add adds one row, also for a bad record, and keeps nothing of r. It adds none if it returns an error, which is an
 // *UnresolvedError or a *ColumnsError.
 func (w *Writer) Add(partition int32, r *batch.Record) error {
-	keyJSON, err := w.values.schemas.decodeKey(r)
+	key, err := w.values.schemas.decodeKey(r)
 	if err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (w *Writer) Add(partition int32, r *batch.Record) error {
 		return err
 	}
 	columns := w.file.columns
-	w.addIdentity(partition, r, keyJSON)
+	w.addIdentity(partition, r, key)
 	if len(v.typeName) > 0 {
 		w.typeName.addBytes(0, v.typeName)
 	}
@@ -95,25 +95,28 @@ func (w *Writer) Add(partition int32, r *batch.Record) error {
 
 // AddUnreadable adds a row with only a position, a key and a kafka_error. Like Add, it may need the key's schema.
 func (w *Writer) AddUnreadable(partition int32, r *batch.Record, problem string) error {
-	keyJSON, err := w.values.schemas.decodeKey(r)
+	key, err := w.values.schemas.decodeKey(r)
 	if err != nil {
 		return err
 	}
-	w.addIdentity(partition, r, keyJSON)
+	w.addIdentity(partition, r, key)
 	w.addProblem(problem, "the record is too large, or its batch is invalid")
 	w.endRow()
 	return nil
 }
 
-func (w *Writer) addIdentity(partition int32, r *batch.Record, keyJSON []byte) {
+func (w *Writer) addIdentity(partition int32, r *batch.Record, key decodedKey) {
 	columns := w.file.columns
 	w.addPosition(partition, int64(r.Offset), int64(r.Timestamp))
-	if keyJSON == nil {
+	if key.denied {
+		w.countReason("key not decoded: " + deniedReason)
+	}
+	if key.json == nil {
 		addRaw(columns[colKey], columns[colKeyBytes], r.Key)
 		return
 	}
 	// The bytes stay, since a binary key can decode by chance, and JSON omits unknown fields.
-	columns[colKey].addBytes(0, keyJSON)
+	columns[colKey].addBytes(0, key.json)
 	columns[colKeyBytes].addBytes(0, r.Key)
 }
 

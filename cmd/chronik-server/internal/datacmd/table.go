@@ -152,7 +152,7 @@ func showTables(s *term.Sheet, tables []admin.Table, locations bool) {
 			for _, change := range newest {
 				s.Line("%s: %s: %s", t.Topic, kind, change)
 			}
-			if more := count - len(newest); more > 0 {
+			if more := count - len(newest); more > 0 && len(newest) > 0 { // without Read, there is only the count
 				s.Line("%s: %s; the console shows all", t.Topic, term.Plural(more, "older "+kind))
 			}
 		}
