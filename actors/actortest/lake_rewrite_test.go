@@ -311,6 +311,7 @@ func TestTableEraseFindsUndecodedKeysAfterACrash(t *testing.T) {
 			w.c.RunFor(3 * time.Second)
 			w.registerField("t-key", `"int"`)
 		}
+		w.putKeys("c") // a rewritten file goes before the last appended one
 		w.expectTask(w.erase("key-"+rewritten), 1, 0)
 		writes := 0
 		w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
@@ -327,7 +328,7 @@ func TestTableEraseFindsUndecodedKeysAfterACrash(t *testing.T) {
 		w.awaitWritable()
 		w.c.Objects.Before = nil
 		w.expectTask(w.erase(`{"a":1}`), 1, 0)
-		w.expectRows(map[string]string{"x": "1a 4b 5y", "y": "1a 2x 4b"}[rewritten])
+		w.expectRows(map[string]string{"x": "1a 4b 5y 6c", "y": "1a 2x 4b 6c"}[rewritten])
 	}
 }
 
