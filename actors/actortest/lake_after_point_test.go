@@ -2,6 +2,7 @@ package actortest
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -164,4 +165,46 @@ func TestRestoreGoesOnWithoutATable(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestRestoreContinuesARefill: the rows are only in files that no version names.
+func TestRestoreContinuesARefill(t *testing.T) {
+	w := newTableWithHistory(t, cluster.MaxLevel)
+	w.loseObjects(w.filesOf("avro")...)
+	w.failWrites(".parquet")
+	w.repairTable()
+	if task := w.runBackupTask(message.BackupRequest{Op: message.BackupCreate}); !strings.Contains(task.Error, "its repair") {
+		t.Errorf("the point is not partial: %+v", task)
+	}
+	w.c.Nodes[0].Crash()
+	w.c.Objects.Before = nil
+	next := w.successor(1)
+	next.c.Nodes[0].Settings.RestorePartial = true
+	next.boot()
+	next.expectRows("0a 1b")
+}
+
+// TestRollbackAfterALevel5Point: the old table has another record at the point's last offset.
+func TestRollbackAfterALevel5Point(t *testing.T) {
+	w := newTableWithHistory(t, cluster.Level5)
+	w.trim("t", 2)
+	w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
+	w.c.RunFor(time.Second)
+	var back lakeScene
+	atLevel(cluster.Level5, func() {
+		back = lakeScene{w.clone()}
+		w.restartAll()
+		w.put(0, "c")
+		w.takePoint()
+		w.c.Nodes[0].Crash()
+		w.c.Objects.Before = nil
+		back.c.Nodes[0].Skew = w.c.Now
+		back.boot()
+		back.put(0, "x", "y")
+		back.alterFence(message.FenceTakeOver)
+		back.expectRows("0a 1b 2x 3y")
+	})
+	next := back.successor(1)
+	next.boot()
+	next.expectRows("0a 1b 2c 2x 3y")
 }

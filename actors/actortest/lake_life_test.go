@@ -233,3 +233,56 @@ func TestTableDrainStopsANewLeader(t *testing.T) {
 		t.Fatalf("the new leader answered %v", code)
 	}
 }
+
+// TestTableDrainWaitsForALeader: a partition's only replica returns during the deletion.
+func TestTableDrainWaitsForALeader(t *testing.T) {
+	w := lakeScene{newTieredCluster(t, 3)}
+	w.createTable(1, 1, config.TableInterval+"=3600000")
+	w.put(0, "a")
+	w.expectRows("0a")
+	w.put(0, "b")
+	id := w.newest().Topics["t"].Partitions[0].Replicas[0]
+	w.c.RunFor(time.Second)
+	w.c.Nodes[id-1].Crash()
+	w.c.RunFor(5 * time.Second)
+	w.c.NewClient("admin").Ask(KafkaAddr(int(id)%3+1), &kmsg.DeleteTopicsRequest{Version: 4, TopicNames: []string{"t"}, TimeoutMillis: 30000},
+		func(kmsg.Response, error) {})
+	w.c.RunFor(3 * time.Second)
+	w.c.Nodes[id-1].Start()
+	w.await("the deletion", func() bool { return w.newest().Topics["t"] == nil })
+	w.expectRows("0a 1b")
+	w.expectGaps(0, 0)
+}
+
+func TestTableDrainMissesAReplica(t *testing.T) {
+	w := newLakeScene(t, 3)
+	w.c.Nodes[2].Crash()
+	w.c.RunFor(5 * time.Second)
+	w.deleteTopic()
+	w.c.awaitProblem(t, health.TableGap, "may lack later ones")
+}
+
+func TestTableDrainExpiresBeforeTheDeletion(t *testing.T) {
+	w := newLakeScene(t, 1)
+	counted := message.TopicLogs{Topic: w.table().Topic, Logs: []cluster.LogBounds{{}}, PausedUntil: w.table().Committed + 1000}
+	w.c.RunFor(2 * time.Second)
+	w.command(message.CmdDeleteTopics, must.JSON(message.DeleteTopics{Topics: []message.TopicName{{Name: "t"}},
+		Drained: []message.TopicLogs{counted}}))
+	w.c.awaitProblem(t, health.TableGap, "may lack later ones")
+}
+
+// TestTableAttachedToAnUnrelatedRestoredTopic: that topic has fewer and older records than the table.
+func TestTableAttachedToAnUnrelatedRestoredTopic(t *testing.T) {
+	w, created := lakeScene{newTieredCluster(t, 1)}, false
+	w.client.CreateTopicWith("t", 1, 1, nil, func() { created = true })
+	w.await("the topic", func() bool { return created })
+	w.put(0, "x")
+	w.takePoint()
+	w.deleteTopic()
+	w.createTable(1, 1)
+	w.put(0, "a", "b")
+	w.deleteTopic()
+	w.restoreTopic("t", "t", time.Time{})
+	w.attach(w.table().ID())
+	w.expectRows("0a 0x 1b")
+}

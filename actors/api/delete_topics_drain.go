@@ -39,6 +39,9 @@ func drainCurrent(c *Call, want message.DeleteTopics, timeout time.Duration, got
 	then func(kerror.Code, string)) {
 	im := c.Client.Node.View.Image()
 	drain := peerlink.TableDrain{Wait: min(max(timeout/2, minDrain), maxDrain)}
+	if im.Fence().Detached { // its tables cannot catch up
+		drain.Wait = 0
+	}
 	for _, name := range want.Topics {
 		t := cmp.Or(im.Topics[name.Name], im.ByID[name.ID])
 		if im.FillsTable(t) && config.CheckDeletable(t.Name, t.Configs) == nil {

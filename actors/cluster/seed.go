@@ -57,7 +57,7 @@ type Origin struct {
 	// Producers is the first producer id of this cluster. Lower ones belong to the lost cluster.
 	Producers kafka.ProducerID `json:"Producers"`
 	// Missing describes what a partial restore has left out; abridged. It needs feature level 4. After any restore,
-	// a last entry that begins with TablesDir names the tables that were left out.
+	// a last entry that begins with TablesDir names the tables that were left out, since level 5 has no field for them.
 	Missing []string `json:"Missing,omitempty"`
 }
 

@@ -14,6 +14,8 @@ type FormerTopic struct {
 	// Logs has the bounds of each partition at the deletion of a topic that was filling the table, until the
 	// coordinator has recorded the FinalProgress.
 	Logs []LogBounds `json:"Logs,omitempty"`
+	// PausedUntil is the time up to which no replica accepts records beyond Logs, or 0 if one was not paused.
+	PausedUntil kafka.Timestamp `json:"PausedUntil,omitempty"`
 
 	// Cluster and SourceID name a link's source topic, whose next mirror takes over the table. Shared has, for each
 	// partition, the offset before which the source has the same records, if that is known.
@@ -52,7 +54,8 @@ func (t *Table) FinalProgress(now kafka.Timestamp) TableProgress {
 		return p
 	}
 	offsets, unknown := t.Unread(t.Former.Logs)
-	if offsets == 0 && unknown == 0 {
+	unpaused := len(t.Former.Logs) > 0 && now >= t.Former.PausedUntil
+	if offsets == 0 && unknown == 0 && !unpaused {
 		return p
 	}
 	p.Missed += offsets
@@ -60,6 +63,9 @@ func (t *Table) FinalProgress(now kafka.Timestamp) TableProgress {
 	if unknown > 0 {
 		p.Gap = fmt.Sprintf("topic %s was deleted while %d of its partitions did not answer, so the table may lack records",
 			t.Name, unknown)
+	} else if offsets == 0 {
+		p.Gap = fmt.Sprintf("the table has all records that were counted when topic %s was deleted; it may lack later ones, "+
+			"since a replica did not answer or the deletion was confirmed late", t.Name)
 	}
 	return p
 }

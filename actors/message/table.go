@@ -43,6 +43,8 @@ type AttachTable struct {
 type TopicLogs struct {
 	Topic kafka.TopicID       `json:"Topic"`
 	Logs  []cluster.LogBounds `json:"Logs"`
+	// PausedUntil is as in cluster.FormerTopic.
+	PausedUntil kafka.Timestamp `json:"PausedUntil,omitempty"`
 }
 
 // UnknownLogs returns unknown bounds for each partition of a topic.

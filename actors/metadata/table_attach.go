@@ -57,6 +57,7 @@ func (d *decider) keepTable(t *cluster.Topic, drained []message.TopicLogs) {
 	}
 	if i >= 0 {
 		copy(kept.Former.Logs, drained[i].Logs)
+		kept.Former.PausedUntil = drained[i].PausedUntil
 	}
 	d.add(record{Tables: &tablesRecord{Set: []*cluster.Table{&kept}}})
 }
@@ -172,6 +173,13 @@ func (d *decider) attachTable(table *cluster.Table, to kafka.TopicID) {
 			position.OwnNext = table.Former.Shared[i]
 		}
 		next.Progress.Positions[p.Index] = position
+	}
+	for index, old := range table.Progress.Positions {
+		if int(index) >= len(t.Partitions) && old.Next > 0 {
+			next.Progress.Diverged += int64(old.Next)
+			next.Progress.Gap = "topic " + t.Name + " lacks partitions that the table has read; their rows stay"
+			next.Progress.GapAt = max(table.Committed, table.Progress.GapAt)
+		}
 	}
 	d.moveTable(next, to)
 }

@@ -66,3 +66,12 @@ func TestRestoringTableIsProtected(t *testing.T) {
 		t.Error("a restoring table without a topic can be dropped")
 	}
 }
+
+func TestAttachCountsDroppedPartitions(t *testing.T) {
+	l, kept := leaderWithKeptTable(t, map[string]string{config.DeletionProtection: "true"})
+	kept.Progress.Positions = map[kafka.PartitionIndex]cluster.TablePosition{1: {Next: 7}}
+	l.run(message.CmdAttachTable, message.AttachTable{Table: kept.ID(), Topic: l.image.Topics["t"].ID})
+	if p := l.image.TableByID(kept.ID()).Progress; p.Diverged != 7 {
+		t.Errorf("%+v", p)
+	}
+}

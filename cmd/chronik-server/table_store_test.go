@@ -3,9 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -33,31 +31,20 @@ func TestTableMovesToObjectStore(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	await := func(line, pattern string) {
-		t.Helper()
-		for deadline := time.Now().Add(time.Minute); ; {
-			out, err := runLine(commands(), line, "-b", c.Addrs()[0])
-			if err == nil && regexp.MustCompile(pattern).MatchString(out) {
-				return
-			}
-			if err != nil || time.Now().After(deadline) {
-				t.Fatalf("%s: want %q, got %v\n%s", line, pattern, err, out)
-			}
-		}
-	}
+	node := func() linkSide { return linkSide{t, c.Addrs()[0]} }
 	startAndProduce("")
-	await("topic alter t --config iceberg.enable=true --config iceberg.commit.interval.ms=100", "")
-	await("table list", `filling +0 +1 `)
-	await("topic trim t --all --yes", "")
+	node().expect(true, "topic alter t --config iceberg.enable=true --config iceberg.commit.interval.ms=100")
+	node().await("table list", "filling 0 1 ")
+	node().expect(true, "topic trim t --all --yes")
 	c.Stop()
 
 	startAndProduce("file://" + filepath.Join(dir, "store"))
-	await("table list", `filling +0 +2 `)
+	node().await("table list", "filling 0 2 ")
 	if err := os.RemoveAll(filepath.Join(dir, "node-1", "tables")); err != nil {
 		t.Fatal(err)
 	}
-	await("backup create -o json", `"tables": ?1`)
-	await("backup verify", "")
-	await("backup restore-topic t --as copy", "its table")
-	await("table list copy", `filling +0 +2 `)
+	node().expect(true, "backup create -o json", `"tables": 1`)
+	node().expect(true, "backup verify")
+	node().expect(true, "backup restore-topic t --as copy", "its table")
+	node().await("table list copy", "filling 0 2 ")
 }

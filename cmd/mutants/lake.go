@@ -79,6 +79,7 @@ var lakeMutants = []mutant{
 		"case barrier.Reason != kerror.None:", "case barrier == nil:", lakeTests},
 	{"LAKE", "equal epochs of two copies count as one history", lakeDir + "cursor.go",
 		"h.CRC != c.position.CRC {", "h.CRC > c.position.CRC && h.CRC < c.position.CRC {", lakeTests},
+	{"LAKE", "a drain does not wait for a leader", lakeDir + "drain.go", "(offsets > 0 || unknown > 0)", "offsets > 0", lakeTests},
 	{"LAKE", "producers go on during a drain", lakeDir + "drain.go", "pause: true", "pause: false", lakeTests},
 	{"LAKE", "an incomplete copy is adopted", lakeDir + "directory.go",
 		`if err == nil && missing != "" {`, `if err == nil && missing == "/" {`, lakeTests},

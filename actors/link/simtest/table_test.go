@@ -115,11 +115,14 @@ func (s *site) wantRows(want string) {
 	}
 	var got []string
 	for i, row := range rows {
-		text := string(row.Value)
+		text := ""
 		for _, field := range []string{"a", "b", "c", "d"} {
 			if values := row.Leaves[field]; len(values) > 0 && !values[0].IsNull() {
-				text = fmt.Sprint(field, "=", values[0].Int64())
+				text += fmt.Sprint(field, "=", values[0].Int64())
 			}
+		}
+		if text == "" {
+			text = string(row.Value)
 		}
 		if row.Error != "" {
 			text = "bad"

@@ -194,7 +194,7 @@ func (r *run) check(m *restorepoint.Manifest, im *cluster.Image, c *restorepoint
 			m.Lacks = append(m.Lacks, fmt.Sprintf("records of %s below offset %d (tiered object %s)",
 				p.Partitions[0], p.TieredTo, p.Object))
 		}
-		m.Lacks = restorepoint.Abridge(m.Lacks, restorepoint.MaxListed)
+		m.Lacks = restorepoint.Abridge(append(m.Lacks, unrepairedTables(im)...), restorepoint.MaxListed)
 		r.commit(m)
 	})
 }

@@ -23,6 +23,16 @@ func describeTables(im *cluster.Image) (tables []restorepoint.Table) {
 	return tables
 }
 
+// unrepairedTables describes the rows that repairs have yet to refill. A point does not keep the files that have them.
+func unrepairedTables(im *cluster.Image) (lacks []string) {
+	for _, t := range im.SortedTables() {
+		if t.Progress.Rewrites.Refill != nil {
+			lacks = append(lacks, fmt.Sprintf("rows of the table of %s (until its repair has finished)", t.Name))
+		}
+	}
+	return lacks
+}
+
 // scanDataFile implements restorepoint.Verifier.ScanDataFile.
 func scanDataFile(size int64, readAt func([]byte, int64) error) error {
 	_, err := io.Copy(io.Discard, datafile.NewVerifiedReader(size, readAt))

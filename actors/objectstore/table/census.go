@@ -19,7 +19,7 @@ type census struct {
 	digest    string
 	listedEra uint64
 	lost      []string // keys of the current snapshot
-	unused    []unusedFile
+	unused    []listedFile
 	// blocked says why some unused files may be left out.
 	blocked error
 	held    map[string]*heldFiles // by directory
@@ -29,22 +29,22 @@ type census struct {
 	earlierForeign bool
 }
 
-type unusedFile struct {
+type listedFile struct {
 	file
 	key   string
 	since time.Duration // when a listing first had it unused
 }
 
-func (u unusedFile) dir() string { return strings.TrimSuffix(u.key, u.name) }
+func (u listedFile) dir() string { return strings.TrimSuffix(u.key, u.name) }
 
 // refresh brings the census up to date. Only files of this listing are deleted, never ones that arrive after it.
 func (d *deletion) refresh() error {
 	t, digest := d.table, sha256.New()
-	var listed []unusedFile
+	var listed []listedFile
 	sizes := map[string]int64{}
 	digest.Write(fmt.Appendln(nil, t.Source(), t.Dropping, d.era, d.proven))
 	err := d.walk(t, "", func(key string, f file) error {
-		listed = append(listed, unusedFile{f, key, d.now()})
+		listed = append(listed, listedFile{f, key, d.now()})
 		sizes[key] = f.size
 		digest.Write(fmt.Appendln(nil, key, f.size))
 		return nil
@@ -71,9 +71,9 @@ func (d *deletion) refresh() error {
 		return blocked
 	}
 	d.blocked = cmp.Or(blocked, d.checkOwned(listed, unowned))
-	dropped := slices.DeleteFunc(listed, func(u unusedFile) bool { return !t.Dropping || u.generation >= t.Generation })
-	d.earlierForeign = slices.ContainsFunc(dropped, func(u unusedFile) bool { return unowned[u.key] })
-	d.unused = slices.DeleteFunc(slices.Concat(dropped, unnamed), func(u unusedFile) bool {
+	dropped := slices.DeleteFunc(listed, func(u listedFile) bool { return !t.Dropping || u.generation >= t.Generation })
+	d.earlierForeign = slices.ContainsFunc(dropped, func(u listedFile) bool { return unowned[u.key] })
+	d.unused = slices.DeleteFunc(slices.Concat(dropped, unnamed), func(u listedFile) bool {
 		return unowned[u.key] || (u.version == 0 && d.earlierForeign) // the latter may be part of the copy
 	})
 	d.digest, d.listedEra = sum, d.era
@@ -83,10 +83,10 @@ func (d *deletion) refresh() error {
 	return nil
 }
 
-func (d *deletion) findLost(listed []unusedFile, sizes map[string]int64) error {
+func (d *deletion) findLost(listed []listedFile, sizes map[string]int64) error {
 	t := d.table
 	// After a rollback, the committed version may have been swept. The next round adopts its successor.
-	superseded := !d.proven && slices.ContainsFunc(listed, func(u unusedFile) bool {
+	superseded := !d.proven && slices.ContainsFunc(listed, func(u listedFile) bool {
 		later := cmp.Or(cmp.Compare(u.generation, t.Generation), cmp.Compare(u.version, t.Version)) > 0
 		return u.metadata && later && !d.foreign(t, u.file)
 	})
@@ -103,7 +103,7 @@ func (d *deletion) findLost(listed []unusedFile, sizes map[string]int64) error {
 }
 
 // unnamed returns the files that no snapshot names, and that no later version can name.
-func (d *deletion) unnamed(listed []unusedFile) (unused []unusedFile, _ error) {
+func (d *deletion) unnamed(listed []listedFile) (unused []listedFile, _ error) {
 	needsRepair := len(d.lost) > 0 || d.table.Progress.Rewrites.Refill != nil
 	if d.table.Version == 0 || needsRepair { // a repair takes rows from unnamed files
 		return nil, nil
@@ -126,7 +126,7 @@ func (d *deletion) unnamed(listed []unusedFile) (unused []unusedFile, _ error) {
 }
 
 // checkOwned returns errForeign for the unowned files that the table cannot take in any more.
-func (d *deletion) checkOwned(listed []unusedFile, unowned map[string]bool) error {
+func (d *deletion) checkOwned(listed []listedFile, unowned map[string]bool) error {
 	t := d.table
 	var keys []string
 	for _, u := range listed {

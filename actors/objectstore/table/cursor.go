@@ -1,13 +1,19 @@
 package table
 
 import (
+	"cmp"
+	"context"
+	"errors"
 	"fmt"
+	"slices"
 
 	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/replica/logread"
 	"chronik/protocol/batch"
+	"chronik/protocol/iceberg"
+	"chronik/protocol/iceberg/datafile"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
@@ -156,8 +162,10 @@ func (c *cursor) rewind(m *message.FetchReply, done func(error)) {
 		to = min(from.Next, m.DivergingEnd)
 	}
 	move := func(to kafka.Offset) {
-		c.moveBack(to)
-		c.locate(done)
+		c.confirmShared(to, m.LogStart, done, func(shared kafka.Offset) {
+			c.moveBack(shared)
+			c.locate(done)
+		})
 	}
 	// A deposed leader knows nothing of later epochs either.
 	askReplica(c, func(to message.ReplyTo) *message.ReadBarrier {
@@ -188,6 +196,70 @@ func (c *cursor) rewind(m *message.FetchReply, done func(error)) {
 			})
 		}
 	})
+}
+
+// confirmShared goes on with an offset, or with the log start if the table's rows before that offset are of other
+// records. A point below feature level 6 has no positions, so only the rows show that a rollback followed it.
+func (c *cursor) confirmShared(offset, logStart kafka.Offset, failed func(error), next func(kafka.Offset)) {
+	if !c.position.Adopted || c.position.OwnNext > 0 || offset <= logStart {
+		next(offset)
+		return
+	}
+	c.headerBefore(offset, failed, func(h *batch.Header) {
+		if h == nil || h.MaxTimestamp <= 0 {
+			next(offset)
+			return
+		}
+		var replaced bool
+		c.job(func(ctx context.Context) (err error) {
+			if c.now()-c.began > maxReadTime { // lets the other partitions commit
+				return errors.New("its rows are yet to be compared with the restored log")
+			}
+			replaced, err = c.hasReplaced(c.directory(ctx, c.table), h)
+			return err
+		}, func(err error) {
+			switch {
+			case err != nil:
+				failed(err)
+			case replaced:
+				c.history = offset
+				next(logStart)
+			default:
+				next(offset)
+			}
+		})
+	})
+}
+
+// hasReplaced reports whether the table has rows of other times at a batch's offsets instead of the batch's own.
+func (c *cursor) hasReplaced(dir *directory, h *batch.Header) (bool, error) {
+	t, err := iceberg.Open(dir, c.table.Metadata)
+	if err != nil {
+		return false, err
+	}
+	files, err := dataFiles(t)
+	if err != nil {
+		return false, err
+	}
+	offsets, newest := cluster.Interval{First: int64(h.BaseOffset), Last: int64(h.NextOffset()) - 1}, int64(h.MaxTimestamp)
+	distance := func(f dataFile) int64 { return max(f.times.First, newest) - min(f.times.Last, newest) }
+	slices.SortStableFunc(files, func(a, b dataFile) int { return cmp.Compare(distance(a), distance(b)) })
+	var own, other bool
+	for _, f := range files {
+		if own || !f.offsets.Overlaps(offsets) {
+			continue
+		}
+		err := dir.scan(t.Schema(), f, datafile.Positions, func(row *datafile.Row) {
+			if row.Partition == int32(c.partition.Index) && row.Offset >= offsets.First && row.Offset <= offsets.Last {
+				own = own || row.Time == newest
+				other = other || row.Time > newest || row.Time < int64(h.BaseTimestamp)
+			}
+		})
+		if err != nil && !isLoss(err) { // the sweep reports a loss
+			return false, err
+		}
+	}
+	return other && !own, nil
 }
 
 // read returns the batches from an offset on. There are none if only a gap lies before the last stable offset.

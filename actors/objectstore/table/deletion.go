@@ -37,8 +37,8 @@ func (d *deletion) sweep() error {
 	if err != nil || !d.proven {
 		return err
 	}
-	var deletable, lists []unusedFile
-	earlier := func(u unusedFile) bool { return u.generation < d.table.Generation }
+	var deletable, lists []listedFile
+	earlier := func(u listedFile) bool { return u.generation < d.table.Generation }
 	for _, u := range d.unused {
 		left := d.delay - (d.now() - u.since)
 		due := left <= 0 || (earlier(u) && d.inDataDir()) // a drop is how an operator frees that disk
@@ -56,7 +56,7 @@ func (d *deletion) sweep() error {
 	} else {
 		d.held = nil
 	}
-	needsList := func(u unusedFile) bool { return earlier(u) && u.version > 0 }
+	needsList := func(u listedFile) bool { return earlier(u) && u.version > 0 }
 	if err == nil && len(lists) > 0 && !slices.ContainsFunc(d.unused, needsList) {
 		err = d.deleteAll(lists)
 	}
@@ -65,7 +65,7 @@ func (d *deletion) sweep() error {
 }
 
 // deleteAll deletes the files that no restore point needs. Metadata files go first, so that each one left has its files.
-func (d *deletion) deleteAll(files []unusedFile) (refusal error) {
+func (d *deletion) deleteAll(files []listedFile) (refusal error) {
 	if err := d.allowed(); err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (d *deletion) deleteAll(files []unusedFile) (refusal error) {
 		return err
 	}
 	gone, refusals := map[string]bool{}, 0
-	defer func() { d.unused = slices.DeleteFunc(d.unused, func(u unusedFile) bool { return gone[u.key] }) }()
+	defer func() { d.unused = slices.DeleteFunc(d.unused, func(u listedFile) bool { return gone[u.key] }) }()
 	for _, metadata := range []bool{true, false} {
 		for _, u := range files {
 			if u.metadata != metadata {

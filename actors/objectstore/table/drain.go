@@ -11,7 +11,6 @@ import (
 	"chronik/actors/peerlink"
 	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
-	"chronik/protocol/kerror"
 	"chronik/wal"
 )
 
@@ -41,42 +40,74 @@ func (h *host) drain(req peerlink.TableDrain, reply func([]message.TopicLogs, er
 			d.topics = append(d.topics, t)
 		}
 	}
-	d.readBounds(d.flush)
+	d.readBounds(d.check)
+}
+
+// check ends the drain if the tables have reached the bounds that were just read, or the time is up.
+func (d *drain) check(logs []message.TopicLogs) {
+	if behind, _ := d.behind(logs); len(behind) == 0 || d.now() >= d.deadline {
+		d.reply(logs, nil)
+		return
+	}
+	d.flush(logs)
+}
+
+// behind returns the tables that may lack records, by coordinator, and whether all their bounds are known.
+func (d *drain) behind(logs []message.TopicLogs) (tables map[wal.ReplicaID][]kafka.TopicID, known bool) {
+	im := d.image()
+	tables, known = map[wal.ReplicaID][]kafka.TopicID{}, true
+	for _, l := range logs {
+		topic := im.Stored(l.Topic)
+		if offsets, unknown := im.Tables[l.Topic].Unread(l.Logs); (offsets > 0 || unknown > 0) && im.FillsTable(topic) {
+			to := d.coordinatorOf(topic)
+			tables[to] = append(tables[to], l.Topic)
+			known = known && unknown == 0
+		}
+	}
+	return tables, known
 }
 
 // flush waits until the tables have reached the ends of the logs. It then reads them again, which renews the pause and
 // reaches new leaders.
 func (d *drain) flush(wanted []message.TopicLogs) {
-	im, behind := d.image(), map[wal.ReplicaID][]kafka.TopicID{}
-	for _, w := range wanted {
-		topic := im.Stored(w.Topic)
-		if offsets, _ := im.Tables[w.Topic].Unread(w.Logs); offsets > 0 && im.FillsTable(topic) {
-			to := d.coordinatorOf(topic)
-			behind[to] = append(behind[to], w.Topic)
-		}
-	}
-	if len(behind) == 0 || d.now() >= d.deadline {
-		d.readBounds(func(logs []message.TopicLogs) { d.reply(logs, nil) })
-		return
-	}
+	behind, known := d.behind(wanted)
 	for _, to := range slices.Sorted(maps.Keys(behind)) {
 		peerlink.FlushTables.Ask(d.box, d.node, to, replyTimeout, behind[to], func(extension.None, error) {})
 	}
-	d.box.After(flushEvery, func() { d.flush(wanted) })
+	switch {
+	case len(behind) == 0, d.now() >= d.deadline:
+		d.readBounds(d.check)
+	case known:
+		d.box.After(flushEvery, func() { d.flush(wanted) })
+	default:
+		d.box.After(flushEvery, func() { d.readBounds(d.check) })
+	}
 }
 
 // readBounds asks the leaders of all partitions. A pause also goes to the followers, since they may be elected.
 func (d *drain) readBounds(done func([]message.TopicLogs)) {
 	scope, calls := d.box.Scope(), &semaphore{free: maxBoundsCalls}
 	var all []message.TopicLogs
+	until := kafka.Timestamp(d.node.Stamp().Add(peerlink.DrainPause).UnixMilli())
+	answers := map[wal.GroupID]int{}
+	// A majority is not enough, since it can elect the replica that was not paused.
+	unpaused := func(p *cluster.Partition) bool { return answers[p.Group] < len(p.All()) }
 	finish := func() {
 		scope.Close()
+		for i, t := range d.topics {
+			if d.pause && !slices.ContainsFunc(t.Partitions, unpaused) {
+				all[i].PausedUntil = until
+			}
+		}
 		done(all)
 	}
 	scope.After(boundsTimeout, finish)
 	open := 0
 	call := func(to wal.ReplicaID, group wal.GroupID, result *cluster.LogBounds) {
 		described := func(bounds cluster.LogBounds, err error) {
+			if err == nil {
+				answers[group]++
+			}
 			if err == nil && bounds.End > result.End { // a deposed leader may answer too
 				*result = bounds
 			}
@@ -132,7 +163,7 @@ func (h *host) logBounds(req peerlink.BoundsRequest, reply func(cluster.LogBound
 		case err != nil:
 			reply(cluster.LogBounds{}, err)
 		case !m.Leader:
-			reply(cluster.LogBounds{}, kerror.NotLeaderOrFollower)
+			reply(cluster.LogBounds{End: kafka.NoOffset}, nil)
 		case req.Pause:
 			reply(cluster.LogBounds{Start: m.LogStart, End: m.LogEnd}, nil)
 		default:
@@ -158,7 +189,7 @@ func (r *round) recordUnread() {
 	next := *r.state
 	next.Progress = r.state.FinalProgress(kafka.Timestamp(r.node.Stamp().UnixMilli()))
 	former := *next.Former
-	former.Logs = nil
+	former.Logs, former.PausedUntil = nil, 0
 	next.Former = &former
 	r.committer.commit(r.state, &next, r.then(r.again))
 }

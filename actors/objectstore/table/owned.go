@@ -103,7 +103,7 @@ func (d *directory) writtenHere(t *iceberg.Table) bool {
 }
 
 // findUnowned returns the keys of a listing that the cluster must not delete.
-func (d *deletion) findUnowned(listed []unusedFile) (map[string]bool, error) {
+func (d *deletion) findUnowned(listed []listedFile) (map[string]bool, error) {
 	keys, examined := map[string]bool{}, map[string]bool{}
 	if d.image().Origin == nil {
 		return keys, nil

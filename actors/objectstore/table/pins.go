@@ -27,11 +27,11 @@ type heldFiles struct {
 
 // unpinned returns the files that no restore point needs. The points are read after the files were found unused, so a
 // point that begins later cannot name them.
-func (d *deletion) unpinned(files []unusedFile) (free []unusedFile, _ error) {
+func (d *deletion) unpinned(files []listedFile) (free []listedFile, _ error) {
 	if d.inDataDir() {
 		return files, nil
 	}
-	found := slices.MaxFunc(files, func(a, b unusedFile) int { return cmp.Compare(a.since, b.since) }).since
+	found := slices.MaxFunc(files, func(a, b listedFile) int { return cmp.Compare(a.since, b.since) }).since
 	if now := d.now(); d.pins.readAt <= found || now-d.pins.readAt >= min(d.node.Config().Tiering.Sweep, sweepRetry) {
 		byDir, err := d.pins.points.Read(d.ctx, d.objects)
 		if err != nil {

@@ -68,7 +68,7 @@ func (p *placement) choose() {
 	case at.OwnEpoch != kafka.NoLeaderEpoch:
 		p.epochEnd(at.OwnEpoch, p.continueAt)
 	default:
-		p.tryOffset(at.Next, func(h *batch.Header) bool { return isLastRead(h, at, p.topic.Mirror != nil) }, p.guessOrigin)
+		p.tryOffset(at.Next, func(h *batch.Header) bool { return isLastRead(h, at, p.topic.Mirror != nil) }, p.fromStart)
 	}
 }
 
@@ -90,21 +90,10 @@ func (p *placement) mirroredEnd() kafka.Offset {
 	return max(m.Cutover.Partitions[index].End, 0)
 }
 
-// guessOrigin skips the records that the topic has from a restore point or in common with a diverged topic. They
-// count as the former topic's only if they end before the table's position, and are no newer than its last row.
-func (p *placement) guessOrigin() {
-	fromStart := func() { p.continueAt(p.log.LogStart) }
-	try := func(end kafka.Offset) {
-		p.tryOffset(end, func(h *batch.Header) bool { return end < p.position.Next && h.MaxTimestamp <= p.position.Time }, fromStart)
-	}
-	switch m, index := p.topic.Mirror, int(p.partition.Index); {
-	case m != nil && m.Replaces != nil && index < len(m.Replaces.Partitions):
-		try(m.Replaces.Partitions[index].End)
-	case p.partition.SeedEpoch() != kafka.NoLeaderEpoch:
-		p.epochEnd(p.partition.SeedEpoch(), try)
-	default:
-		fromStart()
-	}
+// fromStart reads the whole log. As for a new table, offsets that compaction has already removed are no gap.
+func (p *placement) fromStart() {
+	p.history = p.log.HighWatermark
+	p.continueAt(p.log.LogStart)
 }
 
 func (p *placement) epochEnd(epoch kafka.LeaderEpoch, next func(kafka.Offset)) {

@@ -34,6 +34,7 @@ type tableCopy struct {
 	note    string
 	next    cluster.Table
 	pending []objectstore.Object
+	unnamed map[string]bool // the keys in pending that only a refill needs
 }
 
 // restore takes the place of all other steps while the table has a seed. It copies the data files, and then commits
@@ -96,10 +97,34 @@ func (d *directory) planCopy(t *cluster.Table) (c *tableCopy, err error) {
 		return !needed || slices.Contains(c.from.Lost, f.Key)
 	})
 	c.store, err = d.objects.Open(c.from.Store)
+	if err == nil && c.from.Progress.Rewrites.Refill != nil {
+		err = d.planUnnamed(c, copied)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return c, d.directory(d.ctx, &c.next).inheritCopy(c)
+}
+
+// planUnnamed adds the data files in which an unfinished refill looks for lost rows. copied has sizes by name.
+func (d *directory) planUnnamed(c *tableCopy, copied map[string]int64) error {
+	source, named := c.next, map[string]bool{}
+	source.Progress = c.from.Progress
+	for _, f := range c.from.Files {
+		named[f.Key] = true
+	}
+	c.unnamed = map[string]bool{}
+	return objectstore.Walk(d.ctx, c.store, c.from.Dir(), func(o objectstore.Object) error {
+		f := file{generation: source.Generation, name: strings.TrimPrefix(o.Key, c.from.Dir())}
+		f.version, _, _ = iceberg.ParseName(f.name)
+		plausible := iceberg.IsDataFile(f.name) && o.Size <= fileCopies*maxFileBytes
+		wanted := plausible && f.version <= source.Progress.Rewrites.Refill.Version && !d.foreign(&source, f)
+		if wanted && !named[o.Key] && copied[f.name] != o.Size {
+			c.pending = append(c.pending, o)
+			c.unnamed[o.Key] = true
+		}
+		return nil
+	})
 }
 
 // inheritCopy takes ownership of the files before they are copied, so that those of an abandoned plan are swept.
@@ -199,8 +224,8 @@ func (d *directory) copyFile(c *tableCopy) error {
 	f := c.pending[0]
 	c.pending = c.pending[1:]
 	key := c.next.Dir() + path.Base(f.Key)
-	if !iceberg.IsDataFile(path.Base(key)) {
-		data, err := c.store.Get(d.ctx, f.Key, iceberg.MaxFileSize)
+	if !iceberg.IsDataFile(path.Base(key)) || c.unnamed[f.Key] { // a refill salvages corrupt files too
+		data, err := c.store.Get(d.ctx, f.Key, max(f.Size, iceberg.MaxFileSize))
 		if err != nil {
 			return err
 		}

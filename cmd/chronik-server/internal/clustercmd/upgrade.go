@@ -8,11 +8,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/acl"
+	"chronik/protocol/config"
 )
 
 func upgradeCommand() command.Command {
@@ -104,6 +106,9 @@ func raiseLevel(r *command.Run, v *admin.View, result *upgradeResult) error {
 	if level >= cluster.Level2 && level < cluster.Level4 && lowest >= cluster.Level4 {
 		warnOfRanges(r)
 	}
+	if level == cluster.Level5 {
+		warnOfFrozenTables(r)
+	}
 	for _, n := range v.Nodes {
 		if vacated(v, n) {
 			r.Note("node %d is dead and has no replicas; it can return only with a release that supports level %d", n.ID, lowest)
@@ -147,6 +152,33 @@ func warnOfRanges(r *command.Run) {
 		if a.HasRange() && a.Validate() == nil {
 			r.Note("warning: this ACL takes effect at level 4; delete it if it is unwanted: %v", a)
 		}
+	}
+}
+
+// warnOfFrozenTables lists the tables whose retention has no effect below level 6.
+func warnOfFrozenTables(r *command.Run) {
+	err := r.Do(func(ctx context.Context) error {
+		list, err := r.Client.Tables(ctx)
+		if err != nil {
+			return err
+		}
+		var errs []error
+		for _, t := range list.Tables {
+			if t.State != admincall.TableFrozen {
+				continue
+			}
+			configs, err := r.Client.TopicConfigs(ctx, t.Topic)
+			errs = append(errs, err)
+			for _, c := range configs {
+				if c.Name == config.TableRetention && c.Value != nil && *c.Value != "-1" {
+					r.Note("warning: at level 6, %s=%s deletes rows of the frozen table of %s; set it to -1 to keep them", c.Name, *c.Value, t.Topic)
+				}
+			}
+		}
+		return errors.Join(errs...)
+	})
+	if err != nil {
+		r.Note("warning: at level 6, %s also deletes rows of frozen tables, which could not be checked: %v", config.TableRetention, err)
 	}
 }
 
