@@ -14,9 +14,6 @@ import (
 	"chronik/protocol/iceberg"
 )
 
-// progressProperty is the table property that has a cluster.TableProgress.
-const progressProperty = restorepoint.ProgressProperty
-
 var (
 	// errIncomplete means that the store has some files of a version, and lacks others.
 	errIncomplete = errors.New("the store has an incomplete copy of the table")
@@ -161,7 +158,7 @@ func (d *directory) openWhole(name string, present map[string]bool, mayLack func
 		return nil, err
 	}
 	*progress = cluster.TableProgress{}
-	if err := json.Unmarshal([]byte(t.Property(progressProperty)), progress); err != nil {
+	if err := json.Unmarshal([]byte(t.Property(restorepoint.ProgressProperty)), progress); err != nil {
 		return nil, fmt.Errorf("%w: %s has no positions", iceberg.ErrCorrupt, name)
 	}
 	missing := ""

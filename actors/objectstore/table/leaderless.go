@@ -79,7 +79,7 @@ func (c *coordinator) noteOutage(im *cluster.Image, t *cluster.Topic, before out
 func (c *coordinator) listStalled(_ extension.None, reply func([]kafka.TopicID, error)) {
 	stalled := map[kafka.TopicID]bool{}
 	for id, o := range c.outages {
-		if o.confirmed {
+		if o.confirmed && c.image().FillsTable(c.image().Stored(id)) {
 			stalled[id] = true
 		}
 	}

@@ -293,7 +293,7 @@ func (r *round) commitCopy(c *tableCopy) {
 		r.committer.commit(r.state, next, r.then(r.again))
 		return
 	}
-	change.Properties = map[string]string{progressProperty: string(must.JSON(next.Progress))}
+	change.Properties = map[string]string{restorepoint.ProgressProperty: string(must.JSON(next.Progress))}
 	r.step(func() error {
 		source := restorepoint.TableFiles{Ctx: r.dir.ctx, Store: c.store, Dir: c.from.Dir()}
 		t, err := iceberg.Open(relocation{r.dir, source, version}, c.from.Metadata)

@@ -9,6 +9,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol/config"
 	"chronik/protocol/iceberg"
 	"chronik/protocol/iceberg/datafile"
@@ -245,7 +246,7 @@ func (r *round) commit(change iceberg.Change, progress cluster.TableProgress, ne
 		if r.image().AtLeast(cluster.Level6) {
 			progress.Columns = summarize(*cmp.Or(change.Schema, new(r.table.Schema())))
 		}
-		change.Properties = map[string]string{progressProperty: string(must.JSON(progress))}
+		change.Properties = map[string]string{restorepoint.ProgressProperty: string(must.JSON(progress))}
 		r.table, err = r.table.Commit(change)
 		return err
 	}, func() {
