@@ -95,6 +95,17 @@ func (w *write) subject(cfg *config.Topic) string {
 	return cfg.Validation.Context + cmp.Or(cfg.Table.Values.Subject, w.topic.Name+"-value")
 }
 
+// hasSubject reports whether subjects include the topic's, in any context. ACLs ignore contexts too.
+func (w *write) hasSubject(cfg *config.Topic, subjects []string) bool {
+	own := unqualified(w.subject(cfg))
+	return slices.ContainsFunc(subjects, func(s string) bool { return unqualified(s) == own })
+}
+
+func unqualified(subject string) string {
+	_, name := schemaapi.SplitSubject(subject)
+	return name
+}
+
 // interpret applies the topic's configs to the registry's answer, which may be nil. If they name a subject or message
 // that does not exist, the table waits: rows are never decoded again.
 func (w *write) interpret(ref datafile.Ref, e *registry.Entry) (k datafile.Known, err error) {
@@ -111,11 +122,12 @@ func (w *write) interpret(ref datafile.Ref, e *registry.Entry) (k datafile.Known
 		}
 	}
 	ofTopic := func(s string) bool { // TOPIC-value, or TOPIC and a record's name
-		name, ok := strings.CutPrefix(s, cfg.Validation.Context+w.topic.Name+"-")
-		return s == subject || (ok && name != "key" && !strings.Contains(name, "-"))
+		name, ok := strings.CutPrefix(unqualified(s), w.topic.Name+"-")
+		return ok && name != "key" && !strings.Contains(name, "-")
 	}
 	k.ID, k.Schema = e.ID, e.Schema
-	k.Foreign = cfg.Validation.Strategy[1] != config.RecordNameStrategy && !slices.ContainsFunc(e.Subjects, ofTopic)
+	own := w.hasSubject(cfg, e.Subjects) || slices.ContainsFunc(e.Subjects, ofTopic)
+	k.Foreign = cfg.Validation.Strategy[1] != config.RecordNameStrategy && !own
 	return k, nil
 }
 
@@ -140,19 +152,37 @@ func (w *write) lookUp(ref datafile.Ref, done func(*registry.Entry, error)) {
 			}
 		})
 	}
-	if !ref.Latest {
-		byKey()
-		return
+	subject, strategy := w.subject(cfg), cfg.Validation.Strategy[1]
+	if ref.OfKey {
+		subject, strategy = w.topic.Name+"-key", cfg.Validation.Strategy[0]
 	}
-	path := "/subjects/" + url.PathEscape(w.subject(cfg)) + "/versions/latest"
-	askRegistry(w, path, func(latest schemaapi.Schema, found bool, err error) {
-		if !found {
-			done(nil, err)
-			return
-		}
-		key.ID = latest.ID
+	switch {
+	case ref.Latest:
+		path := "/subjects/" + url.PathEscape(subject) + "/versions/latest"
+		askRegistry(w, path, func(latest schemaapi.Schema, found bool, err error) {
+			if !found {
+				done(nil, err)
+				return
+			}
+			key.ID = latest.ID
+			byKey()
+		})
+	case key.ID != 0 && key.Context == "" && strategy == config.TopicNameStrategy:
+		// Ids repeat between contexts. As for a consumer, the registry prefers a context in which the subject has the id.
+		path := fmt.Sprintf("/schemas/ids/%d/subjects?deleted=true&limit=1&subject=%s", key.ID, url.QueryEscape(subject))
+		askRegistry(w, path, func(subjects []string, found bool, err error) {
+			if !found {
+				done(nil, err)
+				return
+			}
+			if len(subjects) > 0 {
+				key.Context, _ = schemaapi.SplitSubject(subjects[0])
+			}
+			byKey()
+		})
+	default:
 		byKey()
-	})
+	}
 }
 
 // askRegistry sends a GET request with the node's own rights.

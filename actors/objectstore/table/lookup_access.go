@@ -41,17 +41,16 @@ func (w *write) deniedReader(subjects []string) (denied string) {
 	strict := broker.StrictTableACLs
 	// Tables of release 0.4.0 keep decoding: their producers may be super users, or log in to the registry as another user.
 	enforced := broker.Access.Authorize && (strict || datafile.Upgraded(w.request.Schema))
-	cfg, _ := config.EffectiveTopic(w.topic.Configs, broker)    // valid despite an error
-	if !enforced || slices.Contains(subjects, w.subject(cfg)) { // setting a subject needs the right to read it
+	cfg, _ := config.EffectiveTopic(w.topic.Configs, broker) // valid despite an error
+	if !enforced || w.hasSubject(cfg, subjects) {            // setting a subject needs the right to read it
 		return ""
 	}
 	var owners []string
 	shared := false // some subject is not a topic's key or value
 	for _, subject := range subjects {
-		_, name := schemaapi.SplitSubject(subject)
 		owner := schemaapi.TopicOf(subject)
 		owners = append(owners, owner)
-		shared = shared || owner == name
+		shared = shared || owner == unqualified(subject)
 	}
 	acls, topic := w.image().Rules().ACLs, w.topic.Name
 	for _, c := range acls.Clients(append([]string{topic}, owners...)) {

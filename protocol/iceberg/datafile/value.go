@@ -20,6 +20,7 @@ type Ref struct {
 	ID     int32
 	GUID   schema.GUID
 	Latest bool // the latest version of the topic's subject
+	OfKey  bool // ID is from a key, whose subject may be in another context than the value's
 }
 
 // Known is the registry's answer for a Ref.
@@ -56,12 +57,12 @@ func (s Schemas) resolve(ref Ref) (Known, error) {
 	return k, nil
 }
 
-func (s Schemas) ofFrame(f schema.Frame) (Known, error) {
+func (s Schemas) ofFrame(f schema.Frame, ofKey bool) (Known, error) {
 	switch {
 	case f.HasGUID && f.GUID != (schema.GUID{}):
 		return s.resolve(Ref{GUID: f.GUID})
 	case f.ID > 0:
-		return s.resolve(Ref{ID: f.ID})
+		return s.resolve(Ref{ID: f.ID, OfKey: ofKey})
 	}
 	return Known{}, nil // no registry assigns such an id
 }
@@ -89,7 +90,7 @@ func (s Schemas) decodeKey(r *batch.Record) (decodedKey, error) {
 	if r.Key == nil || err != nil {
 		return decodedKey{}, nil
 	}
-	k, err := s.ofFrame(f)
+	k, err := s.ofFrame(f, true)
 	if k.Schema == nil {
 		return decodedKey{denied: k.Denied}, err
 	}
@@ -181,7 +182,7 @@ const maybeNumber = "not decoded: 8 bytes may be a number, or have the id of ano
 func (w *valueWriter) addFramed(f schema.Frame, size int, guess bool) (outcome, error) {
 	// A number or a short key can be a valid record by chance, and so can anything if the type has no fields.
 	const numberSize, shortSize = 8, 32
-	k, err := w.schemas.ofFrame(f)
+	k, err := w.schemas.ofFrame(f, false)
 	switch {
 	case err != nil:
 		return outcome{}, err

@@ -223,7 +223,7 @@ func TestAddAsksForWhatIsMissing(t *testing.T) {
 		}
 		answered[want] = true
 	}
-	ask(record, Ref{ID: 1})
+	ask(record, Ref{ID: 1, OfKey: true})
 	ask(record, Ref{ID: 2})
 	ask(&batch.Record{Value: []byte("[]")}, Ref{Latest: true})
 	if _, ok := errors.AsType[*ColumnsError](w.Add(0, record)); !ok || w.Rows() != 0 || w.Full() {
