@@ -86,8 +86,12 @@ func (rs reports) markPromoted(t *cluster.Topic, m *cluster.Mirror) {
 	for i := range m.Cutover.Partitions {
 		at, logged := &m.Cutover.Partitions[i], &rs[t.Partitions[i].Group].Position
 		at.End = logged.PromotedAt
-		for _, a := range logged.Aborted[:min(len(logged.Aborted), maxAborted)] {
+		for _, a := range logged.Aborted {
 			at.Aborted = append(at.Aborted, cluster.AbortedTransaction{Producer: a.Producer, First: a.First})
+		}
+		if len(at.Aborted) > maxAborted { // after a drill, a table continues at the oldest
+			slices.SortStableFunc(at.Aborted, func(a, b cluster.AbortedTransaction) int { return cmp.Compare(a.First, b.First) })
+			at.Aborted = at.Aborted[:maxAborted]
 		}
 	}
 }

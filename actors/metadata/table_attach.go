@@ -33,7 +33,11 @@ func formerTopic(t *cluster.Topic, mirror *cluster.Mirror) *cluster.FormerTopic 
 	former.Cluster, former.SourceID = mirror.Cluster, mirror.SourceID
 	if mirror.Cutover != nil && !mirror.Copying() {
 		for _, p := range mirror.Cutover.Partitions {
-			former.Shared = append(former.Shared, p.End)
+			shared := p.End
+			for _, aborted := range p.Aborted { // the table has skipped its records, but the source may commit them
+				shared = min(shared, aborted.First)
+			}
+			former.Shared = append(former.Shared, shared)
 		}
 	}
 	return former

@@ -127,6 +127,7 @@ func (p *placement) tryOffset(offset kafka.Offset, matches func(*batch.Header) b
 func (p *placement) continueAt(offset kafka.Offset) {
 	if offset < p.position.Next {
 		p.moveBack(offset)
+		p.result.Progress.Gap += "; from there on, records that its former topic had too may have two rows"
 	} else {
 		p.position = cluster.TablePosition{Next: p.position.Next, Epoch: kafka.NoLeaderEpoch, CRC: p.position.CRC, Time: p.position.Time}
 	}
