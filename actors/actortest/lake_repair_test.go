@@ -162,17 +162,21 @@ func TestTableRefillCommitsCopiesTogether(t *testing.T) {
 	}
 }
 
+func (w lakeScene) restartAtLevel6() {
+	w.c.Nodes[0].Crash()
+	w.boot()
+	w.awaitWritable()
+	w.command(message.CmdUpdateFeatures, must.JSON(message.UpdateFeatures{Features: []message.UpdateFeature{
+		{Name: cluster.ChronikVersion, Level: int16(cluster.Level6), Type: 1}}}))
+}
+
 func TestTableRefillAcrossColumnUpgrade(t *testing.T) {
 	var w lakeScene
 	atLevel(cluster.Level5, func() { w = newLakeScene(t, 1) })
 	value := framed(w.registerField("t-value", `{"type":"long","connect.name":"io.debezium.time.Timestamp"}`), "\x02")
 	w.rowOf(value)
 	w.rowOf(value)
-	w.c.Nodes[0].Crash()
-	w.boot()
-	w.awaitWritable()
-	w.command(message.CmdUpdateFeatures, must.JSON(message.UpdateFeatures{Features: []message.UpdateFeature{
-		{Name: cluster.ChronikVersion, Level: int16(cluster.Level6), Type: 1}}}))
+	w.restartAtLevel6()
 	w.loseObjects(append(w.filesOf("avro"), w.filesOf("parquet")[0])...)
 	w.failWrites(".parquet")
 	w.expectTaskError(w.repairTable(), "unavailable")
@@ -403,4 +407,41 @@ func TestTableRepairOfAnUncommittedVersion(t *testing.T) {
 	}
 	w.loseObjects(next)
 	w.expectRows("0a 1b")
+}
+
+// TestTableRefillAmongErasedTimes: a new topic has records within the offsets and times of erased rows.
+func TestTableRefillAmongErasedTimes(t *testing.T) {
+	for _, erasure := range []string{"before the attach", "after the attach", "in a table from level 5"} {
+		for _, lost := range []string{"parquet", "avro"} {
+			t.Run(erasure+"/"+lost, func(t *testing.T) {
+				level := cluster.MaxLevel
+				if erasure == "in a table from level 5" {
+					level = cluster.Level5
+				}
+				var w lakeScene
+				atLevel(level, func() { w = newLakeScene(t, 1) })
+				w.keepOldFiles()
+				w.putAt(1, "a")
+				w.putAt(9, "b")
+				w.expectRows("0a 1b")
+				w.restartAtLevel6()
+				if erasure != "after the attach" {
+					w.expectTask(w.eraseBefore(10), 2, 0)
+				}
+				w.repeatOffsets()
+				w.await("the rewind", func() bool { return w.table().Progress.Diverged > 0 })
+				if erasure == "after the attach" {
+					w.expectTask(w.eraseBefore(10), 2, 0)
+				}
+				w.putAt(5, "xyz")
+				w.expectRows("0x 1y 2z")
+				if lost == "avro" {
+					w.trim("t", 3) // the data files are the only copy
+				}
+				w.loseObjects(w.filesOf(lost)...)
+				w.expectTask(w.repairTable(), 3, 3)
+				w.expectRows("0x 1y 2z")
+			})
+		}
+	}
 }

@@ -219,6 +219,11 @@ func TestTableEraseOutlastsRereading(t *testing.T) {
 	}
 	w.putAt(5, "b") // a new offset needs no sidecar
 	w.expectRows("2c 2c 3b")
+
+	w.c.Objects.Before = nil
+	w.loseObjects(append(w.filesOf("avro"), w.filesOf("parquet")...)...)
+	w.expectTask(w.repairTable(), 3, 2)
+	w.expectRows("2c 3b")
 }
 
 // TestTableRewritesAmidFaults: the store fails now and then, and the coordinator crashes at a random moment.

@@ -63,8 +63,8 @@ type combined struct {
 	progress cluster.TableProgress // as of the next version
 	moved    bool                  // a position has changed
 	backlog  bool
-	// misranked says that refilled rows may have too low a kafka_diverged.
-	misranked bool
+	// inexact says that refilled rows may include erased ones, or have too low a kafka_diverged.
+	inexact bool
 }
 
 // combine adds results to a table's progress. It leaves out a result that shares a partition with an earlier one,
@@ -84,7 +84,7 @@ func combine(from cluster.TableProgress, results []peerlink.TableWritten, now ti
 				ranks[index] = changed
 			}
 		}
-		all.misranked = all.misranked || w.Progress.Rewrites.Inexact
+		all.inexact = all.inexact || w.Progress.Rewrites.Inexact
 		if w.File != nil {
 			all.files = append(all.files, *w.File)
 		}

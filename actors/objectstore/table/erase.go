@@ -225,6 +225,7 @@ func (e *erasure) replaceAll(files []dataFile) {
 func (e *erasure) noteErased(r run) {
 	if e.task.BeforeMs > 0 {
 		r.Diverged, r.Read = e.state.Progress.Diverged, markOf(e.state, kafka.PartitionIndex(r.Partition))
+		r.Version = e.state.Version + 1
 	}
 	e.unsaved = append(e.unsaved, r)
 }

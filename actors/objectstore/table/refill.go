@@ -159,11 +159,12 @@ func (r *refillTurn) addPositions(file dataFile) (err error) {
 func (r *refillTurn) readUnnamed() {
 	var files []dataFile
 	var missing *missingRows
-	keep := func(row *datafile.Row) bool {
+	isMissing := func(file dataFile, row *datafile.Row) bool {
 		// A file that was never committed may have records that are yet to be appended.
 		position, _ := r.state.Position(kafka.PartitionIndex(row.Partition))
 		committed := row.Offset < int64(position.Next) || row.Diverged < r.state.Progress.Diverged
 		id := idOf(row)
+		id.version = file.version
 		return committed && r.work.window.has(id.rowPosition) && missing.has(id)
 	}
 	var copies []iceberg.DataFile
@@ -172,6 +173,7 @@ func (r *refillTurn) readUnnamed() {
 		if before == maxRewrites {
 			return errTurnOver
 		}
+		keep := func(row *datafile.Row) bool { return isMissing(file, row) }
 		if err := confirmLoss(func() error { return r.copyRows(file, keep, &copies) }); err != nil && !isLoss(err) {
 			return err
 		}
@@ -270,7 +272,7 @@ func (r *refillTurn) addRecords(results []peerlink.TableWritten) {
 	}, func() {
 		switch {
 		case len(change.Append) > 0, change.Schema != nil:
-			r.add(change, all.misranked || slices.ContainsFunc(change.Append, r.mayHaveExpired), advance)
+			r.add(change, all.inexact || slices.ContainsFunc(change.Append, r.mayHaveExpired), advance)
 		case all.moved, all.backlog:
 			advance()
 			r.endTurn(nil)

@@ -54,14 +54,40 @@ func (c *cursor) skips(ctx context.Context, h *batch.Header, r *batch.Record) (b
 	if refill == nil && !c.mayBeErased(r.Offset, time) {
 		return false, nil
 	}
-	id := rowID{rowPosition{int32(c.partition.Index), int64(r.Offset)}, time, anyDiverged, keyTag(r.Key)}
+	id := rowID{rowPosition: rowPosition{int32(c.partition.Index), int64(r.Offset)}, time: time, diverged: anyDiverged, key: keyTag(r.Key)}
 	if refill == nil {
 		return c.wasErased(ctx, h, id)
 	}
 	if c.missing == nil {
 		c.missing = newMissingRows(refill.Lost, decodeRuns(refill.Covered))
 	}
-	return r.Offset >= c.end || !c.missing.has(id), nil
+	return r.Offset >= c.end || !c.missing.inBounds(id) || c.isCovered(h, id), nil
+}
+
+// isCovered reports whether the table has a record's row, or has erased it. An erasure by time does not cover the
+// records that an append has since let through.
+func (c *cursor) isCovered(h *batch.Header, id rowID) bool {
+	offset, doubtful := kafka.Offset(id.offset), false
+	covered := c.missing.covered.contains(id.rowPosition, func(r *run) bool {
+		if !r.erasedByTime() || !r.covers(id) {
+			return r.covers(id)
+		}
+		doubtful = true // the append may have read another copy of the topic, and decided otherwise
+		predates, known := c.predates(r.Read, h, offset)
+		diverged := c.rankAt(offset).Diverged
+		if diverged < 0 && known { // the row had no kafka_diverged
+			diverged = c.table.Progress.Diverged
+		}
+		return predates || !r.precedes(diverged, offset)
+	})
+	if doubtful && !covered {
+		c.result.Progress.Rewrites.Inexact = true
+	}
+	return covered
+}
+
+func (c *cursor) rankAt(offset kafka.Offset) cluster.RowRank {
+	return c.table.Progress.Rewrites.Ranks[c.partition.Index].At(offset)
 }
 
 // restoreRank gives the next row of a refill its former kafka_diverged, by which queries order the rows of a key.
@@ -69,7 +95,7 @@ func (c *cursor) restoreRank(offset kafka.Offset) {
 	if c.request.Refill == nil {
 		return
 	}
-	rank := c.table.Progress.Rewrites.Ranks[c.partition.Index].At(offset)
+	rank := c.rankAt(offset)
 	c.file.Diverged = rank.Diverged
 	if rank.Inexact {
 		c.file.Diverged = max(rank.Diverged, c.request.Refill.Lost.Diverged)

@@ -10,6 +10,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/protocol/iceberg/datafile"
+	"chronik/protocol/kafka"
 )
 
 // maxRuns is about how many runs a sidecar file has, and the size of a window.
@@ -29,6 +30,7 @@ type run struct {
 	Offsets, Times cluster.Interval
 	Diverged       int64   // an upper bound for rows that were erased by time
 	Read           logMark // only for rows that were erased by time
+	Version        int64   // the version that erased them by time; no later file has them
 }
 
 // rowID identifies a row or a record.
@@ -36,6 +38,7 @@ type rowID struct {
 	rowPosition
 	time, diverged int64
 	key            int32 // see keyTag
+	version        int64 // of the row's file; 0 for a record
 }
 
 func idOf(row *datafile.Row) rowID {
@@ -43,10 +46,18 @@ func idOf(row *datafile.Row) rowID {
 	if key == nil {
 		key = row.Key
 	}
-	return rowID{rowPosition{row.Partition, row.Offset}, row.Time, row.Diverged, keyTag(key)}
+	return rowID{rowPosition: rowPosition{row.Partition, row.Offset}, time: row.Time, diverged: row.Diverged, key: keyTag(key)}
 }
 
 func (r run) erasedByTime() bool { return r.Read != logMark{} }
+
+// precedes reports whether an erasure by time came before the table read a row with this kafka_diverged and offset.
+func (r run) precedes(diverged int64, offset kafka.Offset) bool {
+	if diverged == r.Diverged {
+		return offset >= r.Read.End
+	}
+	return diverged > r.Diverged
+}
 
 // covers reports whether a row at one of the run's offsets belongs to the run.
 func (r run) covers(id rowID) bool {
@@ -56,7 +67,7 @@ func (r run) covers(id rowID) bool {
 	case r.Key != 0:
 		return id.key == r.Key
 	case r.erasedByTime():
-		return id.diverged <= r.Diverged
+		return id.version <= r.Version
 	}
 	return id.diverged == r.Diverged || id.diverged == anyDiverged
 }
@@ -206,7 +217,11 @@ func newMissingRows(lost cluster.LostRows, covered []run) *missingRows {
 	return &missingRows{lost, newRunIndex(covered)}
 }
 
-func (m *missingRows) has(id rowID) bool {
+func (m *missingRows) inBounds(id rowID) bool {
 	inTime := m.lost.Times.Has(id.time) || (id.time == datafile.NoTime && m.lost.Times.Last == unbounded.Last) // nulls do not expire
-	return m.lost.Offsets.Has(id.offset) && inTime && !m.covered.contains(id.rowPosition, func(r *run) bool { return r.covers(id) })
+	return m.lost.Offsets.Has(id.offset) && inTime
+}
+
+func (m *missingRows) has(id rowID) bool {
+	return m.inBounds(id) && !m.covered.contains(id.rowPosition, func(r *run) bool { return r.covers(id) })
 }
