@@ -12,7 +12,7 @@ func TestReservedPortsAreNotAssigned(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer l.Close()
+		defer func() { _ = l.Close() }()
 		return l.Addr().(*net.TCPAddr).Port
 	}
 	reserved := map[int]bool{}
