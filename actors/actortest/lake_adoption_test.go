@@ -6,8 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
 )
 
 // TestTableAfterTakeOver: a copy adopts the original's rows, and adds each of its own once.
@@ -40,6 +44,71 @@ func TestTableAfterTakeOver(t *testing.T) {
 				next.expectGaps(0, 2)
 			})
 		}
+	}
+}
+
+func TestTransactionOpenAcrossATakeOver(t *testing.T) {
+	for _, c := range []struct {
+		originalCommits, copyCommits bool
+		before, after                string
+	}{
+		{false, true, "0a 2b", "0a 1o 2b 2b 4x"},
+		{false, false, "0a 2b", "0a 2b 4x"},
+		{true, true, "0a 1o 2b", "0a 1o 2b 4x"},
+	} {
+		for _, endsFirst := range []bool{true, false} {
+			t.Run(fmt.Sprint(c.originalCommits, c.copyCommits, endsFirst), func(t *testing.T) {
+				w := newLakeScene(t, 1)
+				w.put(0, "a")
+				end := w.beginTransaction("o")
+				w.put(0, "b")
+				w.expectRows("0a")
+				w.c.RunFor(time.Second)
+				next := lakeScene{w.clone()}
+				end(w, c.originalCommits)
+				w.expectRows(c.before)
+				next.boot()
+				if endsFirst {
+					end(next, c.copyCommits)
+				}
+				runTogether(next.tieredCluster)
+				next.alterFence(message.FenceTakeOver)
+				if !endsFirst {
+					next.await("the adoption", func() bool { return next.table().Rows > 1 })
+					next.c.RunFor(3 * time.Second)
+					end(next, c.copyCommits)
+				}
+				next.c.RunFor(time.Second)
+				next.put(0, "x")
+				next.expectRows(c.after)
+			})
+		}
+	}
+}
+
+// beginTransaction writes a record to t-0 of a single node. The result ends the transaction, there or in a copy.
+func (w lakeScene) beginTransaction(value string) func(in lakeScene, commit bool) {
+	addr := func() string { return KafkaAddr(1) }
+	w.ask(addr, &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: "x", CoordinatorType: 1},
+		func(r kmsg.Response) bool { return r.(*kmsg.FindCoordinatorResponse).ErrorCode == 0 })
+	var p *kmsg.InitProducerIDResponse
+	w.ask(addr, &kmsg.InitProducerIDRequest{TransactionalID: new("x"), TransactionTimeoutMillis: 900_000}, func(r kmsg.Response) bool {
+		p = r.(*kmsg.InitProducerIDResponse)
+		return p.ErrorCode == 0
+	})
+	w.ask(addr, &kmsg.AddPartitionsToTxnRequest{TransactionalID: "x", ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch,
+		Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "t", Partitions: []int32{0}}}}, func(r kmsg.Response) bool {
+		return r.(*kmsg.AddPartitionsToTxnResponse).Topics[0].Partitions[0].ErrorCode == 0
+	})
+	producer := &batch.Producer{ID: kafka.ProducerID(p.ProducerID), Epoch: kafka.ProducerEpoch(p.ProducerEpoch)}
+	raw := batch.Build(batch.Params{Producer: producer, Transactional: true},
+		[]batch.Record{{Timestamp: kafka.Timestamp(Epoch.UnixMilli()), Value: []byte(value)}})
+	w.ask(addr, &kmsg.ProduceRequest{Version: 8, TransactionID: new("x"), Acks: -1, TimeoutMillis: 3000,
+		Topics: []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: raw}}}}},
+		func(r kmsg.Response) bool { return r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0 })
+	return func(in lakeScene, commit bool) {
+		in.ask(addr, &kmsg.EndTxnRequest{TransactionalID: "x", ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Commit: commit},
+			func(r kmsg.Response) bool { return r.(*kmsg.EndTxnResponse).ErrorCode == 0 })
 	}
 }
 

@@ -27,10 +27,7 @@ func (c *cursor) addBatches(ctx context.Context, r *message.ColdRead) error {
 		c.file.SetFormat(config.TableOf(c.topic.Configs).Values.Format)
 		c.file.Diverged = c.diverged()
 	}
-	var filter batch.AbortFilter
-	for _, a := range r.Aborted {
-		filter.Add(a.ProducerID, a.FirstOffset)
-	}
+	filter := abortFilter(r)
 	for _, part := range r.Batches {
 		for h, raw := range batch.Split(part) {
 			if h.BaseOffset >= c.end {
@@ -52,6 +49,14 @@ func (c *cursor) addBatches(ctx context.Context, r *message.ColdRead) error {
 		}
 	}
 	return nil
+}
+
+func abortFilter(r *message.ColdRead) *batch.AbortFilter {
+	var filter batch.AbortFilter
+	for _, a := range r.Aborted {
+		filter.Add(a.ProducerID, a.FirstOffset)
+	}
+	return &filter
 }
 
 // pass moves the position behind the last of some offsets in a batch. Those before the first have no records, which

@@ -161,19 +161,29 @@ func (c *cursor) rewind(m *message.FetchReply, done func(error)) {
 	if diverges {
 		to = min(from.Next, m.DivergingEnd)
 	}
+	// A restore and an unclean election skip epochs, which makes the replica's answer exact. Copies of a cluster
+	// reuse each other's, so only this history's own epoch can be trusted.
+	skipped := int64(m.LeaderEpoch)-int64(from.Epoch) > cluster.LossTerms/2
 	move := func(to kafka.Offset) {
 		c.confirmShared(to, m.LogStart, done, func(shared kafka.Offset) {
-			c.moveBack(shared)
-			c.locate(done)
+			resume := func(offset kafka.Offset) {
+				c.moveBack(offset)
+				if offset < shared {
+					c.result.Progress.Gap += fmt.Sprintf(", so as to miss no transaction; records before offset %d may have two rows", shared)
+				}
+				c.locate(done)
+			}
+			if skipped && c.image().Origin != nil { // a restore aborts the undecided transactions
+				resume(shared)
+				return
+			}
+			c.findSkipped(shared, m, done, resume)
 		})
 	}
 	// A deposed leader knows nothing of later epochs either.
 	askReplica(c, func(to message.ReplyTo) *message.ReadBarrier {
 		return &message.ReadBarrier{ReplyTo: to, LeaderEpoch: m.LeaderEpoch}
 	}, done, func(barrier *message.ReadBarrierReply) {
-		// A restore and an unclean election skip epochs, which makes the replica's answer exact. Copies of a cluster
-		// reuse each other's, so only this history's own epoch can be trusted.
-		skipped := int64(m.LeaderEpoch)-int64(from.Epoch) > cluster.LossTerms/2
 		switch {
 		case barrier.Reason != kerror.None:
 			done(barrier.Reason)
@@ -210,18 +220,18 @@ func (c *cursor) confirmShared(offset, logStart kafka.Offset, failed func(error)
 			next(offset)
 			return
 		}
-		var replaced bool
+		var own, other bool
 		c.job(func(ctx context.Context) (err error) {
 			if c.now()-c.began > maxReadTime { // lets the other partitions commit
 				return errors.New("its rows are yet to be compared with the restored log")
 			}
-			replaced, err = c.hasReplaced(c.directory(ctx, c.table), h)
+			own, other, err = c.rowsAt(c.directory(ctx, c.table), h)
 			return err
 		}, func(err error) {
 			switch {
 			case err != nil:
 				failed(err)
-			case replaced:
+			case other && !own:
 				c.history = offset
 				next(logStart)
 			default:
@@ -231,20 +241,19 @@ func (c *cursor) confirmShared(offset, logStart kafka.Offset, failed func(error)
 	})
 }
 
-// hasReplaced reports whether the table has rows of other times at a batch's offsets instead of the batch's own.
-func (c *cursor) hasReplaced(dir *directory, h *batch.Header) (bool, error) {
+// rowsAt reports whether the table has a batch's own rows at the batch's offsets, or else rows of other times.
+func (c *cursor) rowsAt(dir *directory, h *batch.Header) (own, other bool, _ error) {
 	t, err := iceberg.Open(dir, c.table.Metadata)
 	if err != nil {
-		return false, err
+		return false, false, err
 	}
 	files, err := dataFiles(t)
 	if err != nil {
-		return false, err
+		return false, false, err
 	}
 	offsets, newest := cluster.Interval{First: int64(h.BaseOffset), Last: int64(h.NextOffset()) - 1}, int64(h.MaxTimestamp)
 	distance := func(f dataFile) int64 { return max(f.times.First, newest) - min(f.times.Last, newest) }
 	slices.SortStableFunc(files, func(a, b dataFile) int { return cmp.Compare(distance(a), distance(b)) })
-	var own, other bool
 	for _, f := range files {
 		if own || !f.offsets.Overlaps(offsets) {
 			continue
@@ -256,10 +265,10 @@ func (c *cursor) hasReplaced(dir *directory, h *batch.Header) (bool, error) {
 			}
 		})
 		if err != nil && !isLoss(err) { // the sweep reports a loss
-			return false, err
+			return false, false, err
 		}
 	}
-	return other && !own, nil
+	return own, other, nil
 }
 
 // read returns the batches from an offset on. There are none if only a gap lies before the last stable offset.

@@ -44,6 +44,7 @@
 //	worker.go       which partitions have new records; lag
 //	write.go        a worker's file
 //	cursor.go       a position in the log: gaps and divergence
+//	skipped.go      transactions that only another copy of the cluster has aborted
 //	placement.go    where an attached table continues in its new topic
 //	drain.go        the last commit before a topic is deleted
 //	leaderless.go   who coordinates; partitions without a leader

@@ -227,10 +227,16 @@ func (k keptTables) noteBefore(ctx context.Context, r *command.Run, topic string
 		}
 		k[topic] = t
 		if t.Lag != 0 {
-			r.Note("warning: the table is %s, with a lag of %s; records that it has not read by the deletion will be missing",
-				t.State, term.CountText(t.Lag))
+			r.Note("warning: the table is %s, with %s; records that it has not read by the deletion will be missing", t.State, lagPhrase(t.Lag))
 		}
 	}
+}
+
+func lagPhrase(lag int64) string {
+	if lag < 0 {
+		return "an unknown lag"
+	}
+	return "a lag of " + term.CountText(lag)
 }
 
 func (k keptTables) noteAfter(ctx context.Context, r *command.Run, topic string) {

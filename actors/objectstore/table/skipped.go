@@ -1,0 +1,102 @@
+package table
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"chronik/actors/message"
+	"chronik/actors/transaction"
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+)
+
+// skipSearch finds the oldest transaction that an adopted table has skipped, although this log has committed it.
+// A transaction that was open when two copies of a cluster parted can have a different outcome in each.
+type skipSearch struct {
+	*cursor
+	offset, parted kafka.Offset
+	open           map[kafka.ProducerID]batch.Header // the first batches of committed transactions that are open at offset
+	fail           func(error)
+	found          func(kafka.Offset)
+}
+
+// findSkipped goes on with the first offset of such a transaction, or else with the one where the logs have parted.
+func (c *cursor) findSkipped(parted kafka.Offset, log *message.FetchReply, failed func(error), next func(kafka.Offset)) {
+	from := max(c.position.OwnNext, log.LogStart)
+	mayHaveTransactions := c.topic.Mirror != nil || c.image().Topics[transaction.TopicName] != nil
+	switch {
+	case !c.position.Adopted, !mayHaveTransactions, from >= parted:
+		next(parted)
+	case log.LastStable < parted: // a later round will know the outcome
+		failed(kerror.OffsetOutOfRange)
+	default:
+		s := &skipSearch{cursor: c, offset: from, parted: parted, open: map[kafka.ProducerID]batch.Header{}, fail: failed, found: next}
+		s.scan()
+	}
+}
+
+// scan reads the shared records. If the time runs out, the table reads the rest again: a repeated row is better than
+// a missing one.
+func (s *skipSearch) scan() {
+	if s.offset >= s.parted || s.now()-s.began > maxReadTime {
+		s.checkRows()
+		return
+	}
+	share := max(readBytes/len(s.all), 1) // all partitions are located at once
+	s.read(s.offset, kafka.NoLeaderEpoch, share, func(r *message.ColdRead, err error) {
+		if err != nil {
+			s.fail(err)
+			return
+		}
+		s.track(r)
+		if r.Free != nil {
+			r.Free()
+		}
+		s.scan()
+	})
+}
+
+func (s *skipSearch) track(r *message.ColdRead) {
+	if len(r.Batches) == 0 {
+		s.offset = s.parted
+	}
+	filter := abortFilter(r)
+	for _, part := range r.Batches {
+		for h, raw := range batch.Split(part) {
+			s.offset = min(h.NextOffset(), s.parted)
+			aborted := filter.Aborted(&h, raw)
+			_, begun := s.open[h.ProducerID]
+			switch {
+			case h.BaseOffset >= s.parted:
+				return
+			case h.Control():
+				delete(s.open, h.ProducerID)
+			case h.Transactional() && !aborted && !begun:
+				s.open[h.ProducerID] = h
+			}
+		}
+	}
+}
+
+// checkRows leaves out the transactions that the other copy has committed too.
+func (s *skipSearch) checkRows() {
+	batches := slices.SortedFunc(maps.Values(s.open), func(a, b batch.Header) int { return cmp.Compare(a.BaseOffset, b.BaseOffset) })
+	s.job(func(ctx context.Context) error {
+		for _, h := range batches {
+			if own, _, err := s.rowsAt(s.directory(ctx, s.table), &h); !own {
+				s.offset = max(h.BaseOffset, s.position.OwnNext)
+				return err
+			}
+		}
+		return nil
+	}, func(err error) {
+		if err != nil {
+			s.fail(err)
+			return
+		}
+		s.found(s.offset)
+	})
+}
