@@ -86,28 +86,48 @@ func TestTransactionOpenAcrossATakeOver(t *testing.T) {
 	}
 }
 
+// A second transaction keeps the original's table from reaching the first one's marker, so the position fits both logs.
+func TestTwoTransactionsOpenAcrossATakeOver(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.put(0, "a")
+	endFirst := w.beginTransaction("o")
+	w.put(0, "b")
+	endSecond := w.beginTransaction("q")
+	w.expectRows("0a")
+	w.c.RunFor(time.Second)
+	next := lakeScene{w.clone()}
+	endFirst(w, false)
+	w.expectRows("0a 2b")
+	next.boot()
+	endFirst(next, true)
+	endSecond(next, true)
+	runTogether(next.tieredCluster)
+	next.alterFence(message.FenceTakeOver)
+	next.expectRows("0a 1o 2b 2b 3q")
+}
+
 // beginTransaction writes a record to t-0 of a single node. The result ends the transaction, there or in a copy.
 func (w lakeScene) beginTransaction(value string) func(in lakeScene, commit bool) {
 	addr := func() string { return KafkaAddr(1) }
-	w.ask(addr, &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: "x", CoordinatorType: 1},
+	w.ask(addr, &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: value, CoordinatorType: 1},
 		func(r kmsg.Response) bool { return r.(*kmsg.FindCoordinatorResponse).ErrorCode == 0 })
 	var p *kmsg.InitProducerIDResponse
-	w.ask(addr, &kmsg.InitProducerIDRequest{TransactionalID: new("x"), TransactionTimeoutMillis: 900_000}, func(r kmsg.Response) bool {
+	w.ask(addr, &kmsg.InitProducerIDRequest{TransactionalID: &value, TransactionTimeoutMillis: 900_000}, func(r kmsg.Response) bool {
 		p = r.(*kmsg.InitProducerIDResponse)
 		return p.ErrorCode == 0
 	})
-	w.ask(addr, &kmsg.AddPartitionsToTxnRequest{TransactionalID: "x", ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch,
+	w.ask(addr, &kmsg.AddPartitionsToTxnRequest{TransactionalID: value, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch,
 		Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "t", Partitions: []int32{0}}}}, func(r kmsg.Response) bool {
 		return r.(*kmsg.AddPartitionsToTxnResponse).Topics[0].Partitions[0].ErrorCode == 0
 	})
 	producer := &batch.Producer{ID: kafka.ProducerID(p.ProducerID), Epoch: kafka.ProducerEpoch(p.ProducerEpoch)}
 	raw := batch.Build(batch.Params{Producer: producer, Transactional: true},
 		[]batch.Record{{Timestamp: kafka.Timestamp(Epoch.UnixMilli()), Value: []byte(value)}})
-	w.ask(addr, &kmsg.ProduceRequest{Version: 8, TransactionID: new("x"), Acks: -1, TimeoutMillis: 3000,
+	w.ask(addr, &kmsg.ProduceRequest{Version: 8, TransactionID: &value, Acks: -1, TimeoutMillis: 3000,
 		Topics: []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: raw}}}}},
 		func(r kmsg.Response) bool { return r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0 })
 	return func(in lakeScene, commit bool) {
-		in.ask(addr, &kmsg.EndTxnRequest{TransactionalID: "x", ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Commit: commit},
+		in.ask(addr, &kmsg.EndTxnRequest{TransactionalID: value, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Commit: commit},
 			func(r kmsg.Response) bool { return r.(*kmsg.EndTxnResponse).ErrorCode == 0 })
 	}
 }

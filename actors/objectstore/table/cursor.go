@@ -75,8 +75,7 @@ func (c *cursor) locate(done func(error)) {
 		case c.position.Adopted && c.position.CRC != 0 && c.position.Next > m.LogStart:
 			c.compare(m, done)
 		default:
-			c.accept(m)
-			done(nil)
+			c.acceptUnlessSkipped(m, done)
 		}
 	})
 }
@@ -113,8 +112,7 @@ func (c *cursor) compare(probed *message.FetchReply, done func(error)) {
 			c.rewind(probed, done)
 			return
 		}
-		c.accept(probed)
-		done(nil)
+		c.acceptUnlessSkipped(probed, done)
 	})
 }
 
@@ -166,13 +164,7 @@ func (c *cursor) rewind(m *message.FetchReply, done func(error)) {
 	skipped := int64(m.LeaderEpoch)-int64(from.Epoch) > cluster.LossTerms/2
 	move := func(to kafka.Offset) {
 		c.confirmShared(to, m.LogStart, done, func(shared kafka.Offset) {
-			resume := func(offset kafka.Offset) {
-				c.moveBack(offset)
-				if offset < shared {
-					c.result.Progress.Gap += fmt.Sprintf(", so as to miss no transaction; records before offset %d may have two rows", shared)
-				}
-				c.locate(done)
-			}
+			resume := func(offset kafka.Offset) { c.resumeAt(offset, shared, done) }
 			if skipped && c.image().Origin != nil { // a restore aborts the undecided transactions
 				resume(shared)
 				return

@@ -3,6 +3,7 @@ package table
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -36,6 +37,33 @@ func (c *cursor) findSkipped(parted kafka.Offset, log *message.FetchReply, faile
 		s := &skipSearch{cursor: c, offset: from, parted: parted, open: map[kafka.ProducerID]batch.Header{}, fail: failed, found: next}
 		s.scan()
 	}
+}
+
+// acceptUnlessSkipped accepts a position that the log has. After a takeover, that may lie between a transaction's
+// records and the marker by which the other copy aborted them.
+func (c *cursor) acceptUnlessSkipped(log *message.FetchReply, done func(error)) {
+	resume := func(offset kafka.Offset) {
+		if offset < c.position.Next {
+			c.resumeAt(offset, c.position.Next, done)
+			return
+		}
+		c.accept(log)
+		done(nil)
+	}
+	if c.image().Fence().Era() == 0 {
+		resume(c.position.Next)
+		return
+	}
+	c.findSkipped(c.position.Next, log, done, resume)
+}
+
+// resumeAt moves back to an offset at or before the one where the logs have parted.
+func (c *cursor) resumeAt(offset, parted kafka.Offset, done func(error)) {
+	c.moveBack(offset)
+	if offset < parted {
+		c.result.Progress.Gap += fmt.Sprintf(", so as to miss no transaction; records before offset %d may have two rows", parted)
+	}
+	c.locate(done)
 }
 
 // scan reads the shared records. If the time runs out, the table reads the rest again: a repeated row is better than
@@ -72,7 +100,7 @@ func (s *skipSearch) track(r *message.ColdRead) {
 			switch {
 			case h.BaseOffset >= s.parted:
 				return
-			case h.Control():
+			case h.Control(), h.NextOffset() > s.parted: // a table stops within a batch only to add its rows
 				delete(s.open, h.ProducerID)
 			case h.Transactional() && !aborted && !begun:
 				s.open[h.ProducerID] = h
