@@ -2,6 +2,7 @@ package registry
 
 import (
 	"encoding/binary"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -47,7 +48,7 @@ func (c *cached) size(k string) int64 {
 		n += sourceBytes + len(c.source.name) + len(c.source.text)
 	}
 	if c.entry != nil {
-		n, subjects = n+cachedBytes+c.entry.Schema.Memory(), c.entry.Subjects
+		n, subjects = n+cachedBytes+c.entry.Schema.Memory(), slices.Concat(c.entry.Subjects, c.entry.Deleted)
 	}
 	for _, s := range subjects {
 		n += 24 + len(s)

@@ -22,6 +22,7 @@ type execution struct {
 	now     time.Time
 	losses  int64  // see lossCount
 	lineage string // see lineageOf
+	level6  bool   // the cluster has feature level 6
 	memory  int64  // the limit of the state
 
 	changes          []change

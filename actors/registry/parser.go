@@ -47,7 +47,7 @@ func (p parser) parse(k Key, answer *frame) (e *Entry, err error) {
 	if err := json.Unmarshal(answer.Result.body, &b); err != nil {
 		return nil, schemaapi.Errorf(schemaapi.ForwardingFailed, "invalid answer of the schema registry's leader: %v", err)
 	}
-	e = &Entry{Context: b.Context, ID: b.Schema.ID, Subjects: b.Subjects}
+	e = &Entry{Context: b.Context, ID: b.Schema.ID, Subjects: b.Subjects, Deleted: b.Deleted, Repeated: b.Repeated}
 	if old := p.Cached(k); old != nil && old.ID == e.ID && old.Context == e.Context {
 		e.Schema = old.Schema
 	} else if e.Schema, err = schema.ParseLax(b.Schema.Definition, b.resolve); err != nil {

@@ -117,6 +117,8 @@ type bundle struct {
 	Schema     schemaapi.Schema   `json:"schema"`
 	Context    string             `json:"context,omitempty"`
 	Subjects   []string           `json:"subjects,omitempty"`
+	Deleted    []string           `json:"deleted,omitempty"`
+	Repeated   bool               `json:"repeated,omitempty"`
 	Referenced []schemaapi.Schema `json:"referenced,omitempty"`
 }
 
@@ -142,6 +144,10 @@ func (x *execution) bundle(k Key) ([]byte, error) {
 	s := found[0]
 	b := bundle{Schema: schemaapi.Schema{ID: s.number, Definition: s.definition()}, Context: s.name,
 		Subjects: subjectsOf(selected(x.state.usesOf(found), false))}
+	if x.level6 {
+		b.Deleted = subjectsOf(slices.DeleteFunc(x.state.usesOf(found), func(v *row) bool { return !v.deleted }))
+		b.Repeated = s.name == "" && len(x.state.repeats[s.number]) > 0
+	}
 	seen := map[schemaapi.SubjectVersion]bool{}
 	for todo := slices.Clone(s.references); len(todo) > 0; todo = todo[1:] {
 		at := schemaapi.SubjectVersion{Subject: todo[0].Subject, Version: todo[0].Version}

@@ -10,6 +10,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/access/gate"
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/budget"
 	"chronik/actors/registry/registrycall"
@@ -37,6 +38,10 @@ type Entry struct {
 	Schema  *schema.Schema
 	// Subjects are those in which it has a version that is not deleted, qualified and sorted.
 	Subjects []string
+	// Deleted has the subjects of soft-deleted versions. Like Repeated, it needs feature level 6.
+	Deleted []string
+	// Repeated is true for a schema of the default context whose id another context has used too.
+	Repeated bool
 }
 
 // LiveIn reports whether Subjects has a subject.
@@ -148,7 +153,7 @@ func (s *Service) newTask(f *frame) *task {
 
 func (s *Service) newExecution(st *state, t *task, losses int64) *execution {
 	return &execution{access: t.Query.access(s.gate), task: t, state: st, now: t.clock.Now(), losses: losses,
-		lineage: lineageOf(s.node.View.Image()), memory: s.node.Budget.Schemas()}
+		level6: s.node.View.Image().AtLeast(cluster.Level6), lineage: lineageOf(s.node.View.Image()), memory: s.node.Budget.Schemas()}
 }
 
 // runAlone runs a query and its jobs on the caller's goroutine.

@@ -19,6 +19,7 @@ type state struct {
 	versions  index[string]      // by subject
 	uses      index[key]         // versions, by schema
 	qualified index[key]         // versions outside the default context, by id and unqualified subject
+	repeats   index[int32]       // schemas outside the default context, also deleted ones, by id
 	referrers index[key]         // schemas, by the version that they refer to
 	byGUID    index[schema.GUID] // schemas, by guid and by identity
 	sorted    []string           // the subjects; nil: not computed
@@ -30,7 +31,7 @@ type state struct {
 
 func newState(meter *budget.Meter) *state {
 	return &state{rows: table{}, versions: index[string]{}, uses: index[key]{}, referrers: index[key]{},
-		qualified: index[key]{}, byGUID: index[schema.GUID]{}, loaded: highestIDs{}, meter: meter}
+		repeats: index[int32]{}, qualified: index[key]{}, byGUID: index[schema.GUID]{}, loaded: highestIDs{}, meter: meter}
 }
 
 // release returns the state's memory to the budget.
@@ -83,6 +84,9 @@ func (s *state) replay(k key, r *row) {
 }
 
 func (s *state) reindex(r *row, add bool) {
+	if r.kind == kindSchema && r.name != "" {
+		s.repeats.update(r.number, r, add)
+	}
 	switch {
 	case r.kind == kindVersion:
 		s.versions.update(r.name, r, add)

@@ -52,6 +52,27 @@ func TestTableWaitsForPausedLink(t *testing.T) {
 	b.wantRows("first a=1")
 }
 
+// TestTableOfMirrorWaitsForContext: the mirror has another schema with the record's id, in the default context.
+func TestTableOfMirrorWaitsForContext(t *testing.T) {
+	a, b := newMirrorSites(t, 1)
+	b.awaitEarlyRecord("a")
+	b.enableTable()
+	b.wantRows("first a=1")
+	a.writeTyped(a.registerIn(":.other:t-value", "b"), 2)
+	b.wantRows("first a=1 b=2")
+}
+
+func TestTableUsesCopiedSchemasOfPausedLink(t *testing.T) {
+	_, b := newMirrorSites(t, 1)
+	b.awaitEarlyRecord("a")
+	b.await("the schema", func() bool {
+		return call(b, admincall.SchemaRegistry, schemaapi.Request{Method: http.MethodGet, Path: "/schemas/ids/1"}).Status == http.StatusOK
+	})
+	call(b, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", Paused: new(true)})
+	b.enableTable()
+	b.wantRows("first a=1")
+}
+
 // newMirrorSites returns a source, and its standby with an object store.
 func newMirrorSites(t *testing.T, nodes int) (a, b *site) {
 	a, b = newSites(t, nodes, func(c *actortest.Cluster) {
@@ -78,8 +99,13 @@ func (s *site) awaitEarlyRecord(field string) {
 // register returns the id of an Avro record with one field.
 func (s *site) register(field string) int32 {
 	s.t.Helper()
+	return s.registerIn(field, field)
+}
+
+func (s *site) registerIn(subject, field string) int32 {
+	s.t.Helper()
 	text := `{"type":"record","name":"R","fields":[{"name":"` + field + `","type":"long"}]}`
-	r := call(s, admincall.SchemaRegistry, schemaapi.Request{Method: http.MethodPost, Path: "/subjects/" + field + "/versions",
+	r := call(s, admincall.SchemaRegistry, schemaapi.Request{Method: http.MethodPost, Path: "/subjects/" + subject + "/versions",
 		Body: fmt.Appendf(nil, `{"schema":%q}`, text)})
 	var registered schemaapi.Schema
 	if r.Status != http.StatusOK || json.Unmarshal(r.Body, &registered) != nil {

@@ -29,7 +29,8 @@ const answerBytes = 256
 type lookups struct {
 	answers map[datafile.Ref]datafile.Known
 	memory  int64
-	copied  bool  // a mirror's link has copied the schemas since the write began
+	copied  bool  // a mirror's link was asked to copy the schemas since the write began
+	copyErr error // why it did not
 	warned  bool  // of a schema that the ACLs hide
 	outage  error // ends the look-ups, so that the other partitions do not wait for it again
 }
@@ -59,27 +60,32 @@ func (w *write) resolve(ref datafile.Ref, done func(error)) {
 		done(l.outage)
 		return
 	}
-	w.lookUp(ref, func(e *registry.Entry, err error) {
+	w.lookUp(ref, func(found match, err error) {
+		unsure := found.entry == nil || found.fallback
 		switch m := w.topic.Mirror; {
 		case err != nil:
 			l.outage = fmt.Errorf("cannot look up its schema: %w", err)
 			done(l.outage)
-		case e == nil && m.Copying() && m.Link != "" && !l.copied: // records may arrive before their schemas
+		case unsure && m.Copying() && m.Link != "" && !l.copied: // records may arrive before their schemas
 			call := message.LinkCall{Name: message.CopySchemasCall, Body: must.JSON(m.Link)}
 			peerlink.ClusterLinks.Ask(w.box, w.node, peerlink.LeaderOf(w.node, wal.MetaGroup), message.LinkCallTimeout, call,
 				func(_ json.RawMessage, err error) {
 					l.copied = true
 					if err != nil {
-						l.outage = fmt.Errorf("link %s cannot copy schemas: %w", m.Link, err)
+						l.copyErr = fmt.Errorf("link %s cannot copy schemas: %w", m.Link, err)
 					}
 					w.resolve(ref, done)
 				})
+		case found.entry == nil && l.copyErr != nil:
+			l.outage = l.copyErr
+			done(l.outage)
 		default:
-			w.authorize(e, func(allowed bool, err error) {
+			w.authorize(found.entry, func(allowed bool, err error) {
 				k := datafile.Known{Denied: !allowed}
 				if allowed && err == nil {
-					k, err = w.interpret(ref, e)
+					k, err = w.interpret(ref, found.entry)
 				}
+				k.Ambiguous = found.ambiguous || (found.fallback && l.copyErr != nil)
 				if err == nil {
 					l.add(ref, k)
 				}
@@ -101,6 +107,26 @@ func (w *write) hasSubject(cfg *config.Topic, subjects []string) bool {
 	return slices.ContainsFunc(subjects, func(s string) bool { return unqualified(s) == own })
 }
 
+// owns reports whether a schema is in a subject for the topic's keys, or else its values.
+func (w *write) owns(cfg *config.Topic, e *registry.Entry, ofKey bool) bool {
+	subjects, other := subjectsOf(e), "key"
+	if ofKey {
+		other = "value"
+	} else if w.hasSubject(cfg, subjects) {
+		return true
+	}
+	return slices.ContainsFunc(subjects, func(s string) bool { // TOPIC-key, TOPIC-value, or TOPIC and a record's name
+		name, ok := strings.CutPrefix(unqualified(s), w.topic.Name+"-")
+		return ok && name != other && !strings.Contains(name, "-")
+	})
+}
+
+// subjectsOf includes soft-deleted versions, since consumers can still read their records.
+func subjectsOf(e *registry.Entry) []string { return slices.Concat(e.Subjects, e.Deleted) }
+
+// isShared reports whether a subject is not some topic's key or value.
+func isShared(subject string) bool { return schemaapi.TopicOf(subject) == unqualified(subject) }
+
 func unqualified(subject string) string {
 	_, name := schemaapi.SplitSubject(subject)
 	return name
@@ -121,68 +147,109 @@ func (w *write) interpret(ref datafile.Ref, e *registry.Entry) (k datafile.Known
 			return k, fmt.Errorf("subject %.255q has no message %.255q; correct %s", subject, cfg.Table.Values.Message, config.TableMessage)
 		}
 	}
-	ofTopic := func(s string) bool { // TOPIC-value, or TOPIC and a record's name
-		name, ok := strings.CutPrefix(unqualified(s), w.topic.Name+"-")
-		return ok && name != "key" && !strings.Contains(name, "-")
-	}
 	k.ID, k.Schema = e.ID, e.Schema
-	own := w.hasSubject(cfg, e.Subjects) || slices.ContainsFunc(e.Subjects, ofTopic)
-	k.Foreign = cfg.Validation.Strategy[1] != config.RecordNameStrategy && !own
+	k.Foreign = cfg.Validation.Strategy[1] != config.RecordNameStrategy && !w.owns(cfg, e, ref.OfKey)
 	return k, nil
 }
 
-// lookUp asks the registry. The entry is nil if that has no such schema.
-func (w *write) lookUp(ref datafile.Ref, done func(*registry.Entry, error)) {
+// match is the result of a look-up.
+type match struct {
+	entry     *registry.Entry // nil if the registry has no such schema
+	fallback  bool            // it is the default context's only because no subject of the topic has the id
+	ambiguous bool            // the producer may have meant another context's schema
+}
+
+// lookUp asks the registry.
+func (w *write) lookUp(ref datafile.Ref, done func(match, error)) {
 	cfg, _ := config.EffectiveTopic(w.topic.Configs, w.node.Config()) // valid despite an error
-	key := registry.Key{Context: cfg.Validation.Context, ID: ref.ID}
-	if ref.GUID != key.GUID {
-		key = registry.Key{GUID: ref.GUID}
-	}
-	byKey := func() {
-		ask.For(w.box, w.node.Registry, registrycall.ReplyTimeout, func(to message.ReplyTo) *registry.Resolve {
-			return &registry.Resolve{ReplyTo: to, Key: key}
-		}, func(r *registry.ResolveReply, err error) {
-			switch {
-			case err != nil:
-				done(nil, err)
-			case r.Err != nil && r.Err.Code.Status() >= http.StatusInternalServerError:
-				done(nil, r.Err)
-			default:
-				done(r.Entry, nil)
-			}
-		})
-	}
-	subject, strategy := w.subject(cfg), cfg.Validation.Strategy[1]
-	if ref.OfKey {
-		subject, strategy = w.topic.Name+"-key", cfg.Validation.Strategy[0]
-	}
+	_, hasContext := w.topic.Configs[config.ValidationContext]
+	certain := func(e *registry.Entry, err error) { done(match{entry: e}, err) }
 	switch {
 	case ref.Latest:
-		path := "/subjects/" + url.PathEscape(subject) + "/versions/latest"
+		path := "/subjects/" + url.PathEscape(w.subject(cfg)) + "/versions/latest"
 		askRegistry(w, path, func(latest schemaapi.Schema, found bool, err error) {
 			if !found {
-				done(nil, err)
+				done(match{}, err)
 				return
 			}
-			key.ID = latest.ID
-			byKey()
+			w.fetchSchema(registry.Key{Context: cfg.Validation.Context, ID: latest.ID}, certain)
 		})
-	case key.ID != 0 && key.Context == "" && strategy == config.TopicNameStrategy:
-		// Ids repeat between contexts. As for a consumer, the registry prefers a context in which the subject has the id.
-		path := fmt.Sprintf("/schemas/ids/%d/subjects?deleted=true&limit=1&subject=%s", key.ID, url.QueryEscape(subject))
-		askRegistry(w, path, func(subjects []string, found bool, err error) {
-			if !found {
-				done(nil, err)
-				return
-			}
-			if len(subjects) > 0 {
-				key.Context, _ = schemaapi.SplitSubject(subjects[0])
-			}
-			byKey()
-		})
+	case ref.ID == 0:
+		w.fetchSchema(registry.Key{GUID: ref.GUID}, certain)
+	case hasContext:
+		w.fetchSchema(registry.Key{Context: cfg.Validation.Context, ID: ref.ID}, certain)
 	default:
-		byKey()
+		w.searchContexts(cfg, ref, done)
 	}
+}
+
+// searchContexts looks up an id for a topic that names no context. Ids repeat between contexts, so like a consumer,
+// it prefers one in which a subject of the topic has the id, beginning with the default one.
+func (w *write) searchContexts(cfg *config.Topic, ref datafile.Ref, done func(match, error)) {
+	subjects, strategy := slices.Compact([]string{w.topic.Name + "-value", w.subject(cfg)}), cfg.Validation.Strategy[1]
+	if ref.OfKey {
+		subjects, strategy = []string{w.topic.Name + "-key"}, cfg.Validation.Strategy[0]
+	}
+	if strategy != config.TopicNameStrategy {
+		subjects = nil
+	}
+	w.fetchSchema(registry.Key{ID: ref.ID}, func(inDefault *registry.Entry, err error) {
+		if err != nil || (inDefault != nil && w.owns(cfg, inDefault, ref.OfKey)) {
+			done(match{entry: inDefault}, err)
+			return
+		}
+		w.findContext(ref.ID, subjects, func(context string, err error) {
+			if context == "" {
+				done(match{entry: inDefault, fallback: true, ambiguous: inDefault != nil && inDefault.Repeated}, err)
+				return
+			}
+			// Producers can name subjects after records without any topic config.
+			ambiguous := inDefault != nil && slices.ContainsFunc(subjectsOf(inDefault), isShared)
+			if ambiguous && !datafile.Upgraded(w.request.Schema) { // release 0.4.0 may have been right
+				done(match{entry: inDefault, ambiguous: true}, nil)
+				return
+			}
+			w.fetchSchema(registry.Key{Context: context, ID: ref.ID}, func(e *registry.Entry, err error) {
+				done(match{entry: e, ambiguous: ambiguous}, err)
+			})
+		})
+	})
+}
+
+// findContext returns a context other than the default one in which one of the subjects has an id, or "".
+func (w *write) findContext(id int32, subjects []string, done func(context string, err error)) {
+	if len(subjects) == 0 {
+		done("", nil)
+		return
+	}
+	path := fmt.Sprintf("/schemas/ids/%d/subjects?deleted=true&limit=1&subject=%s", id, url.QueryEscape(subjects[0]))
+	askRegistry(w, path, func(found []string, _ bool, err error) {
+		context := ""
+		if err == nil && len(found) > 0 {
+			context, _ = schemaapi.SplitSubject(found[0])
+		}
+		if err != nil || context != "" {
+			done(context, err)
+			return
+		}
+		w.findContext(id, subjects[1:], done)
+	})
+}
+
+// fetchSchema returns nil if the registry has no such schema.
+func (w *write) fetchSchema(key registry.Key, done func(*registry.Entry, error)) {
+	ask.For(w.box, w.node.Registry, registrycall.ReplyTimeout, func(to message.ReplyTo) *registry.Resolve {
+		return &registry.Resolve{ReplyTo: to, Key: key}
+	}, func(r *registry.ResolveReply, err error) {
+		switch {
+		case err != nil:
+			done(nil, err)
+		case r.Err != nil && r.Err.Code.Status() >= http.StatusInternalServerError:
+			done(nil, r.Err)
+		default:
+			done(r.Entry, nil)
+		}
+	})
 }
 
 // askRegistry sends a GET request with the node's own rights.

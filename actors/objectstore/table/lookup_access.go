@@ -15,11 +15,11 @@ import (
 
 // authorize decides whether the table may show a schema. e may be nil.
 func (w *write) authorize(e *registry.Entry, done func(allowed bool, err error)) {
-	if e == nil || w.deniedReader(e.Subjects) == "" {
+	if e == nil || w.deniedReader(subjectsOf(e)) == "" {
 		done(true, nil)
 		return
 	}
-	// As in the registry, subjects of soft-deleted versions grant access too.
+	// As in the registry, subjects of soft-deleted versions grant access too. Below feature level 6, the entry lacks them.
 	path := fmt.Sprintf("/schemas/ids/%d/subjects?deleted=true&subject=%s", e.ID, url.QueryEscape(e.Context))
 	askRegistry(w, path, func(subjects []string, _ bool, err error) {
 		reader := w.deniedReader(slices.Concat(subjects, e.Subjects))
@@ -46,11 +46,9 @@ func (w *write) deniedReader(subjects []string) (denied string) {
 		return ""
 	}
 	var owners []string
-	shared := false // some subject is not a topic's key or value
+	shared := slices.ContainsFunc(subjects, isShared)
 	for _, subject := range subjects {
-		owner := schemaapi.TopicOf(subject)
-		owners = append(owners, owner)
-		shared = shared || owner == unqualified(subject)
+		owners = append(owners, schemaapi.TopicOf(subject))
 	}
 	acls, topic := w.image().Rules().ACLs, w.topic.Name
 	for _, c := range acls.Clients(append([]string{topic}, owners...)) {

@@ -2,6 +2,7 @@ package datafile
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -25,11 +26,12 @@ type Ref struct {
 
 // Known is the registry's answer for a Ref.
 type Known struct {
-	ID      int32
-	Schema  *schema.Schema // nil if the registry has proved that there is none
-	Foreign bool           // it is in none of the topic's subjects
-	Denied  bool           // Schema is nil because the ACLs hide it from a user of the topic
-	Indexes []int          // of the Protobuf message for values without a schema id
+	ID        int32
+	Schema    *schema.Schema // nil if the registry has proved that there is none
+	Foreign   bool           // it is in none of the topic's subjects
+	Ambiguous bool           // the id may stand for a schema of another context
+	Denied    bool           // Schema is nil because the ACLs hide it from a user of the topic
+	Indexes   []int          // of the Protobuf message for values without a schema id
 }
 
 // Schemas returns the answers that the caller already has.
@@ -178,6 +180,8 @@ func (w *valueWriter) add(r *batch.Record) (outcome, error) {
 const maybeNumber = "not decoded: 8 bytes may be a number, or have the id of another topic's schema; set " +
 	config.TableFormat + " to raw or schema-id"
 
+const ambiguousID = "also kept raw: the schema id may be another context's, and the columns wrong; set " + config.ValidationContext
+
 // addFramed adds a value with a schema id. If that is a guess, the value may be binary data that begins with byte 0.
 func (w *valueWriter) addFramed(f schema.Frame, size int, guess bool) (outcome, error) {
 	// A number or a short key can be a valid record by chance, and so can anything if the type has no fields.
@@ -223,6 +227,10 @@ func (w *valueWriter) addFramed(f schema.Frame, size int, guess bool) (outcome, 
 		return undecodable(k.ID, err), nil
 	}
 	v, err := w.fill(k, p, indexes, payload)
+	if k.Ambiguous {
+		v.complete = false
+		v.reason = cmp.Or(v.reason, ambiguousID)
+	}
 	if maybeBinary && (size <= shortSize || !p.isStruct) {
 		v.complete = false
 	}
