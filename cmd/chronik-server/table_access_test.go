@@ -26,7 +26,6 @@ const asRoot, asTeam = " --sasl-mechanism PLAIN --sasl-user root", " --sasl-mech
 
 // startSecuredTable starts a node with a table for topic t. The user team has all rights on the topics with that prefix.
 func startSecuredTable(t *testing.T, name, value string) (linkSide, *inprocess.Cluster) {
-	suite.Require(t, suite.Integration)
 	t.Chdir(t.TempDir())
 	t.Setenv("CHRONIK_CLIENT_PASSWORD", "pw")
 	c, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(), Configs: map[string]string{name: value,
@@ -48,6 +47,7 @@ func (s linkSide) teamClient() *kgo.Client {
 }
 
 func TestTableShowsOnlyReadableSchemas(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, strict := range []bool{false, true} {
 		s, _ := startSecuredTable(t, "iceberg.schema.acls.strict", fmt.Sprint(strict))
 		team, rows := s.teamClient(), 0
@@ -87,6 +87,7 @@ func TestTableShowsOnlyReadableSchemas(t *testing.T) {
 }
 
 func TestTableSubjectNeedsDescribe(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	s, _ := startSecuredTable(t, "offsets.topic.num.partitions", "1")
 	const subject = " --config iceberg.value.subject=secret-value"
 	s.ok("topic create t-old --config iceberg.enable=true --config iceberg.table.name=named" + subject + asRoot)
@@ -124,6 +125,7 @@ func TestTableSubjectNeedsDescribe(t *testing.T) {
 }
 
 func TestTableCommandsAreAudited(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	file := filepath.Join(t.TempDir(), "audit.log")
 	s, c := startSecuredTable(t, "audit.log.file", file)
 	s.must(s.teamClient().ProduceSync(t.Context(), &kgo.Record{Topic: "t", Key: []byte("hush")}).FirstErr())
