@@ -28,6 +28,7 @@ type syncs struct {
 type pass struct {
 	job
 	interval time.Duration
+	began    time.Duration
 	copy     func(func(linksync.Result))
 	info     admincall.LinkSyncInfo
 	items    checklist.List
@@ -35,6 +36,12 @@ type pass struct {
 	// listsOnly marks a pass that copies nothing.
 	listsOnly bool
 }
+
+const (
+	schemasPass = "schemas"
+	// overduePass is how long a pass of the schemas may run before tables stop waiting for the next one.
+	overduePass = 10 * time.Second
+)
 
 var errNotCopiedYet = errors.New("the first copy has not ended")
 
@@ -52,7 +59,7 @@ func newSyncs(r *runner) *syncs {
 	add("ACLs", 10*time.Second, s.syncer.ACLs)
 	add("group configs", 10*time.Second, s.syncer.GroupConfigs)
 	if r.link.Chronik || r.link.Registry != nil {
-		add("schemas", 5*time.Second, s.syncer.Schemas)
+		add(schemasPass, 5*time.Second, s.syncer.Schemas)
 	}
 	if r.link.Chronik {
 		add("users and quotas", 10*time.Second, s.syncer.Users)
@@ -82,6 +89,7 @@ func (s *syncs) tick() {
 }
 
 func (s *syncs) run(p *pass, done func(error)) {
+	p.began = s.r.now()
 	p.copy(func(result linksync.Result) {
 		p.info.Count, p.info.Problem = result.Copied, textOf(cmp.Or(result.Err, result.Refusal))
 		p.info.Notes = nil
@@ -192,6 +200,22 @@ func (s *service) copySchemas(name *string, reply func(extension.None, error)) {
 	case r.link.Paused:
 		reply(extension.None{}, errPaused)
 	default:
-		r.syncs.syncer.Schemas(func(result linksync.Result) { reply(extension.None{}, result.Err) })
+		r.syncs.copySchemas(func(err error) { reply(extension.None{}, err) })
 	}
+}
+
+// copySchemas fails at once while the periodic pass fails or hangs, since a waiting table holds up its node's other tables.
+func (s *syncs) copySchemas(done func(error)) {
+	for _, p := range s.due() {
+		switch {
+		case p.info.Kind != schemasPass:
+		case p.err != nil && !errors.Is(p.err, errNotCopiedYet):
+			done(p.err)
+			return
+		case p.running && s.r.now()-p.began > overduePass:
+			done(fmt.Errorf("the current copy has taken more than %v", overduePass))
+			return
+		}
+	}
+	s.syncer.Schemas(func(result linksync.Result) { done(result.Err) })
 }

@@ -65,12 +65,29 @@ func TestTableOfMirrorWaitsForContext(t *testing.T) {
 func TestTableUsesCopiedSchemasOfPausedLink(t *testing.T) {
 	_, b := newMirrorSites(t, 1)
 	b.awaitEarlyRecord("a")
-	b.await("the schema", func() bool {
-		return call(b, admincall.SchemaRegistry, schemaapi.Request{Method: http.MethodGet, Path: "/schemas/ids/1"}).Status == http.StatusOK
-	})
+	b.awaitFirstSchema()
 	call(b, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", Paused: new(true)})
 	b.enableTable()
 	b.wantRows("first a=1")
+}
+
+// TestTableDoesNotWaitForSilentSource: a waiting write would hold up the node's other tables too.
+func TestTableDoesNotWaitForSilentSource(t *testing.T) {
+	for _, silence := range []time.Duration{20 * time.Second, 3 * time.Minute} {
+		t.Run(silence.String(), func(t *testing.T) {
+			a, b := newMirrorSites(t, 1)
+			b.awaitEarlyRecord("a")
+			b.awaitFirstSchema()
+			b.Separate(a.Cluster)
+			b.RunFor(silence)
+			began := b.Now
+			b.enableTable()
+			b.wantRows("first a=1")
+			if took := b.Now - began; took > 5*time.Second {
+				t.Errorf("the rows took %v", took)
+			}
+		})
+	}
 }
 
 // newMirrorSites returns a source, and its standby with an object store.
@@ -94,6 +111,13 @@ func (s *site) awaitEarlyRecord(field string) {
 	if r.Status != http.StatusNotFound {
 		s.t.Fatalf("the schema was copied before its record: %d %s", r.Status, r.Body)
 	}
+}
+
+func (s *site) awaitFirstSchema() {
+	s.t.Helper()
+	s.await("the schema", func() bool {
+		return call(s, admincall.SchemaRegistry, schemaapi.Request{Method: http.MethodGet, Path: "/schemas/ids/1"}).Status == http.StatusOK
+	})
 }
 
 // register returns the id of an Avro record with one field.
