@@ -445,3 +445,46 @@ func TestTableRefillAmongErasedTimes(t *testing.T) {
 		}
 	}
 }
+
+// TestTableRefillAmongOtherRows: the lost rows lie within the offsets and times of a former topic's file.
+func TestTableRefillAmongOtherRows(t *testing.T) {
+	for name, test := range map[string]struct {
+		released bool // the table lacks kafka_diverged
+		at       kafka.Timestamp
+		lost     string
+	}{
+		"equal times":               {false, 1, "parquet"},
+		"released table, data file": {true, 5, "parquet"},
+		"released table, manifests": {true, 5, "avro"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			level := cluster.MaxLevel
+			if test.released {
+				level = cluster.Level5
+			}
+			var w lakeScene
+			atLevel(level, func() { w = newLakeScene(t, 1) })
+			putFile := func(first, second kafka.Timestamp, letters string) {
+				w.setConfigs("t", config.TableEnable+"=false")
+				w.putAt(first, letters[:1])
+				w.putAt(second, letters[1:])
+				w.setConfigs("t", config.TableEnable+"=true")
+			}
+			putFile(1, 9, "ab")
+			w.expectRows("0a 1b")
+			w.restartAtLevel6()
+			w.repeatOffsets()
+			putFile(test.at, 10, "xy")
+			w.expectRows("0a 0x 1b 1y")
+			lost := w.filesOf(test.lost)
+			if test.lost == "parquet" {
+				lost = lost[:1]
+			}
+			w.loseObjects(lost...)
+			if got := w.repairTable(); got.Error != "" || got.Rows == 0 || got.Refilled != got.Rows {
+				t.Fatalf("%+v", got)
+			}
+			w.expectRows("0a 0x 1b 1y")
+		})
+	}
+}

@@ -27,6 +27,10 @@ type refill struct {
 	// reached is the table when the refill began. Later records are not lost.
 	reached *cluster.Table
 
+	// exact marks the second pass, which compares each row's time instead of its run's range. That takes many more
+	// windows, so it is made only if offsets repeat and the counts of lost and refilled rows differ.
+	exact bool
+
 	window window
 	// seen has the files whose rows the window has, and the unnamed files that have none to add.
 	// It is nil while the window is closed.
@@ -43,6 +47,21 @@ type refill struct {
 func (f *refill) openWindow(start rowPosition) {
 	f.window, f.seen = window{start: start, end: lastRowPosition, size: maxRuns}, map[string]bool{}
 	f.uncommitted = false
+}
+
+func (f *refill) startExactPass() {
+	f.exact = true
+	if !f.skipped { // or it would wait for the same partitions again
+		clear(f.next)
+	}
+	f.openWindow(rowPosition{})
+}
+
+// addRows adds a run of the table's rows to the window, unless no lost row can be mistaken for them.
+func (f *refill) addRows(rows run) {
+	if rows.Offsets.Overlaps(f.lost.Offsets) && rows.Times.Overlaps(f.lost.Times) {
+		f.window.add(rows)
+	}
 }
 
 // hasWindow reports whether the refill takes memory. f may be nil.
@@ -137,7 +156,9 @@ func (r *refillTurn) eachUnseen(files []dataFile, work func(dataFile) error, don
 
 func (r *refillTurn) addPositions(file dataFile) (err error) {
 	if iceberg.IsDataFile(file.name) {
-		runs := newRunBuilder(r.work.window.add)
+		runs := newRunBuilder(r.work.addRows)
+		// A loss without bounds would need a run for every row of the table, so kafka_diverged has to suffice.
+		runs.times = r.work.exact && (!file.ranked || r.work.lost.Offsets != unbounded)
 		if err = r.dir.scan(r.table.Schema(), file, datafile.Positions, runs.add); err == nil {
 			runs.flush()
 		}
@@ -251,6 +272,9 @@ func (r *refillTurn) readTopic() {
 		r.askWorkers(&peerlink.TableRefill{Lost: r.bounds, Offsets: left, Covered: encodeRuns(f.window.runs)}, r.addRecords)
 	case f.window.end != lastRowPosition:
 		f.openWindow(f.window.end)
+		r.endTurn(nil)
+	case !f.exact && w.Refilled != w.Lost && r.state.Progress.Diverged > 0:
+		f.startExactPass()
 		r.endTurn(nil)
 	default:
 		r.endRefill(f.skipped)

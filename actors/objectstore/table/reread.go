@@ -68,6 +68,9 @@ func (c *cursor) skips(ctx context.Context, h *batch.Header, r *batch.Record) (b
 // records that an append has since let through.
 func (c *cursor) isCovered(h *batch.Header, id rowID) bool {
 	offset, doubtful := kafka.Offset(id.offset), false
+	if rank := c.rankAt(offset); !rank.Inexact && rank.Diverged >= 0 {
+		id.diverged = rank.Diverged
+	}
 	covered := c.missing.covered.contains(id.rowPosition, func(r *run) bool {
 		if !r.erasedByTime() || !r.covers(id) {
 			return r.covers(id)

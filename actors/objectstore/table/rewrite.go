@@ -166,6 +166,7 @@ type dataFile struct {
 	appended            bool
 	offsets, times      cluster.Interval
 	diverged            int64 // the lowest kafka_diverged, or 0 if unknown
+	ranked              bool  // every row is known to have a kafka_diverged
 }
 
 // dataFiles returns the files of a table's current snapshot.
@@ -179,9 +180,9 @@ func dataFiles(t *iceberg.Table) (files []dataFile, err error) {
 			return unbounded
 		}
 		version, _, _ := iceberg.ParseName(f.Name)
-		diverged, _, _ := f.Bounds(divergedField)
+		diverged, _, ranked := f.Bounds(divergedField)
 		files = append(files, dataFile{name: f.Name, size: f.Size, rows: f.Rows, version: version, appended: appended,
-			offsets: bounds(datafile.OffsetField, 1), times: bounds(iceberg.TimestampField, 1000), diverged: diverged})
+			offsets: bounds(datafile.OffsetField, 1), times: bounds(iceberg.TimestampField, 1000), diverged: diverged, ranked: ranked})
 	})
 	return files, err
 }

@@ -19,7 +19,7 @@ const maxRuns = 1 << 14
 // unbounded contains every offset and time.
 var unbounded = cluster.Interval{First: datafile.NoTime, Last: math.MaxInt64 - 1}
 
-// anyDiverged equals every kafka_diverged. It stands for a record, which gets another one each time it is read.
+// anyDiverged equals every kafka_diverged. It stands for a record whose row's is unknown.
 const anyDiverged = -1
 
 // run stands for rows with consecutive offsets. The other fields tell them from other rows with the same offsets,
@@ -106,10 +106,11 @@ func sortRuns(runs []run) {
 
 // runBuilder joins rows to runs.
 type runBuilder struct {
-	emit func(run)
-	gaps bool // a run may span offsets without a row
-	keys bool // the rows of a run have one key and one time
-	open map[int32]*run
+	emit  func(run)
+	gaps  bool // a run may span offsets without a row
+	keys  bool // the rows of a run have one key and one time
+	times bool // the rows of a run have one time
+	open  map[int32]*run
 }
 
 func newRunBuilder(emit func(run)) *runBuilder {
@@ -135,6 +136,9 @@ func (b *runBuilder) add(row *datafile.Row) {
 
 func (b *runBuilder) continues(r, next *run) bool {
 	if b.keys && (next.Key != r.Key || next.Times != r.Times) {
+		return false
+	}
+	if b.times && next.Times != r.Times {
 		return false
 	}
 	return next.Offsets.First == r.Offsets.Last+1 && next.Diverged == r.Diverged
