@@ -368,3 +368,29 @@ func TestTableErasePromisesNoDeletionWhileFilesAreMissing(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+// TestTableRefillFromRestoredTopic: the restored records do not pass for the lost rows of the topic in between.
+func TestTableRefillFromRestoredTopic(t *testing.T) {
+	for _, earlierGap := range []bool{false, true} {
+		w := newLakeScene(t, 1)
+		w.putAt(5, "a")
+		w.expectRows("0a")
+		w.takePoint()
+		w.repeatOffsets()
+		if earlierGap {
+			w.loseObjects(w.filesOf("parquet")...)
+			w.expectTask(w.repairTable(), 1, 0)
+		}
+		rows := w.table().Rows
+		w.putAt(5, "x")
+		w.await("the row", func() bool { return w.table().Rows > rows })
+		w.deleteTopic()
+		w.restoreTopic("t", "t", time.Time{})
+		w.await("the placement", func() bool { return !w.table().Progress.Positions[0].Attached })
+		w.loseObjects(w.filesOf("parquet")[0])
+		if got := w.repairTable(); got.Error != "" || got.Rows != 1 || got.Inexact != earlierGap {
+			t.Fatalf("earlier gap %t: %+v", earlierGap, got)
+		}
+		w.expectRows("0a")
+	}
+}

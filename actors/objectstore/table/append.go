@@ -63,7 +63,7 @@ type combined struct {
 	progress cluster.TableProgress // as of the next version
 	moved    bool                  // a position has changed
 	backlog  bool
-	// inexact says that refilled rows may include erased ones, or have too low a kafka_diverged.
+	// inexact says that refilled rows may include erased or missed ones, or have too low a kafka_diverged.
 	inexact bool
 }
 

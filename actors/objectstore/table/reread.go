@@ -68,7 +68,9 @@ func (c *cursor) skips(ctx context.Context, h *batch.Header, r *batch.Record) (b
 // records that an append has since let through.
 func (c *cursor) isCovered(h *batch.Header, id rowID) bool {
 	offset, doubtful := kafka.Offset(id.offset), false
-	if rank := c.rankAt(offset); !rank.Inexact && rank.Diverged >= 0 {
+	// The ranks of a restored or mirrored record's offset may be those of a topic that the table has read in between.
+	copied := h.LeaderEpoch <= c.partition.SeedEpoch() || c.topic.Mirror != nil
+	if rank := c.rankAt(offset); !copied && !rank.Inexact && rank.Diverged >= 0 {
 		id.diverged = rank.Diverged
 	}
 	covered := c.missing.covered.contains(id.rowPosition, func(r *run) bool {
@@ -83,7 +85,8 @@ func (c *cursor) isCovered(h *batch.Header, id rowID) bool {
 		}
 		return predates || !r.precedes(diverged, offset)
 	})
-	if doubtful && !covered {
+	mayHaveMissed := copied && c.table.Progress.Missed > 0 // a copy can have the records of an earlier gap
+	if (doubtful || mayHaveMissed) && !covered {
 		c.result.Progress.Rewrites.Inexact = true
 	}
 	return covered
