@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/protocol/batch"
@@ -104,6 +105,42 @@ func TestTwoTransactionsOpenAcrossATakeOver(t *testing.T) {
 	runTogether(next.tieredCluster)
 	next.alterFence(message.FenceTakeOver)
 	next.expectRows("0a 1o 2b 2b 3q")
+}
+
+// An open transaction keeps the adopted position from being checked before the restore point is taken.
+func TestRestoreOfAnUncheckedPosition(t *testing.T) {
+	for _, what := range []string{"cluster", "topic"} {
+		t.Run(what, func(t *testing.T) {
+			w := newLakeScene(t, 1)
+			w.put(0, "a")
+			endFirst := w.beginTransaction("o")
+			w.put(0, "b")
+			endSecond := w.beginTransaction("q")
+			w.expectRows("0a")
+			w.c.RunFor(time.Second)
+			next := lakeScene{w.clone()}
+			endFirst(w, false)
+			endSecond(w, false)
+			w.await("both markers", func() bool { return w.table().Progress.Positions[0].Next == 6 })
+			next.boot()
+			endFirst(next, true)
+			runTogether(next.tieredCluster)
+			next.alterFence(message.FenceTakeOver)
+			next.expectRows("0a 2b")
+			if unread, _ := next.table().Unread([]cluster.LogBounds{{End: 5}}); unread != 4 {
+				t.Errorf("%d offsets count as unread, want 4", unread)
+			}
+			next.takePoint()
+			if what == "cluster" {
+				next = next.successor(1)
+				next.boot()
+			} else {
+				next.deleteTopic()
+				next.restoreTopic("t", "t", time.Time{})
+			}
+			next.expectRows("0a 1o 2b 2b")
+		})
+	}
 }
 
 // beginTransaction writes a record to t-0 of a single node. The result ends the transaction, there or in a copy.

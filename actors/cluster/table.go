@@ -108,7 +108,8 @@ type TablePosition struct {
 	OwnNext  kafka.Offset      `json:"OwnNext,omitempty"`
 	OwnEpoch kafka.LeaderEpoch `json:"OwnEpoch,omitempty"`
 	// Attached says that the position was reached in another topic, and is not yet placed in this one. The two logs are
-	// equal before OwnNext, or to the end of OwnEpoch; each is -1 if unknown. It needs feature level 6.
+	// equal up to the lower of OwnNext and the end of OwnEpoch; each is -1 if unknown.
+	// It needs feature level 6.
 	Attached bool `json:"Attached,omitempty"`
 }
 

@@ -38,6 +38,8 @@ func (t *Table) Unread(logs []LogBounds) (offsets int64, unknown int) {
 		switch {
 		case log.End == kafka.NoOffset:
 			unknown++
+		case position.Adopted: // it may have been reached in another copy's log
+			offsets += int64(max(log.End-max(min(position.Next, position.OwnNext), log.Start), 0))
 		case known && !position.Attached:
 			offsets += int64(max(log.End-position.Next, 0))
 		default:

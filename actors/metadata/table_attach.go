@@ -169,12 +169,19 @@ func (d *decider) attachTable(table *cluster.Table, to kafka.TopicID) {
 			continue
 		}
 		position := old.AsAttached()
+		unchecked := old.Adopted && d.im.Fence().Era() > 0 // it may be a position in another copy's log
 		switch {
 		case old.Attached: // it was never placed in the former topic
 		case p.Seed != nil && p.Seed.Topic == table.Topic:
 			position.OwnEpoch = p.SeedEpoch()
+			if unchecked {
+				position.OwnNext = old.OwnNext
+			}
 		case mirrorsFormer(t, table.Former) && i < len(table.Former.Shared):
 			position.OwnNext = table.Former.Shared[i]
+			if unchecked {
+				position.OwnNext = min(position.OwnNext, old.OwnNext)
+			}
 		}
 		next.Progress.Positions[p.Index] = position
 	}

@@ -72,7 +72,7 @@ var lakeMutants = []mutant{
 	{"LAKE", "a restore prefers a version that has lost rows", "actors/objectstore/restorepoint/table_version.go",
 		"(continues && onlyGained)", "continues || onlyGained", lakeTests},
 	{"LAKE", "a restored table skips what the old one has missed", lakeDir + "restore.go",
-		"case !c.seed.Rewind(p, now):", "default:", lakeTests},
+		"case c.seed.Rewind(p, now):", "case false:", lakeTests},
 	{"LAKE", "a truncated file counts as present", "actors/objectstore/restorepoint/table_version.go",
 		"f.Size != 0 && size != f.Size", "size < 0", lakeTests},
 	{"LAKE", "a deposed leader moves a position back", lakeDir + "cursor.go",

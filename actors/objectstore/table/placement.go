@@ -2,6 +2,7 @@ package table
 
 import (
 	"errors"
+	"maps"
 	"slices"
 
 	"chronik/actors/ask"
@@ -63,6 +64,8 @@ func (p *placement) awaitMirror() {
 
 func (p *placement) choose() {
 	switch at := p.position; {
+	case at.OwnNext != kafka.NoOffset && at.OwnEpoch != kafka.NoLeaderEpoch:
+		p.epochEnd(at.OwnEpoch, func(end kafka.Offset) { p.continueAt(min(end, at.OwnNext)) })
 	case at.OwnNext != kafka.NoOffset:
 		p.continueAt(min(at.OwnNext, p.mirroredEnd()))
 	case at.OwnEpoch != kafka.NoLeaderEpoch:
@@ -132,6 +135,22 @@ func (p *placement) continueAt(offset kafka.Offset) {
 		p.position = cluster.TablePosition{Next: p.position.Next, Epoch: kafka.NoLeaderEpoch, CRC: p.position.CRC, Time: p.position.Time}
 	}
 	p.locate(p.done)
+}
+
+// markUnchecked marks the positions as unplaced that a restore's source had adopted after a takeover, but not yet checked.
+// They may be those of another copy's log, which the restored log's epochs would not reveal.
+func markUnchecked(p *cluster.TableProgress, seed *cluster.TableSeed, topic *cluster.Topic) {
+	if seed.Progress == nil || seed.Progress.Era == 0 {
+		return
+	}
+	p.Positions = maps.Clone(p.Positions)
+	for index, old := range p.Positions {
+		if partition := topic.Partition(int32(index)); old.Adopted && partition != nil {
+			position := old.AsAttached()
+			position.OwnNext, position.OwnEpoch = old.OwnNext, partition.SeedEpoch()
+			p.Positions[index] = position
+		}
+	}
 }
 
 // markAttached marks the positions of a version that was written for another topic as unplaced. A round that

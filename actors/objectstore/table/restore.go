@@ -265,7 +265,11 @@ func (r *round) resume(c *tableCopy, now kafka.Timestamp) {
 		markAdopted(&c.next, &own, r.topic)
 	case c.seed.Progress != nil && slices.Contains(c.seed.Sources, c.from.TableSource):
 		*p = *c.seed.Progress
-	case !c.seed.Rewind(p, now):
+		markUnchecked(p, c.seed, r.topic)
+	case c.seed.Rewind(p, now):
+		markUnchecked(p, c.seed, r.topic)
+	default:
+		markUnchecked(p, c.seed, r.topic)
 		own.Progress.Topic = p.Topic
 		markAdopted(&c.next, &own, r.topic)
 	}
