@@ -188,3 +188,27 @@ func TestTableAfterRecover(t *testing.T) {
 	w.expectRows("0a 1b 1x 2c 2y 3z")
 	w.expectGaps(0, 2)
 }
+
+// Both copies write in the same epoch. That recover then skips epochs does not make their logs equal.
+func TestTableAfterRecoverOfACopy(t *testing.T) {
+	w := newLakeScene(t, 3)
+	w.put(0, "a")
+	w.expectRows("0a")
+	w.c.RunFor(time.Second)
+	original, next := lakeScene{w.clone()}, lakeScene{w.clone()}
+	original.boot()
+	original.put(0, "b", "c")
+	original.expectRows("0a 1b 2c")
+	next.boot()
+	next.putAt(kafka.Timestamp(Epoch.Add(time.Minute).UnixMilli()), "x")
+	survivor := next.c.Nodes[0]
+	next.c.RunFor(time.Second)
+	for _, n := range next.c.Nodes {
+		n.Leave()
+	}
+	recoverWithPowerCuts(t, survivor)
+	survivor.Return()
+	runTogether(next.tieredCluster)
+	next.alterFence(message.FenceTakeOver)
+	next.expectRows("0a 1b 1x 2c")
+}

@@ -202,13 +202,23 @@ func (c *cursor) rewind(m *message.FetchReply, done func(error)) {
 
 // confirmShared goes on with an offset, or with the log start if the table's rows before that offset are of other
 // records. A point below feature level 6 has no positions, so only the rows show that a rollback followed it.
+// After a takeover, both copies may have used the epochs after this history's own, so a batch of those needs its rows
+// as proof. Without them, the table goes back to its own position.
 func (c *cursor) confirmShared(offset, logStart kafka.Offset, failed func(error), next func(kafka.Offset)) {
-	if !c.position.Adopted || c.position.OwnNext > 0 || offset <= logStart {
+	certain := max(c.position.OwnNext, logStart)
+	unpositioned, tookOver := c.position.OwnNext <= 0, c.image().Fence().Era() > 0
+	if !c.position.Adopted || offset <= certain || (!unpositioned && !tookOver) {
 		next(offset)
 		return
 	}
 	c.headerBefore(offset, failed, func(h *batch.Header) {
-		if h == nil || h.MaxTimestamp <= 0 {
+		dated := h != nil && h.MaxTimestamp > 0
+		needsProof := tookOver && (h == nil || h.LeaderEpoch > c.position.OwnEpoch)
+		switch {
+		case needsProof && !dated:
+			next(certain)
+			return
+		case !dated, !needsProof && !unpositioned:
 			next(offset)
 			return
 		}
@@ -223,9 +233,9 @@ func (c *cursor) confirmShared(offset, logStart kafka.Offset, failed func(error)
 			switch {
 			case err != nil:
 				failed(err)
-			case other && !own:
+			case other && !own, needsProof && !own:
 				c.history = offset
-				next(logStart)
+				next(certain)
 			default:
 				next(offset)
 			}
