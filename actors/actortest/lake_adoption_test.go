@@ -2,10 +2,12 @@ package actortest
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/cluster"
@@ -143,9 +145,9 @@ func TestRestoreOfAnUncheckedPosition(t *testing.T) {
 	}
 }
 
-// beginTransaction writes a record to t-0 of a single node. The result ends the transaction, there or in a copy.
+// beginTransaction writes a record to t-0. The result ends the transaction, here or in a copy.
 func (w lakeScene) beginTransaction(value string) func(in lakeScene, commit bool) {
-	addr := func() string { return KafkaAddr(1) }
+	addr := w.client.anyBroker
 	w.ask(addr, &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: value, CoordinatorType: 1},
 		func(r kmsg.Response) bool { return r.(*kmsg.FindCoordinatorResponse).ErrorCode == 0 })
 	var p *kmsg.InitProducerIDResponse
@@ -164,7 +166,7 @@ func (w lakeScene) beginTransaction(value string) func(in lakeScene, commit bool
 		Topics: []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: raw}}}}},
 		func(r kmsg.Response) bool { return r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0 })
 	return func(in lakeScene, commit bool) {
-		in.ask(addr, &kmsg.EndTxnRequest{TransactionalID: value, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Commit: commit},
+		in.ask(in.client.anyBroker, &kmsg.EndTxnRequest{TransactionalID: value, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Commit: commit},
 			func(r kmsg.Response) bool { return r.(*kmsg.EndTxnResponse).ErrorCode == 0 })
 	}
 }
@@ -211,4 +213,85 @@ func TestTableAfterRecoverOfACopy(t *testing.T) {
 	runTogether(next.tieredCluster)
 	next.alterFence(message.FenceTakeOver)
 	next.expectRows("0a 1b 1x 2c")
+}
+
+// The shared log ends in batches without rows, in an epoch that the copy's table has not read.
+func TestTableAfterRecoverBehindAMarker(t *testing.T) {
+	for commit, rows := range map[bool]string{true: "0a 1b 2o 4c", false: "0a 1b 4c"} {
+		t.Run(fmt.Sprint(commit), func(t *testing.T) {
+			w := newLakeScene(t, 3)
+			w.put(0, "a")
+			w.expectRows("0a")
+			w.failTables(objectstore.ErrUnavailable, objectstore.OpList)
+			w.restartAll()
+			w.put(0, "b")
+			w.beginTransaction("o")(w, commit)
+			w.c.RunFor(time.Second)
+			next := lakeScene{w.clone()}
+			w.c.Objects.Before = nil
+			w.put(0, "c")
+			w.expectRows(rows)
+			recoverWithPowerCuts(t, next.c.Nodes[0])
+			next.c.Nodes[0].Return()
+			next.put(0, "x")
+			runTogether(next.tieredCluster)
+			next.alterFence(message.FenceTakeOver)
+			next.expectRows(rows + " 4x")
+		})
+	}
+}
+
+// The search for skipped transactions takes several writes.
+func TestTableFarBehindAtATakeOver(t *testing.T) {
+	for _, originalCommits := range []bool{true, false} {
+		t.Run(fmt.Sprint(originalCommits), func(t *testing.T) {
+			w := newLakeScene(t, 1)
+			w.put(0, "a")
+			w.expectRows("0a")
+			w.failTables(objectstore.ErrUnavailable, objectstore.OpList)
+			key := make([]byte, 600<<10) // one record to a read
+			_, _ = rand.NewChaCha8([32]byte{}).Read(key)
+			for range 6 {
+				w.putRecord(0, batch.Record{Key: key, Value: []byte("b")})
+			}
+			end := w.beginTransaction("o")
+			w.c.RunFor(time.Second)
+			next := lakeScene{w.clone()}
+			w.c.Objects.Before = nil
+			end(w, originalCommits)
+			w.await("the marker", func() bool { return w.table().Progress.Positions[0].Next == 9 })
+			next.boot()
+			end(next, true)
+			runTogether(next.tieredCluster)
+			next.slowReads(8 * time.Second)
+			next.alterFence(message.FenceTakeOver)
+			next.await("the checked position", func() bool {
+				p := next.table().Progress.Positions[0]
+				return p.Next == 9 && !p.Adopted
+			})
+			next.expectRows("0a 1b 2b 3b 4b 5b 6b 7o")
+		})
+	}
+}
+
+// slowReads delays each fetch by which a table reads records.
+func (w lakeScene) slowReads(d time.Duration) {
+	delayed := map[*message.Fetch]bool{}
+	w.c.AfterStep = func() {
+		for i := len(w.c.runnable) - 1; i >= 0; i-- {
+			m := w.c.runnable[i]
+			m.user = slices.DeleteFunc(m.user, func(mail any) bool {
+				f, ok := actor.UnwrapEnvelopeMessage(mail).(*message.Fetch)
+				if !ok || !f.Undelayed || f.MaxBytes <= 1 || delayed[f] {
+					return false
+				}
+				delayed[f] = true
+				w.c.After(d, func() { m.PostUserMessage(mail) })
+				return true
+			})
+			if !m.ready() {
+				w.c.take(i).queued = false
+			}
+		}
+	}
 }

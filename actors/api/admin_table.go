@@ -185,7 +185,7 @@ func attachTable(c *Call, r *admincall.AttachTableRequest, reply respond[adminca
 			reply(nil, err)
 			return
 		}
-		attach := message.AttachTable{Table: t.ID(), Topic: topic.StoredAs()}
+		attach := message.AttachTable{Table: t.ID(), Topic: topic.StoredAs(), At: kafka.Timestamp(c.Client.Node.Stamp().UnixMilli())}
 		var retention time.Duration
 		c.propose(message.CmdAttachTable, attach, r.DryRun, commandPatience, &retention, func(code kerror.Code, text string) {
 			reply(&admincall.AttachedTable{RetentionMs: max(retention.Milliseconds(), 0)}, extension.ErrorFor(code, text))

@@ -35,8 +35,9 @@ const CmdAttachTable CommandKind = "attach-table"
 
 // AttachTable makes a stranded table that of a topic. Repeating it changes nothing.
 type AttachTable struct {
-	Table kafka.TopicID `json:"Table"` // its ID
-	Topic kafka.TopicID `json:"Topic"` // its StoredAs
+	Table kafka.TopicID   `json:"Table"` // its ID
+	Topic kafka.TopicID   `json:"Topic"` // its StoredAs
+	At    kafka.Timestamp `json:"At"`    // dates a gap that results
 }
 
 // TopicLogs has the bounds of the partitions of the topic with this StoredAs.

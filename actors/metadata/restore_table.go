@@ -23,7 +23,7 @@ func (d *decider) restoreTable(t *message.CreateTopic, id kafka.TopicID) {
 		table := *kept
 		table.Progress = kept.FinalProgress(kept.Committed)
 		t.Table.Rewind(&table.Progress, table.Committed)
-		d.attachTable(&table, id)
+		d.attachTable(&table, id, 0)
 	} else {
 		d.add(record{Tables: &tablesRecord{Set: []*cluster.Table{{Topic: id, Name: t.Name, Seed: t.Table}}}})
 	}

@@ -116,7 +116,7 @@ func (d *decider) inheritTable(t *cluster.Topic) {
 		return
 	}
 	if code, _ := d.addTableConfigs(t, kept.Former.Configs, false); code == kerror.None {
-		d.attachTable(kept, t.StoredAs())
+		d.attachTable(kept, t.StoredAs(), 0)
 	}
 }
 
@@ -142,8 +142,8 @@ func (d *decider) addTableConfigs(t *cluster.Topic, configs map[string]string, e
 }
 
 // attachTable gives a stranded table to the topic that is stored under an id, whose own table is then stranded. The
-// workers place the positions in the topic's log. The topic inherits the table's deletion protection.
-func (d *decider) attachTable(table *cluster.Table, to kafka.TopicID) {
+// workers place the positions in the topic's log. The topic inherits the table's deletion protection. now is 0 if unknown.
+func (d *decider) attachTable(table *cluster.Table, to kafka.TopicID, now kafka.Timestamp) {
 	t := d.im.Stored(to)
 	if own := d.im.Tables[to]; own != nil {
 		d.detachTable(*own, formerTopic(t, nil))
@@ -189,7 +189,7 @@ func (d *decider) attachTable(table *cluster.Table, to kafka.TopicID) {
 		if int(index) >= len(t.Partitions) && old.Next > 0 {
 			next.Progress.Diverged += int64(old.Next)
 			next.Progress.Gap = "topic " + t.Name + " lacks partitions that the table has read; their rows stay"
-			next.Progress.GapAt = max(table.Committed, table.Progress.GapAt)
+			next.Progress.GapAt = max(now, table.Committed, table.Progress.GapAt)
 		}
 	}
 	d.moveTable(next, to)
@@ -234,6 +234,6 @@ func (d *decider) decideAttach(body json.RawMessage) (decision, error) {
 	if code, text := d.addTableConfigs(t, stranded.Former.Configs, true); code != kerror.None {
 		return refuse(code, text), nil
 	}
-	d.attachTable(&stranded, c.Topic)
+	d.attachTable(&stranded, c.Topic, c.At)
 	return decision{body: d.im.TableConfig(c.Topic).Retention}, nil
 }

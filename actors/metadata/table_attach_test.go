@@ -70,8 +70,8 @@ func TestRestoringTableIsProtected(t *testing.T) {
 func TestAttachCountsDroppedPartitions(t *testing.T) {
 	l, kept := leaderWithKeptTable(t, map[string]string{config.DeletionProtection: "true"})
 	kept.Progress.Positions = map[kafka.PartitionIndex]cluster.TablePosition{1: {Next: 7}}
-	l.run(message.CmdAttachTable, message.AttachTable{Table: kept.ID(), Topic: l.image.Topics["t"].ID})
-	if p := l.image.TableByID(kept.ID()).Progress; p.Diverged != 7 {
+	l.run(message.CmdAttachTable, message.AttachTable{Table: kept.ID(), Topic: l.image.Topics["t"].ID, At: 99})
+	if p := l.image.TableByID(kept.ID()).Progress; p.Diverged != 7 || p.GapAt != 99 {
 		t.Errorf("%+v", p)
 	}
 }

@@ -50,7 +50,7 @@ var (
 	FlushTables = add(Call[[]kafka.TopicID, extension.None]{Name: "flush-tables", Level: cluster.Level6, Limit: small,
 		Server: tables})
 
-	// LogBounds returns the bounds of a partition that the node leads.
+	// LogBounds returns a partition's bounds if the node leads it, and can pause any replica.
 	LogBounds = add(Call[BoundsRequest, cluster.LogBounds]{Name: "log-bounds", Level: cluster.Level6, Limit: small,
 		Server: tables})
 

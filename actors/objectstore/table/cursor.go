@@ -118,21 +118,28 @@ func (c *cursor) compare(probed *message.FetchReply, done func(error)) {
 
 // headerBefore reads the header of the batch with the preceding offset. It is nil if compaction has removed that batch.
 func (c *cursor) headerBefore(offset kafka.Offset, failed func(error), next func(*batch.Header)) {
+	c.batchBefore(offset, failed, func(h *batch.Header, _ bool) { next(h) })
+}
+
+// batchBefore is like headerBefore, and also reports whether the batch is a marker or aborted, and so gets no rows.
+func (c *cursor) batchBefore(offset kafka.Offset, failed func(error), next func(h *batch.Header, rowless bool)) {
 	c.read(offset-1, kafka.NoLeaderEpoch, 1, func(r *message.ColdRead, err error) {
 		if err != nil {
 			failed(err)
 			return
 		}
 		var found *batch.Header
+		var rowless bool
 		if len(r.Batches) > 0 {
 			if h, _ := batch.ParseHeader(r.Batches[0]); h.BaseOffset < offset {
-				found = &h
+				filter := abortFilter(r)
+				found, rowless = &h, h.Control() || filter.Aborted(&h, r.Batches[0])
 			}
 		}
 		if r.Free != nil {
 			r.Free()
 		}
-		next(found)
+		next(found, rowless)
 	})
 }
 
@@ -161,11 +168,12 @@ func (c *cursor) rewind(m *message.FetchReply, done func(error)) {
 	}
 	// A restore and an unclean election skip epochs, which makes the replica's answer exact. Copies of a cluster
 	// reuse each other's, so only this history's own epoch can be trusted.
-	skipped := int64(m.LeaderEpoch)-int64(from.Epoch) > cluster.LossTerms/2
-	move := func(to kafka.Offset) {
-		c.confirmShared(to, m.LogStart, done, func(shared kafka.Offset) {
-			resume := func(offset kafka.Offset) { c.resumeAt(offset, shared, done) }
-			if skipped && c.image().Origin != nil { // a restore aborts the undecided transactions
+	epochsJumped := int64(m.LeaderEpoch)-int64(from.Epoch) > cluster.LossTerms/2
+	partedByRestore := epochsJumped && diverges && m.DivergingEpoch <= c.partition.SeedEpoch()
+	move := func(candidate kafka.Offset) {
+		c.confirmShared(candidate, m.LogStart, done, func(shared kafka.Offset) {
+			resume := func(offset kafka.Offset) { c.resumeAt(offset, to, done) }
+			if partedByRestore { // a restore aborts the undecided transactions
 				resume(shared)
 				return
 			}
@@ -179,7 +187,7 @@ func (c *cursor) rewind(m *message.FetchReply, done func(error)) {
 		switch {
 		case barrier.Reason != kerror.None:
 			done(barrier.Reason)
-		case !from.Adopted, diverges && skipped:
+		case !from.Adopted, diverges && epochsJumped:
 			move(to)
 		case from.OwnEpoch == kafka.NoLeaderEpoch:
 			move(min(to, max(from.OwnNext, m.LogStart)))
@@ -191,7 +199,7 @@ func (c *cursor) rewind(m *message.FetchReply, done func(error)) {
 				case own.Reason != kerror.None:
 					done(own.Reason)
 				case own.EndOffset == kafka.NoOffset, own.EndOffset >= from.Next, own.Epoch == m.LeaderEpoch:
-					move(min(to, from.OwnNext)) // they have parted within that epoch
+					move(min(to, cmp.Or(from.OwnNext, m.LogStart))) // they have parted within that epoch
 				default:
 					move(min(to, own.EndOffset))
 				}
@@ -211,11 +219,14 @@ func (c *cursor) confirmShared(offset, logStart kafka.Offset, failed func(error)
 		next(offset)
 		return
 	}
-	c.headerBefore(offset, failed, func(h *batch.Header) {
+	c.batchBefore(offset, failed, func(h *batch.Header, rowless bool) {
 		dated := h != nil && h.MaxTimestamp > 0
 		needsProof := tookOver && (h == nil || h.LeaderEpoch > c.position.OwnEpoch)
 		switch {
-		case needsProof && !dated:
+		case needsProof && rowless && c.now()-c.began <= maxSearchTime: // reading it again repeats no row
+			c.confirmShared(max(h.BaseOffset, certain), logStart, failed, next)
+			return
+		case needsProof && (rowless || !dated):
 			next(certain)
 			return
 		case !dated, !needsProof && !unpositioned:

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -65,7 +66,8 @@ func (p *placement) awaitMirror() {
 func (p *placement) choose() {
 	switch at := p.position; {
 	case at.OwnNext != kafka.NoOffset && at.OwnEpoch != kafka.NoLeaderEpoch:
-		p.epochEnd(at.OwnEpoch, func(end kafka.Offset) { p.continueAt(min(end, at.OwnNext)) })
+		own := cmp.Or(at.OwnNext, p.log.LogStart) // a table without a position begins at the log start
+		p.epochEnd(at.OwnEpoch, func(end kafka.Offset) { p.continueAt(min(end, own)) })
 	case at.OwnNext != kafka.NoOffset:
 		p.continueAt(min(at.OwnNext, p.mirroredEnd()))
 	case at.OwnEpoch != kafka.NoLeaderEpoch:

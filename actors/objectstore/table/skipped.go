@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"chronik/actors/message"
 	"chronik/actors/transaction"
@@ -14,14 +15,18 @@ import (
 	"chronik/protocol/kerror"
 )
 
+// maxSearchTime leaves a part of each write to the partitions that are already located.
+const maxSearchTime = maxReadTime / 2
+
 // skipSearch finds the oldest transaction that an adopted table has skipped, although this log has committed it.
 // A transaction that was open when two copies of a cluster parted can have a different outcome in each.
 type skipSearch struct {
 	*cursor
-	offset, parted kafka.Offset
-	open           map[kafka.ProducerID]batch.Header // the first batches of committed transactions that are open at offset
-	fail           func(error)
-	found          func(kafka.Offset)
+	from, offset, parted kafka.Offset
+	deadline             time.Duration
+	open                 map[kafka.ProducerID]batch.Header // the first batches of committed transactions that are open at offset
+	fail                 func(error)
+	found                func(kafka.Offset)
 }
 
 // findSkipped goes on with the first offset of such a transaction, or else with the one where the logs have parted.
@@ -34,7 +39,8 @@ func (c *cursor) findSkipped(parted kafka.Offset, log *message.FetchReply, faile
 	case log.LastStable < parted: // a later round will know the outcome
 		failed(kerror.OffsetOutOfRange)
 	default:
-		s := &skipSearch{cursor: c, offset: from, parted: parted, open: map[kafka.ProducerID]batch.Header{}, fail: failed, found: next}
+		s := &skipSearch{cursor: c, from: from, offset: from, parted: parted, deadline: c.now() + maxSearchTime,
+			open: map[kafka.ProducerID]batch.Header{}, fail: failed, found: next}
 		s.scan()
 	}
 }
@@ -44,7 +50,11 @@ func (c *cursor) findSkipped(parted kafka.Offset, log *message.FetchReply, faile
 func (c *cursor) acceptUnlessSkipped(log *message.FetchReply, done func(error)) {
 	resume := func(offset kafka.Offset) {
 		if offset < c.position.Next {
-			c.resumeAt(offset, c.position.Next, done)
+			reached := c.position.Next
+			c.moveBack(offset)
+			c.result.Progress.Gap = fmt.Sprintf("partition %d is read again from offset %d, since another copy of the cluster may have "+
+				"aborted a transaction; records before offset %d may have two rows", c.partition.Index, offset, reached)
+			c.locate(done)
 			return
 		}
 		c.accept(log)
@@ -61,15 +71,14 @@ func (c *cursor) acceptUnlessSkipped(log *message.FetchReply, done func(error)) 
 func (c *cursor) resumeAt(offset, parted kafka.Offset, done func(error)) {
 	c.moveBack(offset)
 	if offset < parted {
-		c.result.Progress.Gap += fmt.Sprintf(", so as to miss no transaction; records before offset %d may have two rows", parted)
+		c.result.Progress.Gap += fmt.Sprintf("; records before offset %d may have two rows", parted)
 	}
 	c.locate(done)
 }
 
-// scan reads the shared records. If the time runs out, the table reads the rest again: a repeated row is better than
-// a missing one.
+// scan reads the shared records until the deadline.
 func (s *skipSearch) scan() {
-	if s.offset >= s.parted || s.now()-s.began > maxReadTime {
+	if s.offset >= s.parted || s.now() > s.deadline {
 		s.checkRows()
 		return
 	}
@@ -109,22 +118,29 @@ func (s *skipSearch) track(r *message.ColdRead) {
 	}
 }
 
-// checkRows leaves out the transactions that the other copy has committed too.
+// checkRows leaves out the transactions that the other copy has committed too. An unfinished search continues in the
+// next write, unless a transaction without rows has lasted throughout: that one counts as skipped.
 func (s *skipSearch) checkRows() {
+	unfinished := s.offset < s.parted
 	batches := slices.SortedFunc(maps.Values(s.open), func(a, b batch.Header) int { return cmp.Compare(a.BaseOffset, b.BaseOffset) })
 	s.job(func(ctx context.Context) error {
 		for _, h := range batches {
 			if own, _, err := s.rowsAt(s.directory(ctx, s.table), &h); !own {
-				s.offset = max(h.BaseOffset, s.position.OwnNext)
+				s.offset = max(h.BaseOffset, s.from)
 				return err
 			}
 		}
 		return nil
 	}, func(err error) {
-		if err != nil {
+		switch {
+		case err != nil:
 			s.fail(err)
-			return
+		case unfinished && s.offset > s.from:
+			s.position.OwnNext = s.offset
+			s.result.Backlog = true
+			s.fail(kerror.OffsetOutOfRange)
+		default:
+			s.found(s.offset)
 		}
-		s.found(s.offset)
 	})
 }

@@ -146,7 +146,7 @@ func (w *write) full() bool {
 
 func (w *write) next() {
 	if len(w.queue) == 0 || w.full() {
-		w.result.Backlog = len(w.queue) > 0
+		w.result.Backlog = w.result.Backlog || len(w.queue) > 0
 		w.finish()
 		return
 	}
