@@ -13,7 +13,7 @@ import (
 	"chronik/actors/api/admincall"
 	"chronik/actors/link/checklist"
 	"chronik/actors/link/linksync"
-	"chronik/protocol/extension"
+	"chronik/actors/message"
 	"chronik/protocol/kafka"
 )
 
@@ -193,29 +193,29 @@ func (h *host) serveSync(body json.RawMessage, reply func(json.RawMessage, error
 }
 
 // copySchemas answers when the source's schemas are here, as far as the link copies them. Tables wait for that.
-func (s *service) copySchemas(name *string, reply func(extension.None, error)) {
+func (s *service) copySchemas(name *string, reply func(message.CopiedSchemas, error)) {
 	switch r := s.runners[*name]; {
 	case r == nil || r.link == nil || !r.link.Chronik && r.link.Registry == nil:
-		reply(extension.None{}, nil)
+		reply(message.CopiedSchemas{}, nil)
 	case r.link.Paused:
-		reply(extension.None{}, errPaused)
+		reply(message.CopiedSchemas{}, errPaused)
 	default:
-		r.syncs.copySchemas(func(err error) { reply(extension.None{}, err) })
+		r.syncs.copySchemas(reply)
 	}
 }
 
 // copySchemas fails at once while the periodic pass fails or hangs, since a waiting table holds up its node's other tables.
-func (s *syncs) copySchemas(done func(error)) {
+func (s *syncs) copySchemas(done func(message.CopiedSchemas, error)) {
 	for _, p := range s.due() {
 		switch {
 		case p.info.Kind != schemasPass:
 		case p.err != nil && !errors.Is(p.err, errNotCopiedYet):
-			done(p.err)
+			done(message.CopiedSchemas{}, p.err)
 			return
 		case p.running && s.r.now()-p.began > overduePass:
-			done(fmt.Errorf("the current copy has taken more than %v", overduePass))
+			done(message.CopiedSchemas{}, fmt.Errorf("the current copy has taken more than %v", overduePass))
 			return
 		}
 	}
-	s.syncer.Schemas(func(result linksync.Result) { done(result.Err) })
+	s.syncer.Schemas(func(result linksync.Result) { done(message.CopiedSchemas{Partial: result.Refusal != nil}, result.Err) })
 }

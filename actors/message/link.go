@@ -99,3 +99,9 @@ const CopySchemasCall = "copy-schemas"
 
 // LinkCallTimeout is how long to wait for an admin call about links.
 const LinkCallTimeout = 25 * time.Second
+
+// CopiedSchemas is the answer to CopySchemasCall.
+type CopiedSchemas struct {
+	// Partial means that some schemas could not be imported, so their ids may stand for other schemas here.
+	Partial bool `json:"partial,omitempty"`
+}

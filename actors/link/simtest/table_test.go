@@ -90,6 +90,43 @@ func TestTableDoesNotWaitForSilentSource(t *testing.T) {
 	}
 }
 
+// TestTableOfMirrorWaitsForLatestVersion: a value without an id does not show that its schema is still to be copied.
+func TestTableOfMirrorWaitsForLatestVersion(t *testing.T) {
+	for _, paused := range []bool{false, true} {
+		t.Run(fmt.Sprint("paused=", paused), func(t *testing.T) {
+			const object = `{"type":"object","additionalProperties":false,"properties":{"a":{"type":"integer"}%s}}`
+			a, b := newMirrorSites(t, 1)
+			a.registerText("t-value", "JSON", fmt.Sprintf(object, ""))
+			b.awaitFirstSchema()
+			a.registerText("t-value", "JSON", fmt.Sprintf(object, `,"b":{"type":"integer"}`))
+			a.write("t", `{"b":2}`)
+			b.awaitCopy("t")
+			if paused {
+				call(b, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", Paused: new(true)})
+			}
+			b.enableTable()
+			if paused {
+				b.awaitCondition(health.TableStalled)
+				call(b, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", Paused: new(false)})
+			}
+			b.wantRows("first b=2")
+		})
+	}
+}
+
+// TestTableOfMirrorKeepsValueWithConflictingID: the standby has given the record's id to a schema of its own.
+func TestTableOfMirrorKeepsValueWithConflictingID(t *testing.T) {
+	const record = `{"type":"record","name":"R","fields":[{"name":%q,"type":"string"}]}`
+	a, b := newMirrorSites(t, 1)
+	b.registerText("local-value", "AVRO", fmt.Sprintf(record, "ours"))
+	id := a.registerText("t-value", "AVRO", fmt.Sprintf(record, "theirs"))
+	text := strings.Repeat("x", 40) // short values are kept anyway
+	value := string(binary.AppendVarint(schema.AppendPrefix(nil, schema.Avro, id, nil), int64(len(text)))) + text
+	a.write("t", value)
+	b.enableTable()
+	b.wantRows("first " + value)
+}
+
 // newMirrorSites returns a source, and its standby with an object store.
 func newMirrorSites(t *testing.T, nodes int) (a, b *site) {
 	a, b = newSites(t, nodes, func(c *actortest.Cluster) {
@@ -128,12 +165,16 @@ func (s *site) register(field string) int32 {
 
 func (s *site) registerIn(subject, field string) int32 {
 	s.t.Helper()
-	text := `{"type":"record","name":"R","fields":[{"name":"` + field + `","type":"long"}]}`
+	return s.registerText(subject, "AVRO", `{"type":"record","name":"R","fields":[{"name":"`+field+`","type":"long"}]}`)
+}
+
+func (s *site) registerText(subject, format, text string) int32 {
+	s.t.Helper()
 	r := call(s, admincall.SchemaRegistry, schemaapi.Request{Method: http.MethodPost, Path: "/subjects/" + subject + "/versions",
-		Body: fmt.Appendf(nil, `{"schema":%q}`, text)})
+		Body: fmt.Appendf(nil, `{"schemaType":%q,"schema":%q}`, format, text)})
 	var registered schemaapi.Schema
 	if r.Status != http.StatusOK || json.Unmarshal(r.Body, &registered) != nil {
-		s.t.Fatalf("registering %s: %d %s", field, r.Status, r.Body)
+		s.t.Fatalf("registering %s: %d %s", subject, r.Status, r.Body)
 	}
 	return registered.ID
 }

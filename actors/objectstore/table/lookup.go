@@ -31,7 +31,8 @@ type lookups struct {
 	memory  int64
 	copied  bool  // a mirror's link was asked to copy the schemas since the write began
 	copyErr error // why it did not
-	warned  bool  // of a schema that the ACLs hide
+	partial bool  // the link could not import some schemas
+	warned  bool  // a schema that the ACLs hide has been logged
 	outage  error // ends the look-ups, so that the other partitions do not wait for it again
 }
 
@@ -61,7 +62,10 @@ func (w *write) resolve(ref datafile.Ref, done func(error)) {
 		return
 	}
 	w.lookUp(ref, func(found match, err error) {
-		unsure := found.entry == nil || found.fallback
+		cfg, _ := config.EffectiveTopic(w.topic.Configs, w.node.Config()) // valid despite an error
+		foreignID := ref.ID != 0 && found.entry != nil && !w.owns(cfg, found.entry, ref.OfKey)
+		unsure := found.entry == nil || foreignID || ref.Latest
+		needsCopy := found.entry == nil || (ref.Latest && datafile.Upgraded(w.request.Schema))
 		switch m := w.topic.Mirror; {
 		case err != nil:
 			l.outage = fmt.Errorf("cannot look up its schema: %w", err)
@@ -69,14 +73,18 @@ func (w *write) resolve(ref datafile.Ref, done func(error)) {
 		case unsure && m.Copying() && m.Link != "" && !l.copied: // records may arrive before their schemas
 			call := message.LinkCall{Name: message.CopySchemasCall, Body: must.JSON(m.Link)}
 			peerlink.ClusterLinks.Ask(w.box, w.node, peerlink.LeaderOf(w.node, wal.MetaGroup), message.LinkCallTimeout, call,
-				func(_ json.RawMessage, err error) {
-					l.copied = true
+				func(body json.RawMessage, err error) {
+					var answer message.CopiedSchemas
+					if err == nil {
+						err = json.Unmarshal(body, &answer)
+					}
+					l.copied, l.partial = true, answer.Partial
 					if err != nil {
 						l.copyErr = fmt.Errorf("link %s cannot copy schemas: %w", m.Link, err)
 					}
 					w.resolve(ref, done)
 				})
-		case found.entry == nil && l.copyErr != nil:
+		case needsCopy && l.copyErr != nil:
 			l.outage = l.copyErr
 			done(l.outage)
 		default:
@@ -86,6 +94,7 @@ func (w *write) resolve(ref datafile.Ref, done func(error)) {
 					k, err = w.interpret(ref, found.entry)
 				}
 				k.Ambiguous = found.ambiguous || (found.fallback && l.copyErr != nil)
+				k.Conflict = foreignID && l.partial
 				if err == nil {
 					l.add(ref, k)
 				}

@@ -30,6 +30,7 @@ type Known struct {
 	Schema    *schema.Schema // nil if the registry has proved that there is none
 	Foreign   bool           // it is in none of the topic's subjects
 	Ambiguous bool           // the id may stand for a schema of another context
+	Conflict  bool           // the id may stand for another schema at a mirror's source
 	Denied    bool           // Schema is nil because the ACLs hide it from a user of the topic
 	Indexes   []int          // of the Protobuf message for values without a schema id
 }
@@ -182,6 +183,8 @@ const maybeNumber = "not decoded: 8 bytes may be a number, or have the id of ano
 
 const ambiguousID = "also kept raw: the schema id may be another context's, and the columns wrong; set " + config.ValidationContext
 
+const conflictingID = "also kept raw: the link cannot import some schemas, so the columns may be wrong; see `link status`"
+
 // addFramed adds a value with a schema id. If that is a guess, the value may be binary data that begins with byte 0.
 func (w *valueWriter) addFramed(f schema.Frame, size int, guess bool) (outcome, error) {
 	// A number or a short key can be a valid record by chance, and so can anything if the type has no fields.
@@ -227,6 +230,10 @@ func (w *valueWriter) addFramed(f schema.Frame, size int, guess bool) (outcome, 
 		return undecodable(k.ID, err), nil
 	}
 	v, err := w.fill(k, p, indexes, payload)
+	if k.Conflict {
+		v.complete = false
+		v.reason = cmp.Or(v.reason, conflictingID)
+	}
 	if k.Ambiguous {
 		v.complete = false
 		v.reason = cmp.Or(v.reason, ambiguousID)
