@@ -85,6 +85,7 @@ const deniedReason = "a user of the topic lacks Describe on the schema's subject
 type decodedKey struct {
 	json   []byte // nil if the key was not decoded
 	denied bool   // the ACLs hide its schema
+	doubt  string // why its schema may be the wrong one
 }
 
 // decodeKey returns the key as JSON. A key never makes a row bad: many binary keys look as if they had an id.
@@ -99,14 +100,14 @@ func (s Schemas) decodeKey(r *batch.Record) (decodedKey, error) {
 	}
 	indexes, payload, err := f.Payload(k.Schema.Type())
 	if err != nil {
-		return decodedKey{}, nil
+		return decodedKey{doubt: k.doubt()}, nil
 	}
 	const maxKeyJSON = 1 << 20 // decoding takes a multiple of it
 	text, err := k.Schema.Decode(indexes, payload, maxKeyJSON)
 	if err != nil {
-		return decodedKey{}, nil
+		return decodedKey{doubt: k.doubt()}, nil
 	}
-	return decodedKey{json: bytes.ToValidUTF8(text, []byte("\uFFFD"))}, nil
+	return decodedKey{json: bytes.ToValidUTF8(text, []byte("\uFFFD")), doubt: k.doubt()}, nil
 }
 
 // valueWriter fills the typed columns.
@@ -185,6 +186,17 @@ const ambiguousID = "also kept raw: the schema id may be another context's, and 
 
 const conflictingID = "also kept raw: the link cannot import some schemas, so the columns may be wrong; see `link status`"
 
+// doubt returns why the schema may not be the producer's, or "".
+func (k Known) doubt() string {
+	switch {
+	case k.Conflict:
+		return conflictingID
+	case k.Ambiguous:
+		return ambiguousID
+	}
+	return ""
+}
+
 // addFramed adds a value with a schema id. If that is a guess, the value may be binary data that begins with byte 0.
 func (w *valueWriter) addFramed(f schema.Frame, size int, guess bool) (outcome, error) {
 	// A number or a short key can be a valid record by chance, and so can anything if the type has no fields.
@@ -230,13 +242,9 @@ func (w *valueWriter) addFramed(f schema.Frame, size int, guess bool) (outcome, 
 		return undecodable(k.ID, err), nil
 	}
 	v, err := w.fill(k, p, indexes, payload)
-	if k.Conflict {
+	if doubt := k.doubt(); doubt != "" {
 		v.complete = false
-		v.reason = cmp.Or(v.reason, conflictingID)
-	}
-	if k.Ambiguous {
-		v.complete = false
-		v.reason = cmp.Or(v.reason, ambiguousID)
+		v.reason = cmp.Or(v.reason, doubt)
 	}
 	if maybeBinary && (size <= shortSize || !p.isStruct) {
 		v.complete = false

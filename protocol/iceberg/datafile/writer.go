@@ -111,6 +111,9 @@ func (w *Writer) addIdentity(partition int32, r *batch.Record, key decodedKey) {
 	if key.denied {
 		w.countReason("key not decoded: " + deniedReason)
 	}
+	if key.doubt != "" {
+		w.countReason("key " + key.doubt)
+	}
 	if key.json == nil {
 		addRaw(columns[colKey], columns[colKeyBytes], r.Key)
 		return

@@ -299,3 +299,17 @@ func TestLimitBoundsFileAndMemory(t *testing.T) {
 		}
 	}
 }
+
+func TestKeysWithDoubtfulSchemasAreCounted(t *testing.T) {
+	r := registry{parse(t, schema.Avro, `"long"`)}
+	for reason, k := range map[string]Known{ambiguousID: {Ambiguous: true}, conflictingID: {Conflict: true}} {
+		k.ID, k.Schema = 1, r[0]
+		w := NewWriter(BaseSchema(), func(Ref) (Known, bool) { return k, true }, 1)
+		if err := w.Add(0, &batch.Record{Key: r.frame(t, 1, "1")}); err != nil {
+			t.Fatal(err)
+		}
+		if got := w.Reasons(); got["key "+reason] != 1 {
+			t.Errorf("got %v, want a key with %q", got, reason)
+		}
+	}
+}
