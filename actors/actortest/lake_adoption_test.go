@@ -161,7 +161,7 @@ func (w lakeScene) beginTransaction(value string) func(in lakeScene, commit bool
 	})
 	producer := &batch.Producer{ID: kafka.ProducerID(p.ProducerID), Epoch: kafka.ProducerEpoch(p.ProducerEpoch)}
 	raw := batch.Build(batch.Params{Producer: producer, Transactional: true},
-		[]batch.Record{{Timestamp: kafka.Timestamp(Epoch.UnixMilli()), Value: []byte(value)}})
+		[]batch.Record{{Timestamp: kafka.Timestamp(Epoch.Add(w.c.Now).UnixMilli()), Value: []byte(value)}})
 	w.ask(addr, &kmsg.ProduceRequest{Version: 8, TransactionID: &value, Acks: -1, TimeoutMillis: 3000,
 		Topics: []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: raw}}}}},
 		func(r kmsg.Response) bool { return r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0 })
@@ -193,16 +193,22 @@ func TestTableAfterRecover(t *testing.T) {
 
 // Both copies write in the same epoch. That recover then skips epochs does not make their logs equal.
 func TestTableAfterRecoverOfACopy(t *testing.T) {
+	rounded := kafka.Timestamp(Epoch.UnixMilli())
+	t.Run("different times", func(t *testing.T) { recoverCopyWithTable(t, rounded+1, rounded+2) })
+	t.Run("one rounded time", func(t *testing.T) { recoverCopyWithTable(t, rounded, rounded) })
+}
+
+func recoverCopyWithTable(t *testing.T, originalTime, copyTime kafka.Timestamp) {
 	w := newLakeScene(t, 3)
 	w.put(0, "a")
 	w.expectRows("0a")
 	w.c.RunFor(time.Second)
 	original, next := lakeScene{w.clone()}, lakeScene{w.clone()}
 	original.boot()
-	original.put(0, "b", "c")
+	original.putAt(originalTime, "bc")
 	original.expectRows("0a 1b 2c")
 	next.boot()
-	next.putAt(kafka.Timestamp(Epoch.Add(time.Minute).UnixMilli()), "x")
+	next.putAt(copyTime, "x")
 	survivor := next.c.Nodes[0]
 	next.c.RunFor(time.Second)
 	for _, n := range next.c.Nodes {
@@ -213,6 +219,37 @@ func TestTableAfterRecoverOfACopy(t *testing.T) {
 	runTogether(next.tieredCluster)
 	next.alterFence(message.FenceTakeOver)
 	next.expectRows("0a 1b 1x 2c")
+}
+
+// Snapshots of running machines part without an election. Two runs with one seed stand in for them.
+func TestTableAfterTakeOverByALiveSnapshot(t *testing.T) {
+	for _, nodes := range []int{1, 3} { // a restart, or recover
+		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
+			run := func() lakeScene {
+				w := newLakeScene(t, nodes)
+				w.put(0, "a")
+				w.expectRows("0a")
+				return w
+			}
+			original, live := run(), run()
+			original.put(0, "b", "c")
+			original.expectRows("0a 1b 2c")
+			live.failTables(objectstore.ErrUnavailable, objectstore.OpList)
+			live.c.RunFor(time.Second)
+			live.put(0, "x")
+			live.c.RunFor(time.Second)
+			live.c.Objects = original.c.Objects
+			next := lakeScene{live.clone()}
+			if nodes > 1 {
+				recoverWithPowerCuts(t, next.c.Nodes[0])
+			}
+			next.c.Nodes[0].Return()
+			next.alterFence(message.FenceDetach)
+			runTogether(next.tieredCluster)
+			next.alterFence(message.FenceTakeOver)
+			next.expectRows("0a 1b 1x 2c")
+		})
+	}
 }
 
 // The shared log ends in batches without rows, in an epoch that the copy's table has not read.

@@ -210,7 +210,7 @@ func (c *cursor) rewind(m *message.FetchReply, done func(error)) {
 
 // confirmShared goes on with an offset, or with the log start if the table's rows before that offset are of other
 // records. A point below feature level 6 has no positions, so only the rows show that a rollback followed it.
-// After a takeover, both copies may have used the epochs after this history's own, so a batch of those needs its rows
+// After a takeover, both copies may have written in any epoch, even this history's own, so the batch needs its rows
 // as proof. Without them, the table goes back to its own position.
 func (c *cursor) confirmShared(offset, logStart kafka.Offset, failed func(error), next func(kafka.Offset)) {
 	certain := max(c.position.OwnNext, logStart)
@@ -221,15 +221,15 @@ func (c *cursor) confirmShared(offset, logStart kafka.Offset, failed func(error)
 	}
 	c.batchBefore(offset, failed, func(h *batch.Header, rowless bool) {
 		dated := h != nil && h.MaxTimestamp > 0
-		needsProof := tookOver && (h == nil || h.LeaderEpoch > c.position.OwnEpoch)
+		precise := dated && h.MaxTimestamp%1000 != 0 // different records often share a rounded time
 		switch {
-		case needsProof && rowless && c.now()-c.began <= maxSearchTime: // reading it again repeats no row
+		case tookOver && rowless && c.now()-c.began <= maxSearchTime: // reading it again repeats no row
 			c.confirmShared(max(h.BaseOffset, certain), logStart, failed, next)
 			return
-		case needsProof && (rowless || !dated):
+		case tookOver && (rowless || !precise):
 			next(certain)
 			return
-		case !dated, !needsProof && !unpositioned:
+		case !dated:
 			next(offset)
 			return
 		}
@@ -244,7 +244,9 @@ func (c *cursor) confirmShared(offset, logStart kafka.Offset, failed func(error)
 			switch {
 			case err != nil:
 				failed(err)
-			case other && !own, needsProof && !own:
+			case tookOver && !own && h.Transactional() && c.now()-c.began <= maxSearchTime: // the other copy may have aborted it
+				c.confirmShared(max(h.BaseOffset, certain), logStart, failed, next)
+			case other && !own, tookOver && !own:
 				c.history = offset
 				next(certain)
 			default:
