@@ -456,6 +456,7 @@ func TestTableRefillAmongOtherRows(t *testing.T) {
 		"equal times":               {false, 1, "parquet"},
 		"released table, data file": {true, 5, "parquet"},
 		"released table, manifests": {true, 5, "avro"},
+		"released table, same time": {true, 1, "avro"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			level := cluster.MaxLevel

@@ -27,8 +27,8 @@ type refill struct {
 	// reached is the table when the refill began. Later records are not lost.
 	reached *cluster.Table
 
-	// exact marks the second pass, which compares each row's time instead of its run's range. That takes many more
-	// windows, so it is made only if offsets repeat and the counts of lost and refilled rows differ.
+	// exact marks the second pass, which compares each row's time and digest instead of its run's range. That takes
+	// many more windows, so it is made only if offsets repeat and the counts of lost and refilled rows differ.
 	exact bool
 
 	window window
@@ -62,6 +62,11 @@ func (f *refill) addRows(rows run) {
 	if rows.Offsets.Overlaps(f.lost.Offsets) && rows.Times.Overlaps(f.lost.Times) {
 		f.window.add(rows)
 	}
+}
+
+// examines reports whether a row lies in the window, at the offsets of the lost rows.
+func (f *refill) examines(row *datafile.Row) bool {
+	return f.window.has(rowPosition{row.Partition, row.Offset}) && f.lost.Offsets.Has(row.Offset)
 }
 
 // hasWindow reports whether the refill takes memory. f may be nil.
@@ -158,8 +163,13 @@ func (r *refillTurn) addPositions(file dataFile) (err error) {
 	if iceberg.IsDataFile(file.name) {
 		runs := newRunBuilder(r.work.addRows)
 		// A loss without bounds would need a run for every row of the table, so kafka_diverged has to suffice.
-		runs.times = r.work.exact && (!file.ranked || r.work.lost.Offsets != unbounded)
-		if err = r.dir.scan(r.table.Schema(), file, datafile.Positions, runs.add); err == nil {
+		runs.digests = r.work.exact && (!file.ranked || r.work.lost.Offsets != unbounded)
+		add := func(row *datafile.Row) {
+			if !runs.digests || r.work.examines(row) {
+				runs.add(row)
+			}
+		}
+		if err = r.dir.scan(r.table.Schema(), file, datafile.Positions, add); err == nil {
 			runs.flush()
 		}
 	} else {
@@ -184,9 +194,15 @@ func (r *refillTurn) readUnnamed() {
 		// A file that was never committed may have records that are yet to be appended.
 		position, _ := r.state.Position(kafka.PartitionIndex(row.Partition))
 		committed := row.Offset < int64(position.Next) || row.Diverged < r.state.Progress.Diverged
+		if !committed || !r.work.examines(row) {
+			return false
+		}
 		id := idOf(row)
 		id.version = file.version
-		return committed && r.work.window.has(id.rowPosition) && missing.has(id)
+		if r.work.exact {
+			id.digest = row.Digest()
+		}
+		return missing.has(id)
 	}
 	var copies []iceberg.DataFile
 	copyRows := func(file dataFile) error {

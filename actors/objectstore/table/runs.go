@@ -31,14 +31,16 @@ type run struct {
 	Diverged       int64   // an upper bound for rows that were erased by time
 	Read           logMark // only for rows that were erased by time
 	Version        int64   // the version that erased them by time; no later file has them
+	Digest         uint32  // of a single row, or 0; see datafile.Row.Digest
 }
 
 // rowID identifies a row or a record.
 type rowID struct {
 	rowPosition
 	time, diverged int64
-	key            int32 // see keyTag
-	version        int64 // of the row's file; 0 for a record
+	key            int32  // see keyTag
+	version        int64  // of the row's file; 0 for a record
+	digest         uint32 // 0 if unknown
 }
 
 func idOf(row *datafile.Row) rowID {
@@ -68,6 +70,8 @@ func (r run) covers(id rowID) bool {
 		return id.key == r.Key
 	case r.erasedByTime():
 		return id.version <= r.Version
+	case r.Digest != 0 && id.digest != 0 && r.Digest != id.digest:
+		return false
 	}
 	return id.diverged == r.Diverged || id.diverged == anyDiverged
 }
@@ -106,11 +110,11 @@ func sortRuns(runs []run) {
 
 // runBuilder joins rows to runs.
 type runBuilder struct {
-	emit  func(run)
-	gaps  bool // a run may span offsets without a row
-	keys  bool // the rows of a run have one key and one time
-	times bool // the rows of a run have one time
-	open  map[int32]*run
+	emit    func(run)
+	gaps    bool // a run may span offsets without a row
+	keys    bool // the rows of a run have one key and one time
+	digests bool // each row is a run, with its digest
+	open    map[int32]*run
 }
 
 func newRunBuilder(emit func(run)) *runBuilder {
@@ -122,6 +126,11 @@ func (b *runBuilder) add(row *datafile.Row) {
 		Times: cluster.Interval{First: row.Time, Last: row.Time}, Diverged: row.Diverged}
 	if b.keys {
 		next.Key = idOf(row).key
+	}
+	if b.digests {
+		next.Digest = row.Digest()
+		b.emit(next)
+		return
 	}
 	switch r := b.open[row.Partition]; {
 	case r == nil:
@@ -136,9 +145,6 @@ func (b *runBuilder) add(row *datafile.Row) {
 
 func (b *runBuilder) continues(r, next *run) bool {
 	if b.keys && (next.Key != r.Key || next.Times != r.Times) {
-		return false
-	}
-	if b.times && next.Times != r.Times {
 		return false
 	}
 	return next.Offsets.First == r.Offsets.Last+1 && next.Diverged == r.Diverged

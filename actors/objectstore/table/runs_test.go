@@ -56,10 +56,10 @@ func TestRepeatedOffsetsDifferByTime(t *testing.T) {
 
 func TestSidecarFormatIsPinned(t *testing.T) {
 	runs := []run{{Partition: 1, Offsets: cluster.Interval{First: 2, Last: 3}, Times: cluster.Interval{First: -1, Last: 5}, Diverged: 6,
-		Key: 7, Read: logMark{End: 8, Epoch: 9, Topic: 10}, Version: 11}}
+		Key: 7, Read: logMark{End: 8, Epoch: 9, Topic: 10}, Version: 11, Digest: 12}}
 	data := encodeRuns(runs)
 	const want = "010000000700000002000000000000000300000000000000ffffffffffffffff05000000000000000600000000000000" +
-		"0800000000000000090000000a0000000b00000000000000"
+		"0800000000000000090000000a0000000b000000000000000c000000"
 	if hex.EncodeToString(data) != want || !slices.Equal(decodeRuns(data), runs) {
 		t.Fatalf("%x", data)
 	}

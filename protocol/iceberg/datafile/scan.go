@@ -28,6 +28,9 @@ type Row struct {
 	Time          int64  // in milliseconds
 	Diverged      int64  // 0 if null
 	Key, KeyBytes []byte // nil if null
+
+	digests *groupDigests
+	index   int64 // in the row group
 }
 
 // Columns selects fields of a Row. They are adjacent in a file, so one read gets them for a row group.
@@ -155,13 +158,14 @@ func (m *merger) scan(src Source, g inputGroup, columns Columns, visit func(*Row
 	}
 	var row Row
 	var values [colKeyBytes + 1][]byte
-	for range g.NumRows {
+	digests := &groupDigests{read: func() ([]uint32, error) { return m.readDigests(src, g) }}
+	for index := range g.NumRows {
 		for i, r := range readers {
 			if values[columns.first+i], err = r.read(m); err != nil {
 				return err
 			}
 		}
-		row = Row{Time: NoTime, Key: values[colKey], KeyBytes: values[colKeyBytes]}
+		row = Row{Time: NoTime, Key: values[colKey], KeyBytes: values[colKeyBytes], digests: digests, index: index}
 		if partition, offset := values[colPartition], values[colOffset]; partition != nil && offset != nil {
 			row.Partition, row.Offset = int32(le.Uint32(partition)), int64(le.Uint64(offset))
 		}
@@ -178,6 +182,9 @@ func (m *merger) scan(src Source, g inputGroup, columns Columns, visit func(*Row
 			}
 		}
 		visit(&row)
+		if digests.err != nil {
+			return digests.err
+		}
 	}
 	return nil
 }
