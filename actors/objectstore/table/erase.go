@@ -29,6 +29,12 @@ type catchUp struct {
 	gainedAt time.Duration
 }
 
+// keyForm is a key that an erasure names, or the bytes of one, as learned from a row.
+type keyForm struct {
+	digest  datafile.KeyDigest
+	learned bool
+}
+
 // undecodedKeys describes the rows of a file whose keys no schema has decoded.
 type undecodedKeys struct {
 	keys    int // len(task.keys) when the file was counted
@@ -57,10 +63,10 @@ func (t *task) readKeys() error {
 	if len(t.Digests)%datafile.KeyDigestSize != 0 || count > admincall.MaxEraseKeys || t.BeforeMs < 0 || (count > 0) == (t.BeforeMs > 0) {
 		return extension.Errorf(kerror.InvalidRequest, "an erasure needs either 1 to %d keys, or a time after 1970", admincall.MaxEraseKeys)
 	}
-	t.keys = make(map[datafile.KeyDigest]bool, count)
+	t.keys = make(map[keyForm]bool, count)
 	t.undecoded = map[string]undecodedKeys{}
 	for digest := range slices.Chunk(t.Digests, datafile.KeyDigestSize) {
-		t.keys[datafile.KeyDigest(digest)] = false
+		t.keys[keyForm{digest: datafile.KeyDigest(digest)}] = false
 	}
 	return nil
 }
@@ -71,19 +77,22 @@ func (t *task) matches(row *datafile.Row) (match bool) {
 	if t.BeforeMs > 0 {
 		return row.Time != datafile.NoTime && row.Time < t.BeforeMs
 	}
+	var raw keyForm // of the last column that is set
 	for _, key := range [...][]byte{row.Key, row.KeyBytes} {
 		if key == nil {
 			continue
 		}
-		digest := datafile.DigestKey(key)
-		if _, named := t.keys[digest]; named {
-			t.keys[digest], match = true, true
+		form := keyForm{digest: datafile.DigestKey(key)}
+		if _, named := t.keys[form]; named {
+			t.keys[form], match = true, true
 		}
+		raw = form
 	}
-	if match && row.KeyBytes != nil && len(t.keys) <= maxKeyForms {
-		t.keys[datafile.DigestKey(row.KeyBytes)] = true
+	learned := keyForm{digest: raw.digest, learned: true}
+	if match && !t.keys[raw] && len(t.keys) <= maxKeyForms {
+		t.keys[learned] = true
 	}
-	return match
+	return match || t.keys[learned]
 }
 
 // needsRecount reports whether a file has undecoded keys, and was counted before the last key was added.
@@ -94,7 +103,7 @@ func (t *task) needsRecount(name string) bool {
 
 func (t *task) noteUnmatched() {
 	for i := range len(t.Digests) / datafile.KeyDigestSize {
-		if t.keys[datafile.KeyDigest(t.Digests[i*datafile.KeyDigestSize:])] {
+		if t.keys[keyForm{digest: datafile.KeyDigest(t.Digests[i*datafile.KeyDigestSize:])}] {
 			continue
 		}
 		t.status.Unmatched++

@@ -10,7 +10,6 @@ import (
 	"chronik/actors/ask"
 	"chronik/actors/peerlink"
 	"chronik/protocol/extension"
-	"chronik/protocol/iceberg/datafile"
 	"chronik/protocol/kerror"
 )
 
@@ -46,7 +45,7 @@ type task struct {
 	// checked has the number of rows to erase in each data file that was read, or lostFile.
 	checked map[string]int64
 	// keys says for each key whether a row has it.
-	keys map[datafile.KeyDigest]bool
+	keys map[keyForm]bool
 	// undecoded has the files with keys that no schema has decoded.
 	undecoded map[string]undecodedKeys
 	catchUp   catchUp
