@@ -65,9 +65,14 @@ func (w lakeScene) putRecord(partition int32, record batch.Record) {
 	if record.Timestamp == 0 {
 		record.Timestamp = kafka.Timestamp(Epoch.Add(w.c.Now).UnixMilli())
 	}
+	w.putBatch(partition, []batch.Record{record})
+}
+
+func (w lakeScene) putBatch(partition int32, records []batch.Record) {
+	w.t.Helper()
 	req := &kmsg.ProduceRequest{Version: 8, Acks: -1, TimeoutMillis: 3000, Topics: []kmsg.ProduceRequestTopic{{Topic: "t",
 		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition,
-			Records: batch.Build(batch.Params{Codec: batch.Zstd}, []batch.Record{record})}}}}}
+			Records: batch.Build(batch.Params{Codec: batch.Zstd}, records)}}}}}
 	leader := func() string { addr, _ := w.leaderOf(w.newest().Topics["t"].Partitions[partition]); return addr }
 	w.await("the topic", func() bool { return w.newest() != nil && w.newest().Topics["t"] != nil })
 	w.ask(leader, req, func(r kmsg.Response) bool { return r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0 })

@@ -29,12 +29,16 @@ type refill struct {
 
 	// exact marks the second pass, which compares each row's time and digest instead of its run's range. That takes
 	// many more windows, so it is made only if offsets repeat and the counts of lost and refilled rows differ.
-	exact bool
+	exact      bool
+	exactSince time.Duration // when that pass began, or last found records in the topic
 
 	window window
 	// seen has the files whose rows the window has, and the unnamed files that have none to add.
 	// It is nil while the window is closed.
 	seen map[string]bool
+	// firstRows has, for each file that was read, the position of its first row from that window on. Windows that end
+	// before it skip the file. The copied rows of an unnamed file do not count.
+	firstRows map[string]rowPosition
 	// uncommitted says that the window has rows that were copied for the next version.
 	uncommitted bool
 	// next is where the refill continues in the topic.
@@ -45,12 +49,15 @@ type refill struct {
 }
 
 func (f *refill) openWindow(start rowPosition) {
+	if !f.hasWindow() || f.uncommitted || start.before(f.window.start) {
+		f.firstRows = map[string]rowPosition{}
+	}
 	f.window, f.seen = window{start: start, end: lastRowPosition, size: maxRuns}, map[string]bool{}
 	f.uncommitted = false
 }
 
-func (f *refill) startExactPass() {
-	f.exact = true
+func (f *refill) startExactPass(now time.Duration) {
+	f.exact, f.exactSince = true, now
 	if !f.skipped { // or it would wait for the same partitions again
 		clear(f.next)
 	}
@@ -69,6 +76,15 @@ func (f *refill) examines(row *datafile.Row) bool {
 	return f.window.has(rowPosition{row.Partition, row.Offset}) && f.lost.Offsets.Has(row.Offset)
 }
 
+// earlier returns the earlier of a position and a row's, unless the refill is past the row or does not look for it.
+func (f *refill) earlier(first rowPosition, row *datafile.Row) rowPosition {
+	at := rowPosition{row.Partition, row.Offset}
+	if at.before(first) && !at.before(f.window.start) && f.lost.Offsets.Has(row.Offset) {
+		return at
+	}
+	return first
+}
+
 // hasWindow reports whether the refill takes memory. f may be nil.
 func (f *refill) hasWindow() bool { return f != nil && f.seen != nil }
 
@@ -80,6 +96,7 @@ func (c *coordinator) mayRefill() bool {
 		case !d.refill.hasWindow():
 		case d.failing && !d.running && c.now()-d.failingSince > stalledAfter:
 			d.refill.window.runs, d.refill.seen = nil, nil
+			d.refill.firstRows = nil
 		default:
 			refills++
 		}
@@ -92,6 +109,7 @@ type refillTurn struct {
 	*round
 	work   *refill
 	bounds cluster.LostRows // of the records to read from the topic
+	named  map[string]bool  // the data files of the table
 }
 
 func (r *round) refill() {
@@ -110,7 +128,7 @@ func (r *round) refill() {
 	if !f.hasWindow() || f.uncommitted {
 		f.openWindow(f.window.start)
 	}
-	turn := &refillTurn{round: r, work: f, bounds: f.lost}
+	turn := &refillTurn{round: r, work: f, bounds: f.lost, named: map[string]bool{}}
 	if w.Expired > 0 && f.lost.Times == unbounded {
 		turn.bounds.Times.First = int64(w.Expired)
 	}
@@ -126,10 +144,13 @@ func (r *refillTurn) readPositions() {
 			return err
 		}
 		for _, file := range files {
+			r.named[file.name] = true
 			if !file.offsets.Overlaps(f.lost.Offsets) || !file.times.Overlaps(f.lost.Times) {
 				f.seen[file.name] = true
 			}
 		}
+		// In this order, the window is full before the later files are read.
+		slices.SortStableFunc(files, func(a, b dataFile) int { return f.firstRows[a.name].compare(f.firstRows[b.name]) })
 		for _, name := range r.state.Progress.Rewrites.Erased {
 			files = append(files, dataFile{name: name})
 		}
@@ -145,11 +166,18 @@ func (r *refillTurn) readPositions() {
 	})
 }
 
-// eachUnseen is eachFile for the files that the refill has not seen.
+// eachUnseen is eachFile for the files that the refill has not seen, and that may have rows in the window.
 func (r *refillTurn) eachUnseen(files []dataFile, work func(dataFile) error, done func(error)) {
 	seen := r.work.seen
-	files = slices.DeleteFunc(files, func(f dataFile) bool { return seen[f.name] })
-	r.eachFile(files, work, func(err error) {
+	files = slices.DeleteFunc(slices.Clone(files), func(f dataFile) bool { return seen[f.name] })
+	visit := func(f dataFile) error {
+		if r.work.firstRows[f.name].before(r.work.window.end) {
+			return work(f)
+		}
+		seen[f.name] = true
+		return nil
+	}
+	r.eachFile(files, visit, func(err error) {
 		// Newly appended files do not count as progress, or a busy table would never time out.
 		gained := slices.ContainsFunc(files, func(f dataFile) bool { return seen[f.name] && f.version <= r.work.reached.Version })
 		if gained && r.work.waitingSince == 0 {
@@ -162,15 +190,18 @@ func (r *refillTurn) eachUnseen(files []dataFile, work func(dataFile) error, don
 func (r *refillTurn) addPositions(file dataFile) (err error) {
 	if iceberg.IsDataFile(file.name) {
 		runs := newRunBuilder(r.work.addRows)
-		// A loss without bounds would need a run for every row of the table, so kafka_diverged has to suffice.
+		// A loss without bounds would need a run for every row of the table, so kafka_diverged has to suffice if the rows have it.
 		runs.digests = r.work.exact && (!file.ranked || r.work.lost.Offsets != unbounded)
+		first := lastRowPosition
 		add := func(row *datafile.Row) {
+			first = r.work.earlier(first, row)
 			if !runs.digests || r.work.examines(row) {
 				runs.add(row)
 			}
 		}
 		if err = r.dir.scan(r.table.Schema(), file, datafile.Positions, add); err == nil {
 			runs.flush()
+			r.work.firstRows[file.name] = first
 		}
 	} else {
 		var data []byte
@@ -210,11 +241,19 @@ func (r *refillTurn) readUnnamed() {
 		if before == maxRewrites {
 			return errTurnOver
 		}
-		keep := func(row *datafile.Row) bool { return isMissing(file, row) }
+		first := lastRowPosition
+		keep := func(row *datafile.Row) bool {
+			if isMissing(file, row) {
+				return true
+			}
+			first = r.work.earlier(first, row)
+			return false
+		}
 		if err := confirmLoss(func() error { return r.copyRows(file, keep, &copies) }); err != nil && !isLoss(err) {
 			return err
 		}
 		r.work.seen[file.name] = true
+		r.work.firstRows[file.name] = first
 		if len(copies) == before {
 			return nil
 		}
@@ -227,6 +266,7 @@ func (r *refillTurn) readUnnamed() {
 	r.try(func() (err error) {
 		missing = newMissingRows(r.work.lost, r.work.window.runs)
 		_, files, err = r.dir.stored(r.state, r.bounds.Version)
+		files = slices.DeleteFunc(files, func(f dataFile) bool { return r.named[f.name] })
 		slices.Reverse(files) // a merged file before its inputs
 		return err
 	}, func() {
@@ -238,7 +278,7 @@ func (r *refillTurn) readUnnamed() {
 			case err != nil:
 				r.endTurn(err)
 			default:
-				r.readTopic()
+				r.readTopic(r.nextWindow(files))
 			}
 		})
 	})
@@ -280,17 +320,43 @@ func (r *refillTurn) unread() map[kafka.PartitionIndex]cluster.Interval {
 	return left
 }
 
-func (r *refillTurn) readTopic() {
+// nextWindow returns where the next window starts. A second pass that has timed out goes on only where unnamed files
+// have unchecked rows, since those files are deleted after it.
+func (r *refillTurn) nextWindow(unnamed []dataFile) rowPosition {
+	f := r.work
+	if !f.exact || !r.timedOut(f.exactSince) {
+		return f.window.end
+	}
+	start := lastRowPosition
+	for _, file := range unnamed {
+		if first := f.firstRows[file.name]; first.before(start) {
+			start = first
+		}
+	}
+	if start.before(f.window.end) {
+		return f.window.end
+	}
+	return start
+}
+
+// timedOut reports whether a wait that began at since has lasted too long. See refillTimeout.
+func (r *refillTurn) timedOut(since time.Duration) bool {
+	waited := r.now() - since
+	idle := r.node.Stamp().Sub(time.UnixMilli(int64(r.state.Progress.Rewrites.RefilledAt)))
+	return waited >= minRefillWait && max(waited, idle) >= refillTimeout
+}
+
+func (r *refillTurn) readTopic(nextWindow rowPosition) {
 	// The topic is not read if the files had all rows, since it also has those that expired below feature level 6.
 	w := r.state.Progress.Rewrites
 	switch f, left := r.work, r.unread(); {
 	case len(left) > 0 && (w.Refilled != w.Lost || w.Inexact || len(f.next) > 0):
 		r.askWorkers(&peerlink.TableRefill{Lost: r.bounds, Offsets: left, Covered: encodeRuns(f.window.runs)}, r.addRecords)
-	case f.window.end != lastRowPosition:
-		f.openWindow(f.window.end)
+	case nextWindow != lastRowPosition:
+		f.openWindow(nextWindow)
 		r.endTurn(nil)
 	case !f.exact && w.Refilled != w.Lost && r.state.Progress.Diverged > 0:
-		f.startExactPass()
+		f.startExactPass(r.now())
 		r.endTurn(nil)
 	default:
 		r.endRefill(f.skipped)
@@ -312,6 +378,7 @@ func (r *refillTurn) addRecords(results []peerlink.TableWritten) {
 	}, func() {
 		switch {
 		case len(change.Append) > 0, change.Schema != nil:
+			r.work.exactSince = r.now()
 			r.add(change, all.inexact || slices.ContainsFunc(change.Append, r.mayHaveExpired), advance)
 		case all.moved, all.backlog:
 			advance()
@@ -326,9 +393,7 @@ func (r *refillTurn) addRecords(results []peerlink.TableWritten) {
 func (r *refillTurn) awaitTopic() {
 	f := r.work
 	f.waitingSince = cmp.Or(f.waitingSince, r.now())
-	waited := r.now() - f.waitingSince
-	idle := r.node.Stamp().Sub(time.UnixMilli(int64(r.state.Progress.Rewrites.RefilledAt)))
-	if waited < minRefillWait || max(waited, idle) < refillTimeout {
+	if !r.timedOut(f.waitingSince) {
 		r.endTurn(cmp.Or(r.problem, errors.New("a repair waits for a partition that cannot be read")))
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"chronik/protocol/batch"
@@ -114,5 +115,26 @@ func TestDigestKey(t *testing.T) {
 	}
 	if got := fmt.Sprintf("%x", DigestKey([]byte("abc"))); got != "ba7816bf8f01cfea414140de5dae2223" {
 		t.Errorf("released clients send another digest than %s", got)
+	}
+}
+
+func TestDigestsOutlastACopy(t *testing.T) {
+	for seed := range uint64(15) {
+		h := randomHistory(t, seed, 25)
+		data := h.files[0].Data
+		var digests [3][]uint32 // the first copy may widen types
+		for i := range digests {
+			f, err := Filter(h.schemas[3], data, func(r *Row) bool {
+				digests[i] = append(digests[i], r.Digest())
+				return len(digests[i]) > 1
+			}, noPause)
+			if err != nil {
+				t.Fatal(err)
+			}
+			data = f.Data
+		}
+		if !slices.Equal(digests[1][1:], digests[2]) {
+			t.Fatalf("seed %d: %v", seed, digests)
+		}
 	}
 }
