@@ -217,5 +217,5 @@ func (s *syncs) copySchemas(done func(message.CopiedSchemas, error)) {
 			return
 		}
 	}
-	s.syncer.Schemas(func(result linksync.Result) { done(message.CopiedSchemas{Partial: result.Refusal != nil}, result.Err) })
+	s.syncer.Schemas(func(result linksync.Result) { done(message.CopiedSchemas{Refused: result.RefusedSubjects}, result.Err) })
 }

@@ -102,6 +102,6 @@ const LinkCallTimeout = 25 * time.Second
 
 // CopiedSchemas is the answer to CopySchemasCall.
 type CopiedSchemas struct {
-	// Partial means that some schemas could not be imported, so their ids may stand for other schemas here.
-	Partial bool `json:"partial,omitempty"`
+	// Refused lists the subjects with versions that could not be imported, so their ids may stand for other schemas here.
+	Refused []string `json:"refused,omitempty"`
 }

@@ -78,6 +78,7 @@ func (s *schemaSync) run(done func(Result)) {
 				item = item.On(schemaapi.TopicOf(subject))
 			}
 			r.Items.Add(item)
+			r.RefusedSubjects = append(r.RefusedSubjects, subject)
 			r.Refusal = cmp.Or(r.Refusal, errors.New(item.Problem))
 		}
 		r.Items.AddIfAny(checklist.SchemaConfigs, configs)

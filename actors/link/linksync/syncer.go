@@ -41,6 +41,8 @@ type Result struct {
 	Refusal error
 	// Err is any other reason.
 	Err error
+	// RefusedSubjects have versions that could not be imported.
+	RefusedSubjects []string
 }
 
 // refused is the result of a pass that may not read the source.

@@ -117,14 +117,20 @@ func TestTableOfMirrorWaitsForLatestVersion(t *testing.T) {
 // TestTableOfMirrorKeepsValueWithConflictingID: the standby has given the record's id to a schema of its own.
 func TestTableOfMirrorKeepsValueWithConflictingID(t *testing.T) {
 	const record = `{"type":"record","name":"R","fields":[{"name":%q,"type":"string"}]}`
-	a, b := newMirrorSites(t, 1)
-	b.registerText("local-value", "AVRO", fmt.Sprintf(record, "ours"))
-	id := a.registerText("t-value", "AVRO", fmt.Sprintf(record, "theirs"))
-	text := strings.Repeat("x", 40) // short values are kept anyway
-	value := string(binary.AppendVarint(schema.AppendPrefix(nil, schema.Avro, id, nil), int64(len(text)))) + text
-	a.write("t", value)
-	b.enableTable()
-	b.wantRows("first " + value)
+	for _, subjects := range [][]string{{"local-value"}, {"local-value", "t-value"}} {
+		t.Run(strings.Join(subjects, ","), func(t *testing.T) {
+			a, b := newMirrorSites(t, 1)
+			for _, subject := range subjects {
+				b.registerText(subject, "AVRO", fmt.Sprintf(record, "ours"))
+			}
+			id := a.registerText("t-value", "AVRO", fmt.Sprintf(record, "theirs"))
+			text := strings.Repeat("x", 40) // short values are kept anyway
+			value := string(binary.AppendVarint(schema.AppendPrefix(nil, schema.Avro, id, nil), int64(len(text)))) + text
+			a.write("t", value)
+			b.enableTable()
+			b.wantRows("first " + value)
+		})
+	}
 }
 
 // newMirrorSites returns a source, and its standby with an object store.

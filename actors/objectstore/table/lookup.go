@@ -29,11 +29,11 @@ const answerBytes = 256
 type lookups struct {
 	answers map[datafile.Ref]datafile.Known
 	memory  int64
-	copied  bool  // a mirror's link was asked to copy the schemas since the write began
-	copyErr error // why it did not
-	partial bool  // the link could not import some schemas
-	warned  bool  // a schema that the ACLs hide has been logged
-	outage  error // ends the look-ups, so that the other partitions do not wait for it again
+	copied  bool     // a mirror's link was asked to copy the schemas since the write began
+	copyErr error    // why it did not
+	refused []string // subjects that the link could not import
+	warned  bool     // a schema that the ACLs hide has been logged
+	outage  error    // ends the look-ups, so that the other partitions do not wait for it again
 }
 
 func (l *lookups) find(ref datafile.Ref) (datafile.Known, bool) {
@@ -62,9 +62,7 @@ func (w *write) resolve(ref datafile.Ref, done func(error)) {
 		return
 	}
 	w.lookUp(ref, func(found match, err error) {
-		cfg, _ := config.EffectiveTopic(w.topic.Configs, w.node.Config()) // valid despite an error
-		foreignID := ref.ID != 0 && found.entry != nil && !w.owns(cfg, found.entry, ref.OfKey)
-		unsure := found.entry == nil || foreignID || ref.Latest
+		unsure := found.entry == nil || ref.ID != 0 || ref.Latest // only a GUID means the same in every cluster
 		needsCopy := found.entry == nil || (ref.Latest && datafile.Upgraded(w.request.Schema))
 		switch m := w.topic.Mirror; {
 		case err != nil:
@@ -78,7 +76,7 @@ func (w *write) resolve(ref datafile.Ref, done func(error)) {
 					if err == nil {
 						err = json.Unmarshal(body, &answer)
 					}
-					l.copied, l.partial = true, answer.Partial
+					l.copied, l.refused = true, answer.Refused
 					if err != nil {
 						l.copyErr = fmt.Errorf("link %s cannot copy schemas: %w", m.Link, err)
 					}
@@ -94,7 +92,7 @@ func (w *write) resolve(ref datafile.Ref, done func(error)) {
 					k, err = w.interpret(ref, found.entry)
 				}
 				k.Ambiguous = found.ambiguous || (found.fallback && l.copyErr != nil)
-				k.Conflict = foreignID && l.partial
+				k.Conflict = w.mayConflict(ref, found.entry)
 				if err == nil {
 					l.add(ref, k)
 				}
@@ -103,6 +101,17 @@ func (w *write) resolve(ref datafile.Ref, done func(error)) {
 			})
 		}
 	})
+}
+
+// mayConflict reports whether an id may stand for another schema at a mirror's source.
+func (w *write) mayConflict(ref datafile.Ref, e *registry.Entry) bool {
+	refused := w.lookups.refused
+	if ref.ID == 0 || e == nil || len(refused) == 0 {
+		return false
+	}
+	cfg, _ := config.EffectiveTopic(w.topic.Configs, w.node.Config()) // valid despite an error
+	return !w.owns(cfg, e, ref.OfKey) || slices.ContainsFunc(refused, isShared) ||
+		w.owns(cfg, &registry.Entry{Subjects: refused}, ref.OfKey)
 }
 
 // subject returns the subject of values without a schema id.
