@@ -89,6 +89,8 @@ func (o *operator) follow(r remedy.Remedy) bool {
 	case r.Is(remedy.RemoveDeadNode):
 		s.changeNode(node(), message.SetNodeState{Removing: new(true), Force: true}, func(row *cluster.Node) bool { return row == nil })
 	case r.Is(remedy.Trim) && s.topics[r.Args[0]] != nil: // a finding outlasts its topic by a few seconds
+		s.restartAll() // a cache may still serve the records of a missing object
+		o.checkTopic(s, r.Args[0])
 		s.trim(r.Args[0], int64(number(2)))
 	case r.Is(remedy.DeleteObject):
 		o.deleteObjects(func(key string) bool { return key == r.Args[0] })

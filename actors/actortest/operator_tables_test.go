@@ -248,6 +248,13 @@ func (o *operator) eraseKey() bool {
 			o.lake.of(t.Dir()).givenUp[string(row.Value)] = true
 		}
 	}
+	if topic := s.byID(t.Topic); topic != nil && s.newest().FillsTable(s.newest().Stored(t.Topic)) {
+		for _, r := range topic.records { // an erasure first lets the table catch up
+			if r.key == string(key) {
+				o.lake.of(t.Dir()).givenUp[r.value] = true
+			}
+		}
+	}
 	o.runTableTask(admincall.EraseRows, t, string(key))
 	rows, err = TableRows(o.stores.At(s.url()), s.newest().Tables[t.Topic])
 	o.must(err)
