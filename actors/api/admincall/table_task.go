@@ -16,6 +16,7 @@ const (
 
 // ErrMayRefillErased refuses a repair without AllowErased.
 var ErrMayRefillErased = errors.New("the refill may bring back erased rows, because a list of them (*.sidecar) is lost, " +
+	"the topic is a copy that may have their records, " +
 	"or an erasure followed an incomplete repair; add --allow-erased, and repeat your erasures afterwards")
 
 // TableTaskCall is the type of the calls for the tasks of a table's coordinator.
@@ -46,6 +47,8 @@ type TableTaskRequest struct {
 	// An erasure has either Digests, which are results of datafile.DigestKey one after the other, or BeforeMs.
 	Digests  []byte `json:"digests,omitempty"`
 	BeforeMs int64  `json:"before_ms,omitempty"`
+	// TextKeys says that the keys were given as text, and so do not match the bytes of a decoded key.
+	TextKeys bool `json:"text_keys,omitempty"`
 	// AllowErased lets a repair go ahead that may bring back erased rows.
 	AllowErased bool `json:"allow_erased,omitempty"`
 }

@@ -78,12 +78,13 @@ func (t *task) matches(row *datafile.Row) (match bool) {
 		return row.Time != datafile.NoTime && row.Time < t.BeforeMs
 	}
 	var raw keyForm // of the last column that is set
-	for _, key := range [...][]byte{row.Key, row.KeyBytes} {
+	for i, key := range [...][]byte{row.Key, row.KeyBytes} {
 		if key == nil {
 			continue
 		}
 		form := keyForm{digest: datafile.DigestKey(key)}
-		if _, named := t.keys[form]; named {
+		encoding := i > 0 && hasDecodedKey(row) // it can equal the text of another key
+		if _, named := t.keys[form]; named && (!encoding || !t.TextKeys) {
 			t.keys[form], match = true, true
 		}
 		raw = form

@@ -21,3 +21,20 @@ func TestLearnedBytesMatchNoDecodedKey(t *testing.T) {
 		t.Error("the key 2 is erased too")
 	}
 }
+
+func TestTextKeyMatchesNoEncoding(t *testing.T) {
+	for _, asText := range []bool{true, false} {
+		var erase task
+		digest := datafile.DigestKey([]byte("2"))
+		erase.Digests, erase.TextKeys = digest[:], asText
+		if err := erase.readKeys(); err != nil {
+			t.Fatal(err)
+		}
+		if asText && !erase.matches(&datafile.Row{Key: []byte("2"), KeyBytes: []byte{4}}) {
+			t.Error("the key 2 stays")
+		}
+		if got := erase.matches(&datafile.Row{Key: []byte("25"), KeyBytes: []byte("2")}); got == asText {
+			t.Errorf("as text: %t, the key 25 is erased: %t", asText, got)
+		}
+	}
+}

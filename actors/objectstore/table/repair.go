@@ -25,6 +25,8 @@ type repair struct {
 	files    []dataFile // of opened
 	stored   []dataFile // all in the directory
 	sidecars []string   // the readable ones
+	// doubtful bounds the erased rows whose records a refill may take for new ones, or is nil.
+	doubtful *run
 }
 
 func (r *repair) verify() {
@@ -103,7 +105,10 @@ func (r *repair) verifyOthers() error {
 	s := &r.salvage
 	for _, name := range r.state.Progress.Rewrites.Erased {
 		err := confirmLoss(func() error {
-			_, err := r.opened.ReadSidecar(name)
+			data, err := r.opened.ReadSidecar(name)
+			for _, erased := range decodeRuns(data) {
+				r.noteDoubtful(erased)
+			}
 			return err
 		})
 		switch {
@@ -131,6 +136,29 @@ func (r *repair) verifyOthers() error {
 		return nil
 	}
 	return err
+}
+
+// noteDoubtful notes rows that were erased by time, if the topic is a copy that may have their records, and their mark
+// does not identify those. See cursor.predates.
+func (r *repair) noteDoubtful(erased run) {
+	if !erased.erasedByTime() || r.topic == nil {
+		return
+	}
+	p, mark := r.topic.Partition(erased.Partition), erased.Read
+	copied := p != nil && (p.SeedEpoch() != kafka.NoLeaderEpoch || r.topic.Mirror != nil)
+	sameLog := mark.Topic == topicTag(r.state) || mark.Topic == idTag(r.state.Progress.Rewrites.RestoredFrom)
+	if !copied || (sameLog && erased.Offsets.Last < int64(mark.End)) {
+		return
+	}
+	if d := r.doubtful; d != nil {
+		erased.Offsets, erased.Times = erased.Offsets.Join(d.Offsets), erased.Times.Join(d.Times)
+	}
+	r.doubtful = &erased
+}
+
+func (r *repair) amongDoubtful(lost *cluster.LostRows) bool {
+	d := r.doubtful
+	return d != nil && lost != nil && d.Offsets.Overlaps(lost.Offsets) && d.Times.Overlaps(lost.Times)
 }
 
 // verifySchema refuses a rebuilt table that lacks columns of its newest file. The refill would give up intact files.
@@ -201,7 +229,7 @@ func (r *repair) conclude() {
 	w.ErasuresLost = w.ErasuresLost || len(r.sidecars) < len(w.Erased)
 	changes := t.status.Lost > 0 || resumes
 	t.status.Rows = w.Lost
-	t.status.MayRefillErased = changes && (w.MayRefillErased() || w.ErasedSince)
+	t.status.MayRefillErased = changes && (w.MayRefillErased() || w.ErasedSince || r.amongDoubtful(w.Refill))
 	switch {
 	case t.DryRun:
 		r.succeed(t)

@@ -87,7 +87,8 @@ func (c *coordinator) startTask(d *duty, t *task) error {
 		}
 	}
 	old := d.task
-	same := old != nil && old.Task == t.Task && old.op == t.op && old.BeforeMs == t.BeforeMs && bytes.Equal(old.Digests, t.Digests)
+	same := old != nil && old.Task == t.Task && old.op == t.op && old.BeforeMs == t.BeforeMs &&
+		old.TextKeys == t.TextKeys && bytes.Equal(old.Digests, t.Digests)
 	switch {
 	case same && old.DryRun == t.DryRun:
 		return nil

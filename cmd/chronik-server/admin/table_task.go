@@ -36,8 +36,9 @@ func (c *Client) newTableTask(ctx context.Context, topic, id, verb string, call 
 }
 
 // NewErasure prepares erasing the rows with some keys, or without keys those before a time. id is as for PlanDropTable.
-func (c *Client) NewErasure(ctx context.Context, topic, id string, keys [][]byte, before time.Time) (*TableTask, error) {
+func (c *Client) NewErasure(ctx context.Context, topic, id string, keys [][]byte, asText bool, before time.Time) (*TableTask, error) {
 	t, err := c.newTableTask(ctx, topic, id, "erase from", admincall.EraseRows)
+	t.request.TextKeys = asText
 	for _, key := range keys {
 		digest := datafile.DigestKey(key)
 		t.request.Digests = append(t.request.Digests, digest[:]...)

@@ -97,7 +97,7 @@ func eraseRows(r *command.Run) error {
 		return err
 	}
 	task, err := command.Query(r, func(ctx context.Context) (*admin.TableTask, error) {
-		return r.Client.NewErasure(ctx, r.CLI.Args().First(), r.CLI.String("id"), list.keys, before)
+		return r.Client.NewErasure(ctx, r.CLI.Args().First(), r.CLI.String("id"), list.keys, list.format == "text", before)
 	})
 	if err != nil {
 		return err
