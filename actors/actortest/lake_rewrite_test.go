@@ -394,3 +394,19 @@ func TestTableRefillFromRestoredTopic(t *testing.T) {
 		w.expectRows("0a")
 	}
 }
+
+// The erasure saw only the second topic's log, which says nothing about a copy of the first.
+func TestTableWarnsOfErasedRowsFromAnEarlierTopic(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.putAt(1, "a")
+	w.expectRows("0a")
+	id := w.table().ID()
+	w.takePoint()
+	w.repeatOffsets()
+	w.expectTask(w.eraseBefore(2), 1, 0)
+	w.restoreTopic("t", "copy", time.Time{})
+	w.c.RunFor(5 * time.Second)
+	w.deleteTopic()
+	w.command(message.CmdAttachTable, must.JSON(message.AttachTable{Table: id, Topic: w.newest().Topics["copy"].StoredAs()}))
+	w.c.awaitProblem(t, health.TableGap, "erase them again")
+}

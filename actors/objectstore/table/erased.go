@@ -90,7 +90,9 @@ func (c *cursor) wasErased(ctx context.Context, h *batch.Header, id rowID) (bool
 			return r.covers(id)
 		}
 		predates, known := c.predates(r.Read, h, kafka.Offset(id.offset))
-		doubtful = doubtful || !known
+		// A row beyond the mark came from an earlier log, of which this one may be a copy.
+		copied := h.LeaderEpoch <= c.partition.SeedEpoch() || c.topic.Mirror != nil
+		doubtful = doubtful || !known || (copied && id.offset >= int64(r.Read.End))
 		return predates
 	})
 	if !erased && doubtful {
