@@ -398,11 +398,14 @@ func TestTableRefillFromRestoredTopic(t *testing.T) {
 // The erasure saw only the second topic's log, which says nothing about a copy of the first.
 func TestTableWarnsOfErasedRowsFromAnEarlierTopic(t *testing.T) {
 	w := newLakeScene(t, 1)
-	w.putAt(1, "a")
-	w.expectRows("0a")
+	w.putAt(9, "a")
+	w.putAt(1, "b")
+	w.expectRows("0a 1b")
 	id := w.table().ID()
 	w.takePoint()
 	w.repeatOffsets()
+	w.putAt(8, "x")
+	w.expectRows("0a 0x 1b")
 	w.expectTask(w.eraseBefore(2), 1, 0)
 	w.restoreTopic("t", "copy", time.Time{})
 	w.c.RunFor(5 * time.Second)
