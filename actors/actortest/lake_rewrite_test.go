@@ -411,5 +411,5 @@ func TestTableWarnsOfErasedRowsFromAnEarlierTopic(t *testing.T) {
 	w.c.RunFor(5 * time.Second)
 	w.deleteTopic()
 	w.command(message.CmdAttachTable, must.JSON(message.AttachTable{Table: id, Topic: w.newest().Topics["copy"].StoredAs()}))
-	w.c.awaitProblem(t, health.TableGap, "erase them again")
+	w.c.awaitProblem(t, health.TableGap, "cannot tell new records from erased ones")
 }
