@@ -5,8 +5,8 @@ import (
 	"hash/crc32"
 )
 
-// Digest returns a checksum of all values of a row, which is never 0. A copy of the row has the same digest unless a
-// column's type has widened. The first call in a row group reads all its columns; an error then ends the scan.
+// Digest returns a checksum of all values of a row, which is never 0. A copy of the row has the same digest under the
+// same schema. The first call in a row group reads all its columns; an error then ends the scan.
 func (r *Row) Digest() uint32 {
 	d := r.digests
 	if d.sums == nil && d.err == nil {
@@ -45,6 +45,9 @@ func (m *merger) readDigests(src Source, g inputGroup) (sums []uint32, err error
 				return nil, fmt.Errorf("%w: column %s: %w", ErrCorrupt, c.node.Name, err)
 			}
 			values := p.values
+			if leaf.physical != c.physical {
+				values = c.appendWidened(nil, values, leaf.physical)
+			}
 			for i, def := range p.defs {
 				if i == 0 || len(p.reps) == 0 || p.reps[i] == 0 {
 					rows++
@@ -54,7 +57,7 @@ func (m *merger) readDigests(src Source, g inputGroup) (sums []uint32, err error
 				}
 				if def == c.maxDef {
 					var value []byte
-					value, values = leaf.cut(values)
+					value, values = c.cut(values)
 					sum := crc32.Update(sums[rows-1], crc32.IEEETable, name)
 					sums[rows-1] = crc32.Update(sum, crc32.IEEETable, value)
 				}

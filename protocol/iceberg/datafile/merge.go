@@ -280,13 +280,19 @@ func (c *column) appendPage(p *page, stored physical) {
 		c.values = append(c.values, p.values...)
 		return
 	}
-	for v := range slices.Chunk(p.values, stored.width) {
+	c.values = c.appendWidened(c.values, p.values, stored)
+}
+
+// appendWidened converts values of a narrower type to the column's.
+func (c *column) appendWidened(dst, values []byte, stored physical) []byte {
+	for v := range slices.Chunk(values, stored.width) {
 		if stored.isFloat() {
-			c.values = c.appendFloat(c.values, stored.float(v))
+			dst = c.appendFloat(dst, stored.float(v))
 		} else {
-			c.values = c.appendInteger(c.values, stored.integer(v))
+			dst = c.appendInteger(dst, stored.integer(v))
 		}
 	}
+	return dst
 }
 
 // appendNulls adds an entry for each occurrence of the struct shared in a page of one of its other leaves.

@@ -133,7 +133,7 @@ func TestDigestsOutlastACopy(t *testing.T) {
 			}
 			data = f.Data
 		}
-		if !slices.Equal(digests[1][1:], digests[2]) {
+		if !slices.Equal(digests[0][1:], digests[1]) || !slices.Equal(digests[1][1:], digests[2]) {
 			t.Fatalf("seed %d: %v", seed, digests)
 		}
 	}
