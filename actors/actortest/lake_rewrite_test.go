@@ -23,6 +23,7 @@ import (
 // tableTaskFor returns the request for a repair, or for erasing some keys.
 func tableTaskFor(c *Cluster, t *cluster.Table, keys ...string) admincall.TableTaskRequest {
 	req := admincall.TableTaskRequest{Topic: t.Name, ID: t.ID().String(), Generation: t.Generation, Task: 1 + c.Rand.Int64N(1<<62)}
+	req.TextKeys = len(keys) > 0
 	for _, key := range keys {
 		digest := datafile.DigestKey([]byte(key))
 		req.Digests = append(req.Digests, digest[:]...)

@@ -47,7 +47,7 @@ type TableTaskRequest struct {
 	// An erasure has either Digests, which are results of datafile.DigestKey one after the other, or BeforeMs.
 	Digests  []byte `json:"digests,omitempty"`
 	BeforeMs int64  `json:"before_ms,omitempty"`
-	// TextKeys says that the keys were given as text, and so do not match the bytes of a decoded key.
+	// TextKeys says that the keys were given as text. A decoded key then matches by its text, and otherwise by its bytes.
 	TextKeys bool `json:"text_keys,omitempty"`
 	// AllowErased lets a repair go ahead that may bring back erased rows.
 	AllowErased bool `json:"allow_erased,omitempty"`

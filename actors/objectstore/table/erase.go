@@ -83,8 +83,9 @@ func (t *task) matches(row *datafile.Row) (match bool) {
 			continue
 		}
 		form := keyForm{digest: datafile.DigestKey(key)}
-		encoding := i > 0 && hasDecodedKey(row) // it can equal the text of another key
-		if _, named := t.keys[form]; named && (!encoding || !t.TextKeys) {
+		isText := i == 0
+		sameForm := !hasDecodedKey(row) || isText == t.TextKeys // one key's bytes can equal another's text
+		if _, named := t.keys[form]; named && sameForm {
 			t.keys[form], match = true, true
 		}
 		raw = form

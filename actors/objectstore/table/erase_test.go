@@ -10,7 +10,7 @@ import (
 func TestLearnedBytesMatchNoDecodedKey(t *testing.T) {
 	var erase task
 	digest := datafile.DigestKey([]byte("25"))
-	erase.Digests = digest[:]
+	erase.Digests, erase.TextKeys = digest[:], true
 	if err := erase.readKeys(); err != nil {
 		t.Fatal(err)
 	}
@@ -30,8 +30,8 @@ func TestTextKeyMatchesNoEncoding(t *testing.T) {
 		if err := erase.readKeys(); err != nil {
 			t.Fatal(err)
 		}
-		if asText && !erase.matches(&datafile.Row{Key: []byte("2"), KeyBytes: []byte{4}}) {
-			t.Error("the key 2 stays")
+		if got := erase.matches(&datafile.Row{Key: []byte("2"), KeyBytes: []byte{4}}); got != asText {
+			t.Errorf("as text: %t, the key 2 is erased: %t", asText, got)
 		}
 		if got := erase.matches(&datafile.Row{Key: []byte("25"), KeyBytes: []byte("2")}); got == asText {
 			t.Errorf("as text: %t, the key 25 is erased: %t", asText, got)

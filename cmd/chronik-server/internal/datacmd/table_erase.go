@@ -156,7 +156,7 @@ func warnOfErasure(r *command.Run, plan admincall.TableTask, list keyList) {
 		}
 	}
 	if plan.Unmatched > 0 {
-		r.Note("warning: no row matches %s; a key must equal kafka_key or kafka_key_bytes as a whole", someOf(sources, plan.Unmatched))
+		r.Note("warning: no row matches %s; give the whole kafka_key, or its bytes with --key-format hex", someOf(sources, plan.Unmatched))
 	}
 	if plan.Lost > 0 {
 		r.Note("warning: missing or corrupt files cannot be searched: %s", someOf(plan.LostNames, plan.Lost))
