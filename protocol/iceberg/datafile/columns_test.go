@@ -464,3 +464,27 @@ func TestInexactJSONIsKept(t *testing.T) {
 	x.expect([]byte(`{"s":"a","s":"b"}`), `s=[b] value=[{"s":"a","s":"b"}]`)
 	x.expect([]byte(`{"s":"\ud83d"}`), "s=[\uFFFD] "+`value=[{"s":"\ud83d"}]`)
 }
+
+// By default, Kafka Connect's converter declares a decimal as a number, and writes it in base64.
+func TestJSONThatBreaksItsSchema(t *testing.T) {
+	const order = `{"type":"object","required":["id"],"properties":{"id":{"type":"integer"},"price":{"type":"number"}}}`
+	const prefix = "\x00\x00\x00\x00\x01"
+	const base64Price = `{"id":1,"price":"fQ=="}`
+	x := newTable(t)
+	x.register(schema.JSON, order)
+	x.expect([]byte(prefix+`{"id":`), "error value_bytes")
+	if x.columns.ID != Upgrade(BaseSchema()).ID {
+		t.Error("a malformed document has added columns")
+	}
+	x.expect([]byte(prefix+base64Price), "error id=[1] value_bytes")
+	x.expect([]byte(`{"price":2}`), `error price=[2] value=[{"price":2}]`)
+	x.expect([]byte(prefix+`[1]`), "error value_bytes")
+	x.expect([]byte(prefix+`{"id":1}`), "id=[1]")
+
+	x.foreign = true
+	x.expect([]byte(prefix+base64Price), "error value_bytes")
+
+	x.foreign, x.columns = false, BaseSchema()
+	x.expect([]byte(prefix+`{"id":1}`), "id=[1]")
+	x.expect([]byte(prefix+base64Price), "error value_bytes")
+}

@@ -3,6 +3,7 @@ package datafile
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -281,9 +282,12 @@ func (w *valueWriter) fill(k Known, p *plan, indexes []int, payload []byte) (out
 	if p.problem != nil {
 		return failed(k.ID, p.problem, fmt.Sprintf("schema id %d needs too many columns; set %s=true", k.ID, config.TableUpgrade)), nil
 	}
+	// JSON is readable even if it breaks its schema, so its other fields fill their columns.
+	lenient := w.upgraded && !k.Foreign && k.Schema.Type() == schema.JSON
 	if len(p.passes) == 0 {
-		// Columns are never dropped, so an invalid value must not add any.
-		if err := k.Schema.Validate(indexes, payload); err != nil {
+		// Columns are never dropped, so an unreadable value must not add any.
+		readable := lenient && json.Valid(payload)
+		if err := k.Schema.Validate(indexes, payload); err != nil && !readable {
 			return undecodable(k.ID, err), nil
 		}
 	}
@@ -292,9 +296,13 @@ func (w *valueWriter) fill(k Known, p *plan, indexes []int, payload []byte) (out
 	}
 	v := outcome{schemaID: k.ID, typeName: p.typeName, complete: !p.partial}
 	w.shredder.start(len(payload))
+	var invalid error
 	for _, pass := range p.passes {
 		w.shredder.startPass(pass.column)
 		loss, err := k.Schema.Walk(indexes, payload, pass.target, &w.shredder)
+		if loss.Invalid && lenient {
+			invalid, err = err, nil
+		}
 		if err := w.shredder.finish(err); err != nil {
 			return undecodable(k.ID, err), nil
 		}
@@ -308,6 +316,10 @@ func (w *valueWriter) fill(k Known, p *plan, indexes []int, payload []byte) (out
 	if unfit := w.shredder.unfit; unfit != nil {
 		v.complete = false
 		v.problem, v.reason = unfit, unfit.Error()
+	}
+	if invalid != nil {
+		v.complete = false
+		v.problem, v.reason = invalid, undecodable(k.ID, invalid).reason
 	}
 	if p.partial {
 		v.json, _ = k.Schema.Decode(indexes, payload, w.shredder.room) // the raw value is kept in any case

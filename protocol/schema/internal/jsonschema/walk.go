@@ -1,6 +1,7 @@
 package jsonschema
 
 import (
+	"cmp"
 	"math"
 	"strconv"
 	"strings"
@@ -10,7 +11,7 @@ import (
 	"chronik/protocol/schema/internal/verdict"
 )
 
-// Walk visits a valid document.
+// Walk visits a document, even one that breaks the schema.
 func (s *Schema) Walk(_ []int, payload []byte, t *shape.Target, v shape.Visitor) (shape.Loss, error) {
 	w := walker{Output: shape.NewOutput(v, payload)}
 	tree, err := jsontree.ParseExact(payload)
@@ -21,11 +22,13 @@ func (s *Schema) Walk(_ []int, payload []byte, t *shape.Target, v shape.Visitor)
 	if err != nil {
 		return shape.Loss{}, verdict.Errorf("%v", err)
 	}
-	if err := s.check(tree, len(payload), new(math.MaxInt)); err != nil {
-		return shape.Loss{}, err
+	invalid := s.check(tree, len(payload), new(math.MaxInt))
+	if invalid == nil {
+		w.Branch = s.branchName(tree, len(payload))
 	}
-	w.Branch = s.branchName(tree, len(payload))
-	return w.Result(w.visit(t, tree))
+	loss, err := w.Result(w.visit(t, tree))
+	loss.Invalid = invalid != nil && err == nil
+	return loss, cmp.Or(invalid, err)
 }
 
 type walker struct {

@@ -46,4 +46,5 @@ type Loss struct {
 	Undeclared bool   // unknown Protobuf fields, or JSON that its schema does not describe
 	Rounded    bool   // such as nanoseconds, a time's offset from UTC, or digits beyond those of a double
 	Branch     string // the name of the branch of a top-level JSON union
+	Invalid    bool   // the walk is complete despite its error: the value is JSON that breaks its schema
 }
