@@ -238,6 +238,17 @@ func (d *draft) replace(merged *Merged) error {
 		drops:   func(f *DataFile) bool { return inputs[f.Name] }})
 }
 
+// replacedAt returns the time of the first later snapshot that changes rows, or zero. A merge does not count, since
+// Spark's streaming reader waits at the last append, and fails for good if that expires.
+func replacedAt(later []snapshot) time.Time {
+	for _, s := range later {
+		if s.Summary.Operation != "replace" {
+			return time.UnixMilli(s.Time)
+		}
+	}
+	return time.Time{}
+}
+
 // expire drops snapshots by age and down to a number, but never the current or the kept one. It then drops the
 // schemas that are no longer used.
 func (d *draft) expire(before time.Time, keep int64, most int) {
@@ -247,7 +258,9 @@ func (d *draft) expire(before time.Time, keep int64, most int) {
 	for i, s := range all {
 		if i < len(all)-1 {
 			tooMany := len(d.Snapshots)+len(all)-i > most
-			if s.ID != keep && (tooMany || time.UnixMilli(all[i+1].Time).Before(before)) {
+			replaced := replacedAt(all[i+1:])
+			tooOld := !replaced.IsZero() && replaced.Before(before)
+			if s.ID != keep && (tooMany || tooOld) {
 				continue
 			}
 		}

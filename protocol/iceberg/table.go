@@ -81,8 +81,8 @@ func (t *Table) Totals() Totals {
 func (t *Table) Due(keep int64) (expire, oldestData time.Time) {
 	snapshots := t.meta.Snapshots
 	for i := 1; i < len(snapshots) && expire.IsZero(); i++ {
-		if snapshots[i-1].ID != keep {
-			expire = time.UnixMilli(snapshots[i].Time + 1)
+		if replaced := replacedAt(snapshots[i:]); snapshots[i-1].ID != keep && !replaced.IsZero() {
+			expire = replaced.Add(time.Millisecond)
 		}
 	}
 	if oldest := t.meta.current().Summary.Oldest; oldest != noBound {

@@ -198,6 +198,26 @@ func TestStreamingReaderSeesEachFileOnce(t *testing.T) {
 	}
 }
 
+func TestQuietTableKeepsItsLastAppend(t *testing.T) {
+	f := newFixture(t, 1)
+	var files []DataFile
+	for range 10 {
+		files = append(files, f.file(1, epoch, epoch))
+	}
+	f.append(files...)
+	f.commit(Change{Merged: f.merged(1 << 20)})
+	f.commit(Change{ExpireBefore: f.now.Add(day)})
+	if due, _ := f.table.Due(0); !due.IsZero() || len(f.table.meta.Snapshots) != 2 {
+		t.Fatalf("%d snapshots, of which one is due at %v", len(f.table.meta.Snapshots), due)
+	}
+	f.append(f.file(1, epoch, epoch))
+	due, _ := f.table.Due(0)
+	f.commit(Change{ExpireBefore: due})
+	if n := len(f.table.meta.Snapshots); n != 1 {
+		t.Fatalf("%d snapshots after the next append", n)
+	}
+}
+
 func TestCommitRefuses(t *testing.T) {
 	f := newFixture(t, 1)
 	var files []DataFile
