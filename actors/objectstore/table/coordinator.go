@@ -44,6 +44,7 @@ type duty struct {
 	id      kafka.TopicID
 	subject string // of its conditions
 	inputs  inputs
+	changed bool // the schedule is still that of earlier inputs
 	ended   bool
 
 	running bool
@@ -136,7 +137,7 @@ func (c *coordinator) reconcile(im *cluster.Image, id kafka.TopicID) {
 		c.duties[id] = d
 	}
 	if now != d.inputs {
-		d.inputs, d.checkAt, d.appendAt, d.retryAt = now, 0, 0, 0
+		d.inputs, d.changed = now, true
 	}
 	c.reportGap(d, table)
 	c.reportRestore(d, table)
@@ -179,6 +180,10 @@ func (c *coordinator) schedule(d *duty) {
 	d.timer.Cancel()
 	if d.running || d.ended {
 		return
+	}
+	if d.changed { // not during a round, which would overwrite these times
+		d.changed = false
+		d.checkAt, d.appendAt, d.retryAt = 0, 0, 0
 	}
 	at := d.checkAt
 	if d.wanted {

@@ -1,0 +1,26 @@
+package actortest
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"chronik/protocol/config"
+)
+
+func TestCommitIntervalShortenedDuringARound(t *testing.T) {
+	w := newLakeScene(t, 1, config.TableInterval+"=3600000")
+	committing := false
+	w.c.Objects.PutTime = func(key string) time.Duration {
+		if !strings.HasSuffix(key, ".metadata.json") {
+			return 0
+		}
+		committing = true
+		return 5 * time.Second
+	}
+	w.put(0, "a")
+	w.await("the commit", func() bool { return committing })
+	w.setConfigs("t", config.TableInterval+"=500")
+	w.put(0, "b")
+	w.expectRows("0a 1b")
+}
