@@ -170,32 +170,14 @@ func keepTableConfigs(r *restorepoint.TopicRequest, kept *cluster.Table, configs
 
 // laterTables describes the tables that a store has, and a point's metadata lacks.
 func laterTables(ctx context.Context, store objectstore.Store, im *cluster.Image) (later []string) {
-	seen := map[string]bool{}
-	for _, t := range im.Tables {
-		seen[t.Root()] = true
+	roots, err := restorepoint.UnknownTables(ctx, store, im)
+	for _, root := range roots {
+		later = append(later, root+" (started after the restore point)")
 	}
-	for after := ""; ; {
-		page, err := store.List(ctx, cluster.TablesDir, after)
-		if err != nil { // that must not stop the restore of the topics
-			return append(later, fmt.Sprintf("%s (cannot check for tables started after the restore point: %v)", cluster.TablesDir, err))
-		}
-		after = page.Next
-		for _, o := range page.Objects {
-			id, _, _ := strings.Cut(strings.TrimPrefix(o.Key, cluster.TablesDir), "/")
-			root := cluster.TablesDir + id + "/"
-			if _, _, ok := restorepoint.ParseTableKey(root, o.Key); !ok {
-				continue
-			}
-			if !seen[root] {
-				seen[root] = true
-				later = append(later, root+" (started after the restore point)")
-			}
-			after = max(after, root+"_") // skips the table's other files
-		}
-		if page.Next == "" {
-			return later
-		}
+	if err != nil { // that must not stop the restore of the topics
+		later = append(later, fmt.Sprintf("%s (cannot check for tables started after the restore point: %v)", cluster.TablesDir, err))
 	}
+	return later
 }
 
 // tablesNeedSource reports whether a table still needs the prefix that its cluster was restored from.

@@ -95,6 +95,36 @@ func ParseTableKey(root, key string) (generation int64, name string, ok bool) {
 	return int64(n), name, err == nil && name != ""
 }
 
+// UnknownTables returns the roots of the tables that a store has and an image lacks, as far as the listing got.
+func UnknownTables(ctx context.Context, s objectstore.Store, im *cluster.Image) (roots []string, _ error) {
+	seen := map[string]bool{}
+	for _, t := range im.Tables {
+		seen[t.Root()] = true
+	}
+	for after := ""; ; {
+		page, err := s.List(ctx, cluster.TablesDir, after)
+		if err != nil {
+			return roots, err
+		}
+		after = page.Next
+		for _, o := range page.Objects {
+			id, _, _ := strings.Cut(strings.TrimPrefix(o.Key, cluster.TablesDir), "/")
+			root := cluster.TablesDir + id + "/"
+			if _, _, ok := ParseTableKey(root, o.Key); !ok {
+				continue
+			}
+			if !seen[root] {
+				seen[root] = true
+				roots = append(roots, root)
+			}
+			after = max(after, root+"_") // skips the table's other files
+		}
+		if page.Next == "" {
+			return roots, nil
+		}
+	}
+}
+
 // TableVersions returns a source's highest versions, also of later generations, and then the one that it names.
 func TableVersions(ctx context.Context, s objectstore.Store, source cluster.TableSource) (all []*TableVersion, _ error) {
 	sizes := map[string]int64{}

@@ -28,6 +28,9 @@ var (
 	unadopted = reason{"were not adopted, since they contradict the surviving log, are corrupt or were not searched",
 		"they may be the only copy of acknowledged records, so retention keeps them; copy them if you need them, " +
 			"then %s"}
+	unknownTable = reason{"belong to no table that this cluster has",
+		"they may be the only copy of rows from before a rollback or `recover`; see `chronik-server help table-reference` " +
+			"to bring the table back; delete the directory only after the restore points that have the table"}
 )
 
 const partlyNeeded = "they may be the only copy of records from before a rollback or `recover`; keep the directory " +
@@ -39,6 +42,8 @@ type strays struct {
 	first          string
 	objects, bytes int64
 }
+
+func forgottenTable(root string) strays { return strays{reason: unknownTable, first: root} }
 
 // unexplained is what one listing has found, by directory.
 type unexplained map[string]strays
@@ -67,6 +72,9 @@ func (u unexplained) conditions(before unexplained, needed map[string]bool) (all
 }
 
 func (s strays) condition(dir string, needed bool) health.Condition {
+	if s.reason == unknownTable {
+		return health.Condition{Subject: dir, Problem: "keeping files in " + dir + " that " + s.problem, Advice: s.advice}
+	}
 	c := health.Condition{Subject: dir, Problem: fmt.Sprintf("keeping objects in %s that %s (%d, %s), such as %s",
 		dir, s.problem, s.objects, budget.Size(s.bytes), s.first)}
 	switch k, _ := tier.ParseKey(s.first); {
