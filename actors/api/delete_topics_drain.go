@@ -7,7 +7,6 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/peerlink"
-	"chronik/protocol/config"
 	"chronik/protocol/kerror"
 )
 
@@ -44,7 +43,7 @@ func drainCurrent(c *Call, want message.DeleteTopics, timeout time.Duration, got
 	}
 	for _, name := range want.Topics {
 		t := cmp.Or(im.Topics[name.Name], im.ByID[name.ID])
-		if im.FillsTable(t) && config.CheckDeletable(t.Name, t.Configs) == nil {
+		if im.FillsTable(t) && t.CheckDeletable() == nil {
 			drain.Topics = append(drain.Topics, t.StoredAs())
 			want.Drained = append(want.Drained, message.UnknownLogs(t))
 		}

@@ -339,7 +339,7 @@ func (d *decider) deleteTopics(c *message.DeleteTopics) decision {
 		}
 		if t == nil || (n.ID != [16]byte{} && n.ID != t.ID) {
 			r.Code, r.Message = missing, missing.Text()
-		} else if err := checkDeletable(t); err != nil {
+		} else if err := t.CheckDeletable(); err != nil {
 			r.Name, r.ID, r.Code, r.Message = t.Name, t.ID, kerror.PolicyViolation, err.Error()
 		} else {
 			r.Name, r.ID = t.Name, t.ID

@@ -68,7 +68,7 @@ func TestMirrorChanges(t *testing.T) {
 	}
 	change(d.im.Topics["t"], cluster.Draining, kerror.None)
 	drained := d.im.Topics["t"]
-	if checkDeletable(drained) == nil {
+	if drained.CheckDeletable() == nil {
 		t.Error("a draining topic can be deleted")
 	}
 	d.follow(d.im.Links["l"], &message.SourceTopic{Name: "t", ID: drained.ID, Partitions: 2}, false)

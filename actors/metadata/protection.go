@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"chronik/actors/cluster"
-	"chronik/actors/node/health/remedy"
 	"chronik/protocol/config"
 )
 
@@ -64,17 +63,6 @@ func (d *decider) validateTiering(old, next map[string]string) error {
 		broker.Tiering.Store = true
 	}
 	return config.ValidateTiering(old, next, &broker)
-}
-
-func checkDeletable(t *cluster.Topic) error {
-	if t.HoldsSchemas() {
-		return errors.New("the schema registry's topic cannot be deleted, since its ids would be used again; " +
-			"delete subjects instead")
-	}
-	if t.Mirror != nil && t.Mirror.State == cluster.Draining { // its fence would stay at the source
-		return fmt.Errorf("the topic is being promoted; wait, or run %s", remedy.CancelPromotion.With(t.Mirror.Link))
-	}
-	return config.CheckDeletable(t.Name, t.Configs)
 }
 
 // checkInternal refuses the configs that would hold up an internal topic.

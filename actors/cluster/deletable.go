@@ -1,0 +1,21 @@
+package cluster
+
+import (
+	"errors"
+	"fmt"
+
+	"chronik/actors/node/health/remedy"
+	"chronik/protocol/config"
+)
+
+// CheckDeletable returns why the topic may not be deleted, or nil.
+func (t *Topic) CheckDeletable() error {
+	if t.HoldsSchemas() {
+		return errors.New("the schema registry's topic cannot be deleted, since its ids would be used again; " +
+			"delete subjects instead")
+	}
+	if t.Mirror != nil && t.Mirror.State == Draining { // its fence would stay at the source
+		return fmt.Errorf("the topic is being promoted; wait, or run %s", remedy.CancelPromotion.With(t.Mirror.Link))
+	}
+	return config.CheckDeletable(t.Name, t.Configs)
+}
