@@ -65,3 +65,26 @@ func TestCheckTableName(t *testing.T) {
 		}
 	}
 }
+
+func TestKeptTableReservesItsConfiguredName(t *testing.T) {
+	im := &Image{Topics: map[string]*Topic{"customers": {ID: kafka.TopicID{3}, Name: "customers"}}, Tables: map[kafka.TopicID]*Table{
+		{1}: {Name: "db.Customers", Version: 1, Former: &FormerTopic{Configs: map[string]string{config.TableName: "customers"}}},
+		{2}: {Name: "Orders", Version: 1},
+	}}
+	check := func(topic, name, enable string, ok bool) {
+		t.Helper()
+		err := im.CheckTableName(topic, map[string]string{config.TableName: name, config.TableEnable: enable}, nil)
+		if (err == nil) != ok {
+			t.Errorf("topic %s, name %q, enable %s: %v", topic, name, enable, err)
+		}
+	}
+	check("customers", "", "true", false)
+	check("customers", "customers", "true", false)
+	check("customers", "other", "true", true)
+	im.Topics = nil
+	check("customers", "", "true", false)
+	check("customers", "", "false", true)
+	check("db.Customers", "customers", "true", true)
+	check("orders", "", "true", true) // as in release 0.4.0
+	check("new", "orders", "true", false)
+}

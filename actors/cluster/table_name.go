@@ -59,24 +59,29 @@ func (im *Image) CheckTableName(topic string, configs map[string]string, seed *T
 		}
 	}
 	renamed := configured != "" && (old == nil || old.TableName() != name)
-	if renamed && im.reserved(name, topic, seed) {
-		return fmt.Errorf("the table of a deleted topic has the name %q; attach or drop that table, or use another name", name)
+	if im.reserved(name, topic, renamed, seed) {
+		return fmt.Errorf("the table of a deleted topic has the name %q; attach or drop that table, or set %s to an unused name",
+			name, config.TableName)
 	}
 	return nil
 }
 
 // reserved reports whether deleted topics' tables have a name, and none of them is this topic's to continue. Otherwise
-// the right to alter any topic would suffice to replace such a table in catalogs.
-func (im *Image) reserved(name, topic string, seed *TableSeed) (taken bool) {
+// the right to alter any topic would suffice to replace such a table in catalogs. As among topics, two names conflict
+// only if one of them is configured.
+func (im *Image) reserved(name, topic string, renamed bool, seed *TableSeed) (taken bool) {
 	for id, t := range im.Tables {
-		kept := t.Version > 0 && im.Stored(id) == nil
-		if !kept || !strings.EqualFold(cmp.Or(im.TableConfig(id).Name, t.Name), name) {
+		if t.Version == 0 || im.Stored(id) != nil {
+			continue
+		}
+		configured := im.TableConfig(id).Name
+		if !strings.EqualFold(cmp.Or(configured, t.Name), name) {
 			continue
 		}
 		if t.Name == topic || (seed != nil && im.KeptTable(seed) == t) {
 			return false
 		}
-		taken = true
+		taken = taken || renamed || configured != ""
 	}
 	return taken
 }
