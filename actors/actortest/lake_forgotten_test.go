@@ -1,17 +1,17 @@
 package actortest
 
 import (
+	"strings"
 	"testing"
 
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
+	"chronik/protocol/config"
 )
 
-// TestTableForgottenByARollback: the table was started after the data directories were copied.
-func TestTableForgottenByARollback(t *testing.T) {
-	w := lakeScene{newTieredCluster(t, 1)}
-	next := lakeScene{w.clone()}
-	w.createTable(1, 1)
+// rollBack starts a copy of the data directories that was made before the table was started.
+func (w lakeScene) rollBack(next lakeScene) {
 	w.put(0, "a")
 	w.expectRows("0a")
 	runTogether(w.tieredCluster)
@@ -20,4 +20,47 @@ func TestTableForgottenByARollback(t *testing.T) {
 	next.alterFence(message.FenceTakeOver)
 	runTogether(next.tieredCluster)
 	next.expectCondition(health.ObjectUnexplained, true)
+}
+
+// TestTableForgottenWithItsTopic follows the steps in table-reference.md.
+func TestTableForgottenWithItsTopic(t *testing.T) {
+	w := lakeScene{newTieredCluster(t, 1)}
+	next := lakeScene{w.clone()}
+	w.createTable(1, 1)
+	w.rollBack(next)
+	old, files := w.files(), w.contents("")
+
+	next.createTable(1, 1)
+	next.put(0, "x")
+	next.expectRows("0x")
+	target := cluster.TableSource{ID: next.table().ID(), Generation: 1}
+	copies := map[string][]byte{}
+	for key, data := range files {
+		copies[target.Dir()+strings.TrimPrefix(key, w.table().Dir())] = data
+	}
+	next.store(copies)
+	next.drop()
+	next.expectRows("0a 0x")
+	next.remove(old...)
+	next.c.awaitProblem(t, health.ObjectUnexplained, "")
+	next.put(0, "y")
+	next.expectRows("0a 0x 1y")
+}
+
+// TestTableForgottenByItsTopic: the first step is enough, since the topic's id names the directory.
+func TestTableForgottenByItsTopic(t *testing.T) {
+	w, created := lakeScene{newTieredCluster(t, 1)}, false
+	w.client.CreateTopicWith("t", 1, 1, map[string]string{config.TableInterval: "500"}, func() { created = true })
+	w.await("the topic", func() bool { return created })
+	runTogether(w.tieredCluster)
+	next := lakeScene{w.clone()}
+	w.setConfigs("t", config.TableEnable+"=true")
+	w.await("the table", func() bool { return w.table() != nil && w.table().Version > 0 })
+	w.rollBack(next)
+
+	next.put(0, "x")
+	next.setConfigs("t", config.TableEnable+"=true")
+	next.await("the table", func() bool { return next.table() != nil && next.table().Version > 0 })
+	next.expectRows("0a 0x")
+	next.c.awaitProblem(t, health.ObjectUnexplained, "")
 }
