@@ -2,7 +2,7 @@ package message
 
 import "chronik/actors/cluster"
 
-// These commands change cluster.OutsideCatalog. They need feature level 6.
+// These commands change cluster.OutsideCatalog. Below feature level 6, they set cluster.Table.Published instead.
 const (
 	CmdRecordEntries CommandKind = "record-catalog-entries" // its body is a RecordEntries
 	CmdPublishTables CommandKind = "publish-tables"         // its body is a PublishTables

@@ -208,10 +208,10 @@ func (c *cursor) rewind(m *message.FetchReply, done func(error)) {
 	})
 }
 
-// confirmShared goes on with an offset, or with the log start if the table's rows before that offset are of other
-// records. A point below feature level 6 has no positions, so only the rows show that a rollback followed it.
-// After a takeover, both copies may have written in any epoch, even this history's own, so the batch needs its rows
-// as proof. Without them, the table goes back to its own position.
+// confirmShared checks that the table and the log have the same records before offset, by comparing the preceding batch
+// with the table's rows. It calls next with offset if they do, and otherwise with the last offset known to be shared.
+// Epochs cannot prove this in two cases: after a restore from a point below feature level 6, which has no positions,
+// and after a takeover, when both clusters may have written in the same epoch.
 func (c *cursor) confirmShared(offset, logStart kafka.Offset, failed func(error), next func(kafka.Offset)) {
 	certain := max(c.position.OwnNext, logStart)
 	unpositioned, tookOver := c.position.OwnNext <= 0, c.image().Fence().Era() > 0

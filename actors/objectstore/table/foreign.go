@@ -14,7 +14,7 @@ import (
 // A restored cluster has the table ids of its source, so an operator can copy another table, or another history of this
 // one, into a directory that is in use. Such foreign files are neither adopted nor deleted (owned.go).
 
-var errForeign = errors.New("its directory has files that may be another cluster's")
+var errForeign = errors.New("the table's directory has files that are not known to belong to this cluster")
 
 // dataFileName returns a new name for a data file of a version.
 func (d *directory) dataFileName(version int64, r *rand.Rand) string {

@@ -101,7 +101,8 @@ func (h *heldFiles) add(dir iceberg.Files, metadata string, version int64) error
 	return nil
 }
 
-// has reports whether a version is pinned between a file's own and the last one that has named it.
+// has reports whether a restore point may need f: a pinned version lies between the version that wrote f and the last
+// pinned version that names f or is unreadable.
 func (h *heldFiles) has(f file) bool {
 	i, _ := slices.BinarySearch(h.versions, f.version)
 	return i < len(h.versions) && h.versions[i] <= max(h.last[f.name], h.unreadable)

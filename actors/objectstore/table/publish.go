@@ -17,17 +17,17 @@ import (
 const maxPublishing = 4
 
 var (
-	errObsoleteEntry = errors.New("the metadata leader must first drop obsolete tables there")
+	errObsoleteEntry = errors.New("waiting for an obsolete entry to be dropped from the outside catalog")
 	errNotRelocated  = errors.New("the table still names the files of its former location")
 )
 
 // publication is how far the outside catalog has a table. No round waits for it.
 type publication struct {
 	attempts
-	// name and entry are those of the last attempt, and of is the metadata file that was published for them.
-	name  string
-	entry cluster.CatalogEntry
-	of    string
+	// name and entry are the target of the last attempt. published is the last metadata file that was committed to it.
+	name      string
+	entry     cluster.CatalogEntry
+	published string
 	// certain says that this node knows the outside table's snapshot: it has had an answer, and lost none since.
 	certain bool
 	// overdue says that publishing fails while snapshots have rows beyond the table's retention, which takes precedence.
@@ -76,11 +76,11 @@ func (c *coordinator) publish(d *duty) {
 	t, name := plan.publishable(d)
 	if entry := plan.entries[name]; name != p.name || entry != p.entry {
 		p.name, p.entry = name, entry
-		p.of = ""
+		p.published = ""
 		p.timer.Cancel()
 	}
 	unrecorded := plan.image.AtLeast(cluster.Level6) && p.entry.Dir == ""
-	if t == nil || (t.Metadata == p.of && !unrecorded) {
+	if t == nil || (t.Metadata == p.published && !unrecorded) {
 		c.node.Health.Conditions.Clear(health.TableUnpublished, d.subject)
 		return
 	}
@@ -117,7 +117,7 @@ func (c *coordinator) commitOutside(d *duty, finish func(error)) {
 	}
 	entry := plan.entries[name]
 	p.name, p.entry = name, entry
-	p.of = ""
+	p.published = ""
 	blocked := plan.image.AtLeast(cluster.Level6) && entry.Dir != t.Dir()
 	entry.Dir = t.Dir()
 	var opened *iceberg.Table
@@ -156,7 +156,7 @@ func (c *coordinator) commitOutside(d *duty, finish func(error)) {
 			c.recordEntries(message.RecordEntries{Published: map[string]cluster.CatalogEntry{name: entry}}, finish)
 			return
 		}
-		p.of = t.Metadata
+		p.published = t.Metadata
 		finish(nil)
 	})
 }

@@ -118,8 +118,8 @@ func (s *skipSearch) track(r *message.ColdRead) {
 	}
 }
 
-// checkRows leaves out the transactions that the other copy has committed too. An unfinished search continues in the
-// next write, unless a transaction without rows has lasted throughout: that one counts as skipped.
+// checkRows finds the oldest open transaction that has no rows in the table, and resumes there. If the scan timed out,
+// the next write continues it, unless it made no progress: the transaction then counts as skipped.
 func (s *skipSearch) checkRows() {
 	unfinished := s.offset < s.parted
 	batches := slices.SortedFunc(maps.Values(s.open), func(a, b batch.Header) int { return cmp.Compare(a.BaseOffset, b.BaseOffset) })
