@@ -3,6 +3,7 @@ package actortest
 import (
 	"path"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
 	"chronik/actors/objectstore"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
@@ -259,7 +261,7 @@ func TestTableDrainMissesAReplica(t *testing.T) {
 	w.c.Nodes[2].Crash()
 	w.c.RunFor(5 * time.Second)
 	w.deleteTopic()
-	w.c.awaitProblem(t, health.TableGap, "may lack later ones")
+	w.c.awaitProblem(t, health.TableGap, "may lack the last records")
 }
 
 func TestTableDrainExpiresBeforeTheDeletion(t *testing.T) {
@@ -268,7 +270,7 @@ func TestTableDrainExpiresBeforeTheDeletion(t *testing.T) {
 	w.c.RunFor(2 * time.Second)
 	w.command(message.CmdDeleteTopics, must.JSON(message.DeleteTopics{Topics: []message.TopicName{{Name: "t"}},
 		Drained: []message.TopicLogs{counted}}))
-	w.c.awaitProblem(t, health.TableGap, "may lack later ones")
+	w.c.awaitProblem(t, health.TableGap, "may lack the last records")
 }
 
 // TestTableAttachedToAnUnrelatedRestoredTopic: that topic has fewer and older records than the table.
@@ -285,4 +287,100 @@ func TestTableAttachedToAnUnrelatedRestoredTopic(t *testing.T) {
 	w.restoreTopic("t", "t", time.Time{})
 	w.attach(w.table().ID())
 	w.expectRows("0a 0x 1b")
+}
+
+// TestDeletionGapOutlastsALateVersion: the coordinator is writing a metadata file when the topic is deleted.
+func TestDeletionGapOutlastsALateVersion(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.put(0, "a")
+	w.expectRows("0a")
+	writing := false
+	w.c.Objects.PutTime = func(key string) time.Duration {
+		if writing || !strings.HasSuffix(key, ".metadata.json") {
+			return 0
+		}
+		writing = true
+		return 8 * time.Second
+	}
+	w.put(0, "b")
+	w.await("the metadata file", func() bool { return writing })
+	w.put(0, "c")
+	w.deleteTopic()
+	w.c.RunFor(10 * time.Second)
+	w.expectGaps(2, 0)
+	w.restartAll()
+	w.expectRows("0a 1b")
+	w.expectGaps(2, 0)
+}
+
+// TestDeletionGapOutlastsALateCommit: the former coordinator has not yet heard of the deletion.
+func TestDeletionGapOutlastsALateCommit(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
+	w.put(0, "a")
+	late := *w.table()
+	w.deleteTopic()
+	w.c.RunFor(time.Second)
+	w.command(message.CmdCommitTables, must.JSON([]message.TableCommit{{Version: late.Version, Next: late}}))
+	w.expectGaps(1, 0)
+}
+
+func TestDeletionGapOutlastsARestore(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.put(0, "a")
+	w.expectRows("0a")
+	w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
+	w.put(0, "b")
+	w.deleteTopic()
+	w.c.RunFor(time.Second)
+	w.c.Objects.Before = nil
+	w.takePoint()
+	next := w.successor(1)
+	next.boot()
+	next.expectRows("0a")
+	next.expectGaps(1, 0)
+}
+
+// TestTableDrainWithoutPartitionZero: the deletion ends before the regular checks confirm the outage.
+func TestTableDrainWithoutPartitionZero(t *testing.T) {
+	w := lakeScene{newTieredCluster(t, 3)}
+	w.createTable(3, 1, config.TableInterval+"=3600000")
+	w.put(0, "a")
+	w.expectRows("0a")
+	w.put(1, "b")
+	id := w.newest().Topics["t"].Partitions[0].Replicas[0]
+	w.c.Nodes[id-1].Crash()
+	other := w.c.Nodes[int(id)%3]
+	w.await("the node offline", func() bool { return !other.Handle.Node.View.Online(id) })
+	w.ask(func() string { return KafkaAddr(other.ID) },
+		&kmsg.DeleteTopicsRequest{Version: 4, TopicNames: []string{"t"}, TimeoutMillis: 6000},
+		func(kmsg.Response) bool { return w.newest().Topics["t"] == nil })
+	w.expectRows("0a 0b")
+}
+
+func TestSweepAdvisesRepairOfAnOlderSnapshot(t *testing.T) {
+	w := newLakeScene(t, 1)
+	w.putKeys("a")
+	w.putKeys("b")
+	w.loseObjects(w.filesOf("list.avro")[1])
+	w.awaitRemedy(health.SweepBlocked, remedy.RepairTable)
+	w.expectTask(w.repairTable(), 0, 0)
+	w.c.awaitProblem(t, health.SweepBlocked, "")
+}
+
+// TestDeletionBeforeTheFirstCommit: no table is left to have a gap.
+func TestDeletionBeforeTheFirstCommit(t *testing.T) {
+	w, created, warned := lakeScene{newTieredCluster(t, 1)}, false, false
+	w.c.OnWarning = func(_ *Node, text string) {
+		warned = warned || strings.Contains(text, "before its table's first commit")
+	}
+	w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
+	w.client.CreateTopicWith("t", 1, 1, map[string]string{config.TableEnable: "true"}, func() { created = true })
+	w.await("the topic", func() bool { return created })
+	w.put(0, "a")
+	w.deleteTopic()
+	w.await("the table's removal", func() bool { return w.table() == nil })
+	if !warned {
+		t.Fatal("no warning")
+	}
 }

@@ -66,10 +66,19 @@ func (t *Table) FinalProgress(now kafka.Timestamp) TableProgress {
 		p.Gap = fmt.Sprintf("topic %s was deleted while %d of its partitions did not answer, so the table may lack records",
 			t.Name, unknown)
 	} else if offsets == 0 {
-		p.Gap = fmt.Sprintf("the table has all records that were counted when topic %s was deleted; it may lack later ones, "+
-			"since a replica did not answer or the deletion was confirmed late", t.Name)
+		p.Gap = fmt.Sprintf("the table may lack the last records of deleted topic %s: "+
+			"writes were not confirmed as paused until the deletion", t.Name)
 	}
 	return p
+}
+
+// KeepGap carries over the gap of a topic's deletion, which no metadata file has, to a version that was written
+// without knowledge of it.
+func (p *TableProgress) KeepGap(recorded *TableProgress) {
+	p.Missed = max(p.Missed, recorded.Missed)
+	if recorded.GapAt > p.GapAt {
+		p.Gap, p.GapAt = recorded.Gap, recorded.GapAt
+	}
 }
 
 // TableConfig returns the configs of the table with this Topic. A table without a topic is never enabled.
@@ -99,7 +108,7 @@ func (im *Image) CheckTableDeletable(t *Table) error {
 	if t.Former == nil || !t.MayHaveRows() || config.CheckDeletable(t.Name, t.Former.Configs) == nil {
 		return nil
 	}
-	return fmt.Errorf("the table keeps %s=true from topic %q; attach it to a protected topic, and then set that to false",
+	return fmt.Errorf("the table inherits %s=true from topic %q; attach it to a protected topic, then turn off that topic's protection",
 		config.DeletionProtection, t.Name)
 }
 

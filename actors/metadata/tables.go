@@ -1,7 +1,6 @@
 package metadata
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -71,7 +70,7 @@ func (d *decider) commitTables(body json.RawMessage) (decision, error) {
 		if have != nil {
 			changed = changed || have.ID() != next.ID()
 			next.Published = d.nextPublished(have, next.Published)
-			next.Former = cmp.Or(next.Former, have.Former) // the topic may have been deleted during the round
+			keepDeletion(have, next)
 		} else if d.im.TableByID(next.ID()) != nil { // the topic's earlier table has taken the directory along
 			next.Home = d.newID()
 		}
@@ -91,6 +90,17 @@ func (d *decider) commitTables(body json.RawMessage) (decision, error) {
 		d.add(record{Tables: &r})
 	}
 	return decision{body: refusals}, nil
+}
+
+// keepDeletion completes a version whose writer did not know that the table has lost its topic.
+func keepDeletion(have, next *cluster.Table) {
+	if have.Former == nil || next.Former != nil {
+		return
+	}
+	next.Former = have.Former
+	if next.Generation == have.Generation {
+		next.Progress.KeepGap(&have.Progress)
+	}
 }
 
 // dropTable decides CmdDropTable.

@@ -81,8 +81,9 @@ type inputs struct {
 }
 
 func newCoordinator(h *host) *coordinator {
-	return &coordinator{host: h, duties: map[kafka.TopicID]*duty{}, committer: committer{box: h.box},
-		sweeping: semaphore{free: 1}, outside: outsideState{slots: semaphore{free: maxPublishing}, drops: map[string]*attempts{}}}
+	return &coordinator{host: h, duties: map[kafka.TopicID]*duty{}, outages: map[kafka.TopicID]outage{},
+		committer: committer{box: h.box}, sweeping: semaphore{free: 1},
+		outside: outsideState{slots: semaphore{free: maxPublishing}, drops: map[string]*attempts{}}}
 }
 
 // inCharge reports whether this node coordinates a table.

@@ -124,7 +124,8 @@ func (d *directory) findNewer(t *cluster.Table) (*cluster.Table, *iceberg.Table,
 	case len(candidates) == 0:
 		return nil, nil, nil
 	}
-	found := &cluster.Table{Topic: t.Topic, Name: t.Name, Home: t.Home, Former: t.Former, Generation: newest.generation,
+	// Without Former, the commit keeps the gap of a topic's deletion, which this version may predate.
+	found := &cluster.Table{Topic: t.Topic, Name: t.Name, Home: t.Home, Generation: newest.generation,
 		Dropping: t.Dropping || newest.generation > t.Generation}
 	d.path = found.Dir()
 	present := map[string]bool{}

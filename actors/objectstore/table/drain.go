@@ -59,7 +59,7 @@ func (d *drain) behind(logs []message.TopicLogs) (tables map[wal.ReplicaID][]kaf
 	for _, l := range logs {
 		topic := im.Stored(l.Topic)
 		if offsets, unknown := im.Tables[l.Topic].Unread(l.Logs); (offsets > 0 || unknown > 0) && im.FillsTable(topic) {
-			to := d.coordinatorOf(topic)
+			to := peerlink.TableCoordinator(d.node, topic)
 			tables[to] = append(tables[to], l.Topic)
 			known = known && unknown == 0
 		}
@@ -175,6 +175,7 @@ func (h *host) logBounds(req peerlink.BoundsRequest, reply func(cluster.LogBound
 // flush serves the call FlushTables.
 func (c *coordinator) flush(ids []kafka.TopicID, reply func(extension.None, error)) {
 	for _, id := range ids {
+		c.standIn(id)
 		if d := c.duties[id]; d != nil && !d.running {
 			d.wanted, d.appendAt = true, 0
 			d.retryAt = min(d.retryAt, c.now()+firstRetry)
@@ -192,4 +193,16 @@ func (r *round) recordUnread() {
 	former.Logs, former.PausedUntil = nil, 0
 	next.Former = &former
 	r.committer.commit(r.state, &next, r.then(r.again))
+}
+
+// warnUnread logs what a table without a commit lacked at the deletion of its topic. Such a table is removed, so it
+// cannot have a gap.
+func (r *round) warnUnread() {
+	if r.state.Former == nil {
+		return
+	}
+	if offsets, unknown := r.state.Unread(r.state.Former.Logs); offsets > 0 || unknown > 0 {
+		r.node.Env.Log.Warn("topic deleted before its table's first commit; no table is kept", "topic", r.state.Name,
+			"unread_offsets", offsets, "unreachable_partitions", unknown)
+	}
 }

@@ -31,14 +31,19 @@ func (h *host) leaderOf(g wal.GroupID) wal.ReplicaID {
 	return peerlink.LeaderOf(h.node, g)
 }
 
-func (h *host) coordinatorOf(t *cluster.Topic) wal.ReplicaID {
-	return peerlink.TableCoordinator(h.node, t)
-}
-
 // coordinates reports whether this node coordinates a topic's table.
 func (c *coordinator) coordinates(t *cluster.Topic) bool {
-	standsIn := c.outages[t.StoredAs()].confirmed && c.coordinatorOf(t) == c.node.Self()
+	standsIn := c.outages[t.StoredAs()].confirmed && peerlink.TableCoordinator(c.node, t) == c.node.Self()
 	return standsIn || c.leads(t.Partitions[0].Group)
+}
+
+// standIn has the metadata leader take over a table whose partition 0 has no leader. A drain cannot wait for two checks.
+func (c *coordinator) standIn(id kafka.TopicID) {
+	im := c.image()
+	if t := im.Stored(id); t != nil && c.leads(wal.MetaGroup) && c.leaderOf(t.Partitions[0].Group) == 0 {
+		c.outages[id] = outage{subject: t.Name + "/0", confirmed: true}
+		c.reconcile(im, id)
+	}
 }
 
 // checkOutages reports the tables that lack a partition's records, and takes over or hands back their coordination.

@@ -192,6 +192,7 @@ func (r *round) dispatch(found loaded) {
 	case dropFinished, r.topic == nil && r.state.Version == 0 && !r.state.Dropping:
 		next := *r.state
 		next.Dropping = false // which removes an empty table without a topic
+		r.warnUnread()
 		r.committer.commit(r.state, &next, r.then(r.again))
 	default:
 		r.rewrite()

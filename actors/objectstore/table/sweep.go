@@ -12,13 +12,14 @@ import (
 	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/restorepoint"
+	"chronik/protocol/iceberg"
 )
 
 // sweepRetry bounds the pause after a sweep that was held up or has found a fault.
 const sweepRetry = time.Minute
 
-// proof is a committed version that was the store's newest while the cluster owned the prefix. The files that it
-// does not need stay unused, whoever coordinates the table later.
+// proof is a committed version that was the newest in the store while this cluster owned the prefix. No later version
+// can name a file that is unused at this version, so the sweep may delete such files even if the coordinator changes.
 type proof struct {
 	table *cluster.Table
 	era   uint64
@@ -132,8 +133,11 @@ func (s *sweep) report(t *cluster.Table, err error) {
 		problem, advice := objectstore.SplitAdvice(err, "check the object store; the next sweep tries again")
 		c := health.Condition{Subject: subject, Advice: advice,
 			Problem: "unused files of the table of " + s.duty.subject + " are not deleted: " + problem}
-		if errors.Is(err, errForeign) {
+		switch _, inTable := errors.AsType[*iceberg.FileError](err); {
+		case errors.Is(err, errForeign):
 			c = s.adviseForeign(c, t)
+		case inTable && isLoss(err): // an older snapshot's file
+			c = s.adviseRepair(c, t)
 		}
 		if s.node.Health.Conditions.Raise(health.SweepBlocked, c) {
 			s.node.Env.Log.Warn("cannot delete unused table files; will retry", "topic", s.duty.subject, "error", err)

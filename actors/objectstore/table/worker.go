@@ -206,7 +206,7 @@ func (w *worker) report(again bool) {
 	byNode := map[wal.ReplicaID][]kafka.TopicID{}
 	for _, id := range sortedIDs(w.sources) {
 		if s := w.sources[id]; s.due > 0 && (again || !s.told) {
-			to := w.coordinatorOf(s.topic)
+			to := peerlink.TableCoordinator(w.node, s.topic)
 			byNode[to], s.told = append(byNode[to], id), true
 		}
 	}
