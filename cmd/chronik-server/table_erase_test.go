@@ -42,6 +42,10 @@ func TestEraseAndRepairCommands(t *testing.T) {
 		run("table erase t "+options, "either keys")
 	}
 	run("table erase t --before 2999-01-01", "past date")
+	run("table erase t --before 6m --yes", "minutes or months")
+	run("table erase t --before 6M --yes", "invalid --before")
+	run("table erase t --before 6min --yes", "has no table")
+	run("table erase t --before 1h6m --yes", "has no table")
 	run("table erase t --key=", "is empty")
 	producer, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...))
 	if err != nil {

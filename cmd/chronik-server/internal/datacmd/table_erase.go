@@ -83,10 +83,14 @@ func parseErase(r *command.Run) (list keyList, before time.Time, err error) {
 	if len(list.keys) > 0 {
 		return list, before, nil
 	}
+	age := r.CLI.String("before")
+	if number, found := strings.CutSuffix(age, "m"); found && strings.Trim(number, "+.0123456789") == "" {
+		return list, before, term.Usage("--before %s could mean minutes or months; write %sin for minutes, or use days, such as 180d", age, age)
+	}
 	now := time.Now()
 	before, ok := r.Time("before")
 	if !ok || before.UnixMilli() <= 0 || !before.Before(now) {
-		err = term.Usage("invalid --before %q; use a past date such as 2024-05-01, or an age such as 30d", r.CLI.String("before"))
+		err = term.Usage("invalid --before %q; use a past date such as 2024-05-01, or an age such as 30d", age)
 	}
 	return list, before, err
 }
