@@ -6,13 +6,11 @@ import (
 
 	"chronik/protocol/acl"
 	"chronik/protocol/extension"
+	"chronik/protocol/iceberg/datafile"
 )
 
-// MaxEraseKeys is how many keys one erasure takes. Their digests have keyDigestSize bytes each.
-const (
-	MaxEraseKeys  = 100_000
-	keyDigestSize = 16
-)
+// MaxEraseKeys is how many keys one erasure takes.
+const MaxEraseKeys = 100_000
 
 // ErrMayRefillErased refuses a repair without AllowErased.
 var ErrMayRefillErased = errors.New("the refill may bring back erased rows, because a list of them (*.sidecar) is lost, " +
@@ -24,7 +22,7 @@ type TableTaskCall = extension.Call[TableTaskRequest, TableTask]
 
 var (
 	// EraseRows starts `table erase`, and RepairTable `table repair`. Repeating a request starts nothing new.
-	EraseRows = &TableTaskCall{Name: "erase-rows", Via: extension.Shared, Limit: MaxEraseKeys*keyDigestSize/3*4 + small,
+	EraseRows = &TableTaskCall{Name: "erase-rows", Via: extension.Shared, Limit: MaxEraseKeys*datafile.KeyDigestSize/3*4 + small,
 		Event: "erase-rows", Target: taskTarget, Needs: taskNeeds}
 	RepairTable = &TableTaskCall{Name: "repair-table", Via: extension.Shared, Limit: small,
 		Event: "repair-table", Target: taskTarget, Needs: taskNeeds}
@@ -44,7 +42,7 @@ type TableTaskRequest struct {
 	Task   int64 `json:"task"`
 	DryRun bool  `json:"dry_run,omitempty"`
 
-	// An erasure has either Digests, which are results of datafile.DigestKey one after the other, or BeforeMs.
+	// An erasure has either Digests, which are results of Digest one after the other, or BeforeMs.
 	Digests  []byte `json:"digests,omitempty"`
 	BeforeMs int64  `json:"before_ms,omitempty"`
 	// TextKeys says that the keys were given as text. A decoded key then matches by its text, and otherwise by its bytes.
@@ -53,12 +51,20 @@ type TableTaskRequest struct {
 	AllowErased bool `json:"allow_erased,omitempty"`
 }
 
+// Digest returns the digest by which the erasure compares a key. Only keys given as text have other spellings.
+func (r *TableTaskRequest) Digest(key []byte) datafile.KeyDigest {
+	if r.TextKeys {
+		return datafile.DigestKey(key)
+	}
+	return datafile.DigestBytes(key)
+}
+
 // taskTarget has no digests, since short keys can be guessed from them.
 func taskTarget(r *TableTaskRequest) extension.Target {
 	target := tableTarget(&DropTableRequest{Topic: r.Topic, ID: r.ID, Generation: r.Generation})
 	target.Detail += fmt.Sprintf(" task=%d dry_run=%t", r.Task, r.DryRun)
 	if len(r.Digests) > 0 {
-		target.Detail += fmt.Sprintf(" keys=%d", len(r.Digests)/keyDigestSize)
+		target.Detail += fmt.Sprintf(" keys=%d", len(r.Digests)/datafile.KeyDigestSize)
 	}
 	if r.BeforeMs != 0 {
 		target.Detail += fmt.Sprintf(" before_ms=%d", r.BeforeMs)

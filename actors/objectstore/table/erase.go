@@ -82,7 +82,7 @@ func (t *task) matches(row *datafile.Row) (match bool) {
 		if key == nil {
 			continue
 		}
-		form := keyForm{digest: datafile.DigestKey(key)}
+		form := keyForm{digest: t.Digest(key)}
 		isText := i == 0
 		sameForm := !hasDecodedKey(row) || isText == t.TextKeys // one key's bytes can equal another's text
 		if _, named := t.keys[form]; named && sameForm {

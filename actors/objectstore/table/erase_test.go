@@ -38,3 +38,20 @@ func TestTextKeyMatchesNoEncoding(t *testing.T) {
 		}
 	}
 }
+
+func TestKeyGivenAsBytesIsExact(t *testing.T) {
+	spellings := []string{`ada`, `"ada"`, `{"a":1}`, `{"a": 1}`}
+	for _, given := range spellings {
+		var erase task
+		digest := erase.Digest([]byte(given))
+		erase.Digests = digest[:]
+		if err := erase.readKeys(); err != nil {
+			t.Fatal(err)
+		}
+		for _, key := range spellings {
+			if got := erase.matches(&datafile.Row{Key: []byte(key)}); got != (key == given) {
+				t.Errorf("the bytes of %s erase %s: %t", given, key, got)
+			}
+		}
+	}
+}

@@ -13,7 +13,6 @@ import (
 	"chronik/actors/api/admincall"
 	"chronik/actors/message"
 	"chronik/protocol/extension"
-	"chronik/protocol/iceberg/datafile"
 )
 
 // tableTaskTimeout is how long a table may be without a coordinator that takes the task.
@@ -40,7 +39,7 @@ func (c *Client) NewErasure(ctx context.Context, topic, id string, keys [][]byte
 	t, err := c.newTableTask(ctx, topic, id, "erase from", admincall.EraseRows)
 	t.request.TextKeys = asText
 	for _, key := range keys {
-		digest := datafile.DigestKey(key)
+		digest := t.request.Digest(key)
 		t.request.Digests = append(t.request.Digests, digest[:]...)
 	}
 	if len(keys) == 0 {

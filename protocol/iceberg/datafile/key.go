@@ -19,8 +19,11 @@ type KeyDigest [KeyDigestSize]byte
 // DigestKey returns the digest of a kafka_key or kafka_key_bytes. A JSON string equals its content, and a JSON object
 // or array equals its other spellings, since users cannot know how a key with a schema was printed.
 // Clients and nodes of all releases must agree on the result.
-func DigestKey(key []byte) KeyDigest {
-	sum := sha256.Sum256(canonicalKey(key))
+func DigestKey(key []byte) KeyDigest { return DigestBytes(canonicalKey(key)) }
+
+// DigestBytes is like DigestKey, but a key equals only the same bytes.
+func DigestBytes(key []byte) KeyDigest {
+	sum := sha256.Sum256(key)
 	return KeyDigest(sum[:])
 }
 
