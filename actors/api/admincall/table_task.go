@@ -96,6 +96,8 @@ type TableTask struct {
 	// Unmatched counts the keys for which a dry run found no row, and UnmatchedKeys has the indexes of the first few.
 	Unmatched     int   `json:"unmatched,omitempty"`
 	UnmatchedKeys []int `json:"unmatched_keys,omitempty"`
+	// SeveralKeySchemas says that the table's keys differ in schema or fields, so a key may have forms that were not erased.
+	SeveralKeySchemas bool `json:"several_key_schemas,omitempty"`
 	// Unread counts the offsets that the topic had when the erasure began, and the table did not get; -1 if unknown.
 	Unread int64 `json:"unread,omitempty"`
 

@@ -187,6 +187,7 @@ func (e *erasure) search() {
 				e.noteProgress()
 			}
 			rows := t.tally(files)
+			t.status.SeveralKeySchemas = t.schemas.several
 			if err == nil && slices.ContainsFunc(files, func(f dataFile) bool { return t.needsRecount(f.name) }) {
 				err = errTurnOver
 			}
@@ -283,6 +284,7 @@ func (e *erasure) count(f dataFile) (rows int64, err error) {
 	counted, undecoded := undecodedKeys{keys: len(e.task.keys)}, false
 	err = e.dir.scan(e.table.Schema(), f, columns, func(row *datafile.Row) {
 		undecoded = undecoded || (row.Key == nil) != (row.KeyBytes == nil)
+		e.task.schemas.add(row, e.task.TextKeys)
 		if e.task.matches(row) {
 			rows++
 			if !hasDecodedKey(row) {

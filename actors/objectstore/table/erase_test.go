@@ -55,3 +55,28 @@ func TestKeyGivenAsBytesIsExact(t *testing.T) {
 		}
 	}
 }
+
+func TestSeveralKeySchemas(t *testing.T) {
+	const id1, id2, inHeader = "\x00\x00\x00\x00\x01.", "\x00\x00\x00\x00\x02.", "."
+	for _, c := range []struct {
+		text1, bytes1, text2, bytes2 string
+		asText, several              bool
+	}{
+		{`{"id":7}`, id1, `{"id":7,"tenant":""}`, id2, true, true},
+		{`{"id":7}`, id1, `{"id":"7"}`, id2, true, true},
+		{`{"id":7}`, id1, `{"id":8,"optional":1}`, id1, true, false},
+		{`"ada"`, id1, `"ada"`, id2, true, false},
+		{`"ada"`, id1, `"ada"`, id2, false, true},
+		{`{"k":{"id":7}}`, inHeader, `{"k":{"id":7,"tenant":""}}`, inHeader, true, true},
+		{`{"a":"x\":","b":1}`, inHeader, `{"b":null,"a":"y:\\"}`, inHeader, true, false},
+	} {
+		var k keySchemas
+		first := &datafile.Row{Key: []byte(c.text1), KeyBytes: []byte(c.bytes1)}
+		for _, row := range []*datafile.Row{first, {Key: []byte(`{"raw":1}`)}, {Key: []byte(c.text2), KeyBytes: []byte(c.bytes2)}, first} {
+			k.add(row, c.asText)
+		}
+		if k.several != c.several {
+			t.Errorf("%#v: got %t", c, k.several)
+		}
+	}
+}

@@ -48,6 +48,7 @@ type task struct {
 	keys map[keyForm]bool
 	// undecoded has the files with keys that no schema has decoded.
 	undecoded map[string]undecodedKeys
+	schemas   keySchemas
 	catchUp   catchUp
 	overtakes bool // an erasure no longer waits for a refill
 	verified  bool // a repair only waits for the refill
@@ -95,6 +96,7 @@ func (c *coordinator) startTask(d *duty, t *task) error {
 	case same && old.dryRunSucceeded():
 		t.checked = old.checked
 		t.keys, t.undecoded = old.keys, old.undecoded
+		t.schemas = old.schemas
 		maps.DeleteFunc(t.checked, func(_ string, rows int64) bool { return rows == lostFile }) // it may have been put back
 	case old != nil && !c.evictable(old), old == nil && !c.makeRoom():
 		return extension.Errorf(kerror.ThrottlingQuotaExceeded, "another erasure or repair is running; try again when it has ended")

@@ -15,6 +15,9 @@ import (
 const snapshotsNote = "all older snapshots end, and streaming readers need a new checkpoint " +
 	"(Spark also streaming-skip-overwrite-snapshots=true)"
 
+const keySchemasWarning = "warning: the table's keys differ in schema or fields, so a key may have other forms, " +
+	"such as with an added field; only the given forms are erased, so query kafka_key for others and erase those too"
+
 type eraseResult struct {
 	tableTaskResult
 	Rows      int64          `json:"rows"`
@@ -23,6 +26,8 @@ type eraseResult struct {
 	Before    string         `json:"before,omitempty"`
 	Unread    int64          `json:"unread_offsets"` // -1 if unknown
 	LastCopy  admin.LastCopy `json:"last_copy"`
+
+	SeveralKeySchemas bool `json:"several_key_schemas"`
 }
 
 // tableTaskResult is what the results of erase and repair share.
@@ -111,7 +116,7 @@ func eraseRows(r *command.Run) error {
 		return fmt.Errorf("nothing was erased: %w", err)
 	}
 	warnOfErasure(r, status, list)
-	result := eraseResult{Keys: len(list.keys), Unmatched: status.Unmatched}
+	result := eraseResult{Keys: len(list.keys), Unmatched: status.Unmatched, SeveralKeySchemas: status.SeveralKeySchemas}
 	which := "of " + term.Plural(result.Keys, "key")
 	if result.Keys == 0 {
 		result.Before = command.TimeText(before)
@@ -128,6 +133,10 @@ func eraseRows(r *command.Run) error {
 	})
 	if err != nil {
 		return err
+	}
+	if status.SeveralKeySchemas && !result.SeveralKeySchemas { // in rows that came after the dry run
+		result.SeveralKeySchemas = true
+		r.Note("%s", keySchemasWarning)
 	}
 	result.tableTaskResult = resultOf(task, status, applied)
 	result.Rows, result.Unread = status.Rows, status.Unread
@@ -161,6 +170,9 @@ func warnOfErasure(r *command.Run, plan admincall.TableTask, list keyList) {
 	}
 	if plan.Unmatched > 0 {
 		r.Note("warning: no row matches %s; give the whole kafka_key, or its bytes with --key-format hex", someOf(sources, plan.Unmatched))
+	}
+	if plan.SeveralKeySchemas {
+		r.Note("%s", keySchemasWarning)
 	}
 	if plan.Lost > 0 {
 		r.Note("warning: missing or corrupt files cannot be searched: %s", someOf(plan.LostNames, plan.Lost))
