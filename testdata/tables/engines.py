@@ -11,7 +11,7 @@ command, table = sys.argv[2:]
 
 if command == "state":
     engine = readers.connect(site)
-    sql = readers.printed(site, "Current state").replace('"', engine.quote).replace("\n", " ")
+    sql = readers.printed(site, "SQL").replace('"', engine.quote).replace("\n", " ")
     words = [f"{row['kafka_key'] or row['kafka_key_bytes'].hex()}={row['age']}" for row in engine.query(sql)]
 elif command == "stream":
     words = [row["kafka_value"] for row in readers.connect(site).query(f"STREAM chronik.topics.{table}")]

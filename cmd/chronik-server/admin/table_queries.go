@@ -53,7 +53,8 @@ func (l *TableList) Queries() TableQueries {
 	out.Notes = append(out.Notes, l.nameNotes()...)
 	out.Queries = []TableQuery{{"DuckDB", c.duckDB(name)}, {"pyiceberg", c.pyiceberg(name)}, {"Spark 4.1", c.spark(name)}}
 	if table.Metadata != "" { // its columns are unknown before the first commit
-		out.Queries = append(out.Queries, TableQuery{"Current state by key (for Spark, replace \" with `)", table.currentState()})
+		out.Queries = append(out.Queries, TableQuery{"SQL", table.currentState()})
+		note(true, "The SQL query returns the current state by key; for Spark, replace \" with `.")
 	}
 	return out
 }
