@@ -109,7 +109,7 @@ func TestTableRepairWithoutSidecar(t *testing.T) {
 		t.Error("a loss looks like a full repair")
 	}
 	w.expectRows("1b 2c 3d")
-	w.c.awaitProblem(t, health.TableGap, "cannot tell")
+	w.c.awaitProblem(t, health.TableGap, "may be incomplete")
 }
 
 // stallRefill loses the oldest data file, whose records then lack a schema.

@@ -13,9 +13,8 @@ import (
 const MaxEraseKeys = 100_000
 
 // ErrMayRefillErased refuses a repair without AllowErased.
-var ErrMayRefillErased = errors.New("the refill may bring back erased rows, because a list of them (*.sidecar) is lost, " +
-	"the topic is a copy that may have their records, " +
-	"or an erasure followed an incomplete repair; add --allow-erased, and repeat your erasures afterwards")
+var ErrMayRefillErased = errors.New("the repair may bring back erased rows; add --allow-erased, then repeat your erasures; " +
+	"see `chronik-server help table-reference` for the causes")
 
 // TableTaskCall is the type of the calls for the tasks of a table's coordinator.
 type TableTaskCall = extension.Call[TableTaskRequest, TableTask]

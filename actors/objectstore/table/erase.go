@@ -209,8 +209,8 @@ func (e *erasure) search() {
 	})
 }
 
-// replaceAll removes no decoded row while an undecoded match is left. An erasure that starts again, as on another
-// coordinator, needs the decoded rows to learn the keys' bytes.
+// replaceAll rewrites the files with matches, first those with undecoded keys. Only decoded rows map a key's text to its
+// bytes, so they are erased last: a restarted erasure needs them to find the undecoded rows.
 func (e *erasure) replaceAll(files []dataFile) {
 	t := e.task
 	var undecoded, others []dataFile

@@ -34,8 +34,8 @@ func (w *write) authorize(e *registry.Entry, done func(allowed bool, err error))
 
 // deniedReader returns a reader of the table from whom a schema of these subjects must be hidden, or "".
 //
-// A record does not say who wrote it. So unless the check is strict, a schema that some producer may read counts as a
-// part of the topic's data. Any other is hidden from readers who could have chosen it, by a record's id or the topic's context.
+// Records do not identify their producer. Unless the check is strict, a schema is allowed if some producer of the topic may
+// read it. Otherwise every reader who could select the schema, by producing or by altering configs, must be allowed to read it.
 func (w *write) deniedReader(subjects []string) (denied string) {
 	broker := w.node.Config()
 	strict := broker.StrictTableACLs

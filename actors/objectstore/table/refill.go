@@ -76,8 +76,8 @@ func (f *refill) examines(row *datafile.Row) bool {
 	return f.window.has(rowPosition{row.Partition, row.Offset}) && f.lost.Offsets.Has(row.Offset)
 }
 
-// earlier returns the earlier of a position and a row's, unless the refill is past the row or does not look for it.
-func (f *refill) earlier(first rowPosition, row *datafile.Row) rowPosition {
+// minPending returns the row's position if it precedes first and the refill has yet to examine it, and otherwise first.
+func (f *refill) minPending(first rowPosition, row *datafile.Row) rowPosition {
 	at := rowPosition{row.Partition, row.Offset}
 	if at.before(first) && !at.before(f.window.start) && f.lost.Offsets.Has(row.Offset) {
 		return at
@@ -194,7 +194,7 @@ func (r *refillTurn) addPositions(file dataFile) (err error) {
 		runs.digests = r.work.exact && (!file.ranked || r.work.lost.Offsets != unbounded)
 		first := lastRowPosition
 		add := func(row *datafile.Row) {
-			first = r.work.earlier(first, row)
+			first = r.work.minPending(first, row)
 			if !runs.digests || r.work.examines(row) {
 				runs.add(row)
 			}
@@ -246,7 +246,7 @@ func (r *refillTurn) readUnnamed() {
 			if isMissing(file, row) {
 				return true
 			}
-			first = r.work.earlier(first, row)
+			first = r.work.minPending(first, row)
 			return false
 		}
 		if err := confirmLoss(func() error { return r.copyRows(file, keep, &copies) }); err != nil && !isLoss(err) {

@@ -25,8 +25,8 @@ type repair struct {
 	files    []dataFile // of opened
 	stored   []dataFile // all in the directory
 	sidecars []string   // the readable ones
-	// doubtful bounds the erased rows whose records a refill may take for new ones, or is nil.
-	doubtful *run
+	// atRisk bounds the erased rows whose records a refill may take for new ones, or is nil.
+	atRisk *run
 }
 
 func (r *repair) verify() {
@@ -107,7 +107,7 @@ func (r *repair) verifyOthers() error {
 		err := confirmLoss(func() error {
 			data, err := r.opened.ReadSidecar(name)
 			for _, erased := range decodeRuns(data) {
-				r.noteDoubtful(erased)
+				r.noteRefillRisk(erased)
 			}
 			return err
 		})
@@ -138,9 +138,9 @@ func (r *repair) verifyOthers() error {
 	return err
 }
 
-// noteDoubtful notes rows that were erased by time, if the topic is a copy that may have their records, and their mark
-// does not identify those. See cursor.predates.
-func (r *repair) noteDoubtful(erased run) {
+// noteRefillRisk widens atRisk by a run that was erased by time, if a refill could bring its rows back: the topic is
+// restored or mirrored, and the run's logMark does not identify the erased records in it. See cursor.predates.
+func (r *repair) noteRefillRisk(erased run) {
 	if !erased.erasedByTime() || r.topic == nil {
 		return
 	}
@@ -150,14 +150,14 @@ func (r *repair) noteDoubtful(erased run) {
 	if !copied || (sameLog && erased.Offsets.Last < int64(mark.End)) {
 		return
 	}
-	if d := r.doubtful; d != nil {
+	if d := r.atRisk; d != nil {
 		erased.Offsets, erased.Times = erased.Offsets.Join(d.Offsets), erased.Times.Join(d.Times)
 	}
-	r.doubtful = &erased
+	r.atRisk = &erased
 }
 
-func (r *repair) amongDoubtful(lost *cluster.LostRows) bool {
-	d := r.doubtful
+func (r *repair) overlapsRisk(lost *cluster.LostRows) bool {
+	d := r.atRisk
 	return d != nil && lost != nil && d.Offsets.Overlaps(lost.Offsets) && d.Times.Overlaps(lost.Times)
 }
 
@@ -229,7 +229,7 @@ func (r *repair) conclude() {
 	w.ErasuresLost = w.ErasuresLost || len(r.sidecars) < len(w.Erased)
 	changes := t.status.Lost > 0 || resumes
 	t.status.Rows = w.Lost
-	t.status.MayRefillErased = changes && (w.MayRefillErased() || w.ErasedSince || r.amongDoubtful(w.Refill))
+	t.status.MayRefillErased = changes && (w.MayRefillErased() || w.ErasedSince || r.overlapsRisk(w.Refill))
 	switch {
 	case t.DryRun:
 		r.succeed(t)
@@ -289,8 +289,8 @@ func describeRefill(w *cluster.TableRewrites) string {
 		return fmt.Sprintf("a repair timed out on the topic (lost rows: %d, refilled: %d); "+
 			"repair the table again once all partitions can be read, before their records expire", w.Lost, w.Refilled)
 	case w.Inexact:
-		return fmt.Sprintf("a repair cannot tell whether all lost rows are back (lost: %d, refilled: %d), "+
-			"since the refilled ones may include expired, erased or repeated rows, or rank below older rows of their keys", w.Lost, w.Refilled)
+		return fmt.Sprintf("a repair may be incomplete (lost rows: %d, refilled: %d): "+
+			"refilled rows may include expired, erased or duplicate rows, or have too low a kafka_diverged", w.Lost, w.Refilled)
 	}
 	return fmt.Sprintf("a repair could not refill %d of the rows of lost files", w.Gone())
 }

@@ -183,7 +183,8 @@ func (w *valueWriter) add(r *batch.Record) (outcome, error) {
 const maybeNumber = "not decoded: 8 bytes may be a number, or have the id of another topic's schema; set " +
 	config.TableFormat + " to raw or schema-id"
 
-const ambiguousID = "also kept raw: the schema id may be another context's, and the columns wrong; set " + config.ValidationContext
+const ambiguousID = "ambiguous schema id: several contexts have it, so the columns may be wrong and the raw bytes are kept; set " +
+	config.ValidationContext
 
 const conflictingID = "also kept raw: the link cannot import some schemas, so the columns may be wrong; see `link status`"
 

@@ -79,7 +79,7 @@ func Table() command.Command {
 				Name: "drop", Args: "TOPIC", Run: dropTable, Confirm: command.Ask, Complete: command.TopicNames,
 				Summary: "delete a table's rows and files, also after its topic was deleted",
 				Details: "The files are deleted after object.store.delete.delay.ms, or at once from a data directory. If " + config.TableEnable +
-					" is still true, a new table starts at the log start. Restore points keep their files until they are deleted.",
+					" is still true, a new table starts at the log start. Files that a restore point needs stay until that point is deleted.",
 				Example: "orders",
 				Options: []command.Option{
 					id,

@@ -191,8 +191,8 @@ func showLastCopy(s *term.Sheet, c admin.LastCopy) {
 	case len(c.Permanent) > 0:
 		s.Line("copies stay until you delete these restore points, which do not expire: %s", someOf(c.Permanent, len(c.Permanent)))
 	case c.FilesMs < 0:
-		s.Line("the old files stay until deletions resume (a restart pauses them briefly); " +
-			"see `cluster doctor`, and get the time later with --dry-run")
+		s.Line("file deletion is paused or failing, so the time of the last copy's deletion is unknown; " +
+			"see `cluster doctor`, or rerun with --dry-run in a few minutes if a node has just restarted")
 	case c.Problem != "":
 		s.Line("the old files are deleted by about %s, unless restore points keep them; cannot list those: %s", at(c.FilesMs), c.Problem)
 	default:

@@ -70,7 +70,7 @@ func repairTable(r *command.Run) error {
 	}
 	gone := fmt.Sprint(result.Gone, " gone for good")
 	if status.Inexact {
-		result.Gone, gone = -1, fmt.Sprintf("where the lost files had %d; whether any are gone is unknown", status.Rows)
+		result.Gone, gone = -1, fmt.Sprintf("%d lost; the number still missing is unknown", status.Rows)
 		r.Note("warning: the refilled rows may include expired, erased or repeated ones, or rank below older rows of their keys, " +
 			"so their number does not prove a full repair")
 	}
