@@ -91,8 +91,7 @@ func (c *cursor) wasErased(ctx context.Context, h *batch.Header, id rowID) (bool
 		}
 		predates, known := c.predates(r.Read, h, kafka.Offset(id.offset))
 		// A row beyond the mark came from an earlier log, of which this one may be a copy.
-		copied := h.LeaderEpoch <= c.partition.SeedEpoch() || c.topic.Mirror != nil
-		doubtful = doubtful || !known || (copied && id.offset >= int64(r.Read.End))
+		doubtful = doubtful || !known || (c.copied(h) && id.offset >= int64(r.Read.End))
 		return predates
 	})
 	if !erased && doubtful {
@@ -100,6 +99,11 @@ func (c *cursor) wasErased(ctx context.Context, h *batch.Header, id rowID) (bool
 			"erased rows may be back, so erase them again"
 	}
 	return erased, nil
+}
+
+// copied reports whether a batch may come from another log, by a restore or a mirror.
+func (c *cursor) copied(h *batch.Header) bool {
+	return h.LeaderEpoch <= c.partition.SeedEpoch() || c.topic.Mirror != nil
 }
 
 // predates reports whether a record was in the log that a mark describes. That is unknown for a copy from another

@@ -69,7 +69,7 @@ func (c *cursor) skips(ctx context.Context, h *batch.Header, r *batch.Record) (b
 func (c *cursor) isCovered(h *batch.Header, id rowID) bool {
 	offset, doubtful := kafka.Offset(id.offset), false
 	// The ranks of a restored or mirrored record's offset may be those of a topic that the table has read in between.
-	copied := h.LeaderEpoch <= c.partition.SeedEpoch() || c.topic.Mirror != nil
+	copied := c.copied(h)
 	if rank := c.rankAt(offset); !copied && !rank.Inexact && rank.Diverged >= 0 {
 		id.diverged = rank.Diverged
 	}

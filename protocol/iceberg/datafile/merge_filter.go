@@ -12,12 +12,16 @@ func Filter(s iceberg.Schema, data []byte, keep func(*Row) bool, pause func(byte
 	if err := Verify(data); err != nil {
 		return File{}, err
 	}
-	return Salvage(s, data, keep, pause)
+	return filterFile(s, data, true, keep, pause)
 }
 
 // Salvage is like Filter, but also takes a corrupt file whose footer can be read. It leaves out the row groups that
 // have a corrupt page.
 func Salvage(s iceberg.Schema, data []byte, keep func(*Row) bool, pause func(bytes int) error) (File, error) {
+	return filterFile(s, data, Verify(data) == nil, keep, pause)
+}
+
+func filterFile(s iceberg.Schema, data []byte, intact bool, keep func(*Row) bool, pause func(bytes int) error) (File, error) {
 	m := merger{file: newBuilder(s), codec: getCodec(), pause: pause}
 	defer m.codec.release()
 	src := inMemory(data)
@@ -25,7 +29,6 @@ func Salvage(s iceberg.Schema, data []byte, keep func(*Row) bool, pause func(byt
 	if err != nil {
 		return File{}, err
 	}
-	intact := Verify(data) == nil
 	for _, g := range groups {
 		g.data = data
 		if !intact {

@@ -140,7 +140,7 @@ func (w *Writer) addPosition(partition int32, offset, timestamp int64) {
 	if w.diverged != nil && w.Diverged >= 0 {
 		w.diverged.addInteger(0, fromInt64(w.Diverged))
 	}
-	if timestamp >= 0 && timestamp <= maxTimestamp {
+	if RowTime(timestamp) != NoTime {
 		w.file.columns[colTimestamp].addInteger(0, fromInt64(timestamp*1000))
 	}
 }
