@@ -67,3 +67,14 @@ func (t *Table) CurrentFiles(visit func(name string, size int64) bool) error {
 	}
 	return nil
 }
+
+// CurrentNames is like Names, but visits only the metadata file, the sidecars and the files of the current snapshot.
+func (t *Table) CurrentNames(visit func(name string)) error {
+	if t.name != "" {
+		visit(t.name)
+	}
+	return t.CurrentFiles(func(name string, _ int64) bool {
+		visit(name)
+		return true
+	})
+}

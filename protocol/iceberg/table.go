@@ -97,15 +97,6 @@ func (t *Table) Names(visit func(name string)) error {
 	for _, item := range t.meta.MetadataLog {
 		visit(baseName(item.File))
 	}
-	return t.names(t.meta.Snapshots, visit)
-}
-
-// CurrentNames is like Names, but visits only the metadata file, the sidecars and the files of the current snapshot.
-func (t *Table) CurrentNames(visit func(name string)) error {
-	return t.names(t.meta.Snapshots[max(0, len(t.meta.Snapshots)-1):], visit)
-}
-
-func (t *Table) names(snapshots []snapshot, visit func(name string)) error {
 	if t.name != "" {
 		visit(t.name)
 	}
@@ -119,7 +110,7 @@ func (t *Table) names(snapshots []snapshot, visit func(name string)) error {
 			visit(name)
 		}
 	}
-	for _, s := range snapshots {
+	for _, s := range t.meta.Snapshots {
 		manifests, err := readList(t.files, s)
 		if err != nil {
 			return err
