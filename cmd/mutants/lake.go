@@ -34,7 +34,7 @@ var lakeMutants = []mutant{
 	{"LAKE", "a time beyond the year 9999 is stored", "protocol/schema/internal/shape/time.go",
 		" || x > maxMicros/micros:", ":", []string{"./" + columnsDir}},
 	{"LAKE", "a field that does not fit is dropped", columnsDir + "value.go",
-		"v.complete = false\n		v.problem,", "v.problem,", []string{"./" + columnsDir}},
+		"v.complete = false\n		v.problem, v.reason = unfit,", "v.problem, v.reason = unfit,", []string{"./" + columnsDir}},
 	{"LAKE", "a rounded value is not kept raw", columnsDir + "value.go",
 		"(loss.Rounded && w.upgraded)", "false", []string{"./" + columnsDir}},
 	{"LAKE", "a number is decoded with another topic's schema", columnsDir + "value.go",
