@@ -154,14 +154,8 @@ func (s *sweep) list(ctx context.Context, e *evidence) error {
 		return err
 	}
 	endRun()
-	if e.leadsMeta && e.image.Fence().Era() > 0 { // metadata that have forgotten a table needed a takeover
-		roots, err := restorepoint.UnknownTables(ctx, s.objects, e.image)
-		if err != nil {
-			return err
-		}
-		for _, root := range roots {
-			strays[root] = forgottenTable(root)
-		}
+	if err := strays.addForgottenTables(ctx, s.objects, e); err != nil {
+		return err
 	}
 	deleted.revoke(e.image)
 	if s.known || len(strays) == 0 { // the advice is to delete, which needs the same proof as a sweep

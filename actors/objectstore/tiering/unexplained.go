@@ -1,6 +1,7 @@
 package tiering
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -43,8 +44,6 @@ type strays struct {
 	objects, bytes int64
 }
 
-func forgottenTable(root string) strays { return strays{reason: unknownTable, first: root} }
-
 // unexplained is what one listing has found, by directory.
 type unexplained map[string]strays
 
@@ -58,6 +57,18 @@ func (u unexplained) add(dir tier.Dir, o objectstore.Object, why reason) {
 	}
 	s.objects, s.bytes = s.objects+1, s.bytes+o.Size
 	u[dir.String()] = s
+}
+
+// addForgottenTables adds the directories of tables that the metadata lack. Only a takeover can have led to that.
+func (u unexplained) addForgottenTables(ctx context.Context, store objectstore.Store, e *evidence) error {
+	if !e.leadsMeta || e.image.Fence().Era() == 0 {
+		return nil
+	}
+	roots, err := restorepoint.UnknownTables(ctx, store, e.image)
+	for _, root := range roots {
+		u[root] = strays{reason: unknownTable, first: root}
+	}
+	return err
 }
 
 // conditions describes what the listing before has found too. A single listing may be ahead of its evidence. needed
