@@ -23,7 +23,7 @@ type TableSeed struct {
 	Logs map[kafka.PartitionIndex]RestoredLog `json:"Logs,omitempty"`
 	// MayBeEmpty says that the table was new or dropped at that time, so that a lack of files is no loss.
 	MayBeEmpty bool `json:"MayBeEmpty,omitempty"`
-	// Partial skips the data files that are missing or corrupt.
+	// Partial accepts a version with missing or corrupt files if no whole one has the rows of the point.
 	Partial bool `json:"Partial,omitempty"`
 }
 
@@ -117,9 +117,19 @@ func (s *TableSeed) OnlyGained(rows int64, later *TableProgress) bool {
 	return s.Progress == nil || rows-s.Rows >= later.Appended-s.Progress.Appended
 }
 
-// Rewind moves a later version's positions back if it may have passed over records that the point's log has: to the
-// point's after a gap, a takeover or with another topic, and to lastShared after an election. It reports whether it
-// did. s may be nil.
+// OnlyRepaired reports whether no row was erased or has expired between the point and a later version, so that the
+// latter lacks only rows that a repair could not find.
+func (s *TableSeed) OnlyRepaired(later *TableProgress) bool {
+	if s.Progress == nil {
+		return false
+	}
+	point := &s.Progress.Rewrites
+	return later.Rewrites.Expired == point.Expired && slices.Equal(later.Rewrites.Erased, point.Erased)
+}
+
+// Rewind moves the positions of a version newer than the restore point back, so that the table skips no restored record.
+// After a gap, takeover or attach, they return to the point's positions; after an election, to lastShared.
+// It reports whether it replaced the positions. s may be nil.
 func (s *TableSeed) Rewind(later *TableProgress, now kafka.Timestamp) bool {
 	if s == nil || s.Progress == nil || len(s.Sources) > 1 { // the latter has the positions of an earlier point
 		return false

@@ -70,7 +70,7 @@ var lakeMutants = []mutant{
 	{"LAKE", "the sweep ignores restore points", lakeDir + "pins.go",
 		"if !held[dir].has(u.file) {", "if held[dir] != nil {", lakeTests},
 	{"LAKE", "a restore prefers a version that has lost rows", "actors/objectstore/restorepoint/table_version.go",
-		"(continues && onlyGained)", "continues || onlyGained", lakeTests},
+		"(continues(v) && onlyGained)", "continues(v) || onlyGained", lakeTests},
 	{"LAKE", "a restored table skips what the old one has missed", lakeDir + "restore.go",
 		"case c.seed.Rewind(p, now):", "case false:", lakeTests},
 	{"LAKE", "a truncated file counts as present", "actors/objectstore/restorepoint/table_version.go",

@@ -21,7 +21,7 @@ func (x *verification) readTables(ctx context.Context, s objectstore.Store, tabl
 		case own.Metadata != "":
 			v, err = x.table(ctx, s, own)
 		default: // it was still being restored, and the finished copy stands in for its source
-			v, _, err = ChooseTable(ctx, x.Open, t.Seed, own)
+			v, _, err = ChooseTable(ctx, x.Open, t.Seed, own, nil)
 			if err != nil && x.listed != nil { // a source that is gone must not stop the points of all else
 				err = objectstore.ErrNotFound
 			}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -171,32 +172,61 @@ func foreignVersion(source cluster.TableSource, name string) bool {
 	return source.Signature != "" && !iceberg.HasSignature(name, source.Signature) && !iceberg.HasSignature(name, moved)
 }
 
-// ChooseTable returns the version from which to restore the table whose directory is own. That is the source's newest
-// one if the table has only gained rows since the point, and otherwise the point's. note is to be reported as
-// a gap. There is no version if the table is empty.
-func ChooseTable(ctx context.Context, open func(string) (objectstore.Store, error), seed *cluster.TableSeed,
-	own cluster.TableSource) (chosen *TableVersion, note string, _ error) {
-	var rejected []*TableVersion
-	usable := func(v *TableVersion) bool { return len(v.Lost) == 0 || (seed.Partial && v.Err == nil) }
-	for _, source := range seed.Sources {
-		s, err := open(source.Store)
-		if err != nil {
-			return nil, "", err
+// CorruptFiles has the files of a restore's sources that have failed their checksums. A listing does not show those.
+type CorruptFiles map[StoredFile]bool
+
+// StoredFile is a key in the store with a URL.
+type StoredFile struct{ Store, Key string }
+
+func (c CorruptFiles) addToLost(v *TableVersion) {
+	for _, f := range v.Files {
+		if c[StoredFile{v.Store, f.Key}] && !slices.Contains(v.Lost, f.Key) {
+			v.Lost = append(v.Lost, f.Key)
 		}
-		versions, err := TableVersions(ctx, s, source)
-		if err != nil {
+	}
+}
+
+func (v *TableVersion) whole() bool { return len(v.Lost) == 0 }
+
+// ChooseTable returns the version from which to restore the table whose directory is own. That is the source's newest
+// one if the table has only gained rows since the point, and otherwise the point's. A partial restore accepts lost
+// files only if neither is whole. note is to be reported as a gap. There is no version if the table is empty.
+func ChooseTable(ctx context.Context, open func(string) (objectstore.Store, error), seed *cluster.TableSeed,
+	own cluster.TableSource, corrupt CorruptFiles) (chosen *TableVersion, note string, _ error) {
+	continues := func(v *TableVersion) bool { return v.ID == own.ID && v.Generation == own.Generation }
+	hasPointRows := func(v *TableVersion) bool {
+		onlyGained := seed.OnlyGained(v.Rows, &v.Progress)
+		return v.Err == nil && (slices.Contains(seed.Sources, v.TableSource) || (continues(v) && onlyGained))
+	}
+	var rejected []*TableVersion
+	for _, source := range seed.Sources {
+		var versions []*TableVersion
+		s, err := open(source.Store)
+		if err == nil {
+			versions, err = TableVersions(ctx, s, source)
+		}
+		dispensable := seed.Partial && slices.ContainsFunc(rejected, hasPointRows)
+		if err != nil && (!dispensable || errors.Is(err, objectstore.ErrUnavailable)) {
 			return nil, "", err
 		}
 		for _, v := range versions {
-			continues := v.ID == own.ID && v.Generation == own.Generation
-			onlyGained := seed.OnlyGained(v.Rows, &v.Progress)
-			if usable(v) && (v.TableSource == source || (continues && onlyGained)) {
+			corrupt.addToLost(v)
+			if v.whole() && hasPointRows(v) {
 				return v, v.compareLater(rejected, own), nil
 			}
 			rejected = append(rejected, v)
 		}
 	}
-	if i := slices.IndexFunc(rejected, usable); i >= 0 {
+	i := slices.IndexFunc(rejected, func(v *TableVersion) bool { return v.whole() && continues(v) && seed.OnlyRepaired(&v.Progress) })
+	switch broken := slices.IndexFunc(rejected, hasPointRows); {
+	case i >= 0:
+	case broken >= 0 && seed.Partial:
+		return rejected[broken], rejected[broken].compareLater(rejected[:broken], own), nil
+	case broken >= 0 && seed.Rows > 0: // any other version would give up the point's intact rows
+	default:
+		i = slices.IndexFunc(rejected, func(v *TableVersion) bool { return v.whole() || (seed.Partial && v.Err == nil) })
+	}
+	if i >= 0 {
 		if seed.Rows > 0 {
 			note = fmt.Sprintf("the version of the restore point, with %d rows, is lost; restored %s instead", seed.Rows, rejected[i].URL())
 		} else if seed.Progress == nil && rejected[i].Generation > seed.Sources[0].Generation {
@@ -221,6 +251,8 @@ func (v *TableVersion) compareLater(rejected []*TableVersion, own cluster.TableS
 		if other.ID == own.ID && (refilled || other.Err != nil || other.Progress.Appended > v.Progress.Appended) {
 			v.Later = append(v.Later, other.URL())
 			note = cmp.Or(note, "the rows that the table got after the restore point were not restored, and are only in "+other.URL())
+		} else if !v.whole() && other.Rows > 0 { // a merge may have copied the rows of the lost files
+			v.Later = append(v.Later, other.URL())
 		}
 		if erased := other.Progress.Rewrites.Erased; len(erased) > 0 && !slices.Equal(erased, v.Progress.Rewrites.Erased) {
 			note = "rows that were erased after the restore point are back; erase them again"

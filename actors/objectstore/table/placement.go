@@ -139,9 +139,9 @@ func (p *placement) continueAt(offset kafka.Offset) {
 	p.locate(p.done)
 }
 
-// markUnchecked marks the positions as unplaced that a restore's source had adopted after a takeover, but not yet checked.
-// They may be those of another copy's log, which the restored log's epochs would not reveal.
-func markUnchecked(p *cluster.TableProgress, seed *cluster.TableSeed, topic *cluster.Topic) {
+// markUnverifiedAsAttached forces a new placement for positions that the source cluster adopted after a takeover and never
+// verified. They may refer to the other cluster's log, and leader epochs cannot detect that.
+func markUnverifiedAsAttached(p *cluster.TableProgress, seed *cluster.TableSeed, topic *cluster.Topic) {
 	if seed.Progress == nil || seed.Progress.Era == 0 {
 		return
 	}

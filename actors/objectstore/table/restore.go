@@ -3,8 +3,10 @@ package table
 import (
 	"bytes"
 	"cmp"
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"path"
 	"slices"
 	"strings"
@@ -24,7 +26,7 @@ import (
 // maxCopyTime ends a round of a long copy, so that other tables get their turn.
 const maxCopyTime = 10 * time.Second
 
-var errNotCopied = errors.New("it cannot be restored")
+var errNotCopied = errors.New("cannot copy the table from its restore source")
 
 // tableCopy is the progress of a restore. After a failure, or on another node, it is planned again from the listings.
 type tableCopy struct {
@@ -33,8 +35,15 @@ type tableCopy struct {
 	store   objectstore.Store          // of from
 	note    string
 	next    cluster.Table
-	pending []objectstore.Object
-	unnamed map[string]bool // the keys in pending that only a refill needs
+	pending []pendingFile
+	corrupt restorepoint.CorruptFiles
+}
+
+// pendingFile is a file of the source that has yet to be copied.
+type pendingFile struct {
+	objectstore.Object
+	name     string // of the copy
+	verified bool   // it is useless unless its checksum matches
 }
 
 // restore takes the place of all other steps while the table has a seed. It copies the data files, and then commits
@@ -50,10 +59,16 @@ func (r *round) restore() {
 			return err
 		}
 		if c == nil || c.seed != r.state.Seed {
-			c, err = r.dir.planCopy(r.state)
+			c, err = r.dir.planCopy(r.state, restorepoint.CorruptFiles{})
 		}
 		for end := r.now() + maxCopyTime; err == nil && len(c.pending) > 0 && r.now() < end; {
-			err = r.dir.copyFile(c)
+			f := c.pending[0]
+			c.pending = c.pending[1:]
+			err = confirmLoss(func() error { return r.dir.copyFile(c, f) })
+			if f.verified && isLoss(err) { // another version may do without it
+				c.corrupt[restorepoint.StoredFile{Store: c.from.Store, Key: f.Key}] = true
+				c, err = r.dir.planCopy(r.state, c.corrupt)
+			}
 		}
 		if err != nil && !errors.Is(err, objectstore.ErrUnavailable) && !errors.Is(err, objectstore.ErrFenced) {
 			return fmt.Errorf("%w: %w", errNotCopied, err)
@@ -72,10 +87,10 @@ func (r *round) restore() {
 	})
 }
 
-func (d *directory) planCopy(t *cluster.Table) (c *tableCopy, err error) {
-	c = &tableCopy{seed: t.Seed, next: *t}
+func (d *directory) planCopy(t *cluster.Table, corrupt restorepoint.CorruptFiles) (c *tableCopy, err error) {
+	c = &tableCopy{seed: t.Seed, next: *t, corrupt: corrupt}
 	c.next.Seed = nil
-	c.from, c.note, err = d.chooseSource(t)
+	c.from, c.note, err = d.chooseSource(t, corrupt)
 	if err != nil || c.from == nil {
 		return c, err
 	}
@@ -90,38 +105,50 @@ func (d *directory) planCopy(t *cluster.Table) (c *tableCopy, err error) {
 	if err != nil {
 		return nil, err
 	}
-	c.pending = slices.DeleteFunc(slices.Clone(c.from.Files), func(f objectstore.Object) bool {
+	intact := map[string]bool{}
+	for _, f := range c.from.Files {
 		name := path.Base(f.Key)
+		if slices.Contains(c.from.Lost, f.Key) || corrupt[restorepoint.StoredFile{Store: c.from.Store, Key: f.Key}] {
+			intact[f.Key] = false
+			continue
+		}
+		intact[f.Key] = true
 		wanted := iceberg.IsDataFile(name) || c.from.Err != nil
-		needed := iceberg.IsSidecar(name) || (wanted && copied[name] != f.Size)
-		return !needed || slices.Contains(c.from.Lost, f.Key)
-	})
+		if iceberg.IsSidecar(name) || (wanted && copied[name] != f.Size) {
+			c.pending = append(c.pending, pendingFile{Object: f, name: name, verified: iceberg.IsDataFile(name)})
+		}
+	}
 	c.store, err = d.objects.Open(c.from.Store)
-	if err == nil && c.from.Progress.Rewrites.Refill != nil {
-		err = d.planUnnamed(c, copied)
+	target := d.directory(d.ctx, &c.next)
+	needsRepair := len(c.from.Lost) > 0 || c.from.Progress.Rewrites.Refill != nil
+	if err == nil && needsRepair {
+		err = target.planSalvage(c, intact, copied)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return c, d.directory(d.ctx, &c.next).inheritCopy(c)
+	return c, target.inheritCopy(c)
 }
 
-// planUnnamed adds the data files in which an unfinished refill looks for lost rows. copied has sizes by name.
-func (d *directory) planUnnamed(c *tableCopy, copied map[string]int64) error {
-	source, named := c.next, map[string]bool{}
+// planSalvage adds the data files in which a repair looks for lost rows: the corrupt ones, and those that the version
+// does not name. intact has the named files by key, and copied has sizes by name.
+func (d *directory) planSalvage(c *tableCopy, intact map[string]bool, copied map[string]int64) error {
+	source := c.next
 	source.Progress = c.from.Progress
-	for _, f := range c.from.Files {
-		named[f.Key] = true
-	}
-	c.unnamed = map[string]bool{}
+	last, _, _ := iceberg.ParseName(c.from.Metadata)
 	return objectstore.Walk(d.ctx, c.store, c.from.Dir(), func(o objectstore.Object) error {
 		f := file{generation: source.Generation, name: strings.TrimPrefix(o.Key, c.from.Dir())}
 		f.version, _, _ = iceberg.ParseName(f.name)
 		plausible := iceberg.IsDataFile(f.name) && o.Size <= fileCopies*maxFileBytes
-		wanted := plausible && f.version <= source.Progress.Rewrites.Refill.Version && !d.foreign(&source, f)
-		if wanted && !named[o.Key] && copied[f.name] != o.Size {
-			c.pending = append(c.pending, o)
-			c.unnamed[o.Key] = true
+		whole, named := intact[o.Key]
+		if whole || !plausible || f.version > last || d.foreign(&source, f) {
+			return nil
+		}
+		if named { // the sweep compares only sizes, so it would miss the loss if the copy kept its name
+			f.name = d.dataFileName(f.version, rand.New(rand.NewChaCha8(sha256.Sum256([]byte(f.name)))))
+		}
+		if size, found := copied[f.name]; !found || size != o.Size {
+			c.pending = append(c.pending, pendingFile{Object: o, name: f.name})
 		}
 		return nil
 	})
@@ -137,14 +164,14 @@ func (d *directory) inheritCopy(c *tableCopy) error {
 	}
 	files := make([]file, len(c.pending))
 	for i, o := range c.pending {
-		files[i].name = path.Base(o.Key)
+		files[i].name = o.name
 		files[i].version, _, _ = iceberg.ParseName(files[i].name)
 	}
 	return d.inherit(&source, files)
 }
 
 // chooseSource prefers what this cluster has already written, then the seed's sources, and then an operator's copy.
-func (d *directory) chooseSource(t *cluster.Table) (_ *restorepoint.TableVersion, note string, _ error) {
+func (d *directory) chooseSource(t *cluster.Table, corrupt restorepoint.CorruptFiles) (_ *restorepoint.TableVersion, note string, _ error) {
 	own := t.Source()
 	own.Signature = iceberg.Signature(d.location())
 	written, err := restorepoint.TableVersions(d.ctx, d.objects, own)
@@ -157,8 +184,9 @@ func (d *directory) chooseSource(t *cluster.Table) (_ *restorepoint.TableVersion
 		}
 	}
 	seed := *t.Seed
-	seed.Partial = d.partial(t.Seed)
-	v, note, err := restorepoint.ChooseTable(d.ctx, d.objects.Open, &seed, own)
+	// The option can be added to a restored cluster that is already in use.
+	seed.Partial = seed.Partial || (seed.NeedsOtherStore() && d.restorePartial)
+	v, note, err := restorepoint.ChooseTable(d.ctx, d.objects.Open, &seed, own, corrupt)
 	if err == nil || errors.Is(err, objectstore.ErrUnavailable) {
 		return v, note, err
 	}
@@ -170,7 +198,7 @@ func (d *directory) chooseSource(t *cluster.Table) (_ *restorepoint.TableVersion
 			return nil, "", err
 		}
 	}
-	v, note, _ = restorepoint.ChooseTable(d.ctx, d.objects.Open, &seed, own) // the source's error says more
+	v, note, _ = restorepoint.ChooseTable(d.ctx, d.objects.Open, &seed, own, corrupt) // the source's error says more
 	if v == nil && seed.Partial && isLoss(err) {
 		v = d.corruptSource(t.Seed)
 	}
@@ -214,17 +242,9 @@ func (d *directory) corruptSource(seed *cluster.TableSeed) *restorepoint.TableVe
 	return v
 }
 
-// partial reports whether to skip lost files. The option can be added to a restored cluster that is already in use.
-func (d *directory) partial(seed *cluster.TableSeed) bool {
-	return seed.Partial || (seed.NeedsOtherStore() && d.restorePartial)
-}
-
-// copyFile copies the next file. The sweep reports those that a partial restore has skipped.
-func (d *directory) copyFile(c *tableCopy) error {
-	f := c.pending[0]
-	c.pending = c.pending[1:]
-	key := c.next.Dir() + path.Base(f.Key)
-	if !iceberg.IsDataFile(path.Base(key)) || c.unnamed[f.Key] { // a refill salvages corrupt files too
+func (d *directory) copyFile(c *tableCopy, f pendingFile) error {
+	key := c.next.Dir() + f.name
+	if !f.verified {
 		data, err := c.store.Get(d.ctx, f.Key, max(f.Size, iceberg.MaxFileSize))
 		if err != nil {
 			return err
@@ -232,12 +252,10 @@ func (d *directory) copyFile(c *tableCopy) error {
 		return d.objects.Put(d.ctx, key, int64(len(data)), bytes.NewReader(data))
 	}
 	body := datafile.NewVerifiedReader(f.Size, func(p []byte, offset int64) error { return c.store.ReadAt(d.ctx, f.Key, p, offset) })
-	switch err := d.objects.Put(d.ctx, key, f.Size, body); {
-	case err == nil:
-		d.written.AddInt64(f.Size)
-	case !d.partial(c.seed), !isLoss(err):
+	if err := d.objects.Put(d.ctx, key, f.Size, body); err != nil {
 		return fmt.Errorf("copying %s: %w", f.Key, err)
 	}
+	d.written.AddInt64(f.Size)
 	return nil
 }
 
@@ -265,11 +283,11 @@ func (r *round) resume(c *tableCopy, now kafka.Timestamp) {
 		markAdopted(&c.next, &own, r.topic)
 	case c.seed.Progress != nil && slices.Contains(c.seed.Sources, c.from.TableSource):
 		*p = *c.seed.Progress
-		markUnchecked(p, c.seed, r.topic)
+		markUnverifiedAsAttached(p, c.seed, r.topic)
 	case c.seed.Rewind(p, now):
-		markUnchecked(p, c.seed, r.topic)
+		markUnverifiedAsAttached(p, c.seed, r.topic)
 	default:
-		markUnchecked(p, c.seed, r.topic)
+		markUnverifiedAsAttached(p, c.seed, r.topic)
 		own.Progress.Topic = p.Topic
 		markAdopted(&c.next, &own, r.topic)
 	}
@@ -343,7 +361,7 @@ func (c *coordinator) reportRestore(d *duty, t *cluster.Table) {
 	subject := cluster.TablesDir + d.subject
 	if t != nil && len(t.Progress.NotRestored) > 0 && c.restoreFrom != "" {
 		c.node.Health.Conditions.Raise(health.RestoreNeedsSource, health.Condition{Subject: subject, Advice: restorepoint.SaveLaterRows,
-			Problem: fmt.Sprintf("the rows that the table of %s got after the restore point are only in %s", t.Name,
+			Problem: fmt.Sprintf("rows of the table of %s that were not restored may be in %s", t.Name,
 				restorepoint.Summary(t.Progress.NotRestored))})
 		return
 	}

@@ -1,0 +1,129 @@
+package actortest
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"testing"
+	"time"
+
+	"chronik/actors/cluster"
+	"chronik/actors/node/health"
+	"chronik/protocol/config"
+	"chronik/protocol/iceberg/datafile/datafiletest"
+)
+
+// mergeAfterPoint returns a table with ten rows in one file, of which a restore point has "0a 1b" in two others.
+// The point's topic has no records.
+func mergeAfterPoint(t *testing.T) (w lakeScene, pinned []string, merged string) {
+	w = newTableWithHistory(t, cluster.MaxLevel)
+	w.trim("t", 2)
+	w.takePoint()
+	pinned = w.filesWith(".parquet")
+	for i, value := range "cdefghij" {
+		w.put(0, string(value))
+		w.await("the row", func() bool { return w.table().Rows == int64(i+3) })
+	}
+	w.await("the merge", func() bool { return w.table().Files == 1 })
+	return w, pinned, slices.Max(w.filesWith(".parquet"))
+}
+
+func (w lakeScene) spoil(key string, corrupt bool) {
+	if corrupt {
+		flipStoredBit(w.t, w.bucket(), key, 20)
+	} else {
+		w.loseObjects(key)
+	}
+}
+
+func (w lakeScene) restored(partial bool) lakeScene {
+	next := w.successor(1)
+	next.c.Nodes[0].Settings.RestorePartial = partial
+	next.boot()
+	return next
+}
+
+// TestRestoreFallsBackToIntactPoint: only a file from after the point is lost.
+func TestRestoreFallsBackToIntactPoint(t *testing.T) {
+	for _, corrupt := range []bool{false, true} {
+		for _, partial := range []bool{false, true} {
+			t.Run(fmt.Sprint(corrupt, partial), func(t *testing.T) {
+				w, _, merged := mergeAfterPoint(t)
+				w.spoil(merged, corrupt)
+				next := w.restored(partial)
+				next.expectRows("0a 1b")
+				next.c.awaitProblem(t, health.RestoreNeedsSource, w.table().Metadata)
+			})
+		}
+	}
+}
+
+// TestPartialRestoreBringsUnnamedFiles: no version is whole, and the repair needs the inputs of the merge.
+func TestPartialRestoreBringsUnnamedFiles(t *testing.T) {
+	for _, corrupt := range []bool{false, true} {
+		t.Run(fmt.Sprint(corrupt), func(t *testing.T) {
+			w, pinned, merged := mergeAfterPoint(t)
+			w.spoil(merged, corrupt)
+			w.spoil(pinned[0], corrupt)
+			broken, _ := w.bucket().Get(t.Context(), merged, 1<<20)
+			next := w.restored(true)
+			next.c.awaitProblem(t, health.TableFilesMissing, path.Base(merged))
+			copied := false
+			for _, data := range next.contents(".parquet") {
+				copied = copied || slices.Equal(data, broken)
+			}
+			if copied != corrupt {
+				t.Errorf("the corrupt file was copied: %v", copied)
+			}
+			next.c.RunFor(time.Minute) // the sweep must keep them
+			next.followRepairAdvice()
+			if rows := next.rows(); !slices.ContainsFunc(rows, func(r datafiletest.Row) bool { return r.Offset == 1 }) {
+				t.Fatal(rows)
+			}
+		})
+	}
+}
+
+// TestBrokenPointKeepsItsOtherRows: the later version is whole, but has given up the rows.
+func TestBrokenPointKeepsItsOtherRows(t *testing.T) {
+	w := newTableWithHistory(t, cluster.MaxLevel)
+	w.trim("t", 2)
+	w.takePoint()
+	lost := w.filesWith(".parquet")[0]
+	w.setConfigs("t", config.TableRetention+"=1000")
+	w.await("retention", func() bool { return w.table().Rows == 0 })
+	w.loseObjects(lost)
+	next := w.restored(false)
+	next.c.awaitProblem(t, health.TableStalled, path.Base(lost))
+	next.c.Nodes[0].Settings.RestorePartial = true
+	next.restartAll()
+	next.followRepairAdvice()
+	next.expectRows("1b")
+}
+
+// TestRestorePrefersRepairedVersion: the repair has already saved all that the point's version has.
+func TestRestorePrefersRepairedVersion(t *testing.T) {
+	for _, partial := range []bool{false, true} {
+		w := newTableWithHistory(t, cluster.MaxLevel)
+		w.takePoint()
+		w.loseObjects(w.filesWith(".parquet")[0])
+		w.followRepairAdvice()
+		w.put(0, "c")
+		w.expectRows("1b 2c")
+		w.restored(partial).expectRows("1b 2c")
+	}
+}
+
+// TestRestoredTopicReportsItsGap: the gap is dated by the restore, however old the kept table's last commit is.
+func TestRestoredTopicReportsItsGap(t *testing.T) {
+	w := newTableWithHistory(t, cluster.MaxLevel)
+	w.takePoint()
+	w.restartAll()
+	w.put(0, "c")
+	w.expectRows("0a 1b 2c")
+	w.deleteTopic()
+	w.c.Nodes[0].Skew += 48 * time.Hour
+	w.restartAll()
+	w.restoreTopic("t", "t", time.Time{})
+	w.c.awaitProblem(t, health.TableGap, "offsets occur again")
+}
