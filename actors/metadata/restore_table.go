@@ -22,8 +22,8 @@ func (d *decider) restoreTable(t *message.CreateTopic, id kafka.TopicID) {
 	if kept := d.im.KeptTable(t.Table); kept != nil {
 		table := *kept
 		table.Progress = kept.FinalProgress(kept.Committed)
-		t.Table.Rewind(&table.Progress, table.Committed)
-		d.attachTable(&table, id, 0)
+		t.Table.Rewind(&table.Progress, t.TableAt)
+		d.attachTable(&table, id, t.TableAt)
 	} else {
 		d.add(record{Tables: &tablesRecord{Set: []*cluster.Table{{Topic: id, Name: t.Name, Seed: t.Table}}}})
 	}

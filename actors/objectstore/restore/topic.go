@@ -77,8 +77,9 @@ func PlanTopic(ctx context.Context, objects *objectstore.Client, r *restorepoint
 	if err != nil {
 		return nil, fmt.Errorf("restore point %s: %w", m.ID, err)
 	}
+	var tableAt kafka.Timestamp
 	if table != nil {
-		table.Point = m.ID
+		table.Point, tableAt = m.ID, kafka.Timestamp(r.Now.UnixMilli())
 		if kept := r.Image.KeptTable(table); kept != nil {
 			keepTableConfigs(r, kept, configs, lifted)
 		} else {
@@ -88,7 +89,8 @@ func PlanTopic(ctx context.Context, objects *objectstore.Client, r *restorepoint
 	seed, err := newSeed("", m.ID, t.ID, rows.terms()[t.ID], configs, r.Broker)
 	seed.Gaps = s.gaps
 	return &restorepoint.TopicPlan{Point: m, Lifted: lifted, Missing: s.missing, Create: &message.CreateTopic{Name: r.As, Seed: seed,
-		Table: table, Partitions: t.Partitions, Configs: configs, ReplicationFactor: int16(min(int(t.ReplicationFactor), r.Nodes))}}, err
+		Table: table, TableAt: tableAt, Partitions: t.Partitions, Configs: configs,
+		ReplicationFactor: int16(min(int(t.ReplicationFactor), r.Nodes))}}, err
 }
 
 // checkSizes returns an error if an object with pieces of a topic is missing or too short.
