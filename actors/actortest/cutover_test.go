@@ -59,6 +59,7 @@ type cutover struct {
 	work     *Workload // hosts ledger and group
 	ledger   *Ledger
 	group    *Committer
+	rows     map[*Cluster]rowSet // all that its tables have had; nil in seeds without tables
 }
 
 var cutoverTopics = map[string]int32{"t": 2, tableTopic: 1, ledgerTopic: ledgerPartitions}
@@ -72,8 +73,12 @@ func runCutover(t *testing.T, seed uint64, struck map[cluster.MirrorState]int) u
 	if os.Getenv("CHRONIK_SIM_TELL") != "" {
 		x.Tell(func(line string) { t.Log(line) })
 	}
+	if seed%5 != 1 {
+		x.useTables()
+	}
 	x.begin()
 	x.link(x.standby, x.primary)
+	x.enableTables()
 	x.strikes = 6
 	switch seed % 3 {
 	case 0:
@@ -83,6 +88,7 @@ func runCutover(t *testing.T, seed uint64, struck map[cluster.MirrorState]int) u
 	case 2:
 		x.switchTwice()
 	}
+	x.verifyTables()
 	x.await("the end", func() bool { return true })
 	return x.Hash()
 }
@@ -338,6 +344,7 @@ func (x *cutover) drill() {
 		r, err := client.Await(client.AwaitLeader("t", 0), produceValue("t", []byte("drill")))
 		return err == nil && r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0
 	})
+	x.perhapsAwaitRows(x.standby)
 	x.await("the end of the drill", func() bool {
 		repeatCall(x, x.standby, admincall.LinkEndDrill, admincall.LinkSelection{Name: "l"})
 		return allMirrors(x.standby, (*cluster.Mirror).Copying)

@@ -51,6 +51,10 @@ type outsideTable struct {
 	file string
 }
 
+func newOutsideCatalog(t *testing.T, stores *ObjectStores) *outsideCatalog {
+	return &outsideCatalog{t: t, stores: stores, tables: map[string]*outsideTable{}}
+}
+
 func (o *outsideCatalog) read(url string) ([]byte, error) {
 	store, key, _ := strings.Cut(url, "/"+cluster.TablesDir)
 	return o.stores.At(store).Get(o.t.Context(), cluster.TablesDir+key, 1<<20)
@@ -123,7 +127,7 @@ func (o *outsideCatalog) boot(w *tieredCluster) publishingScene {
 
 func newPublishingScene(t *testing.T, nodes int, configs ...string) publishingScene {
 	x := newRestoreCluster(t, 1, nodes, nil, ObjectStoreURL)
-	w := (&outsideCatalog{t: t, stores: x.c.Objects, tables: map[string]*outsideTable{}}).boot(&tieredCluster{lossClients: x})
+	w := newOutsideCatalog(t, x.c.Objects).boot(&tieredCluster{lossClients: x})
 	w.awaitWritable()
 	w.createTable(1, nodes, configs...)
 	w.put(0, "a")
@@ -207,17 +211,21 @@ func TestForeignOutsideTableStays(t *testing.T) {
 	w.expectPublished("t")
 }
 
-func TestOutsideTableOfACopy(t *testing.T) {
-	const url = "s3://simulated/copy"
-	copyObjects := func(w publishingScene, prefix string) {
-		for _, key := range storedKeys(w.c.Objects.At(ObjectStoreURL), prefix) {
-			data, _ := w.c.Objects.At(ObjectStoreURL).Get(w.t.Context(), key, 1<<20)
-			_ = w.c.Objects.At(url).Put(w.t.Context(), key, int64(len(data)), bytes.NewReader(data))
-		}
+const copiedStoreURL = "s3://simulated/copy"
+
+// copyObjects copies the cluster's objects below a prefix to copiedStoreURL.
+func (w *tieredCluster) copyObjects(prefix string) {
+	store := w.c.Objects.At(w.c.Nodes[0].Settings.ObjectStore)
+	for _, key := range storedKeys(store, prefix) {
+		data, _ := store.Get(w.t.Context(), key, 1<<30)
+		_ = w.c.Objects.At(copiedStoreURL).Put(w.t.Context(), key, int64(len(data)), bytes.NewReader(data))
 	}
+}
+
+func TestOutsideTableOfACopy(t *testing.T) {
 	restore := func(w publishingScene) publishingScene {
 		w.takePoint()
-		x := newRestoreCluster(w.t, 2, 1, w.c.Objects, url)
+		x := newRestoreCluster(w.t, 2, 1, w.c.Objects, copiedStoreURL)
 		x.c.Nodes[0].Skew, x.c.Nodes[0].Settings.RestoreFrom = w.c.Now, ObjectStoreURL
 		return w.outside.boot(&tieredCluster{lossClients: x})
 	}
@@ -225,14 +233,14 @@ func TestOutsideTableOfACopy(t *testing.T) {
 		"restored":              restore,
 		"restored from level 5": restore,
 		"restored at level 5": func(w publishingScene) (next publishingScene) {
-			copyObjects(w, cluster.TablesDir)
+			w.copyObjects(cluster.TablesDir)
 			atLevel(cluster.Level5, func() { next = restore(w) })
 			return next
 		},
 		"copied with its store": func(w publishingScene) publishingScene {
-			copyObjects(w, "")
+			w.copyObjects("")
 			x := w.clone()
-			x.c.Nodes[0].Settings.ObjectStore = url
+			x.c.Nodes[0].Settings.ObjectStore = copiedStoreURL
 			return w.outside.boot(x)
 		},
 	} {

@@ -53,8 +53,10 @@ func (o *operator) startSnapshot(url string) *site {
 	for i, n := range s.c.Nodes {
 		n.Disk = o.snapshot.disks[i].Crash(o.rand, 1)
 		n.Settings = copySettings(o.snapshot.settings[i])
+		n.Settings.ObjectStore = url
 	}
 	s.protected = false
+	s.paused = s.paused || url == copiedStoreURL
 	s.boot()
 	s.awaitRedundancy()
 	s.c.RunFor(announceTime)
@@ -103,8 +105,9 @@ func (o *operator) startClone() bool {
 	if o.snapshot == nil || o.rand.IntN(2) == 0 {
 		o.copyDisks()
 	}
-	o.startSnapshot(o.owner().url())
+	clone := o.startSnapshot(o.owner().url())
 	o.claimPrefix()
+	clone.fenced = true
 	return true
 }
 
@@ -125,10 +128,11 @@ func (o *operator) promoteClone() bool {
 	slices.Reverse(o.sites)
 	s := o.owner()
 	s.c.RunFor(announceTime) // a node that has just started does not know the owner yet
+	s.fenced = false
 	s.alterFence(message.FenceTakeOver)
 	s.awaitWritable()
 	s.c.RunFor(announceTime)
-	s.protected = true
+	s.protected, o.sites[1].fenced = true, true
 	return true
 }
 
@@ -215,6 +219,7 @@ func (o *operator) restoreCluster() bool {
 	}
 	o.points, o.snapshot = nil, nil
 	s := o.newSite(oneOf(o.rand, operatorLayouts[:3]...), o.newName("s3://simulated/restored-"), p.dataModel)
+	s.paused = true
 	o.t.Logf("    %s to %d nodes", p.id, len(s.c.Nodes))
 	for _, n := range s.c.Nodes {
 		n.Settings.RestoreFrom, n.Settings.RestorePoint = source, p.id

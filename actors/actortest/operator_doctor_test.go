@@ -92,6 +92,10 @@ func (o *operator) follow(r remedy.Remedy) bool {
 		s.restartAll() // a cache may still serve the records of a missing object
 		o.checkTopic(s, r.Args[0])
 		s.trim(r.Args[0], int64(number(2)))
+	case r.Is(remedy.PublishTables):
+		s.publishTables()
+	case r.Is(remedy.ReplaceEntry):
+		s.runningBroker().ask(o.t, message.CmdPublishTables, message.PublishTables{Store: s.url(), Topic: r.Args[0], Replace: true})
 	case r.Is(remedy.DeleteObject):
 		o.deleteObjects(func(key string) bool { return key == r.Args[0] })
 	case r.Is(remedy.DeleteObjects):

@@ -37,6 +37,9 @@ func (o *operator) checkRequest(n *Node, url string, op objectstore.Operation, k
 	if url != n.Settings.ObjectStore {
 		n.world.Fail("a restored cluster changes its source: %v %s", op, key)
 	}
+	if url == copiedStoreURL { // no other cluster reads it
+		return nil
+	}
 	if op == objectstore.OpPut && o.bucketFull {
 		return objectstore.ErrDenied
 	}

@@ -18,6 +18,8 @@ type dataModel struct {
 	missing []tier.Key
 	// tables has the directories of the tables that this history has had.
 	tables []string
+	// paused says that this history was restored or moved to another store, and that `table publish` has not run since.
+	paused bool
 }
 
 // topicModel is a topic with one partition.
@@ -39,7 +41,7 @@ type ackedRecord struct {
 }
 
 func (m *dataModel) clone() *dataModel {
-	c := &dataModel{map[string]*topicModel{}, slices.Clone(m.deleted), slices.Clone(m.missing), slices.Clone(m.tables)}
+	c := &dataModel{map[string]*topicModel{}, slices.Clone(m.deleted), slices.Clone(m.missing), slices.Clone(m.tables), m.paused}
 	for name, t := range m.topics {
 		c.topics[name] = t.clone()
 	}

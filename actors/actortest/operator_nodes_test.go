@@ -129,6 +129,7 @@ func (c *Cluster) addBroker() *Node {
 		n.Settings.Role, n.Settings.Peers = like.Role, like.Peers
 	}
 	n.Settings.Kafka, n.Settings.ObjectStore = maps.Clone(like.Kafka), like.ObjectStore
+	n.Exchange = c.brokers()[0].Exchange
 	c.Nodes = append(c.Nodes, n)
 	return n
 }

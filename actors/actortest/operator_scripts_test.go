@@ -128,6 +128,25 @@ func TestOperatorScripts(t *testing.T) {
 			o.copyTableLate()
 			o.produce(o.owner(), first, 3)
 		}},
+		{"copies share an outside catalog", layout{1, 0}, func(o *operator) {
+			o.setTable(first, true)
+			for range 3 {
+				o.produce(o.owner(), first, 6)
+				o.checkTables()
+				o.eraseBefore()
+			}
+			o.checkTables()
+			o.runOnCopiedStore()
+			o.startClone()
+			o.promoteClone()
+			o.produce(o.sites[1], first, 3)
+			o.takePoint()
+			o.restoreCluster()
+			o.obeyDoctor()
+			o.produce(o.owner(), first, 3)
+			o.checkTables()
+			o.dropTable()
+		}},
 		{"full disks again and again", layout{1, 0}, func(o *operator) {
 			for range 4 {
 				o.fillDisks()

@@ -20,6 +20,8 @@ type site struct {
 	// protected says that no other cluster may delete its objects. That holds for a copy once it has had time to
 	// announce itself, and until it is detached.
 	protected bool
+	// fenced says that the cluster has had time to see that another one owns the prefix.
+	fenced bool
 }
 
 func (s *site) url() string { return s.c.Nodes[0].Settings.ObjectStore }

@@ -228,38 +228,51 @@ func (o *operator) attachTable() bool {
 	return true
 }
 
-func (o *operator) runTableTask(call *admincall.TableTaskCall, t *cluster.Table, keys ...string) {
+func (o *operator) runTableTask(call *admincall.TableTaskCall, req admincall.TableTaskRequest) {
 	s := o.owner()
-	if task := runTableTask(s.c, s.client, call, tableTaskFor(s.c, t, keys...)); task.Error != "" {
+	if task := runTableTask(s.c, s.client, call, req); task.Error != "" {
 		o.t.Fatalf("%s: %s", call.Name, task.Error)
 	}
 }
 
-func (o *operator) eraseKey() bool {
+func (o *operator) eraseKey() bool    { return o.erase(false) }
+func (o *operator) eraseBefore() bool { return o.erase(true) }
+
+// erase names the key of a random row, or else all times before that row's.
+func (o *operator) erase(byTime bool) bool {
 	s, t := o.owner(), o.anyTable()
 	if t == nil {
 		return false
 	}
 	rows, err := TableRows(o.stores.At(s.url()), t)
 	o.must(err)
-	key := oneOf(o.rand, rows...).Key
+	chosen, m := oneOf(o.rand, rows...), o.lake.of(t.Dir())
+	req := tableTaskFor(s.c, t, string(chosen.Key))
+	named := func(key []byte, _ int64) bool { return key != nil && bytes.Equal(key, chosen.Key) }
+	if byTime {
+		req = tableTaskFor(s.c, t)
+		req.BeforeMs = chosen.Timestamp + o.rand.Int64N(2)
+		named = func(_ []byte, ms int64) bool { return ms < req.BeforeMs }
+	}
 	for _, row := range rows {
-		if bytes.Equal(row.Key, key) {
-			o.lake.of(t.Dir()).givenUp[string(row.Value)] = true
+		if named(row.Key, row.Timestamp) {
+			m.givenUp[string(row.Value)] = true
 		}
 	}
 	if topic := s.byID(t.Topic); topic != nil && s.newest().FillsTable(s.newest().Stored(t.Topic)) {
 		for _, r := range topic.records { // an erasure first lets the table catch up
-			if r.key == string(key) {
-				o.lake.of(t.Dir()).givenUp[r.value] = true
+			if named([]byte(r.key), r.time.UnixMilli()) {
+				m.givenUp[r.value] = true
 			}
 		}
 	}
-	o.runTableTask(admincall.EraseRows, t, string(key))
+	o.runTableTask(admincall.EraseRows, req)
 	rows, err = TableRows(o.stores.At(s.url()), s.newest().Tables[t.Topic])
 	o.must(err)
-	if key != nil && slices.ContainsFunc(rows, func(row datafiletest.Row) bool { return bytes.Equal(row.Key, key) }) {
-		o.t.Fatalf("%s still has the key %q", t.Dir(), key)
+	for _, row := range rows {
+		if named(row.Key, row.Timestamp) {
+			o.t.Fatalf("%s still has the erased row at offset %d", t.Dir(), row.Offset)
+		}
 	}
 	return true
 }
@@ -292,7 +305,7 @@ func (o *operator) repairTable() bool {
 	}
 	o.must(store.Delete(o.t.Context(), key))
 	s.expectCondition(health.TableFilesMissing)
-	o.runTableTask(admincall.RepairTable, t)
+	o.runTableTask(admincall.RepairTable, tableTaskFor(s.c, t))
 	s.await("the end of the finding", func() bool { return !s.has(health.TableFilesMissing) })
 	o.must(store.Put(o.t.Context(), key, int64(len(content)), bytes.NewReader(content)))
 	return true

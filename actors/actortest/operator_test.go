@@ -67,18 +67,21 @@ var operatorActions = []operatorAction{
 	{"set a table's retention", 1, (*operator).expireRows},
 	{"drop a table", 1, (*operator).dropTable},
 	{"erase a key", 2, (*operator).eraseKey},
+	{"erase old rows", 2, (*operator).eraseBefore},
 	{"lose a table's file and repair it", 2, (*operator).repairTable},
 	{"attach a table", 3, (*operator).attachTable},
 	{"copy another cluster's table late", 5, (*operator).copyTableLate},
+	{"run a copy on a copied store", 1, (*operator).runOnCopiedStore},
 }
 
 // operator runs a cluster with tiering, tables, backups, compaction, transactions and ACLs, and draws one action after the
 // other. Each copy of the cluster has a world of its own; they share the store, and their clocks advance together.
 type operator struct {
-	t      *testing.T
-	rand   *rand.Rand
-	stores *ObjectStores
-	counts map[string]int // of actions and events
+	t       *testing.T
+	rand    *rand.Rand
+	stores  *ObjectStores
+	outside *outsideCatalog
+	counts  map[string]int // of actions and events
 	// schedule is backup.interval.ms. Even seeds have none: the newest point keeps all live objects, which hides faults.
 	schedule string
 
@@ -114,7 +117,7 @@ func TestSimulationOperator(t *testing.T) {
 		suite.Require(t, suite.Integration)
 	}
 	first, seeds := operatorSeeds(suite.Size[uint64](t, 35, 200))
-	counts, ran := map[string]int{"deleted object": 0, "finding": 0, "commit": 0}, 0
+	counts, ran := map[string]int{"deleted object": 0, "finding": 0, "commit": 0, "catalog POST": 0, "catalog DELETE": 0}, 0
 	for _, a := range operatorActions {
 		counts[a.name] = 0
 	}
@@ -179,6 +182,7 @@ func newOperator(t *testing.T, seed uint64, nodes layout, counts map[string]int)
 	o := &operator{t: t, rand: rand.New(rand.NewPCG(seed, 0x09e7a)), counts: counts, uncommitted: map[string]bool{},
 		deleted: map[kafka.TopicID]bool{}, lake: lakeModel{}, schedule: fmt.Sprint(seed % 2 * 3000)}
 	o.stores = &ObjectStores{Before: o.checkRequest}
+	o.outside = newOutsideCatalog(t, o.stores)
 	s := o.newSite(nodes, ObjectStoreURL, &dataModel{topics: map[string]*topicModel{}})
 	s.boot()
 	s.c.awaitBrokers()
@@ -220,7 +224,7 @@ func (o *operator) finish() {
 // newSite prepares a cluster with empty disks.
 func (o *operator) newSite(nodes layout, url string, m *dataModel) *site {
 	clients := newRestoreCluster(o.t, o.rand.Uint64(), nodes.brokers+nodes.controllers, o.stores, url)
-	s := &site{&tieredCluster{lossClients: clients}, m, true}
+	s := &site{tieredCluster: &tieredCluster{lossClients: clients}, dataModel: m, protected: true}
 	if nodes.controllers > 0 {
 		s.c.Dedicate(nodes.controllers)
 	}
@@ -231,6 +235,7 @@ func (o *operator) newSite(nodes layout, url string, m *dataModel) *site {
 			"log.retention.check.interval.ms": "1000", "backup.interval.ms": o.schedule, "backup.retention.ms": "3000"})
 		useCommonFile(n)
 	}
+	o.useCatalog(s)
 	o.sites = append(o.sites, s)
 	o.advanceOthers(s)
 	return s

@@ -1,0 +1,49 @@
+package actortest
+
+import (
+	"net/http"
+	"time"
+
+	"chronik/actors/env"
+	"chronik/actors/message"
+	"chronik/actors/node/health"
+)
+
+// useCatalog gives a site the outside catalog, and fails the run if it changes an entry without the right to.
+// The catalog itself checks that no drop purges.
+func (o *operator) useCatalog(s *site) {
+	exchange := func(r *http.Request) (env.HTTPResponse, error) {
+		o.counts["catalog "+r.Method]++
+		if r.Method != http.MethodGet && (s.paused || s.fenced) {
+			s.c.Fail("a copy changes the outside catalog (paused: %v, fenced: %v): %s %s", s.paused, s.fenced, r.Method, r.URL)
+		}
+		return o.outside.exchange(r)
+	}
+	for _, n := range s.c.Nodes {
+		n.Settings.Kafka["iceberg.catalog.uri"], n.Exchange = "http://catalog.invalid", exchange
+	}
+}
+
+func (s *site) publishTables() {
+	s.paused = false
+	s.await("the end of the pause", func() bool {
+		s.runningBroker().ask(s.t, message.CmdPublishTables, message.PublishTables{Store: s.url()})
+		return !s.newest().PublishingPaused(s.url())
+	})
+}
+
+// runOnCopiedStore is a drill with copies of the disks and of the store, in which the operator forgets to remove the catalog.
+func (o *operator) runOnCopiedStore() bool {
+	o.copyDisks()
+	o.owner().copyObjects("")
+	s := o.startSnapshot(copiedStoreURL)
+	s.protected = false
+	if s.has(health.PrefixFenced) {
+		s.alterFence(message.FenceTakeOver)
+	}
+	o.write(s)
+	s.c.RunFor(2 * time.Second)
+	o.stop(s)
+	delete(o.stores.stores, copiedStoreURL)
+	return true
+}
