@@ -2,13 +2,14 @@ package table
 
 import (
 	"bytes"
+	"encoding/json"
 	"hash/crc32"
 
 	"chronik/protocol/iceberg/datafile"
 	"chronik/protocol/schema"
 )
 
-// keySchemas notices that a table's decoded keys have more than one schema. One key may then have several forms, such as
+// keySchemas notices that a table's keys differ in schema or fields. One key may then have several forms, such as
 // with and without an added field. An erasure only warns of that, since the other form could also be another key.
 type keySchemas struct {
 	first   keySchema
@@ -16,30 +17,41 @@ type keySchemas struct {
 	several bool
 }
 
-// keySchema identifies a key's schema. If the id is in a header, which an erasure does not read, the key's fields stand in.
+// keySchema identifies a key's form. Its fields stand in for a schema id that it lacks or has in a header, which an erasure
+// does not read. They also count if the producer wrote JSON, since one JSON schema allows several sets of fields.
 type keySchema struct {
-	id     int32
-	fields uint32
+	decoded bool
+	id      int32
+	fields  uint32
 }
 
 // add notes a row's key. asText says that the erasure compares keys by their text.
 func (k *keySchemas) add(row *datafile.Row, asText bool) {
-	if k.several || !hasDecodedKey(row) {
+	if k.several || row.Key == nil {
 		return
 	}
-	if asText && !bytes.HasPrefix(row.Key, []byte("{")) { // a string or number has the same text with any schema
-		return
-	}
-	var s keySchema
-	if frame, err := schema.ParseFrame(nil, row.KeyBytes); err == nil {
-		s.id = frame.ID
-	} else {
-		s.fields = sumOfNames(row.Key)
-	}
+	s := schemaOfKey(row, asText)
 	if !k.seen {
 		k.first, k.seen = s, true
 	}
 	k.several = s != k.first
+}
+
+func schemaOfKey(row *datafile.Row, asText bool) keySchema {
+	hasFields := bytes.HasPrefix(row.Key, []byte("{"))
+	if asText && !hasFields { // a string or number has the same text with any schema
+		return keySchema{}
+	}
+	s := keySchema{decoded: hasDecodedKey(row)}
+	if frame, err := schema.ParseFrame(nil, row.KeyBytes); err == nil {
+		s.id = frame.ID
+		_, payload, _ := frame.Payload(schema.JSON)
+		hasFields = bytes.HasPrefix(payload, []byte("{")) && json.Valid(payload)
+	}
+	if hasFields {
+		s.fields = sumOfNames(row.Key)
+	}
+	return s
 }
 
 // sumOfNames returns a checksum of the field names in a JSON text, whatever their order.

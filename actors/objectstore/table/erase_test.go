@@ -58,6 +58,13 @@ func TestKeyGivenAsBytesIsExact(t *testing.T) {
 
 func TestSeveralKeySchemas(t *testing.T) {
 	const id1, id2, inHeader = "\x00\x00\x00\x00\x01.", "\x00\x00\x00\x00\x02.", "."
+	const jsonID, noSchema = "\x00\x00\x00\x00\x03", ""
+	rowOf := func(text, encoded string) *datafile.Row {
+		if encoded == noSchema {
+			return &datafile.Row{Key: []byte(text)}
+		}
+		return &datafile.Row{Key: []byte(text), KeyBytes: []byte(encoded)}
+	}
 	for _, c := range []struct {
 		text1, bytes1, text2, bytes2 string
 		asText, several              bool
@@ -69,10 +76,19 @@ func TestSeveralKeySchemas(t *testing.T) {
 		{`"ada"`, id1, `"ada"`, id2, false, true},
 		{`{"k":{"id":7}}`, inHeader, `{"k":{"id":7,"tenant":""}}`, inHeader, true, true},
 		{`{"a":"x\":","b":1}`, inHeader, `{"b":null,"a":"y:\\"}`, inHeader, true, false},
+		{`"ada"`, id1, `{"id":"ada"}`, id2, true, true},
+		{`{"id":7}`, jsonID + `{"id":7}`, `{"id":7,"tenant":null}`, jsonID + `{"id":7,"tenant":null}`, true, true},
+		{`{"id":7}`, noSchema, `{"id":7,"tenant":""}`, noSchema, true, true},
+		{`{"id":7}`, noSchema, `{"id":7,"tenant":""}`, id1, true, true},
+		{`{"id":7}`, noSchema, `{"id": 8}`, noSchema, true, false},
+		{`ada`, noSchema, `a:b`, noSchema, false, false},
+		{`ada`, noSchema, `"ada"`, id1, true, false},
+		{`ada`, noSchema, `"ada"`, id1, false, true},
+		{`ada`, noSchema, `"ada"`, inHeader, false, true},
 	} {
 		var k keySchemas
-		first := &datafile.Row{Key: []byte(c.text1), KeyBytes: []byte(c.bytes1)}
-		for _, row := range []*datafile.Row{first, {Key: []byte(`{"raw":1}`)}, {Key: []byte(c.text2), KeyBytes: []byte(c.bytes2)}, first} {
+		first := rowOf(c.text1, c.bytes1)
+		for _, row := range []*datafile.Row{first, {}, {KeyBytes: []byte(id2)}, rowOf(c.text2, c.bytes2), first} {
 			k.add(row, c.asText)
 		}
 		if k.several != c.several {
