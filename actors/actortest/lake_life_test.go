@@ -291,6 +291,28 @@ func TestTableAttachedToAnUnrelatedRestoredTopic(t *testing.T) {
 
 // TestDeletionGapOutlastsALateVersion: the coordinator is writing a metadata file when the topic is deleted.
 func TestDeletionGapOutlastsALateVersion(t *testing.T) {
+	w := deleteDuringACommit(t, 8*time.Second)
+	w.c.RunFor(10 * time.Second)
+	w.expectGaps(2, 0)
+	w.restartAll()
+	w.expectRows("0a 1b")
+	w.expectGaps(2, 0)
+}
+
+func TestDeletionGapOutlastsAnAttach(t *testing.T) {
+	w := deleteDuringACommit(t, 12*time.Second)
+	id := w.table().ID()
+	w.createTable(1, 1, config.TableEnable+"=false")
+	w.failTables(objectstore.ErrUnavailable, objectstore.OpList) // no round commits before the late version lands
+	w.attach(id)
+	w.c.RunFor(15 * time.Second)
+	w.c.Objects.Before = nil
+	w.expectRows("0a 1b")
+	w.expectGaps(2, 2)
+}
+
+// deleteDuringACommit deletes a topic with the records "a b c", while a slow metadata file adds the row of "b".
+func deleteDuringACommit(t *testing.T, putTime time.Duration) lakeScene {
 	w := newLakeScene(t, 1)
 	w.put(0, "a")
 	w.expectRows("0a")
@@ -300,17 +322,13 @@ func TestDeletionGapOutlastsALateVersion(t *testing.T) {
 			return 0
 		}
 		writing = true
-		return 8 * time.Second
+		return putTime
 	}
 	w.put(0, "b")
 	w.await("the metadata file", func() bool { return writing })
 	w.put(0, "c")
 	w.deleteTopic()
-	w.c.RunFor(10 * time.Second)
-	w.expectGaps(2, 0)
-	w.restartAll()
-	w.expectRows("0a 1b")
-	w.expectGaps(2, 0)
+	return w
 }
 
 // TestDeletionGapOutlastsALateCommit: the former coordinator has not yet heard of the deletion.

@@ -9,6 +9,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/node/health"
+	"chronik/actors/objectstore"
 	"chronik/protocol/config"
 	"chronik/protocol/iceberg/datafile/datafiletest"
 )
@@ -126,4 +127,33 @@ func TestRestoredTopicReportsItsGap(t *testing.T) {
 	w.restartAll()
 	w.restoreTopic("t", "t", time.Time{})
 	w.c.awaitProblem(t, health.TableGap, "offsets occur again")
+}
+
+// TestRestoreNamesALaterGeneration: the dropped generation has a usable version from after the point.
+func TestRestoreNamesALaterGeneration(t *testing.T) {
+	w := newTableWithHistory(t, cluster.MaxLevel)
+	w.takePoint()
+	w.put(0, "c")
+	w.expectRows("0a 1b 2c")
+	w.keepOldFiles()
+	w.drop()
+	w.put(0, "d")
+	w.expectRows("1b 2c 3d")
+	next := w.restored(false)
+	next.expectRows("0a 1b 2c")
+	next.c.awaitProblem(t, health.RestoreNeedsSource, w.table().Dir())
+}
+
+// TestUnrecordedDeletionGapIsDatedByTheRestore: the outage that causes the gap also keeps it from being recorded.
+func TestUnrecordedDeletionGapIsDatedByTheRestore(t *testing.T) {
+	w := newTableWithHistory(t, cluster.MaxLevel)
+	w.takePoint()
+	w.c.Nodes[0].Skew += 48 * time.Hour
+	w.failTables(objectstore.ErrUnavailable, objectstore.OpPut, objectstore.OpList)
+	w.restartAll()
+	w.put(0, "c")
+	w.deleteTopic()
+	w.restoreTopic("t", "t", time.Time{})
+	w.c.Objects.Before = nil
+	w.c.awaitProblem(t, health.TableGap, "was deleted")
 }

@@ -67,13 +67,13 @@ func (t *Table) FinalProgress(now kafka.Timestamp) TableProgress {
 			t.Name, unknown)
 	} else if offsets == 0 {
 		p.Gap = fmt.Sprintf("the table may lack the last records of deleted topic %s: "+
-			"writes were not confirmed as paused until the deletion", t.Name)
+			"writes may have continued after the last count", t.Name)
 	}
 	return p
 }
 
-// KeepGap carries over the gap of a topic's deletion, which no metadata file has, to a version that was written
-// without knowledge of it.
+// KeepGap merges a recorded gap into p. A topic's deletion records its gap only in the cluster's metadata, so a version
+// that was written meanwhile lacks it. The count may include offsets that this version has.
 func (p *TableProgress) KeepGap(recorded *TableProgress) {
 	p.Missed = max(p.Missed, recorded.Missed)
 	if recorded.GapAt > p.GapAt {

@@ -85,7 +85,7 @@ type (
 		Seed *cluster.Seed `json:"Seed,omitempty"`
 		// Table is that topic's table in the point. It needs feature level 6.
 		Table *cluster.TableSeed `json:"Table,omitempty"`
-		// TableAt dates a gap that restoring Table causes.
+		// TableAt is the time of the restore. It dates the table's gaps.
 		TableAt kafka.Timestamp `json:"TableAt,omitempty"`
 		// Creator becomes cluster.Topic.Creator. It is ignored below feature level 4.
 		Creator string `json:"Creator,omitempty"`

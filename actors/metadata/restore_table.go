@@ -21,7 +21,7 @@ func (d *decider) restoreTable(t *message.CreateTopic, id kafka.TopicID) {
 	}
 	if kept := d.im.KeptTable(t.Table); kept != nil {
 		table := *kept
-		table.Progress = kept.FinalProgress(kept.Committed)
+		table.Progress = kept.FinalProgress(max(t.TableAt, kept.Committed))
 		t.Table.Rewind(&table.Progress, t.TableAt)
 		d.attachTable(&table, id, t.TableAt)
 	} else {

@@ -224,7 +224,7 @@ func (d *decider) decideAttach(body json.RawMessage) (decision, error) {
 		d.detachTable(*own, formerTopic(t, nil)) // before the topic gets the other table's retention
 	}
 	stranded := *table
-	stranded.Name, stranded.Progress = t.Name, table.FinalProgress(table.Committed)
+	stranded.Name, stranded.Progress = t.Name, table.FinalProgress(max(c.At, table.Committed))
 	stranded.Former = cmp.Or(table.Former, &cluster.FormerTopic{})
 	if diverged := d.im.Stored(table.Topic); diverged != nil {
 		stranded.Former = formerTopic(diverged, diverged.Mirror)

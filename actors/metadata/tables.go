@@ -92,7 +92,7 @@ func (d *decider) commitTables(body json.RawMessage) (decision, error) {
 	return decision{body: refusals}, nil
 }
 
-// keepDeletion completes a version whose writer did not know that the table has lost its topic.
+// keepDeletion copies Former and the deletion's gap to a commit that was prepared without them.
 func keepDeletion(have, next *cluster.Table) {
 	if have.Former == nil || next.Former != nil {
 		return

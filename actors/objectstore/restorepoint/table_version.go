@@ -96,7 +96,8 @@ func ParseTableKey(root, key string) (generation int64, name string, ok bool) {
 	return int64(n), name, err == nil && name != ""
 }
 
-// UnknownTables returns the roots of the tables that a store has and an image lacks, as far as the listing got.
+// UnknownTables returns the roots of the tables that a store has and an image lacks. After an error, it returns those
+// found so far.
 func UnknownTables(ctx context.Context, s objectstore.Store, im *cluster.Image) (roots []string, _ error) {
 	seen := map[string]bool{}
 	for _, t := range im.Tables {
@@ -175,7 +176,7 @@ func foreignVersion(source cluster.TableSource, name string) bool {
 // CorruptFiles has the files of a restore's sources that have failed their checksums. A listing does not show those.
 type CorruptFiles map[StoredFile]bool
 
-// StoredFile is a key in the store with a URL.
+// StoredFile identifies a file by its store's URL and its key.
 type StoredFile struct{ Store, Key string }
 
 func (c CorruptFiles) addToLost(v *TableVersion) {
@@ -189,8 +190,9 @@ func (c CorruptFiles) addToLost(v *TableVersion) {
 func (v *TableVersion) whole() bool { return len(v.Lost) == 0 }
 
 // ChooseTable returns the version from which to restore the table whose directory is own. That is the source's newest
-// one if the table has only gained rows since the point, and otherwise the point's. A partial restore accepts lost
-// files only if neither is whole. note is to be reported as a gap. There is no version if the table is empty.
+// one if the table has only gained rows since the point, and otherwise the point's. If the point's is broken, a whole
+// version that has only been repaired since is preferred. A partial restore accepts lost files only if no such version is
+// whole. note is to be reported as a gap. There is no version if the table is empty.
 func ChooseTable(ctx context.Context, open func(string) (objectstore.Store, error), seed *cluster.TableSeed,
 	own cluster.TableSource, corrupt CorruptFiles) (chosen *TableVersion, note string, _ error) {
 	continues := func(v *TableVersion) bool { return v.ID == own.ID && v.Generation == own.Generation }
@@ -209,10 +211,10 @@ func ChooseTable(ctx context.Context, open func(string) (objectstore.Store, erro
 		if err != nil && (!dispensable || errors.Is(err, objectstore.ErrUnavailable)) {
 			return nil, "", err
 		}
-		for _, v := range versions {
+		for i, v := range versions {
 			corrupt.addToLost(v)
 			if v.whole() && hasPointRows(v) {
-				return v, v.compareLater(rejected, own), nil
+				return v, v.compareLater(slices.Concat(rejected, v.laterGenerations(versions[i+1:])), own), nil
 			}
 			rejected = append(rejected, v)
 		}
@@ -221,8 +223,9 @@ func ChooseTable(ctx context.Context, open func(string) (objectstore.Store, erro
 	switch broken := slices.IndexFunc(rejected, hasPointRows); {
 	case i >= 0:
 	case broken >= 0 && seed.Partial:
-		return rejected[broken], rejected[broken].compareLater(rejected[:broken], own), nil
-	case broken >= 0 && seed.Rows > 0: // any other version would give up the point's intact rows
+		v := rejected[broken]
+		return v, v.compareLater(slices.Concat(rejected[:broken], v.laterGenerations(rejected[broken+1:])), own), nil
+	case broken >= 0 && seed.Rows > 0: // fail: any other version would give up the point's intact rows
 	default:
 		i = slices.IndexFunc(rejected, func(v *TableVersion) bool { return v.whole() || (seed.Partial && v.Err == nil) })
 	}
@@ -242,6 +245,11 @@ func ChooseTable(ctx context.Context, open func(string) (objectstore.Store, erro
 		return nil, "", nil
 	}
 	return nil, "", fmt.Errorf("%w: %s/%s has no metadata file", objectstore.ErrNotFound, seed.Sources[0].Store, seed.Sources[0].Dir())
+}
+
+// laterGenerations returns the versions that were started after v's table was dropped.
+func (v *TableVersion) laterGenerations(versions []*TableVersion) []*TableVersion {
+	return slices.DeleteFunc(slices.Clone(versions), func(other *TableVersion) bool { return other.Generation <= v.Generation })
 }
 
 // compareLater sets Later, and describes how v differs from the rejected versions of the table.

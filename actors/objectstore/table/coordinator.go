@@ -44,7 +44,7 @@ type duty struct {
 	id      kafka.TopicID
 	subject string // of its conditions
 	inputs  inputs
-	changed bool // the schedule is still that of earlier inputs
+	changed bool // inputs have changed since the schedule was set
 	ended   bool
 
 	running bool
@@ -182,7 +182,7 @@ func (c *coordinator) schedule(d *duty) {
 	if d.running || d.ended {
 		return
 	}
-	if d.changed { // not during a round, which would overwrite these times
+	if d.changed { // deferred until the round ends, since a round overwrites these times
 		d.changed = false
 		d.checkAt, d.appendAt, d.retryAt = 0, 0, 0
 	}

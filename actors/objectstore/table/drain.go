@@ -203,6 +203,6 @@ func (r *round) warnUnread() {
 	}
 	if offsets, unknown := r.state.Unread(r.state.Former.Logs); offsets > 0 || unknown > 0 {
 		r.node.Env.Log.Warn("topic deleted before its table's first commit; no table is kept", "topic", r.state.Name,
-			"unread_offsets", offsets, "unreachable_partitions", unknown)
+			"directory", r.state.Root(), "unread_offsets", offsets, "unreachable_partitions", unknown)
 	}
 }

@@ -159,6 +159,9 @@ func markUnverifiedAsAttached(p *cluster.TableProgress, seed *cluster.TableSeed,
 // was under way while the table was attached leaves such a version.
 func markAttached(adopted, own *cluster.Table) {
 	adopted.Progress.Topic = own.Progress.Topic
+	if adopted.Generation == own.Generation {
+		adopted.Progress.KeepGap(&own.Progress)
+	}
 	for index, position := range adopted.Progress.Positions {
 		position = position.AsAttached()
 		if was, _ := own.Position(index); was.Attached {

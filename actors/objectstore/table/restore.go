@@ -43,7 +43,7 @@ type tableCopy struct {
 type pendingFile struct {
 	objectstore.Object
 	name     string // of the copy
-	verified bool   // it is useless unless its checksum matches
+	verified bool   // a data file of the version: the copy fails unless its checksum matches
 }
 
 // restore takes the place of all other steps while the table has a seed. It copies the data files, and then commits
@@ -65,7 +65,7 @@ func (r *round) restore() {
 			f := c.pending[0]
 			c.pending = c.pending[1:]
 			err = confirmLoss(func() error { return r.dir.copyFile(c, f) })
-			if f.verified && isLoss(err) { // another version may do without it
+			if f.verified && isLoss(err) { // choose again: another version may not need this file
 				c.corrupt[restorepoint.StoredFile{Store: c.from.Store, Key: f.Key}] = true
 				c, err = r.dir.planCopy(r.state, c.corrupt)
 			}
@@ -144,7 +144,7 @@ func (d *directory) planSalvage(c *tableCopy, intact map[string]bool, copied map
 		if whole || !plausible || f.version > last || d.foreign(&source, f) {
 			return nil
 		}
-		if named { // the sweep compares only sizes, so it would miss the loss if the copy kept its name
+		if named { // rename a corrupt file, so that the sweep, which compares only sizes, reports the original as missing
 			f.name = d.dataFileName(f.version, rand.New(rand.NewChaCha8(sha256.Sum256([]byte(f.name)))))
 		}
 		if size, found := copied[f.name]; !found || size != o.Size {
@@ -184,7 +184,7 @@ func (d *directory) chooseSource(t *cluster.Table, corrupt restorepoint.CorruptF
 		}
 	}
 	seed := *t.Seed
-	// The option can be added to a restored cluster that is already in use.
+	// --restore-partial also applies to copies that began before it was given.
 	seed.Partial = seed.Partial || (seed.NeedsOtherStore() && d.restorePartial)
 	v, note, err := restorepoint.ChooseTable(d.ctx, d.objects.Open, &seed, own, corrupt)
 	if err == nil || errors.Is(err, objectstore.ErrUnavailable) {

@@ -154,9 +154,7 @@ func (s *sweep) list(ctx context.Context, e *evidence) error {
 		return err
 	}
 	endRun()
-	if err := strays.addForgottenTables(ctx, s.objects, e); err != nil {
-		return err
-	}
+	strays.addForgottenTables(ctx, s.objects, e, s.strays)
 	deleted.revoke(e.image)
 	if s.known || len(strays) == 0 { // the advice is to delete, which needs the same proof as a sweep
 		s.reported = strays.conditions(s.strays, needed)

@@ -59,16 +59,21 @@ func (u unexplained) add(dir tier.Dir, o objectstore.Object, why reason) {
 	u[dir.String()] = s
 }
 
-// addForgottenTables adds the directories of tables that the metadata lack. Only a takeover can have led to that.
-func (u unexplained) addForgottenTables(ctx context.Context, store objectstore.Store, e *evidence) error {
+// addForgottenTables adds the directories of tables that the metadata lack, as after a rollback. It looks only after a
+// takeover. If the listing fails, the earlier findings stand, so that a mere report does not stop the sweep.
+func (u unexplained) addForgottenTables(ctx context.Context, store objectstore.Store, e *evidence, before unexplained) {
 	if !e.leadsMeta || e.image.Fence().Era() == 0 {
-		return nil
+		return
 	}
 	roots, err := restorepoint.UnknownTables(ctx, store, e.image)
+	for root, s := range before {
+		if err != nil && s.reason == unknownTable {
+			roots = append(roots, root)
+		}
+	}
 	for _, root := range roots {
 		u[root] = strays{reason: unknownTable, first: root}
 	}
-	return err
 }
 
 // conditions describes what the listing before has found too. A single listing may be ahead of its evidence. needed

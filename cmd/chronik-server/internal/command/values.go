@@ -78,12 +78,15 @@ func ParseTime(text string, now time.Time) (time.Time, bool) {
 // minutesOrMonths matches the ages that configs refuse as ambiguous.
 var minutesOrMonths = regexp.MustCompile(`^\+?[0-9.]+m$`)
 
+// AmbiguousAge reports whether an age could mean minutes or months.
+func AmbiguousAge(text string) bool { return minutesOrMonths.MatchString(text) }
+
 // Time returns the value of an option for ParseTime. It warns of an ambiguous age if the command changes data, or runs at
 // a terminal.
 func (r *Run) Time(name string) (time.Time, bool) {
 	text := r.CLI.String(name)
 	t, ok := ParseTime(text, time.Now())
-	if ok && minutesOrMonths.MatchString(text) && (r.command.Confirm != 0 || interactive()) {
+	if ok && AmbiguousAge(text) && (r.command.Confirm != 0 || interactive()) {
 		r.Note("warning: --%s %s means minutes, not months: %s; write %sin for minutes, or use days, such as 30d",
 			name, text, TimeText(t), text)
 	}

@@ -89,7 +89,7 @@ func parseErase(r *command.Run) (list keyList, before time.Time, err error) {
 		return list, before, nil
 	}
 	age := r.CLI.String("before")
-	if number, found := strings.CutSuffix(age, "m"); found && strings.Trim(number, "+.0123456789") == "" {
+	if command.AmbiguousAge(age) {
 		return list, before, term.Usage("--before %s could mean minutes or months; write %sin for minutes, or use days, such as 180d", age, age)
 	}
 	now := time.Now()
@@ -191,8 +191,8 @@ func showLastCopy(s *term.Sheet, c admin.LastCopy) {
 	case len(c.Permanent) > 0:
 		s.Line("copies stay until you delete these restore points, which do not expire: %s", someOf(c.Permanent, len(c.Permanent)))
 	case c.FilesMs < 0:
-		s.Line("file deletion is paused or failing, so the time of the last copy's deletion is unknown; " +
-			"see `cluster doctor`, or rerun with --dry-run in a few minutes if a node has just restarted")
+		s.Line("cannot tell when the old files will be deleted: deletion is paused or failing; " +
+			"see `cluster doctor`, or after a restart, retry with --dry-run in a few minutes")
 	case c.Problem != "":
 		s.Line("the old files are deleted by about %s, unless restore points keep them; cannot list those: %s", at(c.FilesMs), c.Problem)
 	default:
