@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,6 +15,14 @@ import (
 // TestTableMovesToObjectStore: a standalone node takes the table along from its data directory, and backs it up.
 func TestTableMovesToObjectStore(t *testing.T) {
 	suite.Require(t, suite.Integration)
+	t.Run("whole", func(t *testing.T) { testTableMove(t, nil) })
+	t.Run("metadata missing", func(t *testing.T) { testTableMove(t, os.Remove) })
+	t.Run("metadata corrupt", func(t *testing.T) {
+		testTableMove(t, func(name string) error { return os.Truncate(name, 10) })
+	})
+}
+
+func testTableMove(t *testing.T, loseMetadata func(name string) error) {
 	dir := t.TempDir()
 	var c *inprocess.Cluster
 	startAndProduce := func(store string) {
@@ -37,8 +46,18 @@ func TestTableMovesToObjectStore(t *testing.T) {
 	node().await("table list", "filling 0 1 ")
 	node().expect(true, "topic trim t --all --yes")
 	c.Stop()
+	if loseMetadata != nil {
+		versions, _ := filepath.Glob(filepath.Join(dir, "node-1", "tables", "*", "*", "*.metadata.json"))
+		if err := loseMetadata(slices.Max(versions)); err != nil {
+			t.Fatal(err)
+		}
+	}
 
 	startAndProduce("file://" + filepath.Join(dir, "store"))
+	if loseMetadata != nil {
+		node().await("table repair t --dry-run", ".metadata.json")
+		node().expect(true, "table repair t --yes", " 0 gone for good")
+	}
 	node().await("table list", "filling 0 2 ")
 	if err := os.RemoveAll(filepath.Join(dir, "node-1", "tables")); err != nil {
 		t.Fatal(err)

@@ -337,23 +337,43 @@ func (r *round) commitCopy(c *tableCopy) {
 
 // leftInDataDir returns the state with which a table moves from the data directory to the object store that its node
 // has been given. It is nil unless the data directory has the table.
-func (d *directory) leftInDataDir(t *cluster.Table) *cluster.Table {
+func (d *directory) leftInDataDir(t *cluster.Table) (*cluster.Table, error) {
 	url := d.node.Env.DataDirURL
 	if url == "" || d.inDataDir() || !d.image().AtLeast(cluster.Level6) {
-		return nil
+		return nil, nil
 	}
 	store, err := d.objects.Open(url)
-	if err == nil {
-		_, err = store.Stat(d.ctx, t.Dir()+t.Metadata)
-	}
 	if err != nil {
-		return nil
+		return nil, err
+	}
+	v, err := restorepoint.ReadTable(d.ctx, store, t.Source())
+	if err != nil {
+		return nil, err
+	}
+	if metadataLost := v.Err != nil && len(v.Files) == 1; metadataLost {
+		if left, err := d.onlyIn(store, t); !left {
+			return nil, err
+		}
 	}
 	moving := *t
 	moving.Seed = t.AsSeed(d.image().Fence().Era()).In(url)
 	moving.Seed.Partial = true // a file that is lost there cannot come from anywhere else
 	moving.Version, moving.Metadata = 0, ""
-	return &moving
+	return &moving, nil
+}
+
+// onlyIn reports whether a table without a readable metadata file has files in dataDir, and has never been in the
+// object store. A finished move must not be repeated: its original may have rows that were erased since.
+func (d *directory) onlyIn(dataDir objectstore.Store, t *cluster.Table) (bool, error) {
+	if t.Rows == 0 || d.signedHere(t.Metadata) {
+		return false, nil
+	}
+	copied, err := d.objects.List(d.ctx, t.Dir(), "")
+	if err != nil || len(copied.Objects) > 0 {
+		return false, err
+	}
+	left, err := dataDir.List(d.ctx, t.Dir(), "")
+	return len(left.Objects) > 0, err
 }
 
 // reportRestore keeps the condition of a table whose rows are not all in its own directory. t may be nil.
@@ -381,7 +401,7 @@ func (c *coordinator) reportRestore(d *duty, t *cluster.Table) {
 // adviseRestore adds the ways out to the condition of a copy that fails.
 func (c *coordinator) adviseRestore(stalled health.Condition, t *cluster.Table) health.Condition {
 	return stalled.Advise("make the table's source readable, or copy its files to %s/%s; if some files are lost, "+
-		"add --restore-partial to the nodes' restore options, or restore a topic again with --partial; "+
+		"add --restore-partial to the nodes' restore options, or restore a topic again with --partial and drop this table; "+
 		"if the source is gone for good, run %s",
 		c.objects.URL(), t.Dir(), remedy.DropTable.Losing("all its rows that the topic no longer has", t.Name).WithOptions("--id="+t.ID().String()))
 }

@@ -127,10 +127,10 @@ func (r *round) load(repairing bool) (found loaded, err error) {
 	}
 	r.table, err = iceberg.Open(r.dir, r.state.Metadata)
 	if errors.Is(err, objectstore.ErrNotFound) {
-		found.moving = r.dir.leftInDataDir(r.state)
-	}
-	if found.moving != nil {
-		return found, nil
+		moving, err := r.dir.leftInDataDir(r.state)
+		if err != nil || moving != nil { // a repair must not give up files that the data directory may have
+			return loaded{moving: moving}, err
+		}
 	}
 	if repairing && isLoss(err) {
 		r.problem = err
