@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"time"
 
 	"chronik/actors/objectstore"
@@ -257,6 +259,10 @@ func (s *simulatedStore) List(ctx context.Context, prefix, after string) (object
 	var page objectstore.Page
 	err := s.request(ctx, objectstore.OpList, prefix, func(ctx context.Context, m *objectstore.Memory) (err error) {
 		page, err = m.List(ctx, prefix, after)
+		// SeaweedFS skips a directory that is named as the start.
+		page.Objects = slices.DeleteFunc(page.Objects, func(o objectstore.Object) bool {
+			return after != "" && strings.HasPrefix(o.Key, after+"/")
+		})
 		return err
 	})
 	if err != nil {

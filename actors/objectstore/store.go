@@ -37,6 +37,7 @@ type Store interface {
 	ReadAt(ctx context.Context, key string, p []byte, offset int64) error
 	Stat(ctx context.Context, key string) (Object, error)
 	// List returns the first objects whose keys begin with prefix and sort behind after, in the order of keys.
+	// after must not be the name of a directory, since SeaweedFS then skips the keys in it.
 	List(ctx context.Context, prefix, after string) (Page, error)
 	// Delete also succeeds if there is no such object.
 	Delete(ctx context.Context, key string) error

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
 	"chronik/actors/cluster"
@@ -66,7 +65,7 @@ func (p *tablePlan) locate(ctx context.Context, source, target objectstore.Store
 
 // hasFiles reports whether a store has files of a table's generation, or of a later one.
 func hasFiles(ctx context.Context, store objectstore.Store, t *cluster.Table) (bool, error) {
-	page, err := store.List(ctx, t.Root(), strings.TrimSuffix(t.Dir(), "/"))
+	page, err := store.List(ctx, t.Root(), t.Dir()+iceberg.After(0))
 	return len(page.Objects) > 0 || page.Next != "", err
 }
 

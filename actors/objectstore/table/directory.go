@@ -129,7 +129,7 @@ func (d *directory) findNewer(t *cluster.Table) (*cluster.Table, *iceberg.Table,
 		Dropping: t.Dropping || newest.generation > t.Generation}
 	d.path = found.Dir()
 	present := map[string]bool{}
-	err = d.walk(t, strings.TrimSuffix(d.path, "/"), func(_ string, f file) error {
+	err = d.walk(t, d.path+iceberg.After(0), func(_ string, f file) error {
 		present[f.name] = present[f.name] || f.generation == found.Generation
 		return nil
 	})

@@ -67,7 +67,7 @@ func (d *directory) inherit(t *cluster.Table, files []file) error {
 	if d.image().Origin == nil {
 		return nil
 	}
-	err := d.walk(t, strings.TrimSuffix(d.path, "/"), func(_ string, f file) error {
+	err := d.walk(t, d.path+iceberg.After(0), func(_ string, f file) error {
 		if f.generation == t.Generation && f.version <= t.Version && !d.foreign(t, f) {
 			files = append(files, f)
 		}
