@@ -66,4 +66,12 @@ func testTableMove(t *testing.T, loseMetadata func(name string) error) {
 	node().expect(true, "backup verify")
 	node().expect(true, "backup restore-topic t --as copy", "its table")
 	node().await("table list copy", "filling 0 2 ")
+
+	// A version in the data directory would be ignored once the store is back.
+	c.Stop()
+	startAndProduce("")
+	node().fails("table repair t --yes", "--object-store")
+	c.Stop()
+	startAndProduce("file://" + filepath.Join(dir, "store"))
+	node().await("table list t", "filling 0 4 ")
 }

@@ -158,6 +158,13 @@ func (h *host) now() time.Duration { return h.node.Env.Clock.Monotonic() }
 // inDataDir reports whether the tables share the log's disk.
 func (h *host) inDataDir() bool { return h.objects != h.node.Env.Objects }
 
+// lacksStore reports whether the node cannot reach the tables. The data directory does not stand in for a store that the
+// cluster has used: versions written there would be ignored once that store is back.
+func (h *host) lacksStore() bool {
+	im := h.image()
+	return h.objects == nil || (h.inDataDir() && im.ObjectStore != nil && im.AtLeast(cluster.Level6))
+}
+
 func (h *host) leads(g wal.GroupID) bool { return h.node.View.Leader(g).Leader == h.node.View.NodeID }
 
 // newRandom returns a source for one job.
@@ -167,7 +174,7 @@ func (h *host) newRandom() *rand.Rand {
 
 // job runs work outside the actor, and then calls then within it.
 func (h *host) job(work func(context.Context) error, then func(error)) {
-	if h.objects == nil {
+	if h.lacksStore() {
 		h.box.Post(func() { then(errNoStore) })
 		return
 	}

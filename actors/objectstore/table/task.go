@@ -82,6 +82,9 @@ func (c *coordinator) startTask(d *duty, t *task) error {
 	if t.Task == 0 || (t.op != peerlink.TableErase && t.op != peerlink.TableRepair) {
 		return extension.Errorf(kerror.InvalidRequest, "a task needs a number and a known operation")
 	}
+	if c.lacksStore() {
+		return extension.Errorf(kerror.InvalidRequest, "%v", errNoStore)
+	}
 	if t.op == peerlink.TableErase {
 		if err := t.readKeys(); err != nil {
 			return err
