@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -74,4 +75,22 @@ func testTableMove(t *testing.T, loseMetadata func(name string) error) {
 	c.Stop()
 	startAndProduce("file://" + filepath.Join(dir, "store"))
 	node().await("table list t", "filling 0 4 ")
+
+	// Below level 6, a table can go on in the data directory and leave older versions in the store. A second store
+	// stands in for that time.
+	c.Stop()
+	store, second, older := filepath.Join(dir, "store"), filepath.Join(dir, "second"), filepath.Join(dir, "older")
+	if err := errors.Join(os.CopyFS(older, os.DirFS(filepath.Join(store, "tables"))), os.Rename(store, second)); err != nil {
+		t.Fatal(err)
+	}
+	startAndProduce("file://" + second)
+	node().await("table list t", "filling 0 5 ")
+	node().expect(true, "topic trim t --all --yes")
+	c.Stop()
+	local, stored := filepath.Join(dir, "node-1", "tables"), filepath.Join(store, "tables")
+	if err := errors.Join(os.Rename(second, store), os.RemoveAll(local), os.Rename(stored, local), os.Rename(older, stored)); err != nil {
+		t.Fatal(err)
+	}
+	startAndProduce("file://" + store)
+	node().await("table list t", "filling 0 6 ")
 }

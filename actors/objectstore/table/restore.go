@@ -179,7 +179,7 @@ func (d *directory) chooseSource(t *cluster.Table, corrupt restorepoint.CorruptF
 		return nil, "", err
 	}
 	for _, v := range slices.Backward(written) {
-		if v.Err == nil {
+		if v.Err == nil && !predates(v.TableSource, t.Seed.Sources[0]) {
 			return v, "", nil
 		}
 	}
@@ -206,6 +206,13 @@ func (d *directory) chooseSource(t *cluster.Table, corrupt restorepoint.CorruptF
 		return nil, "", err
 	}
 	return v, note, nil
+}
+
+// predates reports whether v is too old to be a copy of source. A store has such versions if the table has been there before.
+func predates(v, source cluster.TableSource) bool {
+	version, _, _ := iceberg.ParseName(v.Metadata)
+	sourceVersion, _, _ := iceberg.ParseName(source.Metadata)
+	return v.Dir() == source.Dir() && version <= sourceVersion
 }
 
 // corruptSource returns the version of a seed that has lost its metadata file or a manifest, with every file that a
