@@ -160,8 +160,9 @@ func (w lakeScene) beginTransaction(value string) func(in lakeScene, commit bool
 		return r.(*kmsg.AddPartitionsToTxnResponse).Topics[0].Partitions[0].ErrorCode == 0
 	})
 	producer := &batch.Producer{ID: kafka.ProducerID(p.ProducerID), Epoch: kafka.ProducerEpoch(p.ProducerEpoch)}
+	at := kafka.Timestamp(Epoch.Add(w.c.Now).UnixMilli() | 1) // never a whole second, which a takeover does not trust
 	raw := batch.Build(batch.Params{Producer: producer, Transactional: true},
-		[]batch.Record{{Timestamp: kafka.Timestamp(Epoch.Add(w.c.Now).UnixMilli()), Value: []byte(value)}})
+		[]batch.Record{{Timestamp: at, Value: []byte(value)}})
 	w.ask(addr, &kmsg.ProduceRequest{Version: 8, TransactionID: &value, Acks: -1, TimeoutMillis: 3000,
 		Topics: []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: raw}}}}},
 		func(r kmsg.Response) bool { return r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0 })
