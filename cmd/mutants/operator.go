@@ -20,7 +20,7 @@ var operatorMutants = []mutant{
 		"if p.o.AcceptUnsecured ||", "if !p.o.AcceptUnsecured ||", []string{"-count=1 -run TestRepairDoesNotOpen ./cmd/e2e/security"}},
 	{"OPERATOR", "a restore drops the authorizer", "protocol/config/recorded.go",
 		"r.Authorizer && !now.Authorizer", "false", []string{"-count=1 -run TestRecordedAccess ./protocol/config"}},
-	{"OPERATOR", "a protected topic is deleted", "actors/metadata/protection.go",
+	{"OPERATOR", "a protected topic is deleted", "actors/cluster/deletable.go",
 		"CheckDeletable(t.Name, t.Configs)", "CheckDeletable(t.Name, nil)", destructiveTests},
 	{"OPERATOR", "a protected topic is trimmed", "actors/api/delete_records.go",
 		"CheckDeletable(t.Name, t.Configs)", "CheckDeletable(t.Name, nil)", destructiveTests},
