@@ -97,6 +97,9 @@ func (p *Plan) read(ctx context.Context, e *env.Env) error {
 	if p.image.Security != nil && s.Mode != config.Standalone && s.ClusterSecret == "" {
 		return errNoSecret
 	}
+	if err := p.checkCopiedTables(ctx, e.Objects.URL()); err != nil {
+		return err
+	}
 	if s.Role != config.ControllerOnly {
 		if err := p.check(p.brokers[0].Settings); err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"path"
 	"slices"
 	"time"
 
@@ -35,6 +36,24 @@ func tableSeeds(im *cluster.Image, recorded []restorepoint.Table, rows storedRow
 		}
 	}
 	return seeds
+}
+
+// checkCopiedTables refuses tables that another cluster, such as a drill, has written in the new prefix at url. The
+// restored cluster would take their versions for its own, and continue them instead of the point's.
+func (p *Plan) checkCopiedTables(ctx context.Context, url string) error {
+	original := p.image.ObjectStore
+	if p.target == nil || (original != nil && original.URL == url) {
+		return nil
+	}
+	return objectstore.Walk(ctx, p.target, cluster.TablesDir, func(o objectstore.Object) error {
+		name := path.Base(o.Key)
+		_, isMetadata, _ := iceberg.ParseName(name)
+		if isMetadata && iceberg.HasSignature(name, iceberg.Signature(url+"/"+path.Dir(o.Key))) {
+			return fmt.Errorf("--object-store %s is not empty: another cluster has written %s there; "+
+				"give the restored cluster a new prefix", url, o.Key)
+		}
+		return nil
+	})
 }
 
 // tablePlan is what a restore does about the tables.

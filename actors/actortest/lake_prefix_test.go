@@ -1,0 +1,70 @@
+package actortest
+
+import (
+	"strings"
+	"testing"
+
+	"chronik/actors"
+	"chronik/actors/cluster"
+	"chronik/actors/env"
+	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/restore"
+)
+
+// keepOnlyTables deletes all else from the cluster's prefix.
+func (w lakeScene) keepOnlyTables() {
+	err := objectstore.Walk(w.t.Context(), w.bucket(), "", func(o objectstore.Object) error {
+		if strings.HasPrefix(o.Key, cluster.TablesDir) {
+			return nil
+		}
+		return w.bucket().Delete(w.t.Context(), o.Key)
+	})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+// TestRestoreRefusesTablesOfDrill: the drill's rows would take the place of those that the point has.
+func TestRestoreRefusesTablesOfDrill(t *testing.T) {
+	w := newTableWithHistory(t, cluster.MaxLevel)
+	w.takePoint()
+	drill := w.successor(1)
+	drill.boot()
+	drill.put(0, "x")
+	drill.expectRows("0a 1b 2x")
+	drill.keepOnlyTables()
+
+	var refusal error
+	n := w.successor(1).c.Nodes[0]
+	n.Boot = func(e *env.Env, _ *actors.Runtime) error {
+		_, refusal = restore.NewPlan(t.Context(), e, &n.Settings)
+		return nil
+	}
+	n.Start()
+	if refusal == nil || !strings.Contains(refusal.Error(), "another cluster has written") {
+		t.Fatalf("got %v, want a refusal", refusal)
+	}
+}
+
+// TestRestoreBesideOriginalTables: a replica of the bucket is restored into the original prefix, which has kept its tables.
+func TestRestoreBesideOriginalTables(t *testing.T) {
+	w := newTableWithHistory(t, cluster.MaxLevel)
+	w.takePoint()
+	replica := w.successor(1)
+	err := objectstore.Walk(t.Context(), w.bucket(), "", func(o objectstore.Object) error {
+		data, err := w.bucket().Get(t.Context(), o.Key, o.Size)
+		replica.store(map[string][]byte{o.Key: data})
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.keepOnlyTables()
+
+	next := w.successor(1)
+	next.c.UseObjectStore(w.c.Objects, w.prefix())
+	next.c.Nodes[0].Settings.RestoreFrom = replica.prefix()
+	next.boot()
+	next.put(0, "x")
+	next.expectRows("0a 1b 2x")
+}
