@@ -46,25 +46,47 @@ func TestRestoreRefusesTablesOfDrill(t *testing.T) {
 	}
 }
 
-// TestRestoreBesideOriginalTables: a replica of the bucket is restored into the original prefix, which has kept its tables.
-func TestRestoreBesideOriginalTables(t *testing.T) {
-	w := newTableWithHistory(t, cluster.MaxLevel)
-	w.takePoint()
+// restoreFromReplica copies the cluster's prefix, lets lose delete from it, and restores the copy into it.
+func (w lakeScene) restoreFromReplica(lose func()) lakeScene {
 	replica := w.successor(1)
-	err := objectstore.Walk(t.Context(), w.bucket(), "", func(o objectstore.Object) error {
-		data, err := w.bucket().Get(t.Context(), o.Key, o.Size)
+	err := objectstore.Walk(w.t.Context(), w.bucket(), "", func(o objectstore.Object) error {
+		data, err := w.bucket().Get(w.t.Context(), o.Key, o.Size)
 		replica.store(map[string][]byte{o.Key: data})
 		return err
 	})
 	if err != nil {
-		t.Fatal(err)
+		w.t.Fatal(err)
 	}
-	w.keepOnlyTables()
+	lose()
 
 	next := w.successor(1)
 	next.c.UseObjectStore(w.c.Objects, w.prefix())
 	next.c.Nodes[0].Settings.RestoreFrom = replica.prefix()
 	next.boot()
+	return next
+}
+
+// TestRestoreBesideOriginalTables: a replica of the bucket is restored into the original prefix, which has kept its tables.
+func TestRestoreBesideOriginalTables(t *testing.T) {
+	w := newTableWithHistory(t, cluster.MaxLevel)
+	w.takePoint()
+	next := w.restoreFromReplica(w.keepOnlyTables)
+	next.put(0, "x")
+	next.expectRows("0a 1b 2x")
+}
+
+// TestRestoreIntoEmptiedOriginalPrefix: the table keeps its location, but needs new manifests all the same.
+func TestRestoreIntoEmptiedOriginalPrefix(t *testing.T) {
+	w := newTableWithHistory(t, cluster.MaxLevel)
+	w.takePoint()
+	next := w.restoreFromReplica(func() {
+		err := objectstore.Walk(t.Context(), w.bucket(), "", func(o objectstore.Object) error {
+			return w.bucket().Delete(t.Context(), o.Key)
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	})
 	next.put(0, "x")
 	next.expectRows("0a 1b 2x")
 }

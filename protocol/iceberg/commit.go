@@ -30,6 +30,8 @@ type Change struct {
 	// Location is the absolute URL of the directory. If it differs from the table's, all manifests are rewritten with
 	// the new paths, and older snapshots are dropped.
 	Location string
+	// Relocate does that even if the location is the same, as for a copy that has brought only the data files.
+	Relocate bool
 	// Now is raised to the time of the last commit, if that is later.
 	Now  time.Time
 	Rand *rand.Rand
@@ -83,7 +85,7 @@ func (t *Table) Commit(c Change) (*Table, error) {
 	switch {
 	case c.Overwrite != nil:
 		err = d.overwrite(c.Overwrite)
-	case d.Location != t.meta.Location:
+	case c.Relocate || d.Location != t.meta.Location:
 		err = d.relocate(c.KeepSnapshot)
 	default:
 		d.logMetadata(t)

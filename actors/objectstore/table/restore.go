@@ -280,12 +280,19 @@ func (f relocation) Read(name string) ([]byte, error) {
 	return f.directory.Read(name)
 }
 
+// holds reports whether v was written for the directory and found there. Its location does not show the latter: a
+// replica of a bucket can be restored into the original prefix.
+func (d *directory) holds(v *restorepoint.TableVersion) bool {
+	return v.Store == "" && v.Location == d.location()
+}
+
 // resume decides where the copy continues in the restored topic.
 func (r *round) resume(c *tableCopy, now kafka.Timestamp) {
 	p, own := &c.next.Progress, *r.state
 	*p = c.from.Progress
+	inPlace := r.dir.holds(c.from)
 	switch {
-	case c.from.Location == r.dir.location(): // this cluster has written it, but not committed it
+	case inPlace: // this cluster has written it, but not committed it
 		own.Progress.Topic = cmp.Or(own.Progress.Topic, p.Topic)
 		markAdopted(&c.next, &own, r.topic)
 	case c.seed.Progress != nil && slices.Contains(c.seed.Sources, c.from.TableSource):
@@ -302,7 +309,7 @@ func (r *round) resume(c *tableCopy, now kafka.Timestamp) {
 	switch {
 	case !c.seed.NeedsOtherStore():
 		p.NotRestored = nil
-	case c.from.Location != r.dir.location():
+	case !inPlace:
 		p.NotRestored = c.from.Later
 	}
 	if c.note != "" {
@@ -313,7 +320,7 @@ func (r *round) resume(c *tableCopy, now kafka.Timestamp) {
 func (r *round) commitCopy(c *tableCopy) {
 	next := &c.next
 	r.dir.path = next.Dir()
-	change := iceberg.Change{Location: r.dir.location(), Rand: r.newRandom(), Now: r.node.Stamp()}
+	change := iceberg.Change{Location: r.dir.location(), Relocate: !r.dir.holds(c.from), Rand: r.newRandom(), Now: r.node.Stamp()}
 	version, _, _ := iceberg.ParseName(c.from.Metadata)
 	r.resume(c, kafka.Timestamp(change.Now.UnixMilli()))
 	r.dir.stamp(&next.Progress, version+1, nil)
