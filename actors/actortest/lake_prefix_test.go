@@ -33,16 +33,19 @@ func TestRestoreRefusesTablesOfDrill(t *testing.T) {
 	drill.put(0, "x")
 	drill.expectRows("0a 1b 2x")
 	drill.keepOnlyTables()
+	w.successor(1).expectPrefixRefused()
+}
 
+func (w lakeScene) expectPrefixRefused() {
 	var refusal error
-	n := w.successor(1).c.Nodes[0]
+	n := w.c.Nodes[0]
 	n.Boot = func(e *env.Env, _ *actors.Runtime) error {
-		_, refusal = restore.NewPlan(t.Context(), e, &n.Settings)
+		_, refusal = restore.NewPlan(w.t.Context(), e, &n.Settings)
 		return nil
 	}
 	n.Start()
 	if refusal == nil || !strings.Contains(refusal.Error(), "another cluster has written") {
-		t.Fatalf("got %v, want a refusal", refusal)
+		w.t.Fatalf("got %v, want a refusal", refusal)
 	}
 }
 
@@ -67,12 +70,19 @@ func (w lakeScene) restoreFromReplica(lose func()) lakeScene {
 }
 
 // TestRestoreBesideOriginalTables: a replica of the bucket is restored into the original prefix, which has kept its tables.
+// A second restore must not continue what the first has added to them.
 func TestRestoreBesideOriginalTables(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.takePoint()
 	next := w.restoreFromReplica(w.keepOnlyTables)
 	next.put(0, "x")
 	next.expectRows("0a 1b 2x")
+	next.keepOnlyTables()
+
+	again := w.successor(1)
+	again.c.UseObjectStore(w.c.Objects, w.prefix())
+	again.c.Nodes[0].Settings.RestoreFrom = next.c.Nodes[0].Settings.RestoreFrom
+	again.expectPrefixRefused()
 }
 
 // TestRestoreIntoEmptiedOriginalPrefix: the table keeps its location, but needs new manifests all the same.

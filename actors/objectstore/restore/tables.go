@@ -39,16 +39,28 @@ func tableSeeds(im *cluster.Image, recorded []restorepoint.Table, rows storedRow
 }
 
 // checkCopiedTables refuses tables that another cluster, such as a drill, has written in the new prefix at url. The
-// restored cluster would take their versions for its own, and continue them instead of the point's.
-func (p *Plan) checkCopiedTables(ctx context.Context, url string) error {
-	original := p.image.ObjectStore
-	if p.target == nil || (original != nil && original.URL == url) {
+// restored cluster would take their versions for its own, and continue them instead of the point's. If url is the
+// original prefix and source a replica of it, the versions that both have are the original cluster's.
+func (p *Plan) checkCopiedTables(ctx context.Context, source objectstore.Store, url string) error {
+	if p.target == nil {
 		return nil
+	}
+	replicated := map[string]bool{}
+	if original := p.image.ObjectStore; original != nil && original.URL == url {
+		err := objectstore.Walk(ctx, source, cluster.TablesDir, func(o objectstore.Object) error {
+			if _, isMetadata, _ := iceberg.ParseName(path.Base(o.Key)); isMetadata {
+				replicated[o.Key] = true
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
 	}
 	return objectstore.Walk(ctx, p.target, cluster.TablesDir, func(o objectstore.Object) error {
 		name := path.Base(o.Key)
 		_, isMetadata, _ := iceberg.ParseName(name)
-		if isMetadata && iceberg.HasSignature(name, iceberg.Signature(url+"/"+path.Dir(o.Key))) {
+		if isMetadata && !replicated[o.Key] && iceberg.HasSignature(name, iceberg.Signature(url+"/"+path.Dir(o.Key))) {
 			return fmt.Errorf("--object-store %s is not empty: another cluster has written %s there; "+
 				"give the restored cluster a new prefix", url, o.Key)
 		}
