@@ -49,8 +49,8 @@ func (w lakeScene) expectPrefixRefused() {
 	}
 }
 
-// restoreFromReplica copies the cluster's prefix, lets lose delete from it, and restores the copy into it.
-func (w lakeScene) restoreFromReplica(lose func()) lakeScene {
+// replicaSuccessor copies the cluster's prefix, lets lose delete from it, and prepares to restore the copy into it.
+func (w lakeScene) replicaSuccessor(lose func()) lakeScene {
 	replica := w.successor(1)
 	err := objectstore.Walk(w.t.Context(), w.bucket(), "", func(o objectstore.Object) error {
 		data, err := w.bucket().Get(w.t.Context(), o.Key, o.Size)
@@ -65,7 +65,6 @@ func (w lakeScene) restoreFromReplica(lose func()) lakeScene {
 	next := w.successor(1)
 	next.c.UseObjectStore(w.c.Objects, w.prefix())
 	next.c.Nodes[0].Settings.RestoreFrom = replica.prefix()
-	next.boot()
 	return next
 }
 
@@ -74,7 +73,8 @@ func (w lakeScene) restoreFromReplica(lose func()) lakeScene {
 func TestRestoreBesideOriginalTables(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.takePoint()
-	next := w.restoreFromReplica(w.keepOnlyTables)
+	next := w.replicaSuccessor(w.keepOnlyTables)
+	next.boot()
 	next.put(0, "x")
 	next.expectRows("0a 1b 2x")
 	next.keepOnlyTables()
@@ -89,7 +89,7 @@ func TestRestoreBesideOriginalTables(t *testing.T) {
 func TestRestoreIntoEmptiedOriginalPrefix(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.takePoint()
-	next := w.restoreFromReplica(func() {
+	next := w.replicaSuccessor(func() {
 		err := objectstore.Walk(t.Context(), w.bucket(), "", func(o objectstore.Object) error {
 			return w.bucket().Delete(t.Context(), o.Key)
 		})
@@ -97,6 +97,17 @@ func TestRestoreIntoEmptiedOriginalPrefix(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
+	next.boot()
 	next.put(0, "x")
 	next.expectRows("0a 1b 2x")
+}
+
+// TestRestoreRefusesLaterVersionsInOriginalPrefix: such a version would be continued unchecked, although it may lack
+// the point's rows, the replica's later ones, or its own files.
+func TestRestoreRefusesLaterVersionsInOriginalPrefix(t *testing.T) {
+	w := newTableWithHistory(t, cluster.MaxLevel)
+	w.takePoint()
+	w.put(0, "x")
+	w.expectRows("0a 1b 2x")
+	w.replicaSuccessor(w.keepOnlyTables).expectPrefixRefused()
 }

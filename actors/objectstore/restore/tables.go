@@ -1,11 +1,13 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"chronik/actors/cluster"
@@ -40,15 +42,15 @@ func tableSeeds(im *cluster.Image, recorded []restorepoint.Table, rows storedRow
 
 // checkCopiedTables refuses tables that another cluster, such as a drill, has written in the new prefix at url. The
 // restored cluster would take their versions for its own, and continue them instead of the point's. If url is the
-// original prefix and source a replica of it, the versions that both have are the original cluster's.
-func (p *Plan) checkCopiedTables(ctx context.Context, source objectstore.Store, url string) error {
+// original prefix and source a replica of it, both may have the original cluster's versions, up to the recorded ones.
+func (p *Plan) checkCopiedTables(ctx context.Context, source objectstore.Store, url string, recorded []restorepoint.Table) error {
 	if p.target == nil {
 		return nil
 	}
 	replicated := map[string]bool{}
 	if original := p.image.ObjectStore; original != nil && original.URL == url {
 		err := objectstore.Walk(ctx, source, cluster.TablesDir, func(o objectstore.Object) error {
-			if _, isMetadata, _ := iceberg.ParseName(path.Base(o.Key)); isMetadata {
+			if _, isMetadata, _ := iceberg.ParseName(path.Base(o.Key)); isMetadata && !afterPoint(o.Key, recorded) {
 				replicated[o.Key] = true
 			}
 			return nil
@@ -66,6 +68,21 @@ func (p *Plan) checkCopiedTables(ctx context.Context, source objectstore.Store, 
 		}
 		return nil
 	})
+}
+
+// afterPoint reports whether key is a file of a later version than a point has recorded for its table.
+func afterPoint(key string, recorded []restorepoint.Table) bool {
+	for _, t := range recorded {
+		point := t.Seed.Sources[0]
+		if !strings.HasPrefix(key, point.Root()) {
+			continue
+		}
+		generation, name, _ := restorepoint.ParseTableKey(point.Root(), key)
+		version, _, _ := iceberg.ParseName(name)
+		pointVersion, _, _ := iceberg.ParseName(point.Metadata)
+		return cmp.Or(cmp.Compare(generation, point.Generation), cmp.Compare(version, pointVersion)) > 0
+	}
+	return false
 }
 
 // tablePlan is what a restore does about the tables.
