@@ -3,6 +3,7 @@ package actortest
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"chronik/actors"
 	"chronik/actors/cluster"
@@ -17,6 +18,15 @@ func (w lakeScene) keepOnlyTables() {
 		if strings.HasPrefix(o.Key, cluster.TablesDir) {
 			return nil
 		}
+		return w.bucket().Delete(w.t.Context(), o.Key)
+	})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+func (w lakeScene) emptyPrefix() {
+	err := objectstore.Walk(w.t.Context(), w.bucket(), "", func(o objectstore.Object) error {
 		return w.bucket().Delete(w.t.Context(), o.Key)
 	})
 	if err != nil {
@@ -89,14 +99,7 @@ func TestRestoreBesideOriginalTables(t *testing.T) {
 func TestRestoreIntoEmptiedOriginalPrefix(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.takePoint()
-	next := w.replicaSuccessor(func() {
-		err := objectstore.Walk(t.Context(), w.bucket(), "", func(o objectstore.Object) error {
-			return w.bucket().Delete(t.Context(), o.Key)
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-	})
+	next := w.replicaSuccessor(w.emptyPrefix)
 	next.boot()
 	next.put(0, "x")
 	next.expectRows("0a 1b 2x")
@@ -110,4 +113,29 @@ func TestRestoreRefusesLaterVersionsInOriginalPrefix(t *testing.T) {
 	w.put(0, "x")
 	w.expectRows("0a 1b 2x")
 	w.replicaSuccessor(w.keepOnlyTables).expectPrefixRefused()
+}
+
+// TestLateCopyIntoOriginalPrefix: the replica's later versions are signed for the prefix, but lack the restored cluster's rows.
+func TestLateCopyIntoOriginalPrefix(t *testing.T) {
+	w := newTableWithHistory(t, cluster.MaxLevel)
+	w.putKeys("k")
+	w.expectRows("0a 1b 2k")
+	w.takePoint()
+	w.erase("key-k")
+	rows := "0a 1b"
+	for _, offset := range "34567" {
+		w.put(0, "c")
+		rows += " " + string(offset) + "c"
+		w.expectRows(rows)
+	}
+	theirs := w.contents("")
+	next := w.replicaSuccessor(w.emptyPrefix)
+	next.boot()
+	next.put(0, "x")
+	next.expectRows("0a 1b 2k 3x")
+	next.trim("t", 4)
+	next.store(theirs)
+	next.restartAll()
+	next.c.RunFor(10 * time.Second)
+	next.expectRows("0a 1b 2k 3x")
 }

@@ -66,7 +66,7 @@ var lakeMutants = []mutant{
 	{"LAKE", "the sweep deletes the files of a late copy", lakeDir + "census.go",
 		"return unowned[u.key] || (", "return (", operatorScripts},
 	{"LAKE", "a late copy replaces the cluster's own rows", lakeDir + "foreign.go",
-		"if err == nil && path.Dir(found.Location()) != path.Dir(own.Location()) {", "if err == nil && path.Dir(own.Location()) == \"\" {", lakeTests},
+		"if err == nil && path.Dir(opened.Location()) != path.Dir(own.Location()) {", "if err == nil && path.Dir(own.Location()) == \"\" {", lakeTests},
 	{"LAKE", "the sweep ignores restore points", lakeDir + "pins.go",
 		"if !held[dir].has(u.file) {", "if held[dir] != nil {", lakeTests},
 	{"LAKE", "a restore prefers a version that has lost rows", "actors/objectstore/restorepoint/table_version.go",

@@ -146,7 +146,7 @@ func (d *directory) findNewer(t *cluster.Table) (*cluster.Table, *iceberg.Table,
 		var opened *iceberg.Table
 		if opened, err = d.openWhole(name, present, shared, &found.Progress); err == nil {
 			found.Version, found.Metadata = opened.Version(), name
-			return found, opened, d.checkAdoption(t, opened)
+			return found, opened, d.checkAdoption(t, found, opened)
 		}
 	}
 	return nil, nil, err

@@ -2,6 +2,7 @@ package table
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"path"
 
@@ -49,15 +50,29 @@ func (d *directory) foreign(t *cluster.Table, f file) bool {
 }
 
 // checkAdoption refuses a version that would replace a table's rows by those of another cluster.
-func (d *directory) checkAdoption(t *cluster.Table, found *iceberg.Table) error {
-	if t.Rows == 0 || d.image().Origin == nil || d.writtenHere(found) {
+func (d *directory) checkAdoption(t, found *cluster.Table, opened *iceberg.Table) error {
+	if t.Rows == 0 || d.image().Origin == nil {
 		return nil
 	}
+	if d.writtenHere(opened) {
+		return checkHistory(t, found)
+	}
 	own, err := iceberg.Open(d.directory(d.ctx, t), t.Metadata)
-	if err == nil && path.Dir(found.Location()) != path.Dir(own.Location()) { // the prefix may have moved
+	if err == nil && path.Dir(opened.Location()) != path.Dir(own.Location()) { // the prefix may have moved
 		return errForeign
 	}
 	return err
+}
+
+// checkHistory refuses a version that the original cluster has written for the prefix into which t was restored. Its name
+// has the same signature, but it does not record that signature from the same version on.
+func checkHistory(t, found *cluster.Table) error {
+	own, other := &t.Progress, &found.Progress
+	signedApart := other.Signature == own.Signature && found.Generation == t.Generation && other.SignedFrom != own.SignedFrom
+	if own.Signature != "" && (other.Signature == "" || signedApart) {
+		return fmt.Errorf("%w: those of the versions after %s", errForeign, t.Metadata)
+	}
+	return nil
 }
 
 // adviseForeign adds the ways to keep either table.
