@@ -139,3 +139,26 @@ func TestLateCopyIntoOriginalPrefix(t *testing.T) {
 	next.c.RunFor(10 * time.Second)
 	next.expectRows("0a 1b 2k 3x")
 }
+
+// TestLateCopyOfALaterGeneration: the original was itself restored, so both clusters record the same signature.
+func TestLateCopyOfALaterGeneration(t *testing.T) {
+	first := newTableWithHistory(t, cluster.MaxLevel)
+	first.takePoint()
+	w := first.restored(false)
+	w.expectRows("0a 1b")
+	w.awaitIndependence()
+	w.takePoint()
+	w.drop()
+	w.put(0, "c")
+	w.expectRows("1b 2c")
+	theirs := w.contents("")
+	next := w.replicaSuccessor(w.emptyPrefix)
+	next.boot()
+	next.put(0, "x")
+	next.expectRows("0a 1b 2x")
+	next.trim("t", 3)
+	next.store(theirs)
+	next.restartAll()
+	next.c.RunFor(10 * time.Second)
+	next.expectRows("0a 1b 2x")
+}

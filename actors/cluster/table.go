@@ -66,6 +66,8 @@ type TableProgress struct {
 	// cluster records them, from feature level 6 on.
 	Signature  string `json:"Signature,omitempty"`
 	SignedFrom int64  `json:"SignedFrom,omitempty"`
+	// Cluster is the id of the restored cluster that made the last commit. It needs feature level 6.
+	Cluster string `json:"Cluster,omitempty"`
 	// BadRows counts the rows that were written with an error.
 	BadRows int64 `json:"BadRows,omitempty"`
 	// Missed counts the offsets that were deleted before they were read, and Diverged those whose rows stay although

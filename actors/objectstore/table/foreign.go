@@ -33,7 +33,11 @@ func (d *directory) stamp(p *cluster.TableProgress, version int64, appended []ic
 	for _, f := range appended {
 		p.Appended += f.Rows
 	}
-	if signature := iceberg.Signature(d.location()); im.Origin != nil && p.Signature != signature {
+	if im.Origin == nil {
+		return
+	}
+	p.Cluster = im.ClusterID
+	if signature := iceberg.Signature(d.location()); p.Signature != signature {
 		p.Signature, p.SignedFrom = signature, version
 	}
 }
@@ -55,7 +59,7 @@ func (d *directory) checkAdoption(t, found *cluster.Table, opened *iceberg.Table
 		return nil
 	}
 	if d.writtenHere(opened) {
-		return checkHistory(t, found)
+		return d.checkHistory(t, found)
 	}
 	own, err := iceberg.Open(d.directory(d.ctx, t), t.Metadata)
 	if err == nil && path.Dir(opened.Location()) != path.Dir(own.Location()) { // the prefix may have moved
@@ -65,11 +69,9 @@ func (d *directory) checkAdoption(t, found *cluster.Table, opened *iceberg.Table
 }
 
 // checkHistory refuses a version that the original cluster has written for the prefix into which t was restored. Its name
-// has the same signature, but it does not record that signature from the same version on.
-func checkHistory(t, found *cluster.Table) error {
-	own, other := &t.Progress, &found.Progress
-	signedApart := other.Signature == own.Signature && found.Generation == t.Generation && other.SignedFrom != own.SignedFrom
-	if own.Signature != "" && (other.Signature == "" || signedApart) {
+// has the same signature, so only the cluster's id tells it apart.
+func (d *directory) checkHistory(t, found *cluster.Table) error {
+	if id := d.image().ClusterID; t.Progress.Cluster == id && found.Progress.Cluster != id {
 		return fmt.Errorf("%w: those of the versions after %s", errForeign, t.Metadata)
 	}
 	return nil

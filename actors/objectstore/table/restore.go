@@ -306,9 +306,6 @@ func (r *round) resume(c *tableCopy, now kafka.Timestamp) {
 		markAdopted(&c.next, &own, r.topic)
 	}
 	p.Topic = cmp.Or(r.state.Progress.Topic, p.Topic) // the table may have been attached during the copy
-	if !inPlace {
-		p.Signature = "" // the copy signs anew, also in the original prefix; see checkHistory
-	}
 	switch {
 	case !c.seed.NeedsOtherStore():
 		p.NotRestored = nil
