@@ -251,6 +251,7 @@ func (o *operator) erase(byTime bool) bool {
 	named := func(key []byte, _ int64) bool { return key != nil && bytes.Equal(key, chosen.Key) }
 	if byTime {
 		req = tableTaskFor(s.c, t)
+		o.erasedByTime = true
 		req.BeforeMs = chosen.Timestamp + o.rand.Int64N(2)
 		named = func(_ []byte, ms int64) bool { return ms < req.BeforeMs }
 	}
@@ -305,10 +306,25 @@ func (o *operator) repairTable() bool {
 	}
 	o.must(store.Delete(o.t.Context(), key))
 	s.expectCondition(health.TableFilesMissing)
-	o.runTableTask(admincall.RepairTable, tableTaskFor(s.c, t))
+	o.repairAsAdvised(t)
 	s.await("the end of the finding", func() bool { return !s.has(health.TableFilesMissing) })
 	o.must(store.Put(o.t.Context(), key, int64(len(content)), bytes.NewReader(content)))
 	return true
+}
+
+// repairAsAdvised adds --allow-erased if the repair asks for it, which only an erasure by time can cause here.
+func (o *operator) repairAsAdvised(t *cluster.Table) {
+	s := o.owner()
+	task := runTableTask(s.c, s.client, admincall.RepairTable, tableTaskFor(s.c, t))
+	if task.Error == "" {
+		return
+	}
+	if !o.erasedByTime || task.Error != admincall.ErrMayRefillErased.Error() {
+		o.t.Fatalf("repair: %s", task.Error)
+	}
+	req := tableTaskFor(s.c, t)
+	req.AllowErased = true
+	o.runTableTask(admincall.RepairTable, req)
 }
 
 // lateCopy stores the files that another cluster writes.

@@ -98,6 +98,8 @@ type operator struct {
 	serial, day int
 	uncommitted map[string]bool // values
 	hash        uint64          // of the worlds that have ended
+
+	erasedByTime bool
 }
 
 // operatorSeeds returns CHRONIK_SIM_FIRST and CHRONIK_SIM_OPERATOR, or else 1 and the usual number of seeds.
