@@ -162,3 +162,27 @@ func TestLateCopyOfALaterGeneration(t *testing.T) {
 	next.c.RunFor(10 * time.Second)
 	next.expectRows("0a 1b 2x")
 }
+
+// TestLateCopyDoesNotUndoAnErasure: the erasure has left the table without rows.
+func TestLateCopyDoesNotUndoAnErasure(t *testing.T) {
+	w := newTableWithHistory(t, cluster.MaxLevel)
+	w.trim("t", 2)
+	w.takePoint()
+	w.eraseBefore(Epoch.Add(w.c.Now).UnixMilli()) // so that the point's version is restored
+	for i := range int64(5) {
+		w.put(0, "c")
+		w.await("the row", func() bool { return w.table().Rows == i+1 })
+	}
+	theirs := w.contents("")
+	next := w.replicaSuccessor(w.emptyPrefix)
+	next.boot()
+	next.await("the copy", func() bool { return next.table() != nil && next.table().Rows > 0 })
+	next.c.RunFor(3 * time.Second)
+	next.expectTask(next.eraseBefore(Epoch.Add(w.c.Now).UnixMilli()), 2, 0)
+	next.store(theirs)
+	next.restartAll()
+	next.c.RunFor(10 * time.Second)
+	if rows := next.table().Rows; rows != 0 {
+		t.Fatalf("the erased table has %d rows", rows)
+	}
+}

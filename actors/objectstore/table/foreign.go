@@ -55,11 +55,14 @@ func (d *directory) foreign(t *cluster.Table, f file) bool {
 
 // checkAdoption refuses a version that would replace a table's rows by those of another cluster.
 func (d *directory) checkAdoption(t, found *cluster.Table, opened *iceberg.Table) error {
-	if t.Rows == 0 || d.image().Origin == nil {
+	if t.Version == 0 || d.image().Origin == nil {
 		return nil
 	}
-	if d.writtenHere(opened) {
+	if d.writtenHere(opened) { // also without rows, since they may have been erased
 		return d.checkHistory(t, found)
+	}
+	if t.Rows == 0 {
+		return nil
 	}
 	own, err := iceberg.Open(d.directory(d.ctx, t), t.Metadata)
 	if err == nil && path.Dir(opened.Location()) != path.Dir(own.Location()) { // the prefix may have moved
