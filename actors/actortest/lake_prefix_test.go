@@ -1,6 +1,9 @@
 package actortest
 
 import (
+	"maps"
+	"path"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -8,8 +11,11 @@ import (
 	"chronik/actors"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/restore"
+	"chronik/protocol/iceberg"
 )
 
 // keepOnlyTables deletes all else from the cluster's prefix.
@@ -54,7 +60,7 @@ func (w lakeScene) expectPrefixRefused() {
 		return nil
 	}
 	n.Start()
-	if refusal == nil || !strings.Contains(refusal.Error(), "another cluster has written") {
+	if refusal == nil || !strings.Contains(refusal.Error(), "the restore source lacks") {
 		w.t.Fatalf("got %v, want a refusal", refusal)
 	}
 }
@@ -105,17 +111,67 @@ func TestRestoreIntoEmptiedOriginalPrefix(t *testing.T) {
 	next.expectRows("0a 1b 2x")
 }
 
-// TestRestoreRefusesLaterVersionsInOriginalPrefix: such a version would be continued unchecked, although it may lack
-// the point's rows, the replica's later ones, or its own files.
-func TestRestoreRefusesLaterVersionsInOriginalPrefix(t *testing.T) {
+// TestRestoreBesideLaterVersions: the original prefix has versions from after the point, which an erasure rules out.
+func TestRestoreBesideLaterVersions(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
+	w.putKeys("k")
+	w.expectRows("0a 1b 2k")
 	w.takePoint()
-	w.put(0, "x")
-	w.expectRows("0a 1b 2x")
-	w.replicaSuccessor(w.keepOnlyTables).expectPrefixRefused()
+	w.erase("key-k")
+	w.put(0, "c")
+	w.expectRows("0a 1b 3c")
+	next := w.replicaSuccessor(w.keepOnlyTables)
+	next.boot()
+	next.put(0, "x")
+	next.expectRows("0a 1b 2k 3x")
 }
 
-// TestLateCopyIntoOriginalPrefix: the replica's later versions are signed for the prefix, but lack the restored cluster's rows.
+// TestRestoreKeepsVersionsThatSourceLacks: the copy in the new prefix is more recent than the old prefix.
+func TestRestoreKeepsVersionsThatSourceLacks(t *testing.T) {
+	w := newTableWithHistory(t, cluster.MaxLevel)
+	w.takePoint()
+	replica := w.replicaSuccessor(func() {}).c.Nodes[0].Settings.RestoreFrom
+	before := w.contents("")
+	w.put(0, "c")
+	w.expectRows("0a 1b 2c")
+	later := w.contents("")
+
+	next := w.successor(1)
+	next.c.UseObjectStore(w.c.Objects, w.prefix()+"-third")
+	next.c.Nodes[0].Settings.RestoreFrom = replica
+	next.store(later)
+	next.boot()
+	next.put(0, "x")
+	next.expectRows("0a 1b 2x")
+	maps.DeleteFunc(later, func(key string, _ []byte) bool { return before[key] != nil })
+	next.expectKept(later)
+}
+
+// copyLate stores another cluster's files in the prefix, and checks that those of later versions are reported and kept.
+func (w lakeScene) copyLate(files map[string][]byte) {
+	w.t.Helper()
+	w.store(files)
+	maps.DeleteFunc(files, func(key string, _ []byte) bool {
+		version, _, _ := iceberg.ParseName(path.Base(key))
+		return strings.HasPrefix(key, w.table().Dir()) && version < w.table().Progress.SignedFrom
+	})
+	w.restartAll()
+	w.expectKept(files)
+}
+
+func (w lakeScene) expectKept(files map[string][]byte) {
+	w.t.Helper()
+	w.awaitRemedy(health.SweepBlocked, remedy.DropTable)
+	w.c.RunFor(5 * time.Minute)
+	kept := w.files()
+	for key := range files {
+		if !slices.Contains(kept, key) {
+			w.t.Errorf("%s was deleted", key)
+		}
+	}
+}
+
+// TestLateCopyIntoOriginalPrefix: the replica's later versions have the table's location, but lack the restored cluster's rows.
 func TestLateCopyIntoOriginalPrefix(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.putKeys("k")
@@ -134,13 +190,11 @@ func TestLateCopyIntoOriginalPrefix(t *testing.T) {
 	next.put(0, "x")
 	next.expectRows("0a 1b 2k 3x")
 	next.trim("t", 4)
-	next.store(theirs)
-	next.restartAll()
-	next.c.RunFor(10 * time.Second)
+	next.copyLate(theirs)
 	next.expectRows("0a 1b 2k 3x")
 }
 
-// TestLateCopyOfALaterGeneration: the original was itself restored, so both clusters record the same signature.
+// TestLateCopyOfALaterGeneration: the original was itself restored, so both clusters record a signature.
 func TestLateCopyOfALaterGeneration(t *testing.T) {
 	first := newTableWithHistory(t, cluster.MaxLevel)
 	first.takePoint()
@@ -157,9 +211,7 @@ func TestLateCopyOfALaterGeneration(t *testing.T) {
 	next.put(0, "x")
 	next.expectRows("0a 1b 2x")
 	next.trim("t", 3)
-	next.store(theirs)
-	next.restartAll()
-	next.c.RunFor(10 * time.Second)
+	next.copyLate(theirs)
 	next.expectRows("0a 1b 2x")
 }
 
@@ -179,9 +231,7 @@ func TestLateCopyDoesNotUndoAnErasure(t *testing.T) {
 	next.await("the copy", func() bool { return next.table() != nil && next.table().Rows > 0 })
 	next.c.RunFor(3 * time.Second)
 	next.expectTask(next.eraseBefore(Epoch.Add(w.c.Now).UnixMilli()), 2, 0)
-	next.store(theirs)
-	next.restartAll()
-	next.c.RunFor(10 * time.Second)
+	next.copyLate(theirs)
 	if rows := next.table().Rows; rows != 0 {
 		t.Fatalf("the erased table has %d rows", rows)
 	}

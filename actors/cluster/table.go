@@ -62,12 +62,11 @@ type TableProgress struct {
 	// Writer identifies the process that made the last commit, by its table actor's start in microseconds. While it
 	// stays the same, the cluster has not been rolled back. It needs feature level 6.
 	Writer int64 `json:"Writer,omitempty"`
-	// Signature is in the names of all files from the version SignedFrom on; see iceberg.Signature. Only a restored
-	// cluster records them, from feature level 6 on.
+	// Signature is in the names of all files from the version SignedFrom on. It is made from the prefix and Signer, the
+	// cluster's id; see iceberg.Signature. Only a restored cluster records them, from feature level 6 on.
+	Signer     string `json:"Signer,omitempty"`
 	Signature  string `json:"Signature,omitempty"`
 	SignedFrom int64  `json:"SignedFrom,omitempty"`
-	// Cluster is the id of the restored cluster that made the last commit. It needs feature level 6.
-	Cluster string `json:"Cluster,omitempty"`
 	// BadRows counts the rows that were written with an error.
 	BadRows int64 `json:"BadRows,omitempty"`
 	// Missed counts the offsets that were deleted before they were read, and Diverged those whose rows stay although
@@ -88,6 +87,9 @@ type TableProgress struct {
 	Columns TableColumns `json:"Columns,omitzero"`
 	Quality RowQuality   `json:"Quality,omitzero"`
 }
+
+// BelowLevel6 reports whether the last commit was made below feature level 6, and so perhaps by release 0.4.0.
+func (p *TableProgress) BelowLevel6() bool { return p.Writer == 0 }
 
 // TablePosition is where a table continues in a partition.
 type TablePosition struct {

@@ -60,7 +60,8 @@ type TableSource struct {
 	Generation int64         `json:"Generation,omitempty"`
 	// Metadata is the metadata file that a restore point keeps there, or "".
 	Metadata string `json:"Metadata,omitempty"`
-	// Signature, if known, tells the table's later versions from foreign ones; see TableProgress.
+	// Signer and Signature, if known, tell the table's later versions from foreign ones; see TableProgress.
+	Signer    string `json:"Signer,omitempty"`
 	Signature string `json:"Signature,omitempty"`
 }
 
@@ -72,7 +73,7 @@ func (s TableSource) Dir() string { return (&Table{Topic: s.ID, Generation: s.Ge
 
 // Source returns the table's own directory and current metadata file.
 func (t *Table) Source() TableSource {
-	return TableSource{ID: t.ID(), Generation: t.Generation, Metadata: t.Metadata, Signature: t.Progress.Signature}
+	return TableSource{ID: t.ID(), Generation: t.Generation, Metadata: t.Metadata, Signer: t.Progress.Signer, Signature: t.Progress.Signature}
 }
 
 // AsSeed returns the seed that restores the table's current state. era is that of the fence.

@@ -32,6 +32,8 @@ type Change struct {
 	Location string
 	// Relocate does that even if the location is the same, as for a copy that has brought only the data files.
 	Relocate bool
+	// Signer goes into the names of the new files; see Signature.
+	Signer string
 	// Now is raised to the time of the last commit, if that is later.
 	Now  time.Time
 	Rand *rand.Rand
@@ -62,13 +64,14 @@ type draft struct {
 	metadata
 	files   Files
 	version int64
+	signer  string
 	rand    *rand.Rand
 	list    []manifest // of the current snapshot, once it is read or written
 }
 
 // Commit writes the next version and returns it. After an error, files that no version names may be left.
 func (t *Table) Commit(c Change) (*Table, error) {
-	d := &draft{metadata: t.meta, files: t.files, version: t.version + 1, rand: c.Rand, list: t.salvaged}
+	d := &draft{metadata: t.meta, files: t.files, version: t.version + 1, signer: c.Signer, rand: c.Rand, list: t.salvaged}
 	d.Schemas = slices.Clone(d.Schemas)
 	d.Snapshots = slices.Clone(d.Snapshots)
 	d.Properties = maps.Clone(d.Properties)
@@ -110,7 +113,7 @@ func (t *Table) Commit(c Change) (*Table, error) {
 }
 
 func (d *draft) write(ext string, data []byte) (name string, err error) {
-	return writeFile(d.files, d.Location, d.version, d.rand, ext, data)
+	return writeFile(d.files, Signature(d.Location, d.signer), d.version, d.rand, ext, data)
 }
 
 func (d *draft) setSchema(s Schema) {

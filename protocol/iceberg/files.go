@@ -9,14 +9,15 @@ import (
 )
 
 // Signature returns the digits with which the random part begins in the names of files that are written for a
-// location or its siblings. They tell those files from ones that were copied there.
-func Signature(location string) string {
-	return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(path.Dir(location))))
+// location or its siblings. They tell those files from ones that were copied there. signer, which may be empty, tells
+// writers apart that have used the same location.
+func Signature(location, signer string) string {
+	return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(path.Dir(location)+signer)))
 }
 
-// Sign puts a location's signature into a name that this package has made.
-func Sign(name, location string) string {
-	signed := name[:versionDigits+1] + Signature(location)
+// Sign puts a signature into a name that this package has made.
+func Sign(name, signature string) string {
+	signed := name[:versionDigits+1] + signature
 	return signed + name[len(signed):]
 }
 

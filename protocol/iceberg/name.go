@@ -102,8 +102,8 @@ func readFile(files Files, name string) ([]byte, error) {
 	return data, nil
 }
 
-func writeFile(files Files, location string, version int64, r *rand.Rand, ext string, data []byte) (name string, err error) {
-	name = Sign(fileName(version, r.Uint64(), crc32.ChecksumIEEE(data), ext), location)
+func writeFile(files Files, signature string, version int64, r *rand.Rand, ext string, data []byte) (name string, err error) {
+	name = Sign(fileName(version, r.Uint64(), crc32.ChecksumIEEE(data), ext), signature)
 	if len(data) > MaxFileSize {
 		return "", fmt.Errorf("%s would have %d bytes; the limit is %d", name, len(data), MaxFileSize)
 	}

@@ -32,8 +32,8 @@ func (d *draft) overwrite(o *Overwrite) error {
 func (t *Table) sidecars() []string { return strings.Fields(t.Property(sidecarsProperty)) }
 
 // WriteSidecar writes a file for the next version's Overwrite.
-func (t *Table) WriteSidecar(location string, data []byte, r *rand.Rand) (name string, err error) {
-	return writeFile(t.files, location, t.version+1, r, sidecarExt, data)
+func (t *Table) WriteSidecar(signature string, data []byte, r *rand.Rand) (name string, err error) {
+	return writeFile(t.files, signature, t.version+1, r, sidecarExt, data)
 }
 
 // ReadSidecar verifies and returns what WriteSidecar wrote.

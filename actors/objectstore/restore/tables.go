@@ -1,13 +1,12 @@
 package restore
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"chronik/actors/cluster"
@@ -41,48 +40,53 @@ func tableSeeds(im *cluster.Image, recorded []restorepoint.Table, rows storedRow
 }
 
 // checkCopiedTables refuses tables that another cluster, such as a drill, has written in the new prefix at url. The
-// restored cluster would take their versions for its own, and continue them instead of the point's. If url is the
-// original prefix and source a replica of it, both may have the original cluster's versions, up to the recorded ones.
-func (p *Plan) checkCopiedTables(ctx context.Context, source objectstore.Store, url string, recorded []restorepoint.Table) error {
+// restored cluster could adopt their versions, or delete their files. Versions that the source has too are a copy of it.
+func (p *Plan) checkCopiedTables(ctx context.Context, source objectstore.Store, url string) error {
 	if p.target == nil {
 		return nil
 	}
-	replicated := map[string]bool{}
-	if original := p.image.ObjectStore; original != nil && original.URL == url {
-		err := objectstore.Walk(ctx, source, cluster.TablesDir, func(o objectstore.Object) error {
-			if _, isMetadata, _ := iceberg.ParseName(path.Base(o.Key)); isMetadata && !afterPoint(o.Key, recorded) {
-				replicated[o.Key] = true
-			}
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return objectstore.Walk(ctx, p.target, cluster.TablesDir, func(o objectstore.Object) error {
-		name := path.Base(o.Key)
-		_, isMetadata, _ := iceberg.ParseName(name)
-		if isMetadata && !replicated[o.Key] && iceberg.HasSignature(name, iceberg.Signature(url+"/"+path.Dir(o.Key))) {
-			return fmt.Errorf("--object-store %s is not empty: another cluster has written %s there; "+
-				"give the restored cluster a new prefix", url, o.Key)
+	extra := map[string]bool{}
+	err := objectstore.Walk(ctx, p.target, cluster.TablesDir, func(o objectstore.Object) error {
+		if _, isMetadata, _ := iceberg.ParseName(path.Base(o.Key)); isMetadata {
+			extra[o.Key] = true
 		}
 		return nil
 	})
+	if err != nil || len(extra) == 0 {
+		return err
+	}
+	_ = objectstore.Walk(ctx, source, cluster.TablesDir, func(o objectstore.Object) error { // on failure, more files are read
+		delete(extra, o.Key)
+		return nil
+	})
+	for _, key := range slices.Sorted(maps.Keys(extra)) {
+		written, err := p.writtenByOther(ctx, url, key)
+		if err != nil {
+			return err
+		}
+		if written {
+			return fmt.Errorf("--object-store %s is not empty: it has %s, a table version that was written there and that "+
+				"the restore source lacks; give the restored cluster a new prefix", url, key)
+		}
+	}
+	return nil
 }
 
-// afterPoint reports whether key is a file of a later version than a point has recorded for its table.
-func afterPoint(key string, recorded []restorepoint.Table) bool {
-	for _, t := range recorded {
-		point := t.Seed.Sources[0]
-		if !strings.HasPrefix(key, point.Root()) {
-			continue
-		}
-		generation, name, _ := restorepoint.ParseTableKey(point.Root(), key)
-		version, _, _ := iceberg.ParseName(name)
-		pointVersion, _, _ := iceberg.ParseName(point.Metadata)
-		return cmp.Or(cmp.Compare(generation, point.Generation), cmp.Compare(version, pointVersion)) > 0
+// writtenByOther reports whether the metadata file at key was written for the new prefix at url. Below feature level 6,
+// a restore into the original prefix continues the tables that are there, so their versions do not count.
+func (p *Plan) writtenByOther(ctx context.Context, url, key string) (bool, error) {
+	dir, name := path.Split(key)
+	t, err := iceberg.Open(restorepoint.TableFiles{Ctx: ctx, Store: p.target, Dir: dir}, name)
+	if restorepoint.Damaged(err) {
+		return false, nil
 	}
-	return false
+	if err != nil || t.Location()+"/" != url+"/"+dir {
+		return false, err
+	}
+	progress, err := restorepoint.ReadProgress(t)
+	original := p.image.ObjectStore != nil && p.image.ObjectStore.URL == url
+	continued := original && err == nil && progress.BelowLevel6()
+	return !continued, nil
 }
 
 // tablePlan is what a restore does about the tables.

@@ -59,8 +59,10 @@ func ReadTable(ctx context.Context, s objectstore.Store, source cluster.TableSou
 	dir := source.Dir()
 	v := &TableVersion{TableSource: source, Files: []objectstore.Object{{Key: dir + source.Metadata}}}
 	t, err := iceberg.Open(TableFiles{ctx, s, dir}, source.Metadata)
-	if err == nil && json.Unmarshal([]byte(t.Property(ProgressProperty)), &v.Progress) != nil {
-		err = corrupt(dir+source.Metadata, "it has no positions")
+	if err == nil {
+		if v.Progress, err = ReadProgress(t); err != nil {
+			err = corrupt(dir+source.Metadata, "it has no positions")
+		}
 	}
 	if err == nil {
 		v.Location, v.Rows = t.Location(), t.Totals().Rows
@@ -73,6 +75,19 @@ func ReadTable(ctx context.Context, s objectstore.Store, source cluster.TableSou
 		v.Err, err = err, nil
 	}
 	return v, err
+}
+
+// ReadProgress returns the progress that a version has recorded.
+func ReadProgress(t *iceberg.Table) (p cluster.TableProgress, _ error) {
+	err := json.Unmarshal([]byte(t.Property(ProgressProperty)), &p)
+	return p, err
+}
+
+// CompareVersions orders two metadata files of a table by generation, and then by version.
+func CompareVersions(a, b cluster.TableSource) int {
+	versionA, _, _ := iceberg.ParseName(a.Metadata)
+	versionB, _, _ := iceberg.ParseName(b.Metadata)
+	return cmp.Or(cmp.Compare(a.Generation, b.Generation), cmp.Compare(versionA, versionB))
 }
 
 // Compare sets Lost, given the sizes of a listing by key.
@@ -135,9 +150,8 @@ func TableVersions(ctx context.Context, s objectstore.Store, source cluster.Tabl
 	err := objectstore.Walk(ctx, s, source.Root(), func(o objectstore.Object) error {
 		sizes[o.Key] = o.Size
 		generation, name, ok := ParseTableKey(source.Root(), o.Key)
-		version, metadata, _ := iceberg.ParseName(name)
-		topVersion, _, _ := iceberg.ParseName(top.Metadata)
-		order := cmp.Or(cmp.Compare(generation, top.Generation), cmp.Compare(version, topVersion))
+		_, metadata, _ := iceberg.ParseName(name)
+		order := CompareVersions(cluster.TableSource{Generation: generation, Metadata: name}, top)
 		if !ok || !metadata || order < 0 || foreignVersion(source, name) {
 			return nil
 		}
@@ -169,7 +183,7 @@ func TableVersions(ctx context.Context, s objectstore.Store, source cluster.Tabl
 
 // foreignVersion reports whether a metadata file was copied into a source's directory from another cluster.
 func foreignVersion(source cluster.TableSource, name string) bool {
-	moved := iceberg.Signature(source.Store + "/" + source.Root())
+	moved := iceberg.Signature(source.Store+"/"+source.Root(), source.Signer)
 	return source.Signature != "" && !iceberg.HasSignature(name, source.Signature) && !iceberg.HasSignature(name, moved)
 }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -146,7 +145,7 @@ func (d *directory) findNewer(t *cluster.Table) (*cluster.Table, *iceberg.Table,
 		var opened *iceberg.Table
 		if opened, err = d.openWhole(name, present, shared, &found.Progress); err == nil {
 			found.Version, found.Metadata = opened.Version(), name
-			return found, opened, d.checkAdoption(t, found, opened)
+			return found, opened, d.checkAdoption(t, opened)
 		}
 	}
 	return nil, nil, err
@@ -158,8 +157,7 @@ func (d *directory) openWhole(name string, present map[string]bool, mayLack func
 	if err != nil {
 		return nil, err
 	}
-	*progress = cluster.TableProgress{}
-	if err := json.Unmarshal([]byte(t.Property(restorepoint.ProgressProperty)), progress); err != nil {
+	if *progress, err = restorepoint.ReadProgress(t); err != nil {
 		return nil, fmt.Errorf("%w: %s has no positions", iceberg.ErrCorrupt, name)
 	}
 	missing := ""

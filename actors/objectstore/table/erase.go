@@ -365,7 +365,7 @@ func (e *erasure) saveRuns(least int) error {
 			names, runs = names[:last], append(earlier, runs...)
 		}
 	}
-	name, err := e.table.WriteSidecar(e.dir.location(), encodeRuns(runs), e.names)
+	name, err := e.table.WriteSidecar(e.dir.signature(), encodeRuns(runs), e.names)
 	if err == nil {
 		widenErased(&e.rewrites, e.unsaved)
 		e.change.Sidecars, e.unsaved = append(slices.Clip(names), name), nil

@@ -2,7 +2,6 @@ package table
 
 import (
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"path"
 
@@ -17,9 +16,22 @@ import (
 
 var errForeign = errors.New("the table's directory has files that are not known to belong to this cluster")
 
+// signer returns the id of a restored cluster, whose prefix may be that of the original. Other clusters sign without one.
+func (d *directory) signer() string {
+	if im := d.image(); im.Origin != nil {
+		return im.ClusterID
+	}
+	return ""
+}
+
+// signature returns the digits in the names of the files that this cluster writes for this prefix.
+func (d *directory) signature() string { return iceberg.Signature(d.location(), d.signer()) }
+
+func (d *directory) signedHere(name string) bool { return iceberg.HasSignature(name, d.signature()) }
+
 // dataFileName returns a new name for a data file of a version.
 func (d *directory) dataFileName(version int64, r *rand.Rand) string {
-	return iceberg.Sign(iceberg.DataFileName(version, r), d.location())
+	return iceberg.Sign(iceberg.DataFileName(version, r), d.signature())
 }
 
 // stamp completes the progress of a version that is about to be written.
@@ -36,13 +48,13 @@ func (d *directory) stamp(p *cluster.TableProgress, version int64, appended []ic
 	if im.Origin == nil {
 		return
 	}
-	p.Cluster = im.ClusterID
-	if signature := iceberg.Signature(d.location()); p.Signature != signature {
+	p.Signer = d.signer()
+	if signature := d.signature(); p.Signature != signature {
 		p.Signature, p.SignedFrom = signature, version
 	}
 }
 
-// wroteHere reports whether a file's name shows that it was written for this prefix.
+// wroteHere reports whether a file's name shows that this cluster has written it.
 func (d *directory) wroteHere(t *cluster.Table, f file) bool {
 	return iceberg.HasSignature(f.name, t.Progress.Signature) || d.signedHere(f.name)
 }
@@ -54,14 +66,8 @@ func (d *directory) foreign(t *cluster.Table, f file) bool {
 }
 
 // checkAdoption refuses a version that would replace a table's rows by those of another cluster.
-func (d *directory) checkAdoption(t, found *cluster.Table, opened *iceberg.Table) error {
-	if t.Version == 0 || d.image().Origin == nil {
-		return nil
-	}
-	if d.writtenHere(opened) { // also without rows, since they may have been erased
-		return d.checkHistory(t, found)
-	}
-	if t.Rows == 0 {
+func (d *directory) checkAdoption(t *cluster.Table, opened *iceberg.Table) error {
+	if t.Rows == 0 || d.image().Origin == nil || d.writtenHere(opened) {
 		return nil
 	}
 	own, err := iceberg.Open(d.directory(d.ctx, t), t.Metadata)
@@ -69,15 +75,6 @@ func (d *directory) checkAdoption(t, found *cluster.Table, opened *iceberg.Table
 		return errForeign
 	}
 	return err
-}
-
-// checkHistory refuses a version that the original cluster has written for the prefix into which t was restored. Its name
-// has the same signature, so only the cluster's id tells it apart.
-func (d *directory) checkHistory(t, found *cluster.Table) error {
-	if id := d.image().ClusterID; t.Progress.Cluster == id && found.Progress.Cluster != id {
-		return fmt.Errorf("%w: those of the versions after %s", errForeign, t.Metadata)
-	}
-	return nil
 }
 
 // adviseForeign adds the ways to keep either table.

@@ -13,20 +13,16 @@ import (
 	"chronik/protocol/iceberg"
 )
 
-// A restored cluster owns a file if the name is signed for its prefix, or is in an ownership list. Such a list is an
+// A restored cluster owns a file if the name has its signature, or is in an ownership list. Such a list is an
 // immutable text file in the same directory, with one name to a line. It is written when the table takes in another
 // prefix's files, or when one of its own versions is found to name unsigned files, as release 0.4.0 wrote them.
 
 // maxListNames keeps an ownership list below iceberg.MaxFileSize.
 const maxListNames = 100_000
 
-func (d *directory) listPrefix() string { return "owned-" + iceberg.Signature(d.location()) + "-" }
+func (d *directory) listPrefix() string { return "owned-" + d.signature() + "-" }
 
 func (d *directory) isList(f file) bool { return strings.HasPrefix(f.name, d.listPrefix()) }
-
-func (d *directory) signedHere(name string) bool {
-	return iceberg.HasSignature(name, iceberg.Signature(d.location()))
-}
 
 // unowned returns the names of those of the directory's files that are neither signed nor in one of its lists.
 func (d *directory) unowned(files []file) (map[string]bool, error) {
@@ -150,7 +146,7 @@ func (d *deletion) claimNamed(dir *directory, files []file, unowned, examined ma
 			continue
 		}
 		t, err := iceberg.Open(dir, f.name)
-		if err == nil && (committed || dir.writtenHere(t)) {
+		if err == nil && (committed || d.ownVersion(dir, f, t)) {
 			err = t.CurrentNames(claim)
 			if err == nil && (committed || !dir.signedHere(f.name)) {
 				err = t.Names(claim)
@@ -162,4 +158,15 @@ func (d *deletion) claimNamed(dir *directory, files []file, unowned, examined ma
 	}
 	d.claimed = d.claimed || len(claimed) > 0
 	return dir.writeLists(claimed)
+}
+
+// ownVersion reports whether this cluster has written t, whose metadata file is f. If the cluster was restored into the
+// original prefix, the original's versions have the same location.
+func (d *deletion) ownVersion(dir *directory, f file, t *iceberg.Table) bool {
+	if !dir.writtenHere(t) || d.foreign(d.table, f) {
+		return false
+	}
+	progress, err := restorepoint.ReadProgress(t)
+	mayBeUnsigned := err == nil && progress.BelowLevel6()
+	return mayBeUnsigned || dir.signedHere(f.name)
 }

@@ -127,7 +127,7 @@ func (d *directory) planCopy(t *cluster.Table, corrupt restorepoint.CorruptFiles
 	if err != nil {
 		return nil, err
 	}
-	return c, target.inheritCopy(c)
+	return c, target.inheritCopy(c, copied)
 }
 
 // planSalvage adds the data files in which a repair looks for lost rows: the corrupt ones, and those that the version
@@ -155,11 +155,17 @@ func (d *directory) planSalvage(c *tableCopy, intact map[string]bool, copied map
 }
 
 // inheritCopy takes ownership of the files before they are copied, so that those of an abandoned plan are swept.
-func (d *directory) inheritCopy(c *tableCopy) error {
+// copied has the directory's files by name.
+func (d *directory) inheritCopy(c *tableCopy, copied map[string]int64) error {
 	source := c.next
 	source.Progress = c.from.Progress
 	source.Version, _, _ = iceberg.ParseName(c.from.Metadata)
-	if c.from.Store != "" && len(c.from.Later) == 0 {
+	continued := len(c.from.Later) > 0
+	for name := range copied {
+		version, metadata, _ := iceberg.ParseName(name)
+		continued = continued || (metadata && version > source.Version)
+	}
+	if c.from.Store != "" && !continued {
 		source.Version++ // a copy by hand may have brought files of a commit that the source never finished
 	}
 	files := make([]file, len(c.pending))
@@ -173,7 +179,7 @@ func (d *directory) inheritCopy(c *tableCopy) error {
 // chooseSource prefers what this cluster has already written, then the seed's sources, and then an operator's copy.
 func (d *directory) chooseSource(t *cluster.Table, corrupt restorepoint.CorruptFiles) (_ *restorepoint.TableVersion, note string, _ error) {
 	own := t.Source()
-	own.Signature = iceberg.Signature(d.location())
+	own.Signature = d.signature()
 	written, err := restorepoint.TableVersions(d.ctx, d.objects, own)
 	if err != nil {
 		return nil, "", err
@@ -210,9 +216,7 @@ func (d *directory) chooseSource(t *cluster.Table, corrupt restorepoint.CorruptF
 
 // predates reports whether v is too old to be a copy of source. A store has such versions if the table has been there before.
 func predates(v, source cluster.TableSource) bool {
-	version, _, _ := iceberg.ParseName(v.Metadata)
-	sourceVersion, _, _ := iceberg.ParseName(source.Metadata)
-	return v.Dir() == source.Dir() && version <= sourceVersion
+	return v.Dir() == source.Dir() && restorepoint.CompareVersions(v, source) <= 0
 }
 
 // corruptSource returns the version of a seed that has lost its metadata file or a manifest, with every file that a
@@ -280,10 +284,9 @@ func (f relocation) Read(name string) ([]byte, error) {
 	return f.directory.Read(name)
 }
 
-// holds reports whether v was written for the directory and found there. Its location does not show the latter: a
-// replica of a bucket can be restored into the original prefix.
+// holds reports whether this cluster has written v for the directory, and v was found there.
 func (d *directory) holds(v *restorepoint.TableVersion) bool {
-	return v.Store == "" && v.Location == d.location()
+	return v.Store == "" && v.Location == d.location() && d.signedHere(v.Metadata)
 }
 
 // resume decides where the copy continues in the restored topic.
@@ -320,7 +323,8 @@ func (r *round) resume(c *tableCopy, now kafka.Timestamp) {
 func (r *round) commitCopy(c *tableCopy) {
 	next := &c.next
 	r.dir.path = next.Dir()
-	change := iceberg.Change{Location: r.dir.location(), Relocate: !r.dir.holds(c.from), Rand: r.newRandom(), Now: r.node.Stamp()}
+	change := iceberg.Change{Location: r.dir.location(), Signer: r.dir.signer(), Relocate: !r.dir.holds(c.from),
+		Rand: r.newRandom(), Now: r.node.Stamp()}
 	version, _, _ := iceberg.ParseName(c.from.Metadata)
 	r.resume(c, kafka.Timestamp(change.Now.UnixMilli()))
 	r.dir.stamp(&next.Progress, version+1, nil)
