@@ -127,7 +127,12 @@ func (c *Cluster) connected() bool {
 		for _, peer := range c.nodes {
 			id := peer.handle.Node.View.NodeID
 			registered, known := peer.handle.Node.View.Image().Nodes[id], view.Image().Nodes[id]
-			if registered != nil && (known == nil || known.Port != registered.Port || !view.Online(id)) {
+			if registered == nil {
+				continue
+			}
+			// A founder can be ready before it has registered its address.
+			listed := len(c.nodes) == 1 || registered.ControllerOnly || registered.Host != "" || registered.Listeners != ""
+			if !listed || known == nil || known.Port != registered.Port || !view.Online(id) {
 				return false
 			}
 		}

@@ -53,3 +53,19 @@ func TestAutopilotAdvisesUnlessConfigured(t *testing.T) {
 		c.Stop()
 	}
 }
+
+// TestStartAwaitsAddresses: the first snapshot has only the address of the node that formed the cluster.
+func TestStartAwaitsAddresses(t *testing.T) {
+	c, err := Start(Options{Dir: t.TempDir(), Nodes: 3})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Stop()
+	for i, n := range c.nodes {
+		for id, row := range n.handle.Node.View.Image().Nodes {
+			if got, want := address(int(row.Port)), c.Addrs()[id-1]; got != want {
+				t.Errorf("node %d lists node %d at %s, want %s", i+1, id, got, want)
+			}
+		}
+	}
+}
