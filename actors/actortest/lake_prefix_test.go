@@ -15,13 +15,14 @@ import (
 	"chronik/actors/node/health/remedy"
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/restore"
+	"chronik/protocol/config"
 	"chronik/protocol/iceberg"
 )
 
-// keepOnlyTables deletes all else from the cluster's prefix.
-func (w lakeScene) keepOnlyTables() {
+// deleteObjects deletes the objects of the cluster's prefix, except the tables if keepTables is set.
+func (w lakeScene) deleteObjects(keepTables bool) {
 	err := objectstore.Walk(w.t.Context(), w.bucket(), "", func(o objectstore.Object) error {
-		if strings.HasPrefix(o.Key, cluster.TablesDir) {
+		if keepTables && strings.HasPrefix(o.Key, cluster.TablesDir) {
 			return nil
 		}
 		return w.bucket().Delete(w.t.Context(), o.Key)
@@ -31,14 +32,8 @@ func (w lakeScene) keepOnlyTables() {
 	}
 }
 
-func (w lakeScene) emptyPrefix() {
-	err := objectstore.Walk(w.t.Context(), w.bucket(), "", func(o objectstore.Object) error {
-		return w.bucket().Delete(w.t.Context(), o.Key)
-	})
-	if err != nil {
-		w.t.Fatal(err)
-	}
-}
+func (w lakeScene) keepOnlyTables() { w.deleteObjects(true) }
+func (w lakeScene) emptyPrefix()    { w.deleteObjects(false) }
 
 // TestRestoreRefusesTablesOfDrill: the drill's rows would take the place of those that the point has.
 func TestRestoreRefusesTablesOfDrill(t *testing.T) {
@@ -145,6 +140,86 @@ func TestRestoreKeepsVersionsThatSourceLacks(t *testing.T) {
 	next.expectRows("0a 1b 2x")
 	maps.DeleteFunc(later, func(key string, _ []byte) bool { return before[key] != nil })
 	next.expectKept(later)
+	if rows, err := TableRows(next.bucket(), w.table()); len(rows) != 3 {
+		t.Errorf("the copy has %d rows, want 3: %v", len(rows), err)
+	}
+}
+
+// TestRestoreFromLaggingReplicaBelowLevel6: such a point continues from the newest version, as in release 0.4.0.
+func TestRestoreFromLaggingReplicaBelowLevel6(t *testing.T) {
+	w := newTableWithHistory(t, cluster.Level5)
+	w.takePoint()
+	next := w.replicaSuccessor(func() {
+		w.put(0, "c")
+		w.expectRows("0a 1b 2c")
+		w.keepOnlyTables()
+	})
+	next.boot()
+	next.expectRows("0a 1b 2c")
+}
+
+// TestFailBackBelowLevel6: the original prefix has old versions that the second cluster has swept.
+func TestFailBackBelowLevel6(t *testing.T) {
+	w := newTableWithHistory(t, cluster.Level5)
+	w.takePoint()
+	atLevel(cluster.Level5, func() {
+		second := w.successor(1)
+		second.store(w.contents(""))
+		second.boot()
+		second.put(0, "x")
+		second.expectRows("0a 1b 2x")
+		second.awaitIndependence()
+		second.c.RunFor(2 * time.Minute)
+		second.takePoint()
+		w.keepOnlyTables()
+		back := second.successor(1)
+		back.c.UseObjectStore(w.c.Objects, w.prefix())
+		back.store(second.contents(""))
+		back.boot()
+		back.expectRows("0a 1b 2x")
+	})
+}
+
+// TestRestoreOfImportedTable: the table's versions have had two clusters' signatures.
+func TestRestoreOfImportedTable(t *testing.T) {
+	first := newTableWithHistory(t, cluster.MaxLevel)
+	first.takePoint()
+	other := first.restored(false)
+	other.expectRows("0a 1b")
+	w := newLakeScene(t, 1)
+	w.put(0, "x")
+	w.expectRows("0x")
+	for key, data := range other.contents("") {
+		w.store(map[string][]byte{w.table().Root() + "000001/" + path.Base(key): data})
+	}
+	w.drop()
+	w.expectRows("0a 0x 1b")
+	w.takePoint()
+	w.put(0, "y")
+	w.expectRows("0a 0x 1b 1y")
+	w.restored(false).expectRows("0a 0x 1b 1y")
+}
+
+// TestAdoptionInOriginalPrefix: the table was started after the point, and its unused files come with it.
+func TestAdoptionInOriginalPrefix(t *testing.T) {
+	w, created := lakeScene{newTieredCluster(t, 1)}, false
+	w.client.CreateTopicWith("t", 1, 1, nil, func() { created = true })
+	w.await("the topic", func() bool { return created })
+	w.takePoint()
+	w.keepOldFiles()
+	w.setConfigs("t", config.TableEnable+"=true", config.TableInterval+"=500", config.TableSnapshots+"=1000")
+	w.put(0, "a")
+	w.expectRows("0a")
+	w.put(0, "b")
+	w.expectRows("0a 1b")
+	next := w.replicaSuccessor(w.keepOnlyTables)
+	w.c.Objects.Before = nil
+	next.boot()
+	next.setConfigs("t", config.TableEnable+"=true", config.TableInterval+"=500")
+	next.put(0, "x")
+	next.expectRows("0a 0x 1b")
+	next.c.RunFor(2 * time.Minute)
+	next.expectCondition(health.SweepBlocked, false)
 }
 
 // copyLate stores another cluster's files in the prefix, and checks that those of later versions are reported and kept.

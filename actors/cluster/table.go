@@ -62,9 +62,8 @@ type TableProgress struct {
 	// Writer identifies the process that made the last commit, by its table actor's start in microseconds. While it
 	// stays the same, the cluster has not been rolled back. It needs feature level 6.
 	Writer int64 `json:"Writer,omitempty"`
-	// Signature is in the names of all files from the version SignedFrom on. It is made from the prefix and Signer, the
-	// cluster's id; see iceberg.Signature. Only a restored cluster records them, from feature level 6 on.
-	Signer     string `json:"Signer,omitempty"`
+	// Signature is in the names of all files from the version SignedFrom on. See iceberg.Signature. Only a restored
+	// cluster records them, from feature level 6 on.
 	Signature  string `json:"Signature,omitempty"`
 	SignedFrom int64  `json:"SignedFrom,omitempty"`
 	// BadRows counts the rows that were written with an error.

@@ -73,7 +73,7 @@ func (t *Table) FinalProgress(now kafka.Timestamp) TableProgress {
 }
 
 // KeepGap merges a recorded gap into p. A topic's deletion records its gap only in the cluster's metadata, so a version
-// that was written meanwhile lacks it. The count may include offsets that this version has.
+// that was written meanwhile lacks it. Missed may then count offsets that the version has read.
 func (p *TableProgress) KeepGap(recorded *TableProgress) {
 	p.Missed = max(p.Missed, recorded.Missed)
 	if recorded.GapAt > p.GapAt {

@@ -60,9 +60,10 @@ type TableSource struct {
 	Generation int64         `json:"Generation,omitempty"`
 	// Metadata is the metadata file that a restore point keeps there, or "".
 	Metadata string `json:"Metadata,omitempty"`
-	// Signer and Signature, if known, tell the table's later versions from foreign ones; see TableProgress.
-	Signer    string `json:"Signer,omitempty"`
+	// Signature, if known, tells the table's later versions from foreign ones; see TableProgress.
 	Signature string `json:"Signature,omitempty"`
+	// Signer is the TableSigner of the cluster that had the table. Its signature changes when its prefix moves.
+	Signer string `json:"Signer,omitempty"`
 }
 
 // Root is like Table.Root.
@@ -73,18 +74,28 @@ func (s TableSource) Dir() string { return (&Table{Topic: s.ID, Generation: s.Ge
 
 // Source returns the table's own directory and current metadata file.
 func (t *Table) Source() TableSource {
-	return TableSource{ID: t.ID(), Generation: t.Generation, Metadata: t.Metadata, Signer: t.Progress.Signer, Signature: t.Progress.Signature}
+	return TableSource{ID: t.ID(), Generation: t.Generation, Metadata: t.Metadata, Signature: t.Progress.Signature}
 }
 
-// AsSeed returns the seed that restores the table's current state. era is that of the fence.
-func (t *Table) AsSeed(era uint64) *TableSeed {
+// TableSigner returns the cluster's id if the cluster was restored, since it may reuse the original's prefix. Otherwise
+// it returns "". See iceberg.Signature.
+func (im *Image) TableSigner() string {
+	if im.Origin == nil {
+		return ""
+	}
+	return im.ClusterID
+}
+
+// AsSeed returns the seed that restores the current state of a table of im.
+func (t *Table) AsSeed(im *Image) *TableSeed {
 	progress := t.Progress
-	progress.Era = era
+	progress.Era = im.Fence().Era()
 	seed := TableSeed{Rows: t.Rows, Progress: &progress, MayBeEmpty: t.Version == 0}
 	if t.Seed != nil {
 		seed = *t.Seed
 	}
 	seed.Sources, seed.Point = append([]TableSource{t.Source()}, seed.Sources...), ""
+	seed.Sources[0].Signer = im.TableSigner()
 	return &seed
 }
 

@@ -48,7 +48,7 @@ func leaderWithKeptTable(t *testing.T, configs map[string]string) (*leader, *clu
 
 func TestReattachedTableStaysProtected(t *testing.T) {
 	l, kept := leaderWithKeptTable(t, nil)
-	l.create(message.CreateTopic{Name: "restored", Partitions: 1, ReplicationFactor: 1, Table: kept.AsSeed(0)})
+	l.create(message.CreateTopic{Name: "restored", Partitions: 1, ReplicationFactor: 1, Table: kept.AsSeed(l.image)})
 	drop := message.DropTable{Topic: l.image.Topics["restored"].ID, Home: kept.ID()}
 	if got := l.run(message.CmdDropTable, drop); got.code != kerror.PolicyViolation {
 		t.Errorf("drop: %+v", got)
@@ -58,11 +58,11 @@ func TestReattachedTableStaysProtected(t *testing.T) {
 func TestRestoringTableIsProtected(t *testing.T) {
 	l, kept := leaderWithKeptTable(t, map[string]string{config.DeletionProtection: "true"})
 	id := l.image.Topics["t"].ID
-	l.image.Tables[id] = &cluster.Table{Topic: id, Name: "t", Seed: kept.AsSeed(0)}
+	l.image.Tables[id] = &cluster.Table{Topic: id, Name: "t", Seed: kept.AsSeed(l.image)}
 	if got := l.run(message.CmdAttachTable, message.AttachTable{Table: kept.ID(), Topic: id}); got.code != kerror.PolicyViolation {
 		t.Errorf("attach: %+v", got)
 	}
-	if l.image.CheckTableDeletable(&cluster.Table{Seed: kept.AsSeed(0), Former: kept.Former}) == nil {
+	if l.image.CheckTableDeletable(&cluster.Table{Seed: kept.AsSeed(l.image), Former: kept.Former}) == nil {
 		t.Error("a restoring table without a topic can be dropped")
 	}
 }

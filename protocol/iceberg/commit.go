@@ -30,9 +30,9 @@ type Change struct {
 	// Location is the absolute URL of the directory. If it differs from the table's, all manifests are rewritten with
 	// the new paths, and older snapshots are dropped.
 	Location string
-	// Relocate does that even if the location is the same, as for a copy that has brought only the data files.
+	// Relocate rewrites the manifests even if Location is unchanged, as after a copy of only the data files.
 	Relocate bool
-	// Signer goes into the names of the new files; see Signature.
+	// Signer is part of the signature in the names of new files; see Signature.
 	Signer string
 	// Now is raised to the time of the last commit, if that is later.
 	Now  time.Time

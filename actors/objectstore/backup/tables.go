@@ -18,7 +18,7 @@ func describeTables(im *cluster.Image) (tables []restorepoint.Table) {
 		return nil
 	}
 	for _, t := range im.SortedTables() {
-		tables = append(tables, restorepoint.Table{Topic: t.Topic, Name: t.Name, Seed: t.AsSeed(im.Fence().Era())})
+		tables = append(tables, restorepoint.Table{Topic: t.Topic, Name: t.Name, Seed: t.AsSeed(im)})
 	}
 	return tables
 }

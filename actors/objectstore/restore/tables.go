@@ -39,8 +39,8 @@ func tableSeeds(im *cluster.Image, recorded []restorepoint.Table, rows storedRow
 	return seeds
 }
 
-// checkCopiedTables refuses tables that another cluster, such as a drill, has written in the new prefix at url. The
-// restored cluster could adopt their versions, or delete their files. Versions that the source has too are a copy of it.
+// checkCopiedTables refuses table versions that another cluster, such as a drill, has written in the new prefix at url.
+// The restored cluster could adopt them, or delete their files. It accepts versions that the source also has.
 func (p *Plan) checkCopiedTables(ctx context.Context, source objectstore.Store, url string) error {
 	if p.target == nil {
 		return nil
@@ -55,25 +55,27 @@ func (p *Plan) checkCopiedTables(ctx context.Context, source objectstore.Store, 
 	if err != nil || len(extra) == 0 {
 		return err
 	}
-	_ = objectstore.Walk(ctx, source, cluster.TablesDir, func(o objectstore.Object) error { // on failure, more files are read
+	sourceErr := objectstore.Walk(ctx, source, cluster.TablesDir, func(o objectstore.Object) error {
 		delete(extra, o.Key)
 		return nil
 	})
 	for _, key := range slices.Sorted(maps.Keys(extra)) {
 		written, err := p.writtenByOther(ctx, url, key)
-		if err != nil {
+		switch {
+		case err != nil:
 			return err
-		}
-		if written {
-			return fmt.Errorf("--object-store %s is not empty: it has %s, a table version that was written there and that "+
-				"the restore source lacks; give the restored cluster a new prefix", url, key)
+		case written && sourceErr != nil:
+			return fmt.Errorf("comparing the tables in %s with those of the restore source: %w", url, sourceErr)
+		case written:
+			return fmt.Errorf("--object-store %s is not empty: another cluster wrote the table version %s there, and "+
+				"the restore source lacks it; give the restored cluster a new prefix", url, key)
 		}
 	}
 	return nil
 }
 
-// writtenByOther reports whether the metadata file at key was written for the new prefix at url. Below feature level 6,
-// a restore into the original prefix continues the tables that are there, so their versions do not count.
+// writtenByOther reports whether the metadata file at key was written for the new prefix at url. Versions from below
+// feature level 6 do not count, since release 0.4.0 accepted them.
 func (p *Plan) writtenByOther(ctx context.Context, url, key string) (bool, error) {
 	dir, name := path.Split(key)
 	t, err := iceberg.Open(restorepoint.TableFiles{Ctx: ctx, Store: p.target, Dir: dir}, name)
@@ -84,9 +86,7 @@ func (p *Plan) writtenByOther(ctx context.Context, url, key string) (bool, error
 		return false, err
 	}
 	progress, err := restorepoint.ReadProgress(t)
-	original := p.image.ObjectStore != nil && p.image.ObjectStore.URL == url
-	continued := original && err == nil && progress.BelowLevel6()
-	return !continued, nil
+	return err == nil && !progress.BelowLevel6(), nil
 }
 
 // tablePlan is what a restore does about the tables.

@@ -261,7 +261,7 @@ func ChooseTable(ctx context.Context, open func(string) (objectstore.Store, erro
 	return nil, "", fmt.Errorf("%w: %s/%s has no metadata file", objectstore.ErrNotFound, seed.Sources[0].Store, seed.Sources[0].Dir())
 }
 
-// laterGenerations returns the versions that were started after v's table was dropped.
+// laterGenerations returns the versions whose generation is higher than v's.
 func (v *TableVersion) laterGenerations(versions []*TableVersion) []*TableVersion {
 	return slices.DeleteFunc(slices.Clone(versions), func(other *TableVersion) bool { return other.Generation <= v.Generation })
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"chronik/actors/cluster"
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol/iceberg"
@@ -66,6 +67,10 @@ func (d *deletion) refresh() error {
 	if err != nil {
 		return err
 	}
+	shared, err := d.sharedWithForeign(listed, unowned)
+	if err != nil {
+		return err
+	}
 	unnamed, blocked := d.unnamed(listed)
 	if objectstore.Retriable(blocked) {
 		return blocked
@@ -74,7 +79,7 @@ func (d *deletion) refresh() error {
 	dropped := slices.DeleteFunc(listed, func(u listedFile) bool { return !t.Dropping || u.generation >= t.Generation })
 	d.earlierForeign = slices.ContainsFunc(dropped, func(u listedFile) bool { return unowned[u.key] })
 	d.unused = slices.DeleteFunc(slices.Concat(dropped, unnamed), func(u listedFile) bool {
-		return unowned[u.key] || (u.version == 0 && d.earlierForeign) // the latter may be part of the copy
+		return unowned[u.key] || shared[u.key] || (u.version == 0 && d.earlierForeign) // the last may be part of the copy
 	})
 	d.digest, d.listedEra = sum, d.era
 	for i, u := range d.unused {
@@ -87,7 +92,7 @@ func (d *deletion) findLost(listed []listedFile, sizes map[string]int64) error {
 	t := d.table
 	// After a rollback, the committed version may have been swept. The next round adopts its successor.
 	superseded := !d.proven && slices.ContainsFunc(listed, func(u listedFile) bool {
-		later := cmp.Or(cmp.Compare(u.generation, t.Generation), cmp.Compare(u.version, t.Version)) > 0
+		later := restorepoint.CompareVersions(cluster.TableSource{Generation: u.generation, Metadata: u.name}, t.Source()) > 0
 		return u.metadata && later && !d.foreign(t, u.file)
 	})
 	if t.Version == 0 || superseded {

@@ -123,7 +123,7 @@ func (d *directory) findNewer(t *cluster.Table) (*cluster.Table, *iceberg.Table,
 	case len(candidates) == 0:
 		return nil, nil, nil
 	}
-	// Former stays nil, so that the commit restores it with the deletion's gap, which this version may predate.
+	// Former stays nil, so that the metadata leader adds it and the deletion's gap, which this version may lack.
 	found := &cluster.Table{Topic: t.Topic, Name: t.Name, Home: t.Home, Generation: newest.generation,
 		Dropping: t.Dropping || newest.generation > t.Generation}
 	d.path = found.Dir()

@@ -17,8 +17,8 @@ type keySchemas struct {
 	several bool
 }
 
-// keySchema identifies a key's form. Its fields stand in for a schema id that it lacks or has in a header, which an erasure
-// does not read. They also count if the producer wrote JSON, since one JSON schema allows several sets of fields.
+// keySchema identifies a key's form: its schema id, and a checksum of its field names. The names count if the key's bytes
+// have no id, or if the key is JSON, since one JSON schema allows several sets of fields.
 type keySchema struct {
 	decoded bool
 	id      int32

@@ -16,16 +16,10 @@ import (
 
 var errForeign = errors.New("the table's directory has files that are not known to belong to this cluster")
 
-// signer returns the id of a restored cluster, whose prefix may be that of the original. Other clusters sign without one.
-func (d *directory) signer() string {
-	if im := d.image(); im.Origin != nil {
-		return im.ClusterID
-	}
-	return ""
-}
-
 // signature returns the digits in the names of the files that this cluster writes for this prefix.
-func (d *directory) signature() string { return iceberg.Signature(d.location(), d.signer()) }
+func (d *directory) signature() string {
+	return iceberg.Signature(d.location(), d.image().TableSigner())
+}
 
 func (d *directory) signedHere(name string) bool { return iceberg.HasSignature(name, d.signature()) }
 
@@ -45,10 +39,10 @@ func (d *directory) stamp(p *cluster.TableProgress, version int64, appended []ic
 	for _, f := range appended {
 		p.Appended += f.Rows
 	}
-	if im.Origin == nil {
+	if im.Origin == nil { // an adopted version may have brought another cluster's signature
+		p.Signature, p.SignedFrom = "", 0
 		return
 	}
-	p.Signer = d.signer()
 	if signature := d.signature(); p.Signature != signature {
 		p.Signature, p.SignedFrom = signature, version
 	}
@@ -67,7 +61,7 @@ func (d *directory) foreign(t *cluster.Table, f file) bool {
 
 // checkAdoption refuses a version that would replace a table's rows by those of another cluster.
 func (d *directory) checkAdoption(t *cluster.Table, opened *iceberg.Table) error {
-	if t.Rows == 0 || d.image().Origin == nil || d.writtenHere(opened) {
+	if t.Rows == 0 || d.image().Origin == nil || d.hasOwnLocation(opened) {
 		return nil
 	}
 	own, err := iceberg.Open(d.directory(d.ctx, t), t.Metadata)

@@ -88,13 +88,15 @@ func (d *directory) inheritMoved(t *cluster.Table) error {
 	switch {
 	case isLoss(err): // the round reports or repairs it
 		return nil
-	case err != nil, d.writtenHere(opened):
+	case err != nil:
 		return err
+	case d.hasOwnLocation(opened) && t.Progress.BelowLevel6():
+		return nil
 	}
 	return d.inherit(t, nil)
 }
 
-func (d *directory) writtenHere(t *iceberg.Table) bool {
+func (d *directory) hasOwnLocation(t *iceberg.Table) bool {
 	return path.Dir(t.Location()) == path.Dir(d.location())
 }
 
@@ -160,13 +162,32 @@ func (d *deletion) claimNamed(dir *directory, files []file, unowned, examined ma
 	return dir.writeLists(claimed)
 }
 
-// ownVersion reports whether this cluster has written t, whose metadata file is f. If the cluster was restored into the
-// original prefix, the original's versions have the same location.
+// ownVersion reports whether t, whose metadata file is f, counts as this cluster's. The location is not enough, since the
+// original cluster may have used the same prefix. Versions from below feature level 6 need no signature.
 func (d *deletion) ownVersion(dir *directory, f file, t *iceberg.Table) bool {
-	if !dir.writtenHere(t) || d.foreign(d.table, f) {
+	if !dir.hasOwnLocation(t) || d.foreign(d.table, f) {
 		return false
 	}
 	progress, err := restorepoint.ReadProgress(t)
 	mayBeUnsigned := err == nil && progress.BelowLevel6()
 	return mayBeUnsigned || dir.signedHere(f.name)
+}
+
+// sharedWithForeign returns the keys that the newest foreign version of the table's directory names. The two histories
+// have the files from before the restore in common, and that version is unreadable without them.
+func (d *deletion) sharedWithForeign(listed []listedFile, unowned map[string]bool) (map[string]bool, error) {
+	keys := map[string]bool{}
+	for _, u := range slices.Backward(listed) {
+		if !u.metadata || !unowned[u.key] || u.dir() != d.path {
+			continue
+		}
+		t, err := iceberg.Open(d.directory, u.name)
+		if err == nil {
+			err = t.CurrentNames(func(name string) { keys[d.path+name] = true })
+		}
+		if !restorepoint.Damaged(err) {
+			return keys, err
+		}
+	}
+	return keys, nil
 }

@@ -155,17 +155,17 @@ func (d *directory) planSalvage(c *tableCopy, intact map[string]bool, copied map
 }
 
 // inheritCopy takes ownership of the files before they are copied, so that those of an abandoned plan are swept.
-// copied has the directory's files by name.
+// copied has the sizes of the directory's files, by name.
 func (d *directory) inheritCopy(c *tableCopy, copied map[string]int64) error {
 	source := c.next
 	source.Progress = c.from.Progress
 	source.Version, _, _ = iceberg.ParseName(c.from.Metadata)
-	continued := len(c.from.Later) > 0
+	hasLaterVersion := len(c.from.Later) > 0
 	for name := range copied {
 		version, metadata, _ := iceberg.ParseName(name)
-		continued = continued || (metadata && version > source.Version)
+		hasLaterVersion = hasLaterVersion || (metadata && version > source.Version)
 	}
-	if c.from.Store != "" && !continued {
+	if c.from.Store != "" && !hasLaterVersion {
 		source.Version++ // a copy by hand may have brought files of a commit that the source never finished
 	}
 	files := make([]file, len(c.pending))
@@ -193,6 +193,9 @@ func (d *directory) chooseSource(t *cluster.Table, corrupt restorepoint.CorruptF
 	// --restore-partial also applies to copies that began before it was given.
 	seed.Partial = seed.Partial || (seed.NeedsOtherStore() && d.restorePartial)
 	v, note, err := restorepoint.ChooseTable(d.ctx, d.objects.Open, &seed, own, corrupt)
+	if err == nil && v != nil && seed.Progress == nil && seed.NeedsOtherStore() {
+		return d.preferNewerCopy(t, v, note)
+	}
 	if err == nil || errors.Is(err, objectstore.ErrUnavailable) {
 		return v, note, err
 	}
@@ -214,7 +217,21 @@ func (d *directory) chooseSource(t *cluster.Table, corrupt restorepoint.CorruptF
 	return v, note, nil
 }
 
-// predates reports whether v is too old to be a copy of source. A store has such versions if the table has been there before.
+// preferNewerCopy returns a later version of v's table if the cluster's own prefix has one, and otherwise v and its note.
+// A point from below feature level 6 continues from the newest version, and the source may be a replica that lags.
+func (d *directory) preferNewerCopy(t *cluster.Table, v *restorepoint.TableVersion, note string) (*restorepoint.TableVersion, string, error) {
+	copies, err := restorepoint.TableVersions(d.ctx, d.objects, cluster.TableSource{ID: t.ID(), Generation: v.Generation})
+	for _, other := range slices.Backward(copies) {
+		newer := restorepoint.CompareVersions(other.TableSource, v.TableSource) > 0
+		if newer && other.Location == v.Location && len(other.Lost) == 0 {
+			return other, note, nil
+		}
+	}
+	return v, note, err
+}
+
+// predates reports whether v is no newer than source, and so is not its copy. Such versions remain from an earlier use
+// of the store.
 func predates(v, source cluster.TableSource) bool {
 	return v.Dir() == source.Dir() && restorepoint.CompareVersions(v, source) <= 0
 }
@@ -284,7 +301,7 @@ func (f relocation) Read(name string) ([]byte, error) {
 	return f.directory.Read(name)
 }
 
-// holds reports whether this cluster has written v for the directory, and v was found there.
+// holds reports whether v is in this directory and was written by this cluster.
 func (d *directory) holds(v *restorepoint.TableVersion) bool {
 	return v.Store == "" && v.Location == d.location() && d.signedHere(v.Metadata)
 }
@@ -323,7 +340,7 @@ func (r *round) resume(c *tableCopy, now kafka.Timestamp) {
 func (r *round) commitCopy(c *tableCopy) {
 	next := &c.next
 	r.dir.path = next.Dir()
-	change := iceberg.Change{Location: r.dir.location(), Signer: r.dir.signer(), Relocate: !r.dir.holds(c.from),
+	change := iceberg.Change{Location: r.dir.location(), Signer: r.dir.image().TableSigner(), Relocate: !r.dir.holds(c.from),
 		Rand: r.newRandom(), Now: r.node.Stamp()}
 	version, _, _ := iceberg.ParseName(c.from.Metadata)
 	r.resume(c, kafka.Timestamp(change.Now.UnixMilli()))
@@ -374,7 +391,7 @@ func (d *directory) leftInDataDir(t *cluster.Table) (*cluster.Table, error) {
 		}
 	}
 	moving := *t
-	moving.Seed = t.AsSeed(d.image().Fence().Era()).In(url)
+	moving.Seed = t.AsSeed(d.image()).In(url)
 	moving.Seed.Partial = true // a file that is lost there cannot come from anywhere else
 	moving.Version, moving.Metadata = 0, ""
 	return &moving, nil

@@ -235,7 +235,7 @@ func (r *round) deadlines() (snapshots, rows time.Time) {
 
 // commit writes the next version, and makes it the current one.
 func (r *round) commit(change iceberg.Change, progress cluster.TableProgress, next func()) {
-	change.Location, change.Signer = r.dir.location(), r.dir.signer()
+	change.Location, change.Signer = r.dir.location(), r.dir.image().TableSigner()
 	change.Rand, change.Now = r.newRandom(), r.node.Stamp()
 	if expiry := r.node.Expiry(); !expiry.Paused && expiry.Now.Before(change.Now.Add(-cluster.MaxSkew)) {
 		change.Now = expiry.Now // a snapshot from the future would not expire
