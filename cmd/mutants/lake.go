@@ -4,7 +4,7 @@ const lakeDir = "actors/objectstore/table/"
 
 const columnsDir = "protocol/iceberg/datafile/"
 
-var lakeTests = []string{"-count=1 -run Table|^TestStaleCommit|^TestLostDataFile|^TestUnreadableSnapshot ./actors/actortest"}
+var lakeTests = []string{"-count=1 -run Table|^TestRestoreKeepsVersions|^TestStaleCommit|^TestLostDataFile|^TestUnreadableSnapshot ./actors/actortest"}
 
 var entryTests = []string{"-run OverwritingAnEntry ./protocol/iceberg"}
 
