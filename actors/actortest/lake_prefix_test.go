@@ -60,8 +60,8 @@ func (w lakeScene) expectPrefixRefused() {
 	}
 }
 
-// replicaSuccessor copies the cluster's prefix, lets lose delete from it, and prepares to restore the copy into it.
-func (w lakeScene) replicaSuccessor(lose func()) lakeScene {
+// replicate copies the cluster's prefix, and returns the copy's URL.
+func (w lakeScene) replicate() string {
 	replica := w.successor(1)
 	err := objectstore.Walk(w.t.Context(), w.bucket(), "", func(o objectstore.Object) error {
 		data, err := w.bucket().Get(w.t.Context(), o.Key, o.Size)
@@ -71,11 +71,17 @@ func (w lakeScene) replicaSuccessor(lose func()) lakeScene {
 	if err != nil {
 		w.t.Fatal(err)
 	}
+	return replica.prefix()
+}
+
+// replicaSuccessor copies the cluster's prefix, lets lose delete from it, and prepares to restore the copy into it.
+func (w lakeScene) replicaSuccessor(lose func()) lakeScene {
+	replica := w.replicate()
 	lose()
 
 	next := w.successor(1)
 	next.c.UseObjectStore(w.c.Objects, w.prefix())
-	next.c.Nodes[0].Settings.RestoreFrom = replica.prefix()
+	next.c.Nodes[0].Settings.RestoreFrom = replica
 	return next
 }
 
@@ -125,7 +131,7 @@ func TestRestoreBesideLaterVersions(t *testing.T) {
 func TestRestoreKeepsVersionsThatSourceLacks(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.takePoint()
-	replica := w.replicaSuccessor(func() {}).c.Nodes[0].Settings.RestoreFrom
+	replica := w.replicate()
 	before := w.contents("")
 	w.put(0, "c")
 	w.expectRows("0a 1b 2c")
@@ -267,6 +273,52 @@ func TestLateCopyIntoOriginalPrefix(t *testing.T) {
 	next.trim("t", 4)
 	next.copyLate(theirs)
 	next.expectRows("0a 1b 2k 3x")
+}
+
+// TestLateCopyIntoOriginalPrefixBelowLevel6: the table's state has no signature, so it stalls.
+func TestLateCopyIntoOriginalPrefixBelowLevel6(t *testing.T) {
+	w := newTableWithHistory(t, cluster.Level5)
+	w.takePoint()
+	atPoint, rows := w.contents(""), "0a 1b"
+	for _, offset := range "23456" {
+		w.put(0, "c")
+		rows += " " + string(offset) + "c"
+		w.expectRows(rows)
+	}
+	theirs := w.contents("")
+	next := w.replicaSuccessor(w.emptyPrefix)
+	next.store(atPoint)
+	atLevel(cluster.Level5, next.boot)
+	next.put(0, "x")
+	next.expectRows("0a 1b 2x")
+	next.put(0, "y")
+	next.expectRows("0a 1b 2x 3y")
+	next.trim("t", 4)
+	next.store(theirs)
+	next.put(0, "z")
+	next.awaitRemedy(health.TableStalled, remedy.DropTable)
+	maps.DeleteFunc(theirs, func(key string, _ []byte) bool { return atPoint[key] != nil })
+	next.expectKept(theirs)
+	next.expectRows("0a 1b 2x 3y")
+}
+
+// TestRestoreFromReplicaOfMovedPrefix: the later versions are signed for neither the point's prefix nor the source.
+func TestRestoreFromReplicaOfMovedPrefix(t *testing.T) {
+	first := newTableWithHistory(t, cluster.MaxLevel)
+	first.takePoint()
+	w := first.restored(false)
+	w.expectRows("0a 1b")
+	w.awaitIndependence()
+	w.takePoint()
+	w.c.Nodes[0].Settings.ObjectStore = w.replicate()
+	w.restartAll()
+	w.put(0, "c")
+	w.expectRows("0a 1b 2c")
+	next := w.successor(1)
+	next.c.UseObjectStore(w.c.Objects, w.prefix()+"-third")
+	next.c.Nodes[0].Settings.RestoreFrom = w.replicate()
+	next.boot()
+	next.expectRows("0a 1b 2c")
 }
 
 // TestLateCopyOfALaterGeneration: the original was itself restored, so both clusters record a signature.

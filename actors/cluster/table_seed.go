@@ -95,7 +95,11 @@ func (t *Table) AsSeed(im *Image) *TableSeed {
 		seed = *t.Seed
 	}
 	seed.Sources, seed.Point = append([]TableSource{t.Source()}, seed.Sources...), ""
-	seed.Sources[0].Signer = im.TableSigner()
+	own := &seed.Sources[0]
+	own.Signer = im.TableSigner()
+	if own.Signer == "" { // an adopted version may have brought another cluster's signature
+		own.Signature = ""
+	}
 	return &seed
 }
 

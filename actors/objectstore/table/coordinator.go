@@ -273,8 +273,12 @@ func (c *coordinator) reportGap(d *duty, t *cluster.Table) {
 		c.node.Health.Conditions.Clear(health.TableGap, d.subject)
 		return
 	}
+	name := d.subject
+	if name == t.ID().String() {
+		name = fmt.Sprintf("%s (deleted topic %s)", name, t.Name)
+	}
 	if c.node.Health.Conditions.Raise(health.TableGap, health.Condition{Subject: d.subject,
-		Problem: fmt.Sprintf("the table of %s differs from its topic: %s", d.subject, t.Progress.Gap),
+		Problem: fmt.Sprintf("the table of %s differs from its topic: %s", name, t.Progress.Gap),
 		Advice:  "tell the table's readers; `table list` has the totals, and this finding ends after a day"}) {
 		c.node.Env.Log.Warn("table differs from its topic", "topic", d.subject, "detail", t.Progress.Gap)
 	}

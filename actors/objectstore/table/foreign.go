@@ -2,12 +2,14 @@ package table
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"path"
 
 	"chronik/actors/cluster"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
+	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol/iceberg"
 )
 
@@ -61,14 +63,38 @@ func (d *directory) foreign(t *cluster.Table, f file) bool {
 
 // checkAdoption refuses a version that would replace a table's rows by those of another cluster.
 func (d *directory) checkAdoption(t *cluster.Table, opened *iceberg.Table) error {
-	if t.Rows == 0 || d.image().Origin == nil || d.hasOwnLocation(opened) {
+	if t.Rows == 0 || d.image().Origin == nil {
 		return nil
+	}
+	if d.hasOwnLocation(opened) {
+		return d.checkDescent(t, opened)
 	}
 	own, err := iceberg.Open(d.directory(d.ctx, t), t.Metadata)
 	if err == nil && path.Dir(opened.Location()) != path.Dir(own.Location()) { // the prefix may have moved
 		return errForeign
 	}
 	return err
+}
+
+// checkDescent refuses a version that the original cluster has written for the prefix into which t was restored.
+func (d *directory) checkDescent(t *cluster.Table, opened *iceberg.Table) error {
+	if !d.signedHere(t.Metadata) {
+		return nil
+	}
+	if descends, err := d.namesSignedFile(opened); descends || err != nil {
+		return err
+	}
+	return fmt.Errorf("%w: those of the versions after %s", errForeign, t.Metadata)
+}
+
+// namesSignedFile reports whether t descends from a version that this cluster has signed. Below feature level 6, that
+// tells the unsigned versions of its own older nodes from those of the original cluster.
+func (d *directory) namesSignedFile(t *iceberg.Table) (found bool, _ error) {
+	err := t.Names(func(name string) { found = found || d.signedHere(name) })
+	if found || restorepoint.Damaged(err) {
+		return found, nil
+	}
+	return false, err
 }
 
 // adviseForeign adds the ways to keep either table.

@@ -148,7 +148,11 @@ func (d *deletion) claimNamed(dir *directory, files []file, unowned, examined ma
 			continue
 		}
 		t, err := iceberg.Open(dir, f.name)
-		if err == nil && (committed || d.ownVersion(dir, f, t)) {
+		own := committed
+		if err == nil && !committed {
+			own, err = d.ownVersion(dir, files, f, t)
+		}
+		if err == nil && own {
 			err = t.CurrentNames(claim)
 			if err == nil && (committed || !dir.signedHere(f.name)) {
 				err = t.Names(claim)
@@ -163,14 +167,19 @@ func (d *deletion) claimNamed(dir *directory, files []file, unowned, examined ma
 }
 
 // ownVersion reports whether t, whose metadata file is f, counts as this cluster's. The location is not enough, since the
-// original cluster may have used the same prefix. Versions from below feature level 6 need no signature.
-func (d *deletion) ownVersion(dir *directory, f file, t *iceberg.Table) bool {
+// original cluster may have used the same prefix. files are those of the directory.
+func (d *deletion) ownVersion(dir *directory, files []file, f file, t *iceberg.Table) (bool, error) {
 	if !dir.hasOwnLocation(t) || d.foreign(d.table, f) {
-		return false
+		return false, nil
 	}
-	progress, err := restorepoint.ReadProgress(t)
-	mayBeUnsigned := err == nil && progress.BelowLevel6()
-	return mayBeUnsigned || dir.signedHere(f.name)
+	if progress, err := restorepoint.ReadProgress(t); err != nil || !progress.BelowLevel6() {
+		return dir.signedHere(f.name), nil
+	}
+	signedEarlier := func(other file) bool { return other.version > 0 && other.version <= f.version && dir.signedHere(other.name) }
+	if !slices.ContainsFunc(files, signedEarlier) { // release 0.4.0 signed nothing
+		return true, nil
+	}
+	return dir.namesSignedFile(t)
 }
 
 // sharedWithForeign returns the keys that the newest foreign version of the table's directory names. The two histories
