@@ -175,7 +175,9 @@ func (d *deletion) ownVersion(dir *directory, files []file, f file, t *iceberg.T
 	if progress, err := restorepoint.ReadProgress(t); err != nil || !progress.BelowLevel6() {
 		return dir.signedHere(f.name), nil
 	}
-	signedEarlier := func(other file) bool { return other.version > 0 && other.version <= f.version && dir.signedHere(other.name) }
+	signedEarlier := func(other file) bool {
+		return other.version > 0 && other.version <= f.version && dir.signedHere(other.name)
+	}
 	if !slices.ContainsFunc(files, signedEarlier) { // release 0.4.0 signed nothing
 		return true, nil
 	}
