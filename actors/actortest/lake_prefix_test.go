@@ -146,6 +146,8 @@ func TestRestoreKeepsVersionsThatSourceLacks(t *testing.T) {
 	next.expectRows("0a 1b 2x")
 	maps.DeleteFunc(later, func(key string, _ []byte) bool { return before[key] != nil })
 	next.expectKept(later)
+	next.drop()
+	next.expectKept(later)
 	if rows, err := TableRows(next.bucket(), w.table()); len(rows) != 3 {
 		t.Errorf("the copy has %d rows, want 3: %v", len(rows), err)
 	}
@@ -184,6 +186,26 @@ func TestFailBackBelowLevel6(t *testing.T) {
 		back.boot()
 		back.expectRows("0a 1b 2x")
 	})
+}
+
+// TestFailBackRefusesRowsThatSourceLacks: the original, below level 6, got a row that the second cluster never had.
+func TestFailBackRefusesRowsThatSourceLacks(t *testing.T) {
+	w := newTableWithHistory(t, cluster.Level5)
+	w.takePoint()
+	replica := w.replicate()
+	w.put(0, "c")
+	w.expectRows("0a 1b 2c")
+	second := w.successor(1)
+	second.c.UseObjectStore(w.c.Objects, w.prefix()+"-second")
+	second.c.Nodes[0].Settings.RestoreFrom = replica
+	second.boot()
+	second.expectRows("0a 1b")
+	second.awaitIndependence()
+	second.takePoint()
+	w.keepOnlyTables()
+	back := second.successor(1)
+	back.c.UseObjectStore(w.c.Objects, w.prefix())
+	back.expectPrefixRefused()
 }
 
 // TestRestoreOfImportedTable: the table's versions have had two clusters' signatures.

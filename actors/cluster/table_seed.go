@@ -62,7 +62,8 @@ type TableSource struct {
 	Metadata string `json:"Metadata,omitempty"`
 	// Signature, if known, tells the table's later versions from foreign ones; see TableProgress.
 	Signature string `json:"Signature,omitempty"`
-	// Signer is the TableSigner of the cluster that had the table. Its signature changes when its prefix moves.
+	// Signer is the TableSigner of the cluster that had the table. It identifies versions written after a move of
+	// the prefix, which changes the signature.
 	Signer string `json:"Signer,omitempty"`
 }
 

@@ -74,8 +74,8 @@ func (p *Plan) checkCopiedTables(ctx context.Context, source objectstore.Store, 
 	return nil
 }
 
-// writtenByOther reports whether the metadata file at key was written for the new prefix at url. Versions from below
-// feature level 6 do not count, since release 0.4.0 accepted them.
+// writtenByOther reports whether the metadata file at key was written for the new prefix at url. It is false if both
+// the point and the version are from below feature level 6, since release 0.4.0 allowed that restore.
 func (p *Plan) writtenByOther(ctx context.Context, url, key string) (bool, error) {
 	dir, name := path.Split(key)
 	t, err := iceberg.Open(restorepoint.TableFiles{Ctx: ctx, Store: p.target, Dir: dir}, name)
@@ -84,6 +84,9 @@ func (p *Plan) writtenByOther(ctx context.Context, url, key string) (bool, error
 	}
 	if err != nil || t.Location()+"/" != url+"/"+dir {
 		return false, err
+	}
+	if p.image.AtLeast(cluster.Level6) {
+		return true, nil
 	}
 	progress, err := restorepoint.ReadProgress(t)
 	return err == nil && !progress.BelowLevel6(), nil

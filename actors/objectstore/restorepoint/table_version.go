@@ -189,8 +189,8 @@ func TableVersions(ctx context.Context, s objectstore.Store, source cluster.Tabl
 	return all, nil
 }
 
-// signatureAt returns signer's signature for the location that a metadata file records, or "" if that is unknown. The
-// store's URL does not tell it: the cluster may have moved its prefix, and the store may be a replica.
+// signatureAt returns signer's signature for the location that a metadata file records, or "" if that is unknown.
+// The location may differ from the store's URL: the cluster may have moved its prefix, or the store may be a replica.
 func signatureAt(files TableFiles, name, signer string) (string, error) {
 	if signer == "" {
 		return "", nil

@@ -84,11 +84,11 @@ func (d *directory) checkDescent(t *cluster.Table, opened *iceberg.Table) error 
 	if descends, err := d.namesSignedFile(opened); descends || err != nil {
 		return err
 	}
-	return fmt.Errorf("%w: those of the versions after %s", errForeign, t.Metadata)
+	return fmt.Errorf("%w: all files with a higher version than %s", errForeign, t.Metadata)
 }
 
-// namesSignedFile reports whether t descends from a version that this cluster has signed. Below feature level 6, that
-// tells the unsigned versions of its own older nodes from those of the original cluster.
+// namesSignedFile reports whether t names a file that this cluster has signed, and so descends from one of its versions.
+// Release 0.4.0 signs nothing, so only this check tells such a node's versions from the original cluster's.
 func (d *directory) namesSignedFile(t *iceberg.Table) (found bool, _ error) {
 	err := t.Names(func(name string) { found = found || d.signedHere(name) })
 	if found || restorepoint.Damaged(err) {

@@ -79,7 +79,8 @@ func (d *directory) inherit(t *cluster.Table, files []file) error {
 	return d.writeLists(slices.Sorted(maps.Keys(names)))
 }
 
-// inheritMoved calls inherit if t's version was written in another prefix. The next commit leaves no trace of that.
+// inheritMoved calls inherit if t's version was written in another prefix or, from feature level 6, by another cluster.
+// The next commit leaves no trace of that.
 func (d *directory) inheritMoved(t *cluster.Table) error {
 	if d.image().Origin == nil || t.Version == 0 || d.signedHere(t.Metadata) {
 		return nil
@@ -90,7 +91,7 @@ func (d *directory) inheritMoved(t *cluster.Table) error {
 		return nil
 	case err != nil:
 		return err
-	case d.hasOwnLocation(opened) && t.Progress.BelowLevel6():
+	case d.hasOwnLocation(opened) && t.Progress.BelowLevel6(): // release 0.4.0 may have written it for this cluster
 		return nil
 	}
 	return d.inherit(t, nil)
@@ -184,21 +185,23 @@ func (d *deletion) ownVersion(dir *directory, files []file, f file, t *iceberg.T
 	return dir.namesSignedFile(t)
 }
 
-// sharedWithForeign returns the keys that the newest foreign version of the table's directory names. The two histories
-// have the files from before the restore in common, and that version is unreadable without them.
+// sharedWithForeign returns the keys of the files that each directory's newest foreign version needs. They include files
+// from before the restore, which this cluster owns.
 func (d *deletion) sharedWithForeign(listed []listedFile, unowned map[string]bool) (map[string]bool, error) {
-	keys := map[string]bool{}
+	keys, done := map[string]bool{}, map[string]bool{}
 	for _, u := range slices.Backward(listed) {
-		if !u.metadata || !unowned[u.key] || u.dir() != d.path {
+		if !u.metadata || !unowned[u.key] || done[u.dir()] {
 			continue
 		}
-		t, err := iceberg.Open(d.directory, u.name)
+		dir := &directory{host: d.host, ctx: d.ctx, path: u.dir()}
+		t, err := iceberg.Open(dir, u.name)
 		if err == nil {
-			err = t.CurrentNames(func(name string) { keys[d.path+name] = true })
+			err = t.CurrentNames(func(name string) { keys[dir.path+name] = true })
 		}
-		if !restorepoint.Damaged(err) {
-			return keys, err
+		if err != nil && !restorepoint.Damaged(err) {
+			return nil, err
 		}
+		done[dir.path] = err == nil
 	}
 	return keys, nil
 }

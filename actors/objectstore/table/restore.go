@@ -224,6 +224,7 @@ func (d *directory) preferNewerCopy(t *cluster.Table, v *restorepoint.TableVersi
 	for _, other := range slices.Backward(copies) {
 		newer := restorepoint.CompareVersions(other.TableSource, v.TableSource) > 0
 		if newer && other.Location == v.Location && len(other.Lost) == 0 {
+			other.Later = v.Later
 			return other, note, nil
 		}
 	}

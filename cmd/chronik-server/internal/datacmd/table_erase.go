@@ -192,7 +192,7 @@ func showLastCopy(s *term.Sheet, c admin.LastCopy) {
 		s.Line("copies stay until you delete these restore points, which do not expire: %s", someOf(c.Permanent, len(c.Permanent)))
 	case c.FilesMs < 0:
 		s.Line("cannot tell yet when the old files will be deleted; retry with --dry-run in a few minutes; " +
-			"if this lasts, deletion is paused or failing: see `cluster doctor`")
+			"if this persists, deletion is paused or failing: see `cluster doctor`")
 	case c.Problem != "":
 		s.Line("the old files are deleted by about %s, unless restore points keep them; cannot list those: %s", at(c.FilesMs), c.Problem)
 	default:
