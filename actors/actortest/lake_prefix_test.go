@@ -1,6 +1,7 @@
 package actortest
 
 import (
+	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -341,6 +342,32 @@ func TestRestoreFromReplicaOfMovedPrefix(t *testing.T) {
 	next.c.Nodes[0].Settings.RestoreFrom = w.replicate()
 	next.boot()
 	next.expectRows("0a 1b 2c")
+}
+
+// TestRestoreSkipsLateCopy: the point's table has no signature, since it has had no commit at level 6.
+func TestRestoreSkipsLateCopy(t *testing.T) {
+	for _, level := range []cluster.FeatureLevel{cluster.Level5, cluster.Level6} {
+		t.Run(fmt.Sprint(level), func(t *testing.T) {
+			w := newTableWithHistory(t, cluster.Level5)
+			w.takePoint()
+			second := w.successor(1)
+			second.store(w.contents(""))
+			atLevel(cluster.Level5, second.boot)
+			second.put(0, "x")
+			second.expectRows("0a 1b 2x")
+			second.awaitIndependence()
+			for rows := int64(3); rows < 9; rows++ {
+				w.put(0, "c")
+				w.await("the row", func() bool { return w.table().Rows == rows })
+			}
+			if level == cluster.Level6 {
+				second.restartAtLevel6()
+			}
+			second.takePoint()
+			second.store(w.contents(""))
+			second.restored(false).expectRows("0a 1b 2x")
+		})
+	}
 }
 
 // TestLateCopyOfALaterGeneration: the original was itself restored, so both clusters record a signature.

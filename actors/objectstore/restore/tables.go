@@ -22,7 +22,11 @@ import (
 func tableSeeds(im *cluster.Image, recorded []restorepoint.Table, rows storedRows, partial bool) map[kafka.TopicID]*cluster.TableSeed {
 	seeds := map[kafka.TopicID]*cluster.TableSeed{}
 	for id, t := range im.Tables { // a point below feature level 6 tells only their directories
-		seeds[id] = &cluster.TableSeed{Sources: []cluster.TableSource{t.Source()}}
+		source := t.Source()
+		if o, own := im.Origin, im.ObjectStore; o != nil && own != nil && own.URL != o.Source {
+			source.Signer, source.Original = im.TableSigner(), im.Origin.Source
+		}
+		seeds[id] = &cluster.TableSeed{Sources: []cluster.TableSource{source}}
 	}
 	for _, t := range recorded {
 		seeds[t.Topic] = t.Seed

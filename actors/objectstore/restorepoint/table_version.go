@@ -146,7 +146,7 @@ func UnknownTables(ctx context.Context, s objectstore.Store, im *cluster.Image) 
 func TableVersions(ctx context.Context, s objectstore.Store, source cluster.TableSource) (all []*TableVersion, _ error) {
 	sizes := map[string]int64{}
 	var highest []cluster.TableSource // coordinators may have competed for a version
-	top, signatures := source, []string{source.Signature}
+	top, history := source, tableHistory{source: source, signatures: []string{source.Signature}}
 	err := objectstore.Walk(ctx, s, source.Root(), func(o objectstore.Object) error {
 		sizes[o.Key] = o.Size
 		generation, name, ok := ParseTableKey(source.Root(), o.Key)
@@ -155,13 +155,8 @@ func TableVersions(ctx context.Context, s objectstore.Store, source cluster.Tabl
 		if !ok || !metadata || order < 0 {
 			return nil
 		}
-		signed := func(signature string) bool { return iceberg.HasSignature(name, signature) }
-		if source.Signature != "" && !slices.ContainsFunc(signatures, signed) {
-			moved, err := signatureAt(TableFiles{ctx, s, path.Dir(o.Key) + "/"}, name, source.Signer)
-			if !signed(moved) { // the file was copied there from another cluster
-				return err
-			}
-			signatures = append(signatures, moved)
+		if own, err := history.has(TableFiles{ctx, s, path.Dir(o.Key) + "/"}, name); !own {
+			return err
 		}
 		if order > 0 {
 			highest = slices.DeleteFunc(highest, func(h cluster.TableSource) bool { return h.Generation == generation })
@@ -187,22 +182,6 @@ func TableVersions(ctx context.Context, s objectstore.Store, source cluster.Tabl
 		all = append(all, v)
 	}
 	return all, nil
-}
-
-// signatureAt returns signer's signature for the location that a metadata file records, or "" if that is unknown.
-// The location may differ from the store's URL: the cluster may have moved its prefix, or the store may be a replica.
-func signatureAt(files TableFiles, name, signer string) (string, error) {
-	if signer == "" {
-		return "", nil
-	}
-	t, err := iceberg.Open(files, name)
-	switch {
-	case Damaged(err):
-		return "", nil
-	case err != nil:
-		return "", err
-	}
-	return iceberg.Signature(t.Location(), signer), nil
 }
 
 // CorruptFiles has the files of a restore's sources that have failed their checksums. A listing does not show those.

@@ -186,7 +186,7 @@ func (d *deletion) ownVersion(dir *directory, files []file, f file, t *iceberg.T
 }
 
 // sharedWithForeign returns the keys of the files that each directory's newest foreign version needs. They include files
-// from before the restore, which this cluster owns.
+// from before the restore, which this cluster owns. A version without data files of its own is not worth keeping.
 func (d *deletion) sharedWithForeign(listed []listedFile, unowned map[string]bool) (map[string]bool, error) {
 	keys, done := map[string]bool{}, map[string]bool{}
 	for _, u := range slices.Backward(listed) {
@@ -194,12 +194,19 @@ func (d *deletion) sharedWithForeign(listed []listedFile, unowned map[string]boo
 			continue
 		}
 		dir := &directory{host: d.host, ctx: d.ctx, path: u.dir()}
+		needed, hasOwnData := map[string]bool{}, false
 		t, err := iceberg.Open(dir, u.name)
 		if err == nil {
-			err = t.CurrentNames(func(name string) { keys[dir.path+name] = true })
+			err = t.CurrentNames(func(name string) {
+				needed[dir.path+name] = true
+				hasOwnData = hasOwnData || (unowned[dir.path+name] && iceberg.IsDataFile(name))
+			})
 		}
 		if err != nil && !restorepoint.Damaged(err) {
 			return nil, err
+		}
+		if hasOwnData {
+			maps.Copy(keys, needed)
 		}
 		done[dir.path] = err == nil
 	}
