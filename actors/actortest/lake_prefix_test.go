@@ -61,17 +61,23 @@ func (w lakeScene) expectPrefixRefused() {
 	}
 }
 
-// replicate copies the cluster's prefix, and returns the copy's URL.
-func (w lakeScene) replicate() string {
-	replica := w.successor(1)
-	err := objectstore.Walk(w.t.Context(), w.bucket(), "", func(o objectstore.Object) error {
-		data, err := w.bucket().Get(w.t.Context(), o.Key, o.Size)
-		replica.store(map[string][]byte{o.Key: data})
+// objects returns everything in the cluster's prefix.
+func (w lakeScene) objects() map[string][]byte {
+	all := map[string][]byte{}
+	err := objectstore.Walk(w.t.Context(), w.bucket(), "", func(o objectstore.Object) (err error) {
+		all[o.Key], err = w.bucket().Get(w.t.Context(), o.Key, o.Size)
 		return err
 	})
 	if err != nil {
 		w.t.Fatal(err)
 	}
+	return all
+}
+
+// replicate copies the cluster's prefix, and returns the copy's URL.
+func (w lakeScene) replicate() string {
+	replica := w.successor(1)
+	replica.store(w.objects())
 	return replica.prefix()
 }
 
@@ -351,6 +357,8 @@ func TestRestoreSkipsLateCopy(t *testing.T) {
 			w := newTableWithHistory(t, cluster.Level5)
 			w.takePoint()
 			second := w.successor(1)
+			second.c.UseObjectStore(w.c.Objects, w.prefix()+"-second")
+			second.c.Nodes[0].Settings.RestoreFrom = w.replicate()
 			second.store(w.contents(""))
 			atLevel(cluster.Level5, second.boot)
 			second.put(0, "x")
@@ -365,8 +373,45 @@ func TestRestoreSkipsLateCopy(t *testing.T) {
 			}
 			second.takePoint()
 			second.store(w.contents(""))
-			second.restored(false).expectRows("0a 1b 2x")
+			third := second.restored(false)
+			third.expectRows("0a 1b 2x")
+			if named := len(third.table().Progress.NotRestored) > 0; named != (level == cluster.Level5) {
+				t.Errorf("not restored: %v", third.table().Progress.NotRestored)
+			}
 		})
+	}
+}
+
+// TestRestoreAfterMoveBack: a restored cluster has moved to the original prefix, and committed without its signature,
+// as release 0.4.0 does.
+func TestRestoreAfterMoveBack(t *testing.T) {
+	w := newTableWithHistory(t, cluster.Level5)
+	w.takePoint()
+	second := w.successor(1)
+	second.store(w.contents(""))
+	atLevel(cluster.Level5, second.boot)
+	second.awaitIndependence()
+	second.takePoint()
+	second.put(0, "x")
+	second.expectRows("0a 1b 2x")
+	table := second.table()
+	second.c.Nodes[0].Crash()
+
+	w.emptyPrefix()
+	w.store(second.objects())
+	opened, err := iceberg.Open(lateCopy{tableFiles: tableFiles{w.bucket(), table.Dir()}, model: &tableModel{}}, table.Metadata)
+	if err == nil {
+		opened, err = opened.Commit(iceberg.Change{Location: w.prefix() + "/" + path.Clean(table.Dir()), Now: Epoch, Rand: w.c.Rand})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	third := w.successor(1)
+	third.c.UseObjectStore(w.c.Objects, w.prefix()+"-third")
+	third.boot()
+	third.expectRows("0a 1b 2x")
+	if got := third.table(); got.Version <= opened.Version() || len(got.Progress.NotRestored) > 0 {
+		t.Errorf("version %d does not continue version %d; not restored: %v", got.Version, opened.Version(), got.Progress.NotRestored)
 	}
 }
 

@@ -65,9 +65,9 @@ type TableSource struct {
 	// Signer is the TableSigner of the cluster that had the table. It identifies versions written after a move of
 	// the prefix, which changes the signature.
 	Signer string `json:"Signer,omitempty"`
-	// Original is the URL that the cluster was restored from. It is set only below feature level 6, where the cluster's
-	// own versions may be unsigned; those written for that URL are foreign.
-	Original string `json:"Original,omitempty"`
+	// Prefix is the URL of that cluster's store at the point. It is set only below feature level 6, where a version may
+	// be unsigned, so that only its location shows who wrote it.
+	Prefix string `json:"Prefix,omitempty"`
 }
 
 // Root is like Table.Root.

@@ -23,8 +23,8 @@ func tableSeeds(im *cluster.Image, recorded []restorepoint.Table, rows storedRow
 	seeds := map[kafka.TopicID]*cluster.TableSeed{}
 	for id, t := range im.Tables { // a point below feature level 6 tells only their directories
 		source := t.Source()
-		if o, own := im.Origin, im.ObjectStore; o != nil && own != nil && own.URL != o.Source {
-			source.Signer, source.Original = im.TableSigner(), im.Origin.Source
+		if im.Origin != nil && im.ObjectStore != nil {
+			source.Signer, source.Prefix = im.TableSigner(), im.ObjectStore.URL
 		}
 		seeds[id] = &cluster.TableSeed{Sources: []cluster.TableSource{source}}
 	}

@@ -13,6 +13,8 @@ import (
 type tableHistory struct {
 	source     cluster.TableSource
 	signatures []string // known to be the source's; one for each prefix that its cluster has used
+	// undecided is the URL of a version that may be the source's, and is higher than all that are known to be.
+	undecided string
 }
 
 // has reports whether a metadata file belongs to the source's history.
@@ -28,7 +30,7 @@ func (h *tableHistory) has(files TableFiles, name string) (bool, error) {
 		return false, nil
 	}
 	t, err := iceberg.Open(files, name)
-	mayBeUnsigned := s.Original != ""
+	mayBeUnsigned := s.Prefix != ""
 	switch {
 	case Damaged(err):
 		return mayBeUnsigned, nil
@@ -40,5 +42,13 @@ func (h *tableHistory) has(files TableFiles, name string) (bool, error) {
 		h.signatures = append(h.signatures, signature)
 		return true, nil
 	}
-	return mayBeUnsigned && !strings.HasPrefix(t.Location(), s.Original+"/"+cluster.TablesDir), nil
+	if !mayBeUnsigned {
+		return false, nil
+	}
+	writtenFor := func(url string) bool { return t.Location()+"/" == url+"/"+files.Dir }
+	if writtenFor(s.Prefix) || writtenFor(s.Store) {
+		return true, nil
+	}
+	h.undecided = strings.TrimPrefix(s.Store+"/"+files.Dir+name, "/")
+	return false, nil
 }

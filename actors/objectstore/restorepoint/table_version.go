@@ -159,6 +159,7 @@ func TableVersions(ctx context.Context, s objectstore.Store, source cluster.Tabl
 			return err
 		}
 		if order > 0 {
+			history.undecided = ""
 			highest = slices.DeleteFunc(highest, func(h cluster.TableSource) bool { return h.Generation == generation })
 		}
 		if order > 0 || len(highest) > 0 {
@@ -179,6 +180,9 @@ func TableVersions(ctx context.Context, s objectstore.Store, source cluster.Tabl
 			return nil, err
 		}
 		v.Compare(sizes)
+		if history.undecided != "" {
+			v.Later = []string{history.undecided}
+		}
 		all = append(all, v)
 	}
 	return all, nil
