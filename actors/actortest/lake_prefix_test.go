@@ -350,7 +350,7 @@ func TestRestoreFromReplicaOfMovedPrefix(t *testing.T) {
 	next.expectRows("0a 1b 2c")
 }
 
-// TestRestoreSkipsLateCopy: the point's table has no signature, since it has had no commit at level 6.
+// TestRestoreSkipsLateCopy: the source has both histories. The table has had no commit at level 6.
 func TestRestoreSkipsLateCopy(t *testing.T) {
 	for _, level := range []cluster.FeatureLevel{cluster.Level5, cluster.Level6} {
 		t.Run(fmt.Sprint(level), func(t *testing.T) {
@@ -372,8 +372,12 @@ func TestRestoreSkipsLateCopy(t *testing.T) {
 				second.restartAtLevel6()
 			}
 			second.takePoint()
-			second.store(w.contents(""))
-			third := second.restored(false)
+			w.keepOnlyTables()
+			w.store(second.objects()) // as a replication back to the original prefix does
+			third := w.successor(1)
+			third.c.UseObjectStore(w.c.Objects, w.prefix()+"-third")
+			third.c.Nodes[0].Skew = second.c.Nodes[0].Skew + second.c.Now
+			third.boot()
 			third.expectRows("0a 1b 2x")
 			if named := len(third.table().Progress.NotRestored) > 0; named != (level == cluster.Level5) {
 				t.Errorf("not restored: %v", third.table().Progress.NotRestored)

@@ -146,7 +146,8 @@ func UnknownTables(ctx context.Context, s objectstore.Store, im *cluster.Image) 
 func TableVersions(ctx context.Context, s objectstore.Store, source cluster.TableSource) (all []*TableVersion, _ error) {
 	sizes := map[string]int64{}
 	var highest []cluster.TableSource // coordinators may have competed for a version
-	top, history := source, tableHistory{source: source, signatures: []string{source.Signature}}
+	top, unknown := source, source
+	history := tableHistory{source: source, signatures: []string{source.Signature}}
 	err := objectstore.Walk(ctx, s, source.Root(), func(o objectstore.Object) error {
 		sizes[o.Key] = o.Size
 		generation, name, ok := ParseTableKey(source.Root(), o.Key)
@@ -155,11 +156,14 @@ func TableVersions(ctx context.Context, s objectstore.Store, source cluster.Tabl
 		if !ok || !metadata || order < 0 {
 			return nil
 		}
-		if own, err := history.has(TableFiles{ctx, s, path.Dir(o.Key) + "/"}, name); !own {
+		author, err := history.classify(TableFiles{ctx, s, path.Dir(o.Key) + "/"}, name)
+		if author == unknownVersion {
+			unknown.Generation, unknown.Metadata = generation, name
+		}
+		if author != ownVersion {
 			return err
 		}
 		if order > 0 {
-			history.undecided = ""
 			highest = slices.DeleteFunc(highest, func(h cluster.TableSource) bool { return h.Generation == generation })
 		}
 		if order > 0 || len(highest) > 0 {
@@ -180,12 +184,17 @@ func TableVersions(ctx context.Context, s objectstore.Store, source cluster.Tabl
 			return nil, err
 		}
 		v.Compare(sizes)
-		if history.undecided != "" {
-			v.Later = []string{history.undecided}
-		}
 		all = append(all, v)
 	}
-	return all, nil
+	if CompareVersions(unknown, top) <= 0 {
+		return all, nil
+	}
+	v, err := ReadTable(ctx, s, unknown)
+	if err != nil {
+		return nil, err
+	}
+	v.Compare(sizes)
+	return addUnknown(all, v, sizes), nil
 }
 
 // CorruptFiles has the files of a restore's sources that have failed their checksums. A listing does not show those.
