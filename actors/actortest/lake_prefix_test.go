@@ -386,6 +386,32 @@ func TestRestoreSkipsLateCopy(t *testing.T) {
 	}
 }
 
+// TestRestoreWithoutOwnVersionKeepsSource: only another cluster's copy can be restored, and it lacks the point's rows.
+func TestRestoreWithoutOwnVersionKeepsSource(t *testing.T) {
+	w := newTableWithHistory(t, cluster.Level5)
+	w.takePoint()
+	second := w.successor(1)
+	second.store(w.contents(""))
+	atLevel(cluster.Level5, second.boot)
+	second.put(0, "x")
+	second.expectRows("0a 1b 2x")
+	second.awaitIndependence()
+	for rows := int64(3); rows < 9; rows++ {
+		w.put(0, "c")
+		w.await("the row", func() bool { return w.table().Rows == rows })
+	}
+	second.takePoint()
+	table := second.table()
+	second.c.Nodes[0].Crash()
+	second.remove(second.filesWith(".metadata.json")...)
+	second.store(w.contents(""))
+	third := second.restored(false)
+	third.await("the copy", func() bool { return third.table() != nil && third.table().Version > 0 })
+	if got, want := third.table().Progress.NotRestored, second.prefix()+"/"+table.Root(); !slices.Contains(got, want) {
+		t.Errorf("not restored: %v, want %s", got, want)
+	}
+}
+
 // TestRestoreAfterMoveBack: a restored cluster has moved to the original prefix, and committed without its signature,
 // as release 0.4.0 does.
 func TestRestoreAfterMoveBack(t *testing.T) {

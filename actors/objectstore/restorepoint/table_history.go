@@ -1,80 +1,128 @@
 package restorepoint
 
 import (
+	"cmp"
+	"context"
+	"maps"
 	"path"
 	"slices"
+	"strings"
 
 	"chronik/actors/cluster"
 	"chronik/actors/objectstore"
 	"chronik/protocol/iceberg"
-)
-
-// authorship says whether a table version was written by the cluster of a restore's source.
-type authorship int
-
-const (
-	ownVersion authorship = iota
-	foreignVersion
-	// unknownVersion may be from after a move of the prefix by release 0.4.0, or a copy from another cluster.
-	unknownVersion
+	"chronik/protocol/kafka"
 )
 
 // tableHistory tells a source's later versions from those that an operator has copied there from another cluster. Only
 // a restored cluster can have such copies.
+//
+// Below feature level 6, an unsigned version with another location is ambiguous: it is a copy, or release 0.4.0 wrote it
+// after a move of the prefix. The choice is then a guess, so the result names every version that may have other rows.
 type tableHistory struct {
 	source     cluster.TableSource
 	signatures []string // known to be the source's; one for each prefix that its cluster has used
+	// ambiguous has the highest such version of each location.
+	ambiguous map[string]cluster.TableSource
 }
 
-// classify returns who wrote a metadata file.
-func (h *tableHistory) classify(files TableFiles, name string) (authorship, error) {
+func newTableHistory(source cluster.TableSource) *tableHistory {
+	return &tableHistory{source: source, signatures: []string{source.Signature}, ambiguous: map[string]cluster.TableSource{}}
+}
+
+// owns reports whether the source's cluster has provably written a version. It must be called in ascending order.
+func (h *tableHistory) owns(ctx context.Context, store objectstore.Store, v cluster.TableSource) (bool, error) {
 	s := h.source
-	signed := func(signature string) bool { return iceberg.HasSignature(name, signature) }
+	signed := func(signature string) bool { return iceberg.HasSignature(v.Metadata, signature) }
 	if (s.Signature == "" && s.Signer == "") || slices.ContainsFunc(h.signatures, signed) {
-		return ownVersion, nil
+		return true, nil
 	}
 	if s.Signer == "" {
-		return foreignVersion, nil
+		return false, nil
 	}
-	unproven := foreignVersion
-	if s.Prefix != "" {
-		unproven = unknownVersion
+	var location string // it may differ from the store's URL: the prefix may have moved, or the store may be a replica
+	t, err := iceberg.Open(TableFiles{ctx, store, v.Dir()}, v.Metadata)
+	switch {
+	case err == nil:
+		location = t.Location()
+	case !Damaged(err):
+		return false, err
 	}
-	t, err := iceberg.Open(files, name)
-	if Damaged(err) {
-		return unproven, nil
-	}
-	if err != nil {
-		return unproven, err
-	}
-	// The location may differ from the store's URL: the cluster may have moved its prefix, or the store may be a replica.
-	if signature := iceberg.Signature(t.Location(), s.Signer); signed(signature) {
+	if signature := iceberg.Signature(location, s.Signer); signed(signature) {
 		h.signatures = append(h.signatures, signature)
-		return ownVersion, nil
+		return true, nil
 	}
-	if s.Prefix != "" && t.Location()+"/" == s.Prefix+"/"+files.Dir {
-		return ownVersion, nil
+	switch {
+	case s.Prefix == "":
+	case location+"/" == s.Prefix+"/"+v.Dir():
+		return true, nil
+	default:
+		h.ambiguous[location] = v
 	}
-	return unproven, nil
+	return false, nil
 }
 
-// addUnknown puts a later version of unknown authorship before the source's own, if it has all their data files.
-// Otherwise it is only named in them. sizes are those of a listing, by key.
-func addUnknown(own []*TableVersion, unknown *TableVersion, sizes map[string]int64) []*TableVersion {
-	has := map[string]bool{}
-	for _, f := range unknown.Files {
-		has[path.Base(f.Key)] = true
+// ambiguousAfter returns the ambiguous versions that are higher than top.
+func (h *tableHistory) ambiguousAfter(top cluster.TableSource) (later []cluster.TableSource) {
+	for _, location := range slices.Sorted(maps.Keys(h.ambiguous)) {
+		if v := h.ambiguous[location]; CompareVersions(v, top) > 0 {
+			later = append(later, v)
+		}
 	}
-	lacks := func(f objectstore.Object) bool { return iceberg.IsDataFile(path.Base(f.Key)) && !has[path.Base(f.Key)] }
-	mayHaveMore := func(v *TableVersion) bool {
-		_, listed := sizes[v.Files[0].Key] // if not, it was swept after a later commit
-		return listed && (v.Err != nil || slices.ContainsFunc(v.Files, lacks))
-	}
-	if !slices.ContainsFunc(own, mayHaveMore) {
-		return slices.Insert(own, 0, unknown)
+	return later
+}
+
+// merge returns the source's own versions, preceded by the ambiguous one that most likely continues them. A restored
+// cluster has higher leader epochs than its original. sizes are those of a listing, by key.
+func (h *tableHistory) merge(own, ambiguous []*TableVersion, sizes map[string]int64) []*TableVersion {
+	if len(ambiguous) == 0 {
+		return own
 	}
 	for _, v := range own {
-		v.Later = []string{unknown.URL()}
+		v.nameOthers(ambiguous)
 	}
-	return own
+	best := slices.MaxFunc(ambiguous, func(a, b *TableVersion) int {
+		return cmp.Or(cmp.Compare(a.lastEpoch(), b.lastEpoch()), CompareVersions(a.TableSource, b.TableSource))
+	})
+	if slices.ContainsFunc(own, func(v *TableVersion) bool { return v.lastEpoch() > best.lastEpoch() }) {
+		return own
+	}
+	best.nameOthers(slices.Concat(ambiguous, own))
+	if best.lacksDataFile(slices.Collect(maps.Keys(sizes))) { // such a file may belong to a version that is lost
+		best.Later = append(best.Later, strings.TrimPrefix(h.source.Store+"/"+h.source.Root(), "/"))
+	}
+	return slices.Insert(own, 0, best)
+}
+
+func (v *TableVersion) lastEpoch() kafka.LeaderEpoch {
+	last := kafka.NoLeaderEpoch
+	for _, p := range v.Progress.Positions {
+		last = max(last, p.Epoch)
+	}
+	return last
+}
+
+// nameOthers adds to v.Later the versions that are unreadable, or have data files that v lacks.
+func (v *TableVersion) nameOthers(others []*TableVersion) {
+	for _, other := range others {
+		if other != v && (other.Err != nil || v.lacksDataFile(other.keys())) {
+			v.Later = append(v.Later, other.URL())
+		}
+	}
+}
+
+func (v *TableVersion) lacksDataFile(keys []string) bool {
+	own := v.keys()
+	slices.Sort(own)
+	return slices.ContainsFunc(keys, func(key string) bool {
+		_, found := slices.BinarySearch(own, key)
+		return !found && iceberg.IsDataFile(path.Base(key))
+	})
+}
+
+func (v *TableVersion) keys() (keys []string) {
+	for _, f := range v.Files {
+		keys = append(keys, f.Key)
+	}
+	return keys
 }

@@ -143,31 +143,28 @@ func UnknownTables(ctx context.Context, s objectstore.Store, im *cluster.Image) 
 }
 
 // TableVersions returns a source's highest versions, also of later generations, and then the one that it names.
-func TableVersions(ctx context.Context, s objectstore.Store, source cluster.TableSource) (all []*TableVersion, _ error) {
+func TableVersions(ctx context.Context, s objectstore.Store, source cluster.TableSource) ([]*TableVersion, error) {
 	sizes := map[string]int64{}
 	var highest []cluster.TableSource // coordinators may have competed for a version
-	top, unknown := source, source
-	history := tableHistory{source: source, signatures: []string{source.Signature}}
+	top, history := source, newTableHistory(source)
 	err := objectstore.Walk(ctx, s, source.Root(), func(o objectstore.Object) error {
 		sizes[o.Key] = o.Size
 		generation, name, ok := ParseTableKey(source.Root(), o.Key)
 		_, metadata, _ := iceberg.ParseName(name)
-		order := CompareVersions(cluster.TableSource{Generation: generation, Metadata: name}, top)
+		version := source
+		version.Generation, version.Metadata = generation, name
+		order := CompareVersions(version, top)
 		if !ok || !metadata || order < 0 {
 			return nil
 		}
-		author, err := history.classify(TableFiles{ctx, s, path.Dir(o.Key) + "/"}, name)
-		if author == unknownVersion {
-			unknown.Generation, unknown.Metadata = generation, name
-		}
-		if author != ownVersion {
+		if own, err := history.owns(ctx, s, version); !own {
 			return err
 		}
 		if order > 0 {
 			highest = slices.DeleteFunc(highest, func(h cluster.TableSource) bool { return h.Generation == generation })
 		}
 		if order > 0 || len(highest) > 0 {
-			top.Generation, top.Metadata = generation, name
+			top = version
 			highest = append(highest, top)
 		}
 		return nil
@@ -178,23 +175,28 @@ func TableVersions(ctx context.Context, s objectstore.Store, source cluster.Tabl
 	if source.Metadata != "" {
 		highest = append(highest, source)
 	}
-	for _, h := range highest {
-		v, err := ReadTable(ctx, s, h)
+	own, err := readTables(ctx, s, highest, sizes)
+	if err != nil {
+		return nil, err
+	}
+	ambiguous, err := readTables(ctx, s, history.ambiguousAfter(top), sizes)
+	if err != nil {
+		return nil, err
+	}
+	return history.merge(own, ambiguous, sizes), nil
+}
+
+// readTables reads some versions, and compares them with the sizes of a listing.
+func readTables(ctx context.Context, s objectstore.Store, sources []cluster.TableSource, sizes map[string]int64) (all []*TableVersion, _ error) {
+	for _, source := range sources {
+		v, err := ReadTable(ctx, s, source)
 		if err != nil {
 			return nil, err
 		}
 		v.Compare(sizes)
 		all = append(all, v)
 	}
-	if CompareVersions(unknown, top) <= 0 {
-		return all, nil
-	}
-	v, err := ReadTable(ctx, s, unknown)
-	if err != nil {
-		return nil, err
-	}
-	v.Compare(sizes)
-	return addUnknown(all, v, sizes), nil
+	return all, nil
 }
 
 // CorruptFiles has the files of a restore's sources that have failed their checksums. A listing does not show those.
