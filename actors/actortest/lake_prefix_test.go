@@ -16,8 +16,11 @@ import (
 	"chronik/actors/node/health/remedy"
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/restore"
+	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol/config"
 	"chronik/protocol/iceberg"
+	"chronik/protocol/kafka"
+	"chronik/protocol/must"
 )
 
 // deleteObjects deletes the objects of the cluster's prefix, except the tables if keepTables is set.
@@ -215,6 +218,22 @@ func TestFailBackRefusesRowsThatSourceLacks(t *testing.T) {
 	back.expectPrefixRefused()
 }
 
+// TestCopiedLeftoversKeepNoErasedRows: an old version of the restored history is copied in, and names the erased file.
+func TestCopiedLeftoversKeepNoErasedRows(t *testing.T) {
+	w := newTableWithHistory(t, cluster.MaxLevel)
+	w.putKeys("k")
+	w.expectRows("0a 1b 2k")
+	w.takePoint()
+	next := w.restored(false)
+	next.expectRows("0a 1b 2k")
+	next.awaitIndependence()
+	files := next.filesWith(".parquet")
+	next.store(w.contents(""))
+	next.awaitRemedy(health.SweepBlocked, remedy.DropTable)
+	next.erase("key-k")
+	next.awaitDeletion(files[len(files)-1])
+}
+
 // TestRestoreOfImportedTable: the table's versions have had two clusters' signatures.
 func TestRestoreOfImportedTable(t *testing.T) {
 	first := newTableWithHistory(t, cluster.MaxLevel)
@@ -386,6 +405,39 @@ func TestRestoreSkipsLateCopy(t *testing.T) {
 	}
 }
 
+// TestRestoreFromHandCopySkipsLateCopy: the old prefix has lost its tables, and the operator's copy has both histories.
+func TestRestoreFromHandCopySkipsLateCopy(t *testing.T) {
+	for _, level := range []cluster.FeatureLevel{cluster.Level5, cluster.Level6} {
+		t.Run(fmt.Sprint(level), func(t *testing.T) {
+			w := newTableWithHistory(t, level)
+			w.takePoint()
+			second := w.successor(1)
+			second.c.UseObjectStore(w.c.Objects, w.prefix()+"-second")
+			second.c.Nodes[0].Settings.RestoreFrom = w.replicate()
+			second.store(w.contents(""))
+			atLevel(level, second.boot)
+			second.put(0, "x")
+			second.expectRows("0a 1b 2x")
+			second.awaitIndependence()
+			for rows := int64(3); rows < 9; rows++ {
+				w.put(0, "c")
+				w.await("the row", func() bool { return w.table().Rows == rows })
+			}
+			second.trim("t", 3)
+			second.takePoint()
+			second.c.Nodes[0].Crash()
+			second.store(w.contents(""))
+			third := second.successor(1)
+			third.c.UseObjectStore(w.c.Objects, w.prefix()+"-third")
+			third.store(second.contents(""))
+			second.remove(second.files()...)
+			third.boot()
+			third.await("the copy", func() bool { return third.table() != nil && third.table().Version > 0 })
+			third.expectRows("0a 1b 2x")
+		})
+	}
+}
+
 // TestRestoreWithoutOwnVersionKeepsSource: only another cluster's copy can be restored, and it lacks the point's rows.
 func TestRestoreWithoutOwnVersionKeepsSource(t *testing.T) {
 	w := newTableWithHistory(t, cluster.Level5)
@@ -427,11 +479,15 @@ func TestRestoreAfterMoveBack(t *testing.T) {
 	table := second.table()
 	second.c.Nodes[0].Crash()
 
+	position := table.Progress.Positions[0]
+	position.Epoch++
+	moved := cluster.TableProgress{Partitions: 1, BadRows: 7, Positions: map[kafka.PartitionIndex]cluster.TablePosition{0: position}}
 	w.emptyPrefix()
 	w.store(second.objects())
 	opened, err := iceberg.Open(lateCopy{tableFiles: tableFiles{w.bucket(), table.Dir()}, model: &tableModel{}}, table.Metadata)
 	if err == nil {
-		opened, err = opened.Commit(iceberg.Change{Location: w.prefix() + "/" + path.Clean(table.Dir()), Now: Epoch, Rand: w.c.Rand})
+		_, err = opened.Commit(iceberg.Change{Location: w.prefix() + "/" + path.Clean(table.Dir()), Now: Epoch, Rand: w.c.Rand,
+			Properties: map[string]string{restorepoint.ProgressProperty: string(must.JSON(moved))}})
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -440,8 +496,8 @@ func TestRestoreAfterMoveBack(t *testing.T) {
 	third.c.UseObjectStore(w.c.Objects, w.prefix()+"-third")
 	third.boot()
 	third.expectRows("0a 1b 2x")
-	if got := third.table(); got.Version <= opened.Version() || len(got.Progress.NotRestored) > 0 {
-		t.Errorf("version %d does not continue version %d; not restored: %v", got.Version, opened.Version(), got.Progress.NotRestored)
+	if got := third.table().Progress; got.BadRows != moved.BadRows || len(got.NotRestored) > 0 {
+		t.Errorf("the moved version was not restored: %+v", got)
 	}
 }
 

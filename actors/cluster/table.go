@@ -76,8 +76,8 @@ type TableProgress struct {
 	Gap   string          `json:"Gap,omitempty"`
 	GapAt kafka.Timestamp `json:"GapAt,omitempty"`
 
-	// NotRestored has the URLs of metadata files with rows that the cluster's restore has left in the old prefix. It
-	// needs feature level 6.
+	// NotRestored has the URLs of metadata files, or of a table's directory, that may have rows which the cluster's
+	// restore has left in the old prefix. It needs feature level 6.
 	NotRestored []string `json:"NotRestored,omitempty"`
 
 	Rewrites TableRewrites `json:"Rewrites,omitzero"`

@@ -65,8 +65,8 @@ type TableSource struct {
 	// Signer is the TableSigner of the cluster that had the table. It identifies versions written after a move of
 	// the prefix, which changes the signature.
 	Signer string `json:"Signer,omitempty"`
-	// Prefix is the URL of that cluster's store at the point. It is set only below feature level 6, where a version may
-	// be unsigned, so that only its location shows who wrote it.
+	// Prefix is the URL of that cluster's store at the point. It is set only for a restored cluster's point below feature
+	// level 6. Such a cluster's versions may be unsigned, so only their location shows who wrote them.
 	Prefix string `json:"Prefix,omitempty"`
 }
 

@@ -14,15 +14,15 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// tableHistory tells a source's later versions from those that an operator has copied there from another cluster. Only
-// a restored cluster can have such copies.
+// tableHistory separates a source's later versions from versions that an operator has copied into its directory from
+// another cluster. It does so only for a restored cluster; any other cluster owns all files in its directories.
 //
 // Below feature level 6, an unsigned version with another location is ambiguous: it is a copy, or release 0.4.0 wrote it
 // after a move of the prefix. The choice is then a guess, so the result names every version that may have other rows.
 type tableHistory struct {
 	source     cluster.TableSource
 	signatures []string // known to be the source's; one for each prefix that its cluster has used
-	// ambiguous has the highest such version of each location.
+	// ambiguous has the highest ambiguous version of each location.
 	ambiguous map[string]cluster.TableSource
 }
 
@@ -30,7 +30,8 @@ func newTableHistory(source cluster.TableSource) *tableHistory {
 	return &tableHistory{source: source, signatures: []string{source.Signature}, ambiguous: map[string]cluster.TableSource{}}
 }
 
-// owns reports whether the source's cluster has provably written a version. It must be called in ascending order.
+// owns reports whether a version counts as the source's. It records new signatures and ambiguous versions, so it must
+// be called in ascending order.
 func (h *tableHistory) owns(ctx context.Context, store objectstore.Store, v cluster.TableSource) (bool, error) {
 	s := h.source
 	signed := func(signature string) bool { return iceberg.HasSignature(v.Metadata, signature) }
@@ -72,8 +73,9 @@ func (h *tableHistory) ambiguousAfter(top cluster.TableSource) (later []cluster.
 	return later
 }
 
-// merge returns the source's own versions, preceded by the ambiguous one that most likely continues them. A restored
-// cluster has higher leader epochs than its original. sizes are those of a listing, by key.
+// merge returns own, preceded by the ambiguous version with the highest leader epoch if that exceeds all of own's.
+// A move restarts the nodes, and a restored cluster's epochs exceed its original's. It records the omitted versions in
+// Later. sizes has the size of each listed file, by key.
 func (h *tableHistory) merge(own, ambiguous []*TableVersion, sizes map[string]int64) []*TableVersion {
 	if len(ambiguous) == 0 {
 		return own
@@ -84,7 +86,7 @@ func (h *tableHistory) merge(own, ambiguous []*TableVersion, sizes map[string]in
 	best := slices.MaxFunc(ambiguous, func(a, b *TableVersion) int {
 		return cmp.Or(cmp.Compare(a.lastEpoch(), b.lastEpoch()), CompareVersions(a.TableSource, b.TableSource))
 	})
-	if slices.ContainsFunc(own, func(v *TableVersion) bool { return v.lastEpoch() > best.lastEpoch() }) {
+	if slices.ContainsFunc(own, func(v *TableVersion) bool { return v.lastEpoch() >= best.lastEpoch() }) {
 		return own
 	}
 	best.nameOthers(slices.Concat(ambiguous, own))

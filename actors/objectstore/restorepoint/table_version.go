@@ -21,7 +21,7 @@ const ProgressProperty = "chronik.progress"
 
 // SaveLaterRows is the advice for rows that a restore has left in the old prefix.
 const SaveLaterRows = "keep the old prefix until you have saved the rows that you need; engines can open a metadata file " +
-	"without a catalog; then restart the nodes without the restore options"
+	"without a catalog, at the location that it records; then restart the nodes without the restore options"
 
 // TableFiles implements iceberg.Files for reading, within one job.
 type TableFiles struct {
@@ -50,7 +50,7 @@ type TableVersion struct {
 	Err error
 	// Lost has the keys of the files that are missing or have another size, after Compare.
 	Lost []string
-	// Later has the URLs of versions that may have rows which this one lacks, after ChooseTable.
+	// Later has the URLs of versions, or of the table's directory, that may have rows which this version lacks.
 	Later []string
 }
 
@@ -143,6 +143,7 @@ func UnknownTables(ctx context.Context, s objectstore.Store, im *cluster.Image) 
 }
 
 // TableVersions returns a source's highest versions, also of later generations, and then the one that it names.
+// An ambiguous version may precede them; see tableHistory.
 func TableVersions(ctx context.Context, s objectstore.Store, source cluster.TableSource) ([]*TableVersion, error) {
 	sizes := map[string]int64{}
 	var highest []cluster.TableSource // coordinators may have competed for a version

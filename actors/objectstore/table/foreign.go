@@ -88,7 +88,7 @@ func (d *directory) checkDescent(t *cluster.Table, opened *iceberg.Table) error 
 }
 
 // namesSignedFile reports whether t names a file that this cluster has signed, and so descends from one of its versions.
-// Release 0.4.0 signs nothing, so only this check tells such a node's versions from the original cluster's.
+// Release 0.4.0 signs nothing, so only this check tells the versions of such a node in this cluster from the original's.
 func (d *directory) namesSignedFile(t *iceberg.Table) (found bool, _ error) {
 	err := t.Names(func(name string) { found = found || d.signedHere(name) })
 	if found || restorepoint.Damaged(err) {

@@ -186,7 +186,7 @@ func (d *deletion) ownVersion(dir *directory, files []file, f file, t *iceberg.T
 }
 
 // sharedWithForeign returns the keys of the files that each directory's newest foreign version needs. They include files
-// from before the restore, which this cluster owns. A version without data files of its own is not worth keeping.
+// from before the restore, which this cluster owns. A version that names no foreign data file keeps no files.
 func (d *deletion) sharedWithForeign(listed []listedFile, unowned map[string]bool) (map[string]bool, error) {
 	keys, done := map[string]bool{}, map[string]bool{}
 	for _, u := range slices.Backward(listed) {

@@ -199,10 +199,8 @@ func (d *directory) chooseSource(t *cluster.Table, corrupt restorepoint.CorruptF
 	if err == nil || errors.Is(err, objectstore.ErrUnavailable) {
 		return v, note, err
 	}
-	// A copy that is still under way has whole versions too, but older ones than the point's.
-	own.Signature, own.Metadata = "", t.Seed.Sources[len(t.Seed.Sources)-1].Metadata
-	seed.Sources, seed.MayBeEmpty = []cluster.TableSource{own}, false
-	if own.Metadata == "" && !seed.Partial {
+	seed.Sources, seed.MayBeEmpty = copiedSources(t), false
+	if seed.Sources[len(seed.Sources)-1].Metadata == "" && !seed.Partial {
 		if _, _, err := d.directory(d.ctx, t).findNewer(t); err != nil {
 			return nil, "", err
 		}
@@ -215,6 +213,18 @@ func (d *directory) chooseSource(t *cluster.Table, corrupt restorepoint.CorruptF
 		return nil, "", err
 	}
 	return v, note, nil
+}
+
+// copiedSources returns the sources of t's seed as an operator's copy has them in t's own directory. The last keeps its
+// metadata file, since an unfinished copy has whole versions too, but older ones. The others need a signer instead.
+func copiedSources(t *cluster.Table) (sources []cluster.TableSource) {
+	for i, s := range t.Seed.Sources {
+		s.Store, s.ID, s.Generation = "", t.ID(), t.Generation
+		if i == len(t.Seed.Sources)-1 || s.Signer != "" {
+			sources = append(sources, s)
+		}
+	}
+	return sources
 }
 
 // preferNewerCopy returns a later version of v's table if the cluster's own prefix has one, and otherwise v and its note.
