@@ -84,9 +84,9 @@ func (h *tableHistory) merge(own, ambiguous []*TableVersion, sizes map[string]in
 		v.nameOthers(ambiguous)
 	}
 	best := slices.MaxFunc(ambiguous, func(a, b *TableVersion) int {
-		return cmp.Or(cmp.Compare(a.lastEpoch(), b.lastEpoch()), CompareVersions(a.TableSource, b.TableSource))
+		return cmp.Or(slices.Compare(a.epochs(), b.epochs()), CompareVersions(a.TableSource, b.TableSource))
 	})
-	if slices.ContainsFunc(own, func(v *TableVersion) bool { return v.lastEpoch() >= best.lastEpoch() }) {
+	if slices.ContainsFunc(own, func(v *TableVersion) bool { return slices.Compare(v.epochs(), best.epochs()) >= 0 }) {
 		return own
 	}
 	best.nameOthers(slices.Concat(ambiguous, own))
@@ -96,12 +96,14 @@ func (h *tableHistory) merge(own, ambiguous []*TableVersion, sizes map[string]in
 	return slices.Insert(own, 0, best)
 }
 
-func (v *TableVersion) lastEpoch() kafka.LeaderEpoch {
-	last := kafka.NoLeaderEpoch
+// epochs returns the leader epochs of the version's positions, the highest first.
+func (v *TableVersion) epochs() (all []kafka.LeaderEpoch) {
 	for _, p := range v.Progress.Positions {
-		last = max(last, p.Epoch)
+		all = append(all, p.Epoch)
 	}
-	return last
+	slices.Sort(all)
+	slices.Reverse(all)
+	return all
 }
 
 // nameOthers adds to v.Later the versions that are unreadable, or have data files that v lacks.

@@ -24,6 +24,8 @@ func tableVersion(name string, epoch kafka.LeaderEpoch, dataFiles ...uint64) *Ta
 func TestAmbiguousTableVersions(t *testing.T) {
 	const original, restored = 2, 100_002
 	root := cluster.TableSource{}.Root()
+	grown := tableVersion("moved", restored, 1, 2)
+	grown.Progress.Positions[1] = cluster.TablePosition{Epoch: 3}
 	for _, c := range []struct {
 		name           string
 		own, ambiguous []*TableVersion
@@ -31,6 +33,8 @@ func TestAmbiguousTableVersions(t *testing.T) {
 	}{
 		{"a move", []*TableVersion{tableVersion("own", restored, 1)},
 			[]*TableVersion{tableVersion("moved", restored+1, 1, 2)}, []string{"moved"}},
+		{"a move, and rows only in a new partition", []*TableVersion{tableVersion("own", restored, 1)},
+			[]*TableVersion{grown}, []string{"moved"}},
 		{"a move and a merge", []*TableVersion{tableVersion("own", restored, 1)},
 			[]*TableVersion{tableVersion("moved", restored+1, 2)}, []string{"moved", "own", root}},
 		{"a copy", []*TableVersion{tableVersion("own", restored, 1, 2)},

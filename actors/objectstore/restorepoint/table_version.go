@@ -20,7 +20,7 @@ import (
 const ProgressProperty = "chronik.progress"
 
 // SaveLaterRows is the advice for rows that a restore has left in the old prefix.
-const SaveLaterRows = "keep the old prefix until you have saved the rows that you need; engines can open a metadata file " +
+const SaveLaterRows = "keep the old prefix and those files until you have saved the rows that you need; engines can open a metadata file " +
 	"without a catalog, at the location that it records; then restart the nodes without the restore options"
 
 // TableFiles implements iceberg.Files for reading, within one job.

@@ -341,7 +341,12 @@ func (r *round) resume(c *tableCopy, now kafka.Timestamp) {
 	case !c.seed.NeedsOtherStore():
 		p.NotRestored = nil
 	case !inPlace:
-		p.NotRestored = c.from.Later
+		p.NotRestored = slices.Clone(c.from.Later)
+		for i, url := range p.NotRestored {
+			if strings.HasPrefix(url, cluster.TablesDir) { // in an operator's copy
+				p.NotRestored[i] = r.objects.URL() + "/" + url
+			}
+		}
 	}
 	if c.note != "" {
 		p.Gap, p.GapAt = c.note, now
