@@ -394,7 +394,7 @@ func (n *Node) Peers() []Peer {
 	if n.rn == nil {
 		return n.members()
 	}
-	var ps []Peer
+	ps := make([]Peer, 0, len(n.st.conf.GetVoters())+len(n.st.conf.GetLearners()))
 	n.rn.WithProgress(func(id uint64, t raft.ProgressType, pr tracker.Progress) {
 		ps = append(ps, Peer{wal.ReplicaID(id), wal.Index(pr.Match), pr.RecentActive && !slices.Contains(n.silent, id) || id == uint64(n.id), t == raft.ProgressTypeLearner, pr.State == tracker.StateSnapshot})
 	})

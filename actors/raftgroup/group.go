@@ -297,8 +297,11 @@ func (g *Group) step(m *message.RaftMessage) {
 		return
 	}
 	g.checkLeader(m.Msg)
-	g.lazy.observe(m.Msg)
+	wantsCommit := g.lazy.observe(m.Msg)
 	_ = g.rn.Step(m.Msg) // errors are ignored: the message is from an unknown peer, forged or stale
+	if wantsCommit && g.Leading() {
+		g.rn.Heartbeat()
+	}
 	if m.Msg.GetType() == pb.MsgAppResp {
 		g.arrived(m.Msg)
 		g.m.Progress()
@@ -356,7 +359,7 @@ func (g *Group) ready() {
 		failpoint.Here(failpoint.BeforeSend)
 	}
 	for _, m := range rd.Messages {
-		if !g.canOmit(m) {
+		if !g.canOmit(m) && !g.answersLastHeartbeat(m) {
 			g.send(m)
 		}
 	}

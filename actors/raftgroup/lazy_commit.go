@@ -42,11 +42,12 @@ func (l *lazyCommit) mark(m *pb.Message) {
 	}
 }
 
-// observe is called with each incoming message.
-func (l *lazyCommit) observe(m *pb.Message) {
+// observe is called with each incoming message. It reports whether the sender has just stopped waiting for commits, and
+// so may lack one that was omitted.
+func (l *lazyCommit) observe(m *pb.Message) bool {
 	if !accepts(m) {
 		l.sendAll = true
-		return
+		return false
 	}
 	from, marked := wal.ReplicaID(m.GetFrom()), bytes.Equal(m.Context, lazyContext)
 	switch i := slices.Index(l.followers, from); {
@@ -54,7 +55,9 @@ func (l *lazyCommit) observe(m *pb.Message) {
 		l.followers = append(l.followers, from)
 	case !marked && i >= 0:
 		l.followers = slices.Delete(l.followers, i, i+1)
+		return true
 	}
+	return false
 }
 
 // canOmit reports whether a message only announces a commit index that its receiver can wait for. The first commit

@@ -3,6 +3,7 @@ package raftgroup
 import (
 	"bytes"
 	"slices"
+	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -15,9 +16,13 @@ import (
 // that does not agree continues to tick, and wakes the leader with its pre-vote.
 //
 // The time is short because thousands of groups wake together when a node starts or dies, and each of their
-// ticks costs four messages. With two seconds, heartbeats were most of what such a cluster did. A group that
-// no client has used since it woke does not wait at all.
+// ticks costs four messages. With two seconds, heartbeats were most of what such a cluster did. Only a busy
+// group waits at all: for one that gets a record now and then, heartbeats would be most of that record's cost.
 const quietTicks = 4
+
+// busyInterval is the longest time between two proposals or reads of a busy group. At shorter intervals, quiescing and
+// waking cost more than the heartbeats.
+const busyInterval = 200 * time.Millisecond
 
 // quiesceContext marks the last heartbeat. It is removed before Raft sees the message, since Raft would take
 // it for the number of a read.
@@ -26,11 +31,13 @@ var quiesceContext = []byte("quiesce")
 // quiescence is a replica's part in this.
 type quiescence struct {
 	quiesced bool
-	warm     bool        // data was applied since the last Release
-	deferred bool        // nothing has happened since a deferred start
-	used     bool        // there was a proposal or a read since it last quiesced
-	quiet    int         // ticks without anything to do, of a leader
-	asked    *pb.Message // the leader's last heartbeat, to be agreed to when what came before it is done
+	warm     bool          // data was applied since the last Release
+	deferred bool          // nothing has happened since a deferred start
+	used     bool          // there was a proposal or a read since it last quiesced
+	busy     bool          // one of those came within busyInterval of the one before
+	usedAt   time.Duration // when the last proposal or read came
+	quiet    int           // ticks without anything to do, of a leader
+	asked    *pb.Message   // the leader's last heartbeat, to be agreed to when what came before it is done
 }
 
 // Quiesced reports whether the group is quiesced: Raft's clock stands still.
@@ -57,7 +64,9 @@ func (g *Group) Unused() bool { return !g.rest.used }
 
 func (g *Group) use() {
 	g.Wake()
-	g.rest.used = true
+	now := g.c.Node.Env.Clock.Monotonic()
+	g.rest.busy = g.rest.busy || now-g.rest.usedAt < busyInterval
+	g.rest.used, g.rest.usedAt = true, now
 }
 
 // Wake ends the quiescence, or restarts the count of quiet ticks.
@@ -81,6 +90,13 @@ func lastHeartbeat(m *pb.Message) bool {
 	return m.GetType() == pb.MsgHeartbeat && bytes.Equal(m.Context, quiesceContext)
 }
 
+// answersLastHeartbeat reports whether m is a response that the leader does not need: its last heartbeat only commits
+// entries that this replica has just acknowledged.
+func (g *Group) answersLastHeartbeat(m *pb.Message) bool {
+	last := g.rest.asked
+	return last != nil && m.GetType() == pb.MsgHeartbeatResp && len(m.Context) == 0 && last.GetCommit() > uint64(g.applied)
+}
+
 func withoutContext(m *pb.Message) *pb.Message {
 	return &pb.Message{Type: m.Type, From: m.From, To: m.To, Term: m.Term, Commit: m.Commit}
 }
@@ -92,7 +108,7 @@ func (g *Group) quiesce(n int) bool {
 		g.rest.quiet = 0
 		return false
 	}
-	if g.rest.quiet += n; n == 0 || g.rest.used && g.rest.quiet < quietTicks || g.rn.Transferring() {
+	if g.rest.quiet += n; n == 0 || g.rest.busy && g.rest.quiet < quietTicks || g.rn.Transferring() {
 		return false
 	}
 	last, term := uint64(g.rn.Last()), uint64(g.role.Term)
@@ -105,6 +121,7 @@ func (g *Group) quiesce(n int) bool {
 		g.send(&pb.Message{Type: pb.MsgHeartbeat.Enum(), From: &from, To: &to, Term: &term, Index: &last, Commit: &last, Context: quiesceContext})
 	}
 	g.rest.quiet, g.rest.quiesced, g.rest.used = 0, true, false
+	g.rest.busy = false
 	g.NoteApplied()
 	g.shed()
 	return true
@@ -152,7 +169,6 @@ func (g *Group) agree() {
 // shed frees the memory that only a busy group needs: of ten thousand groups on a node, few are busy.
 func (g *Group) shed() {
 	g.proposed, g.snapshots = nil, nil
-	g.lazy.followers = nil
 	if len(g.writing) == 0 {
 		g.writing = nil
 	}

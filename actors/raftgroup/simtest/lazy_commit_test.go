@@ -74,6 +74,16 @@ func TestFollowerWithReadersGetsTheCommitIndexAtOnce(t *testing.T) {
 	}
 }
 
+// The entry is committed before the leader learns that the slower follower has readers.
+func TestSlowerFollowerWithNewReadersGetsTheCommitIndex(t *testing.T) {
+	w, a := lazyWorld(t)
+	c := w.sites[2]
+	c.owner.g.ExpectReads()
+	if w.replicate(a); c.behind(a) {
+		t.Error("the follower waits for a tick")
+	}
+}
+
 func TestChangeOfMembersIsAnnouncedAtOnce(t *testing.T) {
 	w, a := lazyWorld(t)
 	a.send(&lead{raftgroup.Members{Voters: []wal.ReplicaID{1, 2}}})

@@ -1,0 +1,58 @@
+package simtest
+
+import (
+	"maps"
+	"testing"
+	"time"
+)
+
+// messagesPerRecord proposes records at an interval, with a tick every 100 ms. It returns the messages that followed the
+// last one, by type.
+func messagesPerRecord(t *testing.T, interval time.Duration) map[string]int {
+	const tick = 100 * time.Millisecond
+	w, a := lazyWorld(t)
+	for _, s := range w.sites {
+		s.owner.calm = true
+	}
+	var sent map[string]int
+	exchange := func() {
+		for range 4 {
+			for _, from := range w.sites {
+				from.done(len(from.log))
+				for _, to := range w.sites {
+					for _, kind := range from.types(to.id) {
+						sent[kind]++
+					}
+					from.deliver(to.id)
+				}
+			}
+		}
+	}
+	for range 10 {
+		sent = map[string]int{}
+		a.send(&propose{"x"})
+		for range interval / tick {
+			exchange()
+			w.RunFor(tick)
+			w.tick(1)
+			exchange()
+		}
+		for _, s := range w.sites {
+			if s.behind(a) {
+				t.Errorf("replica %d lacks the commit index", s.id)
+			}
+		}
+	}
+	return sent
+}
+
+func TestMessagesPerRecord(t *testing.T) {
+	for interval, want := range map[time.Duration]map[string]int{
+		2 * time.Second:        {"MsgApp": 2, "MsgAppResp": 2, "MsgHeartbeat": 2},
+		100 * time.Millisecond: {"MsgApp": 2, "MsgAppResp": 2, "MsgHeartbeat": 2, "MsgHeartbeatResp": 2}, // it stays awake
+	} {
+		if got := messagesPerRecord(t, interval); !maps.Equal(got, want) {
+			t.Errorf("a record every %v: got %v, want %v", interval, got, want)
+		}
+	}
+}
