@@ -64,6 +64,11 @@ const (
 	// seconds in which it was not busy. Then its free memory is returned to the system.
 	busyFrom  = 8 << 20
 	calmAfter = 10
+	// A broker that allocates less also counts as busy if calmPercent would spend more than gcShare of a core on
+	// collections, as with thousands of slow partitions. It gets the headroom that costs this share, up to headroom.
+	gcShare = 0.005
+	// busyLeastPercent is the lowest GOGC of a busy broker.
+	busyLeastPercent = 50
 	// calmPercent is GOGC for a broker that starts or is not busy, growingPercent for one whose heap grows
 	// by thousands of replicas. Objects that stay are scattered over the memory that is allocated between
 	// two collections, and keep it in use: with Go's default, 10,000 replicas took 14 MB more.
@@ -88,16 +93,33 @@ const (
 type collections struct {
 	allocated   uint64
 	replicas    int64
-	calm, grows int    // seconds since the broker was busy, and until the heap has ceased to grow
-	grownAt     uint64 // the allocated bytes that end the present step of growth; 0: not calm, or few replicas
-	stepFrom    int    // calm when that step began
-	roomy       bool   // GOGC is that of busyPercent
+	calm, grows int     // seconds since the broker was busy, and until the heap has ceased to grow
+	grownAt     uint64  // the allocated bytes that end the present step of growth; 0: not calm, or few replicas
+	stepFrom    int     // calm when that step began
+	room        uint64  // the headroom in force; 0: GOGC does not follow the live heap
+	rate        float64 // moving average of the bytes allocated in a second
+	cost        float64 // CPU seconds of a recent collection
+}
+
+// neededRoom returns the headroom of a broker that has allocated some bytes in the last second, or 0 if it is not busy.
+func (c *collections) neededRoom(allocated, live uint64) uint64 {
+	c.rate += (float64(min(allocated, busyFrom)) - c.rate) / 8
+	if allocated >= busyFrom {
+		return headroom
+	}
+	sustained := min(c.rate, float64(allocated)) // neither a burst nor a load that has ended
+	room := min(uint64(sustained*c.cost/gcShare), headroom)
+	if room <= max(live, leastLive)*busyLeastPercent/100 {
+		return 0
+	}
+	return room
 }
 
 // look returns the GOGC to set, 0 for no change, and whether to return memory to the system. It does the
 // latter twice, since a sync.Pool frees its content only at the second collection.
 func (c *collections) look(allocated, live uint64, replicas int64) (percent int, giveBack bool) {
-	busy := allocated-c.allocated >= busyFrom
+	room := c.neededRoom(allocated-c.allocated, live)
+	busy := room > 0
 	if c.grows--; replicas-c.replicas >= growsFrom {
 		c.grows = growsFor
 	}
@@ -107,16 +129,16 @@ func (c *collections) look(allocated, live uint64, replicas int64) (percent int,
 	}
 	switch {
 	case c.grows > 0:
-		c.roomy = false
+		c.room = 0
 		if replicas > manyReplicas {
 			return manyPercent, false
 		}
 		return growingPercent, false
 	case busy:
-		c.roomy = true
-		return busyPercent(live), false
+		c.room = room
+		return busyPercent(room, live), false
 	case c.calm == calmAfter || c.calm == calmAfter+1:
-		c.roomy = false
+		c.room = 0
 		return calmPercent, true
 	case c.grownAt > 0 && allocated >= c.grownAt:
 		idle := c.calm-c.stepFrom > idlePeriod
@@ -134,8 +156,10 @@ func (c *collections) look(allocated, live uint64, replicas int64) (percent int,
 	return 0, false
 }
 
-// busyPercent returns the GOGC that gives a live heap of some bytes its headroom.
-func busyPercent(live uint64) int { return int(max(50, 100*headroom/max(live, leastLive))) }
+// busyPercent returns the GOGC that gives a live heap of some bytes its room.
+func busyPercent(room, live uint64) int {
+	return int(max(busyLeastPercent, 100*room/max(live, leastLive)))
+}
 
 // gcPercent is the GOGC in force.
 type gcPercent int
@@ -158,18 +182,38 @@ func nextCollection() <-chan struct{} {
 	return done
 }
 
+// costMeter measures the CPU time of garbage collections.
+type costMeter struct {
+	cycles        uint64
+	seconds, cost float64
+}
+
+// read returns the mean CPU seconds of the collections since the last call, or the last result if there were none.
+func (m *costMeter) read() float64 {
+	samples := []metrics.Sample{{Name: "/gc/cycles/total:gc-cycles"}, {Name: "/cpu/classes/gc/total:cpu-seconds"}}
+	metrics.Read(samples)
+	cycles, seconds := samples[0].Value.Uint64(), samples[1].Value.Float64()
+	if cycles > m.cycles {
+		*m = costMeter{cycles, seconds, (seconds - m.seconds) / float64(cycles-m.cycles)}
+	}
+	return m.cost
+}
+
 // spaceCollections adjusts GOGC at each tick and, while the broker is busy, after each collection: within a second
 // the live heap may grow many times, and its headroom would grow with it.
 func spaceCollections(ticks <-chan time.Time, replicas func() int64) {
 	samples := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}}
+	var meter costMeter
 	var c collections
 	gogc := gcPercent(calmPercent)
 	for collected := nextCollection(); ; {
 		select {
 		case <-collected:
-			if collected = nextCollection(); c.roomy {
+			collected = nextCollection()
+			c.cost = meter.read()
+			if c.room > 0 {
 				metrics.Read(samples)
-				gogc.set(busyPercent(samples[1].Value.Uint64()))
+				gogc.set(busyPercent(c.room, samples[1].Value.Uint64()))
 			}
 			continue
 		case <-ticks:

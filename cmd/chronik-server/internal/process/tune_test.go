@@ -1,6 +1,7 @@
 package process
 
 import (
+	"cmp"
 	"math"
 	"runtime"
 	"runtime/debug"
@@ -43,11 +44,46 @@ func TestCollections(t *testing.T) {
 	expect(200*mb, 256*mb, manyPercent, false)
 }
 
+// TestCostlyCollectionsGetRoom: a broker that allocates little gets room only under a lasting load, and only if its
+// collections are expensive.
+func TestCostlyCollectionsGetRoom(t *testing.T) {
+	const mb, live = 1 << 20, 32 << 20
+	for _, load := range []struct {
+		name      string
+		cost      float64
+		perSecond uint64
+		seconds   int
+		percent   int // the last that is set
+	}{
+		{"cheap collections", 0.005, 4 * mb, 120, calmPercent},
+		{"slow partitions", 0.06, 4 * mb, 120, 149},
+		{"at most the headroom", 1, 4 * mb, 120, 200},
+		{"an idle node", 0.06, 64 << 10, 120, calmPercent},
+		{"one scrape of the metrics", 0.06, 6 * mb, 1, calmPercent},
+	} {
+		c, gogc := collections{cost: load.cost}, calmPercent
+		run := func(perSecond uint64, seconds int) {
+			for range seconds {
+				percent, _ := c.look(c.allocated+perSecond, live, 0)
+				gogc = cmp.Or(percent, gogc)
+			}
+		}
+		run(load.perSecond, load.seconds)
+		if gogc != load.percent {
+			t.Errorf("%s: GOGC is %d, want %d", load.name, gogc, load.percent)
+		}
+		run(0, calmAfter)
+		if gogc != calmPercent {
+			t.Errorf("%s: GOGC is %d after the load", load.name, gogc)
+		}
+	}
+}
+
 // TestSteadyHeadroom: a busy broker may allocate the same between two collections, whenever they happen between two
 // flushes of a partition.
 func TestSteadyHeadroom(t *testing.T) {
 	for live := uint64(4 << 20); live <= 32<<20; live += 1 << 20 {
-		if room := live * uint64(busyPercent(live)) / 100; room < headroom*99/100 || room > headroom {
+		if room := live * uint64(busyPercent(headroom, live)) / 100; room < headroom*99/100 || room > headroom {
 			t.Errorf("%d MiB live: %d MiB until the next collection", live>>20, room>>20)
 		}
 	}
@@ -83,7 +119,7 @@ func TestHeadroomFollowsCollections(t *testing.T) {
 	tick(false)
 	collectUntil("a small heap", func(percent uint64) bool { return percent > 100 })
 	large := make([]byte, 2*headroom)
-	collectUntil("a large heap", func(percent uint64) bool { return percent == uint64(busyPercent(2*headroom)) })
+	collectUntil("a large heap", func(percent uint64) bool { return percent == uint64(busyPercent(headroom, 2*headroom)) })
 	runtime.KeepAlive(small)
 	runtime.KeepAlive(large)
 }
@@ -124,7 +160,7 @@ func TestSteadyLoadDoesNotStopTheWorld(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(calmPercent))
 	gogc, changes := gcPercent(calmPercent), 0
 	for _, mib := range []uint64{55, 56, 55, 61, 52, 55} {
-		if gogc.set(busyPercent(mib << 20)) {
+		if gogc.set(busyPercent(headroom, mib<<20)) {
 			changes++
 		}
 	}
