@@ -28,8 +28,8 @@ type experiment struct {
 	setup func(*turnRun)
 	// optional is set if the row runs only when it is named.
 	optional bool
-	// once is set if one round is enough.
-	once bool
+	// rounds, if set, replaces benchRounds.
+	rounds int
 }
 
 func (e experiment) nodeCount() int { return max(1, e.nodes) }

@@ -35,7 +35,7 @@ func benchRows() []experiment {
 		smallBatchRows(), clientsRow(), syncProducerRow(), openLoopRow(), consumeRow(), // these share a warm Kafka
 		neighboursRow(), replicaMoveRow(), uploadRow(), manyReadersRow(), oneReaderRow(), backupRateRow(),
 		tablesRow(), cloudRow(), singleActorsRow(), writeAmplificationRow(), diskThroughputRow(), manyPartitionsRow(),
-		startUpRow(), clusterRow(), replicatedClientsRow(), tableBacklogRow(),
+		startUpRow(), clusterRow(), replicatedClientsRow(), slowPartitionsRow(), tableBacklogRow(),
 		linkCopyRow(), linkLagRow(), linkLimitsRow(), linkIdleRow()}
 }
 

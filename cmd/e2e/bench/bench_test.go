@@ -162,8 +162,8 @@ func (b *benchRun) measure(t *testing.T, e experiment, turns []benchTurn) sample
 	}
 	all := samples{}
 	rounds := b.rounds
-	if e.once {
-		rounds = 1
+	if rounds == benchRounds {
+		rounds = cmp.Or(e.rounds, rounds)
 	}
 	for round := 1; round <= rounds; round++ {
 		for _, turn := range turns {
