@@ -17,7 +17,7 @@ const (
 	wakingTicks = 30
 	// routineTicks is how long it holds back routine wake-ups. While a peer is slow, those would pile up.
 	routineTicks = 300
-	// inUseTicks is how long a replica counts as in use. It rests between writes that are only half a second apart.
+	// inUseTicks is how long a replica counts as in use. It rests between writes that are only 200 ms apart.
 	inUseTicks = 1200
 )
 

@@ -39,7 +39,8 @@
 //
 //  10. A quiesced group is not ticked (quiesce.go): all replicas that can be reached have the whole log,
 //     and have applied it. Any message wakes a replica, except a late heartbeat response; so does losing
-//     the link to a member. A group with occasional records quiesces at the first tick after each.
+//     the link to a member. A group whose proposals and reads are at least busyInterval apart
+//     quiesces at the first tick at which it is idle, but never with a read unconfirmed.
 //
 //  11. After a leader's death the other voters campaign one after the other (election.go). None campaigns
 //     while an election in which it voted may still succeed; how long that is depends on how long votes

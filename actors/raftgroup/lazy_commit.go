@@ -42,8 +42,8 @@ func (l *lazyCommit) mark(m *pb.Message) {
 	}
 }
 
-// observe is called with each incoming message. It reports whether the sender has just stopped waiting for commits, and
-// so may lack one that was omitted.
+// observe is called with each incoming message. It reports whether the sender has just asked for each commit index at
+// once, and so may lack one that was omitted.
 func (l *lazyCommit) observe(m *pb.Message) bool {
 	if !accepts(m) {
 		l.sendAll = true

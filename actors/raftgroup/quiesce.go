@@ -10,12 +10,13 @@ import (
 	"chronik/wal"
 )
 
-// An idle group costs nothing: after quietTicks its leader tells the followers with a last heartbeat, and
-// nobody ticks Raft until something happens. (CockroachDB calls this quiescence.) Meanwhile the links between
-// nodes replace the heartbeats: when a link dies, every group with a member on that node wakes. A follower
-// that does not agree continues to tick, and wakes the leader with its pre-vote.
+// An idle group costs nothing: at its first quiet tick, or after quietTicks if it was busy, its leader tells
+// the followers with a last heartbeat, and nobody ticks Raft until something happens. (CockroachDB calls this
+// quiescence.) Meanwhile the links between nodes replace the heartbeats: when a link dies, every group with a
+// member on that node wakes. A follower that does not agree continues to tick, and wakes the leader with its
+// pre-vote.
 //
-// The time is short because thousands of groups wake together when a node starts or dies, and each of their
+// quietTicks is small because thousands of groups wake together when a node starts or dies, and each of their
 // ticks costs four messages. With two seconds, heartbeats were most of what such a cluster did. Only a busy
 // group waits at all: for one that gets a record now and then, heartbeats would be most of that record's cost.
 const quietTicks = 4
@@ -23,6 +24,9 @@ const quietTicks = 4
 // busyInterval is the longest time between two proposals or reads of a busy group. At shorter intervals, quiescing and
 // waking cost more than the heartbeats.
 const busyInterval = 200 * time.Millisecond
+
+// unusedAfter is how long after a proposal or read a group counts as used, even if it has quiesced.
+const unusedAfter = 500 * time.Millisecond
 
 // quiesceContext marks the last heartbeat. It is removed before Raft sees the message, since Raft would take
 // it for the number of a read.
@@ -34,7 +38,7 @@ type quiescence struct {
 	warm     bool          // data was applied since the last Release
 	deferred bool          // nothing has happened since a deferred start
 	used     bool          // there was a proposal or a read since it last quiesced
-	busy     bool          // one of those came within busyInterval of the one before
+	busy     bool          // two came within busyInterval since it last quiesced
 	usedAt   time.Duration // when the last proposal or read came
 	quiet    int           // ticks without anything to do, of a leader
 	asked    *pb.Message   // the leader's last heartbeat, to be agreed to when what came before it is done
@@ -59,8 +63,11 @@ func (g *Group) Release() bool {
 	return true
 }
 
-// Unused reports whether nothing was proposed or read since the group last quiesced.
-func (g *Group) Unused() bool { return !g.rest.used }
+// Unused reports whether nothing was proposed or read since the group last quiesced, nor within unusedAfter.
+func (g *Group) Unused() bool {
+	recent := g.rest.usedAt > 0 && g.c.Node.Env.Clock.Monotonic()-g.rest.usedAt < unusedAfter
+	return !g.rest.used && !recent
+}
 
 func (g *Group) use() {
 	g.Wake()
@@ -90,8 +97,8 @@ func lastHeartbeat(m *pb.Message) bool {
 	return m.GetType() == pb.MsgHeartbeat && bytes.Equal(m.Context, quiesceContext)
 }
 
-// answersLastHeartbeat reports whether m is a response that the leader does not need: its last heartbeat only commits
-// entries that this replica has just acknowledged.
+// answersLastHeartbeat reports whether m answers a last heartbeat that advances the commit index. The leader needs no
+// response, because this replica has just acknowledged those entries.
 func (g *Group) answersLastHeartbeat(m *pb.Message) bool {
 	last := g.rest.asked
 	return last != nil && m.GetType() == pb.MsgHeartbeatResp && len(m.Context) == 0 && last.GetCommit() > uint64(g.applied)
@@ -104,7 +111,8 @@ func withoutContext(m *pb.Message) *pb.Message {
 // quiesce stops the ticks of a group that this replica leads, once it was quiet for long enough. It is called
 // before the clock advances, because the next heartbeats are no sign of activity.
 func (g *Group) quiesce(n int) bool {
-	if !g.Leading() || !g.settled() || !g.m.Calm() || !g.followersHaveAll() {
+	reading := g.read < g.reads // only a regular heartbeat repeats a read that was lost
+	if !g.Leading() || reading || !g.settled() || !g.m.Calm() || !g.followersHaveAll() {
 		g.rest.quiet = 0
 		return false
 	}

@@ -56,3 +56,35 @@ func TestMessagesPerRecord(t *testing.T) {
 		}
 	}
 }
+
+// Only a regular heartbeat repeats a read's context.
+func TestUnconfirmedReadKeepsGroupAwake(t *testing.T) {
+	w, a := rest(t)
+	w.RunFor(time.Second)
+	a.send(&readIndex{})
+	a.take(2)
+	a.take(3)
+	w.tick(1)
+	w.stabilize()
+	a.owner.saw(t, "woken", "asked 1", "read 1 at 2")
+	w.tick(1)
+	if !a.owner.g.Quiesced() {
+		t.Error("the group stays awake after the read")
+	}
+}
+
+// A follower of an unused group may leave the in-sync set at once.
+func TestGroupCountsAsUsedBetweenCloseRecords(t *testing.T) {
+	w, a := rest(t)
+	w.RunFor(time.Second)
+	a.send(&propose{"x"})
+	w.stabilize()
+	w.tick(1)
+	if g := a.owner.g; !g.Quiesced() || g.Unused() {
+		t.Errorf("after a record: quiesced %v, unused %v", g.Quiesced(), g.Unused())
+	}
+	w.RunFor(time.Second)
+	if !a.owner.g.Unused() {
+		t.Error("the group still counts as used")
+	}
+}
