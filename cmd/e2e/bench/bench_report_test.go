@@ -28,7 +28,7 @@ type experiment struct {
 	setup func(*turnRun)
 	// optional is set if the row runs only when it is named.
 	optional bool
-	// rounds, if set, replaces benchRounds.
+	// rounds, if set, replaces benchRounds. 1 also overrides CHRONIK_BENCH_ROUNDS.
 	rounds int
 }
 

@@ -162,7 +162,7 @@ func (b *benchRun) measure(t *testing.T, e experiment, turns []benchTurn) sample
 	}
 	all := samples{}
 	rounds := b.rounds
-	if rounds == benchRounds {
+	if rounds == benchRounds || e.rounds == 1 {
 		rounds = cmp.Or(e.rounds, rounds)
 	}
 	for round := 1; round <= rounds; round++ {

@@ -64,9 +64,11 @@ const (
 	// seconds in which it was not busy. Then its free memory is returned to the system.
 	busyFrom  = 8 << 20
 	calmAfter = 10
-	// A broker that allocates less also counts as busy if calmPercent would spend more than gcShare of a core on
-	// collections, as with thousands of slow partitions. It gets the headroom that costs this share, up to headroom.
-	gcShare = 0.005
+	// A broker that allocates less also counts as busy if, for steadyAfter seconds, collections at busyLeastPercent
+	// would take more than gcShare of a core, as with thousands of slow partitions. It gets enough room to keep them
+	// at that share, up to headroom. So this does not apply to a live heap of twice the headroom or more.
+	gcShare     = 0.005
+	steadyAfter = 3
 	// busyLeastPercent is the lowest GOGC of a busy broker.
 	busyLeastPercent = 50
 	// calmPercent is GOGC for a broker that starts or is not busy, growingPercent for one whose heap grows
@@ -99,20 +101,35 @@ type collections struct {
 	room        uint64  // the headroom in force; 0: GOGC does not follow the live heap
 	rate        float64 // moving average of the bytes allocated in a second
 	cost        float64 // CPU seconds of a recent collection
+	costly      int     // consecutive seconds in which collections would have exceeded gcShare
+	roomHeld    int     // busy seconds for which room stays, even if less would do
 }
 
-// neededRoom returns the headroom of a broker that has allocated some bytes in the last second, or 0 if it is not busy.
+// neededRoom returns the headroom for the bytes allocated in the last second, or 0 if the broker is not busy. It
+// updates the moving average.
 func (c *collections) neededRoom(allocated, live uint64) uint64 {
 	c.rate += (float64(min(allocated, busyFrom)) - c.rate) / 8
-	if allocated >= busyFrom {
-		return headroom
-	}
 	sustained := min(c.rate, float64(allocated)) // neither a burst nor a load that has ended
 	room := min(uint64(sustained*c.cost/gcShare), headroom)
+	c.costly++
 	if room <= max(live, leastLive)*busyLeastPercent/100 {
+		c.costly = 0
+	}
+	switch {
+	case allocated >= busyFrom:
+		return headroom
+	case c.costly < steadyAfter:
 		return 0
 	}
 	return room
+}
+
+// setRoom raises the room at once, but lowers it only after calmAfter seconds: each change of GOGC stops the world.
+func (c *collections) setRoom(room uint64) {
+	c.roomHeld--
+	if room >= c.room || c.roomHeld < 0 {
+		c.room, c.roomHeld = room, calmAfter
+	}
 }
 
 // look returns the GOGC to set, 0 for no change, and whether to return memory to the system. It does the
@@ -135,8 +152,8 @@ func (c *collections) look(allocated, live uint64, replicas int64) (percent int,
 		}
 		return growingPercent, false
 	case busy:
-		c.room = room
-		return busyPercent(room, live), false
+		c.setRoom(room)
+		return busyPercent(c.room, live), false
 	case c.calm == calmAfter || c.calm == calmAfter+1:
 		c.room = 0
 		return calmPercent, true

@@ -59,7 +59,7 @@ func TestCostlyCollectionsGetRoom(t *testing.T) {
 		{"slow partitions", 0.06, 4 * mb, 120, 149},
 		{"at most the headroom", 1, 4 * mb, 120, 200},
 		{"an idle node", 0.06, 64 << 10, 120, calmPercent},
-		{"one scrape of the metrics", 0.06, 6 * mb, 1, calmPercent},
+		{"one scrape of the metrics", 1, 6 * mb, 2, calmPercent},
 	} {
 		c, gogc := collections{cost: load.cost}, calmPercent
 		run := func(perSecond uint64, seconds int) {
@@ -75,6 +75,16 @@ func TestCostlyCollectionsGetRoom(t *testing.T) {
 		run(0, calmAfter)
 		if gogc != calmPercent {
 			t.Errorf("%s: GOGC is %d after the load", load.name, gogc)
+		}
+	}
+}
+
+func TestUnevenLoadKeepsItsRoom(t *testing.T) {
+	c := collections{cost: 0.005}
+	for second := range uint64(60) {
+		perSecond := busyFrom + 1<<20 - second%2*(2<<20)
+		if percent, _ := c.look(c.allocated+perSecond, leastLive, 0); percent != 0 && percent != 1600 {
+			t.Fatalf("GOGC is %d in second %d", percent, second)
 		}
 	}
 }
