@@ -79,39 +79,41 @@ func TestRestoreFromReplicaOfMovedPrefix(t *testing.T) {
 	w.restartAll()
 	w.put(0, "c")
 	w.expectRows("0a 1b 2c")
-	next := w.successor(1)
-	next.c.UseObjectStore(w.c.Objects, w.prefix()+"-third")
-	next.c.Nodes[0].Settings.RestoreFrom = w.replicate()
+	next := w.successorAt(w.prefix()+"-third", w.replicate())
 	next.boot()
 	next.expectRows("0a 1b 2c")
+}
+
+// newForkedTable returns a cluster, and one that was restored from its replica. Both have added rows since. The original
+// has the higher version, and the restored cluster the rows "0a 1b 2x".
+func newForkedTable(t *testing.T, level cluster.FeatureLevel) (original, restored lakeScene) {
+	original = newTableWithHistory(t, level)
+	original.takePoint()
+	restored = original.successorAt(original.prefix()+"-second", original.replicate())
+	restored.store(original.contents(""))
+	atLevel(level, restored.boot)
+	restored.put(0, "x")
+	restored.expectRows("0a 1b 2x")
+	restored.awaitIndependence()
+	for rows := int64(3); rows < 9; rows++ {
+		original.put(0, "c")
+		original.await("the row", func() bool { return original.table().Rows == rows })
+	}
+	return original, restored
 }
 
 // TestRestoreSkipsLateCopy: the source has both histories. The table has had no commit at level 6.
 func TestRestoreSkipsLateCopy(t *testing.T) {
 	for _, level := range []cluster.FeatureLevel{cluster.Level5, cluster.Level6} {
 		t.Run(fmt.Sprint(level), func(t *testing.T) {
-			w := newTableWithHistory(t, cluster.Level5)
-			w.takePoint()
-			second := w.successor(1)
-			second.c.UseObjectStore(w.c.Objects, w.prefix()+"-second")
-			second.c.Nodes[0].Settings.RestoreFrom = w.replicate()
-			second.store(w.contents(""))
-			atLevel(cluster.Level5, second.boot)
-			second.put(0, "x")
-			second.expectRows("0a 1b 2x")
-			second.awaitIndependence()
-			for rows := int64(3); rows < 9; rows++ {
-				w.put(0, "c")
-				w.await("the row", func() bool { return w.table().Rows == rows })
-			}
+			w, second := newForkedTable(t, cluster.Level5)
 			if level == cluster.Level6 {
 				second.restartAtLevel6()
 			}
 			second.takePoint()
 			w.keepOnlyTables()
 			w.store(second.objects()) // as a replication back to the original prefix does
-			third := w.successor(1)
-			third.c.UseObjectStore(w.c.Objects, w.prefix()+"-third")
+			third := w.successorAt(w.prefix()+"-third", w.prefix())
 			third.c.Nodes[0].Skew = second.c.Nodes[0].Skew + second.c.Now
 			third.boot()
 			third.expectRows("0a 1b 2x")
@@ -126,26 +128,12 @@ func TestRestoreSkipsLateCopy(t *testing.T) {
 func TestRestoreFromHandCopySkipsLateCopy(t *testing.T) {
 	for _, level := range []cluster.FeatureLevel{cluster.Level5, cluster.Level6} {
 		t.Run(fmt.Sprint(level), func(t *testing.T) {
-			w := newTableWithHistory(t, level)
-			w.takePoint()
-			second := w.successor(1)
-			second.c.UseObjectStore(w.c.Objects, w.prefix()+"-second")
-			second.c.Nodes[0].Settings.RestoreFrom = w.replicate()
-			second.store(w.contents(""))
-			atLevel(level, second.boot)
-			second.put(0, "x")
-			second.expectRows("0a 1b 2x")
-			second.awaitIndependence()
-			for rows := int64(3); rows < 9; rows++ {
-				w.put(0, "c")
-				w.await("the row", func() bool { return w.table().Rows == rows })
-			}
+			w, second := newForkedTable(t, level)
 			second.trim("t", 3)
 			second.takePoint()
 			second.c.Nodes[0].Crash()
 			second.store(w.contents(""))
-			third := second.successor(1)
-			third.c.UseObjectStore(w.c.Objects, w.prefix()+"-third")
+			third := second.successorAt(w.prefix()+"-third", second.prefix())
 			third.store(second.contents(""))
 			second.remove(second.files()...)
 			third.boot()
@@ -157,18 +145,7 @@ func TestRestoreFromHandCopySkipsLateCopy(t *testing.T) {
 
 // TestRestoreWithoutOwnVersionKeepsSource: only another cluster's copy can be restored, and it lacks the point's rows.
 func TestRestoreWithoutOwnVersionKeepsSource(t *testing.T) {
-	w := newTableWithHistory(t, cluster.Level5)
-	w.takePoint()
-	second := w.successor(1)
-	second.store(w.contents(""))
-	atLevel(cluster.Level5, second.boot)
-	second.put(0, "x")
-	second.expectRows("0a 1b 2x")
-	second.awaitIndependence()
-	for rows := int64(3); rows < 9; rows++ {
-		w.put(0, "c")
-		w.await("the row", func() bool { return w.table().Rows == rows })
-	}
+	w, second := newForkedTable(t, cluster.Level5)
 	second.takePoint()
 	table := second.table()
 	second.c.Nodes[0].Crash()
@@ -209,8 +186,7 @@ func TestRestoreAfterMoveBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	third := w.successor(1)
-	third.c.UseObjectStore(w.c.Objects, w.prefix()+"-third")
+	third := w.successorAt(w.prefix()+"-third", w.prefix())
 	third.boot()
 	third.expectRows("0a 1b 2x")
 	if got := third.table().Progress; got.BadRows != moved.BadRows || len(got.NotRestored) > 0 {

@@ -80,15 +80,19 @@ func (w lakeScene) replicate() string {
 	return replica.prefix()
 }
 
+// successorAt prepares a node with the prefix url that restores the newest point of source.
+func (w lakeScene) successorAt(url, source string) lakeScene {
+	next := w.successor(1)
+	next.c.UseObjectStore(w.c.Objects, url)
+	next.c.Nodes[0].Settings.RestoreFrom = source
+	return next
+}
+
 // replicaSuccessor copies the cluster's prefix, lets lose delete from it, and prepares to restore the copy into it.
 func (w lakeScene) replicaSuccessor(lose func()) lakeScene {
 	replica := w.replicate()
 	lose()
-
-	next := w.successor(1)
-	next.c.UseObjectStore(w.c.Objects, w.prefix())
-	next.c.Nodes[0].Settings.RestoreFrom = replica
-	return next
+	return w.successorAt(w.prefix(), replica)
 }
 
 // TestRestoreBesideOriginalTables: a replica of the bucket is restored into the original prefix, which has kept its tables.
@@ -102,9 +106,7 @@ func TestRestoreBesideOriginalTables(t *testing.T) {
 	next.expectRows("0a 1b 2x")
 	next.keepOnlyTables()
 
-	again := w.successor(1)
-	again.c.UseObjectStore(w.c.Objects, w.prefix())
-	again.c.Nodes[0].Settings.RestoreFrom = next.c.Nodes[0].Settings.RestoreFrom
+	again := w.successorAt(w.prefix(), next.c.Nodes[0].Settings.RestoreFrom)
 	again.expectPrefixRefused()
 }
 
@@ -143,9 +145,7 @@ func TestRestoreKeepsVersionsThatSourceLacks(t *testing.T) {
 	w.expectRows("0a 1b 2c")
 	later := w.contents("")
 
-	next := w.successor(1)
-	next.c.UseObjectStore(w.c.Objects, w.prefix()+"-third")
-	next.c.Nodes[0].Settings.RestoreFrom = replica
+	next := w.successorAt(w.prefix()+"-third", replica)
 	next.store(later)
 	next.boot()
 	next.put(0, "x")
@@ -186,8 +186,7 @@ func TestFailBackBelowLevel6(t *testing.T) {
 		second.c.RunFor(2 * time.Minute)
 		second.takePoint()
 		w.keepOnlyTables()
-		back := second.successor(1)
-		back.c.UseObjectStore(w.c.Objects, w.prefix())
+		back := second.successorAt(w.prefix(), second.prefix())
 		back.store(second.contents(""))
 		back.boot()
 		back.expectRows("0a 1b 2x")
@@ -201,16 +200,13 @@ func TestFailBackRefusesRowsThatSourceLacks(t *testing.T) {
 	replica := w.replicate()
 	w.put(0, "c")
 	w.expectRows("0a 1b 2c")
-	second := w.successor(1)
-	second.c.UseObjectStore(w.c.Objects, w.prefix()+"-second")
-	second.c.Nodes[0].Settings.RestoreFrom = replica
+	second := w.successorAt(w.prefix()+"-second", replica)
 	second.boot()
 	second.expectRows("0a 1b")
 	second.awaitIndependence()
 	second.takePoint()
 	w.keepOnlyTables()
-	back := second.successor(1)
-	back.c.UseObjectStore(w.c.Objects, w.prefix())
+	back := second.successorAt(w.prefix(), second.prefix())
 	back.expectPrefixRefused()
 }
 
