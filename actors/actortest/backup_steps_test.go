@@ -36,3 +36,11 @@ func TestBackupNamesANodeWithoutStore(t *testing.T) {
 		t.Errorf("error %q", task.Error)
 	}
 }
+
+// Leaders are confirmed after the hold. One that was replaced by then may have captured a stale position.
+func TestBackupConfirmsLeadersAfterTheCut(t *testing.T) {
+	b, _, checker, task := stalledCut(t, 1, "10000")
+	group := b.Nodes[0].View().Image().Topics["t"].Partitions[0].Group
+	b.leader(group).Transfer(group)
+	b.succeedsAfter(task, checker, "the leader of t-0 has changed")
+}

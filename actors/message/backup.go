@@ -90,7 +90,10 @@ type CaptureReply struct {
 
 // Captured is a replica's state at a committed position. It is immutable.
 type Captured struct {
-	Term               wal.Term // the replica's, at that time
+	Term wal.Term // the replica's, at that time
+	// UpToDate says that the replica acted as leader, and had applied every entry that it knew to be committed. If it
+	// still leads in Term later, no other replica had committed more.
+	UpToDate           bool
 	Start, Stable, End int64
 	Tiered             []remote.Object
 	Aborted            []segment.AbortedTxn // those that no .txn file has

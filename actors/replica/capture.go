@@ -77,7 +77,8 @@ func (c *capture) handle(ctx actor.Context, v view, event any) outcome {
 // captured returns the state as of the applied position.
 func captured(v *view) *message.Captured {
 	s := v.log.stateAt(v.log.pos.Index)
-	return &message.Captured{Term: v.term, Start: int64(s.LogStart), Stable: int64(v.log.lastStable()),
+	upToDate := v.leading && v.confirmed && v.log.pos.Index >= v.log.raft.HardState().Commit
+	return &message.Captured{Term: v.term, UpToDate: upToDate, Start: int64(s.LogStart), Stable: int64(v.log.lastStable()),
 		End: int64(s.NextOffset), Tiered: s.Tier.Value().Objects, Checkpoint: newCheckpoint(s, v.log.pos, v.log.conf()).encode,
 		Aborted: s.legacyAborted()}
 }

@@ -68,6 +68,20 @@ func TestFlushingReleasesOnlyWhatWasWritten(t *testing.T) {
 	same(t, "what still waits", s.v.log.waiting, amount{bytes: int64(len(s.entries[2].Data))})
 }
 
+// Followers may serve entries that their leader has not applied, because its own disk is slower.
+func TestCaptureIsUpToDateOnlyWithAllCommittedEntries(t *testing.T) {
+	s := newScene(t)
+	s.write(2)
+	s.commit()
+	s.hard.Commit = s.v.log.pos.Index
+	same(t, "with all entries applied", captured(s.v).UpToDate, true)
+	s.hard.Commit++
+	same(t, "with a committed entry left", captured(s.v).UpToDate, false)
+	s.hard.Commit--
+	s.v.confirmed = false
+	same(t, "before the first commit of the term", captured(s.v).UpToDate, false)
+}
+
 func TestCapturePinsSegmentsUntilItsRelease(t *testing.T) {
 	s := newScene(t)
 	s.write(2)

@@ -46,6 +46,7 @@ type partitionLog struct {
 type raftLog interface {
 	Entry(wal.Index) (wal.Entry, bool)
 	Peers() []raftnode.Peer
+	HardState() wal.HardState
 }
 
 // restart empties the log above the segments. conf is the configuration at their end.

@@ -24,6 +24,7 @@ type scene struct {
 	entries  []wal.Entry
 	proposed [][]byte
 	peers    []raftnode.Peer
+	hard     wal.HardState
 	tokens   uint64
 }
 
@@ -42,6 +43,7 @@ func newScene(t *testing.T) *scene {
 func (s *scene) Propose(_ actor.Context, data []byte) { s.proposed = append(s.proposed, data) }
 func (s *scene) Entry(i wal.Index) (wal.Entry, bool)  { return s.entries[i-1], true }
 func (s *scene) Peers() []raftnode.Peer               { return s.peers }
+func (s *scene) HardState() wal.HardState             { return s.hard }
 
 // replyTo returns an address whose tokens count from 1.
 func (s *scene) replyTo() message.ReplyTo {

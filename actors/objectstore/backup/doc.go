@@ -9,13 +9,14 @@
 // # The cut
 //
 //  1. The transaction coordinators hold back Prepare and Complete records, and finish those under way.
-//  2. The leaders of __consumer_offsets and __share_group_state capture their positions, behind read barriers.
+//  2. The leaders of __consumer_offsets and __share_group_state capture their positions.
 //  3. The metadata are read behind a barrier. These are the point's topics.
 //  4. The leaders of all other topics capture their positions; then those of __transaction_state.
 //  5. The hold ends. It counts only if it lasted, in the leader epoch of the captured position.
 //  6. The leader of the schema registry captures its position: every schema that a record of step 4 uses is before it.
 //
-// Then each node uploads what the store lacks, and the coordinator writes the manifest. An attempt that fails is
+// Then a read barrier confirms each leader in the epoch of its position, which proves that no other replica had
+// committed more. Each node uploads what the store lacks, and the coordinator writes the manifest. An attempt that fails is
 // repeated a few times, and builds on what the earlier ones have uploaded. The last attempts do without the partitions
 // that fail, and mark the point as partial. What follows holds for the partitions that it has.
 //
@@ -54,6 +55,7 @@
 //	restore_topic.go  `backup restore-topic`, up to the creation of the topic
 //	run.go, cut.go  one restore point; the steps of an attempt
 //	worker.go       a node's part in the steps
+//	capture.go      taking positions, and confirming their leaders
 //	plan.go         which pieces are reused, merged or packed anew
 //	upload.go       packs
 package backup

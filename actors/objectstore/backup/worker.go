@@ -59,6 +59,8 @@ type partition struct {
 	err      error
 	// continued says that its earlier row is from this process and leader epoch, so that the log has only grown.
 	continued bool
+	optional  bool // the step that captured it may do without it
+	confirmed bool // a quorum has confirmed the leader that captured it
 }
 
 func (w *worker) handle(from wal.ReplicaID, f *peerlink.BackupStepRequest, reply func(*peerlink.BackupStepResult, error)) {
@@ -233,46 +235,6 @@ func (w *worker) hold(s *share, f *peerlink.BackupStepRequest) {
 	}, func() { s.answer(&peerlink.BackupStepResult{}) })
 }
 
-// capture takes the position of each partition after a read barrier has confirmed its leader.
-func (w *worker) capture(s *share, f *peerlink.BackupStepRequest) {
-	parts, err := w.partitions(f)
-	if err != nil {
-		w.fail(s, err)
-		return
-	}
-	s.pinned = append(s.pinned, parts...)
-	w.await(s, parts, func(p *partition, done func()) {
-		taken := func(r *message.CaptureReply) {
-			w.captured(s, f, p, r)
-			done()
-		}
-		ask.For(s.box, w.node.View.Replica(p.group), ask.NoDeadline, func(to message.ReplyTo) *message.ReadBarrier {
-			return &message.ReadBarrier{ReplyTo: to, LeaderEpoch: w.node.View.Leader(p.group).Epoch()}
-		}, func(b *message.ReadBarrierReply, err error) {
-			if err == nil && b.Reason == kerror.None {
-				w.askCapture(s, p, message.CaptureTake, f.Lost[p.name], taken)
-			} else {
-				taken(&message.CaptureReply{Reason: kerror.NotLeaderOrFollower})
-			}
-		})
-	}, func() { s.answer(&peerlink.BackupStepResult{}) })
-}
-
-func (w *worker) captured(s *share, f *peerlink.BackupStepRequest, p *partition, r *message.CaptureReply) {
-	if r.Reason != kerror.None {
-		p.err = cmp.Or(p.err, fmt.Errorf("the leader of %s has changed", p.name))
-		if !f.Partial {
-			w.fail(s, p.err)
-		}
-		return
-	}
-	p.captured = r.Captured
-	epoch, held := s.epochs[p.group]
-	if f.Hold > 0 && (!held || epoch != kafka.LeaderEpoch(p.captured.Term)) {
-		w.fail(s, fmt.Errorf("the coordinator of %s changed while it held back transactions", p.name))
-	}
-}
-
 func (w *worker) release(s *share) {
 	out := &peerlink.BackupStepResult{}
 	w.await(s, s.held, func(p *partition, done func()) {
@@ -315,7 +277,7 @@ func (w *worker) upload(s *share, f *peerlink.BackupStepRequest) {
 			}
 		})
 	}
-	w.stage(s, message.CaptureFlush, func() {
+	w.confirmAndFlush(s, func() {
 		run(func(ctx context.Context) error {
 			return u.records(w.node.PacedTransfers(ctx, background.Download), f.Base)
 		}, func() {

@@ -90,8 +90,8 @@ func TestBenchBackup(t *testing.T) {
 		line("Later points: KB of records uploaded", "next", "uploaded", 0),
 		line("Later points: requests", "next", "requests", 100),
 		line("Later points: seconds", "next", "seconds", 0),
-		line("Later points: commits and aborts delayed, ms", "next", "pause", 1000),
-		line("Later points: longest transaction of a client, ms", "next", "transaction", 1000),
+		line("Later points: commits and aborts delayed, ms", "next", "pause", 500),
+		line("Later points: longest transaction of a client, ms", "next", "transaction", 500),
 	}}
 	e.report(t, all, partitions == backupPartitions && !t.Failed())
 }

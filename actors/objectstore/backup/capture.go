@@ -1,0 +1,98 @@
+package backup
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"chronik/actors/ask"
+	"chronik/actors/message"
+	"chronik/actors/peerlink"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+)
+
+// confirmAtOnce bounds the read barriers in flight, so that clients' messages do not queue behind thousands of them.
+const confirmAtOnce = 128
+
+// capture takes the position of each partition. A position is valid only if a quorum confirms its leader after the
+// step has begun. That costs a round of messages for each partition, so it is left to confirmAndFlush, when no
+// transaction waits any more. Only a leader that may have committed entries left to apply needs its barrier first.
+func (w *worker) capture(s *share, f *peerlink.BackupStepRequest) {
+	parts, err := w.partitions(f)
+	if err != nil {
+		w.fail(s, err)
+		return
+	}
+	s.pinned = append(s.pinned, parts...)
+	w.await(s, parts, func(p *partition, done func()) {
+		p.optional = f.Partial
+		taken := func(r *message.CaptureReply) {
+			w.captured(s, f, p, r)
+			done()
+		}
+		w.askCapture(s, p, message.CaptureTake, f.Lost[p.name], func(r *message.CaptureReply) {
+			if r.Reason != kerror.None || r.Captured.UpToDate {
+				taken(r)
+				return
+			}
+			w.confirm(s, p, w.node.View.Leader(p.group).Epoch(), func() {
+				if p.confirmed {
+					w.askCapture(s, p, message.CaptureTake, f.Lost[p.name], taken)
+				} else {
+					done()
+				}
+			})
+		})
+	}, func() { s.answer(&peerlink.BackupStepResult{}) })
+}
+
+func (w *worker) captured(s *share, f *peerlink.BackupStepRequest, p *partition, r *message.CaptureReply) {
+	if r.Reason != kerror.None {
+		w.deposed(s, p)
+		return
+	}
+	p.captured = r.Captured
+	epoch, held := s.epochs[p.group]
+	if f.Hold > 0 && (!held || epoch != kafka.LeaderEpoch(p.captured.Term)) {
+		w.fail(s, fmt.Errorf("the coordinator of %s changed while it held back transactions", p.name))
+	}
+}
+
+// confirm has a quorum confirm that this node leads a partition in an epoch, and calls done whatever the outcome.
+func (w *worker) confirm(s *share, p *partition, epoch kafka.LeaderEpoch, done func()) {
+	ask.For(s.box, w.node.View.Replica(p.group), ask.NoDeadline, func(to message.ReplyTo) *message.ReadBarrier {
+		return &message.ReadBarrier{ReplyTo: to, LeaderEpoch: epoch}
+	}, func(r *message.ReadBarrierReply, err error) {
+		p.confirmed = err == nil && r.Reason == kerror.None
+		if !p.confirmed {
+			w.deposed(s, p)
+		}
+		done()
+	})
+}
+
+// deposed gives up a partition whose leader has changed, or the attempt if it needs that partition.
+func (w *worker) deposed(s *share, p *partition) {
+	p.err = cmp.Or(p.err, fmt.Errorf("the leader of %s has changed", p.name))
+	if !p.optional {
+		w.fail(s, p.err)
+	}
+}
+
+// confirmAndFlush confirms the leaders of all captures, each in the epoch of its position, and has the positions flushed.
+func (w *worker) confirmAndFlush(s *share, then func()) {
+	parts := slices.DeleteFunc(slices.Clone(s.pinned), func(p *partition) bool { return p.confirmed || p.err != nil })
+	var from func(rest []*partition)
+	from = func(rest []*partition) {
+		if len(rest) == 0 {
+			w.stage(s, message.CaptureFlush, then)
+			return
+		}
+		n := min(len(rest), confirmAtOnce)
+		w.await(s, rest[:n], func(p *partition, done func()) {
+			w.confirm(s, p, kafka.LeaderEpoch(p.captured.Term), done)
+		}, func() { from(rest[n:]) })
+	}
+	from(parts)
+}
