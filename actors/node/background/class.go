@@ -25,6 +25,7 @@ const (
 	Download   // of restore points
 	ColdRead   // old data for consumers, from the disk
 	RemoteRead // downloads for consumers of tiered data
+	RemoteSend // responses with tiered data, which may all come from the cache
 	ZeroFill   // of the log's next file
 	Table      // converting records into Parquet, and merging such files
 	classes
@@ -39,8 +40,8 @@ const (
 	bulkRate = 32 << 20
 	// copyRate moves a terabyte in five hours.
 	copyRate = 64 << 20
-	// remoteRate is the floor of consumers of tiered data, who need no disk and about half a core for it.
-	remoteRate = 256 << 20
+	// remoteRate is the floor of responses with tiered data, which need about a third of a core for it.
+	remoteRate = 288 << 20
 	// cleanRate applies unless log.cleaner.io.max.bytes.per.second is set.
 	cleanRate = 32 << 20
 	// Uploads run at up to uploadRate, or fast enough to gain on producers and to finish what waits in uploadSeconds.
@@ -64,7 +65,7 @@ type policy struct {
 	burst          int   // while nobody commits
 	vital          bool
 	fetch          bool // a request waits during the pause
-	diskless       bool // so its floor is no measure for vital work
+	diskless       bool // it follows the rate for CPU work, and its floor is no measure for vital work
 }
 
 // policy returns the bounds of a class. Work that has to keep up with producers has a floor above logRate.
@@ -97,6 +98,8 @@ func (c Class) policy(in Conditions, logRate int64) policy {
 	case ColdRead:
 		return policy{floor: bulkRate + 4*logRate, ceiling: unlimited, fetch: true}
 	case RemoteRead:
+		return policy{floor: 2*bulkRate + 4*logRate, ceiling: unlimited, fetch: true, diskless: true}
+	case RemoteSend:
 		return policy{floor: remoteRate + 4*logRate, ceiling: unlimited, fetch: true, diskless: true}
 	}
 	panic("BUG: unknown class of background work")

@@ -3,7 +3,8 @@
 //
 // The WAL writer reports each commit of records. A commit passes through several threads and the disk, so it is slow when either
 // is overloaded. While clients commit, one rate applies to each class. It halves when the slowest commit of a
-// period took much longer than it does without background work, and grows otherwise.
+// period took much longer than it does without background work, and grows otherwise. Classes that need no disk have
+// a rate of their own, which only longer delays halve.
 //
 // # Invariants
 //
@@ -16,7 +17,7 @@
 // # Where to change what
 //
 //	class.go      the classes, with their floors and ceilings
-//	feedback.go   the shared rate
+//	feedback.go   the shared rates
 //	scheduler.go  pauses and sizes of pieces
 //	bucket.go     the token bucket, which also serves operators' throttles, tiered reads and links
 package background

@@ -11,8 +11,11 @@ const (
 	period, sparse = 100 * time.Millisecond, 500 * time.Millisecond
 	// idleAfter is how long the last period counts, and the last piece of a class.
 	idleAfter = time.Second
-	// A period is slow if a commit took more than slowTimes the baseline, plus slowBy.
-	slowTimes, slowBy = 2, time.Millisecond
+	// A period is slow if a commit took more than slowTimes the baseline, plus a margin.
+	slowTimes = 2
+	// The margin for work that needs only CPU is wider, so that the disk's jitter does not slow it. A commit that
+	// waits for a CPU loses a time slice or more.
+	diskMargin, cpuMargin = time.Millisecond, 5 * time.Millisecond
 	// unknownBaseline is assumed until there were commits without background work.
 	unknownBaseline = 5 * time.Millisecond
 	// settle is how long after a piece a commit may still be delayed by it.
@@ -32,19 +35,42 @@ type commits struct {
 	bytes             int64
 }
 
-// feedback derives the shared rate from the latency of commits. Times are monotonic.
-type feedback struct {
+// sharedRate is the rate of each class that competes with commits for one resource.
+type sharedRate struct {
 	rate    int64
-	logRate int64 // a moving average over about a second
-	open    commits
-	quiet   []time.Duration // the slowest commits of the last periods without background work
+	halved  time.Duration
+	binding bool // the rate has delayed work in this period
+}
+
+// adjust halves the rate after a slow period, and raises it after another.
+func (r *sharedRate) adjust(now, length time.Duration, slow bool) {
+	switch {
+	case slow && now-r.halved > 2*settle: // earlier commits tell nothing about the last change
+		r.rate, r.halved = max(r.rate/2, minRate), now
+	case !slow && (r.binding || r.rate < startRate):
+		r.rate += int64(float64(r.rate/8) * float64(min(length, sparse)) / float64(period))
+		r.rate = min(r.rate, maxRate)
+	}
+}
+
+// feedback derives the shared rates from the latency of commits. Times are monotonic.
+type feedback struct {
+	disk, cpu sharedRate
+	logRate   int64 // a moving average over about a second
+	open      commits
+	quiet     []time.Duration // the slowest commits of the last periods without background work
 
 	busyUntil   time.Duration // clients count as committing
 	workedUntil time.Duration // background work may delay commits
 	decided     time.Duration
-	halved      time.Duration
 	probed      time.Duration // when the baseline was last measured
-	binding     bool          // the rate has delayed work in this period
+}
+
+func (f *feedback) shared(p policy) *sharedRate {
+	if p.diskless {
+		return &f.cpu
+	}
+	return &f.disk
 }
 
 func (f *feedback) baseline() time.Duration {
@@ -65,7 +91,8 @@ func (f *feedback) committed(now, took time.Duration, bytes int64) (probe bool) 
 		return false
 	}
 	probe = f.decide(*p)
-	f.open, f.binding, f.busyUntil = commits{}, false, now+idleAfter
+	f.open, f.busyUntil = commits{}, now+idleAfter
+	f.disk.binding, f.cpu.binding = false, false
 	return probe
 }
 
@@ -73,24 +100,22 @@ func (f *feedback) decide(p commits) (probe bool) {
 	now, length := p.to, p.to-f.decided
 	f.decided = now
 	f.logRate = int64(float64(f.logRate+p.bytes) / (1 + length.Seconds()))
-	if f.rate == 0 || p.from >= f.busyUntil || now-f.workedUntil > probeEvery {
-		f.rate = startRate
+	if f.disk.rate == 0 || p.from >= f.busyUntil || now-f.workedUntil > probeEvery {
+		f.disk.rate, f.cpu.rate = startRate, startRate
 	}
 	every := probeAtLeast
-	switch {
-	case p.from >= f.workedUntil:
+	if p.from >= f.workedUntil {
 		if len(f.quiet) == 9 {
 			f.quiet = slices.Delete(f.quiet, 0, 1)
 		}
 		f.quiet, f.probed = append(f.quiet, p.slowest), now
-	case p.slowest > slowTimes*f.baseline()+slowBy:
-		every = probeEvery
-		if now-f.halved > 2*settle { // earlier commits tell nothing about the last change
-			f.rate, f.halved = max(f.rate/2, minRate), now
+	} else {
+		excess := p.slowest - slowTimes*f.baseline()
+		f.disk.adjust(now, length, excess > diskMargin)
+		f.cpu.adjust(now, length, excess > cpuMargin)
+		if excess > diskMargin {
+			every = probeEvery
 		}
-	case f.binding || f.rate < startRate:
-		f.rate += int64(float64(f.rate/8) * float64(min(length, sparse)) / float64(period))
-		f.rate = min(f.rate, maxRate)
 	}
 	if now-f.probed < every {
 		return false

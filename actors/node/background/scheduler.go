@@ -74,7 +74,9 @@ func (s *Scheduler) Charge(now time.Duration, c Class, n int, in Conditions) tim
 		p.burst = max(min(n, Burst), int(min(rate/256, Burst)))
 	}
 	pause := a.Charge(now, n, rate, p.burst)
-	f.binding = f.binding || pause > 0 && rate < p.ceiling
+	if pause > 0 && rate < p.ceiling {
+		f.shared(p).binding = true
+	}
 	if p.fetch {
 		a.debt, pause = min(a.debt, a.rate*maxFetchPause.Seconds()), min(pause, maxFetchPause)
 	}
@@ -89,7 +91,7 @@ func (s *Scheduler) rate(now time.Duration, p policy, rounds uint64) int64 {
 	if rounds != s.rounds {
 		s.rounds, s.roundsAt = rounds, now
 	}
-	rate := max(s.feedback.rate, p.floor)
+	rate := max(s.feedback.shared(p).rate, p.floor)
 	if stalled := rounds%2 == 1 && now-s.roundsAt >= sparse; stalled {
 		rate = p.floor
 	} else if now >= s.feedback.busyUntil {

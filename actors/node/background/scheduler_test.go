@@ -16,6 +16,7 @@ type machine struct {
 	in            Conditions
 	now           time.Duration
 	alone, perMiB time.Duration // a commit, and its delay for each MiB/s of background work
+	jitter        time.Duration // the delay of a commit beside any background work
 	every         time.Duration
 	logged        int64 // bytes per commit
 	recent        [50]int
@@ -46,7 +47,11 @@ func (m *machine) run(work ...Class) (rates [classes]float64) {
 			for _, n := range m.recent {
 				load += 20 * n
 			}
-			m.Committed(m.now, m.alone+min(time.Duration(load>>20)*m.perMiB, 50*ms), m.logged)
+			took := m.alone + min(time.Duration(load>>20)*m.perMiB, 50*ms)
+			if load > 0 {
+				took += m.jitter
+			}
+			m.Committed(m.now, took, m.logged)
 		}
 	}
 	return rates
@@ -71,14 +76,24 @@ func TestRateFollowsCommits(t *testing.T) {
 	m.expect("commits are slow for another reason", 58, 65, CopyIn)
 }
 
+func TestDisklessWorkYieldsOnlyToLongDelays(t *testing.T) {
+	m := newMachine(t, 0)
+	m.jitter = 7 * ms
+	m.expect("a copy beside a slow disk", 3.5, 5, CopyIn)
+	m.expect("downloads beside a slow disk", 400, 501, RemoteRead)
+	m.jitter, m.perMiB = 0, 40*time.Microsecond
+	m.expect("the CPUs bear 225 MiB/s", 110, 226, RemoteRead)
+}
+
 func TestNothingStarves(t *testing.T) {
 	m := newMachine(t, time.Second)
 	m.expect("a copy", 3.5, 5, CopyIn)
 	m.expect("scrubbing", 3.5, 5, Scrub)
 	m.expect("a replay", 28, 33, ColdRead)
 	m.expect("a copy beside a replay", 28, 33, CopyIn, ColdRead)
-	m.expect("a replay of tiered data", 225, 257, RemoteRead)
-	m.expect("a copy beside that", 3.5, 5, CopyIn, RemoteRead)
+	m.expect("downloads of tiered data", 56, 65, RemoteRead)
+	m.expect("responses with tiered data", 250, 289, RemoteSend)
+	m.expect("a copy beside those", 3.5, 5, CopyIn, RemoteRead, RemoteSend)
 	m.in.Config.CleanerRate = 160 << 20
 	m.expect("compaction with a high limit", 8.5, 11, Compaction)
 	m.logged = 40 << 20 / 100
@@ -129,8 +144,8 @@ func TestRateFallsSoonAfterLargePieces(t *testing.T) {
 	}
 	run(time.Minute, m.alone)
 	run(3*time.Second, 10*m.alone)
-	if m.feedback.rate > bulkRate {
-		t.Errorf("the rate is still %d MiB/s", m.feedback.rate>>20)
+	if m.feedback.cpu.rate > bulkRate {
+		t.Errorf("the rate is still %d MiB/s", m.feedback.cpu.rate>>20)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/ask"
 	"chronik/actors/message"
+	"chronik/actors/node/background"
 	"chronik/actors/node/loglimit"
 	"chronik/wal"
 )
@@ -80,7 +81,7 @@ func (r *Reader) Receive(ctx actor.Context) {
 	case *message.AwaitRemote:
 		r.await(ctx, m)
 	case *message.ReadRemote:
-		m.Send(ctx, r.read(m)) // only downloads are paced
+		r.node.SendPaced(ctx, background.RemoteSend, m.ReplyTo, r.read(m), m.MaxBytes)
 	case *message.FindRemoteTimestamp:
 		r.findTimestamp(ctx, m)
 	case *downloaded:

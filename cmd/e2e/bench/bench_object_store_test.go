@@ -206,7 +206,9 @@ func manyReadersRow() experiment {
 	turn := func(name string) benchTurn {
 		return benchTurn{name, sideChronik, func(r *turnRun) {
 			n := r.nodes[0]
-			duration := []string{"--duration", fmt.Sprintf("%ds", r.seconds(4))}
+			duration := []string{"--warm-up", "4s", "--duration", fmt.Sprintf("%ds", r.seconds(4))}
+			const downloaded = "chronik_remote_download_bytes_total"
+			before, began := e2e.Metric(r.t, n, downloaded), time.Now()
 			var readers sync.WaitGroup
 			var read e2e.Figures
 			var cache atomic.Int64
@@ -229,6 +231,7 @@ func manyReadersRow() experiment {
 			r.record(figureP99, r.load("end-to-end", "tail", duration...).P99)
 			readers.Wait()
 			r.record("read", read.MBPerSec)
+			r.record("downloaded", float64(e2e.Metric(r.t, n, downloaded)-before)/1e6/time.Since(began).Seconds())
 			r.record("cache", float64(cache.Load())/(1<<20))
 			r.record("memory", float64(read.PeakRSS)/(1<<20))
 		}}
@@ -238,10 +241,11 @@ func manyReadersRow() experiment {
 			fillBucket(r, e2e.StartS3(r.t), 100, r.run.mb)
 			r.create("tail", 4, nil)
 		},
-		method: "1 GB in 100 partitions, each read over and over by its own consumer for 5 s; " +
+		method: "1 GB in 100 partitions, each read over and over by its own consumer, for 4 s after a warm-up of 4 s; " +
 			"the tail is 1,000 records a second, from send to receipt.",
 		lines: []benchLine{
-			{what: "100 consumers together, MB/s", ours: ownFigure("readers", "read")},
+			{what: "100 consumers together, MB/s", ours: ownFigure("readers", "read"), min: 250},
+			{what: "Downloads for them, MB/s", ours: ownFigure("readers", "downloaded")},
 			{what: "Largest size of the cache, MiB", ours: ownFigure("readers", "cache"), max: 256},
 			{what: "Peak memory of the node, MiB", ours: ownFigure("readers", "memory")},
 			{what: "Tail reader's p99, ms", ours: ownFigure("readers", figureP99),
