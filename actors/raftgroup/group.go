@@ -283,10 +283,13 @@ func (g *Group) step(m *message.RaftMessage) {
 	if g.leavesToLeader(m.Msg) {
 		return
 	}
-	if lastHeartbeat(m.Msg) {
+	switch {
+	case lastHeartbeat(m.Msg):
 		g.rest.asked, g.rest.deferred = m.Msg, false
 		m = &message.RaftMessage{Group: m.Group, Msg: withoutContext(m.Msg)}
-	} else if m.Msg.GetType() != pb.MsgHeartbeatResp { // heartbeat responses may come late, and are no sign of activity
+	case g.appendsWhileQuiesced(m.Msg):
+		g.rest.asked = nil
+	case m.Msg.GetType() != pb.MsgHeartbeatResp: // heartbeat responses may come late, and are no sign of activity
 		g.Wake()
 	}
 	if m.Msg.GetType() == pb.MsgSnap && m.Msg.GetTo() == uint64(g.c.Self) {

@@ -63,6 +63,9 @@ func (g *Group) Release() bool {
 	return true
 }
 
+// Written reports whether the group has applied data since the last Release.
+func (g *Group) Written() bool { return g.rest.warm }
+
 // Unused reports whether nothing was proposed or read since the group last quiesced, nor within unusedAfter.
 func (g *Group) Unused() bool {
 	recent := g.rest.usedAt > 0 && g.c.Node.Env.Clock.Monotonic()-g.rest.usedAt < unusedAfter
@@ -91,6 +94,14 @@ func (g *Group) leavesToLeader(m *pb.Message) bool {
 	leader, node := g.role.Leader, g.c.Node
 	return m.GetType() == pb.MsgPreVote && (g.rest.quiesced || g.rest.asked != nil) && !g.Leading() &&
 		node.Replicas.Load() > crowded && leader != 0 && leader != wal.ReplicaID(m.GetFrom()) && node.Link(leader) != nil
+}
+
+// appendsWhileQuiesced reports whether a follower can take a message without waking: it is an append from its leader,
+// whose link still stands in for heartbeats. At the leader's next tick comes either another last heartbeat, or a regular
+// one, which wakes the follower.
+func (g *Group) appendsWhileQuiesced(m *pb.Message) bool {
+	fromLeader := wal.ReplicaID(m.GetFrom()) == g.role.Leader && wal.Term(m.GetTerm()) == g.role.Term
+	return g.rest.quiesced && m.GetType() == pb.MsgApp && fromLeader
 }
 
 func lastHeartbeat(m *pb.Message) bool {
@@ -171,6 +182,8 @@ func (g *Group) agree() {
 		g.rest.quiesced = true
 		g.NoteApplied()
 		g.shed()
+	} else {
+		g.Wake() // it may have taken an append while quiesced, and no further heartbeat comes
 	}
 }
 

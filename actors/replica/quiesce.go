@@ -88,7 +88,7 @@ func (r *Replica) keepTime(ctx actor.Context) {
 			due = min(due, retryRest)
 		}
 		r.rest(ctx, due, written)
-	case changed: // a tick finds what is due now
+	case changed, r.g.Written() && !r.restsWritten: // a tick finds what is due now
 		r.rest(ctx, 0, false)
 	case r.restsLong && r.polls(r.view()):
 		r.now = r.o.Node.Env.Clock.Now()
@@ -98,5 +98,6 @@ func (r *Replica) keepTime(ctx actor.Context) {
 
 func (r *Replica) rest(ctx actor.Context, d time.Duration, written bool) {
 	r.rests, r.restsLong = true, d > retryRest
+	r.restsWritten = written || d == 0
 	ctx.Send(r.o.Node.Broker(), &message.ReplicaRests{Group: r.o.Group, For: d, InUse: written || len(r.parked) > 0})
 }

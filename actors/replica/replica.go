@@ -94,6 +94,8 @@ type Replica struct {
 	gone      bool // its data is being deleted
 	rests     bool // the broker was told that no ticks are needed
 	restsLong bool // for more than retryRest
+	// restsWritten says that a tick comes soon enough for records that a follower applies without waking.
+	restsWritten bool
 }
 
 // ErrIncomplete is returned by New if entries that were on disk are gone: a manifest does not verify, for example.

@@ -28,6 +28,16 @@ var idleMutants = []mutant{
 	{"LAZY", "a follower's new consumer waits for heartbeats", "actors/replica/replica.go",
 		"Fetch:\n\t\tr.g.ExpectReads()", "Fetch:", lazyTests},
 	{"LAZY", "a follower forgets a consumer that waits", "actors/replica/replica.go", "if len(r.parked) > 0 {", "if false {", lazyTests},
+	{"LAZY", "a group quiesces with a read unconfirmed", "actors/raftgroup/quiesce.go",
+		"reading := g.read < g.reads", "reading := false", quiesceTests},
+	{"LAZY", "no message of its leader wakes a follower", "actors/raftgroup/quiesce.go",
+		"m.GetType() == pb.MsgApp && fromLeader", "fromLeader", quiesceTests},
+	{"LAZY", "a follower that disagrees stays quiesced", "actors/raftgroup/quiesce.go",
+		"g.Wake() // it may have taken", "// it may have taken", quiesceTests},
+	{"LAZY", "a follower that applies records gets no tick", "actors/replica/quiesce.go",
+		"case changed, r.g.Written() && !r.restsWritten:", "case changed:", quiesceTests},
 }
+
+var quiesceTests = []string{"-count=1 -run Quiesced|Awake|SlowRecord ./actors/raftgroup/simtest ./actors/replica/simtest"}
 
 var lazyTests = []string{"-count=1 -run AtOnce|Stalled ./actors/raftgroup/simtest ./actors/replica/simtest"}

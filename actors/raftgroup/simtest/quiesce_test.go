@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"slices"
 	"testing"
 
 	"chronik/actors/message"
@@ -30,7 +31,7 @@ func rest(t *testing.T) (*world, *site) {
 }
 
 // TestQuiesced checks that a quiesced group sends nothing, however much time passes, and that a proposal
-// wakes all replicas.
+// soon after another wakes all replicas.
 func TestQuiesced(t *testing.T) {
 	w, a := rest(t)
 	for range 100 {
@@ -49,7 +50,7 @@ func TestQuiesced(t *testing.T) {
 	w.tick(1)
 	w.stabilize()
 	for _, s := range w.sites {
-		if s.owner.g.Quiesced() || s.owner.g.Applied() != 3 || s.owner.events[0] != "woken" {
+		if s.owner.g.Quiesced() || s.owner.g.Applied() != 3 || !slices.Contains(s.owner.events, "woken") {
 			t.Errorf("replica %d: at rest %v, applied %d, saw %q", s.id, s.owner.g.Quiesced(), s.owner.g.Applied(), s.owner.events)
 		}
 	}

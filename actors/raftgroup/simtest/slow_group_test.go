@@ -4,6 +4,8 @@ import (
 	"maps"
 	"testing"
 	"time"
+
+	"chronik/actors/message"
 )
 
 // messagesPerRecord proposes records at an interval, with a tick every 100 ms. It returns the messages that followed the
@@ -86,5 +88,42 @@ func TestGroupCountsAsUsedBetweenCloseRecords(t *testing.T) {
 	w.RunFor(time.Second)
 	if !a.owner.g.Unused() {
 		t.Error("the group still counts as used")
+	}
+}
+
+// appendedWhileQuiesced returns a quiesced group whose leader has committed one more record, and has not ticked since.
+func appendedWhileQuiesced(t *testing.T) (*world, *site) {
+	w, a := rest(t)
+	w.RunFor(time.Second)
+	a.send(&propose{"x"})
+	w.stabilize()
+	for _, s := range w.sites[1:] {
+		if !s.owner.g.Quiesced() {
+			t.Fatalf("the append woke replica %d", s.id)
+		}
+	}
+	return w, a
+}
+
+func TestRegularHeartbeatWakesQuiescedFollowers(t *testing.T) {
+	w, a := appendedWhileQuiesced(t)
+	a.owner.calm = false
+	w.tick(1)
+	w.stabilize()
+	for _, s := range w.sites {
+		if s.owner.g.Quiesced() {
+			t.Errorf("replica %d is quiesced", s.id)
+		}
+	}
+}
+
+func TestQuiescedFollowerWakesIfItDisagrees(t *testing.T) {
+	w, a := appendedWhileQuiesced(t)
+	a.send(&message.Tick{N: 1})
+	last := a.sent[2][0]
+	last.Msg.Index = new(last.Msg.GetIndex() - 1)
+	a.deliver(2)
+	if w.sites[1].owner.g.Quiesced() {
+		t.Error("the follower stays quiesced with another log than its leader expects")
 	}
 }

@@ -100,3 +100,31 @@ func TestRestFreesMemory(t *testing.T) {
 		}
 	}
 }
+
+// A follower needs a tick after the first record of a long rest, so that it reports its size and later frees its Raft
+// state. Further records cost it none.
+func TestSlowRecordsLetFollowersRest(t *testing.T) {
+	b := newBench(t, rig.Options{Nodes: 3})
+	b.atRest()
+	f := b.follower()
+	b.RunFor(5 * time.Minute)
+	for i, want := range []bool{true, false, false} {
+		b.append(b.leader(), b.values("b"))
+		if woke := b.RunUntil(2*time.Second, func() bool { return !f.Resting(rig.Group) }); woke != want {
+			t.Errorf("record %d: the follower is ticked: %v", i, woke)
+		}
+		b.RunFor(time.Second)
+	}
+}
+
+// The followers have taken the record without waking, and do not know that it is committed.
+func TestLeaderDiesAfterASlowRecord(t *testing.T) {
+	b := newBench(t, rig.Options{Nodes: 3})
+	l := b.atRest()
+	b.RunFor(time.Second)
+	b.put(b.values("b"))
+	l.Crash(0)
+	b.RunFor(3 * time.Second)
+	values, _ := b.all(b.leader(), 0)
+	same(t, "the records", values, []string{"a", "b"})
+}
