@@ -93,7 +93,12 @@ func TestReadAheadEqualsStore(t *testing.T) {
 			}
 			for _, read := range reads {
 				at, p := read[0], make([]byte, read[1])
-				err := r.ReadAt(ctx, s, "", "k", p, at)
+				var err error
+				if random.IntN(2) == 0 {
+					err = r.ReadAt(ctx, s, "", "k", p, at)
+				} else {
+					p, err = r.View(ctx, s, "", "k", at, read[1])
+				}
 				if errors.Is(err, ErrRange) != (at+read[1] > size) || err == nil && !bytes.HasPrefix(s.data[at:], p) {
 					t.Errorf("seed %d, range %v: wrong result; the error is %v", seed, read, err)
 				}

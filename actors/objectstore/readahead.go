@@ -19,8 +19,9 @@ type ReadAhead struct {
 	// Readers is how many readers share the memory of forks, if the owner knows of others.
 	Readers int
 
-	spans []*span // the reader is at the first
-	spare []byte  // a buffer on its way to the next span
+	spans  []*span // the reader is at the first
+	spare  []byte  // a buffer on its way to the next span
+	joined []byte  // for a View that no single span has
 }
 
 type span struct {
@@ -63,28 +64,54 @@ func (r *ReadAhead) split(i int) {
 
 // ReadAt has the result of store.ReadAt. It gives up the ranges that were planned before this one.
 func (r *ReadAhead) ReadAt(ctx context.Context, store Store, url, key string, p []byte, at int64) error {
-	if err := Interrupted(ctx); err != nil {
-		return err
-	}
 	for len(p) > 0 {
-		i := slices.IndexFunc(r.spans, func(s *span) bool { return s.has(url, key, at) })
-		if i < 0 {
+		data, err := r.seek(ctx, url, key, at)
+		if err != nil {
+			return err
+		}
+		if data == nil {
 			return store.ReadAt(ctx, key, p, at)
 		}
-		r.drop(i)
-		if s := r.spans[0]; s.fork == nil && s.data == nil {
-			s.at = at
-		}
-		s := r.load(ctx)
-		if Retriable(s.err) {
-			return s.err
-		} else if s.err != nil { // it may concern only other bytes of the span
-			return store.ReadAt(ctx, key, p, at)
-		}
-		n := copy(p, s.data[at-s.at:])
+		n := copy(p, data)
 		p, at = p[n:], at+int64(n)
 	}
 	return nil
+}
+
+// View is like ReadAt, but usually saves the copy. The result is valid until the next read, and must not be changed.
+func (r *ReadAhead) View(ctx context.Context, store Store, url, key string, at, n int64) ([]byte, error) {
+	data, err := r.seek(ctx, url, key, at)
+	if err != nil {
+		return nil, err
+	}
+	if int64(len(data)) >= n {
+		return data[:n:n], nil
+	}
+	r.joined = slices.Grow(r.joined[:0], int(n))[:n]
+	return r.joined, r.ReadAt(ctx, store, url, key, r.joined, at)
+}
+
+// seek returns a span's bytes from a position on, or nil if the caller has to read them from the store.
+func (r *ReadAhead) seek(ctx context.Context, url, key string, at int64) ([]byte, error) {
+	if err := Interrupted(ctx); err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(r.spans, func(s *span) bool { return s.has(url, key, at) })
+	if i < 0 {
+		return nil, nil
+	}
+	r.drop(i)
+	if s := r.spans[0]; s.fork == nil && s.data == nil {
+		s.at = at
+	}
+	switch s := r.load(ctx); {
+	case Retriable(s.err):
+		return nil, s.err
+	case s.err != nil: // it may concern only other bytes of the span
+		return nil, nil
+	default:
+		return s.data[at-s.at:], nil
+	}
 }
 
 // load requests the next spans, as far as there is memory, and waits for the first.

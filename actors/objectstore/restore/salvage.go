@@ -50,12 +50,23 @@ func (s *salvage) topic(ctx context.Context, t *restorepoint.Topic, rows storedR
 			continue
 		}
 		for _, o := range row.Pieces {
-			if err := s.piece(&o, getter(ctx, s.open, &ahead, &o)); err != nil {
+			if err := s.piece(&o, s.viewer(ctx, &ahead, &o)); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// viewer is like getter, but each result is valid only until the next read.
+func (s *salvage) viewer(ctx context.Context, ahead *objectstore.ReadAhead, o *remote.Object) remote.Get {
+	return func(at, n int64) ([]byte, error) {
+		store, err := s.open(o.Store)
+		if err != nil {
+			return nil, err
+		}
+		return ahead.View(ctx, store, o.Store, o.Key, at, n)
+	}
 }
 
 // piece reads in the units of a download, so that a gap costs only the chunk that is corrupt.

@@ -234,15 +234,13 @@ func (x *verification) readRecords(ctx context.Context) error {
 			}
 		}
 	}
-	var buffer []byte
 	for _, u := range x.uses {
 		o := objects[u.Name()]
 		err := o.check(u)
 		if err == nil && x.scans(u) {
 			x.report.Bytes += u.Bytes
 			err = remote.Scan(u.Object, func(at, n int64) ([]byte, error) {
-				buffer = slices.Grow(buffer[:0], int(n))[:n]
-				return buffer, ahead.ReadAt(ctx, o.store, u.Store, u.Key, buffer, at)
+				return ahead.View(ctx, o.store, u.Store, u.Key, at, n)
 			}, func([]byte, *segment.AbortedTxn) error { return nil })
 		}
 		if err == nil && x.scansDataFile(u) {
