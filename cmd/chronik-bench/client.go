@@ -122,14 +122,10 @@ type recordProducer struct {
 func (p recordProducer) run(ctx context.Context) {
 	began, pieces := time.Now(), len(p.text)/p.o.record
 	for n := p.id; ctx.Err() == nil; n += p.o.producers {
-		at := time.Now()
-		if p.o.rate > 0 {
-			at = began.Add(time.Duration(float64(n) / float64(p.o.rate) * float64(time.Second)))
-		}
-		if !at.Before(p.lane.m.until) {
+		at, ok := p.lane.m.awaitSend(began, n)
+		if !ok {
 			break
 		}
-		time.Sleep(time.Until(at))
 		r := &kgo.Record{Value: p.text[n%pieces*p.o.record:][:p.o.record]}
 		if p.o.keys > 0 {
 			r.Key = strconv.AppendInt([]byte("key-"), int64(n%p.o.keys), 10)
@@ -143,6 +139,19 @@ func (p recordProducer) run(ctx context.Context) {
 	if err := p.cl.Flush(ctx); err != nil {
 		p.fail(err)
 	}
+}
+
+// awaitSend sleeps until the nth send of a run is due, and returns that time. It reports false if the run ends before.
+func (m *meter) awaitSend(began time.Time, n int) (time.Time, bool) {
+	at := time.Now()
+	if m.o.rate > 0 {
+		at = began.Add(time.Duration(float64(n) / float64(m.o.rate) * float64(time.Second)))
+	}
+	if !at.Before(m.until) {
+		return at, false
+	}
+	time.Sleep(time.Until(at))
+	return at, true
 }
 
 func (p recordProducer) answered(at time.Time, err error) {

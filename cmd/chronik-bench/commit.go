@@ -30,7 +30,7 @@ func commits(o options, m *meter) (result, error) {
 	var wg sync.WaitGroup
 	for i, cl := range members {
 		l := m.lane()
-		wg.Go(func() { errs[i] = commitLoop(ctx, cl, l, ts) })
+		wg.Go(func() { errs[i] = commitLoop(ctx, cl, l, ts, i) })
 	}
 	wg.Wait()
 	r := m.result()
@@ -38,12 +38,17 @@ func commits(o options, m *meter) (result, error) {
 	return r, errors.Join(errs...)
 }
 
-func commitLoop(ctx context.Context, cl *kgo.Client, l *lane, ts []target) error {
+func commitLoop(ctx context.Context, cl *kgo.Client, l *lane, ts []target, group int) error {
 	positions := make([]*kgo.Record, len(ts))
 	for i, t := range ts {
 		positions[i] = &kgo.Record{Topic: l.m.o.topic, Partition: t.partition, LeaderEpoch: -1}
 	}
-	for at := time.Now(); at.Before(l.m.until); at = time.Now() {
+	began := time.Now()
+	for n := group; ; n += l.m.o.groups {
+		at, ok := l.m.awaitSend(began, n)
+		if !ok {
+			return nil
+		}
 		if err := cl.CommitRecords(ctx, positions...); err != nil {
 			return fmt.Errorf("committing offsets: %w", err)
 		}
@@ -52,5 +57,4 @@ func commitLoop(ctx context.Context, cl *kgo.Client, l *lane, ts []target) error
 			r.Offset++
 		}
 	}
-	return nil
 }

@@ -78,7 +78,7 @@ var (
 		&cli.IntFlag{Name: "consumers", Usage: "`N` consumers without a group, each reading all new records"},
 		&cli.BoolFlag{Name: "sync", Usage: "wait for each record's acknowledgement before sending the next"},
 		&cli.DurationFlag{Name: "linger", Value: 10 * time.Millisecond, Usage: "how long a batch waits for more records; 0 with --sync"}}
-	commitFlags = []cli.Flag{&cli.IntFlag{Name: "groups", Value: 1, Usage: "`N` groups of one member"}}
+	commitFlags = []cli.Flag{rateFlag, &cli.IntFlag{Name: "groups", Value: 1, Usage: "`N` groups of one member"}}
 )
 
 // parse parses and checks the flags. An error names the flag.

@@ -3,42 +3,43 @@ package bench
 import (
 	"fmt"
 	"strings"
-	"time"
 
 	"chronik/cmd/e2e"
 )
 
-// clientWorkload is a load that chronik-bench drives with franz-go.
+// clientWorkload is a load that chronik-bench drives at a fixed rate.
 type clientWorkload struct {
 	name       string
 	partitions int32
 	command    string
-	goal       float64 // the highest ratio to the baseline's CPU time
+	rate       int     // sends a second
+	ofRelease  float64 // the goal: the highest ratio to the last release's CPU time
 }
 
 var clientWorkloads = []clientWorkload{
-	{"20,000 keyed records a second, 100 partitions", 100, "client --rate 20000 --keys 100000 --record 200", 0.4},
-	{"20 consumers of one topic", 16, "client --rate 2000 --keys 100000 --record 1024 --consumers 20", 0.4},
-	{"200 synchronous producers", 16, "client --sync --producers 200 --record 200", 0.5},
-	{"32 groups that commit in a loop", 4, "commit --groups 32", 0.5},
-	{"120-byte records with lz4", 16, "client --record 120 --codec lz4", 0.6},
-	{"120-byte records with zstd", 16, "client --record 120 --codec zstd", 0.8},
+	{name: "20,000 keyed records a second", partitions: 100, command: "client --keys 100000 --record 200", rate: 20_000},
+	{name: "20 consumers of 500 records a second", partitions: 16,
+		command: "client --keys 100000 --record 1024 --consumers 20", rate: 500},
+	{name: "200 synchronous producers, 2,000 records a second", partitions: 16,
+		command: "client --sync --producers 200 --record 200", rate: 2000},
+	{name: "32 groups, 1,000 commits a second", partitions: 4, command: "commit --groups 32", rate: 1000},
+	{name: "100,000 records a second with lz4", partitions: 16, command: "client --record 120 --codec lz4", rate: 100_000},
+	{name: "100,000 records a second with zstd", partitions: 16, command: "client --record 120 --codec zstd", rate: 100_000},
 }
 
-func (w clientWorkload) newTopic(r *turnRun) string {
-	topic := fmt.Sprint("clients-", time.Now().UnixNano())
-	r.create(topic, w.partitions, nil)
-	return topic
+// arguments returns the mode and the flags of chronik-bench.
+func (w clientWorkload) arguments(rate int) (mode string, flags []string) {
+	words := strings.Fields(fmt.Sprint(w.command, " --rate ", rate))
+	return words[0], words[1:]
 }
 
-func (w clientWorkload) run(r *turnRun, topic string, seconds int) e2e.Figures {
-	words := strings.Fields(w.command)
-	return r.timed(words[0], topic, seconds, words[1:]...)
-}
-
-// checkConsumers fails if they fell behind, which would lower the CPU time per produced record. The margin is for
-// records in flight at the end.
-func (w clientWorkload) checkConsumers(f e2e.Figures) error {
+// keptUp returns an error if the producers or the consumers fell behind, which would change the CPU time per record.
+// The margin is for records in flight at the end.
+func (w clientWorkload) keptUp(f e2e.Figures) error {
+	const margin = 0.95
+	if f.RecordsPerSec < margin*float64(w.rate) {
+		return fmt.Errorf("the producers did not keep up: they sent %.0f of %d records a second", f.RecordsPerSec, w.rate)
+	}
 	_, count, ok := strings.Cut(w.command, "--consumers ")
 	if !ok {
 		return nil
@@ -47,36 +48,17 @@ func (w clientWorkload) checkConsumers(f e2e.Figures) error {
 	if _, err := fmt.Sscan(count, &consumers); err != nil {
 		return err
 	}
-	if want := consumers * f.RecordsPerSec; f.ConsumedPerSec < 0.95*want {
+	if want := consumers * f.RecordsPerSec; f.ConsumedPerSec < margin*want {
 		return fmt.Errorf("the consumers did not keep up: they read %.0f of %.0f records a second", f.ConsumedPerSec, want)
 	}
 	return nil
 }
 
 func clientsRow() experiment {
-	e := experiment{name: "clients", setup: (*turnRun).startWarm,
-		method: "2 s with franz-go: idempotent producers, which linger for 10 ms unless they are synchronous. " +
-			"Records are JSON of 200 bytes; the 20 consumers each read 2,000 keyed records of 1 KB a second. " +
-			"A commit has 4 offsets. CPU time is the broker's, per produced record or commit. One node serves all turns."}
-	for _, w := range clientWorkloads {
-		turn := benchTurn{w.name, sideChronik, func(r *turnRun) {
-			if r.side == sideKafka {
-				r.start()
-			}
-			f := w.run(r, w.newTopic(r), 2)
-			if err := w.checkConsumers(f); err != nil {
-				r.t.Fatal(err)
-			}
-			r.record(figureCPUEach, f.CPUPerRecord)
-			r.record(figureCount, f.RecordsPerSec)
-		}}
-		e.turns = append(e.turns, turn, turn.on(sideKafka))
-		e.lines = append(e.lines, turn.line(figureCPUEach).againstKafka().atMost(w.goal))
-		if !strings.Contains(w.command, "--rate") {
-			e.lines = append(e.lines, turn.line(figureCount).againstKafka())
-		}
-	}
-	return e
+	return pairedRow("clients", 1, "franz-go's producers are idempotent, and linger for 10 ms unless they are synchronous. "+
+		"Records are JSON of 200 bytes, of 1 KB for the 20 consumers, and of 120 bytes if they are compressed. The keyed "+
+		"records go to 100 partitions, and the others to 16. A commit has 4 offsets. CPU time is the broker's, per "+
+		"produced record or commit.", clientWorkloads, sideKafka)
 }
 
 func syncProducerRow() experiment {

@@ -76,9 +76,11 @@ func warmUpKafka(r *turnRun) {
 	r.create("warm-up", 16, nil)
 	// Small requests come first: what gets compiled depends on the number of calls.
 	if len(r.run.kafka) == 1 {
-		for _, w := range clientWorkloads {
-			topic := w.newTopic(r)
-			repeat(w.name, 7, func() e2e.Figures { return w.run(r, topic, seconds) })
+		for i, w := range clientWorkloads {
+			topic := fmt.Sprint("clients-", i)
+			r.create(topic, w.partitions, nil)
+			mode, args := w.arguments(4 * w.rate)
+			repeat(w.name, 7, func() e2e.Figures { return r.timed(mode, topic, seconds, args...) })
 		}
 	}
 	repeat("small fetches", 3, func() e2e.Figures { return r.timed("consume", "warm-up", seconds) })

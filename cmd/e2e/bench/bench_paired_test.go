@@ -3,71 +3,141 @@ package bench
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
+	"time"
 
 	"chronik/cmd/e2e"
 )
 
-// A paired turn loads Chronik and the last release at the same time, at a fixed rate. Both then see the same drift of
-// the machine, so the ratio of their CPU times repeats within a few percent.
+// A paired turn loads Chronik and its baseline at the same time, at a fixed rate. Both then see the same drift of the
+// machine, so the ratio of their CPU times repeats within a few percent.
 const (
-	pairedRounds = 5
-	// pairedWarmUp lets the heaps reach their size. Until then, page faults add to the CPU time.
-	pairedWarmUp = "15s"
+	pairs       = 5
+	pairSeconds = 5
+	// A pair is warm when its processes have fewer page faults a second than warmFaults each, and Kafka's compilers
+	// are nearly idle. The warm-up lasts for at least leastWarmUp, and at most for mostWarmUp.
+	warmFaults              = 1000
+	leastWarmUp, mostWarmUp = 10 * time.Second, 2 * time.Minute
 
-	figurePairRatio = "CPU ratio within a pair"
-	ofRelease       = " of the release"
+	ofChronik = " of Chronik"
+
+	pairedMethod = "Five pairs of 5 s each. The ratio is the median of the pairs' ratios, with the lowest and highest."
 )
 
-func (w clientWorkload) pairedTurn(seconds int) benchTurn {
-	return benchTurn{w.name, sideChronik, func(r *turnRun) {
-		release := &turnRun{run: r.run, t: r.t, side: sideRelease, nodeCount: r.nodeCount}
-		r.start()
-		release.startRelease(pairedRelease)
-		sides := [...]*turnRun{r, release}
-		for _, side := range sides {
+// lastRelease is what sideRelease runs.
+var lastRelease = struct {
+	e2e.Release
+	name string
+}{e2e.FourthRelease, "Chronik 0.4.0"}
+
+// pair is Chronik and a baseline, each with a topic for the same workload.
+type pair struct {
+	workload clientWorkload
+	sides    [2]*turnRun
+}
+
+// pairedTurn returns a turn of the baseline's side, which also starts and measures Chronik.
+func (w clientWorkload) pairedTurn(baseline string) benchTurn {
+	return benchTurn{w.name, baseline, func(r *turnRun) {
+		ours := &turnRun{run: r.run, t: r.t, name: r.name, side: sideChronik, nodeCount: r.nodeCount}
+		p := pair{w, [...]*turnRun{ours, r}}
+		for _, side := range p.sides {
+			side.startWarm()
 			side.create(benchTopic, w.partitions, nil)
 		}
-		words := strings.Fields(fmt.Sprintf("%s --warm-up %s --duration %ds", w.command, pairedWarmUp, r.seconds(seconds)))
-		var figures [len(sides)]e2e.Figures
-		var errs [len(sides)]error
-		var loads sync.WaitGroup
-		for i, side := range sides {
-			loads.Go(func() { figures[i], errs[i] = side.tryLoad(words[0], benchTopic, words[1:]...) })
+		p.warmUp()
+		count := r.run.rounds
+		if count == benchRounds {
+			count = pairs
 		}
-		loads.Wait()
-		for i, suffix := range [...]string{"", ofRelease} {
-			if err := errors.Join(errs[i], w.checkConsumers(figures[i])); err != nil {
-				r.t.Fatal(err)
+		seconds := r.seconds(pairSeconds)
+		ours.profile("", count*seconds, func() {
+			for range count {
+				p.record(p.load(seconds))
 			}
-			r.record(figureCPUEach+suffix, figures[i].CPUPerRecord)
-			r.record(figureP50+suffix, figures[i].P50)
-		}
-		r.record(figurePairRatio, figures[0].CPUPerRecord/figures[1].CPUPerRecord)
+		})
 	}}
+}
+
+// load runs the workload on both sides. The first two seconds, in which the clients connect, do not count.
+func (p pair) load(seconds int) (figures [2]e2e.Figures) {
+	mode, args := p.workload.arguments(p.workload.rate)
+	args = append(args, "--warm-up", "2s", "--duration", fmt.Sprintf("%ds", seconds))
+	var errs [2]error
+	var loads sync.WaitGroup
+	for i, side := range p.sides {
+		loads.Go(func() { figures[i], errs[i] = side.tryLoad(mode, benchTopic, args...) })
+	}
+	loads.Wait()
+	if err := errors.Join(errs[:]...); err != nil {
+		p.sides[0].t.Fatal(err)
+	}
+	return figures
+}
+
+func (p pair) record(figures [2]e2e.Figures) {
+	r := p.sides[1]
+	for i, suffix := range [...]string{ofChronik, ""} {
+		if err := p.workload.keptUp(figures[i]); err != nil {
+			r.t.Fatalf("%s: %v", p.sides[i].side, err)
+		}
+		r.record(figureCPUEach+suffix, figures[i].CPUPerRecord)
+		r.record(figureP50+suffix, figures[i].P50)
+	}
+}
+
+// warmUp runs the workload until the heaps have their size and Kafka's code is compiled.
+func (p pair) warmUp() {
+	r := p.sides[0]
+	r.run.niceCompilers(-15)
+	defer r.run.niceCompilers(0)
+	for began := time.Now(); ; {
+		before, from := p.pageFaults(), time.Now()
+		percent := r.run.compilerLoad(func() { p.load(r.seconds(pairSeconds)) })
+		faults := float64(p.pageFaults()-before) / time.Since(from).Seconds() / float64(2*r.nodeCount)
+		fmt.Printf("warm-up, %s: %.0f page faults a second; %.0f %s\n", r.name, faults, percent, figureJIT)
+		warm := faults < warmFaults && percent < idlePercent && time.Since(began) >= leastWarmUp
+		if warm || time.Since(began) >= mostWarmUp || r.seconds(3) < 3 { // the last is a trial run
+			return
+		}
+	}
+}
+
+func (p pair) pageFaults() (sum int64) {
+	for _, side := range p.sides {
+		for _, pid := range side.broker.pids {
+			sum += e2e.ProcField(side.t, pid, "stat", `\) (?:\S+ ){7}(\d+)`)
+		}
+	}
+	return sum
 }
 
 // pairedLine returns a line with one figure of both sides of a paired turn.
 func (turn benchTurn) pairedLine(figure string) benchLine {
-	l := turn.line(figure)
-	l.baselineName, l.baseline = pairedRelease.name, ownFigure(turn.name, figure+ofRelease)
+	l := benchLine{what: turn.name + ", " + figure, baselineName: "Kafka",
+		ours: sampleKey{turn.name, turn.side, figure + ofChronik}, baseline: sampleKey{turn.name, turn.side, figure}}
+	if turn.side == sideRelease {
+		l.baselineName = lastRelease.name
+	}
+	l.paired = true
 	return l
 }
 
-func slowPartitionsRow() experiment {
-	e := experiment{name: "slow-partitions", nodes: 3, rounds: pairedRounds, optional: true,
-		method: "Five pairs of new clusters, each of 3 nodes. The two clusters of a pair run at the same time, and share the " +
-			"disk and the CPUs. franz-go sends keyed records of 1 KB to 3 replicas, and one consumer reads them, for 10 s " +
-			"after a warm-up of 15 s. CPU time is that of a cluster's nodes, per produced record."}
-	for _, w := range []clientWorkload{
-		{"2,000 partitions, 1,000 records a second", 2000, "client --rate 1000 --keys 100000 --record 1024 --consumers 1", 0.7},
-		{"10,000 partitions, 400 records a second", 10_000, "client --rate 400 --keys 100000 --record 1024 --consumers 1", 0.7},
-	} {
-		turn := w.pairedTurn(10)
-		e.turns = append(e.turns, turn)
-		e.lines = append(e.lines, turn.pairedLine(figureCPUEach), turn.line(figurePairRatio).atMost(w.goal),
-			turn.pairedLine(figureP50).atMost(1))
+// pairedRow returns an experiment that pairs each workload with some baselines. Against the last release, it also
+// compares the latency.
+func pairedRow(name string, nodes int, method string, workloads []clientWorkload, baselines ...string) experiment {
+	e := experiment{name: name, nodes: nodes, paired: true, rounds: 1, optional: nodes > 1, method: method + " " + pairedMethod}
+	for _, w := range workloads {
+		for _, side := range baselines {
+			turn := w.pairedTurn(side)
+			e.turns = append(e.turns, turn)
+			cpu := turn.pairedLine(figureCPUEach)
+			if side == sideRelease {
+				e.lines = append(e.lines, cpu.atMost(w.ofRelease), turn.pairedLine(figureP50).atMost(max(1, w.ofRelease)))
+			} else {
+				e.lines = append(e.lines, cpu.atMost(1))
+			}
+		}
 	}
 	return e
 }

@@ -1,50 +1,60 @@
 package bench
 
 import (
-	"strings"
+	"fmt"
 
 	"chronik/cmd/e2e"
 )
 
-// baselineRelease is a release that a row compares with.
-type baselineRelease struct {
-	e2e.Release
-	name string
-}
+const keyedRecords = "client --keys 100000 --record 1024 --consumers 1"
 
-var (
-	sequentialRelease = baselineRelease{e2e.ThirdRelease, "Chronik 0.3.0"}  // what sideRelease runs
-	pairedRelease     = baselineRelease{e2e.FourthRelease, "Chronik 0.4.0"} // what a paired turn runs
-)
-
-var replicatedWorkloads = []clientWorkload{
-	{"200 synchronous producers", 16, "client --sync --producers 200 --record 200", 0.65},
-	{"one synchronous producer", 16, "client --sync --record 200", 0.65},
-	{"20,000 keyed records a second", 100, "client --rate 20000 --keys 100000 --record 1024 --consumers 1", 0.65},
-}
-
-// replicatedClientsRow compares three nodes with those of an earlier release, and with Apache Kafka.
+// replicatedClientsRow compares three nodes with those of the last release, and with Apache Kafka.
 func replicatedClientsRow() experiment {
-	e := experiment{name: "replicated-clients", nodes: 3, optional: true,
-		method: "10 s with franz-go and 3 replicas, on 3 nodes that share the disk and the CPUs. Synchronous producers " +
-			"send 200 bytes to 16 partitions. Keyed records have 1 KB, go to 100 partitions, and have one consumer. " +
-			"CPU time is that of all nodes, per produced record."}
-	for _, w := range replicatedWorkloads {
-		turn := benchTurn{w.name, sideChronik, func(r *turnRun) {
-			r.startWarm()
-			f := w.run(r, w.newTopic(r), 10)
-			r.record(figureCPUEach, f.CPUPerRecord)
-			r.record(figureCount, f.RecordsPerSec)
-			r.record(figureP50, f.P50)
-		}}
-		before := turn.on(sideRelease)
-		line := func(figure string) benchLine { return turn.line(figure).against(sequentialRelease.name, before) }
-		e.turns = append(e.turns, turn, before, turn.on(sideKafka))
-		e.lines = append(e.lines, line(figureCPUEach).atMost(w.goal), turn.line(figureCPUEach).againstKafka(),
-			line(figureP50).atMost(1))
-		if strings.Contains(w.command, "--producers") {
-			e.lines = append(e.lines, line(figureCount).atLeast(1))
+	return pairedRow("replicated-clients", 3, "franz-go sends to 3 replicas. Synchronous producers send 200 bytes to 16 "+
+		"partitions. Keyed records have 1 KB, go to 100 partitions, and have one consumer. CPU time is that of all "+
+		"nodes, per produced record.",
+		[]clientWorkload{
+			{"200 synchronous producers, 500 records a second", 16, "client --sync --producers 200 --record 200", 500, 1.1},
+			{"one synchronous producer, 100 records a second", 16, "client --sync --record 200", 100, 1.1},
+			{"5,000 keyed records a second", 100, keyedRecords, 5000, 1.1},
+		}, sideRelease, sideKafka)
+}
+
+func slowPartitionsRow() experiment {
+	return pairedRow("slow-partitions", 3, "franz-go sends keyed records of 1 KB to 3 replicas, and one consumer reads "+
+		"them. CPU time is that of all nodes, per produced record.",
+		[]clientWorkload{
+			{"2,000 partitions, 1,000 records a second", 2000, keyedRecords, 1000, 0.7},
+			{"10,000 partitions, 400 records a second", 10_000, keyedRecords, 400, 0.7},
+		}, sideRelease, sideKafka)
+}
+
+// keyedRateRow finds the highest rate that a cluster takes within a bound on the latency.
+func keyedRateRow() experiment {
+	const maxP99, figure = 100, "highest rate with a p99 under 100 ms, per second"
+	w := clientWorkload{name: "keyed records", partitions: 100, command: keyedRecords}
+	turn := benchTurn{w.name, sideChronik, func(r *turnRun) {
+		r.startWarm()
+		r.create(benchTopic, w.partitions, nil)
+		highest, misses := 0, 0
+		// One miss may be a stall of the disk.
+		for w.rate = 1250; misses < 2; w.rate += min(w.rate, 10_000) {
+			f := w.measure(r)
+			misses++
+			if f.P99 < maxP99 && w.keptUp(f) == nil {
+				highest, misses = w.rate, 0
+			}
+			fmt.Printf("%s, %d a second: p99 %.0f ms\n", r.side, w.rate, f.P99)
 		}
-	}
-	return e
+		r.record(figure, float64(highest))
+	}}
+	return experiment{name: "keyed-rate", nodes: 3, optional: true, turns: []benchTurn{turn, turn.on(sideKafka)},
+		lines: []benchLine{turn.line(figure).againstKafka().atLeast(1)},
+		method: "The same keyed records, with one cluster under load at a time. The rate doubles from 1,250 to 10,000, " +
+			"and then rises by 10,000, until two rates in a row miss the bound. Each lasts 4 s after a warm-up of 2 s."}
+}
+
+func (w clientWorkload) measure(r *turnRun) e2e.Figures {
+	mode, args := w.arguments(w.rate)
+	return r.load(mode, benchTopic, append(args, "--warm-up", "2s", "--duration", fmt.Sprintf("%ds", r.seconds(4)))...)
 }

@@ -30,6 +30,8 @@ type experiment struct {
 	optional bool
 	// rounds, if set, replaces benchRounds. 1 also overrides CHRONIK_BENCH_ROUNDS.
 	rounds int
+	// paired is set if the turns are paired turns, which warm up and repeat by themselves.
+	paired bool
 }
 
 func (e experiment) nodeCount() int { return max(1, e.nodes) }
@@ -40,12 +42,14 @@ type (
 	sampleKey struct{ turn, side, figure string }
 )
 
-// benchLine is a line of the results. With a baseline, the goal is about the ratio of the medians.
+// benchLine is a line of the results. With a baseline, the goal is about the ratio of the medians, or, if
+// the samples are pairs, the median of their ratios.
 type benchLine struct {
 	what           string
 	ours, baseline sampleKey
 	plus           sampleKey // if set, it is added to the baseline, round by round
 	baselineName   string
+	paired         bool
 	min, max       float64 // the goal; 0: none
 }
 
@@ -115,8 +119,17 @@ func (r benchResult) value() (v float64, ok bool) {
 		return 0, false
 	case r.baselineName == "":
 		return e2e.Median(r.ours), true
+	case r.paired:
+		return e2e.Median(r.ratios()), true
 	}
 	return e2e.Median(r.ours) / e2e.Median(r.baseline), true
+}
+
+func (r benchResult) ratios() (ratios []float64) {
+	for i, v := range r.ours {
+		ratios = append(ratios, v/r.baseline[i])
+	}
+	return ratios
 }
 
 // cells returns the figure's name, its value, its baseline and their ratio.
@@ -124,7 +137,9 @@ func (r benchResult) cells() []string {
 	var baseline, ratio string
 	if r.baseline != nil {
 		baseline = r.baselineName + ": " + withSpread(r.baseline)
-		if v, ok := r.value(); ok {
+		if r.paired {
+			ratio = withSpread(r.ratios())
+		} else if v, ok := r.value(); ok {
 			ratio = fmt.Sprintf("%.2f", v)
 		}
 	}
@@ -260,6 +275,17 @@ Method: 3 s. Measured with X.
 	e.either = true
 	if got := e.results(all)[1].verdict; got == verdictMissed || got == verdictMet {
 		t.Errorf("beside an alternative that is met, a missed goal is %q", got)
+	}
+}
+
+func TestBenchPairs(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	t.Parallel()
+	l := benchTurn{name: "a", side: sideKafka}.pairedLine(figureP50).atMost(0.6)
+	all := samples{l.ours: {10, 40, 30}, l.baseline: {20, 80, 40}}
+	want := "| a, p50 ms | 30.0 (10.0-40.0) | Kafka: 40.0 (20.0-80.0) | 0.50 (0.50-0.75) | at most 0.6 | met |\n"
+	if got := verdictLines(experiment{lines: []benchLine{l}}.results(all)); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
 	}
 }
 

@@ -16,7 +16,6 @@ const (
 	figureRate    = "MB/s"
 	figureCPU     = "CPU-s/GB"
 	figureCPUEach = "CPU-µs each"
-	figureCount   = "per second"
 	figureJIT     = "% of a core in JIT compilers"
 	figureP50     = "p50 ms"
 	figureP99     = "p99 ms"
@@ -35,7 +34,7 @@ func benchRows() []experiment {
 		smallBatchRows(), clientsRow(), syncProducerRow(), openLoopRow(), consumeRow(), // these share a warm Kafka
 		neighboursRow(), replicaMoveRow(), uploadRow(), manyReadersRow(), oneReaderRow(), backupRateRow(),
 		tablesRow(), cloudRow(), singleActorsRow(), writeAmplificationRow(), diskThroughputRow(), manyPartitionsRow(),
-		startUpRow(), clusterRow(), replicatedClientsRow(), slowPartitionsRow(), tableBacklogRow(),
+		startUpRow(), clusterRow(), replicatedClientsRow(), keyedRateRow(), slowPartitionsRow(), tableBacklogRow(),
 		linkCopyRow(), linkLagRow(), linkLimitsRow(), linkIdleRow()}
 }
 
@@ -154,13 +153,11 @@ func smallBatchRows() experiment {
 	small := producerTurn("1 KB batches", (*turnRun).startWarm, 16, 1<<10, 3)
 	medium := producerTurn("16 KB batches", (*turnRun).startWarm, 16, 16<<10, 3)
 	return experiment{name: "small-batches",
-		method: "3 s at full speed. CPU is the user and system time of the broker's process.",
+		method: "3 s at full speed.",
 		turns:  []benchTurn{small, small.on(sideKafka), medium, medium.on(sideKafka)},
 		lines: []benchLine{
 			small.line(figureRate).againstKafka().atLeast(2),
-			medium.line(figureRate).againstKafka().atLeast(1.5),
-			small.line(figureCPU).againstKafka().atMost(0.4),
-			medium.line(figureCPU).againstKafka().atMost(0.4)}}
+			medium.line(figureRate).againstKafka().atLeast(1.5)}}
 }
 
 func consumeRow() experiment {

@@ -156,7 +156,7 @@ func (b *benchRun) measure(t *testing.T, e experiment, turns []benchTurn) sample
 		e.setup(shared)
 	}
 	for _, turn := range turns {
-		if turn.side == sideKafka && e.nodeCount() > 1 {
+		if turn.side == sideKafka && e.nodeCount() > 1 && !e.paired {
 			b.rehearse(t, e, turn)
 		}
 	}

@@ -52,18 +52,14 @@ func (r *turnRun) start() {
 		r.broker = kafkaSide(r.side, r.run.kafka...)
 		r.guardSpace()
 	case r.side == sideRelease:
-		r.startRelease(sequentialRelease)
+		c := e2e.NewCluster(r.t, r.nodeCount)
+		c.StartAll(r.t, lastRelease.Binary(r.t))
+		r.use(c.Nodes...)
 	case r.nodeCount > 1:
 		r.use(e2e.StartCluster(r.t, r.nodeCount).Nodes...)
 	default:
 		r.use(e2e.StartStandalone(r.t))
 	}
-}
-
-func (r *turnRun) startRelease(release baselineRelease) {
-	c := e2e.NewCluster(r.t, r.nodeCount)
-	c.StartAll(r.t, release.Binary(r.t))
-	r.use(c.Nodes...)
 }
 
 // use makes running nodes the turn's broker.
