@@ -30,12 +30,12 @@ func (n *Node) PacedTransfers(job context.Context, reads background.Class) conte
 
 // SendPaced sends old batches at the scheduler's pace, unless that would tie up the memory that other fetches need.
 // reserved is what the fetch has set aside for them. It is safe for concurrent use.
-func (n *Node) SendPaced(ctx actor.Context, class background.Class, to message.ReplyTo, out *message.ColdRead, reserved int) {
+func (n *Node) SendPaced(ctx actor.Context, to message.ReplyTo, out *message.ColdRead, reserved int) {
 	size, held := 0, int64(max(out.Held, reserved))
 	for _, b := range out.Batches {
 		size += len(b)
 	}
-	pause := n.Pace(class, size)
+	pause := n.Pace(background.ColdRead, size)
 	if pause <= 0 || size == 0 || n.delayedReads.Load()+held > n.Budget.Responses()/8 {
 		to.Send(ctx, out)
 		return

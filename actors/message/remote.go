@@ -28,7 +28,7 @@ type AwaitRemote struct {
 type RemoteReady struct {
 	Answered
 	Ready     bool
-	Throttled bool // by remote.log.manager.fetch.max.bytes.per.second
+	Throttled bool // by remote.log.manager.fetch.max.bytes.per.second, or in favor of producers
 	Err       error
 }
 

@@ -357,7 +357,7 @@ func (r *Reader) read(ctx actor.Context, m *message.ReadCold) {
 		out.Aborted = append(out.Aborted, message.AbortedTransaction{ProducerID: kafka.ProducerID(a.Producer), FirstOffset: kafka.Offset(a.First)})
 	}
 	if m.Paced && r.ahead.Missed {
-		r.node.SendPaced(ctx, background.ColdRead, m.ReplyTo, out, m.Range.MaxBytes)
+		r.node.SendPaced(ctx, m.ReplyTo, out, m.Range.MaxBytes)
 		return
 	}
 	m.Send(ctx, out)

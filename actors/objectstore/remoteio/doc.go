@@ -27,4 +27,5 @@
 //	cache.go      entries and eviction
 //	download.go   the queue of downloads, their jobs and errors
 //	throttle.go   the rate limit
+//	turns.go      the pace of responses beside producers
 package remoteio

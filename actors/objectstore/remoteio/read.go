@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"chronik/actors/message"
+	"chronik/actors/node/background"
 	"chronik/protocol/kafka"
 	"chronik/wal/remote"
 )
@@ -213,6 +214,7 @@ func (r *Reader) detach(out *message.ColdRead, size int) {
 	}
 	out.Held, out.Free = cap(buffer.Payload), buffer.Free
 	r.throttle.charge(&r.node.Config().RemoteFetch, r.now, size)
+	r.node.Pace(background.RemoteSend, size) // later readers wait for it
 	r.served.Add(size)
 	r.hits.Inc()
 }

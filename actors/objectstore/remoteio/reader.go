@@ -11,7 +11,6 @@ import (
 	"chronik/actors"
 	"chronik/actors/ask"
 	"chronik/actors/message"
-	"chronik/actors/node/background"
 	"chronik/actors/node/loglimit"
 	"chronik/wal"
 )
@@ -35,6 +34,7 @@ type Reader struct {
 	throttle throttle
 	waiters  []*waiter
 	ticking  ask.Handle
+	turns    turns
 	logs     loglimit.Limiter
 	broken   unreadable
 
@@ -46,8 +46,9 @@ type Reader struct {
 
 // waiter is a request that cannot be answered yet.
 type waiter struct {
+	from     *actor.PID
 	deadline time.Duration
-	on       *entry // nil: the rate limit
+	on       *entry // nil: the rate limit; nextTurn: the pace of responses
 	// try answers the request if it can, or if last is set. Otherwise it returns what to wait for.
 	try func(ctx actor.Context, last bool) (on *entry, done bool)
 }
@@ -81,7 +82,7 @@ func (r *Reader) Receive(ctx actor.Context) {
 	case *message.AwaitRemote:
 		r.await(ctx, m)
 	case *message.ReadRemote:
-		r.node.SendPaced(ctx, background.RemoteSend, m.ReplyTo, r.read(m), m.MaxBytes)
+		m.Send(ctx, r.read(m))
 	case *message.FindRemoteTimestamp:
 		r.findTimestamp(ctx, m)
 	case *downloaded:
@@ -105,9 +106,9 @@ func (r *Reader) Receive(ctx actor.Context) {
 }
 
 // wait tries a request, and keeps it for at most d if it cannot be answered.
-func (r *Reader) wait(ctx actor.Context, d time.Duration, try func(actor.Context, bool) (*entry, bool)) {
+func (r *Reader) wait(ctx actor.Context, from *actor.PID, d time.Duration, try func(actor.Context, bool) (*entry, bool)) {
 	if on, done := try(ctx, d <= 0 || len(r.waiters) >= maxWaiters); !done {
-		r.waiters = append(r.waiters, &waiter{r.now + d, on, try})
+		r.waiters = append(r.waiters, &waiter{from, r.now + d, on, try})
 	}
 }
 
@@ -127,7 +128,7 @@ func (r *Reader) await(ctx actor.Context, m *message.AwaitRemote) {
 	if m.Wait <= 0 && r.overRate() { // a fetch asks without waiting first
 		r.throttled.Inc()
 	}
-	r.wait(ctx, m.Wait, func(ctx actor.Context, last bool) (on *entry, done bool) {
+	r.wait(ctx, m.PID, m.Wait, func(ctx actor.Context, last bool) (on *entry, done bool) {
 		r.group = m.Range.Group
 		out := &message.RemoteReady{Answered: message.Answered{Token: m.Token}, Throttled: r.overRate()}
 		if !out.Throttled {
@@ -135,6 +136,10 @@ func (r *Reader) await(ctx actor.Context, m *message.AwaitRemote) {
 			if out.Ready = out.Err == nil && (on == nil || on.loaded()); on != nil && out.Err == nil {
 				r.readAhead(&m.Range, on)
 			}
+		}
+		if out.Ready && r.awaitsTurn(ctx, m.PID) {
+			on = nextTurn
+			out.Ready, out.Throttled = false, true
 		}
 		if done = last || out.Ready || out.Err != nil; done {
 			m.Send(ctx, out)

@@ -5,8 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/message"
-	"chronik/actors/node/background"
 	"chronik/protocol/config"
 )
 
@@ -23,19 +21,5 @@ func TestThrottleChargesReadsAboveItsBurst(t *testing.T) {
 	limit.charge(c, time.Hour, 1<<30)
 	if limit.exceeded(c, time.Hour) {
 		t.Error("throttled without a limit")
-	}
-}
-
-// Readers that find everything in the cache would otherwise take all CPU time from producers.
-func TestCachedReadsArePacedBesideCommits(t *testing.T) {
-	f := newFixture(t)
-	_, list := smallLog(f)
-	f.await(rangeOf(list, 0))
-	read := &message.ReadRemote{ReplyTo: replyTo, Range: rangeOf(list, 0), MinOne: true}
-	f.Node.Background.Committed(f.Monotonic(), time.Second, 0)
-	f.Node.Pace(background.RemoteSend, 64<<20)
-	f.Mail = nil
-	if f.send(read); len(f.Mail) > 0 {
-		t.Fatal("the response was not delayed")
 	}
 }

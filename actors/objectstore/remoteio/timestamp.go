@@ -32,7 +32,7 @@ func (r *Reader) findTimestamp(ctx actor.Context, m *message.FindRemoteTimestamp
 	if m.Largest {
 		s.want, s.sizing = -1, true
 	}
-	r.wait(ctx, r.node.Config().RemoteFetch.LookupTimeout, func(ctx actor.Context, last bool) (*entry, bool) {
+	r.wait(ctx, m.PID, r.node.Config().RemoteFetch.LookupTimeout, func(ctx actor.Context, last bool) (*entry, bool) {
 		r.group = m.Group
 		on, err := s.run()
 		if on != nil && err == nil {
