@@ -38,9 +38,9 @@
 //     candidate may not know yet that it no longer needs this vote, and may have a shorter log.
 //
 //  10. A quiesced group is not ticked (quiesce.go): all replicas that can be reached have the whole log,
-//     and have applied it. Any message wakes a replica, except a late heartbeat response, and an append from its
-//     leader, who is then awake. So does losing the link to a member. A group whose proposals and reads are at least busyInterval apart
-//     quiesces at the first tick at which it is idle, but never with a read unconfirmed.
+//     and have applied it. Any message wakes a replica, except a late heartbeat response or an append from its
+//     leader. Losing the link to a member also wakes it. A group whose proposals and reads are at least busyInterval
+//     apart quiesces at its first idle tick. No group quiesces with an unconfirmed read.
 //
 //  11. After a leader's death the other voters campaign one after the other (election.go). None campaigns
 //     while an election in which it voted may still succeed; how long that is depends on how long votes

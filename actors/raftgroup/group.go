@@ -197,7 +197,6 @@ func (g *Group) Tick(ctx actor.Context, n int) {
 			}
 		}
 	}
-	g.lazy.pass(n)
 	g.idleTicks += n
 	if g.idleTicks >= quietTicks {
 		g.NoteApplied()

@@ -3,6 +3,7 @@ package raftgroup
 import (
 	"bytes"
 	"slices"
+	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -16,28 +17,26 @@ import (
 // lazyContext marks such a response. Raft and earlier releases ignore it.
 var lazyContext = []byte("p")
 
-// readTicks is how long after a read a follower wants each commit index at once.
-const readTicks = 50
+// eagerFor is how long after a read a follower wants each commit index at once.
+const eagerFor = 5 * time.Second
 
 // lazyCommit is a replica's part in this.
 type lazyCommit struct {
-	followers []wal.ReplicaID // of a leader: those whose last response was marked
-	readFor   int32           // of a follower: ticks until it counts as unread
-	allowed   bool
+	followers  []wal.ReplicaID // of a leader: those whose last response was marked
+	eagerUntil time.Duration   // of a follower: when it counts as unread again
+	allowed    bool
 	// sendAll is set until the next flush has ended: its empty appends may be meant to restart a stalled follower.
 	sendAll bool
 }
 
 // ExpectReads has a follower ask for each commit index at once, from its next response on and for a few seconds.
-func (g *Group) ExpectReads() { g.lazy.readFor = readTicks }
-
-func (l *lazyCommit) pass(ticks int) { l.readFor = max(0, l.readFor-int32(ticks)) }
+func (g *Group) ExpectReads() { g.lazy.eagerUntil = g.c.Node.Env.Clock.Monotonic() + eagerFor }
 
 func accepts(m *pb.Message) bool { return m.GetType() == pb.MsgAppResp && !m.GetReject() }
 
-// mark is called with each outgoing message.
-func (l *lazyCommit) mark(m *pb.Message) {
-	if l.allowed && l.readFor == 0 && accepts(m) {
+// markLazy is called with each outgoing message.
+func (g *Group) markLazy(m *pb.Message) {
+	if g.lazy.allowed && accepts(m) && g.c.Node.Env.Clock.Monotonic() >= g.lazy.eagerUntil {
 		m.Context = lazyContext
 	}
 }

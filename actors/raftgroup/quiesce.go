@@ -38,7 +38,7 @@ type quiescence struct {
 	warm     bool          // data was applied since the last Release
 	deferred bool          // nothing has happened since a deferred start
 	used     bool          // there was a proposal or a read since it last quiesced
-	busy     bool          // two came within busyInterval since it last quiesced
+	busy     bool          // two proposals or reads came within busyInterval since it last quiesced
 	usedAt   time.Duration // when the last proposal or read came
 	quiet    int           // ticks without anything to do, of a leader
 	asked    *pb.Message   // the leader's last heartbeat, to be agreed to when what came before it is done
@@ -127,7 +127,9 @@ func (g *Group) quiesce(n int) bool {
 		g.rest.quiet = 0
 		return false
 	}
-	if g.rest.quiet += n; n == 0 || g.rest.busy && g.rest.quiet < quietTicks || g.rn.Transferring() {
+	g.rest.quiet += n
+	stillBusy := g.rest.busy && g.rest.quiet < quietTicks
+	if n == 0 || stillBusy || g.rn.Transferring() {
 		return false
 	}
 	last, term := uint64(g.rn.Last()), uint64(g.role.Term)
@@ -183,7 +185,7 @@ func (g *Group) agree() {
 		g.NoteApplied()
 		g.shed()
 	} else {
-		g.Wake() // it may have taken an append while quiesced, and no further heartbeat comes
+		g.Wake() // a quiesced follower that disagrees needs ticks, because its leader sends no more heartbeats
 	}
 }
 

@@ -38,7 +38,7 @@ func (g *Group) send(m *pb.Message) {
 	if m.GetType() == pb.MsgApp {
 		g.addFingerprints(m)
 	}
-	g.lazy.mark(m)
+	g.markLazy(m)
 	g.ctx.Send(link, &message.RaftMessage{Group: g.c.Group, Msg: m})
 }
 

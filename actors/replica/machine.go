@@ -14,6 +14,9 @@ import (
 
 // Appended implements raftgroup.Machine: entries are at the end of the log now.
 func (r *Replica) Appended(entries []wal.Entry, truncated wal.Index, leading bool) {
+	if len(r.parked) > 0 {
+		r.g.ExpectReads()
+	}
 	if truncated > 0 {
 		r.log.cut(truncated)
 		r.log.end = r.log.stateAt(entries[0].Index - 1)

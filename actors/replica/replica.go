@@ -94,7 +94,7 @@ type Replica struct {
 	gone      bool // its data is being deleted
 	rests     bool // the broker was told that no ticks are needed
 	restsLong bool // for more than retryRest
-	// restsWritten says that a tick comes soon enough for records that a follower applies without waking.
+	// restsWritten is set if the next tick is due within retryRest, so records applied while quiesced need no extra tick.
 	restsWritten bool
 }
 
@@ -315,9 +315,6 @@ func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 	r.now = m.Now
 	if r.o.Node.Env.Clock.Now().Sub(m.Now) > lateTick {
 		r.g.Late()
-	}
-	if len(r.parked) > 0 {
-		r.g.ExpectReads()
 	}
 	r.g.Tick(ctx, m.N)
 	v := r.view()

@@ -3,6 +3,7 @@ package simtest
 import (
 	"slices"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -65,10 +66,7 @@ func TestFollowerWithReadersGetsTheCommitIndexAtOnce(t *testing.T) {
 	if w.replicate(a); b.behind(a) || !c.behind(a) {
 		t.Errorf("behind: the follower with readers %v, the other %v", b.behind(a), c.behind(a))
 	}
-	for range 60 {
-		w.tick(1)
-		w.stabilize()
-	}
+	w.RunFor(6 * time.Second) // a quiesced follower gets no ticks
 	if w.replicate(a); !b.behind(a) {
 		t.Error("the follower is still told at once, long after its last read")
 	}
