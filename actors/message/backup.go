@@ -91,8 +91,8 @@ type CaptureReply struct {
 // Captured is a replica's state at a committed position. It is immutable.
 type Captured struct {
 	Term wal.Term // the replica's, at that time
-	// UpToDate says that the replica acted as leader, and had applied every entry that it knew to be committed. If it
-	// still leads in Term later, no other replica had committed more.
+	// UpToDate says that the replica acted as leader, and had applied every entry that it knew to be committed. If a
+	// quorum later confirms it as leader in Term, no other replica had committed more at the capture.
 	UpToDate           bool
 	Start, Stable, End int64
 	Tiered             []remote.Object

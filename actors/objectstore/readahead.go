@@ -39,7 +39,7 @@ func (s *span) has(url, key string, at int64) bool {
 	return s.at <= at && at < s.end && s.key == key && s.url == url
 }
 
-// Plan announces the next range that will be read, in the store at a URL. All calls precede the first ReadAt.
+// Plan announces the next range that will be read, in the store at a URL. All calls precede the first ReadAt or View.
 func (r *ReadAhead) Plan(store Store, url, key string, at, n int64) {
 	end := at + n
 	if len(r.spans) > 0 {
@@ -78,7 +78,8 @@ func (r *ReadAhead) ReadAt(ctx context.Context, store Store, url, key string, p 
 	return nil
 }
 
-// View is like ReadAt, but usually saves the copy. The result is valid until the next read, and must not be changed.
+// View is like ReadAt, but usually saves the copy. The result is valid until the next ReadAt, View or Close,
+// and must not be changed.
 func (r *ReadAhead) View(ctx context.Context, store Store, url, key string, at, n int64) ([]byte, error) {
 	data, err := r.seek(ctx, url, key, at)
 	if err != nil {

@@ -42,7 +42,7 @@ type sharedRate struct {
 	binding bool // the rate has delayed work in this period
 }
 
-// adjust halves the rate after a slow period, and raises it after another.
+// adjust halves the rate after a slow period, and otherwise raises it.
 func (r *sharedRate) adjust(now, length time.Duration, slow bool) {
 	switch {
 	case slow && now-r.halved > 2*settle: // earlier commits tell nothing about the last change

@@ -15,9 +15,9 @@ import (
 // confirmAtOnce bounds the read barriers in flight, so that clients' messages do not queue behind thousands of them.
 const confirmAtOnce = 128
 
-// capture takes the position of each partition. A position is valid only if a quorum confirms its leader after the
-// step has begun. That costs a round of messages for each partition, so it is left to confirmAndFlush, when no
-// transaction waits any more. Only a leader that may have committed entries left to apply needs its barrier first.
+// capture takes the position of each partition. A position is valid only once a quorum has confirmed its leader. That
+// costs a round of messages per partition, so confirmAndFlush does it after the hold. A leader that may have unapplied
+// committed entries is confirmed first and captured again.
 func (w *worker) capture(s *share, f *peerlink.BackupStepRequest) {
 	parts, err := w.partitions(f)
 	if err != nil {
@@ -28,7 +28,7 @@ func (w *worker) capture(s *share, f *peerlink.BackupStepRequest) {
 	w.await(s, parts, func(p *partition, done func()) {
 		p.optional = f.Partial
 		taken := func(r *message.CaptureReply) {
-			w.captured(s, f, p, r)
+			w.recordCapture(s, f, p, r)
 			done()
 		}
 		w.askCapture(s, p, message.CaptureTake, f.Lost[p.name], func(r *message.CaptureReply) {
@@ -47,9 +47,9 @@ func (w *worker) capture(s *share, f *peerlink.BackupStepRequest) {
 	}, func() { s.answer(&peerlink.BackupStepResult{}) })
 }
 
-func (w *worker) captured(s *share, f *peerlink.BackupStepRequest, p *partition, r *message.CaptureReply) {
+func (w *worker) recordCapture(s *share, f *peerlink.BackupStepRequest, p *partition, r *message.CaptureReply) {
 	if r.Reason != kerror.None {
-		w.deposed(s, p)
+		w.giveUp(s, p)
 		return
 	}
 	p.captured = r.Captured
@@ -66,14 +66,14 @@ func (w *worker) confirm(s *share, p *partition, epoch kafka.LeaderEpoch, done f
 	}, func(r *message.ReadBarrierReply, err error) {
 		p.confirmed = err == nil && r.Reason == kerror.None
 		if !p.confirmed {
-			w.deposed(s, p)
+			w.giveUp(s, p)
 		}
 		done()
 	})
 }
 
-// deposed gives up a partition whose leader has changed, or the attempt if it needs that partition.
-func (w *worker) deposed(s *share, p *partition) {
+// giveUp leaves out a partition that this node does not lead any more, or fails the attempt if that needs it.
+func (w *worker) giveUp(s *share, p *partition) {
 	p.err = cmp.Or(p.err, fmt.Errorf("the leader of %s has changed", p.name))
 	if !p.optional {
 		w.fail(s, p.err)

@@ -16,7 +16,8 @@
 //  6. The leader of the schema registry captures its position: every schema that a record of step 4 uses is before it.
 //
 // Then a read barrier confirms each leader in the epoch of its position, which proves that no other replica had
-// committed more. Each node uploads what the store lacks, and the coordinator writes the manifest. An attempt that fails is
+// committed more at the capture. A leader with unapplied committed entries passes its barrier before its capture instead.
+// Each node uploads what the store lacks, and the coordinator writes the manifest. An attempt that fails is
 // repeated a few times, and builds on what the earlier ones have uploaded. The last attempts do without the partitions
 // that fail, and mark the point as partial. What follows holds for the partitions that it has.
 //
