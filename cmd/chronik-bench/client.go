@@ -43,13 +43,14 @@ func clients(o options, m *meter) (result, error) {
 		defer cl.Close()
 		consumers.Go(func() { fail(countRecords(ctx, cl, m, &consumed)) })
 	}
+	firstKey := rand.IntN(max(o.keys, 1)) // or short runs would all reach the same few partitions
 	for id := range o.producers {
 		cl, err := dial(o, producerOptions(o)...)
 		if err != nil {
 			return result{}, err
 		}
 		context.AfterFunc(ctx, cl.Close) // only closing aborts an idempotent request in flight
-		p := recordProducer{o: o, id: id, cl: cl, lane: m.lane(), text: text, fail: fail}
+		p := recordProducer{o: o, id: id, firstKey: firstKey, cl: cl, lane: m.lane(), text: text, fail: fail}
 		producers.Go(func() { p.run(ctx) })
 	}
 	producers.Wait()
@@ -111,12 +112,13 @@ func eventText(size int) (text []byte) {
 
 // recordProducer is one franz-go client. Its values are consecutive pieces of text.
 type recordProducer struct {
-	o    options
-	id   int
-	cl   *kgo.Client
-	lane *lane
-	text []byte
-	fail context.CancelCauseFunc
+	o        options
+	id       int
+	firstKey int
+	cl       *kgo.Client
+	lane     *lane
+	text     []byte
+	fail     context.CancelCauseFunc
 }
 
 func (p recordProducer) run(ctx context.Context) {
@@ -128,7 +130,7 @@ func (p recordProducer) run(ctx context.Context) {
 		}
 		r := &kgo.Record{Value: p.text[n%pieces*p.o.record:][:p.o.record]}
 		if p.o.keys > 0 {
-			r.Key = strconv.AppendInt([]byte("key-"), int64(n%p.o.keys), 10)
+			r.Key = strconv.AppendInt([]byte("key-"), int64((p.firstKey+n)%p.o.keys), 10)
 		}
 		if p.o.sync {
 			p.answered(at, p.cl.ProduceSync(ctx, r).FirstErr())

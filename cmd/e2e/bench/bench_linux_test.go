@@ -111,3 +111,11 @@ func dropCache(path string) error {
 	}
 	return errors.Join(unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED), f.Close())
 }
+
+// cpuTime returns the user and system time of a process, more exactly than the ticks of /proc.
+func cpuTime(pid int) (time.Duration, error) {
+	const schedClock = 2 // the id of a process's clock is built as in clock_getcpuclockid(3)
+	var used unix.Timespec
+	err := unix.ClockGettime(int32(^pid<<3|schedClock), &used)
+	return time.Duration(used.Nano()), err
+}

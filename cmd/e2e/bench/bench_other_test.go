@@ -22,3 +22,5 @@ func newDiskThrottle(t *testing.T, _ string, _, _ int) func(int) {
 }
 
 func dropCache(string) error { return errors.ErrUnsupported }
+
+func cpuTime(int) (time.Duration, error) { return 0, errors.ErrUnsupported }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"chronik/actors/objectstore"
 	"chronik/cmd/e2e"
 )
 
@@ -14,6 +15,7 @@ import (
 const (
 	pairs       = 5
 	pairSeconds = 5
+	connectTime = 4 * time.Second
 	// A pair is warm when its processes have fewer page faults a second than warmFaults each, and Kafka's compilers
 	// are nearly idle. The warm-up lasts for at least leastWarmUp, and at most for mostWarmUp.
 	warmFaults              = 1000
@@ -46,44 +48,64 @@ func (w clientWorkload) pairedTurn(baseline string) benchTurn {
 			side.create(benchTopic, w.partitions, nil)
 		}
 		p.warmUp()
-		count := r.run.rounds
-		if count == benchRounds {
-			count = pairs
-		}
-		seconds := r.seconds(pairSeconds)
-		ours.profile("", count*seconds, func() {
-			for range count {
-				p.record(p.load(seconds))
-			}
-		})
+		p.measure(r.seconds(pairSeconds))
 	}}
 }
 
-// load runs the workload on both sides. The first two seconds, in which the clients connect, do not count.
-func (p pair) load(seconds int) (figures [2]e2e.Figures) {
+// load runs the workload on both sides, and calls meanwhile once the clients have had time to connect.
+func (p pair) load(seconds int, meanwhile func()) (figures [2]e2e.Figures) {
+	t := p.sides[0].t
 	mode, args := p.workload.arguments(p.workload.rate)
-	args = append(args, "--warm-up", "2s", "--duration", fmt.Sprintf("%ds", seconds))
+	args = append(args, "--warm-up", connectTime.String(), "--duration", fmt.Sprintf("%ds", seconds))
 	var errs [2]error
 	var loads sync.WaitGroup
+	defer loads.Wait() // also if meanwhile fails the test
 	for i, side := range p.sides {
 		loads.Go(func() { figures[i], errs[i] = side.tryLoad(mode, benchTopic, args...) })
 	}
+	objectstore.Goroutines{}.Sleep(t.Context(), connectTime)
+	meanwhile()
 	loads.Wait()
 	if err := errors.Join(errs[:]...); err != nil {
-		p.sides[0].t.Fatal(err)
+		t.Fatal(err)
 	}
 	return figures
 }
 
-func (p pair) record(figures [2]e2e.Figures) {
-	r := p.sides[1]
-	for i, suffix := range [...]string{ofChronik, ""} {
-		if err := p.workload.keptUp(figures[i]); err != nil {
+// measure records the CPU time of both sides in consecutive intervals of one load, and the latency of all of it.
+func (p pair) measure(seconds int) {
+	r, suffixes := p.sides[1], [...]string{ofChronik, ""}
+	figures := p.load(pairs*seconds+1, func() {
+		p.sides[0].profile("", pairs*seconds, func() {
+			for range pairs {
+				before, began := p.cpuTimes(), time.Now()
+				objectstore.Goroutines{}.Sleep(r.t.Context(), time.Duration(seconds)*time.Second)
+				records := float64(p.workload.rate) * time.Since(began).Seconds()
+				for i, after := range p.cpuTimes() {
+					r.record(figureCPUEach+suffixes[i], float64((after-before[i]).Microseconds())/records)
+				}
+			}
+		})
+	})
+	for i, f := range figures {
+		if err := p.workload.keptUp(f); err != nil {
 			r.t.Fatalf("%s: %v", p.sides[i].side, err)
 		}
-		r.record(figureCPUEach+suffix, figures[i].CPUPerRecord)
-		r.record(figureP50+suffix, figures[i].P50)
+		r.record(figureP50+suffixes[i], f.P50)
 	}
+}
+
+func (p pair) cpuTimes() (sums [2]time.Duration) {
+	for i, side := range p.sides {
+		for _, pid := range side.broker.pids {
+			used, err := cpuTime(pid)
+			if err != nil {
+				side.t.Fatal(err)
+			}
+			sums[i] += used
+		}
+	}
+	return sums
 }
 
 // warmUp runs the workload until the heaps have their size and Kafka's code is compiled.
@@ -93,7 +115,7 @@ func (p pair) warmUp() {
 	defer r.run.niceCompilers(0)
 	for began := time.Now(); ; {
 		before, from := p.pageFaults(), time.Now()
-		percent := r.run.compilerLoad(func() { p.load(r.seconds(pairSeconds)) })
+		percent := r.run.compilerLoad(func() { p.load(r.seconds(pairSeconds), func() {}) })
 		faults := float64(p.pageFaults()-before) / time.Since(from).Seconds() / float64(2*r.nodeCount)
 		fmt.Printf("warm-up, %s: %.0f page faults a second; %.0f %s\n", r.name, faults, percent, figureJIT)
 		warm := faults < warmFaults && percent < idlePercent && time.Since(began) >= leastWarmUp
@@ -126,7 +148,7 @@ func (turn benchTurn) pairedLine(figure string) benchLine {
 // pairedRow returns an experiment that pairs each workload with some baselines. Against the last release, it also
 // compares the latency.
 func pairedRow(name string, nodes int, method string, workloads []clientWorkload, baselines ...string) experiment {
-	e := experiment{name: name, nodes: nodes, paired: true, rounds: 1, optional: nodes > 1, method: method + " " + pairedMethod}
+	e := experiment{name: name, nodes: nodes, paired: true, once: true, optional: nodes > 1, method: method + " " + pairedMethod}
 	for _, w := range workloads {
 		for _, side := range baselines {
 			turn := w.pairedTurn(side)

@@ -28,8 +28,8 @@ type experiment struct {
 	setup func(*turnRun)
 	// optional is set if the row runs only when it is named.
 	optional bool
-	// rounds, if set, replaces benchRounds. 1 also overrides CHRONIK_BENCH_ROUNDS.
-	rounds int
+	// once is set if the row has one round, whatever CHRONIK_BENCH_ROUNDS says.
+	once bool
 	// paired is set if the turns are paired turns, which warm up and repeat by themselves.
 	paired bool
 }

@@ -99,7 +99,7 @@ func tableBacklogRow() experiment {
 		r.record(figureMemory, float64(e2e.ProcField(r.t, n.Cmd.Process.Pid, "status", `VmHWM:\s+(\d+) kB`)<<10)/1e6)
 		r.record(figureFiles, float64(o.table().Files))
 	}}
-	return experiment{name: "table-backlog", optional: true, rounds: 1, turns: []benchTurn{turn},
+	return experiment{name: "table-backlog", optional: true, once: true, turns: []benchTurn{turn},
 		method: "The same Avro records in 16 partitions. A cgroup limits the node's memory, including its page cache. " +
 			"The time ends when the table has every row. Then `table erase` removes a key that has one row; " +
 			"its reads include those of merges meanwhile. Memory is the peak since the node started.",

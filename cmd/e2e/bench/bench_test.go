@@ -162,8 +162,8 @@ func (b *benchRun) measure(t *testing.T, e experiment, turns []benchTurn) sample
 	}
 	all := samples{}
 	rounds := b.rounds
-	if rounds == benchRounds || e.rounds == 1 {
-		rounds = cmp.Or(e.rounds, rounds)
+	if e.once {
+		rounds = 1
 	}
 	for round := 1; round <= rounds; round++ {
 		for _, turn := range turns {
