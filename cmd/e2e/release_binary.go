@@ -37,14 +37,20 @@ func (r Release) File(name string) string {
 	return filepath.Join(Root(), "testdata", "formats", r.String(), name)
 }
 
-// build builds the release from git history. The binary stays in the user's cache directory.
-func (r Release) build() (string, error) {
+// build builds the release from git history, if optimized with its CPU profile. The binary stays in the user's cache
+// directory.
+func (r Release) build(optimized bool) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", err
 	}
 	cache = filepath.Join(cache, "chronik")
 	binary := filepath.Join(cache, "chronik-server-"+r.String())
+	profile := "off"
+	if optimized {
+		binary += "-pgo"
+		profile = "cmd/chronik-server/cluster.pgo"
+	}
 	unlock, err := lockPath(binary)
 	if err != nil {
 		return "", err
@@ -61,7 +67,7 @@ func (r Release) build() (string, error) {
 	for _, line := range [][]string{
 		{"git", "-C", Root(), "archive", "-o", filepath.Join(source, "source.tar"), r.commit},
 		{"tar", "-C", source, "-xf", filepath.Join(source, "source.tar")},
-		{"go", "-C", source, "build", "-buildvcs=false", "-o", "server", "./cmd/chronik-server"},
+		{"go", "-C", source, "build", "-buildvcs=false", "-pgo", profile, "-o", "server", "./cmd/chronik-server"},
 	} {
 		if out, err := exec.Command(line[0], line[1:]...).CombinedOutput(); err != nil {
 			return "", fmt.Errorf("%v: %w\n%s", line, err, out)
@@ -72,11 +78,22 @@ func (r Release) build() (string, error) {
 
 func (r Release) Binary(t testing.TB) string {
 	t.Helper()
+	return r.binary(t, false)
+}
+
+// OptimizedBinary is built as `task build` does, so that benchmarks compare like with like.
+func (r Release) OptimizedBinary(t testing.TB) string {
+	t.Helper()
+	return r.binary(t, true)
+}
+
+func (r Release) binary(t testing.TB, optimized bool) string {
+	t.Helper()
 	Needs(t, "git", "tar")
 	if exec.Command("git", "cat-file", "-e", r.commit).Run() != nil {
 		Unavailable(t, "the git history lacks release "+r.String()+"; run git fetch --unshallow")
 	}
-	binary, err := r.build()
+	binary, err := r.build(optimized)
 	if err != nil {
 		t.Fatal(err)
 	}

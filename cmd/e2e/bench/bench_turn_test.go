@@ -53,7 +53,7 @@ func (r *turnRun) start() {
 		r.guardSpace()
 	case r.side == sideRelease:
 		c := e2e.NewCluster(r.t, r.nodeCount)
-		c.StartAll(r.t, lastRelease.Binary(r.t))
+		c.StartAll(r.t, lastRelease.OptimizedBinary(r.t))
 		r.use(c.Nodes...)
 	case r.nodeCount > 1:
 		r.use(e2e.StartCluster(r.t, r.nodeCount).Nodes...)
