@@ -21,7 +21,11 @@ const (
 	warmFaults              = 1000
 	leastWarmUp, mostWarmUp = 10 * time.Second, 2 * time.Minute
 
-	ofChronik = " of Chronik"
+	// Beyond kafkaPartitions, Kafka may fall behind on a small machine. Such rows also show what it has acknowledged.
+	kafkaPartitions = 1000
+
+	figureAcknowledged = "acknowledged per second"
+	ofChronik          = " of Chronik"
 
 	pairedMethod = "Five pairs of 5 s each. The ratio is the median of the pairs' ratios, with the lowest and highest."
 )
@@ -75,22 +79,28 @@ func (p pair) load(seconds int, meanwhile func()) (figures [2]e2e.Figures) {
 // measure records the CPU time of both sides in consecutive intervals of one load, and the latency of all of it.
 func (p pair) measure(seconds int) {
 	r, suffixes := p.sides[1], [...]string{ofChronik, ""}
+	var shares [2][]float64 // of a core
 	figures := p.load(pairs*seconds+1, func() {
 		p.sides[0].profile("", pairs*seconds, func() {
 			for range pairs {
 				before, began := p.cpuTimes(), time.Now()
 				objectstore.Goroutines{}.Sleep(r.t.Context(), time.Duration(seconds)*time.Second)
-				records := float64(p.workload.rate) * time.Since(began).Seconds()
 				for i, after := range p.cpuTimes() {
-					r.record(figureCPUEach+suffixes[i], float64((after-before[i]).Microseconds())/records)
+					shares[i] = append(shares[i], float64(after-before[i])/float64(time.Since(began)))
 				}
 			}
 		})
 	})
 	for i, f := range figures {
-		if err := p.workload.keptUp(f); err != nil {
-			r.t.Fatalf("%s: %v", p.sides[i].side, err)
+		side := p.sides[i].side
+		mayFallBehind := side == sideKafka && p.workload.partitions > kafkaPartitions
+		if err := p.workload.keptUp(f); err != nil && !mayFallBehind {
+			r.t.Fatalf("%s: %v", side, err)
 		}
+		for _, share := range shares[i] {
+			r.record(figureCPUEach+suffixes[i], share*1e6/f.RecordsPerSec)
+		}
+		r.record(figureAcknowledged+suffixes[i], f.RecordsPerSec)
 		r.record(figureP50+suffixes[i], f.P50)
 	}
 }
@@ -154,9 +164,12 @@ func pairedRow(name string, nodes int, method string, workloads []clientWorkload
 			turn := w.pairedTurn(side)
 			e.turns = append(e.turns, turn)
 			cpu := turn.pairedLine(figureCPUEach)
-			if side == sideRelease {
+			switch {
+			case side == sideRelease:
 				e.lines = append(e.lines, cpu.atMost(w.ofRelease), turn.pairedLine(figureP50).atMost(max(1, w.ofRelease)))
-			} else {
+			case w.partitions > kafkaPartitions:
+				e.lines = append(e.lines, cpu.atMost(1), turn.pairedLine(figureP50), turn.pairedLine(figureAcknowledged))
+			default:
 				e.lines = append(e.lines, cpu.atMost(1))
 			}
 		}
