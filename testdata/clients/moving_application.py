@@ -25,7 +25,10 @@ def report(line):
 
 def main(brokers, topic, partitions, group, first):
     signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})
-    producer = Producer({"bootstrap.servers": brokers, "enable.idempotence": True, "compression.type": "lz4"})
+    # If a request fails and the next one is out of order, librdkafka raises its epoch and may send a stored batch
+    # again, with any broker. One request at a time avoids that.
+    producer = Producer({"bootstrap.servers": brokers, "enable.idempotence": True, "compression.type": "lz4",
+                         "max.in.flight": 1, "debug": "eos"})
     consumer = Consumer({"bootstrap.servers": brokers, "group.id": group, "auto.offset.reset": "earliest",
                          "session.timeout.ms": 120000, "check.crcs": True})
     consumer.subscribe([topic])

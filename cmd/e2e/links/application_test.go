@@ -165,7 +165,10 @@ func (a *application) collect(t *testing.T) {
 		case "failed":
 			t.Fatalf("%s, run %d: %s", a.name, a.runs, line)
 		default:
-			continue // the library's log
+			if strings.HasPrefix(line, "%") { // librdkafka's log tells why it changed its epoch, which may duplicate records
+				t.Logf("%s, run %d: %s", a.name, a.runs, line)
+			}
+			continue
 		}
 		if err != nil {
 			t.Fatalf("%s, run %d: %q: %v", a.name, a.runs, line, err)
