@@ -69,6 +69,8 @@ const (
 	// at that share, up to headroom. So this does not apply to a live heap of twice the headroom or more.
 	gcShare     = 0.005
 	steadyAfter = 3
+	// Below steadyFrom bytes a second, it never does: frequent scrapes of an idle node would keep its memory in use.
+	steadyFrom = 3 << 20
 	// busyLeastPercent is the lowest GOGC of a busy broker.
 	busyLeastPercent = 50
 	// calmPercent is GOGC for a broker that starts or is not busy, growingPercent for one whose heap grows
@@ -112,7 +114,7 @@ func (c *collections) neededRoom(allocated, live uint64) uint64 {
 	sustained := min(c.rate, float64(allocated)) // neither a burst nor a load that has ended
 	room := min(uint64(sustained*c.cost/gcShare), headroom)
 	c.costly++
-	if room <= max(live, leastLive)*busyLeastPercent/100 {
+	if sustained < steadyFrom || room <= max(live, leastLive)*busyLeastPercent/100 {
 		c.costly = 0
 	}
 	switch {
