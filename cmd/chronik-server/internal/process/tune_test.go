@@ -60,6 +60,7 @@ func TestCostlyCollectionsGetRoom(t *testing.T) {
 		{"at most the headroom", 1, 4 * mb, 120, 200},
 		{"an idle node", 0.06, 64 << 10, 120, calmPercent},
 		{"one scrape of the metrics", 1, 6 * mb, 2, calmPercent},
+		{"frequent scrapes", 0.2, 2 * mb, 120, calmPercent},
 	} {
 		c, gogc := collections{cost: load.cost}, calmPercent
 		run := func(perSecond uint64, seconds int) {
