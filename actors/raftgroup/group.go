@@ -179,7 +179,7 @@ func (g *Group) Tick(ctx actor.Context, n int) {
 	if g.first && !g.stranded() {
 		g.campaignFirst()
 	}
-	if g.rest.quiesced || g.quiesce(n) {
+	if g.rest.quiesced || g.quiesce(n) || g.skipsTick() {
 		return
 	}
 	for range n {

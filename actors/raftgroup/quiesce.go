@@ -21,9 +21,12 @@ import (
 // group waits at all: for one that gets a record now and then, heartbeats would be most of that record's cost.
 const quietTicks = 4
 
-// busyInterval is the longest time between two proposals or reads of a busy group. At shorter intervals, quiescing and
-// waking cost more than the heartbeats.
-const busyInterval = 200 * time.Millisecond
+// A group is busy once busyAfter proposals or reads in a row have each come within busyInterval of the one before. At
+// such intervals, quiescing and waking cost more than the heartbeats. One short interval is common in a slow group, too.
+const (
+	busyInterval = 200 * time.Millisecond
+	busyAfter    = 3
+)
 
 // unusedAfter is how long after a proposal or read a group counts as used, even if it has quiesced.
 const unusedAfter = 500 * time.Millisecond
@@ -38,7 +41,9 @@ type quiescence struct {
 	warm     bool          // data was applied since the last Release
 	deferred bool          // nothing has happened since a deferred start
 	used     bool          // there was a proposal or a read since it last quiesced
-	busy     bool          // two proposals or reads came within busyInterval since it last quiesced
+	busy     bool          // streak has reached busyAfter since it last quiesced
+	streak   uint8         // consecutive intervals below busyInterval, up to busyAfter
+	unticked bool          // of a leader: it has had no tick since it last quiesced
 	usedAt   time.Duration // when the last proposal or read came
 	quiet    int           // ticks without anything to do, of a leader
 	asked    *pb.Message   // the leader's last heartbeat, to be agreed to when what came before it is done
@@ -75,7 +80,12 @@ func (g *Group) Unused() bool {
 func (g *Group) use() {
 	g.Wake()
 	now := g.c.Node.Env.Clock.Monotonic()
-	g.rest.busy = g.rest.busy || now-g.rest.usedAt < busyInterval
+	if now-g.rest.usedAt < busyInterval {
+		g.rest.streak = min(g.rest.streak+1, busyAfter)
+	} else {
+		g.rest.streak = 0
+	}
+	g.rest.busy = g.rest.busy || g.rest.streak == busyAfter
 	g.rest.used, g.rest.usedAt = true, now
 }
 
@@ -142,10 +152,18 @@ func (g *Group) quiesce(n int) bool {
 		g.send(&pb.Message{Type: pb.MsgHeartbeat.Enum(), From: &from, To: &to, Term: &term, Index: &last, Commit: &last, Context: quiesceContext})
 	}
 	g.rest.quiet, g.rest.quiesced, g.rest.used = 0, true, false
-	g.rest.busy = false
+	g.rest.busy, g.rest.unticked = false, true
 	g.NoteApplied()
 	g.shed()
 	return true
+}
+
+// skipsTick reports whether a leader ignores its first tick after waking, because the entry that woke it is not
+// committed yet. Heartbeats would tell the followers nothing new, and would wake them.
+func (g *Group) skipsTick() bool {
+	first := g.rest.unticked
+	g.rest.unticked = false
+	return first && g.Leading() && g.applied == g.noted && g.applied < g.rn.Last()
 }
 
 // settled reports whether this replica has nothing under way.

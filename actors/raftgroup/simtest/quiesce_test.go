@@ -30,8 +30,8 @@ func rest(t *testing.T) (*world, *site) {
 	return w, a
 }
 
-// TestQuiesced checks that a quiesced group sends nothing, however much time passes, and that a proposal
-// soon after another wakes all replicas.
+// TestQuiesced checks that a quiesced group sends nothing, however much time passes, and that several proposals
+// in quick succession wake all replicas.
 func TestQuiesced(t *testing.T) {
 	w, a := rest(t)
 	for range 100 {
@@ -45,12 +45,14 @@ func TestQuiesced(t *testing.T) {
 		}
 		s.owner.saw(t)
 	}
-	a.send(&propose{"b"})
+	for _, data := range []string{"b", "c", "d"} {
+		a.send(&propose{data})
+	}
 	w.stabilize()
 	w.tick(1)
 	w.stabilize()
 	for _, s := range w.sites {
-		if s.owner.g.Quiesced() || s.owner.g.Applied() != 3 || !slices.Contains(s.owner.events, "woken") {
+		if s.owner.g.Quiesced() || s.owner.g.Applied() != 5 || !slices.Contains(s.owner.events, "woken") {
 			t.Errorf("replica %d: at rest %v, applied %d, saw %q", s.id, s.owner.g.Quiesced(), s.owner.g.Applied(), s.owner.events)
 		}
 	}

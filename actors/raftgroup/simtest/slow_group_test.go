@@ -2,16 +2,24 @@ package simtest
 
 import (
 	"maps"
+	"slices"
 	"testing"
 	"time"
 
 	"chronik/actors/message"
 )
 
-// messagesPerRecord proposes records at an interval, with a tick every 100 ms. It returns the messages that followed the
-// last one, by type.
-func messagesPerRecord(t *testing.T, interval time.Duration) map[string]int {
-	const tick = 100 * time.Millisecond
+const tick = 100 * time.Millisecond
+
+// workload is a sequence of records, which is repeated.
+type workload struct {
+	intervals []time.Duration // after each record
+	slowDisks bool            // the first tick after a record comes before it is durable
+}
+
+// messagesPerRecord runs a workload with a tick every 100 ms. It returns the messages that followed the last record,
+// by type.
+func messagesPerRecord(t *testing.T, load workload) map[string]int {
 	w, a := lazyWorld(t)
 	for _, s := range w.sites {
 		s.owner.calm = true
@@ -30,9 +38,12 @@ func messagesPerRecord(t *testing.T, interval time.Duration) map[string]int {
 			}
 		}
 	}
-	for range 10 {
+	for _, interval := range slices.Repeat(load.intervals, 10) {
 		sent = map[string]int{}
 		a.send(&propose{"x"})
+		if load.slowDisks {
+			w.tick(1)
+		}
 		for range interval / tick {
 			exchange()
 			w.RunFor(tick)
@@ -49,14 +60,50 @@ func messagesPerRecord(t *testing.T, interval time.Duration) map[string]int {
 }
 
 func TestMessagesPerRecord(t *testing.T) {
-	for interval, want := range map[time.Duration]map[string]int{
-		2 * time.Second:        {"MsgApp": 2, "MsgAppResp": 2, "MsgHeartbeat": 2},
-		100 * time.Millisecond: {"MsgApp": 2, "MsgAppResp": 2, "MsgHeartbeat": 2, "MsgHeartbeatResp": 2}, // it stays awake
+	slow := map[string]int{"MsgApp": 2, "MsgAppResp": 2, "MsgHeartbeat": 2}
+	awake := map[string]int{"MsgApp": 2, "MsgAppResp": 2, "MsgHeartbeat": 2, "MsgHeartbeatResp": 2}
+	for _, c := range []struct {
+		load workload
+		want map[string]int
+	}{
+		{workload{intervals: []time.Duration{2 * time.Second}}, slow},
+		{workload{intervals: []time.Duration{2 * time.Second}, slowDisks: true}, slow},
+		{workload{intervals: []time.Duration{tick, tick, 2 * time.Second}}, slow},
+		{workload{intervals: []time.Duration{tick}}, awake},
 	} {
-		if got := messagesPerRecord(t, interval); !maps.Equal(got, want) {
-			t.Errorf("a record every %v: got %v, want %v", interval, got, want)
+		if got := messagesPerRecord(t, c.load); !maps.Equal(got, c.want) {
+			t.Errorf("%+v: got %v, want %v", c.load, got, c.want)
 		}
 	}
+}
+
+// Heartbeats make Raft repeat a lost append, so a leader skips only one tick.
+func TestQuiescedGroupRepeatsLostAppend(t *testing.T) {
+	w, a := rest(t)
+	w.RunFor(time.Second)
+	a.send(&propose{"x"})
+	a.take(2)
+	a.take(3)
+	for range 2 {
+		w.tick(1)
+		w.stabilize()
+	}
+	if g := a.owner.g; g.Applied() != g.Node().Last() {
+		t.Errorf("%d of %d entries are applied after two ticks", g.Applied(), g.Node().Last())
+	}
+}
+
+// A leader that wakes skips no tick while its followers lack a commit index.
+func TestQuiescedFollowersLearnCommitAtFirstTick(t *testing.T) {
+	w, a := appendedWhileQuiesced(t)
+	a.send(&propose{"y"})
+	a.take(2)
+	a.take(3)
+	a.send(&message.Tick{N: 1})
+	if got := a.types(2); !slices.Equal(got, []string{"MsgHeartbeat"}) {
+		t.Errorf("sent %v at the first tick", got)
+	}
+	w.stabilize()
 }
 
 // Only a regular heartbeat repeats a read's context.
