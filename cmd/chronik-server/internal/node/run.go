@@ -133,15 +133,15 @@ func (n *server) fatal(text string) {
 }
 
 // replicas returns how many partition replicas the node has.
-func (n *server) replicas() int64 {
+func (n *server) load() process.Load {
 	if h := n.started.Load(); h != nil {
-		return h.Node.Replicas.Load()
+		return process.Load{Replicas: h.Node.Replicas.Load(), Rounds: h.Node.Rounds.Load()}
 	}
-	return 0
+	return process.Load{}
 }
 
 func (n *server) start() error {
-	process.TuneRuntime(n.replicas)
+	process.TuneRuntime(n.load)
 	memory := process.MemoryBudget(n.settings, n.log)
 	e := netio.NewEnv(n.log, n.fatal)
 	e.LogLevel, e.TokenFiles = n.level, netio.TokenFiles(n.settings.LinkTokenFiles)

@@ -24,8 +24,8 @@ import (
 // a tenth more CPU time, and a Java producer sends 8 to 20 % more. Three nodes that share two CPUs lose a
 // tenth of their throughput.
 //
-// replicas returns how many the node has; it is called from another goroutine.
-func TuneRuntime(replicas func() int64) {
+// load is called from another goroutine.
+func TuneRuntime(load func() Load) {
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + actors.DiskThreads)
 	}
@@ -39,8 +39,14 @@ func TuneRuntime(replicas func() int64) {
 	}
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(calmPercent)
-		go spaceCollections(time.NewTicker(time.Second).C, replicas)
+		go spaceCollections(time.NewTicker(time.Second).C, load)
 	}
+}
+
+// Load is the state of a node that the pacing of garbage collections depends on.
+type Load struct {
+	Replicas int64
+	Rounds   uint64 // changes whenever the node writes to its log
 }
 
 // sampleEvery is how many bytes are allocated for each sample of the heap profile. Every batch is copied to the
@@ -64,13 +70,12 @@ const (
 	// seconds in which it was not busy. Then its free memory is returned to the system.
 	busyFrom  = 8 << 20
 	calmAfter = 10
-	// A broker that allocates less also counts as busy if, for steadyAfter seconds, collections at busyLeastPercent
-	// would take more than gcShare of a core, as with thousands of slow partitions. It gets enough room to keep them
-	// at that share, up to headroom. So this does not apply to a live heap of twice the headroom or more.
+	// A broker that allocates less also counts as busy if, for steadyAfter seconds, it writes to its log and collections
+	// at busyLeastPercent would take more than gcShare of a core, as with thousands of slow partitions. It gets enough
+	// room to keep them at that share, up to headroom. So this does not apply to a live heap of twice the headroom or
+	// more, nor to an idle node that is scraped often.
 	gcShare     = 0.005
 	steadyAfter = 3
-	// Below steadyFrom bytes a second, it never does: frequent scrapes of an idle node would keep its memory in use.
-	steadyFrom = 3 << 20
 	// busyLeastPercent is the lowest GOGC of a busy broker.
 	busyLeastPercent = 50
 	// calmPercent is GOGC for a broker that starts or is not busy, growingPercent for one whose heap grows
@@ -103,6 +108,7 @@ type collections struct {
 	room        uint64  // the headroom in force; 0: GOGC does not follow the live heap
 	rate        float64 // moving average of the bytes allocated in a second
 	cost        float64 // CPU seconds of a recent collection
+	writing     bool    // the node wrote to its log in the last second
 	costly      int     // consecutive seconds in which collections would have exceeded gcShare
 	roomHeld    int     // busy seconds for which room stays, even if less would do
 }
@@ -114,7 +120,7 @@ func (c *collections) neededRoom(allocated, live uint64) uint64 {
 	sustained := min(c.rate, float64(allocated)) // neither a burst nor a load that has ended
 	room := min(uint64(sustained*c.cost/gcShare), headroom)
 	c.costly++
-	if sustained < steadyFrom || room <= max(live, leastLive)*busyLeastPercent/100 {
+	if !c.writing || room <= max(live, leastLive)*busyLeastPercent/100 {
 		c.costly = 0
 	}
 	switch {
@@ -220,10 +226,11 @@ func (m *costMeter) read() float64 {
 
 // spaceCollections adjusts GOGC at each tick and, while the broker is busy, after each collection: within a second
 // the live heap may grow many times, and its headroom would grow with it.
-func spaceCollections(ticks <-chan time.Time, replicas func() int64) {
+func spaceCollections(ticks <-chan time.Time, load func() Load) {
 	samples := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}}
 	var meter costMeter
 	var c collections
+	var last Load
 	gogc := gcPercent(calmPercent)
 	for collected := nextCollection(); ; {
 		select {
@@ -238,7 +245,10 @@ func spaceCollections(ticks <-chan time.Time, replicas func() int64) {
 		case <-ticks:
 		}
 		metrics.Read(samples)
-		percent, giveBack := c.look(samples[0].Value.Uint64(), samples[1].Value.Uint64(), replicas())
+		now := load()
+		c.writing = now.Rounds != last.Rounds
+		last = now
+		percent, giveBack := c.look(samples[0].Value.Uint64(), samples[1].Value.Uint64(), now.Replicas)
 		if percent != 0 {
 			gogc.set(percent)
 		}

@@ -53,16 +53,18 @@ func TestCostlyCollectionsGetRoom(t *testing.T) {
 		cost      float64
 		perSecond uint64
 		seconds   int
+		writing   bool
 		percent   int // the last that is set
 	}{
-		{"cheap collections", 0.005, 4 * mb, 120, calmPercent},
-		{"slow partitions", 0.06, 4 * mb, 120, 149},
-		{"at most the headroom", 1, 4 * mb, 120, 200},
-		{"an idle node", 0.06, 64 << 10, 120, calmPercent},
-		{"one scrape of the metrics", 1, 6 * mb, 2, calmPercent},
-		{"frequent scrapes", 0.2, 2 * mb, 120, calmPercent},
+		{"cheap collections", 0.005, 4 * mb, 120, true, calmPercent},
+		{"slow partitions", 0.06, 4 * mb, 120, true, 149},
+		{"very slow partitions", 0.2, mb, 120, true, 124},
+		{"at most the headroom", 1, 4 * mb, 120, true, 200},
+		{"a few records", 0.06, 64 << 10, 120, true, calmPercent},
+		{"one scrape of the metrics", 1, 6 * mb, 2, true, calmPercent},
+		{"frequent scrapes of an idle node", 0.2, 4 * mb, 120, false, calmPercent},
 	} {
-		c, gogc := collections{cost: load.cost}, calmPercent
+		c, gogc := collections{cost: load.cost, writing: load.writing}, calmPercent
 		run := func(perSecond uint64, seconds int) {
 			for range seconds {
 				percent, _ := c.look(c.allocated+perSecond, live, 0)
@@ -117,11 +119,11 @@ func TestHeadroomFollowsCollections(t *testing.T) {
 		}
 	}
 	ticks, last := make(chan time.Time), make(chan bool, 1)
-	go spaceCollections(ticks, func() int64 {
+	go spaceCollections(ticks, func() Load {
 		if <-last {
 			runtime.Goexit() // it has no other end
 		}
-		return 0
+		return Load{}
 	})
 	tick := func(isLast bool) { last <- isLast; ticks <- time.Time{} }
 	defer tick(true)
