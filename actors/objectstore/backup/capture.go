@@ -83,16 +83,16 @@ func (w *worker) giveUp(s *share, p *partition) {
 // confirmAndFlush confirms the leaders of all captures, each in the epoch of its position, and has the positions flushed.
 func (w *worker) confirmAndFlush(s *share, then func()) {
 	parts := slices.DeleteFunc(slices.Clone(s.pinned), func(p *partition) bool { return p.confirmed || p.err != nil })
-	var from func(rest []*partition)
-	from = func(rest []*partition) {
-		if len(rest) == 0 {
-			w.stage(s, message.CaptureFlush, then)
-			return
-		}
-		n := min(len(rest), confirmAtOnce)
-		w.await(s, rest[:n], func(p *partition, done func()) {
-			w.confirm(s, p, kafka.LeaderEpoch(p.captured.Term), done)
-		}, func() { from(rest[n:]) })
+	w.confirmInBatches(s, parts, func() { w.stage(s, message.CaptureFlush, then) })
+}
+
+func (w *worker) confirmInBatches(s *share, parts []*partition, then func()) {
+	if len(parts) == 0 {
+		then()
+		return
 	}
-	from(parts)
+	n := min(len(parts), confirmAtOnce)
+	w.await(s, parts[:n], func(p *partition, done func()) {
+		w.confirm(s, p, kafka.LeaderEpoch(p.captured.Term), done)
+	}, func() { w.confirmInBatches(s, parts[n:], then) })
 }
