@@ -18,7 +18,7 @@ tasks:
     desc: renews cmd/chronik-server/cluster.pgo, the CPU profile that guides the compiler (two minutes)
     cmds:
       - rm -rf .cache/pgo
-      - CHRONIK_BENCH_ROWS=replicated-clients,cluster CHRONIK_BENCH_SIDES=chronik,release CHRONIK_BENCH_ROUNDS=1 CHRONIK_BENCH_SECONDS=12 CHRONIK_BENCH_PROFILES=$PWD/.cache/pgo
+      - CHRONIK_BENCH_ROWS=keyed-rate,cluster CHRONIK_BENCH_SIDES=chronik CHRONIK_BENCH_ROUNDS=1 CHRONIK_BENCH_SECONDS=12 CHRONIK_BENCH_PROFILES=$PWD/.cache/pgo
         CHRONIK_SUITE=benchmark go test -count=1 -run '^TestBench$' -v ./cmd/e2e/bench
       - go tool pprof -proto -symbolize=none -output cmd/chronik-server/cluster.pgo .cache/pgo/*.pprof
 

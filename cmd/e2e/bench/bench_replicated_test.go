@@ -1,10 +1,6 @@
 package bench
 
-import (
-	"fmt"
-
-	"chronik/cmd/e2e"
-)
+import "fmt"
 
 const keyedRecords = "client --keys 100000 --record 1024 --consumers 1"
 
@@ -39,7 +35,8 @@ func keyedRateRow() experiment {
 		highest, misses := 0, 0
 		// One miss may be a stall of the disk.
 		for w.rate = 1250; misses < 2; w.rate += min(w.rate, 10_000) {
-			f := w.measure(r)
+			mode, args := w.arguments(w.rate)
+			f := r.load(mode, benchTopic, append(args, "--warm-up", "2s", "--duration", fmt.Sprintf("%ds", r.seconds(4)))...)
 			misses++
 			if f.P99 < maxP99 && w.keptUp(f) == nil {
 				highest, misses = w.rate, 0
@@ -52,9 +49,4 @@ func keyedRateRow() experiment {
 		lines: []benchLine{turn.line(figure).againstKafka().atLeast(1)},
 		method: "The same keyed records, with one cluster under load at a time. The rate doubles from 1,250 to 10,000, " +
 			"and then rises by 10,000, until two rates in a row miss the bound. Each lasts 4 s after a warm-up of 2 s."}
-}
-
-func (w clientWorkload) measure(r *turnRun) e2e.Figures {
-	mode, args := w.arguments(w.rate)
-	return r.load(mode, benchTopic, append(args, "--warm-up", "2s", "--duration", fmt.Sprintf("%ds", r.seconds(4)))...)
 }
