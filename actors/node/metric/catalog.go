@@ -149,7 +149,7 @@ var catalog = []section{
 	{"Reading tiered data", []family{
 		{"chronik_remote_fetch_bytes_total", Counter, "", "Bytes of tiered batches served to readers."},
 		{"chronik_remote_fetch_throttled_total", Counter, "",
-			"Reads held back by remote.log.manager.fetch.max.bytes.per.second."},
+			"Reads held back by remote.log.manager.fetch.max.bytes.per.second, or in favor of producers."},
 		{"chronik_remote_downloads_total", Counter, "", "Downloads of tiered data, indexes included."},
 		{"chronik_remote_download_bytes_total", Counter, "", "Bytes of tiered data downloaded and verified."},
 		{"chronik_remote_download_errors_total", Counter, "cause",

@@ -57,6 +57,7 @@ type waiter struct {
 func NewReader(node *actors.Node) func() actor.Actor {
 	counter, box := node.Metrics.GetOrCreateCounter, node.NewBox()
 	r := &Reader{node: node, box: box, logs: loglimit.Limiter{Burst: logBurst}, broken: unreadable{node: node, box: box},
+		turns:         newTurns(),
 		startEnds:     node.Env.Clock.Monotonic() + ownerCheckTime,
 		served:        counter("chronik_remote_fetch_bytes_total"),
 		throttled:     counter("chronik_remote_fetch_throttled_total"),
@@ -125,9 +126,6 @@ func (r *Reader) retry(ctx actor.Context, which func(*waiter) bool) {
 func (r *Reader) overRate() bool { return r.throttle.exceeded(&r.node.Config().RemoteFetch, r.now) }
 
 func (r *Reader) await(ctx actor.Context, m *message.AwaitRemote) {
-	if m.Wait <= 0 && r.overRate() { // a fetch asks without waiting first
-		r.throttled.Inc()
-	}
 	r.wait(ctx, m.PID, m.Wait, func(ctx actor.Context, last bool) (on *entry, done bool) {
 		r.group = m.Range.Group
 		out := &message.RemoteReady{Answered: message.Answered{Token: m.Token}, Throttled: r.overRate()}
@@ -137,9 +135,14 @@ func (r *Reader) await(ctx actor.Context, m *message.AwaitRemote) {
 				r.readAhead(&m.Range, on)
 			}
 		}
-		if out.Ready && r.awaitsTurn(ctx, m.PID) {
-			on = nextTurn
-			out.Ready, out.Throttled = false, true
+		if out.Ready {
+			out.Ready = r.admit(ctx, m.PID.GetId())
+			if !out.Ready {
+				on, out.Throttled = nextTurn, true
+			}
+		}
+		if m.Wait <= 0 && out.Throttled { // a fetch asks without waiting first
+			r.throttled.Inc()
 		}
 		if done = last || out.Ready || out.Err != nil; done {
 			m.Send(ctx, out)

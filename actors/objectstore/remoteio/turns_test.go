@@ -1,6 +1,7 @@
 package remoteio
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -11,8 +12,8 @@ import (
 	"chronik/actors/node/background"
 )
 
-// Readers that find everything in the cache would otherwise take all CPU time from producers.
-func TestReadersTakeTurnsBesideCommits(t *testing.T) {
+// cachedBesideCommits returns a range that is in the cache of a node whose commits are slow.
+func cachedBesideCommits(t *testing.T) (*fixture, message.RemoteRange) {
 	f := newFixture(t)
 	_, list := smallLog(f)
 	f.await(rangeOf(list, 0))
@@ -20,12 +21,18 @@ func TestReadersTakeTurnsBesideCommits(t *testing.T) {
 		f.download()
 	}
 	f.Node.Background.Committed(f.Monotonic(), longCommit, 0)
+	return f, rangeOf(list, 0)
+}
+
+// Readers that find everything in the cache would otherwise take all CPU time from producers.
+func TestReadersTakeTurnsBesideCommits(t *testing.T) {
+	f, cached := cachedBesideCommits(t)
 	owe := func() { f.Node.Pace(background.RemoteSend, 32<<20) } // about 100 ms at the floor
 	owe()
 	f.Mail = nil
 	for token, reader := range []string{"a", "b", "a", "c"} {
 		to := message.ReplyTo{PID: actor.NewPID("here", reader), Token: uint64(token)}
-		f.send(&message.AwaitRemote{ReplyTo: to, Range: rangeOf(list, 0), Wait: time.Minute})
+		f.send(&message.AwaitRemote{ReplyTo: to, Range: cached, Wait: time.Minute})
 	}
 	for _, want := range [][]uint64{{0, 2}, {1}, {3}} {
 		began := f.Passed
@@ -46,6 +53,46 @@ func TestReadersTakeTurnsBesideCommits(t *testing.T) {
 	}
 }
 
+// A fetch does not wait if its client says so, or if another partition has records.
+func TestReaderThatCannotWaitGetsItsTurns(t *testing.T) {
+	const others, fetchEvery, responseSize = 6, 97 * time.Millisecond, 50 << 20
+	for _, wait := range []time.Duration{0, fetchEvery / 2} {
+		f, cached := cachedBesideCommits(t)
+		f.Node.Rounds.Store(1) // a sync that never ends holds the rate at its floor
+		f.Node.Pace(background.RemoteSend, responseSize)
+		f.Mail = nil
+		fetch := func(reader uint64, wait time.Duration) {
+			to := message.ReplyTo{PID: actor.NewPID("here", fmt.Sprint(reader)), Token: reader}
+			f.send(&message.AwaitRemote{ReplyTo: to, Range: cached, Wait: wait})
+		}
+		for reader := range uint64(others) {
+			fetch(reader, time.Minute)
+		}
+		var served [others + 1]int
+		for passed := time.Duration(0); passed < 20*time.Second; passed += turnLength {
+			if passed%fetchEvery == 0 {
+				fetch(others, wait)
+			}
+			f.pass(turnLength)
+			replies := f.Mail
+			f.Mail = nil
+			for _, m := range replies {
+				r := m.(*message.RemoteReady)
+				if r.Ready {
+					served[r.Token]++
+					f.Node.Pace(background.RemoteSend, responseSize)
+				}
+				if r.Token < others {
+					fetch(r.Token, time.Minute)
+				}
+			}
+		}
+		if least, most := slices.Min(served[:]), slices.Max(served[:]); least == 0 || most > least*3/2 {
+			t.Errorf("the last reader waits for %v: responses by reader: %v", wait, served)
+		}
+	}
+}
+
 func TestReadsAreChargedToTheScheduler(t *testing.T) {
 	f := newFixture(t)
 	_, list := smallLog(f)
@@ -56,6 +103,9 @@ func TestReadsAreChargedToTheScheduler(t *testing.T) {
 	}
 	if r := request[message.RemoteReady](f, &message.AwaitRemote{ReplyTo: replyTo, Range: rangeOf(list, 0)}); r.Ready || !r.Throttled {
 		t.Errorf("after many reads at once: %+v", r)
+	}
+	if n := f.Node.Metrics.GetOrCreateCounter("chronik_remote_fetch_throttled_total").Get(); n != 1 {
+		t.Errorf("%d fetches count as throttled", n)
 	}
 }
 
