@@ -40,7 +40,7 @@
 //  10. A quiesced group is not ticked (quiesce.go): a leader quiesces when all replicas that can be reached have
 //     the whole log, and no read is unconfirmed. Unless it is busy, it does so at its first idle tick. Any message
 //     wakes a replica, except a late heartbeat response or an append from its leader, so a quiesced follower may hold
-//     uncommitted entries. Losing the link to a member also wakes it. A woken leader skips at most one tick.
+//     uncommitted entries. Losing the link to a member also wakes it. A woken leader may ignore its first Tick.
 //
 //  11. After a leader's death the other voters campaign one after the other (election.go). None campaigns
 //     while an election in which it voted may still succeed; how long that is depends on how long votes

@@ -179,7 +179,12 @@ func (g *Group) Tick(ctx actor.Context, n int) {
 	if g.first && !g.stranded() {
 		g.campaignFirst()
 	}
-	if g.rest.quiesced || g.quiesce(n) || g.skipsTick() {
+	if g.rest.quiesced || g.quiesce(n) {
+		return
+	}
+	justWoken := g.rest.unticked
+	g.rest.unticked = false
+	if justWoken && g.awaitsFirstCommit() {
 		return
 	}
 	for range n {

@@ -21,7 +21,7 @@ import (
 // group waits at all: for one that gets a record now and then, heartbeats would be most of that record's cost.
 const quietTicks = 4
 
-// A group is busy once busyAfter proposals or reads in a row have each come within busyInterval of the one before. At
+// A group is busy if its last busyAfter proposals or reads have each come within busyInterval of the one before. At
 // such intervals, quiescing and waking cost more than the heartbeats. One short interval is common in a slow group, too.
 const (
 	busyInterval = 200 * time.Millisecond
@@ -41,7 +41,6 @@ type quiescence struct {
 	warm     bool          // data was applied since the last Release
 	deferred bool          // nothing has happened since a deferred start
 	used     bool          // there was a proposal or a read since it last quiesced
-	busy     bool          // streak has reached busyAfter since it last quiesced
 	streak   uint8         // consecutive intervals below busyInterval, up to busyAfter
 	unticked bool          // of a leader: it has had no tick since it last quiesced
 	usedAt   time.Duration // when the last proposal or read came
@@ -85,7 +84,6 @@ func (g *Group) use() {
 	} else {
 		g.rest.streak = 0
 	}
-	g.rest.busy = g.rest.busy || g.rest.streak == busyAfter
 	g.rest.used, g.rest.usedAt = true, now
 }
 
@@ -107,8 +105,8 @@ func (g *Group) leavesToLeader(m *pb.Message) bool {
 }
 
 // appendsWhileQuiesced reports whether a follower can take a message without waking: it is an append from its leader,
-// whose link still stands in for heartbeats. At the leader's next tick comes either another last heartbeat, or a regular
-// one, which wakes the follower.
+// whose link still stands in for heartbeats. Within two of the leader's ticks comes either another last heartbeat, or a
+// regular one, which wakes the follower.
 func (g *Group) appendsWhileQuiesced(m *pb.Message) bool {
 	fromLeader := wal.ReplicaID(m.GetFrom()) == g.role.Leader && wal.Term(m.GetTerm()) == g.role.Term
 	return g.rest.quiesced && m.GetType() == pb.MsgApp && fromLeader
@@ -138,7 +136,7 @@ func (g *Group) quiesce(n int) bool {
 		return false
 	}
 	g.rest.quiet += n
-	stillBusy := g.rest.busy && g.rest.quiet < quietTicks
+	stillBusy := g.rest.streak == busyAfter && g.rest.quiet < quietTicks
 	if n == 0 || stillBusy || g.rn.Transferring() {
 		return false
 	}
@@ -152,18 +150,17 @@ func (g *Group) quiesce(n int) bool {
 		g.send(&pb.Message{Type: pb.MsgHeartbeat.Enum(), From: &from, To: &to, Term: &term, Index: &last, Commit: &last, Context: quiesceContext})
 	}
 	g.rest.quiet, g.rest.quiesced, g.rest.used = 0, true, false
-	g.rest.busy, g.rest.unticked = false, true
+	g.rest.unticked = true
 	g.NoteApplied()
 	g.shed()
 	return true
 }
 
-// skipsTick reports whether a leader ignores its first tick after waking, because the entry that woke it is not
-// committed yet. Heartbeats would tell the followers nothing new, and would wake them.
-func (g *Group) skipsTick() bool {
-	first := g.rest.unticked
-	g.rest.unticked = false
-	return first && g.Leading() && g.applied == g.noted && g.applied < g.rn.Last()
+// awaitsFirstCommit reports whether a leader has appended entries since it quiesced, and has committed none of them.
+// Heartbeats would then tell the followers nothing new, and would wake them.
+func (g *Group) awaitsFirstCommit() bool {
+	followersKnowCommit := g.applied == g.noted
+	return g.Leading() && followersKnowCommit && g.applied < g.rn.Last()
 }
 
 // settled reports whether this replica has nothing under way.

@@ -69,6 +69,7 @@ func TestMessagesPerRecord(t *testing.T) {
 		{workload{intervals: []time.Duration{2 * time.Second}}, slow},
 		{workload{intervals: []time.Duration{2 * time.Second}, slowDisks: true}, slow},
 		{workload{intervals: []time.Duration{tick, tick, 2 * time.Second}}, slow},
+		{workload{intervals: []time.Duration{tick, tick, tick, 3 * tick, 3 * tick}}, slow},
 		{workload{intervals: []time.Duration{tick}}, awake},
 	} {
 		if got := messagesPerRecord(t, c.load); !maps.Equal(got, c.want) {
