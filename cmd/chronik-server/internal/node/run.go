@@ -132,10 +132,10 @@ func (n *server) fatal(text string) {
 	os.Exit(term.ExitRefused)
 }
 
-// replicas returns how many partition replicas the node has.
+// load is zero until the node has started. It is safe for concurrent use.
 func (n *server) load() process.Load {
 	if h := n.started.Load(); h != nil {
-		return process.Load{Replicas: h.Node.Replicas.Load(), Rounds: h.Node.Rounds.Load()}
+		return process.Load{Replicas: h.Node.Replicas.Load(), LogActivity: h.Node.Rounds.Load()}
 	}
 	return process.Load{}
 }

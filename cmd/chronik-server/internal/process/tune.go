@@ -45,8 +45,8 @@ func TuneRuntime(load func() Load) {
 
 // Load is the state of a node that the pacing of garbage collections depends on.
 type Load struct {
-	Replicas int64
-	Rounds   uint64 // changes whenever the node writes to its log
+	Replicas    int64
+	LogActivity uint64 // changes whenever the node writes to its log
 }
 
 // sampleEvery is how many bytes are allocated for each sample of the heap profile. Every batch is copied to the
@@ -70,11 +70,11 @@ const (
 	// seconds in which it was not busy. Then its free memory is returned to the system.
 	busyFrom  = 8 << 20
 	calmAfter = 10
-	// A broker that allocates less also counts as busy if, for steadyAfter seconds, it writes to its log and collections
-	// at busyLeastPercent would take more than gcShare of a core, as with thousands of slow partitions. It gets enough
-	// room to keep them at that share, up to headroom. So this does not apply to a live heap of twice the headroom or
-	// more, nor to an idle node that is scraped often.
-	gcShare     = 0.005
+	// gcShare is the share of a core that collections should take. A broker whose collections at busyLeastPercent would
+	// take more, as with thousands of slow partitions, counts as busy too. It gets the room for that share, up to headroom.
+	gcShare = 0.005
+	// steadyAfter is for how many seconds the cost must be that high while the node writes to its log. An idle node
+	// stays calm however often it is scraped.
 	steadyAfter = 3
 	// busyLeastPercent is the lowest GOGC of a busy broker.
 	busyLeastPercent = 50
@@ -246,7 +246,7 @@ func spaceCollections(ticks <-chan time.Time, load func() Load) {
 		}
 		metrics.Read(samples)
 		now := load()
-		c.writing = now.Rounds != last.Rounds
+		c.writing = now.LogActivity != last.LogActivity
 		last = now
 		percent, giveBack := c.look(samples[0].Value.Uint64(), samples[1].Value.Uint64(), now.Replicas)
 		if percent != 0 {
