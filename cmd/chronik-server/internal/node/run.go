@@ -135,7 +135,8 @@ func (n *server) fatal(text string) {
 // load is zero until the node has started. It is safe for concurrent use.
 func (n *server) load() process.Load {
 	if h := n.started.Load(); h != nil {
-		return process.Load{Replicas: h.Node.Replicas.Load(), LogActivity: h.Node.Rounds.Load()}
+		return process.Load{Replicas: h.Node.Replicas.Load(), Memory: h.Node.Budget.Memory(),
+			LogActivity: h.Node.Rounds.Load()}
 	}
 	return process.Load{}
 }

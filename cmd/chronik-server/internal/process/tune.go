@@ -46,6 +46,7 @@ func TuneRuntime(load func() Load) {
 // Load is the state of a node that the pacing of garbage collections depends on.
 type Load struct {
 	Replicas    int64
+	Memory      int64  // its budget in bytes
 	LogActivity uint64 // changes whenever the node writes to its log
 }
 
@@ -71,10 +72,12 @@ const (
 	busyFrom  = 8 << 20
 	calmAfter = 10
 	// gcShare is the share of a core that collections should take. A broker whose collections at busyLeastPercent would
-	// take more, as with thousands of slow partitions, counts as busy too. It gets the room for that share, up to headroom.
-	gcShare = 0.005
-	// steadyAfter is for how many seconds the cost must be that high while the node writes to its log. An idle node
-	// stays calm however often it is scraped.
+	// take more, as with thousands of slow partitions, counts as busy too. It gets the room for that share, up to headroom
+	// and to one part in memoryParts of its memory.
+	gcShare     = 0.005
+	memoryParts = 16
+	// steadyAfter is for how many seconds the cost must be that high while the node writes to its log. A node that
+	// writes nothing stays calm however often it is scraped.
 	steadyAfter = 3
 	// busyLeastPercent is the lowest GOGC of a busy broker.
 	busyLeastPercent = 50
@@ -109,6 +112,7 @@ type collections struct {
 	rate        float64 // moving average of the bytes allocated in a second
 	cost        float64 // CPU seconds of a recent collection
 	writing     bool    // the node wrote to its log in the last second
+	memory      uint64  // the node's budget
 	costly      int     // consecutive seconds in which collections would have exceeded gcShare
 	roomHeld    int     // busy seconds for which room stays, even if less would do
 }
@@ -118,7 +122,7 @@ type collections struct {
 func (c *collections) neededRoom(allocated, live uint64) uint64 {
 	c.rate += (float64(min(allocated, busyFrom)) - c.rate) / 8
 	sustained := min(c.rate, float64(allocated)) // neither a burst nor a load that has ended
-	room := min(uint64(sustained*c.cost/gcShare), headroom)
+	room := min(uint64(sustained*c.cost/gcShare), headroom, c.memory/memoryParts)
 	c.costly++
 	if !c.writing || room <= max(live, leastLive)*busyLeastPercent/100 {
 		c.costly = 0
@@ -247,6 +251,7 @@ func spaceCollections(ticks <-chan time.Time, load func() Load) {
 		metrics.Read(samples)
 		now := load()
 		c.writing = now.LogActivity != last.LogActivity
+		c.memory = uint64(now.Memory)
 		last = now
 		percent, giveBack := c.look(samples[0].Value.Uint64(), samples[1].Value.Uint64(), now.Replicas)
 		if percent != 0 {

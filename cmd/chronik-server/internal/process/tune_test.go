@@ -64,7 +64,7 @@ func TestCostlyCollectionsGetRoom(t *testing.T) {
 		{"one scrape of the metrics", 1, 6 * mb, 2, true, calmPercent},
 		{"frequent scrapes of an idle node", 0.2, 4 * mb, 120, false, calmPercent},
 	} {
-		c, gogc := collections{cost: load.cost, writing: load.writing}, calmPercent
+		c, gogc := collections{cost: load.cost, writing: load.writing, memory: 1 << 30}, calmPercent
 		run := func(perSecond uint64, seconds int) {
 			for range seconds {
 				percent, _ := c.look(c.allocated+perSecond, live, 0)
@@ -79,6 +79,16 @@ func TestCostlyCollectionsGetRoom(t *testing.T) {
 		if gogc != calmPercent {
 			t.Errorf("%s: GOGC is %d after the load", load.name, gogc)
 		}
+	}
+}
+
+func TestRoomFitsSmallBudget(t *testing.T) {
+	c := collections{cost: 1, writing: true, memory: 128 << 20}
+	for range 60 {
+		c.look(c.allocated+4<<20, leastLive, 0)
+	}
+	if c.room != 8<<20 {
+		t.Errorf("%d MiB of room with 128 MiB of memory", c.room>>20)
 	}
 }
 
