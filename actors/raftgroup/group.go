@@ -182,9 +182,9 @@ func (g *Group) Tick(ctx actor.Context, n int) {
 	if g.rest.quiesced || g.quiesce(n) {
 		return
 	}
-	justWoken := g.rest.unticked
-	g.rest.unticked = false
-	if justWoken && g.awaitsFirstCommit() {
+	skippable := g.rest.skippable
+	g.rest.skippable = false
+	if skippable && g.awaitsFirstCommit() {
 		return
 	}
 	for range n {

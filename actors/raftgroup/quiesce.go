@@ -37,15 +37,15 @@ var quiesceContext = []byte("quiesce")
 
 // quiescence is a replica's part in this.
 type quiescence struct {
-	quiesced bool
-	warm     bool          // data was applied since the last Release
-	deferred bool          // nothing has happened since a deferred start
-	used     bool          // there was a proposal or a read since it last quiesced
-	streak   uint8         // consecutive intervals below busyInterval, up to busyAfter
-	unticked bool          // of a leader: it has had no tick since it last quiesced
-	usedAt   time.Duration // when the last proposal or read came
-	quiet    int           // ticks without anything to do, of a leader
-	asked    *pb.Message   // the leader's last heartbeat, to be agreed to when what came before it is done
+	quiesced  bool
+	warm      bool          // data was applied since the last Release
+	deferred  bool          // nothing has happened since a deferred start
+	used      bool          // there was a proposal or a read since it last quiesced
+	streak    uint8         // consecutive intervals below busyInterval, up to busyAfter
+	skippable bool          // of a leader: its next tick is the first since it quiesced
+	usedAt    time.Duration // when the last proposal or read came
+	quiet     int           // ticks without anything to do, of a leader
+	asked     *pb.Message   // the leader's last heartbeat, to be agreed to when what came before it is done
 }
 
 // Quiesced reports whether the group is quiesced: Raft's clock stands still.
@@ -150,7 +150,7 @@ func (g *Group) quiesce(n int) bool {
 		g.send(&pb.Message{Type: pb.MsgHeartbeat.Enum(), From: &from, To: &to, Term: &term, Index: &last, Commit: &last, Context: quiesceContext})
 	}
 	g.rest.quiet, g.rest.quiesced, g.rest.used = 0, true, false
-	g.rest.unticked = true
+	g.rest.skippable = true
 	g.NoteApplied()
 	g.shed()
 	return true

@@ -31,11 +31,13 @@ var idleMutants = []mutant{
 	{"LAZY", "a group quiesces with a read unconfirmed", "actors/raftgroup/quiesce.go",
 		"reading := g.read < g.reads", "reading := false", quiesceTests},
 	{"LAZY", "a leader skips all ticks while an entry is uncommitted", "actors/raftgroup/group.go",
-		"\tg.rest.unticked = false\n", "", quiesceTests},
+		"\tg.rest.skippable = false\n", "", quiesceTests},
 	{"LAZY", "a leader skips the tick that announces a commit", "actors/raftgroup/quiesce.go",
 		"g.applied == g.noted", "true", quiesceTests},
 	{"LAZY", "a tiered fetch that cannot wait never gets a turn", "actors/objectstore/remoteio/turns.go",
-		"if len(r.waiters) < waiting {", "if len(r.waiters) <= waiting {", []string{"-count=1 -run Turns ./actors/objectstore/remoteio"}},
+		"len(t.granted) >= maxUnusedTurns", "true", turnTests},
+	{"LAZY", "a tiered reader keeps its turn for good", "actors/objectstore/remoteio/read.go",
+		"r.turns.end(m.PID.GetId())", "", turnTests},
 	{"LAZY", "no message of its leader wakes a follower", "actors/raftgroup/quiesce.go",
 		"m.GetType() == pb.MsgApp && fromLeader", "fromLeader", quiesceTests},
 	{"LAZY", "a follower that disagrees stays quiesced", "actors/raftgroup/quiesce.go",
@@ -43,6 +45,8 @@ var idleMutants = []mutant{
 	{"LAZY", "a follower that applies records gets no tick", "actors/replica/quiesce.go",
 		"case changed, r.g.Written() && !r.restsWritten:", "case changed:", quiesceTests},
 }
+
+var turnTests = []string{"-count=1 -run Turns ./actors/objectstore/remoteio"}
 
 var quiesceTests = []string{"-count=1 -run Quiesced|Awake|SlowRecord ./actors/raftgroup/simtest ./actors/replica/simtest"}
 

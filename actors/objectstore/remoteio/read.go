@@ -200,6 +200,7 @@ func (r *Reader) read(m *message.ReadRemote) *message.ColdRead {
 	}
 	if size > 0 {
 		r.detach(out, size)
+		r.turns.end(m.PID.GetId())
 	}
 	return out
 }

@@ -1,7 +1,6 @@
 package remoteio
 
 import (
-	"maps"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -11,15 +10,14 @@ import (
 )
 
 // While the scheduler of background work delays responses, readers take turns. They wait in AwaitRemote, where a
-// fetch holds no memory yet. A turn answers all requests of one connection, so that a fetch gets all its partitions.
-// A connection keeps its place between fetches, because some fetches wait only briefly, or not at all.
+// fetch holds no memory yet. A turn covers all requests of one connection, so that a fetch gets all its partitions.
+// A connection keeps its place in the queue, and then its turn, until it reads. Some fetches wait only briefly, or
+// not at all, and the next one may come much later.
 const (
-	// turnLength is how long a reader has for its reads before the pause that they cause is looked up.
-	turnLength = time.Millisecond
-	// A reader without a waiting request may claim its turn within claimWithin. The turn then lasts for claimedFor,
-	// since the requests of one fetch arrive one by one.
-	claimWithin = 5 * time.Second
-	claimedFor  = 10 * time.Millisecond
+	// turnGap is how long a reader has for its reads before the pause that they cause is looked up.
+	turnGap = time.Millisecond
+	// maxUnusedTurns bounds the turns of readers that have gone away. At that number, all unused turns are dropped.
+	maxUnusedTurns = 10_000
 )
 
 // nextTurn is a placeholder for waiter.on: the request waits for its turn, and needs no retry at each tick.
@@ -27,26 +25,25 @@ var nextTurn = &entry{state: loading}
 
 // turns identifies readers by the ids of their actors.
 type turns struct {
-	queue   []string // at most maxWaiters
+	queue   []string // beyond maxWaiters, readers are not queued
 	queued  map[string]bool
-	granted map[string]time.Duration // when each turn ends
+	granted map[string]bool // readers whose turn is unused
 	timer   ask.Handle
 }
 
 func newTurns() turns {
-	return turns{queued: map[string]bool{}, granted: map[string]time.Duration{}}
+	return turns{queued: map[string]bool{}, granted: map[string]bool{}}
 }
+
+// end is called when a reader has received records.
+func (t *turns) end(reader string) { delete(t.granted, reader) }
 
 // admit lets a reader have cached data if responses are not delayed, or if it has a turn. Otherwise it queues the
 // reader and returns false.
 func (r *Reader) admit(ctx actor.Context, reader string) bool {
 	t := &r.turns
-	if end := t.granted[reader]; r.now < end {
-		t.granted[reader] = min(end, r.now+claimedFor)
-		return true
-	}
 	pause := r.node.Pace(background.RemoteSend, 0)
-	if pause <= 0 {
+	if pause <= 0 || t.granted[reader] {
 		return true
 	}
 	if !t.queued[reader] && len(t.queue) < maxWaiters {
@@ -62,20 +59,18 @@ func (r *Reader) admit(ctx actor.Context, reader string) bool {
 // giveTurn grants a turn to the reader that has waited longest, and plans the next turn.
 func (r *Reader) giveTurn(ctx actor.Context) {
 	t := &r.turns
-	maps.DeleteFunc(t.granted, func(_ string, end time.Duration) bool { return end <= r.now })
 	if len(t.queue) == 0 {
 		return
+	}
+	if len(t.granted) >= maxUnusedTurns {
+		clear(t.granted)
 	}
 	reader := t.queue[0]
 	t.queue = t.queue[1:]
 	delete(t.queued, reader)
-	t.granted[reader] = r.now + claimWithin
-	waiting := len(r.waiters)
+	t.granted[reader] = true
 	r.retry(ctx, func(w *waiter) bool { return w.on == nextTurn && w.from.GetId() == reader })
-	if len(r.waiters) < waiting { // it has used its turn
-		delete(t.granted, reader)
-	}
-	t.timer = r.box.After(turnLength, func() {
+	t.timer = r.box.After(turnGap, func() {
 		t.timer = r.box.After(r.node.Pace(background.RemoteSend, 0), func() { r.giveTurn(ctx) })
 	})
 }

@@ -37,7 +37,7 @@ func TestReadersTakeTurnsBesideCommits(t *testing.T) {
 	for _, want := range [][]uint64{{0, 2}, {1}, {3}} {
 		began := f.Passed
 		for len(f.Mail) == 0 && f.Passed-began < time.Second {
-			f.pass(turnLength / 2)
+			f.pass(turnGap / 2)
 		}
 		var got []uint64
 		for _, m := range f.Mail {
@@ -53,42 +53,63 @@ func TestReadersTakeTurnsBesideCommits(t *testing.T) {
 	}
 }
 
+// servedBesideBusyReaders counts the responses of some readers that fetch all the time, and then of one that fetches at
+// an interval. The broker waits on that one's request for longer than its fetch does.
+func servedBesideBusyReaders(t *testing.T, interval, wait time.Duration) (busy []int, last int) {
+	const others, responseSize = 6, 50 << 20
+	f, cached := cachedBesideCommits(t)
+	f.Node.Rounds.Store(1) // a sync that never ends holds the rate at its floor
+	f.Node.Pace(background.RemoteSend, responseSize)
+	f.Mail = nil
+	address := func(reader uint64) message.ReplyTo {
+		return message.ReplyTo{PID: actor.NewPID("here", fmt.Sprint(reader)), Token: reader}
+	}
+	fetch := func(reader uint64, wait time.Duration) {
+		f.send(&message.AwaitRemote{ReplyTo: address(reader), Range: cached, Wait: wait})
+	}
+	for reader := range uint64(others) {
+		fetch(reader, time.Minute)
+	}
+	var served [others + 1]int
+	for passed := time.Duration(0); passed < time.Minute; passed += turnGap {
+		if passed%interval == 0 {
+			fetch(others, 2*wait)
+		}
+		f.pass(turnGap)
+		replies := f.Mail
+		f.Mail = nil
+		for _, m := range replies {
+			r, ok := m.(*message.RemoteReady)
+			if !ok {
+				continue
+			}
+			busy := r.Token < others
+			if r.Ready && (busy || passed%interval <= wait) {
+				served[r.Token]++
+				f.send(&message.ReadRemote{ReplyTo: address(r.Token), Range: cached, MinOne: true})
+				f.Node.Pace(background.RemoteSend, responseSize)
+			}
+			if busy {
+				fetch(r.Token, time.Minute)
+			}
+		}
+	}
+	return served[:others], served[others]
+}
+
 // A fetch does not wait if its client says so, or if another partition has records.
 func TestReaderThatCannotWaitGetsItsTurns(t *testing.T) {
-	const others, fetchEvery, responseSize = 6, 97 * time.Millisecond, 50 << 20
-	for _, wait := range []time.Duration{0, fetchEvery / 2} {
-		f, cached := cachedBesideCommits(t)
-		f.Node.Rounds.Store(1) // a sync that never ends holds the rate at its floor
-		f.Node.Pace(background.RemoteSend, responseSize)
-		f.Mail = nil
-		fetch := func(reader uint64, wait time.Duration) {
-			to := message.ReplyTo{PID: actor.NewPID("here", fmt.Sprint(reader)), Token: reader}
-			f.send(&message.AwaitRemote{ReplyTo: to, Range: cached, Wait: wait})
+	const often = 97 * time.Millisecond
+	for _, wait := range []time.Duration{0, often / 3} {
+		busy, last := servedBesideBusyReaders(t, often, wait)
+		if fair := slices.Max(busy); last < fair*2/3 || last > fair*3/2 {
+			t.Errorf("with a wait of %v: %d responses, beside %v", wait, last, busy)
 		}
-		for reader := range uint64(others) {
-			fetch(reader, time.Minute)
-		}
-		var served [others + 1]int
-		for passed := time.Duration(0); passed < 20*time.Second; passed += turnLength {
-			if passed%fetchEvery == 0 {
-				fetch(others, wait)
-			}
-			f.pass(turnLength)
-			replies := f.Mail
-			f.Mail = nil
-			for _, m := range replies {
-				r := m.(*message.RemoteReady)
-				if r.Ready {
-					served[r.Token]++
-					f.Node.Pace(background.RemoteSend, responseSize)
-				}
-				if r.Token < others {
-					fetch(r.Token, time.Minute)
-				}
-			}
-		}
-		if least, most := slices.Min(served[:]), slices.Max(served[:]); least == 0 || most > least*3/2 {
-			t.Errorf("the last reader waits for %v: responses by reader: %v", wait, served)
+	}
+	// Each fetch either joins the queue or uses a turn.
+	for _, wait := range []time.Duration{0, 800 * time.Millisecond} {
+		if busy, last := servedBesideBusyReaders(t, 6*time.Second, wait); last < 5 {
+			t.Errorf("with a wait of %v: %d of 10 fetches were served, beside %v", wait, last, busy)
 		}
 	}
 }
