@@ -268,7 +268,7 @@ func (f *flushing) written(ctx actor.Context, v *view, m *message.SegmentWritten
 func (r *Replica) compact() {
 	var keep, limit int64
 	upTo := r.log.flushedTo.Index
-	// In a quiesced group, all that can be reached have the whole log, except for appends in flight.
+	// In a quiesced group, all reachable replicas have the whole log, except for appends in flight.
 	mayLack := func(p raftnode.Peer) bool { return p.ID != r.self() && (!r.g.Quiesced() || r.o.Node.Link(p.ID) == nil) }
 	if slices.ContainsFunc(r.g.Node().Peers(), mayLack) {
 		all := min(keepBudget, r.o.Node.Budget.Kept())

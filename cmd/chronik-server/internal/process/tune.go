@@ -46,7 +46,7 @@ func TuneRuntime(load func() Load) {
 // Load is the state of a node that the pacing of garbage collections depends on.
 type Load struct {
 	Replicas    int64
-	Memory      int64  // its budget in bytes
+	Memory      int64  // the node's memory budget in bytes
 	LogActivity uint64 // changes whenever the node writes to its log
 }
 
@@ -72,9 +72,9 @@ const (
 	busyFrom  = 8 << 20
 	calmAfter = 10
 	// gcShare is the share of a core that collections should take. A broker whose collections at busyLeastPercent would
-	// take more, as with thousands of slow partitions, counts as busy too. It gets the room for that share, up to headroom
-	// and to one part in memoryParts of its memory.
-	gcShare     = 0.005
+	// take more, as with thousands of slow partitions, counts as busy too. It gets the room for that share, up to headroom.
+	gcShare = 0.005
+	// That room is also limited to the memory budget divided by memoryParts.
 	memoryParts = 16
 	// steadyAfter is for how many seconds the cost must be that high while the node writes to its log. A node that
 	// writes nothing stays calm however often it is scraped.
