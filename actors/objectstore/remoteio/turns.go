@@ -10,9 +10,9 @@ import (
 )
 
 // While the scheduler of background work delays responses, readers take turns. They wait in AwaitRemote, where a
-// fetch holds no memory yet. A turn covers all requests of one connection, so that a fetch gets all its partitions.
-// A connection keeps its place in the queue, and then its turn, until it reads. Some fetches wait only briefly, or
-// not at all, and the next one may come much later.
+// fetch holds no memory yet. A turn answers each AwaitRemote of one connection, and ReadRemote needs no turn, so a
+// fetch gets all its partitions. A connection keeps its place in the queue, and then its turn, until it reads. Some
+// fetches wait only briefly, or not at all, and the next one may come much later.
 const (
 	// turnGap is how long a reader has for its reads before the pause that they cause is looked up.
 	turnGap = time.Millisecond
