@@ -29,6 +29,9 @@ type view struct {
 // view is inlined, so that the view stays on the caller's stack.
 func (r *Replica) view() *view { return r.fill(&view{}) }
 
+// fill must not be inlined. A profile-guided build would do that, and view would then be too large to inline.
+//
+//go:noinline
 func (r *Replica) fill(v *view) *view {
 	role := r.g.Role()
 	v.o, v.log, v.cfg, v.now = &r.o, &r.log, r.cfg, r.now
