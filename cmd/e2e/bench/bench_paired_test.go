@@ -22,8 +22,7 @@ const (
 	leastWarmUp, mostWarmUp = 10 * time.Second, 2 * time.Minute
 
 	// Beyond kafkaPartitions, Kafka may fall behind on a small machine. Such rows also show what it has acknowledged.
-	// Beyond kafkaMostPartitions, its producers time out on two CPUs.
-	kafkaPartitions, kafkaMostPartitions = 1000, 2000
+	kafkaPartitions = 1000
 
 	figureAcknowledged = "acknowledged per second"
 	ofChronik          = " of Chronik"
@@ -162,9 +161,6 @@ func pairedRow(name string, nodes int, method string, workloads []clientWorkload
 	e := experiment{name: name, nodes: nodes, paired: true, once: true, optional: nodes > 1, method: method + " " + pairedMethod}
 	for _, w := range workloads {
 		for _, side := range baselines {
-			if side == sideKafka && w.partitions > kafkaMostPartitions {
-				continue
-			}
 			turn := w.pairedTurn(side)
 			e.turns = append(e.turns, turn)
 			cpu := turn.pairedLine(figureCPUEach)

@@ -34,8 +34,8 @@ func benchRows() []experiment {
 		smallBatchRows(), clientsRow(), syncProducerRow(), openLoopRow(), consumeRow(), // these share a warm Kafka
 		neighboursRow(), replicaMoveRow(), uploadRow(), manyReadersRow(), oneReaderRow(), backupRateRow(),
 		tablesRow(), cloudRow(), singleActorsRow(), writeAmplificationRow(), diskThroughputRow(), manyPartitionsRow(),
-		startUpRow(), clusterRow(), replicatedClientsRow(), keyedRateRow(), slowPartitionsRow(), tableBacklogRow(),
-		linkCopyRow(), linkLagRow(), linkLimitsRow(), linkIdleRow()}
+		startUpRow(), clusterRow(), replicatedClientsRow(), keyedRateRow(), slowPartitionsRow(), slowKafkaRow(),
+		tableBacklogRow(), linkCopyRow(), linkLagRow(), linkLimitsRow(), linkIdleRow()}
 }
 
 // line returns a line with one figure of a turn of Chronik.
