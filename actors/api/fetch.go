@@ -70,6 +70,7 @@ type fetchCall struct {
 	waiting   int           // replicas that have not replied yet
 	parked    bool
 	undelayed bool   // delivery.delay.ms does not apply
+	rack      string // see readRack
 	ending    uint64 // token of the message with which finishSoon ends the wait
 	done      bool
 	downloads bool     // the deadline is that of remote.fetch.max.wait.ms
@@ -87,6 +88,7 @@ func fetch(c *Call) {
 	req := c.Request.(*kmsg.FetchRequest)
 	f := &fetchCall{Call: c, req: req, im: c.Image()}
 	f.undelayed = f.ignoresDelay()
+	f.rack = f.readRack()
 	f.limit = max(int(req.MaxBytes), 0)
 	if most := c.Config().FetchMaxBytes; most > 0 {
 		f.limit = min(f.limit, most)
@@ -177,25 +179,24 @@ func (f *fetchCall) resolve(p *fetchPart) {
 	if p.code == kerror.None && f.refusesDelayed(p.topic) {
 		p.code = kerror.TopicAuthorizationFailed
 	}
-	if p.code == kerror.None && f.req.Version >= 11 && f.req.Rack != "" && f.Config().RackAwareReads {
+	if p.code == kerror.None && f.rack != "" {
 		p.nearby = f.nearby(p)
 	}
 }
 
 // nearby returns an in-sync replica in the consumer's rack, if this node leads the partition and is in
-// another rack (KIP-392). Otherwise it returns NoNode, also for a consumer that was already sent there with
-// this offset: it got no records there, because the segment is damaged, for example.
+// another rack (KIP-392). Otherwise it returns NoNode, also for a consumer that was just sent there.
 func (f *fetchCall) nearby(p *fetchPart) kafka.NodeID {
-	if at, ok := f.Client.sentAway[p.part.Group]; ok && at == p.want.offset {
+	if f.justRedirected(p) {
 		return kafka.NoNode
 	}
 	v := f.View()
 	l := v.Leader(p.part.Group)
-	if l.Leader != v.NodeID || f.im.Nodes[l.Leader] == nil || f.im.Nodes[l.Leader].Rack == f.req.Rack {
+	if l.Leader != v.NodeID || f.im.Nodes[l.Leader] == nil || f.im.Nodes[l.Leader].Rack == f.rack {
 		return kafka.NoNode
 	}
 	for _, n := range l.InSync {
-		if b, ok := f.broker(f.im.Nodes[n]); ok && b.rack != nil && *b.rack == f.req.Rack {
+		if b, ok := f.broker(f.im.Nodes[n]); ok && b.rack != nil && *b.rack == f.rack {
 			return n
 		}
 	}
@@ -260,7 +261,7 @@ func (f *fetchCall) answered(p *fetchPart, reply any) {
 		p.reply = r
 		if r.Elsewhere {
 			p.preferred = p.nearby
-			f.Client.sendAway(p.part.Group, p.want.offset)
+			f.recordRedirect(p)
 		}
 		// Several replies may report the same aborted transaction.
 		p.aborted = message.MergeAborted(p.aborted, r.Aborted, math.MaxInt64)

@@ -74,6 +74,7 @@ type Broker struct {
 	moving       *moving
 	catchUp      *catchUp
 	expiry       *expiryGate
+	rules        *ruleReporter
 	topics       *topicCreator
 	clients      *clients
 	registry     *registry.Service
@@ -119,6 +120,7 @@ func (b *Broker) assemble() {
 		settings: &sharedSettings{node: node, peers: b.peers, absent: absent, own: cluster.EncodeSettings(settings.Shared()),
 			heard: map[kafka.NodeID]cluster.Settings{}}}
 	node.SuspendExpiry()
+	b.rules = &ruleReporter{node: node}
 	b.topics = &topicCreator{node: node, log: log, box: b.box, creating: map[string]bool{}}
 	b.clients = &clients{node: node, log: log, life: life, auth: o.Auth}
 }

@@ -121,6 +121,7 @@ func (b *Broker) tickExpiry(ctx actor.Context) {
 	g.clocks.update()
 	if b.life.current {
 		g.settings.report()
+		b.rules.report(g.settings.speaksForCluster())
 	}
 	free := g.check()
 	if g.open || !free {

@@ -37,6 +37,7 @@ type decider struct {
 	capacity capacity
 	disk     func(kafka.NodeID) placement.Disk // nil: unknown
 	placer   *placer                           // see placing
+	checker  *ruleChecker                      // see rules
 	term     wal.Term
 }
 
@@ -268,6 +269,9 @@ func (d *decider) newTopic(t *message.CreateTopic, ps []*cluster.Partition) mess
 	if err == nil {
 		err = d.admitRestoredTable(t)
 	}
+	if err == nil && !t.Internal {
+		err = d.admitNewTopic(t.Name, t.Configs, ps)
+	}
 	if err != nil {
 		return message.TopicResult{Name: t.Name, Code: kerror.PolicyViolation, Message: err.Error(),
 			Partitions: -1, ReplicationFactor: -1}
@@ -407,6 +411,9 @@ func (d *decider) grow(g *message.GrowTopic) (kerror.Code, string) {
 		ps = d.placing().place(t.Partitions, t.Configs, int(g.Count-have), rf)
 	}
 	if err := d.capacity.admitPartitions(d.im, t.Creator, ps, false); err != nil {
+		return kerror.PolicyViolation, err.Error()
+	}
+	if err := d.admitGrowth(t, ps); err != nil {
 		return kerror.PolicyViolation, err.Error()
 	}
 	d.add(record{Partitions: &partitionsRecord{Topic: t.ID, Partitions: ps}})

@@ -156,10 +156,15 @@ func checkOperation(resource int8, op *message.AlterConfig) (kerror.Code, string
 	return kerror.UnknownServerError, ""
 }
 
-// admitConfigs returns why the nodes have no memory for the new configs of a resource that exists, or nil.
+// admitConfigs returns why a rule or the nodes' memory does not allow the new configs of a resource that exists, or nil.
 func (d *decider) admitConfigs(r *message.AlterResource, old, next map[string]string) error {
 	if r.Type == resourceBroker {
 		return nil
+	}
+	if r.Type == resourceTopic {
+		if err := d.admitTopicConfigs(d.im.Topics[r.Name], next); err != nil {
+			return err
+		}
 	}
 	return d.capacity.admitConfigs(d.im, configCreator(d.im, r, old), r.Name, old, next)
 }

@@ -49,6 +49,7 @@
 //
 //	place.go                 which nodes get the replicas of new partitions, and the preferred leaders
 //	capacity.go              how many partitions and configs the nodes can hold
+//	topic_rules.go           the operator's limits on topics with a name prefix
 //	decide*.go               what a command does
 //	reassign.go, raise.go    moving replicas, and adding them to internal topics
 //	members.go, features.go  nodes and voters; features

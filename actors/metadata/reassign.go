@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -71,7 +72,7 @@ func (d *decider) retarget(topic string, c *message.ReassignPartition, keepFacto
 	case have.Target == nil && slices.Equal(nodes, have.Replicas):
 		return nil, kerror.None, "" // already there
 	}
-	if err := d.capacity.admitMove(d.im, have, nodes, t.Internal); err != nil {
+	if err := cmp.Or(d.admitReplicas(t, have, len(nodes)), d.capacity.admitMove(d.im, have, nodes, t.Internal)); err != nil {
 		return nil, kerror.PolicyViolation, err.Error()
 	}
 	voters := make([]wal.ReplicaID, len(nodes))

@@ -11,6 +11,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/ask"
 	"chronik/actors/message"
+	"chronik/actors/node/racktraffic"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
@@ -81,6 +82,7 @@ type Link struct {
 	heard   time.Duration
 	bytes   uint64 // received, as of the last tick that looked
 	sent    time.Duration
+	traffic *racktraffic.Counter // of the connection's bytes to the peer's rack
 
 	quietUntil time.Duration // failed dials are not logged before
 
@@ -364,6 +366,7 @@ func (l *Link) established(ctx actor.Context) {
 	}
 	l.endRelay(ctx)
 	l.enter(up)
+	l.traffic = l.o.Node.Traffic.To(racktraffic.Replication, l.theirs.Row.Rack)
 	l.publish()
 	l.quietUntil = 0
 	l.search, l.broken = search{}, 0

@@ -30,4 +30,5 @@ var mutants = slices.Concat(
 	restoreMutants,
 	storageMutants,
 	tieringMutants,
+	topicRuleMutants,
 )

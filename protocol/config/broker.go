@@ -33,7 +33,8 @@ func clampDuration(n int64, unit time.Duration) time.Duration {
 // brokerRows are the broker configs of Kafka 4.4 that are accepted, by name. The others are in refused.go.
 var brokerRows = byName(generalRows, listenerRows, controllerRows, securityRows, accessRows, tokenRows, providerRows,
 	brokerGroupRows, brokerShareRows, brokerStreamsRows, tieringRows, remoteFetchRows, backupRows, retiredRows,
-	autopilotRows, cordonRows, deadLetterRows, tableRows, noEffectRows(noEffect), noEffectRows(securityNoEffect))
+	autopilotRows, cordonRows, deadLetterRows, tableRows, ruleRows, subnetRows, noEffectRows(noEffect),
+	noEffectRows(securityNoEffect))
 
 // generalRows are the broker configs that have no table of their subject.
 var generalRows = []row{
@@ -345,6 +346,8 @@ func ValidateBroker(configs map[string]string, clusterDefault bool, b *Broker) e
 			return refuse(name, "Cannot update these configs dynamically: [%s]%s", name, reloadHint(name))
 		case r.update == perBroker && clusterDefault:
 			return refuse(name, "Cannot update these configs at default cluster level: [%s]", name)
+		case r.scope.clusterOnly && !clusterDefault:
+			return refuse(name, "%s cannot be set for one node; set it as the cluster's default", name)
 		}
 	}
 	cluster, own := b.from.cluster, configs

@@ -5,7 +5,7 @@ import "strings"
 // refused lists the broker configs of Kafka 4.4 that would weaken security if they were ignored. Each group has the
 // reason and the remedy.
 var refused = []struct{ why, names string }{
-	{"Java plugins cannot be loaded; remove the setting, and enforce the policy with ACLs and quotas", `
+	{"Java plugins cannot be loaded; remove the setting, and enforce the policy with topic.rules.*, ACLs and quotas", `
 		alter.config.policy.class.name client.quota.callback.class create.topic.policy.class.name`},
 	{"this TLS setting is not implemented; remove it if the default is acceptable", `
 		security.providers ssl.engine.factory.class ssl.provider`},

@@ -87,7 +87,9 @@ const (
 	clusterWide
 )
 
-func (r *row) honoured() bool { return r.topic != nil || r.broker != nil || r.means != "" || r.atStart }
+func (r *row) honoured() bool {
+	return r.topic != nil || r.broker != nil || r.means != "" || r.atStart || r.scope.clusterOnly
+}
 
 // parse parses text according to the config's type and bounds. It does not check whether this broker
 // supports the value.

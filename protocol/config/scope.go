@@ -19,6 +19,8 @@ type scope struct {
 	retains bool
 	// access marks access control. Every role needs it, and no node takes it from another.
 	access bool
+	// clusterOnly marks what can be set only as a dynamic default, so that nodes never differ.
+	clusterOnly bool
 }
 
 // The scopes that are not registered.
@@ -27,6 +29,7 @@ var (
 	atBootstrap  = scope{name: "bootstrap"}
 	verified     = scope{name: "verified"} // by the peer handshake, or by the object store's owner marker
 	sharedSecret = scope{name: "secret"}
+	clusterOnly  = scope{name: "cluster", clusterOnly: true}
 )
 
 // The scopes that are registered.

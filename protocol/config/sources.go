@@ -139,6 +139,8 @@ func (l *loader) classify() {
 		switch {
 		case err != nil:
 			l.fail("%s: %v", p.origin, err)
+		case r.scope.clusterOnly:
+			l.fail("%s: %s cannot be set for one node; remove it, and set it as a dynamic config of the cluster", p.origin, key)
 		case r.ineffective() && r.warning(v) != "":
 			l.notice(slog.LevelWarn, "setting has no effect", slog.String("setting", p.origin),
 				slog.String("detail", r.warning(v)))

@@ -76,6 +76,8 @@ const (
 	TableBadRows
 	TableUnpublished
 	RetryBacklogFull
+	TopicRuleBroken
+	RackUnknown
 	kindCount
 )
 
@@ -123,6 +125,9 @@ var kinds = [kindCount]KindInfo{
 	DeadLettersBlocked: {"dead_letters_blocked", "settings", Warning, "A share group cannot write its dead letters."},
 	RetryBacklogFull:   {"retry_backlog_full", "settings", Warning, "Records that wait for a retry hold up a share group."},
 
+	TopicRuleBroken: {"topic_rule_broken", "settings", Warning, "Existing topics break a rule for their name prefix."},
+	RackUnknown:     {"rack_unknown", "settings", Warning, "A subnet of clients is mapped to a rack that no node has."},
+
 	RegistryUnavailable: {"registry_unavailable", "nodes", Critical, "The schema registry cannot load, write or answer."},
 	RegistryFull:        {"registry_full", "schemas", Warning, "The schema registry has no memory or no ids left."},
 	RegistryIncomplete:  {"registry_incomplete", "storage", Critical, "Registered versions have lost their schemas."},
@@ -133,7 +138,7 @@ var kinds = [kindCount]KindInfo{
 	PrefixFenced:      {"prefix_fenced", "object-store", Critical, "Another copy of the cluster owns the prefix."},
 	ObjectUnreadable:  {"object_unreadable", "object-store", Critical, "A tiered object is corrupt or missing."},
 	ObjectMissing:     {"object_missing", "object-store", Critical, "The store lacks tiered objects that a partition names."},
-	CredentialsStale:  {"credentials_stale", "object-store", Warning, "S3 credentials cannot be renewed; the previous ones are still in use."},
+	CredentialsStale:  {"credentials_stale", "object-store", Warning, "The object store's credentials cannot be renewed; the previous ones are still in use."},
 	ObjectUnexplained: {"object_unexplained", "object-store", Warning, "Objects that the cluster cannot explain are kept."},
 	UploadFailing:     {"upload_failing", "object-store", Warning, "Segments cannot be uploaded, and stay on disk."},
 	SweepBlocked:      {"sweep_blocked", "object-store", Warning, "Expired objects cannot be deleted."},

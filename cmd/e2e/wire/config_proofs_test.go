@@ -116,6 +116,7 @@ var otherTests = map[string]proof{
 	"remote.storage.enable":                              {elsewhere: "actors/replica/simtest.TestTierUploadsAndDeletesLocally"},
 	"replica.lag.time.max.ms":                            {elsewhere: "actors/replica/simtest.TestInSyncNeedsProgress"},
 	"replica.selector.class":                             {elsewhere: "cmd/e2e/wire.TestFetchFromFollower"},
+	"client.rack.subnets":                                {elsewhere: "cmd/e2e/wire.TestSubnetsChooseTheReplica"},
 	"retention.bytes":                                    {elsewhere: "cmd/e2e/wire.TestTopicConfigs"},
 	"retention.ms":                                       {elsewhere: "cmd/e2e/wire.TestTopicConfigs"},
 	"segment.jitter.ms":                                  {elsewhere: "actors/replica/simtest.TestRollJitter"},

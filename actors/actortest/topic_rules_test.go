@@ -1,0 +1,38 @@
+package actortest
+
+import (
+	"strings"
+	"testing"
+
+	"chronik/actors/message"
+	"chronik/actors/node/health"
+	"chronik/protocol/config"
+)
+
+func TestBrokenRulesAreReportedOnce(t *testing.T) {
+	u := newUnequal(t, 3)
+	u.begin(nil)
+	set := func(resource int8, name, key, value string) {
+		u.c.Nodes[1].ask(t, message.CmdAlterConfigs, message.AlterConfigs{Resources: []message.AlterResource{
+			{Type: resource, Name: name, Ops: []message.AlterConfig{{Key: key, Value: &value}}}}})
+	}
+	expect := func(kind health.Kind, problem string) {
+		t.Helper()
+		u.await(problem, func() bool {
+			all := u.findings(kind)
+			return len(all) == 1 && strings.Contains(all[0].Problem, problem)
+		})
+	}
+	set(4, "", config.RuleMaxRetention, "t:1d")
+	expect(health.TopicRuleBroken, "topic t breaks the rule topic.rules.max.retention=t:1d")
+	u.c.Nodes[0].Crash()
+	expect(health.TopicRuleBroken, "retention.ms must be from 0 to 86400000")
+	u.c.Nodes[0].Start()
+	set(2, "t", "retention.ms", "86400000")
+	u.awaitNo(health.TopicRuleBroken)
+
+	set(4, "", config.RuleMaxPartitions, "*:0")
+	expect(health.TopicRuleBroken, "the topics under the rule topic.rules.max.partitions=*:0")
+	set(4, "", config.ClientRackSubnets, "10.0.0.0/8=nowhere")
+	expect(health.RackUnknown, `"nowhere"`)
+}

@@ -1,0 +1,100 @@
+package broker
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"chronik/actors"
+	"chronik/actors/cluster"
+	"chronik/actors/node/health"
+	"chronik/protocol/config"
+)
+
+// ruleReporter reports the topics that break a topic rule, and the subnets that lead to no node.
+type ruleReporter struct {
+	node *actors.Node
+	// The conditions were computed from these. Both are nil while this node reports nothing.
+	image  *cluster.Image
+	config *config.Broker
+}
+
+// report updates the conditions. They are the same on all nodes, so only one of them is responsible.
+func (r *ruleReporter) report(responsible bool) {
+	var im *cluster.Image
+	var cfg *config.Broker
+	if responsible {
+		im, cfg = r.node.View.Image(), r.node.Config()
+	}
+	if im == r.image && cfg == r.config {
+		return
+	}
+	r.image, r.config = im, cfg
+	var broken, unserved []health.Condition
+	if responsible {
+		broken, unserved = brokenRules(im, cfg), unservedRacks(im, cfg)
+	}
+	r.node.Health.Conditions.Replace(health.TopicRuleBroken, broken...)
+	r.node.Health.Conditions.Replace(health.RackUnknown, unserved...)
+}
+
+// brokenRules returns a condition for each prefix with too many partitions, and for each topic that breaks other rules.
+func brokenRules(im *cluster.Image, cfg *config.Broker) (out []health.Condition) {
+	rules := im.TopicRules()
+	if len(rules) == 0 {
+		return nil
+	}
+	for _, r := range rules {
+		limit, ok := r.MaxPartitions()
+		if !ok {
+			continue
+		}
+		if count := im.PartitionsUnder(r); count > limit {
+			problem := fmt.Sprintf("the topics under the rule %s have %d partitions", r, count)
+			out = append(out, health.Condition{Subject: r.String(), Problem: problem}.Advise("delete unused topics, or raise the limit"))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(im.Topics)) {
+		if problem := brokenBy(im.Topics[name], rules, cfg); problem != "" {
+			advice := "change the topic or the rule"
+			if im.Topics[name].Mirror.Copying() {
+				advice = "change the topic at the source of its link, or change the rule"
+			}
+			out = append(out, health.Condition{Subject: name, Problem: problem}.Advise("%s", advice))
+		}
+	}
+	return out
+}
+
+// brokenBy describes the rules that a topic breaks, or returns "".
+func brokenBy(t *cluster.Topic, rules []config.TopicRule, cfg *config.Broker) (problem string) {
+	var layout config.TopicLayout
+	for _, r := range rules {
+		if !t.IsUnder(r) {
+			continue
+		}
+		if layout.Config == nil {
+			layout = cluster.LayoutOf(t.Partitions, t.Configs, cfg)
+		}
+		if r.Excess(layout) == 0 {
+			continue
+		}
+		if problem == "" {
+			problem = fmt.Sprintf("topic %s breaks the rule %s: %s", t.Name, r, r.Requirement(layout))
+		} else {
+			problem += fmt.Sprintf("; and %s: %s", r, r.Requirement(layout))
+		}
+	}
+	return problem
+}
+
+// unservedRacks returns a condition for each rack of client.rack.subnets that no node has.
+func unservedRacks(im *cluster.Image, cfg *config.Broker) (out []health.Condition) {
+	for _, rack := range cfg.ClientRacks.Racks() {
+		if !im.HasRack(rack) {
+			problem := fmt.Sprintf("%s names the rack %q, which no node has; its consumers read from the leaders", config.ClientRackSubnets, rack)
+			out = append(out, health.Condition{Subject: rack, Problem: problem}.Advise("use the broker.rack of a node in that setting"))
+		}
+	}
+	return out
+}

@@ -1,0 +1,151 @@
+package config
+
+import (
+	"fmt"
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// The cluster-wide configs that list the rules of topics, each entry as PREFIX:LIMIT.
+const (
+	RuleMaxPartitions = "topic.rules.max.partitions"
+	RuleMinReplicas   = "topic.rules.min.replicas"
+	RuleMaxRetention  = "topic.rules.max.retention"
+	RuleValidation    = "topic.rules.schema.validation"
+)
+
+// RuleConfigs are the names of these configs.
+var RuleConfigs = []string{RuleMaxPartitions, RuleMinReplicas, RuleMaxRetention, RuleValidation}
+
+// maxRules is the most entries of one config.
+const maxRules = 1000
+
+// allTopics is the prefix that covers every topic.
+const allTopics = "*"
+
+var topicPrefix = regexp.MustCompile(`^([\w.-]{1,249}|\*)$`)
+
+// ruleRows set no field of Broker: the metadata leader reads them from its newest image, with ParseTopicRules.
+var ruleRows = []row{
+	{name: RuleMaxPartitions, typ: TypeList, check: checkRules, update: clusterWide, scope: clusterOnly, own: true,
+		doc: "Most partitions that all topics with a name prefix may have together, such as payments.:200,search.:50."},
+	{name: RuleMinReplicas, typ: TypeList, check: checkRules, update: clusterWide, scope: clusterOnly, own: true,
+		doc: "Fewest replicas of the topics with a name prefix, such as payments.:3. The prefix * covers all topics."},
+	{name: RuleMaxRetention, typ: TypeList, check: checkRules, update: clusterWide, scope: clusterOnly, own: true,
+		doc: "Longest retention of the topics with a name prefix, such as payments.:30d."},
+	{name: RuleValidation, typ: TypeList, check: checkRules, update: clusterWide, scope: clusterOnly, own: true,
+		doc: "Schema validation that the topics with a name prefix must enforce, such as payments.:value,payments.:key."},
+}
+
+// TopicRule limits the topics whose names begin with a prefix. Internal topics have no rules.
+type TopicRule struct {
+	config string
+	entry  string // as the operator wrote it
+	prefix string
+	limit  int64 // partitions, replicas, milliseconds, or an index of Validation.Checked
+}
+
+// TopicLayout has the properties of a topic that rules apply to, other than its partition count.
+type TopicLayout struct {
+	Replicas int // of the partition that has the fewest
+	Config   *Topic
+}
+
+// ParseTopicRules returns the rules in the dynamic configs of a cluster. It skips entries that it cannot read, as from a
+// later release.
+func ParseTopicRules(cluster map[string]string) (rules []TopicRule) {
+	for _, name := range RuleConfigs {
+		for entry := range strings.SplitSeq(cluster[name], ",") {
+			if r, ok := parseRule(name, strings.TrimSpace(entry)); ok {
+				rules = append(rules, r)
+			}
+		}
+	}
+	return rules
+}
+
+func parseRule(name, entry string) (r TopicRule, ok bool) {
+	prefix, limit, found := strings.Cut(entry, ":")
+	if !found {
+		return r, false
+	}
+	prefix, limit = strings.TrimSpace(prefix), strings.TrimSpace(limit)
+	r = TopicRule{config: name, entry: entry, prefix: strings.TrimPrefix(prefix, allTopics)}
+	r.limit, ok = parseRuleLimit(name, limit)
+	return r, ok && topicPrefix.MatchString(prefix)
+}
+
+func parseRuleLimit(name, text string) (limit int64, ok bool) {
+	switch name {
+	case RuleValidation:
+		limit, ok = map[string]int64{"key": 0, "value": 1}[text]
+		return limit, ok
+	case RuleMaxRetention:
+		text, _ = Plain("retention.ms", text) // "" after an error
+	}
+	limit, err := strconv.ParseInt(text, 10, 64)
+	return limit, err == nil && limit >= 0
+}
+
+func checkRules(name string, v value) error {
+	if len(v.list) > maxRules {
+		return refuse(name, "Invalid value for configuration %s: At most %d entries are allowed", name, maxRules)
+	}
+	example := map[string]string{RuleMaxPartitions: "200", RuleMinReplicas: "3", RuleMaxRetention: "30d", RuleValidation: "value"}
+	for _, entry := range v.list {
+		if _, ok := parseRule(name, entry); !ok {
+			return refuse(name, "Invalid value %.300q for configuration %s: Expected PREFIX:LIMIT, such as payments.:%s, "+
+				"or *:%[3]s for all topics", entry, name, example[name])
+		}
+	}
+	return nil
+}
+
+// String returns the rule as a config with one entry.
+func (r TopicRule) String() string { return r.config + "=" + r.entry }
+
+// Covers reports whether the rule applies to a topic.
+func (r TopicRule) Covers(topic string) bool { return strings.HasPrefix(topic, r.prefix) }
+
+// MaxPartitions returns the limit of a rule on the total number of partitions. ok is false for other rules.
+func (r TopicRule) MaxPartitions() (limit int64, ok bool) {
+	return r.limit, r.config == RuleMaxPartitions
+}
+
+// Excess measures how far a topic is from meeting the rule. It is 0 if the topic meets it.
+func (r TopicRule) Excess(t TopicLayout) int64 {
+	switch r.config {
+	case RuleMinReplicas:
+		return max(r.limit-int64(t.Replicas), 0)
+	case RuleMaxRetention:
+		if !t.Config.Delete || t.Config.RetentionMs < 0 {
+			return math.MaxInt64
+		}
+		return max(t.Config.RetentionMs-r.limit, 0)
+	case RuleValidation:
+		switch v := t.Config.Validation; {
+		case !v.Checked[r.limit]:
+			return 2
+		case v.ReportOnly:
+			return 1
+		}
+	}
+	return 0
+}
+
+// Requirement says what a topic with an Excess must change to meet the rule.
+func (r TopicRule) Requirement(t TopicLayout) string {
+	switch {
+	case r.config == RuleMinReplicas:
+		return fmt.Sprintf("the replication factor must be at least %d, not %d", r.limit, t.Replicas)
+	case r.config == RuleMaxRetention && !t.Config.Delete:
+		return fmt.Sprintf("cleanup.policy must include delete, and retention.ms must be at most %d", r.limit)
+	case r.config == RuleMaxRetention:
+		return fmt.Sprintf("retention.ms must be from 0 to %d, not %d", r.limit, t.Config.RetentionMs)
+	case !t.Config.Validation.Checked[r.limit]:
+		return [...]string{ValidateKeys, ValidateValues}[r.limit] + " must be true"
+	}
+	return ValidationMode + " must be enforce"
+}

@@ -1,0 +1,53 @@
+package config
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestRuleSyntax(t *testing.T) {
+	valid := map[string][]string{
+		RuleMaxPartitions: {"", "a.:0", " a. : 5 , *:100"},
+		RuleMinReplicas:   {"a_b-:3"},
+		RuleMaxRetention:  {"a:30d", "a:1h30min,b:86400000"},
+		RuleValidation:    {"a:key,a:value"},
+	}
+	invalid := map[string][]string{
+		RuleMaxPartitions: {"5", ":5", "a", "a:", "a:-1", "a*:5", "a=5", "a:5,", "a:1d", strings.Repeat("a:1,", maxRules) + "a:1"},
+		RuleMaxRetention:  {"a:-1", "a:6m", "a:forever"},
+		RuleValidation:    {"a:true", "a:1"},
+	}
+	for name, texts := range valid {
+		for _, text := range texts {
+			configs := map[string]string{name: text}
+			if err := ValidateBroker(configs, true, Default()); err != nil {
+				t.Errorf("%s=%s: %v", name, text, err)
+			}
+			if got, want := len(ParseTopicRules(configs)), strings.Count(text, ":"); got != want {
+				t.Errorf("%s=%s has %d rules, expected %d", name, text, got, want)
+			}
+			if ValidateBroker(configs, false, Default()) == nil {
+				t.Errorf("%s=%s is accepted for one node", name, text)
+			}
+		}
+	}
+	for name, texts := range invalid {
+		for _, text := range texts {
+			if ValidateBroker(map[string]string{name: text}, true, Default()) == nil {
+				t.Errorf("%s=%.50s is accepted", name, text)
+			}
+		}
+	}
+}
+
+// FuzzRules checks that no entry of an accepted config is skipped.
+func FuzzRules(f *testing.F) {
+	f.Add(uint8(2), "payments.:30d, *:1h")
+	f.Fuzz(func(t *testing.T, which uint8, text string) {
+		name := RuleConfigs[int(which)%len(RuleConfigs)]
+		_, v, err := acceptBroker(name, text)
+		if got := ParseTopicRules(map[string]string{name: text}); err == nil && len(got) != len(v.list) {
+			t.Errorf("%q has the rules %v", text, got)
+		}
+	})
+}
