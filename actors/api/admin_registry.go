@@ -10,6 +10,7 @@ import (
 var adminRows = []*adminRow{
 	bind(admincall.ACLFindings, aclFindings),
 	bind(admincall.ACLObserve, aclObserve),
+	bind(admincall.AlterMembers, alterMembers),
 	bind(admincall.AttachTable, attachTable),
 	bind(admincall.AutopilotPartitions, autopilotPartitions),
 	bind(admincall.AutopilotStatus, autopilotStatus),
@@ -42,6 +43,7 @@ var adminRows = []*adminRow{
 	bindLink(admincall.LinkRoles),
 	bind(admincall.LinkStatus, linkStatus),
 	bindLink(admincall.LinkUpdate),
+	bind(admincall.ListMembers, listMembers),
 	bind(admincall.ListStrays, listStrays),
 	bind(admincall.ListSurvivors, listSurvivors),
 	bind(admincall.ListTables, listTables),
@@ -67,4 +69,5 @@ var adminRows = []*adminRow{
 	bind(admincall.Secure[provision.Require], provisionStep),
 	bind(admincall.TakeOverStore, alterFence(message.FenceTakeOver)),
 	bind(admincall.UsersVersion, usersVersion),
+	bind(admincall.WhoAmI, whoAmI),
 }

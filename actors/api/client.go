@@ -37,6 +37,8 @@ type Client struct {
 	// Principal is who the client is, as ACLs name it: "User:alice". It is Anonymous until the connection
 	// has authenticated the client, and must not change after the first request that needs authorization.
 	Principal string
+	// Claim is what the client's token says about its groups. It may change when the client authenticates again.
+	Claim acl.Claim
 	// Listener is the name of the listener that accepted the connection.
 	Listener string
 	// DefaultListener is set if that is the one that --kafka-port refers to.

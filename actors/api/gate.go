@@ -57,7 +57,7 @@ func (c *Call) beginGrant(s gate.Subject, needs []gate.Permission) bool {
 
 func (c *Call) subject() gate.Subject {
 	return gate.Subject{Principal: c.Client.Principal, Host: c.Client.Address(), Listener: c.Client.Listener,
-		ClientID: c.Header.ClientID, Action: protocol.Name(c.Header.Key)}
+		ClientID: c.Header.ClientID, Action: protocol.Name(c.Header.Key), Claim: c.Client.Claim}
 }
 
 // amend has f change the response before it is sent, unless the call ends without one.

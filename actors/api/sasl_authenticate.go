@@ -14,7 +14,7 @@ func saslAuthenticate(c *Call) {
 	bare := session.Bare()
 	respond := func(r auth.Response) {
 		if r.User != "" {
-			c.Client.Principal = "User:" + r.User
+			c.Client.Principal, c.Client.Claim = "User:"+r.User, r.Claim
 		}
 		if r.Delay == 0 {
 			c.replySASL(r, bare)

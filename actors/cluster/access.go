@@ -16,6 +16,8 @@ type Access struct {
 	Observed map[string]int64
 	Quotas   quota.Set
 	Tokens   map[string]*Token // by id
+	// Members needs feature level 6. Like ACLs, they outlast the deletion of a user, who may have other logins.
+	Members acl.Members
 }
 
 var noAccess = &Access{}

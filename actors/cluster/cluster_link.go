@@ -49,7 +49,7 @@ type ClusterLink struct {
 	Diverged bool `json:"Diverged,omitempty"`
 	// Excluded lists the topics that were promoted and then deleted here, oldest first.
 	Excluded []ExcludedTopic `json:"Excluded,omitempty"`
-	// Copied has the sorted fingerprints of the ACLs, credentials, quotas and group configs that the link owns.
+	// Copied has the sorted fingerprints of the ACLs, members, credentials, quotas and group configs that the link owns.
 	Copied []uint64 `json:"Copied,omitempty"`
 	// Uncertain is set if the link has continued mirrors without knowing what their earlier link had copied. It needs no
 	// feature level: a release that ignores it has no checklist.

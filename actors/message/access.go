@@ -14,6 +14,20 @@ const (
 	CmdAlterQuotas CommandKind = "alter-quotas"
 )
 
+// CmdAlterMembers changes the members of groups of users. It needs feature level 6, and AccessResults answers it.
+const CmdAlterMembers CommandKind = "alter-members"
+
+// AlterMembers has one result for each change. A change that is already made succeeds.
+type AlterMembers struct {
+	Changes []MemberChange `json:"Changes"`
+}
+
+// MemberChange adds a member, or removes it.
+type MemberChange struct {
+	acl.Member
+	Remove bool `json:"Remove,omitempty"`
+}
+
 // AlterACLs creates ACLs, deletes those that filters select, and starts or ends observations. It has one
 // result for each creation and filter, in this order.
 type AlterACLs struct {
@@ -42,7 +56,7 @@ type QuotaChange struct {
 	Remove []string           `json:"Remove,omitempty"`
 }
 
-// AccessResults answers AlterACLs and AlterQuotas.
+// AccessResults answers AlterACLs, AlterQuotas and AlterMembers.
 type AccessResults struct {
 	Results []AccessResult `json:"Results"`
 }

@@ -22,7 +22,7 @@ const (
 	maxACLChange = 10_000     // ACLs that one command may delete
 )
 
-// accessRecord changes ACLs, observations, quotas and tokens. In a snapshot it creates all of them.
+// accessRecord changes ACLs, observations, quotas, tokens and members. In a snapshot it creates all of them.
 type accessRecord struct {
 	Add    []acl.ACL `json:"Add,omitempty"`
 	Remove []acl.ACL `json:"Remove,omitempty"`
@@ -30,10 +30,12 @@ type accessRecord struct {
 	Observe map[string]int64 `json:"Observe,omitempty"`
 	Quotas  []quota.Entry    `json:"Quotas,omitempty"`
 	Tokens  tokenChanges     `json:"Tokens,omitempty"`
+	// Members replaces the groups of some users. It needs feature level 6.
+	Members acl.Members `json:"Members,omitempty"`
 }
 
 func (r *accessRecord) empty() bool {
-	return r == nil || len(r.Add)+len(r.Remove)+len(r.Observe)+len(r.Quotas)+len(r.Tokens) == 0
+	return r == nil || len(r.Add)+len(r.Remove)+len(r.Observe)+len(r.Quotas)+len(r.Tokens)+len(r.Members) == 0
 }
 
 // applyAccess applies a record, which may be nil, to a draft.
@@ -54,6 +56,9 @@ func applyAccess(d *cluster.Image, r *accessRecord) {
 	if len(r.Tokens) > 0 {
 		a.Tokens = r.Tokens.applyTo(a.Tokens)
 	}
+	if len(r.Members) > 0 {
+		a.Members = withMembers(a.Members, r.Members)
+	}
 	if len(r.Observe) > 0 {
 		observed := map[string]int64{}
 		maps.Copy(observed, a.Observed)
@@ -63,7 +68,7 @@ func applyAccess(d *cluster.Image, r *accessRecord) {
 			a.Observed = nil
 		}
 	}
-	if d.Access = &a; a.ACLs == nil && a.Observed == nil && a.Quotas == nil && a.Tokens == nil {
+	if d.Access = &a; a.ACLs == nil && a.Observed == nil && a.Quotas == nil && a.Tokens == nil && a.Members == nil {
 		d.Access = nil
 	}
 }
@@ -74,7 +79,7 @@ func accessOf(im *cluster.Image) *accessRecord {
 		return nil
 	}
 	return &accessRecord{Add: im.Access.ACLs.All(), Observe: im.Access.Observed, Quotas: im.Access.Quotas.Entries(),
-		Tokens: im.Access.Tokens}
+		Tokens: im.Access.Tokens, Members: im.Access.Members}
 }
 
 // decideAccess decides CmdAlterACLs, CmdAlterQuotas and CmdAlterToken.

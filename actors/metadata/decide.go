@@ -99,6 +99,8 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		out, err = d.changeFence(body)
 	case message.CmdCommitTables, message.CmdAttachTable, message.CmdDropTable, message.CmdRecordEntries, message.CmdPublishTables:
 		out, err = d.decideTables(kind, body)
+	case message.CmdAlterMembers:
+		out, err = d.alterMembers(body)
 	case message.CmdAlterUsers:
 		out, err = d.decideUsers(body)
 	case message.CmdAlterSessions:

@@ -59,6 +59,7 @@
 //	access.go, tokens.go     ACLs and quotas; delegation tokens
 //	links.go, mirrors.go     cluster links; their topics
 //	users.go                 SCRAM credentials
+//	user_groups.go           the members of groups of users
 //	security.go              the CA and the administrator of `cluster secure`
 //	records.go, apply.go     what is logged, and what it changes in the image
 //	revive.go, recover.go    unclean elections; a cluster of one from a surviving directory

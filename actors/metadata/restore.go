@@ -59,6 +59,9 @@ func Restore(initial []byte, from *cluster.Image, origin cluster.Origin, seeds m
 	if err := im.Require(cluster.Level5, "restoring topics with tables"); err != nil && len(from.Tables) > 0 {
 		return nil, nil, err
 	}
+	if err := im.Require(cluster.Level6, "restoring groups of users"); err != nil && len(from.Rules().Members) > 0 {
+		return nil, nil, err
+	}
 	configs := slices.Collect(maps.Values(from.GroupConfigs))
 	for _, t := range from.Topics {
 		configs = append(configs, t.Configs)

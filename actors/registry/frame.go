@@ -9,6 +9,7 @@ import (
 	"chronik/actors/access/gate"
 	"chronik/actors/message"
 	"chronik/actors/peerlink"
+	"chronik/protocol/acl"
 	"chronik/protocol/kafka"
 	"chronik/protocol/must"
 	"chronik/protocol/schemaapi"
@@ -54,6 +55,8 @@ type caller struct {
 	ClientID  string `json:"clientId,omitempty"`
 	Action    string `json:"action,omitempty"`
 	Detail    string `json:"detail,omitempty"`
+	// Claim has no effect below feature level 6.
+	Claim acl.Claim `json:"claim,omitzero"`
 }
 
 func (q *query) request() schemaapi.Request {
@@ -74,7 +77,7 @@ func (q *query) client() string { return cmp.Or(q.user(), q.Caller.Host) }
 
 // size estimates the memory of a query that waits.
 func (q *query) size() int64 {
-	return int64(2<<10 + 2*len(q.Path) + len(q.Caller.ClientID) + len(q.body))
+	return int64(2<<10 + 2*len(q.Path) + len(q.Caller.ClientID) + 2*len(q.Caller.Claim.Groups) + len(q.body))
 }
 
 // result answers a query.

@@ -88,16 +88,20 @@ func ValidatePrincipal(p string) error {
 func PrincipalWarning(p string) string {
 	kind, name, _ := strings.Cut(p, ":")
 	trimmed := strings.TrimSpace(name)
+	meant := "User"
+	if strings.EqualFold(strings.TrimSpace(kind), "Group") {
+		meant = "Group"
+	}
 	switch {
-	case !strings.EqualFold(strings.TrimSpace(kind), "User"):
-		return fmt.Sprintf("principal %q matches no client of Chronik, whose principals are all User:NAME", p)
+	case !strings.EqualFold(strings.TrimSpace(kind), meant):
+		return fmt.Sprintf("principal %q matches no client of Chronik, whose principals are User:NAME and Group:NAME", p)
 	case trimmed == "":
-		return fmt.Sprintf("principal %q has no name; write User:NAME, or User:* for all users", p)
-	case kind != "User":
-		return fmt.Sprintf("principal %q matches no client, since its type must be exactly User; write %q", p, "User:"+trimmed)
+		return fmt.Sprintf("principal %q has no name; write %s:NAME, or User:* for all users", p, meant)
+	case kind != meant:
+		return fmt.Sprintf("principal %q matches no client, since its type must be exactly %s; write %q", p, meant, meant+":"+trimmed)
 	case name != trimmed:
-		return fmt.Sprintf("principal %q matches only a name with the same spaces; you probably mean %q", p, "User:"+trimmed)
-	case name != Wildcard && strings.HasSuffix(name, "*"):
+		return fmt.Sprintf("principal %q matches only a name with the same spaces; you probably mean %q", p, meant+":"+trimmed)
+	case p != Everyone && strings.HasSuffix(name, "*"):
 		return fmt.Sprintf("principal %q matches only that exact name; * is a wildcard only in User:*", p)
 	}
 	return ""
@@ -127,12 +131,10 @@ func (a ACL) Covers(name string) bool {
 	return a.Name == name || a.Name == Wildcard
 }
 
-// applies reports whether the ACL is about the request's principal, host and operation.
+// applies reports whether the ACL is about the request's host and operation.
 func (a *ACL) applies(r *Request, p *Policy) bool {
 	switch {
 	case p.IgnoreRanges && a.HasRange():
-		return false
-	case a.Principal != r.Principal && a.Principal != Everyone:
 		return false
 	case a.Permission == Allow && !a.Operation.Implies(r.Operation):
 		return false

@@ -6,25 +6,43 @@ import (
 	"slices"
 )
 
-// Client is a principal at an address.
-type Client struct{ Principal, Host string }
+// Client is a principal at an address, with its stored groups.
+type Client struct {
+	Principal, Host string
+	Groups          []string
+}
 
 // Clients returns the clients that the ACLs of some topics tell apart, in order. Everyone and Wildcard stand for the
-// principals and addresses that none of them names, and the first address of each part of a range for that part.
-func (s *Set) Clients(topics []string) (clients []Client) {
+// principals and addresses that none of them names, and the first address of each part of a range for that part. A
+// group's principal stands for a member of only that group.
+func (s *Set) Clients(topics []string, members Members) (clients []Client) {
 	hosts := map[string][]string{Everyone: {Wildcard}}
 	for _, topic := range topics {
 		for acls := range s.covering(Topic, topic) {
 			for _, a := range acls {
 				hosts[a.Principal] = append(hosts[a.Principal], boundaries(a.Host)...)
+				if IsGroup(a.Principal) { // anyone may be a member
+					hosts[Everyone] = append(hosts[Everyone], boundaries(a.Host)...)
+				}
 			}
 		}
 	}
-	for _, principal := range slices.Sorted(maps.Keys(hosts)) {
+	add := func(principal string, groups []string) {
 		all := slices.Concat(hosts[principal], hosts[Everyone])
 		slices.Sort(all)
 		for _, host := range slices.Compact(all) {
-			clients = append(clients, Client{principal, host})
+			clients = append(clients, Client{principal, host, groups})
+		}
+	}
+	for _, principal := range slices.Sorted(maps.Keys(hosts)) {
+		add(principal, members[principal])
+	}
+	seen := map[Claim]bool{{}: true}
+	for _, user := range slices.Sorted(maps.Keys(members)) {
+		named := slices.DeleteFunc(slices.Clone(members[user]), func(group string) bool { return hosts[group] == nil })
+		if set := ClaimOf(named...); hosts[user] == nil && !seen[set] {
+			seen[set] = true
+			add(Everyone, named)
 		}
 	}
 	return clients

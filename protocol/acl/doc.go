@@ -1,5 +1,5 @@
 // Package acl decides who may do what, with the semantics of Apache Kafka's standard authorizer. It is pure: a
-// decision depends only on a Policy (the node's settings), a Set (the cluster's ACLs) and the Request.
+// decision depends only on a Policy (the node's settings and the login's groups), a Set (the cluster's ACLs) and the Request.
 //
 // # Invariants
 //
@@ -9,6 +9,7 @@
 //  3. Allowing Read, Write, Delete or Alter implies Describe, and AlterConfigs implies DescribeConfigs. A Deny
 //     implies nothing.
 //  4. A Set never changes. Removing an ACL leaves all others as they are.
+//  5. A login whose groups are unknown is never allowed what it would be denied with any groups.
 //
 // # Where to change what
 //
@@ -16,5 +17,7 @@
 //	acl.go     one ACL: validation and matching
 //	set.go     the sorted set, and filters
 //	policy.go  decisions
+//	groups.go  groups of users, and their stored members
+//	claim.go   the groups in a token
 //	least.go   the least ACLs that allow a list of requests
 package acl

@@ -15,6 +15,8 @@ type Policy struct {
 	Migrating string
 	// IgnoreRanges makes ACLs for a range of addresses match no client.
 	IgnoreRanges bool
+	// Groups are those of the login that makes the requests.
+	Groups Groups
 }
 
 // Anonymous is the principal of clients that have not authenticated.
@@ -32,7 +34,7 @@ const (
 	ByNoMatch   Reason = "no ACL allows it"
 )
 
-// Decision is the answer to a Request. Rule is the ACL that decided, if Reason is ByACL.
+// Decision is the answer to a Request. Rule is the ACL that decided, if any.
 type Decision struct {
 	Allowed bool
 	Reason  Reason
@@ -42,7 +44,8 @@ type Decision struct {
 // Super reports whether a principal is a super user.
 func (p *Policy) Super(principal string) bool { return slices.Contains(p.SuperUsers, principal) }
 
-// Decide answers a request. It takes a few binary searches for each pattern that covers the resource.
+// Decide answers a request. It takes a few binary searches for each pattern that covers the resource, and one more
+// for each group of the login if the pattern has ACLs for groups.
 func (p *Policy) Decide(s *Set, r Request) Decision {
 	if p.Super(r.Principal) {
 		return Decision{Allowed: true, Reason: BySuperUser}
@@ -54,29 +57,60 @@ func (p *Policy) Decide(s *Set, r Request) Decision {
 		return Decision{Allowed: true, Reason: ByMigration}
 	}
 	covered := false
-	var allow *ACL
+	var known, possible matches // possible: of the groups that a login with unknown groups may be in
 	for acls := range s.covering(r.Resource, r.Name) {
 		covered = true
-		for _, principal := range [...]string{r.Principal, Everyone} {
-			at := sort.Search(len(acls), func(i int) bool { return acls[i].Principal >= principal })
-			for ; at < len(acls) && acls[at].Principal == principal; at++ {
-				switch a := &acls[at]; {
-				case !a.applies(&r, p):
-				case a.Permission == Deny:
-					return Decision{Reason: ByACL, Rule: a}
-				case allow == nil:
-					allow = a
-				}
-			}
+		known.add(ofPrincipal(acls, r.Principal), &r, p)
+		known.add(ofPrincipal(acls, Everyone), &r, p)
+		acls = ofGroups(acls)
+		if len(acls) == 0 {
+			continue
+		}
+		for group := range p.Groups.All() {
+			known.add(ofPrincipal(acls, group), &r, p)
+		}
+		if p.Groups.Claim.Unknown != "" {
+			possible.add(acls, &r, p)
 		}
 	}
 	switch {
-	case allow != nil:
-		return Decision{Allowed: true, Reason: ByACL, Rule: allow}
+	case known.deny != nil:
+		return Decision{Reason: ByACL, Rule: known.deny}
+	case possible.deny != nil:
+		return Decision{Reason: p.Groups.Claim.Unknown, Rule: possible.deny}
+	case known.allow != nil:
+		return Decision{Allowed: true, Reason: ByACL, Rule: known.allow}
+	case possible.allow != nil:
+		return Decision{Reason: p.Groups.Claim.Unknown}
 	case !covered:
 		return Decision{Allowed: p.AllowIfNoACL, Reason: ByNoACL}
 	}
 	return Decision{Reason: ByNoMatch}
+}
+
+// matches has the first Allow and the first Deny that apply to a request.
+type matches struct{ allow, deny *ACL }
+
+func (m *matches) add(acls []ACL, r *Request, p *Policy) {
+	for i := 0; i < len(acls) && m.deny == nil; i++ {
+		switch a := &acls[i]; {
+		case !a.applies(r, p):
+		case a.Permission == Deny:
+			m.deny = a
+		case m.allow == nil:
+			m.allow = a
+		}
+	}
+}
+
+// ofPrincipal returns the ACLs that name a principal. acls are sorted by principal.
+func ofPrincipal(acls []ACL, principal string) []ACL {
+	acls = acls[sort.Search(len(acls), func(i int) bool { return acls[i].Principal >= principal }):]
+	end := 0
+	for end < len(acls) && acls[end].Principal == principal {
+		end++
+	}
+	return acls[:end]
 }
 
 // AllowsAny reports whether the request is allowed for some resource of its type, whatever its name.
@@ -94,7 +128,7 @@ func (p *Policy) AllowsAny(s *Set, r Request) bool {
 	all := s.All()
 	for i := range all {
 		a := &all[i]
-		if a.Resource != r.Resource || a.Permission != Allow || !a.applies(&r, p) {
+		if a.Resource != r.Resource || a.Permission != Allow || !p.Groups.Names(a, r.Principal) || !a.applies(&r, p) {
 			continue
 		}
 		if a.Pattern == Literal && allowed(a.Name) || a.Pattern == Prefixed && allowed(a.Name+fresh) {

@@ -16,6 +16,8 @@ type Access struct {
 	// Authorize is set if ACLs are enforced.
 	Authorize bool
 	Policy    acl.Policy
+	// GroupsClaim names the claim of OAuth tokens that lists the user's groups; "": none.
+	GroupsClaim string
 	// Securing is set once `cluster secure` has reached the node, and ACLs may be turned on at any time.
 	Securing bool
 	// MaxStaleness is how old the node's ACLs may be at most; negative: any age, once they are loaded.
@@ -49,6 +51,9 @@ func (w QuotaWindow) Burst() time.Duration { return time.Duration(max(w.Count-1,
 // StandardAuthorizer is the value of authorizer.class.name that turns ACLs on.
 const StandardAuthorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
+// KeyGroupsClaim is the setting of Access.GroupsClaim.
+const KeyGroupsClaim = "sasl.oauthbearer.groups.claim.name"
+
 const noLimit = "2147483647"
 
 // accessRows are the configs of authorization, quotas and the audit log.
@@ -63,6 +68,10 @@ var accessRows = []row{
 	{name: "allow.everyone.if.no.acl.found", scope: comparedAccess, typ: TypeBoolean, def: "false", own: true,
 		broker: func(b *Broker, v value) { b.Access.Policy.AllowIfNoACL = v.num == 1 },
 		doc:    "Whether a resource that no ACL covers is open to everyone, instead of only to super users."},
+	{name: KeyGroupsClaim, scope: compared, typ: TypeString, own: true, check: checkGroupsClaim,
+		broker: func(b *Broker, v value) { b.Access.GroupsClaim = v.text },
+		doc: "The claim of OAuth tokens that lists the user's groups for ACLs, such as groups or realm_access.roles. " +
+			"It applies to all listeners."},
 	{name: "authorizer.max.staleness.ms", scope: perNode, typ: TypeInt, def: "30000", own: true, check: checkStaleness,
 		broker: func(b *Broker, v value) { b.Access.MaxStaleness = time.Duration(v.num) * time.Millisecond },
 		doc: "How long a node without contact to the metadata leader keeps serving clients other than super " +
@@ -142,6 +151,19 @@ func commaInSuperUsers(v value) string {
 		return ""
 	}
 	return "A comma is part of the principal's name, as in Kafka; separate principals with semicolons."
+}
+
+// checkGroupsClaim refuses a setting for one listener: nodes register only the general one, and the tokens of another
+// listener would escape the Deny of their groups.
+func checkGroupsClaim(name string, v value) error {
+	switch {
+	case name != KeyGroupsClaim:
+		return refuse(name, "%s cannot be set for one listener; set %s", name, KeyGroupsClaim)
+	case strings.HasPrefix(v.text, "$"), strings.HasPrefix(v.text, "["):
+		return refuse(name, "Invalid value %s for configuration %s: JSONPath is not supported; write a name or a path "+
+			"with dots, such as realm_access.roles", v.text, name)
+	}
+	return nil
 }
 
 func checkStaleness(name string, v value) error {

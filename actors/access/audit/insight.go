@@ -11,7 +11,7 @@ import (
 )
 
 // Query asks for the recent denials of a principal or, if Observation is set, for its needs. The principal may
-// be acl.Everyone.
+// be acl.Everyone. The denials of a group are those that its ACLs have decided.
 type Query struct {
 	message.ReplyTo
 	Principal   string
@@ -113,7 +113,7 @@ func (s *insight) report(principal string, until int64) *Report {
 	}
 	for _, generation := range []map[acl.Request]*message.Denial{s.denied, s.older} {
 		for r, d := range generation {
-			if wanted(r) {
+			if wanted(r) || d.Rule.DeniesGroup() && d.Rule.Principal == principal {
 				out.Denials = append(out.Denials, *d)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"chronik/actors/cluster"
+	"chronik/protocol/acl"
 	"chronik/protocol/sasl"
 )
 
@@ -28,7 +29,8 @@ func (s *Service) tokenCredential(im *cluster.Image, id string, h sasl.Hash) sas
 	return c
 }
 
-// tokenOutcome ends a SCRAM exchange with a delegation token. The client becomes the token's owner.
+// tokenOutcome ends a SCRAM exchange with a delegation token. The client becomes the token's owner, whose OAuth
+// tokens may list any group.
 func (s *Service) tokenOutcome(im *cluster.Image, id string, final []byte, err error) Outcome {
 	t := im.Rules().Tokens[id]
 	switch {
@@ -45,7 +47,7 @@ func (s *Service) tokenOutcome(im *cluster.Image, id string, final []byte, err e
 	if err != nil {
 		return Outcome{User: id, Err: err}
 	}
-	return Outcome{Challenge: final, Done: true, User: strings.TrimPrefix(t.Owner, "User:"),
+	return Outcome{Challenge: final, Done: true, User: strings.TrimPrefix(t.Owner, "User:"), Claim: acl.Claim{Unknown: acl.ByDelegationToken},
 		Expiry: time.UnixMilli(t.Expiry), credential: &credentialRef{token: id, expiry: t.Expiry}}
 }
 

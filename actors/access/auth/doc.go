@@ -12,7 +12,7 @@
 //
 //  3. A worker uses at most half of one core, and serves the clients' addresses in turn.
 //
-//  4. A connection's principal and mechanism never change.
+//  4. A connection's principal and mechanism never change. Its groups may, when it authenticates again.
 //
 //  5. No request starts after a session has expired or was logged out, or after this node has applied the deletion
 //     of its credential.

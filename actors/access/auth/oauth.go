@@ -16,6 +16,7 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 
 	"chronik/actors/env"
+	"chronik/protocol/acl"
 	"chronik/protocol/config"
 	"chronik/protocol/keystore"
 	"chronik/protocol/sasl"
@@ -38,7 +39,9 @@ type tokenVerifier struct {
 	audience []string
 	claim    string // with the user name
 	scope    string // the name of the claim
+	groups   string // the name of the claim; "": none
 	skew     time.Duration
+	shared   map[acl.Claim]acl.Claim // recent claims
 
 	url            *url.URL
 	roots          *x509.CertPool // nil: the system's
@@ -65,7 +68,8 @@ func (s *Service) oauth(l *Listener) (*mechanism, error) {
 		s.env.Log.Warn("a claim of OAuth tokens is not verified", "listener", l.Name, "setting", optOut.Name)
 	}
 	v := &tokenVerifier{env: s.env, issuer: issuer.Value, audience: audience.List(),
-		claim: setting("sub.claim.name").Value, scope: setting("scope.claim.name").Value}
+		claim: setting("sub.claim.name").Value, scope: setting("scope.claim.name").Value,
+		groups: strings.TrimSpace(l.Setting(config.KeyGroupsClaim).Value), shared: map[acl.Claim]acl.Claim{}}
 	skew, err := setting("clock.skew.seconds").Int()
 	refresh, err2 := milliseconds(setting("jwks.endpoint.refresh.ms"))
 	pause, err3 := milliseconds(setting("jwks.endpoint.retry.backoff.max.ms"))
@@ -171,6 +175,19 @@ func (v *tokenVerifier) step(message []byte) Outcome {
 	return o
 }
 
+// share returns an equal claim from a recent login, if there is one, so that the logins of a user hold one copy.
+func (v *tokenVerifier) share(c acl.Claim) acl.Claim {
+	const most = 256
+	if earlier, ok := v.shared[c]; ok {
+		return earlier
+	}
+	if len(v.shared) >= most {
+		clear(v.shared)
+	}
+	v.shared[c] = c
+	return c
+}
+
 func (v *tokenVerifier) verify(text string) Outcome {
 	token, err := jwt.ParseSigned(text, signatures)
 	if err != nil { // its error may quote the token
@@ -208,6 +225,7 @@ func (v *tokenVerifier) verify(text string) Outcome {
 	case malformed != nil:
 		o.Err = malformed
 	default:
+		o.Claim = v.share(acl.ReadClaim(all, v.groups))
 		if o.Done, o.Expiry = true, claims.Expiry.Time(); !o.Expiry.After(now) {
 			o.Expiry = o.Expiry.Add(v.skew)
 		}

@@ -15,6 +15,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/env"
 	"chronik/protocol"
+	"chronik/protocol/acl"
 	"chronik/protocol/config"
 	"chronik/protocol/kerror"
 	"chronik/protocol/principal"
@@ -57,6 +58,7 @@ type Outcome struct {
 	// User is the authenticated user if Done is set, and otherwise the claimed one, if known.
 	User   string
 	Expiry time.Time // of the client's credential; zero: never
+	Claim  acl.Claim
 
 	credential *credentialRef // nil unless the user is stored in the metadata
 }
@@ -292,8 +294,9 @@ type Response struct {
 	Code    kerror.Code
 	Text    string
 	Message []byte
-	// User is set when the login has succeeded, and Lifetime if the session ends at some time.
+	// User and Claim are set when the login has succeeded, and Lifetime if the session ends at some time.
 	User     string
+	Claim    acl.Claim
 	Lifetime time.Duration
 	// Delay is how long to wait before responding.
 	Delay time.Duration
@@ -368,7 +371,7 @@ func (x *Session) conclude(o Outcome) Response {
 	x.pending.Store(false)
 	x.socket.Unrestrict()
 	x.service.report(x.Listener, Login{Remote: x.socket.RemoteAddr(), Mechanism: x.mechanism.name, User: o.User})
-	return Response{Message: o.Challenge, User: o.User, Lifetime: lifetime}
+	return Response{Message: o.Challenge, User: o.User, Claim: o.Claim, Lifetime: lifetime}
 }
 
 // refuse fails the login with Kafka's error, which does not tell the cause.

@@ -2,6 +2,7 @@ package gate
 
 import (
 	"chronik/actors/cluster"
+	"chronik/protocol/acl"
 	"chronik/protocol/config"
 	"chronik/wal"
 )
@@ -9,12 +10,13 @@ import (
 // Cache has a connection's last decisions. The zero value is empty, and small.
 type Cache struct{ verdicts *verdicts }
 
-// verdicts are valid for one image, configuration and principal. They hold no image: an idle connection would keep
-// it in memory.
+// verdicts are valid for one image, configuration, principal and claim. They hold no image: an idle connection would
+// keep it in memory.
 type verdicts struct {
 	index     wal.Index
 	config    *config.Broker
 	principal string
+	claim     acl.Claim
 	slots     [32]verdict
 }
 
@@ -28,7 +30,7 @@ type verdict struct {
 const maxCachedName = 255
 
 // slot returns the place for a decision, which may hold another one.
-func (c *Cache) slot(im *cluster.Image, cfg *config.Broker, principal string, p Permission, name string) *verdict {
+func (c *Cache) slot(im *cluster.Image, cfg *config.Broker, s *Subject, p Permission, name string) *verdict {
 	if len(name) > maxCachedName {
 		return &verdict{}
 	}
@@ -36,8 +38,8 @@ func (c *Cache) slot(im *cluster.Image, cfg *config.Broker, principal string, p 
 		c.verdicts = &verdicts{}
 	}
 	v := c.verdicts
-	if v.index != im.Index || v.config != cfg || v.principal != principal {
-		*v = verdicts{index: im.Index, config: cfg, principal: principal}
+	if v.index != im.Index || v.config != cfg || v.principal != s.Principal || v.claim != s.Claim {
+		*v = verdicts{index: im.Index, config: cfg, principal: s.Principal, claim: s.Claim}
 	}
 	hash := uint(p.Operation)
 	for i := range len(name) {

@@ -9,6 +9,6 @@
 //  1. ACLs that may be out of date allow nothing, except to super users.
 //  2. A denial of something that the client asked for is recorded. Filtering a listing records nothing.
 //  3. An observation (`acl learn`) never allows what would give a principal lasting rights.
-//  4. A cached decision is used only with the image, configuration and principal that it was made for.
+//  4. A cached decision is used only with the image, configuration, principal and claim that it was made for.
 //  5. A Grant decides only the permissions that were declared for it, and allows them without allocating.
 package gate

@@ -34,6 +34,8 @@ type Subject struct {
 	Principal, Host, Listener, ClientID, Action string
 	// Detail is added to the events of its decisions.
 	Detail string
+	// Claim is what the login's token says about its groups.
+	Claim acl.Claim
 }
 
 // Log is the part of audit.Log that a Gate uses.
@@ -134,15 +136,12 @@ func (g *Gate) sees(s Subject, p Permission, name string) bool {
 
 func (g *Gate) decide(im *cluster.Image, s Subject, p Permission, name string) acl.Decision {
 	r := acl.Request{Principal: s.Principal, Host: s.Host, Operation: p.Operation, Resource: p.Resource, Name: name}
-	policy := g.policy(im)
+	policy := g.policy(im, s)
 	return policy.Decide(im.Rules().ACLs, r)
 }
 
-// policy ignores ranges below level 4. Older releases store them without matching them, and all nodes must agree.
-func (g *Gate) policy(im *cluster.Image) acl.Policy {
-	p := g.Config().Access.Policy
-	p.IgnoreRanges = !im.AtLeast(cluster.Level4)
-	return p
+func (g *Gate) policy(im *cluster.Image, s Subject) acl.Policy {
+	return im.Policy(&g.Config().Access, s.Principal, s.Claim)
 }
 
 // judge decides, and records a denial or, during an observation, the need.

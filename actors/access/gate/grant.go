@@ -41,7 +41,7 @@ func (g *Grant) verdict(im *cluster.Image, p Permission, name string) *verdict {
 	if !slices.Contains(g.declared, p) {
 		panic("BUG: the rule of " + g.subject.Action + " does not declare " + p.String())
 	}
-	v := g.cache.slot(im, g.gate.Config(), g.subject.Principal, p, name)
+	v := g.cache.slot(im, g.gate.Config(), &g.subject, p, name)
 	if v.permission != p || v.name != name {
 		*v = verdict{permission: p, name: name, allowed: g.gate.decide(im, g.subject, p, name).Allowed}
 	}
@@ -76,7 +76,7 @@ func (g *Grant) Has(p Permission, name string) bool {
 func (g *Grant) HasAny(p Permission) bool {
 	r := acl.Request{Principal: g.subject.Principal, Host: g.subject.Host, Operation: p.Operation, Resource: p.Resource}
 	im := g.gate.View.Image()
-	policy := g.gate.policy(im)
+	policy := g.gate.policy(im, g.subject)
 	return policy.AllowsAny(im.Rules().ACLs, r)
 }
 

@@ -97,6 +97,16 @@ func (rec Recorder) Command(kind message.CommandKind, body, result any, whole st
 		}
 	case message.AlterACLs:
 		rec.recordACLs(&cmd, result.(*message.AccessResults), whole, outcome)
+	case message.AlterMembers:
+		for i, m := range cmd.Changes {
+			var add, remove []string
+			if m.Remove {
+				remove = []string{m.User}
+			} else {
+				add = []string{m.User}
+			}
+			rec.Change(string(kind), 0, acl.GroupPrefix+m.Group, fmt.Sprintf("add=%q remove=%q", add, remove), outcome(i))
+		}
 	case message.AlterQuotas:
 		for i, q := range cmd.Changes {
 			rec.Change("alter-quota", 0, q.Entity.String(), fmt.Sprintf("set=%v remove=%q", q.Set, q.Remove), outcome(i))

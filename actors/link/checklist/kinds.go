@@ -71,6 +71,8 @@ var (
 		Advice: remedy.Advise("grant the link's user Describe on the source's cluster")}
 	Denials = Kind{Name: "denials", Needs: Name, Problem: "unsupported ACLs that deny access",
 		Advice: remedy.Advise("replace them at the source")}
+	UserGroups = Kind{Name: "user-groups", Needs: Name,
+		Problem: "ACLs for groups of users, also those that deny access, miss members here"}
 	Revocations = Kind{Name: "revocations", Needs: Name, Problem: "users were copied, but changes and removals no longer are",
 		Advice: remedy.Advise("link over TLS, as a user whom an ACL grants Alter on the source's cluster")}
 	StaleACLs = Kind{Name: "stale-acls", Needs: Name, Problem: "ACLs that exist only here, and that an earlier link may have copied",
@@ -123,6 +125,9 @@ var (
 		Advice:  remedy.Advise("run %s for each", remedy.CreateUser.With())}
 	Principals = Kind{Name: "principals", Needs: Confirmation, Problem: "other users that the source's ACLs name",
 		Advice: remedy.Advise("create them, or set up the certificates, OAuth or Kerberos that they use")}
+	UnknownMembers = Kind{Name: "unknown-members", Needs: Confirmation,
+		Problem: "groups of users that the source's ACLs name, and whose members it does not reveal",
+		Advice:  remedy.Advise("they apply to this cluster's groups of the same names; see `chronik-server user group list`")}
 	LocalUsers = Kind{Name: "local-users", Needs: Confirmation,
 		Problem: "this cluster's own users and super users differ from the source's, and are left alone"}
 	Credentials = Kind{Name: "credentials", Needs: Confirmation, Problem: "users with unsupported credentials"}
@@ -140,8 +145,8 @@ var (
 
 // Kinds is the table, in the order of the manual.
 var Kinds = []Kind{Source, Mirror, Copy,
-	Topic, Compaction, Group, HiddenGroups, ACLs, Denials, Revocations, StaleACLs, StaleUsers, HiddenSubjects, Subject,
+	Topic, Compaction, Group, HiddenGroups, ACLs, Denials, UserGroups, Revocations, StaleACLs, StaleUsers, HiddenSubjects, Subject,
 	OmittedConfigs, ProviderTopics, Transactions, RunningGroups, MovedGroups, GroupsAhead, GroupConfigs, HiddenGroupConfigs,
 	OpenSource, NoFence, OpenTarget, Grants, ClusterACLs, LocalACLs, Unwritable, OpenMirrors, ClosedMirrors,
-	HiddenUsers, Passwords, Principals, LocalUsers, Credentials, Quotas, LocalQuotas, InvalidQuotas,
+	HiddenUsers, Passwords, Principals, UnknownMembers, LocalUsers, Credentials, Quotas, LocalQuotas, InvalidQuotas,
 	SchemaConfigs, LocalSchemas, LocalSchemaConfigs}

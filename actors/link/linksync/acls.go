@@ -4,10 +4,12 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/link/checklist"
 	"chronik/actors/link/kafkaclient"
@@ -20,7 +22,7 @@ type aclSync struct{ *scope }
 
 func (s aclSync) pass(done func(Result)) {
 	before := s.image()
-	ReadACLs(s.Client, kmsg.ACLResourceTypeAny, func(source []acl.ACL, err error) {
+	s.readAccess(func(source []acl.ACL, groups admincall.UserGroups, err error) {
 		link, access := s.current(), s.Node.Config().Access
 		switch {
 		case link == nil || link.Passive:
@@ -38,7 +40,7 @@ func (s aclSync) pass(done func(Result)) {
 			done(Result{Err: err})
 		default:
 			x := aclPlanner{before: before, image: s.image(), link: link, policy: access.Policy, enforced: access.Authorize,
-				reversed: s.reversed()}
+				reversed: s.reversed(), groups: groups, usesClaims: s.image().UsesClaims(&access)}
 			x.plan(source).apply(s.scope, done)
 		}
 	})
@@ -92,13 +94,15 @@ func openSource(l *cluster.ClusterLink, enforced bool) (items checklist.List) {
 	return items
 }
 
-// aclPlanner decides which ACLs to create and delete.
+// aclPlanner decides which ACLs and members to create and delete.
 type aclPlanner struct {
 	before, image *cluster.Image // before and after the source was read
 	link          *cluster.ClusterLink
 	policy        acl.Policy
 	enforced      bool
 	reversed      bool
+	groups        admincall.UserGroups // the source's
+	usesClaims    bool                 // this cluster does
 
 	source            *acl.Set
 	copying, promoted []string // the link's topics, sorted
@@ -159,18 +163,20 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 			create = append(create, a)
 		}
 	}
+	members := x.planMembers(p)
+	x.noteGroups(p)
 	p.Items.AddIfAny(checklist.Denials, denials)
-	p.Items.AddIfAny(checklist.StaleACLs, stale)
+	p.Items.AddIfAny(checklist.StaleACLs, append(stale, members.stale...))
 	p.Items = enforcing(p.Items, x.enforced)
 	p.Items.AddIfAny(checklist.Grants, grants)
 	p.Items.AddIfAny(checklist.ClusterACLs, lockouts)
-	p.Items.AddIfAny(checklist.LocalACLs, onlyHere)
+	p.Items.AddIfAny(checklist.LocalACLs, append(onlyHere, members.onlyHere...))
 	if x.enforced {
 		x.noteAccess(p, have.With(create...))
 	} else {
 		p.Items.Add(checklist.OpenTarget.Item())
 	}
-	addACLCommands(p, create, remove)
+	addACLCommands(p, create, remove, members.changes)
 	return p
 }
 
@@ -243,7 +249,7 @@ func (x *aclPlanner) locksOut(own []acl.ACL) bool {
 		}
 		if slices.ContainsFunc(own, func(grant acl.ACL) bool {
 			return grant.Permission == acl.Allow && alters(grant) && !x.policy.Super(grant.Principal) &&
-				(deny.Principal == grant.Principal || deny.Principal == acl.Everyone || grant.Principal == acl.Everyone)
+				(x.mayInclude(deny.Principal, grant.Principal) || x.mayInclude(grant.Principal, deny.Principal))
 		}) {
 			return true
 		}
@@ -251,15 +257,29 @@ func (x *aclPlanner) locksOut(own []acl.ACL) bool {
 	return false
 }
 
-// addACLCommands creates denials first, and deletes them last.
-func addACLCommands(p *plan, create, remove []acl.ACL) {
+// mayInclude reports whether a principal may stand for some of the users of another. Members can change at any time.
+func (x *aclPlanner) mayInclude(principal, other string) bool {
+	hasGroups := x.usesClaims || len(x.groups.Members)+len(x.image.Rules().Members) > 0
+	return principal == other || principal == acl.Everyone || hasGroups && acl.IsGroup(principal)
+}
+
+// addACLCommands creates denials first, and deletes them last. Members change before any grant is created, since a
+// denial may depend on them.
+func addACLCommands(p *plan, create, remove []acl.ACL, members []message.MemberChange) {
 	denyFirst := func(a, b acl.ACL) int { return int(a.Permission - b.Permission) }
 	slices.SortStableFunc(create, denyFirst)
 	slices.SortStableFunc(remove, denyFirst)
 	slices.Reverse(remove)
-	addCommands(p, message.CmdAlterACLs, create, func(acls []acl.ACL) message.AlterACLs {
-		return message.AlterACLs{Create: acls}
-	})
+	creation := func(acls []acl.ACL) message.AlterACLs { return message.AlterACLs{Create: acls} }
+	if len(members) > 0 {
+		denials := sort.Search(len(create), func(i int) bool { return create[i].Permission == acl.Allow })
+		addCommands(p, message.CmdAlterACLs, create[:denials], creation)
+		addCommands(p, message.CmdAlterMembers, members, func(changes []message.MemberChange) message.AlterMembers {
+			return message.AlterMembers{Changes: changes}
+		})
+		create = create[denials:]
+	}
+	addCommands(p, message.CmdAlterACLs, create, creation)
 	addCommands(p, message.CmdAlterACLs, remove, func(acls []acl.ACL) (c message.AlterACLs) {
 		for _, a := range acls {
 			c.Delete = append(c.Delete, acl.Filter{Resource: a.Resource, Pattern: a.Pattern, Name: &a.Name, Principal: &a.Principal,

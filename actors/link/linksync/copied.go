@@ -11,6 +11,11 @@ type Copied []uint64
 // ACL reports whether the link owns an ACL.
 func (c Copied) ACL(a acl.ACL) bool { return (&plan{kind: aclItem, owned: c}).owns(fingerprint(a)) }
 
+// Member reports whether the link owns a member of a group.
+func (c Copied) Member(m acl.Member) bool {
+	return (&plan{kind: aclItem, owned: c}).owns(fingerprint(m))
+}
+
 // User reports whether the link owns a user's credentials.
 func (c Copied) User(name string) bool {
 	return (&plan{kind: userItem, owned: c}).owns(fingerprint(name))

@@ -9,7 +9,7 @@
 //  1. It only reads the source. A failed read changes nothing here.
 //  2. A copied offset is stable at the source, and not above the mirror's end. Package group refuses it if the group
 //     has members here, or commits of its own for the topic.
-//  3. An ACL, credential, quota or group config is changed or removed only if ClusterLink.Copied lists it. It is listed
+//  3. An ACL, member, credential, quota or group config is changed or removed only if ClusterLink.Copied lists it. It is listed
 //     before it is created. A former primary, and an Uncertain link, also list those that are equal on both sides.
 //  4. Whoever administers this cluster without the link still does with it. The link's own fence is never copied.
 //  5. A schema id keeps its meaning; on a standby, a conflicting version moves to another subject, and any other
@@ -22,6 +22,7 @@
 //	offsets.go, offsets_source.go   a pass over the source's groups; its requests
 //	offsets_store.go                writing offsets on a coordinator's node
 //	acls.go, users.go, plan.go      what to change in the metadata; applying that
+//	members.go                      the members of groups of users, as part of the ACLs
 //	kafka_users.go                  what Kafka does not let a link copy
 //	group_configs.go                the same for the configs of groups
 //	schemas.go, schema_catalog.go   importing subjects; finding those that differ

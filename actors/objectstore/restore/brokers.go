@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"slices"
 
+	"chronik/protocol/acl"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 )
@@ -34,6 +36,10 @@ func (p *Plan) check(settings *config.Excerpt) error {
 	if err := p.recorded.Check(settings.Effective(nil)); err != nil {
 		return err
 	}
+	if p.losesGroupDenials(settings) && !p.settings.RestoreUnsecured {
+		return fmt.Errorf("the cluster took groups from tokens, and this node would ignore their Deny ACLs; set %s, "+
+			"or add --restore-unsecured on every node", config.KeyGroupsClaim)
+	}
 	secured := p.image.Security
 	closed := secured != nil && secured.Closed // `cluster secure` needs no settings
 	if p.settings.RestoreUnsecured || closed {
@@ -43,6 +49,11 @@ func (p *Plan) check(settings *config.Excerpt) error {
 		return fmt.Errorf("%w, or add --restore-unsecured on every node", err)
 	}
 	return nil
+}
+
+func (p *Plan) losesGroupDenials(settings *config.Excerpt) bool {
+	return p.image.UsesClaims(&config.Access{}) && !slices.Contains(settings.Static, config.KeyGroupsClaim) &&
+		slices.ContainsFunc(p.image.Rules().ACLs.All(), acl.ACL.DeniesGroup)
 }
 
 // overrides returns the configs that a topic needs to behave as it did, on any of the brokers.

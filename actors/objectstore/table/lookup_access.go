@@ -50,25 +50,69 @@ func (w *write) deniedReader(subjects []string) (denied string) {
 	for _, subject := range subjects {
 		owners = append(owners, schemaapi.TopicOf(subject))
 	}
-	acls, topic := w.image().Rules().ACLs, w.topic.Name
-	for _, c := range acls.Clients(append([]string{topic}, owners...)) {
+	rules, topic := w.image().Rules(), w.topic.Name
+	clients := rules.ACLs.Clients(append([]string{topic}, owners...), rules.Members)
+	var claimable []string // the groups that any client's token may add
+	for _, c := range clients {
+		if acl.IsGroup(c.Principal) && w.image().UsesClaims(&broker.Access) {
+			claimable = append(claimable, c.Principal)
+		}
+	}
+	claimable = slices.Compact(claimable)
+	for _, c := range clients {
+		login := aclLogin{c, broker.Access.Policy, rules.ACLs}
 		allowed := func(op acl.Operation, resource acl.ResourceType, name string) bool {
-			r := acl.Request{Principal: c.Principal, Host: c.Host, Operation: op, Resource: resource, Name: name}
-			return broker.Access.Policy.Decide(acls, r).Allowed
+			return login.decide("", op, resource, name).Allowed
 		}
 		may := func(op acl.Operation) bool { return allowed(op, acl.Topic, topic) }
-		switch {
-		case !strict && allowed(acl.Alter, acl.Cluster, acl.ClusterName):
-			// Administrators can grant themselves any right, and their rights say nothing about the topic's producers.
-		case slices.ContainsFunc(owners, func(owner string) bool { return allowed(acl.Describe, acl.Topic, owner) }):
+		if !strict && allowed(acl.Alter, acl.Cluster, acl.ClusterName) {
+			continue // administrators can grant themselves any right, and their rights say nothing about the topic's producers
+		}
+		if blind := login.blindRights(claimable, topic, owners); blind(acl.Read) && (strict || blind(acl.Write) || blind(acl.AlterConfigs)) {
+			denied = cmp.Or(denied, c.Principal)
+		}
+		if slices.ContainsFunc(owners, func(owner string) bool { return allowed(acl.Describe, acl.Topic, owner) }) {
 			// Otherwise one user with rights on all topics, such as Kafka Connect, would open all their schemas.
 			vouches := shared || !allowed(acl.Describe, acl.Topic, acl.Wildcard)
 			if !strict && vouches && may(acl.Write) {
 				return ""
 			}
-		case may(acl.Read) && (strict || may(acl.Write) || may(acl.AlterConfigs)):
-			denied = cmp.Or(denied, c.Principal)
 		}
 	}
 	return denied
+}
+
+// aclLogin decides for a client.
+type aclLogin struct {
+	client acl.Client
+	policy acl.Policy
+	acls   *acl.Set
+}
+
+// decide answers for the client with a token that lists one group, or none if claimed is "".
+func (l aclLogin) decide(claimed string, op acl.Operation, resource acl.ResourceType, name string) acl.Decision {
+	l.policy.Groups = acl.Groups{Stored: l.client.Groups, Claim: acl.Claim{Groups: claimed}}
+	return l.policy.Decide(l.acls, acl.Request{Principal: l.client.Principal, Host: l.client.Host, Operation: op,
+		Resource: resource, Name: name})
+}
+
+// blindRights returns a test for the rights on a topic that the client may have without Describe on any of the owners.
+// Its token may list any combination of the claimable groups, so in doubt the test is true.
+func (l aclLogin) blindRights(claimable []string, topic string, owners []string) func(acl.Operation) bool {
+	denies := func(group string, op acl.Operation, name string) bool {
+		d := l.decide(group, op, acl.Topic, name)
+		return !d.Allowed && d.Rule != nil
+	}
+	// Joining a group may hide an owner, and leave the topic readable.
+	open := slices.DeleteFunc(slices.Clone(owners), func(owner string) bool {
+		return slices.ContainsFunc(claimable, func(group string) bool {
+			return denies(group, acl.Describe, owner) && !denies(group, acl.Read, topic)
+		})
+	})
+	blind := slices.DeleteFunc(append([]string{""}, claimable...), func(group string) bool {
+		return slices.ContainsFunc(open, func(owner string) bool { return l.decide(group, acl.Describe, acl.Topic, owner).Allowed })
+	})
+	return func(op acl.Operation) bool {
+		return slices.ContainsFunc(blind, func(group string) bool { return l.decide(group, op, acl.Topic, topic).Allowed })
+	}
 }

@@ -89,6 +89,16 @@ func (c *call) try(attempt credential) error {
 // isJWT tells an OAuth token from that of a session, which has no dots.
 func isJWT(token string) bool { return strings.Count(token, ".") == 2 }
 
+// readToken returns the claims of a JWT without verifying them.
+func readToken(token string) (standard jwt.Claims, all map[string]json.RawMessage, err error) {
+	parsed, err := jwt.ParseSigned(token, []jose.SignatureAlgorithm{jose.RS256, jose.RS384, jose.RS512, jose.PS256,
+		jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512, jose.EdDSA})
+	if err == nil {
+		err = parsed.UnsafeClaimsWithoutVerification(&standard, &all)
+	}
+	return standard, all, err
+}
+
 // verifyToken leaves all checks to the listener. It reads the user's name as the listener does.
 func (c *call) verifyToken(token string) (credential, error) {
 	e, err := c.console.endpoint(tokenMechanisms)
@@ -99,11 +109,8 @@ func (c *call) verifyToken(token string) (credential, error) {
 		return credential{}, err
 	}
 	attempt := credential{secret: token, mechanism: sasl.OAuthBearer}
-	var standard jwt.Claims
-	var claims map[string]json.RawMessage
-	parsed, err := jwt.ParseSigned(token, []jose.SignatureAlgorithm{jose.RS256, jose.RS384, jose.RS512, jose.PS256,
-		jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512, jose.EdDSA})
-	if err != nil || parsed.UnsafeClaimsWithoutVerification(&standard, &claims) != nil {
+	standard, claims, err := readToken(token)
+	if err != nil {
 		return credential{}, refuse(http.StatusUnauthorized, "the token is not a signed JWT")
 	}
 	claim := e.MechanismSetting(sasl.OAuthBearer, "sasl.oauthbearer.sub.claim.name").Value

@@ -46,10 +46,11 @@ func (c *call) registry() *schemaclient.Client {
 	g := registryGuard{registry: s.Registry, health: s.registryHealth, checkLogin: c.checkLogin}
 	if access, user := &s.Node.Config().Access, c.session.principal(); access.Authorize && !access.Policy.Super(user) {
 		browser, _ := netip.ParseAddrPort(c.r.RemoteAddr)
-		rules := s.Node.View.Image().Rules().ACLs
+		im := s.Node.View.Image()
+		rules, policy := im.Rules().ACLs, c.policy(im)
 		g.stale = !s.Node.View.Fresh(s.Node.Env.Clock.Monotonic(), access.MaxStaleness)
 		g.hidden = func(subject string) bool {
-			return !access.Policy.Decide(rules, acl.Request{Principal: user, Host: bare(browser.Addr()).String(),
+			return !policy.Decide(rules, acl.Request{Principal: user, Host: bare(browser.Addr()).String(),
 				Operation: acl.Describe, Resource: acl.Topic, Name: schemaapi.TopicOf(subject)}).Allowed
 		}
 	}

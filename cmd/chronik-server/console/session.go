@@ -10,7 +10,9 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/httpserver/ticket"
+	"chronik/protocol/acl"
 	"chronik/protocol/config"
+	"chronik/protocol/sasl"
 )
 
 const (
@@ -41,6 +43,18 @@ type session struct {
 }
 
 func (s *session) principal() string { return "User:" + cmp.Or(s.user, "ANONYMOUS") }
+
+// policy returns what decides about the call's user, with their groups, as on a listener.
+func (c *call) policy(im *cluster.Image) acl.Policy {
+	access := &c.console.Node.Config().Access
+	var claim acl.Claim
+	if c.session.mechanism == sasl.OAuthBearer {
+		// A listener has verified the token at the login. One that cannot be read lacks the claim.
+		_, claims, _ := readToken(c.session.secret)
+		claim = acl.ReadClaim(claims, access.GroupsClaim)
+	}
+	return im.Policy(access, c.session.principal(), claim)
+}
 
 func (c *call) token() string {
 	token, _ := strings.CutPrefix(c.r.Header.Get("Authorization"), "Bearer ")

@@ -1,6 +1,7 @@
 package accesscmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -79,7 +80,7 @@ func matchOption() command.Option {
 // aclOptions returns the options that aclFilters reads, and more.
 func aclOptions(more ...command.Option) []command.Option {
 	return append([]command.Option{
-		command.Once("principal", "User:NAME", "whom the ACL is for; 'User:*' is everyone"),
+		command.Once("principal", "User:NAME", "whom the ACL is for; 'User:*' is everyone, and Group:NAME a group of users"),
 		command.Once("operation", "OP[,…]", "read, write, create, delete, alter, describe, describe-configs, "+
 			"alter-configs, cluster-action, idempotent-write, create-tokens, describe-tokens or all"),
 		command.Once("topic", "NAME", "a topic; as for each resource, '*' is all of its type").Completing(command.TopicNames),
@@ -253,9 +254,9 @@ func listACLs(r *command.Run) error {
 // warnOfPrincipals names principals that match nobody. A Deny for one of them looks like protection, but gives none.
 func warnOfPrincipals(r *command.Run, acls []acl.ACL) {
 	const most = 10
-	warned := map[string]bool{}
+	warned, groupWarning := map[string]bool{}, groupWarnings(r, acls)
 	for _, a := range acls {
-		warning := acl.PrincipalWarning(a.Principal)
+		warning := cmp.Or(acl.PrincipalWarning(a.Principal), groupWarning(a.Principal))
 		if warning == "" || warned[warning] {
 			continue
 		}

@@ -72,7 +72,7 @@ func aclWhy(r *command.Run) error {
 // cure returns the commands that would allow a request.
 func cure(r *command.Run, d message.Denial) []string {
 	commands := []string{}
-	if d.Reason == acl.ByACL {
+	if d.Rule != (acl.ACL{}) {
 		commands = append(commands, aclCommandLine(r, "delete", d.Rule))
 	}
 	for _, a := range acl.Least([]acl.Request{d.Request}, nil) {
@@ -93,6 +93,8 @@ func printDenials(s *term.Sheet, principal string, denials []denialView) {
 		reason := string(d.Reason)
 		if d.Reason == acl.ByACL {
 			reason = d.Rule.String()
+		} else if d.Rule.DeniesGroup() {
+			reason = fmt.Sprintf("%v (%s)", d.Rule, d.Reason)
 		}
 		rows = append(rows, []string{d.Last.Local().Format(time.DateTime), fmt.Sprint(d.Count), fmt.Sprint(d.Node),
 			d.Principal, d.Host, d.API, d.Operation.String(), d.Resource.String(), d.Name, reason})
@@ -122,6 +124,9 @@ func aclLearn(r *command.Run) error {
 	nodes, err := observedNodes(r, principal)
 	if err != nil {
 		return err
+	}
+	if acl.IsGroup(principal) {
+		r.Note("warning: a group cannot be observed; observe one of its members as User:NAME")
 	}
 	started, err := observe(r, principal, length)
 	if err != nil {

@@ -19,7 +19,7 @@ import (
 func User() command.Command {
 	return command.Command{
 		Name:    "user",
-		Summary: "manage the users who log in with SCRAM or PLAIN",
+		Summary: "manage the users who log in with SCRAM or PLAIN, and groups of users",
 		Subcommands: []command.Command{
 			{
 				Name: "create", Args: "NAME", Run: createUser, JSONLine: true,
@@ -38,7 +38,7 @@ func User() command.Command {
 			},
 			{
 				Name: "delete", Args: "NAME", Run: deleteUser, Confirm: command.AskOnTerminal, Complete: userNames, JSONLine: true,
-				Summary: "delete a user and close their connections; their ACLs stay",
+				Summary: "delete a user and close their connections; their ACLs and groups stay",
 				Example: "alice",
 			},
 			{
@@ -46,6 +46,11 @@ func User() command.Command {
 				Summary: "close a user's connections on all nodes, however the user has logged in",
 				Example: "alice",
 			},
+			{
+				Name: "whoami", Run: whoAmI, JSONLine: true,
+				Summary: "show the principal and the groups that ACLs see for this login",
+			},
+			userGroupCommand(),
 		},
 	}
 }
@@ -112,6 +117,9 @@ func createUser(r *command.Run) (err error) {
 	if err != nil {
 		return err
 	}
+	if len(old) == 0 {
+		noteGroupsOf(r, u.Name)
+	}
 	return showUser(r, verb, u)
 }
 
@@ -142,6 +150,7 @@ func deleteUser(r *command.Run) error {
 	if err := r.Do(func(ctx context.Context) error { return r.Client.DeleteUser(ctx, found[0]) }); err != nil {
 		return err
 	}
+	noteGroupsOf(r, name)
 	return showUser(r, "deleted", userView{User: found[0]})
 }
 

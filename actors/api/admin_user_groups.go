@@ -1,0 +1,63 @@
+package api
+
+import (
+	"time"
+
+	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/acl"
+	"chronik/protocol/extension"
+	"chronik/protocol/kerror"
+)
+
+// listMembers first catches up with the cluster, since links and `apply` remove members by the answer.
+func listMembers(c *Call, _ *extension.None, reply respond[admincall.UserGroups]) {
+	const timeout = 3 * time.Second
+	catchUpMetadata(c, timeout, func(stale bool) {
+		if stale {
+			reply(nil, extension.Errorf(kerror.RequestTimedOut, "the node cannot reach its metadata leader"))
+			return
+		}
+		im := c.View().Image()
+		reply(&admincall.UserGroups{Supported: im.AtLeast(cluster.Level6), FromTokens: im.UsesClaims(&c.Config().Access),
+			Members: im.Rules().Members.List()}, nil)
+	})
+}
+
+// alterMembers changes nothing if a name is invalid. At a limit, it makes the other changes, and reports the first.
+func alterMembers(c *Call, r *admincall.AlterMembersRequest, reply respond[extension.None]) {
+	var cmd message.AlterMembers
+	for _, user := range r.Remove {
+		cmd.Changes = append(cmd.Changes, message.MemberChange{Member: acl.Member{Group: r.Group, User: user}, Remove: true})
+	}
+	for _, user := range r.Add {
+		cmd.Changes = append(cmd.Changes, message.MemberChange{Member: acl.Member{Group: r.Group, User: user}})
+	}
+	for _, change := range cmd.Changes {
+		if err := change.Validate(); err != nil {
+			reply(nil, extension.Errorf(kerror.InvalidRequest, "%v", err))
+			return
+		}
+	}
+	// The leader may run a release that does not know the command.
+	if err := c.Image().Require(cluster.Level6, "storing the members of a group"); err != nil {
+		reply(nil, extension.ErrorFor(kerror.UnsupportedVersion, err.Error()))
+		return
+	}
+	var got message.AccessResults
+	c.propose(message.CmdAlterMembers, cmd, false, commandPatience, &got, func(code kerror.Code, text string) {
+		for _, result := range got.Results {
+			if code == kerror.None {
+				code, text = result.Code, result.Message
+			}
+		}
+		reply(&extension.None{}, extension.ErrorFor(code, text))
+	})
+}
+
+func whoAmI(c *Call, _ *extension.None, reply respond[admincall.Identity]) {
+	s := c.subject()
+	policy := c.Image().Policy(&c.Config().Access, s.Principal, s.Claim)
+	reply(&admincall.Identity{Principal: s.Principal, Host: s.Host, Groups: policy.Groups}, nil)
+}

@@ -1,0 +1,95 @@
+package acl
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+)
+
+// MaxClaimBytes bounds Claim.Groups.
+const MaxClaimBytes = 16 << 10
+
+// No group's name has a control character.
+const claimSeparator = "\n"
+
+// Claim is what a login's token says about its groups. It is zero for a login without a token, and for a token that
+// lists no group.
+type Claim struct {
+	// Groups has the groups' principals, sorted, one on each line. It is a string so that claims can be compared.
+	Groups string `json:"groups,omitempty"`
+	// Unknown, if set, says why the login may be in any group.
+	Unknown Reason `json:"unknown,omitempty"`
+}
+
+// The reasons for which groups are unknown.
+const (
+	ByNoClaim         Reason = "unknown groups: the token lacks the groups claim"
+	ByMalformedClaim  Reason = "unknown groups: the token's groups claim is not a list of names"
+	ByTooManyGroups   Reason = "unknown groups: the user has too many for a token"
+	ByNoClaimSetting  Reason = "unknown groups: this node lacks sasl.oauthbearer.groups.claim.name"
+	ByDelegationToken Reason = "unknown groups: a delegation token carries none"
+)
+
+// ClaimOf returns the claim that lists these principals of groups.
+func ClaimOf(groups ...string) Claim {
+	return Claim{Groups: strings.Join(slices.Compact(slices.Sorted(slices.Values(groups))), claimSeparator)}
+}
+
+// ReadClaim returns the groups in the claims of a verified token. name is that of the claim, or "" if none is
+// configured. A list is used whole or not at all, since any part may have a Deny.
+func ReadClaim(claims map[string]json.RawMessage, name string) Claim {
+	if name == "" {
+		return Claim{Unknown: ByNoClaimSetting}
+	}
+	// Microsoft Entra ID replaces a long list by a reference to it (OpenID Connect Core, 5.6.2), or by hasgroups.
+	referred := findClaim(claims, "_claim_names."+name) != nil
+	if referred || name == "groups" && string(claims["hasgroups"]) == "true" {
+		return Claim{Unknown: ByTooManyGroups}
+	}
+	value := findClaim(claims, name)
+	if value == nil || string(value) == "null" {
+		return Claim{Unknown: ByNoClaim}
+	}
+	names, ok := claimNames(value)
+	if !ok {
+		return Claim{Unknown: ByMalformedClaim}
+	}
+	for i := range names {
+		names[i] = GroupPrefix + names[i]
+	}
+	c := ClaimOf(names...)
+	if len(c.Groups) > MaxClaimBytes || strings.Count(c.Groups, claimSeparator) >= MaxGroups {
+		return Claim{Unknown: ByTooManyGroups}
+	}
+	return c
+}
+
+// claimNames accepts a list, or one name. A string with a space or comma may be a list in another notation.
+func claimNames(value json.RawMessage) (names []string, ok bool) {
+	var single string
+	if json.Unmarshal(value, &single) == nil {
+		return []string{single}, checkName(single) == nil && !strings.ContainsAny(single, " ,")
+	}
+	if json.Unmarshal(value, &names) != nil {
+		return nil, false
+	}
+	return names, !slices.ContainsFunc(names, func(name string) bool { return checkName(name) != nil })
+}
+
+// findClaim returns a claim, or nil. A dot is part of a name, as in a URL, or else leads into an object, as in
+// realm_access.roles.
+func findClaim(object map[string]json.RawMessage, path string) json.RawMessage {
+	if value, ok := object[path]; ok {
+		return value
+	}
+	for at := range len(path) {
+		var inner map[string]json.RawMessage
+		if path[at] != '.' || json.Unmarshal(object[path[:at]], &inner) != nil {
+			continue
+		}
+		if value := findClaim(inner, path[at+1:]); value != nil {
+			return value
+		}
+	}
+	return nil
+}
