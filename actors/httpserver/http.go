@@ -12,6 +12,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"chronik/actors/broker"
+	"chronik/protocol/acl"
 	"chronik/protocol/config"
 	"chronik/wal/vfs"
 )
@@ -38,7 +39,7 @@ type Authenticator interface {
 	Unprotected() bool
 	Migrating() bool
 	Authenticates() bool
-	AuthenticateHTTP(*http.Request) (user string, err error)
+	AuthenticateHTTP(*http.Request) (user string, claim acl.Claim, err error)
 }
 
 // Options are the parts of a node that exist before its broker, and what to serve.

@@ -122,7 +122,7 @@ func poll(ctx context.Context, timeout time.Duration, try func() bool) bool {
 
 // login sets the caller's principal, or answers the request.
 func (n *Server) login(w http.ResponseWriter, r *http.Request, s Service, c *Caller) bool {
-	user, err := n.Auth.AuthenticateHTTP(r)
+	user, claim, err := n.Auth.AuthenticateHTTP(r)
 	switch {
 	case c.gate == nil || auth.Temporary(err):
 		s.refuse(w, r, http.StatusServiceUnavailable, "cannot verify credentials now; try again")
@@ -134,7 +134,7 @@ func (n *Server) login(w http.ResponseWriter, r *http.Request, s Service, c *Cal
 		w.Header().Set("WWW-Authenticate", `Basic realm="chronik", charset="UTF-8"`)
 		s.refuse(w, r, http.StatusUnauthorized, why)
 	default:
-		c.Subject.Principal = "User:" + user
+		c.Subject.Principal, c.Subject.Claim = "User:"+user, claim
 		return true
 	}
 	return false

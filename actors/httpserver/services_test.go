@@ -27,11 +27,13 @@ const (
 	migrating   security = "migrating"
 )
 
-func (security) HTTPConfig() *tls.Config                        { return nil }
-func (s security) Unprotected() bool                            { return s == unprotected }
-func (s security) Authenticates() bool                          { return s == secured || s == migrating }
-func (s security) Migrating() bool                              { return s == migrating }
-func (security) AuthenticateHTTP(*http.Request) (string, error) { return "a", nil }
+func (security) HTTPConfig() *tls.Config { return nil }
+func (s security) Unprotected() bool     { return s == unprotected }
+func (s security) Authenticates() bool   { return s == secured || s == migrating }
+func (s security) Migrating() bool       { return s == migrating }
+func (security) AuthenticateHTTP(*http.Request) (string, acl.Claim, error) {
+	return "a", acl.Claim{}, nil
+}
 
 // serve starts a server that has no broker.
 func serve(t *testing.T, s security, metricsAuth bool, more ...Service) *Server {

@@ -14,6 +14,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/message"
+	"chronik/protocol/acl"
 	"chronik/protocol/config"
 	"chronik/protocol/principal"
 	"chronik/protocol/sasl"
@@ -81,14 +82,14 @@ func Temporary(err error) bool {
 
 // AuthenticateHTTP returns the user of a request: by Basic authentication or a bearer token, as a SASL listener
 // would check them, or by the client certificate. It blocks, and is safe from any goroutine.
-func (s *Service) AuthenticateHTTP(r *http.Request) (user string, err error) {
+func (s *Service) AuthenticateHTTP(r *http.Request) (user string, claim acl.Claim, err error) {
 	started := s.started.Load()
 	if started == nil || !started.secured && !s.authenticatesBySettings() {
-		return "", errUnavailable
+		return "", claim, errUnavailable
 	}
 	attempt := s.httpAttempt(r, started)
-	if user, ok := attempt.cached(); ok {
-		return user, nil
+	if l := attempt.cached(); l != nil {
+		return l.user, l.claim, nil
 	}
 	var o Outcome
 	login := Login{Remote: r.RemoteAddr}
@@ -106,14 +107,14 @@ func (s *Service) AuthenticateHTTP(r *http.Request) (user string, err error) {
 			o.User, o.Err = s.http.rules.User(o.User)
 		}
 	default:
-		return "", ErrNoCredentials
+		return "", claim, ErrNoCredentials
 	}
 	login.User, login.Err = o.User, o.Err
 	if s.report(s.http, login); o.Err != nil {
-		return "", o.Err
+		return "", claim, o.Err
 	}
 	attempt.remember(o)
-	return o.User, nil
+	return o.User, o.Claim, nil
 }
 
 // running is what the goroutines of HTTP requests may see of a started Service.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"chronik/actors/cluster"
+	"chronik/protocol/acl"
 )
 
 // loginTTL bounds how long a token outlives its signing key, and how rarely a client's login is audited.
@@ -26,6 +27,7 @@ type loginCache struct {
 type cachedLogin struct {
 	digest [sha256.Size]byte
 	user   string
+	claim  acl.Claim
 	until  time.Duration
 	expiry time.Time
 }
@@ -61,17 +63,17 @@ func (s *Service) httpAttempt(r *http.Request, started *running) httpAttempt {
 	return httpAttempt{digest, slot, s.env.Clock.Now(), s.env.Clock.Monotonic()}
 }
 
-func (a httpAttempt) cached() (user string, ok bool) {
+func (a httpAttempt) cached() *cachedLogin {
 	if a.slot == nil {
-		return "", false
+		return nil
 	}
 	l := a.slot.Load()
 	if l == nil || l.digest != a.digest || a.monotonic >= l.until || !l.expiry.IsZero() && !a.now.Before(l.expiry) {
-		return "", false
+		return nil
 	}
-	return l.user, true
+	return l
 }
 
 func (a httpAttempt) remember(o Outcome) {
-	a.slot.Store(&cachedLogin{a.digest, o.User, a.monotonic + loginTTL, o.Expiry})
+	a.slot.Store(&cachedLogin{a.digest, o.User, o.Claim, a.monotonic + loginTTL, o.Expiry})
 }

@@ -21,7 +21,7 @@
 //	features.go     raising the feature level
 //	partition.go    single reads from a leader
 //	rebalances.go   a group's rebalance history
-//	user.go         users, passwords and logouts
+//	user.go         users, passwords and logouts; user_groups.go has groups of users
 //	acl.go          ACLs, denials and observations
 //	quota.go        client quotas
 //	apply.go        what apply and export need: topics by name, cluster-wide configs, comparing passwords

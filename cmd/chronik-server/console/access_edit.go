@@ -107,11 +107,12 @@ func (c *call) deleteACL(a acl.ACL) (done, error) {
 
 // checkKeepsControl refuses a change that its user could not undo.
 func (c *call) checkKeepsControl(change func(*acl.Set) *acl.Set) error {
-	access, now := &c.console.Node.Config().Access, c.console.Node.View.Image().Rules().ACLs
+	im := c.console.Node.View.Image()
+	policy, now := c.policy(im), im.Rules().ACLs
 	browser, _ := netip.ParseAddrPort(c.r.RemoteAddr)
 	alter := acl.Request{Principal: c.session.principal(), Host: bare(browser.Addr()).String(), Operation: acl.Alter,
 		Resource: acl.Cluster, Name: acl.ClusterName}
-	if access.Authorize && access.Policy.Decide(now, alter).Allowed && !access.Policy.Decide(change(now), alter).Allowed {
+	if c.console.Node.Config().Access.Authorize && policy.Decide(now, alter).Allowed && !policy.Decide(change(now), alter).Allowed {
 		return refuse(http.StatusConflict, "this would take away your own right to change ACLs; log in as another "+
 			"administrator to do it")
 	}

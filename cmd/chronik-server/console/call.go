@@ -64,7 +64,7 @@ func (c *call) admit() error {
 	if err := c.authenticate(); err != nil {
 		return err
 	}
-	if err := c.console.checkHostRules(c.session.principal(), c.r.RemoteAddr); err != nil {
+	if err := c.checkHostRules(); err != nil {
 		return err
 	}
 	if err := c.take(c.console.requests); err != nil {

@@ -79,24 +79,24 @@ func (s *Console) checkReferer(r *http.Request, knownHost bool) error {
 
 // checkHostRules refuses a user who would gain a right because brokers see this node's address instead of the
 // browser's: by escaping a Deny for the browser's address, or by meeting an Allow for the node's.
-func (s *Console) checkHostRules(principal, remote string) error {
-	access := &s.Node.Config().Access
+func (c *call) checkHostRules() error {
+	access, principal := &c.console.Node.Config().Access, c.session.principal()
 	if !access.Authorize || access.Policy.Super(principal) {
 		return nil
 	}
-	browser, _ := netip.ParseAddrPort(remote)
-	rules := s.Node.View.Image().Rules().ACLs.All()
-	if a := gainedRight(rules, principal, browser.Addr(), localAddresses); a != nil {
+	browser, _ := netip.ParseAddrPort(c.r.RemoteAddr)
+	im := c.console.Node.View.Image()
+	if a := gainedRight(im.Rules().ACLs.All(), principal, c.policy(im).Groups, browser.Addr(), localAddresses); a != nil {
 		return refuse(http.StatusForbidden, "an ACL of %s names a host, and the console cannot act from your "+
-			"address; use a Kafka client, or a user whose ACLs apply to all hosts", principal)
+			"address; use a Kafka client, or a user whose ACLs apply to all hosts", a.Principal)
 	}
 	return nil
 }
 
-func gainedRight(rules []acl.ACL, principal string, browser netip.Addr, local func() []netip.Addr) *acl.ACL {
+func gainedRight(rules []acl.ACL, principal string, groups acl.Groups, browser netip.Addr, local func() []netip.Addr) *acl.ACL {
 	var own []netip.Addr
 	for i, a := range rules {
-		if a.Host == acl.Wildcard || a.Principal != principal && a.Principal != acl.Everyone {
+		if a.Host == acl.Wildcard || !groups.Names(&rules[i], principal) {
 			continue
 		}
 		first, _, _ := strings.Cut(a.Host, "/")

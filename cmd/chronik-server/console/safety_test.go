@@ -193,7 +193,7 @@ func TestGainedRight(t *testing.T) {
 		{acl.Deny, "User:a", "192.0.2.9", "192.0.2.7", false},
 	} {
 		rules := []acl.ACL{{Permission: c.permission, Principal: c.principal, Host: c.host}}
-		equal(t, fmt.Sprint(c), gainedRight(rules, "User:a", netip.MustParseAddr(c.browser), local) != nil, c.gained)
+		equal(t, fmt.Sprint(c), gainedRight(rules, "User:a", acl.Groups{}, netip.MustParseAddr(c.browser), local) != nil, c.gained)
 	}
 }
 
