@@ -33,6 +33,7 @@ func commands() *command.Command {
 		datacmd.Backup(),
 		linkcmd.Link(),
 		accesscmd.User(),
+		accesscmd.Token(),
 		accesscmd.ACL(),
 		accesscmd.Quota(),
 		applycmd.Apply(),

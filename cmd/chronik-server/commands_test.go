@@ -170,7 +170,8 @@ func TestConfirmationWithoutTerminal(t *testing.T) {
 	needYes := []string{"topic trim", "topic delete", "group reset", "group delete", "transaction abort", "backup delete",
 		"cluster take-over-store", "cluster detach-store", "schema delete", "link promote", "link switchover",
 		"link copy-offsets", "link end-drill", "link demote", "link rescue", "cluster delete-strays", "cluster confirm",
-		"table attach", "table drop", "table erase", "table publish", "table repair", "apply", "group delete-offsets"}
+		"table attach", "table drop", "table erase", "table publish", "table repair", "apply", "group delete-offsets",
+		"group resend", "token delete"}
 	addr := startNode(t)
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
 		if c.Confirm == 0 && !slices.Contains(needYes, path) {
@@ -196,12 +197,15 @@ func TestExamplesPrintOneDocument(t *testing.T) {
 	setup := map[string]string{"schema": "schema register orders-value order.avsc",
 		"group": "group reset billing --to-end --topic orders --yes", "backup": "backup create",
 		"user": "user create alice", "acl": "acl add --principal User:alice --operation read --topic orders"}
-	instead := map[string]string{"cluster transfer-leader": "orders-0 1", "cluster set-replication-factor": "orders 1",
-		"cluster move-partition": "orders-0 1", "cluster secure": "--dry-run", "topic create": "other", "user create": "bob", "acl learn": "User:alice --duration 1ms"}
+	instead := map[string]string{"cluster transfer-leader": "orders-0 1", "cluster voter add": "1",
+		"group setup-retries": "jobs", "group dead-letters": "jobs --dead-letter-topic orders",
+		"cluster set-replication-factor": "orders 1",
+		"cluster move-partition":         "orders-0 1", "cluster secure": "--dry-run", "topic create": "other", "user create": "bob", "acl learn": "User:alice --duration 1ms"}
 	// These need more than an idle node. The end-to-end tests read their output.
 	skipped := []string{"cluster remove-node", "topic produce", "topic consume", "transaction describe",
 		"transaction abort", "backup delete", "schema import", "cluster adopt-strays", "cluster delete-strays", "cluster confirm",
-		"table attach", "table drop", "table erase", "table publish", "table repair"}
+		"table attach", "table drop", "table erase", "table publish", "table repair", "cluster voter remove", "group resend",
+		"token create", "token list", "token renew", "token delete"}
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
 		if c.HTTP || slices.Contains(skipped, path) || strings.HasPrefix(path, "link ") && path != "link list" {
 			return

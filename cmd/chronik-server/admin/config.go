@@ -23,7 +23,7 @@ import (
 type Config struct {
 	Name  string  `json:"name"`
 	Value *string `json:"value"`
-	// Source is where the value was set: topic, node, cluster, static or default.
+	// Source is where the value was set: topic, group, subscription, node, cluster, static or default.
 	Source    string `json:"source"`
 	ReadOnly  bool   `json:"read_only"`
 	Sensitive bool   `json:"sensitive"`
@@ -46,6 +46,8 @@ var sources = map[kmsg.ConfigSource]string{
 	kmsg.ConfigSourceDynamicBrokerConfig:        "node",
 	kmsg.ConfigSourceDynamicDefaultBrokerConfig: "cluster",
 	kmsg.ConfigSourceStaticBrokerConfig:         "static",
+	kmsg.ConfigSourceGroupConfig:                GroupConfigs.Source,
+	kmsg.ConfigSourceClientMetricsConfig:        ClientMetrics.Source,
 }
 
 func describeConfigs(ctx context.Context, via kmsg.Requestor, kind kmsg.ConfigResourceType,

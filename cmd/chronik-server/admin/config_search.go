@@ -47,16 +47,17 @@ func (c *Client) SearchTopicConfigs(ctx context.Context, topic, query string) ([
 		}
 		slices.SortFunc(all, func(a, b Config) int { return cmp.Compare(a.Name, b.Name) })
 	}
-	return matching(all, query), nil
+	return MatchingConfigs(all, query), nil
 }
 
 // SearchNodeConfigs is like SearchTopicConfigs, for the configs of NodeConfigs.
 func (c *Client) SearchNodeConfigs(ctx context.Context, id int32, query string) ([]Config, error) {
 	all, err := c.nodeConfigs(ctx, documented{c.kafka}, id)
-	return matching(all, query), err
+	return MatchingConfigs(all, query), err
 }
 
-func matching(configs []Config, query string) []Config {
+// MatchingConfigs keeps the configs that have every word of the query in their name or description.
+func MatchingConfigs(configs []Config, query string) []Config {
 	words := strings.Fields(strings.ToLower(query))
 	return slices.DeleteFunc(configs, func(x Config) bool {
 		text := strings.ToLower(x.Name + " " + x.Description)

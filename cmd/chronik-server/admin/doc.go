@@ -5,6 +5,7 @@
 //	offsets.go      positions in partitions
 //	topic.go        list, describe, create, grow and delete topics; trim.go deletes their oldest records
 //	config.go       topic and broker configs; defaults.go finds the values that topics inherit
+//	config_resource.go  configs of groups and of client metrics subscriptions; log levels
 //	deletion.go     what a change would delete: deletion_preview.go asks the nodes, deletion_guess.go their configs
 //	record.go       a record and its JSON form; record_parser.go and strictjson.go read it
 //	produce.go      writing records; record_errors.go gets the broker's reason for a refusal
@@ -13,15 +14,19 @@
 //	group.go        list, describe and delete groups of all types
 //	lag.go          a group's offsets and lag
 //	reset.go        planning and applying an offset reset
+//	retries.go      setting up a share group's retries and dead-letter topic
+//	dead_letters.go listing dead letters, through log_reader.go; resend.go sends them again, resend_ledger.go notes which
 //	transaction.go  list, describe and abort transactions; find hanging ones
 //	seeds.go        which cluster the bootstrap servers and advertised addresses lead to
 //	cluster.go      View: nodes, replicas and the metadata quorum
 //	reassign.go     reassignments and elections
-//	membership.go   removing a node
+//	membership.go   removing a node; voters.go chooses the voters of the metadata quorum
 //	features.go     raising the feature level
 //	partition.go    single reads from a leader
 //	rebalances.go   a group's rebalance history
 //	user.go         users, passwords and logouts; user_groups.go has groups of users
+//	user.go         users, passwords and logouts
+//	token.go        delegation tokens
 //	acl.go          ACLs, denials and observations
 //	quota.go        client quotas
 //	apply.go        what apply and export need: topics by name, cluster-wide configs, comparing passwords

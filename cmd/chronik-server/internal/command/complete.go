@@ -82,7 +82,8 @@ func (c *Command) CompleteNames(out io.Writer, words []string) bool {
 	app := &cli.App{Flags: command.flags(), HideHelp: true, Writer: io.Discard, ErrWriter: io.Discard,
 		ExitErrHandler: func(*cli.Context, error) {}}
 	app.Action = func(line *cli.Context) error {
-		if !forOption && line.Args().Present() && !strings.Contains(command.Args, "...") {
+		first, _, _ := strings.Cut(command.Args, " ")
+		if !forOption && line.Args().Present() && !strings.Contains(first, "...") {
 			return nil
 		}
 		offer := func(r *Run) error {

@@ -72,6 +72,11 @@ func Group() command.Command {
 				Details:   "The coordinator keeps the last 64 rebalances; the last 8 survive a coordinator change.",
 				Example:   "billing",
 			},
+			command.ConfigCommands("config", "show and change the configs of groups", admin.GroupConfigs, command.GroupNames,
+				"billing share.record.lock.duration.ms=1min"),
+			setUpRetriesCommand(),
+			deadLettersCommand(),
+			resendCommand(),
 		},
 	}
 }

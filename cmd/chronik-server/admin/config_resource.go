@@ -1,0 +1,205 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/protocol/config"
+	"chronik/protocol/version"
+)
+
+// ConfigKind is a type of resource that exists as soon as it has a config.
+type ConfigKind struct {
+	// Noun names the type in messages.
+	Noun string
+	// Source is the Config.Source of the values that were set for the resource.
+	Source string
+
+	resource kmsg.ConfigResourceType
+}
+
+// The kinds of resources. A group can have configs before it exists.
+var (
+	GroupConfigs  = ConfigKind{"group", "group", kmsg.ConfigResourceTypeGroupConfig}
+	ClientMetrics = ConfigKind{"subscription", "subscription", kmsg.ConfigResourceTypeClientMetrics}
+)
+
+// DeliveryLimit is the group config that limits the deliveries of a record.
+const DeliveryLimit = "share.delivery.count.limit"
+
+// ConfiguredNames returns the sorted names of the resources that have configs of their own.
+func (c *Client) ConfiguredNames(ctx context.Context, kind ConfigKind) ([]string, error) {
+	req := kmsg.NewPtrListConfigResourcesRequest()
+	req.ResourceTypes = []int8{int8(kind.resource)}
+	resp, err := req.RequestWith(ctx, c.toCluster())
+	switch {
+	case err != nil && !c.lacksAPI(ctx, req):
+	case err != nil, resp.Version == 0 && kind != ClientMetrics: // version 0 ignores the type
+		err = fail(kerr.UnsupportedVersion, "that needs Chronik, or Apache Kafka 4.1")
+	default:
+		err = responseError(resp.ErrorCode, nil)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot list the %ss that have configs: %w", kind.Noun, err)
+	}
+	names := []string{}
+	for _, r := range resp.ConfigResources {
+		names = append(names, r.Name)
+	}
+	slices.Sort(names)
+	return names, nil
+}
+
+// lacksAPI reports whether the cluster is known not to have the API of a request.
+func (c *Client) lacksAPI(ctx context.Context, req kmsg.Request) bool {
+	versions := kmsg.NewPtrApiVersionsRequest()
+	versions.ClientSoftwareName, versions.ClientSoftwareVersion = "chronik", version.Number
+	resp, err := versions.RequestWith(ctx, c.toCluster())
+	return err == nil && resp.ErrorCode == 0 &&
+		!slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == req.Key() })
+}
+
+// Configs returns all configs of a resource, with descriptions, sorted by name.
+func (c *Client) Configs(ctx context.Context, kind ConfigKind, name string) ([]Config, error) {
+	out, err := describeConfigs(ctx, documented{c.kafka}, kind.resource, name)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the configs of %s %q: %w", kind.Noun, name, err)
+	}
+	if kind != GroupConfigs {
+		return out, nil
+	}
+	// Nodes list the configs that Kafka lacks only where they are set.
+	if chronik, _ := c.RunsChronik(ctx); chronik {
+		for _, d := range config.DescribeGroup(map[string]string{config.RetryBackoff: "", config.RetryBackoffMax: ""}, config.Default()) {
+			listed := slices.ContainsFunc(out, func(x Config) bool { return x.Name == d.Name })
+			if d.Source == config.SourceDynamicGroup && !listed {
+				fallback := d.Synonyms[len(d.Synonyms)-1].Value
+				out = append(out, Config{Name: d.Name, Value: fallback, Source: "default", Description: d.Doc,
+					Readable: config.Readable(d.Name, deref(fallback))})
+			}
+		}
+		slices.SortFunc(out, func(a, b Config) int { return cmp.Compare(a.Name, b.Name) })
+	}
+	return out, nil
+}
+
+// CheckConfigChange returns why the cluster would refuse AlterConfigs, or nil.
+func (c *Client) CheckConfigChange(ctx context.Context, kind ConfigKind, name string, change ConfigChange) (err error) {
+	if change.Set, err = plainValues(change.Set); err != nil {
+		return err
+	}
+	return c.alterResource(ctx, kind, name, change, true)
+}
+
+// AlterConfigs changes configs of a resource, all or none.
+func (c *Client) AlterConfigs(ctx context.Context, kind ConfigKind, name string, change ConfigChange) (err error) {
+	if change.Set, err = plainValues(change.Set); err != nil {
+		return err
+	}
+	if err := c.alterResource(ctx, kind, name, change, false); err != nil {
+		return err
+	}
+	c.awaitNodes(ctx, func(ctx context.Context, node *kgo.Broker) (bool, error) {
+		configs, err := describeConfigs(ctx, node, kind.resource, name)
+		return visible(change, configs, kind.Source), err
+	})
+	return nil
+}
+
+func (c *Client) alterResource(ctx context.Context, kind ConfigKind, name string, change ConfigChange, validateOnly bool) error {
+	r := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind.resource, ResourceName: name}
+	for _, key := range sortedKeys(change.Set) {
+		r.Configs = append(r.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: new(change.Set[key])})
+	}
+	for _, key := range change.Delete {
+		r.Configs = append(r.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete})
+	}
+	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	req.Resources, req.ValidateOnly = []kmsg.IncrementalAlterConfigsRequestResource{r}, validateOnly
+	resp, err := req.RequestWith(ctx, c.kafka)
+	if err == nil {
+		for _, result := range resp.Resources {
+			err = cmp.Or(err, responseError(result.ErrorCode, result.ErrorMessage))
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("cannot alter the configs of %s %q: %w", kind.Noun, name, err)
+	}
+	return nil
+}
+
+// GroupLosses returns the parts of a change after which a share group gives up records that it now keeps. have is the
+// result of Configs. Other resources have no losses.
+func GroupLosses(have []Config, change ConfigChange) (warnings map[string]string) {
+	warnings = map[string]string{}
+	for _, x := range have {
+		before := config.CanonicalValue(deref(x.Value))
+		after, set := change.Set[x.Name]
+		after = config.CanonicalValue(after)
+		removed := x.Source == GroupConfigs.Source && slices.Contains(change.Delete, x.Name)
+		from, _ := strconv.Atoi(before)
+		to, _ := strconv.Atoi(after) // 0 for the default, which may be lower
+		switch {
+		case !set && !removed:
+		case x.Name == config.DeadLetterTopic && before != "" && after == "":
+			warnings[x.Name] = "failed records will be dropped without a dead letter, as will letters that are not written yet"
+		case x.Name == config.DeadLetterCopy && before == "true" && after != "true":
+			warnings[x.Name] = "dead letters will lack the key and value, which are then lost when the record expires"
+		case x.Name == DeliveryLimit && to < from:
+			warnings[x.Name] = "records may be given up after fewer deliveries, also those that are being retried"
+		}
+	}
+	return warnings
+}
+
+// loggerConfigs is the kind of a node's loggers. They are not stored.
+var loggerConfigs = ConfigKind{Noun: "the logger of node", resource: kmsg.ConfigResourceTypeBrokerLogger}
+
+const rootLogger = "root"
+
+// LogLevel is the level of a node's log, or why it could not be read or set.
+type LogLevel struct {
+	Node  int32  `json:"node"`
+	Level string `json:"level"`
+	Error string `json:"error,omitempty"`
+}
+
+// LogLevels returns the log level of one running node or of AllNodes. Unless level is empty, it first sets that until
+// the node restarts.
+func (c *Client) LogLevels(ctx context.Context, id int32, level string) ([]LogLevel, error) {
+	nodes, err := c.adm.ListBrokers(ctx)
+	ids := nodes.NodeIDs()
+	if err == nil && id != AllNodes {
+		ids = []int32{id}
+		_, err = c.node(ctx, id)
+	}
+	if err != nil {
+		return nil, err
+	}
+	out := make([]LogLevel, len(ids))
+	parallel(len(ids), concurrency, func(i int) {
+		now, err := c.logLevel(ctx, strconv.Itoa(int(ids[i])), level)
+		out[i] = LogLevel{Node: ids[i], Level: now}
+		if err != nil {
+			out[i].Error = err.Error()
+		}
+	})
+	return out, nil
+}
+
+func (c *Client) logLevel(ctx context.Context, node, level string) (string, error) {
+	if level != "" {
+		if err := c.alterResource(ctx, loggerConfigs, node, ConfigChange{Set: map[string]string{rootLogger: level}}, false); err != nil {
+			return "", err
+		}
+	}
+	configs, err := describeConfigs(ctx, c.kafka, loggerConfigs.resource, node)
+	return ValuesOf(configs)[rootLogger], err
+}

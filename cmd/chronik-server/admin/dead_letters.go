@@ -1,0 +1,175 @@
+package admin
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"chronik/actors/cluster"
+	"chronik/protocol/batch"
+	"chronik/protocol/config"
+)
+
+// shownLetterBytes is how much of a letter's key, value and reason a listing has.
+const shownLetterBytes = 1024
+
+// LetterID is the place of a letter in its dead-letter topic.
+type LetterID struct {
+	Partition int32 `json:"partition"`
+	Offset    int64 `json:"offset"`
+}
+
+func (id LetterID) String() string {
+	return strconv.Itoa(int(id.Partition)) + ":" + strconv.FormatInt(id.Offset, 10)
+}
+
+// DeadLetter is what a letter says of a record. Whoever may write to its topic can forge all of it.
+type DeadLetter struct {
+	LetterID
+	Timestamp    int64          `json:"timestamp"`
+	Source       TopicPartition `json:"source"`
+	SourceOffset int64          `json:"source_offset"`
+	Deliveries   int            `json:"deliveries"` // -1 if unknown
+	Reason       string         `json:"reason"`
+	// Key and Value are omitted if the letter lacks them. Truncated says that they are only the beginning.
+	Key       Bytes `json:"key,omitzero"`
+	Value     Bytes `json:"value,omitzero"`
+	Truncated bool  `json:"truncated,omitempty"`
+	// Resent is set if Resend has sent the record, for this letter or for a duplicate.
+	Resent bool `json:"resent"`
+}
+
+func (l *DeadLetter) hasCopy() bool { return l.Key != nil || l.Value != nil }
+
+// parseLetter returns false for a record that is no letter of the group.
+func parseLetter(group string, partition int32, r *batch.Record) (DeadLetter, bool) {
+	header := func(name string) string {
+		i := slices.IndexFunc(r.Headers, func(h batch.RecordHeader) bool { return h.Key == "__dlq.errors."+name })
+		if i < 0 {
+			return ""
+		}
+		return string(r.Headers[i].Value)
+	}
+	index, errIndex := strconv.ParseUint(header("partition"), 10, 31)
+	offset, errOffset := strconv.ParseUint(header("offset"), 10, 63)
+	l := DeadLetter{LetterID: LetterID{partition, int64(r.Offset)}, Timestamp: int64(r.Timestamp), Key: r.Key, Value: r.Value,
+		Source: TopicPartition{header("topic"), int32(index)}, SourceOffset: int64(offset), Deliveries: -1, Reason: header("message")}
+	if n, err := strconv.ParseUint(header("delivery.count"), 10, 15); err == nil {
+		l.Deliveries = int(n)
+	}
+	return l, header("group") == group && errIndex == nil && errOffset == nil && cluster.CheckTopicName(l.Source.Topic) == ""
+}
+
+// shorten cuts the letter's texts to shownLetterBytes.
+func (l *DeadLetter) shorten() {
+	l.Truncated = max(len(l.Key), len(l.Value)) > shownLetterBytes
+	l.Key, l.Value = beginning(l.Key), beginning(l.Value)
+	l.Reason = strings.ToValidUTF8(string(beginning([]byte(l.Reason))), "?")
+}
+
+// beginning keeps valid UTF-8 valid.
+func beginning(b []byte) []byte {
+	n := min(len(b), shownLetterBytes)
+	for n < len(b) && n > shownLetterBytes-utf8.UTFMax && !utf8.RuneStart(b[n]) {
+		n--
+	}
+	return bytes.Clone(b[:n])
+}
+
+// LetterQuery selects the dead letters of a group.
+type LetterQuery struct {
+	Group string
+	// Queue is the dead-letter topic; by default the group's.
+	Queue string
+	// Max is the number of letters to return, the newest ones.
+	Max int
+	// Last, if positive, limits the search to so many of the newest offsets of each partition.
+	Last int64
+	// Timeout bounds each request; 0 means 30 seconds.
+	Timeout time.Duration
+}
+
+// DeadLetterList is the result of a LetterQuery.
+type DeadLetterList struct {
+	Group string `json:"group"`
+	Queue string `json:"dead_letter_topic"`
+	// Letters are sorted by time, the newest last.
+	Letters []DeadLetter `json:"letters"`
+	// Total counts the group's letters, and Resent those that were sent again, or is -1 if Warning says why that is unknown.
+	Total  int64 `json:"total"`
+	Resent int64 `json:"resent"`
+	// Other counts the records that are no letters of the group, and Unread the offsets that LetterQuery.Last left out.
+	Other   int64  `json:"other"`
+	Unread  int64  `json:"unread"`
+	Warning string `json:"warning,omitempty"`
+}
+
+// openQueue opens a dead-letter topic, by default the group's.
+func (c *Client) openQueue(ctx context.Context, group, queue string, timeout time.Duration) (*logReader, error) {
+	if queue == "" {
+		step, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		configs, err := c.Configs(step, GroupConfigs, group)
+		if err != nil {
+			return nil, err
+		}
+		queue = ValuesOf(configs)[config.DeadLetterTopic]
+	}
+	if queue == "" {
+		return nil, fail(ErrNotFound, "group %q has no dead-letter topic", group)
+	}
+	return c.newLogReader(ctx, queue, readCommitted, timeout)
+}
+
+// DeadLetters lists a group's letters. If the group has no dead-letter topic, the error wraps ErrNotFound.
+func (c *Client) DeadLetters(ctx context.Context, q LetterQuery) (*DeadLetterList, error) {
+	timeout := cmp.Or(q.Timeout, requestTimeout)
+	queue, err := c.openQueue(ctx, q.Group, q.Queue, timeout)
+	if err != nil {
+		return nil, err
+	}
+	out := &DeadLetterList{Group: q.Group, Queue: queue.topic.Topic, Letters: []DeadLetter{}}
+	ledger, err := c.readResendLedger(ctx, out.Queue, q.Group, timeout)
+	if err != nil {
+		out.Resent, out.Warning = -1, err.Error()
+	}
+	keepNewest := func() {
+		slices.SortStableFunc(out.Letters, func(a, b DeadLetter) int { return cmp.Compare(a.Timestamp, b.Timestamp) })
+		out.Letters = slices.Delete(out.Letters, 0, max(len(out.Letters)-q.Max, 0))
+	}
+	for partition := range int32(len(queue.spans)) {
+		s := queue.span(partition)
+		if q.Last > 0 {
+			s.at = max(s.start, s.end-q.Last)
+		}
+		out.Unread += s.at - s.start
+		err := queue.each(ctx, partition, s.at, s.end, func(r *batch.Record) error {
+			l, ok := parseLetter(q.Group, partition, r)
+			if !ok {
+				out.Other++
+				return nil
+			}
+			out.Total++
+			l.Resent = ledger[TopicPartition{l.Source.Topic, partition}].covers(&l)
+			if l.Resent {
+				out.Resent++
+			}
+			l.shorten()
+			out.Letters = append(out.Letters, l)
+			if len(out.Letters) > 2*q.Max {
+				keepNewest()
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	keepNewest()
+	return out, nil
+}

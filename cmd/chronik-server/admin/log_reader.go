@@ -1,0 +1,178 @@
+package admin
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
+)
+
+const (
+	// A logReader fetches readerFetchBytes at a time, and decodes about readerPageBytes of them. It leaves out the records
+	// above largestReadRecord.
+	readerFetchBytes, readerPageBytes, largestReadRecord = 256 << 10, 4 << 20, 16 << 20
+)
+
+// logReader reads the records of a topic by offset, in bounded memory.
+type logReader struct {
+	client    *Client
+	timeout   time.Duration // of each read
+	topic     kadm.TopicDetail
+	committed bool
+	// spans are those at the start.
+	spans map[TopicPartition]span
+
+	// page has the records of one partition from offset from to before next.
+	page       []batch.Record
+	partition  int32
+	from, next int64
+}
+
+func (c *Client) newLogReader(ctx context.Context, topic string, isolation int8, timeout time.Duration) (_ *logReader, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	r := &logReader{client: c, timeout: timeout, committed: isolation == readCommitted}
+	if r.topic, err = c.topic(ctx, topic); err != nil {
+		return nil, err
+	}
+	parts, _ := selectPartitions(r.topic, nil)
+	r.spans, err = c.locate(ctx, parts, Start(), isolation)
+	return r, err
+}
+
+// span is empty for a partition that the topic lacks.
+func (r *logReader) span(partition int32) span {
+	return r.spans[TopicPartition{r.topic.Topic, partition}]
+}
+
+// each visits the records in [from, to).
+func (r *logReader) each(ctx context.Context, partition int32, from, to int64, visit func(*batch.Record) error) error {
+	for ; from < to; from = r.next {
+		if err := r.load(ctx, partition, from); err != nil {
+			return err
+		}
+		for i := 0; i < len(r.page) && int64(r.page[i].Offset) < to; i++ {
+			if err := visit(&r.page[i]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// at returns the record at an offset within the partition's span, or nil.
+func (r *logReader) at(ctx context.Context, partition int32, offset int64) (*batch.Record, error) {
+	if partition != r.partition || offset < r.from || offset >= r.next {
+		if err := r.load(ctx, partition, offset); err != nil {
+			return nil, err
+		}
+	}
+	i, found := slices.BinarySearchFunc(r.page, offset, func(x batch.Record, offset int64) int { return cmp.Compare(int64(x.Offset), offset) })
+	if !found {
+		return nil, nil
+	}
+	return new(r.page[i]), nil
+}
+
+// load reads the page that begins at an offset.
+func (r *logReader) load(ctx context.Context, partition int32, from int64) error {
+	ctx, cancel := context.WithTimeout(ctx, r.timeout)
+	defer cancel()
+	r.page, r.partition = nil, partition
+	r.from, r.next = from, from
+	var fetched *kmsg.FetchResponseTopicPartition
+	err := Retry(ctx, retryInterval, func() (_ bool, err error) {
+		fetched, err = r.fetch(ctx)
+		if transient(err) {
+			if t, err := r.client.topic(ctx, r.topic.Topic); err == nil && t.ID == r.topic.ID {
+				r.topic = t
+			}
+		}
+		return transient(err), err
+	})
+	if err == nil {
+		err = r.decode(fetched)
+	}
+	if err != nil {
+		r.next = from
+		return fmt.Errorf("cannot read offset %d of %s: %w", from, TopicPartition{r.topic.Topic, partition}, err)
+	}
+	return nil
+}
+
+// fetch returns no batches only if the partition has none from the page's first offset to the end of its span.
+func (r *logReader) fetch(ctx context.Context) (*kmsg.FetchResponseTopicPartition, error) {
+	leader := r.topic.Partitions[r.partition].Leader
+	if leader < 0 {
+		return nil, kerr.LeaderNotAvailable
+	}
+	results, err := r.client.FetchAt(ctx, leader, Fetch{Topic: r.topic, Partitions: []int32{r.partition}, Committed: r.committed,
+		Offsets: map[int32]int64{r.partition: r.from}, MaxBytes: readerFetchBytes, PartitionBytes: readerFetchBytes})
+	if err != nil || len(results) != 1 {
+		return nil, cmp.Or[error](err, kerr.UnknownServerError)
+	}
+	p, end := &results[0], r.span(r.partition).end
+	switch {
+	case p.ErrorCode != 0 || hasBatches(*p):
+		return p, kerr.ErrorForCode(p.ErrorCode)
+	case p.HighWatermark < end, r.committed && p.LastStableOffset < end:
+		return nil, kerr.OffsetNotAvailable
+	}
+	again, err := r.client.awaitTiered(ctx, TopicPartition{r.topic.Topic, r.partition}, r.from)
+	if again {
+		return nil, kerr.OffsetNotAvailable
+	}
+	return p, err
+}
+
+func (r *logReader) decode(p *kmsg.FetchResponseTopicPartition) error {
+	if !hasBatches(*p) {
+		r.next = r.span(r.partition).end
+		return nil
+	}
+	var filter batch.AbortFilter
+	for _, a := range p.AbortedTransactions {
+		filter.Add(kafka.ProducerID(a.ProducerID), kafka.Offset(a.FirstOffset))
+	}
+	size := 0
+	for h, raw := range batch.Split(p.RecordBatches) {
+		if aborted := filter.Aborted(&h, raw); !aborted && !h.Control() {
+			for record, err := range batch.SmallRecords(raw, largestReadRecord) {
+				if err != nil {
+					return err
+				}
+				if int64(record.Offset) < r.from {
+					continue
+				}
+				r.page, r.next = append(r.page, cloneRecord(record)), int64(record.Offset)+1
+				size += batchOverhead + recordSize(&record)
+				if size >= readerPageBytes {
+					return nil
+				}
+			}
+		}
+		r.next = max(r.next, int64(h.NextOffset()))
+	}
+	if r.next == r.from {
+		return kerr.CorruptMessage
+	}
+	return nil
+}
+
+func cloneRecord(r batch.Record) batch.Record {
+	r.Key, r.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
+	r.Headers = slices.Clone(r.Headers)
+	for i := range r.Headers {
+		r.Headers[i].Value = bytes.Clone(r.Headers[i].Value)
+	}
+	return r
+}

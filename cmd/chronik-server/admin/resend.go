@@ -1,0 +1,430 @@
+package admin
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/protocol/batch"
+)
+
+// ResentHeader marks a record that was sent again. Its value is the group that had failed, so that others can skip it.
+const ResentHeader = "__dlq.resent.group"
+
+const (
+	// A chunk is sent and noted at a time, so a crash repeats at most one.
+	resendChunkLetters, resendChunkBytes = 500, 4 << 20
+	// duplicateWindow is the most letters among which duplicates are found.
+	duplicateWindow = 100_000
+	// clockSkew is how many milliseconds a record's timestamp may be ahead of that of its letter.
+	clockSkew = 60_000
+	// namedProblems is the number of skipped letters that a result names.
+	namedProblems = 20
+)
+
+// ResendRequest selects dead letters, and says where their records go.
+type ResendRequest struct {
+	Group string `json:"group"`
+	// Queue is the dead-letter topic; by default the group's.
+	Queue string `json:"dead_letter_topic"`
+	// Topic is the one whose records have failed. It must come from the user, since a letter may be forged.
+	Topic string `json:"topic"`
+	// To is the target; by default Topic, unless that is compacted. A plan has it filled in.
+	To string `json:"to"`
+	// Only selects single letters; empty: all.
+	Only []LetterID `json:"only,omitempty"`
+	// UseCopies sends a letter's own key and value if its record has expired or differs. Nothing can verify them.
+	UseCopies bool `json:"use_copies"`
+	// Again includes the letters that were sent before.
+	Again bool `json:"again"`
+	// Timeout bounds each request; 0 means 30 seconds.
+	Timeout time.Duration `json:"-"`
+}
+
+// ResendPlan says what a resend will do, or has done. Each selected letter is in one of Send, Before, Duplicates and Skipped.
+type ResendPlan struct {
+	ResendRequest
+	// Ends has the end offset of each partition of the dead-letter topic. A record that fails again gets a later letter.
+	Ends []int64 `json:"ends"`
+	// Send counts the records, and Copies those among them that come from their letters.
+	Send       int64 `json:"send"`
+	Copies     int64 `json:"copies"`
+	Before     int64 `json:"sent_before"`
+	Duplicates int64 `json:"duplicates"`
+	Skipped    int64 `json:"skipped"`
+	// OtherTopics counts the group's letters that name another topic.
+	OtherTopics int64 `json:"other_topics"`
+	// Problems has the reasons for the first skipped letters.
+	Problems []LetterProblem `json:"problems"`
+	Warnings []string        `json:"warnings"`
+}
+
+// LetterProblem says why a letter is skipped. A later run tries it again.
+type LetterProblem struct {
+	LetterID
+	Problem string `json:"problem"`
+	// CopyUsable says that UseCopies would send it.
+	CopyUsable bool `json:"copy_usable"`
+}
+
+// resender is one scan of a dead-letter topic.
+type resender struct {
+	*ResendPlan
+	client *Client
+	queue  *logReader
+	source *logReader // nil if the topic does not exist
+	// producer and ledger are nil while planning.
+	producer *kgo.Client
+	ledger   *transactionWriter
+
+	selected map[LetterID]bool // by Only; true once it is found
+	seed     maphash.Seed
+	sent     map[letterIdentity]int64 // the timestamps of the letters that were sent, or are in the chunk
+
+	key        ledgerKey
+	ranges     rangeBuilder
+	chunk      []*queuedLetter
+	chunkBytes int
+}
+
+// letterIdentity is equal for duplicates.
+type letterIdentity struct {
+	partition  int32
+	offset     int64
+	key, value uint64 // hashes of the copy
+}
+
+// queuedLetter is a letter whose state is not yet in the ledger.
+type queuedLetter struct {
+	LetterID
+	timestamp int64
+	identity  letterIdentity
+	record    *kgo.Record // to send, or nil
+	partition *int32      // of that record, or nil to go by its key
+	fromCopy  bool
+	duplicate bool
+	before    bool // an earlier run has sent it
+	sent      bool
+}
+
+// PlanResend reads the letters and their records. It changes nothing.
+func (c *Client) PlanResend(ctx context.Context, req ResendRequest) (*ResendPlan, error) {
+	r, err := c.newResender(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	for partition := range int32(len(r.queue.spans)) {
+		r.Ends = append(r.Ends, r.queue.span(partition).end)
+	}
+	if err := r.scan(ctx); err != nil {
+		return nil, err
+	}
+	for _, id := range req.Only {
+		if !r.selected[id] {
+			return nil, fail(ErrNotFound, "topic %q has no letter %s of group %q about topic %q", r.Queue, id, r.Group, r.Topic)
+		}
+	}
+	return r.ResendPlan, nil
+}
+
+// Resend sends the records of a plan's letters, at least once. It takes only the request and Ends from the plan. With an
+// error, the result says what was done until then, unless it is nil.
+func (c *Client) Resend(ctx context.Context, plan *ResendPlan) (*ResendPlan, error) {
+	r, err := c.newResender(ctx, plan.ResendRequest)
+	if err != nil {
+		return nil, err
+	}
+	r.Ends = list(plan.Ends)
+	if r.ledger, err = c.openResendLedger(ctx, r.Queue, r.Timeout); err != nil {
+		return nil, err
+	}
+	defer r.ledger.close(ctx)
+	if r.producer, err = c.clone(kgo.RecordPartitioner(partitioner{})); err != nil {
+		return nil, err
+	}
+	defer r.producer.Close()
+	return r.ResendPlan, r.scan(ctx)
+}
+
+func (c *Client) newResender(ctx context.Context, req ResendRequest) (_ *resender, err error) {
+	if req.Topic == "" {
+		return nil, fail(ErrInvalid, "name the topic whose records have failed")
+	}
+	if !utf8.ValidString(req.Group) { // the ledger's JSON would change it
+		return nil, fail(ErrInvalid, "the group's name is not UTF-8")
+	}
+	req.Timeout = cmp.Or(req.Timeout, requestTimeout)
+	r := &resender{ResendPlan: &ResendPlan{ResendRequest: req, Problems: []LetterProblem{}, Warnings: []string{}}, client: c,
+		selected: map[LetterID]bool{}, seed: maphash.MakeSeed(), sent: map[letterIdentity]int64{}}
+	for _, id := range req.Only {
+		r.selected[id] = false
+	}
+	if r.queue, err = c.openQueue(ctx, req.Group, req.Queue, req.Timeout); err != nil {
+		return nil, err
+	}
+	r.Queue, r.To = r.queue.topic.Topic, cmp.Or(req.To, req.Topic)
+	if err := r.checkTarget(ctx, req.To != ""); err != nil {
+		return nil, err
+	}
+	if r.source, err = c.newLogReader(ctx, req.Topic, readCommitted, req.Timeout); err != nil && !isNotFound(err) {
+		return nil, err
+	}
+	return r, nil
+}
+
+func (r *resender) checkTarget(ctx context.Context, named bool) error {
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
+	defer cancel()
+	if r.To == r.Queue || r.To == r.Queue+LedgerSuffix {
+		return fail(ErrInvalid, "cannot send dead letters to %q; name another target", r.To)
+	}
+	if _, err := r.client.userTopic(ctx, r.To, "send records to"); err != nil {
+		return err
+	}
+	const overwrites = "an old record would replace the newer value of its key"
+	switch configs, err := r.client.TopicConfigs(ctx, r.To); {
+	case err != nil && !named:
+		return err
+	case compacts(configs) && !named:
+		return fail(ErrConflict, "topic %q is compacted, so %s; name another target, or this one to accept that", r.To, overwrites)
+	case compacts(configs):
+		r.Warnings = append(r.Warnings, fmt.Sprintf("topic %s is compacted, so %s", r.To, overwrites))
+	}
+	if r.To == r.Topic {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("every other reader of topic %s gets these records again, after newer ones; "+
+			"to avoid that, send them to a topic that only group %q reads", r.To, r.Group))
+	}
+	return nil
+}
+
+func (r *resender) scan(ctx context.Context) error {
+	ledger, err := r.client.readResendLedger(ctx, r.Queue, r.Group, r.Timeout)
+	if err != nil {
+		return err
+	}
+	for i, end := range r.Ends[:min(len(r.Ends), len(r.queue.spans))] {
+		partition := int32(i)
+		r.key = ledgerKey{r.Group, r.Topic, partition}
+		r.ranges = rangeBuilder{old: ledger[TopicPartition{r.Topic, partition}]}
+		s := r.queue.span(partition)
+		err := r.queue.each(ctx, partition, s.start, min(end, s.end), func(record *batch.Record) error {
+			l, ok := parseLetter(r.Group, partition, record)
+			switch {
+			case !ok:
+			case l.Source.Topic != r.Topic:
+				r.OtherTopics++
+			default:
+				return r.add(ctx, &l)
+			}
+			return nil
+		})
+		if err == nil {
+			err = r.flush(ctx)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// add decides what becomes of a letter, and puts it into the chunk.
+func (r *resender) add(ctx context.Context, l *DeadLetter) error {
+	q := &queuedLetter{LetterID: l.LetterID, timestamp: l.Timestamp, before: r.ranges.old.covers(l),
+		identity: letterIdentity{l.Source.Partition, l.SourceOffset, maphash.Bytes(r.seed, l.Key), maphash.Bytes(r.seed, l.Value)}}
+	r.chunk = append(r.chunk, q)
+	_, named := r.selected[l.LetterID]
+	if named {
+		r.selected[l.LetterID] = true
+	}
+	selected := named || len(r.Only) == 0
+	switch {
+	case q.before && (!r.Again || !selected):
+		r.sent[q.identity] = l.Timestamp
+		if selected {
+			r.Before++
+		}
+	case selected:
+		if err := r.resolve(ctx, l, q); err != nil {
+			return err
+		}
+	}
+	if len(r.chunk) < resendChunkLetters && r.chunkBytes < resendChunkBytes {
+		return nil
+	}
+	return r.flush(ctx)
+}
+
+// resolve finds the record to send for a letter. A letter is only a hint: the record comes from its topic.
+func (r *resender) resolve(ctx context.Context, l *DeadLetter, q *queuedLetter) error {
+	original, problem, err := r.original(ctx, l)
+	if err != nil {
+		return err
+	}
+	first, seen := r.sent[q.identity]
+	// Without a copy, only its age tells that the offset has another record since the first letter.
+	replaced := !l.hasCopy() && original != nil && int64(original.Timestamp) > first+clockSkew
+	switch {
+	case seen && !replaced && (!r.Again || len(r.Only) == 0):
+		q.duplicate = true
+		return nil
+	case original != nil && r.To == r.Topic:
+		q.partition = new(l.Source.Partition)
+	case original != nil:
+	case problem.CopyUsable && r.UseCopies:
+		original, q.fromCopy = &batch.Record{Key: l.Key, Value: l.Value}, true
+	default:
+		r.skip(problem)
+		return nil
+	}
+	q.record = &kgo.Record{Topic: r.To, Key: original.Key, Value: original.Value}
+	for _, h := range original.Headers {
+		if h.Key != ResentHeader {
+			q.record.Headers = append(q.record.Headers, kgo.RecordHeader(h))
+		}
+	}
+	q.record.Headers = append(q.record.Headers, kgo.RecordHeader{Key: ResentHeader, Value: []byte(r.Group)})
+	r.chunkBytes += recordSize(original)
+	r.sent[q.identity] = l.Timestamp
+	return nil
+}
+
+// original returns the record that a letter names, or why there is none.
+func (r *resender) original(ctx context.Context, l *DeadLetter) (*batch.Record, LetterProblem, error) {
+	none := func(copyUsable bool, why string) (*batch.Record, LetterProblem, error) {
+		return nil, LetterProblem{l.LetterID, fmt.Sprintf("offset %d of %s %s", l.SourceOffset, l.Source, why), copyUsable && l.hasCopy()}, nil
+	}
+	const recreated = "; the topic was recreated, or the letter is forged"
+	if r.source == nil {
+		return none(true, "was deleted with its topic")
+	}
+	switch s := r.source.span(l.Source.Partition); {
+	case l.SourceOffset < s.start:
+		return none(true, "has expired or was deleted")
+	case l.SourceOffset >= s.end:
+		return none(true, "is behind an open transaction, or does not exist"+recreated)
+	}
+	record, err := r.source.at(ctx, l.Source.Partition, l.SourceOffset)
+	switch {
+	case errors.Is(err, kerr.OffsetOutOfRange):
+		return none(true, "has expired or was deleted")
+	case err != nil:
+		return nil, LetterProblem{}, err
+	case record == nil:
+		return none(false, "was aborted or removed by compaction, or exceeds 16 MiB")
+	case l.hasCopy() && (!bytes.Equal(l.Key, record.Key) || !bytes.Equal(l.Value, record.Value)):
+		return none(true, "differs from the letter's copy"+recreated)
+	case !l.hasCopy() && int64(record.Timestamp) > l.Timestamp+clockSkew:
+		return none(false, "is newer than the letter"+recreated)
+	}
+	return record, LetterProblem{}, nil
+}
+
+func (r *resender) skip(p LetterProblem) {
+	r.Skipped++
+	if len(r.Problems) < namedProblems {
+		r.Problems = append(r.Problems, p)
+	}
+}
+
+// flush sends the chunk's records, and then notes them in the ledger.
+func (r *resender) flush(ctx context.Context) error {
+	if len(r.ranges.ranges()) > maxSentRanges {
+		return fail(ErrConflict, "partition %d of %q has too many skipped letters between those that were sent; trim its old letters",
+			r.key.Partition, r.Queue)
+	}
+	err := r.produce(ctx)
+	changed := false
+	for _, q := range r.chunk {
+		switch _, firstSent := r.sent[q.identity]; {
+		case q.duplicate && firstSent:
+			r.Duplicates++
+			q.sent = true
+		case q.duplicate:
+			r.skip(LetterProblem{LetterID: q.LetterID, Problem: "it is a duplicate of a letter that was not sent"})
+		case q.sent && q.fromCopy:
+			r.Send++
+			r.Copies++
+		case q.sent:
+			r.Send++
+		}
+		changed = changed || q.sent
+		r.ranges.add(q.Offset, q.timestamp, q.sent || q.before)
+	}
+	r.chunk, r.chunkBytes = nil, 0
+	if len(r.sent) > duplicateWindow {
+		clear(r.sent)
+	}
+	if r.ledger == nil || !changed {
+		return err
+	}
+	// What was sent is noted even after an interrupt.
+	if errLedger := writeRanges(context.WithoutCancel(ctx), r.ledger, r.key, r.ranges.ranges()); errLedger != nil {
+		return fmt.Errorf("the last records were sent, and may be sent again, since they cannot be noted: %w", errLedger)
+	}
+	return err
+}
+
+// produce sets which letters of the chunk were sent. It skips those whose records the target refuses.
+func (r *resender) produce(ctx context.Context) (failure error) {
+	due := slices.DeleteFunc(slices.Clone(r.chunk), func(q *queuedLetter) bool { return q.record == nil })
+	for i, err := range r.produceTogether(ctx, due) {
+		q := due[i]
+		if refusesRecord(err) && failure == nil { // one record fails all others of its batch
+			step, cancel := context.WithTimeout(ctx, r.Timeout)
+			err = r.client.ProduceOne(step, q.record, q.partition, 2*largestReadRecord)
+			cancel()
+		}
+		q.sent = err == nil
+		if !q.sent {
+			delete(r.sent, q.identity)
+		}
+		if refusesRecord(err) {
+			r.skip(LetterProblem{LetterID: q.LetterID, Problem: fmt.Sprintf("topic %s refuses the record: %v", r.To, err)})
+		} else if err != nil && failure == nil {
+			failure = fmt.Errorf("cannot write to topic %q: %w", r.To, err)
+		}
+	}
+	return failure
+}
+
+func (r *resender) produceTogether(ctx context.Context, due []*queuedLetter) []error {
+	errs := make([]error, len(due))
+	if r.producer == nil {
+		return errs
+	}
+	// An interrupt waits for the answers, since records in flight may be stored.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.Timeout)
+	defer cancel()
+	stop := context.AfterFunc(ctx, r.producer.Close) // an idempotent producer ignores the context of a record in flight
+	defer stop()
+	records, index := make([]*kgo.Record, len(due)), map[*kgo.Record]int{}
+	for i, q := range due {
+		records[i] = new(*q.record)
+		records[i].Context = ctx
+		if q.partition != nil {
+			records[i].Context = context.WithValue(ctx, explicitPartition{}, *q.partition)
+		}
+		index[records[i]] = i
+	}
+	for _, result := range r.producer.ProduceSync(ctx, records...) {
+		if result.Err != nil {
+			errs[index[result.Record]] = cmp.Or(ctx.Err(), result.Err)
+		}
+	}
+	return errs
+}
+
+// refusesRecord reports whether an error may be due to a single record.
+func refusesRecord(err error) bool {
+	return errors.Is(err, kerr.InvalidRecord) || errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
+}

@@ -1,0 +1,114 @@
+package admin
+
+import (
+	"errors"
+	"math/rand/v2"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"chronik/actors/actortest/suite"
+	"chronik/protocol/batch"
+)
+
+// TestSentRangesMatchASet runs scans that stop anywhere, each of which sends some letters.
+func TestSentRangesMatchASet(t *testing.T) {
+	for seed := range uint64(200) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		var letters []DeadLetter
+		for offset := int64(0); len(letters) < 40; offset += 1 + random.Int64N(3) {
+			letters = append(letters, DeadLetter{LetterID: LetterID{0, offset}, Timestamp: random.Int64N(100)})
+		}
+		var ranges sentRanges
+		sent := map[int64]bool{}
+		for range 6 {
+			b := rangeBuilder{old: ranges}
+			for _, l := range letters[:random.IntN(len(letters)+1)] {
+				sends := random.IntN(3) == 0
+				sent[l.Offset] = sent[l.Offset] || sends
+				b.add(l.Offset, l.Timestamp, sends || b.old.covers(&l))
+			}
+			ranges = b.ranges()
+			for _, l := range letters {
+				if ranges.covers(&l) != sent[l.Offset] {
+					t.Fatalf("seed %d: offset %d in %v; sent: %v", seed, l.Offset, ranges, sent[l.Offset])
+				}
+			}
+		}
+	}
+}
+
+func FuzzParseLetter(f *testing.F) {
+	f.Add("orders", "0", "7", "ü")
+	f.Add("../x", "-1", "99999999999999999999", "\xff")
+	f.Fuzz(func(t *testing.T, topic, partition, offset, reason string) {
+		r := batch.Record{Value: []byte(reason)}
+		for name, text := range map[string]string{"group": "g", "topic": topic, "partition": partition, "offset": offset, "message": reason} {
+			r.Headers = append(r.Headers, batch.RecordHeader{Key: "__dlq.errors." + name, Value: []byte(text)})
+		}
+		l, ok := parseLetter("g", 0, &r)
+		l.shorten()
+		if ok && (l.Source.Partition < 0 || l.SourceOffset < 0 || max(len(l.Value), len(l.Reason)) > shownLetterBytes) {
+			t.Errorf("%+v", l)
+		}
+	})
+}
+
+func TestResendOfManyLetters(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	const records = 3*resendChunkLetters + 7
+	r := newTopicRig(t, 2, nil)
+	for _, name := range []string{"dlq.g", "retry"} {
+		_, err := r.CreateTopic(r.ctx, NewTopic{Name: name, Partitions: 1})
+		r.must(err)
+	}
+	letters, err := r.NewProducer(r.ctx, "dlq.g", DeliveryTimeout)
+	r.must(err)
+	defer letters.Close()
+	write := func(i int) {
+		r.must(r.producer.Write(Record{Partition: new(int32(i % 2)), Value: Bytes(strconv.Itoa(i))}))
+		var letter Record
+		for name, text := range map[string]string{"group": "g", "topic": "t", "partition": strconv.Itoa(i % 2), "offset": strconv.Itoa(i / 2)} {
+			letter.Headers = append(letter.Headers, Header{Bytes("__dlq.errors." + name), Bytes(text)})
+		}
+		r.must(letters.Write(letter))
+	}
+	for i := range records {
+		write(i)
+	}
+	r.must(errors.Join(r.producer.Flush(r.ctx), letters.Flush(r.ctx)))
+	plan, err := r.PlanResend(r.ctx, ResendRequest{Group: "g", Queue: "dlq.g", Topic: "t", To: "retry"})
+	r.must(err)
+	write(records) // not in the plan
+	r.must(errors.Join(r.producer.Flush(r.ctx), letters.Flush(r.ctx)))
+
+	earlier, err := r.openResendLedger(r.ctx, "dlq.g", time.Minute)
+	r.must(err)
+	defer earlier.close(r.ctx)
+	for _, want := range []int64{records, 0} { // as after a second click
+		result, err := r.Resend(r.ctx, plan)
+		if err != nil || result.Send != want || result.Before != records-want {
+			t.Fatalf("%+v, %v", result, err)
+		}
+	}
+	if err := writeRanges(r.ctx, earlier, ledgerKey{}, nil); !errors.Is(err, kerr.ProducerFenced) && !errors.Is(err, kerr.InvalidProducerEpoch) {
+		t.Errorf("an earlier run goes on: %v", err)
+	}
+	next := 0
+	r.must(r.Consume(r.ctx, Query{Topic: "retry", From: Start(), ToEnd: true}, func(all []Record) error {
+		for _, x := range all {
+			if string(x.Value) != strconv.Itoa(next) {
+				t.Fatalf("record %d is %s", next, x.Value)
+			}
+			next++
+		}
+		return nil
+	}))
+	found, err := r.DeadLetters(r.ctx, LetterQuery{Group: "g", Queue: "dlq.g", Max: 2, Last: 10})
+	r.must(err)
+	if next != records || found.Total != 10 || found.Resent != 9 || found.Unread != records-9 || found.Letters[1].Offset != records {
+		t.Errorf("%d records; %+v", next, found)
+	}
+}

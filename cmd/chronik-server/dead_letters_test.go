@@ -1,0 +1,170 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/actortest/suite"
+	"chronik/cmd/chronik-server/admin"
+)
+
+func (s linkSide) write(records ...*kgo.Record) {
+	s.Helper()
+	s.must(s.client().ProduceSync(s.Context(), records...).FirstErr())
+}
+
+// values returns those of a topic, with spaces between them.
+func (s linkSide) values(topic string) string {
+	s.Helper()
+	return strings.Join(strings.Fields(s.expect(true, "topic consume --to-end "+topic)), " ")
+}
+
+func order(value string) *kgo.Record {
+	return &kgo.Record{Topic: "orders", Key: []byte("k"), Value: []byte(value), Headers: []kgo.RecordHeader{{Key: "trace", Value: []byte(value)}}}
+}
+
+// letter is one of group jobs, as any writer can make it. It has no copy if value is empty.
+func letter(topic string, offset any, value string) *kgo.Record {
+	r := &kgo.Record{Topic: "dlq.jobs"}
+	if value != "" {
+		r.Key, r.Value = []byte("k"), []byte(value)
+	}
+	for name, text := range map[string]string{"topic": topic, "partition": "0", "offset": fmt.Sprint(offset), "group": "jobs", "message": "\x1b[2J"} {
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: "__dlq.errors." + name, Value: []byte(text)})
+	}
+	return r
+}
+
+const resendOrders = "group resend jobs --topic orders --yes"
+
+func TestGroupConfigCommands(t *testing.T) {
+	s := linkSide{t, startNode(t)}
+	s.ok("group config set jobs share.record.lock.duration.ms=1min", "share.record.lock.duration.ms group 60000")
+	s.fails("group config set jobs share.record.lock.duration.ms=1h --dry-run", "must be less than or equal to")
+	s.ok("group config get jobs --search doubles", "share.retry.backoff.ms = 0 [default]")
+	s.ok("group setup-retries jobs --backoff 1s --dry-run", "create topic dlq.jobs", "dry run")
+	s.ok("group setup-retries jobs --backoff 1s", "create topic dlq.jobs", "share.retry.backoff.ms=1s")
+	s.ok("group setup-retries jobs", "nothing to change")
+	s.ok("group config list", "jobs")
+	s.ok("group config set jobs --delete-all --dry-run -o json", "dropped without a dead letter", "lack the key and value")
+	s.ok("topic create dlq.plain dlq.compacted")
+	s.ok("topic alter dlq.compacted --config cleanup.policy=compact")
+	s.ok("group setup-retries jobs --dead-letter-topic dlq.plain", "let topic dlq.plain accept")
+	s.fails("group setup-retries jobs --dead-letter-topic dlq.compacted", "is compacted")
+	s.fails("group setup-retries jobs --dead-letter-topic failed", `must start with "dlq."`)
+	s.fails("group setup-retries other --deliveries 1", "share.delivery.count.limit")
+	s.fails("topic describe dlq.other", "does not exist")
+	s.ok("group reset billing --to-end --topic dlq.plain --yes")
+	s.fails("group setup-retries billing", "is a classic group")
+
+	var offered strings.Builder
+	commands().CompleteNames(&offered, strings.Fields("chronik-server group config set --bootstrap-server="+s.addr))
+	if offered.String() != "billing\njobs\n" {
+		t.Errorf("completion: %q", &offered)
+	}
+
+	s.ok("cluster client-metrics set all metrics=* interval.ms=10s", "interval.ms subscription 10000")
+	s.ok("cluster client-metrics list", "all")
+	s.ok("cluster client-metrics set all --delete-all")
+	s.ok("cluster client-metrics list -o json", "[]")
+	s.fails("cluster log-level loud", "Valid log levels")
+	s.ok("cluster voter add 1", "node 1 votes")
+	s.fails("cluster voter add 7", "not a member")
+}
+
+func TestRejectedRecordsAreSentAgainOnce(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	s := linkSide{t, startNode(t)}
+	s.ok("topic create orders")
+	s.ok("group setup-retries jobs")
+	s.ok("group config set jobs share.auto.offset.reset=earliest")
+	s.write(order("good"), order("bad"))
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	member := s.client(kgo.ConsumeTopics("orders"), kgo.ShareGroup("jobs"))
+	receive := func(n int) (all []*kgo.Record) {
+		for len(all) < n {
+			all = append(all, member.PollFetches(ctx).Records()...)
+			s.must(ctx.Err())
+		}
+		return all
+	}
+	got := receive(2)
+	got[0].Ack(kgo.AckAccept)
+	got[1].Ack(kgo.AckReject)
+	s.must(member.FlushAcks(ctx))
+	s.ok("topic consume dlq.jobs --from-beginning --max 1", "bad")
+	s.ok("group dead-letters jobs", "has 1 dead letter", "orders 0 1 1 no Offset rejected by client.")
+
+	s.ok(resendOrders, "1 record sent to topic orders")
+	want := fmt.Sprint([]kgo.RecordHeader{{Key: "trace", Value: []byte("bad")}, {Key: admin.ResentHeader, Value: []byte("jobs")}})
+	if again := receive(1)[0]; string(again.Value) != "bad" || fmt.Sprint(again.Headers) != want {
+		t.Errorf("got %+v", again)
+	}
+	s.ok(resendOrders, "0 records to send", "sent before: 1")
+	s.ok("group dead-letters jobs", "sent again: 1", "yes Offset rejected")
+}
+
+func TestResendDistrustsLetters(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	s := linkSide{t, startNode(t)}
+	s.ok("topic create orders secrets retry")
+	s.ok("topic create small --config max.message.bytes=200")
+	s.ok("group setup-retries jobs")
+	large := ""
+	for i := range 100 {
+		large += fmt.Sprint(i * 7919)
+	}
+	s.write(order("expired"), order("a"), order("b"), order(large), order("c"), &kgo.Record{Topic: "secrets", Value: []byte("secret")})
+	s.ok("topic trim orders --before-offset 1 --yes")
+	aborting := s.client(kgo.TransactionalID("x"))
+	s.must(aborting.BeginTransaction())
+	s.must(aborting.ProduceSync(t.Context(), order("aborted")).FirstErr())
+	s.must(aborting.EndTransaction(t.Context(), kgo.TryAbort))
+	s.commit("orders") // its producer has another id
+	early := letter("orders", 4, "")
+	early.Timestamp = time.Now().Add(-time.Hour)
+	s.write(letter("orders", 0, "expired"), letter("orders", 1, "a"), letter("orders", 1, "a"), letter("orders", 2, ""),
+		letter("secrets", 0, ""), letter("orders", 4, "forged"), letter("orders", "-1", "junk"), letter("orders", 5, "aborted"), early)
+	if out := s.expect(true, "group dead-letters jobs", "has 8 dead letters"); strings.Contains(out, "\x1b") {
+		t.Errorf("raw text in %q", out)
+	}
+	expect := func(topic, want string) {
+		t.Helper()
+		if got := s.values(topic); got != want {
+			t.Errorf("topic %s has %q, not %q", topic, got, want)
+		}
+	}
+	const toRetry = resendOrders + " --to retry"
+	s.fails(toRetry+" --dry-run", "2 records to send", "dry run")
+	s.fails(toRetry, "2 records sent", "duplicates: 1", "another topic: 1", "has expired", "differs from the letter's copy",
+		"was aborted", "is newer than the letter", "4 letters cannot be sent")
+	s.write(letter("orders", 1, "a"))
+	s.fails(toRetry, "0 records sent", "sent before: 3", "duplicates: 1")
+	expect("retry", "a b")
+	s.ok(toRetry+" --use-copies --letter 0:0", "1 record sent", "unverified")
+	s.fails(toRetry+" --use-copies --letter 0:7", "was aborted")
+	s.fails(toRetry+" --letter 0:4", "has no letter 0:4")
+	s.ok(toRetry + " --again --letter 0:2")
+	s.fails(toRetry, "0 records to send", "sent before: 5")
+	expect("retry", "a b expired a")
+
+	// The letters of a recreated topic are new, and a refused record does not stop the others.
+	s.ok("topic delete dlq.jobs --yes")
+	s.ok("group setup-retries jobs", "create topic dlq.jobs")
+	s.write(letter("orders", 2, "b"), letter("orders", 3, ""), letter("orders", 3, ""), letter("orders", 4, "c"))
+	s.fails(resendOrders+" --to small", "2 records sent", "refuses the record", "2 letters cannot be sent")
+	expect("small", "b c")
+	s.ok("topic alter orders --config cleanup.policy=compact")
+	s.fails(resendOrders, "is compacted")
+	s.ok(resendOrders+" --to orders", "1 record sent")
+
+	s.write(&kgo.Record{Topic: "dlq.jobs.resent", Key: []byte("x"), Value: []byte("y")})
+	s.fails(toRetry, "was not written by a resend")
+	s.ok("group dead-letters jobs", "sent again: -")
+}
