@@ -119,6 +119,10 @@ func (b Budget) ValidationWorkers() int { return int(max(b.Memory()/(512<<20), 1
 // Console returns the bytes for records that the web console reads.
 func (b Budget) Console() int64 { return min(b.Memory()/32, 32<<20) }
 
+// RESTProxy returns the bytes for HTTP requests to the REST proxy. As much is for the batches that proxies have passed
+// to the node as a leader.
+func (b Budget) RESTProxy() int64 { return min(b.Memory()/32, 256<<20) }
+
 // RemoteCache returns the most that the cache of tiered data may have.
 func (b Budget) RemoteCache() int64 { return b.Memory() / 16 }
 

@@ -9,7 +9,8 @@
 //
 // Dead letters take up to a sixty-fourth from the headroom while they are under way, and parallel requests to the
 // object store up to a thirty-second. A schema registry that is in use takes up to three thirty-seconds.
-// Schema validation takes up to a thirty-second, and what its workers need for one record each.
+// Schema validation takes up to a thirty-second, and what its workers need for one record each. A REST proxy
+// that is in use takes up to a sixteenth, and one request.
 //
 // # Invariants
 //
