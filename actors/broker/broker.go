@@ -190,6 +190,8 @@ func (b *Broker) Receive(ctx actor.Context) {
 	case *peerlink.Request:
 		m.Serve(ctx, peerlink.Secure.With(func(r provision.Request, reply func(provision.Status, error)) {
 			reply(b.provisioning.forwarded(ctx, r, b.reconfigure))
+		}), peerlink.ClientRequest.With(func(r peerlink.ProxiedRequest, reply func([]byte, error)) {
+			b.clients.serveProxied(b.box, r, reply)
 		}))
 	case *message.NodeReady:
 		b.readiness(ctx, m)

@@ -9,8 +9,10 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/access/auth"
+	"chronik/actors/ask"
 	"chronik/actors/connection"
 	"chronik/actors/env"
+	"chronik/actors/peerlink"
 )
 
 const (
@@ -30,6 +32,7 @@ type clients struct {
 
 	kafkaListener env.Listener
 	connections   *connection.Shared
+	proxied       connection.Proxied
 	open          bool        // whether clients are served
 	early         []*accepted // connections accepted before that
 	closed        bool
@@ -53,6 +56,15 @@ func (c *clients) accept(ctx actor.Context, s *accepted) {
 func (c *clients) serve(ctx actor.Context, s *accepted) {
 	session := c.auth.Admit(s.listener, s.socket)
 	ctx.Spawn(c.node.Runtime.Props(actors.KindConnection, connection.New(c.node, s.socket, session, c.connections)))
+}
+
+// serveProxied serves a request that the REST proxy of this or another node has received.
+func (c *clients) serveProxied(box *ask.Box, r peerlink.ProxiedRequest, reply func([]byte, error)) {
+	shared := c.connections
+	if c.closed || !c.open || shared.Outcast.Load() {
+		shared = nil
+	}
+	c.proxied.Serve(box, c.node, c.auth, shared, r, reply)
 }
 
 // openUp serves the clients that wait.

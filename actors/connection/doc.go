@@ -46,5 +46,6 @@
 //	queue.go   sending responses in order
 //	timers.go  deadlines
 //	questions.go  replies that are awaited
+//	proxied.go connections for the clients of the REST proxy
 //	shared.go  what the connections of a node share
 package connection

@@ -18,6 +18,9 @@ type established struct{ state tls.ConnectionState }
 func (c *Connection) secure() {
 	c.client.Session = c.session
 	c.client.SetListener(&c.session.Listener.Listener)
+	if s, ok := c.socket.(*proxiedSocket); ok {
+		c.client.Principal = s.client.principal
+	}
 	root, self := c.node.Runtime.System.Root, c.self
 	if d := c.session.Prepare(func(s tls.ConnectionState) { root.Send(self, &established{s}) }); d > 0 {
 		c.schedule(d, c.session.CheckTimeout)

@@ -72,6 +72,10 @@ var (
 	// WriteTable has a node write a data file for a table's next version.
 	WriteTable = add(Call[TableWrite, TableWritten]{Name: "write-table", Level: cluster.Level5, Limit: large,
 		Server: tables})
+
+	// ClientRequest has a node serve a Kafka request for a client of the REST proxy, and returns the response's frame.
+	ClientRequest = add(Call[ProxiedRequest, []byte]{Name: "client-request", Level: cluster.Level6, Limit: large,
+		Server: (*actors.Node).Broker})
 )
 
 // The released calls that have a format of their own.
