@@ -38,7 +38,10 @@ type Proxied struct {
 	memory budget.Pool // frames that have not been answered
 }
 
-type proxiedClient struct{ principal, host string }
+type proxiedClient struct {
+	principal, host string
+	claim           acl.Claim
+}
 
 // Serve starts a request, and calls reply with the response's frame. shared is nil while the node serves no clients.
 func (p *Proxied) Serve(box *ask.Box, node *actors.Node, logins *auth.Service, shared *Shared,
@@ -60,7 +63,7 @@ func (p *Proxied) Serve(box *ask.Box, node *actors.Node, logins *auth.Service, s
 		reply(nil, errNoMemory)
 		return
 	}
-	client := proxiedClient{r.Principal, r.Host}
+	client := proxiedClient{r.Principal, r.Host, r.Claim}
 	var s *proxiedSocket
 	if idle := p.idle[client]; len(idle) > 0 {
 		s = idle[len(idle)-1]
