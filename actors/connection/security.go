@@ -19,7 +19,7 @@ func (c *Connection) secure() {
 	c.client.Session = c.session
 	c.client.SetListener(&c.session.Listener.Listener)
 	if s, ok := c.socket.(*proxiedSocket); ok {
-		c.client.Principal = s.client.principal
+		c.client.Principal, c.client.Claim = s.client.principal, s.client.claim
 	}
 	root, self := c.node.Runtime.System.Root, c.self
 	if d := c.session.Prepare(func(s tls.ConnectionState) { root.Send(self, &established{s}) }); d > 0 {
