@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"sync/atomic"
 )
@@ -70,6 +71,25 @@ func NewClient(url string, open Opener, executor Executor) (*Client, error) {
 // URL returns the location of the cluster's own prefix. It contains no secret.
 func (c *Client) URL() string { return c.url }
 
+// TableURL returns the location of the own prefix as query engines know it. It differs from URL only on Azure.
+func (c *Client) TableURL() string {
+	if s, ok := c.own.(interface{ TableURL() string }); ok {
+		return s.TableURL()
+	}
+	return c.url
+}
+
+// StoreURL converts a location at or below a TableURL into the form of URL.
+func StoreURL(location string) string {
+	rest, azure := strings.CutPrefix(location, "abfss://")
+	if !azure {
+		return location
+	}
+	container, rest, _ := strings.Cut(rest, "@")
+	_, path, _ := strings.Cut(rest, "/")
+	return strings.TrimSuffix("az://"+container+"/"+path, "/")
+}
+
 // Renewer is a Store whose credentials change.
 type Renewer interface {
 	// RenewalError returns why the credentials in use could not be renewed, or nil. It does not block.
@@ -91,7 +111,7 @@ type Endpoint struct {
 	PathStyle bool
 }
 
-// Endpoint returns that of the cluster's own store, which is zero for a directory.
+// Endpoint returns that of the cluster's own store, which is zero unless that is S3.
 func (c *Client) Endpoint() Endpoint {
 	if s, ok := c.own.(interface{ Endpoint() Endpoint }); ok {
 		return s.Endpoint()

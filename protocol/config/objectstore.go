@@ -22,22 +22,24 @@ func (l *loader) objectStore() {
 	l.s.ObjectStore = location.String()
 }
 
-// Location is a prefix in a bucket, or a directory.
+// Location is a prefix in a bucket or in a container of Azure, or a directory.
 type Location struct {
-	Bucket string // "" for a directory
+	Azure  bool
+	Bucket string // or the container; "" for a directory
 	Path   string // a prefix without slashes at its ends, or a clean absolute path
 }
 
 var (
-	bucketName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{1,61}[a-z0-9]$`)
-	prefixName = regexp.MustCompile(`^[\w=+@-][\w.=+@-]*$`)
+	bucketName    = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{1,61}[a-z0-9]$`)
+	containerName = regexp.MustCompile(`^[a-z0-9](-?[a-z0-9]){2,}$`)
+	prefixName    = regexp.MustCompile(`^[\w=+@-][\w.=+@-]*$`)
 )
 
 // maxPrefix leaves half of S3's 1,024 bytes to keys.
 const maxPrefix = 500
 
-// ParseLocation parses s3://BUCKET/PREFIX or file:///DIR. Its errors do not quote the text, which may contain a
-// password by mistake.
+// ParseLocation parses s3://BUCKET/PREFIX, az://CONTAINER/PREFIX or file:///DIR. Its errors do not quote the text, which
+// may contain a password by mistake.
 func ParseLocation(text string) (Location, error) {
 	if dir, ok := strings.CutPrefix(text, "file://"); ok {
 		if !path.IsAbs(dir) || path.Clean(dir) == "/" || strings.ContainsFunc(dir, unicode.IsControl) {
@@ -45,24 +47,32 @@ func ParseLocation(text string) (Location, error) {
 		}
 		return Location{Path: path.Clean(dir)}, nil
 	}
-	rest, ok := strings.CutPrefix(text, "s3://")
-	if !ok {
-		return Location{}, errors.New("invalid URL; use s3://BUCKET/PREFIX or file:///DIR, " +
-			"and AWS_ENDPOINT_URL for a server's address")
+	scheme, rest, _ := strings.Cut(text, "://")
+	azure := scheme == "az"
+	if !azure && scheme != "s3" {
+		return Location{}, errors.New("invalid URL; use s3://BUCKET/PREFIX, az://CONTAINER/PREFIX or file:///DIR, " +
+			"and AWS_ENDPOINT_URL for an S3 server's address, such as Google's")
 	}
 	bucket, prefix, _ := strings.Cut(rest, "/")
+	if azure && (len(bucket) > 63 || !containerName.MatchString(bucket)) {
+		return Location{}, errors.New("invalid container name; use 3 to 63 lowercase letters, digits and single hyphens. " +
+			"The storage account goes in AZURE_STORAGE_ACCOUNT or AZURE_STORAGE_CONNECTION_STRING")
+	}
 	if !bucketName.MatchString(bucket) {
 		return Location{}, errors.New("invalid bucket name; use 3 to 63 lowercase letters, digits, dots and hyphens. " +
 			"The server's address goes in AWS_ENDPOINT_URL, keys in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	}
 	prefix = strings.TrimRight(prefix, "/")
+	if azure && strings.Contains(prefix+"/", "./") { // the service may drop such a dot
+		return Location{}, errors.New("invalid prefix; on Azure, no name may end with a dot")
+	}
 	for name := range strings.SplitSeq(prefix, "/") {
 		if prefix != "" && !prefixName.MatchString(name) || len(prefix) > maxPrefix {
 			return Location{}, errors.New("invalid prefix; use at most 500 letters, digits and ._-=+@ with " +
 				"single slashes between names, none of which begins with a dot")
 		}
 	}
-	return Location{Bucket: bucket, Path: prefix}, nil
+	return Location{Azure: azure, Bucket: bucket, Path: prefix}, nil
 }
 
 // String returns the canonical URL.
@@ -70,7 +80,11 @@ func (l Location) String() string {
 	if l.Bucket == "" {
 		return "file://" + l.Path
 	}
-	return strings.TrimSuffix("s3://"+l.Bucket+"/"+l.Path, "/")
+	scheme := "s3://"
+	if l.Azure {
+		scheme = "az://"
+	}
+	return strings.TrimSuffix(scheme+l.Bucket+"/"+l.Path, "/")
 }
 
 // Overlaps reports whether two locations are the same, or one lies inside the other.

@@ -34,6 +34,13 @@ func (o Options) Open(url string) (objectstore.Store, error) {
 	if o.Getenv == nil {
 		o.Getenv = os.Getenv
 	}
+	if location.Azure {
+		s, err := openAzure(location, o)
+		if err != nil { // with a kind, since a running node may open the source of a restore
+			return nil, fmt.Errorf("%w: %w", objectstore.ErrMisconfigured, err)
+		}
+		return s, nil
+	}
 	return openS3(location, o)
 }
 

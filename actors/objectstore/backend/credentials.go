@@ -50,6 +50,11 @@ type provider struct {
 	renewAt time.Time
 	stale   atomic.Pointer[credentialsError] // why current, which is still in use, was not renewed
 
+	redactor
+}
+
+// redactor keeps secrets out of errors.
+type redactor struct {
 	mu      sync.Mutex
 	secrets []string // the most recent ones
 }
@@ -190,7 +195,7 @@ func (s *s3Store) RenewalError() error {
 	return nil
 }
 
-func (p *provider) remember(secrets ...string) {
+func (p *redactor) remember(secrets ...string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, s := range secrets {
@@ -202,7 +207,7 @@ func (p *provider) remember(secrets ...string) {
 }
 
 // printable returns text from outside without the secrets that a server may have echoed.
-func (p *provider) printable(text string) string {
+func (p *redactor) printable(text string) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, s := range p.secrets {

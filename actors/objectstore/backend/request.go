@@ -35,10 +35,27 @@ const (
 	abortTimeout = 3 * time.Second
 )
 
-var errNotS3 = errors.New("the server does not behave like S3")
+var (
+	errProtocol = errors.New("the server does not behave like")
+	errNotS3    = fmt.Errorf("%w S3", errProtocol)
+)
+
+// failure is a failed attempt. Its cause ends with a remedy, and has no secrets.
+type failure struct {
+	kind   error
+	cause  string
+	status int // of the response; 0 if there was none
+}
+
+// requester makes the requests of one store.
+type requester struct {
+	retries  retryPolicy
+	link     link
+	classify func(objectstore.Operation, error) failure
+}
 
 // request calls attempt, which moves about size bytes, until it succeeds or the policy gives up.
-func (s *s3Store) request(ctx context.Context, op objectstore.Operation, key string, size int64,
+func (s *requester) request(ctx context.Context, op objectstore.Operation, key string, size int64,
 	attempt func(context.Context) error) error {
 	for n := 1; ; n++ {
 		if err := objectstore.Interrupted(ctx); err != nil {
@@ -51,27 +68,39 @@ func (s *s3Store) request(ctx context.Context, op objectstore.Operation, key str
 		if err := objectstore.Interrupted(ctx); err != nil {
 			return err
 		}
-		attempts := s.retries.attempts
-		if status := minio.ToErrorResponse(err).StatusCode; status == http.StatusServiceUnavailable ||
-			status == http.StatusTooManyRequests {
+		attempts, f := s.retries.attempts, s.classify(op, err)
+		if f.status == http.StatusServiceUnavailable || f.status == http.StatusTooManyRequests {
 			attempts = s.retries.throttled
 		}
-		cause, kind := s.explain(op, err)
-		if kind == objectstore.ErrNotFound {
-			return fmt.Errorf("%w: %s", kind, key)
+		if f.kind == objectstore.ErrNotFound {
+			return fmt.Errorf("%w: %s", f.kind, key)
 		}
-		if kind != objectstore.ErrUnavailable || n >= attempts {
-			return fmt.Errorf("%v %s: %w: %s", op, key, kind, cause)
+		if f.kind != objectstore.ErrUnavailable || n >= attempts {
+			return fmt.Errorf("%v %s: %w: %s", op, key, f.kind, f.cause)
 		}
 		pause := s.retries.backoff << (n - 1)
 		objectstore.Goroutines{}.Sleep(ctx, pause/2+rand.N(pause/2+1))
 	}
 }
 
-// explain returns the cause and remedy of an error of the library, without secrets, and its kind.
-func (s *s3Store) explain(op objectstore.Operation, err error) (cause string, kind error) {
+// transient reports whether a status is that of an outage or of throttling.
+func transient(status int) bool {
+	return (status >= 500 && status != http.StatusNotImplemented) || status == http.StatusTooManyRequests ||
+		status == http.StatusRequestTimeout
+}
+
+// remedies are a service's advice for attempts that got none of its responses.
+type remedies struct{ untrusted, wrongServer, unreachable string }
+
+var s3Remedies = remedies{
+	untrusted:   "check AWS_ENDPOINT_URL, or put its CA in AWS_CA_BUNDLE",
+	wrongServer: "check AWS_ENDPOINT_URL and AWS_REGION",
+	unreachable: "check that the server is running and AWS_ENDPOINT_URL is its address",
+}
+
+// explain classifies an error of the credentials or the connection.
+func (r remedies) explain(err error, endpoint string, secrets *redactor) failure {
 	var (
-		response    minio.ErrorResponse
 		noKeys      *credentialsError
 		dns         *net.DNSError
 		certificate *tls.CertificateVerificationError
@@ -79,25 +108,32 @@ func (s *s3Store) explain(op objectstore.Operation, err error) (cause string, ki
 		wrapper     *url.Error
 	)
 	if errors.As(err, &noKeys) {
-		return s.keys.printable(noKeys.cause) + "; " + noKeys.remedy, noKeys.kind
-	}
-	if errors.As(err, &response) && response.StatusCode != 0 {
-		remedy, kind := s.explainResponse(op, response)
-		return fmt.Sprintf("%s answered %d %s; %s", s.endpoint, response.StatusCode,
-			s.keys.printable(response.Code+": "+strings.TrimSuffix(response.Message, ".")), remedy), kind
+		return failure{kind: noKeys.kind, cause: secrets.printable(noKeys.cause) + "; " + noKeys.remedy}
 	}
 	if errors.As(err, &wrapper) {
 		err = wrapper.Err // without the request's URL
 	}
-	cause = s.endpoint + ": " + s.keys.printable(err.Error())
+	cause := endpoint + ": " + secrets.printable(err.Error()) + "; "
 	switch {
 	case errors.As(err, &certificate):
-		return cause + "; check AWS_ENDPOINT_URL, or put its CA in AWS_CA_BUNDLE", objectstore.ErrMisconfigured
-	case errors.Is(err, errNotS3), errors.As(err, &syntax), errors.As(err, &dns) && dns.IsNotFound,
+		return failure{kind: objectstore.ErrMisconfigured, cause: cause + r.untrusted}
+	case errors.Is(err, errProtocol), errors.As(err, &syntax), errors.As(err, &dns) && dns.IsNotFound,
 		errors.Is(err, http.ErrSchemeMismatch), errors.As(err, &tls.RecordHeaderError{}):
-		return cause + "; check AWS_ENDPOINT_URL and AWS_REGION", objectstore.ErrMisconfigured
+		return failure{kind: objectstore.ErrMisconfigured, cause: cause + r.wrongServer}
 	}
-	return cause + "; check that the server is running and AWS_ENDPOINT_URL is its address", objectstore.ErrUnavailable
+	return failure{kind: objectstore.ErrUnavailable, cause: cause + r.unreachable}
+}
+
+// explain classifies an error of the S3 library.
+func (s *s3Store) explain(op objectstore.Operation, err error) failure {
+	response, _ := errors.AsType[minio.ErrorResponse](err)
+	if response.StatusCode == 0 {
+		return s3Remedies.explain(err, s.endpoint, &s.keys.redactor)
+	}
+	remedy, kind := s.explainResponse(op, response)
+	cause := fmt.Sprintf("%s answered %d %s; %s", s.endpoint, response.StatusCode,
+		s.keys.printable(response.Code+": "+strings.TrimSuffix(response.Message, ".")), remedy)
+	return failure{kind, cause, response.StatusCode}
 }
 
 func (s *s3Store) explainResponse(op objectstore.Operation, r minio.ErrorResponse) (remedy string, kind error) {
@@ -135,8 +171,7 @@ func (s *s3Store) explainResponse(op objectstore.Operation, r minio.ErrorRespons
 	case status == http.StatusUnauthorized, status == http.StatusForbidden:
 		return fmt.Sprintf("check that the credentials from %s may list, get, put and delete "+
 			"objects in s3://%s/%s", s.keys.origin, s.bucket, s.prefix), objectstore.ErrDenied
-	case status >= 500 && status != http.StatusNotImplemented, status == http.StatusTooManyRequests,
-		status == http.StatusRequestTimeout:
+	case transient(status):
 		return "check the server's load and health", objectstore.ErrUnavailable
 	}
 	return "check AWS_ENDPOINT_URL and AWS_REGION", objectstore.ErrMisconfigured

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 	"sync/atomic"
 
 	"github.com/minio/minio-go/v7"
@@ -20,14 +19,13 @@ import (
 
 // s3Store is a prefix in a bucket.
 type s3Store struct {
+	requester
+	pager
 	core           *minio.Core
 	bucket, prefix string // prefix is "" or ends with a slash
 	endpoint       string
 	public         objectstore.Endpoint
 	keys           *provider
-	retries        retryPolicy
-	link           link
-	unordered      atomic.Bool // the server was seen to list keys out of order
 	keepsVersions  atomic.Bool // the server has refused to delete one
 }
 
@@ -54,11 +52,12 @@ func openS3(location config.Location, o Options) (*s3Store, error) {
 	if lookup == minio.BucketLookupDNS && s3utils.IsValidIP(endpoint.Hostname()) {
 		return nil, errors.New("AWS_S3_ADDRESSING_STYLE=virtual needs a host name in AWS_ENDPOINT_URL, not an IP address")
 	}
-	transport, err := newTransport(o)
+	transport, err := newTransport(o, "AWS_CA_BUNDLE")
 	if err != nil {
 		return nil, err
 	}
-	s := &s3Store{bucket: location.Bucket, endpoint: endpoint.String(), retries: defaultRetries}
+	s := &s3Store{bucket: location.Bucket, endpoint: endpoint.String()}
+	s.retries, s.classify = defaultRetries, s.explain
 	s.public.Region = region
 	if !s3utils.IsAmazonEndpoint(*endpoint) {
 		s.public.URL, s.public.PathStyle = s.endpoint, lookup != minio.BucketLookupDNS
@@ -72,7 +71,7 @@ func openS3(location config.Location, o Options) (*s3Store, error) {
 	}
 	// The library does not retry, since it would neither repeat a broken download nor limit each attempt.
 	s.core, err = minio.NewCore(endpoint.Host, &minio.Options{Creds: credentials.New(s.keys), Region: region,
-		Secure: endpoint.Scheme == "https", Transport: strictTransport{transport}, MaxRetries: 1, BucketLookup: lookup})
+		Secure: endpoint.Scheme == "https", Transport: strictTransport{transport, checkResponse}, MaxRetries: 1, BucketLookup: lookup})
 	if err != nil {
 		return nil, fmt.Errorf("invalid AWS_ENDPOINT_URL: %w", err)
 	}
@@ -90,15 +89,7 @@ func (s *s3Store) Get(ctx context.Context, key string, limit int64) (data []byte
 			return err
 		}
 		defer func() { _ = body.Close() }()
-		if info.Size > limit {
-			return objectstore.TooLarge(key, limit)
-		}
-		whole, err := io.ReadAll(io.LimitReader(withProgress(ctx, body), max(limit, limit+1)))
-		if int64(len(whole)) > limit {
-			return objectstore.TooLarge(key, limit)
-		} else if err == nil {
-			data = whole
-		}
+		data, err = download{body: body, size: info.Size}.readAll(ctx, key, limit)
 		return err
 	})
 	return data, err
@@ -121,15 +112,7 @@ func (s *s3Store) ReadAt(ctx context.Context, key string, p []byte, offset int64
 			return err
 		}
 		defer func() { _ = body.Close() }()
-		got := header.Get("Content-Range")
-		if offset > 0 && info.Size != 0 && !strings.HasPrefix(got, fmt.Sprintf("bytes %d-", offset)) {
-			return fmt.Errorf("%w: it ignores the range of a request", errNotS3)
-		}
-		if info.Size >= 0 && info.Size < int64(len(p)) {
-			return objectstore.TooShort(key, end)
-		}
-		_, err = io.ReadFull(withProgress(ctx, body), p)
-		return err
+		return download{body, info.Size, header.Get("Content-Range")}.readRange(ctx, key, p, offset)
 	})
 }
 

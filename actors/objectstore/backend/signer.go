@@ -47,7 +47,7 @@ func (s *Signer) keys(region string) (credentials.Value, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.source == nil {
-		transport, err := newTransport(s.options)
+		transport, err := newTransport(s.options, "AWS_CA_BUNDLE")
 		if err == nil {
 			s.source, err = newProvider(s.options, region, transport)
 		}

@@ -25,9 +25,10 @@ type tokenService struct {
 }
 
 func (s *tokenService) client() *http.Client {
-	return &http.Client{Transport: s, Timeout: credentialsTimeout,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	return &http.Client{Transport: s, Timeout: credentialsTimeout, CheckRedirect: noRedirects}
 }
+
+func noRedirects(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
 func (s *tokenService) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := s.transport.RoundTrip(request)

@@ -43,36 +43,40 @@ func endpointOf(service, region string, getenv func(string) string) (*url.URL, e
 	return &url.URL{Scheme: "https", Host: host}, nil
 }
 
-func newTransport(o Options) (*http.Transport, error) {
+// newTransport trusts the CAs in the file that caVariable names, or else the system's.
+func newTransport(o Options, caVariable string) (*http.Transport, error) {
 	t := &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: o.Dial, DisableCompression: true,
 		MaxIdleConnsPerHost: 32, IdleConnTimeout: 15 * time.Second, TLSHandshakeTimeout: 10 * time.Second,
 		TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}}
 	if o.Dial == nil {
 		t.DialContext = (&net.Dialer{Timeout: 5 * time.Second}).DialContext
 	}
-	if name := o.Getenv("AWS_CA_BUNDLE"); name != "" {
+	if name := o.Getenv(caVariable); name != "" {
 		pem, err := os.ReadFile(name)
 		if err != nil {
-			return nil, fmt.Errorf("AWS_CA_BUNDLE: %w", err)
+			return nil, fmt.Errorf("%s: %w", caVariable, err)
 		}
 		t.TLSClientConfig.RootCAs = x509.NewCertPool()
 		if !t.TLSClientConfig.RootCAs.AppendCertsFromPEM(textfile.Decode(pem)) {
-			return nil, errors.New("AWS_CA_BUNDLE: the file has no certificate; use the PEM format")
+			return nil, fmt.Errorf("%s: the file has no certificate; use the PEM format", caVariable)
 		}
 	}
 	return t, nil
 }
 
-// strictTransport refuses a success or a 404 that is not from S3, such as the page of a proxy. The library would take
-// it for a stored, deleted or missing object, or for an empty listing.
-type strictTransport struct{ next http.RoundTripper }
+// strictTransport refuses a success or a 404 that is not from the service, such as the page of a proxy. The libraries
+// would take it for a stored, deleted or missing object, or for an empty listing.
+type strictTransport struct {
+	next  http.RoundTripper
+	check func(*http.Request, *http.Response) error
+}
 
 func (t strictTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := t.next.RoundTrip(request)
 	if err != nil {
 		return nil, err
 	}
-	if err := checkResponse(request, response); err != nil {
+	if err := t.check(request, response); err != nil {
 		_ = response.Body.Close()
 		return nil, err
 	}
@@ -83,14 +87,14 @@ func checkResponse(request *http.Request, r *http.Response) error {
 	var lacks string
 	switch method, query := request.Method, request.URL.Query(); {
 	case r.StatusCode == http.StatusNotFound && method != http.MethodHead:
-		return expectElement(r, "Code")
+		return expectElement(r, "Code", errNotS3)
 	case r.StatusCode/100 != 2:
 	case query.Has("list-type"):
-		return expectElement(r, "ListBucket")
+		return expectElement(r, "ListBucket", errNotS3)
 	case query.Has("location"):
-		return expectElement(r, "LocationConstraint")
+		return expectElement(r, "LocationConstraint", errNotS3)
 	case query.Has("uploads"):
-		return expectElement(r, "UploadId")
+		return expectElement(r, "UploadId", errNotS3)
 	case method == http.MethodPost: // the library checks the result of a multipart upload
 	case method == http.MethodPut && (r.Header.Get("ETag") == "" || r.ContentLength > 0):
 		lacks = "the receipt of an upload"
@@ -104,7 +108,7 @@ func checkResponse(request *http.Request, r *http.Response) error {
 }
 
 // expectElement looks for an XML element near the start of a body, which stays readable.
-func expectElement(r *http.Response, name string) error {
+func expectElement(r *http.Response, name string, missing error) error {
 	body := bufio.NewReader(r.Body)
 	r.Body = struct {
 		io.Reader
@@ -117,5 +121,5 @@ func expectElement(r *http.Response, name string) error {
 	case err != nil && !errors.Is(err, io.EOF):
 		return err
 	}
-	return fmt.Errorf("%w: it answered %d without the element %s", errNotS3, r.StatusCode, name)
+	return fmt.Errorf("%w: it answered %d without the element %s", missing, r.StatusCode, name)
 }

@@ -97,7 +97,7 @@ func (p *Plan) read(ctx context.Context, e *env.Env) error {
 	if p.image.Security != nil && s.Mode != config.Standalone && s.ClusterSecret == "" {
 		return errNoSecret
 	}
-	if err := p.checkCopiedTables(ctx, store, e.Objects.URL()); err != nil {
+	if err := p.checkCopiedTables(ctx, store, e.Objects.URL(), e.Objects.TableURL()); err != nil {
 		return err
 	}
 	if s.Role != config.ControllerOnly {

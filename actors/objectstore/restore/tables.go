@@ -45,7 +45,7 @@ func tableSeeds(im *cluster.Image, recorded []restorepoint.Table, rows storedRow
 
 // checkCopiedTables refuses table versions that another cluster, such as a drill, has written in the new prefix at url.
 // The restored cluster could adopt them, or delete their files. It accepts versions that the source also has.
-func (p *Plan) checkCopiedTables(ctx context.Context, source objectstore.Store, url string) error {
+func (p *Plan) checkCopiedTables(ctx context.Context, source objectstore.Store, url, tableURL string) error {
 	if p.target == nil {
 		return nil
 	}
@@ -64,7 +64,7 @@ func (p *Plan) checkCopiedTables(ctx context.Context, source objectstore.Store, 
 		return nil
 	})
 	for _, key := range slices.Sorted(maps.Keys(extra)) {
-		written, err := p.writtenByOther(ctx, url, key)
+		written, err := p.writtenByOther(ctx, tableURL, key)
 		switch {
 		case err != nil:
 			return err

@@ -55,7 +55,7 @@ func (h *tableHistory) owns(ctx context.Context, store objectstore.Store, v clus
 	}
 	switch {
 	case s.Prefix == "":
-	case location+"/" == s.Prefix+"/"+v.Dir():
+	case objectstore.StoreURL(location)+"/" == s.Prefix+"/"+v.Dir():
 		return true, nil
 	default:
 		h.ambiguous[location] = v

@@ -1,3 +1,3 @@
-// Package storetest checks that a Store keeps its contract (Conformance), and keeps tests of S3 away from every host
-// but this one (DialLoopback, Getenv).
+// Package storetest checks that a Store keeps its contract (Conformance), and keeps tests of S3 and Azure away from
+// every host but this one (DialLoopback, Getenv).
 package storetest

@@ -31,7 +31,9 @@ func (h *host) directory(ctx context.Context, t *cluster.Table) *directory {
 }
 
 // location returns the URL by which readers find the files.
-func (d *directory) location() string { return d.objects.URL() + "/" + strings.TrimSuffix(d.path, "/") }
+func (d *directory) location() string {
+	return d.objects.TableURL() + "/" + strings.TrimSuffix(d.path, "/")
+}
 
 // Read implements iceberg.Files.
 func (d *directory) Read(name string) ([]byte, error) {

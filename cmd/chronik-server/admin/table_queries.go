@@ -48,6 +48,7 @@ func (l *TableList) Queries() TableQueries {
 	note(c.Login, "Replace USER and PASSWORD with those of a user who may read the topic.")
 	note(strings.HasPrefix(c.URL, "https:"), "Engines must trust the certificate of the node's HTTP port.")
 	note(c.s3(), "Engines need their own AWS credentials, which should allow only reading "+c.Store+"*.")
+	note(c.azureAccount() != "", "Engines need their own Azure credentials, which should allow only reading "+c.Store+"*; pyiceberg also needs adlfs.")
 	note(strings.HasPrefix(c.Store, "file:"), "Engines read the files at "+strings.TrimPrefix(c.Store, "file://")+".")
 	note(table.Diverged > 0 && !table.UpgradedColumns, "Offsets repeat in this table, so the query for the current state orders by time.")
 	out.Notes = append(out.Notes, l.nameNotes()...)
@@ -138,6 +139,16 @@ type engineSetup struct{ admincall.Catalog }
 
 func (c engineSetup) s3() bool { return strings.HasPrefix(c.Store, "s3:") }
 
+// azureAccount returns the account in abfss://CONTAINER@ACCOUNT.dfs.SUFFIX, or "" for another store.
+func (c engineSetup) azureAccount() string {
+	if !strings.HasPrefix(c.Store, "abfss:") {
+		return ""
+	}
+	_, host, _ := strings.Cut(c.Store, "@")
+	account, _, _ := strings.Cut(host, ".")
+	return account
+}
+
 func (c engineSetup) duckDB(table string) string {
 	text, options := "", ", AUTHORIZATION_TYPE 'none'"
 	if c.Login {
@@ -155,6 +166,10 @@ func (c engineSetup) duckDB(table string) string {
 			text += ", URL_STYLE 'path'"
 		}
 		text += ");\n"
+		options += ", ACCESS_DELEGATION_MODE 'none'"
+	}
+	if account := c.azureAccount(); account != "" {
+		text = fmt.Sprintf("CREATE SECRET (TYPE azure, PROVIDER credential_chain, ACCOUNT_NAME '%s');\n", account)
 		options += ", ACCESS_DELEGATION_MODE 'none'"
 	}
 	return text + fmt.Sprintf("ATTACH '' AS chronik (TYPE iceberg, ENDPOINT '%s'%s);\nSELECT * FROM chronik.%s.%q LIMIT 10;",
@@ -181,6 +196,9 @@ func (c engineSetup) pyiceberg(table string) string {
 	if c.S3Endpoint != "" && !c.S3PathStyle {
 		properties = append(properties, [2]string{"s3.force-virtual-addressing", "true"})
 	}
+	if account := c.azureAccount(); account != "" {
+		properties = append(properties, [2]string{"adls.account-name", account})
+	}
 	var pairs []string
 	for _, p := range properties {
 		pairs = append(pairs, fmt.Sprintf("%q: %q", p[0], p[1]))
@@ -195,6 +213,9 @@ func (c engineSetup) spark(table string) string {
 	packages, properties := "org.apache.iceberg:iceberg-spark-runtime-4.1_2.13:"+version, c.properties()
 	if c.s3() {
 		packages += ",org.apache.iceberg:iceberg-aws-bundle:" + version
+	}
+	if c.azureAccount() != "" {
+		packages += ",org.apache.iceberg:iceberg-azure-bundle:" + version
 	}
 	if c.S3PathStyle {
 		properties = append(properties, [2]string{"s3.path-style-access", "true"})

@@ -1,0 +1,78 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
+	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
+
+	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/backend"
+	"chronik/actors/objectstore/storetest"
+)
+
+// The account and container of an Azurite.
+const AzureAccount, AzureKey, AzureContainer = "testaccount", "dGVzdC1hY2NvdW50LWtleQ==", "chronik"
+
+// Azurite is Microsoft's emulator of Azure Blob Storage on loopback, with one container. It stops at the end of the test.
+type Azurite struct {
+	Endpoint string
+	// Client has nothing of the broker's code.
+	Client *container.Client
+}
+
+// StartAzurite starts testdata/azurite.
+func StartAzurite(t testing.TB) *Azurite {
+	t.Helper()
+	Needs(t, "node")
+	program := filepath.Join(Root(), "testdata", "azurite", "node_modules", ".bin", "azurite-blob")
+	if _, err := os.Stat(program); err != nil {
+		Unavailable(t, "Azurite is not installed: cd testdata/azurite && npm ci --ignore-scripts")
+	}
+	dir, port := t.TempDir(), fmt.Sprint(FreePorts(t, 1)[0])
+	// The SDK names a newer version of the API than this Azurite, the last for Node.js 20.
+	Start(t, "azurite", dir, []string{"HOME=" + dir, "AZURITE_ACCOUNTS=" + AzureAccount + ":" + AzureKey}, "node", program,
+		"--blobHost", "127.0.0.1", "--blobPort", port, "--inMemoryPersistence", "--disableTelemetry", "--silent",
+		"--skipApiVersionCheck").WaitLine(t, "successfully listens", time.Minute)
+	a := &Azurite{Endpoint: "http://127.0.0.1:" + port + "/" + AzureAccount}
+	transport := &http.Client{Transport: &http.Transport{DialContext: storetest.DialLoopback, DisableKeepAlives: true}}
+	var err error
+	a.Client, err = container.NewClientFromConnectionString(a.ConnectionString(), AzureContainer,
+		&container.ClientOptions{ClientOptions: azcore.ClientOptions{Transport: transport}})
+	if err == nil {
+		_, err = a.Client.Create(t.Context(), nil)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return a
+}
+
+// ConnectionString has the endpoint and the account's key.
+func (a *Azurite) ConnectionString() string {
+	return fmt.Sprintf("DefaultEndpointsProtocol=http;AccountName=%s;AccountKey=%s;BlobEndpoint=%s;", AzureAccount, AzureKey, a.Endpoint)
+}
+
+// URL returns a value for --object-store.
+func (a *Azurite) URL(prefix string) string { return "az://" + AzureContainer + "/" + prefix }
+
+// Env returns the variables with which a node reaches the emulator.
+func (a *Azurite) Env() []string {
+	return []string{"AZURE_STORAGE_CONNECTION_STRING=" + a.ConnectionString()}
+}
+
+// Open returns the store at a URL, as a node with the given credentials sees it.
+func (a *Azurite) Open(t testing.TB, url, credentials string) objectstore.Store {
+	t.Helper()
+	env := storetest.Getenv("AZURE_STORAGE_SERVICE_ENDPOINT="+a.Endpoint, credentials)
+	store, err := backend.Options{Getenv: env, Dial: storetest.DialLoopback}.Open(url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return store
+}
