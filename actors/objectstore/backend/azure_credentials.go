@@ -3,7 +3,6 @@ package backend
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -19,6 +18,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/runtime"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
+	"github.com/tidwall/gjson"
 
 	"chronik/actors/objectstore"
 	"chronik/protocol/textfile"
@@ -88,8 +88,12 @@ func (c *azureCredentials) useIdentity(o Options, transport *http.Transport) (er
 	file, secret := env("AZURE_FEDERATED_TOKEN_FILE"), env("AZURE_CLIENT_SECRET")
 	options := azureOptions(transport)
 	options.Cloud.ActiveDirectoryAuthorityHost = cmp.Or(env("AZURE_AUTHORITY_HOST"), cloud.AzurePublic.ActiveDirectoryAuthorityHost)
+	// The SDK reads these variables itself, and would ask the metadata service for the region.
+	detectsRegion := env("AZURE_REGIONAL_AUTHORITY_NAME") == "TryAutoDetect" || env("MSAL_FORCE_REGION") == "TryAutoDetect"
 	// Instance discovery would contact a host that the operator has not named.
 	switch {
+	case detectsRegion && !o.InstanceRole:
+		return errors.New("TryAutoDetect needs the metadata service; name the region in AZURE_REGIONAL_AUTHORITY_NAME or MSAL_FORCE_REGION")
 	case (file != "" || secret != "") && (tenant == "" || client == ""):
 		return errors.New("AZURE_FEDERATED_TOKEN_FILE and AZURE_CLIENT_SECRET need an identity; set AZURE_TENANT_ID and AZURE_CLIENT_ID")
 	case file != "":
@@ -152,12 +156,9 @@ func (c *azureCredentials) explain(err error) *credentialsError {
 		return &credentialsError{objectstore.ErrUnavailable, cause + text,
 			"check that the identity is set up, and that this machine can reach the token service"}
 	}
-	var body struct {
-		Description string `json:"error_description"`
-	}
-	data, _ := runtime.Payload(failed.RawResponse)
-	_ = json.Unmarshal(data, &body) // the status says enough
-	cause += strings.TrimSpace(fmt.Sprintf("the token service answered %d %s", failed.RawResponse.StatusCode, body.Description))
+	data, _ := runtime.Payload(failed.RawResponse) // without it, the status says enough
+	description := gjson.GetBytes(data, "error_description").Str
+	cause += strings.TrimSpace(fmt.Sprintf("the token service answered %d %s", failed.RawResponse.StatusCode, description))
 	if status := failed.RawResponse.StatusCode; transient(status) || status == http.StatusGone { // the latter during updates of a host
 		return &credentialsError{objectstore.ErrUnavailable, cause, "check the token service's load and health"}
 	}

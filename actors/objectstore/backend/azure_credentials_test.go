@@ -40,6 +40,7 @@ func startAzureCloud(t *testing.T) *azureCloud {
 	t.Setenv("IDENTITY_ENDPOINT", c.url+"/metadata")
 	t.Setenv("IDENTITY_HEADER", "header")
 	t.Setenv("AZURE_REGIONAL_AUTHORITY_NAME", "")
+	t.Setenv("MSAL_FORCE_REGION", "")
 	return c
 }
 

@@ -159,6 +159,7 @@ func TestInvalidAzureVariablesAreNotQuoted(t *testing.T) {
 		"AZURE_STORAGE_SAS_TOKEN=private":              "sig=",
 		"AZURE_CLIENT_SECRET=private":                  "AZURE_TENANT_ID",
 		"AZURE_STORAGE_ACCOUNT=":                       "AZURE_STORAGE_ACCOUNT",
+		"MSAL_FORCE_REGION=TryAutoDetect":              "metadata service",
 		"NOTHING=":                                     "no credentials",
 	} {
 		env := storetest.Getenv("AZURE_STORAGE_ACCOUNT=acct", endpoint+"https://127.0.0.1", variable)

@@ -31,7 +31,8 @@ func TestAzurite(t *testing.T) {
 	t.Run("credentials", func(t *testing.T) { azureCredentials(t, a) })
 	t.Run("tiered topic and restore", func(t *testing.T) { azureRestore(t, a) })
 	t.Run("conformance", func(t *testing.T) {
-		storetest.Conformance(t, a.Open(t, a.URL("a/b"), azureKey), storetest.Sizes{Objects: 1010, Bytes: multipartBytes})
+		sizes := storetest.Sizes{Objects: suite.Size(t, 100, 1010), Bytes: multipartBytes}
+		storetest.Conformance(t, a.Open(t, a.URL("a/b"), azureKey), sizes)
 	})
 }
 

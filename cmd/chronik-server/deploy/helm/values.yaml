@@ -41,12 +41,15 @@ apply:
   prune: false # also resets topic configs that the file lacks, even if that shortens retention
 
 objectStore:
-  url: "" # s3://BUCKET/PREFIX
+  url: "" # s3://BUCKET/PREFIX or az://CONTAINER/PREFIX
   region: ""
   endpoint: ""
   addressingStyle: "" # path or virtual
-  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. A service account's web identity needs none.
+  account: "" # Azure's storage account
+  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; for Azure, with AZURE_STORAGE_CONNECTION_STRING,
+  # AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN. A service account's identity needs none.
   existingSecret: ""
+  workloadIdentity: false # labels the pods for Azure's workload identity
   instanceRole: false
 
 # Without create or name, pods use the namespace's default account.

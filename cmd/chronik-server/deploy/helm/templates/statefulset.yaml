@@ -38,6 +38,9 @@ spec:
     metadata:
       labels:
         {{- include "chronik.labels" . | nindent 8 }}
+        {{- if (.Values.objectStore).workloadIdentity }}
+        azure.workload.identity/use: "true"
+        {{- end }}
       annotations: {{ include "chronik.strings" $annotations }}
     spec:
       {{- include "chronik.pod" . | nindent 6 }}
@@ -130,12 +133,18 @@ spec:
               valueFrom: {secretKeyRef: {name: {{ quote .secret }}, key: {{ quote .key }}}}
             {{- end }}
             {{- $store := .Values.objectStore | default dict }}
-            {{- range $variable, $value := dict "AWS_REGION" $store.region "AWS_ENDPOINT_URL_S3" $store.endpoint "AWS_S3_ADDRESSING_STYLE" $store.addressingStyle }}
+            {{- $azure := hasPrefix "az://" ($store.url | default "") }}
+            {{- $endpoint := ternary "AZURE_STORAGE_SERVICE_ENDPOINT" "AWS_ENDPOINT_URL_S3" $azure }}
+            {{- range $variable, $value := dict "AWS_REGION" $store.region $endpoint $store.endpoint "AWS_S3_ADDRESSING_STYLE" $store.addressingStyle "AZURE_STORAGE_ACCOUNT" $store.account }}
             {{- if $value }}
             - {name: {{ $variable }}, value: {{ include "chronik.literal" $value }}}
             {{- end }}
             {{- end }}
-            {{- if $store.existingSecret }}
+            {{- if and $store.existingSecret $azure }}
+            {{- range list "AZURE_STORAGE_CONNECTION_STRING" "AZURE_STORAGE_KEY" "AZURE_STORAGE_SAS_TOKEN" }}
+            - {name: {{ . }}, valueFrom: {secretKeyRef: {name: {{ quote $store.existingSecret }}, key: {{ . }}, optional: true}}}
+            {{- end }}
+            {{- else if $store.existingSecret }}
             {{- range list "AWS_ACCESS_KEY_ID" "AWS_SECRET_ACCESS_KEY" }}
             - {name: {{ . }}, valueFrom: {secretKeyRef: {name: {{ quote $store.existingSecret }}, key: {{ . }}}}}
             {{- end }}
