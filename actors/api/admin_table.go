@@ -127,7 +127,7 @@ func describeTable(c *Call, im *cluster.Image, t *cluster.Table) admincall.Table
 	}
 	describeColumns(&out.Table, &p)
 	if store := c.Client.Node.Env.Tables; store != nil {
-		out.Table.Location = store.URL() + "/" + t.Dir()
+		out.Table.Location = store.TableURL() + "/" + t.Dir()
 	}
 	if topic := im.Stored(t.Topic); topic != nil {
 		out.Table.Name = topic.TableName()
@@ -147,7 +147,7 @@ func describeCatalog(c *Call) (out admincall.Catalog) {
 	}
 	if store := c.Client.Node.Env.Tables; store != nil {
 		s3 := store.Endpoint()
-		out.Store, out.S3Endpoint, out.S3Region, out.S3PathStyle = store.URL()+"/"+cluster.TablesDir, s3.URL, s3.Region, s3.PathStyle
+		out.Store, out.S3Endpoint, out.S3Region, out.S3PathStyle = store.TableURL()+"/"+cluster.TablesDir, s3.URL, s3.Region, s3.PathStyle
 	}
 	return out
 }

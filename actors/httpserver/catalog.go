@@ -235,7 +235,7 @@ func (c *catalog) loadTable(w http.ResponseWriter, r *http.Request) *catalogErro
 		return catalogErrorf(http.StatusServiceUnavailable, "this node has no --object-store; use another node's catalog")
 	}
 	key, user := table.Dir()+table.Metadata, CallerOf(r).Subject.Principal
-	location := store.URL() + "/" + key
+	location := store.TableURL() + "/" + key
 	send := func(limit int64) error {
 		if !poll(r.Context(), queueTimeout, func() bool { return c.loads.Overdraw(user, limit, loadMemory) }) {
 			return errTooManyLoads

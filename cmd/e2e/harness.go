@@ -41,7 +41,8 @@ func Unavailable(t testing.TB, why string) {
 // of this process are meant for the tests, or belong to the developer's shell.
 func environ() []string {
 	return slices.DeleteFunc(os.Environ(), func(v string) bool {
-		return strings.HasPrefix(v, "CHRONIK_") || strings.HasPrefix(v, "KAFKA_") || strings.HasPrefix(v, "AWS_")
+		return strings.HasPrefix(v, "CHRONIK_") || strings.HasPrefix(v, "KAFKA_") || strings.HasPrefix(v, "AWS_") ||
+			strings.HasPrefix(v, "AZURE_")
 	})
 }
 

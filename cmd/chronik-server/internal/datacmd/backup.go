@@ -58,7 +58,7 @@ func Backup() command.Command {
 
 func directOptions() []command.Option {
 	return []command.Option{
-		command.String("from", "URL", "read s3://BUCKET/PREFIX or file:///DIR without a cluster, with AWS's usual variables"),
+		command.String("from", "URL", "read s3://BUCKET/PREFIX, az://CONTAINER/PREFIX or file:///DIR without a cluster, with the cloud's usual variables"),
 		command.Bool("instance-role", "with --from: allow credentials from the cloud's metadata service"),
 	}
 }
