@@ -67,7 +67,7 @@ func (c *Call) awaitVoter(want message.SetVoter, deadline time.Duration, reply f
 		reply(kerror.None, "")
 	case c.Monotonic() > deadline:
 		reply(kerror.RequestTimedOut,
-			"the change continues in the background; check kafka-metadata-quorum describe --replication")
+			"the change continues in the background; check `chronik-server cluster status`")
 	default:
 		c.After(lookAgain, func() { c.awaitVoter(want, deadline, reply) })
 	}

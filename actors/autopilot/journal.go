@@ -117,12 +117,12 @@ func examine(s *state, p *plan) *findings {
 	if ids, why := metadata.PlanVoters(s.im, s.view, s.cfg); why != "" && (!vacancy || s.settled) {
 		c := health.Condition{Problem: fmt.Sprintf("the metadata voters should be nodes %v: %s", ids, why), Advice: details}
 		if !s.cfg.Mode.Heals() {
-			c = c.Advise("run %s, or change the voters with kafka-metadata-quorum", remedy.EnableHealing.With())
+			c = c.Advise("run %s, or choose the voters yourself (\"Voters\" in operations-reference.md)", remedy.EnableHealing.With())
 		}
 		f.voters = []health.Condition{c}
 	} else if rack := criticalRack(s); rack != "" && s.settled {
 		f.voters = []health.Condition{{Problem: fmt.Sprintf("the metadata quorum would not survive the loss of rack %q", rack),
-			Advice: "add nodes to the other racks, set autopilot.voters=3, or change the voters with kafka-metadata-quorum"}}
+			Advice: "add nodes to the other racks, set autopilot.voters=3, or choose the voters yourself (\"Voters\" in operations-reference.md)"}}
 	}
 	return f
 }

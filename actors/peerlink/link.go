@@ -491,11 +491,3 @@ func (l *Link) dropped(ctx actor.Context, m *message.RaftMessage) {
 		ctx.Send(to, &message.LinkDropped{Group: m.Group, Peer: wal.ReplicaID(m.Msg.GetTo()).Registration()})
 	}
 }
-
-// local returns this node's replica of a group, or nil.
-func (l *Link) local(g wal.GroupID) *actor.PID {
-	if g == wal.MetaGroup {
-		return l.o.Node.Metadata()
-	}
-	return l.o.Node.View.Replica(g)
-}
