@@ -13,11 +13,6 @@ import (
 	"chronik/cmd/chronik-server/admin"
 )
 
-func (s linkSide) write(records ...*kgo.Record) {
-	s.Helper()
-	s.must(s.client().ProduceSync(s.Context(), records...).FirstErr())
-}
-
 // values returns those of a topic, with spaces between them.
 func (s linkSide) values(topic string) string {
 	s.Helper()
@@ -43,6 +38,7 @@ func letter(topic string, offset any, value string) *kgo.Record {
 const resendOrders = "group resend jobs --topic orders --yes"
 
 func TestGroupConfigCommands(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	s := linkSide{t, startNode(t)}
 	s.ok("group config set jobs share.record.lock.duration.ms=1min", "share.record.lock.duration.ms group 60000")
 	s.fails("group config set jobs share.record.lock.duration.ms=1h --dry-run", "must be less than or equal to")
@@ -83,7 +79,7 @@ func TestRejectedRecordsAreSentAgainOnce(t *testing.T) {
 	s.ok("topic create orders")
 	s.ok("group setup-retries jobs")
 	s.ok("group config set jobs share.auto.offset.reset=earliest")
-	s.write(order("good"), order("bad"))
+	s.writeRecords(order("good"), order("bad"))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	member := s.client(kgo.ConsumeTopics("orders"), kgo.ShareGroup("jobs"))
@@ -120,7 +116,7 @@ func TestResendDistrustsLetters(t *testing.T) {
 	for i := range 100 {
 		large += fmt.Sprint(i * 7919)
 	}
-	s.write(order("expired"), order("a"), order("b"), order(large), order("c"), &kgo.Record{Topic: "secrets", Value: []byte("secret")})
+	s.writeRecords(order("expired"), order("a"), order("b"), order(large), order("c"), &kgo.Record{Topic: "secrets", Value: []byte("secret")})
 	s.ok("topic trim orders --before-offset 1 --yes")
 	aborting := s.client(kgo.TransactionalID("x"))
 	s.must(aborting.BeginTransaction())
@@ -129,7 +125,7 @@ func TestResendDistrustsLetters(t *testing.T) {
 	s.commit("orders") // its producer has another id
 	early := letter("orders", 4, "")
 	early.Timestamp = time.Now().Add(-time.Hour)
-	s.write(letter("orders", 0, "expired"), letter("orders", 1, "a"), letter("orders", 1, "a"), letter("orders", 2, ""),
+	s.writeRecords(letter("orders", 0, "expired"), letter("orders", 1, "a"), letter("orders", 1, "a"), letter("orders", 2, ""),
 		letter("secrets", 0, ""), letter("orders", 4, "forged"), letter("orders", "-1", "junk"), letter("orders", 5, "aborted"), early)
 	if out := s.expect(true, "group dead-letters jobs", "has 8 dead letters"); strings.Contains(out, "\x1b") {
 		t.Errorf("raw text in %q", out)
@@ -144,7 +140,7 @@ func TestResendDistrustsLetters(t *testing.T) {
 	s.fails(toRetry+" --dry-run", "2 records to send", "dry run")
 	s.fails(toRetry, "2 records sent", "duplicates: 1", "another topic: 1", "has expired", "differs from the letter's copy",
 		"was aborted", "is newer than the letter", "4 letters cannot be sent")
-	s.write(letter("orders", 1, "a"))
+	s.writeRecords(letter("orders", 1, "a"))
 	s.fails(toRetry, "0 records sent", "sent before: 3", "duplicates: 1")
 	expect("retry", "a b")
 	s.ok(toRetry+" --use-copies --letter 0:0", "1 record sent", "unverified")
@@ -157,14 +153,14 @@ func TestResendDistrustsLetters(t *testing.T) {
 	// The letters of a recreated topic are new, and a refused record does not stop the others.
 	s.ok("topic delete dlq.jobs --yes")
 	s.ok("group setup-retries jobs", "create topic dlq.jobs")
-	s.write(letter("orders", 2, "b"), letter("orders", 3, ""), letter("orders", 3, ""), letter("orders", 4, "c"))
+	s.writeRecords(letter("orders", 2, "b"), letter("orders", 3, ""), letter("orders", 3, ""), letter("orders", 4, "c"))
 	s.fails(resendOrders+" --to small", "2 records sent", "refuses the record", "2 letters cannot be sent")
 	expect("small", "b c")
 	s.ok("topic alter orders --config cleanup.policy=compact")
 	s.fails(resendOrders, "is compacted")
 	s.ok(resendOrders+" --to orders", "1 record sent")
 
-	s.write(&kgo.Record{Topic: "dlq.jobs.resent", Key: []byte("x"), Value: []byte("y")})
+	s.writeRecords(&kgo.Record{Topic: "dlq.jobs.resent", Key: []byte("x"), Value: []byte("y")})
 	s.fails(toRetry, "was not written by a resend")
 	s.ok("group dead-letters jobs", "sent again: -")
 }

@@ -61,6 +61,11 @@ func withUnreadGroups(r Result, unread map[string]error) Result {
 
 func groupConfigID(group, key, value string) uint64 { return fingerprint([]string{group, key, value}) }
 
+// GroupConfig reports whether the link owns the value that a config of a group has.
+func (c Copied) GroupConfig(group, key, value string) bool {
+	return (&plan{kind: groupConfigItem, owned: c}).owns(groupConfigID(group, key, value))
+}
+
 func (s groupConfigSync) read(into groupConfigs, unread map[string]error, done func(error)) {
 	list := kafkaclient.Request{Lane: syncLane, MinVersion: 1,
 		Body: &kmsg.ListConfigResourcesRequest{ResourceTypes: []int8{int8(groupResource)}}}

@@ -25,7 +25,6 @@
 //	partition.go    single reads from a leader
 //	rebalances.go   a group's rebalance history
 //	user.go         users, passwords and logouts; user_groups.go has groups of users
-//	user.go         users, passwords and logouts
 //	token.go        delegation tokens
 //	acl.go          ACLs, denials and observations
 //	quota.go        client quotas

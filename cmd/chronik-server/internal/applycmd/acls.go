@@ -88,35 +88,94 @@ func listACLs(r *command.Run) ([]acl.ACL, error) {
 	})
 }
 
-func (p *plan) acls() {
-	if p.file.ACLs == nil {
+func aclSurplus(acls []acl.ACL) surplus[acl.ACL] {
+	return surplus[acl.ACL]{"ACL", acls, acl.ACL.String, linksync.Copied.ACL}
+}
+
+// diffACLs compares the ACLs of the file, also those of its teams, with all that the cluster has.
+func (p *plan) diffACLs(have *acl.Set) (add, remove []acl.ACL, lines map[acl.ACL]int) {
+	lines = map[acl.ACL]int{}
+	want := func(acls []acl.ACL, line int) {
+		for _, a := range acls {
+			switch warning := acl.PrincipalWarning(a.Principal); {
+			case lines[a] > 0: // a team has it too
+			case !have.Has(a):
+				add = append(add, a)
+			case warning != "":
+				p.note("line %d: %s", line, warning)
+			}
+			lines[a] = line
+		}
+	}
+	for _, g := range p.file.ACLs {
+		want(g.acls, g.line)
+	}
+	for _, t := range p.file.Teams {
+		want(t.acls, t.line)
+	}
+	extra := slices.DeleteFunc(slices.Clone(have.All()), func(a acl.ACL) bool { return lines[a] > 0 || checkACL(a) != nil })
+	remove, extra = p.surplusTeamACLs(extra)
+	if p.file.ACLs != nil {
+		remove = append(remove, prunable(p, aclSurplus(extra))...)
+	}
+	return add, remove, lines
+}
+
+// access plans ACLs, teams and the members of groups together, since each can take away the caller's rights.
+func (p *plan) access() {
+	members := p.diffMembers()
+	if p.file.ACLs == nil && p.file.Teams == nil && members.size() == 0 {
 		return
 	}
 	all, err := listACLs(p.r)
-	if errors.Is(err, kerr.SecurityDisabled) && len(p.file.ACLs) == 0 || p.unreadable(err, "ACLs", "", 0) {
+	if errors.Is(err, kerr.SecurityDisabled) && len(p.file.ACLs)+len(p.file.Teams) == 0 {
+		err = nil
+	}
+	if p.unreadable(err, "ACLs", "", 0) {
 		return
 	}
-	have, lines := (*acl.Set)(nil).With(all...), map[acl.ACL]int{}
-	var add, remove []acl.ACL
-	for _, g := range p.file.ACLs {
-		for _, a := range g.acls {
-			if lines[a] = g.line; !have.Has(a) {
-				add = append(add, a)
-			} else if warning := acl.PrincipalWarning(a.Principal); warning != "" {
-				p.note("line %d: %s", g.line, warning)
+	p.noteIdleTeams()
+	have := (*acl.Set)(nil).With(all...)
+	add, remove, lines := p.diffACLs(have)
+	if len(add)+len(remove)+members.size() == 0 {
+		return
+	}
+	me, err := p.caller(have, add)
+	if p.unreadable(err, "ACLs", "", 0) {
+		return
+	}
+	held := me.holdBack(have, add, remove)
+	isHeld := func(a acl.ACL) bool { return held[a] != "" }
+	added := have.With(slices.DeleteFunc(slices.Clone(add), isHeld)...)
+	next := added.Without(slices.DeleteFunc(slices.Clone(remove), isHeld)...)
+	w := &aclWriter{r: p.r, additions: map[bool][]acl.ACL{}, addErrs: map[bool]error{}}
+	newDenies := p.addACLs(w, add, lines, held)
+	restricting := p.planMembers(members, me.holdMembers(members, have, added, next), have.With(add...), newDenies)
+	// The ACLs are removed together, and one may be a Deny that a group now replaces.
+	if !slices.ContainsFunc(remove, func(a acl.ACL) bool { return a.Permission == acl.Deny }) {
+		restricting = nil
+	}
+	for _, a := range remove {
+		switch {
+		case held[a] != "" && p.file.Teams != nil && isTeamACL(a):
+			p.remove("ACL", a.String(), nil).fail("the team keeps this right: %s", held[a])
+		case held[a] != "":
+			p.note("keeping ACL %s, which the file lacks: %s", a, held[a])
+		default:
+			w.removals = append(w.removals, acl.Filter{Resource: a.Resource, Pattern: a.Pattern, Name: &a.Name,
+				Principal: &a.Principal, Host: &a.Host, Operation: a.Operation, Permission: a.Permission})
+			c := p.remove("ACL", a.String(), w.remove)
+			c.needs = restricting
+			if isOpen(me.policies, next, a) {
+				c.Warnings = []string{"its resource has no ACL left, so allow.everyone.if.no.acl.found=true opens it to everyone"}
 			}
 		}
 	}
-	remove = slices.DeleteFunc(all, func(a acl.ACL) bool { return lines[a] > 0 || checkACL(a) != nil })
-	remove = prunable(p, surplus[acl.ACL]{"ACL", remove, acl.ACL.String, linksync.Copied.ACL})
-	if len(add)+len(remove) == 0 {
-		return
-	}
-	me := p.caller(have, add)
-	held := me.holdBack(have, add, remove)
-	isHeld := func(a acl.ACL) bool { return held[a] != "" }
-	next := have.With(slices.DeleteFunc(slices.Clone(add), isHeld)...).Without(slices.DeleteFunc(slices.Clone(remove), isHeld)...)
-	w := &aclWriter{r: p.r, additions: map[bool][]acl.ACL{}, addErrs: map[bool]error{}}
+}
+
+// addACLs plans additions, and returns those of Denies by principal.
+func (p *plan) addACLs(w *aclWriter, add []acl.ACL, lines map[acl.ACL]int, held map[acl.ACL]string) (denies map[string][]*change) {
+	denies = map[string][]*change{}
 	// Denies go first, so that an Allow knows whether they are in force.
 	slices.SortStableFunc(add, func(a, b acl.ACL) int { return cmp.Compare(a.Permission, b.Permission) })
 	for _, a := range add {
@@ -130,19 +189,11 @@ func (p *plan) acls() {
 		} else {
 			w.additions[a.Resource == acl.Cluster] = append(w.additions[a.Resource == acl.Cluster], a)
 		}
-	}
-	for _, a := range remove {
-		if held[a] != "" {
-			p.note("keeping ACL %s, which the file lacks: %s", a, held[a])
-			continue
-		}
-		w.removals = append(w.removals, acl.Filter{Resource: a.Resource, Pattern: a.Pattern, Name: &a.Name,
-			Principal: &a.Principal, Host: &a.Host, Operation: a.Operation, Permission: a.Permission})
-		c := p.remove("ACL", a.String(), w.remove)
-		if isOpen(me.policies, next, a) {
-			c.Warnings = []string{"its resource has no ACL left, so allow.everyone.if.no.acl.found=true opens it to everyone"}
+		if a.Permission == acl.Deny {
+			denies[a.Principal] = append(denies[a.Principal], c)
 		}
 	}
+	return denies
 }
 
 // isOpen reports whether everyone may use the resource of an ACL, because none in a set covers it.

@@ -24,7 +24,7 @@ const (
 func Apply() command.Command {
 	return command.Command{
 		Name: "apply", Run: apply, Confirm: command.Ask,
-		Summary: "bring topics, configs, users, ACLs, quotas and schemas to what a file says",
+		Summary: "bring topics, configs, users, teams, ACLs, quotas and schemas to what a file says",
 		Details: `Prints a plan, and asks. It never deletes a topic or a schema, or takes away your own access.
 Exit codes: 1 if an item has failed or, with --dry-run, differs; 2 if the file is invalid.
 With --detailed-exitcode, 1 is only for failures, 3 for differences, and 4 for failures of --at-start with a new file.
@@ -34,9 +34,9 @@ See chronik-server help cluster-file.`,
 		Spellings:      []command.Spelling{command.Alias("-f", "--file")},
 		Options: append([]command.Option{
 			command.Once("file", "FILE", "YAML or JSON, as export writes it; - for standard input"),
-			command.Bool("prune", "also remove the users, ACLs, quotas and cluster-wide configs that the file lacks, and topic configs that keep records"),
+			command.Bool("prune", "also remove the users, members, teams, ACLs, quotas and cluster-wide configs that the file lacks, and topic and group configs that keep records"),
 			command.Bool("reset-passwords", "set the passwords of existing users even if they cannot be compared"),
-			command.Once("principal", "User:NAME", "who you are to the cluster, if you log in with a certificate, a token or Kerberos"),
+			command.Once("principal", "User:NAME", "who you are to Apache Kafka or a release before 0.5.0, if you log in with a certificate, a token or Kerberos"),
 			command.Bool("at-start", "for runs at every start: make changes that delete data only if the cluster has not applied this file before"),
 			command.Bool("detailed-exitcode", "exit with 3 if nothing has failed and the cluster still differs from the file"),
 			command.DryRun(),
@@ -112,10 +112,11 @@ func (p *plan) apply(registry *schemaclient.Client) error {
 		}
 	}
 	p.configsAndTopics()
+	p.groupConfigs()
 	p.schemas(registry)
 	p.users()
 	p.quotas()
-	p.acls()
+	p.access()
 	p.arrange()
 	err := cmp.Or(r.Ctx.Err(), r.Preview(p.print))
 	if err == nil {

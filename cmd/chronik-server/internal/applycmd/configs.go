@@ -54,6 +54,8 @@ type configDiff struct {
 	before map[string]string
 	own    map[string]bool // the configs that are set, and not inherited
 
+	retentionRuled bool // the file has a rule for the topic's retention
+
 	losses   []config.Loss
 	warnings []string // the losses as text, and the numbers of records
 }
@@ -148,6 +150,8 @@ func (d *configDiff) interimConfigs(ofCluster []config.Loss, defaultPolicy strin
 		if name == retentionMs && removable {
 			needed, removable = interimRetention(l, d.plannedDelay())
 			needed = needed && (removable || d.changesExpiry(defaultPolicy))
+			// A rule may forbid the old default, which the topic would inherit in between.
+			needed = needed || (removable && d.retentionRuled && slices.Contains(d.Delete, name))
 		}
 		switch {
 		case set || keepsOwn || !needed:
@@ -247,6 +251,7 @@ func (p *plan) configsAndTopics() {
 		}
 		again = p.holdLosses(diffs) // a default that stays changes what topics inherit
 	}
+	p.changesRules = slices.ContainsFunc(slices.Concat(sortedKeys(cluster.Set), cluster.Delete), isRule)
 	p.alterCluster(cluster)
 	for _, t := range topics {
 		p.planTopic(t, cluster)
@@ -258,6 +263,8 @@ func (p *plan) configsAndTopics() {
 		p.Changes = slices.Concat(p.Changes, []*change{c}, p.afterDefaults)
 	}
 }
+
+func isRule(name string) bool { return slices.Contains(config.RuleConfigs, name) }
 
 // addAfterDefaults adds a topic step that has no say in what is deleted. The cluster may accept it only with all the
 // new defaults.

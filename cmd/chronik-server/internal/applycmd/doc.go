@@ -1,4 +1,4 @@
-// Package applycmd has the commands apply and export, which keep a cluster's topics, configs, users, ACLs, quotas and
+// Package applycmd has the commands apply and export, which keep a cluster's topics, configs, users, teams, ACLs, quotas and
 // schemas in a YAML file.
 //
 //	file.go       the file's format, and its checks
@@ -6,8 +6,10 @@
 //	apply.go      the command; plan.go has the changes, which it shows and makes
 //	configs.go    changes of configs, and what they delete
 //	topics.go     topics
+//	group_configs.go  configs of consumer, share and streams groups
 //	access.go     users and quotas
 //	acls.go       ACLs; lockout.go holds back those that would lock the caller out
+//	teams.go      teams, which expand to ACLs; members.go has the members of groups of users
 //	schemas.go    subjects and their versions; schema_check.go finds those that the registry would refuse
 //	prune.go      what --prune removes
 //	links.go      what is left to cluster links

@@ -60,7 +60,9 @@ func export(r *command.Run) error {
 	}
 	e := &exporter{r: r}
 	e.topics(impliedFactor(r, e.clusterConfigs()))
+	e.groupConfigs()
 	e.users()
+	e.userGroups()
 	e.acls()
 	e.quotas()
 	e.schemas(registry)

@@ -17,13 +17,16 @@ import (
 
 // file is what apply reads and export writes. A nil section is not managed; an empty one wants nothing.
 type file struct {
-	Configs       values    `json:"configs,omitzero"`
-	Topics        []topic   `json:"topics,omitzero"`
-	Users         []user    `json:"users,omitzero"`
-	ACLs          []grant   `json:"acls,omitzero"`
-	Quotas        []limit   `json:"quotas,omitzero"`
-	Compatibility level     `json:"schema_compatibility,omitempty"`
-	Schemas       []subject `json:"schemas,omitzero"`
+	Configs       values            `json:"configs,omitzero"`
+	Topics        []topic           `json:"topics,omitzero"`
+	GroupConfigs  []configuredGroup `json:"group_configs,omitzero"`
+	Users         []user            `json:"users,omitzero"`
+	UserGroups    []userGroup       `json:"user_groups,omitzero"`
+	Teams         []team            `json:"teams,omitzero"`
+	ACLs          []grant           `json:"acls,omitzero"`
+	Quotas        []limit           `json:"quotas,omitzero"`
+	Compatibility level             `json:"schema_compatibility,omitempty"`
+	Schemas       []subject         `json:"schemas,omitzero"`
 
 	digest   string
 	whole    bool       // it is proven not to be truncated
@@ -117,7 +120,10 @@ func load(name string, data []byte, b *budget) (*file, error) {
 		c := &checker{found, b, filepath.Dir(name), map[string]int{}}
 		c.configs(f.Configs, false)
 		checkEach(b, f.Topics, c.topic)
+		checkEach(b, f.GroupConfigs, c.configuredGroup)
 		checkEach(b, f.Users, c.user)
+		checkEach(b, f.UserGroups, c.userGroup)
+		checkEach(b, f.Teams, c.team)
 		checkEach(b, f.ACLs, c.grant)
 		checkEach(b, f.Quotas, c.limit)
 		checkEach(b, f.Schemas, c.subject)

@@ -49,7 +49,7 @@ func copying(l admincall.LinkInfo) bool {
 
 // copies reports whether the link copies a kind of item. Apache Kafka's users and quotas cannot be copied.
 func (l link) copies(kind string) bool {
-	return l.Chronik || kind == "ACL" || (kind == "schema" && l.Registry != "")
+	return l.Chronik || kind == "ACL" || kind == groupConfigKind || (kind == "schema" && l.Registry != "")
 }
 
 // ownerOf returns the name of the link that has copied an item, or "".

@@ -2,9 +2,12 @@ package applycmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
@@ -14,21 +17,32 @@ import (
 	"chronik/protocol/schemaapi"
 )
 
-// caller is what a client can know about its own access. Kafka tells nobody their principal or address, so it has all
-// that are possible.
+// caller is what a client can know about its own access. Kafka tells nobody their principal, and the address may change, so
+// it has all that are possible. The policies have its groups.
 type caller struct {
 	policies   []acl.Policy
 	principals []string
 	guessed    bool     // the login does not tell the principal
 	topics     []string // those that the file names, and the wildcard for all others
 	subjects   []string // the topics of its subjects
+	groups     []string // those whose configs it sets
 }
 
 // stranger stands for the principals and hosts that no ACL names.
 const stranger = "\xff"
 
-func (p *plan) caller(have *acl.Set, add []acl.ACL) *caller {
+func (p *plan) caller(have *acl.Set, add []acl.ACL) (*caller, error) {
+	me, err := p.identity()
+	if err != nil && !errors.Is(err, kerr.UnsupportedVersion) { // such a cluster has no groups of users
+		return nil, fmt.Errorf("cannot ask for your own groups: %w", err)
+	}
 	c := &caller{policies: p.policies(), topics: []string{acl.Wildcard}, principals: p.principals()}
+	for i := range c.policies {
+		c.policies[i].Groups = me.Groups
+	}
+	for _, g := range p.file.GroupConfigs {
+		c.groups = append(c.groups, g.Name)
+	}
 	for _, t := range p.file.Topics {
 		c.topics = append(c.topics, t.Name)
 	}
@@ -38,7 +52,7 @@ func (p *plan) caller(have *acl.Set, add []acl.ACL) *caller {
 	if len(c.principals) == 0 {
 		c.guess(have, add)
 	}
-	return c
+	return c, nil
 }
 
 // guess takes everyone for the caller who has Alter on the cluster, without which no ACL can be changed.
@@ -67,6 +81,9 @@ func (p *plan) principals() []string {
 }
 
 func (p *plan) loginPrincipal() string {
+	if me, err := p.identity(); err == nil {
+		return me.Principal
+	}
 	switch login := p.r.Credentials; {
 	case login.Mechanism == sasl.Plain:
 		return "User:" + login.User
@@ -100,7 +117,8 @@ func hostsOf(principal string, acls []acl.ACL) []string {
 	hosts := []string{stranger}
 	for _, a := range acls {
 		host, _, _ := strings.Cut(a.Host, "/")
-		if (a.Principal == principal || a.Principal == acl.Everyone) && host != acl.Wildcard && !slices.Contains(hosts, host) {
+		mayName := a.Principal == principal || a.Principal == acl.Everyone || acl.IsGroup(a.Principal)
+		if mayName && host != acl.Wildcard && !slices.Contains(hosts, host) {
 			hosts = append(hosts, host)
 		}
 	}
@@ -122,6 +140,7 @@ func (c *caller) needs(acls []acl.ACL) (all []acl.Request) {
 			need(acl.Cluster, []string{acl.ClusterName}, manage...)
 			need(acl.Topic, c.topics, manage...)
 			need(acl.Topic, c.subjects, acl.Describe, acl.Write, acl.AlterConfigs)
+			need(acl.Group, c.groups, acl.DescribeConfigs, acl.AlterConfigs)
 		}
 	}
 	return all
@@ -161,13 +180,54 @@ func (c *caller) holdBack(have *acl.Set, add, remove []acl.ACL) map[acl.ACL]stri
 	return held
 }
 
+// holdMembers returns the changes of the caller's own groups that must not be made, with the reasons. states are the
+// ACLs that may be in force meanwhile, the present ones first. Joining a group can take a right away too, by a Deny.
+func (c *caller) holdMembers(d *memberDiff, states ...*acl.Set) map[acl.Member]string {
+	held := map[acl.Member]string{}
+	needs := c.needs(slices.Concat(states[0].All(), states[1].All()))
+	lost := func(stored []string) string {
+		for _, before := range c.policies {
+			after := before
+			after.Groups.Stored = stored
+			for _, r := range needs {
+				denies := func(state *acl.Set) bool { return !after.Decide(state, r).Allowed }
+				if before.Decide(states[0], r).Allowed && slices.ContainsFunc(states, denies) {
+					return fmt.Sprintf("you would lose %v on %v %q", r.Operation, r.Resource, r.Name)
+				}
+			}
+		}
+		return ""
+	}
+	isOwn := func(m acl.Member) bool { return slices.Contains(c.principals, acl.UserPrefix+m.User) }
+	stored := c.policies[0].Groups.Stored
+	for _, m := range d.join {
+		if isOwn(m) {
+			held[m] = lost(append(slices.Clone(stored), acl.GroupPrefix+m.Group))
+		}
+	}
+	// A right that only a new group gives does not count, since joining it may fail.
+	for _, m := range d.leave {
+		if !isOwn(m) {
+			continue
+		}
+		without := slices.DeleteFunc(slices.Clone(stored), func(group string) bool { return group == acl.GroupPrefix+m.Group })
+		held[m] = lost(without)
+		if held[m] == "" {
+			stored = without
+		}
+	}
+	return held
+}
+
+func standsForMany(principal string) bool { return principal == acl.Everyone || acl.IsGroup(principal) }
+
 // culprits returns the changes from one set to the next that take away the right for a request.
 func culprits(policy *acl.Policy, have, next *acl.Set, added []acl.ACL, r acl.Request) []acl.ACL {
 	before, after := policy.Decide(have, r), policy.Decide(next, r)
 	switch {
 	case after.Allowed || !before.Allowed:
 		return nil
-	case after.Reason == acl.ByACL: // a new Deny
+	case after.Rule != nil: // a new Deny
 		return []acl.ACL{*after.Rule}
 	case before.Reason == acl.ByACL: // a removed Allow
 		return []acl.ACL{*before.Rule}
@@ -184,7 +244,7 @@ func holdWidening(held map[acl.ACL]string, add, remove []acl.ACL) {
 		}
 		for permission, acls := range map[acl.Permission][]acl.ACL{acl.Allow: add, acl.Deny: remove} {
 			for _, a := range acls {
-				samePeople := deny.Principal == a.Principal || deny.Principal == acl.Everyone || a.Principal == acl.Everyone
+				samePeople := deny.Principal == a.Principal || standsForMany(deny.Principal) || standsForMany(a.Principal)
 				if a.Permission == permission && held[a] == "" && samePeople && limits(deny, a) {
 					held[a] = "it would allow too much without " + deny.String()
 				}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"chronik/actors/api/admincall"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
@@ -86,6 +87,11 @@ type plan struct {
 	// defaults and links are read when they are first needed. Defaults that cannot be read are unknown.
 	defaults func() admin.Defaults
 	links    func() ([]link, error)
+	// So are identity and userGroups.
+	identity   func() (admincall.Identity, error)
+	userGroups func() (admincall.UserGroups, error)
+	// changesRules says that the file changes a rule for topics.
+	changesRules bool
 	// deletingDefaults changes the cluster's configs that delete more, after the topics' steps. clusterChange changes the
 	// others, before them; if the cluster refuses the configs, it has them all. Either may be nil.
 	clusterChange, deletingDefaults *change
@@ -99,8 +105,10 @@ type plan struct {
 
 func newPlan(r *command.Run, f *file) *plan {
 	return &plan{Changes: []*change{}, Notes: []string{}, r: r, file: f, prune: r.CLI.Bool("prune"), noted: map[string]bool{},
-		interim: map[string][]string{},
-		links:   sync.OnceValues(func() ([]link, error) { return readLinks(r) }),
+		interim:    map[string][]string{},
+		links:      sync.OnceValues(func() ([]link, error) { return readLinks(r) }),
+		identity:   sync.OnceValues(func() (admincall.Identity, error) { return command.Query(r, r.Client.WhoAmI) }),
+		userGroups: sync.OnceValues(func() (admincall.UserGroups, error) { return command.Query(r, r.Client.UserGroups) }),
 		defaults: sync.OnceValue(func() admin.Defaults {
 			d, _ := command.Query(r, r.Client.Defaults)
 			return d

@@ -29,6 +29,14 @@ func prunable[T any](p *plan, s surplus[T]) []T {
 		p.note("keeping %s that the file lacks, which --prune would remove: %s", term.Plural(len(s.items), s.kind), s.list(s.items))
 		return nil
 	}
+	return s.removable(p)
+}
+
+// removable returns the items that are known not to belong to a link, and tells the plan why the others stay.
+func (s surplus[T]) removable(p *plan) []T {
+	if len(s.items) == 0 {
+		return nil
+	}
 	local, unknown := s.local(p)
 	if unknown == nil {
 		return local

@@ -18,6 +18,9 @@ func writeForReview(w io.Writer, f *file) error {
 	for _, t := range f.Topics {
 		addUnits(t.Configs)
 	}
+	for _, g := range f.GroupConfigs {
+		addUnits(g.Configs)
+	}
 	var compact, readable bytes.Buffer
 	if err := term.WriteYAML(&compact, f); err != nil {
 		return err

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"chronik/actors/cluster"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
@@ -83,6 +85,8 @@ func (p *plan) diffTopic(t topic, now admin.FoundTopic) (*configDiff, error) {
 	}
 	d := diffConfigs(have, "topic", t.Configs.texts())
 	d.topic, d.line = t.Name, t.line
+	rules := config.ParseTopicRules(map[string]string{config.RuleMaxRetention: p.file.Configs[config.RuleMaxRetention].text})
+	d.retentionRuled = slices.ContainsFunc(rules, func(r config.TopicRule) bool { return r.Covers(t.Name) })
 	if slices.Contains(d.Delete, config.DeletionProtection) && config.CanonicalValue(d.before[config.DeletionProtection]) == "true" {
 		p.note("topic %s keeps %s=true; write false to end that", t.Name, config.DeletionProtection)
 		d.drop(func(name string) bool { return name == config.DeletionProtection })
@@ -117,6 +121,7 @@ func (p *plan) planTopic(t topicDiff, ofCluster *configDiff) {
 	}
 	if resize != nil {
 		resize.needs = steps
+		p.awaitRules(resize)
 		p.addAfterDefaults(resize)
 	}
 }
@@ -129,6 +134,7 @@ func (p *plan) createTopic(t topic) {
 		return err
 	}
 	p.addAfterDefaults(c)
+	p.awaitRules(c)
 	p.validate(c, func(ctx context.Context) error { return p.r.Client.CheckNewTopic(ctx, want) })
 	if t.Partitions > 0 {
 		c.Details = append(c.Details, fmt.Sprint("partitions: ", t.Partitions))
@@ -138,6 +144,14 @@ func (p *plan) createTopic(t topic) {
 	}
 	for _, name := range sortedKeys(want.Configs) {
 		c.Details = append(c.Details, name+": "+want.Configs[name])
+	}
+}
+
+// awaitRules keeps a step that cannot be undone from escaping the file's rules, if these cannot be set.
+func (p *plan) awaitRules(c *change) {
+	if p.changesRules {
+		c.needs = append(c.needs, p.clusterChange)
+		p.note("the plan cannot check topics against rules that change; a step that breaks one fails when it is made")
 	}
 }
 
@@ -165,7 +179,9 @@ func (p *plan) resize(t topicDiff) *change {
 		return c
 	}
 	c.Details[0] += " (new records of a key may go to another partition)"
-	if err := p.r.Do(func(ctx context.Context) error { return p.r.Client.CheckGrowTopic(ctx, t.Name, want) }); err != nil {
+	err := p.r.Do(func(ctx context.Context) error { return p.r.Client.CheckGrowTopic(ctx, t.Name, want) })
+	byOldRule := p.changesRules && errors.Is(err, kerr.PolicyViolation)
+	if err != nil && !byOldRule {
 		c.fail("%v", err)
 	}
 	return c

@@ -1,0 +1,188 @@
+package applycmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"chronik/actors/link/linksync"
+	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/internal/command"
+	"chronik/protocol/config"
+)
+
+const groupConfigKind = "group config"
+
+// configuredGroup has the configs of a consumer, share or streams group.
+type configuredGroup struct {
+	position
+	Name    string `json:"name"`
+	Configs values `json:"configs"`
+}
+
+func (c *checker) configuredGroup(g *configuredGroup) {
+	if g.Name == "" || g.Configs == nil {
+		c.add(g.line, "an entry of group_configs needs a name and configs; groups of users belong in user_groups")
+	}
+	c.unique(g.line, fmt.Sprintf("configs of group %q", g.Name))
+	for _, name := range sortedKeys(g.Configs) {
+		v := g.Configs[name]
+		plain, err := config.Plain(name, v.text)
+		if err == nil {
+			v.text = plain
+			g.Configs[name] = v
+			err = checkGroupConfig(name, plain)
+		}
+		c.check(v.line, err)
+	}
+}
+
+// checkGroupConfig refuses an unknown name. The cluster judges the value, whose bounds depend on the nodes.
+func checkGroupConfig(name, text string) error {
+	_, err := config.AlterGroup(map[string]string{}, name, config.OpSet, text)
+	return err
+}
+
+// ownGroupConfigs returns the values that are set for a group and that a file can hold, and the names of the others.
+func ownGroupConfigs(have []admin.Config) (own map[string]string, omitted []string) {
+	own = map[string]string{}
+	for _, c := range have {
+		switch {
+		case c.Source != admin.GroupConfigs.Source:
+		case c.Value == nil || checkGroupConfig(c.Name, *c.Value) != nil:
+			omitted = append(omitted, c.Name)
+		default:
+			own[c.Name] = *c.Value
+		}
+	}
+	return own, omitted
+}
+
+func readGroupConfigs(r *command.Run, name string) ([]admin.Config, error) {
+	return command.Query(r, func(ctx context.Context) ([]admin.Config, error) {
+		return r.Client.Configs(ctx, admin.GroupConfigs, name)
+	})
+}
+
+// groupConfigs follows the topics, which may be dead-letter topics.
+func (p *plan) groupConfigs() {
+	for _, g := range p.file.GroupConfigs {
+		have, err := readGroupConfigs(p.r, g.Name)
+		if !p.unreadable(err, groupConfigKind, strconv.Quote(g.Name), g.line) {
+			p.alterGroup(g, have)
+		}
+	}
+}
+
+func (p *plan) diffGroup(g configuredGroup, have []admin.Config) *configDiff {
+	own, _ := ownGroupConfigs(have)
+	d := &configDiff{ConfigChange: admin.ConfigChange{Set: g.Configs.texts()}, before: admin.ValuesOf(have)}
+	d.Delete = slices.DeleteFunc(sortedKeys(own), func(name string) bool { return g.Configs[name].line > 0 })
+	d.drop(func(name string) bool {
+		now, isSet := own[name]
+		want, wanted := g.Configs[name]
+		if !isSet {
+			return false
+		}
+		if wanted && config.CanonicalValue(now) == config.CanonicalValue(want.text) {
+			return true
+		}
+		return leaveToLink(p, groupConfigKind, fmt.Sprintf("%s of %q", name, g.Name), name,
+			func(c linksync.Copied, name string) bool { return c.GroupConfig(g.Name, name, now) })
+	})
+	return d
+}
+
+func (p *plan) alterGroup(g configuredGroup, have []admin.Config) {
+	d := p.diffGroup(g, have)
+	losses := admin.GroupLosses(have, d.ConfigChange)
+	loses := func(name string) bool { return losses[name] != "" }
+	var warnings []string
+	for _, name := range sortedKeys(losses) {
+		warnings = append(warnings, name+": "+losses[name])
+	}
+	if len(losses) > 0 && p.holdReason != "" {
+		c := p.add("update", groupConfigKind, strconv.Quote(g.Name), g.line, nil)
+		c.Status, c.Error = held, p.holdReason
+		c.Warnings, warnings = warnings, nil
+		d.drop(loses)
+	}
+	if d.size() == 0 {
+		return
+	}
+	c := p.add("update", groupConfigKind, strconv.Quote(g.Name), g.line, func(ctx context.Context) error {
+		return p.r.Client.AlterConfigs(ctx, admin.GroupConfigs, g.Name, d.ConfigChange)
+	})
+	c.Details, c.Warnings = d.details(nil), warnings
+	if len(d.Set) > 0 {
+		p.warnLocal(c)
+	}
+	if queue := d.Set[config.DeadLetterTopic]; queue != "" {
+		p.awaitQueue(c, queue)
+	}
+	err := p.r.Do(func(ctx context.Context) error {
+		return p.r.Client.CheckConfigChange(ctx, admin.GroupConfigs, g.Name, d.ConfigChange)
+	})
+	if err != nil {
+		c.fail("%v", err)
+	} else if slices.ContainsFunc(d.Delete, loses) && !p.prune {
+		c.fail("removing a config may lose records; write its value into the file, or add --prune")
+	}
+}
+
+// awaitQueue makes a change wait for the steps of a dead-letter topic, and warns if that will not accept letters.
+func (p *plan) awaitQueue(c *change, queue string) {
+	for _, other := range p.Changes {
+		if other.Kind == "topic" && other.Name == queue {
+			c.needs, c.late = append(c.needs, other), true
+		}
+	}
+	var configs map[string]string
+	if i := slices.IndexFunc(p.file.Topics, func(t topic) bool { return t.Name == queue }); i >= 0 {
+		configs = p.file.Topics[i].Configs.texts()
+	} else {
+		have, _ := topicConfigs(p.r, queue)
+		configs = admin.ValuesOf(have)
+	}
+	if config.CanonicalValue(configs[config.DeadLetterEnable]) != "true" {
+		c.Warnings = append(c.Warnings, fmt.Sprintf("the group stalls if topic %s does not accept its letters; list it under topics with %s: true",
+			queue, config.DeadLetterEnable))
+	}
+}
+
+// groupConfigs leaves out what the caller may not read without failing, since older releases did not export these.
+func (e *exporter) groupConfigs() {
+	readable := func(err error, what string) bool {
+		denied := errors.Is(err, kerr.GroupAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed)
+		if denied || errors.Is(err, kerr.UnsupportedVersion) {
+			e.leaveOut("%s: %v", what, err)
+			return false
+		}
+		return !e.unreadable(err, what)
+	}
+	names, err := command.Query(e.r, func(ctx context.Context) ([]string, error) {
+		return e.r.Client.ConfiguredNames(ctx, admin.GroupConfigs)
+	})
+	if !readable(err, "the configs of groups") {
+		return
+	}
+	for _, name := range names {
+		have, err := readGroupConfigs(e.r, name)
+		if !readable(err, fmt.Sprintf("the configs of group %q", name)) {
+			continue
+		}
+		own, omitted := ownGroupConfigs(have)
+		for _, key := range omitted {
+			e.leaveOut("%s of group %q: Chronik does not accept it", key, name)
+		}
+		g := configuredGroup{Name: name, Configs: values{}}
+		for key, text := range own {
+			g.Configs[key] = value{text: text}
+		}
+		e.GroupConfigs = append(e.GroupConfigs, g)
+	}
+}
