@@ -73,7 +73,7 @@ func TestTeamRoles(t *testing.T) {
 			t.Errorf("another transactional id: %v", err)
 		}
 	}
-	s.file(s.expect(true, "export"+asRoot, "name: devs members: - team", "share.retry.backoff.ms: 1s"))
+	s.file(s.expect(true, "export"+asRoot, "name: devs members: - team", `share.retry.backoff.ms: "1s"`))
 	s.ok(applyDry+" --prune"+asRoot, "nothing to change")
 
 	s.ok("acl add --principal User:app --operation read --topic other" + asRoot)

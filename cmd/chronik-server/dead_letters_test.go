@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"chronik/actors/actortest/suite"
+	"chronik/actors/inprocess"
 	"chronik/cmd/chronik-server/admin"
 )
 
@@ -163,4 +164,17 @@ func TestResendDistrustsLetters(t *testing.T) {
 	s.writeRecords(&kgo.Record{Topic: "dlq.jobs.resent", Key: []byte("x"), Value: []byte("y")})
 	s.fails(toRetry, "was not written by a resend")
 	s.ok("group dead-letters jobs", "sent again: -")
+}
+
+func TestVoterCommands(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	c, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(), Nodes: 3})
+	s := linkSide{T: t}
+	s.must(err)
+	t.Cleanup(c.Stop)
+	s.addr = c.Addrs()[0]
+	s.ok("cluster voter remove 3 -o json", `"changed": true`)
+	s.await("cluster voter remove 3 -o json", `"changed": false`)
+	s.ok("cluster voter add 3 -o json", `"changed": true`)
+	s.ok("cluster voter add 3 -o json", `"changed": false`)
 }

@@ -1,0 +1,24 @@
+package main
+
+var (
+	resendTests = []string{"-count=1 -run TestResendDistrustsLetters ./cmd/chronik-server"}
+	teamTests   = []string{"-count=1 -run TestTeamRoles|CallersGroups ./cmd/chronik-server"}
+)
+
+// resendMutants trust a dead letter too much, or send it twice.
+var resendMutants = []mutant{
+	{"RESEND", "a letter may name any topic", "cmd/chronik-server/admin/resend.go",
+		"case l.Source.Topic != r.Topic:", "case false:", resendTests},
+	{"RESEND", "an aborted record is sent", "cmd/chronik-server/admin/resend.go",
+		"req.Topic, readCommitted,", "req.Topic, readUncommitted,", resendTests},
+	{"RESEND", "the letters of a recreated topic count as sent", "cmd/chronik-server/admin/resend_ledger.go",
+		" && l.Timestamp <= s[0].Newest", "", resendTests},
+}
+
+// teamMutants let apply leave access behind, or take the caller's away.
+var teamMutants = []mutant{
+	{"TEAM", "a lower role needs --prune", "cmd/chronik-server/internal/applycmd/teams.go",
+		"case listed[key] || p.prune:", "case p.prune:", teamTests},
+	{"TEAM", "the caller's groups are ignored", "cmd/chronik-server/internal/applycmd/lockout.go",
+		"c.policies[i].Groups = me.Groups", "c.policies[i].Groups.Claim = me.Groups.Claim", teamTests},
+}
