@@ -6,7 +6,8 @@ import "slices"
 var mutants = slices.Concat(
 	coreMutants,
 	callMutants,
-	deadLetterMutants,
+	deadLetterMutants, resendMutants,
+	teamMutants,
 	decisionMutants,
 	delayMutants,
 	accessMutants,

@@ -83,7 +83,7 @@ func manualTables() string {
 		}
 		p.row(name, code(o.Env), plain(o.Default), o.scope.name, plain(o.Doc))
 	}
-	p.table("Broker configs", "`kafka-configs.sh` changes the dynamic ones at run time, for one broker or for the "+
+	p.table("Broker configs", "`cluster config set` changes the dynamic ones at run time, for one broker or for the "+
 		"cluster.\nThe defaults of topic configs are in the next table.", "Config", "Default", "Dynamic", scopeColumn, "Meaning")
 	for _, r := range brokerRows {
 		if r.means == "" && (r.honoured() || isIdentity(&r)) {
@@ -101,11 +101,11 @@ func manualTables() string {
 			p.row(code(r.name), defaultOf(&r), code(synonymsOf(r.name)...), s.manual(), plain(r.doc))
 		}
 	}
-	p.table("Group configs", "Set with `kafka-configs.sh --entity-type groups`.", "Config", "Default", "Meaning")
+	p.table("Group configs", "Set with `group config set`.", "Config", "Default", "Meaning")
 	for _, r := range groupRows {
 		p.row(code(r.name), defaultOf(&r.row), plain(r.doc))
 	}
-	p.table("Client metrics configs", "Set with `kafka-client-metrics.sh`.", "Config", "Default", "Meaning")
+	p.table("Client metrics configs", "Set with `cluster client-metrics set`.", "Config", "Default", "Meaning")
 	for _, r := range clientMetricRows {
 		p.row(code(r.name), defaultOf(&r), plain(r.doc))
 	}
