@@ -19,6 +19,17 @@ type Backup struct {
 	// Failures is how many scheduled points have failed in a row, and Error the last cause.
 	Failures int    `json:"failures"`
 	Error    string `json:"error,omitempty"`
+	// Verifications has the points with a known result, oldest first. A new leader knows only the failures.
+	Verifications []Verification `json:"verifications,omitempty"`
+}
+
+// Verification is the latest result for a restore point. It has either Passed or Problem.
+type Verification struct {
+	Point   string    `json:"point"`
+	Taken   time.Time `json:"taken"`
+	Partial bool      `json:"partial,omitempty"`
+	Passed  time.Time `json:"passed,omitzero"`
+	Problem string    `json:"problem,omitempty"`
 }
 
 // Overdue returns the BackupOverdue condition of a schedule that fails, or is two intervals behind. waited stands for

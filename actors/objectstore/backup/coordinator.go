@@ -48,7 +48,8 @@ type coordinatorState struct {
 }
 
 func (c *coordinatorState) init(h *host) {
-	c.host, c.verifier = h, verifier{host: h, corrupt: map[string]string{}, refused: map[string]error{}}
+	c.host, c.verifier = h, verifier{host: h, corrupt: map[string]string{}, refused: map[string]error{},
+		passed: map[string]time.Time{}}
 	status, clock := &h.node.Health.Backup, h.node.Env.Clock
 	h.node.Metrics.NewGauge("chronik_backup_age_seconds", func() float64 {
 		if s := status.Load(); s != nil && !s.Newest.IsZero() {
@@ -128,7 +129,7 @@ func (c *coordinatorState) publish() {
 	}
 	now, conditions := c.node.Stamp(), &c.node.Health.Conditions
 	status := &health.Backup{Interval: c.node.Config().Backup.Interval, Failures: c.failures, Error: c.failure,
-		Unknown: !c.surveyed}
+		Unknown: !c.surveyed, Verifications: c.verifier.results(c.history)}
 	if m := c.history.Newest().Manifest; m != nil {
 		status.Newest, status.Pause, status.Omitted = m.Time, m.Pause, m.Omitted
 		if seen := now.Add(c.newestAt - c.now()); m.Time.After(seen) { // a point from the future ages, too

@@ -243,6 +243,9 @@ func (c *coordinatorState) verify(t *task, r *message.BackupRequest) {
 	}, func(err error) {
 		if err == nil {
 			c.verifier.record(report, !r.Quick)
+			if !r.Quick {
+				c.verifier.notePass(report)
+			}
 			c.surveyAt = 0
 			c.publish()
 		}

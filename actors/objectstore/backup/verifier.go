@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"chronik/actors/node/background"
+	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/restorepoint"
 )
@@ -20,6 +21,8 @@ type verifier struct {
 	*host
 	corrupt map[string]string // what is wrong, by point
 	refused map[string]error  // the points of this round that the store did not let it read
+	// passed has the time at which a point's records were last read without a problem.
+	passed map[string]time.Time
 	// reupload says that a pack is corrupt, so that the next point must not build on earlier ones.
 	reupload bool
 
@@ -34,6 +37,7 @@ type verifier struct {
 func (v *verifier) reset() {
 	v.last, v.rounds, v.queue = v.now(), 0, nil
 	clear(v.refused)
+	clear(v.passed)
 	if v.cancel != nil {
 		v.cancel()
 	}
@@ -83,6 +87,7 @@ func (v *verifier) verify(id string) {
 		switch {
 		case err == nil:
 			v.record(report, !check.QuickTiered)
+			v.notePass(report)
 		case errors.Is(err, restorepoint.ErrNoPoint), errors.Is(err, context.Canceled):
 		case errors.Is(err, objectstore.ErrUnavailable):
 			v.node.Env.Log.Warn("cannot verify restore point; will retry", "point", id, "error", err)
@@ -112,6 +117,27 @@ func (v *verifier) record(r *restorepoint.Report, thorough bool) {
 	v.corrupt[r.ID], v.reupload = verdict.Problem, v.reupload || len(verdict.Packs) > 0
 }
 
+// notePass takes the result of a verification that has read the point's own records, and not only listed them.
+func (v *verifier) notePass(r *restorepoint.Report) {
+	if len(r.Problems) == 0 {
+		v.passed[r.ID] = v.node.Stamp()
+	}
+}
+
+// results returns what is known of the points. A failure outweighs an earlier pass.
+func (v *verifier) results(h restorepoint.History) (all []health.Verification) {
+	for _, e := range h {
+		result := health.Verification{Point: e.ID, Taken: e.Time, Problem: v.corrupt[e.ID]}
+		if result.Problem == "" && e.Manifest != nil {
+			result.Passed, result.Partial = v.passed[e.ID], !e.Manifest.Complete()
+		}
+		if result.Problem != "" || !result.Passed.IsZero() {
+			all = append(all, result)
+		}
+	}
+	return all
+}
+
 // store keeps a result for later coordinators. It is part of a job.
 func (v *verifier) store(ctx context.Context, r *restorepoint.Report, thorough bool) {
 	err := restorepoint.Retry(ctx, v.objects, restorepoint.ShortOutage, func() error {
@@ -129,4 +155,5 @@ func (v *verifier) forget(h restorepoint.History) {
 	}
 	maps.DeleteFunc(v.corrupt, func(id, _ string) bool { return gone(id) })
 	maps.DeleteFunc(v.refused, func(id string, _ error) bool { return gone(id) })
+	maps.DeleteFunc(v.passed, func(id string, _ time.Time) bool { return gone(id) })
 }
