@@ -112,9 +112,23 @@ type historyView struct {
 	partial
 }
 
+// chosenNodes returns the node that the query names, or all that are up.
+func (c *call) chosenNodes() ([]int32, error) {
+	text := c.query("node")
+	if text == "" || text == "all" {
+		return c.online(), nil
+	}
+	id, err := number("node", text, 32)
+	return []int32{int32(id)}, err
+}
+
 func (c *call) lastHour() (historyView, error) {
+	nodes, err := c.chosenNodes()
+	if err != nil {
+		return historyView{}, err
+	}
 	var all []period
-	found := c.inspect("history", c.online(), inspection{History: true})
+	found := c.inspect("history", nodes, inspection{History: true})
 	for _, f := range found {
 		all = append(all, f.History...)
 	}

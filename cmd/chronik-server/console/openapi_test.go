@@ -51,6 +51,7 @@ var notes = map[string]string{
 	"lag_ms":        "-1 if unknown.",
 	"remaining_ms":  "-1 if unknown, or if the lag does not shrink.",
 	"lag":           "-1 if unknown.",
+	"size":          "As a parameter, true asks the nodes for the topic's size.",
 	"delay_ms":      "The topic's delivery.delay.ms.",
 }
 

@@ -140,6 +140,10 @@ func TestUsersHaveOnlyTheirOwnRights(t *testing.T) {
 	topics := fetch[list[topicRow]](r, "GET /topics?internal=true", "")
 	equal(t, "topics", fmt.Sprint(topics.Total, topics.Items[0].SizeBytes, topics.Items[0].Received), "2 -1 []")
 	equal(t, "statistics", fetch[overview](r, "GET /overview", "").Nodes[0].Stats, nil)
+	guards := fetch[safeguards](r, "GET /safeguards", "")
+	equal(t, "safeguards", guards.Security.State+" "+guards.Backup.State, "unknown unknown")
+	equal(t, "size on a node", fetch[list[hostedPartition]](r, "GET /nodes/1/partitions", "").Items[1].SizeBytes, -1)
+	equal(t, "partitions on a node", fetch[list[hostedPartition]](r, "GET /nodes/1/partitions", "").Total, 2)
 	equal(t, "clients", fetch[list[connectedClient]](r, "GET /clients", "").Total, 0)
 	equal(t, "records", len(fetch[recordPage](r, "GET /topics/open/records", "").Records), 1)
 	for request, content := range map[string]string{"GET /topics/secret/records": "", "GET /topics/listed/records": "",
@@ -153,6 +157,7 @@ func TestUsersHaveOnlyTheirOwnRights(t *testing.T) {
 		"DELETE /subject?name=open-value&version=all": "", "PATCH /subject/config": `{"compatibility":"NONE"}`,
 		"POST /topics/open/trim":                          r.expect(200, "GET /topics/open/trim?to=end", ""),
 		"POST /topics/open/partitions/0/records/0/resend": "{}", "POST /topics/listed/partitions/0/records/0/resend": "{}",
+		"GET /backups": "", "POST /transactions/abort": `{"id":"x","started":"2030-01-01T00:00:00Z"}`,
 		"GET /autopilot": "", "GET /links": "", "GET /link?name=x": ""} {
 		r.expect(403, request, content)
 	}
@@ -166,6 +171,7 @@ func TestUsersHaveOnlyTheirOwnRights(t *testing.T) {
 	r.expect(401, "GET /topics", "")
 
 	r.header.Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte("admin:admin-password")))
+	equal(t, "security", fetch[safeguards](r, "GET /safeguards", "").Security.State, "secured")
 	equal(t, "users", fetch[list[userRow]](r, "GET /users", "").Items[0].Name, "app")
 	equal(t, "ACLs", fetch[aclList](r, "GET /acls", "").Total, 3)
 	equal(t, "quotas", fetch[list[quotaRow]](r, "GET /quotas", "").Total, 0)

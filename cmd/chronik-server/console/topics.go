@@ -85,14 +85,18 @@ func (c *call) addRecords(topics kadm.TopicDetails, rows []topicRow) {
 	}
 }
 
-// describeTopic leaves out the size. Whoever may describe a topic learns that it is a mirror, which explains why it
-// refuses writes; the link's name needs the right to see links.
+// describeTopic has the size only on request. Whoever may describe a topic learns that it is a mirror, which explains
+// why it refuses writes; the link's name needs the right to see links.
 func (c *call) describeTopic() (admin.Topic, error) {
 	t, err := c.topic()
 	if err != nil {
 		return admin.Topic{}, err
 	}
-	out, n := admin.Summarize(t, nil), c.admin.RecordCounts(c.ctx, kadm.TopicDetails{t.Topic: t})[t.Topic]
+	var sizes map[admin.TopicPartition]int64
+	if c.query("size") == "true" {
+		sizes = c.partitionSizes(kadm.TopicDetails{t.Topic: t}.TopicsSet())
+	}
+	out, n := admin.Summarize(t, sizes), c.admin.RecordCounts(c.ctx, kadm.TopicDetails{t.Topic: t})[t.Topic]
 	out.Records, out.Waiting = n.Records, n.Waiting
 	if known := c.console.Node.View.Image().Topics[t.Topic]; known != nil && known.Mirror != nil && known.Mirror.State != cluster.Promoted {
 		out.Mirror = cmp.Or(c.admin.Mirrors(c.ctx, t.Topic)[t.Topic], &admin.TopicMirror{State: known.Mirror.State})

@@ -106,7 +106,7 @@ func (b *browser) lacks(text string) {
 
 func (b *browser) click(label string) {
 	b.t.Helper()
-	b.until(`[...top.querySelectorAll('a, button:enabled')].filter(e => e.textContent === %s).slice(0, 1)
+	b.until(`[...top.querySelectorAll('a, button:enabled, summary')].filter(e => e.textContent === %s).slice(0, 1)
 		.map(e => e.click()).length`, label)
 }
 

@@ -160,6 +160,10 @@ func (b *browser) cancelWaiting() {
 func (b *browser) configureNode() {
 	b.open("/")
 	b.click("Node 1")
+	b.sees("Version ", "Throughput", "leader", "orders")
+	b.lacks("compression.type")
+	b.fits("node-status")
+	b.click("Configs")
 	b.sees("compression.type")
 	b.enter("q", "log.retention.ms")
 	b.lacks("compression.type")

@@ -1,5 +1,5 @@
 import {addACL, deleteACL, deleteQuota, deleteUser, editQuota, editUser} from './access_edit.js';
-import {action, badge, count, h, heading, listing, muted, searchBox, tabs, time} from './ui.js';
+import {action, badge, count, h, heading, listing, muted, searchBox, tabs, timeColumn} from './ui.js';
 
 export function clientsPage(view) {
   return [heading('Clients', searchBox(view, 'Search clients')), listing(view, '/clients', [
@@ -38,7 +38,7 @@ const lists = view => new Map(Object.entries({
     rowActions({Edit: q => editQuota(view, q), Delete: q => deleteQuota(view, q)}),
   ], () => 'No quotas.'],
   denials: [[
-    ['Last', d => time(d.last), 'optional', 'last'],
+    timeColumn('Last', d => d.last, 'optional', 'last'),
     ['Principal', d => d.principal, '', 'principal'],
     ['Operation', d => [d.operation, h('div.muted.optional', `${d.api} on node ${d.node}`)], '', 'operation'],
     ['Resource', d => [muted(`${d.resourceType} `), d.name], 'wrap', 'name'],

@@ -3,19 +3,21 @@
 import {api, session, setLogin, withQuery} from './api.js';
 import {accessPage, clientsPage} from './access.js';
 import {autopilotPage} from './autopilot.js';
-import {nodePage} from './configs.js';
+import {backupsPage} from './backups.js';
 import {groupPage, groupsPage} from './groups.js';
 import {insidePage} from './inside.js';
 import {linkPage, linksPage} from './links.js';
+import {nodePage} from './node.js';
 import {beginOIDC, finishOIDC} from './oidc.js';
 import {overviewPage} from './overview.js';
 import {subjectPage, subjectsPage} from './schemas.js';
 import {topicPage, topicsPage} from './topics.js';
-import {badge, button, empty, failure, field, fill, form, h, heading, input, link, muted, notice, redraw, toast}
+import {transactionsPage} from './transactions.js';
+import {badge, button, empty, failure, field, fill, form, h, heading, input, isTyping, link, muted, notice, redraw, toast}
   from './ui.js';
 
-const sections = {Overview: '/', Topics: '/topics', Schemas: '/subjects', Groups: '/groups', Clients: '/clients',
-  Access: '/access', Links: '/links', Autopilot: '/autopilot', Inside: '/inside'};
+const sections = {Overview: '/', Topics: '/topics', Schemas: '/subjects', Groups: '/groups', Transactions: '/transactions',
+  Clients: '/clients', Access: '/access', Backups: '/backups', Links: '/links', Autopilot: '/autopilot', Inside: '/inside'};
 const pages = new Map([
   ['/', ['Overview', overviewPage]],
   ['/node', ['Overview', nodePage]],
@@ -25,8 +27,10 @@ const pages = new Map([
   ['/subject', ['Schemas', subjectPage]],
   ['/groups', ['Groups', groupsPage]],
   ['/group', ['Groups', groupPage]],
+  ['/transactions', ['Transactions', transactionsPage]],
   ['/clients', ['Clients', clientsPage]],
   ['/access', ['Access', accessPage]],
+  ['/backups', ['Backups', backupsPage]],
   ['/links', ['Links', linksPage]],
   ['/link', ['Links', linkPage]],
   ['/autopilot', ['Autopilot', autopilotPage]],
@@ -80,6 +84,8 @@ function show() {
   const locked = session.login_required && !session.user;
   redraw(document.querySelector('header nav'), !locked && Object.entries(sections).map(([name, to]) =>
     h('a', {href: `#${to}`, 'aria-current': name === section && 'page'}, name)));
+  const current = document.querySelector('header nav [aria-current]'); // on a phone, the sections scroll
+  current?.parentNode.scrollTo(current.offsetLeft - innerWidth / 3, 0);
   if (!locked) fill(loginProblem);
   fill(document.getElementById('cluster'), session.cluster_name || null).title = session.cluster_name;
   fill(document.getElementById('account'), session.read_only && badge('Read-only'),
@@ -112,6 +118,16 @@ addEventListener('hashchange', () => {
   show();
   scrollTo(0, 0);
 });
+addEventListener('keydown', event => {
+  const search = main.querySelector('input[type=search]');
+  if (event.key !== '/' || !search || isTyping(event) || document.querySelector('dialog[open]')) return;
+  event.preventDefault();
+  search.focus();
+  search.select();
+});
+addEventListener('click', event => document.querySelectorAll('.menu[open]').forEach(menu => {
+  menu.open = menu.contains(event.target);
+}));
 addEventListener('logged-out', () => {
   Object.assign(session, {login_required: true, user: ''});
   setLogin(null);

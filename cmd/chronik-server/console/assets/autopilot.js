@@ -1,4 +1,4 @@
-import {badge, bytes, card, count, h, heading, live, muted, notice, plural, rate, table, tiles, time} from './ui.js';
+import {badge, bytes, card, count, h, heading, live, muted, notice, plural, rate, table, tiles, timeColumn} from './ui.js';
 
 const modes = {
   off: 'It only drains nodes that are being removed.',
@@ -40,7 +40,7 @@ const blockedColumns = [
 ];
 
 const actionColumns = [
-  ['Time', a => time(a.time), 'optional'],
+  timeColumn('Time', a => a.time, 'optional'),
   ['Action', a => toned(a.kind)],
   ['Subject', a => a.subject, 'wrap'],
   ['Detail', a => a.detail, 'wrap'],

@@ -1,8 +1,7 @@
-// The configs of a topic or a node, and the page of a node.
+// The configs of a topic, a node or a group.
 
 import {api} from './api.js';
-import {action, ask, badge, bytes, card, count, empty, field, h, heading, input, live, muted, notice, searchBox, select,
-  table, tiles, toast} from './ui.js';
+import {action, ask, badge, card, field, h, input, live, muted, notice, searchBox, select, table, toast} from './ui.js';
 
 /** scopes maps each source that can be changed to its label and path. Configs are read from the first. */
 export function configList(view, scopes, query) {
@@ -48,25 +47,3 @@ const inert = c => !!c.description?.startsWith('Has no effect');
 
 const unitHint = name => name.endsWith('.ms') ? ', in milliseconds or like 7d' :
   name.endsWith('.bytes') ? ', in bytes or like 1GiB' : '';
-
-export function nodePage(view) {
-  const {id} = view.query;
-  if (!/^\d+$/.test(id ?? '')) return [heading('Node'), empty('This is not a valid node id.')];
-  let configs;
-  const scopes = {node: {label: `Node ${id}`, path: `/nodes/${id}/configs`},
-    cluster: {label: 'All nodes', path: '/nodes/all/configs'}};
-  // Outside of live, whose redrawing would take the focus from the search box.
-  const below = h('div.stack');
-  return [heading(`Node ${id}`), live(view, '/overview', () => ({}), ({nodes, controller}) => {
-    const n = nodes.find(x => x.id === Number(id));
-    if (!n) return empty('The cluster has no such node.');
-    if (n.online && !configs) below.append(...configs = configList(view, scopes));
-    return [
-      h('div', n.online ? badge('up', 'ok') : badge('down', 'critical'), n.id === controller && badge('controller'),
-        muted(` ${n.address}${n.rack && `, rack ${n.rack}`}`)),
-      !n.online && notice('warning', 'Only a running node can tell its configs.'),
-      tiles({Leaders: count(n.leaders), Replicas: count(n.replicas), Connections: count(n.stats?.connections),
-        'Disk free': bytes(n.stats?.disk_free), 'Disk size': bytes(n.stats?.disk_total)}),
-    ];
-  }), below];
-}

@@ -1,15 +1,15 @@
 import {Failure, api, session, topicPath} from './api.js';
 import {chart} from './chart.js';
-import {action, ask, badge, card, count, duration, empty, field, go, h, heading, input, link, listing, listQuery, live,
-  muted, notice, pager, planTable, plural, positionFields, positionOf, searchBox, table, tiles, time, toast, topicLink}
+import {action, ask, badge, card, count, duration, empty, exactTime, field, go, h, heading, input, link, listing, listQuery,
+  live, muted, notice, pager, planTable, plural, positionFields, positionOf, searchBox, table, tiles, time, toast, topicLink}
   from './ui.js';
 
 const state = g => badge(g.state, {Stable: 'ok', Empty: '', Dead: ''}[g.state] ?? 'warning');
 
 const groupColumns = [
-  ['Name', g => link('/group', {id: g.name}, g.name || '(empty id)'), '', 'name'],
+  ['Name', g => link('/group', {id: g.name}, g.name || '(empty id)'), 'wrap', 'name'],
   ['State', state, '', 'state'],
-  ['Type', g => g.type, '', 'type'],
+  ['Type', g => g.type, 'optional', 'type'],
 ];
 
 export function consumersTab(view, topic) {
@@ -23,7 +23,7 @@ export function consumersTab(view, topic) {
 export function groupsPage(view) {
   return [heading('Groups', searchBox(view, 'Search groups')), listing(view, '/groups', [
     ...groupColumns,
-    ['Coordinator', g => `node ${g.coordinator}`, '', 'coordinator'],
+    ['Coordinator', g => `node ${g.coordinator}`, 'optional', 'coordinator'],
     ['Lag', g => count(g.lag), 'number', 'lag'],
   ], () => 'No groups yet. One appears when a consumer joins it or commits an offset.')];
 }
@@ -71,7 +71,7 @@ function timeline(history) {
     `epoch ${e.epoch} · ${plural(e.members, 'member')}`;
   return h('ol.timeline', history.rebalances.toReversed().map(e => h(e.took_ms === -1 ? 'li.warning' : 'li',
     h('div', e.why), (e.also ?? []).map(text => h('div', `and ${text}`)),
-    e.left_out > 0 && h('div', `and ${e.left_out} more`), muted(`${time(e.began)} · ${outcome(e)}`))));
+    e.left_out > 0 && h('div', `and ${e.left_out} more`), muted(`${exactTime(e.began)} · ${outcome(e)}`))));
 }
 
 /** Shows the coordinator's samples, and after them those that the page adds. */
@@ -93,6 +93,12 @@ function lagChart(view, id) {
   }});
 }
 
+/** On a phone, this card follows the offsets, so that their lag is on the first screen. */
+function later(element) {
+  element.classList.add('later');
+  return element;
+}
+
 export function groupPage(view) {
   const {id = ''} = view.query;
   const lag = lagChart(view, id);
@@ -106,18 +112,18 @@ export function groupPage(view) {
         g.history?.waiting && notice('warning', `The rebalance is waiting for ${g.history.waiting.join('; ')}.`),
         g.lag < 0 && g.offsets.some(o => o.offset >= 0) &&
           notice('warning', 'The lag is unknown, because a partition is unavailable.'),
-        tiles({State: g.state, Type: g.type, Members: count(g.member_count), 'Lag in records': count(g.lag),
-          'Lag in time': duration(g.lag_seconds), ...delayed && {'Not due yet': count(g.waiting ?? 0)}}),
-        lag,
-        card('Members', table([
+        tiles({'Lag in records': count(g.lag), 'Lag in time': duration(g.lag_seconds),
+          ...delayed && {'Not due yet': count(g.waiting ?? 0)}, State: g.state, Type: g.type, Members: count(g.member_count)}),
+        later(lag),
+        later(card('Members', table([
           ['Client', m => m.client_id], ['Host', m => m.host.replace(/^\//, ''), 'optional'],
           ['Member', m => m.instance_id || m.id, 'optional'], ['Assignment', assignment, 'wrap'],
-        ], g.members, g.member_count ? 'The members are on earlier pages.' : 'No consumer is connected.')),
+        ], g.members, g.member_count ? 'The members are on earlier pages.' : 'No consumer is connected.'))),
         card('Offsets', table([
-          ['Topic', o => topicLink(o.topic), '', 'topic'],
+          ['Topic', o => topicLink(o.topic), 'key', 'topic'],
           ['Partition', o => o.partition, 'number', 'partition'],
           ['Offset', o => o.offset < 0 ? count(o.offset) :
-            link('/topic', {name: o.topic, partition: o.partition, from: o.offset}, count(o.offset)), 'number'],
+            link('/topic', {name: o.topic, partition: o.partition, from: o.offset}, count(o.offset)), 'number.optional'],
           ['End offset', o => count(o.end_offset), 'number.optional', 'end_offset'],
           ['Lag', o => count(o.lag), 'number', 'lag'],
           ['Lag in time', o => duration(o.lag_seconds), 'number', 'lag_seconds'],
@@ -126,7 +132,7 @@ export function groupPage(view) {
           ['', o => action('Reset', () => resetOffsets(view, id, o), 'link'), 'number'],
         ], g.offsets, session.user ? 'No committed offsets in the topics that you may see.' : 'No committed offsets.', view),
         pager(view, g)),
-        g.history && card('Rebalances', timeline(g.history)),
+        g.history && later(card('Rebalances', timeline(g.history))),
       ];
     }),
   ];

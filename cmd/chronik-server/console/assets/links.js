@@ -1,5 +1,5 @@
 import {badge, card, count, duration, h, heading, link, listing, listQuery, live, muted, notice, pager, plural, rate,
-  searchBox, table, tiles, time, topicLink} from './ui.js';
+  searchBox, table, tiles, timeColumn, topicLink} from './ui.js';
 
 const tones = {active: 'ok', paused: 'warning', failing: 'critical', deleted: 'warning', promoted: 'ok',
   draining: 'warning', promoting: 'warning', fenced: 'warning'};
@@ -32,7 +32,10 @@ const topicColumns = [
 
 const syncColumns = [
   ['Kind', s => [s.kind, ' ', s.problem && badge('incomplete', 'warning')], 'wrap'],
-  ['Last copied', s => s.last_ms > 0 ? time(s.last_ms) : muted('not yet')],
+  rows => {
+    const [title, cell] = timeColumn('Last copied', s => s.last_ms > 0 ? s.last_ms : -1)(rows);
+    return [title, s => s.last_ms > 0 ? cell(s) : muted('not yet')];
+  },
   ['Count', s => count(s.count), 'number'],
 ];
 

@@ -1,4 +1,6 @@
+import {backupCard, securityCard} from './backups.js';
 import {chart} from './chart.js';
+import {rackTraffic} from './racks.js';
 import {badge, bytes, card, count, duration, fill, h, heading, link, live, muted, notice, plural, rate, table, tiles, time}
   from './ui.js';
 
@@ -32,22 +34,32 @@ function health(data, report) {
     serious.length > 0 && ` The doctor has found ${plural(serious.length, 'problem')}; see below.`);
 }
 
-function charts(view) {
+/** The last hour of one node, or of all. */
+export function historyCharts(view, node) {
   const all = [
     chart(view, 'Throughput', {In: 'bytes_in_per_second', Out: 'bytes_out_per_second'}, rate),
     chart(view, 'Produce latency', {p50: 'produce_p50', p99: 'produce_p99'}, duration, 'No produce requests yet.'),
     chart(view, 'Log write and fsync', {p50: 'fsync_p50', p99: 'fsync_p99'}, duration, 'No writes yet.'),
-    chart(view, 'Free space on the fullest disk', {Free: 'disk_free'}, bytes),
+    chart(view, node === undefined ? 'Free space on the fullest disk' : 'Free space', {Free: 'disk_free'}, bytes),
   ];
   const grid = h('div.charts', all);
-  return live(view, '/history', () => ({}), ({points}) => {
+  return live(view, '/history', () => ({node}), ({points}) => {
     all.forEach(c => c.update(points, 30));
     return grid;
   });
 }
 
+const safeguards = view => live(view, '/safeguards', () => ({}),
+  ({security, backup}) => h('div.charts', securityCard(security), backupCard(backup, true)), 30000);
+
+// Asking without the right would only fill the list of denials.
+function unknownSafeguards() {
+  const why = 'This needs Describe on the cluster, and a node that answers.';
+  return h('div.charts', securityCard({gaps: []}, why), backupCard({problems: []}, false, why));
+}
+
 export function overviewPage(view) {
-  let overview, report, history, doctor;
+  let overview, report, history, doctor, guarded, racks;
   const verdict = h('div.stack'), judge = () => fill(verdict, health(overview, report));
   const examine = () => live(view, '/doctor', () => ({}), data => {
     report = data;
@@ -57,13 +69,15 @@ export function overviewPage(view) {
   return [heading('Overview'), live(view, '/overview', () => ({}), data => {
     if (overview && overview.summary !== data.summary) setTimeout(view.update, 0, {}); // the findings are out of date
     overview = data;
+    const described = data.nodes.some(n => n.stats); // the user has Describe on the cluster
     return [
       judge(),
       tiles({'Nodes up': `${data.nodes.filter(n => n.online).length} of ${data.nodes.length}`,
         Topics: count(data.topics), 'Partitions, incl. internal': count(data.partitions),
         'Under-replicated': count(data.under_replicated), 'Without a leader': count(data.offline)}),
-      // Both need Describe on the cluster.
-      data.nodes.some(n => n.stats) && [history ??= charts(view), doctor ??= examine()],
+      described ? guarded ??= safeguards(view) : unknownSafeguards(),
+      described && [history ??= historyCharts(view), doctor ??= examine()],
+      described && data.nodes.some(n => n.rack !== '') && (racks ??= rackTraffic(view)),
       card('Nodes', table(nodeColumns(data.controller), data.nodes)),
     ];
   })];

@@ -3,98 +3,15 @@
 import {api, pause, topicPath} from './api.js';
 import {exportSearch} from './export.js';
 import {produce, resend} from './produce.js';
-import {formatName} from './schemas.js';
-import {action, badge, button, bytes, card, count, failure, field, fill, h, input, instant, link, localTime, missing,
-  modal, muted, notice, plural, redraw, save, select, table, time, timeLabel} from './ui.js';
+import {marks, preview, recordDialog} from './record.js';
+import {action, badge, button, card, count, failure, field, fill, h, input, instant, localTime, missing, muted, notice, plural,
+  redraw, select, table, timeColumn, timeLabel} from './ui.js';
 
 const pageSize = 50;
 const maxRows = 500;
 
-const hex = data => [...data].map(c => c.charCodeAt(0).toString(16).padStart(2, '0')).join(' ');
-
-function hexDump(data) {
-  const lines = [];
-  for (let at = 0; at < data.length; at += 16) {
-    const part = data.slice(at, at + 16);
-    lines.push(`${at.toString(16).padStart(6, '0')}  ${hex(part).padEnd(47)}  ${part.replace(/[^ -~]/g, '.')}`);
-  }
-  return lines.join('\n');
-}
-
-/** Indents JSON token by token, since parsing it would round large numbers. */
-function pretty(text) {
-  try {
-    JSON.parse(text);
-  } catch {
-    return text;
-  }
-  let depth = 0;
-  const line = () => `\n${'  '.repeat(Math.min(depth, 32))}`;
-  return text.replace(/"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, token => {
-    if (token === '{' || token === '[') depth++;
-    if (token === '}' || token === ']') {
-      depth--;
-      return line() + token;
-    }
-    if (['{', '[', ','].includes(token)) return token + line();
-    return token === ':' ? ': ' : token.trim();
-  });
-}
-
-function preview(blob) {
-  if (!blob) return muted('null');
-  if (blob.base64) return [badge('binary'), h('code', hex(atob(blob.base64).slice(0, 40)), blob.size > 40 && ' …')];
-  return blob.text ? h('code', blob.text.slice(0, 200), blob.text.length > 200 && '…') : muted('empty');
-}
-
-const timestamp = r => r.timestamp_ms === -1 ? 'no timestamp' : time(r.timestamp_ms);
 const problemBadge = (text, title) => h('span.badge.warning', {title}, text);
 const readable = (blob, decoded) => [decoded?.error && problemBadge('not decoded', decoded.error), preview(decoded?.json ?? blob)];
-
-const whole = blob => blob.base64 ? h('pre.hex', hexDump(atob(blob.base64))) : h('pre', pretty(blob.text));
-
-function details(topic, r, context, sendAgain) {
-  const problem = h('div.stack');
-  const download = async (part, decode) => {
-    try {
-      const path = `${topicPath(topic)}/partitions/${r.partition}/records/${r.offset}/${part}`;
-      save(await api('GET', path, {query: {decode, context}, file: true}),
-        `${topic}-${r.partition}-${r.offset}-${part}.${decode ? 'json' : 'bin'}`);
-    } catch (error) {
-      fill(problem, failure(error));
-    }
-  };
-  const section = (title, part, blob) => {
-    const decoded = r[`decoded_${part}`], json = decoded?.json;
-    return h('div', h('h3', title, blob?.size > 0 && [` · ${bytes(blob.size)} · `,
-      (json ?? blob).truncated && 'only the beginning is shown · ', button(`Download ${part}`, () => download(part), 'link'),
-      json && [' · ', button('Download as JSON', () => download(part, true), 'link')]]),
-    decoded?.error && notice('warning', `Not decoded: ${decoded.error}`),
-    json ? [whole(json), h('details', h('summary.muted', `Bytes: ${formatName(decoded.type)} ${decoded.name ?? ''}, `,
-      `schema ${decoded.schema_guid ?? decoded.schema_id}`), whole(blob))] : blob?.size ? whole(blob) : preview(blob));
-  };
-  const dialog = modal('wide', h('div.stack',
-    h('h2', `Partition ${r.partition}, offset ${r.offset}`),
-    h('div', muted(`${timestamp(r)} `), marks(r),
-      link('/topic', {name: topic, partition: r.partition, from: r.offset, context}, 'Link to this record')),
-    h('div', section('Key', 'key', r.key), section('Value', 'value', r.value), r.header_count > 0 && [
-      h('h3', r.headers.length < r.header_count ? `First ${r.headers.length} headers` : 'Headers'),
-      table([['Name', x => headerName(r, x), 'wrap'],
-        ['Value', x => x.value?.text ? h('code', x.value.text, x.value.truncated && '…') : preview(x.value), 'wrap'],
-      ], r.headers)]),
-    problem, h('div.bar.end', button('Close', () => dialog.close()), action('Send again', () => {
-      dialog.close();
-      sendAgain();
-    }))));
-}
-
-const marks = r => [
-  !r.value && badge('tombstone', 'warning'),
-  r.transaction === 'aborted' && badge('aborted', 'critical'),
-  r.transaction === 'unstable' && badge('may be uncommitted', 'warning'),
-  r.value?.truncated && badge(`cut from ${bytes(r.value.size)}`),
-  r.header_count > 0 && badge(plural(r.header_count, 'header')),
-];
 
 function controls(view, ...buttons) {
   const {from = 'newest', partition, q, where, columns, decode} = view.query;
@@ -104,20 +21,24 @@ function controls(view, ...buttons) {
   const offset = input('offset', {type: 'number', min: 0, required: true, value: kind === 'offset' && from});
   const at = input('time', {type: 'datetime-local', step: 1, required: true, max: '9999-12-31T23:59:59',
     value: localTime(kind === 'time' ? from : Date.now() - 600000).replace(' ', 'T')});
-  const text = input('q', {type: 'search', placeholder: 'Text in key, value or headers', value: q});
+  const text = input('q', {type: 'search', placeholder: 'Text in key, value or headers', title: 'Key: /', value: q});
   const extra = h('div.stack');
   const choose = () => fill(extra, {offset: field('Offset', offset), time: field(timeLabel, at)}[start.value]);
   choose();
-  const element = h('form.bar.fields', {onsubmit: event => {
+  // A phone hides the options until they are wanted, but never one that narrows the list.
+  const more = h('button.narrow', {type: 'button', 'aria-expanded': String(!!(partition || where || columns)),
+    onclick: () => more.setAttribute('aria-expanded', more.ariaExpanded !== 'true')}, 'More');
+  const element = h('form.bar.fields.controls', {onsubmit: event => {
     event.preventDefault();
     const values = Object.fromEntries(new FormData(element));
     view.update({partition: values.partition, q: values.q, where: values.where, columns: values.columns, decode: values.decode,
       from: values.from === 'time' ? instant(values.time) : values.offset ?? values.from});
   }}, field('From', start), extra,
-  field('Partition', input('partition', {type: 'number', min: 0, max: 999999, placeholder: 'All', value: partition})),
-  field('Search', text), field('Show as', select('decode', [['', 'Decoded'], ['false', 'Bytes']], decode)),
-  h('button.primary', {type: 'submit'}, 'Show'), buttons,
-  h('div.pair',
+  h('div.grow', field('Search', text)), h('button.primary', {type: 'submit'}, 'Show'), more,
+  h('div.bar.fields.options',
+    field('Partition', input('partition', {type: 'number', min: 0, max: 999999, placeholder: 'All', value: partition})),
+    field('Show as', select('decode', [['', 'Decoded'], ['false', 'Bytes']], decode)), buttons),
+  h('div.pair.options',
     field('Filter', input('where', {placeholder: 'value.amount > 100 && key == "a"', spellcheck: 'false', value: where})),
     field('Columns', input('columns', {placeholder: 'key, value.id, value.amount', spellcheck: 'false', value: columns}))));
   start.addEventListener('change', () => {
@@ -131,11 +52,12 @@ export function recordsTab(view, topic, described) {
   const problem = h('div.stack'), list = h('div'), status = h('div.bar.status');
   const shown = (r, part) => readable(r[part], view.query.decode === 'false' ? null : r[`decoded_${part}`]);
   const cell = ({value, error}) => error ? problemBadge('error', error) : preview(value);
-  const open = r => details(topic, r, view.query.context, async () => resend(topic, r, (await described).mirror, produced));
+  const open = first => recordDialog(topic, first, view.query.context, {has, neighbour},
+    async r => resend(topic, r, (await described).mirror, produced));
   const columns = chosen => [
     ['Offset', r => button(String(r.offset), () => open(r), 'link'), 'number'],
     ['Partition', r => r.partition, 'number.optional'],
-    ['Time', timestamp, 'optional'],
+    timeColumn('Time', r => r.timestamp_ms, 'optional'),
     ...chosen ? [...chosen.map((name, i) => [name, r => cell(r.cells[i])]), ['', marks]] :
       [['Key', r => shown(r, 'key'), 'key'], ['Value', r => [marks(r), r.value && shown(r, 'value')], 'rest']],
   ];
@@ -143,6 +65,20 @@ export function recordsTab(view, topic, described) {
   let running, pages, scanned, older, incomplete, unevaluated, filterError;
   const rows = () => pages.flatMap(page => page.records);
   const left = back => (back ? pages[0]?.earlier : pages.at(-1)?.remaining) ?? 0;
+  const newestFirst = () => ['newest', 'end'].includes(view.query.from ?? 'newest');
+  const listed = () => newestFirst() ? rows().toReversed() : rows();
+
+  // A step of 1 goes down the list. A record that a live tail has dropped lies below its end.
+  const loaded = (r, step) => {
+    const all = listed(), at = all.indexOf(r);
+    return all[(at < 0 ? all.length : at) + step];
+  };
+  const goesBack = step => (step > 0) === newestFirst();
+  const has = (r, step) => !!loaded(r, step) || (view.query.from !== 'end' && left(goesBack(step)) > 0);
+  const neighbour = async (r, step) => {
+    if (!loaded(r, step) && has(r, step)) await read(goesBack(step));
+    return loaded(r, step);
+  };
 
   const whenEmpty = (busy, cancelled) => {
     const {from, q, where} = view.query, tail = from === 'end';
@@ -155,19 +91,19 @@ export function recordsTab(view, topic, described) {
   };
 
   const draw = (busy, cancelled) => {
-    const {from = 'newest', q, where} = view.query, tail = from === 'end', newestFirst = tail || from === 'newest';
+    const {from = 'newest', q, where} = view.query, tail = from === 'end';
     const all = rows(), resume = () => read(older);
     const toGo = back => left(back) > 0 && muted(`${plural(left(back), back ? 'older offset' : 'newer offset')} to go`);
     const more = back => !busy && !tail && (cancelled && back === older ? [button('Continue', resume), toGo(back)] :
-      (left(back) > 0 || !back && newestFirst) && [button(back ? 'Load older' : 'Load newer', () => read(back)), toGo(back)]);
-    const below = more(newestFirst);
-    redraw(list, table(columns(pages[0]?.columns), newestFirst ? all.toReversed() : all, whenEmpty(busy, cancelled)),
+      (left(back) > 0 || !back && newestFirst()) && [button(back ? 'Load older' : 'Load newer', () => read(back)), toGo(back)]);
+    const below = more(newestFirst());
+    redraw(list, table(columns(pages[0]?.columns), listed(), whenEmpty(busy, cancelled)),
       below && h('div.bar.pager', below));
     const stop = () => {
       running.abort();
       draw(false, true);
     };
-    redraw(status, busy && button(tail ? 'Pause' : 'Cancel', stop), more(!newestFirst),
+    redraw(status, busy && button(tail ? 'Pause' : 'Cancel', stop), more(!newestFirst()),
       !busy && tail && button('Resume', resume),
       busy && (tail ? badge('live', 'ok') : h('progress', {max: scanned + left(older) || 1, value: scanned})),
       (busy || tail) && toGo(older),
@@ -239,10 +175,4 @@ export function recordsTab(view, topic, described) {
   const writes = h('div');
   described.then(t => fill(writes, !t.mirror && action('Produce a record', () => produce(view, topic, produced))));
   return [controls(view, button('Export', () => exportSearch(topic, search())), writes), problem, card(null, status, list)];
-}
-
-// JSON has replaced the bytes of a name that are not UTF-8.
-function headerName(record, header) {
-  const base64 = header.key.includes('\ufffd') && record.header_keys_base64?.[record.headers.indexOf(header)];
-  return base64 ? preview({base64, size: atob(base64).length}) : header.key;
 }

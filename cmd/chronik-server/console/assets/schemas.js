@@ -2,8 +2,9 @@
 
 import {api, topicPath} from './api.js';
 import {configureSchemas, deleteSchema, registerSchema} from './schemas_edit.js';
+import {textView} from './tree.js';
 import {action, ask, badge, button, card, count, empty, failure, field, fill, h, heading, input, link, listQuery, live,
-  missing, muted, notice, pager, plural, searchBox, select, table, tabs, tiles, time, toast, topicLink} from './ui.js';
+  missing, muted, notice, pager, plural, searchBox, select, table, tabs, tiles, time, timeColumn, toast, topicLink} from './ui.js';
 
 const rarely = 60000;
 export const formatName = type => ({AVRO: 'Avro', PROTOBUF: 'Protobuf', JSON: 'JSON Schema'})[type] ?? (type || '–');
@@ -91,6 +92,13 @@ function diff({signal}, query) {
   return element;
 }
 
+/** Avro and JSON Schema are shown as registered. The comments that follow them in text have references, metadata and rules. */
+function schemaView(s) {
+  if (s.type === 'PROTOBUF') return h('div.schema', textView(s.text, s.type));
+  const comments = s.text.indexOf('\n//');
+  return [h('div.schema', textView(s.schema)), comments >= 0 && h('pre', s.text.slice(comments + 1))];
+}
+
 export function subjectPage(view) {
   const {name = '', tab = 'schema'} = view.query, search = topicSearch(view, name);
   const related = (title, versions) => versions.length > 0 && card(title, h('div.padded', versions.map(versionLink)));
@@ -108,7 +116,7 @@ export function subjectPage(view) {
       h('div.bar.fields', tab === 'diff' && versionChoice(view, s, 'From version', 'base', base),
         versionChoice(view, s, tab === 'diff' ? 'To version' : 'Version', 'version', s.version)),
       tab === 'diff' ? diff(view, {name, base, version: s.version}) :
-        [h('pre.schema', s.text), s.guid !== '' && muted(`GUID ${s.guid}`)],
+        [schemaView(s), s.guid !== '' && muted(`GUID ${s.guid}`)],
       card('Topics', h('div.padded.stack', s.topic !== '' && h('div', topicLink(s.topic), muted(' by the subject\'s name')), search)),
       related('Refers to', s.references), related('Referred to by', s.referenced_by),
     ];
@@ -155,7 +163,7 @@ function violations(view, data) {
     ['Producer', v => [h('div', v.client_id), muted(`${v.principal} at ${v.host}`)], 'wrap', 'client_id'],
     ['Outcome', outcome, '', 'mode'],
     ['Records', v => count(v.records), 'number', 'records'],
-    ['Last seen', v => time(v.last_ms), 'optional', 'last_ms'],
+    timeColumn('Last seen', v => v.last_ms, 'optional', 'last_ms'),
     ['Latest reason', v => v.reason, 'wrap'],
   ], data.items, none, view), pager(view, data),
   data.unlisted_records > 0 && h('div.pager', muted(`${plural(data.unlisted_records, 'earlier record')} no longer listed`)));

@@ -1,5 +1,6 @@
 import {api, topicPath} from './api.js';
-import {action, ask, badge, bytes, card, count, empty, h, live, muted, notice, plural, table, tiles, time, toast} from './ui.js';
+import {action, ask, badge, bytes, card, count, empty, h, live, muted, notice, plural, table, tiles, time, timeColumn, toast}
+  from './ui.js';
 
 const tones = {filling: 'ok', starting: 'warning', stalled: 'warning', restoring: 'warning'};
 
@@ -23,7 +24,7 @@ function summary(t) {
     t.bad_row_reasons?.length > 0 && card('Why rows are bad or not decoded', table([
       ['Reason', r => r.reason, 'wrap'],
       ['Rows', r => count(r.rows), 'number'],
-      ['Last seen', r => time(r.last_ms)],
+      timeColumn('Last seen', r => r.last_ms),
     ], t.bad_row_reasons)),
   ];
 }

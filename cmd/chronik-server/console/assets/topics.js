@@ -5,7 +5,7 @@ import {recordsTab} from './records.js';
 import {schemasTab} from './schemas.js';
 import {tableTab} from './tables.js';
 import {action, ask, askByName, badge, bytes, card, count, empty, field, fill, go, h, heading, input, link, listQuery, live,
-  muted, notice, pager, pairs, planTable, plural, positionFields, positionOf, rate, searchBox, sum, table, tabs, toast,
+  menu, muted, notice, pager, pairs, planTable, plural, positionFields, positionOf, rate, rateOf, searchBox, sum, table, tabs, toast,
   topicLink} from './ui.js';
 
 function createTopic() {
@@ -21,17 +21,6 @@ function createTopic() {
     toast(`Created ${name}`);
     go('/topic', {name});
   });
-}
-
-/** Returns bytes per second from two readings of the nodes' counters, or null. */
-function rateOf(now, before = []) {
-  let total = null;
-  for (const n of now) {
-    const b = before.find(x => x.node === n.node && x.time_ms < n.time_ms && x.bytes <= n.bytes);
-    if (!b) return null;
-    total += (n.bytes - b.bytes) * 1000 / (n.time_ms - b.time_ms);
-  }
-  return total;
 }
 
 function topicState(t) {
@@ -141,6 +130,38 @@ function deleteRecords(view, name) {
   });
 }
 
+/** Describes how long records stay. value(name) returns a config. */
+function retention(value) {
+  if (!value('cleanup.policy').value?.includes('delete')) return 'no limit';
+  const [age, size] = [value('retention.ms'), value('retention.bytes')];
+  if (age.value == null || size.value == null) return null;
+  const limits = [age.value >= 0 && (age.readable ?? `${age.value} ms`),
+    size.value >= 0 && `${size.readable ?? bytes(Number(size.value))} per partition`];
+  return limits.filter(Boolean).join(' or ') || 'no limit';
+}
+
+/** The figures below a topic's name. Each needs its own right, so each may be unknown. */
+function topicFacts(view, name) {
+  const element = h('div.facts'), {signal} = view;
+  let topic, configs;
+  const draw = () => {
+    const value = key => configs?.find(c => c.name === key) ?? {}, delay = value('delivery.delay.ms');
+    const facts = {Size: topic?.size_bytes >= 0 ? bytes(topic.size_bytes) : null, Retention: configs && retention(value),
+      Policy: configs && (value('cleanup.policy').value || 'none'),
+      Delay: configs && (delay.value > 0 ? delay.readable ?? `${delay.value} ms` : 'none')};
+    fill(element, Object.entries(facts).map(([label, text]) => h('span', muted(`${label} `), text ?? '–')));
+  };
+  const read = (path, query, keep) => api('GET', topicPath(name) + path, {query, signal}).then(keep, () => keep({})).then(draw);
+  const refresh = () => {
+    read('', {size: true}, t => { topic = t; });
+    read('/configs', {}, data => { ({configs} = data); });
+  };
+  view.onUpdate.push(refresh);
+  refresh();
+  draw();
+  return element;
+}
+
 export function topicPage(view) {
   const {name, tab = 'records'} = view.query;
   if (!/^(?!\.\.?$)[\w.-]+$/.test(name ?? '')) return [heading('Topic'), empty('This is not a valid topic name.')];
@@ -156,12 +177,12 @@ export function topicPage(view) {
     fill(mirrorNotice, t.mirror && notice('warning', `This topic is a mirror (${t.mirror.state})`,
       t.mirror.link && [' of link ', link('/link', {name: t.mirror.link}, t.mirror.link)], '. Write to it at its source.'));
     // Deleting a mirror is how a halted one is repaired.
-    fill(actions, !t.mirror && [action('Add partitions', () => addPartitions(view, name)),
+    fill(actions, menu('Actions', !t.mirror && [action('Add partitions', () => addPartitions(view, name)),
       action('Delete records', () => deleteRecords(view, name), 'danger')],
-    action('Delete topic', () => deleteTopic(name), 'danger'));
+    action('Delete topic', () => deleteTopic(name), 'danger')));
   });
   return [
-    heading(name, records, actions), mirrorNotice,
+    h('div', heading(name, records, actions), topicFacts(view, name)), mirrorNotice,
     tabs('/topic', {name}, ['Records', 'Partitions', 'Consumers', 'Schemas', 'Table', 'Configs'], tab),
     content(view, name, described),
   ];

@@ -2,9 +2,11 @@
 
 import {Failure, api, pause, session, withQuery} from './api.js';
 
-// Control characters and bidirectional overrides could disguise a name.
-const invisible = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u061c\u200b\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
-const visible = text => text.replace(invisible, c => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`);
+// These could disguise a name or hide text: controls, bidirectional overrides, and what has no glyph. Emoji keep their joiners.
+const inEmoji = /(?<=\p{Extended_Pictographic})\ufe0f|(?<=[\p{Extended_Pictographic}\p{Emoji_Modifier}\ufe0f])\u200d(?=\p{Extended_Pictographic})/u;
+export const invisible = new RegExp(String.raw`(?=[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}])(?![\t\n\r]|${inEmoji.source}).`, 'gsu');
+const visible = text => text.replace(invisible,
+  c => c.split('').map(unit => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`).join(''));
 
 export function fill(element, ...children) {
   element.replaceChildren(...children.flat(Infinity).filter(c => c != null && c !== false)
@@ -32,6 +34,17 @@ export const plural = (n, word) => `${count(n)} ${word}${n === 1 ? '' : 's'}`;
 export const rate = n => known(n) ? `${bytes(n)}/s` : unknown;
 export const sum = (items, of) => items.reduce((total, item) => total + of(item), 0);
 
+/** Returns bytes per second from two readings of the nodes' counters, or null. */
+export function rateOf(now, before = []) {
+  let total = null;
+  for (const n of now) {
+    const b = before.find(x => x.node === n.node && x.time_ms < n.time_ms && x.bytes <= n.bytes);
+    if (!b) return null;
+    total += (n.bytes - b.bytes) * 1000 / (n.time_ms - b.time_ms);
+  }
+  return total;
+}
+
 export function bytes(n) {
   if (!known(n)) return unknown;
   const power = Math.max(0, Math.min(4, Math.floor(Math.log10(n) / 3)));
@@ -52,6 +65,17 @@ function zone(at) {
 
 export const localTime = at => new Date(at).toLocaleString('sv-SE');
 export const time = at => `${localTime(at)} ${zone(at)}`;
+const isDate = at => !Number.isNaN(new Date(at).getTime());
+const withMillis = at => `${localTime(at)}.${String(new Date(at).getMilliseconds()).padStart(3, '0')}`;
+export const exactTime = at => isDate(at) ? `${withMillis(at)} ${zone(at)}` : `${at} ms`;
+
+/** A column whose header has the zone. A row names its own only if that differs, as after a change to summer time. */
+export const timeColumn = (title, of, ...rest) => rows => {
+  const common = zone(rows.map(of).find(at => at !== -1 && isDate(at)) ?? Date.now());
+  const text = at => isDate(at) && zone(at) === common ? withMillis(at) : exactTime(at);
+  return [`${title} (${common})`, row => of(row) === -1 ? muted('no timestamp') : text(of(row)), ...rest];
+};
+
 /** Labels a datetime-local input. It names the zone, whose offset depends on the date. */
 export const timeLabel = `Time (${Intl.DateTimeFormat().resolvedOptions().timeZone})`;
 
@@ -84,6 +108,45 @@ export const tabs = (path, query, names, current) => h('nav', {'aria-label': 'Vi
   return h('a', {href: `#${withQuery(path, {...query, tab})}`, 'aria-current': tab === current && 'page'}, name);
 }));
 
+/** A menu of buttons, or nothing if there are none. */
+export function menu(label, ...items) {
+  if (!items.flat().some(Boolean)) return null;
+  const element = h('details.menu', {onkeydown: event => event.key === 'Escape' && close()}, h('summary', label), h('div.card', items));
+  // A dialog returns the focus to where it was, which must still be visible then.
+  const close = () => {
+    element.open = false;
+    element.firstChild.focus();
+  };
+  element.lastChild.addEventListener('click', close, {capture: true});
+  return element;
+}
+
+/** Reports whether a key belongs to a field or to the browser, and so is no shortcut of ours. */
+export const isTyping = event => event.ctrlKey || event.metaKey || event.altKey ||
+  event.target.matches('input:not([type=checkbox]), textarea, select');
+
+/** A page without TLS has no navigator.clipboard. */
+async function copy(text) {
+  if (await navigator.clipboard?.writeText(text).then(() => true, () => false)) return true;
+  const listening = new AbortController();
+  document.addEventListener('copy', event => {
+    event.clipboardData.setData('text/plain', text);
+    event.preventDefault();
+  }, {signal: listening.signal});
+  const copied = document.execCommand('copy');
+  listening.abort();
+  return copied;
+}
+
+/** A button that copies text(). It shows the outcome itself, since a dialog would cover a toast. */
+export function copyButton(text, style, attributes, label) {
+  const element = h(`button.${style}`, {type: 'button', ...attributes, onclick: async () => {
+    element.dataset.outcome = await copy(text()) ? 'copied' : 'not copied';
+    setTimeout(() => delete element.dataset.outcome, 1500);
+  }}, label);
+  return element;
+}
+
 export function heading(title, ...controls) {
   document.title = visible([title, session.cluster_name, 'Chronik'].filter(Boolean).join(' · '));
   return h('div.bar', h('h1', title), controls);
@@ -108,9 +171,13 @@ function columnHead(view, [title, , style = '', key]) {
     button(title, () => view.update({sort: sort === first ? second : first, page: ''}), 'link'));
 }
 
-/** columns are [title, cell(row), class, field to sort by]. Sorting needs a view whose request passes sort on. */
-export function table(columns, rows, whenEmpty, view) {
+/**
+ * A column is [title, cell(row), class, field to sort by], or a function of the rows that returns this. Sorting needs a view
+ * whose request passes sort on.
+ */
+export function table(given, rows, whenEmpty, view) {
   if (rows.length === 0) return empty(whenEmpty);
+  const columns = given.map(column => column instanceof Function ? column(rows) : column);
   return h('div.scroll', h('table.table',
     h('thead', h('tr', columns.map(column => columnHead(view, column)))),
     h('tbody', rows.map(row => h('tr', columns.map(([, cell, style = '']) => h(`td.${style}`, cell(row))))))));
@@ -125,7 +192,7 @@ export function pager(view, {page, pages, total}) {
 
 export function searchBox(view, label) {
   let timer;
-  return input('q', {type: 'search', placeholder: label, 'aria-label': label, value: view.query.q, oninput: event => {
+  return input('q', {type: 'search', placeholder: label, 'aria-label': label, title: 'Key: /', value: view.query.q, oninput: event => {
     clearTimeout(timer);
     timer = setTimeout(() => view.update({q: event.target.value, page: ''}), 200);
   }});

@@ -1,0 +1,116 @@
+package console
+
+import (
+	"slices"
+	"time"
+
+	"chronik/actors/api/admincall"
+	"chronik/actors/message"
+	"chronik/actors/node/health"
+)
+
+// backupStatus is the metadata leader's view of the restore points.
+type backupStatus struct {
+	// State is verified, unverified (there are points, but no complete one is known to have passed), none, no_store or
+	// unknown.
+	State string `json:"state"`
+	// IntervalMs is 0 if no points are scheduled, and -1 if that is unknown.
+	IntervalMs int64      `json:"interval_ms"`
+	Newest     *time.Time `json:"newest"`
+	// Verified is the newest complete point that has passed a verification. VerifiedAgeMs is its age, or -1.
+	Verified      *health.Verification `json:"verified"`
+	VerifiedAgeMs int64                `json:"verified_age_ms"`
+	Problems      []string             `json:"problems"`
+}
+
+// backup returns nil unless exactly one node coordinates restore points, since a deposed leader may not know yet.
+func (r nodeReports) backup() (found *health.Backup) {
+	for _, report := range r.byNode {
+		if report.Backup == nil {
+			continue
+		}
+		if found != nil {
+			return nil
+		}
+		found = report.Backup
+	}
+	return found
+}
+
+func (r nodeReports) lacksStore() bool {
+	for _, report := range r.byNode {
+		if report.ObjectStore.URL != "" || report.ObjectStore.ClusterURL != "" {
+			return false
+		}
+	}
+	return len(r.byNode) > 0
+}
+
+func (r nodeReports) backupStatus(now time.Time) backupStatus {
+	out := backupStatus{State: "unknown", IntervalMs: -1, VerifiedAgeMs: -1, Problems: []string{}}
+	b := r.backup()
+	if b == nil {
+		if r.lacksStore() {
+			out.State = "no_store"
+		}
+		return out
+	}
+	out.IntervalMs = b.Interval.Milliseconds()
+	if !b.Newest.IsZero() {
+		out.Newest = &b.Newest
+	}
+	for _, overdue := range b.Overdue(now, 0) {
+		out.Problems = append(out.Problems, overdue.Problem)
+	}
+	for _, v := range b.Verifications {
+		if v.Problem != "" {
+			out.Problems = append(out.Problems, "restore point "+v.Point+": "+v.Problem)
+		} else if !v.Partial {
+			out.Verified, out.VerifiedAgeMs = &v, max(0, now.Sub(v.Taken).Milliseconds())
+		}
+	}
+	out.Problems = out.Problems[max(0, len(out.Problems)-maxGaps):]
+	switch {
+	case out.Verified != nil:
+		out.State = "verified"
+	case out.Newest != nil:
+		out.State = "unverified"
+	case !b.Unknown:
+		out.State = "none"
+	}
+	return out
+}
+
+type backupRow struct {
+	admincall.RestorePoint
+	// Verification is nil if no result is known.
+	Verification *health.Verification `json:"verification"`
+}
+
+type backupList struct {
+	list[backupRow]
+	Status backupStatus `json:"status"`
+}
+
+func (c *call) listBackups() (out backupList, err error) {
+	reports := c.reports()
+	out.Status = reports.backupStatus(c.console.now())
+	var all []backupRow
+	if !reports.lacksStore() {
+		task, err := c.admin.Backup(c.ctx, message.BackupRequest{Op: message.BackupList})
+		if err != nil {
+			return out, err
+		}
+		results := map[string]*health.Verification{}
+		if b := reports.backup(); b != nil {
+			for _, v := range b.Verifications {
+				results[v.Point] = &v
+			}
+		}
+		for _, p := range slices.Backward(task.Points) {
+			all = append(all, backupRow{p, results[p.ID]})
+		}
+	}
+	out.list, err = listOf(c, all, func(p backupRow) string { return p.ID })
+	return out, err
+}

@@ -1,0 +1,50 @@
+package console
+
+import (
+	"slices"
+	"time"
+
+	"chronik/cmd/chronik-server/admin"
+)
+
+// maxListedPartitions bounds the partitions that a transaction's row names.
+const maxListedPartitions = 100
+
+type transactionRow struct {
+	admin.Transaction
+	PartitionCount int `json:"partition_count"`
+	// OpenMs is measured by this node's clock, since the browser's may be wrong.
+	OpenMs int64 `json:"open_ms"`
+}
+
+func (c *call) listTransactions() (out list[transactionRow], err error) {
+	c.online()
+	ctx, cancel := c.brief()
+	defer cancel()
+	open, err := c.admin.OpenTransactions(ctx)
+	if open == nil {
+		return out, err
+	}
+	c.lacks("some transactions", err)
+	var all []transactionRow
+	for _, t := range open {
+		row := transactionRow{t, len(t.Partitions), max(0, c.console.now().Sub(*t.Started).Milliseconds())}
+		row.Partitions = present(t.Partitions[:min(len(t.Partitions), maxListedPartitions)])
+		all = append(all, row)
+	}
+	slices.SortStableFunc(all, func(a, b transactionRow) int { return a.Started.Compare(*b.Started) })
+	return listOf(c, all, func(t transactionRow) string { return t.ID })
+}
+
+// shownTransaction has fields of a transactionRow.
+type shownTransaction struct {
+	ID      string    `json:"id"`
+	Started time.Time `json:"started"`
+}
+
+func (c *call) abortTransaction(in shownTransaction) (done, error) {
+	if in.ID == "" || in.Started.IsZero() {
+		return done{}, invalid("pass id and started as GET /transactions has them")
+	}
+	return done{}, c.admin.AbortShown(c.ctx, in.ID, in.Started)
+}
