@@ -113,5 +113,7 @@ func (c *call) listDenials() (out list[denialRow], err error) {
 		return out, errNoDenials
 	}
 	slices.SortFunc(all, func(a, b denialRow) int { return b.Last.Compare(a.Last) })
-	return listOf(c, all, func(d denialRow) string { return d.Principal + " " + d.Name + " " + d.ClientID })
+	return listOf(c, all, func(d denialRow) string {
+		return strings.Join([]string{d.Principal, d.Name, d.ClientID, d.Rule.Principal}, " ")
+	})
 }

@@ -105,14 +105,19 @@ func (c *call) deleteACL(a acl.ACL) (done, error) {
 	return done{}, err
 }
 
-// checkKeepsControl refuses a change that its user could not undo.
 func (c *call) checkKeepsControl(change func(*acl.Set) *acl.Set) error {
+	return c.checkControlAfter(func(p acl.Policy, all *acl.Set) (acl.Policy, *acl.Set) { return p, change(all) })
+}
+
+// checkControlAfter refuses a change that its user could not undo.
+func (c *call) checkControlAfter(change func(acl.Policy, *acl.Set) (acl.Policy, *acl.Set)) error {
 	im := c.console.Node.View.Image()
 	policy, now := c.policy(im), im.Rules().ACLs
+	laterPolicy, later := change(policy, now)
 	browser, _ := netip.ParseAddrPort(c.r.RemoteAddr)
 	alter := acl.Request{Principal: c.session.principal(), Host: bare(browser.Addr()).String(), Operation: acl.Alter,
 		Resource: acl.Cluster, Name: acl.ClusterName}
-	if c.console.Node.Config().Access.Authorize && policy.Decide(now, alter).Allowed && !policy.Decide(change(now), alter).Allowed {
+	if c.console.Node.Config().Access.Authorize && policy.Decide(now, alter).Allowed && !laterPolicy.Decide(later, alter).Allowed {
 		return refuse(http.StatusConflict, "this would take away your own right to change ACLs; log in as another "+
 			"administrator to do it")
 	}

@@ -125,7 +125,7 @@ func (d *document) schemaOf(t reflect.Type) *schema {
 	}
 	s := &schema{Type: "object", Properties: map[string]*schema{}}
 	for _, f := range fieldsOf(t) {
-		if name, options, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" {
+		if name, options, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" && name != "-" {
 			s.Properties[name] = d.schemaOf(f.Type)
 			if s.Properties[name].Description = notes[name]; options == "" {
 				s.Required = append(s.Required, name)

@@ -185,6 +185,18 @@ func (b *browser) editAccess() {
 	b.sees("payments-prod", "\nbob\t")
 	b.fits("users")
 
+	b.open("/access?tab=groups")
+	b.sees("No members are stored")
+	b.click("Add members")
+	b.enter("group", " payments", "users", "bob \r\n\n"+hostileMarkup)
+	b.fits("add-members")
+	b.click("Add")
+	b.sees("payments\tbob", hostileMarkup)
+	b.fits("user-groups")
+	b.click("Remove")
+	b.click("Remove")
+	b.lacks(hostileMarkup)
+
 	b.click("ACLs")
 	for _, topic := range []string{"orders", "archive"} {
 		b.click("Add ACL")

@@ -1,4 +1,4 @@
-// The dialogs that change users, ACLs and quotas. They trim names: a pasted space is invisible, and would match nothing.
+// The dialogs that change users, groups, ACLs and quotas. They trim names: a pasted space is invisible, and would match nothing.
 
 import {Failure, api, session} from './api.js';
 import {ask, button, field, fill, h, input, modal, muted, notice, select, toast} from './ui.js';
@@ -33,8 +33,23 @@ export function editUser(view, existing) {
 }
 
 export function deleteUser(view, name) {
-  ask(`Delete ${name}`, 'Delete', h('p', 'This closes the user\'s connections and sessions. Their ACLs stay.'),
+  ask(`Delete ${name}`, 'Delete', h('p', 'This closes the user\'s connections and sessions. Their ACLs and groups stay.'),
     () => change(view, `Deleted ${name}`, 'DELETE', '/users', {query: {name}}), 'danger');
+}
+
+export function addMembers(view, group) {
+  ask('Add users to a group', 'Add', [
+    field('Group; it exists as soon as it has a member', input('group', {required: true, value: group, placeholder: 'payments'})),
+    field('Users, one per line', h('textarea', {name: 'users', rows: 4, required: true})),
+    h('p.muted', 'They get the rights and the Deny rules of the ACLs for ', h('code', 'Group:NAME'), ', also on open connections.'),
+  ], values => change(view, 'Members added', 'POST', '/user-groups/add',
+    {body: {group: values.group.trim(), users: values.users.split('\n').map(name => name.trim()).filter(Boolean)}}));
+}
+
+export function removeMember(view, {group, user}) {
+  ask(`Remove ${user} from ${group}`, 'Remove',
+    h('p', 'The group\'s ACLs stop applying to this user, its Deny rules too, unless their token names the group.'),
+    () => change(view, 'Member removed', 'POST', '/user-groups/remove', {body: {group, users: [user]}}), 'danger');
 }
 
 const choice = (name, values) => select(name, values.map(v => [v, v]));
@@ -46,7 +61,7 @@ export function addACL(view) {
   const resource = h('div.stack', named);
   type.addEventListener('change', () => fill(resource, type.value !== 'Cluster' && named));
   ask('Add an ACL', 'Add', [
-    field('Principal', input('principal', {required: true, placeholder: 'User:alice, or User:* for everyone'})),
+    field('Principal', input('principal', {required: true, placeholder: 'User:alice, Group:payments, or User:* for all'})),
     h('div.bar', field('Permission', choice('permission', ['Allow', 'Deny'])),
       field('Operation', choice('operation', ['Read', 'Write', 'Describe', 'Create', 'Delete', 'Alter', 'DescribeConfigs',
         'AlterConfigs', 'ClusterAction', 'IdempotentWrite', 'CreateTokens', 'DescribeTokens', 'All'])),
@@ -57,9 +72,11 @@ export function addACL(view) {
       principal: values.principal.trim().replace(/\s*:\s*/, ':'), host: values.host.trim() || '*'}}));
 }
 
+export const aclText = a =>
+  `${a.permission} ${a.principal} from ${a.host}: ${a.operation} on ${a.patternType} ${a.resourceType} ${a.name}`;
+
 export function deleteACL(view, a) {
-  ask('Delete this ACL?', 'Delete',
-    h('p', `${a.permission} ${a.principal} from ${a.host}: ${a.operation} on ${a.patternType} ${a.resourceType} ${a.name}`),
+  ask('Delete this ACL?', 'Delete', h('p', aclText(a)),
     () => change(view, 'ACL deleted', 'POST', '/acls/delete', {body: a}), 'danger');
 }
 

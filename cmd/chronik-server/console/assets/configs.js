@@ -3,16 +3,19 @@
 import {api} from './api.js';
 import {action, ask, badge, card, field, h, input, live, muted, notice, searchBox, select, table, toast} from './ui.js';
 
-/** scopes maps each source that can be changed to its label and path. Configs are read from the first. */
-export function configList(view, scopes, query) {
+/**
+ * scopes maps each source that can be changed to its label and path. Configs are read from the first. target is
+ * the query that names the resource, if the path does not.
+ */
+export function configList(view, scopes, query, target) {
   const sources = Object.keys(scopes), own = c => sources.includes(c.source);
   const save = async (path, body) => {
-    await api('PATCH', path, {body});
+    await api('PATCH', path, {query: target, body});
     toast('Saved');
     view.update({});
   };
   const change = async (source, body) => {
-    const {path} = scopes[source], {lines} = await api('POST', `${path}/preview`, {body});
+    const {path} = scopes[source], {lines} = await api('POST', `${path}/preview`, {query: target, body});
     if (lines.length === 0) return save(path, body);
     ask('This change can delete data', 'Change anyway',
       [notice('warning', lines.map(line => h('p', line))), h('p', 'Undoing the change does not bring deleted records back.')],
@@ -30,7 +33,7 @@ export function configList(view, scopes, query) {
   const searched = () => view.query.q?.toLowerCase() ?? '';
   const named = c => (c.name === searched()) + c.name.includes(searched());
   return [h('div.bar', searchBox(view, 'Search configs')),
-    live(view, scopes[sources[0]].path, () => ({...query, q: view.query.q}), ({configs}) => card(null, table([
+    live(view, scopes[sources[0]].path, () => ({...query, ...target, q: view.query.q}), ({configs}) => card(null, table([
       ['Name', c => [c.name.split(/(?<=\.)/).map(part => [part, h('wbr')]), c.description && h('div.muted', c.description)],
         'wrap.broad'],
       ['Value', c => c.value ? [h('code', c.value), c.readable && h('div.muted', c.readable),

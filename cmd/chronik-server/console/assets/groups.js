@@ -1,8 +1,10 @@
 import {Failure, api, session, topicPath} from './api.js';
 import {chart} from './chart.js';
-import {action, ask, badge, card, count, duration, empty, exactTime, field, go, h, heading, input, link, listing, listQuery,
-  live, muted, notice, pager, planTable, plural, positionFields, positionOf, searchBox, table, tiles, time, toast, topicLink}
-  from './ui.js';
+import {configList} from './configs.js';
+import {retriesTab} from './retries.js';
+import {action, ask, badge, card, count, duration, empty, exactTime, field, fill, go, h, heading, input, link, listing, listQuery,
+  live, muted, notice, pager, planTable, plural, positionFields, positionOf, searchBox, table, tabs, tiles, time, toast,
+  topicLink} from './ui.js';
 
 const state = g => badge(g.state, {Stable: 'ok', Empty: '', Dead: ''}[g.state] ?? 'warning');
 
@@ -99,41 +101,58 @@ function later(element) {
   return element;
 }
 
-export function groupPage(view) {
-  const {id = ''} = view.query;
+function statusTab(view, id, described) {
   const lag = lagChart(view, id);
+  return live(view, '/group', () => ({id, ...listQuery(view)}), g => {
+    described(g);
+    lag.add(g.lag);
+    const delayed = g.waiting > 0 || g.offsets.some(o => o.delay_ms);
+    return [
+      g.history?.waiting && notice('warning', `The rebalance is waiting for ${g.history.waiting.join('; ')}.`),
+      g.lag < 0 && g.offsets.some(o => o.offset >= 0) &&
+        notice('warning', 'The lag is unknown, because a partition is unavailable.'),
+      tiles({'Lag in records': count(g.lag), 'Lag in time': duration(g.lag_seconds),
+        ...delayed && {'Not due yet': count(g.waiting ?? 0)}, State: g.state, Type: g.type, Members: count(g.member_count)}),
+      later(lag),
+      later(card('Members', table([
+        ['Client', m => m.client_id], ['Host', m => m.host.replace(/^\//, ''), 'optional'],
+        ['Member', m => m.instance_id || m.id, 'optional'], ['Assignment', assignment, 'wrap'],
+      ], g.members, g.member_count ? 'The members are on earlier pages.' : 'No consumer is connected.'))),
+      card('Offsets', table([
+        ['Topic', o => topicLink(o.topic), 'key', 'topic'],
+        ['Partition', o => o.partition, 'number', 'partition'],
+        ['Offset', o => o.offset < 0 ? count(o.offset) :
+          link('/topic', {name: o.topic, partition: o.partition, from: o.offset}, count(o.offset)), 'number.optional'],
+        ['End offset', o => count(o.end_offset), 'number.optional', 'end_offset'],
+        ['Lag', o => count(o.lag), 'number', 'lag'],
+        ['Lag in time', o => duration(o.lag_seconds), 'number', 'lag_seconds'],
+        ...delayed ? [['Not due yet', o => o.delay_ms || o.waiting ? count(o.waiting ?? 0) : '', 'number'],
+          ['Delay', o => o.delay_ms ? duration(o.delay_ms / 1000) : '', 'number']] : [],
+        ['', o => action('Reset', () => resetOffsets(view, id, o), 'link'), 'number'],
+      ], g.offsets, session.user ? 'No committed offsets in the topics that you may see.' : 'No committed offsets.', view),
+      pager(view, g)),
+      g.history && later(card('Rebalances', timeline(g.history))),
+    ];
+  });
+}
+
+const configsTab = (view, id) => configList(view, {group: {label: 'The group', path: '/group/configs'}}, {}, {id});
+
+export function groupPage(view) {
+  const {id = '', tab = 'status'} = view.query, views = h('div');
+  let shown;
+  // Only share groups have retries. A group that does not exist yet may become one.
+  const offer = ({type = 'share'}) => {
+    const names = ['Status', (type === 'share' || tab === 'retries') && 'Retries', 'Configs'].filter(Boolean);
+    if (shown !== names.length) fill(views, tabs('/group', {id}, names, tab));
+    shown = names.length;
+  };
+  const content = new Map([['retries', retriesTab], ['configs', configsTab]]).get(tab) ?? statusTab;
+  offer({});
+  if (content === configsTab) api('GET', '/group', {query: {id}, signal: view.signal}).then(offer, () => {});
   return [
     heading(id || '(empty id)', action('Reset offsets', () => resetOffsets(view, id)),
       action('Delete group', () => deleteGroup(id), 'danger')),
-    live(view, '/group', () => ({id, ...listQuery(view)}), g => {
-      lag.add(g.lag);
-      const delayed = g.waiting > 0 || g.offsets.some(o => o.delay_ms);
-      return [
-        g.history?.waiting && notice('warning', `The rebalance is waiting for ${g.history.waiting.join('; ')}.`),
-        g.lag < 0 && g.offsets.some(o => o.offset >= 0) &&
-          notice('warning', 'The lag is unknown, because a partition is unavailable.'),
-        tiles({'Lag in records': count(g.lag), 'Lag in time': duration(g.lag_seconds),
-          ...delayed && {'Not due yet': count(g.waiting ?? 0)}, State: g.state, Type: g.type, Members: count(g.member_count)}),
-        later(lag),
-        later(card('Members', table([
-          ['Client', m => m.client_id], ['Host', m => m.host.replace(/^\//, ''), 'optional'],
-          ['Member', m => m.instance_id || m.id, 'optional'], ['Assignment', assignment, 'wrap'],
-        ], g.members, g.member_count ? 'The members are on earlier pages.' : 'No consumer is connected.'))),
-        card('Offsets', table([
-          ['Topic', o => topicLink(o.topic), 'key', 'topic'],
-          ['Partition', o => o.partition, 'number', 'partition'],
-          ['Offset', o => o.offset < 0 ? count(o.offset) :
-            link('/topic', {name: o.topic, partition: o.partition, from: o.offset}, count(o.offset)), 'number.optional'],
-          ['End offset', o => count(o.end_offset), 'number.optional', 'end_offset'],
-          ['Lag', o => count(o.lag), 'number', 'lag'],
-          ['Lag in time', o => duration(o.lag_seconds), 'number', 'lag_seconds'],
-          ...delayed ? [['Not due yet', o => o.delay_ms || o.waiting ? count(o.waiting ?? 0) : '', 'number'],
-            ['Delay', o => o.delay_ms ? duration(o.delay_ms / 1000) : '', 'number']] : [],
-          ['', o => action('Reset', () => resetOffsets(view, id, o), 'link'), 'number'],
-        ], g.offsets, session.user ? 'No committed offsets in the topics that you may see.' : 'No committed offsets.', view),
-        pager(view, g)),
-        g.history && later(card('Rebalances', timeline(g.history))),
-      ];
-    }),
+    views, content(view, id, offer),
   ];
 }

@@ -245,11 +245,11 @@ export function live(view, path, query, draw, every = usual) {
 export const listQuery = ({query: {sort, page}}) => ({sort, page});
 
 /** A searchable, sortable, paged table. */
-export function listing(view, path, columns, whenEmpty) {
+export function listing(view, path, columns, whenEmpty, note = () => null) {
   const none = data => data.missing.length > 0 ? 'Nothing in the part that could be read.' :
     view.query.q ? 'Nothing matches the search.' : whenEmpty(data);
   return live(view, path, () => ({q: view.query.q, ...listQuery(view)}),
-    data => card(null, table(columns, data.items, none(data), view), pager(view, data)));
+    data => [card(null, table(columns, data.items, none(data), view), pager(view, data)), note(data)]);
 }
 
 export function modal(style, ...content) {

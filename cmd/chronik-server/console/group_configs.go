@@ -1,0 +1,55 @@
+package console
+
+import (
+	"maps"
+	"slices"
+
+	"chronik/cmd/chronik-server/admin"
+)
+
+func (c *call) groupConfigs() (configList, error) {
+	all, err := c.admin.Configs(c.ctx, admin.GroupConfigs, c.query("id"))
+	return configList{admin.MatchingConfigs(all, c.query("q"))}, err
+}
+
+func (c *call) alterGroup(in configChange) (done, error) {
+	return done{}, c.admin.AlterConfigs(c.ctx, admin.GroupConfigs, c.query("id"), admin.ConfigChange(in))
+}
+
+// groupPreview names the records that a share group would give up after a change. It is empty for a harmless one.
+type groupPreview struct {
+	Lines []string `json:"lines"`
+}
+
+func (c *call) previewGroup(in configChange) (groupPreview, error) {
+	id, change := c.query("id"), admin.ConfigChange(in)
+	if err := c.admin.CheckConfigChange(c.ctx, admin.GroupConfigs, id, change); err != nil {
+		return groupPreview{}, err
+	}
+	have, err := c.admin.Configs(c.ctx, admin.GroupConfigs, id)
+	if err != nil {
+		return groupPreview{}, err
+	}
+	out, losses := groupPreview{[]string{}}, admin.GroupLosses(have, change)
+	for _, name := range slices.Sorted(maps.Keys(losses)) {
+		out.Lines = append(out.Lines, name+": "+losses[name])
+	}
+	return out, nil
+}
+
+type retrySetup struct {
+	// Set has group configs. Those that neither it nor the group has get the values of `group setup-retries`.
+	Set   map[string]string `json:"set,omitempty"`
+	Apply bool              `json:"apply,omitempty"`
+}
+
+func (c *call) setUpRetries(in retrySetup) (admin.RetryPlan, error) {
+	plan, err := c.admin.PlanRetries(c.ctx, c.query("id"), in.Set)
+	if err != nil {
+		return admin.RetryPlan{}, err
+	}
+	if in.Apply {
+		err = c.admin.SetUpRetries(c.ctx, plan)
+	}
+	return *plan, err
+}
