@@ -20,7 +20,7 @@ func listMembers(c *Call, _ *extension.None, reply respond[admincall.UserGroups]
 			return
 		}
 		im := c.View().Image()
-		reply(&admincall.UserGroups{Supported: im.AtLeast(cluster.Level6), FromTokens: im.UsesClaims(&c.Config().Access),
+		reply(&admincall.UserGroups{Supported: im.AtLeast(cluster.Level6), FromTokens: im.ReadsClaims(&c.Config().Access),
 			Members: im.Rules().Members.List()}, nil)
 	})
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"strings"
 
 	"chronik/protocol/acl"
@@ -24,9 +25,25 @@ func (im *Image) Policy(a *config.Access, principal string, claim acl.Claim) acl
 	return p
 }
 
-// UsesClaims reports whether tokens have groups in this cluster. One node with the setting is enough, so that a
-// client cannot escape a Deny by using another node.
+// CopiedClaims is the entry of ClusterLink.Copied that says that the source takes groups from tokens.
+const CopiedClaims uint64 = 0
+
+// UsesClaims reports whether tokens have groups in this cluster. One node with the setting is enough, also in a link's
+// source, so that a client cannot escape a Deny by using another node.
 func (im *Image) UsesClaims(a *config.Access) bool {
+	if im.ReadsClaims(a) {
+		return true
+	}
+	for _, l := range im.Links {
+		if _, found := slices.BinarySearch(l.Copied, CopiedClaims); found {
+			return im.AtLeast(Level6)
+		}
+	}
+	return false
+}
+
+// ReadsClaims reports whether a node of this cluster takes groups from tokens. a has the settings of the asking one.
+func (im *Image) ReadsClaims(a *config.Access) bool {
 	if !im.AtLeast(Level6) {
 		return false
 	}

@@ -72,7 +72,7 @@ var (
 	Denials = Kind{Name: "denials", Needs: Name, Problem: "unsupported ACLs that deny access",
 		Advice: remedy.Advise("replace them at the source")}
 	UserGroups = Kind{Name: "user-groups", Needs: Name,
-		Problem: "ACLs for groups of users, also those that deny access, miss members here"}
+		Problem: "ACLs for groups of users apply to other users here than at the source"}
 	Revocations = Kind{Name: "revocations", Needs: Name, Problem: "users were copied, but changes and removals no longer are",
 		Advice: remedy.Advise("link over TLS, as a user whom an ACL grants Alter on the source's cluster")}
 	StaleACLs = Kind{Name: "stale-acls", Needs: Name, Problem: "ACLs that exist only here, and that an earlier link may have copied",

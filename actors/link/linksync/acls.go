@@ -40,7 +40,7 @@ func (s aclSync) pass(done func(Result)) {
 			done(Result{Err: err})
 		default:
 			x := aclPlanner{before: before, image: s.image(), link: link, policy: access.Policy, enforced: access.Authorize,
-				reversed: s.reversed(), groups: groups, usesClaims: s.image().UsesClaims(&access)}
+				reversed: s.reversed(), groups: groups, readsClaims: s.image().ReadsClaims(&access)}
 			x.plan(source).apply(s.scope, done)
 		}
 	})
@@ -102,7 +102,7 @@ type aclPlanner struct {
 	enforced      bool
 	reversed      bool
 	groups        admincall.UserGroups // the source's
-	usesClaims    bool                 // this cluster does
+	readsClaims   bool                 // this cluster does
 
 	source            *acl.Set
 	copying, promoted []string // the link's topics, sorted
@@ -259,7 +259,7 @@ func (x *aclPlanner) locksOut(own []acl.ACL) bool {
 
 // mayInclude reports whether a principal may stand for some of the users of another. Members can change at any time.
 func (x *aclPlanner) mayInclude(principal, other string) bool {
-	hasGroups := x.usesClaims || len(x.groups.Members)+len(x.image.Rules().Members) > 0
+	hasGroups := x.readsClaims || x.groups.FromTokens || len(x.groups.Members)+len(x.image.Rules().Members) > 0
 	return principal == other || principal == acl.Everyone || hasGroups && acl.IsGroup(principal)
 }
 

@@ -50,6 +50,9 @@ func (x *aclPlanner) planMembers(p *plan) (out memberPlan) {
 	for _, m := range x.groups.Members {
 		source[m] = true
 	}
+	if x.groups.FromTokens || (p.owns(cluster.CopiedClaims) && !x.groups.Supported) {
+		p.own(cluster.CopiedClaims)
+	}
 	named := x.sourceGroups()
 	have := x.image.Rules().Members
 	for _, m := range have.List() {
@@ -106,7 +109,7 @@ func (x *aclPlanner) noteGroups(p *plan) {
 		p.Items.AddIfAny(checklist.UnknownMembers, named)
 	case inUse && tooOld != nil:
 		p.Items.Add(checklist.UserGroups.Because(tooOld))
-	case x.groups.FromTokens && !x.usesClaims:
+	case x.groups.FromTokens && !x.readsClaims:
 		p.Items.Add(checklist.UserGroups.Because(errNoClaim))
 	}
 }

@@ -158,7 +158,7 @@ func noteGroupsOf(r *command.Run, user string) {
 		}
 	}
 	if len(names) > 0 {
-		r.Note("the groups %q list the name %q; see chronik-server user group remove", names, user)
+		r.Note("the groups %q list the name %q, which gives their rights to any user of that name", names, user)
 	}
 }
 
@@ -182,7 +182,7 @@ func groupWarnings(r *command.Run, acls []acl.ACL) func(principal string) string
 		case !groups.Supported:
 			return fmt.Sprintf("principal %q matches no client of Chronik: %s", principal, groupsUnsupported)
 		}
-		return fmt.Sprintf("principal %q matches no client yet; add members with chronik-server user group add, or set %s",
-			principal, config.KeyGroupsClaim)
+		return fmt.Sprintf("principal %q matches no client yet; its group has no members, and %s is not set; "+
+			"see chronik-server help authorization", principal, config.KeyGroupsClaim)
 	}
 }
