@@ -87,12 +87,12 @@ func (b *browser) readTrees(c e2e.CommandLine) {
 	b.press(kb.ArrowLeft)
 	b.sees("offset 2")
 	b.click("Close")
-
-	b.open("/topic?name=odd&from=4&q=record")
-	b.sees("47 records shown")
-	b.press("/absent" + kb.Enter)
-	b.sees("No record from here on contains this text")
-	b.until(`location.hash.includes('q=absent')`)
+	b.lacks("Download value")
+	b.press("/")
+	b.until(`document.activeElement.name === 'q'`)
+	b.enter("q", "Müller")
+	b.press(kb.Enter)
+	b.sees("1 record shown, 51 searched")
 
 	b.open("/topic?name=odd")
 	b.sees("50 records shown")

@@ -65,6 +65,6 @@ export function accessPage(view) {
   return [
     heading('Access', searchBox(view, 'Search'), add && action(label, () => add(view), 'primary')),
     tabs('/access', {}, ['Users', 'Groups', 'ACLs', 'Quotas', 'Denials'], tab),
-    listing(view, `/${tab}`, ...all.get(tab)),
+    listing(view, tab === 'groups' ? '/user-groups' : `/${tab}`, ...all.get(tab)),
   ];
 }
