@@ -66,6 +66,12 @@ type Server struct {
 // Start listens on addr and serves until Close.
 func Start(addr string, o Options) (*Server, error) { return listen(addr, o, observerLimit()) }
 
+// StartService is Start for a port that has only one service, which must be Queued.
+func StartService(addr string, o Options, s Service) (*Server, error) {
+	o.Services = []Service{s}
+	return listen(addr, o, 0)
+}
+
 func listen(addr string, o Options, reservedConnections int) (*Server, error) {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {

@@ -39,6 +39,23 @@ func (n *Server) guard(next http.Handler, h *httpConnections) http.Handler {
 	})
 }
 
+// Reauthorize repeats the login of a request that lasts, so that it does not outlive its credentials. If the request
+// would now be refused, it returns nil, the status and the reason.
+func (n *Server) Reauthorize(r *http.Request) (c *Caller, status int, why string) {
+	s := serviceOf(n.Services, r.URL.Path)
+	s.Refusal = func(_ http.ResponseWriter, _ *http.Request, code int, text string) { status, why = code, text }
+	c = n.newCaller(r, s)
+	if !n.authorizeHTTP(noResponse{}, r, s, c) {
+		return nil, status, why
+	}
+	return c, http.StatusOK, ""
+}
+
+// noResponse discards the headers of a refusal.
+type noResponse struct{ http.ResponseWriter }
+
+func (noResponse) Header() http.Header { return http.Header{} }
+
 // newCaller returns a caller that has not logged in.
 func (n *Server) newCaller(r *http.Request, s Service) *Caller {
 	host, _, _ := net.SplitHostPort(r.RemoteAddr)

@@ -17,8 +17,7 @@ const RegistryPath = "/registry"
 
 // StartRegistry is Start for a port that has only the schema registry, at its root.
 func StartRegistry(addr string, o Options) (*Server, error) {
-	o.Services = []Service{registryService("")}
-	return listen(addr, o, 0)
+	return StartService(addr, o, registryService(""))
 }
 
 // registryService declares no Needs: the registry authorizes each request by its own table of routes.

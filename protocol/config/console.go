@@ -58,7 +58,8 @@ func (l *loader) consoleURL() {
 		return
 	}
 	prefix := path.Clean("/" + u.Path)
-	if first, _, _ := strings.Cut(prefix[1:], "/"); slices.Contains(reservedPaths, first) {
+	first, _, _ := strings.Cut(prefix[1:], "/")
+	if slices.Contains(reservedPaths, first) || (first == "rest" && l.s.RESTProxy) {
 		l.fail("%s: the node itself serves /%s; choose another path", l.option("console-url").origin, first)
 	}
 	host := strings.TrimSuffix(strings.ToLower(u.Host), map[string]string{"http": ":80", "https": ":443"}[u.Scheme])

@@ -233,6 +233,8 @@ func (s *Settings) checkListenerPorts(all []Listener) error {
 			other = "--metrics-port"
 		case s.RegistryPort:
 			other = "--schema-registry-port"
+		case s.RESTProxyPort:
+			other = "--rest-proxy-port"
 		case raftPort:
 			other = "--raft-addr"
 		}

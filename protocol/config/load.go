@@ -202,6 +202,9 @@ func (l *loader) observe() {
 		l.fail("--metrics-port: the default, --kafka-port + 4000 = %d, is out of range; set a port, or 0 to disable HTTP", s.MetricsPort)
 	}
 	s.RegistryPort = l.port("schema-registry-port", 0, 0)
+	if s.Role != ControllerOnly { // it serves no clients, but may share the brokers' settings
+		s.RESTProxy, s.RESTProxyPort = l.boolean("rest-proxy"), l.port("rest-proxy-port", 0, 0)
+	}
 	s.LogLevel = l.oneOf("log-level", "info", "debug", "info", "warn", "error")
 	s.LogFormat = l.oneOf("log-format", "text", "text", "json")
 }
@@ -280,6 +283,13 @@ func (l *loader) ports() {
 	taken := map[int]string{s.KafkaPort: "--kafka-port", s.MetricsPort: "--metrics-port", raft: "--raft-addr"}
 	if other := taken[s.RegistryPort]; other != "" && s.RegistryPort != 0 {
 		l.fail("--schema-registry-port and %s both use port %d; change one", other, s.RegistryPort)
+	}
+	taken[s.RegistryPort] = "--schema-registry-port"
+	if other := taken[s.RESTProxyPort]; other != "" && s.RESTProxyPort != 0 {
+		l.fail("--rest-proxy-port and %s both use port %d; change one", other, s.RESTProxyPort)
+	}
+	if s.RESTProxy && s.MetricsPort == 0 {
+		l.fail("--rest-proxy needs the HTTP port, which --metrics-port 0 disables; set a port, or use --rest-proxy-port instead")
 	}
 	if s.Mode != RaftCluster {
 		return

@@ -47,6 +47,8 @@ type Settings struct {
 	ClusterSecret    string
 	RegistryPort     int // 0: none
 	MetricsPort      int // 0: none
+	RESTProxyPort    int // 0: none
+	RESTProxy        bool
 	LogLevel         string
 	LogFormat        string
 	ConfigFile       string

@@ -31,6 +31,7 @@ import (
 	"chronik/cmd/chronik-server/console"
 	"chronik/cmd/chronik-server/internal/process"
 	"chronik/cmd/chronik-server/internal/term"
+	"chronik/cmd/chronik-server/restproxy"
 	"chronik/protocol/config"
 	"chronik/protocol/schemaclient"
 	"chronik/protocol/version"
@@ -118,7 +119,9 @@ type server struct {
 	handle   *broker.Handle
 	observer *httpserver.Server
 	registry *httpserver.Server // nil without --schema-registry-port
-	console  http.Handler       // set before started
+	restPort *httpserver.Server // nil without --rest-proxy-port
+	rest     restproxy.Proxy
+	console  http.Handler // set before started
 	auth     *auth.Service
 	started  atomic.Pointer[broker.Handle] // handle, for other goroutines
 
@@ -168,23 +171,31 @@ func (n *server) start() error {
 		return err
 	}
 	if err = n.observe(); err != nil {
+		n.closeHTTP()
 		return err
 	}
 	n.handle, err = broker.Start(broker.Options{Settings: n.settings, Env: e, Runtime: n.runtime, Metrics: n.metrics, Faults: injection, NoSync: os.Getenv(noSyncEnv) == "1",
 		Auth: n.auth, Restart: n.restart, Release: version.Release(), Budget: memory,
 		FlushBytes: process.FlushBytes(debug.SetMemoryLimit(-1))})
 	if err != nil {
-		n.observer.Close()
-		n.registry.Close()
+		n.closeHTTP()
 		return err
 	}
 	httpserver.RegisterClusterMetrics(n.handle.Node)
 	n.startConsole()
+	n.rest.Attach(n.handle)
 	publishHealth(n.handle.Node, n.settings)
 	n.started.Store(n.handle)
 	n.observer.Attach(n.handle)
 	n.registry.Attach(n.handle)
+	n.restPort.Attach(n.handle)
 	return nil
+}
+
+func (n *server) closeHTTP() {
+	n.observer.Close()
+	n.registry.Close()
+	n.restPort.Close()
 }
 
 // warnings returns texts about settings that are slow or unsafe.
@@ -210,6 +221,9 @@ func (n *server) observe() (err error) {
 	if err := n.serveRegistry(); err != nil {
 		return err
 	}
+	if err := n.serveRESTProxy(); err != nil {
+		return err
+	}
 	if s.MetricsPort == 0 {
 		return nil
 	}
@@ -218,7 +232,6 @@ func (n *server) observe() (err error) {
 	n.observer, err = httpserver.Start(addr, httpserver.Options{Settings: s, Log: n.log, Metrics: n.metrics,
 		Auth: n.auth, Services: n.services()})
 	if err != nil {
-		n.registry.Close()
 		return &broker.ListenError{Flag: "--metrics-port", Addr: addr, Err: err}
 	}
 	return nil
@@ -250,6 +263,7 @@ func (n *server) banner(w io.Writer, took time.Duration) {
 		fmt.Fprintf(w, "  Peers:         %s\n", reachable(n.handle.RaftAddr, host))
 	}
 	n.registryBanner(w)
+	n.restProxyBanner(w)
 	if n.observer != nil {
 		fmt.Fprintf(w, "  Metrics:       %s://%s/metrics (also /healthz, /readyz)\n", n.observer.Scheme,
 			reachable(n.observer.Addr, "localhost"))
@@ -290,10 +304,10 @@ func (n *server) stop() error {
 		// Faults would delay the shutdown.
 		_, _ = n.handle.Ask(func(to message.ReplyTo) any { return &message.RemoveFaults{ReplyTo: to} }, time.Second)
 	}
+	n.rest.Drain(restProxyDrain)
 	timeout := shutdownPatience + time.Duration(n.handle.Node.Replicas.Load())*shutdownPerReplica
 	_, err := n.handle.Ask(func(to message.ReplyTo) any { return &message.Shutdown{ReplyTo: to} }, timeout-500*time.Millisecond)
-	n.observer.Close()
-	n.registry.Close()
+	n.closeHTTP()
 	if err != nil {
 		// Everything that was acknowledged is on disk already.
 		n.log.Warn("graceful shutdown timed out; exiting", "error", err)

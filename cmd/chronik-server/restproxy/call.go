@@ -1,0 +1,226 @@
+package restproxy
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"mime"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/klauspost/compress/gzip"
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/cluster"
+	"chronik/actors/httpserver"
+	"chronik/actors/message"
+	"chronik/actors/node/budget"
+	"chronik/actors/peerlink"
+	"chronik/protocol/extension"
+	"chronik/protocol/kerror"
+	"chronik/wal"
+)
+
+const (
+	// clientID is what quotas and the audit log see.
+	clientID = "chronik-rest-proxy"
+	// A body gets readTimeout, and a second more for each slowestRead bytes.
+	readTimeout = 10 * time.Second
+	slowestRead = 256 << 10
+	// kafkaTimeout is how long a node may take to answer a Kafka request.
+	kafkaTimeout = produceTimeout + 2*time.Second
+)
+
+var errCanceled = fail(http.StatusServiceUnavailable, "the request was canceled")
+
+// call is one HTTP request.
+type call struct {
+	*Proxy
+	port   *httpserver.Server
+	base   string // the path before the route
+	w      http.ResponseWriter
+	r      *http.Request
+	caller *httpserver.Caller
+	topic  string
+	v3     bool
+
+	user                 string // whose share of the memory it uses
+	input, charged, held int64  // see hold
+	schemas              map[schemaChoice]foundSchema
+}
+
+func (c *call) serve(methods map[string]func(*call) *failure) *failure {
+	handle := methods[strings.Replace(c.r.Method, http.MethodHead, http.MethodGet, 1)]
+	if handle == nil {
+		allowed := strings.Join(slices.Sorted(maps.Keys(methods)), ", ")
+		c.w.Header().Set("Allow", allowed)
+		return fail(http.StatusMethodNotAllowed, "this route takes only %s", allowed)
+	}
+	if !c.begin() {
+		return errStopping
+	}
+	defer c.running.Done()
+	if c.port.Auth.Authenticates() {
+		c.user = c.caller.Subject.Principal
+	}
+	defer func() { c.memory.exchange(c.user, c.held, 0) }()
+	return handle(c)
+}
+
+func (c *call) contentType() string {
+	kind, _, _ := mime.ParseMediaType(c.r.Header.Get("Content-Type"))
+	return kind
+}
+
+// admit decides whether the caller may send records to the topic. The leaders decide again, but by then the body has
+// been read.
+func (c *call) admit() *failure {
+	if c.r.ContentLength > c.memory.maxBody() {
+		return c.tooLarge()
+	}
+	if reason := cluster.CheckTopicName(c.topic); reason != "" {
+		return c.noTopic()
+	}
+	if err := c.caller.Authorize(writeTopic, c.topic); err != nil {
+		return guardFailure(httpserver.StatusOf(err), err.Error())
+	}
+	if f := c.awaitQuota(maxWait); f != nil {
+		return f
+	}
+	return c.awaitTopic()
+}
+
+// awaitTopic has an unknown topic created, if the cluster's settings and the caller's rights allow that.
+func (c *call) awaitTopic() *failure {
+	for began := time.Now(); c.node.View.Image().Topics[c.topic] == nil; {
+		_, f := c.metadata(true)
+		if f == nil {
+			return nil
+		}
+		if !f.temporary() || time.Since(began) > maxWait || !sleep(c.r.Context(), 20*time.Millisecond) {
+			return f
+		}
+	}
+	return nil
+}
+
+func (c *call) noTopic() *failure {
+	return fail(c.byVersion(codeNoTopic, codeNoTopicV3), "topic %.250q does not exist", c.topic)
+}
+
+func (c *call) tooLarge() *failure {
+	return fail(http.StatusRequestEntityTooLarge, "the body exceeds %s; send fewer records at a time",
+		budget.Size(c.memory.maxBody()))
+}
+
+// encoding returns the Content-Encoding, or "" for none.
+func (c *call) encoding() string {
+	return strings.TrimSuffix(strings.ToLower(c.r.Header.Get("Content-Encoding")), "identity")
+}
+
+// readBody admits the call, and returns its whole body.
+func (c *call) readBody() ([]byte, *failure) {
+	encoding := c.encoding()
+	if encoding != "" && encoding != "gzip" {
+		return nil, fail(http.StatusUnsupportedMediaType, "unsupported Content-Encoding; use gzip, or none")
+	}
+	if f := c.admit(); f != nil {
+		return nil, f
+	}
+	limit, size, expected := c.memory.maxBody(), c.r.ContentLength, c.r.ContentLength
+	if size < 0 || encoding != "" {
+		size, expected = memoryStep, limit
+	}
+	if f := c.hold(bodyCopies * size); f != nil {
+		return nil, f
+	}
+	timeout := readTimeout + time.Duration(expected/slowestRead)*time.Second
+	if c.r.ContentLength != 0 { // without a body, the deadline would hit net/http's own read
+		_ = http.NewResponseController(c.w).SetReadDeadline(time.Now().Add(timeout)) // fails if the client has left
+	}
+	var source io.Reader = http.MaxBytesReader(c.w, c.r.Body, limit)
+	if encoding != "" {
+		unzipped, err := gzip.NewReader(source)
+		if err != nil {
+			return nil, c.readFailure(err)
+		}
+		source = unzipped
+	}
+	body := make([]byte, 0, size+1) // one more, to see the end
+	for {
+		n, err := source.Read(body[len(body):cap(body)])
+		body = body[:len(body)+n]
+		switch {
+		case int64(len(body)) > limit:
+			return nil, c.tooLarge()
+		case err == io.EOF:
+			return bytes.TrimPrefix(body, []byte(byteOrderMark)), nil
+		case err != nil:
+			return nil, c.readFailure(err)
+		case len(body) == cap(body):
+			size = min(2*size, limit)
+			if f := c.hold(bodyCopies * size); f != nil {
+				return nil, f
+			}
+			body = append(make([]byte, 0, size+1), body...)
+		}
+	}
+}
+
+func (c *call) readFailure(err error) *failure {
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		return c.tooLarge()
+	}
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return fail(http.StatusRequestTimeout, "the body arrived too slowly; send fewer records at a time")
+	}
+	return fail(http.StatusBadRequest, "cannot read the body: %v", err)
+}
+
+var formatter = kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID))
+
+// request has a node serve a Kafka request of a flexible version as the caller. size is about that of its records.
+// The code BrokerNotAvailable means that the request was not started.
+func (c *call) request(to wal.ReplicaID, req kmsg.Request, size int) (kmsg.Response, *extension.Error) {
+	const lengthPrefix = 4
+	subject, system := c.caller.Subject, c.node.Runtime.System
+	frame := formatter.AppendRequest(make([]byte, 0, size+512), req, 0)[lengthPrefix:]
+	future := actor.NewFuture(system, kafkaTimeout)
+	server, build := peerlink.ClientRequest.Route(future.PID(), c.node, to, kafkaTimeout,
+		peerlink.ProxiedRequest{Principal: subject.Principal, Claim: subject.Claim, Host: subject.Host, Frame: frame})
+	system.Root.Send(server, build(message.ReplyTo{PID: future.PID()}))
+	reply, _ := future.Result() // nil after the timeout
+	frame, err := peerlink.ClientRequest.Outcome(reply)
+	if refusal, ok := errors.AsType[*extension.Error](err); ok {
+		return nil, refusal
+	}
+	resp, r := req.ResponseKind(), kbin.Reader{Src: frame}
+	r.Int32() // the correlation id
+	kmsg.SkipTags(&r)
+	if err := errors.Join(err, resp.ReadFrom(r.Src)); err != nil {
+		return nil, extension.Errorf(kerror.UnknownServerError, "no valid response: %v", err)
+	}
+	if t, ok := resp.(kmsg.ThrottleResponse); ok {
+		if millis, _ := t.Throttle(); millis > 0 {
+			c.pauses.add(subject.Principal, time.Duration(millis)*time.Millisecond)
+		}
+	}
+	return resp, nil
+}
+
+// sleep reports whether the time has passed before the context's end.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

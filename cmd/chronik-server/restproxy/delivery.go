@@ -1,0 +1,398 @@
+package restproxy
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/ask"
+	"chronik/actors/cluster"
+	"chronik/actors/peerlink"
+	"chronik/protocol/batch"
+	"chronik/protocol/extension"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+	"chronik/wal"
+)
+
+const (
+	// produceTimeout is for one attempt. No attempt begins after deliveryTimeout.
+	produceTimeout  = 5 * time.Second
+	deliveryTimeout = 10 * time.Second
+	// maxBatch fits the default of max.message.bytes, and maxProduce bounds the batches of one Kafka request.
+	maxBatch   = 1_000_000
+	maxProduce = 4 << 20
+
+	anyPartition = -1
+	noTimestamp  = -1
+)
+
+// record is a record of a request, and then its result. Without a failure, it is durable once it was delivered.
+type record struct {
+	key, value []byte
+	headers    []batch.RecordHeader
+	timestamp  kafka.Timestamp
+	partition  int32
+
+	offset  int64
+	failure *failure
+}
+
+// size is at least what the record takes in a batch.
+func (r *record) size() int {
+	n := 32 + len(r.key) + len(r.value)
+	for _, h := range r.headers {
+		n += 10 + len(h.Key) + len(h.Value)
+	}
+	return n
+}
+
+// javaPartitioner hashes keys with murmur2. It has no state for records with a key.
+var javaPartitioner = kgo.StickyKeyPartitioner(nil).ForTopic("")
+
+// produce gives each record that has not failed yet its result.
+func (c *call) produce(records []*record) {
+	ctx, cancel := context.WithTimeout(c.r.Context(), deliveryTimeout)
+	defer cancel()
+	if f := c.deliver(ctx, records); f != nil {
+		for _, r := range records {
+			r.failure = cmp.Or(r.failure, f)
+		}
+	}
+	var refused, unknown int
+	for _, r := range records {
+		switch {
+		case r.failure == nil:
+		case r.failure.unknown:
+			unknown++
+		default:
+			refused++
+		}
+	}
+	c.durable.Add(len(records) - refused - unknown)
+	c.refused.Add(refused)
+	c.unknown.Add(unknown)
+}
+
+// deliver returns a failure if it has sent nothing.
+func (c *call) deliver(ctx context.Context, records []*record) *failure {
+	topic := c.node.View.Image().Topics[c.topic]
+	if topic == nil {
+		return c.noTopic()
+	}
+	queues := c.partition(topic, records)
+	if len(queues) == 0 {
+		return nil
+	}
+	p, f := c.takeProducer(ctx)
+	if f != nil {
+		return f
+	}
+	for _, q := range queues {
+		q.next = p.at(c.topic, q.partition)
+	}
+	d := delivery{topic: c.topic, request: c.request, maxProduce: maxProduce,
+		leaderOf: func(partition int32) wal.ReplicaID { return c.leaderOf(c.node.View.Image().Topics[c.topic], partition) }}
+	if limit := c.node.Config().RequestMaxBytes; limit > 0 {
+		d.maxProduce = min(maxProduce, limit/2)
+	}
+	d.run(ctx, slices.Clone(queues))
+	if !slices.ContainsFunc(queues, func(q *queue) bool { return q.next.Epoch > lastEpoch }) {
+		c.producers.put(p)
+	}
+	return nil
+}
+
+// leaderOf returns 0 if the partition has no leader, or no longer exists.
+func (c *call) leaderOf(t *cluster.Topic, partition int32) wal.ReplicaID {
+	if t == nil || int(partition) >= len(t.Partitions) {
+		return 0
+	}
+	return peerlink.LeaderOf(c.node, t.Partitions[partition].Group)
+}
+
+// partition sorts records into queues. Those with neither a key nor a partition stay together.
+func (c *call) partition(t *cluster.Topic, records []*record) (queues []*queue) {
+	now, count := kafka.Timestamp(time.Now().UnixMilli()), len(t.Partitions)
+	byPartition, keyed, sticky := map[int32]*queue{}, &kgo.Record{}, c.nextPartition(t)
+	for _, r := range records {
+		switch {
+		case r.failure != nil:
+			continue
+		case int(r.partition) >= count:
+			r.failure = c.noPartition(r.partition)
+			continue
+		case r.partition != anyPartition:
+		case r.key != nil:
+			keyed.Key = r.key
+			r.partition = int32(javaPartitioner.Partition(keyed, count))
+		default:
+			r.partition = sticky
+		}
+		if r.timestamp == noTimestamp {
+			r.timestamp = now
+		}
+		q := byPartition[r.partition]
+		if q == nil {
+			q = &queue{partition: r.partition, maxBatch: maxBatch}
+			byPartition[r.partition] = q
+			queues = append(queues, q)
+		}
+		q.records = append(q.records, r)
+	}
+	return queues
+}
+
+// nextPartition returns the next partition in turn, and skips those without a reachable leader.
+func (c *call) nextPartition(t *cluster.Topic) int32 {
+	count := uint32(len(t.Partitions))
+	first := c.turn.Add(1) % count
+	for i := range count {
+		p := t.Partitions[(first+i)%count]
+		if leader := c.node.View.Leader(p.Group).Leader; leader != kafka.NoNode && c.node.View.Online(leader) {
+			return int32(p.Index)
+		}
+	}
+	return int32(first)
+}
+
+func (c *call) noPartition(partition int32) *failure {
+	return fail(codeNoPartition, "topic %q has no partition %d", c.topic, partition)
+}
+
+func (c *call) takeProducer(ctx context.Context) (*producer, *failure) {
+	principal := c.caller.Subject.Principal
+	if p := c.producers.take(principal); p != nil {
+		return p, nil
+	}
+	req := kmsg.NewPtrInitProducerIDRequest()
+	req.Version = 4
+	for {
+		resp, refusal := c.request(c.node.Self(), req, 0)
+		if refusal == nil {
+			r := resp.(*kmsg.InitProducerIDResponse)
+			if r.ErrorCode == 0 {
+				return &producer{principal, kafka.ProducerID(r.ProducerID), map[kafka.TopicPartition]*batch.Producer{}}, nil
+			}
+			refusal = &extension.Error{Code: kerror.Code(r.ErrorCode)}
+		}
+		if f := kafkaFailure(refusal.Code, refusal.Message); !f.temporary() || !sleep(ctx, 50*time.Millisecond) {
+			return nil, f
+		}
+	}
+}
+
+// delivery sends queues to their leaders.
+type delivery struct {
+	topic      string
+	maxProduce int
+	leaderOf   func(partition int32) wal.ReplicaID
+	request    func(to wal.ReplicaID, req kmsg.Request, size int) (kmsg.Response, *extension.Error)
+}
+
+var errNoLeader = retriable("the partition has no leader; see `chronik-server cluster doctor`")
+
+// run returns when every record has its result. No leader waits for another, and no partition for one that is failing.
+func (d *delivery) run(ctx context.Context, queues []*queue) {
+	type lane struct {
+		leader  wal.ReplicaID
+		failing bool
+	}
+	var backoff ask.Backoff
+	for len(queues) > 0 && ctx.Err() == nil {
+		var l lane
+		lanes := map[lane][]*queue{}
+		for _, q := range queues {
+			l = lane{d.leaderOf(q.partition), q.cause != nil}
+			lanes[l] = append(lanes[l], q)
+		}
+		if len(lanes) > 1 {
+			var all sync.WaitGroup
+			for _, part := range lanes {
+				all.Go(func() { d.run(ctx, part) })
+			}
+			all.Wait()
+			return
+		}
+		if !d.attempt(l.leader, queues) {
+			sleep(ctx, backoff.Next(10*time.Millisecond, 250*time.Millisecond))
+		}
+		queues = append(queues[1:], queues[0]) // they may not all fit into one request
+		queues = slices.DeleteFunc(queues, func(q *queue) bool { return len(q.records) == 0 })
+	}
+	for _, q := range queues {
+		q.giveUp()
+	}
+}
+
+// attempt sends one request, and reports whether that has made progress.
+func (d *delivery) attempt(leader wal.ReplicaID, queues []*queue) (progress bool) {
+	if leader == 0 {
+		for _, q := range queues {
+			q.cause = errNoLeader
+		}
+		return false
+	}
+	topic, size := kmsg.ProduceRequestTopic{Topic: d.topic}, 0
+	for _, q := range queues {
+		n := q.fill(d.maxProduce)
+		if size > 0 && size+n > d.maxProduce {
+			break
+		}
+		size += n
+		topic.Partitions = append(topic.Partitions, kmsg.ProduceRequestTopicPartition{Partition: q.partition, Records: q.build(n)})
+	}
+	resp, refusal := d.request(leader, &kmsg.ProduceRequest{Version: 12, Acks: -1,
+		TimeoutMillis: int32(produceTimeout.Milliseconds()), Topics: []kmsg.ProduceRequestTopic{topic}}, size)
+	results := map[int32]*kmsg.ProduceResponseTopicPartition{}
+	if refusal == nil {
+		for _, t := range resp.(*kmsg.ProduceResponse).Topics {
+			for i := range t.Partitions {
+				results[t.Partitions[i].Partition] = &t.Partitions[i]
+			}
+		}
+		refusal = &extension.Error{Code: kerror.UnknownServerError, Message: "the response lacks the partition"}
+	}
+	failed := &kmsg.ProduceResponseTopicPartition{ErrorCode: int16(refusal.Code), ErrorMessage: &refusal.Message}
+	for _, q := range queues[:len(topic.Partitions)] {
+		if q.answered(cmp.Or(results[q.partition], failed)) {
+			progress = true
+		}
+	}
+	return progress
+}
+
+// queue has the records for one partition that have no result yet.
+type queue struct {
+	partition int32
+	records   []*record
+	next      *batch.Producer
+	maxBatch  int
+
+	count, size int      // of the batch at the head
+	uncertain   bool     // an attempt may have written that batch, so it must not change
+	cause       *failure // of the last attempt
+}
+
+// fill chooses the next batch, and returns its size. A larger record than the limit goes alone.
+func (q *queue) fill(limit int) int {
+	if q.uncertain {
+		return q.size
+	}
+	q.count, q.size = 0, batch.HeaderSize
+	for _, r := range q.records {
+		if q.count > 0 && q.size+r.size() > min(limit, q.maxBatch) {
+			break
+		}
+		q.count++
+		q.size += r.size()
+	}
+	return q.size
+}
+
+func (q *queue) build(size int) []byte {
+	b := batch.NewBuilder(batch.Params{Producer: q.next})
+	b.Grow(size)
+	for _, r := range q.records[:q.count] {
+		b.Add(r.timestamp, r.key, r.value, r.headers...)
+	}
+	return b.Build()
+}
+
+// answered applies the result of an attempt, and reports whether the next one can follow at once.
+func (q *queue) answered(p *kmsg.ProduceResponseTopicPartition) bool {
+	code := kerror.Code(p.ErrorCode)
+	if code == kerror.None {
+		q.acknowledge(p.BaseOffset, p.LogAppendTime)
+		return true
+	}
+	q.cause = kafkaFailure(code, textOf(p.ErrorMessage))
+	switch {
+	case code == kerror.BrokerNotAvailable, code == kerror.NotEnoughReplicas, code == kerror.UnknownTopicOrPartition,
+		code == kerror.ThrottlingQuotaExceeded: // refused before the append
+		return false
+	case code.Retriable(), code == kerror.UnknownServerError:
+		q.uncertain = true
+		return false
+	case q.uncertain:
+		q.abandonBatch()
+	case code == kerror.OutOfOrderSequenceNumber, code == kerror.UnknownProducerID, code == kerror.InvalidProducerEpoch:
+		q.newEpoch()
+		return false
+	case q.count > 1 && (code == kerror.MessageTooLarge || code == kerror.RecordListTooLarge):
+		q.maxBatch = q.size / 2
+	case !q.refuseNamed(code, p.ErrorRecords):
+		q.failFirst(q.count, q.cause)
+	}
+	q.cause = nil
+	return true
+}
+
+func textOf(s *string) string {
+	if s == nil {
+		return ""
+	}
+	return *s
+}
+
+func (q *queue) acknowledge(offset, appendTime int64) {
+	for i, r := range q.records[:q.count] {
+		r.offset = offset + int64(i)
+		if appendTime >= 0 {
+			r.timestamp = kafka.Timestamp(appendTime)
+		}
+	}
+	q.next.Sequence = kafka.Sequence((int64(q.next.Sequence) + int64(q.count)) & math.MaxInt32)
+	q.records = q.records[q.count:]
+	q.uncertain, q.cause = false, nil
+}
+
+// refuseNamed removes the records for which the leader has refused the batch, and reports whether there were any.
+func (q *queue) refuseNamed(code kerror.Code, named []kmsg.ProduceResponseTopicPartitionErrorRecord) bool {
+	for _, e := range named {
+		if e.RelativeOffset >= 0 && int(e.RelativeOffset) < q.count {
+			q.records[e.RelativeOffset].failure = kafkaFailure(code, textOf(e.ErrorMessage))
+		}
+	}
+	before := len(q.records)
+	q.records = slices.DeleteFunc(q.records, func(r *record) bool { return r.failure != nil })
+	return len(q.records) < before
+}
+
+func (q *queue) failFirst(n int, f *failure) {
+	for _, r := range q.records[:n] {
+		r.failure = f
+	}
+	q.records = q.records[n:]
+}
+
+// newEpoch starts the sequence again. It also keeps a delayed batch from being written after a later one.
+func (q *queue) newEpoch() {
+	q.next.Epoch++
+	q.next.Sequence = 0
+}
+
+func (q *queue) abandonBatch() {
+	f := retriable("the record may or may not have been written: %s", q.cause.message)
+	f.unknown = true
+	q.failFirst(q.count, f)
+	q.uncertain = false
+	q.newEpoch()
+}
+
+func (q *queue) giveUp() {
+	if q.uncertain {
+		q.abandonBatch()
+	}
+	why := "earlier records took too long; send fewer at a time"
+	if q.cause != nil {
+		why = q.cause.message
+	}
+	q.failFirst(len(q.records), retriable("the record was not written: %s", why))
+}

@@ -1,0 +1,150 @@
+package restproxy
+
+import (
+	"maps"
+	"math"
+	"net/http"
+	"strconv"
+	"sync"
+	"time"
+
+	"chronik/actors/node/budget"
+)
+
+const (
+	// maxRecords is the most records of a request. A stream has no limit.
+	maxRecords = 50_000
+	// bodyCopies is the memory that a byte of a body takes on its way: decoded, in a batch, and in frames.
+	bodyCopies = 6
+	// recordMemory is what a record takes besides its bytes.
+	recordMemory = 512
+	// memoryStep is the unit in which a request takes memory.
+	memoryStep = 32 << 10
+	// maxWait is how long a request waits for memory, and for the end of a quota's pause.
+	maxWait = 5 * time.Second
+)
+
+// memory divides budget.RESTProxy among the requests.
+type memory struct {
+	limit int64
+	mu    sync.Mutex
+	pool  budget.Pool
+	freed chan struct{} // wakes the request that has waited longest
+}
+
+func (m *memory) wake() {
+	select {
+	case m.freed <- struct{}{}:
+	default:
+	}
+}
+
+// maxBody returns the size limit of a body after decompression, and of a record in a stream.
+func (m *memory) maxBody() int64 { return min(max(m.limit/4, 2<<20), 16<<20) }
+
+// exchange replaces a request's holding. It can grow to any size while the other requests leave room.
+func (m *memory) exchange(user string, held, wanted int64) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.pool.Add(user, -held)
+	if wanted <= held {
+		m.pool.Add(user, wanted)
+		m.wake()
+		return true
+	}
+	if m.pool.Overdraw(user, wanted, m.limit) {
+		return true
+	}
+	m.pool.Add(user, held)
+	return false
+}
+
+var errNoMemory = fail(http.StatusServiceUnavailable, "the proxy's memory is in use; try again, or %s", budget.Remedy)
+
+// hold sets the memory for the call's input. What charge has added stays.
+func (c *call) hold(input int64) *failure {
+	c.input = input
+	wanted := (c.input + c.charged + memoryStep - 1) / memoryStep * memoryStep
+	if wanted == c.held {
+		return nil
+	}
+	pause := 250 * time.Millisecond // in case a user without room has taken the signal
+	if c.held > 0 {
+		pause = 5 * time.Millisecond // others wait for what it has
+	}
+	began, woken := time.Now(), false
+	for !c.memory.exchange(c.user, c.held, wanted) {
+		if time.Since(began) >= maxWait {
+			return errNoMemory
+		}
+		select {
+		case <-c.memory.freed:
+			woken = true
+		case <-time.After(pause):
+		case <-c.r.Context().Done():
+			return errCanceled
+		}
+	}
+	c.held = wanted
+	if woken {
+		c.memory.wake() // there may be room for another
+	}
+	return nil
+}
+
+// charge adds memory that the size of the input does not show.
+func (c *call) charge(n int) *failure {
+	if c.charged+int64(n) > maxRecords*recordMemory+bodyCopies*c.memory.maxBody() {
+		return fail(http.StatusRequestEntityTooLarge, "the encoded records take too much memory; send fewer at a time")
+	}
+	c.charged += int64(n)
+	return c.hold(c.input)
+}
+
+// pauses has the users that a broker has throttled, and until when. Like a Kafka client, the proxy sends nothing for
+// them meanwhile. Otherwise each new request would escape the pause on another connection.
+type pauses struct {
+	mu    sync.Mutex
+	until map[string]time.Time
+}
+
+func (p *pauses) add(principal string, d time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now := time.Now()
+	if p.until == nil {
+		p.until = map[string]time.Time{}
+	}
+	maps.DeleteFunc(p.until, func(_ string, t time.Time) bool { return t.Before(now) })
+	if end := now.Add(d); end.After(p.until[principal]) {
+		p.until[principal] = end
+	}
+}
+
+func (p *pauses) left(principal string) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return max(time.Until(p.until[principal]), 0)
+}
+
+// awaitQuota waits until the caller's pause has ended, or refuses the call if that takes longer than limit.
+func (c *call) awaitQuota(limit time.Duration) *failure {
+	for began := time.Now(); ; {
+		left := c.pauses.left(c.caller.Subject.Principal)
+		if left == 0 {
+			return nil
+		}
+		if left > limit-time.Since(began) {
+			seconds := int(math.Ceil(left.Seconds()))
+			c.w.Header().Set("Retry-After", strconv.Itoa(seconds))
+			return fail(http.StatusTooManyRequests, "the user is over its quota; try again in %d s", seconds)
+		}
+		select {
+		case <-time.After(left):
+		case <-c.stopping:
+			return errStopping
+		case <-c.r.Context().Done():
+			return errCanceled
+		}
+	}
+}
