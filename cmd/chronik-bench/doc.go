@@ -27,6 +27,7 @@
 //	verify.go                            reading back what was acknowledged
 //	consume.go, fetchconn.go             the raw consumer
 //	client.go, endtoend.go               records with franz-go
+//	batches.go                           whole batches with franz-go, or over HTTP
 //	group.go, commit.go                  consumer groups with franz-go
 //	compare.go                           two brokers, alternating
 //	html.go                              the report

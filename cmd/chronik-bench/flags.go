@@ -35,6 +35,8 @@ type options struct {
 	warmUp, duration      time.Duration
 	pids                  []int
 	html                  string
+	records               int
+	url                   string
 	credentials           credentials.Credentials
 }
 
@@ -78,6 +80,9 @@ var (
 		&cli.IntFlag{Name: "consumers", Usage: "`N` consumers without a group, each reading all new records"},
 		&cli.BoolFlag{Name: "sync", Usage: "wait for each record's acknowledgement before sending the next"},
 		&cli.DurationFlag{Name: "linger", Value: 10 * time.Millisecond, Usage: "how long a batch waits for more records; 0 with --sync"}}
+	batchesFlags = []cli.Flag{connectionsFlag, &cli.IntFlag{Name: "record", Value: 200, Usage: "`BYTES` per record"},
+		&cli.IntFlag{Name: "records", Value: 100, Usage: "`N` records per batch"},
+		&cli.StringFlag{Name: "url", Usage: "post the batches to the REST proxy at `URL`"}}
 	commitFlags = []cli.Flag{rateFlag, &cli.IntFlag{Name: "groups", Value: 1, Usage: "`N` groups of one member"}}
 )
 
@@ -91,7 +96,8 @@ func parse(c *cli.Context) (options, error) {
 		batch: c.Int("batch"), record: c.Int("record"), keys: c.Int("keys"), codec: c.String("codec"), connections: c.Int("connections"), inFlight: c.Int("in-flight"),
 		acks: int16(c.Int("acks")), rate: c.Int("rate"), groups: c.Int("groups"), members: c.Int("members"), from: c.String("from"), verify: c.Bool("verify"),
 		producers: c.Int("producers"), consumers: c.Int("consumers"), sync: c.Bool("sync"), linger: c.Duration("linger"),
-		warmUp: c.Duration("warm-up"), duration: c.Duration("duration"), pids: numflag.Ints(c, "pid"), html: c.String("html")}
+		warmUp: c.Duration("warm-up"), duration: c.Duration("duration"), pids: numflag.Ints(c, "pid"), html: c.String("html"),
+		records: c.Int("records"), url: c.String("url")}
 	has := func(name string) bool {
 		return slices.ContainsFunc(c.Command.Flags, func(f cli.Flag) bool { return f.Names()[0] == name })
 	}
@@ -101,7 +107,7 @@ func parse(c *cli.Context) (options, error) {
 		upTo    int
 	}{{"rounds", o.rounds, 1, 1000}, {"partitions", o.partitions, 0, 100_000}, {"batch", o.batch, 64, 100 << 20}, {"record", o.record, 16, 100 << 20}, {"keys", o.keys, 0, 1 << 30},
 		{"connections", o.connections, 1, 100_000}, {"in-flight", o.inFlight, 1, 4096}, {"rate", o.rate, 0, 10_000_000}, {"groups", o.groups, 1, 10_000}, {"members", o.members, 1, 10_000},
-		{"producers", o.producers, 1, 10_000}, {"consumers", o.consumers, 0, 10_000}} {
+		{"producers", o.producers, 1, 10_000}, {"consumers", o.consumers, 0, 10_000}, {"records", o.records, 1, 50_000}} {
 		if has(n.name) && (n.v < n.from || n.v > n.upTo) {
 			return o, fmt.Errorf("--%s %d: must be between %d and %d", n.name, n.v, n.from, n.upTo)
 		}

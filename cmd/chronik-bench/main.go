@@ -47,6 +47,9 @@ chronik-bench group --groups 1 --members 8 --partitions 64`, groupFlags, groups}
 chronik-bench client --rate 2000 --consumers 20
 chronik-bench client --producers 200 --sync
 chronik-bench client --record 120 --codec zstd`, clientFlags, clients},
+	{"batches", "send batches of JSON records and wait for each, with franz-go or through a REST proxy",
+		`chronik-bench batches --partitions 16 --records 100 --record 200
+chronik-bench batches --url http://localhost:8082 --connections 32`, batchesFlags, batches},
 	{"commit", "commit offsets of all partitions in a loop; a commit counts as one record",
 		`chronik-bench commit --partitions 4 --groups 32`, commitFlags, commits},
 }

@@ -34,7 +34,7 @@ func benchRows() []experiment {
 		smallBatchRows(), clientsRow(), syncProducerRow(), openLoopRow(), consumeRow(), // these share a warm Kafka
 		neighboursRow(), replicaMoveRow(), uploadRow(), manyReadersRow(), oneReaderRow(), backupRateRow(),
 		tablesRow(), cloudRow(), singleActorsRow(), writeAmplificationRow(), diskThroughputRow(), manyPartitionsRow(),
-		startUpRow(), clusterRow(), replicatedClientsRow(), keyedRateRow(), slowPartitionsRow(), slowKafkaRow(),
+		restProxyRow(), startUpRow(), clusterRow(), replicatedClientsRow(), keyedRateRow(), slowPartitionsRow(), slowKafkaRow(),
 		tableBacklogRow(), linkCopyRow(), linkLagRow(), linkLimitsRow(), linkIdleRow()}
 }
 
