@@ -36,3 +36,23 @@ func TestBrokenRulesAreReportedOnce(t *testing.T) {
 	set(4, "", config.ClientRackSubnets, "10.0.0.0/8=nowhere")
 	expect(health.RackUnknown, `"nowhere"`)
 }
+
+func TestRestoreTopicUnderRules(t *testing.T) {
+	l := oldRecords(t)
+	l.recordRetention("604800000")
+	delete(l.c.Nodes[0].Settings.Kafka, "log.retention.hours")
+	l.restartAll()
+	l.expectOffsets("t")
+	l.c.Nodes[0].ask(t, message.CmdAlterConfigs, message.AlterConfigs{Resources: []message.AlterResource{{Type: 4,
+		Ops: []message.AlterConfig{{Key: config.RuleMaxRetention, Value: new("r.:1d")}, {Key: config.RuleValidation, Value: new("r.:value")}}}}})
+	l.await("the rules", func() bool { return len(l.newest().TopicRules()) == 2 })
+	r := message.BackupRequest{Op: message.BackupRestoreTopic, Topic: "t", As: "r.t"}
+	if task := l.runBackupTask(r); !strings.Contains(task.Error, config.RuleValidation) {
+		t.Errorf("without validation: %+v", task)
+	}
+	r.Configs = map[string]string{config.ValidateValues: "true"}
+	if task := l.runBackupTask(r); task.Error != "" {
+		t.Fatalf("with validation: %+v", task)
+	}
+	l.expectOffsets("r.t", 0, 1, 2)
+}

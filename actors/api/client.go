@@ -43,6 +43,8 @@ type Client struct {
 	Listener string
 	// DefaultListener is set if that is the one that --kafka-port refers to.
 	DefaultListener bool
+	// Proxied is set if the requests come from the REST proxy, and not from a socket.
+	Proxied bool
 	// Session is the state of the client's authentication.
 	Session *auth.Session
 	// Throttle has the connection's quotas.
@@ -58,7 +60,7 @@ type Client struct {
 	// recompressed is the client's part of Shared.recompressed. Replicas decrease it.
 	recompressed atomic.Int64
 	rack         clientRack
-	redirects    map[wal.GroupID]redirect // the last of each partition
+	redirects    map[wal.GroupID]redirect // each partition's last redirect
 	lag          lagTrend
 
 	gate      *gate.Gate

@@ -5,6 +5,7 @@ import (
 
 	"chronik/actors/node/racktraffic"
 	"chronik/protocol/config"
+	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
@@ -15,8 +16,8 @@ const redirectPause = 30 * time.Second
 
 // clientRack is the rack of a connection's client, with the counters of its traffic.
 type clientRack struct {
-	named          string         // by its last fetch
-	mapped         string         // by client.rack.subnets
+	named          string         // client.rack of the last fetch
+	mapped         string         // the rack of its address in client.rack.subnets
 	config         *config.Broker // from which the other fields were derived; nil if they are outdated
 	received, sent *racktraffic.Counter
 }
@@ -40,6 +41,9 @@ func (c *Client) currentRack() *clientRack {
 	}
 	r.config = cfg
 	r.mapped = cfg.ClientRacks.RackOf(c.Address())
+	if c.Proxied {
+		return r
+	}
 	counted := r.mapped
 	if counted == "" && c.Node.View.Image().HasRack(r.named) { // a client cannot add label values of its own
 		counted = r.named
@@ -61,6 +65,8 @@ func (f *fetchCall) readRack() string {
 		return ""
 	case f.req.Rack != "":
 		return f.req.Rack
+	case replicaID(f.req) == extension.Undelayed: // a cluster link, which reads only from leaders
+		return ""
 	case f.req.MinBytes <= 0 || f.req.MaxWaitMillis <= 0:
 		// A fetch that never waits is a single read by a tool, which may take an empty response for the end of the log.
 		return ""

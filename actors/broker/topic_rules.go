@@ -2,8 +2,6 @@ package broker
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 
 	"chronik/actors"
 	"chronik/actors/cluster"
@@ -54,10 +52,10 @@ func brokenRules(im *cluster.Image, cfg *config.Broker) (out []health.Condition)
 			out = append(out, health.Condition{Subject: r.String(), Problem: problem}.Advise("delete unused topics, or raise the limit"))
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(im.Topics)) {
-		if problem := brokenBy(im.Topics[name], rules, cfg); problem != "" {
+	for name, t := range im.Topics {
+		if problem := brokenBy(t, rules, cfg); problem != "" {
 			advice := "change the topic or the rule"
-			if im.Topics[name].Mirror.Copying() {
+			if t.Mirror.Copying() {
 				advice = "change the topic at the source of its link, or change the rule"
 			}
 			out = append(out, health.Condition{Subject: name, Problem: problem}.Advise("%s", advice))

@@ -272,7 +272,7 @@ func (d *decider) newTopic(t *message.CreateTopic, ps []*cluster.Partition) mess
 		err = d.admitRestoredTable(t)
 	}
 	if err == nil && !t.Internal {
-		err = d.admitNewTopic(t.Name, t.Configs, ps)
+		err = d.admitNewTopic(t, ps)
 	}
 	if err != nil {
 		return message.TopicResult{Name: t.Name, Code: kerror.PolicyViolation, Message: err.Error(),

@@ -5,6 +5,7 @@ import (
 	"maps"
 
 	"chronik/actors/cluster"
+	"chronik/actors/message"
 	"chronik/protocol/config"
 )
 
@@ -64,19 +65,25 @@ func (c *ruleChecker) reservePartitions(topic string, count int) error {
 	return nil
 }
 
-// admitNewTopic applies the rules to a topic that is about to be created.
-func (d *decider) admitNewTopic(name string, configs map[string]string, ps []*cluster.Partition) error {
-	if err := d.rules().checkChange(name, nil, cluster.LayoutOf(ps, configs, d.broker)); err != nil {
+// admitNewTopic applies the rules to a topic that is about to be created. A mirror counts as an existing topic:
+// refusing it would leave its source without a standby.
+func (d *decider) admitNewTopic(t *message.CreateTopic, ps []*cluster.Partition) error {
+	if t.Mirror != nil {
+		return nil
+	}
+	layout := cluster.LayoutOf(ps, t.Configs, d.broker)
+	if t.Seed != nil { // the longest retention might delete the restored records at once
+		layout.Config = &config.Topic{Delete: true, Validation: layout.Config.Validation}
+	}
+	if err := d.rules().checkChange(t.Name, nil, layout); err != nil {
 		return err
 	}
-	return d.rules().reservePartitions(name, len(ps))
+	return d.rules().reservePartitions(t.Name, len(ps))
 }
 
-// admitGrowth applies the rules to partitions that are about to be added. A mirror follows its source regardless, since
-// it would lack records otherwise.
+// admitGrowth applies the rules to partitions that are about to be added. A mirror follows its source regardless.
 func (d *decider) admitGrowth(t *cluster.Topic, added []*cluster.Partition) error {
 	if t.Mirror.ReadOnly() {
-		clear(d.rules().partitions)
 		return nil
 	}
 	old := cluster.LayoutOf(t.Partitions, t.Configs, d.broker)

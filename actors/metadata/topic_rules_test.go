@@ -160,7 +160,7 @@ func TestMirrorFollowsItsSourceDespiteRules(t *testing.T) {
 		t.Errorf("an existing mirror: %+v", r)
 	}
 	source.Name, source.ID[0] = "u", 2
-	if r := d.follow(d.im.Links["l"], &source, false); r.Code != kerror.PolicyViolation {
+	if r := d.follow(d.im.Links["l"], &source, false); r.Code != kerror.None {
 		t.Errorf("a new mirror: %+v", r)
 	}
 }

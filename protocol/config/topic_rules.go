@@ -25,6 +25,12 @@ const maxRules = 1000
 // allTopics is the prefix that covers every topic.
 const allTopics = "*"
 
+// The indexes of Validation.Checked.
+const keyIndex, valueIndex = 0, 1
+
+// The Excess of a topic whose validation is off, and of one that only reports.
+const notValidated, notEnforced = 2, 1
+
 var topicPrefix = regexp.MustCompile(`^([\w.-]{1,249}|\*)$`)
 
 // ruleRows set no field of Broker: the metadata leader reads them from its newest image, with ParseTopicRules.
@@ -80,7 +86,7 @@ func parseRule(name, entry string) (r TopicRule, ok bool) {
 func parseRuleLimit(name, text string) (limit int64, ok bool) {
 	switch name {
 	case RuleValidation:
-		limit, ok = map[string]int64{"key": 0, "value": 1}[text]
+		limit, ok = map[string]int64{"key": keyIndex, "value": valueIndex}[text]
 		return limit, ok
 	case RuleMaxRetention:
 		text, _ = Plain("retention.ms", text) // "" after an error
@@ -127,9 +133,9 @@ func (r TopicRule) Excess(t TopicLayout) int64 {
 	case RuleValidation:
 		switch v := t.Config.Validation; {
 		case !v.Checked[r.limit]:
-			return 2
+			return notValidated
 		case v.ReportOnly:
-			return 1
+			return notEnforced
 		}
 	}
 	return 0

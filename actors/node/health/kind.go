@@ -138,7 +138,7 @@ var kinds = [kindCount]KindInfo{
 	PrefixFenced:      {"prefix_fenced", "object-store", Critical, "Another copy of the cluster owns the prefix."},
 	ObjectUnreadable:  {"object_unreadable", "object-store", Critical, "A tiered object is corrupt or missing."},
 	ObjectMissing:     {"object_missing", "object-store", Critical, "The store lacks tiered objects that a partition names."},
-	CredentialsStale:  {"credentials_stale", "object-store", Warning, "The object store's credentials cannot be renewed; the previous ones are still in use."},
+	CredentialsStale:  {"credentials_stale", "object-store", Warning, "The object store's credentials still work, but cannot be renewed or expire soon."},
 	ObjectUnexplained: {"object_unexplained", "object-store", Warning, "Objects that the cluster cannot explain are kept."},
 	UploadFailing:     {"upload_failing", "object-store", Warning, "Segments cannot be uploaded, and stay on disk."},
 	SweepBlocked:      {"sweep_blocked", "object-store", Warning, "Expired objects cannot be deleted."},

@@ -19,7 +19,8 @@ var (
 type azureAccount struct {
 	name     string
 	endpoint *url.URL // of the blob service; it has no secret
-	key, sas string   // the key comes first; both may be ""
+	key, sas string   // the key is preferred; both may be ""
+	suffix   string   // of the cloud's host names
 	origin   string   // the variable that has the key or the SAS token
 }
 
@@ -48,8 +49,9 @@ func azureAccountOf(getenv func(string) string) (a azureAccount, _ error) {
 		return a, errors.New("missing or invalid name of the storage account; set AZURE_STORAGE_ACCOUNT, or AccountName in " +
 			"AZURE_STORAGE_CONNECTION_STRING, to 3 to 24 lowercase letters and digits")
 	}
+	a.suffix = cmp.Or(fields["endpointsuffix"], azureSuffix)
 	if endpoint == "" {
-		endpoint = cmp.Or(fields["defaultendpointsprotocol"], "https") + "://" + a.name + ".blob." + cmp.Or(fields["endpointsuffix"], azureSuffix)
+		endpoint = cmp.Or(fields["defaultendpointsprotocol"], "https") + "://" + a.name + ".blob." + a.suffix
 	}
 	a.endpoint, err = parseBlobEndpoint(endpoint, a.name)
 	return a, err
@@ -107,5 +109,5 @@ func (a azureAccount) dataLakeHost() string {
 	if strings.HasPrefix(host, a.name+".") && strings.Contains(host, ".blob.") {
 		return strings.Replace(host, ".blob.", ".dfs.", 1)
 	}
-	return a.name + ".dfs." + azureSuffix
+	return a.name + ".dfs." + a.suffix
 }

@@ -138,7 +138,9 @@ func (c *azureCredentials) GetToken(ctx context.Context, options policy.TokenReq
 	token, err := c.identity.GetToken(ctx, options)
 	if err != nil {
 		refusal := c.explain(err)
-		c.stale.Store(refusal)
+		if !errors.Is(ctx.Err(), context.Canceled) { // a caller that gives up says nothing about the token service
+			c.stale.Store(refusal)
+		}
 		return token, refusal
 	}
 	c.remember(token.Token)

@@ -24,7 +24,7 @@ const (
 	hashPiece = 256 << 10
 )
 
-// partBuffers has those of partSize.
+// partBuffers has buffers of partSize bytes.
 var partBuffers = sync.Pool{New: func() any { return new([partSize]byte) }}
 
 // part is the body of one request.

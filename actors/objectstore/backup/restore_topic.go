@@ -128,6 +128,8 @@ func (x *topicRestore) create(topic *message.CreateTopic, validateOnly bool, the
 		switch {
 		case m.Reason != kerror.None || json.Unmarshal(m.Body, &results) != nil || len(results.Topics) != 1:
 			x.fail(fmt.Errorf("the topic may not have been created: %v %s", m.Reason, m.Message))
+		case validateOnly && results.Topics[0].Code == kerror.PolicyViolation:
+			then(kafka.TopicID{}) // topic rules can judge only the real partitions and configs
 		case results.Topics[0].Code != kerror.None:
 			x.fail(errors.New(results.Topics[0].Message))
 		default:

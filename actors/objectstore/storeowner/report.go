@@ -182,9 +182,9 @@ func (r *reporter) reportRenewal(err error) {
 		return
 	}
 	problem, advice := objectstore.SplitAdvice(err, "")
-	c := health.Condition{Problem: "using the previous credentials while they last: " + problem, Advice: advice}
+	c := health.Condition{Problem: "the object store's credentials need renewal: " + problem, Advice: advice}
 	if conditions.Raise(health.CredentialsStale, c) {
-		r.node.Env.Log.Warn("cannot renew object store credentials; will retry", "error", err)
+		r.node.Env.Log.Warn("object store credentials need renewal", "error", err)
 	}
 }
 
