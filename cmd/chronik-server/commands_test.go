@@ -196,7 +196,8 @@ func TestExamplesPrintOneDocument(t *testing.T) {
 	writeFiles(t, map[string]string{"cluster.yaml": "topics: [{name: other}]"})
 	setup := map[string]string{"schema": "schema register orders-value order.avsc",
 		"group": "group reset billing --to-end --topic orders --yes", "backup": "backup create",
-		"user": "user create alice", "acl": "acl add --principal User:alice --operation read --topic orders"}
+		"user": "user create alice", "acl": "acl add --principal User:alice --operation read --topic orders",
+		"user group remove": "user group add payments bob"}
 	instead := map[string]string{"cluster transfer-leader": "orders-0 1", "cluster voter add": "1",
 		"group setup-retries": "jobs", "group dead-letters": "jobs --dead-letter-topic orders",
 		"cluster set-replication-factor": "orders 1",
@@ -215,7 +216,7 @@ func TestExamplesPrintOneDocument(t *testing.T) {
 			line += " --yes"
 		}
 		server := serverOption(c, startNode(t))
-		for _, step := range []string{"topic create orders", cmp.Or(setup[strings.Fields(path)[0]], "topic list")} {
+		for _, step := range []string{"topic create orders", cmp.Or(setup[path], setup[strings.Fields(path)[0]], "topic list")} {
 			if _, err := runLine(commands(), step, server); err != nil {
 				t.Fatalf("%s: %v", step, err)
 			}

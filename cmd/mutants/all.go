@@ -32,4 +32,5 @@ var mutants = slices.Concat(
 	storageMutants,
 	tieringMutants,
 	topicRuleMutants,
+	userGroupMutants,
 )

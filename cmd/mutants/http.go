@@ -12,7 +12,7 @@ var (
 // httpMutants open the HTTP port to strangers.
 var httpMutants = []mutant{
 	{"HTTP", "a wrong password logs in", "actors/access/auth/http.go",
-		`return "", o.Err`, "return o.User, nil", httpLoginTests},
+		`return "", claim, o.Err`, "return o.User, claim, nil", httpLoginTests},
 	{"HTTP", "--metrics-auth has no effect", httpGuard,
 		"metrics && !n.Settings.MetricsAuth", "metrics", httpLoginTests},
 	{"HTTP", "a user who may read metrics may inject faults", httpGuard,

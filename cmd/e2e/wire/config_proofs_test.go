@@ -119,6 +119,7 @@ var otherTests = map[string]proof{
 	"client.rack.subnets":                                {elsewhere: "cmd/e2e/wire.TestSubnetsChooseTheReplica"},
 	"retention.bytes":                                    {elsewhere: "cmd/e2e/wire.TestTopicConfigs"},
 	"retention.ms":                                       {elsewhere: "cmd/e2e/wire.TestTopicConfigs"},
+	"sasl.oauthbearer.groups.claim.name":                 {elsewhere: "cmd/e2e/security.TestGroupsFromTokens"},
 	"segment.jitter.ms":                                  {elsewhere: "actors/replica/simtest.TestRollJitter"},
 	"super.users":                                        {elsewhere: "actors/inprocess.TestAuditLog"},
 	"transaction.state.log.replication.factor":           {elsewhere: "cmd/e2e/wire.TestConfigs"}, // with the number of partitions
