@@ -48,11 +48,13 @@ func TestConsoleBrowsing(t *testing.T) {
 	b.sees("Read-only")
 	for page, shown := range map[string]string{"/topics": "events", "/topic?name=events": "tombstone",
 		"/topic?name=events&tab=configs": "cleanup.policy", "/group?id=share": "Lag in records",
-		"/node?id=1&q=log.retention": "log.retention.ms", "/subjects": "No subjects"} {
+		"/node?id=1&q=log.retention": "log.retention.ms", "/subjects": "No subjects",
+		"/group?id=share&tab=retries": "no dead-letter topic", "/group?id=share&tab=configs": "share.retry.backoff.ms",
+		"/access?tab=groups": "No members"} {
 		b.open(page)
 		b.sees(shown)
 		b.until(`![...top.querySelectorAll('button:not(th *)')]
-			.some(e => /Create|Add|Delete|Produce|Edit|Reset|Register|Configure/.test(e.innerText))`)
+			.some(e => /Create|Add|Delete|Produce|Edit|Reset|Register|Configure|Set up/.test(e.innerText))`)
 	}
 
 	ca := pki.NewCA(t)

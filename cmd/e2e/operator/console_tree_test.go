@@ -144,7 +144,7 @@ func (b *browser) followBackups(c e2e.CommandLine, store string) {
 		b.t.Fatalf("packs: %v, %v", packs, err)
 	}
 	c.Must(os.Remove(packs[0]))
-	c.Fails(1, "backup verify", "missing")
+	c.Fails(1, "missing or corrupt", "backup verify")
 	b.do(chromedp.Reload())
 	b.sees("failed", "missing or corrupt objects", "Not known")
 	b.lacks(" ago")

@@ -16,7 +16,7 @@ function matrix(title, routes, complete) {
   const racks = side => [...new Set(routes.map(r => r[side]))].sort((a, b) => (a === unknownRack) - (b === unknownRack) || a.localeCompare(b));
   const cell = (from, to) => {
     const t = total(routes.filter(r => r.from === from && r.to === to), complete);
-    return h(`div.flow.${t.bytes === 0 ? '' : placeOf(from, to)}`, h('div', rate(t.rate)), muted(bytes(t.bytes)));
+    return h(`div.flow.${t.bytes > 0 ? placeOf(from, to) : ''}`, h('div', rate(t.rate)), muted(bytes(t.bytes)));
   };
   return h('div', h('h3', title), table([['From ↓ to →', from => from], ...racks('to').map(to => [to, from => cell(from, to), 'number'])],
     racks('from'), complete ? 'No traffic yet.' : 'None on the nodes that answered.'));
