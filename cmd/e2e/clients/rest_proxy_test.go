@@ -10,6 +10,8 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,8 +19,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/go-jose/go-jose/v4"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"chronik/actors/actortest/pki"
 	"chronik/actors/actortest/suite"
 	"chronik/cmd/e2e"
 	"chronik/protocol/config"
@@ -288,6 +292,23 @@ func TestRESTProxyIsOptIn(t *testing.T) {
 	}
 }
 
+// TestRESTProxyStreamEndsWithItsLogin secures the cluster under an anonymous stream.
+func TestRESTProxyStreamEndsWithItsLogin(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
+	n := e2e.StartStandalone(t, "--rest-proxy")
+	c := restAt(t, n)
+	send, report := c.stream("t", "{}")
+	c.inOrder(report(), `"error_code":200`)
+	s := &e2e.Securing{T: t, Dir: filepath.Join(t.TempDir(), "secure"), Servers: n.Addr}
+	s.Succeeds("")
+	s.Succeeds("", "--finish")
+	send("{}")
+	c.inOrder(report(), "40101")
+	c.url = strings.Replace(c.url, "//", "//"+url.UserPassword("admin", s.Read("admin.password")).String()+"@", 1)
+	c.post("/topics/t", restJSON, restOne, "200 ", `"offset":1,`)
+}
+
 // TestRESTProxyFailover kills a leader under load, and then the quorum.
 func TestRESTProxyFailover(t *testing.T) {
 	suite.Require(t, suite.Integration)
@@ -336,16 +357,35 @@ func TestRESTProxyFailover(t *testing.T) {
 	c.post("/topics/t", restJSON, restOne, "503 ", "50003", `"outcome"`)
 }
 
+// restToken returns a file with a signing key, and a token of a member of the group "writers".
+func restToken(t *testing.T) (keys, token string) {
+	must := e2e.CommandLine{T: t}.Must
+	key := jose.JSONWebKey{Key: pki.NewCA(t).Key, KeyID: "k", Algorithm: string(jose.ES256)}
+	set, err := json.Marshal(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{key.Public()}})
+	must(err)
+	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.ES256, Key: key}, nil)
+	must(err)
+	now := time.Now().Unix()
+	signed, err := signer.Sign(fmt.Appendf(nil, `{"sub":"job","aud":"kafka","iss":"test","groups":["writers"],"iat":%d,"exp":%d}`, now, now+3600))
+	must(err)
+	token, err = signed.CompactSerialize()
+	must(err)
+	return pki.File(t, set), token
+}
+
 // TestRESTProxyAccess writes through a node that does not lead the partitions.
 func TestRESTProxyAccess(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
 	cluster := e2e.NewCluster(t, 3, "--rest-proxy")
+	keys, token := restToken(t)
 	for i, port := range e2e.FreePorts(t, 3) {
 		n := cluster.Nodes[i]
 		n.Args = append([]string{"--config", e2e.ConfigFile(t, "authorizer.class.name="+config.StandardAuthorizer,
 			"super.users=User:ANONYMOUS", fmt.Sprint("listeners=PLAINTEXT://:1,SASL_PLAINTEXT://127.0.0.1:", port),
-			"sasl.enabled.mechanisms=PLAIN", `listener.name.sasl_plaintext.plain.sasl.jaas.config=PlainLoginModule required `+
+			"sasl.oauthbearer.jwks.endpoint.url=file://"+keys, "sasl.oauthbearer.groups.claim.name=groups",
+			"sasl.oauthbearer.expected.audience=kafka", "sasl.oauthbearer.expected.issuer=test",
+			"sasl.enabled.mechanisms=PLAIN,OAUTHBEARER", `listener.name.sasl_plaintext.plain.sasl.jaas.config=PlainLoginModule required `+
 				`user_app="pw" user_slow="pw";`)}, n.Args...)
 		n.Launch(t)
 	}
@@ -359,6 +399,7 @@ func TestRESTProxyAccess(t *testing.T) {
 	cli.Run("quota set --user slow producer_byte_rate=1000")
 	cli.Run("acl add --principal User:slow --operation write --topic t")
 	cli.Run("acl add --principal User:app --operation write --topic t --host 127.0.0.2")
+	cli.Run("acl add --principal Group:writers --operation write --topic t")
 	proxy := cluster.Follower(t, "t", 0)
 	as := func(login, from string) restCaller {
 		dialer := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}
@@ -377,6 +418,7 @@ func TestRESTProxyAccess(t *testing.T) {
 		})
 	}
 	await(app, "200")
+	await(as("", "127.0.0.1").with("Authorization", "Bearer "+token), "200")
 	as("app:pw@", "127.0.0.1").post("/topics/t", restJSON, restOne, "403 ", "40301")
 	as("app:wrong@", "127.0.0.2").post("/topics/t", restJSON, restOne, "401 ", "40101")
 	as("", "127.0.0.2").post("/topics/t", restJSON, restOne, "401 ")
