@@ -6,6 +6,7 @@ import "slices"
 var mutants = slices.Concat(
 	coreMutants,
 	callMutants,
+	consoleMutants,
 	deadLetterMutants, resendMutants,
 	teamMutants,
 	decisionMutants,
