@@ -33,5 +33,6 @@ var mutants = slices.Concat(
 	storageMutants,
 	tieringMutants,
 	topicRuleMutants,
+	restProxyMutants,
 	userGroupMutants,
 )

@@ -87,6 +87,11 @@ var catalog = []section{
 		{"chronik_validation_failed_records_total", Counter, "mode, cause", "Produced records that did not pass schema validation."},
 		{"chronik_validation_queued_batches_total", Counter, "", "Batches that needed more than a check of cached ids."},
 	}},
+	{"REST proxy", []family{
+		{"chronik_rest_proxy_records_total", Counter, "outcome", "Records that got a result: durable, refused or unknown."},
+		{"chronik_rest_proxy_refusals_total", Counter, "status", "Requests of admitted users that were refused as a whole."},
+		{"chronik_rest_proxy_memory_bytes", Gauge, "", "Memory reserved for the requests under way."},
+	}},
 	{"Records and topics", []family{
 		{"chronik_records_received_total", Counter, "", "Records in produced batches that passed validation."},
 		{"chronik_records_sent_total", Counter, "", "Records sent in fetch responses."},
