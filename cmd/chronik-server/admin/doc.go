@@ -16,7 +16,8 @@
 //	reset.go        planning and applying an offset reset
 //	retries.go      setting up a share group's retries and dead-letter topic
 //	dead_letters.go listing dead letters, through log_reader.go; resend.go sends them again, resend_ledger.go notes which
-//	transaction.go  list, describe and abort transactions; find hanging ones
+//	transaction.go  list, describe and abort transactions; find hanging ones; transaction_open.go lists open ones
+//	safeguards.go   whether a node is secured, and what it reports of backups
 //	seeds.go        which cluster the bootstrap servers and advertised addresses lead to
 //	cluster.go      View: nodes, replicas and the metadata quorum
 //	reassign.go     reassignments and elections
