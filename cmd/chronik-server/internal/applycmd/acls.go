@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -81,6 +82,10 @@ func checkACL(a acl.ACL) error {
 	return cmp.Or(admin.CheckNewACL(a), admin.CheckOperation(a.Operation, a.Resource))
 }
 
+func namesGroup(grants []grant) bool {
+	return slices.ContainsFunc(grants, func(g grant) bool { return acl.IsGroup(g.Principal) })
+}
+
 func listACLs(r *command.Run) ([]acl.ACL, error) {
 	return command.Query(r, func(ctx context.Context) ([]acl.ACL, error) {
 		return r.Client.ACLs(ctx, acl.Filter{Resource: acl.AnyResource, Pattern: acl.AnyPattern, Operation: acl.AnyOperation,
@@ -134,7 +139,7 @@ func (p *plan) access() {
 	if p.unreadable(err, "ACLs", "", 0) {
 		return
 	}
-	p.noteIdleTeams()
+	p.noteIdleGroups()
 	have := (*acl.Set)(nil).With(all...)
 	add, remove, lines := p.diffACLs(have)
 	if len(add)+len(remove)+members.size() == 0 {
@@ -144,16 +149,50 @@ func (p *plan) access() {
 	if p.unreadable(err, "ACLs", "", 0) {
 		return
 	}
+	p.planAccess(me, have, add, remove, lines, members)
+}
+
+// planAccess orders the steps so that no failure allows what neither the cluster nor the file does:
+//  1. new ACLs
+//  2. joins, and leaves of groups without a Deny
+//  3. the new Allows that step 2 limits
+//  4. removals of ACLs
+//  5. joins of groups that have lost an Allow, and the other leaves
+//
+// A group with both Allows and Denies may have no such order, so its Denies take precedence.
+func (p *plan) planAccess(me *caller, have *acl.Set, add, remove []acl.ACL, lines map[acl.ACL]int, members *memberDiff) {
+	wanted := groupACLsOf(slices.Collect(maps.Keys(lines)))
+	replaced := func(a acl.ACL) bool { return a.Permission == acl.Deny && !acl.IsGroup(a.Principal) && wanted.limit(a) }
+	if slices.ContainsFunc(remove, replaced) {
+		p.requireGroups(members)
+	}
 	held := me.holdBack(have, add, remove)
 	isHeld := func(a acl.ACL) bool { return held[a] != "" }
 	added := have.With(slices.DeleteFunc(slices.Clone(add), isHeld)...)
 	next := added.Without(slices.DeleteFunc(slices.Clone(remove), isHeld)...)
-	w := &aclWriter{r: p.r, additions: map[bool][]acl.ACL{}, addErrs: map[bool]error{}}
-	newDenies := p.addACLs(w, add, lines, held)
-	restricting := p.planMembers(members, me.holdMembers(members, have, added, next), have.With(add...), newDenies)
-	// The ACLs are removed together, and one may be a Deny that a group now replaces.
-	if !slices.ContainsFunc(remove, func(a acl.ACL) bool { return a.Permission == acl.Deny }) {
-		restricting = nil
+	heldMembers, groups := me.holdMembers(members, have, added, next), groupACLsOf(slices.Concat(have.All(), add))
+	shrinks := map[string]bool{}
+	for _, m := range members.leave {
+		shrinks[acl.GroupPrefix+m.Group] = true
+	}
+	deniesPending := members.unusable != nil || slices.ContainsFunc(members.join, groups.restricts)
+	lost := groupACLsOf(remove)
+	lateJoins, earlyJoins := partition(members.join, func(m acl.Member) bool { return lost.grants(m) && !groups.restricts(m) })
+	late, early := partition(add, func(a acl.ACL) bool {
+		// On an open resource an Allow grants nothing new, and the caller may need it along with the Denies.
+		widens := a.Permission == acl.Allow && !isOpen(me.policies, have, a)
+		awaitsDeny := deniesPending && groups.limit(a)
+		return widens && (awaitsDeny || shrinks[a.Principal])
+	})
+	w := &aclWriter{r: p.r}
+	newDenies := p.addACLs(w, early, lines, held, nil)
+	memberSteps := slices.Concat(members.unusable, p.join(members, earlyJoins, heldMembers, groups, newDenies),
+		p.leave(members, heldMembers, groups, 0, nil))
+	steps := slices.Concat(newDenies, memberSteps)
+	p.addACLs(w, late, lines, held, steps)
+	removalNeeds, first := memberSteps, len(p.Changes)
+	if len(late) > 0 { // the caller may depend on one of them
+		removalNeeds = steps
 	}
 	for _, a := range remove {
 		switch {
@@ -165,21 +204,38 @@ func (p *plan) access() {
 			w.removals = append(w.removals, acl.Filter{Resource: a.Resource, Pattern: a.Pattern, Name: &a.Name,
 				Principal: &a.Principal, Host: &a.Host, Operation: a.Operation, Permission: a.Permission})
 			c := p.remove("ACL", a.String(), w.remove)
-			c.needs = restricting
+			c.needs = removalNeeds
 			if isOpen(me.policies, next, a) {
 				c.Warnings = []string{"its resource has no ACL left, so allow.everyone.if.no.acl.found=true opens it to everyone"}
 			}
 		}
 	}
+	steps = slices.Concat(steps, p.Changes[first:])
+	p.join(members, lateJoins, heldMembers, groups, steps)
+	steps = slices.Concat(steps, p.leave(members, heldMembers, groups, 1, steps))
+	p.leave(members, heldMembers, groups, 2, steps)
 }
 
-// addACLs plans additions, and returns those of Denies by principal.
-func (p *plan) addACLs(w *aclWriter, add []acl.ACL, lines map[acl.ACL]int, held map[acl.ACL]string) (denies map[string][]*change) {
-	denies = map[string][]*change{}
+func partition[T any](all []T, selects func(T) bool) (selected, others []T) {
+	for _, x := range all {
+		if selects(x) {
+			selected = append(selected, x)
+		} else {
+			others = append(others, x)
+		}
+	}
+	return selected, others
+}
+
+// addACLs plans additions that are made together, and returns those of Denies.
+func (p *plan) addACLs(w *aclWriter, add []acl.ACL, lines map[acl.ACL]int, held map[acl.ACL]string, needs []*change) (denies []*change) {
+	batches := map[bool]*aclBatch{false: {}, true: {}} // by whether they are the cluster's
 	// Denies go first, so that an Allow knows whether they are in force.
 	slices.SortStableFunc(add, func(a, b acl.ACL) int { return cmp.Compare(a.Permission, b.Permission) })
 	for _, a := range add {
-		c := p.add("create", "ACL", a.String(), lines[a], func(context.Context) error { return w.add(a) })
+		batch := batches[a.Resource == acl.Cluster]
+		c := p.add("create", "ACL", a.String(), lines[a], func(context.Context) error { return w.add(batch, a) })
+		c.needs = needs
 		if warning := acl.PrincipalWarning(a.Principal); warning != "" {
 			c.Warnings = []string{warning}
 		}
@@ -187,10 +243,10 @@ func (p *plan) addACLs(w *aclWriter, add []acl.ACL, lines map[acl.ACL]int, held 
 		if held[a] != "" {
 			c.fail("%s", held[a])
 		} else {
-			w.additions[a.Resource == acl.Cluster] = append(w.additions[a.Resource == acl.Cluster], a)
+			batch.acls = append(batch.acls, a)
 		}
 		if a.Permission == acl.Deny {
-			denies[a.Principal] = append(denies[a.Principal], c)
+			denies = append(denies, c)
 		}
 	}
 	return denies
@@ -208,24 +264,25 @@ func isOpen(policies []acl.Policy, set *acl.Set, a acl.ACL) bool {
 // aclWriter adds ACLs together, and then removes the others together, since only those states are known to keep the
 // caller's access. The cluster's ACLs get a request of their own, which is too short for AddACLs to split.
 type aclWriter struct {
-	r         *command.Run
-	additions map[bool][]acl.ACL // by whether they are the cluster's
-	removals  []acl.Filter
+	r        *command.Run
+	removals []acl.Filter
 
-	addErrs   map[bool]error
 	missing   []acl.ACL // the additions that have failed
 	removing  sync.Once
 	removeErr error
 }
 
-// add returns the outcome for one of the additions. If they have failed together, it tries that one alone.
-func (w *aclWriter) add(a acl.ACL) error {
-	onCluster := a.Resource == acl.Cluster
-	err, sent := w.addErrs[onCluster]
-	if !sent {
-		err = w.r.Client.AddACLs(w.r.Ctx, w.additions[onCluster], w.r.Timeout)
-		w.addErrs[onCluster] = err
-	}
+// aclBatch has ACLs that are added together.
+type aclBatch struct {
+	acls   []acl.ACL
+	adding sync.Once
+	err    error
+}
+
+// add returns the outcome for one ACL of a batch. If they have failed together, it tries that one alone.
+func (w *aclWriter) add(b *aclBatch, a acl.ACL) error {
+	b.adding.Do(func() { b.err = w.r.Client.AddACLs(w.r.Ctx, b.acls, w.r.Timeout) })
+	onCluster, err := a.Resource == acl.Cluster, b.err
 	_, refused := errors.AsType[*kerr.Error](err)
 	if refused && !onCluster && !slices.ContainsFunc(w.missing, func(deny acl.ACL) bool { return limits(deny, a) }) {
 		err = w.r.Client.AddACLs(w.r.Ctx, []acl.ACL{a}, w.r.Timeout)

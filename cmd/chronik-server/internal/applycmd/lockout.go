@@ -18,7 +18,7 @@ import (
 )
 
 // caller is what a client can know about its own access. Kafka tells nobody their principal, and the address may change, so
-// it has all that are possible. The policies have its groups.
+// it has all that are possible. Each policy includes the caller's groups.
 type caller struct {
 	policies   []acl.Policy
 	principals []string

@@ -1,6 +1,7 @@
 package applycmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,20 +46,33 @@ func memberName(m acl.Member) string { return fmt.Sprintf("%q of user group %q",
 type memberDiff struct {
 	join, leave []acl.Member
 	lines       map[acl.Member]int
+	// unusable has the failed item if the file relies on groups that the cluster lacks, or that cannot be read.
+	unusable []*change
 }
 
 func (d *memberDiff) size() int { return len(d.join) + len(d.leave) }
 
+// requireGroups adds a failed item, once, unless the cluster has groups of users.
+func (p *plan) requireGroups(d *memberDiff) {
+	now, err := p.userGroups()
+	if err == nil && !now.Supported {
+		err = errors.New(groupsUnsupported)
+	}
+	if d.unusable == nil && p.unreadable(err, "user groups", "", 0) {
+		d.unusable = []*change{p.Changes[len(p.Changes)-1]}
+	}
+}
+
 func (p *plan) diffMembers() *memberDiff {
 	d := &memberDiff{lines: map[acl.Member]int{}}
-	if p.file.UserGroups == nil {
+	if p.file.UserGroups == nil && len(p.file.Teams) == 0 {
 		return d
 	}
 	now, err := p.userGroups()
-	if err == nil && !now.Supported && len(p.file.UserGroups) > 0 {
-		err = errors.New(groupsUnsupported)
+	if err != nil || len(p.file.UserGroups)+len(p.file.Teams) > 0 {
+		p.requireGroups(d)
 	}
-	if p.unreadable(err, "user groups", "", 0) {
+	if p.file.UserGroups == nil || d.unusable != nil {
 		return d
 	}
 	for _, g := range p.file.UserGroups {
@@ -75,48 +89,95 @@ func (p *plan) diffMembers() *memberDiff {
 	return d
 }
 
-// planMembers plans the changes of members, between the additions and the removals of ACLs. No failure may allow more than
-// the file says: a user joins a group only once its new Denies are in force, and leaves one that has a Deny only once all
-// new Denies and the user's new groups are. It returns the joins of groups that have a Deny.
-func (p *plan) planMembers(d *memberDiff, held map[acl.Member]string, all *acl.Set, newDenies map[string][]*change) (restricting []*change) {
-	denied := map[string]bool{}
-	for _, a := range all.All() {
-		denied[a.Principal] = denied[a.Principal] || a.Permission == acl.Deny
+// groupACLs says which groups have an Allow, and which a Deny, by principal.
+type groupACLs struct {
+	allows, denies map[string]bool
+	denyACLs       []acl.ACL
+}
+
+func groupACLsOf(acls []acl.ACL) groupACLs {
+	g := groupACLs{allows: map[string]bool{}, denies: map[string]bool{}}
+	for _, a := range acls {
+		switch {
+		case !acl.IsGroup(a.Principal):
+		case a.Permission == acl.Deny:
+			g.denies[a.Principal], g.denyACLs = true, append(g.denyACLs, a)
+		default:
+			g.allows[a.Principal] = true
+		}
 	}
-	joins := map[string][]*change{}
-	for _, m := range d.join {
+	return g
+}
+
+func (g groupACLs) restricts(m acl.Member) bool { return g.denies[acl.GroupPrefix+m.Group] }
+func (g groupACLs) grants(m acl.Member) bool    { return g.allows[acl.GroupPrefix+m.Group] }
+
+// limit reports whether a group's Deny may apply to a resource of an ACL.
+func (g groupACLs) limit(a acl.ACL) bool {
+	return slices.ContainsFunc(g.denyACLs, func(deny acl.ACL) bool { return limits(deny, a) })
+}
+
+// strictness is 2 for a group that only denies, 1 for one that also allows, and 0 for the others.
+func (g groupACLs) strictness(m acl.Member) int {
+	switch {
+	case !g.restricts(m):
+		return 0
+	case g.grants(m):
+		return 1
+	}
+	return 2
+}
+
+// join plans joins, the strictest groups first. One that grants rights waits for needs, and for the user's stricter groups.
+func (p *plan) join(d *memberDiff, joins []acl.Member, held map[acl.Member]string, g groupACLs, needs []*change) (steps []*change) {
+	slices.SortStableFunc(joins, func(a, b acl.Member) int { return cmp.Compare(g.strictness(b), g.strictness(a)) })
+	restricting := map[string][]*change{}
+	for _, m := range joins {
 		c := p.add("create", memberKind, memberName(m), d.lines[m], func(ctx context.Context) error {
 			return p.r.Client.AddMembers(ctx, m.Group, m.User)
 		})
-		c.needs, joins[m.User] = newDenies[acl.GroupPrefix+m.Group], append(joins[m.User], c)
 		p.warnLocal(c)
 		if held[m] != "" {
 			c.fail("%s", held[m])
 		}
-		if denied[acl.GroupPrefix+m.Group] {
-			restricting = append(restricting, c)
+		if g.grants(m) {
+			c.needs = append(slices.Clip(needs), restricting[m.User]...)
 		}
+		if g.restricts(m) {
+			restricting[m.User] = append(restricting[m.User], c)
+		}
+		steps = append(steps, c)
 	}
+	return steps
+}
+
+// leave plans the removal of the members whose groups have a strictness.
+func (p *plan) leave(d *memberDiff, held map[acl.Member]string, g groupACLs, strictness int, needs []*change) (steps []*change) {
 	for _, m := range d.leave {
+		if g.strictness(m) != strictness {
+			continue
+		}
 		if held[m] != "" {
 			p.note("keeping member %s, which the file lacks: %s", memberName(m), held[m])
 			continue
 		}
 		c := p.remove(memberKind, memberName(m), func(ctx context.Context) error { return p.r.Client.RemoveMembers(ctx, m.Group, m.User) })
-		if denied[acl.GroupPrefix+m.Group] {
+		c.needs, steps = needs, append(steps, c)
+		if g.restricts(m) {
 			c.Warnings = []string{"the group's Deny ACLs will no longer apply to this user"}
-			c.needs = slices.Clone(joins[m.User])
-			for _, principal := range sortedKeys(newDenies) {
-				c.needs = append(c.needs, newDenies[principal]...)
-			}
 		}
 	}
-	return restricting
+	return steps
 }
 
-// userGroups omits an empty section, which older releases would refuse.
+// userGroups omits an empty section, which older releases would refuse. Unlike the rest of an export, the members need a
+// quorum, so their absence is a failure only if an ACL names a group.
 func (e *exporter) userGroups() {
 	now, err := command.Query(e.r, e.r.Client.UserGroups)
+	if err != nil && !namesGroup(e.ACLs) {
+		e.leaveOut("any groups of users, which no ACL names: %v", err)
+		return
+	}
 	if e.unreadable(err, "the groups of users") {
 		return
 	}

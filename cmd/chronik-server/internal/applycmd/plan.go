@@ -84,10 +84,9 @@ type plan struct {
 	holdReason string
 	// firstStart is set if --at-start has recorded the file, or may have, so that no later start deletes.
 	firstStart bool
-	// defaults and links are read when they are first needed. Defaults that cannot be read are unknown.
-	defaults func() admin.Defaults
-	links    func() ([]link, error)
-	// So are identity and userGroups.
+	// The next four are read when they are first needed. Defaults that cannot be read are unknown.
+	defaults   func() admin.Defaults
+	links      func() ([]link, error)
 	identity   func() (admincall.Identity, error)
 	userGroups func() (admincall.UserGroups, error)
 	// changesRules says that the file changes a rule for topics.

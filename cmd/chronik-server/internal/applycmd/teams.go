@@ -93,13 +93,17 @@ func (p *plan) surplusTeamACLs(surplusACLs []acl.ACL) (remove, others []acl.ACL)
 	return remove, others
 }
 
-// noteIdleTeams names the teams whose ACLs apply to nobody, as after a typing error.
-func (p *plan) noteIdleTeams() {
-	if len(p.file.Teams) == 0 {
+// noteIdleGroups names the ACLs for groups that apply to nobody, as after a typing error.
+func (p *plan) noteIdleGroups() {
+	if len(p.file.Teams) == 0 && !namesGroup(p.file.ACLs) {
 		return
 	}
 	now, err := p.userGroups()
 	if err != nil || now.FromTokens {
+		return
+	}
+	if !now.Supported {
+		p.note("ACLs for Group:NAME may match no client: %s", groupsUnsupported)
 		return
 	}
 	hasMembers := map[string]bool{}
@@ -109,11 +113,17 @@ func (p *plan) noteIdleTeams() {
 	for _, g := range p.file.UserGroups {
 		hasMembers[g.Name] = hasMembers[g.Name] || len(g.Members) > 0
 	}
+	check := func(name string, line int) {
+		if !hasMembers[name] {
+			p.note("line %d: user group %q has no members; list them under user_groups", line, name)
+		}
+	}
 	for _, t := range p.file.Teams {
-		if !now.Supported {
-			p.note("teams have no effect yet: %s", groupsUnsupported)
-		} else if !hasMembers[t.UserGroup] {
-			p.note("line %d: user group %q has no members; list them under user_groups", t.line, t.UserGroup)
+		check(t.UserGroup, t.line)
+	}
+	for _, g := range p.file.ACLs {
+		if name, isGroup := strings.CutPrefix(g.Principal, acl.GroupPrefix); isGroup {
+			check(name, g.line)
 		}
 	}
 }
