@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"chronik/actors/actortest/suite"
+	"chronik/actors/cluster"
 	"chronik/actors/inprocess"
 	"chronik/protocol/config"
 )
@@ -73,7 +74,11 @@ func TestTeamRoles(t *testing.T) {
 			t.Errorf("another transactional id: %v", err)
 		}
 	}
-	s.file(s.expect(true, "export"+asRoot, "name: devs members: - team", `share.retry.backoff.ms: "1s"`))
+	s.warnings("export"+asRoot, "the configs of 1 group; add --group-configs")
+	if out := s.expect(true, "export"+asRoot); strings.Contains(out, "group_configs") {
+		t.Errorf("older releases would refuse %s", out)
+	}
+	s.file(s.expect(true, "export --group-configs"+asRoot, "name: devs members: - team", `share.retry.backoff.ms: "1s"`))
 	s.ok(applyDry+" --prune"+asRoot, "nothing to change")
 
 	s.ok("acl add --principal User:app --operation read --topic other" + asRoot)
@@ -107,6 +112,25 @@ func TestApplyKeepsTheRightsOfTheCallersGroups(t *testing.T) {
 	s.file("acls: []\nuser_groups: []\n...")
 	s.ok(applyYes+" --prune"+asTeam, "keeping ACL", "Deny ACLs will no longer apply")
 	s.ok("acl add --principal User:a --operation read --topic a" + asTeam)
+}
+
+func TestApplyRemovesNoACLForGroupsThatAreNotInForce(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	version := cluster.FeatureOf(cluster.ChronikVersion)
+	t.Cleanup(func() { version.Max = int16(cluster.MaxLevel) })
+	version.Max = int16(cluster.Level5)
+	s := startWithLogins(t)
+	const all = "acls:\n- {principal: 'User:*', operations: read, topic: a}\n"
+	const deny = "- {principal: '%s', operations: read, topic: a, deny: true}\n"
+	s.file(all + fmt.Sprintf(deny+deny, "User:eve", "Group:old"))
+	s.ok(applyYes+asRoot, "may match no client")
+	banned := all + fmt.Sprintf(deny, "Group:banned")
+	for _, file := range []string{banned, banned + "user_groups: [{name: banned, members: [eve]}]\n",
+		"acls: []\nteams: [{prefix: a, user_group: devs, role: reader}]\n"} {
+		s.file(file + "...")
+		s.fails(applyYes+" --prune"+asRoot, "feature level 6", "skipped")
+		s.ok("acl list"+asRoot, "User:eve", "User:*")
+	}
 }
 
 func TestTokenCommands(t *testing.T) {
@@ -149,10 +173,17 @@ func TestApplyGroupConfigs(t *testing.T) {
 	s.fails(applyDry, "cluster.yaml:1: Unknown group config")
 	s.file("group_configs: [{name: jobs, configs: {}}]\n...")
 	s.fails(applyYes, "dropped without a dead letter", "or add --prune")
-	s.ok(applyYes+" --prune --at-start", "will not update group config", "made 1 of 2")
-	s.ok("group config get jobs", "dlq.jobs")
+	s.ok("group config set jobs share.auto.offset.reset=earliest share.isolation.level=read_committed share.record.lock.duration.ms=20s")
+	s.ok(applyYes+" --prune --at-start", "will not update group config", "skip older records", "aborted transactions", "made 1 of 2")
+	s.ok("group config get jobs", "dlq.jobs", "earliest", "read_committed", "10000")
 	s.ok(applyYes+" --prune", "made 1 of 1")
 	s.ok("group config list -o json", "[]")
+	for queue, warning := range map[string]string{"failed": `must start with "dlq."`, "dlq.compacted": "is compacted"} {
+		s.file("group_configs: [{name: jobs, configs: {errors.deadletterqueue.topic.name: " + queue + "}}]\n" +
+			"topics: [{name: " + queue + ", configs: {errors.deadletterqueue.group.enable: true, cleanup.policy: compact}}]")
+		s.ok(applyYes, warning)
+		s.warnings("group config set other errors.deadletterqueue.topic.name="+queue, warning)
+	}
 }
 
 func TestApplyChangesRulesWithTheirTopics(t *testing.T) {

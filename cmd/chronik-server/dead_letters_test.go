@@ -49,6 +49,10 @@ func TestGroupConfigCommands(t *testing.T) {
 	s.ok("group setup-retries jobs", "nothing to change")
 	s.ok("group config list", "jobs")
 	s.ok("group config set jobs --delete-all --dry-run -o json", "dropped without a dead letter", "lack the key and value")
+	s.ok("group config set jobs --delete-all --dry-run", "- remove share.retry.backoff.ms")
+	s.warnings("group config set jobs share.retry.backoff.ms=1min share.auto.offset.reset=earliest")
+	s.warnings("group config set jobs share.auto.offset.reset=by_duration:PT1H", "skip older records")
+	s.warnings("group config set jobs share.auto.offset.reset=by_duration:P1D")
 	s.ok("topic create dlq.plain dlq.compacted")
 	s.ok("topic alter dlq.compacted --config cleanup.policy=compact")
 	s.ok("group setup-retries jobs --dead-letter-topic dlq.plain", "let topic dlq.plain accept")
@@ -164,6 +168,25 @@ func TestResendDistrustsLetters(t *testing.T) {
 	s.writeRecords(&kgo.Record{Topic: "dlq.jobs.resent", Key: []byte("x"), Value: []byte("y")})
 	s.fails(toRetry, "was not written by a resend")
 	s.ok("group dead-letters jobs", "sent again: -")
+}
+
+func TestResendNeedsItsLedger(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	s := linkSide{t, startNode(t)}
+	s.ok("topic create orders")
+	s.ok("group setup-retries jobs")
+	s.writeRecords(order("a"), letter("orders", 0, "a"))
+	s.ok("topic create dlq.jobs.resent --config max.message.bytes=70")
+	s.fails(resendOrders, "nothing was sent")
+	s.ok("topic delete dlq.jobs.resent --yes")
+	s.ok("cluster config set topic.rules.max.retention=dlq.:1d")
+	s.fails(resendOrders+" --dry-run", "cannot create topic dlq.jobs.resent")
+	s.ok("cluster config set topic.rules.max.retention=dlq.:14d")
+	s.ok(resendOrders, "1 record sent")
+	s.ok(resendOrders, "sent before: 1")
+	if got := s.values("orders"); got != "a a" {
+		t.Errorf("the topic has %q", got)
+	}
 }
 
 func TestVoterCommands(t *testing.T) {

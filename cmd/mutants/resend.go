@@ -13,6 +13,8 @@ var resendMutants = []mutant{
 		"req.Topic, readCommitted,", "req.Topic, readUncommitted,", resendTests},
 	{"RESEND", "the letters of a recreated topic count as sent", "cmd/chronik-server/admin/resend_ledger.go",
 		" && l.Timestamp <= s[0].Newest", "", resendTests},
+	{"RESEND", "records are sent before the ledger is known to work", "cmd/chronik-server/admin/resend.go",
+		"!r.ledgerWorks && r.chunkBytes > 0", "false", []string{"-count=1 -run TestResendNeedsItsLedger ./cmd/chronik-server"}},
 }
 
 // teamMutants let apply leave access behind, or take the caller's away.
@@ -21,4 +23,6 @@ var teamMutants = []mutant{
 		"case listed[key] || p.prune:", "case p.prune:", teamTests},
 	{"TEAM", "the caller's groups are ignored", "cmd/chronik-server/internal/applycmd/lockout.go",
 		"c.policies[i].Groups = me.Groups", "c.policies[i].Groups.Claim = me.Groups.Claim", teamTests},
+	{"TEAM", "ACLs are removed although a member has not joined", "cmd/chronik-server/internal/applycmd/acls.go",
+		"c.needs = removalNeeds", "_ = removalNeeds", []string{"-count=1 -run TestNoFailureWidensAccess ./cmd/chronik-server/internal/applycmd"}},
 }

@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
+	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -42,7 +45,7 @@ func (c *Client) ConfiguredNames(ctx context.Context, kind ConfigKind) ([]string
 	switch {
 	case err != nil && !c.lacksAPI(ctx, req):
 	case err != nil, resp.Version == 0 && kind != ClientMetrics: // version 0 ignores the type
-		err = fail(kerr.UnsupportedVersion, "that needs Chronik, or Apache Kafka 4.1")
+		err = fail(kerr.UnsupportedVersion, "the cluster must run Chronik, or Apache Kafka 4.1 or later")
 	default:
 		err = responseError(resp.ErrorCode, nil)
 	}
@@ -135,14 +138,36 @@ func (c *Client) alterResource(ctx context.Context, kind ConfigKind, name string
 	return nil
 }
 
-// GroupLosses returns the parts of a change after which a share group gives up records that it now keeps. have is the
-// result of Configs. Other resources have no losses.
+// GroupWarnings returns GroupLosses, and the QueueWarning of a dead-letter topic that the change names.
+func (c *Client) GroupWarnings(ctx context.Context, have []Config, change ConfigChange) map[string]string {
+	warnings := GroupLosses(have, change)
+	if queue := strings.TrimSpace(change.Set[config.DeadLetterTopic]); queue != "" {
+		configs, _ := c.TopicConfigs(ctx, queue) // the warning covers a missing or unreadable topic
+		if text := c.QueueWarning(ctx, queue, ValuesOf(configs)); text != "" {
+			warnings[config.DeadLetterTopic] = text
+		}
+	}
+	return warnings
+}
+
+// lookback returns how far in the past a value of share.auto.offset.reset begins.
+func lookback(reset string) time.Duration {
+	if reset == config.EarliestReset {
+		return math.MaxInt64
+	}
+	d, _ := config.ResetDuration(reset) // 0 for latest
+	return d
+}
+
+// GroupLosses returns the parts of a change after which a share group gives up records that it now keeps, or delivers
+// aborted ones. have is the result of Configs. Other resources have no losses.
 func GroupLosses(have []Config, change ConfigChange) (warnings map[string]string) {
 	warnings = map[string]string{}
 	for _, x := range have {
 		before := config.CanonicalValue(deref(x.Value))
-		after, set := change.Set[x.Name]
-		after = config.CanonicalValue(after)
+		text, set := change.Set[x.Name]
+		text, _ = config.Plain(x.Name, strings.TrimSpace(text)) // the cluster refuses an invalid value
+		after := config.CanonicalValue(text)
 		removed := x.Source == GroupConfigs.Source && slices.Contains(change.Delete, x.Name)
 		from, _ := strconv.Atoi(before)
 		to, _ := strconv.Atoi(after) // 0 for the default, which may be lower
@@ -154,13 +179,19 @@ func GroupLosses(have []Config, change ConfigChange) (warnings map[string]string
 			warnings[x.Name] = "dead letters will lack the key and value, which are then lost when the record expires"
 		case x.Name == DeliveryLimit && to < from:
 			warnings[x.Name] = "records may be given up after fewer deliveries, also those that are being retried"
+		case x.Name == config.RetryBackoff && from > 0 && to == 0:
+			warnings[x.Name] = "failing records, also those that are waiting, will use up their deliveries at once"
+		case x.Name == "share.auto.offset.reset" && lookback(text) < lookback(deref(x.Value)):
+			warnings[x.Name] = "the group will skip older records of the partitions that it has not begun to read"
+		case x.Name == "share.isolation.level" && before == "read_committed" && after != before:
+			warnings[x.Name] = "the group will get the records of open and aborted transactions"
 		}
 	}
 	return warnings
 }
 
 // loggerConfigs is the kind of a node's loggers. They are not stored.
-var loggerConfigs = ConfigKind{Noun: "the logger of node", resource: kmsg.ConfigResourceTypeBrokerLogger}
+var loggerConfigs = ConfigKind{Noun: "node", resource: kmsg.ConfigResourceTypeBrokerLogger}
 
 const rootLogger = "root"
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -99,7 +100,7 @@ func (r *logReader) load(ctx context.Context, partition int32, from int64) error
 		}
 		return transient(err), err
 	})
-	if err == nil {
+	if err == nil && hasBatches(*fetched) {
 		err = r.decode(fetched)
 	}
 	if err != nil {
@@ -109,7 +110,10 @@ func (r *logReader) load(ctx context.Context, partition int32, from int64) error
 	return nil
 }
 
-// fetch returns no batches only if the partition has none from the page's first offset to the end of its span.
+// errEmptyFetch is transient.
+var errEmptyFetch = errors.New("the leader sent no records, perhaps for lack of memory; try again")
+
+// fetch returns the batches from the page's first offset on, or extends the page over a proven gap.
 func (r *logReader) fetch(ctx context.Context) (*kmsg.FetchResponseTopicPartition, error) {
 	leader := r.topic.Partitions[r.partition].Leader
 	if leader < 0 {
@@ -120,25 +124,21 @@ func (r *logReader) fetch(ctx context.Context) (*kmsg.FetchResponseTopicPartitio
 	if err != nil || len(results) != 1 {
 		return nil, cmp.Or[error](err, kerr.UnknownServerError)
 	}
-	p, end := &results[0], r.span(r.partition).end
-	switch {
-	case p.ErrorCode != 0 || hasBatches(*p):
+	p := &results[0]
+	if p.ErrorCode != 0 || hasBatches(*p) {
 		return p, kerr.ErrorForCode(p.ErrorCode)
-	case p.HighWatermark < end, r.committed && p.LastStableOffset < end:
-		return nil, kerr.OffsetNotAvailable
 	}
-	again, err := r.client.awaitTiered(ctx, TopicPartition{r.topic.Topic, r.partition}, r.from)
-	if again {
-		return nil, kerr.OffsetNotAvailable
+	r.next, err = r.client.GapEnd(ctx, r.topic, r.partition, r.from)
+	switch {
+	case r.next > r.from:
+		return p, nil
+	case err != nil && !errors.Is(err, kerr.UnsupportedVersion):
+		return nil, err
 	}
-	return p, err
+	return nil, errEmptyFetch
 }
 
 func (r *logReader) decode(p *kmsg.FetchResponseTopicPartition) error {
-	if !hasBatches(*p) {
-		r.next = r.span(r.partition).end
-		return nil
-	}
 	var filter batch.AbortFilter
 	for _, a := range p.AbortedTransactions {
 		filter.Add(kafka.ProducerID(a.ProducerID), kafka.Offset(a.FirstOffset))

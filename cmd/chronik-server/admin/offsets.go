@@ -253,9 +253,18 @@ func (c *Client) peek(ctx context.Context, t kadm.TopicDetail, partition int32, 
 			isolation == readCommitted && raw.LastStableOffset < end):
 			return nil, kerr.OffsetNotAvailable
 		case next <= from:
-			if again, err := c.awaitTiered(ctx, TopicPartition{t.Topic, partition}, from); !again {
+			again, err := c.awaitTiered(ctx, TopicPartition{t.Topic, partition}, from)
+			if err != nil {
 				return nil, err
 			}
+			if again {
+				continue
+			}
+			// A node that is short of memory sends no records either. Kafka cannot prove a gap.
+			if gapEnd, err := c.GapEnd(ctx, t, partition, from); err == nil && gapEnd < end {
+				return nil, kerr.OffsetNotAvailable
+			}
+			return nil, nil
 		}
 		from = max(from, next)
 	}

@@ -21,7 +21,7 @@ import (
 const ResentHeader = "__dlq.resent.group"
 
 const (
-	// A chunk is sent and noted at a time, so a crash repeats at most one.
+	// A chunk is sent and recorded at a time, so a crash repeats at most one.
 	resendChunkLetters, resendChunkBytes = 500, 4 << 20
 	// duplicateWindow is the most letters among which duplicates are found.
 	duplicateWindow = 100_000
@@ -85,6 +85,8 @@ type resender struct {
 	// producer and ledger are nil while planning.
 	producer *kgo.Client
 	ledger   *transactionWriter
+	// ledgerWorks is set once this run has written to the ledger.
+	ledgerWorks bool
 
 	selected map[LetterID]bool // by Only; true once it is found
 	seed     maphash.Seed
@@ -131,6 +133,11 @@ func (c *Client) PlanResend(ctx context.Context, req ResendRequest) (*ResendPlan
 	for _, id := range req.Only {
 		if !r.selected[id] {
 			return nil, fail(ErrNotFound, "topic %q has no letter %s of group %q about topic %q", r.Queue, id, r.Group, r.Topic)
+		}
+	}
+	if r.Send+r.Duplicates > 0 {
+		if _, err := c.missingLedger(ctx, r.Queue, r.Timeout); err != nil {
+			return nil, err
 		}
 	}
 	return r.ResendPlan, nil
@@ -293,7 +300,7 @@ func (r *resender) resolve(ctx context.Context, l *DeadLetter, q *queuedLetter) 
 		}
 	}
 	q.record.Headers = append(q.record.Headers, kgo.RecordHeader{Key: ResentHeader, Value: []byte(r.Group)})
-	r.chunkBytes += recordSize(original)
+	r.chunkBytes += batchOverhead + recordSize(original)
 	r.sent[q.identity] = l.Timestamp
 	return nil
 }
@@ -336,11 +343,18 @@ func (r *resender) skip(p LetterProblem) {
 	}
 }
 
-// flush sends the chunk's records, and then notes them in the ledger.
+// flush sends the chunk's records, and then records them in the ledger.
 func (r *resender) flush(ctx context.Context) error {
 	if len(r.ranges.ranges()) > maxSentRanges {
 		return fail(ErrConflict, "partition %d of %q has too many skipped letters between those that were sent; trim its old letters",
 			r.key.Partition, r.Queue)
+	}
+	// Otherwise each run would send the same first chunk, and fail.
+	if r.ledger != nil && !r.ledgerWorks && r.chunkBytes > 0 {
+		if err := writeRanges(ctx, r.ledger, r.key, r.ranges.ranges()); err != nil {
+			return fmt.Errorf("nothing was sent, since topic %s cannot record it: %w", r.ledger.id, err)
+		}
+		r.ledgerWorks = true
 	}
 	err := r.produce(ctx)
 	changed := false
@@ -367,9 +381,9 @@ func (r *resender) flush(ctx context.Context) error {
 	if r.ledger == nil || !changed {
 		return err
 	}
-	// What was sent is noted even after an interrupt.
+	// What was sent is recorded even after an interrupt.
 	if errLedger := writeRanges(context.WithoutCancel(ctx), r.ledger, r.key, r.ranges.ranges()); errLedger != nil {
-		return fmt.Errorf("the last records were sent, and may be sent again, since they cannot be noted: %w", errLedger)
+		return fmt.Errorf("the last records were sent, and may be sent again, since topic %s cannot record that: %w", r.ledger.id, errLedger)
 	}
 	return err
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // LedgerSuffix is appended to the name of a dead-letter topic for the topic that says which letters were sent again.
-// Unlike a group's offsets, its records do not expire. The name is also a transactional id, so that a run fences any other.
+// Unlike a group's offsets, its records need not expire. The name is also a transactional id, so that a run fences any other.
 const LedgerSuffix = ".resent"
 
 const (
@@ -86,7 +86,7 @@ func (b *rangeBuilder) ranges() sentRanges {
 // readResendLedger returns a group's ranges by source topic and partition of the dead-letter topic.
 func (c *Client) readResendLedger(ctx context.Context, queue, group string, timeout time.Duration) (map[TopicPartition]sentRanges, error) {
 	out, size := map[TopicPartition]sentRanges{}, 0
-	// A note is written after its records were sent, so it is true even if its transaction is open or aborted.
+	// A range is written after its letters were sent, so it is true even if its transaction is open or aborted.
 	r, err := c.newLogReader(ctx, queue+LedgerSuffix, readUncommitted, timeout)
 	if isNotFound(err) {
 		return out, nil
@@ -103,7 +103,7 @@ func (c *Client) readResendLedger(ctx context.Context, queue, group string, time
 				out[at] = ranges
 			}
 			if size > maxLedgerRanges {
-				return fail(ErrConflict, "it is too large; delete it and the old letters to start over")
+				return fail(ErrConflict, "the topic lists too many letters; delete it and the old letters to start over")
 			}
 			return nil
 		})
@@ -114,19 +114,39 @@ func (c *Client) readResendLedger(ctx context.Context, queue, group string, time
 	return out, nil
 }
 
+// missingLedger returns the topic to create for a ledger, which the cluster accepts, or nil if it exists.
+func (c *Client) missingLedger(ctx context.Context, queue string, timeout time.Duration) (*NewTopic, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	t := NewTopic{Name: queue + LedgerSuffix, Partitions: 1, Configs: map[string]string{"cleanup.policy": "compact"}}
+	if _, err := c.topic(ctx, t.Name); !isNotFound(err) {
+		return nil, err
+	}
+	err := c.CheckNewTopic(ctx, t)
+	if errors.Is(err, kerr.PolicyViolation) { // a rule may limit the retention; a range is newer than its letters
+		if configs, errQueue := c.TopicConfigs(ctx, queue); errQueue == nil {
+			t.Configs = map[string]string{"cleanup.policy": "compact,delete", "retention.bytes": "-1", "retention.ms": ValuesOf(configs)["retention.ms"]}
+			err = c.CheckNewTopic(ctx, t)
+		}
+	}
+	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+		return nil, fmt.Errorf("cannot create topic %s, which records the letters that were sent: %w", t.Name, err)
+	}
+	return &t, nil
+}
+
 // openResendLedger creates the ledger if it is missing, and ends any other run.
 func (c *Client) openResendLedger(ctx context.Context, queue string, timeout time.Duration) (*transactionWriter, error) {
-	step, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	name := queue + LedgerSuffix
-	_, err := c.topic(step, name)
-	if isNotFound(err) {
-		_, err = c.CreateTopic(step, NewTopic{Name: name, Partitions: 1, Configs: map[string]string{"cleanup.policy": "compact"}})
+	t, err := c.missingLedger(ctx, queue, timeout)
+	if t != nil {
+		step, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		_, err = c.CreateTopic(step, *t)
 	}
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 		return nil, err
 	}
-	return c.newTransactionWriter(ctx, name, time.Minute, timeout)
+	return c.newTransactionWriter(ctx, queue+LedgerSuffix, time.Minute, timeout)
 }
 
 func writeRanges(ctx context.Context, w *transactionWriter, key ledgerKey, ranges sentRanges) error {

@@ -1,13 +1,16 @@
 package admin
 
 import (
+	"context"
 	"errors"
 	"math/rand/v2"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/suite"
 	"chronik/protocol/batch"
@@ -54,6 +57,32 @@ func FuzzParseLetter(f *testing.F) {
 			t.Errorf("%+v", l)
 		}
 	})
+}
+
+// A node that is short of memory answers without records, and without an error.
+func TestLogReaderRepeatsAnEmptyFetch(t *testing.T) {
+	for _, empty := range []int32{1, 5, 1 << 30} {
+		var fetches atomic.Int32
+		node := fakeNode{amend: func(resp kmsg.Response) {
+			if r, ok := resp.(*kmsg.FetchResponse); ok {
+				p := kmsg.FetchResponseTopicPartition{HighWatermark: 1, LastStableOffset: 1}
+				if fetches.Add(1) > empty {
+					b := batch.NewBuilder(batch.Params{})
+					b.Add(1, nil, []byte("a"))
+					p.RecordBatches = b.Build()
+				}
+				r.Topics = []kmsg.FetchResponseTopic{{Topic: "t", Partitions: []kmsg.FetchResponseTopicPartition{p}}}
+			}
+		}}
+		node.run(t, time.Minute, func(ctx context.Context, c *Client) {
+			topic, _ := c.topic(ctx, "t")
+			r := logReader{client: c, timeout: 10 * time.Second, topic: topic, spans: map[TopicPartition]span{{"t", 0}: {end: 1}}}
+			record, err := r.at(ctx, 0, 0)
+			if recovers := empty < 10; (record != nil) != recovers || (err == nil) != recovers {
+				t.Errorf("after %d empty responses: %v, %v", empty, record, err)
+			}
+		})
+	}
 }
 
 func TestResendOfManyLetters(t *testing.T) {

@@ -53,22 +53,19 @@ func (c *Client) PlanRetries(ctx context.Context, group string, configs map[stri
 			own[x.Name] = *x.Value
 		}
 	}
-	node, _ := c.NodeConfigs(ctx, AllNodes) // a team's owner may not read them
-	prefix, prefixKnown := ValuesOf(node)[config.DeadLetterPrefix]
-	usual := config.Default().Groups.Share.DeadLetterPrefix
-	want := map[string]string{config.RetryBackoff: "10000", config.DeadLetterCopy: "true", config.DeadLetterTopic: cmp.Or(prefix, usual) + group}
+	prefix, prefixKnown := c.queuePrefix(ctx)
+	want := map[string]string{config.RetryBackoff: "10000", config.DeadLetterCopy: "true", config.DeadLetterTopic: cmp.Or(prefix, usualQueuePrefix()) + group}
 	maps.Copy(want, own)
 	maps.Copy(want, configs)
 	p := &RetryPlan{Group: group, Queue: want[config.DeadLetterTopic], Set: want, Warnings: []string{}}
 	maps.DeleteFunc(p.Set, func(name, value string) bool { return own[name] == value })
-	switch why := cluster.CheckTopicName(p.Queue); {
-	case why != "":
-		return nil, fail(ErrInvalid, "name another dead-letter topic: %s", why)
-	case !strings.HasPrefix(p.Queue, prefix):
-		return nil, fail(ErrInvalid, "the name of a dead-letter topic must start with %q (%s)", prefix, config.DeadLetterPrefix)
-	case !prefixKnown && !strings.HasPrefix(p.Queue, usual):
-		p.Warnings = append(p.Warnings, fmt.Sprintf("the group stalls unless %s, which you may not read, allows the name %s",
-			config.DeadLetterPrefix, p.Queue))
+	existing, errQueue := c.TopicConfigs(ctx, p.Queue)
+	warning, err := checkQueue(p.Queue, ValuesOf(existing), prefix, prefixKnown)
+	if err != nil {
+		return nil, err
+	}
+	if warning != "" {
+		p.Warnings = append(p.Warnings, warning)
 	}
 	losses := GroupLosses(have, ConfigChange{Set: p.Set})
 	for _, name := range sortedKeys(losses) {
@@ -79,26 +76,56 @@ func (c *Client) PlanRetries(ctx context.Context, group string, configs map[stri
 			return nil, err
 		}
 	}
-	return p, c.planQueue(ctx, p)
+	if !isNotFound(errQueue) {
+		p.EnablesQueue = !acceptsLetters(ValuesOf(existing))
+		return p, errQueue
+	}
+	p.CreatesQueue = true
+	if err := c.CheckNewTopic(ctx, p.newQueue()); err != nil {
+		return nil, fmt.Errorf("cannot create topic %q: %w", p.Queue, err)
+	}
+	return p, nil
 }
 
-func (c *Client) planQueue(ctx context.Context, p *RetryPlan) error {
-	configs, err := c.TopicConfigs(ctx, p.Queue)
-	values := ValuesOf(configs)
-	switch {
-	case isNotFound(err):
-		p.CreatesQueue = true
-		if err := c.CheckNewTopic(ctx, p.newQueue()); err != nil {
-			return fmt.Errorf("cannot create topic %q: %w", p.Queue, err)
-		}
-	case err != nil:
-		return err
-	case compacts(configs):
-		return fail(ErrConflict, "topic %q is compacted, so it would lose letters; name another dead-letter topic", p.Queue)
-	default:
-		p.EnablesQueue = config.CanonicalValue(values[config.DeadLetterEnable]) != "true"
+func usualQueuePrefix() string { return config.Default().Groups.Share.DeadLetterPrefix }
+
+// queuePrefix returns how the names of dead-letter topics must begin. A team's owner may not read that.
+func (c *Client) queuePrefix(ctx context.Context) (prefix string, known bool) {
+	node, _ := c.NodeConfigs(ctx, AllNodes)
+	prefix, known = ValuesOf(node)[config.DeadLetterPrefix]
+	return prefix, known
+}
+
+// checkQueue returns an error if enabling a topic would not make it fit for dead letters, and a warning if that is unknown.
+func checkQueue(queue string, configs map[string]string, prefix string, prefixKnown bool) (warning string, err error) {
+	switch why := cluster.CheckTopicName(queue); {
+	case why != "":
+		return "", fail(ErrInvalid, "name another dead-letter topic: %s", why)
+	case !strings.HasPrefix(queue, prefix):
+		return "", fail(ErrInvalid, "the name of a dead-letter topic must start with %q (%s), or the group stalls", prefix, config.DeadLetterPrefix)
+	case strings.Contains(configs["cleanup.policy"], "compact"):
+		return "", fail(ErrConflict, "topic %q is compacted, so it would lose letters; name another dead-letter topic", queue)
+	case !prefixKnown && !strings.HasPrefix(queue, usualQueuePrefix()):
+		return fmt.Sprintf("the group stalls unless %s, which you may not read, allows the name %s", config.DeadLetterPrefix, queue), nil
 	}
-	return nil
+	return "", nil
+}
+
+// QueueWarning says why a topic with these configs may refuse or lose dead letters, or returns "".
+func (c *Client) QueueWarning(ctx context.Context, queue string, configs map[string]string) string {
+	prefix, known := c.queuePrefix(ctx)
+	warning, err := checkQueue(queue, configs, prefix, known)
+	switch {
+	case err != nil:
+		return err.Error()
+	case !acceptsLetters(configs):
+		return fmt.Sprintf("the group stalls if topic %s is missing or lacks %s=true", queue, config.DeadLetterEnable)
+	}
+	return warning
+}
+
+func acceptsLetters(topic map[string]string) bool {
+	return config.CanonicalValue(topic[config.DeadLetterEnable]) == "true"
 }
 
 func compacts(topic []Config) bool {

@@ -29,7 +29,9 @@ func Export() command.Command {
 		Summary: "print the cluster's topics, configs, users, ACLs, quotas and schemas as a file for apply",
 		Details: `It has no passwords, and only the topics and subjects that you may describe. Standard error says what is left out.
 If something cannot be read, the rest is printed, and the exit code is 1. Also works against Apache Kafka.`,
-		Options: command.RegistryOptions(),
+		Options: append([]command.Option{
+			command.Bool("group-configs", "also print the configs of groups, such as retries; releases before 0.5.0 refuse such a file"),
+		}, command.RegistryOptions()...),
 	}
 }
 
@@ -62,8 +64,8 @@ func export(r *command.Run) error {
 	e.topics(impliedFactor(r, e.clusterConfigs()))
 	e.groupConfigs()
 	e.users()
-	e.userGroups()
 	e.acls()
+	e.userGroups()
 	e.quotas()
 	e.schemas(registry)
 	switch {

@@ -2,16 +2,14 @@ package applycmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"chronik/actors/link/linksync"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
+	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/config"
 )
 
@@ -130,11 +128,11 @@ func (p *plan) alterGroup(g configuredGroup, have []admin.Config) {
 	if err != nil {
 		c.fail("%v", err)
 	} else if slices.ContainsFunc(d.Delete, loses) && !p.prune {
-		c.fail("removing a config may lose records; write its value into the file, or add --prune")
+		c.fail("removing a config may lose or expose records; write its value into the file, or add --prune")
 	}
 }
 
-// awaitQueue makes a change wait for the steps of a dead-letter topic, and warns if that will not accept letters.
+// awaitQueue makes a change wait for the steps of a dead-letter topic, and warns if that will not accept or keep letters.
 func (p *plan) awaitQueue(c *change, queue string) {
 	for _, other := range p.Changes {
 		if other.Kind == "topic" && other.Name == queue {
@@ -148,31 +146,29 @@ func (p *plan) awaitQueue(c *change, queue string) {
 		have, _ := topicConfigs(p.r, queue)
 		configs = admin.ValuesOf(have)
 	}
-	if config.CanonicalValue(configs[config.DeadLetterEnable]) != "true" {
-		c.Warnings = append(c.Warnings, fmt.Sprintf("the group stalls if topic %s does not accept its letters; list it under topics with %s: true",
-			queue, config.DeadLetterEnable))
+	warning, _ := command.Query(p.r, func(ctx context.Context) (string, error) { return p.r.Client.QueueWarning(ctx, queue, configs), nil })
+	if warning != "" {
+		c.Warnings = append(c.Warnings, warning)
 	}
 }
 
-// groupConfigs leaves out what the caller may not read without failing, since older releases did not export these.
+// groupConfigs needs an option. Older releases had such configs, but refuse the section, and applying it takes more rights.
 func (e *exporter) groupConfigs() {
-	readable := func(err error, what string) bool {
-		denied := errors.Is(err, kerr.GroupAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed)
-		if denied || errors.Is(err, kerr.UnsupportedVersion) {
-			e.leaveOut("%s: %v", what, err)
-			return false
-		}
-		return !e.unreadable(err, what)
-	}
 	names, err := command.Query(e.r, func(ctx context.Context) ([]string, error) {
 		return e.r.Client.ConfiguredNames(ctx, admin.GroupConfigs)
 	})
-	if !readable(err, "the configs of groups") {
+	if !e.r.CLI.Bool("group-configs") {
+		if len(names) > 0 {
+			e.leaveOut("the configs of %s; add --group-configs", term.Plural(len(names), "group"))
+		}
+		return
+	}
+	if e.unreadable(err, "the configs of groups") {
 		return
 	}
 	for _, name := range names {
 		have, err := readGroupConfigs(e.r, name)
-		if !readable(err, fmt.Sprintf("the configs of group %q", name)) {
+		if e.unreadable(err, fmt.Sprintf("the configs of group %q", name)) {
 			continue
 		}
 		own, omitted := ownGroupConfigs(have)

@@ -35,7 +35,7 @@ func setVoter(r *command.Run, votes bool) error {
 	state := "votes"
 	if !votes {
 		state = "does not vote"
-		if err := r.Confirm("take the vote of node " + r.CLI.Args().First()); err != nil {
+		if err := r.Confirm("remove node " + r.CLI.Args().First() + " from the voters"); err != nil {
 			return err
 		}
 	}

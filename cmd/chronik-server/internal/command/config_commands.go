@@ -132,12 +132,22 @@ func (x resourceConfigs) set(r *Run) error {
 	if err := r.Do(func(ctx context.Context) error { return r.Client.CheckConfigChange(ctx, x.kind, name, change) }); err != nil {
 		return err
 	}
-	losses := admin.GroupLosses(have, change)
+	losses, _ := Query(r, func(ctx context.Context) (map[string]string, error) {
+		return r.Client.GroupWarnings(ctx, have, change), nil
+	})
 	for _, key := range slices.Sorted(maps.Keys(losses)) {
 		r.Note("warning: %s: %s", key, losses[key])
 	}
 	if r.CLI.Bool("dry-run") {
-		return r.Show(map[string]map[string]string{"warnings": losses}, func(s *term.Sheet) { s.Line(DryRunNote) })
+		return r.Show(struct {
+			Delete   []string          `json:"delete"`
+			Warnings map[string]string `json:"warnings"`
+		}{append([]string{}, change.Delete...), losses}, func(s *term.Sheet) {
+			for _, key := range change.Delete {
+				s.Line("- remove %s", key)
+			}
+			s.Line(DryRunNote)
+		})
 	}
 	if len(losses) > 0 {
 		if err := r.Confirm(fmt.Sprintf("change the configs of %s %q", x.kind.Noun, name)); err != nil {

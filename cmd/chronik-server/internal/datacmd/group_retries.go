@@ -153,7 +153,7 @@ func resendCommand() command.Command {
 		Details: "Every reader of the topic gets them again, unless you name another with --to. A later run leaves out the letters " +
 			"that were sent. The exit code is 1 if one was skipped. See chronik-server help dead-letters.",
 		Example:        "billing --topic orders",
-		AfterInterrupt: "repeat the command to send the rest",
+		AfterInterrupt: "repeat the command to send the rest; with --again, it starts over",
 		Options: []command.Option{
 			command.Once("topic", "NAME", "the topic whose records have failed; required").Completing(command.TopicNames),
 			command.Once("to", "NAME", "write them to this topic instead").Completing(command.TopicNames),
