@@ -19,7 +19,6 @@ import (
 	"chronik/actors/node/expiry"
 	"chronik/actors/node/health"
 	"chronik/actors/node/metric"
-	"chronik/actors/node/racktraffic"
 	"chronik/actors/node/replicaload"
 	"chronik/protocol/config"
 	"chronik/protocol/kerror"
@@ -104,8 +103,6 @@ type Node struct {
 	Background background.Scheduler
 	// Loads is what the autopilot is told about replicas. It is nil on a standalone node.
 	Loads *replicaload.Changes
-	// Traffic counts bytes by rack.
-	Traffic racktraffic.Counters
 	// Tiered is what the leaders of tiered partitions share.
 	Tiered health.Tiered
 	// Rounds is twice the number of rounds of the log that have ended, plus one while any is under way. If

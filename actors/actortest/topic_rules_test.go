@@ -33,8 +33,6 @@ func TestBrokenRulesAreReportedOnce(t *testing.T) {
 
 	set(4, "", config.RuleMaxPartitions, "*:0")
 	expect(health.TopicRuleBroken, "the topics under the rule topic.rules.max.partitions=*:0")
-	set(4, "", config.ClientRackSubnets, "10.0.0.0/8=nowhere")
-	expect(health.RackUnknown, `"nowhere"`)
 }
 
 func TestRestoreTopicUnderRules(t *testing.T) {

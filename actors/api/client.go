@@ -18,6 +18,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
+	"chronik/protocol/kafka"
 	"chronik/wal"
 )
 
@@ -43,8 +44,6 @@ type Client struct {
 	Listener string
 	// DefaultListener is set if that is the one that --kafka-port refers to.
 	DefaultListener bool
-	// Proxied is set if the requests come from the REST proxy, and not from a socket.
-	Proxied bool
 	// Session is the state of the client's authentication.
 	Session *auth.Session
 	// Throttle has the connection's quotas.
@@ -59,9 +58,9 @@ type Client struct {
 	cold     int64 // bytes charged to Shared.coldBytes for unfinished fetches
 	// recompressed is the client's part of Shared.recompressed. Replicas decrease it.
 	recompressed atomic.Int64
-	rack         clientRack
-	redirects    map[wal.GroupID]redirect // each partition's last redirect
-	lag          lagTrend
+	// sentAway has the offset with which the client was last sent to a replica in its rack, by partition.
+	sentAway map[wal.GroupID]kafka.Offset
+	lag      lagTrend
 
 	gate      *gate.Gate
 	verdicts  gate.Cache
@@ -108,6 +107,13 @@ func (c *Client) Close(tell func(*actor.PID, any)) {
 			tell(c.Node.Shares, m)
 		}
 	}
+}
+
+func (c *Client) sendAway(g wal.GroupID, at kafka.Offset) {
+	if c.sentAway == nil { // few clients name a rack
+		c.sentAway = map[wal.GroupID]kafka.Offset{}
+	}
+	c.sentAway[g] = at
 }
 
 func splitAddress(addr string) (host string, port int32) {

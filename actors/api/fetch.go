@@ -70,7 +70,6 @@ type fetchCall struct {
 	waiting   int           // replicas that have not replied yet
 	parked    bool
 	undelayed bool   // delivery.delay.ms does not apply
-	rack      string // see readRack
 	ending    uint64 // token of the message with which finishSoon ends the wait
 	done      bool
 	downloads bool     // the deadline is that of remote.fetch.max.wait.ms
@@ -88,7 +87,6 @@ func fetch(c *Call) {
 	req := c.Request.(*kmsg.FetchRequest)
 	f := &fetchCall{Call: c, req: req, im: c.Image()}
 	f.undelayed = f.ignoresDelay()
-	f.rack = f.readRack()
 	f.limit = max(int(req.MaxBytes), 0)
 	if most := c.Config().FetchMaxBytes; most > 0 {
 		f.limit = min(f.limit, most)
@@ -179,24 +177,25 @@ func (f *fetchCall) resolve(p *fetchPart) {
 	if p.code == kerror.None && f.refusesDelayed(p.topic) {
 		p.code = kerror.TopicAuthorizationFailed
 	}
-	if p.code == kerror.None && f.rack != "" {
+	if p.code == kerror.None && f.req.Version >= 11 && f.req.Rack != "" && f.Config().RackAwareReads {
 		p.nearby = f.nearby(p)
 	}
 }
 
 // nearby returns an in-sync replica in the consumer's rack, if this node leads the partition and is in
-// another rack (KIP-392). Otherwise it returns NoNode, also for a consumer that was just sent there.
+// another rack (KIP-392). Otherwise it returns NoNode, also for a consumer that was already sent there with
+// this offset: it got no records there, because the segment is damaged, for example.
 func (f *fetchCall) nearby(p *fetchPart) kafka.NodeID {
-	if f.justRedirected(p) {
+	if at, ok := f.Client.sentAway[p.part.Group]; ok && at == p.want.offset {
 		return kafka.NoNode
 	}
 	v := f.View()
 	l := v.Leader(p.part.Group)
-	if l.Leader != v.NodeID || f.im.Nodes[l.Leader] == nil || f.im.Nodes[l.Leader].Rack == f.rack {
+	if l.Leader != v.NodeID || f.im.Nodes[l.Leader] == nil || f.im.Nodes[l.Leader].Rack == f.req.Rack {
 		return kafka.NoNode
 	}
 	for _, n := range l.InSync {
-		if b, ok := f.broker(f.im.Nodes[n]); ok && b.rack != nil && *b.rack == f.rack {
+		if b, ok := f.broker(f.im.Nodes[n]); ok && b.rack != nil && *b.rack == f.req.Rack {
 			return n
 		}
 	}
@@ -261,7 +260,7 @@ func (f *fetchCall) answered(p *fetchPart, reply any) {
 		p.reply = r
 		if r.Elsewhere {
 			p.preferred = p.nearby
-			f.recordRedirect(p)
+			f.Client.sendAway(p.part.Group, p.want.offset)
 		}
 		// Several replies may report the same aborted transaction.
 		p.aborted = message.MergeAborted(p.aborted, r.Aborted, math.MaxInt64)

@@ -48,7 +48,7 @@ func byRank(a, b *fetchPart) int { return cmp.Compare(a.rank, b.rank) }
 // beginSession takes the partitions that the fetch must ask about. Idle ones are among them if the terms have
 // changed, or if the image gives them another replica.
 func (f *fetchCall) beginSession() {
-	s, terms := f.session, fetchTerms{f.req.Version, f.req.IsolationLevel, f.rack, f.undelayed}
+	s, terms := f.session, fetchTerms{f.req.Version, f.req.IsolationLevel, f.req.Rack, f.undelayed}
 	if terms != s.terms || f.im.Index != s.image {
 		for _, p := range s.idleWhere(func(p *fetchPart) bool { return terms != s.terms || f.moved(p) }) {
 			s.activate(p)

@@ -276,8 +276,6 @@ func newBroker(o Options, st *opened) (*Broker, error) {
 	b := &Broker{o: o, st: st, node: node, log: o.Env.Log}
 	node.Backlog.Limit = backlogFlushes * cmp.Or(o.FlushBytes, replica.UsualFlushBytes)
 	node.Release = o.Release
-	node.Traffic.Rack = o.Settings.Rack
-	node.Metrics.RegisterMetricsWriter(node.Traffic.WriteMetrics)
 	if o.Settings.Mode == config.RaftCluster {
 		node.Loads = &replicaload.Changes{}
 	}

@@ -9,7 +9,7 @@ import (
 	"chronik/protocol/config"
 )
 
-// ruleReporter reports the topics that break a topic rule, and the subnets that lead to no node.
+// ruleReporter reports the topics that break a topic rule.
 type ruleReporter struct {
 	node *actors.Node
 	// The conditions were computed from these. Both are nil while this node reports nothing.
@@ -28,12 +28,11 @@ func (r *ruleReporter) report(responsible bool) {
 		return
 	}
 	r.image, r.config = im, cfg
-	var broken, unserved []health.Condition
+	var broken []health.Condition
 	if responsible {
-		broken, unserved = brokenRules(im, cfg), unservedRacks(im, cfg)
+		broken = brokenRules(im, cfg)
 	}
 	r.node.Health.Conditions.Replace(health.TopicRuleBroken, broken...)
-	r.node.Health.Conditions.Replace(health.RackUnknown, unserved...)
 }
 
 // brokenRules returns a condition for each prefix with too many partitions, and for each topic that breaks other rules.
@@ -84,15 +83,4 @@ func brokenBy(t *cluster.Topic, rules []config.TopicRule, cfg *config.Broker) (p
 		}
 	}
 	return problem
-}
-
-// unservedRacks returns a condition for each rack of client.rack.subnets that no node has.
-func unservedRacks(im *cluster.Image, cfg *config.Broker) (out []health.Condition) {
-	for _, rack := range cfg.ClientRacks.Racks() {
-		if !im.HasRack(rack) {
-			problem := fmt.Sprintf("%s names the rack %q, which no node has; its consumers read from the leaders", config.ClientRackSubnets, rack)
-			out = append(out, health.Condition{Subject: rack, Problem: problem}.Advise("use the broker.rack of a node in that setting"))
-		}
-	}
-	return out
 }

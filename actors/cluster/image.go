@@ -144,16 +144,6 @@ func (im *Image) Brokers() (count int) {
 	return count
 }
 
-// HasRack reports whether a broker is in a rack.
-func (im *Image) HasRack(rack string) bool {
-	for _, n := range im.Nodes {
-		if n.Rack == rack && !n.ControllerOnly {
-			return true
-		}
-	}
-	return false
-}
-
 // HasControllers reports whether the cluster has dedicated controllers.
 func (im *Image) HasControllers() bool { return im.Brokers() < len(im.Nodes) }
 

@@ -22,7 +22,6 @@ func (c *Connection) frame(f env.Frame) {
 	}
 	c.active = c.monotonic()
 	c.shared.bytesIn.Add(len(f.Payload) + 4)
-	c.client.CountReceived(len(f.Payload) + 4)
 	if len(c.deferred) > 0 || !c.take(f) {
 		c.deferred = append(c.deferred, f)
 	}

@@ -99,7 +99,6 @@ func (c *Connection) send(s *slot) {
 		return
 	}
 	c.shared.bytesOut.Add(s.size + 4)
-	c.client.CountSent(s.size + 4)
 	u, size := c.unsent, int64(s.size)
 	u.bytes.Add(size)
 	system, self := c.node.Runtime.System, c.self

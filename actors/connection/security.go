@@ -20,7 +20,6 @@ func (c *Connection) secure() {
 	c.client.SetListener(&c.session.Listener.Listener)
 	if s, ok := c.socket.(*proxiedSocket); ok {
 		c.client.Principal, c.client.Claim = s.client.principal, s.client.claim
-		c.client.Proxied = true
 	}
 	root, self := c.node.Runtime.System.Root, c.self
 	if d := c.session.Prepare(func(s tls.ConnectionState) { root.Send(self, &established{s}) }); d > 0 {

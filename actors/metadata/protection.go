@@ -21,7 +21,7 @@ var level5Configs = append([]string{config.DeliveryDelay, config.RetryBackoff, c
 
 // level6Configs are the same for Level6.
 var level6Configs = append([]string{config.TableName, config.TableUpgrade, config.TableFormat, config.TableMessage,
-	config.TableSubject, config.ClientRackSubnets}, config.RuleConfigs...)
+	config.TableSubject}, config.RuleConfigs...)
 
 // requireConfigLevels refuses the configs of Level5 and later that the cluster's level lacks.
 func requireConfigLevels(im *cluster.Image, configs map[string]string) error {

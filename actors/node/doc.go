@@ -9,5 +9,4 @@
 //	loglimit     the rate of repeated log lines
 //	metric       the catalog of metrics, and their page
 //	replicaload  sizes and traffic of replicas, for the autopilot
-//	racktraffic  bytes by pair of racks
 package node

@@ -175,11 +175,3 @@ func decodeChunk(b []byte) (*message.SegmentChunk, error) {
 	}
 	return m, nil
 }
-
-// local returns this node's replica of a group, or nil.
-func (l *Link) local(g wal.GroupID) *actor.PID {
-	if g == wal.MetaGroup {
-		return l.o.Node.Metadata()
-	}
-	return l.o.Node.View.Replica(g)
-}

@@ -11,7 +11,6 @@ import (
 	"chronik/actors"
 	"chronik/actors/ask"
 	"chronik/actors/message"
-	"chronik/actors/node/racktraffic"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
@@ -82,7 +81,6 @@ type Link struct {
 	heard   time.Duration
 	bytes   uint64 // received, as of the last tick that looked
 	sent    time.Duration
-	traffic *racktraffic.Counter // of the connection's bytes to the peer's rack
 
 	quietUntil time.Duration // failed dials are not logged before
 
@@ -366,7 +364,6 @@ func (l *Link) established(ctx actor.Context) {
 	}
 	l.endRelay(ctx)
 	l.enter(up)
-	l.traffic = l.o.Node.Traffic.To(racktraffic.Replication, l.theirs.Row.Rack)
 	l.publish()
 	l.quietUntil = 0
 	l.search, l.broken = search{}, 0
@@ -490,4 +487,12 @@ func (l *Link) dropped(ctx actor.Context, m *message.RaftMessage) {
 	if to := l.local(m.Group); to != nil {
 		ctx.Send(to, &message.LinkDropped{Group: m.Group, Peer: wal.ReplicaID(m.Msg.GetTo()).Registration()})
 	}
+}
+
+// local returns this node's replica of a group, or nil.
+func (l *Link) local(g wal.GroupID) *actor.PID {
+	if g == wal.MetaGroup {
+		return l.o.Node.Metadata()
+	}
+	return l.o.Node.View.Replica(g)
 }

@@ -173,7 +173,6 @@ func (l *Link) transmit(frame [][]byte) {
 func (l *Link) greet(frame []byte) { l.write([][]byte{frame}, func() {}) }
 
 func (l *Link) write(frame [][]byte, done func()) {
-	l.traffic.Add(int(sizeOf(frame)))
 	if l.o.Shape == nil || !l.shapeOut(frame, done) {
 		l.conn.Socket.Send(frame, done)
 	}

@@ -8,7 +8,6 @@ var consoleTests = []string{"-count=1 -run Secured|OnlyComplete|SilentNode|Abort
 var consoleMutants = []mutant{
 	{"CONSOLE", "a silent node counts as secured", consoleDir + "safeguards.go", "case !r.complete:", "case false:", consoleTests},
 	{"CONSOLE", "a partial point counts as verified", consoleDir + "backups.go", "else if !v.Partial {", "else {", consoleTests},
-	{"CONSOLE", "a silent node has no traffic", consoleDir + "racks.go", "sum.Bytes = -1", "sum.Bytes += 0", consoleTests},
 	{"CONSOLE", "a later transaction is aborted", "cmd/chronik-server/admin/transaction_open.go",
 		"!t.Started.Equal(started)", "started.IsZero()", consoleTests},
 	{"CONSOLE", "users can lock themselves out by a group", consoleDir + "access_edit.go",

@@ -33,7 +33,7 @@ func clampDuration(n int64, unit time.Duration) time.Duration {
 // brokerRows are the broker configs of Kafka 4.4 that are accepted, by name. The others are in refused.go.
 var brokerRows = byName(generalRows, listenerRows, controllerRows, securityRows, accessRows, tokenRows, providerRows,
 	brokerGroupRows, brokerShareRows, brokerStreamsRows, tieringRows, remoteFetchRows, backupRows, retiredRows,
-	autopilotRows, cordonRows, deadLetterRows, tableRows, ruleRows, subnetRows, noEffectRows(noEffect),
+	autopilotRows, cordonRows, deadLetterRows, tableRows, ruleRows, noEffectRows(noEffect),
 	noEffectRows(securityNoEffect))
 
 // generalRows are the broker configs that have no table of their subject.

@@ -24,7 +24,6 @@
 //	inherit.go      the values that joining, dead and remaining nodes take from others
 //	secured.go      how `cluster secure` shows in a broker's configs
 //	topic_rules.go  the limits on topics with a name prefix
-//	subnets.go      the racks of clients, by address
 //	noeffect.go     configs without effect
 //	refused.go      configs that are refused, with the remedy
 //	typed.go        the values as the program uses them

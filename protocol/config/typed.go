@@ -105,7 +105,6 @@ type Broker struct {
 	LeaderThrottle            int64         // bytes per second that leaders send to throttled replicas
 	FollowerThrottle          int64         // bytes per second that throttled replicas receive
 	RackAwareReads            bool          // consumers that name a rack are sent to an in-sync replica there (KIP-392)
-	ClientRacks               Subnets       // if there are any, all consumers with a known rack are sent there
 	TelemetryMaxBytes         int           // limit of a client's pushed metrics, in bytes
 	Memory                    int64         // node.memory.bytes; 0: not set
 	ExporterMetrics           bool          // metrics.kafka.exporter.enable

@@ -77,7 +77,6 @@ const (
 	TableUnpublished
 	RetryBacklogFull
 	TopicRuleBroken
-	RackUnknown
 	kindCount
 )
 
@@ -126,7 +125,6 @@ var kinds = [kindCount]KindInfo{
 	RetryBacklogFull:   {"retry_backlog_full", "settings", Warning, "Records that wait for a retry hold up a share group."},
 
 	TopicRuleBroken: {"topic_rule_broken", "settings", Warning, "Existing topics break a rule for their name prefix."},
-	RackUnknown:     {"rack_unknown", "settings", Warning, "A subnet of clients is mapped to a rack that no node has."},
 
 	RegistryUnavailable: {"registry_unavailable", "nodes", Critical, "The schema registry cannot load, write or answer."},
 	RegistryFull:        {"registry_full", "schemas", Warning, "The schema registry has no memory or no ids left."},

@@ -125,8 +125,6 @@ var catalog = []section{
 		{"chronik_nodes", Gauge, "", "Members of the cluster."},
 		{"chronik_nodes_unreachable", Gauge, "", "Members that this node reaches neither directly nor through another."},
 		{"chronik_peer_round_trip_seconds", Gauge, "", "Median round trip of the direct links to other nodes."},
-		{"chronik_rack_bytes_total", Counter, "kind, from, to",
-			"Bytes between racks: to and from this node's clients, and sent to other nodes (replication). Needs broker.rack."},
 		{"chronik_peer_relayed_bytes_total", Counter, "", "Bytes passed on between nodes whose link is cut."},
 		{"chronik_metadata_has_leader", Gauge, "", "1 if this node can reach a metadata leader, otherwise 0."},
 	}},

@@ -29,7 +29,6 @@ type inspection struct {
 	Clients bool `json:"clients,omitempty"`
 	Latency bool `json:"latency,omitempty"`
 	History bool `json:"history,omitempty"`
-	Racks   bool `json:"racks,omitempty"`
 	// Actors asks for a watch, and excludes all else.
 	Actors bool `json:"actors,omitempty"`
 	// Group names the group whose lag over time is wanted.
@@ -52,8 +51,6 @@ type findings struct {
 	Lag       []lagPoint              `json:"lag,omitempty"`
 	Actors    []busyActor             `json:"actors,omitempty"`
 	Mailboxes map[string]*mailbox     `json:"mailboxes,omitempty"`
-	// Racks is nil from a release without these counters.
-	Racks *rackCounts `json:"racks,omitempty"`
 	// Unlisted is how many connections Clients leaves out.
 	Unlisted int `json:"unlisted,omitempty"`
 }
@@ -177,9 +174,6 @@ func (in *inspector) answer(q inspection) findings {
 	}
 	if q.History {
 		f.History = in.history.all(in.reading())
-	}
-	if q.Racks {
-		f.Racks = &rackCounts{time.Now().UnixMilli(), in.node.Traffic.All()}
 	}
 	if q.Group != nil {
 		f.Lag = in.lagTrend(*q.Group)

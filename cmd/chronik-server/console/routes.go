@@ -31,7 +31,6 @@ var routes = []route{
 	on("GET /overview", (*call).overview, "Get the cluster's health, its nodes and their counters"),
 	on("GET /history?node", (*call).lastHour, "Get the last hour of throughput, latency in seconds and free space"),
 	on("GET /safeguards", (*call).safeguards, "Tell whether the cluster is secured, and its last verified restore point"),
-	on("GET /racks", (*call).rackTraffic, "Get the bytes between each pair of racks, since each node's start"),
 	on("GET /backups?q&sort&page", (*call).listBackups, "List restore points, newest first"),
 	on("GET /transactions?q&sort&page", (*call).listTransactions, "List open transactions, oldest first"),
 	with("POST /transactions/abort", (*call).abortTransaction, "Abort a listed transaction, and fence its producer"),

@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"chronik/actors/node/health"
-	"chronik/actors/node/racktraffic"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/protocol/config"
 )
@@ -57,29 +56,11 @@ func TestOnlyCompletePointsCountAsVerified(t *testing.T) {
 	equal(t, "verified", fmt.Sprint(got.Verified.Point, got.VerifiedAgeMs, got.Problems), "b1000 [restore point d: lost]")
 }
 
-func TestSilentNodeMakesItsRoutesUnknown(t *testing.T) {
-	t.Parallel()
-	count := func(kind racktraffic.Kind, from, to string, n int64) racktraffic.Count {
-		return racktraffic.Count{Route: racktraffic.Route{Kind: kind, From: from, To: to}, Bytes: n}
-	}
-	const client, replication = racktraffic.Client, racktraffic.Replication
-	routes := sumRoutes([]admin.Node{{ID: 1, Rack: "a"}, {ID: 2, Rack: "a"}, {ID: 3, Rack: "b"}, {ID: 4, Rack: "b"}}, map[int32]*rackCounts{
-		1: {Counts: []racktraffic.Count{count(client, "a", "a", 1), count(client, "a", "b", 2), count(replication, "a", "b", 4)}},
-		2: {Counts: []racktraffic.Count{count(client, "a", "a", 8), count(replication, "a", "b", 16)}},
-		3: {Counts: []racktraffic.Count{count(replication, "b", "a", 32)}}})
-	var got string
-	for _, r := range routes {
-		got += fmt.Sprint(r.Route, r.Bytes, ",")
-	}
-	equal(t, "routes", got, "{client a a} 9,{client a b} -1,{replication a b} 20,{replication b a} -1,")
-}
-
 func TestPagesOfAPlainNode(t *testing.T) {
 	t.Parallel()
 	r := start(t, config.Settings{})
 	r.expect(200, "POST /topics", `{"name":"t","partitions":2}`)
 	r.expect(200, "POST /topics/t/records", `{"value":{"text":"v"},"partition":1}`)
-	r.says(200, "GET /racks", "", `{"routes":[],"missing":[]}`)
 	r.says(200, "GET /backups", "", `"state":"no_store"`)
 	r.says(200, "GET /safeguards", "", `"state":"local"`)
 	r.says(200, "GET /nodes/1", "", `"supported_level":`)

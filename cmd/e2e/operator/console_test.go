@@ -67,7 +67,6 @@ func TestConsole(t *testing.T) {
 	b.fits("login")
 	b.logIn("admin")
 	b.sees("All 3 nodes are up", "Throughput", "Doctor's findings", "The peer port needs no secret", "No backups")
-	b.lacks("racks")
 	b.until(`top.querySelector('.chart .empty').hidden`)
 	b.fits("overview")
 	b.useTopics()

@@ -16,18 +16,17 @@ import (
 	"chronik/cmd/e2e"
 )
 
-// TestConsoleRecordsAndSafeguards has the tree, the keys, and the pages of a node with a rack and an object store.
+// TestConsoleRecordsAndSafeguards has the tree, the keys, and the pages of a node with an object store.
 func TestConsoleRecordsAndSafeguards(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
 	b, store := openBrowser(t), t.TempDir()
-	n := e2e.StartStandalone(t, "--rack", "a", "--object-store", "file://"+store, "--config", pki.File(t, []byte(
-		"client.rack.subnets=127.0.0.0/8=b,::1/128=b\ntransaction.state.log.num.partitions=1\noffsets.topic.num.partitions=1\n")))
+	n := e2e.StartStandalone(t, "--object-store", "file://"+store, "--config", pki.File(t, []byte(
+		"transaction.state.log.num.partitions=1\noffsets.topic.num.partitions=1\n")))
 	c := e2e.CommandLine{T: t, Addrs: []string{n.Addr}}
 	b.do(chromedp.Navigate("http://" + n.MetricsAddr() + "/"))
-	b.sees("Not secured", "No restore point", "Across racks")
-	b.until(`top.querySelector('.matrices .across')`)
-	b.fits("racks")
+	b.sees("Not secured", "No restore point")
+	b.fits("safeguards")
 	b.readTrees(c)
 	b.checkParser()
 	b.followBackups(c, store)

@@ -116,7 +116,6 @@ var otherTests = map[string]proof{
 	"remote.storage.enable":                              {elsewhere: "actors/replica/simtest.TestTierUploadsAndDeletesLocally"},
 	"replica.lag.time.max.ms":                            {elsewhere: "actors/replica/simtest.TestInSyncNeedsProgress"},
 	"replica.selector.class":                             {elsewhere: "cmd/e2e/wire.TestFetchFromFollower"},
-	"client.rack.subnets":                                {elsewhere: "cmd/e2e/wire.TestSubnetsChooseTheReplica"},
 	"retention.bytes":                                    {elsewhere: "cmd/e2e/wire.TestTopicConfigs"},
 	"retention.ms":                                       {elsewhere: "cmd/e2e/wire.TestTopicConfigs"},
 	"sasl.oauthbearer.groups.claim.name":                 {elsewhere: "cmd/e2e/security.TestGroupsFromTokens"},

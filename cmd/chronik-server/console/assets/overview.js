@@ -1,6 +1,5 @@
 import {backupCard, securityCard} from './backups.js';
 import {chart} from './chart.js';
-import {rackTraffic} from './racks.js';
 import {badge, bytes, card, count, duration, fill, h, heading, link, live, muted, notice, plural, rate, table, tiles, time}
   from './ui.js';
 
@@ -59,7 +58,7 @@ function unknownSafeguards() {
 }
 
 export function overviewPage(view) {
-  let overview, report, history, doctor, guarded, racks;
+  let overview, report, history, doctor, guarded;
   const verdict = h('div.stack'), judge = () => fill(verdict, health(overview, report));
   const examine = () => live(view, '/doctor', () => ({}), data => {
     report = data;
@@ -77,7 +76,6 @@ export function overviewPage(view) {
         'Under-replicated': count(data.under_replicated), 'Without a leader': count(data.offline)}),
       described ? guarded ??= safeguards(view) : unknownSafeguards(),
       described && [history ??= historyCharts(view), doctor ??= examine()],
-      described && data.nodes.some(n => n.rack !== '') && (racks ??= rackTraffic(view)),
       card('Nodes', table(nodeColumns(data.controller), data.nodes)),
     ];
   })];
