@@ -30,7 +30,7 @@ func (c *call) previewGroup(in configChange) (groupPreview, error) {
 	if err != nil {
 		return groupPreview{}, err
 	}
-	out, losses := groupPreview{[]string{}}, admin.GroupLosses(have, change)
+	out, losses := groupPreview{[]string{}}, c.admin.GroupWarnings(c.ctx, have, change)
 	for _, name := range slices.Sorted(maps.Keys(losses)) {
 		out.Lines = append(out.Lines, name+": "+losses[name])
 	}
