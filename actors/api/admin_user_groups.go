@@ -19,9 +19,9 @@ func listMembers(c *Call, _ *extension.None, reply respond[admincall.UserGroups]
 			reply(nil, extension.Errorf(kerror.RequestTimedOut, "the node cannot reach its metadata leader"))
 			return
 		}
-		im := c.View().Image()
-		reply(&admincall.UserGroups{Supported: im.AtLeast(cluster.Level6), FromTokens: im.ReadsClaims(&c.Config().Access),
-			Members: im.Rules().Members.List()}, nil)
+		im, access := c.View().Image(), &c.Config().Access
+		reply(&admincall.UserGroups{Supported: im.AtLeast(cluster.Level6), FromTokens: im.HasClaimSetting(access),
+			Claim: im.GroupsClaim(), DeniesTokens: im.DeniesTokenGroups(access), Members: im.Rules().Members.List()}, nil)
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health/remedy"
+	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
@@ -59,7 +60,8 @@ func Restore(initial []byte, from *cluster.Image, origin cluster.Origin, seeds m
 	if err := im.Require(cluster.Level5, "restoring topics with tables"); err != nil && len(from.Tables) > 0 {
 		return nil, nil, err
 	}
-	if err := im.Require(cluster.Level6, "restoring groups of users"); err != nil && len(from.Rules().Members) > 0 {
+	hasGroups := len(from.Rules().Members) > 0 || from.DeniesTokenGroups(&config.Access{})
+	if err := im.Require(cluster.Level6, "restoring groups of users"); err != nil && hasGroups {
 		return nil, nil, err
 	}
 	configs := slices.Collect(maps.Values(from.GroupConfigs))

@@ -6,10 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/acl"
+	"chronik/protocol/config"
 	"chronik/protocol/kerror"
+	"chronik/wal"
 )
 
 func join(group, user string) message.MemberChange {
@@ -87,6 +91,50 @@ func TestMembersAreBounded(t *testing.T) {
 		refused, removed := e.apply(extra), e.apply(removal)
 		if added := e.apply(extra); refused.Code != kerror.PolicyViolation || removed.Code != kerror.None || added.Code != kerror.None {
 			t.Errorf("%s: %+v, then %+v and %+v", name, refused, removed, added)
+		}
+	}
+}
+
+func TestRestoreOfTokenGroupsNeedsLevel6(t *testing.T) {
+	t.Parallel()
+	l := newLeader(t, 1)
+	l.image.Levels = map[string]int16{cluster.ChronikVersion: 6}
+	l.image.Nodes[1].Settings = cluster.EncodeSettings(map[string]string{config.KeyGroupsClaim: "groups"})
+	l.image.Access = &cluster.Access{ACLs: (*acl.Set)(nil).With(acl.ACL{Principal: "Group:guests", Permission: acl.Deny})}
+	old := draft(l.image)
+	old.Levels, old.Access = map[string]int16{cluster.ChronikVersion: 5}, nil
+	if _, _, err := Restore(bytesOf(old), l.image, cluster.Origin{}, nil); !strings.Contains(fmt.Sprint(err), "groups of users") {
+		t.Error(err)
+	}
+}
+
+func TestMembersSurviveRecoveryAndSalvage(t *testing.T) {
+	t.Parallel()
+	l := newLeader(t, 3)
+	l.image.Levels = map[string]int16{cluster.ChronikVersion: 6}
+	l.alterMembers(join("a", "ann"), join("a", "bob"))
+	snapshot := makeSnapshot(l.image, wal.Position{Index: 10, Term: 1}, &pb.ConfState{Voters: []uint64{11, 12, 13}}).encode()
+	l.log = nil
+	l.alterMembers(leave("a", "ann"))
+	l.alterMembers(leave("a", "bob"))
+	l.alterMembers(join("b", "ann"))
+	var entries []wal.Entry
+	for i, data := range l.log {
+		entries = append(entries, wal.Entry{Index: wal.Index(11 + i), Term: 1, Type: wal.EntryNormal, Data: data})
+	}
+	const want = "map[User:ann:[Group:b]]"
+	r, err := Recover(11, snapshot, &wal.GroupState{Entries: entries}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if im, err := Import(r.Snapshot); err != nil || fmt.Sprint(im.Rules().Members) != want {
+		t.Errorf("recovered %+v, %v", im, err)
+	}
+	// A later change of a user makes up for a lost one.
+	for lost := range 2 {
+		s, err := Salvage(snapshot, entries[lost:])
+		if err != nil || fmt.Sprint(s.Image.Rules().Members) != want || s.Skipped != (lost > 0) {
+			t.Errorf("%d entries lost: %+v, %v", lost, s, err)
 		}
 	}
 }

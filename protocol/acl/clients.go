@@ -14,7 +14,7 @@ type Client struct {
 
 // Clients returns the clients that the ACLs of some topics tell apart, in order. Everyone and Wildcard stand for the
 // principals and addresses that none of them names, and the first address of each part of a range for that part. A
-// group's principal stands for a member of only that group.
+// group's principal stands for a member of only that group, and one user for all with the same groups.
 func (s *Set) Clients(topics []string, members Members) (clients []Client) {
 	hosts := map[string][]string{Everyone: {Wildcard}}
 	for _, topic := range topics {
@@ -37,12 +37,19 @@ func (s *Set) Clients(topics []string, members Members) (clients []Client) {
 	for _, principal := range slices.Sorted(maps.Keys(hosts)) {
 		add(principal, members[principal])
 	}
-	seen := map[Claim]bool{{}: true}
-	for _, user := range slices.Sorted(maps.Keys(members)) {
+	var users []string // those whom only their groups tell apart
+	for user, groups := range members {
+		if hosts[user] == nil && slices.ContainsFunc(groups, func(group string) bool { return hosts[group] != nil }) {
+			users = append(users, user)
+		}
+	}
+	slices.Sort(users)
+	seen := map[Claim]bool{}
+	for _, user := range users {
 		named := slices.DeleteFunc(slices.Clone(members[user]), func(group string) bool { return hosts[group] == nil })
-		if set := ClaimOf(named...); hosts[user] == nil && !seen[set] {
+		if set := ClaimOf(named...); !seen[set] {
 			seen[set] = true
-			add(Everyone, named)
+			add(user, named)
 		}
 	}
 	return clients

@@ -2,7 +2,7 @@ package config
 
 // Excerpt is the part of a node's static settings that a restore compares with the lost cluster's. It has no secrets.
 type Excerpt struct {
-	// Values has the topic defaults, and the other settings that Recorded.Check reads.
+	// Values has the topic defaults, and the other settings that a restore checks.
 	Values map[string]string `json:"Values,omitempty"`
 	// The other fields are those of Recorded.
 	Static     []string `json:"Static,omitempty"`
@@ -16,7 +16,7 @@ func (s *Settings) Excerpt() *Excerpt {
 		Authorizer: s.Kafka["authorizer.class.name"] != "", Login: s.authenticates()}
 	for i := range brokerRows {
 		r := &brokerRows[i]
-		compared := r.means != "" || r.name == keyOffsetsRetention || r.name == keyCleanerEnable
+		compared := r.means != "" || r.name == keyOffsetsRetention || r.name == keyCleanerEnable || r.name == KeyGroupsClaim
 		if value, set := s.Kafka[r.name]; set && compared {
 			e.Values[r.name] = value
 		}

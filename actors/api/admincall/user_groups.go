@@ -25,6 +25,10 @@ type UserGroups struct {
 	Supported bool `json:"supported"`
 	// FromTokens is set if OAuth tokens add members, whom the cluster cannot list.
 	FromTokens bool `json:"from_tokens"`
+	// Claim names the tokens' claim that lists the groups.
+	Claim string `json:"claim,omitempty"`
+	// DeniesTokens is set if a Deny for a group may apply to a token, also if only a link's source has the claim setting.
+	DeniesTokens bool `json:"denies_tokens,omitempty"`
 	// Members are the stored ones, in the order of acl.CompareMembers.
 	Members []acl.Member `json:"members"`
 }

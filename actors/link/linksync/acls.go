@@ -40,7 +40,7 @@ func (s aclSync) pass(done func(Result)) {
 			done(Result{Err: err})
 		default:
 			x := aclPlanner{before: before, image: s.image(), link: link, policy: access.Policy, enforced: access.Authorize,
-				reversed: s.reversed(), groups: groups, readsClaims: s.image().ReadsClaims(&access)}
+				reversed: s.reversed(), groups: groups, readsClaims: s.image().HasClaimSetting(&access)}
 			x.plan(source).apply(s.scope, done)
 		}
 	})
@@ -163,9 +163,10 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 			create = append(create, a)
 		}
 	}
-	members := x.planMembers(p)
+	members := x.planMembers(p, own)
 	x.noteGroups(p)
 	p.Items.AddIfAny(checklist.Denials, denials)
+	p.Items.AddIfAny(checklist.HeldMembers, members.held)
 	p.Items.AddIfAny(checklist.StaleACLs, append(stale, members.stale...))
 	p.Items = enforcing(p.Items, x.enforced)
 	p.Items.AddIfAny(checklist.Grants, grants)
@@ -176,7 +177,7 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 	} else {
 		p.Items.Add(checklist.OpenTarget.Item())
 	}
-	addACLCommands(p, create, remove, members.changes)
+	x.addCommands(p, create, remove, members.changes)
 	return p
 }
 
@@ -238,7 +239,6 @@ func (x *aclPlanner) locksOut(own []acl.ACL) bool {
 	onCluster := func(acls []acl.ACL) []acl.ACL {
 		return slices.DeleteFunc(slices.Clone(acls), func(a acl.ACL) bool { return a.Resource != acl.Cluster })
 	}
-	alters := func(a acl.ACL) bool { return a.Operation == acl.Alter || a.Operation == acl.All }
 	own = onCluster(own)
 	if len(own) == 0 {
 		return x.policy.AllowIfNoACL
@@ -263,28 +263,38 @@ func (x *aclPlanner) mayInclude(principal, other string) bool {
 	return principal == other || principal == acl.Everyone || hasGroups && acl.IsGroup(principal)
 }
 
-// addACLCommands creates denials first, and deletes them last. Members change before any grant is created, since a
-// denial may depend on them.
-func addACLCommands(p *plan, create, remove []acl.ACL, members []message.MemberChange) {
+// addCommands creates denials first, and deletes them last. Members change after grants are deleted and before grants
+// are created, so that nobody gets a right that the source never gave.
+func (x *aclPlanner) addCommands(p *plan, create, remove []acl.ACL, members []message.MemberChange) {
 	denyFirst := func(a, b acl.ACL) int { return int(a.Permission - b.Permission) }
 	slices.SortStableFunc(create, denyFirst)
 	slices.SortStableFunc(remove, denyFirst)
 	slices.Reverse(remove)
 	creation := func(acls []acl.ACL) message.AlterACLs { return message.AlterACLs{Create: acls} }
-	if len(members) > 0 {
-		denials := sort.Search(len(create), func(i int) bool { return create[i].Permission == acl.Allow })
-		addCommands(p, message.CmdAlterACLs, create[:denials], creation)
-		addCommands(p, message.CmdAlterMembers, members, func(changes []message.MemberChange) message.AlterMembers {
-			return message.AlterMembers{Changes: changes}
-		})
-		create = create[denials:]
-	}
-	addCommands(p, message.CmdAlterACLs, create, creation)
-	addCommands(p, message.CmdAlterACLs, remove, func(acls []acl.ACL) (c message.AlterACLs) {
+	deletion := func(acls []acl.ACL) (c message.AlterACLs) {
 		for _, a := range acls {
 			c.Delete = append(c.Delete, acl.Filter{Resource: a.Resource, Pattern: a.Pattern, Name: &a.Name, Principal: &a.Principal,
 				Host: &a.Host, Operation: a.Operation, Permission: a.Permission})
 		}
 		return c
-	})
+	}
+	if len(members) > 0 {
+		denials := sort.Search(len(create), func(i int) bool { return create[i].Permission == acl.Allow })
+		addCommands(p, message.CmdAlterACLs, create[:denials], creation)
+		create = create[denials:]
+		if !x.policy.AllowIfNoACL { // or else a resource would be open between its old grants and its new ones
+			grants := sort.Search(len(remove), func(i int) bool { return remove[i].Permission == acl.Deny })
+			addCommands(p, message.CmdAlterACLs, remove[:grants], deletion)
+			remove = remove[grants:]
+		}
+		addCommands(p, message.CmdAlterMembers, members, func(changes []message.MemberChange) message.AlterMembers {
+			return message.AlterMembers{Changes: changes}
+		})
+	}
+	rest := len(p.commands)
+	addCommands(p, message.CmdAlterACLs, create, creation)
+	addCommands(p, message.CmdAlterACLs, remove, deletion)
+	for i := rest; i < len(p.commands); i++ {
+		p.commands[i].widens = len(members) > 0 && !x.policy.AllowIfNoACL
+	}
 }

@@ -2,6 +2,7 @@ package linksync
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -43,25 +44,41 @@ type memberPlan struct {
 	changes []message.MemberChange // removals first, which make room
 	// stale and onlyHere describe members that the source lacks, and that the link does not own.
 	stale, onlyHere []string
+	held            []string // the source's members that are not copied
 }
 
-func (x *aclPlanner) planMembers(p *plan) (out memberPlan) {
+// planMembers takes the ACLs of this cluster that the link does not own.
+func (x *aclPlanner) planMembers(p *plan, own []acl.ACL) (out memberPlan) {
 	source := map[acl.Member]bool{}
 	for _, m := range x.groups.Members {
 		source[m] = true
 	}
-	if x.groups.FromTokens || (p.owns(cluster.CopiedClaims) && !x.groups.Supported) {
-		p.own(cluster.CopiedClaims)
+	if x.groups.FromTokens || x.groups.DeniesTokens || (p.owns(cluster.SourceHasTokenGroups) && !x.groups.Supported) {
+		p.own(cluster.SourceHasTokenGroups)
 	}
 	named := x.sourceGroups()
 	have := x.image.Rules().Members
+	admins, barred := alterers(own, acl.Allow), alterers(own, acl.Deny)
+	// local has the groups with rights that only this cluster gives. The source's group of that name may be unrelated.
+	local := map[string]bool{}
+	for _, a := range own {
+		if a.Permission == acl.Allow && !x.source.Has(a) {
+			local[a.Principal] = true
+		}
+	}
 	for _, m := range have.List() {
 		id := fingerprint(m)
 		_, used := slices.BinarySearch(named, acl.GroupPrefix+m.Group)
+		if p.owns(id) { // the rights were given to a group that follows the source
+			delete(local, acl.GroupPrefix+m.Group)
+		} else if admins[acl.GroupPrefix+m.Group] {
+			admins[acl.UserPrefix+m.User] = true
+		}
+		adopts := (x.reversed || x.link.Uncertain) && !admins[acl.GroupPrefix+m.Group]
 		switch {
 		case p.owns(id) && !source[m] && x.groups.Supported:
 			out.changes = append(out.changes, message.MemberChange{Member: m, Remove: true})
-		case p.owns(id), source[m] && (x.reversed || x.link.Uncertain):
+		case p.owns(id), source[m] && adopts:
 			p.own(id)
 		case source[m] || !x.groups.Supported:
 		case x.link.Uncertain:
@@ -74,13 +91,31 @@ func (x *aclPlanner) planMembers(p *plan) (out memberPlan) {
 		return out
 	}
 	for _, m := range x.groups.Members {
-		if !have.Has(m) {
+		locksOut := barred[acl.GroupPrefix+m.Group] && admins[acl.UserPrefix+m.User]
+		switch {
+		case have.Has(m):
+		case locksOut || local[acl.GroupPrefix+m.Group]:
+			out.held = append(out.held, m.String())
+		default:
 			p.own(fingerprint(m))
 			out.changes = append(out.changes, message.MemberChange{Member: m})
 		}
 	}
 	return out
 }
+
+// alterers returns the principals whom the ACLs allow, or deny, Alter on the cluster.
+func alterers(acls []acl.ACL, permission acl.Permission) map[string]bool {
+	found := map[string]bool{}
+	for _, a := range acls {
+		if a.Resource == acl.Cluster && a.Permission == permission && alters(a) {
+			found[a.Principal] = true
+		}
+	}
+	return found
+}
+
+func alters(a acl.ACL) bool { return a.Operation == acl.Alter || a.Operation == acl.All }
 
 // sourceGroups returns the principals of the groups that the source's ACLs name, sorted.
 func (x *aclPlanner) sourceGroups() (groups []string) {
@@ -98,7 +133,8 @@ var errNoClaim = errors.New("the source takes groups from tokens; set " + config
 // noteGroups reports ACLs for groups that have other members here than at the source.
 func (x *aclPlanner) noteGroups(p *plan) {
 	named := x.sourceGroups()
-	inUse := len(x.groups.Members) > 0 || x.groups.FromTokens
+	fromTokens := x.groups.FromTokens || x.groups.DeniesTokens
+	inUse := len(x.groups.Members) > 0 || fromTokens
 	tooOld := x.image.Require(cluster.Level6, "a group of users")
 	switch {
 	case len(named) == 0:
@@ -109,7 +145,10 @@ func (x *aclPlanner) noteGroups(p *plan) {
 		p.Items.AddIfAny(checklist.UnknownMembers, named)
 	case inUse && tooOld != nil:
 		p.Items.Add(checklist.UserGroups.Because(tooOld))
-	case x.groups.FromTokens && !x.readsClaims:
+	case fromTokens && !x.readsClaims:
 		p.Items.Add(checklist.UserGroups.Because(errNoClaim))
+	case x.readsClaims && x.image.GroupsClaim() != x.groups.Claim:
+		p.Items.Add(checklist.UserGroups.Because(fmt.Errorf("%s is %q here and %q at the source; set it alike",
+			config.KeyGroupsClaim, x.image.GroupsClaim(), x.groups.Claim)))
 	}
 }

@@ -8,9 +8,11 @@ import (
 
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
+	"chronik/actors/link/checklist"
 	"chronik/actors/message"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
+	"chronik/protocol/kafka"
 )
 
 func TestPlanMembers(t *testing.T) {
@@ -28,6 +30,8 @@ func TestPlanMembers(t *testing.T) {
 		"of an earlier link":         {source: withBob, uncertain: true, steps: "DENY +bob ALLOW", items: "stale-acls"},
 		"Kafka, or an older release": {copied: true, steps: "DENY ALLOW", items: "unknown-members"},
 		"too low a level here":       {source: withBob, old: true, steps: "DENY ALLOW", items: "user-groups local-acls"},
+		"the source's source has the claim": {source: admincall.UserGroups{Supported: true, DeniesTokens: true, Members: []acl.Member{ann}},
+			steps: "DENY ALLOW", items: "user-groups"},
 		"no claim here": {source: admincall.UserGroups{Supported: true, FromTokens: true, Members: []acl.Member{ann}},
 			steps: "DENY ALLOW", items: "user-groups"},
 	} {
@@ -46,10 +50,21 @@ func TestPlanMembers(t *testing.T) {
 			items = append(items, item.Name)
 		}
 		im.Links = map[string]*cluster.ClusterLink{"l": {Copied: slices.Sorted(slices.Values(p.claims))}}
-		policy := im.Policy(&config.Access{}, "User:eve", acl.Claim{Unknown: acl.ByNoClaimSetting})
-		if policy.Groups.Names(&deny, "User:eve") != c.source.FromTokens {
-			t.Errorf("%s: a token has the groups %+v", name, policy.Groups)
+		check := func(when string) {
+			policy := im.Policy(&config.Access{}, "User:eve", acl.Claim{Unknown: acl.ByNoClaimSetting})
+			if policy.Groups.Names(&deny, "User:eve") != (c.source.FromTokens || c.source.DeniesTokens) {
+				t.Errorf("%s, %s: a token has the groups %+v", name, when, policy.Groups)
+			}
 		}
+		check("with the link")
+		former := im.Links["l"].Legacy()
+		im.Links, im.FormerSources = nil, []cluster.FormerSource{former}
+		check("after its deletion")
+		former.Passive = true
+		im.Topics = map[string]*cluster.Topic{"t": {Mirror: &cluster.Mirror{State: cluster.Promoted}}}
+		im.Links, im.FormerSources = map[string]*cluster.ClusterLink{"new": {}}, nil
+		im.Links["new"].Inherit(im, former)
+		check("with the new link of a primary")
 		steps := stepsOf(p)
 		if steps != c.steps || strings.Join(items, " ") != c.items || len(p.releases()) != strings.Count(steps, "-") {
 			t.Errorf("%s: steps %q, items %q, %d releases", name, steps, items, len(p.releases()))
@@ -64,6 +79,9 @@ func stepsOf(p *plan) string {
 		case message.AlterACLs:
 			for _, a := range body.Create {
 				steps = append(steps, fmt.Sprint(a.Permission))
+			}
+			for _, a := range body.Delete {
+				steps = append(steps, fmt.Sprint("-", a.Permission))
 			}
 		case message.AlterMembers:
 			for _, m := range body.Changes {
@@ -83,5 +101,86 @@ func TestDenialOfAGroupLocksNoAdministratorOut(t *testing.T) {
 		groups: admincall.UserGroups{Supported: true, Members: []acl.Member{{Group: "guests", User: "ops"}}}}
 	if steps := stepsOf(x.plan([]acl.ACL{deny})); steps != "+ops" {
 		t.Errorf("steps %q", steps)
+	}
+}
+
+func groupRule(permission acl.Permission, group string, op acl.Operation, name string) acl.ACL {
+	a := rule(permission, "", op, name)
+	a.Principal = acl.GroupPrefix + group
+	return a
+}
+
+// plannerOfBob plans for a source whose group ops has the member bob.
+func plannerOfBob(here acl.Members, acls ...acl.ACL) *aclPlanner {
+	im := &cluster.Image{Levels: map[string]int16{cluster.ChronikVersion: 6},
+		Access: &cluster.Access{ACLs: (*acl.Set)(nil).With(acls...), Members: here}}
+	return &aclPlanner{before: im, image: im, link: &cluster.ClusterLink{Name: "l"}, enforced: true,
+		groups: admincall.UserGroups{Supported: true, Members: []acl.Member{{Group: "ops", User: "bob"}}}}
+}
+
+func hasItem(p *plan, kind checklist.Kind) bool {
+	return slices.ContainsFunc(p.Items, func(i checklist.Item) bool { return i.Name == kind.Name })
+}
+
+func TestMembersAreHeldBack(t *testing.T) {
+	grant, deny := groupRule(acl.Allow, "ops", acl.All, acl.ClusterName), groupRule(acl.Deny, "ops", acl.All, acl.ClusterName)
+	ann := acl.Member{Group: "ops", User: "ann"}
+	follows := plannerOfBob(acl.Members{"User:ann": {"Group:ops"}}, grant)
+	follows.groups.Members = append(follows.groups.Members, ann)
+	follows.link.Copied = []uint64{newPlan(aclItem, nil).entry(fingerprint(ann))}
+	for name, c := range map[string]struct {
+		x      *aclPlanner
+		source []acl.ACL
+		held   bool
+	}{
+		"a local grant":               {plannerOfBob(nil, grant), nil, true},
+		"the source has it too":       {plannerOfBob(nil, grant), []acl.ACL{grant}, false},
+		"a grant to a copied group":   {follows, nil, false},
+		"a local Deny":                {plannerOfBob(nil, deny), nil, false},
+		"it denies an administrator":  {plannerOfBob(nil, deny, rule(acl.Allow, "bob", acl.Alter, acl.ClusterName)), nil, true},
+		"one who is that as a member": {plannerOfBob(acl.Members{"User:bob": {"Group:a"}}, deny, groupRule(acl.Allow, "a", acl.Alter, acl.ClusterName)), nil, true},
+	} {
+		p := c.x.plan(c.source)
+		if steps := stepsOf(p); strings.Contains(steps, "+bob") == c.held || hasItem(p, checklist.HeldMembers) != c.held {
+			t.Errorf("%s: steps %q, items %v", name, steps, p.Items)
+		}
+	}
+}
+
+func TestMembersWhoAdministerStayLocal(t *testing.T) {
+	grant := groupRule(acl.Allow, "ops", acl.Alter, acl.ClusterName)
+	x := plannerOfBob(acl.Members{"User:bob": {"Group:ops"}}, grant)
+	x.reversed = true
+	id := newPlan(aclItem, nil).entry(fingerprint(x.groups.Members[0]))
+	if adopted, inherited := x.plan([]acl.ACL{grant}).claims, Inherited(x.image, []uint64{id}); len(adopted)+len(inherited) > 0 {
+		t.Errorf("adopted %v, inherited %v", adopted, inherited)
+	}
+}
+
+func TestMembersChangeBetweenGrants(t *testing.T) {
+	old := []acl.ACL{groupRule(acl.Allow, "ops", acl.Read, "*"), groupRule(acl.Deny, "x", acl.Read, "*")}
+	for open, want := range map[bool]string{false: "DENY -ALLOW +bob ALLOW -DENY", true: "DENY +bob ALLOW -ALLOW -DENY"} {
+		x := plannerOfBob(nil, old...)
+		x.policy.AllowIfNoACL = open
+		for _, a := range old {
+			x.link.Copied = append(x.link.Copied, newPlan(aclItem, nil).entry(fingerprint(a)))
+		}
+		slices.Sort(x.link.Copied)
+		p := x.plan([]acl.ACL{groupRule(acl.Allow, "y", acl.Read, "*"), groupRule(acl.Deny, "ops", acl.Write, "*")})
+		if got := stepsOf(p); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestClaimsAreCompared(t *testing.T) {
+	here := &config.Settings{Kafka: map[string]string{config.KeyGroupsClaim: "roles"}}
+	for claim, differs := range map[string]bool{"roles": false, "groups": true, "": true} {
+		x := plannerOfBob(nil)
+		x.image.Nodes = map[kafka.NodeID]*cluster.Node{1: {Settings: cluster.EncodeSettings(here.Shared())}}
+		x.readsClaims, x.groups.FromTokens, x.groups.Claim = true, claim != "", claim
+		if p := x.plan([]acl.ACL{groupRule(acl.Deny, "ops", acl.Read, "*")}); hasItem(p, checklist.UserGroups) != differs {
+			t.Errorf("%q at the source: %v", claim, p.Items)
+		}
 	}
 }

@@ -51,7 +51,8 @@ type plan struct {
 type command struct {
 	kind    message.CommandKind
 	body    any
-	changes int // each has a result
+	changes int  // each has a result
+	widens  bool // it is skipped after a refusal, which may have left a Deny without a member
 }
 
 func newPlan(kind itemKind, owned []uint64) *plan {
@@ -84,7 +85,7 @@ func (p *plan) releases() []uint64 {
 
 func addCommands[T, Body any](p *plan, kind message.CommandKind, changes []T, body func([]T) Body) {
 	for chunk := range slices.Chunk(changes, changesPerCommand) {
-		p.commands = append(p.commands, command{kind, body(chunk), len(chunk)})
+		p.commands = append(p.commands, command{kind: kind, body: body(chunk), changes: len(chunk)})
 	}
 }
 
@@ -107,7 +108,7 @@ func (p *plan) apply(s *scope, done func(Result)) {
 			next(errInactive)
 			return
 		}
-		if c.changes == 0 && p.Err != nil { // what could not be changed stays the link's
+		if (c.changes == 0 || c.widens) && p.Err != nil { // what could not be changed stays the link's
 			next(nil)
 			return
 		}

@@ -52,7 +52,7 @@ func (p *Plan) check(settings *config.Excerpt) error {
 }
 
 func (p *Plan) losesGroupDenials(settings *config.Excerpt) bool {
-	return p.image.ReadsClaims(&config.Access{}) && !slices.Contains(settings.Static, config.KeyGroupsClaim) &&
+	return p.image.HasClaimSetting(&config.Access{}) && settings.Effective(nil).Access.GroupsClaim == "" &&
 		slices.ContainsFunc(p.image.Rules().ACLs.All(), acl.ACL.DeniesGroup)
 }
 

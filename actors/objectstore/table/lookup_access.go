@@ -54,7 +54,7 @@ func (w *write) deniedReader(subjects []string) (denied string) {
 	clients := rules.ACLs.Clients(append([]string{topic}, owners...), rules.Members)
 	var claimable []string // the groups that any client's token may add
 	for _, c := range clients {
-		if acl.IsGroup(c.Principal) && w.image().UsesClaims(&broker.Access) {
+		if acl.IsGroup(c.Principal) && w.image().TokensHaveGroups(&broker.Access) {
 			claimable = append(claimable, c.Principal)
 		}
 	}
@@ -68,8 +68,8 @@ func (w *write) deniedReader(subjects []string) (denied string) {
 		if !strict && allowed(acl.Alter, acl.Cluster, acl.ClusterName) {
 			continue // administrators can grant themselves any right, and their rights say nothing about the topic's producers
 		}
-		if blind := login.blindRights(claimable, topic, owners); blind(acl.Read) && (strict || blind(acl.Write) || blind(acl.AlterConfigs)) {
-			denied = cmp.Or(denied, c.Principal)
+		if blind := login.blindRights(claimable, topic, owners); strict || blind(acl.Write) != "" || blind(acl.AlterConfigs) != "" {
+			denied = cmp.Or(denied, blind(acl.Read))
 		}
 		if slices.ContainsFunc(owners, func(owner string) bool { return allowed(acl.Describe, acl.Topic, owner) }) {
 			// Otherwise one user with rights on all topics, such as Kafka Connect, would open all their schemas.
@@ -97,8 +97,9 @@ func (l aclLogin) decide(claimed string, op acl.Operation, resource acl.Resource
 }
 
 // blindRights returns a test for the rights on a topic that the client may have without Describe on any of the owners.
-// Its token may list any combination of the claimable groups, so in doubt the test is true.
-func (l aclLogin) blindRights(claimable []string, topic string, owners []string) func(acl.Operation) bool {
+// Its token may list any combination of the claimable groups, so in doubt it has the right. The test returns the
+// principal that gives the right, or "".
+func (l aclLogin) blindRights(claimable []string, topic string, owners []string) func(acl.Operation) string {
 	denies := func(group string, op acl.Operation, name string) bool {
 		d := l.decide(group, op, acl.Topic, name)
 		return !d.Allowed && d.Rule != nil
@@ -112,7 +113,12 @@ func (l aclLogin) blindRights(claimable []string, topic string, owners []string)
 	blind := slices.DeleteFunc(append([]string{""}, claimable...), func(group string) bool {
 		return slices.ContainsFunc(open, func(owner string) bool { return l.decide(group, acl.Describe, acl.Topic, owner).Allowed })
 	})
-	return func(op acl.Operation) bool {
-		return slices.ContainsFunc(blind, func(group string) bool { return l.decide(group, op, acl.Topic, topic).Allowed })
+	return func(op acl.Operation) string {
+		for _, group := range blind {
+			if l.decide(group, op, acl.Topic, topic).Allowed {
+				return cmp.Or(group, l.client.Principal)
+			}
+		}
+		return ""
 	}
 }

@@ -22,7 +22,7 @@ func TestBlindRightsCoverEveryToken(t *testing.T) {
 				Permission: []acl.Permission{acl.Allow, acl.Allow, acl.Deny}[random.IntN(3)]})
 		}
 		login := aclLogin{client: acl.Client{Principal: "User:ann"}, acls: (*acl.Set)(nil).With(acls...)}
-		if login.blindRights(groups, "t", owners)(acl.Read) {
+		if login.blindRights(groups, "t", owners)(acl.Read) != "" {
 			continue
 		}
 		for bits := range 1 << len(groups) {
@@ -55,7 +55,7 @@ func TestClientsIncludeStoredMembers(t *testing.T) {
 	} {
 		both := slices.ContainsFunc(acls.Clients([]string{"t"}, members), func(c acl.Client) bool {
 			blind := aclLogin{client: c, acls: acls}.blindRights(nil, "t", []string{"x"})
-			return blind(acl.Read) && blind(acl.Write)
+			return blind(acl.Read) == "User:ann" && blind(acl.Write) != ""
 		})
 		if both != want {
 			t.Errorf("%v: someone reads and writes: %v", members, both)

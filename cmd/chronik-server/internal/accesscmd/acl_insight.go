@@ -13,6 +13,7 @@ import (
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/acl"
+	"chronik/protocol/config"
 )
 
 // findings reads what a node has observed. It works after Ctrl-C too, which ends an observation.
@@ -69,8 +70,18 @@ func aclWhy(r *command.Run) error {
 	return errors.Join(r.Show(denials, func(s *term.Sheet) { printDenials(s, principal, denials) }), missed)
 }
 
-// cure returns the commands that would allow a request.
+// cure returns the commands that would allow a request. A group's Deny gets a comment, since deleting it would let all
+// members in.
 func cure(r *command.Run, d message.Denial) []string {
+	switch {
+	case !d.Rule.DeniesGroup():
+	case d.Reason == acl.ByACL:
+		return []string{fmt.Sprintf("# take %q out of %q; deleting the Deny would affect all members", d.Principal, d.Rule.Principal)}
+	case d.Reason == acl.ByNoClaimSetting:
+		return []string{"# set " + config.KeyGroupsClaim + " on every broker"}
+	default:
+		return []string{fmt.Sprintf("# have %q log in with an OAuth token that lists its groups; see chronik-server help security-reference", d.Principal)}
+	}
 	commands := []string{}
 	if d.Rule != (acl.ACL{}) {
 		commands = append(commands, aclCommandLine(r, "delete", d.Rule))

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"chronik/actors/message"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/protocol/acl"
 )
@@ -39,6 +40,18 @@ func TestSuggestedACLSurvivesTheShell(t *testing.T) {
 		}
 		if line := aclCommandLine(r, "delete", a); strings.Contains(name, "\x00") != (line[0] == '#') {
 			t.Errorf("%q", line)
+		}
+	}
+}
+
+func TestCureKeepsTheDenyOfAGroup(t *testing.T) {
+	deny := acl.ACL{Resource: acl.Topic, Pattern: acl.Literal, Name: "t", Principal: "Group:guests", Host: "*",
+		Operation: acl.All, Permission: acl.Deny}
+	for reason, want := range map[acl.Reason]string{acl.ByACL: `out of "Group:guests"`, acl.ByNoClaim: "lists its groups",
+		acl.ByDelegationToken: "OAuth token", acl.ByNoClaimSetting: "groups.claim.name"} {
+		got := cure(&command.Run{}, message.Denial{Request: acl.Request{Principal: "User:a\nb"}, Reason: reason, Rule: deny})
+		if len(got) != 1 || got[0][0] != '#' || strings.Contains(got[0], "\n") || !strings.Contains(got[0], want) {
+			t.Errorf("%s: %q", reason, got)
 		}
 	}
 }

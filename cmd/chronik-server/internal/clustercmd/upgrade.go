@@ -104,7 +104,10 @@ func raiseLevel(r *command.Run, v *admin.View, result *upgradeResult) error {
 		return fmt.Errorf("cannot raise the feature level: metadata quorum: %w", v.Quorum.Err)
 	}
 	if level >= cluster.Level2 && level < cluster.Level4 && lowest >= cluster.Level4 {
-		warnOfRanges(r)
+		warnOfDormantACLs(r, cluster.Level4, "CIDR ranges", acl.ACL.HasRange)
+	}
+	if level >= cluster.Level2 && lowest >= cluster.Level6 && level < cluster.Level6 {
+		warnOfDormantACLs(r, cluster.Level6, "Group: principals", func(a acl.ACL) bool { return acl.IsGroup(a.Principal) })
 	}
 	if level == cluster.Level5 {
 		warnOfFrozenTables(r)
@@ -139,18 +142,18 @@ func raiseLevel(r *command.Run, v *admin.View, result *upgradeResult) error {
 // vacated reports whether the raise need not wait for a node.
 func vacated(v *admin.View, n *admin.NodeView) bool { return v.States[n.ID].Vacated && !n.Listed }
 
-// warnOfRanges lists the ACLs that an older release stored without effect.
-func warnOfRanges(r *command.Run) {
+// warnOfDormantACLs lists the ACLs that an older release stored without effect.
+func warnOfDormantACLs(r *command.Run, until cluster.FeatureLevel, kind string, dormant func(acl.ACL) bool) {
 	acls, err := command.Query(r, func(ctx context.Context) ([]acl.ACL, error) {
 		return r.Client.ACLs(ctx, acl.Filter{Resource: acl.AnyResource, Pattern: acl.AnyPattern,
 			Operation: acl.AnyOperation, Permission: acl.AnyPermission})
 	})
 	if err != nil && !errors.Is(err, kerr.SecurityDisabled) {
-		r.Note("warning: cannot list ACLs (%v); check `acl list` for CIDR ranges, which take effect at level 4", err)
+		r.Note("warning: cannot list ACLs (%v); check `acl list` for %s, which take effect at level %d", err, kind, until)
 	}
 	for _, a := range acls {
-		if a.HasRange() && a.Validate() == nil {
-			r.Note("warning: this ACL takes effect at level 4; delete it if it is unwanted: %v", a)
+		if dormant(a) && a.Validate() == nil {
+			r.Note("warning: this ACL takes effect at level %d; delete it if it is unwanted: %v", until, a)
 		}
 	}
 }
