@@ -71,6 +71,7 @@ func replyWithControllers(c *Call, r *health.Report, reply respond[health.Report
 			func(got health.Report, err error) {
 				r.Controllers[int32(id)] = nil
 				if err == nil {
+					markPeerPort(c, &got)
 					r.Controllers[int32(id)] = &got
 				}
 				if len(r.Controllers) == count {

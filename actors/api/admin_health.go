@@ -14,11 +14,7 @@ func reportHealth(c *Call, _ *extension.None, reply respond[health.Report]) {
 		r.ObjectStore.ClusterURL = s.URL
 	}
 	secured := im.Security != nil && im.Security.Closed
-	for i := range r.Ports { // the port for peers
-		if secured {
-			r.Ports[i].Authenticates, r.Ports[i].Encrypts = true, true
-		}
-	}
+	markPeerPort(c, &r)
 	c.Client.Session.ReportHealth(&r, secured)
 	if im.Security != nil {
 		if ca, err := x509.ParseCertificate(im.Security.Certificate); err == nil {
@@ -26,4 +22,17 @@ func reportHealth(c *Call, _ *extension.None, reply respond[health.Report]) {
 		}
 	}
 	replyWithControllers(c, &r, reply)
+}
+
+// markPeerPort reports the peer port as protected once `cluster secure` has finished. A node's own report knows only
+// of --cluster-secret.
+func markPeerPort(c *Call, r *health.Report) {
+	if s := c.Image().Security; s == nil || !s.Closed {
+		return
+	}
+	for i := range r.Ports {
+		if r.Ports[i].Peer {
+			r.Ports[i].Authenticates, r.Ports[i].Encrypts = true, true
+		}
+	}
 }

@@ -124,10 +124,13 @@ func (v *verifier) notePass(r *restorepoint.Report) {
 	}
 }
 
-// results returns what is known of the points. A failure outweighs an earlier pass.
+// results returns what is known of the points. A failure or a refusal outweighs an earlier pass.
 func (v *verifier) results(h restorepoint.History) (all []health.Verification) {
 	for _, e := range h {
 		result := health.Verification{Point: e.ID, Taken: e.Time, Problem: v.corrupt[e.ID]}
+		if err := v.refused[e.ID]; err != nil && result.Problem == "" {
+			result.Problem = "cannot be verified: " + err.Error()
+		}
 		if result.Problem == "" && e.Manifest != nil {
 			result.Passed, result.Partial = v.passed[e.ID], !e.Manifest.Complete()
 		}

@@ -1,7 +1,9 @@
 package console
 
 import (
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"chronik/actors/api/admincall"
@@ -20,7 +22,10 @@ type backupStatus struct {
 	// Verified is the newest complete point that has passed a verification. VerifiedAgeMs is its age, or -1.
 	Verified      *health.Verification `json:"verified"`
 	VerifiedAgeMs int64                `json:"verified_age_ms"`
-	Problems      []string             `json:"problems"`
+	// Stale is set if the schedules should have produced a newer verified point.
+	Stale bool `json:"stale"`
+	// Problems has the doctor's findings about restore points.
+	Problems []string `json:"problems"`
 }
 
 // backup returns nil unless exactly one node coordinates restore points, since a deposed leader may not know yet.
@@ -46,8 +51,22 @@ func (r nodeReports) lacksStore() bool {
 	return len(r.byNode) > 0
 }
 
-func (r nodeReports) backupStatus(now time.Time) backupStatus {
-	out := backupStatus{State: "unknown", IntervalMs: -1, VerifiedAgeMs: -1, Problems: []string{}}
+func (r nodeReports) backupProblems() []string {
+	all := []string{}
+	for _, id := range slices.Sorted(maps.Keys(r.byNode)) {
+		for _, kind := range r.byNode[id].Conditions {
+			for _, c := range kind.First {
+				if strings.HasPrefix(kind.Kind, "backup_") && !slices.Contains(all, c.Problem) {
+					all = append(all, c.Problem)
+				}
+			}
+		}
+	}
+	return all[:min(len(all), maxGaps)]
+}
+
+func (r nodeReports) backupStatus(now time.Time, verifyInterval time.Duration) backupStatus {
+	out := backupStatus{State: "unknown", IntervalMs: -1, VerifiedAgeMs: -1, Problems: r.backupProblems()}
 	b := r.backup()
 	if b == nil {
 		if r.lacksStore() {
@@ -59,17 +78,12 @@ func (r nodeReports) backupStatus(now time.Time) backupStatus {
 	if !b.Newest.IsZero() {
 		out.Newest = &b.Newest
 	}
-	for _, overdue := range b.Overdue(now, 0) {
-		out.Problems = append(out.Problems, overdue.Problem)
-	}
 	for _, v := range b.Verifications {
-		if v.Problem != "" {
-			out.Problems = append(out.Problems, "restore point "+v.Point+": "+v.Problem)
-		} else if !v.Partial {
+		if v.Problem == "" && !v.Partial {
 			out.Verified, out.VerifiedAgeMs = &v, max(0, now.Sub(v.Taken).Milliseconds())
 		}
 	}
-	out.Problems = out.Problems[max(0, len(out.Problems)-maxGaps):]
+	out.Stale = b.Interval > 0 && out.VerifiedAgeMs/2 > max(b.Interval, time.Minute).Milliseconds()+verifyInterval.Milliseconds()
 	switch {
 	case out.Verified != nil:
 		out.State = "verified"
@@ -94,7 +108,7 @@ type backupList struct {
 
 func (c *call) listBackups() (out backupList, err error) {
 	reports := c.reports()
-	out.Status = reports.backupStatus(c.console.now())
+	out.Status = reports.backupStatus(c.console.now(), c.console.Node.Config().Backup.VerifyInterval)
 	var all []backupRow
 	if !reports.lacksStore() {
 		task, err := c.admin.Backup(c.ctx, message.BackupRequest{Op: message.BackupList})

@@ -3,6 +3,7 @@ package console
 import (
 	"errors"
 	"slices"
+	"unicode/utf8"
 
 	"chronik/cmd/chronik-server/admin"
 	"chronik/protocol/config"
@@ -24,7 +25,7 @@ type letterRow struct {
 	SourceOffset int64                `json:"source_offset"`
 	Deliveries   int                  `json:"deliveries"`
 	Reason       string               `json:"reason"`
-	// Key and Value have at most the first KiB of the letter's copy.
+	// Key and Value have at most the first KiB of the letter's copy. The size of a truncated one is -1.
 	Key   *blob `json:"key"`
 	Value *blob `json:"value"`
 	// Resent is nil if that is unknown.
@@ -71,8 +72,8 @@ func (c *call) listLetters() (out letterList, err error) {
 	}
 	var all []letterRow
 	for _, l := range slices.Backward(found.Letters) {
-		row := letterRow{l.LetterID, l.Timestamp, l.Source, l.SourceOffset, l.Deliveries, l.Reason, blobOf(l.Key, maxKey),
-			blobOf(l.Value, maxKey), nil}
+		row := letterRow{l.LetterID, l.Timestamp, l.Source, l.SourceOffset, l.Deliveries, l.Reason,
+			letterBlob(l.Key, l.Truncated), letterBlob(l.Value, l.Truncated), nil}
 		if found.Resent >= 0 {
 			row.Resent = &l.Resent
 		}
@@ -81,6 +82,15 @@ func (c *call) listLetters() (out letterList, err error) {
 	out.Found, out.Resent, out.Unread = found.Total, found.Resent, found.Unread
 	out.list, err = listOf(c, all, nil)
 	return out, err
+}
+
+// letterBlob shows a letter's key or value. truncated says that the longer of the two, or both, were cut near maxKey.
+func letterBlob(b []byte, truncated bool) *blob {
+	out := blobOf(b, maxKey)
+	if truncated && len(b) >= maxKey-utf8.UTFMax {
+		out.Size, out.Truncated = -1, true
+	}
+	return out
 }
 
 // letterChoice has the fields of an admin.ResendRequest that a user chooses.

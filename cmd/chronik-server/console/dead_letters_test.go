@@ -24,7 +24,7 @@ func TestDeadLettersAreSentAsPlanned(t *testing.T) {
 	r.expect(200, "POST /topics", `{"name":"t","partitions":1}`)
 	cl := r.client(credential{})
 	fail := func(offset int) {
-		value := []byte{0xff, byte(offset)}
+		value := append([]byte{0xff, byte(offset)}, make([]byte, offset*maxKey)...)
 		letter := &kgo.Record{Topic: "dlq.jobs", Key: []byte("k"), Value: value}
 		for name, text := range map[string]string{"topic": "t", "partition": "0", "offset": fmt.Sprint(offset), "group": "jobs", "message": "why"} {
 			letter.Headers = append(letter.Headers, kgo.RecordHeader{Key: "__dlq.errors." + name, Value: []byte(text)})
@@ -42,5 +42,7 @@ func TestDeadLettersAreSentAsPlanned(t *testing.T) {
 	first := letters.Items[1]
 	equal(t, "letters", fmt.Sprintln(letters.Found, *letters.Items[0].Resent, *first.Resent, first.Reason, *first.Value.Base64),
 		"2 false true why /wA=\n")
+	long := letters.Items[0]
+	equal(t, "truncated", fmt.Sprint(first.Value.Truncated, long.Key.Truncated, long.Value.Truncated, long.Value.Size), "false false true -1")
 	equal(t, "memory in use", len(r.console.readers.shares), 0)
 }

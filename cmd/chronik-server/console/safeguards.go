@@ -13,7 +13,7 @@ import (
 	"chronik/actors/node/health"
 )
 
-// nodeReports is what the members of the cluster say of themselves.
+// nodeReports holds the health reports of the brokers and dedicated controllers.
 type nodeReports struct {
 	byNode map[int32]*health.Report
 	// aclsOff has the brokers without an authorizer.
@@ -120,5 +120,6 @@ type safeguards struct {
 
 func (c *call) safeguards() (safeguards, error) {
 	reports := c.reports()
-	return safeguards{reports.security(), reports.backupStatus(c.console.now()), c.partial()}, nil
+	backup := reports.backupStatus(c.console.now(), c.console.Node.Config().Backup.VerifyInterval)
+	return safeguards{reports.security(), backup, c.partial()}, nil
 }

@@ -43,7 +43,7 @@ func TestOnlyCompletePointsCountAsVerified(t *testing.T) {
 		for i, b := range all {
 			reports.byNode[int32(i)] = &health.Report{Backup: b, ObjectStore: health.ObjectStore{URL: "file:///store"}}
 		}
-		return reports.backupStatus(now)
+		return reports.backupStatus(now, 0)
 	}
 	equal(t, "no node answers", status().State, "unknown")
 	equal(t, "the leader is silent", status(nil).State, "unknown")
@@ -53,7 +53,24 @@ func TestOnlyCompletePointsCountAsVerified(t *testing.T) {
 	equal(t, "new or older leader", status(&health.Backup{Newest: now}).State, "unverified")
 	got := status(&health.Backup{Newest: now, Verifications: []health.Verification{{Point: "a", Passed: now},
 		{Point: "b", Taken: now.Add(-time.Second), Passed: now}, {Point: "c", Passed: now, Partial: true}, {Point: "d", Problem: "lost"}}})
-	equal(t, "verified", fmt.Sprint(got.Verified.Point, got.VerifiedAgeMs, got.Problems), "b1000 [restore point d: lost]")
+	equal(t, "verified", fmt.Sprint(got.Verified.Point, got.VerifiedAgeMs), "b1000")
+}
+
+func TestAnOldPassDoesNotHideBackupProblems(t *testing.T) {
+	t.Parallel()
+	taken := time.Unix(1000, 0)
+	leader := &health.Report{Backup: &health.Backup{Interval: time.Hour, Newest: taken,
+		Verifications: []health.Verification{{Point: "a", Taken: taken, Passed: taken}}}}
+	reports := nodeReports{byNode: map[int32]*health.Report{1: leader}}
+	const day = 24 * time.Hour
+	equal(t, "stale after one missed round", reports.backupStatus(taken.Add(2*day), day).Stale, false)
+	equal(t, "stale after two", reports.backupStatus(taken.Add(3*day), day).Stale, true)
+	equal(t, "stale without verification", reports.backupStatus(taken.Add(day), 0).Stale, true)
+	for kind, want := range map[health.Kind]string{health.BackupOverdue: "[bad]", health.BackupPartial: "[bad]",
+		health.BackupCorrupt: "[bad]", health.BackupWithoutStore: "[bad]", health.ClusterLinkFailing: "[]"} {
+		leader.Conditions = []health.ActiveKind{{Kind: kind.Info().Name, First: []health.Condition{{Problem: "bad"}}}}
+		equal(t, kind.Info().Name, fmt.Sprint(reports.backupStatus(taken, day).Problems), want)
+	}
 }
 
 func TestPagesOfAPlainNode(t *testing.T) {

@@ -18,7 +18,7 @@ type transactionRow struct {
 }
 
 func (c *call) listTransactions() (out list[transactionRow], err error) {
-	c.online()
+	c.online() // reports offline nodes as missing, since their transactions cannot be listed
 	ctx, cancel := c.brief()
 	defer cancel()
 	open, err := c.admin.OpenTransactions(ctx)

@@ -77,4 +77,25 @@ func TestConsoleRetries(t *testing.T) {
 	b.click("Send all again")
 	b.click("Show plan")
 	b.sees("nothing to send", "1 letter sent before")
+	b.click("Cancel")
+
+	// With fast timers, the waiting records are polled and the letters are not. A tail outlasts a busy node.
+	b.until(`((realFetch, realTimeout) => {
+		Object.assign(window, {asked: [], busy: 0, setTimeout: f => realTimeout(f, 20)});
+		return window.fetch = async (url, options) => {
+			asked.push(url);
+			if (busy === 0 || !url.includes('/records')) return realFetch(url, options);
+			busy--;
+			return new Response('busy', {status: 503});
+		};
+	})(fetch.bind(window), setTimeout.bind(window))`)
+	b.click("Refresh")
+	b.until(`asked.filter(url => url.includes('/group?')).length > 20`)
+	b.until(`asked.filter(url => url.includes('/dead-letters')).length === 1`)
+	b.open("/topic?name=orders&from=end")
+	b.until(`asked.some(url => url.includes('cursor='))`)
+	b.until(`busy = 2`)
+	b.until(`busy === 0`)
+	c.Pipe("after the pause\n", "topic produce orders")
+	b.sees("after the pause")
 }

@@ -2,6 +2,7 @@ package security
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -61,6 +62,26 @@ func runAdvised(t *testing.T, output string, step remedy.Remedy) string {
 	return e2e.MustRun(t, "", e2e.Binary(t), strings.Fields(line)[1:]...)
 }
 
+// awaitSecuredCard waits until a broker's console finds no gap on any node.
+func awaitSecuredCard(t *testing.T, broker *e2e.Node, password string) {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), "GET", "http://"+broker.MetricsAddr()+"/api/v1/safeguards", nil)
+	must(t, err)
+	req.SetBasicAuth("admin", strings.TrimSpace(password))
+	e2e.Eventually(t, time.Minute, "the console's security card", func() error {
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			return err
+		}
+		body, err := io.ReadAll(resp.Body)
+		_ = resp.Body.Close()
+		if err == nil && !strings.Contains(string(body), `"state":"secured"`) {
+			err = fmt.Errorf("%s: %s", resp.Status, body)
+		}
+		return err
+	})
+}
+
 // TestSecureDedicatedControllers interrupts the command, and later replaces the CA, a controller's disk and the cluster.
 func TestSecureDedicatedControllers(t *testing.T) {
 	suite.Require(t, suite.Integration)
@@ -113,6 +134,7 @@ func TestSecureDedicatedControllers(t *testing.T) {
 	giveSecret(s, controller)
 	restartAll(t, nodes)
 	e2e.WantNoPlaintext(t, nodes[3])
+	awaitSecuredCard(t, nodes[3], s.Read("admin.password"))
 	e2e.MustRun(t, "", e2e.Binary(t), s.AsAdmin("backup", "create")...)
 	for _, n := range nodes {
 		n.Kill()

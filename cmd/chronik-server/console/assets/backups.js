@@ -9,7 +9,7 @@ const statusCard = (title, tone, headline, ...details) =>
 
 export function securityCard({state, gaps}, whyUnknown = 'Not every node has answered.') {
   const [tone, headline, text] = {
-    secured: ['ok', 'Secured', 'Every listener needs a login and TLS, and ACLs are enforced.'],
+    secured: ['ok', 'Secured', 'Every Kafka listener needs a login and TLS, and ACLs are enforced.'],
     partial: ['warning', 'Partly secured'],
     local: ['warning', 'Not secured', 'Kafka clients need no login, but can connect only from the nodes\' own machines.'],
     open: ['critical', 'Not secured'],
@@ -21,15 +21,15 @@ export function securityCard({state, gaps}, whyUnknown = 'Not every node has ans
 export function backupCard(b, more, whyUnknown = 'The metadata leader has not reported its restore points.') {
   const schedule = b.interval_ms > 0 ? `One is taken every ${duration(b.interval_ms / 1000)}.` : b.interval_ms === 0 && 'None are scheduled.';
   const [tone, headline, text] = {
-    verified: () => [b.interval_ms > 0 ? 'ok' : '', `Taken ${duration(Math.max(1, Math.round(b.verified_age_ms / 1000)))} ago`,
-      `Taken ${time(b.verified.taken)}, verified ${time(b.verified.passed)}.`],
+    verified: () => [b.stale ? 'warning' : b.interval_ms > 0 ? 'ok' : '', `Taken ${duration(Math.max(1, Math.round(b.verified_age_ms / 1000)))} ago`,
+      [`Taken ${time(b.verified.taken)}, verified ${time(b.verified.passed)}.`, b.stale && ' No newer complete point has been verified.']],
     unverified: () => ['warning', 'Not known', `The newest point was taken ${time(b.newest)}. ` +
       'No complete point has passed a verification under the current metadata leader.'],
     none: () => ['warning', 'No restore point', ['Take one with ', h('code', 'chronik-server backup create'), '.']],
     no_store: () => ['warning', 'No backups', ['The cluster has no object store. ', help('disaster-recovery')]],
   }[b.state]?.() ?? ['', 'Unknown', whyUnknown];
   return statusCard('Last verified restore point', b.problems.length > 0 ? 'critical' : tone, headline, text,
-    ...b.problems.slice(-3).map(p => `${p[0].toUpperCase()}${p.slice(1)}.`),
+    ...b.problems.slice(0, 3).map(p => `${p[0].toUpperCase()}${p.slice(1)}.`),
     [schedule, more && b.state !== 'no_store' && [' ', link('/backups', {}, 'All restore points')]]);
 }
 

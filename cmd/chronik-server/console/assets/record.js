@@ -26,7 +26,7 @@ const isolated = text => /[\u0590-\u08ff\ufb1d-\ufefc]/.test(text) ? text.split(
 
 export function preview(blob) {
   if (!blob) return muted('null');
-  if (blob.base64) return [badge('binary'), h('code', hex(atob(blob.base64).slice(0, 40)), blob.size > 40 && ' …')];
+  if (blob.base64) return [badge('binary'), h('code', hex(atob(blob.base64).slice(0, 40)), (blob.truncated || blob.size > 40) && ' …')];
   if (!blob.text) return muted('empty');
   const json = blob.text.includes('\\u') && (blob.truncated ? /^\s*[{["]/.test(blob.text) : isJSON(blob.text));
   const text = json ? unescapeLetters(blob.text.slice(0, 1500)) : blob.text;

@@ -144,6 +144,10 @@ export function recordsTab(view, topic, described) {
       } catch (error) {
         if (signal.aborted) return;
         fill(problem, failure(error));
+        if (tail && error.status === 503) { // the node is busy, which must not end a tail
+          await pause(1000, signal);
+          continue;
+        }
         draw(false);
         if (rows().length === 0) fill(list, h('div.padded', button('Try again', () => read(back))));
         return;

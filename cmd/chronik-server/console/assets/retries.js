@@ -106,8 +106,9 @@ function waiting(g) {
 
 export function retriesTab(view, id) {
   return [
-    h('div', action('Set up retries', () => setUp(view, id))),
+    h('div.bar', action('Set up retries', () => setUp(view, id)), button('Refresh', () => view.update({}))),
     live(view, '/group', () => ({id, sort: '-waiting'}), waiting),
-    live(view, '/group/dead-letters', () => ({id, page: view.query.page}), data => letters(view, id, data), 30000),
+    // Not polled, because a scan of letters takes all of the node's memory for reading records.
+    live(view, '/group/dead-letters', () => ({id, page: view.query.page}), data => letters(view, id, data), Infinity),
   ];
 }

@@ -16,7 +16,7 @@ t.partition_count > t.partitions.length && muted(`and ${count(t.partition_count 
 
 export function transactionsPage(view) {
   return [heading('Open transactions', searchBox(view, 'Search ids')), listing(view, '/transactions', [
-    ['Transactional id', t => [t.id, ' ', t.state !== 'Ongoing' && badge(t.state, 'warning')], 'wrap', 'id'],
+    ['Id', t => [t.id, ' ', t.state !== 'Ongoing' && badge(t.state, 'warning')], 'wrap', 'id'],
     ['Open for', t => [duration(t.open_ms / 1000), ' ', t.open_ms > t.timeout_ms && badge('overdue', 'critical')], 'number', 'open_ms'],
     ['Timeout', t => duration(t.timeout_ms / 1000), 'number.optional', 'timeout_ms'],
     timeColumn('Started', t => t.started, 'optional'),

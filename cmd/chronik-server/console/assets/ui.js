@@ -233,6 +233,7 @@ export function live(view, path, query, draw, every = usual) {
         if (!loaded || final) fill(content);
         if (final) return;
       }
+      if (every === Infinity) return; // only view.update loads it again
       // A rate needs a second reading.
       await pause(round === 0 && every === usual ? 1500 : loaded ? every : Math.min(every, 30000), signal);
     }
