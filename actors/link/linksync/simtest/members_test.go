@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"chronik/actors/api/admincall"
+	"chronik/protocol/acl"
 )
 
 func TestMembersFollowThePrimary(t *testing.T) {
@@ -27,4 +28,21 @@ func TestMembersFollowThePrimary(t *testing.T) {
 	a.Net.Heal()
 	a.linkTo(b)
 	expect(a, "map[User:bob:[Group:g] User:new:[Group:g]]")
+}
+
+func TestGrantsWaitForARefusedMember(t *testing.T) {
+	a, b := newClusters(t)
+	for i := range acl.MaxGroups {
+		call(b, admincall.AlterMembers, admincall.AlterMembersRequest{Group: fmt.Sprint(i), Add: []string{"ann"}})
+	}
+	call(a, admincall.AlterMembers, admincall.AlterMembersRequest{Group: "guests", Add: []string{"ann"}})
+	a.allow("TOPIC", "t", "*", "READ")
+	b.linkTo(a)
+	b.RunFor(5 * time.Second)
+	grants := func() string { return fmt.Sprint(len(b.image().Rules().ACLs.All()), " ACLs") }
+	if got := grants(); got != "0 ACLs" {
+		t.Errorf("%s before the member", got)
+	}
+	call(b, admincall.AlterMembers, admincall.AlterMembersRequest{Group: "0", Remove: []string{"ann"}})
+	b.eventually("1 ACLs", grants)
 }
