@@ -69,7 +69,7 @@ func (c *Connection) take(f env.Frame) bool {
 		c.hangUp() // expected after a removal, and the broker has logged why
 		return true
 	}
-	if !c.admitUser() {
+	if !c.admitUser() || c.refuseMuted() {
 		free(f)
 		return true
 	}

@@ -50,7 +50,7 @@ func (p *Proxied) Serve(box *ask.Box, node *actors.Node, logins *auth.Service, s
 		reply(nil, errNotServing)
 		return
 	}
-	session := logins.AdmitProxied(r.Principal == acl.Anonymous)
+	session := logins.AdmitProxied(r.Principal == acl.Anonymous, r.Host)
 	if session == nil {
 		reply(nil, errNeedsLogin)
 		return
@@ -93,6 +93,20 @@ func (p *Proxied) remove(s *proxiedSocket) {
 	if len(p.idle[s.client]) == 0 {
 		delete(p.idle, s.client)
 	}
+}
+
+// refuseMuted answers a proxied frame while the connection is muted, and reports whether it did. If the frame waited,
+// it could be written long after its caller has given up. The error's message is the rest of the pause.
+func (c *Connection) refuseMuted() bool {
+	s, proxied := c.socket.(*proxiedSocket)
+	if !proxied {
+		return false
+	}
+	left := c.client.Throttle.Muted()
+	if left > 0 {
+		s.box.Post(func() { s.finish(nil, extension.Errorf(kerror.ThrottlingQuotaExceeded, "%v", left)) })
+	}
+	return left > 0
 }
 
 // proxiedSocket implements env.Socket. Its exported methods post their work to the owner's actor.

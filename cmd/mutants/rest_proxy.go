@@ -11,5 +11,5 @@ var restProxyMutants = []mutant{
 	{"REST", "a new batch reuses the sequence of an abandoned one", restProxyDir + "delivery.go",
 		"	q.uncertain = false\n	q.newEpoch()", "	q.uncertain = false", restProxyUnits},
 	{"REST", "the status hides records that a retry would write", restProxyDir + "failure.go",
-		"case r.failure.temporary():", "case false:", restProxyUnits},
+		"case r.failure.temporary(),", "case false,", restProxyUnits},
 }

@@ -8,8 +8,8 @@ import (
 	"chronik/protocol/config"
 )
 
-// ReportHealth adds the node's listeners and their certificates. secured says that `cluster secure` has closed the
-// plaintext listeners. It is safe from any goroutine.
+// ReportHealth adds the node's listeners, its REST proxy and their certificates. secured says that `cluster secure` has
+// closed the plaintext listeners. It is safe from any goroutine.
 func (x *Session) ReportHealth(r *health.Report, secured bool) {
 	if x == nil || x.service == nil {
 		return
@@ -19,6 +19,10 @@ func (x *Session) ReportHealth(r *health.Report, secured bool) {
 		needsCertificate := l.certificates != nil && l.certificates.base.ClientAuth == tls.RequireAndVerifyClientCert
 		r.Ports = append(r.Ports, health.Port{Name: l.Name, Address: l.Addr(),
 			Authenticates: closed || l.Protocol.SASL() || needsCertificate, Encrypts: closed || l.Protocol.TLS()})
+	}
+	if s := x.service; s.restProxyAddr != "" {
+		r.Ports = append(r.Ports, health.Port{Name: "REST proxy", Address: s.restProxyAddr,
+			Authenticates: !s.Unprotected() && !s.Migrating(), Encrypts: s.http.certificates != nil})
 	}
 	for _, l := range x.service.ports() {
 		if l != nil && l.certificates != nil {

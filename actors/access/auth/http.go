@@ -1,13 +1,16 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"maps"
+	"net"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 
@@ -25,6 +28,9 @@ var ErrNoCredentials = errors.New("authentication required")
 
 // openHTTP sets up the HTTP port like a listener that has no mechanisms of its own.
 func (s *Service) openHTTP(settings *config.Settings) (err error) {
+	if settings.RESTProxy || settings.RESTProxyPort != 0 {
+		s.restProxyAddr = net.JoinHostPort(settings.BindAddr, strconv.Itoa(cmp.Or(settings.RESTProxyPort, settings.MetricsPort)))
+	}
 	if s.http, err = s.openListener(settings.MetricsListener()); err != nil || s.http.certificates == nil {
 		return err
 	}

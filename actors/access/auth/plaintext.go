@@ -65,25 +65,29 @@ func (p *plaintextClients) add(socket env.Socket, now time.Duration) *plaintextC
 }
 
 func (p *plaintextClients) sweep(now time.Duration) {
-	if p.left == nil {
-		p.left = map[clientKey]time.Duration{}
-	}
 	maps.DeleteFunc(p.left, func(_ clientKey, at time.Duration) bool { return now-at > provision.History })
 	p.conns = slices.DeleteFunc(p.conns, func(c *plaintextConn) bool {
 		if c.socket.Load() != nil {
 			return false
 		}
-		if key, ok := entryFor(c, p.left); ok {
-			p.left[key] = max(p.left[key], time.Duration(c.ended.Load()))
-		}
+		p.remember(c.client.Load(), time.Duration(c.ended.Load()))
 		return true
 	})
 	p.sweepAt = 2*len(p.conns) + 64
 }
 
-// entryFor returns the key under which a connection is listed, if it is. Beyond the limit that is the zero key.
-func entryFor[V any](c *plaintextConn, entries map[clientKey]V) (key clientKey, listed bool) {
-	client := c.client.Load()
+// remember records that a client has used plaintext until the given time.
+func (p *plaintextClients) remember(client *clientKey, until time.Duration) {
+	if p.left == nil {
+		p.left = map[clientKey]time.Duration{}
+	}
+	if key, ok := entryFor(client, p.left); ok {
+		p.left[key] = max(p.left[key], until)
+	}
+}
+
+// entryFor returns the key under which a client is listed, if it is. Beyond the limit that is the zero key.
+func entryFor[V any](client *clientKey, entries map[clientKey]V) (key clientKey, listed bool) {
 	if client == nil || client.id == provision.ClientID {
 		return key, false
 	}
@@ -97,7 +101,7 @@ func (p *plaintextClients) list(now time.Duration) []provision.PlaintextClient {
 	p.sweep(now)
 	open := map[clientKey]int{}
 	for _, c := range p.conns {
-		if key, ok := entryFor(c, open); ok {
+		if key, ok := entryFor(c.client.Load(), open); ok {
 			open[key]++
 		}
 	}

@@ -70,6 +70,8 @@ type Service struct {
 	closed       bool                    // plaintext is no longer served
 	users        *cluster.Users
 	access       *cluster.Access
+
+	restProxyAddr string // "" without a REST proxy
 }
 
 // Open checks the security settings of all listeners and reads the files that they name.

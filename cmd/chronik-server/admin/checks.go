@@ -378,7 +378,7 @@ func checkSecurity(e *examination) {
 					remedy.Advise("set the same --cluster-secret on all nodes; see `chronik-server help security`")}
 			case p.Authenticates:
 				x = exposure{"listener " + p.Name + " is open to the network without encryption",
-					remedy.Advise("use SASL_SSL; see `chronik-server help security`")}
+					remedy.Advise("use SASL_SSL, or --metrics-tls for the REST proxy; see `chronik-server help security`")}
 			default:
 				x = exposure{"listener " + p.Name + " is open to the network without authentication",
 					remedy.Advise("run %s, and %s once all clients log in; or bind it to 127.0.0.1",

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/access/auth"
 	"chronik/actors/cluster"
 	"chronik/actors/httpserver"
 	"chronik/actors/message"
@@ -29,8 +30,6 @@ import (
 )
 
 const (
-	// clientID is what quotas and the audit log see.
-	clientID = "chronik-rest-proxy"
 	// A body gets readTimeout, and a second more for each slowestRead bytes.
 	readTimeout = 10 * time.Second
 	slowestRead = 256 << 10
@@ -63,10 +62,10 @@ func (c *call) serve(methods map[string]func(*call) *failure) *failure {
 		c.w.Header().Set("Allow", allowed)
 		return fail(http.StatusMethodNotAllowed, "this route takes only %s", allowed)
 	}
-	if !c.begin() {
+	if !c.running.TryRLock() {
 		return errStopping
 	}
-	defer c.running.Done()
+	defer c.running.RUnlock()
 	if c.port.Auth.Authenticates() {
 		c.user = c.caller.Subject.Principal
 	}
@@ -91,24 +90,7 @@ func (c *call) admit() *failure {
 	if err := c.caller.Authorize(writeTopic, c.topic); err != nil {
 		return guardFailure(httpserver.StatusOf(err), err.Error())
 	}
-	if f := c.awaitQuota(maxWait); f != nil {
-		return f
-	}
-	return c.awaitTopic()
-}
-
-// awaitTopic has an unknown topic created, if the cluster's settings and the caller's rights allow that.
-func (c *call) awaitTopic() *failure {
-	for began := time.Now(); c.node.View.Image().Topics[c.topic] == nil; {
-		_, f := c.metadata(true)
-		if f == nil {
-			return nil
-		}
-		if !f.temporary() || time.Since(began) > maxWait || !sleep(c.r.Context(), 20*time.Millisecond) {
-			return f
-		}
-	}
-	return nil
+	return c.awaitQuota(time.Now().Add(maxWait))
 }
 
 func (c *call) noTopic() *failure {
@@ -138,7 +120,8 @@ func (c *call) readBody() ([]byte, *failure) {
 	if size < 0 || encoding != "" {
 		size, expected = memoryStep, limit
 	}
-	if f := c.hold(bodyCopies * size); f != nil {
+	// A slow upload must leave memory for the others, so a large body gets only its buffer until it is complete.
+	if f := c.hold(min(bodyCopies*size, limit)); f != nil {
 		return nil, f
 	}
 	timeout := readTimeout + time.Duration(expected/slowestRead)*time.Second
@@ -161,12 +144,12 @@ func (c *call) readBody() ([]byte, *failure) {
 		case int64(len(body)) > limit:
 			return nil, c.tooLarge()
 		case err == io.EOF:
-			return bytes.TrimPrefix(body, []byte(byteOrderMark)), nil
+			return bytes.TrimPrefix(body, []byte(byteOrderMark)), c.hold(bodyCopies * int64(len(body)))
 		case err != nil:
 			return nil, c.readFailure(err)
 		case len(body) == cap(body):
 			size = min(2*size, limit)
-			if f := c.hold(bodyCopies * size); f != nil {
+			if f := c.hold(min(bodyCopies*size, limit)); f != nil {
 				return nil, f
 			}
 			body = append(make([]byte, 0, size+1), body...)
@@ -184,11 +167,24 @@ func (c *call) readFailure(err error) *failure {
 	return fail(http.StatusBadRequest, "cannot read the body: %v", err)
 }
 
-var formatter = kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID))
+var formatter = kmsg.NewRequestFormatter(kmsg.FormatterClientID(auth.ProxyClientID))
 
-// request has a node serve a Kafka request of a flexible version as the caller. size is about that of its records.
-// The code BrokerNotAvailable means that the request was not started.
-func (c *call) request(to wal.ReplicaID, req kmsg.Request, size int) (kmsg.Response, *extension.Error) {
+// ask has this node serve a Kafka request as the caller.
+func (c *call) ask(req kmsg.Request) (kmsg.Response, *failure) {
+	resp, refusal := c.request(time.Now().Add(maxWait), c.node.Self(), req, 0)
+	if refusal != nil {
+		return nil, kafkaFailure(refusal.Code, refusal.Message)
+	}
+	return resp, nil
+}
+
+// request has a node serve a Kafka request of a flexible version as the caller, after the caller's pause if that ends
+// by the deadline. size is about that of its records. The codes BrokerNotAvailable and ThrottlingQuotaExceeded mean that
+// the request was not started.
+func (c *call) request(deadline time.Time, to wal.ReplicaID, req kmsg.Request, size int) (kmsg.Response, *extension.Error) {
+	if f := c.awaitQuota(deadline); f != nil {
+		return nil, extension.Errorf(kerror.ThrottlingQuotaExceeded, "%s", f.message)
+	}
 	const lengthPrefix = 4
 	subject, system := c.caller.Subject, c.node.Runtime.System
 	frame := formatter.AppendRequest(make([]byte, 0, size+512), req, 0)[lengthPrefix:]
@@ -199,7 +195,12 @@ func (c *call) request(to wal.ReplicaID, req kmsg.Request, size int) (kmsg.Respo
 	reply, _ := future.Result() // nil after the timeout
 	frame, err := peerlink.ClientRequest.Outcome(reply)
 	if refusal, ok := errors.AsType[*extension.Error](err); ok {
-		return nil, refusal
+		pause, err := time.ParseDuration(refusal.Message)
+		if refusal.Code != kerror.ThrottlingQuotaExceeded || err != nil {
+			return nil, refusal
+		}
+		c.pauses.add(subject.Principal, pause) // caused by a concurrent request, or through another node
+		return c.request(deadline, to, req, size)
 	}
 	resp, r := req.ResponseKind(), kbin.Reader{Src: frame}
 	r.Int32() // the correlation id

@@ -28,6 +28,8 @@ const (
 	// maxBatch fits the default of max.message.bytes, and maxProduce bounds the batches of one Kafka request.
 	maxBatch   = 1_000_000
 	maxProduce = 4 << 20
+	// A leader names about maxNamed invalid records in a response, and leaves out the rest.
+	maxNamed = 100
 
 	anyPartition = -1
 	noTimestamp  = -1
@@ -56,13 +58,11 @@ func (r *record) size() int {
 // javaPartitioner hashes keys with murmur2. It has no state for records with a key.
 var javaPartitioner = kgo.StickyKeyPartitioner(nil).ForTopic("")
 
-// produce gives each record that has not failed yet its result.
-func (c *call) produce(records []*record) {
-	ctx, cancel := context.WithTimeout(c.r.Context(), deliveryTimeout)
-	defer cancel()
-	if f := c.deliver(ctx, records); f != nil {
-		for _, r := range records {
-			r.failure = cmp.Or(r.failure, f)
+// produce gives each record that has not failed yet its result, or fails as a whole before it has sent anything.
+func (c *call) produce(records []*record) *failure {
+	if slices.ContainsFunc(records, func(r *record) bool { return r.failure == nil }) {
+		if f := c.deliver(records); f != nil {
+			return f
 		}
 	}
 	var refused, unknown int
@@ -78,13 +78,20 @@ func (c *call) produce(records []*record) {
 	c.durable.Add(len(records) - refused - unknown)
 	c.refused.Add(refused)
 	c.unknown.Add(unknown)
+	if refused > 0 {
+		c.setRetryAfter()
+	}
+	return nil
 }
 
 // deliver returns a failure if it has sent nothing.
-func (c *call) deliver(ctx context.Context, records []*record) *failure {
-	topic := c.node.View.Image().Topics[c.topic]
-	if topic == nil {
-		return c.noTopic()
+func (c *call) deliver(records []*record) *failure {
+	deadline := time.Now().Add(deliveryTimeout)
+	ctx, cancel := context.WithDeadline(c.r.Context(), deadline)
+	defer cancel()
+	topic, f := c.awaitTopic(ctx)
+	if f != nil {
+		return f
 	}
 	queues := c.partition(topic, records)
 	if len(queues) == 0 {
@@ -97,7 +104,10 @@ func (c *call) deliver(ctx context.Context, records []*record) *failure {
 	for _, q := range queues {
 		q.next = p.at(c.topic, q.partition)
 	}
-	d := delivery{topic: c.topic, request: c.request, maxProduce: maxProduce,
+	d := delivery{topic: c.topic, maxProduce: maxProduce,
+		request: func(to wal.ReplicaID, req kmsg.Request, size int) (kmsg.Response, *extension.Error) {
+			return c.request(deadline, to, req, size)
+		},
 		leaderOf: func(partition int32) wal.ReplicaID { return c.leaderOf(c.node.View.Image().Topics[c.topic], partition) }}
 	if limit := c.node.Config().RequestMaxBytes; limit > 0 {
 		d.maxProduce = min(maxProduce, limit/2)
@@ -107,6 +117,21 @@ func (c *call) deliver(ctx context.Context, records []*record) *failure {
 		c.producers.put(p)
 	}
 	return nil
+}
+
+// awaitTopic has an unknown topic created, if the cluster's settings and the caller's rights allow that.
+func (c *call) awaitTopic(ctx context.Context) (*cluster.Topic, *failure) {
+	for t := c.node.View.Image().Topics[c.topic]; ; {
+		if t != nil {
+			return t, nil
+		}
+		_, f := c.metadata(true)
+		t = c.node.View.Image().Topics[c.topic] // the response may be older than the creation
+		f = cmp.Or(f, errNoLeader)
+		if t == nil && (!f.temporary() || !sleep(ctx, 20*time.Millisecond)) {
+			return nil, f
+		}
+	}
 }
 
 // leaderOf returns 0 if the partition has no leader, or no longer exists.
@@ -174,15 +199,14 @@ func (c *call) takeProducer(ctx context.Context) (*producer, *failure) {
 	req := kmsg.NewPtrInitProducerIDRequest()
 	req.Version = 4
 	for {
-		resp, refusal := c.request(c.node.Self(), req, 0)
-		if refusal == nil {
-			r := resp.(*kmsg.InitProducerIDResponse)
+		resp, f := c.ask(req)
+		if r, ok := resp.(*kmsg.InitProducerIDResponse); ok {
 			if r.ErrorCode == 0 {
 				return &producer{principal, kafka.ProducerID(r.ProducerID), map[kafka.TopicPartition]*batch.Producer{}}, nil
 			}
-			refusal = &extension.Error{Code: kerror.Code(r.ErrorCode)}
+			f = kafkaFailure(kerror.Code(r.ErrorCode), "")
 		}
-		if f := kafkaFailure(refusal.Code, refusal.Message); !f.temporary() || !sleep(ctx, 50*time.Millisecond) {
+		if !f.temporary() || !sleep(ctx, 50*time.Millisecond) {
 			return nil, f
 		}
 	}
@@ -314,8 +338,13 @@ func (q *queue) answered(p *kmsg.ProduceResponseTopicPartition) bool {
 	}
 	q.cause = kafkaFailure(code, textOf(p.ErrorMessage))
 	switch {
-	case code == kerror.BrokerNotAvailable, code == kerror.NotEnoughReplicas, code == kerror.UnknownTopicOrPartition,
-		code == kerror.ThrottlingQuotaExceeded: // refused before the append
+	case code == kerror.ThrottlingQuotaExceeded: // the pause ends after the deadline
+		if q.uncertain {
+			q.abandonBatch()
+		}
+		q.failFirst(len(q.records), q.cause)
+	case code == kerror.BrokerNotAvailable, code == kerror.NotEnoughReplicas, code == kerror.UnknownTopicOrPartition:
+		// These are refused before the append.
 		return false
 	case code.Retriable(), code == kerror.UnknownServerError:
 		q.uncertain = true
@@ -351,6 +380,7 @@ func (q *queue) acknowledge(offset, appendTime int64) {
 	q.next.Sequence = kafka.Sequence((int64(q.next.Sequence) + int64(q.count)) & math.MaxInt32)
 	q.records = q.records[q.count:]
 	q.uncertain, q.cause = false, nil
+	q.maxBatch = min(q.maxBatch+q.maxBatch/4, maxBatch) // recovers from a refusal
 }
 
 // refuseNamed removes the records for which the leader has refused the batch, and reports whether there were any.
@@ -359,6 +389,9 @@ func (q *queue) refuseNamed(code kerror.Code, named []kmsg.ProduceResponseTopicP
 		if e.RelativeOffset >= 0 && int(e.RelativeOffset) < q.count {
 			q.records[e.RelativeOffset].failure = kafkaFailure(code, textOf(e.ErrorMessage))
 		}
+	}
+	if len(named) >= maxNamed { // more may be invalid, so send only about as many records as the leader can name
+		q.maxBatch = q.size / q.count * (int(named[len(named)-1].RelativeOffset) + 1)
 	}
 	before := len(q.records)
 	q.records = slices.DeleteFunc(q.records, func(r *record) bool { return r.failure != nil })

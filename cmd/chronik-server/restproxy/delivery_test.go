@@ -28,6 +28,8 @@ type leader struct {
 	log    []string
 	last   *batch.Header
 	base   int64  // of last
+	sent   int    // records of all attempts
+	roomy  bool   // ignores leaderMaxBatch
 	late   []byte // a batch whose request has timed out, and is still on its way
 }
 
@@ -37,17 +39,18 @@ func (l *leader) append(raw []byte) (out kmsg.ProduceResponseTopicPartition) {
 	h, _ := batch.ParseHeader(raw)
 	var values []string
 	for r := range batch.Records(raw) {
-		if strings.HasPrefix(string(r.Value), "bad") {
+		if strings.HasPrefix(string(r.Value), "bad") && len(out.ErrorRecords) <= maxNamed {
 			out.ErrorRecords = append(out.ErrorRecords, kmsg.ProduceResponseTopicPartitionErrorRecord{RelativeOffset: int32(len(values))})
 		}
 		values = append(values, string(r.Value))
 	}
+	l.sent += len(values)
 	sameEpoch, next := l.last != nil && l.last.ProducerEpoch == h.ProducerEpoch, kafka.Sequence(0)
 	if sameEpoch {
 		next = l.last.BaseSequence + kafka.Sequence(l.last.RecordCount)
 	}
 	switch {
-	case len(raw) > leaderMaxBatch:
+	case len(raw) > leaderMaxBatch && !l.roomy:
 		out.ErrorCode, out.ErrorRecords = int16(kerror.MessageTooLarge), nil
 	case out.ErrorRecords != nil:
 		out.ErrorCode = int16(kerror.InvalidRecord)
@@ -76,7 +79,7 @@ func (l *leader) serve(raw []byte) (out kmsg.ProduceResponseTopicPartition) {
 		return l.append(raw)
 	}
 	codes := []kerror.Code{kerror.NotLeaderOrFollower, kerror.RequestTimedOut, kerror.NotEnoughReplicas,
-		kerror.BrokerNotAvailable, kerror.NetworkException, kerror.NotEnoughReplicas}
+		kerror.BrokerNotAvailable, kerror.NetworkException, kerror.NotEnoughReplicas, kerror.ThrottlingQuotaExceeded}
 	code := codes[l.random.IntN(len(codes))]
 	switch code {
 	case kerror.NotLeaderOrFollower:
@@ -168,11 +171,32 @@ func deliverAmidFaults(t *testing.T, seed uint64) (sent [3][]*record, leaders [3
 	return sent, leaders
 }
 
+func TestInvalidRecordsCostLinearWork(t *testing.T) {
+	const total = 20_000
+	for _, every := range []int{1, 2, 10} {
+		l, q := &leader{roomy: true}, &queue{maxBatch: maxBatch, next: &batch.Producer{}}
+		for i := range total {
+			q.records = append(q.records, &record{value: []byte("good")})
+			if i%every == 0 {
+				q.records[i].value = []byte("bad")
+			}
+		}
+		for len(q.records) > 0 {
+			result := l.append(q.build(q.fill(maxProduce)))
+			q.answered(&result)
+		}
+		if len(l.log) != total-total/every || l.sent > 12*total {
+			t.Errorf("1 of %d is invalid: %d records were sent, and %d written", every, l.sent, len(l.log))
+		}
+	}
+}
+
 func TestStatusShowsWhatARetryWouldWrite(t *testing.T) {
 	good, invalid := &record{}, &record{failure: kafkaFailure(kerror.InvalidRecord, "")}
 	for want, records := range map[int][]*record{
 		http.StatusOK:                  {invalid, good},
 		http.StatusUnprocessableEntity: {invalid},
+		http.StatusTooManyRequests:     {good, {failure: kafkaFailure(kerror.ThrottlingQuotaExceeded, "")}},
 		http.StatusServiceUnavailable:  {good, invalid, {failure: errNoLeader}},
 	} {
 		if got, _ := statusOf(records); got != want {

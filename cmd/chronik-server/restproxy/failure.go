@@ -84,6 +84,8 @@ func kafkaFailure(code kerror.Code, text string) *failure {
 	switch code {
 	case kerror.TopicAuthorizationFailed, kerror.ClusterAuthorizationFailed:
 		f.code, f.status = codeForbidden, http.StatusForbidden
+	case kerror.ThrottlingQuotaExceeded:
+		f.code, f.status = http.StatusTooManyRequests, http.StatusTooManyRequests
 	case kerror.MessageTooLarge, kerror.RecordListTooLarge:
 		f.status = http.StatusRequestEntityTooLarge
 	case kerror.InvalidRecord, kerror.InvalidTimestamp, kerror.InvalidTopicException, kerror.PolicyViolation:
@@ -104,7 +106,7 @@ func statusOf(records []*record) (status int, cause *failure) {
 		switch {
 		case r.failure == nil:
 			written = true
-		case r.failure.temporary():
+		case r.failure.temporary(), r.failure.status == http.StatusTooManyRequests:
 			return r.failure.status, r.failure
 		case cause == nil:
 			cause = r.failure

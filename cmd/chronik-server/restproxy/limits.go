@@ -68,9 +68,9 @@ func (c *call) hold(input int64) *failure {
 	if wanted == c.held {
 		return nil
 	}
-	pause := 250 * time.Millisecond // in case a user without room has taken the signal
+	pause := 250 * time.Millisecond // polls, since the signal may go to a user who is at its share
 	if c.held > 0 {
-		pause = 5 * time.Millisecond // others wait for what it has
+		pause = 5 * time.Millisecond // a request that holds memory goes first, so that it ends and frees it
 	}
 	began, woken := time.Now(), false
 	for !c.memory.exchange(c.user, c.held, wanted) {
@@ -127,24 +127,24 @@ func (p *pauses) left(principal string) time.Duration {
 	return max(time.Until(p.until[principal]), 0)
 }
 
-// awaitQuota waits until the caller's pause has ended, or refuses the call if that takes longer than limit.
-func (c *call) awaitQuota(limit time.Duration) *failure {
-	for began := time.Now(); ; {
+// awaitQuota waits until the caller's pause has ended, or refuses the call if that is after the deadline.
+func (c *call) awaitQuota(deadline time.Time) *failure {
+	for {
 		left := c.pauses.left(c.caller.Subject.Principal)
-		if left == 0 {
+		switch {
+		case left == 0:
 			return nil
-		}
-		if left > limit-time.Since(began) {
-			seconds := int(math.Ceil(left.Seconds()))
-			c.w.Header().Set("Retry-After", strconv.Itoa(seconds))
-			return fail(http.StatusTooManyRequests, "the user is over its quota; try again in %d s", seconds)
-		}
-		select {
-		case <-time.After(left):
-		case <-c.stopping:
+		case left > time.Until(deadline):
+			return fail(http.StatusTooManyRequests, "the user is over its quota; try again in %.0f s", math.Ceil(left.Seconds()))
+		case !sleep(c.stopping, left):
 			return errStopping
-		case <-c.r.Context().Done():
-			return errCanceled
 		}
+	}
+}
+
+// setRetryAfter tells a throttled caller when its pause ends.
+func (c *call) setRetryAfter() {
+	if left := c.pauses.left(c.caller.Subject.Principal); left > 0 {
+		c.w.Header().Set("Retry-After", strconv.Itoa(int(math.Ceil(left.Seconds()))))
 	}
 }

@@ -3,7 +3,6 @@ package restproxy
 import (
 	"net/http"
 	"slices"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -24,15 +23,12 @@ func (c *call) metadata(create bool) ([]kmsg.MetadataResponseTopic, *failure) {
 	if t := im.Topics[c.topic]; t != nil {
 		size = shownPartition * len(t.Partitions)
 	}
-	if f := c.awaitQuota(maxWait); f != nil {
+	if f := c.hold(c.input + int64(size)); f != nil {
 		return nil, f
 	}
-	if f := c.hold(int64(size)); f != nil {
+	resp, f := c.ask(req)
+	if f != nil {
 		return nil, f
-	}
-	resp, refusal := c.request(c.node.Self(), req, 0)
-	if refusal != nil {
-		return nil, kafkaFailure(refusal.Code, refusal.Message)
 	}
 	topics := resp.(*kmsg.MetadataResponse).Topics
 	if c.topic == "" {
@@ -44,34 +40,11 @@ func (c *call) metadata(create bool) ([]kmsg.MetadataResponseTopic, *failure) {
 	switch code := kerror.Code(topics[0].ErrorCode); {
 	case code == kerror.None:
 		return topics, nil
-	case create && c.node.View.Image().Topics[c.topic] != nil: // the response is older than the creation
-		return topics, nil
 	case code == kerror.UnknownTopicOrPartition || code == kerror.InvalidTopicException:
 		return nil, c.noTopic()
 	default:
 		return nil, kafkaFailure(code, "")
 	}
-}
-
-// partitions describes the partition that the path names, or all of the topic.
-func (c *call) partitions() (all []kmsg.MetadataResponseTopicPartition, f *failure) {
-	wanted, f := c.pathPartition()
-	if f != nil {
-		return nil, f
-	}
-	topics, f := c.metadata(false)
-	if f != nil {
-		return nil, f
-	}
-	all = topics[0].Partitions
-	if wanted == anyPartition {
-		return all, nil
-	}
-	i := slices.IndexFunc(all, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == wanted })
-	if i < 0 {
-		return nil, c.noPartition(wanted)
-	}
-	return all[i : i+1], nil
 }
 
 // root answers health checks that were written for Confluent's proxy.
@@ -101,29 +74,6 @@ type replicaV2 struct {
 	InSync bool  `json:"in_sync"`
 }
 
-func (c *call) describeV2() (out []partitionV2, f *failure) {
-	all, f := c.partitions()
-	for _, p := range all {
-		x := partitionV2{Partition: p.Partition, Leader: p.Leader}
-		for _, id := range p.Replicas {
-			x.Replicas = append(x.Replicas, replicaV2{id, id == p.Leader, slices.Contains(p.ISR, id)})
-		}
-		out = append(out, x)
-	}
-	return out, f
-}
-
-func (c *call) partitionsV2() *failure {
-	all, f := c.describeV2()
-	switch {
-	case f != nil:
-		return f
-	case c.r.PathValue("partition") != "":
-		return writeJSON(c, all[0])
-	}
-	return writeJSON(c, all)
-}
-
 type topicV2 struct {
 	Name       string             `json:"name"`
 	Configs    map[string]*string `json:"configs"`
@@ -131,16 +81,23 @@ type topicV2 struct {
 }
 
 func (c *call) topicV2() *failure {
-	partitions, f := c.describeV2()
+	topics, f := c.metadata(false)
 	if f != nil {
 		return f
 	}
-	resp, refusal := c.request(c.node.Self(), &kmsg.DescribeConfigsRequest{Version: 4,
-		Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: c.topic}}}, 0)
-	if refusal != nil {
-		return kafkaFailure(refusal.Code, refusal.Message)
+	resp, f := c.ask(&kmsg.DescribeConfigsRequest{Version: 4,
+		Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: c.topic}}})
+	if f != nil {
+		return f
 	}
-	out := topicV2{c.topic, map[string]*string{}, partitions}
+	out := topicV2{Name: c.topic, Configs: map[string]*string{}}
+	for _, p := range topics[0].Partitions {
+		x := partitionV2{Partition: p.Partition, Leader: p.Leader}
+		for _, id := range p.Replicas {
+			x.Replicas = append(x.Replicas, replicaV2{id, id == p.Leader, slices.Contains(p.ISR, id)})
+		}
+		out.Partitions = append(out.Partitions, x)
+	}
 	for _, r := range resp.(*kmsg.DescribeConfigsResponse).Resources {
 		if r.ErrorCode != 0 {
 			return kafkaFailure(kerror.Code(r.ErrorCode), "cannot describe the topic's configs. "+textOf(r.ErrorMessage))
@@ -214,7 +171,6 @@ type topicV3 struct {
 	IsInternal        bool   `json:"is_internal"`
 	ReplicationFactor int    `json:"replication_factor"`
 	PartitionsCount   int    `json:"partitions_count"`
-	Partitions        link   `json:"partitions"`
 }
 
 func (c *call) topicsV3() *failure {
@@ -226,31 +182,11 @@ func (c *call) topicsV3() *failure {
 	for _, t := range topics {
 		name := textOf(t.Topic)
 		r := c.newResource("KafkaTopic", "/topics/"+name, "/topic="+name)
-		x := topicV3{r, name, t.IsInternal, 0, len(t.Partitions), link{r.Metadata.Self + "/partitions"}}
+		x := topicV3{r, name, t.IsInternal, 0, len(t.Partitions)}
 		if len(t.Partitions) > 0 {
 			x.ReplicationFactor = len(t.Partitions[0].Replicas)
 		}
 		items = append(items, x)
 	}
 	return answerV3(c, "topic", "KafkaTopicList", items)
-}
-
-type partitionV3 struct {
-	resource
-	TopicName   string `json:"topic_name"`
-	PartitionID int32  `json:"partition_id"`
-}
-
-func (c *call) partitionsV3() *failure {
-	all, f := c.partitions()
-	if f != nil {
-		return f
-	}
-	var items []partitionV3
-	for _, p := range all {
-		id := strconv.Itoa(int(p.Partition))
-		r := c.newResource("KafkaPartition", "/topics/"+c.topic+"/partitions/"+id, "/topic="+c.topic+"/partition="+id)
-		items = append(items, partitionV3{r, c.topic, p.Partition})
-	}
-	return answerV3(c, "partition", "KafkaPartitionList", items)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"unicode/utf8"
 
 	"github.com/go-json-experiment/json/jsontext"
 )
@@ -14,7 +15,7 @@ import (
 const byteOrderMark = "\ufeff"
 
 // lenient accepts what log shippers send. A record's JSON is not ours to judge.
-var lenient = jsontext.AllowDuplicateNames(true)
+var lenient = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}
 
 // parser walks a JSON text without copying it.
 type parser struct {
@@ -24,7 +25,7 @@ type parser struct {
 
 func (p *parser) reset(text []byte) {
 	p.text = text
-	p.decoder.Reset(bytes.NewBuffer(text), lenient)
+	p.decoder.Reset(bytes.NewBuffer(text), lenient...)
 }
 
 // whole parses a text that is one object.
@@ -139,7 +140,7 @@ func unquote(raw []byte) ([]byte, error) {
 	switch {
 	case len(raw) == 0 || raw[0] != '"':
 		return nil, errors.New("expected a string")
-	case bytes.IndexByte(raw, '\\') < 0:
+	case bytes.IndexByte(raw, '\\') < 0 && utf8.Valid(raw):
 		return raw[1 : len(raw)-1], nil
 	}
 	return jsontext.AppendUnquote(make([]byte, 0, len(raw)), raw)
@@ -160,21 +161,12 @@ func decodeBase64(raw []byte) ([]byte, error) {
 // while a key loses those that are not needed, so that it has the same partition whichever library wrote it.
 func compact(raw []byte, isKey bool) ([]byte, error) {
 	v := jsontext.Value(raw)
-	var err error
-	switch {
-	case isKey && bytes.IndexByte(raw, '\\') >= 0:
-		err = v.Format(lenient)
-	case raw[0] != '"' && hasSpace(raw):
-		err = v.Compact()
+	if isKey && bytes.IndexByte(raw, '\\') >= 0 {
+		_ = v.Format(jsontext.AllowDuplicateNames(true)) // a key that is not valid Unicode keeps its escapes
 	}
+	if v[0] == '"' || !bytes.ContainsAny(v, " \n\t\r") {
+		return v, nil
+	}
+	err := v.Compact()
 	return v, err
-}
-
-func hasSpace(raw []byte) bool {
-	for _, space := range []byte(" \n\t\r") {
-		if bytes.IndexByte(raw, space) >= 0 {
-			return true
-		}
-	}
-	return false
 }

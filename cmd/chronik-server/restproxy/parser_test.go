@@ -12,6 +12,8 @@ func TestJSONKeepsItsBytes(t *testing.T) {
 		in, want string
 	}{
 		{false, "{ \"n\": 12345678901234567890.10e+3,\n\"n\": \"a b\\u00fc\" }", `{"n":12345678901234567890.10e+3,"n":"a b\u00fc"}`},
+		{true, `[ "\ud83d" ]`, `["\ud83d"]`},
+		{false, "[ \"\xff\" ]", "[\"\xff\"]"},
 		{true, `"M\u00fcller\/\u003c"`, `"Müller/<"`},
 		{true, `{"b": 1.50, "a": "\u0041"}`, `{"b":1.50,"a":"A"}`},
 	} {

@@ -21,7 +21,7 @@ const (
 type producer struct {
 	principal string
 	id        kafka.ProducerID
-	// sequences is by topic name, like the requests. A topic that is created again then cannot be ahead of it.
+	// sequences is by topic name, like Produce requests. A recreated topic refuses an old sequence, which starts a new epoch.
 	sequences map[kafka.TopicPartition]*batch.Producer
 }
 

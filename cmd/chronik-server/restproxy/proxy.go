@@ -1,6 +1,7 @@
 package restproxy
 
 import (
+	"context"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -30,17 +31,14 @@ var routes = map[string]map[string]func(*call) *failure{
 	"/{$}":                                   {"GET": (*call).root},
 	"/topics":                                {"GET": (*call).topicsV2},
 	"/topics/{topic}":                        {"GET": (*call).topicV2, "POST": (*call).produceV2},
-	"/topics/{topic}/partitions":             {"GET": (*call).partitionsV2},
-	"/topics/{topic}/partitions/{partition}": {"GET": (*call).partitionsV2, "POST": (*call).produceV2},
+	"/topics/{topic}/partitions/{partition}": {"POST": (*call).produceV2},
 
-	"/v3/clusters":                           {"GET": (*call).clustersV3},
-	v3Cluster:                                {"GET": (*call).clustersV3},
-	v3Cluster + "/topics":                    {"GET": (*call).topicsV3},
-	v3Cluster + "/topics/{topic}":            {"GET": (*call).topicsV3},
-	v3Cluster + "/topics/{topic}/partitions": {"GET": (*call).partitionsV3},
-	v3Cluster + "/topics/{topic}/partitions/{partition}": {"GET": (*call).partitionsV3},
-	v3Cluster + "/topics/{topic}/records":                {"POST": (*call).produceV3},
-	v3Cluster + "/topics/{topic}/records:batch":          {"POST": (*call).produceBatchV3},
+	"/v3/clusters":                              {"GET": (*call).clustersV3},
+	v3Cluster:                                   {"GET": (*call).clustersV3},
+	v3Cluster + "/topics":                       {"GET": (*call).topicsV3},
+	v3Cluster + "/topics/{topic}":               {"GET": (*call).topicsV3},
+	v3Cluster + "/topics/{topic}/records":       {"POST": (*call).produceV3},
+	v3Cluster + "/topics/{topic}/records:batch": {"POST": (*call).produceBatchV3},
 }
 
 var writeTopic = gate.On(acl.Topic, acl.Write)
@@ -57,9 +55,9 @@ type Proxy struct {
 
 	durable, refused, unknown *metrics.Counter
 
-	mu       sync.Mutex
-	stopping chan struct{} // closed by Drain
-	running  sync.WaitGroup
+	stopping context.Context // canceled by Drain
+	stop     context.CancelFunc
+	running  sync.RWMutex // each request holds a read lock; Drain takes the write lock for good
 }
 
 // Attach gives the proxy its broker. It must precede the Attach of its ports.
@@ -67,7 +65,7 @@ func (p *Proxy) Attach(h *broker.Handle) {
 	p.node, p.registry = h.Node, h.Registry
 	p.memory.limit, p.memory.freed = h.Node.Budget.RESTProxy(), make(chan struct{}, 1)
 	p.encoders = make(chan struct{}, h.Node.Budget.ValidationWorkers())
-	p.stopping = make(chan struct{})
+	p.stopping, p.stop = context.WithCancel(context.Background())
 	records := func(outcome string) *metrics.Counter {
 		return h.Node.Metrics.NewCounter(metric.Name("chronik_rest_proxy_records_total", "outcome", outcome))
 	}
@@ -77,34 +75,16 @@ func (p *Proxy) Attach(h *broker.Handle) {
 
 // Drain refuses new requests, ends streams, and waits for the requests under way. Call it once, after Attach.
 func (p *Proxy) Drain(timeout time.Duration) {
-	p.mu.Lock()
-	close(p.stopping)
-	p.mu.Unlock()
-	done := make(chan struct{})
+	p.stop()
+	drained, done := context.WithCancel(context.Background())
 	go func() {
-		p.running.Wait()
-		close(done)
+		p.running.Lock()
+		done()
 	}()
-	select {
-	case <-done:
-	case <-time.After(timeout):
-	}
+	sleep(drained, timeout)
 }
 
 var errStopping = fail(http.StatusServiceUnavailable, "the node is shutting down; try another one")
-
-// begin counts a request as running, unless the proxy is draining.
-func (p *Proxy) begin() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	select {
-	case <-p.stopping:
-		return false
-	default:
-		p.running.Add(1)
-		return true
-	}
-}
 
 // Service returns the proxy's row for a port: below Path, or at the root if prefix is empty.
 func (p *Proxy) Service(prefix string) httpserver.Service {
@@ -129,11 +109,7 @@ func (p *Proxy) Service(prefix string) httpserver.Service {
 func (p *Proxy) handler(port *httpserver.Server, prefix string) http.HandlerFunc {
 	mux := http.NewServeMux()
 	mux.HandleFunc(prefix+"/", func(w http.ResponseWriter, r *http.Request) {
-		f := fail(http.StatusNotFound, "no such route; this proxy produces records and lists topics")
-		if strings.HasPrefix(r.URL.Path, prefix+"/consumers/") {
-			f = fail(http.StatusNotImplemented, "this proxy has no consumers; read records with a Kafka client")
-		}
-		writeFailure(w, r, f)
+		writeFailure(w, r, fail(http.StatusNotFound, "no such route; this proxy only produces records and lists topics"))
 	})
 	for path, methods := range routes {
 		bases := []string{prefix}
@@ -147,6 +123,7 @@ func (p *Proxy) handler(port *httpserver.Server, prefix string) http.HandlerFunc
 				if f := c.serve(methods); f != nil {
 					refusals := metric.Name("chronik_rest_proxy_refusals_total", "status", strconv.Itoa(f.status))
 					p.node.Metrics.GetOrCreateCounter(refusals).Inc()
+					c.setRetryAfter()
 					writeFailure(w, r, f)
 				}
 			})

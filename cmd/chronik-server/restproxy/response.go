@@ -46,6 +46,13 @@ func (o *response) number(n int64) *response {
 	return o
 }
 
+func (o *response) schemaID(id int32) *response {
+	if id == 0 {
+		return o.raw("null")
+	}
+	return o.number(int64(id))
+}
+
 func (o *response) quoted(text string) *response {
 	o.buffer, _ = jsontext.AppendQuote(o.buffer, text) // invalid UTF-8 is replaced
 	return o

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 
+	"chronik/actors/node/budget"
 	"chronik/cmd/chronik-server/recordview"
 	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
@@ -28,8 +29,12 @@ var (
 	formatOf    = map[schema.Type]string{schema.Avro: formatAvro, schema.JSON: formatJSONSchema, schema.Protobuf: formatProtobuf}
 )
 
-// maxSchemas is how many schemas a request may name.
-const maxSchemas = 100
+const (
+	// maxSchemas is how many schemas a request may name.
+	maxSchemas = 100
+	// encodingCopies is the most memory that a byte of JSON takes while it is encoded: as a tree, and with defaults.
+	encodingCopies = 64
+)
 
 // schemaChoice is what a request says about the format of a key or value.
 type schemaChoice struct {
@@ -84,15 +89,18 @@ func (c *call) byVersion(v2, v3 int) int {
 }
 
 func (c *call) encodeWithSchema(s *schemaChoice, raw []byte) ([]byte, *schemaapi.Schema, *failure) {
+	if limit := max(c.memory.maxBody()/4, 1<<20); int64(len(raw)) > limit {
+		return nil, nil, fail(http.StatusRequestEntityTooLarge, "the JSON of a %s with a schema exceeds %s", s.side(), budget.Size(limit))
+	}
 	e, f := c.encoder(s)
 	if f != nil {
 		return nil, nil, f
 	}
-	select {
-	case c.encoders <- struct{}{}:
-	case <-c.r.Context().Done():
-		return nil, nil, errCanceled
+	defer func(input int64) { _ = c.hold(input) }(c.input) // the next hold reports a lack of memory
+	if f := c.hold(c.input + encodingCopies*int64(len(raw))); f != nil {
+		return nil, nil, f
 	}
+	c.encoders <- struct{}{}
 	out, err := func() ([]byte, error) {
 		defer func() { <-c.encoders }()
 		return e.Encode(raw)

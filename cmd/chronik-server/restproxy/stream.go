@@ -1,11 +1,12 @@
 package restproxy
 
 import (
-	"bufio"
 	"bytes"
+	"context"
+	"errors"
 	"io"
-	"math"
 	"net/http"
+	"os"
 	"strings"
 	"time"
 
@@ -14,53 +15,38 @@ import (
 	"chronik/actors/node/budget"
 )
 
-const (
-	// streamIdle is how long a stream may be silent.
-	streamIdle = time.Minute
-	// A stream reads aheadPieces of pieceSize while it waits for acknowledgements.
-	pieceSize    = 4 << 10
-	aheadPieces  = 16
-	streamMemory = (aheadPieces + 8) * pieceSize
-	// A group ends at groupBytes or groupRecords, even if more has arrived.
-	groupBytes   = 256 << 10
-	groupRecords = 1000
-)
+// streamTimeout is how long a stream may take to complete its next record.
+const streamTimeout = time.Minute
 
-// stream is a chunked request of v3. Whenever it would wait for the client, it first produces and reports the records
-// that have arrived, as a group. So a client may wait for each report, or send ahead.
+// stream is a chunked request of v3. Before each read from the client, it produces and reports the records that have
+// arrived. So a client may wait for each report, or send ahead.
 type stream struct {
 	*call
-	out    *response
-	pieces chan []byte
-	ended  error // of the body; valid once pieces is closed
-	piece  []byte
+	control  *http.ResponseController
+	out      *response
+	buffer   []byte
+	piece    bytes.Reader // the unread part of buffer
+	ended    error        // of the body
+	deadline time.Time    // for the next record
 
-	group []*entry
-	// These are positions in the body: of what the decoder has, of the last record's end, and of the group's start.
-	read, parsed, reported int64
-	largest                int64 // the decoder's buffer keeps that size
+	group      []*entry // records without a report
+	groupSize  int64
+	unfinished int64 // bytes that have been read of the next record
 }
 
 func (c *call) stream() *failure {
 	if f := c.admit(); f != nil {
 		return f
 	}
-	if f := c.hold(streamMemory); f != nil {
-		return f
-	}
-	control := http.NewResponseController(c.w)
-	_ = control.EnableFullDuplex()           // every HTTP/1 connection can
-	_ = control.SetReadDeadline(time.Time{}) // Read has its own
-	s := &stream{call: c, out: newResponse(c.w, c.r, http.StatusOK), pieces: make(chan []byte, aheadPieces)}
-	quit := make(chan struct{})
-	go s.receive(quit)
+	s := &stream{call: c, control: http.NewResponseController(c.w), out: newResponse(c.w, c.r, http.StatusOK),
+		buffer: make([]byte, memoryStep), deadline: time.Now().Add(streamTimeout)}
+	_ = s.control.EnableFullDuplex() // every HTTP/1 connection can
 	f := s.run()
-	close(quit)
 	if f != nil {
-		_ = control.SetReadDeadline(time.Now()) // ends receive
-		closeAfterResponse(c.w)
-	}
-	for range s.pieces { // the body must not be read after the handler has returned
+		// The rest of the body must not be awaited, or taken for the next request. Once the header is sent, only an
+		// exceeded MaxBytesReader closes the connection.
+		_ = s.control.SetReadDeadline(time.Now())
+		_, _ = io.ReadAll(http.MaxBytesReader(c.w, io.NopCloser(strings.NewReader(" ")), 0))
 	}
 	switch {
 	case f != nil && !s.out.started:
@@ -73,96 +59,68 @@ func (c *call) stream() *failure {
 	return nil
 }
 
-// closeAfterResponse keeps the rest of a body from being taken for the next request. Once the header is sent, only an
-// exceeded MaxBytesReader has that effect.
-func closeAfterResponse(w http.ResponseWriter) {
-	_, _ = io.ReadAll(http.MaxBytesReader(w, io.NopCloser(strings.NewReader(" ")), 0))
-}
-
-func (s *stream) receive(quit <-chan struct{}) {
-	defer close(s.pieces)
-	buffer := make([]byte, pieceSize)
-	for s.ended == nil {
-		var n int
-		n, s.ended = s.r.Body.Read(buffer)
-		select {
-		case s.pieces <- bytes.Clone(buffer[:n]):
-		case <-quit:
-			return
-		}
-	}
-}
-
 // run returns why the stream has ended early. No record without a report was written.
 func (s *stream) run() *failure {
-	body := bufio.NewReaderSize(s, 16)
-	start, err := body.Peek(1)
-	if err != nil && err != io.EOF {
-		return parseFailure(err, http.StatusBadRequest)
-	}
-	if bytes.Equal(start, []byte(byteOrderMark[:1])) {
-		_, _ = body.Discard(len(byteOrderMark)) // the decoder meets the same error
-	}
+	defer context.AfterFunc(s.stopping, func() { _ = s.control.SetReadDeadline(time.Now()) })()
 	var p parser
-	for decoder := jsontext.NewDecoder(body, lenient); ; {
+	for {
+		decoder := jsontext.NewDecoder(s, lenient...) // one for each record, since its buffer never shrinks
 		text, err := decoder.ReadValue()
+		if err == nil {
+			err = s.countRecord(len(s.group))
+		}
 		if err != nil {
 			if f := s.flush(); f != nil || err == io.EOF {
 				return f
 			}
 			return parseFailure(err, http.StatusBadRequest)
 		}
-		s.parsed = decoder.InputOffset()
-		s.group = append(s.group, parseEntry(&p, bytes.Clone(text)))
-		s.charged += recordMemory // held by the next Read
-		if len(s.group) >= groupRecords || s.parsed-s.reported >= groupBytes {
-			if f := s.flush(); f != nil {
-				return f
-			}
-		}
+		_, _ = s.piece.Seek(-int64(len(decoder.UnreadBuffer())), io.SeekCurrent) // those came with the last Read
+		s.group = append(s.group, parseEntry(&p, text))
+		s.groupSize += int64(len(text))
+		s.unfinished = 0
 	}
 }
 
 // Read implements io.Reader for the decoder.
 func (s *stream) Read(into []byte) (int, error) {
-	for len(s.piece) == 0 {
-		if err := s.nextPiece(); err != nil {
-			return 0, err
+	for s.piece.Len() == 0 {
+		if s.ended != nil {
+			return 0, s.ended
+		}
+		if f := s.receive(); f != nil {
+			return 0, f
 		}
 	}
-	n := copy(into, s.piece)
-	s.piece = s.piece[n:]
-	s.read += int64(n)
-	if limit := s.memory.maxBody(); s.read-s.parsed > limit {
-		return 0, fail(http.StatusRequestEntityTooLarge, "a record exceeds %s", budget.Size(limit))
-	}
-	if f := s.resize(); f != nil {
-		return 0, f
-	}
-	return n, nil
+	n, err := s.piece.Read(into)
+	s.unfinished += int64(n)
+	return n, err
 }
 
-func (s *stream) resize() *failure {
-	s.largest = max(s.largest, s.read-s.parsed)
-	return s.hold(streamMemory + 2*s.largest + bodyCopies*(s.read-s.reported))
-}
-
-func (s *stream) nextPiece() error {
-	if len(s.pieces) == 0 {
-		if f := s.flush(); f != nil {
-			return f
-		}
+func (s *stream) receive() *failure {
+	if f := s.flush(); f != nil {
+		return f
 	}
-	var open bool
-	select {
-	case s.piece, open = <-s.pieces:
-	case <-s.stopping:
+	if limit := s.memory.maxBody(); s.unfinished > limit {
+		return fail(http.StatusRequestEntityTooLarge, "a record exceeds %s", budget.Size(limit))
+	}
+	if f := s.hold(3*memoryStep + 2*s.unfinished); f != nil { // the decoder doubles its buffer
+		return f
+	}
+	_ = s.control.SetReadDeadline(s.deadline) // fails if the client has left
+	n := 0
+	if s.stopping.Err() == nil { // otherwise the deadline has replaced that of the shutdown
+		n, s.ended = s.r.Body.Read(s.buffer)
+	}
+	switch {
+	case s.stopping.Err() != nil:
 		return errStopping
-	case <-time.After(streamIdle):
-		return fail(http.StatusRequestTimeout, "the stream was silent for %v; open a new one", streamIdle)
-	}
-	if !open {
-		return s.ended
+	case errors.Is(s.ended, os.ErrDeadlineExceeded):
+		return fail(http.StatusRequestTimeout, "the stream has completed no record for %v; open a new one", streamTimeout)
+	case s.unfinished == 0:
+		s.piece.Reset(bytes.TrimPrefix(s.buffer[:n], []byte(byteOrderMark)))
+	default:
+		s.piece.Reset(s.buffer[:n])
 	}
 	return nil
 }
@@ -179,16 +137,21 @@ func (s *stream) flush() *failure {
 		return guardFailure(status, why)
 	}
 	s.caller = caller
-	s.produceEntries(group)
-	s.reportAll(s.out, group)
-	s.out.write()
-	if err := http.NewResponseController(s.w).Flush(); err != nil {
-		return errCanceled
-	}
-	s.reported, s.charged = s.parsed, 0
-	s.schemas, s.out.buffer = nil, nil
-	if f := s.resize(); f != nil {
+	if f := s.hold(s.input + bodyCopies*s.groupSize); f != nil {
 		return f
 	}
-	return s.awaitQuota(math.MaxInt64)
+	if f := s.produce(s.encodeEntries(group)); f != nil {
+		return f
+	}
+	s.reportAll(s.out, group)
+	s.out.write()
+	if err := s.control.Flush(); err != nil {
+		return errCanceled
+	}
+	s.groupSize, s.charged = 0, 0
+	s.schemas, s.out.buffer = nil, nil
+	_ = s.hold(2 * memoryStep) // shrinking cannot fail
+	f := s.awaitQuota(time.Now().Add(24 * time.Hour))
+	s.deadline = time.Now().Add(streamTimeout)
+	return f
 }

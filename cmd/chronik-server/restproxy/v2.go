@@ -19,8 +19,9 @@ var formatsV2 = map[string]string{
 
 // requestV2 is a body of v2. Keys and values are JSON until they are encoded.
 type requestV2 struct {
-	key, value schemaChoice
-	records    []*record
+	key, value     schemaChoice
+	records        []*record
+	keyID, valueID int32 // of the schemas that encoding has used
 }
 
 // produceV2 writes nothing if a record cannot be encoded, as Confluent's proxy does.
@@ -42,20 +43,21 @@ func (c *call) produceV2() *failure {
 	if err := req.parse(body, c.countRecord); err != nil {
 		return parseFailure(err, http.StatusUnprocessableEntity)
 	}
-	var ids [2]int32 // of the schemas of keys and values
 	for i, r := range req.records {
 		if partition != anyPartition {
 			r.partition = partition
 		}
-		if f = c.encodeV2(&req.key, &r.key, &ids[0]); f == nil {
-			f = c.encodeV2(&req.value, &r.value, &ids[1])
+		if f = c.encodeV2(&req.key, &r.key, &req.keyID); f == nil {
+			f = c.encodeV2(&req.value, &r.value, &req.valueID)
 		}
 		if f != nil {
 			return &failure{status: f.status, code: f.code, message: "record " + strconv.Itoa(i) + ": " + f.message}
 		}
 	}
-	c.produce(req.records)
-	c.answerV2(req.records, ids)
+	if f := c.produce(req.records); f != nil {
+		return f
+	}
+	c.answerV2(&req)
 	return nil
 }
 
@@ -168,7 +170,8 @@ func (c *call) encodeV2(s *schemaChoice, data *[]byte, id *int32) *failure {
 	return f
 }
 
-func (c *call) answerV2(records []*record, ids [2]int32) {
+func (c *call) answerV2(req *requestV2) {
+	records := req.records
 	status, cause := statusOf(records)
 	o := newResponse(c.w, c.r, status)
 	o.buffer = make([]byte, 0, min(128+80*len(records), memoryStep))
@@ -182,14 +185,7 @@ func (c *call) answerV2(records []*record, ids [2]int32) {
 		o.element(i).raw(`{"partition":`).number(int64(r.partition)).raw(`,"offset":`).number(r.offset).
 			raw(`,"error_code":null,"error":null}`)
 	}
-	for i, member := range [...]string{`],"key_schema_id":`, `,"value_schema_id":`} {
-		o.raw(member)
-		if ids[i] == 0 {
-			o.raw("null")
-		} else {
-			o.number(int64(ids[i]))
-		}
-	}
+	o.raw(`],"key_schema_id":`).schemaID(req.keyID).raw(`,"value_schema_id":`).schemaID(req.valueID)
 	if cause != nil {
 		o.raw(",").problem(cause.code, cause.message)
 	}

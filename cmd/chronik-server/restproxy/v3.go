@@ -66,7 +66,11 @@ func (c *call) produceV3() *failure {
 	if len(entries) == 0 {
 		return errNoRecord
 	}
-	status, _ := statusOf(c.produceEntries(entries))
+	records := c.encodeEntries(entries)
+	if f := c.produce(records); f != nil {
+		return f
+	}
+	status, _ := statusOf(records)
 	o := newResponse(c.w, c.r, status)
 	c.reportAll(o, entries)
 	o.end()
@@ -85,18 +89,18 @@ func (c *call) produceBatchV3() *failure {
 	if err != nil {
 		return parseFailure(err, http.StatusBadRequest)
 	}
-	c.produceEntries(entries)
+	if f := c.produce(c.encodeEntries(entries)); f != nil {
+		return f
+	}
 	o := newResponse(c.w, c.r, http.StatusMultiStatus)
-	for list, start := range [...]string{`{"successes":[`, `],"failures":[`} {
+	list := func(start string, omit func(*entry) bool) {
 		o.raw(start)
-		n := 0
-		for _, e := range entries {
-			if (e.failure == nil) == (list == 0) {
-				c.report(o.element(n).raw(`{"id":`).quoted(e.id).raw(","), e)
-				n++
-			}
+		for i, e := range slices.DeleteFunc(slices.Clone(entries), omit) {
+			c.report(o.element(i).raw(`{"id":`).quoted(e.id).raw(","), e)
 		}
 	}
+	list(`{"successes":[`, func(e *entry) bool { return e.failure != nil })
+	list(`],"failures":[`, func(e *entry) bool { return e.failure == nil })
 	o.raw("]}").end()
 	return nil
 }
@@ -261,14 +265,13 @@ func (c *call) encodeData(e *entry, d *data, schemaHeader string) (out []byte) {
 	return out
 }
 
-func (c *call) produceEntries(entries []*entry) []*record {
+func (c *call) encodeEntries(entries []*entry) []*record {
 	records := make([]*record, len(entries))
 	for i, e := range entries {
 		e.key = c.encodeData(e, &e.keyData, schema.KeyHeader)
 		e.value = c.encodeData(e, &e.valueData, schema.ValueHeader)
 		records[i] = &e.record
 	}
-	c.produce(records)
 	return records
 }
 

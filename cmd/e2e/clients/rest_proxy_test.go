@@ -223,6 +223,49 @@ func TestRESTProxy(t *testing.T) {
 			"200 ", `"offset":0`, `50002,"error":"INVALID_RECORD`, "refused", "MESSAGE_TOO_LARGE", `"offset":1`)
 		wantRESTRecords(t, n, "c", "1=<null>", "4=<null>")
 	})
+	t.Run("invalid Unicode", func(t *testing.T) {
+		c := restAt(t, n)
+		c.post("/topics/u", restJSON, `{"records":[{"value":1},{"key":"\ud83d","value":"`+"\xff"+`"}]}`, "200 ", `"offset":1`)
+		text := func(s string) string { return `{"value":{"type":"STRING","data":"` + s + `"}}` }
+		body := "\ufeff" + text(`\ud83d`) + text("\xff") + text("a")
+		c.inOrder(c.try(v3("u"), restV3, io.MultiReader(strings.NewReader(body))), "200 ", "refused", "refused", `"offset":2`)
+		wantRESTRecords(t, n, "u", "<null>=1", `"\ud83d"="`+"\xff"+`"`, "<null>=a")
+	})
+	t.Run("validation", func(t *testing.T) {
+		c := restAt(t, n)
+		e2e.CreateTopic(t, cli.Addrs, "valid", 1, 1, map[string]*string{"confluent.value.schema.validation": new("true")})
+		invalid := strings.Repeat(`{"value":{"type":"JSON","data":1}}`, 4000)
+		got := c.try(v3("valid"), restV3, strings.NewReader(invalid+`{"value":{"type":"AVRO","schema":"\"int\"","data":1}}`))
+		if !strings.HasPrefix(got, "200 ") || strings.Count(got, "INVALID_RECORD") != 4000 || !strings.Contains(got, `"offset":0,`) {
+			t.Errorf("%.500s", got)
+		}
+		c.post(v3("valid"), restV3, `{"value":{"data":"`+strings.Repeat("x", 2<<20)+`"}}`, "413 ", "with a schema")
+	})
+	t.Run("malformed requests create no topic", func(t *testing.T) {
+		c := restAt(t, n)
+		c.post("/topics/m", restBinary, `{"records":[{"value":"?"}]}`, "422 ")
+		c.post("/topics/m/partitions/x", restJSON, restOne, "404 ")
+		c.post(v3("m"), restV3, `{"other":1}`, "400 ")
+		c.get("/topics/m", "404 ")
+	})
+	t.Run("slow and large uploads leave memory", func(t *testing.T) {
+		c := restAt(t, n)
+		large := `{"value":{"type":"STRING","data":"` + strings.Repeat("x", 7<<20)
+		for range 3 {
+			_, report := c.stream("slow", large+`"}}`)
+			c.inOrder(report(), "MESSAGE_TOO_LARGE")
+		}
+		_, report := c.stream("slow", "{}"+large)
+		c.inOrder(report(), `"offset":0`)
+		conn, err := net.Dial("tcp", n.MetricsAddr())
+		cli.Must(err)
+		defer func() { _ = conn.Close() }()
+		_, _ = io.WriteString(conn, "POST /rest/topics/slow HTTP/1.1\r\nHost: x\r\nContent-Length: 8000000\r\n"+
+			"Expect: 100-continue\r\nContent-Type: "+restJSON+"\r\n\r\n")
+		status, _ := bufio.NewReader(conn).ReadString('\n')
+		c.inOrder(status, " 100 ") // the proxy holds memory, and reads
+		c.post("/topics/slow", restJSON, restOne, "200 ")
+	})
 	t.Run("listings", func(t *testing.T) {
 		c := restAt(t, n)
 		e2e.CreateTopic(t, cli.Addrs, "keyed", 1000, 1, nil)
@@ -231,7 +274,7 @@ func TestRESTProxy(t *testing.T) {
 		c.get("", "200 {}")
 		c.get("/topics", `200 ["`, `"keyed"`)
 		c.get("/topics/keyed", `"name":"keyed"`, `"cleanup.policy":"delete"`, `"partition":999`)
-		c.get("/topics/keyed/partitions/340", `200 {"partition":340,"leader":1,"replicas":[{"broker":1,"leader":true,"in_sync":true}]}`)
+		c.get("/topics/keyed", `{"partition":340,"leader":1,"replicas":[{"broker":1,"leader":true,"in_sync":true}]}`)
 		c.get("/topics/none", "404 ", "40401")
 		var clusters struct {
 			Data []struct{ Topics struct{ Related string } }
@@ -241,10 +284,9 @@ func TestRESTProxy(t *testing.T) {
 		}
 		topics := strings.TrimPrefix(clusters.Data[0].Topics.Related, c.url)
 		c.get(topics, "KafkaTopicList", `"topic_name":"keyed","is_internal":false,"replication_factor":1,"partitions_count":1000`)
-		c.get(topics+"/keyed/partitions", "KafkaPartitionList", `"partition_id":999`)
 		c.get(topics+"/none", "404 ", "40403")
 		c.get("/v3/clusters/other/topics", "404 ")
-		c.post("/consumers/g", restV3, "{}", "501 ", "Kafka client")
+		c.post("/consumers/g", restV3, "{}", "404 ", "only produces")
 		c.post("/topics", restV3, "{}", "405 ")
 	})
 	t.Run("guards", func(t *testing.T) {
@@ -301,8 +343,9 @@ func TestRESTProxyStreamEndsWithItsLogin(t *testing.T) {
 	send, report := c.stream("t", "{}")
 	c.inOrder(report(), `"error_code":200`)
 	s := &e2e.Securing{T: t, Dir: filepath.Join(t.TempDir(), "secure"), Servers: n.Addr}
-	s.Succeeds("")
-	s.Succeeds("", "--finish")
+	s.Succeeds("chronik-rest-proxy")
+	s.Fails("plaintext is still in use", "--finish")
+	s.Succeeds("", "--finish", "--force")
 	send("{}")
 	c.inOrder(report(), "40101")
 	c.url = strings.Replace(c.url, "//", "//"+url.UserPassword("admin", s.Read("admin.password")).String()+"@", 1)
@@ -424,11 +467,20 @@ func TestRESTProxyAccess(t *testing.T) {
 	as("", "127.0.0.2").post("/topics/t", restJSON, restOne, "401 ")
 	app.post("/topics/hidden", restJSON, restOne, "403 ")
 	app.get("/topics", `200 ["t"]`)
-	app.get("/topics/hidden/partitions", "403 ")
+	app.get("/topics/hidden", "403 ")
 	app.post("/v3/clusters/x/topics/t/records", restV3, `{"value":{"type":"AVRO","subject":"hidden-value","schema":"\"int\"","data":1}}`, "403 ")
 
-	slow.post("/topics/t", restJSON, `{"records":[{"value":"`+strings.Repeat("x", 500_000)+`"}]}`, "200 ")
+	// The first batch begins a long pause, which holds back the second, also through a node that has not seen it.
+	large := `{"value":"` + strings.Repeat("x", 600_000) + `"}`
+	slow.post("/topics/t", restJSON, `{"records":[`+large+","+large+"]}", "429 ", `"error":null`, `"error_code":429`, `"refused"`)
 	slow.post("/topics/t", restJSON, restOne, "429 ")
+	proxy = cluster.Leader(t, "t", 0)
+	resp, err := as("slow:pw@", "127.0.0.1").send("/topics/t", restJSON, strings.NewReader(restOne))
+	cli.Must(err)
+	cli.Must(resp.Body.Close())
+	if resp.StatusCode != http.StatusTooManyRequests || resp.Header.Get("Retry-After") == "" {
+		t.Errorf("through another node: %s, %v", resp.Status, resp.Header)
+	}
 
 	send, report := app.stream("t", "{}")
 	app.inOrder(report(), `"error_code":200`)

@@ -219,6 +219,7 @@ func TestAlertRules(t *testing.T) {
 		"ChronikMemoryLimitNear":           {"chronik_memory_used_bytes 95x20", "chronik_memory_limit_bytes 100x20"},
 		"ChronikCriticalCondition":         {`chronik_conditions{severity="critical"} 1x20`},
 		"ChronikWarningCondition":          {`chronik_conditions{severity="warning"} 1x20`},
+		"ChronikRESTOutcomeUnknown":        {`chronik_rest_proxy_records_total{outcome="unknown"} 0x10 1x10`},
 		"ChronikSlowDisk": {
 			bucket + `{le="0.5"} 0x20`, bucket + `{le="1"} 0+9x20`, bucket + `{le="+Inf"} 0+9x20`},
 		"ChronikConsumerLag": {"chronik_group_topic_lag_seconds 700x20", "chronik_group_topic_lag_records 500x20"},

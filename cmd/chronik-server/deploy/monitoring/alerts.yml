@@ -89,6 +89,13 @@ groups:
         annotations:
           summary: "Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}"
           description: Check that its consumers are running. chronik-server group why shows recent rebalances.
+      - alert: ChronikRESTOutcomeUnknown
+        expr: increase(chronik_rest_proxy_records_total{outcome="unknown"}[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "The REST proxy of {{ $labels.instance }} could not tell whether records were written"
+          description: They may be lost, or duplicated if their clients sent them again. Run chronik-server cluster doctor.
       - alert: ChronikCriticalCondition
         expr: chronik_conditions{severity="critical"} > 0
         for: 1m

@@ -338,7 +338,7 @@ func (s *securer) createClient(user, addr string) error {
 	})
 }
 
-const registryNotice = "Anonymous clients of the schema registry and the REST proxy are not listed, and --finish cuts them off too.\n" +
+const registryNotice = "Anonymous clients of the schema registry are not listed, and --finish cuts them off too.\n" +
 	"Give each a user and password (basic.auth.user.info)."
 
 func (s *securer) closePlaintext(v *survey) error {
