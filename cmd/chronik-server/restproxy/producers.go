@@ -21,7 +21,7 @@ const (
 type producer struct {
 	principal string
 	id        kafka.ProducerID
-	// sequences is by topic name, like Produce requests. A recreated topic refuses an old sequence, which starts a new epoch.
+	// sequences is by topic name, like Produce requests. A recreated topic continues the numbers, so none repeats.
 	sequences map[kafka.TopicPartition]*batch.Producer
 }
 
