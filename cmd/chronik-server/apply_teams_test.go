@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -223,4 +224,21 @@ func TestApplyLeavesCopiedGroupsToTheLink(t *testing.T) {
 	standby.await(applyDry, "nothing to change")
 	standby.file("group_configs: [{name: jobs, configs: {}}]\nuser_groups: []\nteams: [{prefix: pay., user_group: devs, role: reader}]\n...")
 	standby.ok(applyYes+" --prune", "is left to link dr", "keeping 1 member that link dr has copied", "keeping 2 ACLs that link dr", "nothing to change")
+}
+
+func TestExportWarnsOfBrokenRules(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	s := linkSide{t, startNode(t)}
+	s.ok("topic create keep.x --config cleanup.policy=compact")
+	s.ok("topic create keep.y p.a p.b")
+	s.ok("cluster config set topic.rules.max.retention=keep.:30d topic.rules.max.partitions=p.:1")
+	s.warnings("export", "topic keep.x breaks the rule topic.rules.max.retention", "topic p.b breaks the rule topic.rules.max.partitions")
+
+	t.Chdir(t.TempDir())
+	other := linkSide{t, startNode(t)}
+	exported := s.expect(true, "export")
+	other.file(regexp.MustCompile(`(?m)^configs:\n( *topic\.rules\..*\n)+`).ReplaceAllString(exported, ""))
+	other.ok(applyYes)
+	other.file(exported)
+	other.ok(applyYes, "topic.rules.max.retention")
 }

@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"encoding/hex"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -58,6 +60,9 @@ func TestGroupConfigCommands(t *testing.T) {
 	s.ok("group setup-retries jobs --dead-letter-topic dlq.plain", "let topic dlq.plain accept")
 	s.fails("group setup-retries jobs --dead-letter-topic dlq.compacted", "is compacted")
 	s.fails("group setup-retries jobs --dead-letter-topic failed", `must start with "dlq."`)
+	s.fails("group setup-retries jobs.resent", "name another dead-letter topic")
+	s.warnings("group setup-retries jobs --dead-letter-topic dlq.new --dry-run", "earlier letters stay in topic dlq.plain")
+	s.ok("group config set jobs share.delivery.count.limit=3 --dry-run", "~ set share.delivery.count.limit=3")
 	s.fails("group setup-retries other --deliveries 1", "share.delivery.count.limit")
 	s.fails("topic describe dlq.other", "does not exist")
 	s.ok("group reset billing --to-end --topic dlq.plain --yes")
@@ -145,14 +150,14 @@ func TestResendDistrustsLetters(t *testing.T) {
 	s.fails(toRetry+" --dry-run", "2 records to send", "dry run")
 	s.fails(toRetry, "2 records sent", "duplicates: 1", "another topic: 1", "has expired", "differs from the letter's copy",
 		"was aborted", "is newer than the letter", "4 letters cannot be sent")
-	s.writeRecords(letter("orders", 1, "a"))
-	s.fails(toRetry, "0 records sent", "sent before: 3", "duplicates: 1")
+	s.fails(toRetry, "0 records to send", "sent before: 3")
+	s.fails("group resend jobs --topic typo --to retry --yes", "no letter of group")
 	expect("retry", "a b")
 	s.ok(toRetry+" --use-copies --letter 0:0", "1 record sent", "unverified")
 	s.fails(toRetry+" --use-copies --letter 0:7", "was aborted")
 	s.fails(toRetry+" --letter 0:4", "has no letter 0:4")
 	s.ok(toRetry + " --again --letter 0:2")
-	s.fails(toRetry, "0 records to send", "sent before: 5")
+	s.fails(toRetry, "0 records to send", "sent before: 4")
 	expect("retry", "a b expired a")
 
 	// The letters of a recreated topic are new, and a refused record does not stop the others.
@@ -168,6 +173,60 @@ func TestResendDistrustsLetters(t *testing.T) {
 	s.writeRecords(&kgo.Record{Topic: "dlq.jobs.resent", Key: []byte("x"), Value: []byte("y")})
 	s.fails(toRetry, "was not written by a resend")
 	s.ok("group dead-letters jobs", "sent again: -")
+}
+
+func TestResendLosesAndInventsNoRecord(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	s := linkSide{t, startNode(t)}
+	s.ok("topic create retry")
+	s.ok("group setup-retries jobs")
+	const toRetry = resendOrders + " --to retry"
+
+	// In a recreated topic, the same offset is another record, whatever its timestamp and value.
+	for _, x := range []struct{ value, copied string }{{"first", ""}, {"second", ""}, {"same", "same"}, {"same", "same"}} {
+		s.ok("topic create orders")
+		old := order(x.value)
+		old.Timestamp = time.Now().Add(-time.Hour)
+		s.writeRecords(old, letter("orders", 0, x.copied))
+		s.ok(toRetry, "1 record sent")
+		s.ok("topic delete orders --yes")
+	}
+
+	s.ok("topic create orders")
+	open := s.client(kgo.TransactionalID("x"))
+	s.must(open.BeginTransaction())
+	s.must(open.ProduceSync(t.Context(), order("open")).FirstErr())
+	s.writeRecords(letter("orders", 0, "open"))
+	s.fails(toRetry+" --use-copies", "0 records to send", "open transaction; try again")
+	s.must(open.EndTransaction(t.Context(), kgo.TryCommit))
+	s.await(toRetry, "1 record sent")
+	if got := s.values("retry"); got != "first second same same open" {
+		t.Errorf("the topic has %q", got)
+	}
+
+	// This record fits its topic only with zstd.
+	noise := make([]byte, 800_000)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
+	large := &kgo.Record{Topic: "orders", Value: hex.AppendEncode(nil, noise)}
+	writer := s.client(kgo.ProducerBatchMaxBytes(2<<20), kgo.ProducerBatchCompression(kgo.ZstdCompression().WithLevel(3)))
+	s.must(writer.ProduceSync(t.Context(), large).FirstErr())
+	s.writeRecords(letter("orders", large.Offset, ""))
+	s.ok(toRetry, "1 record sent")
+}
+
+func TestDeadLettersUnderAValidationRule(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	s := linkSide{t, startNode(t)}
+	const setRule = "cluster config set topic.rules.schema.validation=dlq.:value"
+	s.ok(setRule)
+	s.fails("group setup-retries jobs", "would break the rule")
+	s.ok("cluster config set --delete topic.rules.schema.validation")
+	s.ok("group setup-retries jobs")
+	s.ok("topic create dlq.jobs.resent --config cleanup.policy=compact")
+	s.ok(setRule)
+	s.ok("topic create orders")
+	s.writeRecords(order("a"), letter("orders", 0, "a"))
+	s.ok(resendOrders, "1 record sent")
 }
 
 func TestResendNeedsItsLedger(t *testing.T) {

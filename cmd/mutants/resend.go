@@ -13,6 +13,10 @@ var resendMutants = []mutant{
 		"req.Topic, readCommitted,", "req.Topic, readUncommitted,", resendTests},
 	{"RESEND", "the letters of a recreated topic count as sent", "cmd/chronik-server/admin/resend_ledger.go",
 		" && l.Timestamp <= s[0].Newest", "", resendTests},
+	{"RESEND", "the copy of an uncommitted record is sent", "cmd/chronik-server/admin/resend.go",
+		`none(false, "is in or behind`, `none(true, "is in or behind`, []string{"-count=1 -run TestResendLosesAndInventsNoRecord ./cmd/chronik-server"}},
+	{"RESEND", "an empty fetch proves a gap", "cmd/chronik-server/admin/offsets.go",
+		"err == nil && gapEnd < end", "err == nil && gapEnd < 0", []string{"-count=1 -run TestPeekNeedsProofOfAGap ./cmd/chronik-server/admin"}},
 	{"RESEND", "records are sent before the ledger is known to work", "cmd/chronik-server/admin/resend.go",
 		"!r.ledgerWorks && r.chunkBytes > 0", "false", []string{"-count=1 -run TestResendNeedsItsLedger ./cmd/chronik-server"}},
 }

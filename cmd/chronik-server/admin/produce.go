@@ -274,7 +274,7 @@ func (p *Producer) Close() {
 
 // ProduceOne writes one record of at most maxBytes, and sets its partition and offset. partition may be nil. If ctx
 // ends first, the record may or may not be written, and must not be used any more.
-func (c *Client) ProduceOne(ctx context.Context, r *kgo.Record, partition *int32, maxBytes int32) error {
+func (c *Client) ProduceOne(ctx context.Context, r *kgo.Record, partition *int32, maxBytes int32, more ...kgo.Opt) error {
 	opts := []kgo.Opt{kgo.ProducerBatchMaxBytes(maxBytes), kgo.BrokerMaxWriteBytes(MaxRecordBytes), kgo.ProducerLinger(0)}
 	if partition != nil {
 		r.Partition, opts = *partition, append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
@@ -282,7 +282,7 @@ func (c *Client) ProduceOne(ctx context.Context, r *kgo.Record, partition *int32
 	var invalid recordErrors
 	opts = append(opts, invalid.options(c.kafka)...)
 	// A client of its own knows the topic as it is now, and takes an unsent record with it when it closes.
-	cl, err := c.clone(opts...)
+	cl, err := c.clone(append(opts, more...)...)
 	if err != nil {
 		return err
 	}

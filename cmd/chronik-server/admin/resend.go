@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
+	"math/bits"
 	"slices"
 	"time"
 	"unicode/utf8"
@@ -29,6 +30,8 @@ const (
 	clockSkew = 60_000
 	// namedProblems is the number of skipped letters that a result names.
 	namedProblems = 20
+	// zstdBetter is the level zstd.SpeedBetterCompression.
+	zstdBetter = 3
 )
 
 // ResendRequest selects dead letters, and says where their records go.
@@ -82,6 +85,10 @@ type resender struct {
 	client *Client
 	queue  *logReader
 	source *logReader // nil if the topic does not exist
+	// written has the source's spans including open transactions.
+	written map[TopicPartition]span
+	// unread counts, by source partition, the letters since a read began to fail.
+	unread map[int32]int
 	// producer and ledger are nil while planning.
 	producer *kgo.Client
 	ledger   *transactionWriter
@@ -90,7 +97,7 @@ type resender struct {
 
 	selected map[LetterID]bool // by Only; true once it is found
 	seed     maphash.Seed
-	sent     map[letterIdentity]int64 // the timestamps of the letters that were sent, or are in the chunk
+	sent     map[letterIdentity]bool // of this run only: since an earlier one, the topic may have been recreated
 
 	key        ledgerKey
 	ranges     rangeBuilder
@@ -135,6 +142,9 @@ func (c *Client) PlanResend(ctx context.Context, req ResendRequest) (*ResendPlan
 			return nil, fail(ErrNotFound, "topic %q has no letter %s of group %q about topic %q", r.Queue, id, r.Group, r.Topic)
 		}
 	}
+	if r.source == nil && r.Send+r.Before+r.Skipped == 0 {
+		return nil, fail(ErrNotFound, "topic %q does not exist, and no letter of group %q names it", r.Topic, r.Group)
+	}
 	if r.Send+r.Duplicates > 0 {
 		if _, err := c.missingLedger(ctx, r.Queue, r.Timeout); err != nil {
 			return nil, err
@@ -171,7 +181,7 @@ func (c *Client) newResender(ctx context.Context, req ResendRequest) (_ *resende
 	}
 	req.Timeout = cmp.Or(req.Timeout, requestTimeout)
 	r := &resender{ResendPlan: &ResendPlan{ResendRequest: req, Problems: []LetterProblem{}, Warnings: []string{}}, client: c,
-		selected: map[LetterID]bool{}, seed: maphash.MakeSeed(), sent: map[letterIdentity]int64{}}
+		selected: map[LetterID]bool{}, seed: maphash.MakeSeed(), sent: map[letterIdentity]bool{}, unread: map[int32]int{}}
 	for _, id := range req.Only {
 		r.selected[id] = false
 	}
@@ -182,9 +192,16 @@ func (c *Client) newResender(ctx context.Context, req ResendRequest) (_ *resende
 	if err := r.checkTarget(ctx, req.To != ""); err != nil {
 		return nil, err
 	}
-	if r.source, err = c.newLogReader(ctx, req.Topic, readCommitted, req.Timeout); err != nil && !isNotFound(err) {
+	if r.source, err = c.newLogReader(ctx, req.Topic, readCommitted, req.Timeout); isNotFound(err) {
+		return r, nil
+	} else if err != nil {
 		return nil, err
 	}
+	uncommitted, err := c.newLogReader(ctx, req.Topic, readUncommitted, req.Timeout)
+	if err != nil {
+		return nil, err
+	}
+	r.written = uncommitted.spans
 	return r, nil
 }
 
@@ -256,7 +273,6 @@ func (r *resender) add(ctx context.Context, l *DeadLetter) error {
 	selected := named || len(r.Only) == 0
 	switch {
 	case q.before && (!r.Again || !selected):
-		r.sent[q.identity] = l.Timestamp
 		if selected {
 			r.Before++
 		}
@@ -273,17 +289,15 @@ func (r *resender) add(ctx context.Context, l *DeadLetter) error {
 
 // resolve finds the record to send for a letter. A letter is only a hint: the record comes from its topic.
 func (r *resender) resolve(ctx context.Context, l *DeadLetter, q *queuedLetter) error {
+	if r.sent[q.identity] {
+		q.duplicate = true
+		return nil
+	}
 	original, problem, err := r.original(ctx, l)
 	if err != nil {
 		return err
 	}
-	first, seen := r.sent[q.identity]
-	// Without a copy, only its age tells that the offset has another record since the first letter.
-	replaced := !l.hasCopy() && original != nil && int64(original.Timestamp) > first+clockSkew
 	switch {
-	case seen && !replaced && (!r.Again || len(r.Only) == 0):
-		q.duplicate = true
-		return nil
 	case original != nil && r.To == r.Topic:
 		q.partition = new(l.Source.Partition)
 	case original != nil:
@@ -301,7 +315,7 @@ func (r *resender) resolve(ctx context.Context, l *DeadLetter, q *queuedLetter) 
 	}
 	q.record.Headers = append(q.record.Headers, kgo.RecordHeader{Key: ResentHeader, Value: []byte(r.Group)})
 	r.chunkBytes += batchOverhead + recordSize(original)
-	r.sent[q.identity] = l.Timestamp
+	r.sent[q.identity] = true
 	return nil
 }
 
@@ -317,15 +331,28 @@ func (r *resender) original(ctx context.Context, l *DeadLetter) (*batch.Record, 
 	switch s := r.source.span(l.Source.Partition); {
 	case l.SourceOffset < s.start:
 		return none(true, "has expired or was deleted")
+	case l.SourceOffset >= r.written[l.Source].end:
+		return none(true, "does not exist"+recreated)
 	case l.SourceOffset >= s.end:
-		return none(true, "is behind an open transaction, or does not exist"+recreated)
+		return none(false, "is in or behind an open transaction; try again when that has ended")
+	}
+	// A failed read may take the whole timeout, so the number of letters between two attempts doubles.
+	failures := r.unread[l.Source.Partition]
+	r.unread[l.Source.Partition]++
+	if bits.OnesCount(uint(failures)) > 1 {
+		return none(false, "was not tried, since the records before it cannot be read; select this letter alone")
 	}
 	record, err := r.source.at(ctx, l.Source.Partition, l.SourceOffset)
+	if err == nil || errors.Is(err, kerr.OffsetOutOfRange) {
+		delete(r.unread, l.Source.Partition)
+	}
 	switch {
 	case errors.Is(err, kerr.OffsetOutOfRange):
 		return none(true, "has expired or was deleted")
-	case err != nil:
+	case err != nil && ctx.Err() != nil, errors.Is(err, kerr.TopicAuthorizationFailed):
 		return nil, LetterProblem{}, err
+	case err != nil: // no copy, since the record may have been aborted
+		return nil, LetterProblem{LetterID: l.LetterID, Problem: err.Error()}, nil
 	case record == nil:
 		return none(false, "was aborted or removed by compaction, or exceeds 16 MiB")
 	case l.hasCopy() && (!bytes.Equal(l.Key, record.Key) || !bytes.Equal(l.Value, record.Value)):
@@ -359,8 +386,8 @@ func (r *resender) flush(ctx context.Context) error {
 	err := r.produce(ctx)
 	changed := false
 	for _, q := range r.chunk {
-		switch _, firstSent := r.sent[q.identity]; {
-		case q.duplicate && firstSent:
+		switch {
+		case q.duplicate && r.sent[q.identity]:
 			r.Duplicates++
 			q.sent = true
 		case q.duplicate:
@@ -396,6 +423,10 @@ func (r *resender) produce(ctx context.Context) (failure error) {
 		if refusesRecord(err) && failure == nil { // one record fails all others of its batch
 			step, cancel := context.WithTimeout(ctx, r.Timeout)
 			err = r.client.ProduceOne(step, q.record, q.partition, 2*largestReadRecord)
+			if errors.Is(err, kerr.MessageTooLarge) { // not at first, since old consumers cannot read zstd
+				zstd := kgo.ProducerBatchCompression(kgo.ZstdCompression().WithLevel(zstdBetter))
+				err = r.client.ProduceOne(step, q.record, q.partition, 2*largestReadRecord, zstd)
+			}
 			cancel()
 		}
 		q.sent = err == nil

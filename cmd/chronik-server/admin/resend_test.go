@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	bin "encoding/binary"
 	"errors"
 	"math/rand/v2"
 	"strconv"
@@ -83,6 +84,59 @@ func TestLogReaderRepeatsAnEmptyFetch(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestPeekNeedsProofOfAGap(t *testing.T) {
+	// The first fetch is empty. The second shows where the next batch begins.
+	for next, want := range map[int64]error{0: kerr.OffsetNotAvailable, 4: kerr.OffsetNotAvailable, 5: nil} {
+		var fetches atomic.Int32
+		fakeNode{amend: func(resp kmsg.Response) {
+			switch r := resp.(type) {
+			case *kmsg.ListOffsetsResponse: // nothing is tiered
+				r.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: "t", Partitions: []kmsg.ListOffsetsResponseTopicPartition{{Offset: -1}}}}
+			case *kmsg.FetchResponse:
+				answerFetch(r, next, fetches.Add(1) > 1)
+			}
+		}}.run(t, time.Minute, func(ctx context.Context, c *Client) {
+			topic, _ := c.topic(ctx, "t")
+			if record, err := c.peek(ctx, topic, 0, 0, 5, readUncommitted); record != nil || !errors.Is(err, want) {
+				t.Errorf("next batch at %d: %v, %v", next, record, err)
+			}
+		})
+	}
+}
+
+// answerFetch gives topic t 1,000 offsets, and sends a record at one of them, or none.
+func answerFetch(r *kmsg.FetchResponse, offset int64, sends bool) {
+	p := kmsg.FetchResponseTopicPartition{HighWatermark: 1000, LastStableOffset: 1000}
+	if sends {
+		b := batch.NewBuilder(batch.Params{})
+		b.Add(1, nil, []byte("a"))
+		p.RecordBatches = b.Build()
+		bin.BigEndian.PutUint64(p.RecordBatches, uint64(offset))
+	}
+	r.Topics = []kmsg.FetchResponseTopic{{Topic: "t", Partitions: []kmsg.FetchResponseTopicPartition{p}}}
+}
+
+// The offsets before 100 are as in a segment that the object store lacks.
+func TestResendPassesUnreadableRecords(t *testing.T) {
+	var offset atomic.Int64
+	fakeNode{amend: func(resp kmsg.Response) {
+		if r, ok := resp.(*kmsg.FetchResponse); ok {
+			answerFetch(r, offset.Load(), offset.Load() >= 100)
+		}
+	}}.run(t, 2*time.Minute, func(ctx context.Context, c *Client) {
+		topic, _ := c.topic(ctx, "t")
+		spans := map[TopicPartition]span{{"t", 0}: {end: 1000}}
+		r := resender{source: &logReader{client: c, timeout: 10 * time.Second, topic: topic, spans: spans}, written: spans, unread: map[int32]int{}}
+		for i := range int64(200) {
+			offset.Store(i)
+			record, problem, err := r.original(ctx, &DeadLetter{Source: TopicPartition{"t", 0}, SourceOffset: i, Value: Bytes("a")})
+			if err != nil || problem.CopyUsable || (record != nil) != (i >= 128) {
+				t.Fatalf("offset %d: %v, %+v, %v", i, record, problem, err)
+			}
+		}
+	})
 }
 
 func TestResendOfManyLetters(t *testing.T) {

@@ -67,6 +67,9 @@ func (c *Client) PlanRetries(ctx context.Context, group string, configs map[stri
 	if warning != "" {
 		p.Warnings = append(p.Warnings, warning)
 	}
+	if old := own[config.DeadLetterTopic]; old != "" && old != p.Queue {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("earlier letters stay in topic %s; name it to list or resend them", old))
+	}
 	losses := GroupLosses(have, ConfigChange{Set: p.Set})
 	for _, name := range sortedKeys(losses) {
 		p.Warnings = append(p.Warnings, name+": "+losses[name])
@@ -103,6 +106,8 @@ func checkQueue(queue string, configs map[string]string, prefix string, prefixKn
 		return "", fail(ErrInvalid, "name another dead-letter topic: %s", why)
 	case !strings.HasPrefix(queue, prefix):
 		return "", fail(ErrInvalid, "the name of a dead-letter topic must start with %q (%s), or the group stalls", prefix, config.DeadLetterPrefix)
+	case strings.HasSuffix(queue, LedgerSuffix):
+		return "", fail(ErrInvalid, "resend uses the names that end with %q; name another dead-letter topic", LedgerSuffix)
 	case strings.Contains(configs["cleanup.policy"], "compact"):
 		return "", fail(ErrConflict, "topic %q is compacted, so it would lose letters; name another dead-letter topic", queue)
 	case !prefixKnown && !strings.HasPrefix(queue, usualQueuePrefix()):

@@ -142,6 +142,7 @@ func (e *exporter) topics(impliedFactor int) {
 	e.hiddenTopics(all)
 	chronik, errChronik := command.Query(e.r, e.r.Client.RunsChronik)
 	everything := cluster.ClusterLink{}.Compiled()
+	rules, partitions := config.ParseTopicRules(e.Configs.texts()), map[config.TopicRule]int64{}
 	for _, name := range sortedKeys(all) {
 		now := all[name]
 		if now.Internal {
@@ -169,6 +170,17 @@ func (e *exporter) topics(impliedFactor int) {
 			}
 		}
 		e.Topics = append(e.Topics, t)
+		effective, _ := config.EffectiveTopic(admin.ValuesOf(configs), config.Default()) // an invalid config does not affect the others
+		for _, rule := range rules {
+			if !rule.Covers(name) {
+				continue
+			}
+			partitions[rule] += int64(t.Partitions)
+			most, limited := rule.MaxPartitions()
+			if (limited && partitions[rule] > most) || rule.Excess(config.TopicLayout{Replicas: now.ReplicationFactor, Config: effective}) > 0 {
+				e.r.Note("warning: topic %s breaks the rule %s; to create it elsewhere, first apply the file without that rule", name, rule)
+			}
+		}
 	}
 }
 

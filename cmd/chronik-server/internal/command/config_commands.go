@@ -143,6 +143,9 @@ func (x resourceConfigs) set(r *Run) error {
 			Delete   []string          `json:"delete"`
 			Warnings map[string]string `json:"warnings"`
 		}{append([]string{}, change.Delete...), losses}, func(s *term.Sheet) {
+			for _, key := range slices.Sorted(maps.Keys(change.Set)) {
+				s.Line("~ set %s=%s", key, change.Set[key])
+			}
 			for _, key := range change.Delete {
 				s.Line("- remove %s", key)
 			}

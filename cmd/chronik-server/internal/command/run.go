@@ -114,6 +114,8 @@ func (c *Command) run(line *cli.Context, action func(*Run) error) error {
 		return fmt.Errorf("%w; %s", ErrInterrupted, c.AfterInterrupt)
 	case interrupted:
 		return ErrInterrupted
+	case r.met && errors.Is(err, context.DeadlineExceeded) && r.CLI.Bool("dry-run"):
+		return fmt.Errorf("%w; check the cluster with %s", err, r.Suggest("cluster doctor"))
 	case r.met && errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("%w; any change may still take effect; check the cluster with %s", err, r.Suggest("cluster doctor"))
 	case r.met && closed: // franz-go suspects the credentials, which have worked
