@@ -78,6 +78,9 @@ func (r nodeReports) backupStatus(now time.Time, verifyInterval time.Duration) b
 	if !b.Newest.IsZero() {
 		out.Newest = &b.Newest
 	}
+	if len(b.Omitted) > 0 {
+		out.Problems = append(out.Problems, "the newest restore point lacks credentials: "+strings.Join(b.Omitted, ", "))
+	}
 	for _, v := range b.Verifications {
 		if v.Problem == "" && !v.Partial {
 			out.Verified, out.VerifiedAgeMs = &v, max(0, now.Sub(v.Taken).Milliseconds())

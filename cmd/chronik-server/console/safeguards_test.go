@@ -71,6 +71,8 @@ func TestAnOldPassDoesNotHideBackupProblems(t *testing.T) {
 		leader.Conditions = []health.ActiveKind{{Kind: kind.Info().Name, First: []health.Condition{{Problem: "bad"}}}}
 		equal(t, kind.Info().Name, fmt.Sprint(reports.backupStatus(taken, day).Problems), want)
 	}
+	leader.Conditions, leader.Backup.Omitted = nil, []string{"users (1)"}
+	equal(t, "no key", fmt.Sprint(reports.backupStatus(taken, day).Problems), "[the newest restore point lacks credentials: users (1)]")
 }
 
 func TestPagesOfAPlainNode(t *testing.T) {
