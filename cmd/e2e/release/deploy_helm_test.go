@@ -146,7 +146,7 @@ func TestHelmChartForProduction(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
 	r := installChart(t, `tls: {existingSecret: tls}, sasl: {usersSecret: users}, serviceAccount: {create: true},
-racks: {enabled: true}, external: {enabled: true, type: NodePort}, networkPolicy: {enabled: true},
+racks: {enabled: true}, external: {enabled: true, type: NodePort}, networkPolicy: {enabled: true}, restProxy: {enabled: true},
 objectStore: {url: "s3://bucket/p", endpoint: "http://s3.test:9000", addressingStyle: virtual, existingSecret: s3},
 monitoring: {serviceMonitor: true, alerts: true}, config: {delegation.token.secret.key: "a $(secret)"},
 apply: {prune: true, file: "topics: [{name: orders}]\nacls: [{principal: 'User:app', operations: read, topic: orders}]\n...\n"}`)
@@ -160,6 +160,8 @@ apply: {prune: true, file: "topics: [{name: orders}]\nacls: [{principal: 'User:a
 	r.add("prints 1 'authorization failed' kcat -b 127.0.0.1:31090 -L -t greetings %s", login("app"))
 	r.add("%s", r.hook(r.objects, "apply"))
 	r.add("eventually prints 1 'replicas: .,.,.' kcat -b 127.0.0.1:31090 -L -t orders %s", login("app"))
+	r.add(`eventually prints 1 orders inside 100 curl -fsS --cacert secrets/tls/ca.crt -u "app:$(<secrets/users/app)" https://%s:8082/topics`,
+		chartService)
 	r.add("prints 3 zone-[012] %s", r.cli("cluster status -o json"))
 	r.add("eventually %s", r.cli("backup create"))
 	r.add("echo later >secrets/users/late; echo changed >secrets/users/app")

@@ -74,6 +74,10 @@ racks:
   enabled: false
   label: topology.kubernetes.io/zone
 
+# Accept records over HTTP on port 8082 of the service, as Confluent's REST proxy does.
+restProxy:
+  enabled: false
+
 # Only the release's own pods reach the peer port. The lists have NetworkPolicy peers.
 networkPolicy:
   enabled: false

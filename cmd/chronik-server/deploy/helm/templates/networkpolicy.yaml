@@ -15,7 +15,7 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "chronik.selector" . | nindent 14 }}
-    - ports: [{port: 9092}, {port: 8081}]
+    - ports: [{port: 9092}, {port: 8081}{{ if (.Values.restProxy).enabled }}, {port: 8082}{{ end }}]
       from:
         - podSelector:
             matchLabels:

@@ -12,6 +12,9 @@ spec:
     - {name: kafka, port: 9092, targetPort: kafka}
     - {name: peers, port: 5001, targetPort: peers}
     - {name: registry, port: 8081, targetPort: registry}
+    {{- if (.Values.restProxy).enabled }}
+    - {name: rest-proxy, port: 8082, targetPort: rest-proxy}
+    {{- end }}
 ---
 # This one gives each pod its name. Nodes must find each other before they are ready.
 apiVersion: v1

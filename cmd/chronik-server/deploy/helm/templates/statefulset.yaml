@@ -90,6 +90,9 @@ spec:
             - --data-dir=/data
             - --metrics-port=9093
             - --schema-registry-port=8081
+            {{- if (.Values.restProxy).enabled }}
+            - --rest-proxy-port=8082
+            {{- end }}
             - --advertised-addr=$(POD_NAME).{{ $pods }}
             {{- if eq $scheme "https" }}
             - --metrics-tls
@@ -166,6 +169,9 @@ spec:
             - {name: metrics, containerPort: 9093}
             - {name: peers, containerPort: 5001}
             - {name: registry, containerPort: 8081}
+            {{- if (.Values.restProxy).enabled }}
+            - {name: rest-proxy, containerPort: 8082}
+            {{- end }}
             {{- if (.Values.external).enabled }}
             - {name: external, containerPort: 9094}
             {{- end }}
