@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"chronik/actors"
@@ -15,6 +16,7 @@ import (
 	"chronik/protocol/acl"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
+	"chronik/protocol/quota"
 )
 
 // proxiedIdle is how long a proxied connection stays open without a request, at least.
@@ -39,8 +41,9 @@ type Proxied struct {
 }
 
 type proxiedClient struct {
-	principal, host string
-	claim           acl.Claim
+	principal, host   string
+	claim             acl.Claim
+	produce, mutation quota.Limit // a connection stays muted after its quota has changed, so it must not be reused
 }
 
 // Serve starts a request, and calls reply with the response's frame. shared is nil while the node serves no clients.
@@ -63,7 +66,10 @@ func (p *Proxied) Serve(box *ask.Box, node *actors.Node, logins *auth.Service, s
 		reply(nil, errNoMemory)
 		return
 	}
-	client := proxiedClient{r.Principal, r.Host, r.Claim}
+	_, name, _ := strings.Cut(r.Principal, ":")
+	quotas := node.View.Image().Rules().Quotas
+	client := proxiedClient{r.Principal, r.Host, r.Claim,
+		quotas.Find(quota.Produce, name, auth.ProxyClientID), quotas.Find(quota.Mutation, name, auth.ProxyClientID)}
 	var s *proxiedSocket
 	if idle := p.idle[client]; len(idle) > 0 {
 		s = idle[len(idle)-1]
@@ -102,6 +108,7 @@ func (c *Connection) refuseMuted() bool {
 	if !proxied {
 		return false
 	}
+	c.client.Throttle.Find(s.client.principal, auth.ProxyClientID).ChargeProduced(0) // a new connection inherits the pause
 	left := c.client.Throttle.Muted()
 	if left > 0 {
 		s.box.Post(func() { s.finish(nil, extension.Errorf(kerror.ThrottlingQuotaExceeded, "%v", left)) })

@@ -12,6 +12,8 @@ var restProxyMutants = []mutant{
 		"	q.uncertain = false\n	q.newEpoch()", "	q.uncertain = false", restProxyUnits},
 	{"REST", "the status hides records that a retry would write", restProxyDir + "failure.go",
 		"case r.failure.temporary(),", "case false,", restProxyUnits},
+	{"REST", "status 200 hides a refusal that is not the record's fault", restProxyDir + "failure.go",
+		"(written && cause.invalid)", "written", restProxyUnits},
 	{"REST", "invalid records are resent in full batches", restProxyDir + "delivery.go",
 		"len(named) >= maxNamed", "false", restProxyUnits},
 }

@@ -185,6 +185,18 @@ func (c *call) request(deadline time.Time, to wal.ReplicaID, req kmsg.Request, s
 	if f := c.awaitQuota(deadline); f != nil {
 		return nil, extension.Errorf(kerror.ThrottlingQuotaExceeded, "%s", f.message)
 	}
+	resp, left, refusal := c.send(to, req, size)
+	if left > 0 {
+		c.pauses.set(c.caller.Subject.Principal, to, left)
+	}
+	if left > 0 && refusal != nil { // the pause was caused by a concurrent request, or through another node
+		return c.request(deadline, to, req, size)
+	}
+	return resp, refusal
+}
+
+// send makes one attempt at a request, and also returns the pause that the node asks for.
+func (c *call) send(to wal.ReplicaID, req kmsg.Request, size int) (_ kmsg.Response, left time.Duration, _ *extension.Error) {
 	const lengthPrefix = 4
 	subject, system := c.caller.Subject, c.node.Runtime.System
 	frame := formatter.AppendRequest(make([]byte, 0, size+512), req, 0)[lengthPrefix:]
@@ -195,25 +207,22 @@ func (c *call) request(deadline time.Time, to wal.ReplicaID, req kmsg.Request, s
 	reply, _ := future.Result() // nil after the timeout
 	frame, err := peerlink.ClientRequest.Outcome(reply)
 	if refusal, ok := errors.AsType[*extension.Error](err); ok {
-		pause, err := time.ParseDuration(refusal.Message)
-		if refusal.Code != kerror.ThrottlingQuotaExceeded || err != nil {
-			return nil, refusal
+		if refusal.Code == kerror.ThrottlingQuotaExceeded {
+			left, _ = time.ParseDuration(refusal.Message) // 0 for another text
 		}
-		c.pauses.add(subject.Principal, pause) // caused by a concurrent request, or through another node
-		return c.request(deadline, to, req, size)
+		return nil, left, refusal
 	}
 	resp, r := req.ResponseKind(), kbin.Reader{Src: frame}
 	r.Int32() // the correlation id
 	kmsg.SkipTags(&r)
 	if err := errors.Join(err, resp.ReadFrom(r.Src)); err != nil {
-		return nil, extension.Errorf(kerror.UnknownServerError, "no valid response: %v", err)
+		return nil, 0, extension.Errorf(kerror.UnknownServerError, "no valid response: %v", err)
 	}
 	if t, ok := resp.(kmsg.ThrottleResponse); ok {
-		if millis, _ := t.Throttle(); millis > 0 {
-			c.pauses.add(subject.Principal, time.Duration(millis)*time.Millisecond)
-		}
+		millis, _ := t.Throttle()
+		left = time.Duration(millis) * time.Millisecond
 	}
-	return resp, nil
+	return resp, left, nil
 }
 
 // sleep reports whether the time has passed before the context's end.

@@ -97,6 +97,12 @@ func (c *call) deliver(records []*record) *failure {
 	if len(queues) == 0 {
 		return nil
 	}
+	// Writing a part would only cause duplicates, since the client repeats the request until the upgrade.
+	for _, q := range queues {
+		if err := c.checkLevel(c.leaderOf(topic, q.partition)); err != nil {
+			return retriable("%v", err)
+		}
+	}
 	p, f := c.takeProducer(ctx)
 	if f != nil {
 		return f
@@ -142,6 +148,14 @@ func (c *call) leaderOf(t *cluster.Topic, partition int32) wal.ReplicaID {
 	return peerlink.LeaderOf(c.node, t.Partitions[partition].Group)
 }
 
+// checkLevel returns an error if the cluster's feature level does not allow requests to a leader.
+func (c *call) checkLevel(leader wal.ReplicaID) error {
+	if leader == 0 || leader == c.node.Self() {
+		return nil
+	}
+	return c.node.View.Image().Require(peerlink.ClientRequest.Level, "writing to a partition that another node leads")
+}
+
 // partition sorts records into queues. Those with neither a key nor a partition stay together.
 func (c *call) partition(t *cluster.Topic, records []*record) (queues []*queue) {
 	now, count := kafka.Timestamp(time.Now().UnixMilli()), len(t.Partitions)
@@ -180,7 +194,8 @@ func (c *call) nextPartition(t *cluster.Topic) int32 {
 	first := c.turn.Add(1) % count
 	for i := range count {
 		p := t.Partitions[(first+i)%count]
-		if leader := c.node.View.Leader(p.Group).Leader; leader != kafka.NoNode && c.node.View.Online(leader) {
+		leader := c.node.View.Leader(p.Group).Leader
+		if leader != kafka.NoNode && c.node.View.Online(leader) && c.checkLevel(peerlink.LeaderOf(c.node, p.Group)) == nil {
 			return int32(p.Index)
 		}
 	}
@@ -354,7 +369,7 @@ func (q *queue) answered(p *kmsg.ProduceResponseTopicPartition) bool {
 	case code == kerror.OutOfOrderSequenceNumber, code == kerror.UnknownProducerID, code == kerror.InvalidProducerEpoch:
 		q.newEpoch()
 		return false
-	case q.count > 1 && (code == kerror.MessageTooLarge || code == kerror.RecordListTooLarge):
+	case q.count > 1 && q.cause.invalid && len(p.ErrorRecords) == 0: // some of the records may be valid
 		q.maxBatch = q.size / 2
 	case !q.refuseNamed(code, p.ErrorRecords):
 		q.failFirst(q.count, q.cause)

@@ -205,6 +205,42 @@ func TestStatusShowsWhatARetryWouldWrite(t *testing.T) {
 	}
 }
 
+func TestStatus200HidesOnlyInvalidRecords(t *testing.T) {
+	invalid := []kerror.Code{kerror.InvalidRecord, kerror.MessageTooLarge, kerror.RecordListTooLarge}
+	hidden := func(f *failure) bool {
+		status, _ := statusOf([]*record{{}, {failure: kafkaFailure(kerror.InvalidRecord, "")}, {failure: f}, {}})
+		return status == http.StatusOK
+	}
+	for code := kerror.UnknownServerError; code < 200; code++ {
+		if code != kerror.None && hidden(kafkaFailure(code, "x")) != slices.Contains(invalid, code) {
+			t.Errorf("wrong status for %v", code)
+		}
+	}
+	for _, code := range []int{codeForbidden, codeNoPartition, codeSerialization, http.StatusRequestEntityTooLarge} {
+		if hidden(fail(code, "x")) {
+			t.Errorf("status 200 for %d", code)
+		}
+	}
+	if !kafkaFailure(kerror.UnsupportedVersion, "").temporary() {
+		t.Error("a cluster that awaits its upgrade refuses records for good")
+	}
+}
+
+func TestRefusalWithoutNamesSparesValidRecords(t *testing.T) {
+	l, q := &leader{}, &queue{maxBatch: maxBatch, next: &batch.Producer{}}
+	for _, value := range []string{"a", "b", "bad", "c"} {
+		q.records = append(q.records, &record{value: []byte(value)})
+	}
+	for len(q.records) > 0 {
+		result := l.append(q.build(q.fill(maxProduce)))
+		result.ErrorRecords = nil
+		q.answered(&result)
+	}
+	if !slices.Equal(l.log, []string{"a", "b", "c"}) {
+		t.Errorf("the log is %v", l.log)
+	}
+}
+
 func TestProducerPoolIsBoundedAndByPrincipal(t *testing.T) {
 	var pool producerPool
 	for id := range kafka.ProducerID(maxIdleProducers + 1) {

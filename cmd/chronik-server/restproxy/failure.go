@@ -31,6 +31,7 @@ type failure struct {
 	code    int
 	message string
 	unknown bool // the record may have been written
+	invalid bool // the record itself is at fault, so no repetition would write it
 }
 
 func (f *failure) Error() string { return f.message }
@@ -42,7 +43,8 @@ func fail(code int, format string, args ...any) *failure {
 	if code > 999 {
 		status /= 100
 	}
-	return &failure{status: status, code: code, message: fmt.Sprintf("%.*s", longest, fmt.Sprintf(format, args...))}
+	return &failure{status: status, code: code, message: fmt.Sprintf("%.*s", longest, fmt.Sprintf(format, args...)),
+		invalid: code == http.StatusBadRequest || code == codeInvalidSchema}
 }
 
 // temporary reports whether sending the same again may succeed.
@@ -87,11 +89,11 @@ func kafkaFailure(code kerror.Code, text string) *failure {
 	case kerror.ThrottlingQuotaExceeded:
 		f.code, f.status = http.StatusTooManyRequests, http.StatusTooManyRequests
 	case kerror.MessageTooLarge, kerror.RecordListTooLarge:
-		f.status = http.StatusRequestEntityTooLarge
+		f.status, f.invalid = http.StatusRequestEntityTooLarge, true
 	case kerror.InvalidRecord, kerror.InvalidTimestamp, kerror.InvalidTopicException, kerror.PolicyViolation:
-		f.status = http.StatusUnprocessableEntity
+		f.status, f.invalid = http.StatusUnprocessableEntity, code == kerror.InvalidRecord
 	default:
-		if code.Retriable() || code == kerror.BrokerNotAvailable {
+		if code.Retriable() || code == kerror.BrokerNotAvailable || code == kerror.UnsupportedVersion {
 			return retriable("%s", f.message)
 		}
 	}
@@ -99,7 +101,7 @@ func kafkaFailure(code kerror.Code, text string) *failure {
 }
 
 // statusOf returns the HTTP status for the results of some records. Many clients look at nothing else, so it is
-// 200 only if something was written, and a repetition would write nothing that is missing.
+// 200 only if something was written, and every other record is invalid.
 func statusOf(records []*record) (status int, cause *failure) {
 	written := false
 	for _, r := range records {
@@ -108,11 +110,11 @@ func statusOf(records []*record) (status int, cause *failure) {
 			written = true
 		case r.failure.temporary(), r.failure.status == http.StatusTooManyRequests:
 			return r.failure.status, r.failure
-		case cause == nil:
+		case cause == nil, cause.invalid && !r.failure.invalid:
 			cause = r.failure
 		}
 	}
-	if written || cause == nil {
+	if cause == nil || (written && cause.invalid) {
 		return http.StatusOK, nil
 	}
 	return cause.status, cause

@@ -8,7 +8,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"chronik/actors/node/budget"
+	"chronik/wal"
 )
 
 const (
@@ -22,6 +25,8 @@ const (
 	memoryStep = 32 << 10
 	// maxWait is how long a request waits for memory, and for the end of a quota's pause.
 	maxWait = 5 * time.Second
+	// recheckPause is how soon a pause ends after its quota was raised or removed.
+	recheckPause = time.Second
 )
 
 // memory divides budget.RESTProxy among the requests.
@@ -101,42 +106,63 @@ func (c *call) charge(n int) *failure {
 	return c.hold(c.input)
 }
 
-// pauses has the users that a broker has throttled, and until when. Like a Kafka client, the proxy sends nothing for
-// them meanwhile. Otherwise each new request would escape the pause on another connection.
+// pauses has the users that a broker has throttled. Like a Kafka client, the proxy sends nothing for them meanwhile.
 type pauses struct {
-	mu    sync.Mutex
-	until map[string]time.Time
+	mu     sync.Mutex
+	byUser map[string]pause
 }
 
-func (p *pauses) add(principal string, d time.Duration) {
+type pause struct {
+	end, checked time.Time
+	node         wal.ReplicaID // that asked for it
+}
+
+// set keeps the longest pause of a user. Only the node that asked for a pause can shorten it.
+func (p *pauses) set(principal string, node wal.ReplicaID, d time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
-	if p.until == nil {
-		p.until = map[string]time.Time{}
+	if p.byUser == nil {
+		p.byUser = map[string]pause{}
 	}
-	maps.DeleteFunc(p.until, func(_ string, t time.Time) bool { return t.Before(now) })
-	if end := now.Add(d); end.After(p.until[principal]) {
-		p.until[principal] = end
+	maps.DeleteFunc(p.byUser, func(_ string, old pause) bool { return old.end.Before(now) })
+	if old := p.byUser[principal]; old.node == node || now.Add(d).After(old.end) {
+		p.byUser[principal] = pause{now.Add(d), now, node}
 	}
 }
 
 func (p *pauses) left(principal string) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return max(time.Until(p.until[principal]), 0)
+	return max(time.Until(p.byUser[principal].end), 0)
+}
+
+// due returns the node to ask whether a pause still applies, at most once in recheckPause, and otherwise 0.
+func (p *pauses) due(principal string) wal.ReplicaID {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	old := p.byUser[principal]
+	if time.Until(old.end) <= 0 || time.Since(old.checked) < recheckPause {
+		return 0
+	}
+	p.byUser[principal] = pause{old.end, time.Now(), old.node}
+	return old.node
 }
 
 // awaitQuota waits until the caller's pause has ended, or refuses the call if that is after the deadline.
 func (c *call) awaitQuota(deadline time.Time) *failure {
-	for {
-		left := c.pauses.left(c.caller.Subject.Principal)
+	for principal := c.caller.Subject.Principal; ; {
+		if node := c.pauses.due(principal); node != 0 {
+			_, left, _ := c.send(node, &kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{}}, 0)
+			c.pauses.set(principal, node, left)
+		}
+		left := c.pauses.left(principal)
 		switch {
 		case left == 0:
 			return nil
 		case left > time.Until(deadline):
 			return fail(http.StatusTooManyRequests, "the user is over its quota; try again in %.0f s", math.Ceil(left.Seconds()))
-		case !sleep(c.stopping, left):
+		case !sleep(c.stopping, min(left, recheckPause)):
 			return errStopping
 		}
 	}

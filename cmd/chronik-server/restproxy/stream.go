@@ -34,12 +34,16 @@ type stream struct {
 	unfinished int64 // bytes that have been read of the next record
 }
 
+func newStream(c *call) *stream {
+	return &stream{call: c, control: http.NewResponseController(c.w), out: newResponse(c.w, c.r, http.StatusOK),
+		buffer: make([]byte, memoryStep), deadline: time.Now().Add(streamTimeout)}
+}
+
 func (c *call) stream() *failure {
 	if f := c.admit(); f != nil {
 		return f
 	}
-	s := &stream{call: c, control: http.NewResponseController(c.w), out: newResponse(c.w, c.r, http.StatusOK),
-		buffer: make([]byte, memoryStep), deadline: time.Now().Add(streamTimeout)}
+	s := newStream(c)
 	_ = s.control.EnableFullDuplex() // every HTTP/1 connection can
 	f := s.run()
 	if f != nil {
@@ -140,8 +144,12 @@ func (s *stream) flush() *failure {
 	if f := s.hold(s.input + bodyCopies*s.groupSize); f != nil {
 		return f
 	}
-	if f := s.produce(s.encodeEntries(group)); f != nil {
+	records := s.encodeEntries(group)
+	if f := s.produce(records); f != nil {
 		return f
+	}
+	if status, cause := statusOf(records); cause != nil && !cause.invalid {
+		s.out.status = status // sent only with the first reports; many clients chunk even a single record
 	}
 	s.reportAll(s.out, group)
 	s.out.write()

@@ -192,6 +192,7 @@ func TestRESTProxy(t *testing.T) {
 		c.post(v3("v3")+":batch", restV3, `{"entries":[{"id":"a","partition_id":9},{"id":"b","value":{"type":"STRING","data":""}}]}`,
 			`207 {"successes":[{"id":"b",`, `"failures":[{"id":"a","error_code":40402`)
 		c.post(v3("v3")+":batch", restV3, `{"entries":[{"id":"a"},{"id":"a"}]}`, "422 ")
+		c.inOrder(c.try(v3("v3"), restV3, io.MultiReader(strings.NewReader(`{"partition_id":9}`))), "404 ", "40402")
 		send, report := c.stream("v3", `{"value":{"type":"JSON","data":1}}{"value":`)
 		c.inOrder(report(), `"offset":3`)
 		send(`{"type":"JSON","data":2}} {"other":1} ]`)
@@ -352,6 +353,45 @@ func TestRESTProxyStreamEndsWithItsLogin(t *testing.T) {
 	c.post("/topics/t", restJSON, restOne, "200 ", `"offset":1,`)
 }
 
+func TestRESTProxyPauseEndsWithItsQuota(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
+	n := e2e.StartStandalone(t, "--rest-proxy")
+	c, cli := restAt(t, n), e2e.CommandLine{T: t, Addrs: []string{n.Addr}}
+	cli.Run("quota set --default-user producer_byte_rate=1000")
+	send, report := c.stream("t", "{}")
+	c.inOrder(report(), `"error_code":200`)
+	send(`{"value":{"type":"STRING","data":"` + strings.Repeat("x", 500_000) + `"}}`)
+	c.inOrder(report(), `"error_code":200`)
+	c.post("/topics/t", restJSON, restOne, "429 ")
+	send("{}")
+	cli.Run("quota set --default-user producer_byte_rate=1000000")
+	c.inOrder(report(), `"error_code":200`)
+	c.post("/topics/t", restJSON, restOne, "200 ")
+}
+
+// TestRESTProxyBeforeUpgrade writes to a cluster whose feature level keeps the proxy from other nodes.
+func TestRESTProxyBeforeUpgrade(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
+	cluster := e2e.NewCluster(t, 3)
+	cluster.Nodes[2].Program = e2e.FourthRelease.Binary(t)
+	cluster.Nodes[0].Args = append([]string{"--rest-proxy"}, cluster.Nodes[0].Args...)
+	for _, n := range cluster.Nodes {
+		n.Launch(t)
+	}
+	for _, n := range cluster.Nodes {
+		n.WaitLine(t, e2e.ReadyLine, time.Minute)
+	}
+	e2e.CreateTopic(t, cluster.Addrs(), "t", 3, 1, nil)
+	cluster.AwaitInSyncEverywhere(t, "t")
+	c := restAt(t, cluster.Nodes[0])
+	c.post("/topics/t", restJSON, `{"records":[{"partition":0},{"partition":1},{"partition":2}]}`, `503 {"error_code":50003`, "cluster upgrade")
+	for offset := range 3 {
+		c.post("/topics/t", restJSON, restOne, "200 ", fmt.Sprintf(`"offset":%d,`, offset))
+	}
+}
+
 // TestRESTProxyFailover kills a leader under load, and then the quorum.
 func TestRESTProxyFailover(t *testing.T) {
 	suite.Require(t, suite.Integration)
@@ -470,17 +510,19 @@ func TestRESTProxyAccess(t *testing.T) {
 	app.get("/topics/hidden", "403 ")
 	app.post("/v3/clusters/x/topics/t/records", restV3, `{"value":{"type":"AVRO","subject":"hidden-value","schema":"\"int\"","data":1}}`, "403 ")
 
-	// The first batch begins a long pause, which holds back the second, also through a node that has not seen it.
+	// The first batch begins a long pause, which holds back the second, also through another node and from another address.
 	large := `{"value":"` + strings.Repeat("x", 600_000) + `"}`
 	slow.post("/topics/t", restJSON, `{"records":[`+large+","+large+"]}", "429 ", `"error":null`, `"error_code":429`, `"refused"`)
 	slow.post("/topics/t", restJSON, restOne, "429 ")
 	proxy = cluster.Leader(t, "t", 0)
-	resp, err := as("slow:pw@", "127.0.0.1").send("/topics/t", restJSON, strings.NewReader(restOne))
+	resp, err := as("slow:pw@", "127.0.0.2").send("/topics/t", restJSON, strings.NewReader(restOne))
 	cli.Must(err)
 	cli.Must(resp.Body.Close())
 	if resp.StatusCode != http.StatusTooManyRequests || resp.Header.Get("Retry-After") == "" {
 		t.Errorf("through another node: %s, %v", resp.Status, resp.Header)
 	}
+	cli.Run("quota set --user slow producer_byte_rate=none")
+	await(slow, "200")
 
 	send, report := app.stream("t", "{}")
 	app.inOrder(report(), `"error_code":200`)
