@@ -24,7 +24,7 @@ type backupStatus struct {
 	VerifiedAgeMs int64                `json:"verified_age_ms"`
 	// Stale is set if the schedules should have produced a newer verified point.
 	Stale bool `json:"stale"`
-	// Problems has the doctor's findings about restore points.
+	// Problems has the doctor's findings about restore points and their store.
 	Problems []string `json:"problems"`
 }
 
@@ -53,11 +53,21 @@ func (r nodeReports) lacksStore() bool {
 
 func (r nodeReports) backupProblems() []string {
 	all := []string{}
+	note := func(problem string) {
+		if !slices.Contains(all, problem) {
+			all = append(all, problem)
+		}
+	}
 	for _, id := range slices.Sorted(maps.Keys(r.byNode)) {
+		if problem := r.byNode[id].ObjectStore.Problem; problem != "" {
+			note("object store: " + problem)
+		}
 		for _, kind := range r.byNode[id].Conditions {
-			for _, c := range kind.First {
-				if strings.HasPrefix(kind.Kind, "backup_") && !slices.Contains(all, c.Problem) {
-					all = append(all, c.Problem)
+			// Restore points are in the store, and refer to its tiered objects.
+			storeFails := kind.Check == "object-store" && kind.Severity == health.Critical
+			if storeFails || strings.HasPrefix(kind.Kind, "backup_") {
+				for _, c := range kind.First {
+					note(c.Problem)
 				}
 			}
 		}

@@ -68,7 +68,7 @@ func (c *call) listLetters() (out letterList, err error) {
 		}
 	}
 	if found.Warning != "" {
-		c.lacks("which letters were sent again", errors.New(found.Warning))
+		c.lacks("the state of the letters", errors.New(found.Warning))
 	}
 	var all []letterRow
 	for _, l := range slices.Backward(found.Letters) {

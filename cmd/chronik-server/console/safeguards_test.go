@@ -67,12 +67,18 @@ func TestAnOldPassDoesNotHideBackupProblems(t *testing.T) {
 	equal(t, "stale after two", reports.backupStatus(taken.Add(3*day), day).Stale, true)
 	equal(t, "stale without verification", reports.backupStatus(taken.Add(day), 0).Stale, true)
 	for kind, want := range map[health.Kind]string{health.BackupOverdue: "[bad]", health.BackupPartial: "[bad]",
-		health.BackupCorrupt: "[bad]", health.BackupWithoutStore: "[bad]", health.ClusterLinkFailing: "[]"} {
-		leader.Conditions = []health.ActiveKind{{Kind: kind.Info().Name, First: []health.Condition{{Problem: "bad"}}}}
+		health.BackupCorrupt: "[bad]", health.BackupWithoutStore: "[bad]", health.ClusterLinkFailing: "[]",
+		health.PrefixFenced: "[bad]", health.ObjectMissing: "[bad]", health.ObjectUnreadable: "[bad]", health.SweepBlocked: "[]"} {
+		info := kind.Info()
+		leader.Conditions = []health.ActiveKind{{Kind: info.Name, Check: info.Check, Severity: info.Severity,
+			First: []health.Condition{{Problem: "bad"}}}}
 		equal(t, kind.Info().Name, fmt.Sprint(reports.backupStatus(taken, day).Problems), want)
 	}
 	leader.Conditions, leader.Backup.Omitted = nil, []string{"users (1)"}
 	equal(t, "no key", fmt.Sprint(reports.backupStatus(taken, day).Problems), "[the newest restore point lacks credentials: users (1)]")
+	leader.Backup.Omitted, leader.ObjectStore.Problem = nil, "gone"
+	reports.byNode[2] = &health.Report{ObjectStore: leader.ObjectStore}
+	equal(t, "lost store", fmt.Sprint(reports.backupStatus(taken, day).Problems), "[object store: gone]")
 }
 
 func TestPagesOfAPlainNode(t *testing.T) {

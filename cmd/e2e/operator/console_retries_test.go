@@ -79,6 +79,26 @@ func TestConsoleRetries(t *testing.T) {
 	b.sees("nothing to send", "1 letter sent before")
 	b.click("Cancel")
 
+	// For a user without rights on orders, the broker omits its offsets.
+	b.lacks("that you may see")
+	b.until(`window.hiding = import('./assets/api.js').then(({session}) => {
+		const realFetch = fetch.bind(window);
+		session.user = 'ann';
+		window.fetch = async (url, options) => {
+			const response = await realFetch(url, options);
+			if (!session.user || !url.includes('/group?')) return response;
+			return Response.json({...await response.json(), offsets: [], lag: -1, waiting: undefined});
+		};
+		return session;
+	})`)
+	b.click("Refresh")
+	b.sees("Waiting records: –", "only the topics that you may see")
+	b.click("Status")
+	b.sees("Lag in records", "only the topics that you may see")
+	b.until(`hiding.then(session => { session.user = ''; })`)
+	b.click("Retries")
+	b.sees("Waiting records: 1", "Offset rejected by client")
+
 	// With fast timers, the waiting records are polled and the letters are not. A tail outlasts a busy node.
 	b.until(`((realFetch, realTimeout) => {
 		Object.assign(window, {asked: [], busy: 0, setTimeout: f => realTimeout(f, 20)});

@@ -56,6 +56,7 @@ func (b *browser) readTrees(c e2e.CommandLine) {
 	for _, v := range values {
 		records = append(records, &kgo.Record{Topic: "odd", Value: []byte(v)})
 	}
+	records[1].Headers = []kgo.RecordHeader{{Key: "from", Value: []byte(`"K\u00f6ln"`)}}
 	c.Must(c.Client().ProduceSync(c.Context(), records...).FirstErr())
 
 	b.open("/topic?name=odd&from=start")
@@ -75,7 +76,7 @@ func (b *browser) readTrees(c e2e.CommandLine) {
 	b.click("Fold")
 	b.sees(`"1": [1 item]`)
 	b.press(kb.ArrowRight)
-	b.sees("offset 1", "Not valid JSON", `{"a": 1,}`)
+	b.sees("offset 1", "Not valid JSON", `{"a": 1,}`, "Köln")
 	b.press(kb.ArrowRight)
 	b.click("… 49,901 more")
 	b.sees("49,801 more")

@@ -4,7 +4,7 @@ import {configList} from './configs.js';
 import {retriesTab} from './retries.js';
 import {action, ask, badge, card, count, duration, empty, exactTime, field, fill, go, h, heading, input, link, listing, listQuery,
   live, muted, notice, pager, planTable, plural, positionFields, positionOf, searchBox, table, tabs, tiles, time, toast,
-  topicLink} from './ui.js';
+  topicLink, visibleOnly} from './ui.js';
 
 const state = g => badge(g.state, {Stable: 'ok', Empty: '', Dead: ''}[g.state] ?? 'warning');
 
@@ -27,7 +27,7 @@ export function groupsPage(view) {
     ...groupColumns,
     ['Coordinator', g => `node ${g.coordinator}`, 'optional', 'coordinator'],
     ['Lag', g => count(g.lag), 'number', 'lag'],
-  ], () => 'No groups yet. One appears when a consumer joins it or commits an offset.')];
+  ], () => 'No groups yet. One appears when a consumer joins it or commits an offset.'), visibleOnly()];
 }
 
 function resetOffsets(view, id, only = {}) {
@@ -113,6 +113,7 @@ function statusTab(view, id, described) {
         notice('warning', 'The lag is unknown, because a partition is unavailable.'),
       tiles({'Lag in records': count(g.lag), 'Lag in time': duration(g.lag_seconds),
         ...delayed && {'Not due yet': count(g.waiting ?? 0)}, State: g.state, Type: g.type, Members: count(g.member_count)}),
+      visibleOnly() && later(visibleOnly()),
       later(lag),
       later(card('Members', table([
         ['Client', m => m.client_id], ['Host', m => m.host.replace(/^\//, ''), 'optional'],

@@ -24,12 +24,17 @@ function hexDump(data) {
 // Right-to-left letters would otherwise pull the neighbouring keys and values into their direction.
 const isolated = text => /[\u0590-\u08ff\ufb1d-\ufefc]/.test(text) ? text.split(/(")/).map(part => h('bdi', {dir: 'ltr'}, part)) : text;
 
+/** The start of a blob's text. If it is JSON, escaped letters are shown as letters. */
+function readable({text, truncated}, length = text.length) {
+  const json = text.includes('\\u') && (truncated ? /^\s*[{["]/.test(text) : isJSON(text));
+  return json ? unescapeLetters(text.slice(0, length)) : text;
+}
+
 export function preview(blob) {
   if (!blob) return muted('null');
   if (blob.base64) return [badge('binary'), h('code', hex(atob(blob.base64).slice(0, 40)), (blob.truncated || blob.size > 40) && ' …')];
   if (!blob.text) return muted('empty');
-  const json = blob.text.includes('\\u') && (blob.truncated ? /^\s*[{["]/.test(blob.text) : isJSON(blob.text));
-  const text = json ? unescapeLetters(blob.text.slice(0, 1500)) : blob.text;
+  const text = readable(blob, 1500);
   return h('code', isolated(text.slice(0, 200)), text.length > 200 && '…');
 }
 
@@ -89,7 +94,7 @@ function partSection(topic, r, part, context, signal) {
 const headerTable = r => r.header_count > 0 && [
   h('h3', r.headers.length < r.header_count ? `First ${r.headers.length} headers` : 'Headers'),
   table([['Name', x => headerName(r, x), 'wrap'],
-    ['Value', x => x.value?.text ? h('code', x.value.text, x.value.truncated && '…') : preview(x.value), 'wrap'],
+    ['Value', x => x.value?.text ? h('code', readable(x.value), x.value.truncated && '…') : preview(x.value), 'wrap'],
   ], r.headers)];
 
 /**

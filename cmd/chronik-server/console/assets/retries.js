@@ -3,9 +3,10 @@
 import {Failure, api} from './api.js';
 import {preview} from './record.js';
 import {action, ask, badge, button, card, count, empty, field, h, input, link, live, modal, muted, notice, pager, plural, table,
-  tiles, timeColumn, toast, topicLink} from './ui.js';
+  tiles, timeColumn, toast, topicLink, visibleOnly} from './ui.js';
 
-const warnings = plan => plan.warnings.map(text => notice('warning', `${text[0].toUpperCase()}${text.slice(1)}.`));
+// A config's name keeps its case.
+const warnings = plan => plan.warnings.map(text => notice('warning', `${text.replace(/^[a-z](?=[a-z]* )/, c => c.toUpperCase())}.`));
 
 function setUp(view, id) {
   const send = body => api('POST', '/group/retries', {query: {id}, body});
@@ -64,7 +65,7 @@ function resend(view, id, topic, letter) {
       warnings(plan), skipped(plan),
     ], async () => {
       const result = await api('POST', '/group/resend', {query: {id}, body: plan}).finally(() => view.update({}));
-      const text = `Sent ${plural(result.send, 'record')} to ${result.to}`;
+      const text = `Sent ${plural(result.send, 'record')} to ${result.to}${leftOut(result) && `. Left out: ${leftOut(result)}.`}`;
       if (result.skipped > 0) report(text, skipped(result));
       else toast(text);
     });
@@ -75,7 +76,7 @@ const recordLink = (name, partition, from, ...text) => link('/topic', {name, par
 
 function letters(view, id, data) {
   if (!data.dead_letter_topic) {
-    return card('Dead letters', empty('The group has no dead-letter topic, so it drops the records that it gives up.'));
+    return card('Dead letters', empty('The group has no dead-letter topic. Without one, a share group drops the records that it gives up.'));
   }
   const topics = new Set(data.items.map(l => l.source.topic)), atLeast = n => n >= 0 && data.unread > 0 ? `${count(n)}+` : count(n);
   const state = l => l.resent === null ? badge('unknown') : l.resent && badge('sent again', 'ok');
@@ -97,11 +98,13 @@ function letters(view, id, data) {
 }
 
 function waiting(g) {
-  const some = g.offsets.filter(o => o.waiting > 0), unknown = g.lag < 0 && g.offsets.some(o => o.offset >= 0);
-  return card(`Waiting records: ${unknown ? 'unknown, because a partition is unavailable' : count(g.waiting ?? 0)}`,
+  const some = g.offsets.filter(o => o.waiting > 0);
+  const unknown = g.offsets.some(o => o.offset >= 0) ? 'unknown, because a partition is unavailable' : '–';
+  return card(`Waiting records: ${g.lag < 0 ? unknown : count(g.waiting ?? 0)}`,
     some.length > 0 ? table([['Topic', o => topicLink(o.topic), 'wrap'], ['Partition', o => o.partition, 'number'],
       ['Waiting', o => count(o.waiting), 'number']], some) : null,
-    h('div.pager', muted('These wait for a retry, or for their topic\'s delay. They are not lag.')));
+    h('div.pager', muted('These wait for a retry, or for their topic\'s delay. They are not counted as lag in records.'),
+      visibleOnly()));
 }
 
 export function retriesTab(view, id) {

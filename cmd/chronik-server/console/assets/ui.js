@@ -97,6 +97,8 @@ export const button = (text, onclick, style = '') => h(`button.${style}`, {type:
 /** A button that changes something. A read-only console has none. */
 export const action = (...args) => !session.read_only && button(...args);
 export const missing = gaps => gaps?.length > 0 && notice('warning', `Not shown: ${gaps.join('; ')}.`);
+/** The broker omits the offsets of topics that a user may not describe, so a group's totals can be too low. */
+export const visibleOnly = () => !!session.user && h('div.muted', 'Totals count only the topics that you may see.');
 export const tiles = values => h('div.tiles',
   Object.entries(values).map(([name, value]) => h('div.card.padded', muted(name), h('b', value))));
 export const field = (label, control) => h('label.field', h('span', label), control);
