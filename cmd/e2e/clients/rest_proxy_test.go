@@ -218,6 +218,15 @@ func TestRESTProxy(t *testing.T) {
 		wantRESTRecords(t, n, "s", "<null>=\x00\x00\x00\x00\x01\x02\x02", "<null>=\x00\x00\x00\x00\x01\x00", "<null>=\x00\x00\x00\x00\x01\x00",
 			"\x00\x00\x00\x00\x027=\x00\x00\x00\x00\x03\x00\x08\x05")
 	})
+	t.Run("decimals", func(t *testing.T) {
+		const decimal = `"{\"type\":\"bytes\",\"logicalType\":\"decimal\",\"precision\":9,\"scale\":2}"`
+		restAt(t, n).post("/topics/d", restAvro, `{"value_schema":`+decimal+`,"records":[{"value":"\u0004\u00d2"},{"value":12.34}]}`, "200 ")
+		for _, r := range restRecords(t, cli.Addrs, "d", func(all []*kgo.Record) bool { return len(all) == 2 }) {
+			if string(r.Value[5:]) != "\x04\xd2" {
+				t.Errorf("offset %d: %q", r.Offset, r.Value)
+			}
+		}
+	})
 	t.Run("bad records", func(t *testing.T) {
 		e2e.CreateTopic(t, cli.Addrs, "c", 1, 1, map[string]*string{"cleanup.policy": new("compact"), "max.message.bytes": new("1000")})
 		restAt(t, n).post("/topics/c", restJSON, `{"records":[{"key":1},{"value":2},{"key":"`+strings.Repeat("x", 1000)+`"},{"key":4}]}`,
