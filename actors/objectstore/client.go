@@ -63,12 +63,21 @@ func NewClient(url string, open Opener, executor Executor) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{Jobs: newJobs(context.Background(), executor), url: url, own: own, open: open, others: map[string]Store{}}
+	c := &Client{Jobs: newJobs(context.Background(), executor), url: FullURL(own, url), own: own, open: open, others: map[string]Store{}}
 	c.Store = &guarded{store: own, client: c, own: true, allow: c.Admit}
 	return c, nil
 }
 
-// URL returns the location of the cluster's own prefix. It contains no secret.
+// FullURL returns the form of url, at which the store was opened, that is recorded and compared. On Azure, it names the
+// storage account.
+func FullURL(store Store, url string) string {
+	if s, ok := store.(interface{ URL() string }); ok {
+		return s.URL()
+	}
+	return url
+}
+
+// URL returns the FullURL of the cluster's own prefix. It contains no secret.
 func (c *Client) URL() string { return c.url }
 
 // TableURL returns the location of the own prefix as query engines know it. It differs from URL only on Azure.
@@ -85,8 +94,8 @@ func StoreURL(location string) string {
 	if !azure {
 		return location
 	}
-	container, rest, _ := strings.Cut(rest, "@")
-	_, path, _ := strings.Cut(rest, "/")
+	authority, path, _ := strings.Cut(rest, "/")
+	container, _, _ := strings.Cut(authority, ".") // CONTAINER@ACCOUNT
 	return strings.TrimSuffix("az://"+container+"/"+path, "/")
 }
 

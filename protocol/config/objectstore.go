@@ -27,19 +27,23 @@ type Location struct {
 	Azure  bool
 	Bucket string // or the container; "" for a directory
 	Path   string // a prefix without slashes at its ends, or a clean absolute path
+	// Account is the storage account on Azure. If it is "", the environment names it.
+	Account string
 }
 
 var (
 	bucketName    = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{1,61}[a-z0-9]$`)
 	containerName = regexp.MustCompile(`^[a-z0-9](-?[a-z0-9]){2,}$`)
-	prefixName    = regexp.MustCompile(`^[\w=+@-][\w.=+@-]*$`)
+	// AzureAccountName matches the name of a storage account.
+	AzureAccountName = regexp.MustCompile(`^[a-z0-9]{3,24}$`)
+	prefixName       = regexp.MustCompile(`^[\w=+@-][\w.=+@-]*$`)
 )
 
 // maxPrefix leaves half of S3's 1,024 bytes to keys.
 const maxPrefix = 500
 
-// ParseLocation parses s3://BUCKET/PREFIX, az://CONTAINER/PREFIX or file:///DIR. Its errors do not quote the text, which
-// may contain a password by mistake.
+// ParseLocation parses s3://BUCKET/PREFIX, az://CONTAINER[@ACCOUNT]/PREFIX or file:///DIR. Its errors do not quote the
+// text, which may contain a password by mistake.
 func ParseLocation(text string) (Location, error) {
 	if dir, ok := strings.CutPrefix(text, "file://"); ok {
 		if !path.IsAbs(dir) || path.Clean(dir) == "/" || strings.ContainsFunc(dir, unicode.IsControl) {
@@ -54,6 +58,10 @@ func ParseLocation(text string) (Location, error) {
 			"and AWS_ENDPOINT_URL for an S3 server's address, such as Google's")
 	}
 	bucket, prefix, _ := strings.Cut(rest, "/")
+	var account string
+	if container, name, _ := strings.Cut(bucket, "@"); azure && AzureAccountName.MatchString(name) {
+		bucket, account = container, name
+	}
 	if azure && (len(bucket) > 63 || !containerName.MatchString(bucket)) {
 		return Location{}, errors.New("invalid container name; use 3 to 63 lowercase letters, digits and single hyphens. " +
 			"The storage account goes in AZURE_STORAGE_ACCOUNT or AZURE_STORAGE_CONNECTION_STRING")
@@ -72,7 +80,7 @@ func ParseLocation(text string) (Location, error) {
 				"single slashes between names, none of which begins with a dot")
 		}
 	}
-	return Location{Azure: azure, Bucket: bucket, Path: prefix}, nil
+	return Location{Azure: azure, Bucket: bucket, Path: prefix, Account: account}, nil
 }
 
 // String returns the canonical URL.
@@ -84,11 +92,17 @@ func (l Location) String() string {
 	if l.Azure {
 		scheme = "az://"
 	}
+	if l.Account != "" {
+		l.Bucket += "@" + l.Account
+	}
 	return strings.TrimSuffix(scheme+l.Bucket+"/"+l.Path, "/")
 }
 
 // Overlaps reports whether two locations are the same, or one lies inside the other.
 func (l Location) Overlaps(other Location) bool {
+	if l.Account == "" || other.Account == "" { // the environment may name the same one
+		l.Account, other.Account = "", ""
+	}
 	a, b := l.String()+"/", other.String()+"/"
 	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -34,6 +35,10 @@ func openAzure(location config.Location, o Options) (*azureStore, error) {
 	if err != nil {
 		return nil, err
 	}
+	if location.Account != "" && location.Account != account.name {
+		return nil, fmt.Errorf("%s is in another storage account than this node's, %s; name %s and its credentials in the "+
+			"AZURE_STORAGE_* variables", location, account.name, location.Account)
+	}
 	transport, err := newTransport(o, "AZURE_CA_BUNDLE")
 	if err != nil {
 		return nil, err
@@ -53,6 +58,11 @@ func openAzure(location config.Location, o Options) (*azureStore, error) {
 func azureOptions(transport http.RoundTripper) azcore.ClientOptions {
 	return azcore.ClientOptions{Transport: &http.Client{Transport: transport, CheckRedirect: noRedirects},
 		Retry: policy.RetryOptions{MaxRetries: -1}}
+}
+
+// URL returns the prefix with its storage account, since containers of different accounts may have the same name.
+func (s *azureStore) URL() string {
+	return config.Location{Azure: true, Bucket: s.container, Account: s.account.name, Path: s.prefix}.String()
 }
 
 // TableURL returns the prefix as query engines know it.

@@ -6,14 +6,14 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+
+	"chronik/protocol/config"
+	"chronik/protocol/textfile"
 )
 
 const azureSuffix = "core.windows.net"
 
-var (
-	accountName = regexp.MustCompile(`^[a-z0-9]{3,24}$`)
-	hostName    = regexp.MustCompile(`^[\w.:-]+$`)
-)
+var hostName = regexp.MustCompile(`^[\w.:-]+$`)
 
 // azureAccount is a storage account, as the environment describes it.
 type azureAccount struct {
@@ -24,9 +24,13 @@ type azureAccount struct {
 	origin   string   // the variable that has the key or the SAS token
 }
 
+// unquote removes what files leave around a variable's value: a byte order mark, a newline, and the quotes that Azure's
+// command line prints and Docker's --env-file keeps.
+func unquote(value string) string { return strings.Trim(value, textfile.Mark+"\"' \t\r\n") }
+
 // azureAccountOf reads the variables of Azure's command line. Its errors quote none of them.
 func azureAccountOf(getenv func(string) string) (a azureAccount, _ error) {
-	env := func(name string) string { return strings.TrimSpace(getenv(name)) } // a secret from a file often ends with a newline
+	env := func(name string) string { return unquote(getenv(name)) }
 	fields, err := parseConnectionString(env("AZURE_STORAGE_CONNECTION_STRING"))
 	if err != nil {
 		return a, err
@@ -45,9 +49,13 @@ func azureAccountOf(getenv func(string) string) (a azureAccount, _ error) {
 		name, endpoint = env("AZURE_STORAGE_ACCOUNT"), env("AZURE_STORAGE_SERVICE_ENDPOINT")
 	}
 	a.name = cmp.Or(name, accountAt(endpoint))
-	if !accountName.MatchString(a.name) {
+	if !config.AzureAccountName.MatchString(a.name) {
 		return a, errors.New("missing or invalid name of the storage account; set AZURE_STORAGE_ACCOUNT, or AccountName in " +
 			"AZURE_STORAGE_CONNECTION_STRING, to 3 to 24 lowercase letters and digits")
+	}
+	if other := strings.TrimSuffix(accountAt(endpoint), "-secondary"); strings.Contains(endpoint, ".blob.core.") && other != a.name {
+		return a, errors.New("the endpoint belongs to another storage account; give AZURE_STORAGE_ACCOUNT and " +
+			"AZURE_STORAGE_SERVICE_ENDPOINT, or AccountName and BlobEndpoint, the same one")
 	}
 	a.suffix = cmp.Or(fields["endpointsuffix"], azureSuffix)
 	if endpoint == "" {
@@ -61,12 +69,12 @@ func azureAccountOf(getenv func(string) string) (a azureAccount, _ error) {
 // string without a secret, which here selects the endpoint for an identity.
 func parseConnectionString(text string) (map[string]string, error) {
 	fields := map[string]string{}
-	for field := range strings.SplitSeq(strings.Trim(text, `"'`), ";") { // Docker's --env-file keeps quotes
+	for field := range strings.SplitSeq(text, ";") {
 		name, value, ok := strings.Cut(strings.TrimSpace(field), "=")
 		if !ok && name != "" {
 			return nil, errors.New("invalid AZURE_STORAGE_CONNECTION_STRING; use NAME=VALUE pairs between semicolons")
 		}
-		fields[strings.ToLower(name)] = value
+		fields[strings.ToLower(name)] = unquote(value)
 	}
 	if fields["usedevelopmentstorage"] != "" {
 		return nil, errors.New("UseDevelopmentStorage is not supported; put the emulator's AccountName, AccountKey and " +

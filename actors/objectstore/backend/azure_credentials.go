@@ -55,7 +55,8 @@ func (c *azureCredentials) connect(a azureAccount, name string, o Options, trans
 		return container.NewClientWithSharedKeyCredential(address, key, options)
 	case a.sas != "":
 		query, err := url.ParseQuery(a.sas)
-		if err != nil || query.Get("sig") == "" || !query.Has("sv") {
+		firstName, _, _ := strings.Cut(a.sas, "=") // in a whole URL, it includes the address
+		if err != nil || strings.ContainsAny(firstName, "/?") || query.Get("sig") == "" || !query.Has("sv") {
 			return nil, fmt.Errorf("invalid SAS token in %s; use only the query of its URL, with sv= and sig=", a.origin)
 		}
 		signature := strings.ReplaceAll(query.Get("sig"), " ", "+") // a token that was decoded has plain plus signs
@@ -83,7 +84,7 @@ func parseSASTime(text string) time.Time {
 }
 
 func (c *azureCredentials) useIdentity(o Options, transport *http.Transport) (err error) {
-	env := func(name string) string { return strings.TrimSpace(o.Getenv(name)) }
+	env := func(name string) string { return unquote(o.Getenv(name)) }
 	tenant, client := env("AZURE_TENANT_ID"), env("AZURE_CLIENT_ID")
 	file, secret := env("AZURE_FEDERATED_TOKEN_FILE"), env("AZURE_CLIENT_SECRET")
 	options := azureOptions(transport)

@@ -13,6 +13,7 @@ import (
 
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/storetest"
+	"chronik/protocol/config"
 )
 
 const testSAS = "AZURE_STORAGE_SAS_TOKEN=?sv=2026-02-06&sig=private%2Bsignature%3D\n"
@@ -132,6 +133,9 @@ func TestAzureAccount(t *testing.T) {
 		public + "a2V5":       {"AZURE_STORAGE_ACCOUNT=acct\r\n", key + "\n"},
 		public + "a2U=":       {connect + `"DefaultEndpointsProtocol=https;AccountName=acct;AccountKey=a2U=;"`, key, "AZURE_STORAGE_ACCOUNT=other"},
 		public + "sv=1&sig=x": {connect + "BlobEndpoint=https://acct.blob.core.windows.net/; SharedAccessSignature=sv=1&sig=x", key},
+		public + "sv=1&sig=y": {"AZURE_STORAGE_ACCOUNT='acct'", "AZURE_STORAGE_SAS_TOKEN=\ufeff\"?sv=1&sig=y\"\r\n"},
+		public + "a2V6":       {"AZURE_STORAGE_ACCOUNT=\ufeffacct", `AZURE_STORAGE_KEY="a2V6"`},
+		public + "sv=1&sig=z": {connect + "\ufeff" + `AccountName=acct;SharedAccessSignature="sv=1&sig=z"`},
 		"https://acct.blob.core.chinacloudapi.cn acct.dfs.core.chinacloudapi.cn ": {connect + "accountname=acct;EndpointSuffix=core.chinacloudapi.cn"},
 		"https://acct.privatelink.blob.core.windows.net acct.dfs.core.windows.net ": {
 			"AZURE_STORAGE_SERVICE_ENDPOINT=https://acct.privatelink.blob.core.windows.net"},
@@ -149,18 +153,20 @@ func TestInvalidAzureVariablesAreNotQuoted(t *testing.T) {
 	t.Parallel()
 	const connect, endpoint = "AZURE_STORAGE_CONNECTION_STRING=", "AZURE_STORAGE_SERVICE_ENDPOINT="
 	for variable, want := range map[string]string{
-		connect + "private":                            "NAME=VALUE",
-		connect + "UseDevelopmentStorage=true":         "BlobEndpoint",
-		connect + "AccountName=private/;AccountKey=AA": "AccountName",
-		endpoint + "https://127.0.0.1/?sig=private":    "without user",
-		endpoint + "https://127.0.0.1/private":         "container",
-		endpoint + "https://private@127.0.0.1":         "without user",
-		"AZURE_STORAGE_KEY=private!":                   "AZURE_STORAGE_KEY",
-		"AZURE_STORAGE_SAS_TOKEN=private":              "sig=",
-		"AZURE_CLIENT_SECRET=private":                  "AZURE_TENANT_ID",
-		"AZURE_STORAGE_ACCOUNT=":                       "AZURE_STORAGE_ACCOUNT",
-		"MSAL_FORCE_REGION=TryAutoDetect":              "metadata service",
-		"NOTHING=":                                     "no credentials",
+		connect + "private":                                                   "NAME=VALUE",
+		connect + "UseDevelopmentStorage=true":                                "BlobEndpoint",
+		connect + "AccountName=private/;AccountKey=AA":                        "AccountName",
+		endpoint + "https://127.0.0.1/?sig=private":                           "without user",
+		endpoint + "https://127.0.0.1/private":                                "container",
+		endpoint + "https://private@127.0.0.1":                                "without user",
+		"AZURE_STORAGE_KEY=private!":                                          "AZURE_STORAGE_KEY",
+		"AZURE_STORAGE_SAS_TOKEN=private":                                     "sig=",
+		"AZURE_STORAGE_SAS_TOKEN=https://127.0.0.1/box?sp=r&sv=1&sig=private": "only the query",
+		connect + "SharedAccessSignature=/box?sp=r&sv=1&sig=private":          "only the query",
+		"AZURE_CLIENT_SECRET=private":                                         "AZURE_TENANT_ID",
+		"AZURE_STORAGE_ACCOUNT=":                                              "AZURE_STORAGE_ACCOUNT",
+		"MSAL_FORCE_REGION=TryAutoDetect":                                     "metadata service",
+		"NOTHING=":                                                            "no credentials",
 	} {
 		env := storetest.Getenv("AZURE_STORAGE_ACCOUNT=acct", endpoint+"https://127.0.0.1", variable)
 		_, err := Options{Getenv: env, Dial: storetest.DialLoopback}.Open("az://box")
@@ -177,9 +183,29 @@ func TestAzureTableURL(t *testing.T) {
 		"az://box/a@b/c": "abfss://box@acct.dfs.core.windows.net/a@b/c", "file:///x": "file:///x"} {
 		c, err := objectstore.NewClient(url, o.Open, objectstore.Goroutines{})
 		must(t, err)
-		if got := c.TableURL(); got != want || objectstore.StoreURL(got) != url {
+		if got := c.TableURL(); got != want || objectstore.StoreURL(got) != c.URL() {
 			t.Errorf("%s: got %s, and back %s", url, got, objectstore.StoreURL(got))
 		}
+	}
+}
+
+func TestAzureAccountIsPartOfTheURL(t *testing.T) {
+	t.Setenv("AZURE_STORAGE_CONNECTION_STRING", "BlobEndpoint=http://127.0.0.1:1/acct;AccountKey=a2V5")
+	s := &config.Settings{ObjectStore: "az://box/new/", RestoreFrom: "az://box/old"}
+	c, err := NewClient(s)
+	must(t, err)
+	if c.URL() != "az://box@acct/new" || s.RestoreFrom != "az://box@acct/old" {
+		t.Errorf("the store is %s, and the source %s", c.URL(), s.RestoreFrom)
+	}
+	_, err = c.Open(s.RestoreFrom)
+	must(t, err)
+	if _, err := c.Open("az://box@other/old"); !errors.Is(err, objectstore.ErrMisconfigured) {
+		t.Errorf("opening a prefix of another account: %v", err)
+	}
+	// A SAS token would work, and the node would report the wrong account.
+	_, err = azureAccountOf(storetest.Getenv("AZURE_STORAGE_ACCOUNT=acct", "AZURE_STORAGE_SERVICE_ENDPOINT=https://other.blob.core.test"))
+	if !strings.Contains(fmt.Sprint(err), "another storage account") {
+		t.Errorf("an endpoint of another account: %v", err)
 	}
 }
 

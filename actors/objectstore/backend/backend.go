@@ -44,7 +44,8 @@ func (o Options) Open(url string) (objectstore.Store, error) {
 	return openS3(location, o)
 }
 
-// NewClient returns a node's Env.Objects, which is nil if its settings name no object store.
+// NewClient returns a node's Env.Objects, which is nil if its settings name no object store. It replaces
+// s.RestoreFrom by its objectstore.FullURL.
 func NewClient(s *config.Settings) (*objectstore.Client, error) {
 	if s.ObjectStore == "" {
 		return nil, nil
@@ -57,6 +58,9 @@ func NewClient(s *config.Settings) (*objectstore.Client, error) {
 	client, err := objectstore.NewClient(s.ObjectStore, open, objectstore.Goroutines{})
 	if err != nil {
 		return nil, fmt.Errorf("--object-store: %w", err)
+	}
+	if source, err := open(s.RestoreFrom); err == nil { // only a node that restores needs the source, and reports the error
+		s.RestoreFrom = objectstore.FullURL(source, s.RestoreFrom)
 	}
 	return client, nil
 }

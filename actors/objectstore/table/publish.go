@@ -197,7 +197,7 @@ func (c *coordinator) reportOutside(condition health.Condition, topic string, pa
 		condition = condition.Advise("check the catalog and its access to the store; if its entry is obsolete, run %s", replace)
 	case strings.Contains(err.Error(), "Invalid locations"): // from Polaris
 		condition.Advice = fmt.Sprintf("let the catalog's namespace have tables in %s/%s; see `chronik-server help table-reference`",
-			c.objects.URL(), cluster.TablesDir)
+			c.objects.TableURL(), cluster.TablesDir)
 	default:
 		condition.Advice = "check the catalog, and the settings iceberg.catalog.* of every node"
 	}

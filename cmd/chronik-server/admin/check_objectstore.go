@@ -33,7 +33,7 @@ func checkObjectStore(e *examination) {
 		case first == "":
 			firstID, first = id, s.URL
 		case s.URL != first:
-			e.find(Critical, "give all nodes the same --object-store; each reads only its own copy",
+			e.find(Critical, "give all nodes the same --object-store, and on Azure the same account; each reads only its own copy",
 				"node %d uses %s, but node %d uses %s", id, s.URL, firstID, first)
 		}
 	})
