@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"bytes"
 	"fmt"
 	"net/http"
 	"os"
@@ -19,9 +20,14 @@ import (
 // The account and container of an Azurite.
 const AzureAccount, AzureKey, AzureContainer = "testaccount", "dGVzdC1hY2NvdW50LWtleQ==", "chronik"
 
-// Azurite is Microsoft's emulator of Azure Blob Storage on loopback, with one container. It stops at the end of the test.
+const otherAccount = "otheraccount"
+
+// Azurite is Microsoft's emulator of Azure Blob Storage on loopback, with one container in each of two accounts. It stops
+// at the end of the test.
 type Azurite struct {
-	Endpoint string
+	Account, Endpoint string
+	// Other is the second account. It has the same key and container name.
+	Other *Azurite
 	// Client has nothing of the broker's code.
 	Client *container.Client
 }
@@ -35,11 +41,19 @@ func StartAzurite(t testing.TB) *Azurite {
 		Unavailable(t, "Azurite is not installed: cd testdata/azurite && npm ci --ignore-scripts")
 	}
 	dir, port := t.TempDir(), fmt.Sprint(FreePorts(t, 1)[0])
+	const accounts = AzureAccount + ":" + AzureKey + ";" + otherAccount + ":" + AzureKey
 	// The SDK names a newer version of the API than this Azurite, the last for Node.js 20.
-	Start(t, "azurite", dir, []string{"HOME=" + dir, "AZURITE_ACCOUNTS=" + AzureAccount + ":" + AzureKey}, "node", program,
+	Start(t, "azurite", dir, []string{"HOME=" + dir, "AZURITE_ACCOUNTS=" + accounts}, "node", program,
 		"--blobHost", "127.0.0.1", "--blobPort", port, "--inMemoryPersistence", "--disableTelemetry", "--silent",
 		"--skipApiVersionCheck").WaitLine(t, "successfully listens", time.Minute)
-	a := &Azurite{Endpoint: "http://127.0.0.1:" + port + "/" + AzureAccount}
+	a := createContainer(t, port, AzureAccount)
+	a.Other = createContainer(t, port, otherAccount)
+	return a
+}
+
+func createContainer(t testing.TB, port, account string) *Azurite {
+	t.Helper()
+	a := &Azurite{Account: account, Endpoint: "http://127.0.0.1:" + port + "/" + account}
 	transport := &http.Client{Transport: &http.Transport{DialContext: storetest.DialLoopback, DisableKeepAlives: true}}
 	var err error
 	a.Client, err = container.NewClientFromConnectionString(a.ConnectionString(), AzureContainer,
@@ -55,7 +69,7 @@ func StartAzurite(t testing.TB) *Azurite {
 
 // ConnectionString has the endpoint and the account's key.
 func (a *Azurite) ConnectionString() string {
-	return fmt.Sprintf("DefaultEndpointsProtocol=http;AccountName=%s;AccountKey=%s;BlobEndpoint=%s;", AzureAccount, AzureKey, a.Endpoint)
+	return fmt.Sprintf("DefaultEndpointsProtocol=http;AccountName=%s;AccountKey=%s;BlobEndpoint=%s;", a.Account, AzureKey, a.Endpoint)
 }
 
 // URL returns a value for --object-store.
@@ -64,6 +78,23 @@ func (a *Azurite) URL(prefix string) string { return "az://" + AzureContainer + 
 // Env returns the variables with which a node reaches the emulator.
 func (a *Azurite) Env() []string {
 	return []string{"AZURE_STORAGE_CONNECTION_STRING=" + a.ConnectionString()}
+}
+
+// CopyToOther copies a prefix to the second account.
+func (a *Azurite) CopyToOther(t testing.TB, prefix string) {
+	t.Helper()
+	const key = "AZURE_STORAGE_KEY=" + AzureKey
+	ctx, from, to := t.Context(), a.Open(t, a.URL(prefix), key), a.Other.Open(t, a.URL(prefix), key)
+	err := objectstore.Walk(ctx, from, "", func(o objectstore.Object) error {
+		data, err := from.Get(ctx, o.Key, o.Size)
+		if err != nil {
+			return err
+		}
+		return to.Put(ctx, o.Key, o.Size, bytes.NewReader(data))
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // Open returns the store at a URL, as a node with the given credentials sees it.

@@ -30,6 +30,7 @@ func TestAzurite(t *testing.T) {
 	t.Run("two writers", func(t *testing.T) { azureTwoWriters(t, a.Open(t, a.URL("writers"), azureKey)) })
 	t.Run("credentials", func(t *testing.T) { azureCredentials(t, a) })
 	t.Run("tiered topic and restore", func(t *testing.T) { azureRestore(t, a) })
+	t.Run("move to another account", func(t *testing.T) { azureMove(t, a) })
 	t.Run("conformance", func(t *testing.T) {
 		sizes := storetest.Sizes{Objects: suite.Size(t, 100, 1010), Bytes: multipartBytes}
 		storetest.Conformance(t, a.Open(t, a.URL("a/b"), azureKey), sizes)
@@ -100,6 +101,36 @@ func azureCredentials(t *testing.T, a *e2e.Azurite) {
 			}
 		}
 	}
+}
+
+// azureMove leaves one node on the old account, where the copied prefix has the same name and owner marker.
+func azureMove(t *testing.T, a *e2e.Azurite) {
+	nodes := e2e.NewCluster(t, 3, "--object-store", a.URL("moved"))
+	start := func(accounts ...*e2e.Azurite) {
+		for i, n := range nodes.Nodes {
+			n.Env = accounts[i].Env()
+			n.Launch(t)
+		}
+		for _, n := range nodes.Nodes {
+			n.WaitLine(t, "object store available", time.Minute)
+		}
+	}
+	await := func(code int, texts ...string) {
+		e2e.Eventually(t, time.Minute, "the doctor's report", func() error {
+			return e2e.CommandLine{T: t, Addrs: nodes.Addrs()}.Diagnosis(code, "--skip security,"+e2e.MachineChecks, texts...)
+		})
+	}
+	start(a, a, a)
+	nodes.StopAll(t)
+	a.CopyToOther(t, "moved")
+	start(a.Other, a.Other, a)
+	await(2, "node 3 uses az://chronik@testaccount/moved, but node 1 uses az://chronik@otheraccount/moved", "the same account")
+
+	late := nodes.Nodes[2]
+	late.Stopped(t)
+	late.Env = a.Other.Env()
+	late.Restart(t)
+	await(0)
 }
 
 func azureRestore(t *testing.T, a *e2e.Azurite) {

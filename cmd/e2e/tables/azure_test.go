@@ -1,9 +1,12 @@
 package tables
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"chronik/actors/actortest/suite"
 	"chronik/cmd/e2e"
@@ -52,4 +55,30 @@ func TestTableOnAzurite(t *testing.T) {
 			t.Errorf("table list has the key, or lacks %q:\n%s", want, out)
 		}
 	}
+}
+
+// TestMoveToAnotherAccountPausesPublishing keeps --object-store as it is. The catalog is down throughout.
+func TestMoveToAnotherAccountPausesPublishing(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
+	a := e2e.StartAzurite(t)
+	catalog := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	t.Cleanup(catalog.Close)
+	n := e2e.StandaloneIn(t, filepath.Join(t.TempDir(), "data"), "--object-store", a.URL("moved"),
+		"--config", e2e.ConfigFile(t, "iceberg.catalog.uri="+catalog.URL, "iceberg.catalog.namespace="+outsideNamespace))
+	n.Env = a.Env()
+	n.Restart(t)
+	l := laptop{e2e.CommandLine{T: t, Addrs: []string{n.Addr}}, n}
+	e2e.CreateTopic(t, l.Addrs, topic, 1, 1, tableConfigs())
+	l.Pipe("a\n", "topic produce "+topic)
+	l.awaitRows(1)
+	l.Fails(1, "the cluster keeps trying", "table publish --yes --timeout 3s") // it records the store
+	n.Stopped(t)
+
+	a.CopyToOther(t, "moved")
+	n.Env = a.Other.Env()
+	n.Restart(t)
+	e2e.Eventually(t, time.Minute, "the pause", func() error { return l.Diagnosis(1, otherChecks, "is paused", "table publish") })
 }
