@@ -92,6 +92,21 @@ func (s *sharedSettings) report() {
 	replaceConditions(s.node, health.SettingsDiffer, active, func(problem string) {
 		s.node.Env.Log.Warn("nodes disagree on a setting", "detail", problem)
 	})
+	s.reportGroupsClaim()
+}
+
+func (s *sharedSettings) reportGroupsClaim() {
+	var active []health.Condition
+	im, access := s.node.View.Image(), &s.node.Config().Access
+	if im.TokenGroups && !im.HasClaimSetting(access) && im.DeniesTokenGroups(access) && s.speaksForCluster() {
+		c := health.Condition{Subject: config.KeyGroupsClaim, Problem: "tokens had groups here or at a link's source, but no " +
+			"node has " + config.KeyGroupsClaim + ", so each Deny for a group applies to all OAuth logins"}
+		active = append(active, c.Advise("name the claim, and %s; or, if tokens no longer have groups, delete all Deny ACLs "+
+			"for groups, and add them again for the stored members", remedy.AlignSetting.With(config.KeyGroupsClaim)))
+	}
+	replaceConditions(s.node, health.GroupsClaimMissing, active, func(problem string) {
+		s.node.Env.Log.Warn("groups claim is not set", "detail", problem)
+	})
 }
 
 // replaceConditions sets the conditions of a kind, and calls raised for each new one.

@@ -88,8 +88,6 @@ func (l *ClusterLink) Inherit(im *Image, f FormerSource) {
 	if !primary {
 		l.Copied = slices.Compact(slices.Sorted(slices.Values(slices.Concat(l.Copied, f.Copied))))
 		l.Uncertain = l.Uncertain || f.Uncertain
-	} else if hasTokenGroups(f.Copied) && !hasTokenGroups(l.Copied) { // the copied Denies still depend on it
-		l.Copied = slices.Concat([]uint64{SourceHasTokenGroups}, l.Copied)
 	}
 }
 

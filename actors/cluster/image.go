@@ -75,6 +75,9 @@ type Image struct {
 	Outside OutsideCatalog
 	// AppliedFiles needs feature level 6.
 	AppliedFiles AppliedFiles
+	// TokenGroups says that tokens have groups here, even if no node reads them any more; see UpdateTokenGroups. It needs
+	// feature level 6.
+	TokenGroups bool
 }
 
 // ForcedOut says for each role whether the last node to leave was removed by force. It tells a cluster that has lost a

@@ -28,21 +28,21 @@ func (im *Image) Policy(a *config.Access, principal string, claim acl.Claim) acl
 // SourceHasTokenGroups is the entry of ClusterLink.Copied that says that the source takes groups from tokens.
 const SourceHasTokenGroups uint64 = 0
 
-// TokensHaveGroups reports whether tokens have groups in this cluster. One node with the setting is enough, so that a
-// client cannot escape a Deny by using another node. So is a link's source, whose copied ACLs outlast the link.
+// TokensHaveGroups reports whether tokens have groups in this cluster. a has the settings of the asking node, which may
+// not have registered them yet.
 func (im *Image) TokensHaveGroups(a *config.Access) bool {
-	found := im.HasClaimSetting(a)
-	for _, l := range im.Links {
-		found = found || hasTokenGroups(l.Copied)
-	}
-	for _, f := range im.FormerSources {
-		found = found || hasTokenGroups(f.Copied)
-	}
-	return found && im.AtLeast(Level6)
+	return im.AtLeast(Level6) && (im.TokenGroups || a.GroupsClaim != "")
 }
 
-func hasTokenGroups(sorted []uint64) bool {
-	return len(sorted) > 0 && sorted[0] == SourceHasTokenGroups
+// UpdateTokenGroups updates TokenGroups in a draft. One node with the claim setting sets it, so that a client cannot
+// escape a Deny by using another node; so does a link's source. It then lasts as long as any Deny for a group.
+func (im *Image) UpdateTokenGroups() {
+	found := im.GroupsClaim() != ""
+	for _, l := range im.Links {
+		marked := len(l.Copied) > 0 && l.Copied[0] == SourceHasTokenGroups
+		found = found || (marked && !l.Passive)
+	}
+	im.TokenGroups = im.AtLeast(Level6) && (found || im.DeniesTokenGroups(&config.Access{}))
 }
 
 // DeniesTokenGroups reports whether a Deny for a group may apply to a token.

@@ -113,6 +113,9 @@ func apply(d *cluster.Image, r *record) {
 	default:
 		panic(fmt.Sprintf("BUG: a metadata record of an unknown kind at index %d", d.Index))
 	}
+	if r.Node != nil || r.NodeGone != nil || r.Link != nil || r.Access != nil || r.Feature != nil {
+		d.UpdateTokenGroups()
+	}
 }
 
 // maxRetired is how many retired directories are remembered.

@@ -71,6 +71,8 @@ type snapshot struct {
 
 	AppliedFiles cluster.AppliedFiles   `json:"AppliedFiles,omitzero"`
 	Outside      cluster.OutsideCatalog `json:"Outside,omitzero"`
+
+	TokenGroups bool `json:"TokenGroups,omitempty"`
 }
 
 // conf returns the configuration of __meta at the snapshot.
@@ -95,6 +97,7 @@ func makeSnapshot(im *cluster.Image, pos wal.Position, conf *pb.ConfState) *snap
 	s.ConfigsUnchecked = im.ConfigsUnchecked
 	s.AppliedFiles = im.AppliedFiles
 	s.Outside = im.Outside
+	s.TokenGroups = im.TokenGroups
 	s.Security, s.Formation = im.Security, im.Formation
 	s.ObjectStore, s.DeletedTopics = im.ObjectStore, storedDeletedTopics(im)
 	for _, n := range im.Nodes {
@@ -176,6 +179,8 @@ func (s *snapshot) image() *cluster.Image {
 	im.AppliedFiles = s.AppliedFiles
 	im.Outside = s.Outside
 	applyAccess(im, s.Access)
+	im.TokenGroups = s.TokenGroups
+	im.UpdateTokenGroups() // the first nodes have no records
 	applyUsers(im, s.Users)
 	im.ObjectStore, im.DeletedTopics = s.ObjectStore, s.DeletedTopics
 	im.Security, im.Origin, im.Formation = s.Security, s.Origin, s.Formation

@@ -101,10 +101,40 @@ func TestRestoreOfTokenGroupsNeedsLevel6(t *testing.T) {
 	l.image.Levels = map[string]int16{cluster.ChronikVersion: 6}
 	l.image.Nodes[1].Settings = cluster.EncodeSettings(map[string]string{config.KeyGroupsClaim: "groups"})
 	l.image.Access = &cluster.Access{ACLs: (*acl.Set)(nil).With(acl.ACL{Principal: "Group:guests", Permission: acl.Deny})}
+	l.image.UpdateTokenGroups()
 	old := draft(l.image)
 	old.Levels, old.Access = map[string]int16{cluster.ChronikVersion: 5}, nil
 	if _, _, err := Restore(bytesOf(old), l.image, cluster.Origin{}, nil); !strings.Contains(fmt.Sprint(err), "groups of users") {
 		t.Error(err)
+	}
+}
+
+func TestTokenGroupsOutlastTheirNodes(t *testing.T) {
+	t.Parallel()
+	l := newLeader(t, 3)
+	l.image.Levels = map[string]int16{cluster.ChronikVersion: 6}
+	blank := bytesOf(l.image)
+	row := *l.image.Nodes[2]
+	row.Settings = cluster.EncodeSettings(map[string]string{config.KeyGroupsClaim: "groups"})
+	deny := []acl.ACL{{Resource: acl.Topic, Pattern: acl.Literal, Name: "t", Principal: "Group:guests", Host: acl.Wildcard,
+		Operation: acl.Read, Permission: acl.Deny}}
+	apply(l.image, &record{Node: &row})
+	apply(l.image, &record{Access: &accessRecord{Add: deny}})
+	snapshot := makeSnapshot(l.image, wal.Position{Index: 10, Term: 1}, &pb.ConfState{Voters: []uint64{11, 12, 13}}).encode()
+	r, err := Recover(11, snapshot, &wal.GroupState{}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	im, err := Import(r.Snapshot)
+	if err != nil || im.GroupsClaim() != "" || !im.TokenGroups {
+		t.Fatalf("recovered %+v, %v", im, err)
+	}
+	restored, _, err := Restore(blank, im, cluster.Origin{}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if im, err = Import(restored); err != nil || !im.TokenGroups {
+		t.Fatalf("restored %+v, %v", im, err)
 	}
 }
 

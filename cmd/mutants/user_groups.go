@@ -15,9 +15,11 @@ var userGroupMutants = []mutant{
 	{"AUTH", "a standby without the groups claim ignores a Deny", "actors/link/linksync/members.go",
 		"if x.groups.FromTokens || x", "if false && x", userGroupTests},
 	{"AUTH", "deleting a link lifts the Denies for tokens", "actors/cluster/user_groups.go",
-		"found || hasTokenGroups(f.Copied)", "found && hasTokenGroups(f.Copied)", userGroupTests},
+		"(found || im.DeniesTokenGroups(", "(found || false && im.DeniesTokenGroups(", userGroupTests},
+	{"AUTH", "a member that is held back escapes a Deny", "actors/link/linksync/members.go",
+		"denials = append(denials, a)", "_ = a", userGroupTests},
 	{"AUTH", "the source's members get local rights", "actors/link/linksync/members.go",
 		"local[a.Principal] = true", "local[a.Principal] = false", userGroupTests},
 	{"AUTH", "a source that hides its members revokes them", "actors/link/linksync/members.go",
-		"!source[m] && x.groups.Supported:", "!source[m]:", userGroupTests},
+		"!source[m] && x.groups.Supported", "!source[m]", userGroupTests},
 }

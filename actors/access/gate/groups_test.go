@@ -38,6 +38,7 @@ func TestGroupsApplyOnlyOnceTheyAreSetUp(t *testing.T) {
 		r.gate.Config().Access.GroupsClaim, who.Claim = c.here, c.claim
 		other := config.Settings{Kafka: map[string]string{config.KeyGroupsClaim: c.there}}
 		r.gate.View.Image().Nodes[2].Settings = cluster.EncodeSettings(other.Shared())
+		r.gate.View.Image().UpdateTokenGroups()
 		if staff, open := r.gate.Permits(who, read, "staff"), r.gate.Permits(who, read, "open"); staff != c.staff || open != c.open {
 			t.Errorf("%s: staff %v, open %v", name, staff, open)
 		}
@@ -66,6 +67,7 @@ func TestGroupsAreDecidedWithoutAllocating(t *testing.T) {
 	for _, claim := range []acl.Claim{acl.ClaimOf("Group:a", "Group:staff"), {Unknown: acl.ByNoClaim}} {
 		r, cache, who := newGroupRig(cluster.Level6, acl.Members{alice.Principal: {"Group:staff"}}), &Cache{}, alice
 		r.gate.View.Image().Nodes[2].Settings = cluster.Settings(`{` + strconv.Quote(config.KeyGroupsClaim) + `:"x"}`)
+		r.gate.View.Image().UpdateTokenGroups()
 		who.Claim = claim
 		declared := []Permission{read}
 		allocations := testing.AllocsPerRun(10, func() {

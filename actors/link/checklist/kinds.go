@@ -74,8 +74,9 @@ var (
 	UserGroups = Kind{Name: "user-groups", Needs: Name,
 		Problem: "ACLs for groups of users apply to other users here than at the source"}
 	HeldMembers = Kind{Name: "held-members", Needs: Name,
-		Problem: "members are not copied, since this cluster's own ACLs for their groups would give them rights or lock them out",
-		Advice:  remedy.Advise("give one of the two groups another name, or add these members here")}
+		Problem: "members are not copied, since this cluster's own ACLs for their groups would give them rights or lock them out; " +
+			"their groups' Denies are copied for them by name",
+		Advice: remedy.Advise("give one of the two groups another name, or add these members here")}
 	Revocations = Kind{Name: "revocations", Needs: Name, Problem: "users were copied, but changes and removals no longer are",
 		Advice: remedy.Advise("link over TLS, as a user whom an ACL grants Alter on the source's cluster")}
 	StaleACLs = Kind{Name: "stale-acls", Needs: Name, Problem: "ACLs that exist only here, and that an earlier link may have copied",

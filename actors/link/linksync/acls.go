@@ -124,6 +124,8 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 		}
 	}
 	p, have := newPlan(aclItem, x.link.Copied), x.image.Rules().ACLs
+	members := x.planMembers(p)
+	x.source = x.source.With(x.memberDenials(members.absent)...)
 	adopts := x.reversed || x.link.Uncertain
 	var own, create, remove []acl.ACL
 	var onlyHere, stale, denials, grants, lockouts []string
@@ -163,7 +165,6 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 			create = append(create, a)
 		}
 	}
-	members := x.planMembers(p, own)
 	x.noteGroups(p)
 	p.Items.AddIfAny(checklist.Denials, denials)
 	p.Items.AddIfAny(checklist.HeldMembers, members.held)

@@ -12,6 +12,7 @@
 //  3. An ACL, member, credential, quota or group config is changed or removed only if ClusterLink.Copied lists it. It is listed
 //     before it is created. A former primary, and an Uncertain link, also list those that are equal on both sides.
 //  4. Whoever administers this cluster without the link still does with it. The link's own fence is never copied.
+//     The exception is a member whom the source removes from a group that administers both clusters.
 //  5. A schema id keeps its meaning; on a standby, a conflicting version moves to another subject, and any other
 //     conflict is reported. The subjects of writable topics only get new versions.
 //  6. All that a Syncer holds in memory is a cache.

@@ -45,10 +45,34 @@ type memberPlan struct {
 	// stale and onlyHere describe members that the source lacks, and that the link does not own.
 	stale, onlyHere []string
 	held            []string // the source's members that are not copied
+	// absent has the principals of the source's members that will not be members here, by their group's principal.
+	absent map[string][]string
 }
 
-// planMembers takes the ACLs of this cluster that the link does not own.
-func (x *aclPlanner) planMembers(p *plan, own []acl.ACL) (out memberPlan) {
+// maxMemberDenials bounds the ACLs that memberDenials makes for single users.
+const maxMemberDenials = 10_000
+
+// memberDenials returns the source's Denies for groups as Denies for their absent members, who would escape them here.
+// Past the limit, a Deny applies to everyone.
+func (x *aclPlanner) memberDenials(absent map[string][]string) (denials []acl.ACL) {
+	for _, a := range x.source.All() {
+		users := absent[a.Principal]
+		if a.Permission != acl.Deny || len(users) == 0 || !x.follows(a) {
+			continue
+		}
+		if len(denials)+len(users) > maxMemberDenials {
+			users = []string{acl.Everyone}
+		}
+		for _, user := range users {
+			a.Principal = user
+			denials = append(denials, a)
+		}
+	}
+	return denials
+}
+
+func (x *aclPlanner) planMembers(p *plan) (out memberPlan) {
+	own := slices.DeleteFunc(slices.Clone(x.image.Rules().ACLs.All()), func(a acl.ACL) bool { return p.owns(fingerprint(a)) })
 	source := map[acl.Member]bool{}
 	for _, m := range x.groups.Members {
 		source[m] = true
@@ -61,22 +85,29 @@ func (x *aclPlanner) planMembers(p *plan, own []acl.ACL) (out memberPlan) {
 	admins, barred := alterers(own, acl.Allow), alterers(own, acl.Deny)
 	// local has the groups with rights that only this cluster gives. The source's group of that name may be unrelated.
 	local := map[string]bool{}
-	for _, a := range own {
-		if a.Permission == acl.Allow && !x.source.Has(a) {
+	localACLs := slices.DeleteFunc(own, x.source.Has)
+	for _, a := range localACLs {
+		if a.Permission == acl.Allow {
 			local[a.Principal] = true
 		}
 	}
+	localAdmins, adopts := alterers(localACLs, acl.Allow), x.reversed || x.link.Uncertain
 	for _, m := range have.List() {
 		id := fingerprint(m)
 		_, used := slices.BinarySearch(named, acl.GroupPrefix+m.Group)
-		if p.owns(id) { // the rights were given to a group that follows the source
+		// An adopted member may administer this cluster by a grant that the source knows nothing of.
+		protected := adopts && localAdmins[acl.GroupPrefix+m.Group]
+		if p.owns(id) && !protected { // the rights were given to a group that follows the source
 			delete(local, acl.GroupPrefix+m.Group)
 		} else if admins[acl.GroupPrefix+m.Group] {
 			admins[acl.UserPrefix+m.User] = true
 		}
-		adopts := (x.reversed || x.link.Uncertain) && !admins[acl.GroupPrefix+m.Group]
+		revoked := p.owns(id) && !source[m] && x.groups.Supported
 		switch {
-		case p.owns(id) && !source[m] && x.groups.Supported:
+		case revoked && protected:
+			p.own(id)
+			out.stale = append(out.stale, m.String())
+		case revoked:
 			out.changes = append(out.changes, message.MemberChange{Member: m, Remove: true})
 		case p.owns(id), source[m] && adopts:
 			p.own(id)
@@ -87,14 +118,16 @@ func (x *aclPlanner) planMembers(p *plan, own []acl.ACL) (out memberPlan) {
 			out.onlyHere = append(out.onlyHere, m.String())
 		}
 	}
-	if !x.image.AtLeast(cluster.Level6) {
-		return out
-	}
+	out.absent = map[string][]string{}
 	for _, m := range x.groups.Members {
-		locksOut := barred[acl.GroupPrefix+m.Group] && admins[acl.UserPrefix+m.User]
+		group, user := acl.GroupPrefix+m.Group, acl.UserPrefix+m.User
+		locksOut := barred[group] && admins[user]
 		switch {
+		case !x.image.AtLeast(cluster.Level6):
+			out.absent[group] = append(out.absent[group], user)
 		case have.Has(m):
-		case locksOut || local[acl.GroupPrefix+m.Group]:
+		case locksOut || local[group]:
+			out.absent[group] = append(out.absent[group], user)
 			out.held = append(out.held, m.String())
 		default:
 			p.own(fingerprint(m))

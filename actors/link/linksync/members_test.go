@@ -2,6 +2,7 @@ package linksync
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -29,7 +30,7 @@ func TestPlanMembers(t *testing.T) {
 		"a local member stays":       {source: withBob, steps: "DENY +bob ALLOW", items: "local-acls"},
 		"of an earlier link":         {source: withBob, uncertain: true, steps: "DENY +bob ALLOW", items: "stale-acls"},
 		"Kafka, or an older release": {copied: true, steps: "DENY ALLOW", items: "unknown-members"},
-		"too low a level here":       {source: withBob, old: true, steps: "DENY ALLOW", items: "user-groups local-acls"},
+		"too low a level here":       {source: withBob, old: true, steps: "DENY DENY ALLOW", items: "user-groups local-acls"},
 		"the source's source has the claim": {source: admincall.UserGroups{Supported: true, DeniesTokens: true, Members: []acl.Member{ann}},
 			steps: "DENY ALLOW", items: "user-groups"},
 		"no claim here": {source: admincall.UserGroups{Supported: true, FromTokens: true, Members: []acl.Member{ann}},
@@ -51,20 +52,15 @@ func TestPlanMembers(t *testing.T) {
 		}
 		im.Links = map[string]*cluster.ClusterLink{"l": {Copied: slices.Sorted(slices.Values(p.claims))}}
 		check := func(when string) {
+			im.UpdateTokenGroups()
 			policy := im.Policy(&config.Access{}, "User:eve", acl.Claim{Unknown: acl.ByNoClaimSetting})
 			if policy.Groups.Names(&deny, "User:eve") != (c.source.FromTokens || c.source.DeniesTokens) {
 				t.Errorf("%s, %s: a token has the groups %+v", name, when, policy.Groups)
 			}
 		}
 		check("with the link")
-		former := im.Links["l"].Legacy()
-		im.Links, im.FormerSources = nil, []cluster.FormerSource{former}
+		im.Links, im.Access = nil, &cluster.Access{ACLs: (*acl.Set)(nil).With(deny)}
 		check("after its deletion")
-		former.Passive = true
-		im.Topics = map[string]*cluster.Topic{"t": {Mirror: &cluster.Mirror{State: cluster.Promoted}}}
-		im.Links, im.FormerSources = map[string]*cluster.ClusterLink{"new": {}}, nil
-		im.Links["new"].Inherit(im, former)
-		check("with the new link of a primary")
 		steps := stepsOf(p)
 		if steps != c.steps || strings.Join(items, " ") != c.items || len(p.releases()) != strings.Count(steps, "-") {
 			t.Errorf("%s: steps %q, items %q, %d releases", name, steps, items, len(p.releases()))
@@ -147,13 +143,71 @@ func TestMembersAreHeldBack(t *testing.T) {
 	}
 }
 
-func TestMembersWhoAdministerStayLocal(t *testing.T) {
+// settle applies the ACLs and claims of a pass, and returns its plan.
+func (x *aclPlanner) settle(source ...acl.ACL) *plan {
+	p, rules := x.plan(source), x.image.Access
+	for _, c := range p.commands {
+		body, _ := c.body.(message.AlterACLs)
+		rules.ACLs = rules.ACLs.With(body.Create...)
+		for _, filter := range body.Delete {
+			selected, _ := rules.ACLs.Select(&filter)
+			rules.ACLs = rules.ACLs.Without(selected...)
+		}
+	}
+	x.link.Copied = slices.Sorted(maps.Keys(p.kept))
+	return p
+}
+
+func (x *aclPlanner) reads(user string) bool {
+	policy := x.image.Policy(&config.Access{}, user, acl.Claim{})
+	return policy.Decide(x.image.Rules().ACLs, acl.Request{Principal: user, Operation: acl.Read, Resource: acl.Topic, Name: "t"}).Allowed
+}
+
+func TestAbsentMembersMeetTheirDenies(t *testing.T) {
+	source := []acl.ACL{rule(acl.Allow, "*", acl.Read, "*"), groupRule(acl.Deny, "ops", acl.Read, "*")}
+	for _, level := range []int16{5, 6} {
+		x := plannerOfBob(nil, groupRule(acl.Allow, "ops", acl.Write, "*"))
+		x.image.Levels[cluster.ChronikVersion] = level
+		expect := func(step string, bob, ann bool) {
+			x.settle(source...)
+			if x.reads("User:bob") != bob || x.reads("User:ann") != ann {
+				t.Errorf("level %d, %s: bob reads: %v, ann reads: %v", level, step, x.reads("User:bob"), x.reads("User:ann"))
+			}
+			if steps := stepsOf(x.plan(source)); steps != "" {
+				t.Errorf("level %d, %s: the next pass does %q", level, step, steps)
+			}
+		}
+		bob := x.groups.Members
+		expect("at first", false, true)
+		x.groups.Members = nil
+		expect("after his removal", true, true)
+		x.groups.Members = bob
+		expect("after his return, with the grant in place", false, true)
+		for i := range maxMemberDenials {
+			x.groups.Members = append(x.groups.Members, acl.Member{Group: "ops", User: fmt.Sprint("user-", i)})
+		}
+		expect("past the limit", false, false)
+	}
+}
+
+func TestOldPrimaryFollowsMembersWhoAdminister(t *testing.T) {
 	grant := groupRule(acl.Allow, "ops", acl.Alter, acl.ClusterName)
-	x := plannerOfBob(acl.Members{"User:bob": {"Group:ops"}}, grant)
-	x.reversed = true
-	id := newPlan(aclItem, nil).entry(fingerprint(x.groups.Members[0]))
-	if adopted, inherited := x.plan([]acl.ACL{grant}).claims, Inherited(x.image, []uint64{id}); len(adopted)+len(inherited) > 0 {
-		t.Errorf("adopted %v, inherited %v", adopted, inherited)
+	for name, c := range map[string]struct {
+		source []acl.ACL
+		steps  string
+		stale  bool
+	}{
+		"both have the grant":    {[]acl.ACL{grant}, "-bob +eve", false},
+		"the grant is only here": {nil, "", true},
+	} {
+		x := plannerOfBob(acl.Members{"User:bob": {"Group:ops"}}, grant)
+		x.reversed = true
+		x.link.Copied = Inherited(x.image, []uint64{newPlan(aclItem, nil).entry(fingerprint(x.groups.Members[0]))})
+		x.groups.Members = []acl.Member{{Group: "ops", User: "eve"}}
+		p := x.settle(c.source...)
+		if stepsOf(p) != c.steps || hasItem(p, checklist.StaleACLs) != c.stale || hasItem(x.plan(c.source), checklist.StaleACLs) != c.stale {
+			t.Errorf("%s: steps %q, items %v", name, stepsOf(p), p.Items)
+		}
 	}
 }
 

@@ -77,6 +77,7 @@ const (
 	TableUnpublished
 	RetryBacklogFull
 	TopicRuleBroken
+	GroupsClaimMissing
 	kindCount
 )
 
@@ -125,6 +126,8 @@ var kinds = [kindCount]KindInfo{
 	RetryBacklogFull:   {"retry_backlog_full", "settings", Warning, "Records that wait for a retry hold up a share group."},
 
 	TopicRuleBroken: {"topic_rule_broken", "settings", Warning, "Existing topics break a rule for their name prefix."},
+
+	GroupsClaimMissing: {"groups_claim_missing", "settings", Warning, "No node reads the groups of tokens, so each Deny for a group applies to all OAuth logins."},
 
 	RegistryUnavailable: {"registry_unavailable", "nodes", Critical, "The schema registry cannot load, write or answer."},
 	RegistryFull:        {"registry_full", "schemas", Warning, "The schema registry has no memory or no ids left."},

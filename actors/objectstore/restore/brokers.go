@@ -36,8 +36,8 @@ func (p *Plan) check(settings *config.Excerpt) error {
 	if err := p.recorded.Check(settings.Effective(nil)); err != nil {
 		return err
 	}
-	if p.losesGroupDenials(settings) && !p.settings.RestoreUnsecured {
-		return fmt.Errorf("the cluster took groups from tokens, and this node would ignore their Deny ACLs; set %s, "+
+	if p.lacksGroupsClaim(settings) && !p.settings.RestoreUnsecured {
+		return fmt.Errorf("the cluster took groups from tokens, and this node would apply each Deny for a group to all tokens; set %s, "+
 			"or add --restore-unsecured on every node", config.KeyGroupsClaim)
 	}
 	secured := p.image.Security
@@ -51,7 +51,7 @@ func (p *Plan) check(settings *config.Excerpt) error {
 	return nil
 }
 
-func (p *Plan) losesGroupDenials(settings *config.Excerpt) bool {
+func (p *Plan) lacksGroupsClaim(settings *config.Excerpt) bool {
 	return p.image.HasClaimSetting(&config.Access{}) && settings.Effective(nil).Access.GroupsClaim == "" &&
 		slices.ContainsFunc(p.image.Rules().ACLs.All(), acl.ACL.DeniesGroup)
 }
