@@ -16,7 +16,7 @@ var resendMutants = []mutant{
 	{"RESEND", "the copy of an uncommitted record is sent", "cmd/chronik-server/admin/resend.go",
 		`none(false, "is in or behind`, `none(true, "is in or behind`, []string{"-count=1 -run TestResendLosesAndInventsNoRecord ./cmd/chronik-server"}},
 	{"RESEND", "an empty fetch proves a gap", "cmd/chronik-server/admin/offsets.go",
-		"err == nil && gapEnd < end", "err == nil && gapEnd < 0", []string{"-count=1 -run TestPeekNeedsProofOfAGap ./cmd/chronik-server/admin"}},
+		"err == nil && gapEnd < gap.end", "err == nil && gapEnd < 0", []string{"-count=1 -run TestPeekNeedsProofOfAGap ./cmd/chronik-server/admin"}},
 	{"RESEND", "records are sent before the ledger is known to work", "cmd/chronik-server/admin/resend.go",
 		"!r.ledgerWorks && r.chunkBytes > 0", "false", []string{"-count=1 -run TestResendNeedsItsLedger ./cmd/chronik-server"}},
 }

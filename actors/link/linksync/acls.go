@@ -125,7 +125,7 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 	}
 	p, have := newPlan(aclItem, x.link.Copied), x.image.Rules().ACLs
 	members := x.planMembers(p)
-	x.source = x.source.With(x.memberDenials(members.absent)...)
+	x.source = x.source.With(x.memberDenials(p, members.absent)...)
 	adopts := x.reversed || x.link.Uncertain
 	var own, create, remove []acl.ACL
 	var onlyHere, stale, denials, grants, lockouts []string

@@ -52,9 +52,12 @@ type memberPlan struct {
 // maxMemberDenials bounds the ACLs that memberDenials makes for single users.
 const maxMemberDenials = 10_000
 
+var errDeniesEveryone = errors.New("too many members are not copied, so some Denies for their groups apply to all users here")
+
 // memberDenials returns the source's Denies for groups as Denies for their absent members, who would escape them here.
 // Past the limit, a Deny applies to everyone.
-func (x *aclPlanner) memberDenials(absent map[string][]string) (denials []acl.ACL) {
+func (x *aclPlanner) memberDenials(p *plan, absent map[string][]string) (denials []acl.ACL) {
+	overflows := false
 	for _, a := range x.source.All() {
 		users := absent[a.Principal]
 		if a.Permission != acl.Deny || len(users) == 0 || !x.follows(a) {
@@ -62,11 +65,15 @@ func (x *aclPlanner) memberDenials(absent map[string][]string) (denials []acl.AC
 		}
 		if len(denials)+len(users) > maxMemberDenials {
 			users = []string{acl.Everyone}
+			overflows = true
 		}
 		for _, user := range users {
 			a.Principal = user
 			denials = append(denials, a)
 		}
+	}
+	if overflows {
+		p.Items.Add(checklist.UserGroups.Because(errDeniesEveryone))
 	}
 	return denials
 }

@@ -260,15 +260,24 @@ func (c *Client) peek(ctx context.Context, t kadm.TopicDetail, partition int32, 
 			if again {
 				continue
 			}
-			// A node that is short of memory sends no records either. Kafka cannot prove a gap.
-			if gapEnd, err := c.GapEnd(ctx, t, partition, from); err == nil && gapEnd < end {
-				return nil, kerr.OffsetNotAvailable
-			}
-			return nil, nil
+			return nil, c.confirmGap(ctx, t, partition, span{start: from, end: end})
 		}
 		from = max(from, next)
 	}
 	return nil, nil
+}
+
+// confirmGap returns an error unless a range is proven to have no records: a node that is short of memory sends none
+// either.
+func (c *Client) confirmGap(ctx context.Context, t kadm.TopicDetail, partition int32, gap span) error {
+	gapEnd, err := c.GapEnd(ctx, t, partition, gap.start)
+	switch {
+	case errors.Is(err, kerr.UnsupportedVersion): // Kafka cannot prove a gap
+		return nil
+	case err == nil && gapEnd < gap.end:
+		return kerr.OffsetNotAvailable
+	}
+	return err
 }
 
 // awaitTiered reports, after a pause, whether an empty response may only mean that a download has not ended.

@@ -106,6 +106,17 @@ func TestPeekNeedsProofOfAGap(t *testing.T) {
 	}
 }
 
+func TestFailedProofIsNoGap(t *testing.T) {
+	fakeNode{}.run(t, time.Minute, func(ctx context.Context, c *Client) {
+		topic, _ := c.topic(ctx, "t")
+		ctx, cancel := context.WithCancel(ctx)
+		cancel()
+		if err := c.confirmGap(ctx, topic, 0, span{end: 5}); !errors.Is(err, context.Canceled) {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
 // answerFetch gives topic t 1,000 offsets, and sends a record at one of them, or none.
 func answerFetch(r *kmsg.FetchResponse, offset int64, sends bool) {
 	p := kmsg.FetchResponseTopicPartition{HighWatermark: 1000, LastStableOffset: 1000}

@@ -9,7 +9,7 @@
 //  1. No request has more rights than its user has from the browser's address (hosts.go).
 //  2. Only a route whose method is GET runs in read-only mode, besides logging in and out. No GET changes stored
 //     state, other than the expiry of its session.
-//  3. No request outlives its connection or requestTimeout, except that a resend notes what it has sent. A search
+//  3. No request outlives its connection or requestTimeout, except that a resend records what it has sent. A search
 //     or tail is a series of bounded requests with a cursor, so the node keeps no state for it.
 //  4. Without requests, only the inspector's sample of a few counters runs (history.go), which asks no actor. A
 //     session's client is closed when it has been idle for clientIdle.

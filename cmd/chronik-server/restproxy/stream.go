@@ -18,6 +18,9 @@ import (
 // streamTimeout is how long a stream may take to complete its next record.
 const streamTimeout = time.Minute
 
+// maxStreamPause is the longest pause of a quota that a stream waits for.
+const maxStreamPause = 24 * time.Hour
+
 // stream is a chunked request of v3. Before each read from the client, it produces and reports the records that have
 // arrived. So a client may wait for each report, or send ahead.
 type stream struct {
@@ -66,7 +69,6 @@ func (c *call) stream() *failure {
 // run returns why the stream has ended early. No record without a report was written.
 func (s *stream) run() *failure {
 	defer context.AfterFunc(s.stopping, func() { _ = s.control.SetReadDeadline(time.Now()) })()
-	var p parser
 	for {
 		decoder := jsontext.NewDecoder(s, lenient...) // one for each record, since its buffer never shrinks
 		text, err := decoder.ReadValue()
@@ -80,7 +82,7 @@ func (s *stream) run() *failure {
 			return parseFailure(err, http.StatusBadRequest)
 		}
 		_, _ = s.piece.Seek(-int64(len(decoder.UnreadBuffer())), io.SeekCurrent) // those came with the last Read
-		s.group = append(s.group, parseEntry(&p, text))
+		s.group = append(s.group, parseEntry(&parser{}, text)) // a parser would keep the decoder's buffer
 		s.groupSize += int64(len(text))
 		s.unfinished = 0
 	}
@@ -136,6 +138,11 @@ func (s *stream) flush() *failure {
 	if len(group) == 0 {
 		return nil
 	}
+	if s.out.started { // another request may have caused a pause, and the status can no longer say so
+		if f := s.awaitQuota(time.Now().Add(maxStreamPause)); f != nil {
+			return f
+		}
+	}
 	caller, status, why := s.port.Reauthorize(s.r)
 	if caller == nil {
 		return guardFailure(status, why)
@@ -159,7 +166,7 @@ func (s *stream) flush() *failure {
 	s.groupSize, s.charged = 0, 0
 	s.schemas, s.out.buffer = nil, nil
 	_ = s.hold(2 * memoryStep) // shrinking cannot fail
-	f := s.awaitQuota(time.Now().Add(24 * time.Hour))
+	f := s.awaitQuota(time.Now().Add(maxStreamPause))
 	s.deadline = time.Now().Add(streamTimeout)
 	return f
 }

@@ -4,8 +4,11 @@ import (
 	"encoding/binary"
 	"math"
 	"math/big"
+	"regexp"
+	"slices"
 	"strconv"
 	"time"
+	"unicode/utf8"
 
 	"chronik/protocol/schema/internal/jsontree"
 	"chronik/protocol/schema/internal/limit"
@@ -87,7 +90,7 @@ func (e *encoder) value(n *node, v *jsontree.Value) *verdict.PayloadError {
 		return e.union(n, v)
 	}
 	if e.standard && n.precision > 0 && v.Kind == jsontree.String && v.Text != "" {
-		return e.bytes(n, v)
+		return e.decimalBytes(n, v)
 	}
 	if !e.accepts(n, v) {
 		if n.precision > 0 {
@@ -210,6 +213,31 @@ func (e *encoder) bytes(n *node, v *jsontree.Value) *verdict.PayloadError {
 	}
 	e.Spend(n.size)
 	e.out = append(e.out, b...)
+	return nil
+}
+
+var decimalDigits = regexp.MustCompile(`^-?\d+\.\d+$`)
+
+// decimalBytes writes a decimal whose string has its bytes. It refuses strings that were probably meant as digits.
+func (e *encoder) decimalBytes(n *node, v *jsontree.Value) *verdict.PayloadError {
+	if err := e.bytes(n, v); err != nil {
+		return err
+	}
+	b := slices.Clone(e.out[len(e.out)-utf8.RuneCountInString(v.Str()):])
+	negative := b[0] >= 0x80
+	if negative {
+		for i := range b {
+			b[i] = ^b[i]
+		}
+	}
+	magnitude := new(big.Int).SetBytes(b)
+	if negative {
+		magnitude.Add(magnitude, big.NewInt(1))
+	}
+	tooLarge := magnitude.BitLen() > 4*n.precision || len(magnitude.String()) > n.precision // the first test bounds the second's cost
+	if tooLarge || decimalDigits.MatchString(v.Str()) {
+		return verdict.Errorf("%.60q is not the bytes of a %s; write a number without quotes", v.Str(), logicalType(n))
+	}
 	return nil
 }
 
