@@ -33,12 +33,13 @@ func (c catalog) StoredAs(id kafka.TopicID) kafka.TopicID {
 	return id
 }
 
-// replaced returns, for TopicsDeleted, the topics of a share group whose id has passed to a new mirror.
-func (c catalog) replaced(s *share.State) map[string]kafka.TopicID {
+// ended returns, for TopicsDeleted, the topics of a share group that were deleted or renamed. Their ids may pass to new
+// mirrors, also later.
+func (c catalog) ended(s *share.State) map[string]kafka.TopicID {
 	gone := map[string]kafka.TopicID{}
 	for _, topics := range []map[kafka.TopicID]share.Topic{s.Initializing, s.Initialized} {
 		for id, t := range topics {
-			if c.im.Replaced(id, t.StorageID) {
+			if c.im.Ended(id, t.StorageID) {
 				gone[t.Name] = cmp.Or(t.StorageID, id)
 			}
 		}

@@ -93,13 +93,13 @@ func (s *shard) Loaded(ctx actor.Context, took time.Duration) {
 	for _, id := range slices.Sorted(maps.Keys(machines)) {
 		m := machines[id]
 		m.restore(now)
-		var replaced map[string]kafka.TopicID // while this partition had no leader
+		var ended map[string]kafka.TopicID // while this partition had no leader
 		if m.share.Group != nil {
-			replaced = catalog{s.node.View.Image()}.replaced(m.share.State)
+			ended = catalog{s.node.View.Image()}.ended(m.share.State)
 		}
 		e := s.spawn(ctx, m, true)
-		if len(replaced) > 0 {
-			ctx.Send(e.pid, &message.TopicsDeleted{IDs: replaced})
+		if len(ended) > 0 {
+			ctx.Send(e.pid, &message.TopicsDeleted{IDs: ended})
 		}
 	}
 	s.log.Loaded(len(machines), "groups loaded", "groups", len(machines),

@@ -110,6 +110,7 @@ func TestEncodeStandard(t *testing.T) {
 		{fixed, `"\u0004\u00d2"`, "\x04\xd2"}, {fixed, `"\u0004"`},
 		{`["null",` + decimal + `]`, `{"bytes":"\u0004\u00d2"}`, "\x02\x04\x04\xd2"},
 		{`[` + decimal + `,"string"]`, `"a"`, "\x02\x02a"}, {maps, `{"map":{}}`, "\x02\x00"},
+		{`["null",{"type":"map","values":"string"}]`, `{"map":"x"}`, "\x02\x02\x06map\x02x\x00"},
 	} {
 		got, err := mustParse(t, Avro, c[0]).EncodeStandard(nil, []byte(c[1]))
 		if string(got) != c[2] || (err != nil) != (c[2] == "") {

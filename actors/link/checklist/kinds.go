@@ -71,6 +71,9 @@ var (
 		Advice: remedy.Advise("grant the link's user Describe on the source's cluster")}
 	Denials = Kind{Name: "denials", Needs: Name, Problem: "unsupported ACLs that deny access",
 		Advice: remedy.Advise("replace them at the source")}
+	ClusterDenials = Kind{Name: "cluster-denials", Needs: Name,
+		Problem: "grants on the cluster that the source limits with a Deny, which is not copied since it might lock out administrators here",
+		Advice:  remedy.Advise("add the source's Denies for the cluster here, or delete these grants")}
 	UserGroups = Kind{Name: "user-groups", Needs: Name,
 		Problem: "ACLs for groups of users apply to other users here than at the source"}
 	HeldMembers = Kind{Name: "held-members", Needs: Name,
@@ -149,7 +152,7 @@ var (
 
 // Kinds is the table, in the order of the manual.
 var Kinds = []Kind{Source, Mirror, Copy,
-	Topic, Compaction, Group, HiddenGroups, ACLs, Denials, UserGroups, HeldMembers, Revocations, StaleACLs, StaleUsers, HiddenSubjects, Subject,
+	Topic, Compaction, Group, HiddenGroups, ACLs, Denials, ClusterDenials, UserGroups, HeldMembers, Revocations, StaleACLs, StaleUsers, HiddenSubjects, Subject,
 	OmittedConfigs, ProviderTopics, Transactions, RunningGroups, MovedGroups, GroupsAhead, GroupConfigs, HiddenGroupConfigs,
 	OpenSource, NoFence, OpenTarget, Grants, ClusterACLs, LocalACLs, Unwritable, OpenMirrors, ClosedMirrors,
 	HiddenUsers, Passwords, Principals, UnknownMembers, LocalUsers, Credentials, Quotas, LocalQuotas, InvalidQuotas,

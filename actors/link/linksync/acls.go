@@ -127,17 +127,26 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 	members := x.planMembers(p)
 	x.source = x.source.With(x.memberDenials(p, members.absent)...)
 	adopts := x.reversed || x.link.Uncertain
-	var own, create, remove []acl.ACL
-	var onlyHere, stale, denials, grants, lockouts []string
+	var create, remove, withheld []acl.ACL
+	var onlyHere, stale, denials, grants, lockouts, unrevoked []string
+	locksOut := x.locksOut(slices.DeleteFunc(slices.Clone(have.All()), func(a acl.ACL) bool { return p.owns(fingerprint(a)) }))
+	for _, a := range x.source.All() {
+		if locksOut && a.Resource == acl.Cluster && a.Permission == acl.Deny && !have.Has(a) {
+			withheld = append(withheld, a)
+		}
+	}
 	for _, a := range have.All() {
 		id, there := fingerprint(a), x.source.Has(a)
+		overgrants := there && x.limitedBy(a, withheld)
+		if overgrants && !p.owns(id) {
+			unrevoked = append(unrevoked, a.String())
+		}
 		switch {
-		case p.owns(id) && !there && x.follows(a):
+		case p.owns(id) && !there && x.follows(a), p.owns(id) && overgrants:
 			remove = append(remove, a)
 		case p.owns(id), adopts && there && a.Resource != acl.Cluster:
 			p.own(id)
 		default:
-			own = append(own, a)
 			switch {
 			case there || !x.follows(a):
 			case x.link.Uncertain:
@@ -147,7 +156,6 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 			}
 		}
 	}
-	locksOut := x.locksOut(own)
 	for _, a := range x.source.All() {
 		switch {
 		case have.Has(a):
@@ -167,6 +175,7 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 	}
 	x.noteGroups(p)
 	p.Items.AddIfAny(checklist.Denials, denials)
+	p.Items.AddIfAny(checklist.ClusterDenials, unrevoked)
 	p.Items.AddIfAny(checklist.HeldMembers, members.held)
 	p.Items.AddIfAny(checklist.StaleACLs, append(stale, members.stale...))
 	p.Items = enforcing(p.Items, x.enforced)
@@ -256,6 +265,17 @@ func (x *aclPlanner) locksOut(own []acl.ACL) bool {
 		}
 	}
 	return false
+}
+
+// limitedBy reports whether one of some cluster Denies may take away what an ACL allows.
+func (x *aclPlanner) limitedBy(grant acl.ACL, denials []acl.ACL) bool {
+	if grant.Resource != acl.Cluster || grant.Permission != acl.Allow {
+		return false
+	}
+	return slices.ContainsFunc(denials, func(deny acl.ACL) bool {
+		sameOperation := deny.Operation == grant.Operation || deny.Operation == acl.All || grant.Operation == acl.All
+		return sameOperation && (x.mayInclude(deny.Principal, grant.Principal) || x.mayInclude(grant.Principal, deny.Principal))
+	})
 }
 
 // mayInclude reports whether a principal may stand for some of the users of another. Members can change at any time.

@@ -100,6 +100,31 @@ func TestDenialOfAGroupLocksNoAdministratorOut(t *testing.T) {
 	}
 }
 
+func TestClusterDenyThatIsLeftOutStillLimitsGrants(t *testing.T) {
+	grant, deny := groupRule(acl.Allow, "ops", acl.Alter, acl.ClusterName), rule(acl.Deny, "bob", acl.All, acl.ClusterName)
+	local := groupRule(acl.Allow, "admins", acl.Alter, acl.ClusterName)
+	for name, c := range map[string]struct {
+		here          []acl.ACL
+		copied        bool
+		deletes, item bool
+	}{
+		"a copied grant":     {here: []acl.ACL{grant, local}, copied: true, deletes: true},
+		"a grant of its own": {here: []acl.ACL{grant}, item: true},
+		"the advised Deny":   {here: []acl.ACL{grant, deny}},
+		"an unrelated grant": {here: []acl.ACL{local}},
+	} {
+		x := plannerOfBob(acl.Members{"User:bob": {"Group:ops"}}, c.here...)
+		if c.copied {
+			x.link.Copied = []uint64{newPlan(aclItem, nil).entry(fingerprint(grant))}
+		}
+		p := x.plan([]acl.ACL{grant, deny})
+		item := slices.ContainsFunc(p.Items, func(i checklist.Item) bool { return i.Name == checklist.ClusterDenials.Name })
+		if deletes := len(p.releases()) == 1; deletes != c.deletes || item != c.item {
+			t.Errorf("%s: releases %v, items %v", name, p.releases(), p.Items)
+		}
+	}
+}
+
 func groupRule(permission acl.Permission, group string, op acl.Operation, name string) acl.ACL {
 	a := rule(permission, "", op, name)
 	a.Principal = acl.GroupPrefix + group

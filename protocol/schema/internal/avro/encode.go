@@ -298,8 +298,10 @@ func (e *encoder) union(n *node, v *jsontree.Value) (err *verdict.PayloadError) 
 		named, wrapped = n.index[v.Items[0].Name]
 	}
 	if wrapped && (e.standard || !n.optional()) {
-		fits(named, v.Items[0])
-		return err
+		if done := fits(named, v.Items[0]); done || !n.optional() {
+			return err
+		}
+		wrapped = false // it may still be the bare value
 	}
 	for _, rounding := range []kind{kindNull, kindDouble, kindFloat} { // exact types first
 		for i, b := range n.branches {
