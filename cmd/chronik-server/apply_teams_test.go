@@ -149,6 +149,9 @@ func TestTokenCommands(t *testing.T) {
 		s.expect(success, "user whoami --command-config token.properties", texts...)
 		t.Setenv("CHRONIK_CLIENT_PASSWORD", "pw")
 	}
+	if _, err := runLine(commands(), "token delete"+asTeam, "-b", s.addr, "--", id); !strings.Contains(fmt.Sprint(err), "add --yes") {
+		t.Errorf("without --yes: %v", err)
+	}
 	withToken(true, "User:team")
 	for _, verb := range []string{"renew", "delete --yes"} {
 		_, err := runLine(commands(), "token "+verb+asTeam, "-b", s.addr, "--", id)

@@ -107,6 +107,7 @@ func TestRejectedRecordsAreSentAgainOnce(t *testing.T) {
 	s.ok("topic consume dlq.jobs --from-beginning --max 1", "bad")
 	s.ok("group dead-letters jobs", "has 1 dead letter", "orders 0 1 1 no Offset rejected by client.")
 
+	s.fails(strings.TrimSuffix(resendOrders, " --yes"), "add --yes")
 	s.ok(resendOrders, "1 record sent to topic orders")
 	want := fmt.Sprint([]kgo.RecordHeader{{Key: "trace", Value: []byte("bad")}, {Key: admin.ResentHeader, Value: []byte("jobs")}})
 	if again := receive(1)[0]; string(again.Value) != "bad" || fmt.Sprint(again.Headers) != want {

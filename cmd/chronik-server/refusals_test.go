@@ -61,9 +61,10 @@ func TestDestructiveCommandsChangeNothingWithoutYes(t *testing.T) {
 	before := run(state...)
 	args := map[string]string{"topic trim": "orders --all", "group reset": "billing --to-end --topic orders", "backup delete": point.ID,
 		"link promote": "dr --force", "link switchover": "dr", "link copy-offsets": "dr readers --from-source"}
-	// A healthy node gives these nothing to do; the tests of strays, links, rescues, tables and remedies try them.
+	// A healthy node gives these nothing to do; the tests of strays, links, rescues, tables, remedies, dead letters and
+	// tokens try them.
 	idle := []string{"cluster delete-strays", "cluster confirm", "link end-drill", "link demote", "link rescue",
-		"table attach", "table drop", "table erase", "table publish", "table repair"}
+		"table attach", "table drop", "table erase", "table publish", "table repair", "group resend", "token delete"}
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
 		if c.Confirm != command.Ask || slices.Contains(idle, path) {
 			return
