@@ -51,14 +51,7 @@ func apply(d *cluster.Image, r *record) {
 		delete(d.DeletedNames, t.Name)
 	case r.Deleted != nil:
 		if t := d.ByID[*r.Deleted]; t != nil {
-			delete(d.ByID, t.ID)
-			delete(d.ByStorageID, t.StorageID)
-			delete(d.Topics, t.Name)
-			rememberDeleted(d, t.Name)
-			rememberDeletedTopic(d, t.StoredAs())
-			for _, p := range t.Partitions {
-				delete(d.ByGroup, p.Group)
-			}
+			removeTopic(d, t)
 		}
 	case r.Renamed != nil:
 		applyRename(d, r.Renamed)
@@ -115,6 +108,17 @@ func apply(d *cluster.Image, r *record) {
 	}
 	if r.Node != nil || r.NodeGone != nil || r.Link != nil || r.Access != nil || r.Feature != nil {
 		d.UpdateTokenGroups()
+	}
+}
+
+func removeTopic(d *cluster.Image, t *cluster.Topic) {
+	delete(d.ByID, t.ID)
+	delete(d.ByStorageID, t.StorageID)
+	delete(d.Topics, t.Name)
+	rememberDeleted(d, t.Name)
+	rememberDeletedTopic(d, t.StoredAs())
+	for _, p := range t.Partitions {
+		delete(d.ByGroup, p.Group)
 	}
 }
 

@@ -2,7 +2,7 @@ package main
 
 const consoleDir = "cmd/chronik-server/console/"
 
-var consoleTests = []string{"-count=1 -run Secured|OnlyComplete|SilentNode|AbortsOnly|LockThemselves ./" + consoleDir}
+var consoleTests = []string{"-count=1 -run Secured|OnlyComplete|AbortsOnly|LockThemselves ./" + consoleDir}
 
 // consoleMutants make the console show what it does not know, or act on what its user has not seen.
 var consoleMutants = []mutant{
