@@ -37,7 +37,7 @@ var mirrorLogMutants = []mutant{
 	{"MIRROR", "a new mirror inherits share state", "actors/share/shard.go",
 		" && !s.node.View.Image().Replaced(k.Topic, f.storageID)", "", fetcherTests},
 	{"MIRROR", "a share group that missed a new mirror keeps its state", "actors/group/load.go",
-		"len(replaced) > 0", "len(replaced) < 0", fetcherTests},
+		"len(ended) > 0", "len(ended) < 0", fetcherTests},
 	{"MIRROR", "a repair makes a mirror writable", "actors/replica/rebuild.go",
 		"if m.Copying() {", "if m == nil {\n(&Seed{r.state}).Unlink()\n} else if m.Copying() {",
 		[]string{"-count=1 -run TestRepairKeepsMirrorReadOnly ./actors/actortest"}},
