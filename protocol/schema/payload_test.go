@@ -105,7 +105,7 @@ func TestEncodeStandard(t *testing.T) {
 	)
 	for _, c := range [][3]string{ // no payload means a refusal
 		{decimal, `"\u0004\u00d2"`, "\x04\xd2"}, {decimal, "12.34", "\x04\xd2"}, {decimal, `""`}, {decimal, `"€"`},
-		{decimal, `"12.34"`}, {decimal, `"1.5"`}, {decimal, `"12345"`}, {decimal, `"\u00fb."`, "\xfb."},
+		{decimal, `"12.34"`}, {decimal, `"1,5"`}, {decimal, `"120"`}, {decimal, `"12345"`}, {decimal, `"\u00fb."`, "\xfb."},
 		{fixed, `"\u00d8\u00f1"`, "\xd8\xf1"}, {fixed, `"\u00d8\u00f0"`}, // -9999 and -10000
 		{fixed, `"\u0004\u00d2"`, "\x04\xd2"}, {fixed, `"\u0004"`},
 		{`["null",` + decimal + `]`, `{"bytes":"\u0004\u00d2"}`, "\x02\x04\x04\xd2"},

@@ -137,12 +137,13 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 	}
 	for _, a := range have.All() {
 		id, there := fingerprint(a), x.source.Has(a)
-		overgrants := there && x.limitedBy(a, withheld)
-		if overgrants && !p.owns(id) {
+		limits := x.denialsLimiting(a, withheld)
+		withdrawn := p.owns(id) && ((!there && x.follows(a)) || x.mustWithdraw(a, limits))
+		if len(limits) > 0 && !withdrawn && (there || x.reversed) {
 			unrevoked = append(unrevoked, a.String())
 		}
 		switch {
-		case p.owns(id) && !there && x.follows(a), p.owns(id) && overgrants:
+		case withdrawn:
 			remove = append(remove, a)
 		case p.owns(id), adopts && there && a.Resource != acl.Cluster:
 			p.own(id)
@@ -267,14 +268,26 @@ func (x *aclPlanner) locksOut(own []acl.ACL) bool {
 	return false
 }
 
-// limitedBy reports whether one of some cluster Denies may take away what an ACL allows.
-func (x *aclPlanner) limitedBy(grant acl.ACL, denials []acl.ACL) bool {
+// denialsLimiting returns those of some cluster Denies that may take away what an ACL allows.
+func (x *aclPlanner) denialsLimiting(grant acl.ACL, denials []acl.ACL) (limits []acl.ACL) {
 	if grant.Resource != acl.Cluster || grant.Permission != acl.Allow {
-		return false
+		return nil
 	}
-	return slices.ContainsFunc(denials, func(deny acl.ACL) bool {
+	for _, deny := range denials {
 		sameOperation := deny.Operation == grant.Operation || deny.Operation == acl.All || grant.Operation == acl.All
-		return sameOperation && (x.mayInclude(deny.Principal, grant.Principal) || x.mayInclude(grant.Principal, deny.Principal))
+		if sameOperation && (x.mayInclude(deny.Principal, grant.Principal) || x.mayInclude(grant.Principal, deny.Principal)) {
+			limits = append(limits, deny)
+		}
+	}
+	return limits
+}
+
+// mustWithdraw reports whether a copied grant is deleted because Denies that limit it are left out. That is so if a
+// Deny bars a group, or a member of the grant's group, from every host. Other grants are only reported, as are all
+// where deleting the last ACL would open the cluster.
+func (x *aclPlanner) mustWithdraw(grant acl.ACL, limits []acl.ACL) bool {
+	return !x.policy.AllowIfNoACL && slices.ContainsFunc(limits, func(deny acl.ACL) bool {
+		return deny.Host == acl.Wildcard && (acl.IsGroup(deny.Principal) || acl.IsGroup(grant.Principal))
 	})
 }
 

@@ -1,6 +1,7 @@
 package linksync
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -104,19 +105,25 @@ func TestClusterDenyThatIsLeftOutStillLimitsGrants(t *testing.T) {
 	grant, deny := groupRule(acl.Allow, "ops", acl.Alter, acl.ClusterName), rule(acl.Deny, "bob", acl.All, acl.ClusterName)
 	local := groupRule(acl.Allow, "admins", acl.Alter, acl.ClusterName)
 	for name, c := range map[string]struct {
-		here          []acl.ACL
-		copied        bool
-		deletes, item bool
+		here                   []acl.ACL
+		copied, open, reversed bool
+		host                   string
+		deletes, item          bool
 	}{
-		"a copied grant":     {here: []acl.ACL{grant, local}, copied: true, deletes: true},
-		"a grant of its own": {here: []acl.ACL{grant}, item: true},
-		"the advised Deny":   {here: []acl.ACL{grant, deny}},
-		"an unrelated grant": {here: []acl.ACL{local}},
+		"a copied grant":           {here: []acl.ACL{grant, local}, copied: true, deletes: true},
+		"a Deny for one host":      {here: []acl.ACL{grant, local}, copied: true, host: "192.0.2.9", item: true},
+		"the last ACL":             {here: []acl.ACL{grant}, copied: true, open: true, item: true},
+		"a former primary's grant": {here: []acl.ACL{local}, reversed: true, item: true},
+		"a grant of its own":       {here: []acl.ACL{grant}, item: true},
+		"the advised Deny":         {here: []acl.ACL{grant, deny}},
+		"an unrelated grant":       {here: []acl.ACL{local}},
 	} {
 		x := plannerOfBob(acl.Members{"User:bob": {"Group:ops"}}, c.here...)
 		if c.copied {
 			x.link.Copied = []uint64{newPlan(aclItem, nil).entry(fingerprint(grant))}
 		}
+		x.policy.AllowIfNoACL, x.reversed = c.open, c.reversed
+		deny.Host = cmp.Or(c.host, acl.Wildcard)
 		p := x.plan([]acl.ACL{grant, deny})
 		item := slices.ContainsFunc(p.Items, func(i checklist.Item) bool { return i.Name == checklist.ClusterDenials.Name })
 		if deletes := len(p.releases()) == 1; deletes != c.deletes || item != c.item {

@@ -89,7 +89,7 @@ func (e *encoder) value(n *node, v *jsontree.Value) *verdict.PayloadError {
 	if n.kind == kindUnion {
 		return e.union(n, v)
 	}
-	if e.standard && n.precision > 0 && v.Kind == jsontree.String && v.Text != "" {
+	if e.standard && !e.inDefault && n.precision > 0 && v.Kind == jsontree.String && v.Text != "" {
 		return e.decimalBytes(n, v)
 	}
 	if !e.accepts(n, v) {
@@ -216,7 +216,7 @@ func (e *encoder) bytes(n *node, v *jsontree.Value) *verdict.PayloadError {
 	return nil
 }
 
-var decimalDigits = regexp.MustCompile(`^-?\d+\.\d+$`)
+var decimalDigits = regexp.MustCompile(`^[-+\d., ]{3,}$`)
 
 // decimalBytes writes a decimal whose string has its bytes. It refuses strings that were probably meant as digits.
 func (e *encoder) decimalBytes(n *node, v *jsontree.Value) *verdict.PayloadError {
@@ -297,11 +297,12 @@ func (e *encoder) union(n *node, v *jsontree.Value) (err *verdict.PayloadError) 
 	if v.Kind == jsontree.Object && len(v.Items) == 1 && !e.inDefault {
 		named, wrapped = n.index[v.Items[0].Name]
 	}
+	var wrappedErr *verdict.PayloadError
 	if wrapped && (e.standard || !n.optional()) {
 		if done := fits(named, v.Items[0]); done || !n.optional() {
 			return err
 		}
-		wrapped = false // it may still be the bare value
+		wrappedErr = err // it may still be the bare value
 	}
 	for _, rounding := range []kind{kindNull, kindDouble, kindFloat} { // exact types first
 		for i, b := range n.branches {
@@ -313,6 +314,9 @@ func (e *encoder) union(n *node, v *jsontree.Value) (err *verdict.PayloadError) 
 				return err
 			}
 		}
+	}
+	if wrappedErr != nil {
+		return wrappedErr
 	}
 	if wrapped {
 		fits(named, v.Items[0])
