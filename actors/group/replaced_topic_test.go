@@ -73,7 +73,7 @@ func TestShareStateOfReplacedTopic(t *testing.T) {
 	now := catalogOf(diverged, mirror)
 	expect := func(what string, c catalog, want int) {
 		t.Helper()
-		if got := c.replaced(r.replayed().share.State); len(got) != want {
+		if got := c.ended(r.replayed().share.State); len(got) != want {
 			t.Errorf("%s: %v count as replaced", what, got)
 		}
 	}
@@ -82,7 +82,7 @@ func TestShareStateOfReplacedTopic(t *testing.T) {
 	expect("after a rename", now, 1)
 
 	r.limits.topics = now
-	r.m.forget(r.now, now.replaced(r.m.share.State))
+	r.m.forget(r.now, now.ended(r.m.share.State))
 	r.collect()
 	clear(states)
 	r.ask("a", shareHeartbeat(0))
