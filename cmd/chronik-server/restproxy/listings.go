@@ -37,10 +37,10 @@ func (c *call) metadata(create bool) ([]kmsg.MetadataResponseTopic, *failure) {
 	if len(topics) != 1 {
 		return nil, retriable("the node has not described the topic; try again")
 	}
-	switch code := kerror.Code(topics[0].ErrorCode); {
-	case code == kerror.None:
+	switch code := kerror.Code(topics[0].ErrorCode); code {
+	case kerror.None:
 		return topics, nil
-	case code == kerror.UnknownTopicOrPartition || code == kerror.InvalidTopicException:
+	case kerror.UnknownTopicOrPartition, kerror.InvalidTopicException:
 		return nil, c.noTopic()
 	default:
 		return nil, kafkaFailure(code, "")

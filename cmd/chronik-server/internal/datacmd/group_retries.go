@@ -140,7 +140,7 @@ func listDeadLetters(r *command.Run) error {
 			if found.Resent < 0 {
 				resent = "-"
 			}
-			s.Row(l.LetterID.String(), time.UnixMilli(l.Timestamp).Format(time.DateTime), l.Source.Topic, l.Source.Partition,
+			s.Row(l.String(), time.UnixMilli(l.Timestamp).Format(time.DateTime), l.Source.Topic, l.Source.Partition,
 				l.SourceOffset, term.CountText(int64(l.Deliveries)), resent, l.Reason)
 		}
 	})
