@@ -208,15 +208,6 @@ func (s *Schema) Encode(indexes []int, json []byte) ([]byte, error) {
 	return s.format.Encode(indexes, json)
 }
 
-// EncodeStandard is Encode, but also accepts all of the JSON encoding in Avro's specification: a string for a decimal
-// has its bytes.
-func (s *Schema) EncodeStandard(indexes []int, json []byte) ([]byte, error) {
-	if a, ok := s.format.(*avro.Schema); ok {
-		return a.EncodeJSON(json, true)
-	}
-	return s.Encode(indexes, json)
-}
-
 // CanRead returns a *PayloadError unless a consumer that uses s can decode this payload of the writer's schema.
 func (s *Schema) CanRead(writer *Schema, indexes []int, payload []byte) error {
 	if s.Type() != writer.Type() {

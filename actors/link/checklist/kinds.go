@@ -72,8 +72,8 @@ var (
 	Denials = Kind{Name: "denials", Needs: Name, Problem: "unsupported ACLs that deny access",
 		Advice: remedy.Advise("replace them at the source")}
 	ClusterDenials = Kind{Name: "cluster-denials", Needs: Name,
-		Problem: "grants on the cluster that the source limits with a Deny, which is not copied since it might lock out administrators here",
-		Advice:  remedy.Advise("add the source's Denies for the cluster here, or delete these grants")}
+		Problem: "cluster grants that the source restricts with a Deny that was not copied",
+		Advice:  remedy.Advise("add the source's Denies for the cluster here, unless they would lock you out")}
 	UserGroups = Kind{Name: "user-groups", Needs: Name,
 		Problem: "ACLs for groups of users apply to other users here than at the source"}
 	HeldMembers = Kind{Name: "held-members", Needs: Name,
@@ -82,7 +82,7 @@ var (
 		Advice: remedy.Advise("give one of the two groups another name, or add these members here")}
 	Revocations = Kind{Name: "revocations", Needs: Name, Problem: "users were copied, but changes and removals no longer are",
 		Advice: remedy.Advise("link over TLS, as a user whom an ACL grants Alter on the source's cluster")}
-	StaleACLs = Kind{Name: "stale-acls", Needs: Name, Problem: "ACLs that exist only here, and that an earlier link may have copied",
+	StaleACLs = Kind{Name: "stale-acls", Needs: Name, Problem: "ACLs that exist only here, and that the source may have revoked",
 		Advice: remedy.Advise("delete those that the source has revoked")}
 	StaleUsers = Kind{Name: "stale-users", Needs: Name,
 		Problem: "users that differ from the source's, and that an earlier link may have copied",

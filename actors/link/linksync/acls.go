@@ -138,7 +138,8 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 	for _, a := range have.All() {
 		id, there := fingerprint(a), x.source.Has(a)
 		limits := x.denialsLimiting(a, withheld)
-		withdrawn := p.owns(id) && ((!there && x.follows(a)) || x.mustWithdraw(a, limits))
+		revoked := !there && x.follows(a)
+		withdrawn := p.owns(id) && (revoked || x.mustWithdraw(a, limits))
 		if len(limits) > 0 && !withdrawn && (there || x.reversed) {
 			unrevoked = append(unrevoked, a.String())
 		}
@@ -150,7 +151,7 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 		default:
 			switch {
 			case there || !x.follows(a):
-			case x.link.Uncertain:
+			case x.link.Uncertain, x.reversed && a.Resource == acl.Cluster && a.Permission == acl.Allow && alters(a):
 				stale = append(stale, a.String())
 			case x.reversed || a.Resource != acl.Cluster:
 				onlyHere = append(onlyHere, a.String())
@@ -251,7 +252,7 @@ func (x *aclPlanner) locksOut(own []acl.ACL) bool {
 		return slices.DeleteFunc(slices.Clone(acls), func(a acl.ACL) bool { return a.Resource != acl.Cluster })
 	}
 	own = onCluster(own)
-	if len(own) == 0 {
+	if len(onCluster(x.image.Rules().ACLs.All())) == 0 {
 		return x.policy.AllowIfNoACL
 	}
 	for _, deny := range onCluster(x.source.All()) {
@@ -282,13 +283,26 @@ func (x *aclPlanner) denialsLimiting(grant acl.ACL, denials []acl.ACL) (limits [
 	return limits
 }
 
-// mustWithdraw reports whether a copied grant is deleted because Denies that limit it are left out. That is so if a
-// Deny bars a group, or a member of the grant's group, from every host. Other grants are only reported, as are all
-// where deleting the last ACL would open the cluster.
+// mustWithdraw reports whether a copied grant is deleted, because a Deny that is left out bars a stored member of a group
+// from it on all hosts. Other limited grants are only reported.
 func (x *aclPlanner) mustWithdraw(grant acl.ACL, limits []acl.ACL) bool {
-	return !x.policy.AllowIfNoACL && slices.ContainsFunc(limits, func(deny acl.ACL) bool {
-		return deny.Host == acl.Wildcard && (acl.IsGroup(deny.Principal) || acl.IsGroup(grant.Principal))
-	})
+	if len(limits) == 0 {
+		return false
+	}
+	groups := map[string][]string{} // principals, by user
+	for _, m := range x.groups.Members {
+		user := acl.UserPrefix + m.User
+		groups[user] = append(groups[user], acl.GroupPrefix+m.Group)
+	}
+	for user, stored := range groups {
+		slices.Sort(stored)
+		member := acl.Groups{Stored: stored}
+		names := func(a acl.ACL) bool { return member.Names(&a, user) }
+		if names(grant) && slices.ContainsFunc(limits, func(deny acl.ACL) bool { return deny.Host == acl.Wildcard && names(deny) }) {
+			return true
+		}
+	}
+	return false
 }
 
 // mayInclude reports whether a principal may stand for some of the users of another. Members can change at any time.

@@ -112,7 +112,7 @@ func TestClusterDenyThatIsLeftOutStillLimitsGrants(t *testing.T) {
 	}{
 		"a copied grant":           {here: []acl.ACL{grant, local}, copied: true, deletes: true},
 		"a Deny for one host":      {here: []acl.ACL{grant, local}, copied: true, host: "192.0.2.9", item: true},
-		"the last ACL":             {here: []acl.ACL{grant}, copied: true, open: true, item: true},
+		"the last ACL":             {here: []acl.ACL{grant}, copied: true, open: true},
 		"a former primary's grant": {here: []acl.ACL{local}, reversed: true, item: true},
 		"a grant of its own":       {here: []acl.ACL{grant}, item: true},
 		"the advised Deny":         {here: []acl.ACL{grant, deny}},
@@ -129,6 +129,24 @@ func TestClusterDenyThatIsLeftOutStillLimitsGrants(t *testing.T) {
 		if deletes := len(p.releases()) == 1; deletes != c.deletes || item != c.item {
 			t.Errorf("%s: releases %v, items %v", name, p.releases(), p.Items)
 		}
+	}
+}
+
+func TestUnrelatedDenyWithdrawsNoGrant(t *testing.T) {
+	grant, deny := rule(acl.Allow, "bob", acl.All, acl.ClusterName), groupRule(acl.Deny, "guests", acl.All, acl.ClusterName)
+	x := plannerOfBob(acl.Members{"User:bob": {"Group:ops"}}, grant, rule(acl.Allow, "eve", acl.Alter, acl.ClusterName))
+	x.link.Copied = []uint64{newPlan(aclItem, nil).entry(fingerprint(grant))}
+	if p := x.plan([]acl.ACL{grant, deny}); len(p.releases()) > 0 {
+		t.Errorf("steps %q", stepsOf(p))
+	}
+}
+
+func TestAdministratorThatOnlyTheOldPrimaryHasIsStale(t *testing.T) {
+	x := plannerOfBob(nil, rule(acl.Allow, "bob", acl.Alter, acl.ClusterName))
+	x.reversed = true
+	items := x.plan(nil).Items
+	if !slices.ContainsFunc(items, func(i checklist.Item) bool { return i.Name == checklist.StaleACLs.Name }) {
+		t.Errorf("items %v", items)
 	}
 }
 

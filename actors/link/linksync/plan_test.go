@@ -49,6 +49,7 @@ func TestPlanACLs(t *testing.T) {
 		"cluster ACLs":        {own: acls{admin}, source: acls{theirAdmin}, create: acls{theirAdmin}},
 		"lockout by denial":   {own: acls{admin}, source: acls{theirAdmin, rule(acl.Deny, "ops", acl.All, acl.ClusterName)}},
 		"lockout by first":    {open: true, source: acls{theirAdmin}},
+		"replaced admin":      {open: true, copied: acls{admin}, source: acls{theirAdmin}, create: acls{theirAdmin}, remove: acls{admin}},
 		"unknown operation":   {source: acls{rule(acl.Allow, "app", 99, "mirror")}},
 		"former primary":      {reversed: true, own: acls{admin, deny, read("mirror")}, source: acls{admin, deny}, adopted: 1},
 	} {

@@ -268,7 +268,7 @@ func (c *Client) peek(ctx context.Context, t kadm.TopicDetail, partition int32, 
 }
 
 // confirmGap returns an error unless a range is proven to have no records: a node that is short of memory sends none
-// either.
+// either. Kafka cannot give that proof, and passes without it.
 func (c *Client) confirmGap(ctx context.Context, t kadm.TopicDetail, partition int32, gap span) error {
 	gapEnd, err := c.GapEnd(ctx, t, partition, gap.start)
 	switch {

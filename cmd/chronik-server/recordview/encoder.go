@@ -20,8 +20,7 @@ func invalid(format string, args ...any) error { return inputError{fmt.Errorf(fo
 
 // Encoder converts JSON to keys or values of one schema.
 type Encoder struct {
-	Schema   schemaapi.Schema
-	Standard bool // see schema.Schema.EncodeStandard
+	Schema schemaapi.Schema
 
 	parsed  *schema.Schema
 	indexes []int
@@ -55,11 +54,7 @@ func NewEncoder(ctx context.Context, registry *schemaclient.Client, subject stri
 
 // Encode returns the schema's id and the payload.
 func (e *Encoder) Encode(text []byte) ([]byte, error) {
-	encode := e.parsed.Encode
-	if e.Standard {
-		encode = e.parsed.EncodeStandard
-	}
-	payload, err := encode(e.indexes, text)
+	payload, err := e.parsed.Encode(e.indexes, text)
 	if err != nil && !json.Valid(text) {
 		return nil, invalid("has %w; write a string in double quotes, and a document on one line", err)
 	}

@@ -131,7 +131,6 @@ func (c *call) encoder(s *schemaChoice) (*recordview.Encoder, *failure) {
 	if err != nil {
 		found.failure = c.schemaFailure(s, err)
 	} else {
-		e.Standard = true // as in Confluent's proxy
 		found.encoder = e
 	}
 	c.schemas[*s] = found

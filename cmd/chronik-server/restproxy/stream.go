@@ -82,7 +82,7 @@ func (s *stream) run() *failure {
 			return parseFailure(err, http.StatusBadRequest)
 		}
 		_, _ = s.piece.Seek(-int64(len(decoder.UnreadBuffer())), io.SeekCurrent) // those came with the last Read
-		s.group = append(s.group, parseEntry(&parser{}, text))                   // a parser would keep the decoder's buffer
+		s.group = append(s.group, parseEntry(&parser{}, text))                   // a reused parser would keep the decoder's buffer
 		s.groupSize += int64(len(text))
 		s.unfinished = 0
 	}

@@ -217,7 +217,8 @@ func TestRESTProxy(t *testing.T) {
 	})
 	t.Run("decimals", func(t *testing.T) {
 		const decimal = `"{\"type\":\"bytes\",\"logicalType\":\"decimal\",\"precision\":9,\"scale\":2}"`
-		restAt(t, n).post("/topics/d", restAvro, `{"value_schema":`+decimal+`,"records":[{"value":"\u0004\u00d2"},{"value":12.34}]}`, "200 ")
+		restAt(t, n).post("/topics/d", restAvro, `{"value_schema":`+decimal+`,"records":[{"value":"12.34"}]}`, "422 ", "expected a number")
+		restAt(t, n).post("/topics/d", restAvro, `{"value_schema":`+decimal+`,"records":[{"value":12.34},{"value":12.34}]}`, "200 ")
 		for _, r := range restRecords(t, cli.Addrs, "d", func(all []*kgo.Record) bool { return len(all) == 2 }) {
 			if string(r.Value[5:]) != "\x04\xd2" {
 				t.Errorf("offset %d: %q", r.Offset, r.Value)

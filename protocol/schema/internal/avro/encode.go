@@ -4,11 +4,8 @@ import (
 	"encoding/binary"
 	"math"
 	"math/big"
-	"regexp"
-	"slices"
 	"strconv"
 	"time"
-	"unicode/utf8"
 
 	"chronik/protocol/schema/internal/jsontree"
 	"chronik/protocol/schema/internal/limit"
@@ -23,15 +20,12 @@ var jsonKinds = [...]jsontree.Kind{
 }
 
 // Encode converts JSON to a payload. It accepts what Decode returns, and unions with or without their branch's name.
-func (s *Schema) Encode(_ []int, text []byte) ([]byte, error) { return s.EncodeJSON(text, false) }
-
-// EncodeJSON is Encode. With standard, the JSON encoding of Avro's specification takes precedence.
-func (s *Schema) EncodeJSON(text []byte, standard bool) ([]byte, error) {
+func (s *Schema) Encode(_ []int, text []byte) ([]byte, error) {
 	v, err := jsontree.ParseExact(text)
 	if err != nil {
 		return nil, verdict.Errorf("%v", err)
 	}
-	e := encoder{out: []byte{}, standard: standard, Work: limit.Work{Steps: limit.Size + 16*len(text)}}
+	e := encoder{out: []byte{}, Work: limit.Work{Steps: limit.Size + 16*len(text)}}
 	failure := e.value(s.root, v)
 	if e.Exhausted() {
 		return nil, verdict.Errorf("too complex to encode; name the branches of unions, and give values instead of defaults")
@@ -52,7 +46,6 @@ func (s *Schema) EncodeJSON(text []byte, standard bool) ([]byte, error) {
 type encoder struct {
 	limit.Work
 	out       []byte
-	standard  bool // decimals may be bytes, and an object with the name of a union's branch is that branch
 	inDefault bool // defaults have decimals as bytes, and never name a union's branch
 }
 
@@ -88,9 +81,6 @@ func (e *encoder) value(n *node, v *jsontree.Value) *verdict.PayloadError {
 	defer e.Leave()
 	if n.kind == kindUnion {
 		return e.union(n, v)
-	}
-	if e.standard && !e.inDefault && n.precision > 0 && v.Kind == jsontree.String && v.Text != "" {
-		return e.decimalBytes(n, v)
 	}
 	if !e.accepts(n, v) {
 		if n.precision > 0 {
@@ -216,31 +206,6 @@ func (e *encoder) bytes(n *node, v *jsontree.Value) *verdict.PayloadError {
 	return nil
 }
 
-var decimalDigits = regexp.MustCompile(`^[-+\d., ]{3,}$`)
-
-// decimalBytes writes a decimal whose string has its bytes. It refuses strings that were probably meant as digits.
-func (e *encoder) decimalBytes(n *node, v *jsontree.Value) *verdict.PayloadError {
-	if err := e.bytes(n, v); err != nil {
-		return err
-	}
-	b := slices.Clone(e.out[len(e.out)-utf8.RuneCountInString(v.Str()):])
-	negative := b[0] >= 0x80
-	if negative {
-		for i := range b {
-			b[i] = ^b[i]
-		}
-	}
-	magnitude := new(big.Int).SetBytes(b)
-	if negative {
-		magnitude.Add(magnitude, big.NewInt(1))
-	}
-	tooLarge := magnitude.BitLen() > 4*n.precision || len(magnitude.String()) > n.precision // the first test bounds the second's cost
-	if tooLarge || decimalDigits.MatchString(v.Str()) {
-		return verdict.Errorf("%.60q is not the bytes of a %s; write a number without quotes", v.Str(), logicalType(n))
-	}
-	return nil
-}
-
 // twosComplement returns x in at least size bytes. It changes x.
 func twosComplement(x *big.Int, size int) []byte {
 	negative := x.Sign() < 0
@@ -297,12 +262,9 @@ func (e *encoder) union(n *node, v *jsontree.Value) (err *verdict.PayloadError) 
 	if v.Kind == jsontree.Object && len(v.Items) == 1 && !e.inDefault {
 		named, wrapped = n.index[v.Items[0].Name]
 	}
-	var wrappedErr *verdict.PayloadError
-	if wrapped && (e.standard || !n.optional()) {
-		if done := fits(named, v.Items[0]); done || !n.optional() {
-			return err
-		}
-		wrappedErr = err // it may still be the bare value
+	if wrapped && !n.optional() {
+		fits(named, v.Items[0])
+		return err
 	}
 	for _, rounding := range []kind{kindNull, kindDouble, kindFloat} { // exact types first
 		for i, b := range n.branches {
@@ -314,9 +276,6 @@ func (e *encoder) union(n *node, v *jsontree.Value) (err *verdict.PayloadError) 
 				return err
 			}
 		}
-	}
-	if wrappedErr != nil {
-		return wrappedErr
 	}
 	if wrapped {
 		fits(named, v.Items[0])
