@@ -97,6 +97,23 @@ func TestEncodeLosesNothingSilently(t *testing.T) {
 	}
 }
 
+func TestEncodeStandard(t *testing.T) {
+	const (
+		decimal = `{"type":"bytes","logicalType":"decimal","precision":9,"scale":2}`
+		maps    = `["null",{"type":"map","values":{"type":"map","values":"int"}}]`
+	)
+	for _, c := range [][3]string{ // no payload means a refusal
+		{decimal, "12.34", "\x04\xd2"}, {decimal, `"12.34"`}, {decimal, `"\u0004\u00d2"`},
+		{`[` + decimal + `,"string"]`, `"a"`, "\x02\x02a"}, {maps, `{"map":{}}`, "\x02\x00"},
+		{`["null",{"type":"map","values":"string"}]`, `{"map":"x"}`, "\x02\x02\x06map\x02x\x00"},
+	} {
+		got, err := mustParse(t, Avro, c[0]).EncodeStandard(nil, []byte(c[1]))
+		if string(got) != c[2] || (err != nil) != (c[2] == "") {
+			t.Errorf("%s as %s: %q, %v", c[1], c[0], got, err)
+		}
+	}
+}
+
 func TestValidate(t *testing.T) {
 	const ints, nulls = `{"type":"array","items":"int"}`, `{"type":"array","items":"null"}`
 	for _, c := range []struct {

@@ -208,6 +208,15 @@ func (s *Schema) Encode(indexes []int, json []byte) ([]byte, error) {
 	return s.format.Encode(indexes, json)
 }
 
+// EncodeStandard is Encode, but where an optional Avro value has two readings, it takes that of Avro's specification:
+// {"map":{}} is an empty map.
+func (s *Schema) EncodeStandard(indexes []int, json []byte) ([]byte, error) {
+	if a, ok := s.format.(*avro.Schema); ok {
+		return a.EncodeJSON(json, true)
+	}
+	return s.Encode(indexes, json)
+}
+
 // CanRead returns a *PayloadError unless a consumer that uses s can decode this payload of the writer's schema.
 func (s *Schema) CanRead(writer *Schema, indexes []int, payload []byte) error {
 	if s.Type() != writer.Type() {

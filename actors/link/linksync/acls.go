@@ -149,9 +149,13 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 		case p.owns(id), adopts && there && a.Resource != acl.Cluster:
 			p.own(id)
 		default:
+			shared := a.Resource == acl.Cluster && a.Permission == acl.Allow && p.owns(sharedMark(a))
+			if shared {
+				p.own(sharedMark(a))
+			}
 			switch {
 			case there || !x.follows(a):
-			case x.link.Uncertain, x.reversed && a.Resource == acl.Cluster && a.Permission == acl.Allow && alters(a):
+			case x.link.Uncertain || shared:
 				stale = append(stale, a.String())
 			case x.reversed || a.Resource != acl.Cluster:
 				onlyHere = append(onlyHere, a.String())
@@ -174,6 +178,9 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 			p.own(fingerprint(a))
 			create = append(create, a)
 		}
+	}
+	if x.reversed && len(withheld) > 0 && x.opensCluster() {
+		unrevoked = append(unrevoked, "allow.everyone.if.no.acl.found, with no ACL for the cluster here")
 	}
 	x.noteGroups(p)
 	p.Items.AddIfAny(checklist.Denials, denials)
@@ -248,13 +255,10 @@ func (x *aclPlanner) noteAccess(p *plan, result *acl.Set) {
 // locksOut reports whether the source's cluster ACLs would take Alter from someone who has it by this cluster's own.
 // They are then left out together, since a grant without its denials would allow more than at the source.
 func (x *aclPlanner) locksOut(own []acl.ACL) bool {
-	onCluster := func(acls []acl.ACL) []acl.ACL {
-		return slices.DeleteFunc(slices.Clone(acls), func(a acl.ACL) bool { return a.Resource != acl.Cluster })
+	if x.opensCluster() {
+		return true
 	}
 	own = onCluster(own)
-	if len(onCluster(x.image.Rules().ACLs.All())) == 0 {
-		return x.policy.AllowIfNoACL
-	}
 	for _, deny := range onCluster(x.source.All()) {
 		if deny.Permission != acl.Deny || !alters(deny) || slices.Contains(own, deny) {
 			continue
@@ -267,6 +271,15 @@ func (x *aclPlanner) locksOut(own []acl.ACL) bool {
 		}
 	}
 	return false
+}
+
+// opensCluster reports whether everyone may alter this cluster, because no ACL names it.
+func (x *aclPlanner) opensCluster() bool {
+	return x.policy.AllowIfNoACL && len(onCluster(x.image.Rules().ACLs.All())) == 0
+}
+
+func onCluster(acls []acl.ACL) []acl.ACL {
+	return slices.DeleteFunc(slices.Clone(acls), func(a acl.ACL) bool { return a.Resource != acl.Cluster })
 }
 
 // denialsLimiting returns those of some cluster Denies that may take away what an ACL allows.
@@ -283,11 +296,16 @@ func (x *aclPlanner) denialsLimiting(grant acl.ACL, denials []acl.ACL) (limits [
 	return limits
 }
 
-// mustWithdraw reports whether a copied grant is deleted, because a Deny that is left out bars a stored member of a group
-// from it on all hosts. Other limited grants are only reported.
+// mustWithdraw reports whether a copied grant is deleted. It is if, through a group, some user has both the grant and
+// one of the Denies, for all hosts. A token may have any groups. Other limited grants are only reported.
 func (x *aclPlanner) mustWithdraw(grant acl.ACL, limits []acl.ACL) bool {
+	limits = slices.DeleteFunc(slices.Clone(limits), func(deny acl.ACL) bool { return deny.Host != acl.Wildcard })
 	if len(limits) == 0 {
 		return false
+	}
+	namesGroup := func(a acl.ACL) bool { return acl.IsGroup(a.Principal) }
+	if x.groups.FromTokens && (namesGroup(grant) || slices.ContainsFunc(limits, namesGroup)) {
+		return true
 	}
 	groups := map[string][]string{} // principals, by user
 	for _, m := range x.groups.Members {
@@ -298,7 +316,7 @@ func (x *aclPlanner) mustWithdraw(grant acl.ACL, limits []acl.ACL) bool {
 		slices.Sort(stored)
 		member := acl.Groups{Stored: stored}
 		names := func(a acl.ACL) bool { return member.Names(&a, user) }
-		if names(grant) && slices.ContainsFunc(limits, func(deny acl.ACL) bool { return deny.Host == acl.Wildcard && names(deny) }) {
+		if names(grant) && slices.ContainsFunc(limits, names) {
 			return true
 		}
 	}

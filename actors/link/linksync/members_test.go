@@ -125,7 +125,7 @@ func TestClusterDenyThatIsLeftOutStillLimitsGrants(t *testing.T) {
 		x.policy.AllowIfNoACL, x.reversed = c.open, c.reversed
 		deny.Host = cmp.Or(c.host, acl.Wildcard)
 		p := x.plan([]acl.ACL{grant, deny})
-		item := slices.ContainsFunc(p.Items, func(i checklist.Item) bool { return i.Name == checklist.ClusterDenials.Name })
+		item := hasItem(p, checklist.ClusterDenials)
 		if deletes := len(p.releases()) == 1; deletes != c.deletes || item != c.item {
 			t.Errorf("%s: releases %v, items %v", name, p.releases(), p.Items)
 		}
@@ -139,14 +139,31 @@ func TestUnrelatedDenyWithdrawsNoGrant(t *testing.T) {
 	if p := x.plan([]acl.ACL{grant, deny}); len(p.releases()) > 0 {
 		t.Errorf("steps %q", stepsOf(p))
 	}
+	x.groups.FromTokens = true
+	if p := x.plan([]acl.ACL{grant, deny}); len(p.releases()) != 1 {
+		t.Errorf("with groups from tokens: steps %q", stepsOf(p))
+	}
 }
 
-func TestAdministratorThatOnlyTheOldPrimaryHasIsStale(t *testing.T) {
-	x := plannerOfBob(nil, rule(acl.Allow, "bob", acl.Alter, acl.ClusterName))
-	x.reversed = true
-	items := x.plan(nil).Items
-	if !slices.ContainsFunc(items, func(i checklist.Item) bool { return i.Name == checklist.StaleACLs.Name }) {
-		t.Errorf("items %v", items)
+func TestRevokedClusterGrantOfAnOldPrimaryIsStale(t *testing.T) {
+	grant := rule(acl.Allow, "bob", acl.AlterConfigs, acl.ClusterName)
+	for _, wasCopied := range []bool{true, false} {
+		x := plannerOfBob(nil, grant)
+		x.reversed = true
+		if wasCopied {
+			x.link.Copied = Inherited(x.image, []uint64{newPlan(aclItem, nil).entry(fingerprint(grant))})
+		}
+		if p := x.plan(nil); hasItem(p, checklist.StaleACLs) != wasCopied || len(p.releases()) > 0 {
+			t.Errorf("copied %v: items %v, releases %v", wasCopied, p.Items, p.releases())
+		}
+	}
+}
+
+func TestOpenOldPrimaryReportsTheSourcesDeny(t *testing.T) {
+	x := plannerOfBob(nil)
+	x.reversed, x.policy.AllowIfNoACL = true, true
+	if p := x.plan([]acl.ACL{rule(acl.Deny, "eve", acl.All, acl.ClusterName)}); !hasItem(p, checklist.ClusterDenials) {
+		t.Errorf("items %v", p.Items)
 	}
 }
 

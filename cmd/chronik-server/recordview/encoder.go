@@ -20,7 +20,8 @@ func invalid(format string, args ...any) error { return inputError{fmt.Errorf(fo
 
 // Encoder converts JSON to keys or values of one schema.
 type Encoder struct {
-	Schema schemaapi.Schema
+	Schema   schemaapi.Schema
+	Standard bool // see schema.Schema.EncodeStandard
 
 	parsed  *schema.Schema
 	indexes []int
@@ -54,7 +55,11 @@ func NewEncoder(ctx context.Context, registry *schemaclient.Client, subject stri
 
 // Encode returns the schema's id and the payload.
 func (e *Encoder) Encode(text []byte) ([]byte, error) {
-	payload, err := e.parsed.Encode(e.indexes, text)
+	encode := e.parsed.Encode
+	if e.Standard {
+		encode = e.parsed.EncodeStandard
+	}
+	payload, err := encode(e.indexes, text)
 	if err != nil && !json.Valid(text) {
 		return nil, invalid("has %w; write a string in double quotes, and a document on one line", err)
 	}

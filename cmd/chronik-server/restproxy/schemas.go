@@ -131,6 +131,7 @@ func (c *call) encoder(s *schemaChoice) (*recordview.Encoder, *failure) {
 	if err != nil {
 		found.failure = c.schemaFailure(s, err)
 	} else {
+		e.Standard = true // as in Confluent's proxy
 		found.encoder = e
 	}
 	c.schemas[*s] = found

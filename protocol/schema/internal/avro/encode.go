@@ -20,12 +20,15 @@ var jsonKinds = [...]jsontree.Kind{
 }
 
 // Encode converts JSON to a payload. It accepts what Decode returns, and unions with or without their branch's name.
-func (s *Schema) Encode(_ []int, text []byte) ([]byte, error) {
+func (s *Schema) Encode(_ []int, text []byte) ([]byte, error) { return s.EncodeJSON(text, false) }
+
+// EncodeJSON is Encode. With standard, an optional value is first read as in Avro's specification, wrapped in its branch.
+func (s *Schema) EncodeJSON(text []byte, standard bool) ([]byte, error) {
 	v, err := jsontree.ParseExact(text)
 	if err != nil {
 		return nil, verdict.Errorf("%v", err)
 	}
-	e := encoder{out: []byte{}, Work: limit.Work{Steps: limit.Size + 16*len(text)}}
+	e := encoder{out: []byte{}, standard: standard, Work: limit.Work{Steps: limit.Size + 16*len(text)}}
 	failure := e.value(s.root, v)
 	if e.Exhausted() {
 		return nil, verdict.Errorf("too complex to encode; name the branches of unions, and give values instead of defaults")
@@ -46,6 +49,7 @@ func (s *Schema) Encode(_ []int, text []byte) ([]byte, error) {
 type encoder struct {
 	limit.Work
 	out       []byte
+	standard  bool // an object with the name of a union's branch is that branch
 	inDefault bool // defaults have decimals as bytes, and never name a union's branch
 }
 
@@ -262,9 +266,13 @@ func (e *encoder) union(n *node, v *jsontree.Value) (err *verdict.PayloadError) 
 	if v.Kind == jsontree.Object && len(v.Items) == 1 && !e.inDefault {
 		named, wrapped = n.index[v.Items[0].Name]
 	}
-	if wrapped && !n.optional() {
-		fits(named, v.Items[0])
-		return err
+	var wrappedErr *verdict.PayloadError
+	if wrapped && (e.standard || !n.optional()) {
+		done := fits(named, v.Items[0])
+		if done || !n.optional() {
+			return err
+		}
+		wrappedErr = err // it may still be the bare value
 	}
 	for _, rounding := range []kind{kindNull, kindDouble, kindFloat} { // exact types first
 		for i, b := range n.branches {
@@ -276,6 +284,9 @@ func (e *encoder) union(n *node, v *jsontree.Value) (err *verdict.PayloadError) 
 				return err
 			}
 		}
+	}
+	if wrappedErr != nil {
+		return wrappedErr
 	}
 	if wrapped {
 		fits(named, v.Items[0])
