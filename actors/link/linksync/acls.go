@@ -149,7 +149,8 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 		case p.owns(id), adopts && there && a.Resource != acl.Cluster:
 			p.own(id)
 		default:
-			shared := a.Resource == acl.Cluster && a.Permission == acl.Allow && p.owns(sharedMark(a))
+			clusterGrant := a.Resource == acl.Cluster && a.Permission == acl.Allow
+			shared := clusterGrant && ((x.reversed && there) || p.owns(sharedMark(a)))
 			if shared {
 				p.own(sharedMark(a))
 			}
@@ -179,7 +180,7 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 			create = append(create, a)
 		}
 	}
-	if x.reversed && len(withheld) > 0 && x.opensCluster() {
+	if x.reversed && len(lockouts) > 0 && x.opensCluster() {
 		unrevoked = append(unrevoked, "allow.everyone.if.no.acl.found, with no ACL for the cluster here")
 	}
 	x.noteGroups(p)

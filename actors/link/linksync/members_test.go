@@ -159,11 +159,23 @@ func TestRevokedClusterGrantOfAnOldPrimaryIsStale(t *testing.T) {
 	}
 }
 
-func TestOpenOldPrimaryReportsTheSourcesDeny(t *testing.T) {
+func TestOldPrimaryRemembersASharedClusterGrant(t *testing.T) {
+	grant := rule(acl.Allow, "bob", acl.Alter, acl.ClusterName)
+	x := plannerOfBob(nil, grant)
+	x.reversed = true
+	x.link.Copied = slices.Sorted(slices.Values(x.plan([]acl.ACL{grant}).claims))
+	if p := x.plan(nil); !hasItem(p, checklist.StaleACLs) {
+		t.Errorf("items %v", p.Items)
+	}
+}
+
+func TestOpenOldPrimaryReportsTheSourcesClusterACLs(t *testing.T) {
 	x := plannerOfBob(nil)
 	x.reversed, x.policy.AllowIfNoACL = true, true
-	if p := x.plan([]acl.ACL{rule(acl.Deny, "eve", acl.All, acl.ClusterName)}); !hasItem(p, checklist.ClusterDenials) {
-		t.Errorf("items %v", p.Items)
+	for _, permission := range []acl.Permission{acl.Allow, acl.Deny} {
+		if p := x.plan([]acl.ACL{rule(permission, "eve", acl.All, acl.ClusterName)}); !hasItem(p, checklist.ClusterDenials) {
+			t.Errorf("%v: items %v", permission, p.Items)
+		}
 	}
 }
 

@@ -51,7 +51,7 @@ func TestPlanACLs(t *testing.T) {
 		"lockout by first":    {open: true, source: acls{theirAdmin}},
 		"replaced admin":      {open: true, copied: acls{admin}, source: acls{theirAdmin}, create: acls{theirAdmin}, remove: acls{admin}},
 		"unknown operation":   {source: acls{rule(acl.Allow, "app", 99, "mirror")}},
-		"former primary":      {reversed: true, own: acls{admin, deny, read("mirror")}, source: acls{admin, deny}, adopted: 1},
+		"former primary":      {reversed: true, own: acls{admin, deny, read("mirror")}, source: acls{admin, deny}, adopted: 2},
 	} {
 		link := &cluster.ClusterLink{Name: "l", Topics: "mirror|local|promoted|future|deleted", Excluded: []cluster.ExcludedTopic{{Name: "deleted"}}}
 		for _, a := range c.copied {

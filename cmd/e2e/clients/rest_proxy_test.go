@@ -305,6 +305,7 @@ func TestRESTProxy(t *testing.T) {
 			c.post(v3("g")+":batch", kind, "{}", "415 ")
 		}
 		c.with("Origin", "https://example.com").post("/topics/g", restJSON, restOne, "403 ")
+		e2e.Coordinator(t, cli.Client(), "g") // creates the internal topic
 		c.post("/topics/__consumer_offsets", restJSON, restOne, "refused")
 		c.post("/topics/g", restJSON, `{"records":[{}`+strings.Repeat(",{}", 50_000)+"]}", "413 ")
 		var bomb bytes.Buffer

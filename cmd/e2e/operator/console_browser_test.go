@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -57,6 +58,13 @@ func openBrowser(t *testing.T) *browser {
 			}
 			if e.Entry.Level == "error" && e.Entry.Source != "network" { // a refused request is no fault of the page
 				t.Errorf("browser error: %s", e.Entry.Text)
+			}
+			if e.Entry.Level == "error" && strings.Contains(e.Entry.URL, "/assets/") {
+				t.Logf("cannot load %s: %s", e.Entry.URL, e.Entry.Text)
+				// Chromium aborts its requests when another test adds or removes a network interface.
+				if strings.Contains(e.Entry.Text, "ERR_NETWORK_CHANGED") {
+					watchers.Go(func() { _ = chromedp.Do(ctx, chromedp.Reload()) })
+				}
 			}
 		}
 	})
