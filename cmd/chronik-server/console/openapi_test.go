@@ -135,10 +135,16 @@ func (d *document) schemaOf(t reflect.Type) *schema {
 	if strings.Contains(t.Name(), "[") {
 		return s
 	}
-	name := cmp.Or(releasedNames[t.Name()], strings.ToUpper(t.Name()[:1])+t.Name()[1:])
+	name := cmp.Or(distinctNames[t.String()], releasedNames[t.Name()], strings.ToUpper(t.Name()[:1])+t.Name()[1:])
+	if other := d.Components.Schemas[name]; other != nil && !reflect.DeepEqual(other, s) {
+		panic("BUG: two types have the schema name " + name + "; add " + t.String() + " to distinctNames")
+	}
 	d.Components.Schemas[name] = s
 	return &schema{Ref: refPrefix + name}
 }
+
+// distinctNames has the schemas' names of types whose Go name another package uses too.
+var distinctNames = map[string]string{"acl.Member": "UserGroupMember"}
 
 // releasedNames keeps the schemas' names when Go types are renamed, since generated clients name their types after them.
 var releasedNames = map[string]string{"AutopilotAction": "Action", "BlockedMoves": "Blocked", "PartitionMove": "Move"}
