@@ -111,18 +111,7 @@ type aclPlanner struct {
 
 func (x *aclPlanner) plan(source []acl.ACL) *plan {
 	x.source = (*acl.Set)(nil).With(source...)
-	for _, name := range slices.Sorted(maps.Keys(x.image.Topics)) {
-		m := x.image.Topics[name].Mirror
-		linked := m != nil && m.Link == x.link.Name
-		if linked && m.ReadOnly() {
-			x.copying = append(x.copying, name)
-			continue
-		}
-		x.others = append(x.others, name)
-		if linked || m != nil && m.Cluster == x.link.SourceID && !m.ReadOnly() { // also by an earlier link
-			x.promoted = append(x.promoted, name)
-		}
-	}
+	x.sortTopics()
 	p, have := newPlan(aclItem, x.link.Copied), x.image.Rules().ACLs
 	members := x.planMembers(p)
 	x.source = x.source.With(x.memberDenials(p, members.absent)...)
@@ -130,10 +119,8 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 	var create, remove, withheld []acl.ACL
 	var onlyHere, stale, denials, grants, lockouts, unrevoked []string
 	locksOut := x.locksOut(slices.DeleteFunc(slices.Clone(have.All()), func(a acl.ACL) bool { return p.owns(fingerprint(a)) }))
-	for _, a := range x.source.All() {
-		if locksOut && a.Resource == acl.Cluster && a.Permission == acl.Deny && !have.Has(a) {
-			withheld = append(withheld, a)
-		}
+	if locksOut {
+		withheld = slices.DeleteFunc(onCluster(x.source.All()), func(a acl.ACL) bool { return a.Permission != acl.Deny || have.Has(a) })
 	}
 	for _, a := range have.All() {
 		id, there := fingerprint(a), x.source.Has(a)
@@ -199,6 +186,22 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 	}
 	x.addCommands(p, create, remove, members.changes)
 	return p
+}
+
+// sortTopics fills copying, promoted and others.
+func (x *aclPlanner) sortTopics() {
+	for _, name := range slices.Sorted(maps.Keys(x.image.Topics)) {
+		m := x.image.Topics[name].Mirror
+		linked := m != nil && m.Link == x.link.Name
+		if linked && m.ReadOnly() {
+			x.copying = append(x.copying, name)
+			continue
+		}
+		x.others = append(x.others, name)
+		if linked || m != nil && m.Cluster == x.link.SourceID && !m.ReadOnly() { // also by an earlier link
+			x.promoted = append(x.promoted, name)
+		}
+	}
 }
 
 // follows reports whether an ACL is the source's to decide. Those of local and promoted topics are not.
