@@ -72,8 +72,8 @@ var (
 	Denials = Kind{Name: "denials", Needs: Name, Problem: "unsupported ACLs that deny access",
 		Advice: remedy.Advise("replace them at the source")}
 	ClusterDenials = Kind{Name: "cluster-denials", Needs: Name,
-		Problem: "cluster grants that the source restricts with a Deny that was not copied",
-		Advice:  remedy.Advise("add the source's Denies for the cluster here, unless they would lock you out")}
+		Problem: "access to the cluster is wider here than at the source, whose cluster ACLs were not copied",
+		Advice:  remedy.Advise("add the ACLs that cluster-acls lists, unless they would lock you out; grant yourself Alter on the cluster first")}
 	UserGroups = Kind{Name: "user-groups", Needs: Name,
 		Problem: "ACLs for groups of users apply to other users here than at the source"}
 	HeldMembers = Kind{Name: "held-members", Needs: Name,

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"sort"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -13,8 +12,8 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/link/checklist"
 	"chronik/actors/link/kafkaclient"
-	"chronik/actors/message"
 	"chronik/protocol/acl"
+	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
 )
 
@@ -22,7 +21,7 @@ type aclSync struct{ *scope }
 
 func (s aclSync) pass(done func(Result)) {
 	before := s.image()
-	s.readAccess(func(source []acl.ACL, groups admincall.UserGroups, err error) {
+	s.readAccess(func(source sourceAccess, err error) {
 		link, access := s.current(), s.Node.Config().Access
 		switch {
 		case link == nil || link.Passive:
@@ -40,10 +39,64 @@ func (s aclSync) pass(done func(Result)) {
 			done(Result{Err: err})
 		default:
 			x := aclPlanner{before: before, image: s.image(), link: link, policy: access.Policy, enforced: access.Authorize,
-				reversed: s.reversed(), groups: groups, readsClaims: s.image().HasClaimSetting(&access)}
-			x.plan(source).apply(s.scope, done)
+				reversed: s.reversed(), groups: source.groups, sourceCopied: source.copied, readsClaims: s.image().HasClaimSetting(&access)}
+			x.plan(source.acls).apply(s.scope, done)
 		}
 	})
+}
+
+// sourceAccess is what a pass reads from the source. One pass copies ACLs and members, since a Deny for a group does
+// nothing without its members.
+type sourceAccess struct {
+	acls   []acl.ACL
+	groups admincall.UserGroups
+	copied Copied // what the source copied from this cluster before its promotion; only read if needed
+}
+
+func (s aclSync) readAccess(done func(sourceAccess, error)) {
+	ReadACLs(s.Client, kmsg.ACLResourceTypeAny, func(acls []acl.ACL, err error) {
+		source := sourceAccess{acls: acls}
+		if err != nil || !s.Link.Chronik {
+			done(source, err)
+			return
+		}
+		s.readMembers(func(groups admincall.UserGroups, err error) {
+			source.groups = groups
+			if err != nil || !s.reversed() || !hasSurplusClusterGrant(s.image(), acls) {
+				done(source, err)
+				return
+			}
+			s.readCopied(func(copied Copied, err error) {
+				source.copied = copied
+				done(source, err)
+			})
+		})
+	})
+}
+
+func (s aclSync) readMembers(done func(admincall.UserGroups, error)) {
+	kafkaclient.Call(s.Client, kafkaclient.Any, admincall.ListMembers, extension.None{}, func(groups admincall.UserGroups, err error) {
+		done(groups, optionalCallError(err))
+	})
+}
+
+func (s aclSync) readCopied(done func(Copied, error)) {
+	req := admincall.LinkRolesRequest{ClusterID: s.image().ClusterID, Copied: true}
+	kafkaclient.Call(s.Client, kafkaclient.Any, admincall.LinkRoles, req, func(roles admincall.LinkRolesResponse, err error) {
+		slices.Sort(roles.Copied) // it may be from several links
+		done(roles.Copied, optionalCallError(err))
+	})
+}
+
+// optionalCallError translates the error of a call that needs Describe on the cluster, and that older sources lack.
+func optionalCallError(err error) error {
+	switch {
+	case unsupported(err):
+		return nil
+	case kafkaclient.RefusedWith(err, kerror.ClusterAuthorizationFailed):
+		return kafkaclient.Refusal(int16(kerror.ClusterAuthorizationFailed), "Describe", "the cluster")
+	}
+	return err
 }
 
 // ErrNoAuthorizer is the answer of a source without ACLs.
@@ -102,90 +155,120 @@ type aclPlanner struct {
 	enforced      bool
 	reversed      bool
 	groups        admincall.UserGroups // the source's
-	readsClaims   bool                 // this cluster does
+	sourceCopied  Copied               // see sourceAccess.copied
+	readsClaims   bool                 // this cluster takes groups from tokens
 
 	source            *acl.Set
 	copying, promoted []string // the link's topics, sorted
 	others            []string // all topics but those in copying, sorted
 }
 
+// aclDiff is what a pass changes and reports. The strings are the details of checklist items.
+type aclDiff struct {
+	create, remove []acl.ACL
+
+	onlyHere, stale               []string // local ACLs that the source lacks; it may have revoked the stale ones
+	invalidGrants, invalidDenials []string // the source's ACLs that Chronik does not support
+	withheld                      []string // the source's cluster ACLs that are not copied
+	unrestricted                  []string // cluster access that only the source restricts
+}
+
+// storedACL is an ACL of this cluster, with its fingerprint.
+type storedACL struct {
+	acl.ACL
+	id uint64
+}
+
 func (x *aclPlanner) plan(source []acl.ACL) *plan {
 	x.source = (*acl.Set)(nil).With(source...)
 	x.sortTopics()
 	p, have := newPlan(aclItem, x.link.Copied), x.image.Rules().ACLs
-	members := x.planMembers(p)
-	x.source = x.source.With(x.memberDenials(p, members.absent)...)
-	adopts := x.reversed || x.link.Uncertain
-	var create, remove, withheld []acl.ACL
-	var onlyHere, stale, denials, grants, lockouts, unrevoked []string
-	locksOut := x.locksOut(slices.DeleteFunc(slices.Clone(have.All()), func(a acl.ACL) bool { return p.owns(fingerprint(a)) }))
-	if locksOut {
-		withheld = slices.DeleteFunc(onCluster(x.source.All()), func(a acl.ACL) bool { return a.Permission != acl.Deny || have.Has(a) })
-	}
+	var stored []storedACL
+	var local []acl.ACL // those that the link does not own
 	for _, a := range have.All() {
-		id, there := fingerprint(a), x.source.Has(a)
-		limits := x.denialsLimiting(a, withheld)
-		revoked := !there && x.follows(a)
-		withdrawn := p.owns(id) && (revoked || x.mustWithdraw(a, limits))
-		if len(limits) > 0 && !withdrawn && (there || x.reversed) {
-			unrevoked = append(unrevoked, a.String())
-		}
-		switch {
-		case withdrawn:
-			remove = append(remove, a)
-		case p.owns(id), adopts && there && a.Resource != acl.Cluster:
-			p.own(id)
-		default:
-			clusterGrant := a.Resource == acl.Cluster && a.Permission == acl.Allow
-			shared := clusterGrant && ((x.reversed && there) || p.owns(sharedMark(a)))
-			if shared {
-				p.own(sharedMark(a))
-			}
-			switch {
-			case there || !x.follows(a):
-			case x.link.Uncertain || shared:
-				stale = append(stale, a.String())
-			case x.reversed || a.Resource != acl.Cluster:
-				onlyHere = append(onlyHere, a.String())
-			}
+		id := fingerprint(a)
+		stored = append(stored, storedACL{a, id})
+		if !p.owns(id) {
+			local = append(local, a)
 		}
 	}
+	members := x.planMembers(p, local)
+	x.source = x.source.With(x.memberDenials(p, members.absent)...)
+
+	var diff aclDiff
+	clusterRules := newClusterACLs(x, local)
+	for _, a := range stored {
+		if a.Resource == acl.Cluster {
+			clusterRules.planStored(p, &diff, a)
+		} else {
+			x.planStored(p, &diff, a)
+		}
+	}
+	x.planMissing(p, &diff, clusterRules.withholds)
+	clusterRules.noteOpen(&diff)
+	x.report(p, &diff, members)
+	accessChange{have: have, create: diff.create, remove: diff.remove, members: members.changes,
+		allowIfNoACL: x.policy.AllowIfNoACL}.addTo(p)
+	return p
+}
+
+// claimsEqual reports whether the link claims the ACLs and members that both clusters have, whoever created them.
+func (x *aclPlanner) claimsEqual() bool { return x.reversed || x.link.Uncertain }
+
+// planStored keeps, deletes or reports an ACL for any resource but the cluster.
+func (x *aclPlanner) planStored(p *plan, diff *aclDiff, a storedACL) {
+	owned, atSource := p.owns(a.id), x.source.Has(a.ACL)
+	surplus := !atSource && x.follows(a.ACL)
+	switch {
+	case owned && surplus:
+		diff.remove = append(diff.remove, a.ACL)
+	case owned, atSource && x.claimsEqual():
+		p.own(a.id)
+	case surplus && x.link.Uncertain:
+		diff.stale = append(diff.stale, a.String())
+	case surplus:
+		diff.onlyHere = append(diff.onlyHere, a.String())
+	}
+}
+
+// planMissing creates or reports the source's ACLs that this cluster lacks.
+func (x *aclPlanner) planMissing(p *plan, diff *aclDiff, withholdClusterACLs bool) {
+	have := x.image.Rules().ACLs
 	for _, a := range x.source.All() {
 		switch {
 		case have.Has(a):
 			p.Copied++
 		case !x.follows(a) || x.ownFence(a):
 		case a.Validate() != nil && a.Permission == acl.Allow:
-			grants = append(grants, a.String())
+			diff.invalidGrants = append(diff.invalidGrants, a.String())
 		case a.Validate() != nil:
-			denials = append(denials, a.String())
-		case a.Resource == acl.Cluster && locksOut:
-			lockouts = append(lockouts, a.String())
+			diff.invalidDenials = append(diff.invalidDenials, a.String())
+		case a.Resource == acl.Cluster && withholdClusterACLs:
+			diff.withheld = append(diff.withheld, a.String())
 		default:
 			p.Copied++
 			p.own(fingerprint(a))
-			create = append(create, a)
+			diff.create = append(diff.create, a)
 		}
 	}
-	if x.reversed && len(lockouts) > 0 && x.opensCluster() {
-		unrevoked = append(unrevoked, "allow.everyone.if.no.acl.found, with no ACL for the cluster here")
-	}
+}
+
+// report adds the checklist items of a pass.
+func (x *aclPlanner) report(p *plan, diff *aclDiff, members memberPlan) {
 	x.noteGroups(p)
-	p.Items.AddIfAny(checklist.Denials, denials)
-	p.Items.AddIfAny(checklist.ClusterDenials, unrevoked)
+	p.Items.AddIfAny(checklist.Denials, diff.invalidDenials)
+	p.Items.AddIfAny(checklist.ClusterDenials, diff.unrestricted)
 	p.Items.AddIfAny(checklist.HeldMembers, members.held)
-	p.Items.AddIfAny(checklist.StaleACLs, append(stale, members.stale...))
+	p.Items.AddIfAny(checklist.StaleACLs, slices.Concat(diff.stale, members.stale))
 	p.Items = enforcing(p.Items, x.enforced)
-	p.Items.AddIfAny(checklist.Grants, grants)
-	p.Items.AddIfAny(checklist.ClusterACLs, lockouts)
-	p.Items.AddIfAny(checklist.LocalACLs, append(onlyHere, members.onlyHere...))
+	p.Items.AddIfAny(checklist.Grants, diff.invalidGrants)
+	p.Items.AddIfAny(checklist.ClusterACLs, diff.withheld)
+	p.Items.AddIfAny(checklist.LocalACLs, slices.Concat(diff.onlyHere, members.onlyHere))
 	if x.enforced {
-		x.noteAccess(p, have.With(create...))
+		x.noteAccess(p, x.image.Rules().ACLs.With(diff.create...))
 	} else {
 		p.Items.Add(checklist.OpenTarget.Item())
 	}
-	x.addCommands(p, create, remove, members.changes)
-	return p
 }
 
 // sortTopics fills copying, promoted and others.
@@ -253,118 +336,5 @@ func (x *aclPlanner) noteAccess(p *plan, result *acl.Set) {
 		p.Items.AddIfAny(checklist.OpenMirrors, uncovered)
 	} else {
 		p.Items.AddIfAny(checklist.ClosedMirrors, uncovered)
-	}
-}
-
-// locksOut reports whether the source's cluster ACLs would take Alter from someone who has it by this cluster's own.
-// They are then left out together, since a grant without its denials would allow more than at the source.
-func (x *aclPlanner) locksOut(own []acl.ACL) bool {
-	if x.opensCluster() {
-		return true
-	}
-	own = onCluster(own)
-	for _, deny := range onCluster(x.source.All()) {
-		if deny.Permission != acl.Deny || !alters(deny) || slices.Contains(own, deny) {
-			continue
-		}
-		if slices.ContainsFunc(own, func(grant acl.ACL) bool {
-			return grant.Permission == acl.Allow && alters(grant) && !x.policy.Super(grant.Principal) &&
-				(x.mayInclude(deny.Principal, grant.Principal) || x.mayInclude(grant.Principal, deny.Principal))
-		}) {
-			return true
-		}
-	}
-	return false
-}
-
-// opensCluster reports whether everyone may alter this cluster, because no ACL names it.
-func (x *aclPlanner) opensCluster() bool {
-	return x.policy.AllowIfNoACL && len(onCluster(x.image.Rules().ACLs.All())) == 0
-}
-
-func onCluster(acls []acl.ACL) []acl.ACL {
-	return slices.DeleteFunc(slices.Clone(acls), func(a acl.ACL) bool { return a.Resource != acl.Cluster })
-}
-
-// denialsLimiting returns those of some cluster Denies that may take away what an ACL allows.
-func (x *aclPlanner) denialsLimiting(grant acl.ACL, denials []acl.ACL) (limits []acl.ACL) {
-	if grant.Resource != acl.Cluster || grant.Permission != acl.Allow {
-		return nil
-	}
-	for _, deny := range denials {
-		sameOperation := deny.Operation == grant.Operation || deny.Operation == acl.All || grant.Operation == acl.All
-		if sameOperation && (x.mayInclude(deny.Principal, grant.Principal) || x.mayInclude(grant.Principal, deny.Principal)) {
-			limits = append(limits, deny)
-		}
-	}
-	return limits
-}
-
-// mustWithdraw reports whether a copied grant is deleted. It is if, through a group, some user has both the grant and
-// one of the Denies, for all hosts. A token may have any groups. Other limited grants are only reported.
-func (x *aclPlanner) mustWithdraw(grant acl.ACL, limits []acl.ACL) bool {
-	limits = slices.DeleteFunc(slices.Clone(limits), func(deny acl.ACL) bool { return deny.Host != acl.Wildcard })
-	if len(limits) == 0 {
-		return false
-	}
-	namesGroup := func(a acl.ACL) bool { return acl.IsGroup(a.Principal) }
-	if x.groups.FromTokens && (namesGroup(grant) || slices.ContainsFunc(limits, namesGroup)) {
-		return true
-	}
-	groups := map[string][]string{} // principals, by user
-	for _, m := range x.groups.Members {
-		user := acl.UserPrefix + m.User
-		groups[user] = append(groups[user], acl.GroupPrefix+m.Group)
-	}
-	for user, stored := range groups {
-		slices.Sort(stored)
-		member := acl.Groups{Stored: stored}
-		names := func(a acl.ACL) bool { return member.Names(&a, user) }
-		if names(grant) && slices.ContainsFunc(limits, names) {
-			return true
-		}
-	}
-	return false
-}
-
-// mayInclude reports whether a principal may stand for some of the users of another. Members can change at any time.
-func (x *aclPlanner) mayInclude(principal, other string) bool {
-	hasGroups := x.readsClaims || x.groups.FromTokens || len(x.groups.Members)+len(x.image.Rules().Members) > 0
-	return principal == other || principal == acl.Everyone || hasGroups && acl.IsGroup(principal)
-}
-
-// addCommands creates denials first, and deletes them last. Members change after grants are deleted and before grants
-// are created, so that nobody gets a right that the source never gave.
-func (x *aclPlanner) addCommands(p *plan, create, remove []acl.ACL, members []message.MemberChange) {
-	denyFirst := func(a, b acl.ACL) int { return int(a.Permission - b.Permission) }
-	slices.SortStableFunc(create, denyFirst)
-	slices.SortStableFunc(remove, denyFirst)
-	slices.Reverse(remove)
-	creation := func(acls []acl.ACL) message.AlterACLs { return message.AlterACLs{Create: acls} }
-	deletion := func(acls []acl.ACL) (c message.AlterACLs) {
-		for _, a := range acls {
-			c.Delete = append(c.Delete, acl.Filter{Resource: a.Resource, Pattern: a.Pattern, Name: &a.Name, Principal: &a.Principal,
-				Host: &a.Host, Operation: a.Operation, Permission: a.Permission})
-		}
-		return c
-	}
-	if len(members) > 0 {
-		denials := sort.Search(len(create), func(i int) bool { return create[i].Permission == acl.Allow })
-		addCommands(p, message.CmdAlterACLs, create[:denials], creation)
-		create = create[denials:]
-		if !x.policy.AllowIfNoACL { // or else a resource would be open between its old grants and its new ones
-			grants := sort.Search(len(remove), func(i int) bool { return remove[i].Permission == acl.Deny })
-			addCommands(p, message.CmdAlterACLs, remove[:grants], deletion)
-			remove = remove[grants:]
-		}
-		addCommands(p, message.CmdAlterMembers, members, func(changes []message.MemberChange) message.AlterMembers {
-			return message.AlterMembers{Changes: changes}
-		})
-	}
-	rest := len(p.commands)
-	addCommands(p, message.CmdAlterACLs, create, creation)
-	addCommands(p, message.CmdAlterACLs, remove, deletion)
-	for i := rest; i < len(p.commands); i++ {
-		p.commands[i].widens = len(members) > 0 && !x.policy.AllowIfNoACL
 	}
 }

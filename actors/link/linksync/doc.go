@@ -17,12 +17,15 @@
 //     conflict is reported. The subjects of writable topics only get new versions.
 //  6. All that a Syncer holds in memory is a cache.
 //  7. Whatever a pass leaves out is an item of package checklist.
+//  8. An interrupted pass allows only requests that were allowed before it, or would be after it.
 //
 // # Where to change what
 //
 //	offsets.go, offsets_source.go   a pass over the source's groups; its requests
 //	offsets_store.go                writing offsets on a coordinator's node
 //	acls.go, users.go, plan.go      what to change in the metadata; applying that
+//	cluster_acls.go, inherit.go     the ACLs for the cluster resource; what an old primary claims
+//	access_change.go                the order in which ACLs and members change
 //	members.go                      the members of groups of users, as part of the ACLs
 //	kafka_users.go                  what Kafka does not let a link copy
 //	group_configs.go                the same for the configs of groups

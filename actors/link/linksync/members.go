@@ -6,38 +6,12 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/link/checklist"
-	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
-	"chronik/protocol/extension"
-	"chronik/protocol/kerror"
 )
-
-// readAccess returns the source's ACLs and the members of its groups. One pass copies both, since a Deny for a group
-// does nothing without its members.
-func (s aclSync) readAccess(done func([]acl.ACL, admincall.UserGroups, error)) {
-	ReadACLs(s.Client, kmsg.ACLResourceTypeAny, func(acls []acl.ACL, err error) {
-		if err != nil || !s.Link.Chronik {
-			done(acls, admincall.UserGroups{}, err)
-			return
-		}
-		kafkaclient.Call(s.Client, kafkaclient.Any, admincall.ListMembers, extension.None{}, func(groups admincall.UserGroups, err error) {
-			switch {
-			case unsupported(err):
-				err = nil
-			case kafkaclient.RefusedWith(err, kerror.ClusterAuthorizationFailed):
-				err = kafkaclient.Refusal(int16(kerror.ClusterAuthorizationFailed), "Describe", "the cluster")
-			}
-			done(acls, groups, err)
-		})
-	})
-}
 
 // memberPlan is the part of an ACL pass that is about members.
 type memberPlan struct {
@@ -78,8 +52,8 @@ func (x *aclPlanner) memberDenials(p *plan, absent map[string][]string) (denials
 	return denials
 }
 
-func (x *aclPlanner) planMembers(p *plan) (out memberPlan) {
-	own := slices.DeleteFunc(slices.Clone(x.image.Rules().ACLs.All()), func(a acl.ACL) bool { return p.owns(fingerprint(a)) })
+// planMembers decides which members to add and remove. own has the ACLs that do not belong to the link.
+func (x *aclPlanner) planMembers(p *plan, own []acl.ACL) (out memberPlan) {
 	source := map[acl.Member]bool{}
 	for _, m := range x.groups.Members {
 		source[m] = true
@@ -92,13 +66,13 @@ func (x *aclPlanner) planMembers(p *plan) (out memberPlan) {
 	admins, barred := alterers(own, acl.Allow), alterers(own, acl.Deny)
 	// local has the groups with rights that only this cluster gives. The source's group of that name may be unrelated.
 	local := map[string]bool{}
-	localACLs := slices.DeleteFunc(own, x.source.Has)
+	localACLs := slices.DeleteFunc(slices.Clone(own), x.source.Has)
 	for _, a := range localACLs {
 		if a.Permission == acl.Allow {
 			local[a.Principal] = true
 		}
 	}
-	localAdmins, adopts := alterers(localACLs, acl.Allow), x.reversed || x.link.Uncertain
+	localAdmins, adopts := alterers(localACLs, acl.Allow), x.claimsEqual()
 	for _, m := range have.List() {
 		id := fingerprint(m)
 		_, used := slices.BinarySearch(named, acl.GroupPrefix+m.Group)

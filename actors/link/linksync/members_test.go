@@ -292,7 +292,8 @@ func TestOldPrimaryFollowsMembersWhoAdminister(t *testing.T) {
 
 func TestMembersChangeBetweenGrants(t *testing.T) {
 	old := []acl.ACL{groupRule(acl.Allow, "ops", acl.Read, "*"), groupRule(acl.Deny, "x", acl.Read, "*")}
-	for open, want := range map[bool]string{false: "DENY -ALLOW +bob ALLOW -DENY", true: "DENY +bob ALLOW -ALLOW -DENY"} {
+	const want = "DENY -ALLOW +bob ALLOW -DENY"
+	for _, open := range []bool{false, true} {
 		x := plannerOfBob(nil, old...)
 		x.policy.AllowIfNoACL = open
 		for _, a := range old {
@@ -315,5 +316,33 @@ func TestClaimsAreCompared(t *testing.T) {
 		if p := x.plan([]acl.ACL{groupRule(acl.Deny, "ops", acl.Read, "*")}); hasItem(p, checklist.UserGroups) != differs {
 			t.Errorf("%q at the source: %v", claim, p.Items)
 		}
+	}
+}
+
+func TestUserChangesGroupsInOneCommand(t *testing.T) {
+	var change accessChange
+	add := func(group, user string, remove bool) {
+		change.members = append(change.members, message.MemberChange{Member: acl.Member{Group: group, User: user}, Remove: remove})
+	}
+	add("old", "leaver", true)
+	for _, group := range []string{"old", "new"} {
+		for i := range changesPerCommand {
+			add(group, fmt.Sprint(i), group == "old")
+		}
+	}
+	p := newPlan(aclItem, nil)
+	change.addTo(p)
+	commandOf, total := map[string]int{}, 0
+	for i, c := range p.commands {
+		for _, m := range c.body.(message.AlterMembers).Changes {
+			if first, seen := commandOf[m.User]; seen && first != i {
+				t.Fatalf("user %s is in no group between commands %d and %d", m.User, first, i)
+			}
+			commandOf[m.User] = i
+		}
+		total += c.changes
+	}
+	if total != len(change.members) || len(p.commands) != 3 {
+		t.Errorf("%d changes in %d commands", total, len(p.commands))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"chronik/actors/access/audit"
 	"chronik/actors/access/gate"
 	"chronik/actors/ask"
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
 	"chronik/protocol/must"
@@ -89,21 +90,26 @@ func addCommands[T, Body any](p *plan, kind message.CommandKind, changes []T, bo
 	}
 }
 
-// apply claims first and releases last, so that a crash leaves nothing that the link would not remove.
-func (p *plan) apply(s *scope, done func(Result)) {
-	if s.dryRun {
-		done(p.Result)
-		return
-	}
+// withClaims returns all commands of the plan. It claims first and releases last, so that a crash leaves nothing that
+// the link would not remove.
+func (p *plan) withClaims(l *cluster.ClusterLink) []command {
 	alter := func(claim, release []uint64) []command {
 		if len(claim)+len(release) == 0 {
 			return nil
 		}
 		return []command{{kind: message.CmdAlterLink,
-			body: message.AlterLink{Name: s.Link.Name, SourceID: s.Link.SourceID, Claim: claim, Release: release}}}
+			body: message.AlterLink{Name: l.Name, SourceID: l.SourceID, Claim: claim, Release: release}}}
 	}
-	commands := slices.Concat(alter(p.claims, nil), p.commands, alter(nil, p.releases()))
-	forEach(commands, 1, func(c command, next func(error)) {
+	return slices.Concat(alter(p.claims, nil), p.commands, alter(nil, p.releases()))
+}
+
+// apply proposes the commands one at a time.
+func (p *plan) apply(s *scope, done func(Result)) {
+	if s.dryRun {
+		done(p.Result)
+		return
+	}
+	forEach(p.withClaims(s.Link), 1, func(c command, next func(error)) {
 		if !s.active() {
 			next(errInactive)
 			return

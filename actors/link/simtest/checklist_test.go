@@ -218,6 +218,26 @@ func TestRevocationsOfAForgottenLinkStopAPromotion(t *testing.T) {
 	b.wantPromoted(b.switchover())
 }
 
+func TestClusterGrantRevokedBeforeAnUpgradeStopsTheWayBack(t *testing.T) {
+	a, b := newSites(t, 1, withACLs)
+	for _, s := range []*site{a, b} {
+		s.addACL(acl.Allow, "ANONYMOUS", acl.All, acl.Cluster, acl.ClusterName)
+	}
+	grant := a.addACL(acl.Allow, "ann", acl.Alter, acl.Cluster, acl.ClusterName)
+	b.link()
+	b.await("the grant", func() bool { return b.image().Rules().ACLs.Has(grant) })
+	b.wantPromoted(b.switchover())
+	a.awaitCopy("t")
+	a.addACL(acl.Allow, "own", acl.Alter, acl.Cluster, acl.ClusterName)
+	b.removeACLs("ann")
+	// A link of Chronik 0.4.0 has no entries for an old primary's cluster ACLs.
+	l := a.image().Links["l"]
+	a.command(message.CmdAlterLink, message.AlterLink{Name: "l", SourceID: l.SourceID, Release: l.Copied})
+	a.wantStopped(a.switchover(), "stale-acls")
+	a.removeACLs("ann")
+	a.wantPromoted(a.switchover())
+}
+
 func TestNewLinkLeavesTheACLsOfAFinishedMove(t *testing.T) {
 	a, b := newSites(t, 1, withACLs)
 	inUse := a.addACL(acl.Allow, "app", acl.Read, acl.Group, "app")
