@@ -215,6 +215,39 @@ func TestResendLosesAndInventsNoRecord(t *testing.T) {
 	s.ok(toRetry, "1 record sent")
 }
 
+func TestResendNoticesARecreatedTopic(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	s := linkSide{t, startNode(t)}
+	s.ok("topic create orders retry")
+	s.ok("group setup-retries jobs --no-copy")
+	s.ok("group config set jobs share.auto.offset.reset=earliest")
+	s.writeRecords(order("failed"))
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	member := s.client(kgo.ConsumeTopics("orders"), kgo.ShareGroup("jobs"))
+	var got []*kgo.Record
+	for len(got) == 0 {
+		got = member.PollFetches(ctx).Records()
+		s.must(ctx.Err())
+	}
+	got[0].Ack(kgo.AckReject)
+	s.must(member.FlushAcks(ctx))
+	member.Close()
+	s.await("group dead-letters jobs", "has 1 dead letter")
+	const toRetry = resendOrders + " --to retry"
+	s.ok(toRetry+" --dry-run -o json", `"send": 1`, `"unverified": 0`)
+
+	s.ok("topic delete orders --yes")
+	s.ok("topic create orders")
+	s.writeRecords(order("unrelated"))
+	s.fails(toRetry+" --use-copies", "0 records to send", "earlier topic of this name")
+	s.warnings(toRetry+" --ignore-topic-id --dry-run", "cannot be verified")
+
+	// A letter of Kafka or of an earlier release has no id. The first letter is no duplicate of it.
+	s.writeRecords(letter("orders", 0, ""))
+	s.fails(toRetry, "1 record sent", "wrong if the topic was recreated: 1", "1 letter cannot be sent")
+}
+
 func TestDeadLettersUnderAValidationRule(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	s := linkSide{t, startNode(t)}

@@ -15,6 +15,8 @@ var resendMutants = []mutant{
 		" && l.Timestamp <= s[0].Newest", "", resendTests},
 	{"RESEND", "the copy of an uncommitted record is sent", "cmd/chronik-server/admin/resend.go",
 		`none(false, "is in or behind`, `none(true, "is in or behind`, []string{"-count=1 -run TestResendLosesAndInventsNoRecord ./cmd/chronik-server"}},
+	{"RESEND", "a record of a recreated topic is sent", "cmd/chronik-server/admin/resend.go",
+		"&& !r.IgnoreTopicID:", "&& false:", []string{"-count=1 -run TestResendNoticesARecreatedTopic ./cmd/chronik-server"}},
 	{"RESEND", "an empty fetch proves a gap", "cmd/chronik-server/admin/offsets.go",
 		"err == nil && gapEnd < gap.end", "err == nil && gapEnd < 0", []string{"-count=1 -run TestPeekNeedsProofOfAGap ./cmd/chronik-server/admin"}},
 	{"RESEND", "records are sent before the ledger is known to work", "cmd/chronik-server/admin/resend.go",

@@ -43,10 +43,11 @@ func destination(im *cluster.Image, b *config.Broker, name string) (*cluster.Top
 
 // composer makes one batch of the first letters of a job.
 type composer struct {
-	source kafka.TopicPartition
-	group  string
-	rules  batch.Options // of the destination
-	limit  int           // of the batch's size before compression
+	source  kafka.TopicPartition
+	topicID kafka.TopicID // of the source
+	group   string
+	rules   batch.Options // of the destination
+	limit   int           // of the batch's size before compression
 
 	due    []window.DeadLetters
 	last   int64 // offset of the last letter in the batch
@@ -55,9 +56,9 @@ type composer struct {
 	batch  *batch.Builder
 }
 
-func newComposer(j *Job, source string, to kafka.TopicPartition, cfg *config.Topic, now int64, limit int64) *composer {
-	c := &composer{source: kafka.TopicPartition{Topic: source, Partition: kafka.PartitionIndex(j.Index)}, group: j.Group,
-		due: j.Letters, last: -1, batch: batch.NewBuilder(batch.Params{}),
+func newComposer(j *Job, source *cluster.Topic, to kafka.TopicPartition, cfg *config.Topic, now int64, limit int64) *composer {
+	c := &composer{source: kafka.TopicPartition{Topic: source.Name, Partition: kafka.PartitionIndex(j.Index)}, group: j.Group,
+		topicID: source.ID, due: j.Letters, last: -1, batch: batch.NewBuilder(batch.Params{}),
 		limit: int(min(limit, int64(cfg.MaxMessageBytes), cmp.Or(cfg.SegmentBytes, limit))),
 		rules: batch.Options{Partition: to, Version: math.MaxInt16, Now: kafka.Timestamp(now),
 			MaxBytes: cfg.MaxMessageBytes, Compression: batch.KeepCodec, KeysRequired: cfg.MayCompact()}}
@@ -92,12 +93,19 @@ func (c *composer) add(original *batch.Record) {
 	}
 	size := 24 // at least the record's lengths and deltas
 	for _, h := range headers {
-		size += 4 + len(h.Key) + len(h.Value)
+		size += headerSize(h)
 	}
 	var key, value []byte
 	copies := original != nil && batch.HeaderSize+size+len(original.Key)+len(original.Value) <= c.limit
 	if copies {
 		key, value = original.Key, original.Value
+	}
+	if key == nil && value == nil { // only the id can tell the record from one in a recreated topic
+		id := batch.RecordHeader{Key: "__dlq.errors.topic.id", Value: []byte(c.topicID.String())}
+		if batch.HeaderSize+size+headerSize(id) <= c.limit {
+			headers = append(headers, id)
+			size += headerSize(id)
+		}
 	}
 	if c.batch.Count() > 0 && c.batch.Size()+size+len(key)+len(value) > min(c.limit, batchBytes) {
 		c.full = true
@@ -112,6 +120,8 @@ func (c *composer) add(original *batch.Record) {
 		c.due = c.due[1:]
 	}
 }
+
+func headerSize(h batch.RecordHeader) int { return 4 + len(h.Key) + len(h.Value) }
 
 // headersOnly adds the letters below an offset without their records.
 func (c *composer) headersOnly(below int64) {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"testing"
 
+	"chronik/actors/cluster"
 	"chronik/actors/share/window"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
@@ -42,7 +43,7 @@ func TestEachLetterOnce(t *testing.T) {
 		}
 		cfg := &config.Topic{MaxMessageBytes: 2000, CompressionType: []string{"producer", "snappy", "lz4"}[seed%3]}
 		for len(due) > 0 {
-			c := newComposer(jobFor("g", due...), "t", kafka.TopicPartition{}, cfg, 1, largestBatch)
+			c := newComposer(jobFor("g", due...), &cluster.Topic{Name: "t"}, kafka.TopicPartition{}, cfg, 1, largestBatch)
 			if err := c.copyFrom([][]byte{raw}); err != nil {
 				t.Fatal(err)
 			}
@@ -60,6 +61,17 @@ func TestEachLetterOnce(t *testing.T) {
 			if len(rest) != len(due) {
 				t.Fatalf("seed %d: reported up to %d, but %v remain", seed, c.last, due)
 			}
+		}
+	}
+}
+
+func TestLetterWithoutCopyHasTheTopicIDIfItFits(t *testing.T) {
+	source := &cluster.Topic{Name: "t", ID: kafka.TopicID{7}}
+	for limit, want := range map[int32]bool{2000: true, 290: false} {
+		c := newComposer(jobFor("g", 0), source, kafka.TopicPartition{}, &config.Topic{MaxMessageBytes: limit}, 1, largestBatch)
+		c.headersOnly(1)
+		if out, err := c.finish(); err != nil || bytes.Contains(out, []byte(source.ID.String())) != want {
+			t.Errorf("limit %d: %q, %v", limit, out, err)
 		}
 	}
 }

@@ -149,7 +149,7 @@ func (w *writer) start(t *task) {
 	default:
 		p := topic.Partitions[int(t.Index)%len(topic.Partitions)]
 		t.to, t.copies = p.Group, group.CopyDeadLetters
-		t.letters = newComposer(t.Job, source.Name, kafka.TopicPartition{Topic: topic.Name, Partition: p.Index}, cfg,
+		t.letters = newComposer(t.Job, source, kafka.TopicPartition{Topic: topic.Name, Partition: p.Index}, cfg,
 			w.node.Stamp().UnixMilli(), min(w.node.Budget.DeadLetters()/maxActive, largestBatch))
 		if t.copies {
 			step(w, t, replica, stepTimeout, func(to message.ReplyTo) *message.Fetch {

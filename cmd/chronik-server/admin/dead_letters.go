@@ -42,6 +42,8 @@ type DeadLetter struct {
 	Truncated bool  `json:"truncated,omitempty"`
 	// Resent is set if Resend has sent the record, for this letter or for a duplicate.
 	Resent bool `json:"resent"`
+
+	topicID string // of the source; "" if the letter lacks it
 }
 
 func (l *DeadLetter) hasCopy() bool { return l.Key != nil || l.Value != nil }
@@ -59,6 +61,7 @@ func parseLetter(group string, partition int32, r *batch.Record) (DeadLetter, bo
 	offset, errOffset := strconv.ParseUint(header("offset"), 10, 63)
 	l := DeadLetter{LetterID: LetterID{partition, int64(r.Offset)}, Timestamp: int64(r.Timestamp), Key: r.Key, Value: r.Value,
 		Source: TopicPartition{header("topic"), int32(index)}, SourceOffset: int64(offset), Deliveries: -1, Reason: header("message")}
+	l.topicID = header("topic.id")
 	if n, err := strconv.ParseUint(header("delivery.count"), 10, 15); err == nil {
 		l.Deliveries = int(n)
 	}

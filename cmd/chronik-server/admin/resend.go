@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
 )
 
 // ResentHeader marks a record that was sent again. Its value is the group that had failed, so that others can skip it.
@@ -47,6 +48,8 @@ type ResendRequest struct {
 	Only []LetterID `json:"only,omitempty"`
 	// UseCopies sends a letter's own key and value if its record has expired or differs. Nothing can verify them.
 	UseCopies bool `json:"use_copies"`
+	// IgnoreTopicID accepts letters about an earlier topic of this name, as when Topic was restored from a backup.
+	IgnoreTopicID bool `json:"ignore_topic_id"`
 	// Again includes the letters that were sent before.
 	Again bool `json:"again"`
 	// Timeout bounds each request; 0 means 30 seconds.
@@ -64,6 +67,8 @@ type ResendPlan struct {
 	Before     int64 `json:"sent_before"`
 	Duplicates int64 `json:"duplicates"`
 	Skipped    int64 `json:"skipped"`
+	// Unverified counts the records in Send that neither a copy nor a topic id proves to be the ones that have failed.
+	Unverified int64 `json:"unverified"`
 	// OtherTopics counts the group's letters that name another topic.
 	OtherTopics int64 `json:"other_topics"`
 	// Problems has the reasons for the first skipped letters.
@@ -109,20 +114,22 @@ type resender struct {
 type letterIdentity struct {
 	partition  int32
 	offset     int64
+	topicID    uint64 // hashed
 	key, value uint64 // hashes of the copy
 }
 
 // queuedLetter is a letter whose state is not yet in the ledger.
 type queuedLetter struct {
 	LetterID
-	timestamp int64
-	identity  letterIdentity
-	record    *kgo.Record // to send, or nil
-	partition *int32      // of that record, or nil to go by its key
-	fromCopy  bool
-	duplicate bool
-	before    bool // an earlier run has sent it
-	sent      bool
+	timestamp  int64
+	identity   letterIdentity
+	record     *kgo.Record // to send, or nil
+	partition  *int32      // of that record, or nil to go by its key
+	fromCopy   bool
+	unverified bool
+	duplicate  bool
+	before     bool // an earlier run has sent it
+	sent       bool
 }
 
 // PlanResend reads the letters and their records. It changes nothing.
@@ -258,13 +265,18 @@ func (r *resender) scan(ctx context.Context) error {
 			return err
 		}
 	}
+	if r.Unverified > 0 {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("%d of the letters cannot be verified by a copy or by the topic's id; "+
+			"if topic %s was deleted and created again since they were written, they name the wrong records", r.Unverified, r.Topic))
+	}
 	return nil
 }
 
 // add decides what becomes of a letter, and puts it into the chunk.
 func (r *resender) add(ctx context.Context, l *DeadLetter) error {
 	q := &queuedLetter{LetterID: l.LetterID, timestamp: l.Timestamp, before: r.ranges.old.covers(l),
-		identity: letterIdentity{l.Source.Partition, l.SourceOffset, maphash.Bytes(r.seed, l.Key), maphash.Bytes(r.seed, l.Value)}}
+		identity: letterIdentity{l.Source.Partition, l.SourceOffset, maphash.String(r.seed, l.topicID),
+			maphash.Bytes(r.seed, l.Key), maphash.Bytes(r.seed, l.Value)}}
 	r.chunk = append(r.chunk, q)
 	_, named := r.selected[l.LetterID]
 	if named {
@@ -307,6 +319,7 @@ func (r *resender) resolve(ctx context.Context, l *DeadLetter, q *queuedLetter) 
 		r.skip(problem)
 		return nil
 	}
+	q.unverified = !l.hasCopy() && !r.hasSourceID(l)
 	q.record = &kgo.Record{Topic: r.To, Key: original.Key, Value: original.Value}
 	for _, h := range original.Headers {
 		if h.Key != ResentHeader {
@@ -319,6 +332,11 @@ func (r *resender) resolve(ctx context.Context, l *DeadLetter, q *queuedLetter) 
 	return nil
 }
 
+// hasSourceID reports whether a letter has the id of the source topic, which must exist.
+func (r *resender) hasSourceID(l *DeadLetter) bool {
+	return l.topicID == kafka.TopicID(r.source.topic.ID).String()
+}
+
 // original returns the record that a letter names, or why there is none.
 func (r *resender) original(ctx context.Context, l *DeadLetter) (*batch.Record, LetterProblem, error) {
 	none := func(copyUsable bool, why string) (*batch.Record, LetterProblem, error) {
@@ -329,6 +347,8 @@ func (r *resender) original(ctx context.Context, l *DeadLetter) (*batch.Record, 
 		return none(true, "was deleted with its topic")
 	}
 	switch s := r.source.span(l.Source.Partition); {
+	case l.topicID != "" && !r.hasSourceID(l) && !r.IgnoreTopicID:
+		return none(true, "was in an earlier topic of this name; if this one was restored from it, use --ignore-topic-id")
 	case l.SourceOffset < s.start:
 		return none(true, "has expired or was deleted")
 	case l.SourceOffset >= r.written[l.Source].end:
@@ -395,6 +415,9 @@ func (r *resender) flush(ctx context.Context) error {
 		case q.sent && q.fromCopy:
 			r.Send++
 			r.Copies++
+		case q.sent && q.unverified:
+			r.Send++
+			r.Unverified++
 		case q.sent:
 			r.Send++
 		}

@@ -95,11 +95,12 @@ func letterBlob(b []byte, truncated bool) *blob {
 
 // letterChoice has the fields of an admin.ResendRequest that a user chooses.
 type letterChoice struct {
-	Topic     string           `json:"topic"`
-	To        string           `json:"to,omitempty"`
-	Only      []admin.LetterID `json:"only,omitempty"`
-	UseCopies bool             `json:"use_copies,omitempty"`
-	Again     bool             `json:"again,omitempty"`
+	Topic         string           `json:"topic"`
+	To            string           `json:"to,omitempty"`
+	Only          []admin.LetterID `json:"only,omitempty"`
+	UseCopies     bool             `json:"use_copies,omitempty"`
+	Again         bool             `json:"again,omitempty"`
+	IgnoreTopicID bool             `json:"ignore_topic_id,omitempty"`
 }
 
 func (c *call) planResend(in letterChoice) (admin.ResendPlan, error) {
@@ -107,7 +108,7 @@ func (c *call) planResend(in letterChoice) (admin.ResendPlan, error) {
 		return admin.ResendPlan{}, err
 	}
 	plan, err := c.admin.PlanResend(c.ctx, admin.ResendRequest{Group: c.query("id"), Topic: in.Topic, To: in.To, Only: in.Only,
-		UseCopies: in.UseCopies, Again: in.Again, Timeout: letterTimeout})
+		UseCopies: in.UseCopies, Again: in.Again, IgnoreTopicID: in.IgnoreTopicID, Timeout: letterTimeout})
 	if err != nil && c.ctx.Err() != nil {
 		err = refuse(statusOf(err), "the dead letters could not be read in time; use the command line, which has no such limit")
 	}

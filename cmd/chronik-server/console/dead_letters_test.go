@@ -44,5 +44,13 @@ func TestDeadLettersAreSentAsPlanned(t *testing.T) {
 		"2 false true why /wA=\n")
 	long := letters.Items[0]
 	equal(t, "truncated", fmt.Sprint(first.Value.Truncated, long.Key.Truncated, long.Value.Truncated, long.Value.Size), "false false true -1")
+
+	stale := &kgo.Record{Topic: "dlq.jobs"}
+	for name, text := range map[string]string{"topic": "t", "partition": "0", "offset": "0", "group": "jobs", "topic.id": "earlier"} {
+		stale.Headers = append(stale.Headers, kgo.RecordHeader{Key: "__dlq.errors." + name, Value: []byte(text)})
+	}
+	check(t, cl.ProduceSync(t.Context(), stale).FirstErr())
+	r.says(200, "POST /group/resend/plan?id=jobs", `{"topic":"t"}`, "earlier topic of this name")
+	r.says(200, "POST /group/resend/plan?id=jobs", `{"topic":"t","ignore_topic_id":true}`, "1 of the letters cannot be verified")
 	equal(t, "memory in use", len(r.console.readers.shares), 0)
 }

@@ -53,10 +53,12 @@ function resend(view, id, topic, letter) {
     field('Topic whose records have failed', input('topic', {required: true, value: topic, readonly: !!letter})),
     field('Send them to', input('to', {placeholder: 'The same topic'})),
     box('use_copies', 'Send a letter\'s own copy if its record is gone or differs. Nothing can verify a copy.'),
+    box('ignore_topic_id', 'Ignore the topic id in the letters, because the topic was restored from a backup'),
     box('again', 'Include letters that were sent before'),
   ], async values => {
     const plan = await api('POST', '/group/resend/plan', {query: {id}, body: {topic: values.topic.trim(), to: values.to.trim(),
-      use_copies: !!values.use_copies, again: !!values.again, only: letter && [{partition: letter.partition, offset: letter.offset}]}});
+      use_copies: !!values.use_copies, again: !!values.again, ignore_topic_id: !!values.ignore_topic_id,
+      only: letter && [{partition: letter.partition, offset: letter.offset}]}});
     const others = leftOut(plan) && `Left out: ${leftOut(plan)}.`;
     if (plan.send === 0 && plan.skipped === 0) throw new Failure(`There is nothing to send. ${others}`);
     if (plan.send === 0) return report('Nothing can be sent', skipped(plan));

@@ -159,6 +159,7 @@ func resendCommand() command.Command {
 			command.Once("to", "NAME", "write them to this topic instead").Completing(command.TopicNames),
 			command.Repeated("letter", "PARTITION:OFFSET", "only this letter, as dead-letters lists it"),
 			command.Bool("use-copies", "where a record has expired or differs, send its letter's key and value, without headers"),
+			command.Bool("ignore-topic-id", "accept letters about an earlier topic of this name, from which this one was restored"),
 			command.Bool("again", "include the letters that were sent before"),
 			queueOption("the topic with the letters (default: the group's)"),
 			command.DryRun(),
@@ -168,7 +169,8 @@ func resendCommand() command.Command {
 
 func parseResend(r *command.Run) (admin.ResendRequest, error) {
 	req := admin.ResendRequest{Group: r.CLI.Args().First(), Queue: r.CLI.String("dead-letter-topic"), Topic: r.CLI.String("topic"),
-		To: r.CLI.String("to"), UseCopies: r.CLI.Bool("use-copies"), Again: r.CLI.Bool("again"), Timeout: r.Timeout}
+		To: r.CLI.String("to"), UseCopies: r.CLI.Bool("use-copies"), Again: r.CLI.Bool("again"), Timeout: r.Timeout,
+		IgnoreTopicID: r.CLI.Bool("ignore-topic-id")}
 	if req.Topic == "" {
 		return req, term.Usage("specify --topic NAME, the topic whose records have failed; group dead-letters shows it")
 	}
@@ -238,6 +240,7 @@ func printResend(s *term.Sheet, p *admin.ResendPlan, state string) {
 		text string
 	}{
 		{p.Copies, "taken from letters, unverified and without headers"},
+		{p.Unverified, "unverified, and wrong if the topic was recreated"},
 		{p.Before, "left out, since they were sent before"},
 		{p.Duplicates, "left out as duplicates"},
 		{p.OtherTopics, "left out, since they name another topic"},
