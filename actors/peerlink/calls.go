@@ -73,6 +73,9 @@ var (
 	WriteTable = add(Call[TableWrite, TableWritten]{Name: "write-table", Level: cluster.Level5, Limit: large,
 		Server: tables})
 
+	// LacksObject reports whether a node's object store is certain to have no object with a key.
+	LacksObject = add(Call[string, bool]{Name: "lacks-object", Level: cluster.Level6, Limit: small, Server: uploader})
+
 	// ClientRequest has a node serve a Kafka request for a client of the REST proxy, and returns the response's frame.
 	ClientRequest = add(Call[ProxiedRequest, []byte]{Name: "client-request", Level: cluster.Level6, Limit: large,
 		Server: (*actors.Node).Broker})
@@ -134,6 +137,7 @@ func registry(n *actors.Node) *actor.PID     { return n.Registry }
 func shares(n *actors.Node) *actor.PID       { return n.Shares }
 func tables(n *actors.Node) *actor.PID       { return n.Tables.Load() }
 func transactions(n *actors.Node) *actor.PID { return n.Transactions }
+func uploader(n *actors.Node) *actor.PID     { return n.Uploader }
 
 // table has the calls above, in that order.
 var table []row

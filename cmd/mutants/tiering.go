@@ -44,6 +44,8 @@ var tieringMutants = []mutant{
 		"if records && !f.founder {", "if false {", fenceTests},
 	{"TIER", "a segment is deleted before its object is read back", "actors/objectstore/tiering/verify.go",
 		"err = verify(ctx, store, o)", "_ = store", tierTests},
+	{"TIER", "a segment is deleted although another broker lacks its object", "actors/objectstore/tiering/shared.go",
+		"err == nil && lacks", "false", []string{"-count=1 -run TestNodeLeftBehind ./actors/objectstore/storeowner"}},
 	{"TIER", "a survivor ignores the records in the store", "actors/replica/tier_drive.go",
 		"return term > 0 && ", "return false && ", []string{"-count=1 -run ^TestAdopt ./actors/actortest"}},
 	{"TIER", "equal epochs pass for equal records", "actors/objectstore/tiering/lineage.go",

@@ -8,7 +8,8 @@
 // # Invariants
 //
 //  1. An object is stored before a command names it, and a local segment is deleted only after that command is
-//     committed and the object was read back.
+//     committed and the object was read back. From feature level 6, it stays while another broker reports that its
+//     store lacks the object (shared.go).
 //  2. A key contains the hash of its content, so a deposed leader or a late request cannot change an object.
 //  3. An object is deleted only on a committed fact: its topic id was deleted, or its partition's log start offset
 //     or generation has passed it. That stays true however stale the state is, so the sweeper needs no barrier and no

@@ -10,9 +10,11 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/actors/node/background"
 	"chronik/actors/objectstore"
+	"chronik/actors/peerlink"
 	"chronik/wal/remote"
 	"chronik/wal/segment"
 	"chronik/wal/tier"
@@ -26,6 +28,7 @@ var errNotLeader = errors.New("this node no longer leads the partition")
 // Uploader is the actor that does the tasks of leaders. Its queue is bounded by the number of the node's replicas.
 type Uploader struct {
 	node    *actors.Node
+	box     *ask.Box
 	reader  *segment.SegmentReader
 	queue   []*message.TierTask
 	running int
@@ -38,6 +41,7 @@ type Uploader struct {
 type taskEnded struct {
 	task      *message.TierTask
 	change    tier.Change
+	released  string // the key of the object in the own prefix that is to replace a local segment, or ""
 	found     *message.TierFound
 	producers *message.TierProducers
 	err       error
@@ -49,7 +53,7 @@ func NewUploader(node *actors.Node, reader *segment.SegmentReader) func() actor.
 	m.GetOrCreateGauge("chronik_tier_copy_lag_bytes", func() float64 { return float64(t.LagBytes.Load()) })
 	m.GetOrCreateGauge("chronik_tier_copy_lag_segments", func() float64 { return float64(t.LagSegments.Load()) })
 	m.GetOrCreateGauge("chronik_tier_size_bytes", func() float64 { return float64(t.Bytes.Load()) })
-	u := &Uploader{node: node, reader: reader,
+	u := &Uploader{node: node, box: node.NewBox(), reader: reader,
 		bytes:    m.GetOrCreateCounter("chronik_tier_copy_bytes_total"),
 		segments: m.GetOrCreateCounter("chronik_tier_copy_segments_total"),
 		failures: m.GetOrCreateCounter("chronik_tier_copy_errors_total")}
@@ -58,14 +62,15 @@ func NewUploader(node *actors.Node, reader *segment.SegmentReader) func() actor.
 
 // Receive implements actor.Actor.
 func (u *Uploader) Receive(ctx actor.Context) {
+	u.box.Receive(ctx)
 	switch m := ctx.Message().(type) {
+	case *peerlink.Request:
+		m.Serve(ctx, peerlink.LacksObject.With(u.lacksObject))
 	case *message.TierTask:
 		u.enqueue(ctx, m)
 	case *taskEnded:
 		u.running--
-		u.record(m)
-		u.noteInherited(m)
-		answer(ctx, m)
+		u.confirm(m)
 	}
 	root, self := u.node.Runtime.System.Root, ctx.Self()
 	for len(u.queue) > 0 && u.running < objectstore.Upload.Width() {
@@ -88,6 +93,26 @@ func (u *Uploader) enqueue(ctx actor.Context, task *message.TierTask) {
 		}
 	}
 	u.queue = append(u.queue, task)
+}
+
+// confirm finishes a task, but keeps the local copy of an object that another broker lacks.
+func (u *Uploader) confirm(m *taskEnded) {
+	if m.released == "" {
+		u.finish(m)
+		return
+	}
+	u.checkShared(m.released, func(err error) {
+		if err != nil {
+			m = &taskEnded{task: m.task, err: err}
+		}
+		u.finish(m)
+	})
+}
+
+func (u *Uploader) finish(m *taskEnded) {
+	u.record(m)
+	u.noteInherited(m)
+	answer(u.box.Context(), m)
 }
 
 func answer(ctx actor.Context, m *taskEnded) {
@@ -124,6 +149,8 @@ func (u *Uploader) work(ctx context.Context, task *message.TierTask) *taskEnded 
 		m.found, m.err = search(ctx, objects, u.reader, task.Dir, task.Search)
 	case task.Replay != nil:
 		m.producers, m.err = replay(ctx, objects, task.Replay)
+	case task.Verify != nil:
+		m.change, m.released, m.err = u.release(u.node.PacedTransfers(ctx, background.ReadBack), task)
 	default:
 		m.change, m.err = u.run(u.node.PacedTransfers(ctx, background.ReadBack), task)
 	}
@@ -135,8 +162,6 @@ func (u *Uploader) run(ctx context.Context, task *message.TierTask) (tier.Change
 	switch {
 	case task.Inherit != nil:
 		return u.inherit(ctx, task)
-	case task.Verify != nil:
-		return u.release(ctx, task)
 	case task.Unfold != nil:
 		content, err := unfold(ctx, objects, task.Dir, *task.Unfold)
 		return tier.Change{Replace: content}, err

@@ -19,12 +19,12 @@ func verify(ctx context.Context, s objectstore.Store, o remote.Object) error {
 }
 
 // release lets the local copy of the object at task.From go, if that is intact. Otherwise it takes one step towards
-// its repair, after which the leader asks again. It blocks.
-func (u *Uploader) release(ctx context.Context, task *message.TierTask) (tier.Change, error) {
+// its repair, after which the leader asks again. key is for taskEnded.released. It blocks.
+func (u *Uploader) release(ctx context.Context, task *message.TierTask) (_ tier.Change, key string, _ error) {
 	objects, row := u.node.Env.Objects, *task.Verify
 	if !task.Adopting { // a fenced cluster has no say in how long objects stay
 		if err := objects.Admit(ctx, objectstore.OpPut, row.Key); err != nil {
-			return tier.Change{}, err
+			return tier.Change{}, "", err
 		}
 	}
 	store, err := objects.Open(row.Store)
@@ -42,19 +42,21 @@ func (u *Uploader) release(ctx context.Context, task *message.TierTask) (tier.Ch
 		err = verify(ctx, store, o)
 	}
 	switch {
+	case err == nil && row.Store == "" && !task.Adopting:
+		return tier.Change{LocalStart: o.Next}, o.Key, nil
 	case err == nil:
-		return tier.Change{LocalStart: o.Next}, nil
+		return tier.Change{LocalStart: o.Next}, "", nil
 	case !loss.Is(err):
-		return tier.Change{}, err
+		return tier.Change{}, "", err
 	case content != nil:
-		return tier.Change{Replace: content}, nil
+		return tier.Change{Replace: content}, "", nil
 	}
 	u.node.Env.Log.Warn("tiered object missing or corrupt; uploading it again", "partition", task.Name, "error", err)
 	rows, failure := u.rebuild(ctx, task, row)
 	if failure != nil {
-		return tier.Change{}, fmt.Errorf("%v, and cannot be uploaded again: %w", err, failure)
+		return tier.Change{}, "", fmt.Errorf("%v, and cannot be uploaded again: %w", err, failure)
 	}
-	return tier.Change{Replace: rows}, nil
+	return tier.Change{Replace: rows}, "", nil
 }
 
 // rebuild returns objects for the offsets of a lost row: from local segments, and for a page also from the store.
