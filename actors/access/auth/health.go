@@ -21,7 +21,7 @@ func (x *Session) ReportHealth(r *health.Report, secured bool) {
 			Authenticates: closed || l.Protocol.SASL() || needsCertificate, Encrypts: closed || l.Protocol.TLS()})
 	}
 	if s := x.service; s.restProxyAddr != "" {
-		r.Ports = append(r.Ports, health.Port{Name: "REST proxy", Address: s.restProxyAddr,
+		r.Ports = append(r.Ports, health.Port{Name: health.RESTProxyPort, Address: s.restProxyAddr,
 			Authenticates: !s.Unprotected() && !s.Migrating(), Encrypts: s.http.certificates != nil})
 	}
 	for _, l := range x.service.ports() {

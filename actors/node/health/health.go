@@ -2,6 +2,7 @@ package health
 
 import (
 	"crypto/x509"
+	"net"
 	"sync/atomic"
 	"time"
 )
@@ -36,6 +37,15 @@ type Port struct {
 	Peer          bool   `json:"peer"`
 	Authenticates bool   `json:"authenticates"`
 	Encrypts      bool   `json:"encrypts"`
+}
+
+// RESTProxyPort is the Name of the REST proxy's Port.
+const RESTProxyPort = "REST proxy"
+
+// Exposed reports whether the port is bound to more than a loopback address.
+func (p Port) Exposed() bool {
+	host, _, _ := net.SplitHostPort(p.Address)
+	return host != "localhost" && !net.ParseIP(host).IsLoopback()
 }
 
 // Certificate is the validity of a certificate in use.

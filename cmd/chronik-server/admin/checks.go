@@ -5,7 +5,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"chronik/actors/autopilot/availability"
+	"chronik/actors/cluster"
 	"chronik/actors/link/checklist"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
@@ -41,7 +41,7 @@ var checks = []namedCheck{
 	{"descriptors", checkDescriptors}, {"redundancy", checkRedundancy}, {"leaders", checkLeaders},
 	{"transactions", checkTransactions}, {"groups", checkGroups}, {"security", checkSecurity},
 	{"certificates", checkCertificates}, {"object-store", checkObjectStore}, {"backup", checkBackups},
-	{"storage", checkReported}, {"settings", checkReported}, {"schemas", checkReported}, {"links", checkLinks},
+	{"storage", checkReported}, {"settings", checkSettings}, {"schemas", checkReported}, {"links", checkLinks},
 	{"tables", checkReported},
 }
 
@@ -370,8 +370,8 @@ func checkSecurity(e *examination) {
 	e.eachReport(func(id int32, r *health.Report) {
 		for _, p := range r.Ports {
 			var x exposure
-			switch host, _, _ := net.SplitHostPort(p.Address); {
-			case host == "localhost" || net.ParseIP(host).IsLoopback() || p.Authenticates && p.Encrypts:
+			switch {
+			case !p.Exposed(), p.Authenticates && p.Encrypts:
 				continue
 			case p.Peer:
 				x = exposure{"the peer port is open to the network without a secret",
@@ -392,6 +392,26 @@ func checkSecurity(e *examination) {
 	})
 	for _, x := range order {
 		e.advise(Warning, x.advice, "%s on %s", x.problem, health.SomeOf(nodes[x.problem]))
+	}
+}
+
+// checkSettings reports REST proxies that cannot pass records on to other brokers. The nodes report all other settings.
+func checkSettings(e *examination) {
+	var proxies []string
+	e.eachReport(func(id int32, r *health.Report) {
+		if slices.ContainsFunc(r.Ports, func(p health.Port) bool { return p.Name == health.RESTProxyPort }) {
+			proxies = append(proxies, fmt.Sprint("node ", id))
+		}
+	})
+	var low *cluster.LevelError
+	switch {
+	case len(proxies) == 0 || len(e.nodes)+len(e.down) == 1:
+	case errors.As(e.proxyLevelErr, &low):
+		e.advise(Warning, remedy.Advise("once all nodes run this release, run %s", remedy.Upgrade.With()),
+			"the REST proxy on %s refuses records for partitions that another node leads: it needs feature level %d, and the cluster is at %d",
+			health.SomeOf(proxies), low.Need, low.Have)
+	default:
+		e.failed(e.proxyLevelErr)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/autopilot/availability"
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
@@ -159,6 +160,12 @@ func TestEachProblemIsOneFinding(t *testing.T) {
 		{"warning security", func(_ *facts, r *report) { r.Ports[0].Encrypts = false }},
 		{"warning security", func(_ *facts, r *report) { r.Ports[0].Authenticates = false }},
 		{"warning security", func(_ *facts, r *report) { r.Ports[1] = health.Port{Address: ":5001", Peer: true} }},
+		{"", func(_ *facts, r *report) { r.Ports[0].Name = health.RESTProxyPort }},
+		{"", func(f *facts, _ *report) { f.proxyLevelErr = &cluster.LevelError{Need: 6, Have: 5} }},
+		{"warning settings", func(f *facts, r *report) {
+			r.Ports[0].Name = health.RESTProxyPort
+			f.proxyLevelErr = &cluster.LevelError{Need: 6, Have: 5}
+		}},
 		{"warning certificates", func(_ *facts, r *report) { r.Certificates = expiring(29 * day) }},
 		{"critical certificates", func(_ *facts, r *report) { r.Certificates = expiring(6 * day) }},
 		{"critical certificates", func(_ *facts, r *report) { r.Certificates = expiring(-day) }},

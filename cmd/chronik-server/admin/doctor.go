@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
@@ -77,6 +78,7 @@ type facts struct {
 	flights         []message.Flight
 	groupsErr       error
 	links           []admincall.LinkInfo
+	proxyLevelErr   error // nil if the feature level lets a REST proxy reach other nodes
 }
 
 type nodeFacts struct {
@@ -116,6 +118,7 @@ func (c *Client) Doctor(ctx context.Context) (*Report, error) {
 			status, _ := extension.Do(search, c.toCluster(), admincall.LinkStatus, admincall.LinkStatusRequest{})
 			f.links = status.Links
 		})
+		all.Go(func() { f.proxyLevelErr = c.RequireLevel(search, cluster.Level6, "the REST proxy") })
 		all.Go(func() { f.flights, f.groupsErr = c.flights(search) })
 	}
 	all.Wait()

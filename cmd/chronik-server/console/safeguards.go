@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
 	"strconv"
 	"sync"
@@ -74,7 +73,7 @@ func (r nodeReports) security() securityStatus {
 			note("ACLs are not enforced")
 		}
 		for _, p := range r.byNode[id].Ports {
-			exposed := !isLoopback(p.Address)
+			exposed := p.Exposed()
 			reachable = reachable || exposed
 			open = open || (exposed && !p.Authenticates)
 			authenticates = authenticates || (p.Authenticates && !p.Peer)
@@ -105,11 +104,6 @@ func (r nodeReports) security() securityStatus {
 		out.State = "partial"
 	}
 	return out
-}
-
-func isLoopback(address string) bool {
-	host, _, _ := net.SplitHostPort(address)
-	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }
 
 type safeguards struct {
