@@ -3,6 +3,7 @@ package metadata
 import (
 	"fmt"
 	"maps"
+	"slices"
 
 	"chronik/actors/cluster"
 	"chronik/actors/message"
@@ -27,9 +28,10 @@ func (d *decider) rules() *ruleChecker {
 }
 
 // checkChange returns an error if a topic would break a rule by more than it does now. old is nil for a new topic.
-func (c *ruleChecker) checkChange(topic string, old *config.TopicLayout, next config.TopicLayout) error {
+// exempt names the rules to skip.
+func (c *ruleChecker) checkChange(topic string, old *config.TopicLayout, next config.TopicLayout, exempt ...string) error {
 	for _, r := range c.rules {
-		if !r.Covers(topic) {
+		if !r.Covers(topic) || slices.Contains(exempt, r.Name()) {
 			continue
 		}
 		var tolerated int64
@@ -71,11 +73,11 @@ func (d *decider) admitNewTopic(t *message.CreateTopic, ps []*cluster.Partition)
 	if t.Mirror != nil {
 		return nil
 	}
-	layout := cluster.LayoutOf(ps, t.Configs, d.broker)
+	var exempt []string
 	if t.Seed != nil { // the longest retention might delete the restored records at once
-		layout.Config = &config.Topic{Delete: true, Validation: layout.Config.Validation}
+		exempt = []string{config.RuleMaxRetention}
 	}
-	if err := d.rules().checkChange(t.Name, nil, layout); err != nil {
+	if err := d.rules().checkChange(t.Name, nil, cluster.LayoutOf(ps, t.Configs, d.broker), exempt...); err != nil {
 		return err
 	}
 	return d.rules().reservePartitions(t.Name, len(ps))

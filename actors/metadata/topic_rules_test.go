@@ -40,6 +40,8 @@ func (l *leader) moveFirstPartition(topic string, replicas []int32) message.Reas
 func TestRulesOfNewTopics(t *testing.T) {
 	validated := map[string]string{config.ValidateValues: "true"}
 	reported := config.Merge(validated, map[string]string{config.ValidationMode: "report"})
+	restored := topicWith(map[string]string{"retention.ms": "-1"})
+	restored.Seed = &cluster.Seed{}
 	for _, c := range []struct {
 		rule, value string
 		topic       message.CreateTopic
@@ -60,6 +62,9 @@ func TestRulesOfNewTopics(t *testing.T) {
 		{config.RuleValidation, "a.:value", topicWith(validated), ""},
 		{config.RuleValidation, "a.:key", topicWith(validated), config.ValidateKeys},
 		{config.RuleValidation, "a.:value", topicWith(reported), "must be enforce"},
+		{config.RuleMaxRetention, "a.:7d", restored, ""},
+		{config.RuleMinReplicas, "a.:3", restored, "at least 3, not 1"},
+		{config.RuleValidation, "a.:value", restored, config.ValidateValues},
 	} {
 		l := ruledLeader(t)
 		l.setRule(c.rule, c.value)

@@ -112,6 +112,9 @@ func checkRules(name string, v value) error {
 // String returns the rule as a config with one entry.
 func (r TopicRule) String() string { return r.config + "=" + r.entry }
 
+// Name returns the config that lists the rule, one of RuleConfigs.
+func (r TopicRule) Name() string { return r.config }
+
 // Covers reports whether the rule applies to a topic.
 func (r TopicRule) Covers(topic string) bool { return strings.HasPrefix(topic, r.prefix) }
 
