@@ -15,28 +15,38 @@ import (
 	"chronik/protocol/config"
 )
 
-func (c *checker) configs(configs values, ofTopic bool) {
+// checkConfig refuses a config that cannot be set at a source: "cluster", "topic" or "group". Of a group's config it
+// checks only the name, since the bounds of the value depend on the nodes.
+func checkConfig(source, name, text string) error {
+	if source == admin.GroupConfigs.Source {
+		_, err := config.AlterGroup(map[string]string{}, name, config.OpSet, text)
+		return err
+	}
+	return admin.CheckConfig(name, text, source == "topic")
+}
+
+func (c *checker) configs(configs values, source string) {
 	for _, name := range sortedKeys(configs) {
 		v := configs[name]
 		plain, err := config.Plain(name, v.text)
 		if err == nil {
 			v.text = plain
 			configs[name] = v
-			err = admin.CheckConfig(name, plain, ofTopic)
+			err = checkConfig(source, name, plain)
 		}
 		c.check(v.line, err)
 	}
 }
 
 // unmanaged returns why export leaves out a config that is set, and apply does not remove it, or "".
-func unmanaged(c admin.Config, ofTopic bool) string {
+func unmanaged(c admin.Config) string {
 	switch {
 	case c.Sensitive || c.Value == nil:
 		return "its value is hidden"
 	case strings.Contains(c.Name, ".replication.throttled."):
 		return "it belongs to a reassignment"
 	}
-	if err := admin.CheckConfig(c.Name, *c.Value, ofTopic); err != nil {
+	if err := checkConfig(c.Source, c.Name, *c.Value); err != nil {
 		return "Chronik does not accept it: " + err.Error()
 	}
 	return ""
@@ -46,7 +56,7 @@ func topicConfigs(r *command.Run, name string) ([]admin.Config, error) {
 	return command.Query(r, func(ctx context.Context) ([]admin.Config, error) { return r.Client.TopicConfigs(ctx, name) })
 }
 
-// configDiff is the change of the configs of a topic, or of the cluster if topic is empty.
+// configDiff is the change of the configs of a topic, or of a group or the cluster if topic is empty.
 type configDiff struct {
 	admin.ConfigChange
 	topic  string
@@ -70,7 +80,7 @@ func diffConfigs(have []admin.Config, source string, want map[string]string) *co
 		case c.Source != source:
 		case wanted && c.Value != nil && config.CanonicalValue(*c.Value) == config.CanonicalValue(text):
 			delete(d.Set, c.Name)
-		case !wanted && unmanaged(c, source == "topic") == "":
+		case !wanted && unmanaged(c) == "":
 			d.Delete = append(d.Delete, c.Name)
 		}
 	}

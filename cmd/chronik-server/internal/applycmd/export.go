@@ -110,7 +110,7 @@ func (e *exporter) configs(all []admin.Config, source, owner string) values {
 		if c.Source != source {
 			continue
 		}
-		if why := unmanaged(c, source == "topic"); why != "" {
+		if why := unmanaged(c); why != "" {
 			e.leaveOut("%s of %s: %s", c.Name, owner, why)
 		} else {
 			out[c.Name] = value{text: *c.Value}

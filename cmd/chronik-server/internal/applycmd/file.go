@@ -118,7 +118,7 @@ func load(name string, data []byte, b *budget) (*file, error) {
 	(&decoder{problems: found, budget: b}).decode(root, reflect.ValueOf(f).Elem(), "the file")
 	if len(found.list) == 0 && b.err == nil {
 		c := &checker{found, b, filepath.Dir(name), map[string]int{}}
-		c.configs(f.Configs, false)
+		c.configs(f.Configs, "cluster")
 		checkEach(b, f.Topics, c.topic)
 		checkEach(b, f.GroupConfigs, c.configuredGroup)
 		checkEach(b, f.Users, c.user)

@@ -27,37 +27,7 @@ func (c *checker) configuredGroup(g *configuredGroup) {
 		c.add(g.line, "an entry of group_configs needs a name and configs; groups of users belong in user_groups")
 	}
 	c.unique(g.line, fmt.Sprintf("configs of group %q", g.Name))
-	for _, name := range sortedKeys(g.Configs) {
-		v := g.Configs[name]
-		plain, err := config.Plain(name, v.text)
-		if err == nil {
-			v.text = plain
-			g.Configs[name] = v
-			err = checkGroupConfig(name, plain)
-		}
-		c.check(v.line, err)
-	}
-}
-
-// checkGroupConfig refuses an unknown name. The cluster judges the value, whose bounds depend on the nodes.
-func checkGroupConfig(name, text string) error {
-	_, err := config.AlterGroup(map[string]string{}, name, config.OpSet, text)
-	return err
-}
-
-// ownGroupConfigs returns the values that are set for a group and that a file can hold, and the names of the others.
-func ownGroupConfigs(have []admin.Config) (own map[string]string, omitted []string) {
-	own = map[string]string{}
-	for _, c := range have {
-		switch {
-		case c.Source != admin.GroupConfigs.Source:
-		case c.Value == nil || checkGroupConfig(c.Name, *c.Value) != nil:
-			omitted = append(omitted, c.Name)
-		default:
-			own[c.Name] = *c.Value
-		}
-	}
-	return own, omitted
+	c.configs(g.Configs, admin.GroupConfigs.Source)
 }
 
 func readGroupConfigs(r *command.Run, name string) ([]admin.Config, error) {
@@ -77,20 +47,10 @@ func (p *plan) groupConfigs() {
 }
 
 func (p *plan) diffGroup(g configuredGroup, have []admin.Config) *configDiff {
-	own, _ := ownGroupConfigs(have)
-	d := &configDiff{ConfigChange: admin.ConfigChange{Set: g.Configs.texts()}, before: admin.ValuesOf(have)}
-	d.Delete = slices.DeleteFunc(sortedKeys(own), func(name string) bool { return g.Configs[name].line > 0 })
+	d := diffConfigs(have, admin.GroupConfigs.Source, g.Configs.texts())
 	d.drop(func(name string) bool {
-		now, isSet := own[name]
-		want, wanted := g.Configs[name]
-		if !isSet {
-			return false
-		}
-		if wanted && config.CanonicalValue(now) == config.CanonicalValue(want.text) {
-			return true
-		}
-		return leaveToLink(p, groupConfigKind, fmt.Sprintf("%s of %q", name, g.Name), name,
-			func(c linksync.Copied, name string) bool { return c.GroupConfig(g.Name, name, now) })
+		return d.own[name] && leaveToLink(p, groupConfigKind, fmt.Sprintf("%s of %q", name, g.Name), name,
+			func(c linksync.Copied, name string) bool { return c.GroupConfig(g.Name, name, d.before[name]) })
 	})
 	return d
 }
@@ -171,14 +131,7 @@ func (e *exporter) groupConfigs() {
 		if e.unreadable(err, fmt.Sprintf("the configs of group %q", name)) {
 			continue
 		}
-		own, omitted := ownGroupConfigs(have)
-		for _, key := range omitted {
-			e.leaveOut("%s of group %q: Chronik does not accept it", key, name)
-		}
-		g := configuredGroup{Name: name, Configs: values{}}
-		for key, text := range own {
-			g.Configs[key] = value{text: text}
-		}
+		g := configuredGroup{Name: name, Configs: e.configs(have, admin.GroupConfigs.Source, fmt.Sprintf("group %q", name))}
 		e.GroupConfigs = append(e.GroupConfigs, g)
 	}
 }

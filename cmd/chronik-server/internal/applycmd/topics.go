@@ -31,7 +31,7 @@ func (c *checker) topic(t *topic) {
 		c.add(t.line, "topic %s is internal; remove it from the file", t.Name)
 	}
 	c.unique(t.line, fmt.Sprintf("topic %q", t.Name))
-	c.configs(t.Configs, true)
+	c.configs(t.Configs, "topic")
 }
 
 // topicDiff is a topic of the file, and its state in the cluster.
