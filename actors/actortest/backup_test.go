@@ -277,6 +277,8 @@ func TestBackupPinsSegments(t *testing.T) {
 func stalledCut(t *testing.T, seed uint64, hold string) (b *backedUp, w *Workload, checker *Backups, task admincall.BackupTask) {
 	b = newBackedUp(t, seed, map[string]string{"backup.interval.ms": "0", "backup.max.hold.ms": hold})
 	w, checker = b.workload()
+	w.ledger.neverSilent = true // so that only the hold can keep transactions from ending
+	b.RunFor(2 * txnTimeout)
 	far := b.far
 	far.Start()
 	b.waitFor(t, "four nodes", func() bool { return len(far.View().Image().Nodes) == 4 })
@@ -310,8 +312,7 @@ func (b *backedUp) succeedsAfter(task admincall.BackupTask, checker *Backups, fa
 	}
 }
 
-// TestBackupHoldExpires tries seeds until a transaction waits for the hold: in some, the workload is letting all its
-// transactions time out.
+// TestBackupHoldExpires tries seeds until a transaction waits for the hold: in some, no producer is about to end one.
 func TestBackupHoldExpires(t *testing.T) {
 	resumed := false
 	for seed := uint64(1); !resumed && seed <= 16; seed++ {
@@ -427,29 +428,19 @@ func TestBackupMarker(t *testing.T) {
 
 func TestBackupNodeLostDuringCut(t *testing.T) {
 	suite.Require(t, suite.Integration)
-	const seeds = 3 // producers fall silent at random
-	total := 0
-	for seed := range uint64(seeds) {
-		total += loseNodeDuringCut(t, seed+1)
+	for seed := uint64(1); seed <= 3; seed++ {
+		b, w, _, task := stalledCut(t, seed, "60000")
+		before := w.ledger.Commits + w.ledger.Aborts
+		b.far.Leave()
+		task, _ = b.follow(task)
+		ended := w.ledger.Commits + w.ledger.Aborts - before
+		if !strings.Contains(task.Error, "lacks far-0 (no leader)") || ended < 20 { // a hold lets each producer end at most one
+			t.Errorf("seed %d: error %q; %d transactions have ended", seed, task.Error, ended)
+		}
+		if left := b.keys(restorepoint.PendingDir); len(left) > 0 {
+			t.Errorf("seed %d: the partial point has left %q", seed, left)
+		}
 	}
-	if total < 20*seeds {
-		t.Errorf("%d transactions have ended in %d runs", total, seeds)
-	}
-}
-
-// loseNodeDuringCut returns how many transactions end until the point is stored.
-func loseNodeDuringCut(t *testing.T, seed uint64) int {
-	b, w, _, task := stalledCut(t, seed, "60000")
-	ended := w.ledger.Commits + w.ledger.Aborts
-	b.far.Leave()
-	task, _ = b.follow(task)
-	if !strings.Contains(task.Error, "lacks far-0 (no leader)") || w.ledger.Commits+w.ledger.Aborts < ended+2*len(w.ledger.ids) { // a hold lets none end twice
-		t.Errorf("error %q; %d transactions have ended", task.Error, w.ledger.Commits+w.ledger.Aborts-ended)
-	}
-	if left := b.keys(restorepoint.PendingDir); len(left) > 0 {
-		t.Errorf("the partial point has left %q", left)
-	}
-	return w.ledger.Commits + w.ledger.Aborts - ended
 }
 
 // TestBackupWaitsForDecisions: the disks stall while a transaction is being decided.

@@ -66,6 +66,8 @@ type Ledger struct {
 	told     []map[int32]int64 // per partition: the last stable offset returned in each leader epoch
 	checked  bool
 	asking   bool
+
+	neverSilent bool // no producer lets a transaction time out on purpose
 }
 
 // NewLedger creates the topic and starts the clients.

@@ -307,7 +307,7 @@ func (s *txnSession) arrived(code kerror.Code) {
 		return
 	}
 	l := s.id.l
-	if l.w.c.Rand.IntN(silentOneOutOf) == 0 && !l.w.stopped {
+	if l.w.c.Rand.IntN(silentOneOutOf) == 0 && !l.w.stopped && !l.neverSilent {
 		s.doing = "its transaction to time out"
 		l.w.c.After(txnTimeout+l.soon(txnTimeout), s.end)
 		return
