@@ -6,6 +6,8 @@ import (
 
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/config"
 )
 
 func TestTableRepairFromACopyNeedsAllowErased(t *testing.T) {
@@ -28,4 +30,27 @@ func TestTableRepairFromACopyNeedsAllowErased(t *testing.T) {
 	if got := runTableTask(w.c, w.client, admincall.RepairTable, req); got.Error != "" || got.Refilled == 0 {
 		t.Fatalf("%+v", got)
 	}
+}
+
+// TestTableEraseDropsNoLaterRecordsOfARestoredTopic: after a rollback, a new record has an erased row's offset and time.
+func TestTableEraseDropsNoLaterRecordsOfARestoredTopic(t *testing.T) {
+	w := newLakeScene(t, 1)
+	runTogether(w.tieredCluster)
+	next := lakeScene{w.clone()}
+	w.putAt(1, "abc")
+	w.expectTask(w.eraseBefore(2), 3, 0)
+	runTogether(w.tieredCluster)
+	next.boot()
+	runTogether(next.tieredCluster)
+	next.alterFence(message.FenceTakeOver)
+	next.putAt(1, "x")
+	next.expectRows("0x")
+
+	next.setConfigs("t", config.TableEnable+"=false")
+	next.putAt(1, "y")
+	next.takePoint()
+	next.deleteTopic()
+	next.restoreTopic("t", "t", time.Time{})
+	next.setConfigs("t", config.TableEnable+"=true")
+	next.expectRows("0x 1y")
 }

@@ -267,6 +267,9 @@ func (o *operator) erase(byTime bool) bool {
 			}
 		}
 	}
+	if byTime {
+		o.giveUpRolledBack(t, req.BeforeMs)
+	}
 	o.runTableTask(admincall.EraseRows, req)
 	rows, err = TableRows(o.stores.At(s.url()), s.newest().Tables[t.Topic])
 	o.must(err)
@@ -276,6 +279,23 @@ func (o *operator) erase(byTime bool) bool {
 		}
 	}
 	return true
+}
+
+// giveUpRolledBack extends an erasure by time to records that only a restore point has, at offsets that the table has
+// passed. The table cannot tell whether it read them before the rollback, so it keeps them out like erased rows.
+func (o *operator) giveUpRolledBack(t *cluster.Table, beforeMs int64) {
+	position, _ := t.Position(0)
+	for _, p := range o.points {
+		topic := p.byID(t.Topic)
+		if topic == nil {
+			continue
+		}
+		for _, r := range topic.records {
+			if r.time.UnixMilli() < beforeMs && r.offset < int64(position.Next) {
+				o.lake.of(t.Dir()).givenUp[r.value] = true
+			}
+		}
+	}
 }
 
 // repairTable gives up only the rows of a lost data file that the topic lacks. It then puts the file back for the points.

@@ -116,7 +116,8 @@ func (c *cursor) predates(mark logMark, h *batch.Header, offset kafka.Offset) (p
 	case mark.Topic == topicTag(c.table):
 		return h.LeaderEpoch <= mark.Epoch || c.topic.Mirror.Copying(), true
 	case restored && mark.Topic == idTag(c.table.Progress.Rewrites.RestoredFrom):
-		return true, true
+		earlier := h.LeaderEpoch <= mark.Epoch // a later epoch may have reused the offset after a rollback
+		return earlier, earlier
 	default:
 		return false, !restored && c.topic.Mirror == nil
 	}
