@@ -91,6 +91,12 @@ func (t *Table) Due(keep int64) (expire, oldestData time.Time) {
 	return expire, oldestData
 }
 
+// MayFollow reports whether the table's previous metadata file is the named one. It is true if none is recorded.
+func (t *Table) MayFollow(name string) bool {
+	log := t.meta.MetadataLog
+	return len(log) == 0 || baseName(log[len(log)-1].File) == name
+}
+
 // Names visits, once each, all files that must not be deleted: the metadata file, its recent predecessors, the sidecars,
 // and the files of all snapshots. After an error the list is incomplete.
 func (t *Table) Names(visit func(name string)) error {

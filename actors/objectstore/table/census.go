@@ -121,6 +121,9 @@ func (d *deletion) unnamed(listed []listedFile) (unused []listedFile, _ error) {
 	if err := t.Names(func(name string) { named[name] = true }); err != nil {
 		return nil, err
 	}
+	if err := d.addAdoptable(listed, named); err != nil {
+		return nil, err
+	}
 	for _, u := range listed {
 		settled := u.version <= d.table.Version || d.foreign(d.table, u.file) // the latter is never adopted
 		if u.version > 0 && u.generation == d.table.Generation && settled && !named[u.name] {
@@ -128,6 +131,25 @@ func (d *deletion) unnamed(listed []listedFile) (unused []listedFile, _ error) {
 		}
 	}
 	return unused, nil
+}
+
+// addAdoptable adds the files of uncommitted later versions to named. A copy of the cluster that wrote at the same time
+// leaves a version that does not descend from the committed one, and the next round adopts it.
+func (d *deletion) addAdoptable(listed []listedFile, named map[string]bool) error {
+	for _, u := range listed {
+		later := u.generation == d.table.Generation && u.version > d.table.Version
+		if !u.metadata || !later || d.foreign(d.table, u.file) {
+			continue
+		}
+		t, err := iceberg.Open(d.directory, u.name)
+		if err == nil {
+			err = t.Names(func(name string) { named[name] = true })
+		}
+		if err != nil && !isLoss(err) { // the round reports an incomplete version
+			return err
+		}
+	}
+	return nil
 }
 
 // checkOwned returns errForeign for the unowned files that the table cannot take in any more.

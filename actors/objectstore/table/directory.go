@@ -139,9 +139,9 @@ func (d *directory) findNewer(t *cluster.Table) (*cluster.Table, *iceberg.Table,
 	}
 	// The next version shares the losses of the committed one, which a repair can handle only after the adoption.
 	successor := newest.generation == t.Generation && newest.version == t.Version+1
-	shared := func(name string) bool {
+	shared := func(candidate *iceberg.Table, name string) bool {
 		version, _, _ := iceberg.ParseName(name)
-		return successor && version <= t.Version
+		return successor && candidate.MayFollow(t.Metadata) && version <= t.Version
 	}
 	for _, name := range candidates {
 		var opened *iceberg.Table
@@ -153,7 +153,7 @@ func (d *directory) findNewer(t *cluster.Table) (*cluster.Table, *iceberg.Table,
 	return nil, nil, err
 }
 
-func (d *directory) openWhole(name string, present map[string]bool, mayLack func(name string) bool,
+func (d *directory) openWhole(name string, present map[string]bool, mayLack func(t *iceberg.Table, name string) bool,
 	progress *cluster.TableProgress) (*iceberg.Table, error) {
 	t, err := iceberg.Open(d, name)
 	if err != nil {
@@ -164,11 +164,11 @@ func (d *directory) openWhole(name string, present map[string]bool, mayLack func
 	}
 	missing := ""
 	err = t.CurrentNames(func(name string) {
-		if !present[name] && !mayLack(name) {
+		if !present[name] && !mayLack(t, name) {
 			missing = name
 		}
 	})
-	if unreadable, ok := errors.AsType[*iceberg.FileError](err); ok && isLoss(err) && mayLack(unreadable.Name) {
+	if unreadable, ok := errors.AsType[*iceberg.FileError](err); ok && isLoss(err) && mayLack(t, unreadable.Name) {
 		err = nil
 	}
 	if err == nil && missing != "" {
