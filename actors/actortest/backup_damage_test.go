@@ -172,6 +172,40 @@ func TestBackupVerifiedOnSchedule(t *testing.T) {
 	b.awaitProblem(t, health.BackupCorrupt, "")
 }
 
+func TestBackupFailureRechecksOtherPoints(t *testing.T) {
+	for _, fault := range []string{"corrupt pack", "missing pack", "corrupt tiered object", "new leader"} {
+		t.Run(fault, func(t *testing.T) {
+			b := newBackedUpTier(t)
+			run := func(op message.BackupOp, id string) { b.follow(b.call(message.BackupRequest{Op: op, Point: id})) }
+			older := b.create().ID
+			run(message.BackupVerify, older)
+			newer := b.create().ID
+			switch pack := b.keys(restorepoint.DataDir + older + "/pack")[0]; fault {
+			case "missing pack":
+				_ = b.store.Delete(t.Context(), pack)
+			case "corrupt tiered object":
+				flipStoredBit(t, b.store, b.keys(objectstore.SegmentsDir)[0], 65)
+			default:
+				flipStoredBit(t, b.store, pack, 65)
+			}
+			run(message.BackupVerify, newer)
+			leader := b.leader(wal.MetaGroup)
+			for _, v := range leader.Handle.Node.Health.Backup.Load().Verifications {
+				if !v.Passed.IsZero() {
+					t.Errorf("%s is still verified", v.Point)
+				}
+			}
+			if fault == "new leader" {
+				leader.Crash()
+				_ = b.store.Delete(t.Context(), restorepoint.CorruptDir+older) // in case the recheck has finished
+			} else {
+				run(message.BackupDelete, newer)
+			}
+			b.awaitProblem(t, health.BackupCorrupt, "restore point "+older)
+		})
+	}
+}
+
 func TestBackupDatedInTheFuture(t *testing.T) {
 	b := newBackedUp(t, 1, nil)
 	n := b.leader(wal.MetaGroup)

@@ -243,6 +243,7 @@ func (c *coordinatorState) survey() {
 		}
 		for _, v := range verdicts {
 			c.verifier.corrupt[v.Point()] = v.Problem
+			c.verifier.distrust(len(v.Packs) == 0) // the previous coordinator may not have finished its recheck
 		}
 		c.setHistory(found)
 		c.publish()

@@ -229,6 +229,7 @@ func (c *coordinatorState) list(t *task, r *message.BackupRequest) {
 
 func (c *coordinatorState) verify(t *task, r *message.BackupRequest) {
 	var report *restorepoint.Report
+	epoch := c.verifier.epoch
 	keyFile := c.node.Config().Backup.KeyFile
 	v := restorepoint.Verifier{Open: restorepoint.Retrying(c.objects), Quick: r.Quick,
 		Progress: func(done, total int64) { t.done.Store(done); t.total.Store(total) }}
@@ -244,7 +245,7 @@ func (c *coordinatorState) verify(t *task, r *message.BackupRequest) {
 		if err == nil {
 			c.verifier.record(report, !r.Quick)
 			if !r.Quick {
-				c.verifier.notePass(report)
+				c.verifier.notePass(report, epoch)
 			}
 			c.surveyAt = 0
 			c.publish()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"chronik/actors/node/background"
@@ -25,6 +26,9 @@ type verifier struct {
 	passed map[string]time.Time
 	// reupload says that a pack is corrupt, so that the next point must not build on earlier ones.
 	reupload bool
+	// epoch counts how often passed was cleared. A verification that began in an earlier epoch cannot add to it.
+	epoch   int
+	recheck recheck
 
 	last    time.Duration // when the last round began, or the node became the coordinator
 	rounds  int
@@ -33,11 +37,47 @@ type verifier struct {
 	cancel  func() // of the job; nil if there is none
 }
 
+// recheck is the work that follows a failed verification, since points share objects.
+type recheck struct {
+	active  bool
+	tiered  bool     // tiered objects may be corrupt, so their sizes prove nothing
+	revoked []string // the points that had passed
+	tried   []string
+}
+
+// distrust revokes all passes and starts a recheck.
+func (v *verifier) distrust(tiered bool) {
+	v.recheck = recheck{active: true, tiered: tiered || v.recheck.tiered,
+		revoked: slices.AppendSeq(v.recheck.revoked, maps.Keys(v.passed))}
+	clear(v.passed)
+	v.epoch++
+}
+
+// nextRecheck returns "" if the recheck is done. It goes from the newest point to the first complete one that passes,
+// and then through the older points whose pass was revoked.
+func (v *verifier) nextRecheck(h restorepoint.History) string {
+	searching := v.recheck.active
+	for _, e := range slices.Backward(h) {
+		_, passed := v.passed[e.ID]
+		switch {
+		case e.Manifest == nil, v.corrupt[e.ID] != "":
+		case passed:
+			searching = searching && !e.Manifest.Complete()
+		case slices.Contains(v.recheck.tried, e.ID):
+		case searching, slices.Contains(v.recheck.revoked, e.ID):
+			return e.ID
+		}
+	}
+	return ""
+}
+
 // reset starts the schedule anew.
 func (v *verifier) reset() {
 	v.last, v.rounds, v.queue = v.now(), 0, nil
 	clear(v.refused)
 	clear(v.passed)
+	v.epoch++
+	v.recheck = recheck{}
 	if v.cancel != nil {
 		v.cancel()
 	}
@@ -51,13 +91,18 @@ func (v *verifier) tick(h restorepoint.History) {
 	if every == 0 || v.cancel != nil || len(h) == 0 || v.now() < v.retryAt {
 		return
 	}
+	if id := v.nextRecheck(h); id != "" {
+		v.verify(id, id != h.Newest().ID)
+		return
+	}
+	v.recheck = recheck{}
 	if len(v.queue) == 0 && v.now()-v.last >= every {
 		v.queue = v.choose(h)
 		maps.DeleteFunc(v.refused, func(id string, _ error) bool { return !slices.Contains(v.queue, id) })
 		v.last, v.rounds = v.now(), v.rounds+1
 	}
 	if len(v.queue) > 0 {
-		v.verify(v.queue[0])
+		v.verify(v.queue[0], false)
 	}
 }
 
@@ -73,8 +118,11 @@ func (v *verifier) choose(h restorepoint.History) []string {
 	return slices.DeleteFunc(slices.Compact(ids), func(id string) bool { return id == "" })
 }
 
-func (v *verifier) verify(id string) {
-	check := restorepoint.Verifier{Open: restorepoint.Retrying(v.objects), QuickTiered: v.corrupt[id] == ""}
+// verify starts a job. followUp marks the recheck of an older point. Its failure is expected, and causes neither another
+// recheck nor another full upload.
+func (v *verifier) verify(id string, followUp bool) {
+	epoch := v.epoch
+	check := restorepoint.Verifier{Open: restorepoint.Retrying(v.objects), QuickTiered: v.corrupt[id] == "" && !v.recheck.tiered}
 	var report *restorepoint.Report
 	v.cancel = v.job(objectstore.Backup, func(ctx context.Context) (err error) {
 		if report, err = Verify(v.node.PacedTransfers(ctx, background.Download), check, id); err == nil {
@@ -84,10 +132,15 @@ func (v *verifier) verify(id string) {
 	}, func(err error) {
 		v.cancel = nil
 		v.queue = slices.DeleteFunc(v.queue, func(queued string) bool { return queued == id })
+		if epoch == v.epoch && !errors.Is(err, objectstore.ErrUnavailable) {
+			v.recheck.tried = append(v.recheck.tried, id)
+		}
 		switch {
+		case err == nil && followUp && len(report.Problems) > 0:
+			v.noteFailure(report.Verdict())
 		case err == nil:
 			v.record(report, !check.QuickTiered)
-			v.notePass(report)
+			v.notePass(report, epoch)
 		case errors.Is(err, restorepoint.ErrNoPoint), errors.Is(err, context.Canceled):
 		case errors.Is(err, objectstore.ErrUnavailable):
 			v.node.Env.Log.Warn("cannot verify restore point; will retry", "point", id, "error", err)
@@ -96,6 +149,9 @@ func (v *verifier) verify(id string) {
 			v.refused[id] = err
 		default:
 			v.corrupt[id] = err.Error()
+			if !followUp {
+				v.distrust(false)
+			}
 		}
 	})
 }
@@ -109,17 +165,26 @@ func (v *verifier) record(r *restorepoint.Report, thorough bool) {
 		}
 		return
 	}
+	v.distrust(slices.ContainsFunc(r.Problems, func(p restorepoint.Problem) bool {
+		return !p.Missing && !strings.HasPrefix(p.Object, restorepoint.DataDir)
+	}))
 	verdict := r.Verdict()
 	if v.corrupt[r.ID] == verdict.Problem {
 		return
 	}
-	v.node.Env.Log.Error("restore point failed verification", "point", r.ID, "error", verdict.Problem)
-	v.corrupt[r.ID], v.reupload = verdict.Problem, v.reupload || len(verdict.Packs) > 0
+	v.noteFailure(verdict)
+	v.reupload = v.reupload || len(verdict.Packs) > 0
+}
+
+func (v *verifier) noteFailure(verdict restorepoint.Verdict) {
+	v.node.Env.Log.Error("restore point failed verification", "point", verdict.Point(), "error", verdict.Problem)
+	v.corrupt[verdict.Point()] = verdict.Problem
+	delete(v.refused, verdict.Point())
 }
 
 // notePass takes the result of a verification that has read the point's own records, and not only listed them.
-func (v *verifier) notePass(r *restorepoint.Report) {
-	if len(r.Problems) == 0 {
+func (v *verifier) notePass(r *restorepoint.Report, epoch int) {
+	if len(r.Problems) == 0 && epoch == v.epoch {
 		v.passed[r.ID] = v.node.Stamp()
 	}
 }

@@ -19,3 +19,13 @@ func TestRefusalOutweighsAnEarlierPass(t *testing.T) {
 		t.Errorf("after the next pass: %+v", got)
 	}
 }
+
+func TestPassThatBeganBeforeAFailureDoesNotCount(t *testing.T) {
+	v := verifier{passed: map[string]time.Time{"a": time.Unix(1, 0)}}
+	began := v.epoch
+	v.distrust(false)
+	v.notePass(&restorepoint.Report{ID: "b"}, began)
+	if len(v.passed) > 0 {
+		t.Errorf("verified: %v", v.passed)
+	}
+}
