@@ -16,6 +16,8 @@ const (
 	maxBackupPoll = 250 * time.Millisecond
 	// maxBackupRestarts is how often a task is started again after its metadata leader has gone.
 	maxBackupRestarts = 3
+	// leaderCheckInterval is how long a poll may go unanswered before each check for a new metadata leader.
+	leaderCheckInterval = time.Second
 )
 
 // BackupTask is a backup command that the metadata leader has started.
@@ -23,6 +25,10 @@ type BackupTask struct {
 	admincall.BackupTask
 	node    int32
 	request message.BackupRequest
+}
+
+func (t *BackupTask) repeatable() bool {
+	return t.request.Op != message.BackupDelete && t.request.Op != message.BackupRestoreTopic
 }
 
 // StartBackupTask hands a request to the metadata leader.
@@ -39,10 +45,9 @@ func (c *Client) StartBackupTask(ctx context.Context, r message.BackupRequest) (
 // FollowBackupTask waits until a task has finished, and returns its error. Each request must succeed within timeout.
 // If the metadata leader changes, a task that can be repeated is handed to the next one.
 func (c *Client) FollowBackupTask(ctx context.Context, t *BackupTask, timeout time.Duration, progress func()) error {
-	repeatable := t.request.Op != message.BackupDelete && t.request.Op != message.BackupRestoreTopic
 	for restarts := 0; ; restarts++ {
 		err := c.pollBackupTask(ctx, t, timeout, progress)
-		lost := t.Deposed || !t.Finished && repeatable && !errors.Is(err, kerr.ClusterAuthorizationFailed)
+		lost := t.Deposed || !t.Finished && t.repeatable() && !errors.Is(err, kerr.ClusterAuthorizationFailed)
 		if !lost || restarts == maxBackupRestarts || ctx.Err() != nil {
 			return err
 		}
@@ -66,6 +71,9 @@ func (c *Client) pollBackupTask(ctx context.Context, t *BackupTask, timeout time
 		case <-time.After(wait):
 		}
 		poll, cancel := context.WithTimeout(ctx, timeout)
+		if t.repeatable() {
+			go c.cancelOnNewLeader(poll, t.node, cancel)
+		}
 		err := retry(poll, func() error {
 			err := c.askBackup(poll, t, message.BackupRequest{Op: message.BackupStatus, Task: t.ID})
 			if _, answered := errors.AsType[*kerr.Error](err); err != nil && !answered {
@@ -73,7 +81,12 @@ func (c *Client) pollBackupTask(ctx context.Context, t *BackupTask, timeout time
 			}
 			return err
 		})
-		if cancel(); err != nil {
+		replaced := errors.Is(poll.Err(), context.Canceled) && ctx.Err() == nil
+		cancel()
+		if err != nil && replaced {
+			return fail(kerr.NotController, "node %d is unreachable and no longer the metadata leader; try again", t.node)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -81,6 +94,24 @@ func (c *Client) pollBackupTask(ctx context.Context, t *BackupTask, timeout time
 		return errors.New(t.Error)
 	}
 	return nil
+}
+
+// cancelOnNewLeader calls cancel if a node other than old becomes the metadata leader before ctx ends.
+func (c *Client) cancelOnNewLeader(ctx context.Context, old int32, cancel func()) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(leaderCheckInterval):
+		}
+		check, stop := context.WithTimeout(ctx, detailTimeout) // the request may go to the unreachable node
+		leader, err := c.controller(check)
+		stop()
+		if err == nil && leader != old {
+			cancel()
+			return
+		}
+	}
 }
 
 // Backup starts a task and follows it.
