@@ -73,13 +73,14 @@ func brokenBy(t *cluster.Topic, rules []config.TopicRule, cfg *config.Broker) (p
 		if layout.Config == nil {
 			layout = cluster.LayoutOf(t.Partitions, t.Configs, cfg)
 		}
-		if r.Excess(layout) == 0 {
+		violation := r.Violation(nil, layout)
+		if violation == "" {
 			continue
 		}
 		if problem == "" {
-			problem = fmt.Sprintf("topic %s breaks the rule %s: %s", t.Name, r, r.Requirement(layout))
+			problem = fmt.Sprintf("topic %s breaks the rule %s: %s", t.Name, r, violation)
 		} else {
-			problem += fmt.Sprintf("; and %s: %s", r, r.Requirement(layout))
+			problem += fmt.Sprintf("; and %s: %s", r, violation)
 		}
 	}
 	return problem

@@ -34,12 +34,8 @@ func (c *ruleChecker) checkChange(topic string, old *config.TopicLayout, next co
 		if !r.Covers(topic) || slices.Contains(exempt, r.Name()) {
 			continue
 		}
-		var tolerated int64
-		if old != nil {
-			tolerated = r.Excess(*old)
-		}
-		if r.Excess(next) > tolerated {
-			return fmt.Errorf("topic %s would break the rule %s: %s", topic, r, r.Requirement(next))
+		if violation := r.Violation(old, next); violation != "" {
+			return fmt.Errorf("topic %s would break the rule %s: %s", topic, r, violation)
 		}
 	}
 	return nil

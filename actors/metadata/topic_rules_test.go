@@ -149,7 +149,7 @@ func expectRulesHold(t *testing.T, im *cluster.Image) {
 			t.Fatalf("%d partitions under %s", im.PartitionsUnder(r), r)
 		}
 		for _, topic := range im.Topics {
-			if topic.IsUnder(r) && r.Excess(cluster.LayoutOf(topic.Partitions, topic.Configs, config.Default())) > 0 {
+			if topic.IsUnder(r) && r.Violation(nil, cluster.LayoutOf(topic.Partitions, topic.Configs, config.Default())) != "" {
 				t.Fatalf("%s breaks %s", topic.Name, r)
 			}
 		}

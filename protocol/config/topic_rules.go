@@ -28,7 +28,7 @@ const allTopics = "*"
 // The indexes of Validation.Checked.
 const keyIndex, valueIndex = 0, 1
 
-// The Excess of a topic whose validation is off, and of one that only reports.
+// The excess of a topic whose validation is off, and of one that only reports.
 const notValidated, notEnforced = 2, 1
 
 var topicPrefix = regexp.MustCompile(`^([\w.-]{1,249}|\*)$`)
@@ -57,6 +57,7 @@ type TopicRule struct {
 type TopicLayout struct {
 	Replicas int // of the partition that has the fewest
 	Config   *Topic
+	Defaults *Topic // of the cluster
 }
 
 // ParseTopicRules returns the rules in the dynamic configs of a cluster. It skips entries that it cannot read, as from a
@@ -123,8 +124,43 @@ func (r TopicRule) MaxPartitions() (limit int64, ok bool) {
 	return r.limit, r.config == RuleMaxPartitions
 }
 
-// Excess measures how far a topic is from meeting the rule. It is 0 if the topic meets it.
-func (r TopicRule) Excess(t TopicLayout) int64 {
+// Violation says what a topic must change to meet the rule, or returns "". If old is not nil, each config may break the
+// rule as far as it does in old.
+func (r TopicRule) Violation(old *TopicLayout, t TopicLayout) string {
+	var tolerated int64
+	if old != nil {
+		tolerated = r.excess(*old)
+	}
+	if r.excess(t) > tolerated {
+		return r.requirement(t)
+	}
+	if r.config != RuleMaxRetention {
+		return ""
+	}
+	for _, d := range expiryDelays {
+		limit := max(r.limit, d.value(t.Defaults))
+		inEffect := func(c *Topic) bool { return !d.createTimeOnly || c.TimestampType != "LogAppendTime" }
+		value := d.value(t.Config)
+		noWorse := old != nil && inEffect(old.Config) && value <= d.value(old.Config)
+		if inEffect(t.Config) && value > limit && !noWorse {
+			return fmt.Sprintf("%s delays deletion, and must be at most %d, not %d", d.name, limit, value)
+		}
+	}
+	return ""
+}
+
+// expiryDelays are the configs that keep records beyond retention.ms, since a segment expires by its newest timestamp.
+var expiryDelays = []struct {
+	name           string
+	value          func(*Topic) int64
+	createTimeOnly bool
+}{
+	{"message.timestamp.after.max.ms", func(t *Topic) int64 { return t.TimestampAfterMaxMs }, true},
+	{"segment.ms", func(t *Topic) int64 { return t.SegmentMs }, false},
+}
+
+// excess measures how far a topic is from meeting the rule, apart from expiryDelays. It is 0 if the topic meets it.
+func (r TopicRule) excess(t TopicLayout) int64 {
 	switch r.config {
 	case RuleMinReplicas:
 		return max(r.limit-int64(t.Replicas), 0)
@@ -144,8 +180,8 @@ func (r TopicRule) Excess(t TopicLayout) int64 {
 	return 0
 }
 
-// Requirement says what a topic with an Excess must change to meet the rule.
-func (r TopicRule) Requirement(t TopicLayout) string {
+// requirement says what a topic with an excess must change to meet the rule.
+func (r TopicRule) requirement(t TopicLayout) string {
 	switch {
 	case r.config == RuleMinReplicas:
 		return fmt.Sprintf("the replication factor must be at least %d, not %d", r.limit, t.Replicas)

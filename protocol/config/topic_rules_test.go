@@ -40,6 +40,40 @@ func TestRuleSyntax(t *testing.T) {
 	}
 }
 
+func TestRetentionRuleCoversExpiryDelays(t *testing.T) {
+	const future, appendTime = "message.timestamp.after.max.ms=9223372036854775807 ", "message.timestamp.type=LogAppendTime"
+	rule := ParseTopicRules(map[string]string{RuleMaxRetention: "*:3s"})[0]
+	layout := func(text string) TopicLayout {
+		configs := map[string]string{"retention.ms": "3000"}
+		for field := range strings.FieldsSeq(text) {
+			name, value, _ := strings.Cut(field, "=")
+			configs[name] = value
+		}
+		topic, err := EffectiveTopic(configs, Default())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return TopicLayout{Config: topic, Defaults: &Default().TopicDefaults}
+	}
+	for _, c := range []struct{ old, next, refused string }{
+		{"", "", ""},
+		{"", future, "message.timestamp.after.max.ms"},
+		{"", future + appendTime, ""},
+		{"", "segment.ms=604800001", "segment.ms"},
+		{future, future, ""},
+		{future, "retention.ms=3001", "retention.ms"},
+		{future + appendTime, future, "message.timestamp.after.max.ms"},
+	} {
+		var old *TopicLayout
+		if c.old != "" {
+			old = new(layout(c.old))
+		}
+		if got, _, _ := strings.Cut(rule.Violation(old, layout(c.next)), " "); got != c.refused {
+			t.Errorf("%+v: refused %q", c, got)
+		}
+	}
+}
+
 // FuzzRules checks that no entry of an accepted config is skipped.
 func FuzzRules(f *testing.F) {
 	f.Add(uint8(2), "payments.:30d, *:1h")

@@ -171,13 +171,19 @@ func (e *exporter) topics(impliedFactor int) {
 		}
 		e.Topics = append(e.Topics, t)
 		effective, _ := config.EffectiveTopic(admin.ValuesOf(configs), config.Default()) // an invalid config does not affect the others
+		inherited := admin.ValuesOf(configs)
+		for key := range t.Configs {
+			delete(inherited, key)
+		}
+		defaults, _ := config.EffectiveTopic(inherited, config.Default())
+		layout := config.TopicLayout{Replicas: now.ReplicationFactor, Config: effective, Defaults: defaults}
 		for _, rule := range rules {
 			if !rule.Covers(name) {
 				continue
 			}
 			partitions[rule] += int64(t.Partitions)
 			most, limited := rule.MaxPartitions()
-			if (limited && partitions[rule] > most) || rule.Excess(config.TopicLayout{Replicas: now.ReplicationFactor, Config: effective}) > 0 {
+			if (limited && partitions[rule] > most) || rule.Violation(nil, layout) != "" {
 				e.r.Note("warning: topic %s breaks the rule %s; to create it elsewhere, first apply the file without that rule", name, rule)
 			}
 		}
