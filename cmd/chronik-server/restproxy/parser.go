@@ -136,6 +136,18 @@ func (p *parser) readNumber(n *int32) error {
 	return nil
 }
 
+// readPositive is readNumber for a field in which 0 would be taken for an absent value.
+func (p *parser) readPositive(n *int32) error {
+	if p.skipNull() {
+		return nil
+	}
+	err := p.readNumber(n)
+	if err == nil && *n == 0 {
+		return errors.New("expected an integer from 1 to 2147483647")
+	}
+	return err
+}
+
 func unquote(raw []byte) ([]byte, error) {
 	switch {
 	case len(raw) == 0 || raw[0] != '"':

@@ -2,6 +2,7 @@ package restproxy
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -21,6 +22,9 @@ const streamTimeout = time.Minute
 // maxStreamPause is the longest pause of a quota that a stream waits for.
 const maxStreamPause = 24 * time.Hour
 
+// statusDelay is how long a stream that has only had invalid records waits for the end of its body, which decides the status.
+const statusDelay = 250 * time.Millisecond
+
 // stream is a chunked request of v3. Before each read from the client, it produces and reports the records that have
 // arrived. So a client may wait for each report, or send ahead.
 type stream struct {
@@ -35,6 +39,10 @@ type stream struct {
 	group      []*entry // records without a report
 	groupSize  int64
 	unfinished int64 // bytes that have been read of the next record
+
+	// refusal is the status for a body that ends now. It is 0 unless the first reports are delayed, until sendBy.
+	refusal int
+	sendBy  time.Time
 }
 
 func newStream(c *call) *stream {
@@ -76,16 +84,53 @@ func (s *stream) run() *failure {
 			err = s.countRecord(len(s.group))
 		}
 		if err != nil {
-			if f := s.flush(); f != nil || err == io.EOF {
-				return f
-			}
-			return parseFailure(err, http.StatusBadRequest)
+			return s.finish(err)
 		}
 		_, _ = s.piece.Seek(-int64(len(decoder.UnreadBuffer())), io.SeekCurrent) // those came with the last Read
 		s.group = append(s.group, parseEntry(&parser{}, text))                   // a reused parser would keep the decoder's buffer
 		s.groupSize += int64(len(text))
 		s.unfinished = 0
 	}
+}
+
+// finish sends the remaining reports after the decoder has returned err.
+func (s *stream) finish(err error) *failure {
+	f := s.flush()
+	if f == nil && err != io.EOF {
+		f = parseFailure(err, http.StatusBadRequest)
+	}
+	if s.refusal != 0 {
+		s.out.status = s.refusal
+		if f != nil {
+			s.out.status = f.status
+		}
+		_ = s.send() // fails if the client has left
+	}
+	return f
+}
+
+// send writes the buffered reports to the client.
+func (s *stream) send() error {
+	s.out.write()
+	s.out.buffer = nil
+	s.refusal = 0
+	return s.control.Flush()
+}
+
+// readPiece reads from the body, and meanwhile sends delayed reports when they are due. A read deadline cannot do
+// that, since a timeout ends a chunked body.
+func (s *stream) readPiece() (int, error) {
+	if s.refusal == 0 {
+		return s.r.Body.Read(s.buffer)
+	}
+	sent := make(chan error, 1)
+	timer := time.AfterFunc(time.Until(s.sendBy), func() { sent <- s.send() })
+	n, err := s.r.Body.Read(s.buffer)
+	stopped := timer.Stop()
+	if !stopped {
+		err = cmp.Or(<-sent, err)
+	}
+	return n, err
 }
 
 // Read implements io.Reader for the decoder.
@@ -116,7 +161,7 @@ func (s *stream) receive() *failure {
 	_ = s.control.SetReadDeadline(s.deadline) // fails if the client has left
 	n := 0
 	if s.stopping.Err() == nil { // otherwise the deadline has replaced that of the shutdown
-		n, s.ended = s.r.Body.Read(s.buffer)
+		n, s.ended = s.readPiece()
 	}
 	switch {
 	case s.stopping.Err() != nil:
@@ -138,7 +183,7 @@ func (s *stream) flush() *failure {
 	if len(group) == 0 {
 		return nil
 	}
-	if s.out.started { // another request may have caused a pause, and the status can no longer say so
+	if s.out.started || s.refusal != 0 { // another request may have caused a pause, and the status can no longer say so
 		if f := s.awaitQuota(time.Now().Add(maxStreamPause)); f != nil {
 			return f
 		}
@@ -155,16 +200,25 @@ func (s *stream) flush() *failure {
 	if f := s.produce(records); f != nil {
 		return f
 	}
-	if status, cause := statusOf(records); cause != nil && !cause.invalid {
+	status, cause := statusOf(records)
+	allInvalid := cause != nil && cause.invalid
+	if !allInvalid || s.ended != nil {
 		s.out.status = status // sent only with the first reports; many clients chunk even a single record
 	}
 	s.reportAll(s.out, group)
-	s.out.write()
-	if err := s.control.Flush(); err != nil {
+	s.groupSize, s.charged = 0, 0
+	s.schemas = nil
+	if allInvalid && !s.out.started {
+		if s.refusal == 0 {
+			s.refusal = status
+			s.sendBy = time.Now().Add(statusDelay)
+		}
+		s.deadline = time.Now().Add(streamTimeout)
+		return nil
+	}
+	if err := s.send(); err != nil {
 		return errCanceled
 	}
-	s.groupSize, s.charged = 0, 0
-	s.schemas, s.out.buffer = nil, nil
 	_ = s.hold(2 * memoryStep) // shrinking cannot fail
 	f := s.awaitQuota(time.Now().Add(maxStreamPause))
 	s.deadline = time.Now().Add(streamTimeout)

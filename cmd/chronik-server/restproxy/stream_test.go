@@ -25,6 +25,40 @@ type pipeResponse struct {
 
 func (w pipeResponse) SetReadDeadline(t time.Time) error { return w.body.SetReadDeadline(t) }
 
+func pipeStream(t *testing.T, body net.Conn) (*stream, pipeResponse) {
+	w, counter := pipeResponse{httptest.NewRecorder(), body}, &metrics.Counter{}
+	port := &httpserver.Server{Options: httpserver.Options{Auth: &auth.Service{}, Settings: &config.Settings{},
+		Services: []httpserver.Service{{Paths: []string{"/"}, Access: httpserver.Monitor}}}}
+	proxy := &Proxy{stopping: t.Context(), memory: memory{limit: 1 << 20}, durable: counter, refused: counter, unknown: counter}
+	return newStream(&call{Proxy: proxy, port: port, w: w, r: httptest.NewRequest(http.MethodPost, "/", body)}), w
+}
+
+func TestStreamStatusWithNothingWritten(t *testing.T) {
+	for record, problem := range map[string]string{
+		`{"valeu":1}`:                             "unknown field",
+		`{"value":{"schema_id":0,"data":1}}`:      "from 1 to",
+		`{"value":{"schema_version":0,"data":1}}`: "from 1 to",
+	} {
+		for open, want := range map[time.Duration]int{statusDelay / 2: http.StatusBadRequest, 2 * statusDelay: http.StatusOK} {
+			synctest.Test(t, func(t *testing.T) {
+				client, body := net.Pipe()
+				go func() {
+					for _, piece := range []string{record, record, "\n"} {
+						_, _ = io.WriteString(client, piece)
+					}
+					sleep(t.Context(), open)
+					_ = client.Close()
+				}()
+				s, w := pipeStream(t, body)
+				f := s.run()
+				if f != nil || w.Code != want || strings.Count(w.Body.String(), problem) != 2 {
+					t.Errorf("%s, open for %v: %d %s, %v", record, open, w.Code, w.Body, f)
+				}
+			})
+		}
+	}
+}
+
 // TestStreamDeadline checks that only a complete record renews the deadline. The records are invalid, so that they
 // need no broker.
 func TestStreamDeadline(t *testing.T) {
@@ -48,12 +82,9 @@ func TestStreamDeadline(t *testing.T) {
 					}
 				}
 			}()
-			w, counter := pipeResponse{httptest.NewRecorder(), body}, &metrics.Counter{}
-			port := &httpserver.Server{Options: httpserver.Options{Auth: &auth.Service{}, Settings: &config.Settings{},
-				Services: []httpserver.Service{{Paths: []string{"/"}, Access: httpserver.Monitor}}}}
-			proxy := &Proxy{stopping: t.Context(), memory: memory{limit: 1 << 20}, durable: counter, refused: counter, unknown: counter}
+			s, w := pipeStream(t, body)
 			began := time.Now()
-			f := newStream(&call{Proxy: proxy, port: port, w: w, r: httptest.NewRequest(http.MethodPost, "/", body)}).run()
+			f := s.run()
 			_ = body.Close()
 			reports := strings.Count(w.Body.String(), "\n")
 			if f == nil || f.status != http.StatusRequestTimeout || time.Since(began) != c.lasts || reports != c.reports {

@@ -222,9 +222,9 @@ func (d *data) parse(p *parser) error {
 		case "schema":
 			return p.readString(&d.text)
 		case "schema_id":
-			return p.readNumber(&d.id)
+			return p.readPositive(&d.id)
 		case "schema_version":
-			return p.readNumber(&d.version)
+			return p.readPositive(&d.version)
 		}
 		return errUnknownField
 	})
