@@ -229,6 +229,13 @@ func TestApplyLeavesCopiedGroupsToTheLink(t *testing.T) {
 	standby.ok(applyYes+" --prune", "is left to link dr", "keeping 1 member that link dr has copied", "keeping 2 ACLs that link dr", "nothing to change")
 }
 
+func TestMemberWithCommaWarns(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	s := linkSide{t, startNode(t)}
+	s.warnings("user group add ban bob,carl", `"bob,carl" was added as one user`)
+	s.warnings("user group add ban CN=bob,O=example")
+}
+
 func TestExportWarnsOfBrokenRules(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	s := linkSide{t, startNode(t)}

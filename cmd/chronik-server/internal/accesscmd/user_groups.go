@@ -59,6 +59,12 @@ func addMembers(r *command.Run) error {
 	if err := r.Do(func(ctx context.Context) error { return r.Client.AddMembers(ctx, group, names...) }); err != nil {
 		return err
 	}
+	for _, m := range members {
+		isDistinguishedName := strings.Contains(m.User, "=")
+		if strings.Contains(m.User, ",") && !isDistinguishedName {
+			r.Note("warning: %q was added as one user; separate several users with spaces", m.User)
+		}
+	}
 	return r.Show(members, func(s *term.Sheet) { s.Line("added %s to group %q", term.Plural(len(members), "user"), group) })
 }
 
