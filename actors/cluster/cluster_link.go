@@ -79,13 +79,14 @@ func (l *ClusterLink) Legacy() FormerSource {
 }
 
 // Inherit adds what another link to the same cluster has passed on. After a complete promotion, the ACLs and users that
-// were copied belong to this cluster.
+// were copied belong to this cluster. A passive link keeps their record, from which the old primary learns of revocations.
 func (l *ClusterLink) Inherit(im *Image, f FormerSource) {
 	l.Diverged, l.MinTerm = l.Diverged || f.Diverged, max(l.MinTerm, f.MinTerm)
 	primary := f.Passive && slices.ContainsFunc(im.Mirrors(), func(t *Topic) bool {
 		return t.Mirror.Cluster == f.SourceID && !t.Mirror.ReadOnly() && !t.Mirror.Discardable
 	})
-	if !primary {
+	keepsRecord := l.Chronik && l.Passive
+	if !primary || keepsRecord {
 		l.Copied = slices.Compact(slices.Sorted(slices.Values(slices.Concat(l.Copied, f.Copied))))
 		l.Uncertain = l.Uncertain || f.Uncertain
 	}

@@ -2,6 +2,7 @@ package link
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -56,6 +57,7 @@ func (d *discovery) round(allConfigs bool, done func(error)) {
 		}
 		sequence(done,
 			func(next func(error)) { d.readConfigs(found, allConfigs, next) },
+			func(next func(error)) { d.copyACLs(found, next) },
 			func(next func(error)) { d.follow(found, next) },
 			func(next func(error)) {
 				rejoin(r, found, func(err error) {
@@ -90,7 +92,7 @@ func (d *discovery) due(found []*sourceTopic, all bool) (due, watched []*sourceT
 		switch {
 		case s.err != nil || s.relation == promoted:
 		case s.relation == missing && d.r.link.Passive:
-			s.err = errors.New("the topic exists only at the source, and a passive link creates no mirrors")
+			s.err = errOnlyAtSource
 		case s.relation == shared && d.r.link.Passive && len(d.r.linked) == 0:
 		case s.relation != mirrored || all || old == nil || old.err != nil:
 			due = append(due, s)
@@ -105,6 +107,21 @@ func (d *discovery) due(found []*sourceTopic, all bool) (due, watched []*sourceT
 		d.cursor = ""
 	}
 	return due, watched
+}
+
+// copyACLs copies the ACLs of new topics before their mirrors exist. After a failure, those topics wait for the next round.
+func (d *discovery) copyACLs(found []*sourceTopic, done func(error)) {
+	upcoming := byName(slices.DeleteFunc(slices.Clone(found), func(s *sourceTopic) bool { return !s.needsMirror() }))
+	syncs := d.r.syncs
+	syncs.syncer.PrepareMirrors(slices.Sorted(maps.Keys(upcoming)), syncs.unlessClosed(func(err error) {
+		if err != nil {
+			for _, s := range upcoming {
+				s.Configs = nil
+				s.err = fmt.Errorf("cannot copy the topic's ACLs: %w", err)
+			}
+		}
+		done(nil)
+	}))
 }
 
 func (d *discovery) follow(found []*sourceTopic, done func(error)) {
@@ -155,6 +172,8 @@ func skippedOf(im *cluster.Image, l *cluster.ClusterLink, found []*sourceTopic) 
 }
 
 func compareNames(a, b *sourceTopic) int { return strings.Compare(a.Name, b.Name) }
+
+var errOnlyAtSource = errors.New("the topic exists only at the source, and a passive link creates no mirrors")
 
 var errGone = errors.New("the source no longer has the topic, or the link's user lacks Describe on it")
 

@@ -47,6 +47,9 @@ type sourceTopic struct {
 	err              error
 }
 
+// needsMirror reports whether the topic has no mirror, and the configs for one have been read.
+func (s *sourceTopic) needsMirror() bool { return s.relation == missing && s.Configs != nil }
+
 // survey lists the source's topics that concern a link, by name, and the provider's own that it leaves out.
 func survey(h *host, c *kafkaclient.Client, l *cluster.ClusterLink, done func(found []*sourceTopic, leftOut []string, err error)) {
 	listTopics(h.image(), c, l, func(all []kmsg.MetadataResponseTopic, err error) {
@@ -228,7 +231,7 @@ func readConfigs(c *kafkaclient.Client, mapper *configMapper, ts []*sourceTopic,
 func changes(im *cluster.Image, found []*sourceTopic) (out []message.SourceTopic) {
 	for _, s := range found {
 		t, next := im.Topics[s.Name], s.SourceTopic
-		if s.relation == missing && s.Configs != nil {
+		if s.needsMirror() {
 			out = append(out, next)
 		}
 		if s.relation != mirrored || t == nil || !t.Mirror.Copying() {

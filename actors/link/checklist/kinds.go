@@ -73,7 +73,8 @@ var (
 		Advice: remedy.Advise("replace them at the source")}
 	ClusterDenials = Kind{Name: "cluster-denials", Needs: Name,
 		Problem: "access to the cluster is wider here than at the source, whose cluster ACLs were not copied",
-		Advice:  remedy.Advise("add the ACLs that cluster-acls lists, unless they would lock you out; grant yourself Alter on the cluster first")}
+		Advice: remedy.Advise("grant yourself Alter on the cluster, then add only the Denies that cluster-acls lists, " +
+			"unless they would lock you out; the link then copies the grants")}
 	UserGroups = Kind{Name: "user-groups", Needs: Name,
 		Problem: "ACLs for groups of users apply to other users here than at the source"}
 	HeldMembers = Kind{Name: "held-members", Needs: Name,

@@ -118,6 +118,7 @@ type modelCluster struct {
 	local      map[fmt.Stringer]bool // an operator created it here, and no switchover has handed it over
 	everHad    map[fmt.Stringer]bool
 	received   map[fmt.Stringer]bool // the link created it here
+	shared     map[fmt.Stringer]bool // a whole pass saw this cluster ACL on both clusters
 }
 
 func (c *modelCluster) image() *cluster.Image {
@@ -141,7 +142,8 @@ func newAccessModel(t *testing.T, seed uint64) *accessModel {
 	open := pick(m, false, true)
 	newCluster := func(level int16) *modelCluster {
 		return &modelCluster{accessState: accessState{open: open}, level: level,
-			local: map[fmt.Stringer]bool{}, everHad: map[fmt.Stringer]bool{}, received: map[fmt.Stringer]bool{}}
+			local: map[fmt.Stringer]bool{}, everHad: map[fmt.Stringer]bool{}, received: map[fmt.Stringer]bool{},
+			shared: map[fmt.Stringer]bool{}}
 	}
 	m.primary, m.standby = newCluster(6), newCluster(pick[int16](m, 5, 6, 6, 6))
 	m.log("open: %v, standby's level: %d", open, m.standby.level)
@@ -182,6 +184,8 @@ func (m *accessModel) change(role string, c *modelCluster) {
 	switch existing := c.entries(); {
 	case m.random.IntN(14) < len(existing):
 		entry = pick(m, existing...)
+	case c == m.standby && len(m.primary.acls.All()) > 0 && m.random.IntN(3) == 0:
+		entry = pick(m, m.primary.acls.All()...)
 	case c.level == 6 && m.random.IntN(3) == 0:
 		entry = acl.Member{Group: pick(m, modelGroups...), User: pick(m, modelUsers...)}
 	default:
@@ -195,6 +199,7 @@ func (m *accessModel) change(role string, c *modelCluster) {
 	c.accessState = c.with(entry, add)
 	c.local[entry] = add
 	c.received[entry] = false
+	c.shared[entry] = false
 	c.everHad[entry] = true
 }
 
@@ -265,6 +270,11 @@ func (m *accessModel) pass(interrupt bool) int {
 			here.everHad[entry] = true
 		}
 	}
+	for _, a := range onCluster(here.acls.All()) {
+		if stop == last && source.has(a) {
+			here.shared[a] = true
+		}
+	}
 	here.accessState = states[stop]
 	return last
 }
@@ -326,7 +336,8 @@ func (m *accessModel) checkAccess(result accessState, items checklist.List) {
 	unexplained.open = false
 	for _, entry := range result.entries() {
 		a, _ := entry.(acl.ACL)
-		local := m.standby.local[entry] && m.standby.has(entry)
+		revoked := m.standby.shared[entry] && !m.primary.has(entry)
+		local := m.standby.local[entry] && m.standby.has(entry) && !revoked
 		if a.Permission != acl.Deny && (local || slices.Contains(reported, entry.String())) {
 			unexplained = unexplained.with(entry, false)
 		}

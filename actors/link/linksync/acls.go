@@ -39,7 +39,8 @@ func (s aclSync) pass(done func(Result)) {
 			done(Result{Err: err})
 		default:
 			x := aclPlanner{before: before, image: s.image(), link: link, policy: access.Policy, enforced: access.Authorize,
-				reversed: s.reversed(), groups: source.groups, sourceCopied: source.copied, readsClaims: s.image().HasClaimSetting(&access)}
+				reversed: s.reversed(), groups: source.groups, sourceCopied: source.copied, readsClaims: s.image().HasClaimSetting(&access),
+				upcoming: s.upcoming}
 			x.plan(source.acls).apply(s.scope, done)
 		}
 	})
@@ -157,6 +158,7 @@ type aclPlanner struct {
 	groups        admincall.UserGroups // the source's
 	sourceCopied  Copied               // see sourceAccess.copied
 	readsClaims   bool                 // this cluster takes groups from tokens
+	upcoming      []string             // the topics that are about to get mirrors, sorted
 
 	source            *acl.Set
 	copying, promoted []string // the link's topics, sorted
@@ -206,6 +208,7 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 	}
 	x.planMissing(p, &diff, clusterRules.withholds)
 	clusterRules.noteOpen(&diff)
+	x.noteDiverged(&diff)
 	x.report(p, &diff, members)
 	accessChange{have: have, create: diff.create, remove: diff.remove, members: members.changes,
 		allowIfNoACL: x.policy.AllowIfNoACL}.addTo(p)
@@ -271,8 +274,9 @@ func (x *aclPlanner) report(p *plan, diff *aclDiff, members memberPlan) {
 	}
 }
 
-// sortTopics fills copying, promoted and others.
+// sortTopics fills copying, promoted and others, and drops the upcoming topics that exist by now.
 func (x *aclPlanner) sortTopics() {
+	x.upcoming = slices.DeleteFunc(slices.Clone(x.upcoming), func(name string) bool { return x.image.Topics[name] != nil })
 	for _, name := range slices.Sorted(maps.Keys(x.image.Topics)) {
 		m := x.image.Topics[name].Mirror
 		linked := m != nil && m.Link == x.link.Name
@@ -291,6 +295,8 @@ func (x *aclPlanner) sortTopics() {
 func (x *aclPlanner) follows(a acl.ACL) bool {
 	switch {
 	case a.Resource != acl.Topic || a.Pattern == acl.Literal && a.Name == acl.Wildcard || coversAny(a, x.copying):
+		return true
+	case coversAny(a, x.upcoming):
 		return true
 	case a.Pattern == acl.Prefixed && a.Permission == acl.Deny && !coversAny(a, x.others):
 		return true // it must be here before the first mirror that it covers

@@ -46,7 +46,7 @@ func (c *clusterACLs) locksOut(denials, local []acl.ACL) bool {
 			continue
 		}
 		for admin := range admins {
-			if !c.planner.policy.Super(admin) && c.mayOverlap(deny.Principal, admin) {
+			if !c.planner.policy.Super(admin) && c.planner.mayOverlap(deny.Principal, admin) {
 				return true
 			}
 		}
@@ -76,7 +76,7 @@ func (c *clusterACLs) planStored(p *plan, diff *aclDiff, a storedACL) {
 func (c *clusterACLs) planLocal(p *plan, diff *aclDiff, a acl.ACL, atSource bool) {
 	x, mark := c.planner, sharedMark(a)
 	// Chronik 0.4.0 set no marks, so the source's record of its copies counts too.
-	seenAtSource := x.reversed && (atSource || x.sourceCopied.ACL(a))
+	seenAtSource := atSource || x.sourceCopied.ACL(a)
 	shared := a.Permission == acl.Allow && (seenAtSource || p.owns(mark))
 	if shared {
 		p.own(mark)
@@ -104,7 +104,7 @@ func (c *clusterACLs) denialsLimiting(grant acl.ACL) (limits []acl.ACL) {
 	}
 	for _, deny := range c.withheldDenials {
 		conflicts := deny.Operation == acl.All || grant.Operation.Implies(deny.Operation)
-		if conflicts && c.mayOverlap(deny.Principal, grant.Principal) {
+		if conflicts && c.planner.mayOverlap(deny.Principal, grant.Principal) {
 			limits = append(limits, deny)
 		}
 	}
@@ -132,11 +132,10 @@ func (c *clusterACLs) mustWithdraw(grant acl.ACL, limits []acl.ACL) bool {
 }
 
 // mayOverlap reports whether two principals may have a user in common. Members can change at any time.
-func (c *clusterACLs) mayOverlap(a, b string) bool {
+func (x *aclPlanner) mayOverlap(a, b string) bool {
 	if a == b || a == acl.Everyone || b == acl.Everyone {
 		return true
 	}
-	x := c.planner
 	hasGroups := x.readsClaims || x.groups.FromTokens || len(x.groups.Members)+len(x.image.Rules().Members) > 0
 	return hasGroups && (acl.IsGroup(a) || acl.IsGroup(b))
 }

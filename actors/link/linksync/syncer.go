@@ -81,6 +81,22 @@ func (s *Syncer) Offsets(ends Ends, done func(Result)) { s.offsets.periodic(ends
 // ACLs copies ACLs and their removal.
 func (s *Syncer) ACLs(done func(Result)) { s.acls.run(done) }
 
+// PrepareMirrors copies the ACLs for topics that are about to get mirrors. Until the next call, every pass follows
+// those ACLs. topics must be sorted. A source that does not reveal its ACLs is not an error.
+func (s *Syncer) PrepareMirrors(topics []string, done func(error)) {
+	s.scope.upcoming = topics
+	if len(topics) == 0 || !s.scope.Node.Config().Access.Authorize {
+		done(nil)
+		return
+	}
+	s.ACLs(func(r Result) {
+		if unsupported(r.Err) || errors.Is(r.Err, kafkaclient.ErrUnsupported) {
+			r.Err = nil
+		}
+		done(r.Err)
+	})
+}
+
 // GroupConfigs copies the configs of groups and their removal.
 func (s *Syncer) GroupConfigs(done func(Result)) { s.groupConfigs.run(done) }
 
@@ -146,8 +162,9 @@ var errInactive = errors.New("the link was changed or deleted")
 // scope is what all kinds of passes share.
 type scope struct {
 	Options
-	closed bool
-	dryRun bool // the link does not exist
+	closed   bool
+	dryRun   bool     // the link does not exist
+	upcoming []string // see Syncer.PrepareMirrors
 }
 
 func (s *scope) image() *cluster.Image { return s.Node.View.Image() }

@@ -1,0 +1,134 @@
+package simtest
+
+import (
+	"testing"
+	"time"
+
+	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/acl"
+)
+
+func (s *site) hasACL(a acl.ACL) bool { return s.image().Rules().ACLs.Has(a) }
+
+func (s *site) unlink() { call(s, admincall.LinkDelete, admincall.LinkName{Name: "l"}) }
+
+// failOver promotes by force while the source is down.
+func (s *site) failOver() {
+	s.other.crash()
+	s.RunFor(20 * time.Second)
+	s.promote(admincall.LinkPromoteRequest{Force: true})
+	s.awaitState("t", cluster.Promoted)
+	s.other.start()
+}
+
+// newStandby returns linked clusters, and a copied grant that lets eve read "t".
+func newStandby(t *testing.T) (a, b *site, grant acl.ACL) {
+	a, b = newSites(t, 1, withACLs)
+	for _, s := range []*site{a, b} {
+		s.addACL(acl.Allow, "ANONYMOUS", acl.All, acl.Cluster, acl.ClusterName)
+	}
+	a.addACL(acl.Allow, "ANONYMOUS", acl.All, acl.Topic, acl.Wildcard)
+	grant = a.addACL(acl.Allow, "eve", acl.Read, acl.Topic, "t")
+	b.link()
+	b.awaitCopy("t")
+	b.await("the grant", func() bool { return b.hasACL(grant) })
+	return a, b, grant
+}
+
+func TestNewLinkOnTheNewPrimaryKeepsRevocations(t *testing.T) {
+	switchOver := func(b *site) { b.wantPromoted(b.switchover()) }
+	for name, steps := range map[string][]func(*site){
+		"switchover":              {switchOver, (*site).unlink},
+		"failover":                {(*site).failOver, (*site).unlink},
+		"failover without a link": {(*site).unlink, (*site).failOver},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a, b, read := newStandby(t)
+			alter := a.addACL(acl.Allow, "eve", acl.Alter, acl.Cluster, acl.ClusterName)
+			b.await("the grant", func() bool { return b.hasACL(alter) })
+			for _, step := range steps {
+				step(b)
+			}
+			b.removeACLs("eve")
+			b.link()
+			b.RunFor(30 * time.Second)
+			if b.hasACL(alter) {
+				t.Fatal("the revoked grant has returned")
+			}
+			a.link()
+			a.await("the revocation", func() bool { return !a.hasACL(read) })
+			a.awaitOpen("stale-acls")
+			a.removeACLs("eve")
+			a.wantPromoted(a.switchover())
+			later := a.addACL(acl.Allow, "ann", acl.Read, acl.Topic, "t")
+			b.await("an active link", func() bool { return b.hasACL(later) })
+		})
+	}
+}
+
+func TestNewLinkWithoutPromotedTopicsIsActive(t *testing.T) {
+	a, b, _ := newStandby(t)
+	b.unlink()
+	b.failOver()
+	a.createTopic("u", nil)
+	call(b, admincall.LinkCreate, admincall.LinkCreateRequest{Name: "l", Source: a.address(), Exclude: "t"})
+	b.awaitCopy("u")
+	b.unlink()
+	b.deleteTopic("t")
+	b.link()
+	b.awaitCopy("t")
+}
+
+func TestRevokedClusterGrantOfBothClustersIsReported(t *testing.T) {
+	a, b, _ := newStandby(t)
+	for _, s := range []*site{b, a} {
+		s.addACL(acl.Allow, "bob", acl.Alter, acl.Cluster, acl.ClusterName)
+	}
+	b.RunFor(15 * time.Second)
+	a.removeACLs("bob")
+	b.wantStopped(b.switchover(), "stale-acls")
+	b.removeACLs("bob")
+	b.wantPromoted(b.switchover())
+}
+
+func TestDenyPrecedesItsMirror(t *testing.T) {
+	a, b, deny := newStandby(t)
+	call(b, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", Topics: new("t|pay-.*")})
+	b.createTopic("payroll", nil)
+	deny.Permission = acl.Deny
+	deny.Pattern, deny.Name = acl.Prefixed, "pay"
+	a.command(message.CmdAlterACLs, message.AlterACLs{Create: []acl.ACL{deny}})
+	b.RunFor(15 * time.Second)
+	if b.hasACL(deny) {
+		t.Fatal("a Deny that covers only a local topic was copied")
+	}
+	a.createTopic("pay-x", nil)
+	b.awaitState("pay-x", cluster.Mirroring)
+	if !b.hasACL(deny) {
+		t.Error("the mirror exists before its Deny")
+	}
+}
+
+func TestRevokedGrantOfADivergedTopicIsReported(t *testing.T) {
+	for name, revoke := range map[string]func(*site){
+		"deleted": func(b *site) { b.removeACLs("eve") },
+		"denied":  func(b *site) { b.addACL(acl.Deny, "eve", acl.Read, acl.Topic, "t") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			a, b, _ := newStandby(t)
+			b.unlink()
+			b.failOver()
+			a.write("t", "uncopied")
+			a.link()
+			a.awaitState("t.diverged-1", cluster.Fenced)
+			a.RunFor(15 * time.Second)
+			a.awaitOpen()
+			revoke(b)
+			a.awaitOpen("stale-acls")
+			a.removeACLs("eve")
+			a.awaitOpen()
+		})
+	}
+}
