@@ -48,7 +48,7 @@ var lakeMutants = []mutant{
 	{"LAKE", "a batch is read from its start after a full file", lakeDir + "convert.go",
 		"case r.Offset < c.position.Next:", "case r.Offset < 0:", nil},
 	{"LAKE", "the sweep keeps only the current snapshot", lakeDir + "census.go",
-		"t.Names(func(name string)", "t.CurrentNames(func(name string)", nil},
+		":= t.Names(func(name string)", ":= t.CurrentNames(func(name string)", nil},
 	{"LAKE", "the sweep takes an unreadable manifest for an empty one", lakeDir + "census.go",
 		"named[name] = true }); err != nil {", "named[name] = true }); err != nil && t == nil {", lakeTests},
 	{"LAKE", "the sweep deletes files of the next version", lakeDir + "census.go",
