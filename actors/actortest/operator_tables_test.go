@@ -29,6 +29,13 @@ type tableModel struct {
 	expired int64            // rows before this time may go
 	dropped bool
 	foreign []string // names of the files that were copied from another cluster
+	// erased has the rows that were erased by key. A record of another history that matches one counts as its copy.
+	erased []erasedRow
+}
+
+type erasedRow struct {
+	offset, timestamp int64
+	key               string
 }
 
 func (l lakeModel) of(dir string) *tableModel {
@@ -39,7 +46,8 @@ func (l lakeModel) of(dir string) *tableModel {
 }
 
 func (t *tableModel) clone() *tableModel {
-	return &tableModel{rows: maps.Clone(t.rows), givenUp: maps.Clone(t.givenUp), expired: t.expired, dropped: t.dropped}
+	return &tableModel{rows: maps.Clone(t.rows), givenUp: maps.Clone(t.givenUp), expired: t.expired, dropped: t.dropped,
+		erased: slices.Clone(t.erased)}
 }
 
 func (l lakeModel) clone() lakeModel {
@@ -130,7 +138,9 @@ func (o *operator) compareTables(s *site) error {
 	for _, name := range s.names() {
 		records := map[string]int64{}
 		for _, r := range s.topics[name].records {
-			records[r.value] = r.time.UnixMilli()
+			if !slices.Contains(o.lake.of(dirs[name]).erased, erasedRow{r.offset, r.time.UnixMilli(), r.key}) {
+				records[r.value] = r.time.UnixMilli()
+			}
 		}
 		lacking := o.lake.of(dirs[name]).lacking(records, have[dirs[name]])
 		if len(lacking) > 0 && im.FillsTable(im.Topics[name]) && !s.topics[name].compacted {
@@ -156,6 +166,11 @@ func (o *operator) expectRestoredTable(p savedPoint, name, as string) {
 func (o *operator) expectRestoredTables(p savedPoint) {
 	latest := o.lake
 	o.lake = p.lake
+	for dir, t := range o.lake {
+		if !slices.Contains(p.tables, dir) { // a table that a rollback has forgotten stays in the old prefix
+			clear(t.rows)
+		}
+	}
 	o.checkTables()
 	for _, t := range o.owner().newest().SortedTables() {
 		old := latest.of(t.Dir())
@@ -258,6 +273,9 @@ func (o *operator) erase(byTime bool) bool {
 	for _, row := range rows {
 		if named(row.Key, row.Timestamp) {
 			m.givenUp[string(row.Value)] = true
+			if !byTime {
+				m.erased = append(m.erased, erasedRow{row.Offset, row.Timestamp, string(row.Key)})
+			}
 		}
 	}
 	if topic := s.byID(t.Topic); topic != nil && s.newest().FillsTable(s.newest().Stored(t.Topic)) {
