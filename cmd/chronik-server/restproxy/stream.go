@@ -201,14 +201,16 @@ func (s *stream) flush() *failure {
 		return f
 	}
 	status, cause := statusOf(records)
-	allInvalid := cause != nil && cause.invalid
-	if !allInvalid || s.ended != nil {
-		s.out.status = status // sent only with the first reports; many clients chunk even a single record
-	}
+	onlyInvalid := cause != nil && cause.invalid && !s.out.started
+	s.out.status = status // sent only with the first reports; many clients chunk even a single record
 	s.reportAll(s.out, group)
 	s.groupSize, s.charged = 0, 0
 	s.schemas = nil
-	if allInvalid && !s.out.started {
+	if onlyInvalid && s.out.started && s.ended == nil { // the reports have overflowed the buffer, and sent the error status
+		return fail(status, "the stream begins with too many invalid records; none was written")
+	}
+	if onlyInvalid && !s.out.started {
+		s.out.status = http.StatusOK
 		if s.refusal == 0 {
 			s.refusal = status
 			s.sendBy = time.Now().Add(statusDelay)

@@ -59,6 +59,23 @@ func TestStreamStatusWithNothingWritten(t *testing.T) {
 	}
 }
 
+func TestStreamOfManyInvalidRecords(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, body := net.Pipe()
+		go func() {
+			_, _ = io.WriteString(client, strings.Repeat(`{"valeu":1}`, 5000))
+			_ = client.Close()
+		}()
+		s, w := pipeStream(t, body)
+		s.memory.limit = 64 << 20
+		f := s.run()
+		_ = body.Close()
+		if f == nil || !strings.Contains(f.message, "too many invalid") || w.Code != http.StatusBadRequest {
+			t.Errorf("status %d, %v", w.Code, f)
+		}
+	})
+}
+
 // TestStreamDeadline checks that only a complete record renews the deadline. The records are invalid, so that they
 // need no broker.
 func TestStreamDeadline(t *testing.T) {
