@@ -282,6 +282,82 @@ func TestResendNeedsItsLedger(t *testing.T) {
 	}
 }
 
+func TestDeadLettersThatAreMissingAreExplained(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	s := linkSide{t, startNode(t)}
+	s.ok("cluster config set log.cleanup.policy=compact")
+	s.ok("topic create orders --config cleanup.policy=delete")
+	s.ok("group setup-retries jobs")
+	s.ok("group setup-retries jobs", "nothing to change")
+	s.writeRecords(order("a"), letter("orders", 0, "a"))
+	s.warnings("group dead-letters jobs")
+	s.ok(resendOrders, "1 record sent")
+	s.ok("topic alter dlq.jobs.resent --config cleanup.policy=delete --config delivery.delay.ms=1h --yes")
+	s.ok(resendOrders+" --again", "1 record sent")
+	s.ok(resendOrders, "sent before: 1")
+	bothWarn := func(text string) {
+		t.Helper()
+		s.warnings("group dead-letters jobs", text)
+		s.warnings(resendOrders, text)
+	}
+	s.ok("topic alter dlq.jobs --config delivery.delay.ms=1h --yes")
+	s.writeRecords(letter("orders", 1, "a"))
+	bothWarn("not due yet")
+	s.fails(resendOrders+" --letter 0:1", "not due yet")
+
+	s.ok("topic delete dlq.jobs --yes")
+	s.ok("topic create dlq.jobs")
+	bothWarn("is compacted")
+	open := s.client(kgo.TransactionalID("x"))
+	s.must(open.BeginTransaction())
+	s.must(open.ProduceSync(t.Context(), letter("orders", 0, "a")).FirstErr())
+	bothWarn("up to 1 record in or behind an open transaction")
+
+	s.ok("topic create delayed --config cleanup.policy=delete --config delivery.delay.ms=1h")
+	s.ok("topic delete dlq.jobs --yes")
+	s.ok("group setup-retries jobs")
+	s.writeRecords(&kgo.Record{Topic: "delayed"}, letter("delayed", 0, "a"))
+	s.fails("group resend jobs --topic delayed --use-copies --yes", "delivery delay")
+}
+
+func TestResendKeepsThePartitionOfACopy(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	s := linkSide{t, startNode(t)}
+	s.ok("topic create orders --partitions 3")
+	s.ok("group setup-retries jobs")
+	for partition := range 4 { // the last does not exist
+		l := letter("orders", 9, fmt.Sprint("from", partition))
+		for i, h := range l.Headers {
+			if h.Key == "__dlq.errors.partition" {
+				l.Headers[i].Value = fmt.Append(nil, partition)
+			}
+		}
+		s.writeRecords(l)
+	}
+	s.ok(resendOrders+" --use-copies", "4 records sent")
+	for partition := range 3 {
+		s.ok(fmt.Sprint("topic consume orders --to-end --partition ", partition), fmt.Sprint("from", partition))
+	}
+}
+
+func TestApplyWarnsOfLostDeadLetters(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Chdir(t.TempDir())
+	s := linkSide{t, startNode(t)}
+	const enabled = "configs: {errors.deadletterqueue.group.enable: true}}]\n"
+	s.ok("group setup-retries jobs")
+	s.file("topics: [{name: dlq.jobs}]")
+	s.fails(applyDry, `dead letters of group "jobs": the group stalls`)
+	s.file("topics: [{name: dlq.jobs, " + enabled)
+	if out := s.warnings(applyYes, "1 change"); strings.Contains(out, "warning") {
+		t.Errorf("a harmless change warns: %s", out)
+	}
+	s.file("configs: {log.cleanup.policy: compact}")
+	s.ok(applyYes, `topic "dlq.jobs" is compacted`)
+	s.file("topics: [{name: dlq.new, " + enabled + "group_configs: [{name: new, configs: {errors.deadletterqueue.topic.name: dlq.new}}]")
+	s.fails(applyDry, `topic "dlq.new" is compacted`)
+}
+
 func TestVoterCommands(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	c, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(), Nodes: 3})

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"chronik/actors/cluster"
+	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 )
@@ -110,6 +112,8 @@ type DeadLetterList struct {
 	Other   int64  `json:"other"`
 	Unread  int64  `json:"unread"`
 	Warning string `json:"warning,omitempty"`
+	// Notices say why letters may be missing.
+	Notices []string `json:"notices,omitempty"`
 }
 
 // openQueue opens a dead-letter topic, by default the group's.
@@ -129,6 +133,34 @@ func (c *Client) openQueue(ctx context.Context, group, queue string, timeout tim
 	return c.newLogReader(ctx, queue, readCommitted, timeout)
 }
 
+// queueNotices says why a reader of a dead-letter topic may miss letters: compaction, a delivery delay or an open transaction.
+func (c *Client) queueNotices(ctx context.Context, queue *logReader) (notices []string) {
+	ctx, cancel := context.WithTimeout(ctx, queue.timeout)
+	defer cancel()
+	name := queue.topic.Topic
+	configs, _ := c.TopicConfigs(ctx, name) // reading letters does not require DescribeConfigs
+	if compacts(configs) {
+		notices = append(notices, fmt.Sprintf("topic %q is compacted, so it loses letters; set its cleanup.policy=delete", name))
+	}
+	// The high watermarks are read first, so that a new letter does not count as withheld.
+	parts, _ := selectPartitions(queue.topic, nil)
+	high, errHigh := c.listOffsets(ctx, parts, latest, readUncommitted)
+	stable, errStable := c.listOffsets(ctx, parts, latest, readCommitted)
+	if err := cmp.Or(errHigh, errStable); err != nil {
+		return append(notices, fmt.Sprintf("cannot tell whether topic %q withholds letters: %v", name, err))
+	}
+	var unstable int64
+	for _, p := range parts {
+		unstable += max(high[p]-stable[p], 0)
+	}
+	if unstable > 0 {
+		notices = append(notices, fmt.Sprintf("left out up to %s in or behind an open transaction in topic %q; read again when it has ended",
+			term.Plural(unstable, "record"), name))
+	}
+	whole := reader{Client: c, Query: Query{Topic: name, From: Start(), Until: End()}, spans: queue.spans}
+	return append(notices, whole.describeWaiting(ctx, parts, high)...)
+}
+
 // DeadLetters lists a group's letters. If the group has no dead-letter topic, the error wraps ErrNotFound.
 func (c *Client) DeadLetters(ctx context.Context, q LetterQuery) (*DeadLetterList, error) {
 	timeout := cmp.Or(q.Timeout, requestTimeout)
@@ -136,7 +168,7 @@ func (c *Client) DeadLetters(ctx context.Context, q LetterQuery) (*DeadLetterLis
 	if err != nil {
 		return nil, err
 	}
-	out := &DeadLetterList{Group: q.Group, Queue: queue.topic.Topic, Letters: []DeadLetter{}}
+	out := &DeadLetterList{Group: q.Group, Queue: queue.topic.Topic, Letters: []DeadLetter{}, Notices: c.queueNotices(ctx, queue)}
 	ledger, err := c.readResendLedger(ctx, out.Queue, q.Group, timeout)
 	if err != nil {
 		out.Resent, out.Warning = -1, err.Error()

@@ -9,6 +9,7 @@ import (
 	"hash/maphash"
 	"math/bits"
 	"slices"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -74,6 +75,8 @@ type ResendPlan struct {
 	// Problems has the reasons for the first skipped letters.
 	Problems []LetterProblem `json:"problems"`
 	Warnings []string        `json:"warnings"`
+	// Notices say why letters may be missing. Unlike Warnings, they matter even if there is nothing to send.
+	Notices []string `json:"notices,omitempty"`
 }
 
 // LetterProblem says why a letter is skipped. A later run tries it again.
@@ -90,7 +93,7 @@ type resender struct {
 	client *Client
 	queue  *logReader
 	source *logReader // nil if the topic does not exist
-	// written has the source's spans including open transactions.
+	// written has the source's spans including open transactions and delayed records.
 	written map[TopicPartition]span
 	// unread counts, by source partition, the letters since a read began to fail.
 	unread map[int32]int
@@ -146,11 +149,11 @@ func (c *Client) PlanResend(ctx context.Context, req ResendRequest) (*ResendPlan
 	}
 	for _, id := range req.Only {
 		if !r.selected[id] {
-			return nil, fail(ErrNotFound, "topic %q has no letter %s of group %q about topic %q", r.Queue, id, r.Group, r.Topic)
+			return nil, r.notFound("topic %q has no letter %s of group %q about topic %q", r.Queue, id, r.Group, r.Topic)
 		}
 	}
 	if r.source == nil && r.Send+r.Before+r.Skipped == 0 {
-		return nil, fail(ErrNotFound, "topic %q does not exist, and no letter of group %q names it", r.Topic, r.Group)
+		return nil, r.notFound("topic %q does not exist, and no letter of group %q names it", r.Topic, r.Group)
 	}
 	if r.Send+r.Duplicates > 0 {
 		if _, err := c.missingLedger(ctx, r.Queue, r.Timeout); err != nil {
@@ -158,6 +161,12 @@ func (c *Client) PlanResend(ctx context.Context, req ResendRequest) (*ResendPlan
 		}
 	}
 	return r.ResendPlan, nil
+}
+
+// notFound returns an error about a missing letter, with the notices that may explain it.
+func (r *resender) notFound(format string, args ...any) error {
+	texts := append([]string{fmt.Sprintf(format, args...)}, r.Notices...)
+	return fail(ErrNotFound, "%s", strings.Join(texts, "; "))
 }
 
 // Resend sends the records of a plan's letters, at least once. It takes only the request and Ends from the plan. With an
@@ -196,6 +205,7 @@ func (c *Client) newResender(ctx context.Context, req ResendRequest) (_ *resende
 		return nil, err
 	}
 	r.Queue, r.To = r.queue.topic.Topic, cmp.Or(req.To, req.Topic)
+	r.Notices = c.queueNotices(ctx, r.queue)
 	if err := r.checkTarget(ctx, req.To != ""); err != nil {
 		return nil, err
 	}
@@ -204,7 +214,7 @@ func (c *Client) newResender(ctx context.Context, req ResendRequest) (_ *resende
 	} else if err != nil {
 		return nil, err
 	}
-	uncommitted, err := c.newLogReader(ctx, req.Topic, readUncommitted, req.Timeout)
+	uncommitted, err := c.undelayed().newLogReader(ctx, req.Topic, readUncommitted, req.Timeout)
 	if err != nil {
 		return nil, err
 	}
@@ -310,14 +320,15 @@ func (r *resender) resolve(ctx context.Context, l *DeadLetter, q *queuedLetter) 
 		return err
 	}
 	switch {
-	case original != nil && r.To == r.Topic:
-		q.partition = new(l.Source.Partition)
 	case original != nil:
 	case problem.CopyUsable && r.UseCopies:
 		original, q.fromCopy = &batch.Record{Key: l.Key, Value: l.Value}, true
 	default:
 		r.skip(problem)
 		return nil
+	}
+	if _, exists := r.written[l.Source]; exists && r.To == r.Topic {
+		q.partition = new(l.Source.Partition)
 	}
 	q.unverified = !l.hasCopy() && !r.hasSourceID(l)
 	q.record = &kgo.Record{Topic: r.To, Key: original.Key, Value: original.Value}
@@ -354,7 +365,7 @@ func (r *resender) original(ctx context.Context, l *DeadLetter) (*batch.Record, 
 	case l.SourceOffset >= r.written[l.Source].end:
 		return none(true, "does not exist"+recreated)
 	case l.SourceOffset >= s.end:
-		return none(false, "is in or behind an open transaction; try again when that has ended")
+		return none(false, "is in or behind a delivery delay or an open transaction; try again when that has ended")
 	}
 	// A failed read may take the whole timeout, so the number of letters between two attempts doubles.
 	failures := r.unread[l.Source.Partition]
@@ -378,6 +389,10 @@ func (r *resender) original(ctx context.Context, l *DeadLetter) (*batch.Record, 
 	case l.hasCopy() && (!bytes.Equal(l.Key, record.Key) || !bytes.Equal(l.Value, record.Value)):
 		return none(true, "differs from the letter's copy"+recreated)
 	case !l.hasCopy() && int64(record.Timestamp) > l.Timestamp+clockSkew:
+		if r.hasSourceID(l) { // a partition that loses records keeps its topic id
+			return none(false, "is newer than the letter; its producer's clock was ahead, or the partition lost records and reused the offset; "+
+				"check the record, and produce it again yourself")
+		}
 		return none(false, "is newer than the letter"+recreated)
 	}
 	return record, LetterProblem{}, nil

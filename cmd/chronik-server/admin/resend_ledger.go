@@ -87,7 +87,7 @@ func (b *rangeBuilder) ranges() sentRanges {
 func (c *Client) readResendLedger(ctx context.Context, queue, group string, timeout time.Duration) (map[TopicPartition]sentRanges, error) {
 	out, size := map[TopicPartition]sentRanges{}, 0
 	// A range is written after its letters were sent, so it is true even if its transaction is open or aborted.
-	r, err := c.newLogReader(ctx, queue+LedgerSuffix, readUncommitted, timeout)
+	r, err := c.undelayed().newLogReader(ctx, queue+LedgerSuffix, readUncommitted, timeout)
 	if isNotFound(err) {
 		return out, nil
 	}

@@ -30,7 +30,7 @@ type RetryPlan struct {
 func (p *RetryPlan) Done() bool { return !p.CreatesQueue && !p.EnablesQueue && len(p.Set) == 0 }
 
 func (p *RetryPlan) newQueue() NewTopic {
-	return NewTopic{Name: p.Queue, Configs: map[string]string{config.DeadLetterEnable: "true"}}
+	return NewTopic{Name: p.Queue, Configs: map[string]string{config.DeadLetterEnable: "true", "cleanup.policy": "delete"}}
 }
 
 // PlanRetries plans to set some configs of a group, which need not exist. Where neither they nor the group have a value, it
@@ -109,7 +109,7 @@ func checkQueue(queue string, configs map[string]string, prefix string, prefixKn
 	case strings.HasSuffix(queue, LedgerSuffix):
 		return "", fail(ErrInvalid, "resend uses the names that end with %q; name another dead-letter topic", LedgerSuffix)
 	case strings.Contains(configs["cleanup.policy"], "compact"):
-		return "", fail(ErrConflict, "topic %q is compacted, so it would lose letters; name another dead-letter topic", queue)
+		return "", fail(ErrConflict, "topic %q is compacted, so it would lose letters; set its cleanup.policy=delete, or name another dead-letter topic", queue)
 	case !prefixKnown && !strings.HasPrefix(queue, usualQueuePrefix()):
 		return fmt.Sprintf("the group stalls unless %s, which you may not read, allows the name %s", config.DeadLetterPrefix, queue), nil
 	}
@@ -143,7 +143,7 @@ func (c *Client) SetUpRetries(ctx context.Context, p *RetryPlan) (err error) {
 		_, err = c.CreateTopic(ctx, p.newQueue())
 	}
 	if p.EnablesQueue || errors.Is(err, kerr.TopicAlreadyExists) {
-		err = c.AlterTopic(ctx, p.Queue, ConfigChange{Set: p.newQueue().Configs})
+		err = c.AlterTopic(ctx, p.Queue, ConfigChange{Set: map[string]string{config.DeadLetterEnable: "true"}})
 	}
 	if err != nil || len(p.Set) == 0 {
 		return err

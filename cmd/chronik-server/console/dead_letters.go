@@ -40,6 +40,8 @@ type letterList struct {
 	Found  int64 `json:"found"`
 	Resent int64 `json:"resent"`
 	Unread int64 `json:"unread"`
+	// Notices say why letters may be missing.
+	Notices []string `json:"notices,omitempty"`
 }
 
 // reserveForLetters takes all memory for reading records, since a scan of letters needs more than one share.
@@ -80,6 +82,7 @@ func (c *call) listLetters() (out letterList, err error) {
 		all = append(all, row)
 	}
 	out.Found, out.Resent, out.Unread = found.Total, found.Resent, found.Unread
+	out.Notices = found.Notices
 	out.list, err = listOf(c, all, nil)
 	return out, err
 }

@@ -6,7 +6,8 @@ import {action, ask, badge, button, card, count, empty, field, h, input, link, l
   tiles, timeColumn, toast, topicLink, visibleOnly} from './ui.js';
 
 // A config's name keeps its case.
-const warnings = plan => plan.warnings.map(text => notice('warning', `${text.replace(/^[a-z](?=[a-z]* )/, c => c.toUpperCase())}.`));
+const warnings = ({notices = [], warnings: texts = []}) => [...notices, ...texts]
+  .map(text => notice('warning', `${text.replace(/^[a-z](?=[a-z]* )/, c => c.toUpperCase())}.`));
 
 function setUp(view, id) {
   const send = body => api('POST', '/group/retries', {query: {id}, body});
@@ -60,8 +61,8 @@ function resend(view, id, topic, letter) {
       use_copies: !!values.use_copies, again: !!values.again, ignore_topic_id: !!values.ignore_topic_id,
       only: letter && [{partition: letter.partition, offset: letter.offset}]}});
     const others = leftOut(plan) && `Left out: ${leftOut(plan)}.`;
-    if (plan.send === 0 && plan.skipped === 0) throw new Failure(`There is nothing to send. ${others}`);
-    if (plan.send === 0) return report('Nothing can be sent', skipped(plan));
+    if (plan.send === 0 && plan.skipped === 0 && !plan.notices) throw new Failure(`There is nothing to send. ${others}`);
+    if (plan.send === 0) return report('Nothing can be sent', h('div', warnings({notices: plan.notices}), skipped(plan)));
     ask(`Send ${plural(plan.send, 'record')} of ${plan.topic} to ${plan.to}?`, 'Send', [
       plan.copies > 0 && h('p', `Copies from the letters among them: ${count(plan.copies)}.`), others && h('p', others),
       warnings(plan), skipped(plan),
@@ -83,6 +84,7 @@ function letters(view, id, data) {
   const topics = new Set(data.items.map(l => l.source.topic)), atLeast = n => n >= 0 && data.unread > 0 ? `${count(n)}+` : count(n);
   const state = l => l.resent === null ? badge('unknown') : l.resent && badge('sent again', 'ok');
   return [
+    ...warnings({notices: data.notices}),
     tiles({'Dead letters': atLeast(data.found), 'Sent again': atLeast(data.resent)}),
     h('div.bar', h('div.grow', 'Dead letters in ', topicLink(data.dead_letter_topic),
       (data.unread > 0 || data.found > data.total) && muted(` · the newest ${count(data.total)} are listed`)),

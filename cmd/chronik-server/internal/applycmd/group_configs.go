@@ -1,6 +1,7 @@
 package applycmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -38,6 +39,7 @@ func readGroupConfigs(r *command.Run, name string) ([]admin.Config, error) {
 
 // groupConfigs follows the topics, which may be dead-letter topics.
 func (p *plan) groupConfigs() {
+	p.checkKeptQueues()
 	for _, g := range p.file.GroupConfigs {
 		have, err := readGroupConfigs(p.r, g.Name)
 		if !p.unreadable(err, groupConfigKind, strconv.Quote(g.Name), g.line) {
@@ -99,17 +101,90 @@ func (p *plan) awaitQueue(c *change, queue string) {
 			c.needs, c.late = append(c.needs, other), true
 		}
 	}
-	var configs map[string]string
-	if i := slices.IndexFunc(p.file.Topics, func(t topic) bool { return t.Name == queue }); i >= 0 {
-		configs = p.file.Topics[i].Configs.texts()
-	} else {
-		have, _ := topicConfigs(p.r, queue)
-		configs = admin.ValuesOf(have)
-	}
-	warning, _ := command.Query(p.r, func(ctx context.Context) (string, error) { return p.r.Client.QueueWarning(ctx, queue, configs), nil })
-	if warning != "" {
+	have, _ := topicConfigs(p.r, queue)
+	if warning := p.queueWarning(queue, p.plannedQueue(queue, have)); warning != "" {
 		c.Warnings = append(c.Warnings, warning)
 	}
+}
+
+func (p *plan) queueWarning(queue string, configs map[string]string) string {
+	warning, _ := command.Query(p.r, func(ctx context.Context) (string, error) { return p.r.Client.QueueWarning(ctx, queue, configs), nil })
+	return warning
+}
+
+// plannedQueue returns the configs that the file leaves a topic with: its own, and the cleanup policy that it inherits.
+func (p *plan) plannedQueue(queue string, have []admin.Config) map[string]string {
+	own, inherited := map[string]string{}, ""
+	for _, x := range have {
+		switch {
+		case x.Value == nil:
+		case x.Source == "topic":
+			own[x.Name] = *x.Value
+		case x.Name == cleanupPolicy:
+			inherited = *x.Value
+		}
+	}
+	if i := slices.IndexFunc(p.file.Topics, func(t topic) bool { return t.Name == queue }); i >= 0 {
+		own = p.file.Topics[i].Configs.texts()
+	} else if len(have) == 0 {
+		return nil
+	}
+	inherited = cmp.Or(p.file.Configs["log.cleanup.policy"].text, inherited, p.defaults().Values[cleanupPolicy])
+	return config.Merge(map[string]string{cleanupPolicy: inherited}, own)
+}
+
+// checkKeptQueues warns of steps that make a dead-letter topic refuse or lose the letters of a group that keeps using it.
+func (p *plan) checkKeptQueues() {
+	steps := map[string]*change{}
+	for _, c := range p.Changes {
+		if c.Kind == "topic" && c.Status == planned {
+			steps[c.Name] = cmp.Or(steps[c.Name], c)
+		}
+	}
+	ofCluster := cmp.Or(p.deletingDefaults, p.clusterChange)
+	if len(steps) == 0 && ofCluster == nil {
+		return
+	}
+	queues := p.keptQueues()
+	for _, group := range sortedKeys(queues) {
+		queue := queues[group]
+		c := cmp.Or(steps[queue], ofCluster)
+		if c == nil {
+			continue
+		}
+		have, _ := topicConfigs(p.r, queue)
+		warning := p.queueWarning(queue, p.plannedQueue(queue, have))
+		if warning == "" {
+			continue
+		}
+		if c != ofCluster || warning != p.queueWarning(queue, admin.ValuesOf(have)) {
+			c.Warnings = append(c.Warnings, fmt.Sprintf("dead letters of group %q: %s", group, warning))
+		}
+	}
+}
+
+// keptQueues returns, by group, the dead-letter topics that the file does not replace. It omits groups that cannot be read.
+func (p *plan) keptQueues() map[string]string {
+	names, _ := command.Query(p.r, func(ctx context.Context) ([]string, error) {
+		return p.r.Client.ConfiguredNames(ctx, admin.GroupConfigs)
+	})
+	wanted := map[string]string{}
+	for _, g := range p.file.GroupConfigs {
+		wanted[g.Name] = g.Configs[config.DeadLetterTopic].text
+		names = append(names, g.Name)
+	}
+	slices.Sort(names)
+	queues := map[string]string{}
+	for _, name := range slices.Compact(names) {
+		have, _ := readGroupConfigs(p.r, name)
+		queue := admin.ValuesOf(have)[config.DeadLetterTopic]
+		want, listed := wanted[name]
+		replaced := listed && want != queue
+		if queue != "" && !replaced {
+			queues[name] = queue
+		}
+	}
+	return queues
 }
 
 // groupConfigs needs an option. Older releases had such configs, but refuse the section, and applying it takes more rights.

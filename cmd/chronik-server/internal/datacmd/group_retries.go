@@ -128,6 +128,9 @@ func listDeadLetters(r *command.Run) error {
 	if found.Warning != "" {
 		r.Note("warning: %s", found.Warning)
 	}
+	for _, text := range found.Notices {
+		r.Note("warning: %s", text)
+	}
 	return r.Show(found, func(s *term.Sheet) {
 		s.Line("topic %s has %s of group %s; sent again: %s", found.Queue, term.Plural(found.Total, "dead letter"), found.Group,
 			term.CountText(found.Resent))
@@ -203,6 +206,9 @@ func resend(r *command.Run) error {
 	}
 	if err := r.Preview(func(s *term.Sheet) { printResend(s, plan, "to send") }); err != nil {
 		return err
+	}
+	for _, text := range plan.Notices {
+		r.Note("warning: %s", text)
 	}
 	for i := 0; i < len(plan.Warnings) && plan.Send > 0; i++ {
 		r.Note("warning: %s", plan.Warnings[i])
