@@ -51,6 +51,9 @@ type ClusterLink struct {
 	Excluded []ExcludedTopic `json:"Excluded,omitempty"`
 	// Copied has the sorted fingerprints of the ACLs, members, credentials, quotas and group configs that the link owns.
 	Copied []uint64 `json:"Copied,omitempty"`
+	// HandedOver has the sorted entries of Copied that earlier links had when this cluster became the primary. The link
+	// does not create those grants, members and users again. It needs feature level 6.
+	HandedOver []uint64 `json:"HandedOver,omitempty"`
 	// Uncertain is set if the link has continued mirrors without knowing what their earlier link had copied. It needs no
 	// feature level: a release that ignores it has no checklist.
 	Uncertain bool `json:"Uncertain,omitempty"`
@@ -64,32 +67,68 @@ type ClusterLink struct {
 // FormerSource is what outlasts the last link to a cluster, for the next one. It needs feature level 5.
 type FormerSource struct {
 	// The fields are those of ClusterLink.
-	SourceID  string   `json:"SourceID"`
-	Copied    []uint64 `json:"Copied,omitempty"`
-	Passive   bool     `json:"Passive,omitempty"`
-	Uncertain bool     `json:"Uncertain,omitempty"`
-	Diverged  bool     `json:"Diverged,omitempty"`
-	MinTerm   wal.Term `json:"MinTerm,omitempty"`
+	SourceID   string   `json:"SourceID"`
+	Copied     []uint64 `json:"Copied,omitempty"`
+	HandedOver []uint64 `json:"HandedOver,omitempty"`
+	Passive    bool     `json:"Passive,omitempty"`
+	Uncertain  bool     `json:"Uncertain,omitempty"`
+	Diverged   bool     `json:"Diverged,omitempty"`
+	MinTerm    wal.Term `json:"MinTerm,omitempty"`
 }
 
 // Legacy returns what a link passes on.
 func (l *ClusterLink) Legacy() FormerSource {
 	return FormerSource{SourceID: l.SourceID, Copied: l.Copied, Passive: l.Passive, Uncertain: l.Uncertain,
-		Diverged: l.Diverged, MinTerm: l.MinTerm}
+		Diverged: l.Diverged, MinTerm: l.MinTerm, HandedOver: l.HandedOver}
 }
 
 // Inherit adds what another link to the same cluster has passed on. After a complete promotion, the ACLs and users that
-// were copied belong to this cluster. A passive link keeps their record, from which the old primary learns of revocations.
+// were copied belong to this cluster, and HandedOver records them.
 func (l *ClusterLink) Inherit(im *Image, f FormerSource) {
 	l.Diverged, l.MinTerm = l.Diverged || f.Diverged, max(l.MinTerm, f.MinTerm)
 	primary := f.Passive && slices.ContainsFunc(im.Mirrors(), func(t *Topic) bool {
 		return t.Mirror.Cluster == f.SourceID && !t.Mirror.ReadOnly() && !t.Mirror.Discardable
 	})
-	keepsRecord := l.Chronik && l.Passive
-	if !primary || keepsRecord {
-		l.Copied = slices.Compact(slices.Sorted(slices.Values(slices.Concat(l.Copied, f.Copied))))
+	if !primary {
+		l.Copied = sortedUnion(l.Copied, f.Copied)
 		l.Uncertain = l.Uncertain || f.Uncertain
 	}
+	if !im.AtLeast(Level6) || im.IsStandbyOf(f.SourceID) {
+		return
+	}
+	l.HandedOver = sortedUnion(l.HandedOver, f.HandedOver)
+	if primary || im.failedOverWithoutLink(f.SourceID) {
+		l.HandedOver = sortedUnion(l.HandedOver, f.Copied)
+	}
+}
+
+func sortedUnion(a, b []uint64) []uint64 {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+}
+
+// IsStandbyOf reports whether this cluster is the primary of no topic that it shares with a source. A fenced topic
+// still counts, since its switchover can fall back. Drills and diverged topics do not.
+func (im *Image) IsStandbyOf(sourceID string) bool {
+	return !slices.ContainsFunc(im.Mirrors(), func(t *Topic) bool {
+		m := t.Mirror
+		return m.Cluster == sourceID && !m.Copying() && !m.Discardable && m.DivergedFrom == ""
+	})
+}
+
+// failedOverWithoutLink reports whether a topic without a link was promoted by force, and no mirror of its source is
+// left. A link that was deleted before the promotion never became passive.
+func (im *Image) failedOverWithoutLink(sourceID string) bool {
+	forced := false
+	for _, t := range im.Mirrors() {
+		switch m := t.Mirror; {
+		case m.Cluster != sourceID:
+		case m.Copying():
+			return false
+		case m.Forced && m.Link == "" && !m.Discardable:
+			forced = true
+		}
+	}
+	return forced
 }
 
 // Legacies returns what the present and former links to a cluster pass on.

@@ -107,36 +107,10 @@ func (k *creation) commit(done func(error)) {
 			s.err, k.demoted = nil, append(k.demoted, s.Name)
 		}
 	}
-	if k.command.Create != nil && len(k.demoted) == 0 {
-		k.link.Passive = leadsToOldPrimary(k.image(), k.link)
-	}
-	for _, s := range k.found {
-		if k.command.Create != nil && k.link.Passive && s.relation == missing {
-			s.Configs = nil
-			s.err = errOnlyAtSource
-		}
-	}
 	k.command.Follow = changes(k.image(), k.found)
 	k.follow(k.command, k.dryRun, func(results []message.TopicResult, err error) {
 		noteResults(k.found, results)
 		done(err)
-	})
-}
-
-// leadsToOldPrimary reports whether a new link selects a topic that this cluster took over from the source in a
-// switchover or failover. An active link would copy back the rights that were revoked here since.
-func leadsToOldPrimary(im *cluster.Image, l *cluster.ClusterLink) bool {
-	if !l.Chronik {
-		return false
-	}
-	ts := topics(im.Mirrors()).where(func(m *cluster.Mirror) bool { return m.Cluster == l.SourceID })
-	wasPassive := slices.ContainsFunc(im.Legacies(l.SourceID), func(f cluster.FormerSource) bool { return f.Passive })
-	hasMirrors := len(ts.copying()) > 0
-	return slices.ContainsFunc(ts, func(t *cluster.Topic) bool {
-		m := t.Mirror
-		takenOver := !m.ReadOnly() && !m.Discardable && l.Selects(t.Name)
-		failedOver := m.Forced && m.Link == "" && !hasMirrors // the link may have been deleted before the promotion
-		return takenOver && (wasPassive || failedOver)
 	})
 }
 

@@ -109,19 +109,16 @@ func (d *discovery) due(found []*sourceTopic, all bool) (due, watched []*sourceT
 	return due, watched
 }
 
-// copyACLs copies the ACLs of new topics before their mirrors exist. After a failure, those topics wait for the next round.
+// copyACLs copies the ACLs of new topics before their mirrors exist. A topic that lacks its protection waits for the next round.
 func (d *discovery) copyACLs(found []*sourceTopic, done func(error)) {
 	upcoming := byName(slices.DeleteFunc(slices.Clone(found), func(s *sourceTopic) bool { return !s.needsMirror() }))
-	syncs := d.r.syncs
-	syncs.syncer.PrepareMirrors(slices.Sorted(maps.Keys(upcoming)), syncs.unlessClosed(func(err error) {
-		if err != nil {
-			for _, s := range upcoming {
-				s.Configs = nil
-				s.err = fmt.Errorf("cannot copy the topic's ACLs: %w", err)
-			}
+	d.r.syncs.syncer.PrepareMirrors(slices.Sorted(maps.Keys(upcoming)), func(held []string, cause error) {
+		for _, name := range held {
+			upcoming[name].Configs = nil
+			upcoming[name].err = fmt.Errorf("cannot copy the topic's ACLs: %w", cause)
 		}
-		done(nil)
-	}))
+		d.r.syncs.unlessClosed(done)(nil)
+	})
 }
 
 func (d *discovery) follow(found []*sourceTopic, done func(error)) {

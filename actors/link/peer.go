@@ -165,6 +165,11 @@ func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.Li
 				resp.Copied = append(resp.Copied, l.Copied...)
 			}
 		}
+		for _, legacy := range im.Legacies(req.ClusterID) {
+			if req.Copied {
+				resp.Copied = append(resp.Copied, legacy.HandedOver...)
+			}
+		}
 		for _, former := range im.FormerSources {
 			if req.Copied && former.SourceID == req.ClusterID {
 				resp.Copied = append(resp.Copied, former.Copied...)

@@ -26,6 +26,8 @@ type AlterLink struct {
 	// Claim and Release add to and remove from ClusterLink.Copied.
 	Claim   []uint64 `json:"Claim,omitempty"`
 	Release []uint64 `json:"Release,omitempty"`
+	// Forget removes from ClusterLink.HandedOver. It needs feature level 6.
+	Forget []uint64 `json:"Forget,omitempty"`
 	// Mirrors needs no link.
 	Mirrors []MirrorChange `json:"Mirrors,omitempty"`
 	// Discard deletes topics that a drill has promoted, so that the link copies them anew. Their Revision must be current.

@@ -73,7 +73,7 @@ func (d *decider) alterLink(body json.RawMessage) (decision, error) {
 			return out, nil
 		}
 	}
-	updates := c.Update != nil || c.Forward != nil || c.Passive != nil || len(c.Claim)+len(c.Release) > 0
+	updates := c.Update != nil || c.Forward != nil || c.Passive != nil || len(c.Claim)+len(c.Release)+len(c.Forget) > 0
 	l := d.im.Links[c.Name]
 	if l == nil && (updates || c.Delete || len(c.Follow)+len(c.Discard) > 0) || l != nil && c.SourceID != "" && c.SourceID != l.SourceID {
 		return refuse(kerror.ResourceNotFound, fmt.Sprintf("link %q does not exist", c.Name)), nil
@@ -220,14 +220,12 @@ func (d *decider) putLink(l *cluster.ClusterLink) decision {
 func updatedLink(l cluster.ClusterLink, c *message.AlterLink) *cluster.ClusterLink {
 	if l.Chronik && l.Passive && c.Passive != nil && !*c.Passive { // a standby again, of all that its primary has
 		l.Excluded = nil
+		l.HandedOver = nil
 	}
 	setFrom(&l.Forward, c.Forward)
 	setFrom(&l.Passive, c.Passive)
-	released := slices.Sorted(slices.Values(c.Release))
-	l.Copied = slices.DeleteFunc(slices.Concat(l.Copied, c.Claim), func(id uint64) bool {
-		_, found := slices.BinarySearch(released, id)
-		return found
-	})
+	l.HandedOver = withoutEntries(l.HandedOver, c.Forget)
+	l.Copied = withoutEntries(slices.Concat(l.Copied, c.Claim), c.Release)
 	slices.Sort(l.Copied)
 	l.Copied = slices.Compact(l.Copied)
 	l.Forward = l.Forward && !l.Passive
@@ -252,6 +250,14 @@ func updatedLink(l cluster.ClusterLink, c *message.AlterLink) *cluster.ClusterLi
 		}
 	}
 	return &l
+}
+
+func withoutEntries(entries, removed []uint64) []uint64 {
+	removed = slices.Sorted(slices.Values(removed))
+	return slices.DeleteFunc(slices.Clone(entries), func(id uint64) bool {
+		_, found := slices.BinarySearch(removed, id)
+		return found
+	})
 }
 
 func setFrom[T any](field, value *T) {

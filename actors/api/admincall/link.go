@@ -244,7 +244,7 @@ type LinkRole struct {
 type LinkRolesResponse struct {
 	Topics map[string]LinkRole `json:"topics"`
 	Active bool                `json:"active"`
-	// Copied is ClusterLink.Copied of the passive and deleted links to the cluster that asks.
+	// Copied is ClusterLink.Copied of the passive and deleted links to the cluster that asks, and HandedOver of all.
 	Copied []uint64 `json:"copied,omitempty"`
 }
 

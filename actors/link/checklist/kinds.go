@@ -121,7 +121,16 @@ var (
 	Grants      = Kind{Name: "grants", Needs: Confirmation, Problem: "unsupported ACLs that allow access"}
 	ClusterACLs = Kind{Name: "cluster-acls", Needs: Confirmation,
 		Problem: "cluster ACLs are not copied, since they would lock out administrators here"}
-	LocalACLs  = Kind{Name: "local-acls", Needs: Confirmation, Problem: "ACLs that exist only here"}
+	LocalACLs   = Kind{Name: "local-acls", Needs: Confirmation, Problem: "ACLs that exist only here"}
+	RevokedACLs = Kind{Name: "revoked-acls", Needs: Confirmation,
+		Problem: "grants and members that were revoked here after a promotion are not copied again",
+		Advice:  remedy.Advise("revoke them at the source too, or add those that you need here")}
+	RevokedUsers = Kind{Name: "revoked-users", Needs: Confirmation,
+		Problem: "users that were deleted here after a promotion are not copied again",
+		Advice:  remedy.Advise("delete them at the source too, or create those that you need here")}
+	DivergedACLs = Kind{Name: "diverged-acls", Needs: Confirmation,
+		Problem: "grants that may open a diverged topic to more users than its original",
+		Advice:  remedy.Advise("if the original has a Deny, add it to the diverged topic; otherwise delete the grant after the rescue")}
 	Unwritable = Kind{Name: "unwritable", Needs: Confirmation,
 		Problem: "mirrors on which an ACL denies Write to everyone, also after the promotion"}
 	OpenMirrors = Kind{Name: "open-mirrors", Needs: Confirmation,
@@ -155,6 +164,7 @@ var (
 var Kinds = []Kind{Source, Mirror, Copy,
 	Topic, Compaction, Group, HiddenGroups, ACLs, Denials, ClusterDenials, UserGroups, HeldMembers, Revocations, StaleACLs, StaleUsers, HiddenSubjects, Subject,
 	OmittedConfigs, ProviderTopics, Transactions, RunningGroups, MovedGroups, GroupsAhead, GroupConfigs, HiddenGroupConfigs,
-	OpenSource, NoFence, OpenTarget, Grants, ClusterACLs, LocalACLs, Unwritable, OpenMirrors, ClosedMirrors,
+	OpenSource, NoFence, OpenTarget, Grants, ClusterACLs, LocalACLs, RevokedACLs, RevokedUsers, DivergedACLs,
+	Unwritable, OpenMirrors, ClosedMirrors,
 	HiddenUsers, Passwords, Principals, UnknownMembers, LocalUsers, Credentials, Quotas, LocalQuotas, InvalidQuotas,
 	SchemaConfigs, LocalSchemas, LocalSchemaConfigs}

@@ -3,6 +3,7 @@ package linksync
 import (
 	"slices"
 
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/acl"
 )
@@ -40,6 +41,31 @@ func (c accessChange) addTo(p *plan) {
 	skipAfterRefusal(p, !c.allowIfNoACL, func() {
 		createACLs(p, newGrants)
 		deleteACLs(p, slices.Concat(oldDenials, placeholders))
+	})
+}
+
+// exposes reports whether a topic is open to more users because a part of the change is missing from an image.
+func (c accessChange) exposes(im *cluster.Image, topic string) bool {
+	rules := im.Rules()
+	stored := onTopic(rules.ACLs.All(), topic)
+	open := c.allowIfNoACL && len(stored) == 0
+	for _, a := range onTopic(c.create, topic) {
+		missingDeny := a.Permission == acl.Deny && !rules.ACLs.Has(a)
+		if open || missingDeny {
+			return true
+		}
+	}
+	oldGrants, _ := byPermission(onTopic(c.remove, topic))
+	if slices.ContainsFunc(oldGrants, rules.ACLs.Has) {
+		return true
+	}
+	grants, denials := byPermission(stored)
+	return slices.ContainsFunc(c.members, func(m message.MemberChange) bool {
+		namesGroup := func(a acl.ACL) bool { return a.Principal == acl.GroupPrefix+m.Group }
+		if m.Remove {
+			return rules.Members.Has(m.Member) && slices.ContainsFunc(grants, namesGroup)
+		}
+		return !rules.Members.Has(m.Member) && slices.ContainsFunc(denials, namesGroup)
 	})
 }
 

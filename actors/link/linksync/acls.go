@@ -173,6 +173,8 @@ type aclDiff struct {
 	invalidGrants, invalidDenials []string // the source's ACLs that Chronik does not support
 	withheld                      []string // the source's cluster ACLs that are not copied
 	unrestricted                  []string // cluster access that only the source restricts
+	revokedHere                   []string // the source's grants that this cluster revoked as the primary
+	diverged                      []string // see noteDiverged
 }
 
 // storedACL is an ACL of this cluster, with its fingerprint.
@@ -185,6 +187,7 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 	x.source = (*acl.Set)(nil).With(source...)
 	x.sortTopics()
 	p, have := newPlan(aclItem, x.link.Copied), x.image.Rules().ACLs
+	p.trackHandedOver(x.image, x.link, func() []uint64 { return accessFingerprints(source, x.groups.Members) })
 	var stored []storedACL
 	var local []acl.ACL // those that the link does not own
 	for _, a := range have.All() {
@@ -210,8 +213,9 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 	clusterRules.noteOpen(&diff)
 	x.noteDiverged(&diff)
 	x.report(p, &diff, members)
-	accessChange{have: have, create: diff.create, remove: diff.remove, members: members.changes,
-		allowIfNoACL: x.policy.AllowIfNoACL}.addTo(p)
+	p.access = &accessChange{have: have, create: diff.create, remove: diff.remove, members: members.changes,
+		allowIfNoACL: x.policy.AllowIfNoACL}
+	p.access.addTo(p)
 	return p
 }
 
@@ -242,6 +246,8 @@ func (x *aclPlanner) planMissing(p *plan, diff *aclDiff, withholdClusterACLs boo
 		case have.Has(a):
 			p.Copied++
 		case !x.follows(a) || x.ownFence(a):
+		case a.Permission == acl.Allow && p.wasHandedOver(fingerprint(a)):
+			diff.revokedHere = append(diff.revokedHere, a.String())
 		case a.Validate() != nil && a.Permission == acl.Allow:
 			diff.invalidGrants = append(diff.invalidGrants, a.String())
 		case a.Validate() != nil:
@@ -267,6 +273,8 @@ func (x *aclPlanner) report(p *plan, diff *aclDiff, members memberPlan) {
 	p.Items.AddIfAny(checklist.Grants, diff.invalidGrants)
 	p.Items.AddIfAny(checklist.ClusterACLs, diff.withheld)
 	p.Items.AddIfAny(checklist.LocalACLs, slices.Concat(diff.onlyHere, members.onlyHere))
+	p.Items.AddIfAny(checklist.RevokedACLs, slices.Concat(diff.revokedHere, members.revokedHere))
+	p.Items.AddIfAny(checklist.DivergedACLs, diff.diverged)
 	if x.enforced {
 		x.noteAccess(p, x.image.Rules().ACLs.With(diff.create...))
 	} else {

@@ -19,9 +19,7 @@ func (x *aclPlanner) noteDiverged(diff *aclDiff) {
 			result = x.image.Rules().ACLs.Without(diff.remove...).With(diff.create...).All()
 		}
 		for _, grant := range x.widerGrants(onTopic(result, name), onTopic(result, m.DivergedFrom)) {
-			if !slices.Contains(diff.stale, grant.String()) {
-				diff.stale = append(diff.stale, grant.String())
-			}
+			diff.diverged = append(diff.diverged, name+": "+grant.String())
 		}
 	}
 }

@@ -19,6 +19,7 @@ type memberPlan struct {
 	// stale and onlyHere describe members that the source lacks, and that the link does not own.
 	stale, onlyHere []string
 	held            []string // the source's members that are not copied
+	revokedHere     []string // the source's members that this cluster removed as the primary
 	// absent has the principals of the source's members that will not be members here, by their group's principal.
 	absent map[string][]string
 }
@@ -107,6 +108,9 @@ func (x *aclPlanner) planMembers(p *plan, own []acl.ACL) (out memberPlan) {
 		case !x.image.AtLeast(cluster.Level6):
 			out.absent[group] = append(out.absent[group], user)
 		case have.Has(m):
+		case p.wasHandedOver(fingerprint(m)):
+			out.absent[group] = append(out.absent[group], user)
+			out.revokedHere = append(out.revokedHere, m.String())
 		case locksOut || local[group]:
 			out.absent[group] = append(out.absent[group], user)
 			out.held = append(out.held, m.String())

@@ -47,6 +47,9 @@ type plan struct {
 	kept      map[uint64]bool
 	claims    []uint64
 	commands  []command
+
+	handedOver []uint64 // ClusterLink.HandedOver
+	forgotten  []uint64 // the entries to remove from it
 }
 
 type command struct {
@@ -93,14 +96,14 @@ func addCommands[T, Body any](p *plan, kind message.CommandKind, changes []T, bo
 // withClaims returns all commands of the plan. It claims first and releases last, so that a crash leaves nothing that
 // the link would not remove.
 func (p *plan) withClaims(l *cluster.ClusterLink) []command {
-	alter := func(claim, release []uint64) []command {
-		if len(claim)+len(release) == 0 {
+	alter := func(claim, release, forget []uint64) []command {
+		if len(claim)+len(release)+len(forget) == 0 {
 			return nil
 		}
 		return []command{{kind: message.CmdAlterLink,
-			body: message.AlterLink{Name: l.Name, SourceID: l.SourceID, Claim: claim, Release: release}}}
+			body: message.AlterLink{Name: l.Name, SourceID: l.SourceID, Claim: claim, Release: release, Forget: forget}}}
 	}
-	return slices.Concat(alter(p.claims, nil), p.commands, alter(nil, p.releases()))
+	return slices.Concat(alter(p.claims, nil, p.forgotten), p.commands, alter(nil, p.releases(), nil))
 }
 
 // apply proposes the commands one at a time.

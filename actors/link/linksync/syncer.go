@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"chronik/actors"
@@ -43,6 +44,8 @@ type Result struct {
 	Err error
 	// RefusedSubjects have versions that could not be imported.
 	RefusedSubjects []string
+
+	access *accessChange // the changes that an ACL pass attempted; nil if it made no plan
 }
 
 // refused is the result of a pass that may not read the source.
@@ -82,18 +85,24 @@ func (s *Syncer) Offsets(ends Ends, done func(Result)) { s.offsets.periodic(ends
 func (s *Syncer) ACLs(done func(Result)) { s.acls.run(done) }
 
 // PrepareMirrors copies the ACLs for topics that are about to get mirrors. Until the next call, every pass follows
-// those ACLs. topics must be sorted. A source that does not reveal its ACLs is not an error.
-func (s *Syncer) PrepareMirrors(topics []string, done func(error)) {
+// those ACLs. topics must be sorted. done gets the topics that must wait because their protection is missing.
+// A source that does not reveal its ACLs holds none.
+func (s *Syncer) PrepareMirrors(topics []string, done func(held []string, cause error)) {
 	s.scope.upcoming = topics
 	if len(topics) == 0 || !s.scope.Node.Config().Access.Authorize {
-		done(nil)
+		done(nil, nil)
 		return
 	}
 	s.ACLs(func(r Result) {
-		if unsupported(r.Err) || errors.Is(r.Err, kafkaclient.ErrUnsupported) {
-			r.Err = nil
+		switch {
+		case r.Err == nil || unsupported(r.Err) || errors.Is(r.Err, kafkaclient.ErrUnsupported):
+			done(nil, nil)
+		case r.access == nil || !s.scope.active():
+			done(topics, r.Err)
+		default:
+			protected := func(topic string) bool { return !r.access.exposes(s.scope.image(), topic) }
+			done(slices.DeleteFunc(slices.Clone(topics), protected), r.Err)
 		}
-		done(r.Err)
 	})
 }
 

@@ -44,6 +44,7 @@ func (s *userSync) pass(done func(Result)) {
 		default:
 			p, im, reversed := newPlan(userItem, link.Copied), s.image(), s.reversed()
 			p.uncertain = link.Uncertain
+			p.trackHandedOver(im, link, func() []uint64 { return userFingerprints(s.source) })
 			planUsers(p, im, s.source.Users, s.Node.Config().Access.Policy, reversed)
 			planQuotas(p, im.Rules().Quotas, quota.Set{}.With(s.source.Quotas...), reversed)
 			p.apply(s.scope, done)
@@ -101,7 +102,7 @@ func credentialChanges(users *cluster.Users, name string, source []sasl.Credenti
 
 func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, policy acl.Policy, reversed bool) {
 	var all []message.UserChange
-	var kept, stale, invalid []string
+	var kept, stale, invalid, revokedHere []string
 	for _, name := range sortedKeys(source, im.Users.All()) {
 		id, changes := fingerprint(name), credentialChanges(im.Users, name, source[name])
 		here, there := len(im.Users.All()[name]) > 0, len(source[name]) > 0
@@ -116,6 +117,8 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 			case there || reversed || !super:
 				kept = append(kept, strconv.Quote(name))
 			}
+		case !here && p.wasHandedOver(id):
+			revokedHere = append(revokedHere, strconv.Quote(name))
 		case sasl.CheckUserName(name) != nil || slices.ContainsFunc(source[name], invalidCredential):
 			invalid = append(invalid, strconv.Quote(name))
 			if here {
@@ -131,6 +134,7 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 	}
 	p.Items.AddIfAny(checklist.StaleUsers, stale)
 	p.Items.AddIfAny(checklist.LocalUsers, kept)
+	p.Items.AddIfAny(checklist.RevokedUsers, revokedHere)
 	p.Items.AddIfAny(checklist.Credentials, invalid)
 	addCommands(p, message.CmdAlterUsers, all, func(changes []message.UserChange) message.AlterUsers {
 		return message.AlterUsers{Changes: changes}

@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -13,6 +14,8 @@ import (
 func (s *site) hasACL(a acl.ACL) bool { return s.image().Rules().ACLs.Has(a) }
 
 func (s *site) unlink() { call(s, admincall.LinkDelete, admincall.LinkName{Name: "l"}) }
+
+func (s *site) lists(item string) bool { return slices.Contains(names(s.status().Checklist), item) }
 
 // failOver promotes by force while the source is down.
 func (s *site) failOver() {
@@ -53,6 +56,9 @@ func TestNewLinkOnTheNewPrimaryKeepsRevocations(t *testing.T) {
 			}
 			b.removeACLs("eve")
 			b.link()
+			b.await("the report", func() bool { return b.lists("revoked-acls") })
+			b.unlink()
+			b.link()
 			b.RunFor(30 * time.Second)
 			if b.hasACL(alter) {
 				t.Fatal("the revoked grant has returned")
@@ -64,7 +70,36 @@ func TestNewLinkOnTheNewPrimaryKeepsRevocations(t *testing.T) {
 			a.wantPromoted(a.switchover())
 			later := a.addACL(acl.Allow, "ann", acl.Read, acl.Topic, "t")
 			b.await("an active link", func() bool { return b.hasACL(later) })
+			b.await("an empty record", func() bool { return len(b.image().Links["l"].HandedOver) == 0 })
 		})
+	}
+}
+
+func TestNewLinkForMoreTopicsKeepsRevocations(t *testing.T) {
+	for _, pattern := range []string{"t|u", "u"} {
+		a, b, _ := newStandby(t)
+		grant := a.addACL(acl.Allow, "eve", acl.Read, acl.Topic, acl.Wildcard)
+		deny := a.addACL(acl.Deny, "eve", acl.Write, acl.Topic, acl.Wildcard)
+		member := acl.Member{Group: "ops", User: "eve"}
+		a.command(message.CmdAlterMembers, message.AlterMembers{Changes: []message.MemberChange{{Member: member}}})
+		b.wantPromoted(admincall.LinkPromoteRequest{})
+		b.removeACLs("eve")
+		b.command(message.CmdAlterMembers, message.AlterMembers{Changes: []message.MemberChange{{Member: member, Remove: true}}})
+		b.unlink()
+		a.createTopic("u", nil)
+		call(b, admincall.LinkCreate, admincall.LinkCreateRequest{Name: "l", Source: a.address(), Topics: pattern})
+		b.awaitCopy("u")
+		b.await("the Deny and the report", func() bool { return b.hasACL(deny) && b.lists("revoked-acls") })
+		b.awaitOpen()
+		if b.hasACL(grant) || b.image().Rules().Members.Has(member) {
+			t.Fatalf("%s: a revoked right has returned", pattern)
+		}
+		a.removeACLs("eve")
+		b.await("the removal", func() bool { return !b.hasACL(deny) })
+		a.addACL(acl.Allow, "eve", acl.Read, acl.Topic, acl.Wildcard)
+		b.await("the new grant", func() bool { return b.hasACL(grant) })
+		b.deleteTopic("t")
+		b.await("the member on a standby", func() bool { return b.image().Rules().Members.Has(member) })
 	}
 }
 
@@ -125,10 +160,18 @@ func TestRevokedGrantOfADivergedTopicIsReported(t *testing.T) {
 			a.awaitState("t.diverged-1", cluster.Fenced)
 			a.RunFor(15 * time.Second)
 			a.awaitOpen()
+			if a.lists("diverged-acls") {
+				t.Fatal("reported before the revocation")
+			}
 			revoke(b)
-			a.awaitOpen("stale-acls")
-			a.removeACLs("eve")
+			a.await("the report", func() bool { return a.lists("diverged-acls") })
 			a.awaitOpen()
+			if name == "denied" {
+				a.addACL(acl.Deny, "eve", acl.Read, acl.Topic, "t.diverged-1")
+			} else {
+				a.removeACLs("eve")
+			}
+			a.await("the end of the report", func() bool { return !a.lists("diverged-acls") })
 		})
 	}
 }
