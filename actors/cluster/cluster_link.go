@@ -51,7 +51,7 @@ type ClusterLink struct {
 	Excluded []ExcludedTopic `json:"Excluded,omitempty"`
 	// Copied has the sorted fingerprints of the ACLs, members, credentials, quotas and group configs that the link owns.
 	Copied []uint64 `json:"Copied,omitempty"`
-	// HandedOver has the sorted entries of Copied that earlier links had when this cluster became the primary. The link
+	// HandedOver has the sorted entries of Copied that this or earlier links had when this cluster became the primary. The link
 	// does not create those grants, members and users again. It needs feature level 6.
 	HandedOver []uint64 `json:"HandedOver,omitempty"`
 	// Uncertain is set if the link has continued mirrors without knowing what their earlier link had copied. It needs no
@@ -99,6 +99,13 @@ func (l *ClusterLink) Inherit(im *Image, f FormerSource) {
 	l.HandedOver = sortedUnion(l.HandedOver, f.HandedOver)
 	if primary || im.failedOverWithoutLink(f.SourceID) {
 		l.HandedOver = sortedUnion(l.HandedOver, f.Copied)
+	}
+}
+
+// HandOver adds Copied to HandedOver, for a passive link that becomes active while this cluster stays the primary.
+func (l *ClusterLink) HandOver(im *Image) {
+	if im.AtLeast(Level6) && !im.IsStandbyOf(l.SourceID) {
+		l.HandedOver = sortedUnion(l.HandedOver, l.Copied)
 	}
 }
 

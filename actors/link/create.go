@@ -2,6 +2,7 @@ package link
 
 import (
 	"cmp"
+	"fmt"
 	"reflect"
 	"slices"
 
@@ -14,6 +15,7 @@ import (
 	"chronik/actors/node/health/remedy"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
+	"chronik/wal"
 )
 
 func (s *service) create(req *admincall.LinkCreateRequest, reply func(admincall.LinkPlan, error)) {
@@ -44,7 +46,34 @@ func (s *service) create(req *admincall.LinkCreateRequest, reply func(admincall.
 			s.addExistingLinks(&plan)
 		}
 		reply(plan, err)
-	}, k.run)
+	}, func(client *kafkaclient.Client, done func(error)) {
+		sequence(done,
+			func(next func(error)) { k.run(client, next) },
+			func(next func(error)) { s.createDeferred(k, next) })
+	})
+}
+
+// createDeferred has the link's runner create the mirrors that need their ACLs first. It follows the demotion of an old
+// primary, which a repeated command would not make up for.
+func (s *service) createDeferred(k *creation, done func(error)) {
+	if len(k.deferred) == 0 {
+		done(nil)
+		return
+	}
+	interrupted := func() {
+		if l := s.node.View.Leader(wal.MetaGroup); l.Term != s.term || l.Leader != s.node.View.NodeID {
+			done(errDeposed)
+			return
+		}
+		done(fmt.Errorf("link %q was changed or deleted before its mirrors were created; see `link status`", k.link.Name))
+	}
+	s.reconcile()
+	r := s.runners[k.link.Name]
+	if r == nil || r.link == nil || r.link.SourceID != k.link.SourceID {
+		interrupted()
+		return
+	}
+	r.discovery.createMirrors(k.deferred, done, interrupted)
 }
 
 // addExistingLinks adds what only a link that is running can know.
@@ -71,6 +100,8 @@ type creation struct {
 	roles   admincall.LinkRolesResponse
 	demoted []string
 	synced  checklist.List
+	// deferred has the topics whose mirrors are created after their ACLs.
+	deferred []*sourceTopic
 }
 
 func (k *creation) run(c *kafkaclient.Client, done func(error)) {
@@ -107,7 +138,16 @@ func (k *creation) commit(done func(error)) {
 			s.err, k.demoted = nil, append(k.demoted, s.Name)
 		}
 	}
-	k.command.Follow = changes(k.image(), k.found)
+	aclsFirst := k.node.Config().Access.Authorize && !k.dryRun
+	var immediate []*sourceTopic
+	for _, s := range k.found {
+		if aclsFirst && s.needsMirror() {
+			k.deferred = append(k.deferred, s)
+		} else {
+			immediate = append(immediate, s)
+		}
+	}
+	k.command.Follow = changes(k.image(), immediate)
 	k.follow(k.command, k.dryRun, func(results []message.TopicResult, err error) {
 		noteResults(k.found, results)
 		done(err)

@@ -22,6 +22,8 @@ type discovery struct {
 	rounds   queue
 	// cursor is the last mirror whose configs were all read. A periodic round reads one batch.
 	cursor string
+	// interrupts has a callback for each unfinished call of createMirrors, oldest first.
+	interrupts []func()
 
 	found   map[string]*sourceTopic // by the latest successful round; nil before
 	leftOut []string
@@ -46,6 +48,31 @@ func (d *discovery) run(allConfigs bool, done func(error)) {
 			done(err)
 		})
 	})
+}
+
+// createMirrors copies the ACLs of topics and then creates their mirrors. It runs between rounds, since each round
+// replaces the topics of PrepareMirrors. If the runner closes first, interrupted is called instead of done.
+func (d *discovery) createMirrors(found []*sourceTopic, done func(error), interrupted func()) {
+	d.interrupts = append(d.interrupts, interrupted)
+	d.rounds.add(func(release func()) {
+		finish := d.r.syncs.unlessClosed(func(err error) {
+			d.interrupts = d.interrupts[1:]
+			release()
+			done(err)
+		})
+		// An earlier round may have created some of the mirrors.
+		absent := slices.DeleteFunc(slices.Clone(found), func(s *sourceTopic) bool { return d.r.image().Topics[s.Name] != nil })
+		sequence(finish,
+			func(next func(error)) { d.copyACLs(absent, next) },
+			func(next func(error)) { d.follow(found, next) })
+	})
+}
+
+func (d *discovery) close() {
+	for _, interrupt := range d.interrupts {
+		interrupt()
+	}
+	d.interrupts = nil
 }
 
 func (d *discovery) round(allConfigs bool, done func(error)) {

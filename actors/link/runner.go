@@ -46,6 +46,7 @@ func newRunner(s *service, name string, l *cluster.ClusterLink) *runner {
 
 func (r *runner) close() {
 	r.box.Close()
+	r.discovery.close()
 	if r.link != nil {
 		r.syncs.close()
 		r.client.Close()

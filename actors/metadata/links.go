@@ -82,7 +82,11 @@ func (d *decider) alterLink(body json.RawMessage) (decision, error) {
 		c.Update.Chronik = false
 	}
 	if updates {
-		if out := d.putLink(updatedLink(*l, &c)); out.code != kerror.None {
+		next := updatedLink(*l, &c)
+		if c.Update != nil && l.Passive && !next.Passive { // a migration continues with more topics
+			next.HandOver(d.im)
+		}
+		if out := d.putLink(next); out.code != kerror.None {
 			return out, nil
 		}
 	}

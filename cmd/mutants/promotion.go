@@ -44,6 +44,8 @@ var promotionMutants = []mutant{
 		"l.HandedOver = sortedUnion(l.HandedOver, f.HandedOver)", "", checklistTests},
 	{"LINK", "a mirror is created before its Deny", "actors/link/linksync/syncer.go",
 		"s.scope.upcoming = topics", "", []string{"-count=1 -run DenyPrecedes ./actors/link/simtest"}},
+	{"LINK", "link create makes a mirror before its Deny", "actors/link/create.go",
+		"aclsFirst && s.needsMirror()", "aclsFirst && false", []string{"-count=1 -run CopiesACLsFirst ./actors/link/simtest"}},
 	{"LINK", "link create follows a drill", "actors/link/create.go",
 		" && k.command.Create != nil && !s.drill", "", drillTests},
 	{"LINK", "ending a drill deletes the new primary", "actors/link/drill.go",

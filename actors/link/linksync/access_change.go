@@ -8,7 +8,7 @@ import (
 	"chronik/protocol/acl"
 )
 
-// placeholderPrincipal is named by the temporary Denies of accessChange.placeholders.
+// placeholderPrincipal is named by the Denies that only keep a resource from having no ACL.
 const placeholderPrincipal = acl.UserPrefix + "chronik-link-placeholder"
 
 // accessChange orders the changes of ACLs and members, so that a pass can stop after any command without giving

@@ -199,6 +199,7 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 	}
 	members := x.planMembers(p, local)
 	x.source = x.source.With(x.memberDenials(p, members.absent)...)
+	x.source = x.source.With(x.revokedPlaceholders(p)...)
 
 	var diff aclDiff
 	clusterRules := newClusterACLs(x, local)

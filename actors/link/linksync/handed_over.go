@@ -33,6 +33,31 @@ func (p *plan) wasHandedOver(fingerprint uint64) bool {
 	return found
 }
 
+// revokedPlaceholders returns a Deny for each mirror that would be open to everyone because all its ACLs are left out as
+// revoked. Each Deny names one mirror, since a grant's prefix or wildcard would close local topics too.
+func (x *aclPlanner) revokedPlaceholders(p *plan) (denials []acl.ACL) {
+	if !x.policy.AllowIfNoACL || len(p.handedOver) == 0 {
+		return nil
+	}
+	var revoked, copied []acl.ACL
+	for _, a := range x.source.All() {
+		switch {
+		case a.Resource != acl.Topic || a.Validate() != nil || x.ownFence(a):
+		case a.Permission == acl.Allow && !x.image.Rules().ACLs.Has(a) && p.wasHandedOver(fingerprint(a)):
+			revoked = append(revoked, a)
+		default:
+			copied = append(copied, a)
+		}
+	}
+	for _, topic := range slices.Concat(x.copying, x.upcoming) {
+		covers := func(a acl.ACL) bool { return a.Covers(topic) }
+		if slices.ContainsFunc(revoked, covers) && !slices.ContainsFunc(copied, covers) {
+			denials = append(denials, placeholderFor(acl.ACL{Resource: acl.Topic, Pattern: acl.Literal, Name: topic}))
+		}
+	}
+	return denials
+}
+
 func accessFingerprints(acls []acl.ACL, members []acl.Member) (ids []uint64) {
 	for _, a := range acls {
 		ids = append(ids, fingerprint(a))

@@ -175,3 +175,74 @@ func TestRevokedGrantOfADivergedTopicIsReported(t *testing.T) {
 		})
 	}
 }
+
+func TestLinkCreateCopiesACLsFirst(t *testing.T) {
+	a, b := newSites(t, 1, withACLs)
+	a.addACL(acl.Allow, "ANONYMOUS", acl.All, acl.Topic, acl.Wildcard)
+	create := func(topic string) {
+		deny := a.addACL(acl.Deny, "eve", acl.Read, acl.Topic, topic)
+		exposed := false
+		var watch func()
+		watch = func() {
+			if b.state(topic) == "" {
+				b.After(20*time.Microsecond, watch)
+				return
+			}
+			exposed = !b.hasACL(deny)
+		}
+		watch()
+		plan := b.link()
+		got := plan.Topics[len(plan.Topics)-1]
+		if got.Name != topic || got.Existing || got.Problem != "" || got.ReplicationFactor != 1 || b.state(topic) != cluster.Mirroring {
+			t.Errorf("%s was not created: %+v", topic, got)
+		}
+		if exposed || !b.hasACL(deny) {
+			t.Errorf("%s exists before its Deny", topic)
+		}
+	}
+	create("t")
+	call(b, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", Paused: new(true)})
+	a.createTopic("u", nil)
+	create("u") // only the repeated command can create this mirror
+}
+
+func TestMirrorOfARevokedGrantStaysClosed(t *testing.T) {
+	a, b := newSites(t, 1, withACLs)
+	grant := a.addACL(acl.Allow, "ANONYMOUS", acl.All, acl.Topic, acl.Wildcard)
+	b.link()
+	b.awaitCopy("t")
+	b.wantPromoted(admincall.LinkPromoteRequest{})
+	b.removeACLs("ANONYMOUS")
+	b.unlink()
+	a.createTopic("u", nil)
+	b.link()
+	open := func(topic string) bool {
+		policy := acl.Policy{AllowIfNoACL: true}
+		read := acl.Request{Principal: "User:eve", Operation: acl.Read, Resource: acl.Topic, Name: topic}
+		return policy.Decide(b.image().Rules().ACLs, read).Allowed
+	}
+	for range 4 {
+		if b.hasACL(grant) || open("u") || !open("t") {
+			t.Fatalf("want only the mirror closed, got %v", b.image().Rules().ACLs.All())
+		}
+		b.RunFor(10 * time.Second)
+	}
+	a.removeACLs("ANONYMOUS")
+	b.await("the placeholder's removal", func() bool { return open("u") })
+}
+
+func TestReactivatedLinkKeepsRevocations(t *testing.T) {
+	a, b := newSites(t, 1, withACLs)
+	grant := a.addACL(acl.Allow, "eve", acl.Read, acl.Group, "g")
+	b.linkAsKafka()
+	b.await("the grant", func() bool { return b.hasACL(grant) })
+	b.wantPromoted(admincall.LinkPromoteRequest{})
+	b.removeACLs("eve")
+	a.createTopic("u", nil)
+	call(b, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", Topics: new("t|u")})
+	b.awaitCopy("u")
+	if b.hasACL(grant) {
+		t.Fatal("the revoked grant has returned")
+	}
+	b.await("the report", func() bool { return b.lists("revoked-acls") })
+}
