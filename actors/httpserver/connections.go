@@ -29,7 +29,7 @@ type slots struct {
 // gives way, so that a health check always gets in. Connections that an authorized request is running on stay.
 //
 // The reserved connections are available even when file descriptors are scarce. Those for applications are not, and
-// are added by the first authorized request to a Queued service.
+// are added by the first authorized request to a Queued service, or at the start if the REST proxy is on.
 type httpConnections struct {
 	reserved, applications         int
 	isScarce                       func(net.Conn) bool
@@ -57,10 +57,13 @@ func newHTTPConnections(reserved, applications int) *httpConnections {
 		queued:       slots{limit: applications / queuedShare, wait: queueTimeout},
 		queuedScarce: slots{limit: reserved / queuedShare, wait: queueTimeout}}
 	if reserved == 0 {
-		h.limit = applications
+		h.admitApplications()
 	}
 	return h
 }
+
+// admitApplications adds the connections for applications to the limit. Once the port serves, the caller must hold mu.
+func (h *httpConnections) admitApplications() { h.limit = h.reserved + h.applications }
 
 type connectionKey struct{}
 
@@ -137,7 +140,7 @@ func (h *httpConnections) begin(c *httpConnection, user string, of *slots) bool 
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if of == &h.queued {
-		h.limit = h.reserved + h.applications
+		h.admitApplications()
 	}
 	if !of.Take(user, 1, int64(of.limit)) {
 		return false

@@ -1,8 +1,11 @@
 package httpserver
 
 import (
+	"log/slog"
 	"net"
 	"testing"
+
+	"chronik/protocol/config"
 )
 
 type fakeConn struct {
@@ -13,6 +16,24 @@ type fakeConn struct {
 func (c *fakeConn) Close() error {
 	c.closed = true
 	return nil
+}
+
+func TestBurstOfRESTProxyClients(t *testing.T) {
+	for _, proxy := range []bool{false, true} {
+		n, err := Start("127.0.0.1:0", Options{Settings: &config.Settings{RESTProxy: proxy},
+			Log: slog.New(slog.DiscardHandler), Auth: unprotected})
+		if err != nil {
+			t.Fatal(err)
+		}
+		conns := make([]fakeConn, maxObserving+1)
+		for i := range conns {
+			n.server.ConnContext(t.Context(), &conns[i])
+		}
+		n.Close()
+		if conns[0].closed == proxy {
+			t.Errorf("proxy on: %v; first connection closed: %v", proxy, conns[0].closed)
+		}
+	}
 }
 
 func TestConnectionsOfApplications(t *testing.T) {

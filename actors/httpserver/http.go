@@ -79,6 +79,9 @@ func listen(addr string, o Options, reservedConnections int) (*Server, error) {
 	}
 	log, secure := o.Log, o.Auth.HTTPConfig()
 	connections := newHTTPConnections(reservedConnections, applicationLimit())
+	if o.Settings.RESTProxy { // after a restart, its clients all connect before the first request is served
+		connections.admitApplications()
+	}
 	n := &Server{Options: o, Addr: l.Addr().String(), Scheme: "http", listener: l}
 	n.server = &http.Server{
 		Handler: n.guard(n.mount(), connections), ConnContext: connections.accepted, ConnState: connections.changed,
