@@ -62,7 +62,7 @@ function resend(view, id, topic, letter) {
       only: letter && [{partition: letter.partition, offset: letter.offset}]}});
     const others = leftOut(plan) && `Left out: ${leftOut(plan)}.`;
     if (plan.send === 0 && plan.skipped === 0 && !plan.notices) throw new Failure(`There is nothing to send. ${others}`);
-    if (plan.send === 0) return report('Nothing can be sent', h('div', warnings({notices: plan.notices}), skipped(plan)));
+    if (plan.send === 0) return report('Nothing can be sent', h('div', others && h('p', others), warnings({notices: plan.notices}), skipped(plan)));
     ask(`Send ${plural(plan.send, 'record')} of ${plan.topic} to ${plan.to}?`, 'Send', [
       plan.copies > 0 && h('p', `Copies from the letters among them: ${count(plan.copies)}.`), others && h('p', others),
       warnings(plan), skipped(plan),
