@@ -89,20 +89,22 @@ func (l *ClusterLink) Inherit(im *Image, f FormerSource) {
 	primary := f.Passive && slices.ContainsFunc(im.Mirrors(), func(t *Topic) bool {
 		return t.Mirror.Cluster == f.SourceID && !t.Mirror.ReadOnly() && !t.Mirror.Discardable
 	})
+	primary = primary || im.failedOverWithoutLink(f.SourceID)
 	if !primary {
 		l.Copied = sortedUnion(l.Copied, f.Copied)
 		l.Uncertain = l.Uncertain || f.Uncertain
 	}
-	if !im.AtLeast(Level6) || im.IsStandbyOf(f.SourceID) {
+	if !im.AtLeast(Level6) {
 		return
 	}
 	l.HandedOver = sortedUnion(l.HandedOver, f.HandedOver)
-	if primary || im.failedOverWithoutLink(f.SourceID) {
+	if primary {
 		l.HandedOver = sortedUnion(l.HandedOver, f.Copied)
 	}
 }
 
-// HandOver adds Copied to HandedOver, for a passive link that becomes active while this cluster stays the primary.
+// HandOver adds Copied to HandedOver, if this cluster is the primary. Call it for a passive link before the link is
+// reactivated or deleted, or loses a promoted topic.
 func (l *ClusterLink) HandOver(im *Image) {
 	if im.AtLeast(Level6) && !im.IsStandbyOf(l.SourceID) {
 		l.HandedOver = sortedUnion(l.HandedOver, l.Copied)

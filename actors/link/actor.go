@@ -34,8 +34,9 @@ type service struct {
 	monitor  *monitor
 	ticking  ask.Handle
 
-	calls  int                   // admin calls under way
-	probes []*kafkaclient.Client // their connections
+	calls     int                   // admin calls under way
+	probes    []*kafkaclient.Client // their connections
+	creations []*creation           // the calls of LinkCreate among them
 }
 
 // New returns the producer of a node's link actor, which is to be spawned as Node.ClusterLinks.
@@ -71,6 +72,9 @@ func (s *service) tick() {
 	s.reconcile()
 	next, runners := idleTick, s.sortedRunners()
 	for _, r := range runners {
+		if s.demotes(r.name) {
+			continue
+		}
 		r.tick()
 		if r.busy() {
 			next = busyTick

@@ -40,7 +40,9 @@ func (s *service) create(req *admincall.LinkCreateRequest, reply func(admincall.
 		}
 	}
 	k := &creation{host: s.host, link: l, command: c, dryRun: req.DryRun}
+	s.creations = append(s.creations, k)
 	s.probe(l, func(err error) {
+		s.creations = slices.DeleteFunc(s.creations, func(other *creation) bool { return other == k })
 		plan := k.plan()
 		if req.DryRun {
 			s.addExistingLinks(&plan)
@@ -53,8 +55,14 @@ func (s *service) create(req *admincall.LinkCreateRequest, reply func(admincall.
 	})
 }
 
-// createDeferred has the link's runner create the mirrors that need their ACLs first. It follows the demotion of an old
-// primary, which a repeated command would not make up for.
+// demotes reports whether a link's creation is demoting this cluster. The link's runner waits meanwhile, because
+// inheritBeforeMirrors needs the fence.
+func (s *service) demotes(link string) bool {
+	return slices.ContainsFunc(s.creations, func(k *creation) bool { return k.link.Name == link && !k.dryRun && len(k.demoted) > 0 })
+}
+
+// createDeferred has the link's runner create the mirrors that need their ACLs first.
+// Demotion runs first, because a repeated command skips it.
 func (s *service) createDeferred(k *creation, done func(error)) {
 	if len(k.deferred) == 0 {
 		done(nil)

@@ -63,6 +63,7 @@ func (d *discovery) createMirrors(found []*sourceTopic, done func(error), interr
 		// An earlier round may have created some of the mirrors.
 		absent := slices.DeleteFunc(slices.Clone(found), func(s *sourceTopic) bool { return d.r.image().Topics[s.Name] != nil })
 		sequence(finish,
+			func(next func(error)) { inheritBeforeMirrors(d.r, absent, next) },
 			func(next func(error)) { d.copyACLs(absent, next) },
 			func(next func(error)) { d.follow(found, next) })
 	})
@@ -84,6 +85,7 @@ func (d *discovery) round(allConfigs bool, done func(error)) {
 		}
 		sequence(done,
 			func(next func(error)) { d.readConfigs(found, allConfigs, next) },
+			func(next func(error)) { inheritBeforeMirrors(d.r, found, next) },
 			func(next func(error)) { d.copyACLs(found, next) },
 			func(next func(error)) { d.follow(found, next) },
 			func(next func(error)) {

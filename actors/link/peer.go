@@ -146,6 +146,7 @@ func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.Li
 	ts := topics(im.Mirrors()).where(func(m *cluster.Mirror) bool { return m.Cluster == req.ClusterID && m.DivergedFrom == "" })
 	poll(s.host, ts.in(cluster.Fenced), 0, func(got reports) {
 		resp := admincall.LinkRolesResponse{Topics: map[string]admincall.LinkRole{}}
+		promotedBy := map[string]bool{}
 		for _, t := range ts {
 			m := t.Mirror
 			role := admincall.LinkRole{ID: t.ID, State: m.State, Attempt: m.Attempt, Drill: m.Drill}
@@ -156,11 +157,14 @@ func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.Li
 				for _, p := range m.Cutover.Partitions {
 					role.Ends = append(role.Ends, p.End)
 				}
-				resp.Active = resp.Active || im.Links[m.Link] != nil && !im.Links[m.Link].Passive
+				promotedBy[m.Link] = true
 			}
 			resp.Topics[t.Name] = role
 		}
 		for _, l := range im.SortedLinks() {
+			if promotedBy[l.Name] && !l.Passive && !idleOnPrimary(l, ts) {
+				resp.Active = true
+			}
 			if req.Copied && l.Passive && l.SourceID == req.ClusterID {
 				resp.Copied = append(resp.Copied, l.Copied...)
 			}
@@ -177,4 +181,11 @@ func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.Li
 		}
 		reply(resp, nil)
 	})
+}
+
+// idleOnPrimary reports whether a link follows a complete promotion, and copies none of the topics. After a partial
+// promotion, even a link without mirrors is still the standby for ACLs, users and new topics.
+func idleOnPrimary(l *cluster.ClusterLink, ts topics) bool {
+	mirrors := ts.where(func(m *cluster.Mirror) bool { return m.Link == l.Name && m.Copying() })
+	return len(l.HandedOver) > 0 && len(mirrors) == 0
 }

@@ -113,8 +113,53 @@ func rejoin(r *runner, found []*sourceTopic, done func(error)) {
 				inherit(r, c, next)
 			})
 		}, func(next func(error)) { r.commit(c, "following the new primary", next) })
+	} else if len(twins) > 0 {
+		steps = append(steps, func(next func(error)) { passivateIfFollowed(r, found, roles, next) })
 	}
 	sequence(done, steps...)
+}
+
+// passivateIfFollowed makes an idle link on the primary passive once the source has rejoined after a failover.
+// Otherwise the link would copy revoked rights back from the standby.
+func passivateIfFollowed(r *runner, found []*sourceTopic, roles admincall.LinkRolesResponse, done func(error)) {
+	linked := r.current()
+	followed := slices.ContainsFunc(linked.in(cluster.Promoted), func(t *cluster.Topic) bool {
+		return t.Mirror.Forced && copies(roles.Topics[t.Name])
+	})
+	awaitsMirror := slices.ContainsFunc(found, func(s *sourceTopic) bool { return s.relation == missing && s.err == nil })
+	if !followed || awaitsMirror || !idleOnPrimary(r.link, linked) {
+		done(nil)
+		return
+	}
+	r.alter(r.named(&message.AlterLink{Passive: new(true)}), done)
+}
+
+// inheritBeforeMirrors makes the claims of inherit on a demoted primary that has not rejoined yet, and copies the users.
+// Otherwise the rights that the new primary has revoked would apply to the mirrors of its new topics.
+func inheritBeforeMirrors(r *runner, found []*sourceTopic, done func(error)) {
+	needed := r.link.Chronik && !r.link.Passive && slices.ContainsFunc(found, (*sourceTopic).needsMirror)
+	if !needed || len(r.current().in(cluster.Fenced)) == 0 {
+		done(nil)
+		return
+	}
+	req := admincall.LinkRolesRequest{ClusterID: r.image().ClusterID, Copied: true}
+	kafkaclient.Call(r.client, kafkaclient.Any, admincall.LinkRoles, req, func(roles admincall.LinkRolesResponse, err error) {
+		takenOver := func(t *cluster.Topic) bool { return tookOver(roles.Topics[t.Name], t) }
+		fenced := r.current().in(cluster.Fenced)
+		switch {
+		case err != nil:
+			done(peerError(err, "Describe"))
+		case len(roles.Copied) == 0 || !slices.ContainsFunc(fenced, takenOver):
+			done(nil)
+		default:
+			claim := r.named(&message.AlterLink{Claim: linksync.Inherited(r.image(), roles.Copied)})
+			sequence(done,
+				func(next func(error)) { r.alter(claim, next) },
+				func(next func(error)) { // the periodic pass reports failures
+					r.syncs.syncer.Users(func(linksync.Result) { r.syncs.unlessClosed(next)(nil) })
+				})
+		}
+	})
 }
 
 // staysPrimary reports whether the fenced topics were never the source's, and this cluster keeps its promoted ones.

@@ -93,6 +93,7 @@ func (d *decider) alterLink(body json.RawMessage) (decision, error) {
 	if u := c.Update; u != nil && u.Paused != nil && !*u.Paused {
 		d.resumeLink(c.Name)
 	}
+	rejoins := d.rejoins(&c)
 	for i := range c.Mirrors {
 		if out := d.changeMirror(&c.Mirrors[i]); out.code != kerror.None {
 			return out, nil
@@ -112,10 +113,44 @@ func (d *decider) alterLink(body json.RawMessage) (decision, error) {
 		}
 		res.Topics = append(res.Topics, r)
 	}
+	if rejoins && d.im.IsStandbyOf(l.SourceID) {
+		d.forgetHandedOver(l.SourceID)
+	}
 	if c.Delete {
+		d.recordHandOver(*d.im.Links[c.Name])
 		d.deleteLink(c.Name)
 	}
 	return decision{body: res}, nil
+}
+
+// rejoins reports whether a command follows the source with a fenced topic that the source has taken over.
+func (d *decider) rejoins(c *message.AlterLink) bool {
+	return len(c.Mirrors) > 0 && slices.ContainsFunc(c.Follow, func(s message.SourceTopic) bool {
+		t := d.im.ByID[s.ID]
+		return t != nil && t.Mirror != nil && t.Mirror.State == cluster.Fenced
+	})
+}
+
+// forgetHandedOver clears HandedOver of all links to a source.
+func (d *decider) forgetHandedOver(sourceID string) {
+	for _, l := range d.im.SortedLinks() {
+		if l.SourceID == sourceID && len(l.HandedOver) > 0 {
+			next := *l
+			next.HandedOver = nil
+			d.add(record{Link: &linkRecord{Name: l.Name, Link: &next}})
+		}
+	}
+}
+
+// recordHandOver prepares a passive link for its deletion. The next link may find no promoted topic any more.
+func (d *decider) recordHandOver(l cluster.ClusterLink) {
+	before := len(l.HandedOver)
+	if l.Passive {
+		l.HandOver(d.im)
+	}
+	if len(l.HandedOver) > before {
+		d.add(record{Link: &linkRecord{Name: l.Name, Link: &l}})
+	}
 }
 
 func (d *decider) promotes(link string) bool {
@@ -326,6 +361,9 @@ func (d *decider) unlinkDeleted(t *cluster.Topic) {
 		l.MinTerm = max(l.MinTerm, min(max(t.Mirror.Term, p.TermFloor())+mirrorElections, maxRevivalTerm/2))
 	}
 	if !t.Mirror.ReadOnly() && !t.Mirror.Discardable {
+		if l.Passive && len(withoutEntries(l.Copied, l.HandedOver)) > 0 {
+			l.HandOver(d.im)
+		}
 		kept := l.Excluded[max(0, len(l.Excluded)+1-cluster.MaxExcluded):]
 		l.Excluded = append(slices.Clip(kept), cluster.ExcludedTopic{Name: t.Name, ID: t.Mirror.SourceID})
 	} else if l.MinTerm == before {

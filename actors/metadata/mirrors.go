@@ -88,8 +88,10 @@ func (d *decider) follow(l *cluster.ClusterLink, s *message.SourceTopic, rejoins
 	switch {
 	case s.Term > maxRevivalTerm:
 		return fail(kerror.InvalidRequest, "the source's leader epochs are too close to their limit")
-	case t == nil && (l.Passive && !rejoins || l.Excludes(s.Name, s.ID)):
+	case t == nil && l.Excludes(s.Name, s.ID):
 		return fail(kerror.InvalidRequest, "the link does not mirror this topic any more")
+	case t == nil && l.Passive && !rejoins:
+		return fail(kerror.InvalidRequest, "the link is passive and creates no mirrors; to mirror this topic, delete the link and create it again")
 	case t == nil && d.im.ByID[s.ID] != nil:
 		return fail(kerror.TopicAlreadyExists, fmt.Sprintf("topic %s has the same id", d.im.ByID[s.ID].Name))
 	case t == nil:

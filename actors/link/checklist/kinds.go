@@ -128,6 +128,12 @@ var (
 	RevokedUsers = Kind{Name: "revoked-users", Needs: Confirmation,
 		Problem: "users that were deleted here after a promotion are not copied again",
 		Advice:  remedy.Advise("delete them at the source too, or create those that you need here")}
+	DroppedACLs = Kind{Name: "dropped-acls", Needs: Confirmation,
+		Problem: "grants and members that were copied before a promotion, and that the source has revoked since",
+		Advice:  remedy.Advise("revoke them here too, unless you need them")}
+	DroppedUsers = Kind{Name: "dropped-users", Needs: Confirmation,
+		Problem: "users that were copied before a promotion, and that the source has deleted since",
+		Advice:  remedy.Advise("delete them here too, unless you need them")}
 	DivergedACLs = Kind{Name: "diverged-acls", Needs: Confirmation,
 		Problem: "grants that may open a diverged topic to more users than its original",
 		Advice:  remedy.Advise("if the original has a Deny, add it to the diverged topic; otherwise delete the grant after the rescue")}
@@ -164,7 +170,7 @@ var (
 var Kinds = []Kind{Source, Mirror, Copy,
 	Topic, Compaction, Group, HiddenGroups, ACLs, Denials, ClusterDenials, UserGroups, HeldMembers, Revocations, StaleACLs, StaleUsers, HiddenSubjects, Subject,
 	OmittedConfigs, ProviderTopics, Transactions, RunningGroups, MovedGroups, GroupsAhead, GroupConfigs, HiddenGroupConfigs,
-	OpenSource, NoFence, OpenTarget, Grants, ClusterACLs, LocalACLs, RevokedACLs, RevokedUsers, DivergedACLs,
+	OpenSource, NoFence, OpenTarget, Grants, ClusterACLs, LocalACLs, RevokedACLs, RevokedUsers, DroppedACLs, DroppedUsers, DivergedACLs,
 	Unwritable, OpenMirrors, ClosedMirrors,
 	HiddenUsers, Passwords, Principals, UnknownMembers, LocalUsers, Credentials, Quotas, LocalQuotas, InvalidQuotas,
 	SchemaConfigs, LocalSchemas, LocalSchemaConfigs}

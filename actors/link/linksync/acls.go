@@ -168,6 +168,7 @@ type aclPlanner struct {
 // aclDiff is what a pass changes and reports. The strings are the details of checklist items.
 type aclDiff struct {
 	create, remove []acl.ACL
+	droppedGrants  []acl.ACL // handed over, and since deleted at the source
 
 	onlyHere, stale               []string // local ACLs that the source lacks; it may have revoked the stale ones
 	invalidGrants, invalidDenials []string // the source's ACLs that Chronik does not support
@@ -175,6 +176,7 @@ type aclDiff struct {
 	unrestricted                  []string // cluster access that only the source restricts
 	revokedHere                   []string // the source's grants that this cluster revoked as the primary
 	diverged                      []string // see noteDiverged
+	dropped                       []string // see noteDropped
 }
 
 // storedACL is an ACL of this cluster, with its fingerprint.
@@ -187,7 +189,7 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 	x.source = (*acl.Set)(nil).With(source...)
 	x.sortTopics()
 	p, have := newPlan(aclItem, x.link.Copied), x.image.Rules().ACLs
-	p.trackHandedOver(x.image, x.link, func() []uint64 { return accessFingerprints(source, x.groups.Members) })
+	p.trackHandedOver(x.link, func() []uint64 { return accessFingerprints(source, x.groups.Members) })
 	var stored []storedACL
 	var local []acl.ACL // those that the link does not own
 	for _, a := range have.All() {
@@ -213,6 +215,7 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 	x.planMissing(p, &diff, clusterRules.withholds)
 	clusterRules.noteOpen(&diff)
 	x.noteDiverged(&diff)
+	x.noteDropped(p, &diff, members.dropped)
 	x.report(p, &diff, members)
 	p.access = &accessChange{have: have, create: diff.create, remove: diff.remove, members: members.changes,
 		allowIfNoACL: x.policy.AllowIfNoACL}
@@ -227,6 +230,10 @@ func (x *aclPlanner) claimsEqual() bool { return x.reversed || x.link.Uncertain 
 func (x *aclPlanner) planStored(p *plan, diff *aclDiff, a storedACL) {
 	owned, atSource := p.owns(a.id), x.source.Has(a.ACL)
 	surplus := !atSource && x.follows(a.ACL)
+	dropped := !owned && !atSource && a.Permission == acl.Allow && p.wasHandedOver(a.id)
+	if dropped { // even if the link does not follow the grant yet
+		p.keepHandedOver(a.id)
+	}
 	switch {
 	case owned && surplus:
 		diff.remove = append(diff.remove, a.ACL)
@@ -234,6 +241,8 @@ func (x *aclPlanner) planStored(p *plan, diff *aclDiff, a storedACL) {
 		p.own(a.id)
 	case surplus && x.link.Uncertain:
 		diff.stale = append(diff.stale, a.String())
+	case surplus && dropped:
+		diff.droppedGrants = append(diff.droppedGrants, a.ACL)
 	case surplus:
 		diff.onlyHere = append(diff.onlyHere, a.String())
 	}
@@ -275,6 +284,7 @@ func (x *aclPlanner) report(p *plan, diff *aclDiff, members memberPlan) {
 	p.Items.AddIfAny(checklist.ClusterACLs, diff.withheld)
 	p.Items.AddIfAny(checklist.LocalACLs, slices.Concat(diff.onlyHere, members.onlyHere))
 	p.Items.AddIfAny(checklist.RevokedACLs, slices.Concat(diff.revokedHere, members.revokedHere))
+	p.Items.AddIfAny(checklist.DroppedACLs, diff.dropped)
 	p.Items.AddIfAny(checklist.DivergedACLs, diff.diverged)
 	if x.enforced {
 		x.noteAccess(p, x.image.Rules().ACLs.With(diff.create...))

@@ -9,10 +9,9 @@ import (
 )
 
 // trackHandedOver loads ClusterLink.HandedOver into the plan. The plan forgets the entries of its kind that the source
-// has dropped, and all entries once this cluster is the standby again. source returns the source's fingerprints.
-func (p *plan) trackHandedOver(im *cluster.Image, l *cluster.ClusterLink, source func() []uint64) {
-	if len(l.HandedOver) == 0 || im.IsStandbyOf(l.SourceID) {
-		p.forgotten = l.HandedOver
+// has dropped, except those passed to keepHandedOver. source returns the source's fingerprints.
+func (p *plan) trackHandedOver(l *cluster.ClusterLink, source func() []uint64) {
+	if len(l.HandedOver) == 0 {
 		return
 	}
 	p.handedOver = l.HandedOver
@@ -31,6 +30,81 @@ func (p *plan) trackHandedOver(im *cluster.Image, l *cluster.ClusterLink, source
 func (p *plan) wasHandedOver(fingerprint uint64) bool {
 	_, found := slices.BinarySearch(p.handedOver, p.entry(fingerprint))
 	return found
+}
+
+// keepHandedOver keeps the entry of an item that only this cluster still has, so that later passes report the item too.
+func (p *plan) keepHandedOver(fingerprint uint64) {
+	if i, found := slices.BinarySearch(p.forgotten, p.entry(fingerprint)); found {
+		p.forgotten = slices.Delete(p.forgotten, i, i+1)
+	}
+}
+
+// mirrorNames returns the topics that a link copies.
+func mirrorNames(im *cluster.Image, link string) (names []string) {
+	for _, t := range im.Mirrors() {
+		if t.Mirror.Link == link && t.Mirror.Copying() {
+			names = append(names, t.Name)
+		}
+	}
+	return names
+}
+
+// principalsOf returns the principals whose ACLs apply to a user.
+func principalsOf(im *cluster.Image, user string) []string {
+	principals := []string{acl.UserPrefix + user, acl.Everyone}
+	for _, m := range im.Rules().Members.List() {
+		if m.User == user {
+			principals = append(principals, acl.GroupPrefix+m.Group)
+		}
+	}
+	return principals
+}
+
+// topicACLsFor returns the ACLs on topics that name one of the principals.
+func topicACLsFor(acls []acl.ACL, principals ...string) (grants, denials []acl.ACL) {
+	return byPermission(slices.DeleteFunc(slices.Clone(acls), func(a acl.ACL) bool {
+		return a.Resource != acl.Topic || !slices.Contains(principals, a.Principal)
+	}))
+}
+
+// opensMirror reports whether a grant covers one of the plan's mirrors, and no Deny overrides the grant there.
+func (p *plan) opensMirror(grants, denials []acl.ACL) bool {
+	for _, grant := range grants {
+		for _, topic := range p.mirrors {
+			overrides := func(deny acl.ACL) bool {
+				sameHost := deny.Host == acl.Wildcard || deny.Host == grant.Host
+				sameOperation := deny.Operation == acl.All || deny.Operation == grant.Operation
+				return sameHost && sameOperation && deny.Covers(topic)
+			}
+			if grant.Resource == acl.Topic && grant.Covers(topic) && !slices.ContainsFunc(denials, overrides) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// noteDropped reports the handed-over grants and members that the source has dropped. Those that open a mirror are stale.
+func (x *aclPlanner) noteDropped(p *plan, diff *aclDiff, members []acl.Member) {
+	if len(diff.droppedGrants)+len(members) == 0 {
+		return
+	}
+	p.mirrors = mirrorNames(x.image, x.link.Name)
+	result := x.image.Rules().ACLs.With(diff.create...).Without(diff.remove...).All()
+	note := func(item string, grants []acl.ACL, principals ...string) {
+		if _, denials := topicACLsFor(result, principals...); p.opensMirror(grants, denials) {
+			diff.stale = append(diff.stale, item)
+		} else {
+			diff.dropped = append(diff.dropped, item)
+		}
+	}
+	for _, a := range diff.droppedGrants {
+		note(a.String(), []acl.ACL{a}, a.Principal, acl.Everyone)
+	}
+	for _, m := range members {
+		grants, _ := topicACLsFor(result, acl.GroupPrefix+m.Group)
+		note(m.String(), grants, principalsOf(x.image, m.User)...)
+	}
 }
 
 // revokedPlaceholders returns a Deny for each mirror that would be open to everyone because all its ACLs are left out as

@@ -18,3 +18,18 @@ func TestDeletedUserIsNotCopiedAgain(t *testing.T) {
 		t.Errorf("commands %v, items %v", p.commands, p.Items)
 	}
 }
+
+func TestGrantOpensOnlyMirrorsWithoutADeny(t *testing.T) {
+	grant := acl.ACL{Resource: acl.Topic, Pattern: acl.Prefixed, Name: "pay", Principal: "User:eve", Host: acl.Wildcard,
+		Operation: acl.Read, Permission: acl.Allow}
+	deny := grant
+	deny.Name = "payroll"
+	deny.Permission = acl.Deny
+	grants, denials := topicACLsFor([]acl.ACL{grant, deny}, "User:eve")
+	for mirror, want := range map[string]bool{"pay": true, "payroll": false, "orders": false} {
+		p := plan{mirrors: []string{mirror}}
+		if got := p.opensMirror(grants, denials); got != want {
+			t.Errorf("%s: got %v, want %v", mirror, got, want)
+		}
+	}
+}

@@ -18,8 +18,9 @@ type memberPlan struct {
 	changes []message.MemberChange // removals first, which make room
 	// stale and onlyHere describe members that the source lacks, and that the link does not own.
 	stale, onlyHere []string
-	held            []string // the source's members that are not copied
-	revokedHere     []string // the source's members that this cluster removed as the primary
+	held            []string     // the source's members that are not copied
+	revokedHere     []string     // the source's members that this cluster removed as the primary
+	dropped         []acl.Member // handed over, and since removed at the source
 	// absent has the principals of the source's members that will not be members here, by their group's principal.
 	absent map[string][]string
 }
@@ -96,6 +97,9 @@ func (x *aclPlanner) planMembers(p *plan, own []acl.ACL) (out memberPlan) {
 		case source[m] || !x.groups.Supported:
 		case x.link.Uncertain:
 			out.stale = append(out.stale, m.String())
+		case p.wasHandedOver(id):
+			p.keepHandedOver(id)
+			out.dropped = append(out.dropped, m)
 		case x.reversed || used:
 			out.onlyHere = append(out.onlyHere, m.String())
 		}

@@ -49,7 +49,8 @@ type plan struct {
 	commands  []command
 
 	handedOver []uint64 // ClusterLink.HandedOver
-	forgotten  []uint64 // the entries to remove from it
+	forgotten  []uint64 // the entries to remove from it, sorted
+	mirrors    []string // the topics that opensMirror checks
 }
 
 type command struct {

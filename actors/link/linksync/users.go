@@ -44,7 +44,10 @@ func (s *userSync) pass(done func(Result)) {
 		default:
 			p, im, reversed := newPlan(userItem, link.Copied), s.image(), s.reversed()
 			p.uncertain = link.Uncertain
-			p.trackHandedOver(im, link, func() []uint64 { return userFingerprints(s.source) })
+			if s.Node.Config().Access.Authorize {
+				p.mirrors = mirrorNames(im, link.Name)
+			}
+			p.trackHandedOver(link, func() []uint64 { return userFingerprints(s.source) })
 			planUsers(p, im, s.source.Users, s.Node.Config().Access.Policy, reversed)
 			planQuotas(p, im.Rules().Quotas, quota.Set{}.With(s.source.Quotas...), reversed)
 			p.apply(s.scope, done)
@@ -102,7 +105,7 @@ func credentialChanges(users *cluster.Users, name string, source []sasl.Credenti
 
 func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, policy acl.Policy, reversed bool) {
 	var all []message.UserChange
-	var kept, stale, invalid, revokedHere []string
+	var kept, stale, invalid, revokedHere, dropped []string
 	for _, name := range sortedKeys(source, im.Users.All()) {
 		id, changes := fingerprint(name), credentialChanges(im.Users, name, source[name])
 		here, there := len(im.Users.All()[name]) > 0, len(source[name]) > 0
@@ -114,6 +117,14 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 			case len(changes) == 0:
 			case p.uncertain && !super:
 				stale = append(stale, strconv.Quote(name))
+			case !there && !super && p.wasHandedOver(id):
+				p.keepHandedOver(id)
+				grants, denials := topicACLsFor(im.Rules().ACLs.All(), principalsOf(im, name)...)
+				if p.opensMirror(grants, denials) {
+					stale = append(stale, strconv.Quote(name))
+				} else {
+					dropped = append(dropped, strconv.Quote(name))
+				}
 			case there || reversed || !super:
 				kept = append(kept, strconv.Quote(name))
 			}
@@ -135,6 +146,7 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 	p.Items.AddIfAny(checklist.StaleUsers, stale)
 	p.Items.AddIfAny(checklist.LocalUsers, kept)
 	p.Items.AddIfAny(checklist.RevokedUsers, revokedHere)
+	p.Items.AddIfAny(checklist.DroppedUsers, dropped)
 	p.Items.AddIfAny(checklist.Credentials, invalid)
 	addCommands(p, message.CmdAlterUsers, all, func(changes []message.UserChange) message.AlterUsers {
 		return message.AlterUsers{Changes: changes}

@@ -2,6 +2,7 @@ package simtest
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -99,7 +100,10 @@ func TestNewLinkForMoreTopicsKeepsRevocations(t *testing.T) {
 		a.addACL(acl.Allow, "eve", acl.Read, acl.Topic, acl.Wildcard)
 		b.await("the new grant", func() bool { return b.hasACL(grant) })
 		b.deleteTopic("t")
-		b.await("the member on a standby", func() bool { return b.image().Rules().Members.Has(member) })
+		b.RunFor(30 * time.Second)
+		if b.image().Rules().Members.Has(member) {
+			t.Fatal("deleting the promoted topic has restored the member")
+		}
 	}
 }
 
@@ -245,4 +249,99 @@ func TestReactivatedLinkKeepsRevocations(t *testing.T) {
 		t.Fatal("the revoked grant has returned")
 	}
 	b.await("the report", func() bool { return b.lists("revoked-acls") })
+}
+
+var eveInOps = acl.Member{Group: "ops", User: "eve"}
+
+func (s *site) setEveInOps(member bool) {
+	s.command(message.CmdAlterMembers, message.AlterMembers{Changes: []message.MemberChange{{Member: eveInOps, Remove: !member}}})
+}
+
+func (s *site) hasEveInOps() bool { return s.image().Rules().Members.Has(eveInOps) }
+
+func newStandbyWithMember(t *testing.T) (a, b *site) {
+	a, b, _ = newStandby(t)
+	a.setEveInOps(true)
+	b.await("the member", b.hasEveInOps)
+	return a, b
+}
+
+func TestFailoverWithoutALinkEndsOwnership(t *testing.T) {
+	a, b := newStandbyWithMember(t)
+	b.unlink()
+	b.failOver()
+	a.setEveInOps(false)
+	b.link()
+	b.await("the report", func() bool { return b.lists("dropped-acls") })
+	if !b.hasEveInOps() {
+		t.Error("the link still owns the member")
+	}
+}
+
+func TestOldPrimaryRevokesBeforeNewMirrors(t *testing.T) {
+	a, b := newStandbyWithMember(t)
+	b.failOver()
+	b.setEveInOps(false)
+	b.createTopic("u", nil)
+	a.link()
+	if a.state("u") != cluster.Mirroring || a.hasEveInOps() {
+		t.Errorf("state %q, member %v", a.state("u"), a.hasEveInOps())
+	}
+}
+
+func TestDroppedMemberBlocksOnlyWithAccessToAMirror(t *testing.T) {
+	a, b := newStandbyWithMember(t)
+	b.wantPromoted(admincall.LinkPromoteRequest{})
+	b.unlink()
+	a.setEveInOps(false)
+	a.createTopic("u", nil)
+	b.link()
+	b.RunFor(30 * time.Second)
+	b.await("the report", func() bool { return b.lists("dropped-acls") })
+	b.awaitOpen()
+	a.command(message.CmdAlterACLs, message.AlterACLs{Create: []acl.ACL{{Resource: acl.Topic, Pattern: acl.Literal, Name: "u",
+		Principal: "Group:ops", Host: acl.Wildcard, Operation: acl.Read, Permission: acl.Allow}}})
+	b.awaitOpen("stale-acls")
+	b.setEveInOps(false)
+	b.awaitOpen()
+}
+
+func TestDemotionActivatesTheLinkOfAnEarlierSwitchover(t *testing.T) {
+	a, b := newStandbyWithMember(t)
+	b.wantPromoted(b.switchover())
+	a.awaitCopy("t")
+	a.RunFor(15 * time.Second)
+	a.failOver()
+	a.unlink()
+	a.link()
+	a.setEveInOps(false)
+	call(b, admincall.LinkDemote, admincall.LinkSelection{Name: "l"})
+	b.await("the revocation", func() bool { return !b.hasEveInOps() })
+	a.await("a passive link", func() bool { return a.image().Links["l"].Passive })
+}
+
+func TestRevocationsOutlastThePromotedTopic(t *testing.T) {
+	deleteTopic := func(s *site) { s.deleteTopic("t") }
+	for i, steps := range [][]func(*site){{deleteTopic, (*site).unlink}, {(*site).unlink, deleteTopic}} {
+		a, b := newStandbyWithMember(t)
+		b.wantPromoted(admincall.LinkPromoteRequest{})
+		b.setEveInOps(false)
+		for _, step := range steps {
+			step(b)
+		}
+		call(b, admincall.LinkCreate, admincall.LinkCreateRequest{Name: "l", Source: a.address(), Exclude: "t"})
+		b.RunFor(30 * time.Second)
+		if b.hasEveInOps() {
+			t.Errorf("order %d: the member has returned", i)
+		}
+	}
+}
+
+func TestRepeatedCreateSaysThatTheLinkIsPassive(t *testing.T) {
+	a, b, _ := newStandby(t)
+	b.wantPromoted(admincall.LinkPromoteRequest{})
+	a.createTopic("u", nil)
+	if got := b.link().Topics; !strings.Contains(got[len(got)-1].Problem, "the link is passive") {
+		t.Errorf("topics %+v", got)
+	}
 }
