@@ -143,6 +143,10 @@ func planRelease(im *cluster.Image, req *admincall.LinkPeerRequest) *message.Alt
 
 func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.LinkRolesResponse, error)) {
 	im := s.image()
+	if req.Owned {
+		reply(admincall.LinkRolesResponse{Owned: ownedByActiveLinks(im, req.ClusterID)}, nil)
+		return
+	}
 	ts := topics(im.Mirrors()).where(func(m *cluster.Mirror) bool { return m.Cluster == req.ClusterID && m.DivergedFrom == "" })
 	poll(s.host, ts.in(cluster.Fenced), 0, func(got reports) {
 		resp := admincall.LinkRolesResponse{Topics: map[string]admincall.LinkRole{}}
@@ -181,6 +185,15 @@ func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.Li
 		}
 		reply(resp, nil)
 	})
+}
+
+func ownedByActiveLinks(im *cluster.Image, sourceID string) (owned []uint64) {
+	for _, l := range im.SortedLinks() {
+		if l.SourceID == sourceID && !l.Passive {
+			owned = append(owned, l.Copied...)
+		}
+	}
+	return owned
 }
 
 // idleOnPrimary reports whether a link follows a complete promotion, and copies none of the topics. After a partial

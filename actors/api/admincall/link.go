@@ -227,6 +227,7 @@ var LinkPeer = &extension.Call[LinkPeerRequest, extension.None]{Name: "link-peer
 type LinkRolesRequest struct {
 	ClusterID string `json:"cluster_id"`
 	Copied    bool   `json:"copied,omitempty"` // asks for LinkRolesResponse.Copied
+	Owned     bool   `json:"owned,omitempty"`  // asks only for LinkRolesResponse.Owned
 }
 
 // LinkRole is the state of such a topic.
@@ -246,6 +247,8 @@ type LinkRolesResponse struct {
 	Active bool                `json:"active"`
 	// Copied is ClusterLink.Copied of the passive and deleted links to the cluster that asks, and HandedOver of all.
 	Copied []uint64 `json:"copied,omitempty"`
+	// Owned is ClusterLink.Copied of the active links to the cluster that asks.
+	Owned []uint64 `json:"owned,omitempty"`
 }
 
 // LinkRoles tells another Chronik cluster which side of each topic is writable.

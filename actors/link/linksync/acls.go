@@ -19,7 +19,9 @@ import (
 
 type aclSync struct{ *scope }
 
-func (s aclSync) pass(done func(Result)) {
+func (s aclSync) pass(done func(Result)) { s.withEchoes(done, s.copyACLs) }
+
+func (s aclSync) copyACLs(echoes Copied, done func(Result)) {
 	before := s.image()
 	s.readAccess(func(source sourceAccess, err error) {
 		link, access := s.current(), s.Node.Config().Access
@@ -40,7 +42,7 @@ func (s aclSync) pass(done func(Result)) {
 		default:
 			x := aclPlanner{before: before, image: s.image(), link: link, policy: access.Policy, enforced: access.Authorize,
 				reversed: s.reversed(), groups: source.groups, sourceCopied: source.copied, readsClaims: s.image().HasClaimSetting(&access),
-				upcoming: s.upcoming}
+				upcoming: s.upcoming, echoes: echoes}
 			x.plan(source.acls).apply(s.scope, done)
 		}
 	})
@@ -157,6 +159,7 @@ type aclPlanner struct {
 	reversed      bool
 	groups        admincall.UserGroups // the source's
 	sourceCopied  Copied               // see sourceAccess.copied
+	echoes        Copied               // see scope.withEchoes
 	readsClaims   bool                 // this cluster takes groups from tokens
 	upcoming      []string             // the topics that are about to get mirrors, sorted
 
@@ -258,6 +261,7 @@ func (x *aclPlanner) planMissing(p *plan, diff *aclDiff, withholdClusterACLs boo
 		case !x.follows(a) || x.ownFence(a):
 		case a.Permission == acl.Allow && p.wasHandedOver(fingerprint(a)):
 			diff.revokedHere = append(diff.revokedHere, a.String())
+		case a.Permission == acl.Allow && x.echoes.ACL(a):
 		case a.Validate() != nil && a.Permission == acl.Allow:
 			diff.invalidGrants = append(diff.invalidGrants, a.String())
 		case a.Validate() != nil:

@@ -27,6 +27,7 @@
 //	cluster_acls.go, inherit.go     the ACLs for the cluster resource; what an old primary claims
 //	diverged_acls.go                grants that open a diverged topic to more users
 //	handed_over.go                  revocations on a new primary, which a new link keeps
+//	echoes.go                       items that the source has copied from this cluster
 //	access_change.go                the order in which ACLs and members change
 //	members.go                      the members of groups of users, as part of the ACLs
 //	kafka_users.go                  what Kafka does not let a link copy

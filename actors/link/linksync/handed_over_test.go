@@ -17,6 +17,12 @@ func TestDeletedUserIsNotCopiedAgain(t *testing.T) {
 	if len(p.commands) > 0 || len(p.Items) != 1 || p.Items[0].Name != "revoked-users" {
 		t.Errorf("commands %v, items %v", p.commands, p.Items)
 	}
+	p = newPlan(userItem, nil)
+	p.echoes = Copied{p.entry(fingerprint("eve"))}
+	planUsers(p, &cluster.Image{}, source, acl.Policy{}, false)
+	if len(p.commands) > 0 {
+		t.Errorf("a user that the source copied from here returns: %v", p.commands)
+	}
 }
 
 func TestGrantOpensOnlyMirrorsWithoutADeny(t *testing.T) {

@@ -115,6 +115,7 @@ func (x *aclPlanner) planMembers(p *plan, own []acl.ACL) (out memberPlan) {
 		case p.wasHandedOver(fingerprint(m)):
 			out.absent[group] = append(out.absent[group], user)
 			out.revokedHere = append(out.revokedHere, m.String())
+		case x.echoes.Member(m):
 		case locksOut || local[group]:
 			out.absent[group] = append(out.absent[group], user)
 			out.held = append(out.held, m.String())

@@ -51,6 +51,8 @@ type plan struct {
 	handedOver []uint64 // ClusterLink.HandedOver
 	forgotten  []uint64 // the entries to remove from it, sorted
 	mirrors    []string // the topics that opensMirror checks
+
+	echoes Copied // see scope.withEchoes
 }
 
 type command struct {

@@ -28,6 +28,10 @@ func (s *userSync) pass(done func(Result)) {
 		listKafkaUsers(s.scope, done)
 		return
 	}
+	s.withEchoes(done, s.copyUsers)
+}
+
+func (s *userSync) copyUsers(echoes Copied, done func(Result)) {
 	s.read(func(err error) {
 		link := s.current()
 		switch {
@@ -44,6 +48,7 @@ func (s *userSync) pass(done func(Result)) {
 		default:
 			p, im, reversed := newPlan(userItem, link.Copied), s.image(), s.reversed()
 			p.uncertain = link.Uncertain
+			p.echoes = echoes
 			if s.Node.Config().Access.Authorize {
 				p.mirrors = mirrorNames(im, link.Name)
 			}
@@ -130,6 +135,7 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 			}
 		case !here && p.wasHandedOver(id):
 			revokedHere = append(revokedHere, strconv.Quote(name))
+		case !here && p.echoes.User(name):
 		case sasl.CheckUserName(name) != nil || slices.ContainsFunc(source[name], invalidCredential):
 			invalid = append(invalid, strconv.Quote(name))
 			if here {

@@ -345,3 +345,24 @@ func TestRepeatedCreateSaysThatTheLinkIsPassive(t *testing.T) {
 		t.Errorf("topics %+v", got)
 	}
 }
+
+func TestLinksInBothDirectionsRestoreNoRights(t *testing.T) {
+	a, b, _ := newStandby(t)
+	b.wantPromoted(b.switchover())
+	a.awaitCopy("t")
+	grant := acl.ACL{Resource: acl.Group, Pattern: acl.Literal, Name: "g", Principal: "User:eve", Host: acl.Wildcard,
+		Operation: acl.Read, Permission: acl.Allow}
+	b.setEveInOps(true)
+	b.command(message.CmdAlterACLs, message.AlterACLs{Create: []acl.ACL{grant}})
+	a.await("the copies", func() bool { return a.hasACL(grant) && a.hasEveInOps() })
+	b.unlink()
+	b.link()
+	call(a, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", Paused: new(true)})
+
+	b.setEveInOps(false)
+	b.removeACLs("eve")
+	b.RunFor(30 * time.Second)
+	if b.hasACL(grant) || b.hasEveInOps() {
+		t.Errorf("the grant has returned: %v; the member: %v", b.hasACL(grant), b.hasEveInOps())
+	}
+}
