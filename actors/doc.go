@@ -89,5 +89,5 @@
 //   - wal/vfs: syncs and writes that run in parallel
 //   - cmd, actors/actortest, actors/inprocess, and tests
 //
-// Package cmd/lint fails on them anywhere else.
+// Package cmd/internal/lint fails on them anywhere else.
 package actors

@@ -9,5 +9,5 @@
 //  3. A buffer that was handed to Send does not change afterwards.
 //
 // To use something new of the outside world, add a method here, then implement it in netio and actortest.
-// cmd/lint finds code that goes around this package.
+// cmd/internal/lint finds code that goes around this package.
 package env

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/pki"
-	"chronik/cmd/credentials"
+	"chronik/cmd/chronik-server/credentials"
 	"chronik/protocol/sasl"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"chronik/actors/actortest/pki"
 	"chronik/actors/actortest/suite"
-	"chronik/cmd/credentials"
+	"chronik/cmd/chronik-server/credentials"
 	"chronik/protocol/sasl"
 )
 

@@ -16,7 +16,7 @@ import (
 	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/peerlink"
-	"chronik/cmd/credentials"
+	"chronik/cmd/chronik-server/credentials"
 )
 
 // secrets are the settings of a node's peer port.

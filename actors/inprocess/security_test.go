@@ -24,7 +24,7 @@ import (
 	"chronik/actors/actortest/pki"
 	"chronik/actors/actortest/suite"
 	"chronik/actors/api"
-	"chronik/cmd/credentials"
+	"chronik/cmd/chronik-server/credentials"
 	"chronik/protocol/sasl"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"chronik/cmd/numflag"
+	"chronik/cmd/internal/numflag"
 )
 
 // fixedAmountLimit ends a run of a fixed amount if --duration is not given.

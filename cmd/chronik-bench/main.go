@@ -7,8 +7,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"chronik/cmd/credentials"
-	"chronik/cmd/numflag"
+	"chronik/cmd/chronik-server/credentials"
+	"chronik/cmd/internal/numflag"
 )
 
 func main() {

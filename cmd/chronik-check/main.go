@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"os"
 
-	"chronik/cmd/history"
+	"chronik/cmd/internal/history"
 	"chronik/protocol/textfile"
 )
 

@@ -26,7 +26,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"chronik/actors/actortest"
-	"chronik/cmd/numflag"
+	"chronik/cmd/internal/numflag"
 )
 
 func main() {

@@ -3,7 +3,7 @@ package main
 const httpGuard = "actors/httpserver/http_guard.go"
 
 var (
-	httpLoginTests = []string{"-count=1 -run TestHTTPPortSecurity ./cmd/e2e/security"}
+	httpLoginTests = []string{"-count=1 -run TestHTTPPortSecurity ./cmd/internal/e2e/security"}
 	httpTableTests = []string{"-count=1 ./actors/httpserver"}
 	httpACLTests   = []string{"-count=1 -run TestHTTPAuthorizesResources ./actors/inprocess"}
 	otherSiteTests = []string{"-count=1 -run TestOtherSitesAreRefused ./cmd/chronik-server/console"}

@@ -2,7 +2,7 @@ package main
 
 var (
 	dataDirTests     = []string{"-count=1 -run NeverGuesses ./protocol/config"}
-	destructiveTests = []string{"-count=1 -run TestDestructive|TestDeletionProtection ./cmd/e2e/operator"}
+	destructiveTests = []string{"-count=1 -run TestDestructive|TestDeletionProtection ./cmd/internal/e2e/operator"}
 	operatorSeeds    = []string{"-count=1 -failfast -run ^TestSimulationOperator ./actors/actortest", operatorScripts[0]}
 	turnoverSeeds    = []string{"-count=1 -failfast -run ^TestSimulationTurnover ./actors/actortest"}
 	operatorScripts  = []string{"-count=1 -failfast -run ^TestOperatorScripts ./actors/actortest"}
@@ -17,7 +17,7 @@ var operatorMutants = []mutant{
 	{"OPERATOR", "a command follows an advertised address into another cluster", "cmd/chronik-server/admin/seeds.go",
 		"return x == id", `return x != ""`, destructiveTests},
 	{"OPERATOR", "a repair opens a secured node", "actors/offline/repair/security.go",
-		"if p.o.AcceptUnsecured ||", "if !p.o.AcceptUnsecured ||", []string{"-count=1 -run TestRepairDoesNotOpen ./cmd/e2e/security"}},
+		"if p.o.AcceptUnsecured ||", "if !p.o.AcceptUnsecured ||", []string{"-count=1 -run TestRepairDoesNotOpen ./cmd/internal/e2e/security"}},
 	{"OPERATOR", "a restore drops the authorizer", "protocol/config/recorded.go",
 		"r.Authorizer && !now.Authorizer", "false", []string{"-count=1 -run TestRecordedAccess ./protocol/config"}},
 	{"OPERATOR", "a protected topic is deleted", "actors/cluster/deletable.go",

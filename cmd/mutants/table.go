@@ -79,7 +79,7 @@ var coreMutants = []mutant{
 		[]string{"-count=1 ./actors/replica/...", simulation}},
 	{"P1", "acks=all is answered when the record is on the leader's disk", "actors/replica/proposals.go",
 		"		if p.acks == -1 {\n			ok =", "		if p.acks < -1 {\n			ok =",
-		[]string{"-count=1 -run TestFsyncCluster ./cmd/e2e/durability"}},
+		[]string{"-count=1 -run TestFsyncCluster ./cmd/internal/e2e/durability"}},
 	{"P2", "the log is written and not synced", "wal/round.go",
 		"if err := r.f.f.Datasync(); err != nil {", "if err := error(nil); err != nil {",
 		[]string{"-count=1 -run TestCrashAtEvery ./wal", walTests, simulation}},
@@ -107,7 +107,7 @@ var coreMutants = []mutant{
 	{"P3", "acks=1 is answered before the leader's own sync", "actors/replica/machine.go",
 		"r.appends.pair(&r.o, e)", "n := len(r.appends.waiters)\nr.appends.pair(&r.o, e)\n" +
 			"if w := r.appends.waiters; len(w) > n && w[len(w)-1].acks == 1 {\nw[len(w)-1].acknowledge(r.g.Context(), r.view())\nr.appends.waiters = w[:len(w)-1]\n}",
-		[]string{"-count=1 ./actors/replica/...", "-count=1 -run TestFsync ./cmd/e2e/durability"}},
+		[]string{"-count=1 ./actors/replica/...", "-count=1 -run TestFsync ./cmd/internal/e2e/durability"}},
 	{"P4", "the high watermark is the end of the log, whatever is committed of it", "actors/replica/machine.go",
 		"if next := r.log.nextAfter(last.Index); next > r.log.high {", "if next := r.log.nextAfter(r.log.last()); next > r.log.high {",
 		[]string{"-count=1 ./actors/replica/...", simulation}},

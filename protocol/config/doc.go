@@ -40,7 +40,7 @@
 //	zookeeper.go    files of Kafka before 4.0
 //	template.go     one template for all nodes
 //
-// A config that takes effect needs a row, a field in typed.go, and a proof in cmd/e2e/wire/configs_test.go. Most topic
+// A config that takes effect needs a row, a field in typed.go, and a proof in cmd/internal/e2e/wire/configs_test.go. Most topic
 // configs also have a row in broker.go for their default. table_test.go compares the rows with Kafka's own list.
 //
 // An option needs a row in flags.go, a field in settings.go, and a step of Load that fills it.

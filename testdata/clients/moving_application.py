@@ -1,6 +1,6 @@
 """Produces numbers to a topic and consumes it in a group with librdkafka, until SIGTERM.
 
-cmd/e2e/links/application_test.go describes the output.
+cmd/internal/e2e/links/application_test.go describes the output.
 python3 -u moving_application.py BROKERS TOPIC PARTITIONS GROUP FIRST-VALUE
 """
 import signal

@@ -1,4 +1,4 @@
-// Confluent's JavaScript serializers. Answers the requests of cmd/e2e/clients/serializer_test.go, one JSON line each.
+// Confluent's JavaScript serializers. Answers the requests of cmd/internal/e2e/clients/serializer_test.go, one JSON line each.
 const fs = require('node:fs')
 const https = require('node:https')
 const readline = require('node:readline')

@@ -1,4 +1,4 @@
-"""Confluent's Python serializers. Answers the requests of cmd/e2e/clients/serializer_test.go, one JSON line each."""
+"""Confluent's Python serializers. Answers the requests of cmd/internal/e2e/clients/serializer_test.go, one JSON line each."""
 import base64
 import functools
 import json

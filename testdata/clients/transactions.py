@@ -1,5 +1,5 @@
 """Transactions with confluent-kafka-python (librdkafka): writes them into both partitions of a topic, every third aborted, and
-beside that copies another topic exactly once. Each is printed as a line of a history (cmd/history), with HIST before it.
+beside that copies another topic exactly once. Each is printed as a line of a history (cmd/internal/history), with HIST before it.
 usage: transactions.py BOOTSTRAP SECONDS NUMBER TOPIC FROM TO"""
 import json
 import os

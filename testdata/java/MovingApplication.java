@@ -8,7 +8,7 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
- * Produces numbers to a topic and consumes it in a group, until SIGTERM. cmd/e2e/links/application_test.go describes the output.
+ * Produces numbers to a topic and consumes it in a group, until SIGTERM. cmd/internal/e2e/links/application_test.go describes the output.
  * java -cp 'target/dependency/*' MovingApplication.java BROKERS TOPIC PARTITIONS GROUP FIRST-VALUE
  */
 public class MovingApplication {

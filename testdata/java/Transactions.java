@@ -20,7 +20,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
  * Writes transactions into both partitions of a topic, every third aborted, and beside that copies another topic exactly once.
- * Each transaction is printed as a line of a history (cmd/history), with HIST before it.
+ * Each transaction is printed as a line of a history (cmd/internal/history), with HIST before it.
  * java -cp 'target/dependency/*' Transactions.java BROKERS SECONDS NUMBER TOPIC FROM TO
  */
 public class Transactions {

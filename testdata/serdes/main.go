@@ -1,5 +1,5 @@
 // Serdes runs the Go serializers "confluent" or "franz". It answers the requests of
-// cmd/e2e/clients/serializer_test.go, one JSON line each. It is a module of its own because of its many dependencies.
+// cmd/internal/e2e/clients/serializer_test.go, one JSON line each. It is a module of its own because of its many dependencies.
 package main
 
 import (

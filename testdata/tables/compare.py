@@ -1,6 +1,6 @@
 """Fills the tables of the fixture, and compares what one reader returns, before and after their files are merged.
 
-Usage: compare.py SITE.json. The file is written by cmd/e2e/tables.
+Usage: compare.py SITE.json. The file is written by cmd/internal/e2e/tables.
 """
 import json
 import operator

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Spark with Iceberg, for the extended suite of cmd/e2e/tables. -->
+<!-- Spark with Iceberg, for the extended suite of cmd/internal/e2e/tables. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>chronik</groupId>

@@ -12,7 +12,7 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"chronik/cmd/credentials"
+	"chronik/cmd/chronik-server/credentials"
 	"chronik/protocol/sasl"
 )
 

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"chronik/cmd/chronik-server/admin"
-	"chronik/cmd/credentials"
+	"chronik/cmd/chronik-server/credentials"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
 	"chronik/protocol/schemaapi"

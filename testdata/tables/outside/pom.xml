@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Apache Iceberg's REST catalog, for cmd/e2e/tables/outside_test.go. Its servlet is in the tests jar. -->
+<!-- Apache Iceberg's REST catalog, for cmd/internal/e2e/tables/outside_test.go. Its servlet is in the tests jar. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>chronik</groupId>

@@ -5,7 +5,7 @@
 //
 // # Invariants
 //
-//  1. Only this table spells out a command that changes something; cmd/lint checks that. Text may point to a command
+//  1. Only this table spells out a command that changes something; cmd/internal/lint checks that. Text may point to a command
 //     that only reads.
 //  2. A Lossy row is never rendered without its loss, which the caller takes from the current state. A caller that
 //     cannot see that state advises a dry run instead.

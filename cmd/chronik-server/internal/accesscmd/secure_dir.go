@@ -17,8 +17,8 @@ import (
 	"time"
 	"unicode/utf16"
 
+	"chronik/cmd/chronik-server/credentials"
 	"chronik/cmd/chronik-server/internal/term"
-	"chronik/cmd/credentials"
 	"chronik/protocol/provision"
 	"chronik/protocol/sasl"
 	"chronik/protocol/textfile"

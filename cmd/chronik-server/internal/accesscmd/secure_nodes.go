@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/credentials"
 	"chronik/cmd/chronik-server/internal/command"
-	"chronik/cmd/credentials"
 	"chronik/protocol/extension"
 	"chronik/protocol/provision"
 )

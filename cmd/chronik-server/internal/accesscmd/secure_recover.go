@@ -6,8 +6,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"chronik/cmd/chronik-server/credentials"
 	"chronik/cmd/chronik-server/internal/term"
-	"chronik/cmd/credentials"
 	"chronik/protocol/keystore"
 )
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/credentials"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
-	"chronik/cmd/credentials"
 	"chronik/protocol/acl"
 	"chronik/protocol/sasl"
 )

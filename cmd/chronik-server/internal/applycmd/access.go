@@ -11,8 +11,8 @@ import (
 
 	"chronik/actors/link/linksync"
 	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/credentials"
 	"chronik/cmd/chronik-server/internal/command"
-	"chronik/cmd/credentials"
 	"chronik/protocol/quota"
 	"chronik/protocol/sasl"
 	"chronik/protocol/textfile"

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/credentials"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
-	"chronik/cmd/credentials"
 )
 
 // maxMetrics bounds the metrics of one node in a bundle.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"chronik/cmd/chronik-server/credentials"
 	"chronik/cmd/chronik-server/internal/term"
-	"chronik/cmd/credentials"
-	"chronik/cmd/numflag"
+	"chronik/cmd/internal/numflag"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"chronik/cmd/chronik-server/credentials"
 	"chronik/cmd/chronik-server/internal/profile"
 	"chronik/cmd/chronik-server/internal/term"
-	"chronik/cmd/credentials"
 )
 
 const (

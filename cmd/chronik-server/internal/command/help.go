@@ -6,8 +6,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"chronik/cmd/chronik-server/credentials"
 	"chronik/cmd/chronik-server/internal/term"
-	"chronik/cmd/credentials"
 )
 
 // The widths of the two columns of the help, in characters.

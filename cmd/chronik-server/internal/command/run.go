@@ -18,8 +18,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/credentials"
 	"chronik/cmd/chronik-server/internal/term"
-	"chronik/cmd/credentials"
 	"chronik/protocol/config"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"chronik/cmd/chronik-server/credentials"
 	"chronik/cmd/chronik-server/internal/term"
-	"chronik/cmd/credentials"
 )
 
 // Spelling is how rpk, kcat or Kafka's tools write something. In the constructors, names is a list such as "-n --num".

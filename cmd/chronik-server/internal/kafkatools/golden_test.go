@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"chronik/actors/inprocess"
-	"chronik/cmd/e2e"
+	"chronik/cmd/internal/e2e"
 )
 
 var record = flag.Bool("record", false, "record testdata/tools.golden with Apache Kafka's tools")

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"chronik/cmd/chronik-server/credentials"
 	"chronik/cmd/chronik-server/internal/term"
-	"chronik/cmd/credentials"
 )
 
 // arity is how an option takes values, as its help shows it.

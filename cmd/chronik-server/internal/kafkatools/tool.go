@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/credentials"
 	"chronik/cmd/chronik-server/internal/term"
-	"chronik/cmd/credentials"
 	"chronik/protocol/version"
 )
 

@@ -10,9 +10,9 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/node/health/remedy"
 	"chronik/cmd/chronik-server/admin"
+	"chronik/cmd/chronik-server/credentials"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
-	"chronik/cmd/credentials"
 )
 
 const registryFlag = "source-registry"

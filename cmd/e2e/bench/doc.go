@@ -1,5 +1,0 @@
-// Package bench measures throughput, latency and growth, and writes the manual's tables of figures. Tests that
-// measure time belong to the benchmark suite; CI runs only those that count allocations, syncs and bytes.
-//
-// It has only tests. They use the harness in chronik/cmd/e2e and keep its invariants.
-package bench

@@ -1,5 +1,0 @@
-// Package durability tests that acknowledged records survive kills, power cuts, network faults, and corrupt or
-// full disks.
-//
-// It has only tests. They use the harness in chronik/cmd/e2e and keep its invariants.
-package durability

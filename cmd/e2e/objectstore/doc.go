@@ -1,4 +1,0 @@
-// Package objectstore tests tiered storage, backup and restore against local S3 servers, Azurite and directories.
-//
-// It has only tests. They use the harness in chronik/cmd/e2e and keep its invariants.
-package objectstore

@@ -1,5 +1,0 @@
-// Package release tests what is shipped: packages, deployment files, the commands in the manual, and compatibility
-// with the data and output of earlier releases.
-//
-// It has only tests. They use the harness in chronik/cmd/e2e and keep its invariants.
-package release

@@ -1,5 +1,0 @@
-// Package replication tests clusters: bootstrap, membership, leadership, reassignment, catch-up and recovery from
-// a lost majority.
-//
-// It has only tests. They use the harness in chronik/cmd/e2e and keep its invariants.
-package replication

@@ -1,5 +1,0 @@
-// Package wire tests what a node answers on the Kafka port: responses recorded from Apache Kafka, the effect of
-// each config, malformed requests and the limits on request memory.
-//
-// It has only tests. They use the harness in chronik/cmd/e2e and keep its invariants.
-package wire

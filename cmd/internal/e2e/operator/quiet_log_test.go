@@ -1,0 +1,133 @@
+package operator
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"chronik/actors/actortest/suite"
+	"chronik/cmd/internal/e2e"
+)
+
+// linesMatching returns a node's output lines that match a pattern.
+func linesMatching(n *e2e.Node, pattern string) []string {
+	re := regexp.MustCompile(pattern)
+	return slices.DeleteFunc(n.Lines(), func(l string) bool { return !re.MatchString(l) })
+}
+
+// TestHealthyClusterLogsNoWarnings starts three nodes one by one, adds a fourth and removes it again.
+func TestHealthyClusterLogsNoWarnings(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
+	c := e2e.NewCluster(t, 3)
+	c.Nodes[0].Restart(t)
+	c.Nodes[0].WaitLine(t, `level=INFO msg="cannot connect to peer.*peer=2 .*connection refused`, time.Minute)
+	c.Nodes[0].WaitLine(t, `this node is not in a cluster yet`, time.Minute)
+	c.Nodes[1].Restart(t)
+	c.Nodes[2].Restart(t)
+	for _, n := range c.Nodes { // a client that has to wait long for the first election is worth a warning
+		n.WaitLine(t, `leader=[1-3] for __meta-0`, time.Minute)
+	}
+	e2e.CreateTopic(t, c.Addrs(), "events", 4, 3, nil)
+	c.AwaitInSyncEverywhere(t, "events")
+
+	ports := e2e.FreePorts(t, 3)
+	extra := &e2e.Node{ID: 4, Addr: fmt.Sprint("localhost:", ports[0]), Dir: t.TempDir()}
+	extra.Args = []string{"--kafka-port", fmt.Sprint(ports[0]), "--metrics-port", fmt.Sprint(ports[1]),
+		"--node-id", "4", "--data-dir", extra.Dir, "--advertised-addr", "localhost", "raft-cluster",
+		"--raft-addr", fmt.Sprint("127.0.0.1:", ports[2]), "--join", fmt.Sprint("localhost:", c.Peer[0])}
+	extra.Restart(t)
+	nodes := append(slices.Clone(c.Nodes), extra)
+	for _, n := range nodes {
+		e2e.AwaitSeries(t, n, `chronik_nodes 4$`)
+		e2e.AwaitSeries(t, n, `chronik_nodes_unreachable 0$`)
+	}
+	c.Command(t, []string{"rebalance"}, "partitions done")
+	c.Command(t, []string{"remove-node", "4"}, "removed from the cluster")
+	extra.WaitLine(t, `no longer a cluster member`, time.Minute)
+
+	// Elections on an overloaded machine may time out links, which is worth a warning.
+	overloaded := slices.ContainsFunc(nodes, func(n *e2e.Node) bool {
+		return len(linesMatching(n, "peer timed out|disk stalled")) > 0
+	})
+	if overloaded && !suite.Timed(t) {
+		t.Log("a node stalled, so warnings are not judged")
+	} else {
+		for _, n := range nodes {
+			if lines := linesMatching(n, `level=(WARN|ERROR)`); len(lines) > 0 {
+				t.Errorf("node %d:\n%s", n.ID, strings.Join(lines, "\n"))
+			}
+		}
+	}
+
+	c.Nodes[2].Kill()
+	c.Nodes[0].WaitLine(t, `level=WARN msg="peer unreachable" peer=3`, time.Minute)
+}
+
+// TestLogOfASingleNode checks the banner, the log of the first consumer group, and that of incompatible clients.
+func TestLogOfASingleNode(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
+	n := e2e.StartStandalone(t)
+	n.WaitLine(t, `Metrics: +http://(localhost|127\.0\.0\.1):\d+/metrics`, time.Minute)
+	if lines := linesMatching(n, `level=(WARN|ERROR)|\[::\]`); len(lines) > 0 {
+		t.Error(lines)
+	}
+	e2e.CreateTopic(t, []string{n.Addr}, "events", 1, 1, nil)
+	cl := e2e.Client(t, []string{n.Addr})
+	defer cl.Close()
+	var offsets kadm.Offsets
+	offsets.AddOffset("events", 0, 0, -1)
+	e2e.Eventually(t, time.Minute, "a commit", func() error {
+		return kadm.NewClient(cl).CommitAllOffsets(e2e.Within(t), "first", offsets)
+	})
+
+	const attempts = 20
+	began := time.Now()
+	for range attempts {
+		talkUntilClosed(t, n.Addr, func(c net.Conn) error {
+			if tls.Client(c, &tls.Config{ServerName: "localhost"}).Handshake() == nil {
+				return errors.New("a TLS handshake succeeded")
+			}
+			return nil
+		})
+		talkUntilClosed(t, n.Addr, func(c net.Conn) error {
+			_, err := c.Write([]byte{0, 0, 0, 10, 0, 1, 0, 0, 0, 0, 0, 1, 0xff, 0xff}) // Fetch v0
+			return err
+		})
+	}
+	e2e.AwaitSeries(t, n, fmt.Sprintf(`chronik_connections_unexpected_tls_total %d$`, attempts))
+	e2e.AwaitSeries(t, n, fmt.Sprintf(`chronik_requests_unsupported_total\{api="Fetch"\} %d$`, attempts))
+	for _, pattern := range []string{`TLS client on a plaintext port`, `unsupported client version.*Fetch version 0`} {
+		n.WaitLine(t, pattern, time.Minute)
+		if got, most := len(linesMatching(n, pattern)), 1+int(time.Since(began)/time.Second); got > most {
+			t.Errorf("%d lines match %q, but the rate limit allows %d", got, pattern, most)
+		}
+	}
+	if lines := linesMatching(n, `__consumer_offsets`); len(lines) > 3 {
+		t.Errorf("%d lines about internal partitions:\n%s", len(lines), strings.Join(lines, "\n"))
+	}
+}
+
+// talkUntilClosed connects, calls talk, and waits until the node closes the connection.
+func talkUntilClosed(t *testing.T, addr string, talk func(net.Conn) error) {
+	t.Helper()
+	c, err := net.Dial("tcp", addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = c.Close() }()
+	if err := errors.Join(c.SetDeadline(time.Now().Add(time.Minute)), talk(c)); err != nil {
+		t.Fatal(err)
+	}
+	_, _ = io.Copy(io.Discard, c) // a reset is as good as EOF
+}
