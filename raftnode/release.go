@@ -18,7 +18,7 @@ func (n *Node) Release() {
 	}
 	s := n.rn.BasicStatus()
 	if wal.Index(s.Applied) == n.st.last() &&
-		(s.RaftState == raft.StateFollower || s.RaftState == raft.StateLeader && n.resumable()) {
+		(s.RaftState == raft.StateFollower || (s.RaftState == raft.StateLeader && n.resumable())) {
 		n.rn, n.leader = nil, wal.ReplicaID(s.Lead)
 	}
 }

@@ -74,7 +74,8 @@ func Read(fsys vfs.FS, dir string, owner Owner, warn func(format string, args ..
 	c := &Contents{}
 	err := l.openFiles()
 	names, _ := fsys.List(dir) // if that fails, so has openFiles
-	if c.Shared = l.found(names); err != nil {
+	c.Shared = l.found(names)
+	if err != nil {
 		return c, err
 	}
 	c.outdated = l.sharing.Outdated

@@ -11,7 +11,8 @@ import (
 func CorrectBit(b []byte, diff uint32) bool {
 	effect := uint32(1)
 	for bit := 8*len(b) - 1; bit >= 0; bit-- {
-		if effect = effect>>1 ^ effect&1*crc32.Castagnoli; effect == diff {
+		effect = effect>>1 ^ effect&1*crc32.Castagnoli
+		if effect == diff {
 			b[bit/8] ^= 1 << (bit % 8)
 			return true
 		}

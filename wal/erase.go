@@ -33,7 +33,8 @@ func EraseEntries(f vfs.File, gen uint64, pos, budget int64, dead func(GroupID, 
 			return 0, err
 		}
 		n, framed := end-pos, len(b) == frameHead && le.Uint32(b) == frameMagic
-		if n = aligned(n); framed {
+		n = aligned(n)
+		if framed {
 			n = frameHead + int64(le.Uint32(b[8:]))
 		}
 		if b, err = readInto(b, io.NewSectionReader(f, pos, size), min(n, size-pos)); err != nil {

@@ -38,7 +38,7 @@ func TestForeignDirIsRefusedWithoutAWrite(t *testing.T) {
 		writes := disktest.CrashAt(disk, 1<<30)
 		_, err := OpenDir(disk, "data", 1, DirectoryID{1})
 		var foreign *ForeignDirError
-		if err == nil || c.program != "" && (!errors.As(err, &foreign) || foreign.Program != c.program) {
+		if err == nil || (c.program != "" && (!errors.As(err, &foreign) || foreign.Program != c.program)) {
 			t.Errorf("%v: %v", c.files, err)
 		}
 		if after, _ := disk.List("data"); *writes > 0 || !slices.Equal(before, after) {

@@ -13,7 +13,8 @@ func TestLogIsFullNearMargin(t *testing.T) {
 	o := Options{FileSize: 16 << 10, FirstFile: 16 << 10, Files: 2}
 	l, _ := mustOpen(t, disk, o)
 	for _, full := range []bool{false, true, false} {
-		if disk.Room = disktest.Margin + o.FileSize; full {
+		disk.Room = disktest.Margin + o.FileSize
+		if full {
 			disk.Room--
 		}
 		if _, err := l.Reclaim(); err != nil {

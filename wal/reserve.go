@@ -37,7 +37,8 @@ func (l *Log) growReserve() error {
 	have, err := vfs.Allocated(l.fs, f, l.dir)
 	for step := want - have; err == nil && have < want && step >= frameAlign; step /= 2 {
 		size := min(have+aligned(step), want)
-		if err = vfs.Reserve(f, size); err == nil {
+		err = vfs.Reserve(f, size)
+		if err == nil {
 			have = size
 		} else if errors.Is(err, syscall.ENOSPC) {
 			err = nil

@@ -42,7 +42,9 @@ func Salvage(fsys vfs.FS, dir string, owner Owner) (*Salvaged, error) {
 	if corrupt := (*CorruptionError)(nil); err != nil && !errors.As(err, &corrupt) {
 		return nil, err
 	}
-	s.Groups, s.Dropped, s.Refusal = c.Groups, c.Dropped, err
+	s.Groups = c.Groups
+	s.Dropped = c.Dropped
+	s.Refusal = err
 	if s.witness, err = readWitness(fsys, dir); err != nil {
 		return nil, err
 	}
@@ -160,7 +162,7 @@ func (s *Salvaged) replay(dir string) error {
 // EndKnown reports whether no gap can hide entries after a group's last one.
 func (s *Salvaged) EndKnown(id GroupID) bool {
 	g := s.Groups[id]
-	return len(s.Gaps) == 0 || g != nil && s.lastGap.less(g.log.appended)
+	return len(s.Gaps) == 0 || (g != nil && s.lastGap.less(g.log.appended))
 }
 
 // Found is a copy of an entry in some file. At is zero unless the file has the same bytes.

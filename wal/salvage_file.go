@@ -70,7 +70,9 @@ func (f *salvagedFile) parts(fsys vfs.FS) (parts []part, err error) {
 	if err != nil {
 		return nil, err
 	}
-	size, synced, next := int64(len(raw)), f.Synced, int64(headerSize)
+	size := int64(len(raw))
+	synced := f.Synced
+	next := int64(headerSize)
 	if f.end > 0 && !IsKept(f.name) { // references to a kept file may lead beyond its end
 		size, synced = min(size, f.end), f.end
 	}
@@ -134,13 +136,13 @@ func (p *part) eachEntry(file *SharedFile, visit func(*Found)) {
 
 // entriesRecordSize returns the size of the record at the start of b if it looks like one with entries, or else 0.
 func entriesRecordSize(b []byte) int {
-	if len(b) < recHead+4+entryHead || recordType(b[0]) != recEntries && recordType(b[0]) != recRewritten {
+	if len(b) < recHead+4+entryHead || (recordType(b[0]) != recEntries && recordType(b[0]) != recRewritten) {
 		return 0
 	}
 	size, count, first := int(le.Uint32(b[9:])), int(le.Uint32(b[recHead:])), b[recHead+4:]
 	small := le.Uint64(b[1:])>>40 == 0 && le.Uint64(first)>>48 == 0 && le.Uint64(first[8:])>>31 == 0
 	least := 4 + count*entryHead + int(le.Uint32(first[17:]))
-	if !small || count == 0 || least > size || count == 1 && least != size || recHead+size > len(b) {
+	if !small || count == 0 || least > size || (count == 1 && least != size) || recHead+size > len(b) {
 		return 0
 	}
 	return recHead + size

@@ -141,7 +141,8 @@ type fileLoad struct {
 func (l *Log) count(f *file, es []Entry, first bool) {
 	for i := range es {
 		n := int64(len(es[i].Data))
-		if f.load.bytes += n; n >= int64(l.o.LargeEntry) {
+		f.load.bytes += n
+		if n >= int64(l.o.LargeEntry) {
 			f.load.large, f.load.smallRounds = f.load.large+n, 0
 		}
 	}
@@ -177,7 +178,8 @@ func (l *Log) keep(f *file) error {
 		return &FatalError{err}
 	}
 	// A crash may have left both names for the file, and then a rename does nothing.
-	if err = l.fs.Remove(f.name); err == nil || errors.Is(err, fs.ErrNotExist) {
+	err = l.fs.Remove(f.name)
+	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		err = l.fs.SyncDir(l.dir)
 	}
 	if err == nil && f.load.end > 0 && f.load.end < f.size { // the rest may have records of an earlier use

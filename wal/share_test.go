@@ -27,7 +27,8 @@ func TestLocations(t *testing.T) {
 			mustCommit(t, l, ws...)
 			for _, w := range ws {
 				for _, e := range w.Entries {
-					if e.At, w.At = w.At, w.At.After(&e); !bytes.Equal(located(t, disk, &e), e.Data) {
+					e.At, w.At = w.At, w.At.After(&e)
+					if !bytes.Equal(located(t, disk, &e), e.Data) {
 						t.Fatalf("seed %d: entry %d is not at %v", seed, e.Index, e.At)
 					}
 				}
@@ -69,7 +70,8 @@ func TestClaimedFileIsKept(t *testing.T) {
 		ws := []Write{{Group: 2, Entries: entriesOf(1, i, i, 3000), Release: &Position{i, 1}}}
 		mustCommit(t, l, ws...)
 		if e := ws[0].Entries[0]; len(firsts) < int(l.Newest()) {
-			if e.At = ws[0].At; len(firsts)%2 == 0 && !e.At.File.Claim() {
+			e.At = ws[0].At
+			if len(firsts)%2 == 0 && !e.At.File.Claim() {
 				t.Fatal("the newest file cannot be claimed")
 			}
 			firsts = append(firsts, e)
@@ -78,7 +80,7 @@ func TestClaimedFileIsKept(t *testing.T) {
 		disktest.Must(t, errors.Join(err, l.EnsureRoom()))
 	}
 	for i, e := range firsts[:5] {
-		if f := e.At.File; f.Claim() || f.Kept() != (i%2 == 0) || f.Kept() && !bytes.Equal(located(t, disk, &e), e.Data) {
+		if f := e.At.File; f.Claim() || f.Kept() != (i%2 == 0) || (f.Kept() && !bytes.Equal(located(t, disk, &e), e.Data)) {
 			t.Errorf("file %d: claimed %v, kept %v", f.Gen, f.Claim(), f.Kept())
 		}
 	}
@@ -87,13 +89,15 @@ func TestClaimedFileIsKept(t *testing.T) {
 // TestAlignedRounds: large rounds end on a boundary, cost an eighth more at most, and are recovered.
 func TestAlignedRounds(t *testing.T) {
 	t.Parallel()
-	disk, o, m := vfs.NewMem(), Options{FileSize: 4 << 20}, model{}
+	disk := vfs.NewMem()
+	o := Options{FileSize: 4 << 20}
+	m := model{}
 	l, _ := mustOpen(t, disk, o)
 	for i, size := range []int{100, 33_000, 100, 70_000, 1000, 300_000, 1_100_000, 1_100_000, 1_100_000, 1_100_000} {
 		w, before := Write{Group: 2, Entries: entriesOf(1, Index(i+1), Index(i+1), size)}, l.Bytes
 		m.apply(w)
 		mustCommit(t, l, w)
-		if plain := frameSize(writeBytes(&w)); l.Bytes-before > plain+plain/8 || size > 32<<10 && l.head%4096 != 0 {
+		if plain := frameSize(writeBytes(&w)); l.Bytes-before > plain+plain/8 || (size > 32<<10 && l.head%4096 != 0) {
 			t.Errorf("a round of %d bytes takes %d, and ends at %d", size, l.Bytes-before, l.head)
 		}
 	}

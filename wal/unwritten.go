@@ -14,7 +14,7 @@ func (l *Log) writtenOnce() bool {
 		f = l.files[n-2]
 	}
 	largeRounds := f.load.bytes >= int64(f.load.rounds*l.o.LargeEntry)
-	kept := l.sharing.Enabled() && (f.shared.Large() || f.shared.Crowded() && largeRounds)
+	kept := l.sharing.Enabled() && (f.shared.Large() || (f.shared.Crowded() && largeRounds))
 	return kept && !l.worthZeros(f) && !l.worthZeros(head)
 }
 

@@ -43,7 +43,8 @@ func (m *mixedLoad) write(rounds, size int) {
 		}
 		if s := m.log.MakeSpare(); s != nil {
 			disktest.Must(m.t, errors.Join(s.Make(), s.full))
-			if m.log.KeepSpare(s); !s.unwritten {
+			m.log.KeepSpare(s)
+			if !s.unwritten {
 				m.zeroed++
 			}
 		}
@@ -54,7 +55,8 @@ func (m *mixedLoad) write(rounds, size int) {
 func (m *mixedLoad) untilUnwritten() {
 	m.t.Helper()
 	for i := 0; !m.head().unwritten; i++ {
-		if m.write(1, 30_000); i > 200 {
+		m.write(1, 30_000)
+		if i > 200 {
 			m.t.Fatal("large entries are written to files of zeros")
 		}
 		m.head().shared.Claim()
@@ -78,7 +80,7 @@ func TestSmallRoundsLeaveUnwrittenFile(t *testing.T) {
 				name, gen, m.log.Newest(), m.zeroed-zeroed)
 		}
 		m.write(20, 100)
-		if left := m.log.Newest() > gen; left != (room == 0) || left && (m.zeroed == zeroed || m.head().unwritten) {
+		if left := m.log.Newest() > gen; left != (room == 0) || (left && (m.zeroed == zeroed || m.head().unwritten)) {
 			t.Errorf("%s: left the file: %v; %d new files of zeros", name, left, m.zeroed-zeroed)
 		}
 		if m.log.slowHead() {

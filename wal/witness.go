@@ -73,7 +73,9 @@ func (w *witness) extend(b []byte) {
 		return
 	}
 	at := func(i int) place { return place{le.Uint64(b), int64(le.Uint64(b[i:]))} }
-	mark, from, to := at(8), at(16), at(24)
+	mark := at(8)
+	from := at(16)
+	to := at(24)
 	w.end = maxPlace(w.end, mark)
 	if w.end == from {
 		w.end = to

@@ -82,7 +82,9 @@ func TestIncompleteLogIsRefused(t *testing.T) {
 
 // No crash, and no earlier version of the witness, makes a complete log look incomplete.
 func TestCompleteLogIsAccepted(t *testing.T) {
-	disk, rng, s := vfs.NewMem(), rand.New(rand.NewPCG(1, 1)), newScript(1)
+	disk := vfs.NewMem()
+	rng := rand.New(rand.NewPCG(1, 1))
+	s := newScript(1)
 	var versions [][]byte
 	disk.Before = func(op, name string) error {
 		after := disk.Crash(rng, 0.5)
@@ -125,7 +127,9 @@ func TestIncompleteLogIsRefusedAfterRetirement(t *testing.T) {
 // Overlapping rounds are synced in any order. After a kill, corruption is refused in exactly those that could have
 // been acknowledged.
 func TestIncompleteLogIsRefusedRightAfterARound(t *testing.T) {
-	disk, rng, o := vfs.NewMem(), rand.New(rand.NewPCG(2, 2)), witnessed()
+	disk := vfs.NewMem()
+	rng := rand.New(rand.NewPCG(2, 2))
+	o := witnessed()
 	l, _ := mustOpen(t, disk, o)
 	for term := range Term(200) {
 		w := []Write{{Group: 2, HardState: &HardState{Term: term + 1}}}

@@ -32,7 +32,9 @@ func TestAdoptionHoldsWrites(t *testing.T) {
 	produce := func(topic string, want kerror.Code) {
 		t.Helper()
 		req := kmsg.NewPtrProduceRequest()
-		req.Version, req.Acks, req.TimeoutMillis = 8, 1, 3000
+		req.Version = 8
+		req.Acks = 1
+		req.TimeoutMillis = 3000
 		req.Topics = []kmsg.ProduceRequestTopic{{Topic: topic,
 			Partitions: []kmsg.ProduceRequestTopicPartition{{Records: oneRecord(w.c, "new")}}}}
 		w.ask(func() string { return KafkaAddr(n.ID) }, req, func(r kmsg.Response) bool {

@@ -73,7 +73,10 @@ func TestTierConditions(t *testing.T) {
 		t.Fatal(err)
 	}
 	req := kmsg.NewPtrFetchRequest()
-	req.Version, req.MaxBytes, req.SessionEpoch, req.MaxWaitMillis = 11, 1<<20, -1, 500
+	req.Version = 11
+	req.MaxBytes = 1 << 20
+	req.SessionEpoch = -1
+	req.MaxWaitMillis = 500
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: "a", Partitions: []kmsg.FetchRequestTopicPartition{
 		{PartitionMaxBytes: 1 << 20, CurrentLeaderEpoch: -1}}}}
 	w.ask(func() string { return KafkaAddr(1) }, req, func(kmsg.Response) bool { return true })

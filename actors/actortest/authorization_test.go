@@ -56,8 +56,8 @@ func insist(c *Cluster, req kmsg.Request, then func()) {
 		admin.Ask(admin.anyBroker(), req, func(resp kmsg.Response, _ error) {
 			acls, _ := resp.(*kmsg.CreateACLsResponse)
 			topics, _ := resp.(*kmsg.CreateTopicsResponse)
-			if acls != nil && acls.Results[0].ErrorCode == 0 ||
-				topics != nil && (topics.Topics[0].ErrorCode == 0 || topics.Topics[0].ErrorCode == 36) {
+			if (acls != nil && acls.Results[0].ErrorCode == 0) ||
+				(topics != nil && (topics.Topics[0].ErrorCode == 0 || topics.Topics[0].ErrorCode == 36)) {
 				then()
 			} else {
 				c.After(100*time.Millisecond, try)
@@ -105,7 +105,9 @@ func (r *revocation) fetch(client *Client, node int, offset int64) {
 				if first, ok := r.forbidden[node]; ok && n >= first {
 					r.c.Fail("node %d returned record %d of %s; it must not from %d on", node, n, r.topic, first)
 				}
-				r.read, offset, pause = r.read+1, p.HighWatermark, 0
+				r.read = r.read + 1
+				offset = p.HighWatermark
+				pause = 0
 			}
 			if p.ErrorCode == 29 {
 				r.refused++
@@ -176,7 +178,8 @@ func TestRevocationUnderFaults(t *testing.T) {
 			read, refused = read+r.read, refused+r.refused
 		}
 	}
-	if t.Logf("%d records read, %d fetches refused", read, refused); read == 0 || refused == 0 {
+	t.Logf("%d records read, %d fetches refused", read, refused)
+	if read == 0 || refused == 0 {
 		t.Fail()
 	}
 }

@@ -74,7 +74,8 @@ func eachBatch(ctx context.Context, s objectstore.Store, list []remote.Object, s
 		var err error
 		if o.IsPage() {
 			var rows []remote.Object
-			if rows, err = restorepoint.ReadPage(ctx, s, o); err == nil {
+			rows, err = restorepoint.ReadPage(ctx, s, o)
+			if err == nil {
 				err = eachBatch(ctx, s, rows, start, visit)
 			}
 		} else {
@@ -168,7 +169,8 @@ func (p *point) examineTransactions() error {
 			}
 		}
 	}
-	if slices.Sort(committing); !slices.Equal(committing, p.committing) {
+	slices.Sort(committing)
+	if !slices.Equal(committing, p.committing) {
 		return fmt.Errorf("producers %v are committing, but the catalog says %v", committing, p.committing)
 	}
 	for at, log := range p.logs {

@@ -42,7 +42,8 @@ func newBackedUp(t *testing.T, seed uint64, settings map[string]string) *backedU
 	cryptotest.SetGlobalRandom(t, seed)
 	t.Cleanup(func() {
 		far.endJobs()
-		if c.EndJobs(); c.Violation != nil {
+		c.EndJobs()
+		if c.Violation != nil {
 			t.Error(c.Violation)
 		}
 	})
@@ -51,7 +52,8 @@ func newBackedUp(t *testing.T, seed uint64, settings map[string]string) *backedU
 	b := &backedUp{c, t, c.NewClient("operator"), c.UseObjectStore(nil, ObjectStoreURL).At(ObjectStoreURL), far}
 	far.Settings.Peers, far.Settings.Join = nil, c.Nodes[0].Settings.RaftAddr
 	for i, n := range c.Nodes {
-		if maps.Copy(n.Settings.Kafka, settings); i < 3 {
+		maps.Copy(n.Settings.Kafka, settings)
+		if i < 3 {
 			n.Settings.Peers = n.Settings.Peers[:2]
 			n.Start()
 		}
@@ -143,7 +145,9 @@ func (b *backedUp) write(topic string, partition int32, value string) {
 func (b *backedUp) writeBatch(topic string, partition int32, raw []byte) {
 	b.t.Helper()
 	req := kmsg.NewPtrProduceRequest()
-	req.Version, req.Acks, req.TimeoutMillis = 8, -1, 3000
+	req.Version = 8
+	req.Acks = -1
+	req.TimeoutMillis = 3000
 	req.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{
 		{Partition: partition, Records: raw}}}}
 	leader := b.leader(b.Nodes[0].View().Image().Topics[topic].Partitions[partition].Group)
@@ -319,7 +323,8 @@ func TestBackupHoldExpires(t *testing.T) {
 		t.Run("", func(t *testing.T) {
 			b, w, checker, task := stalledCut(t, seed, "400")
 			ended := w.ledger.Commits + w.ledger.Aborts
-			if b.RunFor(250 * time.Millisecond); w.ledger.Commits+w.ledger.Aborts != ended {
+			b.RunFor(250 * time.Millisecond)
+			if w.ledger.Commits+w.ledger.Aborts != ended {
 				t.Errorf("seed %d: transactions ended during the hold", seed)
 			}
 			b.RunFor(300 * time.Millisecond)
@@ -416,11 +421,13 @@ func TestBackupMarker(t *testing.T) {
 		return nil
 	}
 	task, _ := b.follow(b.call(createPoint))
-	if b.RunFor(time.Minute); task.Error == "" || len(b.keys(restorepoint.PendingDir)) != 1 {
+	b.RunFor(time.Minute)
+	if task.Error == "" || len(b.keys(restorepoint.PendingDir)) != 1 {
 		t.Fatalf("a minute after %q there are %q", task.Error, b.keys(objectstore.BackupsDir))
 	}
 	if suite.Size(t, false, true) {
-		if b.RunFor(45 * time.Minute); len(b.keys(objectstore.BackupsDir)) > 0 {
+		b.RunFor(45 * time.Minute)
+		if len(b.keys(objectstore.BackupsDir)) > 0 {
 			t.Errorf("the abandoned points have left %q", b.keys(objectstore.BackupsDir))
 		}
 	}

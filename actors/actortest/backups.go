@@ -84,7 +84,9 @@ func (b *Backups) follow(addr string) {
 		b.w.c.After(pause, func() { b.client.coordinator(followingGroup, b.follow) })
 	default:
 		req := kmsg.NewPtrOffsetCommitRequest()
-		req.Version, req.Group, req.Generation = 6, followingGroup, -1
+		req.Version = 6
+		req.Group = followingGroup
+		req.Generation = -1
 		req.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: b.w.Topic}}
 		for _, c := range b.w.consumers {
 			req.Topics[0].Partitions = append(req.Topics[0].Partitions,
@@ -125,7 +127,8 @@ func (b *Backups) check(all bool) {
 			err = b.examine(ctx, id)
 		} else if all || i == 0 {
 			var report *restorepoint.Report
-			if report, err = v.Verify(ctx, id); err == nil && len(report.Problems) > 0 {
+			report, err = v.Verify(ctx, id)
+			if err == nil && len(report.Problems) > 0 {
 				err = errors.New(report.Problems[0].Detail)
 			}
 		}
@@ -194,7 +197,7 @@ func (b *Backups) examineTable(p *point) error {
 	for _, key := range slices.Sorted(maps.Keys(want)) {
 		offset, present := has[key]
 		deleted := t.seen[want[key]] == key+"=" || t.doubted[key]
-		if present && offset < want[key] || !present && !deleted {
+		if (present && offset < want[key]) || (!present && !deleted) {
 			return fmt.Errorf("the compacted topic lacks %q of offset %d", t.seen[want[key]], want[key])
 		}
 	}

@@ -18,7 +18,9 @@ func (c *Cluster) Dedicate(voters int) (controllers, brokers []*Node) {
 		s := &n.Settings
 		s.Role, s.Bootstrap = config.BrokerOnly, i < voters
 		if i < voters {
-			s.Role, s.AdvertisedHost, s.AdvertisedPort = config.ControllerOnly, "", 0
+			s.Role = config.ControllerOnly
+			s.AdvertisedHost = ""
+			s.AdvertisedPort = 0
 		}
 		s.Peers = slices.DeleteFunc(s.Peers, func(x config.Peer) bool {
 			return slices.Contains(brokers, c.Nodes[int(x.ID)-c.Nodes[0].ID])

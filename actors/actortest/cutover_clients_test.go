@@ -125,9 +125,9 @@ func (m *migrant) verify(logs ...Log) {
 			if i > 0 && offset < m.copied {
 				break
 			}
-			found = found || values[offset] == m.value(n) || values[offset] == "" && m.topic == tableTopic && n+tableKeys < m.created
+			found = found || values[offset] == m.value(n) || (values[offset] == "" && m.topic == tableTopic && n+tableKeys < m.created)
 		}
-		if !found || n > 0 && offset <= m.offsets[n-1] && len(logs) == 1 {
+		if !found || (n > 0 && offset <= m.offsets[n-1] && len(logs) == 1) {
 			m.x.Fail("%s-%d: %s was acknowledged at offset %d, which has %q", m.topic, m.partition, m.value(n), offset, all[0][offset])
 		}
 	}

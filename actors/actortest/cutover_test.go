@@ -412,7 +412,7 @@ func (x *cutover) awaitEqual(topics ...string) {
 				a, b := one.ReadLog(topic, p), other.ReadLog(topic, p)
 				_, tableA := a.records()
 				_, tableB := b.records()
-				return a.Stable == a.End && (reflect.DeepEqual(a, b) || topic == tableTopic && a.End == b.End && maps.Equal(tableA, tableB))
+				return a.Stable == a.End && (reflect.DeepEqual(a, b) || (topic == tableTopic && a.End == b.End && maps.Equal(tableA, tableB)))
 			})
 		}
 	}

@@ -106,7 +106,7 @@ func (s *letterScene) blocked(text string) {
 	conditions := &s.leaderOf("t").Handle.Node.Health.Conditions
 	s.waitFor(s.t, "condition "+text, func() bool {
 		got := conditions.Of(health.DeadLettersBlocked)
-		return len(got) == 0 && text == "" || len(got) == 1 && text != "" && strings.Contains(got[0].Problem, text)
+		return (len(got) == 0 && text == "") || (len(got) == 1 && text != "" && strings.Contains(got[0].Problem, text))
 	})
 }
 

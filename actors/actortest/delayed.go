@@ -77,7 +77,10 @@ func (d *Delayed) produce() {
 // fetch reads from any node, so also from followers.
 func (d *Delayed) fetch() {
 	req := kmsg.NewPtrFetchRequest()
-	req.Version, req.SessionEpoch, req.MinBytes, req.MaxWaitMillis = 11, -1, 1, 500
+	req.Version = 11
+	req.SessionEpoch = -1
+	req.MinBytes = 1
+	req.MaxWaitMillis = 500
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: delayedTopic, Partitions: []kmsg.FetchRequestTopicPartition{
 		{FetchOffset: d.next, PartitionMaxBytes: 1 << 20, CurrentLeaderEpoch: -1}}}}
 	d.client.Ask(d.client.anyBroker(), req, func(resp kmsg.Response, err error) {

@@ -36,7 +36,9 @@ func TestDivergedReplicaKeepsItsRecords(t *testing.T) {
 				r.paused = true
 				c.RunFor(2 * time.Second)
 			}
-			one, two, three := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+			one := c.Nodes[0]
+			two := c.Nodes[1]
+			three := c.Nodes[2]
 			r.restartAll()
 			r.client.CreateTopic("t", 1, 3, func() { r.produce(c.NewClient("producer"), 0) })
 			write(3)
@@ -120,7 +122,7 @@ func (r *lossClients) deleteAllRecords() {
 	done := false
 	for _, n := range r.c.Nodes {
 		r.c.NewClient(fmt.Sprint("delete", n.ID)).Ask(KafkaAddr(n.ID), req, func(resp kmsg.Response, err error) {
-			done = done || err == nil && resp.(*kmsg.DeleteRecordsResponse).Topics[0].Partitions[0].ErrorCode == 0
+			done = done || (err == nil && resp.(*kmsg.DeleteRecordsResponse).Topics[0].Partitions[0].ErrorCode == 0)
 		})
 	}
 	r.await("DeleteRecords", func() bool { return done })
@@ -142,7 +144,9 @@ func divergeWithTopic(t *testing.T) {
 		r.client.CreateTopic(name, 1, 2, func() { done = true })
 		r.await(name, func() bool { return done })
 	}
-	one, two, three := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+	one := c.Nodes[0]
+	two := c.Nodes[1]
+	three := c.Nodes[2]
 	r.restartAll()
 	create("common")
 	c.RunFor(2 * time.Second)

@@ -158,7 +158,9 @@ func TestFenceRollback(t *testing.T) {
 	w := original.clone()
 	original.create("events", 1)
 	original.fill("events", 5)
-	want, forgotten, point := original.records("events"), original.objects(), original.takePoint()
+	want := original.records("events")
+	forgotten := original.objects()
+	point := original.takePoint()
 	w.boot()
 	runTogether(w)
 	w.expectCondition(health.PrefixFenced, true)
@@ -196,7 +198,10 @@ func TestFenceCopy(t *testing.T) {
 				w.create(topic, c.nodes)
 				w.fill(topic, 4)
 			}
-			a, b, objects, staging := w.records("a"), w.records("b"), w.objects(), w.clone()
+			a := w.records("a")
+			b := w.records("b")
+			objects := w.objects()
+			staging := w.clone()
 			w.c.RunFor(c.age)
 			staging.boot()
 			if c.age == 0 {

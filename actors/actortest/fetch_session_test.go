@@ -39,7 +39,9 @@ func (s *sessionConsumer) startFetch(wait int32) {
 	topic := kmsg.FetchRequestTopic{Topic: "kept"}
 	for _, index := range slices.Sorted(maps.Keys(s.changed)) {
 		p := kmsg.NewFetchRequestTopicPartition()
-		p.Partition, p.FetchOffset, p.PartitionMaxBytes = index, s.views[index].offset, 1<<20
+		p.Partition = index
+		p.FetchOffset = s.views[index].offset
+		p.PartitionMaxBytes = 1 << 20
 		topic.Partitions = append(topic.Partitions, p)
 	}
 	clear(s.changed)
@@ -135,7 +137,8 @@ func TestFetchSessionMissesNothing(t *testing.T) {
 		}
 		v.high = v.offset
 		want[p] = v
-		if s.finishFetch(); !maps.Equal(s.views, want) || c.Now-began > 10*time.Second {
+		s.finishFetch()
+		if !maps.Equal(s.views, want) || c.Now-began > 10*time.Second {
 			t.Fatalf("step %d, after %v: the consumer knows %v, want %v", step, c.Now-began, s.views, want)
 		}
 		if step == 200 {

@@ -36,7 +36,9 @@ func TestGroupCommit(t *testing.T) {
 		for range inFlight {
 			record := batch.Record{Timestamp: kafka.Timestamp(Epoch.Add(c.Now).UnixMilli()), Value: []byte("v")}
 			req := kmsg.NewPtrProduceRequest()
-			req.Version, req.Acks, req.TimeoutMillis = 8, -1, 3000
+			req.Version = 8
+			req.Acks = -1
+			req.TimeoutMillis = 3000
 			req.Topics = []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{
 				{Partition: p, Records: batch.Build(batch.Params{}, []batch.Record{record})},
 			}}}

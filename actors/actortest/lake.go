@@ -111,7 +111,8 @@ func (l *Lake) watch() {
 				continue
 			}
 			highest = version
-			if _, err = namedFiles(tableFiles{store, dir}, name, byDir[dir]); err == nil {
+			_, err = namedFiles(tableFiles{store, dir}, name, byDir[dir])
+			if err == nil {
 				break
 			}
 		}
@@ -295,7 +296,7 @@ func (l *Lake) verify(t *cluster.Topic, mayMiss bool) int {
 		return 0
 	}
 	rows, err := TableRows(l.c.Objects.At(ObjectStoreURL), table)
-	if progress := table.Progress; err != nil || progress.Diverged > 0 || progress.Gap != "" && !mayMiss {
+	if progress := table.Progress; err != nil || progress.Diverged > 0 || (progress.Gap != "" && !mayMiss) {
 		l.c.Fail("the table of %s: %v, %+v", t.Name, err, progress)
 	}
 	byPartition := make([]map[int64]datafiletest.Row, len(logs))
@@ -323,7 +324,7 @@ func (l *Lake) compare(t *cluster.Topic, log Log, rows map[int64]datafiletest.Ro
 	for _, r := range records {
 		row, found := rows[int64(r.Offset)]
 		typed := row.SchemaID != 0 && row.Value == nil
-		if !found || !bytes.Equal(row.Key, r.Key) || row.Timestamp != int64(r.Timestamp) || !typed && !bytes.Equal(row.Value, r.Value) {
+		if !found || !bytes.Equal(row.Key, r.Key) || row.Timestamp != int64(r.Timestamp) || (!typed && !bytes.Equal(row.Value, r.Value)) {
 			return fmt.Errorf("offset %d is %q=%q, and its row %q=%q (%v)", r.Offset, r.Key, r.Value, row.Key, row.Value, found)
 		}
 	}

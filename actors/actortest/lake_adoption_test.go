@@ -39,7 +39,8 @@ func TestTableAfterTakeOver(t *testing.T) {
 				files := w.files()
 				next.boot()
 				next.put(0, own...)
-				if runTogether(next.tieredCluster); !slices.Equal(w.files(), files) {
+				runTogether(next.tieredCluster)
+				if !slices.Equal(w.files(), files) {
 					t.Fatal("the fenced copy has changed the table")
 				}
 				next.alterFence(message.FenceTakeOver)

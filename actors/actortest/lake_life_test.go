@@ -388,7 +388,9 @@ func TestSweepAdvisesRepairOfAnOlderSnapshot(t *testing.T) {
 
 // TestDeletionBeforeTheFirstCommit: no table is left to have a gap.
 func TestDeletionBeforeTheFirstCommit(t *testing.T) {
-	w, created, warned := lakeScene{newTieredCluster(t, 1)}, false, false
+	w := lakeScene{newTieredCluster(t, 1)}
+	created := false
+	warned := false
 	w.c.OnWarning = func(_ *Node, text string) {
 		warned = warned || strings.Contains(text, "before its table's first commit")
 	}

@@ -253,7 +253,8 @@ func TestTableRepairTakesNoOutageForALoss(t *testing.T) {
 		w.expectTaskError(runTableTask(w.c, w.client, admincall.RepairTable, req), "unavailable")
 	}
 	w.c.Objects.Before = nil
-	if w.expectTask(w.repairTable(), 0, 0); w.table().Version != version {
+	w.expectTask(w.repairTable(), 0, 0)
+	if w.table().Version != version {
 		t.Fatal("an intact table was changed")
 	}
 }

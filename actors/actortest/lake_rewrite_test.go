@@ -116,7 +116,8 @@ func TestTableEraseLeavesNoTrace(t *testing.T) {
 	req := tableTaskFor(w.c, w.table(), "key-a", "absent")
 	req.DryRun = true
 	plan := runTableTask(w.c, w.client, admincall.EraseRows, req)
-	if w.expectTask(plan, 4, 0); !slices.Equal(plan.UnmatchedKeys, []int{1}) || w.table().Rows != 7 {
+	w.expectTask(plan, 4, 0)
+	if !slices.Equal(plan.UnmatchedKeys, []int{1}) || w.table().Rows != 7 {
 		t.Fatalf("the dry run gave %+v, and left %d rows", plan, w.table().Rows)
 	}
 	req.DryRun = false
@@ -267,7 +268,8 @@ func TestTableRewritesAmidFaults(t *testing.T) {
 		for _, row := range w.rows() {
 			got = append(got, string(row.Value))
 		}
-		if slices.Sort(got); !slices.Equal(got, want) {
+		slices.Sort(got)
+		if !slices.Equal(got, want) {
 			t.Fatalf("got %q, want %q", got, want)
 		}
 	}

@@ -96,7 +96,8 @@ func (w lakeScene) expectRows(want string) {
 	for _, row := range w.rows() {
 		got = append(got, fmt.Sprint(row.Offset, string(row.Value)))
 	}
-	if slices.Sort(got); strings.Join(got, " ") != want {
+	slices.Sort(got)
+	if strings.Join(got, " ") != want {
 		w.t.Fatalf("the table has %q, expected %q; %+v", got, want, w.table())
 	}
 }
@@ -143,16 +144,19 @@ func (w lakeScene) failTables(err error, ops ...objectstore.Operation) {
 func TestQuietTableCostsOnlyListings(t *testing.T) {
 	w := lakeScene{newTieredCluster(t, 3)}
 	w.create("plain", 3)
-	if w.fill("plain", 1); slices.ContainsFunc(w.c.Nodes, func(n *Node) bool { return n.Handle.Node.Tables.Load() != nil }) {
+	w.fill("plain", 1)
+	if slices.ContainsFunc(w.c.Nodes, func(n *Node) bool { return n.Handle.Node.Tables.Load() != nil }) {
 		t.Fatal("a cluster without tables runs their actor")
 	}
 	w.createTable(6, 3, config.TableInterval+"=60000", config.TableSnapshots+"=5000")
 	w.put(4, "a")
-	if w.c.RunFor(2 * time.Second); w.table().Rows != 1 {
+	w.c.RunFor(2 * time.Second)
+	if w.table().Rows != 1 {
 		t.Fatalf("the first row waits for the interval: %+v", w.table())
 	}
 	w.put(1, "b")
-	if w.c.RunFor(50 * time.Second); w.table().Rows != 1 {
+	w.c.RunFor(50 * time.Second)
+	if w.table().Rows != 1 {
 		t.Fatal("the second row does not wait for the interval")
 	}
 	w.expectRows("0a 0b")
@@ -170,7 +174,8 @@ func TestTableOutlastsItsTopic(t *testing.T) {
 	w := newLakeScene(t, 3, config.DeletionProtection+"=true")
 	w.put(0, "a", "b")
 	w.expectRows("0a 1b")
-	if w.drop(); w.table().Generation != 0 {
+	w.drop()
+	if w.table().Generation != 0 {
 		t.Fatal("a protected table was dropped")
 	}
 	w.setConfigs("t", config.DeletionProtection+"=false")
@@ -289,7 +294,8 @@ func TestLostDataFileStopsOnlyMerges(t *testing.T) {
 		w.put(0, "b")
 		w.c.RunFor(1500 * time.Millisecond)
 	}
-	if w.awaitRemedy(health.TableStalled, remedy.RepairTable); w.table().Rows != 41 {
+	w.awaitRemedy(health.TableStalled, remedy.RepairTable)
+	if w.table().Rows != 41 {
 		t.Fatalf("%d rows", w.table().Rows)
 	}
 	putBack()
@@ -309,7 +315,8 @@ func TestStaleCommitIsRefused(t *testing.T) {
 	want := w.table()
 	for _, c := range []message.TableCommit{{Version: stale.Version, Next: stale}, {Generation: 1, Version: want.Version, Next: stale}} {
 		w.failTables(objectstore.ErrUnavailable, objectstore.OpList) // adoption would undo the damage
-		if w.command(message.CmdCommitTables, must.JSON([]message.TableCommit{c})); w.table() != want {
+		w.command(message.CmdCommitTables, must.JSON([]message.TableCommit{c}))
+		if w.table() != want {
 			t.Fatalf("%+v was applied", c)
 		}
 	}
@@ -364,7 +371,8 @@ func TestTableSweep(t *testing.T) {
 	w.restartAll()
 	w.c.RunFor(40 * time.Second)
 	w.alterFence(message.FenceTakeOver)
-	if w.c.RunFor(55 * time.Second); !slices.Contains(w.files(), orphan) {
+	w.c.RunFor(55 * time.Second)
+	if !slices.Contains(w.files(), orphan) {
 		t.Fatal("the orphan was deleted early")
 	}
 	w.await("the sweep", func() bool { return !slices.Contains(w.files(), orphan) })
@@ -419,7 +427,11 @@ func TestQuietPartitionsLeaveFewFiles(t *testing.T) {
 		}
 	}
 	k := &w.c.Knobs // the usual log cannot hold that many groups, and watching them would take hours
-	k.WAL.FileSize, k.WAL.FirstFile, k.WAL.PurgeAfter, k.SnapshotEvery, w.c.OnEvent = 8<<20, 8<<20, time.Hour, 100, nil
+	k.WAL.FileSize = 8 << 20
+	k.WAL.FirstFile = 8 << 20
+	k.WAL.PurgeAfter = time.Hour
+	k.SnapshotEvery = 100
+	w.c.OnEvent = nil
 	w.boot()
 	w.createTable(partitions, 3, config.TableInterval+"=1000", config.TableSnapshots+"=360000", "segment.ms=604800000")
 	sent, most := 0, int64(0)

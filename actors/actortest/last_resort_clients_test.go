@@ -79,7 +79,8 @@ func (w *lossClients) start() {
 	}
 	var move func()
 	move = func() {
-		if w.c.After(700*time.Millisecond, move); w.moving {
+		w.c.After(700*time.Millisecond, move)
+		if w.moving {
 			w.move(int32(w.c.Rand.IntN(partitions)))
 		}
 	}
@@ -98,11 +99,14 @@ func (w *lossClients) produce(client *Client, partition int32) {
 	value := fmt.Sprintf("%0200d", w.sent)
 	record := batch.Record{Timestamp: kafka.Timestamp(Epoch.Add(w.c.Now).UnixMilli()), Value: []byte(value)}
 	req := kmsg.NewPtrProduceRequest()
-	req.Version, req.Acks, req.TimeoutMillis = 8, -1, 3000
+	req.Version = 8
+	req.Acks = -1
+	req.TimeoutMillis = 3000
 	req.Topics = []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{
 		{Partition: partition, Records: batch.Build(batch.Params{}, []batch.Record{record})}}}}
 	client.Ask(KafkaAddr(node), req, func(r kmsg.Response, err error) {
-		if again(); err != nil {
+		again()
+		if err != nil {
 			return
 		}
 		if a := r.(*kmsg.ProduceResponse).Topics[0].Partitions[0]; a.ErrorCode == 0 {
@@ -130,7 +134,10 @@ func (w *lossClients) elect() {
 		return
 	}
 	req := kmsg.NewPtrElectLeadersRequest()
-	req.Version, req.ElectionType, req.TimeoutMillis, req.Topics = 2, 1, 2000, nil
+	req.Version = 2
+	req.ElectionType = 1
+	req.TimeoutMillis = 2000
+	req.Topics = nil
 	w.client.Ask(w.client.anyBroker(), req, func(kmsg.Response, error) { w.c.After(5*pause, w.elect) })
 }
 
@@ -183,7 +190,9 @@ func (w *lossClients) producerID() (id int64) {
 func (w *lossClients) read(partition int32) (values []string) {
 	w.t.Helper()
 	req := kmsg.NewPtrFetchRequest()
-	req.Version, req.MaxBytes, req.SessionEpoch = 11, 1<<24, -1
+	req.Version = 11
+	req.MaxBytes = 1 << 24
+	req.SessionEpoch = -1
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: "t", Partitions: []kmsg.FetchRequestTopicPartition{
 		{Partition: partition, PartitionMaxBytes: 1 << 24, CurrentLeaderEpoch: -1}}}}
 	leader := func() string { id, _ := w.leader(partition); return KafkaAddr(id) }

@@ -62,7 +62,8 @@ func TestSimulationUncleanElection(t *testing.T) {
 	eachLossSeed(t, func(t *testing.T, seed uint64) {
 		w, f := startLoss(t, seed, 5)
 		c, inSync := w.c, seed%2 == 0
-		if w.moving = false; inSync {
+		w.moving = false
+		if inSync {
 			w.settle(f)
 		}
 		var lost []*Node
@@ -117,7 +118,8 @@ func TestSimulationRecover(t *testing.T) {
 		w.moving, w.paused = false, true
 		var others []*Node
 		for _, n := range c.Nodes {
-			if n.Leave(); n != survivor {
+			n.Leave()
+			if n != survivor {
 				others = append(others, n)
 			}
 		}
@@ -140,7 +142,8 @@ func TestSimulationRecover(t *testing.T) {
 		for _, n := range others {
 			n.Return()
 		}
-		if c.RunFor(20 * time.Second); !w.refusing(others) { // by now they have elected a leader among themselves
+		c.RunFor(20 * time.Second)
+		if !w.refusing(others) { // by now they have elected a leader among themselves
 			t.Error("old members serve clients")
 		}
 		for i, p := range plan.Partitions {
@@ -186,7 +189,8 @@ func recoverWithPowerCuts(t *testing.T, n *Node) (plan *recovery.Plan) {
 		plan = next
 		left := allowed
 		n.Disk.Before = func(string, string) error {
-			if left--; left < 0 {
+			left--
+			if left < 0 {
 				return syscall.EIO
 			}
 			return nil
@@ -194,7 +198,8 @@ func recoverWithPowerCuts(t *testing.T, n *Node) (plan *recovery.Plan) {
 		err = plan.Apply()
 		_ = plan.Close()
 		n.Disk = n.Disk.Crash(n.world.Rand, 0.5)
-		if n.Disk.Before = nil; err == nil {
+		n.Disk.Before = nil
+		if err == nil {
 			return plan
 		}
 	}
@@ -227,7 +232,7 @@ func (w *lossClients) verify(lossless bool) {
 			seen[v] = true
 		}
 		for _, a := range w.acks {
-			if a.partition != int32(p.Index) || !lossless && p.Revival != nil && a.term < p.Revival.Term {
+			if a.partition != int32(p.Index) || (!lossless && p.Revival != nil && a.term < p.Revival.Term) {
 				continue
 			}
 			if a.offset >= int64(len(values)) || values[a.offset] != a.value {

@@ -76,7 +76,8 @@ func (w *Workload) awaitProgress(isolated *Node) (why string) {
 		return w.c.hidden()
 	}
 	for end := w.c.Now + progressWithin; w.c.Violation == nil; w.c.RunFor(pause) {
-		if why = stalled(); why == "" || w.c.Now >= end {
+		why = stalled()
+		if why == "" || w.c.Now >= end {
 			break
 		}
 	}
@@ -90,7 +91,7 @@ func (w *Workload) mayNeed(without *Node, partition int) bool {
 			return false
 		}
 		p := n.View().Image().Topics[w.Topic].Partition(int32(partition))
-		return p != nil && (p.Target != nil || len(p.Replicas) < 3 && slices.Contains(p.Replicas, kafka.NodeID(without.ID)))
+		return p != nil && (p.Target != nil || (len(p.Replicas) < 3 && slices.Contains(p.Replicas, kafka.NodeID(without.ID))))
 	})
 }
 

@@ -79,7 +79,9 @@ func (w *tieredCluster) setConfigs(topic string, words ...string) {
 
 // loseObjects deletes objects at ObjectStoreURL, and returns the function that puts them back.
 func (w *tieredCluster) loseObjects(keys ...string) (putBack func()) {
-	s, ctx, contents := w.c.Objects.At(ObjectStoreURL), context.Background(), map[string][]byte{}
+	s := w.c.Objects.At(ObjectStoreURL)
+	ctx := context.Background()
+	contents := map[string][]byte{}
 	for _, key := range keys {
 		content, err := s.Get(ctx, key, 1<<30)
 		if err = errors.Join(err, s.Delete(ctx, key)); err != nil {

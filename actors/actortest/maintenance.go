@@ -29,7 +29,9 @@ func (n *Node) setMaintenance(of *Node, on bool) {
 func (f *Faults) toggleMaintenance() {
 	f.c.After(f.between(100*time.Millisecond, 2*time.Second), func() {
 		if !f.off {
-			via, of, on := f.node(), f.node(), f.c.Rand.IntN(3) > 0
+			via := f.node()
+			of := f.node()
+			on := f.c.Rand.IntN(3) > 0
 			via.setMaintenance(of, on)
 			f.toggleMaintenance()
 		}

@@ -196,7 +196,7 @@ func (r *matrixRun) namesDamage(x matrixReport) bool {
 	case "log", "idx", "ref", "compacted":
 		names = append(names, strings.TrimSuffix(name, path.Ext(name)))
 	}
-	return r.f.troubled || r.metadataLost && strings.Contains(x.Advice, "take-over-store") ||
+	return r.f.troubled || (r.metadataLost && strings.Contains(x.Advice, "take-over-store")) ||
 		slices.ContainsFunc(names, func(s string) bool { return strings.Contains(x.Problem, s) })
 }
 
@@ -280,7 +280,7 @@ func (r *matrixRun) checkDisk() {
 	if r.f.secured {
 		service, err := auth.Open(n.Handle.Node.Env, &n.Settings)
 		r.must(err)
-		if !service.Guarded() || len(r.c.Nodes) > 1 && cmp.Or(n.Settings.ClusterSecret, service.Enrollment().Secret) != matrixSecret {
+		if !service.Guarded() || (len(r.c.Nodes) > 1 && cmp.Or(n.Settings.ClusterSecret, service.Enrollment().Secret) != matrixSecret) {
 			r.t.Fatalf("the node runs with %+v", service.Enrollment())
 		}
 	}

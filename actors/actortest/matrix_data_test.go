@@ -181,7 +181,8 @@ func (r *matrixRun) checkTopic(topic string) (why string) {
 		}
 		a, from := &resp.Topics[0].Partitions[0], next
 		next = max(log.add(a, from), a.LogStartOffset)
-		if done = a.ErrorCode == 0 && next >= a.HighWatermark; !done && next == from {
+		done = a.ErrorCode == 0 && next >= a.HighWatermark
+		if !done && next == from {
 			why = fmt.Sprintf("error %d at offset %d; stable %d, end %d", a.ErrorCode, next, a.LastStableOffset, a.HighWatermark)
 		}
 	}
@@ -190,7 +191,7 @@ func (r *matrixRun) checkTopic(topic string) (why string) {
 	}
 	got := log.records
 	for _, x := range r.data.records {
-		if x.topic != topic || why != "" && x.offset >= next {
+		if x.topic != topic || (why != "" && x.offset >= next) {
 			continue
 		}
 		served := len(got) > 0 && got[0].offset == x.offset && string(got[0].key) == x.key && string(got[0].value) == x.value
@@ -220,7 +221,7 @@ func (r *matrixRun) giveUp(partition string, lost verify.Range) {
 	r.offsetsLost = r.offsetsLost || partition == group.TopicName+"-0"
 	named := func(offset int64) bool { return lost.From <= offset && offset < lost.To }
 	for i, x := range r.data.records {
-		if x.topic+"-0" == partition && (named(x.offset) && r.touched(x) || named(x.offset+1) && r.touchedMarker(x)) {
+		if x.topic+"-0" == partition && ((named(x.offset) && r.touched(x)) || (named(x.offset+1) && r.touchedMarker(x))) {
 			r.data.records[i].optional, r.unreportedLoss = true, true
 		}
 	}

@@ -188,8 +188,13 @@ func rejoinUntil(t *testing.T, pattern string) *matrixFixture {
 func newMatrixRun(t *testing.T, f *matrixFixture, seed uint64, nodes int, url string) *matrixRun {
 	r := &matrixRun{lossClients: newRestoreCluster(t, seed, nodes, nil, url), f: f}
 	k := &r.c.Knobs
-	k.WAL.FileSize, k.WAL.FirstFile, k.WAL.LargeEntry = 32<<10, 32<<10, 200
-	k.FlushBytes, k.KeepBytes, k.SnapshotEvery, k.SegmentMillis = 1<<10, 1<<10, 8, "4000"
+	k.WAL.FileSize = 32 << 10
+	k.WAL.FirstFile = 32 << 10
+	k.WAL.LargeEntry = 200
+	k.FlushBytes = 1 << 10
+	k.KeepBytes = 1 << 10
+	k.SnapshotEvery = 8
+	k.SegmentMillis = "4000"
 	for _, n := range r.c.Nodes {
 		n.Skew, n.Settings.FileMetadata = f.age, true
 		if f.clustered {

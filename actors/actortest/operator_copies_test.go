@@ -165,7 +165,7 @@ func (o *operator) takePoint() bool {
 	s.awaitWritable()
 	o.busy(s)
 	task := o.backup(message.BackupRequest{Op: message.BackupCreate, Full: o.rand.IntN(4) == 0})
-	if len(task.Points) == 0 || task.Error != "" && len(s.missing) == 0 {
+	if len(task.Points) == 0 || (task.Error != "" && len(s.missing) == 0) {
 		o.t.Fatalf("no complete restore point: %+v", task)
 	}
 	o.t.Log("   ", task.Points[0].ID, task.Points[0].Lacks)

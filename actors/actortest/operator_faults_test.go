@@ -47,7 +47,7 @@ func (o *operator) acceptLoss(name string, survivor *Node, before *dataModel) {
 		stored = append(stored, o.object(key)...)
 	}
 	t.records = slices.DeleteFunc(t.records, func(r ackedRecord) bool {
-		kept := held && slices.Contains(before.topics[name].records, r) || t.tiered && bytes.Contains(stored, []byte(r.value))
+		kept := (held && slices.Contains(before.topics[name].records, r)) || (t.tiered && bytes.Contains(stored, []byte(r.value)))
 		return !kept
 	})
 }
@@ -207,7 +207,9 @@ func (o *operator) loseObject() bool {
 	if t == nil || len(o.tieredKeys(t)) == 0 {
 		return false
 	}
-	key, store, ctx := oneOf(o.rand, o.tieredKeys(t)...), o.stores.At(s.url()), o.t.Context()
+	key := oneOf(o.rand, o.tieredKeys(t)...)
+	store := o.stores.At(s.url())
+	ctx := o.t.Context()
 	content := slices.Clone(o.object(key))
 	o.t.Log("   ", key)
 	if o.rand.IntN(2) == 0 {

@@ -168,7 +168,7 @@ func (s *site) explains(c health.Condition, name string) bool {
 	k, _ := tier.ParseKey(c.Subject[max(0, strings.Index(c.Subject, tier.Prefix)):])
 	return slices.ContainsFunc(s.names(), func(other string) bool {
 		return strings.Contains(c.Problem, other+"-0") &&
-			(other == name || s.topics[name].reads(k) && s.topics[other].reads(k) && s.listOffset(other, earliestOffset) < k.Next)
+			(other == name || (s.topics[name].reads(k) && s.topics[other].reads(k) && s.listOffset(other, earliestOffset) < k.Next))
 	})
 }
 

@@ -98,7 +98,7 @@ func (t *topicModel) lacking(log *servedLog) []ackedRecord {
 	return slices.DeleteFunc(slices.Clone(t.records), func(want ackedRecord) bool {
 		return slices.ContainsFunc(log.records, func(r servedRecord) bool {
 			return string(r.key) == want.key &&
-				(r.offset == want.offset && string(r.value) == want.value || t.compacted && r.offset > want.offset)
+				((r.offset == want.offset && string(r.value) == want.value) || (t.compacted && r.offset > want.offset))
 		})
 	})
 }

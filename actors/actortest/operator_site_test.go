@@ -156,7 +156,8 @@ func (s *site) consume(topic string, timeout func(offset int64) time.Duration) (
 			case kerror.OffsetOutOfRange:
 				next = max(next, s.listOffset(topic, earliestOffset))
 			case kerror.None:
-				if next = log.add(a, next); next < a.HighWatermark {
+				next = log.add(a, next)
+				if next < a.HighWatermark {
 					break
 				}
 				if end, ok := s.tryListOffset(topic, latestOffset); ok && next >= end { // a new leader's fetches may lag

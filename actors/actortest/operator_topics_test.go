@@ -63,7 +63,9 @@ func (o *operator) openTransaction(s *site) (*siteTransaction, map[string]ackedR
 }
 
 func (o *operator) create(s *site, t *topicModel) string {
-	name, configs, created := o.newName("topic"), map[string]string{}, false
+	name := o.newName("topic")
+	configs := map[string]string{}
+	created := false
 	if t.tiered {
 		configs["remote.storage.enable"], configs["local.retention.bytes"] = "true", oneOf(o.rand, "0", "1", "1", "-2")
 	} else if t.compacted {
@@ -151,7 +153,8 @@ func (o *operator) toggleTiering() bool {
 	if t == nil {
 		return false
 	}
-	if t.tiered = !t.tiered; t.tiered {
+	t.tiered = !t.tiered
+	if t.tiered {
 		s.alter(name, "remote.storage.enable", "true", "local.retention.bytes", "1")
 		return true
 	}

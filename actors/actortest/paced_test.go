@@ -20,7 +20,9 @@ func TestRestartOfCrowdedNode(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	const each = 600
 	c := crowdedCluster(t, each)
-	n, elections, before := c.Nodes[2], 0, c.Messages
+	n := c.Nodes[2]
+	elections := 0
+	before := c.Messages
 	c.OnEvent = func(_ *Node, event any) {
 		if e, ok := event.(*actors.Elected); ok && e.Group != wal.MetaGroup {
 			elections++

@@ -51,7 +51,9 @@ func (s *requestSource) records(req *kmsg.ProduceRequest) {
 	t := &req.Topics[0]
 	t.Partitions = t.Partitions[:1]
 	if req.Acks == 0 || params.Transactional { // a refusal of acks=0 would close the connection
-		t.Topic, t.TopicID, t.Partitions[0].Partition = "kept", s.topicIDs["kept"], 0
+		t.Topic = "kept"
+		t.TopicID = s.topicIDs["kept"]
+		t.Partitions[0].Partition = 0
 	}
 	record := batch.Record{Timestamp: kafka.Timestamp(Epoch.UnixMilli()), Key: []byte{1}, Value: []byte{byte(s.Int())}}
 	t.Partitions[0].Records = batch.Build(params, []batch.Record{record})

@@ -87,7 +87,8 @@ func (r *rawClient) roundTrip(req kmsg.Request) []kmsg.Response {
 	r.t.Helper()
 	r.send(req)
 	responses := r.await()
-	if r.cluster.RunFor(10 * time.Millisecond); continuesAfterResponse(req) {
+	r.cluster.RunFor(10 * time.Millisecond)
+	if continuesAfterResponse(req) {
 		r.cluster.RunFor(time.Second) // a marker may need a second attempt
 	}
 	return responses

@@ -61,7 +61,8 @@ func fetchFrom(topic string, offset int64, wait int32) *kmsg.FetchRequest {
 func checkRate(t *testing.T, amount int, rate float64) {
 	t.Helper()
 	got := float64(amount) / quotaRun.Seconds() / rate
-	if t.Logf("%.3f times the quota", got); got < 0.9 || got > 1.1 {
+	t.Logf("%.3f times the quota", got)
+	if got < 0.9 || got > 1.1 {
 		t.Fail()
 	}
 }
@@ -84,7 +85,8 @@ func greedy(t *testing.T, c *Cluster, request func() kmsg.Request, worth func(km
 		}
 		next()
 	}
-	if c.RunFor(quotaRun); !throttled || c.Violation != nil {
+	c.RunFor(quotaRun)
+	if !throttled || c.Violation != nil {
 		t.Errorf("told of a throttle time: %v; %v", throttled, c.Violation)
 	}
 	return total
@@ -253,7 +255,8 @@ func TestConnectionsPerAddress(t *testing.T) {
 		for range 5 {
 			c.probe(func(p *probe) { open = append(open, p) })
 		}
-		if c.RunFor(time.Second); len(open) != 2 {
+		c.RunFor(time.Second)
+		if len(open) != 2 {
 			t.Fatalf("%d connections beside the first", len(open))
 		}
 		for _, p := range open {

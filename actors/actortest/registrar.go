@@ -114,7 +114,9 @@ func (r *Registrar) use(client *Client, leader, text string) {
 	}
 	record := batch.Record{Timestamp: kafka.Timestamp(Epoch.Add(r.w.c.Now).UnixMilli()), Value: []byte(text)}
 	req := kmsg.NewPtrProduceRequest()
-	req.Version, req.Acks, req.TimeoutMillis = 8, -1, 1000
+	req.Version = 8
+	req.Acks = -1
+	req.TimeoutMillis = 1000
 	req.Topics = []kmsg.ProduceRequestTopic{{Topic: typedTopic, Partitions: []kmsg.ProduceRequestTopicPartition{
 		{Records: batch.Build(batch.Params{}, []batch.Record{record})}}}}
 	client.Ask(leader, req, func(kmsg.Response, error) {})

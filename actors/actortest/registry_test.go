@@ -46,7 +46,7 @@ func (w *lossClients) registerSchema(n *Node, name string) int32 {
 func (w *lossClients) expectSchema(n *Node, id int32, name string) {
 	w.t.Helper()
 	s, err := w.askRegistry(n, "GET", fmt.Sprint("/schemas/ids/", id), "")
-	if name == "" && err == nil || name != "" && s.Text != fixedSchema(name) {
+	if (name == "" && err == nil) || (name != "" && s.Text != fixedSchema(name)) {
 		w.t.Fatalf("node %d: id %d names %q (%v), expected %q", n.ID, id, s.Text, err, name)
 	}
 }

@@ -27,7 +27,10 @@ func newRepairScript(t *testing.T, flushes bool, configs map[string]string) *rep
 	r := &repairRun{lossClients: newRestoreCluster(t, 1, 1, nil, ObjectStoreURL)}
 	r.n, r.c.OnEvent = r.c.Nodes[0], nil // the invariants allow no loss
 	k := &r.c.Knobs
-	k.WAL.FileSize, k.WAL.FirstFile, k.SnapshotEvery, k.FlushBytes = 2<<20, 2<<20, 4096, 1<<20
+	k.WAL.FileSize = 2 << 20
+	k.WAL.FirstFile = 2 << 20
+	k.SnapshotEvery = 4096
+	k.FlushBytes = 1 << 20
 	k.WAL.PurgeAfter = time.Hour
 	if flushes {
 		k.FlushBytes = 1
@@ -147,7 +150,7 @@ func TestRepairRestoresOutcomes(t *testing.T) {
 				r.nextFile()
 				r.n.CrashKeeping(1)
 				r.corruptBatches("data/", func(h *batch.Header) bool {
-					return h.Control() && h.BaseOffset == offset || source != "coordinator" && !h.Transactional()
+					return (h.Control() && h.BaseOffset == offset) || (source != "coordinator" && !h.Transactional())
 				})
 				plan := r.repairAndStart()
 				named := strings.Contains(plan.Report(), fmt.Sprintf("t-0, offsets %d-%[1]d", offset-1))

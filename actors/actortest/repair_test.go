@@ -32,7 +32,9 @@ type repairRun struct {
 
 func newRepairRun(t *testing.T, nodes int) *repairRun {
 	c := NewCluster(1, nodes)
-	c.Knobs.WAL.FileSize, c.Knobs.WAL.FirstFile, c.Knobs.SnapshotEvery = 32<<10, 32<<10, 2
+	c.Knobs.WAL.FileSize = 32 << 10
+	c.Knobs.WAL.FirstFile = 32 << 10
+	c.Knobs.SnapshotEvery = 2
 	c.Knobs.FlushBytes = 2 << 10
 	for _, n := range c.Nodes {
 		n.Settings.Kafka["log.roll.ms"] = "3000"
@@ -113,7 +115,9 @@ func (r *repairRun) export(disk *vfs.Mem) (records int, problems []verify.Proble
 
 func (r *repairRun) fetchAll() map[int64]string {
 	values, req := map[int64]string{}, kmsg.NewPtrFetchRequest()
-	req.Version, req.MaxBytes, req.SessionEpoch = 11, 1<<24, -1
+	req.Version = 11
+	req.MaxBytes = 1 << 24
+	req.SessionEpoch = -1
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: "t", Partitions: []kmsg.FetchRequestTopicPartition{
 		{PartitionMaxBytes: 1 << 24, CurrentLeaderEpoch: -1}}}}
 	next := &req.Topics[0].Partitions[0].FetchOffset
@@ -169,10 +173,12 @@ func TestRepairKeepsWhatIsIntact(t *testing.T) {
 			r.n.Start()
 			r.paused = false
 			r.await("new records", func() bool { return len(r.acks) > acked+60 })
-			acks, x, lost := r.acks, plan.Partitions[0], 0
+			acks := r.acks
+			x := plan.Partitions[0]
+			lost := 0
 			values := r.fetchAll()
 			for i, a := range acks {
-				givenUp := i < acked && (x.OpenEnded && a.offset >= x.End ||
+				givenUp := i < acked && ((x.OpenEnded && a.offset >= x.End) ||
 					slices.ContainsFunc(x.Lost, func(l verify.Range) bool { return l.From <= a.offset && a.offset < l.To }))
 				if givenUp == (values[a.offset] == a.value) {
 					t.Fatalf("offset %d, given up: %v\n%s", a.offset, givenUp, plan.Report())

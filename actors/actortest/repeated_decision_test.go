@@ -242,7 +242,8 @@ func corruptTransactionRecords(t *testing.T, n *Node, lost func(*kmsg.TxnMetadat
 		}
 		end := 0
 		for piece := range bytes.SplitAfterSeq(data, []byte(sameEpochID)) {
-			if end += len(piece); end == len(data) {
+			end += len(piece)
+			if end == len(data) {
 				break
 			}
 			size, skip := binary.Varint(data[end:])

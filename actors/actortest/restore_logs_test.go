@@ -54,7 +54,11 @@ func (w *lossClients) readCommitted(topic string, p *cluster.Partition) *servedL
 		return a.ErrorCode == 0
 	})
 	req := kmsg.NewPtrFetchRequest()
-	req.Version, req.MaxBytes, req.SessionEpoch, req.IsolationLevel, req.MaxWaitMillis = 11, 1<<24, -1, 1, 500
+	req.Version = 11
+	req.MaxBytes = 1 << 24
+	req.SessionEpoch = -1
+	req.IsolationLevel = 1
+	req.MaxWaitMillis = 500
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{
 		{Partition: int32(p.Index), FetchOffset: log.start, PartitionMaxBytes: 1 << 24, CurrentLeaderEpoch: -1}}}}
 	next := &req.Topics[0].Partitions[0].FetchOffset
@@ -107,7 +111,7 @@ func (l *servedLog) below(end int64, compacted bool) (out []string) {
 		}
 	}
 	for _, r := range l.records {
-		if r.offset < end && (!compacted || newest[string(r.key)] == r.offset && r.value != nil) {
+		if r.offset < end && (!compacted || (newest[string(r.key)] == r.offset && r.value != nil)) {
 			out = append(out, fmt.Sprintf("%d in epoch %d: %q=%q", r.offset, r.epoch, r.key, r.value))
 		}
 	}

@@ -135,7 +135,8 @@ func (l *lostCluster) recordRetention(ms string) {
 		catalog.Config = nil
 	}
 	l.idle.ID, l.idle.Sequence = restorepoint.NewID(l.idle.Time, 0), l.idle.Sequence+1
-	if l.idle.Catalog, err = catalog.Write(ctx, source, l.idle.ID); err == nil {
+	l.idle.Catalog, err = catalog.Write(ctx, source, l.idle.ID)
+	if err == nil {
 		err = l.idle.Commit(ctx, source)
 	}
 	if err != nil {

@@ -147,7 +147,9 @@ func (w *lossClients) send(topic string, at time.Time) {
 	w.t.Helper()
 	record := batch.Record{Timestamp: kafka.Timestamp(at.UnixMilli()), Key: []byte("k"), Value: []byte(at.String())}
 	req := kmsg.NewPtrProduceRequest()
-	req.Version, req.Acks, req.TimeoutMillis = 8, -1, 3000
+	req.Version = 8
+	req.Acks = -1
+	req.TimeoutMillis = 3000
 	req.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{
 		{Records: batch.Build(batch.Params{}, []batch.Record{record})}}}}
 	leader := func() string { addr, _ := w.leaderOf(w.newest().Topics[topic].Partitions[0]); return addr }
@@ -210,7 +212,7 @@ func (l *lostCluster) compare(topic string, id kafka.TopicID, restored []*served
 	values, compacted := map[string]bool{}, topic == tableTopic
 	for i, got := range restored {
 		lost, row := l.logs[topic][i], rows[restorepoint.PartitionID{Topic: id, Index: kafka.PartitionIndex(i)}]
-		if got.start != row.Start || got.end < row.End || got.end > row.End && topic != ledgerTopic ||
+		if got.start != row.Start || got.end < row.End || (got.end > row.End && topic != ledgerTopic) ||
 			got.epoch <= lost.epoch {
 			l.t.Fatalf("%s-%d has offsets %d to %d in epoch %d; the point has %d to %d, the lost cluster epoch %d",
 				topic, i, got.start, got.end, got.epoch, row.Start, row.End, lost.epoch)

@@ -126,7 +126,8 @@ func restoreUnderFaults(l *lostCluster) {
 		w.awaitIndependence()
 		c.Objects.FaultRate, c.Objects.Before = 0, withoutSource
 		redundant := func() bool { return (&Wiper{w: &Workload{c: c}}).Redundant() == "" }
-		if w.await("full redundancy", redundant); nodes > 2 && !w.hasSingleReplicas() {
+		w.await("full redundancy", redundant)
+		if nodes > 2 && !w.hasSingleReplicas() {
 			n := c.Nodes[c.Rand.IntN(nodes)]
 			n.Crash()
 			n.Disk, n.Settings.RestoreFrom = vfs.NewMem(), ""
@@ -171,7 +172,8 @@ func restoreWithCrashes(l *lostCluster) {
 		l.verify(w, l.busy, rows)
 		w.c.EndJobs()
 	}
-	if l.t.Logf("%d crashes", crashes); crashes < 2 {
+	l.t.Logf("%d crashes", crashes)
+	if crashes < 2 {
 		l.t.Error("nothing was tested")
 	}
 }
@@ -235,7 +237,8 @@ func restoreDeletedTopics(l *lostCluster) {
 		if !strings.Contains(key, "pack-") {
 			return nil
 		}
-		if requests++; requests%2 == 0 {
+		requests++
+		if requests%2 == 0 {
 			return objectstore.ErrNotFound
 		}
 		return nil
@@ -244,7 +247,9 @@ func restoreDeletedTopics(l *lostCluster) {
 	w.await("downloads", func() bool { return requests > 20 })
 	n, im := w.c.Nodes[0], w.newest()
 	req := kmsg.NewPtrDeleteTopicsRequest()
-	req.Version, req.TimeoutMillis, req.TopicNames = 5, 3000, []string{"t", ledgerTopic}
+	req.Version = 5
+	req.TimeoutMillis = 3000
+	req.TopicNames = []string{"t", ledgerTopic}
 	w.ask(w.client.anyBroker, req, func(kmsg.Response) bool { return w.newest().Topics["t"] == nil })
 	w.c.Objects.Before = nil
 	w.await("readiness", func() bool { return w.ready(n) == "" })
@@ -280,7 +285,8 @@ func restoreCorruptHistory(l *lostCluster) {
 	w.restartAll()
 	w.await("the object's name in the log", func() bool { return named })
 	w.c.Tell(nil)
-	if w.c.RunFor(3 * time.Second); w.newest().Topics[historyTopic].Partitions[0].Seed == nil {
+	w.c.RunFor(3 * time.Second)
+	if w.newest().Topics[historyTopic].Partitions[0].Seed == nil {
 		l.t.Error("the source is no longer needed")
 	}
 	failure := &w.c.Nodes[0].Handle.Node.Health.Inherit
@@ -288,7 +294,8 @@ func restoreCorruptHistory(l *lostCluster) {
 		l.t.Errorf("the node's health has %+v", f)
 	}
 	flip()
-	if w.awaitIndependence(); failure.Load() != nil {
+	w.awaitIndependence()
+	if failure.Load() != nil {
 		l.t.Errorf("the node's health still has %+v", failure.Load())
 	}
 	w.c.Objects.Before = withoutSource

@@ -130,7 +130,7 @@ func TestAllBrokersKnowTheLeadersOfStrays(t *testing.T) {
 			for _, p := range ps {
 				for _, n := range o.Nodes {
 					l := n.View().Leader(p.Group)
-					if x.discard && l.Term != 0 || !x.discard && (l.Leader == kafka.NoNode || len(l.InSync) != 3) {
+					if (x.discard && l.Term != 0) || (!x.discard && (l.Leader == kafka.NoNode || len(l.InSync) != 3)) {
 						t.Errorf("node %d knows %+v of partition %d", n.ID, l, p.Index)
 					}
 				}

@@ -125,7 +125,9 @@ func TestValidationReportNeverWaits(t *testing.T) {
 
 func TestValidationWithoutAcks(t *testing.T) {
 	s := startValidation(t, 3, "enforce")
-	invalid, valid, addr := s.plain([]byte("text")), s.plain(s.valid), KafkaAddr(s.node.ID)
+	invalid := s.plain([]byte("text"))
+	valid := s.plain(s.valid)
+	addr := KafkaAddr(s.node.ID)
 	invalid.Acks, valid.Acks = 0, 0
 	s.expect("closed closed", invalid, s.plain(nil))
 	s.expect("0", s.plain(nil))

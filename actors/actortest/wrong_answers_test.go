@@ -48,7 +48,8 @@ func TestProduceDoesNotRecreateDeletedTopic(t *testing.T) {
 	node.Crash()
 	node.Start()
 	r.cluster.RunFor(2 * time.Second)
-	if r = r.cluster.dial(t); createdBy(produceOf(-1)) {
+	r = r.cluster.dial(t)
+	if createdBy(produceOf(-1)) {
 		t.Fatal("a Produce created the deleted topic again after a restart")
 	}
 	topics := []kmsg.MetadataRequestTopic{{Topic: new("kept")}}

@@ -126,7 +126,7 @@ var denialCodes = map[acl.ResourceType]kerror.Code{acl.Topic: kerror.TopicAuthor
 	acl.Group: kerror.GroupAuthorizationFailed, acl.TransactionalID: kerror.TransactionalIDAuthorizationFailed}
 
 func require(grant *gate.Grant, call string, p gate.Permission, name string) *extension.Error {
-	if !grant.Enforced() || p == createTopic && grant.MayCreateTopic(name) || p != createTopic && grant.Need(p, name) {
+	if !grant.Enforced() || (p == createTopic && grant.MayCreateTopic(name)) || (p != createTopic && grant.Need(p, name)) {
 		return nil
 	}
 	return extension.Errorf(cmp.Or(denialCodes[p.Resource], kerror.ClusterAuthorizationFailed),

@@ -147,7 +147,10 @@ func describeCatalog(c *Call) (out admincall.Catalog) {
 	}
 	if store := c.Client.Node.Env.Tables; store != nil {
 		s3 := store.Endpoint()
-		out.Store, out.S3Endpoint, out.S3Region, out.S3PathStyle = store.TableURL()+"/"+cluster.TablesDir, s3.URL, s3.Region, s3.PathStyle
+		out.Store = store.TableURL() + "/" + cluster.TablesDir
+		out.S3Endpoint = s3.URL
+		out.S3Region = s3.Region
+		out.S3PathStyle = s3.PathStyle
 	}
 	return out
 }

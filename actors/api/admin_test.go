@@ -49,7 +49,9 @@ func newAdminDesk(t *testing.T, permissions ...gate.Permission) (*desk, *eventLo
 		acls = append(acls, allow(p.Operation, p.Resource, name))
 	}
 	d, log, somebody := newGatedDesk(t, acls...), &eventLog{}, actor.NewPID("here", "somebody")
-	d.client.gate.Log, d.Node.Backups, d.Node.Groups = log, somebody, somebody
+	d.client.gate.Log = log
+	d.Node.Backups = somebody
+	d.Node.Groups = somebody
 	d.Node.Inspector.Store(somebody)
 	return d, log
 }

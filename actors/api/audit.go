@@ -114,7 +114,9 @@ func (c *Client) recordPending(resp kmsg.Response) {
 	}
 	for _, x := range p.changes {
 		e := p.event
-		e.Name, e.Detail, e.Outcome = x.resource, x.detail, unknownOutcome
+		e.Name = x.resource
+		e.Detail = x.detail
+		e.Outcome = unknownOutcome
 		if resp != nil {
 			e.Outcome = gate.Outcome(cmp.Or(codes[wholeRequest], codes[target{id: x.at.id, partition: x.at.partition}],
 				codes[target{name: x.at.name, partition: x.at.partition}]))

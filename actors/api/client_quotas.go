@@ -124,7 +124,8 @@ func quotaChange(e *kmsg.AlterClientQuotasRequestEntry) (change message.QuotaCha
 		if seen[op.Key] {
 			return change, errors.New("a quota appears more than once for this entity")
 		}
-		if seen[op.Key] = true; op.Remove {
+		seen[op.Key] = true
+		if op.Remove {
 			change.Remove = append(change.Remove, op.Key)
 		} else if err := change.Entity.Check(op.Key, op.Value); err != nil {
 			return change, err

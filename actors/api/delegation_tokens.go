@@ -39,7 +39,7 @@ var describeTokensRule = newRule(func(c *Call, _ kmsg.Request) bool {
 		tokens := c.Image().Rules().Tokens
 		resp.TokenDetails = slices.DeleteFunc(resp.TokenDetails, func(x tokenDetail) bool {
 			t := tokens[x.TokenID] // not sees: the response has the tokens' passwords
-			return t == nil || !t.Involves(c.Client.Principal) && !c.grant.Has(describeToken, t.ID) && !c.grant.Has(describeTokens, t.Owner)
+			return t == nil || (!t.Involves(c.Client.Principal) && !c.grant.Has(describeToken, t.ID) && !c.grant.Has(describeTokens, t.Owner))
 		})
 	})
 	return true
@@ -114,7 +114,8 @@ func (c *Call) newToken(req *kmsg.CreateDelegationTokenRequest) (*cluster.Token,
 func createDelegationToken(c *Call) {
 	req := c.Request.(*kmsg.CreateDelegationTokenRequest)
 	t, code := c.newToken(req)
-	if code = cmp.Or(c.tokensRefused(), code); code != kerror.None {
+	code = cmp.Or(c.tokensRefused(), code)
+	if code != kerror.None {
 		c.Reply(c.refusedToken(req, code))
 		return
 	}
@@ -139,7 +140,9 @@ func createDelegationToken(c *Call) {
 	c.alterToken(message.AlterToken{Create: t}, func(code kerror.Code, _ int64) {
 		resp := c.refusedToken(req, code)
 		if code == kerror.None {
-			resp.IssueTimestamp, resp.ExpiryTimestamp, resp.MaxTimestamp = t.Issued, t.Expiry, t.MaxExpiry
+			resp.IssueTimestamp = t.Issued
+			resp.ExpiryTimestamp = t.Expiry
+			resp.MaxTimestamp = t.MaxExpiry
 			resp.TokenID, resp.HMAC = t.ID, mac
 		}
 		c.Reply(resp)

@@ -16,7 +16,8 @@ func describeUserScramCredentials(c *Call) {
 	var names []string
 	asked := map[string]int{}
 	for _, u := range req.Users {
-		if asked[u.Name]++; asked[u.Name] == 1 {
+		asked[u.Name]++
+		if asked[u.Name] == 1 {
 			names = append(names, u.Name)
 		}
 	}

@@ -136,7 +136,7 @@ const removedByAdmin = "member was removed by an admin"
 var memberRemovals = newEffect("remove-member", acl.Group,
 	func(_ *Call, req *kmsg.LeaveGroupRequest) (out []change) {
 		for _, m := range req.Members {
-			if len(req.Members) > 1 || m.MemberID == "" || m.Reason != nil && *m.Reason == removedByAdmin {
+			if len(req.Members) > 1 || m.MemberID == "" || (m.Reason != nil && *m.Reason == removedByAdmin) {
 				id := *cmp.Or(m.InstanceID, &m.MemberID)
 				out = append(out, change{req.Group, "member=" + id, changeOf(id).at})
 			}

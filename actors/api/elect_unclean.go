@@ -54,7 +54,8 @@ func (c *Call) electUnclean(im *cluster.Image, resp *kmsg.ElectLeadersResponse, 
 	}
 	open := 1
 	answered := func() {
-		if open--; open == 0 {
+		open--
+		if open == 0 {
 			c.revive(im, all, deadline, finish)
 		}
 	}
@@ -122,7 +123,7 @@ func (e *uncleanElection) best() *message.ReplicaLog {
 		return n > len(voters)/2
 	}
 	if slices.ContainsFunc(e.logs, func(l *message.ReplicaLog) bool { return l.Leading }) ||
-		majority(best.Voters) && (len(best.Outgoing) == 0 || majority(best.Outgoing)) {
+		(majority(best.Voters) && (len(best.Outgoing) == 0 || majority(best.Outgoing))) {
 		e.code, e.text = kerror.ElectionNotNeeded, "a majority of the replicas is running and elects a leader by itself"
 		return nil
 	}
@@ -155,7 +156,8 @@ func (c *Call) revive(im *cluster.Image, all []*uncleanElection, deadline time.D
 	timeout := max(0, deadline-c.Monotonic())
 	c.command(message.CmdRevive, command, false, timeout, &results, func(code kerror.Code, text string) {
 		for i, e := range asked {
-			if e.code, e.text = code, text; code == kerror.None && i < len(results.Partitions) {
+			e.code, e.text = code, text
+			if code == kerror.None && i < len(results.Partitions) {
 				e.code, e.text = results.Partitions[i].Code, results.Partitions[i].Message
 			}
 		}

@@ -135,7 +135,8 @@ func TestSessionsShareMemory(t *testing.T) {
 	if code := openShare(); code != kerror.None {
 		t.Errorf("a share session after the eviction: %v", code)
 	}
-	if d.client.Close(d.Send); shared.sessionBytes.Load() != 0 || shared.sessionCount.Load() != 0 {
+	d.client.Close(d.Send)
+	if shared.sessionBytes.Load() != 0 || shared.sessionCount.Load() != 0 {
 		t.Errorf("%d bytes and %d sessions stay counted", shared.sessionBytes.Load(), shared.sessionCount.Load())
 	}
 }
@@ -143,12 +144,15 @@ func TestSessionsShareMemory(t *testing.T) {
 func TestLargeFetchDoesNotWaitForever(t *testing.T) {
 	d := newDesk(t)
 	req := unknownPartitions(0, -1, 0, manyPartitions)
-	req.Topics, req.MinBytes, req.MaxBytes = append(req.Topics, fetchOf(1, 1000).Topics...), 1, 1000
+	req.Topics = append(req.Topics, fetchOf(1, 1000).Topics...)
+	req.MinBytes = 1
+	req.MaxBytes = 1000
 	req.MaxWaitMillis = 1 << 30
 	d.request(11, req)
 	answer(d, func(_ *message.Fetch, to message.Answered) any { return fetched(to, 0) })
 	early := len(d.answers)
-	if d.pass(Patience); early != 0 || len(d.answers) != 1 {
+	d.pass(Patience)
+	if early != 0 || len(d.answers) != 1 {
 		t.Errorf("%d responses at once, %d after %v", early, len(d.answers), Patience)
 	}
 }

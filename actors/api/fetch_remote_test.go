@@ -46,10 +46,12 @@ func TestFetchWaitsForDownloads(t *testing.T) {
 		d := newTieredDesk(t)
 		d.request(11, fetchOf(1, 1<<20))
 		answer(d, inBucket)
-		if answer(d, remoteIs(c.reply)); c.code == kerror.None {
+		answer(d, remoteIs(c.reply))
+		if c.code == kerror.None {
 			answer(d, inBucket)
 		}
-		if d.pass(c.wait - time.Millisecond); len(d.answers) > 0 || d.client.Shared.coldBytes.Load() != 0 {
+		d.pass(c.wait - time.Millisecond)
+		if len(d.answers) > 0 || d.client.Shared.coldBytes.Load() != 0 {
 			t.Fatalf("%s: answered early, or %d bytes are held", name, d.client.Shared.coldBytes.Load())
 		}
 		d.pass(time.Millisecond)

@@ -33,7 +33,7 @@ func (r *Row) Serve(c *Call) {
 }
 
 func (r *Row) serveAPI(c *Call) {
-	if c.Client.gate.Enforced() && !c.authorize(r.access) || !c.meterMutations() {
+	if (c.Client.gate.Enforced() && !c.authorize(r.access)) || !c.meterMutations() {
 		return
 	}
 	c.auditEffect(r.effect)
@@ -41,7 +41,7 @@ func (r *Row) serveAPI(c *Call) {
 }
 
 func (c *Call) authorize(r *rule) bool {
-	return r == beforeLogin || c.beginGrant(c.subject(), r.needs) && r.guard(c)
+	return r == beforeLogin || (c.beginGrant(c.subject(), r.needs) && r.guard(c))
 }
 
 // beginGrant ends the call and returns false if the ACLs are stale. Clients take an authorization error as final, but

@@ -96,7 +96,8 @@ var describeClusterRule = newRule(func(c *Call, _ kmsg.Request) bool {
 }, "only for the authorized operations", seeCluster)
 
 func (c *Call) clusterOperations(field *int32) {
-	if c.grant.AuthorizedOperations(field, acl.Cluster, acl.ClusterName); *field > 0 && !c.grant.Has(seeCluster, acl.ClusterName) {
+	c.grant.AuthorizedOperations(field, acl.Cluster, acl.ClusterName)
+	if *field > 0 && !c.grant.Has(seeCluster, acl.ClusterName) {
 		*field = 0
 	}
 }

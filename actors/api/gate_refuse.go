@@ -125,7 +125,8 @@ func strip[T any](c *Call, items *[]T, f failure, allowed func(*T) bool) bool {
 	}
 	*items = denied
 	refused := f.each(c.Request)
-	if *items = kept; len(kept) == 0 {
+	*items = kept
+	if len(kept) == 0 {
 		return c.deny(refused)
 	}
 	amend(c, func(resp kmsg.Response) {

@@ -164,7 +164,8 @@ func TestStaleACLsServeOnlySuperUsers(t *testing.T) {
 		t.Errorf("%d answers, closed: %q", len(d.answers), d.closed)
 	}
 	d.Node.Config().Access.Policy.SuperUsers, d.closed = []string{Anonymous}, ""
-	if d.request(9, kmsg.NewPtrMetadataRequest()); len(d.answers) != 2 || d.closed != "" {
+	d.request(9, kmsg.NewPtrMetadataRequest())
+	if len(d.answers) != 2 || d.closed != "" {
 		t.Errorf("super user: %d answers, closed: %q", len(d.answers), d.closed)
 	}
 }
@@ -187,7 +188,8 @@ func TestObservationGrantsNothingLasting(t *testing.T) {
 	if err := resp.ReadFrom(d.answers[0][4:]); err != nil || resp.Results[0].ErrorCode != int16(clusterDenied.code) {
 		t.Errorf("CreateAcls: %+v, %v", resp, err)
 	}
-	if d.pass(time.Second); reachesHandler(11, fetchOf(0, 1000)) {
+	d.pass(time.Second)
+	if reachesHandler(11, fetchOf(0, 1000)) {
 		t.Error("the observation has not ended")
 	}
 }
@@ -233,7 +235,8 @@ func TestLoginsShareNoQuota(t *testing.T) {
 	d.publish(cluster.Access{Quotas: quota.Set{{User: quota.Default}: {quota.Request: 1}}})
 	d.request(0, &kmsg.ApiVersionsRequest{})
 	d.pass(time.Minute)
-	if d.client.Throttle.EndTurn(); d.client.Throttle.Muted() > 0 {
+	d.client.Throttle.EndTurn()
+	if d.client.Throttle.Muted() > 0 {
 		t.Errorf("muted for %v", d.client.Throttle.Muted())
 	}
 }

@@ -78,7 +78,10 @@ func (f *fetchCall) withhold() {
 			continue
 		}
 		if code, withheld := f.withheld(f.im, p.key.topic, p.key.id, f.req.Version >= 13); withheld || throttled {
-			p.code, p.batches, p.aborted, p.size = code, nil, nil, 0
+			p.code = code
+			p.batches = nil
+			p.aborted = nil
+			p.size = 0
 		}
 		size += p.size
 	}
@@ -94,7 +97,7 @@ var epochRule = newRule(func(c *Call, _ kmsg.Request) bool {
 
 var metadataRule = newRule(func(c *Call, req *kmsg.MetadataRequest) bool {
 	c.grant.Topics = acl.Describe // for MayAutoCreate
-	all := req.Topics == nil || req.Version == 0 && len(req.Topics) == 0
+	all := req.Topics == nil || (req.Version == 0 && len(req.Topics) == 0)
 	byID := slices.ContainsFunc(req.Topics, func(t kmsg.MetadataRequestTopic) bool { return t.TopicID != [16]byte{} })
 	creates := req.Version < 4 || req.AllowAutoTopicCreation
 	amend(c, func(resp *kmsg.MetadataResponse) {
@@ -110,13 +113,14 @@ var metadataRule = newRule(func(c *Call, req *kmsg.MetadataRequest) bool {
 				continue
 			}
 			name, denied := *t.Topic, kmsg.NewMetadataResponseTopic()
-			if denied.ErrorCode, denied.Topic = topicDeniedCode, t.Topic; byID {
+			denied.ErrorCode, denied.Topic = topicDeniedCode, t.Topic
+			if byID {
 				denied.Topic, denied.TopicID = nil, t.TopicID
 			}
 			uncreatable := creates && t.ErrorCode == int16(kerror.UnknownTopicOrPartition) &&
 				(c.Config().AutoCreateTopics || cluster.InternalName(name)) &&
 				!c.grant.Has(createInCluster, acl.ClusterName) && !c.grant.Sees(createTopic, name)
-			if !all && !c.grant.Need(describeTopic, name) || uncreatable {
+			if (!all && !c.grant.Need(describeTopic, name)) || uncreatable {
 				*t = denied
 			}
 			c.grant.AuthorizedOperations(&t.AuthorizedOperations, acl.Topic, name)
@@ -153,7 +157,9 @@ var createTopicsRule = withSubjects(newRule(func(c *Call, req *kmsg.CreateTopics
 	amend(c, func(resp *kmsg.CreateTopicsResponse) {
 		for i := range resp.Topics {
 			if t := &resp.Topics[i]; t.ErrorCode == 0 && !c.grant.Sees(describeTopicConfigs, t.Topic) {
-				t.ConfigErrorCode, t.NumPartitions, t.ReplicationFactor = topicDeniedCode, -1, -1
+				t.ConfigErrorCode = topicDeniedCode
+				t.NumPartitions = -1
+				t.ReplicationFactor = -1
 				t.Configs = []kmsg.CreateTopicsResponseTopicConfig{}
 			}
 		}

@@ -36,7 +36,8 @@ chronik_request_errors_total{api="Produce",code="NOT_LEADER_OR_FOLLOWER"} 2
 chronik_request_errors_total{api="ShareFetch",code="INVALID_REQUEST"} 1
 `
 	var got strings.Builder
-	if m.set.WritePrometheus(&got); got.String() != want {
+	m.set.WritePrometheus(&got)
+	if got.String() != want {
 		t.Error(got.String())
 	}
 }

@@ -67,7 +67,9 @@ func (p *produceCall) hold(raw, valid []byte) (free func(), ok bool) {
 	if &raw[0] == &valid[0] {
 		return p.Retain(), true
 	}
-	client, shared, size := p.Client, p.Client.Shared, int64(len(valid))
+	client := p.Client
+	shared := p.Client.Shared
+	size := int64(len(valid))
 	if p.recompressed >= shared.Budget.Requests()/2 {
 		return nil, false
 	}

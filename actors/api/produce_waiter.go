@@ -42,6 +42,8 @@ func (w *appendWaiter) request(to message.ReplyTo) any {
 func (w *appendWaiter) replied(reply any) {
 	w.call.appended(w.out, w.part, reply)
 	w.call.arrived()
-	w.call, w.out, w.part = nil, nil, nil
+	w.call = nil
+	w.out = nil
+	w.part = nil
 	appendWaiters.Put(w)
 }

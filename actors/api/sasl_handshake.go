@@ -11,7 +11,8 @@ func saslHandshake(c *Call) {
 	req, session := c.Request.(*kmsg.SASLHandshakeRequest), c.Client.Session
 	resp := kmsg.NewPtrSASLHandshakeResponse()
 	code := session.Handshake(req.Mechanism, req.Version)
-	if resp.ErrorCode = int16(code); code != kerror.IllegalSaslState {
+	resp.ErrorCode = int16(code)
+	if code != kerror.IllegalSaslState {
 		resp.SupportedMechanisms = session.Listener.Mechanisms()
 	}
 	c.Reply(resp)

@@ -54,7 +54,9 @@ func (f *fetchCall) beginSession() {
 			s.activate(p)
 		}
 	}
-	s.terms, s.image, s.call = terms, f.im.Index, f
+	s.terms = terms
+	s.image = f.im.Index
+	s.call = f
 	f.parts, s.parts = s.parts, nil
 	slices.SortFunc(f.parts, byRank)
 }
@@ -104,7 +106,9 @@ func (s *session) unwatch(p *fetchPart) {
 // that busy partitions do not starve them.
 func (f *fetchCall) endSession() {
 	s := f.session
-	s.busy, s.call, s.host = false, nil, f.host
+	s.busy = false
+	s.call = nil
+	s.host = f.host
 	active := f.parts[:0]
 	for _, p := range f.parts {
 		next := p.want

@@ -19,7 +19,9 @@ func TestCostOfKeepingUp(t *testing.T) {
 			SessionID: min(round, 1), SessionEpoch: round, Topics: []kmsg.FetchRequestTopic{{Topic: "t"}}}
 		for i := range int32(2) {
 			p := kmsg.NewFetchRequestTopicPartition()
-			p.Partition, p.FetchOffset, p.PartitionMaxBytes = i, int64(round), 1<<20
+			p.Partition = i
+			p.FetchOffset = int64(round)
+			p.PartitionMaxBytes = 1 << 20
 			req.Topics[0].Partitions = append(req.Topics[0].Partitions, p)
 		}
 		batch := append(binary.BigEndian.AppendUint64(nil, uint64(round)), make([]byte, 53)...)

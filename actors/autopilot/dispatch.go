@@ -120,7 +120,7 @@ func (d *dispatcher) hopeless(p *cluster.Partition) string {
 		case d.loads.fresh(id) && !d.fits(id, 0):
 			return fmt.Sprintf("the disk of node %d is nearly full", id)
 		case p.Pinned || d.paused != "": // the rest of the target may be an operator's
-		case !d.view.Online(id) && (d.outages[id] >= d.cfg.Settle || n != nil && n.Maintenance):
+		case !d.view.Online(id) && (d.outages[id] >= d.cfg.Settle || (n != nil && n.Maintenance)):
 			return fmt.Sprintf("node %d is down", id)
 		}
 	}
@@ -133,7 +133,7 @@ func (d *dispatcher) waitsFor(t *task) string {
 	switch leaving := drained(d.state, t.From, t.To); {
 	case leaving != nil: // an operator has asked for it
 		limit = cmp.Or(leaving.Removal.Parallel, limit)
-	case !d.cfg.Mode.Heals() || optional(t.Kind) && d.cfg.Mode != config.AutopilotBalance:
+	case !d.cfg.Mode.Heals() || (optional(t.Kind) && d.cfg.Mode != config.AutopilotBalance):
 		return "autopilot.mode does not allow it"
 	case d.paused != "":
 		return "paused"
@@ -147,7 +147,7 @@ func (d *dispatcher) waitsFor(t *task) string {
 		}
 	}
 	adding := t.Adding()
-	if len(adding) > 0 && d.copies >= limit || len(adding) == 0 && d.reorders >= maxReorders {
+	if (len(adding) > 0 && d.copies >= limit) || (len(adding) == 0 && d.reorders >= maxReorders) {
 		return queued
 	}
 	return d.unsafe(t, adding)

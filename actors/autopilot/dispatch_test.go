@@ -16,7 +16,10 @@ import (
 func fixture(kind placement.Kind) (*state, *plan) {
 	s := &state{survey: &survey{}, view: cluster.NewView(1, nil), loads: newCollector(1), outages: outages{},
 		cfg: config.Default().Autopilot, settled: true}
-	s.im, s.cfg.Mode, s.cfg.MaxMoves, s.loads.round = s.view.Image(), config.AutopilotBalance, 6, 2
+	s.im = s.view.Image()
+	s.cfg.Mode = config.AutopilotBalance
+	s.cfg.MaxMoves = 6
+	s.loads.round = 2
 	for id := kafka.NodeID(1); id <= 4; id++ {
 		s.im.Nodes[id] = &cluster.Node{ID: id}
 		s.loads.nodes[id] = &nodeLoad{freshIn: 2, rows: map[wal.GroupID]load{}, disk: replicaload.DiskSpace{Total: 2000, Free: 2000}}

@@ -37,7 +37,7 @@ func (o outages) tick(view *cluster.View) {
 func massOutage(nodes []nodeState, held map[wal.ReplicaID]int, maxPercent int) string {
 	down, all := 0, 0
 	for _, n := range nodes {
-		if n.ControllerOnly || !n.online && (n.Dead || n.Removing || held[n.Replica] == 0) {
+		if n.ControllerOnly || (!n.online && (n.Dead || n.Removing || held[n.Replica] == 0)) {
 			continue
 		}
 		all++

@@ -81,7 +81,9 @@ func (l *leader) tick(ctx actor.Context) {
 }
 
 func (l *leader) begin(ctx actor.Context, im *cluster.Image) {
-	l.began, l.index, l.polling = l.now(), im.Index, im
+	l.began = l.now()
+	l.index = im.Index
+	l.polling = im
 	l.loads.round++
 	maps.DeleteFunc(l.loads.nodes, func(id kafka.NodeID, _ *nodeLoad) bool { return im.Nodes[id] == nil })
 	for _, n := range l.nodes {

@@ -29,7 +29,7 @@ func setAsideOrphans(o Options, st *opened, im *cluster.Image) error {
 	}
 	var orphans []wal.GroupID
 	for _, g := range stored {
-		if log := st.recovery.Groups[g]; log != nil && log.Birth != nil || st.recovery.Dropped[g] {
+		if log := st.recovery.Groups[g]; (log != nil && log.Birth != nil) || st.recovery.Dropped[g] {
 			continue
 		}
 		if im != nil {

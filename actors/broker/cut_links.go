@@ -22,7 +22,7 @@ func (c *cutLinks) update(v *cluster.View, own *peerlink.Status, peers []peerlin
 	checks, cut := map[cluster.Link]int{}, map[cluster.Link]bool{}
 	for a, others := range missing {
 		for _, b := range others {
-			if theirs, known := missing[b]; !v.Online(b) || known && !slices.Contains(theirs, a) {
+			if theirs, known := missing[b]; !v.Online(b) || (known && !slices.Contains(theirs, a)) {
 				continue
 			}
 			link := cluster.LinkBetween(a, b)

@@ -99,7 +99,7 @@ func (g *expiryGate) check() (free bool) {
 	}
 	obstacles = slices.DeleteFunc(obstacles, func(c health.Condition) bool {
 		brief := g.life.ticks-g.closedAt < reportPauseTicks
-		return brief || c.Subject != "" && !g.settings.speaksForCluster()
+		return brief || (c.Subject != "" && !g.settings.speaksForCluster())
 	})
 	replaceConditions(g.node, health.RetentionPaused, obstacles, func(problem string) {
 		g.node.Env.Log.Warn("retention paused", "detail", problem)

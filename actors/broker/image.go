@@ -68,7 +68,8 @@ func (b *Broker) reconfigure(ctx actor.Context) {
 	}
 	cfg.TopicDefaults.CompactionDeferred = agreed.CompactionDeferred
 	old := b.config.Swap(b.provisioning.withSecurity(cfg, im))
-	if b.provisioning.followSecurity(ctx, im); old.TopicDefaults == cfg.TopicDefaults {
+	b.provisioning.followSecurity(ctx, im)
+	if old.TopicDefaults == cfg.TopicDefaults {
 		return
 	}
 	b.replicas.defaultsChanged(ctx)

@@ -52,7 +52,9 @@ func (x *impairment) register() {
 
 // check runs once a second.
 func (x *impairment) check() {
-	now, peers, im := x.node.Env.Clock.Monotonic(), x.mesh.Peers(), x.node.View.Image()
+	now := x.node.Env.Clock.Monotonic()
+	peers := x.mesh.Peers()
+	im := x.node.View.Image()
 	own := &peerlink.Status{}
 	var trips, theirTrips, theirSyncs []time.Duration
 	for _, p := range peers {
@@ -120,7 +122,7 @@ func (x *impairment) reportNode() {
 func (x *impairment) checkLink(now time.Duration, p peerlink.PeerState, usual time.Duration) {
 	h := x.links[p.Node]
 	if h == nil {
-		if p.Node < x.node.View.NodeID || !p.Relayed && p.RoundTrip < slowFloor {
+		if p.Node < x.node.View.NodeID || (!p.Relayed && p.RoundTrip < slowFloor) {
 			return
 		}
 		h = &linkHealth{}
@@ -155,7 +157,7 @@ func (x *impairment) checkMetadata(now time.Duration) bool {
 	v, access := x.node.View, x.node.Config().Access
 	leader := v.Leader(wal.MetaGroup).Leader
 	expires := access.Authorize && access.MaxStaleness >= 0
-	if x.metadataSeen == 0 || !expires || leader != kafka.NoNode && v.Online(leader) {
+	if x.metadataSeen == 0 || !expires || (leader != kafka.NoNode && v.Online(leader)) {
 		x.metadataSeen = now
 	}
 	if x.metadataSeen == now || now-x.metadataSeen < access.MaxStaleness/2 {

@@ -31,8 +31,10 @@ func (rs *replicas) tickLeaderless() {
 		if _, stray := rs.strays[g]; stray || v.Leader(g).Leader != kafka.NoNode {
 			continue
 		}
-		if rs.leaderless[g] = true; before[g] {
-			if count++; first == "" {
+		rs.leaderless[g] = true
+		if before[g] {
+			count++
+			if first == "" {
 				first = rs.running[g].name
 			}
 		}

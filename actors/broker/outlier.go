@@ -53,7 +53,9 @@ func (o *outlier) observe(now, own, usual time.Duration) {
 		o.hold.Next(minHold, maxHold)
 	}
 	if o.slow {
-		o.last, o.own, o.usual = now, own, usual
+		o.last = now
+		o.own = own
+		o.usual = usual
 	}
 }
 

@@ -103,7 +103,8 @@ func (r *restoring) restored(initial []byte) (_ []byte, err error) {
 		return initial, nil
 	}
 	plan := r.plan
-	if r.plan = nil; plan == nil { // standalone, during the start
+	r.plan = nil
+	if plan == nil { // standalone, during the start
 		if plan, err = restore.NewPlan(context.Background(), r.node.Env, r.settings); err != nil {
 			return nil, err
 		}
@@ -135,8 +136,8 @@ func (r *restoring) restorer(ctx actor.Context) *actor.PID {
 // vote before they have heard from a leader; later ones copy from the leader.
 func (r *restoring) download(ctx actor.Context, p *cluster.Partition, birth *wal.Birth, st *onDisk) bool {
 	self, found := cmp.Or(birth.Self, r.node.Self()), st.inSegments[p.Group]
-	votes := slices.Contains(birth.Voters, self) || p.Revival != nil && p.Revival.Survivor == self
-	if p.Seed == nil || !votes || found != nil && found.Last.Index > 0 {
+	votes := slices.Contains(birth.Voters, self) || (p.Revival != nil && p.Revival.Survivor == self)
+	if p.Seed == nil || !votes || (found != nil && found.Last.Index > 0) {
 		return false
 	}
 	m := &restore.Download{Birth: *birth, Seed: p.Seed}
@@ -147,7 +148,8 @@ func (r *restoring) download(ctx actor.Context, p *cluster.Partition, birth *wal
 		st.recovery.Groups[p.Group] = &wal.GroupState{Birth: birth}
 	}
 	ctx.Send(r.restorer(ctx), m)
-	if r.downloads[p.Group] = p.Seed; p.Seed.Source != "" {
+	r.downloads[p.Group] = p.Seed
+	if p.Seed.Source != "" {
 		r.offline++
 	}
 	return true

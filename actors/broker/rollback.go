@@ -100,7 +100,8 @@ func openRejoin(o Options, node int32) (*wal.Dir, error) {
 	fsys, dir := o.Env.FS, path.Join(o.Settings.DataDir, rejoinName)
 	d, err := wal.OpenDir(fsys, dir, node, randomID(o.Env.Rand))
 	if err == nil {
-		if err = checkRejoin(fsys, dir, d.Format); err == nil {
+		err = checkRejoin(fsys, dir, d.Format)
+		if err == nil {
 			return d, nil
 		}
 		_ = d.Close()

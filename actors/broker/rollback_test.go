@@ -48,7 +48,8 @@ func TestSetAsideSurvivesCrashes(t *testing.T) {
 		}
 		left := n / 3
 		disk.Before = func(string, string) error {
-			if left--; left < 0 {
+			left--
+			if left < 0 {
 				return errors.New("crashed")
 			}
 			return nil

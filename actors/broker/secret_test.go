@@ -36,7 +36,8 @@ func TestMissingSecretIsAWarning(t *testing.T) {
 		f := newFixture(t)
 		f.life.ticks = 10
 		f.peers.lockout.note(cause, f.life.ticks)
-		if f.peers.logWaiting(); !strings.Contains(f.logged.String(), want) {
+		f.peers.logWaiting()
+		if !strings.Contains(f.logged.String(), want) {
 			t.Errorf("%v: %s", cause, &f.logged)
 		}
 	}
@@ -47,7 +48,8 @@ func TestOnlyAMemberHasStaleMetadata(t *testing.T) {
 		f := newFixture(t)
 		f.life.formed = formed
 		c := &clients{life: &f.life, log: f.Node.Env.Log, auth: &auth.Service{Listeners: make([]*auth.Listener, 1)}}
-		if c.logStale("waiting"); !strings.Contains(f.logged.String(), want) {
+		c.logStale("waiting")
+		if !strings.Contains(f.logged.String(), want) {
 			t.Errorf("formed %v: %s", formed, &f.logged)
 		}
 	}

@@ -39,12 +39,13 @@ type provisioning struct {
 func (p *provisioning) withSecurity(cfg *config.Broker, im *cluster.Image) *config.Broker {
 	a := &cfg.Access
 	a.Securing = p.auth.Enrollment() != nil
-	a.Authorize = a.Authorize || im.Security != nil || p.auth.Guarded() && !p.life.current
+	a.Authorize = a.Authorize || im.Security != nil || (p.auth.Guarded() && !p.life.current)
 	if sec := im.Security; sec != nil {
 		if admin := "User:" + sec.Administrator; !a.Policy.Super(admin) {
 			a.Policy.SuperUsers = append(slices.Clone(a.Policy.SuperUsers), admin)
 		}
-		if a.Policy.Migrating = ""; !sec.Closed {
+		a.Policy.Migrating = ""
+		if !sec.Closed {
 			a.Policy.Migrating = acl.Anonymous
 		}
 		cfg.ShowSecured(sec.Closed)
@@ -124,7 +125,8 @@ func (p *provisioning) run(ctx actor.Context, m *message.Provision, reconfigure 
 			reconfigure(ctx)
 		}
 	}
-	if reply.Status = p.provisionStatus(&m.Request); err != nil {
+	reply.Status = p.provisionStatus(&m.Request)
+	if err != nil {
 		reply.Status.Error = err.Error()
 	}
 	return reply
@@ -164,7 +166,8 @@ func (p *provisioning) storeSecret(ctx actor.Context, r *provision.Request) erro
 		if err != nil {
 			return err
 		}
-		if e.Secret = string(secret); len(secret) < provision.MinSecret {
+		e.Secret = string(secret)
+		if len(secret) < provision.MinSecret {
 			return fmt.Errorf("the cluster secret has fewer than %d characters", provision.MinSecret)
 		}
 	} else if secret, err := p.key.Open(r); err == nil && string(secret) == p.settings.ClusterSecret {

@@ -124,7 +124,7 @@ func (ss *strangers) stranger(ctx actor.Context, f *peerlink.Frame) {
 		return
 	}
 	p := ss.peers.byID[h.Node]
-	if p == nil && (ss.life.formed && (h.Joining || ss.peers.joinedSince(h)) || ss.takenBack(h)) {
+	if p == nil && ((ss.life.formed && (h.Joining || ss.peers.joinedSince(h))) || ss.takenBack(h)) {
 		ss.peers.makeRoom(ctx)
 		ss.peers.ensureLink(ctx, h.Node, "")
 		p = ss.peers.byID[h.Node]
@@ -138,7 +138,7 @@ func (ss *strangers) stranger(ctx actor.Context, f *peerlink.Frame) {
 	if p != nil && h.ClusterID != "" {
 		p.founding = false
 	}
-	if p == nil && h.Joining && (ss.life.foundsAlone(ss.settings) || !ss.life.formed && h.Row.Vote == cluster.VoteNever) {
+	if p == nil && h.Joining && (ss.life.foundsAlone(ss.settings) || (!ss.life.formed && h.Row.Vote == cluster.VoteNever)) {
 		f.Conn.Socket.Close() // once the cluster exists, the node is admitted at its next attempt
 		return
 	}

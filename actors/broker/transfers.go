@@ -24,7 +24,7 @@ func (t *transfers) begin(g wal.GroupID, now uint64) {
 func (t *transfers) room(v *cluster.View, now uint64) int {
 	maps.DeleteFunc(t.until, func(g wal.GroupID, until uint64) bool {
 		leader := v.Leader(g).Leader
-		return until <= now || leader != v.NodeID && leader != kafka.NoNode
+		return until <= now || (leader != v.NodeID && leader != kafka.NoNode)
 	})
 	return maxWaking - len(t.until)
 }

@@ -4,7 +4,9 @@ import "testing"
 
 func TestTime(t *testing.T) {
 	const day = 86_400_000
-	right, ahead, behind := ClockReading{}, ClockReading{Wall: day}, ClockReading{Wall: -day}
+	right := ClockReading{}
+	ahead := ClockReading{Wall: day}
+	behind := ClockReading{Wall: -day}
 	leapt, fell := ClockReading{Wall: day, Jump: day}, ClockReading{Wall: -day, Jump: -day}
 	agreed := Time{}.Next([]ClockReading{right, right}, 3)
 	for name, c := range map[string]struct {

@@ -267,7 +267,7 @@ func (l *ClusterLink) Validate() error {
 	}
 	if l.Registry != nil {
 		u, err := url.Parse(l.Registry.URL)
-		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil ||
+		if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.User != nil ||
 			strings.ContainsAny(l.Registry.URL, "?#") {
 			return errors.New("invalid registry URL; use http(s)://HOST:PORT, without credentials or a query")
 		}

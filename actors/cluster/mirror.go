@@ -94,7 +94,7 @@ func (m *Mirror) Copying() bool {
 }
 
 // ReadOnly reports whether the topic belongs to another cluster. m may be nil.
-func (m *Mirror) ReadOnly() bool { return m.Copying() || m != nil && m.State == Fenced }
+func (m *Mirror) ReadOnly() bool { return m.Copying() || (m != nil && m.State == Fenced) }
 
 // StoredAs returns the id of the topic's replicas and objects. It never changes, and is never used again.
 func (t *Topic) StoredAs() kafka.TopicID {

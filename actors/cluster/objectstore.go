@@ -50,7 +50,7 @@ func (f Fence) Era() uint64 {
 
 // HasEra reports whether an era is one of this history, or too old to tell.
 func (f Fence) HasEra(era uint64) bool {
-	return era == 0 || slices.Contains(f.Eras, era) || len(f.Eras) == MaxEras && era < f.Eras[0]
+	return era == 0 || slices.Contains(f.Eras, era) || (len(f.Eras) == MaxEras && era < f.Eras[0])
 }
 
 // Newest returns the last claim, or the zero one.

@@ -52,10 +52,13 @@ type SessionChange struct {
 // Decide returns the entries that a change replaces. A zero Session is a removal. A user at the limit loses the
 // session that would expire first. In a full table, one expired session of any node makes room.
 func (s Sessions) Decide(c SessionChange) (Sessions, error) {
-	out, own, idlest, expired := Sessions{}, 0, "", ""
+	out := Sessions{}
+	own := 0
+	idlest := ""
+	expired := ""
 	for id, x := range s {
 		switch {
-		case x.Expiry <= c.Now && x.Node == c.Node || x.User == c.EndUser || c.End && id == c.ID:
+		case (x.Expiry <= c.Now && x.Node == c.Node) || x.User == c.EndUser || (c.End && id == c.ID):
 			out[id] = Session{}
 		case id == c.ID && c.Extend > x.Expiry && x.Expiry > c.Now:
 			x.Expiry, x.Node = c.Extend, c.Node
@@ -86,7 +89,7 @@ func (s Sessions) Decide(c SessionChange) (Sessions, error) {
 
 // earlier returns the id of the session that expires first. a may be "".
 func (s Sessions) earlier(a, b string) string {
-	if a == "" || s[b].Expiry < s[a].Expiry || s[b].Expiry == s[a].Expiry && b < a {
+	if a == "" || s[b].Expiry < s[a].Expiry || (s[b].Expiry == s[a].Expiry && b < a) {
 		return b
 	}
 	return a

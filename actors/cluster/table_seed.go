@@ -177,7 +177,9 @@ func (s *TableSeed) Rewind(later *TableProgress, now kafka.Timestamp) bool {
 		rewound += max(p.Next-positions[index].Next, 0)
 		mayRepeat = mayRepeat || positions[index].Next < min(p.Next, s.Logs[index].End)
 	}
-	later.Topic, later.Partitions, later.Positions = point.Topic, point.Partitions, positions
+	later.Topic = point.Topic
+	later.Partitions = point.Partitions
+	later.Positions = positions
 	if diverged {
 		later.Rewrites.Ranks = point.Rewrites.Ranks
 	}

@@ -24,7 +24,7 @@ func (c *Connection) admitProduce(size int, withoutAcks bool) bool {
 // producers. Otherwise one user with many connections, or with new ones, would keep it there.
 func (c *Connection) userTrickle(withoutAcks bool) (account quota.Account, limited bool) {
 	backlog := &c.node.Backlog
-	scarce := backlog.NearlyFull() || withoutAcks && backlog.Unlogged.Load() >= c.node.Budget.Requests()/4*3
+	scarce := backlog.NearlyFull() || (withoutAcks && backlog.Unlogged.Load() >= c.node.Budget.Requests()/4*3)
 	if !scarce || c.shared.byUser.Users() < 2 {
 		return account, false
 	}

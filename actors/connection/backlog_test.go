@@ -40,7 +40,7 @@ func TestOneUserLeavesBacklog(t *testing.T) {
 			}
 		}
 		full := backlog.Full() || backlog.Unlogged.Load() >= s.Node.Budget.Requests()
-		if greedy < rounds || full != x.alone || !x.alone && modest != rounds {
+		if greedy < rounds || full != x.alone || (!x.alone && modest != rounds) {
 			t.Errorf("%+v: took %d large and %d small requests; full: %v", x, greedy, modest, full)
 		}
 	}

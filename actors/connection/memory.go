@@ -64,7 +64,8 @@ func (c *Connection) memoryAllows(h protocol.Header, body []byte) (cost int64, o
 		if h.Key != keyProduce {
 			n, uncounted = handlingFactor*n+int64(len(body)), uncountedRequest
 		}
-		if d.measured = true; n > uncounted {
+		d.measured = true
+		if n > uncounted {
 			d.handling = n
 		}
 	}

@@ -39,7 +39,8 @@ func (c *Connection) mayStart(h protocol.Header, body []byte) bool {
 	// A Produce with acks=0 has no response that would tell when it has taken effect.
 	if c.client.Unconfirmed() {
 		o.settling = true
-		if c.client.ConfirmAppends(c, func() { o.settling = false }); o.settling {
+		c.client.ConfirmAppends(c, func() { o.settling = false })
+		if o.settling {
 			return false
 		}
 	}

@@ -53,9 +53,13 @@ func TestRegexIsMatchedAgainstNewTopicsOnly(t *testing.T) {
 		c.create(fmt.Sprint("other", i), 2)
 	}
 	c.create("in-a", 1)
-	g, memory, pattern := consumer.NewGroup(), &consumer.Memory{}, "in-.*"
+	g := consumer.NewGroup()
+	memory := &consumer.Memory{}
+	pattern := "in-.*"
 	req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-	req.Group, req.MemberID, req.SubscribedTopicRegex = "g", "m", &pattern
+	req.Group = "g"
+	req.MemberID = "m"
+	req.SubscribedTopicRegex = &pattern
 	heartbeat := func(stored bool, listed int, want ...string) {
 		t.Helper()
 		c.listed = 0

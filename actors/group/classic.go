@@ -51,7 +51,9 @@ func (g *classicGroup) reset() {
 		g.supersede(m)
 	}
 	fresh := newClassicGroup(g.groupIO, g.log, g.flight)
-	fresh.stored, fresh.since, fresh.stamp = g.stored, g.since, g.stamp
+	fresh.stored = g.stored
+	fresh.since = g.since
+	fresh.stamp = g.stamp
 	*g = fresh
 }
 

@@ -176,7 +176,7 @@ func (t timer) overstayed(owned string) string {
 
 // earlier returns the earlier of two deadlines. Zero means none.
 func earlier(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
 	}
 	return a

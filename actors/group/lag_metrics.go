@@ -72,7 +72,9 @@ func (l *lagMonitor) publish() {
 	slices.SortStableFunc(groups, func(a, b groupLag) int { return cmp.Compare(b.records, a.records) })
 
 	r := &lagReport{}
-	groupRoom, topicRoom, partitionRoom := metric.MaxGroups, metric.MaxGroups, metric.MaxPartitions
+	groupRoom := metric.MaxGroups
+	topicRoom := metric.MaxGroups
+	partitionRoom := metric.MaxPartitions
 	r.groups = admit(groups, &groupRoom, &r.omittedGroups)
 	now := l.node.Env.Clock.Monotonic()
 	for i := range r.groups {

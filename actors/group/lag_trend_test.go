@@ -20,7 +20,8 @@ func (l lagTest) trend(group string) (lags []int64) {
 func TestLagTrend(t *testing.T) {
 	l := newLagTest(t, 1)
 	l.commit("a", "g", 1, 0)
-	if l.measure(); l.monitor.groups["a"].trend != nil {
+	l.measure()
+	if l.monitor.groups["a"].trend != nil {
 		t.Fatal("a node without a console keeps a trend")
 	}
 	l.Node.Inspector.Store(l.Node.View.Replica(5))

@@ -147,7 +147,7 @@ func (g *machine) demandOf(c *call) demand {
 		}
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		known := g.consumer.member(req.MemberID) != nil ||
-			req.InstanceID != nil && g.hasStatic(*req.InstanceID)
+			(req.InstanceID != nil && g.hasStatic(*req.InstanceID))
 		return heartbeatDemand(c, req.MemberEpoch, known)
 	case *kmsg.ShareGroupHeartbeatRequest:
 		return heartbeatDemand(c, req.MemberEpoch, g.share.member(req.MemberID) != nil)
@@ -163,7 +163,7 @@ func (g *machine) demandOf(c *call) demand {
 }
 
 func (g *machine) hasStatic(instance string) bool {
-	return g.classic.static[instance] != "" || g.consumer.Group != nil && g.consumer.Static[instance] != ""
+	return g.classic.static[instance] != "" || (g.consumer.Group != nil && g.consumer.Static[instance] != "")
 }
 
 func heartbeatDemand(c *call, epoch int32, known bool) demand {

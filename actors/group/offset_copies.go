@@ -45,7 +45,7 @@ func (s *offsetStore) keepsOwn(peopled bool, pass *message.OffsetCopy, t kmsg.Of
 	keeps = peopled || len(s.pending) > 0
 	for _, c := range s.table[t.Topic] {
 		own := !c.Copied && !otherTopic(c.TopicID, stored)
-		keeps = keeps || own && !pass.Reversed
+		keeps = keeps || (own && !pass.Reversed)
 	}
 	return keeps, keeps && slices.ContainsFunc(t.Partitions, func(p kmsg.OffsetCommitRequestTopicPartition) bool {
 		c, ok := s.table.get(t.Topic, p.Partition)
@@ -125,9 +125,9 @@ func (s *offsetStore) copiedRecords(topics []kmsg.OffsetCommitRequestTopic, mirr
 			}
 			if old, ok := s.table.get(t.Topic, p.Partition); ok && !otherTopic(old.TopicID, stored) {
 				overwrite := mirrors[t.Topic].MayBeDiverged(p.Partition, kafka.Offset(old.Offset))
-				rewinds := v.Offset < old.Offset && (!old.Copied && !overwrite || old.Copied && p.Metadata == nil)
+				rewinds := v.Offset < old.Offset && ((!old.Copied && !overwrite) || (old.Copied && p.Metadata == nil))
 				same := old.Copied && old.Offset == v.Offset && old.LeaderEpoch == v.LeaderEpoch && old.Metadata == v.Metadata
-				if rewinds || same && now-old.CommittedAt < refresh {
+				if rewinds || (same && now-old.CommittedAt < refresh) {
 					continue
 				}
 			}

@@ -41,7 +41,9 @@ func TestCopiedOffsetsFollowTheSource(t *testing.T) {
 }
 
 func TestCopiesStopAfterACommit(t *testing.T) {
-	r, pass, exact := newRig(t), message.OffsetCopy{}, new("")
+	r := newRig(t)
+	pass := message.OffsetCopy{}
+	exact := new("")
 	r.holdAppends = true
 	r.askCopy(pass, 10, exact)
 	r.ask("c", commitRequest("", -1, "t", 0, 20))

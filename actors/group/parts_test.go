@@ -240,7 +240,9 @@ func TestKindsKeepOneContract(t *testing.T) {
 	r := streamsRig(t)
 	r.limits.share = share.Limits{MaxSize: 10, Session: 45 * time.Second}
 	newIO := func() *groupIO { return &groupIO{id: "g", now: start, limits: func() limits { return r.limits }} }
-	a, b, c := newIO(), newIO(), newIO()
+	a := newIO()
+	b := newIO()
+	c := newIO()
 	consumers := &consumerGroup{groupIO: a, deadlines: deadlines{io: a}}
 	sharers := &shareGroup{groupIO: b, deadlines: deadlines{io: b}, states: shareStates{groupIO: b}}
 	streamers := &streamsGroup{groupIO: c, deadlines: deadlines{io: c}}

@@ -183,7 +183,9 @@ func (c *catalog) listTables(w http.ResponseWriter, r *http.Request) *catalogErr
 
 // findTable returns the table that a request names, if the caller has a permission on its topic.
 func (c *catalog) findTable(r *http.Request, need gate.Permission) (*cluster.Table, *catalogError) {
-	namespace, name, caller := r.PathValue("namespace"), r.PathValue("table"), CallerOf(r)
+	namespace := r.PathValue("namespace")
+	name := r.PathValue("table")
+	caller := CallerOf(r)
 	// Also for another namespace: only after this error does Spark take topics.orders.files for a metadata table.
 	absent := &catalogError{Code: http.StatusNotFound, Type: "NoSuchTableException",
 		Message: fmt.Sprintf("table %.255q does not exist in namespace %.255q; see `table list`", name, namespace)}

@@ -67,7 +67,8 @@ func (c *catalog) openToken(token string) (user, password string, _ *catalogErro
 	session := c.node.View.Image().Sessions[id]
 	if session.Key == nil { // another node may just have begun it
 		im, current := c.image()
-		if session = im.Sessions[id]; session.Key == nil && !current {
+		session = im.Sessions[id]
+		if session.Key == nil && !current {
 			return "", "", errCatalogStale
 		}
 	}

@@ -155,7 +155,7 @@ func (r *catalogRig) expect(login, request string, status int, text string) stri
 	body, err := io.ReadAll(resp.Body)
 	check(r.t, err)
 	if resp.StatusCode != status || !strings.Contains(strings.Join(strings.Fields(string(body)), ""), text) ||
-		len(body) > 0 && !json.Valid(body) {
+		(len(body) > 0 && !json.Valid(body)) {
 		r.t.Errorf("%.100s: got %d %.300s, want %d with %s", request, resp.StatusCode, body, status, text)
 	}
 	return string(body)

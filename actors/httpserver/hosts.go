@@ -53,7 +53,7 @@ func namesBrowser(h http.Header) bool { return strings.Contains(h.Get("User-Agen
 // proxied reports whether a browser's request has passed a proxy. Browsers send "Connection: keep-alive", which a
 // page cannot change and nginx does not pass on. Programs that send Accept-Language may have no Connection at all.
 func proxied(h http.Header) bool {
-	direct := strings.EqualFold(h.Get("Connection"), "keep-alive") || h["Connection"] == nil && !namesBrowser(h)
+	direct := strings.EqualFold(h.Get("Connection"), "keep-alive") || (h["Connection"] == nil && !namesBrowser(h))
 	return !direct || h["Via"] != nil || h["Forwarded"] != nil || h["X-Forwarded-For"] != nil
 }
 

@@ -86,7 +86,8 @@ func (m *partitionMetrics) survey(im *cluster.Image, deadline time.Time) map[wal
 			select {
 			case r := <-replies:
 				g := wal.GroupID(r.Token)
-				if delete(asked, g); r.Reason == kerror.None {
+				delete(asked, g)
+				if r.Reason == kerror.None {
 					stats[g] = replicaStats{r.SizeBytes, r.LogStart, r.HighWatermark}
 				}
 			case <-timeout:
@@ -149,7 +150,8 @@ func writeExporterMetrics(w io.Writer, v *cluster.View, im *cluster.Image, stats
 	for _, name := range slices.Sorted(maps.Keys(im.Topics)) {
 		topic := im.Topics[name]
 		if controller {
-			if topics++; topics <= metric.MaxTopics {
+			topics++
+			if topics <= metric.MaxTopics {
 				metric.Sample(w, len(topic.Partitions), "kafka_topic_partitions", "topic", name)
 			}
 		}
@@ -159,7 +161,8 @@ func writeExporterMetrics(w io.Writer, v *cluster.View, im *cluster.Image, stats
 			if l.Leader != v.NodeID && (!offline || !controller) {
 				continue
 			}
-			if partitions++; partitions > metric.MaxPartitions {
+			partitions++
+			if partitions > metric.MaxPartitions {
 				continue
 			}
 			leader, inSync := l.Leader, len(v.InSync(l))

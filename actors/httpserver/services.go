@@ -69,7 +69,7 @@ func (s Service) refuse(w http.ResponseWriter, r *http.Request, status int, why 
 
 func (s Service) owns(path string) bool {
 	return slices.ContainsFunc(s.Paths, func(p string) bool {
-		return p == path || strings.HasSuffix(p, "/") && strings.HasPrefix(path, p)
+		return p == path || (strings.HasSuffix(p, "/") && strings.HasPrefix(path, p))
 	})
 }
 

@@ -85,7 +85,8 @@ func TestRegexFollowsACLs(t *testing.T) {
 			got = groups["g"].Members[0].TargetAssignment.Topics()
 			return len(got) > 0
 		})
-		if slices.Sort(got); !slices.Equal(got, want) {
+		slices.Sort(got)
+		if !slices.Equal(got, want) {
 			t.Fatalf("assigned %v, want %v", got, want)
 		}
 	}

@@ -110,7 +110,8 @@ func TestGroupsAndTransactionalIDsAreLimited(t *testing.T) {
 	l := startLimited(t, dir, 1, 48)
 	expectError(t, "a small topic", l.create("t", 10), nil)
 	err := l.create("large", 1020)
-	if expectError(t, "a large topic", err, kerr.PolicyViolation); !strings.Contains(err.Error(), "limit of 1024") {
+	expectError(t, "a large topic", err, kerr.PolicyViolation)
+	if !strings.Contains(err.Error(), "limit of 1024") {
 		t.Error(err)
 	}
 	groups, ids := fill(t, l.commit, kerr.InvalidCommitOffsetSize), fill(t, l.initProducer, kerr.PolicyViolation)

@@ -95,7 +95,8 @@ func TestAddressesBelongToTheListener(t *testing.T) {
 		got := map[int32]string{}
 		see := func(id int32, host string, port int32) {
 			t.Helper()
-			if got[id] = net.JoinHostPort(host, fmt.Sprint(port)); got[id] != want[id] {
+			got[id] = net.JoinHostPort(host, fmt.Sprint(port))
+			if got[id] != want[id] {
 				t.Fatalf("listener %s: node %d is at %s, want %q", name, id, got[id], want[id])
 			}
 		}
@@ -114,7 +115,8 @@ func TestAddressesBelongToTheListener(t *testing.T) {
 			{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}}
 		for _, n := range askSeed[*kmsg.DescribeQuorumResponse](t, cl, quorum).Nodes {
 			for _, l := range n.Listeners {
-				if see(n.NodeID, l.Host, int32(l.Port)); l.Name != name {
+				see(n.NodeID, l.Host, int32(l.Port))
+				if l.Name != name {
 					t.Errorf("DescribeQuorum names listener %s, want %s", l.Name, name)
 				}
 			}

@@ -75,11 +75,12 @@ func TestRejectedToken(t *testing.T) {
 		if r.ErrorCode != 0 || string(r.SASLAuthBytes) != sasl.BearerRejection {
 			t.Errorf("first response: %+v", r)
 		}
-		if acknowledge && w.authenticate("\x01").ErrorCode != kerr.SaslAuthenticationFailed.Code || w.served() {
+		if (acknowledge && w.authenticate("\x01").ErrorCode != kerr.SaslAuthenticationFailed.Code) || w.served() {
 			t.Errorf("acknowledged %v: no error, or served", acknowledge)
 		}
 	}
-	if s.logs("the token is not a JWT"); s.log.contains("hush") {
+	s.logs("the token is not a JWT")
+	if s.log.contains("hush") {
 		t.Error("the token is in the log")
 	}
 }

@@ -32,7 +32,9 @@ func relaunch(t *testing.T, c *Cluster, id int, with secrets) {
 		t.Fatal(err)
 	}
 	s := &c.nodes[id-1].settings
-	s.ClusterSecret, s.PreviousClusterSecret, s.ClusterSecretOptional = with.secret, with.previous, with.optional
+	s.ClusterSecret = with.secret
+	s.PreviousClusterSecret = with.previous
+	s.ClusterSecretOptional = with.optional
 	if err := c.launch(id - 1); err != nil {
 		t.Fatal(err)
 	}

@@ -313,7 +313,8 @@ func TestHandshakeVersion0(t *testing.T) {
 		w.handshake(0, sasl.ScramSHA256)
 		session, message, err := scram.Auth{User: "ann", Pass: password}.AsSha256Mechanism().Authenticate(t.Context(), "")
 		for done := false; !done && err == nil; {
-			if message, err = w.exchange(message); err == nil {
+			message, err = w.exchange(message)
+			if err == nil {
 				done, message, err = session.Challenge(message)
 			}
 		}
@@ -341,10 +342,12 @@ func TestReauthentication(t *testing.T) {
 	if w.handshake(1, sasl.Plain) != 0 || w.authenticate("\x00b\x00hush-b").ErrorCode != 58 || w.served() {
 		t.Error("the user can change")
 	}
-	if w = mustDial(t, s.saslPlain, login); w.handshake(1, sasl.ScramSHA256) == 0 || w.served() {
+	w = mustDial(t, s.saslPlain, login)
+	if w.handshake(1, sasl.ScramSHA256) == 0 || w.served() {
 		t.Error("the mechanism can change")
 	}
-	if w = mustDial(t, s.saslPlain, login); w.handshake(1, sasl.Plain) != 0 || w.served() {
+	w = mustDial(t, s.saslPlain, login)
+	if w.handshake(1, sasl.Plain) != 0 || w.served() {
 		t.Error("requests are served in the middle of a login")
 	}
 	s.alterUser("a", sasl.SHA256, "hush-a")

@@ -126,7 +126,7 @@ func (s *service) reconcile() {
 }
 
 func sameSettings(a, b *cluster.ClusterLink) bool {
-	return a == b || a != nil && b != nil && a.Revision == b.Revision && a.SourceID == b.SourceID
+	return a == b || (a != nil && b != nil && a.Revision == b.Revision && a.SourceID == b.SourceID)
 }
 
 func (s *service) sortedRunners() []*runner {

@@ -13,7 +13,7 @@ import (
 
 // checklist returns all that stands before a promotion, as far as the latest rounds and passes know.
 func (r *runner) checklist() checklist.List {
-	if r.link == nil || r.link.Passive && len(r.linked.where((*cluster.Mirror).ReadOnly)) == 0 {
+	if r.link == nil || (r.link.Passive && len(r.linked.where((*cluster.Mirror).ReadOnly)) == 0) {
 		return nil
 	}
 	return slices.Concat(r.sourceItems(), r.topicItems(), r.syncs.checklist()).Sorted()
@@ -139,7 +139,7 @@ func (r *runner) admit(ts topics, request *cluster.Promotion, synced checklist.L
 func (r *runner) concerns(ts topics, request *cluster.Promotion) func(topic string) bool {
 	promoting, im := ts.indexes(), r.image()
 	pattern, err := cluster.TopicPattern(request.Topics)
-	if err != nil || request.Topics == "" && !request.All {
+	if err != nil || (request.Topics == "" && !request.All) {
 		pattern = nil
 	}
 	return func(topic string) bool {

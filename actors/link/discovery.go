@@ -101,7 +101,7 @@ func (d *discovery) readConfigs(found []*sourceTopic, all bool, done func(error)
 	r, mapper := d.r, newConfigMapper(d.r.node.Config(), d.r.link)
 	due, watched := d.due(found, all)
 	compare := func(s *sourceTopic, got *kmsg.DescribeConfigsResponseResource) {
-		if t := r.image().Topics[s.Name]; got.ErrorCode != 0 || t != nil && mapper.differs(t, got.Configs) {
+		if t := r.image().Topics[s.Name]; got.ErrorCode != 0 || (t != nil && mapper.differs(t, got.Configs)) {
 			due = append(due, s)
 		}
 	}
@@ -193,7 +193,7 @@ func (d *discovery) skipped() []*sourceTopic {
 func skippedOf(im *cluster.Image, l *cluster.ClusterLink, found []*sourceTopic) []*sourceTopic {
 	return slices.DeleteFunc(slices.Clone(found), func(s *sourceTopic) bool {
 		t := im.Topics[s.Name]
-		return s.err == nil || t != nil && t.Mirror.ReadOnly() && t.Mirror.Link == l.Name
+		return s.err == nil || (t != nil && t.Mirror.ReadOnly() && t.Mirror.Link == l.Name)
 	})
 }
 

@@ -205,7 +205,9 @@ func (d *drain) noteTransactions(got reports) {
 
 // observe notes the source's ends. It fails the attempt if a producer still writes there.
 func (d *drain) observe(ts topics, endOf func(*cluster.Topic, int) (kafka.Offset, error)) error {
-	now, ends, moved := d.r.now(), map[wal.GroupID]kafka.Offset{}, false
+	now := d.r.now()
+	ends := map[wal.GroupID]kafka.Offset{}
+	moved := false
 	for _, t := range ts {
 		for i, p := range t.Partitions {
 			end, err := endOf(t, i)

@@ -109,7 +109,9 @@ func (e *drillEnd) noteRefusals(results []message.TopicResult) {
 
 // checkOriginal is the proof for deleting a drill's topic: the source is still its primary, and has all that was copied.
 func (e *drillEnd) checkOriginal(t *cluster.Topic) error {
-	m, s, role := t.Mirror, e.source[t.Name], e.roles.Topics[t.Name]
+	m := t.Mirror
+	s := e.source[t.Name]
+	role := e.roles.Topics[t.Name]
 	switch {
 	case !m.Discardable:
 		return errors.New("its mirror was stopped or offline when the drill began, and may have records that the source lacks")

@@ -100,7 +100,7 @@ func (rs reports) markPromoted(t *cluster.Topic, m *cluster.Mirror) {
 func (f *finisher) settle(done func()) {
 	r := f.r
 	pending := r.moving.where(hasLink).where(func(m *cluster.Mirror) bool {
-		return m.Promotion != nil && (m.State == cluster.Promoted || m.State == cluster.Promoting && m.Forced && m.Promotion.Fence)
+		return m.Promotion != nil && (m.State == cluster.Promoted || (m.State == cluster.Promoting && m.Forced && m.Promotion.Fence))
 	})
 	if len(pending) == 0 {
 		done()

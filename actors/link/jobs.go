@@ -11,7 +11,7 @@ type job struct {
 
 // every starts a run if the last one ended at least an interval ago.
 func (j *job) every(h *host, interval time.Duration, run func(done func())) {
-	if j.running || j.ran && h.now()-j.ended < interval {
+	if j.running || (j.ran && h.now()-j.ended < interval) {
 		return
 	}
 	j.running = true

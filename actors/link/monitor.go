@@ -231,7 +231,10 @@ func (f findings) ofPromotion(r *runner, t *admincall.LinkTopicInfo, m *cluster.
 }
 
 func writeSeries(w io.Writer, l *admincall.LinkInfo, copied int64) {
-	up, stopped, stranded, states := 1, 0, int64(0), map[cluster.MirrorState]int{}
+	up := 1
+	stopped := 0
+	stranded := int64(0)
+	states := map[cluster.MirrorState]int{}
 	for _, t := range l.Topics {
 		stopped, stranded = stopped+t.Stopped, stranded+t.Stranded
 		states[t.State] += t.PartitionCount

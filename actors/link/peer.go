@@ -40,7 +40,7 @@ func (s *service) peer(req *admincall.LinkPeerRequest, reply func(extension.None
 // reverseLink returns this cluster's link to the caller, or nil.
 func reverseLink(im *cluster.Image, req *admincall.LinkPeerRequest) (found *cluster.ClusterLink) {
 	for _, l := range im.SortedLinks() {
-		if l.SourceID == req.ClusterID && (l.Name == req.Name || l.Passive && found == nil) {
+		if l.SourceID == req.ClusterID && (l.Name == req.Name || (l.Passive && found == nil)) {
 			found = l
 		}
 	}

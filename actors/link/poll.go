@@ -29,7 +29,9 @@ type reports map[wal.GroupID]*message.MirrorReport
 
 // poll asks all brokers about topics. It does not wait for those that lead none of them.
 func poll(h *host, ts topics, index wal.Index, done func(reports)) {
-	im, view, got := h.image(), h.node.View, reports{}
+	im := h.image()
+	view := h.node.View
+	got := reports{}
 	nodes := slices.DeleteFunc(slices.Sorted(maps.Keys(im.Nodes)), func(id kafka.NodeID) bool {
 		return im.IsController(id) || !view.Online(id)
 	})
@@ -124,7 +126,9 @@ func (rs reports) cutover(t *cluster.Topic) *cluster.Cutover {
 	for _, p := range t.Partitions {
 		at := cluster.PartitionCutover{End: kafka.NoOffset, SourceEnd: kafka.NoOffset, Contact: kafka.NoTimestamp}
 		if r := rs[p.Group]; r != nil {
-			at.End, at.SourceEnd, at.Contact = r.Position.End, r.SourceEnd, max(r.Contact, r.Position.Synced)
+			at.End = r.Position.End
+			at.SourceEnd = r.SourceEnd
+			at.Contact = max(r.Contact, r.Position.Synced)
 		}
 		c.Partitions = append(c.Partitions, at)
 	}
@@ -146,13 +150,15 @@ type progress struct {
 }
 
 func (p *progress) observe(now time.Duration, ts topics, got reports) {
-	first, known, lag := p.reports == nil, reports{}, admincall.LinkLag{}
+	first := p.reports == nil
+	known := reports{}
+	lag := admincall.LinkLag{}
 	for _, t := range ts {
 		for _, part := range t.Partitions {
 			r, old := got[part.Group], p.known[part.Group]
 			lag = addLag(lag, lagOf(r))
 			switch {
-			case r == nil || old != nil && r.Contact < 0:
+			case r == nil || (old != nil && r.Contact < 0):
 				r = old
 			case old != nil && old.Epoch == r.Epoch:
 				p.bytes += max(0, r.Bytes-old.Bytes)

@@ -168,7 +168,7 @@ func checkPromotion(req *admincall.LinkPromoteRequest, l *cluster.ClusterLink, t
 			return fmt.Errorf("topic %s has no link; create one, or use --force to promote it as it is", t.Name)
 		case m.Copying() && l.Paused:
 			return errPaused
-		case m.State == cluster.Draining && (req.FenceSource && !m.Promotion.Fence || req.Switchover && !m.Promotion.Switchover):
+		case m.State == cluster.Draining && ((req.FenceSource && !m.Promotion.Fence) || (req.Switchover && !m.Promotion.Switchover)):
 			return fmt.Errorf("topic %s is being promoted with other options; wait, or use --cancel", t.Name)
 		}
 	}

@@ -108,7 +108,9 @@ func (p *promotion) work(interval time.Duration, advance step) {
 // prepare does all that is possible while writes still flow, and then begins the drain.
 func (p *promotion) prepare(done func(error)) {
 	r, request, attempt := p.r, *p.request(), p.topics[0].Mirror.Attempt
-	ts, plan, got := p.topics, fencePlan{}, reports{}
+	ts := p.topics
+	plan := fencePlan{}
+	got := reports{}
 	caughtUp := func(next func(error)) {
 		poll(r.host, ts, 0, func(polled reports) {
 			got = polled
@@ -146,7 +148,10 @@ func (p *promotion) prepare(done func(error)) {
 			drainAttempt := r.attempts.next(r.host)
 			c := ts.edit(func(t *cluster.Topic, m *cluster.Mirror) {
 				m.Promotion = new(request)
-				m.Promotion.Resume, m.State, m.Attempt, m.Failure = m.State, cluster.Draining, drainAttempt, ""
+				m.Promotion.Resume = m.State
+				m.State = cluster.Draining
+				m.Attempt = drainAttempt
+				m.Failure = ""
 				m.DeniesWrites, m.AllowsReads = plan[t.Name].deny, plan[t.Name].allow
 			})
 			storeOnce(c, request.Topics, request.Accepted)

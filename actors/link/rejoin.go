@@ -33,7 +33,7 @@ func follows(role admincall.LinkRole, t *cluster.Topic) bool {
 func writableTwins(im *cluster.Image, found []*sourceTopic) []*sourceTopic {
 	return slices.DeleteFunc(slices.Clone(found), func(s *sourceTopic) bool {
 		t := im.Topics[s.Name]
-		return t == nil || t.ID != s.ID || t.Mirror.ReadOnly() || s.err != nil || s.relation != shared && s.relation != promoted
+		return t == nil || t.ID != s.ID || t.Mirror.ReadOnly() || s.err != nil || (s.relation != shared && s.relation != promoted)
 	})
 }
 

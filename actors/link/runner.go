@@ -61,7 +61,7 @@ func (r *runner) update(l *cluster.ClusterLink, all topics) {
 	r.link, r.all, r.linked = l, all, all.where(hasLink)
 	r.partitions = all.partitions()
 	r.moving = all.where(func(m *cluster.Mirror) bool {
-		return m.Promotion != nil || m.State == cluster.Promoting || m.State == cluster.Fenced && m.Link != ""
+		return m.Promotion != nil || m.State == cluster.Promoting || (m.State == cluster.Fenced && m.Link != "")
 	})
 	current := map[int64]*promotion{}
 	for _, group := range r.moving.copying().byAttempt() {

@@ -82,7 +82,10 @@ func describe(r *runner, ts topics, partitions bool) admincall.LinkInfo {
 	if l == nil {
 		return info
 	}
-	info.Servers, info.SourceID, info.Chronik, info.Pattern = l.Source.Servers, l.SourceID, l.Chronik, l.Topics
+	info.Servers = l.Source.Servers
+	info.SourceID = l.SourceID
+	info.Chronik = l.Chronik
+	info.Pattern = l.Topics
 	info.AcceptGaps, info.Exclude = l.AcceptGaps, l.Exclude
 	info.RateLimit, info.Forward, info.Problem = l.BytesPerSecond, l.Forward, textOf(r.discovery.err)
 	if l.Registry != nil {
@@ -158,7 +161,10 @@ func describePartition(r *runner, t *cluster.Topic, index int) admincall.LinkPar
 		End: kafka.NoOffset, SourceEnd: kafka.NoOffset, Contact: kafka.NoTimestamp}
 	if m.Cutover != nil && index < len(m.Cutover.Partitions) {
 		at := m.Cutover.Partitions[index]
-		info.End, info.SourceEnd, info.Contact, info.Aborted = at.End, at.SourceEnd, at.Contact, at.Aborted
+		info.End = at.End
+		info.SourceEnd = at.SourceEnd
+		info.Contact = at.Contact
+		info.Aborted = at.Aborted
 		return info
 	}
 	report := r.progress.reports[group]
@@ -175,8 +181,10 @@ func describePartition(r *runner, t *cluster.Topic, index int) admincall.LinkPar
 	switch {
 	case report == nil:
 		info.Problem = noLeader
-	case report.Stopped || m.Link != "" && !r.link.Paused:
-		info.Lag, info.Problem, info.Stopped = lagOf(report), report.Problem, report.Stopped
+	case report.Stopped || (m.Link != "" && !r.link.Paused):
+		info.Lag = lagOf(report)
+		info.Problem = report.Problem
+		info.Stopped = report.Stopped
 	}
 	return info
 }

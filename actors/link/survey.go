@@ -162,7 +162,7 @@ func relate(local *cluster.Topic, l *cluster.ClusterLink, name string, id kafka.
 	}
 	linked := m.Link == l.Name
 	followed := linked && (m.ReadOnly() || m.SourceID == id || m.SourceID == kafka.TopicID{}) // whatever the patterns say now
-	ours := linked || m.Link == "" && m.Cluster == l.SourceID                                 // a new link adopts these
+	ours := linked || (m.Link == "" && m.Cluster == l.SourceID)                               // a new link adopts these
 	switch {
 	case !followed && !l.Selects(name), local == nil && l.Excludes(name, id):
 		return unselected
@@ -242,7 +242,7 @@ func changes(im *cluster.Image, found []*sourceTopic) (out []message.SourceTopic
 			next.Term = 0 // raising it costs an election
 		}
 		if next.Term != 0 || int(next.Partitions) > len(t.Partitions) ||
-			next.Configs != nil && !maps.Equal(t.Configs, cluster.FollowConfigs(t.Configs, next.Configs)) {
+			(next.Configs != nil && !maps.Equal(t.Configs, cluster.FollowConfigs(t.Configs, next.Configs))) {
 			out = append(out, next)
 		}
 	}

@@ -195,7 +195,7 @@ func (h *host) serveSync(body json.RawMessage, reply func(json.RawMessage, error
 // copySchemas answers when the source's schemas are here, as far as the link copies them. Tables wait for that.
 func (s *service) copySchemas(name *string, reply func(message.CopiedSchemas, error)) {
 	switch r := s.runners[*name]; {
-	case r == nil || r.link == nil || !r.link.Chronik && r.link.Registry == nil:
+	case r == nil || r.link == nil || (!r.link.Chronik && r.link.Registry == nil):
 		reply(message.CopiedSchemas{}, nil)
 	case r.link.Paused:
 		reply(message.CopiedSchemas{}, errPaused)

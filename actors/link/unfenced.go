@@ -18,7 +18,7 @@ func (s *service) checkFenced(req *admincall.LinkPromoteRequest, r *runner, ts t
 		awaited := m.Promotion != nil && m.Promotion.Switchover
 		return m.State == cluster.Promoted && m.Cutover != nil && !awaited && !m.DeniesWrites
 	})
-	promises := req.Switchover || req.FenceSource && len(ts.copying()) == 0
+	promises := req.Switchover || (req.FenceSource && len(ts.copying()) == 0)
 	if !promises || len(earlier) == 0 {
 		done(nil)
 		return

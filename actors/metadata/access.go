@@ -64,11 +64,13 @@ func applyAccess(d *cluster.Image, r *accessRecord) {
 		maps.Copy(observed, a.Observed)
 		maps.Copy(observed, r.Observe)
 		maps.DeleteFunc(observed, func(_ string, until int64) bool { return until == 0 })
-		if a.Observed = observed; len(observed) == 0 {
+		a.Observed = observed
+		if len(observed) == 0 {
 			a.Observed = nil
 		}
 	}
-	if d.Access = &a; a.ACLs == nil && a.Observed == nil && a.Quotas == nil && a.Tokens == nil && a.Members == nil {
+	d.Access = &a
+	if a.ACLs == nil && a.Observed == nil && a.Quotas == nil && a.Tokens == nil && a.Members == nil {
 		d.Access = nil
 	}
 }
@@ -152,7 +154,8 @@ func deleteACLs(have *acl.Set, filters []acl.Filter, r *accessRecord) ([]message
 	for i := range filters {
 		selected, examined := have.Select(&filters[i])
 		results[i].Deleted, r.Remove = selected, append(r.Remove, selected...)
-		if work += examined; work > maxExamined {
+		work += examined
+		if work > maxExamined {
 			return nil, fmt.Errorf("%d filters are too many for %d ACLs; send fewer", len(filters), len(have.All()))
 		}
 		if len(r.Remove) > maxACLChange {

@@ -76,7 +76,7 @@ func (d *decider) autopilotStep(body json.RawMessage) (decision, error) {
 func (d *decider) setDead(ids []kafka.NodeID, dead bool) (changed []kafka.NodeID) {
 	for _, id := range ids {
 		n := d.im.Nodes[id]
-		if n == nil || n.Dead == dead || dead && (d.online(id) || n.Maintenance) {
+		if n == nil || n.Dead == dead || (dead && (d.online(id) || n.Maintenance)) {
 			continue
 		}
 		row := *n
@@ -114,7 +114,7 @@ func (d *decider) autopilotMove(m *message.AutopilotMove) (*cluster.Partition, s
 	}
 	for _, id := range m.To {
 		n := d.im.Nodes[kafka.NodeID(id)]
-		if n == nil || !slices.Contains(have.All(), n.ID) && (!n.TakesReplicas() || !d.online(n.ID)) {
+		if n == nil || (!slices.Contains(have.All(), n.ID) && (!n.TakesReplicas() || !d.online(n.ID))) {
 			return nil, fmt.Sprintf("node %d is down or takes no replicas", id)
 		}
 	}
@@ -171,7 +171,7 @@ func (d *decider) pin(body json.RawMessage) (decision, error) {
 
 // pinned returns the record of a partition that an operator has reassigned. next is nil if its nodes stay the same.
 func (d *decider) pinned(have, next *cluster.Partition) *cluster.Partition {
-	if !d.im.AtLeast(cluster.Level4) || next == nil && have.Pinned {
+	if !d.im.AtLeast(cluster.Level4) || (next == nil && have.Pinned) {
 		return next
 	}
 	if next == nil {

@@ -169,7 +169,9 @@ func TestQuorumSurvivesAnyRack(t *testing.T) {
 		{"aaabb", 0, "aaabb"}, {"abcd", 0, "abcd"}} {
 		im := newLeader(t, len(c.founders), strings.Split(c.founders, "")...).image
 		im.Formation.Voters = len(c.founders)
-		view, cfg, got := cluster.NewView(1, nil), config.Autopilot{Voters: c.setting}, ""
+		view := cluster.NewView(1, nil)
+		cfg := config.Autopilot{Voters: c.setting}
+		got := ""
 		ids, _ := PlanVoters(im, view, cfg)
 		im.MetaVoters = nil
 		for _, id := range ids {

@@ -122,7 +122,9 @@ func (c *capacity) replicasOn(id kafka.NodeID) *tally {
 func (c *capacity) admitReplicas(im *cluster.Image, creator string, added map[kafka.NodeID]int, internal bool) error {
 	c.countPartitions(im)
 	for _, n := range sortedNodes(im) {
-		b, have, more := c.budgetOf(n), c.replicasOn(n.ID), int64(added[n.ID])
+		b := c.budgetOf(n)
+		have := c.replicasOn(n.ID)
+		more := int64(added[n.ID])
 		if !internal && more > 0 && !have.fits(creator, more, int64(b.MaxReplicas())) {
 			return fmt.Errorf("node %d would hold %d partition replicas, above its limit of %d for %s of memory; "+
 				"delete unused topics, add nodes, or %s",

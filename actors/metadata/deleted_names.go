@@ -17,7 +17,8 @@ func rememberDeleted(d *cluster.Image, name string) {
 	if d.DeletedNames == nil {
 		d.DeletedNames = map[string]wal.Index{}
 	}
-	if d.DeletedNames[name] = d.Index; len(d.DeletedNames) < 2*keptDeletedNames {
+	d.DeletedNames[name] = d.Index
+	if len(d.DeletedNames) < 2*keptDeletedNames {
 		return
 	}
 	names := slices.SortedFunc(maps.Keys(d.DeletedNames), func(a, b string) int {

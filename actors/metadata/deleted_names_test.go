@@ -24,7 +24,7 @@ func TestDeletedNamesAreBoundedAndStored(t *testing.T) {
 			t.Fatal(err)
 		}
 		names := s.image().DeletedNames
-		if _, oldest := names["0"]; len(names) != want || oldest || want > 0 && names[strconv.Itoa(deleted-1)] == 0 {
+		if _, oldest := names["0"]; len(names) != want || oldest || (want > 0 && names[strconv.Itoa(deleted-1)] == 0) {
 			t.Errorf("level %d: %d names are stored, want the newest %d", level, len(names), want)
 		}
 	}

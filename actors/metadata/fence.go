@@ -36,7 +36,9 @@ func (d *decider) changeFence(body json.RawMessage) (decision, error) {
 	switch {
 	case c.Op == message.FenceTakeOver:
 		overtake()
-		f.TakenAt, f.Copy, f.Detached = f.Floor, "", false
+		f.TakenAt = f.Floor
+		f.Copy = ""
+		f.Detached = false
 	case f.Detached, c.Op == message.FenceReclaim && c.Seen < f.Floor:
 		return decision{body: f}, nil
 	case c.Op == message.FenceReclaim:

@@ -75,7 +75,7 @@ func (d *decider) alterLink(body json.RawMessage) (decision, error) {
 	}
 	updates := c.Update != nil || c.Forward != nil || c.Passive != nil || len(c.Claim)+len(c.Release)+len(c.Forget) > 0
 	l := d.im.Links[c.Name]
-	if l == nil && (updates || c.Delete || len(c.Follow)+len(c.Discard) > 0) || l != nil && c.SourceID != "" && c.SourceID != l.SourceID {
+	if (l == nil && (updates || c.Delete || len(c.Follow)+len(c.Discard) > 0)) || (l != nil && c.SourceID != "" && c.SourceID != l.SourceID) {
 		return refuse(kerror.ResourceNotFound, fmt.Sprintf("link %q does not exist", c.Name)), nil
 	}
 	if c.Update != nil && d.promotes(c.Name) { // a fence must be released the way it was set
@@ -312,7 +312,10 @@ func (d *decider) deleteLink(name string) {
 		if m.Link != name {
 			continue
 		}
-		m.Link, m.FormerLink, m.Promotion, m.Stranded = "", name, nil, 0
+		m.Link = ""
+		m.FormerLink = name
+		m.Promotion = nil
+		m.Stranded = 0
 		if m.Copying() {
 			m.State = cluster.Mirroring
 		}

@@ -55,9 +55,9 @@ func (d *decider) changeMirror(c *message.MirrorChange) decision {
 	// Only a partition's leader names a later generation: one that its log has, and the metadata have lost.
 	reinstates := m.Generation > old.Generation
 	switch {
-	case t == nil || t.StoredAs() != c.StoredAs || old.Revision != m.Revision || m.Link != "" && d.im.Links[m.Link] == nil:
+	case t == nil || t.StoredAs() != c.StoredAs || old.Revision != m.Revision || (m.Link != "" && d.im.Links[m.Link] == nil):
 		return refuse(kerror.InvalidUpdateVersion, fmt.Sprintf("topic %s has just changed; try again", c.Topic))
-	case t.Internal || m.State == "" || !reinstates && m.State != old.State && !slices.Contains(mirrorSteps[old.State], m.State):
+	case t.Internal || m.State == "" || (!reinstates && m.State != old.State && !slices.Contains(mirrorSteps[old.State], m.State)):
 		return refuse(kerror.InvalidRequest, fmt.Sprintf("topic %s cannot go from %q to %q", t.Name, old.State, m.State))
 	case m.Term > maxRevivalTerm:
 		return refuse(kerror.InvalidRequest, fmt.Sprintf("the leader epochs of %s are too close to their limit", t.Name))
@@ -101,7 +101,7 @@ func (d *decider) follow(l *cluster.ClusterLink, s *message.SourceTopic, rejoins
 	}
 	m, grows := *t.Mirror, int(s.Partitions) > len(t.Partitions)
 	m.Term = max(m.Term, s.Term)
-	m.Overcompacted = m.Overcompacted || s.Configs != nil && compacts(t.Configs) && !compacts(s.Configs)
+	m.Overcompacted = m.Overcompacted || (s.Configs != nil && compacts(t.Configs) && !compacts(s.Configs))
 	if m != *t.Mirror || grows { // the new revision keeps a drain that has not seen the new partitions from ending
 		d.putMirror(t, m)
 	}

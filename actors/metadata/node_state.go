@@ -69,7 +69,7 @@ func (d *decider) checkRemaining(force bool) decision {
 		if !n.Removing && !n.ControllerOnly {
 			left++
 		}
-		votes = votes || !n.Removing && n.Vote != cluster.VoteNever
+		votes = votes || (!n.Removing && n.Vote != cluster.VoteNever)
 	}
 	if left == 0 || !votes {
 		return refuse(kerror.InvalidRequest, "no node would remain to hold replicas or to vote; add a node first")
@@ -85,7 +85,9 @@ func (d *decider) checkRemaining(force bool) decision {
 
 // keepOperatorState copies what a node does not decide about itself into its new registration.
 func keepOperatorState(row, have *cluster.Node) {
-	row.Vote, row.Maintenance, row.Removing = have.Vote, have.Maintenance, have.Removing
+	row.Vote = have.Vote
+	row.Maintenance = have.Maintenance
+	row.Removing = have.Removing
 	row.Removal, row.Dead = have.Removal, have.Dead
 	keepInherited(row, have)
 }

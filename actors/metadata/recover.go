@@ -63,7 +63,10 @@ func Recover(self wal.ReplicaID, snapshot []byte, log *wal.GroupState,
 	}
 	row := *node
 	row.Vote, row.Supports = cluster.VoteAsNeeded, cluster.OwnSupport()
-	row.Maintenance, row.Removing, row.Removal, row.Dead = false, false, cluster.Removal{}, false
+	row.Maintenance = false
+	row.Removing = false
+	row.Removal = cluster.Removal{}
+	row.Dead = false
 	apply(im, &record{Node: &row})
 	if !im.AtLeast(cluster.Level2) {
 		apply(im, &record{Feature: &featureRecord{Name: cluster.ChronikVersion, Level: int16(cluster.Level2)}})

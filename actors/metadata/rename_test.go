@@ -30,7 +30,7 @@ func TestSetAsideKeepsDataAndACLs(t *testing.T) {
 		mirror := &cluster.Topic{Name: name, ID: old.ID, StorageID: kafka.TopicID{51},
 			Partitions: []*cluster.Partition{{Group: d.im.NextGroup}}}
 		putTopic(d.im, mirror)
-		if cluster.CheckTopicName(aside.Name) != "" || name == "orders" && aside.Name != "orders.diverged-2" {
+		if cluster.CheckTopicName(aside.Name) != "" || (name == "orders" && aside.Name != "orders.diverged-2") {
 			t.Errorf("renamed to %q", aside.Name)
 		}
 		deny.Name = aside.Name

@@ -27,7 +27,8 @@ func (d *decider) revive(c *message.Revive) decision {
 	changed := map[kafka.TopicID][]*cluster.Partition{}
 	for i := range c.Partitions {
 		p, result := d.revived(&c.Partitions[i])
-		if res.Partitions = append(res.Partitions, result); p == nil {
+		res.Partitions = append(res.Partitions, result)
+		if p == nil {
 			continue
 		}
 		id := d.im.ByGroup[p.Group].Topic.ID
@@ -88,7 +89,9 @@ func survivedBy(have *cluster.Partition, node kafka.NodeID, survivor wal.Replica
 	p := *have
 	p.Birth, p.Generation = have.BirthVoters(), generation
 	p.Replicas, p.Voters = []kafka.NodeID{node}, []wal.ReplicaID{survivor}
-	p.Target, p.TargetVoters, p.Former = nil, nil, nil
+	p.Target = nil
+	p.TargetVoters = nil
+	p.Former = nil
 	p.MoveReason = ""
 	p.Revival = &cluster.Revival{Survivor: survivor, Generation: generation, Term: known + skip, Era: era}
 	return &p, nil

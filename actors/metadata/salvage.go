@@ -180,12 +180,14 @@ func (s *Salvaged) Adopt(births []wal.Birth, node *cluster.Node, findID func(wal
 		if _, known := im.ByGroup[b.Group]; known || cut <= 0 || b.Group < s.certain || s.deleted[b.Topic] || s.dropped[b.Group] {
 			continue
 		}
-		name, count, guessed := b.Name[:cut], int(b.Partition)+1, b.Topic == [16]byte{}
+		name := b.Name[:cut]
+		count := int(b.Partition) + 1
+		guessed := b.Topic == [16]byte{}
 		t := im.Topics[name]
 		if t != nil && t.Partitions[0].Group > b.Group && t.Partitions[0].Group < filler {
 			continue // a later topic has its name
 		}
-		if p := t.Partition(b.Partition); t == nil || p != nil && p.Group < filler || !guessed && t.StoredAs() != b.Topic {
+		if p := t.Partition(b.Partition); t == nil || (p != nil && p.Group < filler) || (!guessed && t.StoredAs() != b.Topic) {
 			r := &topicRecord{Name: name, ID: b.Topic, Configs: map[string]string{"retention.ms": "-1", "retention.bytes": "-1"},
 				Internal: slices.Contains([]string{"__consumer_offsets", "__transaction_state", "__share_group_state",
 					cluster.SchemasTopic}, name)}

@@ -27,7 +27,8 @@ func applyTables(d *cluster.Image, r *tablesRecord) {
 	for _, id := range r.Removed {
 		delete(tables, id)
 	}
-	if d.Tables = tables; len(tables) == 0 {
+	d.Tables = tables
+	if len(tables) == 0 {
 		d.Tables = nil
 	}
 }

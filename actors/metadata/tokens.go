@@ -25,7 +25,8 @@ func (c tokenChanges) applyTo(have map[string]*cluster.Token) map[string]*cluste
 	all := map[string]*cluster.Token{}
 	maps.Copy(all, have)
 	maps.Copy(all, c)
-	if maps.DeleteFunc(all, func(_ string, t *cluster.Token) bool { return t == nil }); len(all) == 0 {
+	maps.DeleteFunc(all, func(_ string, t *cluster.Token) bool { return t == nil })
+	if len(all) == 0 {
 		return nil
 	}
 	return all
@@ -53,14 +54,17 @@ func (d *decider) decideToken(body json.RawMessage) (decision, error) {
 	if err := json.Unmarshal(body, &c); err != nil {
 		return decision{}, err
 	}
-	changes, kept, requested := tokenChanges{}, 0, 0
+	changes := tokenChanges{}
+	kept := 0
+	requested := 0
 	var found *cluster.Token
 	for id, t := range d.im.Rules().Tokens {
 		if t.Expiry < c.ForgetBefore {
 			changes[id] = nil
 			continue
 		}
-		if kept++; c.Create != nil && t.Requester == c.Create.Requester {
+		kept++
+		if c.Create != nil && t.Requester == c.Create.Requester {
 			requested++
 		}
 		if bytes.Equal(t.Digest, c.Digest) {

@@ -86,7 +86,9 @@ func TestMembersAreBounded(t *testing.T) {
 		for i := range c.fits {
 			first.apply(c.member(i))
 		}
-		e, extra, removal := newMemberEdit(first.changed), c.member(c.fits), c.member(0)
+		e := newMemberEdit(first.changed)
+		extra := c.member(c.fits)
+		removal := c.member(0)
 		removal.Remove = true
 		refused, removed := e.apply(extra), e.apply(removal)
 		if added := e.apply(extra); refused.Code != kerror.PolicyViolation || removed.Code != kerror.None || added.Code != kerror.None {
@@ -133,7 +135,8 @@ func TestTokenGroupsOutlastTheirNodes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if im, err = Import(restored); err != nil || !im.TokenGroups {
+	im, err = Import(restored)
+	if err != nil || !im.TokenGroups {
 		t.Fatalf("restored %+v, %v", im, err)
 	}
 }

@@ -26,7 +26,8 @@ func applyUsers(d *cluster.Image, r usersRecord) {
 	all := map[string][]cluster.Credential{}
 	maps.Copy(all, d.Users.All())
 	for name, credentials := range r {
-		if all[name] = credentials; len(credentials) == 0 {
+		all[name] = credentials
+		if len(credentials) == 0 {
 			delete(all, name)
 		}
 	}

@@ -31,7 +31,8 @@ func TestStoredUsers(t *testing.T) {
 	d.im.Levels[cluster.ChronikVersion] = int16(cluster.Level2)
 	var seen []uint64
 	for _, deleted := range []bool{false, false, true, false} {
-		if _ = change("ann", deleted); !deleted {
+		_ = change("ann", deleted)
+		if !deleted {
 			seen = append(seen, d.im.Users.Find("ann", sasl.SHA256).ID)
 		}
 	}

@@ -24,7 +24,9 @@ func PlanVoters(im *cluster.Image, view *cluster.View, cfg config.Autopilot) (id
 func planVoters(im *cluster.Image, view *cluster.View, cfg config.Autopilot, useMaintenance bool,
 ) (ids []int32, reason string) {
 	var nodes []placement.Voter
-	formed, present, living := im.Formation.Voters, 0, 0
+	formed := im.Formation.Voters
+	present := 0
+	living := 0
 	candidates, chosen := map[string]int{}, false // by rack
 	for _, n := range sortedNodes(im) {
 		v := placement.Voter{Node: placement.NodeOf(n), Votes: slices.Contains(im.MetaVoters, n.Replica),
@@ -34,7 +36,7 @@ func planVoters(im *cluster.Image, view *cluster.View, cfg config.Autopilot, use
 		case !online && n.Dead:
 			v.State = placement.Dead
 		case online && n.Maintenance && useMaintenance:
-		case !online || !v.Votes && (n.Maintenance || !view.Fit(n.ID)):
+		case !online || (!v.Votes && (n.Maintenance || !view.Fit(n.ID))):
 			v.State = placement.Down
 		}
 		nodes = append(nodes, v)

@@ -297,7 +297,8 @@ func (p *framePool) discharge(s *socket, bytes int64) {
 func (p *framePool) charge(s *socket) {
 	s.held[p.index] += s.wanted
 	p.count(s.user, s.wanted)
-	if p.used += s.wanted; s.incomplete {
+	p.used += s.wanted
+	if s.incomplete {
 		p.reading[s] = struct{}{}
 		s.mark, s.idleTicks = s.received.Load(), 0
 	}

@@ -88,7 +88,9 @@ const mib = 1 << 20
 func TestFramesWaitForMemory(t *testing.T) {
 	t.Parallel()
 	m := manualMemory(8 * mib)
-	first, second, gone := newMeteredPeer(t, m), newMeteredPeer(t, m), newMeteredPeer(t, m)
+	first := newMeteredPeer(t, m)
+	second := newMeteredPeer(t, m)
+	gone := newMeteredPeer(t, m)
 	first.write(16*mib, 16*mib, 0) // larger than the pool
 	held := receive(t, first.frames)
 	gone.write(4*mib, 4*mib, 0)
@@ -111,7 +113,9 @@ func TestFramesWaitForMemory(t *testing.T) {
 func TestStalledFramesYield(t *testing.T) {
 	t.Parallel()
 	m := manualMemory(8 * mib)
-	stalled, alsoStalled, good := newMeteredPeer(t, m), newMeteredPeer(t, m), newMeteredPeer(t, m)
+	stalled := newMeteredPeer(t, m)
+	alsoStalled := newMeteredPeer(t, m)
+	good := newMeteredPeer(t, m)
 	receive(t, stalled.write(mib, mib/2, 0))
 	ticks := func(n int) {
 		for range n {

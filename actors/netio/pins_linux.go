@@ -71,7 +71,10 @@ func (p *pins) open(limit *pinLimit, conn net.Conn, raw syscall.RawConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.until == nil {
-		p.limit, p.conn, p.raw, p.until = limit, conn, raw, map[folio]int64{}
+		p.limit = limit
+		p.conn = conn
+		p.raw = raw
+		p.until = map[folio]int64{}
 	}
 }
 

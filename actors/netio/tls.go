@@ -69,7 +69,8 @@ func (s *socket) handshake() (err error) {
 			return err // not a failed handshake: load balancers probe ports like this
 		}
 		t.below.unread = first
-		if t.plain = t.options.Optional && first[0] != tlsHandshakeRecord; t.plain {
+		t.plain = t.options.Optional && first[0] != tlsHandshakeRecord
+		if t.plain {
 			if t.options.Plaintext != nil {
 				t.options.Plaintext()
 			}
@@ -136,7 +137,8 @@ func (t *tlsConn) writeRecords(parts [][]byte, record []byte) error {
 			whole := p[:len(p)-len(p)%recordSize]
 			if len(record) > 0 || len(whole) == 0 {
 				n := min(len(p), recordSize-len(record))
-				if record, p = append(record, p[:n]...), p[n:]; len(record) < recordSize {
+				record, p = append(record, p[:n]...), p[n:]
+				if len(record) < recordSize {
 					continue
 				}
 				whole, record = record, record[:0]
@@ -204,7 +206,8 @@ func (t *transport) Write(b []byte) (int, error) {
 	if t.batch == nil {
 		return len(b), t.writeAll(b)
 	}
-	if *t.batch = append(*t.batch, b...); len(*t.batch) < flushAt {
+	*t.batch = append(*t.batch, b...)
+	if len(*t.batch) < flushAt {
 		return len(b), nil
 	}
 	err := t.writeAll(*t.batch)

@@ -127,7 +127,8 @@ func TestRestrict(t *testing.T) {
 		collect(far)
 		far.Send([][]byte{make([]byte, 10)}, nil)
 		far.Send([][]byte{make([]byte, 11)}, far.Close)
-		if <-in.frames; near.Received() != 14 {
+		<-in.frames
+		if near.Received() != 14 {
 			t.Errorf("%d bytes were read before the first frame was released, want 14", near.Received())
 		}
 		want := ErrFrameTooLarge

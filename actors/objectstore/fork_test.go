@@ -99,7 +99,7 @@ func TestReadAheadEqualsStore(t *testing.T) {
 				} else {
 					p, err = r.View(ctx, s, "", "k", at, read[1])
 				}
-				if errors.Is(err, ErrRange) != (at+read[1] > size) || err == nil && !bytes.HasPrefix(s.data[at:], p) {
+				if errors.Is(err, ErrRange) != (at+read[1] > size) || (err == nil && !bytes.HasPrefix(s.data[at:], p)) {
 					t.Errorf("seed %d, range %v: wrong result; the error is %v", seed, read, err)
 				}
 			}

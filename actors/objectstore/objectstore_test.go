@@ -116,10 +116,13 @@ func (s interleaved) Put(ctx context.Context, key string, size int64, body io.Re
 func TestOneOfTwoClaimsWins(t *testing.T) {
 	a, b := objectstore.Marker{Cluster: "a", ID: "1"}, objectstore.Marker{Cluster: "b", ID: "1"}
 	for at := range 5 { // the requests of a claim
-		ctx, memory, requests := t.Context(), &objectstore.Memory{}, 0
+		ctx := t.Context()
+		memory := &objectstore.Memory{}
+		requests := 0
 		var errB error
 		errA := a.Claim(ctx, interleaved{memory, func() {
-			if requests++; requests == at+1 {
+			requests++
+			if requests == at+1 {
 				errB = b.Claim(ctx, memory)
 			}
 		}})

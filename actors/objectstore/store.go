@@ -105,7 +105,7 @@ func CheckKey(key string) error {
 }
 
 func notInKey(r rune) bool {
-	alphanumeric := 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9'
+	alphanumeric := ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z') || ('0' <= r && r <= '9')
 	return !alphanumeric && !strings.ContainsRune("._-=+@", r)
 }
 
@@ -149,7 +149,8 @@ type exactReader struct {
 
 func (r *exactReader) Read(p []byte) (int, error) {
 	n, err := r.body.Read(p)
-	if r.read += int64(n); r.read > r.size || err == io.EOF && r.read < r.size {
+	r.read += int64(n)
+	if r.read > r.size || (err == io.EOF && r.read < r.size) {
 		return 0, fmt.Errorf("%w: the body does not have the announced %d bytes", ErrInvalid, r.size)
 	}
 	return n, err
@@ -167,7 +168,8 @@ func Walk(ctx context.Context, s Store, prefix string, visit func(Object) error)
 				return err
 			}
 		}
-		if after = page.Next; after == "" {
+		after = page.Next
+		if after == "" {
 			return nil
 		}
 	}

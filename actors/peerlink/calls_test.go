@@ -484,7 +484,8 @@ func TestLinkBoundsWhatItServes(t *testing.T) {
 	if err := l.received(p.Stage, kindDescribe, []byte(`{"Token":1,"Group":5,"Log":true}`)); err != nil {
 		t.Fatal(err)
 	}
-	if p.Hand(l, stage.Sent[Request](p.Stage)); l.box.Len() > maxCalls {
+	p.Hand(l, stage.Sent[Request](p.Stage))
+	if l.box.Len() > maxCalls {
 		t.Error("requests that no replica answers pile up")
 	}
 	p.Mail = nil

@@ -164,7 +164,9 @@ func (c *Call[Req, Resp]) accept(ctx actor.Context, x *Exchange, from wal.Replic
 	if !ok {
 		return false
 	}
-	link, session, token := ctx.Self(), x.session, f.token
+	link := ctx.Self()
+	session := x.session
+	token := f.token
 	answer := func(ctx actor.Context, resp Resp, err *extension.Error) {
 		frame := c.format.answer(token, req, resp, err)
 		if len(frame) > maxFrame {

@@ -75,7 +75,7 @@ func (l *Link) checkAlive(ctx actor.Context, now time.Duration) {
 // has sent a status knows the feature level, even if this node's metadata is behind.
 func (l *Link) meshed() bool {
 	return l.state == up && l.theirs.Replica != 0 && l.mine.Replica != 0 && (l.probe.theirs != nil ||
-		l.o.Node.View.Image().AtLeast(cluster.Level4) && l.theirs.Row.Supports.MaxLevel() >= cluster.Level4)
+		(l.o.Node.View.Image().AtLeast(cluster.Level4) && l.theirs.Row.Supports.MaxLevel() >= cluster.Level4))
 }
 
 func (l *Link) now() time.Duration { return l.o.Node.Env.Clock.Monotonic() }

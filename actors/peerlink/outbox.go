@@ -82,7 +82,7 @@ func (o *outbox) take(window int64) [][]byte {
 		return nil
 	}
 	queue := &o.ordinary
-	if len(o.ordinary) == 0 || len(o.bulk) > 0 && o.sinceBulk >= maxBatch {
+	if len(o.ordinary) == 0 || (len(o.bulk) > 0 && o.sinceBulk >= maxBatch) {
 		queue, o.sinceBulk = &o.bulk, 0
 		o.bulkBytes -= sizeOf(o.bulk[0])
 	} else {
@@ -133,7 +133,7 @@ func (l *Link) newEncoder() *raftEncoder {
 func (l *Link) full(unfinished int) bool {
 	o := l.outbox
 	return o.unsent()+int64(unfinished) > maxQueued ||
-		len(o.ordinary) > 0 && o.waiting >= socketWindow && l.o.Mesh.waiting.Load() >= maxWaiting
+		(len(o.ordinary) > 0 && o.waiting >= socketWindow && l.o.Mesh.waiting.Load() >= maxWaiting)
 }
 
 func (l *Link) drain() { l.drainTo(l.window()) }

@@ -54,7 +54,7 @@ func (l *Link) peer() *Hello {
 // tickRelay opens a session if one is needed. The node with the lower id does that, and tries the relays in turn.
 func (l *Link) tickRelay(ctx actor.Context, now time.Duration) {
 	if s := &l.relay; s.id != 0 {
-		if silent := now - s.heard; silent > relayDeadAfter || !s.up && silent > acceptWithin {
+		if silent := now - s.heard; silent > relayDeadAfter || (!s.up && silent > acceptWithin) {
 			l.endRelay(ctx)
 		}
 		return
@@ -124,7 +124,7 @@ func (l *Link) member(m *inbound) *Hello {
 
 func (l *Link) acceptRelay(ctx actor.Context, m *inbound) {
 	h := l.member(m)
-	if h == nil || l.relay.excludes(h) || l.state == up && l.now()-l.heard <= 2*pingEvery { // a direct link that works stays
+	if h == nil || l.relay.excludes(h) || (l.state == up && l.now()-l.heard <= 2*pingEvery) { // a direct link that works stays
 		l.sendVia(m.via, m.rejection())
 		return
 	}

@@ -50,14 +50,16 @@ func TestRelayingLeavesRoomForOwnTraffic(t *testing.T) {
 func TestSessionChecksAndNamesItsPeer(t *testing.T) {
 	for _, refusal := range []string{"", "removed"} {
 		st, l, _ := linkToTwo(t)
-		st.Node.Autopilot, l.state, l.conn = st.Self(), idle, nil
+		st.Node.Autopilot = st.Self()
+		l.state = idle
+		l.conn = nil
 		l.o.Check = func(*Hello, kafka.NodeID) string { return refusal }
 		hand := func(op byte, frame []byte) {
 			st.Hand(l, &inbound{packet{from: 2, to: 1, session: 7, op: op, payload: [][]byte{frame}}, 3})
 		}
 		hand(opOpen, encodeJSON(kindHello, Hello{ClusterID: "c", Node: 2, Replica: 9}))
 		hand(opData, encodeJSON(kindAutopilot, pollFrame{Poll: &replicaload.Poll{}}))
-		if m := stage.Sent[Request](st); (m != nil) != (refusal == "") || m != nil && m.From != 9 {
+		if m := stage.Sent[Request](st); (m != nil) != (refusal == "") || (m != nil && m.From != 9) {
 			t.Errorf("refusal %q: delivered %+v", refusal, m)
 		}
 		st.Hand(l, &message.Refuse{Why: "removed"})
@@ -99,7 +101,9 @@ func TestCloneDoesNotReplaceSession(t *testing.T) {
 		for incarnation, replaces := range map[int64]bool{1: true, 2: false} {
 			st, l, s := linkToTwo(t)
 			h := Hello{ClusterID: "c", Node: 2, Replica: 2, Joining: true, Incarnation: 1}
-			l.state, l.conn, l.relay = idle, nil, relaySession{id: 7, via: 3, up: true, theirs: h}
+			l.state = idle
+			l.conn = nil
+			l.relay = relaySession{id: 7, via: 3, up: true, theirs: h}
 			h.Incarnation = incarnation
 			switch path {
 			case "relayed":
@@ -108,7 +112,9 @@ func TestCloneDoesNotReplaceSession(t *testing.T) {
 			case "accepted":
 				st.Hand(l, &Incoming{Conn: &Conn{Socket: s}, Hello: &h})
 			case "dialed":
-				l.state, l.conn, l.theirs = greeting, &Conn{Socket: s}, h
+				l.state = greeting
+				l.conn = &Conn{Socket: s}
+				l.theirs = h
 				l.established(st)
 			}
 			if got := l.relay.id != 7 || l.state == proving; got != replaces {

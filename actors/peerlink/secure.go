@@ -93,7 +93,8 @@ func (s *Security) authenticate(peer io.ReadWriter, state *tls.ConnectionState, 
 	}
 	answer := make([]byte, sha256.Size)
 	if dialer {
-		if _, err = peer.Write(slices.Concat(dialers[:]...)); err == nil {
+		_, err = peer.Write(slices.Concat(dialers[:]...))
+		if err == nil {
 			_, err = io.ReadFull(peer, answer)
 		}
 		if err == nil && !hmac.Equal(answer, acceptors[0]) && !hmac.Equal(answer, acceptors[1]) {
@@ -188,7 +189,8 @@ func (l *Link) gone(ctx actor.Context, cause error) {
 		l.connect(ctx, l.addr, true)
 		return
 	default:
-		if l.broken++; l.broken >= suspectAfter {
+		l.broken++
+		if l.broken >= suspectAfter {
 			why = peer + " does not complete a TLS handshake; it may have no --cluster-secret, or an old release"
 		}
 	}

@@ -63,7 +63,8 @@ func TestUnprovenRefusal(t *testing.T) {
 	if l.believable() {
 		t.Error("a stranger is believed")
 	}
-	if l.conn.proven.Store(true); !l.believable() {
+	l.conn.proven.Store(true)
+	if !l.believable() {
 		t.Error("a node that has proved the secret is not believed")
 	}
 }
@@ -74,7 +75,8 @@ func TestPlaintextEndsWithTheUpgrade(t *testing.T) {
 	s, _ := NewSecurity("a", "", false, func() bool { return legacy })
 	l := &Link{o: Options{Security: s}, conn: &Conn{Socket: struct{ env.SecureSocket }{}}}
 	before := l.mustEncrypt()
-	if legacy = false; before || !l.mustEncrypt() {
+	legacy = false
+	if before || !l.mustEncrypt() {
 		t.Errorf("must encrypt: before %v, after %v", before, l.mustEncrypt())
 	}
 }

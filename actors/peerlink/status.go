@@ -61,7 +61,9 @@ func (p *probe) receive(now time.Duration, body []byte) error {
 	if r.bad || len(r.b) > 0 || min(stamp, echo, s.Sync, s.RoundTrip) < 0 {
 		return errMalformed
 	}
-	p.theirs, p.stamp, p.arrived = s, stamp, now
+	p.theirs = s
+	p.stamp = stamp
+	p.arrived = now
 	if echo > 0 {
 		p.samples[p.count%len(p.samples)] = max(now-echo, 1)
 		p.count++

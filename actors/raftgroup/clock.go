@@ -59,7 +59,7 @@ func (g *Group) tickCounts() bool {
 		return g.clock.counts(slow && !g.rn.Transferring() && g.majorityConnected())
 	case g.role.Leader == 0:
 		// The election waits for this node's disk, or its votes queue behind those of other groups.
-		return g.clock.counts(len(g.writing) > 0 || g.clock.terms > 0 && node.Replicas.Load() > crowded)
+		return g.clock.counts(len(g.writing) > 0 || (g.clock.terms > 0 && node.Replicas.Load() > crowded))
 	default:
 		return g.clock.counts(node.Replicas.Load() > crowded && node.Link(g.role.Leader) != nil)
 	}

@@ -51,7 +51,7 @@ func (g *Group) fromOtherHistory(m *pb.Message) bool {
 	if t == pb.MsgAppResp && !m.GetReject() && wal.Index(m.GetIndex()) > g.rn.Last() {
 		return true // its sender has committed more than this leader has, and must not count for a majority
 	}
-	if g.rn.Contradicts(m) || t == pb.MsgApp && g.otherFingerprints(m) {
+	if g.rn.Contradicts(m) || (t == pb.MsgApp && g.otherFingerprints(m)) {
 		g.DivergeFrom(m)
 	}
 	return g.Ignores(wal.Term(m.GetTerm())) && (t == pb.MsgApp || t == pb.MsgHeartbeat || t == pb.MsgSnap)

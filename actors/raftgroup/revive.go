@@ -54,7 +54,9 @@ func (g *Group) Revive() (last bool) {
 			}
 		}
 		last = true
-		g.campaignIn, g.tries, g.pause = 0, firstTries, retryTicks
+		g.campaignIn = 0
+		g.tries = firstTries
+		g.pause = retryTicks
 	}
 	g.rn.Force(max(g.revival.Term, state.Term+1), changes)
 	g.kick()

@@ -82,7 +82,9 @@ func (c *cache) advance(to revision) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if to.after(c.revision) {
-		c.revision, c.items, c.clock = to, nil, nil
+		c.revision = to
+		c.items = nil
+		c.clock = nil
 		c.bytes.Store(0)
 	}
 }

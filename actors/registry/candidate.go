@@ -27,7 +27,7 @@ func (x *execution) readCandidate(deleted bool) (c *candidate, err error) {
 	}
 	if c.Text == "" {
 		last := x.latestDefinition()
-		if last.Text == "" || c.Metadata == nil && c.RuleSet == nil {
+		if last.Text == "" || (c.Metadata == nil && c.RuleSet == nil) {
 			return nil, schemaapi.Errorf(schemaapi.InvalidSchema, `empty schema; send its text as a string in the field "schema"`)
 		}
 		c.Type, c.Text, c.References = last.Type, last.Text, last.References // only metadata or rules change
@@ -49,7 +49,7 @@ func (x *execution) latestDefinition() (d schema.Definition) {
 // they start, so it parses only if the text is not stored as it is.
 func (x *execution) find(c *candidate, deleted bool) (*row, error) {
 	as := canonical
-	if x.flag("normalize") || c.config.Normalize != nil && *c.config.Normalize {
+	if x.flag("normalize") || (c.config.Normalize != nil && *c.config.Normalize) {
 		as = normalized
 	} else if v := x.versionWith(c.Definition, deleted); v != nil {
 		return v, nil
@@ -81,13 +81,15 @@ func (x *execution) find(c *candidate, deleted bool) (*row, error) {
 
 // findUnnormalized returns the subject's latest version that was stored in another order than d, which is normalized.
 func (x *execution) findUnnormalized(c *candidate, d schema.Definition, deleted bool) (*row, error) {
-	excerpt, context, cost := table{}, x.context, 0
+	excerpt := table{}
+	context := x.context
+	cost := 0
 	input := fmt.Append(nil, "unnormalized", fingerprint(d))
 	var versions []*row
 	for _, v := range slices.Backward(selected(x.state.versions[x.subject], deleted)) {
 		s := x.state.rows.schema(v.schemaKey())
 		// Normalizing keeps the length of canonical text, which spares parsing most versions.
-		if s == nil || cmp.Or(s.format, schema.Avro) != d.Type || s.length != len(d.Text) && s.guid == s.identity {
+		if s == nil || cmp.Or(s.format, schema.Avro) != d.Type || (s.length != len(d.Text) && s.guid == s.identity) {
 			continue
 		}
 		cost += excerpt.copyVersion(x.state.rows, v)

@@ -57,7 +57,7 @@ func (x *execution) compare(c *candidate, versions []*row) (problems, warnings [
 func (x *execution) predecessors(c *candidate, versions []*row) (out []*row, err error) {
 	group, own := c.config.Group, c.inheriting(c.Definition, x.latestDefinition())
 	for _, v := range slices.Backward(versions) {
-		if c.config.Level == schema.None || len(out) > 0 && !c.config.Level.Transitive() {
+		if c.config.Level == schema.None || (len(out) > 0 && !c.config.Level.Transitive()) {
 			break
 		}
 		s, err := x.state.rows.schemaOf(v)

@@ -33,7 +33,7 @@ type revision struct {
 }
 
 func (r revision) after(o revision) bool {
-	return r.Epoch > o.Epoch || r.Epoch == o.Epoch && r.Offset > o.Offset
+	return r.Epoch > o.Epoch || (r.Epoch == o.Epoch && r.Offset > o.Offset)
 }
 
 // query is a Call, or with Key a Resolve.

@@ -29,7 +29,9 @@ const year = 365 * 24 * time.Hour
 
 func TestOnePointRestoredTwice(t *testing.T) {
 	for stored := range 2 { // the point may be older than the first schema
-		f, now, highest := newFixture(t), 10*year, int32(0)
+		f := newFixture(t)
+		now := 10 * year
+		highest := int32(0)
 		for range stored {
 			highest = f.registerAt(t, now)
 		}

@@ -124,7 +124,8 @@ func (m *manager) call(ctx actor.Context, c *registrycall.Call) {
 		return
 	}
 	var err error
-	if p.request, err = parseRequest(c.Request); err == nil {
+	p.request, err = parseRequest(c.Request)
+	if err == nil {
 		err = a.authorize(p.request)
 	}
 	if err != nil {
@@ -300,7 +301,7 @@ func (m *manager) take(token uint64) *pending {
 func (m *manager) settle(ctx actor.Context, token uint64, r *result) {
 	switch p := m.take(token); {
 	case p == nil:
-	case r.Retry || r.InDoubt && p.query.Method != http.MethodDelete:
+	case r.Retry || (r.InDoubt && p.query.Method != http.MethodDelete):
 		p.last, p.doubted = r, p.doubted || r.InDoubt
 		m.paused = append(m.paused, p)
 	default:
@@ -349,7 +350,9 @@ func (m *manager) expire(ctx actor.Context, p *pending, r *result) {
 func (m *manager) finish(ctx actor.Context, p *pending, r *result, e *Entry) {
 	m.memory.Add(p.query.user(), -p.query.size())
 	if p.request != nil && p.request.event != "" && (r.Changed || p.doubted || r.Status != http.StatusOK) {
-		resource, name, outcome := acl.Cluster, acl.ClusterName, audit.OK
+		resource := acl.Cluster
+		name := acl.ClusterName
+		outcome := audit.OK
 		if p.request.namesSubject() {
 			resource, name = acl.Topic, schemaapi.TopicOf(p.request.subject)
 		}

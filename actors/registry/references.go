@@ -104,7 +104,7 @@ func (x *execution) pinReferences(refs []schema.Reference, deleted bool) error {
 		if ref.Version == -1 {
 			v = latest(x.state.versions[k.name], false)
 		}
-		if v == nil || v.deleted && !deleted {
+		if v == nil || (v.deleted && !deleted) {
 			return missingReference(ref)
 		}
 		refs[i].Version = v.number

@@ -112,7 +112,7 @@ func (x *execution) importVersion(c *candidate) (*row, error) {
 	}
 	for _, v := range x.state.versions[x.subject] {
 		switch {
-		case v.id == c.ID && (v.number == c.Version || c.Version <= 0 && !v.deleted):
+		case v.id == c.ID && (v.number == c.Version || (c.Version <= 0 && !v.deleted)):
 			return v, nil
 		case v.number == c.Version:
 			return nil, schemaapi.Errorf(schemaapi.NotPermitted, "version %d of subject %q already has id %d; "+

@@ -57,7 +57,9 @@ func parseRequest(in schemaapi.Request) (*request, error) {
 		if strings.Contains(name, ":") {
 			return nil, schemaapi.Errorf(schemaapi.InvalidSubject, "invalid context %.100q: it has a colon", name)
 		}
-		r.context, r.inContext, segments = contextOf(":."+name), true, segments[2:]
+		r.context = contextOf(":." + name)
+		r.inContext = true
+		segments = segments[2:]
 	}
 	code := schemaapi.RouteNotFound
 	for i := range routes {
@@ -74,7 +76,7 @@ func parseRequest(in schemaapi.Request) (*request, error) {
 
 func match(pattern string, segments []string) (subject, arg string, ok bool) {
 	for want := range strings.SplitSeq(pattern, "/") {
-		if len(segments) == 0 || segments[0] == "" && want != "" {
+		if len(segments) == 0 || (segments[0] == "" && want != "") {
 			return "", "", false
 		}
 		switch want {

@@ -40,7 +40,10 @@ func (x *execution) renderVersion(v *row) (*schemaapi.Schema, error) {
 	}
 	out, err := x.render(s)
 	if err == nil {
-		out.Subject, out.Version, out.ID, out.Deleted = v.name, v.number, v.id, v.deleted
+		out.Subject = v.name
+		out.Version = v.number
+		out.ID = v.id
+		out.Deleted = v.deleted
 	}
 	return out, err
 }

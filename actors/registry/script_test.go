@@ -29,7 +29,9 @@ type fixture struct {
 
 func newFixture(t testing.TB) *fixture {
 	st, cfg := stage.New(t, 7), config.Default()
-	cfg.Access.Authorize, cfg.Access.Policy.SuperUsers, cfg.Access.MaxStaleness = true, []string{"User:root"}, time.Hour
+	cfg.Access.Authorize = true
+	cfg.Access.Policy.SuperUsers = []string{"User:root"}
+	cfg.Access.MaxStaleness = time.Hour
 	st.Node.Config = func() *config.Broker { return cfg }
 	allow := func(user string, op acl.Operation) acl.ACL {
 		return acl.ACL{Resource: acl.Topic, Pattern: acl.Literal, Name: "orders", Principal: "User:" + user, Host: "*",

@@ -321,6 +321,8 @@ func (s *shard) abandon(ctx actor.Context) {
 	for _, f := range slices.Concat(s.queue, s.checking) {
 		s.reply(ctx, f, retry(errNoLeader))
 	}
-	s.queue, s.checking, s.queued = nil, nil, 0
+	s.queue = nil
+	s.checking = nil
+	s.queued = 0
 	s.jobs.Drain()
 }

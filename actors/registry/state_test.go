@@ -38,7 +38,9 @@ func TestIDsAreNeverReused(t *testing.T) {
 	f := newFixture(t)
 	for seed := range uint64(20) {
 		r, named := rand.New(rand.NewPCG(seed, 0)), map[string]int{}
-		f.state, f.log, f.losses = newState(&budget.Meter{}), nil, 0
+		f.state = newState(&budget.Meter{})
+		f.log = nil
+		f.losses = 0
 		f.do(`PUT /config {"compatibility":"NONE"}`)
 		f.do(`PUT /mode/imported {"mode":"IMPORT"}`)
 		for range 200 {
@@ -76,7 +78,7 @@ func TestIDsAreNeverReused(t *testing.T) {
 
 func expectCode(t *testing.T, r schemaapi.Response, want schemaapi.Code) {
 	t.Helper()
-	if err := r.Err(); err == nil && want != http.StatusOK || err != nil && err.Code != want {
+	if err := r.Err(); (err == nil && want != http.StatusOK) || (err != nil && err.Code != want) {
 		t.Fatalf("got %d %.300s, expected %d", r.Status, r.Body, want)
 	}
 }
@@ -93,7 +95,7 @@ func TestNoRouteServesStrangers(t *testing.T) {
 			r := f.run(parseLine("owner", route.method+" /"+path+` {<secret>,"mode":"READONLY","compatibility":"NONE","id":9}`))
 			if strings.Contains(path, "secret") || route.event != "" {
 				expectCode(t, r.response(), schemaapi.Forbidden)
-			} else if strings.Contains(string(r.body), "secret") || strings.Contains(path, arg) && r.Status != http.StatusNotFound {
+			} else if strings.Contains(string(r.body), "secret") || (strings.Contains(path, arg) && r.Status != http.StatusNotFound) {
 				t.Errorf("%s %s: %s", route.method, path, r.body)
 			}
 		}
@@ -138,7 +140,9 @@ func FuzzRow(f *testing.F) {
 	r := schemaRow(key{kindSchema, 258, ":.c:"}, schema.Definition{Type: schema.JSON, Text: "{}",
 		References: []schema.Reference{{Name: "n", Subject: "s", Version: 1}}},
 		schema.GUID([]byte("gggggggggggggggg")), schema.GUID([]byte("iiiiiiiiiiiiiiii")))
-	r.owner, r.id, r.losses = "u", 3, 4
+	r.owner = "u"
+	r.id = 3
+	r.losses = 4
 	const pinned = "S\x00\x00\x01\x02:.c:" + "\x00\x00\x00\x00\x00\x03\x00\x00\x00\x00\x00\x00\x00\x04\x01u\x02{}\x04JSON" +
 		"\x10gggggggggggggggg\x10iiiiiiiiiiiiiiii\x43" + `{"schema":"","references":[{"name":"n","subject":"s","version":1}]}`
 	if got := string(r.key.encode()) + string(r.encode()); got != pinned {

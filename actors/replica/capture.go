@@ -35,7 +35,7 @@ func (p *pin) keep(start int64, segments []segment.SegmentInfo) int64 {
 	if !p.holds() {
 		return start
 	}
-	p.kept = p.kept || start > 0 && (len(segments) == 0 || start > segments[0].Base)
+	p.kept = p.kept || (start > 0 && (len(segments) == 0 || start > segments[0].Base))
 	return 0
 }
 
@@ -67,7 +67,8 @@ func (c *capture) handle(ctx actor.Context, v view, event any) outcome {
 		c.pin.end(kerror.ReplicaNotAvailable)
 		answerCapture(ctx, m.ReplyTo, kerror.None)
 	default:
-		if c.waiting = &m.ReplyTo; v.log.flushed.NextOffset < c.end {
+		c.waiting = &m.ReplyTo
+		if v.log.flushed.NextOffset < c.end {
 			c.flush.request(ctx, &v, c.index)
 		}
 	}

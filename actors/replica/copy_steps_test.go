@@ -63,8 +63,10 @@ func TestCopyingLeavesNoGapInATieredLog(t *testing.T) {
 	for _, uploads := range []bool{false, true} {
 		c, s := newCopy(t)
 		m := answer(c, s, 1)
-		m.Copied.Entries, m.Copied.First, m.Copied.FirstOffset = nil, 3, 2
-		if step := c.chunk(m, uploads); step.fail != uploads || !uploads && !step.write.Append.Restart {
+		m.Copied.Entries = nil
+		m.Copied.First = 3
+		m.Copied.FirstOffset = 2
+		if step := c.chunk(m, uploads); step.fail != uploads || (!uploads && !step.write.Append.Restart) {
 			t.Errorf("uploads=%v: %+v", uploads, step)
 		}
 	}

@@ -110,7 +110,9 @@ func (es *eras) cover(end kafka.Offset, clock int64) {
 
 // joinClosest makes one of the two neighbors that differ least. It keeps the slower clock, so no record becomes early.
 func (es *eras) joinClosest() {
-	all, best, least := *es, 0, int64(math.MaxInt64)
+	all := *es
+	best := 0
+	least := int64(math.MaxInt64)
 	for i := range len(all) - 1 {
 		if d := all[i].clock - all[i+1].clock; max(d, -d) < least {
 			best, least = i, max(d, -d)

@@ -85,7 +85,7 @@ func (c *cleaning) due(v *view) time.Duration {
 // due returns when a sweep may find work.
 func (rt *retention) due(v *view) time.Duration {
 	end, rest := v.log.end, maxRest
-	if end.NextOffset > 0 && !rt.swept || end.Tier != nil || v.diskFull || v.log.waiting.urgent > 0 {
+	if (end.NextOffset > 0 && !rt.swept) || end.Tier != nil || v.diskFull || v.log.waiting.urgent > 0 {
 		return 0
 	}
 	now := v.o.Node.Expiry().Now
@@ -125,7 +125,7 @@ func (c *cleaning) compactionDue(v *view) time.Duration {
 		}
 		dirty = dirty || s.NextOffset > int64(v.log.cleanedTo)
 		for _, lag := range [...]int64{v.cfg.MinCompactionLagMs, v.cfg.MaxCompactionLagMs} {
-			if left := untilAge(now, s.MaxTimestamp, lag); left > 0 || s.MaxTimestamp < 0 && s.Bytes > 0 {
+			if left := untilAge(now, s.MaxTimestamp, lag); left > 0 || (s.MaxTimestamp < 0 && s.Bytes > 0) {
 				rest = min(rest, left)
 			}
 		}

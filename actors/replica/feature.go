@@ -89,7 +89,9 @@ func (r *Replica) joinMirror() *mirror {
 
 func (r *Replica) joinTiering() {
 	x := &r.features.tiering
-	x.proposals, x.retention, x.flush = &r.appends.proposals, &r.retention, &r.flush
+	x.proposals = &r.appends.proposals
+	x.retention = &r.retention
+	x.flush = &r.flush
 }
 
 func (r *Replica) joinDelivery() *delivery {

@@ -55,7 +55,8 @@ func TestPlainPartitionKeepsNoFeature(t *testing.T) {
 	l := newSoleLeader(t, nil)
 	for _, m := range []any{&message.DescribeTier{}, &message.SegmentScrubbed{},
 		&message.Capture{Stage: message.CaptureRelease}} {
-		if l.handle(m); l.features != (features{}) {
+		l.handle(m)
+		if l.features != (features{}) {
 			t.Errorf("after %T: %v", m, l.features)
 		}
 	}

@@ -67,7 +67,9 @@ func (m *mirror) restrict(v view) limits {
 	v.readOnly, v.mirrored = m.state(&v) != cluster.Promoted, m.copies(&v)
 	v.busy = v.busy || m.dropped || m.aheadOfMetadata(&v) ||
 		len(m.appends.held)+len(m.writes.held)+len(m.writes.forwarded) > 0
-	v.minTerm, v.writes, v.delay = m.want.Term, m, &m.compaction
+	v.minTerm = m.want.Term
+	v.writes = m
+	v.delay = &m.compaction
 	return v.limits
 }
 

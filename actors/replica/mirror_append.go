@@ -181,7 +181,7 @@ func (a *mirrorAppends) appendBatch(ctx actor.Context, v *view, raw []byte, star
 	end := v.log.end
 	h, ok := batch.ParseHeader(raw)
 	if !ok || h.Size != len(raw) || h.BaseOffset < end.NextOffset || h.NextOffset() <= h.BaseOffset ||
-		h.RecordCount < 0 || h.LeaderEpoch > maxSourceEpoch || h.Transactional() && h.ProducerID < 0 {
+		h.RecordCount < 0 || h.LeaderEpoch > maxSourceEpoch || (h.Transactional() && h.ProducerID < 0) {
 		return kerror.CorruptMessage, fmt.Sprintf("the source's batch for offset %d has an invalid header", end.NextOffset)
 	}
 	switch p := end.Producers[h.ProducerID]; {
@@ -214,7 +214,7 @@ func (a *mirrorAppends) admitProducer(ctx actor.Context, v *view) bool {
 	limit := producerLimit(known, node.Budget)
 	full := node.Usage.Producers.Used()+producerBytes > limit
 	// Looking only at powers of two keeps the cost for each producer constant.
-	if n := len(known); full || n&(n-1) == 0 && (n > manyProducers || n >= fewProducers && producerPressure(node) > 0) {
+	if n := len(known); full || (n&(n-1) == 0 && (n > manyProducers || (n >= fewProducers && producerPressure(node) > 0))) {
 		before, idle := kafka.Timestamp(node.Expiry().Now.Add(-longRetry).UnixMilli()), 0
 		for _, p := range known {
 			if !p.Open && p.LastTimestamp < before {

@@ -122,7 +122,11 @@ func (s *state) applyMirror(c *mirrorChange) {
 		m.Sealed, m.PromotedAt, m.Aborted = c.Seal, c.SealAt, s.inheritedTransactions()
 	}
 	if c.Promote > m.Promoted {
-		m.Promoted, m.Stopped, m.Synced, m.MissingBefore, m.Last = c.Promote, "", 0, 0, mirroredBatch{}
+		m.Promoted = c.Promote
+		m.Stopped = ""
+		m.Synced = 0
+		m.MissingBefore = 0
+		m.Last = mirroredBatch{}
 		m.KeysDoubted = 0
 	}
 	if !c.Forced && c.ForgetBelow == 0 && c.ForgetBefore == 0 {

@@ -171,7 +171,7 @@ func (w *mirrorWrites) sourceAnswered(m *message.AppendBatchReply) {
 func (w *mirrorWrites) copied(h *batch.Header, raw []byte) {
 	stored := comparedBatch{Header: h, raw: raw}
 	for _, f := range w.forwarded {
-		expected := f.answer == nil && len(f.copies) < 4*maxForwarded || f.answer != nil && f.answer.BaseOffset == h.BaseOffset
+		expected := (f.answer == nil && len(f.copies) < 4*maxForwarded) || (f.answer != nil && f.answer.BaseOffset == h.BaseOffset)
 		if expected && storedAs(&f.sent, &stored) {
 			f.copies = append(f.copies, h.BaseOffset)
 		}
@@ -197,7 +197,9 @@ func (w *mirrorWrites) advance(ctx actor.Context, v *view) {
 		return
 	}
 	held := w.held
-	w.held, w.heldIn, w.freed = nil, state, false
+	w.held = nil
+	w.heldIn = state
+	w.freed = false
 	for i, x := range held {
 		switch {
 		case v.closing || !v.leading:

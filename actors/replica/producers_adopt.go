@@ -52,7 +52,7 @@ func (p *producer) follows(h *batch.Header) bool {
 	if n := len(p.Batches); n > 0 && h.BaseOffset <= p.Batches[n-1].Base {
 		return false
 	}
-	return h.ProducerEpoch == p.Epoch || h.ProducerEpoch > p.Epoch && !h.Transactional()
+	return h.ProducerEpoch == p.Epoch || (h.ProducerEpoch > p.Epoch && !h.Transactional())
 }
 
 // before returns a producer without its batches from an offset on.

@@ -72,7 +72,8 @@ func TestOnlyEqualProducersAreShared(t *testing.T) {
 			v.SetInt(1)
 		}
 		ps := producers{1: {}, 2: {}}
-		if ps.shareWith(producers{1: changed, 2: same}); ps[1] == changed || ps[2] != same {
+		ps.shareWith(producers{1: changed, 2: same})
+		if ps[1] == changed || ps[2] != same {
 			t.Errorf("%s: shared the changed one %v, the equal one %v", field.Name, ps[1] == changed, ps[2] == same)
 		}
 	}

@@ -66,7 +66,7 @@ func producerLimit(known producers, b budget.Budget) int64 {
 func admitsProducer(node *actors.Node, known producers, m *message.AppendBatch) bool {
 	usage, b := &node.Usage, node.Budget
 	return !addsProducer(known, m) ||
-		m.User != "" && usage.ProducerReserve.Room(m.User, budget.Reserve(b.Producers())) >= producerBytes ||
+		(m.User != "" && usage.ProducerReserve.Room(m.User, budget.Reserve(b.Producers())) >= producerBytes) ||
 		usage.Producers.Admit(producerBytes, producerLimit(known, b))
 }
 
@@ -86,7 +86,7 @@ func (pm *producerMemory) charge(node *actors.Node, known producers, m *message.
 // short, partitions with many keep them only as long as a retry may come.
 func producerExpiration(node *actors.Node, n int) time.Duration {
 	keep := keepProducers(node.Config().ProducerIDExpiration, n)
-	if p := producerPressure(node); p > 1 || p > 0 && n >= fewProducers {
+	if p := producerPressure(node); p > 1 || (p > 0 && n >= fewProducers) {
 		return min(keep, longRetry)
 	}
 	return keep

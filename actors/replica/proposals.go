@@ -153,7 +153,8 @@ func (q *proposals) pair(o *kept, e *wal.Entry) {
 // nextQueued takes the oldest proposal from the queue. The place of the last one is used again.
 func (q *proposals) nextQueued() *pendingAppend {
 	p := q.queue[0]
-	if q.queue[0] = nil; len(q.queue) == 1 {
+	q.queue[0] = nil
+	if len(q.queue) == 1 {
 		q.queue = q.queue[:0]
 	} else {
 		q.queue = q.queue[1:]
@@ -242,7 +243,7 @@ func (q *proposals) expireWaiters(ctx actor.Context, v *view) {
 	q.waiters = slices.DeleteFunc(q.waiters, func(p *pendingAppend) bool {
 		applied, late := p.at.Index <= v.log.pos.Index, !p.deadline.IsZero() && !v.now.Before(p.deadline)
 		switch {
-		case applied && (late || p.acks == -1 && v.tooFewInSync):
+		case applied && (late || (p.acks == -1 && v.tooFewInSync)):
 			p.fail(ctx, v, kerror.NotEnoughReplicasAfterAppend)
 		case late:
 			p.fail(ctx, v, kerror.RequestTimedOut)

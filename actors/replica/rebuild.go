@@ -29,7 +29,7 @@ func NewRebuilt(checkpoint []byte, commands []wal.Entry, start, end int64) (*Reb
 	for i := range commands {
 		c := decodeCommand(&commands[i])
 		beyond := c.Kind == cmdTier && c.Tier.Append != nil && c.Tier.Append.Next > end
-		if c.Kind == cmdAdvanceLogStart || c.Kind == cmdMirror || c.Kind == cmdDelay || c.Kind == cmdTier && !beyond {
+		if c.Kind == cmdAdvanceLogStart || c.Kind == cmdMirror || c.Kind == cmdDelay || (c.Kind == cmdTier && !beyond) {
 			s.applyCommand(c)
 		}
 	}
@@ -99,7 +99,7 @@ func (r *Rebuilt) SearchStore(term wal.Term) { r.state.Repaired = term }
 func WasTiered(checkpoint []byte) bool {
 	c, err := decodeCheckpoint(checkpoint)
 	return err == nil && (c.State.Tier.Value().End > 0 || c.State.Tier.Branch() > 0 ||
-		c.State.Tier == nil && c.State.Repaired > 0)
+		(c.State.Tier == nil && c.State.Repaired > 0))
 }
 
 // Ended reports whether the old checkpoint covers the marker of a producer's record. It must precede Add.

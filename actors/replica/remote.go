@@ -59,7 +59,8 @@ func (ls *lookups) searchRemote(ctx actor.Context, v reader, q query, want int64
 	next = from
 	for _, o := range v.remoteOnly(from) {
 		l := lookup{query: q, remote: true, from: max(from, o.Base), to: min(end, o.Next)}
-		if next = o.Next; l.from >= l.to || o.MaxTimestamp < want {
+		next = o.Next
+		if l.from >= l.to || o.MaxTimestamp < want {
 			continue
 		}
 		to := ls.newLookup(ctx, v, l)

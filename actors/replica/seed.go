@@ -93,6 +93,8 @@ func (s *Seed) Checkpoint(last wal.Position, voters []wal.ReplicaID, open OpenSe
 	if open.Bytes == 0 {
 		open.First, open.Max = kafka.NoTimestamp, kafka.NoTimestamp
 	}
-	s.state.OpenBytes, s.state.OpenFirst, s.state.OpenMax = open.Bytes, open.First, open.Max
+	s.state.OpenBytes = open.Bytes
+	s.state.OpenFirst = open.First
+	s.state.OpenMax = open.Max
 	return newCheckpoint(s.state, last, confOf(voters)).encode()
 }

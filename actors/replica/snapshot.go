@@ -55,7 +55,8 @@ func (r *Replica) Prepare(from wal.ReplicaID, data []byte, pos wal.Position, don
 // room.
 func (r *Replica) makeRoom(ctx actor.Context) {
 	r.log.start = max(r.log.start, min(r.copy.last.State.LogStart, r.log.flushed.NextOffset))
-	if r.flush.trimSegments(ctx, r.view()); !r.flush.busy {
+	r.flush.trimSegments(ctx, r.view())
+	if !r.flush.busy {
 		r.stepCopy(ctx, copyStep{ask: true})
 	}
 }

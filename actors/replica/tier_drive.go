@@ -57,7 +57,7 @@ func (x *tiering) advance(ctx actor.Context, v view) bool {
 func (x *tiering) drive(ctx actor.Context, v *view) {
 	end := v.log.end
 	tiered, resumes := end.Tier.Value().End, end.Tier.Value().SearchDue
-	used := tiered > 0 || resumes || v.cfg.Tier.Enabled && (v.o.Node.Uploader != nil || searchesStore(v))
+	used := tiered > 0 || resumes || (v.cfg.Tier.Enabled && (v.o.Node.Uploader != nil || searchesStore(v)))
 	if !used || !v.leading || !v.confirmed || v.closing {
 		if x.leader != nil {
 			x.leader.Stop()
@@ -208,7 +208,7 @@ func (v *view) lossTerm() wal.Term {
 func searchesStore(v *view) bool {
 	node, end := v.o.Node, v.log.end
 	// A repair may have lost the metadata's record of the store.
-	used := node.View.Image().ObjectStore != nil || end.Repaired > 0 && (node.Uploader != nil || end.Tier != nil)
+	used := node.View.Image().ObjectStore != nil || (end.Repaired > 0 && (node.Uploader != nil || end.Tier != nil))
 	if !used || !v.cfg.Tiered() {
 		return false
 	}
@@ -218,7 +218,7 @@ func searchesStore(v *view) bool {
 
 // adopting reports whether the leader does not know yet where its log ends.
 func (x *tiering) adopting(v *view) bool {
-	if t := v.log.end.Tier; t != nil && (t.MarkersDue || t.SearchDue || t.End > int64(v.log.high) && v.lossTerm() > 0) {
+	if t := v.log.end.Tier; t != nil && (t.MarkersDue || t.SearchDue || (t.End > int64(v.log.high) && v.lossTerm() > 0)) {
 		return true
 	}
 	if x.leader != nil {

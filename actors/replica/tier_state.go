@@ -26,7 +26,8 @@ func (l *partitionLog) tier() *tier.State {
 
 // applyTier follows a committed command.
 func (l *partitionLog) applyTier(c command) {
-	if l.applied = l.tier().Trim(int64(l.start)); c.Kind == cmdTier {
+	l.applied = l.tier().Trim(int64(l.start))
+	if c.Kind == cmdTier {
 		l.applied = l.applied.Apply(c.Tier, int64(l.start))
 	}
 }

@@ -47,7 +47,9 @@ func (c *cleaning) sweepTrimmed(ctx actor.Context, v *view) (roll bool) {
 	case now < t.due && (!v.diskFull || t.below == start): // on a full disk each trim is tried at once
 	case c.busy || v.copying || v.closing || v.pin.holds():
 	case first.Sealed:
-		t.due, t.below, c.busy = now+trimAfter, start, true
+		t.due = now + trimAfter
+		t.below = start
+		c.busy = true
 		ctx.Send(v.o.Node.Cleaner, &message.CleanSegments{Owner: ctx.Self(), Incarnation: v.o.Incarnation,
 			Job: segment.CleanJob{Group: v.o.Group, UpTo: first.NextOffset, Below: start}})
 	case v.leading && v.confirmed && v.log.end.OpenBytes > 0 && v.log.waiting.urgent == 0:

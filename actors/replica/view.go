@@ -34,11 +34,18 @@ func (r *Replica) view() *view { return r.fill(&view{}) }
 //go:noinline
 func (r *Replica) fill(v *view) *view {
 	role := r.g.Role()
-	v.o, v.log, v.cfg, v.now = &r.o, &r.log, r.cfg, r.now
+	v.o = &r.o
+	v.log = &r.log
+	v.cfg = r.cfg
+	v.now = r.now
 	v.term, v.leader, v.leading, v.confirmed = role.Term, role.Leader, r.g.Leading(), r.confirmed
 	v.tooFewInSync = r.isr.tooFew(minInSync(r.cfg, &r.log), r.now)
-	v.diskFull, v.noRoom, v.closing, v.gone = r.diskFull, r.flush.noRoom, r.closing, r.gone
-	if v.copying = r.copy != nil; v.copying && r.copy.last != nil {
+	v.diskFull = r.diskFull
+	v.noRoom = r.flush.noRoom
+	v.closing = r.closing
+	v.gone = r.gone
+	v.copying = r.copy != nil
+	if v.copying && r.copy.last != nil {
 		v.copiedTier = r.copy.last.State.Tier
 	}
 	for _, f := range r.features.all() {

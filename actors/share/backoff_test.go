@@ -35,10 +35,12 @@ func loadFailed(s *stage.Stage, records int64, inherited *waits) *partition {
 func wakesAfter(t *testing.T, s *stage.Stage, p *partition, d time.Duration) {
 	t.Helper()
 	s.Hand(p, &message.ShareWatch{ReplyTo: message.ReplyTo{PID: s.Self(), Token: 7}, Wait: time.Hour})
-	if s.Pass(p, d-time.Millisecond); len(p.watches) == 0 {
+	s.Pass(p, d-time.Millisecond)
+	if len(p.watches) == 0 {
 		t.Fatal("woken early")
 	}
-	if s.Pass(p, time.Millisecond); len(p.watches) > 0 {
+	s.Pass(p, time.Millisecond)
+	if len(p.watches) > 0 {
 		t.Fatal("not woken when the record is due")
 	}
 }
@@ -57,7 +59,8 @@ func TestBackoffOutlastsItsReaders(t *testing.T) {
 	s.Hand(p, &message.ShareRelease{Member: "m", Session: 1})
 	gone := stage.Sent[partGone](s)
 	var kept keptWaits
-	if kept.put(gone.key, gone.waits); kept.take(p.at, 2) != nil {
+	kept.put(gone.key, gone.waits)
+	if kept.take(p.at, 2) != nil {
 		t.Error("waits are kept although another node may have led")
 	}
 	kept.put(gone.key, gone.waits)

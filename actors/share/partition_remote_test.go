@@ -31,7 +31,8 @@ func TestAcquisitionDoesNotWaitForADownload(t *testing.T) {
 	if r := stage.Sent[message.ShareAcquireReply](s); r == nil || r.Reason != kerror.None || p.w.Next() != 0 {
 		t.Fatalf("answered %+v; next is offset %d", r, p.w.Next())
 	}
-	if s.Hand(p, &message.ShareWatch{ReplyTo: message.ReplyTo{PID: s.Self()}, Wait: time.Minute}); len(s.Mail) > 0 {
+	s.Hand(p, &message.ShareWatch{ReplyTo: message.ReplyTo{PID: s.Self()}, Wait: time.Minute})
+	if len(s.Mail) > 0 {
 		t.Fatalf("during the download: %T", s.Mail[0])
 	}
 	s.Hand(p, &message.RemoteReady{Answered: message.Answered{Token: download.Token}, Ready: true})

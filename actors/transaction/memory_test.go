@@ -25,7 +25,8 @@ func TestPartitionsOfTransactionsAreLimited(t *testing.T) {
 		}
 		got := kerror.UnknownServerError
 		m.add(0, 0, parts, 2, func(code kerror.Code) { got = code })
-		if s.count(m); m.writing {
+		s.count(m)
+		if m.writing {
 			m.appended(time.Time{}, kerror.None)
 		}
 		if got != want {

@@ -19,7 +19,9 @@ func (s linkSide) exits(code int, line string, texts ...string) string {
 	tree, app := commands(), newApp("none")
 	args, err := tree.Respell(strings.Fields("chronik-server " + line + " --bootstrap-server " + s.addr))
 	s.must(err)
-	app.Commands, app.Writer, app.ErrWriter = tree.Build(args...), &stdout, &stderr
+	app.Commands = tree.Build(args...)
+	app.Writer = &stdout
+	app.ErrWriter = &stderr
 	got, err := 0, app.Run(tree.FlagsFirst(args))
 	if exit, ok := errors.AsType[*term.ExitError](err); ok {
 		got = exit.Code
@@ -69,7 +71,9 @@ func TestApplyMakesIrreversibleStepsLast(t *testing.T) {
 
 	s.file("topics: [{name: a, partitions: 3, configs: {retention.ms: 1d}}, {name: b}]")
 	out := s.expect(true, applyYes, "made 3 of 3")
-	create, shorten, grow := strings.Index(out, "create topic b"), strings.Index(out, "retention.ms"), strings.Index(out, "partitions: 2")
+	create := strings.Index(out, "create topic b")
+	shorten := strings.Index(out, "retention.ms")
+	grow := strings.Index(out, "partitions: 2")
 	if create > shorten || shorten > grow {
 		t.Error(out)
 	}
@@ -83,7 +87,10 @@ func TestApplyPlansWhatTheRegistryDoes(t *testing.T) {
 		return fmt.Sprintf(`{schema: '{"type": "record", "name": "%s", "fields": [%s]}'`, name, fields)
 	}
 	order := func(typ string) string { return record("O", `{"name": "id", "type": "`+typ+`"}`) + "}" }
-	long, text, narrow, empty := order("long"), order("string"), order("int"), record("O", "")+"}"
+	long := order("long")
+	text := order("string")
+	narrow := order("int")
+	empty := record("O", "") + "}"
 	optional := record("O", `{"name": "id", "type": "string", "default": ""}`) + "}"
 	user := func(version int) string {
 		return record("U", `{"name": "o", "type": "O"}`) + fmt.Sprintf(", references: [{name: O, subject: part@, version: %d}]}", version)

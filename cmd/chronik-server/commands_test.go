@@ -60,7 +60,9 @@ func runLineTo(stderr io.Writer, tree *command.Command, line string, more ...str
 	args, err := tree.Respell(append(strings.Fields("chronik-server "+line), more...))
 	if err == nil {
 		app := newApp("none")
-		app.Commands, app.Writer, app.ErrWriter = tree.Build(args...), &out, stderr
+		app.Commands = tree.Build(args...)
+		app.Writer = &out
+		app.ErrWriter = stderr
 		err = app.Run(tree.FlagsFirst(args))
 	}
 	return out.String(), err
@@ -208,7 +210,7 @@ func TestExamplesPrintOneDocument(t *testing.T) {
 		"table attach", "table drop", "table erase", "table publish", "table repair", "cluster voter remove", "group resend",
 		"token create", "token list", "token renew", "token delete"}
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
-		if c.HTTP || slices.Contains(skipped, path) || strings.HasPrefix(path, "link ") && path != "link list" {
+		if c.HTTP || slices.Contains(skipped, path) || (strings.HasPrefix(path, "link ") && path != "link list") {
 			return
 		}
 		line := path + " " + cmp.Or(instead[path], c.Example)

@@ -52,7 +52,8 @@ func TestSeveralTopicsAndUnits(t *testing.T) {
 		{"a d --group g --until-offset 1", "a x"}, {"a d --group g --to-end", "b c y"},
 	} {
 		values := strings.Fields(s.expect(true, "topic consume "+c[0]))
-		if slices.Sort(values); strings.Join(values, " ") != c[1] {
+		slices.Sort(values)
+		if strings.Join(values, " ") != c[1] {
 			t.Errorf("%s: got %q, want %s", c[0], values, c[1])
 		}
 	}

@@ -79,7 +79,9 @@ func testTableMove(t *testing.T, loseMetadata func(name string) error) {
 	// Below level 6, a table can go on in the data directory and leave older versions in the store. A second store
 	// stands in for that time.
 	c.Stop()
-	store, second, older := filepath.Join(dir, "store"), filepath.Join(dir, "second"), filepath.Join(dir, "older")
+	store := filepath.Join(dir, "store")
+	second := filepath.Join(dir, "second")
+	older := filepath.Join(dir, "older")
 	if err := errors.Join(os.CopyFS(older, os.DirFS(filepath.Join(store, "tables"))), os.Rename(store, second)); err != nil {
 		t.Fatal(err)
 	}

@@ -49,7 +49,8 @@ func TestTableCommands(t *testing.T) {
 			for _, x := range list.Tables {
 				got = append(got, fmt.Sprint(x.State, " ", x.Rows, " ", x.Lag))
 			}
-			if slices.Sort(got); slices.Equal(got, want) {
+			slices.Sort(got)
+			if slices.Equal(got, want) {
 				return list
 			} else if time.Now().After(deadline) {
 				t.Fatalf("got the tables %q, want %q", got, want)
@@ -65,7 +66,8 @@ func TestTableCommands(t *testing.T) {
 		for range records {
 			err = cmp.Or(err, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "a.b", Value: []byte("v")}).FirstErr())
 		}
-		if t.Cleanup(producer.Close); err != nil {
+		t.Cleanup(producer.Close)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -146,7 +146,7 @@ func (a *ACL) applies(r *Request, p *Policy) bool {
 
 // MatchesHost reports whether the ACL's host includes an address.
 func (a *ACL) MatchesHost(host string) bool {
-	return a.Host == Wildcard || sameHost(a.Host, host) || a.HasRange() && inRange(a.Host, host)
+	return a.Host == Wildcard || sameHost(a.Host, host) || (a.HasRange() && inRange(a.Host, host))
 }
 
 func inRange(cidr, host string) bool {
@@ -158,7 +158,7 @@ func inRange(cidr, host string) bool {
 // sameHost compares addresses, not their spelling: Java writes ::1 as 0:0:0:0:0:0:0:1, and a Deny that was
 // copied from Apache Kafka must keep its effect.
 func sameHost(a, b string) bool {
-	if a == b || !strings.Contains(a, ":") && !strings.Contains(b, ":") {
+	if a == b || (!strings.Contains(a, ":") && !strings.Contains(b, ":")) {
 		return a == b
 	}
 	x, errX := netip.ParseAddr(a)

@@ -40,19 +40,19 @@ func model(p *Policy, acls []ACL, r Request) bool {
 	implied := map[Operation][]Operation{Describe: {Read, Write, Delete, Alter}, DescribeConfigs: {AlterConfigs}}
 	var covered, allowed, denied bool
 	for _, a := range acls {
-		if a.Resource != r.Resource || a.Pattern == Literal && a.Name != "*" && a.Name != r.Name ||
-			a.Pattern == Prefixed && !strings.HasPrefix(r.Name, a.Name) {
+		if a.Resource != r.Resource || (a.Pattern == Literal && a.Name != "*" && a.Name != r.Name) ||
+			(a.Pattern == Prefixed && !strings.HasPrefix(r.Name, a.Name)) {
 			continue
 		}
 		covered = true
-		if a.Principal != r.Principal && a.Principal != "User:*" || a.Host != r.Host && a.Host != "*" {
+		if (a.Principal != r.Principal && a.Principal != "User:*") || (a.Host != r.Host && a.Host != "*") {
 			continue
 		}
 		exact := a.Operation == All || a.Operation == r.Operation
-		denied = denied || a.Permission == Deny && exact
-		allowed = allowed || a.Permission == Allow && (exact || slices.Contains(implied[r.Operation], a.Operation))
+		denied = denied || (a.Permission == Deny && exact)
+		allowed = allowed || (a.Permission == Allow && (exact || slices.Contains(implied[r.Operation], a.Operation)))
 	}
-	return r.Principal == "User:root" || !denied && (allowed || !covered && p.AllowIfNoACL)
+	return r.Principal == "User:root" || (!denied && (allowed || (!covered && p.AllowIfNoACL)))
 }
 
 func TestDecideAgreesWithModel(t *testing.T) {
@@ -116,11 +116,13 @@ func TestSetChanges(t *testing.T) {
 			change = append(change, pick(r, kept...))
 		}
 		add := r.IntN(2) == 0
-		if s = before.Without(change...); add {
+		s = before.Without(change...)
+		if add {
 			s = before.With(change...)
 		}
 		for _, a := range change {
-			if delete(want, a); add {
+			delete(want, a)
+			if add {
 				want[a] = true
 			}
 		}
@@ -140,7 +142,10 @@ func TestSetChanges(t *testing.T) {
 func TestSelect(t *testing.T) {
 	t.Parallel()
 	entry := func(p PatternType, name string) ACL { return ACL{Topic, p, name, "User:a", "*", Read, Allow} }
-	star, exact, prefix, same := entry(Literal, "*"), entry(Literal, "ab"), entry(Prefixed, "a"), entry(Prefixed, "ab")
+	star := entry(Literal, "*")
+	exact := entry(Literal, "ab")
+	prefix := entry(Prefixed, "a")
+	same := entry(Prefixed, "ab")
 	s := (*Set)(nil).With(same, prefix, exact, star, entry(Literal, "b"))
 	name := "ab"
 	for pattern, want := range map[PatternType][]ACL{

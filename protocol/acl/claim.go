@@ -43,7 +43,7 @@ func ReadClaim(claims map[string]json.RawMessage, name string) Claim {
 	}
 	// Microsoft Entra ID replaces a long list by a reference to it (OpenID Connect Core, 5.6.2), or by hasgroups.
 	referred := findClaim(claims, "_claim_names."+name) != nil
-	if referred || name == "groups" && string(claims["hasgroups"]) == "true" {
+	if referred || (name == "groups" && string(claims["hasgroups"]) == "true") {
 		return Claim{Unknown: ByTooManyGroups}
 	}
 	value := findClaim(claims, name)

@@ -33,7 +33,9 @@ func subset(bits int) (groups []string) {
 func TestGroupsActAsTheirMembers(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 2000 {
-		acls, stored, open := randomGroupACLs(random), subset(random.IntN(8)), random.IntN(2) == 0
+		acls := randomGroupACLs(random)
+		stored := subset(random.IntN(8))
+		open := random.IntN(2) == 0
 		set := (*Set)(nil).With(acls...)
 		r := Request{"User:ann", "192.0.2.1", []Operation{Read, Describe}[random.IntN(2)], Topic, "tt"}
 		unknown := Policy{AllowIfNoACL: open, Groups: Groups{stored, Claim{Unknown: ByNoClaim}}}

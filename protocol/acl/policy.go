@@ -51,7 +51,7 @@ func (p *Policy) Decide(s *Set, r Request) Decision {
 		return Decision{Allowed: true, Reason: BySuperUser}
 	}
 	if p.Migrating != "" && r.Principal == p.Migrating {
-		if r.Resource == User || r.Resource == Cluster && r.Operation == Alter {
+		if r.Resource == User || (r.Resource == Cluster && r.Operation == Alter) {
 			return Decision{Reason: ByNoMatch}
 		}
 		return Decision{Allowed: true, Reason: ByMigration}
@@ -131,7 +131,7 @@ func (p *Policy) AllowsAny(s *Set, r Request) bool {
 		if a.Resource != r.Resource || a.Permission != Allow || !p.Groups.Names(a, r.Principal) || !a.applies(&r, p) {
 			continue
 		}
-		if a.Pattern == Literal && allowed(a.Name) || a.Pattern == Prefixed && allowed(a.Name+fresh) {
+		if (a.Pattern == Literal && allowed(a.Name)) || (a.Pattern == Prefixed && allowed(a.Name+fresh)) {
 			return true
 		}
 	}

@@ -68,7 +68,8 @@ func (s *Set) Without(remove ...ACL) *Set {
 
 // finish appends the last ACLs. Every empty set is nil, so that equal sets are deeply equal.
 func (s *Set) finish(rest []ACL) *Set {
-	if s.sorted = append(s.sorted, rest...); len(s.sorted) == 0 {
+	s.sorted = append(s.sorted, rest...)
+	if len(s.sorted) == 0 {
 		return nil
 	}
 	return s

@@ -22,7 +22,8 @@ func (c *cursor) compressRest(codec Codec, level int, dst, begun []byte, maxByte
 		for len(part) > 0 {
 			n, err := w.Write(part[:min(step, len(part))])
 			finish(err)
-			if part = part[n:]; out.Len() > maxBytes {
+			part = part[n:]
+			if out.Len() > maxBytes {
 				return nil, errOutputTooLarge
 			}
 		}

@@ -87,7 +87,8 @@ func zstdExtent(src []byte) (size, window int64) {
 		if h.Decode(src) != nil {
 			return size, window
 		}
-		if skip(int64(h.HeaderSize)); h.Skippable {
+		skip(int64(h.HeaderSize))
+		if h.Skippable {
 			skip(int64(h.SkippableSize))
 			continue
 		}
@@ -111,7 +112,8 @@ func zstdExtent(src []byte) (size, window int64) {
 		if h.HasFCS {
 			content = min(content, h.FrameContentSize)
 		}
-		if size += int64(content); h.HasCheckSum {
+		size += int64(content)
+		if h.HasCheckSum {
 			skip(checksum)
 		}
 	}

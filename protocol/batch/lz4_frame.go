@@ -32,7 +32,8 @@ func checkLZ4Frame(src []byte) error {
 		if size == 0 && at+ifSet(contentChecksum, word) == int64(len(src)) {
 			return nil
 		}
-		if size &^= uncompressed; size == 0 {
+		size &^= uncompressed
+		if size == 0 {
 			break
 		}
 		at += size + ifSet(blockChecksums, word)

@@ -130,7 +130,8 @@ func checkAuthorizer(name string, v value) error {
 
 func superUsers(text string) (out []string) {
 	for user := range strings.SplitSeq(text, ";") {
-		if user = strings.TrimSpace(user); user != "" {
+		user = strings.TrimSpace(user)
+		if user != "" {
 			out = append(out, user)
 		}
 	}

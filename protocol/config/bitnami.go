@@ -158,7 +158,9 @@ func (l *loader) bitnamiLogins() map[string]string {
 	list := func(name string) []string {
 		return strings.FieldsFunc(l.bitnamiValue(name), func(r rune) bool { return r == ',' || r == ';' || r <= ' ' })
 	}
-	users, passwords, logins := list(usersVariable), list(passwordsVariable), map[string]string{}
+	users := list(usersVariable)
+	passwords := list(passwordsVariable)
+	logins := map[string]string{}
 	if len(users) == 0 && len(passwords) == 1 {
 		users = []string{"user"}
 	}

@@ -30,7 +30,8 @@ func (l *loader) console() {
 		l.fail("%s: invalid value %q; use on, read-only or off", l.option("console").origin, mode)
 	}
 	for host := range strings.SplitSeq(l.text("console-hosts"), ",") {
-		if host = strings.TrimSpace(host); strings.ContainsAny(host, ":/* ") {
+		host = strings.TrimSpace(host)
+		if strings.ContainsAny(host, ":/* ") {
 			l.fail("%s: invalid host name %q; give it without scheme, port or wildcard",
 				l.option("console-hosts").origin, host)
 		} else if host != "" {
@@ -52,7 +53,7 @@ func (l *loader) consoleURL() {
 		return
 	}
 	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil ||
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" || u.User != nil ||
 		strings.ContainsAny(text, "?#") || u.EscapedPath() != u.Path {
 		l.fail("%s: invalid URL; write it like https://ops.example.com/kafka/", l.option("console-url").origin)
 		return
@@ -74,7 +75,9 @@ type ConsoleOIDC struct {
 }
 
 func (l *loader) consoleOIDC() {
-	id, secret, scopes := l.text("console-oidc-client-id"), l.text("console-oidc-secret"), l.text("console-oidc-scopes")
+	id := l.text("console-oidc-client-id")
+	secret := l.text("console-oidc-secret")
+	scopes := l.text("console-oidc-scopes")
 	audience := l.text("console-oidc-audience")
 	if id == "" {
 		if secret != "" || scopes != "" || audience != "" {

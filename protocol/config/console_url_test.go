@@ -22,7 +22,7 @@ func TestConsoleURLAndOIDC(t *testing.T) {
 			name, value, _ := strings.Cut(flag, "=")
 			g.Flags[name] = value
 		}
-		if s, err := Load(g); err == nil && s.ConsoleURL != want || err != nil && !strings.Contains(err.Error(), want) {
+		if s, err := Load(g); (err == nil && s.ConsoleURL != want) || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: got %+v and %v, want %q", flags, s, err, want)
 		}
 	}

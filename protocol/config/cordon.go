@@ -14,7 +14,7 @@ const allDirs = "*"
 var cordonRows = []row{
 	{name: CordonedLogDirs, scope: perNode, typ: TypeList, update: perBroker,
 		broker: func(b *Broker, v value) {
-			b.Cordoned = slices.Contains(v.list, allDirs) || b.settings != nil && containsDir(v.list, b.settings.DataDir)
+			b.Cordoned = slices.Contains(v.list, allDirs) || (b.settings != nil && containsDir(v.list, b.settings.DataDir))
 		},
 		doc: "The data directory, or *: the node gets new replicas only by explicit assignment. Needs feature level 4."},
 }

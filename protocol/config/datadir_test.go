@@ -68,7 +68,7 @@ func TestNodeNeverGuessesItsData(t *testing.T) {
 		} else {
 			dir, text = s.DataDir, noticesAt(s, slog.LevelWarn)
 		}
-		if dir != c.dir || c.words == "" && text != "" {
+		if dir != c.dir || (c.words == "" && text != "") {
 			t.Errorf("%s: directory %q, want %q: %s", name, dir, c.dir, text)
 		}
 		wantWords(t, name, text, c.words)

@@ -43,7 +43,7 @@ var (
 // named chronik-kafka.
 func (v variable) serviceLink() bool {
 	return serviceLinkName.MatchString(v.name) ||
-		strings.HasSuffix(v.name, "_PORT") && serviceLinkValue.MatchString(v.value)
+		(strings.HasSuffix(v.name, "_PORT") && serviceLinkValue.MatchString(v.value))
 }
 
 // otherVariables are the prefixes of variables that the program reads outside this package: the credentials of
@@ -147,7 +147,7 @@ func (l *loader) readKafkaVariables() (shared map[string]setting) {
 			p.value = text
 		}
 		switch {
-		case v.serviceLink() || isSecretVariable(v.name) || p.value == "" && (explicit || !emptyIsAValue(r)):
+		case v.serviceLink() || isSecretVariable(v.name) || (p.value == "" && (explicit || !emptyIsAValue(r))):
 			continue
 		case !explicit && l.given.Env("KAFKA_CFG_"+name) != "":
 			unused = append(unused, v.name)
@@ -197,7 +197,8 @@ func (l *loader) putSharedVariables(shared map[string]setting) {
 	secured := l.hasSecuredListener()
 	var names []string
 	for _, key := range slices.Sorted(maps.Keys(shared)) {
-		if names = append(names, shared[key].origin); secured {
+		names = append(names, shared[key].origin)
+		if secured {
 			l.put(key, shared[key])
 		}
 	}

@@ -63,7 +63,8 @@ func TestImageUsers(t *testing.T) {
 	const users = "KAFKA_OPTS=-Djava.security.auth.login.config=jaas.conf KAFKA_CLIENT_USERS=app "
 	s, _ := mustLoad(t, given(Standalone, "", users+"KAFKA_LISTENERS=SASL_PLAINTEXT://:9092", ""))
 	wantWords(t, "warnings", noticesAt(s, slog.LevelWarn), "KAFKA_OPTS|KAFKA_CLIENT_USERS|--initial-users-file")
-	if s, _ = mustLoad(t, given(Standalone, "", users, "")); noticesAt(s, slog.LevelWarn) != "" {
+	s, _ = mustLoad(t, given(Standalone, "", users, ""))
+	if noticesAt(s, slog.LevelWarn) != "" {
 		t.Errorf("without SASL: %s", noticesAt(s, slog.LevelWarn))
 	}
 }

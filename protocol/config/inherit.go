@@ -192,7 +192,9 @@ func (u inheritanceUpdate) inheritOnJoin(r *row, now *Agreement, members map[int
 
 // updateSetting lets the passive members follow a change of one setting.
 func (u inheritanceUpdate) updateSetting(r *row, now *Agreement, members map[int32]*Member) {
-	earlier, was, active := u.before.choices(r), u.before.activeValue(r), now.activeValue(r)
+	earlier := u.before.choices(r)
+	was := u.before.activeValue(r)
+	active := now.activeValue(r)
 	for _, c := range now.choices(r) {
 		m := members[c.member.ID]
 		followed := slices.ContainsFunc(earlier, func(e choice) bool {

@@ -76,7 +76,7 @@ func DynamicListenerConfig(configs map[string]string) string {
 		if r == nil || r.update == readOnly {
 			continue
 		}
-		if listenerRow(name) != nil || r.noEffect && (strings.HasPrefix(name, "ssl.") || strings.HasPrefix(name, "sasl.")) {
+		if listenerRow(name) != nil || (r.noEffect && (strings.HasPrefix(name, "ssl.") || strings.HasPrefix(name, "sasl."))) {
 			return name
 		}
 	}

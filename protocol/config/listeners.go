@@ -45,7 +45,8 @@ func (e Endpoint) String() string { return e.Name + "://" + hostPort(e.Host, e.P
 func ParseListeners(key, text string) ([]Endpoint, error) {
 	var out []Endpoint
 	for entry := range strings.SplitSeq(text, ",") {
-		if entry = strings.TrimSpace(entry); entry == "" {
+		entry = strings.TrimSpace(entry)
+		if entry == "" {
 			continue
 		}
 		e, err := parseEndpoint(entry)
@@ -77,7 +78,8 @@ func parseEndpoint(text string) (e Endpoint, err error) {
 	if e.Port, err = parsePort(addr[at+1:], 1); err != nil {
 		return e, err
 	}
-	if e.Host = strings.TrimSuffix(strings.TrimPrefix(addr[:at], "["), "]"); e.Host != "" {
+	e.Host = strings.TrimSuffix(strings.TrimPrefix(addr[:at], "["), "]")
+	if e.Host != "" {
 		err = checkHost(e.Host)
 	}
 	return e, err

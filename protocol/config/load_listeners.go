@@ -130,7 +130,8 @@ func (l *loader) advertised() {
 		case portOrigin != "":
 			l.fail("%s: missing host; use --advertised-addr HOST:%s", portOrigin, portText)
 		case s.Mode == RaftCluster && (s.BindAddr == "" || unspecified(s.BindAddr)):
-			if s.AdvertisedHost, s.AdvertisedPort = l.defaultAdvertisedHost(), s.KafkaPort; s.AdvertisedHost == "" {
+			s.AdvertisedHost, s.AdvertisedPort = l.defaultAdvertisedHost(), s.KafkaPort
+			if s.AdvertisedHost == "" {
 				l.fail("raft-cluster needs --advertised-addr, the host name or address at which clients reach this node")
 			}
 		case s.Mode == RaftCluster:

@@ -93,7 +93,7 @@ func TestMountedVolumes(t *testing.T) {
 		} else {
 			dir, text = s.DataDir, noticesAt(s, slog.LevelWarn)
 		}
-		if dir != c.dir || c.words == "" && text != "" {
+		if dir != c.dir || (c.words == "" && text != "") {
 			t.Errorf("%+v: directory %q: %s", c, dir, text)
 		}
 		wantWords(t, c.mounts+" "+c.files, text, c.words)

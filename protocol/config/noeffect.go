@@ -199,7 +199,7 @@ func findTopic(name string) *row {
 
 // ineffective reports whether a config is accepted without having an effect.
 func (r *row) ineffective() bool {
-	return r.noEffect || r.means != "" && find(topicRows, r.means).noEffect
+	return r.noEffect || (r.means != "" && find(topicRows, r.means).noEffect)
 }
 
 // warning returns what someone who set this value would otherwise expect in vain, or "".

@@ -75,7 +75,7 @@ func ParseLocation(text string) (Location, error) {
 		return Location{}, errors.New("invalid prefix; on Azure, no name may end with a dot")
 	}
 	for name := range strings.SplitSeq(prefix, "/") {
-		if prefix != "" && !prefixName.MatchString(name) || len(prefix) > maxPrefix {
+		if (prefix != "" && !prefixName.MatchString(name)) || len(prefix) > maxPrefix {
 			return Location{}, errors.New("invalid prefix; use at most 500 letters, digits and ._-=+@ with " +
 				"single slashes between names, none of which begins with a dot")
 		}

@@ -43,14 +43,16 @@ func parseProperties(data []byte) ([]line, error) {
 		var entry strings.Builder
 		for continues(part) {
 			entry.WriteString(part[:len(part)-1])
-			if i, part = i+1, ""; i < len(lines) {
+			i, part = i+1, ""
+			if i < len(lines) {
 				part = strings.TrimLeft(lines[i], blanks)
 			}
 		}
 		entry.WriteString(part)
 		l.key, l.raw = splitEntry(entry.String())
 		var ok bool
-		if l.key, ok = unescape(l.key); ok {
+		l.key, ok = unescape(l.key)
+		if ok {
 			l.value, ok = unescape(l.raw)
 		}
 		if !ok && l.key != literalKey && l.key != "previous-"+literalKey {

@@ -165,7 +165,7 @@ func (l *loader) resolveReferences() error {
 	}
 	for _, key := range sortedKeys(l.providers.settings) {
 		p := l.properties[key]
-		if p == l.resolved[key] || findBroker(key) == nil && optionOfKey(key) == nil {
+		if p == l.resolved[key] || (findBroker(key) == nil && optionOfKey(key) == nil) {
 			continue
 		}
 		value, err := l.providers.resolve(p.value)

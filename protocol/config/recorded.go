@@ -54,7 +54,7 @@ func (s *Settings) authenticates() bool {
 	listeners, _ := s.Listeners() // checked at start
 	return slices.ContainsFunc(listeners, func(l Listener) bool {
 		clientAuth := l.Setting("ssl.client.auth").Value
-		return l.Protocol.SASL() || l.Protocol.TLS() && strings.EqualFold(clientAuth, "required")
+		return l.Protocol.SASL() || (l.Protocol.TLS() && strings.EqualFold(clientAuth, "required"))
 	})
 }
 
@@ -70,7 +70,7 @@ func (r *Recorded) Overrides(b *Broker) map[string]string {
 	}
 	for name, now := range b.Record().TopicDefaults {
 		was, known := r.TopicDefaults[name]
-		deletesMore := name == "cleanup.policy" || slices.Contains(keepLimits, name) && limitOf(now) < limitOf(was)
+		deletesMore := name == "cleanup.policy" || (slices.Contains(keepLimits, name) && limitOf(now) < limitOf(was))
 		if known && was != now && (deletesMore || !b.IsSet(synonymsOf(name)...)) {
 			out[name] = was
 		}

@@ -147,10 +147,10 @@ func splitListenerKey(name string) (listener, mechanism, key string) {
 func listenerRow(name string) *row {
 	_, mechanism, key := splitListenerKey(name)
 	r := find(brokerRows, key)
-	ofSASL := strings.HasPrefix(key, "sasl.") && key != "sasl.enabled.mechanisms" || key == "connections.max.reauth.ms"
+	ofSASL := (strings.HasPrefix(key, "sasl.") && key != "sasl.enabled.mechanisms") || key == "connections.max.reauth.ms"
 	ofListener := strings.HasPrefix(key, "ssl.") || key == "principal.builder.class" || slices.Contains(listenerTuning, key) ||
 		slices.ContainsFunc(securityRows, func(s row) bool { return s.name == key })
-	if r == nil || !ofSASL && (mechanism != "" || !ofListener) {
+	if r == nil || (!ofSASL && (mechanism != "" || !ofListener)) {
 		return nil
 	}
 	own := *r

@@ -49,7 +49,8 @@ func (l *loader) readSources() error {
 	}
 	for _, o := range l.given.Overrides {
 		key, v, ok := strings.Cut(o, "=")
-		if key = strings.TrimSpace(key); !ok || key == "" {
+		key = strings.TrimSpace(key)
+		if !ok || key == "" {
 			return fmt.Errorf("--override %q: use --override KEY=VALUE", o)
 		}
 		l.put(key, setting{strings.TrimSpace(v), "--override " + shownKey(key), rankOverride})
@@ -125,7 +126,8 @@ func (l *loader) classify() {
 		}
 		r := findBroker(key)
 		if r == nil {
-			if unknown++; unknown > maxUnknownKeys {
+			unknown++
+			if unknown > maxUnknownKeys {
 				l.fail("more than %d unknown settings; expected Kafka broker configs as key=value", maxUnknownKeys)
 				return
 			}

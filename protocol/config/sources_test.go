@@ -139,7 +139,8 @@ func TestForeignVariablesChangeNothing(t *testing.T) {
 			t.Errorf("%s: %v", v, err)
 			continue
 		}
-		if s.Notices = nil; !reflect.DeepEqual(s, want) {
+		s.Notices = nil
+		if !reflect.DeepEqual(s, want) {
 			t.Errorf("%s: %+v", v, s)
 		}
 	}

@@ -42,10 +42,12 @@ func (t *Topic) Uploads() bool { return t.Tiered() && !t.Tier.CopyDisabled }
 
 // LocalRetention returns how long and how much of the uploaded data stays on the disks; -1 means no limit.
 func (t *Topic) LocalRetention() (ms, bytes int64) {
-	if ms = t.Tier.LocalMs; ms == likeTotal {
+	ms = t.Tier.LocalMs
+	if ms == likeTotal {
 		ms = t.RetentionMs
 	}
-	if bytes = t.Tier.LocalBytes; bytes == likeTotal {
+	bytes = t.Tier.LocalBytes
+	if bytes == likeTotal {
 		bytes = t.RetentionBytes
 	}
 	return ms, bytes

@@ -37,7 +37,7 @@ func TestValidateTiering(t *testing.T) {
 	} {
 		old, next := configsOf(c.old), configsOf(c.next)
 		err := ValidateTiering(old, next, b)
-		if (err == nil) != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
+		if (err == nil) != (c.refusal == "") || (err != nil && !strings.Contains(err.Error(), c.refusal)) {
 			t.Errorf("%q to %q: %v, want %q", c.old, c.next, err, c.refusal)
 		}
 		if err := ValidateTiering(old, next, Default()); err != nil {

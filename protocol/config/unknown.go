@@ -77,7 +77,7 @@ func nearestKey(key string) string {
 // key whose continuation mark is missing.
 func shownKey(key string) string {
 	switch {
-	case len(key) > maxKeyLength || len(key) > 24 && !strings.ContainsAny(key, "._-"):
+	case len(key) > maxKeyLength || (len(key) > 24 && !strings.ContainsAny(key, "._-")):
 		return "text"
 	case key == "" || strings.ContainsFunc(key, func(r rune) bool { return r <= ' ' || r > '~' }):
 		return strconv.QuoteToASCII(key)

@@ -55,7 +55,7 @@ func TestDecodedRequestsEncode(t *testing.T) {
 	call := &Call[time.Time, None]{Name: "at", Via: Shared, Limit: 100}
 	for zone, valid := range map[string]bool{"Z": true, "+23:59": true, "+24:00": false, "-23:60": false} {
 		_, err := call.Decode(Envelope{Via: Shared, Body: []byte(`"2020-01-01T00:00:00` + zone + `"`)})
-		if (err == nil) != valid || err != nil && err.Code != kerror.InvalidRequest {
+		if (err == nil) != valid || (err != nil && err.Code != kerror.InvalidRequest) {
 			t.Errorf("zone %s: %v", zone, err)
 		}
 	}
@@ -86,7 +86,7 @@ func TestReleasedResponses(t *testing.T) {
 			body = []byte(`"v"`)
 		}
 		resp := Envelope{Via: c.via, request: c.via.Key.Request()}.Reply(body, c.err)
-		if got, ok := protocol.Tag(tagsOf(reflect.ValueOf(resp)), c.tag); ok == (c.want == "-") || ok && string(got) != c.want {
+		if got, ok := protocol.Tag(tagsOf(reflect.ValueOf(resp)), c.tag); ok == (c.want == "-") || (ok && string(got) != c.want) {
 			t.Errorf("%s: %q, want %q", c.via.Key.Name(), got, c.want)
 		}
 		if got, err := c.via.read(c.tag, resp); !bytes.Equal(got, body) || (err == nil) != (c.err == nil) {
@@ -129,9 +129,9 @@ func FuzzEnvelope(f *testing.F) {
 			}
 			return
 		}
-		if len(e.Body) > call.Limit || via.Tag == BackupRead.Tag && e.Name != "backup-"+r.Op ||
-			via == Provision && e.Name != "secure-"+r.Step ||
-			via == ACLControl && (e.Name == "acl-observe") != (r.ObserveMs != nil) {
+		if len(e.Body) > call.Limit || (via.Tag == BackupRead.Tag && e.Name != "backup-"+r.Op) ||
+			(via == Provision && e.Name != "secure-"+r.Step) ||
+			(via == ACLControl && (e.Name == "acl-observe") != (r.ObserveMs != nil)) {
 			t.Fatalf("%q is taken for %s", value, e.Name)
 		}
 	})

@@ -133,7 +133,7 @@ func writeControl(tag uint32, resp kmsg.Response, body []byte, err *Error) {
 }
 
 func writeInBand(tag uint32, resp kmsg.Response, body []byte, err *Error) {
-	if err == nil || err.Code != kerror.ClusterAuthorizationFailed && err.Code != kerror.SecurityDisabled {
+	if err == nil || (err.Code != kerror.ClusterAuthorizationFailed && err.Code != kerror.SecurityDisabled) {
 		tagsOf(reflect.ValueOf(resp)).Set(tag, body)
 	}
 }

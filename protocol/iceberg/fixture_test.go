@@ -112,7 +112,9 @@ func (f *fixture) file(rows int64, first, last time.Time) DataFile {
 func (f *fixture) append(files ...DataFile) { f.commit(Change{Append: files}) }
 
 func join(files []DataFile) DataFile {
-	rows, first, last := int64(0), int64(math.MaxInt64), int64(math.MinInt64)
+	rows := int64(0)
+	first := int64(math.MaxInt64)
+	last := int64(math.MinInt64)
 	for _, file := range files {
 		rows += file.Rows
 		first = min(first, int64(binary.LittleEndian.Uint64(file.timestamps().Lower)))

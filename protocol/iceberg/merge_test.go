@@ -214,7 +214,8 @@ func TestQuietDayIsFinished(t *testing.T) {
 		files int64
 	}{{0, 7}, {30 * time.Minute, 7}, {time.Hour, 1}} {
 		f.now = f.now.Add(c.wait)
-		if f.mergeAll(); f.table.Totals().Files != c.files {
+		f.mergeAll()
+		if f.table.Totals().Files != c.files {
 			t.Fatalf("%d files at %v", f.table.Totals().Files, f.now)
 		}
 	}

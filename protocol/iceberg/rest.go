@@ -72,7 +72,8 @@ func (t *Table) Publish(e Entry) error {
 		found = false
 	}
 	if err == nil && !found {
-		if err = p.register(t); err == nil {
+		err = p.register(t)
+		if err == nil {
 			err = p.check()
 		}
 	}

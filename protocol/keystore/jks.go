@@ -94,7 +94,7 @@ func (r *jksReader) skipSealedObject() bool {
 	ok = ok && r.Skip(restOfClass) && r.array(new([]byte)) && r.Skip(secondArrayHead) && r.array(new([]byte))
 	for range 2 {
 		var tag uint8
-		ok = ok && r.ReadUint8(&tag) && (tag == referenceTag && r.Skip(handleSize) || r.skipText())
+		ok = ok && r.ReadUint8(&tag) && ((tag == referenceTag && r.Skip(handleSize)) || r.skipText())
 	}
 	return ok
 }

@@ -64,7 +64,7 @@ func TestKeyPair(t *testing.T) {
 		{"empty", nil, "", "", errFormat},
 	} {
 		pair, err := firstPair(c.data, c.store, c.key)
-		if !errors.Is(err, c.want) || err == nil && !bytes.Equal(pair.Certificate[0], id.Certificate.Raw) {
+		if !errors.Is(err, c.want) || (err == nil && !bytes.Equal(pair.Certificate[0], id.Certificate.Raw)) {
 			t.Errorf("%s: %v, want %v", c.name, err, c.want)
 		}
 	}

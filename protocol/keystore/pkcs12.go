@@ -132,7 +132,7 @@ func (c *contentInfo) bags(text string) (bags []safeBag, err error) {
 		return nil, errCorrupt
 	}
 	der, err = protected{safe.Info.Algorithm, safe.Info.Content}.open(text)
-	if errors.Is(err, errKeyPassword) || err == nil && !decode(der, &bags) {
+	if errors.Is(err, errKeyPassword) || (err == nil && !decode(der, &bags)) {
 		return nil, errStorePassword
 	}
 	return bags, err

@@ -29,7 +29,8 @@ var (
 // commas.
 func ParseKerberosRules(text string) (rules KerberosRules, err error) {
 	for rule := range strings.SplitSeq(text, ",") {
-		if rule = strings.TrimSpace(rule); rule == "DEFAULT" {
+		rule = strings.TrimSpace(rule)
+		if rule == "DEFAULT" {
 			rules = append(rules, kerberosRule{})
 			continue
 		}
@@ -78,7 +79,8 @@ func (rules KerberosRules) User(components []string, realm, ownRealm string) (st
 		if r.whole != nil && !r.whole.MatchString(user) {
 			continue
 		}
-		if user = r.changeCase(r.replace(user)); isNotSimple(user) {
+		user = r.changeCase(r.replace(user))
+		if isNotSimple(user) {
 			return "", fmt.Errorf("sasl.kerberos.principal.to.local.rules maps %q to %q, which is not a simple name",
 				name, user)
 		}

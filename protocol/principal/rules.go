@@ -34,7 +34,8 @@ func ParseCertificateRules(text string) (CertificateRules, error) {
 		var r certificateRule
 		if strings.HasPrefix(strings.TrimSpace(m[0]), "RULE:") {
 			var err error
-			if r.substitution, err = newSubstitution(m[1], m[2], m[3]); err == nil {
+			r.substitution, err = newSubstitution(m[1], m[2], m[3])
+			if err == nil {
 				r.whole, err = compileWhole(m[1])
 			}
 			if err != nil {

@@ -60,7 +60,8 @@ func TestSetupThatWouldLockEveryoneOut(t *testing.T) {
 		"short key":     func(s *Setup) { s.Credentials[1].StoredKey = []byte{1} },
 	} {
 		s := setup(now)
-		if spoil(&s); s.Validate(now) == nil {
+		spoil(&s)
+		if s.Validate(now) == nil {
 			t.Errorf("%s: accepted", name)
 		}
 	}

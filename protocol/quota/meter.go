@@ -81,7 +81,9 @@ func (m *Meters) find(account [16]byte) *meter {
 				paid = x.paid.Load()
 			}
 			if paid < least {
-				victim, at, least = x, i, paid
+				victim = x
+				at = i
+				least = paid
 			}
 		}
 		fresh := &meter{account: account}

@@ -153,7 +153,8 @@ func (s Set) With(entries ...Entry) Set {
 	out := Set{}
 	maps.Copy(out, s)
 	for _, e := range entries {
-		if delete(out, e.Entity); len(e.Values) > 0 {
+		delete(out, e.Entity)
+		if len(e.Values) > 0 {
 			out[e.Entity] = e.Values
 		}
 	}

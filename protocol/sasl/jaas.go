@@ -96,7 +96,8 @@ func (s jaasSource) tokenize() (out []token, err error) {
 			out = append(out, token{symbol: c, at: at})
 		case c == '"' || c == '\'':
 			var value string
-			if value, size = unquote(rest); size == 0 || s.file && strings.Contains(rest[:size], "\n") {
+			value, size = unquote(rest)
+			if size == 0 || (s.file && strings.Contains(rest[:size], "\n")) {
 				return nil, fmt.Errorf("the quote at %s is not closed", s.position(at))
 			}
 			out = append(out, token{text: value, at: at})

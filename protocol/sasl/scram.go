@@ -105,7 +105,7 @@ func (s *Scram) Finish(message []byte) ([]byte, error) {
 // cutHeader splits off the GS2 header (RFC 5801). Channel binding is not offered.
 func cutHeader(message string) (authorizationID, rest string, err error) {
 	parts := strings.SplitN(message, ",", 3)
-	if len(parts) < 3 || parts[0] != "n" && parts[0] != "y" {
+	if len(parts) < 3 || (parts[0] != "n" && parts[0] != "y") {
 		return "", "", ErrMalformed
 	}
 	name, named := strings.CutPrefix(parts[1], "a=")

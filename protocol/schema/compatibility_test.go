@@ -24,7 +24,7 @@ func checkChanges(t *testing.T, typ Type, policy Policy, changes []change) {
 			t.Errorf("%s to %s: got %v, want %q", c.old, c.next, r, c.want)
 		}
 		if Check(old, next, ForwardTransitive, policy).Compatible() != r.Compatible() || !Check(next, old, None, policy).Compatible() ||
-			!r.Compatible() && (Check(old, next, Full, policy).Compatible() || Check(next, old, Full, policy).Compatible()) {
+			(!r.Compatible() && (Check(old, next, Full, policy).Compatible() || Check(next, old, Full, policy).Compatible())) {
 			t.Errorf("%s to %s: the levels disagree", c.old, c.next)
 		}
 	}

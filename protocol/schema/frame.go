@@ -43,7 +43,9 @@ func ParseFrame(header, data []byte) (Frame, error) {
 	case len(data) >= 5 && data[0] == magicID:
 		f.ID, f.rest = int32(binary.BigEndian.Uint32(data[1:])), data[5:]
 	case len(data) >= 17 && data[0] == magicGUID && f.inHeader:
-		f.GUID, f.HasGUID, f.rest = GUID(data[1:17]), true, data[17:]
+		f.GUID = GUID(data[1:17])
+		f.HasGUID = true
+		f.rest = data[17:]
 	default:
 		return Frame{}, ErrNotFramed
 	}

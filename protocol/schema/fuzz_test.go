@@ -13,7 +13,7 @@ func exercise(t *testing.T, s *Schema, data []byte) {
 	invalid := s.Validate(nil, data)
 	_ = s.CanRead(s, nil, data)
 	_, _, _ = walk(t, s, nil, data)
-	if out, err := s.Decode(nil, data, 1<<16); err == nil && (!json.Valid(out) || invalid != nil && s.Type() != JSON) {
+	if out, err := s.Decode(nil, data, 1<<16); err == nil && (!json.Valid(out) || (invalid != nil && s.Type() != JSON)) {
 		t.Fatalf("decoded to %s; validation: %v", out, invalid)
 	}
 	if payload, err := s.Encode(nil, data); err == nil {

@@ -69,7 +69,7 @@ func readFile(t testing.TB, name string) string {
 // wantError checks that err contains want, or is nil if want is empty.
 func wantError(t *testing.T, input string, err error, want string) {
 	t.Helper()
-	if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+	if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 		t.Errorf("%.200q: got error %v, want %q", input, err, want)
 	}
 }

@@ -64,7 +64,7 @@ func TestJSONForms(t *testing.T) {
 		s, want := mustParse(t, c.typ, c.schema), cmp.Or(c.out, c.in)
 		payload := mustEncode(t, s, c.in)
 		out, err := s.Decode(nil, payload, len(want))
-		if string(out) != want || c.payload != "" && string(payload) != c.payload {
+		if string(out) != want || (c.payload != "" && string(payload) != c.payload) {
 			t.Errorf("%s: got %q, %s, %v", c.in, payload, out, err)
 		}
 		if _, err := s.Decode(nil, payload, len(want)-1); !errors.Is(err, ErrTooLarge) {

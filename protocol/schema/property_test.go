@@ -57,7 +57,9 @@ func TestCompatibleChangeReadsOldRecords(t *testing.T) {
 				if r := Check(next, old, Backward, Strict); len(r.Problems)+len(r.Warnings) > 0 {
 					continue
 				}
-				d, generate, tried := newDice(seed, false), g.payloads(t, old), 0
+				d := newDice(seed, false)
+				generate := g.payloads(t, old)
+				tried := 0
 				for range 60 {
 					payload := generate(d)
 					if old.Validate(nil, payload) != nil {

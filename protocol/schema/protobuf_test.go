@@ -152,7 +152,7 @@ func TestProtobufInputEqualsProtojson(t *testing.T) {
 		if document == `{"w":{}}` { // a wrapper by its fields
 			continue
 		}
-		if (err == nil) != (refusal == nil) || err == nil && !slices.Equal(got, marshalProto(t, want)) {
+		if (err == nil) != (refusal == nil) || (err == nil && !slices.Equal(got, marshalProto(t, want))) {
 			t.Errorf("%s: got %q, %v; want %v, %v", document, got, err, want, refusal)
 		}
 	}

@@ -312,7 +312,8 @@ func TestShapeLimits(t *testing.T) {
 		chain(60, "message M@ { optional M^ a = 1; optional M^ b = 2; }", "") + "message M61 { optional M1 m = 1; }": "more than 1000",
 	} {
 		_, _, err := walk(t, mustParse(t, Protobuf, text), nil, nil)
-		if wantError(t, text, err, want); err != nil && !errors.Is(err, ErrTooLarge) {
+		wantError(t, text, err, want)
+		if err != nil && !errors.Is(err, ErrTooLarge) {
 			t.Errorf("%v is of the wrong kind", err)
 		}
 	}

@@ -50,7 +50,9 @@ func (i Import) SetAside(ctx context.Context, versions []schemaapi.Schema, aside
 	}
 	m := i.writer()
 	for _, s := range versions {
-		s.Subject, s.Version, s.Deleted = aside, 0, false
+		s.Subject = aside
+		s.Version = 0
+		s.Deleted = false
 		err = cmp.Or(err, m.add(ctx, s))
 	}
 	if err = cmp.Or(err, m.closeModes(ctx, aside)); err != nil {

@@ -14,7 +14,7 @@ import (
 // producer may have registered it; they choose the context. If none of them has it, all its versions are returned.
 func (c *Client) Locate(ctx context.Context, f schema.Frame, subjects []string) (versions []schemaapi.Schema, err error) {
 	uses, id, err := c.usesOf(ctx, f, subjects)
-	if Is(err, schemaapi.SchemaNotFound) || err == nil && len(uses) == 0 {
+	if Is(err, schemaapi.SchemaNotFound) || (err == nil && len(uses) == 0) {
 		return nil, nil
 	}
 	if err != nil {
@@ -168,7 +168,7 @@ func (m *importer) carry(ctx context.Context, s schemaapi.Schema, needs carryNee
 		}
 	}
 	known, err := m.has(ctx, s)
-	if err != nil || known && !needs.live && !needs.version {
+	if err != nil || (known && !needs.live && !needs.version) {
 		return 0, err
 	}
 	if known {

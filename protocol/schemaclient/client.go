@@ -204,7 +204,9 @@ func inContext(scope string) string {
 // ByID returns a schema of a context. Its Subject is that context, in which its references resolve.
 func (c *Client) ByID(ctx context.Context, scope string, id int32) (schemaapi.Schema, error) {
 	s, err := c.getSchema(ctx, "%s/schemas/ids/%d", inContext(scope), id)
-	s.Subject, s.Version, s.ID = scope, 0, id
+	s.Subject = scope
+	s.Version = 0
+	s.ID = id
 	return s, err
 }
 

@@ -361,7 +361,10 @@ func (m *importer) copyConfig(ctx context.Context, scope string) error {
 	if want.Alias != "" || want.ValidateFields {
 		unsupported = errors.New("the configs alias and validateFields are not supported, and were left out")
 	}
-	want.Level, want.Compatibility, want.Alias, want.ValidateFields = cmp.Or(want.Level, want.Compatibility), "", "", false
+	want.Level = cmp.Or(want.Level, want.Compatibility)
+	want.Compatibility = ""
+	want.Alias = ""
+	want.ValidateFields = false
 	if want == (schemaapi.Config{}) {
 		return unsupported
 	}

@@ -23,8 +23,8 @@ func FuzzDescribe(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		got, err := Describe(Object{Size: int64(len(data)), Hash: u.Object.Hash, Base: 5, Next: 7},
 			func(at, n int64) ([]byte, error) { return data[at:][:n], nil })
-		if err == nil && (got.Object != u.Object || got.Epoch != 3 || len(got.Unended) != 1) ||
-			err != nil && string(data) == string(whole) {
+		if (err == nil && (got.Object != u.Object || got.Epoch != 3 || len(got.Unended) != 1)) ||
+			(err != nil && string(data) == string(whole)) {
 			t.Fatalf("%+v, %v", got, err)
 		}
 	})

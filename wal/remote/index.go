@@ -97,7 +97,7 @@ func ParseIndex(o Object, b []byte) (*Index, error) {
 		}
 		base, pos, bytes = k.next, pos+k.size(), bytes+int64(k.bytes)
 	}
-	if pos != end || bytes != o.Bytes || base+o.Gap != next || o.Gap < 0 || o.Gap > 0 && !o.Compacted {
+	if pos != end || bytes != o.Bytes || base+o.Gap != next || o.Gap < 0 || (o.Gap > 0 && !o.Compacted) {
 		return nil, o.corrupt(end, "the blocks do not add up to the object")
 	}
 	x.chunks = group(x.blocks, ChunkSize)

@@ -37,7 +37,8 @@ func getFrom(stored []byte) Get {
 
 func scanAll(o Object, stored []byte) (batches [][]byte, rows []segment.AbortedTxn, err error) {
 	err = Scan(o, getFrom(stored), func(b []byte, abort *segment.AbortedTxn) error {
-		if batches = append(batches, b); abort != nil {
+		batches = append(batches, b)
+		if abort != nil {
 			rows = append(rows, *abort)
 		}
 		return nil
@@ -143,7 +144,8 @@ func TestEveryByteIsVerified(t *testing.T) {
 	}
 	index := stored[o.Size-o.IndexSize:]
 	index[len(index)-12]++
-	if o.Hash = hashOf(index); !errors.Is(Scan(o, getFrom(stored), nil), wal.ErrUnknownVersion) {
+	o.Hash = hashOf(index)
+	if !errors.Is(Scan(o, getFrom(stored), nil), wal.ErrUnknownVersion) {
 		t.Error("version 2 is not refused as unknown")
 	}
 }
@@ -192,7 +194,8 @@ func TestLargeSegmentTakesLittleMemory(t *testing.T) {
 			Length: uint32(len(b)), CRC: batch.Whole(b)}))
 	}
 	n := must(io.Copy(io.Discard, must(u.finish(nil)).Open()))
-	if runtime.ReadMemStats(&after); n != u.Object.Size || after.TotalAlloc-before.TotalAlloc > 4<<20 {
+	runtime.ReadMemStats(&after)
+	if n != u.Object.Size || after.TotalAlloc-before.TotalAlloc > 4<<20 {
 		t.Errorf("%d of %d bytes written, %d allocated", n, u.Object.Size, after.TotalAlloc-before.TotalAlloc)
 	}
 }
@@ -222,7 +225,10 @@ func FuzzObject(f *testing.F) {
 	f.Add(page, uint16(0), int64(0), int64(0))
 	f.Fuzz(func(t *testing.T, stored []byte, indexSize uint16, size, gap int64) {
 		o := seed
-		o.Size, o.IndexSize, o.Bytes, o.Gap = int64(len(stored)), int64(indexSize), size, gap
+		o.Size = int64(len(stored))
+		o.IndexSize = int64(indexSize)
+		o.Bytes = size
+		o.Gap = gap
 		o.Hash = hashOf(stored[max(o.Size-o.IndexSize, 0):])
 		next := o.Base
 		err := Scan(o, getFrom(stored), func(b []byte, _ *segment.AbortedTxn) error {

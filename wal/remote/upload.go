@@ -96,7 +96,7 @@ func (u *Upload) add(r *segment.Row) error {
 		u.from, o.Base = r.Pos, min(o.Base, r.Base)
 	}
 	end := u.end()
-	if r.Base < end || r.Base > end && !o.Compacted || r.Pos != u.from+o.Bytes {
+	if r.Base < end || (r.Base > end && !o.Compacted) || r.Pos != u.from+o.Bytes {
 		return fmt.Errorf("%s: the batch at offset %d does not follow offset %d", u.source, r.Base, end)
 	}
 	if n := len(u.blocks); n == 0 || int64(u.blocks[n-1].bytes)+int64(r.Length) > blockSize {
@@ -113,7 +113,7 @@ func (u *Upload) add(r *segment.Row) error {
 // first.
 func (u *Upload) finish(aborted []segment.AbortedTxn) (*Upload, error) {
 	o := &u.Object
-	if end := u.end(); end > o.Next || end < o.Next && !o.Compacted {
+	if end := u.end(); end > o.Next || (end < o.Next && !o.Compacted) {
 		return nil, fmt.Errorf("%s: the batches end at offset %d, expected %d", u.source, end, o.Next)
 	}
 	o.Gap = o.Next - u.end()
@@ -167,7 +167,8 @@ type stream struct {
 
 func (s *stream) Read(p []byte) (int, error) {
 	if len(s.ready) == 0 && s.err == nil {
-		if s.err = s.fill(); s.err != nil {
+		s.err = s.fill()
+		if s.err != nil {
 			_ = s.Close() // it was only read
 		}
 	}
@@ -198,7 +199,8 @@ func (s *stream) fill() error {
 		return &wal.CorruptionError{File: s.u.source, Offset: s.from, What: fmt.Sprintf(
 			"short read (%d of %d bytes): %v", n, len(b), err)}
 	}
-	if s.buffer = appendAborted(b, s.overlaps.next(k)); !k.verify(s.buffer) {
+	s.buffer = appendAborted(b, s.overlaps.next(k))
+	if !k.verify(s.buffer) {
 		return &wal.CorruptionError{File: s.u.source, Offset: s.from, What: fmt.Sprintf(
 			"checksum mismatch in the batches at offsets %d to %d", k.base, k.next-1)}
 	}
@@ -208,7 +210,8 @@ func (s *stream) fill() error {
 
 func (s *stream) Close() error {
 	source := s.source
-	if s.source, s.buffer = nil, nil; source == nil {
+	s.source, s.buffer = nil, nil
+	if source == nil {
 		return nil
 	}
 	return source.Close()

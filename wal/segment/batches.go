@@ -84,7 +84,8 @@ func (b *placedBatches) ReadAt(p []byte, off int64) (int, error) {
 	own := off // the bytes from here to the next reference are in the own file
 	for {
 		var r ref
-		if i, r = b.refs.from(i); i == b.refs.rows || r.pos >= end {
+		i, r = b.refs.from(i)
+		if i == b.refs.rows || r.pos >= end {
 			break
 		}
 		if from, to := max(r.pos, own), min(r.end(), end); from < to && b.files.find(r.file) != nil {
@@ -102,7 +103,8 @@ func (b *placedBatches) ReadAt(p []byte, off int64) (int, error) {
 	if err := errors.Join(b.readShared(), b.readOwn(p[own-off:end-off], own)); err != nil {
 		return 0, err
 	}
-	if b.next, b.nextPos = i, end; end-off < int64(len(p)) {
+	b.next, b.nextPos = i, end
+	if end-off < int64(len(p)) {
 		return int(end - off), io.EOF
 	}
 	return len(p), nil
@@ -134,7 +136,8 @@ func (b *placedBatches) readShared() error {
 	for i := 0; i < len(ranges); i++ {
 		if b.shared != nil {
 			n, _ := vfs.ReadRanges(b.shared, ranges[i:]) // the file is short while it is being deleted
-			if i += n; i == len(ranges) {
+			i += n
+			if i == len(ranges) {
 				break
 			}
 		}

@@ -108,7 +108,8 @@ func (s *Segments) survey(files sharedFiles) (kept []keptFile, total int64) {
 	for _, p := range s.groups {
 		for i := range p.state.Segments {
 			seg := &p.state.Segments[i]
-			if total += seg.Bytes; seg.place == nil {
+			total += seg.Bytes
+			if seg.place == nil {
 				continue
 			}
 			for _, x := range seg.place.spans {
@@ -167,7 +168,7 @@ func (s *Segments) plan(now time.Duration) {
 	size := s.log.Options.FileSize
 	excess := c.usage.Dead - 4*size - total*3/10
 	wasteful := func(f *keptFile) bool {
-		return excess > 0 && f.live < f.size*8/10 || scarce && f.live < f.size*9/10 || c.unerasable[f.gen]
+		return (excess > 0 && f.live < f.size*8/10) || (scarce && f.live < f.size*9/10) || c.unerasable[f.gen]
 	}
 	due := func(f *keptFile) bool {
 		_, failed := c.retry[f.gen]

@@ -25,7 +25,8 @@ func TestKilledThenPowerLossOfSegments(t *testing.T) {
 			next := disk.Kill()
 			disktest.CrashAt(next, k)
 			var s *Segments
-			if s, err = OpenSegments(next, "segments", nil); err == nil && s.Groups()[2] == nil {
+			s, err = OpenSegments(next, "segments", nil)
+			if err == nil && s.Groups()[2] == nil {
 				_, err = s.Append(newFeed(2).append(newFeed(2).batch(1)))
 			}
 			after := next.Crash(rand.New(rand.NewPCG(uint64(k), uint64(n))), 0.5)

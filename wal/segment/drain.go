@@ -83,7 +83,9 @@ func (s *Segments) drainOn(now time.Duration) (Work, error) {
 	case errors.As(err, &damage):
 		c.postpone(d.files, now+retryDamaged)
 	}
-	c.drain, c.changed, s.borrowed = nil, true, false
+	c.drain = nil
+	c.changed = true
+	s.borrowed = false
 	s.log.Leave(0)
 	if err == nil {
 		err = s.keepReserve()
@@ -95,7 +97,7 @@ func (s *Segments) drainOn(now time.Duration) (Work, error) {
 }
 
 func (s *Segments) drainRest(d *drain, err error) error {
-	for err == nil && len(d.todo) > 0 || errors.Is(err, syscall.ENOSPC) && !s.borrowed {
+	for (err == nil && len(d.todo) > 0) || (errors.Is(err, syscall.ENOSPC) && !s.borrowed) {
 		if err != nil {
 			s.borrowed = true
 			s.log.Leave(s.reserved)
@@ -135,7 +137,9 @@ func (s *Segments) drainStep(d *drain) error {
 			_ = f.Close() // what was written is synced, or does not count
 		}
 	}()
-	done, next, budget := 0, d.next, max(s.log.Options.FileSize/16, 1)
+	done := 0
+	next := d.next
+	budget := max(s.log.Options.FileSize/16, 1)
 	for ; done < len(step) && budget > 0; done++ {
 		p, i := s.groups[step[done].group], -1
 		if p != nil {
@@ -157,7 +161,8 @@ func (s *Segments) drainStep(d *drain) error {
 		if next, err = d.copyBatches(p, &p.state.Segments[i], own, next, &budget); err != nil {
 			return err
 		}
-		if s.collector.usage.Drained += before - budget; next >= 0 {
+		s.collector.usage.Drained += before - budget
+		if next >= 0 {
 			break
 		}
 	}
@@ -229,11 +234,13 @@ func checkVoidRefs(p *partition, seg *SegmentInfo) error {
 	}
 	for k := int64(0); err == nil && k < seg.Rows; k++ {
 		var r row
-		if r, err = s.row(k); err != nil || r.base < 0 {
+		r, err = s.row(k)
+		if err != nil || r.base < 0 {
 			continue
 		}
 		var prefix [batch.LengthPrefix]byte
-		if _, err = s.log.ReadAt(prefix[:], r.pos); err == nil && prefix == [len(prefix)]byte{} {
+		_, err = s.log.ReadAt(prefix[:], r.pos)
+		if err == nil && prefix == [len(prefix)]byte{} {
 			err = &wal.CorruptionError{File: path.Join(p.dir, refName(seg.Base, seg.Generation)), Offset: -1,
 				What: fmt.Sprintf("no reference leads to the batch at offset %d", r.base)}
 		}
@@ -255,7 +262,8 @@ func (d *drain) read(p *partition, seg *SegmentInfo, r *ref) error {
 	f := d.opened[r.file]
 	if f == nil {
 		var err error
-		if f, err = shared.Open(p.fs); errors.Is(err, fs.ErrNotExist) {
+		f, err = shared.Open(p.fs)
+		if errors.Is(err, fs.ErrNotExist) {
 			return nil
 		} else if err != nil {
 			return err

@@ -36,7 +36,7 @@ func (s *Segments) dead(id wal.GroupID, gen uint64, data []byte) bool {
 	}
 	segs := p.state.Segments
 	i := sort.Search(len(segs), func(i int) bool { return segs[i].NextOffset > int64(h.BaseOffset) })
-	return i < len(segs) && (int64(h.BaseOffset) < segs[i].Base || segs[i].Compacted && !segs[i].place.touches(gen, gen))
+	return i < len(segs) && (int64(h.BaseOffset) < segs[i].Base || (segs[i].Compacted && !segs[i].place.touches(gen, gen)))
 }
 
 // nextErasure returns the erasure whose turn it is, or nil.

@@ -59,7 +59,7 @@ func TestDeletedRecordsAreErasedInPlace(t *testing.T) {
 			disktest.Must(t, err)
 		}
 		n.wait(t, 60)
-		if names := withRecord(t, disk); !slices.Equal(names, want) || want == nil && n.segs.Usage().Drained > 0 {
+		if names := withRecord(t, disk); !slices.Equal(names, want) || (want == nil && n.segs.Usage().Drained > 0) {
 			t.Errorf("%s: the record is in %v, %+v", how, names, n.segs.Usage())
 		}
 		disktest.Must(t, n.check())

@@ -39,7 +39,8 @@ func (r *SegmentReader) AbortedRows(g wal.GroupID, segs []SegmentInfo, from, to 
 				return a.Stable < to, nil
 			})
 		}
-		if _ = f.Close(); err != nil { // it was only read
+		_ = f.Close()
+		if err != nil { // it was only read
 			return nil, err
 		}
 	}

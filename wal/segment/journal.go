@@ -83,7 +83,9 @@ func (st *SegmentState) replay(records []wal.Entry, dir string) (ok bool, err er
 			return false, &wal.CorruptionError{File: dir, What: fmt.Sprintf(
 				"record %d of %s does not continue its segments", records[i].Index, name)}
 		}
-		st.Name, st.logged, st.Checkpoint = string(name), logged, checkpoint
+		st.Name = string(name)
+		st.logged = logged
+		st.Checkpoint = checkpoint
 	}
 	st.Checkpoint = slices.Clone(st.Checkpoint) // or it would keep its record in memory
 	return true, nil
@@ -138,7 +140,7 @@ func (s *Segments) Journal(as []SegmentAppend) (res []SegmentResult, done []bool
 		return res, done, nil
 	}
 	roomy := s.roomy()
-	if s.journal == nil && !roomy || s.journal != nil && s.journal.Full() {
+	if (s.journal == nil && !roomy) || (s.journal != nil && s.journal.Full()) {
 		return res, done, nil
 	}
 	next := make([]SegmentState, len(as))
@@ -194,7 +196,7 @@ func (s *Segments) fitsJournal(p *partition, a *SegmentAppend) bool {
 	switch {
 	case a.Delete || a.Hold || a.Restart || a.Skip || a.Revert || a.Holes != nil || len(a.Aborted) > 0 || len(a.Entries) == 0,
 		p.held != nil || p.noted || s.unknown[p.id] || a.Entries[0].Index != p.state.Last.Index+1,
-		len(segs) > 0 && segs[len(segs)-1].Compacted || p.state.drops(a.LogStart),
+		(len(segs) > 0 && segs[len(segs)-1].Compacted) || p.state.drops(a.LogStart),
 		rows > limits.rows || bytes > (limits.pending-s.pending)/16 || len(a.Checkpoint) > limits.checkpoint:
 		return false
 	}
@@ -210,13 +212,14 @@ func (s *Segments) record(p *partition, a *SegmentAppend, next *SegmentState, ro
 	*next = p.state
 	pos, offset := int64(0), a.NextOffset
 	if n := len(next.Segments); n > 0 {
-		if offset = next.NextOffset; !next.Segments[n-1].Sealed {
+		offset = next.NextOffset
+		if !next.Segments[n-1].Sealed {
 			pos = next.Segments[n-1].Bytes
 		}
 	}
 	s.runs = appendRun(s.runs[:0], entries, pos, offset)
 	last := &entries[len(entries)-1]
-	if !next.addPending(s.runs) || next.Last.Index != last.Index || last.BaseOffset >= 0 && next.NextOffset != last.LastOffset+1 {
+	if !next.addPending(s.runs) || next.Last.Index != last.Index || (last.BaseOffset >= 0 && next.NextOffset != last.LastOffset+1) {
 		panic(fmt.Sprintf("BUG: %s: entries up to %d do not continue the segments", a.Name, last.Index))
 	}
 	next.Name, next.Checkpoint, next.logged = a.Name, a.Checkpoint, next.logged.union(s.logged(a))
@@ -306,7 +309,8 @@ func (s *Segments) compactJournal() (more bool, err error) {
 	size := int64(0)
 	for _, pin := range s.journal.Pinned() {
 		p := s.groups[pin.Group]
-		if more = len(idle) == min(foldsAtOnce, s.MaxRound()) || size > s.limits().file/8; more {
+		more = len(idle) == min(foldsAtOnce, s.MaxRound()) || size > s.limits().file/8
+		if more {
 			break
 		}
 		switch {

@@ -163,7 +163,8 @@ func (s *openSegment) mappedBatches(rows []row, size int, l *Lookahead) [][]byte
 		if f == nil || !f.Kept() || row.pos < r.pos || row.pos+int64(row.length) > r.end() {
 			return nil
 		}
-		if out[k] = b.mappedPart(f, int64(r.offset)+row.pos-r.pos, int64(row.length), l); out[k] == nil {
+		out[k] = b.mappedPart(f, int64(r.offset)+row.pos-r.pos, int64(row.length), l)
+		if out[k] == nil {
 			return nil
 		}
 	}
@@ -197,7 +198,8 @@ func (b *placedBatches) mappedPart(f *wal.SharedFile, offset, length int64, l *L
 		return nil
 	}
 	if m == nil {
-		if m = c.mapFile(f.Gen, b.shared, l); m == nil {
+		m = c.mapFile(f.Gen, b.shared, l)
+		if m == nil {
 			return nil
 		}
 		l.held = append(l.held, heldMapping{m, f.Gen})

@@ -86,11 +86,13 @@ func TestErasureResumesAfterMappedRead(t *testing.T) {
 	n.segs.Share()
 	_, release := n.mustMap(t, 3)
 	disktest.Must(t, n.delete(3))
-	if n.wait(t, 3700); !n.segs.Status(n.now).ErasureStalled {
+	n.wait(t, 3700)
+	if !n.segs.Status(n.now).ErasureStalled {
 		t.Error("an erasure that has waited for an hour is not reported")
 	}
 	release()
-	if n.wait(t, 15); len(withRecord(t, disk)) > 0 {
+	n.wait(t, 15)
+	if len(withRecord(t, disk)) > 0 {
 		t.Errorf("the record is still in %v", withRecord(t, disk))
 	}
 }
@@ -172,15 +174,18 @@ func TestMappingsAreBounded(t *testing.T) {
 		t.Errorf("a file was mapped beyond the limit: %v", err)
 	}
 	_, release := n.mustMap(t, 3)
-	if n.wait(t, 1); count.Load() != 1 {
+	n.wait(t, 1)
+	if count.Load() != 1 {
 		t.Errorf("%d mappings are counted while a response has one", count.Load())
 	}
-	if release(); count.Load() != 0 {
+	release()
+	if count.Load() != 0 {
 		t.Error("an idle mapping stays")
 	}
 	_, release = n.mustMap(t, 3)
 	release()
-	if n.segs.Close(); count.Load() != 0 {
+	n.segs.Close()
+	if count.Load() != 0 {
 		t.Error("a mapping outlives the segments")
 	}
 }

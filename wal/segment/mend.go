@@ -65,7 +65,8 @@ func (s *Segments) Mend(m *Mend) (why string, err error) {
 		n, _ := idx.ReadAt(b[:], (m.At+int64(k))*rowSize)
 		have, ok := decodeRow(b[:])
 		ok = ok && n == rowSize
-		if bad[k] = !ok || have != rows[k]; ok && bad[k] && !m.Other {
+		bad[k] = !ok || have != rows[k]
+		if ok && bad[k] && !m.Other {
 			return fmt.Sprintf("the peer's entry %d does not match the local index", rows[k].index), nil
 		}
 	}
@@ -120,7 +121,7 @@ func (p *partition) voidRefs(seg *SegmentInfo, replaced []row, from, to int64) e
 		refs.damage = nil
 		at, r := refs.from(i)
 		first, end := at, at
-		if refs.damage != nil && (to == seg.Bytes || at < refs.rows && r.pos <= to) {
+		if refs.damage != nil && (to == seg.Bytes || (at < refs.rows && r.pos <= to)) {
 			first = i
 		}
 		found := slices.ContainsFunc(replaced, func(x row) bool { return x.pos < r.end() && r.pos < x.pos+int64(x.length) })
@@ -130,7 +131,8 @@ func (p *partition) voidRefs(seg *SegmentInfo, replaced []row, from, to int64) e
 		if _, err := f.WriteAt(make([]byte, (end-first)*refSize), first*refSize); err != nil {
 			return err
 		}
-		if i = at; r.pos >= to {
+		i = at
+		if r.pos >= to {
 			break
 		}
 	}

@@ -44,7 +44,8 @@ func ReadWithJournal(fsys vfs.FS, dir string, shared []*wal.SharedFile,
 			continue
 		}
 		ok, failed := st.replay(journal[id].After(0), dir)
-		if err = cmp.Or(err, failed); ok && st.pending() != nil {
+		err = cmp.Or(err, failed)
+		if ok && st.pending() != nil {
 			r.catalog.states.Store(id, st)
 		}
 	}

@@ -222,7 +222,7 @@ func (p *partition) restoreIndex(fsys vfs.FS, i int, budget *int64) error {
 func cutTo(fsys vfs.FS, dir string, file segmentFile) error {
 	name, size := path.Join(dir, file.name), file.size
 	have, err := fsys.Stat(name)
-	if file.sparse && (errors.Is(err, fs.ErrNotExist) || err == nil && have <= size) {
+	if file.sparse && (errors.Is(err, fs.ErrNotExist) || (err == nil && have <= size)) {
 		return nil
 	}
 	if errors.Is(err, fs.ErrNotExist) {

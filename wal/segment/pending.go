@@ -28,7 +28,8 @@ func appendRun(b []byte, es []SegmentEntry, pos, offset int64) []byte {
 		b = binary.AppendVarint(b, int64(r.term)-term)
 		b = binary.AppendVarint(b, r.timestamp-timestamp)
 		b = binary.AppendVarint(b, int64(r.length))
-		if term, timestamp = int64(r.term), r.timestamp; r.base >= 0 {
+		term, timestamp = int64(r.term), r.timestamp
+		if r.base >= 0 {
 			b = binary.AppendVarint(b, r.last-r.base)
 			b = binary.AppendVarint(b, int64(e.At.File.Gen)-file)
 			b = binary.AppendVarint(b, e.At.Offset)
@@ -42,7 +43,10 @@ func appendRun(b []byte, es []SegmentEntry, pos, offset int64) []byte {
 // when visit does.
 func eachPending(b []byte, visit func(r row, at ref, offset int64) bool) bool {
 	for in := (codec.Reader{B: b}); len(in.B) > 0; {
-		n, index, pos, offset := in.Varint(), wal.Index(in.Varint()), in.Varint(), in.Varint()
+		n := in.Varint()
+		index := wal.Index(in.Varint())
+		pos := in.Varint()
+		offset := in.Varint()
 		if n <= 0 || pos < 0 || offset < 0 {
 			return false
 		}
@@ -51,19 +55,23 @@ func eachPending(b []byte, visit func(r row, at ref, offset int64) bool) bool {
 			r, at := row{index: index, kind: wal.EntryType(in.U8()), crc: in.U32(), pos: pos, base: -1, last: -1}, ref{}
 			term, timestamp = term+in.Varint(), timestamp+in.Varint()
 			length := in.Varint()
-			r.term, r.timestamp, r.length = wal.Term(term), timestamp, uint32(length)
+			r.term = wal.Term(term)
+			r.timestamp = timestamp
+			r.length = uint32(length)
 			if length > 0 {
 				r.base, r.last = offset, offset+in.Varint()
 				file += in.Varint()
 				at = ref{pos: pos, file: uint64(file), offset: uint32(in.Varint()), length: r.length}
 			}
-			if in.Bad || length < 0 || length > math.MaxInt32 || r.last < r.base || length > 0 && file <= 0 {
+			if in.Bad || length < 0 || length > math.MaxInt32 || r.last < r.base || (length > 0 && file <= 0) {
 				return false
 			}
 			if !visit(r, at, offset) {
 				return false
 			}
-			index, pos, offset = index+1, pos+length, max(offset, r.last+1)
+			index = index + 1
+			pos = pos + length
+			offset = max(offset, r.last+1)
 		}
 	}
 	return true
@@ -124,7 +132,8 @@ func (p *pendingRows) decode() *decodedRows {
 	}
 	d := &decodedRows{make([]row, 0, p.place.pendingRows), make([]ref, 0, p.place.pendingRefs)}
 	eachPending(p.place.pending, func(r row, at ref, _ int64) bool {
-		if d.rows = append(d.rows, r); r.base >= 0 {
+		d.rows = append(d.rows, r)
+		if r.base >= 0 {
 			d.refs = append(d.refs, at)
 		}
 		return true
@@ -154,7 +163,8 @@ func (p *partition) filePending(st *SegmentState) error {
 	if err := p.writeRows(seg, pending.rows(), pending.refs()); err != nil {
 		return err
 	}
-	if seg.place = nil; place.refs > 0 {
+	seg.place = nil
+	if place.refs > 0 {
 		seg.place = &placement{refs: place.refs, spans: place.spans}
 	}
 	return nil
@@ -167,7 +177,8 @@ func (p *partition) writeRows(seg *SegmentInfo, rows []row, refs []ref) (err err
 		rows[i].encode(b[i*rowSize:])
 	}
 	p.dirty = true
-	if _, err = p.idx.WriteAt(b, seg.filedRows()*rowSize); err != nil || len(refs) == 0 {
+	_, err = p.idx.WriteAt(b, seg.filedRows()*rowSize)
+	if err != nil || len(refs) == 0 {
 		return err
 	}
 	if p.ref == nil {

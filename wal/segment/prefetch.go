@@ -89,7 +89,9 @@ func (r *SegmentReader) prefetch(g wal.GroupID, batches Batches, pos, size int64
 	first := b.seek(pos, mark, reads)
 	own, next := b.extents(l.extents[:0], b.next, pos+size)
 	ahead, end := b.extents(own[len(own):], max(next, mark.ahead), pos+size+min(reads*size, maxAhead))
-	l.extents, mark.ref, mark.ahead = slices.Grow(own, len(ahead)), next, end
+	l.extents = slices.Grow(own, len(ahead))
+	mark.ref = next
+	mark.ahead = end
 	if len(own) == 0 {
 		l.Missed = b.own != nil && !vfs.Resident(b.own, pos, size)
 		return
@@ -121,7 +123,8 @@ func (b *placedBatches) seek(pos int64, mark *bookmark, ahead int64) (first ref)
 	b.nextPos = pos
 	if mark.rows > 0 {
 		t.near.preload(t.file, refSize, t.filed, mark.ref, (2+ahead)*mark.rows)
-		if b.next, first = t.from(mark.ref); b.next < t.rows && first.pos == pos {
+		b.next, first = t.from(mark.ref)
+		if b.next < t.rows && first.pos == pos {
 			return first
 		}
 	}
@@ -134,7 +137,8 @@ func (b *placedBatches) seek(pos int64, mark *bookmark, ahead int64) (first ref)
 func (b *placedBatches) extents(all []extent, i, end int64) (_ []extent, next int64) {
 	for ; ; i++ {
 		var r ref
-		if i, r = b.refs.from(i); i == b.refs.rows || r.pos >= end {
+		i, r = b.refs.from(i)
+		if i == b.refs.rows || r.pos >= end {
 			return all, i
 		}
 		from, to := int64(r.offset), int64(r.offset)+int64(r.length)
@@ -151,7 +155,7 @@ func (b *placedBatches) resident(all []extent) bool {
 	has := func(x extent) bool {
 		return b.turnTo(x.file.Gen) != nil || b.shared == nil || vfs.Resident(b.shared, x.from, x.to-x.from)
 	}
-	return len(all) == 0 || has(all[len(all)-1]) && has(all[0])
+	return len(all) == 0 || (has(all[len(all)-1]) && has(all[0]))
 }
 
 // Prefetch is a list of batches to bring into the page cache. It holds no files, and may be dropped.

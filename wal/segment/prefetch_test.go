@@ -71,7 +71,9 @@ func catchUp(t *testing.T, n *node, window int64, groups []wal.GroupID,
 	before func(*SegmentReader, streamKey)) (d *cachedDisk, reads int) {
 	t.Helper()
 	d = &cachedDisk{FS: n.fs, resident: map[string][]byte{}}
-	r, l, at := n.segs.Reader(), &Lookahead{Window: window}, map[wal.GroupID]int64{}
+	r := n.segs.Reader()
+	l := &Lookahead{Window: window}
+	at := map[wal.GroupID]int64{}
 	r.fs = d
 	for ; ; reads++ {
 		g := groups[reads%len(groups)]

@@ -129,7 +129,9 @@ func (s *Segments) notePurge(as []SegmentAppend) error {
 	deletes, before := false, slices.Clone(s.purge.expired)
 	for i := range as {
 		if a, p := &as[i], s.groups[as[i].Group]; a.Delete {
-			s.purge.waiting, deletes, s.collector.changed = s.withFilesOf(s.purge.waiting, a.Group), true, true
+			s.purge.waiting = s.withFilesOf(s.purge.waiting, a.Group)
+			deletes = true
+			s.collector.changed = true
 		} else if p != nil && p.mayDrop(a) {
 			s.purge.expired = s.withFilesOf(s.purge.expired, a.Group)
 		}
@@ -146,7 +148,7 @@ func (p *partition) mayDrop(a *SegmentAppend) bool {
 		return false
 	}
 	first := &p.state.Segments[0]
-	return a.Skip || a.Restart || len(p.obsolete) > 0 || first.Base < a.LogStart && first.NextOffset <= a.LogStart
+	return a.Skip || a.Restart || len(p.obsolete) > 0 || (first.Base < a.LogStart && first.NextOffset <= a.LogStart)
 }
 
 // withFilesOf adds the files that may have batches of a group. The ring may have some that segments never got.
@@ -255,7 +257,7 @@ func (s *Segments) advancePurge(now time.Duration) error {
 		p.rest = now + s.log.Options.PurgeAfter
 	}
 	p.seen = now
-	if !p.recorded || len(p.expired) > 0 && now-p.saved >= s.log.Options.PurgeAfter { // a restart must not reset the delay
+	if !p.recorded || (len(p.expired) > 0 && now-p.saved >= s.log.Options.PurgeAfter) { // a restart must not reset the delay
 		if err := s.savePurge(); err != nil {
 			return err
 		}

@@ -76,7 +76,8 @@ func (b *Rebuilder) Add(h *batch.Header, data []byte) error {
 	b.last = wal.Position{Index: b.last.Index + 1, Term: max(b.last.Term, wal.Term(max(h.LeaderEpoch, 0)))}
 	b.run.Entries = append(b.run.Entries, SegmentEntry{Entry: wal.Entry{Index: b.last.Index, Term: b.last.Term, Data: data},
 		BaseOffset: int64(h.BaseOffset), LastOffset: int64(h.LastOffset()), MaxTimestamp: int64(h.MaxTimestamp)})
-	if b.bytes += len(data); b.bytes < rebuildRun {
+	b.bytes += len(data)
+	if b.bytes < rebuildRun {
 		return nil
 	}
 	return b.write(Holes{})
@@ -100,7 +101,9 @@ func (b *Rebuilder) write(h Holes) error {
 	}
 	p.synced()
 	p.closeFiles()
-	b.run.Entries, b.run.Aborted, b.bytes = nil, nil, 0
+	b.run.Entries = nil
+	b.run.Aborted = nil
+	b.bytes = 0
 	return err
 }
 

@@ -57,7 +57,8 @@ type refTable struct {
 
 func (g groupFiles) openRefs(seg *SegmentInfo, pending *pendingRows) (*refTable, error) {
 	t := &refTable{name: path.Join(g.dir, refName(seg.Base, seg.Generation)), pending: pending}
-	if t.rows, t.filed = seg.refs(); t.filed == 0 {
+	t.rows, t.filed = seg.refs()
+	if t.filed == 0 {
 		return t, nil
 	}
 	f, err := g.fs.Open(t.name)

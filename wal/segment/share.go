@@ -49,13 +49,14 @@ func (s *Segments) place(a *SegmentAppend, st *SegmentState, roomy bool) (placed
 			continue
 		}
 		f := e.At.File
-		wanted := f != nil && (large || thin) && (f.Claimed() || roomy && (f.Large() || thin && f.Crowded()))
+		wanted := f != nil && (large || thin) && (f.Claimed() || (roomy && (f.Large() || (thin && f.Crowded()))))
 		if wanted && f.Gen >= newest && f.Claim() {
 			newest = f.Gen
 			s.catalog.add(f)
 			continue
 		}
-		if written++; f != nil {
+		written++
+		if f != nil {
 			if !copied { // the entries belong to the sender
 				placed, copied = slices.Clone(placed), true
 			}
@@ -97,7 +98,7 @@ func (s *Segments) adopt() {
 	}
 	unknown := len(s.unknown) > 0 && (s.journal != nil || slices.ContainsFunc(s.log.Found, (*wal.SharedFile).Kept))
 	for _, f := range s.log.Found {
-		if unknown || referred.first <= f.Gen && f.Gen <= referred.last {
+		if unknown || (referred.first <= f.Gen && f.Gen <= referred.last) {
 			f.Claim()
 		}
 		if f.Kept() || f.Claimed() {

@@ -45,7 +45,8 @@ func TestSharingSurvivesCrashes(t *testing.T) {
 		if _, err := disk.Stat("data/format.json"); err == nil {
 			VerifyDir(t, disk)
 		}
-		if n, err = startNode(disk, p, 2); err == nil {
+		n, err = startNode(disk, p, 2)
+		if err == nil {
 			err = n.check()
 		}
 		if err != nil {
@@ -59,7 +60,9 @@ func TestSharingSurvivesCrashes(t *testing.T) {
 func TestSharingSurvivesRestarts(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(suite.Size(t, 12, 400)) {
-		disk, p, rng := vfs.NewMem(), newPromises(), rand.New(rand.NewPCG(seed, 1))
+		disk := vfs.NewMem()
+		p := newPromises()
+		rng := rand.New(rand.NewPCG(seed, 1))
 		for life := range uint64(40) {
 			disktest.CrashAt(disk, rng.IntN([]int{40, 600}[rng.IntN(2)]))
 			if _, err := live(disk, p, seed<<8+life, 1000); err != nil {

@@ -174,7 +174,8 @@ func TestDamagedManifestKeepsSharedFiles(t *testing.T) {
 		n, disk := mustStart(t, 1)
 		n.fill(t, 12)
 		manifest := disktest.Read(t, disk, "data/segments/2/manifest")
-		if disk.Flip("data/segments/2/manifest", 20, 1); lost {
+		disk.Flip("data/segments/2/manifest", 20, 1)
+		if lost {
 			disktest.Must(t, disk.Remove("data/segments/2/manifest"))
 		}
 		log, _, err := wal.Open(disk, "data/wal", wal.Options{FileSize: testFileSize})

@@ -172,7 +172,8 @@ func TestDeletedGroupLeavesTheDisk(t *testing.T) {
 			f := n.feeds[id]
 			delete(n.feeds, id) // fill leaves it alone
 			n.fill(t, 1)
-			if n.feeds[id] = f; i < 11 {
+			n.feeds[id] = f
+			if i < 11 {
 				disktest.Must(t, n.flush(id))
 			}
 		}
@@ -238,7 +239,10 @@ func TestJournalStaysSmall(t *testing.T) {
 func TestSpansBoundTheirFiles(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(50) {
-		rng, p, file, total := rand.New(rand.NewPCG(seed, 2)), &placement{}, uint64(1), int64(0)
+		rng := rand.New(rand.NewPCG(seed, 2))
+		p := &placement{}
+		file := uint64(1)
+		total := int64(0)
 		var files []uint64
 		for range 200 {
 			file += uint64(rng.IntN(2) * rng.IntN(20))
@@ -320,7 +324,8 @@ func TestFullDiskIsFreedByRetention(t *testing.T) {
 	disktest.Must(t, errors.Join(n.write(3, n.feeds[3].other(true)), n.flush(3)))
 	disktest.Must(t, errors.Join(n.write(3, n.feeds[3].batch(40)), n.flush(3)))
 	st := n.segs.Groups()[3]
-	if n.start[3], disk.Capacity = st.Segments[1].Base, disk.Used(); st.pending() == nil {
+	n.start[3], disk.Capacity = st.Segments[1].Base, disk.Used()
+	if st.pending() == nil {
 		t.Fatal("no row is pending")
 	}
 	mustAppend(t, n.segs, SegmentAppend{Group: 3, Name: st.Name, Checkpoint: st.Checkpoint, LogStart: n.start[3]})

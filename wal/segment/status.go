@@ -19,7 +19,7 @@ type Status struct {
 // Status returns the state of the background work. now is as for Collect.
 func (s *Segments) Status(now time.Duration) Status {
 	st := Status{ReserveShort: max(0, s.wanted-s.reserved),
-		ErasureStalled: len(s.purge.ripe) > 0 && now-s.purge.advanced > time.Hour ||
+		ErasureStalled: (len(s.purge.ripe) > 0 && now-s.purge.advanced > time.Hour) ||
 			s.purge.waited > time.Hour || s.purge.expiredFor > 25*time.Hour}
 	files := s.catalog.files()
 	for _, id := range slices.Sorted(maps.Keys(s.unknown)) {

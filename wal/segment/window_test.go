@@ -44,12 +44,13 @@ func TestWindow(t *testing.T) {
 		var w window
 		i := int64(0)
 		for range 300 {
-			if i = (i + 1) % count; random.IntN(4) == 0 {
+			i = (i + 1) % count
+			if random.IntN(4) == 0 {
 				i = random.Int64N(count)
 			}
 			got, err := w.row(f, size, count, i)
-			lost := (i+1)*size > int64(len(f.content)) || i*size == f.from && f.to > 0
-			if lost != (err != nil) || !lost && !bytes.Equal(got, f.content[i*size:][:size]) {
+			lost := (i+1)*size > int64(len(f.content)) || (i*size == f.from && f.to > 0)
+			if lost != (err != nil) || (!lost && !bytes.Equal(got, f.content[i*size:][:size])) {
 				t.Fatalf("seed %d: row %d of %d, lost %v: %x, %v", seed, i, count, lost, got, err)
 			}
 		}

@@ -188,7 +188,7 @@ func (s *State) Inherit(url string) *State {
 // start offset or of an earlier generation. A later generation may be that of a lost log, with other records.
 func (s *State) Expired(k Key, logStart int64) bool {
 	own := s.Value().Generation
-	return k.Generation < own || k.Generation == own && k.Next <= logStart && !s.Keeps(k)
+	return k.Generation < own || (k.Generation == own && k.Next <= logStart && !s.Keeps(k))
 }
 
 // Loader returns the content of a page.

@@ -54,7 +54,7 @@ func (l *leader) check() {
 	next := l.start / 10 * 10
 	load := func(page remote.Object) ([]remote.Object, error) { return l.pages[page.Key], nil }
 	err := l.state.Walk(l.start, load, func(o remote.Object) error {
-		if k, ok := ParseKey(o.Key); !ok || l.state.Expired(k, l.start) || !o.IsPage() && o.Base != next {
+		if k, ok := ParseKey(o.Key); !ok || l.state.Expired(k, l.start) || (!o.IsPage() && o.Base != next) {
 			l.t.Fatalf("%s follows offset %d, with the log start at %d", o.Key, next, l.start)
 		}
 		if !o.IsPage() {
@@ -91,7 +91,8 @@ func TestStateStaysSmall(t *testing.T) {
 		largest = max(largest, len(b))
 	}
 	l.check()
-	if t.Logf("%d objects, at most %d bytes", (l.state.End-l.start)/10, largest); largest > 40<<10 {
+	t.Logf("%d objects, at most %d bytes", (l.state.End-l.start)/10, largest)
+	if largest > 40<<10 {
 		t.Error("the state is too large")
 	}
 }

@@ -101,7 +101,7 @@ func Export(fsys vfs.FS, dir, name string, resolve func(*Salvaged) wal.GroupID, 
 	if id == 0 && resolve != nil {
 		id = resolve(s)
 	}
-	if id == 0 || s.Replicas[id] == nil && !s.Damaged() {
+	if id == 0 || (s.Replicas[id] == nil && !s.Damaged()) {
 		return s.Report, fmt.Errorf("%w: %s", ErrNoPartition, name)
 	}
 	return s.export(s.Replica(id), w)

@@ -27,7 +27,7 @@ func skipsTo(data []byte) int64 {
 
 // command follows a command in the log.
 func (c *chain) command(data []byte, committed bool) {
-	c.mirror = c.mirror || len(data) > 2 && data[2] == mirrorCommand
+	c.mirror = c.mirror || (len(data) > 2 && data[2] == mirrorCommand)
 	if to := skipsTo(data); to > c.off {
 		if !committed && c.begun && c.r.HighWatermark < 0 {
 			c.r.HighWatermark = c.off
@@ -39,7 +39,9 @@ func (c *chain) command(data []byte, committed bool) {
 // collectSkips counts the gaps that a mirror has logged as compacted. Where the entry before a skip is missing, it is
 // unknown where its gap begins.
 func (r *Replica) collectSkips() {
-	index, next, known := r.Segments.Last.Index, r.Segments.NextOffset, true
+	index := r.Segments.Last.Index
+	next := r.Segments.NextOffset
+	known := true
 	for _, p := range r.framed {
 		if p.index <= r.Segments.Last.Index {
 			continue

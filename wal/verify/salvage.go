@@ -128,7 +128,7 @@ func (r *Replica) check() error {
 		r.floor = st.NextOffset
 	}
 	r.Tail = r.Log.After(st.Last.Index)
-	if e, ok := r.Log.Entries[st.Last.Index]; ok && e.Term != st.Last.Term || len(r.Tail) > 0 && r.Tail[0].Term < st.Last.Term {
+	if e, ok := r.Log.Entries[st.Last.Index]; (ok && e.Term != st.Last.Term) || (len(r.Tail) > 0 && r.Tail[0].Term < st.Last.Term) {
 		r.Tail = nil // superseded by segments copied from the leader
 		r.Corrupt, r.superseded = len(problems) > 0, true
 		return nil

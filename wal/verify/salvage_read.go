@@ -34,7 +34,9 @@ func (r *Replica) readSegment(seg *segment.SegmentInfo, indexed bool) (pieces []
 	add := func(pos int64) {
 		p := pieceOf(data)
 		p.seg, p.at.Offset = seg, pos
-		pieces, bytes, next = append(pieces, p), bytes+int64(p.size), p.To
+		pieces = append(pieces, p)
+		bytes = bytes + int64(p.size)
+		next = p.To
 	}
 	if indexed && r.s.indexIntact(r.Group, seg) {
 		err := r.s.reader.Index(r.Group, seg, func(_ int64, row *segment.Row) error {
@@ -55,7 +57,7 @@ func (r *Replica) readSegment(seg *segment.SegmentInfo, indexed bool) (pieces []
 		}
 		// The offset is outside the checksum, but cannot be far from the one before.
 		step, base := 1, int64(binary.BigEndian.Uint64(head))
-		plausible := base == next || base > next && base-next < 1<<32 && (seg.NextOffset == 0 || base < seg.NextOffset)
+		plausible := base == next || (base > next && base-next < 1<<32 && (seg.NextOffset == 0 || base < seg.NextOffset))
 		if size, ok := batch.Size(head); ok && plausible && pos+int64(size) <= seg.Bytes && read(pos, size) {
 			add(pos)
 			step = size

@@ -69,13 +69,14 @@ func (r *Replica) found(e *wal.Found) {
 		p.data = e.Data
 	case batch.Intact(e.Data):
 		p = pieceOf(e.Data)
-		if p.at = e.At; e.At.File == nil {
+		p.at = e.At
+		if e.At.File == nil {
 			p.data = e.Data
 		}
 	}
 	p.index = e.Index
 	switch {
-	case r.superseded, p.size > 0 && (p.From < r.floor || e.Unverified && wal.Term(p.epoch) != e.Term):
+	case r.superseded, p.size > 0 && (p.From < r.floor || (e.Unverified && wal.Term(p.epoch) != e.Term)):
 		return
 	case e.Unverified:
 		r.unverified = append(r.unverified, p)
@@ -102,7 +103,7 @@ func (r *Replica) Collect() error {
 		g.Compacted = g.Generation%2 == 1
 	}
 	guessed = slices.DeleteFunc(guessed, func(g segment.SegmentInfo) bool {
-		return !r.Corrupt || r.Intact > 0 && g.Base < st.Segments[r.Intact-1].NextOffset
+		return !r.Corrupt || (r.Intact > 0 && g.Base < st.Segments[r.Intact-1].NextOffset)
 	})
 	r.Offsets = Range{st.NextOffset, st.NextOffset}
 	var emptied []Range // compacted segments of which nothing is left

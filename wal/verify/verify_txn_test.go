@@ -48,7 +48,7 @@ func TestVerifyComparesTxns(t *testing.T) {
 		for _, p := range r.Problems {
 			all = append(all, p.String())
 		}
-		if got := strings.Join(all, "; "); x.want == "" && got != "" || !strings.Contains(got, x.want) {
+		if got := strings.Join(all, "; "); (x.want == "" && got != "") || !strings.Contains(got, x.want) {
 			t.Errorf("%v: %q, wanted %q", x.rows, got, x.want)
 		}
 	}

@@ -14,7 +14,8 @@ import (
 func DescriptorLimit() (limit, spare int) {
 	const least, most = 192, 1536
 	var l unix.Rlimit
-	if limit = math.MaxInt32; unix.Getrlimit(unix.RLIMIT_NOFILE, &l) == nil {
+	limit = math.MaxInt32
+	if unix.Getrlimit(unix.RLIMIT_NOFILE, &l) == nil {
 		limit = int(min(uint64(l.Cur), math.MaxInt32))
 	}
 	return limit, min(max(limit/4, min(limit/2, least)), most)
@@ -49,7 +50,7 @@ const (
 func awaitDescriptor[T any](open func() (T, error)) (T, error) {
 	for waited := time.Duration(0); ; waited += descriptorBackoff {
 		x, err := open()
-		if !errors.Is(err, unix.EMFILE) && !errors.Is(err, unix.ENFILE) || waited >= descriptorTimeout {
+		if (!errors.Is(err, unix.EMFILE) && !errors.Is(err, unix.ENFILE)) || waited >= descriptorTimeout {
 			return x, err
 		}
 		time.Sleep(descriptorBackoff)

@@ -27,7 +27,8 @@ func TestReadRanges(t *testing.T) {
 			for at := int64(0); len(ranges) < 40; {
 				at += int64(rng.IntN(3) * rng.IntN(maxGap))
 				r := Range{at, make([]byte, 1+rng.IntN(6000))}
-				if ranges, at = append(ranges, r), at+int64(len(r.Into)); at <= int64(len(content)) {
+				ranges, at = append(ranges, r), at+int64(len(r.Into))
+				if at <= int64(len(content)) {
 					whole++
 				}
 			}

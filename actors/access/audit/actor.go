@@ -61,7 +61,7 @@ func (k *keeper) Receive(ctx actor.Context) {
 		}
 	case *Query:
 		r := k.insight.report(m.Principal, m.Observation)
-		r.Incomplete = r.Incomplete || m.Observation != 0 && k.log.lost.Load() == m.Observation
+		r.Incomplete = r.Incomplete || (m.Observation != 0 && k.log.lost.Load() == m.Observation)
 		r.Answered = message.Answered{Token: m.Token}
 		m.Send(ctx, r)
 	case *message.Shutdown:
@@ -107,7 +107,10 @@ func (k *keeper) endWindow() {
 			k.write(l)
 		}
 	}
-	k.merged, k.order, k.bytes, k.warnings = map[Event]*line{}, nil, 0, 0
+	k.merged = map[Event]*line{}
+	k.order = nil
+	k.bytes = 0
+	k.warnings = 0
 	clear(k.byUser)
 	if n := k.log.dropped.Get(); n > k.reported {
 		if k.write(&line{Time: k.log.env.Clock.Now(), Event: Event{Kind: "dropped"}, Dropped: n - k.reported}) {
@@ -129,7 +132,8 @@ func (k *keeper) write(l *line) bool {
 	if err == nil {
 		err = k.log.file.write(append(b, '\n'))
 	}
-	if k.failed(err); err != nil && l.Dropped == 0 {
+	k.failed(err)
+	if err != nil && l.Dropped == 0 {
 		k.log.dropped.Add(int(max(l.Repeats, 1)))
 	}
 	k.failing = err != nil

@@ -44,7 +44,8 @@ func (f *file) reopen() (err error) {
 		return err
 	}
 	last := []byte{'\n'}
-	if f.size, err = opened.Size(); err == nil && f.size > 0 {
+	f.size, err = opened.Size()
+	if err == nil && f.size > 0 {
 		_, err = opened.ReadAt(last, f.size-1)
 	}
 	if err == nil && last[0] != '\n' {

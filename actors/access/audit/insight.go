@@ -63,7 +63,8 @@ func (s *insight) deny(r acl.Request, e *Event, at time.Time) {
 	}
 	if s.denied[r] == nil {
 		delete(s.older, r)
-		if s.deniedBytes += e.size(); s.denied == nil || s.deniedBytes > maxDeniedBytes {
+		s.deniedBytes += e.size()
+		if s.denied == nil || s.deniedBytes > maxDeniedBytes {
 			s.older, s.denied, s.deniedBytes = s.denied, map[acl.Request]*message.Denial{}, e.size()
 		}
 	}
@@ -113,7 +114,7 @@ func (s *insight) report(principal string, until int64) *Report {
 	}
 	for _, generation := range []map[acl.Request]*message.Denial{s.denied, s.older} {
 		for r, d := range generation {
-			if wanted(r) || d.Rule.DeniesGroup() && d.Rule.Principal == principal {
+			if wanted(r) || (d.Rule.DeniesGroup() && d.Rule.Principal == principal) {
 				out.Denials = append(out.Denials, *d)
 			}
 		}

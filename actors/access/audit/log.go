@@ -122,7 +122,7 @@ func (l *Log) Writes() bool { return l != nil && l.file != nil }
 
 // Record hands an event to the actor, and reports whether it did.
 func (l *Log) Record(e Event) bool {
-	if l == nil || l.file == nil && (e.Kind == Login || e.Kind == Change) {
+	if l == nil || (l.file == nil && (e.Kind == Login || e.Kind == Change)) {
 		return false
 	}
 	if e.Kind == Denial {

@@ -75,7 +75,9 @@ func TestWrongSettingsStopTheStart(t *testing.T) {
 
 func TestReload(t *testing.T) {
 	ca := pki.NewCA(t)
-	first, second, brief := ca.Issue("first"), ca.Issue("second"), ca.IssueUntil("brief", time.Now().Add(time.Hour))
+	first := ca.Issue("first")
+	second := ca.Issue("second")
+	brief := ca.IssueUntil("brief", time.Now().Add(time.Hour))
 	f := files{"store": first.PEM()}
 	s, log, err := open(config.SSL, "ssl.keystore.location=store", f)
 	if err != nil {
@@ -176,7 +178,8 @@ func TestPendingConnectionsAreBounded(t *testing.T) {
 		t.Errorf("%d log lines", lines)
 	}
 	session.CheckTimeout()
-	if last.CheckTimeout(); loggedIn.aborted || !sockets[999].aborted {
+	last.CheckTimeout()
+	if loggedIn.aborted || !sockets[999].aborted {
 		t.Error("the timeout must close exactly the connections that have not logged in")
 	}
 }

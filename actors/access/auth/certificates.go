@@ -114,7 +114,8 @@ func (c *Certificates) Expiry() time.Time { return c.expiring.Load().NotAfter }
 func (c *Certificates) load() (changed bool, err error) {
 	var data [3][]byte
 	for i, s := range [...]source{c.chain, c.key, c.trusted} {
-		if data[i] = []byte(s.text.Value); s.file.Value != "" {
+		data[i] = []byte(s.text.Value)
+		if s.file.Value != "" {
 			if data[i], err = c.env.ReadFile(s.file.Value); err != nil {
 				return false, &SettingError{s.file.Name, err}
 			}

@@ -48,7 +48,7 @@ func (s *Service) loadEnrollment(settings *config.Settings) error {
 	}
 	var e Enrollment
 	// The parser's error could quote the secret.
-	if json.Unmarshal(b, &e) != nil || e.Version != enrollmentVersion || e.Checksum != 0 && e.Checksum != e.checksum() {
+	if json.Unmarshal(b, &e) != nil || e.Version != enrollmentVersion || (e.Checksum != 0 && e.Checksum != e.checksum()) {
 		return fmt.Errorf("%s is corrupt, or from a newer release; copy it from another node or from a backup", name)
 	}
 	if settings.Mode == config.RaftCluster && e.Secret == "" && settings.ClusterSecret == "" {

@@ -31,7 +31,8 @@ func (s *Service) openHTTP(settings *config.Settings) (err error) {
 	if settings.RESTProxy || settings.RESTProxyPort != 0 {
 		s.restProxyAddr = net.JoinHostPort(settings.BindAddr, strconv.Itoa(cmp.Or(settings.RESTProxyPort, settings.MetricsPort)))
 	}
-	if s.http, err = s.openListener(settings.MetricsListener()); err != nil || s.http.certificates == nil {
+	s.http, err = s.openListener(settings.MetricsListener())
+	if err != nil || s.http.certificates == nil {
 		return err
 	}
 	if c := s.http.certificates; c.base.ClientAuth == tls.RequireAndVerifyClientCert {
@@ -52,7 +53,7 @@ func (s *Service) HTTPConfig() *tls.Config {
 // Authenticates reports whether any port of the node authenticates clients.
 func (s *Service) Authenticates() bool {
 	started := s.started.Load()
-	return s.Guarded() || started != nil && started.secured || s.authenticatesBySettings()
+	return s.Guarded() || (started != nil && started.secured) || s.authenticatesBySettings()
 }
 
 // Unprotected reports whether the node is known to serve anyone. One that has no cluster yet, such as after the loss of
@@ -74,7 +75,7 @@ func (s *Service) Migrating() bool {
 
 func (s *Service) authenticatesBySettings() bool {
 	return slices.ContainsFunc(s.ports(), func(l *Listener) bool {
-		return l.Protocol.SASL() || l.certificates != nil && l.certificates.base.ClientAuth != tls.NoClientCert
+		return l.Protocol.SASL() || (l.certificates != nil && l.certificates.base.ClientAuth != tls.NoClientCert)
 	})
 }
 
@@ -90,7 +91,7 @@ func Temporary(err error) bool {
 // would check them, or by the client certificate. It blocks, and is safe from any goroutine.
 func (s *Service) AuthenticateHTTP(r *http.Request) (user string, claim acl.Claim, err error) {
 	started := s.started.Load()
-	if started == nil || !started.secured && !s.authenticatesBySettings() {
+	if started == nil || (!started.secured && !s.authenticatesBySettings()) {
 		return "", claim, errUnavailable
 	}
 	attempt := s.httpAttempt(r, started)
@@ -109,14 +110,16 @@ func (s *Service) AuthenticateHTTP(r *http.Request) (user string, claim acl.Clai
 		o = s.await(started.workers[sasl.OAuthBearer], r, func() Outcome { return checkAnyToken(started, token) })
 	case r.TLS != nil && len(r.TLS.VerifiedChains) > 0:
 		login.Mechanism = "TLS"
-		if o.User, o.Err = principal.DistinguishedName(r.TLS.VerifiedChains[0][0].RawSubject); o.Err == nil {
+		o.User, o.Err = principal.DistinguishedName(r.TLS.VerifiedChains[0][0].RawSubject)
+		if o.Err == nil {
 			o.User, o.Err = s.http.rules.User(o.User)
 		}
 	default:
 		return "", claim, ErrNoCredentials
 	}
 	login.User, login.Err = o.User, o.Err
-	if s.report(s.http, login); o.Err != nil {
+	s.report(s.http, login)
+	if o.Err != nil {
 		return "", claim, o.Err
 	}
 	attempt.remember(o)

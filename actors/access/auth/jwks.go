@@ -74,14 +74,14 @@ func parseKey(raw []byte) (k jose.JSONWebKey, ok bool) {
 	if json.Unmarshal(raw, &in) != nil || len(in.D) > 0 { // anyone can sign with a published private key
 		return k, false
 	}
-	if in.Use != "" && in.Use != "sig" || in.Ops != nil && !slices.Contains(in.Ops, "verify") {
+	if (in.Use != "" && in.Use != "sig") || (in.Ops != nil && !slices.Contains(in.Ops, "verify")) {
 		return k, false
 	}
 	if in.Kty == "RSA" {
 		in.Crv = ""
 	}
 	size := coordinateSizes[in.Crv]
-	if size > 0 && len(in.X) == 0 || size == 0 && (len(in.N) == 0 || len(in.E) == 0) {
+	if (size > 0 && len(in.X) == 0) || (size == 0 && (len(in.N) == 0 || len(in.E) == 0)) {
 		return k, false
 	}
 	strict, err := json.Marshal(map[string]string{"kty": in.Kty, "kid": in.Kid, "use": in.Use, "alg": in.Alg,
@@ -98,7 +98,7 @@ func certifies(chain []looseBase64, key crypto.PublicKey) bool {
 		info := keystore.PublicKeyInfo(der)
 		certified, _ := x509.ParsePKIXPublicKey(info)
 		public, ok := certified.(interface{ Equal(crypto.PublicKey) bool })
-		if info == nil || i == 0 && (!ok || !public.Equal(key)) {
+		if info == nil || (i == 0 && (!ok || !public.Equal(key))) {
 			return false
 		}
 	}

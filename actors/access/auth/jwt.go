@@ -43,7 +43,7 @@ func checkLifetime(c *jwt.Claims) error {
 
 // checkScopes ignores a claim that is neither a string nor a list.
 func checkScopes(name string, claim json.RawMessage) error {
-	if len(claim) == 0 || claim[0] != '"' && claim[0] != '[' {
+	if len(claim) == 0 || (claim[0] != '"' && claim[0] != '[') {
 		return nil
 	}
 	if claim[0] == '"' {

@@ -182,7 +182,8 @@ func (k *kerberosLogin) step(message []byte) (o Outcome) {
 		o.Err = k.checkChoice(message)
 		o.Done = o.Err == nil
 	}
-	if o.User = cmp.Or(k.user, k.name); o.Err != nil {
+	o.User = cmp.Or(k.user, k.name)
+	if o.Err != nil {
 		o.Challenge = nil
 	}
 	return o
@@ -196,7 +197,8 @@ func (k *kerberosLogin) accept(message []byte) ([]byte, error) {
 	// The name is the ticket's, which the KDC vouches for. The authenticator's realm is only the client's word.
 	ticket, authenticator := &req.Ticket.DecryptedEncPart, &req.Authenticator
 	k.name = ticket.CName.PrincipalNameString() + "@" + ticket.CRealm
-	if k.key, k.sequence = ticket.Key, uint32(authenticator.SeqNumber); len(authenticator.SubKey.KeyValue) > 0 {
+	k.key, k.sequence = ticket.Key, uint32(authenticator.SeqNumber)
+	if len(authenticator.SubKey.KeyValue) > 0 {
 		k.key = authenticator.SubKey
 	}
 	if !slices.Contains(aesTypes, k.key.KeyType) {
@@ -207,8 +209,8 @@ func (k *kerberosLogin) accept(message []byte) ([]byte, error) {
 	}
 	const flagsAt = 20 // in the checksum (RFC 4121)
 	sum := authenticator.Cksum
-	if sum.CksumType == chksumtype.GSSAPI && len(sum.Checksum) > flagsAt &&
-		sum.Checksum[flagsAt]&gssapi.ContextFlagMutual != 0 || req.APOptions.At(flags.APOptionMutualRequired) == 1 {
+	if (sum.CksumType == chksumtype.GSSAPI && len(sum.Checksum) > flagsAt &&
+		sum.Checksum[flagsAt]&gssapi.ContextFlagMutual != 0) || req.APOptions.At(flags.APOptionMutualRequired) == 1 {
 		return k.reply(req)
 	}
 	return k.offer()

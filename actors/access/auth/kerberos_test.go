@@ -62,7 +62,8 @@ func TestKerberosLogin(t *testing.T) {
 		if o := step(first); o.Err != nil || o.Done {
 			t.Fatalf("%+v", o)
 		}
-		if used = first; strings.HasSuffix(choice, "ann") {
+		used = first
+		if strings.HasSuffix(choice, "ann") {
 			key.KeyValue = make([]byte, len(key.KeyValue)) // somebody who has only recorded the first message
 		}
 		last := must(gssapi.NewInitiatorWrapToken([]byte(choice), key))

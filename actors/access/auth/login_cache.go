@@ -68,7 +68,7 @@ func (a httpAttempt) cached() *cachedLogin {
 		return nil
 	}
 	l := a.slot.Load()
-	if l == nil || l.digest != a.digest || a.monotonic >= l.until || !l.expiry.IsZero() && !a.now.Before(l.expiry) {
+	if l == nil || l.digest != a.digest || a.monotonic >= l.until || (!l.expiry.IsZero() && !a.now.Before(l.expiry)) {
 		return nil
 	}
 	return l

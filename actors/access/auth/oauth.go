@@ -52,7 +52,9 @@ type tokenVerifier struct {
 
 func (s *Service) oauth(l *Listener) (*mechanism, error) {
 	setting := func(key string) config.Setting { return l.MechanismSetting(sasl.OAuthBearer, "sasl.oauthbearer."+key) }
-	source, issuer, audience := setting("jwks.endpoint.url"), setting("expected.issuer"), setting("expected.audience")
+	source := setting("jwks.endpoint.url")
+	issuer := setting("expected.issuer")
+	audience := setting("expected.audience")
 	if source.Value == "" {
 		return nil, invalid(source, "required for OAUTHBEARER on listener %s", l.Name)
 	}
@@ -76,7 +78,9 @@ func (s *Service) oauth(l *Listener) (*mechanism, error) {
 	if err = errors.Join(err, err2, err3); err != nil {
 		return nil, &SettingError{"listener " + l.Name, err}
 	}
-	v.skew, v.refresh, v.pause = time.Duration(skew)*time.Second, refresh, pause
+	v.skew = time.Duration(skew) * time.Second
+	v.refresh = refresh
+	v.pause = pause
 	v.url, err = url.Parse(source.Value)
 	if err != nil || !slices.Contains([]string{"https", "http", "file"}, v.url.Scheme) {
 		return nil, invalid(source, "expected an https, http or file URL")
@@ -169,7 +173,8 @@ func (v *tokenVerifier) step(message []byte) Outcome {
 	if o.Err == nil && authorizationID != "" && authorizationID != o.User {
 		return Outcome{User: o.User, Err: sasl.ErrAuthorizationID}
 	}
-	if o.Challenge = []byte{}; o.Err != nil {
+	o.Challenge = []byte{}
+	if o.Err != nil {
 		o.Challenge = []byte(sasl.BearerRejection)
 	}
 	return o
@@ -226,7 +231,8 @@ func (v *tokenVerifier) verify(text string) Outcome {
 		o.Err = malformed
 	default:
 		o.Claim = v.share(acl.ReadClaim(all, v.groups))
-		if o.Done, o.Expiry = true, claims.Expiry.Time(); !o.Expiry.After(now) {
+		o.Done, o.Expiry = true, claims.Expiry.Time()
+		if !o.Expiry.After(now) {
 			o.Expiry = o.Expiry.Add(v.skew)
 		}
 	}

@@ -122,7 +122,8 @@ func (s *Service) checkPassword(user, password string, fixed ...fixedUsers) Outc
 	known, got := false, sha256.Sum256([]byte(password))
 	for _, users := range fixed {
 		want, listed := users[user]
-		if known = known || listed; subtle.ConstantTimeCompare(got[:], want[:]) == 1 && password != "" {
+		known = known || listed
+		if subtle.ConstantTimeCompare(got[:], want[:]) == 1 && password != "" {
 			return Outcome{Challenge: []byte{}, Done: true, User: user}
 		}
 	}
@@ -165,7 +166,8 @@ func (s *Service) InitialUsers(file string) (*cluster.Users, error) {
 func (s *Service) ParseUsers(option, file string, text []byte) (_ *cluster.Users, err error) {
 	users, random := &cluster.Users{ByName: map[string][]cluster.Credential{}}, s.env.NewRand()
 	for i, line := range textfile.Lines(text) {
-		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
 			continue
 		}
 		name, password, _ := strings.Cut(line, "=")

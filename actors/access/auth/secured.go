@@ -139,8 +139,8 @@ func (i *issuer) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, erro
 
 // plainHost reports whether a text is an IP address or a host name without a wildcard.
 func plainHost(host string) bool {
-	return net.ParseIP(host) != nil || host != "" && len(host) <= 253 &&
-		strings.Trim(strings.ToLower(host), "abcdefghijklmnopqrstuvwxyz0123456789.-_") == ""
+	return net.ParseIP(host) != nil || (host != "" && len(host) <= 253 &&
+		strings.Trim(strings.ToLower(host), "abcdefghijklmnopqrstuvwxyz0123456789.-_") == "")
 }
 
 // servesPlaintext reports whether a request of a plaintext client may start. It is safe from any goroutine.

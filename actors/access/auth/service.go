@@ -151,7 +151,8 @@ func (s *Service) Admit(l *Listener, socket env.Socket) *Session {
 		if !s.closed {
 			x.plaintext = s.plaintext.add(socket, s.env.Clock.Monotonic())
 		}
-		if l = s.secured[l]; l == nil {
+		l = s.secured[l]
+		if l == nil {
 			x.unencrypted.Store(true)
 			return x
 		}

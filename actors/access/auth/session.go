@@ -277,7 +277,7 @@ func (x *Session) Handshake(name string, version int16) kerror.Code {
 	case !again && x.state != awaitingHandshake:
 		x.fail("", errOutOfOrder)
 		return kerror.IllegalSaslState
-	case m == nil || again && m != x.mechanism:
+	case m == nil || (again && m != x.mechanism):
 		err := fmt.Errorf("mechanism %.64q is not enabled; the listener has %v", name, x.Listener.Mechanisms())
 		if m != nil {
 			err = errors.New("re-authentication cannot change the mechanism")
@@ -364,10 +364,14 @@ func (x *Session) conclude(o Outcome) Response {
 	if left := o.Expiry.Sub(clock.Now()); !o.Expiry.IsZero() && (lifetime == 0 || left < lifetime) {
 		lifetime = min(max(left, time.Millisecond), 100*365*24*time.Hour)
 	}
-	if x.expires = 0; lifetime > 0 {
+	x.expires = 0
+	if lifetime > 0 {
 		x.expires = clock.Monotonic() + lifetime
 	}
-	x.state, x.user, x.exchange, x.frames = authenticated, o.User, nil, 0
+	x.state = authenticated
+	x.user = o.User
+	x.exchange = nil
+	x.frames = 0
 	x.pending.Store(false)
 	x.socket.Unrestrict()
 	x.service.report(x.Listener, Login{Remote: x.socket.RemoteAddr(), Mechanism: x.mechanism.name, User: o.User})

@@ -36,7 +36,8 @@ func tlsSettings(l *config.Listener) (*tls.Config, error) {
 	if names := suites.List(); len(names) > 0 {
 		var any13 bool
 		c.CipherSuites, any13 = cipherSuites(names)
-		if v12, v13 = v12 && len(c.CipherSuites) > 0, v13 && any13; !v12 && !v13 {
+		v12, v13 = v12 && len(c.CipherSuites) > 0, v13 && any13
+		if !v12 && !v13 {
 			return nil, invalid(suites, "no supported cipher suite for %s; remove the setting to use the defaults",
 				protocols.Value)
 		}

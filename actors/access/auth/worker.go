@@ -65,7 +65,8 @@ func (q *fairQueue) pop() *Job {
 func (q *fairQueue) take(host string) *Job {
 	jobs := q.byHost[host]
 	first := jobs[0]
-	if jobs[0] = nil; len(jobs) == 1 {
+	jobs[0] = nil
+	if len(jobs) == 1 {
 		delete(q.byHost, host)
 	} else {
 		q.byHost[host], q.hosts = jobs[1:], append(q.hosts, host)
@@ -102,7 +103,8 @@ func newWorker(clock env.Clock, limit int) *worker {
 func (w *worker) Receive(ctx actor.Context) {
 	w.box.Receive(ctx)
 	if j, ok := ctx.Message().(*Job); ok {
-		if w.queue.push(j); w.queue.size > w.limit {
+		w.queue.push(j)
+		if w.queue.size > w.limit {
 			w.queue.shed().reply(ctx, Outcome{Err: errOverloaded})
 		}
 	}

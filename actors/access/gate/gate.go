@@ -61,7 +61,7 @@ func (g *Gate) Enforced() bool { return g.Config().Access.Authorize }
 // Granted reports whether a subject has a permission as a super user or by an ACL, and not merely by default.
 func (g *Gate) Granted(s Subject, p Permission, name string) bool {
 	d := g.decide(g.View.Image(), s, p, name)
-	return d.Reason == acl.BySuperUser || g.Enforced() && d.Allowed && d.Reason == acl.ByACL
+	return d.Reason == acl.BySuperUser || (g.Enforced() && d.Allowed && d.Reason == acl.ByACL)
 }
 
 // Stale reports whether the node's ACLs are too old to decide about a principal.
@@ -154,7 +154,11 @@ func (g *Gate) judge(im *cluster.Image, s Subject, p Permission, name string, ob
 		return true, false
 	}
 	e := s.Event(kind)
-	e.Operation, e.Resource, e.Name, e.Observation, e.Outcome = p.Operation, p.Resource, name, observation, audit.OK
+	e.Operation = p.Operation
+	e.Resource = p.Resource
+	e.Name = name
+	e.Observation = observation
+	e.Outcome = audit.OK
 	if !d.Allowed {
 		e.Outcome = string(d.Reason)
 	}

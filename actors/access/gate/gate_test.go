@@ -113,7 +113,10 @@ func TestObservation(t *testing.T) {
 // TestGrantAgreesWithAuthorize: the cache changes no decision and no event while ACLs and principals change.
 func TestGrantAgreesWithAuthorize(t *testing.T) {
 	t.Parallel()
-	r, random, cache, who := newRig(cluster.Access{}), rand.New(rand.NewPCG(1, 2)), &Cache{}, alice
+	r := newRig(cluster.Access{})
+	random := rand.New(rand.NewPCG(1, 2))
+	cache := &Cache{}
+	who := alice
 	declared := []Permission{read, createTopic, On(acl.Group, acl.Read)}
 	names := []string{"a", "A", "b", strings.Repeat("n", maxCachedName+1)} // the first two share a slot
 	draw := func() (Permission, string) {
@@ -130,7 +133,7 @@ func TestGrantAgreesWithAuthorize(t *testing.T) {
 		r.events = nil
 		grant := r.gate.Begin(who, declared, cache)
 		got, want := grant.Need(p, name), r.gate.Authorize(who, p, name) == nil
-		if got != want || got && len(r.events) > 0 || !got && (len(r.events) != 2 || r.events[0] != r.events[1]) {
+		if got != want || (got && len(r.events) > 0) || (!got && (len(r.events) != 2 || r.events[0] != r.events[1])) {
 			t.Fatalf("step %d, %v %q: %v, want %v; events %+v", step, p, name, got, want, r.events)
 		}
 	}

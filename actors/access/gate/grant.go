@@ -52,7 +52,7 @@ func (g *Grant) verdict(im *cluster.Image, p Permission, name string) *verdict {
 func (g *Grant) Need(p Permission, name string) bool {
 	im := g.gate.View.Image()
 	v, of := g.verdict(im, p, name), g.gate.observation(im, g.subject.Principal, p)
-	if of == 0 && v.allowed || of != 0 && v.observed == of {
+	if (of == 0 && v.allowed) || (of != 0 && v.observed == of) {
 		return true
 	}
 	allowed, recorded := g.gate.judge(im, g.subject, p, name, of)
@@ -97,7 +97,7 @@ func (g *Grant) AuthorizedOperations(field *int32, t acl.ResourceType, name stri
 // TopicDenied returns the error for a topic that a handler looks up, or None. t is nil if the topic does not
 // exist: a name is denied all the same, so that the answer does not tell whether it exists.
 func (g *Grant) TopicDenied(t *cluster.Topic, name string, byID bool) kerror.Code {
-	if g.Refusal != kerror.None || g.Topics == 0 || t == nil && byID {
+	if g.Refusal != kerror.None || g.Topics == 0 || (t == nil && byID) {
 		return g.Refusal
 	}
 	if t != nil {
@@ -111,8 +111,8 @@ func (g *Grant) TopicDenied(t *cluster.Topic, name string, byID bool) kerror.Cod
 
 // MayAutoCreate reports whether the call may create a topic by using it.
 func (g *Grant) MayAutoCreate(name string) bool {
-	return !g.Enforced() || g.Refusal == kerror.None &&
-		g.Sees(Permission{g.Topics, acl.Topic}, name) && g.MayCreateTopic(name)
+	return !g.Enforced() || (g.Refusal == kerror.None &&
+		g.Sees(Permission{g.Topics, acl.Topic}, name) && g.MayCreateTopic(name))
 }
 
 // MayCreateTopic reports whether the client has Create on the topic or on the cluster.

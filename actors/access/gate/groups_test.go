@@ -11,7 +11,9 @@ import (
 
 // newGroupRig lets the group staff read "staff", and everyone but the group guests read "open".
 func newGroupRig(level cluster.FeatureLevel, members acl.Members) *rig {
-	staff, open, guests := allow(read, "staff"), allow(read, "open"), allow(read, "open")
+	staff := allow(read, "staff")
+	open := allow(read, "open")
+	guests := allow(read, "open")
 	staff.Principal, open.Principal = "Group:staff", acl.Everyone
 	guests.Principal, guests.Permission = "Group:guests", acl.Deny
 	r := newRig(cluster.Access{ACLs: (*acl.Set)(nil).With(staff, open, guests), Members: members})
@@ -47,7 +49,9 @@ func TestGroupsApplyOnlyOnceTheyAreSetUp(t *testing.T) {
 
 func TestCachedDecisionsFollowTheGroups(t *testing.T) {
 	t.Parallel()
-	r, cache, who := newGroupRig(cluster.Level6, acl.Members{alice.Principal: {"Group:staff"}}), &Cache{}, alice
+	r := newGroupRig(cluster.Level6, acl.Members{alice.Principal: {"Group:staff"}})
+	cache := &Cache{}
+	who := alice
 	r.gate.Config().Access.GroupsClaim = "groups"
 	expect := func(step string, want bool) {
 		if grant := r.gate.Begin(who, []Permission{read}, cache); grant.Need(read, "staff") != want {
@@ -65,7 +69,9 @@ func TestCachedDecisionsFollowTheGroups(t *testing.T) {
 
 func TestGroupsAreDecidedWithoutAllocating(t *testing.T) {
 	for _, claim := range []acl.Claim{acl.ClaimOf("Group:a", "Group:staff"), {Unknown: acl.ByNoClaim}} {
-		r, cache, who := newGroupRig(cluster.Level6, acl.Members{alice.Principal: {"Group:staff"}}), &Cache{}, alice
+		r := newGroupRig(cluster.Level6, acl.Members{alice.Principal: {"Group:staff"}})
+		cache := &Cache{}
+		who := alice
 		r.gate.View.Image().Nodes[2].Settings = cluster.Settings(`{` + strconv.Quote(config.KeyGroupsClaim) + `:"x"}`)
 		r.gate.View.Image().UpdateTokenGroups()
 		who.Claim = claim

@@ -31,7 +31,11 @@ func (g *Gate) Recorder(s Subject) Recorder { return Recorder{g.Log, s} }
 // Change writes one change.
 func (rec Recorder) Change(action string, t acl.ResourceType, name, detail, outcome string) {
 	e := rec.subject.Event(audit.Change)
-	e.Action, e.Resource, e.Name, e.Detail, e.Outcome = action, t, name, detail, outcome
+	e.Action = action
+	e.Resource = t
+	e.Name = name
+	e.Detail = detail
+	e.Outcome = outcome
 	rec.log.Record(e)
 }
 
@@ -81,7 +85,8 @@ func (rec Recorder) Command(kind message.CommandKind, body, result any, whole st
 		for i, t := range cmd.Topics {
 			detail := ""
 			if t.Name == "" {
-				if detail = fmt.Sprintf("id=%v", t.ID); whole == audit.OK {
+				detail = fmt.Sprintf("id=%v", t.ID)
+				if whole == audit.OK {
 					t.Name = result.(*message.TopicResults).Topics[i].Name
 				}
 			}
@@ -165,7 +170,9 @@ func (rec Recorder) recordConfigs(r *message.AlterResource, outcome string) {
 func (rec Recorder) recordACLs(cmd *message.AlterACLs, got *message.AccessResults, whole string, outcome func(int) string) {
 	record := func(action string, a acl.ACL, outcome string) {
 		e := rec.subject.Event(audit.Change)
-		e.Action, e.Rule, e.Outcome = action, a, outcome
+		e.Action = action
+		e.Rule = a
+		e.Outcome = outcome
 		rec.log.Record(e)
 	}
 	for i, a := range cmd.Create {

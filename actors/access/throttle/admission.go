@@ -56,7 +56,8 @@ func (c *Client) admitListener(name string) error {
 // admitAtRate charges only connections that are admitted, so that those which are refused do not keep the
 // others out.
 func (c *Client) admitAtRate(l quota.Limit) bool {
-	if c.spend(l, 0, c.burst()); c.Muted() > maxAdmissionWait {
+	c.spend(l, 0, c.burst())
+	if c.Muted() > maxAdmissionWait {
 		return false
 	}
 	if l.Rate != 0 {
@@ -90,7 +91,8 @@ func (t *addressCounts) add(addr string, n int) int {
 		if old != nil {
 			maps.Copy(next, *old)
 		}
-		if next[addr] += n; next[addr] == 0 {
+		next[addr] += n
+		if next[addr] == 0 {
 			delete(next, addr)
 		}
 		if bucket.CompareAndSwap(old, &next) {

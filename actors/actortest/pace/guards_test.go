@@ -76,7 +76,7 @@ func moduleSources(t *testing.T) map[string]string {
 		switch {
 		case err != nil:
 			return err
-		case d.Name() == "actortest" || d.Name() == "testdata" || d.IsDir() && path != root && d.Name()[0] == '.':
+		case d.Name() == "actortest" || d.Name() == "testdata" || (d.IsDir() && path != root && d.Name()[0] == '.'):
 			return filepath.SkipDir
 		case filepath.Ext(path) != ".go":
 			return nil

@@ -59,7 +59,7 @@ func (c *census) needsVote(n *cluster.Node) bool {
 		return o.ControllerOnly == n.ControllerOnly && !o.Removing && o.Vote != cluster.VoteNever
 	})
 	// After a recovery, a controller gets its vote back only once it is admitted.
-	votes := slices.Contains(c.im.MetaVoters, n.Replica) || n.ControllerOnly && n.Vote != cluster.VoteNever
+	votes := slices.Contains(c.im.MetaVoters, n.Replica) || (n.ControllerOnly && n.Vote != cluster.VoteNever)
 	return votes && len(candidates) < 3
 }
 

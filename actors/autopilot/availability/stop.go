@@ -267,5 +267,5 @@ func HasLeader(v *cluster.View, l *cluster.Leadership) bool {
 // restarted replica for replica.lag.time.max.ms, whatever it lacks.
 func StrictISR(im *cluster.Image, leader kafka.NodeID) bool {
 	n := im.Nodes[leader]
-	return im.AtLeast(cluster.Level4) || n != nil && n.Supports.MaxLevel() >= cluster.Level4
+	return im.AtLeast(cluster.Level4) || (n != nil && n.Supports.MaxLevel() >= cluster.Level4)
 }

@@ -44,7 +44,9 @@ func (c *Cluster) apply(changes []Change) (copies int) {
 	}
 	for _, x := range changes {
 		p := byID[x.PartitionID]
-		p.Replicas, p.Leader, p.Target = x.To, x.To[0], nil
+		p.Replicas = x.To
+		p.Leader = x.To[0]
+		p.Target = nil
 		for _, id := range x.Adding() {
 			c.Nodes[id-1].Disk.Free -= p.Bytes
 			copies++
@@ -203,7 +205,9 @@ func TestRepairsAndObstacles(t *testing.T) {
 			n[3].Disk, p[1].Target = Disk{2 * gb, 2 * gb}, []int32{2, 1, 4}
 		}, noRoom},
 		"an unknown size is not zero": {func(n []Node, p []Placed) {
-			n[3].Disk, p[1].Measured, p[1].Bytes = Disk{2 * gb, 2 * gb}, false, 0
+			n[3].Disk = Disk{2 * gb, 2 * gb}
+			p[1].Measured = false
+			p[1].Bytes = 0
 		}, "heal t-0 [1 2 4]; " + noRoom + "; no balance: balancing waits for partition sizes to be reported"},
 	} {
 		c := Cluster{Nodes: rackNodes("----")}

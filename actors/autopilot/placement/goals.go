@@ -88,7 +88,7 @@ func (l *layout) setShares(arrivals bool) {
 			var factor int64
 			for i, at := range s.to {
 				n := &l.nodes[at]
-				factor += one((n.pooled || arrivals && n.leaving()) && (i == 0 || !g.ofLeaders()))
+				factor += one((n.pooled || (arrivals && n.leaving())) && (i == 0 || !g.ofLeaders()))
 			}
 			byFactor[min(int(factor), len(l.pool))] += s.weight(g)
 		}
@@ -104,7 +104,9 @@ func (l *layout) setShares(arrivals bool) {
 // rackShares returns the load of each rack if nodes are as even as rack diversity allows. sizes has the racks' numbers
 // of nodes, and byFactor the weight of partitions by their number of replicas.
 func rackShares(sizes, byFactor []int64) []int64 {
-	least, most, shares := make([]int64, len(sizes)), make([]int64, len(sizes)), make([]int64, len(sizes))
+	least := make([]int64, len(sizes))
+	most := make([]int64, len(sizes))
+	shares := make([]int64, len(sizes))
 	var total int64
 	for factor, weight := range byFactor {
 		total += int64(factor) * weight

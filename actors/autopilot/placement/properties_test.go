@@ -38,7 +38,9 @@ func troubledCluster(r *rand.Rand) (c Cluster) {
 	for i, used := range c.sums(bytesOf) {
 		n, kind := &c.Nodes[i], r.IntN(50)
 		n.State = map[int]State{0: Down, 1: Dead, 2: Dead}[kind]
-		n.Maintenance, n.Cordoned, n.Removing = kind == 3, kind == 4, kind == 5 || kind == 6
+		n.Maintenance = kind == 3
+		n.Cordoned = kind == 4
+		n.Removing = kind == 5 || kind == 6
 		if kind > 40 {
 			n.Disk = Disk{used + 2*gb, r.Int64N(2 * gb)}
 		} else if kind > 36 {
@@ -69,7 +71,7 @@ func violation(c Cluster, changes []Change) string {
 			n := c.Nodes[id-1]
 			held[id-1]++
 			incoming[id-1] += p.Bytes
-			if n.State != Up || n.Cordoned || n.Removing || n.MaxReplicas > 0 && held[id-1] > int64(n.MaxReplicas) ||
+			if n.State != Up || n.Cordoned || n.Removing || (n.MaxReplicas > 0 && held[id-1] > int64(n.MaxReplicas)) ||
 				n.Disk.Free-incoming[id-1] < min(n.Disk.Total/100*10, 10*gb) {
 				return fmt.Sprintf("%s goes to %+v", x.PartitionID, n)
 			}

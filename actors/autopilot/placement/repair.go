@@ -131,7 +131,7 @@ func (l *layout) mayDrop(s *slot, u int) bool {
 	if !l.nodes[u].Removing || len(s.to) == 1 || l.hasOther(s, (*Node).accepts) {
 		return false
 	}
-	return l.manual || l.nodes[u].State != Up && !l.hasOther(s, func(n *Node) bool { return !n.leaving() && !n.Cordoned })
+	return l.manual || (l.nodes[u].State != Up && !l.hasOther(s, func(n *Node) bool { return !n.leaving() && !n.Cordoned }))
 }
 
 // hasOther reports whether a node without a replica of the partition matches.
@@ -181,7 +181,7 @@ func (l *layout) shed(u int, reason string, order func(a, b *slot) int, enough f
 	slots := filter(l.slots, func(s *slot) bool { return s.on(u) && s.wasOn(u) && !s.inFlight() })
 	slices.SortStableFunc(slots, order)
 	for _, s := range slots {
-		if s.Pinned || !l.manual && (s.Leader < 0 || !s.Measured) {
+		if s.Pinned || (!l.manual && (s.Leader < 0 || !s.Measured)) {
 			continue
 		}
 		keep := comfortable
@@ -209,7 +209,7 @@ func (l *layout) shed(u int, reason string, order func(a, b *slot) int, enough f
 
 // separate spreads a partition over as many racks as possible. The preferred leader moves last.
 func (l *layout) separate(s *slot) {
-	if s.inFlight() || s.kind == Heal || s.kind == Drain || !l.healthy(s) || !s.Measured && !l.manual {
+	if s.inFlight() || s.kind == Heal || s.kind == Drain || !l.healthy(s) || (!s.Measured && !l.manual) {
 		return
 	}
 	for {

@@ -95,7 +95,7 @@ func (l *layout) choosePool() {
 	for i := range l.nodes {
 		n := &l.nodes[i]
 		stored[i] += n.outgoing
-		roomy = roomy || n.accepts() && !n.lacks(-stored[i], comfortable)
+		roomy = roomy || (n.accepts() && !n.lacks(-stored[i], comfortable))
 	}
 	if !roomy {
 		l.reserve = minimal

@@ -43,7 +43,7 @@ func (l *layout) balance(slots []*slot) {
 	for again := true; again; {
 		again = round(true, evenTopicReplicas, evenReplicas, evenBytes, evenTraffic) ||
 			round(false, evenTopicLeaders, evenLeaders, evenLeaderTraffic) ||
-			l.manual && round(true, evenLeaders)
+			(l.manual && round(true, evenLeaders))
 	}
 }
 
@@ -78,7 +78,7 @@ func newSearch(l *layout) *search {
 // level works on one goal. Swaps and chains cost more moves, so it tries them only if no single step helps.
 func (x *search) level(g goal, slots []*slot) {
 	x.goal, x.topic = g, slots[0].topic
-	if g.ofTopic() && x.topic.counts == nil && len(x.topic.slots) == 1 || x.spent() {
+	if (g.ofTopic() && x.topic.counts == nil && len(x.topic.slots) == 1) || x.spent() {
 		return
 	}
 	low, high := x.order[0], x.order[0]
@@ -160,7 +160,7 @@ func (x *search) uneven(u, v int) bool {
 	if !g.weighted() {
 		return gap > 1 && (x.l.manual || gap*100 > x.levels[u]*goalTable[g].percent)
 	}
-	return gap > x.band(u) && (x.alarm[u] && x.levels[u] > x.band(u) || x.alarm[v] && x.levels[v] < -x.band(v))
+	return gap > x.band(u) && ((x.alarm[u] && x.levels[u] > x.band(u)) || (x.alarm[v] && x.levels[v] < -x.band(v)))
 }
 
 func (x *search) band(n int) int64 { return x.l.nodes[n].band[x.goal] }
@@ -204,11 +204,11 @@ func (x *search) towardsLowest(u int, give func(u, v int) bool) bool {
 func (x *search) allowed(s *slot, u, v int) bool {
 	l := x.l
 	l.looks[x.goal]++
-	if s.on(v) == x.copying || !s.on(u) || s.to[0] == u && s.topic.prefers(u) != s.topic.prefers(v) {
+	if s.on(v) == x.copying || !s.on(u) || (s.to[0] == u && s.topic.prefers(u) != s.topic.prefers(v)) {
 		return false
 	}
 	if x.copying {
-		return (s.movable || !s.wasOn(u) && !s.wasOn(v)) && l.crowding(s, u, v) <= 0 && l.welcomes(s, v, l.reserve)
+		return (s.movable || (!s.wasOn(u) && !s.wasOn(v))) && l.crowding(s, u, v) <= 0 && l.welcomes(s, v, l.reserve)
 	}
 	return s.to[0] == u && (s.reorderable || !s.on(s.from[0])) && l.nodes[v].pooled && l.nodes[v].canLead()
 }
@@ -230,11 +230,11 @@ func (x *search) scan(u, v int, ideal int64, take func(*slot) bool) {
 		}
 		s := list[at]
 		at++
-		rackOpen = rackOpen || !s.on(v) && x.l.crowding(s, u, v) <= 0 || s.on(v) && x.l.crowding(s, u, v) < 0
+		rackOpen = rackOpen || (!s.on(v) && x.l.crowding(s, u, v) <= 0) || (s.on(v) && x.l.crowding(s, u, v) < 0)
 		if x.allowed(s, u, v) && take(s) {
 			taken++
 		}
-		if taken == window || taken == window/3 && len(list) > longList && !x.goal.weighted() {
+		if taken == window || (taken == window/3 && len(list) > longList && !x.goal.weighted()) {
 			break
 		}
 	}

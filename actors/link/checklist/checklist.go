@@ -108,7 +108,7 @@ func (l List) Open(accepted []string) List {
 	}
 	return slices.DeleteFunc(l.Sorted(), func(i Item) bool {
 		named := names[i.Name] || names[i.Kind()+":*"]
-		return i.Needs == Confirmation || i.Needs != Fix && named
+		return i.Needs == Confirmation || (i.Needs != Fix && named)
 	})
 }
 

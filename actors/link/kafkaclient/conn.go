@@ -79,7 +79,9 @@ func (c *conn) dialNext() {
 }
 
 func (c *conn) established() {
-	c.session.ready, c.untried, c.failure = true, nil, nil
+	c.session.ready = true
+	c.untried = nil
+	c.failure = nil
 	c.flush()
 }
 
@@ -104,7 +106,7 @@ func (c *conn) flush() {
 func (c *conn) sessionFailed(err error) {
 	written := c.endSession()
 	c.turn++
-	if c.failure == nil || errors.Is(c.failure, ErrUnreachable) && !errors.Is(err, ErrUnreachable) {
+	if c.failure == nil || (errors.Is(c.failure, ErrUnreachable) && !errors.Is(err, ErrUnreachable)) {
 		c.failure = err
 	}
 	switch {

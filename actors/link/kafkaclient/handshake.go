@@ -66,7 +66,9 @@ func checkCluster(s *session) {
 		case c.ClusterID() != "" && c.ClusterID() != *resp.ClusterID:
 			s.fail(ErrWrongCluster, "its id is %.64q, but the link's source is %q; check the address", *resp.ClusterID, c.ClusterID())
 		default:
-			c.options.ClusterID, c.versions, s.verified = *resp.ClusterID, s.versions, true
+			c.options.ClusterID = *resp.ClusterID
+			c.versions = s.versions
+			s.verified = true
 			c.learnBrokers(resp)
 			s.conn.established()
 		}

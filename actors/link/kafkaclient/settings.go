@@ -41,7 +41,7 @@ func validate(s cluster.LinkSource) error {
 	case err != nil || login == nil:
 	case !slices.Contains(mechanisms, login.Mechanism):
 		err = fmt.Errorf("unsupported SASL mechanism %.64q; use one of %s", login.Mechanism, strings.Join(mechanisms, ", "))
-	case login.Password == "" || login.User == "" && login.Mechanism != sasl.OAuthBearer:
+	case login.Password == "" || (login.User == "" && login.Mechanism != sasl.OAuthBearer):
 		err = fmt.Errorf("the credentials for %s are missing", login.Mechanism)
 	case login.TokenURL != "":
 		_, err = parseURL(login.TokenURL)
@@ -51,7 +51,7 @@ func validate(s cluster.LinkSource) error {
 
 func parseURL(text string) (*url.URL, error) {
 	u, err := url.Parse(text)
-	if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" {
+	if err != nil || u.Hostname() == "" || (u.Scheme != "http" && u.Scheme != "https") {
 		return nil, errors.New("invalid URL; use http://HOST or https://HOST") // it may contain a password
 	}
 	return u, nil

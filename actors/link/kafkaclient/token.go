@@ -29,7 +29,7 @@ type tokenSource struct {
 func (t *tokenSource) secret(c *Client, done func(string, error)) {
 	login := c.options.Source.SASL
 	switch {
-	case login.Mechanism != sasl.OAuthBearer || login.TokenURL == "" && !c.rereadsToken():
+	case login.Mechanism != sasl.OAuthBearer || (login.TokenURL == "" && !c.rereadsToken()):
 		done(string(login.Password), nil)
 		return
 	case t.token != "" && c.env.Clock.Monotonic() < t.renewAt:

@@ -308,7 +308,7 @@ func (x *aclPlanner) sortTopics() {
 			continue
 		}
 		x.others = append(x.others, name)
-		if linked || m != nil && m.Cluster == x.link.SourceID && !m.ReadOnly() { // also by an earlier link
+		if linked || (m != nil && m.Cluster == x.link.SourceID && !m.ReadOnly()) { // also by an earlier link
 			x.promoted = append(x.promoted, name)
 		}
 	}
@@ -317,7 +317,7 @@ func (x *aclPlanner) sortTopics() {
 // follows reports whether an ACL is the source's to decide. Those of local and promoted topics are not.
 func (x *aclPlanner) follows(a acl.ACL) bool {
 	switch {
-	case a.Resource != acl.Topic || a.Pattern == acl.Literal && a.Name == acl.Wildcard || coversAny(a, x.copying):
+	case a.Resource != acl.Topic || (a.Pattern == acl.Literal && a.Name == acl.Wildcard) || coversAny(a, x.copying):
 		return true
 	case coversAny(a, x.upcoming):
 		return true
@@ -331,7 +331,7 @@ func (x *aclPlanner) follows(a acl.ACL) bool {
 
 func coversAny(a acl.ACL, sorted []string) bool {
 	i, found := slices.BinarySearch(sorted, a.Name)
-	return found || a.Pattern == acl.Prefixed && i < len(sorted) && strings.HasPrefix(sorted[i], a.Name)
+	return found || (a.Pattern == acl.Prefixed && i < len(sorted) && strings.HasPrefix(sorted[i], a.Name))
 }
 
 func (x *aclPlanner) ownFence(a acl.ACL) bool {

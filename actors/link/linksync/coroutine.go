@@ -58,7 +58,10 @@ func (c *coroutine) client(t transport, remote bool) *schemaclient.Client {
 		answered := false
 		answer := func(r schemaapi.Response, e error) {
 			if !answered {
-				resp, err, answered, c.abandon = r, e, true, nil
+				resp = r
+				err = e
+				answered = true
+				c.abandon = nil
 				c.resume()
 			}
 		}

@@ -119,7 +119,7 @@ func planGroupConfigs(p *plan, have, source groupConfigs, broker *config.Broker,
 		id := func(key, value string) uint64 { return groupConfigID(group, key, value) }
 		own := maps.Clone(have[group])
 		maps.DeleteFunc(own, func(key, value string) bool {
-			return p.owns(id(key, value)) || reversed && source[group][key] == value
+			return p.owns(id(key, value)) || (reversed && source[group][key] == value)
 		})
 		want := withValidConfigs(own, source[group], broker)
 		if len(want) > len(own) {

@@ -312,7 +312,9 @@ func TestClaimsAreCompared(t *testing.T) {
 	for claim, differs := range map[string]bool{"roles": false, "groups": true, "": true} {
 		x := plannerOfBob(nil)
 		x.image.Nodes = map[kafka.NodeID]*cluster.Node{1: {Settings: cluster.EncodeSettings(here.Shared())}}
-		x.readsClaims, x.groups.FromTokens, x.groups.Claim = true, claim != "", claim
+		x.readsClaims = true
+		x.groups.FromTokens = claim != ""
+		x.groups.Claim = claim
 		if p := x.plan([]acl.ACL{groupRule(acl.Deny, "ops", acl.Read, "*")}); hasItem(p, checklist.UserGroups) != differs {
 			t.Errorf("%q at the source: %v", claim, p.Items)
 		}

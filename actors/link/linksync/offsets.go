@@ -257,7 +257,7 @@ func (p *offsetPass) fit(g groupOffsets) (offsets []offset) {
 	for _, o := range g.Offsets {
 		ends, wanted := p.ends[o.Topic]
 		switch {
-		case !wanted || o.code == kerror.None && o.Offset < 0:
+		case !wanted || (o.code == kerror.None && o.Offset < 0):
 		case o.code == kerror.UnstableOffsetCommit:
 			if p.strict {
 				p.fail(fmt.Errorf("group %q has offsets for topic %q in an open transaction; stop its application", g.Group, o.Topic))

@@ -179,10 +179,10 @@ func (w *groupWriter) alterShare(offsets []offset, done func(kerror.Code)) {
 		req, behind := &kmsg.AlterShareGroupOffsetsRequest{GroupID: w.group}, false
 		for _, o := range offsets {
 			old, ok := have[kafkaclient.Partition{Topic: o.Topic, Index: o.Partition}]
-			mayRewind := !o.Capped && !w.request.Copy.Reversed ||
+			mayRewind := (!o.Capped && !w.request.Copy.Reversed) ||
 				w.image.Topics[o.Topic].Mirror.MayBeDiverged(o.Partition, kafka.Offset(old))
 			behind = behind || !ok || o.Offset > old
-			if !ok || o.Offset > old || o.Offset < old && mayRewind {
+			if !ok || o.Offset > old || (o.Offset < old && mayRewind) {
 				req.Topics = append(req.Topics, kmsg.AlterShareGroupOffsetsRequestTopic{Topic: o.Topic,
 					Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{Partition: o.Partition, StartOffset: o.Offset}}})
 			}

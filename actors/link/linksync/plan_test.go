@@ -128,7 +128,9 @@ func TestNotesOnAccess(t *testing.T) {
 		"only super users can use here: bare;":  {enforced: true},
 		"opens to every user here: bare;":       {enforced: true, policy: acl.Policy{AllowIfNoACL: true}},
 	} {
-		x.before, x.image, x.link = im, im, &cluster.ClusterLink{Name: "l"}
+		x.before = im
+		x.image = im
+		x.link = &cluster.ClusterLink{Name: "l"}
 		p := x.plan([]acl.ACL{rule(acl.Deny, "*", acl.Write, "frozen"), rule(acl.Deny, "eve", acl.Write, "usual")})
 		notes := ""
 		for _, item := range p.Items {

@@ -54,7 +54,8 @@ func TestThrottledListingIsNotReplacedByMoreRequests(t *testing.T) {
 	var paths []string
 	var err error
 	readCatalog(func(r schemaapi.Request, done func(schemaapi.Response, error)) {
-		if paths = append(paths, r.Path); len(paths) == 1 {
+		paths = append(paths, r.Path)
+		if len(paths) == 1 {
 			done(schemaapi.Response{Status: http.StatusOK, Body: []byte(`["a","b"]`)}, nil)
 		} else {
 			done(withoutErrorText(http.StatusTooManyRequests, nil), nil)

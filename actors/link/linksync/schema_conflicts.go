@@ -14,7 +14,9 @@ import (
 // resolveConflicts moves the versions aside that a standby has registered by itself, during a split or a drill, and
 // imports the failed subjects again. It runs in the worker, and returns the updated report.
 func (s *schemaSync) resolveConflicts(ctx context.Context, job schemaclient.Import, report schemaclient.Report) schemaclient.Report {
-	tried, failed, moved := map[string]bool{}, map[string]bool{}, false
+	tried := map[string]bool{}
+	failed := map[string]bool{}
+	moved := false
 	obstacles := map[string]string{}
 	for _, f := range report.Failures {
 		failed[f.Subject] = true
@@ -70,7 +72,8 @@ func (s *schemaSync) moveAside(ctx context.Context, job schemaclient.Import, sub
 		return 0, err
 	}
 	aside := schemaclient.AsideSubject(subject, topic)
-	if moved, err = job.SetAside(ctx, versions, aside); moved > 0 {
+	moved, err = job.SetAside(ctx, versions, aside)
+	if moved > 0 {
 		s.Node.Env.Log.Warn("moved conflicting schema versions", "link", s.Link.Name, "subject", subject, "to", aside, "count", moved)
 	}
 	return moved, err

@@ -23,7 +23,8 @@ func (s *schemaSync) raiseIDs(done func(Result)) {
 	c := &coroutine{}
 	c.start(func(ctx context.Context) {
 		local := c.client(s.local, false)
-		if err = endImports(ctx, local); err == nil {
+		err = endImports(ctx, local)
+		if err == nil {
 			err = addMargin(ctx, local)
 		}
 	}, func() {

@@ -46,7 +46,9 @@ func (s *userSync) copyUsers(echoes Copied, done func(Result)) {
 		case err != nil:
 			done(Result{Err: err})
 		default:
-			p, im, reversed := newPlan(userItem, link.Copied), s.image(), s.reversed()
+			p := newPlan(userItem, link.Copied)
+			im := s.image()
+			reversed := s.reversed()
 			p.uncertain = link.Uncertain
 			p.echoes = echoes
 			if s.Node.Config().Access.Authorize {
@@ -72,7 +74,7 @@ func unsupported(err error) bool { return kafkaclient.RefusedWith(err, kerror.Un
 
 func (s *userSync) read(done func(error)) {
 	kafkaclient.Call(s.Client, kafkaclient.Any, admincall.UsersVersion, extension.None{}, func(got admincall.UsersExport, err error) {
-		if err != nil || got.Version != 0 && got.Version == s.source.Version {
+		if err != nil || (got.Version != 0 && got.Version == s.source.Version) {
 			done(err)
 			return
 		}
@@ -114,10 +116,10 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 	for _, name := range sortedKeys(source, im.Users.All()) {
 		id, changes := fingerprint(name), credentialChanges(im.Users, name, source[name])
 		here, there := len(im.Users.All()[name]) > 0, len(source[name]) > 0
-		super := policy.Super("User:"+name) || im.Security != nil && im.Security.Administrator == name
+		super := policy.Super("User:"+name) || (im.Security != nil && im.Security.Administrator == name)
 		adopted := (reversed || p.uncertain) && len(changes) == 0
 		switch {
-		case super || here && !p.owns(id) && !adopted:
+		case super || (here && !p.owns(id) && !adopted):
 			switch {
 			case len(changes) == 0:
 			case p.uncertain && !super:

@@ -77,7 +77,9 @@ func (r *reader) disconnect() {
 	if r.client != nil {
 		r.client.Close()
 	}
-	r.link, r.client, r.topic = nil, nil, nil
+	r.link = nil
+	r.client = nil
+	r.topic = nil
 }
 
 func (r *reader) reply(m *message.ReadSource, chunk *message.LogChunk, err error) {

@@ -90,7 +90,9 @@ func (l *fakeLog) read(_ context.Context, offset int64, records bool) (message.L
 }
 
 func TestCompare(t *testing.T) {
-	plain, compacted, promoted := Options{}, Options{Compacted: true, MaxKeys: 1}, Options{Promoted: true, PromotedAt: 2}
+	plain := Options{}
+	compacted := Options{Compacted: true, MaxKeys: 1}
+	promoted := Options{Promoted: true, PromotedAt: 2}
 	for _, c := range []struct {
 		Options
 		source, mirror, want string
@@ -211,7 +213,7 @@ func TestCompareWhileLogsChange(t *testing.T) {
 			}
 		}
 		r, err := Compare(t.Context(), theirs.read, ours.read, Options{Compacted: true, MaxKeys: 2 + random.IntN(10)})
-		if err != nil || lost != (r.Difference != "") || lost && !strings.Contains(r.Difference, "offset 20 ") {
+		if err != nil || lost != (r.Difference != "") || (lost && !strings.Contains(r.Difference, "offset 20 ")) {
 			t.Errorf("seed %d, lost %v: %+v, %v", seed, lost, r, err)
 		}
 	}
@@ -251,7 +253,8 @@ func TestBusyKeyIsNoDifference(t *testing.T) {
 	for last := range 12 {
 		theirs, reads := parseLog("_ b1 c1 d1 a2"), 0
 		theirs.beforeRead = func() {
-			if reads++; reads == last {
+			reads++
+			if reads == last {
 				next := parseLog("_ b1 c1 d1 _ a3")
 				theirs.batches, theirs.end = next.batches, next.end
 			}

@@ -85,7 +85,7 @@ func (c *cursor) advance(data []byte, r rules) (out run, err error) {
 		}
 		raw := data[:size:size]
 		h, _ := batch.ParseHeader(raw)
-		if r.probeGaps && !c.recheck || c.gapEnd > 0 {
+		if (r.probeGaps && !c.recheck) || c.gapEnd > 0 {
 			out.unconfirmed, err = c.checkGap(&h, data, r)
 			if err != nil || out.unconfirmed || c.gapEnd > 0 {
 				return out, err
@@ -149,7 +149,7 @@ func showsCompaction(data []byte) bool {
 		if !ok {
 			return false
 		}
-		if thinned(&h) || next != kafka.NoOffset && h.BaseOffset > next {
+		if thinned(&h) || (next != kafka.NoOffset && h.BaseOffset > next) {
 			return true
 		}
 		next, data = h.NextOffset(), data[h.Size:]
@@ -166,7 +166,7 @@ func (c *cursor) compare(h *batch.Header, r rules) error {
 	case h.BaseOffset >= c.lastEnd && r.dense && !thinned(h): // a truncation leaves no gap
 		return fmt.Errorf("%w: offsets %d to %d", errGap, c.lastEnd-1, h.BaseOffset-1)
 	case h.BaseOffset >= c.lastEnd:
-	case h.NextOffset() == c.lastEnd && (h.CRC == c.lastCRC || thinned(h) || marked || h.Control() && r.compacted):
+	case h.NextOffset() == c.lastEnd && (h.CRC == c.lastCRC || thinned(h) || marked || (h.Control() && r.compacted)):
 	default:
 		return fmt.Errorf("%w: it has other records than the mirror at offset %d", errTruncated, c.lastEnd-1)
 	}

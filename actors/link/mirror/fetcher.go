@@ -167,7 +167,9 @@ func (f *fetcher) size() int64 {
 // send makes a request. done gets only responses from the fetcher's socket, and must free them.
 func (f *fetcher) send(r kafkaclient.Request, done func(kafkaclient.Response)) {
 	f.busy = true
-	r.To, r.Lane, r.Timeout = kafkaclient.Broker(f.broker), f.lane, requestTimeout
+	r.To = kafkaclient.Broker(f.broker)
+	r.Lane = f.lane
+	r.Timeout = requestTimeout
 	f.source.client.Send(r, func(resp kafkaclient.Response, err error) {
 		f.busy = false
 		f.reserve(0)
@@ -289,14 +291,16 @@ func (f *fetcher) fetched(r kafkaclient.Response, sent time.Time, due int64) {
 	}
 	f.responses++
 	f.taken = intake{}
-	bytes, awaited, served := int64(0), false, false
+	bytes := int64(0)
+	awaited := false
+	served := false
 	for _, t := range resp.Topics {
 		for i := range t.Partitions {
 			x := &t.Partitions[i]
 			bytes += int64(len(x.RecordBatches))
 			if p := f.session.members[key{t.Topic, t.TopicID, x.Partition}]; p != nil && f.fetchable(p) {
 				awaited = awaited || p.topic.Mirror.State != cluster.Mirroring
-				served = served || f.behind.has(p) && len(x.RecordBatches) > 0
+				served = served || (f.behind.has(p) && len(x.RecordBatches) > 0)
 				p.fetched(x, sent, buffer)
 			}
 		}

@@ -165,7 +165,7 @@ func (m *manager) place(p *partition) {
 	ref := m.image.ByGroup[p.group]
 	if ref.Topic == nil || ref.Topic.Mirror == nil {
 		// After a restart, a partition's log may be ahead of the metadata. Its leader does not report again.
-		if p.topic != nil || ref.Topic == nil && p.group < m.image.NextGroup {
+		if p.topic != nil || (ref.Topic == nil && p.group < m.image.NextGroup) {
 			m.remove(p)
 		}
 		return

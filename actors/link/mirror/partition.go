@@ -88,7 +88,9 @@ func (p *partition) setTopic(ref cluster.PartitionRef) {
 		return
 	}
 	if p.topic != nil && p.topic.Mirror.Generation != ref.Topic.Mirror.Generation {
-		p.progress, p.tombstones, p.failure = progress{sourceEnd: kafka.NoOffset}, tombstoneGuard{}, failure{}
+		p.progress = progress{sourceEnd: kafka.NoOffset}
+		p.tombstones = tombstoneGuard{}
+		p.failure = failure{}
 		p.keys = keyDoubt{}
 	}
 	p.topic, p.index = ref.Topic, int32(ref.Partition.Index)
@@ -140,7 +142,10 @@ func (p *partition) unroute() {
 func (p *partition) resume(sourceEpoch kafka.LeaderEpoch) {
 	at := &p.position
 	p.routed++
-	p.sourceEpoch, p.logStart, p.served, p.limit = sourceEpoch, at.Start, 0, minFetch
+	p.sourceEpoch = sourceEpoch
+	p.logStart = at.Start
+	p.served = 0
+	p.limit = minFetch
 	p.cursor = cursor{next: at.Next, lastEpoch: at.LastEpoch, lastEnd: at.LastEnd, lastCRC: at.LastCRC}
 	p.delayMs = 0
 	if at.DelayMs > 0 { // the source may have released records meanwhile, even if its delay is the same again
@@ -182,7 +187,7 @@ func (p *partition) fetched(x *kmsg.FetchResponseTopicPartition, sent time.Time,
 	got, err := c.advance(x.RecordBatches, rules{end: end, compacted: p.tombstones.compacted, overdue: overdue,
 		room: p.manager.memory.share() - f.taken.cost, probeGaps: !p.source.link.Chronik,
 		dense: !p.tombstones.compacted && !p.hasGaps && !p.acceptsGaps})
-	p.hasGaps = p.hasGaps || got.gapped && !p.acceptsGaps
+	p.hasGaps = p.hasGaps || (got.gapped && !p.acceptsGaps)
 	if got.gapped && p.acceptsGaps && !p.tombstones.compacted {
 		p.manager.node.Env.Log.Warn("accepted a gap in the source's log", "link", p.source.link.Name, "topic", p.topic.Name,
 			"partition", p.index, "offset", from, "next_offset", c.next)
@@ -284,7 +289,9 @@ func (p *partition) send(a *message.AppendMirrored, got run) {
 	m.memory.used += got.cost()
 	p.tokens, p.uncommitted = append(p.tokens, m.tokens), p.uncommitted+got.cost()
 	a.ReplyTo = message.ReplyTo{PID: m.ctx.Self(), Token: m.tokens}
-	a.Epoch, a.Generation, a.SourceEnd = p.epoch, p.topic.Mirror.Generation, p.progress.sourceEnd
+	a.Epoch = p.epoch
+	a.Generation = p.topic.Mirror.Generation
+	a.SourceEnd = p.progress.sourceEnd
 	if pid := m.node.View.Replica(p.group); pid != nil {
 		m.ctx.Send(pid, a)
 		return
@@ -406,7 +413,7 @@ func (p *partition) stall(now time.Time) string {
 	case p.fetcher != nil && p.fetcher.starved(now):
 		return "the source throttles every fetch; raise the link's quota there: " +
 			"Kafka never returns a batch larger than about 10 s of consumer_byte_rate"
-	case p.fetcher == nil || p.polled && len(p.progress.marks) == 0 || now.Sub(p.advanced) < stalledAfter:
+	case p.fetcher == nil || (p.polled && len(p.progress.marks) == 0) || now.Sub(p.advanced) < stalledAfter:
 		return ""
 	case len(p.tokens) > 0:
 		return "the mirror's replicas do not commit; see `chronik-server cluster doctor`"

@@ -48,7 +48,10 @@ func (s *session) request() *kmsg.FetchRequest {
 	}
 	s.changed = partitionSet{}
 	req := kmsg.NewPtrFetchRequest()
-	req.ReplicaID, req.MinBytes, req.SessionID, req.SessionEpoch = -1, 1, s.id, s.epoch
+	req.ReplicaID = -1
+	req.MinBytes = 1
+	req.SessionID = s.id
+	req.SessionEpoch = s.epoch
 	return req
 }
 

@@ -34,7 +34,7 @@ func (g *tombstoneGuard) fresh(now, complete time.Time) bool {
 // toStore returns a new MirrorPosition.Synced, or 0 if the stored one is recent enough. Storing wakes idle replicas.
 func (g *tombstoneGuard) toStore(complete time.Time) kafka.Timestamp {
 	recent := !g.compacted || complete.Sub(g.stored).Milliseconds() < max(g.retentionMs/8, 1000)
-	if complete.IsZero() || g.firstCopy() || !g.stored.IsZero() && recent {
+	if complete.IsZero() || g.firstCopy() || (!g.stored.IsZero() && recent) {
 		return 0
 	}
 	g.stored = complete

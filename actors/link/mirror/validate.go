@@ -72,7 +72,7 @@ func checkEpoch(p *partition, x *kmsg.OffsetForLeaderEpochResponseTopicPartition
 	case p.sourceEpoch >= 0 && p.sourceEpoch < c.lastEpoch:
 		return fmt.Errorf("%w: it is %d, and the mirror has records of epoch %d", errOldEpoch, p.sourceEpoch, c.lastEpoch)
 	// A replica that has copied a compacted log may never have seen the epoch.
-	case end >= 0 && (end < c.next || kafka.LeaderEpoch(x.LeaderEpoch) < c.lastEpoch && !p.tombstones.compacted):
+	case end >= 0 && (end < c.next || (kafka.LeaderEpoch(x.LeaderEpoch) < c.lastEpoch && !p.tombstones.compacted)):
 		return fmt.Errorf("%w: its leader epoch %d ends at offset %d, and the mirror has epoch %d up to offset %d",
 			errTruncated, x.LeaderEpoch, end, c.lastEpoch, c.next)
 	}

@@ -93,7 +93,8 @@ func TestPreviewListsItemsAndChangesNothing(t *testing.T) {
 	if got, want := names(plan.Checklist), []string{"topic:taken", "local-acls", "provider-topics"}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
-	if b.RunFor(time.Second); len(b.image().Rules().ACLs.All()) != 1 || len(b.image().Links) > 0 {
+	b.RunFor(time.Second)
+	if len(b.image().Rules().ACLs.All()) != 1 || len(b.image().Links) > 0 {
 		t.Errorf("a dry run changed the metadata after index %d", index)
 	}
 }
@@ -246,7 +247,8 @@ func TestNewLinkLeavesTheACLsOfAFinishedMove(t *testing.T) {
 	call(b, admincall.LinkDelete, admincall.LinkName{Name: "l"})
 	a.removeACLs("app")
 	call(b, admincall.LinkCreate, admincall.LinkCreateRequest{Name: "l", Source: a.address(), Topics: "other"})
-	if b.RunFor(20 * time.Second); !b.image().Rules().ACLs.Has(inUse) {
+	b.RunFor(20 * time.Second)
+	if !b.image().Rules().ACLs.Has(inUse) {
 		t.Error("the new link removed the ACL")
 	}
 }

@@ -70,7 +70,8 @@ func TestOffsetsReturnAtOnceAfterADrill(t *testing.T) {
 	b.await("the offset", func() bool { return b.committedOffset() == 1 })
 	b.beginDrill()
 	call(b, admincall.LinkEndDrill, admincall.LinkSelection{Name: "l"})
-	if b.RunFor(6 * time.Second); b.committedOffset() != 1 {
+	b.RunFor(6 * time.Second)
+	if b.committedOffset() != 1 {
 		t.Error("offset", b.committedOffset())
 	}
 }

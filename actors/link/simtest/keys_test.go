@@ -40,7 +40,7 @@ func overtakenSites(t *testing.T, last []byte) (a, b *site) {
 		a.write("c", "other")
 		a.RunFor(4 * time.Second)
 		h, _ := batch.ParseHeader(a.client.ReadLog("c", 0).Batches[0])
-		return h.BaseOffset > 2 || h.BaseOffset == 2 && last != nil
+		return h.BaseOffset > 2 || (h.BaseOffset == 2 && last != nil)
 	})
 	call(b, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", BytesPerSecond: new(int64(0)), Paused: new(false)})
 	return a, b

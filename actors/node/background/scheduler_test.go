@@ -112,7 +112,9 @@ func TestSettingsAreCeilings(t *testing.T) {
 		m.every, m.in.UploadLag = every, 1<<40
 		m.expect("compaction by default", 30, 32.1, Compaction)
 		cfg := m.in.Config
-		cfg.CleanerRate, cfg.ScrubRate, cfg.Tiering.CopyRate = 1<<20, 1<<20, 1<<20
+		cfg.CleanerRate = 1 << 20
+		cfg.ScrubRate = 1 << 20
+		cfg.Tiering.CopyRate = 1 << 20
 		for _, c := range []Class{Compaction, Scrub, Upload} {
 			m.expect("a limit below the floor", 0.9, 1.2, c, ColdRead)
 		}

@@ -19,7 +19,7 @@ func Reserve(limit int64) int64 { return limit / shareRatio }
 // Fits reports whether a user that holds a part of what is used may add n. Beyond the limit, that takes a share of the
 // limit and its Reserve, which the user "" does not have.
 func Fits(user string, n, held, used, limit int64) bool {
-	return used+n <= limit || user != "" && n <= Share(limit+Reserve(limit)-used, held)
+	return used+n <= limit || (user != "" && n <= Share(limit+Reserve(limit)-used, held))
 }
 
 // Pool counts a resource in all and by user, so that no user can exhaust it for the others. The user "" has no share

@@ -142,7 +142,8 @@ func (g *Gauges) Report(now time.Duration) Report {
 		r.ObjectStore = *s
 	}
 	if p := g.Process.Load(); p != nil {
-		if r.DescriptorLimit = p.DescriptorLimit; p.Peer != nil {
+		r.DescriptorLimit = p.DescriptorLimit
+		if p.Peer != nil {
 			r.Ports = append(r.Ports, *p.Peer)
 		}
 	}

@@ -26,10 +26,12 @@ func TestSyncAverageFollowsRecentRounds(t *testing.T) {
 
 func TestDiskTrendNeedsRecentEvidence(t *testing.T) {
 	var g Gauges
-	if g.ObserveDisk(time.Hour, time.Second, time.Minute); g.Report(time.Hour).UntilFull != 0 {
+	g.ObserveDisk(time.Hour, time.Second, time.Minute)
+	if g.Report(time.Hour).UntilFull != 0 {
 		t.Error("a burst of one second is reported as a trend")
 	}
-	if g.ObserveDisk(time.Hour, trendTime, time.Minute); g.Report(time.Hour).UntilFull != time.Minute {
+	g.ObserveDisk(time.Hour, trendTime, time.Minute)
+	if g.Report(time.Hour).UntilFull != time.Minute {
 		t.Error("a trend is not reported")
 	}
 	if g.Report(2*time.Hour).UntilFull != 0 {

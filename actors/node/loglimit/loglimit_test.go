@@ -21,7 +21,7 @@ func TestLogLimiter(t *testing.T) {
 				now += time.Minute
 			}
 			suppressed, ok := l.Allow(now)
-			if ok != model.AllowN(time.Unix(0, int64(now)), 1) || ok && suppressed != dropped {
+			if ok != model.AllowN(time.Unix(0, int64(now)), 1) || (ok && suppressed != dropped) {
 				t.Fatalf("burst %d at %v: allowed %v, reported %d of %d suppressed", burst, now, ok, suppressed, dropped)
 			}
 			dropped++

@@ -23,7 +23,8 @@ func (p *Page) Write(b []byte) (int, error) {
 		p.samples, p.types = map[string]*bytes.Buffer{}, map[string]Type{}
 	}
 	for line := range bytes.Lines(b) {
-		if p.partial = append(p.partial, line...); line[len(line)-1] == '\n' {
+		p.partial = append(p.partial, line...)
+		if line[len(line)-1] == '\n' {
 			p.add(p.partial)
 			p.partial = p.partial[:0]
 		}
@@ -90,11 +91,13 @@ func (p *Page) WriteTo(w io.Writer) (int64, error) {
 	var total int64
 	for _, family := range slices.Sorted(maps.Keys(p.samples)) {
 		n, err := fmt.Fprintf(w, "# HELP %s %s\n# TYPE %[1]s %[3]s\n", family, help(family), p.typeOf(family))
-		if total += int64(n); err != nil {
+		total += int64(n)
+		if err != nil {
 			return total, err
 		}
 		n, err = w.Write(p.samples[family].Bytes())
-		if total += int64(n); err != nil {
+		total += int64(n)
+		if err != nil {
 			return total, err
 		}
 	}

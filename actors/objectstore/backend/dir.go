@@ -160,7 +160,8 @@ func writeFile(root *os.Root, name string, body io.Reader) error {
 		return err
 	}
 	// The struct hides the file's ReadFrom, which would copy in small pieces.
-	if _, err = io.CopyBuffer(struct{ io.Writer }{f}, body, make([]byte, 256<<10)); err == nil {
+	_, err = io.CopyBuffer(struct{ io.Writer }{f}, body, make([]byte, 256<<10))
+	if err == nil {
 		err = f.Sync()
 	}
 	return errors.Join(err, f.Close())
@@ -169,7 +170,8 @@ func writeFile(root *os.Root, name string, body io.Reader) error {
 // moveTo tries again if a Delete has removed the key's directory, which was empty, in between.
 func moveTo(root *os.Root, temporary, key string) (err error) {
 	for range 20 {
-		if err = root.MkdirAll(path.Dir(key), 0o750); err == nil {
+		err = root.MkdirAll(path.Dir(key), 0o750)
+		if err == nil {
 			err = root.Rename(temporary, key)
 		}
 		if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrExist) { // MkdirAll reports both for that

@@ -22,7 +22,8 @@ var staticKeys = []string{"AWS_ACCESS_KEY_ID=id", "AWS_SECRET_ACCESS_KEY=the-sec
 
 func openWith(t *testing.T, o Options, env ...string) *s3Store {
 	t.Helper()
-	if o.Getenv = storetest.Getenv(env...); o.Dial == nil {
+	o.Getenv = storetest.Getenv(env...)
+	if o.Dial == nil {
 		o.Dial = storetest.DialLoopback
 	}
 	store, err := o.Open("s3://bucket/p")

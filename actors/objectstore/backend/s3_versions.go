@@ -17,7 +17,7 @@ func (s *s3Store) deleteClaim(ctx context.Context, key string) error {
 		return err // not even a missing object is deleted: that leaves a marker, too
 	}
 	err = s.remove(ctx, key, info.VersionID)
-	if info.VersionID == "" || !errors.Is(err, objectstore.ErrDenied) && !errors.Is(err, objectstore.ErrMisconfigured) {
+	if info.VersionID == "" || (!errors.Is(err, objectstore.ErrDenied) && !errors.Is(err, objectstore.ErrMisconfigured)) {
 		return err
 	}
 	// The policy lacks s3:DeleteObjectVersion, or the bucket locks its objects.

@@ -28,7 +28,7 @@ func endpointOf(service, region string, getenv func(string) string) (*url.URL, e
 			continue
 		}
 		u, err := url.Parse(strings.TrimSuffix(getenv(name), "/"))
-		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" ||
+		if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" ||
 			*u != (url.URL{Scheme: u.Scheme, Host: u.Host}) {
 			return nil, fmt.Errorf("invalid %s; use http(s)://HOST[:PORT] without user or path", name)
 		}

@@ -76,7 +76,12 @@ func (c *coordinatorState) lead() bool {
 	if leads == c.leading {
 		return leads
 	}
-	c.leading, c.surveyed, c.surveyAt, c.retryAt, c.failures, c.failure = leads, false, 0, 0, 0, ""
+	c.leading = leads
+	c.surveyed = false
+	c.surveyAt = 0
+	c.retryAt = 0
+	c.failures = 0
+	c.failure = ""
 	c.scheduledAt = c.now()
 	c.verifier.reset()
 	if !leads {
@@ -131,7 +136,9 @@ func (c *coordinatorState) publish() {
 	status := &health.Backup{Interval: c.node.Config().Backup.Interval, Failures: c.failures, Error: c.failure,
 		Unknown: !c.surveyed, Verifications: c.verifier.results(c.history)}
 	if m := c.history.Newest().Manifest; m != nil {
-		status.Newest, status.Pause, status.Omitted = m.Time, m.Pause, m.Omitted
+		status.Newest = m.Time
+		status.Pause = m.Pause
+		status.Omitted = m.Omitted
 		if seen := now.Add(c.newestAt - c.now()); m.Time.After(seen) { // a point from the future ages, too
 			status.Newest = seen
 		}
@@ -185,7 +192,9 @@ func (c *coordinatorState) take(r *run, t *task) {
 				log.Warn("restore point is partial", "point", m.ID, "missing", restorepoint.Summary(m.Lacking()))
 			}
 			c.setHistory(c.history.With(m))
-			c.failures, c.failure, c.surveyAt = 0, "", 0
+			c.failures = 0
+			c.failure = ""
+			c.surveyAt = 0
 			c.verifier.reupload = c.verifier.reupload && !r.full
 		}
 		c.publish()
@@ -215,7 +224,8 @@ func (c *coordinatorState) survey() {
 	var markers []string
 	var found restorepoint.History
 	c.job(objectstore.Control, func(ctx context.Context) (err error) {
-		if markers, err = restorepoint.Markers(ctx, c.objects); err == nil {
+		markers, err = restorepoint.Markers(ctx, c.objects)
+		if err == nil {
 			found, err = restorepoint.ReadHistory(ctx, c.objects, known)
 		}
 		if err == nil && first {
@@ -259,10 +269,11 @@ func (c *coordinatorState) dead(markers []string) (dead []string) {
 	seen := map[string]time.Duration{}
 	for _, id := range markers {
 		since, ok := c.markers[id]
-		if !ok || c.run != nil && c.run.id == id {
+		if !ok || (c.run != nil && c.run.id == id) {
 			since = c.now()
 		}
-		if seen[id] = since; c.now()-since >= deadMarker {
+		seen[id] = since
+		if c.now()-since >= deadMarker {
 			dead = append(dead, id)
 		}
 	}
@@ -291,7 +302,8 @@ func (c *coordinatorState) prune(points, markers []string) {
 		return nil
 	}, func(err error) {
 		c.restores.deleting--
-		if c.surveying = false; err != nil {
+		c.surveying = false
+		if err != nil {
 			c.node.Env.Log.Warn("cannot delete expired restore points; will retry", "error", err)
 		} else if len(points) > 0 {
 			c.node.Env.Log.Info("expired restore points deleted", "points", len(points))

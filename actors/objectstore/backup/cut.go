@@ -72,7 +72,8 @@ func (c *cut) start() {
 				c.end(err) // before any transaction has to wait
 				return
 			}
-			if c.holding = first.Topics[transaction.TopicName] != nil; c.holding {
+			c.holding = first.Topics[transaction.TopicName] != nil
+			if c.holding {
 				c.box.After(hold, func() { c.expired(hold) })
 			}
 			c.askLeaders(peerlink.BackupStepRequest{Step: stepHold, Hold: hold}, first, transactionsTopic)
@@ -80,7 +81,8 @@ func (c *cut) start() {
 		func() { c.askLeaders(peerlink.BackupStepRequest{Step: stepCapture}, first, offsetsTopic) },
 		c.catchUp,
 		func() {
-			if c.image = c.node.View.Image(); renamed(first, c.image) {
+			c.image = c.node.View.Image()
+			if renamed(first, c.image) {
 				c.end(errors.New("topics were deleted and created during the cut"))
 				return
 			}
@@ -212,10 +214,12 @@ func (c *cut) ask(f peerlink.BackupStepRequest, groups map[wal.ReplicaID][]wal.G
 	c.request, c.pending = &f, map[wal.ReplicaID]time.Duration{}
 	for _, to := range slices.Sorted(maps.Keys(c.nodes)) {
 		own := f
-		if own.Groups = groups[to]; groups != nil && own.Groups == nil {
+		own.Groups = groups[to]
+		if groups != nil && own.Groups == nil {
 			continue
 		}
-		if c.pending[to] = c.now(); !c.send(to, own) {
+		c.pending[to] = c.now()
+		if !c.send(to, own) {
 			c.end(fmt.Errorf("node %d is disconnected", c.nodes[to]))
 			return
 		}
@@ -252,10 +256,12 @@ func (c *cut) answered(from wal.ReplicaID, a *peerlink.BackupStepResult) {
 	}
 	c.config = cmp.Or(c.config, a.Config)
 	c.pause, c.committing = max(c.pause, a.Held), append(c.committing, a.Committing...)
-	if c.pending[from] = c.now(); a.Running {
+	c.pending[from] = c.now()
+	if a.Running {
 		return
 	}
-	if delete(c.pending, from); len(c.pending) == 0 {
+	delete(c.pending, from)
+	if len(c.pending) == 0 {
 		c.next()
 	}
 }
@@ -285,7 +291,8 @@ func (c *cut) uploadError() error {
 	partitions := 0
 	for _, id := range slices.Sorted(maps.Keys(c.uploads)) {
 		a := c.uploads[id]
-		if partitions += a.Partitions; a.Error != "" {
+		partitions += a.Partitions
+		if a.Error != "" {
 			return fmt.Errorf("node %d: %s", c.nodes[id], a.Error)
 		}
 		maps.Copy(c.omitted.failed, a.Failed)

@@ -51,7 +51,7 @@ func (o *omissions) settle(cut, now *cluster.Image) (*cluster.Image, error) {
 		t := cut.Topics[name]
 		for _, p := range t.Partitions {
 			switch why, failed := o.failed[p.Group]; {
-			case !failed && !o.leaderless[p.Group] || im.Topics[name] == nil:
+			case (!failed && !o.leaderless[p.Group]) || im.Topics[name] == nil:
 			case now.Stored(t.StoredAs()) == nil:
 				o.deleted = append(o.deleted, name)
 				delete(im.Topics, name)

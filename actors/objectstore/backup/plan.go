@@ -35,7 +35,8 @@ func plan(now *restorepoint.Partition, earlier []remote.Object, segments []segme
 ) (out []stretch) {
 	from := now.Local()
 	fresh := func(base, next int64) []stretch {
-		if base = max(base, from); base >= next {
+		base = max(base, from)
+		if base >= next {
 			return nil
 		}
 		return []stretch{{Object: remote.Object{Base: base, Next: next}}}
@@ -53,7 +54,8 @@ func plan(now *restorepoint.Partition, earlier []remote.Object, segments []segme
 	// Records that compaction has removed must not come back before pieces that lack their tombstones.
 	lastCompacted, bytes := -1, int64(0)
 	for i := range earlier {
-		if bytes += earlier[i].Bytes; earlier[i].Compacted {
+		bytes += earlier[i].Bytes
+		if earlier[i].Compacted {
 			lastCompacted = i
 		}
 	}
@@ -64,7 +66,7 @@ func plan(now *restorepoint.Partition, earlier []remote.Object, segments []segme
 		switch {
 		case i > lastCompacted && (p.lost || sparse):
 			out = append(out, fresh(o.Base, o.Next)...)
-		case p.lost || sparse && bytes <= p.size:
+		case p.lost || (sparse && bytes <= p.size):
 			return fresh(from, now.End)
 		default:
 			out = append(out, stretch{o, true})

@@ -77,7 +77,8 @@ func TestChainsStayShort(t *testing.T) {
 				}
 				pieces = append(pieces, s.Object)
 			}
-			if row.Pieces, longest = pieces, max(longest, len(pieces)); row.Check() != nil {
+			row.Pieces, longest = pieces, max(longest, len(pieces))
+			if row.Check() != nil {
 				t.Fatalf("seed %d: %v", seed, row.Check())
 			}
 		}

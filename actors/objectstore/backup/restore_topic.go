@@ -109,7 +109,9 @@ func (x *topicRestore) plan() {
 			c.restores.choosing--
 			c.node.Env.Log.Info("restoring topic", "topic", topic.Name, "original", x.request.Name, "point", point.ID)
 			x.task.Phase, x.task.Points = "restoring", []admincall.RestorePoint{pointOf(point)}
-			x.task.Configs, x.task.Lifted, x.task.Missing = topic.Configs, plan.Lifted, plan.Missing
+			x.task.Configs = topic.Configs
+			x.task.Lifted = plan.Lifted
+			x.task.Missing = plan.Missing
 			x.task.Table = tableOutcome(c.node.View.Image(), id)
 			for _, what := range plan.Missing {
 				c.node.Env.Log.Error("records not restored", "topic", topic.Name, "missing", what)

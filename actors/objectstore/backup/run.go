@@ -61,12 +61,14 @@ func (r *run) start() {
 			r.node.Env.Log.Error("taking a restore point without credentials", "error", err)
 		}
 		return restorepoint.Retry(ctx, r.objects, restorepoint.ShortOutage, func() (err error) {
-			if err = restorepoint.Mark(ctx, r.objects, r.id); err == nil {
+			err = restorepoint.Mark(ctx, r.objects, r.id)
+			if err == nil {
 				history, err = restorepoint.ReadHistory(ctx, r.objects, r.known)
 			}
 			if m := history.Newest().Manifest; err == nil && m != nil && !r.full {
 				var verdicts restorepoint.Verdicts
-				if verdicts, err = restorepoint.ReadVerdicts(ctx, r.objects); err == nil {
+				verdicts, err = restorepoint.ReadVerdicts(ctx, r.objects)
+				if err == nil {
 					base, err = verdicts.Reusable(ctx, r.objects, m.Parts)
 				}
 			}
@@ -85,7 +87,8 @@ func (r *run) start() {
 
 // abort ends the run as soon as possible.
 func (r *run) abort(why error) {
-	if r.aborted = why; r.cut != nil {
+	r.aborted = why
+	if r.cut != nil {
 		r.cut.end(why)
 	}
 }
@@ -107,7 +110,8 @@ func (r *run) attempted(err error) {
 	m := &restorepoint.Manifest{ID: r.id, Time: c.time.UTC(), Scheduled: r.scheduled, Pause: c.pause}
 	for _, id := range slices.Sorted(maps.Keys(c.uploads)) {
 		a := c.uploads[id]
-		if r.uploaded += a.Uploaded; a.Part != nil {
+		r.uploaded += a.Uploaded
+		if a.Part != nil {
 			m.Parts, m.Partitions, m.Bytes = append(m.Parts, *a.Part), m.Partitions+a.Partitions, m.Bytes+a.Bytes
 		}
 	}
@@ -117,7 +121,9 @@ func (r *run) attempted(err error) {
 	}
 	slices.Sort(c.committing)
 	catalog := &restorepoint.Catalog{Committing: c.committing}
-	m.Uploaded, m.Lacks, m.Absent = r.uploaded, c.omitted.lacks, len(c.omitted.lacks)
+	m.Uploaded = r.uploaded
+	m.Lacks = c.omitted.lacks
+	m.Absent = len(c.omitted.lacks)
 	m.Deleted = restorepoint.Abridge(c.omitted.deleted, restorepoint.MaxListed)
 	// A cluster that has returned to a copy from before its upgrade must continue the sequence.
 	if c.image.AtLeast(cluster.Level4) || r.sequence > 0 {

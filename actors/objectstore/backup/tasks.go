@@ -85,7 +85,10 @@ type task struct {
 }
 
 func (t *task) finish(err error) {
-	if t.Finished, t.run, t.cancel = true, nil, nil; err != nil {
+	t.Finished = true
+	t.run = nil
+	t.cancel = nil
+	if err != nil {
 		t.Error, t.Deposed = err.Error(), errors.Is(err, errDeposed)
 	}
 }
@@ -135,7 +138,7 @@ func (ts *tasks) add(id uint64, job bool) *task {
 	if i := slices.IndexFunc(ts.all, func(t *task) bool { return t.Finished }); len(ts.all) >= maxTasks && i >= 0 {
 		ts.all = slices.Delete(ts.all, i, i+1)
 	}
-	if job && jobs >= maxJobs || len(ts.all) >= maxTasks {
+	if (job && jobs >= maxJobs) || len(ts.all) >= maxTasks {
 		return nil
 	}
 	ts.all = append(ts.all, &task{BackupTask: admincall.BackupTask{ID: id}})
@@ -150,7 +153,8 @@ func (c *coordinatorState) call(r message.BackupRequest, reply func(admincall.Ba
 	}
 	t.asked = c.now()
 	state := t.BackupTask
-	if state.Done, state.Total = t.done.Load(), t.total.Load(); t.run != nil {
+	state.Done, state.Total = t.done.Load(), t.total.Load()
+	if t.run != nil {
 		t.run.progress(&state)
 	}
 	reply(state, nil)
@@ -234,7 +238,8 @@ func (c *coordinatorState) verify(t *task, r *message.BackupRequest) {
 	v := restorepoint.Verifier{Open: restorepoint.Retrying(c.objects), Quick: r.Quick,
 		Progress: func(done, total int64) { t.done.Store(done); t.total.Store(total) }}
 	t.cancel = c.job(objectstore.Backup, func(ctx context.Context) (err error) {
-		if v.Key, err = restorepoint.ReadKey(c.node.Env.ReadFile, keyFile); err == nil {
+		v.Key, err = restorepoint.ReadKey(c.node.Env.ReadFile, keyFile)
+		if err == nil {
 			report, err = Verify(c.node.PacedTransfers(ctx, background.Download), v, r.Point)
 		}
 		if err == nil {
@@ -278,7 +283,8 @@ func (c *coordinatorState) delete(t *task, r *message.BackupRequest) {
 		})
 	}, func(err error) {
 		c.restores.deleting--
-		if t.finish(err); err == nil {
+		t.finish(err)
+		if err == nil {
 			c.node.Env.Log.Info("restore point deleted", "point", r.Point)
 			c.surveyAt = 0
 		}

@@ -184,7 +184,8 @@ func (u *upload) compare(p *partition, pieces []remote.Object) {
 func (u *upload) partition(ctx context.Context, p *partition, earlier *restorepoint.Partition) error {
 	var segments []segment.SegmentInfo
 	var stretches []stretch
-	if segments, p.err = u.local(p); p.err == nil {
+	segments, p.err = u.local(p)
+	if p.err == nil {
 		p.row, stretches, p.err = u.prepare(p, segments, earlier)
 	}
 	for _, s := range stretches {
@@ -194,12 +195,14 @@ func (u *upload) partition(ctx context.Context, p *partition, earlier *restorepo
 		}
 		for from := s.Base; from < s.Next && p.err == nil; {
 			var piece *remote.Upload
-			if piece, p.err = u.piece(p, segments, from, s.Next); p.err != nil {
+			piece, p.err = u.piece(p, segments, from, s.Next)
+			if p.err != nil {
 				break
 			}
 			u.members = append(u.members, member{piece, p, len(p.row.Pieces)})
 			p.row.Pieces, from = append(p.row.Pieces, piece.Object), piece.Object.Next
-			if u.size += piece.Object.Size; u.size >= packBytes || len(u.members) >= packPieces {
+			u.size += piece.Object.Size
+			if u.size >= packBytes || len(u.members) >= packPieces {
 				if err := u.flush(ctx); err != nil {
 					return err
 				}
@@ -275,7 +278,8 @@ func (u *upload) write(ctx context.Context, w *packWrite) {
 func (u *upload) written(ctx context.Context, w *packWrite) error {
 	for w.body.err != nil {
 		w.body.members[0].of.err = w.body.err
-		if w = u.newPack(w.members); w == nil {
+		w = u.newPack(w.members)
+		if w == nil {
 			return nil
 		}
 		u.write(ctx, w)
@@ -342,7 +346,8 @@ func (u *upload) part(ctx context.Context, out *peerlink.BackupStepResult) error
 			out.Error = fmt.Sprintf("cannot upload %s: %v", p.name, p.err)
 		}
 	}
-	if out.Partitions, out.Uploaded = len(rows), u.uploaded.Load(); len(rows) == 0 {
+	out.Partitions, out.Uploaded = len(rows), u.uploaded.Load()
+	if len(rows) == 0 {
 		return nil
 	}
 	sizes := map[string]int64{}

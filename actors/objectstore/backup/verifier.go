@@ -73,7 +73,9 @@ func (v *verifier) nextRecheck(h restorepoint.History) string {
 
 // reset starts the schedule anew.
 func (v *verifier) reset() {
-	v.last, v.rounds, v.queue = v.now(), 0, nil
+	v.last = v.now()
+	v.rounds = 0
+	v.queue = nil
 	clear(v.refused)
 	clear(v.passed)
 	v.epoch++
@@ -125,7 +127,8 @@ func (v *verifier) verify(id string, followUp bool) {
 	check := restorepoint.Verifier{Open: restorepoint.Retrying(v.objects), QuickTiered: v.corrupt[id] == "" && !v.recheck.tiered}
 	var report *restorepoint.Report
 	v.cancel = v.job(objectstore.Backup, func(ctx context.Context) (err error) {
-		if report, err = Verify(v.node.PacedTransfers(ctx, background.Download), check, id); err == nil {
+		report, err = Verify(v.node.PacedTransfers(ctx, background.Download), check, id)
+		if err == nil {
 			v.store(ctx, report, !check.QuickTiered)
 		}
 		return err

@@ -227,7 +227,8 @@ func (w *worker) hold(s *share, f *peerlink.BackupStepRequest) {
 	s.epochs = map[wal.GroupID]kafka.LeaderEpoch{}
 	w.await(s, s.held, func(p *partition, done func()) {
 		w.askHold(s, p, f.Hold, func(r *message.HoldDecisionsReply) {
-			if s.epochs[p.group] = r.Epoch; r.Reason != kerror.None {
+			s.epochs[p.group] = r.Epoch
+			if r.Reason != kerror.None {
 				w.fail(s, fmt.Errorf("the coordinator of %s cannot hold back transactions: %v", p.name, r.Reason))
 			}
 			done()

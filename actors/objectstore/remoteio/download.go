@@ -49,7 +49,8 @@ func (e *entry) span() (at, n int64, err error) {
 		at, n = e.of.ChunkRange(e.key.chunk)
 		return at, n, nil
 	}
-	if at, n, err = e.object.IndexRange(); e.object.Size <= wholeSize {
+	at, n, err = e.object.IndexRange()
+	if e.object.Size <= wholeSize {
 		at, n = e.object.At, e.object.Size
 	}
 	return at, n, err
@@ -81,7 +82,7 @@ func (r *Reader) startDownloads(ctx actor.Context) {
 			continue
 		}
 		n := c.lists[loading].Len()
-		if n >= objectstore.Download.Width() || n > 0 && c.bytes[loading]+e.size > limit/2 {
+		if n >= objectstore.Download.Width() || (n > 0 && c.bytes[loading]+e.size > limit/2) {
 			break
 		}
 		_, bytes, _ := e.span()
@@ -131,7 +132,8 @@ func (e *entry) parse(b []byte) (c content) {
 		c.page, c.err = remote.DecodePage(o, b)
 	default:
 		end := int64(len(b)) - o.IndexSize
-		if c.index, c.err = remote.ParseIndex(o, b[end:]); c.err == nil && end > 0 {
+		c.index, c.err = remote.ParseIndex(o, b[end:])
+		if c.err == nil && end > 0 {
 			c.chunk, c.err = c.index.ParseChunk(0, b[:end])
 		}
 	}
@@ -141,7 +143,8 @@ func (e *entry) parse(b []byte) (c content) {
 // finish takes the result of a job.
 func (r *Reader) finish(m *downloaded) {
 	e := m.entry
-	if e.content = m.content; e.err == nil {
+	e.content = m.content
+	if e.err == nil {
 		_, n, _ := e.span()
 		r.downloadBytes.AddInt64(n)
 		r.startEnds = 0

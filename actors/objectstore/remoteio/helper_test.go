@@ -128,7 +128,9 @@ func (f *fixture) upload(random *rand.Rand, l *remotetest.Log, every int) (list 
 		u := must(remote.FromBatches(base, next, l.Batches[i:end], l.Aborted))
 		u.Object.Key = u.Object.FileName()
 		must(0, f.stores["own"].Put(f.t.Context(), u.Object.Key, u.Object.Size, u.Open()))
-		list, base, i = append(list, u.Object), next, end
+		list = append(list, u.Object)
+		base = next
+		i = end
 	}
 	return list
 }

@@ -115,7 +115,8 @@ func (r *Reader) walk(list []remote.Object, from, to int64, get getter) (*entry,
 			from = o.Next
 			continue
 		}
-		if e = r.chunkOf(e, from, get); e == nil {
+		e = r.chunkOf(e, from, get)
+		if e == nil {
 			break
 		}
 		return e, e.err
@@ -133,12 +134,15 @@ func (r *Reader) readAhead(c *message.RemoteRange, at *entry) {
 	if at.of == nil && (at.object.IsPage() || at.object.Size > wholeSize) {
 		return // it is not known yet where the reader is
 	}
-	window, e, stalls := min(int64(remote.ChunkSize)<<at.stalls, maxAhead), at, at.stalls
+	window := min(int64(remote.ChunkSize)<<at.stalls, maxAhead)
+	e := at
+	stalls := at.stalls
 	if at.awaited && window < maxAhead {
 		stalls++
 	}
 	for range min(2<<at.stalls, aheadEntries) {
-		if e, _ = r.walk(c.Objects, e.next(), c.To, r.prefetch); e == nil || e.object.IsPage() {
+		e, _ = r.walk(c.Objects, e.next(), c.To, r.prefetch)
+		if e == nil || e.object.IsPage() {
 			return
 		}
 		e.stalls = max(e.stalls, stalls)
@@ -146,7 +150,8 @@ func (r *Reader) readAhead(c *message.RemoteRange, at *entry) {
 		if e.of == nil && e.chunk == nil { // an index, in place of the chunks that it will name
 			size = e.object.Size
 		}
-		if window -= size; window < remote.SmallChunkSize {
+		window -= size
+		if window < remote.SmallChunkSize {
 			return
 		}
 	}
@@ -177,7 +182,7 @@ func (r *Reader) read(m *message.ReadRemote) *message.ColdRead {
 			// A gap may have held an abort marker. Without it, clients drop that producer's records up to the end of
 			// the response, so the response ends here.
 			mayLackMarker := from <= lastAbort && from < int64(h.BaseOffset)
-			fits := size+len(b) <= m.MaxBytes || size == 0 && m.MinOne
+			fits := size+len(b) <= m.MaxBytes || (size == 0 && m.MinOne)
 			more = int64(h.BaseOffset) < c.To && fits && !mayLackMarker
 			if !more {
 				break
@@ -191,7 +196,8 @@ func (r *Reader) read(m *message.ReadRemote) *message.ColdRead {
 				lastAbort = max(lastAbort, a.Last)
 			}
 		}
-		if at = e; more {
+		at = e
+		if more {
 			r.cache.move(e, spent, r.now)
 		}
 	}

@@ -131,7 +131,8 @@ func (r *Reader) await(ctx actor.Context, m *message.AwaitRemote) {
 		out := &message.RemoteReady{Answered: message.Answered{Token: m.Token}, Throttled: r.overRate()}
 		if !out.Throttled {
 			on, out.Err = r.chunkAt(m.Range.Objects, m.Range.From, m.Range.To)
-			if out.Ready = out.Err == nil && (on == nil || on.loaded()); on != nil && out.Err == nil {
+			out.Ready = out.Err == nil && (on == nil || on.loaded())
+			if on != nil && out.Err == nil {
 				r.readAhead(&m.Range, on)
 			}
 		}
@@ -144,7 +145,8 @@ func (r *Reader) await(ctx actor.Context, m *message.AwaitRemote) {
 		if m.Wait <= 0 && out.Throttled { // a fetch asks without waiting first
 			r.throttled.Inc()
 		}
-		if done = last || out.Ready || out.Err != nil; done {
+		done = last || out.Ready || out.Err != nil
+		if done {
 			m.Send(ctx, out)
 		}
 		return on, done

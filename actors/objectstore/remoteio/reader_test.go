@@ -46,7 +46,7 @@ func TestReadersSeeTheLog(t *testing.T) {
 			r := f.fetch(c, limit)
 			n := len(r.Batches)
 			if n == 0 || !slices.EqualFunc(r.Batches, l.Batches[i:i+n], bytes.Equal) || endOf(r) > c.To ||
-				n > 1 && r.Held > limit {
+				(n > 1 && r.Held > limit) {
 				t.Fatalf("seed %d: offsets %d to %d in %d bytes: %d batches, %v", seed, c.From, c.To, limit, n, r.Err)
 			}
 			var want []message.AbortedTransaction
@@ -126,7 +126,8 @@ func TestBadObjects(t *testing.T) {
 		}
 		f.Node.Env.Objects.SetOwned(true)
 		must(0, store.Put(t.Context(), bad.Key, bad.Size, bytes.NewReader(content)))
-		if f.pass(retryAfter); endOf(f.fetch(rangeOf(list, bad.Base), 1<<20)) < bad.Next {
+		f.pass(retryAfter)
+		if endOf(f.fetch(rangeOf(list, bad.Base), 1<<20)) < bad.Next {
 			t.Errorf("%s: the object is back, and is not read", cause)
 		}
 	}
@@ -157,7 +158,8 @@ func TestReadersShareADownload(t *testing.T) {
 	for range 100 {
 		f.send(&message.AwaitRemote{ReplyTo: replyTo, Range: rangeOf(list[:1], 1), Wait: time.Second})
 	}
-	if f.download(); len(f.Mail) != 100 || f.counter("downloads_total") != 1 {
+	f.download()
+	if len(f.Mail) != 100 || f.counter("downloads_total") != 1 {
 		t.Errorf("%d answers after %d downloads", len(f.Mail), f.counter("downloads_total"))
 	}
 }
@@ -224,7 +226,8 @@ func TestCacheIsBounded(t *testing.T) {
 		for i, list := range lists {
 			r := f.fetch(rangeOf(list, from[i]), 1<<20)
 			from[i] = endOf(r)
-			if r.Free(); int64(f.buffers) > f.reader.memory.Load() || f.reader.memory.Load() > f.config.CacheBytes {
+			r.Free()
+			if int64(f.buffers) > f.reader.memory.Load() || f.reader.memory.Load() > f.config.CacheBytes {
 				t.Fatalf("%d bytes in buffers, %d counted", f.buffers, f.reader.memory.Load())
 			}
 		}
@@ -251,7 +254,9 @@ func TestRateLimit(t *testing.T) {
 	f := newFixture(t)
 	l, list := smallLog(f)
 	size := int64(len(l.Batches[0]))
-	f.config.Rate, f.config.Window.Count, f.config.Window.Size = size, 3, 2*time.Second
+	f.config.Rate = size
+	f.config.Window.Count = 3
+	f.config.Window.Size = 2 * time.Second
 	read := func() (n int) {
 		m := &message.ReadRemote{ReplyTo: replyTo, Range: rangeOf(list, 0), MinOne: true}
 		for n < 100 && !request[message.ColdRead](f, m).Pending {
@@ -267,13 +272,16 @@ func TestRateLimit(t *testing.T) {
 		t.Errorf("over the limit: %+v", r)
 	}
 	f.send(&message.AwaitRemote{ReplyTo: replyTo, Range: rangeOf(list, 0), Wait: time.Minute})
-	if f.pass(900 * time.Millisecond); len(f.Mail) > 0 {
+	f.pass(900 * time.Millisecond)
+	if len(f.Mail) > 0 {
 		t.Error("a reader is woken before the debt is paid")
 	}
-	if f.pass(200 * time.Millisecond); !stage.Sent[message.RemoteReady](f.Stage).Ready || read() != 1 {
+	f.pass(200 * time.Millisecond)
+	if !stage.Sent[message.RemoteReady](f.Stage).Ready || read() != 1 {
 		t.Error("after a second there is not exactly one more read")
 	}
-	if f.config.Rate *= 1000; read() != 100 {
+	f.config.Rate *= 1000
+	if read() != 100 {
 		t.Error("a higher limit has no effect at once")
 	}
 }
@@ -301,10 +309,12 @@ func TestSearchTimesOut(t *testing.T) {
 	_, list := smallLog(f)
 	f.config.LookupTimeout = 3 * time.Second
 	f.send(&message.FindRemoteTimestamp{ReplyTo: replyTo, Object: list[0]})
-	if f.pass(2 * time.Second); len(f.Mail) > 0 || len(f.Pauses) == 0 {
+	f.pass(2 * time.Second)
+	if len(f.Mail) > 0 || len(f.Pauses) == 0 {
 		t.Fatalf("answered early, or without a timer: %v", f.Mail)
 	}
-	if f.pass(time.Second); !errors.Is(stage.Sent[message.TimestampFound](f.Stage).Err, ErrTimeout) {
+	f.pass(time.Second)
+	if !errors.Is(stage.Sent[message.TimestampFound](f.Stage).Err, ErrTimeout) {
 		t.Error("no timeout")
 	}
 }

@@ -89,7 +89,8 @@ func (s *search) mustRead(base, next, largest int64) bool {
 
 // pass continues after a range of offsets.
 func (s *search) pass(next, largest int64) {
-	if s.from = next; s.sizing {
+	s.from = next
+	if s.sizing {
 		s.want = max(s.want, largest)
 	}
 }

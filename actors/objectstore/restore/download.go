@@ -71,13 +71,17 @@ type part struct {
 // next downloads the part that follows a position. It blocks.
 func (d *download) next(ctx context.Context, from position) (*part, error) {
 	p := &part{position: from, seed: d.seed}
-	p.Group, p.Name, p.Hold = d.birth.Group, d.birth.Name, true
+	p.Group = d.birth.Group
+	p.Name = d.birth.Name
+	p.Hold = true
 	if from.Last.Index == 0 {
 		first, err := d.check()
 		if err != nil {
 			return nil, err
 		}
-		p.Restart, p.Offset, p.Last = true, first, wal.Position{Index: firstIndex - 1, Term: 1}
+		p.Restart = true
+		p.Offset = first
+		p.Last = wal.Position{Index: firstIndex - 1, Term: 1}
 		p.addEmpty(false)
 	}
 	if d.ahead == nil {
@@ -287,7 +291,7 @@ func (d *download) finish(p *part) error {
 	} else if len(d.seed.Gaps) > 0 {
 		state.StopMirror()
 	}
-	if d.birth.Topic != d.seed.Topic || d.seed.EndsTransactions && !state.Mirrors() {
+	if d.birth.Topic != d.seed.Topic || (d.seed.EndsTransactions && !state.Mirrors()) {
 		commits := func(id kafka.ProducerID) bool { return d.log.committing[id] }
 		for _, m := range state.EndTransactions(commits, kafka.LeaderEpoch(d.seed.Term), d.log.taken) {
 			if err := p.add(m.Batch, m.Abort); err != nil {
@@ -307,7 +311,7 @@ func (d *download) finish(p *part) error {
 // add adds a batch, after a roll if the open segment is full.
 func (p *part) add(b []byte, abort *segment.AbortedTxn) error {
 	h, ok := batch.ParseHeader(b)
-	if base := int64(h.BaseOffset); !ok || base < p.Offset || base > p.Offset && !p.holes {
+	if base := int64(h.BaseOffset); !ok || base < p.Offset || (base > p.Offset && !p.holes) {
 		return fmt.Errorf("found a batch at offset %d, expected %d", base, p.Offset)
 	}
 	for _, g := range p.seed.Gaps {
@@ -317,7 +321,7 @@ func (p *part) add(b []byte, abort *segment.AbortedTxn) error {
 		}
 	}
 	if o := &p.Open; o.Bytes > 0 && (o.Bytes+int64(len(b)) > p.seed.SegmentBytes ||
-		p.seed.SegmentMs > 0 && int64(h.MaxTimestamp-o.First) > p.seed.SegmentMs) {
+		(p.seed.SegmentMs > 0 && int64(h.MaxTimestamp-o.First) > p.seed.SegmentMs)) {
 		p.addEmpty(true)
 		p.Open = replica.OpenSegment{}
 	}
@@ -344,7 +348,7 @@ func (p *part) addEmpty(roll bool) {
 }
 
 func (p *part) endPiece(o *remote.Object) error {
-	if p.Offset > o.Next || p.Offset < o.Next && !p.holes {
+	if p.Offset > o.Next || (p.Offset < o.Next && !p.holes) {
 		return fmt.Errorf("object %s ends at offset %d, expected %d", o.Name(), p.Offset, o.Next)
 	}
 	p.Offset = o.Next

@@ -67,7 +67,8 @@ func (f *fixture) addPiece(batches, size int, compacted bool) {
 		}
 		piece, f.next = append(piece, b), f.next+1
 	}
-	if gap(); f.next == base {
+	gap()
+	if f.next == base {
 		f.next++
 	}
 	u, err := remote.FromBatches(base, f.next, piece, f.aborted[rows:])
@@ -90,7 +91,9 @@ func (f *fixture) download(segmentBytes int64) *download {
 
 // restore downloads the log. With crashes, the power fails after each part.
 func (f *fixture) restore(segmentBytes int64, crashes bool) (s *segment.Segments, parts int) {
-	disk, d, at := vfs.NewMem(), f.download(segmentBytes), position{}
+	disk := vfs.NewMem()
+	d := f.download(segmentBytes)
+	at := position{}
 	for ; ; parts++ {
 		if s == nil || crashes {
 			var err error
@@ -109,7 +112,8 @@ func (f *fixture) restore(segmentBytes int64, crashes bool) (s *segment.Segments
 		if _, err := s.Append(p.SegmentAppend); err != nil {
 			f.t.Fatal(err)
 		}
-		if at = p.position; !p.Hold {
+		at = p.position
+		if !p.Hold {
 			return s, parts + 1
 		}
 	}
@@ -131,7 +135,8 @@ func (f *fixture) check(s *segment.Segments) *segment.SegmentState {
 			f.t.Fatal(err)
 		}
 		for _, e := range c.Entries {
-			if from = e.Index + 1; e.BaseOffset >= 0 {
+			from = e.Index + 1
+			if e.BaseOffset >= 0 {
 				batches, offset = append(batches, e.Data), e.LastOffset+1
 			}
 		}
@@ -174,7 +179,7 @@ func TestDownloadResumes(t *testing.T) {
 		plain, _ := f.restore(segmentBytes, false)
 		interrupted, parts := f.restore(segmentBytes, true)
 		if a, b := f.check(plain), f.check(interrupted); !reflect.DeepEqual(a.Segments, b.Segments) ||
-			!bytes.Equal(a.Checkpoint, b.Checkpoint) || seed < 2 && parts < 2 {
+			!bytes.Equal(a.Checkpoint, b.Checkpoint) || (seed < 2 && parts < 2) {
 			t.Fatalf("seed %d, %d parts:\n%+v\n%+v", seed, parts, a, b)
 		}
 	}

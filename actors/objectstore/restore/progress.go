@@ -72,7 +72,8 @@ func (p *Progress) finished(t *task) { p.doneBytes += t.log.bytes() }
 
 // failed logs why a download has failed.
 func (p *Progress) failed(node *actors.Node, t *task) {
-	if p.errors++; p.errors > maxErrorLines {
+	p.errors++
+	if p.errors > maxErrorLines {
 		return
 	}
 	if objectstore.Retriable(t.err) {
@@ -97,7 +98,10 @@ func (p *Progress) publish(node *actors.Node, tasks map[wal.GroupID]*task) {
 		p.status.Store(&status{})
 		node.Health.Downloads.Store(nil)
 		node.Health.Conditions.Clear(health.RestoreIncomplete, health.DownloadSubject)
-		p.total, p.doneBytes, p.logged, p.errors = 0, 0, 0, 0
+		p.total = 0
+		p.doneBytes = 0
+		p.logged = 0
+		p.errors = 0
 		return
 	}
 	s, done := &status{replicas: len(tasks)}, p.doneBytes
@@ -109,7 +113,8 @@ func (p *Progress) publish(node *actors.Node, tasks map[wal.GroupID]*task) {
 			done, s.bytes = done+t.at.Bytes, s.bytes+t.log.bytes()-t.at.Bytes
 		}
 		if t.err != nil {
-			if s.failed++; problem == nil || objectstore.Retriable(problem.err) {
+			s.failed++
+			if problem == nil || objectstore.Retriable(problem.err) {
 				problem = t
 			}
 			if restorepoint.Damaged(t.err) && len(stopped) < maxStopped {

@@ -56,7 +56,8 @@ func (r *reporter) tick() bool {
 		ask.Propose(r.box, message.CmdRestored, &restored, 5*time.Second, func(json.RawMessage, error) {})
 		r.done = nil // what is lost or left is found again
 	}
-	if r.ticks++; r.ticks%reportTicks == 0 {
+	r.ticks++
+	if r.ticks%reportTicks == 0 {
 		for _, g := range r.groups {
 			if pid := v.Replica(g); pid != nil && v.Leader(g).Leader == v.NodeID {
 				ctx.Send(pid, &message.DescribeReplica{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: uint64(g)}})
@@ -90,7 +91,9 @@ func (r *reporter) follow(im *cluster.Image) {
 		r.node.Env.Log.Info("restore complete; the source prefix is no longer needed, except by restore points "+
 			"that this cluster has taken until now", "source", im.Origin.Source)
 	}
-	r.image, r.groups, r.source = im, groups, source
+	r.image = im
+	r.groups = groups
+	r.source = source
 }
 
 func (r *reporter) described(m *message.DescribeReplicaReply) {

@@ -147,7 +147,7 @@ func (r *restorer) schedule(ctx actor.Context) {
 		t := r.ready[0]
 		r.ready[0], r.ready = nil, r.ready[1:]
 		// Once the seed is gone, the point may be too. The other replicas have the log then.
-		if p := r.partition(t); p == nil || p.Seed == nil && t.err != nil {
+		if p := r.partition(t); p == nil || (p.Seed == nil && t.err != nil) {
 			r.end(ctx, t, &segment.SegmentState{Copy: &segment.SegmentState{}})
 		} else if r.node.Env.Objects == nil {
 			r.fail(t, errNoStore)
@@ -170,12 +170,14 @@ func (r *restorer) findLog(t *task) bool {
 	id := pointID{t.seed.Source, t.seed.Point}
 	if logs := r.points[id]; logs != nil {
 		log, err := logs.find(t.seed, t.birth.Partition)
-		if t.log = log; err != nil {
+		t.log = log
+		if err != nil {
 			r.fail(t, err)
 		}
 		return err == nil
 	}
-	if r.loading[id] = append(r.loading[id], t); len(r.loading[id]) == 1 {
+	r.loading[id] = append(r.loading[id], t)
+	if len(r.loading[id]) == 1 {
 		r.node.Env.Objects.Go(lane(t), func(job context.Context) {
 			logs, err := loadLogs(job, r.open, id)
 			r.box.Post(func() { r.loaded(id, logs, err) })
@@ -189,7 +191,8 @@ func (r *restorer) loaded(point pointID, logs storedLogs, err error) {
 	delete(r.loading, point)
 	if err != nil {
 		for _, t := range waiting {
-			if t.log, _ = logs.find(t.seed, t.birth.Partition); t.log != nil { // its own part is intact
+			t.log, _ = logs.find(t.seed, t.birth.Partition)
+			if t.log != nil { // its own part is intact
 				r.ready = append(r.ready, t)
 			} else {
 				r.fail(t, err)

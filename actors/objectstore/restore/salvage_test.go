@@ -35,7 +35,7 @@ func TestSalvage(t *testing.T) {
 			s.topic(ctx, &restorepoint.Topic{Partitions: 1}, storedRows{{}: {Pieces: f.log.pieces}})); err != nil {
 			t.Fatal(err)
 		}
-		if g := s.gaps[len(s.gaps)-1]; g.From < o.Base || g.To > o.Next || seed < 2 && g.To-g.From == o.Next-o.Base {
+		if g := s.gaps[len(s.gaps)-1]; g.From < o.Base || g.To > o.Next || (seed < 2 && g.To-g.From == o.Next-o.Base) {
 			t.Fatalf("seed %d: gap %+v for damage in offsets %d to %d", seed, g, o.Base, o.Next)
 		}
 		d.seed.Gaps = s.gaps
@@ -44,7 +44,7 @@ func TestSalvage(t *testing.T) {
 			h, _ := batch.ParseHeader(b)
 			at, want := int64(h.BaseOffset), true
 			for _, g := range s.gaps {
-				want = want && (at < g.From || at >= g.To || g.Producer != nil && *g.Producer != h.ProducerID)
+				want = want && (at < g.From || at >= g.To || (g.Producer != nil && *g.Producer != h.ProducerID))
 			}
 			aborts := func(a segment.AbortedTxn) bool {
 				return a.Producer == int64(h.ProducerID) && a.First <= at && at <= a.Last

@@ -155,7 +155,7 @@ func findTopic(ctx context.Context, store objectstore.Store, r *restorepoint.Top
 		return nil, nil, err
 	}
 	for _, e := range slices.Backward(history) {
-		if r.Point != "" && e.ID != r.Point || !r.At.IsZero() && e.Time.After(r.At) {
+		if (r.Point != "" && e.ID != r.Point) || (!r.At.IsZero() && e.Time.After(r.At)) {
 			continue
 		}
 		if e.Err != nil {

@@ -46,7 +46,8 @@ func ReadHistory(ctx context.Context, s objectstore.Store, known History) (Histo
 	var h History
 	for _, id := range slices.Sorted(maps.Keys(listed)) {
 		e := listed[id]
-		if e.Manifest = cached[id]; e.Manifest == nil || e.OnlyCopy {
+		e.Manifest = cached[id]
+		if e.Manifest == nil || e.OnlyCopy {
 			e.Manifest, e.Err = Load(ctx, s, id)
 		}
 		switch {

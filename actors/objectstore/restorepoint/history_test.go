@@ -12,7 +12,9 @@ import (
 func TestOrderTrustsNoClock(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(40) {
-		random, b, numbered := rand.New(rand.NewPCG(seed, 1)), &bucket{t: t}, seed%2 == 0
+		random := rand.New(rand.NewPCG(seed, 1))
+		b := &bucket{t: t}
+		numbered := seed%2 == 0
 		var want []string
 		for i := range 8 {
 			stored := noon.Add(time.Duration(i) * time.Minute)
@@ -78,7 +80,8 @@ func TestOrderAcrossReleases(t *testing.T) {
 		}
 		b.must(m.Commit(t.Context(), b))
 		var err error
-		if h, err = ReadHistory(t.Context(), b, nil); err != nil || h.Newest().ID != m.ID {
+		h, err = ReadHistory(t.Context(), b, nil)
+		if err != nil || h.Newest().ID != m.ID {
 			t.Fatalf("point %d: the newest is %s, expected %s; %v", i, h.Newest().ID, m.ID, err)
 		}
 	}

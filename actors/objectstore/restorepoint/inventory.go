@@ -27,7 +27,9 @@ func (n *Inventory) Check(ctx context.Context, open func(string) (objectstore.St
 	if err != nil {
 		return nil, err
 	}
-	n.earlier, n.pages, n.sizes = n.pages, map[string][]remote.Object{}, map[directory]map[string]int64{}
+	n.earlier = n.pages
+	n.pages = map[string][]remote.Object{}
+	n.sizes = map[directory]map[string]int64{}
 	n.earlierTables, n.tables = n.tables, map[cluster.TableSource]*TableVersion{}
 	defer func() { n.earlier, n.earlierTables, n.sizes = nil, nil, nil }()
 	x := Verifier{Open: open, Quick: true}.begin(m.ID)

@@ -82,7 +82,9 @@ func (l *listing) lost() []string {
 
 func (n *Needs) update(ctx context.Context, s objectstore.Store, l *listing) error {
 	if n.read == nil {
-		n.read, n.named, n.pages = map[string]bool{}, map[string][2]string{}, map[string][]remote.Object{}
+		n.read = map[string]bool{}
+		n.named = map[string][2]string{}
+		n.pages = map[string][]remote.Object{}
 	}
 	for _, id := range l.points {
 		if err := n.add(ctx, s, id); Damaged(err) {
@@ -169,7 +171,8 @@ func (n *Needs) addPart(ctx context.Context, s objectstore.Store, part Blob, id 
 
 func (n *Needs) expand(ctx context.Context, s objectstore.Store, list []remote.Object, id string) error {
 	for _, o := range list {
-		if n.name(o.Key, id); !o.IsPage() {
+		n.name(o.Key, id)
+		if !o.IsPage() {
 			continue
 		}
 		if _, known := n.pages[o.Key]; !known {

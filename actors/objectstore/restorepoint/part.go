@@ -58,7 +58,7 @@ func (p *Partition) Check() error {
 	next := p.Start
 	for _, list := range [][]remote.Object{p.Tiered[remote.Find(p.Tiered, p.Start):], p.Pieces} {
 		for i, o := range list {
-			if o.Base > next || i > 0 && o.Base != next || o.Next <= next {
+			if o.Base > next || (i > 0 && o.Base != next) || o.Next <= next {
 				return fmt.Errorf("offset %d is followed by offsets %d to %d", next, o.Base, o.Next)
 			}
 			next = o.Next
@@ -122,7 +122,8 @@ func ReadPart(ctx context.Context, s objectstore.Store, part Blob, visit func(*P
 	}
 	for i := 0; i < h.Rows && visit != nil; i++ {
 		p := &Partition{}
-		if err = d.Decode(p); err == nil {
+		err = d.Decode(p)
+		if err == nil {
 			err = p.Check()
 		}
 		if err != nil {

@@ -142,7 +142,7 @@ func TestFind(t *testing.T) {
 	second, _ := b.point(1, row)
 	for at, want := range map[time.Time]*Manifest{{}: second, second.Time: second, first.Time: first,
 		second.Time.Add(-1): first, first.Time.Add(-1): nil} {
-		if m, err := Find(ctx, b, at); want == nil && !errors.Is(err, ErrNoPoint) || want != nil && m.ID != want.ID {
+		if m, err := Find(ctx, b, at); (want == nil && !errors.Is(err, ErrNoPoint)) || (want != nil && m.ID != want.ID) {
 			t.Errorf("at %v: %+v, %v", at, m, err)
 		}
 	}
@@ -172,7 +172,8 @@ func TestSweepKeepsWhatPointsNeed(t *testing.T) {
 	pending := NewID(noon.Add(time.Hour), 0)
 	b.must(errors.Join(Mark(ctx, b, pending), Delete(ctx, b, first.ID)))
 	b.object(DataDir+pending+"/pack-0", 0)
-	if sweep(0, ErrUnderWay); !n.Has("segments/2") {
+	sweep(0, ErrUnderWay)
+	if !n.Has("segments/2") {
 		t.Error("a key may be deleted while a point is under way")
 	}
 	b.must(Abandon(ctx, b, pending))
@@ -182,7 +183,8 @@ func TestSweepKeepsWhatPointsNeed(t *testing.T) {
 	var third *Manifest
 	lists := 0
 	b.onList = func(string) {
-		if lists++; lists == 5 {
+		lists++
+		if lists == 5 {
 			b.must(Delete(ctx, b, second.ID))
 		} else if lists == 7 {
 			third, _ = b.point(2, row)
@@ -194,7 +196,8 @@ func TestSweepKeepsWhatPointsNeed(t *testing.T) {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	b.must(Delete(ctx, b, third.ID))
-	if sweep(5, nil); n.Has("segments/0") || len(n.named)+len(n.read)+len(n.pages) > 0 {
+	sweep(5, nil)
+	if n.Has("segments/0") || len(n.named)+len(n.read)+len(n.pages) > 0 {
 		t.Errorf("without points: %+v", n)
 	}
 }

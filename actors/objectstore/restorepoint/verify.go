@@ -113,7 +113,8 @@ func (x *verification) checkManifest(ctx context.Context, s objectstore.Store) e
 	id := x.report.ID
 	_, err := loadFrom(ctx, s, PointsDir, id)
 	if errors.Is(err, ErrNoPoint) {
-		if _, err = Load(ctx, s, id); err == nil {
+		_, err = Load(ctx, s, id)
+		if err == nil {
 			err = objectstore.ErrNotFound
 		}
 	}
@@ -132,7 +133,8 @@ func (x *verification) note(object, partition string, err error) error {
 			Problem{Object: object, Missing: errors.Is(err, objectstore.ErrNotFound), Detail: err.Error()})
 	}
 	if p := &x.report.Problems[i]; partition != "" && !slices.Contains(p.Partitions, partition) {
-		if p.Affected++; len(p.Partitions) < 10 {
+		p.Affected++
+		if len(p.Partitions) < 10 {
 			p.Partitions = append(p.Partitions, partition)
 		}
 	}
@@ -250,7 +252,8 @@ func (x *verification) readRecords(ctx context.Context) error {
 		if err := x.noteUse(u, err); err != nil {
 			return err
 		}
-		if done += u.Size; x.Progress != nil {
+		done += u.Size
+		if x.Progress != nil {
 			x.Progress(done, total)
 		}
 	}

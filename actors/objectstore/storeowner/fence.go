@@ -95,7 +95,7 @@ func (f *fence) list(first *entry) {
 			l.listing, err = dir.list(ctx)
 		}
 		// If the entry is not listed, it is superseded already, or the store is inconsistent.
-		if err != nil || first != nil && !slices.Contains(l.listing, *first) {
+		if err != nil || (first != nil && !slices.Contains(l.listing, *first)) {
 			f.box.Post(f.failed)
 		} else {
 			f.box.Post(func() { f.listed(l) })
@@ -151,7 +151,7 @@ func (f *fence) judge(l *listed) {
 		f.change(message.FenceChange{Op: message.FenceReclaim, Seen: rival}, l)
 	case rival > 0 || state.Detached:
 		f.yield(im, rival, l)
-	case records && (f.standing.claimed == 0 || own == state.Newest().Epoch && f.renews()):
+	case records && (f.standing.claimed == 0 || (own == state.Newest().Epoch && f.renews())):
 		f.change(message.FenceChange{Op: message.FenceClaim, Seen: own}, l)
 	case own < state.Newest().Epoch:
 		f.list(&entry{claimEntry, state.Newest()})
@@ -162,7 +162,9 @@ func (f *fence) judge(l *listed) {
 				f.standing.expiresAt += 2*f.interval() + listingLasts
 			}
 		}
-		f.standing.owns, f.standing.rival, f.standing.takenAt = true, 0, state.TakenAt
+		f.standing.owns = true
+		f.standing.rival = 0
+		f.standing.takenAt = state.TakenAt
 		f.founder, f.ownedAt = false, l.at
 		f.gate.note(l.listing, l.at)
 		f.publish()
@@ -185,7 +187,9 @@ func (f *fence) renews() bool {
 
 // yield stops writes, and keeps a notice in the prefix until the cluster is detached.
 func (f *fence) yield(im *cluster.Image, rival uint64, l *listed) {
-	f.standing.owns, f.standing.rival, f.founder = false, rival, false
+	f.standing.owns = false
+	f.standing.rival = rival
+	f.founder = false
 	f.gate.last.Store(nil)
 	f.publish()
 	state := im.Fence()

@@ -125,7 +125,7 @@ func (g *gate) look(ctx context.Context) (*sighting, error) {
 func (g *gate) note(l listing, at time.Duration) (seen *sighting) {
 	im, claimed := g.node.View.Image(), g.standing.Load().claimed
 	own, rival := l.epochs(im.Fence())
-	if rival == 0 && (claimed > 0 && own >= claimed || !im.AtLeast(cluster.Level4)) {
+	if rival == 0 && ((claimed > 0 && own >= claimed) || !im.AtLeast(cluster.Level4)) {
 		seen = &sighting{at, l.hasCopies(im.Fence())}
 	}
 	g.last.Store(seen)

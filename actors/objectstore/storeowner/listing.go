@@ -96,6 +96,6 @@ func (l listing) hasCopies(f cluster.Fence) bool {
 // obsolete returns what the owner deletes, once its claim of an epoch is listed.
 func (l listing) obsolete(f cluster.Fence, own uint64) listing {
 	return l.filter(func(e entry) bool {
-		return e.kind == claimEntry && e.Epoch < own || e.kind == copyEntry && e.Epoch < f.TakenAt
+		return (e.kind == claimEntry && e.Epoch < own) || (e.kind == copyEntry && e.Epoch < f.TakenAt)
 	})
 }

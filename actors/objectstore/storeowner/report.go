@@ -111,7 +111,7 @@ func (r *reporter) problem(now time.Duration) error {
 	err := r.check
 	for op := range r.failures {
 		f := r.failures[op].Load()
-		if f != nil && now < f.until && (err == nil || r.check == nil && errors.Is(err, objectstore.ErrUnavailable)) {
+		if f != nil && now < f.until && (err == nil || (r.check == nil && errors.Is(err, objectstore.ErrUnavailable))) {
 			err = f.err
 		}
 	}
@@ -121,7 +121,9 @@ func (r *reporter) problem(now time.Duration) error {
 func (r *reporter) report() {
 	objects, log, now := r.node.Env.Objects, r.node.Env.Log, r.node.Env.Clock.Monotonic()
 	state := &health.ObjectStore{URL: objects.URL()}
-	err, refusal, standing := r.problem(now), r.gate.refusal(), r.gate.standing.Load()
+	err := r.problem(now)
+	refusal := r.gate.refusal()
+	standing := r.gate.standing.Load()
 	state.Writable, state.RivalEpoch = standing.owns && refusal == nil, standing.rival
 	r.reportFence(refusal)
 	r.reportRenewal(objects.RenewalError())
@@ -146,7 +148,7 @@ func (r *reporter) report() {
 	case !objects.Owned(), !standing.owns && now-r.verifiedAt >= commandTimeout:
 		state.Problem, state.Outage = "the owner of the prefix has not been checked yet", true
 		state.Advice = "check again in a minute; the first check needs a metadata leader"
-	case !r.announced || len(r.logged) > 0 && now-r.problemAt >= recoveredAfter:
+	case !r.announced || (len(r.logged) > 0 && now-r.problemAt >= recoveredAfter):
 		r.announced = true
 		clear(r.logged)
 		log.Info("object store available", "url", state.URL)

@@ -144,7 +144,8 @@ func (c *cursor) addUnreadable(ctx context.Context, h *batch.Header, cause error
 // pace pauses after each piece of work.
 func (w *write) pace(ctx context.Context, r *batch.Record) error {
 	const rowBytes = 32 // stands for the work that every row takes
-	if w.unpaced += rowBytes + len(r.Key) + len(r.Value); w.unpaced < background.MinPiece {
+	w.unpaced += rowBytes + len(r.Key) + len(r.Value)
+	if w.unpaced < background.MinPiece {
 		return nil
 	}
 	bytes := w.unpaced

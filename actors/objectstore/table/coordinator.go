@@ -184,7 +184,9 @@ func (c *coordinator) schedule(d *duty) {
 	}
 	if d.changed { // deferred until the round ends, since a round overwrites these times
 		d.changed = false
-		d.checkAt, d.appendAt, d.retryAt = 0, 0, 0
+		d.checkAt = 0
+		d.appendAt = 0
+		d.retryAt = 0
 	}
 	at := d.checkAt
 	if d.wanted {

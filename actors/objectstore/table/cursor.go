@@ -81,7 +81,9 @@ func (c *cursor) locate(done func(error)) {
 }
 
 func (c *cursor) accept(m *message.FetchReply) {
-	c.position.Adopted, c.position.OwnNext, c.position.OwnEpoch = false, 0, 0
+	c.position.Adopted = false
+	c.position.OwnNext = 0
+	c.position.OwnEpoch = 0
 	c.end = m.LastStable
 	if !c.known {
 		c.history = c.end

@@ -79,7 +79,8 @@ func (d *directory) walk(t *cluster.Table, after string, visit func(key string, 
 				return err
 			}
 		}
-		if after = page.Next; after == "" {
+		after = page.Next
+		if after == "" {
 			return nil
 		}
 	}
@@ -111,7 +112,9 @@ func (d *directory) findNewer(t *cluster.Table) (*cluster.Table, *iceberg.Table,
 		case f.metadata && f.version == newest.version:
 			candidates = append(candidates, f.name)
 		case f.metadata:
-			newest, candidates, stray = f, []string{f.name}, nil
+			newest = f
+			candidates = []string{f.name}
+			stray = nil
 		case f.version > newest.version+1:
 			stray = &f
 		}
@@ -145,7 +148,8 @@ func (d *directory) findNewer(t *cluster.Table) (*cluster.Table, *iceberg.Table,
 	}
 	for _, name := range candidates {
 		var opened *iceberg.Table
-		if opened, err = d.openWhole(name, present, shared, &found.Progress); err == nil {
+		opened, err = d.openWhole(name, present, shared, &found.Progress)
+		if err == nil {
 			found.Version, found.Metadata = opened.Version(), name
 			return found, opened, d.checkAdoption(t, opened)
 		}
@@ -195,7 +199,9 @@ func markAdopted(adopted, own *cluster.Table, topic *cluster.Topic) {
 		case !known && partition != nil:
 			was.Epoch = partition.SeedEpoch()
 		}
-		p.Adopted, p.OwnNext, p.OwnEpoch = true, was.Next, was.Epoch
+		p.Adopted = true
+		p.OwnNext = was.Next
+		p.OwnEpoch = was.Epoch
 		adopted.Progress.Positions[index] = p
 	}
 }

@@ -199,7 +199,8 @@ func (r *refillTurn) addPositions(file dataFile) (err error) {
 				runs.add(row)
 			}
 		}
-		if err = r.dir.scan(r.table.Schema(), file, datafile.Positions, add); err == nil {
+		err = r.dir.scan(r.table.Schema(), file, datafile.Positions, add)
+		if err == nil {
 			runs.flush()
 			r.work.firstRows[file.name] = first
 		}

@@ -362,7 +362,9 @@ func (r *round) commitCopy(c *tableCopy) {
 	r.resume(c, kafka.Timestamp(change.Now.UnixMilli()))
 	r.dir.stamp(&next.Progress, version+1, nil)
 	if c.from.Err != nil { // the sweep reports what is lost, and a repair writes the new manifests
-		next.Version, next.Metadata, next.Rows = version, c.from.Metadata, c.from.Rows
+		next.Version = version
+		next.Metadata = c.from.Metadata
+		next.Rows = c.from.Rows
 		r.committer.commit(r.state, next, r.then(r.again))
 		return
 	}

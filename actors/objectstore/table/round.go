@@ -262,7 +262,9 @@ func (r *round) commit(change iceberg.Change, progress cluster.TableProgress, ne
 func (r *round) install(state *cluster.Table, next func()) {
 	totals := r.table.Totals()
 	state.Version, state.Metadata, state.Committed = r.table.Version(), r.table.Name(), kafka.Timestamp(r.node.Stamp().UnixMilli())
-	state.Rows, state.Files, state.Bytes = totals.Rows, totals.Files, totals.Bytes
+	state.Rows = totals.Rows
+	state.Files = totals.Files
+	state.Bytes = totals.Bytes
 	if r.topic != nil {
 		state.Name = r.topic.Name
 	}

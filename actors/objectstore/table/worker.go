@@ -120,7 +120,9 @@ func (w *worker) reconcile(im *cluster.Image, id kafka.TopicID) {
 // committed takes a new state of the table, which may have the last write.
 func (s *source) committed(table *cluster.Table) {
 	p := s.proposed
-	s.table, s.proposed, s.told = table, nil, false
+	s.table = table
+	s.proposed = nil
+	s.told = false
 	if p == nil {
 		return
 	}

@@ -85,7 +85,9 @@ func search(ctx context.Context, s objectstore.Store, local *segment.SegmentRead
 		return out, err
 	}
 	dir.Generation = out.Generation
-	next, last, abandoned := q.From, tier.Key{}, map[uint64]bool{}
+	next := q.From
+	last := tier.Key{}
+	abandoned := map[uint64]bool{}
 	pass := func(span tier.Span) error {
 		out.Unadopted = withSpan(out.Unadopted, span)
 		return nil
@@ -132,7 +134,9 @@ func search(ctx context.Context, s objectstore.Store, local *segment.SegmentRead
 		if f.Epoch > known && known >= 0 && k.Base < q.Survived && !q.Repaired {
 			out.Replaced = k.Next
 		}
-		out.Objects, next, last = append(out.Objects, f), k.Next, k
+		out.Objects = append(out.Objects, f)
+		next = k.Next
+		last = k
 		return nil
 	})
 }

@@ -99,7 +99,9 @@ func (s *sweep) list(ctx context.Context, e *evidence) error {
 			found = append(found, unused{o.Key, o.Size, first, ours})
 		}
 	}
-	strays, deleted, needed := unexplained{}, newDeletions(e.image.DeletedTopics), map[string]bool{}
+	strays := unexplained{}
+	deleted := newDeletions(e.image.DeletedTopics)
+	needed := map[string]bool{}
 	keep := func(dir tier.Dir, o objectstore.Object, why reason, ours bool) {
 		if s.known && s.needs.Has(o.Key) {
 			s.pinned, needed[dir.String()] = true, true
@@ -159,7 +161,9 @@ func (s *sweep) list(ctx context.Context, e *evidence) error {
 	if s.known || len(strays) == 0 { // the advice is to delete, which needs the same proof as a sweep
 		s.reported = strays.conditions(s.strays, needed)
 	}
-	s.unused, s.strays, s.topics = found, strays, deleted
+	s.unused = found
+	s.strays = strays
+	s.topics = deleted
 	return nil
 }
 
@@ -233,10 +237,12 @@ func (s *sweep) remove(ctx context.Context, delay time.Duration) (err error) {
 		return nil
 	}
 	now := s.clock.Monotonic()
-	if err = s.needs.Read(ctx, s.objects); err == nil {
+	err = s.needs.Read(ctx, s.objects)
+	if err == nil {
 		err = s.checkRestores(ctx)
 	}
-	if s.known = err == nil; err != nil {
+	s.known = err == nil
+	if err != nil {
 		return err
 	}
 	left, failures := s.unused[:0], 0

@@ -31,7 +31,8 @@ func (u *Uploader) release(ctx context.Context, task *message.TierTask) (_ tier.
 	o := row
 	var content, rows []remote.Object
 	for err == nil && o.IsPage() {
-		if rows, err = LoadPage(ctx, objects, o); err == nil {
+		rows, err = LoadPage(ctx, objects, o)
+		if err == nil {
 			o = rows[remote.Find(rows, task.From)]
 		}
 		if content == nil {

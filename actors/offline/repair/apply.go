@@ -54,7 +54,8 @@ func (p *Plan) stageWithReserves(stage string) ([]string, error) {
 		}
 	}
 	p.o.WAL.FileSize = smallLogFile
-	if moves, err = p.stage(stage); !errors.Is(err, syscall.ENOSPC) {
+	moves, err = p.stage(stage)
+	if !errors.Is(err, syscall.ENOSPC) {
 		return moves, err
 	}
 	need := int64(len(p.snapshot)) + 32<<20

@@ -66,7 +66,9 @@ func (x *Partition) lostIn(from, to int64) (all []verify.Range) {
 
 // interruptedRuns returns the runs whose marker may be lost, in the order in which they are followed.
 func (x *Partition) interruptedRuns() (all []*run, err error) {
-	open, waiting, prev := map[kafka.ProducerID]*run{}, map[kafka.ProducerID][]*run{}, map[kafka.ProducerID]*marker{}
+	open := map[kafka.ProducerID]*run{}
+	waiting := map[kafka.ProducerID][]*run{}
+	prev := map[kafka.ProducerID]*marker{}
 	var end, contiguousFrom int64
 	err = x.found.Each(func(h *batch.Header, data []byte, _ bool) error {
 		id, at := h.ProducerID, int64(h.BaseOffset)

@@ -61,7 +61,9 @@ func (p *Plan) planPartitions() error {
 		}
 	}
 	for _, g := range slices.Sorted(maps.Keys(p.found.Replicas)) {
-		r, t, x := p.found.Replicas[g], p.image.ByGroup[g].Topic, p.image.ByGroup[g].Partition
+		r := p.found.Replicas[g]
+		t := p.image.ByGroup[g].Topic
+		x := p.image.ByGroup[g].Partition
 		if x == nil || x.ReplicaOf(p.Format.Replica) == 0 {
 			if p.lossy { // otherwise a start decides
 				p.orphans = append(p.orphans, g)
@@ -82,8 +84,8 @@ func (p *Plan) planPartitions() error {
 		if t.Mirror != nil {
 			row.mirror, row.term = t.Mirror, max(row.term, t.Mirror.Term)
 		}
-		row.Corrupt = row.Corrupt || row.Tiered && row.OpenEnded && !p.Rejoin  // only a new checkpoint can ask for a search
-		if row.OpenEnded && !p.Rejoin && !row.Corrupt && !t.Mirror.Copying() { // a mirror gets its markers again
+		row.Corrupt = row.Corrupt || (row.Tiered && row.OpenEnded && !p.Rejoin) // only a new checkpoint can ask for a search
+		if row.OpenEnded && !p.Rejoin && !row.Corrupt && !t.Mirror.Copying() {  // a mirror gets its markers again
 			row.Corrupt = replica.EndsInTransaction(r.Segments.Checkpoint, r.Tail) // it may need a marker
 		}
 		alone := row.Replicas == 1 && len(x.Former) == 0 && slices.Equal(x.Voters, []wal.ReplicaID{self})
@@ -116,7 +118,8 @@ func (x *Partition) assess(maybeTiered bool) (err error) {
 		return err
 	}
 	for _, lost := range r.Lost {
-		if lost.From = max(lost.From, x.state.Needed()); lost.From < lost.To {
+		lost.From = max(lost.From, x.state.Needed())
+		if lost.From < lost.To {
 			x.Lost = append(x.Lost, lost)
 		}
 	}
@@ -138,7 +141,9 @@ func (p *Plan) rebuild(x *Partition, dir string) (wal.Position, error) {
 	if err != nil {
 		return wal.Position{}, err
 	}
-	bases, markers, end := r.Bases, x.markers, x.End
+	bases := r.Bases
+	markers := x.markers
+	end := x.End
 	for _, m := range markers {
 		end = max(end, m.offset+1)
 	}

@@ -63,13 +63,15 @@ type Plan struct {
 func Open(o Options) (*Plan, error) {
 	p := &Plan{o: o}
 	var err error
-	if p.Format, p.lock, err = wal.InspectDir(o.FS, o.Dir); p.lock == nil {
+	p.Format, p.lock, err = wal.InspectDir(o.FS, o.Dir)
+	if p.lock == nil {
 		return nil, err
 	}
 	if corrupt := (*wal.CorruptionError)(nil); errors.As(err, &corrupt) {
 		err = nil // identify reports it
 	}
-	if p.Interrupted = wal.Repairing(o.FS, o.Dir); p.Interrupted {
+	p.Interrupted = wal.Repairing(o.FS, o.Dir)
+	if p.Interrupted {
 		p.Needed = true
 	} else if err == nil {
 		err = p.examine()

@@ -19,7 +19,7 @@ func (x *Partition) loses() bool { return len(x.Lost) > 0 || x.OpenEnded }
 
 // Loses reports whether the repair may give up anything that no other node has.
 func (p *Plan) Loses() bool {
-	return p.MetadataLost && !p.Rejoin ||
+	return (p.MetadataLost && !p.Rejoin) ||
 		slices.ContainsFunc(p.Partitions, func(x *Partition) bool {
 			return (x.loses() || len(x.found.Uncompacted) > 0) && x.Replicas == 1
 		})
@@ -55,9 +55,9 @@ func (p *Plan) Report() string {
 		} else if idle(x) && n > 1 {
 			name, empty[x.topic] = fmt.Sprintf("%s (%d partitions)", x.topic, n), 0
 		}
-		if x.Corrupt || x.loses() || p.Rejoin && x.Replicas < 3 {
+		if x.Corrupt || x.loses() || (p.Rejoin && x.Replicas < 3) {
 			printf("%s%s\t%d\t%s\t%s\n", head, name, x.Replicas, p.action(x), x.lostText())
-			head, tiered = "", tiered || x.Tiered && x.loses()
+			head, tiered = "", tiered || (x.Tiered && x.loses())
 		}
 	}
 	printf("\n")

@@ -16,7 +16,7 @@ var ErrUnsecured = errors.New("the metadata of `cluster secure` may be lost")
 
 // checkSecurity goes by the enrollment file, which outlives the metadata.
 func (p *Plan) checkSecurity() error {
-	if p.o.AcceptUnsecured || !p.MetadataLost || p.image.Security != nil && p.image.Security.Closed {
+	if p.o.AcceptUnsecured || !p.MetadataLost || (p.image.Security != nil && p.image.Security.Closed) {
 		return nil
 	}
 	if _, err := wal.ReadFile(p.o.FS, path.Join(p.o.Dir, auth.EnrollmentName)); errors.Is(err, fs.ErrNotExist) {

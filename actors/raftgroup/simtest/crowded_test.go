@@ -14,7 +14,7 @@ func TestCrowdedLeaderWaitsForConnectedFollowers(t *testing.T) {
 		a.send(&propose{"a"})
 		a.take(2)
 		a.tick(35)
-		if leads, beats := a.owner.g.Leading(), len(a.take(2)); leads != connected || connected && beats != 35 {
+		if leads, beats := a.owner.g.Leading(), len(a.take(2)); leads != connected || (connected && beats != 35) {
 			t.Errorf("connected %v: leads %v after %d unanswered heartbeats", connected, leads, beats)
 		}
 		a.tick(45)

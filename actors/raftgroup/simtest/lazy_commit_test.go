@@ -63,11 +63,13 @@ func TestFollowerWithReadersGetsTheCommitIndexAtOnce(t *testing.T) {
 	w, a := lazyWorld(t)
 	b, c := w.sites[1], w.sites[2]
 	b.owner.g.ExpectReads()
-	if w.replicate(a); b.behind(a) || !c.behind(a) {
+	w.replicate(a)
+	if b.behind(a) || !c.behind(a) {
 		t.Errorf("behind: the follower with readers %v, the other %v", b.behind(a), c.behind(a))
 	}
 	w.RunFor(6 * time.Second) // a quiesced follower gets no ticks
-	if w.replicate(a); !b.behind(a) {
+	w.replicate(a)
+	if !b.behind(a) {
 		t.Error("the follower is still told at once, long after its last read")
 	}
 }
@@ -77,7 +79,8 @@ func TestSlowerFollowerWithNewReadersGetsTheCommitIndex(t *testing.T) {
 	w, a := lazyWorld(t)
 	c := w.sites[2]
 	c.owner.g.ExpectReads()
-	if w.replicate(a); c.behind(a) {
+	w.replicate(a)
+	if c.behind(a) {
 		t.Error("the follower waits for a tick")
 	}
 }
@@ -109,7 +112,8 @@ func TestStalledFollowerIsRestarted(t *testing.T) {
 func TestCommitIsAnnouncedAtOnceWhileAVoterIsAway(t *testing.T) {
 	w, a := lazyWorld(t)
 	a.alone[3] = true
-	if w.replicate(a); w.sites[1].behind(a) {
+	w.replicate(a)
+	if w.sites[1].behind(a) {
 		t.Error("the only follower does not know that its entry is committed")
 	}
 }
@@ -120,7 +124,8 @@ func TestTransferFindsLostAppends(t *testing.T) {
 	a.take(3)
 	w.stabilize()
 	a.send(&transfer{3})
-	if w.stabilize(); !w.sites[2].owner.g.Leading() {
+	w.stabilize()
+	if !w.sites[2].owner.g.Leading() {
 		t.Error("the transfer waits for a tick")
 	}
 }

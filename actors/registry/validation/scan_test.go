@@ -120,7 +120,7 @@ func TestVerdicts(t *testing.T) {
 		for codec := batch.Uncompressed; codec <= batch.Zstd; codec++ {
 			v := f.check(e.rules, codec, batch.Record{}, e.record)
 			named := v.Code == kerror.InvalidRecord && v.Records[0].Index == 1 && strings.Contains(v.Records[0].Text, e.fault)
-			if e.fault == "" && v.Code != kerror.None || e.fault != "" && !named {
+			if (e.fault == "" && v.Code != kerror.None) || (e.fault != "" && !named) {
 				t.Errorf("example %d with %v: got %+v, want %q", i, codec, v, e.fault)
 			}
 		}

@@ -134,7 +134,7 @@ func (v *validator) mayStart(l lane) bool {
 			reporting++
 		}
 	}
-	return !l.reportOnly || reporting < max(v.workers-1, 1) && v.lookups < maxReportLookups
+	return !l.reportOnly || (reporting < max(v.workers-1, 1) && v.lookups < maxReportLookups)
 }
 
 func (v *validator) finish(ctx actor.Context, j *job) {

@@ -62,7 +62,9 @@ func (v *violations) add(b *Batch, p Producer, found tally, now time.Time, monot
 	}
 	v.rows = append(slices.DeleteFunc(v.rows, func(x *row) bool { return x == r }), r)
 	r.Records += int64(found.records)
-	r.LastMs, r.Host, r.Reason = now.UnixMilli(), p.Host, found.reason
+	r.LastMs = now.UnixMilli()
+	r.Host = p.Host
+	r.Reason = found.reason
 
 	kind, c := conditionOf(b, found)
 	t.raised[kind] = monotonic

@@ -81,7 +81,7 @@ func (l *delayedLog) check(due kafka.Offset) {
 			q.Timestamp = timestamp
 			got, want := l.ask(l.leader(), q), l.want(q, due)
 			hasTime := timestamp < 0 || got.Offset < 0 || int64(got.Timestamp) >= timestamp
-			if got.Reason != kerror.None || got.Offset != want || !hasTime || got.Offset >= 0 && got.LeaderEpoch < 0 {
+			if got.Reason != kerror.None || got.Offset != want || !hasTime || (got.Offset >= 0 && got.LeaderEpoch < 0) {
 				l.t.Fatalf("offset %d is the first to wait; %+v: got %+v, want offset %d", due, q, got, want)
 			}
 		}

@@ -14,7 +14,9 @@ func TestFollowerServesCommittedRecordsAtOnce(t *testing.T) {
 	served := func(what string, produce func()) {
 		t.Helper()
 		f := fetchOf(a.end)
-		f.Follower, f.ReadCommitted, f.Wait = true, true, time.Minute
+		f.Follower = true
+		f.ReadCommitted = true
+		f.Wait = time.Minute
 		waiting := a.fetch(a.follower(), f)
 		produce()
 		if r := waiting.Within(10 * time.Millisecond); r == nil || len(r.Batches) == 0 {

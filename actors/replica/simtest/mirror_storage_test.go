@@ -188,7 +188,8 @@ func (s *sourceLog) verify(m *rig.Machine) {
 		s.t.Fatal(err)
 	}
 	r := found.Replica(rig.Group)
-	if err = found.Search(0); err == nil {
+	err = found.Search(0)
+	if err == nil {
 		err = r.Collect()
 	}
 	if err != nil || r.Corrupt || len(r.Lost) > 0 {
@@ -239,10 +240,16 @@ func (s *sourceLog) fault() {
 }
 
 func runSourceLog(t *testing.T, seed uint64, o rig.Options) {
-	o.Seed, o.FlushBytes, o.KeepBytes = seed, 1<<(8+seed%6), 1<<(seed%5*3)
+	o.Seed = seed
+	o.FlushBytes = 1 << (8 + seed%6)
+	o.KeepBytes = 1 << (seed % 5 * 3)
 	o.Broker = func(c *config.Broker) {
-		c.TopicDefaults.SegmentBytes, c.CleanerBackoff, c.CleanerRate = 2500, 100*time.Millisecond, 1<<20
-		c.Tiering.TaskInterval, c.ScrubInterval, c.RetentionCheck = 500*time.Millisecond, 5*time.Second, time.Second
+		c.TopicDefaults.SegmentBytes = 2500
+		c.CleanerBackoff = 100 * time.Millisecond
+		c.CleanerRate = 1 << 20
+		c.Tiering.TaskInterval = 500 * time.Millisecond
+		c.ScrubInterval = 5 * time.Second
+		c.RetentionCheck = time.Second
 	}
 	s := &sourceLog{mirrorBench: newMirrorBench(t, o), random: rand.New(rand.NewPCG(seed, 7)), epoch: -1,
 		open: map[kafka.ProducerID][]kafka.Offset{}, aborted: map[kafka.Offset]bool{}, compacts: o.Configs["cleanup.policy"] != ""}

@@ -73,7 +73,7 @@ func (r *tierRig) firstLocal(m *rig.Machine) kafka.Offset {
 	for ; o < r.end; o++ {
 		f := fetchOf(o)
 		f.Follower = true
-		if reply := r.fetch(m, f).Wait(); reply.Cold != nil && reply.Cold.Base <= int64(o) ||
+		if reply := r.fetch(m, f).Wait(); (reply.Cold != nil && reply.Cold.Base <= int64(o)) ||
 			len(reply.Batches) > 0 {
 			break
 		}
@@ -232,7 +232,8 @@ func TestTierWaitsForTransactions(t *testing.T) {
 	equal(t, "the tiered offset with an open transaction", s.End, 0)
 	a.finish(7, false) // too small to be flushed by itself
 	r.RunFor(2 * time.Second)
-	if s, _ = r.state(r.leader()); s.End == 0 {
+	s, _ = r.state(r.leader())
+	if s.End == 0 {
 		t.Fatal("nothing was uploaded after the transaction")
 	}
 	bare, err := remote.FromBatches(0, s.Objects[0].Next, r.batchesOf(s.Objects[0]),

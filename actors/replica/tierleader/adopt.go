@@ -54,11 +54,11 @@ func (a *adoption) count(err error) {
 func (a *adoption) next(p *Plan, task *message.TierTask, cfg *config.Topic) bool {
 	s := p.Tier.Value()
 	from, end := max(s.End, p.Start), p.End
-	replacesEnd := s.End > end || s.Replaced == end && end > 0
+	replacesEnd := s.End > end || (s.Replaced == end && end > 0)
 	replaces := !a.history.MarkersOnly && (replacesEnd || p.Repaired > 0 || a.differs(p))
 	task.Adopting = true
 	switch {
-	case !p.maySkip() && (s.End > end || a.needsUpgrade && cfg.Tiered()):
+	case !p.maySkip() && (s.End > end || (a.needsUpgrade && cfg.Tiered())):
 		a.health.reportHeld(p, task, "that needs feature level 4", remedy.Advise("run %s", remedy.Upgrade.With()))
 		return false
 	case !cfg.Tiered(), a.history.MarkersOnly:
@@ -116,7 +116,7 @@ func (p *Plan) finishAdoption() {
 // differs reports whether this adoption, or one that it finishes, has named objects that differ from local records.
 func (a *adoption) differs(p *Plan) bool {
 	s := p.Tier.Value()
-	return s.Replaced > min(a.history.Tiered, max(s.LocalStart, p.Start)) || s.Replaced > 0 && s.Replaced == p.End
+	return s.Replaced > min(a.history.Tiered, max(s.LocalStart, p.Start)) || (s.Replaced > 0 && s.Replaced == p.End)
 }
 
 // search asks for the objects that continue the log. They are compared with its segments.
@@ -146,7 +146,7 @@ func (a *adoption) replay(p *Plan, task *message.TierTask) bool {
 	}
 	for size := int64(0); i > 0 && size < replayBytes; i-- {
 		o := &rows[i-1]
-		if o.IsPage() || o.Store != "" || o.Next <= min(a.history.Tiered, a.history.End) && !a.differs(p) {
+		if o.IsPage() || o.Store != "" || (o.Next <= min(a.history.Tiered, a.history.End) && !a.differs(p)) {
 			break
 		}
 		task.Replay, size = rows[i-1:], size+o.Size
@@ -158,7 +158,7 @@ func (a *adoption) replay(p *Plan, task *message.TierTask) bool {
 func (a *adoption) adoptProducers(p *Plan) {
 	found := cmp.Or(a.producers, &message.TierProducers{From: math.MaxInt64})
 	replaced := min(found.From, kafka.Offset(a.history.Tiered))
-	if p.Repaired == p.LossTerm || p.Tier.Value().End <= p.End && !a.differs(p) {
+	if p.Repaired == p.LossTerm || (p.Tier.Value().End <= p.End && !a.differs(p)) {
 		replaced = math.MaxInt64
 	}
 	unissued := p.Image.NextProducer
@@ -182,7 +182,9 @@ func (a *adoption) bridge(p *Plan, task *message.TierTask, cfg *config.Topic, fr
 	a.node.Env.Log.Warn("skipping offsets that neither the log nor the object store has", "partition", p.Name,
 		"start_offset", from, "end_offset", to)
 	if from > p.Start {
-		task.From, task.To, task.Empty = from, to, true
+		task.From = from
+		task.To = to
+		task.Empty = true
 		return true
 	}
 	p.skipTo(to)
@@ -195,7 +197,7 @@ func (a *adoption) bridge(p *Plan, task *message.TierTask, cfg *config.Topic, fr
 func (a *adoption) found(p *Plan, f *message.TierFound) {
 	end := p.End
 	n := len(f.Objects)
-	a.needsUpgrade = !p.maySkip() && (f.Resumes > end || f.Replaced > 0 || n > 0 && f.Objects[n-1].Next > end)
+	a.needsUpgrade = !p.maySkip() && (f.Resumes > end || f.Replaced > 0 || (n > 0 && f.Objects[n-1].Next > end))
 	if a.needsUpgrade {
 		return
 	}
@@ -216,5 +218,7 @@ func (a *adoption) found(p *Plan, f *message.TierFound) {
 		}
 		p.propose(c)
 	}
-	a.searched, a.resumes, a.resumesEra = len(f.Objects) == 0, f.Resumes, f.ResumesEra
+	a.searched = len(f.Objects) == 0
+	a.resumes = f.Resumes
+	a.resumesEra = f.ResumesEra
 }

@@ -82,7 +82,9 @@ func TestAdoptionBelowLevel4WaitsForConsent(t *testing.T) {
 
 func TestAdoptionWithoutAStoreEndsOnlyIfItCanKeepObjects(t *testing.T) {
 	f := newFixture(t)
-	f.LossTerm, f.node.Uploader, f.cfg.Tier.CopyDisabled = 100, nil, true
+	f.LossTerm = 100
+	f.node.Uploader = nil
+	f.cfg.Tier.CopyDisabled = true
 	f.Adopt(History{End: f.End})
 	f.Image.Levels[cluster.ChronikVersion] = 3
 	f.step("")

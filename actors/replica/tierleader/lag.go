@@ -20,7 +20,7 @@ func (p *Plan) dueSegments(from int64, cfg *config.Topic) []segment.SegmentInfo 
 	for i := range rest {
 		newer -= rest[i].Bytes
 		age := p.Now.UnixMilli() - rest[i].MaxTimestamp
-		due := ms > 0 && (age < 0 || age >= ms) || bytes > 0 && newer >= bytes
+		due := (ms > 0 && (age < 0 || age >= ms)) || (bytes > 0 && newer >= bytes)
 		if !due {
 			return rest[:i]
 		}

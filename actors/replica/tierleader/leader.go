@@ -184,7 +184,7 @@ func (t *Leader) expireLocal(p *Plan, cfg *config.Topic) {
 		if seg.NextOffset <= start {
 			continue
 		}
-		expired := bytes >= 0 && size >= bytes ||
+		expired := (bytes >= 0 && size >= bytes) ||
 			t.old(p, ms, kafka.Timestamp(seg.MaxTimestamp), kafka.Offset(seg.NextOffset))
 		if !seg.Sealed || seg.NextOffset > s.End || !expired {
 			break
@@ -202,7 +202,10 @@ func (p *Plan) nextRelease(task *message.TierTask, to int64) bool {
 	if from >= to || i == len(s.Objects) {
 		return false
 	}
-	task.Verify, task.From, task.To, task.Aborted = &s.Objects[i], from, to, p.Aborted
+	task.Verify = &s.Objects[i]
+	task.From = from
+	task.To = to
+	task.Aborted = p.Aborted
 	return true
 }
 
@@ -217,7 +220,10 @@ func (t *Leader) nextLost(p *Plan, task *message.TierTask) bool {
 		}
 		ownPage := s.Objects[i].IsPage() && task.Dir.Has(&s.Objects[i]) // it can be rebuilt from the store
 		if offset >= s.LocalStart || ownPage {
-			task.Verify, task.From, task.To, task.Aborted = &s.Objects[i], offset, offset+1, p.Aborted
+			task.Verify = &s.Objects[i]
+			task.From = offset
+			task.To = offset + 1
+			task.Aborted = p.Aborted
 			t.recheck = true
 			return true
 		}
@@ -254,7 +260,7 @@ func (t *Leader) nextTask(p *Plan, cfg *config.Topic, task *message.TierTask) bo
 
 // start hands the next step to the uploader.
 func (t *Leader) start(p *Plan, cfg *config.Topic, dir tier.Dir, seen wal.Index) {
-	if t.task != nil || t.failed || t.node.Uploader == nil && t.adoption == nil {
+	if t.task != nil || t.failed || (t.node.Uploader == nil && t.adoption == nil) {
 		return
 	}
 	t.recheck = false

@@ -67,7 +67,7 @@ func TestLeaderChecksTheTopic(t *testing.T) {
 		_, build := peerlink.DeadLetters.Route(s.Self(), s.Node, 1, time.Second,
 			message.DeadLetterBatch{To: 2, Raw: batch.Build(batch.Params{}, []batch.Record{{}})})
 		s.Hand(w, build(message.ReplyTo{}))
-		if got := stage.Sent[message.AppendBatch](s); (got != nil) != c.appends || c.appends && got.Acks != -1 {
+		if got := stage.Sent[message.AppendBatch](s); (got != nil) != c.appends || (c.appends && got.Acks != -1) {
 			t.Errorf("%+v: %+v", c, got)
 		}
 	}

@@ -126,5 +126,5 @@ func (w *Window) room(locks int) (all, fresh int64) {
 // Acquirable reports whether records may be acquired: some are due, or the group may lock new ones.
 func (w *Window) Acquirable(locks int) bool {
 	all, fresh := w.room(locks)
-	return fresh > 0 || all > 0 && w.Next() < w.End()
+	return fresh > 0 || (all > 0 && w.Next() < w.End())
 }

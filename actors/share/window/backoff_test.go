@@ -46,14 +46,17 @@ func TestBackoffDoubles(t *testing.T) {
 		for _, seconds := range []time.Duration{1, 2, 3, 3} {
 			fail(w)
 			due := w.now.Add(seconds * time.Second)
-			if w.now = due.Add(-1); len(w.take(1)) > 0 || !w.NextDue().Equal(due) {
+			w.now = due.Add(-1)
+			if len(w.take(1)) > 0 || !w.NextDue().Equal(due) {
 				t.Fatalf("%s: does not wait %d s", name, seconds)
 			}
-			if w.now = due; len(w.take(1)) != 1 {
+			w.now = due
+			if len(w.take(1)) != 1 {
 				t.Fatalf("%s: waits longer than %d s", name, seconds)
 			}
 		}
-		if fail(w); len(w.DeadLetters()) != 1 || !w.NextDue().IsZero() {
+		fail(w)
+		if len(w.DeadLetters()) != 1 || !w.NextDue().IsZero() {
 			t.Errorf("%s: waits after the last delivery", name)
 		}
 	}
@@ -62,7 +65,8 @@ func TestBackoffDoubles(t *testing.T) {
 func TestBackoffSparesRecordsOfAMemberThatLeft(t *testing.T) {
 	w := newRetrying(t)
 	w.take(1)
-	if w.Release("m"); len(w.take(1)) != 1 {
+	w.Release("m")
+	if len(w.take(1)) != 1 {
 		t.Error("the record waits")
 	}
 }

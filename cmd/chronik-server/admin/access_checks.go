@@ -34,7 +34,7 @@ func CheckNewACL(a acl.ACL) error {
 // CheckOperation refuses an operation that no request performs on a type of resource.
 func CheckOperation(op acl.Operation, resource acl.ResourceType) error {
 	// Delete on the cluster allows deleting every topic.
-	if op == acl.All || slices.Contains(resource.Operations(), op) || resource == acl.Cluster && op == acl.Delete {
+	if op == acl.All || slices.Contains(resource.Operations(), op) || (resource == acl.Cluster && op == acl.Delete) {
 		return nil
 	}
 	return fail(ErrInvalid, "%v does not apply to a %v; its operations are %v", op, resource, resource.Operations())

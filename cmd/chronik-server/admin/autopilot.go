@@ -22,7 +22,7 @@ func askController[Req, Resp any](ctx context.Context, c *Client, call *extensio
 		}
 		resp, err = extension.Do(ctx, c.toNode(node), call, req)
 		_, answered := errors.AsType[*extension.Error](err)
-		return err != nil && !answered || errors.Is(err, kerr.NotController) || errors.Is(err, kerr.RequestTimedOut), err
+		return (err != nil && !answered) || errors.Is(err, kerr.NotController) || errors.Is(err, kerr.RequestTimedOut), err
 	})
 	return resp, err
 }

@@ -24,7 +24,7 @@ func onAnyNode[Req, Resp any](ctx context.Context, c *Client, call *extension.Ca
 	for _, id := range ids {
 		resp, err = extension.Do(ctx, c.toNodeBriefly(id), call, req)
 		if _, answered := errors.AsType[*extension.Error](err); err == nil ||
-			answered && !errors.Is(err, kerr.UnsupportedVersion) {
+			(answered && !errors.Is(err, kerr.UnsupportedVersion)) {
 			break
 		}
 	}

@@ -47,7 +47,7 @@ func (c *Client) StartBackupTask(ctx context.Context, r message.BackupRequest) (
 func (c *Client) FollowBackupTask(ctx context.Context, t *BackupTask, timeout time.Duration, progress func()) error {
 	for restarts := 0; ; restarts++ {
 		err := c.pollBackupTask(ctx, t, timeout, progress)
-		lost := t.Deposed || !t.Finished && t.repeatable() && !errors.Is(err, kerr.ClusterAuthorizationFailed)
+		lost := t.Deposed || (!t.Finished && t.repeatable() && !errors.Is(err, kerr.ClusterAuthorizationFailed))
 		if !lost || restarts == maxBackupRestarts || ctx.Err() != nil {
 			return err
 		}

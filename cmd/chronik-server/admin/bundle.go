@@ -190,7 +190,7 @@ func scrub(text []byte) []byte {
 		host := withheld
 		// With another @, part of a password that was not escaped could pass for the host.
 		u, err := url.Parse(bare)
-		if ats := strings.Count(bare, "@"); err == nil && (ats == 0 || ats == 1 && u.User != nil) {
+		if ats := strings.Count(bare, "@"); err == nil && (ats == 0 || (ats == 1 && u.User != nil)) {
 			host = u.Host
 		}
 		return append([]byte(scheme+"://"+host), match[len(bare):]...)

@@ -52,7 +52,7 @@ func TestLateBackupIsOneFinding(t *testing.T) {
 				f.nodes[0].health.Conditions = raised(health.BackupOverdue, b.Overdue(now, day)...)
 			}
 			got := diagnose(f).Findings
-			if len(got) != want || want > 0 && (got[0].Check != "backup" || got[0].Severity != Warning) {
+			if len(got) != want || (want > 0 && (got[0].Check != "backup" || got[0].Severity != Warning)) {
 				t.Errorf("age %v, raised by the node: %t: got %+v", age, raises, got)
 			}
 		}

@@ -14,7 +14,8 @@ func checkObjectStore(e *examination) {
 			used = cmp.Or(n.health.ObjectStore.ClusterURL, used, n.health.ObjectStore.URL)
 		}
 	}
-	if e.skipped = used == ""; e.skipped {
+	e.skipped = used == ""
+	if e.skipped {
 		return
 	}
 	var firstID int32

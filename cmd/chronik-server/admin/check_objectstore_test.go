@@ -25,7 +25,7 @@ func TestObjectStoreFindings(t *testing.T) {
 		f.nodes[2].health.ObjectStore = c.last
 		r := diagnose(f)
 		if r.Status != c.severity ||
-			c.text != "" && (len(r.Findings) != 1 || !strings.Contains(r.Findings[0].Problem, c.text)) {
+			(c.text != "" && (len(r.Findings) != 1 || !strings.Contains(r.Findings[0].Problem, c.text))) {
 			t.Errorf("%+v: got %v", c.last, r.Findings)
 		}
 	}

@@ -84,7 +84,8 @@ func (e *examination) failed(err error) {
 func (e *examination) eachReport(check func(id int32, r *health.Report)) {
 	var err error
 	for _, n := range e.members() {
-		if err = cmp.Or(err, n.refused); n.health != nil {
+		err = cmp.Or(err, n.refused)
+		if n.health != nil {
 			check(n.id, n.health)
 		}
 	}
@@ -124,7 +125,8 @@ func diagnose(f *facts) *Report {
 }
 
 func (r *Report) conclude() {
-	if r.Status = OK; len(r.Findings) > 0 && r.Findings[0].Severity != Info {
+	r.Status = OK
+	if len(r.Findings) > 0 && r.Findings[0].Severity != Info {
 		r.Status = r.Findings[0].Severity
 	}
 }

@@ -182,7 +182,9 @@ func lookAtMoves(ctx context.Context, to kmsg.Requestor, v *View, only map[strin
 	moving, err := reassignmentsAt(ctx, to, only)
 	for _, r := range moving {
 		if x := v.Part(placement.PartitionID{Topic: r.Topic, Index: r.Partition}); x != nil {
-			x.Replicas, x.Adding, x.Removes = r.Replicas, r.Adding, r.Removing
+			x.Replicas = r.Replicas
+			x.Adding = r.Adding
+			x.Removes = r.Removing
 		}
 	}
 	return err

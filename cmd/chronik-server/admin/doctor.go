@@ -108,7 +108,8 @@ func (c *Client) Doctor(ctx context.Context) (*Report, error) {
 	defer cancel()
 	var all sync.WaitGroup
 	all.Go(func() {
-		if f.hanging, f.transactionsErr = c.HangingTransactions(search); f.transactionsErr == nil {
+		f.hanging, f.transactionsErr = c.HangingTransactions(search)
+		if f.transactionsErr == nil {
 			f.ongoing, f.transactionsErr = c.transactions(search, nil, []string{"Ongoing"})
 		}
 	})

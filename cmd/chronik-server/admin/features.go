@@ -15,7 +15,9 @@ import (
 // its new program yet.
 func (c *Client) RaiseLevel(ctx context.Context, to cluster.FeatureLevel, dryRun bool) error {
 	update := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
-	update.Feature, update.MaxVersionLevel, update.UpgradeType = cluster.ChronikVersion, int16(to), 1
+	update.Feature = cluster.ChronikVersion
+	update.MaxVersionLevel = int16(to)
+	update.UpgradeType = 1
 	return Retry(ctx, retryInterval, func() (bool, error) {
 		req := kmsg.NewPtrUpdateFeaturesRequest()
 		req.TimeoutMillis, req.ValidateOnly = int32(RequestTimeout/time.Millisecond), dryRun

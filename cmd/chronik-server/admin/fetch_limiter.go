@@ -139,7 +139,9 @@ func (l *fetchLimiter) nextRound() (size int32) {
 	if l.decoded > 0 {
 		size = int32(min(max(roundMemory/2*int64(l.encoded)/int64(l.decoded), minFetchBytes), maxFetchBytes))
 	}
-	l.admitted, l.encoded, l.decoded = 0, 0, 0
+	l.admitted = 0
+	l.encoded = 0
+	l.decoded = 0
 	l.changed.Broadcast()
 	return size
 }

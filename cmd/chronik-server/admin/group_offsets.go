@@ -26,7 +26,7 @@ func (c *Client) selectOffsets(ctx context.Context, name string,
 	}
 	maps.DeleteFunc(offsets, func(p TopicPartition, x committed) bool {
 		only, named := topics[p.Topic]
-		selected := len(topics) == 0 || named && (len(only) == 0 || slices.Contains(only, p.Partition))
+		selected := len(topics) == 0 || (named && (len(only) == 0 || slices.Contains(only, p.Partition)))
 		return !selected || x.offset < 0
 	})
 	found := byTopic(offsets)

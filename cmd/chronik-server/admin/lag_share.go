@@ -32,7 +32,8 @@ func (c *Client) shareOffsets(ctx context.Context, names ...string) (out groupOf
 					offsets[TopicPartition{t.Topic, p.Partition}] = committed{p.StartOffset, p.Lag - waiting, waiting}
 				}
 			}
-			if first = cmp.Or(first, err); err == nil {
+			first = cmp.Or(first, err)
+			if err == nil {
 				out[g.GroupID] = offsets
 			}
 		}

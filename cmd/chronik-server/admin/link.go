@@ -27,7 +27,7 @@ func Transient(err error) bool {
 	_, refused := errors.AsType[*extension.Error](err)
 	_, final := errors.AsType[*kindError](err)
 	return errors.Is(err, kerr.NotController) || errors.Is(err, kerr.RequestTimedOut) ||
-		err != nil && !refused && !final && !errors.Is(err, kerr.SaslAuthenticationFailed)
+		(err != nil && !refused && !final && !errors.Is(err, kerr.SaslAuthenticationFailed))
 }
 
 // ErrNoReverse refuses a switchover because the source does not know how to reach this cluster.

@@ -139,7 +139,9 @@ func (s *survey) findTopics(ctx context.Context) error {
 }
 
 func (s *survey) checkSpace(ctx context.Context) error {
-	sizes, needed, unknown := s.source.sizes(ctx, s.topics.TopicsSet()), int64(0), 0
+	sizes := s.source.sizes(ctx, s.topics.TopicsSet())
+	needed := int64(0)
+	unknown := 0
 	for i, t := range s.Topics {
 		d, mirrored := s.topics[t.Name]
 		size := Summarize(d, sizes).SizeBytes

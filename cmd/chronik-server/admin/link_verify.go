@@ -35,7 +35,9 @@ func (c *Client) VerifyLink(ctx context.Context, link *admincall.LinkInfo, timeo
 	ctx, abandon := context.WithCancelCause(ctx)
 	defer abandon(nil)
 	var mu sync.Mutex
-	checks, done, timeouts := c.planVerification(ctx, link, timeout), 0, 0
+	checks := c.planVerification(ctx, link, timeout)
+	done := 0
+	timeouts := 0
 	update := func(change func()) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -91,7 +93,7 @@ func (c *Client) planVerification(ctx context.Context, link *admincall.LinkInfo,
 			return verifiedTopic{detail, compacted, cluster.Purged(t.Name, compacted || expires)}, cmp.Or(err, configErr)
 		})
 		for index := range int32(t.PartitionCount) {
-			if p := partitionInfo(&t, index); t.State == cluster.Promoted && (p.End < 0 || p.SourceEnd < 0 && !t.Forced) {
+			if p := partitionInfo(&t, index); t.State == cluster.Promoted && (p.End < 0 || (p.SourceEnd < 0 && !t.Forced)) {
 				continue // it was never a mirror
 			}
 			all = append(all, &mirrorCheck{TopicPartition: TopicPartition{t.Name, index}, client: c, timeout: timeout,
@@ -177,7 +179,7 @@ func (k *mirrorCheck) retrying(side string, read logdiff.Log) logdiff.Log {
 				k.topic = t
 			}
 			_, refused := errors.AsType[*kerr.Error](err)
-			return kerr.IsRetriable(err) || !refused && Transient(err), err
+			return kerr.IsRetriable(err) || (!refused && Transient(err)), err
 		})
 		if err == nil {
 			return chunk, nil

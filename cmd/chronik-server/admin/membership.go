@@ -40,7 +40,8 @@ func (c *Client) FindUnregisterNode(ctx context.Context, id int32) (at int32, se
 		cancel()
 		if err == nil {
 			a := answer.(*kmsg.ApiVersionsResponse)
-			if err = responseError(a.ErrorCode, nil); err == nil {
+			err = responseError(a.ErrorCode, nil)
+			if err == nil {
 				return n.ID, slices.ContainsFunc(a.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == int16(kmsg.UnregisterBroker) }), nil
 			}
 		}

@@ -127,12 +127,14 @@ func (c *Client) askOffsets(ctx context.Context, parts []TopicPartition, timesta
 	}
 	var first error
 	for _, shard := range c.kafka.RequestSharded(ctx, req) {
-		if first = cmp.Or(first, shard.Err); shard.Err != nil {
+		first = cmp.Or(first, shard.Err)
+		if shard.Err != nil {
 			continue
 		}
 		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
 			for _, p := range t.Partitions {
-				if first = cmp.Or(first, kerr.ErrorForCode(p.ErrorCode)); p.ErrorCode == 0 {
+				first = cmp.Or(first, kerr.ErrorForCode(p.ErrorCode))
+				if p.ErrorCode == 0 {
 					out[TopicPartition{t.Topic, p.Partition}] = p
 				}
 			}
@@ -208,7 +210,8 @@ func (c *Client) boundsAt(ctx context.Context, topics kadm.TopicDetails, parts [
 	for _, p := range parts {
 		start, hasStart := found[0][p]
 		end, hasEnd := found[1][p]
-		if out[p] = (span{start: start, end: end}); !hasStart || !hasEnd {
+		out[p] = (span{start: start, end: end})
+		if !hasStart || !hasEnd {
 			out[p] = span{start: -1, end: -1}
 		}
 	}
@@ -228,7 +231,9 @@ func (c *Client) peek(ctx context.Context, t kadm.TopicDetail, partition int32, 
 			return nil, kerr.LeaderNotAvailable
 		}
 		rp := kmsg.NewFetchRequestTopicPartition()
-		rp.Partition, rp.FetchOffset, rp.PartitionMaxBytes = partition, from, 16<<10
+		rp.Partition = partition
+		rp.FetchOffset = from
+		rp.PartitionMaxBytes = 16 << 10
 		req := kmsg.NewPtrFetchRequest()
 		req.IsolationLevel = isolation
 		req.Topics = []kmsg.FetchRequestTopic{
@@ -250,7 +255,7 @@ func (c *Client) peek(ctx context.Context, t kadm.TopicDetail, partition int32, 
 			restoreTimestamps(fetched.Records[:1], raw.RecordBatches)
 			return fetched.Records[0], nil
 		case next <= from && (raw.HighWatermark < end || resp.ThrottleMillis > 0 ||
-			isolation == readCommitted && raw.LastStableOffset < end):
+			(isolation == readCommitted && raw.LastStableOffset < end)):
 			return nil, kerr.OffsetNotAvailable
 		case next <= from:
 			again, err := c.awaitTiered(ctx, TopicPartition{t.Topic, partition}, from)

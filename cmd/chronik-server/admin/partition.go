@@ -50,7 +50,9 @@ func (c *Client) FetchAt(ctx context.Context, leader int32, f Fetch) (out []kmsg
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: f.Topic.Topic, TopicID: f.Topic.ID}}
 	for _, index := range f.Partitions {
 		p := kmsg.NewFetchRequestTopicPartition()
-		p.Partition, p.FetchOffset, p.PartitionMaxBytes = index, f.Offsets[index], f.PartitionBytes
+		p.Partition = index
+		p.FetchOffset = f.Offsets[index]
+		p.PartitionMaxBytes = f.PartitionBytes
 		req.Topics[0].Partitions = append(req.Topics[0].Partitions, p)
 	}
 	for {

@@ -89,7 +89,9 @@ func (v *View) PlanNode(n *NodeView) placement.Node {
 	for _, s := range v.Planning.nodes {
 		if s.ID == n.ID {
 			out.Rack, out.MaxReplicas = s.Rack, s.MaxReplicas
-			out.Maintenance, out.Removing, out.Cordoned = s.Maintenance, s.Removing, s.Cordoned || s.ControllerOnly
+			out.Maintenance = s.Maintenance
+			out.Removing = s.Removing
+			out.Cordoned = s.Cordoned || s.ControllerOnly
 		}
 	}
 	return out

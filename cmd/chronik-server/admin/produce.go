@@ -195,7 +195,8 @@ func (p *Producer) send(cl *kgo.Client, r Record) error {
 	if err := context.Cause(p.failed); err != nil {
 		return err
 	}
-	if record.Context = p.failed; r.Partition != nil {
+	record.Context = p.failed
+	if r.Partition != nil {
 		record.Context = context.WithValue(p.failed, explicitPartition{}, *r.Partition)
 	}
 	p.mu.Lock()
@@ -233,7 +234,8 @@ func (p *Producer) finished(number int64, err error) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.acknowledged++; p.acknowledged == p.sent {
+	p.acknowledged++
+	if p.acknowledged == p.sent {
 		p.stalled.Stop()
 	} else {
 		p.stalled.Reset(p.timeout)

@@ -15,7 +15,8 @@ func TestDeletedBeforeItMoves(t *testing.T) {
 	r := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	for _, name := range []string{"gone", "here"} {
 		topic, p := kmsg.NewAlterPartitionAssignmentsResponseTopic(), kmsg.NewAlterPartitionAssignmentsResponseTopicPartition()
-		if topic.Topic = name; name == "gone" {
+		topic.Topic = name
+		if name == "gone" {
 			p.ErrorCode = kerr.UnknownTopicOrPartition.Code
 		}
 		topic.Partitions = append(topic.Partitions, p)

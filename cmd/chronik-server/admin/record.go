@@ -29,7 +29,8 @@ func (b Bytes) MarshalJSON() ([]byte, error) {
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (b *Bytes) UnmarshalJSON(text []byte) (err error) {
-	if err = checkSyntax(text); err == nil {
+	err = checkSyntax(text)
+	if err == nil {
 		*b, err = parseData(bytes.TrimSpace(text))
 	}
 	return err

@@ -17,7 +17,8 @@ func TestRefusedRecordsHaveTheBrokersReason(t *testing.T) {
 		node := fakeNode{amend: func(resp kmsg.Response) {
 			if r, ok := resp.(*kmsg.ProduceResponse); ok {
 				p := kmsg.ProduceResponseTopicPartition{ErrorCode: codes[0], ErrorMessage: new("an earlier reason")}
-				if codes = codes[len(codes)-1:]; p.ErrorCode == refusal.Code {
+				codes = codes[len(codes)-1:]
+				if p.ErrorCode == refusal.Code {
 					p.ErrorMessage = new("the reason")
 				}
 				r.Topics = []kmsg.ProduceResponseTopic{{Topic: "t", Partitions: []kmsg.ProduceResponseTopicPartition{p}}}

@@ -65,7 +65,7 @@ func OutsideRegistry(a RegistryAddress) (*schemaclient.Client, error) {
 	h := &httpRegistry{RegistryAddress: a, start: time.Now()}
 	for text := range strings.SplitSeq(a.URL, ",") {
 		u, err := url.Parse(strings.TrimRight(strings.TrimSpace(text), "/"))
-		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" ||
+		if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" ||
 			strings.ContainsAny(text, "?#") || strings.Contains(u.Path, "@") {
 			// The text may contain a password.
 			return nil, fail(ErrInvalid, "invalid registry URL; use http://HOST:PORT or https://HOST:PORT, with an optional path")

@@ -25,7 +25,8 @@ func (l *limitedRegistry) RoundTrip(*http.Request) (*http.Response, error) {
 		l.second, l.served = now, 0
 	}
 	w := httptest.NewRecorder()
-	if l.served++; l.served > l.limit {
+	l.served++
+	if l.served > l.limit {
 		l.refused++
 		w.Header().Set("Retry-After", l.retryAfter)
 		w.WriteHeader(http.StatusTooManyRequests)

@@ -193,7 +193,7 @@ func promotionOffset(t *admincall.LinkTopicInfo, partition int32) (offset int64,
 	p := partitionInfo(t, partition)
 	recorded := p.SourceEnd >= 0 || t.Forced // otherwise, End is only where the partition ends now
 	if t.DivergedFrom != "" {
-		return int64(p.End), p.End == 0 || p.End > 0 && recorded
+		return int64(p.End), p.End == 0 || (p.End > 0 && recorded)
 	}
 	if int(partition) >= t.PartitionCount || !recorded {
 		return 0, true // it was never a mirror

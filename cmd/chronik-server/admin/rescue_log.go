@@ -77,7 +77,7 @@ func (l *logTail) survey(ctx context.Context, visit func(*storedBatch) error) er
 	err := l.batches(ctx, max(l.start, l.cut), l.end, func(b *storedBatch) error {
 		if b.Transactional() {
 			open, seen := undecided[b.ProducerID]
-			open = open || !seen && !b.startsSequence()
+			open = open || (!seen && !b.startsSequence())
 			if marker, ok := batch.ParseMarker(b.raw); open && b.Control() && ok && marker.Commit {
 				committed[b.ProducerID] = true
 			}
@@ -111,7 +111,7 @@ func (l *logTail) lookBack(ctx context.Context, pending map[kafka.ProducerID]boo
 				found[b.ProducerID] = true
 			case !begun:
 				begins[b.ProducerID] = int64(b.BaseOffset)
-				found[b.ProducerID] = found[b.ProducerID] || b.startsSequence() && int64(b.BaseOffset) >= l.start
+				found[b.ProducerID] = found[b.ProducerID] || (b.startsSequence() && int64(b.BaseOffset) >= l.start)
 			}
 			return nil
 		})
@@ -137,7 +137,7 @@ func (l *logTail) first() int64 {
 
 func (l *logTail) visitOwn(b *storedBatch, visit func(*storedBatch) error) error {
 	begin, open := l.begins[b.ProducerID]
-	inTail := int64(b.NextOffset()) > l.cut || open && b.Transactional() && int64(b.BaseOffset) >= begin
+	inTail := int64(b.NextOffset()) > l.cut || (open && b.Transactional() && int64(b.BaseOffset) >= begin)
 	if !inTail || b.Control() || b.aborted {
 		return nil
 	}

@@ -41,7 +41,9 @@ func (l *modelLog) add(raw []byte, records int) (offsets []int64) {
 }
 
 func newModelLog(rng *rand.Rand) *modelLog {
-	l, producers, open := &modelLog{}, make([]batch.Producer, 5), make([]*modelUnit, 5)
+	l := &modelLog{}
+	producers := make([]batch.Producer, 5)
+	open := make([]*modelUnit, 5)
 	finish := func(i int) { // a transaction may have no records in this partition
 		u := open[i]
 		if u == nil {
@@ -109,7 +111,7 @@ func TestTailHasWhatWasCommittedFromTheCutOn(t *testing.T) {
 		for _, u := range l.units {
 			if !u.aborted && u.last >= tail.cut {
 				want = append(want, u.offsets...)
-				incomplete = incomplete || len(u.offsets) > 0 && u.offsets[0] < tail.start
+				incomplete = incomplete || (len(u.offsets) > 0 && u.offsets[0] < tail.start)
 			}
 		}
 		want = slices.DeleteFunc(slices.Sorted(slices.Values(want)), func(offset int64) bool { return offset < tail.start })
@@ -131,7 +133,7 @@ func TestTailHasWhatWasCommittedFromTheCutOn(t *testing.T) {
 		if !slices.Equal(got, want) || !slices.Equal(surveyed, want) {
 			t.Fatalf("seed %d, start %d, cut %d:\nwant %v\ngot  %v\nsurvey %v", seed, tail.start, tail.cut, want, got, surveyed)
 		}
-		if warned := tail.clipped || tail.start > tail.cut; incomplete && !warned || warned && tail.start == 0 {
+		if warned := tail.clipped || tail.start > tail.cut; (incomplete && !warned) || (warned && tail.start == 0) {
 			t.Fatalf("seed %d: incomplete %t, warned %t", seed, incomplete, warned)
 		}
 	}
@@ -152,7 +154,7 @@ func TestPromotionOffset(t *testing.T) {
 	} {
 		got, known := promotionOffset(&admincall.LinkTopicInfo{DivergedFrom: c.divergedFrom, PartitionCount: 1,
 			Partitions: []admincall.LinkPartitionInfo{{End: c.end, SourceEnd: c.sourceEnd}}}, 0)
-		if known != (c.want >= 0) || known && got != c.want {
+		if known != (c.want >= 0) || (known && got != c.want) {
 			t.Errorf("%s: %d, known %t", c.name, got, known)
 		}
 	}

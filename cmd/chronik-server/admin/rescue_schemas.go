@@ -54,7 +54,7 @@ func (u *usedSchemas) note(ctx context.Context, r *batch.Record) error {
 		}
 		f, err := schema.ParseFrame(header, data)
 		name := schemaName{field, f.ID, f.GUID}
-		if err != nil || f.ID <= 0 && !f.HasGUID || u.seen[name] || u.unknown[field] == maxUnknownIDs {
+		if err != nil || (f.ID <= 0 && !f.HasGUID) || u.seen[name] || u.unknown[field] == maxUnknownIDs {
 			continue
 		}
 		if err := u.lookUp(ctx, field, f); err != nil {

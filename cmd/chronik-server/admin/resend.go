@@ -208,7 +208,8 @@ func (c *Client) newResender(ctx context.Context, req ResendRequest) (_ *resende
 	if err := r.checkTarget(ctx, req.To != ""); err != nil {
 		return nil, err
 	}
-	if r.source, err = c.newLogReader(ctx, req.Topic, readCommitted, req.Timeout); isNotFound(err) {
+	r.source, err = c.newLogReader(ctx, req.Topic, readCommitted, req.Timeout)
+	if isNotFound(err) {
 		return r, nil
 	} else if err != nil {
 		return nil, err

@@ -39,7 +39,9 @@ func (c *Client) PlanReset(ctx context.Context, name string, topics map[string][
 		if current, err = c.committed(ctx, g); err != nil {
 			return nil, err
 		}
-		plan.Type, plan.Exists, plan.Members = g.Type, true, len(members)
+		plan.Type = g.Type
+		plan.Exists = true
+		plan.Members = len(members)
 	}
 	var set kadm.TopicsSet
 	for topic, only := range topics {

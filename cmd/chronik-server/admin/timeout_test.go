@@ -140,7 +140,8 @@ func TestHangingBrokerIsNoLostQuorum(t *testing.T) {
 		}
 	}}.run(t, time.Minute, func(ctx context.Context, c *Client) {
 		var v View
-		if c.LookAtQuorum(ctx, &v); v.Quorum.Leader != 9 {
+		c.LookAtQuorum(ctx, &v)
+		if v.Quorum.Leader != 9 {
 			t.Errorf("got %+v", v.Quorum)
 		}
 		<-time.After(time.Minute) // the first request must end inside the bubble

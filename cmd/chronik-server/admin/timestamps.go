@@ -65,7 +65,7 @@ func (t *TimestampRepair) Apply(ctx context.Context, fetches kgo.Fetches) (err e
 		} else if answered {
 			t.exact[key] = p.HighWatermark
 		}
-		from := slices.IndexFunc(p.Records, func(r *kgo.Record) bool { return looksWrapped(r) || found && r.Offset >= offset })
+		from := slices.IndexFunc(p.Records, func(r *kgo.Record) bool { return looksWrapped(r) || (found && r.Offset >= offset) })
 		if from >= 0 && err == nil {
 			err = t.reread(ctx, key, p.Records[from:])
 		}

@@ -162,7 +162,7 @@ func untracked(open []HangingTransaction, known []Transaction) []HangingTransact
 	return slices.DeleteFunc(slices.Clone(open), func(h HangingTransaction) bool {
 		return slices.ContainsFunc(known, func(t Transaction) bool {
 			return t.ProducerID == h.ProducerID &&
-				(t.ending() || t.Ongoing() && slices.Contains(t.Partitions, h.TopicPartition))
+				(t.ending() || (t.Ongoing() && slices.Contains(t.Partitions, h.TopicPartition)))
 		})
 	})
 }

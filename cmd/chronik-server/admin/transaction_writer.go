@@ -99,7 +99,9 @@ func (w *transactionWriter) add(ctx context.Context, p TopicPartition, maxBytes 
 		producer := w.producer
 		producer.Sequence = w.sequences[p]
 		w.pending = batch.NewBuilder(batch.Params{Codec: codec, Producer: &producer, Transactional: true})
-		w.partition, w.untimed, w.from = p, untimed, r.Offset
+		w.partition = p
+		w.untimed = untimed
+		w.from = r.Offset
 	}
 	w.pending.Add(r.Timestamp, r.Key, r.Value, r.Headers...)
 	w.bytes += headerOverhead + recordSize(r)
@@ -127,7 +129,9 @@ func (w *transactionWriter) flush(ctx context.Context) error {
 
 func (w *transactionWriter) addPartition(ctx context.Context, p TopicPartition) error {
 	req := kmsg.NewPtrAddPartitionsToTxnRequest()
-	req.TransactionalID, req.ProducerID, req.ProducerEpoch = w.id, int64(w.producer.ID), int16(w.producer.Epoch)
+	req.TransactionalID = w.id
+	req.ProducerID = int64(w.producer.ID)
+	req.ProducerEpoch = int16(w.producer.Epoch)
 	req.Topics = []kmsg.AddPartitionsToTxnRequestTopic{{Topic: p.Topic, Partitions: []int32{p.Partition}}}
 	resp, err := req.RequestWith(ctx, w.client.kafka)
 	if err != nil || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
@@ -180,7 +184,10 @@ func (w *transactionWriter) end(ctx context.Context, commit bool) error {
 	}
 	err := w.retry(ctx, func(ctx context.Context) error {
 		req := kmsg.NewPtrEndTxnRequest()
-		req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Commit = w.id, int64(w.producer.ID), int16(w.producer.Epoch), commit
+		req.TransactionalID = w.id
+		req.ProducerID = int64(w.producer.ID)
+		req.ProducerEpoch = int16(w.producer.Epoch)
+		req.Commit = commit
 		resp, err := req.RequestWith(ctx, w.client.kafka)
 		if err != nil {
 			return err

@@ -75,7 +75,9 @@ func mergeViolations(answers []schemaapi.Violations) schemaapi.Violations {
 			row := &sum.Violations[i]
 			row.Records, row.FirstMs = row.Records+v.Records, min(row.FirstMs, v.FirstMs)
 			if v.LastMs > row.LastMs {
-				row.LastMs, row.Host, row.Reason = v.LastMs, v.Host, v.Reason
+				row.LastMs = v.LastMs
+				row.Host = v.Host
+				row.Reason = v.Reason
 			}
 		}
 	}

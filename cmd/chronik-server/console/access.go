@@ -49,7 +49,8 @@ type aclList struct {
 
 func (c *call) listACLs() (out aclList, err error) {
 	all, enforced, err := c.acls()
-	if out.Enforced = enforced; err == nil {
+	out.Enforced = enforced
+	if err == nil {
 		out.list, err = listOf(c, all, acl.ACL.String)
 	}
 	return out, err
@@ -109,7 +110,8 @@ func (c *call) listDenials() (out list[denialRow], err error) {
 			return err
 		}
 	}
-	if c.optional(parts); refused {
+	c.optional(parts)
+	if refused {
 		return out, errNoDenials
 	}
 	slices.SortFunc(all, func(a, b denialRow) int { return b.Last.Compare(a.Last) })

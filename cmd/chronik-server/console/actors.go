@@ -39,7 +39,8 @@ type endWatch struct{}
 
 // watch answers a query when the current watch ends, and begins one if there is none.
 func (in *inspector) watch(ctx actor.Context, to message.ReplyTo) {
-	if in.watchers = append(in.watchers, to); len(in.watchers) == 1 {
+	in.watchers = append(in.watchers, to)
+	if len(in.watchers) == 1 {
 		in.node.Runtime.Watch.Start()
 		in.watchBegan = time.Now()
 		in.after(ctx, watchFor, &endWatch{})
@@ -64,12 +65,15 @@ func (in *inspector) endWatch(ctx actor.Context) {
 
 func (in *inspector) name(seen []actors.Activity, took time.Duration) []busyActor {
 	view, system := in.node.View, in.node.Runtime.System
-	all, byID, asked := make([]busyActor, len(seen)), map[string]*busyActor{}, map[*busyActor]*actor.Future{}
+	all := make([]busyActor, len(seen))
+	byID := map[string]*busyActor{}
+	asked := map[*busyActor]*actor.Future{}
 	for i, a := range seen {
 		all[i] = busyActor{Node: int32(view.NodeID), Kind: a.Kind.String(), Depth: a.Depth, Peak: a.Peak,
 			Name:      strings.TrimPrefix(fmt.Sprintf("%T", a.Actor), "*"),
 			PerSecond: int(float64(a.Received)/took.Seconds() + .5)}
-		if byID[a.PID.Id] = &all[i]; a.Kind == actors.KindConnection {
+		byID[a.PID.Id] = &all[i]
+		if a.Kind == actors.KindConnection {
 			future := actor.NewFuture(system, watchFor/2) // one that has closed never answers
 			system.Root.Send(a.PID, &message.DescribeConnection{ReplyTo: message.ReplyTo{PID: future.PID()}})
 			asked[&all[i]], all[i].Name = future, "closed, or too busy to answer"

@@ -71,10 +71,12 @@ func (r *rig) readAll(path string) (all []recordView, requests int) {
 	r.t.Helper()
 	for cursor := ""; ; {
 		page := fetch[recordPage](r, "GET "+path+"&cursor="+cursor, "")
-		if requests++; len(page.Records) > pageSize || len(page.Missing) > 0 || requests > 100 {
+		requests++
+		if len(page.Records) > pageSize || len(page.Missing) > 0 || requests > 100 {
 			r.t.Fatalf("request %d: %d records, missing %q", requests, len(page.Records), page.Missing)
 		}
-		if all, cursor = append(all, page.Records...), page.Cursor; page.Remaining == 0 {
+		all, cursor = append(all, page.Records...), page.Cursor
+		if page.Remaining == 0 {
 			return all, requests
 		}
 	}
@@ -177,7 +179,7 @@ func TestLatencyIsSampledOnRequest(t *testing.T) {
 	n := fetch[latencyView](r, "GET /latency", "").Nodes[0]
 	equal(t, "samples and stages", [2]int{n.Samples, len(n.Stages)}, [2]int{1, len(stageNames)})
 	for _, s := range n.Stages {
-		if s.Mean < 0 || (s.Name == "write" || s.Name == "fsync") && s.Mean == 0 {
+		if s.Mean < 0 || ((s.Name == "write" || s.Name == "fsync") && s.Mean == 0) {
 			t.Fatalf("the times of the trace are out of order: %+v", n.Stages)
 		}
 	}

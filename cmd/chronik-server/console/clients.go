@@ -59,7 +59,8 @@ func (in *inspector) clients() (all []connectedClient, unlisted int) {
 func (c *call) listClients() (list[connectedClient], error) {
 	var all []connectedClient
 	for node, f := range c.inspect("clients", c.online(), inspection{Clients: true}) {
-		if all = append(all, f.Clients...); f.Unlisted > 0 {
+		all = append(all, f.Clients...)
+		if f.Unlisted > 0 {
 			c.lacks(fmt.Sprintf("clients of node %d", node), fmt.Errorf("%d more connections", f.Unlisted))
 		}
 	}

@@ -175,7 +175,8 @@ func serveAsset(w http.ResponseWriter, r *http.Request, name string) {
 func (s *Console) serveAPI(w http.ResponseWriter, r *http.Request, rt *route) {
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
-	if r.Body = http.MaxBytesReader(w, r.Body, maxBody); rt.public {
+	r.Body = http.MaxBytesReader(w, r.Body, maxBody)
+	if rt.public {
 		r.Body = http.MaxBytesReader(w, r.Body, maxLoginBody)
 	}
 	c := &call{ctx: ctx, console: s, route: rt, r: r}

@@ -81,7 +81,9 @@ func (c *call) listLetters() (out letterList, err error) {
 		}
 		all = append(all, row)
 	}
-	out.Found, out.Resent, out.Unread = found.Total, found.Resent, found.Unread
+	out.Found = found.Total
+	out.Resent = found.Resent
+	out.Unread = found.Unread
 	out.Notices = found.Notices
 	out.list, err = listOf(c, all, nil)
 	return out, err

@@ -56,7 +56,8 @@ func (c *call) listGroups() (out list[groupRow], err error) {
 	if byLag {
 		c.lacks("lag", c.addLag(all))
 	}
-	if out, err = listOf(c, all, func(g groupRow) string { return g.Name }); err != nil || byLag {
+	out, err = listOf(c, all, func(g groupRow) string { return g.Name })
+	if err != nil || byLag {
 		return out, err
 	}
 	c.lacks("lag", c.addLag(out.Items))
@@ -193,7 +194,8 @@ func (c *call) resetGroup(in resetRequest) (admin.ResetPlan, error) {
 	if !in.Apply {
 		return *plan, nil
 	}
-	if err = plan.Check(); err == nil {
+	err = plan.Check()
+	if err == nil {
 		err = c.admin.Reset(c.ctx, plan)
 	}
 	return *plan, err

@@ -110,7 +110,7 @@ func gainedRight(rules []acl.ACL, principal string, groups acl.Groups, browser n
 		matches := func(x netip.Addr) bool { return a.MatchesHost(x.String()) }
 		isBrowser := matches(browser)
 		isNode := own == nil || host.IsLoopback() || slices.ContainsFunc(own, matches)
-		if a.Permission == acl.Deny && isBrowser || a.Permission == acl.Allow && isNode && !isBrowser {
+		if (a.Permission == acl.Deny && isBrowser) || (a.Permission == acl.Allow && isNode && !isBrowser) {
 			return &rules[i]
 		}
 	}

@@ -77,7 +77,8 @@ func (c *call) addLagSeconds(d *admin.GroupDescription) {
 	for _, topic := range topics {
 		s := &scan{c: quiet, topic: m.Topics[topic], parts: map[int32]*position{}, partitionBytes: peekBytes}
 		for index, o := range behind[topic] {
-			if s.parts[index] = (&position{next: o.EndOffset - o.Lag, end: o.EndOffset}); d.Type == "share" {
+			s.parts[index] = (&position{next: o.EndOffset - o.Lag, end: o.EndOffset})
+			if d.Type == "share" {
 				s.parts[index].next = o.Offset
 			}
 		}

@@ -39,7 +39,8 @@ func stagesOf(t *message.ProduceTrace) stages {
 }
 
 func (in *inspector) addTrace(t *message.ProduceTrace) {
-	if in.traces = append(in.traces, t); len(in.traces) > maxTraces {
+	in.traces = append(in.traces, t)
+	if len(in.traces) > maxTraces {
 		in.traces = slices.Delete(in.traces, 0, 1)
 	}
 }

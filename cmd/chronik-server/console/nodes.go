@@ -60,7 +60,9 @@ func (c *call) describeNode() (nodeDescription, error) {
 		v, err = c.admin.Version(ctx, n.ID)
 	}
 	if err == nil {
-		out.Release, out.SupportedLevel, out.FinalizedLevel = v.Release, int(v.Supported), int(v.Finalized)
+		out.Release = v.Release
+		out.SupportedLevel = int(v.Supported)
+		out.FinalizedLevel = int(v.Finalized)
 	}
 	c.lacks(fmt.Sprintf("the version of node %d", n.ID), err)
 	out.partial = c.partial()

@@ -127,7 +127,8 @@ func (d *document) schemaOf(t reflect.Type) *schema {
 	for _, f := range fieldsOf(t) {
 		if name, options, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" && name != "-" {
 			s.Properties[name] = d.schemaOf(f.Type)
-			if s.Properties[name].Description = notes[name]; options == "" {
+			s.Properties[name].Description = notes[name]
+			if options == "" {
 				s.Required = append(s.Required, name)
 			}
 		}
@@ -201,11 +202,13 @@ func generate() *document {
 func TestOpenAPI(t *testing.T) {
 	want, err := json.MarshalIndent(generate(), "", " ")
 	check(t, err)
-	if want = append(want, '\n'); *update {
+	want = append(want, '\n')
+	if *update {
 		check(t, os.WriteFile("assets/openapi.json", want, 0o644))
 	}
 	got, err := os.ReadFile("assets/openapi.json")
-	if check(t, err); !bytes.Equal(got, want) {
+	check(t, err)
+	if !bytes.Equal(got, want) {
 		t.Fatal("assets/openapi.json does not match the routes; run go test -run OpenAPI -update")
 	}
 }
@@ -246,7 +249,8 @@ func (d *document) validate(s *schema, value any, at string) error {
 		for name, field := range v {
 			of := s.Values
 			if of == nil {
-				if of = s.Properties[name]; of == nil {
+				of = s.Properties[name]
+				if of == nil {
 					return fmt.Errorf("%s has the undocumented field %s", at, name)
 				}
 			}

@@ -89,7 +89,7 @@ func (p *pager) page() (records []recordView, scanned int64) {
 	moved := func(l *lane) bool { return p.cursor(l) != l.origin }
 	for size := 0; len(records) < pageSize && size < pageBytes; {
 		l := p.nextLane()
-		if l == nil || l.needsRead() && p.source.spent() && slices.ContainsFunc(p.lanes, moved) {
+		if l == nil || (l.needsRead() && p.source.spent() && slices.ContainsFunc(p.lanes, moved)) {
 			break
 		}
 		if l.needsRead() {
@@ -161,7 +161,7 @@ func (p *pager) refill() {
 	for i := range windowReads {
 		p.source.readWindows(unread, func(r *record) bool { return p.collect(chunks[r.partition], r) })
 		maps.DeleteFunc(unread, func(_ int32, w *window) bool { return w.failed || w.next >= w.end })
-		if !p.backward || len(unread) == 0 || i >= windowReads/2 && p.source.spent() {
+		if !p.backward || len(unread) == 0 || (i >= windowReads/2 && p.source.spent()) {
 			break
 		}
 	}

@@ -135,7 +135,7 @@ func TestPagesEqualTheModel(t *testing.T) {
 				m.bounds[i].next, more = p.cursor(l), more || p.cursor(l) != l.limit
 			}
 			short := len(page) < pageSize && !m.spent() && len(*value.Text) == 1
-			if more && (short || slices.Equal(before, m.bounds)) || len(page) > pageSize {
+			if (more && (short || slices.Equal(before, m.bounds))) || len(page) > pageSize {
 				t.Fatalf("seed %d: a page of %d records moves from %v to %v", seed, len(page), before, m.bounds)
 			}
 		}

@@ -136,7 +136,7 @@ func (q *recordQuery) show(r *record) *recordView {
 		return new(viewOf(r))
 	}
 	v := q.decoder.View(q.ctx, r.inTopic(q.topic))
-	if !found && !q.contains(v.Key()) && !q.contains(v.Value()) || !q.matches(r, v) {
+	if (!found && !q.contains(v.Key()) && !q.contains(v.Value())) || !q.matches(r, v) {
 		return nil
 	}
 	out := viewOf(r)

@@ -152,7 +152,9 @@ type recordPage struct {
 }
 
 func (c *call) listRecords() (out recordPage, err error) {
-	from, cursor, before := cmp.Or(c.query("from"), "newest"), c.query("cursor"), c.query("before")
+	from := cmp.Or(c.query("from"), "newest")
+	cursor := c.query("cursor")
+	before := c.query("before")
 	if cursor != "" && before != "" {
 		return out, invalid("cursor excludes before; pass one of them")
 	}
@@ -167,7 +169,7 @@ func (c *call) listRecords() (out recordPage, err error) {
 	if err != nil {
 		return out, err
 	}
-	return s.page(q, before != "" || cursor == "" && from == "newest")
+	return s.page(q, before != "" || (cursor == "" && from == "newest"))
 }
 
 func (s *scan) page(q *recordQuery, backward bool) (out recordPage, err error) {
@@ -218,7 +220,8 @@ func (out *recordPage) setCursors(p *pager, logs map[int32]position, unevaluated
 func (s *scan) seek(from, cursor string) error {
 	place := func(at func(index int32, p *position) int64) {
 		for index, p := range s.parts {
-			if p.next = at(index, p); !p.failed {
+			p.next = at(index, p)
+			if !p.failed {
 				p.next = min(max(p.next, p.start), p.end)
 			}
 		}

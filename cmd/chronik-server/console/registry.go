@@ -22,7 +22,7 @@ import (
 
 // OutsideRegistry returns the client for Options.Registry, without contacting the registry.
 func OutsideRegistry(s *config.Settings) (*schemaclient.Client, error) {
-	if s.ConsoleRegistry == "" && s.ConsoleRegistryConfig == "" || s.Console == config.ConsoleOff {
+	if (s.ConsoleRegistry == "" && s.ConsoleRegistryConfig == "") || s.Console == config.ConsoleOff {
 		return nil, nil
 	}
 	address, err := credentials.ForRegistry(s.ConsoleRegistryConfig, "")

@@ -23,7 +23,8 @@ func (c *call) resend(to destination) (produced, error) {
 		for _, h := range r.Headers {
 			again.Headers = append(again.Headers, admin.Header{Key: h.Key, Value: bytes.Clone(h.Value)})
 		}
-		if to.Topic = cmp.Or(to.Topic, r.Topic); to.Topic == r.Topic {
+		to.Topic = cmp.Or(to.Topic, r.Topic)
+		if to.Topic == r.Topic {
 			again.Partition = cmp.Or(to.Partition, new(*r.Partition))
 		}
 		return nil

@@ -80,7 +80,8 @@ func startWith(t testing.TB, settings config.Settings, memory budget.Budget) *ri
 func (r *rig) send(request, content string) *httptest.ResponseRecorder {
 	r.t.Helper()
 	method, path, _ := strings.Cut(request, " ")
-	if path = apiPrefix + path; strings.Contains(request, " //") {
+	path = apiPrefix + path
+	if strings.Contains(request, " //") {
 		path = path[len(apiPrefix)+1:]
 	}
 	req := httptest.NewRequestWithContext(r.t.Context(), method, path, strings.NewReader(content))

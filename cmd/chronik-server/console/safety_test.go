@@ -85,7 +85,8 @@ func TestModes(t *testing.T) {
 	readOnly, off := start(t, config.Settings{Console: config.ConsoleReadOnly}),
 		start(t, config.Settings{Console: config.ConsoleOff})
 	for _, rt := range routes {
-		if off.expect(404, rt.example(), "{}"); rt.method != http.MethodGet && !strings.HasPrefix(rt.path, "/session") {
+		off.expect(404, rt.example(), "{}")
+		if rt.method != http.MethodGet && !strings.HasPrefix(rt.path, "/session") {
 			readOnly.expect(403, rt.example(), "{}")
 		}
 	}

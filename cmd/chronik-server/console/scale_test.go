@@ -158,7 +158,8 @@ func TestLargeCluster(t *testing.T) {
 		began := time.Now()
 		body := r.expect(200, "GET "+path, "")
 		took := time.Since(began)
-		if t.Logf("%-24s %6d bytes in %v", path, len(body), took.Round(time.Millisecond)); len(body) > 64<<10 {
+		t.Logf("%-24s %6d bytes in %v", path, len(body), took.Round(time.Millisecond))
+		if len(body) > 64<<10 {
 			t.Errorf("%s is not paged", path)
 		}
 		if strings.Contains(body, `"missing":["`) {

@@ -77,7 +77,9 @@ func (c *call) bounds(t kadm.TopicDetail, indexes []int32) *scan {
 	}
 	starts, ends := s.offsets(earliest), s.offsets(latest)
 	for index, p := range s.parts {
-		p.start, p.end, p.stable = starts[index], ends[index], ends[index]
+		p.start = starts[index]
+		p.end = ends[index]
+		p.stable = ends[index]
 	}
 	return s
 }
@@ -119,7 +121,8 @@ func (s *scan) offsets(timestamp int64) map[int32]int64 {
 				return
 			}
 			for _, p := range found {
-				if out[p.Partition] = p.Offset; p.ErrorCode != 0 {
+				out[p.Partition] = p.Offset
+				if p.ErrorCode != 0 {
 					s.fail(p.Partition, kerr.ErrorForCode(p.ErrorCode))
 				}
 			}
@@ -167,7 +170,8 @@ func (s *scan) fetch(indexes []int32, visit visitor) (progressed bool) {
 				return false
 			}
 		}
-		if progressed = s.fetchTiered(indexes, visit) || progressed; !s.large || s.c.alone || len(indexes) == 0 {
+		progressed = s.fetchTiered(indexes, visit) || progressed
+		if !s.large || s.c.alone || len(indexes) == 0 {
 			return progressed
 		}
 	}
@@ -272,7 +276,7 @@ func (s *scan) read(p *position, fetched kmsg.FetchResponseTopicPartition, commi
 // readBatch reports whether the visitor took all records.
 func (s *scan) readBatch(p *position, b []byte, r *record, visit visitor) (bool, error) {
 	largest := s.c.largestRecord()
-	if len(b) > responseBytes && !s.c.alone || batch.WorkingMemory(b) > int64(largest) {
+	if (len(b) > responseBytes && !s.c.alone) || batch.WorkingMemory(b) > int64(largest) {
 		return false, batch.ErrLargeRecord
 	}
 	for decoded, err := range batch.RecordsUpTo(b, largest) {
@@ -280,10 +284,12 @@ func (s *scan) readBatch(p *position, b []byte, r *record, visit visitor) (bool,
 			return false, err
 		}
 		r.Record = decoded
-		if s.bytes += r.size(); int64(r.Offset) < p.next {
+		s.bytes += r.size()
+		if int64(r.Offset) < p.next {
 			continue
 		}
-		if p.next = int64(r.Offset); !visit(r) {
+		p.next = int64(r.Offset)
+		if !visit(r) {
 			return false, nil
 		}
 		p.next++

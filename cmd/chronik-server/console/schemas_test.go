@@ -226,7 +226,8 @@ func TestSchemasHaveTheReadersRights(t *testing.T) {
 	_, err = decoder.ContextOf(t.Context(), "open", recordview.ValuePart, 1)
 	check(t, err)
 	register(t, operator.Registry(), ":.c:open-key", "AVRO", orderV1)
-	if _, err = decoder.ContextOf(t.Context(), "open", recordview.ValuePart, 1); !schemaclient.Unavailable(err) {
+	_, err = decoder.ContextOf(t.Context(), "open", recordview.ValuePart, 1)
+	if !schemaclient.Unavailable(err) {
 		t.Errorf("an unreadable context: %v", err)
 	}
 

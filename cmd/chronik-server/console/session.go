@@ -77,7 +77,7 @@ func (s *Console) findSession(token, purpose string) (*session, error) {
 		return nil, ticket.ErrNoQuorum
 	}
 	t, ok := ticket.Open(token, stored.Key, purpose)
-	if !ok || t.Stamp != nil && !bytes.Equal(t.Stamp, ticket.PasswordStamp(s.Node.View.Image(), stored.User)) {
+	if !ok || (t.Stamp != nil && !bytes.Equal(t.Stamp, ticket.PasswordStamp(s.Node.View.Image(), stored.User))) {
 		return nil, errLoggedOut
 	}
 	return &session{credential{stored.User, t.Secret, t.Mechanism, t.Expires.UTC()}, id, stored.Key, local}, nil

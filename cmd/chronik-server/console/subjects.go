@@ -49,7 +49,7 @@ func namedTopic(subject string) string {
 	if at < 0 || at == len(name)-1 || strings.HasSuffix(name, ".proto") || strings.HasSuffix(name, ".json") {
 		return ""
 	}
-	if last := name[at+1:]; last == "key" || last == "value" || strings.Contains(last, ".") || 'A' <= last[0] && last[0] <= 'Z' {
+	if last := name[at+1:]; last == "key" || last == "value" || strings.Contains(last, ".") || ('A' <= last[0] && last[0] <= 'Z') {
 		return name[:at]
 	}
 	return ""
@@ -68,7 +68,9 @@ func (c *call) listSubjects() (out subjectList, err error) {
 	if err := c.reserve(); err != nil {
 		return out, err
 	}
-	registry, topic, deleted := c.registry(), c.query("topic"), c.query("deleted") == "true"
+	registry := c.registry()
+	topic := c.query("topic")
+	deleted := c.query("deleted") == "true"
 	all, err := registry.Subjects(c.ctx, "", deleted)
 	if err != nil {
 		return out, err
@@ -95,7 +97,9 @@ func (c *call) listSubjects() (out subjectList, err error) {
 			v, err := registry.Version(ctx, s.Name, schemaclient.Latest, deleted)
 			c.lacks("latest version", err)
 			if err == nil {
-				rows[i].Type, rows[i].Version, rows[i].ID = string(v.Type), v.Version, v.ID
+				rows[i].Type = string(v.Type)
+				rows[i].Version = v.Version
+				rows[i].ID = v.ID
 			}
 		})
 	}

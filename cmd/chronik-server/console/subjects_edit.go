@@ -61,7 +61,8 @@ func (c *call) deleteSubject() (out deletedVersions, err error) {
 	}
 	var version int64 // 0 is all, which a request must spell out
 	if given := c.query("version"); given != "all" {
-		if version, err = number("version", given, 32); err != nil || version == 0 {
+		version, err = number("version", given, 32)
+		if err != nil || version == 0 {
 			return out, invalid("invalid version %q; use a number from 1, or all", given)
 		}
 	}

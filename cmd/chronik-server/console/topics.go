@@ -37,7 +37,8 @@ func (c *call) listTopics() (out list[topicRow], err error) {
 	if byRecords {
 		c.addRecords(m.Topics, all)
 	}
-	if out, err = listOf(c, all, func(t topicRow) string { return t.Name }); err != nil || len(out.Items) == 0 {
+	out, err = listOf(c, all, func(t topicRow) string { return t.Name })
+	if err != nil || len(out.Items) == 0 {
 		return out, err
 	}
 	if !byRecords {
@@ -49,7 +50,8 @@ func (c *call) listTopics() (out list[topicRow], err error) {
 	}
 	// Asking again after a refusal would only fill the list of denials.
 	found := c.inspect("sizes and rates", c.online(), inspection{Traffic: set.Topics()})
-	if out.partial = c.partial(); len(found) == 0 {
+	out.partial = c.partial()
+	if len(found) == 0 {
 		return out, nil
 	}
 	if sizes == nil {

@@ -102,7 +102,8 @@ func login(conn net.Conn, addr string, m ksasl.Mechanism) error {
 	session, message, err := m.Authenticate(context.Background(), addr)
 	for done := false; err == nil && (!done || len(message) > 0); {
 		var resp kmsg.SASLAuthenticateResponse
-		if err = roundTrip(conn, &kmsg.SASLAuthenticateRequest{SASLAuthBytes: message}, &resp); err == nil {
+		err = roundTrip(conn, &kmsg.SASLAuthenticateRequest{SASLAuthBytes: message}, &resp)
+		if err == nil {
 			err = kerr.ErrorForCode(resp.ErrorCode)
 		}
 		if err != nil || done {

@@ -242,7 +242,7 @@ func (c *Credentials) setLogin(p map[string]string) (err error) {
 		c.Mechanism, c.extensions = sasl.OAuthBearer, tokenExtensions(p)
 		c.Token, err = tokenSource(p)
 		return err
-	case c.Mechanism == sasl.GSSAPI || p["sasl.mechanism"] == "" && p[jaasPrefix+"principal"] != "": // Java's default
+	case c.Mechanism == sasl.GSSAPI || (p["sasl.mechanism"] == "" && p[jaasPrefix+"principal"] != ""): // Java's default
 		c.Mechanism = sasl.GSSAPI
 		c.kerberos, err = newKerberos(p)
 		return err
@@ -283,7 +283,8 @@ func trustStore(p map[string]string) ([]*x509.Certificate, error) {
 func keyStore(p map[string]string) ([]tls.Certificate, error) {
 	chain, err := store(p, "ssl.keystore.location", "ssl.keystore.certificate.chain")
 	key, keyErr := store(p, "ssl.key.location", "ssl.keystore.key")
-	if err = cmp.Or(err, keyErr); err != nil || len(chain)+len(key)+len(p["ssl.keystore.location"]) == 0 {
+	err = cmp.Or(err, keyErr)
+	if err != nil || len(chain)+len(key)+len(p["ssl.keystore.location"]) == 0 {
 		return nil, err
 	}
 	return keystore.KeyPairs(slices.Concat(chain, key), p["ssl.keystore.password"], p["ssl.key.password"])

@@ -13,7 +13,7 @@ func TestPasswordFiles(t *testing.T) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := ReadPassword(file); (err != nil) != (want == "") || err == nil && got != want {
+		if got, err := ReadPassword(file); (err != nil) != (want == "") || (err == nil && got != want) {
 			t.Errorf("%q: got %q, %v", text, got, err)
 		}
 	}

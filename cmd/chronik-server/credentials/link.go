@@ -60,7 +60,7 @@ func ForLinkRegistry(address, properties, ca string) (*cluster.LinkRegistry, err
 	}
 	address = cmp.Or(address, r.URL)
 	u, err := url.Parse(strings.TrimRight(address, "/"))
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" ||
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" ||
 		strings.ContainsAny(address, "?#") || strings.ContainsAny(u.Host+u.Path, "@,") {
 		return nil, errors.New("specify one URL, as http://HOST:PORT or https://HOST:PORT") // it may hold a password
 	}
@@ -147,7 +147,9 @@ func linkSASL(p map[string]string) (*cluster.LinkSASL, error) {
 			return nil, errors.New("OAUTHBEARER needs sasl.oauthbearer.token.endpoint.url and a client id")
 		}
 		out.User, out.Password = g.ID, cluster.Secret(g.Secret)
-		out.TokenURL, out.Scope, out.URLEncode = g.endpoint, g.Scope, g.URLEncode
+		out.TokenURL = g.endpoint
+		out.Scope = g.Scope
+		out.URLEncode = g.URLEncode
 		return out, nil
 	}
 	return nil, fmt.Errorf("a link cannot log in with %q; use a client certificate, or %s", out.Mechanism, supported)

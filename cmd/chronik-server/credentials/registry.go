@@ -36,7 +36,7 @@ func readRegistry(properties, ca string) (r Registry, p map[string]string, err e
 	p, forKafka := map[string]string{}, servers(file)+file["security.protocol"] != ""
 	for key, value := range file {
 		name, prefixed := strings.CutPrefix(key, "schema.registry.")
-		if prefixed || p[name] == "" && (!forKafka || strings.Contains(name, ".auth.")) {
+		if prefixed || (p[name] == "" && (!forKafka || strings.Contains(name, ".auth."))) {
 			p[name] = value
 		}
 	}

@@ -16,7 +16,8 @@ func TestClientSecretIsSentAsKafkaDoesAndThenTheOtherWay(t *testing.T) {
 		var got []string
 		provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			_, secret, _ := r.BasicAuth()
-			if got = append(got, secret); secret != x.secret {
+			got = append(got, secret)
+			if secret != x.secret {
 				w.WriteHeader(http.StatusUnauthorized)
 				_, _ = fmt.Fprintf(w, `{"error":%q}`, secret)
 				return

@@ -100,7 +100,8 @@ func (d *Decoder) fetch(ctx context.Context, k schemaKey) (_ *schema.Schema, err
 	var s schemaapi.Schema
 	if k.id > 0 {
 		var scope string
-		if scope, err = d.ContextOf(ctx, k.topic, k.part, k.id); err == nil {
+		scope, err = d.ContextOf(ctx, k.topic, k.part, k.id)
+		if err == nil {
 			s, err = d.registry.ByID(ctx, scope, k.id)
 		}
 	} else {

@@ -72,7 +72,7 @@ func (e *Encoder) Encode(text []byte) ([]byte, error) {
 // EncodeRecord replaces JSON by its encoding, for each Encoder that is not nil. Null stays null.
 func EncodeRecord(r *admin.Record, key, value *Encoder) (err error) {
 	for _, h := range r.Headers {
-		if key != nil && string(h.Key) == schema.KeyHeader || value != nil && string(h.Key) == schema.ValueHeader {
+		if (key != nil && string(h.Key) == schema.KeyHeader) || (value != nil && string(h.Key) == schema.ValueHeader) {
 			return invalid("the header %s would override the schema; remove it", h.Key)
 		}
 	}

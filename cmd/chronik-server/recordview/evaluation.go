@@ -159,7 +159,9 @@ func (e *evaluation) open(x operand) operand {
 	if *d.split != nil || !e.charge(len(d.json.Raw)) {
 		return *d.split
 	}
-	fields, items, isList := object{}, []operand{}, d.json.IsArray()
+	fields := object{}
+	items := []operand{}
+	isList := d.json.IsArray()
 	d.json.ForEach(func(name, value gjson.Result) bool {
 		if isList {
 			items = append(items, operandOf(value, d.times))

@@ -110,7 +110,7 @@ func FuzzColumns(f *testing.F) {
 		columns, _ := ParseColumns(source)
 		for _, c := range columns {
 			out, err := c.JSON(plainView(value))
-			if err == nil && !json.Valid(out) || err != nil && strings.Contains(err.Error(), "runtime error") {
+			if (err == nil && !json.Valid(out)) || (err != nil && strings.Contains(err.Error(), "runtime error")) {
 				t.Errorf("got %q, %v", out, err)
 			}
 		}

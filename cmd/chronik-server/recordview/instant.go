@@ -76,7 +76,9 @@ func unitOf(x operand) time.Duration {
 // is a plain number.
 func (e *evaluation) shift(op string, a, b operand) operand {
 	a, b = e.align(a, b)
-	x, y, unit := e.rational(a), e.rational(b), cmp.Or(unitOf(a), unitOf(b))
+	x := e.rational(a)
+	y := e.rational(b)
+	unit := cmp.Or(unitOf(a), unitOf(b))
 	if op == "-" {
 		y.Neg(y)
 	}

@@ -60,7 +60,8 @@ func cutField(text string) (s Segment, rest string, err error) {
 	source, known := verbs[verb]
 	switch {
 	case verb == '{':
-		if source, rest, known = cutExpression(rest, '}'); !known {
+		source, rest, known = cutExpression(rest, '}')
+		if !known {
 			return s, "", invalid("%%{ lacks its }")
 		}
 	case strings.HasPrefix(rest, "{"):

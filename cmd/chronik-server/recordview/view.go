@@ -140,11 +140,12 @@ func (v *View) Payload(p Part) (w Payload, err error) {
 	switch {
 	case err != nil && header != nil:
 		return w, fmt.Errorf("invalid header %s: expected byte 1 and a 16-byte GUID", name)
-	case err != nil || !frame.HasGUID && frame.ID <= 0: // such as a small big-endian number
+	case err != nil || (!frame.HasGUID && frame.ID <= 0): // such as a small big-endian number
 		return w, schema.ErrNotFramed
 	}
 	w.key = schemaKey{frame.ID, frame.GUID, v.Record.Topic, p}
-	if w.Schema, err = v.decoder.lookUp(v.ctx, w.key); err == nil {
+	w.Schema, err = v.decoder.lookUp(v.ctx, w.key)
+	if err == nil {
 		w.Indexes, w.Data, err = frame.Payload(w.Schema.Type())
 	}
 	return w, err

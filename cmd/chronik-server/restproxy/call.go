@@ -116,7 +116,9 @@ func (c *call) readBody() ([]byte, *failure) {
 	if f := c.admit(); f != nil {
 		return nil, f
 	}
-	limit, size, expected := c.memory.maxBody(), c.r.ContentLength, c.r.ContentLength
+	limit := c.memory.maxBody()
+	size := c.r.ContentLength
+	expected := c.r.ContentLength
 	if size < 0 || encoding != "" {
 		size, expected = memoryStep, limit
 	}

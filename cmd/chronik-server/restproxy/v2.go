@@ -47,7 +47,8 @@ func (c *call) produceV2() *failure {
 		if partition != anyPartition {
 			r.partition = partition
 		}
-		if f = c.encodeV2(&req.key, &r.key, &req.keyID); f == nil {
+		f = c.encodeV2(&req.key, &r.key, &req.keyID)
+		if f == nil {
 			f = c.encodeV2(&req.value, &r.value, &req.valueID)
 		}
 		if f != nil {

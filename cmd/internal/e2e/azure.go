@@ -84,7 +84,9 @@ func (a *Azurite) Env() []string {
 func (a *Azurite) CopyToOther(t testing.TB, prefix string) {
 	t.Helper()
 	const key = "AZURE_STORAGE_KEY=" + AzureKey
-	ctx, from, to := t.Context(), a.Open(t, a.URL(prefix), key), a.Other.Open(t, a.URL(prefix), key)
+	ctx := t.Context()
+	from := a.Open(t, a.URL(prefix), key)
+	to := a.Other.Open(t, a.URL(prefix), key)
 	err := objectstore.Walk(ctx, from, "", func(o objectstore.Object) error {
 		data, err := from.Get(ctx, o.Key, o.Size)
 		if err != nil {

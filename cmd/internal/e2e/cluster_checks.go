@@ -85,7 +85,9 @@ func (c *Cluster) Agreed(t testing.TB, topic string) (leaders, epochs, preferred
 		case leaders != nil && (!maps.Equal(leaders, l) || !maps.Equal(epochs, e)):
 			return nil, nil, nil, fmt.Errorf("node %d knows other leaders, %v in epochs %v, than those before it, %v in %v", n.ID, l, e, leaders, epochs)
 		}
-		leaders, epochs, preferred = l, e, p
+		leaders = l
+		epochs = e
+		preferred = p
 	}
 	return leaders, epochs, preferred, nil
 }
@@ -103,7 +105,9 @@ func LeadersAt(t testing.TB, topic string, addrs ...string) (leaders, epochs, pr
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	leaders, epochs, preferred = map[int32]int32{}, map[int32]int32{}, map[int32]int32{}
+	leaders = map[int32]int32{}
+	epochs = map[int32]int32{}
+	preferred = map[int32]int32{}
 	for _, p := range m.Topics[topic].Partitions {
 		leaders[p.Partition], epochs[p.Partition], preferred[p.Partition] = p.Leader, p.LeaderEpoch, p.Replicas[0]
 	}

@@ -36,7 +36,9 @@ func (c CommandLine) Exec(in, program string, args ...string) CommandResult {
 	cmd := exec.CommandContext(ctx, program, args...)
 	var stdout, stderr strings.Builder
 	cmd.Env, cmd.SysProcAttr = append(environ(), "SHELL=/bin/sh"), dieWithParent()
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(in), &stdout, &stderr
+	cmd.Stdin = strings.NewReader(in)
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
 	if err := cmd.Run(); cmd.ProcessState == nil {
 		c.Fatal(err)
 	}
@@ -170,7 +172,8 @@ func (c *Cluster) RefusedCommand(t *testing.T, args []string, words ...string) {
 func ServerCommand(t *testing.T, want string, args ...string) {
 	t.Helper()
 	out, err := Run(t, time.Minute, "", Binary(t), args...)
-	if t.Logf("%v\n%s", args, out); err != nil || !strings.Contains(out, want) {
+	t.Logf("%v\n%s", args, out)
+	if err != nil || !strings.Contains(out, want) {
 		t.Fatalf("%v; want %q", err, want)
 	}
 }

@@ -23,7 +23,7 @@ func Put(t *testing.T, cl *kgo.Client, topic string, size int) error {
 
 func Expect(t *testing.T, what string, code int16, want *kerr.Error) {
 	t.Helper()
-	if got := kerr.ErrorForCode(code); want == nil && got != nil || want != nil && got != want {
+	if got := kerr.ErrorForCode(code); (want == nil && got != nil) || (want != nil && got != want) {
 		t.Errorf("%s: %v, wanted %v", what, got, want)
 	}
 }
@@ -32,11 +32,15 @@ func Expect(t *testing.T, what string, code int16, want *kerr.Error) {
 func Beat848(t *testing.T, cl *kgo.Client, group, member string) *kmsg.ConsumerGroupHeartbeatResponse {
 	t.Helper()
 	req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-	req.Group, req.MemberID, req.RebalanceTimeoutMillis, req.SubscribedTopicNames = group, member, 10_000, []string{"read"}
+	req.Group = group
+	req.MemberID = member
+	req.RebalanceTimeoutMillis = 10_000
+	req.SubscribedTopicNames = []string{"read"}
 	req.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 	var resp *kmsg.ConsumerGroupHeartbeatResponse
 	Eventually(t, 30*time.Second, "a coordinator", func() (err error) {
-		if resp, err = req.RequestWith(Within(t), cl); err == nil && kerr.IsRetriable(kerr.ErrorForCode(resp.ErrorCode)) {
+		resp, err = req.RequestWith(Within(t), cl)
+		if err == nil && kerr.IsRetriable(kerr.ErrorForCode(resp.ErrorCode)) {
 			err = kerr.ErrorForCode(resp.ErrorCode)
 		}
 		return err

@@ -169,7 +169,7 @@ func (p *S3Proxy) admit(w http.ResponseWriter, r *http.Request) bool {
 		panic(http.ErrAbortHandler)
 	}
 	every := p.ThrottleEvery.Load()
-	if every > 0 && n%every == 0 || p.Throttle.Load() > 0 && p.Throttle.Add(-1) >= 0 {
+	if (every > 0 && n%every == 0) || (p.Throttle.Load() > 0 && p.Throttle.Add(-1) >= 0) {
 		p.Throttled.Add(1)
 		_, _ = io.Copy(io.Discard, r.Body)
 		w.Header().Set("Content-Type", "application/xml")

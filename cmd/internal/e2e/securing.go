@@ -87,7 +87,8 @@ func WantNoPlaintext(t *testing.T, n *Node) {
 	_ = conn.SetDeadline(time.Now().Add(time.Minute))
 	// No ACL covers this request, so only the port itself can refuse it.
 	request := kmsg.NewRequestFormatter().AppendRequest(nil, &kmsg.ApiVersionsRequest{}, 1)
-	if _, err = conn.Write(request); err == nil {
+	_, err = conn.Write(request)
+	if err == nil {
 		_, err = conn.Read(make([]byte, 1))
 	}
 	if !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) {

@@ -23,7 +23,9 @@ func AwaitCounts(t testing.TB, addrs []string, want map[string]int, timeout time
 	defer cl.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	got, left, bad := map[string]int{}, 0, 0
+	got := map[string]int{}
+	left := 0
+	bad := 0
 	for _, n := range want {
 		left += n
 	}

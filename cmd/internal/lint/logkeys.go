@@ -34,7 +34,7 @@ func (v *visitor) logCall(call *ast.CallExpr) {
 		return
 	}
 	first, ok := firstLogKey[method.Sel.Name]
-	if x, isName := method.X.(*ast.Ident); !ok || isName && (x.Name == "t" || x.Name == "http") {
+	if x, isName := method.X.(*ast.Ident); !ok || (isName && (x.Name == "t" || x.Name == "http")) {
 		return
 	}
 	if strings.HasPrefix(types.ExprString(method.X), "remedy.") { // a row also has a method With

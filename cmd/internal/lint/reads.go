@@ -76,7 +76,7 @@ func (v *visitor) rawRead(fn *ast.FuncDecl) (read ast.Node) {
 			if x, ok := n.X.(*ast.Ident); ok {
 				pkg = v.imports[x.Name]
 			}
-			decodes = decodes || pkg == "chronik/protocol/textfile" && name != "Mark"
+			decodes = decodes || (pkg == "chronik/protocol/textfile" && name != "Mark")
 			handedIn := pkg == "" && name == "ReadFile" // as by env.Env
 			if handedIn || slices.Contains(readers[pkg], name) {
 				read = n

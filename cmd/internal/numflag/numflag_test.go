@@ -22,7 +22,7 @@ func TestValues(t *testing.T) {
 	} {
 		for text, want := range cases {
 			err := set.Set(name, text)
-			if got := set.Lookup(name).Value.String(); (err != nil) != (want == "") || err == nil && got != want {
+			if got := set.Lookup(name).Value.String(); (err != nil) != (want == "") || (err == nil && got != want) {
 				t.Errorf("%q: got %s, %v; want %q", text, got, err, want)
 			}
 		}

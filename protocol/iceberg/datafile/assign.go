@@ -73,7 +73,9 @@ func slotsOf(columns []iceberg.Field, typeID int) (slots []slot) {
 // A column prefers a member by its newest key, then by its name, and last by its aliases.
 func assign(slots []slot, o *schema.Outline, schemaID int32) (filled [][]slot, rest []slot) {
 	members := membersOf(o)
-	byKey, byName, byAlias := map[string]int{}, map[string]int{}, map[string]int{}
+	byKey := map[string]int{}
+	byName := map[string]int{}
+	byAlias := map[string]int{}
 	for i, m := range slices.Backward(members) {
 		byKey[keyOf(o, m, m.Name)], byName[source(m.Name)] = i, i
 		for _, alias := range m.Aliases {

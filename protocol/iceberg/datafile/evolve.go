@@ -181,7 +181,8 @@ func (m *matcher) fields(columns []iceberg.Field, wanted []schema.Field, names n
 		name := source(w.Name)
 		sources := []string{name}
 		for _, alias := range w.Aliases {
-			if alias = source(alias); !declared[alias] {
+			alias = source(alias)
+			if !declared[alias] {
 				sources = append(sources, alias)
 			}
 		}

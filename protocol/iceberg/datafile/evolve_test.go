@@ -32,7 +32,9 @@ func columnsOf(fields []iceberg.Field) string {
 func TestEvolve(t *testing.T) {
 	type fields = []schema.Field
 	of := func(kind schema.Kind) *schema.Shape { return &schema.Shape{Kind: kind} }
-	integer, long, text := of(schema.KindInt), of(schema.KindLong), of(schema.KindString)
+	integer := of(schema.KindInt)
+	long := of(schema.KindLong)
+	text := of(schema.KindString)
 	decimal := func(p, s int) *schema.Shape { return &schema.Shape{Kind: schema.KindDecimal, Precision: p, Scale: s} }
 	mapOf := func(k, v *schema.Shape) *schema.Shape { return &schema.Shape{Kind: schema.KindMap, Key: k, Element: v} }
 	record := func(f ...schema.Field) *schema.Shape { return &schema.Shape{Kind: schema.KindStruct, Fields: f} }

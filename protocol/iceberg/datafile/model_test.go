@@ -90,7 +90,8 @@ func (g generator) mutate(old *schema.Shape) *schema.Shape {
 			if g.IntN(6) == 0 {
 				f.Name, f.Aliases = g.name(), []string{f.Name}
 			}
-			if f.Shape = g.mutate(f.Shape); g.IntN(6) > 0 {
+			f.Shape = g.mutate(f.Shape)
+			if g.IntN(6) > 0 {
 				s.Fields = slices.Insert(s.Fields, g.IntN(len(s.Fields)+1), f)
 			}
 		}
@@ -356,7 +357,8 @@ func checkFile(t *testing.T, s iceberg.Schema, f File, want []object) {
 					}
 				}
 			}
-			if values = values[chunk.NumValues:]; nulls != stats.NullCount {
+			values = values[chunk.NumValues:]
+			if nulls != stats.NullCount {
 				t.Fatalf("%s: Parquet counts %d nulls of %d", path, stats.NullCount, nulls)
 			}
 		}

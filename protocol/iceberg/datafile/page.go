@@ -55,7 +55,9 @@ func getCodec() *codec { return codecs.Get().(*codec) }
 
 func (z *codec) release() {
 	if cap(z.levels)+cap(z.body)+cap(z.packed) > 8*pageSize {
-		z.levels, z.body, z.packed = nil, nil, nil
+		z.levels = nil
+		z.body = nil
+		z.packed = nil
 	}
 	codecs.Put(z)
 }
@@ -120,7 +122,9 @@ func (z *codec) decode(p *page, chunk []byte, c *column, stored physical) (rest 
 		return nil, fmt.Errorf("page header: %w", err)
 	}
 	chunk = chunk[r.BytesRead():]
-	entries, packed, size := int(h.DataPageHeader.V.NumValues), int(h.CompressedPageSize), int(h.UncompressedPageSize)
+	entries := int(h.DataPageHeader.V.NumValues)
+	packed := int(h.CompressedPageSize)
+	size := int(h.UncompressedPageSize)
 	if entries <= 0 || size < 0 || packed < 0 || packed > len(chunk) {
 		return nil, errPageSize
 	}

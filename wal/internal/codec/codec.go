@@ -40,7 +40,8 @@ func (r *Reader) U64() uint64 { return binary.LittleEndian.Uint64(r.Take(8)) }
 // Varint returns the next number of binary.AppendVarint.
 func (r *Reader) Varint() int64 {
 	v, n := binary.Varint(r.B)
-	if r.Bad = r.Bad || n <= 0; r.Bad {
+	r.Bad = r.Bad || n <= 0
+	if r.Bad {
 		return 0
 	}
 	r.B = r.B[n:]

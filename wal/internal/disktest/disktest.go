@@ -16,7 +16,8 @@ var ErrCrash = errors.New("power failure")
 func CrashAt(m *vfs.Mem, n int) (count *int) {
 	count = new(int)
 	m.Before = func(string, string) error {
-		if *count++; *count > n {
+		*count++
+		if *count > n {
 			return ErrCrash
 		}
 		return nil

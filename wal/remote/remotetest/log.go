@@ -74,13 +74,16 @@ func (l *Log) AbortedIn(from, to int64) (out []segment.AbortedTxn) {
 // Search returns the first record from an offset on with at least a timestamp, or -1 and -1, and the largest timestamp
 // of all those records.
 func (l *Log) Search(from, want int64) (offset, timestamp, largest int64) {
-	offset, timestamp, largest = -1, -1, -1
+	offset = -1
+	timestamp = -1
+	largest = -1
 	for _, b := range l.Batches[l.Find(from):] {
 		for r := range batch.Records(b) {
 			if int64(r.Offset) < from {
 				continue
 			}
-			if largest = max(largest, int64(r.Timestamp)); offset < 0 && largest >= want {
+			largest = max(largest, int64(r.Timestamp))
+			if offset < 0 && largest >= want {
 				offset, timestamp = int64(r.Offset), largest
 			}
 		}

@@ -77,7 +77,8 @@ func (s side) eventually(want string, got func() string) {
 	s.t.Helper()
 	last := ""
 	for until := s.Now + time.Minute; s.Now < until && s.Violation == nil; s.RunFor(250 * time.Millisecond) {
-		if last = got(); strings.Contains(last, want) {
+		last = got()
+		if strings.Contains(last, want) {
 			return
 		}
 	}

@@ -212,7 +212,7 @@ func TestGapInFreshRecordsRaisesNoDoubt(t *testing.T) {
 	thinned := false
 	p.source.Net.Replace = func(frame []byte) []byte {
 		resp := &kmsg.FetchResponse{Version: version}
-		if !bytes.Contains(frame, []byte("a-replaced")) || frame[1] == byte(kmsg.Produce) && frame[3] == 8 || resp.ReadFrom(frame[5:]) != nil {
+		if !bytes.Contains(frame, []byte("a-replaced")) || (frame[1] == byte(kmsg.Produce) && frame[3] == 8) || resp.ReadFrom(frame[5:]) != nil {
 			return frame
 		}
 		x := &resp.Topics[0].Partitions[0]

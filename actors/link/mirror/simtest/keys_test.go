@@ -27,7 +27,7 @@ func cleanedDuringFirstCopy(t *testing.T, replacement string) *pair {
 		p.write(0, "b1")
 		p.RunFor(4 * time.Second)
 		h, _ := batch.ParseHeader(p.there.ReadLog("t", 0).Batches[0])
-		return h.BaseOffset > 2 || h.BaseOffset == 2 && replacement != "a-"
+		return h.BaseOffset > 2 || (h.BaseOffset == 2 && replacement != "a-")
 	})
 	call(p, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", BytesPerSecond: new(int64(0)), Paused: new(false)})
 	return p

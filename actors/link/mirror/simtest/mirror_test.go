@@ -243,7 +243,7 @@ func TestForwards(t *testing.T) {
 	for offset := int64(1); offset < 5; offset++ {
 		began := p.Now
 		r := p.produce(p.here, 0, "forwarded")
-		if took := p.Now - began; r.ErrorCode != 0 || r.BaseOffset != offset || offset > 1 && took > 60*time.Millisecond {
+		if took := p.Now - began; r.ErrorCode != 0 || r.BaseOffset != offset || (offset > 1 && took > 60*time.Millisecond) {
 			t.Errorf("offset %d: %+v after %v, want one round trip", offset, r, took)
 		}
 	}

@@ -128,7 +128,9 @@ func aclFilters(c *cli.Context) ([]acl.Filter, error) {
 	var resources []acl.Filter
 	add := func(t acl.ResourceType, p acl.PatternType, name string) {
 		f := base
-		f.Resource, f.Pattern, f.Name = t, p, &name
+		f.Resource = t
+		f.Pattern = p
+		f.Name = &name
 		resources = append(resources, f)
 	}
 	for _, r := range resourceOptions {

@@ -56,7 +56,8 @@ func aclWhy(r *command.Run) error {
 	var missed error
 	for _, node := range nodes {
 		answer, err := findings(r, node, principal, 0)
-		if answered = answered || err == nil; err != nil {
+		answered = answered || err == nil
+		if err != nil {
 			missed = errors.Join(missed, fmt.Errorf("node %d: %w", node, err))
 		}
 		for _, d := range answer.Denials {
@@ -128,7 +129,8 @@ func aclLearn(r *command.Run) error {
 	principal, length := r.CLI.Args().First(), 5*time.Minute
 	if r.CLI.IsSet("duration") {
 		var err error
-		if length, err = time.ParseDuration(r.CLI.String("duration")); err != nil || length < time.Millisecond {
+		length, err = time.ParseDuration(r.CLI.String("duration"))
+		if err != nil || length < time.Millisecond {
 			return term.Usage("--duration: invalid value %q; write it like 90s or 10m", r.CLI.String("duration"))
 		}
 	}

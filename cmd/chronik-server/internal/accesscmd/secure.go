@@ -159,7 +159,8 @@ func (s *securer) run(c *cli.Context) error {
 		s.showNext(v)
 		return nil
 	}
-	if _, err = s.await(upAt(provision.Close)); err == nil {
+	_, err = s.await(upAt(provision.Close))
+	if err == nil {
 		s.Say("The cluster is secured: it serves only SASL_SSL, and enforces ACLs.")
 	}
 	return err

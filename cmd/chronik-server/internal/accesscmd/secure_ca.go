@@ -45,7 +45,8 @@ func checkSecureMode(c *cli.Context, have secureProgress) error {
 func (s *securer) exportCA() (err error) {
 	for _, seed := range s.Addresses() {
 		var ca *x509.Certificate
-		if ca, err = presentedCA(seed, min(s.Timeout, admin.RequestTimeout)); err == nil {
+		ca, err = presentedCA(seed, min(s.Timeout, admin.RequestTimeout))
+		if err == nil {
 			text, fingerprint := string(certificatePEM(ca.Raw)), provision.Fingerprint(ca.Raw)
 			s.Note("before you trust this certificate, check that a node's log has ca=%s", fingerprint)
 			return s.Show(struct {

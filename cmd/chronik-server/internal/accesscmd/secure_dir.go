@@ -104,7 +104,8 @@ func (d *securityDir) write(name string, content []byte, place func(from, to str
 	if err = cmp.Or(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	if err = place(f.Name(), d.file(name)); err != nil && !errors.Is(err, fs.ErrExist) {
+	err = place(f.Name(), d.file(name))
+	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	return syncDirectory(d.path)

@@ -80,7 +80,8 @@ func (s *securer) exchange(c credentials.Credentials, addr string, call nodeCall
 func (s *securer) request(addr string, call nodeCall) (err error) {
 	p := s.dir.progress
 	if !p.Enabled {
-		if err = s.exchange(credentials.Credentials{}, addr, call); err == nil || p.Administrator == "" {
+		err = s.exchange(credentials.Credentials{}, addr, call)
+		if err == nil || p.Administrator == "" {
 			return err
 		}
 	}

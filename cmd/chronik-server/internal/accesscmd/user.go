@@ -107,7 +107,8 @@ func createUser(r *command.Run) (err error) {
 	}
 	verb := "created"
 	if len(old) > 0 {
-		if verb = "updated"; !r.CLI.Bool("update") {
+		verb = "updated"
+		if !r.CLI.Bool("update") {
 			return fmt.Errorf("user %q exists; add --update to replace the password", u.Name)
 		}
 	}

@@ -35,7 +35,9 @@ func TestEveryStateWasPreviewed(t *testing.T) {
 			}
 			return out
 		}
-		oldDefaults, own, want := config.DeletionDefaults(config.Default()).With(random()), random(), random()
+		oldDefaults := config.DeletionDefaults(config.Default()).With(random())
+		own := random()
+		want := random()
 		newDefaults := oldDefaults.With(random())
 		for _, configs := range []map[string]string{own, want} {
 			if rng.IntN(3) == 0 {

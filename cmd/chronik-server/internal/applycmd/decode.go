@@ -57,7 +57,7 @@ var jsonEscape = regexp.MustCompile(`(?i)\\(ud[89ab]..\\ud[c-f]..|.)`)
 // yamlEscape rewrites the escapes of JSON that package yaml lacks: that of a slash, and surrogate pairs.
 func yamlEscape(escape []byte) []byte {
 	var s string
-	if len(escape) == 2 && escape[1] != '/' || json.Unmarshal(fmt.Appendf(nil, `"%s"`, escape), &s) != nil {
+	if (len(escape) == 2 && escape[1] != '/') || json.Unmarshal(fmt.Appendf(nil, `"%s"`, escape), &s) != nil {
 		return escape
 	}
 	return fmt.Appendf(nil, `\U%08x`, []rune(s)[0])
@@ -146,7 +146,8 @@ func (d *decoder) resolve(n *yaml.Node) *yaml.Node {
 
 func (d *decoder) decode(n *yaml.Node, v reflect.Value, key string) {
 	line := n.Line
-	if n = d.resolve(n); n == nil {
+	n = d.resolve(n)
+	if n == nil {
 		return
 	}
 	if v.Kind() == reflect.Pointer {
@@ -166,7 +167,7 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, key string) {
 		var items []string
 		d.decode(n, reflect.ValueOf(&items).Elem(), key)
 		target.(*value).text = strings.Join(items, ",")
-	case isText || v.Kind() != reflect.Struct && v.Kind() != reflect.Map && v.Kind() != reflect.Slice:
+	case isText || (v.Kind() != reflect.Struct && v.Kind() != reflect.Map && v.Kind() != reflect.Slice):
 		d.check(line, scalar(n, v, key))
 	case v.Kind() == reflect.Slice:
 		d.list(n, v, key)
@@ -253,7 +254,8 @@ func (d *decoder) pairs(n *yaml.Node, key string, depth int, seen map[string]boo
 			d.add(other.Line, "<< is nested too deeply, or refers to itself")
 			d.cost = maxCost + 1
 		}
-		if other = d.resolve(other); other == nil {
+		other = d.resolve(other)
+		if other == nil {
 			return
 		}
 		d.pairs(other, "<<", depth+1, seen, visit)

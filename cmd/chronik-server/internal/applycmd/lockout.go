@@ -91,7 +91,7 @@ func (p *plan) loginPrincipal() string {
 		if found, _ := listUsers(p.r, login.User); len(found) > 0 { // else it is a delegation token
 			return "User:" + login.User
 		}
-	case login.Mechanism == "" && (login.TLS == nil || len(login.TLS.Certificates) == 0 && login.TLS.GetClientCertificate == nil):
+	case login.Mechanism == "" && (login.TLS == nil || (len(login.TLS.Certificates) == 0 && login.TLS.GetClientCertificate == nil)):
 		return acl.Anonymous
 	}
 	return ""

@@ -66,7 +66,9 @@ func TestAnAllowWaitsForItsDeny(t *testing.T) {
 		return acl.ACL{Resource: acl.Topic, Pattern: acl.Prefixed, Name: name, Principal: principal, Host: "*", Operation: acl.All, Permission: p}
 	}
 	c := caller{policies: []acl.Policy{{}}, principals: []string{"User:me"}, topics: []string{"orders"}}
-	deny, wide, unrelated := on(acl.Everyone, "orders", acl.Deny), on("User:a", "o", acl.Allow), on("User:a", "x", acl.Allow)
+	deny := on(acl.Everyone, "orders", acl.Deny)
+	wide := on("User:a", "o", acl.Allow)
+	unrelated := on("User:a", "x", acl.Allow)
 	held := c.holdBack((*acl.Set)(nil).With(on("User:me", "o", acl.Allow)), []acl.ACL{deny, wide, unrelated}, nil)
 	if held[deny] == "" || held[wide] == "" || held[unrelated] != "" {
 		t.Error(held)
@@ -78,7 +80,9 @@ func TestAnUnknownCallerMayBeAnyAdministrator(t *testing.T) {
 		return acl.ACL{Resource: acl.Cluster, Pattern: acl.Literal, Name: acl.ClusterName, Principal: principal, Host: "10.0.0.0/8",
 			Operation: op, Permission: p}
 	}
-	admin, reader, deny := on("User:CN=ci", acl.All, acl.Allow), on("User:a", acl.Describe, acl.Allow), on("User:CN=ci", acl.Alter, acl.Deny)
+	admin := on("User:CN=ci", acl.All, acl.Allow)
+	reader := on("User:a", acl.Describe, acl.Allow)
+	deny := on("User:CN=ci", acl.Alter, acl.Deny)
 	have, c := (*acl.Set)(nil).With(admin, reader), caller{policies: []acl.Policy{{}}}
 	c.guess(have, []acl.ACL{deny})
 	if held := c.holdBack(have, []acl.ACL{deny}, have.All()); held[admin] == "" || held[deny] == "" || held[reader] != "" {

@@ -55,7 +55,8 @@ func (c *checker) subject(s *subject) {
 	c.unique(s.line, fmt.Sprintf("subject %q", s.Subject))
 	for i := range s.Versions {
 		v := &s.Versions[i]
-		if v.of = s; i > 0 {
+		v.of = s
+		if i > 0 {
 			v.previous = &s.Versions[i-1]
 		}
 		if v.Label > 0 {
@@ -186,7 +187,8 @@ func (v *version) find(ctx context.Context, registry *schemaclient.Client) error
 	}
 	var found schemaapi.Schema
 	err = registry.Do(ctx, "POST", "/subjects/"+url.PathEscape(v.of.Subject), d, &found)
-	if v.number = found.Version; schemaclient.Is(err, schemaapi.SubjectNotFound, schemaapi.SchemaNotFound) {
+	v.number = found.Version
+	if schemaclient.Is(err, schemaapi.SubjectNotFound, schemaapi.SchemaNotFound) {
 		return nil
 	}
 	return err
@@ -328,7 +330,9 @@ func (p *schemaPlanner) compatibility(s subject) {
 	if s.Compatibility == "" {
 		return
 	}
-	name, want, registry := "", schema.Level(s.Compatibility), p.checker.registry
+	name := ""
+	want := schema.Level(s.Compatibility)
+	registry := p.checker.registry
 	if s.Subject != "" {
 		name = strconv.Quote(s.Subject)
 	}

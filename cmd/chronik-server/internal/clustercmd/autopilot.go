@@ -67,7 +67,9 @@ func autopilotNodes(s *term.Sheet, nodes []message.NodeStatus) {
 		add(n.Maintenance, "maintenance")
 		add(n.Removing, "removing")
 		add(n.Cordoned, "cordoned")
-		size, traffic, free := "-", "-", "-"
+		size := "-"
+		traffic := "-"
+		free := "-"
 		if n.State == "up" && n.DiskTotal > 0 {
 			size, traffic, free = term.SizeText(n.Bytes), term.SizeText(n.Traffic)+"/s", term.SizeText(n.DiskFree)
 		}

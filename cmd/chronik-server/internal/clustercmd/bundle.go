@@ -53,7 +53,8 @@ func supportBundle(r *command.Run) error {
 	b := &admin.Bundle{Tool: r.CLI.App.Version, Timeout: r.Timeout, MetricsServers: slices.Compact(slices.Sorted(slices.Values(servers))),
 		Metrics: func(ctx context.Context, addr string) ([]byte, error) { return getMetrics(ctx, r.Credentials, addr) }}
 	r.Progress.Update("collecting")
-	if err = b.Collect(r.Ctx, r.Client); err == nil {
+	err = b.Collect(r.Ctx, r.Client)
+	if err == nil {
 		err = b.WriteZip(file, now)
 	}
 	if err = cmp.Or(err, file.Close()); err != nil {

@@ -39,7 +39,8 @@ func TestAgainWhileUnderWay(t *testing.T) {
 		t.Errorf("set-replication-factor t 3: %v", plan)
 	}
 	v.Parts = []*admin.PartView{grows, {PartitionID: leaves.PartitionID, Leader: 2, Replicas: []int32{2, 1, 3}, Adding: []int32{2}, Removes: []int32{3}}}
-	if plan, _ = planSpread(v); len(plan) != 2 || !slices.Equal(plan[0].To, []int32{1, 2, 3}) || !slices.Equal(plan[1].To, []int32{2, 1}) {
+	plan, _ = planSpread(v)
+	if len(plan) != 2 || !slices.Equal(plan[0].To, []int32{1, 2, 3}) || !slices.Equal(plan[1].To, []int32{2, 1}) {
 		t.Errorf("rebalance: %v", plan)
 	}
 	v.Parts = []*admin.PartView{leaves}

@@ -180,7 +180,8 @@ func (m *mover) settle(fresh *admin.View) error {
 		switch {
 		case p == nil: // the topic was deleted meanwhile
 		case !slices.Equal(p.Target(), x.To):
-			if x.other++; time.Since(x.since) > overruledAfter && x.other > looksAgain {
+			x.other++
+			if time.Since(x.since) > overruledAfter && x.other > looksAgain {
 				return admin.FinalError{Err: fmt.Errorf("%s is now assigned to nodes %s instead of %s: another client is "+
 					"changing the cluster; run the command again when it has finished",
 					id, term.IDText(p.Target()), term.IDText(x.To))}

@@ -150,7 +150,8 @@ func preferredOf(plan []placement.Change) map[placement.PartitionID]int32 {
 // its partitions have leaders, but at most for failoverPatience.
 func (r *removal) lookForLeaders() (v *admin.View, err error) {
 	err = poll(r.Run, failoverPatience, func() (bool, error) {
-		if v, err = look(r.Run); err == nil {
+		v, err = look(r.Run)
+		if err == nil {
 			err = r.each(func(id int32) error { return r.check(v, id) })
 		}
 		return err == nil && r.force && len(r.leaderless(v)) > 0, err
@@ -199,7 +200,9 @@ func removalAdvice(v *admin.View, id int32) remedy.Advice {
 	if _, offered := remedy.Find(advice.Remedies, remedy.RemoveDeadNode); offered {
 		return advice
 	}
-	held, short, left := 0, 0, len(v.PlanNodes(id))
+	held := 0
+	short := 0
+	left := len(v.PlanNodes(id))
 	for _, p := range v.Parts {
 		if slices.Contains(p.Replicas, id) {
 			held++
@@ -376,5 +379,5 @@ func (r *removal) takeVote(at, id int32) error {
 // away, such as a metadata log without a leader.
 func again(err error) bool {
 	_, refused := errors.AsType[*kerr.Error](err)
-	return err != nil && !refused || kerr.IsRetriable(err)
+	return (err != nil && !refused) || kerr.IsRetriable(err)
 }

@@ -111,7 +111,7 @@ func drainText(a *message.AutopilotStatus, ids []int32, left int) string {
 	text := term.Plural(left, "replica") + " left"
 	for _, b := range a.Blocked {
 		// The replicas of a dead node are healed, not drained.
-		if b.Kind == string(placement.Drain) || b.Kind == string(placement.Heal) && slices.Contains(ids, b.Node) {
+		if b.Kind == string(placement.Drain) || (b.Kind == string(placement.Heal) && slices.Contains(ids, b.Node)) {
 			return text + "; " + blockedText(b)
 		}
 	}

@@ -52,7 +52,7 @@ func uncleanElection(r *command.Run) error {
 		named = append(named, id)
 	}
 	accept := r.CLI.Bool("accept-data-loss")
-	if all := r.CLI.Bool("all"); all && len(named) > 0 || accept && !all && len(named) == 0 {
+	if all := r.CLI.Bool("all"); (all && len(named) > 0) || (accept && !all && len(named) == 0) {
 		return term.Usage("unclean-election needs either partitions, such as orders-0, or --all")
 	}
 	v, err := look(r)
@@ -68,7 +68,7 @@ func uncleanElection(r *command.Run) error {
 		}
 	}
 	parts := slices.DeleteFunc(slices.Clone(v.Parts), func(p *admin.PartView) bool {
-		return p.Leader >= 0 || len(named) > 0 && !slices.Contains(named, p.PartitionID)
+		return p.Leader >= 0 || (len(named) > 0 && !slices.Contains(named, p.PartitionID))
 	})
 	stakes, err := command.Query(r, func(ctx context.Context) (map[*admin.PartView]*admin.Stake, error) {
 		return r.Client.Stakes(ctx, v, parts), nil

@@ -80,7 +80,9 @@ func raiseLevel(r *command.Run, v *admin.View, result *upgradeResult) error {
 			continue
 		}
 		supported[n.ID] = got.Supported
-		level, lowest, highest = max(level, got.Finalized), min(lowest, got.Supported), max(highest, got.Supported)
+		level = max(level, got.Finalized)
+		lowest = min(lowest, got.Supported)
+		highest = max(highest, got.Supported)
 		result.Nodes = append(result.Nodes, nodeRelease{n.ID, n.Addr, true, *got.Release, got.Supported})
 	}
 	result.Current, result.New = level, level

@@ -162,7 +162,7 @@ func (c *Command) execute(line *cli.Context) error {
 	case names != "":
 		return term.Usage("unknown command %q for %s; available: %s", line.Args().First(), c.Name, names)
 	case c.Local != nil && most == 0: // these have always ignored arguments
-	case n < least || n > most && !strings.Contains(c.Args, "..."):
+	case n < least || (n > most && !strings.Contains(c.Args, "...")):
 		return term.Usage("wrong number of arguments for %s (got %d); usage:\n  %s", c.Name, n,
 			strings.TrimSpace(line.Command.HelpName+" "+c.Args))
 	}

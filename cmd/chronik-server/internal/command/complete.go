@@ -52,7 +52,9 @@ func rejoin(words []string) (out []string) {
 // cluster cannot be asked, it offers nothing.
 func (c *Command) CompleteNames(out io.Writer, words []string) bool {
 	words = rejoin(words)
-	command, depth, last := c, 0, words[len(words)-1]
+	command := c
+	depth := 0
+	last := words[len(words)-1]
 	for depth+1 < len(words) && command.Find(words[depth+1]) != nil {
 		depth++
 		command = command.Find(words[depth])

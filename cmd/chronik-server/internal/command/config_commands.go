@@ -110,7 +110,9 @@ func (x resourceConfigs) get(r *Run) error {
 }
 
 func (x resourceConfigs) set(r *Run) error {
-	name, pairs, remove := r.CLI.Args().First(), r.CLI.Args().Tail(), r.Values("delete")
+	name := r.CLI.Args().First()
+	pairs := r.CLI.Args().Tail()
+	remove := r.Values("delete")
 	change, err := ParseConfigChange(pairs, remove, "KEY=VALUE, --delete KEY or --delete-all")
 	onlyDeleteAll := r.CLI.Bool("delete-all") && len(pairs)+len(remove) == 0
 	if err != nil && !onlyDeleteAll {

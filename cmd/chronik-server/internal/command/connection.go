@@ -99,8 +99,8 @@ func (r *Run) applyProfile(name string) error {
 	line, typed := r.CLI, typedFlags(r.CLI)
 	given := func(flag string) bool {
 		// A file that has the profile's address must not give way to that of another cluster.
-		pinned := line.IsSet("profile") || flag == "command-config" && options["bootstrap-server"] == ""
-		return slices.Contains(typed, flag) || !pinned && line.IsSet(flag) && line.String(flag) != ""
+		pinned := line.IsSet("profile") || (flag == "command-config" && options["bootstrap-server"] == "")
+		return slices.Contains(typed, flag) || (!pinned && line.IsSet(flag) && line.String(flag) != "")
 	}
 	if user := options["sasl-user"]; user != "" && given("sasl-user") && line.String("sasl-user") != user {
 		delete(options, "sasl-password-file")

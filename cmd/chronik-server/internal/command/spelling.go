@@ -166,7 +166,9 @@ func (c *Command) Respell(args []string) ([]string, error) {
 			} else if len(words) == 0 {
 				return slices.Concat(args[:1], path, []string{word}), nil
 			}
-			value, hasValue, words = words[0], true, words[1:]
+			value = words[0]
+			hasValue = true
+			words = words[1:]
 		}
 		s := cmp.Or(leaf.spelling(name), &Spelling{means: typed})
 		word, err := s.apply(value, hasValue)

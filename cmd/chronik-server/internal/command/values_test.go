@@ -13,7 +13,7 @@ func TestParseTime(t *testing.T) {
 		"10min": "2026-02-10 10:50:00", "1d2h30min": "2026-02-09 08:30:00", "6mo": "", "6M": "", "1w": "",
 		"-10m": "", "10": "", "": "", "d": "", "999999d": "", "2026-02-30": "",
 	} {
-		if got, ok := ParseTime(text, now); ok != (want != "") || ok && got.UTC().Format(time.DateTime) != want {
+		if got, ok := ParseTime(text, now); ok != (want != "") || (ok && got.UTC().Format(time.DateTime) != want) {
 			t.Errorf("%q: got %v, %v; want %q", text, got, ok, want)
 		}
 	}

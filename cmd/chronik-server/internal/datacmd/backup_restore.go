@@ -50,14 +50,16 @@ func restoreTopic(r *command.Run) (err error) {
 	} else if r.CLI.IsSet("at") {
 		if request.At, err = config.ParseRestoreTime(text); err != nil {
 			var ok bool
-			if request.At, ok = r.Time("at"); !ok || request.At.Unix() <= 0 {
+			request.At, ok = r.Time("at")
+			if !ok || request.At.Unix() <= 0 {
 				return term.Usage("--at: %v; or give an age such as 10min", err)
 			}
 		}
 	}
 	created := false
 	t, err := backupTask(r, request, func(t *admincall.BackupTask) string {
-		if created = len(t.Points) > 0; created {
+		created = len(t.Points) > 0
+		if created {
 			return fmt.Sprintf("restored %d of %s", t.Done, term.Plural(int(t.Total), "partition"))
 		}
 		return verifyProgress(t.Done, t.Total)

@@ -91,7 +91,9 @@ func (f *groupFlight) table(s *term.Sheet) {
 	s.Line("")
 	s.Row("STARTED", "DURATION", "EPOCH", "MEMBERS", "CAUSE")
 	for _, e := range f.Episodes {
-		took, epoch, members := "in progress", "", ""
+		took := "in progress"
+		epoch := ""
+		members := ""
 		switch {
 		case e.TookMs < -1:
 			took = "unknown"

@@ -178,7 +178,8 @@ func parseTopicPartitions(values []string) (map[string][]int32, error) {
 			return nil, term.Usage("--topic %s is specified more than once; list its partitions as %[1]s:0,2", name)
 		}
 		var err error
-		if out[name] = nil; some {
+		out[name] = nil
+		if some {
 			out[name], err = command.ParsePartitions(list)
 		}
 		if err != nil {
@@ -192,7 +193,7 @@ func parseTopicPartitions(values []string) (map[string][]int32, error) {
 func planReset(r *command.Run, topics map[string][]int32) (*admin.ResetPlan, error) {
 	targets := []string{"to-start", "to-end", "to-offset", "to-time", "shift-by", "to-group"}
 	given := slices.DeleteFunc(slices.Clone(targets), func(name string) bool {
-		return !r.CLI.IsSet(name) || (name == "to-start" || name == "to-end") && !r.CLI.Bool(name)
+		return !r.CLI.IsSet(name) || ((name == "to-start" || name == "to-end") && !r.CLI.Bool(name))
 	})
 	if len(given) != 1 {
 		return nil, term.Usage("specify one of --%s", strings.Join(targets, ", --"))

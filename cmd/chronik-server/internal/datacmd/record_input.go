@@ -63,7 +63,8 @@ func (f *lineFormat) parse(line []byte) (record admin.Record, err error) {
 		record, err = admin.ParseRecord(line, f.schemas.key != nil, f.schemas.value != nil)
 	case len(f.separator) > 0:
 		var ok bool
-		if record.Key, record.Value, ok = f.schemas.cut(bytes.Clone(line), f.separator); !ok {
+		record.Key, record.Value, ok = f.schemas.cut(bytes.Clone(line), f.separator)
+		if !ok {
 			err = fmt.Errorf("the key separator %q is missing", f.separator)
 		}
 	default:
@@ -109,7 +110,8 @@ func (f *lineFormat) feed(in io.Reader, maxRecordBytes int, write func(admin.Rec
 	for number := 1; ; number++ {
 		var record admin.Record
 		var err error
-		if line, err = readLine(reader, line[:0], limit); err == io.EOF {
+		line, err = readLine(reader, line[:0], limit)
+		if err == io.EOF {
 			return nil
 		}
 		if number == 1 && !isText {

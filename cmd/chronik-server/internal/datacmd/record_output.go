@@ -56,8 +56,8 @@ func newRecordPrinter(r *command.Run) (p *recordPrinter, err error) {
 			p.table.heading = append(p.table.heading, term.Printable(c.Name))
 		}
 	}
-	asked := r.CLI.Bool("decode") || !r.CLI.IsSet("decode") && r.NamesRegistry() || p.template != nil || p.columns != nil
-	p.decode = asked || p.terminal && r.Format == "table" && !r.CLI.IsSet("decode")
+	asked := r.CLI.Bool("decode") || (!r.CLI.IsSet("decode") && r.NamesRegistry()) || p.template != nil || p.columns != nil
+	p.decode = asked || (p.terminal && r.Format == "table" && !r.CLI.IsSet("decode"))
 	p.reader, err = newFieldReader(r, asked)
 	return p, err
 }

@@ -28,7 +28,8 @@ func newRecordSchemas(r *command.Run) (s recordSchemas, err error) {
 	case r.NamesRegistry() && value == "" && !line.IsSet("key-schema"):
 		return s, term.Usage("--registry requires --schema, --value-schema or --key-schema")
 	}
-	if s.key, err = newEncoder(r, recordview.KeyPart, line.String("key-schema")); err == nil {
+	s.key, err = newEncoder(r, recordview.KeyPart, line.String("key-schema"))
+	if err == nil {
 		s.value, err = newEncoder(r, recordview.ValuePart, value)
 	}
 	return s, err

@@ -164,7 +164,7 @@ func showTables(s *term.Sheet, tables []admin.Table, locations bool) {
 			}
 		}
 		// The catalog does not lead to the table of a deleted topic.
-		if t.State == admincall.TableOrphaned || locations && t.State != admincall.TableDropping {
+		if t.State == admincall.TableOrphaned || (locations && t.State != admincall.TableDropping) {
 			s.Line("%s (%s): id %s, at %s", t.Topic, t.State, t.ID, term.Dash(t.Location+t.Metadata))
 		}
 	}

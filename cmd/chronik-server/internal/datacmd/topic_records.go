@@ -160,7 +160,7 @@ func consume(r *command.Run) error {
 	}
 	// A pipe may lead to the same terminal, so progress needs the records to go to a file, or to be filtered here.
 	info, err := os.Stdout.Stat()
-	if q.ToEnd && (printer.terminal && (q.Filter != "" || q.Match != nil) || err == nil && info.Mode().IsRegular()) {
+	if q.ToEnd && ((printer.terminal && (q.Filter != "" || q.Match != nil)) || (err == nil && info.Mode().IsRegular())) {
 		q.Progress = func(scanned, total int64) { r.Progress.Update("%d of %d records scanned", scanned, total) }
 	}
 	q.Notice = func(text string) { r.Note("%s", text) }

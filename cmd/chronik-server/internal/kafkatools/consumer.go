@@ -102,7 +102,7 @@ func (c *consumer) options() []kgo.Opt {
 	c.readCommitted = choose(c.arguments, "--isolation-level", cmp.Or(c.text("isolation-level"),
 		c.client["isolation.level"], "read_uncommitted"), map[string]bool{"read_committed": true, "read_uncommitted": false})
 	start, offset := kgo.NewOffset().AtEnd(), strings.ToLower(c.text("offset"))
-	if c.earliest && offset != "latest" || offset == "earliest" {
+	if (c.earliest && offset != "latest") || offset == "earliest" {
 		start = start.AtStart()
 	}
 	opts := []kgo.Opt{kgo.ConsumeResetOffset(start), kgo.KeepControlRecords(), kgo.FetchMaxWait(500 * time.Millisecond),
@@ -129,7 +129,7 @@ func (c *consumer) options() []kgo.Opt {
 	if id := c.client["group.id"]; id != "" && id != group {
 		c.reject("--group and the property group.id differ; remove one")
 	}
-	c.commits = c.client.on("enable.auto.commit") || group != "" && c.client["enable.auto.commit"] == ""
+	c.commits = c.client.on("enable.auto.commit") || (group != "" && c.client["enable.auto.commit"] == "")
 	return append(opts, kgo.ConsumerGroup(cmp.Or(group, fmt.Sprint("console-consumer-", rand.Uint32()))),
 		kgo.Balancers(kgo.RangeBalancer()), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
 		kgo.AdjustFetchOffsetsFn(c.position), kgo.OnPartitionsRevoked(c.revoke), kgo.OnPartitionsLost(c.revoke))

@@ -38,7 +38,9 @@ func runTool(t *testing.T, in string, line ...string) result {
 func runJava(t *testing.T, in string, line ...string) result {
 	var out, errs strings.Builder
 	cmd := exec.CommandContext(t.Context(), "java", e2e.JavaArgs(t, line[0], line[1:])...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(in), &out, &errs
+	cmd.Stdin = strings.NewReader(in)
+	cmd.Stdout = &out
+	cmd.Stderr = &errs
 	err := cmd.Run()
 	t.Logf("%v: %v\n%.500s", line, err, errs.String())
 	return result{out.String(), errs.String(), cmd.ProcessState.ExitCode()}

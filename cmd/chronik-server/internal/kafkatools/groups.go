@@ -80,7 +80,7 @@ func consumerGroups(r *run) (all []admin.Group, err error) {
 		return err
 	})
 	return slices.DeleteFunc(all, func(g admin.Group) bool {
-		return !isConsumerType(g.Type) || g.Protocol != "" && g.Protocol != "consumer"
+		return !isConsumerType(g.Type) || (g.Protocol != "" && g.Protocol != "consumer")
 	}), err
 }
 

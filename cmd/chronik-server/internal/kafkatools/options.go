@@ -87,7 +87,7 @@ func parse(options []option, args []string) *arguments {
 			a.reject("%s takes no value", given)
 		case takes != none && takes != repeated && a.has(name):
 			a.reject("%s is specified more than once", given)
-		case inline || takes == none || takes == optional && (last || strings.HasPrefix(args[i+1], "-")):
+		case inline || takes == none || (takes == optional && (last || strings.HasPrefix(args[i+1], "-"))):
 		case last || strings.HasPrefix(args[i+1], "--"):
 			a.reject("%s requires a value", given)
 		default:

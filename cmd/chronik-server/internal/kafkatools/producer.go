@@ -101,7 +101,8 @@ func produce(r *run) (err error) {
 	}
 	var p *admin.Producer
 	err = r.step(func(ctx context.Context) (err error) {
-		if err = autoCreate(ctx, r.kafka, r.text("topic")); err == nil {
+		err = autoCreate(ctx, r.kafka, r.text("topic"))
+		if err == nil {
 			p, err = r.admin.NewProducer(ctx, r.text("topic"), admin.DeliveryTimeout)
 		}
 		return err
@@ -132,7 +133,9 @@ func autoCreate(ctx context.Context, kafka *kgo.Client, topic string) error {
 }
 
 func writeLines(r *run, p *admin.Producer, format lineFormat) error {
-	input, lines, done := bufio.NewScanner(r.in), make(chan string), make(chan struct{})
+	input := bufio.NewScanner(r.in)
+	lines := make(chan string)
+	done := make(chan struct{})
 	input.Buffer(nil, p.MaxRecordBytes())
 	defer close(done)
 	go func() { // a read cannot be interrupted

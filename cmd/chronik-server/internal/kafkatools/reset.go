@@ -66,7 +66,9 @@ func resetTopics(a *arguments) map[string][]int32 {
 }
 
 func resetOffsets(r *run) error {
-	mode, topics, to := r.atMostOne("dry-run", "execute"), resetTopics(r.arguments), resetPosition(r.arguments)
+	mode := r.atMostOne("dry-run", "execute")
+	topics := resetTopics(r.arguments)
+	to := resetPosition(r.arguments)
 	shift := r.number("shift-by", math.MinInt64, math.MaxInt64)
 	names, err := selectGroups(r)
 	if err != nil {

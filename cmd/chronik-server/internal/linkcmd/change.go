@@ -17,7 +17,9 @@ func create(r *command.Run) error {
 	if err != nil {
 		return err
 	}
-	name, topics, partitions := r.CLI.Args().First(), 0, 0
+	name := r.CLI.Args().First()
+	topics := 0
+	partitions := 0
 	var demoted []string
 	for _, t := range plan.Topics {
 		if t.Demoted {

@@ -39,7 +39,8 @@ func compareSchemas(r *command.Run, k *admin.LinkCheck, source *admin.Client) er
 		return nil
 	}
 	if err == nil && k.Chronik && len(report.Failures) > 0 {
-		if job.Vacated, err = findMovable(r, k, job, report.Failures); len(job.Vacated) > 0 {
+		job.Vacated, err = findMovable(r, k, job, report.Failures)
+		if len(job.Vacated) > 0 {
 			report, err = job.Run(r.Ctx)
 		}
 	}
@@ -84,7 +85,9 @@ func findMovable(r *command.Run, k *admin.LinkCheck, job schemaclient.Import, fa
 // followedSubjects selects the subjects of future mirrors and, on a former primary or a pure standby, those without a topic.
 func followedSubjects(r *command.Run, k *admin.LinkCheck) (func(subject string) bool, error) {
 	topics, err := command.Query(r, func(ctx context.Context) ([]admin.Topic, error) { return r.Client.Topics(ctx, false) })
-	own, mirrored, formerPrimary := map[string]bool{}, map[string]bool{}, false
+	own := map[string]bool{}
+	mirrored := map[string]bool{}
+	formerPrimary := false
 	for _, t := range topics {
 		own[t.Name] = true
 	}

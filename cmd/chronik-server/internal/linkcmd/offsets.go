@@ -23,7 +23,9 @@ func copyOffsets(r *command.Run) error {
 		return err
 	}
 	defer disconnect()
-	from, to, question := source, r.Client, "take the offsets of group %q from %s, and overwrite those"
+	from := source
+	to := r.Client
+	question := "take the offsets of group %q from %s, and overwrite those"
 	if back {
 		from, to, question = to, from, "overwrite the offsets of group %q in %s with those"
 	}

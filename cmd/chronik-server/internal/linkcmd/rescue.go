@@ -53,7 +53,7 @@ type rescuer struct {
 
 func rescue(r *command.Run) error {
 	modes := slices.DeleteFunc([]string{"replay", "export", "schemas-only"}, func(name string) bool {
-		return !r.CLI.IsSet(name) || name != "export" && !r.CLI.Bool(name)
+		return !r.CLI.IsSet(name) || (name != "export" && !r.CLI.Bool(name))
 	})
 	switch {
 	case len(modes) > 1, len(modes) == 0 && !r.CLI.Bool("dry-run"):
@@ -311,7 +311,8 @@ func (x *rescuer) writeFile(base, extension string, fill func(io.Writer) error) 
 		return err
 	}
 	w := bufio.NewWriter(f)
-	if err = cmp.Or(fill(w), w.Flush(), f.Sync(), f.Close()); err == nil {
+	err = cmp.Or(fill(w), w.Flush(), f.Sync(), f.Close())
+	if err == nil {
 		err = os.Rename(f.Name(), base+extension)
 	}
 	if err != nil {

@@ -73,7 +73,7 @@ func (c *remote) dial() (*admin.Client, func(), error) {
 
 // warnOfExposure is for credentials that are about to be sent to the cluster.
 func (c *remote) warnOfExposure(r *command.Run) {
-	if r.Credentials.TLS == nil && (c.SASL != nil || c.TLS != nil && c.TLS.Key != "") {
+	if r.Credentials.TLS == nil && (c.SASL != nil || (c.TLS != nil && c.TLS.Key != "")) {
 		r.Note("warning: the link's credentials are sent to %s without TLS", r.Seeds)
 	}
 	if c.SASL != nil && isPlainHTTP(c.SASL.TokenURL) {

@@ -135,7 +135,7 @@ type record struct {
 
 func (r run) checkTopic(d schema.Definition) (*topicCheck, error) {
 	part := recordview.ValuePart
-	if r.CLI.Bool("keys") || !r.CLI.IsSet("keys") && strings.HasSuffix(r.subject, "-key") {
+	if r.CLI.Bool("keys") || (!r.CLI.IsSet("keys") && strings.HasSuffix(r.subject, "-key")) {
 		part = recordview.KeyPart
 	}
 	c := &topicCheck{Name: r.CLI.String("against-topic"), Part: part.String(), Complete: true, Problems: []*problem{},

@@ -55,7 +55,9 @@ func (r run) fetch(subject string, version int32, deleted bool) (schemaapi.Schem
 }
 
 func list(r run) (err error) {
-	deleted, subjects, versions := r.CLI.Bool("deleted"), []string{r.subject}, []int32{schemaclient.Latest}
+	deleted := r.CLI.Bool("deleted")
+	subjects := []string{r.subject}
+	versions := []int32{schemaclient.Latest}
 	switch {
 	case r.subject == "":
 		subjects, err = r.registry.Subjects(r.Ctx, r.CLI.String("prefix"), deleted)
@@ -122,7 +124,7 @@ func getCommand() command.Command {
 func (r run) selected() (s schemaapi.Schema, err error) {
 	byID, byGUID := r.CLI.IsSet("id"), r.CLI.IsSet("guid")
 	switch {
-	case byID && byGUID || (byID || byGUID) == (r.subject != "") || r.subject == "" && r.version != 0:
+	case (byID && byGUID) || (byID || byGUID) == (r.subject != "") || (r.subject == "" && r.version != 0):
 		return s, term.Usage("specify one of SUBJECT [--version N], --id and --guid")
 	case r.CLI.IsSet("schema-context") && !byID:
 		return s, term.Usage("--schema-context requires --id; write a subject as :.CONTEXT:NAME")

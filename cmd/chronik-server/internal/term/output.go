@@ -103,7 +103,8 @@ func yamlNode(d *json.Decoder) (*yaml.Node, error) {
 	node := &yaml.Node{Kind: yaml.ScalarNode}
 	switch t := token.(type) {
 	case json.Delim:
-		if node.Kind = yaml.SequenceNode; t == '{' {
+		node.Kind = yaml.SequenceNode
+		if t == '{' {
 			node.Kind = yaml.MappingNode
 		}
 		for d.More() {
@@ -115,7 +116,8 @@ func yamlNode(d *json.Decoder) (*yaml.Node, error) {
 		}
 		_, err = d.Token()
 	case string:
-		if node.SetString(t); !plainInYAML(t) {
+		node.SetString(t)
+		if !plainInYAML(t) {
 			node.Style = yaml.DoubleQuotedStyle
 		}
 	case nil:

@@ -68,7 +68,7 @@ func AppendJSONLine(b []byte, value any) ([]byte, error) {
 // as they are.
 func appendPrintableJSON(b, encoded []byte) []byte {
 	for _, r := range string(encoded) {
-		if r >= ' ' && r <= '~' || r == '\n' || unicode.IsGraphic(r) {
+		if (r >= ' ' && r <= '~') || r == '\n' || unicode.IsGraphic(r) {
 			b = utf8.AppendRune(b, r)
 			continue
 		}

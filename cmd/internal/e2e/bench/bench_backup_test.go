@@ -116,7 +116,8 @@ func commitUntil(t *testing.T, cl *kgo.Client, work func()) (longest time.Durati
 		if err != nil {
 			t.Fatal(err)
 		}
-		if longest = max(longest, time.Since(began)); ctx.Err() != nil {
+		longest = max(longest, time.Since(began))
+		if ctx.Err() != nil {
 			return longest
 		}
 	}

@@ -76,7 +76,8 @@ func watchEnds(t *testing.T, addr string) logEnds {
 func (l logEnds) await(done func(kadm.ListedOffsets) bool) (ends kadm.ListedOffsets) {
 	e2e.Eventually(l.t, 3*time.Minute, "the copy", func() (err error) {
 		ends, err = l.admin.ListEndOffsets(l.t.Context(), benchTopic)
-		if err = cmp.Or(err, ends.Error()); err == nil && !done(ends) {
+		err = cmp.Or(err, ends.Error())
+		if err == nil && !done(ends) {
 			return fmt.Errorf("it ends at %v", ends)
 		}
 		return err

@@ -49,7 +49,8 @@ func diskRate(dir string, size int64, duration time.Duration) (rate float64, err
 				if next >= chunks {
 					break
 				}
-				if _, err = f.WriteAt(pages[w*chunk:][:chunk], next*chunk); err == nil {
+				_, err = f.WriteAt(pages[w*chunk:][:chunk], next*chunk)
+				if err == nil {
 					err = unix.Fdatasync(fd)
 				}
 			}

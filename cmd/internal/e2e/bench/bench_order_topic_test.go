@@ -113,7 +113,8 @@ func (o *orderTopic) fill(bytes int64) {
 			}
 		})
 	}
-	if producers.Wait(); t.Failed() {
+	producers.Wait()
+	if t.Failed() {
 		t.FailNow()
 	}
 }
@@ -122,7 +123,9 @@ func (o *orderTopic) fill(bytes int64) {
 func (o *orderTopic) stream(mbPerSecond, seconds int) float64 {
 	t, source, perSecond := o.turn.t, o.newSource(), mbPerSecond*1e6/orderBatchBytes
 	count := perSecond/2 + perSecond*seconds
-	batches, records, ms := make([][]byte, count), make([]int, count), make([]float64, count)
+	batches := make([][]byte, count)
+	records := make([]int, count)
+	ms := make([]float64, count)
 	for i := range count {
 		batches[i], records[i] = source.next()
 	}

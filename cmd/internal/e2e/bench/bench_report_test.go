@@ -246,7 +246,9 @@ func cutSection(t *testing.T, page, name string) (before, section, after string)
 func TestBenchResults(t *testing.T) {
 	suite.Require(t, suite.Quick)
 	t.Parallel()
-	ours, kafka, absent := sampleKey{side: sideChronik}, sampleKey{side: sideKafka}, sampleKey{side: sideDisk}
+	ours := sampleKey{side: sideChronik}
+	kafka := sampleKey{side: sideKafka}
+	absent := sampleKey{side: sideDisk}
 	all := samples{ours: {300, 100, 200}, kafka: {80, 9.5, 1000}}
 	e := experiment{method: "3 s.", lines: []benchLine{
 		{what: "a", ours: ours, max: 200},
@@ -292,7 +294,9 @@ func TestBenchPairs(t *testing.T) {
 func TestBenchBaselines(t *testing.T) {
 	suite.Require(t, suite.Quick)
 	t.Parallel()
-	ours, baseline, disk := ownFigure("beside", figureP99), ownFigure("alone", figureP99), sampleKey{side: sideDisk}
+	ours := ownFigure("beside", figureP99)
+	baseline := ownFigure("alone", figureP99)
+	disk := sampleKey{side: sideDisk}
 	for _, c := range []struct {
 		baseline []float64
 		plus     sampleKey
@@ -365,7 +369,8 @@ func TestBenchFullMethod(t *testing.T) {
 	} {
 		o := benchOptions{sides: []string{sideChronik, sideKafka}, only: regexp.MustCompile(""),
 			rounds: benchRounds, mb: benchMB}
-		if change(&o); o.fullMethod(e) != (name == "nothing") {
+		change(&o)
+		if o.fullMethod(e) != (name == "nothing") {
 			t.Errorf("with %s changed, fullMethod is %v", name, o.fullMethod(e))
 		}
 	}

@@ -18,7 +18,9 @@ func TestBenchRestore(t *testing.T) {
 	const partitions, rounds = 16, 5
 	b := &benchRun{benchOptions: readBenchOptions(t), t: t, tool: e2e.BenchBinary(t), dir: t.TempDir()}
 	mb := b.mb
-	sizes, stores, all := map[string]int{"small": mb / 10, "large": mb}, map[string]*e2e.S3{}, samples{}
+	sizes := map[string]int{"small": mb / 10, "large": mb}
+	stores := map[string]*e2e.S3{}
+	all := samples{}
 	for name, size := range sizes {
 		stores[name] = e2e.StartS3(t)
 		n := fillBucket(&turnRun{run: b, t: t}, stores[name], partitions, size)

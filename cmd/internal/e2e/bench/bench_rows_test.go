@@ -196,7 +196,9 @@ func measureConsumers(r *turnRun) {
 				before := bytesRead()
 				f := r.load("consume", benchTopic, append(pass, "--once")...)
 				size := float64(f.TotalBytes) / 1e6
-				mb, seconds, cpu = mb+size, seconds+size/f.MBPerSec, cpu+size*f.CPUPerGB
+				mb = mb + size
+				seconds = seconds + size/f.MBPerSec
+				cpu = cpu + size*f.CPUPerGB
 				read += float64(bytesRead()-before) / 1e6
 			}
 		})

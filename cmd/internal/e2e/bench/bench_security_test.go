@@ -160,7 +160,8 @@ func (s *securityBench) grant(b competitor) {
 		case i < 2:
 			a.Principal = "User:bench"
 		case i >= 10:
-			if a.ResourceName = fmt.Sprintf("%c-topic-%d", 'a'+i%26, i); i%5 > 0 {
+			a.ResourceName = fmt.Sprintf("%c-topic-%d", 'a'+i%26, i)
+			if i%5 > 0 {
 				a.ResourcePatternType = kmsg.ACLResourcePatternTypeLiteral
 			}
 		}
@@ -236,7 +237,8 @@ func (s *securityBench) aclShare(work string, load func(seconds int)) {
 	var wg sync.WaitGroup
 	wg.Go(func() { raw, err = cpuProfile(s.node, seconds) })
 	load(seconds)
-	if wg.Wait(); err != nil {
+	wg.Wait()
+	if err != nil {
 		s.t.Fatal(err)
 	}
 	mode, _, _ := strings.Cut(work, ",")
@@ -253,7 +255,7 @@ func (s *securityBench) aclShare(work string, load func(seconds int)) {
 	}
 	checks := countSamples(p, func(f *profile.Function) bool {
 		serve := strings.Contains(f.Name, ".(*Row).") // these call the handlers, too
-		return strings.Contains(f.Filename, gateFiles) && !serve || strings.HasPrefix(f.Name, "chronik/protocol/acl.")
+		return (strings.Contains(f.Filename, gateFiles) && !serve) || strings.HasPrefix(f.Name, "chronik/protocol/acl.")
 	})
 	s.add(benchLine{what: fmt.Sprintf("%s, %% of CPU in ACL checks (%d of %d samples)", work, checks, all), max: 3},
 		[]float64{100 * float64(checks) / float64(all)}, nil)

@@ -181,9 +181,13 @@ func (o *orderTopic) awaitRows() {
 // memoryLimit creates a cgroup, and returns the Node.Before that starts a node in it: a node reads its limit only once.
 // The test is skipped without the right to do that.
 func memoryLimit(t *testing.T, bytes int) []string {
-	parent, limit, swap := "/sys/fs/cgroup", "memory.max", "memory.swap.max"
+	parent := "/sys/fs/cgroup"
+	limit := "memory.max"
+	swap := "memory.swap.max"
 	if v1 := regexp.MustCompile(`:memory:(.*)`).FindStringSubmatch(e2e.ReadText(t, "/proc/self/cgroup")); v1 != nil {
-		parent, limit, swap = filepath.Join(parent, "memory", v1[1]), "memory.limit_in_bytes", "memory.swappiness"
+		parent = filepath.Join(parent, "memory", v1[1])
+		limit = "memory.limit_in_bytes"
+		swap = "memory.swappiness"
 	}
 	group, err := os.MkdirTemp(parent, "chronik-bench-")
 	if err != nil {

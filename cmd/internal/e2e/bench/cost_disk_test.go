@@ -75,7 +75,9 @@ func countDiskCost(t *testing.T, bench string, batch int, partitions int32) disk
 	produce(64<<10, warmUp)
 
 	const roundsMetric = "chronik_wal_rounds_total"
-	began, written, rounds := time.Now(), bytesWritten(t, pid), e2e.Metric(t, n, roundsMetric)
+	began := time.Now()
+	written := bytesWritten(t, pid)
+	rounds := e2e.Metric(t, n, roundsMetric)
 	mb := produce(batch, measured)
 	cost := diskCost{rounds: float64(e2e.Metric(t, n, roundsMetric)-rounds) / mb}
 	cost.mb = float64(stopAndCountWrites(t, n, pid)-written) / 1e6 / mb

@@ -70,7 +70,8 @@ func (g *growthNode) inParallel(n int, f func(cl *kgo.Client, i int) error) erro
 func (g *growthNode) createTopics(topics int, partitions int32) error {
 	var names []string
 	for i := range topics {
-		if names = append(names, fmt.Sprint("topic-", i)); len(names)*int(partitions) < 1000 && i < topics-1 {
+		names = append(names, fmt.Sprint("topic-", i))
+		if len(names)*int(partitions) < 1000 && i < topics-1 {
 			continue
 		}
 		r, err := kadm.NewClient(g.client).CreateTopics(g.ctx, partitions, 1, nil, names...)
@@ -118,7 +119,9 @@ func (g *growthNode) joinConsumers(n int) error {
 func (g *growthNode) joinShareGroups(n int) error {
 	return g.inParallel(n, func(cl *kgo.Client, i int) error {
 		req := kmsg.NewPtrShareGroupHeartbeatRequest()
-		req.GroupID, req.MemberID, req.SubscribedTopicNames = fmt.Sprint("share-", i), "member", []string{"t"}
+		req.GroupID = fmt.Sprint("share-", i)
+		req.MemberID = "member"
+		req.SubscribedTopicNames = []string{"t"}
 		r, err := req.RequestWith(g.ctx, cl)
 		if err != nil {
 			return err

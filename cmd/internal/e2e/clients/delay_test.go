@@ -58,7 +58,7 @@ func TestDelayedTopic(t *testing.T) {
 			_, err := c.Await("^second$", time.Minute)
 			late := time.Since(sent) - delay
 			t.Logf("%s: %v late", c.Name, late)
-			if err != nil || late < 0 || suite.Timed(t) && late > 100*time.Millisecond {
+			if err != nil || late < 0 || (suite.Timed(t) && late > 100*time.Millisecond) {
 				t.Errorf("%s got the record %v late: %v", c.Name, late, err)
 			}
 		})

@@ -158,7 +158,9 @@ func (r serdeRecord) schemaID() string {
 func (x exchange) read(written []serdeRequest, disturb func()) {
 	requests := slices.Clone(written)
 	for i := range requests {
-		requests[i].Value, requests[i].Schema, requests[i].RefSchema = nil, "", ""
+		requests[i].Value = nil
+		requests[i].Schema = ""
+		requests[i].RefSchema = ""
 	}
 	for i, answers := range x.run(requests, disturb) {
 		for at, want := range written {

@@ -87,7 +87,8 @@ func (c restCaller) inOrder(text string, parts ...string) {
 	rest := text
 	for _, part := range parts {
 		var found bool
-		if _, rest, found = strings.Cut(rest, part); !found {
+		_, rest, found = strings.Cut(rest, part)
+		if !found {
 			c.Errorf("no %s in %.2000s", part, text)
 			return
 		}

@@ -74,7 +74,8 @@ func TestRestoreExactlyOnce(t *testing.T) {
 	running.Wait()
 	for _, n := range lost.Nodes {
 		n.Kill()
-		if n.Damaged = true; os.RemoveAll(n.Dir) != nil {
+		n.Damaged = true
+		if os.RemoveAll(n.Dir) != nil {
 			t.Fatal("cannot remove", n.Dir)
 		}
 	}
@@ -100,7 +101,8 @@ func TestRestoreExactlyOnce(t *testing.T) {
 	final := ops[len(ops)-1].Ops[0].Polled
 	for p := range int32(2) {
 		in, out := len(final[e2e.Key(from, p)]), len(final[e2e.Key(to, p)])
-		if t.Logf("partition %d: %d inputs, %d copies", p, in, out); in != out || in == 0 {
+		t.Logf("partition %d: %d inputs, %d copies", p, in, out)
+		if in != out || in == 0 {
 			t.Errorf("partition %d has %d inputs and %d copies", p, in, out)
 		}
 	}
@@ -168,7 +170,8 @@ func (l *ledger) takePoint() (p takenPoint) {
 	e2e.Eventually(l.t, 2*time.Minute, "a restore point", func() error {
 		p.began = l.rec.Now()
 		r := e2e.CommandLine{T: l.t, Addrs: l.addrs}.Try("", "backup create -o json --timeout 2s")
-		if p.ended = l.rec.Now(); r.Code != 0 {
+		p.ended = l.rec.Now()
+		if r.Code != 0 {
 			return fmt.Errorf("%+v", r)
 		}
 		return json.Unmarshal([]byte(r.Stdout), &p.RestorePoint)

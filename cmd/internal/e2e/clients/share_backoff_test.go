@@ -93,7 +93,8 @@ func checkBackoff(t *testing.T, start func(addr string) *e2e.Process) {
 	await("first", 2)
 	sent := time.Now()
 	send("third")
-	if await("third", 3); time.Since(sent) < 1500*time.Millisecond {
+	await("third", 3)
+	if time.Since(sent) < 1500*time.Millisecond {
 		t.Errorf("three deliveries within %v", time.Since(sent))
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

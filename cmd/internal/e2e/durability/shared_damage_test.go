@@ -27,7 +27,8 @@ func TestDamagedSharedFile(t *testing.T) {
 	var kept []string
 	e2e.Eventually(t, time.Minute, "a kept file", func() error {
 		load.Fill(t, 20, 500<<10, 1)
-		if kept, _ = filepath.Glob(filepath.Join(leader.Dir, "wal", "*.data")); len(kept) == 0 {
+		kept, _ = filepath.Glob(filepath.Join(leader.Dir, "wal", "*.data"))
+		if len(kept) == 0 {
 			return errors.New("there is none")
 		}
 		return nil

@@ -129,7 +129,9 @@ func fillTrimmed(s side) {
 // fillTransactional interleaves committed and aborted transactions, and returns the producer of an open one.
 func fillTransactional(s side) *kgo.Client {
 	e2e.CreateTopic(s, s.Addrs, transactional, 2, -1, nil)
-	commits, aborts, open := s.begin(transactional, "commits"), s.begin(transactional, "aborts"), s.begin(transactional, "open")
+	commits := s.begin(transactional, "commits")
+	aborts := s.begin(transactional, "aborts")
+	open := s.begin(transactional, "open")
 	for i := range int32(4) {
 		s.write(commits, i%2, "committed")
 		s.write(aborts, i%2, "aborted")

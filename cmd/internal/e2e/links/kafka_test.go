@@ -138,7 +138,8 @@ func (s side) committed(group string) (map[string]int64, error) {
 func (c *clusters) compareOffsets(group string) error {
 	want, sourceErr := c.source.committed(group)
 	got, err := c.target.committed(group)
-	if err = cmp.Or(sourceErr, err); err == nil && (len(want) == 0 || !maps.Equal(got, want)) {
+	err = cmp.Or(sourceErr, err)
+	if err == nil && (len(want) == 0 || !maps.Equal(got, want)) {
 		return fmt.Errorf("group %s has the offsets %v in Chronik, and %v in Kafka", group, got, want)
 	}
 	return err

@@ -33,7 +33,9 @@ func moveApplications(c *clusters) {
 	}
 	e2e.CreateTopic(c, c.source.Addrs, orders, orderPartitions, -1, nil)
 	m := &migration{clusters: c, history: history.NewRecorder()}
-	java, librdkafka, franz := m.add("java", startJava), m.add("librdkafka", startLibrdkafka), m.add("franz-go", startFranz)
+	java := m.add("java", startJava)
+	librdkafka := m.add("librdkafka", startLibrdkafka)
+	franz := m.add("franz-go", startFranz)
 	c.createLink("orders", orders)
 	c.link("forward orders")
 	m.awaitProgress("on Kafka")

@@ -51,7 +51,9 @@ func (s side) readTopic(topic string) (kadm.TopicID, []partitionLog, error) {
 	for id, p := range detail.Partitions {
 		err := logs[id].read(starts[topic][id].Offset, func(offset int64, isolation int8) (*fetched, error) {
 			req, part := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-			part.Partition, part.FetchOffset, part.PartitionMaxBytes = id, offset, 1<<20
+			part.Partition = id
+			part.FetchOffset = offset
+			part.PartitionMaxBytes = 1 << 20
 			req.IsolationLevel = isolation
 			req.Topics = []kmsg.FetchRequestTopic{{Topic: topic, TopicID: detail.ID, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
 			resp, err := req.RequestWith(ctx, cl.Broker(int(p.Leader)))
@@ -86,7 +88,9 @@ func (l *partitionLog) read(start int64, fetch func(offset int64, isolation int8
 			if err := b.ReadFrom(b.bytes); err != nil {
 				return err
 			}
-			l.batches, rest, next = append(l.batches, b), rest[size:], b.FirstOffset+int64(b.LastOffsetDelta)+1
+			l.batches = append(l.batches, b)
+			rest = rest[size:]
+			next = b.FirstOffset + int64(b.LastOffsetDelta) + 1
 		}
 	}
 	for next := start; next < l.stable; {

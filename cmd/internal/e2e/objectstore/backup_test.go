@@ -26,7 +26,9 @@ func TestBackupCommands(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
 	dir := t.TempDir()
-	store, audit, settings := filepath.Join(dir, "store"), filepath.Join(dir, "audit"), filepath.Join(dir, "settings")
+	store := filepath.Join(dir, "store")
+	audit := filepath.Join(dir, "audit")
+	settings := filepath.Join(dir, "settings")
 	write := func(name, text string) string {
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -127,7 +129,7 @@ func noPlainCredentials(t *testing.T, dir, secret string, ids ...string) {
 			c, err = m.ReadCatalog(t.Context(), store)
 		}
 		if err != nil || bytes.Contains(c.Public, []byte(secret)) ||
-			c.Sealed != nil && bytes.Contains(c.Sealed.Data, []byte(secret)) {
+			(c.Sealed != nil && bytes.Contains(c.Sealed.Data, []byte(secret))) {
 			t.Fatalf("point %s reveals a user, or cannot be read: %v", id, err)
 		}
 	}

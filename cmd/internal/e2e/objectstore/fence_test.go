@@ -17,7 +17,9 @@ func TestStoreCommands(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
 	dir := t.TempDir()
-	store, audit, settings := filepath.Join(dir, "store"), filepath.Join(dir, "audit"), filepath.Join(dir, "settings")
+	store := filepath.Join(dir, "store")
+	audit := filepath.Join(dir, "audit")
+	settings := filepath.Join(dir, "settings")
 	if err := os.WriteFile(settings, []byte("audit.log.file="+audit+"\nauthorizer.class.name="+
 		config.StandardAuthorizer+"\nallow.everyone.if.no.acl.found=true\n"), 0o600); err != nil {
 		t.Fatal(err)

@@ -70,7 +70,8 @@ func (l *tieredLog) write(t *testing.T) {
 	e2e.CreateTopic(t, addrs, "tiered", 1, 1, e2e.TieredConfigs("segment.bytes", "1048576", "local.retention.bytes", "1"))
 	e2e.CreateTopic(t, addrs, "local", 1, 1, nil)
 	check := func(err error) {
-		if t.Helper(); err != nil {
+		t.Helper()
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -95,7 +96,8 @@ func (l *tieredLog) write(t *testing.T) {
 	check(long.EndTransaction(e2e.Within(t), kgo.TryAbort))
 	send(l.client, "committed", 10)
 	e2e.Eventually(t, time.Minute, "the deletion of three segments", func() error {
-		if l.localStart = l.offset(t, -4); l.localStart < l.written[27].Offset {
+		l.localStart = l.offset(t, -4)
+		if l.localStart < l.written[27].Offset {
 			return fmt.Errorf("the local start is %d", l.localStart)
 		}
 		return nil
@@ -162,7 +164,7 @@ func (l *tieredLog) fetchBoth(t *testing.T) (records int, err error) {
 func (l *tieredLog) awaitStorageError(t *testing.T, cause string) {
 	e2e.Eventually(t, 2*time.Minute, "a retriable error", func() error {
 		n, err := l.fetchBoth(t)
-		if n > 0 || err != nil && err != kerr.KafkaStorageError {
+		if n > 0 || (err != nil && err != kerr.KafkaStorageError) {
 			t.Fatalf("%d bytes, %v", n, err)
 		}
 		if err == nil || e2e.Metric(t, l.node, `chronik_remote_download_errors_total{cause="`+cause+`"}`) == 0 {

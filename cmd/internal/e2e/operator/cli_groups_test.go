@@ -38,12 +38,14 @@ func cliGroups(c e2e.CommandLine) {
 	if r := c.Try("", "group reset readers --to-start"); r.Code != 2 || !strings.Contains(r.Stdout, "NEW OFFSET") {
 		c.Errorf("reset without --yes: %+v", r)
 	}
-	if c.Run("group reset readers --to-start --dry-run"); offset() != 5 {
+	c.Run("group reset readers --to-start --dry-run")
+	if offset() != 5 {
 		c.Error("a plan changed the offset")
 	}
 	for to, want := range map[string]int64{"--to-start": 0, "--to-end": 5, "--to-offset 99": 5,
 		"--to-offset 1 --topic events:0": 1, "--to-time 150min": 3} {
-		if c.Run("group reset readers --yes " + to); offset() != want {
+		c.Run("group reset readers --yes " + to)
+		if offset() != want {
 			c.Errorf("reset %s: offset %d, want %d", to, offset(), want)
 		}
 	}
@@ -101,7 +103,9 @@ func joinStreams(c e2e.CommandLine, topic string) (leave func()) {
 		Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{
 			{SubtopologyID: "0", SourceTopics: []string{topic}}}}
 	none := []kmsg.TaskIDs{}
-	req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = none, none, none
+	req.ActiveTasks = none
+	req.StandbyTasks = none
+	req.WarmupTasks = none
 	heartbeat := func() (*kmsg.StreamsGroupHeartbeatResponse, error) {
 		resp, err := req.RequestWith(e2e.Within(c.T), cl.Broker(int(e2e.Coordinator(c, cl, "streams").NodeID)))
 		c.Must(err)
@@ -112,7 +116,8 @@ func joinStreams(c e2e.CommandLine, topic string) (leave func()) {
 		if err != nil {
 			return err
 		}
-		if req.MemberEpoch, req.Topology = resp.MemberEpoch, nil; len(resp.ActiveTasks) == 0 {
+		req.MemberEpoch, req.Topology = resp.MemberEpoch, nil
+		if len(resp.ActiveTasks) == 0 {
 			return fmt.Errorf("no task in %+v", resp)
 		}
 		return nil

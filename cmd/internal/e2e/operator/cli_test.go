@@ -154,9 +154,10 @@ func cliRecords(c e2e.CommandLine) {
 		c.Must(fetches.Err())
 		fetches.EachRecord(func(r *kgo.Record) {
 			w := written[int64(4*r.Partition)+r.Offset]
-			if copied++; !reflect.DeepEqual([]any{r.Key, r.Value, r.Timestamp.UnixMilli()},
+			copied++
+			if !reflect.DeepEqual([]any{r.Key, r.Value, r.Timestamp.UnixMilli()},
 				[]any{w.Key, w.Value, w.Timestamp.UnixMilli()}) ||
-				len(r.Headers)+len(w.Headers) > 0 && !reflect.DeepEqual(r.Headers, w.Headers) {
+				(len(r.Headers)+len(w.Headers) > 0 && !reflect.DeepEqual(r.Headers, w.Headers)) {
 				c.Errorf("copied %+v as %+v", w, r)
 			}
 		})
@@ -183,7 +184,8 @@ func cliRecords(c e2e.CommandLine) {
 		}
 		placed = append(placed, fmt.Sprintf("%s %s %s", r.Key, r.Value, r.Headers))
 	}
-	if slices.Sort(placed); !slices.Equal(placed, []string{"a 1 [{h x=y}]", "a 3 [{h x=y}]", "b 2:\r [{h x=y}]"}) {
+	slices.Sort(placed)
+	if !slices.Equal(placed, []string{"a 1 [{h x=y}]", "a 3 [{h x=y}]", "b 2:\r [{h x=y}]"}) {
 		c.Errorf("keyed lines became %q", placed)
 	}
 
@@ -239,14 +241,16 @@ func cliTerminal(c e2e.CommandLine) {
 		for _, args := range [][]string{{"topic", "consume", "shown", "--to-end"}, {"group", "list"},
 			{"group", "describe", escapeText}} {
 			r := onTerminal(c, "", "", append(args, "-o", format)...)
-			if isText(c, args[1], r.Stdout); r.Code != 0 || !strings.Contains(r.Stdout, "title") {
+			isText(c, args[1], r.Stdout)
+			if r.Code != 0 || !strings.Contains(r.Stdout, "title") {
 				c.Errorf("%q: %+v", args, r)
 			}
 		}
 	}
 	var record struct{ Key string }
-	if c.Must(yaml.Unmarshal([]byte(c.Run("topic consume shown --to-end -o yaml")),
-		&record)); record.Key != escapeText {
+	c.Must(yaml.Unmarshal([]byte(c.Run("topic consume shown --to-end -o yaml")),
+		&record))
+	if record.Key != escapeText {
 		c.Errorf("YAML changed the key to %q", record.Key)
 	}
 	isText(c, "an error", c.Try("", "group describe", escapeText+"!").Stderr)

@@ -61,7 +61,8 @@ func (u consoleUser) expect(status int, request, body string, headers ...string)
 func (u consoleUser) await(request, body, want string) (text string) {
 	u.t.Helper()
 	e2e.Eventually(u.t, time.Minute, request, func() (err error) {
-		if text, err = u.try(200, request, body); err == nil && !strings.Contains(text, want) {
+		text, err = u.try(200, request, body)
+		if err == nil && !strings.Contains(text, want) {
 			err = fmt.Errorf("no %s in %s", want, text)
 		}
 		return err

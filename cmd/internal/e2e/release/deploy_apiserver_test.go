@@ -35,7 +35,9 @@ func startAPIServer(t *testing.T) *apiServer {
 
 	ca := pki.NewCA(t)
 	server, admin := ca.Issue("server"), ca.Issue("admin")
-	caFile, serverFile, adminFile := pki.File(t, ca.CertificatePEM()), pki.File(t, server.PEM()), pki.File(t, admin.PEM())
+	caFile := pki.File(t, ca.CertificatePEM())
+	serverFile := pki.File(t, server.PEM())
+	adminFile := pki.File(t, admin.PEM())
 	e2e.Start(t, "kube-apiserver", dir, nil, "kube-apiserver", "--etcd-servers="+clients, fmt.Sprint("--secure-port=", ports[2]),
 		"--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none",
 		"--tls-cert-file="+serverFile, "--tls-private-key-file="+serverFile, "--client-ca-file="+caFile, "--anonymous-auth=false",

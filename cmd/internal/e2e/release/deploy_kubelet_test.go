@@ -118,7 +118,8 @@ func renderChart(t *testing.T, values string, flags ...string) map[string]kubeOb
 	objects := map[string]kubeObject{}
 	for d := yaml.NewDecoder(strings.NewReader(out)); err == nil; {
 		var o kubeObject
-		if err = d.Decode(&o); err == nil {
+		err = d.Decode(&o)
+		if err == nil {
 			objects[o.Kind+"/"+o.Metadata.Name] = o
 		}
 	}

@@ -74,7 +74,7 @@ func parsePage(text string) (steps []pageStep, prose []string, err error) {
 		case len(indent) >= 4 && line != "" && !inList && i > 0 && lines[i-1] == "":
 			return nil, nil, fmt.Errorf("line %d: indented code is not tested; use a fenced block", start)
 		default:
-			inList = listItem.MatchString(line) || inList && (line == "" || indent != "")
+			inList = listItem.MatchString(line) || (inList && (line == "" || indent != ""))
 			prose = append(prose, line)
 		}
 	}
@@ -105,7 +105,7 @@ func blockScript(language string, body []string) (string, error) {
 func strictScript(lines []string) string {
 	out := slices.Clone(lines)
 	for i, l := range lines {
-		continued := strings.HasSuffix(l, `\`) || i > 0 && strings.HasSuffix(lines[i-1], `\`)
+		continued := strings.HasSuffix(l, `\`) || (i > 0 && strings.HasSuffix(lines[i-1], `\`))
 		if strings.Contains(l, " && ") && !continued && !strings.HasSuffix(l, "do") && !strings.HasSuffix(l, "then") {
 			out[i] = "{ " + l + "\n} || false"
 		}

@@ -124,7 +124,9 @@ func observeOutput(t *testing.T, program string) observations {
 			"transaction.state.log.num.partitions=1"))
 	n.Program = program
 	n.Restart(t)
-	c, seen, step := e2e.CommandLine{T: t, Addrs: []string{n.Addr}}, observations{}, 0
+	c := e2e.CommandLine{T: t, Addrs: []string{n.Addr}}
+	seen := observations{}
+	step := 0
 	e2e.CreateTopic(t, c.Addrs, "live", 1, 1, nil)
 	open := c.Client(kgo.TransactionalID("open"), kgo.DefaultProduceTopic("live"), kgo.TransactionTimeout(10*time.Minute))
 	c.Must(open.BeginTransaction())

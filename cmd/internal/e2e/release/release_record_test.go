@@ -143,7 +143,7 @@ func writeReleaseData(t *testing.T, f e2e.Fixture) string {
 		for _, partition := range []string{"plain-0", "compacted-0", "transactional-0"} {
 			dump := n.Dump(t, partition)
 			if !strings.Contains(dump, "where segment") || !strings.Contains(dump, "where log") ||
-				partition == "compacted-0" && strings.HasPrefix(dump, "batch 0-0 ") {
+				(partition == "compacted-0" && strings.HasPrefix(dump, "batch 0-0 ")) {
 				t.Fatalf("node %d: %s must be in segments and in the log, and compacted if it can be:\n%s", n.ID,
 					partition, dump)
 			}
@@ -181,7 +181,9 @@ func (w *releaseWriter) groups() {
 	classic.Close()
 
 	consumer := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-	consumer.Group, consumer.MemberID, consumer.RebalanceTimeoutMillis = "consumer", "consumer-1", 1_800_000
+	consumer.Group = "consumer"
+	consumer.MemberID = "consumer-1"
+	consumer.RebalanceTimeoutMillis = 1_800_000
 	consumer.SubscribedTopicNames, consumer.Topics = []string{"plain"}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 	joined, err := consumer.RequestWith(e2e.Within(t), w.cl)
 	w.check(err)
@@ -194,12 +196,15 @@ func (w *releaseWriter) groups() {
 		Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0",
 			SourceTopics: []string{"plain"}}}}
 	none := []kmsg.TaskIDs{}
-	streams.ActiveTasks, streams.StandbyTasks, streams.WarmupTasks = none, none, none
+	streams.ActiveTasks = none
+	streams.StandbyTasks = none
+	streams.WarmupTasks = none
 	e2e.Eventually(t, 30*time.Second, "a stable streams group", func() error {
 		resp, err := streams.RequestWith(e2e.Within(t), w.cl.Broker(int(e2e.Coordinator(t, w.cl, "streams").NodeID)))
 		w.check(err)
 		w.check(kerr.ErrorForCode(resp.ErrorCode))
-		if streams.MemberEpoch, streams.Topology = resp.MemberEpoch, nil; len(resp.ActiveTasks) == 0 {
+		streams.MemberEpoch, streams.Topology = resp.MemberEpoch, nil
+		if len(resp.ActiveTasks) == 0 {
 			return errors.New("no tasks yet")
 		}
 		return nil

@@ -104,7 +104,9 @@ func raiseFeatureLevel(t *testing.T, addrs []string, level int16) {
 	e2e.Eventually(t, 30*time.Second, "raising the feature level", func() error {
 		req := kmsg.NewPtrUpdateFeaturesRequest()
 		f := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
-		f.Feature, f.MaxVersionLevel, f.UpgradeType = "chronik.version", level, 1
+		f.Feature = "chronik.version"
+		f.MaxVersionLevel = level
+		f.UpgradeType = 1
 		req.FeatureUpdates = append(req.FeatureUpdates, f)
 		resp, err := req.RequestWith(e2e.Within(t), cl)
 		if err == nil && resp.ErrorCode != 0 {

@@ -37,7 +37,9 @@ func TestRestartOnOneCore(t *testing.T) {
 	}
 	whole(t, c, partitions)
 	n := c.Nodes[2]
-	before, led, from := epochs(t, c), sum(t, "chronik_partitions_led", c.Nodes[2:]), time.Now()
+	before := epochs(t, c)
+	led := sum(t, "chronik_partitions_led", c.Nodes[2:])
+	from := time.Now()
 	n.Signal(syscall.SIGTERM)
 	n.WaitExit(t, 5*time.Minute)
 	t.Logf("stopped after %v", time.Since(from))

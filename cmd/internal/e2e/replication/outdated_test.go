@@ -34,7 +34,9 @@ func TestOutdatedController(t *testing.T) {
 		n.Restart(t)
 		nodes = append(nodes, n)
 	}
-	controller, broker, doctor := nodes[0], nodes[1], "cluster doctor --skip "+e2e.MachineChecks
+	controller := nodes[0]
+	broker := nodes[1]
+	doctor := "cluster doctor --skip " + e2e.MachineChecks
 	awaitOutput(cli, "topic create first --replication-factor 3", 0, "first")
 	controller.Stopped(t)
 	cli.Must(os.CopyFS(controller.Dir+".copy", os.DirFS(controller.Dir)))

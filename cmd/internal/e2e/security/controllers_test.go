@@ -21,7 +21,9 @@ import (
 // startDedicated starts some controllers, and then two brokers, from Kafka's files. It also returns the brokers' addresses.
 func startDedicated(t *testing.T, controllers int, env ...string) (nodes []*e2e.Node, servers string) {
 	count := controllers + 2
-	peer, client, web := e2e.FreePorts(t, count), e2e.FreePorts(t, count), e2e.FreePorts(t, count)
+	peer := e2e.FreePorts(t, count)
+	client := e2e.FreePorts(t, count)
+	web := e2e.FreePorts(t, count)
 	var voters []string
 	for i := range controllers {
 		voters = append(voters, fmt.Sprintf("%d@localhost:%d", i+1, peer[i]))
@@ -155,7 +157,9 @@ func TestRecoverSecuredController(t *testing.T) {
 	suite.Require(t, suite.Extended)
 	t.Parallel()
 	nodes, servers := startDedicated(t, 1)
-	s, controller, broker := newSecuring(t, servers), nodes[0], nodes[2]
+	s := newSecuring(t, servers)
+	controller := nodes[0]
+	broker := nodes[2]
 	e2e.CreateTopic(t, strings.Split(servers, ","), "t", 1, 2, nil)
 	controller.Kill()
 	s.Fails("node 1", "--timeout", "2s")

@@ -81,7 +81,9 @@ func TestSecuredNodesComeBack(t *testing.T) {
 	t.Parallel()
 	c := e2e.StartCluster(t, 3)
 	e2e.CreateTopic(t, c.Addrs(), "t", 1, 3, nil)
-	first, second, third := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+	first := c.Nodes[0]
+	second := c.Nodes[1]
+	third := c.Nodes[2]
 	unsecured := filepath.Join(t.TempDir(), "copy")
 	second.Stopped(t)
 	e2e.MustRun(t, "", "cp", "-a", second.Dir, unsecured)

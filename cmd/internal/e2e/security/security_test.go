@@ -51,14 +51,16 @@ func TestSecureClients(t *testing.T) {
 			t.Fatalf("kcat with %v: %v\n%s", login, err, out)
 		}
 	}
-	if out = e2e.MustRun(t, "", "kcat", "-b", mutual, "-t", "t", "-C", "-e", "-q", "-X", "security.protocol=SSL",
+	out = e2e.MustRun(t, "", "kcat", "-b", mutual, "-t", "t", "-C", "-e", "-q", "-X", "security.protocol=SSL",
 		"-X", "ssl.ca.location="+caFile, "-X", "ssl.certificate.location="+client, "-X", "ssl.key.location="+client,
-	); out != "PLAIN\nSCRAM-SHA-256\nSCRAM-SHA-512\n" {
+	)
+	if out != "PLAIN\nSCRAM-SHA-256\nSCRAM-SHA-512\n" {
 		t.Errorf("consumed %q", out)
 	}
 	e2e.MustRun(t, "", e2e.Binary(t), append([]string{"user", "delete", "bob"}, admin...)...)
 	byCertificate := []string{"--bootstrap-server", mutual, "--tls-ca", caFile, "--tls-cert", client}
-	if out = e2e.MustRun(t, "", e2e.Binary(t), append([]string{"user", "list", "-o", "json"}, byCertificate...)...); out !=
+	out = e2e.MustRun(t, "", e2e.Binary(t), append([]string{"user", "list", "-o", "json"}, byCertificate...)...)
+	if out !=
 		`[{"name":"admin","mechanisms":["SCRAM-SHA-256","SCRAM-SHA-512"]},`+
 			`{"name":"ann","mechanisms":["SCRAM-SHA-256"]}]`+"\n" {
 		t.Errorf("user list: %s", out)
@@ -91,7 +93,9 @@ func TestKeytoolStores(t *testing.T) {
 	e2e.Needs(t, "keytool")
 	for _, format := range []string{"JKS", "PKCS12"} {
 		dir := t.TempDir()
-		keys, trust, exported := filepath.Join(dir, "keys"), filepath.Join(dir, "trust"), filepath.Join(dir, "cert")
+		keys := filepath.Join(dir, "keys")
+		trust := filepath.Join(dir, "trust")
+		exported := filepath.Join(dir, "cert")
 		keytool := func(args ...string) {
 			e2e.MustRun(t, "", "keytool", append(args, "-storetype", format, "-storepass", "changeit", "-noprompt")...)
 		}

@@ -116,7 +116,9 @@ func (c tokenClients) grant(user string, resource kmsg.ACLResourceType, name str
 // checkTokens has what Chronik and Apache Kafka must both do.
 func checkTokens(t *testing.T, super *kgo.Client, addr string) {
 	c := tokenClients{t: t, addr: addr}
-	app, renewer, other := c.as("app"), c.as("renewer"), c.as("other")
+	app := c.as("app")
+	renewer := c.as("renewer")
+	other := c.as("other")
 	expect := func(what string, got, want int64) {
 		t.Helper()
 		if got != want {

@@ -256,7 +256,8 @@ func (o *outside) outliveSnapshot() {
 	next() // a node has the metric only once it works on a table
 	merges := e2e.Metric(o.T, o.node, "chronik_table_merges_total")
 	for e2e.Metric(o.T, o.node, "chronik_table_merges_total") == merges {
-		if next(); len(o.rows) > 100 {
+		next()
+		if len(o.rows) > 100 {
 			o.Fatal("no files are merged")
 		}
 	}

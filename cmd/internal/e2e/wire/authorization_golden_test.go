@@ -58,7 +58,8 @@ func TestAuthorizationGoldens(t *testing.T) {
 			continue
 		}
 		if diff := compare(x, want, got, nil); diff != "" {
-			if failed++; failed <= goldenShown {
+			failed++
+			if failed <= goldenShown {
 				t.Errorf("%s: %s", x.Step, diff)
 			}
 		}
@@ -248,7 +249,8 @@ func (p *accessPlay) until(host string, r accessRequest, pattern string, others 
 			version = 3
 		}
 		_, text := p.send(host, r, version, "", "")
-		if found = regexp.MustCompile(pattern).FindStringSubmatch(text); found == nil {
+		found = regexp.MustCompile(pattern).FindStringSubmatch(text)
+		if found == nil {
 			return fmt.Errorf("%s does not match %s", text, pattern)
 		}
 		return nil
@@ -307,8 +309,12 @@ func oneRecordBatch(transactional bool) string {
 	r := kmsg.Record{Length: 7, Value: []byte("v")}
 	b := kmsg.RecordBatch{Magic: 2, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1, NumRecords: 1,
 		FirstTimestamp: time.Now().UnixMilli(), Records: r.AppendTo(nil)}
-	if b.MaxTimestamp = b.FirstTimestamp; transactional {
-		b.Attributes, b.ProducerID, b.ProducerEpoch, b.FirstSequence = 1<<4, 1, 0, 0
+	b.MaxTimestamp = b.FirstTimestamp
+	if transactional {
+		b.Attributes = 1 << 4
+		b.ProducerID = 1
+		b.ProducerEpoch = 0
+		b.FirstSequence = 0
 	}
 	raw := b.AppendTo(nil)
 	binary.BigEndian.PutUint32(raw[8:], uint32(len(raw)-12))

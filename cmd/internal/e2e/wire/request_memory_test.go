@@ -27,7 +27,8 @@ func startWithMemory(t *testing.T, bytes int64, configs ...string) *e2e.Node {
 	n := e2e.StartStandalone(t, "--config", e2e.ConfigFile(t, configs...))
 	t.Cleanup(func() {
 		peak := e2e.ProcField(t, n.Cmd.Process.Pid, "status", `VmHWM:\s+(\d+) kB`) << 10
-		if t.Logf("peak resident memory: %d of %d MiB", peak>>20, bytes>>20); peak > bytes {
+		t.Logf("peak resident memory: %d of %d MiB", peak>>20, bytes>>20)
+		if peak > bytes {
 			t.Error("the node used more than its memory")
 		}
 	})

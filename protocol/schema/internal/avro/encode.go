@@ -160,7 +160,7 @@ func (e *encoder) integer(n *node, v *jsontree.Value) *verdict.PayloadError {
 			return verdict.Errorf("%.60q is more precise than %s", v.Text, n.logical)
 		}
 	}
-	if x == nil || !x.IsInt64() || n.kind == kindInt && x.Int64() != int64(int32(x.Int64())) {
+	if x == nil || !x.IsInt64() || (n.kind == kindInt && x.Int64() != int64(int32(x.Int64()))) {
 		return verdict.Errorf("%.60s is not an integer in the range of %s", v.Text, n)
 	}
 	e.out = binary.AppendVarint(e.out, x.Int64())

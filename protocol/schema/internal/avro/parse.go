@@ -257,7 +257,9 @@ func (p *parser) define(k kind, v *jsontree.Value, space, path string) (*node, e
 		}
 		return nil, errorAt(path, "type %q is defined twice; refer to it by name", full)
 	}
-	n.kind, n.source, n.imported = k, v, p.imported
+	n.kind = k
+	n.source = v
+	n.imported = p.imported
 	if n.aliases, err = p.aliases(v, path, func(a string) string { return qualify(a, namespace(full)) }); err != nil {
 		return nil, err
 	}
@@ -280,7 +282,7 @@ func (p *parser) checkName(name, path string) error {
 	}
 	valid := name != ""
 	for i, r := range name {
-		valid = valid && (r == '_' || unicode.IsLetter(r) || i > 0 && unicode.IsDigit(r))
+		valid = valid && (r == '_' || unicode.IsLetter(r) || (i > 0 && unicode.IsDigit(r)))
 	}
 	if p.strict && !valid {
 		return errorAt(path, "invalid name %q; use letters, digits and underscores, and no digit first", name)

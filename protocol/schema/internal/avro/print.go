@@ -191,7 +191,7 @@ func javaDouble(f float64) string {
 		return string(jsontree.AppendFloat(nil, f, 64))
 	}
 	verb := byte('e')
-	if abs := math.Abs(f); abs == 0 || 1e-3 <= abs && abs < 1e7 {
+	if abs := math.Abs(f); abs == 0 || (1e-3 <= abs && abs < 1e7) {
 		verb = 'f'
 	}
 	s, exponent, _ := strings.Cut(strconv.FormatFloat(f, verb, -1, 64), "e")

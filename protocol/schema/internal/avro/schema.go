@@ -111,7 +111,7 @@ func (n *node) String() string {
 // optional reports whether a union has at most one branch besides null.
 func (n *node) optional() bool {
 	b := n.branches
-	return len(b) < 2 || len(b) == 2 && (b[0].kind == kindNull || b[1].kind == kindNull)
+	return len(b) < 2 || (len(b) == 2 && (b[0].kind == kindNull || b[1].kind == kindNull))
 }
 
 // readsSymbol reports whether an enum has the symbol, or a default for unknown ones.

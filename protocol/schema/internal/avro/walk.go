@@ -219,7 +219,9 @@ func (w *walker) pairs(n *node, t *shape.Target, depth int) *verdict.PayloadErro
 	}); err != nil {
 		return err
 	}
-	entries, end, values := w.entries[base:], w.pos, w.values
+	entries := w.entries[base:]
+	end := w.pos
+	values := w.values
 	w.values = math.MaxInt // they are counted
 	key := func(e entry) []byte { return w.data[e.key:e.value] }
 	slices.SortStableFunc(entries, func(a, b entry) int { return bytes.Compare(key(a), key(b)) })

@@ -155,7 +155,10 @@ func (m *matcher) group(t *thread, pc uint32, name string, end bool) bool {
 		}
 		t.pos += len(s)
 	case name == ahead || name == notAhead || name == behind || name == notBehind:
-		start, here, stop, forward := *t, t.pos, m.closing[pc], name == ahead || name == notAhead
+		start := *t
+		here := t.pos
+		stop := m.closing[pc]
+		forward := name == ahead || name == notAhead
 		if !forward {
 			start.pos = m.earliest(pc, stop, here)
 		}

@@ -106,7 +106,7 @@ func (c comparer) types(n *node) typeSet {
 func every[T any](c comparer, list []T, f func(T) bool) bool {
 	ok := true
 	for _, x := range list {
-		if !c.Spend(1) || !ok && c.quiet {
+		if !c.Spend(1) || (!ok && c.quiet) {
 			return false
 		}
 		ok = f(x) && ok

@@ -103,7 +103,7 @@ func (c comparer) bound(b bound, ws facts, path string) bool {
 	was := ""
 	for _, w := range ws {
 		for _, other := range w.bounds {
-			if other.of == b.of && other.side == b.side && (b.admits(other.value) || other.exclusive && other.value == b.value) {
+			if other.of == b.of && other.side == b.side && (b.admits(other.value) || (other.exclusive && other.value == b.value)) {
 				return true
 			}
 			if other.keyword == b.keyword {
@@ -185,8 +185,8 @@ func (c comparer) contains(r *node, ws facts) bool {
 	enough, few := r.minContains == 0, r.maxContains == unbounded
 	for _, w := range ws {
 		if w.contains != nil {
-			enough = enough || w.minContains >= r.minContains && c.reads(r.contains, w.contains, "")
-			few = few || w.maxContains <= r.maxContains && c.reads(w.contains, r.contains, "")
+			enough = enough || (w.minContains >= r.minContains && c.reads(r.contains, w.contains, ""))
+			few = few || (w.maxContains <= r.maxContains && c.reads(w.contains, r.contains, ""))
 		}
 	}
 	return enough && few

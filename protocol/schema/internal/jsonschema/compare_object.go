@@ -82,7 +82,7 @@ func (c comparer) property(r *node, ws facts, name string, declared, required bo
 		if required {
 			remedy = c.Pick("keep it as an optional property", "make it optional, and "+useLenient)
 		}
-		return c.Lenient && !required || c.refuse("PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL", path,
+		return (c.Lenient && !required) || c.refuse("PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL", path,
 			"the property was "+c.Pick("removed from", "added to")+" a closed object", remedy)
 	}
 	return every(c, readers, func(reader *node) bool { return c.readsOne(reader, writers, path) })

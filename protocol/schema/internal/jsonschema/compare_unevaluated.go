@@ -100,11 +100,11 @@ func (c comparer) evaluates(readers []*node, w, writer *node, of typeSet) bool {
 	}
 	defer c.Leave()
 	sum := c.evaluated(readers)
-	if of == objectType && sum.additional != nil || of == arrayType && sum.items != nil {
+	if (of == objectType && sum.additional != nil) || (of == arrayType && sum.items != nil) {
 		return true
 	}
 	return every(c, applied(w, false, &c.Work), func(n *node) bool {
-		if of == objectType && !c.evaluatesProperties(sum, n) || of == arrayType && !c.evaluatesItems(readers, sum, n) {
+		if (of == objectType && !c.evaluatesProperties(sum, n)) || (of == arrayType && !c.evaluatesItems(readers, sum, n)) {
 			return false
 		}
 		for i, o := range n.options() {

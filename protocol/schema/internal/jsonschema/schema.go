@@ -128,7 +128,7 @@ type bound struct {
 
 func (b bound) admits(x jsontree.Decimal) bool {
 	c := x.Cmp(b.value) * b.side
-	return c < 0 || c == 0 && !b.exclusive
+	return c < 0 || (c == 0 && !b.exclusive)
 }
 
 type patternProperty struct {

@@ -198,7 +198,9 @@ func (v *Value) add(item *Value) {
 }
 
 func (p *parser) string() (string, error) {
-	start, escaped, replacements := p.pos, false, 0
+	start := p.pos
+	escaped := false
+	replacements := 0
 	for p.pos++; p.text[p.pos] != '"'; p.pos++ {
 		if p.text[p.pos] == '\\' {
 			escaped = true

@@ -161,7 +161,7 @@ func (c *comparer) field(r, w *field) {
 	case r.utf8 && !w.utf8:
 		c.Warn("FIELD_UTF8_REQUIRED", at, "the string must be UTF-8 only in the "+c.Pick("new", "old")+" schema, so readers may fail", useNewNumber)
 	case r.message == nil:
-	case r.message.desc.FullName() == w.message.desc.FullName() || r.desc.IsMap() && w.desc.IsMap():
+	case r.message.desc.FullName() == w.message.desc.FullName() || (r.desc.IsMap() && w.desc.IsMap()):
 		c.enqueue(r.message, w.message)
 	default:
 		c.Refuse("FIELD_NAMED_TYPE_CHANGED", at, retyped(), useNewNumber)

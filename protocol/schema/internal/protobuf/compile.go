@@ -69,7 +69,8 @@ func (c *compiler) compile(name, text string, strict bool) (linker.Result, strin
 		if len(canonical) > limit.Size {
 			return nil, "", limit.Exceeded("the canonical text exceeds %d bytes", limit.Size)
 		}
-		if u, err = read(name, canonical, true); err == nil {
+		u, err = read(name, canonical, true)
+		if err == nil {
 			file, err = c.link(u, strict)
 		}
 		if positioned, ok := errors.AsType[reporter.ErrorWithPos](err); ok {
@@ -173,7 +174,8 @@ func (c *compiler) link(u *unit, strict bool) (linker.Result, error) {
 		return nil, err
 	}
 	if strict {
-		if _, err = options.InterpretOptions(file, handler); err == nil {
+		_, err = options.InterpretOptions(file, handler)
+		if err == nil {
 			err = file.ValidateOptions(handler, symbols)
 		}
 	} else {

@@ -85,7 +85,7 @@ func (u *unit) hideMapEntry(m *pb.DescriptorProto) {
 	m.Options.MapEntry = nil
 	m.Options.UninterpretedOption = slices.DeleteFunc(m.Options.UninterpretedOption, func(o *pb.UninterpretedOption) bool {
 		found := optionName(o) == "map_entry"
-		entry = entry || found && o.GetIdentifierValue() == "true"
+		entry = entry || (found && o.GetIdentifierValue() == "true")
 		return found
 	})
 	if entry {
@@ -124,7 +124,7 @@ func (u *unit) hideUnknownOptions(owner protoreflect.Message, extensions suffixe
 		if parts[0].GetIsExtension() {
 			u.customOptions++
 		} else {
-			known = options.Descriptor().Fields().ByName(protoreflect.Name(name)) != nil || isField && (name == "default" || name == "json_name")
+			known = options.Descriptor().Fields().ByName(protoreflect.Name(name)) != nil || (isField && (name == "default" || name == "json_name"))
 		}
 		// A descriptor's options have not been measured, so they are interpreted only from the canonical text.
 		if known && u.AST() != nil {

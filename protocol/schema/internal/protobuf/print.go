@@ -244,7 +244,7 @@ func (p *printer) field(s *scope, f *pb.FieldDescriptorProto) {
 		label = "repeated "
 	case f.GetLabel() == pb.FieldDescriptorProto_LABEL_REQUIRED:
 		label = "required "
-	case f.GetProto3Optional() || p.syntax == "proto2" && !inOneof(f):
+	case f.GetProto3Optional() || (p.syntax == "proto2" && !inOneof(f)):
 		label = "optional "
 	}
 	tail := fmt.Sprintf(" = %d%s", f.GetNumber(), bracket(p.fieldOptions(f)))

@@ -29,7 +29,7 @@ func quote(s string) string {
 		switch {
 		case c == '"' || c == '\\':
 			b = append(b, '\\', c)
-		case c < ' ' || c == 0x7f || c > 0x7f && !text:
+		case c < ' ' || c == 0x7f || (c > 0x7f && !text):
 			b = fmt.Appendf(b, `\%03o`, c)
 		default:
 			b = append(b, c)

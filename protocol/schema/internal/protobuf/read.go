@@ -36,7 +36,10 @@ func (r *reader) bytes(s span) []byte { return r.data[s.start:s.end] }
 
 // scan returns the spans of a message, merged from its occurrences and sorted by field. The caller must release them.
 func (r *reader) scan(m *message, occurrences []span) []span {
-	base, previous, sorted, chosen := len(r.spans), 0, true, 0
+	base := len(r.spans)
+	previous := 0
+	sorted := true
+	chosen := 0
 	for _, o := range occurrences {
 		b := r.data[:o.end]
 		for pos := o.start; pos < len(b); {
@@ -68,7 +71,9 @@ func (r *reader) scan(m *message, occurrences []span) []span {
 				chosen += min(f.choice, 1)
 			}
 			sorted = sorted && previous <= s.slot
-			r.spans, previous, pos = append(r.spans, s), s.slot, next
+			r.spans = append(r.spans, s)
+			previous = s.slot
+			pos = next
 		}
 	}
 	if chosen > 1 {
@@ -233,7 +238,9 @@ type entry struct {
 // pairs calls visit for the entries of a map in the order of their keys' text, until it fails. Of those with the same
 // key, the last one counts.
 func (r *reader) pairs(f *field, spans []span, visit func(text []byte, key, value []span) *failure) *failure {
-	base, firstSpan, firstKey := len(r.entries), len(r.spans), len(r.keys)
+	base := len(r.entries)
+	firstSpan := len(r.spans)
+	firstKey := len(r.keys)
 	for i := range spans {
 		at, from := len(r.spans), len(r.keys)
 		key, rest := cut(r.scan(f.message, spans[i:i+1]), 0)

@@ -129,7 +129,9 @@ func (s *Schema) Walk(indexes []int, payload []byte, t *shape.Target, v shape.Vi
 	w.fields, w.Undeclared = 0, check.unknown
 	loss, err := w.Result(w.visitMessage(m, t, w.spans))
 	if err == nil && max(cap(w.out), cap(w.spans), cap(w.keys)) <= shape.MaxScratch {
-		w.schema, w.data, w.Visitor = nil, nil, nil
+		w.schema = nil
+		w.data = nil
+		w.Visitor = nil
 		walkers.Put(w)
 	}
 	return loss, err

@@ -112,7 +112,9 @@ func (b *Builder) nested(id any, build func() Shape) *Shape {
 		b.cuts++
 		return b.Scalar(JSON)
 	}
-	leaves, cuts, deepest := b.leaves, b.cuts, b.deepest
+	leaves := b.leaves
+	cuts := b.cuts
+	deepest := b.deepest
 	b.open, b.deepest = append(b.open, id), depth+1
 	s := b.keep(build())
 	b.open = b.open[:depth]

@@ -82,7 +82,7 @@ func Class(name string, negated bool) (string, error) {
 	if negated != inverted {
 		class = complement(class)
 	}
-	if strings.HasPrefix(class, `\p{`) && strings.IndexByte(class, '}') == len(class)-1 || strings.HasPrefix(class, `\P{`) {
+	if (strings.HasPrefix(class, `\p{`) && strings.IndexByte(class, '}') == len(class)-1) || strings.HasPrefix(class, `\P{`) {
 		return class, nil
 	}
 	return `\P{Any}` + class + `\P{Any}`, nil // empty classes, so that a "-" beside it makes no range

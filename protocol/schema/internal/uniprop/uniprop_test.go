@@ -36,7 +36,7 @@ func TestTableAgreesWithGo(t *testing.T) {
 			continue
 		}
 		first := rune(ranges.R16[0].Lo)
-		if re := compile(t, name, false); !re.MatchString(string(first)) || first > 0 && re.MatchString(string(first-1)) {
+		if re := compile(t, name, false); !re.MatchString(string(first)) || (first > 0 && re.MatchString(string(first-1))) {
 			t.Errorf("%s does not begin at %U", name, first)
 		}
 	}
