@@ -144,7 +144,7 @@ func planRelease(im *cluster.Image, req *admincall.LinkPeerRequest) *message.Alt
 func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.LinkRolesResponse, error)) {
 	im := s.image()
 	if req.Owned {
-		reply(admincall.LinkRolesResponse{Owned: ownedByActiveLinks(im, req.ClusterID)}, nil)
+		reply(admincall.LinkRolesResponse{Owned: ownedByLinks(im, req.ClusterID)}, nil)
 		return
 	}
 	ts := topics(im.Mirrors()).where(func(m *cluster.Mirror) bool { return m.Cluster == req.ClusterID && m.DivergedFrom == "" })
@@ -187,10 +187,16 @@ func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.Li
 	})
 }
 
-func ownedByActiveLinks(im *cluster.Image, sourceID string) (owned []uint64) {
+// ownedByLinks returns the items that were copied from a source, and that no promotion has given to this cluster.
+func ownedByLinks(im *cluster.Image, sourceID string) (owned []uint64) {
 	for _, l := range im.SortedLinks() {
 		if l.SourceID == sourceID && !l.Passive {
 			owned = append(owned, l.Copied...)
+		}
+	}
+	for _, former := range im.FormerSources {
+		if former.SourceID == sourceID && !former.Passive && im.IsStandbyOf(sourceID) {
+			owned = append(owned, former.Copied...)
 		}
 	}
 	return owned

@@ -247,7 +247,7 @@ type LinkRolesResponse struct {
 	Active bool                `json:"active"`
 	// Copied is ClusterLink.Copied of the passive and deleted links to the cluster that asks, and HandedOver of all.
 	Copied []uint64 `json:"copied,omitempty"`
-	// Owned is ClusterLink.Copied of the active links to the cluster that asks.
+	// Owned is ClusterLink.Copied of the active links to the cluster that asks, and of a standby's deleted link.
 	Owned []uint64 `json:"owned,omitempty"`
 }
 

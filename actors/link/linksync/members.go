@@ -116,6 +116,7 @@ func (x *aclPlanner) planMembers(p *plan, own []acl.ACL) (out memberPlan) {
 			out.absent[group] = append(out.absent[group], user)
 			out.revokedHere = append(out.revokedHere, m.String())
 		case x.echoes.Member(m):
+			out.absent[group] = append(out.absent[group], user)
 		case locksOut || local[group]:
 			out.absent[group] = append(out.absent[group], user)
 			out.held = append(out.held, m.String())

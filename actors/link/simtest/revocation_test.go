@@ -365,4 +365,14 @@ func TestLinksInBothDirectionsRestoreNoRights(t *testing.T) {
 	if b.hasACL(grant) || b.hasEveInOps() {
 		t.Errorf("the grant has returned: %v; the member: %v", b.hasACL(grant), b.hasEveInOps())
 	}
+
+	a.unlink()
+	deny := grant
+	deny.Principal, deny.Permission = "Group:ops", acl.Deny
+	a.command(message.CmdAlterACLs, message.AlterACLs{Create: []acl.ACL{deny}})
+	b.RunFor(30 * time.Second)
+	deny.Principal = "User:eve"
+	if b.hasACL(grant) || b.hasEveInOps() || !b.hasACL(deny) {
+		t.Errorf("without the other link: grant %v, member %v, Deny by name %v", b.hasACL(grant), b.hasEveInOps(), b.hasACL(deny))
+	}
 }
