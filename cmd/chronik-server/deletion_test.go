@@ -95,7 +95,7 @@ func TestPreviewOfManyTopics(t *testing.T) {
 	}
 	client := admin.New(s.client())
 	for _, want := range []string{"a:1 z:2 ", "a:1 "} {
-		d, err := client.PreviewDeletion(t.Context(), changes)
+		d, err := client.Retention.PreviewDeletion(t.Context(), changes)
 		s.must(err)
 		got := ""
 		for _, topic := range d.Topics {

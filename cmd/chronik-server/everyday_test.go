@@ -93,7 +93,7 @@ func TestGroupOffsets(t *testing.T) {
 	s.must(member.CommitUncommittedOffsets(t.Context()))
 	s.fails("group delete-offsets h --topic a --yes", "keeps its offsets")
 
-	err := admin.New(s.client()).Reset(t.Context(), &admin.ResetPlan{Group: "queue", Type: "share",
+	err := admin.New(s.client()).Offsets.Reset(t.Context(), &admin.ResetPlan{Group: "queue", Type: "share",
 		Changes: []admin.OffsetChange{{TopicPartition: admin.TopicPartition{Topic: "a"}, New: 2}}})
 	s.must(err)
 	s.ok("group reset queue --shift-by 1 --yes", "a 0 2 3 1")

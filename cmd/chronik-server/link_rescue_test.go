@@ -79,7 +79,7 @@ func (s linkSide) holds(topic, values string) {
 
 func (s linkSide) records(topic string) (all []admin.Record) {
 	s.Helper()
-	s.must(admin.New(s.client()).Consume(s.Context(), admin.Query{Topic: topic, From: admin.Start(), ToEnd: true}, func(rs []admin.Record) error {
+	s.must(admin.New(s.client()).Records.Consume(s.Context(), admin.Query{Topic: topic, From: admin.Start(), ToEnd: true}, func(rs []admin.Record) error {
 		all = append(all, rs...)
 		return nil
 	}))
@@ -176,7 +176,7 @@ func TestRescueIsExactAndResumes(t *testing.T) {
 		{Partition: new(int32(1)), Timestamp: new(int64(-1)), Headers: []admin.Header{{Key: admin.Bytes("h")}, {Key: admin.Bytes("h"), Value: admin.Bytes{}}}},
 		{Partition: new(int32(1)), Timestamp: new(int64(0)), Key: admin.Bytes("\u2028é"), Value: admin.Bytes(`{"base64": "AA=="}`)},
 	} {
-		_, _, err := admin.New(old.client()).ProduceRecord(t.Context(), "odd", r)
+		_, _, err := admin.New(old.client()).Records.ProduceParsed(t.Context(), "odd", r)
 		old.must(err)
 	}
 	writer := old.client(kgo.ProducerBatchCompression(kgo.NoCompression()))
@@ -234,7 +234,7 @@ func TestRescueOfAWholeTopic(t *testing.T) {
 	old.fails("link rescue dr --replay --yes", "specify --source")
 	old.fails("link rescue dr --replay --yes --source "+old.addr, "leads to cluster")
 	old.fails("link rescue dr --replay --yes --source "+next.addr, "fewer partitions")
-	_, err := admin.New(next.client()).AddPartitions(t.Context(), "t", 1)
+	_, err := admin.New(next.client()).Topics.AddPartitions(t.Context(), "t", 1)
 	next.must(err)
 	old.ok("link rescue dr --replay --yes --source "+next.addr, "replayed 2 records")
 	next.holds("t --partition 0", "first")
@@ -249,7 +249,8 @@ func TestRescueIncludesRecordsThatAreNotDue(t *testing.T) {
 	old.send(old.client(), "t=stranded")
 	old.rejoin(next, "t")
 	old.ok("link rescue dr --replay --yes", "replayed 1 record")
-	next.must(admin.New(next.client()).AlterTopic(t.Context(), "t", admin.ConfigChange{Set: map[string]string{"delivery.delay.ms": "0"}}))
+	next.must(admin.New(next.client()).Configs.AlterTopic(t.Context(), "t",
+		admin.ConfigChange{Set: map[string]string{"delivery.delay.ms": "0"}}))
 	next.holds("t", "copied stranded")
 }
 
@@ -267,7 +268,7 @@ func TestRescueDuringADrillReachesThePrimary(t *testing.T) {
 	next.holds("t", "lost")
 }
 
-func (s linkSide) registry() *schemaclient.Client { return admin.New(s.client()).Registry() }
+func (s linkSide) registry() *schemaclient.Client { return admin.New(s.client()).Schemas.Registry() }
 
 // register adds an Avro record with one optional field, and returns the prefix of its payloads.
 func (s linkSide) register(subject, name, field, fieldType string, refs ...schema.Reference) string {

@@ -33,14 +33,14 @@ func aclRefusal(code int16, text *string, needs string) error {
 func sortedACLs(acls []acl.ACL) []acl.ACL { return list((*acl.Set)(nil).With(acls...).All()) }
 
 // ACLs returns the ACLs that match any filter. If ACLs are off, the error wraps kerr.SecurityDisabled.
-func (c *Client) ACLs(ctx context.Context, filters ...acl.Filter) ([]acl.ACL, error) {
+func (svc *AccessService) ACLs(ctx context.Context, filters ...acl.Filter) ([]acl.ACL, error) {
 	var acls []acl.ACL
 	for _, f := range filters {
 		req := &kmsg.DescribeACLsRequest{
 			ResourceType: kmsg.ACLResourceType(f.Resource), ResourcePatternType: kmsg.ACLResourcePatternType(f.Pattern),
 			ResourceName: f.Name, Principal: f.Principal, Host: f.Host, Operation: kmsg.ACLOperation(f.Operation),
 			PermissionType: kmsg.ACLPermissionType(f.Permission)}
-		resp, err := req.RequestWith(ctx, c.kafka)
+		resp, err := req.RequestWith(ctx, svc.client.kafka)
 		if err == nil {
 			err = aclRefusal(resp.ErrorCode, resp.ErrorMessage, "Describe")
 		}
@@ -60,7 +60,7 @@ func (c *Client) ACLs(ctx context.Context, filters ...acl.Filter) ([]acl.ACL, er
 
 // AddACLs adds any number of ACLs. Denies go first, so that no Allow is in force without them if a request fails.
 // Each request must succeed within timeout.
-func (c *Client) AddACLs(ctx context.Context, acls []acl.ACL, timeout time.Duration) error {
+func (svc *AccessService) AddACLs(ctx context.Context, acls []acl.ACL, timeout time.Duration) error {
 	acls = slices.SortedStableFunc(slices.Values(acls), func(a, b acl.ACL) int { return int(a.Permission - b.Permission) })
 	for chunk := range slices.Chunk(acls, 1000) {
 		req := kmsg.NewPtrCreateACLsRequest()
@@ -71,7 +71,7 @@ func (c *Client) AddACLs(ctx context.Context, acls []acl.ACL, timeout time.Durat
 				PermissionType: kmsg.ACLPermissionType(a.Permission)})
 		}
 		ctx, cancel := context.WithTimeout(ctx, timeout)
-		resp, err := req.RequestWith(ctx, c.kafka)
+		resp, err := req.RequestWith(ctx, svc.client.kafka)
 		cancel()
 		if err != nil {
 			return fmt.Errorf("cannot add ACLs: %w", err)
@@ -86,7 +86,7 @@ func (c *Client) AddACLs(ctx context.Context, acls []acl.ACL, timeout time.Durat
 }
 
 // DeleteACLs deletes the ACLs that match any filter, and returns them.
-func (c *Client) DeleteACLs(ctx context.Context, filters ...acl.Filter) ([]acl.ACL, error) {
+func (svc *AccessService) DeleteACLs(ctx context.Context, filters ...acl.Filter) ([]acl.ACL, error) {
 	req := kmsg.NewPtrDeleteACLsRequest()
 	for _, f := range filters {
 		req.Filters = append(req.Filters, kmsg.DeleteACLsRequestFilter{
@@ -94,7 +94,7 @@ func (c *Client) DeleteACLs(ctx context.Context, filters ...acl.Filter) ([]acl.A
 			ResourceName: f.Name, Principal: f.Principal, Host: f.Host, Operation: kmsg.ACLOperation(f.Operation),
 			PermissionType: kmsg.ACLPermissionType(f.Permission)})
 	}
-	resp, err := req.RequestWith(ctx, c.kafka)
+	resp, err := req.RequestWith(ctx, svc.client.kafka)
 	if err != nil {
 		return nil, fmt.Errorf("cannot delete ACLs: %w", err)
 	}
@@ -114,16 +114,17 @@ func (c *Client) DeleteACLs(ctx context.Context, filters ...acl.Filter) ([]acl.A
 
 // Findings returns what one node knows of a principal, which may be acl.Everyone: its needs during an observation
 // or, if that is 0, its recent denials.
-func (c *Client) Findings(ctx context.Context, node int32, principal string, observation int64) (message.ACLFindings, error) {
+func (svc *AccessService) Findings(ctx context.Context, node int32, principal string, observation int64,
+) (message.ACLFindings, error) {
 	ask := admincall.ACLControl{Principal: principal, Observation: observation}
-	answer, err := extension.Do(ctx, c.toNode(node), admincall.ACLFindings, ask)
+	answer, err := extension.Do(ctx, svc.client.toNode(node), admincall.ACLFindings, ask)
 	return answer.ACLFindings, err
 }
 
 // Observe suspends a principal's ACLs and records its needs; a length of 0 ends that. It returns the observation's
 // id, which is its end in Unix milliseconds.
-func (c *Client) Observe(ctx context.Context, principal string, length time.Duration) (int64, error) {
+func (svc *AccessService) Observe(ctx context.Context, principal string, length time.Duration) (int64, error) {
 	ask := admincall.ACLControl{Principal: principal, ObserveMs: new(length.Milliseconds())}
-	answer, err := extension.Do(ctx, c.kafka, admincall.ACLObserve, ask)
+	answer, err := extension.Do(ctx, svc.client.kafka, admincall.ACLObserve, ask)
 	return answer.Observation, err
 }

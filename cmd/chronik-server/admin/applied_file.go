@@ -8,6 +8,6 @@ import (
 
 // RecordFile returns whether the cluster has seen a file of `apply` before, and records it. Of several callers with
 // the same file, at most one is told that it is new.
-func (c *Client) RecordFile(ctx context.Context, r admincall.RecordFileRequest) (admincall.RecordFileResponse, error) {
-	return onAnyNode(ctx, c, admincall.RecordFile, r)
+func (svc *ClusterService) RecordFile(ctx context.Context, r admincall.RecordFileRequest) (admincall.RecordFileResponse, error) {
+	return onAnyNode(ctx, svc.client, admincall.RecordFile, r)
 }

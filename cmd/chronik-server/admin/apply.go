@@ -18,9 +18,9 @@ import (
 	"chronik/protocol/sasl"
 )
 
-// ClusterConfigs returns the broker configs that were set for all nodes, also those that a node overrides.
-func (c *Client) ClusterConfigs(ctx context.Context) ([]Config, error) {
-	out, err := describeConfigs(ctx, c.kafka, kmsg.ConfigResourceTypeBroker, "")
+// OfCluster returns the broker configs that were set for all nodes, also those that a node overrides.
+func (svc *ConfigService) OfCluster(ctx context.Context) ([]Config, error) {
+	out, err := describeConfigs(ctx, svc.client.kafka, kmsg.ConfigResourceTypeBroker, "")
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the cluster's configs: %w", err)
 	}
@@ -29,8 +29,8 @@ func (c *Client) ClusterConfigs(ctx context.Context) ([]Config, error) {
 
 // PasswordCheck returns a function that reports whether all credentials of a user are those of a password. It
 // compares hashes, and logs in nowhere. Apache Kafka reveals no hashes, and Chronik only to administrators over TLS.
-func (c *Client) PasswordCheck(ctx context.Context) (func(user, password string) bool, error) {
-	export, err := extension.Do(ctx, c.toCluster(), admincall.ExportUsers, extension.None{})
+func (svc *UserService) PasswordCheck(ctx context.Context) (func(user, password string) bool, error) {
+	export, err := extension.Do(ctx, svc.client.toCluster(), admincall.ExportUsers, extension.None{})
 	if err != nil {
 		return nil, err
 	}
@@ -40,9 +40,9 @@ func (c *Client) PasswordCheck(ctx context.Context) (func(user, password string)
 	}, nil
 }
 
-// ReplacePassword changes the password of a user that Users has returned, and keeps their mechanisms.
-func (c *Client) ReplacePassword(ctx context.Context, u User, password string) error {
-	_, err := c.SetPassword(ctx, u.Name, password, u.hashes, sasl.MinIterations)
+// ReplacePassword changes the password of a user that List has returned, and keeps their mechanisms.
+func (svc *UserService) ReplacePassword(ctx context.Context, u User, password string) error {
+	_, err := svc.SetPassword(ctx, u.Name, password, u.hashes, sasl.MinIterations)
 	return err
 }
 
@@ -52,20 +52,20 @@ type FoundTopic struct {
 	Err error
 }
 
-// FindTopics returns the named topics, or all that the user may see, with their mirrors but without sizes. It omits a
+// Find returns the named topics, or all that the user may see, with their mirrors but without sizes. It omits a
 // name only if the cluster says that there is no such topic.
-func (c *Client) FindTopics(ctx context.Context, names ...string) (map[string]FoundTopic, error) {
+func (svc *TopicService) Find(ctx context.Context, names ...string) (map[string]FoundTopic, error) {
 	// Not with Metadata, which fails as a whole if one topic is forbidden.
 	req := kmsg.NewPtrMetadataRequest()
 	for _, name := range names {
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
-	resp, err := req.RequestWith(ctx, c.kafka)
+	resp, err := req.RequestWith(ctx, svc.client.kafka)
 	if err != nil {
 		return nil, fmt.Errorf("cannot fetch metadata: %w", err)
 	}
-	out, mirrors := map[string]FoundTopic{}, c.Mirrors(ctx, "")
-	moves, _ := c.Reassignments(ctx, nil) // without them, a replica that is being replaced counts twice
+	out, mirrors := map[string]FoundTopic{}, svc.client.Links.Mirrors(ctx, "")
+	moves, _ := svc.client.Replicas.Reassignments(ctx, nil) // without them, a replica that is being replaced counts twice
 	leaving := map[TopicPartition]int{}
 	for _, m := range moves {
 		leaving[m.TopicPartition] = len(m.Removing)
@@ -84,28 +84,28 @@ func (c *Client) FindTopics(ctx context.Context, names ...string) (map[string]Fo
 	return out, nil
 }
 
-// GrowTopic raises the number of a topic's partitions to total. Unlike AddPartitions, two calls cannot add too many.
-func (c *Client) GrowTopic(ctx context.Context, name string, total int) error {
-	r, err := c.adm.UpdatePartitions(ctx, total, name)
+// Grow raises the number of a topic's partitions to total. Unlike AddPartitions, two calls cannot add too many.
+func (svc *TopicService) Grow(ctx context.Context, name string, total int) error {
+	r, err := svc.client.adm.UpdatePartitions(ctx, total, name)
 	if err = cmp.Or(err, explain(r[name].Err, r[name].ErrMessage)); err != nil {
 		return fmt.Errorf("cannot add partitions to topic %q: %w", name, err)
 	}
-	c.awaitPartitions(ctx, name, func(n int) bool { return n >= total })
+	svc.awaitPartitions(ctx, name, func(n int) bool { return n >= total })
 	return nil
 }
 
-// CheckGrowTopic returns why the cluster would refuse GrowTopic, or nil.
-func (c *Client) CheckGrowTopic(ctx context.Context, name string, total int) error {
-	r, err := c.adm.ValidateUpdatePartitions(ctx, total, name)
+// CheckGrow returns why the cluster would refuse Grow, or nil.
+func (svc *TopicService) CheckGrow(ctx context.Context, name string, total int) error {
+	r, err := svc.client.adm.ValidateUpdatePartitions(ctx, total, name)
 	return cmp.Or(err, explain(r[name].Err, r[name].ErrMessage))
 }
 
 // RunsChronik reports whether the cluster is Chronik. After an error, that is unknown.
-func (c *Client) RunsChronik(ctx context.Context) (bool, error) {
+func (svc *ClusterService) RunsChronik(ctx context.Context) (bool, error) {
 	var v NodeVersion
-	id, err := c.node(ctx, AllNodes)
+	id, err := svc.client.node(ctx, AllNodes)
 	if err == nil {
-		v, err = c.Version(ctx, id)
+		v, err = svc.client.Nodes.Version(ctx, id)
 	}
 	if err != nil {
 		return false, fmt.Errorf("cannot tell whether the cluster runs Chronik: %w", err)
@@ -113,10 +113,10 @@ func (c *Client) RunsChronik(ctx context.Context) (bool, error) {
 	return v.Release != nil, nil
 }
 
-// HiddenTopics returns the sorted names of the topics that a listing has omitted because the user may not describe them.
+// Hidden returns the sorted names of the topics that a listing has omitted because the user may not describe them.
 // They show in the nodes' log directories. After an error, there may be more.
-func (c *Client) HiddenTopics(ctx context.Context, listed map[string]FoundTopic) ([]string, error) {
-	nodes, err := c.adm.DescribeAllLogDirs(ctx, nil)
+func (svc *TopicService) Hidden(ctx context.Context, listed map[string]FoundTopic) ([]string, error) {
+	nodes, err := svc.client.adm.DescribeAllLogDirs(ctx, nil)
 	if err != nil {
 		err = fmt.Errorf("cannot list log directories to find hidden topics (needs Describe on the cluster): %w", err)
 	}
@@ -131,22 +131,22 @@ func (c *Client) HiddenTopics(ctx context.Context, listed map[string]FoundTopic)
 	if len(others) == 0 {
 		return nil, err
 	}
-	found, errFind := c.FindTopics(ctx, sortedKeys(others)...) // some may be new, or deleted
+	found, errFind := svc.Find(ctx, sortedKeys(others)...) // some may be new, or deleted
 	maps.DeleteFunc(found, func(_ string, t FoundTopic) bool { return !errors.Is(t.Err, kerr.TopicAuthorizationFailed) })
 	return sortedKeys(found), cmp.Or(err, errFind)
 }
 
-// CheckNewTopic returns why the cluster would refuse a topic, or nil.
-func (c *Client) CheckNewTopic(ctx context.Context, t NewTopic) error {
+// CheckCreate returns why the cluster would refuse a topic, or nil.
+func (svc *TopicService) CheckCreate(ctx context.Context, t NewTopic) error {
 	configs, err := t.plainConfigs()
 	if err != nil {
 		return err
 	}
-	r, err := c.adm.ValidateCreateTopics(ctx, cmp.Or(t.Partitions, -1), cmp.Or(t.ReplicationFactor, -1), configs, t.Name)
+	r, err := svc.client.adm.ValidateCreateTopics(ctx, cmp.Or(t.Partitions, -1), cmp.Or(t.ReplicationFactor, -1), configs, t.Name)
 	return cmp.Or(err, explain(r[t.Name].Err, r[t.Name].ErrMessage))
 }
 
-// CheckTopicChange returns why the cluster would refuse a change of configs, or nil. They must have no units.
-func (c *Client) CheckTopicChange(ctx context.Context, name string, change ConfigChange) error {
-	return alterError(c.adm.ValidateAlterTopicConfigs(ctx, operations(change), name))
+// CheckAlterTopic returns why the cluster would refuse a change of configs, or nil. They must have no units.
+func (svc *ConfigService) CheckAlterTopic(ctx context.Context, name string, change ConfigChange) error {
+	return alterError(svc.client.adm.ValidateAlterTopicConfigs(ctx, operations(change), name))
 }

@@ -28,8 +28,8 @@ func askController[Req, Resp any](ctx context.Context, c *Client, call *extensio
 }
 
 // Autopilot returns what the autopilot does and plans.
-func (c *Client) Autopilot(ctx context.Context) (*message.AutopilotStatus, error) {
-	s, err := askController(ctx, c, admincall.AutopilotStatus, extension.None{})
+func (svc *ClusterService) Autopilot(ctx context.Context) (*message.AutopilotStatus, error) {
+	s, err := askController(ctx, svc.client, admincall.AutopilotStatus, extension.None{})
 	if err != nil {
 		return nil, err
 	}
@@ -37,11 +37,11 @@ func (c *Client) Autopilot(ctx context.Context) (*message.AutopilotStatus, error
 }
 
 // AutopilotPartitions returns the partitions that are pinned or have traffic.
-func (c *Client) AutopilotPartitions(ctx context.Context) (map[placement.PartitionID]message.PartitionStatus, error) {
+func (svc *ReplicaService) AutopilotPartitions(ctx context.Context) (map[placement.PartitionID]message.PartitionStatus, error) {
 	all := map[placement.PartitionID]message.PartitionStatus{}
 	var req message.PartitionPageRequest
 	for {
-		page, err := askController(ctx, c, admincall.AutopilotPartitions, req)
+		page, err := askController(ctx, svc.client, admincall.AutopilotPartitions, req)
 		if err != nil {
 			return nil, err
 		}
@@ -56,13 +56,13 @@ func (c *Client) AutopilotPartitions(ctx context.Context) (map[placement.Partiti
 }
 
 // Pin pins or releases some partitions of a topic, or all, and returns how many changed.
-func (c *Client) Pin(ctx context.Context, topic string, partitions []int32, pinned bool) (int, error) {
-	res, err := askController(ctx, c, admincall.Pin, message.Pin{Topic: topic, Partitions: partitions, Pinned: pinned})
+func (svc *ReplicaService) Pin(ctx context.Context, topic string, partitions []int32, pinned bool) (int, error) {
+	res, err := askController(ctx, svc.client, admincall.Pin, message.Pin{Topic: topic, Partitions: partitions, Pinned: pinned})
 	return res.Changed, err
 }
 
-// RemoveNodes starts or cancels the removal of nodes. Below feature level 4, the error is kerr.UnsupportedVersion.
-func (c *Client) RemoveNodes(ctx context.Context, r admincall.RemoveNodesRequest) error {
-	_, err := askController(ctx, c, admincall.RemoveNodes, r)
+// Remove starts or cancels the removal of nodes. Below feature level 4, the error is kerr.UnsupportedVersion.
+func (svc *NodeService) Remove(ctx context.Context, r admincall.RemoveNodesRequest) error {
+	_, err := askController(ctx, svc.client, admincall.RemoveNodes, r)
 	return err
 }

@@ -16,7 +16,7 @@ import (
 // onAnyNode tries the nodes until one serves a call. During an upgrade, only some know it.
 func onAnyNode[Req, Resp any](ctx context.Context, c *Client, call *extension.Call[Req, Resp], req Req) (Resp, error) {
 	var resp Resp
-	ids, err := c.NodeIDs(ctx)
+	ids, err := c.Nodes.IDs(ctx)
 	if err != nil {
 		return resp, err
 	}
@@ -41,39 +41,39 @@ func (c *Client) toNodeBriefly(id int32) requestFunc {
 }
 
 // CanStop asks whether every group stays writable without some nodes.
-func (c *Client) CanStop(ctx context.Context, nodes []int32) (availability.Verdict, error) {
-	return c.CanStopAccepting(ctx, nodes, nil)
+func (svc *NodeService) CanStop(ctx context.Context, nodes []int32) (availability.Verdict, error) {
+	return svc.CanStopAccepting(ctx, nodes, nil)
 }
 
 // CanStopAccepting is CanStop with topics that may be unavailable meanwhile.
-func (c *Client) CanStopAccepting(ctx context.Context, nodes []int32, topics []string) (availability.Verdict, error) {
+func (svc *NodeService) CanStopAccepting(ctx context.Context, nodes []int32, topics []string) (availability.Verdict, error) {
 	req := admincall.CanStopRequest{Accept: topics}
 	for _, id := range nodes {
 		req.Nodes = append(req.Nodes, kafka.NodeID(id))
 	}
-	return onAnyNode(ctx, c, admincall.CanStop, req)
+	return onAnyNode(ctx, svc.client, admincall.CanStop, req)
 }
 
 // SetMaintenance begins or ends a node's maintenance.
-func (c *Client) SetMaintenance(ctx context.Context, node int32, on bool) error {
+func (svc *NodeService) SetMaintenance(ctx context.Context, node int32, on bool) error {
 	return retry(ctx, func() error {
-		_, err := onAnyNode(ctx, c, admincall.Maintenance, admincall.MaintenanceRequest{Node: kafka.NodeID(node), On: on})
+		_, err := onAnyNode(ctx, svc.client, admincall.Maintenance, admincall.MaintenanceRequest{Node: kafka.NodeID(node), On: on})
 		return err
 	})
 }
 
-// NodeStates returns the flags of the nodes, and what they lead.
-func (c *Client) NodeStates(ctx context.Context) (admincall.NodeStatesResponse, error) {
-	return onAnyNode(ctx, c, admincall.NodeStates, extension.None{})
+// States returns the flags of the nodes, and what they lead.
+func (svc *NodeService) States(ctx context.Context) (admincall.NodeStatesResponse, error) {
+	return onAnyNode(ctx, svc.client, admincall.NodeStates, extension.None{})
 }
 
 // lookAtStates adds the flags of the nodes, if a node reports them.
-func (c *Client) lookAtStates(ctx context.Context, v *View) {
+func (svc *NodeService) lookAtStates(ctx context.Context, v *View) {
 	for _, from := range v.Nodes {
 		if !from.Reachable() {
 			continue
 		}
-		if states, err := extension.Do(ctx, c.toNodeBriefly(from.ID), admincall.NodeStates, extension.None{}); err == nil {
+		if states, err := extension.Do(ctx, svc.client.toNodeBriefly(from.ID), admincall.NodeStates, extension.None{}); err == nil {
 			v.States, v.outage = states.Nodes, states.Outage
 			return
 		}
@@ -90,11 +90,11 @@ type Health struct {
 }
 
 // Health checks that the metadata log and all partitions have a leader, and that the former is not outdated.
-func (c *Client) Health(ctx context.Context) (*Health, error) {
+func (svc *ClusterService) Health(ctx context.Context) (*Health, error) {
 	v := &View{}
-	states, err := c.NodeStates(ctx)
+	states, err := svc.client.Nodes.States(ctx)
 	if errors.Is(err, kerr.UnsupportedVersion) {
-		err = c.lookAtTopics(ctx, v)
+		err = svc.lookAtTopics(ctx, v)
 	}
 	if err != nil {
 		return nil, err
@@ -105,7 +105,7 @@ func (c *Client) Health(ctx context.Context) (*Health, error) {
 			h.Offline++
 		}
 	}
-	c.LookAtQuorum(ctx, v)
+	svc.LookAtQuorum(ctx, v)
 	switch {
 	case v.Quorum.Err != nil:
 		h.QuorumProblem = v.Quorum.Err.Error()

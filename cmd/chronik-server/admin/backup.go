@@ -31,28 +31,28 @@ func (t *BackupTask) repeatable() bool {
 	return t.request.Op != message.BackupDelete && t.request.Op != message.BackupRestoreTopic
 }
 
-// StartBackupTask hands a request to the metadata leader.
-func (c *Client) StartBackupTask(ctx context.Context, r message.BackupRequest) (*BackupTask, error) {
+// StartTask hands a request to the metadata leader.
+func (svc *BackupService) StartTask(ctx context.Context, r message.BackupRequest) (*BackupTask, error) {
 	t := &BackupTask{request: r}
 	return t, retry(ctx, func() (err error) {
-		if t.node, err = c.controller(ctx); err != nil {
+		if t.node, err = svc.client.controller(ctx); err != nil {
 			return err
 		}
-		return c.askBackup(ctx, t, r)
+		return svc.ask(ctx, t, r)
 	})
 }
 
-// FollowBackupTask waits until a task has finished, and returns its error. Each request must succeed within timeout.
+// FollowTask waits until a task has finished, and returns its error. Each request must succeed within timeout.
 // If the metadata leader changes, a task that can be repeated is handed to the next one.
-func (c *Client) FollowBackupTask(ctx context.Context, t *BackupTask, timeout time.Duration, progress func()) error {
+func (svc *BackupService) FollowTask(ctx context.Context, t *BackupTask, timeout time.Duration, progress func()) error {
 	for restarts := 0; ; restarts++ {
-		err := c.pollBackupTask(ctx, t, timeout, progress)
+		err := svc.pollTask(ctx, t, timeout, progress)
 		lost := t.Deposed || (!t.Finished && t.repeatable() && !errors.Is(err, kerr.ClusterAuthorizationFailed))
 		if !lost || restarts == maxBackupRestarts || ctx.Err() != nil {
 			return err
 		}
 		start, cancel := context.WithTimeout(ctx, timeout)
-		next, startErr := c.StartBackupTask(start, t.request)
+		next, startErr := svc.StartTask(start, t.request)
 		cancel()
 		if startErr != nil {
 			return err
@@ -61,7 +61,7 @@ func (c *Client) FollowBackupTask(ctx context.Context, t *BackupTask, timeout ti
 	}
 }
 
-func (c *Client) pollBackupTask(ctx context.Context, t *BackupTask, timeout time.Duration, progress func()) error {
+func (svc *BackupService) pollTask(ctx context.Context, t *BackupTask, timeout time.Duration, progress func()) error {
 	// The end is noticed at most a thirtieth of the task's time late.
 	for wait := 5 * time.Millisecond; !t.Finished; wait = min(wait+wait/32, maxBackupPoll) {
 		progress()
@@ -72,10 +72,10 @@ func (c *Client) pollBackupTask(ctx context.Context, t *BackupTask, timeout time
 		}
 		poll, cancel := context.WithTimeout(ctx, timeout)
 		if t.repeatable() {
-			go c.cancelOnNewLeader(poll, t.node, cancel)
+			go svc.cancelOnNewLeader(poll, t.node, cancel)
 		}
 		err := retry(poll, func() error {
-			err := c.askBackup(poll, t, message.BackupRequest{Op: message.BackupStatus, Task: t.ID})
+			err := svc.ask(poll, t, message.BackupRequest{Op: message.BackupStatus, Task: t.ID})
 			if _, answered := errors.AsType[*kerr.Error](err); err != nil && !answered {
 				return fail(errors.Join(err, kerr.NetworkException), "%v", err) // which is retried
 			}
@@ -97,7 +97,7 @@ func (c *Client) pollBackupTask(ctx context.Context, t *BackupTask, timeout time
 }
 
 // cancelOnNewLeader calls cancel if a node other than old becomes the metadata leader before ctx ends.
-func (c *Client) cancelOnNewLeader(ctx context.Context, old int32, cancel func()) {
+func (svc *BackupService) cancelOnNewLeader(ctx context.Context, old int32, cancel func()) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -105,7 +105,7 @@ func (c *Client) cancelOnNewLeader(ctx context.Context, old int32, cancel func()
 		case <-time.After(leaderCheckInterval):
 		}
 		check, stop := context.WithTimeout(ctx, detailTimeout) // the request may go to the unreachable node
-		leader, err := c.controller(check)
+		leader, err := svc.client.controller(check)
 		stop()
 		if err == nil && leader != old {
 			cancel()
@@ -114,30 +114,30 @@ func (c *Client) cancelOnNewLeader(ctx context.Context, old int32, cancel func()
 	}
 }
 
-// Backup starts a task and follows it.
-func (c *Client) Backup(ctx context.Context, r message.BackupRequest) (*admincall.BackupTask, error) {
-	t, err := c.StartBackupTask(ctx, r)
+// Run starts a task and follows it.
+func (svc *BackupService) Run(ctx context.Context, r message.BackupRequest) (*admincall.BackupTask, error) {
+	t, err := svc.StartTask(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	return &t.BackupTask, c.FollowBackupTask(ctx, t, 2*detailTimeout, func() {})
+	return &t.BackupTask, svc.FollowTask(ctx, t, 2*detailTimeout, func() {})
 }
 
-// BackupIDs returns the ids of the restore points.
-func (c *Client) BackupIDs(ctx context.Context) (ids []string, err error) {
-	t, err := c.Backup(ctx, message.BackupRequest{Op: message.BackupList})
+// IDs returns the ids of the restore points.
+func (svc *BackupService) IDs(ctx context.Context) (ids []string, err error) {
+	t, err := svc.Run(ctx, message.BackupRequest{Op: message.BackupList})
 	for i := 0; err == nil && i < len(t.Points); i++ {
 		ids = append(ids, t.Points[i].ID)
 	}
 	return ids, err
 }
 
-func (c *Client) askBackup(ctx context.Context, t *BackupTask, r message.BackupRequest) error {
+func (svc *BackupService) ask(ctx context.Context, t *BackupTask, r message.BackupRequest) error {
 	call, ok := admincall.Backup[r.Op]
 	if !ok {
 		return fail(ErrInvalid, "unknown backup operation %q", r.Op)
 	}
-	task, err := extension.Do(ctx, c.kafka.Broker(int(t.node)), call, r)
+	task, err := extension.Do(ctx, svc.client.kafka.Broker(int(t.node)), call, r)
 	if err == nil {
 		t.BackupTask = task
 	}

@@ -23,7 +23,7 @@ func TestBackupTaskMovesToTheNewLeader(t *testing.T) {
 	for op, moves := range map[message.BackupOp]bool{message.BackupCreate: true, message.BackupDelete: false} {
 		leader.run(t, time.Hour, func(ctx context.Context, c *Client) {
 			began := time.Now()
-			err := c.FollowBackupTask(ctx, &BackupTask{node: goneNode, request: message.BackupRequest{Op: op}}, timeout, func() {})
+			err := c.Backups.FollowTask(ctx, &BackupTask{node: goneNode, request: message.BackupRequest{Op: op}}, timeout, func() {})
 			if took := time.Since(began); (err == nil) != moves || (took < 2*leaderCheckInterval) != moves {
 				t.Errorf("%s ended after %v: %v", op, took, err)
 			}

@@ -56,35 +56,35 @@ func (b *Bundle) Collect(ctx context.Context, c *Client) error {
 		return err
 	}
 	nodes := m.Brokers.NodeIDs()
-	for _, id := range c.stoppedNodes(ctx, m) {
+	for _, id := range c.Cluster.stoppedNodes(ctx, m) {
 		b.miss("*", fmt.Sprint("node ", id), errors.New("it is not running"))
 	}
 	addPart(ctx, b, "cluster.json", func(ctx context.Context) (*View, error) {
-		v, err := c.DescribeCluster(ctx)
+		v, err := c.Cluster.Describe(ctx)
 		if err == nil && v.Quorum.Err != nil {
 			b.miss("cluster.json", "quorum", v.Quorum.Err)
 		}
 		return v, err
 	})
-	addEach(ctx, b, "versions.json", nodes, c.Version)
+	addEach(ctx, b, "versions.json", nodes, c.Nodes.Version)
 	addEach(ctx, b, "node-configs.json", nodes, func(ctx context.Context, id int32) ([]Config, error) {
-		configs, err := c.NodeConfigs(ctx, id)
+		configs, err := c.Configs.OfNode(ctx, id)
 		return shareable(configs), err
 	})
-	addPart(ctx, b, "topics.json", func(ctx context.Context) ([]Topic, error) { return c.Topics(ctx, true) })
+	addPart(ctx, b, "topics.json", func(ctx context.Context) ([]Topic, error) { return c.Topics.List(ctx, true) })
 	addEach(ctx, b, "topic-configs.json", sortedKeys(m.Topics), func(ctx context.Context, name string) ([]Config, error) {
-		configs, err := c.TopicConfigs(ctx, name)
+		configs, err := c.Configs.OfTopic(ctx, name)
 		return shareable(slices.DeleteFunc(configs, func(x Config) bool { return x.Source != "topic" })), err
 	})
 	b.addGroups(ctx, c)
-	addPart(ctx, b, "transactions.json", c.Transactions)
-	addPart(ctx, b, "autopilot.json", c.Autopilot)
+	addPart(ctx, b, "transactions.json", c.Transactions.List)
+	addPart(ctx, b, "autopilot.json", c.Cluster.Autopilot)
 	addPart(ctx, b, "links.json", func(ctx context.Context) ([]admincall.LinkInfo, error) {
-		return c.Links(ctx, admincall.LinkStatusRequest{})
+		return c.Links.List(ctx, admincall.LinkStatusRequest{})
 	})
-	addPart(ctx, b, "tables.json", func(ctx context.Context) (*TableList, error) { return c.Tables(ctx) })
+	addPart(ctx, b, "tables.json", func(ctx context.Context) (*TableList, error) { return c.Tables.List(ctx) })
 	b.addMetrics(ctx, len(nodes))
-	addPart(ctx, b, "doctor.json", c.Doctor)
+	addPart(ctx, b, "doctor.json", c.Cluster.Doctor)
 	return ctx.Err()
 }
 
@@ -133,7 +133,7 @@ func addEach[K comparable, T any](ctx context.Context, b *Bundle, file string, k
 func (b *Bundle) addGroups(ctx context.Context, c *Client) {
 	var names []string
 	addPart(ctx, b, "groups.json", func(ctx context.Context) ([]Group, error) {
-		groups, err := c.Groups(ctx)
+		groups, err := c.Groups.List(ctx)
 		for _, g := range groups {
 			names = append(names, g.Name)
 		}
@@ -143,7 +143,7 @@ func (b *Bundle) addGroups(ctx context.Context, c *Client) {
 		b.miss("group-offsets.json", "", errors.New("the groups cannot be listed"))
 		return
 	}
-	addEach(ctx, b, "group-offsets.json", names, c.DescribeOffsets)
+	addEach(ctx, b, "group-offsets.json", names, c.Groups.DescribeOffsets)
 }
 
 func (b *Bundle) addMetrics(ctx context.Context, nodes int) {

@@ -81,12 +81,12 @@ func (e *examination) findFragile(topics []string, needed int) {
 }
 
 // bestStates prefers the answer of a node that runs this release, and is in contact with a metadata leader.
-func (c *Client) bestStates(ctx context.Context, nodes []nodeFacts) (best admincall.NodeStatesResponse) {
+func (svc *ClusterService) bestStates(ctx context.Context, nodes []nodeFacts) (best admincall.NodeStatesResponse) {
 	for _, n := range nodes {
 		if n.health == nil {
 			continue
 		}
-		states, err := extension.Do(ctx, c.toNodeBriefly(n.id), admincall.NodeStates, extension.None{})
+		states, err := extension.Do(ctx, svc.client.toNodeBriefly(n.id), admincall.NodeStates, extension.None{})
 		if err != nil {
 			continue
 		}

@@ -64,20 +64,61 @@ func deref(s *string) string {
 	return *s
 }
 
-// Client is safe for concurrent use.
+// Client holds the connections to a cluster. Its services group the operations by subject. It is safe for concurrent
+// use, and must not be copied, since the services point back to it.
 type Client struct {
+	Topics       *TopicService
+	Records      *RecordService
+	Configs      *ConfigService
+	Retention    *RetentionService
+	Groups       *GroupService
+	Offsets      *OffsetService
+	DeadLetters  *DeadLetterService
+	Transactions *TransactionService
+	Schemas      *SchemaService
+	Cluster      *ClusterService
+	Nodes        *NodeService
+	Replicas     *ReplicaService
+	Users        *UserService
+	Access       *AccessService
+	Backups      *BackupService
+	Tables       *TableService
+	Links        *LinkService
+
 	kafka *kgo.Client
 	adm   *kadm.Client
-	// replica is the replica id of listOffsets and FetchAt.
+	// replica is the replica id that RecordService sends in listOffsets and FetchAt.
 	replica int32
 }
 
-// New wraps a client that neither produces nor consumes. The caller closes it. Consume and NewProducer open clients
+// New wraps a client that neither produces nor consumes. The caller closes it. Consumers and producers open clients
 // of their own, with the same options.
-func New(kafka *kgo.Client) *Client { return &Client{kafka, kadm.NewClient(kafka), -1} }
+func New(kafka *kgo.Client) *Client { return newClient(kafka, kadm.NewClient(kafka), -1) }
+
+func newClient(kafka *kgo.Client, adm *kadm.Client, replica int32) *Client {
+	c := &Client{kafka: kafka, adm: adm, replica: replica}
+	c.Topics = &TopicService{c}
+	c.Records = &RecordService{c}
+	c.Configs = &ConfigService{c}
+	c.Retention = &RetentionService{c}
+	c.Groups = &GroupService{c}
+	c.Offsets = &OffsetService{c}
+	c.DeadLetters = &DeadLetterService{c}
+	c.Transactions = &TransactionService{c}
+	c.Schemas = &SchemaService{c}
+	c.Cluster = &ClusterService{c}
+	c.Nodes = &NodeService{c}
+	c.Replicas = &ReplicaService{c}
+	c.Users = &UserService{c}
+	c.Access = &AccessService{c}
+	c.Backups = &BackupService{c}
+	c.Tables = &TableService{c}
+	c.Links = &LinkService{c}
+	return c
+}
 
 // undelayed returns a client that also sees the records which are not due yet.
-func (c *Client) undelayed() *Client { return &Client{c.kafka, c.adm, extension.Undelayed} }
+func (c *Client) undelayed() *Client { return newClient(c.kafka, c.adm, extension.Undelayed) }
 
 func (c *Client) clone(opts ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(slices.Concat(c.kafka.Opts(), opts)...)

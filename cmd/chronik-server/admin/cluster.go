@@ -81,28 +81,28 @@ type QuorumMember struct {
 	Dir [16]byte
 }
 
-// DescribeCluster reads the whole state. It fails only if the cluster's metadata cannot be read; nodes that do not
+// Describe reads the whole state. It fails only if the cluster's metadata cannot be read; nodes that do not
 // respond are marked as such.
-func (c *Client) DescribeCluster(ctx context.Context) (*View, error) {
+func (svc *ClusterService) Describe(ctx context.Context) (*View, error) {
 	v := &View{}
-	if err := c.lookAtTopics(ctx, v); err != nil {
+	if err := svc.lookAtTopics(ctx, v); err != nil {
 		return nil, err
 	}
 	probe, cancel := context.WithTimeout(ctx, probeTimeout(ctx, RequestTimeout))
 	defer cancel()
-	err := lookAtMoves(probe, c.toCluster(), v, nil)
+	err := lookAtMoves(probe, svc.client.toCluster(), v, nil)
 	if err != nil && !errors.Is(err, context.DeadlineExceeded) {
 		return nil, err
 	}
-	c.lookAtDisks(ctx, v) // before the quorum: that request blocks later ones to the same node while the metadata log has no leader
+	svc.lookAtDisks(ctx, v) // before the quorum: that request blocks later ones to the same node while the metadata log has no leader
 	if i := slices.IndexFunc(v.Nodes, (*NodeView).Reachable); err != nil && i >= 0 {
-		err = lookAtMoves(ctx, c.toNode(v.Nodes[i].ID), v, nil) // the controller hangs
+		err = lookAtMoves(ctx, svc.client.toNode(v.Nodes[i].ID), v, nil) // the controller hangs
 	}
 	if err != nil {
 		return nil, err
 	}
-	c.lookAtStates(ctx, v)
-	known := c.LookAtQuorum(ctx, v)
+	svc.client.Nodes.lookAtStates(ctx, v)
+	known := svc.LookAtQuorum(ctx, v)
 	v.addControllers()
 	for _, p := range v.Parts {
 		known = append(known, p.Replicas...)
@@ -144,14 +144,14 @@ func (v *View) Part(id placement.PartitionID) *PartView {
 }
 
 // lookAtTopics reads the nodes, and the given topics or all.
-func (c *Client) lookAtTopics(ctx context.Context, v *View, topics ...string) error {
+func (svc *ClusterService) lookAtTopics(ctx context.Context, v *View, topics ...string) error {
 	req := kmsg.NewPtrMetadataRequest()
 	for _, t := range topics {
 		rt := kmsg.NewMetadataRequestTopic()
 		rt.Topic = &t
 		req.Topics = append(req.Topics, rt)
 	}
-	r, err := req.RequestWith(ctx, c.toCluster())
+	r, err := req.RequestWith(ctx, svc.client.toCluster())
 	if err != nil {
 		return fmt.Errorf("cannot fetch cluster metadata: %w", err)
 	}
@@ -191,11 +191,11 @@ func lookAtMoves(ctx context.Context, to kmsg.Requestor, v *View, only map[strin
 }
 
 // LookAtQuorum adds the state of the metadata quorum. It returns the ids of all its members.
-func (c *Client) LookAtQuorum(ctx context.Context, v *View) (known []int32) {
+func (svc *ClusterService) LookAtQuorum(ctx context.Context, v *View) (known []int32) {
 	timeout := probeTimeout(ctx, leadPatience)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	p, err := c.describeQuorum(ctx)
+	p, err := svc.describeQuorum(ctx)
 	switch {
 	case errors.Is(err, context.DeadlineExceeded) && timeout < leadPatience: // too short to rule out an election
 		err = fmt.Errorf("no leader answered within %v", timeout)
@@ -220,7 +220,7 @@ func (c *Client) LookAtQuorum(ctx context.Context, v *View) (known []int32) {
 
 // lookAtDisks asks all listed nodes at the same time for their log directories. This gives the size of
 // disks and replicas, and shows which nodes respond.
-func (c *Client) lookAtDisks(ctx context.Context, v *View) {
+func (svc *ClusterService) lookAtDisks(ctx context.Context, v *View) {
 	var asked sync.WaitGroup
 	timeout := probeTimeout(ctx, NodeTimeout)
 	answers := make([]*kmsg.DescribeLogDirsResponse, len(v.Nodes))
@@ -231,7 +231,7 @@ func (c *Client) lookAtDisks(ctx context.Context, v *View) {
 		asked.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, timeout)
 			defer cancel()
-			r, err := c.kafka.Broker(int(n.ID)).RetriableRequest(ctx, kmsg.NewPtrDescribeLogDirsRequest())
+			r, err := svc.client.kafka.Broker(int(n.ID)).RetriableRequest(ctx, kmsg.NewPtrDescribeLogDirsRequest())
 			if errors.Is(err, context.DeadlineExceeded) {
 				err = fmt.Errorf("timed out after %v", timeout)
 			}
@@ -294,7 +294,7 @@ func (v *View) NodeIDs() string {
 }
 
 // LookAt reads the state of some partitions, including their reassignments.
-func (c *Client) LookAt(ctx context.Context, ids []placement.PartitionID) (*View, error) {
+func (svc *ClusterService) LookAt(ctx context.Context, ids []placement.PartitionID) (*View, error) {
 	only := map[string][]int32{}
 	for _, id := range ids {
 		only[id.Topic] = append(only[id.Topic], id.Index)
@@ -303,8 +303,8 @@ func (c *Client) LookAt(ctx context.Context, ids []placement.PartitionID) (*View
 	if len(only) == 0 {
 		return v, nil
 	}
-	if err := c.lookAtTopics(ctx, v, slices.Sorted(maps.Keys(only))...); err != nil {
+	if err := svc.lookAtTopics(ctx, v, slices.Sorted(maps.Keys(only))...); err != nil {
 		return nil, err
 	}
-	return v, lookAtMoves(ctx, c.kafka, v, only)
+	return v, lookAtMoves(ctx, svc.client.kafka, v, only)
 }

@@ -88,9 +88,9 @@ func overridden(x *kmsg.DescribeConfigsResponseResourceConfig) *string {
 	return nil
 }
 
-// TopicConfigs returns all configs of a topic, sorted by name.
-func (c *Client) TopicConfigs(ctx context.Context, name string) ([]Config, error) {
-	return topicConfigs(ctx, c.kafka, name)
+// OfTopic returns all configs of a topic, sorted by name.
+func (svc *ConfigService) OfTopic(ctx context.Context, name string) ([]Config, error) {
+	return topicConfigs(ctx, svc.client.kafka, name)
 }
 
 func topicConfigs(ctx context.Context, via kmsg.Requestor, name string) ([]Config, error) {
@@ -120,13 +120,13 @@ func (c *Client) node(ctx context.Context, id int32) (int32, error) {
 	return id, nil
 }
 
-// NodeConfigs returns all configs of a node, sorted by name. For AllNodes it asks the node with the lowest id.
-func (c *Client) NodeConfigs(ctx context.Context, id int32) ([]Config, error) {
-	return c.nodeConfigs(ctx, c.kafka, id)
+// OfNode returns all configs of a node, sorted by name. For AllNodes it asks the node with the lowest id.
+func (svc *ConfigService) OfNode(ctx context.Context, id int32) ([]Config, error) {
+	return svc.ofNode(ctx, svc.client.kafka, id)
 }
 
-func (c *Client) nodeConfigs(ctx context.Context, via kmsg.Requestor, id int32) ([]Config, error) {
-	id, err := c.node(ctx, id)
+func (svc *ConfigService) ofNode(ctx context.Context, via kmsg.Requestor, id int32) ([]Config, error) {
+	id, err := svc.client.node(ctx, id)
 	if err != nil {
 		return nil, err
 	}
@@ -185,13 +185,13 @@ func topicAlterError(name string, err error) error {
 }
 
 // CheckChanges returns why the cluster would refuse one of the changes by itself, or nil.
-func (c *Client) CheckChanges(ctx context.Context, x Changes) (err error) {
+func (svc *ConfigService) CheckChanges(ctx context.Context, x Changes) (err error) {
 	for _, name := range sortedKeys(x.Topics) {
 		change := x.Topics[name]
 		if change.Set, err = plainValues(change.Set); err != nil {
 			return err
 		}
-		if err := c.CheckTopicChange(ctx, name, change); err != nil {
+		if err := svc.CheckAlterTopic(ctx, name, change); err != nil {
 			return topicAlterError(name, err)
 		}
 	}
@@ -199,7 +199,7 @@ func (c *Client) CheckChanges(ctx context.Context, x Changes) (err error) {
 		if change.Set, err = plainValues(change.Set); err != nil {
 			return err
 		}
-		if err := c.alterBrokers(ctx, id, change, c.adm.ValidateAlterBrokerConfigs); err != nil {
+		if err := svc.alterBrokers(ctx, id, change, svc.client.adm.ValidateAlterBrokerConfigs); err != nil {
 			return err
 		}
 	}
@@ -207,11 +207,11 @@ func (c *Client) CheckChanges(ctx context.Context, x Changes) (err error) {
 }
 
 // alterBrokers sends a change for one node or AllNodes.
-func (c *Client) alterBrokers(ctx context.Context, id int32, change ConfigChange,
+func (svc *ConfigService) alterBrokers(ctx context.Context, id int32, change ConfigChange,
 	send func(context.Context, []kadm.AlterConfig, ...int32) (kadm.AlterConfigsResponses, error)) error {
 	var ids []int32
 	if id != AllNodes {
-		if _, err := c.node(ctx, id); err != nil {
+		if _, err := svc.client.node(ctx, id); err != nil {
 			return err
 		}
 		ids = []int32{id}
@@ -223,14 +223,14 @@ func (c *Client) alterBrokers(ctx context.Context, id int32, change ConfigChange
 }
 
 // AlterTopic changes configs of a topic, all or none.
-func (c *Client) AlterTopic(ctx context.Context, name string, change ConfigChange) (err error) {
+func (svc *ConfigService) AlterTopic(ctx context.Context, name string, change ConfigChange) (err error) {
 	if change.Set, err = plainValues(change.Set); err != nil {
 		return err
 	}
-	if err := alterError(c.adm.AlterTopicConfigs(ctx, operations(change), name)); err != nil {
+	if err := alterError(svc.client.adm.AlterTopicConfigs(ctx, operations(change), name)); err != nil {
 		return topicAlterError(name, err)
 	}
-	c.awaitNodes(ctx, func(ctx context.Context, node *kgo.Broker) (bool, error) {
+	svc.client.awaitNodes(ctx, func(ctx context.Context, node *kgo.Broker) (bool, error) {
 		configs, err := describeConfigs(ctx, node, kmsg.ConfigResourceTypeTopic, name)
 		return visible(change, configs, "topic"), err
 	})
@@ -238,16 +238,16 @@ func (c *Client) AlterTopic(ctx context.Context, name string, change ConfigChang
 }
 
 // AlterNode changes configs of one node or of AllNodes, all or none.
-func (c *Client) AlterNode(ctx context.Context, id int32, change ConfigChange) (err error) {
+func (svc *ConfigService) AlterNode(ctx context.Context, id int32, change ConfigChange) (err error) {
 	if change.Set, err = plainValues(change.Set); err != nil {
 		return err
 	}
-	if err := c.alterBrokers(ctx, id, change, c.adm.AlterBrokerConfigs); err != nil {
+	if err := svc.alterBrokers(ctx, id, change, svc.client.adm.AlterBrokerConfigs); err != nil {
 		return err
 	}
-	c.awaitNodes(ctx, func(ctx context.Context, node *kgo.Broker) (bool, error) {
+	svc.client.awaitNodes(ctx, func(ctx context.Context, node *kgo.Broker) (bool, error) {
 		if id != AllNodes {
-			configs, err := describeConfigs(ctx, c.kafka, kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(id)))
+			configs, err := describeConfigs(ctx, svc.client.kafka, kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(id)))
 			return visible(change, configs, "node"), err
 		}
 		configs, err := describeConfigs(ctx, node, kmsg.ConfigResourceTypeBroker, "")

@@ -38,12 +38,12 @@ var (
 const DeliveryLimit = "share.delivery.count.limit"
 
 // ConfiguredNames returns the sorted names of the resources that have configs of their own.
-func (c *Client) ConfiguredNames(ctx context.Context, kind ConfigKind) ([]string, error) {
+func (svc *ConfigService) ConfiguredNames(ctx context.Context, kind ConfigKind) ([]string, error) {
 	req := kmsg.NewPtrListConfigResourcesRequest()
 	req.ResourceTypes = []int8{int8(kind.resource)}
-	resp, err := req.RequestWith(ctx, c.toCluster())
+	resp, err := req.RequestWith(ctx, svc.client.toCluster())
 	switch {
-	case err != nil && !c.lacksAPI(ctx, req):
+	case err != nil && !svc.client.lacksAPI(ctx, req):
 	case err != nil, resp.Version == 0 && kind != ClientMetrics: // version 0 ignores the type
 		err = fail(kerr.UnsupportedVersion, "the cluster must run Chronik, or Apache Kafka 4.1 or later")
 	default:
@@ -69,9 +69,9 @@ func (c *Client) lacksAPI(ctx context.Context, req kmsg.Request) bool {
 		!slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == req.Key() })
 }
 
-// Configs returns all configs of a resource, with descriptions, sorted by name.
-func (c *Client) Configs(ctx context.Context, kind ConfigKind, name string) ([]Config, error) {
-	out, err := describeConfigs(ctx, documented{c.kafka}, kind.resource, name)
+// OfResource returns all configs of a resource, with descriptions, sorted by name.
+func (svc *ConfigService) OfResource(ctx context.Context, kind ConfigKind, name string) ([]Config, error) {
+	out, err := describeConfigs(ctx, documented{svc.client.kafka}, kind.resource, name)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the configs of %s %q: %w", kind.Noun, name, err)
 	}
@@ -79,7 +79,7 @@ func (c *Client) Configs(ctx context.Context, kind ConfigKind, name string) ([]C
 		return out, nil
 	}
 	// Nodes list the configs that Kafka lacks only where they are set.
-	if chronik, _ := c.RunsChronik(ctx); chronik {
+	if chronik, _ := svc.client.Cluster.RunsChronik(ctx); chronik {
 		for _, d := range config.DescribeGroup(map[string]string{config.RetryBackoff: "", config.RetryBackoffMax: ""}, config.Default()) {
 			listed := slices.ContainsFunc(out, func(x Config) bool { return x.Name == d.Name })
 			if d.Source == config.SourceDynamicGroup && !listed {
@@ -93,30 +93,31 @@ func (c *Client) Configs(ctx context.Context, kind ConfigKind, name string) ([]C
 	return out, nil
 }
 
-// CheckConfigChange returns why the cluster would refuse AlterConfigs, or nil.
-func (c *Client) CheckConfigChange(ctx context.Context, kind ConfigKind, name string, change ConfigChange) (err error) {
+// CheckAlter returns why the cluster would refuse Alter, or nil.
+func (svc *ConfigService) CheckAlter(ctx context.Context, kind ConfigKind, name string, change ConfigChange) (err error) {
 	if change.Set, err = plainValues(change.Set); err != nil {
 		return err
 	}
-	return c.alterResource(ctx, kind, name, change, true)
+	return svc.alterResource(ctx, kind, name, change, true)
 }
 
-// AlterConfigs changes configs of a resource, all or none.
-func (c *Client) AlterConfigs(ctx context.Context, kind ConfigKind, name string, change ConfigChange) (err error) {
+// Alter changes configs of a resource, all or none.
+func (svc *ConfigService) Alter(ctx context.Context, kind ConfigKind, name string, change ConfigChange) (err error) {
 	if change.Set, err = plainValues(change.Set); err != nil {
 		return err
 	}
-	if err := c.alterResource(ctx, kind, name, change, false); err != nil {
+	if err := svc.alterResource(ctx, kind, name, change, false); err != nil {
 		return err
 	}
-	c.awaitNodes(ctx, func(ctx context.Context, node *kgo.Broker) (bool, error) {
+	svc.client.awaitNodes(ctx, func(ctx context.Context, node *kgo.Broker) (bool, error) {
 		configs, err := describeConfigs(ctx, node, kind.resource, name)
 		return visible(change, configs, kind.Source), err
 	})
 	return nil
 }
 
-func (c *Client) alterResource(ctx context.Context, kind ConfigKind, name string, change ConfigChange, validateOnly bool) error {
+func (svc *ConfigService) alterResource(ctx context.Context, kind ConfigKind, name string, change ConfigChange, validateOnly bool,
+) error {
 	r := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind.resource, ResourceName: name}
 	for _, key := range sortedKeys(change.Set) {
 		r.Configs = append(r.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: new(change.Set[key])})
@@ -126,7 +127,7 @@ func (c *Client) alterResource(ctx context.Context, kind ConfigKind, name string
 	}
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.Resources, req.ValidateOnly = []kmsg.IncrementalAlterConfigsRequestResource{r}, validateOnly
-	resp, err := req.RequestWith(ctx, c.kafka)
+	resp, err := req.RequestWith(ctx, svc.client.kafka)
 	if err == nil {
 		for _, result := range resp.Resources {
 			err = cmp.Or(err, responseError(result.ErrorCode, result.ErrorMessage))
@@ -139,11 +140,11 @@ func (c *Client) alterResource(ctx context.Context, kind ConfigKind, name string
 }
 
 // GroupWarnings returns GroupLosses, and the QueueWarning of a dead-letter topic that the change names.
-func (c *Client) GroupWarnings(ctx context.Context, have []Config, change ConfigChange) map[string]string {
+func (svc *ConfigService) GroupWarnings(ctx context.Context, have []Config, change ConfigChange) map[string]string {
 	warnings := GroupLosses(have, change)
 	if queue := strings.TrimSpace(change.Set[config.DeadLetterTopic]); queue != "" {
-		configs, _ := c.TopicConfigs(ctx, queue) // the warning covers a missing or unreadable topic
-		if text := c.QueueWarning(ctx, queue, ValuesOf(configs)); text != "" {
+		configs, _ := svc.OfTopic(ctx, queue) // the warning covers a missing or unreadable topic
+		if text := svc.client.DeadLetters.QueueWarning(ctx, queue, ValuesOf(configs)); text != "" {
 			warnings[config.DeadLetterTopic] = text
 		}
 	}
@@ -160,7 +161,7 @@ func lookback(reset string) time.Duration {
 }
 
 // GroupLosses returns the parts of a change after which a share group gives up records that it now keeps, or delivers
-// aborted ones. have is the result of Configs. Other resources have no losses.
+// aborted ones. have is the result of ConfigService.OfResource. Other resources have no losses.
 func GroupLosses(have []Config, change ConfigChange) (warnings map[string]string) {
 	warnings = map[string]string{}
 	for _, x := range have {
@@ -204,19 +205,19 @@ type LogLevel struct {
 
 // LogLevels returns the log level of one running node or of AllNodes. Unless level is empty, it first sets that until
 // the node restarts.
-func (c *Client) LogLevels(ctx context.Context, id int32, level string) ([]LogLevel, error) {
-	nodes, err := c.adm.ListBrokers(ctx)
+func (svc *NodeService) LogLevels(ctx context.Context, id int32, level string) ([]LogLevel, error) {
+	nodes, err := svc.client.adm.ListBrokers(ctx)
 	ids := nodes.NodeIDs()
 	if err == nil && id != AllNodes {
 		ids = []int32{id}
-		_, err = c.node(ctx, id)
+		_, err = svc.client.node(ctx, id)
 	}
 	if err != nil {
 		return nil, err
 	}
 	out := make([]LogLevel, len(ids))
 	parallel(len(ids), concurrency, func(i int) {
-		now, err := c.logLevel(ctx, strconv.Itoa(int(ids[i])), level)
+		now, err := svc.logLevel(ctx, strconv.Itoa(int(ids[i])), level)
 		out[i] = LogLevel{Node: ids[i], Level: now}
 		if err != nil {
 			out[i].Error = err.Error()
@@ -225,12 +226,13 @@ func (c *Client) LogLevels(ctx context.Context, id int32, level string) ([]LogLe
 	return out, nil
 }
 
-func (c *Client) logLevel(ctx context.Context, node, level string) (string, error) {
+func (svc *NodeService) logLevel(ctx context.Context, node, level string) (string, error) {
 	if level != "" {
-		if err := c.alterResource(ctx, loggerConfigs, node, ConfigChange{Set: map[string]string{rootLogger: level}}, false); err != nil {
+		change := ConfigChange{Set: map[string]string{rootLogger: level}}
+		if err := svc.client.Configs.alterResource(ctx, loggerConfigs, node, change, false); err != nil {
 			return "", err
 		}
 	}
-	configs, err := describeConfigs(ctx, c.kafka, loggerConfigs.resource, node)
+	configs, err := describeConfigs(ctx, svc.client.kafka, loggerConfigs.resource, node)
 	return ValuesOf(configs)[rootLogger], err
 }

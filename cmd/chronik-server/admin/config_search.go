@@ -32,14 +32,14 @@ func (d documented) Request(ctx context.Context, req kmsg.Request) (kmsg.Respons
 	return d.Requestor.Request(ctx, req)
 }
 
-// SearchTopicConfigs returns those configs of a topic, with descriptions, that have every word of the query in their
+// SearchTopic returns those configs of a topic, with descriptions, that have every word of the query in their
 // name or description. They include Chronik's own configs that are not set, which have no value.
-func (c *Client) SearchTopicConfigs(ctx context.Context, topic, query string) ([]Config, error) {
-	all, err := topicConfigs(ctx, documented{c.kafka}, topic)
+func (svc *ConfigService) SearchTopic(ctx context.Context, topic, query string) ([]Config, error) {
+	all, err := topicConfigs(ctx, documented{svc.client.kafka}, topic)
 	if err != nil {
 		return nil, err
 	}
-	if chronik, _ := c.RunsChronik(ctx); chronik {
+	if chronik, _ := svc.client.Cluster.RunsChronik(ctx); chronik {
 		for name, description := range config.Unlisted() {
 			if !slices.ContainsFunc(all, func(x Config) bool { return x.Name == name }) {
 				all = append(all, Config{Name: name, Source: "default", Description: description})
@@ -50,9 +50,9 @@ func (c *Client) SearchTopicConfigs(ctx context.Context, topic, query string) ([
 	return MatchingConfigs(all, query), nil
 }
 
-// SearchNodeConfigs is like SearchTopicConfigs, for the configs of NodeConfigs.
-func (c *Client) SearchNodeConfigs(ctx context.Context, id int32, query string) ([]Config, error) {
-	all, err := c.nodeConfigs(ctx, documented{c.kafka}, id)
+// SearchNode is like SearchTopic, for the configs of OfNode.
+func (svc *ConfigService) SearchNode(ctx context.Context, id int32, query string) ([]Config, error) {
+	all, err := svc.ofNode(ctx, documented{svc.client.kafka}, id)
 	return MatchingConfigs(all, query), err
 }
 

@@ -11,8 +11,8 @@ import (
 
 // ConfirmExpiry lets data expire by the nodes' own value of an inherited setting, by their "clock", or by the
 // "configs" after a repair. It reports whether a node was waiting for that.
-func (c *Client) ConfirmExpiry(ctx context.Context, subject string) (changed bool, err error) {
-	r, err := onAnyNode(ctx, c, admincall.ConfirmExpiry, admincall.ConfirmExpiryRequest{Subject: subject})
+func (svc *RetentionService) ConfirmExpiry(ctx context.Context, subject string) (changed bool, err error) {
+	r, err := onAnyNode(ctx, svc.client, admincall.ConfirmExpiry, admincall.ConfirmExpiryRequest{Subject: subject})
 	return r.Changed, err
 }
 
@@ -28,13 +28,13 @@ type ExpiryPlan struct {
 }
 
 // PlanExpiry looks at what ConfirmExpiry would give up, in the topics that the caller may describe.
-func (c *Client) PlanExpiry(ctx context.Context, subject string) (*ExpiryPlan, error) {
+func (svc *RetentionService) PlanExpiry(ctx context.Context, subject string) (*ExpiryPlan, error) {
 	setting := config.Inheritable(subject)
 	if setting == "" && subject != "clock" && subject != cluster.ConfirmConfigs {
 		return nil, fail(ErrInvalid,
 			`%q is not a retention setting; use the name from doctor's finding, "clock" or "configs"`, subject)
 	}
-	r, err := onAnyNode(ctx, c, admincall.ConfirmExpiry, admincall.ConfirmExpiryRequest{Subject: subject, DryRun: true})
+	r, err := onAnyNode(ctx, svc.client, admincall.ConfirmExpiry, admincall.ConfirmExpiryRequest{Subject: subject, DryRun: true})
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +46,7 @@ func (c *Client) PlanExpiry(ctx context.Context, subject string) (*ExpiryPlan, e
 	if !mayExpire || !ofRecords {
 		return p, nil
 	}
-	p.Deletion, err = c.PreviewDeletion(ctx, Changes{Confirm: p.Subject})
+	p.Deletion, err = svc.PreviewDeletion(ctx, Changes{Confirm: p.Subject})
 	if err != nil {
 		return nil, err
 	}

@@ -89,11 +89,11 @@ func (q *Query) subject() string {
 
 // Consume passes matching records to deliver, in order within each partition. It returns nil at the query's end, or
 // else the error of ctx, of deliver or of the cluster.
-func (c *Client) Consume(ctx context.Context, q Query, deliver func([]Record) error) error {
+func (svc *RecordService) Consume(ctx context.Context, q Query, deliver func([]Record) error) error {
 	if q.Group != "" && len(q.Partitions) > 0 {
 		return fail(ErrInvalid, "a group assigns the partitions itself; give either a group or partitions")
 	}
-	r := &reader{Client: c, Query: q, isolation: readCommitted, timestamps: c.NewTimestampRepair()}
+	r := &reader{Client: svc.client, Query: q, isolation: readCommitted, timestamps: svc.NewTimestampRepair()}
 	if err := r.open(ctx); err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func (c *Client) Consume(ctx context.Context, q Query, deliver func([]Record) er
 	defer stop()
 	if !q.ToEnd {
 		for _, t := range r.topics {
-			t.states = c.watchTopic(ctx, t.name, min(watchInterval, cmp.Or(q.Timeout, watchInterval)))
+			t.states = svc.watchTopic(ctx, t.name, min(watchInterval, cmp.Or(q.Timeout, watchInterval)))
 		}
 	}
 	for !r.done() {
@@ -171,21 +171,21 @@ func (r *reader) open(ctx context.Context) error {
 	var high map[TopicPartition]int64
 	if r.ToEnd && !r.Uncommitted {
 		err := retry(ctx, func() (err error) {
-			high, err = r.listOffsets(ctx, parts, latest, readUncommitted)
+			high, err = r.Records.listOffsets(ctx, parts, latest, readUncommitted)
 			return err
 		})
 		if err != nil {
 			return err
 		}
 	}
-	if r.spans, err = r.locate(ctx, parts, r.From, r.isolation); err != nil {
+	if r.spans, err = r.Records.locate(ctx, parts, r.From, r.isolation); err != nil {
 		return err
 	}
 	if r.ToEnd && r.Notice != nil {
 		r.withheld = r.describeWaiting(ctx, parts, high)
 	}
 	if r.ToEnd && r.Until != End() {
-		until, err := r.locate(ctx, parts, r.Until, r.isolation)
+		until, err := r.Records.locate(ctx, parts, r.Until, r.isolation)
 		if err != nil {
 			return err
 		}
@@ -201,7 +201,7 @@ func (r *reader) open(ctx context.Context) error {
 	opts := []kgo.Opt{kgo.FetchIsolationLevel(level), kgo.KeepControlRecords(),
 		kgo.FetchMaxWait(idleInterval), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}
 	if r.Group != "" {
-		r.consumer, err = r.NewConsumer(append(opts, r.groupOptions()...)...)
+		r.consumer, err = r.Records.NewConsumer(append(opts, r.groupOptions()...)...)
 		return err
 	}
 	r.next = map[TopicPartition]int64{}
@@ -213,7 +213,7 @@ func (r *reader) open(ctx context.Context) error {
 		r.next[p], from[p.Topic][p.Partition] = s.at, kgo.NewOffset().At(s.at)
 		r.remaining += max(s.end-s.at, 0)
 	}
-	r.consumer, err = r.NewConsumer(append(opts, kgo.ConsumePartitions(from))...)
+	r.consumer, err = r.Records.NewConsumer(append(opts, kgo.ConsumePartitions(from))...)
 	return err
 }
 
@@ -441,9 +441,9 @@ func (r *reader) skipGaps(ctx context.Context) (failure error) {
 	}
 	for p, next := range positions {
 		end := r.span(p).end
-		record, err := r.peek(ctx, topics[p.Topic], p.Partition, next, end, r.isolation)
+		record, err := r.Records.peek(ctx, topics[p.Topic], p.Partition, next, end, r.isolation)
 		if errors.Is(err, kerr.OffsetOutOfRange) { // deleted meanwhile
-			if starts, _ := r.listOffsets(ctx, []TopicPartition{p}, earliest, r.isolation); starts[p] >= end {
+			if starts, _ := r.Records.listOffsets(ctx, []TopicPartition{p}, earliest, r.isolation); starts[p] >= end {
 				err = nil
 			}
 		}

@@ -29,16 +29,16 @@ func TestConsumeToEndFailsWithoutCluster(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	c := New(kafka)
-	_, err = c.CreateTopic(ctx, NewTopic{Name: "t", Partitions: 1})
+	_, err = c.Topics.Create(ctx, NewTopic{Name: "t", Partitions: 1})
 	check(err)
-	p, err := c.NewProducer(ctx, "t", DeliveryTimeout)
+	p, err := c.Records.NewProducer(ctx, "t", DeliveryTimeout)
 	check(err)
 	defer p.Close()
 	for range 5 { // a batch, and so a fetch, for each
 		check(p.Write(Record{Value: Bytes("x")}))
 		check(p.Flush(ctx))
 	}
-	err = c.Consume(ctx, Query{Topic: "t", From: Start(), ToEnd: true, Timeout: time.Nanosecond},
+	err = c.Records.Consume(ctx, Query{Topic: "t", From: Start(), ToEnd: true, Timeout: time.Nanosecond},
 		func([]Record) error { return cluster.StopNode(1) })
 	if err == nil || !strings.Contains(err.Error(), `cannot read topic "t"`) {
 		t.Errorf("got %v, want an error for the records that were not read", err)

@@ -37,17 +37,17 @@ func describeWithheld(parts []TopicPartition, stable map[TopicPartition]span, hi
 func (r *reader) describeWaiting(ctx context.Context, parts []TopicPartition, high map[TopicPartition]int64) []string {
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
-	ends, err := r.undelayed().askOffsets(ctx, parts, latest, readUncommitted)
+	ends, err := r.undelayed().Records.askOffsets(ctx, parts, latest, readUncommitted)
 	due := func(p TopicPartition) int64 { return max(r.spans[p].end, high[p]) }
 	parts = slices.DeleteFunc(slices.Clone(parts), func(p TopicPartition) bool {
 		return ends[p].Timestamp <= 0 || ends[p].Offset <= due(p) // the timestamp is the delay
 	})
 	var from, until map[TopicPartition]span
 	if err == nil {
-		from, err = r.undelayed().locate(ctx, parts, r.From, readUncommitted)
+		from, err = r.undelayed().Records.locate(ctx, parts, r.From, readUncommitted)
 	}
 	if err == nil {
-		until, err = r.undelayed().locate(ctx, parts, r.Until, readUncommitted)
+		until, err = r.undelayed().Records.locate(ctx, parts, r.Until, readUncommitted)
 	}
 	if err != nil {
 		return []string{fmt.Sprintf("cannot tell whether delayed records were left out: %v", err)}

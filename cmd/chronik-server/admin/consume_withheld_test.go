@@ -34,7 +34,7 @@ func TestToEndNamesWaitingRecords(t *testing.T) {
 		var notices string
 		c.q.Topic, c.q.ToEnd = "t", true
 		c.q.Notice = func(text string) { notices += text }
-		r.must(r.Consume(r.ctx, c.q, func(records []Record) error {
+		r.must(r.Records.Consume(r.ctx, c.q, func(records []Record) error {
 			t.Errorf("%s: %d records were read early", name, len(records))
 			return nil
 		}))

@@ -117,11 +117,11 @@ type DeadLetterList struct {
 }
 
 // openQueue opens a dead-letter topic, by default the group's.
-func (c *Client) openQueue(ctx context.Context, group, queue string, timeout time.Duration) (*logReader, error) {
+func (svc *DeadLetterService) openQueue(ctx context.Context, group, queue string, timeout time.Duration) (*logReader, error) {
 	if queue == "" {
 		step, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		configs, err := c.Configs(step, GroupConfigs, group)
+		configs, err := svc.client.Configs.OfResource(step, GroupConfigs, group)
 		if err != nil {
 			return nil, err
 		}
@@ -130,22 +130,22 @@ func (c *Client) openQueue(ctx context.Context, group, queue string, timeout tim
 	if queue == "" {
 		return nil, fail(ErrNotFound, "group %q has no dead-letter topic", group)
 	}
-	return c.newLogReader(ctx, queue, readCommitted, timeout)
+	return svc.client.Records.newLogReader(ctx, queue, readCommitted, timeout)
 }
 
 // queueNotices says why a reader of a dead-letter topic may miss letters: compaction, a delivery delay or an open transaction.
-func (c *Client) queueNotices(ctx context.Context, queue *logReader) (notices []string) {
+func (svc *DeadLetterService) queueNotices(ctx context.Context, queue *logReader) (notices []string) {
 	ctx, cancel := context.WithTimeout(ctx, queue.timeout)
 	defer cancel()
 	name := queue.topic.Topic
-	configs, _ := c.TopicConfigs(ctx, name) // reading letters does not require DescribeConfigs
+	configs, _ := svc.client.Configs.OfTopic(ctx, name) // reading letters does not require DescribeConfigs
 	if compacts(configs) {
 		notices = append(notices, fmt.Sprintf("topic %q is compacted, so it loses letters; set its cleanup.policy=delete", name))
 	}
 	// The high watermarks are read first, so that a new letter does not count as withheld.
 	parts, _ := selectPartitions(queue.topic, nil)
-	high, errHigh := c.listOffsets(ctx, parts, latest, readUncommitted)
-	stable, errStable := c.listOffsets(ctx, parts, latest, readCommitted)
+	high, errHigh := svc.client.Records.listOffsets(ctx, parts, latest, readUncommitted)
+	stable, errStable := svc.client.Records.listOffsets(ctx, parts, latest, readCommitted)
 	if err := cmp.Or(errHigh, errStable); err != nil {
 		return append(notices, fmt.Sprintf("cannot tell whether topic %q withholds letters: %v", name, err))
 	}
@@ -157,19 +157,19 @@ func (c *Client) queueNotices(ctx context.Context, queue *logReader) (notices []
 		notices = append(notices, fmt.Sprintf("left out up to %s in or behind an open transaction in topic %q; read again when it has ended",
 			term.Plural(unstable, "record"), name))
 	}
-	whole := reader{Client: c, Query: Query{Topic: name, From: Start(), Until: End()}, spans: queue.spans}
+	whole := reader{Client: svc.client, Query: Query{Topic: name, From: Start(), Until: End()}, spans: queue.spans}
 	return append(notices, whole.describeWaiting(ctx, parts, high)...)
 }
 
-// DeadLetters lists a group's letters. If the group has no dead-letter topic, the error wraps ErrNotFound.
-func (c *Client) DeadLetters(ctx context.Context, q LetterQuery) (*DeadLetterList, error) {
+// List lists a group's letters. If the group has no dead-letter topic, the error wraps ErrNotFound.
+func (svc *DeadLetterService) List(ctx context.Context, q LetterQuery) (*DeadLetterList, error) {
 	timeout := cmp.Or(q.Timeout, requestTimeout)
-	queue, err := c.openQueue(ctx, q.Group, q.Queue, timeout)
+	queue, err := svc.openQueue(ctx, q.Group, q.Queue, timeout)
 	if err != nil {
 		return nil, err
 	}
-	out := &DeadLetterList{Group: q.Group, Queue: queue.topic.Topic, Letters: []DeadLetter{}, Notices: c.queueNotices(ctx, queue)}
-	ledger, err := c.readResendLedger(ctx, out.Queue, q.Group, timeout)
+	out := &DeadLetterList{Group: q.Group, Queue: queue.topic.Topic, Letters: []DeadLetter{}, Notices: svc.queueNotices(ctx, queue)}
+	ledger, err := svc.readResendLedger(ctx, out.Queue, q.Group, timeout)
 	if err != nil {
 		out.Resent, out.Warning = -1, err.Error()
 	}

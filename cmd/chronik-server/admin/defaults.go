@@ -33,13 +33,13 @@ type Defaults struct {
 }
 
 // Defaults asks all running nodes, and some topics if the nodes cannot tell. It fails if no node can be read.
-func (c *Client) Defaults(ctx context.Context) (Defaults, error) {
-	ids, err := c.NodeIDs(ctx)
+func (svc *ConfigService) Defaults(ctx context.Context) (Defaults, error) {
+	ids, err := svc.client.Nodes.IDs(ctx)
 	described, errs := make([][]Config, len(ids)), make([]error, len(ids))
 	parallel(len(ids), concurrency, func(i int) {
 		ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 		defer cancel()
-		described[i], errs[i] = c.NodeConfigs(ctx, ids[i])
+		described[i], errs[i] = svc.OfNode(ctx, ids[i])
 	})
 	nodes := slices.DeleteFunc(slices.Clone(described), func(node []Config) bool { return node == nil })
 	if len(nodes) == 0 {
@@ -49,28 +49,28 @@ func (c *Client) Defaults(ctx context.Context) (Defaults, error) {
 	for _, node := range nodes {
 		views = append(views, inherited(node))
 	}
-	if slices.ContainsFunc(ids, func(id int32) bool { return c.hidesInherited(ctx, id) }) {
-		views = append(views, config.Merge(views[0], c.sampleRetention(ctx)))
+	if slices.ContainsFunc(ids, func(id int32) bool { return svc.hidesInherited(ctx, id) }) {
+		views = append(views, config.Merge(views[0], svc.sampleRetention(ctx)))
 	}
 	d := agree(views)
 	d.ids, d.described = ids, described
 	d.Nodes = nodes
-	d.Enforced = len(d.Disputed) > 0 && c.agreesOnSettings(ctx)
+	d.Enforced = len(d.Disputed) > 0 && svc.agreesOnSettings(ctx)
 	return d, nil
 }
 
 // hidesInherited reports whether a node may run Chronik before 0.5.0, which does not describe the values that it inherits.
-func (c *Client) hidesInherited(ctx context.Context, id int32) bool {
+func (svc *ConfigService) hidesInherited(ctx context.Context, id int32) bool {
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
-	v, err := c.Version(ctx, id)
+	v, err := svc.client.Nodes.Version(ctx, id)
 	return err != nil || (v.Release != nil && v.Supported < cluster.Level6)
 }
 
 // agreesOnSettings reports whether the cluster is known to use one value where its nodes' settings differ.
-func (c *Client) agreesOnSettings(ctx context.Context) bool {
-	chronik, _ := c.RunsChronik(ctx)
-	return chronik && c.RequireLevel(ctx, cluster.Level5, "agreed settings") == nil
+func (svc *ConfigService) agreesOnSettings(ctx context.Context) bool {
+	chronik, _ := svc.client.Cluster.RunsChronik(ctx)
+	return chronik && svc.client.Cluster.RequireLevel(ctx, cluster.Level5, "agreed settings") == nil
 }
 
 // ValuesOf returns the values of those configs that have one.
@@ -108,17 +108,17 @@ func inherited(node []Config) map[string]string {
 
 // sampleRetention returns the retention configs that some topics inherit. These also reflect nodes that are down or were
 // removed. Topics that cannot be read add nothing.
-func (c *Client) sampleRetention(ctx context.Context) map[string]string {
+func (svc *ConfigService) sampleRetention(ctx context.Context) map[string]string {
 	out, wanted := map[string]string{}, map[string]bool{}
 	for _, name := range config.BrokerConfigNames() {
 		if config.Inheritable(name) != "" && config.TopicDefault(name) != "" {
 			wanted[config.TopicDefault(name)] = true
 		}
 	}
-	names, _ := c.TopicNames(ctx)
+	names, _ := svc.client.Topics.Names(ctx)
 	names = slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, "_") }) // may be internal
 	for i := 0; i < min(len(names), sampledTopics) && len(out) < len(wanted); i++ {
-		configs, _ := c.TopicConfigs(ctx, names[i])
+		configs, _ := svc.OfTopic(ctx, names[i])
 		if config.DelayOf(ValuesOf(configs)) > 0 { // its retention and timestamp type follow from the delay
 			continue
 		}

@@ -20,8 +20,8 @@ type defaultsChange struct{ before, after config.DeletionValues }
 
 // describedDefaults returns a defaultsChange for the values in force, and then one for each node. Values that cannot be
 // read are unknown.
-func (c *Client) describedDefaults(ctx context.Context, changes map[string]ConfigChange) []defaultsChange {
-	d, err := c.Defaults(ctx)
+func (svc *RetentionService) describedDefaults(ctx context.Context, changes map[string]ConfigChange) []defaultsChange {
+	d, err := svc.client.Configs.Defaults(ctx)
 	if err != nil {
 		return []defaultsChange{changeDefaults(config.DeletionDefaults(nil), slices.Collect(maps.Values(changes))...)}
 	}
@@ -55,10 +55,10 @@ func changeDefaults(before config.DeletionValues, changes ...ConfigChange) defau
 func valueName(name string) string { return cmp.Or(config.TopicDefault(name), name) }
 
 // guessCluster adds the warnings about broker configs to d. If there are any, the loss of every topic is unknown.
-func (c *Client) guessCluster(ctx context.Context, req admincall.PreviewRequest, defaults []defaultsChange, d *Deletion,
+func (svc *RetentionService) guessCluster(ctx context.Context, req admincall.PreviewRequest, defaults []defaultsChange, d *Deletion,
 	found map[string]TopicDeletion) {
 	// Chronik may have inherited a value that neither a node nor a sampled topic shows.
-	chronik, err := c.RunsChronik(ctx)
+	chronik, err := svc.client.Cluster.RunsChronik(ctx)
 	d.Incomplete = d.Incomplete || chronik || err != nil
 	named := map[string]bool{}
 	for _, x := range req.Nodes {
@@ -74,7 +74,7 @@ func (c *Client) guessCluster(ctx context.Context, req admincall.PreviewRequest,
 	if len(d.Warnings) == 0 && req.Confirm == "" {
 		return
 	}
-	m, err := c.Metadata(ctx)
+	m, err := svc.client.Metadata(ctx)
 	d.Incomplete = d.Incomplete || err != nil
 	for name, t := range m.Topics {
 		if _, listed := found[name]; !listed && !t.IsInternal {
@@ -84,13 +84,13 @@ func (c *Client) guessCluster(ctx context.Context, req admincall.PreviewRequest,
 }
 
 // guessTopics adds the topics whose change has a warning.
-func (c *Client) guessTopics(ctx context.Context, changes map[string]ConfigChange, defaults func() []defaultsChange,
+func (svc *RetentionService) guessTopics(ctx context.Context, changes map[string]ConfigChange, defaults func() []defaultsChange,
 	found map[string]TopicDeletion) {
 	names := sortedKeys(changes)
 	losses := make([][]config.Loss, len(names))
 	parallel(len(names), concurrency, func(i int) {
 		x := changes[names[i]]
-		described, err := c.TopicConfigs(ctx, names[i])
+		described, err := svc.client.Configs.OfTopic(ctx, names[i])
 		switch {
 		case errors.Is(err, ErrNotFound):
 		case err != nil:

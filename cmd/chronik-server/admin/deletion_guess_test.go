@@ -83,7 +83,7 @@ func TestUnknownIsNeverHarmless(t *testing.T) {
 			"(unknown -> false)|topic t: an unknown number"},
 	} {
 		x.cluster.node().run(t, time.Minute, func(ctx context.Context, c *Client) {
-			d, err := c.PreviewDeletion(ctx, x.changes)
+			d, err := c.Retention.PreviewDeletion(ctx, x.changes)
 			if err != nil {
 				t.Errorf("%s: %v", name, err)
 				return
@@ -98,7 +98,7 @@ func TestUnknownIsNeverHarmless(t *testing.T) {
 func TestDefaultsIgnoreWhatFollowsFromADelay(t *testing.T) {
 	for delayed, want := range map[bool]string{false: "259200000", true: "86400000"} {
 		oldCluster{true, []string{"24"}, "259200000", delayed}.node().run(t, time.Minute, func(ctx context.Context, c *Client) {
-			if d, err := c.Defaults(ctx); err != nil || d.Values["retention.ms"] != want {
+			if d, err := c.Configs.Defaults(ctx); err != nil || d.Values["retention.ms"] != want {
 				t.Errorf("delayed %v: got %q, %v; want %q", delayed, d.Values["retention.ms"], err, want)
 			}
 		})
@@ -108,7 +108,7 @@ func TestDefaultsIgnoreWhatFollowsFromADelay(t *testing.T) {
 func TestCannotAskIsNotKafka(t *testing.T) {
 	for _, want := range []bool{true, false} {
 		oldCluster{chronik: want}.node().run(t, time.Minute, func(ctx context.Context, c *Client) {
-			if got, err := c.RunsChronik(ctx); got != want || err != nil {
+			if got, err := c.Cluster.RunsChronik(ctx); got != want || err != nil {
 				t.Errorf("got %v, %v; want %v", got, err, want)
 			}
 		})
@@ -118,7 +118,7 @@ func TestCannotAskIsNotKafka(t *testing.T) {
 			r.Brokers = nil
 		}
 	}}.run(t, time.Minute, func(ctx context.Context, c *Client) {
-		if _, err := c.RunsChronik(ctx); err == nil {
+		if _, err := c.Cluster.RunsChronik(ctx); err == nil {
 			t.Error("no node was asked, and there is no error")
 		}
 	})

@@ -26,7 +26,7 @@ type Changes struct {
 // PreviewDeletion returns what changes would delete now. It fails only for a value with an invalid unit. If no node can
 // tell, as with Apache Kafka, the warnings follow from the described configs and the amounts are unknown. Topics that
 // do not exist are ignored.
-func (c *Client) PreviewDeletion(ctx context.Context, x Changes) (*Deletion, error) {
+func (svc *RetentionService) PreviewDeletion(ctx context.Context, x Changes) (*Deletion, error) {
 	req, err := x.request()
 	if err != nil {
 		return nil, err
@@ -35,18 +35,18 @@ func (c *Client) PreviewDeletion(ctx context.Context, x Changes) (*Deletion, err
 	if !req.ForAllTopics() && len(req.Topics) == 0 {
 		return out, nil
 	}
-	sum := c.askLeaders(ctx, splitByTopics(req))
+	sum := svc.askLeaders(ctx, splitByTopics(req))
 	found := map[string]TopicDeletion{}
 	for name, t := range sum.topics {
 		found[name] = t.result()
 	}
 	out.Warnings, out.Incomplete = list(sum.warnings), sum.hidden
-	defaults := sync.OnceValue(func() []defaultsChange { return c.describedDefaults(ctx, req.Nodes) })
+	defaults := sync.OnceValue(func() []defaultsChange { return svc.describedDefaults(ctx, req.Nodes) })
 	if req.ForAllTopics() && !sum.answered {
-		c.guessCluster(ctx, req, defaults(), out, found)
+		svc.guessCluster(ctx, req, defaults(), out, found)
 	}
 	maps.DeleteFunc(req.Topics, func(name string, _ ConfigChange) bool { return sum.topics[name] != nil })
-	c.guessTopics(ctx, req.Topics, defaults, found)
+	svc.guessTopics(ctx, req.Topics, defaults, found)
 	for _, name := range sortedKeys(found) {
 		if !found[name].harmless() {
 			out.Topics = append(out.Topics, found[name])
@@ -157,12 +157,12 @@ func (t *topicSum) result() TopicDeletion {
 
 // askLeaders sends the requests to every node. It tries again if all have answered, but partitions are missing: their
 // leaders may be changing.
-func (c *Client) askLeaders(ctx context.Context, requests []admincall.PreviewRequest) *previewSum {
+func (svc *RetentionService) askLeaders(ctx context.Context, requests []admincall.PreviewRequest) *previewSum {
 	const attempts = 3
 	for attempt := 1; ; attempt++ {
-		ids, _ := c.NodeIDs(ctx) // without nodes, nothing is known
+		ids, _ := svc.client.Nodes.IDs(ctx) // without nodes, nothing is known
 		pages, errs := make([][]admincall.PreviewResponse, len(ids)), make([]error, len(ids))
-		parallel(len(ids), concurrency, func(i int) { pages[i], errs[i] = c.previewAt(ctx, ids[i], requests) })
+		parallel(len(ids), concurrency, func(i int) { pages[i], errs[i] = svc.previewAt(ctx, ids[i], requests) })
 		sum := &previewSum{answered: slices.Contains(errs, nil), topics: map[string]*topicSum{}}
 		for _, page := range slices.Concat(pages...) {
 			sum.add(&page)
@@ -181,12 +181,12 @@ func (c *Client) askLeaders(ctx context.Context, requests []admincall.PreviewReq
 }
 
 // previewAt returns the pages that a node has sent, also after an error.
-func (c *Client) previewAt(ctx context.Context, node int32, requests []admincall.PreviewRequest,
+func (svc *RetentionService) previewAt(ctx context.Context, node int32, requests []admincall.PreviewRequest,
 ) (pages []admincall.PreviewResponse, err error) {
 	for _, req := range requests {
 		for more := true; more; {
 			brief, cancel := context.WithTimeout(ctx, detailTimeout)
-			page, err := extension.Do(brief, c.toNodeBriefly(node), admincall.PreviewDeletion, req)
+			page, err := extension.Do(brief, svc.client.toNodeBriefly(node), admincall.PreviewDeletion, req)
 			cancel()
 			if err != nil {
 				return pages, err

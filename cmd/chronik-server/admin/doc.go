@@ -1,7 +1,11 @@
 // Package admin inspects and changes a cluster through the Kafka API, and returns plain results. The command line
 // and the web console share it. It works against Apache Kafka wherever Kafka has the API.
 //
+// A Client holds the connections. Its operations are grouped by subject into services, as in c.Topics.Create and
+// c.Links.Verify. Add an operation to its service; only request routing and shared lookups belong on Client.
+//
 //	client.go       Client, errors, retries and metadata
+//	services.go     the services and their subjects
 //	offsets.go      positions in partitions
 //	topic.go        list, describe, create, grow and delete topics; trim.go deletes their oldest records
 //	config.go       topic and broker configs; defaults.go finds the values that topics inherit
@@ -45,5 +49,5 @@
 //     shows them escapes them.
 //  2. The JSON names of results are a public interface. Lists are never null. An unknown offset or size is -1.
 //  3. A change that loses data has a plan, which changes nothing, and a method that applies exactly that plan.
-//  4. Every method ends with its context. Only Consume and a Producer should run without a deadline.
+//  4. Every method ends with its context. Only RecordService.Consume and a Producer should run without a deadline.
 package admin

@@ -96,34 +96,34 @@ func (f *facts) chronik() bool {
 }
 
 // Doctor checks the cluster, as this client sees it. It fails only if it cannot get the cluster's metadata.
-func (c *Client) Doctor(ctx context.Context) (*Report, error) {
-	m, err := c.Metadata(ctx)
+func (svc *ClusterService) Doctor(ctx context.Context) (*Report, error) {
+	m, err := svc.client.Metadata(ctx)
 	if err != nil {
 		return nil, err
 	}
 	f := &facts{clusterID: m.Cluster, topics: m.Topics, nodes: make([]nodeFacts, len(m.Brokers))}
-	parallel(len(m.Brokers), len(m.Brokers), func(i int) { f.nodes[i] = c.examineNode(ctx, m.Brokers[i]) })
-	f.down = c.stoppedNodes(ctx, m)
+	parallel(len(m.Brokers), len(m.Brokers), func(i int) { f.nodes[i] = svc.examineNode(ctx, m.Brokers[i]) })
+	f.down = svc.stoppedNodes(ctx, m)
 	search, cancel := context.WithTimeout(ctx, 3*detailTimeout)
 	defer cancel()
 	var all sync.WaitGroup
 	all.Go(func() {
-		f.hanging, f.transactionsErr = c.HangingTransactions(search)
+		f.hanging, f.transactionsErr = svc.client.Transactions.ListHanging(search)
 		if f.transactionsErr == nil {
-			f.ongoing, f.transactionsErr = c.transactions(search, nil, []string{"Ongoing"})
+			f.ongoing, f.transactionsErr = svc.client.Transactions.list(search, nil, []string{"Ongoing"})
 		}
 	})
 	if f.chronik() {
-		all.Go(func() { f.states = c.bestStates(search, f.nodes) })
+		all.Go(func() { f.states = svc.bestStates(search, f.nodes) })
 		all.Go(func() { // nodes report the faults of links themselves, so a failure hides none
-			status, _ := extension.Do(search, c.toCluster(), admincall.LinkStatus, admincall.LinkStatusRequest{})
+			status, _ := extension.Do(search, svc.client.toCluster(), admincall.LinkStatus, admincall.LinkStatusRequest{})
 			f.links = status.Links
 		})
-		all.Go(func() { f.proxyLevelErr = c.RequireLevel(search, cluster.Level6, "the REST proxy") })
-		all.Go(func() { f.flights, f.groupsErr = c.flights(search) })
+		all.Go(func() { f.proxyLevelErr = svc.RequireLevel(search, cluster.Level6, "the REST proxy") })
+		all.Go(func() { f.flights, f.groupsErr = svc.client.Groups.flights(search) })
 	}
 	all.Wait()
-	f.quorumErr = c.examineQuorum(ctx) // last: without a leader, it blocks later requests on its connection
+	f.quorumErr = svc.examineQuorum(ctx) // last: without a leader, it blocks later requests on its connection
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return nil, ctx.Err()
 	}
@@ -131,11 +131,11 @@ func (c *Client) Doctor(ctx context.Context) (*Report, error) {
 	return diagnose(f), nil
 }
 
-func (c *Client) examineNode(ctx context.Context, b kadm.BrokerDetail) nodeFacts {
+func (svc *ClusterService) examineNode(ctx context.Context, b kadm.BrokerDetail) nodeFacts {
 	ctx, cancel := context.WithTimeout(ctx, 2*detailTimeout)
 	defer cancel()
 	n := nodeFacts{id: b.NodeID, address: net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))}
-	report, outer, err := extension.Exchange(ctx, c.kafka.Broker(int(b.NodeID)), admincall.Health, extension.None{})
+	report, outer, err := extension.Exchange(ctx, svc.client.kafka.Broker(int(b.NodeID)), admincall.Health, extension.None{})
 	resp, answered := outer.(*kmsg.DescribeLogDirsResponse)
 	if !answered {
 		n.unreachable = err
@@ -149,13 +149,13 @@ func (c *Client) examineNode(ctx context.Context, b kadm.BrokerDetail) nodeFacts
 }
 
 // stoppedNodes returns the nodes that are registered or have replicas, but are not in the metadata.
-func (c *Client) stoppedNodes(ctx context.Context, m kadm.Metadata) (ids []int32) {
+func (svc *ClusterService) stoppedNodes(ctx context.Context, m kadm.Metadata) (ids []int32) {
 	m.Topics.EachPartition(func(p kadm.PartitionDetail) { ids = append(ids, p.Replicas...) })
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeFencedBrokers = true
-	if resp, err := req.RequestWith(ctx, c.kafka); err == nil {
+	if resp, err := req.RequestWith(ctx, svc.client.kafka); err == nil {
 		for _, b := range resp.Brokers {
 			ids = append(ids, b.NodeID)
 		}
@@ -165,10 +165,10 @@ func (c *Client) stoppedNodes(ctx context.Context, m kadm.Metadata) (ids []int32
 	return slices.DeleteFunc(slices.Compact(ids), func(id int32) bool { return slices.Contains(running, id) })
 }
 
-func (c *Client) examineQuorum(parent context.Context) error {
+func (svc *ClusterService) examineQuorum(parent context.Context) error {
 	ctx, cancel := context.WithTimeout(parent, detailTimeout)
 	defer cancel()
-	_, err := c.describeQuorum(ctx)
+	_, err := svc.describeQuorum(ctx)
 	timedOut := errors.Is(err, context.DeadlineExceeded) && parent.Err() == nil
 	if timedOut || kerr.IsRetriable(err) {
 		return errNoQuorum

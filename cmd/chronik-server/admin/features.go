@@ -13,7 +13,7 @@ import (
 
 // RaiseLevel finalizes a level. It retries a refusal, since a node that has just started may not have registered
 // its new program yet.
-func (c *Client) RaiseLevel(ctx context.Context, to cluster.FeatureLevel, dryRun bool) error {
+func (svc *ClusterService) RaiseLevel(ctx context.Context, to cluster.FeatureLevel, dryRun bool) error {
 	update := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
 	update.Feature = cluster.ChronikVersion
 	update.MaxVersionLevel = int16(to)
@@ -22,7 +22,7 @@ func (c *Client) RaiseLevel(ctx context.Context, to cluster.FeatureLevel, dryRun
 		req := kmsg.NewPtrUpdateFeaturesRequest()
 		req.TimeoutMillis, req.ValidateOnly = int32(RequestTimeout/time.Millisecond), dryRun
 		req.FeatureUpdates = append(req.FeatureUpdates, update)
-		resp, err := req.RequestWith(ctx, c.kafka)
+		resp, err := req.RequestWith(ctx, svc.client.kafka)
 		if err == nil {
 			err = responseError(resp.ErrorCode, resp.ErrorMessage)
 		}
@@ -34,8 +34,8 @@ func (c *Client) RaiseLevel(ctx context.Context, to cluster.FeatureLevel, dryRun
 }
 
 // RequireLevel fails if a Chronik cluster is below a level. feature is as for cluster.Image.Require.
-func (c *Client) RequireLevel(ctx context.Context, level cluster.FeatureLevel, feature string) error {
-	resp, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, c.kafka)
+func (svc *ClusterService) RequireLevel(ctx context.Context, level cluster.FeatureLevel, feature string) error {
+	resp, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, svc.client.kafka)
 	if err != nil {
 		return fmt.Errorf("cannot read the cluster's feature level: %w", err)
 	}

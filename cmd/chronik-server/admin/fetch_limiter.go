@@ -41,10 +41,10 @@ type Consumer struct {
 }
 
 // NewConsumer opens a client with further options. The caller closes it.
-func (c *Client) NewConsumer(opts ...kgo.Opt) (*Consumer, error) {
+func (svc *RecordService) NewConsumer(opts ...kgo.Opt) (*Consumer, error) {
 	l := &fetchLimiter{codecs: kgo.DefaultDecompressor()}
 	l.changed = sync.NewCond(&l.mu)
-	cl, err := c.clone(slices.Concat(opts,
+	cl, err := svc.client.clone(slices.Concat(opts,
 		[]kgo.Opt{kgo.WithHooks(l), kgo.WithDecompressor(l), kgo.FetchMaxBytes(maxFetchBytes)})...)
 	if err != nil {
 		return nil, err

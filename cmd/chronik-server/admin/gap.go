@@ -12,9 +12,9 @@ import (
 
 // GapEnd returns up to where a partition is proven to have no batch from an offset on. Without proof it returns that
 // offset. The proof is the next batch or, at the end of the log, the leader's word.
-func (c *Client) GapEnd(ctx context.Context, t kadm.TopicDetail, partition int32, offset int64) (int64, error) {
+func (svc *RecordService) GapEnd(ctx context.Context, t kadm.TopicDetail, partition int32, offset int64) (int64, error) {
 	leader := t.Partitions[partition].Leader
-	fetched, err := c.FetchAt(ctx, leader, Fetch{Topic: t, Partitions: []int32{partition},
+	fetched, err := svc.FetchAt(ctx, leader, Fetch{Topic: t, Partitions: []int32{partition},
 		Offsets: map[int32]int64{partition: offset}, MaxBytes: 1, PartitionBytes: 1})
 	if err != nil {
 		return offset, err
@@ -24,7 +24,7 @@ func (c *Client) GapEnd(ctx context.Context, t kadm.TopicDetail, partition int32
 			return max(offset, int64(h.BaseOffset)), nil
 		}
 	}
-	tail, err := extension.Do(ctx, c.toNode(leader), admincall.LogTail,
+	tail, err := extension.Do(ctx, svc.client.toNode(leader), admincall.LogTail,
 		admincall.LogTailRequest{Topic: t.Topic, Partition: partition, Offset: offset})
 	if err != nil || !tail.Empty {
 		return offset, err

@@ -80,9 +80,9 @@ func askNodes[T any](ctx context.Context, c *Client, ask func(node int32) ([]T, 
 	return list(slices.Concat(results...)), missing
 }
 
-func (c *Client) groupsAt(ctx context.Context, node int32) (out []Group, err error) {
+func (svc *GroupService) listAt(ctx context.Context, node int32) (out []Group, err error) {
 	err = retry(ctx, func() error {
-		resp, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, c.kafka.Broker(int(node)))
+		resp, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, svc.client.kafka.Broker(int(node)))
 		if err != nil {
 			return err
 		}
@@ -96,9 +96,9 @@ func (c *Client) groupsAt(ctx context.Context, node int32) (out []Group, err err
 	return out, err
 }
 
-// Groups returns the groups of all types, sorted by name. With an *IncompleteError it returns those that it found.
-func (c *Client) Groups(ctx context.Context) ([]Group, error) {
-	out, err := askNodes(ctx, c, func(node int32) ([]Group, error) { return c.groupsAt(ctx, node) })
+// List returns the groups of all types, sorted by name. With an *IncompleteError it returns those that it found.
+func (svc *GroupService) List(ctx context.Context) ([]Group, error) {
+	out, err := askNodes(ctx, svc.client, func(node int32) ([]Group, error) { return svc.listAt(ctx, node) })
 	slices.SortFunc(out, func(a, b Group) int { return cmp.Compare(a.Name, b.Name) })
 	return slices.CompactFunc(out, func(a, b Group) bool { return a.Name == b.Name }), err
 }
@@ -117,14 +117,14 @@ func (c *Client) coordinator(ctx context.Context, group string) (int32, error) {
 	return found.NodeID, responseError(found.ErrorCode, found.ErrorMessage)
 }
 
-// FindGroup returns the summary of one group. Only a listing tells a group's type.
-func (c *Client) FindGroup(ctx context.Context, name string) (g Group, err error) {
+// Find returns the summary of one group. Only a listing tells a group's type.
+func (svc *GroupService) Find(ctx context.Context, name string) (g Group, err error) {
 	err = retry(ctx, func() error {
-		node, err := c.coordinator(ctx, name)
+		node, err := svc.client.coordinator(ctx, name)
 		if err != nil {
 			return err
 		}
-		all, err := c.groupsAt(ctx, node)
+		all, err := svc.listAt(ctx, node)
 		if err != nil {
 			return fail(kerr.CoordinatorNotAvailable, "its coordinator, node %d, does not answer: %v", node, err)
 		}
@@ -135,7 +135,7 @@ func (c *Client) FindGroup(ctx context.Context, name string) (g Group, err error
 		// The listing may come from a node that has just stopped being the coordinator.
 		req := kmsg.NewPtrDescribeGroupsRequest()
 		req.Groups = []string{name}
-		resp, err := req.RequestWith(ctx, c.kafka.Broker(int(node)))
+		resp, err := req.RequestWith(ctx, svc.client.kafka.Broker(int(node)))
 		if err == nil && len(resp.Groups) == 1 && resp.Groups[0].ErrorCode != kerr.GroupIDNotFound.Code {
 			err = responseError(resp.Groups[0].ErrorCode, resp.Groups[0].ErrorMessage)
 		}
@@ -147,32 +147,32 @@ func (c *Client) FindGroup(ctx context.Context, name string) (g Group, err error
 	return g, err
 }
 
-// DescribeGroup returns a group of any type.
-func (c *Client) DescribeGroup(ctx context.Context, name string) (*GroupDescription, error) {
-	return c.describeGroup(ctx, name, true)
+// Describe returns a group of any type.
+func (svc *GroupService) Describe(ctx context.Context, name string) (*GroupDescription, error) {
+	return svc.describe(ctx, name, true)
 }
 
-// DescribeOffsets is like DescribeGroup, but reads no records, so LagSeconds is unknown wherever there is lag.
-func (c *Client) DescribeOffsets(ctx context.Context, name string) (*GroupDescription, error) {
-	return c.describeGroup(ctx, name, false)
+// DescribeOffsets is like Describe, but reads no records, so LagSeconds is unknown wherever there is lag.
+func (svc *GroupService) DescribeOffsets(ctx context.Context, name string) (*GroupDescription, error) {
+	return svc.describe(ctx, name, false)
 }
 
-func (c *Client) describeGroup(ctx context.Context, name string, readRecords bool) (*GroupDescription, error) {
-	g, err := c.FindGroup(ctx, name)
+func (svc *GroupService) describe(ctx context.Context, name string, readRecords bool) (*GroupDescription, error) {
+	g, err := svc.Find(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	d := &GroupDescription{Group: g}
-	if d.Members, err = c.members(ctx, g); err != nil {
+	if d.Members, err = svc.members(ctx, g); err != nil {
 		return nil, err
 	}
-	return d, c.measureLag(ctx, d, readRecords)
+	return d, svc.client.Offsets.measureLag(ctx, d, readRecords)
 }
 
-func (c *Client) members(ctx context.Context, g Group) (out []Member, err error) {
+func (svc *GroupService) members(ctx context.Context, g Group) (out []Member, err error) {
 	describe := map[string]func(context.Context, string) ([]Member, error){
-		"classic": c.classicMembers, "consumer": c.consumerMembers, "share": c.shareMembers,
-		"streams": c.streamsMembers,
+		"classic": svc.classicMembers, "consumer": svc.consumerMembers, "share": svc.shareMembers,
+		"streams": svc.streamsMembers,
 	}[g.Type]
 	if describe == nil {
 		return nil, fmt.Errorf("group %q has the unknown type %q", g.Name, g.Type)
@@ -188,8 +188,8 @@ func (c *Client) members(ctx context.Context, g Group) (out []Member, err error)
 	return list(out), nil
 }
 
-func (c *Client) classicMembers(ctx context.Context, name string) (out []Member, err error) {
-	groups, err := c.adm.DescribeGroups(ctx, name)
+func (svc *GroupService) classicMembers(ctx context.Context, name string) (out []Member, err error) {
+	groups, err := svc.client.adm.DescribeGroups(ctx, name)
 	for _, m := range groups[name].Members {
 		var assigned kadm.TopicsSet
 		if a, ok := m.Assigned.AsConsumer(); ok {
@@ -202,16 +202,16 @@ func (c *Client) classicMembers(ctx context.Context, name string) (out []Member,
 	return out, cmp.Or(err, groups[name].Err)
 }
 
-func (c *Client) consumerMembers(ctx context.Context, name string) (out []Member, err error) {
-	groups, err := c.adm.DescribeConsumerGroups(ctx, name)
+func (svc *GroupService) consumerMembers(ctx context.Context, name string) (out []Member, err error) {
+	groups, err := svc.client.adm.DescribeConsumerGroups(ctx, name)
 	for _, m := range groups[name].Members {
 		out = append(out, Member{m.MemberID, deref(m.InstanceID), m.ClientID, m.ClientHost, partitionsOf(m.Assignment)})
 	}
 	return out, cmp.Or(err, groups[name].Err)
 }
 
-func (c *Client) shareMembers(ctx context.Context, name string) (out []Member, err error) {
-	groups, err := c.adm.DescribeShareGroups(ctx, name)
+func (svc *GroupService) shareMembers(ctx context.Context, name string) (out []Member, err error) {
+	groups, err := svc.client.adm.DescribeShareGroups(ctx, name)
 	for _, m := range groups[name].Members {
 		out = append(out, Member{m.MemberID, "", m.ClientID, m.ClientHost, partitionsOf(m.Assignment)})
 	}
@@ -219,14 +219,14 @@ func (c *Client) shareMembers(ctx context.Context, name string) (out []Member, e
 }
 
 // streamsMembers gives each member the input partitions of its active tasks.
-func (c *Client) streamsMembers(ctx context.Context, name string) (out []Member, err error) {
-	node, err := c.coordinator(ctx, name)
+func (svc *GroupService) streamsMembers(ctx context.Context, name string) (out []Member, err error) {
+	node, err := svc.client.coordinator(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	req := kmsg.NewPtrStreamsGroupDescribeRequest()
 	req.Groups = []string{name}
-	resp, err := req.RequestWith(ctx, c.kafka.Broker(int(node)))
+	resp, err := req.RequestWith(ctx, svc.client.kafka.Broker(int(node)))
 	if err != nil {
 		return nil, err
 	}
@@ -254,22 +254,22 @@ func (c *Client) streamsMembers(ctx context.Context, name string) (out []Member,
 	return out, nil
 }
 
-// CheckDeleteGroup returns an error if a group does not exist or has members.
-func (c *Client) CheckDeleteGroup(ctx context.Context, name string) error {
-	g, err := c.FindGroup(ctx, name)
+// CheckDelete returns an error if a group does not exist or has members.
+func (svc *GroupService) CheckDelete(ctx context.Context, name string) error {
+	g, err := svc.Find(ctx, name)
 	if err != nil {
 		return err
 	}
-	members, err := c.members(ctx, g)
+	members, err := svc.members(ctx, g)
 	if len(members) > 0 {
 		return errActive(name)
 	}
 	return err
 }
 
-// DeleteGroup deletes a group without members, and its offsets.
-func (c *Client) DeleteGroup(ctx context.Context, name string) error {
-	r, err := c.adm.DeleteGroup(ctx, name)
+// Delete deletes a group without members, and its offsets.
+func (svc *GroupService) Delete(ctx context.Context, name string) error {
+	r, err := svc.client.adm.DeleteGroup(ctx, name)
 	switch err = cmp.Or(err, explain(r.Err, r.ErrMessage)); {
 	case errors.Is(err, kerr.GroupIDNotFound):
 		return fail(ErrNotFound, "group %q does not exist", name)

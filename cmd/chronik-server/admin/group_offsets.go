@@ -14,13 +14,13 @@ import (
 
 // selectOffsets returns a group and its offsets in topics, as PlanReset takes them. Each topic and each partition that
 // is named must have one.
-func (c *Client) selectOffsets(ctx context.Context, name string,
+func (svc *OffsetService) selectOffsets(ctx context.Context, name string,
 	topics map[string][]int32) (Group, map[TopicPartition]committed, error) {
-	g, err := c.FindGroup(ctx, name)
+	g, err := svc.client.Groups.Find(ctx, name)
 	if err != nil {
 		return g, nil, err
 	}
-	offsets, err := c.committed(ctx, g)
+	offsets, err := svc.committed(ctx, g)
 	if err != nil {
 		return g, nil, err
 	}
@@ -55,12 +55,12 @@ func byTopic(offsets map[TopicPartition]committed) map[string][]int32 {
 }
 
 // PlanShift is like PlanReset, but moves the offsets that the group has by a distance, within each partition's range.
-func (c *Client) PlanShift(ctx context.Context, name string, topics map[string][]int32, by int64) (*ResetPlan, error) {
-	_, offsets, err := c.selectOffsets(ctx, name, topics)
+func (svc *OffsetService) PlanShift(ctx context.Context, name string, topics map[string][]int32, by int64) (*ResetPlan, error) {
+	_, offsets, err := svc.selectOffsets(ctx, name, topics)
 	if err != nil {
 		return nil, err
 	}
-	plan, err := c.PlanReset(ctx, name, byTopic(offsets), Start())
+	plan, err := svc.PlanReset(ctx, name, byTopic(offsets), Start())
 	if err != nil {
 		return nil, err
 	}
@@ -72,15 +72,15 @@ func (c *Client) PlanShift(ctx context.Context, name string, topics map[string][
 }
 
 // PlanCopy is like PlanReset, but takes the offsets of another group, within each partition's range. That one may be active.
-func (c *Client) PlanCopy(ctx context.Context, name string, topics map[string][]int32, from string) (*ResetPlan, error) {
+func (svc *OffsetService) PlanCopy(ctx context.Context, name string, topics map[string][]int32, from string) (*ResetPlan, error) {
 	if from == name {
 		return nil, fail(ErrInvalid, "cannot copy the offsets of group %q to itself", name)
 	}
-	source, offsets, err := c.selectOffsets(ctx, from, topics)
+	source, offsets, err := svc.selectOffsets(ctx, from, topics)
 	if err != nil {
 		return nil, err
 	}
-	plan, err := c.PlanReset(ctx, name, byTopic(offsets), Start())
+	plan, err := svc.PlanReset(ctx, name, byTopic(offsets), Start())
 	if err != nil {
 		return nil, err
 	}
@@ -93,9 +93,9 @@ func (c *Client) PlanCopy(ctx context.Context, name string, topics map[string][]
 	return plan, nil
 }
 
-// PlanDeleteOffsets plans to delete a group's offsets in topics, as PlanReset takes them. The new offsets are -1.
-func (c *Client) PlanDeleteOffsets(ctx context.Context, name string, topics map[string][]int32) (*ResetPlan, error) {
-	g, offsets, err := c.selectOffsets(ctx, name, topics)
+// PlanDelete plans to delete a group's offsets in topics, as PlanReset takes them. The new offsets are -1.
+func (svc *OffsetService) PlanDelete(ctx context.Context, name string, topics map[string][]int32) (*ResetPlan, error) {
+	g, offsets, err := svc.selectOffsets(ctx, name, topics)
 	if err != nil {
 		return nil, err
 	}
@@ -104,24 +104,24 @@ func (c *Client) PlanDeleteOffsets(ctx context.Context, name string, topics map[
 			return nil, fail(ErrInvalid, "a share group's offsets can only be deleted for a whole topic; name %q without partitions", topic)
 		}
 	}
-	members, err := c.members(ctx, g)
+	members, err := svc.client.Groups.members(ctx, g)
 	if err != nil {
 		return nil, err
 	}
 	plan := &ResetPlan{Group: name, Type: g.Type, Exists: true, Members: len(members)}
 	parts := slices.SortedFunc(maps.Keys(offsets), TopicPartition.compare)
-	m, _ := c.Metadata(ctx, sortedKeys(byTopic(offsets))...) // without it, the end offsets are unknown
-	bounds := c.bounds(ctx, m.Topics, parts)
+	m, _ := svc.client.Metadata(ctx, sortedKeys(byTopic(offsets))...) // without it, the end offsets are unknown
+	bounds := svc.client.Records.bounds(ctx, m.Topics, parts)
 	for _, p := range parts {
 		plan.Changes = append(plan.Changes, OffsetChange{p, offsets[p].offset, -1, bounds[p].end})
 	}
 	return plan, nil
 }
 
-// DeleteOffsets applies the plan that PlanDeleteOffsets returned for topics. It fails with ErrConflict, and changes
+// Delete applies the plan that PlanDelete returned for topics. It fails with ErrConflict, and changes
 // nothing, if the group has committed since. The coordinator refuses the topics that members read.
-func (c *Client) DeleteOffsets(ctx context.Context, shown *ResetPlan, topics map[string][]int32) error {
-	now, err := c.PlanDeleteOffsets(ctx, shown.Group, topics)
+func (svc *OffsetService) Delete(ctx context.Context, shown *ResetPlan, topics map[string][]int32) error {
+	now, err := svc.PlanDelete(ctx, shown.Group, topics)
 	if err != nil {
 		return err
 	}
@@ -130,7 +130,7 @@ func (c *Client) DeleteOffsets(ctx context.Context, shown *ResetPlan, topics map
 		return fail(ErrConflict, "nothing was changed: group %q has committed since the plan was made; plan it again", now.Group)
 	}
 	set := newOffsets(now.Changes).TopicsSet()
-	switch err := c.deleteOffsets(ctx, now, set); {
+	switch err := svc.deleteOffsets(ctx, now, set); {
 	case errors.Is(err, kerr.NonEmptyGroup):
 		return errActive(now.Group)
 	case errors.Is(err, kerr.GroupSubscribedToTopic):
@@ -142,13 +142,13 @@ func (c *Client) DeleteOffsets(ctx context.Context, shown *ResetPlan, topics map
 	return nil
 }
 
-func (c *Client) deleteOffsets(ctx context.Context, plan *ResetPlan, set kadm.TopicsSet) error {
+func (svc *OffsetService) deleteOffsets(ctx context.Context, plan *ResetPlan, set kadm.TopicsSet) error {
 	if plan.Type == "share" {
-		results, err := c.adm.DeleteShareGroupOffsets(ctx, plan.Group, set.Topics()...)
+		results, err := svc.client.adm.DeleteShareGroupOffsets(ctx, plan.Group, set.Topics()...)
 		results.EachError(func(_ string, failure error) { err = cmp.Or(err, failure) })
 		return err
 	}
-	results, err := c.adm.DeleteOffsets(ctx, plan.Group, set)
+	results, err := svc.client.adm.DeleteOffsets(ctx, plan.Group, set)
 	results.EachError(func(_ string, _ int32, failure error) { err = cmp.Or(err, failure) })
 	return err
 }

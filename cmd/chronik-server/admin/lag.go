@@ -43,15 +43,15 @@ func LagSeconds(first, now time.Time) float64 {
 // committed is a group's offset in a partition. The broker knows the lag only for share groups.
 type committed struct{ offset, lag, waiting int64 }
 
-func (c *Client) committed(ctx context.Context, g Group) (map[TopicPartition]committed, error) {
+func (svc *OffsetService) committed(ctx context.Context, g Group) (map[TopicPartition]committed, error) {
 	out := map[TopicPartition]committed{}
 	err := retry(ctx, func() error {
 		if g.Type == "share" {
-			groups, err := c.shareOffsets(ctx, g.Name)
+			groups, err := svc.shareOffsets(ctx, g.Name)
 			out = groups[g.Name]
 			return err
 		}
-		offsets, err := c.adm.FetchOffsets(ctx, g.Name)
+		offsets, err := svc.client.adm.FetchOffsets(ctx, g.Name)
 		offsets.Each(func(o kadm.OffsetResponse) { out[TopicPartition{o.Topic, o.Partition}] = committed{o.At, -1, 0} })
 		return cmp.Or(err, offsets.Error())
 	})
@@ -62,8 +62,8 @@ func (c *Client) committed(ctx context.Context, g Group) (map[TopicPartition]com
 }
 
 // measureLag fills in the partitions that have an offset or are assigned.
-func (c *Client) measureLag(ctx context.Context, d *GroupDescription, readRecords bool) error {
-	offsets, err := c.committed(ctx, d.Group)
+func (svc *OffsetService) measureLag(ctx context.Context, d *GroupDescription, readRecords bool) error {
+	offsets, err := svc.committed(ctx, d.Group)
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func (c *Client) measureLag(ctx context.Context, d *GroupDescription, readRecord
 		}
 	}
 	d.Offsets = []PartitionLag{}
-	logs := c.logRanges(ctx, set)
+	logs := svc.logRanges(ctx, set)
 	parts := slices.DeleteFunc(partitionsOf(set), logs.deleted)
 	for _, p := range parts {
 		x := PartitionLag{TopicPartition: p, Offset: -1, EndOffset: logs.bounds[p].end, Lag: lag.Unknown, LagSeconds: lag.Unknown,
@@ -92,7 +92,7 @@ func (c *Client) measureLag(ctx context.Context, d *GroupDescription, readRecord
 	}
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
-	c.addDelays(ctx, d.Offsets)
+	svc.addDelays(ctx, d.Offsets)
 	parallel(len(parts), concurrency, func(i int) {
 		x := &d.Offsets[i]
 		if x.Lag == 0 {
@@ -102,7 +102,7 @@ func (c *Client) measureLag(ctx context.Context, d *GroupDescription, readRecord
 			return
 		}
 		from := max(x.Offset, logs.bounds[x.TopicPartition].start)
-		switch first, err := c.peek(ctx, logs.topics[x.Topic], x.Partition, from, x.EndOffset, readUncommitted); {
+		switch first, err := svc.client.Records.peek(ctx, logs.topics[x.Topic], x.Partition, from, x.EndOffset, readUncommitted); {
 		case err == nil && first == nil:
 			x.LagSeconds = 0
 		case err == nil:
@@ -144,12 +144,12 @@ type logRanges struct {
 	bounds map[TopicPartition]span
 }
 
-func (c *Client) logRanges(ctx context.Context, set kadm.TopicsSet) logRanges {
+func (svc *OffsetService) logRanges(ctx context.Context, set kadm.TopicsSet) logRanges {
 	if len(set) == 0 {
 		return logRanges{}
 	}
-	m, _ := c.Metadata(ctx, set.Topics()...) // without it, the lag is unknown
-	return logRanges{m.Topics, c.bounds(ctx, m.Topics, partitionsOf(set))}
+	m, _ := svc.client.Metadata(ctx, set.Topics()...) // without it, the lag is unknown
+	return logRanges{m.Topics, svc.client.Records.bounds(ctx, m.Topics, partitionsOf(set))}
 }
 
 func (l logRanges) deleted(p TopicPartition) bool {

@@ -6,14 +6,14 @@ import (
 )
 
 // addDelays fills in DelayMs and Waiting. A partition that does not answer has an unknown lag anyway.
-func (c *Client) addDelays(ctx context.Context, offsets []PartitionLag) {
+func (svc *OffsetService) addDelays(ctx context.Context, offsets []PartitionLag) {
 	var parts []TopicPartition
 	for _, x := range offsets {
 		if x.EndOffset >= 0 {
 			parts = append(parts, x.TopicPartition)
 		}
 	}
-	ends, _ := c.undelayed().askOffsets(ctx, parts, latest, readUncommitted)
+	ends, _ := svc.client.undelayed().Records.askOffsets(ctx, parts, latest, readUncommitted)
 	for i := range offsets {
 		if x, end := &offsets[i], ends[offsets[i].TopicPartition]; end.Timestamp > 0 {
 			x.DelayMs = end.Timestamp
@@ -23,12 +23,12 @@ func (c *Client) addDelays(ctx context.Context, offsets []PartitionLag) {
 }
 
 // countWaiting returns how many records of each topic are known to follow the ends that consumers see.
-func (c *Client) countWaiting(ctx context.Context, bounds map[TopicPartition]span) map[string]int64 {
+func (svc *OffsetService) countWaiting(ctx context.Context, bounds map[TopicPartition]span) map[string]int64 {
 	var ends []PartitionLag
 	for p, s := range bounds {
 		ends = append(ends, PartitionLag{TopicPartition: p, EndOffset: s.end})
 	}
-	c.addDelays(ctx, ends)
+	svc.addDelays(ctx, ends)
 	records := map[string]int64{}
 	for _, x := range ends {
 		records[x.Topic] += x.Waiting

@@ -12,13 +12,13 @@ import (
 
 // shareOffsets returns the share groups whose offsets it could read, and the first error. Records that wait for a
 // retry are not lag; kadm would drop the tagged field that counts them.
-func (c *Client) shareOffsets(ctx context.Context, names ...string) (out groupOffsets, first error) {
+func (svc *OffsetService) shareOffsets(ctx context.Context, names ...string) (out groupOffsets, first error) {
 	req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
 	for _, name := range names {
 		req.Groups = append(req.Groups, kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: name})
 	}
 	out = groupOffsets{}
-	for _, shard := range c.kafka.RequestSharded(ctx, req) {
+	for _, shard := range svc.client.kafka.RequestSharded(ctx, req) {
 		if shard.Err != nil {
 			first = cmp.Or(first, shard.Err)
 			continue

@@ -16,7 +16,7 @@ import (
 type groupOffsets map[string]map[TopicPartition]committed
 
 // committedByGroup returns the groups whose offsets it could read, and the first error.
-func (c *Client) committedByGroup(ctx context.Context, groups []Group) (groupOffsets, error) {
+func (svc *OffsetService) committedByGroup(ctx context.Context, groups []Group) (groupOffsets, error) {
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
 	var shares, others []string
@@ -30,7 +30,7 @@ func (c *Client) committedByGroup(ctx context.Context, groups []Group) (groupOff
 	out := groupOffsets{}
 	var first error
 	if len(others) > 0 {
-		for name, g := range c.adm.FetchManyOffsets(ctx, others...) {
+		for name, g := range svc.client.adm.FetchManyOffsets(ctx, others...) {
 			if err := cmp.Or(g.Err, g.Fetched.Error()); err != nil {
 				first = cmp.Or(first, err)
 				continue
@@ -42,7 +42,7 @@ func (c *Client) committedByGroup(ctx context.Context, groups []Group) (groupOff
 		}
 	}
 	if len(shares) > 0 {
-		described, err := c.shareOffsets(ctx, shares...)
+		described, err := svc.shareOffsets(ctx, shares...)
 		first = cmp.Or(first, err)
 		maps.Copy(out, described)
 	}
@@ -50,14 +50,14 @@ func (c *Client) committedByGroup(ctx context.Context, groups []Group) (groupOff
 }
 
 // totals returns each group's lag. The error names a partition that makes one unknown.
-func (c *Client) totals(ctx context.Context, groups []Group, offsets groupOffsets) (lags map[string]int64, err error) {
+func (svc *OffsetService) totals(ctx context.Context, groups []Group, offsets groupOffsets) (lags map[string]int64, err error) {
 	var set kadm.TopicsSet
 	for _, own := range offsets {
 		for p := range own {
 			set.Add(p.Topic, p.Partition)
 		}
 	}
-	logs := c.logRanges(ctx, set)
+	logs := svc.logRanges(ctx, set)
 	lags = map[string]int64{}
 	for _, g := range groups {
 		var total lag.Total
@@ -77,9 +77,9 @@ func (c *Client) totals(ctx context.Context, groups []Group, offsets groupOffset
 
 // Lags returns the total lag of each group, or -1, with or without an error. It takes a few requests for all of them,
 // where describing each group would take several for each.
-func (c *Client) Lags(ctx context.Context, groups []Group) (map[string]int64, error) {
-	offsets, err := c.committedByGroup(ctx, groups)
-	lags, unavailable := c.totals(ctx, groups, offsets)
+func (svc *OffsetService) Lags(ctx context.Context, groups []Group) (map[string]int64, error) {
+	offsets, err := svc.committedByGroup(ctx, groups)
+	lags, unavailable := svc.totals(ctx, groups, offsets)
 	return lags, cmp.Or(err, unavailable)
 }
 
@@ -93,12 +93,12 @@ type TopicConsumer struct {
 
 // TopicConsumers returns those of the groups that have offsets or assignments in a topic. With an error, it returns
 // those that it found.
-func (c *Client) TopicConsumers(ctx context.Context, topic string, groups []Group) ([]TopicConsumer, error) {
-	offsets, err := c.committedByGroup(ctx, groups)
+func (svc *OffsetService) TopicConsumers(ctx context.Context, topic string, groups []Group) ([]TopicConsumer, error) {
+	offsets, err := svc.committedByGroup(ctx, groups)
 	for _, own := range offsets {
 		maps.DeleteFunc(own, func(p TopicPartition, _ committed) bool { return p.Topic != topic })
 	}
-	lags, unavailable := c.totals(ctx, groups, offsets)
+	lags, unavailable := svc.totals(ctx, groups, offsets)
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
 	all, errs := make([]TopicConsumer, len(groups)), make([]error, len(groups))
@@ -107,7 +107,7 @@ func (c *Client) TopicConsumers(ctx context.Context, topic string, groups []Grou
 		if groups[i].State == "Empty" {
 			return
 		}
-		members, err := c.members(ctx, groups[i])
+		members, err := svc.client.Groups.members(ctx, groups[i])
 		if err != nil {
 			all[i].MemberCount, errs[i] = -1, err
 		}

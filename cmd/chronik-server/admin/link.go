@@ -63,9 +63,9 @@ func callLink[Req, Resp any](ctx context.Context, c *Client, call *extension.Cal
 	return resp, err
 }
 
-// Links describes the links that a request selects.
-func (c *Client) Links(ctx context.Context, req admincall.LinkStatusRequest) ([]admincall.LinkInfo, error) {
-	resp, err := callLink(ctx, c, admincall.LinkStatus, req)
+// List describes the links that a request selects.
+func (svc *LinkService) List(ctx context.Context, req admincall.LinkStatusRequest) ([]admincall.LinkInfo, error) {
+	resp, err := callLink(ctx, svc.client, admincall.LinkStatus, req)
 	if err != nil {
 		return nil, err
 	}
@@ -81,9 +81,9 @@ func (c *Client) Links(ctx context.Context, req admincall.LinkStatusRequest) ([]
 	return list(resp.Links), nil
 }
 
-// Link describes the link that a request names.
-func (c *Client) Link(ctx context.Context, req admincall.LinkStatusRequest) (*admincall.LinkInfo, error) {
-	links, err := c.Links(ctx, req)
+// Describe describes the link that a request names.
+func (svc *LinkService) Describe(ctx context.Context, req admincall.LinkStatusRequest) (*admincall.LinkInfo, error) {
+	links, err := svc.List(ctx, req)
 	if err != nil {
 		return nil, err
 	}
@@ -93,9 +93,9 @@ func (c *Client) Link(ctx context.Context, req admincall.LinkStatusRequest) (*ad
 	return &links[0], nil
 }
 
-// LinkNames returns the sorted names of all links.
-func (c *Client) LinkNames(ctx context.Context) (names []string, err error) {
-	links, err := c.Links(ctx, admincall.LinkStatusRequest{})
+// Names returns the sorted names of all links.
+func (svc *LinkService) Names(ctx context.Context) (names []string, err error) {
+	links, err := svc.List(ctx, admincall.LinkStatusRequest{})
 	for _, l := range links {
 		names = append(names, l.Name)
 	}
@@ -118,10 +118,11 @@ func (m *TopicMirror) String() string {
 
 // Mirrors returns the topics that are not yet promoted: the one with a name, or all for "". It tries once, and returns
 // none if the cluster does not tell.
-func (c *Client) Mirrors(ctx context.Context, topic string) map[string]*TopicMirror {
+func (svc *LinkService) Mirrors(ctx context.Context, topic string) map[string]*TopicMirror {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout(ctx, 2*time.Second))
 	defer cancel()
-	resp, _ := extension.Do(ctx, c.toCluster(), admincall.LinkStatus, admincall.LinkStatusRequest{Topics: regexp.QuoteMeta(topic)})
+	resp, _ := extension.Do(ctx, svc.client.toCluster(), admincall.LinkStatus,
+		admincall.LinkStatusRequest{Topics: regexp.QuoteMeta(topic)})
 	out := map[string]*TopicMirror{}
 	for _, l := range resp.Links {
 		for _, t := range l.Topics {

@@ -70,7 +70,7 @@ func (k *LinkCheck) addChecklist(items checklist.List) {
 	}
 }
 
-// survey is one run of CheckLink.
+// survey is one run of LinkService.Check.
 type survey struct {
 	*LinkCheck
 	here, source *Client
@@ -78,10 +78,10 @@ type survey struct {
 	largest      int64             // partition
 }
 
-// CheckLink adds to the plan of a dry run what a client of the source can find out. timeout bounds each step. A step
+// Check adds to the plan of a dry run what a client of the source can find out. timeout bounds each step. A step
 // that fails becomes a finding.
-func (c *Client) CheckLink(ctx context.Context, source *Client, plan admincall.LinkPlan, timeout time.Duration) *LinkCheck {
-	s := survey{here: c, source: source, LinkCheck: &LinkCheck{SourceID: plan.SourceID, Chronik: plan.Chronik,
+func (svc *LinkService) Check(ctx context.Context, source *Client, plan admincall.LinkPlan, timeout time.Duration) *LinkCheck {
+	s := survey{here: svc.client, source: source, LinkCheck: &LinkCheck{SourceID: plan.SourceID, Chronik: plan.Chronik,
 		Topics: []CheckedTopic{}, Groups: -1, ACLs: -1, NeededBytes: -1, FreeBytes: -1, Findings: []LinkFinding{}}}
 	for _, t := range plan.Topics {
 		s.Topics = append(s.Topics, CheckedTopic{t, -1})
@@ -125,7 +125,7 @@ func (c *Client) CheckLink(ctx context.Context, source *Client, plan admincall.L
 }
 
 func (s *survey) findTopics(ctx context.Context) error {
-	if err := s.source.CheckCluster(ctx, s.SourceID); err != nil {
+	if err := s.source.Cluster.CheckID(ctx, s.SourceID); err != nil {
 		return fmt.Errorf("cannot use the source from this machine: %w", err)
 	}
 	m, err := s.source.Metadata(ctx)
@@ -139,7 +139,7 @@ func (s *survey) findTopics(ctx context.Context) error {
 }
 
 func (s *survey) checkSpace(ctx context.Context) error {
-	sizes := s.source.sizes(ctx, s.topics.TopicsSet())
+	sizes := s.source.Topics.sizes(ctx, s.topics.TopicsSet())
 	needed := int64(0)
 	unknown := 0
 	for i, t := range s.Topics {
@@ -158,10 +158,10 @@ func (s *survey) checkSpace(ctx context.Context) error {
 		}
 	}
 	v := &View{}
-	if err := s.here.lookAtTopics(ctx, v); err != nil {
+	if err := s.here.Cluster.lookAtTopics(ctx, v); err != nil {
 		return err
 	}
-	s.here.lookAtDisks(ctx, v)
+	s.here.Cluster.lookAtDisks(ctx, v)
 	s.judgeSpace(needed, v.Nodes)
 	if unknown > 0 {
 		return fmt.Errorf("the source does not report the size of %d of the topics", unknown)
@@ -220,13 +220,13 @@ func (s *survey) checkConfigs(ctx context.Context) error {
 // checkFormats reads each partition's oldest batch, which also proves the right to read it.
 func (s *survey) checkFormats(ctx context.Context) error {
 	parts := partitionsOf(s.topics.TopicsSet())
-	starts, err := s.source.listOffsets(ctx, parts, earliest, readUncommitted)
+	starts, err := s.source.Records.listOffsets(ctx, parts, earliest, readUncommitted)
 	formats, errs := make([]int8, len(parts)), make([]error, len(parts))
 	parallel(len(parts), concurrency, func(i int) {
 		p := parts[i]
 		formats[i] = currentFormat
 		if start, ok := starts[p]; ok {
-			formats[i], errs[i] = s.source.formatAt(ctx, s.topics[p.Topic], p.Partition, start)
+			formats[i], errs[i] = s.source.Links.formatAt(ctx, s.topics[p.Topic], p.Partition, start)
 		}
 	})
 	for i, p := range parts {
@@ -247,9 +247,9 @@ func (s *survey) checkFormats(ctx context.Context) error {
 const currentFormat = 2
 
 // formatAt returns the magic byte of the batch at an offset, which all formats have in the same place.
-func (c *Client) formatAt(ctx context.Context, t kadm.TopicDetail, partition int32, offset int64) (int8, error) {
+func (svc *LinkService) formatAt(ctx context.Context, t kadm.TopicDetail, partition int32, offset int64) (int8, error) {
 	const magicAt = 16
-	fetched, err := c.FetchAt(ctx, t.Partitions[partition].Leader, Fetch{Topic: t, Partitions: []int32{partition},
+	fetched, err := svc.client.Records.FetchAt(ctx, t.Partitions[partition].Leader, Fetch{Topic: t, Partitions: []int32{partition},
 		Offsets: map[int32]int64{partition: offset}, MaxBytes: 1, PartitionBytes: 1})
 	for _, p := range fetched {
 		if len(p.RecordBatches) > magicAt {
@@ -286,7 +286,7 @@ func (s *survey) checkProducers(ctx context.Context) error {
 }
 
 func (s *survey) countGroups(ctx context.Context) error {
-	groups, err := s.source.Groups(ctx)
+	groups, err := s.source.Groups.List(ctx)
 	if err == nil {
 		s.Groups = len(groups)
 	}
@@ -294,7 +294,7 @@ func (s *survey) countGroups(ctx context.Context) error {
 }
 
 func (s *survey) countACLs(ctx context.Context) error {
-	acls, err := s.source.ACLs(ctx, acl.Filter{Resource: acl.AnyResource, Pattern: acl.AnyPattern, Operation: acl.AnyOperation,
+	acls, err := s.source.Access.ACLs(ctx, acl.Filter{Resource: acl.AnyResource, Pattern: acl.AnyPattern, Operation: acl.AnyOperation,
 		Permission: acl.AnyPermission})
 	if err != nil && !errors.Is(err, kerr.SecurityDisabled) {
 		return err

@@ -18,10 +18,10 @@ var brokerAPIs = []kmsg.Key{kmsg.LeaderAndISR, kmsg.StopReplica, kmsg.UpdateMeta
 // apiRanges has the versions that a cluster accepts.
 type apiRanges map[kmsg.Key]kmsg.ApiVersionsResponseApiKey
 
-func (c *Client) apiRanges(ctx context.Context) (apiRanges, error) {
+func (svc *LinkService) apiRanges(ctx context.Context) (apiRanges, error) {
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "chronik-server", "1"
-	resp, err := req.RequestWith(ctx, c.kafka)
+	resp, err := req.RequestWith(ctx, svc.client.kafka)
 	if err != nil {
 		return nil, err
 	}
@@ -38,11 +38,11 @@ func (c *Client) apiRanges(ctx context.Context) (apiRanges, error) {
 }
 
 func (s *survey) checkAPIs(ctx context.Context) error {
-	theirs, err := s.source.apiRanges(ctx)
+	theirs, err := s.source.Links.apiRanges(ctx)
 	if err != nil {
 		return err
 	}
-	ours, err := s.here.apiRanges(ctx)
+	ours, err := s.here.Links.apiRanges(ctx)
 	if err == nil {
 		s.compareAPIs(theirs, ours)
 	}

@@ -11,7 +11,7 @@ import (
 
 // WrittenSincePromotion counts, by topic, the offsets that promoted topics have beyond their promotion. The topics
 // must have been described with their partitions.
-func (c *Client) WrittenSincePromotion(ctx context.Context, topics []admincall.LinkTopicInfo) (map[string]int64, error) {
+func (svc *LinkService) WrittenSincePromotion(ctx context.Context, topics []admincall.LinkTopicInfo) (map[string]int64, error) {
 	var parts []TopicPartition
 	promotedAt := map[TopicPartition]int64{}
 	for _, t := range topics {
@@ -21,7 +21,7 @@ func (c *Client) WrittenSincePromotion(ctx context.Context, topics []admincall.L
 			promotedAt[part] = max(int64(p.End), 0) // unknown for a partition that was added since
 		}
 	}
-	ends, err := c.undelayed().listOffsets(ctx, parts, latest, readUncommitted)
+	ends, err := svc.client.undelayed().Records.listOffsets(ctx, parts, latest, readUncommitted)
 	if err != nil {
 		return nil, fmt.Errorf("cannot count the records: %w", err)
 	}
@@ -33,14 +33,14 @@ func (c *Client) WrittenSincePromotion(ctx context.Context, topics []admincall.L
 }
 
 // Readers returns the groups whose members are assigned a partition of one of the sorted topics.
-func (c *Client) Readers(ctx context.Context, topics []string) (names []string, err error) {
-	groups, err := c.Groups(ctx)
+func (svc *GroupService) Readers(ctx context.Context, topics []string) (names []string, err error) {
+	groups, err := svc.List(ctx)
 	if err != nil {
 		return nil, err
 	}
 	groups = slices.DeleteFunc(groups, func(g Group) bool { return g.State == "Empty" || g.State == "Dead" })
 	members, errs := make([][]Member, len(groups)), make([]error, len(groups))
-	parallel(len(groups), concurrency, func(i int) { members[i], errs[i] = c.members(ctx, groups[i]) })
+	parallel(len(groups), concurrency, func(i int) { members[i], errs[i] = svc.members(ctx, groups[i]) })
 	selected := func(p TopicPartition) bool {
 		_, found := slices.BinarySearch(topics, p.Topic)
 		return found

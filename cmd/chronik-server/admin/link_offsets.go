@@ -12,20 +12,20 @@ import (
 
 // PlanOffsetCopy plans to give a group the offsets that it has in the link's topics on the other cluster, from. Reset
 // applies the plan. The link must list all partitions.
-func (c *Client) PlanOffsetCopy(ctx context.Context, from *Client, link *admincall.LinkInfo, group string,
+func (svc *LinkService) PlanOffsetCopy(ctx context.Context, from *Client, link *admincall.LinkInfo, group string,
 ) (*ResetPlan, error) {
-	g, err := from.FindGroup(ctx, group)
+	g, err := from.Groups.Find(ctx, group)
 	if err != nil {
 		return nil, err
 	}
-	members, err := from.members(ctx, g)
+	members, err := from.Groups.members(ctx, g)
 	if err != nil {
 		return nil, err
 	}
 	if len(members) > 0 {
 		return nil, errActive(group)
 	}
-	offsets, err := from.committed(ctx, g)
+	offsets, err := from.Offsets.committed(ctx, g)
 	if err != nil {
 		return nil, err
 	}
@@ -36,7 +36,7 @@ func (c *Client) PlanOffsetCopy(ctx context.Context, from *Client, link *adminca
 	if len(topics) == 0 {
 		return nil, fail(ErrConflict, "group %q has no offsets in the topics of link %s", group, link.Name)
 	}
-	plan, err := c.PlanReset(ctx, group, topics, End())
+	plan, err := svc.client.Offsets.PlanReset(ctx, group, topics, End())
 	if err != nil {
 		return nil, err
 	}
@@ -93,15 +93,15 @@ func partitionInfo(t *admincall.LinkTopicInfo, index int32) admincall.LinkPartit
 	return admincall.LinkPartitionInfo{Partition: index, End: -1}
 }
 
-// CheckCluster fails unless the bootstrap servers and the addresses that they advertise lead to the cluster with an id.
-func (c *Client) CheckCluster(ctx context.Context, id string) error {
+// CheckID fails unless the bootstrap servers and the addresses that they advertise lead to the cluster with an id.
+func (svc *ClusterService) CheckID(ctx context.Context, id string) error {
 	probe, cancel := context.WithTimeout(ctx, NodeTimeout)
 	defer cancel()
-	ids, errs := c.SeedClusters(probe)
+	ids, errs := svc.client.SeedClusters(probe)
 	if !slices.Contains(errs, nil) {
 		return errors.Join(errs...)
 	}
-	other, err := c.ForeignCluster(ctx, id)
+	other, err := svc.client.ForeignCluster(ctx, id)
 	for i, found := range ids {
 		if errs[i] == nil && found != id {
 			other = found

@@ -26,16 +26,16 @@ type VerifiedPartition struct {
 	Error string `json:"error,omitempty"`
 }
 
-// VerifyLink compares the topics of a link, which must list all partitions, with the source. timeout bounds each read.
+// Verify compares the topics of a link, which must list all partitions, with the source. timeout bounds each read.
 // progress is called after each, one call at a time.
-func (c *Client) VerifyLink(ctx context.Context, link *admincall.LinkInfo, timeout time.Duration,
+func (svc *LinkService) Verify(ctx context.Context, link *admincall.LinkInfo, timeout time.Duration,
 	progress func(done, total int)) []VerifiedPartition {
 	// So many timeouts without a successful read of the source end the run, which would else take hours.
 	const maxTimeouts = 2 * concurrency
 	ctx, abandon := context.WithCancelCause(ctx)
 	defer abandon(nil)
 	var mu sync.Mutex
-	checks := c.planVerification(ctx, link, timeout)
+	checks := svc.planVerification(ctx, link, timeout)
 	done := 0
 	timeouts := 0
 	update := func(change func()) {
@@ -73,7 +73,7 @@ type verifiedTopic struct {
 	purged    bool
 }
 
-func (c *Client) planVerification(ctx context.Context, link *admincall.LinkInfo, timeout time.Duration) (all []*mirrorCheck) {
+func (svc *LinkService) planVerification(ctx context.Context, link *admincall.LinkInfo, timeout time.Duration) (all []*mirrorCheck) {
 	pace := &readPacer{bytesPerSecond: link.RateLimit, paidAt: map[int32]time.Time{}}
 	for _, t := range link.Topics {
 		if t.DivergedFrom != "" {
@@ -82,8 +82,8 @@ func (c *Client) planVerification(ctx context.Context, link *admincall.LinkInfo,
 		describe := sync.OnceValues(func() (verifiedTopic, error) {
 			ctx, cancel := context.WithTimeout(ctx, timeout)
 			defer cancel()
-			detail, err := c.topic(ctx, t.Name)
-			configs, configErr := c.TopicConfigs(ctx, t.Name)
+			detail, err := svc.client.topic(ctx, t.Name)
+			configs, configErr := svc.client.Configs.OfTopic(ctx, t.Name)
 			values := map[string]string{}
 			for _, x := range configs {
 				values[x.Name] = deref(x.Value)
@@ -96,7 +96,7 @@ func (c *Client) planVerification(ctx context.Context, link *admincall.LinkInfo,
 			if p := partitionInfo(&t, index); t.State == cluster.Promoted && (p.End < 0 || (p.SourceEnd < 0 && !t.Forced)) {
 				continue // it was never a mirror
 			}
-			all = append(all, &mirrorCheck{TopicPartition: TopicPartition{t.Name, index}, client: c, timeout: timeout,
+			all = append(all, &mirrorCheck{TopicPartition: TopicPartition{t.Name, index}, client: svc.client, timeout: timeout,
 				status: &t, describe: describe, pace: pace, fromKafka: !link.Chronik})
 		}
 	}
@@ -233,7 +233,7 @@ func (k *mirrorCheck) readMirror(ctx context.Context, offset int64, records bool
 	if k.leader() < 0 {
 		return chunk, kerr.LeaderNotAvailable
 	}
-	fetched, err := k.client.undelayed().FetchAt(ctx, k.leader(), Fetch{Topic: k.topic, Partitions: []int32{k.Partition},
+	fetched, err := k.client.undelayed().Records.FetchAt(ctx, k.leader(), Fetch{Topic: k.topic, Partitions: []int32{k.Partition},
 		Offsets: map[int32]int64{k.Partition: offset}, MaxBytes: logdiff.FetchBytes,
 		PartitionBytes: logdiff.FetchBytes, Committed: records})
 	switch {
@@ -249,7 +249,7 @@ func (k *mirrorCheck) readMirror(ctx context.Context, offset int64, records bool
 			return chunk, fail(ErrConflict, "%v", err)
 		}
 		if stalled(chunk, offset, records) {
-			chunk.Next, err = k.client.undelayed().GapEnd(ctx, k.topic, k.Partition, offset)
+			chunk.Next, err = k.client.undelayed().Records.GapEnd(ctx, k.topic, k.Partition, offset)
 		}
 	}
 	chunk.Partitions = len(k.topic.Partitions)
@@ -258,7 +258,7 @@ func (k *mirrorCheck) readMirror(ctx context.Context, offset int64, records bool
 
 func (k *mirrorCheck) mirrorBounds(ctx context.Context, offset int64) (chunk message.LogChunk, err error) {
 	at := func(timestamp int64, isolation int8) int64 {
-		found, failure := k.client.undelayed().listOffsets(ctx, []TopicPartition{k.TopicPartition}, timestamp, isolation)
+		found, failure := k.client.undelayed().Records.listOffsets(ctx, []TopicPartition{k.TopicPartition}, timestamp, isolation)
 		err = cmp.Or(err, failure)
 		return found[k.TopicPartition]
 	}

@@ -38,15 +38,16 @@ type logReader struct {
 	from, next int64
 }
 
-func (c *Client) newLogReader(ctx context.Context, topic string, isolation int8, timeout time.Duration) (_ *logReader, err error) {
+func (svc *RecordService) newLogReader(ctx context.Context, topic string, isolation int8, timeout time.Duration,
+) (_ *logReader, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	r := &logReader{client: c, timeout: timeout, committed: isolation == readCommitted}
-	if r.topic, err = c.topic(ctx, topic); err != nil {
+	r := &logReader{client: svc.client, timeout: timeout, committed: isolation == readCommitted}
+	if r.topic, err = svc.client.topic(ctx, topic); err != nil {
 		return nil, err
 	}
 	parts, _ := selectPartitions(r.topic, nil)
-	r.spans, err = c.locate(ctx, parts, Start(), isolation)
+	r.spans, err = svc.locate(ctx, parts, Start(), isolation)
 	return r, err
 }
 
@@ -119,7 +120,8 @@ func (r *logReader) fetch(ctx context.Context) (*kmsg.FetchResponseTopicPartitio
 	if leader < 0 {
 		return nil, kerr.LeaderNotAvailable
 	}
-	results, err := r.client.FetchAt(ctx, leader, Fetch{Topic: r.topic, Partitions: []int32{r.partition}, Committed: r.committed,
+	results, err := r.client.Records.FetchAt(ctx, leader, Fetch{
+		Topic: r.topic, Partitions: []int32{r.partition}, Committed: r.committed,
 		Offsets: map[int32]int64{r.partition: r.from}, MaxBytes: readerFetchBytes, PartitionBytes: readerFetchBytes})
 	if err != nil || len(results) != 1 {
 		return nil, cmp.Or[error](err, kerr.UnknownServerError)
@@ -128,7 +130,7 @@ func (r *logReader) fetch(ctx context.Context) (*kmsg.FetchResponseTopicPartitio
 	if p.ErrorCode != 0 || hasBatches(*p) {
 		return p, kerr.ErrorForCode(p.ErrorCode)
 	}
-	r.next, err = r.client.GapEnd(ctx, r.topic, r.partition, r.from)
+	r.next, err = r.client.Records.GapEnd(ctx, r.topic, r.partition, r.from)
 	switch {
 	case r.next > r.from:
 		return p, nil

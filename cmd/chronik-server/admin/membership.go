@@ -10,11 +10,11 @@ import (
 )
 
 // FindUnregisterNode returns a node other than the one to remove, and whether it supports UnregisterBroker.
-func (c *Client) FindUnregisterNode(ctx context.Context, id int32) (at int32, served bool, err error) {
+func (svc *NodeService) FindUnregisterNode(ctx context.Context, id int32) (at int32, served bool, err error) {
 	v := &View{}
 	lookup, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
-	if err := c.lookAtTopics(lookup, v); err != nil {
+	if err := svc.client.Cluster.lookAtTopics(lookup, v); err != nil {
 		return 0, false, err
 	}
 	// the controller first, as Kafka's own tools do
@@ -36,7 +36,7 @@ func (c *Client) FindUnregisterNode(ctx context.Context, id int32) (at int32, se
 		req := kmsg.NewPtrApiVersionsRequest()
 		req.ClientSoftwareName, req.ClientSoftwareVersion = "chronik-server", "1"
 		var answer kmsg.Response
-		answer, err = c.kafka.Broker(int(n.ID)).RetriableRequest(ctx, req)
+		answer, err = svc.client.kafka.Broker(int(n.ID)).RetriableRequest(ctx, req)
 		cancel()
 		if err == nil {
 			a := answer.(*kmsg.ApiVersionsResponse)
@@ -50,12 +50,12 @@ func (c *Client) FindUnregisterNode(ctx context.Context, id int32) (at int32, se
 }
 
 // RemoveVoter asks the node at to make a voter of the metadata quorum an observer.
-func (c *Client) RemoveVoter(ctx context.Context, at int32, voter QuorumMember) error {
+func (svc *NodeService) RemoveVoter(ctx context.Context, at int32, voter QuorumMember) error {
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
 	req := kmsg.NewPtrRemoveRaftVoterRequest()
 	req.VoterID, req.VoterDirectoryID = voter.ID, voter.Dir
-	answer, err := c.kafka.Broker(int(at)).RetriableRequest(ctx, req)
+	answer, err := svc.client.kafka.Broker(int(at)).RetriableRequest(ctx, req)
 	if err != nil {
 		return err
 	}
@@ -64,10 +64,10 @@ func (c *Client) RemoveVoter(ctx context.Context, at int32, voter QuorumMember) 
 }
 
 // Unregister asks the node at to remove another node from the cluster.
-func (c *Client) Unregister(ctx context.Context, at, id int32) error {
+func (svc *NodeService) Unregister(ctx context.Context, at, id int32) error {
 	req := kmsg.NewPtrUnregisterBrokerRequest()
 	req.BrokerID = id
-	answer, err := c.kafka.Broker(int(at)).RetriableRequest(ctx, req)
+	answer, err := svc.client.kafka.Broker(int(at)).RetriableRequest(ctx, req)
 	if err != nil {
 		return err
 	}

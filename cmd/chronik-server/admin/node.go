@@ -50,10 +50,10 @@ func (c *Client) toCluster() requestFunc {
 	}
 }
 
-// NodeIDs returns the sorted ids of the nodes that are up.
-func (c *Client) NodeIDs(ctx context.Context) (ids []int32, err error) {
+// IDs returns the sorted ids of the nodes that are up.
+func (svc *NodeService) IDs(ctx context.Context) (ids []int32, err error) {
 	req := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
-	resp, err := req.RequestWith(ctx, c.kafka)
+	resp, err := req.RequestWith(ctx, svc.client.kafka)
 	if err != nil {
 		return nil, fmt.Errorf("cannot fetch metadata: %w", err)
 	}
@@ -72,11 +72,11 @@ type Node struct {
 	Online  bool   `json:"online"`
 }
 
-// Nodes returns the nodes by id, those that are down too, as the first bootstrap server sees them.
-func (c *Client) Nodes(ctx context.Context) ([]Node, error) {
+// List returns the nodes by id, those that are down too, as the first bootstrap server sees them.
+func (svc *NodeService) List(ctx context.Context) ([]Node, error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeFencedBrokers = true
-	resp, err := req.RequestWith(ctx, c.kafka.SeedBrokers()[0])
+	resp, err := req.RequestWith(ctx, svc.client.kafka.SeedBrokers()[0])
 	if err != nil {
 		return nil, err
 	}
@@ -115,9 +115,9 @@ type NodeVersion struct {
 }
 
 // Version returns a node's release and feature levels. A level that it does not report is 1.
-func (c *Client) Version(ctx context.Context, node int32) (NodeVersion, error) {
+func (svc *NodeService) Version(ctx context.Context, node int32) (NodeVersion, error) {
 	v := NodeVersion{Supported: cluster.Level1, Finalized: cluster.Level1}
-	release, outer, err := extension.Exchange(ctx, c.kafka.Broker(int(node)), admincall.Release, extension.None{})
+	release, outer, err := extension.Exchange(ctx, svc.client.kafka.Broker(int(node)), admincall.Release, extension.None{})
 	resp, answered := outer.(*kmsg.ApiVersionsResponse)
 	if !answered {
 		return v, err
@@ -139,8 +139,8 @@ func (c *Client) Version(ctx context.Context, node int32) (NodeVersion, error) {
 }
 
 // Inspect sends a query of the console to a node's inspector.
-func (c *Client) Inspect(ctx context.Context, node int32, query json.RawMessage) (json.RawMessage, error) {
-	answer, err := extension.Do(ctx, c.kafka.Broker(int(node)), admincall.Inspect, query)
+func (svc *NodeService) Inspect(ctx context.Context, node int32, query json.RawMessage) (json.RawMessage, error) {
+	answer, err := extension.Do(ctx, svc.client.kafka.Broker(int(node)), admincall.Inspect, query)
 	if errors.Is(err, kerr.UnsupportedVersion) {
 		err = errors.New("its console is off, or it runs an older version")
 	}

@@ -92,13 +92,13 @@ const (
 )
 
 // listOffsets returns the offsets that it could get, and the first error.
-func (c *Client) listOffsets(ctx context.Context, parts []TopicPartition, timestamp int64,
+func (svc *RecordService) listOffsets(ctx context.Context, parts []TopicPartition, timestamp int64,
 	isolation int8) (map[TopicPartition]int64, error) {
-	found, err := c.askOffsets(ctx, parts, timestamp, isolation)
+	found, err := svc.askOffsets(ctx, parts, timestamp, isolation)
 	out := map[TopicPartition]int64{}
 	// Only the end of a delayed partition needs that replica id, with which Apache Kafka ignores the isolation level.
-	if c.replica == extension.Undelayed && timestamp == latest && err == nil {
-		out, err = New(c.kafka).listOffsets(ctx, parts, timestamp, isolation)
+	if svc.client.replica == extension.Undelayed && timestamp == latest && err == nil {
+		out, err = New(svc.client.kafka).Records.listOffsets(ctx, parts, timestamp, isolation)
 		maps.DeleteFunc(found, func(_ TopicPartition, x kmsg.ListOffsetsResponseTopicPartition) bool { return x.Timestamp <= 0 })
 	}
 	for p, x := range found {
@@ -108,14 +108,14 @@ func (c *Client) listOffsets(ctx context.Context, parts []TopicPartition, timest
 }
 
 // askOffsets is listOffsets with the whole results.
-func (c *Client) askOffsets(ctx context.Context, parts []TopicPartition, timestamp int64,
+func (svc *RecordService) askOffsets(ctx context.Context, parts []TopicPartition, timestamp int64,
 	isolation int8) (map[TopicPartition]kmsg.ListOffsetsResponseTopicPartition, error) {
 	out := map[TopicPartition]kmsg.ListOffsetsResponseTopicPartition{}
 	if len(parts) == 0 {
 		return out, nil
 	}
 	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID, req.IsolationLevel = c.replica, isolation
+	req.ReplicaID, req.IsolationLevel = svc.client.replica, isolation
 	for i, p := range parts {
 		if i == 0 || parts[i-1].Topic != p.Topic {
 			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: p.Topic})
@@ -126,7 +126,7 @@ func (c *Client) askOffsets(ctx context.Context, parts []TopicPartition, timesta
 		t.Partitions = append(t.Partitions, rp)
 	}
 	var first error
-	for _, shard := range c.kafka.RequestSharded(ctx, req) {
+	for _, shard := range svc.client.kafka.RequestSharded(ctx, req) {
 		first = cmp.Or(first, shard.Err)
 		if shard.Err != nil {
 			continue
@@ -153,7 +153,7 @@ func (c *Client) askOffsets(ctx context.Context, parts []TopicPartition, timesta
 type span struct{ start, at, end int64 }
 
 // locate resolves a position in every partition, or fails.
-func (c *Client) locate(ctx context.Context, parts []TopicPartition, at Position,
+func (svc *RecordService) locate(ctx context.Context, parts []TopicPartition, at Position,
 	isolation int8) (map[TopicPartition]span, error) {
 	timestamps := []int64{earliest, latest}
 	if at.kind == atTime {
@@ -163,7 +163,7 @@ func (c *Client) locate(ctx context.Context, parts []TopicPartition, at Position
 	found := make([]map[TopicPartition]int64, len(timestamps))
 	for i, timestamp := range timestamps {
 		err := retry(ctx, func() (err error) {
-			found[i], err = c.listOffsets(ctx, parts, timestamp, isolation)
+			found[i], err = svc.listOffsets(ctx, parts, timestamp, isolation)
 			return err
 		})
 		if err != nil {
@@ -190,13 +190,13 @@ func (c *Client) locate(ctx context.Context, parts []TopicPartition, at Position
 }
 
 // bounds returns the start and end offsets of partitions, with -1 for those that are unavailable.
-func (c *Client) bounds(ctx context.Context, topics kadm.TopicDetails,
+func (svc *RecordService) bounds(ctx context.Context, topics kadm.TopicDetails,
 	parts []TopicPartition) map[TopicPartition]span {
-	return c.boundsAt(ctx, topics, parts, readUncommitted)
+	return svc.boundsAt(ctx, topics, parts, readUncommitted)
 }
 
 // boundsAt is bounds at an isolation level.
-func (c *Client) boundsAt(ctx context.Context, topics kadm.TopicDetails, parts []TopicPartition,
+func (svc *RecordService) boundsAt(ctx context.Context, topics kadm.TopicDetails, parts []TopicPartition,
 	isolation int8) map[TopicPartition]span {
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
@@ -205,7 +205,7 @@ func (c *Client) boundsAt(ctx context.Context, topics kadm.TopicDetails, parts [
 		return !ok || d.Leader < 0
 	})
 	var found [2]map[TopicPartition]int64
-	parallel(2, 2, func(i int) { found[i], _ = c.listOffsets(ctx, led, []int64{earliest, latest}[i], isolation) })
+	parallel(2, 2, func(i int) { found[i], _ = svc.listOffsets(ctx, led, []int64{earliest, latest}[i], isolation) })
 	out := map[TopicPartition]span{}
 	for _, p := range parts {
 		start, hasStart := found[0][p]
@@ -220,7 +220,7 @@ func (c *Client) boundsAt(ctx context.Context, topics kadm.TopicDetails, parts [
 
 // peek returns the first record in [from, end) that a consumer would see, or nil. Transaction markers, aborted
 // records and compaction leave offsets without one.
-func (c *Client) peek(ctx context.Context, t kadm.TopicDetail, partition int32, from, end int64,
+func (svc *RecordService) peek(ctx context.Context, t kadm.TopicDetail, partition int32, from, end int64,
 	isolation int8) (*kgo.Record, error) {
 	opts := kgo.ProcessFetchPartitionOpts{Topic: t.Topic, Partition: partition, IsolationLevel: kgo.ReadUncommitted()}
 	if isolation == readCommitted {
@@ -238,7 +238,7 @@ func (c *Client) peek(ctx context.Context, t kadm.TopicDetail, partition int32, 
 		req.IsolationLevel = isolation
 		req.Topics = []kmsg.FetchRequestTopic{
 			{Topic: t.Topic, TopicID: t.ID, Partitions: []kmsg.FetchRequestTopicPartition{rp}}}
-		resp, err := req.RequestWith(ctx, c.kafka.Broker(int(t.Partitions[partition].Leader)))
+		resp, err := req.RequestWith(ctx, svc.client.kafka.Broker(int(t.Partitions[partition].Leader)))
 		if err != nil {
 			return nil, err
 		}
@@ -258,14 +258,14 @@ func (c *Client) peek(ctx context.Context, t kadm.TopicDetail, partition int32, 
 			(isolation == readCommitted && raw.LastStableOffset < end)):
 			return nil, kerr.OffsetNotAvailable
 		case next <= from:
-			again, err := c.awaitTiered(ctx, TopicPartition{t.Topic, partition}, from)
+			again, err := svc.awaitTiered(ctx, TopicPartition{t.Topic, partition}, from)
 			if err != nil {
 				return nil, err
 			}
 			if again {
 				continue
 			}
-			return nil, c.confirmGap(ctx, t, partition, span{start: from, end: end})
+			return nil, svc.confirmGap(ctx, t, partition, span{start: from, end: end})
 		}
 		from = max(from, next)
 	}
@@ -274,8 +274,8 @@ func (c *Client) peek(ctx context.Context, t kadm.TopicDetail, partition int32, 
 
 // confirmGap returns an error unless a range is proven to have no records: a node that is short of memory sends none
 // either. Kafka cannot give that proof, and passes without it.
-func (c *Client) confirmGap(ctx context.Context, t kadm.TopicDetail, partition int32, gap span) error {
-	gapEnd, err := c.GapEnd(ctx, t, partition, gap.start)
+func (svc *RecordService) confirmGap(ctx context.Context, t kadm.TopicDetail, partition int32, gap span) error {
+	gapEnd, err := svc.GapEnd(ctx, t, partition, gap.start)
 	switch {
 	case errors.Is(err, kerr.UnsupportedVersion): // Kafka cannot prove a gap
 		return nil
@@ -286,8 +286,8 @@ func (c *Client) confirmGap(ctx context.Context, t kadm.TopicDetail, partition i
 }
 
 // awaitTiered reports, after a pause, whether an empty response may only mean that a download has not ended.
-func (c *Client) awaitTiered(ctx context.Context, p TopicPartition, offset int64) (again bool, err error) {
-	tiered, err := c.listOffsets(ctx, []TopicPartition{p}, latestTiered, readUncommitted)
+func (svc *RecordService) awaitTiered(ctx context.Context, p TopicPartition, offset int64) (again bool, err error) {
+	tiered, err := svc.listOffsets(ctx, []TopicPartition{p}, latestTiered, readUncommitted)
 	switch {
 	case errors.Is(err, kerr.UnsupportedVersion):
 		return false, nil

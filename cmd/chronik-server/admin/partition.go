@@ -10,7 +10,7 @@ import (
 )
 
 // OffsetsAt asks one leader, once, for the first offsets at or after a timestamp. Each result has its own error code.
-func (c *Client) OffsetsAt(ctx context.Context, leader int32, topic string, indexes []int32, timestamp int64,
+func (svc *RecordService) OffsetsAt(ctx context.Context, leader int32, topic string, indexes []int32, timestamp int64,
 ) (out []kmsg.ListOffsetsResponseTopicPartition, err error) {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: topic}}
@@ -19,7 +19,7 @@ func (c *Client) OffsetsAt(ctx context.Context, leader int32, topic string, inde
 		p.Partition, p.Timestamp = index, timestamp
 		req.Topics[0].Partitions = append(req.Topics[0].Partitions, p)
 	}
-	resp, err := req.RequestWith(ctx, c.kafka.Broker(int(leader)))
+	resp, err := req.RequestWith(ctx, svc.client.kafka.Broker(int(leader)))
 	if err != nil {
 		return nil, err
 	}
@@ -40,10 +40,10 @@ type Fetch struct {
 }
 
 // FetchAt reads once from one leader. It decodes no batch, so that the caller can bound the memory for that.
-func (c *Client) FetchAt(ctx context.Context, leader int32, f Fetch) (out []kmsg.FetchResponseTopicPartition, err error) {
+func (svc *RecordService) FetchAt(ctx context.Context, leader int32, f Fetch) (out []kmsg.FetchResponseTopicPartition, err error) {
 	req := kmsg.NewPtrFetchRequest()
 	req.MaxBytes, req.SessionEpoch = f.MaxBytes, -1
-	req.ReplicaID, req.ReplicaState.ID = c.replica, c.replica
+	req.ReplicaID, req.ReplicaState.ID = svc.client.replica, svc.client.replica
 	if f.Committed {
 		req.IsolationLevel = readCommitted
 	}
@@ -56,7 +56,7 @@ func (c *Client) FetchAt(ctx context.Context, leader int32, f Fetch) (out []kmsg
 		req.Topics[0].Partitions = append(req.Topics[0].Partitions, p)
 	}
 	for {
-		resp, err := req.RequestWith(ctx, c.kafka.Broker(int(leader)))
+		resp, err := req.RequestWith(ctx, svc.client.kafka.Broker(int(leader)))
 		if err != nil {
 			return nil, err
 		}

@@ -20,7 +20,7 @@ const (
 	topicsPerRequest = 1000
 )
 
-// Planning is what a plan needs beyond DescribeCluster.
+// Planning is what a plan needs beyond ClusterService.Describe.
 type Planning struct {
 	// These are empty if the nodes have no autopilot, or the metadata log has no leader.
 	nodes      []message.NodeStatus
@@ -32,17 +32,17 @@ type Planning struct {
 }
 
 // LookAtPlanning fills v.Planning.
-func (c *Client) LookAtPlanning(ctx context.Context, v *View) error {
-	if err := c.lookAtPlacementConfigs(ctx, v); err != nil {
+func (svc *ClusterService) LookAtPlanning(ctx context.Context, v *View) error {
+	if err := svc.lookAtPlacementConfigs(ctx, v); err != nil {
 		return fmt.Errorf("cannot read topic configs: %w", err)
 	}
 	if v.Quorum.Err != nil {
 		return nil
 	}
-	status, err := c.Autopilot(ctx)
+	status, err := svc.Autopilot(ctx)
 	if err == nil {
 		v.Planning.nodes = status.Nodes
-		v.Planning.partitions, err = c.AutopilotPartitions(ctx)
+		v.Planning.partitions, err = svc.client.Replicas.AutopilotPartitions(ctx)
 	}
 	if err != nil && !errors.Is(err, kerr.UnsupportedVersion) {
 		return fmt.Errorf("cannot read the load of the nodes: %w", err)
@@ -50,7 +50,7 @@ func (c *Client) LookAtPlanning(ctx context.Context, v *View) error {
 	return nil
 }
 
-func (c *Client) lookAtPlacementConfigs(ctx context.Context, v *View) error {
+func (svc *ClusterService) lookAtPlacementConfigs(ctx context.Context, v *View) error {
 	v.Planning.MinInSync, v.Planning.leaderRacks = map[string]int{}, map[string][]string{}
 	var topics []kmsg.DescribeConfigsRequestResource
 	for _, p := range v.Parts {
@@ -62,7 +62,7 @@ func (c *Client) lookAtPlacementConfigs(ctx context.Context, v *View) error {
 	for some := range slices.Chunk(topics, topicsPerRequest) {
 		req := kmsg.NewPtrDescribeConfigsRequest()
 		req.Resources = some
-		resp, err := req.RequestWith(ctx, c.toCluster())
+		resp, err := req.RequestWith(ctx, svc.client.toCluster())
 		if err != nil {
 			return err
 		}

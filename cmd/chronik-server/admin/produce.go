@@ -77,24 +77,26 @@ func (p partitioner) OnNewBatch() { p.TopicPartitioner.(kgo.TopicPartitionerOnNe
 
 // NewProducer returns a producer for an existing topic. ctx applies only to this call. The producer gives up when
 // no record is acknowledged for timeout.
-func (c *Client) NewProducer(ctx context.Context, topic string, timeout time.Duration) (*Producer, error) {
-	t, err := c.topic(ctx, topic)
+func (svc *RecordService) NewProducer(ctx context.Context, topic string, timeout time.Duration) (*Producer, error) {
+	t, err := svc.client.topic(ctx, topic)
 	if err != nil {
 		return nil, err
 	}
-	p := &Producer{admin: c, exact: c.newBatchWriter(topic), topic: topic, timeout: timeout, partitions: int32(len(t.Partitions))}
-	configs, _ := c.TopicConfigs(ctx, topic)
+	p := &Producer{admin: svc.client, exact: svc.newBatchWriter(topic), topic: topic, timeout: timeout,
+		partitions: int32(len(t.Partitions))}
+	configs, _ := svc.client.Configs.OfTopic(ctx, topic)
 	if i := slices.IndexFunc(configs, func(x Config) bool { return x.Name == "max.message.bytes" }); i >= 0 {
 		p.limit, _ = strconv.Atoi(deref(configs[i].Value))
 	}
 	opts := []kgo.Opt{kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(partitioner{}), kgo.BrokerMaxWriteBytes(MaxRecordBytes)}
-	opts = append(opts, p.invalid.options(c.kafka)...)
-	p.kafka, err = c.clone(append(opts, kgo.MaxBufferedBytes(64*batchBytes), kgo.ProducerLinger(5*time.Millisecond),
+	opts = append(opts, p.invalid.options(svc.client.kafka)...)
+	p.kafka, err = svc.client.clone(append(opts, kgo.MaxBufferedBytes(64*batchBytes), kgo.ProducerLinger(5*time.Millisecond),
 		kgo.ProducerBatchMaxBytes(int32(max(p.batchBytes(), minBatchBytes))))...)
 	if err != nil {
 		return nil, err
 	}
-	if p.single, err = c.clone(append(opts, kgo.ProducerLinger(0), kgo.ProducerBatchMaxBytes(MaxRecordBytes))...); err != nil {
+	p.single, err = svc.client.clone(append(opts, kgo.ProducerLinger(0), kgo.ProducerBatchMaxBytes(MaxRecordBytes))...)
+	if err != nil {
 		p.kafka.Close()
 		return nil, err
 	}
@@ -276,15 +278,15 @@ func (p *Producer) Close() {
 
 // ProduceOne writes one record of at most maxBytes, and sets its partition and offset. partition may be nil. If ctx
 // ends first, the record may or may not be written, and must not be used any more.
-func (c *Client) ProduceOne(ctx context.Context, r *kgo.Record, partition *int32, maxBytes int32, more ...kgo.Opt) error {
+func (svc *RecordService) ProduceOne(ctx context.Context, r *kgo.Record, partition *int32, maxBytes int32, more ...kgo.Opt) error {
 	opts := []kgo.Opt{kgo.ProducerBatchMaxBytes(maxBytes), kgo.BrokerMaxWriteBytes(MaxRecordBytes), kgo.ProducerLinger(0)}
 	if partition != nil {
 		r.Partition, opts = *partition, append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	}
 	var invalid recordErrors
-	opts = append(opts, invalid.options(c.kafka)...)
+	opts = append(opts, invalid.options(svc.client.kafka)...)
 	// A client of its own knows the topic as it is now, and takes an unsent record with it when it closes.
-	cl, err := c.clone(append(opts, more...)...)
+	cl, err := svc.client.clone(append(opts, more...)...)
 	if err != nil {
 		return err
 	}
@@ -300,14 +302,14 @@ func (c *Client) ProduceOne(ctx context.Context, r *kgo.Record, partition *int32
 	}
 }
 
-// ProduceRecord is ProduceOne for a parsed record. It returns where the record was stored.
-func (c *Client) ProduceRecord(ctx context.Context, topic string, r Record) (partition int32, offset int64, err error) {
+// ProduceParsed is ProduceOne for a parsed record. It returns where the record was stored.
+func (svc *RecordService) ProduceParsed(ctx context.Context, topic string, r Record) (partition int32, offset int64, err error) {
 	if r.overflows() {
-		return c.newBatchWriter(topic).write(ctx, r)
+		return svc.newBatchWriter(topic).write(ctx, r)
 	}
 	record := r.kafka()
 	record.Topic = topic
-	if err := c.ProduceOne(ctx, record, r.Partition, MaxRecordBytes); err != nil {
+	if err := svc.ProduceOne(ctx, record, r.Partition, MaxRecordBytes); err != nil {
 		return 0, 0, err
 	}
 	return record.Partition, record.Offset, nil

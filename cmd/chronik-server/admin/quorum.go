@@ -19,13 +19,13 @@ type quorumState = kmsg.DescribeQuorumResponseTopicPartition
 // describeQuorum returns the metadata leader's view of its quorum. Every broker passes the request on, so one that
 // hangs or advertises an unreachable address does not pass for a lost quorum. An error is that of the node which the
 // client chose.
-func (c *Client) describeQuorum(ctx context.Context) (*quorumState, error) {
+func (svc *ClusterService) describeQuorum(ctx context.Context) (*quorumState, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	found, asked := make(chan *quorumState, 1), make(chan struct{})
 	askAll := sync.OnceFunc(func() {
 		defer close(asked)
-		brokers := slices.Concat(c.kafka.DiscoveredBrokers(), c.kafka.SeedBrokers())
+		brokers := slices.Concat(svc.client.kafka.DiscoveredBrokers(), svc.client.kafka.SeedBrokers())
 		parallel(len(brokers), len(brokers), func(i int) {
 			if state, err := quorumAt(ctx, brokers[i]); err == nil {
 				select {
@@ -38,7 +38,7 @@ func (c *Client) describeQuorum(ctx context.Context) (*quorumState, error) {
 	})
 	others := time.AfterFunc(askOthersAfter, askAll)
 	defer others.Stop()
-	state, err := quorumAt(ctx, c.toCluster())
+	state, err := quorumAt(ctx, svc.client.toCluster())
 	if _, answered := errors.AsType[*kerr.Error](err); err != nil && !answered {
 		go askAll() // a handshake with a node that hangs ignores ctx
 		select {

@@ -17,7 +17,7 @@ type QuotaChange struct {
 }
 
 // SetQuotas changes the quotas of one entity.
-func (c *Client) SetQuotas(ctx context.Context, e quota.Entity, changes []QuotaChange) error {
+func (svc *AccessService) SetQuotas(ctx context.Context, e quota.Entity, changes []QuotaChange) error {
 	var entry kmsg.AlterClientQuotasRequestEntry
 	for _, typ := range quota.Types {
 		if p := e.Part(typ); p.Set {
@@ -28,7 +28,7 @@ func (c *Client) SetQuotas(ctx context.Context, e quota.Entity, changes []QuotaC
 		entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: x.Key, Value: x.Value, Remove: x.Remove})
 	}
 	req := &kmsg.AlterClientQuotasRequest{Entries: []kmsg.AlterClientQuotasRequestEntry{entry}}
-	resp, err := req.RequestWith(ctx, c.kafka)
+	resp, err := req.RequestWith(ctx, svc.client.kafka)
 	if err == nil && len(resp.Entries) > 0 {
 		err = aclRefusal(resp.Entries[0].ErrorCode, resp.Entries[0].ErrorMessage, "AlterConfigs")
 	}
@@ -39,7 +39,7 @@ func (c *Client) SetQuotas(ctx context.Context, e quota.Entity, changes []QuotaC
 }
 
 // Quotas returns the quotas of the entities that have the parts of e. The zero Entity selects all.
-func (c *Client) Quotas(ctx context.Context, e quota.Entity) (quota.Set, error) {
+func (svc *AccessService) Quotas(ctx context.Context, e quota.Entity) (quota.Set, error) {
 	req := kmsg.NewPtrDescribeClientQuotasRequest()
 	for _, typ := range quota.Types {
 		x := kmsg.DescribeClientQuotasRequestComponent{EntityType: typ, Match: e.Part(typ).Nullable()}
@@ -50,7 +50,7 @@ func (c *Client) Quotas(ctx context.Context, e quota.Entity) (quota.Set, error) 
 			req.Components = append(req.Components, x)
 		}
 	}
-	resp, err := req.RequestWith(ctx, c.kafka)
+	resp, err := req.RequestWith(ctx, svc.client.kafka)
 	if err == nil {
 		err = aclRefusal(resp.ErrorCode, resp.ErrorMessage, "DescribeConfigs")
 	}

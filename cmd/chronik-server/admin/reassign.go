@@ -29,8 +29,8 @@ type Reassignment struct {
 }
 
 // Reassignments returns those under way, of the given partitions or of all.
-func (c *Client) Reassignments(ctx context.Context, only map[string][]int32) ([]Reassignment, error) {
-	return reassignmentsAt(ctx, c.kafka, only)
+func (svc *ReplicaService) Reassignments(ctx context.Context, only map[string][]int32) ([]Reassignment, error) {
+	return reassignmentsAt(ctx, svc.client.kafka, only)
 }
 
 func reassignmentsAt(ctx context.Context, to kmsg.Requestor, only map[string][]int32) ([]Reassignment, error) {
@@ -59,7 +59,7 @@ func reassignmentsAt(ctx context.Context, to kmsg.Requestor, only map[string][]i
 }
 
 // Reassign requests changes and returns those that the cluster has accepted.
-func (c *Client) Reassign(ctx context.Context, changes []placement.Change) (took []placement.PartitionID, err error) {
+func (svc *ReplicaService) Reassign(ctx context.Context, changes []placement.Change) (took []placement.PartitionID, err error) {
 	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	req.TimeoutMillis = int32(RequestTimeout / time.Millisecond)
 	topics := map[string]*kmsg.AlterPartitionAssignmentsRequestTopic{}
@@ -77,7 +77,7 @@ func (c *Client) Reassign(ctx context.Context, changes []placement.Change) (took
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
 		req.Topics = append(req.Topics, *topics[name])
 	}
-	r, err := req.RequestWith(ctx, c.kafka)
+	r, err := req.RequestWith(ctx, svc.client.kafka)
 	if err == nil {
 		err = responseError(r.ErrorCode, r.ErrorMessage)
 	}
@@ -115,7 +115,8 @@ func taken(r *kmsg.AlterPartitionAssignmentsResponse) (took []placement.Partitio
 }
 
 // ElectPreferred requests the election of preferred leaders, and notes in left why each may not lead.
-func (c *Client) ElectPreferred(ctx context.Context, want map[placement.PartitionID]int32, left map[placement.PartitionID]string) error {
+func (svc *ReplicaService) ElectPreferred(ctx context.Context, want map[placement.PartitionID]int32, left map[placement.PartitionID]string,
+) error {
 	req := kmsg.NewPtrElectLeadersRequest()
 	req.TimeoutMillis = 5000
 	topics := map[string][]int32{}
@@ -128,7 +129,7 @@ func (c *Client) ElectPreferred(ctx context.Context, want map[placement.Partitio
 		t.Topic, t.Partitions = name, topics[name]
 		req.Topics = append(req.Topics, t)
 	}
-	r, err := req.RequestWith(ctx, c.kafka)
+	r, err := req.RequestWith(ctx, svc.client.kafka)
 	if err == nil {
 		err = responseError(r.ErrorCode, nil)
 	}
@@ -161,7 +162,7 @@ const UncleanTimeout = time.Minute
 
 // ElectUnclean revives sorted partitions from their best surviving replicas, which may lose records. It returns the
 // error of each partition, or nil.
-func (c *Client) ElectUnclean(ctx context.Context, parts []*PartView) (map[placement.PartitionID]error, error) {
+func (svc *ReplicaService) ElectUnclean(ctx context.Context, parts []*PartView) (map[placement.PartitionID]error, error) {
 	req := kmsg.NewPtrElectLeadersRequest()
 	req.ElectionType, req.TimeoutMillis = 1, int32(UncleanTimeout/time.Millisecond)
 	for _, p := range parts {
@@ -171,7 +172,7 @@ func (c *Client) ElectUnclean(ctx context.Context, parts []*PartView) (map[place
 		t := &req.Topics[len(req.Topics)-1]
 		t.Partitions = append(t.Partitions, p.Index)
 	}
-	resp, err := req.RequestWith(ctx, c.kafka)
+	resp, err := req.RequestWith(ctx, svc.client.kafka)
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}

@@ -20,13 +20,13 @@ type Rebalances struct {
 }
 
 // Rebalances asks the group's coordinator. If the coordinator is changing, it retries.
-func (c *Client) Rebalances(ctx context.Context, name string) (out *Rebalances, err error) {
+func (svc *GroupService) Rebalances(ctx context.Context, name string) (out *Rebalances, err error) {
 	err = retry(ctx, func() error {
-		node, err := c.coordinator(ctx, name)
+		node, err := svc.client.coordinator(ctx, name)
 		if err != nil {
 			return fmt.Errorf("cannot find the coordinator of group %q: %w", name, err)
 		}
-		flights, err := extension.Do(ctx, c.toNode(node), admincall.GroupWhy, []string{name})
+		flights, err := extension.Do(ctx, svc.client.toNode(node), admincall.GroupWhy, []string{name})
 		switch {
 		case errors.Is(err, kerr.GroupIDNotFound), err == nil && len(flights) == 0:
 			return fail(ErrNotFound, "group %q does not exist", name)
@@ -41,9 +41,9 @@ func (c *Client) Rebalances(ctx context.Context, name string) (out *Rebalances, 
 }
 
 // flights returns the rebalance histories of all groups that have one which the user may see.
-func (c *Client) flights(ctx context.Context) ([]message.Flight, error) {
-	return askNodes(ctx, c, func(node int32) (out []message.Flight, err error) {
-		groups, err := c.groupsAt(ctx, node)
+func (svc *GroupService) flights(ctx context.Context) ([]message.Flight, error) {
+	return askNodes(ctx, svc.client, func(node int32) (out []message.Flight, err error) {
+		groups, err := svc.listAt(ctx, node)
 		if err != nil {
 			return nil, err
 		}
@@ -52,7 +52,7 @@ func (c *Client) flights(ctx context.Context) ([]message.Flight, error) {
 			for _, g := range batch {
 				names = append(names, g.Name)
 			}
-			flights, resp, err := extension.Exchange(ctx, c.kafka.Broker(int(node)), admincall.GroupWhy, names)
+			flights, resp, err := extension.Exchange(ctx, svc.client.kafka.Broker(int(node)), admincall.GroupWhy, names)
 			if resp == nil {
 				return nil, fmt.Errorf("cannot describe groups: %w", err)
 			}

@@ -25,12 +25,12 @@ func TestRefusedRecordsHaveTheBrokersReason(t *testing.T) {
 			}
 		}}
 		node.run(t, time.Minute, func(ctx context.Context, c *Client) {
-			p, err := c.NewProducer(ctx, "t", time.Minute)
+			p, err := c.Records.NewProducer(ctx, "t", time.Minute)
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer p.Close()
-			_, _, one := c.ProduceRecord(ctx, "t", Record{})
+			_, _, one := c.Records.ProduceParsed(ctx, "t", Record{})
 			for _, err := range []error{one, errors.Join(p.Write(Record{}), p.Flush(ctx))} {
 				if !errors.Is(err, refusal) || !strings.Contains(err.Error(), "the reason") {
 					t.Errorf("%s: %v", refusal.Message, err)

@@ -30,9 +30,9 @@ var ErrNoRegistry = errors.New("the cluster has no schema registry; give the URL
 var errThrottled = errors.New("the schema registry limits the rate of requests; try again later")
 
 // Registry returns a client of the cluster's schema registry, with the rights of this client's user.
-func (c *Client) Registry() *schemaclient.Client {
+func (svc *SchemaService) Registry() *schemaclient.Client {
 	return schemaclient.New(func(ctx context.Context, r schemaapi.Request) (schemaapi.Response, error) {
-		resp, err := extension.Do(ctx, c.toCluster(), admincall.SchemaRegistry, r)
+		resp, err := extension.Do(ctx, svc.client.toCluster(), admincall.SchemaRegistry, r)
 		if errors.Is(err, kerr.UnsupportedVersion) {
 			err = ErrNoRegistry
 		}

@@ -160,12 +160,12 @@ func (r *Rescue) openTails(ctx context.Context, t *RescueTopic, info *admincall.
 		return detail, err
 	}
 	parts, _ := selectPartitions(detail, nil)
-	stable, err := r.From.undelayed().locate(ctx, parts, End(), readCommitted)
+	stable, err := r.From.undelayed().Records.locate(ctx, parts, End(), readCommitted)
 	if err != nil {
 		return detail, err
 	}
 	// Read second: equal ends then prove that no transaction spans them.
-	high, err := r.From.undelayed().locate(ctx, parts, End(), readUncommitted)
+	high, err := r.From.undelayed().Records.locate(ctx, parts, End(), readUncommitted)
 	if err != nil {
 		return detail, err
 	}
@@ -235,10 +235,10 @@ func (r *Rescue) checkTarget(ctx context.Context, t *RescueTopic) error {
 	if err != nil {
 		return fmt.Errorf("the target: %w", err)
 	}
-	if m := r.To.Mirrors(step, t.Target)[t.Target]; m != nil {
+	if m := r.To.Links.Mirrors(step, t.Target)[t.Target]; m != nil {
 		return fail(ErrConflict, "the target is read-only: %s", m)
 	}
-	configs, err := r.To.TopicConfigs(step, t.Target)
+	configs, err := r.To.Configs.OfTopic(step, t.Target)
 	if err != nil {
 		return fmt.Errorf("the target: %w", err)
 	}

@@ -26,7 +26,7 @@ const chunkBytes = 16 << 20
 type ledger map[string]int64
 
 func (l ledger) read(ctx context.Context, c *Client, timeout time.Duration) error {
-	err := c.Consume(ctx, Query{Topic: RescueLedger, From: Start(), ToEnd: true, NoTimestamps: true, Timeout: timeout},
+	err := c.Records.Consume(ctx, Query{Topic: RescueLedger, From: Start(), ToEnd: true, NoTimestamps: true, Timeout: timeout},
 		func(records []Record) error {
 			for _, r := range records {
 				offset, err := strconv.ParseInt(string(r.Value), 10, 64)
@@ -122,12 +122,13 @@ func (r *Rescue) begin(ctx context.Context, topics []*RescueTopic, limit time.Du
 	defer cancel()
 	_, err := r.To.topic(step, RescueLedger)
 	if isNotFound(err) {
-		_, err = r.To.CreateTopic(step, NewTopic{Name: RescueLedger, Partitions: 1, Configs: map[string]string{"cleanup.policy": "compact"}})
+		_, err = r.To.Topics.Create(step,
+			NewTopic{Name: RescueLedger, Partitions: 1, Configs: map[string]string{"cleanup.policy": "compact"}})
 	}
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 		return nil, err
 	}
-	w, err := r.To.newTransactionWriter(ctx, RescueLedger, limit, r.Timeout)
+	w, err := r.To.Transactions.newWriter(ctx, RescueLedger, limit, r.Timeout)
 	if err != nil {
 		return nil, err
 	}

@@ -41,7 +41,7 @@ var (
 )
 
 func (u *usedSchemas) registry() *schemaclient.Client {
-	return u.client.Registry().WithTimeout(u.timeout)
+	return u.client.Schemas.Registry().WithTimeout(u.timeout)
 }
 
 func (u *usedSchemas) note(ctx context.Context, r *batch.Record) error {
@@ -69,7 +69,7 @@ func (u *usedSchemas) lookUp(ctx context.Context, field int, f schema.Frame) err
 	ctx, cancel := context.WithTimeout(ctx, u.timeout)
 	defer cancel()
 	if u.scope == nil {
-		scope, err := u.client.SchemaContext(ctx, u.topic, u.registry())
+		scope, err := u.client.Schemas.Context(ctx, u.topic, u.registry())
 		if err != nil {
 			return err
 		}
@@ -137,7 +137,7 @@ func (r *Rescue) carrySchemas(ctx context.Context, t *RescueTopic, dryRun bool) 
 	if t.schemas == nil {
 		return nil
 	}
-	added, err := schemaclient.Carry{From: t.schemas.registry(), To: r.To.Registry().WithTimeout(r.Timeout),
+	added, err := schemaclient.Carry{From: t.schemas.registry(), To: r.To.Schemas.Registry().WithTimeout(r.Timeout),
 		Topic: t.Target, Live: t.target.validates, DryRun: dryRun}.Run(ctx, t.schemas.versions)
 	switch noRegistry := errors.Is(err, ErrNoRegistry); {
 	case err != nil && !noRegistry:

@@ -135,8 +135,8 @@ type queuedLetter struct {
 }
 
 // PlanResend reads the letters and their records. It changes nothing.
-func (c *Client) PlanResend(ctx context.Context, req ResendRequest) (*ResendPlan, error) {
-	r, err := c.newResender(ctx, req)
+func (svc *DeadLetterService) PlanResend(ctx context.Context, req ResendRequest) (*ResendPlan, error) {
+	r, err := svc.newResender(ctx, req)
 	if err != nil {
 		return nil, err
 	}
@@ -155,7 +155,7 @@ func (c *Client) PlanResend(ctx context.Context, req ResendRequest) (*ResendPlan
 		return nil, r.notFound("topic %q does not exist, and no letter of group %q names it", r.Topic, r.Group)
 	}
 	if r.Send+r.Duplicates > 0 {
-		if _, err := c.missingLedger(ctx, r.Queue, r.Timeout); err != nil {
+		if _, err := svc.missingLedger(ctx, r.Queue, r.Timeout); err != nil {
 			return nil, err
 		}
 	}
@@ -170,24 +170,24 @@ func (r *resender) notFound(format string, args ...any) error {
 
 // Resend sends the records of a plan's letters, at least once. It takes only the request and Ends from the plan. With an
 // error, the result says what was done until then, unless it is nil.
-func (c *Client) Resend(ctx context.Context, plan *ResendPlan) (*ResendPlan, error) {
-	r, err := c.newResender(ctx, plan.ResendRequest)
+func (svc *DeadLetterService) Resend(ctx context.Context, plan *ResendPlan) (*ResendPlan, error) {
+	r, err := svc.newResender(ctx, plan.ResendRequest)
 	if err != nil {
 		return nil, err
 	}
 	r.Ends = list(plan.Ends)
-	if r.ledger, err = c.openResendLedger(ctx, r.Queue, r.Timeout); err != nil {
+	if r.ledger, err = svc.openResendLedger(ctx, r.Queue, r.Timeout); err != nil {
 		return nil, err
 	}
 	defer r.ledger.close(ctx)
-	if r.producer, err = c.clone(kgo.RecordPartitioner(partitioner{})); err != nil {
+	if r.producer, err = svc.client.clone(kgo.RecordPartitioner(partitioner{})); err != nil {
 		return nil, err
 	}
 	defer r.producer.Close()
 	return r.ResendPlan, r.scan(ctx)
 }
 
-func (c *Client) newResender(ctx context.Context, req ResendRequest) (_ *resender, err error) {
+func (svc *DeadLetterService) newResender(ctx context.Context, req ResendRequest) (_ *resender, err error) {
 	if req.Topic == "" {
 		return nil, fail(ErrInvalid, "name the topic whose records have failed")
 	}
@@ -195,26 +195,26 @@ func (c *Client) newResender(ctx context.Context, req ResendRequest) (_ *resende
 		return nil, fail(ErrInvalid, "the group's name is not UTF-8")
 	}
 	req.Timeout = cmp.Or(req.Timeout, requestTimeout)
-	r := &resender{ResendPlan: &ResendPlan{ResendRequest: req, Problems: []LetterProblem{}, Warnings: []string{}}, client: c,
+	r := &resender{ResendPlan: &ResendPlan{ResendRequest: req, Problems: []LetterProblem{}, Warnings: []string{}}, client: svc.client,
 		selected: map[LetterID]bool{}, seed: maphash.MakeSeed(), sent: map[letterIdentity]bool{}, unread: map[int32]int{}}
 	for _, id := range req.Only {
 		r.selected[id] = false
 	}
-	if r.queue, err = c.openQueue(ctx, req.Group, req.Queue, req.Timeout); err != nil {
+	if r.queue, err = svc.openQueue(ctx, req.Group, req.Queue, req.Timeout); err != nil {
 		return nil, err
 	}
 	r.Queue, r.To = r.queue.topic.Topic, cmp.Or(req.To, req.Topic)
-	r.Notices = c.queueNotices(ctx, r.queue)
+	r.Notices = svc.queueNotices(ctx, r.queue)
 	if err := r.checkTarget(ctx, req.To != ""); err != nil {
 		return nil, err
 	}
-	r.source, err = c.newLogReader(ctx, req.Topic, readCommitted, req.Timeout)
+	r.source, err = svc.client.Records.newLogReader(ctx, req.Topic, readCommitted, req.Timeout)
 	if isNotFound(err) {
 		return r, nil
 	} else if err != nil {
 		return nil, err
 	}
-	uncommitted, err := c.undelayed().newLogReader(ctx, req.Topic, readUncommitted, req.Timeout)
+	uncommitted, err := svc.client.undelayed().Records.newLogReader(ctx, req.Topic, readUncommitted, req.Timeout)
 	if err != nil {
 		return nil, err
 	}
@@ -228,11 +228,11 @@ func (r *resender) checkTarget(ctx context.Context, named bool) error {
 	if r.To == r.Queue || r.To == r.Queue+LedgerSuffix {
 		return fail(ErrInvalid, "cannot send dead letters to %q; name another target", r.To)
 	}
-	if _, err := r.client.userTopic(ctx, r.To, "send records to"); err != nil {
+	if _, err := r.client.Topics.userTopic(ctx, r.To, "send records to"); err != nil {
 		return err
 	}
 	const overwrites = "an old record would replace the newer value of its key"
-	switch configs, err := r.client.TopicConfigs(ctx, r.To); {
+	switch configs, err := r.client.Configs.OfTopic(ctx, r.To); {
 	case err != nil && !named:
 		return err
 	case compacts(configs) && !named:
@@ -248,7 +248,7 @@ func (r *resender) checkTarget(ctx context.Context, named bool) error {
 }
 
 func (r *resender) scan(ctx context.Context) error {
-	ledger, err := r.client.readResendLedger(ctx, r.Queue, r.Group, r.Timeout)
+	ledger, err := r.client.DeadLetters.readResendLedger(ctx, r.Queue, r.Group, r.Timeout)
 	if err != nil {
 		return err
 	}

@@ -84,10 +84,11 @@ func (b *rangeBuilder) ranges() sentRanges {
 }
 
 // readResendLedger returns a group's ranges by source topic and partition of the dead-letter topic.
-func (c *Client) readResendLedger(ctx context.Context, queue, group string, timeout time.Duration) (map[TopicPartition]sentRanges, error) {
+func (svc *DeadLetterService) readResendLedger(ctx context.Context, queue, group string, timeout time.Duration,
+) (map[TopicPartition]sentRanges, error) {
 	out, size := map[TopicPartition]sentRanges{}, 0
 	// A range is written after its letters were sent, so it is true even if its transaction is open or aborted.
-	r, err := c.undelayed().newLogReader(ctx, queue+LedgerSuffix, readUncommitted, timeout)
+	r, err := svc.client.undelayed().Records.newLogReader(ctx, queue+LedgerSuffix, readUncommitted, timeout)
 	if isNotFound(err) {
 		return out, nil
 	}
@@ -115,18 +116,18 @@ func (c *Client) readResendLedger(ctx context.Context, queue, group string, time
 }
 
 // missingLedger returns the topic to create for a ledger, which the cluster accepts, or nil if it exists.
-func (c *Client) missingLedger(ctx context.Context, queue string, timeout time.Duration) (*NewTopic, error) {
+func (svc *DeadLetterService) missingLedger(ctx context.Context, queue string, timeout time.Duration) (*NewTopic, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	t := NewTopic{Name: queue + LedgerSuffix, Partitions: 1, Configs: map[string]string{"cleanup.policy": "compact"}}
-	if _, err := c.topic(ctx, t.Name); !isNotFound(err) {
+	if _, err := svc.client.topic(ctx, t.Name); !isNotFound(err) {
 		return nil, err
 	}
-	err := c.CheckNewTopic(ctx, t)
+	err := svc.client.Topics.CheckCreate(ctx, t)
 	if errors.Is(err, kerr.PolicyViolation) { // a rule may limit the retention; a range is newer than its letters
-		if configs, errQueue := c.TopicConfigs(ctx, queue); errQueue == nil {
+		if configs, errQueue := svc.client.Configs.OfTopic(ctx, queue); errQueue == nil {
 			t.Configs = map[string]string{"cleanup.policy": "compact,delete", "retention.bytes": "-1", "retention.ms": ValuesOf(configs)["retention.ms"]}
-			err = c.CheckNewTopic(ctx, t)
+			err = svc.client.Topics.CheckCreate(ctx, t)
 		}
 	}
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
@@ -136,17 +137,17 @@ func (c *Client) missingLedger(ctx context.Context, queue string, timeout time.D
 }
 
 // openResendLedger creates the ledger if it is missing, and ends any other run.
-func (c *Client) openResendLedger(ctx context.Context, queue string, timeout time.Duration) (*transactionWriter, error) {
-	t, err := c.missingLedger(ctx, queue, timeout)
+func (svc *DeadLetterService) openResendLedger(ctx context.Context, queue string, timeout time.Duration) (*transactionWriter, error) {
+	t, err := svc.missingLedger(ctx, queue, timeout)
 	if t != nil {
 		step, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		_, err = c.CreateTopic(step, *t)
+		_, err = svc.client.Topics.Create(step, *t)
 	}
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 		return nil, err
 	}
-	return c.newTransactionWriter(ctx, queue+LedgerSuffix, time.Minute, timeout)
+	return svc.client.Transactions.newWriter(ctx, queue+LedgerSuffix, time.Minute, timeout)
 }
 
 func writeRanges(ctx context.Context, w *transactionWriter, key ledgerKey, ranges sentRanges) error {

@@ -18,10 +18,10 @@ func (r *resender) produce(ctx context.Context) (failure error) {
 		q := due[i]
 		if refusesRecord(err) && failure == nil { // one record fails all others of its batch
 			step, cancel := context.WithTimeout(ctx, r.Timeout)
-			err = r.client.ProduceOne(step, q.record, q.partition, 2*largestReadRecord)
+			err = r.client.Records.ProduceOne(step, q.record, q.partition, 2*largestReadRecord)
 			if errors.Is(err, kerr.MessageTooLarge) { // not at first, since old consumers cannot read zstd
 				zstd := kgo.ProducerBatchCompression(kgo.ZstdCompression().WithLevel(zstdBetter))
-				err = r.client.ProduceOne(step, q.record, q.partition, 2*largestReadRecord, zstd)
+				err = r.client.Records.ProduceOne(step, q.record, q.partition, 2*largestReadRecord, zstd)
 			}
 			cancel()
 		}

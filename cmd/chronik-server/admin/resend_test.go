@@ -99,7 +99,7 @@ func TestPeekNeedsProofOfAGap(t *testing.T) {
 			}
 		}}.run(t, time.Minute, func(ctx context.Context, c *Client) {
 			topic, _ := c.topic(ctx, "t")
-			if record, err := c.peek(ctx, topic, 0, 0, 5, readUncommitted); record != nil || !errors.Is(err, want) {
+			if record, err := c.Records.peek(ctx, topic, 0, 0, 5, readUncommitted); record != nil || !errors.Is(err, want) {
 				t.Errorf("next batch at %d: %v, %v", next, record, err)
 			}
 		})
@@ -111,7 +111,7 @@ func TestFailedProofIsNoGap(t *testing.T) {
 		topic, _ := c.topic(ctx, "t")
 		ctx, cancel := context.WithCancel(ctx)
 		cancel()
-		if err := c.confirmGap(ctx, topic, 0, span{end: 5}); !errors.Is(err, context.Canceled) {
+		if err := c.Records.confirmGap(ctx, topic, 0, span{end: 5}); !errors.Is(err, context.Canceled) {
 			t.Errorf("got %v", err)
 		}
 	})
@@ -155,10 +155,10 @@ func TestResendOfManyLetters(t *testing.T) {
 	const records = 3*resendChunkLetters + 7
 	r := newTopicRig(t, 2, nil)
 	for _, name := range []string{"dlq.g", "retry"} {
-		_, err := r.CreateTopic(r.ctx, NewTopic{Name: name, Partitions: 1})
+		_, err := r.Topics.Create(r.ctx, NewTopic{Name: name, Partitions: 1})
 		r.must(err)
 	}
-	letters, err := r.NewProducer(r.ctx, "dlq.g", DeliveryTimeout)
+	letters, err := r.Records.NewProducer(r.ctx, "dlq.g", DeliveryTimeout)
 	r.must(err)
 	defer letters.Close()
 	write := func(i int) {
@@ -173,16 +173,16 @@ func TestResendOfManyLetters(t *testing.T) {
 		write(i)
 	}
 	r.must(errors.Join(r.producer.Flush(r.ctx), letters.Flush(r.ctx)))
-	plan, err := r.PlanResend(r.ctx, ResendRequest{Group: "g", Queue: "dlq.g", Topic: "t", To: "retry"})
+	plan, err := r.DeadLetters.PlanResend(r.ctx, ResendRequest{Group: "g", Queue: "dlq.g", Topic: "t", To: "retry"})
 	r.must(err)
 	write(records) // not in the plan
 	r.must(errors.Join(r.producer.Flush(r.ctx), letters.Flush(r.ctx)))
 
-	earlier, err := r.openResendLedger(r.ctx, "dlq.g", time.Minute)
+	earlier, err := r.DeadLetters.openResendLedger(r.ctx, "dlq.g", time.Minute)
 	r.must(err)
 	defer earlier.close(r.ctx)
 	for _, want := range []int64{records, 0} { // as after a second click
-		result, err := r.Resend(r.ctx, plan)
+		result, err := r.DeadLetters.Resend(r.ctx, plan)
 		if err != nil || result.Send != want || result.Before != records-want {
 			t.Fatalf("%+v, %v", result, err)
 		}
@@ -191,7 +191,7 @@ func TestResendOfManyLetters(t *testing.T) {
 		t.Errorf("an earlier run goes on: %v", err)
 	}
 	next := 0
-	r.must(r.Consume(r.ctx, Query{Topic: "retry", From: Start(), ToEnd: true}, func(all []Record) error {
+	r.must(r.Records.Consume(r.ctx, Query{Topic: "retry", From: Start(), ToEnd: true}, func(all []Record) error {
 		for _, x := range all {
 			if string(x.Value) != strconv.Itoa(next) {
 				t.Fatalf("record %d is %s", next, x.Value)
@@ -200,7 +200,7 @@ func TestResendOfManyLetters(t *testing.T) {
 		}
 		return nil
 	}))
-	found, err := r.DeadLetters(r.ctx, LetterQuery{Group: "g", Queue: "dlq.g", Max: 2, Last: 10})
+	found, err := r.DeadLetters.List(r.ctx, LetterQuery{Group: "g", Queue: "dlq.g", Max: 2, Last: 10})
 	r.must(err)
 	if next != records || found.Total != 10 || found.Resent != 9 || found.Unread != records-9 || found.Letters[1].Offset != records {
 		t.Errorf("%d records; %+v", next, found)

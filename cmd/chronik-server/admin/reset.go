@@ -23,20 +23,20 @@ type ResetPlan struct {
 
 // PlanReset plans to move a group's offsets. topics lists the partitions of each topic, or none for all of them. If
 // topics is empty, the plan covers the partitions in which the group has offsets.
-func (c *Client) PlanReset(ctx context.Context, name string, topics map[string][]int32,
+func (svc *OffsetService) PlanReset(ctx context.Context, name string, topics map[string][]int32,
 	to Position) (*ResetPlan, error) {
 	plan := &ResetPlan{Group: name, Type: "classic"}
 	var current map[TopicPartition]committed
-	switch g, err := c.FindGroup(ctx, name); {
+	switch g, err := svc.client.Groups.Find(ctx, name); {
 	case errors.Is(err, ErrNotFound) && len(topics) > 0:
 	case err != nil:
 		return nil, err
 	default:
-		members, err := c.members(ctx, g)
+		members, err := svc.client.Groups.members(ctx, g)
 		if err != nil {
 			return nil, err
 		}
-		if current, err = c.committed(ctx, g); err != nil {
+		if current, err = svc.committed(ctx, g); err != nil {
 			return nil, err
 		}
 		plan.Type = g.Type
@@ -45,7 +45,7 @@ func (c *Client) PlanReset(ctx context.Context, name string, topics map[string][
 	}
 	var set kadm.TopicsSet
 	for topic, only := range topics {
-		t, err := c.topic(ctx, topic)
+		t, err := svc.client.topic(ctx, topic)
 		if err != nil {
 			return nil, err
 		}
@@ -66,10 +66,10 @@ func (c *Client) PlanReset(ctx context.Context, name string, topics map[string][
 		return nil, fail(ErrConflict, "group %q has no offsets; name the topics to reset", name)
 	}
 	parts := partitionsOf(set)
-	if err := c.awaitLeaders(ctx, set); err != nil {
+	if err := svc.awaitLeaders(ctx, set); err != nil {
 		return nil, err
 	}
-	spans, err := c.locate(ctx, parts, to, readUncommitted)
+	spans, err := svc.client.Records.locate(ctx, parts, to, readUncommitted)
 	if err != nil {
 		return nil, err
 	}
@@ -84,10 +84,10 @@ func (c *Client) PlanReset(ctx context.Context, name string, topics map[string][
 }
 
 // awaitLeaders waits for elections and restarts until ctx ends, and then names a partition that has no leader.
-func (c *Client) awaitLeaders(ctx context.Context, set kadm.TopicsSet) error {
+func (svc *OffsetService) awaitLeaders(ctx context.Context, set kadm.TopicsSet) error {
 	var offline error
 	return retry(ctx, func() error {
-		m, err := c.Metadata(ctx, set.Topics()...)
+		m, err := svc.client.Metadata(ctx, set.Topics()...)
 		if err != nil {
 			return offline // ctx may end during a request; other failures recur when the offsets are listed
 		}
@@ -111,13 +111,13 @@ func (p *ResetPlan) Check() error {
 }
 
 // Reset applies a plan. The coordinator rejects it if the group has members.
-func (c *Client) Reset(ctx context.Context, plan *ResetPlan) error {
+func (svc *OffsetService) Reset(ctx context.Context, plan *ResetPlan) error {
 	err := retry(ctx, func() error {
 		if plan.Type == "share" {
-			results, err := c.adm.AlterShareGroupOffsets(ctx, plan.Group, newOffsets(plan.Changes))
+			results, err := svc.client.adm.AlterShareGroupOffsets(ctx, plan.Group, newOffsets(plan.Changes))
 			return cmp.Or(err, results.Error())
 		}
-		results, err := c.adm.CommitOffsets(ctx, plan.Group, newOffsets(plan.Changes))
+		results, err := svc.client.adm.CommitOffsets(ctx, plan.Group, newOffsets(plan.Changes))
 		return cmp.Or(err, results.Error())
 	})
 	switch {
@@ -131,7 +131,7 @@ func (c *Client) Reset(ctx context.Context, plan *ResetPlan) error {
 
 // ApplyReset commits exactly the new offsets of a plan that was shown earlier, and returns it with the present end
 // offsets. It fails with ErrConflict, and changes nothing, if the group has committed since or an offset is gone.
-func (c *Client) ApplyReset(ctx context.Context, group string, shown []OffsetChange) (*ResetPlan, error) {
+func (svc *OffsetService) ApplyReset(ctx context.Context, group string, shown []OffsetChange) (*ResetPlan, error) {
 	topics, wanted := map[string][]int32{}, map[TopicPartition]OffsetChange{}
 	for _, x := range shown {
 		topics[x.Topic], wanted[x.TopicPartition] = append(topics[x.Topic], x.Partition), x
@@ -139,7 +139,7 @@ func (c *Client) ApplyReset(ctx context.Context, group string, shown []OffsetCha
 	if len(shown) == 0 || len(wanted) != len(shown) {
 		return nil, fail(ErrInvalid, "the plan is empty or repeats a partition; pass its changes as they were shown")
 	}
-	plan, err := c.PlanReset(ctx, group, topics, Start())
+	plan, err := svc.PlanReset(ctx, group, topics, Start())
 	if err != nil {
 		return nil, err
 	}
@@ -158,5 +158,5 @@ func (c *Client) ApplyReset(ctx context.Context, group string, shown []OffsetCha
 		}
 		plan.Changes[i].New = x.New
 	}
-	return plan, c.Reset(ctx, plan)
+	return plan, svc.Reset(ctx, plan)
 }

@@ -29,7 +29,7 @@ func TestResetWaitsForAnOfflinePartition(t *testing.T) {
 	must(err)
 	defer kafka.Close()
 	c, all := New(kafka), map[string][]int32{"t": nil}
-	_, err = c.CreateTopic(ctx, NewTopic{Name: "t", Partitions: 3, ReplicationFactor: 1})
+	_, err = c.Topics.Create(ctx, NewTopic{Name: "t", Partitions: 3, ReplicationFactor: 1})
 	must(err)
 	must(cluster.StopNode(3))
 	must(Retry(ctx, retryInterval, func() (bool, error) {
@@ -40,7 +40,7 @@ func TestResetWaitsForAnOfflinePartition(t *testing.T) {
 	must(Retry(ctx, retryInterval, func() (bool, error) {
 		attempt, cancel := context.WithTimeout(ctx, 4*time.Second)
 		defer cancel()
-		_, err := c.PlanReset(attempt, "g", all, Start())
+		_, err := c.Offsets.PlanReset(attempt, "g", all, Start())
 		if !errors.Is(err, kerr.LeaderNotAvailable) || !strings.Contains(err.Error(), "is offline") {
 			return true, fmt.Errorf("no offline partition is named: %w", err)
 		}

@@ -35,16 +35,16 @@ func (p *RetryPlan) newQueue() NewTopic {
 
 // PlanRetries plans to set some configs of a group, which need not exist. Where neither they nor the group have a value, it
 // chooses a backoff of 10 seconds, letters with copies, and a topic that is named after the group.
-func (c *Client) PlanRetries(ctx context.Context, group string, configs map[string]string) (*RetryPlan, error) {
+func (svc *DeadLetterService) PlanRetries(ctx context.Context, group string, configs map[string]string) (*RetryPlan, error) {
 	configs, err := plainValues(configs)
 	if err != nil {
 		return nil, err
 	}
-	have, err := c.Configs(ctx, GroupConfigs, group)
+	have, err := svc.client.Configs.OfResource(ctx, GroupConfigs, group)
 	if err != nil {
 		return nil, err
 	}
-	if g, err := c.FindGroup(ctx, group); err == nil && g.Type != "share" {
+	if g, err := svc.client.Groups.Find(ctx, group); err == nil && g.Type != "share" {
 		return nil, fail(ErrConflict, "group %q is a %s group; only share groups have retries and dead letters", group, g.Type)
 	}
 	own := map[string]string{}
@@ -53,13 +53,13 @@ func (c *Client) PlanRetries(ctx context.Context, group string, configs map[stri
 			own[x.Name] = *x.Value
 		}
 	}
-	prefix, prefixKnown := c.queuePrefix(ctx)
+	prefix, prefixKnown := svc.queuePrefix(ctx)
 	want := map[string]string{config.RetryBackoff: "10000", config.DeadLetterCopy: "true", config.DeadLetterTopic: cmp.Or(prefix, usualQueuePrefix()) + group}
 	maps.Copy(want, own)
 	maps.Copy(want, configs)
 	p := &RetryPlan{Group: group, Queue: want[config.DeadLetterTopic], Set: want, Warnings: []string{}}
 	maps.DeleteFunc(p.Set, func(name, value string) bool { return own[name] == value })
-	existing, errQueue := c.TopicConfigs(ctx, p.Queue)
+	existing, errQueue := svc.client.Configs.OfTopic(ctx, p.Queue)
 	warning, err := checkQueue(p.Queue, ValuesOf(existing), prefix, prefixKnown)
 	if err != nil {
 		return nil, err
@@ -75,7 +75,7 @@ func (c *Client) PlanRetries(ctx context.Context, group string, configs map[stri
 		p.Warnings = append(p.Warnings, name+": "+losses[name])
 	}
 	if len(p.Set) > 0 {
-		if err := c.CheckConfigChange(ctx, GroupConfigs, group, ConfigChange{Set: p.Set}); err != nil {
+		if err := svc.client.Configs.CheckAlter(ctx, GroupConfigs, group, ConfigChange{Set: p.Set}); err != nil {
 			return nil, err
 		}
 	}
@@ -84,7 +84,7 @@ func (c *Client) PlanRetries(ctx context.Context, group string, configs map[stri
 		return p, errQueue
 	}
 	p.CreatesQueue = true
-	if err := c.CheckNewTopic(ctx, p.newQueue()); err != nil {
+	if err := svc.client.Topics.CheckCreate(ctx, p.newQueue()); err != nil {
 		return nil, fmt.Errorf("cannot create topic %q: %w", p.Queue, err)
 	}
 	return p, nil
@@ -93,8 +93,8 @@ func (c *Client) PlanRetries(ctx context.Context, group string, configs map[stri
 func usualQueuePrefix() string { return config.Default().Groups.Share.DeadLetterPrefix }
 
 // queuePrefix returns how the names of dead-letter topics must begin. A team's owner may not read that.
-func (c *Client) queuePrefix(ctx context.Context) (prefix string, known bool) {
-	node, _ := c.NodeConfigs(ctx, AllNodes)
+func (svc *DeadLetterService) queuePrefix(ctx context.Context) (prefix string, known bool) {
+	node, _ := svc.client.Configs.OfNode(ctx, AllNodes)
 	prefix, known = ValuesOf(node)[config.DeadLetterPrefix]
 	return prefix, known
 }
@@ -117,8 +117,8 @@ func checkQueue(queue string, configs map[string]string, prefix string, prefixKn
 }
 
 // QueueWarning says why a topic with these configs may refuse or lose dead letters, or returns "".
-func (c *Client) QueueWarning(ctx context.Context, queue string, configs map[string]string) string {
-	prefix, known := c.queuePrefix(ctx)
+func (svc *DeadLetterService) QueueWarning(ctx context.Context, queue string, configs map[string]string) string {
+	prefix, known := svc.queuePrefix(ctx)
 	warning, err := checkQueue(queue, configs, prefix, known)
 	switch {
 	case err != nil:
@@ -138,15 +138,15 @@ func compacts(topic []Config) bool {
 }
 
 // SetUpRetries applies a plan. The topic comes first, since a group stalls if it cannot write its letters.
-func (c *Client) SetUpRetries(ctx context.Context, p *RetryPlan) (err error) {
+func (svc *DeadLetterService) SetUpRetries(ctx context.Context, p *RetryPlan) (err error) {
 	if p.CreatesQueue {
-		_, err = c.CreateTopic(ctx, p.newQueue())
+		_, err = svc.client.Topics.Create(ctx, p.newQueue())
 	}
 	if p.EnablesQueue || errors.Is(err, kerr.TopicAlreadyExists) {
-		err = c.AlterTopic(ctx, p.Queue, ConfigChange{Set: map[string]string{config.DeadLetterEnable: "true"}})
+		err = svc.client.Configs.AlterTopic(ctx, p.Queue, ConfigChange{Set: map[string]string{config.DeadLetterEnable: "true"}})
 	}
 	if err != nil || len(p.Set) == 0 {
 		return err
 	}
-	return c.AlterConfigs(ctx, GroupConfigs, p.Group, ConfigChange{Set: p.Set})
+	return svc.client.Configs.Alter(ctx, GroupConfigs, p.Group, ConfigChange{Set: p.Set})
 }

@@ -42,9 +42,9 @@ func newTopicRig(t *testing.T, partitions int32, configs map[string]string) *top
 	r.must(err)
 	t.Cleanup(kafka.Close)
 	r.Client = New(kafka)
-	_, err = r.CreateTopic(ctx, NewTopic{Name: "t", Partitions: partitions, Configs: configs})
+	_, err = r.Topics.Create(ctx, NewTopic{Name: "t", Partitions: partitions, Configs: configs})
 	r.must(err)
-	r.producer, err = r.NewProducer(ctx, "t", DeliveryTimeout)
+	r.producer, err = r.Records.NewProducer(ctx, "t", DeliveryTimeout)
 	r.must(err)
 	t.Cleanup(r.producer.Close)
 	return r
@@ -67,7 +67,7 @@ func (r *topicRig) write(partition int32, values ...string) {
 
 func (r *topicRig) readAll() (values []string, notices string) {
 	q := Query{Topic: "t", From: Start(), ToEnd: true, Notice: func(text string) { notices += text }}
-	r.must(r.Consume(r.ctx, q, func(records []Record) error {
+	r.must(r.Records.Consume(r.ctx, q, func(records []Record) error {
 		for _, x := range records {
 			values = append(values, string(x.Value))
 		}
@@ -98,7 +98,7 @@ func TestRecordWithoutTimestampOutlivesOldOnes(t *testing.T) {
 	r.must(r.producer.Flush(r.ctx))
 	parts := []TopicPartition{{"t", 0}}
 	r.must(Retry(r.ctx, retryInterval, func() (bool, error) {
-		start, err := r.listOffsets(r.ctx, parts, earliest, readUncommitted)
+		start, err := r.Records.listOffsets(r.ctx, parts, earliest, readUncommitted)
 		return start[parts[0]] == 0, err
 	}))
 	if got, _ := r.readAll(); !slices.Equal(got, []string{"-1"}) {
@@ -126,13 +126,13 @@ func TestToEndNamesOpenTransactions(t *testing.T) {
 func TestResetAppliesWhatWasShown(t *testing.T) {
 	r := newTopicRig(t, 1, nil)
 	plan := func(to Position) []OffsetChange {
-		p, err := r.PlanReset(r.ctx, "g", map[string][]int32{"t": nil}, to)
+		p, err := r.Offsets.PlanReset(r.ctx, "g", map[string][]int32{"t": nil}, to)
 		r.must(err)
 		return p.Changes
 	}
 	apply := func(shown []OffsetChange, want error) {
 		t.Helper()
-		_, err := r.ApplyReset(r.ctx, "g", shown)
+		_, err := r.Offsets.ApplyReset(r.ctx, "g", shown)
 		if at := plan(End())[0].Current; !errors.Is(err, want) || at != 1 {
 			t.Errorf("got offset %d and %v, want 1 and %v", at, err, want)
 		}
@@ -145,7 +145,7 @@ func TestResetAppliesWhatWasShown(t *testing.T) {
 	apply(overtaken, ErrConflict)
 	apply(nil, ErrInvalid)
 	trimmed := plan(Start())
-	r.must(r.Trim(r.ctx, toEnd))
+	r.must(r.Topics.Trim(r.ctx, toEnd))
 	apply(trimmed, ErrConflict)
 }
 
@@ -163,10 +163,10 @@ func TestConsumeFollowsTheCluster(t *testing.T) {
 					cancel()
 				}
 			}}
-			err := r.Consume(ctx, q, func(records []Record) error {
+			err := r.Records.Consume(ctx, q, func(records []Record) error {
 				switch {
 				case string(records[0].Value) == "old":
-					_, err := r.AddPartitions(ctx, "t", 1)
+					_, err := r.Topics.AddPartitions(ctx, "t", 1)
 					r.write(1, "new")
 					return err
 				case group != "":
@@ -200,7 +200,7 @@ func TestPollsAreBoundedAfterDecompression(t *testing.T) {
 	for i := range int32(partitions * each) {
 		r.write(i%partitions, fmt.Sprint(i/partitions, padding))
 	}
-	consumer, err := r.NewConsumer(kgo.ConsumeTopics("t"))
+	consumer, err := r.Records.NewConsumer(kgo.ConsumeTopics("t"))
 	r.must(err)
 	defer consumer.Close()
 	for next := [partitions]int{}; slices.Min(next[:]) < each; {

@@ -13,17 +13,17 @@ import (
 	"chronik/protocol/extension"
 )
 
-// NodeReport returns what a node reports to the doctor, with the reports of the dedicated controllers.
-func (c *Client) NodeReport(ctx context.Context, node int32) (health.Report, error) {
-	return extension.Do(ctx, c.kafka.Broker(int(node)), admincall.Health, extension.None{})
+// Report returns what a node reports to the doctor, with the reports of the dedicated controllers.
+func (svc *NodeService) Report(ctx context.Context, node int32) (health.Report, error) {
+	return extension.Do(ctx, svc.client.kafka.Broker(int(node)), admincall.Health, extension.None{})
 }
 
 // EnforcesACLs reports whether a node has an authorizer, which is a setting of each node.
-func (c *Client) EnforcesACLs(ctx context.Context, node int32) (bool, error) {
+func (svc *NodeService) EnforcesACLs(ctx context.Context, node int32) (bool, error) {
 	req := &kmsg.DescribeACLsRequest{ResourceType: kmsg.ACLResourceTypeCluster, ResourceName: new(acl.ClusterName),
 		ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral, Operation: kmsg.ACLOperationAlter,
 		PermissionType: kmsg.ACLPermissionTypeDeny}
-	resp, err := req.RequestWith(ctx, c.toNode(node))
+	resp, err := req.RequestWith(ctx, svc.client.toNode(node))
 	if err != nil {
 		return false, err
 	}

@@ -12,10 +12,10 @@ import (
 	"chronik/protocol/schemaclient"
 )
 
-// SchemaContext returns the registry's context that a topic's config names, or "". A user who may not read the config
+// Context returns the registry's context that a topic's config names, or "". A user who may not read the config
 // gets an error only if the registry has contexts to choose from.
-func (c *Client) SchemaContext(ctx context.Context, topic string, registry *schemaclient.Client) (string, error) {
-	configs, err := c.TopicConfigs(ctx, topic)
+func (svc *SchemaService) Context(ctx context.Context, topic string, registry *schemaclient.Client) (string, error) {
+	configs, err := svc.client.Configs.OfTopic(ctx, topic)
 	if errors.Is(err, ErrNotFound) {
 		return "", nil
 	}

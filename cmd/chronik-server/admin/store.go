@@ -16,9 +16,9 @@ import (
 const storePoll = 100 * time.Millisecond
 
 // Store returns the state of the object store on the metadata leader.
-func (c *Client) Store(ctx context.Context) (store health.ObjectStore, err error) {
+func (svc *BackupService) Store(ctx context.Context) (store health.ObjectStore, err error) {
 	err = retry(ctx, func() error {
-		m, err := c.brokerMetadata(ctx)
+		m, err := svc.client.brokerMetadata(ctx)
 		if err != nil {
 			return err
 		}
@@ -26,7 +26,7 @@ func (c *Client) Store(ctx context.Context) (store health.ObjectStore, err error
 			if b.NodeID != m.ControllerID {
 				continue
 			}
-			switch n := c.examineNode(ctx, kgo.BrokerMetadata{NodeID: b.NodeID, Host: b.Host, Port: b.Port}); {
+			switch n := svc.client.Cluster.examineNode(ctx, kgo.BrokerMetadata{NodeID: b.NodeID, Host: b.Host, Port: b.Port}); {
 			case n.unreachable != nil:
 				return n.unreachable
 			case errors.Is(n.refused, kerr.ClusterAuthorizationFailed):
@@ -47,17 +47,17 @@ func (c *Client) Store(ctx context.Context) (store health.ObjectStore, err error
 }
 
 // DetachStore makes the cluster give up its prefix.
-func (c *Client) DetachStore(ctx context.Context) error {
-	return c.alterFence(ctx, admincall.DetachStore)
+func (svc *BackupService) DetachStore(ctx context.Context) error {
+	return svc.alterFence(ctx, admincall.DetachStore)
 }
 
 // TakeOverStore makes the cluster the owner of its prefix, and waits until the metadata leader may write.
-func (c *Client) TakeOverStore(ctx context.Context) error {
-	if err := c.alterFence(ctx, admincall.TakeOverStore); err != nil {
+func (svc *BackupService) TakeOverStore(ctx context.Context) error {
+	if err := svc.alterFence(ctx, admincall.TakeOverStore); err != nil {
 		return err
 	}
 	return Retry(ctx, storePoll, func() (bool, error) {
-		if store, err := c.Store(ctx); err == nil && store.Writable {
+		if store, err := svc.Store(ctx); err == nil && store.Writable {
 			return false, nil
 		}
 		return true, errors.New("the takeover is recorded, but the cluster cannot write yet; see `cluster doctor`")
@@ -65,13 +65,13 @@ func (c *Client) TakeOverStore(ctx context.Context) error {
 }
 
 // alterFence asks the metadata leader, which knows the epoch of a rival.
-func (c *Client) alterFence(ctx context.Context, call *extension.Call[extension.None, extension.None]) error {
+func (svc *BackupService) alterFence(ctx context.Context, call *extension.Call[extension.None, extension.None]) error {
 	return Retry(ctx, retryInterval, func() (bool, error) {
-		node, err := c.controller(ctx)
+		node, err := svc.client.controller(ctx)
 		if err != nil {
 			return kerr.IsRetriable(err), err
 		}
-		_, err = extension.Do(ctx, c.toNode(node), call, extension.None{})
+		_, err = extension.Do(ctx, svc.client.toNode(node), call, extension.None{})
 		return errors.Is(err, kerr.NotController), err
 	})
 }

@@ -24,8 +24,8 @@ type StrayTopic struct {
 }
 
 // Strays returns the stray replicas on all running brokers.
-func (c *Client) Strays(ctx context.Context) ([]*StrayTopic, error) {
-	up, err := c.NodeIDs(ctx)
+func (svc *ReplicaService) Strays(ctx context.Context) ([]*StrayTopic, error) {
+	up, err := svc.client.Nodes.IDs(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -33,7 +33,7 @@ func (c *Client) Strays(ctx context.Context) ([]*StrayTopic, error) {
 	topics, byID := []*StrayTopic{}, map[kafka.TopicID]*StrayTopic{}
 	for i, node := range up {
 		asked[i] = kafka.NodeID(node)
-		list, err := extension.Do(ctx, c.toNode(node), admincall.ListStrays, extension.None{})
+		list, err := extension.Do(ctx, svc.client.toNode(node), admincall.ListStrays, extension.None{})
 		if err != nil {
 			return nil, fmt.Errorf("node %d: %w", node, err)
 		}
@@ -53,8 +53,8 @@ func (c *Client) Strays(ctx context.Context) ([]*StrayTopic, error) {
 }
 
 // StraysOf returns the stray replicas of the topic with a name or id.
-func (c *Client) StraysOf(ctx context.Context, topic string) (*StrayTopic, error) {
-	all, err := c.Strays(ctx)
+func (svc *ReplicaService) StraysOf(ctx context.Context, topic string) (*StrayTopic, error) {
+	all, err := svc.Strays(ctx)
 	all = slices.DeleteFunc(all, func(t *StrayTopic) bool { return t.Name != topic && t.ID != topic })
 	switch {
 	case err != nil:
@@ -68,17 +68,17 @@ func (c *Client) StraysOf(ctx context.Context, topic string) (*StrayTopic, error
 }
 
 // AdoptStrays makes the replicas part of their topic, which is created under t.Name if it does not exist.
-func (c *Client) AdoptStrays(ctx context.Context, t *StrayTopic) error {
-	return c.resolveStrays(ctx, t, false)
+func (svc *ReplicaService) AdoptStrays(ctx context.Context, t *StrayTopic) error {
+	return svc.resolveStrays(ctx, t, false)
 }
 
 // DeleteStrays records the deletion of the replicas' topic.
-func (c *Client) DeleteStrays(ctx context.Context, t *StrayTopic) error {
-	return c.resolveStrays(ctx, t, true)
+func (svc *ReplicaService) DeleteStrays(ctx context.Context, t *StrayTopic) error {
+	return svc.resolveStrays(ctx, t, true)
 }
 
-func (c *Client) resolveStrays(ctx context.Context, t *StrayTopic, discard bool) error {
-	_, err := extension.Do(ctx, c.toNode(t.Nodes[0]), admincall.ResolveStrays,
+func (svc *ReplicaService) resolveStrays(ctx context.Context, t *StrayTopic, discard bool) error {
+	_, err := extension.Do(ctx, svc.client.toNode(t.Nodes[0]), admincall.ResolveStrays,
 		message.ResolveStrays{Name: t.Name, Discard: discard, Strays: t.strays, Asked: t.asked})
 	return err
 }

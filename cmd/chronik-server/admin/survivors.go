@@ -40,11 +40,11 @@ func (s *Stake) Lost() string {
 
 // Stakes looks at partitions without a leader. It leaves out those with a reachable node that does not tell its log,
 // such as one of an earlier release.
-func (c *Client) Stakes(ctx context.Context, v *View, parts []*PartView) map[*PartView]*Stake {
+func (svc *ReplicaService) Stakes(ctx context.Context, v *View, parts []*PartView) map[*PartView]*Stake {
 	if len(parts) == 0 {
 		return nil
 	}
-	logs, offsets := map[int32]map[TopicPartition]admincall.Survivor{}, c.readableOffsets(ctx)
+	logs, offsets := map[int32]map[TopicPartition]admincall.Survivor{}, svc.readableOffsets(ctx)
 	out := map[*PartView]*Stake{}
 	for _, p := range parts {
 		var survivors []admincall.Survivor
@@ -54,7 +54,7 @@ func (c *Client) Stakes(ctx context.Context, v *View, parts []*PartView) map[*Pa
 				continue
 			}
 			if _, asked := logs[node]; !asked {
-				logs[node] = c.survivorsOn(ctx, node)
+				logs[node] = svc.survivorsOn(ctx, node)
 			}
 			s, ok := logs[node][name]
 			known = known && ok
@@ -82,8 +82,8 @@ func stakeOf(name TopicPartition, survivors []admincall.Survivor, offsets groupO
 }
 
 // survivorsOn returns nil if the node does not answer.
-func (c *Client) survivorsOn(ctx context.Context, node int32) map[TopicPartition]admincall.Survivor {
-	list, err := extension.Do(ctx, c.toNodeBriefly(node), admincall.ListSurvivors, extension.None{})
+func (svc *ReplicaService) survivorsOn(ctx context.Context, node int32) map[TopicPartition]admincall.Survivor {
+	list, err := extension.Do(ctx, svc.client.toNodeBriefly(node), admincall.ListSurvivors, extension.None{})
 	if err != nil {
 		return nil
 	}
@@ -95,10 +95,10 @@ func (c *Client) survivorsOn(ctx context.Context, node int32) map[TopicPartition
 }
 
 // readableOffsets waits only briefly, since coordinators may be among the partitions without a leader.
-func (c *Client) readableOffsets(ctx context.Context) groupOffsets {
+func (svc *ReplicaService) readableOffsets(ctx context.Context) groupOffsets {
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
-	groups, _ := c.Groups(ctx)
-	offsets, _ := c.committedByGroup(ctx, groups)
+	groups, _ := svc.client.Groups.List(ctx)
+	offsets, _ := svc.client.Offsets.committedByGroup(ctx, groups)
 	return offsets
 }

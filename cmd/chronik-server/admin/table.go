@@ -29,17 +29,17 @@ type TableList struct {
 	Catalog admincall.Catalog `json:"catalog"`
 }
 
-func (c *Client) listTables(ctx context.Context, topics ...string) (admincall.TableList, error) {
-	got, err := extension.Do(ctx, c.toCluster(), admincall.ListTables, admincall.ListTablesRequest{Topics: topics})
+func (svc *TableService) list(ctx context.Context, topics ...string) (admincall.TableList, error) {
+	got, err := extension.Do(ctx, svc.client.toCluster(), admincall.ListTables, admincall.ListTablesRequest{Topics: topics})
 	if err != nil {
 		return got, fmt.Errorf("cannot list Iceberg tables: %w", err)
 	}
 	return got, nil
 }
 
-// Tables returns the tables of some topics, or all that the user may see, by name. It includes those of deleted topics.
-func (c *Client) Tables(ctx context.Context, topics ...string) (*TableList, error) {
-	got, err := c.listTables(ctx, topics...)
+// List returns the tables of some topics, or all that the user may see, by name. It includes those of deleted topics.
+func (svc *TableService) List(ctx context.Context, topics ...string) (*TableList, error) {
+	got, err := svc.list(ctx, topics...)
 	if err != nil {
 		return nil, err
 	}
@@ -51,9 +51,9 @@ func (c *Client) Tables(ctx context.Context, topics ...string) (*TableList, erro
 	}
 	var m kadm.Metadata
 	if len(names) > 0 {
-		m, _ = c.Metadata(ctx, names...) // without it, the lag is unknown
+		m, _ = svc.client.Metadata(ctx, names...) // without it, the lag is unknown
 	}
-	bounds := c.undelayed().boundsAt(ctx, m.Topics, partitionsOf(m.Topics.TopicsSet()), readCommitted)
+	bounds := svc.client.undelayed().Records.boundsAt(ctx, m.Topics, partitionsOf(m.Topics.TopicsSet()), readCommitted)
 	out := &TableList{Tables: []Table{}, Catalog: got.Catalog}
 	for _, t := range got.Tables {
 		var total lag.Total
@@ -71,9 +71,9 @@ func (c *Client) Tables(ctx context.Context, topics ...string) (*TableList, erro
 	return out, nil
 }
 
-// TableColumns returns the columns of a topic's table.
-func (c *Client) TableColumns(ctx context.Context, topic string) ([]admincall.Column, error) {
-	columns, err := extension.Do(ctx, c.toCluster(), admincall.TableColumns, admincall.TableColumnsRequest{Topic: topic})
+// Columns returns the columns of a topic's table.
+func (svc *TableService) Columns(ctx context.Context, topic string) ([]admincall.Column, error) {
+	columns, err := extension.Do(ctx, svc.client.toCluster(), admincall.TableColumns, admincall.TableColumnsRequest{Topic: topic})
 	if errors.Is(err, kerr.ResourceNotFound) {
 		return nil, fail(ErrNotFound, "topic %q has no table; see `table list`", topic)
 	}
@@ -88,11 +88,11 @@ func followsTopic(t admincall.Table) bool {
 	return t.State != admincall.TableOrphaned && t.State != admincall.TableDropping
 }
 
-// TableOf returns a topic's table, or nil if it has none or the cluster does not tell.
-func (c *Client) TableOf(ctx context.Context, topic string) *admincall.Table {
+// OfTopic returns a topic's table, or nil if it has none or the cluster does not tell.
+func (svc *TableService) OfTopic(ctx context.Context, topic string) *admincall.Table {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout(ctx, 2*time.Second))
 	defer cancel()
-	got, _ := c.listTables(ctx, topic)
+	got, _ := svc.list(ctx, topic)
 	for _, t := range got.Tables {
 		if followsTopic(t.Table) {
 			return &t.Table
@@ -101,9 +101,10 @@ func (c *Client) TableOf(ctx context.Context, topic string) *admincall.Table {
 	return nil
 }
 
-// pickTable returns the one eligible table of a name. id may be "" if there is no other. verb is for the errors.
-func (c *Client) pickTable(ctx context.Context, topic, id, verb string, eligible func(admincall.Table) bool) (admincall.Table, error) {
-	got, err := c.listTables(ctx, topic)
+// pick returns the one eligible table of a name. id may be "" if there is no other. verb is for the errors.
+func (svc *TableService) pick(ctx context.Context, topic, id, verb string, eligible func(admincall.Table) bool,
+) (admincall.Table, error) {
+	got, err := svc.list(ctx, topic)
 	if err != nil {
 		return admincall.Table{}, err
 	}
@@ -126,18 +127,18 @@ func (c *Client) pickTable(ctx context.Context, topic, id, verb string, eligible
 	return found[0].Table, nil
 }
 
-// PlanDropTable returns the table to drop. id may be "" if only one table has the name.
-func (c *Client) PlanDropTable(ctx context.Context, topic, id string) (admincall.Table, error) {
-	t, err := c.pickTable(ctx, topic, id, "drop", func(t admincall.Table) bool { return t.State != admincall.TableDropping })
+// PlanDrop returns the table to drop. id may be "" if only one table has the name.
+func (svc *TableService) PlanDrop(ctx context.Context, topic, id string) (admincall.Table, error) {
+	t, err := svc.pick(ctx, topic, id, "drop", func(t admincall.Table) bool { return t.State != admincall.TableDropping })
 	if err == nil && followsTopic(t) {
-		err = c.checkUnprotected(ctx, topic)
+		err = svc.client.Topics.checkUnprotected(ctx, topic)
 	}
 	return t, err
 }
 
-// DropTable applies a plan of PlanDropTable.
-func (c *Client) DropTable(ctx context.Context, t admincall.Table) error {
-	_, err := extension.Do(ctx, c.toCluster(), admincall.DropTable,
+// Drop applies a plan of PlanDrop.
+func (svc *TableService) Drop(ctx context.Context, t admincall.Table) error {
+	_, err := extension.Do(ctx, svc.client.toCluster(), admincall.DropTable,
 		admincall.DropTableRequest{Topic: t.Topic, ID: t.ID, Generation: t.Generation})
 	if err != nil {
 		return fmt.Errorf("cannot drop the table of topic %q: %w", t.Topic, err)

@@ -17,13 +17,13 @@ type AttachPlan struct {
 	admincall.AttachedTable
 }
 
-// PlanAttachTable finds the stranded table of the topic from. id may be "" if there is only one.
-func (c *Client) PlanAttachTable(ctx context.Context, topic, from, id string) (*AttachPlan, error) {
-	table, err := c.pickTable(ctx, from, id, "attach", func(t admincall.Table) bool { return t.Stranded })
+// PlanAttach finds the stranded table of the topic from. id may be "" if there is only one.
+func (svc *TableService) PlanAttach(ctx context.Context, topic, from, id string) (*AttachPlan, error) {
+	table, err := svc.pick(ctx, from, id, "attach", func(t admincall.Table) bool { return t.Stranded })
 	if err != nil {
 		return nil, err
 	}
-	named, err := c.listTables(ctx, topic)
+	named, err := svc.list(ctx, topic)
 	if err != nil {
 		return nil, err
 	}
@@ -33,12 +33,12 @@ func (c *Client) PlanAttachTable(ctx context.Context, topic, from, id string) (*
 			plan.Replaces = &t.Table
 		}
 	}
-	return plan, c.AttachTable(ctx, plan, true)
+	return plan, svc.Attach(ctx, plan, true)
 }
 
-// AttachTable applies a plan, or only checks it.
-func (c *Client) AttachTable(ctx context.Context, plan *AttachPlan, dryRun bool) (err error) {
-	plan.AttachedTable, err = extension.Do(ctx, c.toCluster(), admincall.AttachTable,
+// Attach applies a plan, or only checks it.
+func (svc *TableService) Attach(ctx context.Context, plan *AttachPlan, dryRun bool) (err error) {
+	plan.AttachedTable, err = extension.Do(ctx, svc.client.toCluster(), admincall.AttachTable,
 		admincall.AttachTableRequest{Topic: plan.Topic, From: plan.Table.Topic, ID: plan.Table.ID, DryRun: dryRun})
 	if err != nil {
 		return fmt.Errorf("cannot attach the table to topic %q: %w", plan.Topic, err)

@@ -10,15 +10,17 @@ import (
 	"chronik/protocol/extension"
 )
 
-// PublishTables has a topic's table, or with "" all tables, overwrite their entries in the outside catalog. It waits
+// Publish has a topic's table, or with "" all tables, overwrite their entries in the outside catalog. It waits
 // until they have.
-func (c *Client) PublishTables(ctx context.Context, topic string, replace bool) error {
-	_, err := extension.Do(ctx, c.toCluster(), admincall.PublishTables, admincall.PublishTablesRequest{Topic: topic, Replace: replace})
+func (svc *TableService) Publish(ctx context.Context, topic string, replace bool) error {
+	_, err := extension.Do(ctx, svc.client.toCluster(), admincall.PublishTables,
+		admincall.PublishTablesRequest{Topic: topic, Replace: replace})
 	if err != nil {
 		return fmt.Errorf("cannot publish: %w", err)
 	}
 	for {
-		pending, err := extension.Do(ctx, c.toCluster(), admincall.PendingEntries, admincall.PendingEntriesRequest{Topic: topic})
+		pending, err := extension.Do(ctx, svc.client.toCluster(), admincall.PendingEntries,
+			admincall.PendingEntriesRequest{Topic: topic})
 		if err == nil && pending.Entries == 0 {
 			return nil
 		}

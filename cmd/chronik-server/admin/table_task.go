@@ -25,18 +25,19 @@ type TableTask struct {
 	request admincall.TableTaskRequest
 }
 
-func (c *Client) newTableTask(ctx context.Context, topic, id, verb string, call *admincall.TableTaskCall) (*TableTask, error) {
-	t, err := c.pickTable(ctx, topic, id, verb, func(t admincall.Table) bool { return t.State != admincall.TableDropping })
+func (svc *TableService) newTask(ctx context.Context, topic, id, verb string, call *admincall.TableTaskCall) (*TableTask, error) {
+	t, err := svc.pick(ctx, topic, id, verb, func(t admincall.Table) bool { return t.State != admincall.TableDropping })
 	if err == nil { // the client must know the other nodes before its bootstrap server fails
-		_, err = c.brokerMetadata(ctx)
+		_, err = svc.client.brokerMetadata(ctx)
 	}
 	return &TableTask{Table: t, call: call,
 		request: admincall.TableTaskRequest{Topic: t.Topic, ID: t.ID, Generation: t.Generation, Task: 1 + rand.Int64N(math.MaxInt64)}}, err
 }
 
-// NewErasure prepares erasing the rows with some keys, or without keys those before a time. id is as for PlanDropTable.
-func (c *Client) NewErasure(ctx context.Context, topic, id string, keys [][]byte, asText bool, before time.Time) (*TableTask, error) {
-	t, err := c.newTableTask(ctx, topic, id, "erase from", admincall.EraseRows)
+// NewErasure prepares erasing the rows with some keys, or without keys those before a time. id is as for PlanDrop.
+func (svc *TableService) NewErasure(ctx context.Context, topic, id string, keys [][]byte, asText bool, before time.Time,
+) (*TableTask, error) {
+	t, err := svc.newTask(ctx, topic, id, "erase from", admincall.EraseRows)
 	t.request.TextKeys = asText
 	for _, key := range keys {
 		digest := t.request.Digest(key)
@@ -46,20 +47,20 @@ func (c *Client) NewErasure(ctx context.Context, topic, id string, keys [][]byte
 		t.request.BeforeMs = before.UnixMilli()
 	}
 	if err == nil && followsTopic(t.Table) {
-		err = c.checkUnprotected(ctx, topic)
+		err = svc.client.Topics.checkUnprotected(ctx, topic)
 	}
 	return t, err
 }
 
 // NewRepair prepares the repair of a table. Without allowErased, one that may bring back erased rows fails.
-func (c *Client) NewRepair(ctx context.Context, topic, id string, allowErased bool) (*TableTask, error) {
-	t, err := c.newTableTask(ctx, topic, id, "repair", admincall.RepairTable)
+func (svc *TableService) NewRepair(ctx context.Context, topic, id string, allowErased bool) (*TableTask, error) {
+	t, err := svc.newTask(ctx, topic, id, "repair", admincall.RepairTable)
 	t.request.AllowErased = allowErased
 	return t, err
 }
 
-// RunTableTask returns when a task has finished. If the table's coordinator changes, it hands the task to the next.
-func (c *Client) RunTableTask(ctx context.Context, t *TableTask, dryRun bool, progress func(string)) (admincall.TableTask, error) {
+// RunTask returns when a task has finished. If the table's coordinator changes, it hands the task to the next.
+func (svc *TableService) RunTask(ctx context.Context, t *TableTask, dryRun bool, progress func(string)) (admincall.TableTask, error) {
 	start := t.request
 	start.DryRun = dryRun
 	poll := start
@@ -76,7 +77,7 @@ func (c *Client) RunTableTask(ctx context.Context, t *TableTask, dryRun bool, pr
 		case <-time.After(wait):
 		}
 		var err error
-		if status, err = c.askTableTask(ctx, t, call, request); err != nil {
+		if status, err = svc.askTask(ctx, t, call, request); err != nil {
 			return status, err
 		}
 		if status.Progress != "" {
@@ -89,12 +90,12 @@ func (c *Client) RunTableTask(ctx context.Context, t *TableTask, dryRun bool, pr
 	return status, nil
 }
 
-func (c *Client) askTableTask(ctx context.Context, t *TableTask, call *admincall.TableTaskCall, r admincall.TableTaskRequest,
+func (svc *TableService) askTask(ctx context.Context, t *TableTask, call *admincall.TableTaskCall, r admincall.TableTaskRequest,
 ) (status admincall.TableTask, err error) {
 	ctx, cancel := context.WithTimeout(ctx, tableTaskTimeout)
 	defer cancel()
 	err = Retry(ctx, time.Second, func() (again bool, err error) {
-		status, err = extension.Do(ctx, c.toCluster(), call, r)
+		status, err = extension.Do(ctx, svc.client.toCluster(), call, r)
 		_, answered := errors.AsType[*extension.Error](err)
 		starting := t.Table.State == admincall.TableStarting && errors.Is(err, kerr.ResourceNotFound)
 		return err != nil && (!answered || starting || kerr.IsRetriable(err)), err
@@ -115,11 +116,11 @@ type LastCopy struct {
 }
 
 // LastCopyAfter estimates when the last copy is deleted of the rows that were just erased.
-func (c *Client) LastCopyAfter(ctx context.Context, erasure admincall.TableTask) LastCopy {
+func (svc *TableService) LastCopyAfter(ctx context.Context, erasure admincall.TableTask) LastCopy {
 	if !erasure.HasPoints {
 		return lastCopy(erasure, nil, time.Now())
 	}
-	list, err := c.Backup(ctx, message.BackupRequest{Op: message.BackupList})
+	list, err := svc.client.Backups.Run(ctx, message.BackupRequest{Op: message.BackupList})
 	if err != nil {
 		out := lastCopy(erasure, nil, time.Now())
 		out.GoneMs, out.Problem = -1, err.Error()

@@ -105,7 +105,7 @@ func TestStatusSurvivesHangingNode(t *testing.T) {
 	node := slowAt(kmsg.DescribeLogDirs, time.Hour)
 	node.delays[kmsg.DescribeQuorum] = time.Hour
 	node.run(t, 3*time.Second, func(ctx context.Context, c *Client) {
-		if v, err := c.DescribeCluster(ctx); err != nil || v.Nodes[0].Reachable() || v.Quorum.Err == nil {
+		if v, err := c.Cluster.Describe(ctx); err != nil || v.Nodes[0].Reachable() || v.Quorum.Err == nil {
 			t.Errorf("%+v, %v", v, err)
 		}
 	})
@@ -118,7 +118,7 @@ func TestStatusSurvivesHangingController(t *testing.T) {
 			<-time.After(4 * time.Second)
 		}
 	}}.run(t, 3*time.Second, func(ctx context.Context, c *Client) {
-		if _, err := c.DescribeCluster(ctx); err != nil || calls.Load() != 2 {
+		if _, err := c.Cluster.Describe(ctx); err != nil || calls.Load() != 2 {
 			t.Errorf("%d calls: %v", calls.Load(), err)
 		}
 		<-time.After(time.Minute) // the first request must end inside the bubble
@@ -140,7 +140,7 @@ func TestHangingBrokerIsNoLostQuorum(t *testing.T) {
 		}
 	}}.run(t, time.Minute, func(ctx context.Context, c *Client) {
 		var v View
-		c.LookAtQuorum(ctx, &v)
+		c.Cluster.LookAtQuorum(ctx, &v)
 		if v.Quorum.Leader != 9 {
 			t.Errorf("got %+v", v.Quorum)
 		}
@@ -158,7 +158,7 @@ func TestFirstContactUsesItsWholeTimeout(t *testing.T) {
 
 func TestFindUnregisterNodeHasDeadline(t *testing.T) {
 	slowAt(kmsg.ApiVersions, time.Hour).run(t, RequestTimeout+time.Second, func(ctx context.Context, c *Client) {
-		if _, _, err := c.FindUnregisterNode(ctx, 2); err == nil || ctx.Err() != nil {
+		if _, _, err := c.Nodes.FindUnregisterNode(ctx, 2); err == nil || ctx.Err() != nil {
 			t.Errorf("%v, %v", err, ctx.Err())
 		}
 	})
@@ -167,7 +167,7 @@ func TestFindUnregisterNodeHasDeadline(t *testing.T) {
 func TestEachChunkOfACLsHasItsTimeout(t *testing.T) {
 	slowAt(kmsg.CreateACLs, 2*time.Second).run(t, time.Hour, func(ctx context.Context, c *Client) {
 		for timeout, want := range map[time.Duration]error{time.Second: context.DeadlineExceeded, 5 * time.Second: nil} {
-			if err := c.AddACLs(ctx, make([]acl.ACL, 4000), timeout); !errors.Is(err, want) {
+			if err := c.Access.AddACLs(ctx, make([]acl.ACL, 4000), timeout); !errors.Is(err, want) {
 				t.Errorf("timeout %v: %v", timeout, err)
 			}
 		}
@@ -176,7 +176,7 @@ func TestEachChunkOfACLsHasItsTimeout(t *testing.T) {
 
 func TestProducerTimeout(t *testing.T) {
 	slowAt(kmsg.Produce, time.Hour).run(t, 5*time.Second, func(ctx context.Context, c *Client) {
-		p, err := c.NewProducer(ctx, "t", time.Second)
+		p, err := c.Records.NewProducer(ctx, "t", time.Second)
 		if err == nil {
 			defer p.Close()
 			err = errors.Join(p.Write(Record{}), p.Flush(ctx))
@@ -197,7 +197,7 @@ func TestFenceRetriesAfterElection(t *testing.T) {
 			}
 		}
 	}}.run(t, time.Minute, func(ctx context.Context, c *Client) {
-		if err := c.DetachStore(ctx); err != nil || calls.Load() != 2 {
+		if err := c.Backups.DetachStore(ctx); err != nil || calls.Load() != 2 {
 			t.Errorf("%d calls: %v", calls.Load(), err)
 		}
 	})

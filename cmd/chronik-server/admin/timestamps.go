@@ -41,8 +41,8 @@ type TimestampRepair struct {
 }
 
 // NewTimestampRepair returns a TimestampRepair for one goroutine.
-func (c *Client) NewTimestampRepair() *TimestampRepair {
-	return &TimestampRepair{c, map[TopicPartition]int64{}}
+func (svc *RecordService) NewTimestampRepair() *TimestampRepair {
+	return &TimestampRepair{svc.client, map[TopicPartition]int64{}}
 }
 
 // Apply fetches the batches again whose timestamps may have overflowed.
@@ -55,7 +55,7 @@ func (t *TimestampRepair) Apply(ctx context.Context, fetches kgo.Fetches) (err e
 	})
 	probe, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
-	first, _ := t.client.listOffsets(probe, unknown, maxTimestamp+1, readUncommitted) // without it, looksWrapped decides
+	first, _ := t.client.Records.listOffsets(probe, unknown, maxTimestamp+1, readUncommitted) // without it, looksWrapped decides
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		key := TopicPartition{p.Topic, p.Partition}
 		offset, answered := first[key]
@@ -80,7 +80,8 @@ func (t *TimestampRepair) reread(ctx context.Context, p TopicPartition, records 
 		topic, err := t.client.topic(ctx, p.Topic)
 		for err == nil && len(records) > 0 {
 			var got []kmsg.FetchResponseTopicPartition
-			got, err = t.client.FetchAt(ctx, topic.Partitions[p.Partition].Leader, Fetch{Topic: topic, Partitions: []int32{p.Partition},
+			got, err = t.client.Records.FetchAt(ctx, topic.Partitions[p.Partition].Leader, Fetch{
+				Topic: topic, Partitions: []int32{p.Partition},
 				Offsets: map[int32]int64{p.Partition: records[0].Offset}, MaxBytes: maxFetchBytes, PartitionBytes: maxFetchBytes})
 			before := len(records)
 			for _, part := range got {
@@ -133,8 +134,8 @@ type batchWriter struct {
 	placer    kgo.TopicPartitioner
 }
 
-func (c *Client) newBatchWriter(topic string) *batchWriter {
-	return &batchWriter{client: c, topic: topic, sequences: map[int32]kafka.Sequence{},
+func (svc *RecordService) newBatchWriter(topic string) *batchWriter {
+	return &batchWriter{client: svc.client, topic: topic, sequences: map[int32]kafka.Sequence{},
 		placer: kgo.StickyKeyPartitioner(nil).ForTopic(topic)}
 }
 

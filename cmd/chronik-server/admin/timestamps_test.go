@@ -14,10 +14,10 @@ func TestTimestampsBeyond2262(t *testing.T) {
 		r.must(r.producer.Write(Record{Timestamp: &timestamp, Value: Bytes("v")}))
 	}
 	r.must(r.producer.Flush(r.ctx))
-	_, offset, err := r.ProduceRecord(r.ctx, "t", Record{Timestamp: &want[len(want)-1]})
+	_, offset, err := r.Records.ProduceParsed(r.ctx, "t", Record{Timestamp: &want[len(want)-1]})
 	r.must(err)
 	var got []int64
-	r.must(r.Consume(r.ctx, Query{Topic: "t", From: Start(), ToEnd: true}, func(records []Record) error {
+	r.must(r.Records.Consume(r.ctx, Query{Topic: "t", From: Start(), ToEnd: true}, func(records []Record) error {
 		for _, x := range records {
 			got = append(got, *x.Timestamp)
 		}

@@ -43,7 +43,7 @@ func tokenError(verb string, err error) error {
 }
 
 // CreateToken creates a token for a user, or for the caller if owner is empty. A lifetime of 0 is the cluster's longest.
-func (c *Client) CreateToken(ctx context.Context, owner string, renewers []string, lifetime time.Duration) (Token, error) {
+func (svc *AccessService) CreateToken(ctx context.Context, owner string, renewers []string, lifetime time.Duration) (Token, error) {
 	req := kadm.CreateDelegationToken{MaxLifetime: lifetime}
 	if owner != "" {
 		req.Owner = &kadm.Principal{Type: "User", Name: owner}
@@ -51,15 +51,15 @@ func (c *Client) CreateToken(ctx context.Context, owner string, renewers []strin
 	for _, name := range renewers {
 		req.Renewers = append(req.Renewers, kadm.Principal{Type: "User", Name: name})
 	}
-	created, err := c.adm.CreateDelegationToken(ctx, req)
+	created, err := svc.client.adm.CreateDelegationToken(ctx, req)
 	t := tokenOf(created)
 	t.HMAC = base64.StdEncoding.EncodeToString(t.hmac)
 	return t, tokenError("create a token", err)
 }
 
 // Tokens returns those that the caller may describe, sorted by owner.
-func (c *Client) Tokens(ctx context.Context) ([]Token, error) {
-	all, err := c.adm.DescribeDelegationTokens(ctx)
+func (svc *AccessService) Tokens(ctx context.Context) ([]Token, error) {
+	all, err := svc.client.adm.DescribeDelegationTokens(ctx)
 	out := []Token{}
 	for _, t := range all {
 		out = append(out, tokenOf(t))
@@ -69,8 +69,8 @@ func (c *Client) Tokens(ctx context.Context) ([]Token, error) {
 }
 
 // FindToken returns a token for RenewToken and DeleteToken.
-func (c *Client) FindToken(ctx context.Context, id string) (Token, error) {
-	all, err := c.Tokens(ctx)
+func (svc *AccessService) FindToken(ctx context.Context, id string) (Token, error) {
+	all, err := svc.Tokens(ctx)
 	if i := slices.IndexFunc(all, func(t Token) bool { return t.ID == id }); i >= 0 {
 		return all[i], nil
 	}
@@ -78,13 +78,13 @@ func (c *Client) FindToken(ctx context.Context, id string) (Token, error) {
 }
 
 // RenewToken extends a token by the cluster's delegation.token.expiry.time.ms.
-func (c *Client) RenewToken(ctx context.Context, t Token) (_ Token, err error) {
-	t.Expires, err = c.adm.RenewDelegationToken(ctx, t.hmac, -time.Millisecond)
+func (svc *AccessService) RenewToken(ctx context.Context, t Token) (_ Token, err error) {
+	t.Expires, err = svc.client.adm.RenewDelegationToken(ctx, t.hmac, -time.Millisecond)
 	return t, tokenError("renew the token", err)
 }
 
 // DeleteToken expires a token now.
-func (c *Client) DeleteToken(ctx context.Context, t Token) error {
-	_, err := c.adm.ExpireDelegationToken(ctx, t.hmac, -time.Millisecond)
+func (svc *AccessService) DeleteToken(ctx context.Context, t Token) error {
+	_, err := svc.client.adm.ExpireDelegationToken(ctx, t.hmac, -time.Millisecond)
 	return tokenError("delete the token", err)
 }

@@ -32,7 +32,7 @@ type Topic struct {
 	// is an upper bound: transaction markers, aborted records and those removed by compaction have offsets too.
 	Records int64 `json:"records"`
 	// Waiting counts the records of a delayed topic that are not due yet. Records excludes them.
-	// Client.Topics leaves it at 0.
+	// TopicService.List leaves it at 0.
 	Waiting int64 `json:"waiting,omitempty"`
 	// Mirror is set while the topic belongs to another cluster, if the user may see links.
 	Mirror *TopicMirror `json:"mirror,omitempty"`
@@ -43,7 +43,7 @@ type TopicDescription struct {
 	Topic
 	Partitions []Partition `json:"partitions"`
 	Configs    []Config    `json:"configs"`
-	// Table is for the caller to set; see TableOf.
+	// Table is for the caller to set; see TableService.OfTopic.
 	Table *admincall.Table `json:"table,omitempty"`
 }
 
@@ -89,9 +89,9 @@ func Summarize(t kadm.TopicDetail, sizes map[TopicPartition]int64) Topic {
 type RecordCount struct{ Records, Waiting int64 }
 
 // RecordCounts counts the records of some topics.
-func (c *Client) RecordCounts(ctx context.Context, topics kadm.TopicDetails) map[string]RecordCount {
-	bounds := c.bounds(ctx, topics, partitionsOf(topics.TopicsSet()))
-	waiting, out := c.countWaiting(ctx, bounds), map[string]RecordCount{}
+func (svc *TopicService) RecordCounts(ctx context.Context, topics kadm.TopicDetails) map[string]RecordCount {
+	bounds := svc.client.Records.bounds(ctx, topics, partitionsOf(topics.TopicsSet()))
+	waiting, out := svc.client.Offsets.countWaiting(ctx, bounds), map[string]RecordCount{}
 	for name, t := range topics {
 		out[name] = RecordCount{countRecords(t, bounds), waiting[name]}
 	}
@@ -114,10 +114,10 @@ func countRecords(t kadm.TopicDetail, bounds map[TopicPartition]span) (total int
 }
 
 // sizes returns the sizes of the given partitions, or of all, as far as the nodes tell them.
-func (c *Client) sizes(ctx context.Context, only kadm.TopicsSet) map[TopicPartition]int64 {
+func (svc *TopicService) sizes(ctx context.Context, only kadm.TopicsSet) map[TopicPartition]int64 {
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
-	nodes, _ := c.adm.DescribeAllLogDirs(ctx, only)
+	nodes, _ := svc.client.adm.DescribeAllLogDirs(ctx, only)
 	out := map[TopicPartition]int64{}
 	for _, dirs := range nodes {
 		addSizes(out, dirs)
@@ -126,8 +126,8 @@ func (c *Client) sizes(ctx context.Context, only kadm.TopicsSet) map[TopicPartit
 }
 
 // SizesAt returns the sizes of one node's replicas of the given partitions.
-func (c *Client) SizesAt(ctx context.Context, node int32, only kadm.TopicsSet) (map[TopicPartition]int64, error) {
-	dirs, err := c.adm.DescribeBrokerLogDirs(ctx, node, only)
+func (svc *TopicService) SizesAt(ctx context.Context, node int32, only kadm.TopicsSet) (map[TopicPartition]int64, error) {
+	dirs, err := svc.client.adm.DescribeBrokerLogDirs(ctx, node, only)
 	out := map[TopicPartition]int64{}
 	addSizes(out, dirs)
 	return out, err
@@ -140,15 +140,15 @@ func addSizes(largest map[TopicPartition]int64, dirs kadm.DescribedLogDirs) {
 	})
 }
 
-// TopicNames returns the sorted names of all topics. It takes one request.
-func (c *Client) TopicNames(ctx context.Context) ([]string, error) {
-	m, err := c.Metadata(ctx)
+// Names returns the sorted names of all topics. It takes one request.
+func (svc *TopicService) Names(ctx context.Context) ([]string, error) {
+	m, err := svc.client.Metadata(ctx)
 	return sortedKeys(m.Topics), err
 }
 
-// Topics returns the topics, or those with the given names that exist, sorted by name.
-func (c *Client) Topics(ctx context.Context, internal bool, names ...string) ([]Topic, error) {
-	m, err := c.Metadata(ctx)
+// List returns the topics, or those with the given names that exist, sorted by name.
+func (svc *TopicService) List(ctx context.Context, internal bool, names ...string) ([]Topic, error) {
+	m, err := svc.client.Metadata(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -160,8 +160,8 @@ func (c *Client) Topics(ctx context.Context, internal bool, names ...string) ([]
 	})
 	var sizes map[TopicPartition]int64
 	var sizing sync.WaitGroup
-	sizing.Go(func() { sizes = c.sizes(ctx, nil) })
-	bounds := c.bounds(ctx, m.Topics, partitionsOf(m.Topics.TopicsSet()))
+	sizing.Go(func() { sizes = svc.sizes(ctx, nil) })
+	bounds := svc.client.Records.bounds(ctx, m.Topics, partitionsOf(m.Topics.TopicsSet()))
 	sizing.Wait()
 	out := []Topic{}
 	for _, t := range m.Topics.Sorted() {
@@ -172,22 +172,22 @@ func (c *Client) Topics(ctx context.Context, internal bool, names ...string) ([]
 	return out, nil
 }
 
-// DescribeTopic returns a topic. Its configs are empty if the user may not read them.
-func (c *Client) DescribeTopic(ctx context.Context, name string) (*TopicDescription, error) {
-	t, err := c.topic(ctx, name)
+// Describe returns a topic. Its configs are empty if the user may not read them.
+func (svc *TopicService) Describe(ctx context.Context, name string) (*TopicDescription, error) {
+	t, err := svc.client.topic(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	configs, err := c.TopicConfigs(ctx, name)
+	configs, err := svc.client.Configs.OfTopic(ctx, name)
 	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
 		return nil, err
 	}
 	topics := kadm.TopicDetails{name: t}
-	sizes, bounds := c.sizes(ctx, topics.TopicsSet()), c.bounds(ctx, topics, partitionsOf(topics.TopicsSet()))
+	sizes, bounds := svc.sizes(ctx, topics.TopicsSet()), svc.client.Records.bounds(ctx, topics, partitionsOf(topics.TopicsSet()))
 	out := &TopicDescription{Topic: Summarize(t, sizes), Partitions: []Partition{}, Configs: list(configs)}
 	out.Records = countRecords(t, bounds)
 	if slices.ContainsFunc(configs, func(x Config) bool { return x.Name == config.DeliveryDelay }) {
-		out.Waiting = c.countWaiting(ctx, bounds)[name]
+		out.Waiting = svc.client.Offsets.countWaiting(ctx, bounds)[name]
 	}
 	for _, p := range t.Partitions.Sorted() {
 		key := TopicPartition{name, p.Partition}
@@ -209,19 +209,19 @@ type NewTopic struct {
 	Configs           map[string]string
 }
 
-// CreateTopic creates a topic. If it exists, the error wraps kerr.TopicAlreadyExists.
-func (c *Client) CreateTopic(ctx context.Context, t NewTopic) (Topic, error) {
+// Create creates a topic. If it exists, the error wraps kerr.TopicAlreadyExists.
+func (svc *TopicService) Create(ctx context.Context, t NewTopic) (Topic, error) {
 	configs, err := t.plainConfigs()
 	if err != nil {
 		return Topic{}, fmt.Errorf("cannot create topic %q: %w", t.Name, err)
 	}
-	r, err := c.adm.CreateTopic(ctx, cmp.Or(t.Partitions, -1), cmp.Or(t.ReplicationFactor, -1), configs, t.Name)
+	r, err := svc.client.adm.CreateTopic(ctx, cmp.Or(t.Partitions, -1), cmp.Or(t.ReplicationFactor, -1), configs, t.Name)
 	if err != nil {
 		return Topic{}, fmt.Errorf("cannot create topic %q: %w", t.Name, explain(err, r.ErrMessage))
 	}
-	c.awaitPartitions(ctx, t.Name, func(n int) bool { return n > 0 })
+	svc.awaitPartitions(ctx, t.Name, func(n int) bool { return n > 0 })
 	if r.NumPartitions < 0 { // withheld from a user who may not read configs
-		if d, err := c.topic(ctx, t.Name); err == nil {
+		if d, err := svc.client.topic(ctx, t.Name); err == nil {
 			return Summarize(d, nil), nil
 		}
 	}
@@ -238,8 +238,8 @@ func (t NewTopic) plainConfigs() (map[string]*string, error) {
 	return configs, err
 }
 
-func (c *Client) awaitPartitions(ctx context.Context, topic string, ready func(count int) bool) {
-	c.awaitNodes(ctx, func(ctx context.Context, node *kgo.Broker) (bool, error) {
+func (svc *TopicService) awaitPartitions(ctx context.Context, topic string, ready func(count int) bool) {
+	svc.client.awaitNodes(ctx, func(ctx context.Context, node *kgo.Broker) (bool, error) {
 		req := kmsg.NewPtrMetadataRequest()
 		req.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
 		resp, err := req.RequestWith(ctx, node)
@@ -248,8 +248,8 @@ func (c *Client) awaitPartitions(ctx context.Context, topic string, ready func(c
 }
 
 // AddPartitions adds partitions to a topic, and returns how many it then has.
-func (c *Client) AddPartitions(ctx context.Context, name string, add int32) (int, error) {
-	t, err := c.userTopic(ctx, name, "add partitions to")
+func (svc *TopicService) AddPartitions(ctx context.Context, name string, add int32) (int, error) {
+	t, err := svc.userTopic(ctx, name, "add partitions to")
 	if err != nil {
 		return 0, err
 	}
@@ -257,23 +257,23 @@ func (c *Client) AddPartitions(ctx context.Context, name string, add int32) (int
 	if add < 1 || total != int(int32(total)) {
 		return 0, fail(ErrInvalid, "cannot add %d partitions to a topic that has %d", add, len(t.Partitions))
 	}
-	if err := c.GrowTopic(ctx, name, total); err != nil {
+	if err := svc.Grow(ctx, name, total); err != nil {
 		return 0, err
 	}
 	return total, nil
 }
 
-// CheckDeleteTopic returns an error if a topic does not exist, or is one that the brokers themselves need.
-func (c *Client) CheckDeleteTopic(ctx context.Context, name string) error {
-	if _, err := c.userTopic(ctx, name, "delete"); err != nil {
+// CheckDelete returns an error if a topic does not exist, or is one that the brokers themselves need.
+func (svc *TopicService) CheckDelete(ctx context.Context, name string) error {
+	if _, err := svc.userTopic(ctx, name, "delete"); err != nil {
 		return err
 	}
-	return c.checkUnprotected(ctx, name)
+	return svc.checkUnprotected(ctx, name)
 }
 
 // checkUnprotected gives the broker's verdict on a protected topic before anything is asked or deleted.
-func (c *Client) checkUnprotected(ctx context.Context, name string) error {
-	configs, _ := c.TopicConfigs(ctx, name) // deleting does not need the right to read them; the broker decides
+func (svc *TopicService) checkUnprotected(ctx context.Context, name string) error {
+	configs, _ := svc.client.Configs.OfTopic(ctx, name) // deleting does not need the right to read them; the broker decides
 	own := map[string]string{}
 	for _, x := range configs {
 		if x.Source == "topic" && x.Value != nil {
@@ -287,27 +287,27 @@ func (c *Client) checkUnprotected(ctx context.Context, name string) error {
 }
 
 // userTopic is topic for changes that would lose the offsets or transactions in an internal topic.
-func (c *Client) userTopic(ctx context.Context, name, verb string) (kadm.TopicDetail, error) {
-	t, err := c.topic(ctx, name)
+func (svc *TopicService) userTopic(ctx context.Context, name, verb string) (kadm.TopicDetail, error) {
+	t, err := svc.client.topic(ctx, name)
 	if err == nil && t.IsInternal {
 		err = fail(ErrInvalid, "cannot %s topic %q: it is internal", verb, name)
 	}
 	return t, err
 }
 
-// DeleteTopic deletes a topic with its records.
-func (c *Client) DeleteTopic(ctx context.Context, name string) error {
-	if err := c.CheckDeleteTopic(ctx, name); err != nil {
+// Delete deletes a topic with its records.
+func (svc *TopicService) Delete(ctx context.Context, name string) error {
+	if err := svc.CheckDelete(ctx, name); err != nil {
 		return err
 	}
-	r, err := c.adm.DeleteTopic(ctx, name)
+	r, err := svc.client.adm.DeleteTopic(ctx, name)
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
 		return fail(ErrNotFound, "topic %q does not exist", name)
 	case err != nil:
 		return fmt.Errorf("cannot delete topic %q: %w", name, explain(err, r.ErrMessage))
 	}
-	c.awaitPartitions(ctx, name, func(n int) bool { return n == 0 })
+	svc.awaitPartitions(ctx, name, func(n int) bool { return n == 0 })
 	return nil
 }
 

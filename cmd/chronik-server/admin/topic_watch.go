@@ -19,13 +19,13 @@ type topicState struct {
 }
 
 // watchTopic reports a topic's state until ctx ends. A consumer itself retries in silence.
-func (c *Client) watchTopic(ctx context.Context, name string, interval time.Duration) <-chan topicState {
+func (svc *RecordService) watchTopic(ctx context.Context, name string, interval time.Duration) <-chan topicState {
 	states := make(chan topicState)
 	go func() {
 		_ = Retry(ctx, interval, func() (bool, error) {
 			look, cancel := context.WithTimeout(ctx, interval)
 			defer cancel()
-			t, err := c.topic(look, name)
+			t, err := svc.client.topic(look, name)
 			select {
 			case states <- topicState{t.Partitions, err}:
 			case <-ctx.Done():

@@ -42,17 +42,17 @@ func transactionOf(d kadm.DescribedTransaction) Transaction {
 	return t
 }
 
-// Transactions returns the transactional ids, sorted. With an *IncompleteError it returns those that it found.
-func (c *Client) Transactions(ctx context.Context) ([]Transaction, error) {
-	return c.transactions(ctx, nil, nil)
+// List returns the transactional ids, sorted. With an *IncompleteError it returns those that it found.
+func (svc *TransactionService) List(ctx context.Context) ([]Transaction, error) {
+	return svc.list(ctx, nil, nil)
 }
 
-func (c *Client) transactions(ctx context.Context, producers []int64, states []string) ([]Transaction, error) {
-	ids, incomplete := askNodes(ctx, c, func(node int32) (ids []string, err error) {
+func (svc *TransactionService) list(ctx context.Context, producers []int64, states []string) ([]Transaction, error) {
+	ids, incomplete := askNodes(ctx, svc.client, func(node int32) (ids []string, err error) {
 		err = retry(ctx, func() error {
 			req := kmsg.NewPtrListTransactionsRequest()
 			req.ProducerIDFilters, req.StateFilters = producers, states
-			resp, err := req.RequestWith(ctx, c.kafka.Broker(int(node)))
+			resp, err := req.RequestWith(ctx, svc.client.kafka.Broker(int(node)))
 			if err != nil {
 				return err
 			}
@@ -65,7 +65,7 @@ func (c *Client) transactions(ctx context.Context, producers []int64, states []s
 	})
 	out := []Transaction{}
 	for batch := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(ids))), 1000) {
-		described, err := c.adm.DescribeTransactions(ctx, batch...)
+		described, err := svc.client.adm.DescribeTransactions(ctx, batch...)
 		if err != nil {
 			return nil, fmt.Errorf("cannot describe transactions: %w", err)
 		}
@@ -80,11 +80,11 @@ func (c *Client) transactions(ctx context.Context, producers []int64, states []s
 	return out, incomplete
 }
 
-// DescribeTransaction returns the state of one transactional id.
-func (c *Client) DescribeTransaction(ctx context.Context, id string) (Transaction, error) {
+// Describe returns the state of one transactional id.
+func (svc *TransactionService) Describe(ctx context.Context, id string) (Transaction, error) {
 	var described kadm.DescribedTransactions
 	err := retry(ctx, func() (err error) { // a new cluster has no coordinator yet
-		described, err = c.adm.DescribeTransactions(ctx, id)
+		described, err = svc.client.adm.DescribeTransactions(ctx, id)
 		if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok {
 			return shards.Errs[0].Err
 		}
@@ -107,15 +107,15 @@ func (t *Transaction) CheckAbort() error {
 	return nil
 }
 
-// AbortTransaction aborts what is open under a transactional id in all its partitions, by fencing its producer.
-func (c *Client) AbortTransaction(ctx context.Context, t Transaction) error {
+// Abort aborts what is open under a transactional id in all its partitions, by fencing its producer.
+func (svc *TransactionService) Abort(ctx context.Context, t Transaction) error {
 	if err := t.CheckAbort(); err != nil {
 		return err
 	}
 	err := retry(ctx, func() error {
 		req := kmsg.NewPtrInitProducerIDRequest()
 		req.TransactionalID, req.TransactionTimeoutMillis = &t.ID, t.TimeoutMillis
-		resp, err := req.RequestWith(ctx, c.kafka)
+		resp, err := req.RequestWith(ctx, svc.client.kafka)
 		if err != nil {
 			return err
 		}
@@ -137,11 +137,11 @@ type HangingTransaction struct {
 	LastWrite        time.Time `json:"last_write"`
 }
 
-func (c *Client) openTransactions(ctx context.Context, parts kadm.TopicsSet) (out []HangingTransaction, err error) {
+func (svc *TransactionService) openTransactions(ctx context.Context, parts kadm.TopicsSet) (out []HangingTransaction, err error) {
 	if len(parts) == 0 {
 		return nil, nil
 	}
-	topics, err := c.adm.DescribeProducers(ctx, parts)
+	topics, err := svc.client.adm.DescribeProducers(ctx, parts)
 	for _, p := range topics.SortedPartitions() {
 		err = cmp.Or(err, explain(p.Err, p.ErrMessage))
 		for _, x := range p.ActiveProducers.Sorted() {
@@ -167,10 +167,10 @@ func untracked(open []HangingTransaction, known []Transaction) []HangingTransact
 	})
 }
 
-// HangingTransactions searches the partitions that have a leader, in the given topics or in all. The user must be
+// ListHanging searches the partitions that have a leader, in the given topics or in all. The user must be
 // allowed to describe all transactional ids, or the transactions of the others look as if they hang.
-func (c *Client) HangingTransactions(ctx context.Context, topics ...string) ([]HangingTransaction, error) {
-	m, err := c.Metadata(ctx, topics...)
+func (svc *TransactionService) ListHanging(ctx context.Context, topics ...string) ([]HangingTransaction, error) {
+	m, err := svc.client.Metadata(ctx, topics...)
 	if err != nil {
 		return nil, err
 	}
@@ -180,18 +180,18 @@ func (c *Client) HangingTransactions(ctx context.Context, topics ...string) ([]H
 			led.Add(p.Topic, p.Partition)
 		}
 	})
-	open, err := c.openTransactions(ctx, led)
+	open, err := svc.openTransactions(ctx, led)
 	if err != nil || len(open) == 0 {
 		return []HangingTransaction{}, err
 	}
-	if err := c.checkCoordinators(ctx); err != nil {
+	if err := svc.checkCoordinators(ctx); err != nil {
 		return nil, err
 	}
 	var producers []int64
 	for _, h := range open {
 		producers = append(producers, h.ProducerID)
 	}
-	known, err := c.transactions(ctx, producers, nil)
+	known, err := svc.list(ctx, producers, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -200,7 +200,7 @@ func (c *Client) HangingTransactions(ctx context.Context, topics ...string) ([]H
 		suspects.Add(h.Topic, h.Partition)
 	}
 	// A coordinator forgets a transaction only after its markers are written, so one that ended in between is gone now.
-	still, err := c.openTransactions(ctx, suspects)
+	still, err := svc.openTransactions(ctx, suspects)
 	return list(slices.DeleteFunc(still, func(h HangingTransaction) bool {
 		return !slices.ContainsFunc(open, func(o HangingTransaction) bool {
 			return o.TopicPartition == h.TopicPartition && o.StartOffset == h.StartOffset
@@ -209,8 +209,8 @@ func (c *Client) HangingTransactions(ctx context.Context, topics ...string) ([]H
 }
 
 // checkCoordinators fails if some transactions have no coordinator now, and would be missing from a listing.
-func (c *Client) checkCoordinators(ctx context.Context) error {
-	m, err := c.Metadata(ctx)
+func (svc *TransactionService) checkCoordinators(ctx context.Context) error {
+	m, err := svc.client.Metadata(ctx)
 	for _, p := range m.Topics["__transaction_state"].Partitions {
 		if p.Leader < 0 {
 			return fail(ErrConflict, "__transaction_state-%d has no leader; start the stopped nodes", p.Partition)
@@ -221,11 +221,11 @@ func (c *Client) checkCoordinators(ctx context.Context) error {
 
 // FindHanging returns the hanging transaction that starts at an offset. It refuses one that a coordinator tracks,
 // because aborting that in one partition would break its atomicity.
-func (c *Client) FindHanging(ctx context.Context, p TopicPartition, startOffset int64) (HangingTransaction, error) {
-	if _, err := c.topic(ctx, p.Topic); err != nil {
+func (svc *TransactionService) FindHanging(ctx context.Context, p TopicPartition, startOffset int64) (HangingTransaction, error) {
+	if _, err := svc.client.topic(ctx, p.Topic); err != nil {
 		return HangingTransaction{}, err
 	}
-	all, err := c.HangingTransactions(ctx, p.Topic)
+	all, err := svc.ListHanging(ctx, p.Topic)
 	for _, h := range all {
 		if h.TopicPartition == p && h.StartOffset == startOffset {
 			return h, nil
@@ -236,15 +236,15 @@ func (c *Client) FindHanging(ctx context.Context, p TopicPartition, startOffset 
 }
 
 // AbortHanging writes an abort marker for a result of FindHanging, if that transaction still hangs.
-func (c *Client) AbortHanging(ctx context.Context, h HangingTransaction) error {
-	h, err := c.FindHanging(ctx, h.TopicPartition, h.StartOffset)
+func (svc *TransactionService) AbortHanging(ctx context.Context, h HangingTransaction) error {
+	h, err := svc.FindHanging(ctx, h.TopicPartition, h.StartOffset)
 	if err != nil {
 		return err
 	}
 	marker := kadm.TxnMarkers{ProducerID: h.ProducerID, ProducerEpoch: h.ProducerEpoch,
 		CoordinatorEpoch: max(h.CoordinatorEpoch, 0)}
 	marker.Topics.Add(h.Topic, h.Partition)
-	results, err := c.adm.WriteTxnMarkers(ctx, marker)
+	results, err := svc.client.adm.WriteTxnMarkers(ctx, marker)
 	if err = cmp.Or(err, results[h.ProducerID].Topics[h.Topic].Partitions[h.Partition].Err); err != nil {
 		return fmt.Errorf("cannot abort the transaction in %s: %w", h.TopicPartition, err)
 	}

@@ -36,14 +36,14 @@ type transactionWriter struct {
 	from      kafka.Offset
 }
 
-// newTransactionWriter aborts the id's open transaction. It lowers limit to what the cluster allows.
-func (c *Client) newTransactionWriter(ctx context.Context, id string, limit, timeout time.Duration) (*transactionWriter, error) {
+// newWriter aborts the id's open transaction. It lowers limit to what the cluster allows.
+func (svc *TransactionService) newWriter(ctx context.Context, id string, limit, timeout time.Duration) (*transactionWriter, error) {
 	// Later versions add partitions implicitly and change the epoch, but only if the cluster has that feature.
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(int16(kmsg.Produce), 11)
 	versions.SetMaxKeyVersion(int16(kmsg.AddPartitionsToTxn), 3)
 	versions.SetMaxKeyVersion(int16(kmsg.EndTxn), 4)
-	cl, err := c.clone(kgo.MaxVersions(versions), kgo.BrokerMaxWriteBytes(MaxRecordBytes))
+	cl, err := svc.client.clone(kgo.MaxVersions(versions), kgo.BrokerMaxWriteBytes(MaxRecordBytes))
 	if err != nil {
 		return nil, err
 	}

@@ -38,10 +38,10 @@ type TrimPlan struct {
 var ErrNotDue = fmt.Errorf("%w: records are not due yet", ErrConflict)
 
 // PlanTrim plans a trim. It fails if the cluster is known to refuse it.
-func (c *Client) PlanTrim(ctx context.Context, r TrimRequest) (*TrimPlan, error) {
-	t, err := c.userTopic(ctx, r.Topic, "trim")
+func (svc *TopicService) PlanTrim(ctx context.Context, r TrimRequest) (*TrimPlan, error) {
+	t, err := svc.userTopic(ctx, r.Topic, "trim")
 	if err == nil {
-		err = c.checkUnprotected(ctx, r.Topic)
+		err = svc.checkUnprotected(ctx, r.Topic)
 	}
 	if err != nil {
 		return nil, err
@@ -51,11 +51,11 @@ func (c *Client) PlanTrim(ctx context.Context, r TrimRequest) (*TrimPlan, error)
 		return nil, err
 	}
 	// In this order, a record that becomes due in between is not taken for a waiting one.
-	delayed, err := c.locateDelayed(ctx, parts, r.Before)
+	delayed, err := svc.locateDelayed(ctx, parts, r.Before)
 	if err != nil {
 		return nil, err
 	}
-	due, err := c.locate(ctx, parts, r.Before, readUncommitted)
+	due, err := svc.client.Records.locate(ctx, parts, r.Before, readUncommitted)
 	if err != nil {
 		return nil, err
 	}
@@ -65,21 +65,21 @@ func (c *Client) PlanTrim(ctx context.Context, r TrimRequest) (*TrimPlan, error)
 			return nil, err
 		}
 	}
-	return plan, c.measureTrim(ctx, r.Topic, plan)
+	return plan, svc.measureTrim(ctx, r.Topic, plan)
 }
 
 // locateDelayed is locate for the partitions that have a delay, with the records that are not due yet.
-func (c *Client) locateDelayed(ctx context.Context, parts []TopicPartition, at Position) (map[TopicPartition]span, error) {
+func (svc *TopicService) locateDelayed(ctx context.Context, parts []TopicPartition, at Position) (map[TopicPartition]span, error) {
 	var ends map[TopicPartition]kmsg.ListOffsetsResponseTopicPartition
 	err := retry(ctx, func() (err error) {
-		ends, err = c.undelayed().askOffsets(ctx, parts, latest, readUncommitted)
+		ends, err = svc.client.undelayed().Records.askOffsets(ctx, parts, latest, readUncommitted)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
 	parts = slices.DeleteFunc(slices.Clone(parts), func(p TopicPartition) bool { return ends[p].Timestamp <= 0 })
-	return c.undelayed().locate(ctx, parts, at, readUncommitted)
+	return svc.client.undelayed().Records.locate(ctx, parts, at, readUncommitted)
 }
 
 // add plans one partition. due is its span for consumers; whole includes waiting records, and is zero without a delay.
@@ -107,7 +107,7 @@ func (p *TrimPlan) add(r TrimRequest, part TopicPartition, due, whole span) erro
 }
 
 // measureTrim adds what the leaders know to a plan. A plan that deletes nothing is never refused.
-func (c *Client) measureTrim(ctx context.Context, topic string, plan *TrimPlan) error {
+func (svc *TopicService) measureTrim(ctx context.Context, topic string, plan *TrimPlan) error {
 	const partitionsPerRequest = 2000
 	for changes := range slices.Chunk(moving(plan.Changes), partitionsPerRequest) {
 		starts := map[int32]int64{}
@@ -115,13 +115,13 @@ func (c *Client) measureTrim(ctx context.Context, topic string, plan *TrimPlan) 
 			starts[x.Partition] = x.New
 		}
 		req := admincall.PreviewRequest{Trims: map[string]map[int32]int64{topic: starts}}
-		sum := c.askLeaders(ctx, []admincall.PreviewRequest{req}).topics[topic]
+		sum := svc.client.Retention.askLeaders(ctx, []admincall.PreviewRequest{req}).topics[topic]
 		switch {
 		case sum != nil && sum.Refused:
 			return trimRefusal(topic)
 		case sum == nil || !sum.complete():
 			plan.Bytes = -1
-			return c.checkNotCompacted(ctx, topic)
+			return svc.checkNotCompacted(ctx, topic)
 		}
 		plan.Bytes += sum.Bytes
 		plan.UpTo = plan.UpTo || sum.UpTo
@@ -130,8 +130,8 @@ func (c *Client) measureTrim(ctx context.Context, topic string, plan *TrimPlan) 
 }
 
 // checkNotCompacted gives the verdict of a broker that cannot preview a trim.
-func (c *Client) checkNotCompacted(ctx context.Context, topic string) error {
-	configs, _ := c.TopicConfigs(ctx, topic) // trimming does not need the right to read them; the broker decides
+func (svc *TopicService) checkNotCompacted(ctx context.Context, topic string) error {
+	configs, _ := svc.client.Configs.OfTopic(ctx, topic) // trimming does not need the right to read them; the broker decides
 	if config.CanonicalValue(ValuesOf(configs)["cleanup.policy"]) == "compact" {
 		return trimRefusal(topic)
 	}
@@ -149,12 +149,12 @@ func moving(changes []OffsetChange) []OffsetChange {
 }
 
 // Trim applies the changes of a TrimPlan. After an error, some partitions may be trimmed.
-func (c *Client) Trim(ctx context.Context, changes []OffsetChange) error {
+func (svc *TopicService) Trim(ctx context.Context, changes []OffsetChange) error {
 	changes = moving(changes)
 	if len(changes) == 0 {
 		return nil
 	}
-	results, err := c.adm.DeleteRecords(ctx, newOffsets(changes))
+	results, err := svc.client.adm.DeleteRecords(ctx, newOffsets(changes))
 	if err != nil {
 		return fmt.Errorf("cannot trim: %w", err)
 	}

@@ -28,13 +28,13 @@ func (u *User) add(h sasl.Hash) {
 	u.hashes, u.Mechanisms = append(u.hashes, h), append(u.Mechanisms, h.String())
 }
 
-// Users returns those of the named users who exist, or all users, sorted by name.
-func (c *Client) Users(ctx context.Context, names ...string) ([]User, error) {
+// List returns those of the named users who exist, or all users, sorted by name.
+func (svc *UserService) List(ctx context.Context, names ...string) ([]User, error) {
 	req := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
 	for _, name := range names {
 		req.Users = append(req.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: name})
 	}
-	resp, err := req.RequestWith(ctx, c.kafka)
+	resp, err := req.RequestWith(ctx, svc.client.kafka)
 	if err == nil {
 		err = responseError(resp.ErrorCode, resp.ErrorMessage)
 	}
@@ -61,18 +61,18 @@ func (c *Client) Users(ctx context.Context, names ...string) ([]User, error) {
 
 // SetPassword creates a user or replaces their password. It deletes the credentials of other mechanisms, with which
 // the old password would still work.
-func (c *Client) SetPassword(ctx context.Context, name, password string, hashes []sasl.Hash, iterations int,
+func (svc *UserService) SetPassword(ctx context.Context, name, password string, hashes []sasl.Hash, iterations int,
 ) (User, error) {
 	u := User{Name: name}
 	if len(hashes) == 0 {
 		return u, fail(ErrInvalid, "a user needs at least one mechanism")
 	}
-	old, err := c.Users(ctx, name)
+	old, err := svc.List(ctx, name)
 	if err != nil {
 		return u, err
 	}
 	for _, h := range hashes {
-		if err := c.storeCredential(ctx, name, h, password, iterations); err != nil {
+		if err := svc.storeCredential(ctx, name, h, password, iterations); err != nil {
 			return u, fmt.Errorf("cannot store the %s credential of user %q: %w", h, name, err)
 		}
 		u.add(h)
@@ -81,32 +81,32 @@ func (c *Client) SetPassword(ctx context.Context, name, password string, hashes 
 		return u, nil
 	}
 	stale := slices.DeleteFunc(old[0].hashes, func(h sasl.Hash) bool { return slices.Contains(hashes, h) })
-	return u, c.deleteCredentials(ctx, name, stale)
+	return u, svc.deleteCredentials(ctx, name, stale)
 }
 
 // AddMechanisms stores a password for the mechanisms that a user lacks, and leaves the others unchanged. u is from
-// Users, or has only a name.
-func (c *Client) AddMechanisms(ctx context.Context, u User, password string) error {
+// List, or has only a name.
+func (svc *UserService) AddMechanisms(ctx context.Context, u User, password string) error {
 	for _, h := range sasl.Hashes {
 		if slices.Contains(u.hashes, h) {
 			continue
 		}
-		if err := c.storeCredential(ctx, u.Name, h, password, sasl.MinIterations); err != nil {
+		if err := svc.storeCredential(ctx, u.Name, h, password, sasl.MinIterations); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// DeleteUser deletes the credentials of a user that Users has returned.
-func (c *Client) DeleteUser(ctx context.Context, u User) error {
+// Delete deletes the credentials of a user that List has returned.
+func (svc *UserService) Delete(ctx context.Context, u User) error {
 	if len(u.hashes) == 0 {
 		return fail(ErrNotFound, "user %q has no credentials", u.Name)
 	}
-	return c.deleteCredentials(ctx, u.Name, u.hashes)
+	return svc.deleteCredentials(ctx, u.Name, u.hashes)
 }
 
-func (c *Client) storeCredential(ctx context.Context, name string, h sasl.Hash, password string, iterations int) error {
+func (svc *UserService) storeCredential(ctx context.Context, name string, h sasl.Hash, password string, iterations int) error {
 	salt := make([]byte, sasl.SaltSize)
 	_, _ = rand.Read(salt) // never fails
 	salted, err := h.SaltPassword(password, salt, iterations)
@@ -116,23 +116,23 @@ func (c *Client) storeCredential(ctx context.Context, name string, h sasl.Hash, 
 	req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 	req.Upsertions = []kmsg.AlterUserSCRAMCredentialsRequestUpsertion{
 		{Name: name, Mechanism: int8(h), Iterations: int32(iterations), Salt: salt, SaltedPassword: salted}}
-	return c.alterUser(ctx, req)
+	return svc.alter(ctx, req)
 }
 
-func (c *Client) deleteCredentials(ctx context.Context, name string, hashes []sasl.Hash) error {
+func (svc *UserService) deleteCredentials(ctx context.Context, name string, hashes []sasl.Hash) error {
 	for _, h := range hashes {
 		req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 		req.Deletions = []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: name, Mechanism: int8(h)}}
-		if err := c.alterUser(ctx, req); err != nil {
+		if err := svc.alter(ctx, req); err != nil {
 			return fmt.Errorf("cannot delete the %s credential of user %q: %w", h, name, err)
 		}
 	}
 	return nil
 }
 
-// alterUser sends one change: a request cannot have two for the same user.
-func (c *Client) alterUser(ctx context.Context, req *kmsg.AlterUserSCRAMCredentialsRequest) error {
-	resp, err := req.RequestWith(ctx, c.kafka)
+// alter sends one change: a request cannot have two for the same user.
+func (svc *UserService) alter(ctx context.Context, req *kmsg.AlterUserSCRAMCredentialsRequest) error {
+	resp, err := req.RequestWith(ctx, svc.client.kafka)
 	switch {
 	case err != nil:
 		return err
@@ -146,14 +146,14 @@ func (c *Client) alterUser(ctx context.Context, req *kmsg.AlterUserSCRAMCredenti
 
 // LogOut closes a user's connections on all nodes, and returns their number. missed has an error for each node that
 // may still serve the user.
-func (c *Client) LogOut(ctx context.Context, user string) (closed int, missed []error, err error) {
-	up, err := c.NodeIDs(ctx)
+func (svc *UserService) LogOut(ctx context.Context, user string) (closed int, missed []error, err error) {
+	up, err := svc.client.Nodes.IDs(ctx)
 	if err != nil {
 		return 0, nil, err
 	}
 	results, errs := make([]admincall.LogOutResponse, len(up)), make([]error, len(up))
 	parallel(len(up), len(up), func(i int) {
-		results[i], errs[i] = extension.Do(ctx, c.toNode(up[i]), admincall.LogOut, admincall.LogOutRequest{User: user})
+		results[i], errs[i] = extension.Do(ctx, svc.client.toNode(up[i]), admincall.LogOut, admincall.LogOutRequest{User: user})
 	})
 	if len(up) > 0 && !slices.Contains(errs, nil) {
 		return 0, nil, fmt.Errorf("no node has confirmed the logout; node %d: %w", up[0], errs[0])

@@ -12,9 +12,9 @@ import (
 	"chronik/protocol/extension"
 )
 
-// UserGroups returns the stored members of all groups. For Kafka and older releases, the result is not Supported.
-func (c *Client) UserGroups(ctx context.Context) (admincall.UserGroups, error) {
-	groups, err := onAnyNode(ctx, c, admincall.ListMembers, extension.None{})
+// Groups returns the stored members of all groups. For Kafka and older releases, the result is not Supported.
+func (svc *UserService) Groups(ctx context.Context) (admincall.UserGroups, error) {
+	groups, err := onAnyNode(ctx, svc.client, admincall.ListMembers, extension.None{})
 	if errors.Is(err, kerr.UnsupportedVersion) {
 		return admincall.UserGroups{Members: []acl.Member{}}, nil
 	}
@@ -22,21 +22,21 @@ func (c *Client) UserGroups(ctx context.Context) (admincall.UserGroups, error) {
 }
 
 // AddMembers adds users to a group. It can be repeated.
-func (c *Client) AddMembers(ctx context.Context, group string, users ...string) error {
-	return c.alterMembers(ctx, group, users, func(part []string) admincall.AlterMembersRequest {
+func (svc *UserService) AddMembers(ctx context.Context, group string, users ...string) error {
+	return svc.alterMembers(ctx, group, users, func(part []string) admincall.AlterMembersRequest {
 		return admincall.AlterMembersRequest{Group: group, Add: part}
 	})
 }
 
 // RemoveMembers removes users from a group. It can be repeated.
-func (c *Client) RemoveMembers(ctx context.Context, group string, users ...string) error {
-	return c.alterMembers(ctx, group, users, func(part []string) admincall.AlterMembersRequest {
+func (svc *UserService) RemoveMembers(ctx context.Context, group string, users ...string) error {
+	return svc.alterMembers(ctx, group, users, func(part []string) admincall.AlterMembersRequest {
 		return admincall.AlterMembersRequest{Group: group, Remove: part}
 	})
 }
 
 // alterMembers halves the list until its requests are small enough.
-func (c *Client) alterMembers(ctx context.Context, group string, users []string,
+func (svc *UserService) alterMembers(ctx context.Context, group string, users []string,
 	request func([]string) admincall.AlterMembersRequest,
 ) error {
 	for _, user := range users {
@@ -49,15 +49,15 @@ func (c *Client) alterMembers(ctx context.Context, group string, users []string,
 		return err
 	}
 	if len(body) <= admincall.AlterMembers.Limit || len(users) == 1 {
-		_, err = onAnyNode(ctx, c, admincall.AlterMembers, request(users))
+		_, err = onAnyNode(ctx, svc.client, admincall.AlterMembers, request(users))
 		return err
 	}
 	half := len(users) / 2
-	return errors.Join(c.alterMembers(ctx, group, users[:half], request), c.alterMembers(ctx, group, users[half:], request))
+	return errors.Join(svc.alterMembers(ctx, group, users[:half], request), svc.alterMembers(ctx, group, users[half:], request))
 }
 
 // WhoAmI returns the client's principal and groups. It needs no permission. For Kafka and older releases, the error
 // wraps kerr.UnsupportedVersion.
-func (c *Client) WhoAmI(ctx context.Context) (admincall.Identity, error) {
-	return onAnyNode(ctx, c, admincall.WhoAmI, extension.None{})
+func (svc *UserService) WhoAmI(ctx context.Context) (admincall.Identity, error) {
+	return onAnyNode(ctx, svc.client, admincall.WhoAmI, extension.None{})
 }

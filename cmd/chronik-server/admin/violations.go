@@ -21,13 +21,13 @@ type TopicViolations struct {
 	Unanswered []int32 `json:"unanswered_nodes"`
 }
 
-// SchemaViolations returns the producers whose records have failed schema validation. It fails if no node answers.
-func (c *Client) SchemaViolations(ctx context.Context, topic string) (*TopicViolations, error) {
-	t, err := c.topic(ctx, topic)
+// Violations returns the producers whose records have failed schema validation. It fails if no node answers.
+func (svc *SchemaService) Violations(ctx context.Context, topic string) (*TopicViolations, error) {
+	t, err := svc.client.topic(ctx, topic)
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := c.NodeIDs(ctx) // any of them may have led a partition
+	nodes, err := svc.client.Nodes.IDs(ctx) // any of them may have led a partition
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +43,8 @@ func (c *Client) SchemaViolations(ctx context.Context, topic string) (*TopicViol
 	var calls sync.WaitGroup
 	for i, id := range nodes {
 		calls.Go(func() {
-			answers[i], errs[i] = extension.Do(ctx, c.toNode(id), admincall.SchemaViolations, admincall.ViolationsRequest{Topic: topic})
+			answers[i], errs[i] = extension.Do(ctx, svc.client.toNode(id), admincall.SchemaViolations,
+				admincall.ViolationsRequest{Topic: topic})
 		})
 	}
 	calls.Wait()

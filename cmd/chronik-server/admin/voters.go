@@ -10,8 +10,8 @@ import (
 )
 
 // SetVoter gives a node a vote in the metadata quorum, or takes it away. It reports whether that was a change.
-func (c *Client) SetVoter(ctx context.Context, id int32, votes bool) (changed bool, err error) {
-	state, err := c.describeQuorum(ctx)
+func (svc *NodeService) SetVoter(ctx context.Context, id int32, votes bool) (changed bool, err error) {
+	state, err := svc.client.Cluster.describeQuorum(ctx)
 	if err != nil {
 		return false, fmt.Errorf("cannot describe the metadata quorum: %w", err)
 	}
@@ -23,9 +23,9 @@ func (c *Client) SetVoter(ctx context.Context, id int32, votes bool) (changed bo
 	case voter == votes:
 		return false, nil
 	case votes:
-		err = c.addVoter(ctx, id, all[i].ReplicaDirectoryID)
+		err = svc.addVoter(ctx, id, all[i].ReplicaDirectoryID)
 	default:
-		err = c.removeVoter(ctx, id, all[i].ReplicaDirectoryID)
+		err = svc.removeVoter(ctx, id, all[i].ReplicaDirectoryID)
 	}
 	if err != nil {
 		return false, fmt.Errorf("cannot change the vote of node %d: %w", id, err)
@@ -33,21 +33,21 @@ func (c *Client) SetVoter(ctx context.Context, id int32, votes bool) (changed bo
 	return true, nil
 }
 
-func (c *Client) addVoter(ctx context.Context, id int32, directory [16]byte) error {
+func (svc *NodeService) addVoter(ctx context.Context, id int32, directory [16]byte) error {
 	req := kmsg.NewPtrAddRaftVoterRequest()
 	req.VoterID, req.VoterDirectoryID = id, directory
 	req.TimeoutMillis, req.AckWhenCommitted = int32(requestTimeout/time.Millisecond), true
-	resp, err := req.RequestWith(ctx, c.toCluster())
+	resp, err := req.RequestWith(ctx, svc.client.toCluster())
 	if err != nil {
 		return err
 	}
 	return responseError(resp.ErrorCode, resp.ErrorMessage)
 }
 
-func (c *Client) removeVoter(ctx context.Context, id int32, directory [16]byte) error {
+func (svc *NodeService) removeVoter(ctx context.Context, id int32, directory [16]byte) error {
 	req := kmsg.NewPtrRemoveRaftVoterRequest()
 	req.VoterID, req.VoterDirectoryID = id, directory
-	resp, err := req.RequestWith(ctx, c.toCluster())
+	resp, err := req.RequestWith(ctx, svc.client.toCluster())
 	if err != nil {
 		return err
 	}

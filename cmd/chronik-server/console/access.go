@@ -21,7 +21,7 @@ import (
 type userRow admin.User
 
 func (c *call) listUsers() (out list[userRow], err error) {
-	users, err := c.admin.Users(c.ctx)
+	users, err := c.admin.Users.List(c.ctx)
 	if err != nil {
 		return out, err
 	}
@@ -34,7 +34,7 @@ func (c *call) listUsers() (out list[userRow], err error) {
 
 // acls returns all ACLs, and whether they are enforced.
 func (c *call) acls() (all []acl.ACL, enforced bool, err error) {
-	all, err = c.admin.ACLs(c.ctx, acl.Filter{Resource: acl.AnyResource, Pattern: acl.AnyPattern,
+	all, err = c.admin.Access.ACLs(c.ctx, acl.Filter{Resource: acl.AnyResource, Pattern: acl.AnyPattern,
 		Operation: acl.AnyOperation, Permission: acl.AnyPermission})
 	if errors.Is(err, kerr.SecurityDisabled) {
 		return nil, false, nil
@@ -63,7 +63,7 @@ type quotaRow struct {
 }
 
 func (c *call) listQuotas() (out list[quotaRow], err error) {
-	quotas, err := c.admin.Quotas(c.ctx, quota.Entity{})
+	quotas, err := c.admin.Access.Quotas(c.ctx, quota.Entity{})
 	if err != nil {
 		return out, err
 	}
@@ -100,7 +100,7 @@ func (c *call) listDenials() (out list[denialRow], err error) {
 	parts := map[string]func(context.Context) error{}
 	for _, node := range c.online() {
 		parts[fmt.Sprintf("denials of node %d", node)] = func(ctx context.Context) error {
-			found, err := c.admin.Findings(ctx, node, acl.Everyone, 0)
+			found, err := c.admin.Access.Findings(ctx, node, acl.Everyone, 0)
 			mu.Lock()
 			defer mu.Unlock()
 			refused = refused || errors.Is(err, kerr.ClusterAuthorizationFailed)

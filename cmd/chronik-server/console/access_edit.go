@@ -23,7 +23,7 @@ func (c *call) findUser(name string) (admin.User, error) {
 	if err := sasl.CheckUserName(name); err != nil {
 		return admin.User{}, invalid("%v", err)
 	}
-	found, err := c.admin.Users(c.ctx, name)
+	found, err := c.admin.Users.List(c.ctx, name)
 	if err != nil {
 		return admin.User{}, err
 	} else if len(found) == 0 {
@@ -60,7 +60,7 @@ func (c *call) storePassword(in userPassword) (userPassword, error) {
 	if len(in.Name)+len(in.Password) > maxCredential {
 		return out, invalid("name and password exceed %d bytes; choose shorter ones", maxCredential)
 	}
-	_, err := c.admin.SetPassword(c.ctx, in.Name, in.Password, sasl.Hashes[:], sasl.MinIterations)
+	_, err := c.admin.Users.SetPassword(c.ctx, in.Name, in.Password, sasl.Hashes[:], sasl.MinIterations)
 	return out, err
 }
 
@@ -70,7 +70,7 @@ func (c *call) deleteUser() (done, error) {
 		err = admin.CheckDeleteUser(u.Name, c.session.user)
 	}
 	if err == nil {
-		err = c.admin.DeleteUser(c.ctx, u)
+		err = c.admin.Users.Delete(c.ctx, u)
 	}
 	return done{}, err
 }
@@ -84,7 +84,7 @@ func (c *call) addACL(a acl.ACL) (done, error) {
 		err = c.checkKeepsControl(func(all *acl.Set) *acl.Set { return all.With(a) })
 	}
 	if err == nil {
-		err = c.admin.AddACLs(c.ctx, []acl.ACL{a}, requestTimeout)
+		err = c.admin.Access.AddACLs(c.ctx, []acl.ACL{a}, requestTimeout)
 	}
 	return done{acl.PrincipalWarning(a.Principal)}, err
 }
@@ -97,7 +97,7 @@ func (c *call) deleteACL(a acl.ACL) (done, error) {
 	if err := c.checkKeepsControl(func(all *acl.Set) *acl.Set { return all.Without(a) }); err != nil {
 		return done{}, err
 	}
-	deleted, err := c.admin.DeleteACLs(c.ctx, acl.Filter{Resource: a.Resource, Pattern: a.Pattern, Name: &a.Name,
+	deleted, err := c.admin.Access.DeleteACLs(c.ctx, acl.Filter{Resource: a.Resource, Pattern: a.Pattern, Name: &a.Name,
 		Principal: &a.Principal, Host: &a.Host, Operation: a.Operation, Permission: a.Permission})
 	if err == nil && len(deleted) == 0 {
 		err = refuse(http.StatusNotFound, "there is no such ACL")
@@ -158,5 +158,5 @@ func (c *call) alterQuotas(in quotaChange) (done, error) {
 			return done{}, invalid("%v", err)
 		}
 	}
-	return done{}, c.admin.SetQuotas(c.ctx, e, changes)
+	return done{}, c.admin.Access.SetQuotas(c.ctx, e, changes)
 }

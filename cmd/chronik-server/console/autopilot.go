@@ -6,7 +6,7 @@ import "chronik/actors/message"
 type autopilotStatus message.AutopilotStatus
 
 func (c *call) autopilot() (autopilotStatus, error) {
-	status, err := c.admin.Autopilot(c.ctx)
+	status, err := c.admin.Cluster.Autopilot(c.ctx)
 	if err != nil {
 		return autopilotStatus{}, err
 	}

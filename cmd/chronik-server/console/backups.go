@@ -124,7 +124,7 @@ func (c *call) listBackups() (out backupList, err error) {
 	out.Status = reports.backupStatus(c.console.now(), c.console.Node.Config().Backup.VerifyInterval)
 	var all []backupRow
 	if !reports.lacksStore() {
-		task, err := c.admin.Backup(c.ctx, message.BackupRequest{Op: message.BackupList})
+		task, err := c.admin.Backups.Run(c.ctx, message.BackupRequest{Op: message.BackupList})
 		if err != nil {
 			return out, err
 		}

@@ -143,7 +143,7 @@ func TestChangeSubjects(t *testing.T) {
 	r.expect(200, configure, `{"compatibility":""}`)
 	r.expect(200, "PATCH /subject/config", `{"compatibility":"FULL"}`)
 	equal(t, "inherited", fetch[subjectConfig](r, "GET /subject/config?name=s", ""), subjectConfig{"FULL", "", "READWRITE", ""})
-	registry := r.call(credential{}).admin.Registry()
+	registry := r.call(credential{}).admin.Schemas.Registry()
 	check(t, registry.Do(t.Context(), "PUT", "/config/s", map[string]string{"compatibility": "NONE", "compatibilityGroup": "g"}, nil))
 	r.expect(409, configure, `{"compatibility":""}`)
 

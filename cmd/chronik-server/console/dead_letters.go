@@ -53,7 +53,7 @@ func (c *call) reserveForLetters() error {
 }
 
 func (c *call) listLetters() (out letterList, err error) {
-	configs, err := c.admin.Configs(c.ctx, admin.GroupConfigs, c.query("id"))
+	configs, err := c.admin.Configs.OfResource(c.ctx, admin.GroupConfigs, c.query("id"))
 	if err != nil {
 		return out, err
 	}
@@ -63,7 +63,7 @@ func (c *call) listLetters() (out letterList, err error) {
 		if err := c.reserveForLetters(); err != nil {
 			return out, err
 		}
-		found, err = c.admin.DeadLetters(c.ctx, admin.LetterQuery{Group: c.query("id"), Queue: out.Queue, Max: maxLetters,
+		found, err = c.admin.DeadLetters.List(c.ctx, admin.LetterQuery{Group: c.query("id"), Queue: out.Queue, Max: maxLetters,
 			Last: searchedOffsets, Timeout: letterTimeout})
 		if err != nil {
 			return out, err
@@ -112,7 +112,8 @@ func (c *call) planResend(in letterChoice) (admin.ResendPlan, error) {
 	if err := c.reserveForLetters(); err != nil {
 		return admin.ResendPlan{}, err
 	}
-	plan, err := c.admin.PlanResend(c.ctx, admin.ResendRequest{Group: c.query("id"), Topic: in.Topic, To: in.To, Only: in.Only,
+	plan, err := c.admin.DeadLetters.PlanResend(c.ctx, admin.ResendRequest{
+		Group: c.query("id"), Topic: in.Topic, To: in.To, Only: in.Only,
 		UseCopies: in.UseCopies, Again: in.Again, IgnoreTopicID: in.IgnoreTopicID, Timeout: letterTimeout})
 	if err != nil && c.ctx.Err() != nil {
 		err = refuse(statusOf(err), "the dead letters could not be read in time; use the command line, which has no such limit")
@@ -131,7 +132,7 @@ func (c *call) resendLetters(plan admin.ResendPlan) (admin.ResendPlan, error) {
 		return admin.ResendPlan{}, err
 	}
 	plan.Timeout = letterTimeout
-	result, err := c.admin.Resend(c.ctx, &plan)
+	result, err := c.admin.DeadLetters.Resend(c.ctx, &plan)
 	switch {
 	case result == nil:
 		return admin.ResendPlan{}, err

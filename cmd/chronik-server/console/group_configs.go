@@ -8,12 +8,12 @@ import (
 )
 
 func (c *call) groupConfigs() (configList, error) {
-	all, err := c.admin.Configs(c.ctx, admin.GroupConfigs, c.query("id"))
+	all, err := c.admin.Configs.OfResource(c.ctx, admin.GroupConfigs, c.query("id"))
 	return configList{admin.MatchingConfigs(all, c.query("q"))}, err
 }
 
 func (c *call) alterGroup(in configChange) (done, error) {
-	return done{}, c.admin.AlterConfigs(c.ctx, admin.GroupConfigs, c.query("id"), admin.ConfigChange(in))
+	return done{}, c.admin.Configs.Alter(c.ctx, admin.GroupConfigs, c.query("id"), admin.ConfigChange(in))
 }
 
 // groupPreview names the records that a share group would give up after a change. It is empty for a harmless one.
@@ -23,14 +23,14 @@ type groupPreview struct {
 
 func (c *call) previewGroup(in configChange) (groupPreview, error) {
 	id, change := c.query("id"), admin.ConfigChange(in)
-	if err := c.admin.CheckConfigChange(c.ctx, admin.GroupConfigs, id, change); err != nil {
+	if err := c.admin.Configs.CheckAlter(c.ctx, admin.GroupConfigs, id, change); err != nil {
 		return groupPreview{}, err
 	}
-	have, err := c.admin.Configs(c.ctx, admin.GroupConfigs, id)
+	have, err := c.admin.Configs.OfResource(c.ctx, admin.GroupConfigs, id)
 	if err != nil {
 		return groupPreview{}, err
 	}
-	out, losses := groupPreview{[]string{}}, c.admin.GroupWarnings(c.ctx, have, change)
+	out, losses := groupPreview{[]string{}}, c.admin.Configs.GroupWarnings(c.ctx, have, change)
 	for _, name := range slices.Sorted(maps.Keys(losses)) {
 		out.Lines = append(out.Lines, name+": "+losses[name])
 	}
@@ -44,12 +44,12 @@ type retrySetup struct {
 }
 
 func (c *call) setUpRetries(in retrySetup) (admin.RetryPlan, error) {
-	plan, err := c.admin.PlanRetries(c.ctx, c.query("id"), in.Set)
+	plan, err := c.admin.DeadLetters.PlanRetries(c.ctx, c.query("id"), in.Set)
 	if err != nil {
 		return admin.RetryPlan{}, err
 	}
 	if in.Apply {
-		err = c.admin.SetUpRetries(c.ctx, plan)
+		err = c.admin.DeadLetters.SetUpRetries(c.ctx, plan)
 	}
 	return *plan, err
 }

@@ -21,7 +21,7 @@ func (c *call) groups() ([]admin.Group, error) {
 	c.online()
 	ctx, cancel := c.brief()
 	defer cancel()
-	groups, err := c.admin.Groups(ctx)
+	groups, err := c.admin.Groups.List(ctx)
 	if _, some := errors.AsType[*admin.IncompleteError](err); some {
 		c.lacks("groups", err)
 		return groups, nil
@@ -38,7 +38,7 @@ func (c *call) listConsumers() (out list[admin.TopicConsumer], err error) {
 	if err != nil {
 		return out, err
 	}
-	all, err := c.admin.TopicConsumers(c.ctx, t.Topic, groups)
+	all, err := c.admin.Offsets.TopicConsumers(c.ctx, t.Topic, groups)
 	c.lacks("some consumers or their lag", err)
 	return listOf(c, all, func(g admin.TopicConsumer) string { return g.Name })
 }
@@ -70,7 +70,7 @@ func (c *call) addLag(rows []groupRow) error {
 	for _, row := range rows {
 		groups = append(groups, row.Group)
 	}
-	lags, err := c.admin.Lags(c.ctx, groups)
+	lags, err := c.admin.Offsets.Lags(c.ctx, groups)
 	for i := range rows {
 		rows[i].Lag = lags[rows[i].Name]
 	}
@@ -87,7 +87,7 @@ type groupView struct {
 }
 
 func (c *call) describeGroup() (out groupView, err error) {
-	d, err := c.admin.DescribeOffsets(c.ctx, c.query("id"))
+	d, err := c.admin.Groups.DescribeOffsets(c.ctx, c.query("id"))
 	if err != nil {
 		return out, err
 	}
@@ -111,7 +111,7 @@ func (c *call) describeGroup() (out groupView, err error) {
 
 // history returns nil if the coordinator keeps none for the group.
 func (c *call) history(ctx context.Context, g admin.Group) (*message.Flight, error) {
-	switch r, err := c.admin.Rebalances(ctx, g.Name); {
+	switch r, err := c.admin.Groups.Rebalances(ctx, g.Name); {
 	case errors.Is(err, admin.ErrNotFound), errors.Is(err, kerr.UnsupportedVersion):
 		return nil, nil
 	case err != nil:
@@ -121,7 +121,9 @@ func (c *call) history(ctx context.Context, g admin.Group) (*message.Flight, err
 	}
 }
 
-func (c *call) deleteGroup() (done, error) { return done{}, c.admin.DeleteGroup(c.ctx, c.query("id")) }
+func (c *call) deleteGroup() (done, error) {
+	return done{}, c.admin.Groups.Delete(c.ctx, c.query("id"))
+}
 
 type resetRequest struct {
 	// To is start, end, an offset or a time.
@@ -162,7 +164,7 @@ func (c *call) applyShownPlan(in resetRequest) (admin.ResetPlan, error) {
 	if err != nil {
 		return admin.ResetPlan{}, err
 	}
-	plan, err := c.admin.ApplyReset(c.ctx, c.query("id"), changes)
+	plan, err := c.admin.Offsets.ApplyReset(c.ctx, c.query("id"), changes)
 	if err != nil {
 		return admin.ResetPlan{}, err
 	}
@@ -187,7 +189,7 @@ func (c *call) resetGroup(in resetRequest) (admin.ResetPlan, error) {
 		}
 		topics[in.Topic] = []int32{*in.Partition}
 	}
-	plan, err := c.admin.PlanReset(c.ctx, c.query("id"), topics, to)
+	plan, err := c.admin.Offsets.PlanReset(c.ctx, c.query("id"), topics, to)
 	if err != nil {
 		return admin.ResetPlan{}, err
 	}
@@ -196,7 +198,7 @@ func (c *call) resetGroup(in resetRequest) (admin.ResetPlan, error) {
 	}
 	err = plan.Check()
 	if err == nil {
-		err = c.admin.Reset(c.ctx, plan)
+		err = c.admin.Offsets.Reset(c.ctx, plan)
 	}
 	return *plan, err
 }

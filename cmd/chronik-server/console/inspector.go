@@ -302,7 +302,7 @@ func (c *call) inspect(what string, nodes []int32, q inspection) map[int32]findi
 }
 
 func (c *call) inspectNode(ctx context.Context, node int32, query []byte) (f findings, err error) {
-	answer, err := c.admin.Inspect(ctx, node, query)
+	answer, err := c.admin.Nodes.Inspect(ctx, node, query)
 	if err == nil {
 		err = json.Unmarshal(answer, &f)
 	}

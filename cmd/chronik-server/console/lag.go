@@ -42,7 +42,7 @@ func (in *inspector) lagTrend(group string) (points []lagPoint) {
 }
 
 func (c *call) groupLag() (lagView, error) {
-	g, err := c.admin.FindGroup(c.ctx, c.query("id"))
+	g, err := c.admin.Groups.Find(c.ctx, c.query("id"))
 	if err != nil {
 		return lagView{}, err
 	}

@@ -62,7 +62,7 @@ func linkRowOf(l *admincall.LinkInfo) linkRow {
 }
 
 func (c *call) listLinks() (list[linkRow], error) {
-	links, err := c.admin.Links(c.ctx, admincall.LinkStatusRequest{})
+	links, err := c.admin.Links.List(c.ctx, admincall.LinkStatusRequest{})
 	if err != nil {
 		return list[linkRow]{}, err
 	}
@@ -75,7 +75,7 @@ func (c *call) listLinks() (list[linkRow], error) {
 
 func (c *call) describeLink() (out linkDetail, err error) {
 	const maxProblems, maxItems = 10, 100
-	l, err := c.admin.Link(c.ctx, admincall.LinkStatusRequest{Name: c.query("name")})
+	l, err := c.admin.Links.Describe(c.ctx, admincall.LinkStatusRequest{Name: c.query("name")})
 	if err != nil {
 		return out, err
 	}

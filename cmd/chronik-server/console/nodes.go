@@ -26,7 +26,7 @@ func (c *call) member() (admin.Node, error) {
 	if err != nil {
 		return admin.Node{}, err
 	}
-	nodes, err := c.admin.Nodes(c.ctx)
+	nodes, err := c.admin.Nodes.List(c.ctx)
 	if err != nil {
 		return admin.Node{}, err
 	}
@@ -57,7 +57,7 @@ func (c *call) describeNode() (nodeDescription, error) {
 	if n.Online {
 		ctx, cancel := c.brief()
 		defer cancel()
-		v, err = c.admin.Version(ctx, n.ID)
+		v, err = c.admin.Nodes.Version(ctx, n.ID)
 	}
 	if err == nil {
 		out.Release = v.Release
@@ -119,7 +119,7 @@ func (c *call) addSizes(n admin.Node, rows []hostedPartition) {
 	}
 	ctx, cancel := c.brief()
 	defer cancel()
-	sizes, err := c.admin.SizesAt(ctx, n.ID, set)
+	sizes, err := c.admin.Topics.SizesAt(ctx, n.ID, set)
 	c.lacks("sizes", err)
 	for i, p := range rows {
 		if size, known := sizes[p.TopicPartition]; known {
@@ -133,7 +133,7 @@ func (c *call) nodeConfigs() (out configList, err error) {
 	if err != nil {
 		return out, err
 	}
-	out.Configs, err = c.admin.SearchNodeConfigs(c.ctx, id, c.query("q"))
+	out.Configs, err = c.admin.Configs.SearchNode(c.ctx, id, c.query("q"))
 	return out, err
 }
 
@@ -142,5 +142,5 @@ func (c *call) alterNode(in configChange) (done, error) {
 	if err != nil {
 		return done{}, err
 	}
-	return done{}, c.admin.AlterNode(c.ctx, id, admin.ConfigChange(in))
+	return done{}, c.admin.Configs.AlterNode(c.ctx, id, admin.ConfigChange(in))
 }

@@ -39,7 +39,7 @@ var errDown = errors.New("the node is down")
 
 // online returns the ids of the nodes that are up, and notes that the others are missing.
 func (c *call) online() (ids []int32) {
-	nodes, err := c.admin.Nodes(c.ctx)
+	nodes, err := c.admin.Nodes.List(c.ctx)
 	c.lacks("nodes", err)
 	for _, n := range nodes {
 		if n.Online {
@@ -56,7 +56,7 @@ func (c *call) overview() (out overview, err error) {
 	if err != nil {
 		return out, err
 	}
-	nodes, err := c.admin.Nodes(c.ctx)
+	nodes, err := c.admin.Nodes.List(c.ctx)
 	if err != nil {
 		return out, err
 	}
@@ -135,7 +135,7 @@ func (c *call) doctor() (admin.Report, error) {
 		return admin.Report{}, err
 	}
 	defer cl.Close()
-	report, err := admin.New(cl).Doctor(c.ctx)
+	report, err := admin.New(cl).Cluster.Doctor(c.ctx)
 	if err != nil {
 		return admin.Report{}, err
 	}
@@ -151,7 +151,7 @@ type reassignment struct {
 }
 
 func (c *call) reassignments() (out list[reassignment], err error) {
-	moving, err := c.admin.Reassignments(c.ctx, nil)
+	moving, err := c.admin.Replicas.Reassignments(c.ctx, nil)
 	if err != nil {
 		return out, err
 	}
@@ -193,7 +193,7 @@ func (c *call) sizes(set kadm.TopicsSet) map[admin.TopicPartition]map[int32]int6
 	parts := map[string]func(context.Context) error{}
 	for _, node := range c.online() {
 		parts[fmt.Sprintf("sizes of node %d", node)] = func(ctx context.Context) error {
-			sizes, err := c.admin.SizesAt(ctx, node, set)
+			sizes, err := c.admin.Topics.SizesAt(ctx, node, set)
 			mu.Lock()
 			defer mu.Unlock()
 			for key, size := range sizes {

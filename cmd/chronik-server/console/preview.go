@@ -22,10 +22,10 @@ func (c *call) previewNode(in configChange) (preview, error) {
 
 // preview fails for a change that would be refused, so that nobody is asked to confirm one.
 func (c *call) preview(x admin.Changes) (preview, error) {
-	if err := c.admin.CheckChanges(c.ctx, x); err != nil {
+	if err := c.admin.Configs.CheckChanges(c.ctx, x); err != nil {
 		return preview{}, err
 	}
-	d, err := c.admin.PreviewDeletion(c.ctx, x)
+	d, err := c.admin.Retention.PreviewDeletion(c.ctx, x)
 	if err != nil {
 		return preview{}, err
 	}

@@ -398,7 +398,7 @@ func (c *call) write(topic string, in admin.Record) (out produced, err error) {
 			return out, err
 		}
 	}
-	out.Partition, out.Offset, err = c.admin.ProduceRecord(c.ctx, t.Topic, in)
+	out.Partition, out.Offset, err = c.admin.Records.ProduceParsed(c.ctx, t.Topic, in)
 	if err != nil && c.ctx.Err() != nil {
 		err = refuse(http.StatusServiceUnavailable, "timed out; the record may or may not have been written")
 	}

@@ -41,7 +41,7 @@ func OutsideRegistry(s *config.Settings) (*schemaclient.Client, error) {
 func (c *call) registry() *schemaclient.Client {
 	s := c.console
 	if s.Registry == nil {
-		return c.admin.Registry().WithTimeout(partTimeout)
+		return c.admin.Schemas.Registry().WithTimeout(partTimeout)
 	}
 	g := registryGuard{registry: s.Registry, health: s.registryHealth, checkLogin: c.checkLogin}
 	if access, user := &s.Node.Config().Access, c.session.principal(); access.Authorize && !access.Policy.Super(user) {

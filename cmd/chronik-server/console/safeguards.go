@@ -29,11 +29,11 @@ func (c *call) reports() nodeReports {
 	parts := map[string]func(context.Context) error{}
 	for _, node := range c.online() {
 		parts[fmt.Sprintf("the report of node %d", node)] = func(ctx context.Context) error {
-			report, err := c.admin.NodeReport(ctx, node)
+			report, err := c.admin.Nodes.Report(ctx, node)
 			if err != nil {
 				return err
 			}
-			enforced, err := c.admin.EnforcesACLs(ctx, node)
+			enforced, err := c.admin.Nodes.EnforcesACLs(ctx, node)
 			mu.Lock()
 			defer mu.Unlock()
 			out.byNode[node], out.aclsOff[node] = &report, err == nil && !enforced

@@ -113,7 +113,7 @@ func (s *scan) offsets(timestamp int64) map[int32]int64 {
 	out := map[int32]int64{}
 	for leader, indexes := range s.byLeader(slices.Collect(maps.Keys(s.parts))) {
 		all.Go(func() {
-			found, err := s.c.admin.OffsetsAt(ctx, leader, s.topic.Topic, indexes, timestamp)
+			found, err := s.c.admin.Records.OffsetsAt(ctx, leader, s.topic.Topic, indexes, timestamp)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
@@ -201,7 +201,7 @@ func (s *scan) fetchFrom(ctx context.Context, leader int32, indexes []int32, com
 	for _, index := range indexes {
 		f.Offsets[index] = s.parts[index].next
 	}
-	all, err := s.c.admin.FetchAt(ctx, leader, f)
+	all, err := s.c.admin.Records.FetchAt(ctx, leader, f)
 	if err != nil {
 		s.failAll(indexes, leader, err)
 		return false

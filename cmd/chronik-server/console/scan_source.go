@@ -63,7 +63,7 @@ func (s *scan) skipGap(index int32) {
 	ctx, cancel := s.c.brief()
 	defer cancel()
 	p := s.parts[index]
-	switch end, err := s.c.admin.GapEnd(ctx, s.topic, index, p.next); {
+	switch end, err := s.c.admin.Records.GapEnd(ctx, s.topic, index, p.next); {
 	case err != nil:
 		s.fail(index, fmt.Errorf("its leader sent no records, and did not confirm that there are none: %w", err))
 	case end == p.next:

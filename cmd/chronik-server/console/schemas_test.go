@@ -56,7 +56,7 @@ func TestSubjects(t *testing.T) {
 	r := start(t, config.Settings{})
 	r.says(200, "GET /subjects", "", `"items":[]`)
 	r.expect(200, "POST /topics", `{"name":"orders"}`)
-	registry := r.call(credential{}).admin.Registry()
+	registry := r.call(credential{}).admin.Schemas.Registry()
 	for _, subject := range []string{"orders-value", "orders-shop.Order", "orders-eu-value", "orders-old", "a/b ?#"} {
 		register(t, registry, subject, "AVRO", orderV1)
 	}
@@ -86,7 +86,7 @@ func TestProduceAndDecodeBySchema(t *testing.T) {
 	t.Parallel()
 	r := start(t, config.Settings{})
 	r.expect(200, "POST /topics", `{"name":"t","partitions":1}`)
-	registry := r.call(credential{}).admin.Registry()
+	registry := r.call(credential{}).admin.Schemas.Registry()
 	register(t, registry, "t-key", "AVRO", `"string"`)
 	register(t, registry, "avro", "AVRO", orderV1)
 	register(t, registry, "proto", "PROTOBUF", `syntax = "proto3"; message A {} message B { int64 id = 1; }`)
@@ -134,7 +134,7 @@ func TestOneIDInSeveralContexts(t *testing.T) {
 	r.expect(200, "POST /topics", `{"name":"u","partitions":1,"configs":{"`+config.ValidationContext+`":".new"}}`)
 	operator := r.call(credential{}).admin
 	for subject, field := range map[string]string{"t-key": "id", ":.old:t-value": "cents", ":.new:item": "stock"} {
-		register(t, operator.Registry(), subject, "AVRO", strings.Replace(orderV1, "id", field, 1))
+		register(t, operator.Schemas.Registry(), subject, "AVRO", strings.Replace(orderV1, "id", field, 1))
 	}
 	r.expect(200, "POST /topics/t/records?key_schema=t-key&value_schema=:.old:t-value", `{"key":{"id":1},"value":{"cents":2}}`)
 	r.expect(200, "POST /topics/u/records?value_schema=item", `{"value":{"stock":3}}`)
@@ -184,7 +184,7 @@ func (r *rig) serveRegistry(client *admin.Client) (revoked *atomic.Bool) {
 		var body json.RawMessage
 		if _, password, _ := req.BasicAuth(); password != "hunter2" || revoked.Load() {
 			writeJSON(w, 401, schemaapi.Errorf(schemaapi.Unauthenticated, "no"))
-		} else if err := client.Registry().Do(req.Context(), req.Method, req.RequestURI, nil, &body); err != nil {
+		} else if err := client.Schemas.Registry().Do(req.Context(), req.Method, req.RequestURI, nil, &body); err != nil {
 			writeJSON(w, statusOf(err), err)
 		} else {
 			writeJSON(w, 200, body)
@@ -206,9 +206,9 @@ func TestSchemasHaveTheReadersRights(t *testing.T) {
 			`user_admin="admin-password" user_app="app-password";`}})
 	owner := credential{user: "admin", secret: "admin-password", mechanism: sasl.Plain}
 	operator := r.call(owner).admin
-	register(t, operator.Registry(), "open-value", "AVRO", orderV1)
-	register(t, operator.Registry(), "secret-value", "AVRO", orderV1)
-	register(t, operator.Registry(), "secret-value", "AVRO", orderV2)
+	register(t, operator.Schemas.Registry(), "open-value", "AVRO", orderV1)
+	register(t, operator.Schemas.Registry(), "secret-value", "AVRO", orderV1)
+	register(t, operator.Schemas.Registry(), "secret-value", "AVRO", orderV2)
 	r.logIn("admin")
 	r.expect(200, "POST /topics", `{"name":"open","partitions":1}`)
 	r.expect(200, "POST /topics/open/records?value_schema=open-value", `{"value":{"id":1}}`)
@@ -220,12 +220,12 @@ func TestSchemasHaveTheReadersRights(t *testing.T) {
 
 	// The CLI cannot read the topic's config as this user, which matters only once there is a second context.
 	app := r.call(credential{user: "app", secret: "app-password", mechanism: sasl.Plain}).admin
-	decoder := recordview.NewDecoder(app.Registry(), recordview.Options{TopicContext: func(ctx context.Context, topic string) (string, error) {
-		return app.SchemaContext(ctx, topic, app.Registry())
+	decoder := recordview.NewDecoder(app.Schemas.Registry(), recordview.Options{TopicContext: func(ctx context.Context, topic string) (string, error) {
+		return app.Schemas.Context(ctx, topic, app.Schemas.Registry())
 	}})
 	_, err = decoder.ContextOf(t.Context(), "open", recordview.ValuePart, 1)
 	check(t, err)
-	register(t, operator.Registry(), ":.c:open-key", "AVRO", orderV1)
+	register(t, operator.Schemas.Registry(), ":.c:open-key", "AVRO", orderV1)
 	_, err = decoder.ContextOf(t.Context(), "open", recordview.ValuePart, 1)
 	if !schemaclient.Unavailable(err) {
 		t.Errorf("an unreadable context: %v", err)

@@ -61,7 +61,7 @@ func TestWhatEndsASession(t *testing.T) {
 	})
 	ends("user logout", func(*rig) {
 		cl := r.client(credential{user: "admin", secret: "admin-password", mechanism: sasl.Plain})
-		_, missed, err := admin.New(cl).LogOut(t.Context(), "app")
+		_, missed, err := admin.New(cl).Users.LogOut(t.Context(), "app")
 		check(t, err)
 		equal(t, "missed nodes", len(missed), 0)
 	})
@@ -92,7 +92,7 @@ func TestOutsideRegistryNeedsACurrentPassword(t *testing.T) {
 	t.Parallel()
 	r := startWithUsers(t)
 	operator := r.call(credential{user: "admin", secret: "admin-password", mechanism: sasl.Plain}).admin
-	register(t, operator.Registry(), "s", "AVRO", orderV1)
+	register(t, operator.Schemas.Registry(), "s", "AVRO", orderV1)
 	r.serveRegistry(operator)
 	r.expect(200, "GET /subject?name=s", "")
 

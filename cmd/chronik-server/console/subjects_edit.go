@@ -15,7 +15,7 @@ func (c *call) ownRegistry() (*schemaclient.Client, error) {
 		return nil, refuse(http.StatusForbidden, "the console only reads the registry of --console-registry; "+
 			"use `chronik-server schema` with your own credentials")
 	}
-	return c.admin.Registry(), nil
+	return c.admin.Schemas.Registry(), nil
 }
 
 // changedSubject is ownRegistry for a change that needs a subject.

@@ -12,7 +12,7 @@ type topicTables struct {
 }
 
 func (c *call) topicTables() (topicTables, error) {
-	found, err := c.admin.Tables(c.ctx, c.r.PathValue("topic"))
+	found, err := c.admin.Tables.List(c.ctx, c.r.PathValue("topic"))
 	if err != nil {
 		return topicTables{}, err
 	}
@@ -33,6 +33,6 @@ type tableColumns struct {
 }
 
 func (c *call) tableColumns() (tableColumns, error) {
-	columns, err := c.admin.TableColumns(c.ctx, c.r.PathValue("topic"))
+	columns, err := c.admin.Tables.Columns(c.ctx, c.r.PathValue("topic"))
 	return tableColumns{columns}, err
 }

@@ -41,9 +41,9 @@ func TestConsoleDecidesWithTheTokensGroups(t *testing.T) {
 		return acl.ACL{Resource: acl.Topic, Pattern: acl.Literal, Name: "s", Principal: principal, Host: host,
 			Operation: acl.Describe, Permission: p}
 	}
-	register(t, operator.Registry(), "s", "AVRO", orderV1)
+	register(t, operator.Schemas.Registry(), "s", "AVRO", orderV1)
 	r.serveRegistry(operator)
-	check(t, operator.AddACLs(t.Context(), []acl.ACL{rule(acl.Allow, "Group:staff", "*"), rule(acl.Allow, "User:bob", "*"),
+	check(t, operator.Access.AddACLs(t.Context(), []acl.ACL{rule(acl.Allow, "Group:staff", "*"), rule(acl.Allow, "User:bob", "*"),
 		rule(acl.Deny, "Group:guests", "*"), rule(acl.Allow, "Group:local", "127.0.0.9")}, time.Minute))
 	for token, status := range map[string]int{sign("ann", "staff"): 200, sign("ann", "other"): 403,
 		sign("ann", "staff", "guests"): 403, sign("bob", "other"): 200, sign("bob"): 403, sign("bob", "local"): 403} {

@@ -100,7 +100,7 @@ type violationList struct {
 }
 
 func (c *call) listViolations() (out violationList, err error) {
-	found, err := c.admin.SchemaViolations(c.ctx, c.r.PathValue("topic"))
+	found, err := c.admin.Schemas.Violations(c.ctx, c.r.PathValue("topic"))
 	if err != nil {
 		return out, err
 	}

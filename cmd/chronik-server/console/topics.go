@@ -57,7 +57,7 @@ func (c *call) listTopics() (out list[topicRow], err error) {
 	if sizes == nil {
 		sizes = c.partitionSizes(set)
 	}
-	mirrors := c.admin.Mirrors(c.ctx, "")
+	mirrors := c.admin.Links.Mirrors(c.ctx, "")
 	for i := range out.Items {
 		t := &out.Items[i]
 		t.SizeBytes = admin.Summarize(m.Topics[t.Name], sizes).SizeBytes
@@ -80,7 +80,7 @@ func (c *call) addRecords(topics kadm.TopicDetails, rows []topicRow) {
 	for _, row := range rows {
 		wanted[row.Name] = topics[row.Name]
 	}
-	counts := c.admin.RecordCounts(c.ctx, wanted)
+	counts := c.admin.Topics.RecordCounts(c.ctx, wanted)
 	for i := range rows {
 		n := counts[rows[i].Name]
 		rows[i].Records, rows[i].Waiting = n.Records, n.Waiting
@@ -98,10 +98,10 @@ func (c *call) describeTopic() (admin.Topic, error) {
 	if c.query("size") == "true" {
 		sizes = c.partitionSizes(kadm.TopicDetails{t.Topic: t}.TopicsSet())
 	}
-	out, n := admin.Summarize(t, sizes), c.admin.RecordCounts(c.ctx, kadm.TopicDetails{t.Topic: t})[t.Topic]
+	out, n := admin.Summarize(t, sizes), c.admin.Topics.RecordCounts(c.ctx, kadm.TopicDetails{t.Topic: t})[t.Topic]
 	out.Records, out.Waiting = n.Records, n.Waiting
 	if known := c.console.Node.View.Image().Topics[t.Topic]; known != nil && known.Mirror != nil && known.Mirror.State != cluster.Promoted {
-		out.Mirror = cmp.Or(c.admin.Mirrors(c.ctx, t.Topic)[t.Topic], &admin.TopicMirror{State: known.Mirror.State})
+		out.Mirror = cmp.Or(c.admin.Links.Mirrors(c.ctx, t.Topic)[t.Topic], &admin.TopicMirror{State: known.Mirror.State})
 	}
 	return out, nil
 }
@@ -211,11 +211,11 @@ type newTopic struct {
 }
 
 func (c *call) createTopic(in newTopic) (admin.Topic, error) {
-	return c.admin.CreateTopic(c.ctx, admin.NewTopic(in))
+	return c.admin.Topics.Create(c.ctx, admin.NewTopic(in))
 }
 
 func (c *call) deleteTopic() (done, error) {
-	return done{}, c.admin.DeleteTopic(c.ctx, c.r.PathValue("topic"))
+	return done{}, c.admin.Topics.Delete(c.ctx, c.r.PathValue("topic"))
 }
 
 type configList struct {
@@ -224,9 +224,9 @@ type configList struct {
 
 func (c *call) topicConfigs() (out configList, err error) {
 	if name, q := c.r.PathValue("topic"), c.query("q"); q != "" || c.query("descriptions") == "true" {
-		out.Configs, err = c.admin.SearchTopicConfigs(c.ctx, name, q)
+		out.Configs, err = c.admin.Configs.SearchTopic(c.ctx, name, q)
 	} else {
-		out.Configs, err = c.admin.TopicConfigs(c.ctx, name)
+		out.Configs, err = c.admin.Configs.OfTopic(c.ctx, name)
 	}
 	return out, err
 }
@@ -237,7 +237,7 @@ type configChange struct {
 }
 
 func (c *call) alterTopic(in configChange) (done, error) {
-	return done{}, c.admin.AlterTopic(c.ctx, c.r.PathValue("topic"), admin.ConfigChange(in))
+	return done{}, c.admin.Configs.AlterTopic(c.ctx, c.r.PathValue("topic"), admin.ConfigChange(in))
 }
 
 type morePartitions struct {
@@ -249,6 +249,6 @@ type partitionCount struct {
 }
 
 func (c *call) addPartitions(in morePartitions) (partitionCount, error) {
-	total, err := c.admin.AddPartitions(c.ctx, c.r.PathValue("topic"), in.Add)
+	total, err := c.admin.Topics.AddPartitions(c.ctx, c.r.PathValue("topic"), in.Add)
 	return partitionCount{total}, err
 }

@@ -21,7 +21,7 @@ func (c *call) listTransactions() (out list[transactionRow], err error) {
 	c.online() // reports offline nodes as missing, since their transactions cannot be listed
 	ctx, cancel := c.brief()
 	defer cancel()
-	open, err := c.admin.OpenTransactions(ctx)
+	open, err := c.admin.Transactions.ListOpen(ctx)
 	if open == nil {
 		return out, err
 	}
@@ -46,5 +46,5 @@ func (c *call) abortTransaction(in shownTransaction) (done, error) {
 	if in.ID == "" || in.Started.IsZero() {
 		return done{}, invalid("pass id and started as GET /transactions has them")
 	}
-	return done{}, c.admin.AbortShown(c.ctx, in.ID, in.Started)
+	return done{}, c.admin.Transactions.AbortShown(c.ctx, in.ID, in.Started)
 }

@@ -55,7 +55,8 @@ func (c *call) planTrim() (out trimPlan, err error) {
 		return out, err
 	}
 	cancel := c.query("cancel_waiting") == "true"
-	plan, err := c.admin.PlanTrim(c.ctx, admin.TrimRequest{Topic: t.Topic, Partitions: only, Before: to, CancelWaiting: cancel})
+	plan, err := c.admin.Topics.PlanTrim(c.ctx,
+		admin.TrimRequest{Topic: t.Topic, Partitions: only, Before: to, CancelWaiting: cancel})
 	if err != nil {
 		return out, err
 	}
@@ -84,7 +85,7 @@ func (c *call) trim(in trimPlan) (done, error) {
 		return done{}, invalid("the plan is empty, repeats a partition or names another topic; pass it as it was shown")
 	}
 	// Before is the start, since only the partitions' ends are needed.
-	current, err := c.admin.PlanTrim(c.ctx,
+	current, err := c.admin.Topics.PlanTrim(c.ctx,
 		admin.TrimRequest{Topic: name, Partitions: only, Before: admin.Start(), CancelWaiting: in.CancelWaiting})
 	if err != nil {
 		return done{}, err
@@ -101,5 +102,5 @@ func (c *call) trim(in trimPlan) (done, error) {
 				"plan again", name)
 		}
 	}
-	return done{}, c.admin.Trim(c.ctx, plan)
+	return done{}, c.admin.Topics.Trim(c.ctx, plan)
 }

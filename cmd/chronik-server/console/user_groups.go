@@ -16,7 +16,7 @@ type memberList struct {
 }
 
 func (c *call) listMembers() (out memberList, err error) {
-	groups, err := c.admin.UserGroups(c.ctx)
+	groups, err := c.admin.Users.Groups(c.ctx)
 	if err != nil {
 		return out, err
 	}
@@ -38,7 +38,7 @@ func (c *call) addMembers(in groupUsers) (done, error) {
 	if err != nil {
 		return done{}, err
 	}
-	return done{}, c.admin.AddMembers(c.ctx, in.Group, in.Users...)
+	return done{}, c.admin.Users.AddMembers(c.ctx, in.Group, in.Users...)
 }
 
 func (c *call) removeMembers(in groupUsers) (done, error) {
@@ -48,7 +48,7 @@ func (c *call) removeMembers(in groupUsers) (done, error) {
 	if err != nil {
 		return done{}, err
 	}
-	return done{}, c.admin.RemoveMembers(c.ctx, in.Group, in.Users...)
+	return done{}, c.admin.Users.RemoveMembers(c.ctx, in.Group, in.Users...)
 }
 
 // checkMembership keeps users from locking themselves out, by leaving a group or by joining one with a Deny. change

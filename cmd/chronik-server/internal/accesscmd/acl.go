@@ -233,7 +233,7 @@ func addACLs(r *command.Run) error {
 	if err := r.CheckSeeds(); err != nil {
 		return err
 	}
-	if err := r.Client.AddACLs(r.Ctx, acls, r.Timeout); err != nil {
+	if err := r.Client.Access.AddACLs(r.Ctx, acls, r.Timeout); err != nil {
 		return err
 	}
 	warnOfPrincipals(r, acls)
@@ -274,7 +274,7 @@ func warnOfPrincipals(r *command.Run, acls []acl.ACL) {
 
 func matchingACLs(r *command.Run, filters []acl.Filter) ([]acl.ACL, error) {
 	return command.Query(r, func(ctx context.Context) ([]acl.ACL, error) {
-		return r.Client.ACLs(ctx, filters...)
+		return r.Client.Access.ACLs(ctx, filters...)
 	})
 }
 
@@ -296,7 +296,7 @@ func deleteACLs(r *command.Run) error {
 		return err
 	}
 	acls, err := command.Query(r, func(ctx context.Context) ([]acl.ACL, error) {
-		return r.Client.DeleteACLs(ctx, filters...)
+		return r.Client.Access.DeleteACLs(ctx, filters...)
 	})
 	if err != nil {
 		return err

@@ -20,14 +20,14 @@ import (
 func findings(r *command.Run, node int32, principal string, observation int64) (message.ACLFindings, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Ctx), r.Timeout)
 	defer cancel()
-	return r.Client.Findings(ctx, node, principal, observation)
+	return r.Client.Access.Findings(ctx, node, principal, observation)
 }
 
 // observe starts an observation, or with length 0 ends it. It works after Ctrl-C too.
 func observe(r *command.Run, principal string, length time.Duration) (int64, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Ctx), r.Timeout)
 	defer cancel()
-	return r.Client.Observe(ctx, principal, length)
+	return r.Client.Access.Observe(ctx, principal, length)
 }
 
 // observedNodes checks the principal of why or learn, and returns the ids of the nodes that are up.
@@ -35,7 +35,7 @@ func observedNodes(r *command.Run, principal string) (ids []int32, err error) {
 	if err := acl.ValidatePrincipal(principal); err != nil {
 		return nil, term.Usage("%v", err)
 	}
-	return command.Query(r, r.Client.NodeIDs)
+	return command.Query(r, r.Client.Nodes.IDs)
 }
 
 // denialView is a denial in the output of `acl why`.

@@ -96,7 +96,7 @@ func setQuotas(r *command.Run) error {
 		}
 		changes = append(changes, op)
 	}
-	if err := r.Do(func(ctx context.Context) error { return r.Client.SetQuotas(ctx, e, changes) }); err != nil {
+	if err := r.Do(func(ctx context.Context) error { return r.Client.Access.SetQuotas(ctx, e, changes) }); err != nil {
 		return err
 	}
 	set := quota.Entry{Entity: e, Values: map[string]float64{}}
@@ -114,7 +114,7 @@ func listQuotas(r *command.Run) error {
 		return err
 	}
 	all, err := command.Query(r, func(ctx context.Context) (quota.Set, error) {
-		return r.Client.Quotas(ctx, e)
+		return r.Client.Access.Quotas(ctx, e)
 	})
 	if err != nil {
 		return err

@@ -320,7 +320,7 @@ func (s *securer) createClient(user, addr string) error {
 		return err
 	}
 	return s.exchange(login, addr, func(ctx context.Context, c *admin.Client) error {
-		existing, err := c.Users(ctx, user)
+		existing, err := c.Users.List(ctx, user)
 		switch {
 		case err != nil:
 			return err
@@ -335,7 +335,7 @@ func (s *securer) createClient(user, addr string) error {
 		if len(existing) > 0 {
 			u = existing[0]
 		}
-		return c.AddMechanisms(ctx, u, password)
+		return c.Users.AddMechanisms(ctx, u, password)
 	})
 }
 

@@ -65,7 +65,7 @@ func createToken(r *command.Run) error {
 		renewers = append(renewers, strings.TrimPrefix(name, "User:"))
 	}
 	t, err := command.Query(r, func(ctx context.Context) (admin.Token, error) {
-		return r.Client.CreateToken(ctx, owner, renewers, lifetime)
+		return r.Client.Access.CreateToken(ctx, owner, renewers, lifetime)
 	})
 	if err != nil {
 		return err
@@ -77,7 +77,7 @@ func createToken(r *command.Run) error {
 }
 
 func listTokens(r *command.Run) error {
-	tokens, err := command.Query(r, r.Client.Tokens)
+	tokens, err := command.Query(r, r.Client.Access.Tokens)
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,9 @@ func listTokens(r *command.Run) error {
 }
 
 func findToken(r *command.Run) (admin.Token, error) {
-	return command.Query(r, func(ctx context.Context) (admin.Token, error) { return r.Client.FindToken(ctx, r.CLI.Args().First()) })
+	return command.Query(r, func(ctx context.Context) (admin.Token, error) {
+		return r.Client.Access.FindToken(ctx, r.CLI.Args().First())
+	})
 }
 
 func renewToken(r *command.Run) error {
@@ -93,7 +95,7 @@ func renewToken(r *command.Run) error {
 	if err != nil {
 		return err
 	}
-	t, err = command.Query(r, func(ctx context.Context) (admin.Token, error) { return r.Client.RenewToken(ctx, t) })
+	t, err = command.Query(r, func(ctx context.Context) (admin.Token, error) { return r.Client.Access.RenewToken(ctx, t) })
 	if err != nil {
 		return err
 	}
@@ -106,7 +108,7 @@ func deleteToken(r *command.Run) error {
 		return err
 	}
 	if _, err := r.Apply(fmt.Sprintf("delete token %s of %s", t.ID, t.Owner), func(ctx context.Context) error {
-		return r.Client.DeleteToken(ctx, t)
+		return r.Client.Access.DeleteToken(ctx, t)
 	}); err != nil {
 		return err
 	}

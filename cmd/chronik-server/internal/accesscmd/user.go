@@ -56,7 +56,7 @@ func User() command.Command {
 }
 
 func userNames(c *admin.Client, ctx context.Context) (names []string, err error) {
-	all, err := c.Users(ctx)
+	all, err := c.Users.List(ctx)
 	for _, u := range all {
 		names = append(names, u.Name)
 	}
@@ -73,7 +73,7 @@ type userView struct {
 // users returns those of the named users who exist, or all users.
 func users(r *command.Run, names ...string) ([]admin.User, error) {
 	return command.Query(r, func(ctx context.Context) ([]admin.User, error) {
-		return r.Client.Users(ctx, names...)
+		return r.Client.Users.List(ctx, names...)
 	})
 }
 
@@ -113,7 +113,7 @@ func createUser(r *command.Run) (err error) {
 		}
 	}
 	u.User, err = command.Query(r, func(ctx context.Context) (admin.User, error) {
-		return r.Client.SetPassword(ctx, u.Name, password, hashes, iterations)
+		return r.Client.Users.SetPassword(ctx, u.Name, password, hashes, iterations)
 	})
 	if err != nil {
 		return err
@@ -148,7 +148,7 @@ func deleteUser(r *command.Run) error {
 	if err := r.Confirm(fmt.Sprintf("delete user %q and close their connections", name)); err != nil {
 		return err
 	}
-	if err := r.Do(func(ctx context.Context) error { return r.Client.DeleteUser(ctx, found[0]) }); err != nil {
+	if err := r.Do(func(ctx context.Context) error { return r.Client.Users.Delete(ctx, found[0]) }); err != nil {
 		return err
 	}
 	noteGroupsOf(r, name)
@@ -180,7 +180,7 @@ func logOutUser(r *command.Run) error {
 	}
 	var missed []error
 	err := r.Do(func(ctx context.Context) (err error) {
-		out.Connections, missed, err = r.Client.LogOut(ctx, out.Name)
+		out.Connections, missed, err = r.Client.Users.LogOut(ctx, out.Name)
 		return err
 	})
 	if err != nil {

@@ -56,7 +56,7 @@ func addMembers(r *command.Run) error {
 		return err
 	}
 	group, names := r.CLI.Args().First(), r.CLI.Args().Tail()
-	if err := r.Do(func(ctx context.Context) error { return r.Client.AddMembers(ctx, group, names...) }); err != nil {
+	if err := r.Do(func(ctx context.Context) error { return r.Client.Users.AddMembers(ctx, group, names...) }); err != nil {
 		return err
 	}
 	for _, m := range members {
@@ -74,7 +74,7 @@ func removeMembers(r *command.Run) error {
 	if err != nil {
 		return err
 	}
-	groups, err := command.Query(r, r.Client.UserGroups)
+	groups, err := command.Query(r, r.Client.Users.Groups)
 	if err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func removeMembers(r *command.Run) error {
 		}
 	}
 	group := r.CLI.Args().First()
-	if err := r.Do(func(ctx context.Context) error { return r.Client.RemoveMembers(ctx, group, names...) }); err != nil {
+	if err := r.Do(func(ctx context.Context) error { return r.Client.Users.RemoveMembers(ctx, group, names...) }); err != nil {
 		return err
 	}
 	err = r.Show(removed, func(s *term.Sheet) { s.Line("removed %s from group %q", term.Plural(len(removed), "user"), group) })
@@ -102,7 +102,7 @@ func removeMembers(r *command.Run) error {
 }
 
 func listMembers(r *command.Run) error {
-	groups, err := command.Query(r, r.Client.UserGroups)
+	groups, err := command.Query(r, r.Client.Users.Groups)
 	if err != nil {
 		return err
 	}
@@ -137,7 +137,7 @@ type identityView struct {
 }
 
 func whoAmI(r *command.Run) error {
-	me, err := command.Query(r, r.Client.WhoAmI)
+	me, err := command.Query(r, r.Client.Users.WhoAmI)
 	if err != nil {
 		return err
 	}
@@ -156,7 +156,7 @@ func whoAmI(r *command.Run) error {
 
 // noteGroupsOf tells of the memberships that outlast a user, and that a new user of the same name has.
 func noteGroupsOf(r *command.Run, user string) {
-	groups, _ := command.Query(r, r.Client.UserGroups) // the command has succeeded, and may lack Describe
+	groups, _ := command.Query(r, r.Client.Users.Groups) // the command has succeeded, and may lack Describe
 	var names []string
 	for _, m := range groups.Members {
 		if m.User == user {
@@ -174,7 +174,7 @@ func groupWarnings(r *command.Run, acls []acl.ACL) func(principal string) string
 	known := slices.ContainsFunc(acls, func(a acl.ACL) bool { return acl.IsGroup(a.Principal) })
 	if known {
 		var err error
-		groups, err = command.Query(r, r.Client.UserGroups)
+		groups, err = command.Query(r, r.Client.Users.Groups)
 		known = err == nil
 	}
 	return func(principal string) string {

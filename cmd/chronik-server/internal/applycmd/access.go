@@ -47,7 +47,7 @@ func (c *checker) user(u *user) {
 }
 
 func listUsers(r *command.Run, names ...string) ([]admin.User, error) {
-	return command.Query(r, func(ctx context.Context) ([]admin.User, error) { return r.Client.Users(ctx, names...) })
+	return command.Query(r, func(ctx context.Context) ([]admin.User, error) { return r.Client.Users.List(ctx, names...) })
 }
 
 func (p *plan) users() {
@@ -63,7 +63,7 @@ func (p *plan) users() {
 		have[u.Name] = u
 	}
 	check := sync.OnceValue(func() func(user, password string) bool {
-		matches, err := command.Query(p.r, p.r.Client.PasswordCheck)
+		matches, err := command.Query(p.r, p.r.Client.Users.PasswordCheck)
 		if err != nil && !p.r.CLI.Bool("reset-passwords") {
 			p.note("the passwords of existing users were not compared, which needs Chronik, TLS and an administrator; " +
 				"--reset-passwords sets them")
@@ -79,7 +79,7 @@ func (p *plan) users() {
 		case u.password == "":
 		case !exists:
 			c := p.add("create", "user", strconv.Quote(u.Name), u.line, func(ctx context.Context) error {
-				_, err := p.r.Client.SetPassword(ctx, u.Name, u.password, sasl.Hashes[:], sasl.MinIterations)
+				_, err := p.r.Client.Users.SetPassword(ctx, u.Name, u.password, sasl.Hashes[:], sasl.MinIterations)
 				return err
 			})
 			p.warnLocal(c)
@@ -104,7 +104,9 @@ func (p *plan) users() {
 		return
 	}
 	for _, name := range names {
-		c := p.remove("user", strconv.Quote(name), func(ctx context.Context) error { return p.r.Client.DeleteUser(ctx, have[name]) })
+		c := p.remove("user", strconv.Quote(name), func(ctx context.Context) error {
+			return p.r.Client.Users.Delete(ctx, have[name])
+		})
 		c.irreversible = true // the password is lost
 		if len(policies) > 1 {
 			c.Warnings = []string{"it may be a super user; super.users cannot be read"}
@@ -128,7 +130,7 @@ func (p *plan) password(u user, now admin.User, check func() func(user, password
 		return
 	}
 	c := p.add("update", "user", strconv.Quote(u.Name), u.line, func(ctx context.Context) error {
-		return p.r.Client.ReplacePassword(ctx, now, u.password)
+		return p.r.Client.Users.ReplacePassword(ctx, now, u.password)
 	})
 	c.Details = []string{"new password"}
 	if own {
@@ -190,7 +192,7 @@ func (c *checker) limit(l *limit) {
 
 // listQuotas returns the quotas that a file can hold, and why it cannot hold the others.
 func listQuotas(r *command.Run) (all quota.Set, omitted []string, err error) {
-	all, err = command.Query(r, func(ctx context.Context) (quota.Set, error) { return r.Client.Quotas(ctx, quota.Entity{}) })
+	all, err = command.Query(r, func(ctx context.Context) (quota.Set, error) { return r.Client.Access.Quotas(ctx, quota.Entity{}) })
 	for _, x := range all.Entries() {
 		for _, key := range sortedKeys(x.Values) {
 			e := x.Entity
@@ -220,7 +222,7 @@ func (p *plan) quotas() {
 		return
 	}
 	fill := func(c *change, e quota.Entity, ops []admin.QuotaChange) {
-		c.do = func(ctx context.Context) error { return p.r.Client.SetQuotas(ctx, e, ops) }
+		c.do = func(ctx context.Context) error { return p.r.Client.Access.SetQuotas(ctx, e, ops) }
 		for _, op := range ops {
 			c.Details = append(c.Details, fmt.Sprintf("%s: %s -> %s", op.Key, rate(have[e][op.Key]), rate(op.Value)))
 		}

@@ -88,7 +88,7 @@ func namesGroup(grants []grant) bool {
 
 func listACLs(r *command.Run) ([]acl.ACL, error) {
 	return command.Query(r, func(ctx context.Context) ([]acl.ACL, error) {
-		return r.Client.ACLs(ctx, acl.Filter{Resource: acl.AnyResource, Pattern: acl.AnyPattern, Operation: acl.AnyOperation,
+		return r.Client.Access.ACLs(ctx, acl.Filter{Resource: acl.AnyResource, Pattern: acl.AnyPattern, Operation: acl.AnyOperation,
 			Permission: acl.AnyPermission})
 	})
 }
@@ -281,11 +281,11 @@ type aclBatch struct {
 
 // add returns the outcome for one ACL of a batch. If they have failed together, it tries that one alone.
 func (w *aclWriter) add(b *aclBatch, a acl.ACL) error {
-	b.adding.Do(func() { b.err = w.r.Client.AddACLs(w.r.Ctx, b.acls, w.r.Timeout) })
+	b.adding.Do(func() { b.err = w.r.Client.Access.AddACLs(w.r.Ctx, b.acls, w.r.Timeout) })
 	onCluster, err := a.Resource == acl.Cluster, b.err
 	_, refused := errors.AsType[*kerr.Error](err)
 	if refused && !onCluster && !slices.ContainsFunc(w.missing, func(deny acl.ACL) bool { return limits(deny, a) }) {
-		err = w.r.Client.AddACLs(w.r.Ctx, []acl.ACL{a}, w.r.Timeout)
+		err = w.r.Client.Access.AddACLs(w.r.Ctx, []acl.ACL{a}, w.r.Timeout)
 	}
 	if err != nil {
 		w.missing = append(w.missing, a)
@@ -297,7 +297,7 @@ func (w *aclWriter) remove(ctx context.Context) error {
 	if len(w.missing) > 0 {
 		return errors.New("no ACL is removed until all new ones are added")
 	}
-	w.removing.Do(func() { _, w.removeErr = w.r.Client.DeleteACLs(ctx, w.removals...) })
+	w.removing.Do(func() { _, w.removeErr = w.r.Client.Access.DeleteACLs(ctx, w.removals...) })
 	return w.removeErr
 }
 

@@ -53,7 +53,7 @@ func unmanaged(c admin.Config) string {
 }
 
 func topicConfigs(r *command.Run, name string) ([]admin.Config, error) {
-	return command.Query(r, func(ctx context.Context) ([]admin.Config, error) { return r.Client.TopicConfigs(ctx, name) })
+	return command.Query(r, func(ctx context.Context) ([]admin.Config, error) { return r.Client.Configs.OfTopic(ctx, name) })
 }
 
 // configDiff is the change of the configs of a topic, or of a group or the cluster if topic is empty.
@@ -294,7 +294,9 @@ func (p *plan) preview(diffs []*configDiff) error {
 	for _, d := range topics {
 		x.Topics[d.topic] = d.ConfigChange
 	}
-	all, err := command.Query(p.r, func(ctx context.Context) (*admin.Deletion, error) { return p.r.Client.PreviewDeletion(ctx, x) })
+	all, err := command.Query(p.r, func(ctx context.Context) (*admin.Deletion, error) {
+		return p.r.Client.Retention.PreviewDeletion(ctx, x)
+	})
 	if err != nil {
 		return err
 	}
@@ -335,7 +337,7 @@ func (p *plan) diffCluster() *configDiff {
 	if p.file.Configs == nil {
 		return &configDiff{}
 	}
-	have, err := command.Query(p.r, p.r.Client.ClusterConfigs)
+	have, err := command.Query(p.r, p.r.Client.Configs.OfCluster)
 	if p.unreadable(err, "configs", "", 0) {
 		return &configDiff{}
 	}
@@ -367,7 +369,8 @@ func (p *plan) alterCluster(d *configDiff) {
 		return
 	}
 	refusal := p.r.Do(func(ctx context.Context) error {
-		return p.r.Client.CheckChanges(ctx, admin.Changes{Nodes: map[int32]admin.ConfigChange{admin.AllNodes: d.ConfigChange}})
+		return p.r.Client.Configs.CheckChanges(ctx,
+			admin.Changes{Nodes: map[int32]admin.ConfigChange{admin.AllNodes: d.ConfigChange}})
 	})
 	if refusal != nil {
 		p.clusterChange = p.clusterStep(d)
@@ -403,7 +406,9 @@ func (p *plan) clusterStep(d *configDiff) *change {
 			c.Details = append(c.Details, "the nodes' own values of "+name+" differ")
 		}
 	}
-	c.do = func(ctx context.Context) error { return p.r.Client.AlterNode(ctx, admin.AllNodes, d.ConfigChange) }
+	c.do = func(ctx context.Context) error {
+		return p.r.Client.Configs.AlterNode(ctx, admin.AllNodes, d.ConfigChange)
+	}
 	return c
 }
 
@@ -412,7 +417,7 @@ func (p *plan) removeInterimConfigs() error {
 	var first error
 	for _, topic := range sortedKeys(p.interim) {
 		err := p.r.Do(func(ctx context.Context) error {
-			return p.r.Client.AlterTopic(ctx, topic, admin.ConfigChange{Delete: p.interim[topic]})
+			return p.r.Client.Configs.AlterTopic(ctx, topic, admin.ConfigChange{Delete: p.interim[topic]})
 		})
 		if err != nil {
 			left, first = append(left, topic), cmp.Or(first, err)

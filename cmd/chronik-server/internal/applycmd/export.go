@@ -84,8 +84,8 @@ func export(r *command.Run) error {
 
 // clusterConfigs exports the cluster-wide configs, and the defaults that topics inherit from the nodes' files.
 func (e *exporter) clusterConfigs() admin.Defaults {
-	d, err := command.Query(e.r, e.r.Client.Defaults)
-	configs, errCluster := command.Query(e.r, e.r.Client.ClusterConfigs)
+	d, err := command.Query(e.r, e.r.Client.Configs.Defaults)
+	configs, errCluster := command.Query(e.r, e.r.Client.Configs.OfCluster)
 	if e.unreadable(cmp.Or(errCluster, err), "the cluster's configs") {
 		return d
 	}
@@ -122,7 +122,7 @@ func (e *exporter) configs(all []admin.Config, source, owner string) values {
 // impliedFactor returns the replication factor that is the default both of this cluster and of Chronik, or 0. A file that
 // omits it fits any number of nodes.
 func impliedFactor(r *command.Run, d admin.Defaults) int {
-	nodes, err := command.Query(r, r.Client.Nodes)
+	nodes, err := command.Query(r, r.Client.Nodes.List)
 	factor := min(3, len(nodes))
 	differs := func(node []admin.Config) bool {
 		own := admin.ValuesOf(node)["default.replication.factor"]
@@ -135,12 +135,14 @@ func impliedFactor(r *command.Run, d admin.Defaults) int {
 }
 
 func (e *exporter) topics(impliedFactor int) {
-	all, err := command.Query(e.r, func(ctx context.Context) (map[string]admin.FoundTopic, error) { return e.r.Client.FindTopics(ctx) })
+	all, err := command.Query(e.r, func(ctx context.Context) (map[string]admin.FoundTopic, error) {
+		return e.r.Client.Topics.Find(ctx)
+	})
 	if e.unreadable(err, "the topics") {
 		return
 	}
 	e.hiddenTopics(all)
-	chronik, errChronik := command.Query(e.r, e.r.Client.RunsChronik)
+	chronik, errChronik := command.Query(e.r, e.r.Client.Cluster.RunsChronik)
 	everything := cluster.ClusterLink{}.Compiled()
 	rules, partitions := config.ParseTopicRules(e.Configs.texts()), map[config.TopicRule]int64{}
 	for _, name := range sortedKeys(all) {
@@ -192,7 +194,7 @@ func (e *exporter) topics(impliedFactor int) {
 
 // hiddenTopics warns of the topics that a listing omits without notice, because the caller may not describe them.
 func (e *exporter) hiddenTopics(listed map[string]admin.FoundTopic) {
-	hidden, err := command.Query(e.r, func(ctx context.Context) ([]string, error) { return e.r.Client.HiddenTopics(ctx, listed) })
+	hidden, err := command.Query(e.r, func(ctx context.Context) ([]string, error) { return e.r.Client.Topics.Hidden(ctx, listed) })
 	if len(hidden) > 0 {
 		e.r.Note("warning: left out %s that you may not describe: %s", term.Plural(len(hidden), "topic"), listNames(hidden, len(hidden)))
 	}

@@ -33,7 +33,7 @@ func (c *checker) configuredGroup(g *configuredGroup) {
 
 func readGroupConfigs(r *command.Run, name string) ([]admin.Config, error) {
 	return command.Query(r, func(ctx context.Context) ([]admin.Config, error) {
-		return r.Client.Configs(ctx, admin.GroupConfigs, name)
+		return r.Client.Configs.OfResource(ctx, admin.GroupConfigs, name)
 	})
 }
 
@@ -75,7 +75,7 @@ func (p *plan) alterGroup(g configuredGroup, have []admin.Config) {
 		return
 	}
 	c := p.add("update", groupConfigKind, strconv.Quote(g.Name), g.line, func(ctx context.Context) error {
-		return p.r.Client.AlterConfigs(ctx, admin.GroupConfigs, g.Name, d.ConfigChange)
+		return p.r.Client.Configs.Alter(ctx, admin.GroupConfigs, g.Name, d.ConfigChange)
 	})
 	c.Details, c.Warnings = d.details(nil), warnings
 	if len(d.Set) > 0 {
@@ -85,7 +85,7 @@ func (p *plan) alterGroup(g configuredGroup, have []admin.Config) {
 		p.awaitQueue(c, queue)
 	}
 	err := p.r.Do(func(ctx context.Context) error {
-		return p.r.Client.CheckConfigChange(ctx, admin.GroupConfigs, g.Name, d.ConfigChange)
+		return p.r.Client.Configs.CheckAlter(ctx, admin.GroupConfigs, g.Name, d.ConfigChange)
 	})
 	if err != nil {
 		c.fail("%v", err)
@@ -108,7 +108,9 @@ func (p *plan) awaitQueue(c *change, queue string) {
 }
 
 func (p *plan) queueWarning(queue string, configs map[string]string) string {
-	warning, _ := command.Query(p.r, func(ctx context.Context) (string, error) { return p.r.Client.QueueWarning(ctx, queue, configs), nil })
+	warning, _ := command.Query(p.r, func(ctx context.Context) (string, error) {
+		return p.r.Client.DeadLetters.QueueWarning(ctx, queue, configs), nil
+	})
 	return warning
 }
 
@@ -166,7 +168,7 @@ func (p *plan) checkKeptQueues() {
 // keptQueues returns, by group, the dead-letter topics that the file does not replace. It omits groups that cannot be read.
 func (p *plan) keptQueues() map[string]string {
 	names, _ := command.Query(p.r, func(ctx context.Context) ([]string, error) {
-		return p.r.Client.ConfiguredNames(ctx, admin.GroupConfigs)
+		return p.r.Client.Configs.ConfiguredNames(ctx, admin.GroupConfigs)
 	})
 	wanted := map[string]string{}
 	for _, g := range p.file.GroupConfigs {
@@ -190,7 +192,7 @@ func (p *plan) keptQueues() map[string]string {
 // groupConfigs needs an option. Older releases had such configs, but refuse the section, and applying it takes more rights.
 func (e *exporter) groupConfigs() {
 	names, err := command.Query(e.r, func(ctx context.Context) ([]string, error) {
-		return e.r.Client.ConfiguredNames(ctx, admin.GroupConfigs)
+		return e.r.Client.Configs.ConfiguredNames(ctx, admin.GroupConfigs)
 	})
 	if !e.r.CLI.Bool("group-configs") {
 		if len(names) > 0 {

@@ -24,7 +24,7 @@ type link struct {
 
 func readLinks(r *command.Run) (links []link, err error) {
 	all, err := command.Query(r, func(ctx context.Context) ([]admincall.LinkInfo, error) {
-		return r.Client.Links(ctx, admincall.LinkStatusRequest{Claims: true})
+		return r.Client.Links.List(ctx, admincall.LinkStatusRequest{Claims: true})
 	})
 	if errors.Is(err, admin.ErrNoLinks) {
 		return nil, nil
@@ -120,7 +120,9 @@ func (p *plan) linkedSubjects() (owners map[string]string, ok bool) {
 	if len(links) == 0 {
 		return nil, ok
 	}
-	topics, err := command.Query(p.r, func(ctx context.Context) (map[string]admin.FoundTopic, error) { return p.r.Client.FindTopics(ctx) })
+	topics, err := command.Query(p.r, func(ctx context.Context) (map[string]admin.FoundTopic, error) {
+		return p.r.Client.Topics.Find(ctx)
+	})
 	if p.unreadable(err, "schemas", "", 0) {
 		return nil, false
 	}

@@ -100,7 +100,9 @@ func (p *plan) loginPrincipal() string {
 // policies returns those that the cluster may have. Apache Kafka hides the values of both settings.
 func (p *plan) policies() []acl.Policy {
 	const allowIfNoACL = "allow.everyone.if.no.acl.found"
-	node, err := command.Query(p.r, func(ctx context.Context) ([]admin.Config, error) { return p.r.Client.NodeConfigs(ctx, admin.AllNodes) })
+	node, err := command.Query(p.r, func(ctx context.Context) ([]admin.Config, error) {
+		return p.r.Client.Configs.OfNode(ctx, admin.AllNodes)
+	})
 	set := admin.ValuesOf(node)
 	policy := acl.Policy{AllowIfNoACL: config.CanonicalValue(set[allowIfNoACL]) == "true"}
 	for name := range strings.SplitSeq(set["super.users"], ";") {

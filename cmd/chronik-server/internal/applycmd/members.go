@@ -134,7 +134,7 @@ func (p *plan) join(d *memberDiff, joins []acl.Member, held map[acl.Member]strin
 	restricting := map[string][]*change{}
 	for _, m := range joins {
 		c := p.add("create", memberKind, memberName(m), d.lines[m], func(ctx context.Context) error {
-			return p.r.Client.AddMembers(ctx, m.Group, m.User)
+			return p.r.Client.Users.AddMembers(ctx, m.Group, m.User)
 		})
 		p.warnLocal(c)
 		if held[m] != "" {
@@ -161,7 +161,9 @@ func (p *plan) leave(d *memberDiff, held map[acl.Member]string, g groupACLs, str
 			p.note("keeping member %s, which the file lacks: %s", memberName(m), held[m])
 			continue
 		}
-		c := p.remove(memberKind, memberName(m), func(ctx context.Context) error { return p.r.Client.RemoveMembers(ctx, m.Group, m.User) })
+		c := p.remove(memberKind, memberName(m), func(ctx context.Context) error {
+			return p.r.Client.Users.RemoveMembers(ctx, m.Group, m.User)
+		})
 		c.needs, steps = needs, append(steps, c)
 		if g.restricts(m) {
 			c.Warnings = []string{"the group's Deny ACLs will no longer apply to this user"}
@@ -173,7 +175,7 @@ func (p *plan) leave(d *memberDiff, held map[acl.Member]string, g groupACLs, str
 // userGroups omits an empty section, which older releases would refuse. Unlike the rest of an export, the members need a
 // quorum, so their absence is a failure only if an ACL names a group.
 func (e *exporter) userGroups() {
-	now, err := command.Query(e.r, e.r.Client.UserGroups)
+	now, err := command.Query(e.r, e.r.Client.Users.Groups)
 	if err != nil && !namesGroup(e.ACLs) {
 		e.leaveOut("any groups of users, which no ACL names: %v", err)
 		return

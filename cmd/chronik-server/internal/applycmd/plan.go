@@ -106,10 +106,10 @@ func newPlan(r *command.Run, f *file) *plan {
 	return &plan{Changes: []*change{}, Notes: []string{}, r: r, file: f, prune: r.CLI.Bool("prune"), noted: map[string]bool{},
 		interim:    map[string][]string{},
 		links:      sync.OnceValues(func() ([]link, error) { return readLinks(r) }),
-		identity:   sync.OnceValues(func() (admincall.Identity, error) { return command.Query(r, r.Client.WhoAmI) }),
-		userGroups: sync.OnceValues(func() (admincall.UserGroups, error) { return command.Query(r, r.Client.UserGroups) }),
+		identity:   sync.OnceValues(func() (admincall.Identity, error) { return command.Query(r, r.Client.Users.WhoAmI) }),
+		userGroups: sync.OnceValues(func() (admincall.UserGroups, error) { return command.Query(r, r.Client.Users.Groups) }),
 		defaults: sync.OnceValue(func() admin.Defaults {
-			d, _ := command.Query(r, r.Client.Defaults)
+			d, _ := command.Query(r, r.Client.Configs.Defaults)
 			return d
 		})}
 }

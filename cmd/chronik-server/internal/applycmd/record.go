@@ -23,7 +23,8 @@ func digestOf(text []byte) string {
 
 func (p *plan) record(atStart, dryRun bool) (admincall.RecordFileResponse, error) {
 	return command.Query(p.r, func(ctx context.Context) (admincall.RecordFileResponse, error) {
-		return p.r.Client.RecordFile(ctx, admincall.RecordFileRequest{Digest: p.file.digest, AtStart: atStart, DryRun: dryRun})
+		return p.r.Client.Cluster.RecordFile(ctx,
+			admincall.RecordFileRequest{Digest: p.file.digest, AtStart: atStart, DryRun: dryRun})
 	})
 }
 

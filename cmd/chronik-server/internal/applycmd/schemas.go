@@ -223,7 +223,7 @@ func usesOutsideRegistry(r *command.Run) bool {
 // registryOf returns the registry that the options name. Run.Registry would keep Confirm from checking the cluster.
 func registryOf(r *command.Run) (*schemaclient.Client, error) {
 	if !usesOutsideRegistry(r) {
-		return r.Client.Registry().WithTimeout(r.Timeout), nil
+		return r.Client.Schemas.Registry().WithTimeout(r.Timeout), nil
 	}
 	registry, _, err := r.OutsideRegistry("registry")
 	return registry, err

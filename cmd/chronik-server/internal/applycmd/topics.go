@@ -52,7 +52,7 @@ func (p *plan) diffTopics() (diffs []topicDiff) {
 	}
 	// By name, since a listing omits the topics that the caller may not see.
 	have, err := command.Query(p.r, func(ctx context.Context) (map[string]admin.FoundTopic, error) {
-		return p.r.Client.FindTopics(ctx, names...)
+		return p.r.Client.Topics.Find(ctx, names...)
 	})
 	if p.unreadable(err, "topics", "", 0) {
 		p.topicNotReady = true
@@ -130,12 +130,12 @@ func (p *plan) createTopic(t topic) {
 	want := admin.NewTopic{Name: t.Name, Partitions: t.Partitions, ReplicationFactor: t.ReplicationFactor, Configs: t.Configs.texts()}
 	c := &change{Action: "create", Kind: "topic", Name: t.Name, Line: t.line, Status: planned}
 	c.do = func(ctx context.Context) error {
-		_, err := p.r.Client.CreateTopic(ctx, want)
+		_, err := p.r.Client.Topics.Create(ctx, want)
 		return err
 	}
 	p.addAfterDefaults(c)
 	p.awaitRules(c)
-	p.validate(c, func(ctx context.Context) error { return p.r.Client.CheckNewTopic(ctx, want) })
+	p.validate(c, func(ctx context.Context) error { return p.r.Client.Topics.CheckCreate(ctx, want) })
 	if t.Partitions > 0 {
 		c.Details = append(c.Details, fmt.Sprint("partitions: ", t.Partitions))
 	}
@@ -173,13 +173,13 @@ func (p *plan) resize(t topicDiff) *change {
 	}
 	c := &change{Action: "update", Kind: "topic", Name: t.Name, Line: t.line, Status: planned, irreversible: true,
 		Details: []string{fmt.Sprintf("partitions: %d -> %d", have, want)},
-		do:      func(ctx context.Context) error { return p.r.Client.GrowTopic(ctx, t.Name, want) }}
+		do:      func(ctx context.Context) error { return p.r.Client.Topics.Grow(ctx, t.Name, want) }}
 	if want < have {
 		c.fail("fewer partitions than it has; partitions cannot be removed, so correct the file")
 		return c
 	}
 	c.Details[0] += " (new records of a key may go to another partition)"
-	err := p.r.Do(func(ctx context.Context) error { return p.r.Client.CheckGrowTopic(ctx, t.Name, want) })
+	err := p.r.Do(func(ctx context.Context) error { return p.r.Client.Topics.CheckGrow(ctx, t.Name, want) })
 	byOldRule := p.changesRules && errors.Is(err, kerr.PolicyViolation)
 	if err != nil && !byOldRule {
 		c.fail("%v", err)
@@ -216,12 +216,12 @@ func (p *plan) alterTopic(d, ofCluster *configDiff, others []*change) *change {
 	step := d.with(interim)
 	c.do = func(ctx context.Context) error {
 		if needsCompaction {
-			now, err := p.r.Client.Defaults(ctx)
+			now, err := p.r.Client.Configs.Defaults(ctx)
 			if err != nil || now.Values[cleanupPolicy] != "compact" {
 				return cmp.Or(err, errUnsafeDefaults)
 			}
 		}
-		return p.r.Client.AlterTopic(ctx, d.topic, step)
+		return p.r.Client.Configs.AlterTopic(ctx, d.topic, step)
 	}
 	c.Details = d.details(inherits)
 	if needsCompaction && c.Status == planned {
@@ -243,7 +243,7 @@ func (p *plan) alterTopic(d, ofCluster *configDiff, others []*change) *change {
 	}
 	c.skipIfBlocked()
 	if c.Status == planned {
-		p.validate(c, func(ctx context.Context) error { return p.r.Client.CheckTopicChange(ctx, d.topic, step) })
+		p.validate(c, func(ctx context.Context) error { return p.r.Client.Configs.CheckAlterTopic(ctx, d.topic, step) })
 	}
 	// The topic's change may be what protects it from the new defaults.
 	neededFirst := d.affectsDeletion() && d.inheritsAny(ofCluster.losses)

@@ -19,7 +19,7 @@ func autopilotCommand() command.Command {
 }
 
 func showAutopilot(r *command.Run) error {
-	a, err := command.Query(r, r.Client.Autopilot)
+	a, err := command.Query(r, r.Client.Cluster.Autopilot)
 	if err != nil {
 		return err
 	}
@@ -123,7 +123,7 @@ func pinning(name string, pinned bool, summary string) command.Command {
 			return err
 		}
 		n, err := command.Query(r, func(ctx context.Context) (int, error) {
-			return r.Client.Pin(ctx, topic, partitions, pinned)
+			return r.Client.Replicas.Pin(ctx, topic, partitions, pinned)
 		})
 		if err != nil {
 			return err

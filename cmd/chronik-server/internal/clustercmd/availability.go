@@ -20,7 +20,7 @@ func healthCommand() command.Command {
 }
 
 func clusterHealth(r *command.Run) error {
-	h, err := command.Query(r, r.Client.Health)
+	h, err := command.Query(r, r.Client.Cluster.Health)
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func canStop(r *command.Run) error {
 	accept := strings.FieldsFunc(strings.Join(r.Values("accept-offline"), ","), func(r rune) bool { return r == ',' })
 	var v availability.Verdict
 	ask := func(ctx context.Context) (availability.Verdict, error) {
-		return r.Client.CanStopAccepting(ctx, nodes, accept)
+		return r.Client.Nodes.CanStopAccepting(ctx, nodes, accept)
 	}
 	err := poll(r, wait, func() (again bool, err error) {
 		v, err = command.Query(r, ask)

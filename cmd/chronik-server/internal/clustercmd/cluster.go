@@ -52,11 +52,11 @@ func Cluster() command.Command {
 }
 
 // look reads the whole state of the cluster.
-func look(r *command.Run) (*admin.View, error) { return command.Query(r, r.Client.DescribeCluster) }
+func look(r *command.Run) (*admin.View, error) { return command.Query(r, r.Client.Cluster.Describe) }
 
 // lookAt reads the state of some partitions.
 func lookAt(r *command.Run, ids []placement.PartitionID) (*admin.View, error) {
-	return command.Query(r, func(ctx context.Context) (*admin.View, error) { return r.Client.LookAt(ctx, ids) })
+	return command.Query(r, func(ctx context.Context) (*admin.View, error) { return r.Client.Cluster.LookAt(ctx, ids) })
 }
 
 // poll repeats attempt for at most timeout, and returns its last error, or that of Ctrl-C.

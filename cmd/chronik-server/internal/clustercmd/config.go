@@ -50,9 +50,9 @@ func getConfigs(r *command.Run) error {
 	}
 	configs, err := command.Query(r, func(ctx context.Context) ([]admin.Config, error) {
 		if r.CLI.IsSet("search") {
-			return r.Client.SearchNodeConfigs(ctx, int32(node), r.CLI.String("search"))
+			return r.Client.Configs.SearchNode(ctx, int32(node), r.CLI.String("search"))
 		}
-		return r.Client.NodeConfigs(ctx, int32(node))
+		return r.Client.Configs.OfNode(ctx, int32(node))
 	})
 	if err != nil {
 		return err
@@ -86,9 +86,9 @@ func setConfigs(r *command.Run) error {
 	}
 	changes := admin.Changes{Nodes: map[int32]admin.ConfigChange{int32(node): change}}
 	return r.ChangeConfigs("change the broker configs", changes, func(ctx context.Context) ([]admin.Config, error) {
-		if err := r.Client.AlterNode(ctx, int32(node), change); err != nil {
+		if err := r.Client.Configs.AlterNode(ctx, int32(node), change); err != nil {
 			return nil, err
 		}
-		return r.Client.NodeConfigs(ctx, int32(node))
+		return r.Client.Configs.OfNode(ctx, int32(node))
 	})
 }

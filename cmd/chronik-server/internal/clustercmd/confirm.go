@@ -21,7 +21,7 @@ func confirmCommand() command.Command {
 
 func confirmExpiry(r *command.Run) error {
 	plan, err := command.Query(r, func(ctx context.Context) (*admin.ExpiryPlan, error) {
-		return r.Client.PlanExpiry(ctx, r.CLI.Args().First())
+		return r.Client.Retention.PlanExpiry(ctx, r.CLI.Args().First())
 	})
 	if err != nil {
 		return err
@@ -45,7 +45,7 @@ func confirmExpiry(r *command.Run) error {
 	}
 	question := "delete what has expired by the remaining nodes' " + plan.Subject
 	applied, err := r.Apply(question, func(ctx context.Context) (err error) {
-		result.Changed, err = r.Client.ConfirmExpiry(ctx, plan.Subject)
+		result.Changed, err = r.Client.Retention.ConfirmExpiry(ctx, plan.Subject)
 		return err
 	})
 	if err != nil {

@@ -57,7 +57,7 @@ func examine(r *command.Run) (report *admin.Report, err error) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		report, err = command.Query(r, r.Client.Doctor)
+		report, err = command.Query(r, r.Client.Cluster.Doctor)
 	}()
 	began := time.Now()
 	for tick := time.Tick(time.Second); ; {

@@ -27,7 +27,7 @@ func logLevel(r *command.Run) error {
 		return err
 	}
 	levels, err := command.Query(r, func(ctx context.Context) ([]admin.LogLevel, error) {
-		return r.Client.LogLevels(ctx, int32(node), strings.ToUpper(r.CLI.Args().First()))
+		return r.Client.Nodes.LogLevels(ctx, int32(node), strings.ToUpper(r.CLI.Args().First()))
 	})
 	if err != nil {
 		return err

@@ -38,11 +38,11 @@ func setMaintenance(r *command.Run, on bool) (out maintenanceResult, err error) 
 	if err != nil {
 		return out, err
 	}
-	if err := r.Do(func(ctx context.Context) error { return r.Client.SetMaintenance(ctx, out.Node, on) }); err != nil {
+	if err := r.Do(func(ctx context.Context) error { return r.Client.Nodes.SetMaintenance(ctx, out.Node, on) }); err != nil {
 		return out, err
 	}
 	err = poll(r, r.Timeout, func() (bool, error) {
-		states, err := command.Query(r, r.Client.NodeStates)
+		states, err := command.Query(r, r.Client.Nodes.States)
 		if err != nil {
 			return true, err
 		}

@@ -162,7 +162,7 @@ func (m *mover) submit() error {
 		return nil
 	}
 	took, err := command.Query(m.cmd, func(ctx context.Context) ([]placement.PartitionID, error) {
-		return m.cmd.Client.Reassign(ctx, m.waiting[:n])
+		return m.cmd.Client.Replicas.Reassign(ctx, m.waiting[:n])
 	})
 	for _, id := range took {
 		at := slices.IndexFunc(m.waiting, func(c placement.Change) bool { return c.PartitionID == id })
@@ -259,7 +259,7 @@ func elect(r *command.Run, want map[placement.PartitionID]int32, timeout time.Du
 			return false, nil
 		}
 		if err == nil {
-			err = r.Do(func(ctx context.Context) error { return r.Client.ElectPreferred(ctx, want, left) })
+			err = r.Do(func(ctx context.Context) error { return r.Client.Replicas.ElectPreferred(ctx, want, left) })
 		}
 		return true, err
 	})

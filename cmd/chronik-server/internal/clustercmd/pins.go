@@ -23,7 +23,7 @@ type pinKeeper struct {
 }
 
 func newPinKeeper(r *command.Run) (*pinKeeper, error) {
-	before, err := command.Query(r, r.Client.AutopilotPartitions)
+	before, err := command.Query(r, r.Client.Replicas.AutopilotPartitions)
 	if errors.Is(err, kerr.UnsupportedVersion) {
 		return nil, nil
 	}
@@ -42,7 +42,9 @@ func (k *pinKeeper) release(r *command.Run) error {
 	}
 	for topic, all := range k.pending {
 		for some := range slices.Chunk(all, pinsPerCall) {
-			_, err := command.Query(r, func(ctx context.Context) (int, error) { return r.Client.Pin(ctx, topic, some, false) })
+			_, err := command.Query(r, func(ctx context.Context) (int, error) {
+				return r.Client.Replicas.Pin(ctx, topic, some, false)
+			})
 			if err != nil && !errors.Is(err, kerr.UnsupportedVersion) && !errors.Is(err, kerr.UnknownTopicOrPartition) {
 				return err
 			}

@@ -75,7 +75,7 @@ func planSpread(v *admin.View) ([]placement.Change, []placement.Blocked) {
 }
 
 func lookAtPlanning(r *command.Run, v *admin.View) error {
-	return r.Do(func(ctx context.Context) error { return r.Client.LookAtPlanning(ctx, v) })
+	return r.Do(func(ctx context.Context) error { return r.Client.Cluster.LookAtPlanning(ctx, v) })
 }
 
 // tooFew is a topic whose partitions have more replicas than there would be nodes.

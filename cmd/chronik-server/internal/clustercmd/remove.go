@@ -318,7 +318,7 @@ func (r *removal) stuckError(stuck []placement.PartitionID) error {
 
 // unregister removes a node that has no replicas from the cluster.
 func (r *removal) unregister(id int32) error {
-	at, served, err := r.Client.FindUnregisterNode(r.Ctx, id)
+	at, served, err := r.Client.Nodes.FindUnregisterNode(r.Ctx, id)
 	if err != nil {
 		return fmt.Errorf("node %d is drained, but no node is available to unregister it: %w", id, err)
 	}
@@ -334,7 +334,7 @@ func (r *removal) unregister(id int32) error {
 	}
 	ctx, cancel := context.WithTimeout(r.Ctx, unregisterPatience)
 	defer cancel()
-	if err := r.Client.Unregister(ctx, at, id); err != nil {
+	if err := r.Client.Nodes.Unregister(ctx, at, id); err != nil {
 		return fmt.Errorf("node %d is drained but still registered: %w; run the command again", id, err)
 	}
 	r.removed(id)
@@ -359,13 +359,14 @@ func (r *removal) takeVote(at, id int32) error {
 	asked := errors.New("not requested yet")
 	return poll(r.Run, quorumPatience, func() (bool, error) {
 		v := &admin.View{}
-		r.Client.LookAtQuorum(r.Ctx, v)
+		r.Client.Cluster.LookAtQuorum(r.Ctx, v)
 		i := slices.IndexFunc(v.Quorum.Voters, func(m admin.QuorumMember) bool { return m.ID == id })
 		if v.Quorum.Err == nil && i < 0 {
 			return false, nil
 		}
 		if v.Quorum.Err == nil && again(asked) {
-			asked = r.Client.RemoveVoter(r.Ctx, at, v.Quorum.Voters[i]) // may also refuse a repeated request; only the quorum counts
+			// The node may also refuse a repeated request; only the quorum counts.
+			asked = r.Client.Nodes.RemoveVoter(r.Ctx, at, v.Quorum.Voters[i])
 		}
 		r.Progress.Report("waiting for node %d to leave the metadata quorum", id)
 		return true, fmt.Errorf("node %d is drained but still registered: it is still a voter in the metadata quorum "+

@@ -17,7 +17,7 @@ import (
 // request starts or cancels the removal in the cluster.
 func (r *removal) request(cancel bool) error {
 	return r.Do(func(ctx context.Context) error {
-		return r.Client.RemoveNodes(ctx,
+		return r.Client.Nodes.Remove(ctx,
 			admincall.RemoveNodesRequest{Nodes: r.ids, Cancel: cancel, Force: r.force, Parallel: r.CLI.Int("parallel")})
 	})
 }
@@ -27,7 +27,7 @@ func (r *removal) skipRemoved() {
 	if len(r.ids) < 2 {
 		return
 	}
-	a, err := command.Query(r.Run, r.Client.Autopilot)
+	a, err := command.Query(r.Run, r.Client.Cluster.Autopilot)
 	if err != nil {
 		return // the nodes are checked again later
 	}
@@ -67,7 +67,7 @@ func (r *removal) cancel() error {
 func (r *removal) watch(v *admin.View, plan []placement.Change) error {
 	began, replicas := time.Now(), 0
 	err := poll(r.Run, r.Timeout, func() (bool, error) {
-		a, err := command.Query(r.Run, r.Client.Autopilot)
+		a, err := command.Query(r.Run, r.Client.Cluster.Autopilot)
 		if err != nil {
 			return again(err), fmt.Errorf("cannot follow the removal, which continues: %w", err)
 		}

@@ -36,11 +36,11 @@ func deleteStraysCommand() command.Command {
 }
 
 func listStrays(r *command.Run) error {
-	topics, err := command.Query(r, r.Client.Strays)
+	topics, err := command.Query(r, r.Client.Replicas.Strays)
 	if err != nil {
 		return err
 	}
-	states, err := command.Query(r, r.Client.NodeStates)
+	states, err := command.Query(r, r.Client.Nodes.States)
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func downBrokers(states admincall.NodeStatesResponse) []int32 {
 
 func namedStrays(r *command.Run) (*admin.StrayTopic, error) {
 	return command.Query(r, func(ctx context.Context) (*admin.StrayTopic, error) {
-		return r.Client.StraysOf(ctx, r.CLI.Args().First())
+		return r.Client.Replicas.StraysOf(ctx, r.CLI.Args().First())
 	})
 }
 
@@ -73,7 +73,7 @@ func adoptStrays(r *command.Run) error {
 		return err
 	}
 	t.Name = cmp.Or(r.CLI.String("as"), t.Name)
-	if err := r.Do(func(ctx context.Context) error { return r.Client.AdoptStrays(ctx, t) }); err != nil {
+	if err := r.Do(func(ctx context.Context) error { return r.Client.Replicas.AdoptStrays(ctx, t) }); err != nil {
 		return err
 	}
 	return r.Show(t, func(s *term.Sheet) {
@@ -89,7 +89,7 @@ func deleteStrays(r *command.Run) error {
 	if err := r.Confirm(fmt.Sprintf("delete all records of the former topic %s (id %s)", t.Name, t.ID)); err != nil {
 		return err
 	}
-	if err := r.Do(func(ctx context.Context) error { return r.Client.DeleteStrays(ctx, t) }); err != nil {
+	if err := r.Do(func(ctx context.Context) error { return r.Client.Replicas.DeleteStrays(ctx, t) }); err != nil {
 		return err
 	}
 	return r.Show(t, func(s *term.Sheet) { s.Line("deleted the stray replicas of %s", t.Name) })

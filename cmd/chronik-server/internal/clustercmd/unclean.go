@@ -71,7 +71,7 @@ func uncleanElection(r *command.Run) error {
 		return p.Leader >= 0 || (len(named) > 0 && !slices.Contains(named, p.PartitionID))
 	})
 	stakes, err := command.Query(r, func(ctx context.Context) (map[*admin.PartView]*admin.Stake, error) {
-		return r.Client.Stakes(ctx, v, parts), nil
+		return r.Client.Replicas.Stakes(ctx, v, parts), nil
 	})
 	if err != nil {
 		return err
@@ -144,7 +144,7 @@ func nextStep(parts []offlinePartition, advice remedy.Advice, elect remedy.Remed
 
 func electUnclean(r *command.Run, parts []*admin.PartView, result []offlinePartition) error {
 	errs, err := command.Query(r, func(ctx context.Context) (map[placement.PartitionID]error, error) {
-		return r.Client.ElectUnclean(ctx, parts)
+		return r.Client.Replicas.ElectUnclean(ctx, parts)
 	})
 	if err != nil {
 		return err

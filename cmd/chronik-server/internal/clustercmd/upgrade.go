@@ -125,7 +125,7 @@ func raiseLevel(r *command.Run, v *admin.View, result *upgradeResult) error {
 			return err
 		}
 	}
-	if err := r.Do(func(ctx context.Context) error { return r.Client.RaiseLevel(ctx, lowest, dryRun) }); err != nil {
+	if err := r.Do(func(ctx context.Context) error { return r.Client.Cluster.RaiseLevel(ctx, lowest, dryRun) }); err != nil {
 		return err
 	}
 	result.New, result.Applied = lowest, !dryRun
@@ -147,7 +147,7 @@ func vacated(v *admin.View, n *admin.NodeView) bool { return v.States[n.ID].Vaca
 // warnOfDormantACLs lists the ACLs that an older release stored without effect.
 func warnOfDormantACLs(r *command.Run, until cluster.FeatureLevel, kind string, dormant func(acl.ACL) bool) {
 	acls, err := command.Query(r, func(ctx context.Context) ([]acl.ACL, error) {
-		return r.Client.ACLs(ctx, acl.Filter{Resource: acl.AnyResource, Pattern: acl.AnyPattern,
+		return r.Client.Access.ACLs(ctx, acl.Filter{Resource: acl.AnyResource, Pattern: acl.AnyPattern,
 			Operation: acl.AnyOperation, Permission: acl.AnyPermission})
 	})
 	if err != nil && !errors.Is(err, kerr.SecurityDisabled) {
@@ -163,7 +163,7 @@ func warnOfDormantACLs(r *command.Run, until cluster.FeatureLevel, kind string, 
 // warnOfFrozenTables lists the tables whose retention has no effect below level 6.
 func warnOfFrozenTables(r *command.Run) {
 	err := r.Do(func(ctx context.Context) error {
-		list, err := r.Client.Tables(ctx)
+		list, err := r.Client.Tables.List(ctx)
 		if err != nil {
 			return err
 		}
@@ -172,7 +172,7 @@ func warnOfFrozenTables(r *command.Run) {
 			if t.State != admincall.TableFrozen {
 				continue
 			}
-			configs, err := r.Client.TopicConfigs(ctx, t.Topic)
+			configs, err := r.Client.Configs.OfTopic(ctx, t.Topic)
 			errs = append(errs, err)
 			for _, c := range configs {
 				if c.Name == config.TableRetention && c.Value != nil && *c.Value != "-1" {
@@ -193,7 +193,7 @@ func versionOf(r *command.Run, n *admin.NodeView) (admin.NodeVersion, error) {
 	}
 	ctx, cancel := context.WithTimeout(r.Ctx, min(r.Timeout, admin.NodeTimeout))
 	defer cancel()
-	got, err := r.Client.Version(ctx, n.ID)
+	got, err := r.Client.Nodes.Version(ctx, n.ID)
 	// The first release reports neither its version nor a feature level.
 	got.Release = cmp.Or(got.Release, new("first release"))
 	return got, err

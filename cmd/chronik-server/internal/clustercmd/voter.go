@@ -39,7 +39,9 @@ func setVoter(r *command.Run, votes bool) error {
 			return err
 		}
 	}
-	changed, err := command.Query(r, func(ctx context.Context) (bool, error) { return r.Client.SetVoter(ctx, int32(id), votes) })
+	changed, err := command.Query(r, func(ctx context.Context) (bool, error) {
+		return r.Client.Nodes.SetVoter(ctx, int32(id), votes)
+	})
 	if err != nil {
 		return err
 	}

@@ -24,11 +24,11 @@ var shellSafe = regexp.MustCompile(`^[A-Za-z0-9_.][A-Za-z0-9_.+/-]*$`)
 type NameSource func(*admin.Client, context.Context) ([]string, error)
 
 // TopicNames is the NameSource of topics.
-func TopicNames(c *admin.Client, ctx context.Context) ([]string, error) { return c.TopicNames(ctx) }
+func TopicNames(c *admin.Client, ctx context.Context) ([]string, error) { return c.Topics.Names(ctx) }
 
 // GroupNames is the NameSource of groups.
 func GroupNames(c *admin.Client, ctx context.Context) (names []string, err error) {
-	groups, err := c.Groups(ctx)
+	groups, err := c.Groups.List(ctx)
 	for _, g := range groups {
 		names = append(names, g.Name)
 	}

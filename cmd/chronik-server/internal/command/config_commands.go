@@ -47,7 +47,7 @@ func ConfigCommands(name, summary string, kind admin.ConfigKind, more NameSource
 }
 
 func (x resourceConfigs) names(c *admin.Client, ctx context.Context) ([]string, error) {
-	names, err := c.ConfiguredNames(ctx, x.kind)
+	names, err := c.Configs.ConfiguredNames(ctx, x.kind)
 	if x.more != nil {
 		others, _ := x.more(c, ctx)
 		names = append(names, others...)
@@ -57,7 +57,7 @@ func (x resourceConfigs) names(c *admin.Client, ctx context.Context) ([]string, 
 }
 
 func (x resourceConfigs) keys(c *admin.Client, ctx context.Context) (keys []string, err error) {
-	configs, err := c.Configs(ctx, x.kind, "any") // all have the same keys
+	configs, err := c.Configs.OfResource(ctx, x.kind, "any") // all have the same keys
 	for _, config := range configs {
 		keys = append(keys, config.Name)
 	}
@@ -65,7 +65,7 @@ func (x resourceConfigs) keys(c *admin.Client, ctx context.Context) (keys []stri
 }
 
 func (x resourceConfigs) list(r *Run) error {
-	names, err := Query(r, func(ctx context.Context) ([]string, error) { return r.Client.ConfiguredNames(ctx, x.kind) })
+	names, err := Query(r, func(ctx context.Context) ([]string, error) { return r.Client.Configs.ConfiguredNames(ctx, x.kind) })
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func (x resourceConfigs) list(r *Run) error {
 
 func (x resourceConfigs) read(r *Run) ([]admin.Config, error) {
 	return Query(r, func(ctx context.Context) ([]admin.Config, error) {
-		return r.Client.Configs(ctx, x.kind, r.CLI.Args().First())
+		return r.Client.Configs.OfResource(ctx, x.kind, r.CLI.Args().First())
 	})
 }
 
@@ -131,11 +131,11 @@ func (x resourceConfigs) set(r *Run) error {
 			change.Delete = append(change.Delete, c.Name)
 		}
 	}
-	if err := r.Do(func(ctx context.Context) error { return r.Client.CheckConfigChange(ctx, x.kind, name, change) }); err != nil {
+	if err := r.Do(func(ctx context.Context) error { return r.Client.Configs.CheckAlter(ctx, x.kind, name, change) }); err != nil {
 		return err
 	}
 	losses, _ := Query(r, func(ctx context.Context) (map[string]string, error) {
-		return r.Client.GroupWarnings(ctx, have, change), nil
+		return r.Client.Configs.GroupWarnings(ctx, have, change), nil
 	})
 	for _, key := range slices.Sorted(maps.Keys(losses)) {
 		r.Note("warning: %s: %s", key, losses[key])
@@ -159,7 +159,7 @@ func (x resourceConfigs) set(r *Run) error {
 			return err
 		}
 	}
-	if err := r.Do(func(ctx context.Context) error { return r.Client.AlterConfigs(ctx, x.kind, name, change) }); err != nil {
+	if err := r.Do(func(ctx context.Context) error { return r.Client.Configs.Alter(ctx, x.kind, name, change) }); err != nil {
 		return err
 	}
 	configs, err := x.read(r)

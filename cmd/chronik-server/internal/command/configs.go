@@ -87,14 +87,14 @@ const DryRunNote = "dry run: nothing was changed"
 // delete data, it first says how much on standard error, and asks at a terminal. The command needs AskOnTerminal and
 // DryRun.
 func (r *Run) ChangeConfigs(question string, x admin.Changes, apply func(context.Context) ([]admin.Config, error)) error {
-	d, err := Query(r, func(ctx context.Context) (*admin.Deletion, error) { return r.Client.PreviewDeletion(ctx, x) })
+	d, err := Query(r, func(ctx context.Context) (*admin.Deletion, error) { return r.Client.Retention.PreviewDeletion(ctx, x) })
 	if err != nil {
 		return err
 	}
 	dryRun := r.CLI.Bool("dry-run")
 	asks := !d.Harmless() && interactive() && !r.CLI.Bool("yes")
 	if dryRun || asks {
-		if err := r.Do(func(ctx context.Context) error { return r.Client.CheckChanges(ctx, x) }); err != nil {
+		if err := r.Do(func(ctx context.Context) error { return r.Client.Configs.CheckChanges(ctx, x) }); err != nil {
 			return err
 		}
 	}

@@ -33,7 +33,7 @@ func isRegistryOption(name string) bool { return strings.HasPrefix(name, "regist
 
 // SubjectNames is the NameSource of subjects.
 func SubjectNames(c *admin.Client, ctx context.Context) ([]string, error) {
-	return c.Registry().Subjects(ctx, "", false)
+	return c.Schemas.Registry().Subjects(ctx, "", false)
 }
 
 // NamesRegistry reports whether the command line itself, and not a profile, names an outside registry.
@@ -69,5 +69,5 @@ func (r *Run) Registry() (client *schemaclient.Client, err error) {
 		client, r.registryURL, err = r.OutsideRegistry("registry")
 		return client, err
 	}
-	return r.Client.Registry().WithTimeout(r.Timeout), r.CheckSeeds()
+	return r.Client.Schemas.Registry().WithTimeout(r.Timeout), r.CheckSeeds()
 }

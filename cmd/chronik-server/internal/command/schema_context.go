@@ -22,7 +22,7 @@ func (r *Run) DecoderOptions(registry *schemaclient.Client, fallback string) rec
 		if _, ok := known[topic]; !ok {
 			ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 			defer cancel()
-			name, err := r.Client.SchemaContext(ctx, topic, registry)
+			name, err := r.Client.Schemas.Context(ctx, topic, registry)
 			if schemaclient.Unavailable(err) {
 				return "", err
 			}

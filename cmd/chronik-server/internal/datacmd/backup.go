@@ -40,14 +40,14 @@ func Backup() command.Command {
 				Options: directOptions(),
 			},
 			{
-				Name: "verify", Args: "[ID]", Run: verifyBackup, Complete: (*admin.Client).BackupIDs,
+				Name: "verify", Args: "[ID]", Run: verifyBackup, Complete: backupIDs,
 				Summary: "read a point, by default the newest, and name every missing or corrupt object",
 				Options: append(directOptions(),
 					command.String("key-file", "FILE", "with --from: also check that this key decrypts the point's credentials"),
 					command.Bool("quick", "check only the existence and size of objects with records")),
 			},
 			{
-				Name: "delete", Args: "ID...", Run: deleteBackups, Confirm: command.Ask, Complete: (*admin.Client).BackupIDs,
+				Name: "delete", Args: "ID...", Run: deleteBackups, Confirm: command.Ask, Complete: backupIDs,
 				Summary: "delete restore points",
 				Example: "20260131T140000Z-123abcd",
 			},
@@ -66,12 +66,12 @@ func directOptions() []command.Option {
 // backupTask has the cluster do something, and waits for as long as it answers.
 func backupTask(r *command.Run, request message.BackupRequest, progress func(*admincall.BackupTask) string) (*admincall.BackupTask, error) {
 	t, err := command.Query(r, func(ctx context.Context) (*admin.BackupTask, error) {
-		return r.Client.StartBackupTask(ctx, request)
+		return r.Client.Backups.StartTask(ctx, request)
 	})
 	if err != nil {
 		return nil, err
 	}
-	err = r.Client.FollowBackupTask(r.Ctx, t, r.Timeout, func() {
+	err = r.Client.Backups.FollowTask(r.Ctx, t, r.Timeout, func() {
 		if progress != nil {
 			r.Progress.Update("%s", progress(&t.BackupTask))
 		}
@@ -356,3 +356,6 @@ func deleteBackups(r *command.Run) error {
 		}
 	})
 }
+
+// backupIDs is the command.NameSource of restore points.
+func backupIDs(c *admin.Client, ctx context.Context) ([]string, error) { return c.Backups.IDs(ctx) }

@@ -10,7 +10,6 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/node/health/remedy"
 	"chronik/actors/objectstore/backup"
-	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/config"
@@ -25,7 +24,7 @@ func restoreTopicCommand() command.Command {
 		Options: []command.Option{
 			command.String("as", "NEW", "the name of the new topic, which must not exist; required"),
 			command.String("at", "TIME", "use the newest point at or before this time, or the point with this id").
-				Completing((*admin.Client).BackupIDs),
+				Completing(backupIDs),
 			command.Repeated("config", "KEY=VALUE", "set a config of the new topic"),
 			command.Bool("partial", "restore what is intact, and list what is missing"),
 			command.Bool("quick", "do not verify all records first; a corrupt one then keeps its partition offline"),

@@ -56,7 +56,7 @@ func (f *groupFlight) MarshalYAML() (any, error) { return *f, nil }
 
 func groupWhy(r *command.Run) error {
 	history, err := command.Query(r, func(ctx context.Context) (*admin.Rebalances, error) {
-		return r.Client.Rebalances(ctx, r.CLI.Args().First())
+		return r.Client.Groups.Rebalances(ctx, r.CLI.Args().First())
 	})
 	if err != nil {
 		return err
@@ -64,7 +64,7 @@ func groupWhy(r *command.Run) error {
 	f := &groupFlight{Rebalances: *history}
 	// The rebalances are worth showing without the offsets.
 	_ = r.Do(func(ctx context.Context) error {
-		g, err := r.Client.DescribeOffsets(ctx, history.Group)
+		g, err := r.Client.Groups.DescribeOffsets(ctx, history.Group)
 		if err == nil {
 			f.Delayed = delayedTopics(g)
 		}

@@ -88,7 +88,7 @@ func showable(err error) bool {
 }
 
 func listGroups(r *command.Run) error {
-	groups, err := command.Query(r, r.Client.Groups)
+	groups, err := command.Query(r, r.Client.Groups.List)
 	if !showable(err) {
 		return err
 	}
@@ -133,7 +133,7 @@ func partitionsText(parts []admin.TopicPartition) string {
 
 func describeGroup(r *command.Run) error {
 	g, err := command.Query(r, func(ctx context.Context) (*admin.GroupDescription, error) {
-		return r.Client.DescribeGroup(ctx, r.CLI.Args().First())
+		return r.Client.Groups.Describe(ctx, r.CLI.Args().First())
 	})
 	if err != nil {
 		return err
@@ -206,11 +206,11 @@ func planReset(r *command.Run, topics map[string][]int32) (*admin.ResetPlan, err
 	return command.Query(r, func(ctx context.Context) (*admin.ResetPlan, error) {
 		switch name := r.CLI.Args().First(); given[0] {
 		case "shift-by":
-			return r.Client.PlanShift(ctx, name, topics, r.CLI.Int64("shift-by"))
+			return r.Client.Offsets.PlanShift(ctx, name, topics, r.CLI.Int64("shift-by"))
 		case "to-group":
-			return r.Client.PlanCopy(ctx, name, topics, r.CLI.String("to-group"))
+			return r.Client.Offsets.PlanCopy(ctx, name, topics, r.CLI.String("to-group"))
 		default:
-			return r.Client.PlanReset(ctx, name, topics, to)
+			return r.Client.Offsets.PlanReset(ctx, name, topics, to)
 		}
 	})
 }
@@ -246,7 +246,7 @@ func resetGroup(r *command.Run) error {
 		r.Note("%v", err)
 	}
 	return applyOffsets(r, plan, "reset", "reset", func(ctx context.Context) error {
-		_, err := r.Client.ApplyReset(ctx, plan.Group, plan.Changes)
+		_, err := r.Client.Offsets.ApplyReset(ctx, plan.Group, plan.Changes)
 		return err
 	})
 }
@@ -260,7 +260,7 @@ func deleteOffsets(r *command.Run) error {
 		return term.Usage("specify --topic NAME, or --topic NAME:0,2 for some partitions")
 	}
 	plan, err := command.Query(r, func(ctx context.Context) (*admin.ResetPlan, error) {
-		return r.Client.PlanDeleteOffsets(ctx, r.CLI.Args().First(), topics)
+		return r.Client.Offsets.PlanDelete(ctx, r.CLI.Args().First(), topics)
 	})
 	if err != nil {
 		return err
@@ -275,7 +275,7 @@ func deleteOffsets(r *command.Run) error {
 		return err
 	}
 	return applyOffsets(r, plan, "delete", "deleted", func(ctx context.Context) error {
-		return r.Client.DeleteOffsets(ctx, plan, topics)
+		return r.Client.Offsets.Delete(ctx, plan, topics)
 	})
 }
 
@@ -299,5 +299,5 @@ func applyOffsets(r *command.Run, plan *admin.ResetPlan, verb, past string, appl
 }
 
 func deleteGroups(r *command.Run) error {
-	return deleteNamed(r, "group", "offsets", r.Client.CheckDeleteGroup, r.Client.DeleteGroup)
+	return deleteNamed(r, "group", "offsets", r.Client.Groups.CheckDelete, r.Client.Groups.Delete)
 }

@@ -52,7 +52,7 @@ func setUpRetries(r *command.Run) error {
 		configs[config.DeadLetterCopy] = strconv.FormatBool(!r.CLI.Bool("no-copy"))
 	}
 	plan, err := command.Query(r, func(ctx context.Context) (*admin.RetryPlan, error) {
-		return r.Client.PlanRetries(ctx, r.CLI.Args().First(), configs)
+		return r.Client.DeadLetters.PlanRetries(ctx, r.CLI.Args().First(), configs)
 	})
 	if err != nil {
 		return err
@@ -68,7 +68,7 @@ func setUpRetries(r *command.Run) error {
 		err = r.Confirm(fmt.Sprintf("change the retries of group %q", plan.Group))
 	}
 	if applies && err == nil {
-		err = r.Do(func(ctx context.Context) error { return r.Client.SetUpRetries(ctx, plan) })
+		err = r.Do(func(ctx context.Context) error { return r.Client.DeadLetters.SetUpRetries(ctx, plan) })
 	}
 	if err != nil {
 		return err
@@ -120,7 +120,8 @@ func listDeadLetters(r *command.Run) error {
 	if err := r.CheckSeeds(); err != nil {
 		return err
 	}
-	found, err := r.Client.DeadLetters(r.Ctx, admin.LetterQuery{Group: r.CLI.Args().First(), Queue: r.CLI.String("dead-letter-topic"),
+	found, err := r.Client.DeadLetters.List(r.Ctx, admin.LetterQuery{
+		Group: r.CLI.Args().First(), Queue: r.CLI.String("dead-letter-topic"),
 		Max: int(most), Timeout: r.Timeout})
 	if err != nil {
 		return err
@@ -200,7 +201,7 @@ func resend(r *command.Run) error {
 	if err := r.CheckSeeds(); err != nil {
 		return err
 	}
-	plan, err := r.Client.PlanResend(r.Ctx, req)
+	plan, err := r.Client.DeadLetters.PlanResend(r.Ctx, req)
 	if err != nil {
 		return err
 	}
@@ -218,7 +219,7 @@ func resend(r *command.Run) error {
 		if err := r.Confirm(fmt.Sprintf("send %s to topic %q", term.Plural(plan.Send, "record"), plan.To)); err != nil {
 			return err
 		}
-		plan, err = r.Client.Resend(r.Ctx, plan)
+		plan, err = r.Client.DeadLetters.Resend(r.Ctx, plan)
 	}
 	if plan == nil {
 		return err

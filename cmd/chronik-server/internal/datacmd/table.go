@@ -91,7 +91,7 @@ func Table() command.Command {
 
 func listTables(r *command.Run) error {
 	topics := r.CLI.Args().Slice()
-	list, err := command.Query(r, func(ctx context.Context) (*admin.TableList, error) { return r.Client.Tables(ctx, topics...) })
+	list, err := command.Query(r, func(ctx context.Context) (*admin.TableList, error) { return r.Client.Tables.List(ctx, topics...) })
 	if err != nil {
 		return err
 	}
@@ -179,7 +179,7 @@ func ago(ms int64) string {
 
 func dropTable(r *command.Run) error {
 	t, err := command.Query(r, func(ctx context.Context) (admincall.Table, error) {
-		return r.Client.PlanDropTable(ctx, r.CLI.Args().First(), r.CLI.String("id"))
+		return r.Client.Tables.PlanDrop(ctx, r.CLI.Args().First(), r.CLI.String("id"))
 	})
 	if err != nil {
 		return err
@@ -192,7 +192,7 @@ func dropTable(r *command.Run) error {
 		r.Note("%s is true, so a new table starts at the log start, with only the records that the topic still has",
 			config.TableEnable)
 	}
-	if _, err := r.Apply("drop "+what, func(ctx context.Context) error { return r.Client.DropTable(ctx, t) }); err != nil {
+	if _, err := r.Apply("drop "+what, func(ctx context.Context) error { return r.Client.Tables.Drop(ctx, t) }); err != nil {
 		return err
 	}
 	return r.Show(map[string]admincall.Table{"dropped": t}, func(s *term.Sheet) {
@@ -207,7 +207,7 @@ type keptTables map[string]admin.Table
 func (keptTables) listed(ctx context.Context, r *command.Run, topic string) []admin.Table {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout/4)
 	defer cancel()
-	list, err := r.Client.Tables(ctx, topic)
+	list, err := r.Client.Tables.List(ctx, topic)
 	if err != nil {
 		return nil
 	}
@@ -215,7 +215,7 @@ func (keptTables) listed(ctx context.Context, r *command.Run, topic string) []ad
 }
 
 func (k keptTables) noteBefore(ctx context.Context, r *command.Run, topic string) {
-	own := r.Client.TableOf(ctx, topic)
+	own := r.Client.Tables.OfTopic(ctx, topic)
 	if own == nil {
 		return
 	}

@@ -15,7 +15,7 @@ import (
 func attachTable(r *command.Run) error {
 	topic := r.CLI.Args().First()
 	plan, err := command.Query(r, func(ctx context.Context) (*admin.AttachPlan, error) {
-		return r.Client.PlanAttachTable(ctx, topic, cmp.Or(r.CLI.String("from"), topic), r.CLI.String("id"))
+		return r.Client.Tables.PlanAttach(ctx, topic, cmp.Or(r.CLI.String("from"), topic), r.CLI.String("id"))
 	})
 	if err != nil {
 		return err
@@ -29,7 +29,7 @@ func attachTable(r *command.Run) error {
 			term.Roughly(time.Duration(plan.RetentionMs)*time.Millisecond))
 	}
 	what := fmt.Sprintf("the table %s with its %s to topic %q", plan.Table.ID, term.Plural(plan.Table.Rows, "row"), topic)
-	applied, err := r.Apply("attach "+what, func(ctx context.Context) error { return r.Client.AttachTable(ctx, plan, false) })
+	applied, err := r.Apply("attach "+what, func(ctx context.Context) error { return r.Client.Tables.Attach(ctx, plan, false) })
 	if err != nil {
 		return err
 	}

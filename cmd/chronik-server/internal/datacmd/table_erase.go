@@ -56,7 +56,7 @@ func runTableTask(r *command.Run, task *admin.TableTask, dryRun bool) (admincall
 	ctx, cancel := context.WithTimeout(r.Ctx, r.Timeout)
 	defer cancel()
 	defer r.Progress.Clear()
-	return r.Client.RunTableTask(ctx, task, dryRun, func(text string) { r.Progress.Report("%s", text) })
+	return r.Client.Tables.RunTask(ctx, task, dryRun, func(text string) { r.Progress.Report("%s", text) })
 }
 
 // someOf lists the first of a number of items.
@@ -106,7 +106,7 @@ func eraseRows(r *command.Run) error {
 		return err
 	}
 	task, err := command.Query(r, func(ctx context.Context) (*admin.TableTask, error) {
-		return r.Client.NewErasure(ctx, r.CLI.Args().First(), r.CLI.String("id"), list.keys, list.format == "text", before)
+		return r.Client.Tables.NewErasure(ctx, r.CLI.Args().First(), r.CLI.String("id"), list.keys, list.format == "text", before)
 	})
 	if err != nil {
 		return err
@@ -141,7 +141,7 @@ func eraseRows(r *command.Run) error {
 	result.tableTaskResult = resultOf(task, status, applied)
 	result.Rows, result.Unread = status.Rows, status.Unread
 	result.LastCopy, err = command.Query(r, func(ctx context.Context) (admin.LastCopy, error) {
-		return r.Client.LastCopyAfter(ctx, status), nil
+		return r.Client.Tables.LastCopyAfter(ctx, status), nil
 	})
 	if err != nil {
 		return err

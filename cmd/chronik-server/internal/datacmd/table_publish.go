@@ -23,7 +23,9 @@ func publishTables(r *command.Run) error {
 		overwritten = "any table of the same name"
 	}
 	question := fmt.Sprintf("overwrite %s in the outside catalog with %s", overwritten, what)
-	if _, err := r.Apply(question, func(ctx context.Context) error { return r.Client.PublishTables(ctx, topic, replace) }); err != nil {
+	if _, err := r.Apply(question, func(ctx context.Context) error {
+		return r.Client.Tables.Publish(ctx, topic, replace)
+	}); err != nil {
 		return err
 	}
 	return r.Show(map[string]admincall.PublishTablesRequest{"published": {Topic: topic, Replace: replace}},

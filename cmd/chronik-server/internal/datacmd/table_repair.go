@@ -21,7 +21,7 @@ type repairResult struct {
 func repairTable(r *command.Run) error {
 	allowErased := r.CLI.Bool("allow-erased")
 	task, err := command.Query(r, func(ctx context.Context) (*admin.TableTask, error) {
-		return r.Client.NewRepair(ctx, r.CLI.Args().First(), r.CLI.String("id"), allowErased)
+		return r.Client.Tables.NewRepair(ctx, r.CLI.Args().First(), r.CLI.String("id"), allowErased)
 	})
 	if err != nil {
 		return err

@@ -156,7 +156,7 @@ type createdTopic struct {
 }
 
 func createOne(r *command.Run, wanted admin.NewTopic) (createdTopic, error) {
-	t, err := command.Query(r, func(ctx context.Context) (admin.Topic, error) { return r.Client.CreateTopic(ctx, wanted) })
+	t, err := command.Query(r, func(ctx context.Context) (admin.Topic, error) { return r.Client.Topics.Create(ctx, wanted) })
 	if !errors.Is(err, kerr.TopicAlreadyExists) || !r.CLI.Bool("if-not-exists") {
 		return createdTopic{t, true}, err
 	}
@@ -179,12 +179,12 @@ func distinct(names []string) (out []string) {
 
 func listTopics(r *command.Run) error {
 	topics, err := command.Query(r, func(ctx context.Context) ([]admin.Topic, error) {
-		return r.Client.Topics(ctx, r.CLI.Bool("internal"), r.CLI.Args().Slice()...)
+		return r.Client.Topics.List(ctx, r.CLI.Bool("internal"), r.CLI.Args().Slice()...)
 	})
 	if err != nil {
 		return err
 	}
-	mirrors := r.Client.Mirrors(r.Ctx, "")
+	mirrors := r.Client.Links.Mirrors(r.Ctx, "")
 	for i := range topics {
 		topics[i].Mirror = mirrors[topics[i].Name]
 	}
@@ -211,7 +211,7 @@ func listTopics(r *command.Run) error {
 
 func fetchTopic(r *command.Run, name string) (*admin.TopicDescription, error) {
 	return command.Query(r, func(ctx context.Context) (*admin.TopicDescription, error) {
-		return r.Client.DescribeTopic(ctx, name)
+		return r.Client.Topics.Describe(ctx, name)
 	})
 }
 
@@ -220,11 +220,11 @@ func describeTopic(r *command.Run) error {
 	if err != nil {
 		return err
 	}
-	t.Mirror = r.Client.Mirrors(r.Ctx, t.Name)[t.Name]
-	t.Table = r.Client.TableOf(r.Ctx, t.Name)
+	t.Mirror = r.Client.Links.Mirrors(r.Ctx, t.Name)[t.Name]
+	t.Table = r.Client.Tables.OfTopic(r.Ctx, t.Name)
 	if r.CLI.IsSet("search") {
 		t.Configs, err = command.Query(r, func(ctx context.Context) ([]admin.Config, error) {
-			return r.Client.SearchTopicConfigs(ctx, t.Name, r.CLI.String("search"))
+			return r.Client.Configs.SearchTopic(ctx, t.Name, r.CLI.String("search"))
 		})
 		if err != nil {
 			return err
@@ -272,10 +272,10 @@ func alterTopic(r *command.Run) error {
 	name := r.CLI.Args().First()
 	changes := admin.Changes{Topics: map[string]admin.ConfigChange{name: change}}
 	return r.ChangeConfigs("alter topic "+name, changes, func(ctx context.Context) ([]admin.Config, error) {
-		if err := r.Client.AlterTopic(ctx, name, change); err != nil {
+		if err := r.Client.Configs.AlterTopic(ctx, name, change); err != nil {
 			return nil, err
 		}
-		return r.Client.TopicConfigs(ctx, name)
+		return r.Client.Configs.OfTopic(ctx, name)
 	})
 }
 
@@ -285,7 +285,7 @@ func addPartitions(r *command.Run) error {
 	if err != nil || len(add) != 1 || add[0] == 0 {
 		return term.Usage("invalid number of partitions to add: %q; use a positive number", r.CLI.Args().Get(1))
 	}
-	total, err := command.Query(r, func(ctx context.Context) (int, error) { return r.Client.AddPartitions(ctx, name, add[0]) })
+	total, err := command.Query(r, func(ctx context.Context) (int, error) { return r.Client.Topics.AddPartitions(ctx, name, add[0]) })
 	if err != nil {
 		return err
 	}
@@ -328,14 +328,14 @@ func deleteNamed(r *command.Run, kind, contents string, check, remove func(conte
 func deleteTopics(r *command.Run) error {
 	tables := keptTables{}
 	check := func(ctx context.Context, name string) error {
-		err := r.Client.CheckDeleteTopic(ctx, name)
+		err := r.Client.Topics.CheckDelete(ctx, name)
 		if err == nil {
 			tables.noteBefore(ctx, r, name)
 		}
 		return err
 	}
 	return deleteNamed(r, "topic", "records", check, func(ctx context.Context, name string) error {
-		err := r.Client.DeleteTopic(ctx, name)
+		err := r.Client.Topics.Delete(ctx, name)
 		if err == nil {
 			tables.noteAfter(ctx, r, name)
 		}

@@ -75,7 +75,7 @@ func produce(r *command.Run) error {
 		return err
 	}
 	p, err := command.Query(r, func(ctx context.Context) (*admin.Producer, error) {
-		return r.Client.NewProducer(ctx, name, r.TimeoutOr(admin.DeliveryTimeout))
+		return r.Client.Records.NewProducer(ctx, name, r.TimeoutOr(admin.DeliveryTimeout))
 	})
 	if err != nil {
 		return err
@@ -164,7 +164,7 @@ func consume(r *command.Run) error {
 		q.Progress = func(scanned, total int64) { r.Progress.Update("%d of %d records scanned", scanned, total) }
 	}
 	q.Notice = func(text string) { r.Note("%s", text) }
-	err = r.Client.Consume(r.Ctx, q, printer.print)
+	err = r.Client.Records.Consume(r.Ctx, q, printer.print)
 	if errors.Is(err, context.Canceled) && !q.ToEnd && q.Max == 0 { // the only way to end it
 		return nil
 	}

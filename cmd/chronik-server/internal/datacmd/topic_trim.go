@@ -43,7 +43,7 @@ func trimTopic(r *command.Run) error {
 	if err != nil {
 		return err
 	}
-	plan, err := command.Query(r, func(ctx context.Context) (*admin.TrimPlan, error) { return r.Client.PlanTrim(ctx, req) })
+	plan, err := command.Query(r, func(ctx context.Context) (*admin.TrimPlan, error) { return r.Client.Topics.PlanTrim(ctx, req) })
 	if errors.Is(err, admin.ErrNotDue) {
 		return fmt.Errorf("%w; %s", err, cancelAdvice)
 	}
@@ -71,11 +71,11 @@ func trimTopic(r *command.Run) error {
 		r.Note("warning: the trim keeps %s not due yet, which consumers will still get; %s",
 			term.Plural(plan.Kept, "record"), cancelAdvice)
 	}
-	result.RowsStay = r.Client.TableOf(r.Ctx, req.Topic) != nil
+	result.RowsStay = r.Client.Tables.OfTopic(r.Ctx, req.Topic) != nil
 	if plan.Records > 0 && result.RowsStay {
 		r.Note("warning: the trim deletes no rows of the topic's Iceberg table")
 	}
-	result.Applied, err = r.Apply("delete "+what, func(ctx context.Context) error { return r.Client.Trim(ctx, plan.Changes) })
+	result.Applied, err = r.Apply("delete "+what, func(ctx context.Context) error { return r.Client.Topics.Trim(ctx, plan.Changes) })
 	if err != nil {
 		return err
 	}

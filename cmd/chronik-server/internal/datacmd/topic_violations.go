@@ -12,7 +12,7 @@ import (
 
 func topicViolations(r *command.Run) error {
 	found, err := command.Query(r, func(ctx context.Context) (*admin.TopicViolations, error) {
-		return r.Client.SchemaViolations(ctx, r.CLI.Args().First())
+		return r.Client.Schemas.Violations(ctx, r.CLI.Args().First())
 	})
 	if err != nil {
 		return err

@@ -61,7 +61,7 @@ func listTransactions(r *command.Run) error {
 	if r.CLI.Bool("hanging") {
 		return listHanging(r)
 	}
-	all, err := command.Query(r, r.Client.Transactions)
+	all, err := command.Query(r, r.Client.Transactions.List)
 	if !showable(err) {
 		return err
 	}
@@ -70,7 +70,7 @@ func listTransactions(r *command.Run) error {
 
 func listHanging(r *command.Run) error {
 	all, err := command.Query(r, func(ctx context.Context) ([]admin.HangingTransaction, error) {
-		return r.Client.HangingTransactions(ctx)
+		return r.Client.Transactions.ListHanging(ctx)
 	})
 	if err != nil {
 		return err
@@ -86,7 +86,7 @@ func listHanging(r *command.Run) error {
 
 func fetchTransaction(r *command.Run) (admin.Transaction, error) {
 	return command.Query(r, func(ctx context.Context) (admin.Transaction, error) {
-		return r.Client.DescribeTransaction(ctx, r.CLI.Args().First())
+		return r.Client.Transactions.Describe(ctx, r.CLI.Args().First())
 	})
 }
 
@@ -121,7 +121,7 @@ func abortTransaction(r *command.Run) error {
 	}
 	what := fmt.Sprintf("transaction %q in %s", t.ID, term.Plural(len(t.Partitions), "partition"))
 	_, err = r.Apply("abort "+what+" and fence its producer",
-		func(ctx context.Context) error { return r.Client.AbortTransaction(ctx, t) })
+		func(ctx context.Context) error { return r.Client.Transactions.Abort(ctx, t) })
 	if err != nil {
 		return err
 	}
@@ -135,13 +135,13 @@ func abortHanging(r *command.Run) error {
 	}
 	h, err := command.Query(r, func(ctx context.Context) (admin.HangingTransaction, error) {
 		p := admin.TopicPartition{Topic: r.CLI.String("topic"), Partition: int32(partition)}
-		return r.Client.FindHanging(ctx, p, r.CLI.Int64("start-offset"))
+		return r.Client.Transactions.FindHanging(ctx, p, r.CLI.Int64("start-offset"))
 	})
 	if err != nil {
 		return err
 	}
 	what := fmt.Sprintf("the hanging transaction of producer %d in %s", h.ProducerID, h.TopicPartition)
-	_, err = r.Apply("abort "+what, func(ctx context.Context) error { return r.Client.AbortHanging(ctx, h) })
+	_, err = r.Apply("abort "+what, func(ctx context.Context) error { return r.Client.Transactions.AbortHanging(ctx, h) })
 	if err != nil {
 		return err
 	}
@@ -149,7 +149,7 @@ func abortHanging(r *command.Run) error {
 }
 
 func transactionNames(c *admin.Client, ctx context.Context) (names []string, err error) {
-	all, err := c.Transactions(ctx)
+	all, err := c.Transactions.List(ctx)
 	for _, t := range all {
 		names = append(names, t.ID)
 	}

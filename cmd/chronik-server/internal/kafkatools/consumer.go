@@ -41,7 +41,7 @@ var consumerOptions = []option{
 	{"skip-message-on-error", none, "skip records that cannot be deserialized"},
 }
 
-// consumer differs from admin.Client.Consume in that it follows patterns and topics that do not exist yet.
+// consumer differs from admin.RecordService.Consume in that it follows patterns and topics that do not exist yet.
 type consumer struct {
 	*run
 	reader                  *admin.Consumer
@@ -65,11 +65,11 @@ func consume(r *run) (err error) {
 	if err := r.connect("console-consumer", min(r.timeout, idle)); err != nil {
 		return err
 	}
-	if c.reader, err = r.admin.NewConsumer(opts...); err != nil {
+	if c.reader, err = r.admin.Records.NewConsumer(opts...); err != nil {
 		return err
 	}
 	defer c.reader.Close()
-	timestamps := r.admin.NewTimestampRepair()
+	timestamps := r.admin.Records.NewTimestampRepair()
 	for timedOut := false; c.printed != c.limit && !timedOut && err == nil; {
 		ctx, cancel := context.WithTimeout(r.ctx, idle)
 		fetches := c.reader.PollFetches(ctx)

@@ -76,7 +76,7 @@ func isConsumerType(kind string) bool { return kind == "classic" || kind == "con
 
 func consumerGroups(r *run) (all []admin.Group, err error) {
 	err = r.step(func(ctx context.Context) (err error) {
-		all, err = r.admin.Groups(ctx)
+		all, err = r.admin.Groups.List(ctx)
 		return err
 	})
 	return slices.DeleteFunc(all, func(g admin.Group) bool {
@@ -166,7 +166,7 @@ func listGroups(r *run) error {
 }
 
 func describeGroup(ctx context.Context, r *run, name string) error {
-	g, err := r.admin.DescribeOffsets(ctx, name)
+	g, err := r.admin.Groups.DescribeOffsets(ctx, name)
 	switch {
 	case errors.Is(err, admin.ErrNotFound):
 		r.printf("%s%sGroupIdNotFoundException: Group %s not found.\n", groupsFailure, exceptions, term.Printable(name))
@@ -255,7 +255,7 @@ func deleteGroups(r *run, names []string) error {
 	err := each(r, names, func(ctx context.Context, name string) error {
 		quoted := "'" + term.Printable(name) + "'"
 		refusal := "* Group " + quoted + " could not be deleted due to: " + exceptions
-		switch err := r.admin.DeleteGroup(ctx, name); {
+		switch err := r.admin.Groups.Delete(ctx, name); {
 		case errors.Is(err, admin.ErrNotFound):
 			refused = append(refused, refusal+"GroupIdNotFoundException: The group id does not exist.\n")
 		case errors.Is(err, admin.ErrConflict):

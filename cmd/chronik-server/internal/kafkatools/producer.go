@@ -103,7 +103,7 @@ func produce(r *run) (err error) {
 	err = r.step(func(ctx context.Context) (err error) {
 		err = autoCreate(ctx, r.kafka, r.text("topic"))
 		if err == nil {
-			p, err = r.admin.NewProducer(ctx, r.text("topic"), admin.DeliveryTimeout)
+			p, err = r.admin.Records.NewProducer(ctx, r.text("topic"), admin.DeliveryTimeout)
 		}
 		return err
 	})

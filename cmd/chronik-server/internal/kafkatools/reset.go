@@ -79,14 +79,14 @@ func resetOffsets(r *run) error {
 	}
 	var rows [][]string
 	err = each(r, names, func(ctx context.Context, name string) error {
-		plan, err := r.admin.PlanReset(ctx, name, topics, to)
+		plan, err := r.admin.Offsets.PlanReset(ctx, name, topics, to)
 		switch {
 		case err != nil:
 			return err
 		case !isConsumerType(plan.Type):
 			return fmt.Errorf("%q is a %s group; use `chronik-server group`", name, plan.Type)
 		case plan.Check() != nil:
-			g, err := r.admin.FindGroup(ctx, name)
+			g, err := r.admin.Groups.Find(ctx, name)
 			r.printf("\nError: Assignments can only be reset if the group '%s' is inactive, but the current state is %s.\n",
 				term.Printable(name), g.State)
 			return err
@@ -104,7 +104,7 @@ func resetOffsets(r *run) error {
 			}
 		}
 		if mode == "execute" {
-			if err := r.admin.Reset(ctx, plan); err != nil {
+			if err := r.admin.Offsets.Reset(ctx, plan); err != nil {
 				return err
 			}
 		}

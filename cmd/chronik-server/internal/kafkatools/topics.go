@@ -85,10 +85,10 @@ func topics(r *run) error {
 			return cmp.Or(err, brokerError(results[t.Topic].Err, results[t.Topic].ErrMessage))
 		})
 	}
-	if err := each(r, found.Names(), r.admin.CheckDeleteTopic); err != nil {
+	if err := each(r, found.Names(), r.admin.Topics.CheckDelete); err != nil {
 		return err
 	}
-	return each(r, found.Names(), r.admin.DeleteTopic)
+	return each(r, found.Names(), r.admin.Topics.Delete)
 }
 
 func matchingTopics(r *run) (kadm.TopicDetails, error) {
@@ -148,7 +148,7 @@ func createTopic(r *run, partitions int32) error {
 }
 
 func describeTopic(ctx context.Context, r *run, t kadm.TopicDetail) error {
-	configs, err := r.admin.TopicConfigs(ctx, t.Topic)
+	configs, err := r.admin.Configs.OfTopic(ctx, t.Topic)
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ func check(r *command.Run) error {
 		return err
 	}
 	defer disconnect()
-	result := checkResult{r.Client.CheckLink(r.Ctx, client, plan, r.Timeout), -1}
+	result := checkResult{r.Client.Links.Check(r.Ctx, client, plan, r.Timeout), -1}
 	if namesCluster(r, registryFlag) {
 		if result.Subjects, err = countSubjects(r); err != nil {
 			result.Add(admin.Warning, "the registry cannot be read from this machine",

@@ -19,7 +19,7 @@ func checkSchemas(r *command.Run, k *admin.LinkCheck, source *admin.Client) {
 }
 
 func compareSchemas(r *command.Run, k *admin.LinkCheck, source *admin.Client) error {
-	ours, theirs := r.Client.Registry().WithTimeout(r.Timeout), source.Registry().WithTimeout(r.Timeout)
+	ours, theirs := r.Client.Schemas.Registry().WithTimeout(r.Timeout), source.Schemas.Registry().WithTimeout(r.Timeout)
 	local, err := ours.Subjects(r.Ctx, "", true)
 	if err != nil || len(local) == 0 {
 		return err
@@ -84,7 +84,7 @@ func findMovable(r *command.Run, k *admin.LinkCheck, job schemaclient.Import, fa
 
 // followedSubjects selects the subjects of future mirrors and, on a former primary or a pure standby, those without a topic.
 func followedSubjects(r *command.Run, k *admin.LinkCheck) (func(subject string) bool, error) {
-	topics, err := command.Query(r, func(ctx context.Context) ([]admin.Topic, error) { return r.Client.Topics(ctx, false) })
+	topics, err := command.Query(r, func(ctx context.Context) ([]admin.Topic, error) { return r.Client.Topics.List(ctx, false) })
 	own := map[string]bool{}
 	mirrored := map[string]bool{}
 	formerPrimary := false

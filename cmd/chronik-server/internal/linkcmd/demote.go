@@ -90,12 +90,12 @@ func drillQuestion(r *command.Run, topics []string) (string, error) {
 		return !selected
 	})
 	written, err := command.Query(r, func(ctx context.Context) (map[string]int64, error) {
-		return r.Client.WrittenSincePromotion(ctx, drilled)
+		return r.Client.Links.WrittenSincePromotion(ctx, drilled)
 	})
 	if err != nil {
 		return "", err
 	}
-	readers, err := command.Query(r, func(ctx context.Context) ([]string, error) { return r.Client.Readers(ctx, topics) })
+	readers, err := command.Query(r, func(ctx context.Context) ([]string, error) { return r.Client.Groups.Readers(ctx, topics) })
 	if err != nil {
 		return "", err
 	}

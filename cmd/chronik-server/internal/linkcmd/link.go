@@ -17,7 +17,8 @@ const patternHelp = "PATTERN is a regular expression that must match a whole top
 
 var continues = "the cluster continues; repeat the command to watch, or stop it with " + remedy.CancelPromotion.With().String()
 
-var linkNames command.NameSource = (*admin.Client).LinkNames
+// linkNames is the command.NameSource of links.
+func linkNames(c *admin.Client, ctx context.Context) ([]string, error) { return c.Links.Names(ctx) }
 
 // Link returns the command link.
 func Link() command.Command {

@@ -30,7 +30,7 @@ func copyOffsets(r *command.Run) error {
 		from, to, question = to, from, "overwrite the offsets of group %q in %s with those"
 	}
 	plan, err := command.Query(r, func(ctx context.Context) (*admin.ResetPlan, error) {
-		return to.PlanOffsetCopy(ctx, from, link, group)
+		return to.Links.PlanOffsetCopy(ctx, from, link, group)
 	})
 	if err != nil {
 		return err
@@ -45,7 +45,7 @@ func copyOffsets(r *command.Run) error {
 		return err
 	}
 	applied, err := r.Apply(fmt.Sprintf(question, group, sourceText(link.Chronik, link.SourceID)),
-		func(ctx context.Context) error { return to.Reset(ctx, plan) })
+		func(ctx context.Context) error { return to.Offsets.Reset(ctx, plan) })
 	if err != nil {
 		return err
 	}

@@ -199,7 +199,7 @@ func startPromotion(r *command.Run, req admincall.LinkPromoteRequest) (admincall
 	if !errors.Is(err, admin.ErrNoReverse) || req.Reverse != nil || r.Credentials.TLS != nil || r.Credentials.Mechanism != "" {
 		return started, err
 	}
-	nodes, err := command.Query(r, r.Client.Nodes)
+	nodes, err := command.Query(r, r.Client.Nodes.List)
 	if err != nil {
 		return started, err
 	}

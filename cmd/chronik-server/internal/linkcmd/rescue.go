@@ -331,7 +331,7 @@ func dialSource(r *command.Run, link *admincall.LinkInfo) (source *admin.Client,
 	if source, disconnect, err = address.dial(); err != nil {
 		return nil, nil, err
 	}
-	if err := r.Do(func(ctx context.Context) error { return source.CheckCluster(ctx, link.SourceID) }); err != nil {
+	if err := r.Do(func(ctx context.Context) error { return source.Cluster.CheckID(ctx, link.SourceID) }); err != nil {
 		disconnect()
 		return nil, nil, fmt.Errorf("cannot use the source at %s: %w; check --source and --source-config",
 			strings.Join(address.Servers, ","), err)

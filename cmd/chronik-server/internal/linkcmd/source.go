@@ -113,7 +113,9 @@ func readExclusion(r *command.Run) (string, error) {
 		return "", nil
 	}
 	// A node of an older release would ignore it, and mirror those topics.
-	return pattern, r.Do(func(ctx context.Context) error { return r.Client.RequireLevel(ctx, cluster.Level5, "--exclude") })
+	return pattern, r.Do(func(ctx context.Context) error {
+		return r.Client.Cluster.RequireLevel(ctx, cluster.Level5, "--exclude")
+	})
 }
 
 // readSettings reads what create, check and update have in common, except for the source.

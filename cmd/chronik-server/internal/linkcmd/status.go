@@ -24,7 +24,7 @@ const (
 var errStillWaiting = errors.New("timed out")
 
 func describe(r *command.Run, req admincall.LinkStatusRequest) (*admincall.LinkInfo, error) {
-	return command.Query(r, func(ctx context.Context) (*admincall.LinkInfo, error) { return r.Client.Link(ctx, req) })
+	return command.Query(r, func(ctx context.Context) (*admincall.LinkInfo, error) { return r.Client.Links.Describe(ctx, req) })
 }
 
 // describeSelected describes the link and topics that the command line names.
@@ -62,7 +62,7 @@ func allLinks(r *command.Run) ([]admincall.LinkInfo, error) {
 		return nil, err
 	}
 	return command.Query(r, func(ctx context.Context) ([]admincall.LinkInfo, error) {
-		return r.Client.Links(ctx, admincall.LinkStatusRequest{Topics: pattern, Partitions: r.CLI.Bool("partitions")})
+		return r.Client.Links.List(ctx, admincall.LinkStatusRequest{Topics: pattern, Partitions: r.CLI.Bool("partitions")})
 	})
 }
 

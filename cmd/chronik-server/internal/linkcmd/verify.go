@@ -30,7 +30,7 @@ func verify(r *command.Run) error {
 	if link.State == admincall.LinkPaused {
 		r.Note("warning: the link is paused, so it does not know of new topics at the source")
 	}
-	result := newVerifyResult(link, r.Client.VerifyLink(r.Ctx, link, r.Timeout, func(done, total int) {
+	result := newVerifyResult(link, r.Client.Links.Verify(r.Ctx, link, r.Timeout, func(done, total int) {
 		r.Progress.Bar(done, total, fmt.Sprintf("verified %d of %s", done, term.Plural(total, "partition")))
 	}))
 	if err := r.Ctx.Err(); err != nil {

@@ -157,7 +157,7 @@ func (r run) checkTopic(d schema.Definition) (*topicCheck, error) {
 	options := r.DecoderOptions(r.registry, scope)
 	options.Timeout = r.Timeout
 	decoder := recordview.NewDecoder(r.registry, options)
-	err := r.Client.Consume(r.Ctx, q, func(records []admin.Record) (err error) {
+	err := r.Client.Records.Consume(r.Ctx, q, func(records []admin.Record) (err error) {
 		for i := 0; i < len(records) && err == nil; i++ {
 			err = cmp.Or(r.Ctx.Err(), c.check(reader, decoder.View(r.Ctx, &records[i]), part))
 		}

@@ -32,7 +32,7 @@ func importSchemas(r run) error {
 		Context: schemaclient.Context(r.CLI.String("schema-context")), NoConfigs: r.CLI.Bool("no-configs"),
 		Progress: func(done, total int) { r.Progress.Update("%d of %d subjects", done, total) }}
 	if !job.NoConfigs && !r.UsesOutsideRegistry() {
-		if job.Topics, err = command.Query(r.Run, r.Client.TopicNames); err != nil {
+		if job.Topics, err = command.Query(r.Run, r.Client.Topics.Names); err != nil {
 			return err
 		}
 	}

@@ -62,7 +62,7 @@ func TestBenchBackup(t *testing.T) {
 		record := func(figure string, v float64) { all[ownFigure(turn, figure)] = append(all[ownFigure(turn, figure)], v) }
 		longest := commitUntil(t, committer, func() {
 			requests, began := s3.Requests.Load(), time.Now()
-			task, err := admin.New(cl).Backup(t.Context(), message.BackupRequest{Op: message.BackupCreate})
+			task, err := admin.New(cl).Backups.Run(t.Context(), message.BackupRequest{Op: message.BackupCreate})
 			if err != nil {
 				t.Error(err)
 				return
