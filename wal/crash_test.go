@@ -9,6 +9,7 @@ import (
 	"chronik/actors/actortest/suite"
 	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // outcome is what a run has acknowledged, and the round that was under way.
@@ -114,14 +115,14 @@ func TestCrashAtEveryOperation(t *testing.T) {
 	t.Parallel()
 	const rounds = 60
 	for seed := range suite.Size[uint64](t, 1, 3) {
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		total := disktest.CrashAt(disk, 1<<30)
 		life(disk, seed, rounds)
 		if *total < 150 {
 			t.Fatalf("the script makes only %d operations", *total)
 		}
 		for n := 0; n <= *total; n++ {
-			disk := vfs.NewMem()
+			disk := memfs.NewMem()
 			disktest.CrashAt(disk, n)
 			o := life(disk, seed, rounds)
 			for i, p := range []float64{0, 0.3, 0.7, 1} {
@@ -137,7 +138,7 @@ func TestCrashAtEveryOperation(t *testing.T) {
 }
 
 // checkRecovery starts on a disk, twice, and writes in between: the second start must find the first one's state.
-func checkRecovery(t *testing.T, disk *vfs.Mem, o *outcome, where string) {
+func checkRecovery(t *testing.T, disk *memfs.Mem, o *outcome, where string) {
 	t.Helper()
 	l, r, err := Open(disk, "wal", small())
 	if err != nil {
@@ -172,11 +173,11 @@ func TestKilledThenPowerLoss(t *testing.T) {
 	t.Parallel()
 	const rounds = 40
 	for seed := range suite.Size[uint64](t, 1, 2) {
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		total := disktest.CrashAt(disk, 1<<30)
 		life(disk, seed, rounds)
 		for n := 0; n <= *total; n++ {
-			disk := vfs.NewMem()
+			disk := memfs.NewMem()
 			disktest.CrashAt(disk, n)
 			o := life(disk, seed, rounds)
 			for k := 0; ; k++ {
@@ -216,7 +217,7 @@ func TestKilledThenPowerLoss(t *testing.T) {
 
 // TestNoSyncIsFound checks that these tests fail if fdatasync is skipped. Otherwise they would prove nothing.
 func TestNoSyncIsFound(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	o := small()
 	o.NoSync = true
 	l, _ := mustOpen(t, disk, o)

@@ -8,10 +8,11 @@ import (
 
 	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 func TestDir(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	d, err := OpenDir(disk, "data", 3, DirectoryID{1, 2, 3})
 	if err != nil {
 		t.Fatal(err)
@@ -67,7 +68,7 @@ func TestDir(t *testing.T) {
 // TestDirCrash checks that a crash at any operation leaves the old or the new identity of the directory.
 func TestDirCrash(t *testing.T) {
 	for n := range 20 {
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		d, err := OpenDir(disk, "data", 1, DirectoryID{7})
 		if err != nil {
 			t.Fatal(err)
@@ -90,7 +91,7 @@ func TestDirCrash(t *testing.T) {
 // TestDirWithoutRoomForKafkasTools: a full disk keeps no node from starting only because meta.properties is
 // missing, which this version writes and older ones did not.
 func TestDirWithoutRoomForKafkasTools(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	d, err := OpenDir(disk, "data", 1, DirectoryID{1})
 	if err != nil {
 		t.Fatal(err)

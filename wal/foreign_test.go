@@ -7,12 +7,12 @@ import (
 	"testing"
 
 	"chronik/wal/internal/disktest"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
-func diskWithFiles(t *testing.T, files ...string) *vfs.Mem {
+func diskWithFiles(t *testing.T, files ...string) *memfs.Mem {
 	t.Helper()
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	for _, f := range files {
 		disktest.Write(t, disk, path.Join("data", path.Dir(f)), path.Base(f), []byte("theirs"))
 	}
@@ -64,7 +64,7 @@ func TestUnrelatedFilesDoNotMakeADirForeign(t *testing.T) {
 }
 
 func TestBlankDirWithKafkasFilesIsRefused(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	d, err := OpenDir(disk, "data", 1, DirectoryID{1})
 	if err != nil {
 		t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 
 	"chronik/actors/actortest/suite"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // TestForgedRound: a client stores a record that has a valid round of the log on each sector, made for the
@@ -29,14 +30,14 @@ func TestForgedRound(t *testing.T) {
 			return place{l.Newest(), l.head}
 		}
 		record := make([]byte, 11_500)
-		next := fill(vfs.NewMem(), record) // the same every time
+		next := fill(memfs.NewMem(), record) // the same every time
 		for pos := int64(headerSize + frameAlign); pos+frameAlign <= data+int64(len(record)); pos += frameAlign {
 			forged := appendHardState(nil, 1, HardState{Term: 99})
 			head := make([]byte, frameHead)
 			encodeFrame(head, place{next.Gen, pos}, 0, place{next.Gen, headerSize}, [][]byte{forged})
 			copy(record[pos-data:], append(head, forged...))
 		}
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		if at := fill(disk, record); at != next {
 			t.Fatalf("the log ends at %v, expected was %v", at, next)
 		}
@@ -48,7 +49,7 @@ func TestForgedRound(t *testing.T) {
 
 // TestUnsaltedLog checks that a log from a version without salts has one after the next start.
 func TestUnsaltedLog(t *testing.T) {
-	disk, o, m := vfs.NewMem(), small(), model{}
+	disk, o, m := memfs.NewMem(), small(), model{}
 	o.Salt = 0
 	for i := Index(1); i <= 4; i++ {
 		l, r := mustOpen(t, disk, o)

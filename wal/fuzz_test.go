@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"chronik/wal/internal/disktest"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // FuzzRecover starts on arbitrary bytes. first and second are what the two newest files hold; how says what of them is
@@ -29,7 +29,7 @@ func FuzzRecover(f *testing.F) {
 		if len(first)+len(second) > 1<<20 {
 			return
 		}
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		if how&4 != 0 {
 			head := make([]byte, frameHead)
 			encodeFrame(head, place{2, headerSize}, 0, place{2, headerSize}, [][]byte{second})

@@ -9,12 +9,13 @@ import (
 
 	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // TestRoundTrip checks that a start finds what a long random run has written.
 func TestRoundTrip(t *testing.T) {
 	for seed := range uint64(20) {
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		o := life(disk, seed, 200)
 		if o.inFlight != nil {
 			t.Fatalf("seed %d: the run did not get through", seed)
@@ -35,7 +36,7 @@ func TestRoundTrip(t *testing.T) {
 
 // TestGroupCommit checks that a Commit takes one write and one sync, however many groups it has.
 func TestGroupCommit(t *testing.T) {
-	disk := vfs.NewFaults(vfs.NewMem())
+	disk := vfs.NewFaults(memfs.NewMem())
 	l, _ := mustOpen(t, disk, Options{FileSize: 8 << 20, FirstFile: 8 << 20})
 	m := model{}
 	for round := range 3 {
@@ -70,7 +71,7 @@ func TestGroupCommit(t *testing.T) {
 
 // TestLargeWrites commits rounds that need several files, and a write that is larger than a file.
 func TestLargeWrites(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	l, _ := mustOpen(t, disk, small())
 	m := model{}
 	var ws []Write
@@ -95,7 +96,7 @@ func TestLargeWrites(t *testing.T) {
 // TestPressure: an inactive group pins the oldest file. Pinned must name it while the ring fills up. When the
 // ring exceeds its limit, the group's entries, and the votes of silent groups, must be rewritten at the head.
 func TestPressure(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	l, _ := mustOpen(t, disk, small())
 	m := model{}
 	commit := func(w Write) {
@@ -141,7 +142,7 @@ func TestPressure(t *testing.T) {
 // TestManyPin checks that the entries of many groups that pin a file are rewritten in few rounds, since all
 // others wait meanwhile.
 func TestManyPin(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	o := Options{FileSize: 1 << 20, Files: 2}
 	l, _ := mustOpen(t, disk, o)
 	m := model{}
@@ -179,7 +180,7 @@ func TestManyPin(t *testing.T) {
 // TestFullDisk checks that a missing next file is a state and not an error. Existing files still take writes,
 // a ring without room for rewriting loses nothing, and the state ends when there is room again.
 func TestFullDisk(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	o := Options{FileSize: 16 << 10, FirstFile: 16 << 10, Files: 2}
 	l, _ := mustOpen(t, disk, o)
 	m := model{}
@@ -228,7 +229,7 @@ func TestFullDisk(t *testing.T) {
 // TestWriteErrors checks that every error of writing or syncing allocated space is fatal.
 func TestWriteErrors(t *testing.T) {
 	for _, op := range []vfs.Op{vfs.OpWrite, vfs.OpSync} {
-		disk := vfs.NewFaults(vfs.NewMem())
+		disk := vfs.NewFaults(memfs.NewMem())
 		l, _ := mustOpen(t, disk, small())
 		mustCommit(t, l, Write{Group: 2, Entries: entriesOf(1, 1, 1, 10)})
 		disk.Add(vfs.Fault{Op: op, Name: "*.wal", Err: syscall.ENOSPC, Short: 100, Times: 1})
@@ -241,7 +242,7 @@ func TestWriteErrors(t *testing.T) {
 
 // TestLeftOvers checks that half-allocated files left by a crash are removed, and foreign files stay.
 func TestLeftOvers(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	l, _ := mustOpen(t, disk, small())
 	mustCommit(t, l, Write{Group: 2, Entries: entriesOf(1, 1, 1, 10)})
 	_ = l.Close()

@@ -4,12 +4,12 @@ import (
 	"testing"
 
 	"chronik/wal/internal/disktest"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // TestLogIsFullNearMargin: files can still be created, but new data must be refused.
 func TestLogIsFullNearMargin(t *testing.T) {
-	disk := &disktest.CopyOnWrite{FS: vfs.NewMem()}
+	disk := &disktest.CopyOnWrite{FS: memfs.NewMem()}
 	o := Options{FileSize: 16 << 10, FirstFile: 16 << 10, Files: 2}
 	l, _ := mustOpen(t, disk, o)
 	for _, full := range []bool{false, true, false} {
@@ -28,7 +28,7 @@ func TestLogIsFullNearMargin(t *testing.T) {
 
 // TestRingShrinksNearMargin: the log gives its space back, and keeps its entries.
 func TestRingShrinksNearMargin(t *testing.T) {
-	disk := &disktest.CopyOnWrite{FS: vfs.NewMem(), Room: 2 * disktest.Margin}
+	disk := &disktest.CopyOnWrite{FS: memfs.NewMem(), Room: 2 * disktest.Margin}
 	o := Options{FileSize: 16 << 10, FirstFile: 16 << 10, Files: 12}
 	l, _ := mustOpen(t, disk, o)
 	m := model{}
@@ -52,7 +52,7 @@ func TestRingShrinksNearMargin(t *testing.T) {
 
 // TestStartOnFullDisk checks that a node on a full disk can restart more than once.
 func TestStartOnFullDisk(t *testing.T) {
-	disk, o := vfs.NewMem(), Options{FileSize: 1 << 20, FirstFile: 64 << 10}
+	disk, o := memfs.NewMem(), Options{FileSize: 1 << 20, FirstFile: 64 << 10}
 	l, _ := mustOpen(t, disk, o)
 	index := Index(0)
 	write := func() {

@@ -7,13 +7,13 @@ import (
 	"testing"
 
 	"chronik/wal/internal/disktest"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 func TestSecondCopy(t *testing.T) {
-	disk, s := vfs.NewMem(), newScript(1)
+	disk, s := memfs.NewMem(), newScript(1)
 	l, _ := mustOpen(t, disk, witnessed())
-	var earlier []*vfs.Mem
+	var earlier []*memfs.Mem
 	for l.Newest() < 9 {
 		earlier = append(earlier, disk.Kill())
 		mustCommit(t, l, s.round()...)
@@ -41,7 +41,7 @@ func TestSecondCopy(t *testing.T) {
 
 // The journal has no witness, so its only file in use can be put back from a copy unnoticed.
 func TestRoundsDoNotReturnWhenGenerationsRepeat(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	l, _ := mustOpen(t, disk, small())
 	first := l.files[0].name
 	old := disktest.Read(t, disk, first)

@@ -6,14 +6,14 @@ import (
 	"testing"
 
 	"chronik/wal/internal/disktest"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // TestPurgeOfQuietLog: nothing overwrites a recycled file of a quiet log, so a purge must remove it.
 func TestPurgeOfQuietLog(t *testing.T) {
 	t.Parallel()
 	secret := []byte("a record that must not stay")
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	l, _ := mustOpen(t, disk, small())
 	reclaim := func() {
 		_, err := l.Reclaim()

@@ -13,12 +13,12 @@ import (
 
 	"chronik/actors/actortest/suite"
 	"chronik/wal/internal/disktest"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // laid is a log whose rounds are known byte by byte.
 type laid struct {
-	disk   *vfs.Mem
+	disk   *memfs.Mem
 	newest string
 	ends   []int64 // where each round of the newest file ends
 	after  []model // what is there after each round; after[0] before the first
@@ -26,7 +26,7 @@ type laid struct {
 
 // lay makes a log whose newest file holds a few rounds. With restart, that file begins with what a start wrote again.
 func lay(t testing.TB, restart bool) *laid {
-	x := &laid{disk: vfs.NewMem()}
+	x := &laid{disk: memfs.NewMem()}
 	o := Options{FileSize: 12 << 10, FirstFile: 12 << 10, Files: 4, Salt: small().Salt}
 	l, _ := mustOpen(t, x.disk, o)
 	m := model{}
@@ -55,7 +55,7 @@ func lay(t testing.TB, restart bool) *laid {
 func (x *laid) bytes(t testing.TB) []byte { return disktest.Read(t, x.disk, x.newest) }
 
 // with returns the disk with other bytes in the newest file.
-func (x *laid) with(t testing.TB, b []byte) *vfs.Mem {
+func (x *laid) with(t testing.TB, b []byte) *memfs.Mem {
 	d := x.disk.Kill()
 	disktest.Write(t, d, "wal", path.Base(x.newest), b)
 	return d
@@ -195,7 +195,7 @@ func TestDamageInAnOlderFile(t *testing.T) {
 
 // TestMissingFile removes a file from the middle of the chain.
 func TestMissingFile(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	for range 3 {
 		l, _ := mustOpen(t, disk, small())
 		mustCommit(t, l, Write{Group: 2, HardState: &HardState{Term: 1}})
@@ -213,7 +213,7 @@ func TestMissingFile(t *testing.T) {
 // TestGhosts uses a file again and again. Its old content must never be taken for records, even if the new
 // use ends exactly where an old frame begins.
 func TestGhosts(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	l, _ := mustOpen(t, disk, small())
 	m := model{}
 	index := Index(0)
@@ -252,7 +252,7 @@ func TestGhosts(t *testing.T) {
 func TestTornRound(t *testing.T) {
 	seen := 0
 	for seed := range uint64(40) {
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		l, _ := mustOpen(t, disk, small())
 		mustCommit(t, l, Write{Group: 2, Entries: entriesOf(1, 1, 1, 100)})
 		synced := l.head
@@ -290,7 +290,7 @@ func TestTornRound(t *testing.T) {
 // second process has acknowledged may be lost.
 func TestFailedSync(t *testing.T) {
 	const rounds = 40
-	eio := func(m *vfs.Mem, n int) (syncs *int) {
+	eio := func(m *memfs.Mem, n int) (syncs *int) {
 		syncs = new(int)
 		m.Before = func(op, _ string) error {
 			if op == "sync" {
@@ -305,11 +305,11 @@ func TestFailedSync(t *testing.T) {
 		}
 		return syncs
 	}
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	total := eio(disk, 1<<30)
 	life(disk, 5, rounds)
 	for n := range *total {
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		eio(disk, n)
 		o := life(disk, 5, rounds)
 		second := disk.Kill()
@@ -383,7 +383,7 @@ func resealed(head, payload []byte, at place, salt uint64) []byte {
 // TestReleasedInTheTail: a start rewrites the last round, which has a release. The released entries must not
 // come back.
 func TestReleasedInTheTail(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	l, _ := mustOpen(t, disk, small())
 	m := model{}
 	w := Write{Group: 2, Entries: entriesOf(1, 1, 3, 10), HardState: &HardState{1, 1, 3}, Release: &Position{2, 1}}

@@ -8,6 +8,7 @@ import (
 
 	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // located returns the bytes at an entry's location.
@@ -20,7 +21,7 @@ func located(t *testing.T, disk vfs.FS, e *Entry) []byte {
 func TestLocations(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(10) {
-		disk, s := vfs.NewMem(), newScript(seed)
+		disk, s := memfs.NewMem(), newScript(seed)
 		l, _ := mustOpen(t, disk, small())
 		for range 300 {
 			ws := s.round()
@@ -50,7 +51,7 @@ func TestLocations(t *testing.T) {
 // TestTailHasNoLocation: the last round may be in the page cache only, so segments must not refer to it.
 func TestTailHasNoLocation(t *testing.T) {
 	t.Parallel()
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	l, _ := mustOpen(t, disk, small())
 	mustCommit(t, l, Write{Group: 2, Entries: entriesOf(1, 1, 1, 100)})
 	mustCommit(t, l, Write{Group: 2, Entries: entriesOf(1, 2, 2, 100)})
@@ -63,7 +64,7 @@ func TestTailHasNoLocation(t *testing.T) {
 // TestClaimedFileIsKept: a claim succeeds until the file is retired, and then decides whether it is recycled.
 func TestClaimedFileIsKept(t *testing.T) {
 	t.Parallel()
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	l, _ := mustOpen(t, disk, small())
 	var firsts []Entry // of each file
 	for i := Index(1); len(firsts) < 6; i++ {
@@ -89,7 +90,7 @@ func TestClaimedFileIsKept(t *testing.T) {
 // TestAlignedRounds: large rounds end on a boundary, cost an eighth more at most, and are recovered.
 func TestAlignedRounds(t *testing.T) {
 	t.Parallel()
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	o := Options{FileSize: 4 << 20}
 	m := model{}
 	l, _ := mustOpen(t, disk, o)

@@ -7,6 +7,7 @@ import (
 
 	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // mixedLoad writes rounds to a log that may keep files, and does between them what the WAL writer does.
@@ -66,7 +67,7 @@ func (m *mixedLoad) untilUnwritten() {
 func TestSmallRoundsLeaveUnwrittenFile(t *testing.T) {
 	t.Parallel()
 	for name, room := range map[string]int64{"roomy": 0, "nearly full": 8 << 20} {
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		disk.Capacity = room
 		m := newMixedLoad(t, disk)
 		m.untilUnwritten()
@@ -93,7 +94,7 @@ func TestSmallRoundsLeaveUnwrittenFile(t *testing.T) {
 func TestChangingLoad(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(10) {
-		rng, disk := rand.New(rand.NewPCG(seed, 1)), vfs.NewMem()
+		rng, disk := rand.New(rand.NewPCG(seed, 1)), memfs.NewMem()
 		m := newMixedLoad(t, disk)
 		for range 12 {
 			m.untilUnwritten()

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"chronik/wal/internal/disktest"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 func witnessed() Options {
@@ -18,8 +18,8 @@ func witnessed() Options {
 }
 
 // threeFiles returns a closed log with a group in each of three files, and its disk before the last round.
-func threeFiles(t *testing.T) (disk, older *vfs.Mem) {
-	disk = vfs.NewMem()
+func threeFiles(t *testing.T) (disk, older *memfs.Mem) {
+	disk = memfs.NewMem()
 	for g := range GroupID(3) {
 		l, _ := mustOpen(t, disk, witnessed())
 		mustCommit(t, l, Write{Group: g + 2, Entries: entriesOf(1, 1, 2, 50)})
@@ -30,7 +30,7 @@ func threeFiles(t *testing.T) (disk, older *vfs.Mem) {
 	return disk, older
 }
 
-func wantRefusal(t *testing.T, disk *vfs.Mem, o Options, what string) {
+func wantRefusal(t *testing.T, disk *memfs.Mem, o Options, what string) {
 	t.Helper()
 	writes := disktest.CrashAt(disk, 1<<30)
 	var corrupt *CorruptionError
@@ -77,12 +77,12 @@ func TestIncompleteLogIsRefused(t *testing.T) {
 	o := witnessed()
 	o.Owner = Owner{DirectoryID{2}, true}
 	wantRefusal(t, whole, o, "another identity")
-	wantRefusal(t, vfs.NewMem(), o, "nothing left")
+	wantRefusal(t, memfs.NewMem(), o, "nothing left")
 }
 
 // No crash, and no earlier version of the witness, makes a complete log look incomplete.
 func TestCompleteLogIsAccepted(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	rng := rand.New(rand.NewPCG(1, 1))
 	s := newScript(1)
 	var versions [][]byte
@@ -110,7 +110,7 @@ func TestCompleteLogIsAccepted(t *testing.T) {
 
 // The round that replaces a retired file has state of any age. It is not cut off, even if the witness lags.
 func TestIncompleteLogIsRefusedAfterRetirement(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	l, _ := mustOpen(t, disk, small())
 	mustCommit(t, l, Write{Group: 2, HardState: &HardState{Term: 2, Vote: 1}})
 	disktest.Must(t, l.Close())
@@ -127,7 +127,7 @@ func TestIncompleteLogIsRefusedAfterRetirement(t *testing.T) {
 // Overlapping rounds are synced in any order. After a kill, corruption is refused in exactly those that could have
 // been acknowledged.
 func TestIncompleteLogIsRefusedRightAfterARound(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	rng := rand.New(rand.NewPCG(2, 2))
 	o := witnessed()
 	l, _ := mustOpen(t, disk, o)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 func TestFillFailures(t *testing.T) {
@@ -13,7 +14,7 @@ func TestFillFailures(t *testing.T) {
 		t.Skip("files are filled when they are created")
 	}
 	for _, failure := range []error{syscall.ENOSPC, syscall.EIO} {
-		mem := vfs.NewMem()
+		mem := memfs.NewMem()
 		l, _, err := Open(mem, "wal", Options{FileSize: 64 << 10, FirstFile: 16 << 10})
 		if err != nil {
 			t.Fatal(err)

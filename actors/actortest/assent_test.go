@@ -12,7 +12,7 @@ import (
 	"chronik/actors/node/health/remedy"
 	"chronik/protocol/config"
 	"chronik/wal"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // putBackMajority starts nodes 1 and 2 from copies by whose retention the records have expired. Node 3, which knows
@@ -25,7 +25,7 @@ func putBackMajority(t *testing.T) unequal {
 	u.begin(map[string]string{"retention.ms": "20000"})
 	u.send("t", Epoch.Add(u.c.Now))
 	u.c.RunFor(time.Second)
-	copies := []*vfs.Mem{u.node("1").CopyDisk(), u.node("2").CopyDisk()}
+	copies := []*memfs.Mem{u.node("1").CopyDisk(), u.node("2").CopyDisk()}
 	u.node("3").ask(t, message.CmdAlterConfigs, message.AlterConfigs{Resources: []message.AlterResource{
 		{Type: 2, Name: "t", Ops: []message.AlterConfig{{Key: "retention.ms", Value: new("-1")}}}}})
 	u.c.RunFor(25 * time.Second)
@@ -133,7 +133,7 @@ func TestAssentObjectionIsStored(t *testing.T) {
 			t.Fatalf("heard %v: the objection is forgotten", heard)
 		}
 	}
-	intact.Disk = vfs.NewMem()
+	intact.Disk = memfs.NewMem()
 	intact.Start()
 	o.await("expiry", expires)
 	o.RunFor(5 * time.Second)
@@ -150,7 +150,7 @@ func TestAssentOfALaterMember(t *testing.T) {
 	founders := u.c.Nodes[:3]
 	u.restart(founders...)
 	u.c.RunFor(5 * time.Second)
-	var copies []*vfs.Mem
+	var copies []*memfs.Mem
 	for _, n := range founders {
 		copies = append(copies, n.CopyDisk())
 	}
@@ -199,7 +199,7 @@ func TestSettingsStayInDoubtWithoutTheRepairedNode(t *testing.T) {
 	u.markRepaired(repaired)
 	u.send("t", Epoch.Add(-aMonth))
 	repaired.Crash()
-	repaired.Disk = vfs.NewMem()
+	repaired.Disk = memfs.NewMem()
 	u.restart(repaired)
 	subject := u.advised(health.RetentionPaused, "repair of a former node", remedy.ConfirmExpiry)[0]
 	u.keptUnder(u.node("2"))
@@ -235,7 +235,7 @@ func TestAssentOfAMajorityKeepsClientsServed(t *testing.T) {
 	staysServed("after a restart without the objector")
 
 	n := u.node(u.advised(health.MetadataDiverged, "node 3, now unreachable", remedy.ReplaceDisk)[0])
-	n.Disk = vfs.NewMem()
+	n.Disk = memfs.NewMem()
 	n.Start()
 	u.awaitNo(health.MetadataDiverged)
 	u.await("expiry", func() bool { return !healthy[0].Handle.Node.Expiry().Paused })

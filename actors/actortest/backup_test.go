@@ -23,7 +23,7 @@ import (
 	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/wal"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // backedUp is a cluster of three nodes with an object store. far joins when it is started; clients and
@@ -240,7 +240,7 @@ func TestBackupAfterRollback(t *testing.T) {
 		b.RunFor(10 * time.Second)
 		b.client = b.NewClient("operator")
 	}
-	var copies []*vfs.Mem
+	var copies []*memfs.Mem
 	restart(func(_ int, n *Node) { copies = append(copies, n.CopyDisk()) })
 	last := oneRecord(b.Cluster, "same") // both histories end with this batch
 	b.write("t", 0, "old")

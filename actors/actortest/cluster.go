@@ -21,7 +21,7 @@ import (
 	"chronik/actors/message"
 	"chronik/protocol/config"
 	"chronik/wal"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // Node is one simulated machine: a disk that survives crashes, and at most one running broker. A life of
@@ -29,7 +29,7 @@ import (
 type Node struct {
 	ID       int
 	Skew     time.Duration // of its wall clock
-	Disk     *vfs.Mem
+	Disk     *memfs.Mem
 	Settings config.Settings
 	// NoSync makes the node's disk skip every fdatasync, which is a planted bug.
 	NoSync bool
@@ -98,7 +98,7 @@ func newCluster(net *Network, first, n int) *Cluster {
 				s.Peers = append(s.Peers, config.Peer{ID: int32(j), Addr: fmt.Sprintf("node-%d:5001", j)})
 			}
 		}
-		c.Nodes = append(c.Nodes, &Node{ID: i, Disk: vfs.NewMem(), Settings: s, cluster: c, world: w, net: c.Net})
+		c.Nodes = append(c.Nodes, &Node{ID: i, Disk: memfs.NewMem(), Settings: s, cluster: c, world: w, net: c.Net})
 	}
 	return c
 }

@@ -12,7 +12,7 @@ import (
 	"chronik/actors/message"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // newDedicated starts some controllers and brokers in a random order, with random ids.
@@ -64,7 +64,7 @@ func TestDedicatedRolesOutlastFailures(t *testing.T) {
 		old := p.image().Nodes[id].Replica
 		n.Crash()
 		p.nothingMovesFor(2 * deadTimeout) // a node of the other role is no replacement
-		n.Disk = vfs.NewMem()
+		n.Disk = memfs.NewMem()
 		n.Start()
 		p.await("the wiped node has its role", func() bool {
 			return p.image().Nodes[id].Replica != old && p.rolesHold() && p.inSyncAtRest()
@@ -79,7 +79,7 @@ func TestBrokerCannotBecomeController(t *testing.T) {
 	p.Tell(func(line string) { refused = refused || strings.Contains(line, refusal) })
 	n.Crash()
 	disk := n.Disk
-	n.Disk, n.Settings.Role = vfs.NewMem(), config.ControllerOnly
+	n.Disk, n.Settings.Role = memfs.NewMem(), config.ControllerOnly
 	n.Start()
 	p.await("the empty node is refused", func() bool { return refused })
 	n.Crash()

@@ -9,7 +9,7 @@ import (
 	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // crowded returns three nodes that each lead a number of partitions, all of which rest.
@@ -82,7 +82,7 @@ func TestReplacedNodeCostsFewCommands(t *testing.T) {
 	v, lost := c.Nodes[0].View(), c.Nodes[2]
 	before := v.Image().Index
 	lost.Crash()
-	lost.Disk = vfs.NewMem()
+	lost.Disk = memfs.NewMem()
 	lost.Start()
 	c.RunFor(10 * time.Second)
 	whole := c.count(func(p *cluster.Partition, l *cluster.Leadership) bool {

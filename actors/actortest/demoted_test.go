@@ -11,7 +11,7 @@ import (
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/wal"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // TestDemotedWhileElected: a node loses its vote in the metadata log. That this change is committed becomes
@@ -84,7 +84,7 @@ func TestQuorumHealsWithoutWhoIsAway(t *testing.T) {
 	first.ask(t, message.CmdSetVoter, message.SetVoter{Node: 4, Directory: first.View().Image().Nodes[4].Directory, Votes: true})
 	c.waitFor(t, "it is to vote", func() bool { return first.View().Image().Nodes[4].Vote == cluster.VoteAlways })
 	third.Crash()
-	third.Disk = vfs.NewMem()
+	third.Disk = memfs.NewMem()
 	third.Start()
 	votes := func(n *Node) bool {
 		im := second.View().Image()

@@ -14,7 +14,7 @@ import (
 	"chronik/protocol/batch"
 	"chronik/wal"
 	"chronik/wal/verify"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // Disks checks what the nodes' disks would hold if all of them lost power now. Only what is there is
@@ -27,7 +27,7 @@ type Disks struct {
 	c     *Cluster
 	rand  *rand.Rand // decides what a power cut would leave
 	confs map[wal.GroupID]members
-	wiped []*vfs.Mem // what was durable on the disks that were removed
+	wiped []*memfs.Mem // what was durable on the disks that were removed
 }
 
 // members are the members that a group has since an index.
@@ -148,7 +148,7 @@ func (d *Disks) acknowledged(g wal.GroupID, offset int64, value string) {
 // wipe replaces the disk of a stopped node by an empty one.
 func (d *Disks) wipe(n *Node) {
 	d.wiped = append(d.wiped, n.Disk.Stable())
-	n.Disk = vfs.NewMem()
+	n.Disk = memfs.NewMem()
 }
 
 // wipedHolders returns the replicas that had synced a record before their disk was removed. A retry of its batch is

@@ -12,7 +12,7 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/wal/verify"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // Nodes 1 and 2 acknowledge while 3 is down. 2 is rolled back, and goes on with 3. Node 1 then has the last copy.
@@ -108,7 +108,7 @@ func TestDivergedReplicaKeepsItsRecords(t *testing.T) {
 				return
 			}
 			one.Crash()
-			one.Disk = vfs.NewMem()
+			one.Disk = memfs.NewMem()
 			one.Start()
 			r.await("full redundancy", func() bool { return (&Wiper{w: &Workload{c: c}}).Redundant() == "" })
 		})

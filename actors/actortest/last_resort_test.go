@@ -18,7 +18,7 @@ import (
 	"chronik/actors/offline/recovery"
 	"chronik/protocol/kafka"
 	"chronik/wal/verify"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // eachLossSeed runs seeds 1 to CHRONIK_SIM_LOSSES.
@@ -90,7 +90,7 @@ func TestSimulationUncleanElection(t *testing.T) {
 		c.RunFor(2 * clientRequest)
 		for _, n := range lost {
 			if c.Rand.IntN(3) == 0 {
-				n.Disk = vfs.NewMem()
+				n.Disk = memfs.NewMem()
 				n.Settings.LostDirectory = w.newest().Nodes[kafka.NodeID(n.ID)].Directory.String()
 			}
 			n.Return()
@@ -159,7 +159,7 @@ func TestSimulationRecover(t *testing.T) {
 
 		for _, n := range others {
 			n.Crash()
-			n.Disk = vfs.NewMem()
+			n.Disk = memfs.NewMem()
 			n.Start()
 		}
 		w.await("all nodes", func() bool { return len(survivor.View().Image().Nodes) == len(c.Nodes) })

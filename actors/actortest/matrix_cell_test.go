@@ -18,7 +18,7 @@ import (
 	"chronik/actors/offline/repair"
 	"chronik/wal"
 	"chronik/wal/verify"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // matrixCell replaces a file or object, and starts the nodes in an order.
@@ -211,7 +211,7 @@ func (r *matrixRun) follow(x matrixReport) {
 	case r.remedies > 5:
 		r.t.Fatalf("the remedy does not work: %s", x.Advice)
 	case says("start this node with an empty one") && len(r.c.Nodes) > 1 && r.c.Seed%2 == 0:
-		x.node.Disk = vfs.NewMem()
+		x.node.Disk = memfs.NewMem()
 		if r.f.secured && says("CHRONIK_CLUSTER_SECRET") {
 			x.node.Settings.ClusterSecret = matrixSecret
 		}

@@ -22,12 +22,12 @@ import (
 	"chronik/protocol/kafka"
 	"chronik/protocol/provision"
 	"chronik/wal"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // matrixFixture is a stopped cluster with its bucket. Cells damage copies of it: node 1, which bootstraps, or an object.
 type matrixFixture struct {
-	disks    []*vfs.Mem
+	disks    []*memfs.Mem
 	stored   map[string][]byte   // the files of node 1, and the objects
 	versions map[string][][]byte // of these, oldest first
 	age      time.Duration

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/memstore"
 )
 
 // ObjectStoreURL is a prefix for tests that need only one.
@@ -36,7 +37,7 @@ type ObjectStores struct {
 	Faults   int
 
 	world  *World // of the newest cluster
-	stores map[string]*objectstore.Memory
+	stores map[string]*memstore.Memory
 }
 
 // MaxLate bounds how long after its failure a request takes effect.
@@ -55,12 +56,12 @@ func (c *Cluster) UseObjectStore(stores *ObjectStores, url string) *ObjectStores
 }
 
 // At returns the store at a URL without delays and faults, for a test to inspect or corrupt.
-func (s *ObjectStores) At(url string) *objectstore.Memory {
+func (s *ObjectStores) At(url string) *memstore.Memory {
 	if s.stores == nil {
-		s.stores = map[string]*objectstore.Memory{}
+		s.stores = map[string]*memstore.Memory{}
 	}
 	if s.stores[url] == nil {
-		s.stores[url] = &objectstore.Memory{PageSize: 16, Now: func() time.Time {
+		s.stores[url] = &memstore.Memory{PageSize: 16, Now: func() time.Time {
 			if s.world == nil {
 				return Epoch
 			}
@@ -154,7 +155,7 @@ func (s *simulatedStore) latency() time.Duration {
 
 // request calls effect at most once. A request that was sent takes effect even if its node crashes meanwhile.
 func (s *simulatedStore) request(ctx context.Context, op objectstore.Operation, key string,
-	effect func(context.Context, *objectstore.Memory) error) error {
+	effect func(context.Context, *memstore.Memory) error) error {
 	if err := objectstore.Interrupted(ctx); err != nil {
 		return err
 	}
@@ -215,14 +216,14 @@ func (s *simulatedStore) Put(ctx context.Context, key string, size int64, body i
 	if _, err := data.ReadFrom(body); err != nil {
 		return fmt.Errorf("put %s: %w", key, err)
 	}
-	return s.request(ctx, objectstore.OpPut, key, func(ctx context.Context, m *objectstore.Memory) error {
+	return s.request(ctx, objectstore.OpPut, key, func(ctx context.Context, m *memstore.Memory) error {
 		return m.Put(ctx, key, size, &data)
 	})
 }
 
 func (s *simulatedStore) Get(ctx context.Context, key string, limit int64) ([]byte, error) {
 	var data []byte
-	err := s.request(ctx, objectstore.OpGet, key, func(ctx context.Context, m *objectstore.Memory) (err error) {
+	err := s.request(ctx, objectstore.OpGet, key, func(ctx context.Context, m *memstore.Memory) (err error) {
 		data, err = m.Get(ctx, key, limit)
 		return err
 	})
@@ -234,7 +235,7 @@ func (s *simulatedStore) Get(ctx context.Context, key string, limit int64) ([]by
 
 // ReadAt leaves p half filled if it fails.
 func (s *simulatedStore) ReadAt(ctx context.Context, key string, p []byte, offset int64) error {
-	err := s.request(ctx, objectstore.OpGet, key, func(ctx context.Context, m *objectstore.Memory) error {
+	err := s.request(ctx, objectstore.OpGet, key, func(ctx context.Context, m *memstore.Memory) error {
 		return m.ReadAt(ctx, key, p, offset)
 	})
 	if err != nil {
@@ -245,7 +246,7 @@ func (s *simulatedStore) ReadAt(ctx context.Context, key string, p []byte, offse
 
 func (s *simulatedStore) Stat(ctx context.Context, key string) (objectstore.Object, error) {
 	var o objectstore.Object
-	err := s.request(ctx, objectstore.OpStat, key, func(ctx context.Context, m *objectstore.Memory) (err error) {
+	err := s.request(ctx, objectstore.OpStat, key, func(ctx context.Context, m *memstore.Memory) (err error) {
 		o, err = m.Stat(ctx, key)
 		return err
 	})
@@ -257,7 +258,7 @@ func (s *simulatedStore) Stat(ctx context.Context, key string) (objectstore.Obje
 
 func (s *simulatedStore) List(ctx context.Context, prefix, after string) (objectstore.Page, error) {
 	var page objectstore.Page
-	err := s.request(ctx, objectstore.OpList, prefix, func(ctx context.Context, m *objectstore.Memory) (err error) {
+	err := s.request(ctx, objectstore.OpList, prefix, func(ctx context.Context, m *memstore.Memory) (err error) {
 		page, err = m.List(ctx, prefix, after)
 		// SeaweedFS skips a directory that is named as the start.
 		page.Objects = slices.DeleteFunc(page.Objects, func(o objectstore.Object) bool {
@@ -272,7 +273,7 @@ func (s *simulatedStore) List(ctx context.Context, prefix, after string) (object
 }
 
 func (s *simulatedStore) Delete(ctx context.Context, key string) error {
-	return s.request(ctx, objectstore.OpDelete, key, func(ctx context.Context, m *objectstore.Memory) error {
+	return s.request(ctx, objectstore.OpDelete, key, func(ctx context.Context, m *memstore.Memory) error {
 		return m.Delete(ctx, key)
 	})
 }

@@ -8,13 +8,13 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/protocol/config"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // diskSnapshot is a copy of all data directories, from one instant.
 type diskSnapshot struct {
 	*dataModel
-	disks    []*vfs.Mem
+	disks    []*memfs.Mem
 	settings []config.Settings
 }
 

@@ -13,7 +13,7 @@ import (
 	"chronik/actors/node/health/remedy"
 	"chronik/protocol/kafka"
 	"chronik/wal/tier"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // conditions returns doctor's findings of some kinds, or of all.
@@ -83,7 +83,7 @@ func (o *operator) follow(r remedy.Remedy) bool {
 	case r.Is(remedy.EndMaintenance):
 		s.setMaintenance(node(), false)
 	case r.Is(remedy.ReplaceDisk):
-		node().Disk = vfs.NewMem()
+		node().Disk = memfs.NewMem()
 		node().Return()
 		s.c.RunFor(5 * time.Second)
 	case r.Is(remedy.RemoveDeadNode):
@@ -203,7 +203,7 @@ func (o *operator) replaceControllers(advised []remedy.Remedy) {
 	behind := func(n *Node) bool { return n.View().Image().Index < newest }
 	oneOf(o.rand, slices.DeleteFunc(s.c.brokers(), behind)...).recoverQuorum(o.t)
 	for _, n := range s.controllers() {
-		n.Disk = vfs.NewMem()
+		n.Disk = memfs.NewMem()
 		n.Return()
 	}
 	s.c.RunFor(announceTime)

@@ -12,7 +12,7 @@ import (
 	"chronik/protocol/kafka"
 	"chronik/wal"
 	"chronik/wal/tier"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // tieredKeys returns the keys of a topic's objects in the owner's prefix.
@@ -135,7 +135,7 @@ func (o *operator) replaceDisk() bool {
 	}
 	s.awaitRedundancy()
 	n.Crash()
-	n.Disk = vfs.NewMem()
+	n.Disk = memfs.NewMem()
 	n.Start()
 	s.c.RunFor(5 * time.Second)
 	s.awaitRedundancy()

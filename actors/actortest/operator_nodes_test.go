@@ -10,7 +10,7 @@ import (
 	"chronik/actors/node/health"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // layout is the number of a cluster's brokers and dedicated controllers.
@@ -84,7 +84,7 @@ func (s *site) place(topic string, id kafka.NodeID) {
 func (n *Node) startEmpty(member *Node) {
 	named := slices.ContainsFunc(n.Settings.Peers, func(p config.Peer) bool { return int(p.ID) == member.ID })
 	dedicated := n.Settings.Role == config.BrokerOnly || n.Settings.Role == config.ControllerOnly
-	n.Disk = vfs.NewMem()
+	n.Disk = memfs.NewMem()
 	if !named && !dedicated {
 		n.Settings.Peers, n.Settings.Bootstrap = nil, false
 		n.Settings.Join = member.Settings.RaftAddr

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/suite"
-	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/memstore"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -210,7 +210,7 @@ func (o *operator) finish() {
 	}
 	s.c.RunFor(12 * time.Second)
 	o.obeyDoctor()
-	maps.DeleteFunc(o.stores.stores, func(url string, _ *objectstore.Memory) bool { return url != s.url() })
+	maps.DeleteFunc(o.stores.stores, func(url string, _ *memstore.Memory) bool { return url != s.url() })
 	s.restartAll()
 	o.checkSite(s)
 	o.checkTables()

@@ -13,7 +13,7 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/actors/offline/recovery"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // outdating is a cluster whose dedicated controllers can be put back to a time before the topic t.
@@ -21,7 +21,7 @@ type outdating struct {
 	*piloted
 	clients              *lossClients
 	controllers, brokers []*Node
-	copies               []*vfs.Mem
+	copies               []*memfs.Mem
 }
 
 func newOutdating(t *testing.T, seed uint64, voters int) *outdating {
@@ -34,7 +34,7 @@ func newOutdating(t *testing.T, seed uint64, voters int) *outdating {
 }
 
 // swapDisks restarts the controllers with other disks, unless that is nil, and returns copies of the former ones.
-func (o *outdating) swapDisks(disks []*vfs.Mem) (former []*vfs.Mem) {
+func (o *outdating) swapDisks(disks []*memfs.Mem) (former []*memfs.Mem) {
 	for i, n := range o.controllers {
 		n.Crash()
 		former = append(former, n.CopyDisk())
@@ -112,7 +112,7 @@ func (n *Node) recoverQuorum(t *testing.T) {
 func (o *outdating) recoverFrom(n *Node) {
 	for _, c := range o.controllers {
 		c.Crash()
-		c.Disk = vfs.NewMem()
+		c.Disk = memfs.NewMem()
 	}
 	n.recoverQuorum(o.t)
 	for _, c := range o.controllers {
@@ -244,7 +244,7 @@ func TestOutdatedSideHasChangesToo(t *testing.T) {
 	o.recoverFrom(kept[0])
 	says(other, "both sides have made changes; newest topics here: side")
 	other.Crash()
-	other.Disk = vfs.NewMem()
+	other.Disk = memfs.NewMem()
 	other.Start()
 	o.mustBeWhole()
 }

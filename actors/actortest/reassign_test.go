@@ -10,7 +10,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // TestNotLedToAMinority: a partition is to be moved to node 3, which is down, alone or with one other node.
@@ -131,7 +131,7 @@ func TestHealsWhileReassigned(t *testing.T) {
 	admin.move([]int32{1, 2, 4})
 	second, known := c.Nodes[1], v.Image().Nodes[2].Directory
 	second.Crash()
-	second.Disk = vfs.NewMem()
+	second.Disk = memfs.NewMem()
 	second.Start()
 	c.waitFor(t, "the disk is replaced", func() bool { return v.Image().Nodes[2].Directory != known })
 	c.RunUntil(20*time.Second, func() bool { return false })

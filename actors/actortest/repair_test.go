@@ -21,13 +21,14 @@ import (
 	"chronik/wal"
 	"chronik/wal/verify"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // repairRun is a cluster with records in partition t-0, whose first node is stopped.
 type repairRun struct {
 	*lossClients
 	n     *Node
-	older *vfs.Mem
+	older *memfs.Mem
 }
 
 func newRepairRun(t *testing.T, nodes int) *repairRun {
@@ -86,14 +87,14 @@ func (r *repairRun) remove(names ...string) {
 }
 
 // rewrite replaces a file by its version on a disk, with a range of zeros.
-func (r *repairRun) rewrite(disk *vfs.Mem, name string, from, to int) {
+func (r *repairRun) rewrite(disk *memfs.Mem, name string, from, to int) {
 	b, err := wal.ReadFile(disk, name)
 	clear(b[from:to])
 	r.must(errors.Join(err, wal.ReplaceFile(r.n.Disk, path.Dir(name), path.Base(name), b)))
 }
 
 // repair repairs a disk, and calls before at each operation that changes it.
-func (r *repairRun) repair(disk *vfs.Mem, before func()) *repair.Plan {
+func (r *repairRun) repair(disk *memfs.Mem, before func()) *repair.Plan {
 	disk.Before = func(op, name string) error { return fmt.Errorf("planning has changed the disk: %s %s", op, name) }
 	plan, err := repair.Open(repair.Options{FS: disk, Dir: "data", Rand: r.c.Rand, WAL: r.c.Knobs.WAL})
 	r.must(err)
@@ -106,7 +107,7 @@ func (r *repairRun) repair(disk *vfs.Mem, before func()) *repair.Plan {
 	return plan
 }
 
-func (r *repairRun) export(disk *vfs.Mem) (records int, problems []verify.Problem) {
+func (r *repairRun) export(disk *memfs.Mem) (records int, problems []verify.Problem) {
 	var out strings.Builder
 	report, err := verify.Export(disk, "data", "t-0", nil, nil, &out)
 	r.must(err)
@@ -207,7 +208,7 @@ func TestRepairedPartitionCanBeReplicated(t *testing.T) {
 	r.repair(r.n.Disk, func() {})
 	r.n.Start()
 	want := r.fetchAll()
-	other := &Node{ID: 2, Disk: vfs.NewMem(), Settings: NewCluster(1, 2).Nodes[1].Settings, cluster: r.c, world: r.c.World, net: r.c.Net}
+	other := &Node{ID: 2, Disk: memfs.NewMem(), Settings: NewCluster(1, 2).Nodes[1].Settings, cluster: r.c, world: r.c.World, net: r.c.Net}
 	other.Settings.Peers, other.Settings.Join = nil, r.n.Settings.RaftAddr
 	r.c.Nodes = append(r.c.Nodes, other)
 	other.Start()

@@ -19,7 +19,7 @@ import (
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol/kafka"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // TestRestore restores one lost cluster in many ways.
@@ -130,7 +130,7 @@ func restoreUnderFaults(l *lostCluster) {
 		if nodes > 2 && !w.hasSingleReplicas() {
 			n := c.Nodes[c.Rand.IntN(nodes)]
 			n.Crash()
-			n.Disk, n.Settings.RestoreFrom = vfs.NewMem(), ""
+			n.Disk, n.Settings.RestoreFrom = memfs.NewMem(), ""
 			n.Start()
 			c.RunFor(5 * time.Second)
 			w.await("full redundancy", redundant)

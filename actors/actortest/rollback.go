@@ -3,7 +3,7 @@ package actortest
 import (
 	"time"
 
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // Rollbacker replaces the disks of nodes with older copies, one at a time. Like the Wiper it waits until every group
@@ -51,11 +51,11 @@ func (x *Rollbacker) copyDisk() {
 }
 
 // CopyDisk returns a crash-consistent copy of the node's disk, as a volume snapshot is.
-func (n *Node) CopyDisk() *vfs.Mem { return n.Disk.Crash(n.world.Rand, 0.5) }
+func (n *Node) CopyDisk() *memfs.Mem { return n.Disk.Crash(n.world.Rand, 0.5) }
 
 // RollBack replaces the disk of a node that is down with an older copy. From now on the node may restart itself;
 // on any other node, missing entries are a violation.
-func (n *Node) RollBack(old *vfs.Mem) {
+func (n *Node) RollBack(old *memfs.Mem) {
 	n.Disk, n.rolledBack = old, true
 	n.world.telling("node %d  ROLLED BACK", n.ID)
 }

@@ -20,7 +20,7 @@ import (
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 const (
@@ -231,7 +231,7 @@ func TestSettingsOutlastRemovalAndDiskLoss(t *testing.T) {
 		},
 		"disk": func(u unequal, n *Node) {
 			n.Crash()
-			n.Disk = vfs.NewMem()
+			n.Disk = memfs.NewMem()
 			delete(n.Settings.Kafka, retentionHours)
 			n.Start()
 		},

@@ -12,7 +12,7 @@ import (
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/wal"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // founded is a cluster that is watched: its founders were started, more nodes are to join them.
@@ -84,7 +84,7 @@ func TestBackAmongStrangers(t *testing.T) {
 			if x.leader == 1 {
 				known := first.Handle.Directory
 				first.Crash()
-				first.Disk = vfs.NewMem()
+				first.Disk = memfs.NewMem()
 				first.Start()
 				c.waitFor(t, "the disk is replaced", func() bool {
 					return second.View().Image().Nodes[1].Directory != known && first.View().Image().Nodes[1] != nil
@@ -150,7 +150,7 @@ func TestFounderLosesItsDisk(t *testing.T) {
 			c.RunFor(5 * time.Second)
 			known := first.Handle.Directory
 			first.Crash()
-			first.Disk, first.Settings.Bootstrap = vfs.NewMem(), bootstrap
+			first.Disk, first.Settings.Bootstrap = memfs.NewMem(), bootstrap
 			first.Start()
 			c.waitFor(t, "it is a member again", func() bool {
 				n := first.View().Image().Nodes[1]
@@ -193,7 +193,7 @@ func TestTwoMoved(t *testing.T) {
 				n.CrashKeeping(1)
 				n.Settings.Peers, n.Settings.RaftAddr = nil, fmt.Sprintf("elsewhere-%d:5001", i)
 				if replaced {
-					n.Disk, n.Settings.Join = vfs.NewMem(), first.Settings.RaftAddr
+					n.Disk, n.Settings.Join = memfs.NewMem(), first.Settings.RaftAddr
 				}
 				n.Start()
 				c.waitFor(t, "it is back, and votes", func() bool {
@@ -241,7 +241,7 @@ func TestAddressesChangeHands(t *testing.T) {
 	c.RunUntil(5*time.Second, func() bool { return false })
 	known := second.View().Image().Nodes[1].Directory
 	first.Crash()
-	first.Disk = vfs.NewMem()
+	first.Disk = memfs.NewMem()
 	first.Settings.Bootstrap, first.Settings.Peers, first.Settings.Join = false, nil, second.Settings.RaftAddr
 	first.Start()
 	c.waitFor(t, "the first node has joined again", func() bool {

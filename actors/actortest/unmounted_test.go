@@ -6,7 +6,7 @@ import (
 	"testing/cryptotest"
 	"time"
 
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // TestUnmounted: a node whose disk is not mounted starts with an empty directory. While partitions have
@@ -50,7 +50,7 @@ func TestUnmounted(t *testing.T) {
 	known := first.View().Image().Nodes[2].Directory
 	second.CrashKeeping(1)
 	mounted := second.Disk
-	second.Disk = vfs.NewMem()
+	second.Disk = memfs.NewMem()
 	second.Start()
 	c.RunUntil(20*time.Second, func() bool { return false })
 	if first.View().Image().Nodes[2].Directory != known || len(said) != 2 {
@@ -66,7 +66,7 @@ func TestUnmounted(t *testing.T) {
 	until("the disk is mounted, and everything is led again", led)
 
 	second.Crash()
-	second.Disk = vfs.NewMem()
+	second.Disk = memfs.NewMem()
 	second.Settings.LostDirectory = known.String()
 	second.Start()
 	until("the disk is given up", func() bool {

@@ -13,11 +13,11 @@ import (
 	"chronik/actors/metadata"
 	"chronik/protocol/config"
 	"chronik/wal"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // memberDirectory makes a member's directory whose files all contain text.
-func memberDirectory(t *testing.T, disk *vfs.Mem, dir, text string, id wal.DirectoryID) {
+func memberDirectory(t *testing.T, disk *memfs.Mem, dir, text string, id wal.DirectoryID) {
 	t.Helper()
 	d, err := wal.OpenDir(disk, dir, 1, id)
 	if err != nil {
@@ -38,7 +38,7 @@ func memberDirectory(t *testing.T, disk *vfs.Mem, dir, text string, id wal.Direc
 // TestSetAsideSurvivesCrashes interrupts the replacement of a rolled-back directory at each disk operation.
 func TestSetAsideSurvivesCrashes(t *testing.T) {
 	for n, finished := 0, false; !finished; n++ {
-		disk, random := vfs.NewMem(), rand.New(rand.NewPCG(uint64(n), 1))
+		disk, random := memfs.NewMem(), rand.New(rand.NewPCG(uint64(n), 1))
 		memberDirectory(t, disk, "data", "old", wal.DirectoryID{1})
 		memberDirectory(t, disk, "data/rejoining", "new", wal.DirectoryID{2})
 		resume := func() error {

@@ -1,6 +1,7 @@
 package objectstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -177,7 +178,7 @@ type guarded struct {
 }
 
 func (g *guarded) do(ctx context.Context, op Operation, key string, request func() (bytes int64, err error)) error {
-	if err := checkRequest(ctx, g.allow(ctx, op, key)); err != nil {
+	if err := cmp.Or(g.allow(ctx, op, key), Interrupted(ctx)); err != nil {
 		return err
 	}
 	bytes, err := request()

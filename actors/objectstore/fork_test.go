@@ -1,4 +1,4 @@
-package objectstore
+package objectstore_test
 
 import (
 	"bytes"
@@ -10,13 +10,16 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/memstore"
 )
 
 const roundTrip = 50 * time.Millisecond
 
 // distantStore has the object "k", and takes a roundTrip for each read.
 type distantStore struct {
-	Memory
+	memstore.Memory
 	data     []byte
 	requests atomic.Int64
 }
@@ -32,31 +35,31 @@ func newDistantStore(t *testing.T, size int) *distantStore {
 
 func (s *distantStore) ReadAt(ctx context.Context, key string, p []byte, at int64) error {
 	s.requests.Add(1)
-	Goroutines{}.Sleep(ctx, roundTrip)
+	objectstore.Goroutines{}.Sleep(ctx, roundTrip)
 	return s.Memory.ReadAt(ctx, key, p, at)
 }
 
 // inJob returns how many round trips a job takes in virtual time, and checks that it frees its memory.
 func inJob(t *testing.T, memory int64, job func(*testing.T, context.Context)) (trips int) {
 	synctest.Test(t, func(t *testing.T) {
-		j, began := newJobs(t.Context(), Goroutines{}), time.Now()
+		j, began := objectstore.NewJobs(t.Context(), objectstore.Goroutines{}), time.Now()
 		j.SetForkMemory(memory)
-		job(t, j.ctx)
+		job(t, j.Context())
 		trips = int(time.Since(began) / roundTrip)
 		j.Close()
-		if j.forkBytes != 0 {
-			t.Errorf("%d bytes are still reserved", j.forkBytes)
+		if j.ForkBytes() != 0 {
+			t.Errorf("%d bytes are still reserved", j.ForkBytes())
 		}
 	})
 	return trips
 }
 
 func TestReadAheadUsesItsMemory(t *testing.T) {
-	const size, piece = 6 * spanSize, spanSize * 3 / 4
+	const size, piece = 6 * objectstore.SpanSize, objectstore.SpanSize * 3 / 4
 	s := newDistantStore(t, size)
-	for memory, want := range map[int64]int{0: 6, 2 * spanSize: 3, size: 1} {
+	for memory, want := range map[int64]int{0: 6, 2 * objectstore.SpanSize: 3, size: 1} {
 		trips := inJob(t, memory, func(t *testing.T, ctx context.Context) {
-			var r ReadAhead
+			var r objectstore.ReadAhead
 			defer r.Close()
 			r.Plan(s, "", "k", 0, size)
 			for at, p := int64(0), make([]byte, piece); at < size; at += piece {
@@ -73,12 +76,12 @@ func TestReadAheadUsesItsMemory(t *testing.T) {
 
 // Ranges are skipped, not announced, or beyond the end of the object.
 func TestReadAheadEqualsStore(t *testing.T) {
-	const size = 2 * spanSize
+	const size = 2 * objectstore.SpanSize
 	s := newDistantStore(t, size)
 	for seed := range uint64(30) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		inJob(t, random.Int64N(size), func(t *testing.T, ctx context.Context) {
-			var r ReadAhead
+			var r objectstore.ReadAhead
 			defer r.Close()
 			var reads [][2]int64
 			for at := int64(0); at < size; {
@@ -99,7 +102,7 @@ func TestReadAheadEqualsStore(t *testing.T) {
 				} else {
 					p, err = r.View(ctx, s, "", "k", at, read[1])
 				}
-				if errors.Is(err, ErrRange) != (at+read[1] > size) || (err == nil && !bytes.HasPrefix(s.data[at:], p)) {
+				if errors.Is(err, objectstore.ErrRange) != (at+read[1] > size) || (err == nil && !bytes.HasPrefix(s.data[at:], p)) {
 					t.Errorf("seed %d, range %v: wrong result; the error is %v", seed, read, err)
 				}
 			}
@@ -111,9 +114,9 @@ func TestGroupKeepsOrderAndBounds(t *testing.T) {
 	for memory, want := range map[int64]int{0: 8, 2: 4, 100: 2} {
 		var order []int
 		trips := inJob(t, memory, func(t *testing.T, ctx context.Context) {
-			g := Group{Width: 4}
+			g := objectstore.Group{Width: 4}
 			for i := range 8 {
-				_ = g.Go(ctx, 1, func(ctx context.Context) { Goroutines{}.Sleep(ctx, roundTrip+time.Duration(8-i)) },
+				_ = g.Go(ctx, 1, func(ctx context.Context) { objectstore.Goroutines{}.Sleep(ctx, roundTrip+time.Duration(8-i)) },
 					func() error { order = append(order, i); return nil })
 			}
 			if err := g.Wait(ctx, nil); err != nil {
@@ -128,10 +131,10 @@ func TestGroupKeepsOrderAndBounds(t *testing.T) {
 
 func TestGroupCancelsAfterError(t *testing.T) {
 	trips := inJob(t, 2, func(t *testing.T, ctx context.Context) {
-		g := Group{Width: 2}
-		_ = g.Go(ctx, 1, func(ctx context.Context) { Goroutines{}.Sleep(ctx, roundTrip) }, func() error { return ErrDenied })
-		_ = g.Go(ctx, 1, func(ctx context.Context) { Goroutines{}.Sleep(ctx, time.Hour) }, func() error { return nil })
-		if err := g.Wait(ctx, nil); !errors.Is(err, ErrDenied) {
+		g := objectstore.Group{Width: 2}
+		_ = g.Go(ctx, 1, func(ctx context.Context) { objectstore.Goroutines{}.Sleep(ctx, roundTrip) }, func() error { return objectstore.ErrDenied })
+		_ = g.Go(ctx, 1, func(ctx context.Context) { objectstore.Goroutines{}.Sleep(ctx, time.Hour) }, func() error { return nil })
+		if err := g.Wait(ctx, nil); !errors.Is(err, objectstore.ErrDenied) {
 			t.Errorf("the result is %v", err)
 		}
 	})

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/memstore"
 	"chronik/actors/objectstore/storetest"
 )
 
@@ -29,13 +30,13 @@ func put(ctx context.Context, s objectstore.Store, key string) error {
 }
 
 func TestConformance(t *testing.T) {
-	c := newClient(t, &objectstore.Memory{Now: time.Now})
+	c := newClient(t, &memstore.Memory{Now: time.Now})
 	c.SetOwned(true)
 	storetest.Conformance(t, c, storetest.Sizes{Objects: 2000, Bytes: 1 << 17})
 }
 
 func TestOnlyTheOwnPrefixIsWritten(t *testing.T) {
-	ctx, memory := t.Context(), &objectstore.Memory{}
+	ctx, memory := t.Context(), &memstore.Memory{}
 	if err := put(ctx, memory, "kept"); err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +64,7 @@ func TestOnlyTheOwnPrefixIsWritten(t *testing.T) {
 
 func TestLanesAreBoundedAndEveryJobRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newClient(t, &objectstore.Memory{})
+		c := newClient(t, &memstore.Memory{})
 		var started, slept, interrupted atomic.Int64
 		job := func(ctx context.Context) {
 			started.Add(1)
@@ -117,7 +118,7 @@ func TestOneOfTwoClaimsWins(t *testing.T) {
 	a, b := objectstore.Marker{Cluster: "a", ID: "1"}, objectstore.Marker{Cluster: "b", ID: "1"}
 	for at := range 5 { // the requests of a claim
 		ctx := t.Context()
-		memory := &objectstore.Memory{}
+		memory := &memstore.Memory{}
 		requests := 0
 		var errB error
 		errA := a.Claim(ctx, interleaved{memory, func() {

@@ -73,6 +73,16 @@ var (
 	ErrInvalid = errors.New("invalid object store request")
 )
 
+// TooLarge returns the error of a Get whose object exceeds the limit.
+func TooLarge(key string, limit int64) error {
+	return fmt.Errorf("%w: %s has more than %d bytes", ErrRange, key, limit)
+}
+
+// TooShort returns the error of a ReadAt that ends beyond its object.
+func TooShort(key string, end int64) error {
+	return fmt.Errorf("%w: %s has fewer than %d bytes", ErrRange, key, end)
+}
+
 // Retriable reports whether the same request may succeed later, if need be after an operator's repair. Such an
 // error says nothing about the object.
 func Retriable(err error) bool {

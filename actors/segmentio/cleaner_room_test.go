@@ -10,14 +10,14 @@ import (
 	"chronik/actors/actortest/stage"
 	"chronik/actors/message"
 	"chronik/wal/segment"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // TestCleanerLeavesRoom: a compaction that runs out of space leaves most of it to the log. It is tried again
 // when there is more space, or after a long time, and logged only once.
 func TestCleanerLeavesRoom(t *testing.T) {
 	p, _ := newPlay(t)
-	disk, told := p.Node.Env.FS.(*vfs.Mem), &bytes.Buffer{}
+	disk, told := p.Node.Env.FS.(*memfs.Mem), &bytes.Buffer{}
 	p.Node.Env.Log = slog.New(slog.NewTextHandler(told, nil))
 	const room = 5 << 20 // the compacted log takes 4 MiB
 	disk.Capacity = disk.Used() + room

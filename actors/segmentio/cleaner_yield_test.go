@@ -16,7 +16,7 @@ import (
 	"chronik/protocol/kafka"
 	"chronik/wal"
 	"chronik/wal/segment"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // play is a stage on which time passes while an actor pauses.
@@ -51,7 +51,7 @@ func (p *play) tell(a actor.Actor, m any) {
 // newPlay returns one for a node whose disk has a log of 16 MiB in four segments.
 func newPlay(t *testing.T) (*play, *segment.Segments) {
 	t.Helper()
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	segments, err := segment.OpenSegments(disk, "segments", nil)
 	if err != nil {
 		t.Fatal(err)

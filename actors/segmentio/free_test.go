@@ -8,6 +8,7 @@ import (
 	"chronik/actors/message"
 	"chronik/wal/segment"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // TestRemovedSegmentsGoSlowly: segments that a compaction has replaced stay whole for a while, so that reads
@@ -43,7 +44,7 @@ func TestRemovedSegmentsGoSlowly(t *testing.T) {
 // whole, so that reads under way can finish. After a shutdown the rest stays on the disk.
 func TestScarceRoomGoesAtOnce(t *testing.T) {
 	p, segments := newPlay(t)
-	disk := p.Node.Env.FS.(*vfs.Mem)
+	disk := p.Node.Env.FS.(*memfs.Mem)
 	disk.Capacity = 100 << 20
 	old, err := disk.Open("segments/2/00000000000000000000.log")
 	if err != nil {

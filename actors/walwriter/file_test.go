@@ -6,7 +6,7 @@ import (
 	"chronik/actors/actortest/stage"
 	"chronik/actors/message"
 	"chronik/wal"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 func writeOf(group wal.GroupID, index wal.Index, size int) *message.WriteLog {
@@ -63,7 +63,7 @@ func TestRoundSize(t *testing.T) {
 	for waiting, want := range map[int]int{10: 10, 20: 15, 50: 25, 200: 40} {
 		st, w := newWriter(t)
 		var err error
-		if w.log, _, err = wal.Open(vfs.NewMem(), "wal", wal.Options{}); err != nil {
+		if w.log, _, err = wal.Open(memfs.NewMem(), "wal", wal.Options{}); err != nil {
 			t.Fatal(err)
 		}
 		for i := range waiting {

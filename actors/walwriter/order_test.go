@@ -9,14 +9,14 @@ import (
 	"chronik/actors/actortest/stage"
 	"chronik/actors/message"
 	"chronik/wal"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // newWriter returns the writer of a new, small log. Its disk actors are the test.
 func newWriter(t *testing.T) (*stage.Stage, *Writer) {
 	t.Helper()
 	st := stage.New(t, 5)
-	log, _, err := wal.Open(vfs.NewMem(), "wal", wal.Options{FileSize: 64 << 10, FirstFile: 16 << 10})
+	log, _, err := wal.Open(memfs.NewMem(), "wal", wal.Options{FileSize: 64 << 10, FirstFile: 16 << 10})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,12 +6,12 @@ import (
 	"chronik/actors/actortest/stage"
 	"chronik/actors/message"
 	"chronik/wal"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 func TestWitnessIsSyncedAfterAnIdleTick(t *testing.T) {
 	st, w := newWriter(t)
-	log, _, err := wal.Open(vfs.NewMem(), "wal",
+	log, _, err := wal.Open(memfs.NewMem(), "wal",
 		wal.Options{FileSize: 64 << 10, FirstFile: 16 << 10, Owner: wal.Owner{Directory: wal.DirectoryID{1}}})
 	if err != nil {
 		t.Fatal(err)

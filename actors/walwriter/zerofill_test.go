@@ -8,6 +8,7 @@ import (
 	"chronik/actors/message"
 	"chronik/wal"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // pausedFill returns a busy writer whose spare file of 256 KiB is reserved and waits for its first zeros.
@@ -18,7 +19,7 @@ func pausedFill(t *testing.T) (*stage.Stage, *Writer, *wal.SpareFile) {
 	}
 	st, w := newWriter(t)
 	var err error
-	if w.log, _, err = wal.Open(vfs.NewMem(), "wal", wal.Options{FileSize: 256 << 10, FirstFile: 16 << 10}); err != nil {
+	if w.log, _, err = wal.Open(memfs.NewMem(), "wal", wal.Options{FileSize: 256 << 10, FirstFile: 16 << 10}); err != nil {
 		t.Fatal(err)
 	}
 	st.Node.Background.Committed(st.Monotonic(), time.Second/2, 100)

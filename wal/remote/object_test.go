@@ -17,6 +17,7 @@ import (
 	"chronik/wal/remote/remotetest"
 	"chronik/wal/segment"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 func must[T any](v T, err error) T {
@@ -72,7 +73,7 @@ func TestObjectsHoldTheLog(t *testing.T) {
 	for seed := range uint64(12) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		l := remotetest.NewLog(random, 300, []int{10, 8 << 10, 60 << 10}[seed%3], false)
-		reader, segments := inSegments(t, vfs.NewMem(), l, 20+random.IntN(150))
+		reader, segments := inSegments(t, memfs.NewMem(), l, 20+random.IntN(150))
 		for _, seg := range segments[:len(segments)-1] {
 			from := seg.Base + random.Int64N(seg.NextOffset-seg.Base)*int64(seed%2)
 			u := must(FromSegment(reader, 2, from, seg.NextOffset, l.Aborted[len(l.Aborted)/2:]))
@@ -151,7 +152,7 @@ func TestEveryByteIsVerified(t *testing.T) {
 }
 
 func TestCorruptSegmentIsNotUploaded(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	reader, segments := inSegments(t, disk, remotetest.NewLog(rand.New(rand.NewPCG(2, 2)), 30, 100, false), 20)
 	if _, err := FromSegment(reader, 2, 0, segments[0].NextOffset+1, nil); !errors.Is(err, ErrNoSegment) {
 		t.Errorf("a range of two segments: %v", err)

@@ -11,6 +11,7 @@ import (
 	"chronik/protocol/kafka"
 	"chronik/wal"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // badDisk has one sector that can no longer be read. Like a real disk, it returns what comes before the sector,
@@ -45,7 +46,7 @@ func (f *badFile) ReadAt(p []byte, off int64) (int, error) {
 // TestBadSector: a sector that cannot be read is damage, like a changed bit: it is reported, so that it can be
 // repaired, and keeps no node from starting.
 func TestBadSector(t *testing.T) {
-	mem := vfs.NewMem()
+	mem := memfs.NewMem()
 	segs, err := OpenSegments(mem, "/s", nil)
 	if err != nil {
 		t.Fatal(err)

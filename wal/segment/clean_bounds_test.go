@@ -10,13 +10,13 @@ import (
 	"chronik/protocol/kafka"
 	"chronik/wal"
 	"chronik/wal/internal/disktest"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // TestCompactionBounds checks extreme configs: the largest delete.retention.ms keeps tombstones for ever, and
 // the largest key buffer never gets full.
 func TestCompactionBounds(t *testing.T) {
-	disk, h := vfs.NewMem(), newHistory(1)
+	disk, h := memfs.NewMem(), newHistory(1)
 	s, err := OpenSegments(disk, "segments", nil)
 	if err != nil {
 		t.Fatal(err)
@@ -38,7 +38,7 @@ func TestCompactionBounds(t *testing.T) {
 // TestCompactionOfLargeTransaction compacts transactions with more keys than there is memory for, part by
 // part.
 func TestCompactionOfLargeTransaction(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	f := newFeed(2)
 	add := func(b []byte, n int64) SegmentEntry {
@@ -75,7 +75,7 @@ func TestCompactionOfLargeTransaction(t *testing.T) {
 // TestCompactionStepsThroughTransaction checks that a committed transaction is read in several steps, not all
 // at once.
 func TestCompactionStepsThroughTransaction(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	defer s.Close()
 	h, p := newHistory(1), batch.Producer{ID: 9, Epoch: 1}
@@ -98,7 +98,7 @@ func TestCompactionStepsThroughTransaction(t *testing.T) {
 // memory for while a transaction was open, whether this is committed or aborted.
 func TestCompactionBesideLongTransaction(t *testing.T) {
 	for _, commit := range []bool{true, false} {
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		s := openSegments(t, disk)
 		h := newHistory(1)
 		keys := func(p batch.Params, from, n int) SegmentEntry {

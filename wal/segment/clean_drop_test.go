@@ -7,6 +7,7 @@ import (
 
 	"chronik/wal"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // TestCompactionBesideRetention deletes segments that a compaction reads, because the log start has passed
@@ -78,7 +79,7 @@ func TestCompactionBesideRetention(t *testing.T) {
 // TestCompactionBesideCopy copies segments from a peer while a compaction runs. The group must keep the
 // peer's GoneTo.
 func TestCompactionBesideCopy(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	f := newFeed(2)
 	mustAppend(t, s, f.append(f.batch(3), f.batch(3), f.other(true)))
@@ -104,7 +105,7 @@ func TestCompactionBesideCopy(t *testing.T) {
 }
 
 // drop moves the log start, and empties the files that go, as happens to large ones.
-func drop(t *testing.T, disk *vfs.Mem, s *Segments, h *history, start int64) {
+func drop(t *testing.T, disk *memfs.Mem, s *Segments, h *history, start int64) {
 	t.Helper()
 	var files []vfs.File
 	for _, seg := range s.Groups()[2].Segments {
@@ -129,7 +130,7 @@ func drop(t *testing.T, disk *vfs.Mem, s *Segments, h *history, start int64) {
 }
 
 // verifySegments makes the segments those of a stopped node, and verifies it.
-func verifySegments(t *testing.T, disk *vfs.Mem) {
+func verifySegments(t *testing.T, disk *memfs.Mem) {
 	t.Helper()
 	d, err := wal.OpenDir(disk, "data", 1, wal.DirectoryID{1})
 	if err == nil {

@@ -8,7 +8,7 @@ import (
 
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // cleanMarkers is what a compaction must do to the markers below an offset, before clean does what it must do to records: those that
@@ -31,17 +31,17 @@ func (h *history) cleanMarkers(below, upTo, now int64) (n int) {
 // slowPeer copies a log while it is compacted again and again.
 type slowPeer struct {
 	*testing.T
-	disk *vfs.Mem
+	disk *memfs.Mem
 	copy *copying
 }
 
 func newSlowPeer(t *testing.T) *slowPeer {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	return &slowPeer{t, disk, newCopying(openSegments(t, disk))}
 }
 
 // goOn copies a few pieces. With the last one the peer has what everybody has, and the next copy begins; it says how many have ended.
-func (p *slowPeer) goOn(leader *vfs.Mem, st *SegmentState, h *history) (ended int) {
+func (p *slowPeer) goOn(leader *memfs.Mem, st *SegmentState, h *history) (ended int) {
 	p.Helper()
 	for range h.rng.IntN(20) {
 		if p.copy.from > st.Last.Index {
@@ -80,13 +80,13 @@ func checkDecided(t *testing.T, s *Segments, h *history) {
 type keyed struct {
 	*testing.T
 	*history
-	disk *vfs.Mem
+	disk *memfs.Mem
 	s    *Segments
 	now  int64
 }
 
 func newKeyed(t *testing.T) *keyed {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	return &keyed{t, newHistory(1), disk, openSegments(t, disk), 0}
 }
 
@@ -146,7 +146,7 @@ func TestCopyBehindMarker(t *testing.T) {
 	k := newKeyed(t)
 	k.compact(0, k.put(1, "a", []byte("1")), k.put(kafka.NoProducer, "b", make([]byte, 300)), k.commit(1), k.put(kafka.NoProducer, "gone", nil))
 	k.compact(1)
-	peer, leader := newCopying(openSegments(t, vfs.NewMem())), NewSegmentReader(k.disk, "segments")
+	peer, leader := newCopying(openSegments(t, memfs.NewMem())), NewSegmentReader(k.disk, "segments")
 	copyTo := func(done func() bool) {
 		for !done() {
 			if err := peer.step(leader, k.index); err != nil {
@@ -202,7 +202,7 @@ func TestCopyBehindLostIndex(t *testing.T) {
 	}
 	es = append(es, k.put(kafka.NoProducer, "a", []byte("1")), k.put(kafka.NoProducer, "b", make([]byte, 300)), k.put(kafka.NoProducer, "a", nil), k.other(true))
 	mustAppend(t, k.s, k.append(es...))
-	peer, leader := newCopying(openSegments(t, vfs.NewMem())), NewSegmentReader(k.disk, "segments")
+	peer, leader := newCopying(openSegments(t, memfs.NewMem())), NewSegmentReader(k.disk, "segments")
 	copyTo := func(done func() bool) {
 		for !done() {
 			if err := peer.step(leader, k.index); err != nil {

@@ -17,6 +17,7 @@ import (
 	"chronik/wal"
 	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // written is a record of a random history, and what became of it.
@@ -216,7 +217,7 @@ func TestCompaction(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	markers, copies := 0, 0
 	for seed := range uint64(60) {
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		s := openSegments(t, disk)
 		h := newHistory(seed)
 		cleaned, now := int64(0), int64(100_000)
@@ -275,11 +276,11 @@ func TestCompaction(t *testing.T) {
 
 // checkCopies: a peer that has nothing gets what is left; one that has a beginning of the whole history ends with the same
 // newest values, whatever was forgotten meanwhile.
-func checkCopies(t *testing.T, disk *vfs.Mem, st *SegmentState, h *history) {
+func checkCopies(t *testing.T, disk *memfs.Mem, st *SegmentState, h *history) {
 	t.Helper()
 	want := h.values(h.left())
 	for _, part := range []int{0, h.rng.IntN(len(h.all) + 1)} {
-		peer := vfs.NewMem()
+		peer := memfs.NewMem()
 		s := openSegments(t, peer)
 		if part > 0 {
 			a := SegmentAppend{Group: 2, Name: "topic-2", Entries: h.all[:part], Aborted: rowsIn(&OpenTxns{}, h.all[:part])}
@@ -324,7 +325,7 @@ func (h *history) values(log map[int64]string) map[string]string {
 
 // TestCompactionOfManyKeys compacts a log with more keys than there is memory for, part by part.
 func TestCompactionOfManyKeys(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	f := newFeed(2)
 	add := func(key int) SegmentEntry {
@@ -399,14 +400,14 @@ func compactions(fsys vfs.FS, seed uint64) (states []map[int64]string, h *histor
 func TestCompactionCrash(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	for seed := range uint64(4) {
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		total := disktest.CrashAt(disk, 1<<30)
 		if _, h := compactions(disk, seed); h.offset < 20 {
 			t.Fatal("too little was written")
 		}
 		for n := 0; n <= *total; n++ {
 			for i, p := range []float64{0, 0.5, 1} {
-				disk := vfs.NewMem()
+				disk := memfs.NewMem()
 				disktest.CrashAt(disk, n)
 				states, _ := compactions(disk, seed)
 				after := disk.Crash(rand.New(rand.NewPCG(seed<<32|uint64(n), uint64(i))), p)
@@ -435,7 +436,7 @@ func TestCompactionCrash(t *testing.T) {
 
 // TestCompactionNoRoom checks that a full disk ends a compaction, and that none of its files stay.
 func TestCompactionNoRoom(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	faults := vfs.NewFaults(disk)
 	s := openSegments(t, faults)
 	h := newHistory(1)
@@ -457,7 +458,7 @@ func TestCompactionNoRoom(t *testing.T) {
 
 // TestReadWhileCompacted reads a range that was planned before a compaction.
 func TestReadWhileCompacted(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	h := newHistory(2)
 	var res SegmentResult

@@ -6,12 +6,12 @@ import (
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // TestCopyOfCopiedSegments: compaction on another replica has removed the first entries of the second segment.
 func TestCopyOfCopiedSegments(t *testing.T) {
-	s, err := OpenSegments(vfs.NewMem(), "segments", nil)
+	s, err := OpenSegments(memfs.NewMem(), "segments", nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,12 +8,12 @@ import (
 
 	"chronik/wal"
 	"chronik/wal/internal/disktest"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // leaderSegments are those of a partition's leader: several, with rows that have no records.
-func leaderSegments(t *testing.T, logStart int64) (*vfs.Mem, *feed, *SegmentState) {
-	disk := vfs.NewMem()
+func leaderSegments(t *testing.T, logStart int64) (*memfs.Mem, *feed, *SegmentState) {
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	f := newFeed(2)
 	for range 5 {
@@ -98,8 +98,8 @@ func TestCopy(t *testing.T) {
 		disk, f, want := leaderSegments(t, logStart)
 		leader := NewSegmentReader(disk, "segments")
 		for _, has := range []int{0, 1, 2} {
-			start := func() *vfs.Mem {
-				follower := vfs.NewMem()
+			start := func() *memfs.Mem {
+				follower := memfs.NewMem()
 				s := openSegments(t, follower)
 				g := newFeed(2)
 				for i := range has {
@@ -173,7 +173,7 @@ func TestCopy(t *testing.T) {
 
 // TestCopyGivenUp reverts a copy. The copied data must be removed, and the group continue from its manifest.
 func TestCopyGivenUp(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	f := newFeed(2)
 	mustAppend(t, s, f.append(f.batch(3)))
@@ -204,7 +204,7 @@ func TestCopyGivenUp(t *testing.T) {
 // part. The peer still gets a segment, which others can copy.
 func TestCopyOfHoles(t *testing.T) {
 	for _, joined := range []bool{true, false} { // with the record that is left, or not
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		s := openSegments(t, disk)
 		f := newFeed(2)
 		mustAppend(t, s, f.append(f.other(false), f.batch(3), f.batch(3)))
@@ -218,7 +218,7 @@ func TestCopyOfHoles(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 2 { // a peer, and a peer of that one
-			peer := vfs.NewMem()
+			peer := memfs.NewMem()
 			s = openSegments(t, peer)
 			if err := copyFrom(NewSegmentReader(disk, "segments"), s, upTo); err != nil {
 				t.Fatal(err)
@@ -238,7 +238,7 @@ func TestCopyOfHoles(t *testing.T) {
 
 // TestCopyBegunAnew checks that the copied data is removed from the disk when a copy starts again.
 func TestCopyBegunAnew(t *testing.T) {
-	disk, peer := vfs.NewMem(), vfs.NewMem()
+	disk, peer := memfs.NewMem(), memfs.NewMem()
 	s, p := openSegments(t, disk), openSegments(t, peer)
 	f := newFeed(2)
 	for range 6 {
@@ -269,7 +269,7 @@ func TestCopyBegunAnew(t *testing.T) {
 // TestCopyBesideDamage checks that a copy can be reverted although the manifest is damaged, and continued
 // with holes although an index is damaged.
 func TestCopyBesideDamage(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	f := newFeed(2)
 	before := mustAppend(t, s, f.append(f.other(false), f.batch(3)))

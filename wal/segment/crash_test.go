@@ -7,18 +7,18 @@ import (
 
 	"chronik/wal"
 	"chronik/wal/internal/disktest"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // TestKilledThenPowerLossOfSegments kills the process while a manifest is being replaced. Then the power
 // fails at any operation of the next process, which cleans up and continues. The manifest that is in force
 // then must not need anything that the killed process had not synced.
 func TestKilledThenPowerLossOfSegments(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	total := disktest.CrashAt(disk, 1<<30)
 	compactions(disk, 1)
 	for n := 0; n <= *total; n++ {
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		disktest.CrashAt(disk, n)
 		compactions(disk, 1)
 		for k, err := 0, disktest.ErrCrash; err != nil; k++ {
@@ -41,7 +41,7 @@ func TestKilledThenPowerLossOfSegments(t *testing.T) {
 // durable. The next process and its log rely on the new file, so it must still be there after a power
 // failure.
 func TestStartSettlesNames(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	_, err := wal.OpenDir(disk, "data", 1, wal.DirectoryID{1})
 	if err != nil {
 		t.Fatal(err)

@@ -12,13 +12,13 @@ import (
 	"chronik/protocol/batch"
 	"chronik/wal"
 	"chronik/wal/internal/disktest"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 var personal = []byte("a record that must not stay")
 
 // withPersonal returns a node whose group 3 has two records, far apart in the files of group 2.
-func withPersonal(t *testing.T) (*node, *vfs.Mem) {
+func withPersonal(t *testing.T) (*node, *memfs.Mem) {
 	t.Helper()
 	n, disk := mustStart(t, 2)
 	f := n.feeds[3]
@@ -32,7 +32,7 @@ func withPersonal(t *testing.T) (*node, *vfs.Mem) {
 	return n, disk
 }
 
-func withRecord(t *testing.T, disk *vfs.Mem) []string {
+func withRecord(t *testing.T, disk *memfs.Mem) []string {
 	return slices.DeleteFunc(disk.Names(), func(name string) bool { return !bytes.Contains(disktest.Read(t, disk, name), personal) })
 }
 

@@ -7,18 +7,18 @@ import (
 
 	"chronik/wal"
 	"chronik/wal/internal/disktest"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // FuzzManifest reads arbitrary bytes as a manifest, with the checksum put right.
 func FuzzManifest(f *testing.F) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(f, disk)
 	feed := newFeed(2)
 	mustAppend(f, s, feed.append(feed.batch(1), feed.other(true), feed.batch(2)))
 	f.Add(disktest.Read(f, disk, "segments/2/manifest")[16:])
 	f.Fuzz(func(t *testing.T, b []byte) {
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		head := append([]byte(manifestMagic), make([]byte, 8)...)
 		head[8] = manifestVersion
 		le.PutUint32(head[12:], crc32.Checksum(b, castagnoli))

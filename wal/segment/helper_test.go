@@ -6,6 +6,7 @@ import (
 
 	"chronik/protocol/batch"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // compactOnce runs a compaction from beginning to end and puts it into force; nil: there was nothing to do.
@@ -36,7 +37,7 @@ func compactOnce(fsys vfs.FS, s *Segments, job CleanJob) (*Cleaned, error) {
 var VerifyDir func(t testing.TB, fsys vfs.FS)
 
 // checkTimes: what the manifest says about timestamps is true of what is left.
-func checkTimes(t *testing.T, disk *vfs.Mem, st *SegmentState, h *history) {
+func checkTimes(t *testing.T, disk *memfs.Mem, st *SegmentState, h *history) {
 	t.Helper()
 	r := NewSegmentReader(disk, "segments")
 	for _, seg := range st.Segments {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // large makes a file of a group that goes in pieces.
@@ -37,7 +38,7 @@ func sizeIs(t *testing.T, f vfs.File, want int64) {
 // short. A file with a backup (a hard link) is never truncated, and a file that is still being written to is
 // removed at last.
 func TestLeaving(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	f := large(t, disk, "segments/2", "a.log", 2*leavingPiece+1)
 	if left, err := unlink(disk, "segments/2", "a.log"); err != nil || !left {
@@ -86,7 +87,7 @@ func TestLeaving(t *testing.T) {
 // TestLeavingGroups deletes a group again while its former files are still being removed, also with a restart
 // in between. Files that cannot be removed are tried once.
 func TestLeavingGroups(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	for range 3 {
 		mustAppend(t, s, newFeed(2).append(newFeed(2).batch(1)))

@@ -11,6 +11,7 @@ import (
 	"chronik/wal"
 	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 const plenty = 1 << 30
@@ -50,7 +51,7 @@ func (n *node) mustMap(t *testing.T, g wal.GroupID) (first []byte, release func(
 func TestMappedBatchSurvivesErasure(t *testing.T) {
 	t.Parallel()
 	for _, stalled := range []bool{true, false} {
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		n := withLargePersonal(t, disk)
 		got, release := n.mustMap(t, 3)
 		want := slices.Clone(got)
@@ -73,7 +74,7 @@ func TestMappedBatchSurvivesErasure(t *testing.T) {
 // A corrupt manifest forbids draining its group's files.
 func TestErasureResumesAfterMappedRead(t *testing.T) {
 	t.Parallel()
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	n := withLargePersonal(t, disk)
 	_, err := n.segs.fold(2)
 	disktest.Must(t, err)
@@ -99,7 +100,7 @@ func TestErasureResumesAfterMappedRead(t *testing.T) {
 
 func TestFileIsNotMappedWhileItIsErased(t *testing.T) {
 	t.Parallel()
-	n := withLargePersonal(t, vfs.NewMem())
+	n := withLargePersonal(t, memfs.NewMem())
 	_, release := n.mustMap(t, 3)
 	release()
 	first := n.segs.keptFiles()[0]
@@ -143,7 +144,7 @@ func TestMappedFileIsEmptiedUnlessLinked(t *testing.T) {
 
 func TestCorruptMappedBatchIsRepaired(t *testing.T) {
 	t.Parallel()
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	n := withLargePersonal(t, disk)
 	name := n.segs.keptFiles()[0].Path()
 	disk.Flip(name, int64(bytes.Index(disktest.Read(t, disk, name), personal)), 1)
@@ -168,7 +169,7 @@ func TestCorruptMappedBatchIsRepaired(t *testing.T) {
 
 func TestMappingsAreBounded(t *testing.T) {
 	t.Parallel()
-	n := withLargePersonal(t, vfs.NewMem())
+	n := withLargePersonal(t, memfs.NewMem())
 	count := &n.segs.catalog.mappings.count
 	if _, release, err := n.readMapped(3, testFileSize-1); release != nil || err != nil || count.Load() > 0 {
 		t.Errorf("a file was mapped beyond the limit: %v", err)

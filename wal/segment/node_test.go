@@ -16,6 +16,7 @@ import (
 	"chronik/wal"
 	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 const testFileSize = 16 << 10
@@ -272,9 +273,9 @@ func (n *node) check() error {
 }
 
 // mustStart starts a node on a new disk, with some groups.
-func mustStart(t *testing.T, groups int) (*node, *vfs.Mem) {
+func mustStart(t *testing.T, groups int) (*node, *memfs.Mem) {
 	t.Helper()
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	n, err := startNode(disk, newPromises(), 1)
 	disktest.Must(t, err)
 	for range groups {
@@ -302,6 +303,6 @@ func (n *node) wait(t *testing.T, seconds int) {
 	}
 }
 
-func filesEnding(disk *vfs.Mem, suffix string) []string {
+func filesEnding(disk *memfs.Mem, suffix string) []string {
 	return slices.DeleteFunc(disk.Names(), func(name string) bool { return !strings.HasSuffix(name, suffix) })
 }

@@ -7,7 +7,7 @@ import (
 
 	"chronik/wal"
 	"chronik/wal/internal/disktest"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // Each earlier state of a directory is overwritten with its last one.
@@ -15,10 +15,10 @@ func TestSecondCopyOverAnEarlierOne(t *testing.T) {
 	t.Parallel()
 	removed := map[string]bool{}
 	for seed := range uint64(2) {
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		n, err := startNode(disk, newPromises(), seed)
 		disktest.Must(t, err)
-		var earlier []*vfs.Mem
+		var earlier []*memfs.Mem
 		for i := range 300 {
 			disktest.Must(t, n.step())
 			if i == 100 {

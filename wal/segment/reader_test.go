@@ -3,13 +3,13 @@ package segment
 import (
 	"testing"
 
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // TestIndexIsReadInPieces checks that reading a segment of small batches fetches many rows of the index at a
 // time.
 func TestIndexIsReadInPieces(t *testing.T) {
-	disk := &counting{FS: vfs.NewMem()}
+	disk := &counting{FS: memfs.NewMem()}
 	s, f := openSegments(t, disk), newFeed(2)
 	var es []SegmentEntry
 	for range 2000 {

@@ -14,6 +14,7 @@ import (
 	"chronik/actors/actortest/suite"
 	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // reindexed has the indexes of all segments written anew that fit, as a running node does; between the steps it is written on.
@@ -48,7 +49,7 @@ func TestReindexRunning(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	compacted, exact := 0, 0
 	for seed := range uint64(6) {
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		s := openSegments(t, disk)
 		h := newHistory(seed)
 		for i := range 4 {
@@ -127,7 +128,7 @@ func TestReindexRunning(t *testing.T) {
 // TestReindexComparesRows changes the epoch of a batch, which its own CRC does not cover. If the batch's row
 // still verifies, the change must be found.
 func TestReindexComparesRows(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	f := newFeed(2)
 	mustAppend(t, s, f.append(f.batch(3), f.batch(2)))
@@ -144,7 +145,7 @@ func TestReindexComparesRows(t *testing.T) {
 
 // TestReindexNoRoom checks that a node starts even if there is no room for an index.
 func TestReindexNoRoom(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	f := newFeed(2)
 	mustAppend(t, s, f.append(f.batch(3)))

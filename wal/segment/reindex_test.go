@@ -10,7 +10,7 @@ import (
 
 	"chronik/actors/actortest/suite"
 	"chronik/wal/internal/disktest"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // TestReindex starts with missing, short and damaged indexes, also of compacted segments. Afterwards
@@ -20,7 +20,7 @@ func TestReindex(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
 	for seed := range suite.Size[uint64](t, 8, 25) {
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		s := openSegments(t, disk)
 		h := newHistory(seed)
 		cleaned := int64(0)
@@ -106,7 +106,7 @@ func TestReindex(t *testing.T) {
 
 // TestReindexRefuses checks that no index is rebuilt if the batches do not determine it.
 func TestReindexRefuses(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	f := newFeed(2)
 	mustAppend(t, s, f.append(f.batch(3), f.batch(2)))

@@ -9,13 +9,13 @@ import (
 
 	"chronik/protocol/batch"
 	"chronik/wal/internal/disktest"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // TestReserve checks that on a full disk segments below a new log start are removed, however large the new
 // manifest is, and that this works more than once.
 func TestReserve(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	f := newFeed(2)
 	large := make([]byte, 200<<10)
@@ -42,7 +42,7 @@ func TestReserve(t *testing.T) {
 // TestCopyLeavesRoom checks that a copy on a nearly full disk leaves the room that the log needs for its next
 // file.
 func TestCopyLeavesRoom(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	defer s.Close()
 	const room = 100 << 20
@@ -67,7 +67,7 @@ func TestCopyLeavesRoom(t *testing.T) {
 
 // TestReserveTaken checks that a node continues if an operator has deleted the reserve to make room.
 func TestReserveTaken(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	f := newFeed(2)
 	mustAppend(t, s, f.append(f.batch(3), f.other(true), f.batch(3)))
@@ -86,7 +86,7 @@ func TestReserveTaken(t *testing.T) {
 
 // TestReserveForDeletion deletes a topic on a full disk, where even the new name of its directory needs room.
 func TestReserveForDeletion(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	mustAppend(t, s, newFeed(2).append(newFeed(2).batch(3)))
 	disk.Before = func(op, _ string) error {
@@ -103,7 +103,7 @@ func TestReserveForDeletion(t *testing.T) {
 
 // TestMendNoRoom checks that a lost file for which there is no room is repaired later.
 func TestMendNoRoom(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	f := newFeed(2)
 	a := f.append(f.batch(3), f.other(true))
@@ -122,7 +122,7 @@ func TestMendNoRoom(t *testing.T) {
 }
 
 func TestSegmentsKeepMargin(t *testing.T) {
-	disk := &disktest.CopyOnWrite{FS: vfs.NewMem(), Room: disktest.Margin}
+	disk := &disktest.CopyOnWrite{FS: memfs.NewMem(), Room: disktest.Margin}
 	s, f := openSegments(t, disk), newFeed(2)
 	a := f.append(f.batch(3))
 	if _, err := s.Append(a); !errors.Is(err, syscall.ENOSPC) {
@@ -137,7 +137,7 @@ func TestSegmentsKeepMargin(t *testing.T) {
 
 // TestReserveDoesNotEndCopy checks that the last piece of a copy is not repeated without the earlier ones.
 func TestReserveDoesNotEndCopy(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	f := newFeed(2)
 	mustAppend(t, s, f.append(f.batch(3), f.other(true), f.batch(3)))

@@ -5,6 +5,7 @@ import (
 
 	"chronik/wal"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // counting counts the files that are open, reads, and how often a directory is synced.
@@ -51,7 +52,7 @@ func (f *counted) Close() error {
 
 // TestManyGroupsFewFiles checks that the number of open files is limited, however many groups are written to.
 func TestManyGroupsFewFiles(t *testing.T) {
-	disk := &counting{FS: vfs.NewMem()}
+	disk := &counting{FS: memfs.NewMem()}
 	s := openSegments(t, disk)
 	var feeds []*feed
 	for g := range 3 * mostOpen {
@@ -79,7 +80,7 @@ func TestManyGroupsFewFiles(t *testing.T) {
 // TestManyGroupsComeAndGo checks that groups that are created, rolled or deleted together need few syncs of
 // directories.
 func TestManyGroupsComeAndGo(t *testing.T) {
-	disk := &counting{FS: vfs.NewMem()}
+	disk := &counting{FS: memfs.NewMem()}
 	s := openSegments(t, disk)
 	var feeds []*feed
 	for g := range wal.GroupID(50) {

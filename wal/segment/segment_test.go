@@ -15,6 +15,7 @@ import (
 	"chronik/wal"
 	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // feed makes the committed entries of one partition.
@@ -105,7 +106,7 @@ func readGroup(fsys vfs.FS, id wal.GroupID, st *SegmentState) (map[int64][]byte,
 }
 
 func TestSegments(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	f := newFeed(2)
 	mustAppend(t, s, f.append(f.other(false), f.batch(3), f.batch(1)))
@@ -144,7 +145,7 @@ func TestSegments(t *testing.T) {
 }
 
 // testReader reads ranges and looks for timestamps in the segments of TestSegments.
-func testReader(t *testing.T, disk *vfs.Mem, f *feed, st *SegmentState) {
+func testReader(t *testing.T, disk *memfs.Mem, f *feed, st *SegmentState) {
 	r := NewSegmentReader(disk, "segments")
 	first := st.Segments[0]
 	c := ColdRange{Group: 2, Base: first.Base, Rows: first.Rows, From: 1, To: first.NextOffset, MaxBytes: 1}
@@ -176,7 +177,7 @@ func testReader(t *testing.T, disk *vfs.Mem, f *feed, st *SegmentState) {
 
 // TestSegmentDamage flips a bit of every byte of every file of a group. No damaged byte may ever be returned.
 func TestSegmentDamage(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	f := newFeed(2)
 	mustAppend(t, s, f.append(f.batch(2), f.batch(1), f.other(true), f.batch(2)))
@@ -329,12 +330,12 @@ func TestSegmentCrash(t *testing.T) {
 	t.Parallel()
 	const steps = 40
 	for seed := range uint64(3) {
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		total := disktest.CrashAt(disk, 1<<30)
 		moves(disk, seed, steps)
 		for n := 0; n <= *total; n++ {
 			for i, p := range []float64{0, 0.5, 1} {
-				disk := vfs.NewMem()
+				disk := memfs.NewMem()
 				disktest.CrashAt(disk, n)
 				k := moves(disk, seed, steps)
 				after := disk.Crash(rand.New(rand.NewPCG(seed, uint64(n*3+i))), p)
@@ -382,7 +383,7 @@ func TestSegmentCrash(t *testing.T) {
 // TestSegmentENOSPC checks that an append without room changes nothing, and succeeds later.
 func TestSegmentENOSPC(t *testing.T) {
 	for skip := range 12 {
-		disk := vfs.NewFaults(vfs.NewMem())
+		disk := vfs.NewFaults(memfs.NewMem())
 		s := openSegments(t, disk)
 		f := newFeed(2)
 		mustAppend(t, s, f.append(f.batch(3)))
@@ -415,7 +416,7 @@ func TestSegmentENOSPC(t *testing.T) {
 
 // TestSegmentVersions checks that an unknown manifest is refused before any file is changed.
 func TestSegmentVersions(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	for g := range wal.GroupID(2) {
 		f := newFeed(2 + g)

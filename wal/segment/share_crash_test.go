@@ -9,11 +9,11 @@ import (
 
 	"chronik/actors/actortest/suite"
 	"chronik/wal/internal/disktest"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // live runs a node for some steps, or until the power fails.
-func live(disk *vfs.Mem, p *promises, seed uint64, steps int) (*node, error) {
+func live(disk *memfs.Mem, p *promises, seed uint64, steps int) (*node, error) {
 	n, err := startNode(disk, p, seed)
 	for i := 0; err == nil && i < steps; i++ {
 		err = n.step()
@@ -29,7 +29,7 @@ func TestSharingSurvivesCrashes(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
 	const steps = 400
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	total := disktest.CrashAt(disk, math.MaxInt)
 	n, err := live(disk, newPromises(), 1, steps)
 	disktest.Must(t, errors.Join(err, n.check()))
@@ -37,7 +37,7 @@ func TestSharingSurvivesCrashes(t *testing.T) {
 		t.Fatalf("the life has no drain or no fold: %+v", n.segs.Usage())
 	}
 	for k := 0; k < *total; k += suite.Size(t, 23, 1) {
-		disk, p := vfs.NewMem(), newPromises()
+		disk, p := memfs.NewMem(), newPromises()
 		disktest.CrashAt(disk, k)
 		_, err := live(disk, p, 1, steps)
 		disktest.Must(t, err)
@@ -60,7 +60,7 @@ func TestSharingSurvivesCrashes(t *testing.T) {
 func TestSharingSurvivesRestarts(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(suite.Size(t, 12, 400)) {
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		p := newPromises()
 		rng := rand.New(rand.NewPCG(seed, 1))
 		for life := range uint64(40) {

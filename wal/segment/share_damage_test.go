@@ -10,11 +10,11 @@ import (
 
 	"chronik/wal"
 	"chronik/wal/internal/disktest"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // sealed returns a node whose group 2 has a sealed segment in shared files, and that segment's entries.
-func sealed(t *testing.T) (*node, *vfs.Mem, []SegmentEntry) {
+func sealed(t *testing.T) (*node, *memfs.Mem, []SegmentEntry) {
 	t.Helper()
 	n, disk := mustStart(t, 2)
 	n.fill(t, 12)
@@ -41,17 +41,17 @@ func scrub(r *SegmentReader, g wal.GroupID, seg SegmentInfo) error {
 func TestSharedDamageIsFoundAndRepaired(t *testing.T) {
 	t.Parallel()
 	refs := "data/segments/2/" + refName(0, 0)
-	inShared := func(disk *vfs.Mem) (string, int64) {
+	inShared := func(disk *memfs.Mem) (string, int64) {
 		r, _ := decodeRef(disktest.Read(t, disk, refs)[5*refSize:])
 		return fmt.Sprintf("data/wal/%020d.data", r.file), int64(r.offset)
 	}
-	for name, damage := range map[string]func(disk *vfs.Mem){
-		"batch":           func(disk *vfs.Mem) { file, at := inShared(disk); disk.Flip(file, at+100, 1) },
-		"lost file":       func(disk *vfs.Mem) { file, _ := inShared(disk); _ = disk.Remove(file) },
-		"reference":       func(disk *vfs.Mem) { disk.Flip(refs, 5*refSize+9, 1) },
-		"first reference": func(disk *vfs.Mem) { disk.Flip(refs, 1, 1) },
-		"last reference":  func(disk *vfs.Mem) { size, _ := disk.Stat(refs); disk.Flip(refs, size-1, 1) },
-		"lost references": func(disk *vfs.Mem) { _ = disk.Remove(refs) },
+	for name, damage := range map[string]func(disk *memfs.Mem){
+		"batch":           func(disk *memfs.Mem) { file, at := inShared(disk); disk.Flip(file, at+100, 1) },
+		"lost file":       func(disk *memfs.Mem) { file, _ := inShared(disk); _ = disk.Remove(file) },
+		"reference":       func(disk *memfs.Mem) { disk.Flip(refs, 5*refSize+9, 1) },
+		"first reference": func(disk *memfs.Mem) { disk.Flip(refs, 1, 1) },
+		"last reference":  func(disk *memfs.Mem) { size, _ := disk.Stat(refs); disk.Flip(refs, size-1, 1) },
+		"lost references": func(disk *memfs.Mem) { _ = disk.Remove(refs) },
 	} {
 		n, disk, entries := sealed(t)
 		damage(disk)

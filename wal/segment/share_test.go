@@ -15,7 +15,7 @@ import (
 	"chronik/wal"
 	"chronik/wal/internal/codec"
 	"chronik/wal/internal/disktest"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 func TestLargeBatchesAreWrittenOnce(t *testing.T) {
@@ -98,15 +98,15 @@ func TestNothingIsSharedBeforeItsLevel(t *testing.T) {
 }
 
 // stored returns the bytes that the kept files and the segments' own files take on a disk that has sparse files.
-func stored(t *testing.T, disk *vfs.Mem) (n int64) {
+func stored(t *testing.T, disk *memfs.Mem) (n int64) {
 	for _, name := range filesEnding(disk, ".data") {
 		size, _ := disk.Stat(name)
 		n += size
 	}
 	for _, name := range filesEnding(disk, ".log") {
-		for sector := range slices.Chunk(disktest.Read(t, disk, name), vfs.Sector) {
+		for sector := range slices.Chunk(disktest.Read(t, disk, name), memfs.Sector) {
 			if bytes.Count(sector, []byte{0}) < len(sector) {
-				n += vfs.Sector
+				n += memfs.Sector
 			}
 		}
 	}

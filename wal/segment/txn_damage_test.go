@@ -9,7 +9,7 @@ import (
 	"chronik/actors/actortest/suite"
 	"chronik/wal"
 	"chronik/wal/internal/disktest"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // restoreAll has every index that was found damaged written anew.
@@ -98,7 +98,7 @@ func TestTxnDamage(t *testing.T) {
 }
 
 // checkRefused: what is answered is right, though an index is damaged.
-func checkRefused(t *testing.T, disk *vfs.Mem, st *SegmentState, h *history, refused *int) {
+func checkRefused(t *testing.T, disk *memfs.Mem, st *SegmentState, h *history, refused *int) {
 	t.Helper()
 	stable := h.offset
 	for _, x := range h.open {

@@ -15,6 +15,7 @@ import (
 	"chronik/wal"
 	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // txn makes a batch of a transaction of a producer, end its marker.
@@ -140,7 +141,7 @@ func committed(r *SegmentReader, st *SegmentState, from, to int64) (out []int64,
 }
 
 // checkCommitted compares what clients get from any offset on with the history: everything that is left and committed, nothing else.
-func checkCommitted(t *testing.T, disk *vfs.Mem, st *SegmentState, h *history) {
+func checkCommitted(t *testing.T, disk *memfs.Mem, st *SegmentState, h *history) {
 	t.Helper()
 	stable := h.offset
 	for _, x := range h.open {
@@ -167,8 +168,8 @@ func checkCommitted(t *testing.T, disk *vfs.Mem, st *SegmentState, h *history) {
 }
 
 // aborting is a history with many aborted transactions over several segments, rolled inside appends, too.
-func aborting(t testing.TB, seed uint64, rounds int) (*vfs.Mem, *Segments, *history) {
-	disk := vfs.NewMem()
+func aborting(t testing.TB, seed uint64, rounds int) (*memfs.Mem, *Segments, *history) {
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	h := newHistory(seed)
 	for range rounds {
@@ -180,7 +181,7 @@ func aborting(t testing.TB, seed uint64, rounds int) (*vfs.Mem, *Segments, *hist
 // TestTxnRows checks that a segment has a row for each of its abort markers, however appends were divided.
 // The manifest has version 3 only if there are rows.
 func TestTxnRows(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	f := newFeed(2)
 	mustAppend(t, s, f.append(f.batch(1), f.txn(7), f.end(7, true)))
@@ -218,7 +219,7 @@ func TestTxnRows(t *testing.T) {
 // TestTxnCrash simulates a power failure before each operation of a log with aborted transactions. The next
 // start must find rows for all markers that the manifest covers.
 func TestTxnCrash(t *testing.T) {
-	live := func(disk *vfs.Mem) (promised int64) {
+	live := func(disk *memfs.Mem) (promised int64) {
 		s, err := OpenSegments(disk, "segments", nil)
 		h := newHistory(3)
 		for range 8 {
@@ -233,12 +234,12 @@ func TestTxnCrash(t *testing.T) {
 		}
 		return promised
 	}
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	total := disktest.CrashAt(disk, 1<<30)
 	live(disk)
 	for n := 0; n <= *total; n++ {
 		for i, p := range []float64{0, 0.5, 1} {
-			disk := vfs.NewMem()
+			disk := memfs.NewMem()
 			disktest.CrashAt(disk, n)
 			promised := live(disk)
 			disk = disk.Crash(rand.New(rand.NewPCG(uint64(n), uint64(i))), p)
@@ -398,7 +399,7 @@ func TestTxnReplacedBetween(t *testing.T) {
 // TestTxnLegacy: transactions that were aborted before there were .txn files have no rows, even after
 // compactions and copies. Later ones have rows.
 func TestTxnLegacy(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	s := openSegments(t, disk)
 	f := newFeed(2)
 	a := f.append(f.txn(7), f.end(7, false), f.other(true))

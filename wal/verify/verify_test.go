@@ -18,6 +18,7 @@ import (
 	"chronik/wal/internal/disktest"
 	"chronik/wal/segment"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // node is a data directory as a node keeps it: identity, log and segments together, for two partitions.
@@ -140,7 +141,7 @@ func verify(t testing.TB, fsys vfs.FS) *Report {
 }
 
 func TestVerifySound(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	n := run(disk, 1, 150)
 	if _, err := Verify(disk, "data", nil); !errors.Is(err, vfs.ErrLocked) {
 		t.Fatalf("a running node: %v", err)
@@ -173,11 +174,11 @@ func TestVerifySound(t *testing.T) {
 func TestVerifyAfterEveryCrash(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	const steps = 60
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	total := disktest.CrashAt(disk, 1<<30)
 	run(disk, 2, steps)
 	for k := 0; k <= *total; k++ {
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		disktest.CrashAt(disk, k)
 		n := run(disk, 2, steps)
 		after := disk.Crash(rand.New(rand.NewPCG(uint64(k), 0)), []float64{0, 0.5, 1}[k%3])
@@ -212,7 +213,7 @@ func TestVerifyAfterEveryCrash(t *testing.T) {
 // TestVerifyFindsDamage flips bytes in all files of a directory. Verify must find them and name the file,
 // except for unused space, padding and the last round.
 func TestVerifyFindsDamage(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	n := run(disk, 1, 80)
 	n.stop()
 	n2, err := startNode(disk) // so that no round is the last
@@ -290,7 +291,7 @@ func TestVerifySaysWhatIsWrong(t *testing.T) {
 	}
 	for want, change := range cases {
 		for _, where := range []string{"segments", "log"} {
-			disk := vfs.NewMem()
+			disk := memfs.NewMem()
 			n, err := startNode(disk)
 			if err != nil {
 				t.Fatal(err)
@@ -332,7 +333,7 @@ func TestVerifySaysWhatIsWrong(t *testing.T) {
 // TestDump checks that the lines of a partition are the same wherever its batches are, up to "where".
 func TestDump(t *testing.T) {
 	dump := func(moved int) ([]string, string) {
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		n, err := startNode(disk)
 		if err != nil {
 			t.Fatal(err)
@@ -386,7 +387,7 @@ func TestDump(t *testing.T) {
 // TestVerifyOvertaken: a copy from the leader is complete, but the end of the log, which was never committed,
 // is not reset yet.
 func TestVerifyOvertaken(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	n, err := startNode(disk)
 	if err != nil {
 		t.Fatal(err)

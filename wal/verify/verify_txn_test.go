@@ -6,7 +6,7 @@ import (
 
 	"chronik/wal"
 	"chronik/wal/segment"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // TestVerifyComparesTxns checks that Verify finds missing rows, and rows that verify but contradict the
@@ -27,7 +27,7 @@ func TestVerifyComparesTxns(t *testing.T) {
 		{[]segment.AbortedTxn{{Producer: 9, First: 3, Last: 5, Stable: 4}, right[1]}, "lists an abort marker of producer 9"},
 		{[]segment.AbortedTxn{{Producer: 7, First: 3, Last: 4, Stable: 4}, right[1]}, "at offset 4, but the batches have one of producer 7 at 5"},
 	} {
-		disk := vfs.NewMem()
+		disk := memfs.NewMem()
 		n, err := startNode(disk)
 		if err != nil {
 			t.Fatal(err)

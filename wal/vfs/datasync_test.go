@@ -83,3 +83,10 @@ func TestInterruptedSyncIsRepeated(t *testing.T) {
 		t.Error("an interrupted sync counted as done")
 	}
 }
+
+func ok(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

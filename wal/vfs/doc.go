@@ -1,5 +1,5 @@
 // Package vfs is the file system that package wal uses: the real one (OS), one in memory that can lose
-// everything unsynced (Mem), and wrappers that inject faults. No other package uses package os for data.
+// everything unsynced (memfs.Mem), and wrappers that inject faults. No other package uses package os for data.
 //
 // # Invariants
 //
@@ -20,7 +20,7 @@
 //	ranges.go    scattered reads, and space that is reserved without zeros
 //	pagecache.go reading ahead
 //	mapping*.go  mapped files, and whether their pages are still in use
-//	mem*.go      the simulated disk and its crashes
+//	memfs/       the simulated disk and its crashes
 //	faults.go    errors, full and slow disks
 //	readonly.go  read-only access
 package vfs

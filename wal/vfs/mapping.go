@@ -23,16 +23,18 @@ type FileID struct {
 	modified      int64 // the inode number of a deleted file is used again
 }
 
-// mappable is implemented by files that can tell when nobody has their pages any more.
-type mappable interface {
-	// mapAll calls unmapped when the mapping has ended.
-	mapAll(unmapped func()) (*Mapping, error)
-	// cached is Resident, but false if the system cannot tell. The part may reach beyond the end of the file.
-	cached(offset, length int64) bool
-	inUse() bool
+// Mapper is implemented by files that can tell when nobody has their pages any more.
+type Mapper interface {
+	// MapAll calls unmapped when the mapping has ended.
+	MapAll(unmapped func()) (*Mapping, error)
+	// Cached is Resident, but false if the system cannot tell. The part may reach beyond the end of the file.
+	Cached(offset, length int64) bool
+	InUse() bool
 }
 
-func newMapping(data []byte, populate func([]byte) error, unmap func()) *Mapping {
+// NewMapping returns a Mapping of data with one reference, for a file's MapAll method. populate prepares one chunk for
+// reading, and unmap runs when the last reference is released.
+func NewMapping(data []byte, populate func([]byte) error, unmap func()) *Mapping {
 	m := &Mapping{data: data, populated: make([]atomic.Bool, (len(data)+ChunkSize-1)/ChunkSize), populate: populate, unmap: unmap}
 	m.refs.Store(1)
 	return m
@@ -41,8 +43,8 @@ func newMapping(data []byte, populate func([]byte) error, unmap func()) *Mapping
 // Map maps a file, which may then be closed. The caller has one reference. unmapped is called, on any goroutine, when
 // the last one was released, or is garbage.
 func Map(f File, unmapped func()) (*Mapping, error) {
-	if m, ok := supports[mappable](f); ok {
-		return m.mapAll(unmapped)
+	if m, ok := supports[Mapper](f); ok {
+		return m.MapAll(unmapped)
 	}
 	return nil, errors.ErrUnsupported
 }
@@ -53,16 +55,16 @@ func Mappable(f File, offset, length int64) bool {
 	if x, ok := f.(*faultyFile); ok && x.fs.hit(OpRead, x.name).Err != nil {
 		return false
 	}
-	m, ok := supports[mappable](f)
+	m, ok := supports[Mapper](f)
 	from, to := offset&-ChunkSize, (offset+length+ChunkSize-1)&-ChunkSize
-	return ok && m.cached(from, to-from)
+	return ok && m.Cached(from, to-from)
 }
 
 // InUse reports whether a mapping or a socket, even one of an earlier process, may still have pages of a file. If
 // so, overwriting or cutting it would change what is sent; deleting it would not. It drops the file from the page cache.
 func InUse(f File) bool {
-	m, ok := supports[mappable](f)
-	return ok && m.inUse()
+	m, ok := supports[Mapper](f)
+	return ok && m.InUse()
 }
 
 // Part returns a part of the file, or nil unless it is populated.

@@ -74,7 +74,7 @@ func cachedPages(f *os.File, off, n int64) (int64, error) {
 	return int64(st.Cache), err
 }
 
-func (o *osFile) cached(offset, length int64) bool {
+func (o *osFile) Cached(offset, length int64) bool {
 	pages, err := cachedPages(o.f, offset, length)
 	if err != nil {
 		return false
@@ -87,7 +87,7 @@ func (o *osFile) cached(offset, length int64) bool {
 	return err == nil && size > offset && have >= size-offset
 }
 
-func (o *osFile) mapAll(unmapped func()) (*Mapping, error) {
+func (o *osFile) MapAll(unmapped func()) (*Mapping, error) {
 	var st unix.Stat_t
 	if !o.tracksPages() || unix.Fstat(int(o.f.Fd()), &st) != nil {
 		return nil, errors.ErrUnsupported
@@ -103,12 +103,12 @@ func (o *osFile) mapAll(unmapped func()) (*Mapping, error) {
 		_ = unix.Munmap(data) // it fails only for a wrong address
 		unmapped()
 	})
-	m := newMapping(data, func(part []byte) error { return unix.Madvise(part, unix.MADV_POPULATE_READ) }, unmap)
+	m := NewMapping(data, func(part []byte) error { return unix.Madvise(part, unix.MADV_POPULATE_READ) }, unmap)
 	runtime.AddCleanup(m, func(unmap func()) { unmap() }, unmap) // a reply that nobody receives is never freed
 	return m, nil
 }
 
-func (o *osFile) inUse() bool {
+func (o *osFile) InUse() bool {
 	var st unix.Stat_t
 	if _, err := cachedPages(o.f, 0, 0); err != nil || !o.tracksPages() {
 		return false // then no part of it is ever mappable

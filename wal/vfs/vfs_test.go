@@ -1,4 +1,4 @@
-package vfs
+package vfs_test
 
 import (
 	"bytes"
@@ -11,20 +11,23 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // eachFS runs a test on the real file system, the one in memory, and a wrapped one: they must not differ.
-func eachFS(t *testing.T, f func(t *testing.T, fsys FS, dir string)) {
-	t.Run("OS", func(t *testing.T) { f(t, OS{}, filepath.ToSlash(t.TempDir())) })
-	mem := func() *Mem {
-		m := NewMem()
+func eachFS(t *testing.T, f func(t *testing.T, fsys vfs.FS, dir string)) {
+	t.Run("OS", func(t *testing.T) { f(t, vfs.OS{}, filepath.ToSlash(t.TempDir())) })
+	mem := func() *memfs.Mem {
+		m := memfs.NewMem()
 		if err := m.MkdirAll("/tmp/x"); err != nil {
 			t.Fatal(err)
 		}
 		return m
 	}
 	t.Run("Mem", func(t *testing.T) { f(t, mem(), "/tmp/x") })
-	t.Run("Faults", func(t *testing.T) { f(t, NewFaults(mem()), "/tmp/x") })
+	t.Run("Faults", func(t *testing.T) { f(t, vfs.NewFaults(mem()), "/tmp/x") })
 }
 
 func ok(t *testing.T, err error) {
@@ -34,7 +37,7 @@ func ok(t *testing.T, err error) {
 	}
 }
 
-func content(t *testing.T, fsys FS, name string) string {
+func content(t *testing.T, fsys vfs.FS, name string) string {
 	t.Helper()
 	f, err := fsys.Open(name)
 	ok(t, err)
@@ -48,7 +51,7 @@ func content(t *testing.T, fsys FS, name string) string {
 	return string(b)
 }
 
-func put(t *testing.T, fsys FS, name, text string) File {
+func put(t *testing.T, fsys vfs.FS, name, text string) vfs.File {
 	t.Helper()
 	f, err := fsys.Create(name)
 	ok(t, err)
@@ -58,7 +61,7 @@ func put(t *testing.T, fsys FS, name, text string) File {
 }
 
 func TestConformanceFiles(t *testing.T) {
-	eachFS(t, func(t *testing.T, fsys FS, dir string) {
+	eachFS(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		name := dir + "/a"
 		if _, err := fsys.Open(name); !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("Open of nothing: %v", err)
@@ -103,7 +106,7 @@ func TestConformanceFiles(t *testing.T) {
 }
 
 func TestConformanceManyParts(t *testing.T) {
-	eachFS(t, func(t *testing.T, fsys FS, dir string) {
+	eachFS(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		f, err := fsys.Create(dir + "/v")
 		ok(t, err)
 		defer f.Close()
@@ -127,7 +130,7 @@ func TestConformanceManyParts(t *testing.T) {
 }
 
 func TestConformanceNames(t *testing.T) {
-	eachFS(t, func(t *testing.T, fsys FS, dir string) {
+	eachFS(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		ok(t, fsys.MkdirAll(dir+"/d/e"))
 		ok(t, fsys.MkdirAll(dir+"/d/e"))
 		f := put(t, fsys, dir+"/d/one", "1")
@@ -187,13 +190,13 @@ func TestConformanceNames(t *testing.T) {
 }
 
 func TestConformanceLock(t *testing.T) {
-	eachFS(t, func(t *testing.T, fsys FS, dir string) {
+	eachFS(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		l, err := fsys.Lock(dir + "/lock")
 		ok(t, err)
-		if _, err := fsys.Lock(dir + "/lock"); !errors.Is(err, ErrLocked) {
+		if _, err := fsys.Lock(dir + "/lock"); !errors.Is(err, vfs.ErrLocked) {
 			t.Errorf("locked twice: %v", err)
 		}
-		if _, err := ReadOnly(fsys).Lock(dir + "/lock"); !errors.Is(err, ErrLocked) {
+		if _, err := vfs.ReadOnly(fsys).Lock(dir + "/lock"); !errors.Is(err, vfs.ErrLocked) {
 			t.Errorf("locked through a read-only view: %v", err)
 		}
 		ok(t, l.Close())
@@ -204,9 +207,9 @@ func TestConformanceLock(t *testing.T) {
 }
 
 func TestReadOnly(t *testing.T) {
-	eachFS(t, func(t *testing.T, fsys FS, dir string) {
+	eachFS(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		_ = put(t, fsys, dir+"/a", "text").Close()
-		r := ReadOnly(fsys)
+		r := vfs.ReadOnly(fsys)
 		if got := content(t, r, dir+"/a"); got != "text" {
 			t.Errorf("%q", got)
 		}
@@ -231,15 +234,15 @@ func rng(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0)) }
 
 // TestCrash checks that synced data is there, and each unsynced sector with probability p.
 func TestCrash(t *testing.T) {
-	m := NewMem()
+	m := memfs.NewMem()
 	ok(t, m.MkdirAll("d"))
-	f := put(t, m, "d/synced", string(bytes.Repeat([]byte{1}, 4*Sector)))
+	f := put(t, m, "d/synced", string(bytes.Repeat([]byte{1}, 4*memfs.Sector)))
 	ok(t, f.Sync())
 	_ = put(t, m, "d/entry", "never in a synced directory")
 	ok(t, m.SyncDir("d"))
 	lost := put(t, m, "d/lost", "synced, but its entry was not")
 	ok(t, lost.Sync())
-	_, err := f.WriteAt(bytes.Repeat([]byte{2}, 4*Sector), 0)
+	_, err := f.WriteAt(bytes.Repeat([]byte{2}, 4*memfs.Sector), 0)
 	ok(t, err)
 	seen := map[string]bool{}
 	for seed := range uint64(60) {
@@ -247,10 +250,10 @@ func TestCrash(t *testing.T) {
 		b := content(t, c, "d/synced")
 		pattern := ""
 		for s := range 4 {
-			if x := b[s*Sector : (s+1)*Sector]; x != string(bytes.Repeat([]byte{x[0]}, Sector)) || x[0] != 1 && x[0] != 2 {
+			if x := b[s*memfs.Sector : (s+1)*memfs.Sector]; x != string(bytes.Repeat([]byte{x[0]}, memfs.Sector)) || x[0] != 1 && x[0] != 2 {
 				t.Fatalf("a sector is torn")
 			}
-			pattern += string('0' + b[s*Sector])
+			pattern += string('0' + b[s*memfs.Sector])
 		}
 		seen[pattern] = true
 	}
@@ -273,19 +276,19 @@ func TestCrash(t *testing.T) {
 		t.Error("with p 1 the removal happened")
 	}
 	ok(t, f.Truncate(10))
-	if n := len(content(t, m.Crash(rng(1), 0), "d/synced")); n != 4*Sector {
+	if n := len(content(t, m.Crash(rng(1), 0), "d/synced")); n != 4*memfs.Sector {
 		t.Errorf("an unsynced Truncate is certain: %d", n)
 	}
-	ok(t, f.Truncate(2*Sector))
+	ok(t, f.Truncate(2*memfs.Sector))
 	ok(t, f.Sync())
-	if b := content(t, m.Crash(rng(1), 0), "d/synced"); b != string(append(bytes.Repeat([]byte{2}, 10), make([]byte, 2*Sector-10)...)) {
+	if b := content(t, m.Crash(rng(1), 0), "d/synced"); b != string(append(bytes.Repeat([]byte{2}, 10), make([]byte, 2*memfs.Sector-10)...)) {
 		t.Errorf("old bytes came back behind a cut: %q", b[:20])
 	}
 }
 
 // TestKill checks that the next process sees everything, and that a later crash can lose unsynced data.
 func TestKill(t *testing.T) {
-	m := NewMem()
+	m := memfs.NewMem()
 	ok(t, m.MkdirAll("d"))
 	f := put(t, m, "d/a", "old")
 	ok(t, f.Sync())
@@ -329,7 +332,7 @@ func TestKill(t *testing.T) {
 }
 
 func TestCapacity(t *testing.T) {
-	m := NewMem()
+	m := memfs.NewMem()
 	m.Capacity = 1000
 	f := put(t, m, "a", "x")
 	if err := f.Allocate(2000); !errors.Is(err, syscall.ENOSPC) {
@@ -348,11 +351,11 @@ func TestCapacity(t *testing.T) {
 }
 
 func TestFaults(t *testing.T) {
-	x := NewFaults(NewMem())
+	x := vfs.NewFaults(memfs.NewMem())
 	slept := time.Duration(0)
 	x.Sleep = func(d time.Duration) { slept += d }
 	boom := errors.New("boom")
-	remove := x.Add(Fault{Op: OpWrite, Name: "*.wal", Skip: 1, Times: 2, Err: boom, Short: 3})
+	remove := x.Add(vfs.Fault{Op: vfs.OpWrite, Name: "*.wal", Skip: 1, Times: 2, Err: boom, Short: 3})
 	f := put(t, x, "a.wal", "first")
 	if n, err := f.WriteAt([]byte("SECOND"), 0); n != 3 || !errors.Is(err, boom) {
 		t.Errorf("%d, %v", n, err)
@@ -366,25 +369,25 @@ func TestFaults(t *testing.T) {
 	_, err := f.WriteAt([]byte("third"), 0)
 	ok(t, err)
 	ok(t, put(t, x, "other", "free").Close())
-	if n := x.Count(OpWrite); n != 5 {
+	if n := x.Count(vfs.OpWrite); n != 5 {
 		t.Errorf("%d writes", n)
 	}
 	remove()
 	remove()
-	x.Add(Fault{Op: OpSync, Delay: time.Second, Times: 2})
+	x.Add(vfs.Fault{Op: vfs.OpSync, Delay: time.Second, Times: 2})
 	ok(t, f.Sync())
 	ok(t, f.Datasync())
 	ok(t, f.Sync())
 	if slept != 2*time.Second {
 		t.Errorf("slept %v", slept)
 	}
-	for _, op := range []Op{OpOpen, OpCreate, OpRead, OpAllocate, OpTruncate, OpSync, OpSyncDir, OpRename, OpRemove, OpLink} {
-		end := x.Add(Fault{Op: op, Err: boom})
+	for _, op := range []vfs.Op{vfs.OpOpen, vfs.OpCreate, vfs.OpRead, vfs.OpAllocate, vfs.OpTruncate, vfs.OpSync, vfs.OpSyncDir, vfs.OpRename, vfs.OpRemove, vfs.OpLink} {
+		end := x.Add(vfs.Fault{Op: op, Err: boom})
 		_, open := x.Open("a.wal")
 		_, create := x.Create("new")
 		_, read := f.ReadAt(make([]byte, 1), 0)
-		errs := map[Op]error{OpOpen: open, OpCreate: create, OpRead: read, OpAllocate: f.Allocate(9), OpTruncate: f.Truncate(9), OpSync: f.Sync(), OpSyncDir: x.SyncDir("."),
-			OpLink: x.Link("a.wal", "l"), OpRename: x.Rename("l", "r"), OpRemove: x.Remove("other")}
+		errs := map[vfs.Op]error{vfs.OpOpen: open, vfs.OpCreate: create, vfs.OpRead: read, vfs.OpAllocate: f.Allocate(9), vfs.OpTruncate: f.Truncate(9), vfs.OpSync: f.Sync(), vfs.OpSyncDir: x.SyncDir("."),
+			vfs.OpLink: x.Link("a.wal", "l"), vfs.OpRename: x.Rename("l", "r"), vfs.OpRemove: x.Remove("other")}
 		if !errors.Is(errs[op], boom) {
 			t.Errorf("operation %d: %v", op, errs[op])
 		}
@@ -403,21 +406,21 @@ func TestDirect(t *testing.T) {
 	for _, align := range []int64{1, 512} {
 		dir, r := filepath.ToSlash(t.TempDir()), rng(uint64(align))
 		name := dir + "/d"
-		f, err := OS{}.Create(name)
+		f, err := vfs.OS{}.Create(name)
 		ok(t, err)
-		f = Direct(OS{}, f, name, align)
-		d, direct := f.(*directFile)
+		f = vfs.Direct(vfs.OS{}, f, name, align)
+		block, direct := vfs.DirectBlock(f)
 		if !direct {
 			t.Skip("this file system has no direct writes")
 		}
-		if align == 1 && d.block%pageSize != 0 {
-			t.Errorf("a file that grows is written in blocks of %d", d.block)
+		if align == 1 && block%vfs.PageSize != 0 {
+			t.Errorf("a file that grows is written in blocks of %d", block)
 		}
 		var want []byte
 		for i := range 300 {
 			n := r.IntN(3000)
 			if i%50 == 0 {
-				n = stagingSize + r.IntN(2*stagingSize)
+				n = vfs.StagingSize + r.IntN(2*vfs.StagingSize)
 			}
 			n = (n + int(align) - 1) / int(align) * int(align)
 			b := make([]byte, n)
@@ -441,14 +444,14 @@ func TestDirect(t *testing.T) {
 			if i%40 == 39 {
 				ok(t, f.Datasync())
 				ok(t, f.Close())
-				other, err := OS{}.Open(name)
+				other, err := vfs.OS{}.Open(name)
 				ok(t, err)
 				ok(t, other.Truncate(int64(len(want))))
-				f = Direct(OS{}, other, name, align)
+				f = vfs.Direct(vfs.OS{}, other, name, align)
 			}
 		}
 		ok(t, f.Close())
-		got := content(t, OS{}, name)
+		got := content(t, vfs.OS{}, name)
 		if align > 1 { // what a shorter write left behind it stays
 			got = got[:len(want)]
 		}
@@ -456,7 +459,7 @@ func TestDirect(t *testing.T) {
 			t.Errorf("align %d: %d bytes are left, %d were written", align, len(got), len(want))
 		}
 	}
-	if f := put(t, NewMem(), "x", ""); Direct(NewMem(), f, "x", 1) != f {
+	if f := put(t, memfs.NewMem(), "x", ""); vfs.Direct(memfs.NewMem(), f, "x", 1) != f {
 		t.Error("a file system that cannot was asked to")
 	}
 }
@@ -464,20 +467,20 @@ func TestDirect(t *testing.T) {
 // TestDirectBehindTheEnd checks that a gap before a write, left by an external truncation, reads as zeros.
 func TestDirectBehindTheEnd(t *testing.T) {
 	name := filepath.ToSlash(t.TempDir()) + "/d"
-	f := Direct(OS{}, put(t, OS{}, name, "cut"), name, 1)
+	f := vfs.Direct(vfs.OS{}, put(t, vfs.OS{}, name, "cut"), name, 1)
 	ok(t, f.WriteV([][]byte{[]byte("behind")}, 5000))
 	ok(t, f.Close())
-	if got, want := content(t, OS{}, name), "cut"+string(make([]byte, 4997))+"behind"; got != want {
+	if got, want := content(t, vfs.OS{}, name), "cut"+string(make([]byte, 4997))+"behind"; got != want {
 		t.Errorf("%d bytes are there, want %d", len(got), len(want))
 	}
 }
 
 // TestQuota: a quota that is used up is a full disk.
 func TestQuota(t *testing.T) {
-	if err := noRoom(&fs.PathError{Op: "write", Path: "x", Err: syscall.EDQUOT}); !errors.Is(err, syscall.ENOSPC) || !errors.Is(err, syscall.EDQUOT) {
+	if err := vfs.NoRoom(&fs.PathError{Op: "write", Path: "x", Err: syscall.EDQUOT}); !errors.Is(err, syscall.ENOSPC) || !errors.Is(err, syscall.EDQUOT) {
 		t.Error(err)
 	}
-	if err := noRoom(syscall.EIO); errors.Is(err, syscall.ENOSPC) || noRoom(nil) != nil {
+	if err := vfs.NoRoom(syscall.EIO); errors.Is(err, syscall.ENOSPC) || vfs.NoRoom(nil) != nil {
 		t.Error(err)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"chronik/protocol/acl"
 	"chronik/wal"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 var start = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -55,7 +56,7 @@ func denial(name string) Event {
 
 func TestRepeatsAreMerged(t *testing.T) {
 	t.Parallel()
-	fs := vfs.NewMem()
+	fs := memfs.NewMem()
 	k, forged := newTestKeeper(t, fs, 1<<20), "t\n{\"event\":\"login\"}"
 	for range 5 {
 		k.record(denial(forged), start)
@@ -75,7 +76,7 @@ func TestRepeatsAreMerged(t *testing.T) {
 func TestFloodIsBounded(t *testing.T) {
 	t.Parallel()
 	const flood = 3000
-	fs := vfs.NewMem()
+	fs := memfs.NewMem()
 	k := newTestKeeper(t, fs, 1<<30)
 	for i := range flood {
 		k.record(denial(fmt.Sprint(i, strings.Repeat("x", 4000))), start)
@@ -98,7 +99,7 @@ func TestFloodIsBounded(t *testing.T) {
 
 func TestOneUserHidesNoDenialOfAnother(t *testing.T) {
 	t.Parallel()
-	k, long := newTestKeeper(t, vfs.NewMem(), 1<<30), strings.Repeat("x", 4000)
+	k, long := newTestKeeper(t, memfs.NewMem(), 1<<30), strings.Repeat("x", 4000)
 	for i := range 1200 {
 		k.record(denial(fmt.Sprint(i, long)), start)
 	}
@@ -112,7 +113,7 @@ func TestOneUserHidesNoDenialOfAnother(t *testing.T) {
 
 func TestRotationAndRestart(t *testing.T) {
 	t.Parallel()
-	fs := vfs.NewMem()
+	fs := memfs.NewMem()
 	for i := range 20 {
 		k := newTestKeeper(t, fs, 200)
 		k.record(Event{Kind: Change, Name: fmt.Sprint(10 + i)}, start)

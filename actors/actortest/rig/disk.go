@@ -6,7 +6,7 @@ import (
 	"path"
 	"strings"
 
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // OnDisk returns the nodes whose log or segments would still hold some bytes if all nodes lost power now,
@@ -26,7 +26,7 @@ func (m *Machine) Durable(what []byte) bool {
 	return holds(disk, path.Join(DataDir, "wal"), what) || holds(disk, path.Join(DataDir, "segments"), what)
 }
 
-func holds(disk *vfs.Mem, dir string, what []byte) bool {
+func holds(disk *memfs.Mem, dir string, what []byte) bool {
 	names, err := disk.List(dir)
 	if err != nil {
 		return false

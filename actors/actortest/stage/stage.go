@@ -16,7 +16,7 @@ import (
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // Stage is the context and the clock of one actor. It is not safe for concurrent use.
@@ -43,7 +43,7 @@ func New(t testing.TB, replica wal.GroupID) *Stage {
 	})
 	view := cluster.NewView(1, nil)
 	view.SetReplica(replica, actor.NewPID("here", "replica"))
-	e := &env.Env{Clock: s, FS: vfs.NewMem(), Log: slog.New(slog.NewTextHandler(io.Discard, nil))}
+	e := &env.Env{Clock: s, FS: memfs.NewMem(), Log: slog.New(slog.NewTextHandler(io.Discard, nil))}
 	s.Node = actors.NewNode(e, view, "")
 	s.Node.Metrics = metrics.NewSet()
 	s.Node.Config = func() *config.Broker { return &config.Broker{} }

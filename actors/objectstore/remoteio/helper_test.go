@@ -15,6 +15,7 @@ import (
 	"chronik/actors/env"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/memstore"
 	"chronik/protocol/config"
 	"chronik/wal/remote"
 	"chronik/wal/remote/remotetest"
@@ -26,7 +27,7 @@ type fixture struct {
 	t       *testing.T
 	reader  *Reader
 	config  *config.RemoteFetch
-	stores  map[string]*objectstore.Memory
+	stores  map[string]*memstore.Memory
 	jobs    []func()
 	logged  bytes.Buffer
 	buffers int // bytes that were taken and not freed
@@ -35,7 +36,7 @@ type fixture struct {
 func newFixture(t *testing.T) *fixture {
 	cfg := *config.Default()
 	f := &fixture{Stage: stage.New(t, 2), t: t, config: &cfg.RemoteFetch,
-		stores: map[string]*objectstore.Memory{"own": {}, "old": {}}}
+		stores: map[string]*memstore.Memory{"own": {}, "old": {}}}
 	n := f.Node
 	n.Runtime, n.Config = &actors.Runtime{System: f.ActorSystem()}, func() *config.Broker { return &cfg }
 	n.Env.Log = slog.New(slog.NewTextHandler(&f.logged, nil))

@@ -13,12 +13,13 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/memstore"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 	"chronik/wal/remote"
 	"chronik/wal/segment"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 const testGroup wal.GroupID = 7
@@ -26,7 +27,7 @@ const testGroup wal.GroupID = 7
 // fixture is a stored log, and what it should become.
 type fixture struct {
 	t       *testing.T
-	store   *objectstore.Memory
+	store   *memstore.Memory
 	log     storedLog
 	start   int64
 	next    int64
@@ -37,7 +38,7 @@ type fixture struct {
 }
 
 func newFixture(t *testing.T, seed uint64) *fixture {
-	f := &fixture{t: t, store: &objectstore.Memory{}, random: rand.New(rand.NewPCG(seed, 1))}
+	f := &fixture{t: t, store: &memstore.Memory{}, random: rand.New(rand.NewPCG(seed, 1))}
 	f.start = f.random.Int64N(3) * 100
 	f.next = f.start
 	return f
@@ -91,7 +92,7 @@ func (f *fixture) download(segmentBytes int64) *download {
 
 // restore downloads the log. With crashes, the power fails after each part.
 func (f *fixture) restore(segmentBytes int64, crashes bool) (s *segment.Segments, parts int) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	d := f.download(segmentBytes)
 	at := position{}
 	for ; ; parts++ {

@@ -10,7 +10,7 @@ import (
 	"chronik/protocol/batch"
 	"chronik/wal/remote"
 	"chronik/wal/segment"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // TestSalvage flips a bit. Exactly the batches outside the gaps are restored, and no aborted one without its marker.
@@ -60,7 +60,7 @@ func TestSalvage(t *testing.T) {
 }
 
 func restoreBatches(t *testing.T, d *download) (batches map[int64][]byte, aborted []segment.AbortedTxn) {
-	segments, err := segment.OpenSegments(vfs.NewMem(), "segments", nil)
+	segments, err := segment.OpenSegments(memfs.NewMem(), "segments", nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/memstore"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/protocol/must"
@@ -21,7 +22,7 @@ import (
 var noon = time.Date(2026, 1, 31, 12, 0, 0, 0, time.UTC)
 
 type bucket struct {
-	objectstore.Memory
+	memstore.Memory
 	t      *testing.T
 	onList func(prefix string)
 }

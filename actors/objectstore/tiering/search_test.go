@@ -5,6 +5,7 @@ import (
 
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/memstore"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal/remote"
@@ -27,7 +28,7 @@ func putRecords(t *testing.T, s objectstore.Store, base, next int64, epoch kafka
 
 func TestSearchKeepsRivalsInAnyOrder(t *testing.T) {
 	for _, offsets := range [][2]int64{{0, 1}, {0, 2}, {0, 3}, {1, 3}} {
-		store := &objectstore.Memory{}
+		store := &memstore.Memory{}
 		winner, rival := putRecords(t, store, 0, 2, 5), putRecords(t, store, offsets[0], offsets[1], 4)
 		found, err := search(t.Context(), store, nil, tier.Dir{},
 			&message.TierSearch{EpochAt: func(int64) kafka.LeaderEpoch { return kafka.NoLeaderEpoch }})

@@ -12,6 +12,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/env"
 	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/memstore"
 	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -46,7 +47,7 @@ type fixture struct {
 	*sweep
 	clock    fixedClock
 	points   fakePins
-	store    objectstore.Memory
+	store    memstore.Memory
 	evidence evidence
 	dir      tier.Dir
 }

@@ -8,11 +8,11 @@ import (
 	"chronik/actors/access/auth"
 	"chronik/actors/cluster"
 	"chronik/wal"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 func TestAdviceContinuesClusterSecureWhereItStands(t *testing.T) {
-	disk := vfs.NewMem()
+	disk := memfs.NewMem()
 	if err := wal.ReplaceFile(disk, ".", auth.EnrollmentName, []byte("{}")); err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ import (
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
-	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // files are a node's segment files with their bytes.
@@ -42,7 +42,7 @@ func files(t *testing.T, m *rig.Machine) map[string]string {
 }
 
 // flip changes a bit in the middle of a file of the node's segments.
-func flip(t *testing.T, disk *vfs.Mem, name string) {
+func flip(t *testing.T, disk *memfs.Mem, name string) {
 	t.Helper()
 	name = path.Join(rig.DataDir, "segments", fmt.Sprint(rig.Group), name)
 	f, err := disk.Open(name)
@@ -307,7 +307,7 @@ func TestWhatDiffersIsNotCopied(t *testing.T) {
 }
 
 // falsify changes a batch of a segment, and its row so that it verifies.
-func falsify(t *testing.T, disk *vfs.Mem, segment string) {
+func falsify(t *testing.T, disk *memfs.Mem, segment string) {
 	t.Helper()
 	log, err := disk.Open(segment + ".log")
 	if err != nil {

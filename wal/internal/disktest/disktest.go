@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // ErrCrash is what every operation returns after the power has failed.
 var ErrCrash = errors.New("power failure")
 
 // CrashAt lets the power fail at an operation, counted from 0. It returns the number of operations so far.
-func CrashAt(m *vfs.Mem, n int) (count *int) {
+func CrashAt(m *memfs.Mem, n int) (count *int) {
 	count = new(int)
 	m.Before = func(string, string) error {
 		*count++

@@ -1,7 +1,8 @@
-package objectstore
+package memstore
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -9,13 +10,15 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"chronik/actors/objectstore"
 )
 
 // Memory is a Store for tests and simulations. The zero value is empty and ready.
 type Memory struct {
 	// Now, if set, dates the objects.
 	Now func() time.Time
-	// PageSize, if set, replaces the package's.
+	// PageSize, if set, replaces objectstore.PageSize.
 	PageSize int
 
 	mu      sync.Mutex
@@ -23,7 +26,7 @@ type Memory struct {
 }
 
 type memoryObject struct {
-	Object
+	objectstore.Object
 	data []byte // immutable
 }
 
@@ -34,7 +37,7 @@ func (m *Memory) search(key string) (int, bool) {
 }
 
 func (m *Memory) find(ctx context.Context, key string) (memoryObject, error) {
-	if err := checkRequest(ctx, CheckKey(key)); err != nil {
+	if err := cmp.Or(objectstore.CheckKey(key), objectstore.Interrupted(ctx)); err != nil {
 		return memoryObject{}, err
 	}
 	m.mu.Lock()
@@ -42,27 +45,19 @@ func (m *Memory) find(ctx context.Context, key string) (memoryObject, error) {
 	if i, ok := m.search(key); ok {
 		return m.objects[i], nil
 	}
-	return memoryObject{}, fmt.Errorf("%w: %s", ErrNotFound, key)
-}
-
-// checkRequest returns the error of a request's arguments, or else that of its context.
-func checkRequest(ctx context.Context, arguments error) error {
-	if arguments != nil {
-		return arguments
-	}
-	return Interrupted(ctx)
+	return memoryObject{}, fmt.Errorf("%w: %s", objectstore.ErrNotFound, key)
 }
 
 // Put implements Store.
 func (m *Memory) Put(ctx context.Context, key string, size int64, body io.Reader) error {
-	if err := checkRequest(ctx, CheckKey(key)); err != nil {
+	if err := cmp.Or(objectstore.CheckKey(key), objectstore.Interrupted(ctx)); err != nil {
 		return err
 	}
-	data, err := io.ReadAll(Exactly(body, size))
+	data, err := io.ReadAll(objectstore.Exactly(body, size))
 	if err != nil {
 		return fmt.Errorf("put %s: %w", key, err)
 	}
-	o := memoryObject{Object{Key: key, Size: int64(len(data))}, data}
+	o := memoryObject{objectstore.Object{Key: key, Size: int64(len(data))}, data}
 	if m.Now != nil {
 		o.Modified = m.Now()
 	}
@@ -83,24 +78,14 @@ func (m *Memory) Get(ctx context.Context, key string, limit int64) ([]byte, erro
 		return nil, err
 	}
 	if o.Size > limit {
-		return nil, TooLarge(key, limit)
+		return nil, objectstore.TooLarge(key, limit)
 	}
 	return bytes.Clone(o.data), nil
 }
 
-// TooLarge returns the error of a Get whose object exceeds the limit.
-func TooLarge(key string, limit int64) error {
-	return fmt.Errorf("%w: %s has more than %d bytes", ErrRange, key, limit)
-}
-
-// TooShort returns the error of a ReadAt that ends beyond its object.
-func TooShort(key string, end int64) error {
-	return fmt.Errorf("%w: %s has fewer than %d bytes", ErrRange, key, end)
-}
-
 // ReadAt implements Store.
 func (m *Memory) ReadAt(ctx context.Context, key string, p []byte, offset int64) error {
-	if err := CheckRead(key, p, offset); err != nil {
+	if err := objectstore.CheckRead(key, p, offset); err != nil {
 		return err
 	}
 	o, err := m.find(ctx, key)
@@ -108,30 +93,30 @@ func (m *Memory) ReadAt(ctx context.Context, key string, p []byte, offset int64)
 		return err
 	}
 	if end := offset + int64(len(p)); end > o.Size {
-		return TooShort(key, end)
+		return objectstore.TooShort(key, end)
 	}
 	copy(p, o.data[offset:])
 	return nil
 }
 
 // Stat implements Store.
-func (m *Memory) Stat(ctx context.Context, key string) (Object, error) {
+func (m *Memory) Stat(ctx context.Context, key string) (objectstore.Object, error) {
 	o, err := m.find(ctx, key)
 	return o.Object, err
 }
 
 // List implements Store.
-func (m *Memory) List(ctx context.Context, prefix, after string) (Page, error) {
-	if err := checkRequest(ctx, CheckPrefix(prefix)); err != nil {
-		return Page{}, err
+func (m *Memory) List(ctx context.Context, prefix, after string) (objectstore.Page, error) {
+	if err := cmp.Or(objectstore.CheckPrefix(prefix), objectstore.Interrupted(ctx)); err != nil {
+		return objectstore.Page{}, err
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	size := PageSize
+	size := objectstore.PageSize
 	if m.PageSize > 0 {
 		size = m.PageSize
 	}
-	var page Page
+	var page objectstore.Page
 	first, _ := m.search(max(prefix, after+"\x00"))
 	for _, o := range m.objects[first:] {
 		if !strings.HasPrefix(o.Key, prefix) {
@@ -148,7 +133,7 @@ func (m *Memory) List(ctx context.Context, prefix, after string) (Page, error) {
 
 // Delete implements Store.
 func (m *Memory) Delete(ctx context.Context, key string) error {
-	if err := checkRequest(ctx, CheckKey(key)); err != nil {
+	if err := cmp.Or(objectstore.CheckKey(key), objectstore.Interrupted(ctx)); err != nil {
 		return err
 	}
 	m.mu.Lock()

@@ -1,4 +1,4 @@
-package vfs
+package memfs
 
 import (
 	"math/rand/v2"

@@ -1,4 +1,4 @@
-package vfs
+package memfs
 
 import (
 	"errors"
@@ -11,6 +11,8 @@ import (
 	"sort"
 	"strings"
 	"syscall"
+
+	"chronik/wal/vfs"
 )
 
 // Sector is the number of bytes that a disk writes atomically.
@@ -43,7 +45,7 @@ func NewMem() *Mem {
 	return &Mem{files: map[string]*inode{}, stable: map[string]*inode{}, dirs: map[string]bool{".": true, "/": true}, locks: map[string]bool{}}
 }
 
-var _ FS = (*Mem)(nil)
+var _ vfs.FS = (*Mem)(nil)
 
 func (m *Mem) before(op, name string) error {
 	if m.Before == nil {
@@ -62,7 +64,7 @@ func (m *Mem) used() (n int64) {
 func notExist(op, name string) error { return &fs.PathError{Op: op, Path: name, Err: fs.ErrNotExist} }
 
 // Open implements FS.
-func (m *Mem) Open(name string) (File, error) {
+func (m *Mem) Open(name string) (vfs.File, error) {
 	i := m.files[path.Clean(name)]
 	if i == nil {
 		return nil, notExist("open", name)
@@ -71,7 +73,7 @@ func (m *Mem) Open(name string) (File, error) {
 }
 
 // Create implements FS.
-func (m *Mem) Create(name string) (File, error) {
+func (m *Mem) Create(name string) (vfs.File, error) {
 	if err := m.before("create", name); err != nil {
 		return nil, err
 	}
@@ -270,7 +272,7 @@ func (l memLock) Close() error { delete(l.m.locks, l.name); return nil }
 func (m *Mem) Lock(name string) (io.Closer, error) {
 	name = path.Clean(name)
 	if m.locks[name] {
-		return nil, fmt.Errorf("%s: %w", name, ErrLocked)
+		return nil, fmt.Errorf("%s: %w", name, vfs.ErrLocked)
 	}
 	m.locks[name] = true
 	return memLock{m, name}, nil
