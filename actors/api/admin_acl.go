@@ -19,10 +19,10 @@ func aclFindings(c *Call, ask *admincall.ACLControl, reply respond[admincall.ACL
 		reply(nil, extension.ErrorFor(kerror.SecurityDisabled, ""))
 		return
 	}
-	c.Ask(c.Client.Node.Audit.PID(), func(r message.ReplyTo) any {
+	askFor(c, c.Client.Node.Audit.PID(), func(r message.ReplyTo) any {
 		return &audit.Query{ReplyTo: r, Principal: ask.Principal, Observation: ask.Observation}
-	}, func(answer any) {
-		if r, ok := answer.(*audit.Report); ok {
+	}, func(r *audit.Report, ok bool) {
+		if ok {
 			reply(&admincall.ACLAnswer{ACLFindings: r.ACLFindings}, nil)
 		} else {
 			reply(nil, extension.Errorf(kerror.RequestTimedOut, "timed out; the disk of the audit log may be stalled"))

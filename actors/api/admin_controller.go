@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/actors/peerlink"
 	"chronik/protocol/extension"
@@ -28,7 +29,7 @@ func managingNode(c *Call) wal.ReplicaID {
 func callNode[Req, Resp any](c *Call, call *peerlink.Call[Req, Resp], to wal.ReplicaID, timeout time.Duration, req Req,
 	done func(Resp, error)) {
 	pid, build := call.Route(c.host.Self(), c.Client.Node, to, timeout, req)
-	c.AskWithin(timeout, pid, build, func(reply any) { done(call.Outcome(reply)) })
+	askWithin(c, timeout, pid, build, func(reply message.Reply, _ bool) { done(call.Outcome(reply)) })
 }
 
 // relayed returns the function that answers an authorized admin call with the outcome of a call to a node.

@@ -16,8 +16,8 @@ func inspect(c *Call, query *json.RawMessage, reply respond[json.RawMessage]) {
 		return
 	}
 	ask := func(to message.ReplyTo) any { return &message.Inspect{ReplyTo: to, Query: *query} }
-	c.Ask(inspector, ask, func(answer any) {
-		if r, ok := answer.(*message.InspectReply); ok {
+	askFor(c, inspector, ask, func(r *message.InspectReply, ok bool) {
+		if ok {
 			reply(new(json.RawMessage(r.Answer)), nil)
 		} else {
 			reply(nil, extension.ErrorFor(kerror.RequestTimedOut, ""))

@@ -8,8 +8,8 @@ import (
 
 func readLinkSource(c *Call, r *message.LinkReadRequest, reply respond[message.LogChunk]) {
 	ask := func(to message.ReplyTo) any { return &message.ReadSource{ReplyTo: to, LinkReadRequest: *r} }
-	c.AskWithin(message.ReadSourceTimeout, c.Client.Node.Mirrors, ask, func(answer any) {
-		if got, ok := answer.(*message.ReadSourceReply); ok {
+	askWithin(c, message.ReadSourceTimeout, c.Client.Node.Mirrors, ask, func(got *message.ReadSourceReply, ok bool) {
+		if ok {
 			reply(got.Chunk, got.Err)
 		} else {
 			reply(nil, extension.Errorf(kerror.RequestTimedOut, "the source did not answer in time"))

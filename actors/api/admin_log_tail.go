@@ -19,8 +19,8 @@ func logTail(c *Call, r *admincall.LogTailRequest, reply respond[admincall.LogTa
 		return &message.Fetch{ReplyTo: to, Offset: kafka.Offset(r.Offset), MaxBytes: 1, MinOne: true, Undelayed: true,
 			LeaderEpoch: kafka.NoLeaderEpoch, LastFetchedEpoch: kafka.NoLeaderEpoch}
 	}
-	c.Ask(replica, ask, func(answer any) {
-		switch plan, ok := answer.(*message.FetchReply); {
+	askFor(c, replica, ask, func(plan *message.FetchReply, ok bool) {
+		switch {
 		case !ok:
 			reply(nil, extension.ErrorFor(kerror.RequestTimedOut, ""))
 		case plan.Reason != kerror.None:

@@ -232,8 +232,8 @@ func (p *preview) askReplicas(done func()) {
 		for i := range window {
 			q := &window[i]
 			build := func(to message.ReplyTo) any { q.message.ReplyTo = to; return &q.message }
-			p.c.AskWithin(left, p.c.View().Replica(q.partition.Group), build, func(answer any) {
-				if r, ok := answer.(*message.PreviewDeletionReply); ok {
+			askWithin(p.c, left, p.c.View().Replica(q.partition.Group), build, func(r *message.PreviewDeletionReply, ok bool) {
+				if ok {
 					p.count(q, r)
 				}
 				arrived()

@@ -83,8 +83,7 @@ func closePlaintext(c *Call, _ *provision.Request, reply respond[provision.Statu
 func askProvision(c *Call, r provision.Request, then func(*message.ProvisionReply)) {
 	remote := net.JoinHostPort(c.Client.Address(), itoa(int64(c.Client.Port)))
 	ask := func(to message.ReplyTo) any { return &message.Provision{ReplyTo: to, Request: r, Remote: remote} }
-	c.Ask(c.Client.Node.Broker(), ask, func(answer any) {
-		got, _ := answer.(*message.ProvisionReply)
+	askFor(c, c.Client.Node.Broker(), ask, func(got *message.ProvisionReply, _ bool) {
 		then(got)
 	})
 }

@@ -11,8 +11,8 @@ func callSchemaRegistry(c *Call, r *schemaapi.Request, reply respond[schemaapi.R
 	caller := c.subject()
 	caller.Action = admincall.SchemaRegistry.Name
 	call := func(to message.ReplyTo) any { return &registrycall.Call{ReplyTo: to, Caller: caller, Request: *r} }
-	c.AskWithin(registrycall.ReplyTimeout, c.Client.Node.Registry, call, func(answer any) {
-		if got, ok := answer.(*registrycall.CallReply); ok {
+	askWithin(c, registrycall.ReplyTimeout, c.Client.Node.Registry, call, func(got *registrycall.CallReply, ok bool) {
+		if ok {
 			reply(&got.Response, nil)
 		} else {
 			reply(new(registrycall.ErrTimeout.Response()), nil)

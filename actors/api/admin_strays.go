@@ -11,9 +11,8 @@ import (
 func listStrays(c *Call, _ *extension.None, reply respond[admincall.StrayList]) {
 	catchUpMetadata(c, commandPatience, func(stale bool) {
 		ask := func(to message.ReplyTo) any { return &message.ListStrays{ReplyTo: to} }
-		c.Ask(c.Client.Node.Broker(), ask, func(answer any) {
-			got, _ := answer.(*message.ListStraysReply)
-			if got == nil || stale {
+		askFor(c, c.Client.Node.Broker(), ask, func(got *message.ListStraysReply, ok bool) {
+			if !ok || stale {
 				reply(nil, extension.Errorf(kerror.RequestTimedOut, "the node's metadata may be stale; see `cluster doctor`"))
 				return
 			}

@@ -27,8 +27,8 @@ func listSurvivors(c *Call, _ *extension.None, reply respond[admincall.SurvivorL
 	})
 	for _, g := range groups {
 		ask := func(to message.ReplyTo) any { return &message.DescribeLog{ReplyTo: to, Group: g} }
-		c.AskWithin(commandPatience, c.Client.Node.Broker(), ask, func(answer any) {
-			if r, ok := answer.(*message.DescribeLogReply); ok {
+		askWithin(c, commandPatience, c.Client.Node.Broker(), ask, func(r *message.DescribeLogReply, ok bool) {
+			if ok {
 				ref := im.ByGroup[g]
 				out.Survivors = append(out.Survivors, admincall.Survivor{Topic: ref.Topic.Name,
 					Partition: int32(ref.Partition.Index), Term: uint64(r.Log.Last.Term), Index: uint64(r.Log.Last.Index),

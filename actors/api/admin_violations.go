@@ -18,8 +18,8 @@ func schemaViolations(c *Call, r *admincall.ViolationsRequest, reply respond[sch
 	}
 	current := validation.Rules{Validation: c.Client.topicConfig(im, topic).Validation}
 	ask := func(to message.ReplyTo) any { return &validation.Describe{ReplyTo: to, Topic: topic.ID} }
-	c.Ask(c.Client.Shared.Validation.Validator, ask, func(answer any) {
-		if got, ok := answer.(*validation.DescribeReply); ok {
+	askFor(c, c.Client.Shared.Validation.Validator, ask, func(got *validation.DescribeReply, ok bool) {
+		if ok {
 			got.Mode = current.Mode()
 			reply(&got.Violations, nil)
 		} else {

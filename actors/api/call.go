@@ -23,9 +23,9 @@ const Patience = 30 * time.Second
 type Host interface {
 	Self() *actor.PID
 	Send(to *actor.PID, m any)
-	// Ask sends the message that build returns, and calls then with the reply, or with nil if none comes
+	// Ask sends the message that build returns, and resumes then with the reply, or with nil if none comes
 	// within patience. It returns the question's token.
-	Ask(to *actor.PID, patience time.Duration, build func(message.ReplyTo) any, then func(reply any)) (token uint64)
+	Ask(to *actor.PID, patience time.Duration, build func(message.ReplyTo) any, then Continuation) (token uint64)
 	// Forget drops a question: its then is no longer called.
 	Forget(token uint64)
 	// After calls f once, after d, unless it is cancelled.
@@ -101,18 +101,32 @@ func (c *Call) once() {
 // Answered reports whether the call has ended.
 func (c *Call) Answered() bool { return c.answered }
 
-// Ask sends the message that build returns to an actor; build must put the ReplyTo into it. then runs
-// inside the connection actor, with the reply, or with nil if none comes within Patience. If to is nil,
-// then is called at once with nil.
-func (c *Call) Ask(to *actor.PID, build func(message.ReplyTo) any, then func(reply any)) {
-	c.AskWithin(Patience, to, build, then)
+// Continuation is the part of a handler that waits for a reply.
+type Continuation interface {
+	// Resume gets the reply, or nil if none came in time.
+	Resume(reply message.Reply)
 }
 
-// AskWithin is Ask with another patience, for requests that have their own timeout. It returns the
-// question's token for Forget, or 0 if to is nil.
-func (c *Call) AskWithin(d time.Duration, to *actor.PID, build func(message.ReplyTo) any, then func(reply any)) (token uint64) {
+// OnReply is the Continuation for a reply of type R. ok is false, and reply is nil, if no such reply came in time.
+// Unlike a wrapping closure, it costs no allocation.
+type OnReply[R message.Reply] func(reply R, ok bool)
+
+// Resume implements Continuation.
+func (f OnReply[R]) Resume(reply message.Reply) {
+	r, ok := reply.(R)
+	f(r, ok)
+}
+
+// askFor is a handler's ask.For. It sends the message that build returns to an actor; build must put the ReplyTo into it.
+// then runs inside the connection actor, after Patience at the latest. If to is nil, then runs at once, without a reply.
+func askFor[R message.Reply](c *Call, to *actor.PID, build func(message.ReplyTo) any, then OnReply[R]) {
+	askWithin(c, Patience, to, build, then)
+}
+
+// askWithin is askFor for requests that have their own timeout. It returns the question's token for Forget, or 0 if to is nil.
+func askWithin[R message.Reply](c *Call, d time.Duration, to *actor.PID, build func(message.ReplyTo) any, then OnReply[R]) uint64 {
 	if to == nil {
-		then(nil)
+		then.Resume(nil)
 		return 0
 	}
 	return c.host.Ask(to, d, build, then)

@@ -27,8 +27,10 @@ func (c *Call) propose(kind message.CommandKind, body any, validateOnly bool, ti
 	then func(code kerror.Code, text string),
 ) {
 	ask := &message.MetaCommand{Kind: kind, Body: must.JSON(body), ValidateOnly: validateOnly, Deadline: c.Now().Add(timeout)}
-	c.AskWithin(timeout+grace, c.Client.Node.Metadata(), func(r message.ReplyTo) any { ask.ReplyTo = r; return ask }, func(reply any) {
-		r, ok := reply.(*message.MetaCommandReply)
+	askWithin(c, timeout+grace, c.Client.Node.Metadata(), func(r message.ReplyTo) any {
+		ask.ReplyTo = r
+		return ask
+	}, func(r *message.MetaCommandReply, ok bool) {
 		switch {
 		case !ok && c.Client.Node.Metadata() == nil:
 			then(kerror.NotController, NoLeaderText)
@@ -53,8 +55,7 @@ func catchUpMetadata(c *Call, timeout time.Duration, then func(stale bool)) {
 	barrier := func(to message.ReplyTo) any {
 		return &message.MetaCommand{ReplyTo: to, Kind: message.CmdBarrier, Deadline: c.Now().Add(timeout)}
 	}
-	c.AskWithin(timeout, c.Client.Node.Metadata(), barrier, func(answer any) {
-		got, _ := answer.(*message.MetaCommandReply)
-		then(got == nil || !got.Caught())
+	askWithin(c, timeout, c.Client.Node.Metadata(), barrier, func(got *message.MetaCommandReply, ok bool) {
+		then(!ok || !got.Caught())
 	})
 }

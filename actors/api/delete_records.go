@@ -43,8 +43,11 @@ func deleteRecords(c *Call) {
 				continue
 			}
 			ask := &message.DeleteRecords{Before: kafka.Offset(p.Offset), Deadline: deadline}
-			c.AskWithin(timeout+grace, pid, func(r message.ReplyTo) any { ask.ReplyTo = r; return ask }, func(reply any) {
-				if r, ok := reply.(*message.DeleteRecordsReply); !ok {
+			askWithin(c, timeout+grace, pid, func(r message.ReplyTo) any {
+				ask.ReplyTo = r
+				return ask
+			}, func(r *message.DeleteRecordsReply, ok bool) {
+				if !ok {
 					out.ErrorCode = int16(kerror.RequestTimedOut)
 				} else if out.ErrorCode = int16(r.Reason); r.Reason == kerror.None {
 					out.LowWatermark = int64(r.LogStart)

@@ -76,8 +76,10 @@ func describeLogDirs(c *Call) {
 			out := &dir.Topics[at].Partitions[j]
 			*out = kmsg.NewDescribeLogDirsResponseDirTopicPartition()
 			out.Partition = int32(p.Index)
-			c.Ask(c.View().Replica(p.Group), func(r message.ReplyTo) any { return &message.DescribeReplica{ReplyTo: r} }, func(reply any) {
-				if r, ok := reply.(*message.DescribeReplicaReply); ok {
+			askFor(c, c.View().Replica(p.Group), func(r message.ReplyTo) any {
+				return &message.DescribeReplica{ReplyTo: r}
+			}, func(r *message.DescribeReplicaReply, ok bool) {
+				if ok {
 					out.Size, out.OffsetLag = r.SizeBytes, max(int64(r.HighWatermark-r.LogEnd), 0)
 				}
 				arrived()

@@ -38,8 +38,9 @@ func describeProducers(c *Call) {
 				arrived()
 				continue
 			}
-			c.Ask(pid, func(r message.ReplyTo) any { return &message.DescribeReplica{ReplyTo: r, Producers: true} }, func(reply any) {
-				r, ok := reply.(*message.DescribeReplicaReply)
+			askFor(c, pid, func(r message.ReplyTo) any {
+				return &message.DescribeReplica{ReplyTo: r, Producers: true}
+			}, func(r *message.DescribeReplicaReply, ok bool) {
 				switch {
 				case !ok:
 					out.ErrorCode = int16(kerror.RequestTimedOut)

@@ -107,9 +107,13 @@ func (d *desk) Monotonic() time.Duration { return d.Stage.Monotonic() + d.passed
 
 func (d *desk) Send(to *actor.PID, m any) { d.Stage.Send(to, m) }
 
-func (d *desk) Ask(to *actor.PID, _ time.Duration, build func(message.ReplyTo) any, then func(any)) uint64 {
+func (d *desk) Ask(to *actor.PID, _ time.Duration, build func(message.ReplyTo) any, then Continuation) uint64 {
 	d.token++
-	d.asked = append(d.asked, &asked{d.token, to, build(message.ReplyTo{PID: d.Self(), Token: d.token}), then})
+	resume := func(m any) {
+		reply, _ := m.(message.Reply)
+		then.Resume(reply)
+	}
+	d.asked = append(d.asked, &asked{d.token, to, build(message.ReplyTo{PID: d.Self(), Token: d.token}), resume})
 	return d.token
 }
 

@@ -18,7 +18,7 @@
 // # Invariants
 //
 //  1. Every call is answered exactly once (Reply, ReplyParts or NoReply), whatever happens to the actors
-//     that were asked: a continuation gets nil when no reply came in time.
+//     that were asked: a continuation (OnReply) also runs when no reply came in time.
 //
 //  2. ApiVersions is derived from registry.go, so that nothing is advertised without a handler. The
 //     exception is Produce 0-2, explained there.

@@ -90,8 +90,8 @@ func (c *Call) askLog(im *cluster.Image, e *uncleanElection, id wal.ReplicaID, t
 		return
 	}
 	question := func(r message.ReplyTo) any { return &message.DescribeLog{ReplyTo: r, Group: group} }
-	c.AskWithin(commandPatience, c.Client.Node.Broker(), question, func(reply any) {
-		if r, ok := reply.(*message.DescribeLogReply); ok {
+	askWithin(c, commandPatience, c.Client.Node.Broker(), question, func(r *message.DescribeLogReply, ok bool) {
+		if ok {
 			done(r.Log, nil)
 		} else {
 			done(nil, kerror.RequestTimedOut)

@@ -31,7 +31,7 @@ type fetchPart struct {
 	rank    uint64              // the lowest in a session is served first
 	named   uint64              // the session's last fetch that named it
 	watch   watch
-	changed func(reply any) // ends a watch
+	changed OnReply[*message.FetchReply] // ends a watch
 	found
 }
 
@@ -234,11 +234,11 @@ func (f *fetchCall) askReplica(p *fetchPart, wait time.Duration) {
 	if n := f.im.Nodes[p.nearby]; n != nil && len(p.batches) == 0 {
 		nearest = n.Replica
 	}
-	p.token = f.AskWithin(wait+Patience, p.pid, func(r message.ReplyTo) any {
+	p.token = askWithin(f.Call, wait+Patience, p.pid, func(r message.ReplyTo) any {
 		return &message.Fetch{ReplyTo: r, Offset: offset, MaxBytes: max(min(p.want.maxBytes, f.limit)-p.size, 0), MinOne: len(p.batches) == 0, Wait: wait, Withdrawn: true,
 			LeaderEpoch: p.want.epoch, LastFetchedEpoch: last, ReadCommitted: f.req.IsolationLevel == 1, Follower: f.req.Version >= 11, Nearest: nearest,
 			Undelayed: f.undelayed}
-	}, func(reply any) { f.answered(p, reply) })
+	}, func(r *message.FetchReply, ok bool) { f.answered(p, r, ok) })
 }
 
 // nextOffset returns the offset after a stored batch.
@@ -247,9 +247,8 @@ func nextOffset(b []byte) kafka.Offset {
 }
 
 // answered handles a replica's reply, or nil if there was none in time.
-func (f *fetchCall) answered(p *fetchPart, reply any) {
+func (f *fetchCall) answered(p *fetchPart, r *message.FetchReply, ok bool) {
 	p.token, p.remote = 0, notRemote
-	r, ok := reply.(*message.FetchReply)
 	switch {
 	case !ok:
 		p.code = kerror.NotLeaderOrFollower

@@ -54,8 +54,8 @@ func (f *fetchCall) readCold() {
 		if p.remote == remoteReady {
 			reader = f.Client.Node.RemoteReader
 		}
-		f.Ask(reader, p.read, func(reply any) {
-			held := f.coldRead(p, reply)
+		askFor(f.Call, reader, p.read, func(r *message.ColdRead, ok bool) {
+			held := f.coldRead(p, r, ok)
 			f.giveBack(p.reserved - int64(held))
 			arrived()
 		})
@@ -155,8 +155,7 @@ func (p *fetchPart) trim(room int, first bool) {
 }
 
 // coldRead takes a segment reader's reply, and returns how many bytes of memory it holds.
-func (f *fetchCall) coldRead(p *fetchPart, reply any) (held int) {
-	r, ok := reply.(*message.ColdRead)
+func (f *fetchCall) coldRead(p *fetchPart, r *message.ColdRead, ok bool) (held int) {
 	if ok && r.Free != nil {
 		f.free = append(f.free, r.Free)
 	}

@@ -29,10 +29,10 @@ func (f *fetchCall) awaitRemote(p *fetchPart) {
 	if f.parked {
 		wait = f.deadline - f.Monotonic() + grace
 	}
-	p.token = f.AskWithin(wait+Patience, f.Client.Node.RemoteReader, func(r message.ReplyTo) any {
+	p.token = askWithin(f.Call, wait+Patience, f.Client.Node.RemoteReader, func(r message.ReplyTo) any {
 		return &message.AwaitRemote{ReplyTo: r, Range: *p.reply.Remote, Wait: wait}
-	}, func(reply any) {
-		p.token, p.remote = 0, remoteStateOf(reply)
+	}, func(r *message.RemoteReady, ok bool) {
+		p.token, p.remote = 0, remoteStateOf(r, ok)
 		// As in Apache Kafka, the broker's setting replaces the client's, except under the rate limit.
 		if (p.remote == remotePending || p.remote == remoteFailed) && !f.parked && !f.downloads {
 			f.downloads, f.deadline = true, f.Monotonic()+f.Config().RemoteFetch.MaxWait
@@ -41,8 +41,8 @@ func (f *fetchCall) awaitRemote(p *fetchPart) {
 	})
 }
 
-func remoteStateOf(reply any) remoteState {
-	switch r, ok := reply.(*message.RemoteReady); {
+func remoteStateOf(r *message.RemoteReady, ok bool) remoteState {
+	switch {
 	case !ok, r.Err != nil:
 		return remoteFailed
 	case r.Ready:

@@ -79,9 +79,9 @@ func (f *fetchCall) finishSoon() {
 		f.finishWait()
 		return
 	}
-	f.ending = f.AskWithin(Patience, f.host.Self(), func(r message.ReplyTo) any {
+	f.ending = askWithin(f.Call, Patience, f.host.Self(), func(r message.ReplyTo) any {
 		return &message.Answered{Token: r.Token}
-	}, func(any) { f.finishWait() })
+	}, func(*message.Answered, bool) { f.finishWait() })
 }
 
 // finishWait cancels the fetches that are still parked, and continues with the data that is there.

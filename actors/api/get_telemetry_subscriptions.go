@@ -19,10 +19,9 @@ func getTelemetrySubscriptions(c *Call) {
 	req := c.Request.(*kmsg.GetTelemetrySubscriptionsRequest)
 	resp := kmsg.NewPtrGetTelemetrySubscriptionsResponse()
 	client := c.telemetryClient()
-	c.Ask(c.Client.Node.Telemetry, func(r message.ReplyTo) any {
+	askFor(c, c.Client.Node.Telemetry, func(r message.ReplyTo) any {
 		return &message.GetTelemetrySubscriptions{ReplyTo: r, Instance: req.ClientInstanceID, Client: client}
-	}, func(reply any) {
-		r, ok := reply.(*message.GetTelemetrySubscriptionsReply)
+	}, func(r *message.GetTelemetrySubscriptionsReply, ok bool) {
 		switch {
 		case !ok:
 			resp.ErrorCode = int16(kerror.RequestTimedOut)

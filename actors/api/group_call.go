@@ -31,8 +31,10 @@ func (c *Call) askGroupAs(id string, req kmsg.Request, patience time.Duration, t
 	c.groups++
 	ask := &message.GroupCall{Group: id, ClientID: c.Header.ClientID, ClientHost: c.Client.Host, Request: req}
 	ask.MayUseTopic, ask.User, ask.Mutations = c.topicAccess(), c.Client.user, c.quotas.Mutations()
-	c.AskWithin(patience, c.Client.Node.Groups, func(r message.ReplyTo) any { ask.ReplyTo = r; return ask }, func(reply any) {
-		r, ok := reply.(*message.GroupReply)
+	askWithin(c, patience, c.Client.Node.Groups, func(r message.ReplyTo) any {
+		ask.ReplyTo = r
+		return ask
+	}, func(r *message.GroupReply, ok bool) {
 		switch {
 		case c.Answered():
 		case !ok:

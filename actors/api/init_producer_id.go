@@ -23,8 +23,9 @@ func initProducerID(c *Call) {
 		c.passTransaction(*req.TransactionalID)
 		return
 	default:
-		c.Ask(c.Client.Node.ProducerIDs, func(r message.ReplyTo) any { return &message.AllocateProducerID{ReplyTo: r} }, func(reply any) {
-			r, ok := reply.(*message.AllocateProducerIDReply)
+		askFor(c, c.Client.Node.ProducerIDs, func(r message.ReplyTo) any {
+			return &message.AllocateProducerID{ReplyTo: r}
+		}, func(r *message.AllocateProducerIDReply, ok bool) {
 			switch {
 			case !ok:
 				resp.ErrorCode = int16(kerror.CoordinatorNotAvailable)

@@ -66,8 +66,11 @@ func listOffsets(c *Call) {
 			default:
 				ask := &message.ListOffsets{Timestamp: p.Timestamp, LeaderEpoch: kafka.LeaderEpoch(p.CurrentLeaderEpoch), ReadCommitted: req.IsolationLevel == 1,
 					Undelayed: req.ReplicaID == extension.Undelayed}
-				c.Ask(pid, func(r message.ReplyTo) any { ask.ReplyTo = r; return ask }, func(reply any) {
-					if r, ok := reply.(*message.ListOffsetsReply); !ok {
+				askFor(c, pid, func(r message.ReplyTo) any {
+					ask.ReplyTo = r
+					return ask
+				}, func(r *message.ListOffsetsReply, ok bool) {
+					if !ok {
 						out.ErrorCode = int16(kerror.RequestTimedOut)
 					} else if out.ErrorCode = int16(listOffsetsCode(r.Reason, req.Version)); out.ErrorCode == 0 {
 						out.Offset, out.Timestamp, out.LeaderEpoch = int64(r.Offset), int64(r.Timestamp), int32(r.LeaderEpoch)

@@ -34,8 +34,11 @@ func offsetForLeaderEpoch(c *Call) {
 				continue
 			}
 			ask := &message.FindEpochEnd{Current: kafka.LeaderEpoch(p.CurrentLeaderEpoch), Requested: kafka.LeaderEpoch(p.LeaderEpoch)}
-			c.Ask(pid, func(r message.ReplyTo) any { ask.ReplyTo = r; return ask }, func(reply any) {
-				if r, ok := reply.(*message.FindEpochEndReply); !ok {
+			askFor(c, pid, func(r message.ReplyTo) any {
+				ask.ReplyTo = r
+				return ask
+			}, func(r *message.FindEpochEndReply, ok bool) {
+				if !ok {
 					out.ErrorCode = int16(kerror.RequestTimedOut)
 				} else if out.ErrorCode = int16(r.Reason); r.Reason == kerror.None {
 					out.LeaderEpoch, out.EndOffset = int32(r.Epoch), int64(r.EndOffset)

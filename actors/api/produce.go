@@ -170,7 +170,7 @@ func (p *produceCall) send(o outgoing) {
 	m.Trace = p.startTrace()
 	w := newAppendWaiter()
 	w.call, w.out, w.part, w.batch = p, out, part, m
-	p.AskWithin(p.appendTimeout(), pid, w.build, w.then)
+	askWithin(p.Call, p.appendTimeout(), pid, w.build, w.then)
 }
 
 // appendTimeout is how long to wait for a replica's reply.
@@ -190,8 +190,10 @@ func addRecordErrors(out *kmsg.ProduceResponseTopicPartition, records []batch.Re
 // replica.
 func (p *produceCall) logStart(out *kmsg.ProduceResponseTopicPartition, pid *actor.PID) {
 	p.left++
-	p.Ask(pid, func(r message.ReplyTo) any { return &message.DescribeReplica{ReplyTo: r} }, func(reply any) {
-		if r, ok := reply.(*message.DescribeReplicaReply); ok && r.Reason == kerror.None {
+	askFor(p.Call, pid, func(r message.ReplyTo) any {
+		return &message.DescribeReplica{ReplyTo: r}
+	}, func(r *message.DescribeReplicaReply, ok bool) {
+		if ok && r.Reason == kerror.None {
 			out.LogStartOffset = int64(r.LogStart)
 		}
 		p.arrived()
@@ -211,8 +213,8 @@ func rules(cfg *config.Topic, topic *cluster.Topic, part *cluster.Partition, ver
 		MaxRecordBytes: cfg.MaxRecordBytes}
 }
 
-func (p *produceCall) appended(out *kmsg.ProduceResponseTopicPartition, part *cluster.Partition, reply any) {
-	r, ok := reply.(*message.AppendBatchReply)
+func (p *produceCall) appended(out *kmsg.ProduceResponseTopicPartition, part *cluster.Partition,
+	r *message.AppendBatchReply, ok bool) {
 	switch {
 	case !ok:
 		p.refuse(out, kerror.RequestTimedOut, "")

@@ -59,10 +59,9 @@ func (s *schemaChecks) await(p *produceCall) {
 		check.ReplyTo = to
 		return check
 	}
-	p.Ask(p.Client.Shared.Validation.Validator, build, func(reply any) {
+	askFor(p.Call, p.Client.Shared.Validation.Validator, build, func(r *validation.CheckReply, answered bool) {
 		waiting := s.waiting
 		s.waiting = nil
-		r, answered := reply.(*validation.CheckReply)
 		for i, o := range waiting {
 			switch {
 			case !answered:
@@ -102,8 +101,8 @@ func (p *produceCall) sendRefused(o outgoing, v validation.Verdict) {
 		o.ReplyTo, o.Refusal = to, v.Code
 		return o.AppendBatch
 	}
-	p.AskWithin(p.appendTimeout(), o.replica, build, func(reply any) {
-		p.appended(o.out, o.part, reply)
+	askWithin(p.Call, p.appendTimeout(), o.replica, build, func(r *message.AppendBatchReply, ok bool) {
+		p.appended(o.out, o.part, r, ok)
 		if o.out.ErrorCode == int16(v.Code) {
 			o.out.ErrorMessage = &v.Text
 			addRecordErrors(o.out, v.Records)

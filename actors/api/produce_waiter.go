@@ -19,7 +19,7 @@ type appendWaiter struct {
 
 	// Method values, which would be allocated each time.
 	build func(message.ReplyTo) any
-	then  func(reply any)
+	then  OnReply[*message.AppendBatchReply]
 }
 
 var appendWaiters sync.Pool
@@ -39,8 +39,8 @@ func (w *appendWaiter) request(to message.ReplyTo) any {
 	return m
 }
 
-func (w *appendWaiter) replied(reply any) {
-	w.call.appended(w.out, w.part, reply)
+func (w *appendWaiter) replied(r *message.AppendBatchReply, ok bool) {
+	w.call.appended(w.out, w.part, r, ok)
 	w.call.arrived()
 	w.call = nil
 	w.out = nil

@@ -14,12 +14,11 @@ func pushTelemetry(c *Call) {
 	resp := kmsg.NewPtrPushTelemetryResponse()
 	client, free := c.telemetryClient(), c.Retain()
 	asked := false
-	c.Ask(c.Client.Node.Telemetry, func(r message.ReplyTo) any {
+	askFor(c, c.Client.Node.Telemetry, func(r message.ReplyTo) any {
 		asked = true
 		return &message.PushTelemetry{ReplyTo: r, Instance: req.ClientInstanceID, Client: client, Subscription: req.SubscriptionID,
 			Terminating: req.Terminating, Codec: req.CompressionType, Metrics: req.Metrics, Free: free}
-	}, func(reply any) {
-		r, ok := reply.(*message.PushTelemetryReply)
+	}, func(r *message.PushTelemetryReply, ok bool) {
 		if resp.ErrorCode = int16(kerror.RequestTimedOut); ok {
 			resp.ErrorCode = int16(r.Reason)
 		}

@@ -44,8 +44,7 @@ func reloadAndAlter(c *Call, want message.AlterConfigs, validateOnly bool, got *
 	}
 	then = c.audited(message.CmdAlterConfigs, want, got, then)
 	reloader, job := c.Client.Session.ReloadStores(listeners)
-	c.Ask(reloader, func(to message.ReplyTo) any { job.ReplyTo = to; return job }, func(reply any) {
-		done, ok := reply.(*auth.JobReply)
+	askFor(c, reloader, func(to message.ReplyTo) any { job.ReplyTo = to; return job }, func(done *auth.JobReply, ok bool) {
 		if !ok {
 			then(kerror.RequestTimedOut, "")
 			return

@@ -27,8 +27,7 @@ func saslAuthenticate(c *Call) {
 		respond(r)
 		return
 	}
-	c.Ask(worker, func(to message.ReplyTo) any { job.ReplyTo = to; return job }, func(reply any) {
-		done, _ := reply.(*auth.JobReply)
+	askFor(c, worker, func(to message.ReplyTo) any { job.ReplyTo = to; return job }, func(done *auth.JobReply, _ bool) {
 		respond(session.Finish(done))
 	})
 }

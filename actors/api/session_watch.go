@@ -155,7 +155,7 @@ func (s *session) startWatch(p *fetchPart, want wanted) {
 		m.LastFetchedEpoch = want.lastEpoch
 	}
 	if p.changed == nil {
-		p.changed = func(reply any) { s.watchEnded(p, reply) }
+		p.changed = func(r *message.FetchReply, ok bool) { s.watchEnded(p, r, ok) }
 	}
 	if s.address == nil {
 		s.address = func(r message.ReplyTo) any {
@@ -170,7 +170,7 @@ func (s *session) startWatch(p *fetchPart, want wanted) {
 
 // watchEnded hands a changed partition to the fetch that still collects or waits. Without one, the reply is dropped:
 // nothing would count the memory of its records.
-func (s *session) watchEnded(p *fetchPart, reply any) {
+func (s *session) watchEnded(p *fetchPart, r *message.FetchReply, ok bool) {
 	p.watch = watch{}
 	s.idle--
 	f := s.call
@@ -180,15 +180,14 @@ func (s *session) watchEnded(p *fetchPart, reply any) {
 	}
 	f.resolve(p)
 	f.parts = append(f.parts, p)
-	r, _ := reply.(*message.FetchReply)
 	switch {
 	case p.code != kerror.None:
 		if f.parked {
 			f.finishWait()
 		}
-	case r != nil && len(r.Batches) > 0 && p.nearby == kafka.NoNode:
+	case ok && len(r.Batches) > 0 && p.nearby == kafka.NoNode:
 		f.waiting++
-		f.answered(p, r)
+		f.answered(p, r, true)
 	default:
 		p.assumeUnchanged()
 		f.waiting++

@@ -196,9 +196,12 @@ func (f *shareFetchCall) acquire(from int) {
 		ask := &message.ShareAcquire{SharePart: p.at, Member: f.session.key.member, Session: f.session.number, MaxBytes: room, MaxRecords: f.records,
 			MustFit: f.held > 0,
 			Strict:  f.req.Version >= 2 && f.req.ShareAcquireMode == acquireStrictly, Patience: max(f.patience-f.Monotonic(), 0)}
-		f.Ask(f.Client.Node.Shares, func(r message.ReplyTo) any { ask.ReplyTo = r; return ask }, func(reply any) {
+		askFor(f.Call, f.Client.Node.Shares, func(r message.ReplyTo) any {
+			ask.ReplyTo = r
+			return ask
+		}, func(r *message.ShareAcquireReply, ok bool) {
 			f.Client.charge(-int64(room))
-			f.acquired(p, reply)
+			f.acquired(p, r, ok)
 			f.acquire(i + 1)
 		})
 		return
@@ -207,8 +210,7 @@ func (f *shareFetchCall) acquire(from int) {
 	f.collected()
 }
 
-func (f *shareFetchCall) acquired(p *shareFetchPart, reply any) {
-	r, ok := reply.(*message.ShareAcquireReply)
+func (f *shareFetchCall) acquired(p *shareFetchPart, r *message.ShareAcquireReply, ok bool) {
 	switch {
 	case !ok, r.Reason == kerror.CoordinatorNotAvailable:
 		// A disk stands still, or the state of the share-partition is not loaded yet, so there are no records
@@ -249,7 +251,10 @@ func (f *shareFetchCall) collected() {
 	for _, p := range f.parts {
 		if p.fetch && p.code == kerror.None && !p.superseded {
 			ask := &message.ShareWatch{SharePart: p.at, Wait: left + grace}
-			p.watch = f.AskWithin(left+Patience, f.Client.Node.Shares, func(r message.ReplyTo) any { ask.ReplyTo = r; return ask }, func(any) {
+			p.watch = askWithin(f.Call, left+Patience, f.Client.Node.Shares, func(r message.ReplyTo) any {
+				ask.ReplyTo = r
+				return ask
+			}, func(*message.ShareWatchReply, bool) {
 				p.watch = 0
 				f.wake()
 			})

@@ -27,8 +27,11 @@ func (c *Call) askShares(then func([]kmsg.Response)) {
 			continue
 		}
 		ask := &message.ShareCall{Key: k, Request: asks[i]}
-		c.Ask(c.Client.Node.Shares, func(r message.ReplyTo) any { ask.ReplyTo = r; return ask }, func(reply any) {
-			if r, ok := reply.(*message.ShareReply); ok {
+		askFor(c, c.Client.Node.Shares, func(r message.ReplyTo) any {
+			ask.ReplyTo = r
+			return ask
+		}, func(r *message.ShareReply, ok bool) {
+			if ok {
 				out[i] = r.Response
 			} else {
 				out[i] = share.Refuse(asks[i], k, kerror.CoordinatorNotAvailable)

@@ -70,8 +70,10 @@ func (c *Call) acknowledgeShare(at message.SharePart, member string, acks []mess
 		return
 	}
 	ask := &message.ShareAcknowledge{SharePart: at, Member: member, Batches: acks}
-	c.Ask(c.Client.Node.Shares, func(r message.ReplyTo) any { ask.ReplyTo = r; return ask }, func(reply any) {
-		r, ok := reply.(*message.ShareAcknowledgeReply)
+	askFor(c, c.Client.Node.Shares, func(r message.ReplyTo) any {
+		ask.ReplyTo = r
+		return ask
+	}, func(r *message.ShareAcknowledgeReply, ok bool) {
 		if !ok {
 			then(kerror.RequestTimedOut, "")
 			return

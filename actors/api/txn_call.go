@@ -14,8 +14,10 @@ import (
 func (c *Call) askCoordinator(id string, req kmsg.Request, then func(kmsg.Response)) {
 	req.SetVersion(c.Header.Version)
 	ask := &message.TxnCall{ID: id, Request: req, User: c.Client.user}
-	c.Ask(c.Client.Node.Transactions, func(r message.ReplyTo) any { ask.ReplyTo = r; return ask }, func(reply any) {
-		r, ok := reply.(*message.TxnReply)
+	askFor(c, c.Client.Node.Transactions, func(r message.ReplyTo) any {
+		ask.ReplyTo = r
+		return ask
+	}, func(r *message.TxnReply, ok bool) {
 		switch {
 		case c.Answered():
 		case !ok:

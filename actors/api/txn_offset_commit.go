@@ -82,12 +82,12 @@ func (c *Call) joinTransaction(im *cluster.Image, req *kmsg.TxnOffsetCommitReque
 		then()
 		return
 	}
-	c.AskWithin(message.TransactionWait, c.Client.Node.Transactions, func(r message.ReplyTo) any {
+	askWithin(c, message.TransactionWait, c.Client.Node.Transactions, func(r message.ReplyTo) any {
 		return &message.VerifyTransaction{ReplyTo: r, ID: req.TransactionalID, Producer: kafka.ProducerID(req.ProducerID), Epoch: kafka.ProducerEpoch(req.ProducerEpoch),
 			Topic: group.TopicName, Index: group.PartitionFor(req.Group, len(topic.Partitions)), Add: true}
-	}, func(reply any) {
+	}, func(r *message.VerifyTransactionReply, ok bool) {
 		code := kerror.RequestTimedOut
-		if r, ok := reply.(*message.VerifyTransactionReply); ok {
+		if ok {
 			code = r.Reason
 		}
 		switch {

@@ -34,6 +34,6 @@ func (c *Client) ConfirmAppends(host Host, done func()) {
 		}
 		host.Ask(pid, Patience+grace, func(r message.ReplyTo) any {
 			return &message.AppendBatch{ReplyTo: r, Barrier: true, Deadline: deadline}
-		}, func(any) { arrived() })
+		}, OnReply[*message.AppendBatchReply](func(*message.AppendBatchReply, bool) { arrived() }))
 	}
 }

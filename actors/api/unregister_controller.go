@@ -27,8 +27,7 @@ func unregisterController(c *Call) {
 	barrier := func(to message.ReplyTo) any {
 		return &message.MetaCommand{ReplyTo: to, Kind: message.CmdBarrier, Deadline: c.Now().Add(commandPatience)}
 	}
-	c.AskWithin(commandPatience, c.Client.Node.Metadata(), barrier, func(answer any) {
-		passed, ok := answer.(*message.MetaCommandReply)
+	askWithin(c, commandPatience, c.Client.Node.Metadata(), barrier, func(passed *message.MetaCommandReply, ok bool) {
 		im := c.Image()
 		switch n := im.Nodes[want.Node]; {
 		case !ok || !passed.Caught():

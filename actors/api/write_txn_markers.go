@@ -42,8 +42,11 @@ func writeTxnMarkers(c *Call) {
 				}
 				w := &message.WriteMarker{Group: part.Group, Producer: kafka.ProducerID(m.ProducerID), Epoch: kafka.ProducerEpoch(m.ProducerEpoch),
 					CoordinatorEpoch: m.CoordinatorEpoch, Version: m.TransactionVersion, Commit: m.Committed, Local: true}
-				c.Ask(c.Client.Node.Transactions, func(r message.ReplyTo) any { w.ReplyTo = r; return w }, func(reply any) {
-					if r, ok := reply.(*message.WriteMarkerReply); ok {
+				askFor(c, c.Client.Node.Transactions, func(r message.ReplyTo) any {
+					w.ReplyTo = r
+					return w
+				}, func(r *message.WriteMarkerReply, ok bool) {
+					if ok {
 						out.ErrorCode = int16(r.Reason)
 					} else {
 						out.ErrorCode = int16(kerror.RequestTimedOut)

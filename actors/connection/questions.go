@@ -4,13 +4,15 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"chronik/actors/api"
 )
 
 // question is a request to another actor whose reply is awaited.
 type question struct {
 	token    uint64
-	deadline time.Duration // monotonic
-	then     func(any)     // nil once it was taken
+	deadline time.Duration    // monotonic
+	then     api.Continuation // nil once it was taken
 }
 
 // questions has the open questions of a connection. A request asks one for each partition, so they share a list and
@@ -21,15 +23,15 @@ type questions struct {
 	token uint64 // the newest
 }
 
-func (q *questions) add(deadline time.Duration, then func(any)) (token uint64) {
+func (q *questions) add(deadline time.Duration, then api.Continuation) (token uint64) {
 	q.token++
 	q.open++
 	q.list = append(q.list, question{q.token, deadline, then})
 	return q.token
 }
 
-// take closes a question and returns its function, or nil if it is not open.
-func (q *questions) take(token uint64) (then func(any)) {
+// take closes a question and returns its continuation, or nil if it is not open.
+func (q *questions) take(token uint64) (then api.Continuation) {
 	i, ok := slices.BinarySearchFunc(q.list, token, func(x question, t uint64) int { return cmp.Compare(x.token, t) })
 	if !ok || q.list[i].then == nil {
 		return nil

@@ -7,12 +7,13 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/actortest/stage"
+	"chronik/actors/api"
 	"chronik/actors/message"
 )
 
 func TestQuestionsStayBoundedBehindAnOldOne(t *testing.T) {
 	var q questions
-	then := func(any) {}
+	then := api.OnReply[message.Reply](func(message.Reply, bool) {})
 	old := q.add(time.Hour, then)
 	allocations := testing.AllocsPerRun(1000, func() {
 		if token := q.add(time.Second, then); q.take(token) == nil || q.take(token) != nil {
@@ -30,7 +31,8 @@ func TestQuestionsExpireAtTheirOwnDeadlines(t *testing.T) {
 	c := &Connection{node: s.Node, self: s.Self(), ctx: s}
 	var expired []time.Duration
 	ask := func(d time.Duration) uint64 {
-		return c.Ask(s.Self(), d, func(message.ReplyTo) any { return nil }, func(any) { expired = append(expired, d, s.Passed) })
+		then := api.OnReply[message.Reply](func(message.Reply, bool) { expired = append(expired, d, s.Passed) })
+		return c.Ask(s.Self(), d, func(message.ReplyTo) any { return nil }, then)
 	}
 	ask(5)
 	c.Forget(ask(1))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/api"
 	"chronik/actors/message"
 )
 
@@ -103,7 +104,7 @@ func (c *Connection) Self() *actor.PID { return c.self }
 func (c *Connection) Send(to *actor.PID, m any) { c.ctx.Send(to, m) }
 
 // Ask implements api.Host.
-func (c *Connection) Ask(to *actor.PID, patience time.Duration, build func(message.ReplyTo) any, then func(any)) uint64 {
+func (c *Connection) Ask(to *actor.PID, patience time.Duration, build func(message.ReplyTo) any, then api.Continuation) uint64 {
 	deadline := c.monotonic() + max(patience, 0)
 	token := c.questions.add(deadline, then)
 	c.expireAt(deadline)
@@ -131,7 +132,7 @@ func (c *Connection) expire() {
 	}
 	for _, token := range tokens {
 		if then := c.questions.take(token); then != nil {
-			then(nil)
+			then.Resume(nil)
 		}
 	}
 }
@@ -143,7 +144,7 @@ func (c *Connection) Forget(token uint64) { c.questions.take(token) }
 // dropped.
 func (c *Connection) replied(m message.Reply) {
 	if then := c.questions.take(m.ReplyToken()); then != nil {
-		then(m)
+		then.Resume(m)
 		return
 	}
 	if m, ok := m.(*message.AppendBatchReply); ok {
