@@ -17,7 +17,7 @@ import (
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
-	"chronik/actors/registry"
+	"chronik/actors/registry/registrycall"
 	"chronik/protocol/extension"
 	"chronik/protocol/sasl"
 	"chronik/protocol/schemaapi"
@@ -57,11 +57,11 @@ func TestRegistry(t *testing.T) {
 	expectPost(t, urls[1]+"/subjects/s/versions", "application/json", strings.Repeat(" ", schemaapi.MaxRequest+1), 422)
 
 	for _, n := range c.nodes {
-		system, key := n.runtime.System, registry.Key{ID: 1}
+		system, key := n.runtime.System, registrycall.Key{ID: 1}
 		future := actor.NewFuture(system, patience)
-		system.Root.Send(n.handle.Node.Registry, &registry.Resolve{ReplyTo: message.ReplyTo{PID: future.PID()}, Key: key})
+		system.Root.Send(n.handle.Node.Registry, &registrycall.Resolve{ReplyTo: message.ReplyTo{PID: future.PID()}, Key: key})
 		reply, _ := future.Result()
-		if r, ok := reply.(*registry.ResolveReply); !ok || r.Err != nil || !r.Entry.LiveIn("a/7") {
+		if r, ok := reply.(*registrycall.ResolveReply); !ok || r.Err != nil || !r.Entry.LiveIn("a/7") {
 			t.Errorf("resolving: %+v", reply)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"chronik/actors/registry/registrycall"
 	"chronik/protocol/must"
 )
 
@@ -21,7 +22,7 @@ type cached struct {
 	packed  string // the body, unless there is a source
 	source  *row   // see result
 	readers []string
-	entry   *Entry
+	entry   *registrycall.Entry
 	used    atomic.Bool
 }
 

@@ -9,6 +9,7 @@ import (
 	"chronik/actors/access/gate"
 	"chronik/actors/message"
 	"chronik/actors/peerlink"
+	"chronik/actors/registry/registrycall"
 	"chronik/protocol/acl"
 	"chronik/protocol/kafka"
 	"chronik/protocol/must"
@@ -35,6 +36,9 @@ type revision struct {
 func (r revision) after(o revision) bool {
 	return r.Epoch > o.Epoch || (r.Epoch == o.Epoch && r.Offset > o.Offset)
 }
+
+// Key is a registrycall.Key in the cache and in queries between nodes.
+type Key registrycall.Key
 
 // query is a Call, or with Key a Resolve.
 type query struct {

@@ -83,8 +83,8 @@ func (m *manager) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *registrycall.Call:
 		m.call(ctx, msg)
-	case *Resolve:
-		m.admit(ctx, &pending{to: msg.ReplyTo, query: &query{Key: &msg.Key, Internal: true}})
+	case *registrycall.Resolve:
+		m.admit(ctx, &pending{to: msg.ReplyTo, query: &query{Key: (*Key)(&msg.Key), Internal: true}})
 	case *message.CoordinatorElected:
 		m.shards.Elected(ctx, msg)
 	case *message.PeerRegistry:
@@ -347,7 +347,7 @@ func (m *manager) expire(ctx actor.Context, p *pending, r *result) {
 }
 
 // finish answers a request that was admitted. A write that changed nothing, such as of a known schema, is not audited.
-func (m *manager) finish(ctx actor.Context, p *pending, r *result, e *Entry) {
+func (m *manager) finish(ctx actor.Context, p *pending, r *result, e *registrycall.Entry) {
 	m.memory.Add(p.query.user(), -p.query.size())
 	if p.request != nil && p.request.event != "" && (r.Changed || p.doubted || r.Status != http.StatusOK) {
 		resource := acl.Cluster
@@ -365,10 +365,10 @@ func (m *manager) finish(ctx actor.Context, p *pending, r *result, e *Entry) {
 	m.reply(ctx, p, r, e)
 }
 
-func (m *manager) reply(ctx actor.Context, p *pending, r *result, e *Entry) {
+func (m *manager) reply(ctx actor.Context, p *pending, r *result, e *registrycall.Entry) {
 	m.node.Metrics.GetOrCreateCounter(metric.Name("chronik_registry_requests_total", "status", strconv.Itoa(r.Status))).Inc()
 	if answered := (message.Answered{Token: p.to.Token}); p.query.Key != nil {
-		p.to.Send(ctx, &ResolveReply{answered, e, r.response().Err()})
+		p.to.Send(ctx, &registrycall.ResolveReply{Answered: answered, Entry: e, Err: r.response().Err()})
 	} else {
 		p.to.Send(ctx, &registrycall.CallReply{Answered: answered, Response: r.response()})
 	}

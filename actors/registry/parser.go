@@ -6,6 +6,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/node/budget"
+	"chronik/actors/registry/registrycall"
 	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
 )
@@ -18,7 +19,7 @@ type parseJob struct {
 	key    Key
 	answer *frame
 
-	entry *Entry
+	entry *registrycall.Entry
 	err   error
 }
 
@@ -42,13 +43,13 @@ func (p parser) Receive(ctx actor.Context) {
 	}
 }
 
-func (p parser) parse(k Key, answer *frame) (e *Entry, err error) {
+func (p parser) parse(k Key, answer *frame) (e *registrycall.Entry, err error) {
 	var b bundle
 	if err := json.Unmarshal(answer.Result.body, &b); err != nil {
 		return nil, schemaapi.Errorf(schemaapi.ForwardingFailed, "invalid answer of the schema registry's leader: %v", err)
 	}
-	e = &Entry{Context: b.Context, ID: b.Schema.ID, Subjects: b.Subjects, Deleted: b.Deleted, Repeated: b.Repeated}
-	if old := p.Cached(k); old != nil && old.ID == e.ID && old.Context == e.Context {
+	e = &registrycall.Entry{Context: b.Context, ID: b.Schema.ID, Subjects: b.Subjects, Deleted: b.Deleted, Repeated: b.Repeated}
+	if old := p.Cached(registrycall.Key(k)); old != nil && old.ID == e.ID && old.Context == e.Context {
 		e.Schema = old.Schema
 	} else if e.Schema, err = schema.ParseLax(b.Schema.Definition, b.resolve); err != nil {
 		return nil, err

@@ -14,7 +14,6 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/node/budget"
 	"chronik/actors/registry/registrycall"
-	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
 )
 
@@ -23,45 +22,6 @@ var (
 	ErrBusy            = schemaapi.Errorf(schemaapi.Unavailable, "the schema registry has too many requests; try again")
 	ErrRequestTooLarge = schemaapi.Errorf(schemaapi.TooLarge, "the request body exceeds %d MiB", schemaapi.MaxRequest>>20)
 )
-
-// Key names a schema by its GUID or, if that is zero, by its id in a context: "" or ":.name:".
-type Key struct {
-	Context string      `json:"context,omitempty"`
-	ID      int32       `json:"id,omitempty"`
-	GUID    schema.GUID `json:"guid,omitzero"`
-}
-
-// Entry is a parsed schema. It is immutable.
-type Entry struct {
-	Context string
-	ID      int32
-	Schema  *schema.Schema
-	// Subjects are those in which it has a version that is not deleted, qualified and sorted.
-	Subjects []string
-	// Deleted has the subjects of soft-deleted versions. Like Repeated, it needs feature level 6.
-	Deleted []string
-	// Repeated is true for a schema of the default context whose id another context has used too.
-	Repeated bool
-}
-
-// LiveIn reports whether Subjects has a subject.
-func (e *Entry) LiveIn(subject string) bool {
-	_, found := slices.BinarySearch(e.Subjects, subject)
-	return found
-}
-
-// Resolve asks the manager for a schema's current Entry, behind a read barrier and without ACLs.
-type Resolve struct {
-	message.ReplyTo
-	Key Key
-}
-
-// ResolveReply answers Resolve with one of its fields. An unknown schema is schemaapi.SchemaNotFound.
-type ResolveReply struct {
-	message.Answered
-	Entry *Entry
-	Err   *schemaapi.Error
-}
 
 // Service is what a node's registry actors, connections and HTTP requests share. It is safe for concurrent use.
 type Service struct {
@@ -92,9 +52,9 @@ func (s *Service) Start(ctx actor.Context) *actor.PID {
 }
 
 // Cached returns the result of an earlier Resolve, or nil, without allocating. Subjects may have been added since.
-func (s *Service) Cached(k Key) *Entry {
+func (s *Service) Cached(k registrycall.Key) *registrycall.Entry {
 	var buffer [32 + maxSubject]byte
-	if item := s.cache.get(k.cacheKey(buffer[:0])); item != nil {
+	if item := s.cache.get(Key(k).cacheKey(buffer[:0])); item != nil {
 		return item.entry
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"chronik/actors/actortest/stage"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
+	"chronik/actors/registry/registrycall"
 	"chronik/protocol/kerror"
 	"chronik/protocol/schemaapi"
 )
@@ -124,10 +125,10 @@ func TestResolveFollowsReferencesAcrossContexts(t *testing.T) {
 	f.do("DELETE /subjects/:.c:gone")
 	k := Key{Context: ":.c:", ID: 1}
 	e, err := parser{f.Service}.parse(k, &frame{Result: f.run(&query{Key: &k, Internal: true})})
-	if err != nil || !e.LiveIn(":.c:live") || e.LiveIn(":.c:gone") || f.Cached(k) != e {
+	if err != nil || !e.LiveIn(":.c:live") || e.LiveIn(":.c:gone") || f.Cached(registrycall.Key(k)) != e {
 		t.Fatalf("%+v, %v", e, err)
 	}
-	if n := testing.AllocsPerRun(10, func() { f.Cached(k) }); n != 0 {
+	if n := testing.AllocsPerRun(10, func() { f.Cached(registrycall.Key(k)) }); n != 0 {
 		t.Errorf("a hit has %v allocations", n)
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/node/budget"
 	"chronik/actors/peerlink"
-	"chronik/actors/registry"
 	"chronik/actors/registry/registrycall"
 	"chronik/protocol/config"
 	"chronik/protocol/iceberg/datafile"
@@ -104,14 +103,14 @@ func (w *write) resolve(ref datafile.Ref, done func(error)) {
 }
 
 // mayConflict reports whether an id may stand for another schema at a mirror's source.
-func (w *write) mayConflict(ref datafile.Ref, e *registry.Entry) bool {
+func (w *write) mayConflict(ref datafile.Ref, e *registrycall.Entry) bool {
 	refused := w.lookups.refused
 	if ref.ID == 0 || e == nil || len(refused) == 0 {
 		return false
 	}
 	cfg, _ := config.EffectiveTopic(w.topic.Configs, w.node.Config()) // valid despite an error
 	return !w.owns(cfg, e, ref.OfKey) || slices.ContainsFunc(refused, isShared) ||
-		w.owns(cfg, &registry.Entry{Subjects: refused}, ref.OfKey)
+		w.owns(cfg, &registrycall.Entry{Subjects: refused}, ref.OfKey)
 }
 
 // subject returns the subject of values without a schema id.
@@ -126,7 +125,7 @@ func (w *write) hasSubject(cfg *config.Topic, subjects []string) bool {
 }
 
 // owns reports whether a schema is in a subject for the topic's keys, or else its values.
-func (w *write) owns(cfg *config.Topic, e *registry.Entry, ofKey bool) bool {
+func (w *write) owns(cfg *config.Topic, e *registrycall.Entry, ofKey bool) bool {
 	subjects, other := subjectsOf(e), "key"
 	if ofKey {
 		other = "value"
@@ -140,7 +139,7 @@ func (w *write) owns(cfg *config.Topic, e *registry.Entry, ofKey bool) bool {
 }
 
 // subjectsOf includes soft-deleted versions, since consumers can still read their records.
-func subjectsOf(e *registry.Entry) []string { return slices.Concat(e.Subjects, e.Deleted) }
+func subjectsOf(e *registrycall.Entry) []string { return slices.Concat(e.Subjects, e.Deleted) }
 
 // isShared reports whether a subject is not some topic's key or value.
 func isShared(subject string) bool { return schemaapi.TopicOf(subject) == unqualified(subject) }
@@ -152,7 +151,7 @@ func unqualified(subject string) string {
 
 // interpret applies the topic's configs to the registry's answer, which may be nil. If they name a subject or message
 // that does not exist, the table waits: rows are never decoded again.
-func (w *write) interpret(ref datafile.Ref, e *registry.Entry) (k datafile.Known, err error) {
+func (w *write) interpret(ref datafile.Ref, e *registrycall.Entry) (k datafile.Known, err error) {
 	cfg, _ := config.EffectiveTopic(w.topic.Configs, w.node.Config()) // valid despite an error
 	required, subject := ref.Latest && cfg.Table.Values.Format == config.LatestValues, w.subject(cfg)
 	switch {
@@ -172,16 +171,16 @@ func (w *write) interpret(ref datafile.Ref, e *registry.Entry) (k datafile.Known
 
 // match is the result of a look-up.
 type match struct {
-	entry     *registry.Entry // nil if the registry has no such schema
-	fallback  bool            // it is the default context's only because no subject of the topic has the id
-	ambiguous bool            // the producer may have meant another context's schema
+	entry     *registrycall.Entry // nil if the registry has no such schema
+	fallback  bool                // it is the default context's only because no subject of the topic has the id
+	ambiguous bool                // the producer may have meant another context's schema
 }
 
 // lookUp asks the registry.
 func (w *write) lookUp(ref datafile.Ref, done func(match, error)) {
 	cfg, _ := config.EffectiveTopic(w.topic.Configs, w.node.Config()) // valid despite an error
 	_, hasContext := w.topic.Configs[config.ValidationContext]
-	certain := func(e *registry.Entry, err error) { done(match{entry: e}, err) }
+	certain := func(e *registrycall.Entry, err error) { done(match{entry: e}, err) }
 	switch {
 	case ref.Latest:
 		path := "/subjects/" + url.PathEscape(w.subject(cfg)) + "/versions/latest"
@@ -190,12 +189,12 @@ func (w *write) lookUp(ref datafile.Ref, done func(match, error)) {
 				done(match{}, err)
 				return
 			}
-			w.fetchSchema(registry.Key{Context: cfg.Validation.Context, ID: latest.ID}, certain)
+			w.fetchSchema(registrycall.Key{Context: cfg.Validation.Context, ID: latest.ID}, certain)
 		})
 	case ref.ID == 0:
-		w.fetchSchema(registry.Key{GUID: ref.GUID}, certain)
+		w.fetchSchema(registrycall.Key{GUID: ref.GUID}, certain)
 	case hasContext:
-		w.fetchSchema(registry.Key{Context: cfg.Validation.Context, ID: ref.ID}, certain)
+		w.fetchSchema(registrycall.Key{Context: cfg.Validation.Context, ID: ref.ID}, certain)
 	default:
 		w.searchContexts(cfg, ref, done)
 	}
@@ -211,7 +210,7 @@ func (w *write) searchContexts(cfg *config.Topic, ref datafile.Ref, done func(ma
 	if strategy != config.TopicNameStrategy {
 		subjects = nil
 	}
-	w.fetchSchema(registry.Key{ID: ref.ID}, func(inDefault *registry.Entry, err error) {
+	w.fetchSchema(registrycall.Key{ID: ref.ID}, func(inDefault *registrycall.Entry, err error) {
 		if err != nil || (inDefault != nil && w.owns(cfg, inDefault, ref.OfKey)) {
 			done(match{entry: inDefault}, err)
 			return
@@ -227,7 +226,7 @@ func (w *write) searchContexts(cfg *config.Topic, ref datafile.Ref, done func(ma
 				done(match{entry: inDefault, ambiguous: true}, nil)
 				return
 			}
-			w.fetchSchema(registry.Key{Context: context, ID: ref.ID}, func(e *registry.Entry, err error) {
+			w.fetchSchema(registrycall.Key{Context: context, ID: ref.ID}, func(e *registrycall.Entry, err error) {
 				done(match{entry: e, ambiguous: ambiguous}, err)
 			})
 		})
@@ -255,10 +254,10 @@ func (w *write) findContext(id int32, subjects []string, done func(context strin
 }
 
 // fetchSchema returns nil if the registry has no such schema.
-func (w *write) fetchSchema(key registry.Key, done func(*registry.Entry, error)) {
-	ask.For(w.box, w.node.Registry, registrycall.ReplyTimeout, func(to message.ReplyTo) *registry.Resolve {
-		return &registry.Resolve{ReplyTo: to, Key: key}
-	}, func(r *registry.ResolveReply, err error) {
+func (w *write) fetchSchema(key registrycall.Key, done func(*registrycall.Entry, error)) {
+	ask.For(w.box, w.node.Registry, registrycall.ReplyTimeout, func(to message.ReplyTo) *registrycall.Resolve {
+		return &registrycall.Resolve{ReplyTo: to, Key: key}
+	}, func(r *registrycall.ResolveReply, err error) {
 		switch {
 		case err != nil:
 			done(nil, err)

@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"slices"
 
-	"chronik/actors/registry"
+	"chronik/actors/registry/registrycall"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
 	"chronik/protocol/iceberg/datafile"
@@ -14,7 +14,7 @@ import (
 )
 
 // authorize decides whether the table may show a schema. e may be nil.
-func (w *write) authorize(e *registry.Entry, done func(allowed bool, err error)) {
+func (w *write) authorize(e *registrycall.Entry, done func(allowed bool, err error)) {
 	if e == nil || w.deniedReader(subjectsOf(e)) == "" {
 		done(true, nil)
 		return

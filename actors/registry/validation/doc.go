@@ -4,8 +4,8 @@
 //		validator   one per node; schedules all other checks, looks up schemas, and keeps the violations
 //		└─ workers  a goroutine each, started on demand; read batches and check payloads
 //
-//	  - The validator receives Check, Describe and registry.ResolveReply.
-//	  - It sends CheckReply, DescribeReply and registry.Resolve.
+//	  - The validator receives Check, Describe and registrycall.ResolveReply.
+//	  - It sends CheckReply, DescribeReply and registrycall.Resolve.
 //
 // Package api keeps a connection's batches in order while they wait. It passes a refusal through
 // the replica, which knows whether the batch is a retry of a stored one.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"chronik/actors/registry"
+	"chronik/actors/registry/registrycall"
 	"chronik/protocol/batch"
 )
 
@@ -19,20 +19,21 @@ type job struct {
 	verdicts []Verdict
 	listed   int // record errors beyond the first of each batch
 
-	answers     map[registry.Key]answer // of its look-ups
-	held        int64                   // their bytes
-	unknown     int                     // those without a schema
-	unavailable string                  // why it makes no more look-ups
+	answers     map[registrycall.Key]answer // of its look-ups
+	held        int64                       // their bytes
+	unknown     int                         // those without a schema
+	unavailable string                      // why it makes no more look-ups
 
 	// Of the current batch, between its two scans.
-	used     map[registry.Key]answer
-	missing  []registry.Key
+	used     map[registrycall.Key]answer
+	missing  []registrycall.Key
 	rescan   bool
 	exceeded string
 }
 
 func newJob(c *Check, cached cache, deadline time.Duration) *job {
-	j := &job{Check: c, cached: cached, deadline: deadline, used: map[registry.Key]answer{}, answers: map[registry.Key]answer{}}
+	j := &job{Check: c, cached: cached, deadline: deadline,
+		used: map[registrycall.Key]answer{}, answers: map[registrycall.Key]answer{}}
 	for i := range c.Batches {
 		j.wide = j.wide || batch.WorkingMemory(c.Batches[i].Raw) > 0
 	}
@@ -43,7 +44,7 @@ func (j *job) done() bool { return len(j.verdicts) == len(j.Batches) }
 
 func (j *job) reportOnly() bool { return j.Batches[0].ReportOnly }
 
-func (j *job) find(k registry.Key) answer {
+func (j *job) find(k registrycall.Key) answer {
 	if a, ok := j.answers[k]; ok {
 		return a
 	}
@@ -68,7 +69,7 @@ func (j *job) step(in *batch.Inspection) {
 }
 
 // resolved takes the reply for the first missing schema. The job's answers may take limit bytes, and one more schema.
-func (j *job) resolved(r *registry.ResolveReply, limit int64) {
+func (j *job) resolved(r *registrycall.ResolveReply, limit int64) {
 	if r.Err != nil && r.Err.Code.Status() >= 500 {
 		j.stopLookups(r.Err.Message)
 		return

@@ -3,7 +3,7 @@ package validation
 import (
 	"time"
 
-	"chronik/actors/registry"
+	"chronik/actors/registry/registrycall"
 	"chronik/protocol/config"
 	"chronik/protocol/schema"
 )
@@ -30,7 +30,7 @@ var (
 )
 
 // cache returns a schema that the node has, or nil.
-type cache func(registry.Key) *registry.Entry
+type cache func(registrycall.Key) *registrycall.Entry
 
 // Rules are what a topic demands of its records.
 type Rules struct {
@@ -38,11 +38,11 @@ type Rules struct {
 	config.Validation
 }
 
-func (r *Rules) key(f *schema.Frame) registry.Key {
+func (r *Rules) key(f *schema.Frame) registrycall.Key {
 	if f.HasGUID {
-		return registry.Key{GUID: f.GUID, ID: noID(f.GUID)}
+		return registrycall.Key{GUID: f.GUID, ID: noID(f.GUID)}
 	}
-	return registry.Key{Context: r.Context, ID: f.ID}
+	return registrycall.Key{Context: r.Context, ID: f.ID}
 }
 
 // noID keeps a GUID of zeros from meaning id 0.
@@ -60,7 +60,7 @@ func (r *Rules) needsIndexes(field int) bool {
 
 // subject returns where a field's schema must be registered, or "" if that takes a record name and there is none.
 // If the indexes can mean several messages, any of their subjects will do.
-func (r *Rules) subject(field int, e *registry.Entry, indexes []int) (subject string) {
+func (r *Rules) subject(field int, e *registrycall.Entry, indexes []int) (subject string) {
 	if r.Strategy[field] == config.TopicNameStrategy {
 		return r.Context + r.Topic + "-" + fieldNames[field]
 	}

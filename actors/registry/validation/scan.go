@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"chronik/actors/registry"
+	"chronik/actors/registry/registrycall"
 	"chronik/protocol/batch"
 	"chronik/protocol/kerror"
 	"chronik/protocol/schema"
@@ -50,7 +50,7 @@ func overLimit(records int, why string) Verdict {
 
 // answer is what is known of a schema.
 type answer struct {
-	entry *registry.Entry
+	entry *registrycall.Entry
 	err   *schemaapi.Error
 	fresh bool // from a look-up for this request
 }
@@ -58,13 +58,13 @@ type answer struct {
 // scan is one reading of a batch.
 type scan struct {
 	*Batch
-	find   func(registry.Key) answer
+	find   func(registrycall.Key) answer
 	steps  int // that remain
 	listed int // how many record errors it may list
 
-	used     map[registry.Key]answer
-	missing  []registry.Key // need a look-up
-	final    bool           // no look-up will follow
+	used     map[registrycall.Key]answer
+	missing  []registrycall.Key // need a look-up
+	final    bool               // no look-up will follow
 	last     [2]match
 	decided  int // records
 	invalid  int
@@ -74,9 +74,9 @@ type scan struct {
 
 // match is a schema that is in the right subject.
 type match struct {
-	key     registry.Key
+	key     registrycall.Key
 	indexes []int
-	entry   *registry.Entry
+	entry   *registrycall.Entry
 }
 
 var errUndecided = errors.New("undecided")
@@ -185,7 +185,7 @@ func nameOf(f schema.Frame) string {
 	return fmt.Sprint("schema ", f.ID)
 }
 
-func (s *scan) answer(k registry.Key) answer {
+func (s *scan) answer(k registrycall.Key) answer {
 	a, known := s.used[k]
 	switch {
 	case known:
@@ -198,7 +198,7 @@ func (s *scan) answer(k registry.Key) answer {
 	return a
 }
 
-func (s *scan) need(k registry.Key) (schemaapi.Cause, error) {
+func (s *scan) need(k registrycall.Key) (schemaapi.Cause, error) {
 	s.steps -= len(s.missing) / bytesPerStep
 	if s.exceeded == "" && !slices.Contains(s.missing, k) {
 		s.missing = append(s.missing, k)

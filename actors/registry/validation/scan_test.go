@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"chronik/actors/registry"
+	"chronik/actors/registry/registrycall"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/kerror"
@@ -16,11 +16,11 @@ import (
 )
 
 type fakeRegistry struct {
-	entries map[registry.Key]*registry.Entry
+	entries map[registrycall.Key]*registrycall.Entry
 	asked   int
 }
 
-func (f *fakeRegistry) get(k registry.Key) *registry.Entry {
+func (f *fakeRegistry) get(k registrycall.Key) *registrycall.Entry {
 	f.asked++
 	return f.entries[k]
 }
@@ -30,12 +30,12 @@ func (f *fakeRegistry) add(t *testing.T, id int32, format schema.Type, text stri
 	if err != nil {
 		t.Fatal(err)
 	}
-	e := &registry.Entry{ID: id, Schema: s, Subjects: slices.Sorted(slices.Values(subjects))}
-	f.entries[registry.Key{ID: id}], f.entries[registry.Key{GUID: schema.GUID{byte(id)}}] = e, e
+	e := &registrycall.Entry{ID: id, Schema: s, Subjects: slices.Sorted(slices.Values(subjects))}
+	f.entries[registrycall.Key{ID: id}], f.entries[registrycall.Key{GUID: schema.GUID{byte(id)}}] = e, e
 }
 
 func newRegistry(t *testing.T) *fakeRegistry {
-	f := &fakeRegistry{entries: map[registry.Key]*registry.Entry{}}
+	f := &fakeRegistry{entries: map[registrycall.Key]*registrycall.Entry{}}
 	f.add(t, 1, schema.Avro, `{"type":"record","name":"a.A","fields":[{"name":"paid","type":"boolean"}]}`, "t-value", "a.A")
 	f.add(t, 2, schema.Protobuf, `syntax = "proto3"; package p; message A { string name = 1; } message B {}`, "t-value", "t-p.B", "p.A")
 	f.add(t, 3, schema.JSON, `{"title":"J","properties":{"n":{"type":"integer"}}}`, "t-value", "t-J")
@@ -46,10 +46,10 @@ func newRegistry(t *testing.T) *fakeRegistry {
 // check runs a job with an empty cache.
 func (f *fakeRegistry) check(v config.Validation, codec batch.Codec, records ...batch.Record) Verdict {
 	b := Batch{Rules: Rules{"t", v}, Raw: batch.Build(batch.Params{Codec: codec}, records), Count: len(records)}
-	j := newJob(&Check{Batches: []Batch{b}}, func(registry.Key) *registry.Entry { return nil }, 0)
+	j := newJob(&Check{Batches: []Batch{b}}, func(registrycall.Key) *registrycall.Entry { return nil }, 0)
 	for range 2 {
 		for len(j.missing) > 0 {
-			r := &registry.ResolveReply{Entry: f.get(j.missing[0])}
+			r := &registrycall.ResolveReply{Entry: f.get(j.missing[0])}
 			if r.Entry == nil {
 				r.Err = &schemaapi.Error{Code: schemaapi.SchemaNotFound}
 			}
@@ -203,7 +203,7 @@ func TestRecordsShareSteps(t *testing.T) {
 	for _, record := range []batch.Record{byID(5, "1"), byID(6, "")} {
 		raw := batch.Build(batch.Params{}, slices.Repeat([]batch.Record{record}, 1000))
 		s := scan{Batch: &Batch{Rules: Rules{"t", payloads}, Raw: raw, Count: 1000}, steps: 10000, listed: 1,
-			used: map[registry.Key]answer{}, find: func(k registry.Key) answer { return answer{entry: f.get(k)} }}
+			used: map[registrycall.Key]answer{}, find: func(k registrycall.Key) answer { return answer{entry: f.get(k)} }}
 		s.run(&batch.Inspection{})
 		if v := s.verdict(""); v.Code != kerror.MessageTooLarge || s.decided == 0 || s.decided > 100 {
 			t.Errorf("%+v after %d records", v, s.decided)

@@ -3,7 +3,7 @@ package validation
 import (
 	"testing"
 
-	"chronik/actors/registry"
+	"chronik/actors/registry/registrycall"
 	"chronik/protocol/config"
 	"chronik/protocol/schema"
 )
@@ -16,7 +16,7 @@ func TestSubjectOfMessageBesideMap(t *testing.T) {
 	var r Rules
 	r.Strategy[0] = config.RecordNameStrategy
 	for subject, want := range map[string]bool{"M.A": true, "M.B": true, "M": false} {
-		e := &registry.Entry{Schema: s, Subjects: []string{subject}}
+		e := &registrycall.Entry{Schema: s, Subjects: []string{subject}}
 		if got := e.LiveIn(r.subject(0, e, []int{0, 1})); got != want {
 			t.Errorf("registered in %s: accepted is %v", subject, got)
 		}

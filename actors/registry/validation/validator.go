@@ -12,7 +12,7 @@ import (
 	"chronik/actors/env"
 	"chronik/actors/message"
 	"chronik/actors/node/metric"
-	"chronik/actors/registry"
+	"chronik/actors/registry/registrycall"
 	"chronik/protocol/batch"
 	"chronik/protocol/schemaapi"
 )
@@ -95,10 +95,12 @@ func (v *validator) advance(ctx actor.Context, j *job) {
 func (v *validator) resolve(ctx actor.Context, j *job) {
 	v.lookups++
 	ask.For(v.box, v.node.Registry, lookupTimeout,
-		func(to message.ReplyTo) *registry.Resolve { return &registry.Resolve{ReplyTo: to, Key: j.missing[0]} },
-		func(r *registry.ResolveReply, err error) {
+		func(to message.ReplyTo) *registrycall.Resolve {
+			return &registrycall.Resolve{ReplyTo: to, Key: j.missing[0]}
+		},
+		func(r *registrycall.ResolveReply, err error) {
 			if err != nil {
-				r = &registry.ResolveReply{Err: errLookupTimeout}
+				r = &registrycall.ResolveReply{Err: errLookupTimeout}
 			}
 			v.lookups--
 			v.held -= j.held
