@@ -66,7 +66,7 @@ func (c *cleaning) cleanable(v *view) (upTo kafka.Offset, ok bool) {
 	clean, dirty, due := int64(0), int64(0), false
 	newest := int64(0) // newest timestamp of the previous segment, about where the next one begins
 	c.ages.Pass(v.now, v.log.high, v.cfg.MinCompactionLagMs)
-	needed := min(tableHold(v), v.delivery.hold())
+	needed := min(v.firstNeeded(), v.delivery.hold())
 	for i := range v.log.segments {
 		s := &v.log.segments[i]
 		if !s.Sealed || kafka.Offset(s.NextOffset) > needed || v.cfg.MinCompactionLagMs > 0 && c.lately(v, s, now-v.cfg.MinCompactionLagMs) {

@@ -107,5 +107,6 @@
 //	capture        positions for restore points (capture.go)
 //	tiering        uploads, local retention and adoption (tier*.go); package tierleader decides on them
 //	delivery       append times and releases for delivery.delay.ms (delay*.go)
+//	table          keeps the records that the Iceberg table has yet to read (table.go)
 //	repairs        corrupt segments and indexes (damage.go); package corruption repairs them
 package replica

@@ -114,7 +114,7 @@ func (c *cleaning) compactionDue(v *view) time.Duration {
 		return 0
 	}
 	now := v.o.Node.Expiry().Now
-	rest, dirty, needed := maxRest, false, tableHold(v)
+	rest, dirty, needed := maxRest, false, v.firstNeeded()
 	for i := range v.log.segments {
 		s := &v.log.segments[i]
 		if !s.Sealed || kafka.Offset(s.NextOffset) > v.delivery.hold() { // a release wakes the replica

@@ -1,11 +1,14 @@
 package replica
 
 import (
+	"math"
+
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/message"
 	"chronik/actors/replica/corruption"
 	"chronik/actors/replica/tierleader"
+	"chronik/protocol/kafka"
 	"chronik/wal"
 )
 
@@ -37,6 +40,16 @@ type limits struct {
 	pin      *pin
 	uploads  *tierleader.Leader
 	damage   *corruption.Tracker
+	// neededFrom backs view.firstNeeded. It is a function because the look-up is too slow for every view.
+	neededFrom func(*kept) kafka.Offset
+}
+
+// firstNeeded returns the first offset that a feature has yet to read, or the largest offset.
+func (v *view) firstNeeded() kafka.Offset {
+	if v.neededFrom == nil {
+		return math.MaxInt64
+	}
+	return v.neededFrom(v.o)
 }
 
 type outcome uint8
@@ -57,10 +70,11 @@ type features struct {
 	tiering  tiering // no allocation, since all of a node's replicas may be tiered
 	repairs  *repairs
 	delivery *delivery
+	table    bool
 }
 
 // all returns the features in the order in which they run, with nil for each one that is not in use.
-func (fs *features) all() (all [5]feature) {
+func (fs *features) all() (all [6]feature) {
 	if fs.mirror != nil {
 		all[0] = fs.mirror
 	}
@@ -75,6 +89,9 @@ func (fs *features) all() (all [5]feature) {
 	}
 	if fs.delivery != nil {
 		all[4] = fs.delivery
+	}
+	if fs.table {
+		all[5] = table{}
 	}
 	return all
 }
@@ -111,6 +128,9 @@ func (r *Replica) joinFeatures() {
 	}
 	if r.cfg.DelayMs > 0 || r.log.end.Delay != nil || r.log.flushed.Delay != nil {
 		r.joinDelivery()
+	}
+	if r.cfg.Table.Enabled {
+		r.features.table = true
 	}
 }
 
@@ -151,6 +171,8 @@ func (r *Replica) advanceFeatures(ctx actor.Context) {
 			r.features.repairs = nil
 		case *delivery:
 			r.features.delivery = nil
+		case table:
+			r.features.table = false
 		}
 	}
 }

@@ -74,6 +74,8 @@ func TestViewCostsNoAllocation(t *testing.T) {
 	l.handle(&message.MirrorChanged{Mirror: &cluster.Mirror{}})
 	l.handle(&message.Capture{Stage: message.CaptureTake})
 	l.joinDelivery()
+	l.cfg.Table.Enabled = true
+	l.joinFeatures()
 	all := l.features.all()
 	same(t, "all have joined", !slices.Contains(all[:], nil) && l.view().damage.Any(), true)
 	same(t, "allocations", testing.AllocsPerRun(10, func() { l.flush.maybeFlush(l.Stage, l.view()) }), 0)

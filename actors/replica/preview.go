@@ -22,6 +22,7 @@ func preview(rt retention, v view, m *message.PreviewDeletion) *message.PreviewD
 		out.Reason = kerror.PolicyViolation
 		return out
 	}
+	v.limits = table{}.restrict(v) // the previewed configs may enable or disable the table
 	l := layoutOf(&v)
 	start := max(v.log.start, m.Trim)
 	if plan := tierPlan(&v, v.o.Node.View.Image()); plan.Disables(v.cfg) {
@@ -59,7 +60,7 @@ func previewRetention(rt *retention, v *view, l layout) (start kafka.Offset, upT
 	if start > due && v.cfg.DelayMs >= v.delivery.ms() { // waiting records stay, unless the change releases them too
 		start = due
 	}
-	return start, start > min(due, tableHold(v))
+	return start, start > min(due, v.firstNeeded())
 }
 
 // layout has a partition's data in the order of the log.

@@ -3,7 +3,6 @@ package replica
 import (
 	"encoding/binary"
 	"hash/fnv"
-	"math"
 	"time"
 
 	"chronik/actors/replica/age"
@@ -181,7 +180,7 @@ func (rt *retention) sweep(v *view) (commands []command) {
 		segments, size := retained(v)
 		start = rt.firstKept(v, segments, size)
 	}
-	if needed := tableHold(v); start > max(needed, v.log.start) && !v.diskFull && !v.noRoom {
+	if needed := v.firstNeeded(); start > max(needed, v.log.start) && !v.diskFull && !v.noRoom {
 		start, rt.swept = max(needed, v.log.start), false
 	}
 	if held := max(v.delayer.deletable(v), v.log.start); start > held { // not even a full disk overrides this
@@ -207,17 +206,6 @@ func (rt *retention) sweep(v *view) (commands []command) {
 		commands = append(commands, rt.sweepProducers(v, now)...)
 	}
 	return commands
-}
-
-// tableHold returns the first offset that the topic's Iceberg table still needs, or the largest offset.
-func tableHold(v *view) kafka.Offset {
-	if v.cfg.Table.Enabled {
-		im := v.o.Node.View.Image()
-		if needed, held := im.TableHold(im.ByGroup[v.o.Group]); held {
-			return needed
-		}
-	}
-	return math.MaxInt64
 }
 
 // producerSweeps is how many times within producer.id.expiration.ms the leader looks for silent producers.
