@@ -161,101 +161,131 @@ func (c *cursor) moveBack(to kafka.Offset) {
 	c.position = cluster.TablePosition{Next: to, Epoch: kafka.NoLeaderEpoch}
 }
 
-// rewind moves back to where the log and the table have parted. The rows beyond that stay.
+// rewinder finds the offset at which the log and the table have diverged. Its steps run in the order of this file.
+type rewinder struct {
+	*cursor
+	probed    *message.FetchReply   // the replica's reply to the probe
+	from      cluster.TablePosition // the position that the log does not have
+	limit     kafka.Offset          // the divergence is at or before this offset
+	exact     bool                  // the divergence is at limit, according to the epochs
+	byRestore bool                  // a restore has caused the divergence
+	done      func(error)
+}
+
+// rewind moves the position back to where the log and the table have diverged. The rows beyond that offset stay.
 func (c *cursor) rewind(m *message.FetchReply, done func(error)) {
-	from, to := c.position, min(c.position.Next, m.HighWatermark)
-	diverges := m.DivergingEpoch != kafka.NoLeaderEpoch
-	if diverges {
-		to = min(from.Next, m.DivergingEnd)
-	}
-	// A restore and an unclean election skip epochs, which makes the replica's answer exact. Copies of a cluster
-	// reuse each other's, so only this history's own epoch can be trusted.
-	epochsJumped := int64(m.LeaderEpoch)-int64(from.Epoch) > cluster.LossTerms/2
-	partedByRestore := epochsJumped && diverges && m.DivergingEpoch <= c.partition.SeedEpoch()
-	move := func(candidate kafka.Offset) {
-		c.confirmShared(candidate, m.LogStart, done, func(shared kafka.Offset) {
-			resume := func(offset kafka.Offset) { c.resumeAt(offset, to, done) }
-			if partedByRestore { // a restore aborts the undecided transactions
-				resume(shared)
-				return
-			}
-			c.findSkipped(shared, m, done, resume)
-		})
+	r := &rewinder{cursor: c, probed: m, from: c.position, limit: min(c.position.Next, m.HighWatermark), done: done}
+	if m.DivergingEpoch != kafka.NoLeaderEpoch {
+		r.limit = min(r.from.Next, m.DivergingEnd)
+		// A restore and an unclean election skip epochs, which makes the replica's answer exact. Copies of a cluster
+		// reuse each other's, so only this history's own epoch can be trusted.
+		r.exact = int64(m.LeaderEpoch)-int64(r.from.Epoch) > cluster.LossTerms/2
+		r.byRestore = r.exact && m.DivergingEpoch <= c.partition.SeedEpoch()
 	}
 	// A deposed leader knows nothing of later epochs either.
 	askReplica(c, func(to message.ReplyTo) *message.ReadBarrier {
 		return &message.ReadBarrier{ReplyTo: to, LeaderEpoch: m.LeaderEpoch}
-	}, done, func(barrier *message.ReadBarrierReply) {
+	}, done, r.chooseOffset)
+}
+
+// chooseOffset picks a candidate for the divergence, once the replica has confirmed that it leads.
+func (r *rewinder) chooseOffset(barrier *message.ReadBarrierReply) {
+	switch {
+	case barrier.Reason != kerror.None:
+		r.done(barrier.Reason)
+	case !r.from.Adopted, r.exact:
+		r.confirmShared(r.limit)
+	case r.from.OwnEpoch == kafka.NoLeaderEpoch:
+		r.confirmShared(min(r.limit, max(r.from.OwnNext, r.probed.LogStart)))
+	default:
+		askReplica(r.cursor, func(to message.ReplyTo) *message.FindEpochEnd {
+			return &message.FindEpochEnd{ReplyTo: to, Current: r.probed.LeaderEpoch, Requested: r.from.OwnEpoch}
+		}, r.done, r.chooseByEpochEnd)
+	}
+}
+
+// chooseByEpochEnd picks the candidate by where the position's OwnEpoch ends in the log.
+func (r *rewinder) chooseByEpochEnd(own *message.FindEpochEndReply) {
+	switch {
+	case own.Reason != kerror.None:
+		r.done(own.Reason)
+	case own.EndOffset == kafka.NoOffset, own.EndOffset >= r.from.Next, own.Epoch == r.probed.LeaderEpoch:
+		r.confirmShared(min(r.limit, cmp.Or(r.from.OwnNext, r.probed.LogStart))) // they have diverged within that epoch
+	default:
+		r.confirmShared(min(r.limit, own.EndOffset))
+	}
+}
+
+// sharedCheck is one attempt of confirmShared.
+type sharedCheck struct {
+	*rewinder
+	offset   kafka.Offset // the candidate
+	certain  kafka.Offset // the records before this offset are known to be shared
+	tookOver bool         // the object store has had a takeover
+}
+
+// confirmShared checks that the table and the log have the same records before offset, by comparing the preceding batch
+// with the table's rows. It resumes at offset if they do, and otherwise at the last offset known to be shared.
+// Epochs cannot prove this in two cases: after a restore from a point below feature level 6, which has no positions,
+// and after a takeover, when both clusters may have written in the same epoch.
+func (r *rewinder) confirmShared(offset kafka.Offset) {
+	certain := max(r.position.OwnNext, r.probed.LogStart)
+	unpositioned, tookOver := r.position.OwnNext <= 0, r.image().Fence().Era() > 0
+	if !r.position.Adopted || offset <= certain || (!unpositioned && !tookOver) {
+		r.resume(offset)
+		return
+	}
+	check := &sharedCheck{rewinder: r, offset: offset, certain: certain, tookOver: tookOver}
+	r.batchBefore(offset, r.done, check.inspectBatch)
+}
+
+// inspectBatch decides whether the batch before the candidate can be compared with rows.
+func (s *sharedCheck) inspectBatch(h *batch.Header, rowless bool) {
+	dated := h != nil && h.MaxTimestamp > 0
+	precise := dated && h.MaxTimestamp%1000 != 0 // different records often share a rounded time
+	switch {
+	case s.tookOver && rowless && s.now()-s.began <= maxSearchTime: // reading it again repeats no row
+		s.confirmShared(max(h.BaseOffset, s.certain))
+	case s.tookOver && (rowless || !precise):
+		s.resume(s.certain)
+	case !dated:
+		s.resume(s.offset)
+	default:
+		s.compareRows(h)
+	}
+}
+
+// compareRows accepts or rejects the candidate by the table's rows at the batch's offsets.
+func (s *sharedCheck) compareRows(h *batch.Header) {
+	var own, other bool
+	s.job(func(ctx context.Context) (err error) {
+		if s.now()-s.began > maxReadTime { // lets the other partitions commit
+			return errors.New("its rows are yet to be compared with the restored log")
+		}
+		own, other, err = s.rowsAt(s.directory(ctx, s.table), h)
+		return err
+	}, func(err error) {
 		switch {
-		case barrier.Reason != kerror.None:
-			done(barrier.Reason)
-		case !from.Adopted, diverges && epochsJumped:
-			move(to)
-		case from.OwnEpoch == kafka.NoLeaderEpoch:
-			move(min(to, max(from.OwnNext, m.LogStart)))
+		case err != nil:
+			s.done(err)
+		case s.tookOver && !own && h.Transactional() && s.now()-s.began <= maxSearchTime: // the other copy may have aborted it
+			s.confirmShared(max(h.BaseOffset, s.certain))
+		case other && !own, s.tookOver && !own:
+			s.history = s.offset
+			s.resume(s.certain)
 		default:
-			askReplica(c, func(to message.ReplyTo) *message.FindEpochEnd {
-				return &message.FindEpochEnd{ReplyTo: to, Current: m.LeaderEpoch, Requested: from.OwnEpoch}
-			}, done, func(own *message.FindEpochEndReply) {
-				switch {
-				case own.Reason != kerror.None:
-					done(own.Reason)
-				case own.EndOffset == kafka.NoOffset, own.EndOffset >= from.Next, own.Epoch == m.LeaderEpoch:
-					move(min(to, cmp.Or(from.OwnNext, m.LogStart))) // they have parted within that epoch
-				default:
-					move(min(to, own.EndOffset))
-				}
-			})
+			s.resume(s.offset)
 		}
 	})
 }
 
-// confirmShared checks that the table and the log have the same records before offset, by comparing the preceding batch
-// with the table's rows. It calls next with offset if they do, and otherwise with the last offset known to be shared.
-// Epochs cannot prove this in two cases: after a restore from a point below feature level 6, which has no positions,
-// and after a takeover, when both clusters may have written in the same epoch.
-func (c *cursor) confirmShared(offset, logStart kafka.Offset, failed func(error), next func(kafka.Offset)) {
-	certain := max(c.position.OwnNext, logStart)
-	unpositioned, tookOver := c.position.OwnNext <= 0, c.image().Fence().Era() > 0
-	if !c.position.Adopted || offset <= certain || (!unpositioned && !tookOver) {
-		next(offset)
+// resume continues at the end of the shared records, or earlier if the table has skipped a transaction among them.
+func (r *rewinder) resume(shared kafka.Offset) {
+	if r.byRestore { // a restore aborts the undecided transactions
+		r.resumeAt(shared, r.limit, r.done)
 		return
 	}
-	c.batchBefore(offset, failed, func(h *batch.Header, rowless bool) {
-		dated := h != nil && h.MaxTimestamp > 0
-		precise := dated && h.MaxTimestamp%1000 != 0 // different records often share a rounded time
-		switch {
-		case tookOver && rowless && c.now()-c.began <= maxSearchTime: // reading it again repeats no row
-			c.confirmShared(max(h.BaseOffset, certain), logStart, failed, next)
-			return
-		case tookOver && (rowless || !precise):
-			next(certain)
-			return
-		case !dated:
-			next(offset)
-			return
-		}
-		var own, other bool
-		c.job(func(ctx context.Context) (err error) {
-			if c.now()-c.began > maxReadTime { // lets the other partitions commit
-				return errors.New("its rows are yet to be compared with the restored log")
-			}
-			own, other, err = c.rowsAt(c.directory(ctx, c.table), h)
-			return err
-		}, func(err error) {
-			switch {
-			case err != nil:
-				failed(err)
-			case tookOver && !own && h.Transactional() && c.now()-c.began <= maxSearchTime: // the other copy may have aborted it
-				c.confirmShared(max(h.BaseOffset, certain), logStart, failed, next)
-			case other && !own, tookOver && !own:
-				c.history = offset
-				next(certain)
-			default:
-				next(offset)
-			}
-		})
-	})
+	r.findSkipped(shared, r.probed, r.done, func(offset kafka.Offset) { r.resumeAt(offset, r.limit, r.done) })
 }
 
 // rowsAt reports whether the table has a batch's own rows at the batch's offsets, or else rows of other times.

@@ -66,25 +66,26 @@ func (r *round) abort(err error) {
 func (r *round) again() { r.abort(nil) }
 
 // start reads current metadata, since a table's retention deletes by them.
-func (r *round) start() {
-	r.box.CatchUp(replyTimeout, func(current bool) {
-		im, id := r.image(), r.duty.id
-		r.topic, r.state, r.era = im.Stored(id), im.Tables[id], im.Fence().Era()
-		r.config = im.TableConfig(id)
-		switch {
-		case !current:
-			r.abort(errStale)
-		case r.duty.ended || !r.inCharge(im, id):
-			r.look(id)
-			r.abort(errOutdated)
-		case r.state == nil: // first, so that no file is ever without its table
-			created := &cluster.Table{Topic: id, Name: r.topic.Name}
-			r.committer.commit(created, created, r.then(r.again))
-		default:
-			r.duty.checkAt = never
-			r.open()
-		}
-	})
+func (r *round) start() { r.box.CatchUp(replyTimeout, r.caughtUp) }
+
+// caughtUp opens the table, or creates it, if the metadata is current and this node is still in charge.
+func (r *round) caughtUp(current bool) {
+	im, id := r.image(), r.duty.id
+	r.topic, r.state, r.era = im.Stored(id), im.Tables[id], im.Fence().Era()
+	r.config = im.TableConfig(id)
+	switch {
+	case !current:
+		r.abort(errStale)
+	case r.duty.ended || !r.inCharge(im, id):
+		r.look(id)
+		r.abort(errOutdated)
+	case r.state == nil: // first, so that no file is ever without its table
+		created := &cluster.Table{Topic: id, Name: r.topic.Name}
+		r.committer.commit(created, created, r.then(r.again))
+	default:
+		r.duty.checkAt = never
+		r.open()
+	}
 }
 
 func (r *round) open() {
@@ -244,18 +245,21 @@ func (r *round) commit(change iceberg.Change, progress cluster.TableProgress, ne
 	change.ExpireBefore, change.DeleteBefore = r.deadlines()
 	progress.Rewrites = r.withExpiry(progress.Rewrites, change.DeleteBefore)
 	change.KeepSnapshot = r.kept(r.duty, r.state)
-	r.step(func() (err error) {
-		if r.image().AtLeast(cluster.Level6) {
-			progress.Columns = summarize(*cmp.Or(change.Schema, new(r.table.Schema())))
-		}
-		change.Properties = map[string]string{restorepoint.ProgressProperty: string(must.JSON(progress))}
-		r.table, err = r.table.Commit(change)
-		return err
-	}, func() {
+	r.step(func() error { return r.writeVersion(change, &progress) }, func() {
 		state := *r.state
 		state.Progress, state.Published = progress, change.KeepSnapshot
 		r.install(&state, next)
 	})
+}
+
+// writeVersion stores the next version's files, after adding the columns to progress. It runs in a job.
+func (r *round) writeVersion(change iceberg.Change, progress *cluster.TableProgress) (err error) {
+	if r.image().AtLeast(cluster.Level6) {
+		progress.Columns = summarize(*cmp.Or(change.Schema, new(r.table.Schema())))
+	}
+	change.Properties = map[string]string{restorepoint.ProgressProperty: string(must.JSON(*progress))}
+	r.table, err = r.table.Commit(change)
+	return err
 }
 
 // install commits the open version with the rest of a state.
@@ -289,29 +293,37 @@ func (r *round) maintain() {
 			plan, err = r.table.PlanMerge(r.fileBytes, now)
 		}
 		return err
-	}, func() {
-		oldestSnapshot, oldestRows := r.table.Due(r.kept(r.duty, r.state))
-		snapshots, rows := r.deadlines()
-		expired := func(oldest, deadline time.Time) bool { return !oldest.IsZero() && !oldest.After(deadline) }
-		due := expired(oldestSnapshot, snapshots) || expired(oldestRows, rows) || r.table.Location() != r.dir.location()
-		switch {
-		case plan != nil:
-			r.slots.acquire(r.now(), func() { r.merge(plan) })
-		case due && !r.committed:
-			r.commit(iceberg.Change{}, r.state.Progress, r.maintain)
-		default:
-			if r.expiresSnapshots() {
-				r.wakeAfter(oldestSnapshot, r.config.SnapshotRetention())
-			}
-			if r.config.Retention > 0 {
-				r.wakeAfter(oldestRows, r.config.Retention)
-			}
-			if r.merged == maxMerges && r.problem == nil {
-				r.duty.checkAt = 0
-			}
-			r.finish()
-		}
-	})
+	}, func() { r.mergeOrExpire(plan) })
+}
+
+// mergeOrExpire runs the planned merge, or without one commits any expiry that is due, or else finishes the round.
+func (r *round) mergeOrExpire(plan *iceberg.Merge) {
+	oldestSnapshot, oldestRows := r.table.Due(r.kept(r.duty, r.state))
+	snapshots, rows := r.deadlines()
+	expired := func(oldest, deadline time.Time) bool { return !oldest.IsZero() && !oldest.After(deadline) }
+	due := expired(oldestSnapshot, snapshots) || expired(oldestRows, rows) || r.table.Location() != r.dir.location()
+	switch {
+	case plan != nil:
+		r.slots.acquire(r.now(), func() { r.merge(plan) })
+	case due && !r.committed:
+		r.commit(iceberg.Change{}, r.state.Progress, r.maintain)
+	default:
+		r.scheduleMaintenance(oldestSnapshot, oldestRows)
+		r.finish()
+	}
+}
+
+// scheduleMaintenance schedules a round for the next expiry, or at once if merges may remain.
+func (r *round) scheduleMaintenance(oldestSnapshot, oldestRows time.Time) {
+	if r.expiresSnapshots() {
+		r.wakeAfter(oldestSnapshot, r.config.SnapshotRetention())
+	}
+	if r.config.Retention > 0 {
+		r.wakeAfter(oldestRows, r.config.Retention)
+	}
+	if r.merged == maxMerges && r.problem == nil {
+		r.duty.checkAt = 0
+	}
 }
 
 // wakeAfter schedules a round for when something has reached an age.
