@@ -10,29 +10,28 @@ import (
 	"strings"
 )
 
-// Each of these names a folder with all packages below it.
-const (
-	autopilot  = "actors/autopilot"
-	backup     = "actors/objectstore/backup"
-	link       = "actors/link"
-	registry   = "actors/registry"
-	remoteIO   = "actors/objectstore/remoteio"
-	restore    = "actors/objectstore/restore"
-	share      = "actors/share"
-	storeOwner = "actors/objectstore/storeowner"
-	telemetry  = "actors/telemetry"
-	tiering    = "actors/objectstore/tiering"
-)
+// core lists the folders in actors that have actors but are not features. Any other folder with actors is a feature,
+// so a new one is checked without being listed.
+var core = []string{
+	"access", "actortest", "api", "broker", "connection", "coordinator", "group", "httpserver", "inprocess",
+	"metadata", "peerlink", "producerid", "raftgroup", "replica", "segmentio", "transaction", "walwriter",
+}
 
-var features = []string{autopilot, backup, link, registry, remoteIO, restore, share, storeOwner, telemetry, tiering}
+// layer forbids the packages in users to depend on the actors in closed, even through others. They may use the leaves,
+// which have no actor and do not import the runtime. Each entry is a folder with all packages below it.
+type layer struct{ users, closed []string }
 
-// layers lists the folders whose actors a package must not depend on, not even through others. It may use their leaves,
-// which have no actor and do not import the runtime. Package broker connects the features.
-var layers = []struct{ users, closed []string }{
-	{[]string{"actors/api/admincall", "actors/node", "cmd/chronik-server/admin"}, []string{"actors"}},
-	{features, features},
+// layers returns the rules for the given features. Package broker connects the features.
+func layers(features []string) []layer {
 	// The handlers of produce and of share groups run code of registry and share.
-	{[]string{"actors/api"}, []string{autopilot, backup, link, remoteIO, restore, storeOwner, telemetry, tiering, "actors/metadata"}},
+	closedToAPI := slices.DeleteFunc(slices.Clone(features), func(f string) bool {
+		return f == "actors/registry" || f == "actors/share"
+	})
+	return []layer{
+		{[]string{"actors/api/admincall", "actors/node", "cmd/chronik-server/admin"}, []string{"actors"}},
+		{features, features},
+		{[]string{"actors/api"}, append(closedToAPI, "actors/metadata")},
+	}
 }
 
 // graph has the imports within the module, by folder and without tests.
@@ -58,10 +57,27 @@ func (g *graph) add(rel string, f *ast.File) {
 	}
 }
 
+// features returns the folders in actors and in actors/objectstore that have actors and are not in core.
+func (g *graph) features() []string {
+	found := map[string]bool{}
+	for dir := range g.actors {
+		parts := strings.Split(dir, "/")
+		switch {
+		case len(parts) < 2, parts[0] != "actors", slices.Contains(core, parts[1]):
+		case parts[1] != "objectstore":
+			found[path.Join(parts[:2]...)] = true
+		case len(parts) > 2:
+			found[path.Join(parts[:3]...)] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(found))
+}
+
 // check returns, for each package that breaks a row of layers, a shortest chain of imports that does.
 func (g *graph) check() (bad []string) {
+	rows := layers(g.features())
 	for _, dir := range slices.Sorted(maps.Keys(g.imports)) {
-		for _, row := range layers {
+		for _, row := range rows {
 			own := folderOf(dir, row.users)
 			if own == "" {
 				continue

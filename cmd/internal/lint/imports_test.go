@@ -11,7 +11,7 @@ import (
 func TestLayers(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		chain   string // each imports the next; the last has an actor, unless it is the runtime or ends in leaf
+		chain   string // each imports the next; the first and last have an actor, unless it is the runtime or ends in leaf
 		allowed bool
 	}{
 		{"actors/api/admincall actors/access/audit", false},
@@ -19,7 +19,13 @@ func TestLayers(t *testing.T) {
 		{"cmd/chronik-server/admin actors/x actors", false},
 		{"actors/node/health actors/group", false},
 		{"actors/objectstore/backup actors/objectstore/restore", false},
-		{"actors/objectstore/backup actors/objectstore/restorepoint", true},
+		{"actors/objectstore/backup actors/objectstore/leaf", true},
+		{"actors/objectstore/table actors/registry", false},
+		{"actors/objectstore/table actors/replica", true},
+		{"actors/newfeature actors/link", false},
+		{"actors/link actors/newfeature", false},
+		{"actors/api actors/objectstore/newfeature", false},
+		{"actors/api actors/share", true},
 		{"actors/link/linksync actors/x actors/registry", false},
 		{"actors/link actors/registry/validation actors", false},
 		{"actors/link actors/registry/leaf", true},
@@ -31,8 +37,9 @@ func TestLayers(t *testing.T) {
 		for i, dir := range dirs {
 			src := "// Package x.\npackage x\n"
 			if i+1 < len(dirs) {
-				src += `import _ "chronik/` + dirs[i+1] + `"`
-			} else if dir != "actors" && !strings.HasSuffix(dir, "leaf") {
+				src += `import _ "chronik/` + dirs[i+1] + `"` + "\n"
+			}
+			if (i == 0 || i == len(dirs)-1) && dir != "actors" && !strings.HasSuffix(dir, "leaf") {
 				src += "func (a *a) Receive() {}"
 			} else {
 				src += "func (b *box) Receive() bool { return false }"
@@ -53,11 +60,16 @@ func TestLayers(t *testing.T) {
 // TestLayersExist keeps a renamed folder from escaping its rule.
 func TestLayersExist(t *testing.T) {
 	t.Parallel()
-	for _, row := range layers {
-		for _, folder := range slices.Concat(row.users, row.closed) {
-			if _, err := os.Stat(filepath.Join("..", "..", "..", folder)); err != nil {
-				t.Error(err)
-			}
+	var folders []string
+	for _, name := range core {
+		folders = append(folders, "actors/"+name)
+	}
+	for _, row := range layers(nil) {
+		folders = slices.Concat(folders, row.users, row.closed)
+	}
+	for _, folder := range folders {
+		if _, err := os.Stat(filepath.Join("..", "..", "..", folder)); err != nil {
+			t.Error(err)
 		}
 	}
 }
