@@ -1,5 +1,7 @@
 # .ci/run lint applies this to the files that were added after the first release.
 version: "2"
+run:
+  build-tags: [e2e]
 linters:
   default: standard
   settings:

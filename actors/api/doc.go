@@ -55,5 +55,5 @@
 //  1. Add requests to testdata/wire/AREA.json (testdata/java/GoldenCapture.java lists the fields), and record
 //     Apache Kafka's responses with `task goldens:capture`. `task goldens` compares.
 //  2. Name the tests with real clients in heldBy of cmd/internal/e2e/wire/api_table_test.go.
-//  3. Write the manual's table with CHRONIK_README=1 go test -run TestAPITable ./cmd/internal/e2e/wire.
+//  3. Write the manual's table with CHRONIK_README=1 go test -tags e2e -run TestAPITable ./cmd/internal/e2e/wire.
 package api

@@ -153,7 +153,7 @@ func try(ctx context.Context, m mutant) (killer string, err error) {
 	}
 	var undecided error
 	for _, args := range m.kill {
-		cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-vet=off", "-failfast"}, strings.Fields(args)...)...)
+		cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-tags=e2e", "-vet=off", "-failfast"}, strings.Fields(args)...)...)
 		cmd.Env = append(env, "CHRONIK_SIM_SEEDS=150", suite.Variable+"=quick,integration")
 		out, err := cmd.CombinedOutput()
 		if err == nil {

@@ -3,8 +3,8 @@
 // A test that needs only Go and is short runs in a plain `go test ./...`. A test that needs an outside client,
 // root or a long time names its suite with Require, and runs only if CHRONIK_SUITE lists that suite:
 //
-//	CHRONIK_SUITE=integration go test ./cmd/internal/e2e/...
-//	CHRONIK_SUITE=integration,extended go test -run TestKillNine ./cmd/internal/e2e/durability
+//	CHRONIK_SUITE=integration go test -tags e2e ./cmd/internal/e2e/...
+//	CHRONIK_SUITE=integration,extended go test -tags e2e -run TestKillNine ./cmd/internal/e2e/durability
 //
 // # Invariants
 //

@@ -14,6 +14,7 @@
 //	release      packages, the manual, upgrades
 //	bench        benchmarks and costs
 //
+// These packages, and the harness's own tests, are built only with go test -tags e2e.
 // Each test names its suite (package suite). A test whose client is not installed is skipped, and says so;
 // with CHRONIK_CI=1 a skip is a failure (see Needs). A helper moves here when a second package needs it.
 //

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package e2e
 
 import (
@@ -10,7 +12,7 @@ import (
 	"chronik/actors/actortest/suite"
 )
 
-// TestEveryTestNamesItsSuite keeps `go test ./...` short, and keeps CI from running a test twice.
+// TestEveryTestNamesItsSuite keeps a long test from running in every suite.
 func TestEveryTestNamesItsSuite(t *testing.T) {
 	suite.Require(t, suite.Quick)
 	files, err := filepath.Glob("*/*_test.go")

@@ -53,7 +53,8 @@ func (p *listedPackage) Import(path string) (*types.Package, error) {
 }
 
 func (c *platformChecker) check(goos, goarch string) {
-	list := exec.Command("go", "list", "-deps", "-test", "-json=ImportPath,Dir,ForTest,GoFiles,ImportMap,DepOnly", "chronik/...")
+	list := exec.Command("go", "list", "-tags=e2e", "-deps", "-test",
+		"-json=ImportPath,Dir,ForTest,GoFiles,ImportMap,DepOnly", "chronik/...")
 	list.Env, list.Stderr = append(os.Environ(), "GOOS="+goos, "GOARCH="+goarch, "CGO_ENABLED=0"), os.Stderr
 	out, err := list.Output()
 	if err != nil {

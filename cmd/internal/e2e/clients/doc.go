@@ -1,3 +1,5 @@
+//go:build e2e
+
 // Package clients runs real Kafka clients and applications against the server: producers, consumer, share and
 // streams groups, transactions, Connect and mirroring.
 //

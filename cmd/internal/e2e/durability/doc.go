@@ -1,3 +1,5 @@
+//go:build e2e
+
 // Package durability tests that acknowledged records survive kills, power cuts, network faults, and corrupt or
 // full disks.
 //

@@ -1,3 +1,5 @@
+//go:build e2e
+
 // Package links tests cluster links whose source is a real Apache Kafka.
 //
 //	kafka_test.go        the releases of Kafka, and the two clusters

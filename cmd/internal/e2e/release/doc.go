@@ -1,3 +1,5 @@
+//go:build e2e
+
 // Package release tests what is shipped: packages, deployment files, the commands in the manual, and compatibility
 // with the data and output of earlier releases.
 //

@@ -1,3 +1,5 @@
+//go:build e2e
+
 // Package replication tests clusters: bootstrap, membership, leadership, reassignment, catch-up and recovery from
 // a lost majority.
 //

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package wire
 
 import (
@@ -131,7 +133,7 @@ func TestAPITable(t *testing.T) {
 		}
 		fmt.Fprintf(&table, "| %d | %s | %d-%d |\n", key, row.Key.Name(), row.Min, row.Max)
 	}
-	const begin, end = "<!-- the APIs: written by CHRONIK_README=1 go test -run TestAPITable ./cmd/internal/e2e/wire -->\n", "<!-- end of the APIs -->\n"
+	const begin, end = "<!-- the APIs: written by CHRONIK_README=1 go test -tags e2e -run TestAPITable ./cmd/internal/e2e/wire -->\n", "<!-- end of the APIs -->\n"
 	name := e2e.ManualPage("apis.md")
 	b, err := os.ReadFile(name)
 	if err != nil {
@@ -146,7 +148,7 @@ func TestAPITable(t *testing.T) {
 		return
 	}
 	if os.Getenv("CHRONIK_README") == "" {
-		t.Fatalf("the table in apis.md is not what is served; write it with CHRONIK_README=1 go test -run TestAPITable ./cmd/internal/e2e/wire")
+		t.Fatalf("the table in apis.md is not what is served; write it with CHRONIK_README=1 go test -tags e2e -run TestAPITable ./cmd/internal/e2e/wire")
 	}
 	if err := os.WriteFile(name, []byte(before+begin+table.String()+end+after), 0o644); err != nil {
 		t.Fatal(err)

@@ -1,3 +1,5 @@
+//go:build e2e
+
 // Package wire tests what a node answers on the Kafka port: responses recorded from Apache Kafka, the effect of
 // each config, malformed requests and the limits on request memory.
 //
