@@ -67,7 +67,7 @@ func (r Release) build(optimized bool) (string, error) {
 	for _, line := range [][]string{
 		{"git", "-C", Root(), "archive", "-o", filepath.Join(source, "source.tar"), r.commit},
 		{"tar", "-C", source, "-xf", filepath.Join(source, "source.tar")},
-		{"go", "-C", source, "build", "-buildvcs=false", "-pgo", profile, "-o", "server", "./cmd/chronik-server"},
+		{"env", "GOGC=400", "go", "-C", source, "build", "-buildvcs=false", "-pgo", profile, "-o", "server", "./cmd/chronik-server"},
 	} {
 		if out, err := exec.Command(line[0], line[1:]...).CombinedOutput(); err != nil {
 			return "", fmt.Errorf("%v: %w\n%s", line, err, out)
