@@ -24,11 +24,12 @@ const (
 	busyTick = 50 * time.Millisecond
 )
 
+// service is a node's link actor.
 type service struct {
 	*host
-	// term is that in which this node leads the metadata log, or 0.
+	// term is the term in which this node leads the metadata log, or 0.
 	term     wal.Term
-	seen     *cluster.Image // that the runners have
+	seen     *cluster.Image // the latest image passed to the runners
 	runners  map[string]*runner
 	attempts attempts
 	monitor  *monitor
@@ -86,8 +87,8 @@ func (s *service) tick() {
 	}
 }
 
-// reconcile gives the metadata leader a runner for each link, and for the topics of each deleted one. Each term begins
-// with fresh state.
+// reconcile ensures that the metadata leader has one runner per link, including deleted links whose topics remain. Each term
+// begins with new runners.
 func (s *service) reconcile() {
 	var term wal.Term
 	if l := s.node.View.Leader(wal.MetaGroup); l.Leader == s.node.View.NodeID {
@@ -140,7 +141,8 @@ func (s *service) stopRunners() {
 	clear(s.runners)
 }
 
-// attempts hands out values for cluster.Mirror.Attempt. They follow the clock, so that they also grow after a restore.
+// attempts allocates increasing values for cluster.Mirror.Attempt. They are based on the wall clock, so that they keep
+// increasing after a restore.
 type attempts struct{ last int64 }
 
 func (a *attempts) observe(attempt int64) { a.last = max(a.last, attempt) }

@@ -15,7 +15,7 @@ import (
 const (
 	// maxCalls bounds the admin calls under way in the cluster.
 	maxCalls = 64
-	// conflictRetries is how often a call begins again because its topics changed meanwhile.
+	// conflictRetries is how many times a call is retried because its topics were modified concurrently.
 	conflictRetries = 3
 
 	// The calls that any node serves. The others have the names of admin calls, and go to the metadata leader.
@@ -72,7 +72,7 @@ func (s *service) serve(call message.LinkCall, reply func(json.RawMessage, error
 	s.handler(call.Name)(call.Body, reply)
 }
 
-// onLeader runs a handler with current metadata and runners.
+// onLeader wraps a handler so that it runs only on the metadata leader, with up-to-date metadata and runners.
 func (s *service) onLeader(handle handler) handler {
 	return func(body json.RawMessage, reply func(json.RawMessage, error)) {
 		if s.calls >= maxCalls {

@@ -11,7 +11,7 @@ import (
 	"chronik/actors/node/health/remedy"
 )
 
-// checklist returns all that stands before a promotion, as far as the latest rounds and passes know.
+// checklist returns the link's promotion checklist, based on the latest discovery round, poll and sync passes.
 func (r *runner) checklist() checklist.List {
 	if r.link == nil || (r.link.Passive && len(r.linked.where((*cluster.Mirror).ReadOnly)) == 0) {
 		return nil
@@ -19,7 +19,8 @@ func (r *runner) checklist() checklist.List {
 	return slices.Concat(r.sourceItems(), r.topicItems(), r.syncs.checklist()).Sorted()
 }
 
-// sourceItems is not part of admit, whose callers have just heard from the source.
+// sourceItems returns an item if the link cannot use its source. admit omits this check, because its callers have just
+// contacted the source.
 func (r *runner) sourceItems() (items checklist.List) {
 	switch d := &r.discovery; {
 	case r.link.Paused:
@@ -78,7 +79,7 @@ func (rs reports) inTransaction(t *cluster.Topic) bool {
 	})
 }
 
-// itemOf returns a topic's item. format takes the topic and the problem.
+// itemOf returns the checklist item for a topic's problem. The operands of format are the topic and the problem.
 func itemOf(k checklist.Kind, topic, format string, err error) checklist.Item {
 	if advised, ok := errors.AsType[*advisedError](err); ok {
 		return k.Of(topic, format, topic, advised.problem).On(topic).Advise("%s", advised.advice)
@@ -106,7 +107,7 @@ func omittedConfigs(found []*sourceTopic) (lines []string) {
 	return lines
 }
 
-// openItems stops a promotion.
+// openItems is the error for unresolved checklist items that block a promotion.
 type openItems struct {
 	link  string
 	items checklist.List
@@ -126,7 +127,8 @@ func (e *openItems) needsName() bool {
 	return slices.ContainsFunc(e.items, func(i checklist.Item) bool { return i.Needs == checklist.Name })
 }
 
-// admit is the one check that lets a promotion of some topics pass. synced has the items of a pass that has just ended.
+// admit returns *openItems if the checklist blocks the promotion of ts. synced holds the items of the sync passes that have
+// just finished.
 func (r *runner) admit(ts topics, request *cluster.Promotion, synced checklist.List) error {
 	open := append(r.topicItems(), synced...).For(r.concerns(ts, request)).Open(request.Accepted)
 	if len(open) == 0 {
@@ -135,7 +137,8 @@ func (r *runner) admit(ts topics, request *cluster.Promotion, synced checklist.L
 	return &openItems{r.name, open}
 }
 
-// concerns selects the topics of a promotion, and those that it would leave behind although its pattern has them.
+// concerns returns a filter for the topics whose checklist items apply to a promotion: ts, plus the topics that match the
+// request but would be left behind because they are skipped or in a drill.
 func (r *runner) concerns(ts topics, request *cluster.Promotion) func(topic string) bool {
 	promoting, im := ts.indexes(), r.image()
 	pattern, err := cluster.TopicPattern(request.Topics)

@@ -16,7 +16,8 @@ import (
 // retentionConfigs are always set on a mirror, so that no default of this cluster deletes what the source keeps.
 var retentionConfigs = []string{"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms"}
 
-// watchedConfigs decide what a mirror deletes or holds back, now or after a failover. Each round compares them for all topics.
+// watchedConfigs control which records a mirror deletes or delays, now or after a failover. Every discovery round compares
+// them for all topics.
 var watchedConfigs = append([]string{"min.compaction.lag.ms", config.DeliveryDelay}, retentionConfigs...)
 
 // initialConfigs and tieringConfigs are copied when a mirror is created, and then belong to this cluster.
@@ -32,7 +33,7 @@ const timestampDifference = "message.timestamp.difference.max.ms"
 type configMapper struct {
 	broker   *config.Broker
 	defaults map[string]string
-	schemas  bool // are copied, so that validation can work here
+	schemas  bool // the link copies schemas, so schema validation can work here
 }
 
 func newConfigMapper(b *config.Broker, l *cluster.ClusterLink) *configMapper {
@@ -45,6 +46,7 @@ func newConfigMapper(b *config.Broker, l *cluster.ClusterLink) *configMapper {
 	return m
 }
 
+// translate returns the configs to set on a mirror, and the source's settings that cannot be copied, as name=value.
 func (m *configMapper) translate(entries []kmsg.DescribeConfigsResponseResourceConfig,
 ) (configs map[string]string, omitted []string, err error) {
 	values, explicit := map[string]string{}, map[string]bool{}

@@ -28,8 +28,8 @@ func (s *service) create(req *admincall.LinkCreateRequest, reply func(admincall.
 	if old := s.image().Links[l.Name]; old != nil {
 		// The link may have been stored at a lower level.
 		sameSource := reflect.DeepEqual(old.Source.BelowLevel5(), l.Source.BelowLevel5())
-		if old.Topics != l.Topics || old.Exclude != l.Exclude || old.BytesPerSecond != l.BytesPerSecond ||
-			!sameSource || !reflect.DeepEqual(old.Registry, l.Registry) {
+		sameOptions := old.Topics == l.Topics && old.Exclude == l.Exclude && old.BytesPerSecond == l.BytesPerSecond
+		if !sameOptions || !sameSource || !reflect.DeepEqual(old.Registry, l.Registry) {
 			reply(admincall.LinkPlan{}, extension.Errorf(kerror.DuplicateResource,
 				"link %q already exists with other settings; use %s, or another name", l.Name, remedy.UpdateLink.With(l.Name)))
 			return
@@ -55,8 +55,8 @@ func (s *service) create(req *admincall.LinkCreateRequest, reply func(admincall.
 	})
 }
 
-// demotes reports whether a link's creation is demoting this cluster. The link's runner waits meanwhile, because
-// inheritBeforeMirrors needs the fence.
+// demotes reports whether a LinkCreate call is demoting this cluster's topics. The link's runner is suspended meanwhile,
+// because inheritBeforeMirrors only acts once the topics are fenced.
 func (s *service) demotes(link string) bool {
 	return slices.ContainsFunc(s.creations, func(k *creation) bool { return k.link.Name == link && !k.dryRun && len(k.demoted) > 0 })
 }
@@ -84,7 +84,7 @@ func (s *service) createDeferred(k *creation, done func(error)) {
 	r.discovery.createMirrors(k.deferred, done, interrupted)
 }
 
-// addExistingLinks adds what only a link that is running can know.
+// addExistingLinks adds the checklists of existing links to the same source, since a dry run cannot find all items.
 func (s *service) addExistingLinks(plan *admincall.LinkPlan) {
 	for _, r := range s.sortedRunners() {
 		if r.link != nil && r.link.SourceID == plan.SourceID && len(r.linked) > 0 {
@@ -96,7 +96,7 @@ func (s *service) addExistingLinks(plan *admincall.LinkPlan) {
 	plan.Checklist = items[:min(len(items), admincall.MaxChecklist)]
 }
 
-// creation is a call of LinkCreate.
+// creation is the state of a LinkCreate call in progress.
 type creation struct {
 	*host
 	link    *cluster.ClusterLink
@@ -141,7 +141,8 @@ func (k *creation) run(c *kafkaclient.Client, done func(error)) {
 
 func (k *creation) commit(done func(error)) {
 	for _, s := range k.found {
-		// Linking an old primary is consent. A script that repeats the command gives none, and a drill needs more.
+		// Creating a link on an old primary is consent to demote it. Repeating the command, as a script may, is not, and
+		// topics promoted for a drill need an explicit demotion.
 		if s.takenOver && k.command.Create != nil && !s.drill {
 			s.err, k.demoted = nil, append(k.demoted, s.Name)
 		}
@@ -162,7 +163,8 @@ func (k *creation) commit(done func(error)) {
 	})
 }
 
-// demote follows the creation, which may have changed the topics' revisions.
+// demote fences the topics that the source has taken over. It looks them up again, because creating the link may have changed
+// their revisions.
 func (k *creation) demote(done func(error)) {
 	var ts topics
 	for _, name := range k.demoted {
@@ -211,7 +213,7 @@ func (k *creation) plan() admincall.LinkPlan {
 	return plan
 }
 
-// unusedName names the link of a dry run like a placeholder, since advice quotes it.
+// unusedName returns a link name for a dry run. It looks like a placeholder, because it appears in suggested commands.
 func (s *service) unusedName() string {
 	name := "LINK"
 	for s.image().Links[name] != nil {

@@ -11,8 +11,8 @@ import (
 	"chronik/actors/message"
 )
 
-// demote is an operator's consent to follow the source with topics that are writable here. It only fences them;
-// rejoin does the rest.
+// demote handles an operator's request to turn writable topics into mirrors of the source. It only fences them; rejoin does
+// the rest.
 func (s *service) demote(req *admincall.LinkSelection, reply func(admincall.LinkOutcome, error)) {
 	r, err := s.unpaused(req.Name)
 	if err != nil {
@@ -23,7 +23,7 @@ func (s *service) demote(req *admincall.LinkSelection, reply func(admincall.Link
 	s.withSource(r, req.Topics, func(err error) { reply(out, err) }, func(_ *kafkaclient.Client, found []*sourceTopic,
 		roles admincall.LinkRolesResponse, done func(error)) {
 		im := s.image()
-		judgeTwins(im, r.link, writableTwins(im, found), roles)
+		classifyTwins(im, r.link, writableTwins(im, found), roles)
 		var ts topics
 		for _, x := range found {
 			t := im.Topics[x.Name]
@@ -59,7 +59,8 @@ func checkDemotion(t *cluster.Topic, s *sourceTopic, role admincall.LinkRole) er
 	return nil
 }
 
-// planDemotion fences topics with the source's attempt, which rejoin must find again.
+// planDemotion returns the command that fences ts. It records the source's promotion attempt, unless the local one is newer;
+// rejoin later checks the source's role against it.
 func planDemotion(l *cluster.ClusterLink, ts topics, roles admincall.LinkRolesResponse) *message.AlterLink {
 	c := ts.edit(func(t *cluster.Topic, m *cluster.Mirror) {
 		*m = fencedBy(t, l.SourceID, l, l.Name, max(m.Attempt, roles.Topics[t.Name].Attempt))

@@ -20,7 +20,8 @@ type discovery struct {
 	r        *runner
 	periodic job
 	rounds   queue
-	// cursor is the last mirror whose configs were all read. A periodic round reads one batch.
+	// cursor is the name of the last mirror whose configs were read in full. Each periodic round reads the next configBatch
+	// mirrors.
 	cursor string
 	// interrupts has a callback for each unfinished call of createMirrors, oldest first.
 	interrupts []func()
@@ -38,7 +39,7 @@ func (d *discovery) tick() {
 	d.periodic.every(d.r.host, d.r.interval(interval), func(done func()) { d.run(false, func(error) { done() }) })
 }
 
-// run begins a round after those under way.
+// run queues a discovery round. Rounds run one at a time.
 func (d *discovery) run(allConfigs bool, done func(error)) {
 	d.rounds.add(func(next func()) {
 		d.round(allConfigs, func(err error) {
@@ -138,7 +139,8 @@ func (d *discovery) due(found []*sourceTopic, all bool) (due, watched []*sourceT
 	return due, watched
 }
 
-// copyACLs copies the ACLs of new topics before their mirrors exist. A topic that lacks its protection waits for the next round.
+// copyACLs copies the ACLs of new topics before their mirrors are created. A topic that would be exposed because the copy
+// failed waits for the next round.
 func (d *discovery) copyACLs(found []*sourceTopic, done func(error)) {
 	upcoming := byName(slices.DeleteFunc(slices.Clone(found), func(s *sourceTopic) bool { return !s.needsMirror() }))
 	d.r.syncs.syncer.PrepareMirrors(slices.Sorted(maps.Keys(upcoming)), func(held []string, cause error) {
@@ -150,8 +152,9 @@ func (d *discovery) copyACLs(found []*sourceTopic, done func(error)) {
 	})
 }
 
+// follow creates the missing mirrors, and updates existing ones to match the source's topics.
 func (d *discovery) follow(found []*sourceTopic, done func(error)) {
-	diverged := map[string]*cluster.Mirror{} // the latest, for a mirror that rejoin could not create
+	diverged := map[string]*cluster.Mirror{} // latest diverged topic by original name, in case rejoin could not create its mirror
 	for _, t := range d.r.all {
 		if m := t.Mirror; m.DivergedFrom != "" && (diverged[m.DivergedFrom] == nil || diverged[m.DivergedFrom].Attempt < m.Attempt) {
 			diverged[m.DivergedFrom] = m
@@ -173,7 +176,7 @@ func (d *discovery) follow(found []*sourceTopic, done func(error)) {
 	})
 }
 
-// problem says why a read-only topic does not follow the source, if so.
+// problem returns the reason why a read-only topic does not follow the source, or nil.
 func (d *discovery) problem(t *cluster.Topic) error {
 	switch s := d.found[t.Name]; {
 	case d.found == nil:
@@ -185,7 +188,7 @@ func (d *discovery) problem(t *cluster.Topic) error {
 	}
 }
 
-// skipped returns the selected topics that have no mirror, by name.
+// skipped returns the selected topics that an error keeps from being mirrored, sorted by name.
 func (d *discovery) skipped() []*sourceTopic {
 	return skippedOf(d.r.image(), d.r.link, slices.SortedFunc(maps.Values(d.found), compareNames))
 }

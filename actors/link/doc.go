@@ -1,8 +1,8 @@
 // Package link runs cluster links: it finds the source's topics, promotes mirrors, and reverses the roles of two
 // clusters. Package mirror copies the records, and package linksync everything else.
 //
-// Each node has one actor. The one beside the metadata leader has a runner for each link; the others only answer its
-// polls. A cluster without links and mirrors has no timer here.
+// Each node has one actor. On the metadata leader it has a runner for each link; elsewhere it only answers the leader's calls.
+// A cluster without links and mirrors has no timer here.
 //
 //   - Owns: nothing durable. Links and the steps of promotions are in the metadata.
 //   - Receives: LinksChanged from the broker; peerlink.Request with admin calls and the leader's polls.
@@ -21,11 +21,11 @@
 //
 // # Invariants
 //
-//  1. A change of a topic carries the revision that the topic had before the evidence was gathered. So a deposed
+//  1. A command that changes a topic carries the revision read before its preconditions were checked. So a deposed
 //     leader, a late reply or a concurrent command cannot promote it.
 //  2. A fence is released only after its attempt is durably abandoned, and an abandoned attempt is never promoted.
 //     Without --force, at most one side of a fenced topic is therefore writable.
-//  3. A fenced topic continues in place only if each of its partitions ends where the other cluster promoted it.
+//  3. A fenced topic becomes a mirror in place only if each partition ends where the other cluster promoted it.
 //  4. Nothing is deleted or overwritten because of what a source has or lacks. Only an operator ends a drill.
 //  5. What is unknown is reported as unknown, never as 0.
 //  6. A writable topic is fenced only on an operator's command: here, or on the cluster that takes it over.

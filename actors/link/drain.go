@@ -22,22 +22,24 @@ const (
 	forwardingTimeout = 4500 * time.Millisecond
 	// longDrainTimeout lets a transaction with the default timeout end.
 	longDrainTimeout = 75 * time.Second
-	// settleTime is how long requests under way and the spreading of an ACL may still move the source's ends.
+	// settleTime is how long the source's end offsets may still advance because of in-flight requests and ACL propagation.
 	settleTime = 2 * time.Second
 )
 
 var errOpenTransaction = errors.New("a transaction is open at the source")
 
-// drain gathers the proof that the source has nothing that the mirrors lack, and will get nothing more.
+// drain is the Draining phase of a promotion. It verifies that the mirrors contain all of the source's records, and that
+// writes to the source have stopped.
 type drain struct {
 	*promotion
 	// sealed is set once no forwarded batch is under way and the fence, if any, is set.
 	sealed bool
-	// ends are the source's as of readAt. They were last seen to move at movedAt, and should not after settledAt.
+	// ends holds the source's high watermarks as of readAt. movedAt is when they last changed. If they advance after
+	// settledAt, a producer is still writing.
 	ends                       map[wal.GroupID]kafka.Offset
 	readAt, movedAt, settledAt time.Duration
 	reports                    reports
-	// transactions is set if one was open at some time.
+	// transactions is set once a drain that fences the source has seen an open transaction.
 	transactions bool
 	// finishing is set during the steps that follow a successful comparison.
 	finishing bool
@@ -64,13 +66,15 @@ func (d *drain) quiet() time.Duration {
 	return 5 * time.Second
 }
 
-// hurried reports whether forwardingTimeout applies. An operator who sets a quiet period accepts a longer pause.
-func (d *drain) hurried() bool { return d.forwards() && d.request().QuietMs == 0 && !d.finishing }
+// usesForwardingTimeout reports whether forwardingTimeout applies. An operator who sets a quiet period accepts a longer pause.
+func (d *drain) usesForwardingTimeout() bool {
+	return d.forwards() && d.request().QuietMs == 0 && !d.finishing
+}
 
 func (d *drain) timeout() time.Duration {
 	extra := time.Duration(d.topics.partitions()) * time.Millisecond
 	switch {
-	case d.hurried():
+	case d.usesForwardingTimeout():
 		return forwardingTimeout + extra
 	case !d.forwards() && (!d.request().Fence || d.transactions):
 		return d.quiet() + longDrainTimeout
@@ -80,13 +84,13 @@ func (d *drain) timeout() time.Duration {
 
 func (d *drain) timedOut(age time.Duration) string {
 	why := fmt.Sprintf("the drain timed out after %v: %v", age.Round(time.Second), d.waiting)
-	if d.hurried() {
+	if d.usesForwardingTimeout() {
 		why += "; --quiet-period allows a longer pause"
 	}
 	return why
 }
 
-// advance checks everything once, and promotes the topics if it all holds.
+// advance runs all of the drain's checks once, and moves the topics to Promoting if they pass.
 func (d *drain) advance(done func(error)) {
 	r, ts := d.r, d.topics
 	with := func(f func(topics, func(error))) step { return func(next func(error)) { f(ts, next) } }
@@ -123,7 +127,7 @@ func (d *drain) advance(done func(error)) {
 		})
 }
 
-// seal waits for forwarded batches, which the fence would fail, and then sets it.
+// seal waits for in-flight forwarded batches, which a fence would reject, and then fences the source if requested.
 func (d *drain) seal(ts topics, done func(error)) {
 	if d.sealed {
 		done(nil)
@@ -193,7 +197,8 @@ func (d *drain) readFencedEnds(ts topics, done func(error)) {
 	})
 }
 
-// noteTransactions allows for the markers that are still to come.
+// noteTransactions extends the drain's deadlines while a transaction is open at a fenced source, since its marker will still
+// advance the end offset.
 func (d *drain) noteTransactions(got reports) {
 	fences := d.request().Fence
 	for _, r := range got {
@@ -232,7 +237,7 @@ func (d *drain) observe(ts topics, endOf func(*cluster.Topic, int) (kafka.Offset
 	return nil
 }
 
-// compare succeeds if the mirrors end where the source does, and that has been quiet.
+// compare succeeds if the mirrors have reached the source's end offsets, and these have not changed for the quiet period.
 func (d *drain) compare(ts topics, done func(error)) {
 	poll(d.r.host, ts, d.index, func(got reports) {
 		d.reports = got
@@ -267,7 +272,7 @@ func drained(r *message.MirrorReport, sourceEnd kafka.Offset) error {
 	return openTransaction(r)
 }
 
-// compareTopics begins again if the source has partitions or topics that the drain has not seen.
+// compareTopics fails the attempt, with a retry, if topics or partitions at the source have changed during the drain.
 func (d *drain) compareTopics(ts topics, done func(error)) {
 	r, request := d.r, d.request()
 	survey(r.host, r.client, r.link, func(found []*sourceTopic, _ []string, err error) {

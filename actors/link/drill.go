@@ -53,7 +53,7 @@ func (s *service) endDrill(req *admincall.LinkSelection, reply func(admincall.Li
 	})
 }
 
-// ofDrills returns the topics of drills, with those that were promoted by the same command, but were not intact.
+// ofDrills returns the discardable topics of drills, plus the topics of the same attempts whose mirrors were not intact.
 func (ts topics) ofDrills() topics {
 	attempts := map[int64]bool{}
 	for _, t := range ts {
@@ -72,7 +72,7 @@ func lastEpochs(ts topics) map[kafkaclient.Partition]int32 {
 	return epochs
 }
 
-// drillEnd has what the source says about a drill's topics.
+// drillEnd is the state of a LinkEndDrill call: the source's view of the drill's topics, and the outcome.
 type drillEnd struct {
 	source map[string]*sourceTopic
 	roles  admincall.LinkRolesResponse
@@ -80,7 +80,8 @@ type drillEnd struct {
 	out    admincall.LinkOutcome
 }
 
-// plan gives each new mirror the replication factor and the local configs of the topic that it replaces.
+// plan returns the command that discards a drill's topics and creates new mirrors. Each mirror keeps the local configs and at
+// least the replication factor of the topic that it replaces.
 func (e *drillEnd) plan(drilled topics) *message.AlterLink {
 	c := &message.AlterLink{Passive: new(false)}
 	for _, t := range drilled {
@@ -107,7 +108,8 @@ func (e *drillEnd) noteRefusals(results []message.TopicResult) {
 	}
 }
 
-// checkOriginal is the proof for deleting a drill's topic: the source is still its primary, and has all that was copied.
+// checkOriginal verifies that a drill's topic is safe to delete: the source is still its primary, and has not truncated any
+// records that were copied.
 func (e *drillEnd) checkOriginal(t *cluster.Topic) error {
 	m := t.Mirror
 	s := e.source[t.Name]

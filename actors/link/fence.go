@@ -20,10 +20,11 @@ import (
 // fenceBatch is the number of topics or ACLs in one request. It fits the size limit of admincall.LinkPeer.
 const fenceBatch = 500
 
-// fencePlan says which ACLs the fence adds to each topic on Kafka. Those that exist are not its to delete.
+// fencePlan records, by topic, which ACLs the fence adds at a Kafka source. It omits ACLs that already exist, because
+// releasing the fence must not delete them.
 type fencePlan map[string]struct{ deny, allow bool }
 
-// read checks that the source can be fenced as requested.
+// read checks that the source can be fenced as requested. For a Kafka source, it also fills in the plan.
 func (p fencePlan) read(r *runner, ts topics, request *cluster.Promotion, done func(error)) {
 	switch {
 	case !request.Fence:
@@ -136,7 +137,7 @@ func releaseSource(r *runner, ts topics, done func(error)) {
 	}
 	sequence(func(err error) {
 		switch {
-		case err == nil: // a forwarded batch that meets the ACL would fail for good
+		case err == nil: // let the deletion propagate: a forwarded batch denied by the ACL would fail permanently
 			r.box.After(settleTime, func() { done(nil) })
 		case errors.Is(err, kafkaclient.ErrDenied): // then the fence was probably refused too
 			topicACLs(r.client, func(existing []acl.ACL, unknown error) {
@@ -172,7 +173,8 @@ func deleteACLs(c *kafkaclient.Client, acls []acl.ACL, done func(error)) {
 	})
 }
 
-// tellPeerAbout sends all batches, also if the source refuses a topic in one.
+// tellPeerAbout asks a Chronik source to fence or release ts, in batches. It sends every batch even if one fails, and reports
+// the first error.
 func (r *runner) tellPeerAbout(op admincall.LinkPeerOp, ts topics, done func(error)) {
 	var first error
 	batches := slices.Collect(slices.Chunk(ts, fenceBatch))

@@ -14,13 +14,14 @@ import (
 // maxAborted is how many aborted transactions the metadata keep for a partition.
 const maxAborted = 100
 
-// finisher does what follows the decision to promote.
+// finisher completes promotions from Promoting on: it marks topics as promoted, fences the old primary, and watches the source
+// for late writes.
 type finisher struct {
 	r                             *runner
 	recording, settling, watching job
 
 	raised  int64 // the latest forced attempt for which the schema ids were raised
-	err     error // why topics stay in Promoting, unless for their leaders
+	err     error // why topics are stuck in Promoting; nil if they only wait for their partition leaders
 	peerErr error // why the old primary is not fenced, or not following
 	// stranded counts the offsets that the source has beyond the promotion, by topic.
 	stranded map[string]int64
@@ -35,7 +36,7 @@ func (f *finisher) tick() {
 	}
 }
 
-// record marks the topics whose partitions have all logged the promotion.
+// record moves topics to Promoted once all their partitions have logged the promotion.
 func (f *finisher) record(done func()) {
 	r, ts := f.r, f.r.moving.in(cluster.Promoting)
 	finish := func(err error) {
@@ -54,7 +55,7 @@ func (f *finisher) record(done func()) {
 	})
 }
 
-// raiseSchemaIDs skips the ids that a lost source may have given out.
+// raiseSchemaIDs advances the next schema id after a forced promotion, past any that the lost source may have assigned.
 func (f *finisher) raiseSchemaIDs(ts topics, done func(error)) {
 	var newest int64
 	for _, t := range ts.where(hasLink) {
@@ -89,7 +90,7 @@ func (rs reports) markPromoted(t *cluster.Topic, m *cluster.Mirror) {
 		for _, a := range logged.Aborted {
 			at.Aborted = append(at.Aborted, cluster.AbortedTransaction{Producer: a.Producer, First: a.First})
 		}
-		if len(at.Aborted) > maxAborted { // after a drill, a table continues at the oldest
+		if len(at.Aborted) > maxAborted { // keep the oldest, from which a table resumes after a drill
 			slices.SortStableFunc(at.Aborted, func(a, b cluster.AbortedTransaction) int { return cmp.Compare(a.First, b.First) })
 			at.Aborted = at.Aborted[:maxAborted]
 		}
@@ -137,7 +138,7 @@ func (f *finisher) settle(done func()) {
 	})
 }
 
-// fence fences topics at the source, and returns those that it does not have any more.
+// fence fences topics at the source. gone lists the topics that no longer exist there.
 func (f *finisher) fence(ts topics, done func(gone topics, err error)) {
 	var steps []step
 	var gone topics
@@ -160,7 +161,7 @@ func (f *finisher) fence(ts topics, done func(gone topics, err error)) {
 	sequence(func(error) { done(gone, first) }, steps...)
 }
 
-// watch looks for records that the source has taken since the promotion. What it has found stays while the source is
+// watch counts stranded offsets: those written to the source after the promotion. The last counts are kept while the source is
 // unreachable.
 func (f *finisher) watch(done func()) {
 	r, indexes := f.r, map[string][]int32{}
@@ -192,7 +193,8 @@ func (f *finisher) watch(done func()) {
 			f.storeStranded(ts, stranded, done)
 			return
 		}
-		// Asked second, so that a source which has just become the standby is known as such.
+		// Roles are read after the offsets, so that records mirrored by a source that has just become the standby do not
+		// count.
 		r.roles(func(roles admincall.LinkRolesResponse, err error) {
 			for name, role := range roles.Topics {
 				if copies(role) || role.Drill {
@@ -218,7 +220,8 @@ func (f *finisher) strandedOf(t *cluster.Topic) int64 {
 	return cmp.Or(f.stranded[t.Name], t.Mirror.Stranded)
 }
 
-// storeStranded keeps the counts for the next leader. A growing one is logged only when it has doubled.
+// storeStranded persists the counts for the next metadata leader. A growing count is written only once it has more than
+// doubled.
 func (f *finisher) storeStranded(ts topics, stranded map[string]int64, done func()) {
 	f.stranded = stranded
 	ts = slices.DeleteFunc(ts, func(t *cluster.Topic) bool {

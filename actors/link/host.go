@@ -19,11 +19,11 @@ import (
 
 const commandTimeout = 8 * time.Second
 
-// host is how a part of the actor reaches its cluster. Once its box is closed, none of its callbacks runs.
+// host gives the actor's components access to the local cluster. Once its box is closed, none of its callbacks runs.
 type host struct {
 	node *actors.Node
 	box  *ask.Box
-	// responses limits what sources have sent and the actor has not read; nil in a simulation.
+	// responses limits the memory of source responses that the actor has not read yet; nil in a simulation.
 	responses env.FrameMemory
 }
 
@@ -38,7 +38,7 @@ func (h *host) connect(l *cluster.ClusterLink) *kafkaclient.Client {
 		MaxResponse: int(max(h.node.Budget.Mirrors()/4, 8<<20)), Memory: h.responses})
 }
 
-// call makes one of the calls that any node serves.
+// call sends a pollCall or syncCall to a node's link actor.
 func (h *host) call(node kafka.NodeID, timeout time.Duration, name string, body json.RawMessage,
 	done func(json.RawMessage, error)) {
 	var to wal.ReplicaID
@@ -54,7 +54,7 @@ func (h *host) call(node kafka.NodeID, timeout time.Duration, name string, body 
 	})
 }
 
-// barrier waits until the image has all that is committed.
+// barrier waits until the local image includes all committed metadata changes.
 func (h *host) barrier(done func(error)) {
 	h.box.Command(message.MetaCommand{Kind: message.CmdBarrier}, commandTimeout,
 		func(reply *message.MetaCommandReply) { done(ask.ErrorOf(reply)) })
@@ -64,7 +64,7 @@ func (h *host) alter(c *message.AlterLink, done func(error)) {
 	h.follow(c, false, func(_ []message.TopicResult, err error) { done(err) })
 }
 
-// follow is alter with the results of c.Follow.
+// follow proposes an AlterLink command, and returns the result for each topic of c.Follow.
 func (h *host) follow(c *message.AlterLink, dryRun bool, done func([]message.TopicResult, error)) {
 	command := message.MetaCommand{Kind: message.CmdAlterLink, Body: must.JSON(c), ValidateOnly: dryRun}
 	h.box.Command(command, commandTimeout, func(reply *message.MetaCommandReply) {

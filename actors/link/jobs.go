@@ -18,7 +18,7 @@ func (j *job) every(h *host, interval time.Duration, run func(done func())) {
 	run(func() { *j = job{ran: true, ended: h.now()} })
 }
 
-// queue runs tasks one after another. Its users are jobs and admin calls, which bounds it.
+// queue runs tasks one at a time. It needs no limit, since only jobs and a bounded number of admin calls add tasks.
 type queue struct{ tasks []func(done func()) }
 
 func (q *queue) add(task func(done func())) {

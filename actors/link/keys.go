@@ -62,7 +62,8 @@ func (f findings) ofComparisons(r *runner, see string) {
 	}
 }
 
-// admitKeys is admit for reports that were just polled, and are complete. Those of the checklist may be neither.
+// admitKeys blocks a promotion while the key comparison of a compacted mirror is pending or has found a difference. Unlike
+// admit, which uses cached reports, it expects fresh and complete ones.
 func (p *promotion) admitKeys(ts topics, got reports) error {
 	open := got.keyItems(p.r.name, ts...).Open(p.request().Accepted)
 	switch {

@@ -17,7 +17,7 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// withClient calls use with a connection of its own to a link's source.
+// withClient calls use with a temporary client for a link's source, and closes the client before done.
 func (s *service) withClient(l *cluster.ClusterLink, done func(error), use func(*kafkaclient.Client, func(error))) {
 	c := s.connect(l)
 	s.probes = append(s.probes, c)
@@ -28,7 +28,7 @@ func (s *service) withClient(l *cluster.ClusterLink, done func(error), use func(
 	})
 }
 
-// probe is withClient, but first fills in what the source is.
+// probe is like withClient, but first validates l and contacts the source to set l.SourceID and l.Chronik.
 func (s *service) probe(l *cluster.ClusterLink, done func(error), use func(*kafkaclient.Client, func(error))) {
 	if err := l.Validate(); err != nil {
 		done(err)

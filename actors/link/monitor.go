@@ -24,7 +24,7 @@ import (
 const (
 	// maxLag is the lag from which a link counts as lagging.
 	maxLag = 5 * time.Minute
-	// grace is how long a fault that an election can cause must last before it is a condition.
+	// grace delays the health conditions that a leader election can cause briefly.
 	grace = 10 * time.Second
 	// maxItemConditions bounds the conditions that a link's checklist raises.
 	maxItemConditions = 10
@@ -141,7 +141,7 @@ func (f findings) ofLink(r *runner, l *admincall.LinkInfo) {
 	}
 }
 
-// ofChecklist reports the items that would lose something, and failed copies. Other conditions cover the rest.
+// ofChecklist adds findings for checklist items that need Name, and for failed sync passes. Other conditions cover the rest.
 func (f findings) ofChecklist(r *runner, state admincall.LinkState, see string) {
 	items := r.checklist()
 	if state == admincall.LinkPassive { // a standby may have topics of its own
@@ -184,7 +184,7 @@ func (f findings) ofCopying(link string, t *admincall.LinkTopicInfo, see string)
 	}
 }
 
-// uncopied says what a topic's forced promotion gives up.
+// uncopied describes the records that a forced promotion of the topic would lose.
 func uncopied(t *admincall.LinkTopicInfo) string {
 	if t.Lag.Records <= 0 { // a stopped mirror may not know where its source ends
 		return remedy.UnknownLag

@@ -14,11 +14,13 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// peer serves the cluster that mirrors this one.
+// peer handles LinkPeer calls, with which a cluster that mirrors this one prepares a switchover, or sets or releases a fence.
 func (s *service) peer(req *admincall.LinkPeerRequest, reply func(extension.None, error)) {
 	done := func(err error) { reply(extension.None{}, err) }
 	im := s.image()
-	if req.ClusterID == "" || req.ClusterID == im.ClusterID || len(req.ClusterID) > 255 || req.Name == "" || len(req.Name) > 64 {
+	validCluster := req.ClusterID != "" && req.ClusterID != im.ClusterID && len(req.ClusterID) <= 255
+	validName := req.Name != "" && len(req.Name) <= 64
+	if !validCluster || !validName {
 		done(errors.New("the request must name a link and another cluster"))
 		return
 	}
@@ -89,7 +91,7 @@ func fencedBy(t *cluster.Topic, other string, reverse *cluster.ClusterLink, name
 	return m
 }
 
-// planFence fences what it can, and returns why it refuses the first of the rest.
+// planFence returns the command that fences the eligible topics of a request, and the error for the first refused topic.
 func planFence(im *cluster.Image, req *admincall.LinkPeerRequest) (c *message.AlterLink, refused error) {
 	var ts topics
 	for _, id := range req.Topics {
@@ -100,7 +102,7 @@ func planFence(im *cluster.Image, req *admincall.LinkPeerRequest) (c *message.Al
 		switch m := mirrorOf(t); {
 		case m.ReadOnly() && m.DivergedFrom == "" && m.Cluster != req.ClusterID:
 			refused = cmp.Or(refused, fmt.Errorf("topic %s belongs to cluster %s", t.Name, m.Cluster))
-		case m.Promotion != nil && m.Cluster != req.ClusterID: // a fence would erase what is left to do there
+		case m.Promotion != nil && m.Cluster != req.ClusterID: // a fence would erase the unfinished promotion
 			refused = cmp.Or(refused, fmt.Errorf("topic %s is still being taken over from cluster %s; "+
 				"if that is gone for good, delete the source's link %s", t.Name, m.Cluster, m.Link))
 		case m.Copying(), m.State == cluster.Fenced && m.Attempt >= req.Attempt:
@@ -116,7 +118,8 @@ func planFence(im *cluster.Image, req *admincall.LinkPeerRequest) (c *message.Al
 	}), refused
 }
 
-// planRelease makes topics writable again, and refuses a fence of this attempt that is still on its way.
+// planRelease returns the command that makes fenced topics writable again. Topics that are not fenced yet are fenced and
+// released in one step, so that a delayed fence request of the same attempt is refused.
 func planRelease(im *cluster.Image, req *admincall.LinkPeerRequest) *message.AlterLink {
 	c, _ := planFence(im, req) // only a topic with a Mirror can remember the attempt
 	fenced := map[string]cluster.Mirror{}
@@ -202,8 +205,8 @@ func ownedByLinks(im *cluster.Image, sourceID string) (owned []uint64) {
 	return owned
 }
 
-// idleOnPrimary reports whether a link follows a complete promotion, and copies none of the topics. After a partial
-// promotion, even a link without mirrors is still the standby for ACLs, users and new topics.
+// idleOnPrimary reports whether this cluster became the primary in a complete promotion, and the link mirrors none of ts.
+// After a partial promotion, even a link without mirrors is still the standby for ACLs, users and new topics.
 func idleOnPrimary(l *cluster.ClusterLink, ts topics) bool {
 	mirrors := ts.where(func(m *cluster.Mirror) bool { return m.Link == l.Name && m.Copying() })
 	return len(l.HandedOver) > 0 && len(mirrors) == 0

@@ -24,10 +24,11 @@ type pollRequest struct {
 	Index  wal.Index `json:"Index,omitempty"`
 }
 
-// reports lacks the partitions whose leaders did not answer.
+// reports holds the partition leaders' answers to a poll. Partitions whose leaders did not answer are absent.
 type reports map[wal.GroupID]*message.MirrorReport
 
-// poll asks all brokers about topics. It does not wait for those that lead none of them.
+// poll asks all online brokers for reports on ts. It finishes as soon as every partition has a report, or all calls have
+// ended.
 func poll(h *host, ts topics, index wal.Index, done func(reports)) {
 	im := h.image()
 	view := h.node.View
@@ -120,7 +121,7 @@ func (rs reports) fencedEnds(t *cluster.Topic) (ends []kafka.Offset) {
 	return ends
 }
 
-// cutover returns where a topic stands now.
+// cutover returns a Cutover with the topic's reported end offsets, here and at the source.
 func (rs reports) cutover(t *cluster.Topic) *cluster.Cutover {
 	c := &cluster.Cutover{}
 	for _, p := range t.Partitions {
@@ -138,7 +139,7 @@ func (rs reports) cutover(t *cluster.Topic) *cluster.Cutover {
 // progress derives rates from successive polls.
 type progress struct {
 	reports reports // of the latest poll
-	// known has each partition's latest report with a contact. It outlasts a change of leader.
+	// known holds each partition's latest report, but keeps the previous one until a new leader has reached the source.
 	known reports
 	bytes int64
 
@@ -180,7 +181,9 @@ func (p *progress) observe(now time.Duration, ts topics, got reports) {
 			p.catchUpRate = float64(p.sampleLag-lag.Records) / elapsed
 		}
 	}
-	p.sampled, p.sampleBytes, p.sampleLag = now, p.bytes, lag.Records
+	p.sampled = now
+	p.sampleBytes = p.bytes
+	p.sampleLag = lag.Records
 }
 
 // remainingMs estimates how long it takes to catch up, or returns -1.

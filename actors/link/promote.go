@@ -27,7 +27,7 @@ const (
 )
 
 const (
-	// maxAccepted bounds the names that a promotion accepts.
+	// maxAccepted bounds the total bytes of the item names in --accept.
 	maxAccepted = 16 << 10
 	// drillProbeTimeout bounds the delay of a forced promotion whose source is lost.
 	drillProbeTimeout = 3 * time.Second
@@ -70,7 +70,7 @@ func (s *service) promote(req *admincall.LinkPromoteRequest, reply func(admincal
 	}
 }
 
-// prepareSwitchover has the source store its link to this cluster.
+// prepareSwitchover asks the source to create or update its reverse link to this cluster.
 func (s *service) prepareSwitchover(req *admincall.LinkPromoteRequest, r *runner, ts topics, done func(error)) {
 	if !req.Switchover || len(ts.where(notDraining)) == 0 {
 		done(nil)
@@ -96,7 +96,7 @@ func endsLink(req *admincall.LinkPromoteRequest, l *cluster.ClusterLink, ts topi
 	return l != nil && req.Topics == "" && len(ts.copying()) == 0
 }
 
-// admitEnd refuses to make a link passive while it lacks something.
+// admitEnd refuses to make a link passive while its checklist has open items.
 func (r *runner) admitEnd(req *admincall.LinkPromoteRequest) error {
 	open := r.checklist().For(r.concerns(nil, &cluster.Promotion{All: true})).Open(req.Accept)
 	switch {
@@ -112,20 +112,20 @@ func (r *runner) admitEnd(req *admincall.LinkPromoteRequest) error {
 	return &openItems{r.name, open}
 }
 
-// leavesSourceRunning reports whether a forced promotion is a drill.
+// leavesSourceRunning reports whether a forced promotion is a drill: it sets no fence, and the source is reachable.
 func (s *service) leavesSourceRunning(req *admincall.LinkPromoteRequest, l *cluster.ClusterLink, done func(bool)) {
 	if !req.NoFence || l == nil {
 		done(false)
 		return
 	}
 	s.withClient(l, func(err error) { done(err == nil) }, func(c *kafkaclient.Client, finish func(error)) {
-		// Closing the client drops whichever of the two comes second.
+		// finish closes the client, so only the first of these two callbacks runs.
 		c.After(drillProbeTimeout, func() { finish(errors.New("timed out")) })
 		c.Metadata([]string{}, func(_ *kmsg.MetadataResponse, err error) { finish(err) })
 	})
 }
 
-// intact reports whether a topic is a mirror that has nothing which its source is known to lack.
+// intact reports whether a topic is a healthy mirror, with no sign that it holds records that its source lacks.
 func (r *runner) intact(t *cluster.Topic) bool {
 	stopped := slices.ContainsFunc(t.Partitions, func(p *cluster.Partition) bool {
 		report := r.progress.reports[p.Group]
@@ -178,7 +178,7 @@ func checkPromotion(req *admincall.LinkPromoteRequest, l *cluster.ClusterLink, t
 	return nil
 }
 
-// planPromotion leaves a drain that is under way alone.
+// planPromotion returns the command that stores a promotion request on ts, except on topics that are already draining.
 func planPromotion(req *admincall.LinkPromoteRequest, l *cluster.ClusterLink, ts topics, attempt int64) *message.AlterLink {
 	c := ts.where(notDraining).edit(func(_ *cluster.Topic, m *cluster.Mirror) {
 		m.Attempt, m.Failure = attempt, ""
@@ -192,7 +192,7 @@ func planPromotion(req *admincall.LinkPromoteRequest, l *cluster.ClusterLink, ts
 	return c
 }
 
-// storeOnce gives the large parts of a request to the first of its topics.
+// storeOnce stores the pattern and the accepted names, which may be large, on only the first topic of a command.
 func storeOnce(c *message.AlterLink, pattern string, accepted []string) {
 	for i := range c.Mirrors {
 		p := c.Mirrors[i].Mirror.Promotion
@@ -211,7 +211,7 @@ func cancelable(all, selected topics) topics {
 	return all.where(func(m *cluster.Mirror) bool { return started(m) && attempts[m.Attempt] })
 }
 
-// planCancel also acknowledges earlier failures.
+// planCancel returns the command that cancels the promotion of ts, and dismisses earlier failures.
 func planCancel(ts topics) *message.AlterLink {
 	return ts.edit(func(_ *cluster.Topic, m *cluster.Mirror) {
 		m.Failure = canceled
@@ -224,9 +224,14 @@ func planCancel(ts topics) *message.AlterLink {
 }
 
 func (r *runner) planForce(req *admincall.LinkPromoteRequest, ts topics, drill bool) *message.AlterLink {
-	l, known, attempt := r.link, r.progress.known, r.attempts.next(r.host)
+	l, known := r.link, r.progress.known
+	attempt := r.attempts.next(r.host)
 	c := ts.where((*cluster.Mirror).ReadOnly).edit(func(t *cluster.Topic, m *cluster.Mirror) {
-		m.State, m.Forced, m.Attempt, m.Failure, m.Cutover = cluster.Promoting, true, attempt, "", known.cutover(t)
+		m.State = cluster.Promoting
+		m.Forced = true
+		m.Attempt = attempt
+		m.Failure = ""
+		m.Cutover = known.cutover(t)
 		m.Promotion = &cluster.Promotion{Fence: m.Link != "" && l.Chronik && !req.NoFence}
 		m.Drill, m.Discardable = drill, drill && r.intact(t)
 		for i, p := range t.Partitions {

@@ -17,16 +17,15 @@ import (
 const (
 	// smallLag is the lag below which a drain begins.
 	smallLag = 2 * time.Second
-	// drainRetries is how often a drain begins again after a fault that may pass, and retryDelay how long writes flow
-	// in between.
+	// drainRetries is how many times a drain is retried after a transient fault. Writes resume for retryDelay in between.
 	drainRetries = 3
 	retryDelay   = 5 * time.Second
-	// itemGrace is how long an item that must be named may still go away by itself.
+	// itemGrace is how long a checklist item that needs --accept may stay open before the attempt fails.
 	itemGrace = 5 * time.Second
 	canceled  = admincall.PromotionCanceled
 )
 
-// fallback is an error that ends an attempt. Any other error is what the attempt waits for.
+// fallback is an error that abandons a promotion attempt. After any other error, the attempt waits and repeats the step.
 type fallback struct {
 	error
 	retry bool
@@ -52,7 +51,7 @@ type promotion struct {
 	working, abandoning, releasing job
 
 	checked   bool          // the source can be fenced
-	blockedAt time.Duration // since when such an item is open, or 0
+	blockedAt time.Duration // since when an item that needs --accept has been open, or 0
 	drain     drain
 	waiting   error
 }
@@ -105,9 +104,11 @@ func (p *promotion) work(interval time.Duration, advance step) {
 	})
 }
 
-// prepare does all that is possible while writes still flow, and then begins the drain.
+// prepare runs the checks and copies that do not need writes to be paused, and then begins the drain.
 func (p *promotion) prepare(done func(error)) {
-	r, request, attempt := p.r, *p.request(), p.topics[0].Mirror.Attempt
+	r := p.r
+	request := *p.request()
+	attempt := p.topics[0].Mirror.Attempt
 	ts := p.topics
 	plan := fencePlan{}
 	got := reports{}
@@ -174,7 +175,8 @@ func (p *promotion) members(attempt int64) (topics, error) {
 	return ts, nil
 }
 
-// withGrace ends the attempt if items stay open that only the operator can resolve. It waits for the others.
+// withGrace turns err into a fallback once items that only the operator can resolve have been open for itemGrace. Other errors
+// are returned unchanged.
 func (p *promotion) withGrace(err error) error {
 	open, ok := errors.AsType[*openItems](err)
 	if !ok || !open.needsName() {
@@ -200,7 +202,7 @@ func nearEnd(r *message.MirrorReport, fences bool) error {
 	return nil
 }
 
-// check returns the first partition's reason to fall back, or else the first one's to wait.
+// check returns a fallback if any partition has stopped, or else the error of the first partition that is not ready.
 func (rs reports) check(ts topics, ready func(*message.MirrorReport) error) (first error) {
 	for _, t := range ts {
 		for _, p := range t.Partitions {
@@ -223,7 +225,7 @@ func (rs reports) check(ts topics, ready func(*message.MirrorReport) error) (fir
 	return first
 }
 
-// explain adds the way out to an error that a lost source causes.
+// explain adds a hint about --force to err if the source may be lost.
 func (r *runner) explain(err error) error {
 	if err != nil && r.discovery.err != nil {
 		return fmt.Errorf("%w; if the source is lost, use --force", err)
@@ -259,7 +261,9 @@ func (p *promotion) fallBack(done func()) {
 			if m.State == cluster.Draining {
 				m.State = m.Promotion.Resume
 			}
-			m.Attempt, m.Failure, m.DeniesWrites, m.AllowsReads = attempt, m.Promotion.Abandoned, false, false
+			m.Attempt = attempt
+			m.Failure = m.Promotion.Abandoned
+			m.DeniesWrites, m.AllowsReads = false, false
 			m.Promotion.Abandoned = ""
 			m.Promotion.Retries--
 			if m.Promotion.Retries < 0 {
@@ -275,7 +279,8 @@ func (p *promotion) fallBack(done func()) {
 	}, steps...)
 }
 
-// confirm keeps a deposed leader from changing the source.
+// confirm returns a step that fails unless ts is unchanged in the latest committed metadata. It keeps a deposed leader from
+// changing the source.
 func (r *runner) confirm(ts topics) step {
 	return func(done func(error)) {
 		r.barrier(func(err error) {

@@ -17,6 +17,7 @@ import (
 var errNotTakenOver = errors.New("the topic is writable here, and the source has not taken it over; " +
 	"if the source is its primary, " + remedy.Recopy("").Text)
 
+// tookOver reports whether the other cluster has promoted its mirror of t, in an attempt no older than t's.
 func tookOver(role admincall.LinkRole, t *cluster.Topic) bool {
 	return role.ID == t.ID && role.State == cluster.Promoted && len(role.Ends) > 0 && role.Attempt >= mirrorOf(t).Attempt
 }
@@ -24,12 +25,12 @@ func tookOver(role admincall.LinkRole, t *cluster.Topic) bool {
 // copies reports whether the other cluster's topic is a mirror of this one's.
 func copies(role admincall.LinkRole) bool { return (&cluster.Mirror{State: role.State}).Copying() }
 
-// follows reports whether the other cluster has given a topic up since its promotion here.
+// follows reports whether the other cluster has stopped being a topic's primary since the topic was promoted here.
 func follows(role admincall.LinkRole, t *cluster.Topic) bool {
 	return copies(role) || role.State == cluster.Fenced || role.Attempt >= t.Mirror.Attempt
 }
 
-// writableTwins returns the source's topics that have the id of a writable topic here.
+// writableTwins returns the twins in found: source topics with the same name and id as a writable topic here.
 func writableTwins(im *cluster.Image, found []*sourceTopic) []*sourceTopic {
 	return slices.DeleteFunc(slices.Clone(found), func(s *sourceTopic) bool {
 		t := im.Topics[s.Name]
@@ -37,8 +38,9 @@ func writableTwins(im *cluster.Image, found []*sourceTopic) []*sourceTopic {
 	})
 }
 
-// judgeTwins says why the link does not mirror such topics. It never infers that this cluster is to give them up.
-func judgeTwins(im *cluster.Image, l *cluster.ClusterLink, twins []*sourceTopic, roles admincall.LinkRolesResponse) {
+// classifyTwins records on each twin whether the source has taken it over, and why it is not mirrored. It never decides to
+// demote the local topic.
+func classifyTwins(im *cluster.Image, l *cluster.ClusterLink, twins []*sourceTopic, roles admincall.LinkRolesResponse) {
 	for _, s := range twins {
 		t, role := im.Topics[s.Name], roles.Topics[s.Name]
 		if t == nil {
@@ -58,7 +60,7 @@ func judgeTwins(im *cluster.Image, l *cluster.ClusterLink, twins []*sourceTopic,
 	}
 }
 
-// checkTwins is judgeTwins with the source's present roles.
+// checkTwins is classifyTwins with the source's present roles.
 func checkTwins(h *host, c *kafkaclient.Client, l *cluster.ClusterLink, found []*sourceTopic,
 	done func(admincall.LinkRolesResponse, error)) {
 	twins := writableTwins(h.image(), found)
@@ -68,14 +70,14 @@ func checkTwins(h *host, c *kafkaclient.Client, l *cluster.ClusterLink, found []
 	}
 	askRoles(h, c, func(roles admincall.LinkRolesResponse, err error) {
 		if err == nil {
-			judgeTwins(h.image(), l, twins, roles)
+			classifyTwins(h.image(), l, twins, roles)
 		}
 		done(roles, err)
 	})
 }
 
-// rejoin turns fenced topics into mirrors. The fence is the consent: the new primary's operator or this cluster's has
-// asked for it.
+// rejoin turns fenced topics into mirrors of the new primary. It needs no further consent, since only an operator of one of
+// the two clusters can have requested the fence.
 func rejoin(r *runner, found []*sourceTopic, done func(error)) {
 	var fenced topics
 	for _, s := range found {
@@ -97,7 +99,7 @@ func rejoin(r *runner, found []*sourceTopic, done func(error)) {
 			r.roles(func(got admincall.LinkRolesResponse, err error) {
 				if err == nil {
 					roles = got
-					judgeTwins(r.image(), r.link, twins, roles)
+					classifyTwins(r.image(), r.link, twins, roles)
 				}
 				next(err)
 			})
@@ -134,8 +136,8 @@ func passivateIfFollowed(r *runner, found []*sourceTopic, roles admincall.LinkRo
 	r.alter(r.named(&message.AlterLink{Passive: new(true)}), done)
 }
 
-// inheritBeforeMirrors makes the claims of inherit on a demoted primary that has not rejoined yet, and copies the users.
-// Otherwise the rights that the new primary has revoked would apply to the mirrors of its new topics.
+// inheritBeforeMirrors claims the same items as inherit, and copies users, on a demoted primary that has not rejoined yet.
+// Otherwise rights that the new primary has revoked would apply to the mirrors of its new topics.
 func inheritBeforeMirrors(r *runner, found []*sourceTopic, done func(error)) {
 	needed := r.link.Chronik && !r.link.Passive && slices.ContainsFunc(found, (*sourceTopic).needsMirror)
 	if !needed || len(r.current().in(cluster.Fenced)) == 0 {
@@ -162,14 +164,15 @@ func inheritBeforeMirrors(r *runner, found []*sourceTopic, done func(error)) {
 	})
 }
 
-// staysPrimary reports whether the fenced topics were never the source's, and this cluster keeps its promoted ones.
+// staysPrimary reports whether this cluster remains the primary: it has promoted topics, and every fenced topic merely shares
+// its name with an unrelated source topic.
 func staysPrimary(r *runner, fenced topics, found []*sourceTopic) bool {
 	source := byName(found)
 	return len(r.linked.in(cluster.Promoted)) > 0 &&
 		!slices.ContainsFunc(fenced, func(t *cluster.Topic) bool { return source[t.Name].relation != displaced })
 }
 
-// inherit has a command that creates mirrors also claim the ACLs, users and quotas that the source got from here.
+// inherit extends a command that creates mirrors with claims on the ACLs, users and quotas that the source copied from here.
 func inherit(r *runner, c *message.AlterLink, done func(error)) {
 	if len(c.Follow) == 0 || !r.link.Chronik {
 		done(nil)
@@ -194,11 +197,14 @@ func (rs reports) blockingTransaction(t *cluster.Topic) error {
 	return nil
 }
 
+// planRejoin returns the command that turns fenced topics into mirrors. A topic that ends exactly where the source promoted it
+// keeps its log. Any other is set aside as diverged, and replaced by a new mirror. Topics that are not ready are skipped.
 func planRejoin(l *cluster.ClusterLink, ts topics, found map[string]*sourceTopic, roles admincall.LinkRolesResponse,
 	got reports) *message.AlterLink {
 	c := &message.AlterLink{}
 	for _, t := range ts {
-		s, role, ends := found[t.Name], roles.Topics[t.Name], got.fencedEnds(t)
+		s, role := found[t.Name], roles.Topics[t.Name]
+		ends := got.fencedEnds(t)
 		if s.relation == displaced { // the source has none of its records
 			role = admincall.LinkRole{Attempt: t.Mirror.Attempt}
 		} else if !tookOver(role, t) {
@@ -214,7 +220,9 @@ func planRejoin(l *cluster.ClusterLink, ts topics, found map[string]*sourceTopic
 				next.Term = max(next.Term, termAbove(got[p.Group].Epoch))
 			}
 		} else {
-			next.Link, next.FormerLink, next.DivergedFrom, next.Cutover = "", l.Name, t.Name, divergence(ends, role.Ends)
+			next.Link, next.FormerLink = "", l.Name
+			next.DivergedFrom = t.Name
+			next.Cutover = divergence(ends, role.Ends)
 			next.SourceID, s.Replaces = s.ID, next.Cutover
 		}
 		c.Follow = append(c.Follow, s.SourceTopic)

@@ -15,12 +15,12 @@ type runner struct {
 	link     *cluster.ClusterLink // nil if it was deleted
 	client   *kafkaclient.Client  // nil without a link
 	attempts *attempts
-	// all has the topics that are listed under the name, and linked those that belong to the link.
+	// all holds the topics whose Link or FormerLink is name. linked holds those that still have the link.
 	all, linked topics
-	// moving has those that are fenced or being promoted. An idle tick looks at no others.
+	// moving holds the topics that are fenced or being promoted. An idle tick scans only these.
 	moving     topics
 	partitions int
-	// changed is when they last changed. version grows when the link's status may have.
+	// changed is when the link or its topics last changed. version is incremented whenever the link's status may have changed.
 	changed time.Duration
 	version uint64
 
@@ -58,7 +58,9 @@ func (r *runner) update(l *cluster.ClusterLink, all topics) {
 		r.changed = r.now()
 		r.version++
 	}
-	r.link, r.all, r.linked = l, all, all.where(hasLink)
+	r.link = l
+	r.all = all
+	r.linked = all.where(hasLink)
 	r.partitions = all.partitions()
 	r.moving = all.where(func(m *cluster.Mirror) bool {
 		return m.Promotion != nil || m.State == cluster.Promoting || (m.State == cluster.Fenced && m.Link != "")
@@ -123,7 +125,7 @@ func (r *runner) named(c *message.AlterLink) *message.AlterLink {
 	return c
 }
 
-// commit runs a command, and logs its success.
+// commit proposes a command, and logs event on success. It does nothing if c.Mirrors is empty.
 func (r *runner) commit(c *message.AlterLink, event string, done func(error)) {
 	if len(c.Mirrors) == 0 {
 		done(nil)

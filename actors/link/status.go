@@ -65,7 +65,7 @@ func (s *service) status(req *admincall.LinkStatusRequest, reply func(admincall.
 	sequence(func(err error) { reply(resp, err) }, steps...)
 }
 
-// finished reports whether only ordinary topics are left of the link.
+// finished reports whether the link is deleted and all its topics are promoted.
 func (r *runner) finished() bool {
 	return r.link == nil && len(r.all.in(cluster.Promoted)) == len(r.all)
 }
@@ -87,7 +87,9 @@ func describe(r *runner, ts topics, partitions bool) admincall.LinkInfo {
 	info.Chronik = l.Chronik
 	info.Pattern = l.Topics
 	info.AcceptGaps, info.Exclude = l.AcceptGaps, l.Exclude
-	info.RateLimit, info.Forward, info.Problem = l.BytesPerSecond, l.Forward, textOf(r.discovery.err)
+	info.RateLimit = l.BytesPerSecond
+	info.Forward = l.Forward
+	info.Problem = textOf(r.discovery.err)
 	if l.Registry != nil {
 		info.Registry = l.Registry.URL
 	}

@@ -22,18 +22,18 @@ import (
 // configBatch is the number of topics in one DescribeConfigs request.
 const configBatch = 200
 
-// relation is what a source's topic is to this cluster.
+// relation classifies a source topic by the state of the local topic with the same name.
 type relation int
 
 const (
-	unselected relation = iota
-	missing             // it needs a mirror
-	mirrored
-	promoted
-	shared    // this cluster was its primary
-	recreated // one side has deleted the topic that both had, and created another
-	displaced // the local topic is fenced, and must make way
-	conflicting
+	unselected  relation = iota // the link ignores it
+	missing                     // it needs a mirror
+	mirrored                    // the local topic is its mirror
+	promoted                    // the local topic has been promoted
+	shared                      // both have the same id, and this cluster is or was the primary
+	recreated                   // one side has deleted the topic that both had, and created another
+	displaced                   // the local topic is fenced and has another id, so it must be set aside
+	conflicting                 // an unrelated local topic has its name
 )
 
 // sourceTopic is a topic in the source's metadata.
@@ -42,7 +42,8 @@ type sourceTopic struct {
 	relation relation
 	omitted  []string
 	queued   bool // its mirror is created in a later round
-	// takenOver is set if the source has promoted its mirror of a topic that is writable here, and drill if only for that.
+	// takenOver is set if the source has promoted its mirror of a topic that is writable here. drill is set if that promotion
+	// was a drill.
 	takenOver, drill bool
 	err              error
 }
@@ -50,7 +51,8 @@ type sourceTopic struct {
 // needsMirror reports whether the topic has no mirror, and the configs for one have been read.
 func (s *sourceTopic) needsMirror() bool { return s.relation == missing && s.Configs != nil }
 
-// survey lists the source's topics that concern a link, by name, and the provider's own that it leaves out.
+// survey lists the source's topics that concern a link, sorted by name. leftOut names the hosting provider's own topics, which
+// the link skips.
 func survey(h *host, c *kafkaclient.Client, l *cluster.ClusterLink, done func(found []*sourceTopic, leftOut []string, err error)) {
 	listTopics(h.image(), c, l, func(all []kmsg.MetadataResponseTopic, err error) {
 		if err != nil {
@@ -74,7 +76,8 @@ func survey(h *host, c *kafkaclient.Client, l *cluster.ClusterLink, done func(fo
 	})
 }
 
-// listTopics adds to the source's listing the topics that the pattern names and the link's user may not describe.
+// listTopics lists the source's topics. Topics that the link's pattern names but its user may not describe are included, with
+// their authorization error.
 func listTopics(im *cluster.Image, c *kafkaclient.Client, l *cluster.ClusterLink, done func([]kmsg.MetadataResponseTopic, error)) {
 	c.Metadata(nil, func(listed *kmsg.MetadataResponse, err error) {
 		if err != nil {
@@ -138,7 +141,7 @@ func demoteRemedy(l *cluster.ClusterLink, topic string) remedy.Remedy {
 	return remedy.Demote.With(l.Name, regexp.QuoteMeta(topic))
 }
 
-// nameConflict says what to do about two topics of one name. It advises deleting only a mirror.
+// nameConflict returns the error for different topics that have the same name. Its advice never deletes a writable topic.
 func nameConflict(local *cluster.Topic, l *cluster.ClusterLink, s *sourceTopic) error {
 	exclude := remedy.ExcludeTopics.With(l.Name, strings.TrimPrefix(l.Exclude+"|"+regexp.QuoteMeta(s.Name), "|"))
 	switch {
@@ -162,7 +165,7 @@ func relate(local *cluster.Topic, l *cluster.ClusterLink, name string, id kafka.
 	}
 	linked := m.Link == l.Name
 	followed := linked && (m.ReadOnly() || m.SourceID == id || m.SourceID == kafka.TopicID{}) // whatever the patterns say now
-	ours := linked || (m.Link == "" && m.Cluster == l.SourceID)                               // a new link adopts these
+	ours := linked || (m.Link == "" && m.Cluster == l.SourceID)                               // a new link claims these
 	switch {
 	case !followed && !l.Selects(name), local == nil && l.Excludes(name, id):
 		return unselected
@@ -227,7 +230,7 @@ func readConfigs(c *kafkaclient.Client, mapper *configMapper, ts []*sourceTopic,
 	}, done)
 }
 
-// changes returns what the metadata lack of the source's topics.
+// changes returns the source topics whose mirrors must be created, or need more partitions, new configs or a higher term.
 func changes(im *cluster.Image, found []*sourceTopic) (out []message.SourceTopic) {
 	for _, s := range found {
 		t, next := im.Topics[s.Name], s.SourceTopic
@@ -257,7 +260,7 @@ func byName(found []*sourceTopic) map[string]*sourceTopic {
 	return all
 }
 
-// noteResults gives topics the errors with which the metadata have refused them.
+// noteResults copies the per-topic results of an AlterLink command into found.
 func noteResults(found []*sourceTopic, results []message.TopicResult) {
 	all := byName(found)
 	for _, r := range results {

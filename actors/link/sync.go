@@ -21,7 +21,7 @@ import (
 type syncs struct {
 	r      *runner
 	syncer *linksync.Syncer
-	// passes begins with that of the group offsets.
+	// passes[0] copies the group offsets.
 	passes []*pass
 }
 
@@ -101,7 +101,7 @@ func (s *syncs) run(p *pass, done func(error)) {
 		}
 		changed := textOf(p.err) != textOf(result.Err) || !reflect.DeepEqual(p.items, result.Items)
 		p.err = result.Err
-		if p.err == nil || len(result.Items) > 0 { // what was last known stays while the source is lost
+		if p.err == nil || len(result.Items) > 0 { // a failed pass keeps the last known items
 			p.items = result.Items
 		}
 		if changed {
@@ -125,8 +125,8 @@ func (s *syncs) final(ends linksync.Ends, done func(checklist.List, error)) {
 	})
 }
 
-// rehearse finds what would fail the final pass before writes are paused. Offsets in open transactions are expected if
-// the applications keep running.
+// rehearse runs the sync passes before writes are paused, to find problems that would fail the final ones. If running is set,
+// applications are still active at the source, so offsets in open transactions are tolerated.
 func (s *syncs) rehearse(ends linksync.Ends, running bool, done func(checklist.List, error)) {
 	if !running {
 		s.final(ends, done)
@@ -192,7 +192,8 @@ func (h *host) serveSync(body json.RawMessage, reply func(json.RawMessage, error
 	linksync.Serve(h.box, h.node, body, reply)
 }
 
-// copySchemas answers when the source's schemas are here, as far as the link copies them. Tables wait for that.
+// copySchemas replies once the source's current schemas have been copied, or at once if the link copies none. Tables wait for
+// this call.
 func (s *service) copySchemas(name *string, reply func(message.CopiedSchemas, error)) {
 	switch r := s.runners[*name]; {
 	case r == nil || r.link == nil || (!r.link.Chronik && r.link.Registry == nil):
@@ -204,7 +205,8 @@ func (s *service) copySchemas(name *string, reply func(message.CopiedSchemas, er
 	}
 }
 
-// copySchemas fails at once while the periodic pass fails or hangs, since a waiting table holds up its node's other tables.
+// copySchemas runs a schema pass. It fails at once while the periodic pass fails or hangs, since a waiting table blocks its
+// node's other tables.
 func (s *syncs) copySchemas(done func(message.CopiedSchemas, error)) {
 	for _, p := range s.due() {
 		switch {

@@ -8,7 +8,7 @@ import (
 	"chronik/actors/message"
 )
 
-// topics are of one image.
+// topics is a list of topics from one metadata image.
 type topics []*cluster.Topic
 
 func (ts topics) where(keep func(*cluster.Mirror) bool) (out topics) {
@@ -71,7 +71,7 @@ func (ts topics) indexes() map[string][]int32 {
 	return all
 }
 
-// unchanged reports whether an image has the topics at their revisions.
+// unchanged reports whether every topic still exists in im with the same storage id and mirror revision.
 func (ts topics) unchanged(im *cluster.Image) bool {
 	return !slices.ContainsFunc(ts, func(t *cluster.Topic) bool {
 		now := im.Topics[t.Name]
@@ -90,7 +90,7 @@ func (ts topics) edit(change func(*cluster.Topic, *cluster.Mirror)) *message.Alt
 	return c
 }
 
-// mirrorOf returns a copy of a topic's Mirror, whose Promotion may be changed too.
+// mirrorOf returns a copy of a topic's Mirror, or the zero value. Promotion is copied too, so the caller may modify it.
 func mirrorOf(t *cluster.Topic) (m cluster.Mirror) {
 	if t.Mirror != nil {
 		m = *t.Mirror

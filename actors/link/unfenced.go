@@ -11,8 +11,8 @@ import (
 	"chronik/protocol/acl"
 )
 
-// checkFenced refuses to report a fence for topics that were promoted earlier without one. A fence for the last topics
-// of a move says nothing about the earlier ones, but a switchover does.
+// checkFenced refuses a request whose success would wrongly imply that topics promoted earlier are fenced at the source. A
+// switchover implies that, and so does --fence-source with no mirrors left; fencing only the remaining mirrors does not.
 func (s *service) checkFenced(req *admincall.LinkPromoteRequest, r *runner, ts topics, done func(error)) {
 	earlier := ts.where(func(m *cluster.Mirror) bool {
 		awaited := m.Promotion != nil && m.Promotion.Switchover
@@ -66,7 +66,7 @@ func unfencedItem(l *cluster.ClusterLink, t *cluster.Topic) checklist.Item {
 	return item.Advise("deny Write on it to User:* at the source")
 }
 
-// drillItems returns the topics that a drill has promoted, and that the source goes on with.
+// drillItems returns an item for each topic that a drill has promoted and that still exists at the source.
 func (r *runner) drillItems() (items checklist.List) {
 	for _, t := range r.linked {
 		s := r.discovery.found[t.Name]
@@ -78,7 +78,8 @@ func (r *runner) drillItems() (items checklist.List) {
 	return items
 }
 
-// inDrill is false for a stopped mirror of Kafka that an operator has kept, since Kafka cannot follow it anyway.
+// inDrill reports whether a topic was promoted for a drill. A stopped mirror of a Kafka source that an operator kept does not
+// count, since Kafka cannot become its standby anyway.
 func (r *runner) inDrill(t *cluster.Topic) bool {
 	return t != nil && t.Mirror != nil && t.Mirror.Drill && (t.Mirror.Discardable || r.link.Chronik)
 }

@@ -13,18 +13,18 @@ import (
 // MaxDetails bounds Item.Details.
 const MaxDetails = 1000
 
-// Need is what lets a promotion pass an item.
+// Need is the action required before a promotion can proceed past an item.
 type Need string
 
-// The needs, from the least to the most.
+// The needs, in increasing order of severity.
 const (
-	// Confirmation is the operator's answer to the command, or --yes.
+	// Confirmation requires the operator to confirm the command's prompt, or to pass --yes.
 	Confirmation Need = "confirmation"
-	// Wait is the end of work that the cluster does by itself. The item's name in --accept skips it.
+	// Wait requires the cluster to finish background work. Naming the item in --accept skips the wait.
 	Wait Need = "wait"
-	// Name is the item's name in --accept.
+	// Name requires the operator to name the item in --accept.
 	Name Need = "name"
-	// Fix is the removal of the cause. Only a forced promotion passes the item.
+	// Fix requires the cause to be removed. Only a forced promotion ignores the item.
 	Fix Need = "fix"
 )
 
@@ -38,12 +38,12 @@ type Item struct {
 	Problem string `json:"problem"`
 	// Details names what the problem applies to.
 	Details []string `json:"details,omitempty"`
-	// Topics are those whose promotion it concerns; none means all.
+	// Topics limits the item to promotions of these topics; empty means all topics.
 	Topics []string      `json:"topics,omitempty"`
 	Advice remedy.Advice `json:"advice"`
 }
 
-// Advise returns the item with other advice than that of its kind.
+// Advise returns the item with its kind's default advice replaced.
 func (i Item) Advise(format string, args ...any) Item {
 	i.Advice = remedy.Advise(format, args...)
 	return i
@@ -86,7 +86,7 @@ func (l *List) AddIfAny(k Kind, details []string) {
 	l.Add(item)
 }
 
-// Sorted returns the items that need the most first.
+// Sorted returns the items ordered by decreasing severity, then by name.
 func (l List) Sorted() List {
 	return slices.SortedStableFunc(slices.Values(l), func(a, b Item) int {
 		return cmp.Or(b.Needs.rank()-a.Needs.rank(), strings.Compare(a.Name, b.Name))
@@ -100,7 +100,8 @@ func (l List) For(selected func(topic string) bool) List {
 	})
 }
 
-// Open returns the items that stop a confirmed promotion. accepted has names; KIND:* stands for all of a kind.
+// Open returns the items that block a promotion even after the operator has confirmed it. accepted lists the item names given
+// with --accept; KIND:* matches all items of a kind.
 func (l List) Open(accepted []string) List {
 	names := map[string]bool{}
 	for _, name := range accepted {
@@ -112,7 +113,7 @@ func (l List) Open(accepted []string) List {
 	})
 }
 
-// CheckNames returns an error for the first name that no item which can be accepted has.
+// CheckNames validates the arguments of --accept. It rejects unknown kinds, and kinds that need Fix.
 func CheckNames(accepted []string) error {
 	for _, name := range accepted {
 		kind, _, _ := strings.Cut(name, ":")

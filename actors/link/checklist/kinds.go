@@ -7,7 +7,7 @@ import (
 	"chronik/actors/node/health/remedy"
 )
 
-// Kind is a row of the table.
+// Kind is a category of checklist items, with their default text and advice.
 type Kind struct {
 	Name  string
 	Needs Need
@@ -35,7 +35,7 @@ func (k Kind) Of(subject, format string, args ...any) Item {
 	return Item{Name: k.Name + ":" + escape(subject), Needs: k.Needs, Problem: fmt.Sprintf(format, args...), Advice: k.Advice}
 }
 
-// escape percent-encodes what could not be typed, or would be taken for KIND:*.
+// escape percent-encodes control characters, which cannot be typed, "*", which would be read as KIND:*, and "%".
 func escape(subject string) string {
 	var out strings.Builder
 	for _, c := range []byte(subject) {
@@ -48,7 +48,7 @@ func escape(subject string) string {
 	return out.String()
 }
 
-// What only a forced promotion passes.
+// Kinds that block every promotion except a forced one.
 var (
 	Source = Kind{Name: "source", Needs: Fix, Problem: "the link cannot use its source",
 		Advice: remedy.Advise("check the source; if it is lost, promote with --force")}
@@ -56,7 +56,7 @@ var (
 	Copy   = Kind{Name: "copy", Needs: Fix, Subject: "WHAT", Problem: "the latest copy of offsets, ACLs, schemas or users failed"}
 )
 
-// What loses records, offsets or a revocation.
+// Kinds for which a promotion would lose records, offsets or a revocation.
 var (
 	Topic = Kind{Name: "topic", Needs: Name, Subject: "TOPIC", Problem: "a selected topic has no mirror, or was promoted without a fence"}
 	// Compaction is for a mirror that may hold other keys than its source.
@@ -94,7 +94,7 @@ var (
 	Subject = Kind{Name: "subject", Needs: Name, Subject: "SUBJECT", Problem: "a schema version cannot be read or imported"}
 )
 
-// What differs without a loss.
+// Kinds for differences that lose nothing.
 var (
 	OmittedConfigs = Kind{Name: "configs", Needs: Confirmation, Problem: "configs that are not copied",
 		Advice: remedy.Advise("set those that you need with %s", remedy.SetTopicConfig.With())}
@@ -166,7 +166,7 @@ var (
 		Problem: "configs that differ from the source's are not overwritten, since local subjects inherit them"}
 )
 
-// Kinds is the table, in the order of the manual.
+// Kinds lists all kinds, in the order of the manual.
 var Kinds = []Kind{Source, Mirror, Copy,
 	Topic, Compaction, Group, HiddenGroups, ACLs, Denials, ClusterDenials, UserGroups, HeldMembers, Revocations, StaleACLs, StaleUsers, HiddenSubjects, Subject,
 	OmittedConfigs, ProviderTopics, Transactions, RunningGroups, MovedGroups, GroupsAhead, GroupConfigs, HiddenGroupConfigs,

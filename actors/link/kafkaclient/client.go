@@ -30,7 +30,7 @@ type Options struct {
 	Undelayed bool
 	// MaxResponse is in bytes; 0 means 100 MiB.
 	MaxResponse int
-	// Memory, if set, limits the responses of several clients that wait for their actor.
+	// Memory, if set, limits the memory of responses that the host actor has not read yet. Clients may share it.
 	Memory env.FrameMemory
 }
 
@@ -79,8 +79,8 @@ type Client struct {
 	coordinators map[string]int32
 	versions     versions // of the latest connection
 	sessions     uint64
-	witnesses    int // calls of LeaveStaleBrokers
-	mostBrokers  int // that it has seen
+	staleChecks  int // calls of LeaveStaleBrokers, for its round robin
+	mostBrokers  int // the highest broker count that LeaveStaleBrokers has seen
 	refreshing   bool
 	closed       bool
 }

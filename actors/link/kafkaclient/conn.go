@@ -32,7 +32,7 @@ type conn struct {
 	retryAt time.Duration
 	turn    int      // for Any: which address comes first
 	untried []string // addresses that are left in this attempt
-	failure error    // the most telling one of this attempt
+	failure error    // the most informative error of this attempt
 }
 
 func (c *conn) enqueue(r *call) {
@@ -102,7 +102,7 @@ func (c *conn) flush() {
 	}
 }
 
-// sessionFailed tries the next address if no request was written yet.
+// sessionFailed closes the session. While still connecting, it tries the next address; otherwise it fails all requests.
 func (c *conn) sessionFailed(err error) {
 	written := c.endSession()
 	c.turn++
@@ -120,7 +120,7 @@ func (c *conn) sessionFailed(err error) {
 	}
 }
 
-// endSession returns the callers' requests that were in flight.
+// endSession closes the session, and returns the callers' requests that were in flight.
 func (c *conn) endSession() []*call {
 	s := c.session
 	if s == nil {

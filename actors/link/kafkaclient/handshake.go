@@ -155,7 +155,7 @@ func challenge(s *session, exchange ksasl.Session, message []byte, done func()) 
 	})
 }
 
-// scramIterations returns 0 for anything but a server's first message.
+// scramIterations returns the iteration count of a SCRAM server-first message, or 0 for any other message.
 func scramIterations(message []byte) int {
 	fields := bytes.SplitN(message, []byte(","), 4)
 	if len(fields) < 3 {

@@ -114,7 +114,7 @@ func (c *Client) askLeaders(partitions map[string][]int32, timestamp int64, done
 
 type offsets map[Partition]Offset
 
-// set ignores partitions that were not asked for.
+// set stores a partition's result, unless the partition was not requested.
 func (o offsets) set(p Partition, value Offset) {
 	if value.Err != nil {
 		value.Offset, value.Epoch = -1, -1

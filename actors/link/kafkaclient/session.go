@@ -17,7 +17,7 @@ const (
 	dialTimeout      = 5 * time.Second
 	handshakeTimeout = 10 * time.Second // for each step
 	maxThrottle      = 5 * time.Minute
-	decodeFactor     = 4 // times MaxResponse bounds the memory for a response, without its frame
+	decodeFactor     = 4 // a decoded response may use decodeFactor*MaxResponse bytes, excluding its frame
 )
 
 // session is one socket. Until it is ready, only requests of the handshake are in flight; then only those of callers.
@@ -39,7 +39,7 @@ type session struct {
 
 	deadline   time.Duration // of inflight[0]
 	mutedUntil time.Duration // a broker that throttles reads no request until then
-	received   uint64        // bytes, when deadline was set
+	received   uint64        // socket.Received() when deadline was set
 	timerAt    time.Duration
 	stopTimer  func()
 }
@@ -47,12 +47,12 @@ type session struct {
 func (s *session) dial() {
 	clock := s.client.env.Clock
 	s.client.env.Network.Dial(s.addr, dialTimeout, func(socket env.Socket, err error) {
-		adopt := func() {}
+		cancelClose := func() {}
 		if err == nil {
-			adopt = clock.After(time.Minute, socket.Close) // a host that has stopped never gets the event
+			cancelClose = clock.After(time.Minute, socket.Close) // a host that has stopped never gets the event
 		}
 		s.client.post(&Event{func() {
-			adopt()
+			cancelClose()
 			s.dialed(socket, err)
 		}})
 	})
@@ -141,7 +141,8 @@ func (s *session) read(f env.Frame) {
 
 func (s *session) timeout() time.Duration { return cmp.Or(s.inflight[0].Timeout, defaultTimeout) }
 
-// resetDeadline keeps a timer that fires early enough, so that most requests need none of their own.
+// resetDeadline restarts the timeout of the oldest in-flight request. It reuses a timer that fires early enough, so most
+// requests need no new one.
 func (s *session) resetDeadline() {
 	s.deadline = max(s.client.env.Clock.Monotonic(), s.mutedUntil) + s.timeout()
 	s.received = s.socket.Received()
@@ -169,7 +170,8 @@ func (s *session) setTimer() {
 	})
 }
 
-// lost names the likely cause: brokers close the connection on most mismatches of the security settings.
+// lost fails the session after its socket has closed. The error guesses the cause, since brokers just close the connection on
+// most mismatches of the security settings.
 func (s *session) lost(err error) {
 	source := &s.client.options.Source
 	op, _ := errors.AsType[*net.OpError](err)

@@ -57,7 +57,7 @@ func parseURL(text string) (*url.URL, error) {
 	return u, nil
 }
 
-// tlsConfig takes nil for the defaults.
+// tlsConfig builds the TLS configuration for connecting to host. A nil t selects the defaults.
 func tlsConfig(t *cluster.LinkTLS, host string) (*tls.Config, error) {
 	if t == nil {
 		t = &cluster.LinkTLS{}

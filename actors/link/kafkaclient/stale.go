@@ -7,11 +7,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// witnessLane is for one request at a time, to a broker that may be silent.
-const witnessLane = -2
+// staleCheckLane isolates the request of LeaveStaleBrokers, whose broker may not respond.
+const staleCheckLane = -2
 
-// LeaveStaleBrokers moves the connections to Any away from a broker that has lost its controller. Such a broker serves
-// old metadata, and still lists itself when the others no longer do. Each call asks the next broker for its list.
+// LeaveStaleBrokers moves the connections to Any away from a broker that has lost its controller. Such a broker serves old
+// metadata, and still lists itself when the others no longer do. Each call compares against the broker list of one reference
+// broker, chosen round robin.
 func (c *Client) LeaveStaleBrokers(done func()) {
 	ids := c.Brokers()
 	c.mostBrokers = max(c.mostBrokers, len(ids))
@@ -19,17 +20,17 @@ func (c *Client) LeaveStaleBrokers(done func()) {
 		done()
 		return
 	}
-	c.witnesses++
-	witness := Broker(ids[c.witnesses%len(ids)])
-	req := Request{To: witness, Lane: witnessLane, Body: metadataRequest([]string{})}
+	c.staleChecks++
+	reference := Broker(ids[c.staleChecks%len(ids)])
+	req := Request{To: reference, Lane: staleCheckLane, Body: metadataRequest([]string{})}
 	Exchange(c, req, func(m *kmsg.MetadataResponse, err error) {
-		c.Disconnect(witness, witnessLane)
+		c.Disconnect(reference, staleCheckLane)
 		defer done()
 		if err != nil {
 			return
 		}
 		alive := brokerIDs(m)
-		if !slices.Contains(alive, witness.broker) { // its own metadata lag
+		if !slices.Contains(alive, reference.broker) { // the reference broker is stale itself
 			return
 		}
 		for _, conn := range slices.Clone(c.conns) {
@@ -40,7 +41,7 @@ func (c *Client) LeaveStaleBrokers(done func()) {
 	})
 }
 
-// leaveUnlessAmong ends the session if its broker lists one that is not alive.
+// leaveUnlessAmong closes the session if its broker's metadata lists a broker that is not in alive.
 func (c *conn) leaveUnlessAmong(alive []int32) {
 	s := c.session
 	Exchange(c.client, Request{Lane: c.lane, Body: metadataRequest([]string{})}, func(m *kmsg.MetadataResponse, err error) {

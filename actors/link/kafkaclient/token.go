@@ -80,8 +80,8 @@ func (t *tokenSource) read(c *Client, files env.TokenFiles, name string) {
 	})
 }
 
-// request is first made with the system's CAs, and then with those of the source. refused is the provider's answer to
-// the other encoding, if that was tried.
+// request gets a token from the provider. It trusts the system's CAs first, and retries with the source's. If the provider
+// refuses, it retries with the other encoding of the credentials; refused is then the first error.
 func (t *tokenSource) request(c *Client, r sasl.TokenRequest, trust *cluster.LinkTLS, refused error) {
 	source := c.options.Source
 	endpoint, err := c.Endpoint(source.SASL.TokenURL, trust, sasl.MaxTokenResponse)

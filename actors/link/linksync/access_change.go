@@ -8,7 +8,8 @@ import (
 	"chronik/protocol/acl"
 )
 
-// placeholderPrincipal is named by the Denies that only keep a resource from having no ACL.
+// placeholderPrincipal is the principal of dummy Deny ACLs, which keep allow.everyone.if.no.acl.found from opening a resource
+// that has no other ACL.
 const placeholderPrincipal = acl.UserPrefix + "chronik-link-placeholder"
 
 // accessChange orders the changes of ACLs and members, so that a pass can stop after any command without giving
@@ -44,7 +45,7 @@ func (c accessChange) addTo(p *plan) {
 	})
 }
 
-// exposes reports whether a topic is open to more users because a part of the change is missing from an image.
+// exposes reports whether a topic is open to more users than intended because im lacks part of the change.
 func (c accessChange) exposes(im *cluster.Image, topic string) bool {
 	rules := im.Rules()
 	stored := onTopic(rules.ACLs.All(), topic)

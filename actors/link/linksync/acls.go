@@ -129,7 +129,7 @@ func ReadACLs(c *kafkaclient.Client, resource kmsg.ACLResourceType, done func([]
 	})
 }
 
-// enforcing lowers what items about ACLs need on a cluster that ignores all ACLs.
+// enforcing downgrades the items to Confirmation if this cluster does not enforce ACLs.
 func enforcing(items checklist.List, enforced bool) checklist.List {
 	for i := range items {
 		if !enforced {
@@ -139,7 +139,7 @@ func enforcing(items checklist.List, enforced bool) checklist.List {
 	return items
 }
 
-// openSource says what follows from a source without an authorizer.
+// openSource returns the checklist items for a source without an authorizer.
 func openSource(l *cluster.ClusterLink, enforced bool) (items checklist.List) {
 	if enforced {
 		items.Add(checklist.OpenSource.Item())
@@ -314,7 +314,8 @@ func (x *aclPlanner) sortTopics() {
 	}
 }
 
-// follows reports whether an ACL is the source's to decide. Those of local and promoted topics are not.
+// follows reports whether the link keeps an ACL in sync with the source. It leaves the ACLs of local and promoted topics
+// alone.
 func (x *aclPlanner) follows(a acl.ACL) bool {
 	switch {
 	case a.Resource != acl.Topic || (a.Pattern == acl.Literal && a.Name == acl.Wildcard) || coversAny(a, x.copying):
@@ -334,6 +335,7 @@ func coversAny(a acl.ACL, sorted []string) bool {
 	return found || (a.Pattern == acl.Prefixed && i < len(sorted) && strings.HasPrefix(sorted[i], a.Name))
 }
 
+// ownFence reports whether a source ACL is part of a fence that a promotion on this cluster has set.
 func (x *aclPlanner) ownFence(a acl.ACL) bool {
 	if a.Principal != acl.Everyone {
 		return false

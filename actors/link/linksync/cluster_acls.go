@@ -13,7 +13,7 @@ import (
 //   - The link never claims or deletes a local one. A local grant that the source has revoked is reported as stale.
 //   - If the source's would lock out a local administrator, none is copied: a grant without its Denies would allow
 //     more than at the source.
-//   - A grant that is already here, and that a withheld Deny limits, is withdrawn or reported.
+//   - An existing grant that a withheld Deny would restrict is deleted or reported.
 type clusterACLs struct {
 	planner *aclPlanner
 
@@ -72,7 +72,8 @@ func (c *clusterACLs) planStored(p *plan, diff *aclDiff, a storedACL) {
 	}
 }
 
-// planLocal marks a local grant that the source has or had, and reports a local ACL that the source lacks.
+// planLocal handles a cluster ACL that the link does not own. It sets sharedMark on a grant that the source has or had, and
+// reports an ACL that the source lacks.
 func (c *clusterACLs) planLocal(p *plan, diff *aclDiff, a acl.ACL, atSource bool) {
 	x, mark := c.planner, sharedMark(a)
 	// Chronik 0.4.0 set no marks, so the source's record of its copies counts too.
@@ -111,8 +112,9 @@ func (c *clusterACLs) denialsLimiting(grant acl.ACL) (limits []acl.ACL) {
 	return limits
 }
 
-// mustWithdraw reports whether a copied grant is deleted: some member of a group has both the grant and a Deny of its
-// operation for all hosts. A token may have any groups. Other limited grants are only reported.
+// mustWithdraw reports whether a copied grant must be deleted because some group member matches both the grant and a withheld
+// Deny of the same operation for all hosts. If groups come from tokens, any membership is assumed possible. Other restricted
+// grants are only reported.
 func (c *clusterACLs) mustWithdraw(grant acl.ACL, limits []acl.ACL) bool {
 	for _, deny := range limits {
 		if deny.Host != acl.Wildcard || !sameOperation(grant, deny) {

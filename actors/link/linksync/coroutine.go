@@ -9,15 +9,15 @@ import (
 	"chronik/protocol/schemaclient"
 )
 
-// coroutine runs the blocking code of package schemaclient inside the actor: never at the same time, and so
-// deterministically. It yields the function that starts its next request.
+// coroutine runs the blocking code of package schemaclient inside the actor. The two never run concurrently, so execution is
+// deterministic. The coroutine yields the function that starts its next request.
 type coroutine struct {
 	next    func() (func(), bool)
 	yield   func(func()) bool
 	done    func()
 	cancel  context.CancelFunc
 	abandon func() // fails the request to the source that is under way
-	outage  error  // the first request that a registry could not serve
+	outage  error  // the first transport error, 5xx or 429 from either registry
 }
 
 func (c *coroutine) start(body func(context.Context), done func()) {
@@ -39,7 +39,7 @@ func (c *coroutine) resume() {
 	}
 }
 
-// stop cancels the context. The body goes on to clean up in the local registry. c may be nil.
+// stop cancels the body's context. The body keeps running to clean up in the local registry. c may be nil.
 func (c *coroutine) stop() {
 	if c == nil {
 		return

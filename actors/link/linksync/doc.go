@@ -1,8 +1,8 @@
 // Package linksync copies what a cluster link carries besides records: group offsets and configs, ACLs, schemas, users and
 // quotas.
 //
-// A Syncer is part of the link actor beside the metadata leader, which decides when it runs. Serve is its counterpart on
-// the nodes that coordinate groups.
+// A Syncer is part of the link actor on the metadata leader, which schedules its passes. A pass reads one kind of item from
+// the source and applies the differences here. Serve is the Syncer's counterpart on the nodes that coordinate groups.
 //
 // # Invariants
 //
@@ -11,7 +11,7 @@
 //     has members here, or commits of its own for the topic.
 //  3. An ACL, member, credential, quota or group config is changed or removed only if ClusterLink.Copied lists it. It is listed
 //     before it is created. A former primary, and an Uncertain link, also list those that are equal on both sides.
-//  4. Whoever administers this cluster without the link still does with it. The link's own fence is never copied.
+//  4. The link never locks out this cluster's administrators, and never copies its own fence.
 //     The exception is a member whom the source removes from a group that administers both clusters.
 //  5. A schema id keeps its meaning; on a standby, a conflicting version moves to another subject, and any other
 //     conflict is reported. The subjects of writable topics only get new versions.
@@ -31,7 +31,7 @@
 //	access_change.go                the order in which ACLs and members change
 //	members.go                      the members of groups of users, as part of the ACLs
 //	kafka_users.go                  what Kafka does not let a link copy
-//	group_configs.go                the same for the configs of groups
+//	group_configs.go                copying the configs of groups
 //	schemas.go, schema_catalog.go   importing subjects; finding those that differ
 //	schema_conflicts.go             moving a standby's own versions aside
 //	schema_surplus.go               what the subjects of mirrors have only here

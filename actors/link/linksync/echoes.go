@@ -8,8 +8,8 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// withEchoes runs a pass with the items that the source's own links have copied from this cluster. Such an echo
-// is never copied back: if this cluster lacks it, it was revoked here.
+// withEchoes reads the echoes and then runs pass. Echoes are items that the source's own links have copied from this cluster.
+// They are never copied back: if this cluster lacks one, it was revoked here.
 //
 // The list is read before the items, because the source deletes an item before it drops the item from the list.
 func (s *scope) withEchoes(done func(Result), pass func(echoes Copied, done func(Result))) {

@@ -11,13 +11,13 @@ type join struct {
 
 func newJoin(done func(error)) *join { return &join{left: 1, done: done} }
 
-// add returns the function that ends one more operation.
+// add registers an operation, and returns its completion callback.
 func (j *join) add() func(error) {
 	j.left++
 	return j.finish
 }
 
-// wait follows the last add.
+// wait must be called after the last add. It does not block: done runs once all operations have finished.
 func (j *join) wait() { j.finish(nil) }
 
 func (j *join) finish(err error) {
@@ -55,7 +55,7 @@ func forEach[T any](items []T, atOnce int, handle func(T, func(error)), done fun
 	}, done)
 }
 
-// serial runs one pass at a time. Each caller gets the result of one that began after its call.
+// serial runs one pass at a time. Each caller gets the result of a pass that began after its call.
 type serial struct {
 	pass    func(done func(Result))
 	running bool

@@ -17,7 +17,7 @@ import (
 
 const groupResource = kmsg.ConfigResourceTypeGroupConfig
 
-// groupConfigs are those that were set explicitly, by group.
+// groupConfigs maps each group to its explicitly set configs.
 type groupConfigs = map[string]map[string]string
 
 type groupConfigSync struct{ *scope }
@@ -28,14 +28,14 @@ func (s groupConfigSync) pass(done func(Result)) {
 		switch link := s.current(); {
 		case errors.Is(err, kafkaclient.ErrUnsupported): // before Kafka 4.1
 			done(Result{})
-		case errors.Is(err, kafkaclient.ErrDenied): // most clusters have none
+		case errors.Is(err, kafkaclient.ErrDenied): // not a Refusal, since most clusters have no group configs
 			done(Result{Items: checklist.List{checklist.HiddenGroupConfigs.Because(err)}})
 		case err != nil || link == nil || link.Passive:
 			done(Result{Err: err})
 		default:
 			p := newPlan(groupConfigItem, link.Copied)
 			have := s.image().GroupConfigs
-			for group := range unread { // what was copied stays
+			for group := range unread { // keep the configs copied earlier
 				source[group] = maps.Clone(have[group])
 				maps.DeleteFunc(source[group], func(key, value string) bool { return !p.owns(groupConfigID(group, key, value)) })
 			}
@@ -45,7 +45,8 @@ func (s groupConfigSync) pass(done func(Result)) {
 	})
 }
 
-// withUnreadGroups names the groups that the source refused. Any other error makes the pass incomplete.
+// withUnreadGroups adds a checklist item for the groups whose configs the link may not read. Any other read error fails the
+// pass.
 func withUnreadGroups(r Result, unread map[string]error) Result {
 	var denied []string
 	for _, group := range slices.Sorted(maps.Keys(unread)) {
@@ -111,7 +112,8 @@ func (s groupConfigSync) describe(groups []kmsg.DescribeConfigsRequestResource, 
 	})
 }
 
-// planGroupConfigs has the link own each value, so that one that was changed here stays.
+// planGroupConfigs plans the changes to group configs. The link owns values rather than keys, so it never overwrites a value
+// that was changed locally.
 func planGroupConfigs(p *plan, have, source groupConfigs, broker *config.Broker, reversed bool) {
 	var changes []message.AlterResource
 	var omitted []string

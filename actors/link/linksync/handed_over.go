@@ -84,7 +84,8 @@ func (p *plan) opensMirror(grants, denials []acl.ACL) bool {
 	return false
 }
 
-// noteDropped reports the handed-over grants and members that the source has dropped. Those that open a mirror are stale.
+// noteDropped reports the handed-over grants and members that the source has since removed. Those that give access to a mirror
+// are reported as stale, which blocks a promotion.
 func (x *aclPlanner) noteDropped(p *plan, diff *aclDiff, members []acl.Member) {
 	if len(diff.droppedGrants)+len(members) == 0 {
 		return

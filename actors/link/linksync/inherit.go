@@ -7,9 +7,9 @@ import (
 	"chronik/protocol/acl"
 )
 
-// Inherited returns what an old primary's link claims of the items that the new primary once copied from it. Without
-// that, what was changed or revoked in between would count as this cluster's own, and return with the next switchover.
-// Cluster ACLs stay its own, so that its administrators keep their rights; they are only marked as shared.
+// Inherited returns the ClusterLink.Copied entries that an old primary's link must claim. copied lists the items that the new
+// primary once copied from this cluster. Unless claimed, items changed or revoked there since would count as local, and return
+// with the next switchover. Cluster ACLs stay local, so that administrators keep their rights; they only get a sharedMark.
 func Inherited(im *cluster.Image, copied []uint64) []uint64 {
 	p, marks := newPlan(aclItem, nil), map[uint64]uint64{}
 	for _, a := range im.Rules().ACLs.All() {
@@ -27,6 +27,6 @@ func Inherited(im *cluster.Image, copied []uint64) []uint64 {
 	return claims
 }
 
-// sharedMark is the claim that the source once had a cluster ACL of this cluster's own. If the source lacks it now, it
-// was revoked there.
+// sharedMark returns the fingerprint that records that a local cluster ACL once existed at the source too. If the source lacks
+// the ACL now, it was revoked there.
 func sharedMark(a acl.ACL) uint64 { return fingerprint("shared " + a.String()) }

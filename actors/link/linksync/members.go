@@ -13,7 +13,7 @@ import (
 	"chronik/protocol/config"
 )
 
-// memberPlan is the part of an ACL pass that is about members.
+// memberPlan is the part of an ACL pass that covers the members of user groups.
 type memberPlan struct {
 	changes []message.MemberChange // removals first, which make room
 	// stale and onlyHere describe members that the source lacks, and that the link does not own.
@@ -21,7 +21,7 @@ type memberPlan struct {
 	held            []string     // the source's members that are not copied
 	revokedHere     []string     // the source's members that this cluster removed as the primary
 	dropped         []acl.Member // handed over, and since removed at the source
-	// absent has the principals of the source's members that will not be members here, by their group's principal.
+	// absent maps a group's principal to the principals of its members at the source that will not be members here.
 	absent map[string][]string
 }
 
@@ -30,8 +30,8 @@ const maxMemberDenials = 10_000
 
 var errDeniesEveryone = errors.New("too many members are not copied, so some Denies for their groups apply to all users here")
 
-// memberDenials returns the source's Denies for groups as Denies for their absent members, who would escape them here.
-// Past the limit, a Deny applies to everyone.
+// memberDenials expands the source's group Denies into per-user Denies for members that are not copied, and would otherwise
+// escape them here. Beyond maxMemberDenials, a Deny applies to everyone instead.
 func (x *aclPlanner) memberDenials(p *plan, absent map[string][]string) (denials []acl.ACL) {
 	overflows := false
 	for _, a := range x.source.All() {
@@ -74,12 +74,12 @@ func (x *aclPlanner) planMembers(p *plan, own []acl.ACL) (out memberPlan) {
 			local[a.Principal] = true
 		}
 	}
-	localAdmins, adopts := alterers(localACLs, acl.Allow), x.claimsEqual()
+	localAdmins, claimsEqual := alterers(localACLs, acl.Allow), x.claimsEqual()
 	for _, m := range have.List() {
 		id := fingerprint(m)
 		_, used := slices.BinarySearch(named, acl.GroupPrefix+m.Group)
-		// An adopted member may administer this cluster by a grant that the source knows nothing of.
-		protected := adopts && localAdmins[acl.GroupPrefix+m.Group]
+		// A member claimed because both clusters had it may administer this cluster through a local grant.
+		protected := claimsEqual && localAdmins[acl.GroupPrefix+m.Group]
 		if p.owns(id) && !protected { // the rights were given to a group that follows the source
 			delete(local, acl.GroupPrefix+m.Group)
 		} else if admins[acl.GroupPrefix+m.Group] {
@@ -92,7 +92,7 @@ func (x *aclPlanner) planMembers(p *plan, own []acl.ACL) (out memberPlan) {
 			out.stale = append(out.stale, m.String())
 		case revoked:
 			out.changes = append(out.changes, message.MemberChange{Member: m, Remove: true})
-		case p.owns(id), source[m] && adopts:
+		case p.owns(id), source[m] && claimsEqual:
 			p.own(id)
 		case source[m] || !x.groups.Supported:
 		case x.link.Uncertain:

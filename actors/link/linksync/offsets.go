@@ -93,12 +93,12 @@ func (s *offsetSync) attempt(ends Ends, final bool, until time.Duration, done fu
 	})
 }
 
-// offsetPass copies each group once. One that fails does not stop the others.
+// offsetPass copies the offsets of each group once. A failed group does not stop the others.
 type offsetPass struct {
 	*offsetSync
 	source groupReader
 	ends   Ends
-	strict bool
+	strict bool // this is a final pass: unstable offsets, unknown ends and coordinator moves are errors
 	copy   message.OffsetCopy
 	began  *cluster.Image
 
@@ -113,7 +113,8 @@ type offsetPass struct {
 func (p *offsetPass) superseded() bool { return !p.strict && p.copy.Began != int64(p.latest) }
 func (p *offsetPass) fail(err error)   { p.failure = cmp.Or(p.failure, err) }
 
-// failGroup makes an item of a group that stays unreadable, so that the operator can do without it.
+// failGroup records a group's error. A persistent error becomes a checklist item that the operator can accept; any other fails
+// the pass.
 func (p *offsetPass) failGroup(name string, err error) {
 	if !errors.Is(err, kafkaclient.ErrDenied) && !errors.Is(err, errOldShareGroup) {
 		p.fail(err)
@@ -217,7 +218,7 @@ func (p *offsetPass) copyGroups(from kafkaclient.Target, groups []groupOffsets, 
 		if len(g.Offsets) == 0 {
 			delete(p.groups, g.Group)
 		}
-		g.Offsets = p.fit(g)
+		g.Offsets = p.clampOffsets(g)
 		if len(g.Offsets) == 0 {
 			return
 		}
@@ -240,7 +241,8 @@ func (p *offsetPass) copyGroups(from kafkaclient.Target, groups []groupOffsets, 
 	})
 }
 
-// digest covers the topics too, since a mirror that is copied anew has lost its offsets.
+// digest hashes a group's offsets to detect changes. It includes the topics' storage ids, since a recreated mirror has lost
+// its committed offsets.
 func (p *offsetPass) digest(g groupOffsets) uint64 {
 	var stored []kafka.TopicID
 	for _, o := range g.Offsets {
@@ -251,8 +253,8 @@ func (p *offsetPass) digest(g groupOffsets) uint64 {
 	return fingerprint(g) ^ fingerprint(slices.Compact(stored))
 }
 
-// fit returns a group's offsets for the pass's topics, none above the end of its mirror.
-func (p *offsetPass) fit(g groupOffsets) (offsets []offset) {
+// clampOffsets returns a group's offsets for the pass's topics, each capped at its mirror's end offset.
+func (p *offsetPass) clampOffsets(g groupOffsets) (offsets []offset) {
 	ahead := false
 	for _, o := range g.Offsets {
 		ends, wanted := p.ends[o.Topic]

@@ -48,7 +48,7 @@ func (r groupReader) coordinators(done func(coordinators, error)) {
 	})
 }
 
-// confirm fails if a coordinator has moved, since no broker may have listed its groups.
+// confirm fails if a coordinator has moved during the pass, since its groups may be missing from every broker's listing.
 func (r groupReader) confirm(before coordinators, done func(error)) {
 	r.coordinators(func(after coordinators, err error) {
 		if err == nil && !maps.Equal(before.leaders, after.leaders) {

@@ -31,7 +31,7 @@ type storeRequest struct {
 	Compare bool `json:"compare,omitempty"`
 }
 
-// groupMoved says that a group keeps its own offsets, and that none is behind the source's.
+// groupMoved means that a group is in use here and keeps its own offsets, none of which is behind the source's.
 const groupMoved = kerror.GroupSubscribedToTopic
 
 func (r *storeRequest) answer(code kerror.Code) kerror.Code {
@@ -64,7 +64,7 @@ type offset struct {
 	code kerror.Code // the source's
 }
 
-// Serve handles an Options.CallNode.
+// Serve handles a request sent through Options.CallNode: it stores offsets with this node's group coordinator.
 func Serve(box *ask.Box, node *actors.Node, body json.RawMessage, reply func(json.RawMessage, error)) {
 	var req storeRequest
 	if err := json.Unmarshal(body, &req); err != nil {
@@ -123,7 +123,8 @@ func (w *groupWriter) ask(req kmsg.Request, pass message.OffsetCopy, done func(k
 	})
 }
 
-// commit goes on if the group keeps offsets of its own, since it may take others. kept is the verdict so far.
+// commit writes offsets in chunks. If the group keeps its own offsets for one chunk, the later chunks are still sent, since it
+// may accept those. kept is the result so far.
 func (w *groupWriter) commit(offsets []offset, kept kerror.Code, done func(kerror.Code)) {
 	if len(offsets) == 0 {
 		done(kept)
@@ -142,7 +143,7 @@ func (w *groupWriter) commit(offsets []offset, kept kerror.Code, done func(kerro
 		if !o.Capped {
 			p.Metadata = new(string(o.Metadata))
 		}
-		// The Java consumer waits for ever for a leader with the epoch of its committed offset.
+		// Omit an epoch that is not below the leader's: the Java consumer waits forever for a leader to reach it.
 		if l := w.node.View.Leader(t.Partition(o.Partition).Group); kafka.LeaderEpoch(o.Epoch) < l.Epoch() {
 			p.LeaderEpoch = o.Epoch
 		}
@@ -161,7 +162,8 @@ func (w *groupWriter) commit(offsets []offset, kept kerror.Code, done func(kerro
 	})
 }
 
-// alterShare reads first, since altering a start offset rewrites the partition's state even if it is the same.
+// alterShare sets a share group's start offsets. It reads them first, since setting even an unchanged start offset rewrites
+// the partition's state.
 func (w *groupWriter) alterShare(offsets []offset, done func(kerror.Code)) {
 	w.ask(describeShare(w.group), w.request.Copy, func(resp kmsg.Response) {
 		described := resp.(*kmsg.DescribeShareGroupOffsetsResponse).Groups[0]

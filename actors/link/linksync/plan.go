@@ -27,7 +27,7 @@ func fingerprint[T any](v T) uint64 {
 	return binary.BigEndian.Uint64(sum[:])
 }
 
-// itemKind is the lowest two bits of an entry of ClusterLink.Copied. It says which pass releases the entry.
+// itemKind is stored in the lowest two bits of a ClusterLink.Copied entry. It identifies the pass that manages the entry.
 type itemKind uint64
 
 const (
@@ -58,8 +58,8 @@ type plan struct {
 type command struct {
 	kind    message.CommandKind
 	body    any
-	changes int  // each has a result
-	widens  bool // it is skipped after a refusal, which may have left a Deny without a member
+	changes int  // number of results expected in the reply
+	widens  bool // may widen access, so it is skipped after a refusal, which may have left a user outside a Deny
 }
 
 func newPlan(kind itemKind, owned []uint64) *plan {
@@ -73,7 +73,7 @@ func (p *plan) owns(fingerprint uint64) bool {
 	return found
 }
 
-// own claims or keeps an item. All others of the plan's kind are released.
+// own claims an item for the link, or keeps the claim. Items of the plan's kind that are not passed to own are released.
 func (p *plan) own(fingerprint uint64) {
 	p.kept[p.entry(fingerprint)] = true
 	if !p.owns(fingerprint) {
@@ -96,8 +96,8 @@ func addCommands[T, Body any](p *plan, kind message.CommandKind, changes []T, bo
 	}
 }
 
-// withClaims returns all commands of the plan. It claims first and releases last, so that a crash leaves nothing that
-// the link would not remove.
+// withClaims returns the plan's commands, preceded by its claims and followed by its releases. In this order, a crash never
+// leaves a copied item that the link does not own.
 func (p *plan) withClaims(l *cluster.ClusterLink) []command {
 	alter := func(claim, release, forget []uint64) []command {
 		if len(claim)+len(release)+len(forget) == 0 {
@@ -120,7 +120,7 @@ func (p *plan) apply(s *scope, done func(Result)) {
 			next(errInactive)
 			return
 		}
-		if (c.changes == 0 || c.widens) && p.Err != nil { // what could not be changed stays the link's
+		if (c.changes == 0 || c.widens) && p.Err != nil { // after a refusal, release no claims and widen no access
 			next(nil)
 			return
 		}
@@ -136,7 +136,8 @@ func (p *plan) apply(s *scope, done func(Result)) {
 	})
 }
 
-// record audits a command's changes. One that was refused does not stop the removals after it.
+// record writes a command's changes to the audit log. A refused change sets p.Err rather than returning an error, so that
+// later removals still run.
 func (p *plan) record(s *scope, c command, reply json.RawMessage) error {
 	var got message.AccessResults // UserResults has a subset of its fields
 	var configs message.AlterResults

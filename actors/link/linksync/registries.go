@@ -75,7 +75,8 @@ func (r *registries) source(req schemaapi.Request, done func(schemaapi.Response,
 	r.attempt(req, 0, done)
 }
 
-// attempt waits for the request's turn. One that gets no response is left to the next pass, since it may have taken long.
+// attempt sends a request when the pacer allows, and retries on transientStatuses. A transport error is left to the next pass,
+// since the request may already have taken long.
 func (r *registries) attempt(req schemaapi.Request, retries int, done func(schemaapi.Response, error)) {
 	if wait := r.pacer.Admit(r.now()); wait > 0 {
 		r.later(wait, func() { r.attempt(req, retries, done) })
@@ -94,7 +95,7 @@ func (r *registries) attempt(req schemaapi.Request, retries int, done func(schem
 	})
 }
 
-// later drops f if the Syncer is closed by then. Its client may live on.
+// later runs f after wait, unless the Syncer is closed by then. The client, which owns the timer, may outlive the Syncer.
 func (r *registries) later(wait time.Duration, f func()) {
 	r.Client.After(wait, func() {
 		if !r.closed {

@@ -15,7 +15,7 @@ const (
 	subjectsAtOnce = 8
 )
 
-// catalog has a digest of each subject's versions, so that only subjects that differ are imported.
+// catalog maps each subject to a digest of its versions, so that only subjects that differ are imported.
 type catalog map[string]uint64
 
 // readCatalog lists schemas in bulk where the registry can. For other subjects it hashes the version numbers with salt,
@@ -47,8 +47,8 @@ func readCatalog(t transport, salt uint64, done func(catalog, error)) {
 	})
 }
 
-// readPages leaves the catalog empty if the listing fails, or ignores the offset. Only throttling is an error, since a
-// request for each subject would make that worse.
+// readPages fills the catalog from the paginated schema listing. If the listing fails or ignores the offset, the catalog is
+// left empty, and the caller reads subjects one by one. Only throttling is an error, since that fallback would make it worse.
 func (c catalog) readPages(t transport, page int, previous uint64, done func(error)) {
 	path := fmt.Sprintf("/schemas?deleted=true&offset=%d&limit=%d", page*schemasPerPage, schemasPerPage)
 	get(t, path, func(schemas []schemaapi.Schema, err error) {

@@ -11,8 +11,8 @@ import (
 	"chronik/protocol/schemaclient"
 )
 
-// resolveConflicts moves the versions aside that a standby has registered by itself, during a split or a drill, and
-// imports the failed subjects again. It runs in the worker, and returns the updated report.
+// resolveConflicts moves conflicting versions, which a standby registered during a split or a drill, to other subjects. It
+// then imports the failed subjects again. It runs in the worker, and returns the updated report.
 func (s *schemaSync) resolveConflicts(ctx context.Context, job schemaclient.Import, report schemaclient.Report) schemaclient.Report {
 	tried := map[string]bool{}
 	failed := map[string]bool{}
@@ -45,7 +45,8 @@ func (s *schemaSync) resolveConflicts(ctx context.Context, job schemaclient.Impo
 	return report
 }
 
-// mayMoveAside reports whether a subject belongs to the primary. One without a topic may serve this cluster's own topics.
+// mayMoveAside reports whether the source is authoritative for a subject, so that conflicting local versions may be moved. A
+// subject that matches no topic may be in use by this cluster's own topics.
 func (s *schemaSync) mayMoveAside(subject string) bool {
 	if !s.Link.Chronik || !s.active() {
 		return false
@@ -79,7 +80,8 @@ func (s *schemaSync) moveAside(ctx context.Context, job schemaclient.Import, sub
 	return moved, err
 }
 
-// asideTopic returns the name under which a topic was set aside, which has its ACLs, or else one that no more users may use.
+// asideTopic returns the topic name under which to keep conflicting versions: that of the diverged topic, which has the
+// original's ACLs, or else a name that gives no additional user access.
 func (s *schemaSync) asideTopic(topic string) (string, error) {
 	im, access := s.image(), s.Node.Config().Access
 	for _, t := range slices.Backward(im.Mirrors()) {

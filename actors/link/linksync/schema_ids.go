@@ -12,7 +12,8 @@ import (
 // idMargin exceeds the schemas that a source can have registered since the last pass.
 const idMargin = 100_000
 
-// raiseIDs adds the margin in every context, once until the source answers again.
+// raiseIDs advances the next schema id by idMargin in every context. Further calls do nothing until the source has answered
+// again.
 func (s *schemaSync) raiseIDs(done func(Result)) {
 	if !s.enabled() || s.raised {
 		done(Result{})

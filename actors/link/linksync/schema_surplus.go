@@ -10,10 +10,11 @@ import (
 	"chronik/protocol/schemaclient"
 )
 
-// surplus has, by subject, what the subjects of mirrors hold only here, as after a drill. An import removes nothing.
+// surplus maps the subjects of mirrors to a description of versions or configs that exist only here, as after a drill. An
+// import does not remove them.
 type surplus map[string]string
 
-// update looks at the subjects that an import has visited. One that cannot be read keeps its entry.
+// update refreshes the entries after an import. A visited subject that cannot be read keeps its entry.
 func (u surplus) update(ctx context.Context, job schemaclient.Import, visited, live []string, theirs, ours catalog,
 	mirrored func(string) bool) {
 	maps.DeleteFunc(u, func(subject, _ string) bool { return theirs[subject] == 0 || !mirrored(subject) })

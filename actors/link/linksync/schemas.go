@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// recheckedSubjects are imported every recheckInterval although they look equal, since no route lists configs.
+	// Every recheckInterval, up to recheckedSubjects subjects are imported even if their digests match, because the registry
+	// API cannot list configs in bulk.
 	recheckedSubjects = 100
 	recheckInterval   = 30 * time.Second
 )
@@ -36,7 +37,7 @@ type schemaSync struct {
 	hidden       int      // subjects that a Chronik source does not show
 	kept         []string // contexts with a config of their own
 	modesChecked bool
-	raised       bool
+	raised       bool // raiseIDs has succeeded since the source last answered
 }
 
 func newSchemaSync(scope *scope) *schemaSync {
@@ -53,7 +54,7 @@ func (s *schemaSync) close() {
 	s.endpoint.Close()
 }
 
-// final is run before a promotion, which leaves out the periodic checks.
+// final runs the last pass before a promotion. It skips the periodic rechecks.
 func (s *schemaSync) final(done func(Result)) {
 	s.finals++
 	s.run(func(r Result) {
@@ -62,7 +63,7 @@ func (s *schemaSync) final(done func(Result)) {
 	})
 }
 
-// run adds to a pass what this and earlier ones could not copy.
+// run runs a pass, and adds checklist items for everything that this or an earlier pass could not copy.
 func (s *schemaSync) run(done func(Result)) {
 	s.passes.run(func(r Result) {
 		r.Items = slices.Clone(r.Items) // callers share the result
@@ -74,7 +75,7 @@ func (s *schemaSync) run(done func(Result)) {
 				continue
 			}
 			item := subjectItem(f)
-			if _, name := schemaapi.SplitSubject(subject); name != schemaapi.TopicOf(subject) { // any topic may use the others
+			if _, name := schemaapi.SplitSubject(subject); name != schemaapi.TopicOf(subject) { // otherwise any topic may use it
 				item = item.On(schemaapi.TopicOf(subject))
 			}
 			r.Items.Add(item)
@@ -163,7 +164,7 @@ func (s *schemaSync) compare(done func(Result)) {
 	})
 }
 
-// importChanged runs in the worker.
+// importChanged imports the subjects that differ, have failed, or are due for a recheck. It runs in the worker.
 func (s *schemaSync) importChanged(ctx context.Context, theirs, ours catalog) error {
 	from, to := s.worker.client(s.source, true), s.worker.client(s.local, false)
 	subjects, changed := slices.Sorted(maps.Keys(theirs)), map[string]bool{}
@@ -247,8 +248,8 @@ func isContext(scope string) bool {
 	return name == ""
 }
 
-// administeredHere selects the subjects of local and promoted topics. If there are any, or live subjects that
-// the source lacks, it also selects the contexts, whose configs they inherit.
+// administeredHere returns a filter for the subjects of local and promoted topics, whose settings an import must keep. If such
+// subjects exist, or live ones that the source lacks, it also matches contexts, since subjects inherit their configs.
 func (s *schemaSync) administeredHere(theirs catalog, live []string) func(scope string) bool {
 	local := func(subject string) bool {
 		t := s.image().Topics[schemaapi.TopicOf(subject)]

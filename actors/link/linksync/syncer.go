@@ -19,12 +19,12 @@ import (
 // commandTimeout bounds a metadata command.
 const commandTimeout = 8 * time.Second
 
-// Options are what a Syncer works with. A link's new Revision needs a new Syncer.
+// Options configure a Syncer. Each Revision of a link needs a new Syncer.
 type Options struct {
 	Node   *actors.Node
 	Client *kafkaclient.Client
 	Link   *cluster.ClusterLink
-	// Box is of the actor that the Syncer lives in. It must stay open after Close.
+	// Box belongs to the Syncer's host actor. It must stay open after Close.
 	Box *ask.Box
 	// CallNode runs Serve on a node of this cluster.
 	CallNode func(node kafka.NodeID, body json.RawMessage, done func(json.RawMessage, error))
@@ -38,9 +38,10 @@ type Result struct {
 	Items checklist.List
 	// Note says why there is nothing to copy.
 	Note string
-	// Refusal is a lasting reason for which the pass is incomplete. An item stands for it, and decides the promotion.
+	// Refusal is a persistent reason why the pass is incomplete, such as denied access. It is also reported in Items, where it
+	// may block a promotion.
 	Refusal error
-	// Err is any other reason.
+	// Err is any other failure of the pass.
 	Err error
 	// RefusedSubjects have versions that could not be imported.
 	RefusedSubjects []string
@@ -53,7 +54,7 @@ func refused(k checklist.Kind, err error) Result {
 	return Result{Items: checklist.List{k.Because(err)}, Refusal: err}
 }
 
-// Ends has the topics whose offsets are copied, with the committed end of each partition's mirror; -1 means unknown.
+// Ends maps each topic whose group offsets are copied to its mirror's high watermarks, by partition; -1 means unknown.
 type Ends = map[string][]kafka.Offset
 
 // Syncer copies for one link. Its methods may call done before they return.
@@ -84,9 +85,9 @@ func (s *Syncer) Offsets(ends Ends, done func(Result)) { s.offsets.periodic(ends
 // ACLs copies ACLs and their removal.
 func (s *Syncer) ACLs(done func(Result)) { s.acls.run(done) }
 
-// PrepareMirrors copies the ACLs for topics that are about to get mirrors. Until the next call, every pass follows
-// those ACLs. topics must be sorted. done gets the topics that must wait because their protection is missing.
-// A source that does not reveal its ACLs holds none.
+// PrepareMirrors copies the ACLs of topics that are about to get mirrors. Until the next call, every pass keeps those ACLs in
+// sync. topics must be sorted. held lists the topics that must wait because a failed copy would leave them exposed. If the
+// source does not reveal its ACLs, no topic is held.
 func (s *Syncer) PrepareMirrors(topics []string, done func(held []string, cause error)) {
 	s.scope.upcoming = topics
 	if len(topics) == 0 || !s.scope.Node.Config().Access.Authorize {
@@ -121,12 +122,12 @@ func (s *Syncer) RaiseSchemaIDs(done func(Result)) { s.schemas.raiseIDs(done) }
 // Final copies everything once more before topics are promoted. If it succeeds, their offsets and schemas and all
 // ACLs and users are here as they were at some time after the call, except for what the items name.
 func (s *Syncer) Final(ends Ends, done func(checklist.List, error)) {
-	passes := append(s.beside(), namedPass{"group offsets", func(done func(Result)) { s.offsets.final(ends, done) }})
+	passes := append(s.nonOffsetPasses(), namedPass{"group offsets", func(done func(Result)) { s.offsets.final(ends, done) }})
 	runAll(passes, done)
 }
 
 // Rehearse is Final without the group offsets.
-func (s *Syncer) Rehearse(done func(checklist.List, error)) { runAll(s.beside(), done) }
+func (s *Syncer) Rehearse(done func(checklist.List, error)) { runAll(s.nonOffsetPasses(), done) }
 
 // Preview returns the items that a new link would have, apart from those of single groups and subjects. It changes nothing.
 func Preview(o Options, done func(checklist.List, error)) {
@@ -141,8 +142,9 @@ type namedPass struct {
 	run  func(done func(Result))
 }
 
-// beside returns the passes that accompany the offsets. Kafka's users are never copied, so writes do not wait for them.
-func (s *Syncer) beside() []namedPass {
+// nonOffsetPasses returns the final passes other than group offsets. Kafka's users are never copied, so paused writes do not
+// wait for that pass.
+func (s *Syncer) nonOffsetPasses() []namedPass {
 	passes := []namedPass{{"schemas", s.schemas.final}, {"ACLs", s.ACLs}, {"group configs", s.GroupConfigs}}
 	if s.scope.Link.Chronik {
 		passes = append(passes, namedPass{"users and quotas", s.Users})
@@ -207,7 +209,10 @@ func (s *scope) reversed() bool {
 	}
 	for _, t := range s.image().Topics {
 		m, createdHere := t.Mirror, t.StorageID == kafka.TopicID{}
-		if m != nil && m.Cluster == s.Link.SourceID && m.ReadOnly() && (createdHere || m.Generation > 1 || m.DivergedFrom != "") {
+		if m == nil || m.Cluster != s.Link.SourceID || !m.ReadOnly() {
+			continue
+		}
+		if createdHere || m.Generation > 1 || m.DivergedFrom != "" {
 			return true
 		}
 	}

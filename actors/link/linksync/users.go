@@ -62,7 +62,8 @@ func (s *userSync) copyUsers(echoes Copied, done func(Result)) {
 	})
 }
 
-// usersRefused tells users that are merely missing here from those that may have been revoked.
+// usersRefused returns the result for a source that refuses to export users. If users were copied earlier, their revocations
+// may now be missed, which is the more severe item.
 func usersRefused(l *cluster.ClusterLink, err error) Result {
 	if newPlan(userItem, l.Copied).ownsAny() {
 		return refused(checklist.Revocations, err)
@@ -95,7 +96,7 @@ func invalidCredential(c sasl.Credential) bool {
 		len(c.StoredKey) != c.Hash.Size() || len(c.ServerKey) != c.Hash.Size()
 }
 
-// credentialChanges returns what makes a user's credentials equal to the source's.
+// credentialChanges returns the changes that make a user's credentials equal to the source's.
 func credentialChanges(users *cluster.Users, name string, source []sasl.Credential) (changes []message.UserChange) {
 	for _, c := range source {
 		if have := users.Find(name, c.Hash); have == nil || fingerprint(have.Credential) != fingerprint(c) {
@@ -117,9 +118,9 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 		id, changes := fingerprint(name), credentialChanges(im.Users, name, source[name])
 		here, there := len(im.Users.All()[name]) > 0, len(source[name]) > 0
 		super := policy.Super("User:"+name) || (im.Security != nil && im.Security.Administrator == name)
-		adopted := (reversed || p.uncertain) && len(changes) == 0
+		claimed := (reversed || p.uncertain) && len(changes) == 0
 		switch {
-		case super || (here && !p.owns(id) && !adopted):
+		case super || (here && !p.owns(id) && !claimed):
 			switch {
 			case len(changes) == 0:
 			case p.uncertain && !super:
@@ -165,7 +166,8 @@ func planQuotas(p *plan, have, source quota.Set, reversed bool) {
 	var changes []message.QuotaChange
 	var kept, invalid []string
 	for _, e := range have.With(source.Entries()...).Entries() {
-		id, old, want := fingerprint(e.Entity), have[e.Entity], maps.Clone(source[e.Entity])
+		id := fingerprint(e.Entity)
+		old, want := have[e.Entity], maps.Clone(source[e.Entity])
 		maps.DeleteFunc(want, func(key string, v float64) bool { return e.Entity.Check(key, v) != nil })
 		if len(want) < len(source[e.Entity]) {
 			invalid = append(invalid, e.Entity.String())

@@ -40,7 +40,7 @@ type reader struct {
 	ctx   actor.Context
 	queue []queuedRead // the first is under way
 
-	link       *cluster.ClusterLink // that client serves
+	link       *cluster.ClusterLink // the link that client was created for
 	client     *kafkaclient.Client
 	cancelIdle func()
 	topic      *kmsg.MetadataResponseTopic // of the last read
@@ -104,7 +104,7 @@ func (r *reader) finish(chunk *message.LogChunk, err error) {
 	}
 	r.reply(r.queue[0].ReadSource, chunk, err)
 	r.queue = slices.Delete(r.queue, 0, 1)
-	// With a slow source, retries would else fill the queue with reads whose senders give up before the answer.
+	// Reject old reads. Otherwise, with a slow source, retries would fill the queue with reads whose senders time out.
 	for len(r.queue) > 0 && r.node.Env.Clock.Monotonic()-r.queue[0].since > message.ReadSourceTimeout/2 {
 		r.reply(r.queue[0].ReadSource, nil, errBusy)
 		r.queue = slices.Delete(r.queue, 0, 1)
@@ -176,7 +176,9 @@ func (r *reader) fetch(m *message.ReadSource, mirrored kafka.TopicID) {
 		return
 	}
 	p := kmsg.NewFetchRequestTopicPartition()
-	p.Partition, p.FetchOffset, p.PartitionMaxBytes = m.Partition, m.Offset, int32(r.ceiling.Limit(logdiff.FetchBytes))
+	p.Partition = m.Partition
+	p.FetchOffset = m.Offset
+	p.PartitionMaxBytes = int32(r.ceiling.Limit(logdiff.FetchBytes))
 	body := kmsg.NewPtrFetchRequest()
 	body.MaxBytes, body.SessionEpoch = p.PartitionMaxBytes, -1
 	body.MaxWaitMillis = int32(fetchsize.SlowWait.Milliseconds()) // without MinBytes, only tiered reads wait
@@ -230,7 +232,9 @@ func (r *reader) findBounds(m *message.ReadSource) {
 		r.client.ListOffsets(map[string][]int32{m.Topic: {m.Partition}}, timestamp, committed,
 			func(found map[kafkaclient.Partition]kafkaclient.Offset) {
 				o := found[kafkaclient.Partition{Topic: m.Topic, Index: m.Partition}]
-				*into, failure, left = o.Offset, cmp.Or(failure, o.Err), left-1
+				*into = o.Offset
+				failure = cmp.Or(failure, o.Err)
+				left--
 				if left == 0 {
 					r.finish(chunk, failure)
 				}

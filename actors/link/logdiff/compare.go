@@ -8,8 +8,8 @@ import (
 	"chronik/actors/message"
 )
 
-// Log reads from an offset: checksums, or with records the stable batches. For an offset in the log, the chunk's Next
-// must be above it.
+// Log reads a chunk at an offset. The chunk holds batch checksums or, if records is set, the batches below the last stable
+// offset. If the offset is within the log, the chunk's Next must be greater.
 type Log func(ctx context.Context, offset int64, records bool) (message.LogChunk, error)
 
 // Options describe a partition.
@@ -18,7 +18,7 @@ type Options struct {
 	// A Promoted mirror has its own retention, and its own records from PromotedAt on.
 	Promoted   bool
 	PromotedAt int64
-	// SourceFinal is set if the source must end there too.
+	// SourceFinal is set if the source's log must end at PromotedAt.
 	SourceFinal bool
 	// Purged is set if the mirror may skip what the source has deleted.
 	Purged bool
@@ -28,7 +28,7 @@ type Options struct {
 
 // Result says what was compared.
 type Result struct {
-	// Without a Difference, the offsets in [From, To) are equal. Pending offsets after them were not compared.
+	// If Difference is empty, the logs are equal in [From, To). Pending counts the later offsets that were not compared.
 	From    int64 `json:"from"`
 	To      int64 `json:"to"`
 	Pending int64 `json:"pending"`
@@ -38,7 +38,7 @@ type Result struct {
 	Difference string `json:"difference,omitempty"`
 }
 
-// difference ends a comparison.
+// difference is the error that ends a comparison when the logs differ.
 type difference string
 
 func (d difference) Error() string { return string(d) }
@@ -64,26 +64,28 @@ func earlier(e [2]entry) int {
 type comparison struct {
 	Options
 	Result
-	batches pair
-	largest int // record; 0 for no limit
+	batches       pair
+	maxRecordSize int // in bytes; 0 for no limit
 }
 
-// Compare compares a mirror, up to its present end, with its source. The error is that of a Log.
+// Compare compares a mirror, up to its current end, with its source. It returns an error only if a log cannot be read.
 func Compare(ctx context.Context, sourceLog, mirrorLog Log, o Options) (Result, error) {
 	c := comparison{Options: o, batches: pair{{log: sourceLog}, {log: mirrorLog}}}
 	return c.result(c.run(ctx))
 }
 
-// CompareKeys compares only the committed records of a compacted mirror, in about so many bytes of memory. It reads no
-// more than the bounds if either side is not stable up to an offset; the result's To is then below that.
+// CompareKeys compares the committed records of a compacted mirror by key, using about memory bytes. If either side's last
+// stable offset is below upTo, it compares only the log bounds, and returns a To below upTo.
 func CompareKeys(ctx context.Context, sourceLog, mirrorLog Log, upTo, memory int64) (Result, error) {
-	c := comparison{Options: Options{MaxKeys: int(max(memory/keyBytes, 1))}, largest: int(max(memory, minLargest)),
+	c := comparison{Options: Options{MaxKeys: int(max(memory/keyBytes, 1))}, maxRecordSize: int(max(memory, minRecordLimit)),
 		batches: pair{{log: sourceLog}, {log: mirrorLog}}}
 	if err := c.loadBounds(ctx); err != nil {
 		return c.Result, err
 	}
 	theirs, ours := c.batches[source].chunk, c.batches[mirror].chunk
-	c.From, c.To, c.ByKey = c.batches.start(), c.stable(ours.End), true
+	c.From = c.batches.start()
+	c.To = c.stable(ours.End)
+	c.ByKey = true
 	if err := compareStable(theirs, ours); err != nil || c.To < upTo {
 		return c.result(err)
 	}
@@ -97,7 +99,8 @@ func (c *comparison) result(err error) (Result, error) {
 	return c.Result, err
 }
 
-// loadBounds reads the mirror first, so that none of its bounds can be ahead of the source's.
+// loadBounds reads the start, stable and end offsets of both logs. It reads the mirror first, so that none of its bounds can
+// be ahead of the source's.
 func (c *comparison) loadBounds(ctx context.Context) error {
 	if err := c.batches[mirror].load(ctx, 0); err != nil {
 		return err
@@ -158,7 +161,7 @@ func compareStable(theirs, ours message.LogChunk) error {
 	return nil
 }
 
-// checkExpiry finds offsets that the mirror can no longer get. One that is still empty may begin anywhere.
+// checkExpiry reports offsets that expired at the source before they were copied. An empty mirror may begin anywhere.
 func (c *comparison) checkExpiry(ctx context.Context, sourceStart int64) error {
 	if c.Promoted || c.Purged || c.To == 0 || c.To >= sourceStart {
 		return nil
@@ -176,8 +179,8 @@ func (c *comparison) stable(offset int64) int64 {
 }
 
 func (c *comparison) records() pair {
-	return pair{{log: c.batches[source].log, records: true, largest: c.largest},
-		{log: c.batches[mirror].log, records: true, largest: c.largest}}
+	return pair{{log: c.batches[source].log, records: true, maxRecordSize: c.maxRecordSize},
+		{log: c.batches[mirror].log, records: true, maxRecordSize: c.maxRecordSize}}
 }
 
 func (c *comparison) compareBatches(ctx context.Context) error {

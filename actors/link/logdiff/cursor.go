@@ -18,12 +18,12 @@ var endOfLog = entry{BatchSum: message.BatchSum{First: math.MaxInt64, Last: math
 
 // cursor reads the batches or the committed records of a log.
 type cursor struct {
-	log     Log
-	records bool
-	largest int              // record; 0 for no limit
-	chunk   message.LogChunk // the latest
-	entries []entry
-	rest    decoder // of the chunk's records, after entries
+	log           Log
+	records       bool
+	maxRecordSize int              // in bytes; 0 for no limit
+	chunk         message.LogChunk // the latest
+	entries       []entry
+	rest          decoder // of the chunk's records, after entries
 }
 
 func (c *cursor) load(ctx context.Context, offset int64) (err error) {
@@ -34,7 +34,7 @@ func (c *cursor) load(ctx context.Context, offset int64) (err error) {
 	for _, b := range c.chunk.Sums {
 		c.entries = append(c.entries, entry{BatchSum: b})
 	}
-	c.rest = newDecoder(&c.chunk, c.largest)
+	c.rest = newDecoder(&c.chunk, c.maxRecordSize)
 	return nil
 }
 

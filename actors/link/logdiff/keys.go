@@ -8,26 +8,27 @@ import (
 )
 
 const (
-	// keyBytes is the memory of a key, with the room that a map keeps.
+	// keyBytes is the memory per tracked key, including map overhead.
 	keyBytes       = 64
 	defaultMaxKeys = 3 << 20
-	// minLargest is the size of a record that can always be compared.
-	minLargest = 8 << 20
-	// maxRounds ends the pursuit of a log that grows faster than it is read.
+	// minRecordLimit is the lowest limit on the size of a record, however small the memory budget.
+	minRecordLimit = 8 << 20
+	// maxRounds bounds the attempts to catch up with a log that grows faster than it is read.
 	maxRounds = 8
 )
 
-// keyShard selects the keys whose hash is index modulo of.
-type keyShard struct{ index, of uint64 }
+// keyShard selects the keys with hash%modulus == index.
+type keyShard struct{ index, modulus uint64 }
 
-// newest has, for each side, the offset after a key's newest value; 0 if it has none, or a tombstone.
+// newest holds, for each side, the offset of a key's newest record plus one; 0 if there is none or it is a tombstone.
 type newest [2]int64
 
 // compareKeys checks that a consumer of either side ends with the same record for each key.
 func (c *comparison) compareKeys(ctx context.Context) error {
-	for todo := []keyShard{{of: 1}}; len(todo) > 0; {
+	for todo := []keyShard{{modulus: 1}}; len(todo) > 0; {
 		pass := keyPass{shard: todo[0], keys: map[uint64]newest{}, limit: cmp.Or(c.MaxKeys, defaultMaxKeys)}
-		// Only keys with a record that one side lacks take memory. Their earlier records are unknown by then.
+		// To save memory, the first scan only collects suspect keys. It cannot remember their earlier records, so a second
+		// scan finds their newest values.
 		for _, visit := range []func([2]entry){pass.suspect, pass.track} {
 			pass.records = c.records()
 			if err := pass.read(ctx, c.batches.start(), c.To, visit); err != nil {
@@ -37,7 +38,7 @@ func (c *comparison) compareKeys(ctx context.Context) error {
 				break
 			}
 		}
-		if err := pass.judge(ctx, c.To); err != nil {
+		if err := pass.findDifference(ctx, c.To); err != nil {
 			return err
 		}
 		todo = append(todo[1:], pass.postponed...)
@@ -54,7 +55,8 @@ type keyPass struct {
 	limit     int
 }
 
-// read visits each offset that has a record with a key. The earlier entry is that record.
+// read calls visit, with the next entry of each side, for every keyed record in [from, to). The entry with the lower offset is
+// that record.
 func (p *keyPass) read(ctx context.Context, from, to int64, visit func([2]entry)) error {
 	for {
 		e, err := p.records.seek(ctx, from, to)
@@ -72,22 +74,22 @@ func (p *keyPass) read(ctx context.Context, from, to int64, visit func([2]entry)
 	}
 }
 
-// suspect collects the keys whose newest record is on one side only.
+// suspect collects the keys whose newest record is on one side only. Above the limit, it postpones half of the shard.
 func (p *keyPass) suspect(e [2]entry) {
 	switch key := e[earlier(e)].key; {
 	case e[source] == e[mirror]:
 		delete(p.keys, key)
-	case key%p.shard.of == p.shard.index:
+	case key%p.shard.modulus == p.shard.index:
 		p.keys[key] = newest{}
 	}
 	for len(p.keys) > p.limit {
-		p.postponed = append(p.postponed, keyShard{p.shard.index + p.shard.of, 2 * p.shard.of})
-		p.shard.of *= 2
-		maps.DeleteFunc(p.keys, func(key uint64, _ newest) bool { return key%p.shard.of != p.shard.index })
+		p.postponed = append(p.postponed, keyShard{p.shard.index + p.shard.modulus, 2 * p.shard.modulus})
+		p.shard.modulus *= 2
+		maps.DeleteFunc(p.keys, func(key uint64, _ newest) bool { return key%p.shard.modulus != p.shard.index })
 	}
 }
 
-// track finds the newest values of those keys.
+// track records each side's newest value for the keys that suspect has collected.
 func (p *keyPass) track(e [2]entry) {
 	first := e[earlier(e)]
 	n, suspected := p.keys[first.key]
@@ -106,14 +108,15 @@ func (p *keyPass) track(e [2]entry) {
 	p.keys[first.key] = n
 }
 
-// judge excuses the keys that were written again after the compared range, or have expired meanwhile.
-func (p *keyPass) judge(ctx context.Context, to int64) error {
+// findDifference reports the first key whose newest value differs between the sides. It ignores keys that were written again
+// after the compared range, or have expired meanwhile.
+func (p *keyPass) findDifference(ctx context.Context, to int64) error {
 	maps.DeleteFunc(p.keys, func(_ uint64, n newest) bool { return n[source] == n[mirror] })
 	for _, c := range p.records {
-		// The log grows while it is read, and compaction then leaves a busy key only beyond the end that was known.
+		// The log grows while it is read, and compaction may leave a hot key's only record beyond the last known end.
 		for from, round := to, 0; from < c.chunk.Stable && round < maxRounds; round++ {
 			end := c.chunk.Stable
-			if err := p.excuse(ctx, c, from, end); err != nil {
+			if err := p.dropRewritten(ctx, c, from, end); err != nil {
 				return err
 			}
 			from = end
@@ -133,8 +136,8 @@ func (p *keyPass) judge(ctx context.Context, to int64) error {
 	return differ("the record at offset %d is the newest of its key only in the %s", first, sideNames[holder])
 }
 
-// excuse forgets the keys that one side has among some offsets.
-func (p *keyPass) excuse(ctx context.Context, c *cursor, from, to int64) error {
+// dropRewritten stops tracking the keys that have a record in [from, to) of one side.
+func (p *keyPass) dropRewritten(ctx context.Context, c *cursor, from, to int64) error {
 	for len(p.keys) > 0 {
 		e, err := c.seek(ctx, from, to)
 		if err != nil || e == endOfLog {

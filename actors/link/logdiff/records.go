@@ -15,13 +15,13 @@ var seed = maphash.MakeSeed()
 
 // decoder yields the records that a read_committed consumer gets from a chunk.
 type decoder struct {
-	batches []byte
-	filter  batch.AbortFilter
-	largest int // record; 0 for no limit
+	batches       []byte
+	filter        batch.AbortFilter
+	maxRecordSize int // in bytes; 0 for no limit
 }
 
-func newDecoder(c *message.LogChunk, largest int) decoder {
-	d := decoder{batches: c.Batches, largest: largest}
+func newDecoder(c *message.LogChunk, maxRecordSize int) decoder {
+	d := decoder{batches: c.Batches, maxRecordSize: maxRecordSize}
 	for _, a := range c.Aborted {
 		d.filter.Add(a.Producer, a.First)
 	}
@@ -37,7 +37,7 @@ func (d *decoder) next(from int64) (entries []entry, err error) {
 	raw := d.batches[:h.Size]
 	aborted := d.filter.Aborted(&h, raw)
 	if !aborted && !h.Control() {
-		for r, err := range batch.RecordsUpTo(raw, d.largest) {
+		for r, err := range batch.RecordsUpTo(raw, d.maxRecordSize) {
 			switch {
 			case err != nil:
 				return nil, fmt.Errorf("cannot decode the batch at offset %d: %w", h.BaseOffset, err)

@@ -13,7 +13,8 @@ import (
 // magicAt is the position of the format version, in all formats.
 const magicAt = 16
 
-// cursor is the end of what was handed to a replica.
+// cursor is a partition's fetch position: the end of the batches passed to the replica, and the state needed to verify that
+// the next batch continues them.
 type cursor struct {
 	next  kafka.Offset
 	start kafka.Offset // the source's log start offset; above next only while next is 0, or after a purge
@@ -22,13 +23,13 @@ type cursor struct {
 	lastEpoch kafka.LeaderEpoch
 	lastEnd   kafka.Offset
 	lastCRC   uint32
-	// recheck has the last batch fetched again. Epochs do not show a tail that was lost and rewritten within one epoch,
-	// or a recreated topic that has no id.
+	// recheck makes the next fetch start at the last copied batch, to compare it. Leader epochs do not reveal a tail that was
+	// lost and rewritten within one epoch, or a recreated topic that has no id.
 	recheck bool
 
-	cutOff kafka.Offset // of the batch inside which the last response has ended, plus one; or 0
-	gapEnd kafka.Offset // of the gap whose last offset is fetched next, or 0
-	reread bool         // the last response began with the last batch, so it has shown what follows in that segment
+	cutOff kafka.Offset // base offset, plus one, of the partial batch at the end of the last response; or 0
+	gapEnd kafka.Offset // end of the gap being probed, or 0; the next fetch is at gapEnd-1
+	reread bool         // the last response began with the last copied batch, so it showed what follows in that segment
 }
 
 // offset returns the offset to fetch.
@@ -39,17 +40,17 @@ func (c *cursor) offset() kafka.Offset {
 	return max(c.next, c.start, c.gapEnd-1)
 }
 
-// rules are what a response is checked against.
+// rules are the parameters for validating a partition's fetched batches.
 type rules struct {
 	end       kafka.Offset // the source's high watermark
 	compacted bool
 	// overdue means that the source may have removed tombstones and markers that the mirror needs.
 	overdue bool
-	// room is the memory that the batches after the first may take.
+	// room is the memory budget for the batches. The first batch is accepted regardless.
 	room int64
-	// probeGaps has a gap before the first batch checked; see cursor.checkGap.
+	// probeGaps enables cursor.checkGap for the first batch.
 	probeGaps bool
-	// dense means that nothing explains a gap: the log has not been compacted, as far as is known.
+	// dense means that offsets must be contiguous, since the log is not known to have been compacted.
 	dense bool
 }
 
@@ -61,13 +62,14 @@ type run struct {
 	// unconfirmed means that the last batch borders on a gap, and must be fetched again with its successor.
 	unconfirmed bool
 	gapped      bool // a gap was accepted
-	compacted   bool // that, or a batch lacks records
+	compacted   bool // a gap was accepted, or compaction has removed records from a batch
 }
 
 // cost returns the memory that the batches take in a replica.
 func (r run) cost() int64 { return r.bytes + batchOverhead*int64(len(r.batches)) }
 
-// advance moves past the whole batches of a response, up to the first that is not acceptable.
+// advance validates the complete batches in data, moves the cursor past them, and returns them. On an error, out holds the
+// valid batches before the rejected one.
 func (c *cursor) advance(data []byte, r rules) (out run, err error) {
 	for len(data) > magicAt && out.cost() <= max(r.room, 0) {
 		size := int64(int32(binary.BigEndian.Uint32(data[8:]))) + batch.LengthPrefix
@@ -92,7 +94,9 @@ func (c *cursor) advance(data []byte, r rules) (out run, err error) {
 			}
 		}
 		data = data[size:]
-		r.probeGaps, c.cutOff, c.reread = false, 0, c.recheck
+		r.probeGaps = false
+		c.cutOff = 0
+		c.reread = c.recheck
 		if c.recheck {
 			if err := c.compare(&h, r); err != nil {
 				return out, err
@@ -109,20 +113,29 @@ func (c *cursor) advance(data []byte, r rules) (out run, err error) {
 		if gap && followed && kafka.Offset(binary.BigEndian.Uint64(data)) < h.NextOffset() {
 			return out, corrupt(c.offset(), fmt.Sprintf("it claims offset %d, beyond its successor", h.BaseOffset))
 		}
-		out.unconfirmed, out.gapped, c.reread = gap && !followed, out.gapped || gap, false
+		out.unconfirmed = gap && !followed
+		out.gapped = out.gapped || gap
+		c.reread = false
 		out.compacted = out.compacted || gap || thinned(&h)
 		if len(out.batches) == 0 {
 			out.first = h.MaxTimestamp
 		}
-		out.batches, out.bytes, out.last = append(out.batches, raw), out.bytes+size, h.MaxTimestamp
-		c.next, c.lastEnd, c.lastEpoch, c.lastCRC = h.NextOffset(), h.NextOffset(), h.LeaderEpoch, h.CRC
+		out.batches = append(out.batches, raw)
+		out.bytes += size
+		out.last = h.MaxTimestamp
+		c.next = h.NextOffset()
+		c.lastEnd = h.NextOffset()
+		c.lastEpoch = h.LeaderEpoch
+		c.lastCRC = h.CRC
 	}
 	return out, nil
 }
 
-// checkGap checks the first batch of a response, with which data begins. At a batch with a corrupt length, Kafka silently
-// skips to the next segment. That batch still shows after its predecessor, and the index still leads to most records after
-// it. So a gap counts only if neither reveals any. reread asks for the predecessor.
+// checkGap verifies that an offset gap before h, the first batch in data, is real. When Kafka meets a batch with a corrupt
+// length, it silently skips to the next segment, which looks like a gap. Two more fetches can expose that: one at the
+// preceding batch still returns the corrupt batch, and one at the gap's last offset usually finds records through the index.
+// The gap is accepted only if neither does. checkGap requests the first fetch by returning reread, and the second by setting
+// c.gapEnd.
 func (c *cursor) checkGap(h *batch.Header, data []byte, r rules) (reread bool, err error) {
 	probed := c.gapEnd
 	c.gapEnd = 0
@@ -136,13 +149,13 @@ func (c *cursor) checkGap(h *batch.Header, data []byte, r rules) (reread bool, e
 		return true, nil
 	case probed == 0 && h.BaseOffset > want+1:
 		c.gapEnd = h.BaseOffset
-	case r.dense && !showsCompaction(data): // the first batch of a short segment shows in neither way
+	case r.dense && !showsCompaction(data): // neither fetch exposes a corrupt first batch of a short segment
 		return false, fmt.Errorf("%w: offsets %d to %d", errGap, want, h.BaseOffset-1)
 	}
 	return false, nil
 }
 
-// showsCompaction reports whether the whole batches of a response lack offsets.
+// showsCompaction reports whether offsets are missing within or between the complete batches in data.
 func showsCompaction(data []byte) bool {
 	for next := kafka.NoOffset; ; {
 		h, ok := batch.ParseHeader(data)
@@ -159,7 +172,7 @@ func showsCompaction(data []byte) bool {
 // thinned reports whether compaction has removed records from a batch.
 func thinned(h *batch.Header) bool { return h.RecordCount <= h.LastDelta }
 
-// compare checks the batch that the source has in place of the last one.
+// compare checks a refetched batch against the last copied one, allowing for changes made by compaction.
 func (c *cursor) compare(h *batch.Header, r rules) error {
 	_, marked := h.DeleteHorizon()
 	switch {

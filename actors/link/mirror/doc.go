@@ -7,7 +7,7 @@
 //
 //	manager.go      the actor: which partitions are copied, and through which link
 //	source.go       one link: its client, and the lookup of the source's leaders
-//	review.go       the periodic check for what no fetch reveals
+//	review.go       the periodic check for leader and topic changes that fetches do not reveal
 //	fetcher.go      one connection to a source broker, with one request at a time
 //	session.go      its incremental fetch session
 //	validate.go     the truncation check that precedes fetching
@@ -16,7 +16,7 @@
 //	stop.go         the reasons to stop
 //	progress.go     lag, and the time up to which a mirror is complete
 //	tombstones.go   what compaction at the source may have removed before it was copied
-//	keys.go         the comparison of keys that settles it; package keycheck runs one
+//	keys.go         scheduling the key comparisons that detect such losses; package keycheck runs them
 //	purge.go        what removes the oldest records at the source
 //	limits.go       memory, rate and fetch sizes
 //	forward.go      forwarding
@@ -31,11 +31,11 @@
 //     epoch of the source.
 //  2. An offset is skipped only if the source returned a later batch for it, if the mirror has never had a record, or if
 //     its Streams application has purged it from a repartition topic.
-//  3. A stop whose evidence can disappear is stored in the partition's log. The next leader finds any other one again.
+//  3. A stop whose cause may become undetectable is stored in the partition's log. The next leader detects other stops anew.
 //  4. Requested and uncommitted bytes stay within Budget.Mirrors, apart from one batch per connection: a broker returns
 //     the first batch whatever its size. Forwarded batches take at most half as much again.
-//  5. A partition that fails or cannot commit leaves the fetch session, so the others go on.
+//  5. A partition that fails or cannot commit leaves the fetch session, so it does not block the others.
 //  6. Every ForwardBatch and FindSourceEpochEnd gets one reply. A partition's batches are sent in order, and never twice.
-//  7. A compacted mirror that may have missed a tombstone says so in its report, until its keys were found equal. The
-//     doubt is in the log before the batches that raise it, and a log that says nothing is doubted.
+//  7. A compacted mirror that may have missed a tombstone reports this until its keys are verified. KeysDoubted is
+//     logged before the batches that raise it, and a log without that value counts as unverified.
 package mirror

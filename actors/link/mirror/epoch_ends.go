@@ -36,7 +36,8 @@ type epochQuery struct {
 	key key
 }
 
-// findEpochEnd answers without the source if that is out of reach: consumers of a standby must not depend on it.
+// findEpochEnd passes a consumer's OffsetForLeaderEpoch query to the source. If the source is unavailable, it answers locally,
+// since consumers of a standby must not depend on the source.
 func (m *manager) findEpochEnd(x *message.FindSourceEpochEnd) {
 	switch p := m.partitions[x.Group]; {
 	case p != nil && (p.source == nil || p.problem != "" || p.position.Stopped != ""):
@@ -63,7 +64,7 @@ func (m *manager) openEpoch(x *message.FindSourceEpochEnd) {
 
 func (q *epochQueries) add(x epochQuery) {
 	q.queued = append(q.queued, x)
-	if len(q.queued) == 1 { // after the queries that are in the mailbox
+	if len(q.queued) == 1 { // posted, to batch the queries already in the mailbox
 		q.source.client.Post(q.send)
 	}
 }
@@ -94,7 +95,8 @@ func (q *epochQueries) send() {
 	})
 	r := kafkaclient.Request{To: kafkaclient.Broker(q.broker), Lane: epochLane, Body: req, MinVersion: 3, Timeout: epochTimeout}
 	kafkaclient.Exchange(q.source.client, r, func(resp *kmsg.OffsetForLeaderEpochResponse, err error) {
-		// A connection that the source lost in a crash fails only now, just when its log may have been truncated.
+		// Retry once: a connection broken by a crash of the source fails only on use, just when the log may have been
+		// truncated.
 		stale := q.connected && errors.Is(err, kafkaclient.ErrUnreachable)
 		q.connected = err == nil
 		if stale {

@@ -29,7 +29,7 @@ const (
 
 var errReconnected = errors.New("the connection to the source was lost")
 
-// fetcher copies partitions over one socket. It ends with the socket, or with its last partition.
+// fetcher copies partitions over one socket. It closes when the socket fails or its last partition is removed.
 type fetcher struct {
 	source *source
 	route
@@ -44,13 +44,13 @@ type fetcher struct {
 	unvalidated partitionSet
 	blocked     partitionSet // wait for commits
 	behind      partitionSet
-	suspects    partitionSet // one of them has a batch that no response can hold; they are fetched one by one
+	suspects    partitionSet // one of them has a batch above the response size limit; fetched singly to find it
 
 	busy, closed bool
 	polled       bool // a fetch has followed the last validation
 	limit        int64
 	ceiling      fetchsize.Ceiling
-	expansion    float64 // memory for each fetched byte, lately; small batches take several times their size
+	expansion    float64 // recent ratio of replica memory to fetched bytes; high for small batches
 	reserved     int64   // in memory.used
 	expected     int64   // size of the last response, which is charged to the rate limit ahead of the next
 	notBefore    time.Duration
@@ -58,7 +58,7 @@ type fetcher struct {
 	taken        intake
 }
 
-// intake is what the partitions have accepted of the last response.
+// intake sums up the batches that the partitions accepted from the last response.
 type intake struct {
 	progress    bool
 	bytes, cost int64
@@ -79,7 +79,7 @@ func (f *fetcher) add(p *partition) {
 		f.suspects.add(p)
 	}
 	if !f.busy {
-		f.after(0, f.advance) // others may follow
+		f.after(0, f.advance) // deferred, to batch partitions that are added together
 	}
 }
 
@@ -202,7 +202,7 @@ func (f *fetcher) fail(err error) {
 	}
 }
 
-// request returns the next fetch, and the partition that it singles out, if any.
+// request builds the next fetch. If suspect is not nil, the fetch is for that partition alone.
 func (f *fetcher) request() (req *kmsg.FetchRequest, suspect *partition) {
 	for p := range f.suspects {
 		if f.fetchable(p) && (suspect == nil || p.group < suspect.group) {
@@ -241,7 +241,7 @@ func (f *fetcher) request() (req *kmsg.FetchRequest, suspect *partition) {
 	return req, suspect
 }
 
-// fetch sends a fetch, for which there is memory.
+// fetch sends the next fetch. memory.admit calls it once enough memory is free.
 func (f *fetcher) fetch() {
 	if !f.hasWork() {
 		f.busy = false
@@ -253,7 +253,7 @@ func (f *fetcher) fetch() {
 	f.reserve(f.size())
 	req.MaxBytes = max(int32(float64(f.reserved)/f.expansion), 1)
 	r := kafkaclient.Request{Body: req, MinVersion: 11}
-	if f.session.unnamed {
+	if f.session.lacksTopicID {
 		r.MaxVersion = firstVersionByID - 1
 	}
 	sent, rechecks := m.now(), suspect != nil && suspect.cursor.recheck
@@ -275,7 +275,8 @@ func (f *fetcher) fetch() {
 	})
 }
 
-// fetched handles a response. due is the size of the request if the source was known to have records for it, or else 0.
+// fetched handles a fetch response. due is the request's MaxBytes if the source was known to have records to return, or else
+// 0.
 func (f *fetcher) fetched(r kafkaclient.Response, sent time.Time, due int64) {
 	buffer := &sharedBuffer{free: r.Free}
 	defer buffer.retain()()
@@ -336,6 +337,7 @@ func (f *fetcher) fetched(r kafkaclient.Response, sent time.Time, due int64) {
 	}
 }
 
+// starved reports whether the source has sent only empty, throttled responses for starvedAfter.
 func (f *fetcher) starved(now time.Time) bool {
 	return !f.throttledSince.IsZero() && now.Sub(f.throttledSince) >= starvedAfter
 }

@@ -18,17 +18,17 @@ const (
 	// maxProduces limits the requests in flight on a connection. Each has at most one batch of a partition.
 	maxProduces     = 32
 	maxProduceBytes = 4 << 20
-	// produceVersion is the last that names topics.
+	// produceVersion is the last Produce version that identifies topics by name.
 	produceVersion = 12
 	// problemLasts is how long a failure to forward is reported, unless a batch succeeds.
 	problemLasts = 10 * time.Second
 )
 
-// forwardQueue has a partition's batches on their way to the source. A nil queue is empty.
+// forwardQueue holds a partition's batches that are being forwarded to the source. A nil queue is empty.
 type forwardQueue struct {
 	queued   []*message.ForwardBatch
 	inflight int
-	via      *forwarder // of those
+	via      *forwarder // the forwarder of the queued and in-flight batches
 	problem  string
 	failedAt time.Time
 }
@@ -82,7 +82,7 @@ func (f *forwarder) add(p *partition, b *message.ForwardBatch) {
 		p.forwards = &forwardQueue{}
 	}
 	q := p.forwards
-	if q.via != f && q.len() > 0 { // it could overtake those
+	if q.via != f && q.len() > 0 { // b could overtake the batches on the old connection
 		refuse(f.source.manager, b, kerror.NotEnoughReplicas, "the leader at the source has changed")
 		return
 	}
@@ -90,7 +90,7 @@ func (f *forwarder) add(p *partition, b *message.ForwardBatch) {
 		f.ready = append(f.ready, p)
 	}
 	q.via, q.queued = f, append(q.queued, b)
-	if !f.flushing { // after the batches that are in the mailbox
+	if !f.flushing { // posted, to include the batches already in the mailbox
 		f.flushing = true
 		f.source.client.Post(f.flush)
 	}
@@ -172,7 +172,7 @@ func (f *forwarder) produced(r kafkaclient.Response, err error) {
 	f.flush()
 }
 
-// abandon answers for the requests of a client that was closed.
+// abandon fails the in-flight batches after the client was closed, which drops their callbacks.
 func (f *forwarder) abandon() {
 	for _, x := range slices.Concat(f.inflight...) {
 		x.partition.forwards.inflight--
@@ -180,8 +180,8 @@ func (f *forwarder) abandon() {
 	}
 }
 
-// answer passes on what the source says about the batch itself. What it says about its leaders or the link's rights
-// would mislead the client.
+// answer relays the source's result to the producer. Errors about the source's leaders or the link's permissions would mislead
+// the producer, so they are replaced with retriable ones.
 func (x forwarded) answer(r *kmsg.ProduceResponseTopicPartition) {
 	p, code := x.partition, kerror.Code(r.ErrorCode)
 	if clientCode, ok := retryAs(code, p.topic.Mirror.State); ok {
@@ -198,7 +198,7 @@ func (x forwarded) answer(r *kmsg.ProduceResponseTopicPartition) {
 	p.manager.answer(x.batch, reply)
 }
 
-// retryAs returns the retriable code that replaces one of the source, if any.
+// retryAs maps a source's error code to a retriable code for the producer. It returns false if the code is relayed unchanged.
 func retryAs(code kerror.Code, state cluster.MirrorState) (kerror.Code, bool) {
 	switch code {
 	case kerror.None, kerror.CorruptMessage:
@@ -212,7 +212,7 @@ func retryAs(code kerror.Code, state cluster.MirrorState) (kerror.Code, bool) {
 	return kerror.NotEnoughReplicas, state != cluster.Forwarding // the promotion may have fenced the source
 }
 
-// retry has the clients send the batch again, and those that wait behind it.
+// retry fails the batch, and those queued behind it, with retriable errors.
 func (x forwarded) retry(code kerror.Code, err error) {
 	m, q := x.partition.manager, x.partition.forwards
 	q.problem, q.failedAt = "cannot forward writes: "+err.Error(), m.now()

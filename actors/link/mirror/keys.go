@@ -17,15 +17,17 @@ import (
 )
 
 const (
-	// compareEvery is how often doubted partitions are asked whether they have caught up.
+	// compareEvery is the interval for checking whether partitions with unverified keys have caught up.
 	compareEvery = 500 * time.Millisecond
-	// The wait after a comparison without a result doubles between these: each attempt may read the whole partition.
+	// The bounds of the exponential backoff after an inconclusive comparison. Each attempt may read the whole partition.
 	minCompareBackoff = 10 * time.Second
 	maxCompareBackoff = 30 * time.Minute
 )
 
-// doubted reports whether the partition's keys must be compared before a promotion.
-func (p *partition) doubted() bool { return p.tombstones.compacted && p.keys.end(&p.position) > 0 }
+// keysUnverified reports whether the partition's keys must be compared before a promotion.
+func (p *partition) keysUnverified() bool {
+	return p.tombstones.compacted && p.keys.end(&p.position) > 0
+}
 
 // doubtToStore returns a new MirrorPosition.KeysDoubted, or 0.
 func (p *partition) doubtToStore() kafka.Offset {
@@ -35,7 +37,8 @@ func (p *partition) doubtToStore() kafka.Offset {
 	return p.keys.upTo
 }
 
-// comparable reports whether the partition has caught up since its latest gap, so that one comparison is enough.
+// comparable reports whether a key comparison may start: the partition is not backing off, and has caught up since its latest
+// gap, so that one comparison is enough.
 func (p *partition) comparable() bool {
 	p.refresh()
 	complete := p.progress.complete
@@ -45,7 +48,7 @@ func (p *partition) comparable() bool {
 }
 
 func (p *partition) keyReport() *message.MirrorKeys {
-	if !p.doubted() {
+	if !p.keysUnverified() {
 		return nil
 	}
 	r := &message.MirrorKeys{Difference: p.keys.difference}
@@ -59,7 +62,7 @@ func (d *keyDoubt) backOff(now time.Duration) {
 	d.retryAt = now + d.backoff.Next(minCompareBackoff, maxCompareBackoff)
 }
 
-// keyChecks compares the keys of the node's doubted partitions with their sources, one at a time.
+// keyChecks compares unverified keys with the source's, one partition of the node at a time.
 type keyChecks struct {
 	manager *manager
 	waiting partitionSet
@@ -71,7 +74,7 @@ type keyChecks struct {
 	upTo    kafka.Offset // of the job
 }
 
-// request has a partition compared, if it needs that.
+// request queues a partition for a key comparison if it needs one.
 func (c *keyChecks) request(p *partition) {
 	if c.needs(p) {
 		c.waiting.add(p)
@@ -80,7 +83,7 @@ func (c *keyChecks) request(p *partition) {
 }
 
 func (c *keyChecks) needs(p *partition) bool {
-	return p.source != nil && p.position.Stopped == "" && p.doubted() && p.keys.difference == ""
+	return p.source != nil && p.position.Stopped == "" && p.keysUnverified() && p.keys.difference == ""
 }
 
 func (c *keyChecks) schedule() {
@@ -90,7 +93,7 @@ func (c *keyChecks) schedule() {
 	c.timer = c.manager.box.After(compareEvery, c.advance)
 }
 
-// advance begins the next comparison, if one can.
+// advance starts the next comparison if none is running and a partition is ready.
 func (c *keyChecks) advance() {
 	if c.running != nil {
 		return
@@ -98,7 +101,7 @@ func (c *keyChecks) advance() {
 	maps.DeleteFunc(c.waiting, func(p *partition, _ struct{}) bool { return !c.needs(p) })
 	var next *partition
 	for p := range c.waiting {
-		// The one that has waited longest is next, so that those that fail do not keep out the others.
+		// Pick the earliest retryAt, so that failing partitions do not starve the others.
 		if p.comparable() && (next == nil || cmp.Or(cmp.Compare(p.keys.retryAt, next.keys.retryAt), cmp.Compare(p.group, next.group)) < 0) {
 			next = p
 		}

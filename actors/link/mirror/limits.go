@@ -25,7 +25,7 @@ const (
 	maxAppends = 16
 )
 
-// resize returns the bytes to ask for next, after a response with some.
+// resize returns the next fetch size, given the current limit and the size of the last response.
 func resize(limit, got int64, behind bool) int64 {
 	if behind {
 		return min(max(limit, got)*8, maxFetch)
@@ -33,7 +33,7 @@ func resize(limit, got int64, behind bool) int64 {
 	return min(max(limit/2, 4*got, minFetch), maxFetch)
 }
 
-// memory counts what the node's fetchers have requested, and what its replicas have not committed yet.
+// memory accounts for the bytes that the node's fetchers have requested, or that its replicas have not committed yet.
 type memory struct {
 	limit, used int64
 	fetchers    int64
@@ -61,7 +61,7 @@ type rateLimit struct {
 // rateBurst is for how long unused rate is kept.
 const rateBurst = 50 * time.Millisecond
 
-// charge counts bytes, or takes them back, and returns when those before them are paid for, or now.
+// charge debits bytes, or refunds them if negative. It returns the time at which all earlier charges are paid off.
 func (r *rateLimit) charge(now time.Duration, bytes int64) time.Duration {
 	if r.bytesPerSecond <= 0 {
 		return 0

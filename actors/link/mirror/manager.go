@@ -105,7 +105,7 @@ func (m *manager) sourceReader() *actor.PID {
 func (m *manager) leads(x *message.MirrorLeads) {
 	p := m.partitions[x.Group]
 	if p != nil && x.Leading && p.epoch == x.Epoch {
-		p.moved(x.Position)
+		p.setPosition(x.Position)
 		m.place(p)
 		return
 	}
@@ -160,7 +160,7 @@ func (m *manager) followImage() {
 	}
 }
 
-// place starts or ends the copying of a partition, as the image and its log say.
+// place starts or stops copying a partition, according to the metadata image and the replica's position.
 func (m *manager) place(p *partition) {
 	ref := m.image.ByGroup[p.group]
 	if ref.Topic == nil || ref.Topic.Mirror == nil {
@@ -194,7 +194,7 @@ func (m *manager) forward(x *message.ForwardBatch) {
 		refuse(m, x, kerror.NotEnoughReplicas, "too much data is waiting for the link's source")
 	case p == nil || p.source == nil:
 		refuse(m, x, kerror.NotEnoughReplicas, "the cluster link is paused or not running")
-	case p.fetcher == nil: // the batch would not come back
+	case p.fetcher == nil: // the batch would not be mirrored back
 		refuse(m, x, kerror.NotEnoughReplicas, "the partition is not being copied; see `chronik-server link status`")
 	default:
 		p.source.forwarderOf(p).add(p, x)

@@ -20,14 +20,15 @@ import (
 const (
 	maxBackoff     = time.Second
 	stoppedBackoff = 3 * time.Second
-	// stalledAfter is how long the source may withhold a partition's next batch, or a replica its commit, unreported.
+	// stalledAfter is how long a partition may wait for its next batch, or for a commit, before a stall is reported.
 	stalledAfter = time.Minute
-	// starvedAfter is the same for a quota at the source. It spans two of Kafka's default quota windows.
+	// starvedAfter is how long the source may throttle every fetch before that is reported. It spans two of Kafka's default
+	// quota windows.
 	starvedAfter = 25 * time.Second
 )
 
-// partition is a replica with a cluster.Mirror, for one term of its leadership on this node. While it is copied, it has
-// a source, and is either with a fetcher, or in source.unrouted, or stopped.
+// partition is the copy state of a mirror partition, for one term of its leadership on this node. While it has a source, it is
+// assigned to a fetcher, waiting in source.unrouted, or stopped.
 type partition struct {
 	manager  *manager
 	group    wal.GroupID
@@ -39,15 +40,15 @@ type partition struct {
 	source      *source
 	fetcher     *fetcher
 	sourceEpoch kafka.LeaderEpoch
-	routed      uint64 // how often it got a fetcher
-	polled      bool   // a response that omits it means that nothing has changed
+	routed      uint64 // number of assignments to a fetcher
+	polled      bool   // established in the fetch session: a response that omits it means no change
 	suspect     bool   // see fetcher.suspects
 	served      uint64 // fetcher.responses when it last got batches
 	limit       int64  // bytes to ask for
 
 	cursor      cursor
-	logStart    kafka.Offset // as the replica was last told
-	delayMs     int64        // the same; -1 forces the next append
+	logStart    kafka.Offset // the log start offset last sent to the replica
+	delayMs     int64        // the delivery delay last sent to the replica; -1 forces the next append
 	tokens      []uint64     // of appends under way
 	uncommitted int64
 	copied      int64
@@ -57,7 +58,7 @@ type partition struct {
 	keys        keyDoubt
 	expiry      expiry
 	tieredEnd   kafka.Offset // the source's first local offset, if it was asked for
-	hasGaps     bool         // the source's log was compacted, as it shows
+	hasGaps     bool         // a gap was seen, so the source's log has been compacted
 	acceptsGaps bool         // see cluster.ClusterLink.AcceptGaps
 	forwards    *forwardQueue
 
@@ -71,10 +72,10 @@ type failure struct {
 	diverged string // a permanent stop that the log does not have yet
 	backoff  time.Duration
 	retryAt  time.Duration
-	// reason was first seen at since, and nothing was copied after that.
+	// reason is the current cause for a stop, and since is when it first occurred. Nothing has been copied after that.
 	reason *stopReason
 	since  time.Duration
-	// refusedAt is the log start offset with which the last fetch was out of range, plus one.
+	// refusedAt is cursor.start+1 as of the last OFFSET_OUT_OF_RANGE, or 0.
 	refusedAt kafka.Offset
 }
 
@@ -101,8 +102,10 @@ func (p *partition) setTopic(ref cluster.PartitionRef) {
 
 func (p *partition) attach(s *source) {
 	p.acceptsGaps = s.link.AcceptsGaps(p.topic.Name)
-	p.source, p.failure, p.advanced = s, failure{diverged: p.diverged}, p.manager.now()
-	if p.progress.sourceEnd != kafka.NoOffset { // a promotion must not rely on it yet
+	p.source = s
+	p.failure = failure{diverged: p.diverged}
+	p.advanced = p.manager.now()
+	if p.progress.sourceEnd != kafka.NoOffset { // a promotion must not rely on the old sourceEnd
 		p.problem = "reconnecting to the source"
 	}
 	p.keys = keyDoubt{upTo: p.keys.upTo} // `link resume` compares them again
@@ -138,7 +141,7 @@ func (p *partition) unroute() {
 	p.forwards.refuseQueued(p.manager)
 }
 
-// resume continues from the replica's position. No append is under way.
+// resume resets the cursor to the replica's position. No append may be in flight.
 func (p *partition) resume(sourceEpoch kafka.LeaderEpoch) {
 	at := &p.position
 	p.routed++
@@ -155,7 +158,7 @@ func (p *partition) resume(sourceEpoch kafka.LeaderEpoch) {
 	p.keys.upTo = p.keys.end(at)
 }
 
-// refresh counts the responses that have omitted the partition.
+// refresh updates progress from incremental fetch responses that omitted the partition, and so confirmed the source's end.
 func (p *partition) refresh() {
 	if p.polled && p.fetcher.contact.After(p.progress.contact) {
 		p.progress.observe(p.progress.sourceEnd, p.fetcher.contact, p.position.End)
@@ -180,10 +183,11 @@ func (p *partition) fetched(x *kmsg.FetchResponseTopicPartition, sent time.Time,
 	}
 	p.refresh()
 	c, end := &p.cursor, kafka.Offset(x.HighWatermark)
-	from, asked, f := c.next, c.offset(), p.fetcher
+	from, asked := c.next, c.offset()
+	f := p.fetcher
 	hasRecords := from > p.logStart
 	overdue := hasRecords && p.tombstones.overdue(p.manager.now(), p.progress.complete)
-	fresh := p.polled && p.tombstones.fresh(p.manager.now(), p.progress.complete) // a former leader's word does not count
+	fresh := p.polled && p.tombstones.fresh(p.manager.now(), p.progress.complete) // trust only the current source leader
 	got, err := c.advance(x.RecordBatches, rules{end: end, compacted: p.tombstones.compacted, overdue: overdue,
 		room: p.manager.memory.share() - f.taken.cost, probeGaps: !p.source.link.Chronik,
 		dense: !p.tombstones.compacted && !p.hasGaps && !p.acceptsGaps})
@@ -201,7 +205,7 @@ func (p *partition) fetched(x *kmsg.FetchResponseTopicPartition, sent time.Time,
 		p.fail(err)
 		return
 	}
-	if c.next < c.start && end <= c.start { // an empty log; in another, the start may lie inside the first batch
+	if c.next < c.start && end <= c.start { // the source's log is empty; otherwise its start may lie inside the first batch
 		c.next = c.start
 	}
 	if from > 0 && from < c.start && c.next > from {
@@ -214,7 +218,7 @@ func (p *partition) fetched(x *kmsg.FetchResponseTopicPartition, sent time.Time,
 	// A new leader's watermark may be behind for a moment. An unchecked mirror must not look complete.
 	p.polled = !c.recheck && (end >= c.next || got.bytes > 0)
 	if p.polled {
-		// A recheck or the start of a probe says nothing about the next batch, at which the partition failed.
+		// Keep the failure during a recheck or gap probe: neither shows that the batch that failed is now readable.
 		if checking := (c.offset() != asked || got.unconfirmed) && c.next == from && from < end; !checking || p.reason == nil {
 			p.failure = failure{}
 		}
@@ -247,7 +251,7 @@ func (p *partition) fetchError(x *kmsg.FetchResponseTopicPartition) error {
 	return p.refusal(x.ErrorCode)
 }
 
-// append tells the replica what is new, if anything.
+// append sends the replica any new batches, log start offset or delivery delay.
 func (p *partition) append(from kafka.Offset, got run, x *kmsg.FetchResponseTopicPartition, buffer *sharedBuffer) {
 	logStart := min(kafka.Offset(x.LogStartOffset), p.cursor.next)
 	delay := extension.DelayOf(&x.UnknownTags)
@@ -266,7 +270,7 @@ func (p *partition) append(from kafka.Offset, got run, x *kmsg.FetchResponseTopi
 	p.send(a, got)
 }
 
-// storeIdle keeps what the log of an idle partition says about tombstones from growing old.
+// storeIdle persists Synced and KeysDoubted for an idle compacted partition, which has no appends to carry them.
 func (p *partition) storeIdle() {
 	if !p.tombstones.compacted || !p.polled || len(p.tokens) > 0 || p.cursor.next == p.logStart {
 		return
@@ -301,13 +305,15 @@ func (p *partition) send(a *message.AppendMirrored, got run) {
 }
 
 func (p *partition) appended(a pendingAppend, r *message.AppendMirroredReply) {
-	p.moved(r.Position)
+	p.setPosition(r.Position)
 	if r.Reason != kerror.None {
 		p.refused(r.Reason, cmp.Or(r.Message, r.Reason.Error()))
 		return
 	}
 	if a.bytes > 0 {
-		p.copied, p.advanced, p.progress.stamp = p.copied+a.bytes, p.manager.now(), a.newest
+		p.copied += a.bytes
+		p.advanced = p.manager.now()
+		p.progress.stamp = a.newest
 	}
 	if f := p.fetcher; f != nil && f.blocked.has(p) {
 		f.update(p)
@@ -333,8 +339,8 @@ func (p *partition) refused(code kerror.Code, why string) {
 	}
 }
 
-// moved takes the replica's position.
-func (p *partition) moved(at message.MirrorPosition) {
+// setPosition applies a position that the replica has reported.
+func (p *partition) setPosition(at message.MirrorPosition) {
 	skipped := at.MissingBefore > p.position.MissingBefore
 	p.position = at
 	p.progress.commit(at.End)
@@ -347,7 +353,8 @@ func (p *partition) moved(at message.MirrorPosition) {
 	}
 }
 
-// fail takes the partition from its fetcher, to try again later or to stop.
+// fail removes the partition from its fetcher and schedules a retry. A stopReason that has persisted for confirmAfter stops
+// the partition instead; see stopKind.
 func (p *partition) fail(err error) {
 	p.unroute()
 	now := p.manager.monotonic()
@@ -426,7 +433,7 @@ func (p *partition) stall(now time.Time) string {
 	return fmt.Sprintf("the source returns no whole batch at offset %d; its log may be corrupt there", p.cursor.offset())
 }
 
-// passedOver reports whether the partition has had its turn in the responses since it last got batches.
+// passedOver reports whether so many responses have lacked batches for the partition that it cannot just be awaiting its turn.
 func (p *partition) passedOver() bool {
 	return p.fetcher.responses > p.served+2*uint64(len(p.fetcher.members))+10
 }

@@ -12,7 +12,7 @@ const (
 	maxMarks   = 16
 )
 
-// progress compares a mirror with what the source has said about its end. Zero times are unknown.
+// progress tracks a mirror's lag behind the source's high watermark. A zero time means unknown.
 type progress struct {
 	sourceEnd kafka.Offset // at contact
 	contact   time.Time
@@ -21,7 +21,7 @@ type progress struct {
 	stamp     time.Time // timestamp of a batch next to the committed end
 }
 
-// mark says that the source ended at an offset at some time.
+// mark is the source's end offset at a point in time.
 type mark struct {
 	end kafka.Offset
 	at  time.Time
@@ -62,8 +62,8 @@ func (p *progress) commit(end kafka.Offset) {
 	}
 }
 
-// lagMs returns the age of the oldest missing record, or -1. Producers choose timestamps, so these count only between
-// the times at which the record was known not to exist, and to exist.
+// lagMs returns the age of the oldest uncopied record, or -1 if unknown. Producers choose record timestamps, so the estimate
+// is clamped between the last time the record was known not to exist and a time it was known to exist.
 func (p *progress) lagMs(now time.Time) int64 {
 	if len(p.marks) == 0 {
 		if p.contact.IsZero() || now.Sub(p.contact) > staleAfter {

@@ -8,7 +8,7 @@ import (
 	"chronik/protocol/config"
 )
 
-// expiry is what removes a topic's oldest records at the source.
+// expiry describes how the source deletes a topic's oldest records.
 type expiry struct {
 	// limits names the retention configs that are finite.
 	limits []string
@@ -26,7 +26,7 @@ func expiryOf(topic string, cfg *config.Topic) (e expiry) {
 	return e
 }
 
-// advice says how to keep records from going before they are copied.
+// advice explains why records were deleted before they were copied, or how to prevent it.
 func (e expiry) advice() string {
 	if len(e.limits) == 0 {
 		return "a client deleted them, or the retention was lower at the time"

@@ -16,8 +16,8 @@ const (
 	reviewLane  = 2 * connections // after those of fetchers and forwarders
 )
 
-// review asks the source's brokers in turn for their metadata. One that is cut off from its cluster serves old
-// metadata, and may answer fetches as a leader that has nothing new.
+// review periodically checks the partitions' leaders against the metadata of one source broker, chosen round robin. A broker
+// that is cut off from its cluster serves old metadata, and may answer fetches as a leader that has nothing new.
 func (s *source) review() {
 	s.client.After(reviewEvery, s.review)
 	if !s.link.Chronik && len(s.unrouted) > 0 { // the broker that is asked for leaders may not know a new topic
@@ -44,7 +44,7 @@ func (s *source) review() {
 	s.reviews++
 	to := kafkaclient.Broker(brokers[s.reviews%len(brokers)])
 	kafkaclient.Exchange(s.client, kafkaclient.Request{To: to, Lane: reviewLane, Body: req, MinVersion: 7},
-		func(resp *kmsg.MetadataResponse, _ error) { // fetchers report a broker that they need
+		func(resp *kmsg.MetadataResponse, _ error) { // fetchers report errors of the brokers that they use
 			s.client.Disconnect(to, reviewLane)
 			byName := indexTopics(resp)
 			for _, p := range partitions {
@@ -55,7 +55,8 @@ func (s *source) review() {
 		})
 }
 
-// findTiered asks whether the records that the source withholds are tiered, before that is reported as a stall.
+// findTiered sets tieredEnd for partitions that are about to be reported as stalled, so that the report can point to the
+// source's tiered storage.
 func (s *source) findTiered(partitions []*partition) {
 	const earliestLocal = -4
 	stalled := slices.DeleteFunc(slices.Clone(partitions), func(p *partition) bool {
@@ -77,6 +78,7 @@ func (s *source) findTiered(partitions []*partition) {
 	})
 }
 
+// correct reassigns a partition whose leader epoch at the source has advanced, and fails one whose topic was recreated.
 func (s *source) correct(p *partition, t *kmsg.MetadataResponseTopic) {
 	switch part, err := locate(p, t); {
 	case errors.Is(err, errRecreated): // before Kafka 3.1, a fetch names no topic id

@@ -21,16 +21,16 @@ type key struct {
 // session is the client's side of an incremental fetch session (KIP-227). With it, idle partitions cost nothing.
 type session struct {
 	id, epoch int32 // epoch 0: the next request is a full one
-	// members are those that the source knows of, under their name and under their id.
-	members map[key]*partition
-	changed partitionSet
-	unnamed bool // a member has no topic id
+	// members holds the partitions in the source's session, keyed both by topic name and by topic id.
+	members      map[key]*partition
+	changed      partitionSet
+	lacksTopicID bool // a member has no topic id
 }
 
 // restart makes the next request a full one, which also closes the old session.
 func (s *session) restart() { s.epoch = 0 }
 
-// answered moves on after a response. A source may decline a session.
+// answered advances the session epoch after a response. An id of 0 means that the source declined the session.
 func (s *session) answered(id int32) {
 	s.id, s.epoch = id, s.epoch%math.MaxInt32+1
 	if id == 0 {
@@ -44,7 +44,7 @@ func (p *partition) byID() key   { return key{id: p.topic.Mirror.SourceID, index
 // request begins the next request.
 func (s *session) request() *kmsg.FetchRequest {
 	if s.epoch == 0 {
-		s.members, s.unnamed = map[key]*partition{}, false
+		s.members, s.lacksTopicID = map[key]*partition{}, false
 	}
 	s.changed = partitionSet{}
 	req := kmsg.NewPtrFetchRequest()
@@ -58,7 +58,7 @@ func (s *session) request() *kmsg.FetchRequest {
 func (s *session) include(req *kmsg.FetchRequest, p *partition) {
 	id := p.topic.Mirror.SourceID
 	s.members[p.byName()], s.members[p.byID()] = p, p
-	s.unnamed = s.unnamed || id == kafka.TopicID{}
+	s.lacksTopicID = s.lacksTopicID || id == kafka.TopicID{}
 	if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.topic.Name {
 		req.Topics = append(req.Topics, kmsg.FetchRequestTopic{Topic: p.topic.Name, TopicID: id})
 	}

@@ -17,12 +17,12 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// lookupEvery gathers partitions into one metadata request.
+// lookupEvery is the delay before a leader lookup, which batches partitions into one metadata request.
 const lookupEvery = 50 * time.Millisecond
 
 var errNoLeader = errors.New("the partition has no leader at the source")
 
-// source is one revision of a link. It exists while it has partitions.
+// source holds the connections for one revision of a link. It exists while it has partitions.
 type source struct {
 	manager *manager
 	link    *cluster.ClusterLink
@@ -53,7 +53,7 @@ func (s partitionSet) has(p *partition) bool {
 	return ok
 }
 
-// sorted keeps the partitions of a topic together.
+// sorted returns the partitions ordered by topic name, then by Raft group.
 func (s partitionSet) sorted() []*partition {
 	return slices.SortedFunc(maps.Keys(s), func(a, b *partition) int {
 		return cmp.Or(cmp.Compare(a.topic.Name, b.topic.Name), cmp.Compare(a.group, b.group))
@@ -137,7 +137,7 @@ func (s *source) lookUp() {
 	})
 }
 
-// indexTopics also sorts each topic's partitions.
+// indexTopics indexes a response's topics by name, and sorts each topic's partitions in place.
 func indexTopics(resp *kmsg.MetadataResponse) map[string]*kmsg.MetadataResponseTopic {
 	if resp == nil {
 		return nil
@@ -209,7 +209,7 @@ func (s *source) fetcherFor(broker int32) (best *fetcher) {
 	return best
 }
 
-// forwarderOf returns the forwarder beside a partition's fetcher.
+// forwarderOf returns the forwarder paired with a partition's fetcher, creating it if needed.
 func (s *source) forwarderOf(p *partition) *forwarder {
 	r := route{p.fetcher.broker, connections + p.fetcher.lane}
 	if s.forwarders[r] == nil {

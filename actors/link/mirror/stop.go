@@ -14,14 +14,15 @@ type stopReason struct {
 
 func (r *stopReason) Error() string { return r.text }
 
+// stopKind determines whether and when a stopped partition is retried.
 type stopKind int
 
 const (
-	// watched is still retried: a broker with stale metadata gives the same answer.
+	// A watched stop is still retried periodically, since a broker with stale metadata may have caused it.
 	watched stopKind = iota
-	// resumable is tried again by `link resume`, and by the next leader.
+	// A resumable stop is retried by `link resume`, and by the next leader.
 	resumable
-	// permanent is stored in the log, since the source may later look right again.
+	// A permanent stop is stored in the log, since the source may later appear consistent again.
 	permanent
 )
 
@@ -42,7 +43,7 @@ var (
 	errUnstorable = &stopReason{"the source has a batch that cannot be stored", resumable}
 	errTruncated  = &stopReason{"the source truncated its log", permanent}
 	errOverdue    = &stopReason{"the mirror fell behind by more than delete.retention.ms, and may lack tombstones", permanent}
-	// The next leader would take an empty mirror for a new one.
+	// errAllExpired is permanent because the next leader would mistake the empty mirror for a new one.
 	errAllExpired = &stopReason{errExpired.text, permanent}
 )
 

@@ -9,8 +9,8 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// tombstoneGuard stops a mirror that had caught up, and has fallen so far behind that the source may have removed a
-// tombstone or marker. No cleaner does that within delete.retention.ms of its writing.
+// tombstoneGuard stops a mirror that once caught up, but has fallen so far behind that the source may have removed an uncopied
+// tombstone or transaction marker. Log cleaners keep both for at least delete.retention.ms after they are written.
 type tombstoneGuard struct {
 	compacted   bool
 	retentionMs int64
@@ -18,15 +18,16 @@ type tombstoneGuard struct {
 	reachedEnd  bool      // in this term
 }
 
-// firstCopy reports whether the mirror has yet to catch up. That may take any time, and keyDoubt covers it.
+// firstCopy reports whether the mirror has never caught up. The first copy has no time limit; keyDoubt protects it instead.
 func (g *tombstoneGuard) firstCopy() bool { return !g.reachedEnd && g.stored.IsZero() }
 
+// overdue reports whether a compacted mirror was last complete more than delete.retention.ms ago.
 func (g *tombstoneGuard) overdue(now, complete time.Time) bool {
 	safe := later(complete, g.stored)
 	return g.compacted && !g.firstCopy() && !safe.IsZero() && now.Sub(safe).Milliseconds() > g.retentionMs
 }
 
-// fresh reports whether all that the mirror lacks was written moments ago, too late for a tombstone to be gone.
+// fresh reports whether the mirror was complete so recently that no uncopied tombstone can have been removed.
 func (g *tombstoneGuard) fresh(now, complete time.Time) bool {
 	return !complete.IsZero() && now.Sub(complete).Milliseconds() < min(g.retentionMs, staleAfter.Milliseconds())
 }
@@ -41,20 +42,20 @@ func (g *tombstoneGuard) toStore(complete time.Time) kafka.Timestamp {
 	return kafka.Timestamp(complete.UnixMilli())
 }
 
-// keyDoubt says whether a mirror may have a record whose tombstone it has missed. That is so after any offset that
-// the source had compacted away, unless the mirror was empty, or complete moments ago. A lag below delete.retention.ms
-// does not rule it out:
+// keyDoubt tracks whether a mirror may still hold a record whose tombstone it has missed. This is possible whenever it skips
+// an offset that the source has compacted away, unless the mirror was empty, or complete moments ago. A lag below
+// delete.retention.ms does not rule it out:
 //
-//   - Kafka before 3.1 dates a tombstone by its segment's file, so an old one goes right after the record.
+//   - Kafka before 3.1 dates a tombstone by its segment's file, so an old one is removed right after the record.
 //   - Later releases date it by the start of the cleaning that first sees it, which may take long to remove the record.
 //   - Each replica cleans by itself, also while the partition is idle, and the source's leader may change.
 //   - delete.retention.ms may have been lower for a while.
 type keyDoubt struct {
-	// upTo is as MirrorPosition.KeysDoubted, which follows it. While it is 0, only the position counts.
+	// upTo is the latest value for MirrorPosition.KeysDoubted, possibly not stored yet. If it is 0, the stored value applies.
 	upTo   kafka.Offset
 	raised time.Time
 
-	// These are of the latest comparison.
+	// The outcome of the latest comparison.
 	difference string
 	err        error
 	unstable   bool // a transaction below upTo was open in the mirror; its end cuts the backoff short

@@ -12,11 +12,11 @@ import (
 
 var errOmitted = errors.New("the source's response omits the partition")
 
-// validation checks that the source's logs continue a fetcher's new partitions: first by the end of their last epoch,
-// then by the log start offset. The first fetch then compares the last batch; see cursor.recheck.
+// validation is the truncation check for a fetcher's new partitions. It checks where each mirror's last leader epoch ends at
+// the source, then the source's log start offset. The first fetch then compares the last batch; see cursor.recheck.
 type validation struct {
 	fetcher *fetcher
-	// routed has partition.routed at the start: one that has left and returned needs a new validation.
+	// routed holds each partition.routed at the start. A partition that is reassigned meanwhile needs a new validation.
 	routed     map[*partition]uint64
 	partitions []*partition
 }
@@ -112,7 +112,8 @@ func (v *validation) askStarts() {
 	})
 }
 
-// checkStart also decides where fetching begins.
+// checkStart fails if the source's log start offset shows that the mirror has missed records. Otherwise it sets where fetching
+// begins.
 func checkStart(p *partition, x *kmsg.ListOffsetsResponseTopicPartition) error {
 	if x == nil {
 		return errOmitted

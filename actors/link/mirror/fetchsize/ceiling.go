@@ -9,9 +9,9 @@ import "time"
 const (
 	// Min is the lowest ceiling.
 	Min = 64 << 10
-	// SlowWait is the wait of a fetch from a source that is slow.
+	// SlowWait is the maximum wait to set on a fetch from a slow source.
 	SlowWait = 2 * time.Second
-	// lifted is above the size of any fetch.
+	// A ceiling that reaches lifted is removed, since no fetch is that large.
 	lifted = 16 << 20
 )
 
@@ -29,10 +29,10 @@ func (c *Ceiling) Limit(wanted int64) int64 {
 	return wanted
 }
 
-// Missed notes that the source returned nothing, although it has records.
+// Missed lowers the ceiling after the source returned nothing although it has records.
 func (c *Ceiling) Missed(asked int64) { c.bytes = max(asked/2, Min) }
 
-// Served notes that it returned some. The ceiling rises slowly, so that only one fetch in twelve is too large.
+// Served raises the ceiling after the source returned records. It rises slowly, so that only one fetch in twelve is too large.
 func (c *Ceiling) Served() {
 	c.bytes += c.bytes / 16
 	if c.bytes >= lifted {

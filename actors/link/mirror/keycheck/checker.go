@@ -22,7 +22,7 @@ type Job struct {
 	Partition int32
 	Group     wal.GroupID
 	Epoch     kafka.LeaderEpoch
-	// UpTo must be stable on both sides, or else nothing is compared.
+	// UpTo is the last stable offset that both sides must have reached; otherwise no keys are compared.
 	UpTo kafka.Offset
 	// Source answers message.ReadSource.
 	Source         *actor.PID
@@ -30,7 +30,7 @@ type Job struct {
 	Memory         int64
 }
 
-// Result answers a Job. Without Difference and Err, the keys are equal below To, provided that it has reached Job.UpTo.
+// Result answers a Job. If Difference and Err are unset and To >= Job.UpTo, the keys are equal below To.
 type Result struct {
 	message.Answered
 	To         kafka.Offset

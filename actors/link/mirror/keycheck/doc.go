@@ -1,8 +1,8 @@
 // Package keycheck compares the keys of one compacted mirror partition with its source, as `link verify` does. The mirror
 // manager spawns an actor for each Job, and stops it after the Result, or to cancel it.
 //
-// Package logdiff blocks on its reads, so it runs as a coroutine of the actor: never at the same time, and so
-// deterministically.
+// Package logdiff blocks on its reads, so it runs as a coroutine of the actor. The two never run concurrently, so execution is
+// deterministic.
 //
 // # Invariants
 //

@@ -20,7 +20,7 @@ const (
 	// A read is repeated for retryFor, so that a leader change at the source does not undo a long comparison.
 	retryFor   = 30 * time.Second
 	retryAfter = 500 * time.Millisecond
-	// emptyReads is how often, retryAfter apart, the source must return nothing from within its log to show a gap.
+	// emptyReads is the number of empty reads within the source's log, retryAfter apart, after which a gap is assumed.
 	emptyReads = 20
 )
 
@@ -60,7 +60,8 @@ func (c *checker) readSource(offset int64) (chunk message.LogChunk, err error) {
 			return chunk, err
 		}
 	}
-	// Kafka cannot say that its log ends in a gap. If these were only slow reads, the mirror's records make a difference.
+	// Assume that the log ends in a gap, which Kafka cannot report. If the reads were merely slow, the mirror's records in
+	// this range are reported as a difference.
 	chunk.Next = chunk.Stable
 	return chunk, nil
 }
