@@ -18,7 +18,7 @@ const confirmAtOnce = 128
 // capture takes the position of each partition. A position is valid only once a quorum has confirmed its leader. That
 // costs a round of messages per partition, so confirmAndFlush does it after the hold. A leader that may have unapplied
 // committed entries is confirmed first and captured again.
-func (w *worker) capture(s *share, f *peerlink.BackupStepRequest) {
+func (w *worker) capture(s *workerAttempt, f *peerlink.BackupStepRequest) {
 	parts, err := w.partitions(f)
 	if err != nil {
 		w.fail(s, err)
@@ -47,7 +47,7 @@ func (w *worker) capture(s *share, f *peerlink.BackupStepRequest) {
 	}, func() { s.answer(&peerlink.BackupStepResult{}) })
 }
 
-func (w *worker) recordCapture(s *share, f *peerlink.BackupStepRequest, p *partition, r *message.CaptureReply) {
+func (w *worker) recordCapture(s *workerAttempt, f *peerlink.BackupStepRequest, p *partition, r *message.CaptureReply) {
 	if r.Reason != kerror.None {
 		w.giveUp(s, p)
 		return
@@ -59,8 +59,8 @@ func (w *worker) recordCapture(s *share, f *peerlink.BackupStepRequest, p *parti
 	}
 }
 
-// confirm has a quorum confirm that this node leads a partition in an epoch, and calls done whatever the outcome.
-func (w *worker) confirm(s *share, p *partition, epoch kafka.LeaderEpoch, done func()) {
+// confirm asks a quorum to confirm that this node leads a partition in an epoch, and calls done whatever the outcome.
+func (w *worker) confirm(s *workerAttempt, p *partition, epoch kafka.LeaderEpoch, done func()) {
 	ask.For(s.box, w.node.View.Replica(p.group), ask.NoDeadline, func(to message.ReplyTo) *message.ReadBarrier {
 		return &message.ReadBarrier{ReplyTo: to, LeaderEpoch: epoch}
 	}, func(r *message.ReadBarrierReply, err error) {
@@ -72,21 +72,22 @@ func (w *worker) confirm(s *share, p *partition, epoch kafka.LeaderEpoch, done f
 	})
 }
 
-// giveUp leaves out a partition that this node does not lead any more, or fails the attempt if that needs it.
-func (w *worker) giveUp(s *share, p *partition) {
+// giveUp leaves out a partition that this node does not lead any more, or fails the attempt if the partition is not optional.
+func (w *worker) giveUp(s *workerAttempt, p *partition) {
 	p.err = cmp.Or(p.err, fmt.Errorf("the leader of %s has changed", p.name))
 	if !p.optional {
 		w.fail(s, p.err)
 	}
 }
 
-// confirmAndFlush confirms the leaders of all captures, each in the epoch of its position, and has the positions flushed.
-func (w *worker) confirmAndFlush(s *share, then func()) {
+// confirmAndFlush confirms the leaders of all captures, each in the epoch of its position, and then flushes the logs to
+// segments up to those positions.
+func (w *worker) confirmAndFlush(s *workerAttempt, then func()) {
 	parts := slices.DeleteFunc(slices.Clone(s.pinned), func(p *partition) bool { return p.confirmed || p.err != nil })
 	w.confirmInBatches(s, parts, func() { w.stage(s, message.CaptureFlush, then) })
 }
 
-func (w *worker) confirmInBatches(s *share, parts []*partition, then func()) {
+func (w *worker) confirmInBatches(s *workerAttempt, parts []*partition, then func()) {
 	if len(parts) == 0 {
 		then()
 		return

@@ -39,7 +39,7 @@ func when(active bool, c health.Condition) []health.Condition {
 	return []health.Condition{c}
 }
 
-// reportPoints replaces the conditions of points. corrupt has the results of verifications.
+// reportPoints replaces the health conditions of restore points. corrupt maps a point's id to its verification failure.
 func reportPoints(conditions *health.Conditions, h restorepoint.History, corrupt map[string]string, now time.Time) {
 	var failed, future, partial []health.Condition
 	for _, e := range h {

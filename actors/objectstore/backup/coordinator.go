@@ -19,7 +19,7 @@ const (
 	surveyEvery = 10 * time.Minute
 	// retryAfter is the time between a failure and the next try, unless backup.interval.ms is shorter.
 	retryAfter = time.Minute
-	// deadMarker is how long the marker of another run stays, since its manifest may still be on its way.
+	// deadMarker is how long another run's in-progress marker is kept, since the write of its manifest may still be in flight.
 	deadMarker = 10 * time.Minute
 )
 
@@ -36,14 +36,14 @@ type coordinatorState struct {
 	inventory restorepoint.Inventory // belongs to the run
 
 	history     restorepoint.History
-	newestAt    time.Duration            // when its newest point became known
+	newestAt    time.Duration            // when the newest point became known
 	scheduledAt time.Duration            // since when this node leads with a schedule
 	markers     map[string]time.Duration // when each was first seen
-	surveyed    bool                     // since this node leads
+	surveyed    bool                     // the points were listed since this node became leader
 	surveying   bool
 	surveyAt    time.Duration
 	retryAt     time.Duration
-	failures    int // in a row, of scheduled points
+	failures    int // consecutive failures of scheduled points
 	failure     string
 }
 
@@ -69,7 +69,7 @@ func (c *coordinatorState) init(h *host) {
 	h.node.Metrics.GetOrCreateCounter("chronik_backup_failures_total")
 }
 
-// lead reports whether this node is the coordinator, after starting or ending that.
+// lead reports whether this node is the backup coordinator. If that has changed, it first resets the coordinator's state.
 func (c *coordinatorState) lead() bool {
 	v := c.node.View
 	leads := c.node.Metadata() != nil && v.Leader(wal.MetaGroup).Leader == v.NodeID && v.Image().AtLeast(cluster.Level3)
@@ -170,7 +170,10 @@ func (c *coordinatorState) failed(err error) {
 
 // take starts a run, for a task or for the schedule.
 func (c *coordinatorState) take(r *run, t *task) {
-	c.run, r.host, r.known, r.inventory = r, c.host, c.history, &c.inventory
+	c.run = r
+	r.host = c.host
+	r.known = c.history
+	r.inventory = &c.inventory
 	r.full = r.full || c.verifier.reupload
 	began := c.now()
 	r.done = func(m *restorepoint.Manifest, err error) {

@@ -18,7 +18,8 @@ import (
 	"chronik/wal"
 )
 
-// cut is one attempt at a restore point, up to the end of the uploads. doc.go has its steps.
+// cut is one attempt at a restore point: it captures a consistent set of log positions, and uploads the logs up to them.
+// doc.go lists the steps.
 type cut struct {
 	*host
 	id    uint64
@@ -29,7 +30,7 @@ type cut struct {
 
 	nodes   map[wal.ReplicaID]kafka.NodeID
 	request *peerlink.BackupStepRequest     // the step under way
-	pending map[wal.ReplicaID]time.Duration // who has not finished it, and was last heard when
+	pending map[wal.ReplicaID]time.Duration // nodes still in that step, with the time of the last contact
 	next    func()
 	holding bool
 	ended   bool
@@ -152,7 +153,7 @@ func (c *cut) awaited() string {
 	return "the metadata quorum"
 }
 
-// catchUp continues when this node's image has everything that is committed.
+// catchUp runs the next step after a read barrier on the metadata log.
 func (c *cut) catchUp() {
 	c.box.Command(message.MetaCommand{Kind: message.CmdBarrier}, stepTimeout, func(r *message.MetaCommandReply) {
 		switch {
@@ -229,7 +230,7 @@ func (c *cut) ask(f peerlink.BackupStepRequest, groups map[wal.ReplicaID][]wal.G
 	}
 }
 
-// send reports whether there is a link to the node. A call without an answer is left to disconnected and tick.
+// send sends a step to a node, and reports whether the node is connected. disconnected and tick handle unanswered calls.
 func (c *cut) send(to wal.ReplicaID, f peerlink.BackupStepRequest) bool {
 	step := c.request
 	f.Attempt = c.id
@@ -266,7 +267,7 @@ func (c *cut) answered(from wal.ReplicaID, a *peerlink.BackupStepResult) {
 	}
 }
 
-// disconnected does not end uploads, whose messages are repeated.
+// disconnected fails the attempt if peer takes part in it, except during the upload step, whose requests are resent.
 func (c *cut) disconnected(peer wal.ReplicaID) {
 	if id, ok := c.nodes[peer]; ok && c.request.Step != stepUpload {
 		c.end(fmt.Errorf("node %d is disconnected", id))
@@ -304,7 +305,7 @@ func (c *cut) uploadError() error {
 	return nil
 }
 
-// renamed reports whether a topic's name may have passed to another topic between two images.
+// renamed reports whether a topic's name may have been reused by another topic between two images.
 func renamed(before, after *cluster.Image) bool {
 	created := 0 // partitions
 	for name, t := range after.Topics {
@@ -317,7 +318,7 @@ func renamed(before, after *cluster.Image) bool {
 			}
 		}
 	}
-	return created > 0 && created < int(after.NextGroup-before.NextGroup) // others have come and gone
+	return created > 0 && created < int(after.NextGroup-before.NextGroup) // other partitions were created and deleted in between
 }
 
 // sameInternal reports whether two images have the same partitions of internal topics.

@@ -19,7 +19,7 @@ const (
 	tolerateFailed
 )
 
-// toleranceOf gives elections and repairs the time of the first attempts.
+// toleranceOf returns the tolerance of an attempt. Early attempts are strict, to give elections and repairs time to finish.
 func toleranceOf(im *cluster.Image, attempt int) tolerance {
 	switch {
 	case !im.AtLeast(cluster.Level4):
@@ -42,10 +42,13 @@ type omissions struct {
 	lacks, deleted []string
 }
 
-// settle returns the image of the cut without the deleted topics that it lacks, or an error if it lacks too much.
+// settle classifies the omitted partitions. It returns the cut's image without the omitted topics that have since been
+// deleted, or an error if the omissions exceed the tolerance.
 func (o *omissions) settle(cut, now *cluster.Image) (*cluster.Image, error) {
 	im := *cut
-	im.Topics, im.ByID, im.ByGroup = maps.Clone(im.Topics), maps.Clone(im.ByID), maps.Clone(im.ByGroup)
+	im.Topics = maps.Clone(im.Topics)
+	im.ByID = maps.Clone(im.ByID)
+	im.ByGroup = maps.Clone(im.ByGroup)
 	im.ByStorageID = maps.Clone(im.ByStorageID)
 	for _, name := range slices.Sorted(maps.Keys(cut.Topics)) {
 		t := cut.Topics[name]

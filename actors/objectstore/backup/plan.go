@@ -10,14 +10,14 @@ import (
 
 const (
 	// The last pieces of a partition are merged if there are mergePieces of them with at most mergeBytes, the first no
-	// larger than the others together. So their number, and how often a byte is uploaded, grow with a logarithm.
+	// larger than the others together. So their number, and how often a byte is uploaded, grow logarithmically.
 	mergePieces = 8
 	mergeBytes  = 16 << 20
-	// A pack is given up when less than one in sparseShare of its bytes is used.
+	// A pack is sparse, and its pieces may be uploaded again, when less than 1/sparseShare of its bytes is in use.
 	sparseShare = 4
 )
 
-// pack is what is known of a pack of earlier points.
+// pack describes a stored pack: an object that holds pieces of many partitions.
 type pack struct {
 	size, used int64
 	lost       bool // it is not in the store, or has another size
@@ -29,8 +29,8 @@ type stretch struct {
 	reused bool
 }
 
-// plan divides the offsets that now does not have tiered. earlier are the pieces of an earlier point of the same
-// log, without a key if they must not be reused; segments are the local ones.
+// plan splits the untiered offsets of now into ranges to reuse and ranges to upload. earlier holds the pieces of an
+// earlier point of the same log; a piece with an empty key must not be reused. segments are the local segments.
 func plan(now *restorepoint.Partition, earlier []remote.Object, segments []segment.SegmentInfo, packs map[string]pack,
 ) (out []stretch) {
 	from := now.Local()
@@ -75,8 +75,8 @@ func plan(now *restorepoint.Partition, earlier []remote.Object, segments []segme
 	return append(out, fresh(next, now.End)...)
 }
 
-// outdated reports whether compaction has reached offsets that the pieces have whole, or not at all. Tombstones and
-// markers may then be gone whose records the pieces have.
+// outdated reports whether compaction has reached offsets that the pieces hold uncompacted, or that follow the pieces.
+// It may then have removed the tombstones and transaction markers for records in the pieces.
 func outdated(pieces []remote.Object, end int64, segments []segment.SegmentInfo) bool {
 	next := pieces[len(pieces)-1].Next
 	for i := range segments {
@@ -115,7 +115,7 @@ func mergeable(pieces []remote.Object, segments []segment.SegmentInfo) (n int) {
 	return n
 }
 
-// segmentAt returns the segment that stands for an offset, or nil.
+// segmentAt returns the segment that covers an offset, or nil.
 func segmentAt(segments []segment.SegmentInfo, offset int64) *segment.SegmentInfo {
 	i, _ := slices.BinarySearchFunc(segments, offset, func(s segment.SegmentInfo, offset int64) int {
 		if s.NextOffset <= offset {

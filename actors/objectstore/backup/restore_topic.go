@@ -30,10 +30,10 @@ const (
 	commandTimeout = 20 * time.Second
 )
 
-// PhaseInheriting ends the restore of a tiered topic, whose history is copied afterwards.
+// PhaseInheriting is the final phase of the restore of a tiered topic, whose history is copied afterwards.
 const PhaseInheriting = "copying tiered history"
 
-// PhaseStopped ends a quick restore that has met a missing or corrupt object.
+// PhaseStopped is the final phase of a quick restore that has hit a missing or corrupt object.
 const PhaseStopped = "stopped"
 
 var errUnwatched = errors.New("nobody waits for the command any more")
@@ -51,7 +51,7 @@ type topicRestore struct {
 	request  restorepoint.TopicRequest
 	canceled bool
 	inquired time.Duration // monotonic
-	stopped  string        // why a download cannot go on
+	stopped  string        // why a download cannot continue
 }
 
 func (c *coordinatorState) restoreTopic(t *task, r *message.BackupRequest) {
@@ -68,7 +68,7 @@ func (c *coordinatorState) restoreTopic(t *task, r *message.BackupRequest) {
 		Progress: func(done, total int64) { t.done.Store(done); t.total.Store(total) }}}
 	t.Phase, t.cancel = "verifying", func() { x.canceled = true }
 	c.restores.choosing++
-	// What is wrong with the name is known before any record is read.
+	// Validate the name first, before any record is read.
 	x.create(&message.CreateTopic{Name: r.As, Partitions: 1, ReplicationFactor: 1}, true,
 		func(kafka.TopicID) { x.plan() })
 }
@@ -140,7 +140,7 @@ func (x *topicRestore) create(topic *message.CreateTopic, validateOnly bool, the
 	})
 }
 
-// watch finishes the task when all partitions serve.
+// watch polls until every partition has a leader, and then finishes the task.
 func (x *topicRestore) watch(id kafka.TopicID) {
 	v := x.c.node.View
 	topic := v.Image().ByID[id]
@@ -172,7 +172,8 @@ func (x *topicRestore) watch(id kafka.TopicID) {
 	}
 }
 
-// inquire asks the topic's nodes whether a quick restore has met an object that nobody has verified before.
+// inquire asks the topic's nodes whether a download has hit a missing or corrupt object. Only a quick restore needs
+// this, since it does not verify the records beforehand.
 func (x *topicRestore) inquire(topic *cluster.Topic) {
 	c := x.c
 	if !x.request.Quick || c.now()-x.inquired < inquireEvery {

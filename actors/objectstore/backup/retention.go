@@ -21,8 +21,8 @@ type retention struct {
 
 // expired returns the cluster's scheduled points that are older than the retention, and have been superseded.
 //
-// A point's age is the sum of the steps from one point to the next. A step counts only as far as the schedule explains
-// it, so a clock that jumps does not expire the history.
+// A point's age is the sum of the intervals between it, the later points and now. Each interval is capped, based on the
+// schedule and the retention, so that a clock jump does not expire the history.
 func (r retention) expired(h restorepoint.History) (ids []string) {
 	newest := h.Newest()
 	if r.paused || r.Retention < 0 || newest.Manifest == nil || r.corrupt[newest.ID] != "" {

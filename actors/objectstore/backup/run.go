@@ -112,7 +112,9 @@ func (r *run) attempted(err error) {
 		a := c.uploads[id]
 		r.uploaded += a.Uploaded
 		if a.Part != nil {
-			m.Parts, m.Partitions, m.Bytes = append(m.Parts, *a.Part), m.Partitions+a.Partitions, m.Bytes+a.Bytes
+			m.Parts = append(m.Parts, *a.Part)
+			m.Partitions += a.Partitions
+			m.Bytes += a.Bytes
 		}
 	}
 	if err != nil {
@@ -125,9 +127,11 @@ func (r *run) attempted(err error) {
 	m.Lacks = c.omitted.lacks
 	m.Absent = len(c.omitted.lacks)
 	m.Deleted = restorepoint.Abridge(c.omitted.deleted, restorepoint.MaxListed)
-	// A cluster that has returned to a copy from before its upgrade must continue the sequence.
+	// A cluster that was rolled back to a copy from before its upgrade must continue the sequence.
 	if c.image.AtLeast(cluster.Level4) || r.sequence > 0 {
-		m.Sequence, m.Follows, catalog.Config = r.sequence+1, r.follows, cmp.Or(c.config, r.node.Config().Record())
+		m.Sequence = r.sequence + 1
+		m.Follows = r.follows
+		catalog.Config = cmp.Or(c.config, r.node.Config().Record())
 	}
 	r.check(m, c.image, catalog)
 }
@@ -174,7 +178,7 @@ func (r *run) check(m *restorepoint.Manifest, im *cluster.Image, c *restorepoint
 	var problems []restorepoint.Problem
 	r.job(objectstore.Backup, func(ctx context.Context) error {
 		describe(m, c, im, r.key)
-		err := persist(ctx, r.objects, func() (err error) {
+		err := withRetries(ctx, r.objects, func() (err error) {
 			m.Catalog, err = c.Write(ctx, r.objects, r.id)
 			return err
 		})
@@ -220,7 +224,7 @@ func lostOffsets(all []restorepoint.Problem) map[string][]int64 {
 func (r *run) commit(m *restorepoint.Manifest) {
 	undecided := false // the manifest may appear although its request has failed
 	r.job(objectstore.Control, func(ctx context.Context) error {
-		return persist(ctx, r.objects, func() (err error) {
+		return withRetries(ctx, r.objects, func() (err error) {
 			_, err = r.objects.Stat(ctx, restorepoint.PendingDir+r.id)
 			if errors.Is(err, objectstore.ErrNotFound) {
 				return errors.New("its marker was removed, so its objects may have been deleted")
@@ -250,7 +254,7 @@ func (r *run) commit(m *restorepoint.Manifest) {
 	})
 }
 
-// finish removes the marker. If that fails, it is removed later as dead.
+// finish removes the in-progress marker and reports the outcome. If the removal fails, a later survey removes the marker.
 func (r *run) finish(m *restorepoint.Manifest, outcome error) {
 	r.job(objectstore.Control, func(ctx context.Context) error {
 		if outcome != nil {

@@ -20,7 +20,7 @@ const (
 	tickEvery = time.Second
 	// stepTimeout is how long a node may be silent during an attempt, outside the hold.
 	stepTimeout = 20 * time.Second
-	// reconnectTimeout is how long it may be disconnected while it uploads.
+	// reconnectTimeout is how long a node may be disconnected while it uploads.
 	reconnectTimeout = 10 * time.Second
 )
 
@@ -34,12 +34,12 @@ const (
 	stepEnd     = "end"    // has no answer
 )
 
-// host is what the parts of the actor share.
+// host holds the dependencies that the worker and the coordinator share.
 type host struct {
 	node    *actors.Node
 	objects *objectstore.Client
 	box     *ask.Box
-	lastID  uint64 // begins at the time, so that ids differ from those of an earlier process
+	lastID  uint64 // seeded from the clock, so that ids differ from those of an earlier process
 }
 
 type service struct {
@@ -75,7 +75,7 @@ func (s *service) Receive(ctx actor.Context) {
 
 // disconnected ends an attempt whose messages may have been lost, so that no transaction waits for them.
 func (s *service) disconnected(peer wal.ReplicaID) {
-	if share := s.worker.share; share != nil && share.from == peer && share.progress == nil {
+	if current := s.worker.current; current != nil && current.from == peer && current.progress == nil {
 		s.worker.end()
 	}
 	if r := s.coordinator.run; r != nil && r.cut != nil {
@@ -96,7 +96,7 @@ func (h *host) newID() uint64 {
 	return h.lastID
 }
 
-// job runs work outside the actor, and then calls then within it.
+// job runs work outside the actor, and passes its result to the callback then inside the actor.
 func (h *host) job(lane objectstore.Lane, work func(context.Context) error, then func(error)) (cancel func()) {
 	return h.objects.Go(lane, func(ctx context.Context) {
 		err := work(ctx)
@@ -104,7 +104,7 @@ func (h *host) job(lane objectstore.Lane, work func(context.Context) error, then
 	})
 }
 
-// persist repeats the requests of work that is under way until an outage has passed.
-func persist(ctx context.Context, objects *objectstore.Client, requests func() error) error {
+// withRetries retries requests for up to restorepoint.LongOutage.
+func withRetries(ctx context.Context, objects *objectstore.Client, requests func() error) error {
 	return restorepoint.Retry(ctx, objects, restorepoint.LongOutage, requests)
 }

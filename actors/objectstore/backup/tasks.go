@@ -22,7 +22,7 @@ const (
 	// maxTasks is how many tasks are remembered, and maxJobs how many of them may read the store at a time.
 	maxTasks = 64
 	maxJobs  = 2
-	// taskTimeout is how long a task is kept if nobody asks for it. A restore point is finished nevertheless.
+	// taskTimeout is how long a task is kept if nobody polls it. A restore point in progress still runs to completion.
 	taskTimeout = time.Minute
 )
 
@@ -127,7 +127,7 @@ func (ts *tasks) expire(now time.Duration) {
 	})
 }
 
-// add returns nil if there is no room. It forgets the oldest finished task to make some.
+// add registers a new task, or returns nil if a limit is reached. If the list is full, it evicts the oldest finished task.
 func (ts *tasks) add(id uint64, job bool) *task {
 	jobs := 0
 	for _, t := range ts.all {
@@ -199,13 +199,15 @@ var starters = map[message.BackupOp]func(*coordinatorState, *task, *message.Back
 	message.BackupRestoreTopic: (*coordinatorState).restoreTopic,
 }
 
-// create never joins the point under way, which may lack what was acknowledged before the request.
+// create queues a new restore point. It never joins the point under way, which may lack what was acknowledged before the request.
 func (c *coordinatorState) create(t *task, r *message.BackupRequest) {
-	t.Phase, t.full, c.tasks.queued = "waiting for the restore point under way", r.Full, t
+	t.Phase = "waiting for the restore point under way"
+	t.full = r.Full
+	c.tasks.queued = t
 	c.takeQueued()
 }
 
-// find returns the id of a point if there is something of it to delete, even without a manifest.
+// find returns the point id as a list of one if any of its objects can be deleted, even if it has no manifest.
 func find(ctx context.Context, s objectstore.Store, id string) ([]admincall.RestorePoint, error) {
 	err := restorepoint.Deletable(ctx, s, id)
 	if errors.Is(err, restorepoint.ErrNoPoint) {

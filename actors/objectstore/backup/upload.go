@@ -36,7 +36,7 @@ type upload struct {
 	point    string
 	parts    []*partition
 	partial  bool
-	lastPart restorepoint.Blob // the worker's
+	lastPart restorepoint.Blob // copy of worker.lastPart
 	pacer    objectstore.Pacer
 
 	done, uploaded atomic.Int64
@@ -54,10 +54,10 @@ type member struct {
 	index int // in the row's pieces
 }
 
-// records uploads what the store lacks. It returns only errors of the store; each partition gets a row or an error.
+// records uploads the records that the store lacks. It returns only errors of the store; each partition gets a row or an error.
 func (u *upload) records(ctx context.Context, base []restorepoint.Blob) error {
 	var earlier map[restorepoint.PartitionID]*restorepoint.Partition
-	err := persist(ctx, u.objects, func() (err error) {
+	err := withRetries(ctx, u.objects, func() (err error) {
 		earlier, err = u.readBase(ctx, base)
 		return err
 	})
@@ -92,7 +92,9 @@ func (u *upload) readBase(ctx context.Context, base []restorepoint.Blob,
 			}
 			if now := mine[p.PartitionID]; now != nil && now.err == nil {
 				now.continued = part == u.lastPart && p.Term == now.captured.Term
-				p.Checkpoint, p.Tiered, rows[p.PartitionID] = nil, nil, p
+				p.Checkpoint = nil
+				p.Tiered = nil
+				rows[p.PartitionID] = p
 			}
 			return nil
 		})
@@ -154,7 +156,7 @@ func (u *upload) prepare(p *partition, segments []segment.SegmentInfo, earlier *
 	if row.LastCRC, err = u.lastCRC(p, segments, c.End); err != nil {
 		return nil, nil, err
 	}
-	// After an unclean election, or a return to a copy of the files, the same offsets have other records.
+	// After an unclean election, or a rollback to a copy of the files, the same offsets have other records.
 	var pieces []remote.Object
 	if earlier != nil && earlier.End <= c.End {
 		crc := row.LastCRC
@@ -171,7 +173,7 @@ func (u *upload) prepare(p *partition, segments []segment.SegmentInfo, earlier *
 	return row, plan(row, pieces, segments, u.packs), err
 }
 
-// compare removes the keys of the pieces whose hashes differ from those of the log. It reads only indexes.
+// compare clears the key of each piece whose hash differs from the local log's, which prevents its reuse. It reads only indexes.
 func (u *upload) compare(p *partition, pieces []remote.Object) {
 	for i, o := range pieces {
 		local, err := remote.FromSegment(u.segments, p.group, o.Base, o.Next, p.captured.Aborted)
@@ -212,7 +214,7 @@ func (u *upload) partition(ctx context.Context, p *partition, earlier *restorepo
 	return objectstore.Interrupted(ctx)
 }
 
-// piece prepares the offsets from from on, as far as one segment has them.
+// piece prepares the upload of the offsets [from, to), cut off at the end of the segment that contains from.
 func (u *upload) piece(p *partition, segments []segment.SegmentInfo, from, to int64) (*remote.Upload, error) {
 	s := segmentAt(segments, from)
 	if s == nil {
@@ -262,9 +264,9 @@ func (u *upload) flush(ctx context.Context) error {
 		func(ctx context.Context) { u.write(ctx, w) }, func() error { return u.written(ctx, w) })
 }
 
-// write may run beside the job, so it changes only w.
+// write uploads a pack. It may run concurrently with the job, so it modifies only w.
 func (u *upload) write(ctx context.Context, w *packWrite) {
-	w.err = persist(ctx, u.objects, func() error {
+	w.err = withRetries(ctx, u.objects, func() error {
 		w.body = packReader{members: w.members}
 		defer w.body.close()
 		if err := u.objects.Put(ctx, w.key, w.size, u.pacer.Reader(ctx, &w.body)); w.body.err == nil {
@@ -274,7 +276,8 @@ func (u *upload) write(ctx context.Context, w *packWrite) {
 	})
 }
 
-// written enters a pack in the rows. If a segment could not be read, it first writes the pack without that partition.
+// written records a pack's key and positions in its pieces. If a segment could not be read, it first writes the pack
+// without that partition.
 func (u *upload) written(ctx context.Context, w *packWrite) error {
 	for w.body.err != nil {
 		w.body.members[0].of.err = w.body.err
@@ -290,14 +293,16 @@ func (u *upload) written(ctx context.Context, w *packWrite) error {
 	at := int64(0)
 	for _, m := range w.members {
 		o := &m.of.row.Pieces[m.index]
-		o.Key, o.At, at = w.key, at, at+o.Size
+		o.Key = w.key
+		o.At = at
+		at += o.Size
 	}
 	u.packs[w.key] = pack{size: w.size, used: w.size}
 	u.uploaded.Add(w.size)
 	return nil
 }
 
-// packReader yields its members one after the other. After an error, the first of them is the cause.
+// packReader concatenates the bytes of its members. After an error, members[0] is the member that failed.
 type packReader struct {
 	members []member
 	open    io.ReadCloser
@@ -354,7 +359,7 @@ func (u *upload) part(ctx context.Context, out *peerlink.BackupStepResult) error
 	for key, p := range u.packs {
 		sizes[key] = p.size
 	}
-	return persist(ctx, u.objects, func() error {
+	return withRetries(ctx, u.objects, func() error {
 		part, err := restorepoint.WritePart(ctx, u.objects, u.point, rows, sizes)
 		out.Part = &part
 		return err

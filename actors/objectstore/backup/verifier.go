@@ -24,7 +24,7 @@ type verifier struct {
 	refused map[string]error  // the points of this round that the store did not let it read
 	// passed has the time at which a point's records were last read without a problem.
 	passed map[string]time.Time
-	// reupload says that a pack is corrupt, so that the next point must not build on earlier ones.
+	// reupload is true if a pack is corrupt, so that the next point must not build on earlier ones.
 	reupload bool
 	// epoch counts how often passed was cleared. A verification that began in an earlier epoch cannot add to it.
 	epoch   int
@@ -45,7 +45,7 @@ type recheck struct {
 	tried   []string
 }
 
-// distrust revokes all passes and starts a recheck.
+// distrust discards all successful verification results and starts a recheck.
 func (v *verifier) distrust(tiered bool) {
 	v.recheck = recheck{active: true, tiered: tiered || v.recheck.tiered,
 		revoked: slices.AppendSeq(v.recheck.revoked, maps.Keys(v.passed))}
@@ -53,8 +53,8 @@ func (v *verifier) distrust(tiered bool) {
 	v.epoch++
 }
 
-// nextRecheck returns "" if the recheck is done. It goes from the newest point to the first complete one that passes,
-// and then through the older points whose pass was revoked.
+// nextRecheck returns the next point to verify again, or "" if the recheck is done. It proceeds from the newest point to
+// the first complete one that passes, and then through the older points whose pass was revoked.
 func (v *verifier) nextRecheck(h restorepoint.History) string {
 	searching := v.recheck.active
 	for _, e := range slices.Backward(h) {
@@ -159,7 +159,7 @@ func (v *verifier) verify(id string, followUp bool) {
 	})
 }
 
-// record takes the result of a verification. Only one that has read everything clears an earlier failure.
+// record applies the result of a verification. Only a thorough one, which has read all data, clears an earlier failure.
 func (v *verifier) record(r *restorepoint.Report, thorough bool) {
 	delete(v.refused, r.ID)
 	if len(r.Problems) == 0 {
@@ -185,7 +185,8 @@ func (v *verifier) noteFailure(verdict restorepoint.Verdict) {
 	delete(v.refused, verdict.Point())
 }
 
-// notePass takes the result of a verification that has read the point's own records, and not only listed them.
+// notePass records the time of a successful verification. The verification must have read the point's packs, not only
+// listed them.
 func (v *verifier) notePass(r *restorepoint.Report, epoch int) {
 	if len(r.Problems) == 0 && epoch == v.epoch {
 		v.passed[r.ID] = v.node.Stamp()
@@ -209,7 +210,7 @@ func (v *verifier) results(h restorepoint.History) (all []health.Verification) {
 	return all
 }
 
-// store keeps a result for later coordinators. It is part of a job.
+// store persists a result for later coordinators. It blocks, so it must run in a job.
 func (v *verifier) store(ctx context.Context, r *restorepoint.Report, thorough bool) {
 	err := restorepoint.Retry(ctx, v.objects, restorepoint.ShortOutage, func() error {
 		return restorepoint.StoreVerdict(ctx, v.objects, r, thorough)

@@ -24,23 +24,23 @@ import (
 type worker struct {
 	*host
 	segments *segment.SegmentReader
-	share    *share            // nil: none
-	lastPart restorepoint.Blob // that this process has written
+	current  *workerAttempt    // nil between attempts
+	lastPart restorepoint.Blob // the last part that this process wrote
 }
 
-// share is a node's part of an attempt.
-type share struct {
+// workerAttempt is a worker's state for one attempt at a restore point.
+type workerAttempt struct {
 	from    wal.ReplicaID
 	attempt uint64
 	id      uint64 // of its holds and captures
 	point   string
-	reply   func(*peerlink.BackupStepResult, error) // to the step that is to be answered, or nil
+	reply   func(*peerlink.BackupStepResult, error) // answers the pending step; may be nil
 	heard   time.Duration
 
 	held   []*partition
 	epochs map[wal.GroupID]kafka.LeaderEpoch // of the holds
 	pinned []*partition
-	box    *ask.Box      // closed when the share ends
+	box    *ask.Box      // closed when the attempt ends
 	left   int           // partitions that the step waits for
 	since  time.Duration // when that number last changed
 	cancel func()        // of the job
@@ -57,18 +57,19 @@ type partition struct {
 	captured *message.Captured
 	row      *restorepoint.Partition // once it is uploaded
 	err      error
-	// continued says that its earlier row is from this process and leader epoch, so that the log has only grown.
+	// continued is true if its earlier row is from this process and leader epoch, so that the log has only grown.
 	continued bool
-	optional  bool // the step that captured it may do without it
+	optional  bool // the point may omit it
 	confirmed bool // a quorum has confirmed the leader that captured it
 }
 
 func (w *worker) handle(from wal.ReplicaID, f *peerlink.BackupStepRequest, reply func(*peerlink.BackupStepResult, error)) {
 	if f.Step == stepBegin {
 		w.end()
-		w.share = &share{from: from, attempt: f.Attempt, id: w.newID(), point: f.Point, box: w.box.Scope(), cancel: func() {}}
+		w.current = &workerAttempt{from: from, attempt: f.Attempt, id: w.newID(), point: f.Point,
+			box: w.box.Scope(), cancel: func() {}}
 	}
-	s := w.share
+	s := w.current
 	if s == nil || s.from != from || s.attempt != f.Attempt {
 		if f.Step != stepEnd {
 			reply(&peerlink.BackupStepResult{Error: "it has left the attempt"}, nil)
@@ -100,25 +101,25 @@ func (w *worker) handle(from wal.ReplicaID, f *peerlink.BackupStepRequest, reply
 	}
 }
 
-func (s *share) answer(a *peerlink.BackupStepResult) {
+func (s *workerAttempt) answer(a *peerlink.BackupStepResult) {
 	if s.reply != nil {
 		s.reply(a, nil)
 		s.reply = nil
 	}
 }
 
-func (w *worker) fail(s *share, err error) {
+func (w *worker) fail(s *workerAttempt, err error) {
 	s.answer(&peerlink.BackupStepResult{Error: err.Error()})
 	w.end()
 }
 
-// end gives up the holds and captures.
+// end leaves the current attempt, and releases its transaction holds and captures.
 func (w *worker) end() {
-	s := w.share
+	s := w.current
 	if s == nil {
 		return
 	}
-	w.share = nil
+	w.current = nil
 	s.box.Close()
 	s.cancel()
 	ctx := w.box.Context()
@@ -133,7 +134,7 @@ func (w *worker) end() {
 }
 
 func (w *worker) tick() {
-	switch s := w.share; {
+	switch s := w.current; {
 	case s == nil:
 	case w.now()-s.heard > 2*stepTimeout:
 		w.end()
@@ -142,8 +143,8 @@ func (w *worker) tick() {
 	}
 }
 
-// await runs a step on each partition, and calls then when all are done. tick ends a step that makes no progress.
-func (w *worker) await(s *share, parts []*partition, step func(p *partition, done func()), then func()) {
+// await runs a step on each partition, and runs the callback then once all are done. tick ends a step that makes no progress.
+func (w *worker) await(s *workerAttempt, parts []*partition, step func(p *partition, done func()), then func()) {
 	if len(parts) == 0 {
 		then()
 		return
@@ -152,15 +153,15 @@ func (w *worker) await(s *share, parts []*partition, step func(p *partition, don
 	for _, p := range parts {
 		step(p, func() {
 			s.left, s.since = s.left-1, w.now()
-			if s.left == 0 && w.share == s {
+			if s.left == 0 && w.current == s {
 				then()
 			}
 		})
 	}
 }
 
-// askHold holds back the decisions of a partition's transactions for a time, or with 0 releases them.
-func (w *worker) askHold(s *share, p *partition, hold time.Duration, done func(*message.HoldDecisionsReply)) {
+// askHold asks the transaction coordinator of p to delay commits and aborts for up to hold. A hold of 0 releases them.
+func (w *worker) askHold(s *workerAttempt, p *partition, hold time.Duration, done func(*message.HoldDecisionsReply)) {
 	ask.For(s.box, w.node.Transactions, ask.NoDeadline, func(to message.ReplyTo) *message.HoldDecisions {
 		return &message.HoldDecisions{ReplyTo: to, Partition: p.Index, ID: s.id, For: hold}
 	}, func(r *message.HoldDecisionsReply, _ error) {
@@ -168,8 +169,9 @@ func (w *worker) askHold(s *share, p *partition, hold time.Duration, done func(*
 	})
 }
 
-// askCapture takes a partition's capture to a stage. Without a replica, it refuses in its place.
-func (w *worker) askCapture(s *share, p *partition, stage message.CaptureStage, lost []int64, done func(*message.CaptureReply)) {
+// askCapture asks the replica to advance its capture to stage. If there is no replica, done receives NotLeaderOrFollower.
+func (w *worker) askCapture(s *workerAttempt, p *partition, stage message.CaptureStage, lost []int64,
+	done func(*message.CaptureReply)) {
 	ask.For(s.box, w.node.View.Replica(p.group), ask.NoDeadline, func(to message.ReplyTo) *message.Capture {
 		return &message.Capture{ReplyTo: to, ID: s.id, Stage: stage, Lost: lost}
 	}, func(r *message.CaptureReply, _ error) {
@@ -196,7 +198,7 @@ func (w *worker) partitions(f *peerlink.BackupStepRequest) (out []*partition, er
 }
 
 // begin makes sure that this node sees the same store as the coordinator, before any transaction has to wait.
-func (w *worker) begin(s *share) {
+func (w *worker) begin(s *workerAttempt) {
 	s.cancel = w.job(objectstore.Control, func(ctx context.Context) error {
 		return restorepoint.Retry(ctx, w.objects, restorepoint.ShortOutage, func() error {
 			_, err := w.objects.Stat(ctx, restorepoint.PendingDir+s.point)
@@ -204,7 +206,7 @@ func (w *worker) begin(s *share) {
 		})
 	}, func(err error) {
 		switch im := w.node.View.Image(); {
-		case w.share != s:
+		case w.current != s:
 		case errors.Is(err, objectstore.ErrNotFound):
 			w.fail(s, fmt.Errorf("%s is not the store of the metadata leader; all nodes must share one",
 				w.objects.URL()))
@@ -218,7 +220,7 @@ func (w *worker) begin(s *share) {
 	})
 }
 
-func (w *worker) hold(s *share, f *peerlink.BackupStepRequest) {
+func (w *worker) hold(s *workerAttempt, f *peerlink.BackupStepRequest) {
 	var err error
 	if s.held, err = w.partitions(f); err != nil {
 		w.fail(s, err)
@@ -236,7 +238,7 @@ func (w *worker) hold(s *share, f *peerlink.BackupStepRequest) {
 	}, func() { s.answer(&peerlink.BackupStepResult{}) })
 }
 
-func (w *worker) release(s *share) {
+func (w *worker) release(s *workerAttempt) {
 	out := &peerlink.BackupStepResult{}
 	w.await(s, s.held, func(p *partition, done func()) {
 		w.askHold(s, p, 0, func(r *message.HoldDecisionsReply) {
@@ -252,8 +254,8 @@ func (w *worker) release(s *share) {
 	})
 }
 
-// stage takes all captures to a stage.
-func (w *worker) stage(s *share, stage message.CaptureStage, then func()) {
+// stage advances all captures to the given stage.
+func (w *worker) stage(s *workerAttempt, stage message.CaptureStage, then func()) {
 	w.await(s, s.pinned, func(p *partition, done func()) {
 		w.askCapture(s, p, stage, nil, func(r *message.CaptureReply) {
 			if r.Reason != kerror.None && p.captured != nil {
@@ -264,16 +266,16 @@ func (w *worker) stage(s *share, stage message.CaptureStage, then func()) {
 	}, then)
 }
 
-// upload has the captured positions flushed, uploads them, releases them, and writes the part.
-func (w *worker) upload(s *share, f *peerlink.BackupStepRequest) {
+// upload flushes the logs up to the captured positions, uploads the records, releases the captures, and writes the part.
+func (w *worker) upload(s *workerAttempt, f *peerlink.BackupStepRequest) {
 	u := &upload{objects: w.objects, segments: w.segments, point: s.point, parts: slices.Clone(s.pinned),
 		partial: f.Partial, lastPart: w.lastPart, pacer: w.node.Pacer(background.Backup)}
 	s.progress = u
 	run := func(work func(context.Context) error, then func()) {
 		s.cancel = w.job(objectstore.Backup, work, func(err error) {
-			if w.share == s && err != nil {
+			if w.current == s && err != nil {
 				w.fail(s, err)
-			} else if w.share == s {
+			} else if w.current == s {
 				then()
 			}
 		})
