@@ -15,12 +15,12 @@ const idleAfter = 10 * time.Second
 type key struct {
 	store, key, hash string
 	at               int64
-	chunk            int  // or head
-	small            bool // chunk is one of remote.Index.Small
+	chunk            int  // chunk number, or head
+	small            bool // the chunk number refers to remote.Index.Small
 }
 
-// head is the entry that every read of an object begins with: the list of a page, or an index. That of a small
-// object has all its batches, too.
+// head is the chunk number of the entry that every read of an object needs first: a page's list, or a segment object's
+// index. The head of a small object also holds all its batches.
 const head = -1
 
 func keyOf(o *remote.Object, chunk int, small bool) key {
@@ -43,7 +43,7 @@ type content struct {
 	page  []remote.Object
 	index *remote.Index
 	chunk *remote.Chunk
-	free  func() // for the buffer of chunk; may be nil
+	free  func() // releases the buffer of chunk; may be nil
 	err   error
 }
 
@@ -51,12 +51,13 @@ type entry struct {
 	content
 	key    key
 	object remote.Object
-	group  wal.GroupID   // that asked for it; the key of an inherited object names another
-	of     *remote.Index // that has the chunk; nil for a head
+	group  wal.GroupID   // the requesting group; an inherited object's key names another
+	of     *remote.Index // the index that describes the chunk; nil for a head
 	size   int64
 	state  state
-	used   time.Duration // monotonic; when it failed, if it did
-	// stalls is how often its reader has waited for the chunks before it, and awaited whether it has for this one.
+	used   time.Duration // monotonic time of the last use, or of the failure
+	// stalls counts the earlier chunks that the reader had to wait for, and sizes the read-ahead window. awaited is true
+	// if a reader had to wait for this entry.
 	stalls  int
 	awaited bool
 	element *list.Element
@@ -64,7 +65,7 @@ type entry struct {
 
 func (e *entry) loaded() bool { return e.state == active || e.state == spent }
 
-// cache has the entries of each state in a list, oldest first.
+// cache holds the entries, with one LRU list per state, oldest first.
 type cache struct {
 	entries map[key]*entry
 	lists   [states]list.List
@@ -84,7 +85,9 @@ func (c *cache) add(e *entry) {
 func (c *cache) move(e *entry, to state, now time.Duration) {
 	c.lists[e.state].Remove(e.element)
 	c.bytes[e.state] -= e.size
-	e.state, e.used, e.element = to, now, c.lists[to].PushBack(e)
+	e.state = to
+	e.used = now
+	e.element = c.lists[to].PushBack(e)
 	c.bytes[to] += e.size
 }
 

@@ -57,14 +57,14 @@ func (e *entry) span() (at, n int64, err error) {
 }
 
 // enqueue adds an entry for the head of an object or, if of is set, for a chunk. If the queue is full, the entry is
-// in no list, and nothing becomes of it.
+// returned but never cached or downloaded.
 func (r *Reader) enqueue(k key, o *remote.Object, of *remote.Index) *entry {
 	e := &entry{group: r.group, key: k, object: *o, of: of, used: r.now}
 	_, n, _ := e.span() // the job reports the error
 	if of == nil && (o.IsPage() || o.Size > wholeSize) {
-		n *= 2 // when it is decoded
+		n *= 2 // estimate of the decoded size
 	} else if n > 0 && n <= remote.ChunkSize {
-		n = 1 << bits.Len64(uint64(n-1)) // as buffers are
+		n = 1 << bits.Len64(uint64(n-1)) // buffer sizes are powers of two
 	}
 	e.size = min(max(n, 0)+entryOverhead, r.limit()/4)
 	if r.cache.lists[queued].Len() < maxQueued {
@@ -73,7 +73,7 @@ func (r *Reader) enqueue(k key, o *remote.Object, of *remote.Index) *entry {
 	return e
 }
 
-// startDownloads starts what waits in the queue, while downloads take at most half of the cache.
+// startDownloads starts queued downloads, as long as those in flight occupy at most half of the cache.
 func (r *Reader) startDownloads(ctx actor.Context) {
 	c, limit := &r.cache, r.limit()
 	for e := c.oldest(queued); e != nil; e = c.oldest(queued) {
@@ -90,7 +90,10 @@ func (r *Reader) startDownloads(ctx actor.Context) {
 		r.evictions.Add(c.shrink(limit - e.size))
 		c.move(e, loading, r.now)
 		r.downloads.Inc()
-		environment, root, self, copied := r.node.Env, r.node.Runtime.System.Root, ctx.Self(), *e
+		environment := r.node.Env
+		root := r.node.Runtime.System.Root
+		self := ctx.Self()
+		copied := *e
 		environment.Objects.Go(objectstore.Download, func(ctx context.Context) {
 			_ = environment.Objects.Sleep(ctx, pause) // the download reports a cancellation
 			root.Send(self, &downloaded{e, copied.download(ctx, environment)})
@@ -140,7 +143,7 @@ func (e *entry) parse(b []byte) (c content) {
 	return c
 }
 
-// finish takes the result of a job.
+// finish records the result of a download in the cache, the metrics and the log.
 func (r *Reader) finish(m *downloaded) {
 	e := m.entry
 	e.content = m.content

@@ -13,8 +13,8 @@ const (
 	// A reader has up to maxAhead bytes downloaded ahead of it: enough for 1 GB/s if a request takes 50 ms. The window
 	// doubles each time the reader has to wait, so that a slow reader, or a look at a few records, costs little.
 	maxAhead = 64 << 20
-	// aheadDownloads is how many downloads may be under way for another one to start ahead of need. The rest of the
-	// lane is for readers that wait.
+	// aheadDownloads is the number of queued and running downloads at which read-ahead stops. The rest of the Download
+	// lane is reserved for waiting readers.
 	aheadDownloads = 14
 	// aheadEntries bounds the search for something to read ahead.
 	aheadEntries = 16
@@ -50,8 +50,8 @@ func (r *Reader) prefetch(k key, o *remote.Object, of *remote.Index) *entry {
 	return r.enqueue(k, o, of)
 }
 
-// objectAt returns the object that has an offset, or nil after the end of the list. It looks into the pages that
-// enter accepts. If one is not loaded, it returns that, and its entry if get has one.
+// objectAt returns the object that covers offset and its head entry, or nil beyond the end of list. It descends into
+// pages, and stops at a page that is not loaded yet. The entry is nil if enter rejects the object or get returns nil.
 func objectAt(list []remote.Object, offset int64, get getter, enter func(*remote.Object) bool) (
 	*remote.Object, *entry, error,
 ) {
@@ -80,8 +80,8 @@ func objectAt(list []remote.Object, offset int64, get getter, enter func(*remote
 
 func always(*remote.Object) bool { return true }
 
-// chunkOf returns the entry with the first batch from an offset on, given the loaded head of an object that has one.
-// A crowded cache takes small chunks: large ones would be evicted before they are read to the end.
+// chunkOf returns the entry with the first batch from an offset on, given the loaded head of an object that has one. A
+// crowded cache uses small chunks: large ones would be evicted before they are read to the end.
 func (r *Reader) chunkOf(h *entry, offset int64, get getter) *entry {
 	if h.chunk != nil {
 		return h
@@ -94,7 +94,7 @@ func (r *Reader) chunkOf(h *entry, offset int64, get getter) *entry {
 	return get(k, &h.object, x)
 }
 
-// next returns the offset after what an entry stands for.
+// next returns the end offset of the entry's chunk or, for a head, of its object.
 func (e *entry) next() int64 {
 	if e.of == nil {
 		return e.object.Next
@@ -147,7 +147,7 @@ func (r *Reader) readAhead(c *message.RemoteRange, at *entry) {
 		}
 		e.stalls = max(e.stalls, stalls)
 		size := e.size
-		if e.of == nil && e.chunk == nil { // an index, in place of the chunks that it will name
+		if e.of == nil && e.chunk == nil { // for an index, count the whole object
 			size = e.object.Size
 		}
 		window -= size
@@ -157,7 +157,7 @@ func (r *Reader) readAhead(c *message.RemoteRange, at *entry) {
 	}
 }
 
-// read returns what the cache has of a range.
+// read returns the cached batches at the start of the requested range. It never waits for a download.
 func (r *Reader) read(m *message.ReadRemote) *message.ColdRead {
 	out := &message.ColdRead{Answered: message.Answered{Token: m.Token}}
 	if r.overRate() { // also after RemoteReady, or all readers that waited would get a response at once
@@ -187,7 +187,9 @@ func (r *Reader) read(m *message.ReadRemote) *message.ColdRead {
 			if !more {
 				break
 			}
-			out.Batches, size, from = append(out.Batches, b), size+len(b), int64(h.NextOffset())
+			out.Batches = append(out.Batches, b)
+			size += len(b)
+			from = int64(h.NextOffset())
 		}
 		if c.ReadCommitted && from > begin {
 			for _, a := range e.chunk.Aborted(begin, from) {
@@ -221,7 +223,7 @@ func (r *Reader) detach(out *message.ColdRead, size int) {
 	}
 	out.Held, out.Free = cap(buffer.Payload), buffer.Free
 	r.throttle.charge(&r.node.Config().RemoteFetch, r.now, size)
-	r.node.Pace(background.RemoteSend, size) // later readers wait for it
+	r.node.Pace(background.RemoteSend, size) // delays later readers
 	r.served.Add(size)
 	r.hits.Inc()
 }

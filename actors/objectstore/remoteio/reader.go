@@ -38,7 +38,7 @@ type Reader struct {
 	logs     loglimit.Limiter
 	broken   unreadable
 
-	startEnds time.Duration // until then, or the first download, the check of the prefix's owner may be under way
+	startEnds time.Duration // end of the startup grace period for the ownership check; 0 after the first download
 
 	memory                                                               atomic.Int64
 	served, throttled, downloads, downloadBytes, hits, misses, evictions *metrics.Counter
@@ -48,7 +48,7 @@ type Reader struct {
 type waiter struct {
 	from     *actor.PID
 	deadline time.Duration
-	on       *entry // nil: the rate limit; nextTurn: the pace of responses
+	on       *entry // the awaited entry; nil for the rate limit, nextTurn for a turn
 	// try answers the request if it can, or if last is set. Otherwise it returns what to wait for.
 	try func(ctx actor.Context, last bool) (on *entry, done bool)
 }
@@ -122,7 +122,7 @@ func (r *Reader) retry(ctx actor.Context, which func(*waiter) bool) {
 	})
 }
 
-// overRate reports whether readers have had more than their rate.
+// overRate reports whether remote fetches exceed their rate limit.
 func (r *Reader) overRate() bool { return r.throttle.exceeded(&r.node.Config().RemoteFetch, r.now) }
 
 func (r *Reader) await(ctx actor.Context, m *message.AwaitRemote) {

@@ -21,7 +21,7 @@ type search struct {
 	from   int64 // the first offset that is still to be searched
 	to     int64
 	want   int64
-	sizing bool // want is the largest timestamp before from, and the search for it has not begun
+	sizing bool // first pass of a search for the largest timestamp: want is the maximum so far
 
 	offset, timestamp int64
 }
@@ -79,7 +79,7 @@ func (s *search) run() (*entry, error) {
 	return nil, nil
 }
 
-// mustRead reports whether the summary of a range of offsets does not tell enough.
+// mustRead reports whether the batches of the offsets [base, next) must be read, given their largest timestamp.
 func (s *search) mustRead(base, next, largest int64) bool {
 	if s.sizing {
 		return (base < s.from || next > s.to) && largest > s.want
@@ -87,7 +87,7 @@ func (s *search) mustRead(base, next, largest int64) bool {
 	return largest >= s.want
 }
 
-// pass continues after a range of offsets.
+// pass advances the search past a range that ends at next and has the given largest timestamp.
 func (s *search) pass(next, largest int64) {
 	s.from = next
 	if s.sizing {

@@ -14,7 +14,7 @@ import (
 // fetch gets all its partitions. A connection keeps its place in the queue, and then its turn, until it reads. Some
 // fetches wait only briefly, or not at all, and the next one may come much later.
 const (
-	// turnGap is how long a reader has for its reads before the pause that they cause is looked up.
+	// turnGap is the time that a reader gets for its reads, before the delay until the next turn is computed.
 	turnGap = time.Millisecond
 	// maxUnusedTurns bounds the turns of readers that have gone away. At that number, all unused turns are dropped.
 	maxUnusedTurns = 10_000
@@ -23,7 +23,7 @@ const (
 // nextTurn is a placeholder for waiter.on: the request waits for its turn, and needs no retry at each tick.
 var nextTurn = &entry{state: loading}
 
-// turns identifies readers by the ids of their actors.
+// turns is the queue of readers, which are identified by their actor ids.
 type turns struct {
 	queue   []string // beyond maxWaiters, readers are not queued
 	queued  map[string]bool
