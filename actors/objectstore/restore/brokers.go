@@ -11,7 +11,7 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// Broker is a founder of the restored cluster that holds partitions.
+// Broker is an initial node of the restored cluster that hosts partitions.
 type Broker struct {
 	ID       kafka.NodeID
 	Settings *config.Excerpt
@@ -20,7 +20,7 @@ type Broker struct {
 // Brokers returns how many brokers to wait for, if the voters do not list them. Fewer would lower replication factors.
 func (p *Plan) Brokers() int { return cmp.Or(p.settings.RestoreBrokers, p.image.Brokers(), 1) }
 
-// UseBrokers makes the plan go by the settings of these nodes: a controller's say nothing about clients and records.
+// UseBrokers checks the brokers' settings and bases the plan on them. A controller's settings do not govern clients or records.
 func (p *Plan) UseBrokers(brokers []Broker) error {
 	for _, b := range brokers {
 		if err := p.check(b.Settings); err != nil {
@@ -31,7 +31,7 @@ func (p *Plan) UseBrokers(brokers []Broker) error {
 	return nil
 }
 
-// check refuses to delete records, or to open them to everyone, because a config file was lost.
+// check rejects settings that would delete restored records or expose them to everyone, as after the loss of a config file.
 func (p *Plan) check(settings *config.Excerpt) error {
 	if err := p.recorded.Check(settings.Effective(nil)); err != nil {
 		return err

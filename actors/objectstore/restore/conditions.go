@@ -17,8 +17,8 @@ const (
 	partialSubject = "--restore-partial"
 )
 
-// CheckOptions reports restore options that the node's cluster was not formed by, and what its restore lacks.
-// origin may be nil. It returns true when it first finds the options ignored.
+// CheckOptions raises health conditions for restore options that were ignored, and for data that the restore left out.
+// origin may be nil. It returns true the first time that it finds the options ignored.
 func CheckOptions(conditions *health.Conditions, s *config.Settings, origin *cluster.Origin) bool {
 	if s.RestoreFrom == "" {
 		return false
@@ -44,7 +44,7 @@ func CheckOptions(conditions *health.Conditions, s *config.Settings, origin *clu
 	return false
 }
 
-// selects reports whether the options may stand for the point that a cluster was restored from.
+// selects reports whether the options could have selected the point that a cluster was restored from.
 func selects(s *config.Settings, origin *cluster.Origin) bool {
 	if origin == nil || origin.Source != s.RestoreFrom {
 		return false
@@ -53,7 +53,7 @@ func selects(s *config.Settings, origin *cluster.Origin) bool {
 	return (s.RestorePoint == "" || s.RestorePoint == origin.Point) && (s.RestoreAt.IsZero() || !began.After(s.RestoreAt))
 }
 
-// reportSource says how many partitions need the prefix that their cluster was restored from.
+// reportSource raises a health condition while partitions still need the prefix that their cluster was restored from.
 func reportSource(conditions *health.Conditions, im *cluster.Image, partitions int) {
 	if partitions == 0 {
 		conditions.Clear(health.RestoreNeedsSource, "")

@@ -1,9 +1,9 @@
 // Package restore forms a cluster from a restore point, and brings single topics back from one.
 //
-// Both give partitions a seed in the metadata (cluster.Seed). A replica of such a partition starts only when the
-// node's restorer has turned the point's objects into its segments. Tiered objects are not downloaded: the
-// partition's leader copies them into its own directory later (tiering/inherit.go). When that is done, the
-// leader's node has the seed removed.
+// Both give partitions a seed (cluster.Seed): a reference in the metadata to the restore point that holds their initial
+// log. A replica of such a partition starts only when the node's restorer has turned the point's objects into its
+// segments. Tiered objects are not downloaded: the partition's leader copies them into its own directory later
+// (tiering/inherit.go). When that is done, the leader's node has the seed removed.
 //
 //   - Owns: the segments of the replicas that it downloads, until it has answered Downloaded.
 //   - Receives: Download and Wake from the broker, SegmentWritten, DescribeReplicaReply, the results of its jobs.

@@ -21,7 +21,7 @@ import (
 // from a peer is told at which offset it begins.
 const firstIndex = 2
 
-// partPieces is how many small pieces a part takes at most, so that progress is stored now and then.
+// partPieces is the maximum number of pieces in a part, so that progress is persisted regularly.
 const partPieces = 64
 
 // noProducer is an id that no producer gets.
@@ -32,7 +32,7 @@ type storedLog struct {
 	checkpoint []byte
 	tiered     []remote.Object
 	pieces     []remote.Object
-	// committing and taken are the point's: the producers whose commit was decided, and its time.
+	// committing holds the producers whose commit was decided as of the point. taken is the point's time.
 	committing map[kafka.ProducerID]bool
 	taken      kafka.Timestamp
 }
@@ -51,7 +51,7 @@ type download struct {
 	seed  *cluster.Seed
 	log   *storedLog
 	open  opener
-	index *remote.Index // of the piece with the number indexed, which takes several parts
+	index *remote.Index // cached index of a large piece, which spans several parts
 	// indexed is the number of that piece.
 	indexed int
 	ahead   *objectstore.ReadAhead // nil until the first part, and after stop
@@ -60,7 +60,8 @@ type download struct {
 
 type opener func(url string) (objectstore.Store, error)
 
-// part is an append for the segment writer, and the position after it. The last one has no Hold.
+// part is an append for the segment writer, and the position after it. Hold is false only in the last part. It is
+// unrelated to the parts of a restore point.
 type part struct {
 	segment.SegmentAppend
 	position
@@ -109,19 +110,19 @@ func (d *download) next(ctx context.Context, from position) (*part, error) {
 	return p, nil
 }
 
-// plan announces the reads from a piece on.
+// plan sets up read-ahead for the pieces starting at index from.
 func (d *download) plan(from int) {
 	d.ahead = &objectstore.ReadAhead{}
 	for _, o := range d.log.pieces[min(from, len(d.log.pieces)):] {
 		o.Store = cmp.Or(o.Store, d.seed.Source)
 		if !d.lost(o.Base, o.Next) {
-			announce(d.ahead, d.open, &o)
+			planReads(d.ahead, d.open, &o)
 		}
 	}
 }
 
-// announce plans the reads of a piece.
-func announce(ahead *objectstore.ReadAhead, open opener, o *remote.Object) {
+// planReads registers the byte ranges of a piece for read-ahead.
+func planReads(ahead *objectstore.ReadAhead, open opener, o *remote.Object) {
 	if store, err := open(o.Store); err == nil { // the read reports the error
 		for at, n := range o.ScanRanges() {
 			ahead.Plan(store, o.Store, o.Key, at, n)
@@ -129,7 +130,7 @@ func announce(ahead *objectstore.ReadAhead, open opener, o *remote.Object) {
 	}
 }
 
-// stop gives up what was read ahead.
+// stop ends read-ahead and discards its buffers.
 func (d *download) stop() {
 	if d.ahead != nil {
 		d.ahead.Close()
@@ -149,7 +150,7 @@ func (d *download) lost(from, to int64) bool {
 	})
 }
 
-// skip passes over lost offsets. At the end of the log it leaves a marker, so that readers can reach that end.
+// skip passes over lost offsets. At the end of the log it writes a dummy commit marker, so that readers can reach that end.
 func (d *download) skip(p *part, to int64) error {
 	if to < d.log.pieces[len(d.log.pieces)-1].Next {
 		p.Offset = to
@@ -280,7 +281,9 @@ func readRange(o *remote.Object, get remote.Get, where func() (at, n int64, err 
 	return b, nil
 }
 
-// finish makes a part the last one. A topic with a new id is in no coordinator's transactions, so it ends them itself.
+// finish makes p the last part, and adds the replica's checkpoint. No transaction coordinator knows a topic with a new
+// id, so finish appends the markers for its open transactions. It also does so if the seed asks for it, except in a
+// mirror.
 func (d *download) finish(p *part) error {
 	state, err := replica.DecodeSeed(d.log.checkpoint, d.log.tiered, d.seed.Source)
 	if err != nil {
@@ -304,7 +307,9 @@ func (d *download) finish(p *part) error {
 	}
 	p.Last.Term = d.seed.Term
 	p.addEmpty(false)
-	p.Hold, p.LogStart, p.Checkpoint = false, state.LogStart(), state.Checkpoint(p.Last, d.birth.Voters, p.Open)
+	p.Hold = false
+	p.LogStart = state.LogStart()
+	p.Checkpoint = state.Checkpoint(p.Last, d.birth.Voters, p.Open)
 	return nil
 }
 

@@ -153,8 +153,8 @@ func (p *Plan) findGaps(ctx context.Context, open opener, topics []restorepoint.
 	return nil
 }
 
-// checkTarget refuses a prefix that is in use. That also stops a node that has lost its disk, but still has the
-// option, from restoring an old point over a cluster that has lived on.
+// checkTarget refuses a prefix that is in use. That also stops a node that has lost its disk, but still has the option,
+// from restoring an old point over a cluster that has kept running.
 func (p *Plan) checkTarget(ctx context.Context, objects *objectstore.Client) error {
 	s := p.settings
 	if objects == nil {
@@ -194,7 +194,7 @@ func (p *Plan) Snapshot(initial []byte, log *slog.Logger) (_ []byte, err error) 
 			configs = config.InternalTopic(configs)
 		} else if len(overrides) > 0 {
 			configs = config.Merge(overrides, configs)
-			t.Configs = configs // the image is the plan's own
+			t.Configs = configs // safe: the plan owns the image
 		}
 		if seeds[id], err = newSeed(source, m.ID, id, p.terms[id], configs, cfg); err != nil {
 			return nil, fmt.Errorf("cannot restore topic %s: %w", t.Name, err)

@@ -19,8 +19,8 @@ type pointID struct{ source, id string }
 // storedLogs are the partitions of a restore point.
 type storedLogs map[restorepoint.PartitionID]*storedLog
 
-// loadLogs downloads and verifies the description of a point's partitions. With the error of a corrupt part, it
-// returns those of the other parts. It blocks.
+// loadLogs downloads and verifies the description of a point's partitions. If a part is corrupt, it returns the
+// partitions of the other parts along with the error. It blocks.
 func loadLogs(ctx context.Context, open opener, point pointID) (storedLogs, error) {
 	store, err := open(point.source)
 	if err != nil {
@@ -59,7 +59,7 @@ func (l storedLogs) find(seed *cluster.Seed, partition int32) (*storedLog, error
 	return log, nil
 }
 
-// errAbsent marks the error for a partition that a partial point was taken without.
+// errAbsent marks the error for a partition that is missing from a partial point.
 var errAbsent = errors.New("is partial")
 
 // storedRows are partitions of a restore point, without their checkpoints.

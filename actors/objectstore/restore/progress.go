@@ -16,7 +16,7 @@ import (
 	"chronik/wal"
 )
 
-// logEvery is how often the progress is logged, and at most maxErrorLines of the errors.
+// Progress is logged every logEvery, with at most maxErrorLines errors in between.
 const (
 	logEvery      = 10 * time.Second
 	maxErrorLines = 10
@@ -37,15 +37,14 @@ type status struct {
 	text             string
 }
 
-// Progress shows a node's downloads in its log, its metrics and /readyz. Only Text is safe for others than the
-// restorer.
+// Progress shows a node's downloads in its log, its metrics and /readyz. Only Text may be called from outside the restorer.
 type Progress struct {
 	status atomic.Pointer[status]
 
 	total     int   // replicas since the node last had none to download
-	doneBytes int64 // of those that are whole
+	doneBytes int64 // size of the finished downloads
 	logged    time.Duration
-	errors    int // lines since then
+	errors    int // errors since progress was last logged
 }
 
 // Text describes the downloads that are left, or is "".

@@ -21,8 +21,9 @@ const (
 	maxReport = 2000
 )
 
-// reporter has the seeds of the partitions that this node leads removed, once they need their points no longer. A
-// leader was elected by a majority, and a replica votes only when it has the whole seed.
+// reporter proposes removing the seeds of the partitions that this node leads, once they no longer need their restore
+// points. This is safe because a majority has elected the leader, and a replica votes only when it has the whole
+// restored log.
 type reporter struct {
 	node   *actors.Node
 	box    *ask.Box
@@ -30,7 +31,7 @@ type reporter struct {
 	image  *cluster.Image
 	groups []wal.GroupID // that have seeds in image
 	done   []wal.GroupID // for the next report
-	source bool          // a seed was seen that is in another cluster's store
+	source bool          // some seed still refers to another cluster's store
 }
 
 // seeded returns the groups that have a seed, in order.
@@ -44,7 +45,7 @@ func seeded(im *cluster.Image) (groups []wal.GroupID) {
 	return groups
 }
 
-// tick reports whether seeds are left.
+// tick proposes removing the finished seeds, polls the local leaders, and reports whether seeds are left.
 func (r *reporter) tick() bool {
 	ctx, v := r.box.Context(), r.node.View
 	if im := v.Image(); im != r.image {
@@ -54,7 +55,7 @@ func (r *reporter) tick() bool {
 	if len(r.done) > 0 {
 		restored := message.Restored{Groups: r.done[:min(len(r.done), maxReport)]}
 		ask.Propose(r.box, message.CmdRestored, &restored, 5*time.Second, func(json.RawMessage, error) {})
-		r.done = nil // what is lost or left is found again
+		r.done = nil // the next poll finds groups whose proposal failed or that did not fit
 	}
 	r.ticks++
 	if r.ticks%reportTicks == 0 {
@@ -67,7 +68,7 @@ func (r *reporter) tick() bool {
 	return len(r.groups) > 0 || r.source
 }
 
-// follow takes a new image, and logs what has been restored.
+// follow switches to a new metadata image, and logs what has been restored.
 func (r *reporter) follow(im *cluster.Image) {
 	groups, dependent := seeded(im), 0
 	pending := map[string]bool{}
@@ -102,7 +103,7 @@ func (r *reporter) described(m *message.DescribeReplicaReply) {
 	}
 }
 
-// reportInherit keeps the condition of tiered history that cannot be copied, while this node leads its partition.
+// reportInherit maintains the health condition of tiered history that cannot be copied, while this node leads its partition.
 func (r *reporter) reportInherit() {
 	v, gauges := r.node.View, &r.node.Health
 	if f := gauges.Inherit.Load(); f != nil {

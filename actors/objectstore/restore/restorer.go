@@ -26,15 +26,15 @@ const (
 	firstRetry, lastRetry = 250 * time.Millisecond, 15 * time.Second
 )
 
-// Download asks the restorer for the segments of a replica, and is answered with Downloaded. Held is what an earlier
-// process has left of them, or nil.
+// Download asks the restorer for the segments of a replica, and is answered with Downloaded. Held is the partial
+// download of an earlier process, or nil.
 type Download struct {
 	Birth wal.Birth
 	Seed  *cluster.Seed
 	Held  *segment.SegmentState
 }
 
-// Downloaded tells the broker that the restorer has left a group's segments alone. If the download was given up,
+// Downloaded tells the broker that the restorer no longer writes a group's segments. If the download was abandoned,
 // because the metadata no longer ask for it, Segments has only a Copy, which a replica discards.
 type Downloaded struct {
 	Group    wal.GroupID
@@ -47,23 +47,23 @@ type Wake struct{}
 // task is the download of one replica. While it is active, a job or the segment writer works on it.
 type task struct {
 	download
-	at      position // durable
+	at      position // progress that is on disk
 	writing *part
 	retry   ask.Backoff
 	due     time.Duration
 	err     error // of the last attempt
 }
 
-// restorer is the actor.
+// restorer is the actor that downloads a node's replicas from restore points.
 type restorer struct {
 	node     *actors.Node
 	box      *ask.Box
 	progress *Progress
 	tasks    map[wal.GroupID]*task
-	ready    []*task // in the order of their turns
+	ready    []*task // queue of runnable tasks
 	failed   []*task
 	active   int
-	points   map[pointID]storedLogs // nil while one is loaded
+	points   map[pointID]storedLogs // no entry while a point is loading
 	loading  map[pointID][]*task
 	ticking  ask.Handle
 	report   reporter
@@ -246,7 +246,7 @@ func (r *restorer) written(ctx actor.Context, m *message.SegmentWritten) {
 	t.at, t.err = p.position, nil
 	t.retry.Reset()
 	if p.Hold {
-		r.ready = slices.Insert(r.ready, 0, t) // a partition that is whole can serve
+		r.ready = slices.Insert(r.ready, 0, t) // finish this partition first, so that it can serve sooner
 		return
 	}
 	r.progress.finished(t)

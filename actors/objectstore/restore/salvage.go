@@ -18,14 +18,14 @@ import (
 // salvage reads the pieces of a topic before it is restored, and finds the gaps that all its replicas must leave.
 type salvage struct {
 	open opener
-	// partial makes a gap of what is missing or corrupt, instead of an error.
+	// partial turns missing or corrupt data into gaps instead of errors.
 	partial bool
 	visit   func(*batch.Header) // may be nil
 
 	gaps    []cluster.Gap
 	missing []string // describes them
 
-	// Of the partition that is being read.
+	// State of the partition that is being read.
 	index kafka.PartitionIndex
 	name  string
 	begun map[kafka.ProducerID]int64 // the first offsets of open transactions
@@ -37,12 +37,14 @@ func (s *salvage) topic(ctx context.Context, t *restorepoint.Topic, rows storedR
 	for i := range kafka.PartitionIndex(t.Partitions) {
 		if row := rows[restorepoint.PartitionID{Topic: t.ID, Index: i}]; row != nil {
 			for _, o := range row.Pieces {
-				announce(&ahead, s.open, &o)
+				planReads(&ahead, s.open, &o)
 			}
 		}
 	}
 	for i := range kafka.PartitionIndex(t.Partitions) {
-		s.index, s.name, s.begun = i, fmt.Sprintf("%s-%d", t.Name, i), map[kafka.ProducerID]int64{}
+		s.index = i
+		s.name = fmt.Sprintf("%s-%d", t.Name, i)
+		s.begun = map[kafka.ProducerID]int64{}
 		row := rows[restorepoint.PartitionID{Topic: t.ID, Index: i}]
 		if row == nil {
 			s.gaps = append(s.gaps, cluster.Gap{Partition: i, Whole: true})
@@ -69,18 +71,18 @@ func (s *salvage) viewer(ctx context.Context, ahead *objectstore.ReadAhead, o *r
 	}
 }
 
-// piece reads in the units of a download, so that a gap costs only the chunk that is corrupt.
+// piece verifies a piece in the same chunks as a download, so that a gap spans only the corrupt chunk.
 func (s *salvage) piece(o *remote.Object, get remote.Get) error {
 	if o.Size <= remote.ChunkSize {
-		return s.lose(o, o.Base, o.Next, remote.Scan(*o, get, s.batch))
+		return s.recordGap(o, o.Base, o.Next, remote.Scan(*o, get, s.batch))
 	}
 	index, err := readIndex(o, get)
 	if err != nil {
-		return s.lose(o, o.Base, o.Next, err)
+		return s.recordGap(o, o.Base, o.Next, err)
 	}
 	for i := range index.Chunks() {
 		from, to := index.ChunkOffsets(i)
-		if err := s.lose(o, from, to, scanChunk(o, get, index, i, s.batch)); err != nil {
+		if err := s.recordGap(o, from, to, scanChunk(o, get, index, i, s.batch)); err != nil {
 			return err
 		}
 	}
@@ -100,9 +102,10 @@ func (s *salvage) batch(b []byte, _ *segment.AbortedTxn) error {
 	return nil
 }
 
-// lose gives up offsets that could not be read because of damage, or returns err. The transactions that are open there
-// go too: without its marker, an aborted one would look committed.
-func (s *salvage) lose(o *remote.Object, from, to int64, err error) error {
+// recordGap records the offsets [from, to) as a gap if the restore is partial and err means missing or corrupt data.
+// Otherwise it returns err. Transactions that are open at the gap are dropped too: without its marker, an aborted one
+// would look committed.
+func (s *salvage) recordGap(o *remote.Object, from, to int64, err error) error {
 	if !s.partial || !restorepoint.Damaged(err) {
 		return err
 	}

@@ -21,7 +21,7 @@ import (
 // tableSeeds returns the seeds of a point's tables, by topic. im is the point's metadata.
 func tableSeeds(im *cluster.Image, recorded []restorepoint.Table, rows storedRows, partial bool) map[kafka.TopicID]*cluster.TableSeed {
 	seeds := map[kafka.TopicID]*cluster.TableSeed{}
-	for id, t := range im.Tables { // a point below feature level 6 tells only their directories
+	for id, t := range im.Tables { // a point below feature level 6 records only their directories
 		source := t.Source()
 		if im.Origin != nil && im.ObjectStore != nil {
 			source.Signer, source.Prefix = im.TableSigner(), im.ObjectStore.URL
@@ -43,8 +43,8 @@ func tableSeeds(im *cluster.Image, recorded []restorepoint.Table, rows storedRow
 	return seeds
 }
 
-// checkCopiedTables refuses table versions that another cluster, such as a drill, has written in the new prefix at url.
-// The restored cluster could adopt them, or delete their files. It accepts versions that the source also has.
+// checkCopiedTables refuses table versions that another cluster, such as a restore drill, has written in the new prefix
+// at url. The restored cluster could adopt them, or delete their files. It accepts versions that the source also has.
 func (p *Plan) checkCopiedTables(ctx context.Context, source objectstore.Store, url, tableURL string) error {
 	if p.target == nil {
 		return nil
@@ -105,7 +105,7 @@ type tablePlan struct {
 	now    kafka.Timestamp
 }
 
-// locate looks for the tables' files in both prefixes. im is the point's metadata. target is nil if it is empty.
+// locate looks for the tables' files in both prefixes. im is the point's metadata. target is nil if the new prefix is empty.
 func (p *tablePlan) locate(ctx context.Context, source, target objectstore.Store, im *cluster.Image) {
 	p.later = laterTables(ctx, source, im)
 	p.copied, p.gone = map[kafka.TopicID]bool{}, map[kafka.TopicID]bool{}
@@ -128,7 +128,8 @@ func hasFiles(ctx context.Context, store objectstore.Store, t *cluster.Table) (b
 	return len(page.Objects) > 0 || page.Next != "", err
 }
 
-// seedTables has the new cluster copy the point's tables, and records those that it cannot. initial is its first snapshot.
+// seedTables sets the seeds from which the new cluster copies the point's tables, and records the tables that it cannot
+// copy. initial is the new cluster's first metadata snapshot.
 func (p *Plan) seedTables(initial []byte, origin *cluster.Origin, log *slog.Logger) error {
 	im, err := metadata.Import(initial)
 	if err != nil {
@@ -139,7 +140,7 @@ func (p *Plan) seedTables(initial []byte, origin *cluster.Origin, log *slog.Logg
 		t.Progress.Gap, t.Progress.GapAt = "its rows were not restored, so it starts anew: "+reason, p.tables.now
 		left = append(left, fmt.Sprintf("%s (of %s: %s)", t.Root(), t.Name, reason))
 	}
-	for _, t := range p.image.SortedTables() { // the image is the plan's own
+	for _, t := range p.image.SortedTables() { // safe to modify: the plan owns the image
 		switch copied := p.tables.copied[t.Topic]; {
 		case p.tables.gone[t.Topic] && !copied:
 			leave(t, "the old prefix has no files of it")
@@ -195,7 +196,7 @@ func liftTableRetention(r *restorepoint.TopicRequest, oldest time.Time, configs,
 	}
 }
 
-// oldestRows returns the time by which a seed's first data file expires, or zero if that is unknown.
+// oldestRows returns the timestamp from which retention is measured for the seed's oldest data file, or zero if it is unknown.
 func oldestRows(ctx context.Context, store objectstore.Store, seed *cluster.TableSeed) (oldest time.Time) {
 	source := seed.Sources[0]
 	if source.Metadata == "" {
@@ -207,8 +208,8 @@ func oldestRows(ctx context.Context, store objectstore.Store, seed *cluster.Tabl
 	return oldest
 }
 
-// keepTableConfigs replaces a point's table configs by those of the kept table, unless the request sets them. An older
-// retention could delete the only copy of its rows.
+// keepTableConfigs replaces a point's table configs by those of the table that outlived its deleted topic, unless the
+// request sets them. An older retention could delete the only copy of its rows.
 func keepTableConfigs(r *restorepoint.TopicRequest, kept *cluster.Table, configs, lifted map[string]string) {
 	if kept.Former == nil { // its topic was deleted below feature level 6, so its last configs are unknown
 		liftTableRetention(r, time.Time{}, configs, lifted)

@@ -22,10 +22,12 @@ import (
 // ErrNoTopic means that no restore point that was asked for has the topic.
 var ErrNoTopic = errors.New("no restore point has the topic")
 
-// maxTopicGaps bounds the record of a new topic, each of whose partitions has the seed with all gaps.
+// maxTopicGaps limits gaps times partitions, and thus the size of the topic's metadata record: each partition's seed
+// lists all gaps.
 const maxTopicGaps = 100_000
 
-// retentionMargin is how long restored records must outlive their topic's retention for that to be kept.
+// retentionMargin is the minimum remaining lifetime of restored records. A retention limit that would delete them sooner
+// is disabled.
 const retentionMargin = time.Hour
 
 // PlanTopic finds the newest restore point, not after r.At, that has a topic of the name, and returns the command that
@@ -107,16 +109,16 @@ func checkSizes(ctx context.Context, open opener, t *restorepoint.Topic, rows st
 // extent describes the records of a stored topic.
 type extent struct {
 	local   int64 // bytes in pieces
-	largest int64 // bytes of a partition
+	largest int64 // size of the largest partition
 	oldest  int64 // the earliest timestamp by which a segment may expire
 }
 
-// measure leaves the timestamps of pieces to the caller.
+// measure returns the extent of rows. oldest covers only tiered objects; the caller adds the timestamps of pieces.
 func measure(rows storedRows) extent {
 	e := extent{oldest: math.MaxInt64}
 	for _, p := range rows {
 		e.local, e.largest = e.local+(&storedLog{pieces: p.Pieces}).bytes(), max(e.largest, p.Bytes())
-		if len(p.Tiered) > 0 && p.Tiered[0].IsPage() { // which tells only its newest timestamp
+		if len(p.Tiered) > 0 && p.Tiered[0].IsPage() { // a page records only its newest timestamp
 			e.oldest = min(e.oldest, 0)
 		} else if len(p.Tiered) > 0 {
 			e.oldest = min(e.oldest, p.Tiered[0].MaxTimestamp)
@@ -125,8 +127,8 @@ func measure(rows storedRows) extent {
 	return e
 }
 
-// liftRetention turns off the limits in configs that restored records have passed, unless the request sets them. It
-// returns their old values.
+// liftRetention turns off the limits in configs that restored records exceed, unless the request sets them. It returns
+// their old values.
 func liftRetention(r *restorepoint.TopicRequest, configs map[string]string, e extent) map[string]string {
 	t, _ := config.EffectiveTopic(configs, r.Broker) // the creation reports invalid configs
 	lifted := map[string]string{}
