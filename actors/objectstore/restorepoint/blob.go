@@ -17,7 +17,7 @@ const (
 	maxInflated = 8 << 30
 )
 
-// Blob names a catalog or a part: JSON values, compressed with gzip.
+// Blob refers to a catalog or a part: JSON values, compressed with gzip.
 type Blob struct {
 	Key    string `json:"Key"`
 	Size   int64  `json:"Size"`

@@ -10,9 +10,9 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// Catalog is what a point has beside its partitions.
+// Catalog holds the cluster-wide content of a restore point: its topics, tables and metadata.
 type Catalog struct {
-	Topics []Topic `json:"Topics,omitempty"` // by name
+	Topics []Topic `json:"Topics,omitempty"` // sorted by name
 	// Committing are the producers whose transactions were decided to commit, and may lack markers. Every other
 	// transaction that is open in a partition must be aborted.
 	Committing []kafka.ProducerID `json:"Committing,omitempty"`
@@ -20,7 +20,8 @@ type Catalog struct {
 	// if there were no credentials, or no key.
 	Public []byte  `json:"Public,omitempty"`
 	Sealed *Sealed `json:"Sealed,omitempty"`
-	// Config is that of the metadata leader; nil below feature level 4.
+	// Config is the recorded configuration of the metadata leader or, with dedicated controllers, of a broker. It is nil
+	// below feature level 4.
 	Config *config.Recorded `json:"Config,omitempty"`
 	// Tables needs feature level 6.
 	Tables []Table `json:"Tables,omitempty"`
@@ -69,7 +70,7 @@ func (m *Manifest) ReadCatalog(ctx context.Context, s objectstore.Store) (*Catal
 	return c, nil
 }
 
-// Snapshot returns the metadata of the point with an id, with its credentials if it has any. key may be nil.
+// Snapshot returns the metadata snapshot of the point id, including any stored credentials. key may be nil if there are none.
 func (c *Catalog) Snapshot(id string, key *Key) ([]byte, error) {
 	if c.Sealed == nil {
 		return c.Public, nil

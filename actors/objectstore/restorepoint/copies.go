@@ -16,8 +16,7 @@ import (
 
 func foreign(o remote.Object) bool { return o.Store != "" }
 
-// UseCopies replaces the rows that are in another prefix by their copies in s, the store of the point, as far as these
-// are complete.
+// UseCopies replaces each row that is in another prefix by its copy in s, the point's store, if that copy is complete.
 func (p *Partition) UseCopies(ctx context.Context, s objectstore.Store) error {
 	if !slices.ContainsFunc(p.Tiered, foreign) {
 		return nil
@@ -54,7 +53,8 @@ func (p *Partition) UseCopies(ctx context.Context, s objectstore.Store) error {
 	return nil
 }
 
-// isCopy reports whether a key is that of a foreign row's copy. The copy of a page has other keys, and so another hash.
+// isCopy reports whether k is the key of a foreign row's copy. The hashes of pages are not compared, since a copied page
+// lists different keys.
 func isCopy(k tier.Key, row remote.Object) bool {
 	if !foreign(row) || k.Base != row.Base || k.Next != row.Next {
 		return false
@@ -63,8 +63,8 @@ func isCopy(k tier.Key, row remote.Object) bool {
 	return k.Level == original.Level && k.Generation == original.Generation && (row.IsPage() || k.Hash == row.Hash)
 }
 
-// copiesKey returns the key by which a header names the future copies of all foreign rows, or "". It has their offsets,
-// but no group and no hash, so no object has it.
+// copiesKey returns a pseudo-key by which a Header protects the future copies of all foreign rows, or "" if there are
+// none. It spans their offsets, but has no group and no hash, so it matches no real object.
 func (p *Partition) copiesKey() string {
 	rows := slices.DeleteFunc(slices.Clone(p.Tiered), func(o remote.Object) bool { return !foreign(o) })
 	if len(rows) == 0 {
@@ -74,13 +74,13 @@ func (p *Partition) copiesKey() string {
 	return tier.Key{Dir: dir, Base: rows[0].Base, Next: rows[len(rows)-1].Next}.String()
 }
 
-// neededCopies has the results of copiesKey that points name, by partition.
+// neededCopies holds the pseudo-keys (see copiesKey) of all restore points, by partition.
 type neededCopies map[tier.Dir][]tier.Key
 
 func findNeededCopies(named map[string][2]string) neededCopies {
 	c := neededCopies{}
 	for key := range named {
-		if !strings.HasSuffix(key, "-") { // it has a hash
+		if !strings.HasSuffix(key, "-") { // a real key, which ends in a hash
 			continue
 		}
 		if k, ok := tier.ParseKey(key); ok {

@@ -31,11 +31,11 @@ func Abandon(ctx context.Context, s objectstore.Store, id string) error {
 	return retire(ctx, s, PendingDir, id)
 }
 
-// tombstoneAttempts tells a store that is full from a request that has failed.
+// tombstoneAttempts is how many writes of a tombstone must fail before the store is assumed to be full.
 const tombstoneAttempts = 3
 
-// retire replaces a point's manifest or marker by a tombstone. A full store refuses even that, so the point's blobs
-// are then deleted at once. What is left after an error is reported as an orphan, and can be deleted again.
+// retire replaces a point's manifest or marker by a tombstone. A full store refuses even the tombstone, so the point's
+// blobs are then deleted at once. What is left after an error is reported as an orphan, and can be deleted again.
 func retire(ctx context.Context, s objectstore.Store, dir, id string) error {
 	for range tombstoneAttempts {
 		if put(ctx, s, DeletedDir+id, nil) == nil {
@@ -52,7 +52,7 @@ func retire(ctx context.Context, s objectstore.Store, dir, id string) error {
 	return err
 }
 
-// deleteBlobs deletes what only one point has needed, as a sweep would after its tombstone.
+// deleteBlobs deletes the blobs that are unused without the point id, as a sweep would if the point had a tombstone.
 func deleteBlobs(ctx context.Context, s objectstore.Store, id string) error {
 	l, err := list(ctx, s)
 	if err != nil {

@@ -21,9 +21,9 @@ type Entry struct {
 	// Manifest is nil if it cannot be read, and Err says why.
 	Manifest *Manifest
 	Err      error
-	// Time is the point's own, unless the store's clock contradicts that.
+	// Time is when the point was taken. If the store's clock contradicts that time, it is the manifest's modification time.
 	Time time.Time
-	// OnlyCopy says that the manifest is missing, and its copy was read.
+	// OnlyCopy is true if the manifest is missing, and its copy was read.
 	OnlyCopy bool
 
 	stored   time.Time
@@ -89,8 +89,9 @@ func (h History) sort() {
 	}
 }
 
-// lastUnawareOf returns the highest sequence number that was given before an unnumbered point existed. An older
-// release takes such points after a return to copied data directories.
+// lastUnawareOf returns the highest sequence number among the points that began before the unnumbered point id existed.
+// Unnumbered points can follow numbered ones if the cluster is rolled back to copied data directories and an older
+// release.
 func (h History) lastUnawareOf(id string) (sequence uint64) {
 	for _, e := range h {
 		if m := e.Manifest; m != nil && m.Follows < id {

@@ -12,7 +12,7 @@ import (
 // Inventory checks that the objects of new points exist. It lists directories, and remembers the pages of the last
 // point, so that it needs no request per object. The zero value is ready. Only one job at a time may use it.
 type Inventory struct {
-	pages, earlier map[string][]remote.Object // by name
+	pages, earlier map[string][]remote.Object // pages of this check and the previous one, by name
 	sizes          map[directory]map[string]int64
 
 	tables, earlierTables map[cluster.TableSource]*TableVersion
@@ -31,7 +31,11 @@ func (n *Inventory) Check(ctx context.Context, open func(string) (objectstore.St
 	n.pages = map[string][]remote.Object{}
 	n.sizes = map[directory]map[string]int64{}
 	n.earlierTables, n.tables = n.tables, map[cluster.TableSource]*TableVersion{}
-	defer func() { n.earlier, n.earlierTables, n.sizes = nil, nil, nil }()
+	defer func() {
+		n.earlier = nil
+		n.earlierTables = nil
+		n.sizes = nil
+	}()
 	x := Verifier{Open: open, Quick: true}.begin(m.ID)
 	x.listed, x.page = n.stat, n.page
 	x.table = n.table

@@ -48,7 +48,7 @@ var (
 type Manifest struct {
 	ID        string `json:"ID"`
 	ClusterID string `json:"ClusterID"`
-	// Time is when the cut began. The point has everything that was acknowledged with acks=all before.
+	// Time is when the capture of log positions began. The point contains every record acknowledged with acks=all before then.
 	Time      time.Time `json:"Time"`
 	Scheduled bool      `json:"Scheduled,omitempty"`
 	// Sequence orders the points of a prefix. It is 0 below feature level 4.
@@ -56,9 +56,9 @@ type Manifest struct {
 	// Follows is the highest id among the points without a Sequence that existed when this one began.
 	Follows string `json:"Follows,omitempty"`
 
-	// A partial point describes what it Lacks, and names the topics that were Deleted before
-	// their upload. Both lists are abridged. Absent is how many partitions of the catalog have no row.
-	// Below feature level 4 it can lack only tiered objects: older releases ignore these fields.
+	// These fields describe a partial point. Lacks lists the missing data, and Deleted the topics that were deleted
+	// before their upload; both lists are abridged. Absent counts the catalog's partitions that are in no part. Below
+	// feature level 4 a point can lack only tiered objects, since older releases ignore these fields.
 	Lacks   []string `json:"Lacks,omitempty"`
 	Deleted []string `json:"Deleted,omitempty"`
 	Absent  int      `json:"Absent,omitempty"`
@@ -75,7 +75,7 @@ type Manifest struct {
 	Tables     int           `json:"Tables,omitempty"`
 	Bytes      int64         `json:"Bytes"`    // of all its batches, tiered ones included
 	Uploaded   int64         `json:"Uploaded"` // bytes of the packs that it wrote
-	Pause      time.Duration `json:"Pause"`    // the longest time for which a coordinator held back decisions
+	Pause      time.Duration `json:"Pause"`    // the longest time for which a transaction coordinator delayed commits and aborts
 }
 
 // Complete reports whether the point has everything that the cluster had.
@@ -230,8 +230,8 @@ func listPoints(ctx context.Context, s objectstore.Store) (map[string]Entry, err
 	return found, dropStaleCopies(ctx, s, found)
 }
 
-// dropStaleCopies omits deleted points that still have a copy: an older release does not know it, and a request that
-// has failed may store it late.
+// dropStaleCopies removes from points the deleted points whose manifest copy remains. An older release does not delete
+// the copy, and a failed request may still store it after the deletion.
 func dropStaleCopies(ctx context.Context, s objectstore.Store, points map[string]Entry) error {
 	if !slices.ContainsFunc(slices.Collect(maps.Values(points)), func(e Entry) bool { return e.OnlyCopy }) {
 		return nil
@@ -247,23 +247,23 @@ func dropStaleCopies(ctx context.Context, s objectstore.Store, points map[string
 	return err
 }
 
-// IDs returns the sorted ids of the points. ReadHistory has the order in which they were taken.
+// IDs returns the sorted ids of the points. ReadHistory returns the order in which they were taken.
 func IDs(ctx context.Context, s objectstore.Store) ([]string, error) {
 	found, err := listPoints(ctx, s)
 	return slices.Sorted(maps.Keys(found)), err
 }
 
-// Mark writes the marker of a point that is about to be taken.
+// Mark writes the in-progress marker of a point that is about to be taken. Sweeps delete nothing while a marker exists.
 func Mark(ctx context.Context, s objectstore.Store, id string) error {
 	return put(ctx, s, PendingDir+id, []byte(id+"\n"))
 }
 
-// Unmark removes a marker.
+// Unmark removes a point's in-progress marker.
 func Unmark(ctx context.Context, s objectstore.Store, id string) error {
 	return s.Delete(ctx, PendingDir+id)
 }
 
-// Markers lists the ids of the points that are marked.
+// Markers returns the ids of the restore points that are marked as in progress.
 func Markers(ctx context.Context, s objectstore.Store) ([]string, error) {
 	return listIDs(ctx, s, PendingDir)
 }

@@ -11,21 +11,22 @@ import (
 	"chronik/wal/remote"
 )
 
-// ErrUnderWay means that a restore point is being taken, so that it is not known what is needed.
+// ErrUnderWay means that a restore point is in progress, so the set of needed objects is unknown.
 var ErrUnderWay = errors.New("a restore point is being taken")
 
-// Needs knows which objects of a prefix the restore points need. It reads each point once, and its size follows the
+// Needs knows which objects of a prefix the restore points need. It reads each point once, and its memory grows with the
 // number of objects, not of points. The zero value is ready. Only one job at a time may use it.
 type Needs struct {
 	ids   []string // of the points as of the last Read, also those that have lost their manifest
 	valid bool
 	read  map[string]bool
-	// named has the first and the last point that named a key. Points in between count as naming it, too.
+	// named maps a key to the lowest and highest id of the points that refer to it. All points in between are assumed to
+	// need it too.
 	named  map[string][2]string
 	pages  map[string][]remote.Object
 	copies neededCopies
 
-	tables  bool     // it has the metadata files of tables instead of the objects of partitions
+	tables  bool     // track the metadata files of tables instead of the objects of partitions
 	orphans []string // as of the last Sweep
 }
 
@@ -50,7 +51,7 @@ func list(ctx context.Context, s objectstore.Store) (*listing, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Twice: a point that begins meanwhile may build on one that is deleted before the first listing.
+	// List twice: a point that begins meanwhile may reuse objects of a point that is deleted before the first listing.
 	first, err := settled(ctx, s)
 	if err != nil {
 		return nil, err
@@ -62,7 +63,7 @@ func list(ctx context.Context, s objectstore.Store) (*listing, error) {
 	if !slices.Equal(first, ids) {
 		return nil, ErrUnderWay
 	}
-	deleted, err := listIDs(ctx, s, DeletedDir) // last: a tombstone is written before the manifest or marker goes
+	deleted, err := listIDs(ctx, s, DeletedDir) // last: a tombstone is written before the manifest or marker is deleted
 	return &listing{stored, ids, deleted}, err
 }
 
@@ -102,7 +103,7 @@ func (n *Needs) update(ctx context.Context, s objectstore.Store, l *listing) err
 	}
 	ids := slices.Sorted(slices.Values(append(lost, l.points...)))
 	n.ids, n.valid = ids, true
-	n.copies = nil // or their keys would keep each other
+	n.copies = nil // otherwise Has would match each pseudo-key against itself, and none would be dropped
 	maps.DeleteFunc(n.read, func(id string, _ bool) bool { _, ok := slices.BinarySearch(ids, id); return !ok })
 	maps.DeleteFunc(n.named, func(key string, _ [2]string) bool { return !n.Has(key) })
 	maps.DeleteFunc(n.pages, func(key string, _ []remote.Object) bool { return !n.Has(key) })
@@ -110,7 +111,7 @@ func (n *Needs) update(ctx context.Context, s objectstore.Store, l *listing) err
 	return nil
 }
 
-// settled lists the points, after it has found none under way.
+// settled returns the ids of the points, or ErrUnderWay if it first finds a point in progress.
 func settled(ctx context.Context, s objectstore.Store) ([]string, error) {
 	markers, err := Markers(ctx, s)
 	if err != nil {
@@ -147,7 +148,7 @@ func (n *Needs) add(ctx context.Context, s objectstore.Store, id string) error {
 	return nil
 }
 
-// addLost keeps all that a point needs if its manifest is put back.
+// addLost protects the objects of a point whose manifest is lost, since the operator may put the manifest back.
 func (n *Needs) addLost(ctx context.Context, s objectstore.Store, id string, stored blobs) error {
 	if n.tables {
 		return stored.each(ctx, s, id, "catalog", func(catalog Blob) error { return n.addTables(ctx, s, catalog, id) })
@@ -177,7 +178,7 @@ func (n *Needs) expand(ctx context.Context, s objectstore.Store, list []remote.O
 		}
 		if _, known := n.pages[o.Key]; !known {
 			rows, err := ReadPage(ctx, s, o)
-			// A URL may be that of this prefix. If it is another one's, the page is not here.
+			// A non-empty o.Store may still be the URL of this prefix. If it is another prefix, ErrNotFound is expected.
 			if err != nil && (o.Store == "" || !errors.Is(err, objectstore.ErrNotFound)) {
 				return err
 			}
@@ -190,6 +191,7 @@ func (n *Needs) expand(ctx context.Context, s objectstore.Store, list []remote.O
 	return nil
 }
 
+// name records that the point id refers to key.
 func (n *Needs) name(key, id string) {
 	span, ok := n.named[key]
 	if !ok {

@@ -11,13 +11,13 @@ import (
 	"chronik/wal/remote"
 )
 
-// PartitionID names a partition for all time.
+// PartitionID identifies a partition by its topic id, which is never reused.
 type PartitionID struct {
 	Topic kafka.TopicID        `json:"Topic"`
 	Index kafka.PartitionIndex `json:"Index,omitempty"`
 }
 
-// Partition is a partition as of a restore point.
+// Partition is a partition as of a restore point. It is stored as a row of a part, the blob that one node writes.
 type Partition struct {
 	PartitionID
 	// Term is the leader's Raft term. No batch has a higher leader epoch.
@@ -26,14 +26,14 @@ type Partition struct {
 	Start  int64 `json:"Start,omitempty"`
 	Stable int64 `json:"Stable,omitempty"`
 	End    int64 `json:"End,omitempty"`
-	// LastCRC is the checksum of the batch before End. By it the next point recognizes that the log is the same.
+	// LastCRC is the checksum of the batch before End. The next point uses it to detect a diverged log.
 	LastCRC uint32 `json:"LastCRC,omitempty"`
 	// Checkpoint is the replica's encoded checkpoint: producers, leader epochs, tiered data.
 	Checkpoint []byte `json:"Checkpoint,omitempty"`
 	// Tiered are the tiered objects and pages that Checkpoint names, in order.
 	Tiered []remote.Object `json:"Tiered,omitempty"`
-	// Pieces cover the offsets from Local to End, in order. The first may begin earlier. Each was part of one
-	// segment.
+	// Pieces cover the offsets from Local to End, in order. The first may begin earlier. Each piece is a range of one
+	// segment, stored with other pieces in an object called a pack.
 	Pieces []remote.Object `json:"Pieces,omitempty"`
 }
 
@@ -70,7 +70,7 @@ func (p *Partition) Check() error {
 	return nil
 }
 
-// Header begins a part. It has the objects that the rows name, so that a sweep need not decode those.
+// Header is the first value of a part. It lists the objects that the rows refer to, so that a sweep need not decode the rows.
 type Header struct {
 	Rows int `json:"Rows"`
 	// Packs has the size of each pack, by key.
@@ -80,7 +80,7 @@ type Header struct {
 	Pages []remote.Object `json:"Pages,omitempty"`
 }
 
-// WritePart stores rows for a point. packs has the sizes of their packs, and may have others.
+// WritePart stores rows as a part of the point id. packs maps keys to sizes, and must include every pack that the rows use.
 func WritePart(ctx context.Context, s objectstore.Store, id string, rows []*Partition, packs map[string]int64,
 ) (Blob, error) {
 	h := Header{Rows: len(rows), Packs: map[string]int64{}}

@@ -10,13 +10,14 @@ import (
 	"chronik/actors/objectstore"
 )
 
-// How long the pauses between the tries of a request may be in all: before work has begun, and once it would be lost.
+// Limits on the total backoff of a request. ShortOutage applies before work has begun, and LongOutage when a failure
+// would waste work.
 const (
 	ShortOutage = 10 * time.Second
 	LongOutage  = 2 * time.Minute
 )
 
-// Retry repeats requests while they fail for a reason that may pass.
+// Retry calls requests until it succeeds or fails permanently, or the total backoff reaches outage.
 func Retry(ctx context.Context, c *objectstore.Client, outage time.Duration, requests func() error) error {
 	var backoff ask.Backoff
 	for {
@@ -29,7 +30,8 @@ func Retry(ctx context.Context, c *objectstore.Client, outage time.Duration, req
 	}
 }
 
-// FirstRequest repeats a request during a short outage. A wrong URL or credential fails at once.
+// FirstRequest runs the first request to a store, and retries it for ShortOutage if the store is unavailable. A wrong
+// URL or credential fails at once.
 func FirstRequest(ctx context.Context, c *objectstore.Client, request func() error) error {
 	if err := request(); !errors.Is(err, objectstore.ErrUnavailable) {
 		return err
@@ -37,8 +39,8 @@ func FirstRequest(ctx context.Context, c *objectstore.Client, request func() err
 	return Retry(ctx, c, ShortOutage, request)
 }
 
-// Retrying is like c.Open, but each read outlasts an outage. The result belongs to one job, whose forks may share
-// the stores.
+// Retrying returns a function like c.Open whose stores retry reads during an outage. Only one job may call the function,
+// but the job's goroutines may share the stores.
 func Retrying(c *objectstore.Client) func(url string) (objectstore.Store, error) {
 	stores := map[string]objectstore.Store{}
 	return func(url string) (objectstore.Store, error) {

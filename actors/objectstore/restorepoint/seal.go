@@ -28,8 +28,8 @@ var ErrKey = errors.New("wrong or missing backup key")
 // Key encrypts the credentials in restore points. A nil *Key decrypts nothing.
 type Key struct {
 	secret []byte
-	// spellings are the keys of the same text, saved in other ways. They only decrypt, since 0.4.0 must be able to open
-	// what is sealed with the same file.
+	// spellings are the keys that result from saving the same text with other encodings or line endings. They are used
+	// only to decrypt, since release 0.4.0 must be able to open data sealed with the same key file.
 	spellings []*Key
 }
 

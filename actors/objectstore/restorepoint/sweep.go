@@ -13,7 +13,7 @@ import (
 
 var blobName = regexp.MustCompile(`^(catalog|part|pack)-[0-9a-f]+$`)
 
-// blobs has the keys of catalogs, parts and packs, by the point that wrote them.
+// blobs maps a point's id to the keys of the catalogs, parts and packs that it wrote.
 type blobs map[string][]string
 
 func listBlobs(ctx context.Context, s objectstore.Store, prefix string) (blobs, error) {
@@ -90,8 +90,9 @@ func (n *Needs) Sweep(ctx context.Context, s objectstore.Store) (deleted int, er
 
 // unused returns the blobs to delete, and the points with packs that nothing accounts for.
 //
-// Older releases wrote no tombstones. Packs that outlived their point under one of them go with the last point that
-// names them, and before its parts, which are the proof.
+// Older releases wrote no tombstones. If such a release deleted a point, its remaining packs are deleted with the last
+// point that refers to them. They are deleted before that point's parts, which are the only proof that they may be
+// deleted.
 func (n *Needs) unused(ctx context.Context, s objectstore.Store, l *listing) (keys, orphans []string, err error) {
 	unexplained := map[string]string{} // ids by key
 	for _, id := range slices.Sorted(maps.Keys(l.blobs)) {
@@ -150,7 +151,7 @@ func removeTombstones(ctx context.Context, s objectstore.Store, l *listing) erro
 // Orphans returns the points whose objects the last Sweep has kept for lack of a manifest or a tombstone.
 func (n *Needs) Orphans() []string { return n.orphans }
 
-// Deletable returns ErrNoPoint unless id is that of a point, readable or not, or of an orphan.
+// Deletable returns ErrNoPoint unless id belongs to a point, readable or not, or to orphaned blobs.
 func Deletable(ctx context.Context, s objectstore.Store, id string) error {
 	_, absent := Load(ctx, s, id)
 	if objectstore.Retriable(absent) || CheckID(id) != nil {

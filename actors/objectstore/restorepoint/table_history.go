@@ -22,7 +22,7 @@ import (
 type tableHistory struct {
 	source     cluster.TableSource
 	signatures []string // known to be the source's; one for each prefix that its cluster has used
-	// ambiguous has the highest ambiguous version of each location.
+	// ambiguous maps each table location to its highest ambiguous version.
 	ambiguous map[string]cluster.TableSource
 }
 
@@ -74,8 +74,8 @@ func (h *tableHistory) ambiguousAfter(top cluster.TableSource) (later []cluster.
 }
 
 // merge returns own, preceded by the ambiguous version with the highest leader epoch if that exceeds all of own's.
-// A move restarts the nodes, and a restored cluster's epochs exceed its original's. It records the omitted versions in
-// Later. sizes has the size of each listed file, by key.
+// Epochs indicate recency, since moving the prefix restarts the nodes, and a restored cluster's epochs exceed its
+// original's. merge records the omitted versions in Later. sizes has the size of each listed file, by key.
 func (h *tableHistory) merge(own, ambiguous []*TableVersion, sizes map[string]int64) []*TableVersion {
 	if len(ambiguous) == 0 {
 		return own

@@ -9,7 +9,7 @@ import (
 	"chronik/actors/objectstore"
 )
 
-// addTables names the metadata files of a point's tables. The sweeps of package table keep their snapshots.
+// addTables marks the metadata files of a point's tables as needed. The sweeps of package table keep their snapshots.
 func (n *Needs) addTables(ctx context.Context, s objectstore.Store, catalog Blob, id string) error {
 	c, err := (&Manifest{Catalog: catalog}).ReadCatalog(ctx, s)
 	if err != nil {

@@ -22,7 +22,7 @@ func (x *verification) readTables(ctx context.Context, s objectstore.Store, tabl
 			v, err = x.table(ctx, s, own)
 		default: // it was still being restored, and the finished copy stands in for its source
 			v, _, err = ChooseTable(ctx, x.Open, t.Seed, own, nil)
-			if err != nil && x.listed != nil { // a source that is gone must not stop the points of all else
+			if err != nil && x.listed != nil { // a lost restore source must not block backups of everything else
 				err = objectstore.ErrNotFound
 			}
 		}
@@ -41,7 +41,7 @@ func (x *verification) readTables(ctx context.Context, s objectstore.Store, tabl
 	return nil
 }
 
-// table is like ReadTable, but does not read a quiet table again for each point.
+// table is like ReadTable, but reuses the previous point's result if the table is unchanged.
 func (n *Inventory) table(ctx context.Context, s objectstore.Store, source cluster.TableSource) (v *TableVersion, err error) {
 	v = n.earlierTables[source]
 	if v == nil {

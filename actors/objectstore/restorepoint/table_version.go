@@ -16,7 +16,7 @@ import (
 	"chronik/protocol/iceberg"
 )
 
-// ProgressProperty is the property of a table that has its cluster.TableProgress.
+// ProgressProperty is the Iceberg table property that stores the cluster.TableProgress.
 const ProgressProperty = "chronik.progress"
 
 // SaveLaterRows is the advice for rows that a restore has left in the old prefix.
@@ -46,15 +46,15 @@ type TableVersion struct {
 	Progress cluster.TableProgress
 	// Files begin with the metadata file. A size of 0 is unknown.
 	Files []objectstore.Object
-	// Err says that the last of Files is missing or corrupt, so that the others are unknown.
+	// Err is set if the last entry of Files is missing or corrupt. The list may then be incomplete.
 	Err error
-	// Lost has the keys of the files that are missing or have another size, after Compare.
+	// Lost lists the keys of the files that are missing, unreadable or of the wrong size. Compare sets it.
 	Lost []string
-	// Later has the URLs of versions, or of the table's directory, that may have rows which this version lacks.
+	// Later lists the URLs of versions, or of the table's directory, that may have rows which this version lacks.
 	Later []string
 }
 
-// ReadTable reads the version that a source names. It fails only if the store cannot be asked.
+// ReadTable reads the version that a source names. A missing or corrupt file is reported in TableVersion.Err, not as an error.
 func ReadTable(ctx context.Context, s objectstore.Store, source cluster.TableSource) (*TableVersion, error) {
 	dir := source.Dir()
 	v := &TableVersion{TableSource: source, Files: []objectstore.Object{{Key: dir + source.Metadata}}}
@@ -83,7 +83,7 @@ func ReadProgress(t *iceberg.Table) (p cluster.TableProgress, _ error) {
 	return p, err
 }
 
-// CompareVersions orders two metadata files of a table by generation, and then by version.
+// CompareVersions orders two metadata files of a table by table generation, and then by version.
 func CompareVersions(a, b cluster.TableSource) int {
 	versionA, _, _ := iceberg.ParseName(a.Metadata)
 	versionB, _, _ := iceberg.ParseName(b.Metadata)
@@ -104,15 +104,15 @@ func (v *TableVersion) Compare(sizes map[string]int64) {
 // URL returns where the metadata file is.
 func (v *TableVersion) URL() string { return strings.TrimPrefix(v.Store+"/"+v.Files[0].Key, "/") }
 
-// ParseTableKey splits a key below the root of a table.
+// ParseTableKey splits a key below a table's root into the table generation and the file name.
 func ParseTableKey(root, key string) (generation int64, name string, ok bool) {
 	dir, name, _ := strings.Cut(strings.TrimPrefix(key, root), "/")
 	n, err := strconv.ParseUint(dir, 10, 31)
 	return int64(n), name, err == nil && name != ""
 }
 
-// UnknownTables returns the roots of the tables that a store has and an image lacks. After an error, it returns those
-// found so far.
+// UnknownTables returns the roots of the tables that exist in the store but not in the metadata image. After an error,
+// it returns those found so far.
 func UnknownTables(ctx context.Context, s objectstore.Store, im *cluster.Image) (roots []string, _ error) {
 	seen := map[string]bool{}
 	for _, t := range im.Tables {
@@ -142,8 +142,8 @@ func UnknownTables(ctx context.Context, s objectstore.Store, im *cluster.Image) 
 	}
 }
 
-// TableVersions returns a source's highest versions, also of later generations, and then the one that it names.
-// An ambiguous version may precede them; see tableHistory.
+// TableVersions returns a source's highest versions, including those of later table generations, followed by the version
+// that source itself names. An ambiguous version may precede them; see tableHistory.
 func TableVersions(ctx context.Context, s objectstore.Store, source cluster.TableSource) ([]*TableVersion, error) {
 	sizes := map[string]int64{}
 	var highest []cluster.TableSource // coordinators may have competed for a version
@@ -200,7 +200,7 @@ func readTables(ctx context.Context, s objectstore.Store, sources []cluster.Tabl
 	return all, nil
 }
 
-// CorruptFiles has the files of a restore's sources that have failed their checksums. A listing does not show those.
+// CorruptFiles is the set of source files that have failed their checksums during a restore. A listing cannot detect them.
 type CorruptFiles map[StoredFile]bool
 
 // StoredFile identifies a file by its store's URL and its key.
@@ -216,10 +216,11 @@ func (c CorruptFiles) addToLost(v *TableVersion) {
 
 func (v *TableVersion) whole() bool { return len(v.Lost) == 0 }
 
-// ChooseTable returns the version from which to restore the table whose directory is own. That is the source's newest
-// one if the table has only gained rows since the point, and otherwise the point's. If the point's is broken, a whole
-// version that has only been repaired since is preferred. A partial restore accepts lost files only if no such version is
-// whole. note is to be reported as a gap. There is no version if the table is empty.
+// ChooseTable returns the version from which to restore the table whose directory is own, or nil if the table is empty.
+// It chooses the source's newest version if the table has only gained rows since the restore point, and otherwise the
+// point's version. If the point's version has lost files, it prefers an intact version that differs only by repairs. A
+// partial restore accepts lost files only if no such version is intact. The caller must report a non-empty note as a gap
+// in the table.
 func ChooseTable(ctx context.Context, open func(string) (objectstore.Store, error), seed *cluster.TableSeed,
 	own cluster.TableSource, corrupt CorruptFiles) (chosen *TableVersion, note string, _ error) {
 	continues := func(v *TableVersion) bool { return v.ID == own.ID && v.Generation == own.Generation }
@@ -274,7 +275,7 @@ func ChooseTable(ctx context.Context, open func(string) (objectstore.Store, erro
 	return nil, "", fmt.Errorf("%w: %s/%s has no metadata file", objectstore.ErrNotFound, seed.Sources[0].Store, seed.Sources[0].Dir())
 }
 
-// laterGenerations returns the versions whose generation is higher than v's.
+// laterGenerations returns the versions whose table generation is higher than v's.
 func (v *TableVersion) laterGenerations(versions []*TableVersion) []*TableVersion {
 	return slices.DeleteFunc(slices.Clone(versions), func(other *TableVersion) bool { return other.Generation <= v.Generation })
 }

@@ -15,17 +15,17 @@ type TopicRequest struct {
 	Name, As string
 	At       time.Time // zero: no limit
 	Point    string    // "": any
-	Nodes    int       // of the cluster
+	Nodes    int       // number of brokers
 	Image    *cluster.Image
 	Broker   *config.Broker
 	Now      time.Time
-	Known    History // need not be read again
+	Known    History // cached manifests
 	// Configs replace those of the point. Partial restores what is intact, instead of failing.
 	Configs map[string]string
 	Partial bool
 	// Quick checks only that the objects exist, so that the records are not downloaded twice. Partial overrides it.
 	Quick bool
-	// Progress is told how many bytes are verified.
+	// Progress is called with the number of bytes verified so far.
 	Progress func(done, total int64)
 }
 
@@ -33,7 +33,7 @@ type TopicRequest struct {
 type TopicPlan struct {
 	Create *message.CreateTopic
 	Point  *Manifest
-	// Lifted has the old values of the retention limits that would have deleted restored records.
+	// Lifted holds the old values of the retention limits that were disabled because they would have deleted restored records.
 	Lifted  map[string]string
 	Missing []string
 }

@@ -18,7 +18,7 @@ const maxVerdictPacks = 5000
 // Verdict is the result of a failed verification. It is stored, so that it outlasts the coordinator.
 type Verdict struct {
 	Problem string `json:"Problem"`
-	// Packs are those that exist and are corrupt, which a listing does not show.
+	// Packs lists the packs that exist but are corrupt, which a listing cannot detect.
 	Packs []string `json:"Packs,omitempty"`
 
 	id         string
@@ -40,7 +40,8 @@ func (r *Report) Verdict() Verdict {
 	return v
 }
 
-// StoreVerdict records a report. Only a verification that has read everything revokes what an earlier one found.
+// StoreVerdict stores the verdict of a report. Earlier findings are cleared only if the verification was thorough, that
+// is, it read all data.
 func StoreVerdict(ctx context.Context, s objectstore.Store, r *Report, thorough bool) error {
 	old, err := loadVerdict(ctx, s, r.ID)
 	switch {
@@ -68,7 +69,7 @@ func loadVerdict(ctx context.Context, s objectstore.Store, id string) (Verdict, 
 	return v, err
 }
 
-// Verdicts are those of a prefix.
+// Verdicts is the list of verdicts stored under a prefix.
 type Verdicts []Verdict
 
 // ReadVerdicts returns all verdicts, also of deleted points, whose packs later points may use.
@@ -104,7 +105,7 @@ func (all Verdicts) Reusable(ctx context.Context, s objectstore.Store, parts []B
 	return clean, nil
 }
 
-// removeObsolete deletes the verdicts whose points and packs are gone, by a listing that was made after they were read.
+// removeObsolete deletes the verdicts whose points and packs are gone. l must have been listed after the verdicts were read.
 func (all Verdicts) removeObsolete(ctx context.Context, s objectstore.Store, l *listing) error {
 	listed := func(key string) bool {
 		id, _, _ := strings.Cut(strings.TrimPrefix(key, DataDir), "/")

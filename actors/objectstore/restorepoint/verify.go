@@ -24,12 +24,12 @@ type Problem struct {
 	Object  string `json:"object"`
 	Missing bool   `json:"missing"`
 	Detail  string `json:"detail"`
-	// Partitions are the first of the Affected partitions whose records it has.
+	// Partitions names the first few partitions with records in the object. Affected counts all of them.
 	Partitions []string `json:"partitions,omitempty"`
 	Affected   int      `json:"affected_partitions"`
-	// TieredTo is the offset after it if it is tiered data. The live partition may have another copy.
+	// TieredTo is a tiered object's end offset, and 0 for other objects. The live partition may have another copy.
 	TieredTo int64 `json:"tiered_to,omitempty"`
-	// Table is the topic to whose Iceberg table it belongs.
+	// Table is the topic's name if the object is a file of that topic's Iceberg table.
 	Table string `json:"table,omitempty"`
 }
 
@@ -39,11 +39,11 @@ type Report struct {
 	Objects  int       `json:"objects"`
 	Bytes    int64     `json:"bytes"` // of the records that were read
 	Problems []Problem `json:"problems"`
-	// KeyID and Omitted are the manifest's. KeyChecked says that the credentials were decrypted.
+	// KeyID and Omitted are the manifest's. KeyChecked is true if the credentials were decrypted.
 	KeyID      string   `json:"key_id,omitempty"`
 	KeyChecked bool     `json:"key_checked,omitempty"`
 	Omitted    []string `json:"omitted_credentials,omitempty"`
-	// Lacks describes what a partial point was taken without. Absent is how many partitions it has nothing of.
+	// Lacks describes the data missing from a partial point. Absent counts the partitions that are missing entirely.
 	Lacks  []string `json:"lacks,omitempty"`
 	Absent int      `json:"absent_partitions,omitempty"`
 }
@@ -54,13 +54,13 @@ type Verifier struct {
 	Open func(url string) (objectstore.Store, error)
 	// Quick checks only that objects with records exist and are long enough.
 	Quick bool
-	// QuickTiered is Quick for tiered objects and tables alone.
+	// QuickTiered applies Quick to tiered objects and table files only.
 	QuickTiered bool
 	// ScanDataFile, if set, reads and verifies a data file of a table.
 	ScanDataFile func(size int64, readAt func(p []byte, offset int64) error) error
 	// Key, if set, must decrypt the point's credentials.
 	Key *Key
-	// Progress, if set, is told how many bytes are done.
+	// Progress, if set, is called with the number of bytes checked so far.
 	Progress func(done, total int64)
 }
 
@@ -71,7 +71,7 @@ type verification struct {
 	found  map[string]int         // positions in report.Problems
 	uses   []use
 
-	// listed, if set, saves the request for each object.
+	// listed, if set, looks an object up in a cached listing, which saves a Stat request per object.
 	listed func(context.Context, objectstore.Store, remote.Object) (objectstore.Object, error)
 	page   func(context.Context, objectstore.Store, remote.Object) ([]remote.Object, error)
 	table  func(context.Context, objectstore.Store, cluster.TableSource) (*TableVersion, error)
@@ -88,7 +88,7 @@ type use struct {
 	partition, table string
 }
 
-// Verify names every object of a point that is missing or corrupt. An error means that it could not find out.
+// Verify reports every missing or corrupt object of a point. An error means that the verification could not be completed.
 func (v Verifier) Verify(ctx context.Context, id string) (*Report, error) {
 	s, err := v.Open("")
 	if err != nil {
@@ -108,7 +108,7 @@ func (v Verifier) Verify(ctx context.Context, id string) (*Report, error) {
 	return &x.report, x.checkManifest(ctx, s)
 }
 
-// checkManifest names a manifest whose copy had to stand in. It fails if the point was deleted meanwhile.
+// checkManifest reports a missing or corrupt manifest, even if its copy is intact. It fails if the point was deleted meanwhile.
 func (x *verification) checkManifest(ctx context.Context, s objectstore.Store) error {
 	id := x.report.ID
 	_, err := loadFrom(ctx, s, PointsDir, id)
@@ -121,7 +121,7 @@ func (x *verification) checkManifest(ctx context.Context, s objectstore.Store) e
 	return x.note(PointsDir+id, "", err)
 }
 
-// note records a problem of an object, or returns err if it is none.
+// note adds a problem to the report if err means that the object is missing or corrupt. It returns any other error.
 func (x *verification) note(object, partition string, err error) error {
 	if !Damaged(err) {
 		return err
@@ -260,7 +260,7 @@ func (x *verification) readRecords(ctx context.Context) error {
 	return nil
 }
 
-// CheckSizes returns an error if the object of one of some pieces is missing or too short.
+// CheckSizes returns an error if an object that holds any of the pieces is missing or too short.
 func CheckSizes(ctx context.Context, open func(url string) (objectstore.Store, error), pieces []remote.Object) error {
 	x := Verifier{Open: open}.begin("")
 	for _, o := range pieces {
@@ -287,7 +287,7 @@ func (x *verification) scansDataFile(u use) bool {
 	return !x.Quick && !x.QuickTiered && x.ScanDataFile != nil && iceberg.IsDataFile(path.Base(u.Key))
 }
 
-// storedObject is what a store says of an object.
+// storedObject is the result of looking up an object in its store.
 type storedObject struct {
 	objectstore.Object
 	store objectstore.Store
@@ -301,7 +301,7 @@ func (o *storedObject) check(u use) error {
 	return o.err
 }
 
-// failure returns an error that says nothing about the object.
+// failure returns the lookup's error, unless it means that the object is missing or corrupt.
 func (o *storedObject) failure() error {
 	if Damaged(o.err) {
 		return nil
