@@ -6,9 +6,9 @@
 // minute.
 //
 // Copies of a cluster share that marker, so writes also need the fence. Each process, and the metadata leader every
-// minute, commits a claim with a random token, stores it, and lists the claims. One that the metadata do not know is
-// another copy's. Each claimant lists after its Put, so of two at least one sees the other, without conditional
-// writes. A fenced copy still reads, and leaves a notice that stops the owner's deletions.
+// minute, commits a claim with a random token, stores it, and lists the claims. A claim that is not in the metadata
+// belongs to another copy, called a rival. Each claimant lists after its Put, so of two at least one sees the other,
+// without conditional writes. A fenced copy still reads, and leaves a notice that stops the owner's deletions.
 //
 // # Invariants
 //

@@ -19,32 +19,32 @@ import (
 	"chronik/wal"
 )
 
-// unnamedCopy is in the notice of a copy that is below feature level 4, and so cannot record a name.
+// unnamedCopy is the token in the notice of a copy that is below feature level 4, and so cannot record a name.
 const unnamedCopy = "unnamed"
 
-// listed is the result of a job of the fence.
+// listed is a listing of the owner directory, with the monotonic time at which it was requested.
 type listed struct {
 	listing
 	at time.Duration
 }
 
 // fence is the actor that finds out whether this copy of the cluster owns the prefix. Each step lists the owner
-// directory and does one thing about it. One timer, metadata command or job is under way at a time.
+// directory and takes one action based on the listing. One timer, metadata command or job is under way at a time.
 type fence struct {
 	node *actors.Node
 	box  *ask.Box
 	gate *gate
 	rand *rand.Rand
-	// founder says that the prefix was unused when this process started, so that no copy needs anything in it.
+	// founder is true if the prefix was unused when this process started, so that no copy needs anything in it.
 	founder bool
 
-	standing standing
-	judged   cluster.Fence // at the end of the last check
-	level    cluster.FeatureLevel
-	due      time.Duration // of the next check
-	ownedAt  time.Duration // of the last listing that admitted writes
-	renewAt  time.Duration
-	retry    ask.Backoff
+	ownership ownership
+	judged    cluster.Fence // the fence state at the end of the last check
+	level     cluster.FeatureLevel
+	due       time.Duration // time of the next check
+	ownedAt   time.Duration // time of the last listing that admitted writes
+	renewAt   time.Duration
+	retry     ask.Backoff
 }
 
 // Receive implements actor.Actor.
@@ -62,7 +62,7 @@ func (f *fence) interval() time.Duration {
 	return min(max(f.node.Config().Tiering.Sweep, reportEvery), verifyEvery)
 }
 
-func (f *fence) publish() { f.gate.standing.Store(new(f.standing)) }
+func (f *fence) publish() { f.gate.ownership.Store(new(f.ownership)) }
 
 func (f *fence) failed() {
 	f.due = 0
@@ -81,7 +81,7 @@ func (f *fence) poll() {
 	}
 }
 
-// list lists the owner directory, after it has stored an entry if there is one.
+// list stores first, unless it is nil, and then lists the owner directory.
 func (f *fence) list(first *entry) {
 	dir, clock := f.gate.dir(), f.node.Env.Clock
 	f.node.Env.Objects.Go(objectstore.Owner, func(ctx context.Context) {
@@ -112,10 +112,10 @@ func (f *fence) change(c message.FenceChange, l *listed) {
 			return
 		}
 		if c.Op == message.FenceClaim && !state.Detached {
-			f.standing.claimed, f.renewAt = cmp.Or(f.standing.claimed, state.Newest().Epoch), f.now()+f.interval()
+			f.ownership.claimed, f.renewAt = cmp.Or(f.ownership.claimed, state.Newest().Epoch), f.now()+f.interval()
 			f.publish()
 		}
-		if f.now()-l.at >= listingLasts { // a claim that is stored beside a rival's fences both copies
+		if f.now()-l.at >= listingLasts { // list again: storing a claim beside a rival's would fence both copies
 			f.list(nil)
 			return
 		}
@@ -128,7 +128,7 @@ func (f *fence) listed(l *listed) {
 		f.judge(l)
 		return
 	}
-	// A claim is committed before it is stored, so current metadata know it if it is this cluster's.
+	// A claim is committed before it is stored. So after a read barrier, any claim that the metadata lack is a rival's.
 	f.gate.last.Store(nil)
 	f.box.Command(message.MetaCommand{Kind: message.CmdBarrier}, commandTimeout, func(m *message.MetaCommandReply) {
 		if m.Reason == kerror.None {
@@ -139,32 +139,34 @@ func (f *fence) listed(l *listed) {
 	})
 }
 
+// judge compares a listing with the committed claims and takes the next action: reclaim the prefix, yield it, commit a
+// claim, store the committed claim, or admit writes.
 func (f *fence) judge(l *listed) {
 	im := f.node.View.Image()
 	state, records := im.Fence(), im.AtLeast(cluster.Level4)
 	own, rival := l.epochs(state)
 	switch {
 	case rival > 0 && records && f.incumbent(state, rival):
-		f.standing.owns = false
+		f.ownership.owns = false
 		f.publish()
 		f.node.Env.Log.Warn("a copy of this running cluster has claimed the object store prefix; taking it back")
 		f.change(message.FenceChange{Op: message.FenceReclaim, Seen: rival}, l)
 	case rival > 0 || state.Detached:
 		f.yield(im, rival, l)
-	case records && (f.standing.claimed == 0 || (own == state.Newest().Epoch && f.renews())):
+	case records && (f.ownership.claimed == 0 || (own == state.Newest().Epoch && f.renews())):
 		f.change(message.FenceChange{Op: message.FenceClaim, Seen: own}, l)
 	case own < state.Newest().Epoch:
 		f.list(&entry{claimEntry, state.Newest()})
 	default:
-		if !f.standing.owns || f.standing.takenAt != state.TakenAt {
-			f.standing.expiresAt = f.now()
+		if !f.ownership.owns || f.ownership.takenAt != state.TakenAt {
+			f.ownership.expiresAt = f.now()
 			if records && !f.founder {
-				f.standing.expiresAt += 2*f.interval() + listingLasts
+				f.ownership.expiresAt += 2*f.interval() + listingLasts
 			}
 		}
-		f.standing.owns = true
-		f.standing.rival = 0
-		f.standing.takenAt = state.TakenAt
+		f.ownership.owns = true
+		f.ownership.rival = 0
+		f.ownership.takenAt = state.TakenAt
 		f.founder, f.ownedAt = false, l.at
 		f.gate.note(l.listing, l.at)
 		f.publish()
@@ -172,14 +174,15 @@ func (f *fence) judge(l *listed) {
 	}
 }
 
-// incumbent reports whether a rival has started from a snapshot of this cluster while this process owned the prefix.
-// A takeover is told from that by its jump in epochs.
+// incumbent reports whether a rival has started from a snapshot of this cluster while this process owned the prefix. A
+// deliberate takeover does not count; it is recognized by its large jump in epochs.
 func (f *fence) incumbent(state cluster.Fence, rival uint64) bool {
-	return f.standing.owns && !state.Detached && f.now()-f.ownedAt <= 3*f.interval() &&
+	return f.ownership.owns && !state.Detached && f.now()-f.ownedAt <= 3*f.interval() &&
 		rival < state.Newest().Epoch+cluster.TakeoverEpochs/2
 }
 
-// renews reports whether this node is to outdate the snapshots of its cluster with a new claim.
+// renews reports whether this node should commit a new claim now. Periodic claims ensure that a cluster started from an
+// older snapshot finds an unknown claim, and is fenced.
 func (f *fence) renews() bool {
 	v := f.node.View
 	return f.now() >= f.renewAt && v.Leader(wal.MetaGroup).Leader == v.NodeID && !v.DiskFull()
@@ -187,8 +190,8 @@ func (f *fence) renews() bool {
 
 // yield stops writes, and keeps a notice in the prefix until the cluster is detached.
 func (f *fence) yield(im *cluster.Image, rival uint64, l *listed) {
-	f.standing.owns = false
-	f.standing.rival = rival
+	f.ownership.owns = false
+	f.ownership.rival = rival
 	f.founder = false
 	f.gate.last.Store(nil)
 	f.publish()
@@ -209,9 +212,11 @@ func (f *fence) yield(im *cluster.Image, rival uint64, l *listed) {
 	}
 }
 
-// finish ends a check, and deletes entries.
+// finish ends a check, schedules the next one, and deletes the obsolete entries.
 func (f *fence) finish(im *cluster.Image, obsolete listing) {
-	f.judged, f.level, f.due = im.Fence(), im.FeatureLevel(), f.now()+f.interval()
+	f.judged = im.Fence()
+	f.level = im.FeatureLevel()
+	f.due = f.now() + f.interval()
 	f.retry.Reset()
 	dir := f.gate.dir()
 	f.node.Env.Objects.Go(objectstore.Owner, func(ctx context.Context) {

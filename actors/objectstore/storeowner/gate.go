@@ -18,7 +18,7 @@ import (
 const (
 	// listingLasts is how long a listing without rivals admits writes.
 	listingLasts = 2 * time.Second
-	// A write waits for an undecided fence this often, each time twice as long: about 5 s in all.
+	// A write checks an undecided fence up to admitTries times, with exponential backoff from admitPause: about 5 s in all.
 	admitTries, admitPause = 9, 10 * time.Millisecond
 )
 
@@ -37,35 +37,35 @@ var (
 	errNewOwner = errors.New("copies of the cluster have not had time to announce themselves")
 )
 
-// standing is what the fence actor has concluded. It is immutable.
-type standing struct {
+// ownership is the fence actor's view of who owns the prefix. It is immutable once published.
+type ownership struct {
 	rival uint64 // the epoch of the copy that owns the prefix; 0: none
 	// claimed is the epoch of a claim that was committed after this process started; 0: none yet.
 	claimed uint64
-	// owns says that the last check admitted writes. Objects expire from expiresAt on.
+	// owns is true if the last check admitted writes. Objects expire from expiresAt on.
 	owns      bool
 	expiresAt time.Duration
 	takenAt   uint64 // Fence.TakenAt at that check
 }
 
-// sighting is a listing that admitted writes.
-type sighting struct {
+// admission records a listing that admitted writes. copies is true if it contained the notice of a fenced copy.
+type admission struct {
 	at     time.Duration // when it was requested
 	copies bool
 }
 
 // gate implements objectstore.Fence for the jobs of a node.
 type gate struct {
-	node     *actors.Node
-	standing atomic.Pointer[standing]
-	last     atomic.Pointer[sighting]
+	node      *actors.Node
+	ownership atomic.Pointer[ownership]
+	last      atomic.Pointer[admission]
 	// doubted asks the fence actor for a check.
 	doubted atomic.Bool
 }
 
 func newGate(node *actors.Node) *gate {
 	g := &gate{node: node}
-	g.standing.Store(&standing{})
+	g.ownership.Store(&ownership{})
 	return g
 }
 
@@ -75,7 +75,7 @@ func (g *gate) dir() ownerDir {
 
 // refusal returns the lasting reason for which the node must not write, or nil.
 func (g *gate) refusal() error {
-	switch f, rival := g.node.View.Image().Fence(), g.standing.Load().rival; {
+	switch f, rival := g.node.View.Image().Fence(), g.ownership.Load().rival; {
 	case f.Detached:
 		return errDetached
 	case rival > 0 && rival >= f.Floor:
@@ -90,7 +90,7 @@ func (g *gate) Admit(ctx context.Context, op objectstore.Operation, key string) 
 		if err := g.refusal(); err != nil {
 			return err
 		}
-		seen, err := g.look(ctx)
+		seen, err := g.currentAdmission(ctx)
 		switch {
 		case err != nil:
 			return err
@@ -108,8 +108,9 @@ func (g *gate) Admit(ctx context.Context, op objectstore.Operation, key string) 
 	return errUndecided
 }
 
-// look returns a recent listing that admits writes, or nil.
-func (g *gate) look(ctx context.Context) (*sighting, error) {
+// currentAdmission returns the cached admission if it is recent, and otherwise lists the owner directory again. It
+// returns nil if writes are not admitted.
+func (g *gate) currentAdmission(ctx context.Context) (*admission, error) {
 	now := g.node.Env.Clock.Monotonic()
 	if seen := g.last.Load(); seen != nil && now-seen.at < listingLasts {
 		return seen, nil
@@ -121,12 +122,12 @@ func (g *gate) look(ctx context.Context) (*sighting, error) {
 	return g.note(l, now), nil
 }
 
-// note judges a listing, and returns nil unless it admits writes.
-func (g *gate) note(l listing, at time.Duration) (seen *sighting) {
-	im, claimed := g.node.View.Image(), g.standing.Load().claimed
+// note evaluates a listing and caches the result, which is nil unless the listing admits writes.
+func (g *gate) note(l listing, at time.Duration) (seen *admission) {
+	im, claimed := g.node.View.Image(), g.ownership.Load().claimed
 	own, rival := l.epochs(im.Fence())
 	if rival == 0 && ((claimed > 0 && own >= claimed) || !im.AtLeast(cluster.Level4)) {
-		seen = &sighting{at, l.hasCopies(im.Fence())}
+		seen = &admission{at, l.hasCopies(im.Fence())}
 	}
 	g.last.Store(seen)
 	return seen
@@ -137,7 +138,7 @@ func (g *gate) MayExpire() error {
 	if err := g.refusal(); err != nil {
 		return err
 	}
-	s := g.standing.Load()
+	s := g.ownership.Load()
 	if seen := g.last.Load(); seen != nil && seen.copies {
 		return errCopies
 	}

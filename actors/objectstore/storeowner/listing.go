@@ -17,7 +17,7 @@ const (
 	copyEntry  = "copy"                // the notice of a fenced copy: the owner's epoch that it has seen, and Fence.Copy
 )
 
-// entry is an object of the fence: owner/CLUSTER_ID/KIND-EPOCH-TOKEN. Its key says everything.
+// entry is an object of the fence: owner/CLUSTER_ID/KIND-EPOCH-TOKEN. All information is in the key; the content is ignored.
 type entry struct {
 	kind string
 	cluster.Claim
@@ -70,7 +70,7 @@ func (d ownerDir) remove(ctx context.Context, l listing) error {
 type listing []entry
 
 // epochs returns the highest epochs among a cluster's own claims and among the valid ones of other copies; 0 if there
-// are none. Metadata that are older than the listing may take an own claim for a rival's.
+// are none. If f is older than the listing, one of the cluster's own claims may be mistaken for a rival's.
 func (l listing) epochs(f cluster.Fence) (own, rival uint64) {
 	for _, e := range l {
 		switch {
@@ -93,7 +93,8 @@ func (l listing) hasCopies(f cluster.Fence) bool {
 	return slices.ContainsFunc(l, func(e entry) bool { return e.kind == copyEntry && e.Epoch >= f.TakenAt })
 }
 
-// obsolete returns what the owner deletes, once its claim of an epoch is listed.
+// obsolete returns the entries that the owner may delete once its claim with epoch own is listed: earlier claims, and
+// notices from before the last takeover.
 func (l listing) obsolete(f cluster.Fence, own uint64) listing {
 	return l.filter(func(e entry) bool {
 		return (e.kind == claimEntry && e.Epoch < own) || (e.kind == copyEntry && e.Epoch < f.TakenAt)

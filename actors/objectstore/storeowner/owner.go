@@ -27,7 +27,8 @@ const (
 	commandTimeout = 5 * time.Second
 )
 
-// owner has one step under way at a time: a timer, a metadata command or a job.
+// owner is the actor that claims the prefix with a marker, and verifies that marker periodically. It has one step under
+// way at a time: a timer, a metadata command or a job.
 type owner struct {
 	node     *actors.Node
 	box      *ask.Box
@@ -88,7 +89,7 @@ func (o *owner) step() {
 		o.run(func(ctx context.Context, s objectstore.Store) error {
 			err := marker.Verify(ctx, s)
 			if err == nil && proposal != "" && proposal != marker.ID { // any other marker may be that of a copy
-				_ = s.Delete(ctx, objectstore.Marker{Cluster: marker.Cluster, ID: proposal}.Key()) // it does no harm
+				_ = s.Delete(ctx, objectstore.Marker{Cluster: marker.Cluster, ID: proposal}.Key()) // a leftover marker is harmless
 			}
 			return err
 		}, o.verified)

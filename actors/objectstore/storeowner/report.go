@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// A failed request is a problem until one of its operation succeeds, or for this long.
+	// A failed request is reported until a request of the same operation succeeds, or at most for this long.
 	outageLasts, refusalLasts = time.Minute, 15 * time.Minute
 	// recoveredAfter is how long a store must work before the log says so. One that flaps is logged once.
 	recoveredAfter = time.Minute
@@ -31,7 +31,7 @@ type reporter struct {
 	failures [objectstore.Operations]atomic.Pointer[failure]
 	up       atomic.Bool
 
-	check      error          // of the last claim or verification
+	check      error          // result of the last claim or verification
 	logged     map[error]bool // the kinds of problems since the store last worked
 	problemAt  time.Duration
 	announced  bool
@@ -106,12 +106,15 @@ func (r *reporter) checked(err error) {
 	r.report()
 }
 
-// problem returns the most telling error, or nil.
+// problem returns the error to report, or nil. A failed check ranks first, then a refused request, then an outage.
 func (r *reporter) problem(now time.Duration) error {
 	err := r.check
 	for op := range r.failures {
 		f := r.failures[op].Load()
-		if f != nil && now < f.until && (err == nil || (r.check == nil && errors.Is(err, objectstore.ErrUnavailable))) {
+		if f == nil || now >= f.until {
+			continue
+		}
+		if err == nil || (r.check == nil && errors.Is(err, objectstore.ErrUnavailable)) {
 			err = f.err
 		}
 	}
@@ -119,12 +122,14 @@ func (r *reporter) problem(now time.Duration) error {
 }
 
 func (r *reporter) report() {
-	objects, log, now := r.node.Env.Objects, r.node.Env.Log, r.node.Env.Clock.Monotonic()
+	objects := r.node.Env.Objects
+	log := r.node.Env.Log
+	now := r.node.Env.Clock.Monotonic()
 	state := &health.ObjectStore{URL: objects.URL()}
 	err := r.problem(now)
 	refusal := r.gate.refusal()
-	standing := r.gate.standing.Load()
-	state.Writable, state.RivalEpoch = standing.owns && refusal == nil, standing.rival
+	ownership := r.gate.ownership.Load()
+	state.Writable, state.RivalEpoch = ownership.owns && refusal == nil, ownership.rival
 	r.reportFence(refusal)
 	r.reportRenewal(objects.RenewalError())
 	switch {
@@ -145,7 +150,7 @@ func (r *reporter) report() {
 		state.Problem, state.Advice = objectstore.SplitAdvice(refusal, "")
 		state.Outage = true
 	case refusal != nil:
-	case !objects.Owned(), !standing.owns && now-r.verifiedAt >= commandTimeout:
+	case !objects.Owned(), !ownership.owns && now-r.verifiedAt >= commandTimeout:
 		state.Problem, state.Outage = "the owner of the prefix has not been checked yet", true
 		state.Advice = "check again in a minute; the first check needs a metadata leader"
 	case !r.announced || (len(r.logged) > 0 && now-r.problemAt >= recoveredAfter):
@@ -157,7 +162,7 @@ func (r *reporter) report() {
 	r.node.Health.ObjectStore.Store(state)
 }
 
-// reportFence keeps the condition of a prefix that another copy of the cluster owns.
+// reportFence raises or clears the condition of a prefix that another copy of the cluster owns.
 func (r *reporter) reportFence(refusal error) {
 	conditions := &r.node.Health.Conditions
 	if !errors.Is(refusal, errRival) {
@@ -176,7 +181,7 @@ func (r *reporter) reportFence(refusal error) {
 	}
 }
 
-// reportRenewal keeps the condition of credentials that still work, but could not be renewed.
+// reportRenewal raises or clears the condition of credentials that still work, but could not be renewed.
 func (r *reporter) reportRenewal(err error) {
 	conditions := &r.node.Health.Conditions
 	if err == nil {
