@@ -18,29 +18,32 @@ import (
 const (
 	// maxIncomplete is how many partitions with missing objects a node reports.
 	maxIncomplete = 1000
-	// maxRepairs is how many objects of a partition one sweep has uploaded again.
+	// maxRepairs is the maximum number of re-uploads that one sweep requests for a partition.
 	maxRepairs = 16
 )
 
-// census finds the objects that the partitions of a leader name, and that a listing lacks. The evidence precedes the
-// listing, so no upload is missed. It belongs to one job at a time.
+// presenceCheck finds the objects that the partitions led by this node refer to, but that a listing lacks. The evidence
+// is collected before the listing, so a concurrent upload cannot appear to be missing. Only one job at a time may use
+// it.
 //
-// It keeps no keys: the listed objects are summed up by row, and a page is read only when its sum is new.
-type census struct {
+// It stores no keys. Instead it sums the hashes of the listed objects for each row of the tier state, and reads a page
+// only if its sum is not known to be complete.
+type presenceCheck struct {
 	seed     maphash.Seed
-	sums     map[wal.GroupID][]uint64 // of the listing under way, by row
-	complete map[uint64]bool          // the sums of the pages that had all their objects in the last one
+	sums     map[wal.GroupID][]uint64 // hash sums of the current listing, by row
+	complete map[uint64]bool          // sums of the pages that were complete in the previous listing
 }
 
-// shortfall is what a listing lacks of one partition.
-type shortfall struct {
+// missingObjects summarizes the objects of one partition that a listing lacks.
+type missingObjects struct {
 	dir      tier.Dir
 	objects  int
 	logStart int64
 	last     remote.Object
-	// repairable has the last offset of some objects that the leader can upload again.
+	// repairable holds the last offset of up to maxRepairs objects that the leader can upload again.
 	repairable []int64
-	// offsets counts those of the objects that it cannot. If there are any, last is among these objects.
+	// offsets counts the offsets lost with objects that cannot be uploaded again. If it is positive, last is one of
+	// those objects.
 	offsets int64
 }
 
@@ -51,11 +54,11 @@ func (e *evidence) dirOf(g wal.GroupID) tier.Dir {
 		Generation: e.partitions[g].state.Value().Generation}
 }
 
-func (c *census) hash(key string, size int64) uint64 {
+func (c *presenceCheck) hash(key string, size int64) uint64 {
 	return maphash.Comparable(c.seed, objectstore.Object{Key: key, Size: size})
 }
 
-func (c *census) begin(e *evidence) {
+func (c *presenceCheck) begin(e *evidence) {
 	c.sums = map[wal.GroupID][]uint64{}
 	for g, p := range e.partitions {
 		if rows := p.state.Value().Objects; p.leads && len(rows) > 0 && e.image.ByGroup[g].Partition != nil {
@@ -64,8 +67,8 @@ func (c *census) begin(e *evidence) {
 	}
 }
 
-// note takes the next object of the listing.
-func (c *census) note(e *evidence, k tier.Key, o objectstore.Object) {
+// note adds a listed object to the hash sum of its row.
+func (c *presenceCheck) note(e *evidence, k tier.Key, o objectstore.Object) {
 	sums := c.sums[k.Group]
 	if sums == nil || k.Dir != e.dirOf(k.Group) {
 		return
@@ -77,14 +80,14 @@ func (c *census) note(e *evidence, k tier.Key, o objectstore.Object) {
 }
 
 // finish returns the result for each partition that it could examine, which is nil for a complete one.
-func (c *census) finish(ctx context.Context, objects *objectstore.Client, e *evidence,
-) (found map[wal.GroupID]*shortfall, err error) {
-	found = map[wal.GroupID]*shortfall{}
+func (c *presenceCheck) finish(ctx context.Context, objects *objectstore.Client, e *evidence,
+) (found map[wal.GroupID]*missingObjects, err error) {
+	found = map[wal.GroupID]*missingObjects{}
 	known, incomplete := c.complete, 0
 	c.complete = map[uint64]bool{}
 	for _, g := range slices.Sorted(maps.Keys(c.sums)) {
-		x := recount{census: c, objects: objects, partition: e.partitions[g]}
-		x.found = shortfall{dir: e.dirOf(g), logStart: x.logStart}
+		x := partitionCheck{presenceCheck: c, objects: objects, partition: e.partitions[g]}
+		x.found = missingObjects{dir: e.dirOf(g), logStart: x.logStart}
 		switch failure := x.rows(ctx, known); {
 		case failure != nil:
 			err = cmp.Or(err, failure)
@@ -102,17 +105,17 @@ func (c *census) finish(ctx context.Context, objects *objectstore.Client, e *evi
 	return found, err
 }
 
-// recount compares the rows of one partition whose sums are in doubt with a second listing of its directory.
-type recount struct {
-	*census
+// partitionCheck checks a partition's rows with unexpected hash sums against a second listing of its directory.
+type partitionCheck struct {
+	*presenceCheck
 	partition
 	objects *objectstore.Client
 	listed  map[uint64]bool
 	covered tier.Coverage
-	found   shortfall
+	found   missingObjects
 }
 
-func (x *recount) rows(ctx context.Context, known map[uint64]bool) error {
+func (x *partitionCheck) rows(ctx context.Context, known map[uint64]bool) error {
 	for i, row := range x.state.Objects {
 		sum, self := x.sums[x.found.dir.Group][i], x.hash(row.Key, row.Size)
 		inherited := !x.found.dir.Has(&row) // copying it shows whether it exists
@@ -132,7 +135,7 @@ func (x *recount) rows(ctx context.Context, known map[uint64]bool) error {
 	return nil
 }
 
-func (x *recount) list(ctx context.Context) error {
+func (x *partitionCheck) list(ctx context.Context) error {
 	if x.listed != nil {
 		return nil
 	}
@@ -146,8 +149,8 @@ func (x *recount) list(ctx context.Context) error {
 	})
 }
 
-// check looks for an object, and for all that are below it.
-func (x *recount) check(ctx context.Context, o remote.Object) error {
+// check records o if it is missing. If o is a page, it checks the page's rows recursively.
+func (x *partitionCheck) check(ctx context.Context, o remote.Object) error {
 	if err := x.list(ctx); err != nil || o.Next <= x.logStart {
 		return err
 	}
@@ -169,7 +172,7 @@ func (x *recount) check(ctx context.Context, o remote.Object) error {
 	return err
 }
 
-func (x *recount) add(o remote.Object) {
+func (x *partitionCheck) add(o remote.Object) {
 	s, local := &x.found, x.state.LocalStart
 	s.objects++
 	from := max(o.Base, x.logStart)

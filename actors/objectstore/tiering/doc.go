@@ -3,7 +3,7 @@
 //
 //   - Uploader: does the leaders' tasks in the order of their arrival, at a pace that all of them share.
 //   - Sweeper: lists the store and deletes what nothing needs. No other actor deletes tiered objects. It also reports
-//     what the listing lacks (census.go, missing.go).
+//     missing objects (census.go, missing.go).
 //
 // # Invariants
 //
@@ -12,12 +12,12 @@
 //     store lacks the object (shared.go).
 //  2. A key contains the hash of its content, so a deposed leader or a late request cannot change an object.
 //  3. An object is deleted only on a committed fact: its topic id was deleted, or its partition's log start offset
-//     or generation has passed it. That stays true however stale the state is, so the sweeper needs no barrier and no
+//     or tier generation has passed it. That stays true however stale the state is, so the sweeper needs no barrier and no
 //     clock that agrees with another. Other objects that no log names are kept and reported. A tombstone in the
-//     store keeps the fact of a deletion when the metadata forget it. What an adoption has passed over outlasts the
+//     store keeps the fact of a deletion when the metadata forget it. Objects that an adoption skipped outlast the
 //     log start offset.
-//  4. It is deleted only object.store.delete.delay.ms after it was found, and only if the restore points, read after
+//  4. An object is deleted only object.store.delete.delay.ms after it was found, and only if the restore points, read after
 //     it was found and while none was being taken, do not need it.
 //  5. Only the cluster's own prefix is listed, and a key of an unknown form is left alone.
-//  6. An object is reported missing only if its leader has named it both before and after the listing.
+//  6. An object is reported missing only if its leader referred to it both before and after the listing.
 package tiering

@@ -46,7 +46,7 @@ func copyOf(o remote.Object, dir tier.Dir) remote.Object {
 	return o
 }
 
-// unfold returns the rows of a page. One in another prefix is copied first, for the restore points that name it.
+// unfold returns the rows of a page. A page in another prefix is copied first, for the restore points that refer to it.
 func unfold(ctx context.Context, objects *objectstore.Client, dir tier.Dir, page remote.Object) ([]remote.Object, error) {
 	if page.Store != "" {
 		if _, err := copyPage(ctx, objects, dir, page); err != nil {
@@ -56,7 +56,8 @@ func unfold(ctx context.Context, objects *objectstore.Client, dir tier.Dir, page
 	return LoadPage(ctx, objects, page)
 }
 
-// copyPage stores a page that names the future copies of another's objects. The copy of a lost page is missing too.
+// copyPage copies an inherited page into dir, with its rows rewritten to refer to the future copies of their objects. If
+// the page is lost, it stores nothing and returns a row whose object is missing too.
 func copyPage(ctx context.Context, objects *objectstore.Client, dir tier.Dir, page remote.Object) (remote.Object, error) {
 	rows, err := LoadPage(ctx, objects, page)
 	if loss.Is(err) {
@@ -78,7 +79,7 @@ func copyPage(ctx context.Context, objects *objectstore.Client, dir tier.Dir, pa
 	return page, objects.Put(ctx, page.Key, page.Size, bytes.NewReader(data))
 }
 
-// noteInherited tells `cluster doctor` of an object that is missing or corrupt, until its partition gets on.
+// noteInherited reports a missing or corrupt inherited object to `cluster doctor`, until the partition's next copy succeeds.
 func (u *Uploader) noteInherited(m *taskEnded) {
 	failure, group := &u.node.Health.Inherit, uint64(m.task.Dir.Group)
 	switch known := failure.Load(); {
@@ -98,7 +99,7 @@ type verifiedObject struct {
 
 	index   *remote.Index
 	encoded []byte // the index, which comes last
-	next    int    // chunk
+	next    int    // index of the next chunk
 	buffer  []byte // of the last chunk
 	rest    []byte
 }
@@ -133,7 +134,9 @@ func (v *verifiedObject) fill() error {
 			_, err = v.index.ParseChunk(v.next, b)
 		}
 		if err == nil {
-			v.buffer, v.rest, v.next = b, b, v.next+1
+			v.buffer = b
+			v.rest = b
+			v.next++
 		}
 		return err
 	case v.encoded != nil:

@@ -13,16 +13,17 @@ import (
 	"chronik/wal/tier"
 )
 
-// lineage tells a log's objects from those of the histories that a takeover has abandoned. They share a directory,
-// offsets and leader epochs, but eras never decrease along a log.
+// lineage distinguishes a log's objects from those of the histories that a takeover has abandoned. They share a
+// directory, offsets and leader epochs, but eras never decrease along a log.
 type lineage struct {
 	generation uint32
 	starts     map[uint64]int64    // the lowest offset of each era
-	last       map[uint64]tier.Key // of each era
-	// continues maps an era to the earlier one at the end of whose object it begins.
+	last       map[uint64]tier.Key // the last key of each era
+	// continues maps an era to its predecessor: the latest earlier era whose last object so far ends or begins where
+	// this era begins.
 	continues map[uint64]uint64
 	end       int64
-	branch    uint64 // the highest
+	branch    uint64 // the highest branch seen
 }
 
 func newLineage(generation uint32) *lineage {
@@ -30,7 +31,7 @@ func newLineage(generation uint32) *lineage {
 		continues: map[uint64]uint64{}}
 }
 
-// add takes keys in the order of their offsets.
+// add records a key. Keys must arrive in offset order.
 func (l *lineage) add(k tier.Key) {
 	if _, known := l.starts[k.Era]; !known {
 		l.starts[k.Era] = k.Base
@@ -40,7 +41,9 @@ func (l *lineage) add(k tier.Key) {
 			}
 		}
 	}
-	l.last[k.Era], l.end, l.branch = k, max(l.end, k.Next), max(l.branch, k.Branch)
+	l.last[k.Era] = k
+	l.end = max(l.end, k.Next)
+	l.branch = max(l.branch, k.Branch)
 }
 
 // confirmed reports whether the objects of an era that are not superseded are known to be the log's own: no takeover
@@ -63,7 +66,7 @@ func (l *lineage) newestEra() (newest uint64) {
 	return newest
 }
 
-// superseded reports whether a later era has continued the log before the end of an object.
+// superseded reports whether a later era begins before the end of an object, which then belongs to an abandoned history.
 func (l *lineage) superseded(k tier.Key) bool {
 	for era, start := range l.starts {
 		if era > k.Era && start < k.Next {
@@ -101,8 +104,9 @@ func lastOriginal(r *segment.SegmentReader, g wal.GroupID, o remote.Object, q *m
 	return last, err
 }
 
-// diverges verifies an object, and reports whether it is of another history than the surviving log. In a confirmed
-// era, an election explains a batch of another epoch, unless the log was repaired and so is committed.
+// diverges verifies an object, and reports whether it belongs to a different history than the surviving log. It compares
+// the batch that lastOriginal returns. In a confirmed era, a mismatch with a different leader epoch is attributed to an
+// election and does not count, unless the log was repaired, which means that its records are committed.
 func diverges(ctx context.Context, s objectstore.Store, r *segment.SegmentReader, k tier.Key, o remote.Object,
 	q *message.TierSearch, confirmed bool) (differs bool, err error) {
 	row, err := lastOriginal(r, k.Group, o, q)

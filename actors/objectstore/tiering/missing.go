@@ -17,23 +17,25 @@ import (
 	"chronik/wal/remote"
 )
 
-// missing keeps the conditions of the partitions in which a census has missed objects. It raises one only if the leader
-// still names them after the listing, since they may have expired meanwhile. It is part of the sweeper.
+// missing maintains the health conditions of the partitions in which a presenceCheck has found objects missing. It
+// raises a condition only if the leader still refers to the objects after the listing, since they may have expired
+// meanwhile. It is part of the sweeper.
 type missing struct {
 	node    *actors.Node
 	box     *ask.Box
-	of      map[wal.GroupID]*shortfall
-	raised  map[wal.GroupID]string // the subjects
+	of      map[wal.GroupID]*missingObjects
+	raised  map[wal.GroupID]string // subjects of the raised conditions
 	probing bool
-	// outdated says that a finding was withdrawn, so that a sweep must see what is left of it.
+	// outdated requests a new sweep: a finding was withdrawn, but other objects of its partition may still be missing.
 	outdated bool
 }
 
 // probeEvery is the pause between probes, and perProbe what each partition adds to it.
 const probeEvery, perProbe = time.Second, 50 * time.Millisecond
 
-// take replaces the findings with those of a census. A leader keeps those that it could not examine.
-func (m *missing) take(found map[wal.GroupID]*shortfall) {
+// update replaces the findings with the results of a presenceCheck. A partition that could not be examined keeps its
+// finding while this node leads it.
+func (m *missing) update(found map[wal.GroupID]*missingObjects) {
 	for g := range m.of {
 		if s, examined := found[g]; (examined && s == nil) || !leads(m.node, g) {
 			m.withdraw(g)
@@ -104,16 +106,17 @@ func (m *missing) schedule() {
 	m.box.After(probeEvery+perProbe*time.Duration(len(m.of)), m.probe)
 }
 
-// probe looks between sweeps for the objects that a trim would have to pass, so that the advice ends with its cause.
+// probe checks between sweeps whether each partition's last missing object is back, so that the advice to trim the log
+// does not outlast its cause.
 func (m *missing) probe() {
-	var all []*shortfall
+	var all []*missingObjects
 	for _, g := range slices.Sorted(maps.Keys(m.of)) {
 		all = append(all, m.of[g])
 		m.describe(g, nil)
 	}
 	objects := m.node.Env.Objects
 	objects.Go(objectstore.Download, func(ctx context.Context) {
-		var back []*shortfall
+		var back []*missingObjects
 		for _, s := range all {
 			if err := lookUp(ctx, objects, s.last); err == nil {
 				back = append(back, s)
@@ -125,8 +128,8 @@ func (m *missing) probe() {
 	})
 }
 
-// probed withdraws the shortfalls whose last object is back.
-func (m *missing) probed(back []*shortfall) {
+// probed withdraws the findings whose last object is back.
+func (m *missing) probed(back []*missingObjects) {
 	m.probing = false
 	for _, s := range back {
 		if m.of[s.dir.Group] == s {
@@ -137,7 +140,7 @@ func (m *missing) probed(back []*shortfall) {
 	m.schedule()
 }
 
-// lookUp returns nil if a census would find an object.
+// lookUp returns nil if a presenceCheck would find o: a page must be readable, and a segment object must have the right size.
 func lookUp(ctx context.Context, objects *objectstore.Client, o remote.Object) error {
 	if o.IsPage() {
 		_, err := LoadPage(ctx, objects, o)

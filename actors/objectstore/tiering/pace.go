@@ -13,7 +13,7 @@ func (u *Uploader) paced(ctx context.Context, body io.Reader) io.Reader {
 	return u.node.Pacer(background.Upload).Reader(ctx, shortReads{u.node, body})
 }
 
-// shortReads takes at most a second's worth at a time, so that a higher limit soon has effect.
+// shortReads limits each read to one second of the copy rate, so that a raised limit takes effect soon.
 type shortReads struct {
 	node *actors.Node
 	body io.Reader

@@ -20,7 +20,7 @@ const (
 	maxInFlight = 5
 )
 
-// replay reads objects for the last batches of their producers.
+// replay scans objects and returns the headers of each producer's last batches, for duplicate detection.
 func replay(ctx context.Context, s objectstore.Store, objects []remote.Object) (*message.TierProducers, error) {
 	out := &message.TierProducers{From: kafka.Offset(objects[0].Base), Batches: map[kafka.ProducerID][]batch.Header{}}
 	for _, o := range objects {
@@ -30,7 +30,7 @@ func replay(ctx context.Context, s objectstore.Store, objects []remote.Object) (
 				remember(out, h)
 				return nil
 			})
-		if loss.Is(err) { // any producer may have later batches in it
+		if loss.Is(err) { // the lost object may hold later batches of any producer
 			out.From = kafka.Offset(o.Next)
 			clear(out.Batches)
 		} else if err != nil {

@@ -18,13 +18,13 @@ import (
 const (
 	// maxFound is how many objects one search returns.
 	maxFound = 1000
-	// maxGenerations is how many generations a search skips at most. Each costs a command.
+	// maxGenerations is how many tier generations a search skips at most. Each costs a command.
 	maxGenerations = 1000
-	// maxExact is how many unadopted objects a search names one by one. Each stays in the partition's checkpoint.
+	// maxExact is how many unadopted objects a search records individually. Each stays in the partition's checkpoint.
 	maxExact = 32
 )
 
-// eachSegment visits the segment objects under a prefix, in the order of their offsets within each generation.
+// eachSegment visits the segment objects under a prefix, in the order of their offsets within each tier generation.
 func eachSegment(ctx context.Context, s objectstore.Store, prefix string, visit func(tier.Key, int64) error) error {
 	err := objectstore.Walk(ctx, s, prefix, func(o objectstore.Object) error {
 		if k, ok := tier.ParseKey(o.Key); ok && k.Level == 0 && k.Base < k.Next {
@@ -43,11 +43,13 @@ func describe(ctx context.Context, s objectstore.Store, k tier.Key, size int64) 
 	return remote.Describe(o, (&verifiedObject{ctx: ctx, store: s, object: o}).download)
 }
 
-// foreign reports whether another copy of the cluster has uploaded an object. The survivor may have missed later eras.
+// foreign reports whether another copy of the cluster has uploaded an object. Eras after q.Era do not count as foreign,
+// since the surviving node may just have missed them.
 func foreign(q *message.TierSearch, k tier.Key) bool { return k.Era < q.Era && !q.HasEra(k.Era) }
 
-// survey returns the lineage of the generation in which a log continues.
-func survey(ctx context.Context, s objectstore.Store, dir tier.Dir, q *message.TierSearch) (*lineage, error) {
+// findLineage lists the partition's objects, and returns the lineage of the tier generation in which the log continues.
+// If the log was never tiered, later tier generations qualify too, and the newest era wins.
+func findLineage(ctx context.Context, s objectstore.Store, dir tier.Dir, q *message.TierSearch) (*lineage, error) {
 	all := map[uint32]*lineage{dir.Generation: newLineage(dir.Generation)}
 	err := eachSegment(ctx, s, dir.Parent(), func(k tier.Key, _ int64) error {
 		later := q.First && k.Generation > dir.Generation && k.Generation-dir.Generation <= maxGenerations
@@ -79,7 +81,7 @@ func withSpan(list []tier.Span, s tier.Span) []tier.Span {
 // search finds the intact objects that continue a log. It only reads, so it works on a fenced prefix.
 func search(ctx context.Context, s objectstore.Store, local *segment.SegmentReader, dir tier.Dir,
 	q *message.TierSearch) (*message.TierFound, error) {
-	line, err := survey(ctx, s, dir, q)
+	line, err := findLineage(ctx, s, dir, q)
 	out := &message.TierFound{Generation: line.generation}
 	if err != nil || line.end <= q.From {
 		return out, err
@@ -87,19 +89,21 @@ func search(ctx context.Context, s objectstore.Store, local *segment.SegmentRead
 	dir.Generation = out.Generation
 	next := q.From
 	last := tier.Key{}
+	// The eras whose objects diverge from the surviving log.
 	abandoned := map[uint64]bool{}
-	pass := func(span tier.Span) error {
+	leaveUnadopted := func(span tier.Span) error {
 		out.Unadopted = withSpan(out.Unadopted, span)
 		return nil
 	}
 	return out, eachSegment(ctx, s, dir.String(), func(k tier.Key, size int64) error {
 		n := len(out.Objects)
+		// A rival begins at the same offset as the last accepted object, and replaces it if it passes the checks below.
 		rival := n > 0 && k.Base == out.Objects[n-1].Base
 		switch {
 		case foreign(q, k), line.superseded(k), abandoned[k.Era], k.Next <= q.From:
 			return nil
 		case !rival && k.Base < next && (n > 0 || k.Base < q.Tiered):
-			return pass(k.Span())
+			return leaveUnadopted(k.Span())
 		case !rival && n > 0 && (k.Base > next || n == maxFound):
 			return errFound
 		}
@@ -112,19 +116,19 @@ func search(ctx context.Context, s objectstore.Store, local *segment.SegmentRead
 		known := q.EpochAt(min(k.Next, q.LogEnd) - 1)
 		switch {
 		case abandoned[k.Era]:
-			return pass(tier.Span{Era: k.Era, Base: k.Base, Next: line.end, Branch: line.branch + 1})
+			return leaveUnadopted(tier.Span{Era: k.Era, Base: k.Base, Next: line.end, Branch: line.branch + 1})
 		case loss.Is(err) && k.Next <= q.Survived && !q.Repaired: // it is uploaded again
 			return nil
 		case loss.Is(err):
-			return pass(k.Span())
+			return leaveUnadopted(k.Span())
 		case err != nil:
 			return err
 		case f.Batches == 0:
 			return nil
 		case f.Epoch < known, n > 0 && k.Era == last.Era && f.Epoch < out.Objects[n-1].Epoch:
-			return pass(k.Span()) // an earlier election has given these records up
+			return leaveUnadopted(k.Span()) // an earlier election discarded these records
 		case f.Epoch > known && known >= 0 && line.end < q.LogEnd:
-			return pass(k.Span()) // the log has other records there, and goes further
+			return leaveUnadopted(k.Span()) // the log has other records there, and goes further
 		case rival:
 			out.Objects, out.Unadopted = out.Objects[:n-1], withSpan(out.Unadopted, last.Span())
 		case k.Base > next:

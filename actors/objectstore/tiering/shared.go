@@ -13,11 +13,12 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// sharedTimeout is how long another broker has to look for an object.
+// sharedTimeout is how long to wait for another broker to look up an object.
 const sharedTimeout = 5 * time.Second
 
-// checkShared fails if another broker's store lacks an object. A copy of the prefix has the owner marker too, and behind
-// another endpoint even the same URL, so only new objects tell the two apart.
+// checkShared fails if another broker's store lacks an object. This detects brokers that use different copies of the
+// prefix. A copy contains the owner marker too, and behind another endpoint it may even have the same URL, so only new
+// objects distinguish the two.
 //
 // A broker that gives no answer is ignored, or its failure would fill the disks of all others.
 func (u *Uploader) checkShared(key string, done func(error)) {

@@ -26,7 +26,7 @@ const maxUnused = 100_000
 // maxFailures is how many deletions in a row the store may refuse, as for locked objects, before a sweep ends.
 const maxFailures = 100
 
-// evidence is the committed state by which a sweep judges objects. It may be arbitrarily old.
+// evidence is the committed state from which a sweep decides whether objects are unused. It may be arbitrarily old.
 type evidence struct {
 	image      *cluster.Image
 	partitions map[wal.GroupID]partition // those with a replica on this node
@@ -40,12 +40,12 @@ type partition struct {
 	logEnd   int64
 }
 
-// unused is an object that can never be named again. All nodes that can tell keep track of it, so that a change of
-// leaders does not restart the delay, but only one deletes it.
+// unused is an object that no log can refer to again. Every node that knows this tracks the object, so that a leader
+// change does not restart the deletion delay. Only the node on which ours is true deletes it.
 type unused struct {
 	key   string
 	size  int64
-	since time.Duration // by the monotonic clock
+	since time.Duration // monotonic time when it was first found unused
 	ours  bool
 }
 
@@ -55,19 +55,20 @@ type sweep struct {
 	clock   env.Clock
 	needs   pins
 	known   bool // needs is up to date as of the last sweep
-	pinned  bool // the last listing has passed over objects that restore points need
+	pinned  bool // the last listing has skipped objects that restore points need
 	unused  []unused
-	deleted int // since the actor last looked
-	// restoring has the points from which topics were being restored at the last listing.
+	deleted int // deletions not yet added to the metric
+	// restoring lists the restore points from which topics were being restored at the last listing.
 	restoring []string
-	// strays is what the last listing could not explain, and reported the part that lasts.
+	// strays holds the objects of the last listing that are neither in use nor provably deletable. reported holds the
+	// conditions for those that two consecutive listings have found.
 	strays   unexplained
 	reported []health.Condition
-	topics   deletions // of the last listing
-	census   census
+	topics   deletions // deleted topics, as of the last listing
+	presence presenceCheck
 }
 
-// pins is restorepoint.Needs.
+// pins tells which objects the restore points need. restorepoint.Needs implements it.
 type pins interface {
 	Read(context.Context, objectstore.Store) error
 	Has(key string) bool
@@ -76,7 +77,7 @@ type pins interface {
 }
 
 func newSweep(objects *objectstore.Client, clock env.Clock) *sweep {
-	return &sweep{objects: objects, clock: clock, needs: &restorepoint.Needs{}, census: census{seed: maphash.MakeSeed()}}
+	return &sweep{objects: objects, clock: clock, needs: &restorepoint.Needs{}, presence: presenceCheck{seed: maphash.MakeSeed()}}
 }
 
 // list finds the unused objects, and those that the evidence does not explain.
@@ -120,12 +121,12 @@ func (s *sweep) list(ctx context.Context, e *evidence) error {
 		}
 		run = overlapping{}
 	}
-	s.census.begin(e)
+	s.presence.begin(e)
 	err := objectstore.Walk(ctx, s.objects, tier.Prefix, func(o objectstore.Object) error {
 		deleted.note(o.Key)
 		k, ok := tier.ParseKey(o.Key)
 		if ok {
-			s.census.note(e, k, o)
+			s.presence.note(e, k, o)
 		}
 		p, held := e.partitions[k.Group]
 		switch {
@@ -213,9 +214,10 @@ type overlapping struct {
 	objects []objectstore.Object
 }
 
+// errFound stops a walk early. It is not a failure.
 var errFound = errors.New("found")
 
-// displaced reports whether the state has another object of the same directory where this one begins.
+// displaced reports whether state refers to a different object of the same directory at the base offset of key.
 func (s *sweep) displaced(ctx context.Context, state *tier.State, key string) (displaced bool) {
 	k, _ := tier.ParseKey(key)
 	load := func(page remote.Object) ([]remote.Object, error) { return LoadPage(ctx, s.objects, page) }
@@ -231,7 +233,7 @@ func (s *sweep) displaced(ctx context.Context, state *tier.State, key string) (d
 }
 
 // remove deletes the objects that have been unused for long enough, unless a restore point needs them. The points are
-// read after the objects were found, so one that begins later cannot name them.
+// read after the objects were found, so a point that begins later cannot refer to them.
 func (s *sweep) remove(ctx context.Context, delay time.Duration) (err error) {
 	if len(s.unused)+len(s.strays) == 0 && !s.pinned {
 		return nil
@@ -267,7 +269,7 @@ func (s *sweep) remove(ctx context.Context, delay time.Duration) (err error) {
 	return err
 }
 
-// removeBackups deletes what only deleted or abandoned restore points have needed.
+// removeBackups deletes the backup objects that only deleted or abandoned restore points needed.
 func (s *sweep) removeBackups(ctx context.Context) error {
 	n, err := s.needs.Sweep(ctx, s.objects)
 	s.deleted, s.known = s.deleted+n, s.known && err == nil

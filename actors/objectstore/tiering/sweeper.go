@@ -22,12 +22,11 @@ import (
 )
 
 const (
-	// answerTime is how long replicas have to describe their objects. The others are left to the next sweep.
+	// answerTime is how long a sweep waits for replicas to describe their objects. Late replicas are left to the next sweep.
 	answerTime = 500 * time.Millisecond
-	// checkEvery is after how long a changed interval is noticed, and deletions that a restore point has held up are
-	// tried again.
+	// checkEvery is how often the sweeper rereads its interval, and retries deletions that a restore point has blocked.
 	checkEvery = 15 * time.Second
-	// firstSweep bounds the wait after a start, which may have been with an incomplete copy of the bucket.
+	// firstSweep bounds the delay of the first sweep, since the node may have started with an incomplete copy of the bucket.
 	firstSweep = 30 * time.Second
 	// A sweep counts as blocked after this many outages in a row, or when restore points have held it up for this long.
 	blockedFailures, blockedAfter = 3, 6 * time.Hour
@@ -43,11 +42,11 @@ type Sweeper struct {
 	box       *ask.Box
 	sweep     *sweep
 	missing   missing
-	evidence  *evidence     // being gathered
-	began     time.Duration // of the last listing
-	listed    bool          // since the start
-	heldUp    bool          // by a restore point that was being taken
-	failed    int           // sweeps in a row
+	evidence  *evidence     // non-nil while replies are being collected
+	began     time.Duration // when the last listing began
+	listed    bool          // a listing has begun since the node started
+	heldUp    bool          // a restore point in progress blocked the last sweep
+	failed    int           // consecutive failed sweeps
 	succeeded time.Duration
 	recorded  string // the last deleted topic that has a tombstone, or needs none
 
@@ -59,7 +58,7 @@ type Sweeper struct {
 func NewSweeper(node *actors.Node) func() actor.Actor {
 	m, box := node.Metrics, node.NewBox()
 	s := &Sweeper{node: node, box: box, sweep: newSweep(node.Env.Objects, node.Env.Clock),
-		missing:    missing{node: node, box: box, of: map[wal.GroupID]*shortfall{}, raised: map[wal.GroupID]string{}},
+		missing:    missing{node: node, box: box, of: map[wal.GroupID]*missingObjects{}, raised: map[wal.GroupID]string{}},
 		lagObjects: m.GetOrCreateGauge("chronik_tier_delete_lag_objects", nil),
 		lagBytes:   m.GetOrCreateGauge("chronik_tier_delete_lag_bytes", nil),
 		deleted:    m.GetOrCreateCounter("chronik_tier_deleted_objects_total"),
@@ -151,7 +150,7 @@ func (s *Sweeper) check() {
 	}
 }
 
-// gather asks all replicas of topics that may ever have been tiered.
+// gather collects the tier state of all local replicas, except those of internal topics, and then starts a sweep.
 func (s *Sweeper) gather() {
 	ctx, im := s.box.Context(), s.node.View.Image()
 	s.evidence = &evidence{image: im, partitions: map[wal.GroupID]partition{}, leadsMeta: s.leads(wal.MetaGroup)}
@@ -171,12 +170,12 @@ func (s *Sweeper) run(e *evidence) {
 	sweep := s.sweep
 	delay, leadsMeta := s.node.Config().Tiering.DeleteDelay, s.leads(wal.MetaGroup)
 	s.node.Env.Objects.Go(objectstore.Control, func(ctx context.Context) {
-		var err, tombstoneErr, censusErr error
-		var found map[wal.GroupID]*shortfall
+		var err, tombstoneErr, presenceErr error
+		var found map[wal.GroupID]*missingObjects
 		if e != nil {
 			err = sweep.list(ctx, e)
 			if err == nil {
-				found, censusErr = sweep.census.finish(ctx, sweep.objects, e)
+				found, presenceErr = sweep.presence.finish(ctx, sweep.objects, e)
 			}
 			if err == nil && leadsMeta { // a store that is full must still be swept
 				tombstoneErr = sweep.topics.store(ctx, sweep.objects)
@@ -190,9 +189,9 @@ func (s *Sweeper) run(e *evidence) {
 		}
 		s.box.Post(func() {
 			if found != nil {
-				s.missing.take(found)
+				s.missing.update(found)
 			}
-			s.record(cmp.Or(err, tombstoneErr, censusErr))
+			s.record(cmp.Or(err, tombstoneErr, presenceErr))
 			s.wait()
 		})
 	})

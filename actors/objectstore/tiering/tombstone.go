@@ -24,7 +24,7 @@ func putTombstone(ctx context.Context, s objectstore.Store, topic string) error 
 	return s.Put(ctx, tombstoneKey(topic), int64(len(topic)), strings.NewReader(topic))
 }
 
-// recentDeletions returns the ids that follow the last recorded one.
+// recentDeletions returns the ids of the topics that were deleted after last, limited to the newest maxRecent.
 func recentDeletions(deleted []string, last string) []string {
 	deleted = deleted[max(0, len(deleted)-maxRecent):]
 	return deleted[slices.Index(deleted, last)+1:]
@@ -44,7 +44,7 @@ func recordDeletions(ctx context.Context, s objectstore.Store, topics []string) 
 	return nil
 }
 
-// deletions is what the metadata and one listing say about deleted topics, by id.
+// deletions maps the id of each deleted topic to whether a listing has found its tombstone and any other objects.
 type deletions map[string]*deletion
 
 type deletion struct{ tombstone, objects bool }
@@ -57,7 +57,7 @@ func newDeletions(remembered []string) deletions {
 	return d
 }
 
-// note takes the next key of the listing.
+// note records a listed key. It relies on a tombstone being listed before the topic's other objects.
 func (d deletions) note(key string) {
 	topic, _, _ := strings.Cut(strings.TrimPrefix(key, tier.Prefix), "/")
 	if key == tombstoneKey(topic) {
@@ -67,8 +67,8 @@ func (d deletions) note(key string) {
 	}
 }
 
-// revoke has the tombstones of live topics deleted. A rollback has undone their deletion, which is no consent to
-// lose the records that they get from now on.
+// revoke marks the tombstones of live topics for removal. A rollback has undone the deletion of these topics, so the
+// tombstones must not authorize deleting their new records.
 func (d deletions) revoke(im *cluster.Image) {
 	for _, t := range im.ByID {
 		if x := d[t.StoredAs().String()]; x != nil {

@@ -17,8 +17,8 @@ import (
 // maxUnexplained is how many directories with unexplained objects a node reports.
 const maxUnexplained = 1000
 
-// reason says why the committed state neither names an object nor allows its deletion.
-type reason struct{ problem, advice string } // advice has a place for the deletion
+// reason explains why the committed state neither refers to an object nor allows its deletion.
+type reason struct{ problem, advice string } // a %s in advice stands for the delete command
 
 var (
 	unknownPartition = reason{"belong to no partition that this cluster has or remembers deleting",
@@ -44,7 +44,7 @@ type strays struct {
 	objects, bytes int64
 }
 
-// unexplained is what one listing has found, by directory.
+// unexplained holds the listed objects that are neither in use nor provably deletable, by directory.
 type unexplained map[string]strays
 
 func (u unexplained) add(dir tier.Dir, o objectstore.Object, why reason) {
@@ -76,8 +76,8 @@ func (u unexplained) addForgottenTables(ctx context.Context, store objectstore.S
 	}
 }
 
-// conditions describes what the listing before has found too. A single listing may be ahead of its evidence. needed
-// has the directories with other objects that must stay.
+// conditions returns health conditions for the strays that the previous listing found too; a single listing may just be
+// newer than its evidence. needed marks the directories in which restore points need other objects.
 func (u unexplained) conditions(before unexplained, needed map[string]bool) (all []health.Condition) {
 	for _, dir := range slices.Sorted(maps.Keys(u)) {
 		if s := u[dir]; before[dir].first == s.first {

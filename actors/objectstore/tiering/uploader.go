@@ -32,7 +32,7 @@ type Uploader struct {
 	reader  *segment.SegmentReader
 	queue   []*message.TierTask
 	running int
-	quiet   time.Duration // no failure is logged before
+	quiet   time.Duration // failures are not logged before this time
 
 	bytes, segments, failures *metrics.Counter
 }
@@ -41,7 +41,7 @@ type Uploader struct {
 type taskEnded struct {
 	task      *message.TierTask
 	change    tier.Change
-	released  string // the key of the object in the own prefix that is to replace a local segment, or ""
+	released  string // key of the verified object, in the cluster's own prefix, whose local copy may be deleted; or ""
 	found     *message.TierFound
 	producers *message.TierProducers
 	err       error
@@ -83,7 +83,7 @@ func (u *Uploader) Receive(ctx actor.Context) {
 	}
 }
 
-// enqueue lets a task take the place of its partition's previous one, which is from an earlier term.
+// enqueue queues a task. It replaces any queued task of the same partition, which must be from an earlier term.
 func (u *Uploader) enqueue(ctx actor.Context, task *message.TierTask) {
 	for i, old := range u.queue {
 		if old.Dir.Group == task.Dir.Group {
@@ -137,10 +137,11 @@ func (u *Uploader) record(m *taskEnded) {
 	}
 }
 
-// work is a job: it must not touch what the actor changes.
+// work executes a task. It runs outside the actor, so it must not touch the actor's mutable state.
 func (u *Uploader) work(ctx context.Context, task *message.TierTask) *taskEnded {
 	objects, m := u.node.Env.Objects, &taskEnded{task: task}
-	// A node has leaders a moment before it has checked its prefix, and a failed task rests for long.
+	// Wait briefly for the ownership check of the prefix. A starting node can lead partitions before that check is done,
+	// and a failed task is not retried until the next round.
 	for i := 0; i < 30 && !objects.Owned() && m.err == nil; i++ {
 		m.err = objects.Sleep(ctx, 100*time.Millisecond)
 	}
@@ -179,7 +180,7 @@ func (u *Uploader) run(ctx context.Context, task *message.TierTask) (tier.Change
 	return tier.Change{Append: &o, MetaIndex: task.MetaIndex}, nil
 }
 
-// uploadRange stores offsets of one local segment.
+// uploadRange uploads the offsets [from, to) of one local segment or, with task.Empty, an object without batches.
 func (u *Uploader) uploadRange(ctx context.Context, task *message.TierTask, from, to int64) (_ remote.Object, err error) {
 	var upload *remote.Upload
 	if task.Empty {

@@ -12,17 +12,18 @@ import (
 	"chronik/wal/tier"
 )
 
-// verify reads a whole segment object.
+// verify downloads a whole segment object and checks its hash and checksums.
 func verify(ctx context.Context, s objectstore.Store, o remote.Object) error {
 	_, err := io.Copy(io.Discard, &verifiedObject{ctx: ctx, store: s, object: o})
 	return err
 }
 
-// release lets the local copy of the object at task.From go, if that is intact. Otherwise it takes one step towards
-// its repair, after which the leader asks again. key is for taskEnded.released. It blocks.
+// release verifies the object at offset task.From. If the object is intact, the returned change advances the local start
+// past it, so that replicas delete their copies. Otherwise the change is one step of a repair, after which the leader
+// asks again. key is the value for taskEnded.released. It blocks.
 func (u *Uploader) release(ctx context.Context, task *message.TierTask) (_ tier.Change, key string, _ error) {
 	objects, row := u.node.Env.Objects, *task.Verify
-	if !task.Adopting { // a fenced cluster has no say in how long objects stay
+	if !task.Adopting { // a fenced cluster cannot rely on objects staying, so it keeps its segments
 		if err := objects.Admit(ctx, objectstore.OpPut, row.Key); err != nil {
 			return tier.Change{}, "", err
 		}
@@ -72,7 +73,7 @@ func (u *Uploader) rebuild(ctx context.Context, task *message.TierTask, lost rem
 		err = eachSegment(ctx, objects, task.Dir.String(), func(k tier.Key, size int64) error {
 			if k.Base < lost.Base || k.Base >= stored {
 				return nil
-			} else if k.Base != next { // one is missing, or only the page could tell which of two is meant
+			} else if k.Base != next { // a gap, or an overlap that only the lost page could resolve
 				return remote.ErrNoSegment
 			}
 			f, err := describe(ctx, objects, k, size)
@@ -86,7 +87,7 @@ func (u *Uploader) rebuild(ctx context.Context, task *message.TierTask, lost rem
 	for _, seg := range local.Segments {
 		if to := min(seg.NextOffset, lost.Next); to > next {
 			o, err := u.uploadRange(ctx, task, next, to)
-			if err == nil { // or a store that drops uploads would get them without pause
+			if err == nil { // read it back, or a store that drops uploads would cause a busy loop
 				err = verify(ctx, objects, o)
 			}
 			if err != nil {
