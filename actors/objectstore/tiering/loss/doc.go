@@ -1,4 +1,4 @@
-// Package loss words the advice for tiered objects that a live partition cannot read. It has no state.
+// Package loss builds the operator advice for tiered objects that a live partition cannot read. It has no state.
 //
 // # Invariants
 //

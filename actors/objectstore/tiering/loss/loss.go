@@ -11,7 +11,7 @@ import (
 	"chronik/wal/tier"
 )
 
-// Is reports whether an error says that the store works, and lacks an object or has other bytes.
+// Is reports whether err means that an object is missing or corrupt, as opposed to a failure of the store.
 func Is(err error) bool {
 	var corrupt *remote.CorruptionError
 	return errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrRange) || errors.As(err, &corrupt)
@@ -21,11 +21,11 @@ func Is(err error) bool {
 type Loss struct {
 	Partition cluster.PartitionRef
 	LogStart  int64
-	// Objects names what to put back.
+	// Objects is the key or directory that the operator should put back.
 	Objects string
-	// Offsets is how many are unreadable, and Next the offset after the last of them.
+	// Offsets is the number of unreadable offsets, and Next the offset after the last of them.
 	Offsets, Next int64
-	// Local says that local retention still keeps them, so that other replicas may have them.
+	// Local is true if local retention still covers the records, so that other replicas may hold them.
 	Local bool
 }
 
@@ -53,7 +53,7 @@ func (l Loss) Advice() remedy.Advice {
 	if topic == nil || l.Next <= l.LogStart {
 		return putBack
 	}
-	if topic.Mirror.Copying() { // it refuses a trim
+	if topic.Mirror.Copying() { // a mirror cannot be trimmed
 		return remedy.Advise("%s; or run %s to copy the mirror again, and then set its tiering configs again", putBack,
 			remedy.CopyMirrorAgain.Losing("all records of "+topic.Name+" that its source no longer has", topic.Name))
 	}
