@@ -14,31 +14,33 @@ import (
 	"chronik/wal/tier"
 )
 
-// History is the log at the beginning of an adoption.
+// History describes the log at the start of an adoption. Tiered is its tiered offset, and End its log end offset.
 type History struct {
 	Tiered, End int64
-	// MarkersOnly says that an earlier leader has done all that needs the object store.
+	// MarkersOnly is true if an earlier leader has finished every step that needs the object store.
 	MarkersOnly bool
 	// EpochAt returns the leader epoch of a record. Any goroutine may call it.
 	EpochAt func(offset int64) kafka.LeaderEpoch
 }
 
-// adoption returns records to a log that an unclean election, `recover` or a repair has left without them, and that
-// the object store still has. The leader names their objects, raises the local start to their end, and moves the log
-// end there with batches that have no records. It refuses appends meanwhile, since they would take those offsets.
+// adoption recovers records that a log has lost in an unclean election, `recover` or a repair, but that the object store
+// still holds. The leader adds their objects to the tier state, raises the local start offset to their end, and advances
+// the log end there with placeholders: batches without records. It refuses appends meanwhile, since they would reuse
+// those offsets.
 type adoption struct {
 	node      *actors.Node
 	health    *reporter
 	history   History
 	ended     bool
 	producers *message.TierProducers // of the last objects, once they are read
-	// searched says that no object begins at the tiered offset. resumes is where a later one does, or 0.
+	// searched is true if the last search found no object that begins at the tiered offset. resumes is then the base
+	// offset of the first object after the gap, or 0 if there is none; resumesEra is that object's era.
 	searched   bool
 	resumes    int64
 	resumesEra uint64
-	// needsUpgrade says that a search has found records that the log lacks, below the feature level for adopting them.
+	// needsUpgrade is true if a search has found records that the log lacks, but the feature level is too low to adopt them.
 	needsUpgrade bool
-	failures     int // of tasks, in a row
+	failures     int // consecutive failed tasks
 }
 
 // count notes the outcome of a task.
@@ -49,8 +51,9 @@ func (a *adoption) count(err error) {
 	}
 }
 
-// next fills in the next task, and reports whether there is one. With remote.log.copy.disable it does without a store
-// that is missing or keeps failing. That setting may be older than the loss, so it gives up no object.
+// next fills in the next task, and reports whether there is one. With remote.log.copy.disable set, the adoption ends
+// early if the node has no store or the store keeps failing. That setting may predate the loss, so the unadopted objects
+// are kept.
 func (a *adoption) next(p *Plan, task *message.TierTask, cfg *config.Topic) bool {
 	s := p.Tier.Value()
 	from, end := max(s.End, p.Start), p.End
@@ -113,13 +116,15 @@ func (p *Plan) finishAdoption() {
 	p.propose(tier.Change{MarkersDue: new(false)})
 }
 
-// differs reports whether this adoption, or one that it finishes, has named objects that differ from local records.
+// differs reports whether this adoption, or an interrupted one that it resumes, has adopted objects whose records differ
+// from the local ones.
 func (a *adoption) differs(p *Plan) bool {
 	s := p.Tier.Value()
 	return s.Replaced > min(a.history.Tiered, max(s.LocalStart, p.Start)) || (s.Replaced > 0 && s.Replaced == p.End)
 }
 
-// search asks for the objects that continue the log. They are compared with its segments.
+// search fills in a task that finds the objects that continue the log. The task compares them with local segments, so
+// search requests a flush and returns false until the surviving log is in segments.
 func (a *adoption) search(p *Plan, task *message.TierTask, from, end int64) bool {
 	tiered := p.Tier.Value().End
 	if p.Flushed < a.history.End {
@@ -133,11 +138,12 @@ func (a *adoption) search(p *Plan, task *message.TierTask, from, end int64) bool
 	return true
 }
 
-// replayBytes is after how much of the newest objects no further one is read for its producers. Writes wait for it.
+// replayBytes is a soft limit on the bytes that are read to rebuild producer state. Appends wait for these reads.
 const replayBytes = 256 << 20
 
-// replay asks for the producers of the newest objects. Those that end in an earlier era may be from before a rollback:
-// their producer ids are used again, and a new batch must not pass for a retry.
+// replay fills in a task that rebuilds producer state from the newest objects, and reports whether one is needed.
+// Nothing is replayed if the last object is from an era before that of the loss. It may predate a rollback, after which
+// producer ids are reused, and a new batch must not be mistaken for a retry.
 func (a *adoption) replay(p *Plan, task *message.TierTask) bool {
 	rows := p.Tier.Value().Objects
 	i := len(rows)
@@ -154,7 +160,8 @@ func (a *adoption) replay(p *Plan, task *message.TierTask) bool {
 	return task.Replay != nil
 }
 
-// adoptProducers precedes the placeholders, so that the next leader repeats it if they are not committed.
+// adoptProducers plans to install the replayed producer state. It must precede the placeholders, so that the next leader
+// repeats it if they are not committed.
 func (a *adoption) adoptProducers(p *Plan) {
 	found := cmp.Or(a.producers, &message.TierProducers{From: math.MaxInt64})
 	replaced := min(found.From, kafka.Offset(a.history.Tiered))
@@ -166,7 +173,8 @@ func (a *adoption) adoptProducers(p *Plan) {
 	p.add(AdoptProducers{replaced, found.Batches})
 }
 
-// bridge deals with the offsets before the next object: it uploads those that the log has, and skips the others.
+// bridge closes the gap before the next object: it uploads the offsets that the log holds, and skips the others. It
+// reports whether it has filled in task.
 func (a *adoption) bridge(p *Plan, task *message.TierTask, cfg *config.Topic, from, end int64) bool {
 	if p.maySkip() {
 		p.propose(tier.Change{SearchDue: new(true), Survived: a.history.End})
@@ -193,7 +201,7 @@ func (a *adoption) bridge(p *Plan, task *message.TierTask, cfg *config.Topic, fr
 	return a.next(p, task, cfg)
 }
 
-// found logs the result of a search.
+// found proposes the tier state changes that follow from a search result.
 func (a *adoption) found(p *Plan, f *message.TierFound) {
 	end := p.End
 	n := len(f.Objects)

@@ -5,8 +5,8 @@ import (
 	"chronik/wal/segment"
 )
 
-// dueSegments returns the segments from an offset on, up to the first whose upload the topic's copy lag delays.
-// Each round looks again. As in Kafka, a timestamp in the future delays nothing.
+// dueSegments returns the segments from an offset on that are due for upload. It stops at the first that the topic's
+// copy lag still delays; each round checks again. As in Kafka, a timestamp in the future causes no delay.
 func (p *Plan) dueSegments(from int64, cfg *config.Topic) []segment.SegmentInfo {
 	rest := p.segmentsFrom(from)
 	ms, bytes := cfg.CopyLag()

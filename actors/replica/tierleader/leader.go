@@ -18,29 +18,29 @@ import (
 	"chronik/wal/tier"
 )
 
-// Leader is what the leader of a tiered partition does: it has the uploader take one step at a time, logs the
-// results, and applies local retention. Other replicas have none.
+// Leader drives tiering on a partition's leader: it gives the uploader one task at a time, proposes the results to the
+// Raft log, and applies local retention. Followers have no Leader.
 type Leader struct {
 	node   *actors.Node
 	health reporter
-	task   *message.TierTask // under way
-	// due is when retention is applied next, and a failed task tried again; by the monotonic clock.
+	task   *message.TierTask // in flight, or nil
+	// due is the monotonic time of the next round, which applies retention and retries a failed task.
 	due        time.Duration
 	unreadable int64 // the end of a page that is missing or corrupt
 	ages       age.Tracker
 	counted    tierFigures
-	// expiredTo is where local retention would have the local start. stuck says that an object below it is beyond
-	// repair for now.
+	// expiredTo is the local start offset that local retention calls for. stuck is true if a lost object could not be
+	// repaired in this round, which keeps the local start from advancing.
 	expiredTo int64
 	stuck     bool
-	failed    bool      // the last task
-	recheck   bool      // the task is for one of lost
+	failed    bool      // the last task failed; wait for the next round
+	recheck   bool      // the task verifies an offset from lost
 	adoption  *adoption // nil unless one is under way
-	// lost has offsets whose objects a restore point, a sweep or a reader has missed.
+	// lost lists offsets whose objects a restore point, a sweep or a reader has found missing or corrupt.
 	lost []int64
 }
 
-// tierFigures is a partition's part of health.Tiered.
+// tierFigures is a partition's contribution to the gauges in health.Tiered.
 type tierFigures struct{ lagBytes, lagSegments, bytes int64 }
 
 // New returns the leader of a partition for one term.
@@ -52,7 +52,7 @@ func New(node *actors.Node, name string) *Leader {
 	return &Leader{node: node, health: reporter{conditions: &node.Health.Conditions, name: name}}
 }
 
-// Stop withdraws the leader's figures and conditions.
+// Stop removes the partition from the node's gauges and clears its health conditions.
 func (t *Leader) Stop() {
 	t.count(&t.node.Tiered, tierFigures{})
 	t.health.clear()
@@ -69,7 +69,7 @@ func (t *Leader) Adopting() bool { return t.adoption != nil }
 // Unreadable reports whether the page that ends at an offset is missing or corrupt. t may be nil.
 func (t *Leader) Unreadable(next int64) bool { return t != nil && t.unreadable == next }
 
-// Recheck has the objects of some offsets read back, and uploaded again if need be.
+// Recheck schedules the objects at the given offsets to be read back, and uploaded again if necessary.
 func (t *Leader) Recheck(lost []int64) { t.lost, t.due = lost, 0 }
 
 // Due reports whether it is time for a round.
@@ -97,7 +97,7 @@ func (t *Leader) Step(p *Plan, cfg *config.Topic, dir tier.Dir) {
 	t.count(&t.node.Tiered, t.figures(p, cfg))
 }
 
-// Rest returns how long the leader can do without a tick, at most as long as given. t may be nil.
+// Rest returns the time until the next round, capped at most. t may be nil.
 func (t *Leader) Rest(most time.Duration) time.Duration {
 	if t == nil {
 		return most
@@ -105,7 +105,7 @@ func (t *Leader) Rest(most time.Duration) time.Duration {
 	return max(0, min(most, t.due-t.node.Env.Clock.Monotonic()))
 }
 
-// Disables reports whether configs make the partition give up its objects.
+// Disables reports whether the partition has tiered data and cfg requires their deletion.
 func (l *Log) Disables(cfg *config.Topic) bool {
 	return !cfg.Tier.Enabled && cfg.Tier.DeleteOnDisable && l.Tier.Value().End != 0
 }
@@ -113,7 +113,8 @@ func (l *Log) Disables(cfg *config.Topic) bool {
 // StartWithoutObjects returns the first offset that all replicas have locally.
 func (l *Log) StartWithoutObjects() int64 { return max(l.Tier.Value().LocalStart, l.LocalStart) }
 
-// disable gives up the objects, and with them the records that replicas may have deleted locally.
+// disable discards the partition's objects if cfg requires it, and advances the log start past the records that replicas
+// may have deleted locally. seen is the index of the leader's metadata; see tier.State.MetaIndex.
 func (t *Leader) disable(p *Plan, cfg *config.Topic, seen wal.Index) {
 	s := p.Tier.Value()
 	if !p.Disables(cfg) || uint64(seen) <= s.MetaIndex {
@@ -133,7 +134,8 @@ func (t *Leader) uploads(cfg *config.Topic) bool {
 	return cfg.Uploads() && t.node.Config().Tiering.On()
 }
 
-// old reports whether records have outlived a local retention time.
+// old reports whether the records before offset next, whose largest timestamp is newest, are older than the local
+// retention time ms.
 func (t *Leader) old(p *Plan, ms int64, newest kafka.Timestamp, next kafka.Offset) bool {
 	if ms < 0 {
 		return false
@@ -169,7 +171,7 @@ func (t *Leader) Roll(p *Plan, cfg *config.Topic) {
 	}
 }
 
-// expireLocal finds the uploaded segments that local retention no longer keeps.
+// expireLocal sets expiredTo to the end of the uploaded segments that exceed local retention.
 func (t *Leader) expireLocal(p *Plan, cfg *config.Topic) {
 	t.expiredTo = 0
 	if !t.uploads(cfg) {
@@ -194,7 +196,8 @@ func (t *Leader) expireLocal(p *Plan, cfg *config.Topic) {
 	t.expiredTo = start
 }
 
-// nextRelease fills in the first object below an offset whose local copy is still kept, if there is one.
+// nextRelease fills in a task that verifies the first object below to that still has a local copy, so that the copy can
+// be deleted. It reports whether there is such an object.
 func (p *Plan) nextRelease(task *message.TierTask, to int64) bool {
 	s := p.Tier.Value()
 	from := max(s.LocalStart, p.Start)
@@ -209,7 +212,8 @@ func (p *Plan) nextRelease(task *message.TierTask, to int64) bool {
 	return true
 }
 
-// nextLost fills in a lost object that may be repairable, if there is one.
+// nextLost fills in a task that verifies and repairs the next lost object, and reports whether there is one. It drops
+// offsets that cannot be repaired.
 func (t *Leader) nextLost(p *Plan, task *message.TierTask) bool {
 	for s := p.Tier.Value(); len(t.lost) > 0; {
 		offset := t.lost[0]
@@ -271,7 +275,7 @@ func (t *Leader) start(p *Plan, cfg *config.Topic, dir tier.Dir, seen wal.Index)
 		}
 		return
 	}
-	if rows := p.Tier.Value().Objects; task.Verify != nil { // restore points name the lost key
+	if rows := p.Tier.Value().Objects; task.Verify != nil { // a repair must reuse the key, since restore points refer to it
 		task.Era = dir.EraOf(task.Verify)
 	} else if len(rows) > 0 { // the previous leader may have had newer metadata
 		task.Era = max(task.Era, dir.EraOf(&rows[len(rows)-1]))
@@ -308,7 +312,7 @@ func (p *Plan) nextSegment(task *message.TierTask) bool {
 	return true
 }
 
-// Done logs the result of a task.
+// Done handles the result of a task: it proposes the resulting change, or reports the failure.
 func (t *Leader) Done(p *Plan, m *message.TierTaskDone) {
 	task := t.task
 	if task == nil || task.Token != m.Token {
@@ -327,10 +331,10 @@ func (t *Leader) Done(p *Plan, m *message.TierTaskDone) {
 		t.adoption.producers = m.Producers
 	case task.Adopting && task.Verify != nil && errors.Is(m.Err, remote.ErrNoSegment): // there is no copy to keep
 		p.propose(tier.Change{LocalStart: task.Verify.Next})
-	case m.Err == nil && t.recheck: // it releases nothing, since the objects before it were not read
+	case m.Err == nil && t.recheck: // the local start stays, since earlier objects were not verified
 		if len(m.Change.Replace) > 0 {
 			p.propose(m.Change)
-			if task.Verify.IsPage() { // it may only have been unfolded
+			if task.Verify.IsPage() { // the page may only have been unfolded, so check the offset again
 				t.lost = append([]int64{task.From}, t.lost...)
 			}
 		}

@@ -20,7 +20,7 @@ type Log struct {
 	Now   time.Time
 	Image *cluster.Image
 
-	// These include what is proposed.
+	// These fields include proposals that are not committed yet.
 	Tier       *tier.State
 	Start, End int64
 	OpenBytes  int64 // of the open segment
@@ -30,7 +30,7 @@ type Log struct {
 	CommittedStart, LastStable int64
 	High                       kafka.Offset
 
-	// Segments have the offsets [LocalStart, Flushed). Size includes the batches in memory.
+	// Segments cover the offsets [LocalStart, Flushed). Size includes the batches in memory.
 	Segments                  []segment.SegmentInfo
 	LocalStart, Flushed, Size int64
 	OutOfService              []int64              // base offsets of the segments that most replicas contradict
@@ -38,12 +38,13 @@ type Log struct {
 	// FirstOpen returns where the oldest transaction that is open at Flushed begins, or -1. It visits all producers.
 	FirstOpen func() int64
 
-	// LossTerm is the first term after the log may have lost records, and Repaired that after its last repair, or 0.
+	// LossTerm is the first term after the log may have lost records, and Repaired the first term after its last repair, or 0.
 	LossTerm, Repaired wal.Term
 	LossEra            uint64 // the cluster's era at the loss
 }
 
-// Plan is a log and what is to be done with it, in order. Tier, Start and End follow the actions, except for markers.
+// Plan is a Log and the actions that the replica must apply to it, in order. Tier, Start and End reflect the actions
+// added so far, except that End does not count transaction markers.
 type Plan struct {
 	Log
 	Actions []Action
@@ -59,7 +60,7 @@ type (
 	AdvanceStart struct{ To int64 }
 	// Roll seals the open segment, unless it is empty.
 	Roll struct{}
-	// Skip moves the log end forward with placeholders, in segments of their own.
+	// Skip moves the log end forward with placeholders (batches without records), in segments of their own.
 	Skip struct{ To int64 }
 	// EndTransactions ends the open transactions that began before an offset.
 	EndTransactions struct {
@@ -94,7 +95,7 @@ func (Submit) action()          {}
 
 func (p *Plan) add(a Action) { p.Actions = append(p.Actions, a) }
 
-// propose logs a change, unless it does not fit the log any more.
+// propose adds a change to the plan, unless the tier state no longer allows it.
 func (p *Plan) propose(c tier.Change) {
 	if p.Tier.Allows(&c, p.Start) {
 		p.change(c)
@@ -118,7 +119,8 @@ func (p *Plan) skipTo(offset int64) {
 	p.add(Skip{offset})
 }
 
-// maySkip reports whether the log may have placeholders, which older releases would serve in place of the records.
+// maySkip reports whether the feature level allows placeholders in the log. Older releases would serve them instead of
+// the tiered records.
 func (l *Log) maySkip() bool { return l.Image.AtLeast(cluster.Level4) }
 
 // segmentsFrom returns the segments that end after an offset.

@@ -13,14 +13,14 @@ import (
 	"chronik/wal/remote"
 )
 
-// reportedFailures is after how many failed tasks in a row an outage of the store counts as lasting.
+// reportedFailures is the number of consecutive failed tasks after which a store outage counts as persistent.
 const reportedFailures = 3
 
 // reporter owns the health conditions of a tiered partition.
 type reporter struct {
 	conditions *health.Conditions
 	name       string
-	failures   int // of tasks, in a row
+	failures   int // consecutive failed tasks
 }
 
 // report raises the condition of a task that has failed.
@@ -38,7 +38,7 @@ func (t *reporter) report(p *Plan, task *message.TierTask, err error) {
 	case task.Inherit != nil && loss.Is(err):
 		c.Problem = t.name + " cannot copy its tiered history: " + problem
 		t.conditions.Raise(health.ObjectUnreadable, lost(task.Inherit))
-	case task.Inherit != nil, errors.Is(err, objectstore.ErrFenced): // they have findings of their own
+	case task.Inherit != nil, errors.Is(err, objectstore.ErrFenced): // reported by other health conditions
 	case task.Verify != nil && errors.Is(err, remote.ErrNoSegment):
 		t.conditions.Raise(health.ObjectUnreadable, lost(task.Verify))
 	case task.Verify != nil && !objectstore.Retriable(err): // the local segment may be intact, or be repaired yet
@@ -48,7 +48,7 @@ func (t *reporter) report(p *Plan, task *message.TierTask, err error) {
 	}
 }
 
-// reportHeld raises the condition of an adoption that cannot go on.
+// reportHeld raises the health condition for a blocked adoption.
 func (t *reporter) reportHeld(p *Plan, task *message.TierTask, problem string, advice remedy.Advice) {
 	topic := strings.TrimSuffix(t.name, fmt.Sprint("-", task.Dir.Partition))
 	giveUp := remedy.StopUploads.Losing(
