@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// blockSize is the most that the batches of a block have together, unless there is only one.
+	// blockSize is the maximum total size of a block's batches. A larger batch gets a block of its own.
 	blockSize = 256 << 10
 	// maxBlockSize is above the size of any batch.
 	maxBlockSize = 1<<31 - 1
@@ -19,11 +19,11 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // block is an entry of the index. It describes whole batches, followed by the aborted transactions that overlap them.
 type block struct {
-	pos          int64 // in the object
-	base, next   int64 // base is next of the block before
+	pos          int64 // byte position in the object
+	base, next   int64 // offset range; base equals the previous block's next
 	maxTimestamp int64
 	bytes        uint32 // of the batches
-	aborted      uint32 // rows
+	aborted      uint32 // number of aborted transactions
 	checksum     uint32
 }
 
@@ -39,7 +39,7 @@ func fold(checksum, crc uint32) uint32 {
 	return ^checksum
 }
 
-// verify reports whether b, which has the block's size, is its content.
+// verify reports whether b matches the block's offsets and checksum. len(b) must be k.size().
 func (k *block) verify(b []byte) bool {
 	checksum, next := uint32(0), k.base
 	for rest := b[:k.bytes]; len(rest) > 0; {

@@ -9,13 +9,13 @@ import (
 	"chronik/wal/segment"
 )
 
-// Chunk is a verified run of blocks. It never changes, and what its methods return points into it.
+// Chunk is a verified run of blocks. It is immutable, and the slices that its methods return alias its buffer.
 type Chunk struct {
 	blocks []block
 	data   []byte
 }
 
-// ParseChunk verifies the bytes of ChunkRange.
+// ParseChunk verifies b, the bytes that ChunkRange selects, and returns them as a Chunk.
 func (x *Index) ParseChunk(chunk int, b []byte) (*Chunk, error) {
 	c := &Chunk{blocks: x.blocksOf(chunk), data: b}
 	if _, n := x.ChunkRange(chunk); int64(len(b)) != n {
@@ -69,7 +69,7 @@ func (c *Chunk) Aborted(from, to int64) (out []segment.AbortedTxn) {
 			break
 		}
 		for a := range c.aborted(&k) {
-			if (i == 0 || a.First >= k.base) && a.Within(from, to) { // the block before has the others, too
+			if (i == 0 || a.First >= k.base) && a.Within(from, to) { // avoids duplicates from the previous block
 				out = append(out, a)
 			}
 		}

@@ -5,12 +5,12 @@ import (
 	"chronik/wal/segment"
 )
 
-// Found is a segment object that was described by its own content.
+// Found is a segment object whose descriptor was rebuilt from its content.
 type Found struct {
 	Object
 	// Epoch is the leader epoch of its last batch, if it has one.
 	Epoch kafka.LeaderEpoch
-	// Unended has its aborted transactions whose markers come after it.
+	// Unended lists the object's aborted transactions whose markers lie beyond its end.
 	Unended []segment.AbortedTxn
 }
 
@@ -24,7 +24,9 @@ func Describe(o Object, get Get) (f Found, err error) {
 		return f, err
 	}
 	o.Batches, o.Compacted = int64(le.Uint64(t[16:])), le.Uint64(t[24:]) == flagCompacted
-	o.IndexSize, o.MaxTimestamp, o.Gap = int64(le.Uint32(t[32:]))*entrySize+trailerSize, -1, o.Next-o.Base
+	o.IndexSize = int64(le.Uint32(t[32:]))*entrySize + trailerSize
+	o.MaxTimestamp = -1
+	o.Gap = o.Next - o.Base
 	at, n, err := o.IndexRange()
 	if err != nil {
 		return f, err

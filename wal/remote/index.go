@@ -32,7 +32,7 @@ var le = binary.LittleEndian
 type Index struct {
 	object Object
 	blocks []block
-	chunks []int // the first block of each chunk, and then the number of blocks
+	chunks []int // index of each chunk's first block, followed by len(blocks)
 	small  *Index
 }
 
@@ -54,13 +54,14 @@ func encodeIndex(o *Object, blocks []block) []byte {
 	return append(b, magic...)
 }
 
-// IndexRange returns the bytes under the key that ParseIndex or, for a page, DecodePage needs.
+// IndexRange returns the byte range to download for ParseIndex or, if o is a page, for DecodePage.
 func (o *Object) IndexRange() (at, n int64, err error) {
 	n = o.IndexSize
 	if o.IsPage() {
 		n = o.Size
 	}
-	if o.At < 0 || n <= 0 || n > maxIndexSize || n > o.Size || o.At+o.Size < 0 {
+	badLength := n <= 0 || n > maxIndexSize || n > o.Size
+	if o.At < 0 || badLength || o.At+o.Size < 0 {
 		return 0, 0, o.corrupt(0, "invalid descriptor: size %d, index size %d", o.Size, n)
 	}
 	return o.At + o.Size - n, n, nil
@@ -73,7 +74,12 @@ func ParseIndex(o Object, b []byte) (*Index, error) {
 		return nil, o.corrupt(end, "hash mismatch in the index")
 	}
 	t := &codec.Reader{B: b[len(b)-trailerSize:]}
-	base, next, batches, flags, n, v := int64(t.U64()), int64(t.U64()), int64(t.U64()), t.U64(), t.U32(), t.U32()
+	base := int64(t.U64())
+	next := int64(t.U64())
+	batches := int64(t.U64())
+	flags := t.U64()
+	n := t.U32()
+	v := t.U32()
 	switch {
 	case string(t.B) != magic:
 		return nil, o.corrupt(end, "not a Chronik segment object")
@@ -95,9 +101,12 @@ func ParseIndex(o Object, b []byte) (*Index, error) {
 		if k.next <= base || k.bytes == 0 || k.size() > maxBlockSize {
 			return nil, o.corrupt(end, "invalid index entry %d", i)
 		}
-		base, pos, bytes = k.next, pos+k.size(), bytes+int64(k.bytes)
+		base = k.next
+		pos += k.size()
+		bytes += int64(k.bytes)
 	}
-	if pos != end || bytes != o.Bytes || base+o.Gap != next || o.Gap < 0 || (o.Gap > 0 && !o.Compacted) {
+	badGap := base+o.Gap != next || o.Gap < 0 || (o.Gap > 0 && !o.Compacted)
+	if pos != end || bytes != o.Bytes || badGap {
 		return nil, o.corrupt(end, "the blocks do not add up to the object")
 	}
 	x.chunks = group(x.blocks, ChunkSize)
@@ -105,6 +114,7 @@ func ParseIndex(o Object, b []byte) (*Index, error) {
 	return x, nil
 }
 
+// group splits blocks into chunks of at most size bytes, or of one larger block. See Index.chunks for the result.
 func group(blocks []block, size int64) (chunks []int) {
 	from := int64(0)
 	for i := range blocks {
@@ -115,7 +125,7 @@ func group(blocks []block, size int64) (chunks []int) {
 	return append(chunks, len(blocks))
 }
 
-// Small returns the index with chunks of SmallChunkSize, if this is one from ParseIndex.
+// Small returns a view of the index with chunks of SmallChunkSize. It returns nil if x is such a view.
 func (x *Index) Small() *Index { return x.small }
 
 // Chunks returns the number of chunks: runs of blocks that are downloaded together.
@@ -123,14 +133,14 @@ func (x *Index) Chunks() int { return len(x.chunks) - 1 }
 
 func (x *Index) blocksOf(chunk int) []block { return x.blocks[x.chunks[chunk]:x.chunks[chunk+1]] }
 
-// ChunkRange returns where a chunk is under the key.
+// ChunkRange returns the byte range to download for a chunk.
 func (x *Index) ChunkRange(chunk int) (at, n int64) {
 	blocks := x.blocksOf(chunk)
 	first, last := &blocks[0], &blocks[len(blocks)-1]
 	return x.object.At + first.pos, last.pos + last.size() - first.pos
 }
 
-// ChunkOffsets returns the offsets that a chunk stands for.
+// ChunkOffsets returns the offsets that a chunk covers.
 func (x *Index) ChunkOffsets(chunk int) (base, next int64) {
 	blocks := x.blocksOf(chunk)
 	return blocks[0].base, blocks[len(blocks)-1].next

@@ -10,23 +10,23 @@ import (
 // Object describes a range of a partition's log in an object store. It is either batches or, if Objects is not 0, a
 // page: a list of further descriptors.
 type Object struct {
-	// Store is the URL of the prefix that has it; empty for the cluster's own.
+	// Store is the URL of the prefix that holds the object; empty for the cluster's own.
 	Store string `json:"Store,omitempty"`
 	Key   string `json:"Key,omitempty"`
-	// At is where its Size bytes begin, if several are packed under one key.
+	// At is the byte position at which the object's Size bytes begin. Several objects may be packed under one key.
 	At   int64 `json:"At,omitempty"`
 	Size int64 `json:"Size,omitempty"`
 	// IndexSize is the size of the index at its end, and Hash the hash of that index, or of the whole page.
 	IndexSize int64  `json:"IndexSize,omitempty"`
 	Hash      string `json:"Hash,omitempty"`
 
-	// It stands for the offsets in [Base, Next).
+	// The object covers the offsets [Base, Next).
 	Base         int64 `json:"Base,omitempty"`
 	Next         int64 `json:"Next,omitempty"`
 	Bytes        int64 `json:"Bytes,omitempty"` // of its batches
 	Batches      int64 `json:"Batches,omitempty"`
 	MaxTimestamp int64 `json:"MaxTimestamp,omitempty"` // -1: no records
-	// Compacted says that its offsets may have gaps.
+	// Compacted is true if its offsets may have gaps.
 	Compacted bool `json:"Compacted,omitempty"`
 	// Gap is how many offsets there are between its last batch and Next.
 	Gap int64 `json:"Gap,omitempty"`
@@ -45,7 +45,7 @@ func (o *Object) Name() string {
 	return o.Store + "/" + o.Key
 }
 
-// FileName returns a last element for its key that no object with another content has.
+// FileName returns the last path element of the object's key. It includes the hash, so it is unique to the content.
 func (o *Object) FileName() string { return fmt.Sprintf("%020d-%020d-%s", o.Base, o.Next, o.Hash) }
 
 // Find returns the position of the first object that ends after an offset, or the length of the list.
@@ -53,7 +53,7 @@ func Find(list []Object, offset int64) int {
 	return sort.Search(len(list), func(i int) bool { return list[i].Next > offset })
 }
 
-// End returns the offset after the last batch of a list that is not empty, or its first offset if it has none.
+// End returns the offset after the last batch in list, or the base offset if there is no batch. list must not be empty.
 func End(list []Object) int64 {
 	i := len(list) - 1
 	for i > 0 && list[i].Batches == 0 {
@@ -62,10 +62,10 @@ func End(list []Object) int64 {
 	return list[i].Next - list[i].Gap
 }
 
-// CorruptionError says that an object does not have the bytes that its descriptor stands for.
+// CorruptionError reports that an object's bytes do not match its descriptor.
 type CorruptionError struct {
 	Object   string
-	Position int64 // under the key
+	Position int64 // includes Object.At
 	What     string
 }
 

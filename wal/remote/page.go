@@ -36,14 +36,16 @@ func total(list []Object) (o Object, ok bool) {
 		if x.Base != o.Next || x.Next < x.Base {
 			return o, false
 		}
-		o.Next, o.Bytes, o.Batches = x.Next, o.Bytes+x.Bytes, o.Batches+x.Batches
+		o.Next = x.Next
+		o.Bytes += x.Bytes
+		o.Batches += x.Batches
 		o.MaxTimestamp, o.Compacted = max(o.MaxTimestamp, x.MaxTimestamp), o.Compacted || x.Compacted
 	}
 	o.Gap = o.Next - End(list)
 	return o, true
 }
 
-// DecodePage verifies and decodes a page. Objects that name no store are in that of the page.
+// DecodePage verifies and decodes a page. Descriptors with an empty Store inherit the page's.
 func DecodePage(o Object, b []byte) ([]Object, error) {
 	if hashOf(b) != o.Hash {
 		return nil, o.corrupt(0, "hash mismatch in the page")

@@ -53,7 +53,7 @@ func Scan(o Object, get Get, visit func(b []byte, abort *segment.AbortedTxn) err
 	return nil
 }
 
-// ScanRanges returns the positions and lengths of what Scan reads, in its order.
+// ScanRanges yields the byte ranges that Scan reads, in order.
 func (o *Object) ScanRanges() iter.Seq2[int64, int64] {
 	return func(yield func(at, n int64) bool) {
 		switch at, n, err := o.IndexRange(); {
@@ -77,7 +77,7 @@ func (o *Object) download(get Get, at, n int64) ([]byte, error) {
 	return b, nil
 }
 
-// Each is Scan for one chunk.
+// Each calls visit for each batch of the chunk, as Scan does.
 func (c *Chunk) Each(visit func(b []byte, abort *segment.AbortedTxn) error) error {
 	for _, k := range c.blocks {
 		rows := map[int64]segment.AbortedTxn{}

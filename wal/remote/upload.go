@@ -24,10 +24,10 @@ type Upload struct {
 	Object Object
 
 	blocks  []block
-	aborted []segment.AbortedTxn // by First
+	aborted []segment.AbortedTxn // sorted by First
 	index   []byte
-	source  string // for errors
-	from    int64  // of the first batch in the source
+	source  string // name for error messages
+	from    int64  // byte position of the first batch in the source
 	open    func() (segment.Batches, error)
 }
 
@@ -57,8 +57,7 @@ func FromSegment(r *segment.SegmentReader, g wal.GroupID, from, to int64, more [
 	return u.finish(append(aborted, more...))
 }
 
-// FromBatches prepares an object of batches in memory, which stand for the offsets [base, next). It is Compacted if
-// they leave gaps.
+// FromBatches prepares an object of batches in memory, which cover the offsets [base, next). It is Compacted if they leave gaps.
 func FromBatches(base, next int64, batches [][]byte, aborted []segment.AbortedTxn) (*Upload, error) {
 	data := slices.Concat(batches...)
 	u := &Upload{Object: Object{Base: base, Next: next, MaxTimestamp: -1}, source: "memory",
@@ -105,7 +104,9 @@ func (u *Upload) add(r *segment.Row) error {
 	k := &u.blocks[len(u.blocks)-1]
 	k.next, k.maxTimestamp = r.Last+1, max(k.maxTimestamp, r.Timestamp)
 	k.bytes, k.checksum = k.bytes+r.Length, fold(k.checksum, r.CRC)
-	o.Bytes, o.Batches, o.MaxTimestamp = o.Bytes+int64(r.Length), o.Batches+1, max(o.MaxTimestamp, r.Timestamp)
+	o.Bytes += int64(r.Length)
+	o.Batches++
+	o.MaxTimestamp = max(o.MaxTimestamp, r.Timestamp)
 	return nil
 }
 
@@ -125,18 +126,22 @@ func (u *Upload) finish(aborted []segment.AbortedTxn) (*Upload, error) {
 	for i := range u.blocks {
 		k := &u.blocks[i]
 		rows = appendAborted(rows[:0], overlaps.next(k))
-		k.pos, k.aborted, k.checksum = o.Size, uint32(len(rows)/abortedSize), crc32.Update(k.checksum, castagnoli, rows)
+		k.pos = o.Size
+		k.aborted = uint32(len(rows) / abortedSize)
+		k.checksum = crc32.Update(k.checksum, castagnoli, rows)
 		o.Size += k.size()
 	}
 	u.index = encodeIndex(o, u.blocks)
-	o.IndexSize, o.Size, o.Hash = int64(len(u.index)), o.Size+int64(len(u.index)), hashOf(u.index)
+	o.IndexSize = int64(len(u.index))
+	o.Size += int64(len(u.index))
+	o.Hash = hashOf(u.index)
 	if _, err := ParseIndex(*o, u.index); err != nil || o.IndexSize > maxIndexSize {
 		return nil, errors.Join(fmt.Errorf("%s: offsets %d to %d do not fit an object", u.source, o.Base, o.Next), err)
 	}
 	return u, nil
 }
 
-// sweep finds the aborted transactions of one block after the other.
+// sweep yields the aborted transactions that overlap each block. Blocks must be visited in offset order.
 type sweep struct{ rest, active []segment.AbortedTxn }
 
 func (s *sweep) next(k *block) []segment.AbortedTxn {
@@ -157,7 +162,7 @@ func (u *Upload) Open() io.ReadCloser {
 type stream struct {
 	u        *Upload
 	source   segment.Batches
-	from     int64 // of the next block's batches in the source
+	from     int64 // byte position of the next block's batches in the source
 	block    int
 	overlaps sweep
 	buffer   []byte
@@ -180,7 +185,7 @@ func (s *stream) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// fill makes the next block ready, or the index with io.EOF.
+// fill loads the next block into s.ready. After the last block, it loads the index and returns io.EOF.
 func (s *stream) fill() error {
 	if s.block == len(s.u.blocks) {
 		s.ready = s.u.index
@@ -204,7 +209,9 @@ func (s *stream) fill() error {
 		return &wal.CorruptionError{File: s.u.source, Offset: s.from, What: fmt.Sprintf(
 			"checksum mismatch in the batches at offsets %d to %d", k.base, k.next-1)}
 	}
-	s.ready, s.from, s.block = s.buffer, s.from+int64(k.bytes), s.block+1
+	s.ready = s.buffer
+	s.from += int64(k.bytes)
+	s.block++
 	return nil
 }
 
