@@ -6,8 +6,8 @@ import (
 	"chronik/wal/remote"
 )
 
-// Inherited returns the first row that belongs to the partition from which that of dir was restored, or nil. The
-// source may have had the same group number, if the metadata were rolled back since.
+// Inherited returns the first row that still refers to an object of the restore source, or nil. dir is the restored
+// partition's directory. The source may have had the same group number, if the metadata were rolled back since.
 func (s *State) Inherited(dir Dir) *remote.Object {
 	rows := s.Value().Objects
 	if len(rows) == 0 {

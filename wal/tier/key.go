@@ -23,8 +23,9 @@ const eraSuffix = ".era"
 // branchSuffix and the branch follow the era, unless the branch is 0.
 const branchSuffix = ".branch"
 
-// Dir is the directory of one generation of a partition: segments/TOPIC_ID/PARTITION-GROUP/GENERATION/. Only the
-// topic id is unique: a cluster that was rolled back uses group numbers again.
+// Dir is the directory of one tier generation (State.Generation) of a partition:
+// segments/TOPIC_ID/PARTITION-GROUP/GENERATION/. Only the topic id is unique: a cluster that was rolled back uses group
+// numbers again.
 type Dir struct {
 	Topic      kafka.TopicID
 	Partition  int32
@@ -34,20 +35,21 @@ type Dir struct {
 
 func (d Dir) String() string { return fmt.Sprintf("%s%d/", d.Parent(), d.Generation) }
 
-// Parent returns the directory of all generations of the partition.
+// Parent returns the directory of all tier generations of the partition.
 func (d Dir) Parent() string {
 	return fmt.Sprintf("%s%s/%d-%d/", Prefix, d.Topic, d.Partition, d.Group)
 }
 
-// Key is what the key of a tiered object says.
+// Key is the parsed key of a tiered object that covers the offsets [Base, Next).
 type Key struct {
 	Dir
 	Base, Next int64
 	Hash       string
-	Level      int // 0 for batches, 1 for a page of those, 2 for a page of such pages, and so on
-	// Era is the cluster's era (cluster.Fence) at the first upload of these offsets. It never decreases along a log.
+	Level      int // 0 for a segment object, 1 for a page of segment objects, 2 for a page of pages, and so on
+	// Era is the cluster's era (cluster.Fence) at the first upload of these offsets. Each takeover of the prefix starts
+	// a new era. The era never decreases along a log.
 	Era uint64
-	// Branch is State.Branch at the upload. It tells a log's objects from unadopted ones with the same offsets.
+	// Branch is State.Branch at the upload. It distinguishes a log's objects from unadopted ones with the same offsets.
 	Branch uint64
 }
 
@@ -93,13 +95,15 @@ func ParseKey(text string) (k Key, ok bool) {
 	if err != nil || len(file) != 3 || strings.Trim(file[2], "0123456789abcdef") != "" {
 		return k, false
 	}
-	number := func(s string) int64 { // the final comparison finds what is no number
+	number := func(s string) int64 { // the round trip below rejects malformed numbers
 		n, _ := strconv.ParseInt(s, 10, 64)
 		return n
 	}
 	k = Key{Base: number(file[0]), Next: number(file[1]), Hash: file[2], Level: int(number(level))}
 	k.Partition, k.Group = int32(number(partition)), wal.GroupID(number(group))
-	k.Generation, k.Era, k.Branch = uint32(number(parts[3])), uint64(number(era)), uint64(number(branch))
+	k.Generation = uint32(number(parts[3]))
+	k.Era = uint64(number(era))
+	k.Branch = uint64(number(branch))
 	copy(k.Topic[:], id)
 	return k, k.String() == text
 }

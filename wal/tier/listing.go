@@ -11,10 +11,10 @@ import (
 // Has reports whether a row is in the directory, under the cluster's own prefix.
 func (d Dir) Has(o *remote.Object) bool { return o.Store == "" && strings.HasPrefix(o.Key, d.String()) }
 
-// Coverage has the offsets for which a directory has segment objects.
+// Coverage is the set of offsets that the segment objects of a directory cover.
 type Coverage struct{ runs [][2]int64 }
 
-// Add takes the next key of the directory's listing.
+// Add adds the offsets of a segment object, and ignores pages. Keys must arrive in listing order.
 func (c *Coverage) Add(k Key) {
 	switch n := len(c.runs); {
 	case k.Level > 0:
@@ -31,8 +31,8 @@ func (c *Coverage) Has(from, to int64) bool {
 	return i < len(c.runs) && c.runs[i][0] <= from
 }
 
-// StillNames reports whether an object that an earlier state has named is a row of this one, or may be below one of its
-// pages. Otherwise it has expired, or was replaced by a copy.
+// StillNames reports whether s may still refer to o, an object of an earlier state, either as a row or through a page.
+// If not, o has expired or was replaced by a copy.
 func (s *State) StillNames(o *remote.Object, logStart int64) bool {
 	rows := s.Value().Objects
 	i := remote.Find(rows, o.Next-1)

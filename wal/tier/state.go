@@ -15,7 +15,7 @@ const Fanout = 16
 type State struct {
 	// Seq is the number of changes so far.
 	Seq uint64 `json:"Seq,omitempty"`
-	// Generation rises when tiering is turned off, which discards all objects.
+	// Generation is the tier generation. It is incremented when tiering is turned off, which discards all objects.
 	Generation uint32 `json:"Generation,omitempty"`
 	// End is the offset after the last object, the tiered offset.
 	End int64 `json:"End,omitempty"`
@@ -25,33 +25,35 @@ type State struct {
 	// older metadata must not turn it off.
 	MetaIndex uint64          `json:"MetaIndex,omitempty"`
 	Objects   []remote.Object `json:"Objects,omitempty"`
-	// Unadopted has the objects of this generation that an adoption has passed over. Their offsets go to other records,
-	// so the log start offset says nothing about them. It needs feature level 4.
+	// Unadopted covers the objects of this tier generation that an adoption skipped. (Adoption recovers records that the
+	// log has lost from the object store.) The log reuses their offsets for other records, so they do not expire when
+	// the log start offset passes them. It needs feature level 4.
 	Unadopted []Span `json:"Unadopted,omitempty"`
 	// Replaced is the end of the last adopted object whose records differ from the local ones. It needs feature level 4.
 	Replaced int64 `json:"Replaced,omitempty"`
-	// Unended has the producers whose aborted transactions have their markers after the last object, if that was adopted.
-	// It needs feature level 4.
+	// Unended lists the producers with an aborted transaction whose marker lies beyond the last object. It is set only
+	// if that object was adopted, and needs feature level 4.
 	Unended []int64 `json:"Unended,omitempty"`
-	// MarkersDue says that an adoption has yet to append transaction markers after End. It needs feature level 4.
+	// MarkersDue is true while an adoption has yet to append transaction markers after End. It needs feature level 4.
 	MarkersDue bool `json:"MarkersDue,omitempty"`
-	// SearchDue says that an adoption has objects left, although it may have appended batches from offset Survived on.
-	// Both need feature level 4.
+	// SearchDue is true while an adoption has objects left to adopt. Survived is then the log end offset right after the
+	// loss; any later batches were appended by the adoption. Both need feature level 4.
 	SearchDue bool  `json:"SearchDue,omitempty"`
 	Survived  int64 `json:"Survived,omitempty"`
 }
 
-// Change is a command of the leader. Besides Seq, MetaIndex, Differs and Unended, one field is set.
+// Change is a Raft command by which the leader updates the State. Besides Seq, MetaIndex, Differs, Unended and Survived,
+// exactly one field is set.
 type Change struct {
 	Seq       uint64 `json:"Seq,omitempty"` // of the resulting State
 	MetaIndex uint64 `json:"MetaIndex,omitempty"`
 	// Append adds an object at the end.
 	Append *remote.Object `json:"Append,omitempty"`
-	// Differs says that the log has other records at the offsets of Append.
+	// Differs is true if the local log holds different records at the offsets of Append.
 	Differs bool `json:"Differs,omitempty"`
 	// Unended is State.Unended after Append.
 	Unended []int64 `json:"Unended,omitempty"`
-	// Replace takes the place of the rows that stand for the same offsets.
+	// Replace replaces the rows that cover the same offsets.
 	Replace []remote.Object `json:"Replace,omitempty"`
 	// LocalStart raises State.LocalStart.
 	LocalStart int64 `json:"LocalStart,omitempty"`
@@ -96,7 +98,7 @@ func (s *State) Allows(c *Change, logStart int64) bool {
 	return v.LocalStart < c.LocalStart && c.LocalStart <= v.End
 }
 
-// span returns the positions of the rows that end within the offsets of a list.
+// span returns the index range [from, to) of the rows that end within the offsets that list covers.
 func (s *State) span(list []remote.Object) (from, to int) {
 	return remote.Find(s.Objects, list[0].Base), remote.Find(s.Objects, list[len(list)-1].Next)
 }
@@ -153,7 +155,10 @@ func (s *State) Bytes() (n int64) {
 // Foldable returns the oldest Fanout consecutive rows of one level in the cluster's own directory, or nil. The first
 // row is never among them.
 func (s *State) Foldable(dir Dir) []remote.Object {
-	rows, own, run, level := s.Value().Objects, dir.String(), 0, ""
+	rows := s.Value().Objects
+	own := dir.String()
+	run := 0
+	level := ""
 	for i := 1; i < len(rows); i++ {
 		switch _, suffix, _ := strings.Cut(rows[i].Key, pageSuffix); {
 		case rows[i].Store != "" || !strings.HasPrefix(rows[i].Key, own):
@@ -170,13 +175,17 @@ func (s *State) Foldable(dir Dir) []remote.Object {
 	return nil
 }
 
-// Inherit returns the state for a partition that is restored from the store at a URL, without local segments below End.
+// Inherit returns the state of a partition that is restored from the store at url. Its rows refer to the source's
+// objects, and it has no local segments below End.
 func (s *State) Inherit(url string) *State {
 	if s == nil {
 		return nil
 	}
 	n := *s
-	n.LocalStart, n.MetaIndex, n.Objects, n.Unadopted = n.End, 0, slices.Clone(n.Objects), nil
+	n.LocalStart = n.End
+	n.MetaIndex = 0
+	n.Objects = slices.Clone(n.Objects)
+	n.Unadopted = nil
 	n.SearchDue, n.Survived = false, 0 // the restored partition has another prefix
 	for i := range n.Objects {
 		n.Objects[i].Store = cmp.Or(n.Objects[i].Store, url)
@@ -184,8 +193,9 @@ func (s *State) Inherit(url string) *State {
 	return &n
 }
 
-// Expired reports whether an object of the partition can never be named again, because it is below the committed log
-// start offset or of an earlier generation. A later generation may be that of a lost log, with other records.
+// Expired reports whether no future state can refer to an object of the partition: it belongs to an earlier tier
+// generation, or is below the committed log start offset and not protected by Keeps. Objects of a later tier generation
+// do not expire, since they may belong to a lost log with different records.
 func (s *State) Expired(k Key, logStart int64) bool {
 	own := s.Value().Generation
 	return k.Generation < own || (k.Generation == own && k.Next <= logStart && !s.Keeps(k))

@@ -6,7 +6,7 @@ import (
 	"chronik/wal/remote"
 )
 
-// Span stands for the segment objects of an era within the offsets [Base, Next), of the branches before Branch.
+// Span selects the segment objects of one era that lie within the offsets [Base, Next) and whose branch is below Branch.
 type Span struct {
 	Era    uint64 `json:"Era,omitempty"`
 	Base   int64  `json:"Base,omitempty"`
@@ -14,7 +14,8 @@ type Span struct {
 	Branch uint64 `json:"Branch,omitempty"`
 	// Hash, if set, narrows the span to one object.
 	Hash string `json:"Hash,omitempty"`
-	// Unsearched widens it to the objects of all eras that end after Base.
+	// Unsearched marks an adoption that ended without finishing its search of the store. The span then selects the
+	// objects of all eras that end after Base.
 	Unsearched bool `json:"Unsearched,omitempty"`
 }
 
@@ -23,7 +24,7 @@ func (k Key) Span() Span {
 	return Span{Era: k.Era, Base: k.Base, Next: k.Next, Branch: k.Branch + 1, Hash: k.Hash}
 }
 
-// within reports whether o makes s redundant. An unsearched span may shrink, so it stands in only for its like.
+// within reports whether o makes s redundant. An unsearched span may shrink, so it can subsume only another unsearched span.
 func (s Span) within(o Span) bool {
 	return s.Unsearched == o.Unsearched && s.Era == o.Era && s.Branch <= o.Branch &&
 		o.Base <= s.Base && s.Next <= o.Next && (o.Hash == "" || o.Hash == s.Hash)
@@ -36,7 +37,8 @@ func (k Key) in(s Span) bool {
 	return k.Span().within(s)
 }
 
-// narrowed takes an object that a later search has found off the front of the unsearched spans.
+// narrowed returns a copy of spans in which each unsearched span that began with o, which a later search has adopted,
+// begins after o.
 func narrowed(spans []Span, o *remote.Object) []Span {
 	spans = slices.Clone(spans)
 	for i, s := range spans {
@@ -55,7 +57,7 @@ func (s *State) Branch() (branch uint64) {
 	return branch
 }
 
-// Keeps reports whether an adoption may have passed over an object, which then never expires.
+// Keeps reports whether an adoption may have skipped an object. The log start offset does not expire such an object.
 func (s *State) Keeps(k Key) bool {
 	return s != nil && k.Generation == s.Generation && k.Level == 0 && slices.ContainsFunc(s.Unadopted, k.in)
 }
