@@ -49,7 +49,7 @@ func matchSteps(re *syntax.Regexp, at span) (steps int, end span) {
 	return at.width(), at // anchors and the empty string
 }
 
-// literalSteps uses that each attempt to match a literal begins at a copy of its first character.
+// literalSteps bounds the steps to match a literal. Overlapping attempts can begin only where its first character recurs.
 func literalSteps(re *syntax.Regexp, at span) int {
 	attempts := 1
 	for _, r := range re.Rune {
@@ -60,8 +60,8 @@ func literalSteps(re *syntax.Regexp, at span) int {
 	return min(len(re.Rune)*at.width(), attempts*(len(re.Rune)+at.width()))
 }
 
-// alternateSteps uses that at a fixed position, branches that begin with different characters exclude each other.
-// That makes long lists of names and prefixes cheap.
+// alternateSteps bounds the steps to match an alternation. At a fixed position, branches that begin with different
+// characters exclude each other, which makes long lists of names and prefixes cheap.
 func alternateSteps(re *syntax.Regexp, at span) (steps int, end span) {
 	end = span{unbounded, 0}
 	byFirst, costliest := map[rune]int{}, 0

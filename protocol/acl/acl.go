@@ -37,7 +37,7 @@ func (a ACL) String() string {
 		a.Resource, a.Name)
 }
 
-// Validate reports what keeps an ACL from being stored.
+// Validate returns an error if the ACL is not valid for storing.
 func (a ACL) Validate() error {
 	switch {
 	case !known(resourceNames, a.Resource) || a.Resource == AnyResource:
@@ -131,7 +131,7 @@ func (a ACL) Covers(name string) bool {
 	return a.Name == name || a.Name == Wildcard
 }
 
-// applies reports whether the ACL is about the request's host and operation.
+// applies reports whether the ACL matches the request's host and operation.
 func (a *ACL) applies(r *Request, p *Policy) bool {
 	switch {
 	case p.IgnoreRanges && a.HasRange():

@@ -9,15 +9,15 @@ import (
 // MaxClaimBytes bounds Claim.Groups.
 const MaxClaimBytes = 16 << 10
 
-// No group's name has a control character.
+// claimSeparator separates the entries of Claim.Groups. Group names cannot contain control characters.
 const claimSeparator = "\n"
 
-// Claim is what a login's token says about its groups. It is zero for a login without a token, and for a token that
-// lists no group.
+// Claim is the group membership that a login's token asserts. It is zero for a login without a token, and for a token
+// that lists no group.
 type Claim struct {
-	// Groups has the groups' principals, sorted, one on each line. It is a string so that claims can be compared.
+	// Groups lists the group principals, sorted, one per line. It is a string so that claims can be compared.
 	Groups string `json:"groups,omitempty"`
-	// Unknown, if set, says why the login may be in any group.
+	// Unknown, if set, is the reason why the groups could not be determined. The login may then be in any group.
 	Unknown Reason `json:"unknown,omitempty"`
 }
 
@@ -35,8 +35,8 @@ func ClaimOf(groups ...string) Claim {
 	return Claim{Groups: strings.Join(slices.Compact(slices.Sorted(slices.Values(groups))), claimSeparator)}
 }
 
-// ReadClaim returns the groups in the claims of a verified token. name is that of the claim, or "" if none is
-// configured. A list is used whole or not at all, since any part may have a Deny.
+// ReadClaim extracts the groups from the claims of a verified token. name is the groups claim, or "" if none is
+// configured. A list is used whole or not at all, since dropping a group could bypass a Deny ACL.
 func ReadClaim(claims map[string]json.RawMessage, name string) Claim {
 	if name == "" {
 		return Claim{Unknown: ByNoClaimSetting}
@@ -64,7 +64,8 @@ func ReadClaim(claims map[string]json.RawMessage, name string) Claim {
 	return c
 }
 
-// claimNames accepts a list, or one name. A string with a space or comma may be a list in another notation.
+// claimNames parses a JSON array of names, or a single name. It rejects a single name with a space or comma, which may
+// be a delimited list.
 func claimNames(value json.RawMessage) (names []string, ok bool) {
 	var single string
 	if json.Unmarshal(value, &single) == nil {
@@ -76,8 +77,8 @@ func claimNames(value json.RawMessage) (names []string, ok bool) {
 	return names, !slices.ContainsFunc(names, func(name string) bool { return checkName(name) != nil })
 }
 
-// findClaim returns a claim, or nil. A dot is part of a name, as in a URL, or else leads into an object, as in
-// realm_access.roles.
+// findClaim returns the claim at path, or nil. A dot is first tried as part of the name, as in a URL, and then as a
+// separator of nested objects, as in realm_access.roles.
 func findClaim(object map[string]json.RawMessage, path string) json.RawMessage {
 	if value, ok := object[path]; ok {
 		return value

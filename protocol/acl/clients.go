@@ -12,9 +12,10 @@ type Client struct {
 	Groups          []string
 }
 
-// Clients returns the clients that the ACLs of some topics tell apart, in order. Everyone and Wildcard stand for the
-// principals and addresses that none of them names, and the first address of each part of a range for that part. A
-// group's principal stands for a member of only that group, and one user for all with the same groups.
+// Clients returns representatives of all classes of clients that the topics' ACLs can treat differently, in a
+// deterministic order. Everyone and Wildcard represent the principals and addresses that no ACL names. Address ranges
+// are split at their boundaries, and each interval is represented by its first address. A group principal represents a
+// member of only that group, and one user represents all users with the same groups.
 func (s *Set) Clients(topics []string, members Members) (clients []Client) {
 	hosts := map[string][]string{Everyone: {Wildcard}}
 	for _, topic := range topics {
@@ -37,7 +38,7 @@ func (s *Set) Clients(topics []string, members Members) (clients []Client) {
 	for _, principal := range slices.Sorted(maps.Keys(hosts)) {
 		add(principal, members[principal])
 	}
-	var users []string // those whom only their groups tell apart
+	var users []string // users that the ACLs name only through a group
 	for user, groups := range members {
 		if hosts[user] == nil && slices.ContainsFunc(groups, func(group string) bool { return hosts[group] != nil }) {
 			users = append(users, user)

@@ -19,5 +19,5 @@
 //	policy.go  decisions
 //	groups.go  groups of users, and their stored members
 //	claim.go   the groups in a token
-//	least.go   the least ACLs that allow a list of requests
+//	least.go   the least-privilege ACLs that allow a list of requests
 package acl

@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 )
 
-// The beginnings of principals.
+// The type prefixes of principals.
 const (
 	UserPrefix  = "User:"
 	GroupPrefix = "Group:"
@@ -33,12 +33,12 @@ func (a ACL) DeniesGroup() bool { return a.Permission == Deny && IsGroup(a.Princ
 
 // Groups are the groups of users that a login belongs to.
 type Groups struct {
-	// Stored has the principals of the groups that list the user in the cluster's metadata, sorted.
+	// Stored holds the principals of the groups that list the user in the cluster's metadata, sorted.
 	Stored []string `json:"stored,omitempty"`
 	Claim  Claim    `json:"claim,omitzero"`
 }
 
-// All yields the principals of the known groups. One may occur twice.
+// All yields the principals of the known groups. A group that is both stored and claimed is yielded twice.
 func (g *Groups) All() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, group := range g.Stored {
@@ -69,8 +69,8 @@ func (g *Groups) Has(principal string) bool {
 	return false
 }
 
-// Names reports whether an ACL's principal stands for a user with these groups. If the groups are unknown, every Deny
-// for a group does.
+// Names reports whether the ACL's principal matches the user or one of these groups. If the groups are unknown, every
+// Deny for a group matches.
 func (g *Groups) Names(a *ACL, user string) bool {
 	if a.Principal == user || a.Principal == Everyone || g.Has(a.Principal) {
 		return true
@@ -97,7 +97,7 @@ func CompareMembers(a, b Member) int {
 	return cmp.Or(strings.Compare(a.Group, b.Group), strings.Compare(a.User, b.User))
 }
 
-// Validate reports what keeps a member from being stored.
+// Validate returns an error if the group or user name is not valid for storing.
 func (m Member) Validate() error {
 	if err := ValidateGroup(m.Group); err != nil {
 		return err
@@ -108,7 +108,7 @@ func (m Member) Validate() error {
 	return nil
 }
 
-// ValidateGroup reports what keeps a group from having stored members.
+// ValidateGroup returns an error if name is not valid for a group with stored members.
 func ValidateGroup(name string) error {
 	if err := checkStoredName(name); err != nil {
 		return fmt.Errorf("invalid group name %.80q: %w", name, err)
@@ -116,7 +116,7 @@ func ValidateGroup(name string) error {
 	return nil
 }
 
-// checkStoredName also refuses the mistakes that would leave a Deny without effect.
+// checkStoredName extends checkName to reject mistakes that would silently keep a Deny from matching.
 func checkStoredName(name string) error {
 	switch {
 	case name == Wildcard:
@@ -136,7 +136,7 @@ func checkName(name string) error {
 	return nil
 }
 
-// Members has the sorted principals of each user's stored groups, by the user's principal. It is immutable.
+// Members maps a user's principal to the sorted principals of the user's stored groups. It is immutable.
 type Members map[string][]string
 
 // Has reports whether a member is stored.

@@ -17,7 +17,7 @@ func Least(requests []Request, prefixes []string) []ACL {
 				a.Pattern, a.Name = Prefixed, p
 			}
 		}
-		// An ACL for a resource that is called "*", or for a user of that name, would be one for all.
+		// Skip a resource or user literally named "*": its ACL would be a wildcard.
 		if a.Validate() == nil && a.Principal != Everyone && (a.Name != Wildcard || a.Pattern == Prefixed) {
 			wanted = append(wanted, a)
 		}

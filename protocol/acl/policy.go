@@ -5,13 +5,13 @@ import (
 	"sort"
 )
 
-// Policy has the settings that decide together with the ACLs.
+// Policy holds the inputs to an authorization decision other than the ACLs and the request.
 type Policy struct {
 	SuperUsers []string // super.users
 	// AllowIfNoACL opens the resources that no ACL covers (allow.everyone.if.no.acl.found).
 	AllowIfNoACL bool
-	// Migrating is a principal that may do everything but gain lasting rights, or "". It stands for the clients that
-	// have yet to move to TLS while a cluster is being secured.
+	// Migrating is the principal of clients that have yet to move to TLS while a cluster is being secured, or "". It is
+	// allowed everything except operations that could grant it lasting rights.
 	Migrating string
 	// IgnoreRanges makes ACLs for a range of addresses match no client.
 	IgnoreRanges bool
@@ -44,7 +44,7 @@ type Decision struct {
 // Super reports whether a principal is a super user.
 func (p *Policy) Super(principal string) bool { return slices.Contains(p.SuperUsers, principal) }
 
-// Decide answers a request. It takes a few binary searches for each pattern that covers the resource, and one more
+// Decide authorizes a request. It costs a few binary searches for each pattern that covers the resource, and one more
 // for each group of the login if the pattern has ACLs for groups.
 func (p *Policy) Decide(s *Set, r Request) Decision {
 	if p.Super(r.Principal) {
@@ -57,7 +57,7 @@ func (p *Policy) Decide(s *Set, r Request) Decision {
 		return Decision{Allowed: true, Reason: ByMigration}
 	}
 	covered := false
-	var known, possible matches // possible: of the groups that a login with unknown groups may be in
+	var known, possible matches // possible: ACLs of groups that a login with unknown groups may be in
 	for acls := range s.covering(r.Resource, r.Name) {
 		covered = true
 		known.add(ofPrincipal(acls, r.Principal), &r, p)
@@ -88,7 +88,7 @@ func (p *Policy) Decide(s *Set, r Request) Decision {
 	return Decision{Reason: ByNoMatch}
 }
 
-// matches has the first Allow and the first Deny that apply to a request.
+// matches holds the first Allow and the first Deny that apply to a request.
 type matches struct{ allow, deny *ACL }
 
 func (m *matches) add(acls []ACL, r *Request, p *Policy) {
@@ -115,14 +115,14 @@ func ofPrincipal(acls []ACL, principal string) []ACL {
 
 // AllowsAny reports whether the request is allowed for some resource of its type, whatever its name.
 func (p *Policy) AllowsAny(s *Set, r Request) bool {
-	// No ACL has a name with this byte, which is not UTF-8. So a name that ends in it is covered by the
-	// patterns that cover its beginning as a prefix, and by no others.
-	const fresh = "\xff"
+	// This byte is invalid UTF-8, so no ACL's name contains it. A name that ends in it can therefore match only prefixed and
+	// wildcard patterns.
+	const unusedSuffix = "\xff"
 	allowed := func(name string) bool {
 		r.Name = name
 		return p.Decide(s, r).Allowed
 	}
-	if allowed(fresh) {
+	if allowed(unusedSuffix) {
 		return true
 	}
 	all := s.All()
@@ -131,14 +131,14 @@ func (p *Policy) AllowsAny(s *Set, r Request) bool {
 		if a.Resource != r.Resource || a.Permission != Allow || !p.Groups.Names(a, r.Principal) || !a.applies(&r, p) {
 			continue
 		}
-		if (a.Pattern == Literal && allowed(a.Name)) || (a.Pattern == Prefixed && allowed(a.Name+fresh)) {
+		if (a.Pattern == Literal && allowed(a.Name)) || (a.Pattern == Prefixed && allowed(a.Name+unusedSuffix)) {
 			return true
 		}
 	}
 	return false
 }
 
-// Widens reports whether someone may have more rights on the topic to than on the topic from.
+// Widens reports whether any client may have more rights on topic `to` than on topic `from`.
 func (p *Policy) Widens(s *Set, from, to string) bool {
 	rules := func(topic string) map[ACL]bool {
 		found := map[ACL]bool{}

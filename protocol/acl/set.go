@@ -95,7 +95,8 @@ func (s *Set) covering(t ResourceType, name string) iter.Seq[[]ACL] {
 				return
 			}
 		}
-		// The prefix that sorts last before a name either covers it, or shares with it all prefixes that do.
+		// Find the last prefixed pattern that sorts at or before rest. If it is not a prefix of rest, every remaining match is a
+		// prefix of both, so the search continues with their common prefix.
 		for rest := name; rest != ""; {
 			head := s.upTo(t, Prefixed, rest)
 			if len(head) == 0 {
@@ -124,7 +125,7 @@ func commonPrefix(a, b string) (n int) {
 	return n
 }
 
-// Filter selects ACLs, as in DescribeAcls and DeleteAcls. A nil text selects all.
+// Filter selects ACLs, as in DescribeAcls and DeleteAcls. A nil Name, Principal or Host matches any value.
 type Filter struct {
 	Resource   ResourceType `json:"resourceType"`
 	Pattern    PatternType  `json:"patternType"`
@@ -135,7 +136,7 @@ type Filter struct {
 	Permission Permission   `json:"permission"`
 }
 
-// Validate reports whether a filter has a value that the protocol does not define.
+// Validate returns an error if a filter has a value that the protocol does not define.
 func (f *Filter) Validate() error {
 	if !known(resourceNames, f.Resource) || !known(patternNames, f.Pattern) || !known(operationNames, f.Operation) ||
 		!known(permissionNames, f.Permission) {

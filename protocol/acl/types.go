@@ -90,10 +90,10 @@ func nameOf[T ~int8](names []string, v T) string {
 
 // parse ignores case, underscores and hyphens, so that DescribeConfigs and describe-configs are accepted too.
 func parse[T ~int8](what string, names []string, text []byte, v *T) error {
-	bare := func(s string) string { return strings.ReplaceAll(strings.ReplaceAll(s, "_", ""), "-", "") }
-	want := bare(string(text))
+	stripSeparators := func(s string) string { return strings.ReplaceAll(strings.ReplaceAll(s, "_", ""), "-", "") }
+	want := stripSeparators(string(text))
 	for i, name := range names {
-		if strings.EqualFold(bare(name), want) {
+		if strings.EqualFold(stripSeparators(name), want) {
 			*v = T(i + 1)
 			return nil
 		}

@@ -8,11 +8,11 @@ import (
 )
 
 // AbortFilter tells which batches of one read_committed fetch belong to aborted transactions, by the rule of Apache
-// Kafka's consumer. The zero value knows of none.
+// Kafka's consumer. The zero value has no aborted transactions.
 type AbortFilter struct {
-	upcoming []abortedFrom
+	upcoming []abortedFrom // aborted transactions whose first offset has not been reached yet
 	sorted   bool
-	// aborting has the producers whose aborted transaction has begun, until its marker.
+	// aborting holds the producers that are inside an aborted transaction: between its first offset and its abort marker.
 	aborting map[kafka.ProducerID]bool
 }
 

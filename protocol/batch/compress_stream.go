@@ -12,13 +12,13 @@ import (
 
 var errOutputTooLarge = errors.New("the batch is too large after recompression")
 
-// compressRest appends begun and the rest of the cursor's input to dst, compressed, without holding the input in
-// memory. It gives up when dst exceeds maxBytes.
-func (c *cursor) compressRest(codec Codec, level int, dst, begun []byte, maxBytes int) ([]byte, error) {
+// compressRest compresses prefix and the cursor's remaining input as a stream, and appends the result to dst. It fails
+// with errOutputTooLarge once dst exceeds maxBytes.
+func (c *cursor) compressRest(codec Codec, level int, dst, prefix []byte, maxBytes int) ([]byte, error) {
 	const step = 1 << 20
 	out := bytes.NewBuffer(dst)
 	w := newCompressor(codec, effort(codec, level), out)
-	for part := begun; ; part, c.pos = c.window[c.pos:], len(c.window) {
+	for part := prefix; ; part, c.pos = c.window[c.pos:], len(c.window) {
 		for len(part) > 0 {
 			n, err := w.Write(part[:min(step, len(part))])
 			finish(err)

@@ -11,10 +11,11 @@ const (
 	ValueField
 )
 
-// HeaderHead is how many bytes of a header's value an Inspection sees at least.
+// HeaderHead is the length to which an Inspection may truncate a header's value.
 const HeaderHead = 128
 
-// Fields is what an Inspection sees of a record. Nil is null or absent. The slices are valid only during the visit.
+// Fields holds the parts of a record that an Inspection visits. A nil slice means null or absent. The slices are valid
+// only during the visit.
 type Fields struct {
 	Index  int32
 	Data   [2][]byte
@@ -28,7 +29,7 @@ type Prefix struct {
 	mask, bits uint64
 }
 
-// PrefixOf returns a Prefix that matches nothing unless b has 1 to 8 bytes.
+// PrefixOf returns the Prefix that matches fields starting with b. If b is empty or longer than 8 bytes, it matches nothing.
 func PrefixOf(b []byte) Prefix {
 	var word [8]byte
 	if len(b) == 0 || len(b) > len(word) {
@@ -38,7 +39,8 @@ func PrefixOf(b []byte) Prefix {
 	return Prefix{int64(len(b)), math.MaxUint64 >> (64 - 8*len(b)), binary.LittleEndian.Uint64(word[:])}
 }
 
-// matches examines the field whose length is at a position. It misses very short and very long ones.
+// matches reports whether the length-prefixed field at b[at:] starts with the prefix. It gives a false negative if the
+// content starts less than 8 bytes before the end of b, or the length needs more than two bytes.
 func (p *Prefix) matches(b []byte, at int) bool {
 	n, at := shortVarint(b, at)
 	return n >= p.size && at+8 <= len(b) && binary.LittleEndian.Uint64(b[at:])&p.mask == p.bits
@@ -48,12 +50,12 @@ func (p *Prefix) matches(b []byte, at int) bool {
 type Inspection struct {
 	// Headers names the header that belongs to each field.
 	Headers [2]string
-	// Head is how many bytes of each field are shown at least. It bounds the copies from a compressed batch.
+	// Head is the length to which each field may be truncated. It bounds the copies from a compressed batch.
 	Head [2]int
 	// Known allows Validate to skip the visit of a record that matches both prefixes and has neither header. Visit may
 	// change it.
 	Known [2]Prefix
-	// Visit returns false to end Inspect. Validate goes on regardless.
+	// Visit returns false to end Inspect. Validate continues regardless.
 	Visit func(*Fields) bool
 
 	fields       Fields
@@ -91,8 +93,8 @@ func (in *Inspection) visit(index int32) bool {
 	return more
 }
 
-// skimmed visits a well-formed record, given the positions of its parts.
-func (in *Inspection) skimmed(b []byte, index int32, keyAt, valueAt, headersAt int) {
+// visitSkimmed visits a record that the skimmer has accepted, given the positions of its parts, unless Known exempts it.
+func (in *Inspection) visitSkimmed(b []byte, index int32, keyAt, valueAt, headersAt int) {
 	f, named := &in.fields, false
 	for at := headersAt + 1; at < len(b); {
 		name, next := fieldAt(b, at)
@@ -103,7 +105,8 @@ func (in *Inspection) skimmed(b []byte, index int32, keyAt, valueAt, headersAt i
 		at = next
 	}
 	key, value := &in.Known[KeyField], &in.Known[ValueField]
-	if !named && (key.size == 0 || key.matches(b, keyAt)) && (value.size == 0 || value.matches(b, valueAt)) {
+	keyKnown := !named && (key.size == 0 || key.matches(b, keyAt))
+	if keyKnown && (value.size == 0 || value.matches(b, valueAt)) {
 		return
 	}
 	f.Data[KeyField], _ = fieldAt(b, keyAt)
@@ -133,7 +136,7 @@ func fieldAt(b []byte, at int) ([]byte, int) {
 	return b[next : next+int(n)], next + int(n)
 }
 
-// field is block for a key or value.
+// field consumes a key or value as cursor.block does, and captures its content if there is an inspection.
 func (c *cursor) field(i int) (n int32, ok bool) {
 	in := c.inspection
 	if in == nil {
@@ -144,7 +147,7 @@ func (c *cursor) field(i int) (n int32, ok bool) {
 	return n, ok
 }
 
-// inspectHeader is header with an inspection.
+// inspectHeader consumes a record header, and captures its value if Inspection.Headers names it.
 func (c *cursor) inspectHeader() bool {
 	in := c.inspection
 	name, n, ok := c.head(&in.name, HeaderHead)
@@ -159,7 +162,8 @@ func (c *cursor) inspectHeader() bool {
 	return ok
 }
 
-// head is block, and also returns the content: all of it if the window no longer moves, else a copy of its start.
+// head consumes a length-prefixed field as cursor.block does, and also returns its content. If the rest of the input is
+// in memory, content is the whole field. Otherwise it is the first limit bytes, copied into buffer.
 func (c *cursor) head(buffer *[]byte, limit int) (content []byte, n int32, ok bool) {
 	n, ok = c.varint32()
 	switch start := c.pos; {

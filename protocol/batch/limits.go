@@ -36,9 +36,9 @@ var (
 	errWindow = errors.New("the batch has a zstd window of more than 128 MiB")
 )
 
-// WorkingMemory returns the bytes that decompressing a batch needs at a time, if that is more than any codec's
-// ordinary buffers, and else 0. It is the size of a snappy block, which librdkafka makes of the whole batch, or of
-// the part of a wide zstd window that the batch fills. It decompresses nothing, and b may be malformed.
+// WorkingMemory returns the peak memory needed to decompress a batch, or 0 if the codecs' ordinary buffers suffice. For
+// snappy that is the largest block (librdkafka writes the whole batch as one); for zstd, the part of the window that the
+// batch fills. It decompresses nothing, and b may be malformed.
 func WorkingMemory(b []byte) (n int64) {
 	h, ok := ParseHeader(b)
 	switch {

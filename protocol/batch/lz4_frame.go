@@ -7,7 +7,7 @@ import (
 
 var errLZ4Frames = errors.New("the records are not exactly one LZ4 frame")
 
-// checkLZ4Frame refuses what the LZ4 library reads but Kafka's clients do not. The Java client stops at the first
+// checkLZ4Frame rejects input that the LZ4 library accepts but Kafka's clients do not. The Java client stops at the first
 // block without content, whatever follows, and librdkafka fails on any byte after the first frame. The library
 // checks everything else.
 func checkLZ4Frame(src []byte) error {

@@ -6,7 +6,7 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// BuildPlaceholder returns a batch without records that takes up offsets, like one that compaction has emptied.
+// BuildPlaceholder returns an empty batch that spans the given number of offsets, like one that compaction has emptied.
 func BuildPlaceholder(offsets int32) []byte {
 	b := Build(Params{}, []Record{{Timestamp: kafka.NoTimestamp}})[:HeaderSize]
 	binary.BigEndian.PutUint32(b[offLastDelta:], uint32(offsets-1))

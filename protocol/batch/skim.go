@@ -7,8 +7,9 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// skimmer is the fast path of records. It accepts only records that cursor.record and recordCheck would accept, and
-// leaves all others to them: those at fault, and those that are not completely in the window.
+// skimmer is the fast path of record validation. It accepts only records that cursor.record and recordCheck would
+// accept, and leaves the rest to that slow path, including invalid records and those not completely in the cursor's
+// window.
 type skimmer struct {
 	base, newest kafka.Timestamp
 	low, high    int64 // allowed timestamps
@@ -17,7 +18,7 @@ type skimmer struct {
 	inspection   *Inspection
 }
 
-// skimmer returns the fast path for a batch with the producer's timestamps. largest is as in cursor.
+// skimmer returns the fast path for a batch with the producer's timestamps. A positive largest limits the record size.
 func (c *recordCheck) skimmer(base kafka.Timestamp, largest int) skimmer {
 	s := skimmer{base: base, newest: kafka.NoTimestamp, low: math.MinInt64, high: math.MaxInt64, shortestKey: -1,
 		largest: math.MaxInt32, inspection: c.o.Inspection}
@@ -33,8 +34,8 @@ func (c *recordCheck) skimmer(base kafka.Timestamp, largest int) skimmer {
 	return s
 }
 
-// skim accepts records from the start of b, whose offset deltas count from next to before count. It returns their
-// size and the delta that follows.
+// skim validates records from the start of b, expecting consecutive offset deltas in [next, count), and stops at the
+// first one that it cannot accept. It returns the bytes consumed and the next expected delta.
 func (s *skimmer) skim(b []byte, next, count int32) (size int, _ int32) {
 	for ; next < count; next++ {
 		length, at := shortVarint(b, size)
@@ -74,14 +75,15 @@ func (s *skimmer) record(b []byte, delta int32) bool {
 	}
 	s.newest = max(s.newest, t)
 	if s.inspection != nil {
-		s.inspection.skimmed(b, delta, keyAt, valueAt, headersAt)
+		s.inspection.visitSkimmed(b, delta, keyAt, valueAt, headersAt)
 	}
 	return true
 }
 
-// The following functions return the position after what they read at a position, or -1, which they also accept.
+// The following functions read at position at and return the next position, or -1 on failure. They also fail if at is
+// -1, so calls can be chained.
 
-// skipField skips a length of at least shortest, and as many bytes.
+// skipField skips a length-prefixed field. It fails if the length is below shortest; -1 allows null.
 func skipField(b []byte, at int, shortest int64) int {
 	n, next := shortVarint(b, at)
 	if next < 0 {
@@ -93,7 +95,7 @@ func skipField(b []byte, at int, shortest int64) int {
 	return next + int(max(n, 0))
 }
 
-// shortVarint reads a varint of one or two bytes that does not begin with the last byte. It is inlined.
+// shortVarint reads a varint of one or two bytes and fails at the last byte of b. It is small enough to be inlined.
 func shortVarint(b []byte, at int) (int64, int) {
 	if at < 0 || at+1 >= len(b) {
 		return 0, -1

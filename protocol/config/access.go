@@ -11,7 +11,7 @@ import (
 	"chronik/protocol/acl"
 )
 
-// Access has the settings of authorization, quotas and the audit log.
+// Access holds the settings of authorization, quotas and the audit log.
 type Access struct {
 	// Authorize is set if ACLs are enforced.
 	Authorize bool
@@ -107,7 +107,7 @@ var accessRows = []row{
 		doc:    "Limits that replace max.connections.per.ip for some IP addresses, as in 192.0.2.1:200,[::1]:10."},
 }
 
-// contradiction refuses a change that would lock out every client, including the one that could undo it.
+// contradiction rejects a change that would lock out every client, including the one that could undo it.
 func (a *Access) contradiction() error {
 	if a.ConnectionsPerIP == 0 && len(a.ConnectionsByIP) == 0 {
 		return refuse("max.connections.per.ip",
@@ -154,8 +154,8 @@ func commaInSuperUsers(v value) string {
 	return "A comma is part of the principal's name, as in Kafka; separate principals with semicolons."
 }
 
-// checkGroupsClaim refuses a setting for one listener: nodes register only the general one, and the tokens of another
-// listener would escape the Deny of their groups.
+// checkGroupsClaim rejects JSONPath and per-listener values. Nodes register only the node-wide value, so with a
+// per-listener one, tokens on the other listeners would bypass the Deny ACLs of their groups.
 func checkGroupsClaim(name string, v value) error {
 	switch {
 	case name != KeyGroupsClaim:

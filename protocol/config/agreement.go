@@ -10,24 +10,24 @@ import (
 // Member is a node of the cluster.
 type Member struct {
 	ID         int32
-	Controller bool              // a dedicated one
-	Static     map[string]string // see Settings.Shared; nil if they are unknown, and then the member has no say
-	Inherited  map[string]string // the retention of lost members; see inherit.go
+	Controller bool              // a dedicated controller
+	Static     map[string]string // see Settings.Shared; nil if unknown, in which case the member is ignored
+	Inherited  map[string]string // retention settings preserved from lost members; see inherit.go
 
-	// These are zero below feature level 6.
+	// The remaining fields are zero below feature level 6.
 	CanFollow bool
 	Dead      bool              // the autopilot has declared it dead
 	Followed  map[string]string // the active members' values; see inherit.go
 }
 
-// Difference is a setting that needs an operator's attention.
+// Difference reports a setting whose value differs between nodes or is inherited, and so needs an operator's attention.
 type Difference struct {
 	Names    []string // the setting and its synonyms; values are in the unit of the first
 	Variants []Variant
-	// Agreed says that all nodes use Value. Otherwise each uses its own.
+	// Agreed is true if all nodes use Value. Otherwise each uses its own.
 	Agreed bool
 	Value  string
-	// OwnIsLikely says that the running nodes' own value is more likely intended than an inherited Value: several of them
+	// OwnIsLikely is true if the running nodes' own value is more likely intended than an inherited Value: several of them
 	// set it, or Value is only the default.
 	OwnIsLikely bool
 }
@@ -52,17 +52,19 @@ const (
 	OriginDead      Origin = "dead, with its last value"
 )
 
-// Agreement is what follows from the settings of a cluster's members. It does not depend on which node computes it.
+// Agreement is the result of reconciling the settings of a cluster's members. For an agreed setting, one whose scope has
+// a merge function, all nodes use the merged value; other registered settings are only compared. Every node computes the
+// same Agreement.
 type Agreement struct {
 	Differences []Difference // by name
-	// CompactionDeferred says that some brokers compact by default, and the policy in force does not.
+	// CompactionDeferred is true if some brokers compact by default, but the agreed cleanup policy does not.
 	CompactionDeferred bool
 
 	members   []Member
-	known     []Member // those with settings
+	known     []Member // members whose static settings are known
 	dynamic   map[string]map[string]string
-	own       map[string][]choice // before inheritance, by setting; only of those that any member sets or inherits
-	values    map[string]string   // of the agreed settings that any member sets
+	own       map[string][]choice // values before inheritance, for each setting that a member sets or inherits
+	values    map[string]string   // merged values of the agreed settings that any member sets
 	overrides map[int32]map[string]string
 }
 
@@ -79,8 +81,8 @@ func (c choice) compacts() bool {
 	return !c.member.Controller && strings.Contains(c.own+c.text, "compact")
 }
 
-// Agree applies each setting's scope. members are ordered by id. dynamic has the dynamic broker configs by node id,
-// and the cluster's under "".
+// Agree reconciles the members' settings according to each setting's scope. members must be sorted by id. dynamic maps a
+// node id to its dynamic broker configs, and "" to the cluster-wide defaults.
 func Agree(members []Member, dynamic map[string]map[string]string) *Agreement {
 	a := &Agreement{members: members, dynamic: maps.Clone(dynamic), own: map[string][]choice{},
 		values: map[string]string{}, overrides: map[int32]map[string]string{}}
@@ -88,7 +90,7 @@ func Agree(members []Member, dynamic map[string]map[string]string) *Agreement {
 	add := func(i int, origin Origin, source map[string]string) {
 		for name, text := range source {
 			r := find(brokerRows, name)
-			if r == nil || !r.scope.registered { // of a later release
+			if r == nil || !r.scope.registered { // a setting of a later release
 				continue
 			}
 			a.own[name] = a.ownChoices(r)
@@ -109,7 +111,7 @@ func Agree(members []Member, dynamic map[string]map[string]string) *Agreement {
 	}
 	for _, name := range slices.Sorted(maps.Keys(a.own)) {
 		r := find(brokerRows, name)
-		a.settle(r, a.choices(r))
+		a.reconcile(r, a.choices(r))
 	}
 	return a
 }
@@ -130,8 +132,8 @@ func defaultChoices(r *row, members []Member) []choice {
 	return out
 }
 
-// settle decides one setting that at least one member sets.
-func (a *Agreement) settle(r *row, all []choice) {
+// reconcile computes the merged value, the per-member overrides and any Difference for one setting.
+func (a *Agreement) reconcile(r *row, all []choice) {
 	d := Difference{Names: r.spellings(), Agreed: r.scope.merge != nil}
 	if !d.Agreed { // a dead node uses nothing
 		all = slices.DeleteFunc(all, func(c choice) bool { return c.member.Dead })
@@ -144,7 +146,7 @@ func (a *Agreement) settle(r *row, all []choice) {
 	if d.Agreed {
 		d.Value = r.merged(counted)
 		a.values[r.name] = d.Value
-		d.OwnIsLikely = d.Value == r.canonicalDefault() || a.runningChoosers(r) >= minNodesToShorten
+		d.OwnIsLikely = d.Value == r.canonicalDefault() || a.countConfigured(r) >= minNodesToShorten
 		shown = a.reported(r, counted)
 	}
 	d.Variants = variants(shown)
@@ -165,8 +167,8 @@ func (a *Agreement) settle(r *row, all []choice) {
 	}
 }
 
-// runningChoosers returns how many members that are not dead have a value of their own other than by default.
-func (a *Agreement) runningChoosers(r *row) (count int) {
+// countConfigured returns how many members that are not dead have the setting configured, statically or dynamically.
+func (a *Agreement) countConfigured(r *row) (count int) {
 	for _, c := range a.ownChoices(r) {
 		if c.chosen() && !c.member.Dead {
 			count++
@@ -175,7 +177,8 @@ func (a *Agreement) runningChoosers(r *row) (count int) {
 	return count
 }
 
-// reported returns the choices of an agreed setting as an operator sees them: without the members that only follow.
+// reported returns the choices of an agreed setting to show to an operator. It omits passive members that do not affect
+// the value.
 func (a *Agreement) reported(r *row, counted []choice) (out []choice) {
 	active := a.activeValue(r)
 	for _, c := range counted {
@@ -194,7 +197,9 @@ func (s scope) counted(all []choice) []choice {
 	return slices.DeleteFunc(slices.Clone(all), func(c choice) bool { return s.abstains(c, all) })
 }
 
-// abstains reports whether a choice does not count. A role's file need not repeat what the other role applies.
+// abstains reports whether c is left out of the merge and the comparison. A withheld value always is. So is the value of
+// a role that may omit the setting, if no member of that role has chosen one. Dedicated controllers may omit any setting
+// and brokers the controller's settings, except those of access control.
 func (s scope) abstains(c choice, all []choice) bool {
 	if c.text == withheld {
 		return true
@@ -208,7 +213,7 @@ func (s scope) abstains(c choice, all []choice) bool {
 // chosen reports whether an operator has given the value, to this member or to one that it inherits from.
 func (c choice) chosen() bool { return c.origin != OriginDefault }
 
-// merged returns the value of an agreed setting that holds among some choices.
+// merged combines choices of an agreed setting with its scope's merge function.
 func (r *row) merged(choices []choice) string {
 	var held *value
 	for _, c := range choices {
@@ -249,11 +254,13 @@ func (a *Agreement) valueOf(r *row) string {
 	return r.canonicalDefault()
 }
 
+// keepsMore reports whether merging in text would change the value `than`. For a retention setting, this means that text
+// keeps data that `than` would delete.
 func (r *row) keepsMore(text, than string) bool {
 	return r.merged([]choice{{text: text}, {text: than}}) != than
 }
 
-// Value returns the value in force of a setting whose name is from Inheritable.
+// Value returns the effective value of an agreed setting. name must be a result of Inheritable.
 func (a *Agreement) Value(name string) string { return a.valueOf(find(brokerRows, name)) }
 
 // Inheritable returns the name under which a setting or its synonym is inherited, or "" if it never is.

@@ -16,7 +16,7 @@ const (
 // Heals reports whether the autopilot repairs the cluster by itself.
 func (m AutopilotMode) Heals() bool { return m == AutopilotHeal || m == AutopilotBalance }
 
-// Autopilot has the settings of the autopilot.
+// Autopilot holds the settings of the autopilot.
 type Autopilot struct {
 	Mode           AutopilotMode // "": the cluster's default
 	DeadTimeout    time.Duration

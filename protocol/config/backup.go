@@ -2,7 +2,7 @@ package config
 
 import "time"
 
-// Backup has the settings of restore points.
+// Backup holds the settings of restore points.
 type Backup struct {
 	Interval  time.Duration // 0: no schedule
 	Retention time.Duration // negative: for ever

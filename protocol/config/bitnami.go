@@ -103,7 +103,7 @@ func (l *loader) bitnamiCertificates(listeners []string) {
 		trusted := cmp.Or(l.given.Env("KAFKA_TLS_TRUSTSTORE_FILE"), l.bitnamiCertificate("truststore."+kind))
 		l.putDefault("ssl.truststore.location", trusted, trusted)
 	}
-	// That image also requires certificates if a setting names the key store. It adds nothing to its mounted config
+	// Bitnami's image also requires certificates if a setting names the key store. It adds nothing to its mounted config
 	// file, and does not start without a trust store.
 	trusts := l.properties["ssl.truststore.location"].value+l.properties["ssl.truststore.certificates"].value != ""
 	if trusts && l.s.ConfigFile != l.bitnamiPaths("server.properties")[0] &&

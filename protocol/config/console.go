@@ -44,7 +44,7 @@ func (l *loader) console() {
 	l.consoleOIDC()
 }
 
-// reservedPaths begin the paths of the HTTP port's services.
+// reservedPaths are the first path segments that the HTTP port's own services use.
 var reservedPaths = []string{"api", "assets", "can-stop", "debug", "faults", "healthz", "metrics", "readyz", "registry"}
 
 func (l *loader) consoleURL() {
@@ -53,8 +53,8 @@ func (l *loader) consoleURL() {
 		return
 	}
 	u, err := url.Parse(text)
-	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" || u.User != nil ||
-		strings.ContainsAny(text, "?#") || u.EscapedPath() != u.Path {
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Hostname() != ""
+	if !isHTTP || u.User != nil || strings.ContainsAny(text, "?#") || u.EscapedPath() != u.Path {
 		l.fail("%s: invalid URL; write it like https://ops.example.com/kafka/", l.option("console-url").origin)
 		return
 	}

@@ -66,7 +66,7 @@ func (l *loader) kraft() {
 	case servers.value == "" && l.s.Role == ControllerOnly:
 		l.fail("%s: a controller needs controller.quorum.voters=ID@HOST:PORT,...", roles.origin)
 	case servers.value == "":
-	case namesOnly(servers.value, own, bound.value):
+	case listsOnlySelf(servers.value, own, bound.value):
 		if l.s.Role == ControllerOnly && l.rank("bootstrap") == 0 {
 			l.imply("bootstrap", "true", servers)
 		}
@@ -91,7 +91,7 @@ func (l *loader) kraft() {
 	l.controllerSecurity(cmp.Or(protocols.origin, l.properties["controller.listener.names"].origin))
 }
 
-// controllerSecurity refuses a controller listener whose protection the peer port does not give.
+// controllerSecurity rejects a TLS or SASL controller listener unless a cluster secret protects the peer port.
 func (l *loader) controllerSecurity(origin string) {
 	protocol := l.protocolOf(l.controller)
 	if (strings.HasSuffix(protocol, "SSL") || protocol == "SASL_PLAINTEXT") && l.rank("cluster-secret") == 0 {
@@ -100,7 +100,7 @@ func (l *loader) controllerSecurity(origin string) {
 	}
 }
 
-// takeListeners removes the named listeners from a property, and returns the address of the first name.
+// takeListeners removes the named listeners from a property, and returns the address of the listener names[0].
 func (l *loader) takeListeners(key string, names []string) (first setting) {
 	p, ok := l.properties[key]
 	if !ok || len(names) == 0 {
@@ -133,8 +133,8 @@ func (l *loader) ownHosts() []string {
 	return hosts
 }
 
-// namesOnly reports whether a list of servers has only this node, whose controller listener is at bound.
-func namesOnly(servers string, own []string, bound string) bool {
+// listsOnlySelf reports whether servers names only this node, given its own host names and its controller listener's address.
+func listsOnlySelf(servers string, own []string, bound string) bool {
 	host, port, err := splitAddress(servers)
 	ip, _ := netip.ParseAddr(host)
 	return err == nil && strings.HasSuffix(bound, ":"+strconv.Itoa(port)) &&

@@ -29,7 +29,7 @@ func CheckCordonedDirs(list, dataDir string) error {
 	return nil
 }
 
-// checkCordon only warns, since earlier releases started with any value.
+// checkCordon warns about an invalid cordoned.log.dirs. It does not fail, since earlier releases accepted any value.
 func (l *loader) checkCordon() {
 	given := l.properties[CordonedLogDirs]
 	if err := CheckCordonedDirs(given.value, l.s.DataDir); err != nil {

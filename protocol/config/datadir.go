@@ -24,7 +24,9 @@ func (l *loader) holdsData(dir string) (bool, error) {
 
 // dataDir chooses the data directory.
 func (l *loader) dataDir() {
-	s, given, packaged := l.s, l.option("data-dir"), l.given.Env(packagedDirVariable)
+	s := l.s
+	given := l.option("data-dir")
+	packaged := l.given.Env(packagedDirVariable)
 	kafkaStyle := cmp.Or(l.properties["log.dirs"], l.properties["log.dir"])
 	dirs := []string{l.text("data-dir")}
 	if given.value != "" && given == kafkaStyle {
@@ -100,8 +102,8 @@ func (l *loader) staysInPackagedDir(packaged string, given setting, dirs []strin
 	return true
 }
 
-// chooseDirectory picks the one in use from a list. It never picks an empty one, since the disk with the data may
-// only be unmounted.
+// chooseDirectory returns the only entry of dirs, or else the one that holds the node's data. Among several it never
+// picks an empty one, since the disk with the data may merely be unmounted.
 func (l *loader) chooseDirectory(given setting, dirs []string) string {
 	if len(dirs) == 1 {
 		return dirs[0]

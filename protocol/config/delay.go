@@ -18,8 +18,9 @@ func DelayOf(overrides map[string]string) int64 {
 	return v.num
 }
 
-// fitDelay adapts the configs to the delivery delay. A default retention that has become too short since it was
-// checked counts from the release.
+// fitDelay adjusts a delayed topic's configs. It forces LogAppendTime. If the topic uses the default retention, and that
+// has dropped to the delay or below since validation, it adds the delay, so that retention starts when a record becomes
+// readable.
 func (t *Topic) fitDelay(overrides map[string]string) {
 	if t.DelayMs == 0 {
 		return

@@ -124,8 +124,8 @@ var clientKeys = strings.Fields(`compression.gzip.level compression.lz4.level co
 	socket.connection.setup.timeout.max.ms socket.connection.setup.timeout.ms socket.receive.buffer.bytes
 	socket.send.buffer.bytes`)
 
-// secures reports whether a key configures TLS or SASL, in a client or in a broker.
-func secures(key string) bool {
+// isTLSOrSASLKey reports whether a key configures TLS or SASL, in a client or in a broker.
+func isTLSOrSASLKey(key string) bool {
 	return strings.HasPrefix(key, "ssl.") || strings.HasPrefix(key, "sasl.") || key == "security.providers"
 }
 
@@ -163,7 +163,7 @@ func (l *loader) readKafkaVariables() (shared map[string]setting) {
 				unused = append(unused, v.name)
 			}
 			continue
-		case secures(key) && !brokerOnly.MatchString(key):
+		case isTLSOrSASLKey(key) && !brokerOnly.MatchString(key):
 			shared[key] = p
 			continue
 		case slices.Contains(clientKeys, key) && !providerReference.MatchString(p.value):

@@ -2,7 +2,7 @@ package config
 
 // Excerpt is the part of a node's static settings that a restore compares with the lost cluster's. It has no secrets.
 type Excerpt struct {
-	// Values has the topic defaults, and the other settings that a restore checks.
+	// Values holds the topic defaults, and the other settings that a restore checks.
 	Values map[string]string `json:"Values,omitempty"`
 	// The other fields are those of Recorded.
 	Static     []string `json:"Static,omitempty"`
@@ -10,7 +10,7 @@ type Excerpt struct {
 	Login      bool     `json:"Login,omitempty"`
 }
 
-// Excerpt returns what this node tells the one that restores its cluster.
+// Excerpt returns the settings that this node reports to the node that runs a restore.
 func (s *Settings) Excerpt() *Excerpt {
 	e := &Excerpt{Values: map[string]string{}, Static: sortedKeys(s.Kafka),
 		Authorizer: s.Kafka["authorizer.class.name"] != "", Login: s.authenticates()}

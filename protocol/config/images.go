@@ -8,7 +8,7 @@ import (
 	"chronik/protocol/textfile"
 )
 
-// This file has what the start scripts of Kafka's container images do besides renaming variables.
+// This file emulates the start scripts of Kafka's container images, apart from their mapping of variables to keys.
 
 const (
 	advertisedVariable = "KAFKA_ADVERTISED_LISTENERS"

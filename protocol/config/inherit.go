@@ -8,15 +8,19 @@ import (
 
 // Adding or losing a node must not change an agreed setting, so members inherit values in two ways:
 //
-//   - Member.Inherited preserves the retention that lost members upheld. It counts only where it keeps more.
+//   - Member.Inherited preserves the retention that was in effect before members were lost. It applies only if it
+//     retains more data than the member's value.
 //   - Member.Followed replaces the value of a passive member: one that has joined without the setting, or is dead. It
-//     tracks the active members' value. A dead member's own retention is given up only by a confirmation.
+//     tracks the active members' value. A dead member's own retention applies until an operator confirms the
+//     shorter one; see Agreement.Released.
 //
 // Below feature level 6 no member is passive, so that 0.4.0 computes the same values.
 
-// minNodesToShorten is how many active members it takes to shorten the retention of passive ones: one file may be wrong.
+// minNodesToShorten is the number of active members required to shorten the retention of passive ones, since a single
+// node's config file may be wrong.
 const minNodesToShorten = 2
 
+// passive reports whether the member is dead, or follows the other members' value without setting its own.
 func (c choice) passive(r *row) bool {
 	_, follows := c.member.Followed[r.name]
 	return c.member.Dead || (follows && !c.sets)
@@ -44,9 +48,9 @@ func (a *Agreement) choices(r *row) []choice {
 // activeValue is the value of an agreed setting among the active members.
 type activeValue struct {
 	text string
-	// These are by Member.Controller.
-	members map[bool]int
-	chosen  map[bool]bool // one of them has more than the default
+	// Both maps are keyed by role, that is, by Member.Controller.
+	members map[bool]int  // number of active members
+	chosen  map[bool]bool // an active member has a configured or inherited value
 }
 
 func (a *Agreement) activeValue(r *row) activeValue {
@@ -64,12 +68,13 @@ func (a *Agreement) activeValue(r *row) activeValue {
 	return v
 }
 
-// covers reports whether a member is passive, and adds nothing to the active members' value.
+// covers reports whether c is passive, its role has active members, and merging c would not change the active value.
 func (v activeValue) covers(r *row, c choice) bool {
 	return c.passive(r) && v.members[c.member.Controller] > 0 && (c.text == v.text || !r.keepsMore(c.text, v.text))
 }
 
-// follow gives the passive member m, whose choice is c, the active members' value. Without any, it gets its own.
+// follow makes the passive member m, whose choice is c, use the active members' value. m reverts to its own value if its
+// role has no active members, or if neither they nor m configure the setting.
 func (v activeValue) follow(r *row, c choice, m *Member) {
 	_, follows := m.Followed[r.name]
 	_, _, err := acceptBroker(r.name, v.text)
@@ -102,8 +107,9 @@ func (a *Agreement) Member(id int32) *Member {
 	return nil
 }
 
-// Next returns the agreement after a change of the members, their settings or the dynamic configs. changed is that
-// agreement with the inheritance of before. joined has the members that have a new directory.
+// Next updates the inherited values after a change of the members, their settings or the dynamic configs, and returns
+// the resulting agreement. changed reflects the change, but still carries the old inherited values. joined lists the
+// members that have a new data directory.
 func (a *Agreement) Next(changed *Agreement, joined ...int32) *Agreement {
 	u := inheritanceUpdate{before: a, joined: joined, reconfigured: map[string][]string{}}
 	for node := range mergeKeys(a.dynamic, changed.dynamic) {
@@ -154,7 +160,7 @@ func agreedRows(a, b *Agreement) (rows []*row) {
 type inheritanceUpdate struct {
 	before       *Agreement
 	joined       []int32
-	reconfigured map[string][]string // by setting, the keys of the dynamic configs in which it has changed
+	reconfigured map[string][]string // by setting, the ids of the nodes whose dynamic value changed; "" for the cluster
 }
 
 // reconfigures reports whether the change is of a dynamic config that applies to a member.
@@ -163,6 +169,7 @@ func (u inheritanceUpdate) reconfigures(r *row, id int32) bool {
 	return slices.Contains(keys, "") || slices.Contains(keys, strconv.Itoa(int(id)))
 }
 
+// disinherit drops the inherited value of each member whose dynamic config for the setting has changed.
 func (u inheritanceUpdate) disinherit(r *row, members map[int32]*Member) {
 	for id, m := range members {
 		if u.reconfigures(r, id) {
@@ -171,7 +178,8 @@ func (u inheritanceUpdate) disinherit(r *row, members map[int32]*Member) {
 	}
 }
 
-// inheritOnJoin gives joining members the value in force, unless they set one, or no other member of their role has one.
+// inheritOnJoin makes each joining member follow the effective value, unless it sets its own, or no other member of its
+// role sets or inherits one.
 func (u inheritanceUpdate) inheritOnJoin(r *row, now *Agreement, members map[int32]*Member) {
 	for _, c := range now.ownChoices(r) {
 		m := members[c.member.ID]
@@ -207,10 +215,10 @@ func (u inheritanceUpdate) updateSetting(r *row, now *Agreement, members map[int
 		switch {
 		case !c.passive(r): // it may be back, or have a value of its own now
 			delete(m.Followed, r.name)
-		case r.scope.retains && !follows: // a dead member's own retention
+		case r.scope.retains && !follows: // a dead member keeps its own retention
 		case u.reconfigures(r, m.ID), followed && peers > 0 && permitted:
 			active.follow(r, c, m)
-		case r.scope.retains && !active.covers(r, c): // it must go on holding, even if a default covers it for a while
+		case r.scope.retains && !active.covers(r, c): // pin the longer retention, even if a default temporarily covers it
 			m.Inherited[r.name] = c.text
 		}
 	}
@@ -233,15 +241,15 @@ func (a *Agreement) preserveRetention(next *Agreement) *Agreement {
 			if !m.CanFollow {
 				capForLevel5(m.Inherited)
 			}
-			if m.Controller { // it has no say in the others
+			if m.Controller { // a dedicated controller inherits only settings that it sets itself
 				maps.DeleteFunc(m.Inherited, func(name, _ string) bool { return m.Static[name] == "" })
 			}
 		}
 	})
 }
 
-// Released returns the agreement after an operator has confirmed the active members' own value of a setting, whose name
-// is from Inheritable.
+// Released returns the agreement without the inherited values of a setting, for when an operator confirms the active
+// members' own value. name must be a result of Inheritable.
 func (a *Agreement) Released(name string) *Agreement {
 	if !IsAgreed(name) {
 		return a

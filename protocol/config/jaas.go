@@ -17,7 +17,7 @@ const (
 	keyMechanism = "sasl.enabled.mechanisms"
 )
 
-// loginModules has the mechanism of each login module that is built in. SCRAM's has no options for a broker.
+// loginModules maps each built-in login module to its SASL mechanism. The SCRAM module has no broker-side options.
 var loginModules = map[string]string{
 	"org.apache.kafka.common.security.plain.PlainLoginModule":             sasl.Plain,
 	"org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule": sasl.OAuthBearer,
@@ -54,7 +54,8 @@ func (g Given) readText(name string) (string, error) {
 
 var javaPropertyReference = regexp.MustCompile(`\$\{[^{}]+\}`)
 
-// LoginModules returns the first of some sections that the JAAS file has, or nil if Java's options name no file.
+// LoginModules returns the modules of the first of the given sections that the JAAS file defines, with system properties
+// expanded. It returns nil if the Java options name no file.
 func (g Given) LoginModules(sections ...string) ([]*sasl.LoginModule, error) {
 	if g.jaasFile() == "" {
 		return nil, nil
@@ -100,8 +101,8 @@ func (l *loader) jaas() {
 	}
 }
 
-// listenerJAAS fails only for GSSAPI, which needs a keytab. The other mechanisms work without the file, as they did in
-// the releases that ignored it.
+// listenerJAAS applies the JAAS file to one listener. An unusable file is an error only for GSSAPI, which needs a
+// keytab. The other mechanisms work without the file, as they did in the releases that ignored it.
 func (l *loader) listenerJAAS(x Listener) error {
 	name, enabled := strings.ToLower(x.Name), x.Setting(keyMechanism).List()
 	byDefault := len(enabled) == 0
@@ -142,10 +143,10 @@ func (l *loader) listenerJAAS(x Listener) error {
 	return nil
 }
 
-// serverOptions has the prefix of the options that a node reads from each mechanism's login module.
+// serverOptions maps a mechanism to the prefix of the options that a node reads from its login module.
 var serverOptions = map[string]string{sasl.Plain: "user_", sasl.GSSAPI: "keyTab", sasl.OAuthBearer: "ssl.truststore."}
 
-// configuresServer reports whether a value of sasl.jaas.config is more than a client's login.
+// configuresServer reports whether a value of sasl.jaas.config contains server-side options for the mechanism.
 func configuresServer(text, mechanism string) bool {
 	m, err := sasl.ParseJAAS(text)
 	prefix, known := serverOptions[mechanism]

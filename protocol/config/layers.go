@@ -49,8 +49,7 @@ func byName(tables ...[]row) []row {
 	return all
 }
 
-// topicDefault returns the default of a topic config on this broker. The precedence of the source counts
-// before the unit.
+// topicDefault returns the default of a topic config on this broker. Synonyms rank by source first, then by unit.
 func (l *layers) topicDefault(t *row) string {
 	for _, s := range l.synonyms(t.name) {
 		r := find(brokerRows, s.Name)

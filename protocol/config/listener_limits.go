@@ -68,8 +68,8 @@ func (l *layers) listenerConfigRows() (rows []row) {
 	return rows
 }
 
-// DynamicListenerConfig returns the first of some configs that is dynamic and is either a listener's own or a TLS or
-// SASL setting without effect. It returns "" if there is none.
+// DynamicListenerConfig returns the first name in configs, in sorted order, that can be updated dynamically and is
+// either a per-listener config or a TLS or SASL setting without effect. It returns "" if there is none.
 func DynamicListenerConfig(configs map[string]string) string {
 	for _, name := range sortedKeys(configs) {
 		r := findBroker(name)

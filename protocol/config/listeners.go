@@ -139,7 +139,7 @@ func (s *Settings) Listeners() ([]Listener, error) {
 	if s.Role == ControllerOnly {
 		return nil, nil
 	}
-	first, told, err := DefaultListener(s.Kafka)
+	first, firstAdvertised, err := DefaultListener(s.Kafka)
 	if err != nil {
 		return nil, err
 	}
@@ -150,8 +150,8 @@ func (s *Settings) Listeners() ([]Listener, error) {
 	if first != nil {
 		out[0].Name = first.Name
 	}
-	if told != nil && s.AdvertisedHost == "" {
-		out[0].AdvertisedPort = told.Port
+	if firstAdvertised != nil && s.AdvertisedHost == "" {
+		out[0].AdvertisedPort = firstAdvertised.Port
 	}
 	for _, e := range bound {
 		if e.Name == out[0].Name {

@@ -61,7 +61,7 @@ func (l *loader) keep(key, value string) {
 	l.s.Kafka[key] = value
 }
 
-// checkListeners checks all listeners, and makes their settings describe what options have overridden.
+// checkListeners validates the listeners, and rewrites listeners and advertised.listeners to reflect overriding options.
 func (l *loader) checkListeners() {
 	if l.s.Role == ControllerOnly {
 		return
@@ -81,7 +81,7 @@ func (l *loader) checkListeners() {
 	}
 }
 
-// checkInterBroker refuses settings that ask for protected traffic between nodes, unless the peer port gives it.
+// checkInterBroker rejects an unknown inter-broker listener, and TLS or SASL between nodes without a cluster secret.
 func (l *loader) checkInterBroker(all []Listener) {
 	p, _ := l.property("security.inter.broker.protocol")
 	protocol := SecurityProtocol(cmp.Or(strings.TrimSpace(p.value), string(Plaintext)))

@@ -21,7 +21,7 @@ type Loss struct {
 // UnknownValue stands for a value that could not be read.
 const UnknownValue = "unknown"
 
-// String shows the values with units, which reveals a forgotten one.
+// String formats the warning with units, so that a value given in the wrong unit stands out.
 func (l Loss) String() string {
 	show := func(text string) string {
 		m, measured := measureOf(l.Config)
@@ -44,13 +44,13 @@ func (l Loss) ByRetention() bool {
 		slices.Contains([]string{"retention.ms", "retention.bytes", TableEnable, DeliveryDelay}, l.Config)
 }
 
-// ByCompaction is ByRetention for compaction.
+// ByCompaction reports whether the change can make compaction delete more records.
 func (l Loss) ByCompaction() bool {
 	gained := l.Config == "cleanup.policy" && !strings.Contains(l.From, "compact")
 	return gained || l.Hastens() || l.Config == "delete.retention.ms" || l.Config == "min.compaction.lag.ms"
 }
 
-// Hastens reports whether the change only deletes sooner what the topic's policy and retention already give up.
+// Hastens reports whether the change only speeds up deletions that the topic's policy and retention already allow.
 func (l Loss) Hastens() bool {
 	return slices.Contains(hastening, cmp.Or(TopicDefault(l.Config), l.Config))
 }
@@ -65,7 +65,7 @@ func (l Loss) ByUntiering() bool { return l.Config == "remote.storage.enable" }
 
 const backupRetention = "backup.retention.ms"
 
-// retentions are the configs that delete more if they are lower, with what they delete.
+// retentions maps each config that deletes more when lowered to a description of the deleted data.
 var retentions = map[string]string{
 	"retention.ms":          "older records",
 	"retention.bytes":       "the oldest records",
@@ -82,24 +82,24 @@ var (
 	hastening     = slices.Concat(segmentLimits, []string{"max.compaction.lag.ms", "min.cleanable.dirty.ratio"})
 )
 
-// deleting has all configs that decide what is deleted.
-var deleting = slices.Concat(sortedKeys(retentions), hastening, []string{"cleanup.policy", "remote.storage.enable",
+// deletionConfigs lists all configs that affect which data is deleted.
+var deletionConfigs = slices.Concat(sortedKeys(retentions), hastening, []string{"cleanup.policy", "remote.storage.enable",
 	"remote.log.delete.on.disable", TableEnable, DeliveryDelay, DeletionProtection})
 
-// AffectsDeletion reports whether a topic or broker config has a say in what is deleted.
+// AffectsDeletion reports whether a topic or broker config affects which data is deleted.
 func AffectsDeletion(name string) bool {
-	return slices.Contains(deleting, cmp.Or(TopicDefault(name), name))
+	return slices.Contains(deletionConfigs, cmp.Or(TopicDefault(name), name))
 }
 
-// DeletionValues has the values of the configs that decide what is deleted. A broker config that is a default for
+// DeletionValues holds the values of the configs that decide what is deleted. A broker config that is a default for
 // topics has the name and unit of the topic config. A missing value is unknown.
 type DeletionValues map[string]string
 
-// DeletionDefaults returns the values for a topic without configs of its own. If b is nil, it has only those that no
-// broker config can change.
+// DeletionDefaults returns the values for a topic without overrides. If b is nil, the result contains only the configs
+// that have no broker-level default.
 func DeletionDefaults(b *Broker) DeletionValues {
 	out := DeletionValues{}
-	for _, name := range deleting {
+	for _, name := range deletionConfigs {
 		switch r := findTopic(name); {
 		case r != nil && len(synonymsOf(name)) == 0:
 			out[name] = r.def
@@ -146,9 +146,9 @@ func (v DeletionValues) deletesBy(name string) bool {
 	return limited && strings.Contains(policy, "delete") && slices.Contains(segmentLimits, name)
 }
 
-// possibleLosses compares each config by itself.
+// possibleLosses returns a warning for each config whose change could delete data, regardless of the other configs.
 func (v DeletionValues) possibleLosses(next DeletionValues) (out []Loss) {
-	for _, name := range deleting {
+	for _, name := range deletionConfigs {
 		old, oldKnown := v[name]
 		now, nowKnown := next[name]
 		effect := lossOf(name, old, now, nowKnown)
@@ -226,7 +226,7 @@ func parseLimit(text string) int64 {
 	return n
 }
 
-// parseNumber reads a ratio or a duration. An unknown one is the highest.
+// parseNumber reads a ratio or a duration. It returns +Inf for an unknown value.
 func parseNumber(text string) float64 {
 	x, err := strconv.ParseFloat(text, 64)
 	if err != nil {
@@ -235,7 +235,7 @@ func parseNumber(text string) float64 {
 	return x
 }
 
-// CanonicalValue returns the same text for all spellings of a value, since brokers describe values in their own.
+// CanonicalValue normalizes a value for comparison, since a broker may describe it in another spelling than it was set in.
 func CanonicalValue(text string) string {
 	items := strings.Split(text, ",")
 	for i, item := range items {

@@ -47,7 +47,7 @@ func (l *loader) mountedFile(names ...string) string {
 	return ""
 }
 
-// findConfigFile takes a mounted config file, unless one is named.
+// findConfigFile selects a mounted config file, unless --config is set.
 func (l *loader) findConfigFile() {
 	if l.rank("config") > 0 {
 		return
@@ -149,9 +149,9 @@ func (l *loader) occupied(dir string) bool {
 	})
 }
 
-// ignoresLogDirs reports whether an unused log.dirs gives way to findVolume. It does if the node's data is on one of
-// Kafka's volumes, or if it is on no volume while the packaged directory is: setups for earlier images, which ignored
-// log.dirs, mount only that.
+// ignoresLogDirs reports whether findVolume overrides a log.dirs that holds no data. It does if the node's data is in
+// one of kafkaVolumes, or if the packaged directory is on a volume and log.dirs is not. Setups for earlier images, which
+// ignored log.dirs, mount only the packaged directory.
 func (l *loader) ignoresLogDirs(packaged string, given setting, dirs []string) bool {
 	if given.rank >= rankEnv || slices.ContainsFunc(dirs, l.occupied) {
 		return false
@@ -172,7 +172,7 @@ func (l *loader) ignoresLogDirs(packaged string, given setting, dirs []string) b
 	return true
 }
 
-// lacksVolume reports whether all of some directories are known to be on the container's own file system.
+// lacksVolume reports whether all dirs are known to be on the container's own file system.
 func (l *loader) lacksVolume(dirs ...string) bool {
 	points, err := l.mountPoints()
 	return err == nil && !slices.ContainsFunc(dirs, func(dir string) bool {
@@ -191,8 +191,8 @@ func (l *loader) realPath(name string) string {
 	return path.Join(l.realPath(path.Dir(name)), path.Base(name))
 }
 
-// checkVolume warns if the data would be removed with the container, and asks for a pointer to any other volume than
-// the packaged one.
+// checkVolume warns if the data would be removed with the container. If the packaged directory is on a volume but the
+// data is elsewhere, it sets VolumePointer, so that the node records where.
 func (l *loader) checkVolume(packaged string) {
 	if l.lacksVolume(l.s.DataDir) {
 		l.notice(slog.LevelWarn, "data directory is not on a volume and will be removed with the container",

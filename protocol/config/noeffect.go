@@ -202,7 +202,7 @@ func (r *row) ineffective() bool {
 	return r.noEffect || (r.means != "" && find(topicRows, r.means).noEffect)
 }
 
-// warning returns what someone who set this value would otherwise expect in vain, or "".
+// warning returns a message if the value will not have the effect that an operator expects, or "".
 func (r *row) warning(v value) string {
 	if r.means != "" {
 		r = find(topicRows, r.means)
@@ -246,7 +246,7 @@ func ignored(configs map[string]string, lookup func(string) *row) (out []Ignored
 	return out
 }
 
-// reason returns a row's text, which for the default of a topic config is that config's.
+// reason returns a row's documentation. A broker-level default without any uses that of its topic config.
 func (r *row) reason() string {
 	if r.doc == "" && r.means != "" {
 		return find(topicRows, r.means).doc

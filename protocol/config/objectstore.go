@@ -22,7 +22,7 @@ func (l *loader) objectStore() {
 	l.s.ObjectStore = location.String()
 }
 
-// Location is a prefix in a bucket or in a container of Azure, or a directory.
+// Location identifies an object store: a prefix in an S3 bucket or an Azure container, or a local directory.
 type Location struct {
 	Azure  bool
 	Bucket string // or the container; "" for a directory

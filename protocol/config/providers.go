@@ -39,11 +39,11 @@ var providerReference = regexp.MustCompile(`\$\{([^}:]*):(?:([^}:]*):)?([^}]*)\}
 type providers struct {
 	given    Given
 	settings map[string]string // unresolved
-	values   []string          // all that were resolved
+	values   []string          // every resolved value, for redaction
 }
 
-// resolve replaces the references to declared providers, but not within the results. Kafka keeps a reference that has
-// no value; here it is an error, since it could become a password.
+// resolve expands the references to declared providers, without recursion. Kafka leaves an unresolvable reference as
+// literal text; here it is an error, since that text could end up as a password.
 func (p *providers) resolve(text string) (out string, problem error) {
 	out = providerReference.ReplaceAllStringFunc(text, func(reference string) string {
 		m := providerReference.FindStringSubmatch(reference)
@@ -181,7 +181,7 @@ func (l *loader) resolveReferences() error {
 	return nil
 }
 
-// redacted returns the result of loading without provided values in its messages.
+// redacted hides the values from config providers in err and in the notices of s.
 func (p *providers) redacted(s *Settings, err error) (*Settings, error) {
 	switch {
 	case len(p.values) == 0:

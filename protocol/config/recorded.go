@@ -9,16 +9,17 @@ import (
 	"strings"
 )
 
-// Recorded is what a restore point keeps of a node's effective configuration, whose file may be lost with the node.
+// Recorded is the part of a node's effective configuration that a restore point stores, since the config file may be
+// lost with the node.
 type Recorded struct {
-	// TopicDefaults has the values of the topic configs that a topic does not set itself.
+	// TopicDefaults holds the values of the topic configs that a topic does not set itself.
 	TopicDefaults map[string]string `json:"TopicDefaults,omitempty"`
-	// Static names the node's static settings. Their values may be secret.
+	// Static names the node's static settings. Their values are omitted, since they may be secret.
 	Static []string `json:"Static,omitempty"`
 	// These decide what is deleted, and have no topic config.
 	OffsetsRetentionMinutes int64 `json:"OffsetsRetentionMinutes,omitempty"`
 	CleanerDisabled         bool  `json:"CleanerDisabled,omitempty"`
-	// These say that the static settings enforce ACLs, and that they have a listener that authenticates.
+	// Authorizer is true if the static settings enforce ACLs, and Login if a listener authenticates its clients.
 	Authorizer bool `json:"Authorizer,omitempty"`
 	Login      bool `json:"Login,omitempty"`
 }
@@ -58,8 +59,9 @@ func (s *Settings) authenticates() bool {
 	})
 }
 
-// Overrides returns the configs that a restored topic needs to behave on b as it did. What is set on b applies, unless
-// it could delete more. r is nil for a point that has recorded nothing; no default may then delete its records.
+// Overrides returns the topic configs that preserve the recorded defaults for a topic restored on b. A default that is
+// explicitly set on b wins, unless it could delete more data. r is nil if the restore point recorded no configuration;
+// retention time is then unlimited, unless b sets it.
 func (r *Recorded) Overrides(b *Broker) map[string]string {
 	out := map[string]string{}
 	if r == nil {
@@ -85,7 +87,7 @@ func limitOf(text string) int64 {
 	return never
 }
 
-// Check returns an error if a default of b, which no topic config can override, deletes what the recorded node kept.
+// Check returns an error if b leaves a broker-only config unset whose default would delete data that the recorded node kept.
 func (r *Recorded) Check(b *Broker) error {
 	const lost = "the cluster ran with %s=%v, and the default would delete %s; set it on every node, to any value"
 	const offsets, cleaner = keyOffsetsRetention, keyCleanerEnable
@@ -99,8 +101,8 @@ func (r *Recorded) Check(b *Broker) error {
 	return nil
 }
 
-// CheckAccess returns an error if a node lacks the access control of the recorded one. Of a point that has recorded
-// nothing, it is only known whether it has ACLs.
+// CheckAccess returns an error if a node lacks the access control of the recorded node. If r is nil, the cluster is
+// assumed to have enforced ACLs if the restore point contains any.
 func (r *Recorded) CheckAccess(now *Excerpt, hasACLs bool) error {
 	if r == nil {
 		r = &Recorded{Authorizer: hasACLs}

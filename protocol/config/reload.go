@@ -11,8 +11,8 @@ func isStoreKey(key string) bool {
 		strings.HasPrefix(key, "ssl.key.")
 }
 
-// ReloadedListener returns the TLS listener for which a config only repeats a setting of its stores, or "". That is
-// how Kafka is asked to reload them.
+// ReloadedListener returns the name of a TLS listener if the config sets one of its key store or trust store settings to
+// the current value, and "" otherwise. In Kafka, such a no-op change requests a reload of the stores.
 func (b *Broker) ReloadedListener(name, text string) string {
 	listener, _, key := splitListenerKey(name)
 	if b.settings == nil || !isStoreKey(key) {
@@ -24,7 +24,7 @@ func (b *Broker) ReloadedListener(name, text string) string {
 		if err != nil || !l.Protocol.TLS() || !strings.EqualFold(l.Name, listener) {
 			continue
 		}
-		// Any type will do, since the content decides.
+		// Accept any store type, since the format is detected from the content.
 		if strings.HasSuffix(key, ".type") || subtle.ConstantTimeCompare([]byte(l.Setting(key).Value), []byte(v.text)) == 1 {
 			return l.Name
 		}

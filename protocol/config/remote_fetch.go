@@ -2,13 +2,13 @@ package config
 
 import "time"
 
-// RemoteFetch has the settings for reading tiered data.
+// RemoteFetch holds the settings for reading tiered data.
 type RemoteFetch struct {
 	CacheBytes    int64
 	Rate          int64 // bytes per second that all readers get together
 	Window        QuotaWindow
-	MaxWait       time.Duration // of a fetch, for a download
-	LookupTimeout time.Duration // of a search by time
+	MaxWait       time.Duration // how long a fetch waits for a download
+	LookupTimeout time.Duration // timeout of an offset lookup by timestamp
 }
 
 // remoteFetchRows are the configs of reading tiered data.

@@ -31,7 +31,7 @@ func (l *loader) takeRole(r Role) {
 	l.s.Role, l.s.Mode = r, RaftCluster
 }
 
-// dedicatedController takes the place of the settings for clients.
+// dedicatedController rejects client listeners on a controller-only node, and sets the address of its HTTP port.
 func (l *loader) dedicatedController() {
 	if p := l.properties[keyListeners]; p.value != "" {
 		l.fail("%s: a controller serves no clients; remove %s, or set process.roles=broker,controller", p.origin, p.value)
@@ -40,7 +40,8 @@ func (l *loader) dedicatedController() {
 	l.s.BindAddr = cmp.Or(host, "0.0.0.0") // of the HTTP port
 }
 
-// brokerDefaults gives a broker the peer port that Kafka's file lacks, beside its inter-broker listener.
+// brokerDefaults checks a broker-only node's options, and derives its default peer address from the inter-broker
+// listener, since a Kafka config file specifies none.
 func (l *loader) brokerDefaults() {
 	s, roles := l.s, l.properties["process.roles"]
 	if s.Role != BrokerOnly {

@@ -6,20 +6,20 @@ import (
 	"strings"
 )
 
-// scope says what holds when the nodes of a cluster differ in a setting.
+// scope defines how a setting is handled when its value differs between the nodes of a cluster.
 type scope struct {
 	name string // in the manual
 	// registered settings are stored in the metadata, and a difference is reported.
 	registered bool
 	// merge returns the value that all nodes use. It is commutative and associative. If nil, each node uses its own.
 	merge func(a, b value) value
-	// controller marks what the metadata leader applies: it is enough to set it on the dedicated controllers.
+	// controller marks settings that the metadata leader applies. It is enough to set them on the dedicated controllers.
 	controller bool
-	// retains marks what keeps stored data from being deleted, and so must outlast the nodes that set it.
+	// retains marks settings that protect stored data from deletion, and so must outlast the nodes that set them.
 	retains bool
 	// access marks access control. Every role needs it, and no node takes it from another.
 	access bool
-	// clusterOnly marks what can be set only as a dynamic default, so that nodes never differ.
+	// clusterOnly marks settings that can be set only as a dynamic default, so that nodes never differ.
 	clusterOnly bool
 }
 
@@ -49,7 +49,7 @@ var (
 	commonPolicies = scope{name: "agreed: what all list", registered: true, retains: true, merge: intersect}
 )
 
-// preferring returns the scope in which the greatest value holds.
+// preferring returns the scope in which the greatest value by compare wins.
 func preferring(rule string, compare func(a, b value) int) scope {
 	return scope{name: "agreed: " + rule, registered: true, merge: func(a, b value) value {
 		if cmp.Or(compare(a, b), strings.Compare(a.text, b.text)) < 0 {
@@ -59,6 +59,7 @@ func preferring(rule string, compare func(a, b value) int) scope {
 	}}
 }
 
+// firstOf returns the scope in which the value that comes first in order wins.
 func firstOf(order ...string) scope {
 	return preferring(strings.Join(order, " before "), func(a, b value) int {
 		return slices.Index(order, b.text) - slices.Index(order, a.text)

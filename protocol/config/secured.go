@@ -7,8 +7,8 @@ import (
 	"chronik/protocol/sasl"
 )
 
-// ShowSecured makes a new configuration describe what `cluster secure` has put in force, which no file says. closed says
-// that the plaintext listeners serve only SASL_SSL by now.
+// ShowSecured makes a newly built Broker describe the settings that `cluster secure` has put into effect, which are in
+// no config file. closed is true once the formerly plaintext listeners serve only SASL_SSL.
 func (b *Broker) ShowSecured(closed bool) {
 	state := map[string]string{"authorizer.class.name": StandardAuthorizer,
 		"super.users": strings.Join(b.Access.Policy.SuperUsers, ";")}

@@ -110,7 +110,7 @@ func (l *loader) security() {
 	l.s.MetricsTLS, l.s.MetricsAuth = l.boolean("metrics-tls"), l.boolean("metrics-auth")
 }
 
-// builtInClass accepts some classes of Kafka's security package.
+// builtInClass returns a check that accepts only the named classes of Kafka's security package, or an empty value.
 func builtInClass(names ...string) func(string, value) error {
 	return func(name string, v value) error {
 		if v.text == "" || slices.Contains(names, strings.TrimPrefix(v.text, "org.apache.kafka.common.security.")) {

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// maxShared is the longest value that is registered as it is, in bytes.
+	// maxShared is the longest value that is registered verbatim, in bytes. Longer text is registered as a hash.
 	maxShared = 128
-	// digestPrefix begins a value that can be compared, but not used.
+	// digestPrefix marks a value that was replaced by its hash, and so can be compared but not applied.
 	digestPrefix = "sha256:"
 	// withheld replaces text from a config provider, which may be a secret. It is not compared.
 	withheld = "(from a provider)"
@@ -23,7 +23,7 @@ const (
 // Shared returns the static settings that a node registers: those that concern the cluster, in canonical form.
 func (s *Settings) Shared() map[string]string {
 	out := canonical(s.Kafka)
-	if s.Role == ControllerOnly { // Kafka's sample file spells out topic defaults, which is no choice against the brokers'
+	if s.Role == ControllerOnly { // Kafka's sample file spells out topic defaults; they must not override the brokers' values
 		maps.DeleteFunc(out, func(name, text string) bool {
 			r := find(brokerRows, name)
 			return r.means != "" && text == r.canonicalDefault()
@@ -51,8 +51,8 @@ func FromRegistered(settings map[string]string) map[string]string {
 	return withOffsetsRetention(settings, func(millis int64) int64 { return millis / time.Minute.Milliseconds() })
 }
 
-// capForLevel5 lowers offsets.retention.minutes to what 0.4.0 can decode. It reads the milliseconds as a 32-bit number,
-// and would reject all the settings with it.
+// capForLevel5 caps offsets.retention.minutes at the largest value that release 0.4.0 can decode. That release parses
+// the milliseconds as a 32-bit number, and rejects all the settings on overflow.
 func capForLevel5(settings map[string]string) {
 	most := math.MaxInt32 / time.Minute.Milliseconds()
 	maps.Copy(settings, withOffsetsRetention(settings, func(minutes int64) int64 { return min(minutes, most) }))
@@ -66,7 +66,7 @@ func withOffsetsRetention(settings map[string]string, convert func(int64) int64)
 	return Merge(settings, map[string]string{keyOffsetsRetention: strconv.FormatInt(convert(n), 10)})
 }
 
-// CheckShared returns an error if another node has registered a value that this program would have to use, but cannot.
+// CheckShared returns an error if another node's value for an agreed setting is invalid in this release.
 func CheckShared(settings map[string]string) error {
 	for _, name := range sortedKeys(settings) {
 		if r := find(brokerRows, name); r != nil && r.scope.merge != nil {

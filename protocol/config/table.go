@@ -17,14 +17,14 @@ const (
 	TableSnapshots = "iceberg.snapshot.retention.ms"
 )
 
-// TableConfigs lists them.
+// TableConfigs lists all topic configs of Iceberg tables.
 var TableConfigs = []string{TableEnable, TableInterval, TableName, TableRetention, TableSnapshots,
 	TableUpgrade, TableFormat, TableMessage, TableSubject}
 
-// TopicTable has the configs of a topic's Iceberg table.
+// TopicTable holds the configs of a topic's Iceberg table.
 type TopicTable struct {
 	Enabled   bool
-	Name      string        // "" for the topic's
+	Name      string        // "": derived from the topic's name
 	Retention time.Duration // no limit unless it is positive
 	Values    TableValues
 
@@ -80,7 +80,7 @@ func regionName(name string, v value) error {
 // DefaultCatalogScope is the OAuth 2 scope that Iceberg's specification names.
 const DefaultCatalogScope = "catalog"
 
-// TableCatalog names an outside Iceberg REST catalog, to which all tables are committed as well.
+// TableCatalog describes an external Iceberg REST catalog, to which all tables are committed as well.
 type TableCatalog struct {
 	URI, Warehouse, Namespace string
 	// Credential is exchanged for a token at TokenURI. Without one, Token is sent as it is.
@@ -89,7 +89,7 @@ type TableCatalog struct {
 	GlueRegion string
 }
 
-// tableRows are static, so that no client can send the node's credential elsewhere.
+// tableRows are the broker configs of Iceberg tables. They are static, so that no client can redirect the node's credential.
 var tableRows = []row{
 	{name: "iceberg.catalog.credential", scope: perNode, typ: TypePassword, none: true, own: true,
 		broker: func(b *Broker, v value) { b.TableCatalog.Credential = v.text },
@@ -120,10 +120,11 @@ var tableRows = []row{
 		doc:    "Every Iceberg table, also one from release 0.4.0, uses only schemas that all readers of its topic may read."},
 }
 
-// serviceURL does not quote the value, which may contain a password by mistake.
+// serviceURL checks an HTTP(S) URL. Its error does not quote the value, which may contain a password by mistake.
 func serviceURL(name string, v value) error {
 	u, err := url.Parse(v.text)
-	if err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && u.User == nil && !strings.ContainsAny(v.text, "?#") {
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != ""
+	if isHTTP && u.User == nil && !strings.ContainsAny(v.text, "?#") {
 		return nil
 	}
 	return refuse(name, "Invalid value for configuration %s: use http(s)://HOST/PATH, without a user or a query", name)

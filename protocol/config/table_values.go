@@ -18,7 +18,7 @@ type TableValues struct {
 	Upgrade bool
 	Format  ValueFormat
 	Subject string // "" for TOPIC-value
-	Message string // "" for the first
+	Message string // Protobuf message; "" for the schema's first
 }
 
 // ValueFormat says how a table finds the schema of a value.
@@ -26,17 +26,17 @@ type ValueFormat int
 
 // The values of TableFormat.
 const (
-	AutoValues     ValueFormat = iota // by what the value looks like
-	SchemaIDValues                    // by its id, in any subject
-	LatestValues                      // it is the subject's latest version
-	RawValues                         // it has none
+	AutoValues     ValueFormat = iota // detect the format from the value's bytes
+	SchemaIDValues                    // use the value's schema id, in any subject
+	LatestValues                      // use the subject's latest version
+	RawValues                         // use no schema
 )
 
 var valueFormats = []string{"auto", "schema-id", "latest", "raw"}
 
 func valueFormatOf(v value) ValueFormat { return ValueFormat(slices.Index(valueFormats, v.text)) }
 
-// unqualifiedSubject refuses a context, since ids are looked up in the topic's own.
+// unqualifiedSubject rejects a subject with a registry context, since schema ids are looked up in the topic's own context.
 func unqualifiedSubject(name string, v value) error {
 	if len(v.text) <= 255 && !strings.HasPrefix(v.text, ":") {
 		return nil

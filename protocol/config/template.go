@@ -75,13 +75,13 @@ func (l *loader) defaultAdvertisedHost() string {
 
 // keepAdvertisedPort applies the port of an advertised listener without a host, once the host has its default.
 func (l *loader) keepAdvertisedPort() {
-	_, told, _ := DefaultListener(l.s.Kafka)
-	if told != nil && l.s.AdvertisedHost != "" && l.rank("advertised-addr") == 0 {
-		l.s.AdvertisedPort = told.Port
+	_, advertised, _ := DefaultListener(l.s.Kafka)
+	if advertised != nil && l.s.AdvertisedHost != "" && l.rank("advertised-addr") == 0 {
+		l.s.AdvertisedPort = advertised.Port
 	}
 }
 
-// listensOn reports whether a client listener has a port.
+// listensOn reports whether a client listener uses the given port.
 func (l *loader) listensOn(port int) bool {
 	return slices.ContainsFunc(elements(l.properties["listeners"].value), func(entry string) bool {
 		return strings.HasSuffix(entry, ":"+strconv.Itoa(port))

@@ -10,8 +10,8 @@ import (
 const (
 	tieringSwitch = "remote.log.storage.system.enable"
 	needsStore    = "Tiered storage needs --object-store; all data stays on the local disk."
-	// likeTotal is the value of a local retention that equals the total one.
-	likeTotal = -2
+	// sameAsTotalRetention is the value of local.retention.ms or .bytes that means "use retention.ms or .bytes".
+	sameAsTotalRetention = -2
 )
 
 // Tiering is a node's settings for tiered storage.
@@ -43,17 +43,18 @@ func (t *Topic) Uploads() bool { return t.Tiered() && !t.Tier.CopyDisabled }
 // LocalRetention returns how long and how much of the uploaded data stays on the disks; -1 means no limit.
 func (t *Topic) LocalRetention() (ms, bytes int64) {
 	ms = t.Tier.LocalMs
-	if ms == likeTotal {
+	if ms == sameAsTotalRetention {
 		ms = t.RetentionMs
 	}
 	bytes = t.Tier.LocalBytes
-	if bytes == likeTotal {
+	if bytes == sameAsTotalRetention {
 		bytes = t.RetentionBytes
 	}
 	return ms, bytes
 }
 
-// CopyLag returns the age, and the size of newer data, either of which makes a segment due for upload; -1 means never.
+// CopyLag returns the upload thresholds. A segment is due when its age reaches ms, or the size of the newer data reaches
+// bytes. -1 disables a threshold.
 func (t *Topic) CopyLag() (ms, bytes int64) {
 	ms, bytes = t.LocalRetention()
 	if t.Tier.LagMs >= 0 {
@@ -108,7 +109,7 @@ func (b *Broker) useStore() {
 	}
 }
 
-// IgnoredTiering returns a warning if a topic asks for tiered storage in vain.
+// IgnoredTiering returns a warning if a topic enables tiered storage but nothing can be uploaded.
 func IgnoredTiering(configs map[string]string, b *Broker) []Ignored {
 	const name = "remote.storage.enable"
 	if configs[name] == "" {

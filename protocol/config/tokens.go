@@ -1,6 +1,6 @@
 package config
 
-// Tokens has the settings of delegation tokens. Without a Secret there are none.
+// Tokens holds the settings of delegation tokens, which are disabled if Secret is empty.
 type Tokens struct {
 	Secret                                  string
 	MaxLifetimeMs, RenewalMs, KeepExpiredMs int64
@@ -22,5 +22,5 @@ var tokenRows = []row{
 		doc:    "Time for which an expired delegation token is still listed."},
 }
 
-// tokenMillis caps a time. A longer one is as good as for ever, and could overflow.
+// tokenMillis caps a duration at a practically infinite value, to avoid overflow.
 func tokenMillis(v value) int64 { return min(v.num, 1<<50) }

@@ -28,12 +28,13 @@ const allTopics = "*"
 // The indexes of Validation.Checked.
 const keyIndex, valueIndex = 0, 1
 
-// The excess of a topic whose validation is off, and of one that only reports.
+// The results of TopicRule.excess for a topic whose schema validation is off, or report-only.
 const notValidated, notEnforced = 2, 1
 
 var topicPrefix = regexp.MustCompile(`^([\w.-]{1,249}|\*)$`)
 
-// ruleRows set no field of Broker: the metadata leader reads them from its newest image, with ParseTopicRules.
+// ruleRows are the configs of topic rules. They set no field of Broker: the metadata leader reads them from its latest
+// metadata image with ParseTopicRules.
 var ruleRows = []row{
 	{name: RuleMaxPartitions, typ: TypeList, check: checkRules, update: clusterWide, scope: clusterOnly, own: true,
 		doc: "Most partitions that all topics with a name prefix may have together, such as payments.:200,search.:50."},
@@ -53,7 +54,7 @@ type TopicRule struct {
 	limit  int64 // partitions, replicas, milliseconds, or an index of Validation.Checked
 }
 
-// TopicLayout has the properties of a topic that rules apply to, other than its partition count.
+// TopicLayout holds the properties of a topic that rules apply to, other than its partition count.
 type TopicLayout struct {
 	Replicas int // of the partition that has the fewest
 	Config   *Topic
@@ -124,8 +125,8 @@ func (r TopicRule) MaxPartitions() (limit int64, ok bool) {
 	return r.limit, r.config == RuleMaxPartitions
 }
 
-// Violation says what a topic must change to meet the rule, or returns "". If old is not nil, each config may break the
-// rule as far as it does in old.
+// Violation describes what a topic must change to meet the rule, or returns "". If old is not nil, an existing violation
+// is tolerated as long as it gets no worse.
 func (r TopicRule) Violation(old *TopicLayout, t TopicLayout) string {
 	var tolerated int64
 	if old != nil {

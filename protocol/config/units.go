@@ -16,7 +16,7 @@ type unit struct {
 	size int64 // milliseconds or bytes
 }
 
-// measure is what a config counts.
+// measure describes the dimension of a config, time or size, and its units.
 type measure struct {
 	units []unit // the largest first
 	step  unit   // what the value 1 stands for
@@ -33,7 +33,7 @@ var (
 	amounts = regexp.MustCompile(`^(?:` + amount.String() + ` ?){1,5}$`)
 )
 
-// measureOf goes by the name, so that it also covers configs that only Apache Kafka has.
+// measureOf infers a config's measure from its name, so that it also covers configs that only Apache Kafka has.
 func measureOf(name string) (measure, bool) {
 	words := strings.Split(name, ".")
 	last := words[len(words)-1]

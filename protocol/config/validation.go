@@ -30,7 +30,7 @@ const strategyPackage = "io.confluent.kafka.serializers.subject."
 
 var strategyNames = []string{"TopicNameStrategy", "RecordNameStrategy", "TopicRecordNameStrategy"}
 
-// Validation is how a topic's records are checked against the schema registry. Arrays have the key, then the value.
+// Validation is how a topic's records are checked against the schema registry. Index 0 is the key, 1 the value.
 type Validation struct {
 	Checked    [2]bool
 	Strategy   [2]SubjectStrategy

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// retiredRows are the configs of Kafka before 4.0 that take effect: the addresses, where listeners is not set.
+// retiredRows are the legacy address configs that Kafka has removed. They still apply unless listener configs replace them.
 var retiredRows = []row{
 	{name: "advertised.host.name", scope: perNode, typ: TypeString, none: true, atStart: true, own: true,
 		doc: "Kafka before 3.0: the advertised host, unless advertised.listeners is set."},
@@ -60,8 +60,9 @@ func (l *loader) refuseZooKeeperCluster() error {
 		"with a free port; see `chronik-server help moving-from-kafka`", connect.origin, evidence)
 }
 
-// checkZooKeeperBroker keeps an empty node from founding a cluster of its own, unless its settings are those of a
-// lone broker: the first id, and the replication factor without which Kafka serves no groups on one broker.
+// checkZooKeeperBroker keeps an empty node with zookeeper.connect from bootstrapping its own cluster, unless it looks
+// like a single broker: its id is at most 1, and offsets.topic.replication.factor is 1, which Kafka needs to serve
+// groups on one broker.
 func (l *loader) checkZooKeeperBroker() {
 	connect := l.properties["zookeeper.connect"]
 	if connect.value == "" || l.given.ExplicitMode || l.s.Mode == RaftCluster ||

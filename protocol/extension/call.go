@@ -27,7 +27,7 @@ type Call[Req, Resp any] struct {
 	Needs []Need[Req]
 	// Event is the action in the audit log, or "" for a call that only reads.
 	Event string
-	// Target says what the event is about; nil: the cluster. It must not return secrets.
+	// Target returns the subject of the audit event; nil: the cluster. It must not return secrets.
 	Target func(*Req) Target
 	// Limit bounds the encoded request, in bytes.
 	Limit int
@@ -107,7 +107,7 @@ func (c *Call[Req, Resp]) Decode(e Envelope) (*Req, *Error) {
 	if err := json.Unmarshal(e.Body, req); err != nil {
 		return nil, malformed(err)
 	}
-	// Actors encode requests again, to pass them on. A time with the zone +24:00 decodes, but does not encode.
+	// Reject a request that actors could not re-encode to forward it, such as one with the time zone +24:00.
 	if _, err := json.Marshal(req); err != nil {
 		return nil, malformed(err)
 	}

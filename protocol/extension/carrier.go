@@ -10,7 +10,7 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// Carrier is a way to put calls into a Kafka API.
+// Carrier defines how admin calls are embedded in a tagged field of one Kafka API.
 type Carrier struct {
 	Key kmsg.Key
 	// Tag is the tagged field of request and response. All are far above those that Kafka uses.
@@ -18,6 +18,7 @@ type Carrier struct {
 	// Piggyback is set if the Kafka request is served too. The field in the request is then empty.
 	Piggyback bool
 
+	// open splits the request's field into the call's name and body. write and read encode and decode the result.
 	open  func(value []byte) (name string, body []byte, err *Error)
 	write func(tag uint32, resp kmsg.Response, body []byte, err *Error)
 	read  func(tag uint32, resp kmsg.Response) (body []byte, err *Error)
@@ -56,7 +57,7 @@ func (c *Carrier) Wrap(name string, body []byte) (kmsg.Request, error) {
 	return req, nil
 }
 
-// In reports whether a request of the carrier's API has its field.
+// In reports whether req, a request of the carrier's API, contains the carrier's tagged field.
 func (c *Carrier) In(req kmsg.Request) bool {
 	_, ok := protocol.Tag(tagsOf(reflect.ValueOf(req)), c.Tag)
 	return ok
@@ -70,7 +71,8 @@ type Envelope struct {
 	request kmsg.Request
 }
 
-// Open returns the call in a Kafka request. Via is nil if there is none, and set if there is an error.
+// Open extracts the admin call from a Kafka request. e.Via is nil if there is no call. It is set on error, so that the
+// caller can reply.
 func Open(req kmsg.Request) (e Envelope, err *Error) {
 	key := kmsg.Key(req.Key())
 	for _, c := range carriers {
@@ -96,7 +98,7 @@ func (e Envelope) Reply(body []byte, err *Error) kmsg.Response {
 // Attach adds the result of a Piggyback call to the response of the Kafka request.
 func (e Envelope) Attach(resp kmsg.Response, body []byte) { e.Via.write(e.Via.Tag, resp, body, nil) }
 
-// tagsOf takes a pointer to a request or response. kmsg has no interface for the fields that they share.
+// tagsOf returns the UnknownTags of a pointer to a request or response. It uses reflection because kmsg has no accessor.
 func tagsOf(message reflect.Value) *kmsg.Tags {
 	return message.Elem().FieldByName("UnknownTags").Addr().Interface().(*kmsg.Tags)
 }

@@ -1,5 +1,5 @@
 // Package extension carries Chronik's admin calls in tagged fields of Kafka requests, so that they use the port, login
-// and quotas of any other request. It has the form of a call, the wire formats and the client function, Do. Package
+// and quotas of any other request. It defines the Call type, the wire formats and the client function, Do. Package
 // admincall defines the calls, and package api serves them.
 //
 // New calls use the carrier Shared. Those in released.go exist because released clients and nodes speak them.

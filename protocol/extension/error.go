@@ -23,7 +23,7 @@ func Errorf(code kerror.Code, format string, args ...any) *Error {
 	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
-// ErrorFor returns nil if code is None.
+// ErrorFor returns an Error with the code and message, or nil if code is None.
 func ErrorFor(code kerror.Code, message string) *Error {
 	if code == kerror.None {
 		return nil

@@ -22,10 +22,10 @@ var (
 		readInBand("the node refuses the request: it enforces ACLs already, or runs an older release")}
 	ACLControl = &Carrier{kmsg.CreateACLs, 0x43484c, false, openControl, writeControl,
 		readInBand(`this needs ALTER on CLUSTER "kafka-cluster", and authorizer.class.name on the node`)}
-	Inspect  = &Carrier{kmsg.DescribeLogDirs, 0x6373, false, only("inspect"), writeInspect, readCoded}
-	Health   = &Carrier{kmsg.DescribeLogDirs, 0x43484b, true, only("health"), writeCoded, readCoded}
-	GroupWhy = &Carrier{kmsg.ConsumerGroupDescribe, 0x43484b, true, only("group-why"), writeGroups, readGroups}
-	Release  = &Carrier{kmsg.ApiVersions, 0x43484b, true, only("release"), writeText, readText}
+	Inspect  = &Carrier{kmsg.DescribeLogDirs, 0x6373, false, openFixed("inspect"), writeInspect, readCoded}
+	Health   = &Carrier{kmsg.DescribeLogDirs, 0x43484b, true, openFixed("health"), writeCoded, readCoded}
+	GroupWhy = &Carrier{kmsg.ConsumerGroupDescribe, 0x43484b, true, openFixed("group-why"), writeGroups, readGroups}
+	Release  = &Carrier{kmsg.ApiVersions, 0x43484b, true, openFixed("release"), writeText, readText}
 )
 
 // prepare fills in the Kafka fields of a carrier. A null list of topics would ask for all of them.
@@ -43,7 +43,8 @@ func prepare(req kmsg.Request, body []byte) error {
 	return nil
 }
 
-// hasChanges reports whether a request is an ordinary one, whatever its tags.
+// hasChanges reports whether a request changes ACLs or SCRAM credentials. It is then served as an ordinary Kafka
+// request, whatever its tags.
 func hasChanges(req kmsg.Request) bool {
 	switch r := req.(type) {
 	case *kmsg.CreateACLsRequest:
@@ -69,11 +70,12 @@ func responseTo(req kmsg.Request) kmsg.Response {
 	return resp
 }
 
-func only(name string) func([]byte) (string, []byte, *Error) {
+// openFixed returns the open function of a carrier that has a single call.
+func openFixed(name string) func([]byte) (string, []byte, *Error) {
 	return func(value []byte) (string, []byte, *Error) { return name, value, nil }
 }
 
-// peek decodes the field of a body that tells its call.
+// peek decodes the field of a body that identifies its call.
 func peek[T any](body []byte) (head T, _ *Error) {
 	if len(body) > MaxRequest {
 		return head, tooLarge(len(body), MaxRequest)
@@ -102,13 +104,13 @@ func openControl(body []byte) (string, []byte, *Error) {
 	return "acl-findings", body, err
 }
 
-// writeBackup sets the field even with an error.
+// writeBackup is like writeCoded, but sets the tagged field on error too.
 func writeBackup(tag uint32, resp kmsg.Response, body []byte, err *Error) {
 	writeCoded(tag, resp, body, err)
 	tagsOf(reflect.ValueOf(resp)).Set(tag, body)
 }
 
-// writeInspect says by an empty response that the console is off.
+// writeInspect is like writeCoded, but leaves the response empty for UnsupportedVersion, which means that the console is off.
 func writeInspect(tag uint32, resp kmsg.Response, body []byte, err *Error) {
 	if err == nil || err.Code != kerror.UnsupportedVersion {
 		writeCoded(tag, resp, body, err)

@@ -9,9 +9,9 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// Undelayed is the replica id with which Fetch and ListOffsets ignore a topic's delivery.delay.ms; a fetch needs
-// Alter on the cluster for that. The latest offset then comes with the delay in place of its unused timestamp. Apache
-// Kafka knows the id as that of a debugging consumer, whose latest offset may not be committed.
+// Undelayed is the replica id that makes Fetch and ListOffsets ignore a topic's delivery.delay.ms. Such a fetch needs
+// Alter on the cluster. For the latest offset, ListOffsets returns the delay in the otherwise unused timestamp field.
+// Apache Kafka uses this id for a debugging consumer, whose latest offset may be uncommitted.
 const Undelayed = -2
 
 // delayTag is a tagged field of a partition in the response to such a fetch.
@@ -23,14 +23,14 @@ type Delay struct {
 	Released kafka.Offset // consumers may read below it
 }
 
-// SetDelay notes a delay, if there is one.
+// SetDelay stores d in a partition's tagged fields, unless there is no delay.
 func SetDelay(tags *kmsg.Tags, d Delay) {
 	if d.Ms > 0 {
 		tags.Set(delayTag, binary.AppendVarint(binary.AppendVarint(nil, d.Ms), int64(d.Released)))
 	}
 }
 
-// DelayOf returns what SetDelay has noted.
+// DelayOf returns the delay stored by SetDelay, or the zero Delay.
 func DelayOf(tags *kmsg.Tags) Delay {
 	value, _ := protocol.Tag(tags, delayTag)
 	ms, n := binary.Varint(value)

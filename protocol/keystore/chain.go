@@ -25,7 +25,7 @@ func Chain(leaf *x509.Certificate, candidates []*x509.Certificate) []*x509.Certi
 	return chain
 }
 
-// issued compares names and key ids; it verifies nothing.
+// issued reports whether issuer appears to have issued c, judging by names and key ids. It verifies no signature.
 func issued(issuer, c *x509.Certificate) bool {
 	return bytes.Equal(issuer.RawSubject, c.RawIssuer) &&
 		(issuer.SubjectKeyId == nil || c.AuthorityKeyId == nil || bytes.Equal(issuer.SubjectKeyId, c.AuthorityKeyId))

@@ -15,7 +15,8 @@ func hostNames(c *x509.Certificate) []string {
 	return c.DNSNames
 }
 
-// MatchHost is VerifyHostname with hostNames. As in Java, an IP address never matches the common name.
+// MatchHost is like VerifyHostname, but falls back to the common name if the certificate has no DNS names. As in Java,
+// an IP address never matches the common name.
 func MatchHost(c *x509.Certificate, host string) error {
 	named := *c
 	named.DNSNames = hostNames(c)

@@ -35,7 +35,7 @@ func readJKS(data []byte, password string) (*store, error) {
 	return &r.store, nil
 }
 
-// jksReader's methods report whether the data was complete.
+// jksReader parses the entries of a JKS or JCEKS store. Its methods return false on truncated or malformed data.
 type jksReader struct {
 	cryptobyte.String
 	version uint32
@@ -99,7 +99,7 @@ func (r *jksReader) skipSealedObject() bool {
 	return ok
 }
 
-// decryptJKSKey decrypts a salt, the key under a stream of SHA-1 digests, and a checksum.
+// decryptJKSKey decrypts a JKS private key. data consists of a salt, the key XORed with a SHA-1 keystream, and a checksum.
 func decryptJKSKey(data []byte, password string) ([]byte, error) {
 	if len(data) < 2*sha1.Size {
 		return nil, errCorrupt

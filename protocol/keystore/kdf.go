@@ -27,7 +27,7 @@ const (
 	maxKeySize    = 64
 )
 
-// hashes has each hash function under its own OID and that of its HMAC.
+// hashes maps the OID of a hash function, and that of its HMAC, to the function.
 var hashes = map[string]func() hash.Hash{
 	"1.3.14.3.2.26": sha1.New, oidHMACSHA1: sha1.New,
 	"2.16.840.1.101.3.4.2.4": sha256.New224, "1.2.840.113549.2.8": sha256.New224,
@@ -44,9 +44,9 @@ type password struct {
 	bmp  []byte
 }
 
-// spellings returns the encodings of a password. Programs disagree on whether an empty one has a terminator, and
+// passwordEncodings returns the possible encodings of a password. Programs disagree on whether an empty one has a terminator, and
 // Java gives the ciphers of PKCS12 only the low seven bits of each UTF-8 byte.
-func spellings(text string) []password {
+func passwordEncodings(text string) []password {
 	all := []password{{text, utf16BE(text + "\x00")}}
 	if text == "" {
 		all = append(all, password{})
@@ -68,7 +68,7 @@ func utf16BE(text string) (out []byte) {
 	return out
 }
 
-// deriveKey runs the key derivation of PBES2 or PBMAC1. If size is 0, the parameters have it.
+// deriveKey runs the key derivation of PBES2 or PBMAC1. If size is 0, the key size comes from the KDF's parameters.
 func deriveKey(kdf pkix.AlgorithmIdentifier, p password, size int) ([]byte, error) {
 	switch kdf.Algorithm.String() {
 	case oidPBKDF2:

@@ -65,7 +65,8 @@ func KeyPairs(data []byte, storePassword, keyPassword string) ([]tls.Certificate
 	return []tls.Certificate{*p}, nil
 }
 
-// pair puts the key's own certificate first. Stores may have the certificate of their CA anywhere.
+// pair builds a TLS certificate from a key and its chain. It moves the key's own certificate to the front, since stores
+// may list the CA's anywhere.
 func pair(key crypto.PrivateKey, chain []*x509.Certificate) (*tls.Certificate, error) {
 	signer, ok := key.(crypto.Signer)
 	if !ok {

@@ -61,7 +61,7 @@ func unsupported(a pkix.AlgorithmIdentifier) error {
 	return fmt.Errorf("unsupported algorithm %s; export the key or store again with AES and SHA-256", a.Algorithm)
 }
 
-// protected is the output of an algorithm: an encrypted ASN.1 sequence, or a MAC.
+// protected pairs an algorithm identifier with its output: an encrypted ASN.1 sequence, or a MAC.
 type protected struct {
 	Algorithm pkix.AlgorithmIdentifier
 	Data      []byte
@@ -69,10 +69,10 @@ type protected struct {
 
 type pbes2Params struct{ KDF, Scheme pkix.AlgorithmIdentifier }
 
-// open returns the sequence that one of some passwords decrypts, or else errKeyPassword.
+// open tries each password and returns the decrypted ASN.1 sequence, or errKeyPassword if none works.
 func (e protected) open(passwords ...string) ([]byte, error) {
 	for _, text := range slices.Compact(passwords) {
-		for _, p := range spellings(text) {
+		for _, p := range passwordEncodings(text) {
 			plain, err := e.decrypt(p)
 			if err != nil && !errors.Is(err, errKeyPassword) {
 				return nil, err
@@ -87,7 +87,9 @@ func (e protected) open(passwords ...string) ([]byte, error) {
 }
 
 func (e protected) decrypt(p password) ([]byte, error) {
-	oid, params, plain := e.Algorithm.Algorithm.String(), e.Algorithm.Parameters.FullBytes, slices.Clone(e.Data)
+	oid := e.Algorithm.Algorithm.String()
+	params := e.Algorithm.Parameters.FullBytes
+	plain := slices.Clone(e.Data)
 	var v1 pbeParams
 	var v2 pbes2Params
 	s := schemes[oid]

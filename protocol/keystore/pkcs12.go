@@ -70,7 +70,7 @@ func readPKCS12(data []byte, text string) (*store, error) {
 		return nil, errors.New("corrupt store, or not PKCS12 in DER; rewrite it with keytool -importkeystore")
 	}
 	if text != "" && pfx.MAC.MAC.Algorithm.Algorithm != nil {
-		if err := pfx.MAC.verify(content, spellings(text)[0]); err != nil {
+		if err := pfx.MAC.verify(content, passwordEncodings(text)[0]); err != nil {
 			return nil, err
 		}
 	}

@@ -28,7 +28,7 @@ const piTable = "" +
 	"\x0d\x38\x34\x1b\xab\x33\xff\xb0\xbb\x48\x0c\x5f\xb9\xb1\xcd\x2e" +
 	"\xc5\xf3\xdb\x47\xe5\xa5\x9c\x77\x0a\xa6\x20\x68\xfe\x7f\xc1\xad"
 
-// newRC2 uses all bits of the key as its effective length.
+// newRC2 returns an RC2 cipher whose effective key length is the full length of key.
 func newRC2(key []byte) (cipher.Block, error) {
 	var l [128]byte
 	n := copy(l[:], key)

@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// store has the entries of a PKCS12, JKS or JCEKS file. Certificates are in DER.
+// store holds the entries of a PKCS12, JKS or JCEKS file. Certificates are in DER.
 type store struct {
 	keys    []keyEntry
 	trusted [][]byte
@@ -32,7 +32,7 @@ func readStore(data []byte, password string) (*store, error) {
 	return nil, errFormat
 }
 
-// anchors returns what Java trusts.
+// anchors returns the trust anchors as Java defines them: the trusted entries and each key's own certificate.
 func (s *store) anchors() [][]byte {
 	all := slices.Clone(s.trusted)
 	for _, key := range s.keys {
@@ -41,7 +41,7 @@ func (s *store) anchors() [][]byte {
 	return all
 }
 
-// pairs returns the usable keys by alias. If there is none, the error is about the first.
+// pairs returns the usable key pairs, sorted by alias. If there is none, it returns the first key's error, or errNoKey.
 func (s *store) pairs(storePassword, keyPassword string) (out []tls.Certificate, problem error) {
 	slices.SortStableFunc(s.keys, func(a, b keyEntry) int { return cmp.Compare(a.alias, b.alias) })
 	for _, entry := range s.keys {

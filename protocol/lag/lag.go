@@ -20,7 +20,9 @@ type Total struct {
 // Add counts a partition, if the group has an offset in it.
 func (t *Total) Add(committed, lag int64) {
 	if committed >= 0 {
-		t.sum, t.counted, t.unknown = t.sum+lag, true, t.unknown || lag < 0
+		t.sum += lag
+		t.counted = true
+		t.unknown = t.unknown || lag < 0
 	}
 }
 

@@ -31,7 +31,7 @@ func NewCA(clusterID string, now time.Time) (certificate, key []byte, err error)
 	if err != nil {
 		return nil, nil, err
 	}
-	// Clients find an issuer by its name, and trust two CAs of a cluster while one replaces the other.
+	// The random suffix keeps names distinct: clients find an issuer by name, and trust two CAs during a rotation.
 	template := &x509.Certificate{Subject: pkix.Name{CommonName: "Chronik cluster " + clusterID + " " + rand.Text()[:8]},
 		NotBefore: now.Add(-backdate), NotAfter: now.AddDate(caYears, 0, 0),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign}
@@ -89,7 +89,7 @@ func (ca *CA) Pool() *x509.CertPool {
 	return pool
 }
 
-// check returns an error if a client would refuse what the CA issues.
+// check returns an error if a client would reject the certificates that the CA issues.
 func (ca *CA) check(now time.Time) error {
 	c, err := ca.Issue([]string{"localhost"})
 	if err == nil {

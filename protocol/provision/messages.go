@@ -44,15 +44,16 @@ func (s Step) OnEveryNode() bool { return s == Describe || s == Enroll || s == R
 // Request asks a node for a step.
 type Request struct {
 	Step Step `json:"Step"`
-	// Sealed is the secret for Enroll, and a Setup as JSON for Enable and, with only the CA, for ReplaceCA.
+	// Sealed is the encrypted payload: the cluster secret for Enroll, a JSON Setup for Enable, and a Setup with only the CA
+	// for ReplaceCA.
 	Sealed []byte `json:"Sealed,omitempty"`
-	// Nodes, for Enable, are those that have had Require.
+	// Nodes, for Enable, lists the nodes that have completed Require.
 	Nodes []int32 `json:"Nodes,omitempty"`
 	// User, for LogOut, is whose connections the node closes.
 	User string `json:"User,omitempty"`
 	// KnowsControllers is set by a command that also prepares the dedicated controllers.
 	KnowsControllers bool `json:"KnowsControllers,omitempty"`
-	// Controller is the one to which the broker forwards the step. It needs feature level 5.
+	// Controller is the dedicated controller to which the broker forwards the step. It needs feature level 5.
 	Controller *int32 `json:"Controller,omitempty"`
 }
 
@@ -64,7 +65,8 @@ type Status struct {
 	ClusterID string  `json:"ClusterID"`
 	Node      int32   `json:"Node"`
 	Members   []int32 `json:"Members"`
-	// Controllers are not among the Members. Until Enable, it says for each whether the node reaches it.
+	// Controllers holds the dedicated controllers, which are not in Members. Until Enable, each value reports whether this
+	// node can reach the controller.
 	Controllers map[int32]bool `json:"Controllers,omitempty"`
 	// Obstacle says why the node cannot be secured, or is "".
 	Obstacle string `json:"Obstacle,omitempty"`
@@ -75,7 +77,7 @@ type Status struct {
 	Secret    string `json:"Secret,omitempty"`
 	// Done is the last step that is in effect on the node.
 	Done Step `json:"Done"`
-	// Settled is set if the node has links to all members, and fresh metadata.
+	// Settled is set if the node has peer connections to all members, and fresh metadata.
 	Settled   bool              `json:"Settled,omitempty"`
 	Plaintext []PlaintextClient `json:"Plaintext,omitempty"`
 	// CA is the Fingerprint of the CA that the node's certificates come from.
@@ -91,8 +93,8 @@ func (s *Status) Reached(step Step) bool {
 	return slices.Index(order, s.Done) >= slices.Index(order, step)
 }
 
-// PlaintextClient stands for the plaintext connections with one address and client id. Both are empty in the entry
-// for those that did not fit.
+// PlaintextClient summarizes the plaintext connections with one address and client id. Both are empty in the overflow
+// entry, which covers the clients beyond the tracking limit.
 type PlaintextClient struct {
 	Host        string `json:"Host"`
 	ClientID    string `json:"ClientID"`
@@ -146,7 +148,7 @@ func Fingerprint(b []byte) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// Key opens what was sealed for a node. It exists only in that node's memory.
+// Key decrypts the secrets sealed for a node. It exists only in that node's memory.
 type Key struct{ private hpke.PrivateKey }
 
 // NewKey returns a random key.

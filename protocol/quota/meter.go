@@ -30,7 +30,7 @@ const (
 	maxDebt = 24 * time.Hour
 )
 
-// Meters has a token bucket for each account that was charged recently. If there are too many, the one with
+// Meters holds a token bucket for each account that was charged recently. If there are too many, the one with
 // the least debt is forgotten. The zero value is ready for use.
 type Meters struct {
 	table atomic.Pointer[[meterSets][meterWays]atomic.Pointer[meter]]
@@ -38,11 +38,11 @@ type Meters struct {
 
 type meter struct {
 	account [16]byte
-	paid    atomic.Int64 // the time at which everything that was charged is paid for
+	paid    atomic.Int64 // monotonic time at which the account's debt reaches zero
 }
 
-// Charge books an amount at a monotonic time, and returns how long the client must pause to keep its rate. An
-// idle account saves up what its rate yields during burst. A negative amount is a refund.
+// Charge records usage at the monotonic time now, and returns how long the client must be throttled to stay within its
+// rate. An idle account accumulates credit for at most burst. A negative amount is a refund.
 func (m *Meters) Charge(l Limit, amount float64, now, burst time.Duration) (pause time.Duration) {
 	pause, _ = m.book(l, amount, now, burst)
 	return pause
@@ -64,6 +64,7 @@ func (m *Meters) book(l Limit, amount float64, now, burst time.Duration) (time.D
 	}
 }
 
+// find returns the account's meter from the set-associative table. On a miss in a full set it evicts the least indebted.
 func (m *Meters) find(account [16]byte) *meter {
 	if m.table.Load() == nil {
 		m.table.CompareAndSwap(nil, new([meterSets][meterWays]atomic.Pointer[meter]))
@@ -94,7 +95,7 @@ func (m *Meters) find(account [16]byte) *meter {
 	}
 }
 
-// Account is a Limit together with its meter, for any goroutine. The zero value limits nothing.
+// Account is a Limit together with its meter. It is safe for concurrent use. The zero value limits nothing.
 type Account struct {
 	Meters *Meters
 	Limit  Limit
@@ -106,13 +107,13 @@ func (a Account) Debt(now time.Duration) time.Duration {
 	return a.Meters.Charge(a.Limit, 0, now, a.Burst)
 }
 
-// Reserve books the amount of an operation that may still be refused.
+// Reserve charges the amount of an operation that may still be refused.
 func (a Account) Reserve(amount float64, now time.Duration) Charge {
 	_, c := a.Meters.book(a.Limit, amount, now, a.Burst)
 	return c
 }
 
-// Charge is what Reserve has booked. That is less than the amount if the debt is at its maximum.
+// Charge is a refundable reservation made by Reserve. It covers less than the requested amount if the debt reached maxDebt.
 type Charge struct {
 	meter *meter
 	cost  time.Duration

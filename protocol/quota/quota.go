@@ -97,7 +97,7 @@ func (e Entity) String() string {
 	return strings.Join(parts, ",")
 }
 
-// Validate checks an entity, and gives its IP address the spelling that connections have.
+// Validate checks an entity, and normalizes its IP address to the form used for connections.
 func (e *Entity) Validate() error {
 	switch {
 	case *e == Entity{}:
@@ -117,7 +117,7 @@ func (e *Entity) Validate() error {
 	return nil
 }
 
-// Check reports whether a key of the entity may have a value.
+// Check returns an error unless key is a valid quota for the entity and v a valid value for it.
 func (e Entity) Check(key string, v float64) error {
 	keys := []string{Produce, Consume, Request, Mutation}
 	if e.IP.Set {
@@ -138,13 +138,13 @@ func (e Entity) Check(key string, v float64) error {
 	return nil
 }
 
-// Entry has all quotas of one entity, by key.
+// Entry holds all quotas of one entity, by key.
 type Entry struct {
 	Entity Entity             `json:"entity"`
 	Values map[string]float64 `json:"values"`
 }
 
-// Set has the quotas of a cluster. The nil Set is empty.
+// Set holds the quotas of a cluster. The nil Set is empty.
 type Set map[Entity]map[string]float64
 
 // With returns a set in which the entries replace those of their entities. An entry without values removes

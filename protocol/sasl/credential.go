@@ -79,7 +79,7 @@ func (h Hash) sum(b []byte) []byte {
 	return d.Sum(nil)
 }
 
-// SaltPassword returns what a client sends to set a password. Like Kafka, it applies no SASLprep.
+// SaltPassword returns SCRAM's salted password, which a client sends to set a password. Like Kafka, it applies no SASLprep.
 func (h Hash) SaltPassword(password string, salt []byte, iterations int) ([]byte, error) {
 	return pbkdf2.Key(h.new, password, salt, iterations, h.Size())
 }
@@ -100,7 +100,7 @@ func NewCredential(h Hash, salt, saltedPassword []byte, iterations int32) Creden
 }
 
 // Decoy returns a credential that no password matches, for a user who does not exist. Its salt depends only on
-// the secret and the name, so that repeated logins do not reveal that.
+// the secret and the name, so that repeated logins do not reveal that the user is unknown.
 func Decoy(h Hash, secret, user string) Credential {
 	salt := h.mac([]byte(secret), "decoy salt of "+user)[:SaltSize]
 	none := make([]byte, h.Size())

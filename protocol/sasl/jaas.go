@@ -16,7 +16,7 @@ type LoginModule struct {
 }
 
 // ParseJAAS parses one login module: CLASS FLAG KEY="VALUE" ... ;
-// Its errors give positions, since the text contains passwords.
+// Its errors report positions and never quote the text, which contains passwords.
 func ParseJAAS(text string) (*LoginModule, error) {
 	source := jaasSource{text: text}
 	tokens, err := source.tokenize()

@@ -8,7 +8,7 @@ import (
 )
 
 // ParseJAASFile returns the login modules of each section: NAME { MODULE; ... };
-// Its errors give lines, since the text contains passwords.
+// Its errors report line numbers and never quote the text, which contains passwords.
 func ParseJAASFile(text string) (map[string][]*LoginModule, error) {
 	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
 	source := jaasSource{text: text, file: true}
@@ -20,7 +20,8 @@ func ParseJAASFile(text string) (map[string][]*LoginModule, error) {
 	for len(tokens) > 0 {
 		name := tokens[0]
 		end := slices.IndexFunc(tokens, func(t token) bool { return t.symbol == '}' })
-		if end < 2 || end+1 == len(tokens) || !name.isValue() || tokens[1].symbol != '{' || tokens[end+1].symbol != ';' {
+		incomplete := end < 2 || end+1 == len(tokens)
+		if incomplete || !name.isValue() || tokens[1].symbol != '{' || tokens[end+1].symbol != ';' {
 			return nil, fmt.Errorf("expected NAME { ... }; at %s", source.position(name.at))
 		}
 		if _, seen := sections[name.text]; seen {

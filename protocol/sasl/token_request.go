@@ -31,7 +31,7 @@ func (t TokenRequest) Body() []byte {
 	return []byte(form.Encode())
 }
 
-// SetHeaders completes a request that has Body.
+// SetHeaders sets the authorization and content headers of the HTTP request that carries Body.
 func (t TokenRequest) SetHeaders(r *http.Request) {
 	r.SetBasicAuth(t.login())
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
@@ -68,7 +68,7 @@ func ParseGrant(status int, body []byte) (Grant, error) {
 	var fields struct {
 		Token   string          `json:"access_token"`
 		Seconds json.RawMessage `json:"expires_in"` // some providers quote it
-		Error   json.RawMessage `json:"error"`      // any type, so that it cannot spoil a token
+		Error   json.RawMessage `json:"error"`      // any type, so that it cannot fail the decoding of a valid response
 	}
 	err := json.NewDecoder(bytes.NewReader(body)).Decode(&fields)
 	if err != nil || status/100 != 2 || fields.Token == "" {
