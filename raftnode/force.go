@@ -11,10 +11,10 @@ import (
 // number, so responses to it go nowhere.
 const phantom = 1<<32 - 1
 
-// Force commits the whole log without a majority, followed by membership changes or, if there are none, an empty
-// entry. It gives up Raft's safety: other replicas may have committed other entries, and must never be heard
-// again. The entries take the usual path of a follower, so they are applied only once they are durable. term must
-// be above the current one, and there must be no Ready.
+// Force commits the whole log without a majority, followed by membership changes or, if there are none, an empty entry. It
+// gives up Raft's safety: other replicas may have committed other entries, and their messages must be ignored from now on.
+// The entries take the usual path of a follower, so they are applied only once they are durable. term must be above the
+// current one, and there must be no Ready.
 func (n *Node) Force(term wal.Term, changes []*pb.ConfChangeV2) {
 	last := n.st.last()
 	lastTerm, _ := n.TermAt(last)
@@ -35,8 +35,8 @@ func (n *Node) Force(term wal.Term, changes []*pb.ConfChangeV2) {
 	n.ForgetLeader()
 }
 
-// CampaignAbove starts an election in the term after a higher one than the current. Skipping terms is safe. As in a
-// transfer of leadership, the voters do not wait for their leader to time out.
+// CampaignAbove starts an election for term+1, if term is above the current term. Skipping terms is safe. As in a transfer
+// of leadership, the voters do not wait for their leader to time out.
 func (n *Node) CampaignAbove(term wal.Term) {
 	if term > n.Role().Term {
 		_ = n.raw().Step(&pb.Message{Type: pb.MsgTimeoutNow.Enum(), From: ptr(uint64(phantom)), To: ptr(uint64(n.id)),

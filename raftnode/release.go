@@ -10,8 +10,8 @@ import (
 	"chronik/wal"
 )
 
-// Release frees the Raft instance if the storage says all about it: the whole log is applied and, on a leader, all
-// replicas have it. No append may be in flight. The next input builds a new instance in the same role and term.
+// Release frees the Raft instance if it can be rebuilt from the storage alone: the whole log is applied and, on a leader,
+// all replicas have it. No append may be in flight. The next input builds a new instance in the same role and term.
 func (n *Node) Release() {
 	if n.rn == nil || n.rn.HasReady() {
 		return
@@ -54,11 +54,12 @@ func (n *Node) restart() {
 	}
 }
 
-// resume rebuilds a leader. Raft has no call for that, so it is shown again what has really happened: this replica won
-// the term, and all voters stored the last entry. That runs on a scratch log that ends one entry earlier, so that the
-// new leader's empty entry stands for the last one. Nothing of it is written or sent.
+// resume rebuilds a leader. Raft has no call for that, so resume replays what really happened: this replica won the term,
+// and all voters stored the last entry. That runs on a scratch log that ends one entry earlier, so that the new leader's
+// empty entry stands for the last one. Nothing of it is written or sent.
 func (n *Node) resume() {
-	kept, term, last := *n.st, n.st.hard.Term, n.st.last()
+	kept := *n.st
+	term, last := n.st.hard.Term, n.st.last()
 	*n.st = storage{conf: kept.conf, hard: wal.HardState{Term: term - 1, Commit: last - 1},
 		base: wal.Position{Index: last - 1, Term: term - 1}}
 	n.restart()

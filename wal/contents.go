@@ -13,17 +13,17 @@ type Contents struct {
 	Torn    *Torn        // nil: the last round is whole
 	Groups  map[GroupID]*StoredGroup
 	Dropped map[GroupID]bool
-	Shared  []*SharedFile // those that segments may refer to, by generation
+	Shared  []*SharedFile // those that segments may refer to, by file generation
 
 	outdated []string
 }
 
-// FileReport is one file of the log. Generation 0: a free file.
+// FileReport is one file of the log. Generation is the WAL file generation, or 0 for a free file.
 type FileReport struct {
 	Name       string
 	Generation uint64
 	Rounds     int64
-	Bytes      int64 // of rounds
+	Bytes      int64 // total size of the rounds
 	Size       int64
 }
 
@@ -44,7 +44,7 @@ type StoredGroup struct {
 	log   *groupLog
 	id    GroupID
 	dir   string
-	names map[uint64]string // of the files, by generation
+	names map[uint64]string // of the files, by file generation
 }
 
 // Indexes returns the indexes of the entries, in order.
@@ -66,7 +66,7 @@ func (g *StoredGroup) Round(i Index) (file string, pos int64) {
 // State returns what Open would recover of the group, or a *CorruptionError.
 func (g *StoredGroup) State() (*GroupState, error) { return g.log.state(g.id, g.dir) }
 
-// Read reads the log in dir as Open would, and writes nothing. warn gets what Options.Logf would. After a
+// Read reads the log in dir as Open would, and writes nothing. warn takes the place of Options.Logf. After a
 // *CorruptionError the contents have the files that were found, and no groups.
 func Read(fsys vfs.FS, dir string, owner Owner, warn func(format string, args ...any)) (*Contents, error) {
 	l := &Log{fs: fsys, dir: dir, o: Options{Owner: owner, Logf: warn}.withDefaults()}

@@ -6,8 +6,8 @@ import (
 	"chronik/protocol/batch"
 )
 
-// CorrectBit flips the one bit of b that explains diff, the XOR of its CRC-32C and the expected one, and reports
-// whether there is such a bit. Other damage passes for one with a probability of len(b) in 2^29.
+// CorrectBit flips the one bit of b that explains diff, the XOR of its CRC-32C and the expected one, and reports whether
+// there is such a bit. Other corruption is mistaken for a single flipped bit with a probability of len(b) in 2^29.
 func CorrectBit(b []byte, diff uint32) bool {
 	effect := uint32(1)
 	for bit := 8*len(b) - 1; bit >= 0; bit-- {
@@ -22,7 +22,7 @@ func CorrectBit(b []byte, diff uint32) bool {
 
 // correctFrame repairs a frame with one flipped bit, in memory.
 func correctFrame(raw []byte, at place, salt uint64) bool {
-	if salt == 0 { // nothing vouches for the length
+	if salt == 0 { // without a salt, no header check protects the length
 		return false
 	}
 	h := raw[at.Pos:]

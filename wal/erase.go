@@ -10,12 +10,12 @@ import (
 	"chronik/wal/vfs"
 )
 
-// ErrNotErasable says that a kept file has bytes that are no valid frames, so that nobody knows whose they are.
+// ErrNotErasable means that a kept file contains bytes outside valid frames, which cannot be attributed to a group.
 var ErrNotErasable = errors.New("the file has data outside of valid frames")
 
-// EraseEntries zeros the data of dead entries in a kept file, for about budget bytes from pos on, which is 0 at first.
-// It returns where to continue, or 0 at the end. Frames get new checksums; a crash may leave one invalid, but changes
-// no other entry. dead must not keep the data.
+// EraseEntries zeros the data of the entries in a kept file for which dead returns true. It scans about budget bytes from
+// pos, which is 0 on the first call. It returns where to continue, or 0 at the end. Frames get new checksums; a crash may
+// leave one invalid, but changes no other entry. dead must not keep the data.
 func EraseEntries(f vfs.File, gen uint64, pos, budget int64, dead func(GroupID, []byte) bool) (next int64, err error) {
 	size, err := f.Size()
 	if err != nil {

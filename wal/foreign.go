@@ -76,7 +76,7 @@ func checkOwner(fsys vfs.FS, dir string) error {
 	if err != nil || f.ClusterID != "" {
 		return err
 	}
-	if slices.Contains(names, "wal"+WitnessSuffix) { // its own, under an outdated format.json: a start reports that
+	if slices.Contains(names, "wal"+WitnessSuffix) { // our directory, with an outdated format.json: startup reports it
 		names = slices.DeleteFunc(names, func(n string) bool { return n == kafkaName })
 	}
 	// An earlier release may have formatted another program's directory without joining a cluster yet.

@@ -10,7 +10,7 @@ import (
 // A copy onto an earlier copy, such as a second rsync without --delete, leaves the files that the log has retired in
 // between. Their headers still say that they are in use, and the one that was the head lacks its end.
 
-// skipOutdated takes those files out of the sorted ring, and returns their paths. names is the directory's listing.
+// skipOutdated removes such leftover files from the sorted ring, and returns their paths. names is the directory's listing.
 func (l *Log) skipOutdated(names []string) (skipped []string, err error) {
 	if len(l.files) == 0 {
 		return nil, nil
@@ -32,8 +32,8 @@ func (l *Log) skipOutdated(names []string) (skipped []string, err error) {
 	return skipped, nil
 }
 
-// confirmsOldest reports whether the witness has passed the files that a head calls retired. It has not if an older
-// copy was put over a newer directory: then the newer files are the leftovers, and do not match the segments.
+// confirmsOldest reports whether the witness is past all files that the head's header lists as retired. It is not if an
+// older copy was put over a newer directory: then the newer files are the leftovers, and do not match the segments.
 func (l *Log) confirmsOldest(head *file) (bool, error) {
 	w, err := readWitness(l.fs, l.dir)
 	if err != nil {
@@ -45,13 +45,14 @@ func (l *Log) confirmsOldest(head *file) (bool, error) {
 	return w.salt == head.Salt && w.end.Gen >= head.Oldest, nil
 }
 
-// superseded reports whether another file is kept for the same generation. A crash may leave both names for one file.
+// superseded reports whether a separate kept file exists for the same file generation. A crash may leave both names for one
+// file.
 func (l *Log) superseded(f *file, names []string) bool {
 	links, err := l.fs.Links(f.name)
 	return err == nil && links == 1 && slices.Contains(names, path.Base(f.shared.KeptName()))
 }
 
-// reaches reports whether a file was written up to the position at which its generation ended.
+// reaches reports whether a file was written up to the position at which its file generation ended.
 func (f *file) reaches(end int64) (bool, error) {
 	if f.Continued {
 		return true, nil
@@ -70,8 +71,8 @@ func (f *file) reaches(end int64) (bool, error) {
 	return true, nil
 }
 
-// readFirstMark returns the generation of the synced mark in a file's first frame, or 0. If that cannot be read, it may
-// be any.
+// readFirstMark returns the file generation of the synced mark in a file's first frame, or 0. After a read error it assumes
+// the worst, and returns math.MaxUint64.
 func (f *file) readFirstMark() uint64 {
 	head, err := readAll(f.f, min(f.size, 2*headerSize))
 	if err != nil {
@@ -83,8 +84,8 @@ func (f *file) readFirstMark() uint64 {
 	return le.Uint64(head[headerSize+16:])
 }
 
-// holdsLaterFrames reports whether a free file was used after the newest generation, as when that file was put back
-// from a copy. Generations then repeat, and its old frames would verify again.
+// holdsLaterFrames reports whether a free file was used after the newest live file, as happens when the latter was restored
+// from a copy. File generations then repeat, and the free file's old frames would verify again.
 func (l *Log) holdsLaterFrames(f *file) bool {
 	newest := l.o.after
 	if n := len(l.files); n > 0 {

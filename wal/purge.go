@@ -12,14 +12,14 @@ func (s *Sharing) Purge() { s.purge.Store(s.newest.Load()) }
 // Purging reports whether a purge is under way.
 func (s *Sharing) Purging() bool { return s.oldest.Load() <= s.purge.Load() }
 
-// advancePurge removes the free files that were used before, and leaves the newest file once a new one is ready.
+// advancePurge removes the free files that were used before, and rolls to a new head file once one is ready.
 func (l *Log) advancePurge() error {
 	if !l.sharing.Purging() {
 		l.purgeTries = 0
 		return nil
 	}
 	if upTo := l.sharing.purge.Load(); upTo != l.purged {
-		if l.low { // there might be no room for others
+		if l.low { // there might be no space for replacement files
 			return nil
 		}
 		l.purged = l.Newest() // it may be a recycled file that was begun after the request

@@ -7,11 +7,11 @@ import (
 	"chronik/wal/vfs"
 )
 
-// RepairDir has the new files of `chronik-server repair`, until they are moved into place.
+// RepairDir is the staging directory for the new files of `chronik-server repair`, until they are moved into place.
 const RepairDir = "repairing"
 
-// RepairMoves are in RepairDir while its files are being moved. Nothing else can put a half-moved directory together,
-// so there are two copies.
+// RepairMoves names the files in RepairDir that list a repair's moves while they are in progress. Only that list can
+// complete a half-moved directory, so there are two copies.
 var RepairMoves = []string{"moves", "moves.copy"}
 
 // Repairing reports whether a repair was interrupted while it replaced the files of a data directory.

@@ -48,7 +48,7 @@ func (l *Log) growReserve() error {
 	return err
 }
 
-// smallFile creates a file with the room of the reserve, which is enough for commands and votes.
+// smallFile creates a file in the space freed by releasing the reserve, which is enough for commands and votes.
 func (l *Log) smallFile(need int64) (*file, error) {
 	l.full = true
 	if err := ReleaseReserve(l.fs, l.dir); err != nil {
@@ -61,8 +61,8 @@ func (l *Log) smallFile(need int64) (*file, error) {
 	return f, err
 }
 
-// shrinkFiles gives back the unused ends of the older files. Each start leaves one, and on a full disk none may be
-// retired.
+// shrinkFiles truncates the unused ends of all files but the newest. Each restart leaves a partly used file, and on a full
+// disk it may be impossible to retire any.
 func (l *Log) shrinkFiles() error {
 	for i, f := range l.files[:len(l.files)-1] {
 		// Segments may refer to the tail that a start has written again.
@@ -81,7 +81,7 @@ func (l *Log) shrinkFiles() error {
 	return nil
 }
 
-// sparse reports whether writes to a file could find the disk full.
+// sparse reports whether a file has unallocated blocks, so that writes to it could fail with ENOSPC.
 func (l *Log) sparse(f *file) bool {
 	have, err := vfs.Allocated(l.fs, f.f, l.dir)
 	return err == nil && have < f.size

@@ -27,7 +27,7 @@ type Salvaged struct {
 
 	fs      vfs.FS
 	witness witness
-	files   []*salvagedFile // in use, kept and retired ones, by generation
+	files   []*salvagedFile // in use, kept and retired ones, by file generation
 	lastGap place
 }
 
@@ -101,7 +101,7 @@ func (s *Salvaged) findFiles(dir string, outdated []string) error {
 	return nil
 }
 
-// ring returns the generations that the log had in use, as far as anything tells.
+// ring returns the range of file generations that were live, as far as the headers and the witness show.
 func (s *Salvaged) ring() (oldest, newest uint64) {
 	newest = max(s.witness.end.Gen, 1)
 	for _, f := range s.files {
@@ -165,7 +165,7 @@ func (s *Salvaged) EndKnown(id GroupID) bool {
 	return len(s.Gaps) == 0 || (g != nil && s.lastGap.less(g.log.appended))
 }
 
-// Found is a copy of an entry in some file. At is zero unless the file has the same bytes.
+// Found is one copy of an entry, as found by Scan. At is zero if the entry's frame is corrupt or was corrected in memory.
 type Found struct {
 	Entry
 	Group      GroupID
@@ -187,7 +187,7 @@ func (s *Salvaged) Scan(visit func(*Found)) error {
 	return nil
 }
 
-// Recreate writes a new log with some groups to an empty directory. With keep, the salvaged files become its kept
+// Recreate writes a new log with the given groups to an empty directory. With keep, the salvaged files become its kept
 // files, so that references to them stay valid.
 func (s *Salvaged) Recreate(fsys vfs.FS, dir string, o Options, groups map[GroupID]*GroupState, keep bool) error {
 	_, o.after = s.ring()

@@ -10,7 +10,7 @@ import (
 	"chronik/wal/vfs"
 )
 
-// salvagedFile is a file of a log that may be corrupt. If its header is, only Gen and Salt are known.
+// salvagedFile is a file of a log that may be corrupt. If its header is corrupt, only Gen and Salt are known.
 type salvagedFile struct {
 	fileHeader
 	name string
@@ -33,7 +33,9 @@ func (f *salvagedFile) readHeader(fsys vfs.FS) error {
 	return nil
 }
 
-// guessHeader finds the generation with which the first frame verifies. A frame's synced mark is at most a little older.
+// guessHeader recovers Gen and Salt for a file without a valid header. A kept file's name contains its file generation.
+// Otherwise it tries candidates until a frame verifies, starting at the frame's synced mark, which is at most slightly
+// older.
 func (f *salvagedFile) guessHeader(fsys vfs.FS, salt uint64) error {
 	if gen, err := strconv.ParseUint(strings.TrimSuffix(path.Base(f.name), keptSuffix), 10, 62); err == nil {
 		f.Gen, f.Salt = gen, salt
@@ -44,7 +46,7 @@ func (f *salvagedFile) guessHeader(fsys vfs.FS, salt uint64) error {
 		for ahead := range uint64(3) {
 			at := place{le.Uint64(raw[pos+16:]) + ahead, pos}
 			for _, salt := range [...]uint64{salt, le.Uint64(raw[56:])} {
-				if salt == 0 { // a client could have stored such a frame
+				if salt == 0 { // a client could forge an unsalted frame inside a record
 					continue
 				}
 				if _, _, ok := decodeFrame(raw, at, salt); ok {
@@ -139,10 +141,12 @@ func entriesRecordSize(b []byte) int {
 	if len(b) < recHead+4+entryHead || (recordType(b[0]) != recEntries && recordType(b[0]) != recRewritten) {
 		return 0
 	}
-	size, count, first := int(le.Uint32(b[9:])), int(le.Uint32(b[recHead:])), b[recHead+4:]
+	size, count := int(le.Uint32(b[9:])), int(le.Uint32(b[recHead:]))
+	first := b[recHead+4:]
 	small := le.Uint64(b[1:])>>40 == 0 && le.Uint64(first)>>48 == 0 && le.Uint64(first[8:])>>31 == 0
 	least := 4 + count*entryHead + int(le.Uint32(first[17:]))
-	if !small || count == 0 || least > size || (count == 1 && least != size) || recHead+size > len(b) {
+	wrongSize := least > size || (count == 1 && least != size)
+	if !small || count == 0 || wrongSize || recHead+size > len(b) {
 		return 0
 	}
 	return recHead + size

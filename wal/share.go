@@ -18,13 +18,13 @@ import (
 // Segments may refer to a batch where the log has written it, instead of writing it again. They claim its file, and the
 // log then keeps the file when it is retired, under a new name. From then on it belongs to the segments.
 
-// keptSuffix ends the name of a kept file; the rest is its generation.
+// keptSuffix ends the name of a kept file; the rest is its file generation.
 const keptSuffix = ".data"
 
 // IsKept reports whether a name is that of a kept file.
 func IsKept(name string) bool { return strings.HasSuffix(name, keptSuffix) }
 
-// The states of a SharedFile. The log and the segments compete for the first step.
+// The states of a SharedFile. The segments race to claim an unclaimed file before the log recycles it.
 const (
 	unclaimed int32 = iota
 	claimed
@@ -32,7 +32,8 @@ const (
 	recycled
 )
 
-// SharedFile is one generation of the log, as segments see it. It is safe for concurrent use.
+// SharedFile is a WAL file as segments see it. Gen is its file generation: the sequence number that a file gets each time
+// the log starts writing to it. It is safe for concurrent use.
 type SharedFile struct {
 	Gen uint64
 
@@ -90,54 +91,55 @@ func (l Location) After(e *Entry) Location {
 	return Location{l.File, l.Offset + int64(len(e.Data)) + entryHead}
 }
 
-// Sharing is what the segments of a directory may know and ask of its log. It is safe for concurrent use.
+// Sharing is the log's interface to the segments of the same data directory. It is safe for concurrent use.
 type Sharing struct {
 	// Options are those of the log.
 	Options Options
-	// Found has the files that Open found, kept or in the ring, by generation. The segments must claim those that they
+	// Found has the files that Open found, kept or in the ring, by file generation. The segments must claim those that they
 	// refer to before the log's first Reclaim.
 	Found []*SharedFile
-	// Released has, for the segments to check at their start, up to where groups have released entries.
+	// Released maps each group to the index up to which its entries were released. The segments check it when they are
+	// opened.
 	Released map[GroupID]Index
 	// Outdated has the paths of retired files that Open found and ignored. The segments delete them.
 	Outdated []string
 
 	enabled        atomic.Bool
 	oldest, newest atomic.Uint64
-	purge          atomic.Uint64 // the newest generation to remove
+	purge          atomic.Uint64 // the newest file generation to remove
 	leave          atomic.Int64
 }
 
 // Sharing returns the log's interface to the segments.
 func (l *Log) Sharing() *Sharing { return l.sharing }
 
-// Enable says that files may be claimed from now on.
+// Enable allows files to be claimed from now on.
 func (s *Sharing) Enable() { s.enabled.Store(true) }
 
 // Enabled reports whether Enable was called.
 func (s *Sharing) Enabled() bool { return s.enabled.Load() }
 
-// Ring returns the generations of the oldest and the newest live file.
+// Ring returns the file generations of the oldest and the newest live file.
 func (s *Sharing) Ring() (oldest, newest uint64) { return s.oldest.Load(), s.newest.Load() }
 
-// Leave makes the log create no spare file unless so many bytes stay free.
+// Leave stops the log from creating a spare file unless the given number of bytes would stay free.
 func (s *Sharing) Leave(bytes int64) { s.leave.Store(bytes) }
 
-// Roomy reports whether free bytes are enough to claim files. Giving back their space needs room for a copy, so a
-// disk that is small or nearly full has its records written to the segments' own files.
+// Roomy reports whether free bytes are enough to claim files. Reclaiming their space needs room for a copy, so a disk that
+// is small or nearly full has its records written to the segments' own files.
 func (s *Sharing) Roomy(free int64) bool { return free >= 16*s.Options.FileSize }
 
-// fileLoad counts what was written to a generation.
+// fileLoad holds the write statistics of one file generation.
 type fileLoad struct {
-	bytes, large   int64 // of entries
+	bytes, large   int64 // bytes of all entries, and of large ones
 	groups, rounds int
-	smallRounds    int // since the last large entry; those below Options.LargeEntry
+	smallRounds    int // rounds below Options.LargeEntry since the last large entry
 	// end is where its rounds end. It is 0 if an earlier process wrote them: segments may then refer to rounds beyond
 	// the end that the next header gives, which Open has written again.
 	end int64
 }
 
-// count adds entries to a file. first says that their group had none in it.
+// count adds entries to a file's statistics. first is set if they are their group's first entries in the file.
 func (l *Log) count(f *file, es []Entry, first bool) {
 	for i := range es {
 		n := int64(len(es[i].Data))
@@ -151,15 +153,17 @@ func (l *Log) count(f *file, es []Entry, first bool) {
 	}
 }
 
-// classify tells the segments what a file has.
+// classify updates the file's Large and Crowded flags from its statistics.
 func (l *Log) classify(f *file) {
 	f.shared.large.Store(2*f.load.large > f.load.bytes)
 	f.shared.crowded.Store(f.load.groups > l.o.Crowd)
 }
 
-// use begins a generation of a file.
+// use appends a file to the ring under the file generation in h.
 func (l *Log) use(f *file, h fileHeader) {
-	f.fileHeader, f.load, f.shared = h, fileLoad{}, &SharedFile{Gen: h.Gen, dir: l.dir, name: f.name}
+	f.fileHeader = h
+	f.load = fileLoad{}
+	f.shared = &SharedFile{Gen: h.Gen, dir: l.dir, name: f.name}
 	l.files = append(l.files, f)
 }
 

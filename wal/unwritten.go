@@ -2,9 +2,9 @@ package wal
 
 import "slices"
 
-// A file that segments will keep is only allocated, not filled with zeros, which would write each byte twice after all.
-// But syncing blocks that were never written takes twice as long for a small round. So when the load turns to small
-// rounds, the log leaves such a file early.
+// A file that segments will keep is only allocated, not filled with zeros, which would write each byte twice after all. But
+// syncing blocks that were never written takes twice as long for a small round. So when the load turns to small rounds, the
+// log rolls to another file early.
 
 // writtenOnce reports whether the next file will probably be kept, and get few small rounds.
 func (l *Log) writtenOnce() bool {
@@ -18,20 +18,21 @@ func (l *Log) writtenOnce() bool {
 	return kept && !l.worthZeros(f) && !l.worthZeros(head)
 }
 
-// worthZeros reports whether small rounds have lost about as much time in a file as filling one with zeros takes. The
-// loss of one round is that of writing 64 KiB.
+// worthZeros reports whether small rounds have lost about as much time in a file as filling one with zeros takes. Each small
+// round loses about the time needed to write 64 KiB.
 func (l *Log) worthZeros(f *file) bool {
 	return int64(f.load.smallRounds) >= max(l.o.FileSize/(64<<10), 4)
 }
 
-// slowHead reports whether the newest file is to be left early.
+// slowHead reports whether the log should roll early, because the newest file is not zero-filled and gets many small rounds.
 func (l *Log) slowHead() bool {
 	head := l.files[len(l.files)-1]
 	return head.unwritten && l.worthZeros(head)
 }
 
 // leaveUnwritten removes the free files that are only allocated, so that a spare file of zeros is created. Once there is
-// one, it begins it. Such a file is always used up, so the zeros never exceed what the log writes by more than a file.
+// one, the log rolls to it. Such a file is always used up, so the zeros never exceed what the log writes by more than a
+// file.
 func (l *Log) leaveUnwritten() error {
 	if !l.slowHead() {
 		return nil

@@ -12,12 +12,12 @@ import (
 	"chronik/wal/vfs"
 )
 
-// Headers chain each file to the one before, which proves nothing about the two ends of the log. So a header also
-// names the oldest file and says whether there is a next one, and a witness beside the log's directory records a
-// position that the log has reached. Each is written only once it is true of the disk, and stays true whatever an
-// older release does with the log. So a stale or missing one proves less, but is never wrong.
+// Headers chain each file to the one before, which proves nothing about the two ends of the log. So a header also names the
+// oldest file and says whether there is a next one, and a witness file beside the log's directory records a position that
+// the log has reached. Each is written only once it is true of the disk, and stays true whatever an older release does with
+// the log. So a stale or missing one proves less, but is never wrong.
 
-// WitnessSuffix follows the name of a log's directory in that of its witness.
+// WitnessSuffix is appended to the name of a log's directory to form the name of its witness file.
 const WitnessSuffix = ".witness"
 
 const (
@@ -36,7 +36,7 @@ type Owner struct {
 	Started bool
 }
 
-// witness says that the log of a directory is durable up to a place.
+// witness is the content of the witness file: the position up to which a directory's log is known to be durable.
 type witness struct {
 	directory DirectoryID
 	salt      uint64
@@ -84,13 +84,14 @@ func (w *witness) extend(b []byte) {
 
 func receiptCRC(b []byte, salt uint64) uint32 { return crc32.Update(uint32(salt), castagnoli, b[:32]) }
 
-// writeReceipt runs between the round's sync and its acknowledgement, so that after a crash of the process a corrupt
-// last round cannot pass for a torn one. It writes only to the page cache.
+// writeReceipt records in the witness file that the round was synced. It runs between the round's sync and its
+// acknowledgement, so that after a crash of the process a corrupt last round cannot pass for a torn one. It writes only to
+// the page cache.
 func (r *Round) writeReceipt() error {
 	if r.l.witness == nil {
 		return nil
 	}
-	b, mark := r.receipt[:], maxPlace(r.mark, place{r.at.Gen, headerSize}) // a file begins once the last is synced
+	b, mark := r.receipt[:], maxPlace(r.mark, place{r.at.Gen, headerSize}) // the previous file is fully synced
 	for i, v := range [...]int64{int64(r.at.Gen), mark.Pos, r.at.Pos, r.at.Pos + r.total} {
 		le.PutUint64(b[8*i:], uint64(v))
 	}
@@ -181,8 +182,8 @@ func (l *Log) openWitness() error {
 	return l.SyncWitness()
 }
 
-// SyncWitness makes the witness of all rounds survive a power failure. It matters most when the log falls idle: until
-// then each round marks the earlier ones as synced.
+// SyncWitness writes the synced position to the witness file and syncs it, so that it survives a power failure. It matters
+// most when the log falls idle: until then each round marks the earlier ones as synced.
 func (l *Log) SyncWitness() error {
 	if !l.Unwitnessed() {
 		return nil

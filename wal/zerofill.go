@@ -25,8 +25,8 @@ func (s *SpareFile) FillLater() {
 // Unfilled reports whether Make has created the file, and Fill has more to write.
 func (s *SpareFile) Unfilled() bool { return s.file != nil && s.unfilled > 0 }
 
-// Fill writes about so many more bytes of zeros. Like Make, it may run beside the log's owner, but only before
-// KeepSpare. Every error is a FatalError.
+// Fill writes about the given number of further zero bytes. Like Make, it may run concurrently with the log's owner, but
+// only before KeepSpare. Every error is a FatalError.
 func (s *SpareFile) Fill(bytes int) error {
 	at := s.size - s.unfilled
 	var parts [][]byte

@@ -12,7 +12,7 @@ import (
 	"chronik/wal/vfs"
 )
 
-// Batches are the bytes of a segment, not verified.
+// Batches reads the raw bytes of a segment, without verifying them.
 type Batches interface {
 	io.ReaderAt
 	io.Closer
@@ -70,7 +70,7 @@ func (b *placedBatches) exists(s span) bool {
 	return from < to
 }
 
-// ReadAt implements io.ReaderAt. What is in no file reads as zeros.
+// ReadAt implements io.ReaderAt. Bytes that are in no file read as zeros.
 func (b *placedBatches) ReadAt(p []byte, off int64) (int, error) {
 	end := min(off+int64(len(p)), b.size)
 	if off >= end {
@@ -80,7 +80,8 @@ func (b *placedBatches) ReadAt(p []byte, off int64) (int, error) {
 	if off != b.nextPos {
 		i = b.refs.search(func(r *ref) bool { return r.end() > off })
 	}
-	b.nextPos, b.ranges, b.positions = -1, b.ranges[:0], b.positions[:0]
+	b.nextPos = -1
+	b.ranges, b.positions = b.ranges[:0], b.positions[:0]
 	own := off // the bytes from here to the next reference are in the own file
 	for {
 		var r ref
@@ -89,7 +90,7 @@ func (b *placedBatches) ReadAt(p []byte, off int64) (int, error) {
 			break
 		}
 		if from, to := max(r.pos, own), min(r.end(), end); from < to && b.files.find(r.file) != nil {
-			if err := errors.Join(b.readOwn(p[own-off:from-off], own), b.turnTo(r.file)); err != nil {
+			if err := errors.Join(b.readOwn(p[own-off:from-off], own), b.switchFile(r.file)); err != nil {
 				return 0, err
 			}
 			b.ranges = append(b.ranges, vfs.Range{Offset: int64(r.offset) + from - r.pos, Into: p[from-off : to-off]})
@@ -110,8 +111,8 @@ func (b *placedBatches) ReadAt(p []byte, off int64) (int, error) {
 	return len(p), nil
 }
 
-// turnTo reads what is due from the current shared file, and opens another one.
-func (b *placedBatches) turnTo(gen uint64) error {
+// switchFile makes WAL file gen the current shared file, after reading the ranges queued for the previous one.
+func (b *placedBatches) switchFile(gen uint64) error {
 	if gen == b.gen {
 		return nil
 	}
@@ -206,8 +207,8 @@ func Where(b Batches, name string, pos int64) (file string, offset int64) {
 	return name, pos
 }
 
-// mismatch returns the error for a batch that does not match its row. It is about the segment's own file, by which
-// replicas know the segment, and names the shared one.
+// mismatch returns the error for a batch that does not match its row. Its File is the segment's own file, by which replicas
+// identify the segment; its text names the shared file.
 func (s *openSegment) mismatch(r *row) error {
 	what := fmt.Sprintf("checksum mismatch in the batch at offset %d", r.base)
 	if file, offset := Where(s.log, s.name, r.pos); file != s.name {

@@ -9,12 +9,12 @@ import (
 	"chronik/wal"
 )
 
-// catalog is what the segment writer publishes for readers: the state of each group, which the manifest alone does
-// not tell, and the shared files that exist. All values are immutable. A file is published before any state that
-// refers to it, so readers take the state first.
+// catalog is what the segment writer publishes for readers: the state of each group, which the manifest alone does not tell,
+// and the shared files that exist. All values are immutable. A file is published before any state that refers to it, so
+// readers must load the state first.
 type catalog struct {
 	states sync.Map                          // wal.GroupID to *SegmentState
-	shared atomic.Pointer[[]*wal.SharedFile] // by generation
+	shared atomic.Pointer[[]*wal.SharedFile] // by file generation
 
 	mappings mappings
 
@@ -57,14 +57,14 @@ func (c *catalog) add(f *wal.SharedFile) {
 	}
 }
 
-// sharedFiles are ordered by generation.
+// sharedFiles is a list of WAL files, sorted by file generation.
 type sharedFiles []*wal.SharedFile
 
 func (s sharedFiles) search(gen uint64) (i int, found bool) {
 	return slices.BinarySearchFunc(s, gen, func(f *wal.SharedFile, gen uint64) int { return cmp.Compare(f.Gen, gen) })
 }
 
-// find returns the file of a generation, or nil.
+// find returns the file with the given file generation, or nil.
 func (s sharedFiles) find(gen uint64) *wal.SharedFile {
 	if i, found := s.search(gen); found {
 		return s[i]
@@ -72,7 +72,7 @@ func (s sharedFiles) find(gen uint64) *wal.SharedFile {
 	return nil
 }
 
-// between returns where the files from one generation to another, inclusive, begin and end.
+// between returns the bounds for which s[from:to] holds the file generations from first to last, inclusive.
 func (s sharedFiles) between(first, last uint64) (from, to int) {
 	from, _ = s.search(first)
 	to, _ = s.search(last + 1)

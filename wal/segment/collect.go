@@ -14,33 +14,34 @@ type Work int
 // The kinds of Work.
 const (
 	NoWork     Work = iota // call Collect again in a second or so
-	SomeWork               // it may give way to clients
-	UrgentWork             // it must not: space or the journal are running out
+	SomeWork               // more work remains, but it may yield to client traffic
+	UrgentWork             // call again at once: the disk or the journal is running out of space
 )
 
-// collector gives back the space of kept files. One that no segment refers to is deleted. When too much of the others
-// is dead, the emptiest are drained: their live batches are copied to the segments' own files.
+// collector is the garbage collector for kept files: retired WAL files that still store batches of segments. A file that no
+// segment refers to is deleted. When the others hold too many dead bytes, the emptiest are drained: their live batches are
+// copied to the segments' own files. All maps are keyed by file generation.
 type collector struct {
-	sizes   map[uint64]int64         // of the kept files, by generation
-	changed bool                     // segments have gone since the last plan
-	scarce  bool                     // the disk was nearly full then
-	doomed  map[uint64]time.Duration // files that nothing refers to, and when reads under way have ended
-	drain   *drain
-	retry   map[uint64]time.Duration // files whose drain has failed, and when to try again
-	suspect ranges                   // files that are drained one at a time, because a drain of several has met damage
-	usage   Usage
+	sizes    map[uint64]int64         // sizes of the kept files
+	changed  bool                     // segments or kept files have changed since the last plan
+	scarce   bool                     // the disk was nearly full at the last plan
+	deleteAt map[uint64]time.Duration // when to delete each unreferenced file; the delay lets reads finish
+	drain    *drain
+	retry    map[uint64]time.Duration // files whose drain has failed, and when to try again
+	suspect  ranges                   // files that are drained one at a time, after a drain of several hit corruption
+	usage    Usage
 
 	erasure    *erasure
 	unerasable map[uint64]bool          // files that only a drain can purge
-	inUse      map[uint64]time.Duration // those of them that responses were using, and when to try again
+	inUse      map[uint64]time.Duration // unerasable files that responses were using, and when to retry
 	holders    holders
 }
 
 const (
-	readsEnd     = time.Second
-	retryDamaged = 10 * time.Minute
-	retryFull    = 10 * time.Second
-	retryInUse   = 10 * time.Second
+	readGracePeriod = time.Second
+	retryDamaged    = 10 * time.Minute
+	retryFull       = 10 * time.Second
+	retryInUse      = 10 * time.Second
 )
 
 // Usage describes the kept files, in bytes, as of the last plan.
@@ -56,11 +57,11 @@ func (s *Segments) Usage() Usage { return s.collector.usage }
 // Background reports whether Collect may have anything to do, now or later.
 func (s *Segments) Background() bool {
 	return s.journal != nil || s.reserved < s.wanted ||
-		len(s.catalog.files())+len(s.purge.waiting)+len(s.purge.expired)+len(s.purge.ripe) > 0
+		len(s.catalog.files())+len(s.purge.waiting)+len(s.purge.expired)+len(s.purge.due) > 0
 }
 
-// Collect does a piece of the background work: it compacts the journal, and gives back the space of kept files. now
-// is monotonic. A *DrainError reports damage; any other error is fatal for the process.
+// Collect does one step of the background work: it compacts the journal, and reclaims the space of kept files. now is
+// monotonic. A *DrainError reports damage; any other error is fatal for the process.
 func (s *Segments) Collect(now time.Duration) (Work, error) {
 	s.catalog.mappings.dropUnusedSince(now - mappingIdle)
 	if more, err := s.compactJournal(); more || err != nil {
@@ -70,7 +71,7 @@ func (s *Segments) Collect(now time.Duration) (Work, error) {
 		return NoWork, err
 	}
 	c := &s.collector
-	if err := s.deleteKept(s.stillUnused(expired(c.doomed, now)), false); err != nil {
+	if err := s.deleteKept(s.stillUnused(expired(c.deleteAt, now)), false); err != nil {
 		return NoWork, err
 	}
 	if c.drain == nil && c.erasure == nil {
@@ -80,7 +81,7 @@ func (s *Segments) Collect(now time.Duration) (Work, error) {
 		s.plan(now)
 	}
 	if c.drain != nil {
-		return s.drainOn(now)
+		return s.advanceDrain(now)
 	}
 	if c.erasure == nil {
 		for _, gen := range expired(c.inUse, now) {
@@ -91,19 +92,19 @@ func (s *Segments) Collect(now time.Duration) (Work, error) {
 	if c.erasure == nil {
 		return NoWork, nil
 	}
-	return SomeWork, s.eraseOn(now)
+	return SomeWork, s.advanceErasure(now)
 }
 
-// keptFile is what a plan knows of a file.
+// keptFile is the space usage of one kept file, as input to plan.
 type keptFile struct {
 	gen        uint64
 	size, live int64 // live is an estimate
 	referred   bool
 }
 
-// survey returns the kept files that are not doomed, and the size of all segments. Their bytes are taken to be spread
-// evenly over each span.
-func (s *Segments) survey(files sharedFiles) (kept []keptFile, total int64) {
+// estimateUsage returns the usage of the kept files that are not scheduled for deletion, and the size of all segments. It
+// assumes that a span's bytes are spread evenly over its files.
+func (s *Segments) estimateUsage(files sharedFiles) (kept []keptFile, total int64) {
 	live, spans := make([]int64, len(files)+1), make([]int, len(files)+1) // differences from the file before
 	for _, p := range s.groups {
 		for i := range p.state.Segments {
@@ -122,7 +123,7 @@ func (s *Segments) survey(files sharedFiles) (kept []keptFile, total int64) {
 	}
 	for i, f := range files {
 		live[i+1], spans[i+1] = live[i+1]+live[i], spans[i+1]+spans[i]
-		if _, doomed := s.collector.doomed[f.Gen]; !doomed {
+		if _, deleting := s.collector.deleteAt[f.Gen]; !deleting {
 			size := s.collector.sizes[f.Gen]
 			kept = append(kept, keptFile{f.Gen, size, min(live[i], size), spans[i] > 0})
 		}
@@ -145,8 +146,8 @@ func (s *Segments) keptFiles() sharedFiles {
 	return files
 }
 
-// plan dooms the files that nothing refers to, and begins a drain if one is due, or else the scan of a file that
-// could go if it is not pinned.
+// plan schedules unreferenced files for deletion, and starts a drain if one is due. Otherwise it starts a scan of a file
+// that could be reclaimed unless a group of unknown state pins it.
 func (s *Segments) plan(now time.Duration) {
 	c := &s.collector
 	files, scarce := s.keptFiles(), !s.roomy()
@@ -154,11 +155,11 @@ func (s *Segments) plan(now time.Duration) {
 		return
 	}
 	c.changed, c.scarce = false, scarce
-	kept, total := s.survey(files)
+	kept, total := s.estimateUsage(files)
 	c.usage.Kept, c.usage.Dead = 0, 0
 	kept = slices.DeleteFunc(kept, func(f keptFile) bool {
-		if !f.referred && !c.holders.pin(f.gen) {
-			c.doomed[f.gen] = now + readsEnd
+		if !f.referred && !c.holders.pinned(f.gen) {
+			c.deleteAt[f.gen] = now + readGracePeriod
 			return true
 		}
 		c.usage.Kept, c.usage.Dead = c.usage.Kept+f.size, c.usage.Dead+f.size-f.live
@@ -172,7 +173,7 @@ func (s *Segments) plan(now time.Duration) {
 	}
 	due := func(f *keptFile) bool {
 		_, failed := c.retry[f.gen]
-		return !failed && !c.holders.pin(f.gen) && wasteful(f)
+		return !failed && !c.holders.pinned(f.gen) && wasteful(f)
 	}
 	room := 8 * size
 	if free, err := s.fs.Free(s.dir); err == nil {
@@ -193,8 +194,8 @@ func (s *Segments) plan(now time.Duration) {
 	}
 }
 
-// chooseWindow returns the emptiest of the files that are due, with as many of its neighbours as are due and have
-// room. Draining neighbours together gives each partition larger writes.
+// chooseWindow returns the emptiest of the files that are due, with as many of its neighbours as are due and whose live
+// bytes fit into room. Draining neighbours together gives each partition larger writes.
 func chooseWindow(kept []keptFile, due func(*keptFile) bool, room int64) []keptFile {
 	best := -1
 	for i := range kept {
@@ -208,7 +209,8 @@ func chooseWindow(kept []keptFile, due func(*keptFile) bool, room int64) []keptF
 	from, to := best, best+1
 	room -= kept[best].live
 	fits := func(i int) bool {
-		if i < 0 || i == len(kept) || to-from == maxWindow || !due(&kept[i]) || kept[i].live >= room {
+		outOfRange := i < 0 || i == len(kept)
+		if outOfRange || to-from == maxWindow || !due(&kept[i]) || kept[i].live >= room {
 			return false
 		}
 		room -= kept[i].live
@@ -226,8 +228,8 @@ func chooseWindow(kept []keptFile, due func(*keptFile) bool, room int64) []keptF
 // maxWindow is how many files are drained together. None of them is deleted before all are done.
 const maxWindow = 32
 
-// stillUnused removes the files that a span covers from a list that is in order. Merged spans also cover the files
-// between them; these are left to a drain.
+// stillUnused filters a sorted list of files down to those that no span covers. Merged spans also cover the files between
+// them; these are left to a drain.
 func (s *Segments) stillUnused(gens []uint64) []uint64 {
 	if len(gens) == 0 {
 		return nil
@@ -248,7 +250,8 @@ func (s *Segments) stillUnused(gens []uint64) []uint64 {
 	return gens
 }
 
-// deleteKept deletes kept files, which are in order: at once, or else by leaving them to Leaving.
+// deleteKept deletes the kept files in the sorted list gens. Unless atOnce is set, a file may only be renamed, to be deleted
+// gradually; see Leaving.
 func (s *Segments) deleteKept(gens []uint64, atOnce bool) error {
 	if len(gens) == 0 {
 		return nil

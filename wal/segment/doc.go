@@ -1,9 +1,13 @@
-// Package segment stores the committed past of all Raft groups of a data directory. Segments belongs to the segment
+// Package segment stores the committed entries of all Raft groups of a data directory. Segments belongs to the segment
 // writer; a SegmentReader may work beside it. The files are described in FORMAT.md of package wal.
 //
 // A segment is one range of bytes, the same on all replicas. Each of its batches is in its own .log file, or in a
 // shared file: one that the write-ahead log has written and keeps. A flush that writes no batch need not touch the
 // group's files either: its rows go to the journal, and are pending until a later flush folds them into the files.
+//
+// A row is a fixed-size entry of an index file. A kept file is a shared file that the log has retired. Shared files are
+// identified by their file generation (gen), the log's sequence number; it is unrelated to the segment generation, which
+// tells rewrites of a segment apart.
 //
 // # Invariants
 //
@@ -26,8 +30,8 @@
 //     reads that need the file have to wait. Rows never come from a newer manifest than the batches read
 //     with them: compaction also drops the rows of what it removes.
 //
-//  5. Compaction (clean.go, keymap.go) reads sealed segments and writes new ones; Replace puts these into
-//     force with one manifest. A record is removed only if the compacted range has a newer committed record
+//  5. Compaction (clean.go, keymap.go) reads sealed segments and writes new ones; Replace installs these
+//     with one manifest. A record is removed only if the compacted range has a newer committed record
 //     with the same key. The range ends before the first open transaction, since read_committed consumers
 //     see no further.
 //
@@ -72,7 +76,7 @@
 //	share.go, placement.go        which batches stay in shared files, and how a segment remembers them
 //	ref.go, batches.go            the rows of .ref files; reading batches wherever they are
 //	journal.go, pending.go        the journal and its rows
-//	collect.go, drain.go          giving back the space of shared files
+//	collect.go, drain.go          reclaiming the space of shared files
 //	purge.go, erase.go            erasing deleted records from them
 //	holders.go                    which of them a corrupt manifest may name
 //	outdated.go                   deleting retired log files that a copy has brought back

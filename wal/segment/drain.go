@@ -59,9 +59,9 @@ func (s *Segments) newDrain(window []keptFile, scarce, urgent bool) *drain {
 	return d
 }
 
-// drainOn does a step of the drain. On a nearly full disk it does all of it, with the help of the reserve, so that
+// advanceDrain does one step of the drain. On a nearly full disk it does all of it, with the help of the reserve, so that
 // nothing else takes that room.
-func (s *Segments) drainOn(now time.Duration) (Work, error) {
+func (s *Segments) advanceDrain(now time.Duration) (Work, error) {
 	c, d := &s.collector, s.collector.drain
 	err := s.drainStep(d)
 	if d.scarce {
@@ -73,7 +73,7 @@ func (s *Segments) drainOn(now time.Duration) (Work, error) {
 		return UrgentWork, nil
 	case err == nil && len(d.todo) > 0:
 		return SomeWork, nil
-	case err == nil: // readers need no time: they find the batches in the own files
+	case err == nil: // no grace period: readers fall back to the segments' own files
 		err = s.deleteKept(d.files, d.scarce)
 	case errors.Is(err, syscall.ENOSPC):
 		c.postpone(d.files, now+retryFull)
@@ -96,6 +96,8 @@ func (s *Segments) drainOn(now time.Duration) (Work, error) {
 	return SomeWork, err
 }
 
+// drainRest runs the drain to its end; err is the result of the previous step. On the first ENOSPC it releases the reserve
+// and retries.
 func (s *Segments) drainRest(d *drain, err error) error {
 	for (err == nil && len(d.todo) > 0) || (errors.Is(err, syscall.ENOSPC) && !s.borrowed) {
 		if err != nil {
@@ -116,7 +118,7 @@ func (c *collector) postpone(gens []uint64, until time.Duration) {
 	}
 }
 
-// drainStep copies a part, and syncs it. After an error the drain is where it was before.
+// drainStep copies and syncs a bounded amount of batches. After an error the drain's position is unchanged.
 func (s *Segments) drainStep(d *drain) error {
 	step := d.todo[:min(len(d.todo), foldsAtOnce, s.MaxRound())]
 	var ids []wal.GroupID
@@ -145,7 +147,7 @@ func (s *Segments) drainStep(d *drain) error {
 		if p != nil {
 			i = p.state.find(step[done].base, step[done].generation)
 		}
-		if i < 0 { // it has gone meanwhile
+		if i < 0 { // the segment was removed meanwhile
 			next = -1
 			continue
 		}
@@ -204,7 +206,9 @@ func (d *drain) copyBatches(p *partition, seg *SegmentInfo, own vfs.File, i int6
 			checked = true
 		}
 		end := i == refs.rows || r.file > d.files[len(d.files)-1]
-		if len(d.buf) > 0 && (end || *budget <= 0 || r.pos != pos+int64(len(d.buf)) || len(d.buf) >= outBytes) {
+		contiguous := r.pos == pos+int64(len(d.buf))
+		mustFlush := end || *budget <= 0 || !contiguous || len(d.buf) >= outBytes
+		if len(d.buf) > 0 && mustFlush {
 			if err := own.WriteV([][]byte{d.buf}, pos); err != nil {
 				return 0, err
 			}
@@ -252,8 +256,8 @@ func checkVoidRefs(p *partition, seg *SegmentInfo) error {
 	return err
 }
 
-// read adds a batch to the buffer, unless its file no longer has it. It is not verified: a corrupt batch stays
-// corrupt, and its row in the index tells.
+// read adds a batch to the buffer, unless its file no longer has it. It is not verified: a corrupt batch stays corrupt, and
+// the checksum in its index row reveals that.
 func (d *drain) read(p *partition, seg *SegmentInfo, r *ref) error {
 	shared := p.catalog.files().find(r.file)
 	if shared == nil || !slices.Contains(d.files, r.file) {

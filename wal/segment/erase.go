@@ -14,7 +14,8 @@ import (
 	"chronik/wal/vfs"
 )
 
-// erasure zeros the dead batches of one kept file in place. It also learns whether groups of unknown state need it.
+// erasure zeros the dead batches of one kept file in place. It also learns which groups of unknown state (see holders) have
+// entries in the file.
 type erasure struct {
 	file     *wal.SharedFile
 	pos      int64
@@ -44,14 +45,15 @@ func (s *Segments) nextErasure() *erasure {
 	return cmp.Or(s.nextDue(s.purge.urgentTurn), s.nextDue(!s.purge.urgentTurn))
 }
 
-// nextDue returns the oldest urgent or other file that is due and can be erased in place, or nil.
+// nextDue returns an erasure for the oldest due file that can be erased in place, or nil. urgent selects between the files
+// of deleted groups and all others.
 func (s *Segments) nextDue(urgent bool) *erasure {
 	c, files := &s.collector, s.catalog.files()
-	for _, g := range s.purge.ripe {
+	for _, g := range s.purge.due {
 		from, to := files.between(g.first, g.last)
 		for _, f := range files[from:to] {
-			_, doomed := c.doomed[f.Gen]
-			if f.Kept() && !doomed && !c.unerasable[f.Gen] && s.purge.urgent.contain(f.Gen) == urgent {
+			_, deleting := c.deleteAt[f.Gen]
+			if f.Kept() && !deleting && !c.unerasable[f.Gen] && s.purge.urgent.contain(f.Gen) == urgent {
 				return &erasure{file: f, unknown: map[wal.GroupID]bool{}}
 			}
 		}
@@ -59,9 +61,9 @@ func (s *Segments) nextDue(urgent bool) *erasure {
 	return nil
 }
 
-// eraseOn does a step of the erasure. A file that cannot be erased in place is left to a drain. That may be
-// impossible, so one that is only in use is also tried again.
-func (s *Segments) eraseOn(now time.Duration) error {
+// advanceErasure does one step of the erasure. A file that cannot be erased in place is left to a drain. Since a drain may
+// be impossible, the erasure is also retried later if the file was merely in use.
+func (s *Segments) advanceErasure(now time.Duration) error {
 	c, e := &s.collector, s.collector.erasure
 	defer func() {
 		if c.erasure == nil {
@@ -79,7 +81,7 @@ func (s *Segments) eraseOn(now time.Duration) error {
 	case err == nil && e.pos > 0:
 		return nil
 	case e.scanOnly:
-		if err != nil { // what cannot be read may be anybody's
+		if err != nil { // an unreadable file may hold batches of any group
 			e.unknown = s.unknown
 		}
 		c.noteHolders(e)
@@ -127,7 +129,7 @@ func (s *Segments) eraseStep(e *erasure) error {
 				e.unknown[id] = true
 			}
 			dead := !e.scanOnly && s.dead(id, e.file.Gen, data)
-			if dead && (e.inUse || links > 1) { // the other name may be a backup
+			if dead && (e.inUse || links > 1) { // the other hard link may be a backup
 				refused = wal.ErrNotErasable
 			}
 			return dead && refused == nil

@@ -215,11 +215,11 @@ func TestDeletedTopicDoesNotWaitForALongPass(t *testing.T) {
 	n.feeds[3] = f
 	b := batch.Build(batch.Params{}, []batch.Record{{Value: bytes.Repeat(personal, 20)}})
 	disktest.Must(t, errors.Join(n.write(3, f.stamped(b)), n.flush(3)))
-	n.segs.purge.ripe = ranges{{1, n.log.Newest()}}
+	n.segs.purge.due = ranges{{1, n.log.Newest()}}
 	disktest.Must(t, n.delete(3))
 	middle := n.log.Newest() / 2
 	for step := 0; len(withRecord(t, disk)) > 0; step++ {
-		if step > 200 || !n.segs.purge.ripe.contain(middle) {
+		if step > 200 || !n.segs.purge.due.contain(middle) {
 			t.Fatalf("after %d steps the record is in %v: %+v", step, withRecord(t, disk), n.segs.purge)
 		}
 		n.now += time.Minute
@@ -248,7 +248,7 @@ func TestErasureWithoutRoomIsLeftToADrain(t *testing.T) {
 
 func TestRestartKeepsTheKindsOfPurgeApart(t *testing.T) {
 	t.Parallel()
-	before, after := purge{ripe: ranges{{3, 90}}, urgent: ranges{{70, 80}}, waiting: ranges{{95, 96}}}, purge{}
+	before, after := purge{due: ranges{{3, 90}}, urgent: ranges{{70, 80}}, waiting: ranges{{95, 96}}}, purge{}
 	after.restore(before.writes()[1].Entries)
 	if !slices.Equal(after.waiting, ranges{{70, 80}, {95, 96}}) || !slices.Equal(after.expired, ranges{{3, 69}, {81, 90}}) ||
 		after.expiredFor < longestDelay {

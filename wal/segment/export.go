@@ -39,8 +39,8 @@ func (r *SegmentReader) AbortedRows(g wal.GroupID, segs []SegmentInfo, from, to 
 				return a.Stable < to, nil
 			})
 		}
-		_ = f.Close()
-		if err != nil { // it was only read
+		_ = f.Close() // it was only read
+		if err != nil {
 			return nil, err
 		}
 	}

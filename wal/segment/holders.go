@@ -6,11 +6,11 @@ import (
 	"chronik/wal"
 )
 
-// holders knows which kept files the groups of unknown state may refer to. Only a start finds such groups, and they
-// make no references until they have a manifest again.
+// holders tracks which kept files may hold batches of groups of unknown state: those whose manifest is corrupt, missing or
+// outdated. Such groups are only found at startup, and add no references until they have a manifest again.
 type holders struct {
 	unknown map[wal.GroupID]bool // Segments.unknown
-	newest  uint64               // of the log's files at the start
+	newest  uint64               // the newest file generation at startup
 	scanned map[uint64][]wal.GroupID
 }
 
@@ -20,7 +20,7 @@ func (h *holders) unscanned(gen uint64) bool {
 	return len(h.unknown) > 0 && gen <= h.newest && !scanned
 }
 
-// pin reports whether a group of unknown state may have batches in a kept file.
-func (h *holders) pin(gen uint64) bool {
+// pinned reports whether a group of unknown state may have batches in a kept file.
+func (h *holders) pinned(gen uint64) bool {
 	return h.unscanned(gen) || slices.ContainsFunc(h.scanned[gen], func(id wal.GroupID) bool { return h.unknown[id] })
 }

@@ -14,9 +14,9 @@ import (
 	"chronik/wal/vfs/failpoint"
 )
 
-// The journal makes appends durable that write no batches, for any number of groups with one write and one sync. It
-// is a second, small log. A group's entries in it are records, numbered from 1, that continue its manifest; they are
-// dropped once a manifest covers them. FORMAT.md has their layout.
+// The journal persists appends that need not write any batch, for any number of groups with one write and one sync. It is a
+// second, small log. A group's entries in it are records, numbered from 1, that continue its manifest; they are dropped once
+// a manifest covers them. FORMAT.md has their layout.
 const (
 	journalName    = "journal"
 	journalVersion = 1
@@ -53,7 +53,7 @@ func (s *Segments) openJournal() (*wal.Recovery, error) {
 	return found, err
 }
 
-// encodeRecord returns the record that leads to a state, given the runs that it adds.
+// encodeRecord returns the journal record that produces state st by adding the encoded rows in runs.
 func encodeRecord(st *SegmentState, runs []byte) []byte {
 	b := append(make([]byte, 0, 24+len(st.Name)+len(st.Checkpoint)+len(runs)), journalVersion)
 	b = append(le.AppendUint16(b, uint16(len(st.Name))), st.Name...)
@@ -127,13 +127,15 @@ func (s *Segments) recoverJournal() (stale []wal.GroupID, err error) {
 			stale = append(stale, id)
 			continue
 		}
-		p.state, p.records, s.groups[id] = st, wal.Index(len(records)), p
+		p.state = st
+		p.records = wal.Index(len(records))
+		s.groups[id] = p
 	}
 	return stale, nil
 }
 
-// Journal makes those appends durable that need neither a write of batches nor a new manifest. done says which; the
-// others are for AppendAll. There must be only one append per group. err is fatal for the process.
+// Journal persists the appends that need neither a write of batches nor a new manifest, and marks them in done. The caller
+// must pass the others to AppendAll. There must be only one append per group. err is fatal for the process.
 func (s *Segments) Journal(as []SegmentAppend) (res []SegmentResult, done []bool, err error) {
 	res, done = make([]SegmentResult, len(as)), make([]bool, len(as))
 	if !s.sharing() {
@@ -203,7 +205,8 @@ func (s *Segments) fitsJournal(p *partition, a *SegmentAppend) bool {
 	return !slices.ContainsFunc(a.Entries, func(e SegmentEntry) bool { return e.Roll || e.SkipTo > 0 })
 }
 
-// record returns the record of an append and sets the state after it. It returns nil if a batch has to be written.
+// record returns the journal record for an append, and stores the resulting state in next. It returns nil if a batch has to
+// be written.
 func (s *Segments) record(p *partition, a *SegmentAppend, next *SegmentState, roomy bool) []byte {
 	entries, written := s.place(a, &p.state, roomy)
 	if written > 0 {
@@ -222,7 +225,8 @@ func (s *Segments) record(p *partition, a *SegmentAppend, next *SegmentState, ro
 	if !next.addPending(s.runs) || next.Last.Index != last.Index || (last.BaseOffset >= 0 && next.NextOffset != last.LastOffset+1) {
 		panic(fmt.Sprintf("BUG: %s: entries up to %d do not continue the segments", a.Name, last.Index))
 	}
-	next.Name, next.Checkpoint, next.logged = a.Name, a.Checkpoint, next.logged.union(s.logged(a))
+	next.Name, next.Checkpoint = a.Name, a.Checkpoint
+	next.logged = next.logged.union(s.logged(a))
 	return encodeRecord(next, s.runs)
 }
 
@@ -243,7 +247,7 @@ func (s *Segments) commit(writes []wal.Write) error {
 	return s.keepJournalRoom()
 }
 
-// journalError hides the cause of a fatal error, which may be ENOSPC, too.
+// journalError flattens a fatal error to text, so that callers cannot mistake its cause for a recoverable ENOSPC.
 func journalError(err error) error {
 	if fatal := (*wal.FatalError)(nil); errors.As(err, &fatal) {
 		return fmt.Errorf("the journal of segments: %s", fatal.Err)
@@ -251,8 +255,8 @@ func journalError(err error) error {
 	return err
 }
 
-// keepJournalRoom recycles the journal's files, and has a spare one ready. Without it the journal is full: it takes no
-// more records, and its room is left for dropping them.
+// keepJournalRoom recycles the journal's files, and prepares a spare one. Without a spare the journal is full: it accepts no
+// more records, and its remaining space is reserved for dropping records.
 func (s *Segments) keepJournalRoom() (err error) {
 	if s.journal.Due() || s.journal.Full() {
 		_, err = s.journal.Reclaim()
@@ -298,8 +302,8 @@ func (s *Segments) fold(ids ...wal.GroupID) (ok bool, err error) {
 	return err == nil && errors.Join(errs...) == nil, err
 }
 
-// compactJournal frees the journal's oldest file, a part at a time. A group that pins it has its records merged into
-// one. If it has appended nothing since the last time, they are folded.
+// compactJournal frees the journal's oldest file, a part at a time. A group that pins it has its records merged into one. If
+// it has appended nothing since the last merge, its rows are written to its own files instead.
 func (s *Segments) compactJournal() (more bool, err error) {
 	if s.journal == nil {
 		return false, nil
@@ -342,5 +346,5 @@ func (s *Segments) compactJournal() (more bool, err error) {
 	return more && ok && !s.journal.Full(), err
 }
 
-// foldsAtOnce is for how many groups background work writes files in one step, since flushes wait meanwhile.
+// foldsAtOnce limits the groups whose files one background step writes, since flushes wait meanwhile.
 const foldsAtOnce = 32

@@ -9,13 +9,14 @@ import (
 
 // A kept file that is gone was drained or lost. Only the segments' own files tell which.
 
-// A start looks at lostBudget generations at most, and a read counts for lostRead of them. The scrubber finds the rest.
+// lostBudget limits the search at startup: each file generation checked costs 1, and each disk read costs lostRead. The
+// scrubber finds any remaining losses.
 const lostBudget, lostRead = 20_000_000, 1000
 
 func keptPath(gen uint64) string { return path.Join("wal", (&wal.SharedFile{Gen: gen}).KeptName()) }
 
-// MissingFile returns the kept file that the batch at a position was written to if that is gone, and otherwise "".
-// The path is relative to the data directory.
+// MissingFile returns the kept file that the batch at a position was written to if that file no longer exists, and otherwise
+// "". The path is relative to the data directory.
 func MissingFile(b Batches, pos int64) string {
 	placed, ok := b.(*placedBatches)
 	if !ok {
@@ -37,7 +38,8 @@ func (g groupFiles) firstRef(seg *SegmentInfo, reached func(*ref) bool) (r ref) 
 	return r
 }
 
-// lostSearch looks for lost kept files. A drain copies all live batches of a file, so one of them proves it.
+// lostSearch looks for lost kept files. A drain copies all live batches of a file, so finding one of them in a segment's own
+// file proves that the file was drained.
 type lostSearch struct {
 	drained map[uint64]bool
 	budget  int

@@ -17,9 +17,10 @@ import (
 // mapped: they are never written again, repaired or reused. While vfs.InUse, they are neither erased (erase.go)
 // nor cut, except to nothing once they are deleted (leaving.go).
 const (
-	// leastMapped is how many large entries a read must be worth. A smaller one is cheaper to copy.
+	// leastMapped is the minimum size of a mapped read, in multiples of the log's LargeEntry. A smaller read is cheaper to
+	// copy.
 	leastMapped = 8
-	// mappingIdle is how long an unused mapping stays, and mappingBusy how long it keeps its place against other files.
+	// An unused mapping is dropped after mappingIdle, or already after mappingBusy if another file needs its slot.
 	mappingIdle = 500 * time.Millisecond
 	mappingBusy = 50 * time.Millisecond
 	// maxMappings bounds the mappings of a node, whatever its memory.
@@ -30,7 +31,7 @@ const (
 type mappings struct {
 	mu      sync.Mutex
 	shared  []sharedMapping
-	erasing uint64 // the generation that must not be mapped, or 0
+	erasing uint64 // the file generation that must not be mapped, or 0
 	closed  bool
 	count   atomic.Int64 // includes those that only responses still hold
 }
@@ -124,7 +125,7 @@ type heldMapping struct {
 	gen uint64
 }
 
-// Release returns what to call, once, when the batches of the last read are no longer used. It is nil if they are not
+// Release returns a function to call once, when the batches of the last read are no longer used. It is nil if they are not
 // in mappings.
 func (l *Lookahead) Release() func() {
 	held := l.held
@@ -139,15 +140,16 @@ func (l *Lookahead) Release() func() {
 	}
 }
 
-// EndOf returns the offset after the batches of a read, which may be in a mapping. ok is false if that cannot be read.
+// EndOf returns the offset after the batches of a read, which may be in a mapping. ok is false if reading the mapping
+// faults.
 func EndOf(batches [][]byte) (end kafka.Offset, ok bool) {
 	var h batch.Header
 	err := vfs.Guard(func() { h, _ = batch.ParseHeader(batches[len(batches)-1]) })
 	return h.NextOffset(), err == nil
 }
 
-// mappedBatches returns the verified batches of consecutive rows in mappings, or nil. A copy then finds out what is
-// wrong, if anything.
+// mappedBatches returns the verified batches of consecutive rows in mappings, or nil. The caller then falls back to a
+// copying read, which reports any corruption.
 func (s *openSegment) mappedBatches(rows []row, size int, l *Lookahead) [][]byte {
 	b, ok := s.log.(*placedBatches)
 	if !ok || l.Mapped == 0 || size < max(len(rows), leastMapped)*b.group.catalog.largeEntry {
@@ -186,15 +188,18 @@ func (b *placedBatches) mappedPart(f *wal.SharedFile, offset, length int64, l *L
 	var m *vfs.Mapping
 	if last >= 0 && l.held[last].gen == f.Gen {
 		m = l.held[last].Mapping
-	} else if m = c.mappings.find(f.Gen, l.Now); m != nil {
-		l.held = append(l.held, heldMapping{m, f.Gen})
+	} else {
+		m = c.mappings.find(f.Gen, l.Now)
+		if m != nil {
+			l.held = append(l.held, heldMapping{m, f.Gen})
+		}
 	}
 	if m != nil {
 		if part := m.Part(offset, length); part != nil {
 			return part
 		}
 	}
-	if b.turnTo(f.Gen) != nil || b.shared == nil || !vfs.Mappable(b.shared, offset, length) {
+	if b.switchFile(f.Gen) != nil || b.shared == nil || !vfs.Mappable(b.shared, offset, length) {
 		return nil
 	}
 	if m == nil {

@@ -109,7 +109,7 @@ func TestFileIsNotMappedWhileItIsErased(t *testing.T) {
 	f, err := first.Open(n.fs)
 	disktest.Must(t, errors.Join(err, f.Truncate(100<<10)))
 	for n.segs.collector.erasure != nil {
-		disktest.Must(t, n.segs.eraseOn(n.now))
+		disktest.Must(t, n.segs.advanceErasure(n.now))
 		batches, release, err := n.readMapped(3, plenty)
 		if erasing := n.segs.collector.erasure != nil; err != nil || len(batches) != 1 || erasing == (release != nil) {
 			t.Fatalf("erasing: %v, mapped: %v, %v", erasing, release != nil, err)

@@ -12,8 +12,8 @@ import (
 	"chronik/wal/vfs"
 )
 
-// Mend replaces damaged entries of a segment by those of a peer. They begin with row At, at position Pos of
-// the .log file. With Other, entries that do verify are replaced, too: most replicas have something else.
+// Mend is a request to replace corrupt entries of a segment with those of a peer. They begin with row At, at position Pos of
+// the .log file. With Other, entries that do verify are replaced, too: they differ from the majority of replicas.
 type Mend struct {
 	Group      wal.GroupID
 	Base       int64
@@ -23,9 +23,9 @@ type Mend struct {
 	Other      bool
 }
 
-// Mend overwrites what differs, in place, and syncs it. Names, sizes and the manifest do not change, and
-// after a crash only what was damaged before can be damaged. A row or batch that verifies is never replaced,
-// unless Other is set. If why is not empty, it says why nothing was written.
+// Mend repairs a segment in place: it overwrites the rows and batches that differ from the peer's, and syncs them. Names,
+// sizes and the manifest do not change, and after a crash only what was damaged before can be damaged. A row or batch that
+// verifies is never replaced, unless Other is set. If why is not empty, it says why nothing was written.
 func (s *Segments) Mend(m *Mend) (why string, err error) {
 	p := s.groups[m.Group]
 	if p == nil || p.held != nil {
@@ -56,7 +56,7 @@ func (s *Segments) Mend(m *Mend) (why string, err error) {
 	}
 	log, idx := files[0], files[1]
 	rows := make([]row, len(m.Entries))
-	bad := make([]bool, len(m.Entries)) // of the rows
+	bad := make([]bool, len(m.Entries)) // which index rows must be rewritten
 	pos := m.Pos
 	for k := range m.Entries {
 		rows[k] = rowOf(&m.Entries[k], pos)

@@ -115,14 +115,14 @@ func (r *SegmentReader) Leftovers(g wal.GroupID, st *SegmentState) ([]string, er
 		}
 	}
 	names, err := r.fs.List(r.groupDir(g))
-	if errors.Is(err, fs.ErrNotExist) { // the journal has all of the group
+	if errors.Is(err, fs.ErrNotExist) { // the group exists only in the journal
 		err = nil
 	}
 	return slices.DeleteFunc(names, func(n string) bool { return keep[n] }), err
 }
 
-// Strangers returns the names beside the groups' directories that are being deleted, and those that this package
-// does not know.
+// Strangers lists the unexpected paths in the segments directory: those that are being deleted, and those that this package
+// does not recognize.
 func (r *SegmentReader) Strangers() (deleted, unknown []string, err error) {
 	names, err := r.fs.List(r.dir)
 	for _, n := range names {
@@ -172,7 +172,7 @@ func (r *SegmentReader) Guess(g wal.GroupID) (segs []SegmentInfo, err error) {
 	names, err := r.fs.List(r.groupDir(g))
 	for _, name := range names {
 		var seg SegmentInfo
-		_, _ = fmt.Sscanf(name, "%20d-%d", &seg.Base, &seg.Generation) // most names have no generation
+		_, _ = fmt.Sscanf(name, "%20d-%d", &seg.Base, &seg.Generation) // most names have no segment generation
 		if name == seg.File() {
 			seg.Bytes, _ = r.fs.Stat(path.Join(r.groupDir(g), name))
 			if size, err := r.fs.Stat(path.Join(r.groupDir(g), refName(seg.Base, seg.Generation))); err == nil {

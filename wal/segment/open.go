@@ -30,9 +30,9 @@ func OpenSegmentsToMend(fsys vfs.FS, dir string, log *wal.Sharing) (*Segments, e
 func openSegmentsWith(fsys vfs.FS, dir string, log *wal.Sharing, reindex func(*SegmentInfo) bool) (*Segments, error) {
 	s := &Segments{fs: fsys, dir: dir, log: log, catalog: &catalog{}, groups: map[wal.GroupID]*partition{},
 		unknown: map[wal.GroupID]bool{}, Damaged: map[wal.GroupID][]*wal.CorruptionError{},
-		collector: collector{sizes: map[uint64]int64{}, doomed: map[uint64]time.Duration{}, retry: map[uint64]time.Duration{},
+		collector: collector{sizes: map[uint64]int64{}, deleteAt: map[uint64]time.Duration{}, retry: map[uint64]time.Duration{},
 			unerasable: map[uint64]bool{}, inUse: map[uint64]time.Duration{}}}
-	unpromised, err := s.readManifests()
+	copyOnly, err := s.readManifests()
 	if err != nil {
 		return nil, err
 	}
@@ -40,9 +40,9 @@ func openSegmentsWith(fsys vfs.FS, dir string, log *wal.Sharing, reindex func(*S
 	if err == nil { // all formats are known: only now are segments changed
 		s.findLost()
 		stale = slices.DeleteFunc(stale, func(id wal.GroupID) bool { return s.unknown[id] })
-		s.adopt()
+		s.attachLogFiles()
 		s.resumePurge()
-		err = s.cleanAll(reindex, unpromised)
+		err = s.cleanAll(reindex, copyOnly)
 	}
 	if err == nil {
 		err = s.dropStale(stale)
@@ -54,8 +54,9 @@ func openSegmentsWith(fsys vfs.FS, dir string, log *wal.Sharing, reindex func(*S
 	return s, s.keepReserve()
 }
 
-// readManifests finds the groups' directories. It returns those that have a copy, but no manifest.
-func (s *Segments) readManifests() (unpromised map[wal.GroupID]bool, err error) {
+// readManifests finds the groups' directories. It returns the groups that have an unfinished copy from a peer, but no
+// manifest.
+func (s *Segments) readManifests() (copyOnly map[wal.GroupID]bool, err error) {
 	if err := s.fs.MkdirAll(s.dir); err != nil {
 		return nil, err
 	}
@@ -63,7 +64,7 @@ func (s *Segments) readManifests() (unpromised map[wal.GroupID]bool, err error) 
 	if err != nil {
 		return nil, err
 	}
-	unpromised = map[wal.GroupID]bool{}
+	copyOnly = map[wal.GroupID]bool{}
 	for _, id := range ids {
 		p := s.newPartition(id)
 		st, err := readManifest(s.fs, p.dir)
@@ -75,7 +76,7 @@ func (s *Segments) readManifests() (unpromised map[wal.GroupID]bool, err error) 
 			if _, err := s.fs.Stat(path.Join(p.dir, copyName)); err != nil {
 				continue // a crash before the first manifest: there is nothing to keep
 			}
-			unpromised[id] = true
+			copyOnly[id] = true
 		case errors.As(err, &damage):
 			s.Damaged[id], s.unknown[id] = append(s.Damaged[id], damage), true
 			continue
@@ -84,11 +85,11 @@ func (s *Segments) readManifests() (unpromised map[wal.GroupID]bool, err error) 
 		}
 		s.groups[id], p.hasDir = p, true
 	}
-	return unpromised, nil
+	return copyOnly, nil
 }
 
-// findLost notes the groups of which the log has released more than segments have. Their manifest or the journal is
-// missing, and may be put back.
+// findLost marks a group's state as unknown if the log has released entries that its segments lack. Its manifest or the
+// journal is missing, and may yet be restored.
 func (s *Segments) findLost() {
 	if s.log == nil {
 		return
@@ -101,7 +102,7 @@ func (s *Segments) findLost() {
 	s.log.Released = nil
 }
 
-func (s *Segments) cleanAll(reindex func(*SegmentInfo) bool, unpromised map[wal.GroupID]bool) error {
+func (s *Segments) cleanAll(reindex func(*SegmentInfo) bool, copyOnly map[wal.GroupID]bool) error {
 	budget, txns := new(int64(checkedRows)), new(int64(checkedRows))
 	for _, id := range s.ids() {
 		p := s.groups[id]
@@ -115,7 +116,7 @@ func (s *Segments) cleanAll(reindex func(*SegmentInfo) bool, unpromised map[wal.
 			}
 			s.Reindexed += p.reindexed
 		}
-		if unpromised[id] && p.held == nil && p.records == 0 {
+		if copyOnly[id] && p.held == nil && p.records == 0 {
 			delete(s.groups, id) // its first copy cannot be continued
 			continue
 		}
@@ -125,8 +126,8 @@ func (s *Segments) cleanAll(reindex func(*SegmentInfo) bool, unpromised map[wal.
 	return nil
 }
 
-// dropStale removes records that do not continue a manifest. The manifests and deletions that make them stale, and
-// shared files unused, may be in the page cache only.
+// dropStale removes journal records that do not continue a manifest. It syncs the directories first: the manifests and
+// deletions that made these records stale, or shared files unused, may be in the page cache only.
 func (s *Segments) dropStale(ids []wal.GroupID) error {
 	var dirs []string
 	if s.journal != nil || len(s.catalog.files()) > 0 {
@@ -143,9 +144,9 @@ func (s *Segments) dropStale(ids []wal.GroupID) error {
 	return s.dropRecords(ids)
 }
 
-// clean cuts off what neither the manifest nor a copy that can be continued covers, and removes files that
-// neither names. It rebuilds damaged indexes of the segments that reindex selects (nil: none), and returns
-// the other damage. .txn files are checked as far as txns allows; the running node rebuilds them.
+// clean truncates the data that neither the manifest nor a resumable copy covers, and removes files that neither names. It
+// rebuilds damaged indexes of the segments that reindex selects (nil: none), and returns the other damage. .txn files are
+// checked as far as txns allows; the running node rebuilds them.
 func (p *partition) clean(fsys vfs.FS, reindex func(*SegmentInfo) bool, budget, txns *int64) (damaged []*wal.CorruptionError, err error) {
 	for i := range p.state.Segments {
 		if reindex == nil || !reindex(&p.state.Segments[i]) {
@@ -219,6 +220,7 @@ func (p *partition) restoreIndex(fsys vfs.FS, i int, budget *int64) error {
 	return nil
 }
 
+// cutTo truncates a file to its expected size. A shorter or missing file is corrupt, unless it is sparse.
 func cutTo(fsys vfs.FS, dir string, file segmentFile) error {
 	name, size := path.Join(dir, file.name), file.size
 	have, err := fsys.Stat(name)

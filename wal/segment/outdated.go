@@ -6,8 +6,8 @@ import (
 	"chronik/wal"
 )
 
-// removeOutdated deletes the retired files that the log and the journal have found at their start. While a group of the
-// log lacks anything they stay, since a repair may find it there.
+// removeOutdated deletes the retired files that the log and the journal have found at their start. They stay while any group
+// in the log has missing or corrupt data, which a repair may recover from them.
 func (s *Segments) removeOutdated(log map[wal.GroupID]*wal.GroupState) error {
 	if s.log == nil {
 		return nil

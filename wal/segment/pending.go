@@ -11,9 +11,8 @@ import (
 	"chronik/wal/internal/codec"
 )
 
-// Pending rows are kept in memory as the journal has them: in runs, in which each row has only its differences from
-// the one before. That takes about 17 bytes for a batch, instead of the 96 in the segment's files. FORMAT.md has the
-// layout.
+// Pending rows are kept in memory in the journal's format: runs of delta-encoded rows. That takes about 17 bytes for a
+// batch, instead of the 96 in the segment's files. FORMAT.md has the layout.
 
 // appendRun encodes entries that continue a segment at pos and offset. All their batches are in claimed files.
 func appendRun(b []byte, es []SegmentEntry, pos, offset int64) []byte {
@@ -63,7 +62,9 @@ func eachPending(b []byte, visit func(r row, at ref, offset int64) bool) bool {
 				file += in.Varint()
 				at = ref{pos: pos, file: uint64(file), offset: uint32(in.Varint()), length: r.length}
 			}
-			if in.Bad || length < 0 || length > math.MaxInt32 || r.last < r.base || (length > 0 && file <= 0) {
+			badLength := length < 0 || length > math.MaxInt32
+			badFile := length > 0 && file <= 0
+			if in.Bad || badLength || r.last < r.base || badFile {
 				return false
 			}
 			if !visit(r, at, offset) {

@@ -39,7 +39,7 @@ func (p *placement) changed() *placement {
 	return &c
 }
 
-// lastFile returns the newest generation that the segment refers to, or 0.
+// lastFile returns the newest file generation that the segment refers to, or 0.
 func (p *placement) lastFile() uint64 {
 	if p == nil || len(p.spans) == 0 {
 		return 0
@@ -60,8 +60,8 @@ func (p *placement) refer(r *ref) {
 	p.spans = append(p.spans, span{r.file, r.file, int64(r.length)})
 }
 
-// mergeSpans joins the two neighbours for which the fewest bytes are misplaced, if bytes are taken to be spread evenly
-// over a span.
+// mergeSpans merges the two adjacent spans that add the least error to the usage estimate, which assumes that bytes are
+// spread evenly over a span.
 func (p *placement) mergeSpans() {
 	best, least := 0, int64(math.MaxInt64)
 	for i := range len(p.spans) - 1 {
@@ -104,7 +104,7 @@ func (st *SegmentState) pending() *placement {
 	return nil
 }
 
-// generations is a range of the log's files, inclusive. The zero value is empty.
+// generations is a range of WAL file generations, inclusive. The zero value is empty.
 type generations struct{ first, last uint64 }
 
 func (g generations) union(h generations) generations {

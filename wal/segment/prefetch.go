@@ -12,17 +12,17 @@ import (
 // files. So a read asks for its own batches all at once, and leaves a Prefetch for those of the reads that will follow.
 // While most of a file is in demand, it is read in whole chunks, once for all partitions.
 const (
-	// readsAhead is for how many further reads of the same size batches are requested, up to maxAhead bytes.
+	// readsAhead is the read-ahead distance in multiples of the current read's size, up to maxAhead bytes.
 	readsAhead = 4
 	maxAhead   = 16 << 20
-	// warmReads is after how many reads in a row from the page cache a stream stops looking ahead.
+	// warmReads is the number of consecutive page cache hits after which a stream stops reading ahead.
 	warmReads = 16
-	// prefetchGap is how many bytes between two batches are requested, too, to make one request of them.
+	// prefetchGap is the largest gap between two batches, in bytes, across which their requests are merged.
 	prefetchGap = 32 << 10
 )
 
-// Lookahead is the state of a reader from Into. Its owner sets the first three fields before a read, and finds the
-// next two set after it.
+// Lookahead is the read-ahead state of a reader returned by Into. Its owner sets Now, Window and Mapped before a read; the
+// read sets Missed and Next.
 type Lookahead struct {
 	Now time.Duration // monotonic
 	// Window is how many bytes of shared files the page cache is trusted to keep until all partitions have read them.
@@ -37,7 +37,7 @@ type Lookahead struct {
 
 	held []heldMapping
 
-	// These are only kept for their memory.
+	// Scratch buffers, reused between reads.
 	index, refs []byte
 	rows        []row
 	extents     []extent
@@ -68,11 +68,11 @@ type extent struct {
 	from, to int64
 }
 
-// inLog returns about where a batch is in the sequence of all shared files.
+// inLog returns the approximate position of a batch in the concatenation of all shared files.
 func (c *catalog) inLog(r *ref) int64 { return int64(r.file)*c.fileSize + int64(r.offset) }
 
-// prefetch requests the batches of a read unless the page cache has them, and sets Missed and Next. It moves the
-// bookmark's references on.
+// prefetch requests the batches of a read unless the page cache has them, and sets Missed and Next. It advances the
+// bookmark.
 func (r *SegmentReader) prefetch(g wal.GroupID, batches Batches, pos, size int64, l *Lookahead, mark *bookmark) {
 	b, ok := batches.(*placedBatches)
 	if !ok {
@@ -117,7 +117,8 @@ func (r *SegmentReader) prefetch(g wal.GroupID, batches Batches, pos, size int64
 	}
 }
 
-// seek prepares a read at a position and the look at further reads, and returns its first reference.
+// seek positions b for a read at pos, and returns the read's first reference. With a bookmark, it also preloads the
+// references for ahead further reads.
 func (b *placedBatches) seek(pos int64, mark *bookmark, ahead int64) (first ref) {
 	t := b.refs
 	b.nextPos = pos
@@ -133,7 +134,8 @@ func (b *placedBatches) seek(pos int64, mark *bookmark, ahead int64) (first ref)
 	return first
 }
 
-// extents appends where the batches from a reference up to a position are, and returns the reference after them.
+// extents appends the file ranges of the batches from reference i up to segment position end. It also returns the index of
+// the next reference.
 func (b *placedBatches) extents(all []extent, i, end int64) (_ []extent, next int64) {
 	for ; ; i++ {
 		var r ref
@@ -153,7 +155,7 @@ func (b *placedBatches) extents(all []extent, i, end int64) (_ []extent, next in
 // resident reports whether the page cache has the last and the first of some extents. Errors are left to the reads.
 func (b *placedBatches) resident(all []extent) bool {
 	has := func(x extent) bool {
-		return b.turnTo(x.file.Gen) != nil || b.shared == nil || vfs.Resident(b.shared, x.from, x.to-x.from)
+		return b.switchFile(x.file.Gen) != nil || b.shared == nil || vfs.Resident(b.shared, x.from, x.to-x.from)
 	}
 	return len(all) == 0 || (has(all[len(all)-1]) && has(all[0]))
 }
@@ -165,7 +167,8 @@ type Prefetch struct {
 	chunks  bool // the batches around them are wanted, too
 }
 
-// Run may wait for the disk, on any goroutine. Errors are left to the reads.
+// Run loads the batches into the page cache. It may block on the disk, and may be called on any goroutine. Errors are left
+// to the reads.
 func (p *Prefetch) Run() {
 	for rest := p.extents; len(rest) > 0; {
 		shared := rest[0].file

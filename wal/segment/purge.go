@@ -18,8 +18,8 @@ const purgeGroup wal.GroupID = 0
 // maxPurged is how many ranges are remembered. Beyond that the oldest are joined.
 const maxPurged = 64
 
-// Retention and compaction remove records all the time, so their purges wait the longer the more there is to read:
-// by PurgeAfter for every filesPerDelay files, which makes 4 MiB/s, and by maxDelays of them at most, which is a day.
+// Retention and compaction remove records all the time, so their purges are delayed in proportion to the data to scan: by
+// PurgeAfter for every filesPerDelay files (4 MiB/s by default), and at most by maxDelays times PurgeAfter (a day).
 const filesPerDelay, maxDelays = 4, 24 * 60
 
 const longestDelay = maxDelays * time.Minute
@@ -30,18 +30,18 @@ const purgeTrailer = 6
 // purge remembers which of the log's files may have deleted records, until these are erased. That begins only after
 // a delay: often more is deleted soon.
 type purge struct {
-	waiting, expired   ranges // of deleted groups, and of removed segments
-	ripe               ranges
-	urgent             ranges        // the ripe ones of deleted groups
-	urgentTurn         bool          // they alternate with the others, so that neither wait for a long pass
-	waited, expiredFor time.Duration // how long the first of each has waited
-	seen, saved        time.Duration // when these were last updated, and written to the journal
-	advanced           time.Duration // when the ripe ones last made progress
-	rest               time.Duration // before this no further expired ranges ripen
+	waiting, expired   ranges        // still delayed: the files of deleted groups, and those of removed segments
+	due                ranges        // files whose delay has ended
+	urgent             ranges        // the due files of deleted groups
+	urgentTurn         bool          // urgent and other files alternate, so that neither kind starves
+	waited, expiredFor time.Duration // how long the oldest range in waiting and in expired has waited
+	seen, saved        time.Duration // when those durations were last updated, and last written to the journal
+	advanced           time.Duration // when erasing the due files last made progress
+	rest               time.Duration // no further expired ranges become due before this time
 	recorded           bool          // the journal has all ranges
 }
 
-// ranges are in order, and apart.
+// ranges is a set of WAL files, as sorted, disjoint ranges of file generations.
 type ranges []generations
 
 func (rs ranges) with(g generations) ranges {
@@ -84,14 +84,14 @@ func (rs ranges) except(others ranges) ranges {
 func (p *purge) erased(gen uint64) {
 	p.urgentTurn = !p.urgent.contain(gen)
 	file := generations{gen, gen}
-	p.ripe, p.urgent = p.ripe.without(file), p.urgent.without(file)
+	p.due, p.urgent = p.due.without(file), p.urgent.without(file)
 }
 
-// writes returns what replaces the journal's record.
+// writes returns the journal writes that replace the purge record with the current state.
 func (p *purge) writes() []wal.Write {
 	record := []byte{journalVersion}
 	slow, waited := p.expired, p.expiredFor
-	if rest := p.ripe.except(p.urgent); len(rest) > 0 { // a restart continues their pass at once
+	if rest := p.due.except(p.urgent); len(rest) > 0 { // a restart continues their pass at once
 		slow, waited = slices.Concat(rest, slow), max(waited, longestDelay)
 	}
 	for _, g := range slices.Concat(p.urgent, p.waiting, slow) {
@@ -175,7 +175,7 @@ func (s *Segments) noteExpired(p *partition) error {
 	return s.savePurge()
 }
 
-// resumePurge schedules all files at a start, unless the journal has a complete record. That is missing after an
+// resumePurge schedules all files at a start, unless the journal has a complete record. The record is missing after an
 // earlier release, a repair, or a deletion for which the journal had no room.
 func (s *Segments) resumePurge() {
 	if s.log == nil || s.purge.recorded {
@@ -186,7 +186,8 @@ func (s *Segments) resumePurge() {
 	}
 }
 
-// savePurge replaces the journal's record. Without room it drops it, which always works.
+// savePurge replaces the journal's purge record. If there is no space, it drops the record, which always succeeds; see
+// resumePurge.
 func (s *Segments) savePurge() error {
 	outdated := s.purge.recorded
 	s.purge.recorded, s.purge.saved = false, s.purge.seen
@@ -205,8 +206,9 @@ func (s *Segments) savePurge() error {
 	return s.dropRecords([]wal.GroupID{purgeGroup})
 }
 
-// ripen begins to purge ranges that have waited for a delay, and returns them.
-func (s *Segments) ripen(rs *ranges, waited *time.Duration, delay, now time.Duration) (begun ranges) {
+// promoteDue adds the elapsed time to *waited. Once that reaches delay, it moves *rs to the due ranges, starts a purge of
+// the log, and returns the ranges added.
+func (s *Segments) promoteDue(rs *ranges, waited *time.Duration, delay, now time.Duration) (begun ranges) {
 	if len(*rs) == 0 {
 		return nil
 	}
@@ -214,16 +216,17 @@ func (s *Segments) ripen(rs *ranges, waited *time.Duration, delay, now time.Dura
 	if *waited < delay {
 		return nil
 	}
-	if len(s.purge.ripe) == 0 {
+	if len(s.purge.due) == 0 {
 		s.purge.advanced = now
 	}
 	// Free files had some of the records, and their next use may not overwrite them to the end.
 	_, newest := s.log.Ring()
 	for _, g := range *rs {
 		g.last = min(g.last+uint64(s.log.Options.Files), newest)
-		s.purge.ripe, begun = s.purge.ripe.with(g), append(begun, g)
+		s.purge.due, begun = s.purge.due.with(g), append(begun, g)
 	}
-	*rs, *waited, s.collector.changed = nil, 0, true
+	*rs, *waited = nil, 0
+	s.collector.changed = true
 	s.log.Purge()
 	return begun
 }
@@ -238,7 +241,7 @@ func (s *Segments) advancePurge(now time.Duration) error {
 	}
 	scarce := len(files) > 0 && !s.roomy() // the space is needed
 	if scarce {
-		delay, cost = min(delay, readsEnd), 0
+		delay, cost = min(delay, readGracePeriod), 0
 	}
 	// A pass ends before the next of its kind begins, or steady deletions would keep it from reaching the newer files.
 	expiredDelay := delay * time.Duration(min(1+cost/filesPerDelay, maxDelays))
@@ -249,10 +252,10 @@ func (s *Segments) advancePurge(now time.Duration) error {
 		delay = math.MaxInt64
 	}
 	had := len(p.expired)
-	for _, g := range s.ripen(&p.waiting, &p.waited, delay, now) {
+	for _, g := range s.promoteDue(&p.waiting, &p.waited, delay, now) {
 		p.urgent = p.urgent.with(g)
 	}
-	s.ripen(&p.expired, &p.expiredFor, expiredDelay, now)
+	s.promoteDue(&p.expired, &p.expiredFor, expiredDelay, now)
 	if len(p.expired) < had {
 		p.rest = now + s.log.Options.PurgeAfter
 	}
@@ -265,14 +268,14 @@ func (s *Segments) advancePurge(now time.Duration) error {
 	if len(p.waiting)+len(p.expired) == 0 { // Collect may not be called for a long time
 		p.seen = 0
 	}
-	if len(p.ripe) == 0 || s.log.Purging() {
+	if len(p.due) == 0 || s.log.Purging() {
 		return nil
 	}
-	p.ripe = slices.DeleteFunc(p.ripe, func(g generations) bool {
+	p.due = slices.DeleteFunc(p.due, func(g generations) bool {
 		from, to := files.between(g.first, g.last)
 		return from == to
 	})
-	if len(p.ripe) > 0 {
+	if len(p.due) > 0 {
 		return nil
 	}
 	p.urgent = nil

@@ -64,7 +64,8 @@ func (r *SegmentReader) Rebuild(fsys vfs.FS, dir string, g wal.GroupID, old *Seg
 	return b, err
 }
 
-// Add takes the group's next batch, including those of the linked segments, and keeps data.
+// Add appends the group's next batch, and retains data. The batches of the linked segments must be passed too: they are not
+// written, but their transactions are tracked.
 func (b *Rebuilder) Add(h *batch.Header, data []byte) error {
 	row, aborted := b.txns.Take(h, data)
 	if int64(h.BaseOffset) < b.run.NextOffset {

@@ -20,7 +20,7 @@ const refSize = 32
 // their files never get older.
 type ref struct {
 	pos    int64  // in the segment
-	file   uint64 // generation; 0: the batch is in the segment's own file
+	file   uint64 // WAL file generation; 0: the batch is in the segment's own file
 	offset uint32
 	length uint32
 }
@@ -114,7 +114,7 @@ func (t *refTable) read(i int64) ([]byte, error) {
 // search returns the row after the last intact one for which reached is false.
 func (t *refTable) search(reached func(*ref) bool) int64 {
 	damage := t.damage
-	defer func() { t.damage = damage }() // the rows on the way do not matter
+	defer func() { t.damage = damage }() // ignore corruption in rows that the search only probes
 	return int64(sort.Search(int(t.rows), func(i int) bool {
 		at, r := t.from(int64(i))
 		return at == t.rows || reached(&r)

@@ -14,8 +14,8 @@ const (
 	littleCopyRoom = 128 << 20 // two files of the log; it is less for copies, since these are necessary
 )
 
-// crowds returns ENOSPC if less than little bytes are free, and the files written so far, which do not count
-// yet, take more than a quarter of that.
+// crowds returns ENOSPC if free space is below the threshold little, and the files written so far, which no manifest covers
+// yet, exceed a quarter of the free space.
 func crowds(fsys vfs.FS, dir string, little int64, written func() int64) error {
 	free, err := fsys.Free(dir)
 	if err != nil || free >= little || written() <= free/4 {

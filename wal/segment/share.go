@@ -24,9 +24,9 @@ func (s *Segments) roomy() bool {
 // place decides which batches of an append stay where the log has them, and claims their files. It returns the
 // entries with a location for exactly these, and how many batches have to be written.
 //
-// Large batches stay, since each can be read with one good request. Small ones are written again, so that they can be
-// read in sequence, unless there are too few of them for a good write: a flush to a partition's own files costs some
-// fifteen disk requests whatever its size. And no file is claimed for a small part of it.
+// Large batches stay, since each can be read with one efficient disk request. Small ones are written again, so that they can
+// be read in sequence, unless there are too few of them for an efficient write: a flush to a partition's own files costs
+// some fifteen disk requests whatever its size. And no file is claimed for a small part of it.
 func (s *Segments) place(a *SegmentAppend, st *SegmentState, roomy bool) (placed []SegmentEntry, written int) {
 	var batches, bytes int64
 	for i := range a.Entries {
@@ -79,9 +79,9 @@ func (s *Segments) logged(a *SegmentAppend) (g generations) {
 	return g
 }
 
-// adopt publishes the kept files that the log has found, and claims the live ones that segments refer to. If a
-// manifest is damaged, that may be any.
-func (s *Segments) adopt() {
+// attachLogFiles publishes the kept files that the log has found, and claims the live ones that segments refer to. If a
+// manifest is corrupt, any file may be referenced.
+func (s *Segments) attachLogFiles() {
 	if s.log == nil {
 		return
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Status is what keeps segments from giving back space.
+// Status describes the problems that keep segments from reclaiming disk space.
 type Status struct {
 	Unknown []string // directories whose manifest is corrupt or missing, while files are kept
 	Stuck   []string // kept files whose drain has failed
@@ -19,7 +19,7 @@ type Status struct {
 // Status returns the state of the background work. now is as for Collect.
 func (s *Segments) Status(now time.Duration) Status {
 	st := Status{ReserveShort: max(0, s.wanted-s.reserved),
-		ErasureStalled: (len(s.purge.ripe) > 0 && now-s.purge.advanced > time.Hour) ||
+		ErasureStalled: (len(s.purge.due) > 0 && now-s.purge.advanced > time.Hour) ||
 			s.purge.waited > time.Hour || s.purge.expiredFor > 25*time.Hour}
 	files := s.catalog.files()
 	for _, id := range slices.Sorted(maps.Keys(s.unknown)) {

@@ -30,10 +30,10 @@ type streamKey struct {
 	offset int64
 }
 
-// bookmark saves the next read its searches.
+// bookmark records where a sequential read continues, so that the next read need not search the index.
 type bookmark struct {
-	row, ref int64 // of its first batch
-	rows     int64 // how many the last read took
+	row, ref int64 // the index row and the reference of the next batch
+	rows     int64 // rows consumed by the last read
 	ahead    int64 // the first reference that was not read ahead
 	hits     int64 // reads in a row that did not need the disk
 }
@@ -41,7 +41,7 @@ type bookmark struct {
 // demand says where in the shared files a partition is being read.
 type demand struct {
 	at    int64 // see catalog.inLog
-	share int64 // of the bytes there, up to wholeLog
+	share int64 // the partition's fraction of the log's bytes there, in units of 1/wholeLog
 	seen  time.Duration
 }
 
@@ -72,7 +72,7 @@ func (s *streams) announce(g wal.GroupID, d demand) {
 	s.demands[g] = d
 }
 
-// dense reports whether the partitions that are being read within some bytes of d have half of the log there.
+// dense reports whether the partitions being read within the given distance of d own at least half of the log's bytes there.
 func (s *streams) dense(d demand, within int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

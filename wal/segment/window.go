@@ -9,7 +9,7 @@ import (
 // windowPage is how many bytes are read around a row that a search asks for. Its last steps then need no reads.
 const windowPage = 4 << 10
 
-// window has the rows of a file that were read last.
+// window caches the most recently read rows of a file.
 type window struct {
 	rows  []byte
 	first int64 // the number of the first one

@@ -74,11 +74,10 @@ func (t transactionEnds) outcome(h *batch.Header) string {
 	return "aborted"
 }
 
-// Export writes the records of a partition (TOPIC-P) as JSON lines, in the order of offsets. It takes what it can
-// from a corrupt directory: it needs neither manifest nor indexes nor metadata, and skips corrupt batches, which
-// are in the report. Errors: those of Dump.
-// Only the metadata name a group that was renamed, or whose birth and manifest are both lost; resolve, which may be
-// nil, looks it up there.
+// Export writes the records of a partition (TOPIC-P) as JSON lines, in the order of offsets. It takes what it can from a
+// corrupt directory: it needs neither manifest nor indexes nor metadata, and skips corrupt batches, which are in the report.
+// Errors: those of Dump. If a group was renamed, or has lost both its creation record and its manifest, its name is only in
+// the metadata; resolve, which may be nil, looks it up there.
 func Export(fsys vfs.FS, dir, name string, resolve func(*Salvaged) wal.GroupID, progress Progress, w io.Writer) (*Report, error) {
 	format, lock, unknown := wal.InspectDir(vfs.ReadOnly(fsys), dir)
 	if lock == nil {

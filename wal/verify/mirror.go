@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// What this package knows of the formats of a mirror, which package replica defines.
+// The command types and the checkpoint version of mirror partitions, as defined by package replica.
 const (
 	skipCommand      = 6
 	mirrorCommand    = 7
@@ -25,7 +25,7 @@ func skipsTo(data []byte) int64 {
 	return int64(binary.BigEndian.Uint64(data[3:]))
 }
 
-// command follows a command in the log.
+// command updates the chain for a command entry: it detects a mirror, and advances the expected offset past a skip.
 func (c *chain) command(data []byte, committed bool) {
 	c.mirror = c.mirror || (len(data) > 2 && data[2] == mirrorCommand)
 	if to := skipsTo(data); to > c.off {
@@ -36,8 +36,8 @@ func (c *chain) command(data []byte, committed bool) {
 	}
 }
 
-// collectSkips counts the gaps that a mirror has logged as compacted. Where the entry before a skip is missing, it is
-// unknown where its gap begins.
+// collectSkips treats the offsets that a mirror has skipped as compacted rather than lost. Where the entry before a skip is
+// missing, it is unknown where its gap begins.
 func (r *Replica) collectSkips() {
 	index := r.Segments.Last.Index
 	next := r.Segments.NextOffset

@@ -107,7 +107,8 @@ func putEntry[T wal.Entry | piece](list []T, e *wal.Found, item T, index func(T)
 
 // check verifies the segments, and that the log continues them.
 func (r *Replica) check() error {
-	s, st, before := r.s, r.Segments, len(r.s.Problems)
+	s, st := r.s, r.Segments
+	before := len(r.s.Problems)
 	if st.Last.Index > 0 {
 		c := &chain{s: s, r: &GroupReport{Group: r.Group, Name: r.Name}, mirror: ofMirror(st.Checkpoint)}
 		if err := s.checkSegments(r.Group, st, c, nil, nil); err != nil {

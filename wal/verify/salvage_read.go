@@ -15,7 +15,8 @@ import (
 	"chronik/wal/segment"
 )
 
-// readSegment finds the intact batches of a segment, by its index if that verifies. whole says that there are no others.
+// readSegment finds the intact batches of a segment, by its index if that verifies. whole is set if they make up the entire
+// segment.
 func (r *Replica) readSegment(seg *segment.SegmentInfo, indexed bool) (pieces []piece, whole bool, err error) {
 	f, err := r.s.reader.Batches(r.Group, seg)
 	if errors.Is(err, fs.ErrNotExist) {

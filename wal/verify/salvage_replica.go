@@ -33,14 +33,14 @@ type Replica struct {
 	Offsets     Range
 	Lost        []Range
 	OpenEnded   bool    // entries after the last batch are missing
-	Bases       []int64 // of the former segments, in order
+	Bases       []int64 // base offsets of the former segments, in order
 	Uncompacted []Range // taken from before a compaction, without the tombstones that it has removed
 
 	s                       *stopped
-	floor, tailEnd          int64 // where verified segments end, and Tail
+	floor, tailEnd          int64 // end offsets of the verified segments and of Tail
 	superseded, interrupted bool
 	framed, unverified, all []piece
-	compacted               []Range // their gaps are no loss
+	compacted               []Range // ranges in which missing offsets are not a loss
 	cleaned                 []Range // other copies of their batches may have records that compaction removed
 }
 
@@ -157,8 +157,8 @@ func (r *Replica) collectFrames() {
 	r.fill(r.unverified, true)
 }
 
-// undoCompaction deals with compacted segments that were refilled from older copies, which may have deleted keys. Later
-// segments need their tombstones back, so they are replaced too if the log still has all of their batches.
+// undoCompaction deals with compacted segments that were refilled from older copies, which may still contain deleted keys.
+// Later segments need their tombstones back, so they are replaced too if the log still has all of their batches.
 func (r *Replica) undoCompaction(emptied []Range) {
 	first := slices.IndexFunc(r.all, func(p piece) bool { return within(emptied, p.From) })
 	if first < 0 {
@@ -212,6 +212,7 @@ func within(ranges []Range, offset int64) bool {
 	return slices.ContainsFunc(ranges, func(x Range) bool { return x.From <= offset && offset < x.To })
 }
 
+// lose records the offsets in [from, to) as lost, except for a prefix that compaction explains.
 func (r *Replica) lose(from, to int64) {
 	for _, c := range r.compacted {
 		if c.From <= from && from < c.To {

@@ -21,7 +21,8 @@ func DescriptorLimit() (limit, spare int) {
 	return limit, min(max(limit/4, min(limit/2, least)), most)
 }
 
-// fixedDescriptors is what the log, directory syncs, readers, peers and the HTTP port may use of the spare ones.
+// fixedDescriptors is the number of spare descriptors reserved for the log, directory syncs, readers, peers and the HTTP
+// port.
 const fixedDescriptors = 128
 
 // limited is implemented by file systems whose open files take descriptors.
@@ -57,8 +58,8 @@ func awaitDescriptor[T any](open func() (T, error)) (T, error) {
 	}
 }
 
-// openFile does not use os.OpenFile, which spends five more system calls on finding out that a file cannot be polled.
-// Every read of a segment opens several files.
+// openFile opens a file, waiting for a free descriptor if necessary. It avoids os.OpenFile, which spends five more system
+// calls on finding out that a file cannot be polled. Every read of a segment opens several files.
 func openFile(name string, flag int, perm uint32) (*os.File, error) {
 	return awaitDescriptor(func() (*os.File, error) {
 		for {

@@ -23,9 +23,9 @@ type FileID struct {
 	modified      int64 // the inode number of a deleted file is used again
 }
 
-// Mapper is implemented by files that can tell when nobody has their pages any more.
+// Mapper is implemented by files that can be memory-mapped, and can tell when their pages are no longer referenced.
 type Mapper interface {
-	// MapAll calls unmapped when the mapping has ended.
+	// MapAll maps the whole file, and calls unmapped when the mapping is removed.
 	MapAll(unmapped func()) (*Mapping, error)
 	// Cached is Resident, but false if the system cannot tell. The part may reach beyond the end of the file.
 	Cached(offset, length int64) bool
@@ -40,8 +40,8 @@ func NewMapping(data []byte, populate func([]byte) error, unmap func()) *Mapping
 	return m
 }
 
-// Map maps a file, which may then be closed. The caller has one reference. unmapped is called, on any goroutine, when
-// the last one was released, or is garbage.
+// Map maps a file, which may then be closed. The caller has one reference. unmapped is called, on any goroutine, when the
+// last one was released, or the Mapping was garbage collected.
 func Map(f File, unmapped func()) (*Mapping, error) {
 	if m, ok := supports[Mapper](f); ok {
 		return m.MapAll(unmapped)
@@ -60,8 +60,8 @@ func Mappable(f File, offset, length int64) bool {
 	return ok && m.Cached(from, to-from)
 }
 
-// InUse reports whether a mapping or a socket, even one of an earlier process, may still have pages of a file. If
-// so, overwriting or cutting it would change what is sent; deleting it would not. It drops the file from the page cache.
+// InUse reports whether a mapping or a socket, even one of an earlier process, may still reference pages of a file. If so,
+// overwriting or truncating it would change what is sent; deleting it would not. It drops the file from the page cache.
 func InUse(f File) bool {
 	m, ok := supports[Mapper](f)
 	return ok && m.InUse()

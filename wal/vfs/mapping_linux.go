@@ -61,7 +61,7 @@ func Locate(b []byte) (file FileID, offset int64, mapped bool) {
 	return all[i].file, int64(at - all[i].from), true
 }
 
-// tracksPages reports whether the file system drops exactly those clean pages that nobody has, when asked to.
+// tracksPages reports whether the file system drops exactly those clean pages that are unreferenced, when asked to.
 func (o *osFile) tracksPages() bool {
 	var st unix.Statfs_t
 	return unix.Fstatfs(int(o.f.Fd()), &st) == nil && (st.Type == unix.EXT4_SUPER_MAGIC || st.Type == unix.XFS_SUPER_MAGIC)

@@ -8,8 +8,8 @@ import (
 // ChunkSize is the size of a huge page, which is the cheapest unit for the page cache to fill and to copy from.
 const ChunkSize = 2 << 20
 
-// PageCache is implemented by files that have one. Nothing of other files is resident, so that a simulation takes
-// the paths of uncached reads. The functions of the same names describe the methods.
+// PageCache is implemented by files that are backed by a page cache. Other files never count as resident, so that a
+// simulation takes the paths of uncached reads. The functions of the same names describe the methods.
 type PageCache interface {
 	Resident(offset, length int64) bool
 	Prefetch(offset, length int64)
@@ -27,7 +27,8 @@ func supports[T any](f File) (T, bool) {
 	return c, ok
 }
 
-// Resident reports whether a part of a file is in the page cache or on its way there. If the system cannot tell, it is.
+// Resident reports whether a part of a file is in the page cache or on its way there. It returns true if the system cannot
+// tell.
 func Resident(f File, offset, length int64) bool {
 	c, ok := supports[PageCache](f)
 	return ok && c.Resident(offset, length)
@@ -48,7 +49,8 @@ func LoadChunk(f File, offset int64) {
 	}
 }
 
-// readRange tries again without the cache after an I/O error: one bad sector makes all of a cached chunk unreadable.
+// readRange reads one range. After an I/O error it evicts the surrounding chunks and retries: one bad sector makes all of a
+// cached chunk unreadable.
 func readRange(f File, r Range) (int, error) {
 	n, err := f.ReadAt(r.Into, r.Offset)
 	if c, ok := f.(PageCache); ok && errors.Is(err, syscall.EIO) {

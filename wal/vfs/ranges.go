@@ -81,7 +81,7 @@ type extent struct {
 	unwritten bool
 }
 
-// Unwritten reports whether a byte of a file is only allocated, as Reserve leaves it. If that is not known, it is not.
+// Unwritten reports whether a byte of a file is only allocated, as Reserve leaves it. It returns false if unknown.
 func Unwritten(f File, offset int64) bool {
 	o := underlying(f)
 	return o != nil && extentAt(o.f, offset).unwritten
@@ -95,7 +95,7 @@ func DeviceOffset(f File) int64 {
 	return 0
 }
 
-// underlying returns the file of the real disk that f is or writes to directly, or nil.
+// underlying returns the osFile behind a plain or direct-I/O file, or nil for any other File.
 func underlying(f File) *osFile {
 	switch f := f.(type) {
 	case *osFile:

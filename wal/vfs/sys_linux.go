@@ -63,7 +63,8 @@ func readParts(f *os.File, parts [][]byte, off int64) int64 {
 	return int64(n)
 }
 
-// resident asks with cachestat (Linux 6.5). Without it, it tries to read one byte, which also requests that page.
+// resident implements Resident with cachestat (Linux 6.5). Without cachestat, it tries to read one byte, which also requests
+// that page.
 func resident(f *os.File, off, n int64) bool {
 	if pages, err := cachedPages(f, off, n); err == nil {
 		page := int64(os.Getpagesize())

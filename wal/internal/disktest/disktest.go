@@ -1,4 +1,4 @@
-// Package disktest has what the tests of the log, of segments and of their verification do to a disk.
+// Package disktest provides disk helpers for the tests of packages wal, segment and verify.
 package disktest
 
 import (
@@ -13,7 +13,7 @@ import (
 // ErrCrash is what every operation returns after the power has failed.
 var ErrCrash = errors.New("power failure")
 
-// CrashAt lets the power fail at an operation, counted from 0. It returns the number of operations so far.
+// CrashAt simulates a power failure at operation n, counted from 0. It returns a running count of operations.
 func CrashAt(m *memfs.Mem, n int) (count *int) {
 	count = new(int)
 	m.Before = func(string, string) error {
@@ -59,7 +59,7 @@ func Must(t testing.TB, err error) {
 	}
 }
 
-// Margin is that of a CopyOnWrite disk.
+// Margin is the number of bytes that must stay free on a CopyOnWrite disk.
 const Margin = 1 << 20
 
 // CopyOnWrite is a disk that has a margin, and reports whatever free space the test sets.
