@@ -6,7 +6,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 )
 
-// Addresses has the actors of which a node has one. Replicas are found with View.Replica, links with Node.Link.
+// Addresses holds the PIDs of a node's singleton actors. Replicas are found with View.Replica, links with Node.Link.
 //
 // The broker actor sets the plain fields while it starts, before any replica, link or connection exists. The atomic
 // ones are set or read at other times.
@@ -26,8 +26,8 @@ type Addresses struct {
 
 	// These are nil if the node has no object store.
 	RemoteReader *actor.PID // reads tiered data
-	Uploader     *actor.PID // takes message.TierTask
-	Backups      *actor.PID // takes restore points
+	Uploader     *actor.PID // handles message.TierTask
+	Backups      *actor.PID // creates restore points
 
 	// Inspector answers message.Inspect. It is nil if the node has no console.
 	Inspector atomic.Pointer[actor.PID]

@@ -11,10 +11,10 @@ const (
 	KindGroup      // the manager, its shards and their groups
 	KindConnection // a panic closes that connection
 	KindPeerLink
-	KindWAL     // never blocks, but the disk would idle while it queued behind connections and replicas
+	KindWAL     // never blocks, but is not pooled: the disk would idle while it queued behind other actors
 	KindLogDisk // writes and syncs the log; any error ends the process
 	KindSegmentWriter
-	KindSegmentReader // several
+	KindSegmentReader // a node runs several
 	KindCleaner
 	KindTelemetry   // decoding what clients push takes time
 	KindAuth        // hashes passwords, reloads certificates

@@ -23,13 +23,13 @@ func (n *Node) Pacer(class background.Class) objectstore.Pacer {
 	return func(bytes int) time.Duration { return n.Pace(class, bytes) }
 }
 
-// PacedTransfers makes what a job sends to the object store, and reads from it, background work.
+// PacedTransfers returns a context that throttles a job's object store uploads and downloads as background work.
 func (n *Node) PacedTransfers(job context.Context, reads background.Class) context.Context {
 	return objectstore.WithPacers(job, objectstore.Pacers{Read: n.Pacer(reads), Send: n.Pacer(background.Send)})
 }
 
-// SendPaced sends old batches at the scheduler's pace, unless that would tie up the memory that other fetches need.
-// reserved is what the fetch has set aside for them. It is safe for concurrent use.
+// SendPaced delays the reply to a cold read as the background scheduler demands, unless that would tie up memory that other
+// fetches need. reserved is the memory that the fetch has reserved for the batches. It is safe for concurrent use.
 func (n *Node) SendPaced(ctx actor.Context, to message.ReplyTo, out *message.ColdRead, reserved int) {
 	size, held := 0, int64(max(out.Held, reserved))
 	for _, b := range out.Batches {

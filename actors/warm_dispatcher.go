@@ -2,8 +2,8 @@ package actors
 
 import "sync/atomic"
 
-// warmDispatcher is like own, but keeps some goroutines for later activations. The log's actors have thousands a
-// second, and a new goroutine would grow its stack for each.
+// warmDispatcher runs each activation of an actor on a separate goroutine, but keeps a few idle goroutines for reuse. The
+// log's actors have thousands a second, and a new goroutine would grow its stack for each.
 type warmDispatcher struct {
 	work    chan func()
 	waiting atomic.Int32

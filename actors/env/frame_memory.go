@@ -18,13 +18,13 @@ type PinLimit interface {
 
 // PinUsage is the state of a PinLimit, in bytes.
 type PinUsage struct {
-	Pinned  int64 // now
+	Pinned  int64 // currently pinned
 	Spliced int64 // sent without a copy so far
-	Copied  int64 // because of the limit, so far
+	Copied  int64 // copied so far because the limit was reached
 }
 
-// FrameMemory is a limit on the frames that a set of sockets has begun to read, and whose Credit was not returned
-// yet. A socket that gets no memory is not read. It is safe for concurrent use.
+// FrameMemory limits the memory of a set of sockets' incoming frames. A frame counts from the start of its read until its
+// Credit is returned. A socket is not read while it waits for memory. It is safe for concurrent use.
 type FrameMemory interface {
 	// Usage returns the bytes in use, and the number of sockets that wait.
 	Usage() (bytes int64, waiting int)
@@ -34,8 +34,8 @@ type FrameMemory interface {
 type MeteredSocket interface {
 	// SetUser says whose share of the FrameMemory the socket uses; see budget.Pool.
 	SetUser(user string)
-	// Pace keeps the socket from taking shared memory for frame number next, counted from 1, and for later ones. 0 lifts
-	// that. It may be called before Start, too.
+	// Pace keeps the socket from taking shared memory for frame number next, counted from 1, and for later ones. 0 removes
+	// the restriction. It may be called before Start, too.
 	Pace(next uint64)
 }
 
@@ -46,7 +46,7 @@ var ErrSlowFrame = errors.New("the client stopped in the middle of a request whi
 type Credit struct {
 	Issuer interface{ Return(Credit) }
 	Bytes  int64
-	Pool   int  // for the issuer
+	Pool   int  // the issuer's pool that was charged
 	Shared bool // other sockets may have to wait for it
 }
 

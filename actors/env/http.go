@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// HTTPNetwork is a Network that makes HTTP requests. That of production does; that of a simulation need not.
+// HTTPNetwork is a Network that makes HTTP requests. The production network implements it; a simulated one need not.
 type HTTPNetwork interface {
 	// NewHTTPClient returns a client that follows no redirects. The limits are for each request.
 	NewHTTPClient(c *tls.Config, timeout time.Duration, maxBody int64) HTTPClient

@@ -33,14 +33,14 @@ type HandshakeError struct{ Err error }
 func (e *HandshakeError) Error() string { return e.Err.Error() }
 func (e *HandshakeError) Unwrap() error { return e.Err }
 
-// SecureSocket is a Socket that supports encryption and authentication. All sockets of production do; those
-// of a simulation need not.
+// SecureSocket is a Socket that supports encryption and authentication. All production sockets implement it; simulated ones
+// need not.
 type SecureSocket interface {
 	Socket
 	// UseTLS encrypts the connection. Call it before Start.
 	UseTLS(TLS)
-	// Restrict is for a peer that has not authenticated: frames are read one at a time, each only after the
-	// Release of the one before, and may have maxFrame bytes. Call it before Start.
+	// Restrict is for a peer that has not authenticated: frames are read one at a time, each only after the Release of the
+	// one before, and are limited to maxFrame bytes. Call it before Start.
 	Restrict(maxFrame int)
 	// Unrestrict applies the limits of Start from the next frame on. Call it before the Release of the last
 	// restricted frame.

@@ -2,7 +2,7 @@ package env
 
 import "errors"
 
-// The reasons for which a socket closes at a frame's length.
+// Errors that close a socket because of a frame's length prefix.
 var (
 	// ErrFrameTooLarge means that the length is above the socket's limit.
 	ErrFrameTooLarge = errors.New("frame too large")

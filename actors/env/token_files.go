@@ -4,6 +4,6 @@ package env
 // receives its content, so only the node's own settings can allow one.
 type TokenFiles interface {
 	Allows(name string) bool
-	// Read takes a file that is allowed, and calls done once, from another goroutine.
+	// Read reads a file, which must be allowed, and calls done once, from another goroutine.
 	Read(name string, done func([]byte, error))
 }

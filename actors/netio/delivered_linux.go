@@ -32,7 +32,7 @@ const (
 	diagID        = diagRequest + 8     // its struct inet_diag_sockid
 	diagSize      = diagID + 48
 	diagState     = unix.SizeofNlMsghdr + 1  // in struct inet_diag_msg
-	diagReadQueue = unix.SizeofNlMsghdr + 56 // in the same
+	diagReadQueue = unix.SizeofNlMsghdr + 56 // also in struct inet_diag_msg
 )
 
 // unreadByPeer returns the bytes in the receive queue of a connection's other end. That is only visible within one
@@ -51,7 +51,7 @@ func unreadByPeer(conn net.Conn) int64 {
 		return 0
 	}
 	var answer [diagReadQueue + 4]byte
-	n, _ := unix.Read(fd, answer[:]) // the write has queued it
+	n, _ := unix.Read(fd, answer[:]) // the kernel queued the answer during the write
 	found := n == len(answer) && binary.NativeEndian.Uint16(answer[4:]) == unix.SOCK_DIAG_BY_FAMILY
 	if !found || answer[diagState] == unix.BPF_TCP_LISTEN { // the lookup falls back to a listener on the same port
 		return 0

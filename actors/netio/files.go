@@ -13,7 +13,7 @@ import (
 	"chronik/protocol/keystore"
 )
 
-// maxFile bounds a file that a setting names. A store with all public CAs has some 200 KiB.
+// maxFile is the size limit for files named in settings. A trust store with all public CAs is about 200 KiB.
 const maxFile = 4 << 20
 
 // ReadFile implements Env.ReadFile. It refuses pipes and devices, which could block for ever.

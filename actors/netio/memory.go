@@ -14,27 +14,27 @@ import (
 // A frame's memory comes from one of four pools, so that one kind of client cannot hold up the others.
 const (
 	poolFirst    = iota // a socket's first frame beyond its allowance: it may never complete one
-	poolOrdinary        // the later ones
+	poolOrdinary        // a socket's later frames
 	poolLarge           // frames above largestOrdinary
 	poolOwn             // the socket's allowance
 )
 
 const (
-	// allowance is what each socket may use without asking, so that heartbeats and the like never wait.
+	// allowance is the memory that each socket may use outside the shared pools, so that heartbeats and the like never wait.
 	allowance       = 16 << 10
 	largestOrdinary = 2 << 20
 
-	// While sockets wait for a pool, those with an incomplete frame in it are checked every stallTick. They must
-	// receive 1/32 of it, and at least leastProgress bytes, within stallTicks. Counting ticks instead of time
-	// keeps a pause of this process from looking like one of its clients.
+	// While sockets wait for a pool, those with an incomplete frame in it are checked every stallTick. They must receive
+	// 1/32 of the frame, and at least leastProgress bytes, within stallTicks. Counting ticks instead of time keeps a pause
+	// of this process from looking like one of its clients.
 	stallTick     = 250 * time.Millisecond
 	stallTicks    = 8
 	leastProgress = 32 << 10
 	// After a stalled socket was closed, the newest waiters go first for this many ticks: those that arrived
 	// together with it have probably stalled as well.
 	newestFirstTicks = 20
-	// reclaimAfter is how long the frames of a closed socket stay counted at most. An actor that stops drops its
-	// mail, and with it the credits.
+	// reclaimAfter is how long the frames of a closed socket stay counted at most. An actor that stops drops its queued
+	// messages without returning their credits.
 	reclaimAfter = time.Minute
 )
 
@@ -49,26 +49,27 @@ type frameMemory struct {
 	after    func(time.Duration, func()) (cancel func())
 }
 
-// framePool admits frames in order, except those of users who have their share. An empty pool admits a frame of any size.
+// framePool admits frames in order, except those of users who have used up their share. An empty pool admits a frame of any
+// size.
 type framePool struct {
 	index       int
 	limit, used int64
 	byUser      map[string]int64
 	waiting     []*socket
 	reading     map[*socket]struct{} // admitted, with an incomplete frame
-	newestFirst int                  // ticks
+	newestFirst int                  // remaining ticks during which the newest waiter is admitted first
 }
 
-// metering is what a socket knows about its frames' memory.
+// metering is a socket's state for frame memory accounting.
 type metering struct {
 	memory *frameMemory // nil: no limit
 	proven bool         // it has completed a frame from a shared pool; used by the reader only
 
 	// Guarded by the socket's lock.
-	own       int64 // of the allowance
-	blocking  int   // frames to be released before the last one that allows no overlap is
+	own       int64 // bytes of the allowance in use
+	blocking  int   // unreleased frames up to and including the last one that allows no overlap
 	admitted  bool
-	delivered uint64 // frames
+	delivered uint64 // frames passed to the handler so far
 	stopAt    uint64 // see Pace
 
 	// Guarded by the lock of memory.
@@ -133,7 +134,7 @@ func (s *socket) reserve(n int, incomplete bool) (credit env.Credit, ok bool) {
 		credit.Pool = poolFirst
 	}
 	credit.Shared = true
-	s.proven = true // else the socket is closed
+	s.proven = true // set early: if this frame is never completed, the socket closes
 	return credit, s.memory.acquire(s, credit, incomplete)
 }
 
@@ -145,6 +146,7 @@ func (s *socket) Pace(next uint64) {
 	s.room.Signal()
 }
 
+// paced reports whether Pace denies shared memory to the next frame.
 func (s *socket) paced() bool { return s.stopAt != 0 && s.delivered+1 >= s.stopAt }
 
 // SetUser implements env.MeteredSocket.
@@ -166,6 +168,7 @@ func (s *socket) atMaxInflight() bool {
 	return s.limits.MaxInflight > 0 && s.inflight >= s.limits.MaxInflight
 }
 
+// acquire blocks until the credit's pool admits the socket. It returns false if the socket is closed while it waits.
 func (m *frameMemory) acquire(s *socket, credit env.Credit, incomplete bool) bool {
 	p := &m.pools[credit.Pool]
 	m.mu.Lock()
@@ -209,7 +212,7 @@ func (m *frameMemory) withdraw(s *socket, p *framePool) {
 	p.admit()
 }
 
-// completed ends the watch over an incomplete frame.
+// completed stops stall detection for a frame whose read has ended.
 func (s *socket) completed(credit env.Credit) {
 	if credit.Pool == poolOwn {
 		return
@@ -259,7 +262,8 @@ func (m *frameMemory) reclaim(s *socket) {
 
 func (p *framePool) fits(s *socket) bool { return p.used == 0 || p.used+s.wanted <= p.limit }
 
-// withinShare reports whether a socket's user may have its frame. Every user may have one.
+// withinShare reports whether the socket's frame fits into its user's share of the pool. A user who holds no memory is
+// always within the share.
 func (p *framePool) withinShare(s *socket) bool {
 	held := p.byUser[s.user]
 	return held == 0 || s.wanted <= budget.Share(p.limit-p.used, held)
@@ -335,7 +339,10 @@ func (m *frameMemory) tick() {
 		for s := range p.reading {
 			if got := s.received.Load(); int64(got-s.mark) >= max(s.wanted/32, leastProgress) {
 				s.mark, s.idleTicks = got, 0
-			} else if s.idleTicks++; s.idleTicks == stallTicks {
+				continue
+			}
+			s.idleTicks++
+			if s.idleTicks == stallTicks {
 				stalled, p.newestFirst = append(stalled, s), newestFirstTicks
 			}
 		}

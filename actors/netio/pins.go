@@ -21,11 +21,11 @@ type folio struct {
 
 // pinLimit implements env.PinLimit. Its lock is taken after that of a socket's pins.
 type pinLimit struct {
-	most            int // folios
+	most            int // maximum number of pinned folios
 	spliced, copied atomic.Int64
 
 	mu      sync.Mutex
-	sockets map[folio]int // how many pin it
+	sockets map[folio]int // the number of sockets that pin each folio
 }
 
 // NewPinLimit implements env.MeteredNetwork.
@@ -57,6 +57,7 @@ func (l *pinLimit) take(f folio) bool {
 	return true
 }
 
+// give releases one socket's pin on a folio.
 func (l *pinLimit) give(f folio) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -18,7 +18,7 @@ const (
 	// The kernel does not report when it releases a page, so a socket with pins polls. It does so often only while the
 	// limit is near, and the interval doubles while no pin ends.
 	firstPoll, slowestPoll = 10 * time.Millisecond, time.Second
-	// closeLinger is how long the peer of a closed socket has to take the pinned data. The connection is then reset.
+	// closeLinger is how long the peer of a closed socket has to receive the pinned data. The connection is then reset.
 	closeLinger = 5 * time.Second
 )
 
@@ -66,7 +66,7 @@ func (p *pins) shortestPause() time.Duration {
 	return slowestPoll
 }
 
-// open prepares for add.
+// open initializes p on first use. It must be called before add.
 func (p *pins) open(limit *pinLimit, conn net.Conn, raw syscall.RawConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -136,8 +136,8 @@ func (p *pins) abort(fd int) {
 	p.drop(math.MaxInt64)
 }
 
-// close precedes closing the connection. The kernel would go on sending for minutes, where no poll can see it. So a
-// socket with pins is only shut down, and poll closes it.
+// close must be called before the connection is closed. The kernel could keep sending from a closed socket for minutes, with
+// no descriptor left to poll. So a socket with pins is duplicated and only shut down, and poll closes it later.
 func (p *pins) close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

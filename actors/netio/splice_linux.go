@@ -32,7 +32,7 @@ const (
 	maxVector = 1024
 )
 
-// pipe is empty unless a writer has it.
+// pipe is a pooled kernel pipe for splicing. It is empty while it is in the pool.
 type pipe struct {
 	r, w   int
 	close  func()
@@ -40,11 +40,11 @@ type pipe struct {
 }
 
 var (
-	idlePipes sync.Pool // the collector closes those that it drops
+	idlePipes sync.Pool // pipes that the pool drops are closed when they are garbage collected
 	openPipes atomic.Int32
 )
 
-// takePipe returns nil if pipes or descriptors are short.
+// takePipe returns an idle or new pipe, or nil if pipes or file descriptors are running short.
 func takePipe() *pipe {
 	if p, ok := idlePipes.Get().(*pipe); ok {
 		return p
@@ -64,7 +64,7 @@ func takePipe() *pipe {
 		openPipes.Add(-1)
 	})}
 	_, errSize := unix.FcntlInt(uintptr(p.w), unix.F_SETPIPE_SZ, pipeSize)
-	_, errSplice := unix.Splice(p.r, nil, p.w, nil, 0, 0) // ask now: what is in the pipe has no other way out
+	_, errSplice := unix.Splice(p.r, nil, p.w, nil, 0, 0) // probe splice first: only splice can empty the pipe
 	if errSize != nil || errSplice != nil || p.w >= limit-spare {
 		p.close()
 		return nil
@@ -114,7 +114,7 @@ func (s *socket) pinner() func(part []byte) bool {
 	}
 }
 
-// fill moves parts into the pipe until it is full or a call fails, and returns how many bytes it has.
+// fill moves parts into the pipe until it is full or a call fails, and returns the number of bytes moved.
 func (p *pipe) fill(out *net.Buffers, pin func(part []byte) bool, limit *pinLimit) (filled int) {
 	*out = vfs.Advance(*out, 0)
 	for len(*out) > 0 && filled < pipeSize {
@@ -141,7 +141,8 @@ func (p *pipe) fill(out *net.Buffers, pin func(part []byte) bool, limit *pinLimi
 	return filled
 }
 
-// gather sets the vector to the first parts that are alike, up to room bytes. Nothing beyond that is pinned.
+// gather fills the vector with the leading parts that agree in being mapped and pinned, up to room bytes. It pins nothing
+// beyond room.
 func (p *pipe) gather(parts [][]byte, room int, pin func(part []byte) bool) (size int, mapped, pinned bool) {
 	p.vector = p.vector[:0]
 	for i, part := range parts[:min(len(parts), maxVector)] {

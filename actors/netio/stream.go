@@ -45,7 +45,8 @@ func (s *socket) readRestricted() error {
 	return nil
 }
 
-// tooLarge returns the error for a restricted frame's length, which may be no length at all.
+// tooLarge returns the error for a restricted frame's oversized length prefix, which may really be the start of a TLS
+// handshake.
 func tooLarge(head [4]byte, limit int64) error {
 	if isTLS(head) {
 		return fmt.Errorf("%w: %w", ErrFrameTooLarge, env.ErrUnexpectedTLS)

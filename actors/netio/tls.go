@@ -27,8 +27,8 @@ const (
 	alertLinger = 100 * time.Millisecond
 )
 
-// handshakes has a slot for each handshake that may compute at a time, so that connecting clients leave half of
-// the cores to the connected ones. A handshake that waits for the network holds none.
+// handshakes is a semaphore that limits how many handshakes use the CPU at once, so that connecting clients leave half of
+// the cores to the connected ones. A handshake that waits for the network holds no slot.
 var handshakes = make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))
 
 // tlsConn is the TLS layer of a socket.

@@ -21,7 +21,7 @@ import (
 var (
 	// ErrNotConnected means that the request was not sent.
 	ErrNotConnected = extension.Errorf(kerror.BrokerNotAvailable, "the node is not connected; see `cluster doctor`")
-	// ErrBusy means that, too.
+	// ErrBusy means that the request was not sent because too many calls are pending.
 	ErrBusy = extension.Errorf(kerror.BrokerNotAvailable, "too many calls are waiting for the node; try again")
 	// ErrDisconnected means that the request may have been carried out.
 	ErrDisconnected = extension.Errorf(kerror.NetworkException, "the connection to the node was lost during the call")
@@ -33,17 +33,17 @@ func Unanswered(err error) bool {
 		errors.Is(err, ErrDisconnected)
 }
 
-// Call is a row of the table in calls.go. Requests and responses must not change once they are sent.
+// Call defines an RPC between nodes; calls.go lists them all. Requests and responses must not change once they are sent.
 type Call[Req, Resp any] struct {
 	Name  string
-	Level cluster.FeatureLevel // below it, nothing is sent
+	Level cluster.FeatureLevel // the minimum feature level for sending the call
 	Limit int                  // of the request's frame, in bytes
 	// Server returns the actor that gets a Request, or nil if it does not run. Without Server, the link answers.
 	Server func(*actors.Node) *actor.PID
 	// Absent, if set, explains why Server returns nil.
 	Absent string
 
-	format *format[Req, Resp] // the frames; by default, envelope
+	format *format[Req, Resp] // the wire format; envelope by default
 }
 
 // LeaderOf returns the registration number of the node that leads a group, or 0, which is never connected.
@@ -88,7 +88,7 @@ func (c *Call[Req, Resp]) Route(caller *actor.PID, n *actors.Node, to wal.Replic
 		return server, func(r message.ReplyTo) any {
 			return c.request(n.Self(), req, func(ctx actor.Context, resp Resp, err *extension.Error) {
 				out := newResult(r, resp, nil)
-				if err != nil { // a nil pointer would become an error
+				if err != nil { // a nil pointer would become a non-nil error
 					out.err = err
 				}
 				r.Send(ctx, out)
@@ -158,7 +158,7 @@ type incoming[Req, Resp any] struct {
 
 func (in *incoming[Req, Resp]) refuse(ctx actor.Context) { in.answer(ctx, *new(Resp), in.row.absent()) }
 
-// Handler serves the requests of one call, and reports whether this is one.
+// Handler serves the requests of one call, and reports whether the given request belongs to that call.
 type Handler func(actor.Context, *Request) bool
 
 // Serve passes the request to the handler of its call. Without one, the caller gets an error.
@@ -183,7 +183,7 @@ func (c *Call[Req, Resp]) With(handle func(req Req, reply func(Resp, error))) Ha
 	}
 }
 
-// refusalOf keeps the code of a handler's error, so that callers know what to repeat.
+// refusalOf converts a handler's error for the response. It preserves the error code, so that callers know whether to retry.
 func refusalOf(err error) *extension.Error {
 	var refusal *extension.Error
 	switch {

@@ -25,9 +25,9 @@ const (
 	large = maxFrame
 )
 
-// The calls between nodes. A new one goes here, without a format.
+// The calls between nodes. Add new ones here, and leave their format unset.
 var (
-	// Health returns what a node has to tell `cluster doctor`.
+	// Health returns a node's report for `cluster doctor`.
 	Health = add(Call[extension.None, health.Report]{Name: "health", Level: cluster.Level4, Limit: small})
 
 	// Secure has a dedicated controller take a step of `cluster secure`.
@@ -81,7 +81,7 @@ var (
 		Server: (*actors.Node).Broker})
 )
 
-// The released calls that have a format of their own.
+// Calls from earlier releases, which keep their own wire formats.
 var (
 	// AutopilotStatus and AutopilotPartitions ask the metadata leader. The first has no body, and takes precedence.
 	AutopilotStatus = add(Call[extension.None, message.AutopilotStatus]{Name: "autopilot-status", Level: cluster.Level4,
@@ -139,7 +139,7 @@ func tables(n *actors.Node) *actor.PID       { return n.Tables.Load() }
 func transactions(n *actors.Node) *actor.PID { return n.Transactions }
 func uploader(n *actors.Node) *actor.PID     { return n.Uploader }
 
-// table has the calls above, in that order.
+// table lists the calls above in declaration order.
 var table []row
 
 func add[Req, Resp any](c Call[Req, Resp]) *Call[Req, Resp] {

@@ -13,14 +13,14 @@ import (
 const (
 	// clockEvery is how often a ping carries the time. Releases before feature level 5 ignore the body of a ping.
 	clockEvery = 2 * time.Second
-	// clockDrift is the change of a peer's clock, in milliseconds, that the broker is told about.
+	// clockDrift is the smallest change of a peer's clock, in milliseconds, that is reported to the broker actor.
 	clockDrift = 100
 )
 
-// clockExchange is the state of one connection or session.
+// clockExchange tracks the exchange of wall clock readings on one connection or relay session.
 type clockExchange struct {
-	next time.Duration
-	told *message.PeerClock
+	next     time.Duration
+	reported *message.PeerClock
 }
 
 // sendClock sends this node's time if that is due.
@@ -38,7 +38,8 @@ func (l *Link) sendClock() {
 	l.sendAs(urgent, [][]byte{binary.AppendUvarint(frame, uint64(own.Jump))})
 }
 
-// pinged passes the peer's time on. The delay of the ping makes it seem earlier, which only postpones expiry.
+// pinged reports the peer's clock reading in a ping to the broker actor. Network delay makes that clock appear behind, which
+// only postpones expiry.
 func (l *Link) pinged(ctx actor.Context, body []byte) error {
 	if len(body) == 0 {
 		return nil
@@ -49,9 +50,9 @@ func (l *Link) pinged(ctx actor.Context, body []byte) error {
 		return errMalformed
 	}
 	near := func(a, b int64) bool { return max(a-b, b-a) < clockDrift }
-	if told := l.clock.told; told == nil || !near(wall, told.Wall) || !near(jump, told.Jump) {
-		l.clock.told = &message.PeerClock{Node: l.o.Peer, ClockReading: cluster.ClockReading{Wall: wall, Jump: jump}}
-		ctx.Send(l.o.Node.Broker(), l.clock.told)
+	if reported := l.clock.reported; reported == nil || !near(wall, reported.Wall) || !near(jump, reported.Jump) {
+		l.clock.reported = &message.PeerClock{Node: l.o.Peer, ClockReading: cluster.ClockReading{Wall: wall, Jump: jump}}
+		ctx.Send(l.o.Node.Broker(), l.clock.reported)
 	}
 	return nil
 }

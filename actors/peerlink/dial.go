@@ -41,8 +41,8 @@ func (l *Link) connect(ctx actor.Context, addr string, plaintext bool) {
 	})
 }
 
-// logDialError logs the cause of a failed dial. That is no warning: peers start at different times, and the broker
-// warns about a member that stays away.
+// logDialError logs the cause of a failed dial. It is not logged as a warning: peers start at different times, and the
+// broker warns about a member that stays away.
 func (l *Link) logDialError(err error) {
 	if now := l.now(); now >= l.quietUntil && !l.search.guessed {
 		l.quietUntil = now + logDialEvery
@@ -79,5 +79,5 @@ func (l *Link) later() {
 	l.retryAt = l.now() + l.backoff.Next(backoffFrom, backoffTo)
 }
 
-// dialSlowly makes the next pause the longest.
+// dialSlowly raises the redial backoff to its maximum.
 func (l *Link) dialSlowly() { l.backoff.Next(backoffTo, backoffTo) }

@@ -41,9 +41,9 @@ type call interface {
 	fail(ctx actor.Context, err error)
 }
 
-// row is a Call of any types.
+// row is a Call with its type parameters erased.
 type row interface {
-	// accept reports whether a request is of this call, and if so, passes it on or refuses it.
+	// accept reports whether a request belongs to this call and, if so, dispatches or refuses it.
 	accept(ctx actor.Context, x *Exchange, from wal.ReplicaID, f *callFrame) bool
 }
 
@@ -65,7 +65,7 @@ func (x *Exchange) Receive(ctx actor.Context, peer *Hello) {
 	case call:
 		m.start(ctx, x, peer)
 	case *served:
-		if m.session == x.session { // otherwise the call has failed, and its token may mean another one
+		if m.session == x.session { // otherwise the call has failed, and its token may now identify another call
 			x.send(m.frame)
 		}
 	}
@@ -92,7 +92,8 @@ func (x *Exchange) Deliver(ctx actor.Context, from wal.ReplicaID, kind byte, bod
 	return err
 }
 
-// other refuses a call of a later release, or passes on a notice that shares its kind of frame with calls.
+// other handles a frame that matches no known call. It refuses a call from a newer release, and forwards a one-way notice
+// that shares its frame kind with calls.
 func (x *Exchange) other(ctx actor.Context, f *callFrame) {
 	switch n := x.node; {
 	case f.kind == kindDescribe:
@@ -133,7 +134,7 @@ type outgoing[Req, Resp any] struct {
 
 func (o *outgoing[Req, Resp]) start(ctx actor.Context, x *Exchange, peer *Hello) {
 	x.token++
-	switch frame := o.row.format.ask(x.token, o.req); {
+	switch frame := o.row.format.encodeRequest(x.token, o.req); {
 	case peer == nil:
 		o.fail(ctx, ErrNotConnected)
 	case frame == nil:
@@ -151,7 +152,7 @@ func (o *outgoing[Req, Resp]) start(ctx actor.Context, x *Exchange, peer *Hello)
 }
 
 func (o *outgoing[Req, Resp]) finish(ctx actor.Context, f *callFrame) {
-	resp, err := o.row.format.answered(f)
+	resp, err := o.row.format.decodeResponse(f)
 	o.to.Send(ctx, newResult(o.to, resp, err))
 }
 
@@ -160,7 +161,7 @@ func (o *outgoing[Req, Resp]) fail(ctx actor.Context, err error) {
 }
 
 func (c *Call[Req, Resp]) accept(ctx actor.Context, x *Exchange, from wal.ReplicaID, f *callFrame) bool {
-	req, ok, err := c.format.asked(f)
+	req, ok, err := c.format.decodeRequest(f)
 	if !ok {
 		return false
 	}
@@ -168,9 +169,9 @@ func (c *Call[Req, Resp]) accept(ctx actor.Context, x *Exchange, from wal.Replic
 	session := x.session
 	token := f.token
 	answer := func(ctx actor.Context, resp Resp, err *extension.Error) {
-		frame := c.format.answer(token, req, resp, err)
+		frame := c.format.encodeResponse(token, req, resp, err)
 		if len(frame) > maxFrame {
-			frame = c.format.answer(token, req, *new(Resp), tooLarge("response", len(frame), maxFrame))
+			frame = c.format.encodeResponse(token, req, *new(Resp), tooLarge("response", len(frame), maxFrame))
 		}
 		if frame != nil {
 			ctx.Send(link, &served{session, frame})

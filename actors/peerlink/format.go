@@ -15,15 +15,15 @@ var (
 	errBadAnswer  = extension.Errorf(kerror.UnknownServerError, "malformed response from the node")
 )
 
-// format is how the requests and responses of a call are sent.
+// format is the wire encoding of a call's requests and responses.
 type format[Req, Resp any] struct {
-	// ask returns nil if a request in an envelope does not encode. Those of the released formats always do.
-	ask func(token uint64, req Req) []byte
-	// asked reports whether a request of any kind is of this call, and decodes it.
-	asked func(*callFrame) (Req, bool, error)
-	// answer returns nil if the frame has no room for the error. The caller then times out.
-	answer   func(token uint64, req Req, resp Resp, err *extension.Error) []byte
-	answered func(*callFrame) (Resp, error)
+	// encodeRequest returns nil if the request cannot be encoded, which only happens in the envelope format.
+	encodeRequest func(token uint64, req Req) []byte
+	// decodeRequest reports whether a request frame belongs to this call, and decodes it.
+	decodeRequest func(*callFrame) (Req, bool, error)
+	// encodeResponse returns nil if the format cannot represent the error. The caller then times out.
+	encodeResponse func(token uint64, req Req, resp Resp, err *extension.Error) []byte
+	decodeResponse func(*callFrame) (Resp, error)
 }
 
 // callFrame is a request or an answer as it was received.
@@ -104,20 +104,20 @@ type envelopeResult struct {
 // envelope is the format of all new calls: a name and JSON. It needs feature level 4.
 func envelope[Req, Resp any](name string) *format[Req, Resp] {
 	return &format[Req, Resp]{
-		ask: func(token uint64, req Req) []byte {
+		encodeRequest: func(token uint64, req Req) []byte {
 			body, err := json.Marshal(&req)
 			if err != nil {
 				return nil
 			}
 			return encodeJSON(kindDescribe, &describe{Token: token, Call: &envelopeRequest{name, body}})
 		},
-		asked: func(f *callFrame) (req Req, ok bool, err error) {
+		decodeRequest: func(f *callFrame) (req Req, ok bool, err error) {
 			if c := f.describe.Call; c != nil && c.Service == name {
 				ok, err = true, json.Unmarshal(c.Body, &req)
 			}
 			return req, ok, err
 		},
-		answer: func(token uint64, _ Req, resp Resp, refusal *extension.Error) []byte {
+		encodeResponse: func(token uint64, _ Req, resp Resp, refusal *extension.Error) []byte {
 			if refusal != nil {
 				return refusedCall(token, refusal)
 			}
@@ -127,9 +127,9 @@ func envelope[Req, Resp any](name string) *format[Req, Resp] {
 			}
 			return encodeJSON(kindDescribed, &described{Token: token, Result: &envelopeResult{Body: body}})
 		},
-		answered: func(f *callFrame) (resp Resp, err error) {
+		decodeResponse: func(f *callFrame) (resp Resp, err error) {
 			switch r := f.described.Result; {
-			case r == nil: // it has taken the frame for a DescribeReplica
+			case r == nil: // an older peer mistook the request for DescribeReplica
 				err = errOlderPeer
 			case r.Reason != kerror.None:
 				err = extension.ErrorFor(r.Reason, r.Message)

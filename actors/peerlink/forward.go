@@ -23,7 +23,7 @@ type packet struct {
 	session  uint64
 	op       byte
 	offset   uint64 // bytes of data that the sender has sent before
-	acked    uint64 // and that it has received
+	acked    uint64 // bytes of data that the sender has received
 	payload  [][]byte
 }
 
@@ -56,7 +56,8 @@ func decodePacket(body []byte) (packet, error) {
 	r := &reader{b: body}
 	p := packet{op: r.byte(), from: kafka.NodeID(r.uint()), to: kafka.NodeID(r.uint()), session: r.uint(),
 		offset: r.uint(), acked: r.uint()}
-	if r.bad || p.op < opOpen || p.op > opClose || p.session == 0 || p.from == p.to {
+	unknownOp := p.op < opOpen || p.op > opClose
+	if r.bad || unknownOp || p.session == 0 || p.from == p.to {
 		return packet{}, errMalformed
 	}
 	p.payload = [][]byte{bytes.Clone(r.b)}
@@ -144,7 +145,7 @@ func (l *Link) announceLoss(ctx actor.Context) {
 	}
 }
 
-// hopLost ends the sessions that used the connection to a node. So a death is noticed as fast as without a relay.
+// hopLost ends the sessions that used the connection to a node. A failed peer is thus detected as fast as without a relay.
 func (l *Link) hopLost(ctx actor.Context, n kafka.NodeID) {
 	if l.relay.id != 0 && l.relay.via == n {
 		l.endRelay(ctx)

@@ -10,19 +10,20 @@ import (
 
 const tickEvery = 100 * time.Millisecond
 
-// planTick sets the link's own timer. Ticks from the broker would stop, and the pings with them, whenever that is busy.
+// planTick sets the link's own timer. Ticks from the broker would stop, and the pings with them, whenever the broker actor
+// is busy.
 func (l *Link) planTick() {
 	now := l.now()
 	wait := tickEvery - (now-l.o.Mesh.Began)%tickEvery
 	l.box.After(wait, func() {
-		l.allowFor(l.now() - now - wait)
+		l.extendTimeouts(l.now() - now - wait)
 		l.tick(l.box.Context())
 		l.planTick()
 	})
 }
 
-// allowFor extends the timeouts by a time in which this node did not run, and so could not hear the peer.
-func (l *Link) allowFor(delay time.Duration) {
+// extendTimeouts extends the timeouts by the time for which this node was stalled, and so could not hear the peer.
+func (l *Link) extendTimeouts(delay time.Duration) {
 	now := l.now()
 	for _, t := range [...]*time.Duration{&l.heard, &l.since, &l.relay.heard} {
 		*t = min(*t+max(delay, 0), now)

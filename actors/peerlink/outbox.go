@@ -6,11 +6,12 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// socketWindow is how many unwritten bytes a socket gets. The rest waits in the outbox, where it can be overtaken.
+// socketWindow limits the unwritten bytes queued on a socket. Further frames wait in the outbox, where frames of higher
+// priority can overtake them.
 const socketWindow = 4 << 20
 
-// maxWaiting is how many bytes may wait in all outboxes of a node. Beyond it, each still takes socketWindow, so that
-// stuck links cannot stop the others.
+// maxWaiting is how many bytes may wait in all outboxes of a node. Beyond it, each outbox still accepts socketWindow bytes,
+// so that stuck links cannot stop the others.
 const maxWaiting = 128 << 20
 
 // priority orders the frames of a congested link.
@@ -74,8 +75,8 @@ func (o *outbox) add(p priority, frame [][]byte) {
 	}
 }
 
-// take returns the next frame if the window has room, or else nil. Bulk frames get a turn after each maxBatch of
-// others, so that a copy ends on a busy link, too.
+// take returns the next frame if the window has room, or else nil. Bulk frames get a turn after each maxBatch of others, so
+// that a segment copy completes even on a busy link.
 func (o *outbox) take(window int64) [][]byte {
 	o.blocked.Store(o.waiting > 0) // before flight is read, or a wake-up could be lost
 	if o.waiting == 0 || o.flight.Load() >= window {
@@ -99,7 +100,7 @@ func (l *Link) window() int64 {
 	switch {
 	case l.relay.up:
 		return relayWindow
-	case len(l.late.out) > 0: // an injected delay stands for a long line, not for a full socket
+	case len(l.late.out) > 0: // an injected delay simulates network latency, not a full socket
 		return maxQueued
 	}
 	return socketWindow
@@ -120,8 +121,8 @@ func (l *Link) sendAs(p priority, frame [][]byte) {
 	}
 }
 
-// newEncoder returns an encoder with room for the queued messages, unless entries may be dropped: only a frame's length
-// counts against the limits.
+// newEncoder returns an encoder preallocated for the queued messages. A congested link may drop entries and gets no
+// preallocation, since the limits count a frame's length, not its capacity.
 func (l *Link) newEncoder() *raftEncoder {
 	if l.outbox.congested(l.window()) {
 		return newRaftEncoder()

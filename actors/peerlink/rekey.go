@@ -8,10 +8,11 @@ type Rekey struct {
 	Security *Security
 }
 
-// rekey ends a connection that may no longer be in plaintext at once, so that no later message travels on it.
+// rekey installs the new secret. If plaintext is no longer allowed, it closes a plaintext connection at once, so that no
+// later message travels on it.
 func (l *Link) rekey(ctx actor.Context, m *Rekey) {
 	if l.conn != nil && l.o.Secret == "" {
-		l.conn.withoutSecret = true // a handshake that is under way ends as it began
+		l.conn.withoutSecret = true // a handshake in progress completes without the secret
 	}
 	l.o.Secret, l.o.Security = m.Secret, m.Security
 	if l.conn != nil && l.mustEncrypt() {

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// A direct connection gets a head start: redialWithin after it was closed, and returnWithin after a node that
-	// nobody reached is back. After a timeout it gets none.
+	// Relaying is delayed to give a direct connection a head start: by redialWithin after the connection was closed, and by
+	// returnWithin after a node that nobody could reach is back. There is no delay after a timeout.
 	redialWithin = 200 * time.Millisecond
 	returnWithin = 2 * backoffTo
 	acceptWithin = 3 * time.Second
@@ -43,7 +43,7 @@ func (s *relaySession) excludes(h *Hello) bool {
 // connected reports whether frames reach the peer, directly or through a relay.
 func (l *Link) connected() bool { return l.state == up || l.relay.up }
 
-// peer returns the hello of the connected peer. Beside a session, theirs belongs to an unfinished handshake.
+// peer returns the hello of the connected peer. While a relay session is up, l.theirs belongs to an unfinished handshake.
 func (l *Link) peer() *Hello {
 	if l.relay.up {
 		return &l.relay.theirs
@@ -75,7 +75,7 @@ func (l *Link) tickRelay(ctx actor.Context, now time.Duration) {
 
 func (l *Link) sendHello(op byte) {
 	h := l.hello()
-	h.Peers = nil // only blank nodes compare them
+	h.Peers = nil // only nodes without a cluster compare peer lists
 	l.sendRelayed(op, [][]byte{encodeJSON(kindHello, h)})
 }
 
@@ -115,8 +115,11 @@ func (l *Link) relayed(ctx actor.Context, m *inbound) {
 // the secret.
 func (l *Link) member(m *inbound) *Hello {
 	h, err := ReadHello(m.payload[0])
-	if err != nil || h.Replica == 0 || h.ClusterID == "" || h.ClusterID != l.o.Self().ClusterID ||
-		l.o.Check(h, l.o.Peer) != "" {
+	if err != nil {
+		return nil
+	}
+	inCluster := h.Replica != 0 && h.ClusterID != "" && h.ClusterID == l.o.Self().ClusterID
+	if !inCluster || l.o.Check(h, l.o.Peer) != "" {
 		return nil
 	}
 	return h
@@ -138,12 +141,15 @@ func (l *Link) acceptRelay(ctx actor.Context, m *inbound) {
 }
 
 func (l *Link) relayUp(ctx actor.Context, h *Hello) {
-	l.relay.up, l.relay.theirs, l.relay.heard, l.relayTries = true, *h, l.now(), 0
+	l.relay.up = true
+	l.relay.theirs = *h
+	l.relay.heard = l.now()
+	l.relayTries = 0
 	l.publish()
 	l.sendClock()
 	row := h.Row
 	if n := l.o.Node.View.Image().Nodes[h.Node]; n != nil {
-		row.PeerAddr = n.PeerAddr // this node has not seen it at any other
+		row.PeerAddr = n.PeerAddr // a relayed session does not confirm a new address
 	}
 	ctx.Send(l.o.Node.Broker(), &message.PeerUp{Node: l.o.Peer, Link: ctx.Self(), Replica: h.Replica,
 		ClusterID: h.ClusterID, Directory: h.Directory, Row: row})

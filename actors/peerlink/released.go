@@ -15,7 +15,7 @@ import (
 	"chronik/wal"
 )
 
-// The formats of the calls that were released before there was one for all. They must not change.
+// The formats of the calls that were released before the common envelope format. They must not change.
 
 type describe struct {
 	Token uint64      `json:"Token"`
@@ -37,20 +37,20 @@ type described struct {
 }
 
 var describeReplicaFormat = &format[wal.GroupID, *message.DescribeReplicaReply]{
-	ask: func(token uint64, g wal.GroupID) []byte {
+	encodeRequest: func(token uint64, g wal.GroupID) []byte {
 		return encodeJSON(kindDescribe, &describe{Token: token, Group: g})
 	},
-	asked: func(f *callFrame) (wal.GroupID, bool, error) {
+	decodeRequest: func(f *callFrame) (wal.GroupID, bool, error) {
 		return f.describe.Group, f.kind == kindDescribe && f.describe.Call == nil && !f.describe.Log, nil
 	},
-	answer: func(token uint64, _ wal.GroupID, r *message.DescribeReplicaReply, err *extension.Error) []byte {
+	encodeResponse: func(token uint64, _ wal.GroupID, r *message.DescribeReplicaReply, err *extension.Error) []byte {
 		if err != nil {
 			r = &message.DescribeReplicaReply{Reason: err.Code}
 		}
 		return encodeJSON(kindDescribed,
 			&described{Token: token, Reason: r.Reason, HighWatermark: r.HighWatermark, LogStart: r.LogStart, Waiting: r.Waiting})
 	},
-	answered: func(f *callFrame) (*message.DescribeReplicaReply, error) {
+	decodeResponse: func(f *callFrame) (*message.DescribeReplicaReply, error) {
 		a := &f.described
 		return &message.DescribeReplicaReply{Reason: a.Reason, HighWatermark: a.HighWatermark, LogStart: a.LogStart,
 			Waiting: a.Waiting}, nil
@@ -58,39 +58,39 @@ var describeReplicaFormat = &format[wal.GroupID, *message.DescribeReplicaReply]{
 }
 
 var describeLogFormat = &format[wal.GroupID, *message.ReplicaLog]{
-	ask: func(token uint64, g wal.GroupID) []byte {
+	encodeRequest: func(token uint64, g wal.GroupID) []byte {
 		return encodeJSON(kindDescribe, &describe{Token: token, Group: g, Log: true})
 	},
-	asked: func(f *callFrame) (wal.GroupID, bool, error) {
+	decodeRequest: func(f *callFrame) (wal.GroupID, bool, error) {
 		return f.describe.Group, f.describe.Call == nil && f.describe.Log, nil
 	},
-	answer: func(token uint64, _ wal.GroupID, log *message.ReplicaLog, err *extension.Error) []byte {
-		if err != nil { // the election would take any answer for a replica without a log
+	encodeResponse: func(token uint64, _ wal.GroupID, log *message.ReplicaLog, err *extension.Error) []byte {
+		if err != nil { // the election would read any answer as "this replica has no log"
 			return nil
 		}
 		return encodeJSON(kindDescribed, &described{Token: token, Log: log})
 	},
-	answered: func(f *callFrame) (*message.ReplicaLog, error) { return f.described.Log, nil },
+	decodeResponse: func(f *callFrame) (*message.ReplicaLog, error) { return f.described.Log, nil },
 }
 
 // withoutBody is an envelope whose request is null.
 func withoutBody[Resp any](name string) *format[extension.None, Resp] {
 	c, null := envelope[extension.None, Resp](name), envelope[*extension.None, Resp](name)
-	c.ask = func(token uint64, _ extension.None) []byte { return null.ask(token, nil) }
-	c.asked = func(f *callFrame) (extension.None, bool, error) {
-		body, ok, err := null.asked(f)
+	c.encodeRequest = func(token uint64, _ extension.None) []byte { return null.encodeRequest(token, nil) }
+	c.decodeRequest = func(f *callFrame) (extension.None, bool, error) {
+		body, ok, err := null.decodeRequest(f)
 		return extension.None{}, ok && body == nil, err
 	}
 	return c
 }
 
 var forwardFormat = &format[message.ForwardMeta, message.ForwardMetaReply]{
-	ask: func(token uint64, q message.ForwardMeta) []byte {
+	encodeRequest: func(token uint64, q message.ForwardMeta) []byte {
 		q.ID = token
 		return encodeJSON(kindForward, &q)
 	},
-	asked: func(f *callFrame) (message.ForwardMeta, bool, error) { return f.forward, f.kind == kindForward, nil },
-	answer: func(token uint64, _ message.ForwardMeta, r message.ForwardMetaReply, err *extension.Error) []byte {
+	decodeRequest: func(f *callFrame) (message.ForwardMeta, bool, error) { return f.forward, f.kind == kindForward, nil },
+	encodeResponse: func(token uint64, _ message.ForwardMeta, r message.ForwardMetaReply, err *extension.Error) []byte {
 		switch {
 		case err == nil:
 		case err.Code == kerror.BrokerNotAvailable: // the node is starting; the caller sends the command again
@@ -101,7 +101,7 @@ var forwardFormat = &format[message.ForwardMeta, message.ForwardMetaReply]{
 		r.ID = token
 		return encodeJSON(kindForwardReply, &r)
 	},
-	answered: func(f *callFrame) (message.ForwardMetaReply, error) { return f.forwardReply, nil },
+	decodeResponse: func(f *callFrame) (message.ForwardMetaReply, error) { return f.forwardReply, nil },
 }
 
 type transactionFrame struct {
@@ -120,31 +120,31 @@ var (
 // transactionFormat returns the format of the call whose request is in a field.
 func transactionFormat[T any](field func(*transactionFrame) **T) *format[*T, kerror.Code] {
 	return &format[*T, kerror.Code]{
-		ask: func(token uint64, req *T) []byte {
+		encodeRequest: func(token uint64, req *T) []byte {
 			q := &transactionFrame{Token: token}
 			*field(q) = req
 			return encodeJSON(kindTransaction, q)
 		},
-		asked: func(f *callFrame) (*T, bool, error) {
+		decodeRequest: func(f *callFrame) (*T, bool, error) {
 			return *field(&f.transaction), *field(&f.transaction) != nil, nil
 		},
-		answer: func(token uint64, _ *T, code kerror.Code, err *extension.Error) []byte {
+		encodeResponse: func(token uint64, _ *T, code kerror.Code, err *extension.Error) []byte {
 			if err != nil {
 				code = kerror.CoordinatorNotAvailable
 			}
 			return encodeJSON(kindTransaction, &transactionFrame{Token: token, Answer: true, Reason: code})
 		},
-		answered: func(f *callFrame) (kerror.Code, error) { return f.transaction.Reason, nil },
+		decodeResponse: func(f *callFrame) (kerror.Code, error) { return f.transaction.Reason, nil },
 	}
 }
 
 var shareStateFormat = &format[*message.ShareCall, kmsg.Response]{
-	ask: func(token uint64, c *message.ShareCall) []byte {
+	encodeRequest: func(token uint64, c *message.ShareCall) []byte {
 		r := c.Request
 		return encodeJSON(kindShare,
 			&message.PeerShare{Token: token, Key: &c.Key, API: r.Key(), Version: r.GetVersion(), Body: r.AppendTo(nil)})
 	},
-	asked: func(f *callFrame) (*message.ShareCall, bool, error) {
+	decodeRequest: func(f *callFrame) (*message.ShareCall, bool, error) {
 		if f.share.Key == nil {
 			return nil, false, nil
 		}
@@ -155,14 +155,14 @@ var shareStateFormat = &format[*message.ShareCall, kmsg.Response]{
 		r.SetVersion(f.share.Version)
 		return &message.ShareCall{Key: *f.share.Key, Request: r}, true, r.ReadFrom(f.share.Body)
 	},
-	answer: func(token uint64, _ *message.ShareCall, r kmsg.Response, err *extension.Error) []byte {
+	encodeResponse: func(token uint64, _ *message.ShareCall, r kmsg.Response, err *extension.Error) []byte {
 		if err != nil {
 			return nil
 		}
 		return encodeJSON(kindShare,
 			&message.PeerShare{Token: token, Answer: true, API: r.Key(), Version: r.GetVersion(), Body: r.AppendTo(nil)})
 	},
-	answered: func(f *callFrame) (kmsg.Response, error) {
+	decodeResponse: func(f *callFrame) (kmsg.Response, error) {
 		r := kmsg.ResponseForKey(f.share.API)
 		if r == nil {
 			return nil, errBadAnswer
@@ -176,35 +176,35 @@ var shareStateFormat = &format[*message.ShareCall, kmsg.Response]{
 }
 
 var shareEndFormat = &format[wal.GroupID, message.ListOffsetsReply]{
-	ask: func(token uint64, g wal.GroupID) []byte {
+	encodeRequest: func(token uint64, g wal.GroupID) []byte {
 		return encodeJSON(kindShare, &message.PeerShare{Token: token, End: g})
 	},
-	asked: func(f *callFrame) (wal.GroupID, bool, error) { return f.share.End, f.share.End != 0, nil },
-	answer: func(token uint64, _ wal.GroupID, r message.ListOffsetsReply, err *extension.Error) []byte {
+	decodeRequest: func(f *callFrame) (wal.GroupID, bool, error) { return f.share.End, f.share.End != 0, nil },
+	encodeResponse: func(token uint64, _ wal.GroupID, r message.ListOffsetsReply, err *extension.Error) []byte {
 		if err != nil {
 			r.Offset, r.Reason = kafka.NoOffset, kerror.CoordinatorNotAvailable
 		}
 		return encodeJSON(kindShare, &message.PeerShare{Token: token, Answer: true, Offset: int64(r.Offset), Reason: r.Reason})
 	},
-	answered: func(f *callFrame) (message.ListOffsetsReply, error) {
+	decodeResponse: func(f *callFrame) (message.ListOffsetsReply, error) {
 		return message.ListOffsetsReply{Offset: kafka.Offset(f.share.Offset), Reason: f.share.Reason}, nil
 	},
 }
 
 var deadLettersFormat = &format[message.DeadLetterBatch, kerror.Code]{
-	ask: func(token uint64, b message.DeadLetterBatch) []byte {
+	encodeRequest: func(token uint64, b message.DeadLetterBatch) []byte {
 		return encodeJSON(kindShare, &message.PeerShare{Token: token, DeadLetters: b.To, Body: b.Raw})
 	},
-	asked: func(f *callFrame) (message.DeadLetterBatch, bool, error) {
+	decodeRequest: func(f *callFrame) (message.DeadLetterBatch, bool, error) {
 		return message.DeadLetterBatch{To: f.share.DeadLetters, Raw: f.share.Body}, f.share.DeadLetters != 0, nil
 	},
-	answer: func(token uint64, b message.DeadLetterBatch, code kerror.Code, err *extension.Error) []byte {
+	encodeResponse: func(token uint64, b message.DeadLetterBatch, code kerror.Code, err *extension.Error) []byte {
 		if err != nil {
 			code = err.Code
 		}
 		return encodeJSON(kindShare, &message.PeerShare{Token: token, Answer: true, DeadLetters: b.To, Reason: code})
 	},
-	answered: func(f *callFrame) (kerror.Code, error) { return f.share.Reason, nil },
+	decodeResponse: func(f *callFrame) (kerror.Code, error) { return f.share.Reason, nil },
 }
 
 func encodeRegistry(token uint64, m message.PeerRegistry) []byte {
@@ -213,17 +213,17 @@ func encodeRegistry(token uint64, m message.PeerRegistry) []byte {
 }
 
 var registryFormat = &format[message.PeerRegistry, message.PeerRegistry]{
-	ask: encodeRegistry,
-	asked: func(f *callFrame) (message.PeerRegistry, bool, error) {
+	encodeRequest: encodeRegistry,
+	decodeRequest: func(f *callFrame) (message.PeerRegistry, bool, error) {
 		return f.registry, f.registry.Query != nil, nil
 	},
-	answer: func(token uint64, _, a message.PeerRegistry, err *extension.Error) []byte {
+	encodeResponse: func(token uint64, _, a message.PeerRegistry, err *extension.Error) []byte {
 		if err != nil {
 			return nil
 		}
 		return encodeRegistry(token, a)
 	},
-	answered: func(f *callFrame) (message.PeerRegistry, error) { return f.registry, nil },
+	decodeResponse: func(f *callFrame) (message.PeerRegistry, error) { return f.registry, nil },
 }
 
 type pollFrame struct {
@@ -233,23 +233,23 @@ type pollFrame struct {
 
 // pollFormat puts the token into the poll's id, which the report repeats.
 var pollFormat = &format[replicaload.Poll, *replicaload.Report]{
-	ask: func(token uint64, p replicaload.Poll) []byte {
+	encodeRequest: func(token uint64, p replicaload.Poll) []byte {
 		p.ID.Seq = token
 		return encodeJSON(kindAutopilot, &pollFrame{Poll: &p})
 	},
-	asked: func(f *callFrame) (replicaload.Poll, bool, error) {
+	decodeRequest: func(f *callFrame) (replicaload.Poll, bool, error) {
 		if f.poll.Poll == nil {
 			return replicaload.Poll{}, false, nil
 		}
 		return *f.poll.Poll, true, nil
 	},
-	answer: func(_ uint64, _ replicaload.Poll, r *replicaload.Report, err *extension.Error) []byte {
+	encodeResponse: func(_ uint64, _ replicaload.Poll, r *replicaload.Report, err *extension.Error) []byte {
 		if err != nil {
 			return nil
 		}
 		return encodeJSON(kindAutopilot, &pollFrame{Report: r})
 	},
-	answered: func(f *callFrame) (*replicaload.Report, error) { return f.poll.Report, nil },
+	decodeResponse: func(f *callFrame) (*replicaload.Report, error) { return f.poll.Report, nil },
 }
 
 // BackupStepRequest is what the coordinator of a restore point asks of a node. Package backup defines the steps.
@@ -264,7 +264,7 @@ type BackupStepRequest struct {
 	Groups []wal.GroupID       `json:"Groups,omitempty"`
 	Hold   time.Duration       `json:"Hold,omitempty"`
 	Base   []restorepoint.Blob `json:"Base,omitempty"` // parts to build on; later rows replace earlier ones
-	// Partial lets a capture or an upload go on without the partitions that fail. It needs feature level 4.
+	// Partial lets a capture or an upload continue without the partitions that fail. It needs feature level 4.
 	Partial bool `json:"Partial,omitempty"`
 	// Lost is message.Capture.Lost by the name of the partition. Older releases ignore it.
 	Lost map[string][]int64 `json:"Lost,omitempty"`
@@ -273,12 +273,12 @@ type BackupStepRequest struct {
 // BackupStepResult is the outcome of a step.
 type BackupStepResult struct {
 	Error string `json:"Error,omitempty"`
-	// Of the first step, from a broker to a dedicated controller.
+	// Set by the first step, when a broker answers a dedicated controller.
 	Config *config.Recorded `json:"Config,omitempty"`
-	// Of the release.
+	// Set by the release step.
 	Held       time.Duration      `json:"Held,omitempty"`
 	Committing []kafka.ProducerID `json:"Committing,omitempty"`
-	// Of the upload. After an Error, Part has the partitions that succeeded.
+	// Set by the upload step. After an Error, Part has the partitions that succeeded.
 	Running    bool               `json:"Running,omitempty"`
 	Part       *restorepoint.Blob `json:"Part,omitempty"`
 	Partitions int                `json:"Partitions,omitempty"`
@@ -289,16 +289,16 @@ type BackupStepResult struct {
 }
 
 var backupStepFormat = &format[BackupStepRequest, *BackupStepResult]{
-	ask: func(token uint64, r BackupStepRequest) []byte {
+	encodeRequest: func(token uint64, r BackupStepRequest) []byte {
 		r.Seq = int(token)
 		return encodeJSON(kindBackup, &r)
 	},
-	asked: func(f *callFrame) (BackupStepRequest, bool, error) { return f.backup, f.kind == kindBackup, nil },
-	answer: func(token uint64, q BackupStepRequest, r *BackupStepResult, err *extension.Error) []byte {
+	decodeRequest: func(f *callFrame) (BackupStepRequest, bool, error) { return f.backup, f.kind == kindBackup, nil },
+	encodeResponse: func(token uint64, q BackupStepRequest, r *BackupStepResult, err *extension.Error) []byte {
 		if err != nil {
 			r = &BackupStepResult{Error: err.Message}
 		}
 		return encodeJSON(kindBackup, &BackupStepRequest{Attempt: q.Attempt, Seq: int(token), Answer: r})
 	},
-	answered: func(f *callFrame) (*BackupStepResult, error) { return f.backup.Answer, nil },
+	decodeResponse: func(f *callFrame) (*BackupStepResult, error) { return f.backup.Answer, nil },
 }

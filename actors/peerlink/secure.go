@@ -22,7 +22,8 @@ import (
 
 const (
 	exporterLabel = "EXPORTER-chronik-peer-1"
-	// suspectAfter is after how many broken TLS handshakes in a row a peer is reported. One may just have stopped.
+	// suspectAfter is the number of consecutive failed TLS handshakes after which a peer is reported. A single failure may
+	// only mean that the peer has stopped.
 	suspectAfter = 3
 	// PlaintextRefusal is all that a peer learns if it does not use TLS but must.
 	PlaintextRefusal = "the node accepts only encrypted links"
@@ -137,7 +138,7 @@ func (s *Security) Accept(n *actors.Node, socket env.Socket, to *actor.PID) *Con
 	return s.begin(n, socket, to, false)
 }
 
-// Admits reports whether the hello of an accepted connection may be looked at.
+// Admits reports whether the hello of an accepted connection may be processed.
 func (s *Security) Admits(c *Conn, h *Hello) bool {
 	switch {
 	case !c.offersTLS || c.proven.Load():
@@ -171,8 +172,8 @@ func (l *Link) beginDialed(s env.Socket, plaintext bool) *Conn {
 	return c
 }
 
-// gone handles the end of the link's connection. If the peer does not speak TLS, and need not, it is dialed again
-// without.
+// gone handles the end of the link's connection. If the peer does not speak TLS, and plaintext is allowed, it is redialed in
+// plaintext.
 func (l *Link) gone(ctx actor.Context, cause error) {
 	_, inHandshake := errors.AsType[*env.HandshakeError](cause)
 	peer := fmt.Sprintf("node %d", l.o.Peer)

@@ -21,7 +21,7 @@ func (l *Link) serve(ctx actor.Context, r *Request) {
 	r.Serve(ctx, Health.With(l.health), DescribeReplica.With(l.describeReplica), DescribeLog.With(l.describeLog))
 }
 
-// health needs no other actor, since the report is wanted most when one of them hangs.
+// health returns the node's health report. It asks no other actor, since the report matters most when an actor hangs.
 func (l *Link) health(_ extension.None, reply func(health.Report, error)) {
 	reply(l.o.Node.Health.Report(l.now()), nil)
 }

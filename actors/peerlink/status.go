@@ -10,7 +10,7 @@ import (
 
 const (
 	statusEvery = time.Second
-	// maxMissing bounds Status.Missing. A node beyond it only costs a failed attempt to relay.
+	// maxMissing bounds Status.Missing. Omitting a node only costs a failed attempt to relay.
 	maxMissing = 1024
 )
 
@@ -21,8 +21,8 @@ type Status struct {
 	Missing   []kafka.NodeID // members to which it has no direct link
 }
 
-// probe exchanges statuses on one connection, and measures the round trip with them: each returns the timestamp of the
-// last one received, plus the time for which that was held.
+// probe exchanges statuses on one connection, and measures the round trip with them: each status echoes the timestamp of the
+// last one received, plus the time since it arrived.
 type probe struct {
 	next    time.Duration // when the next status is due
 	theirs  *Status
@@ -32,7 +32,7 @@ type probe struct {
 	count   int
 }
 
-// roundTrip returns the least of the recent samples, which leaves out short delays. It is 0 until there are enough.
+// roundTrip returns the least of the recent samples, which filters out brief spikes. It is 0 until there are enough.
 func (p *probe) roundTrip() time.Duration { return slices.Min(p.samples[:]) }
 
 func (p *probe) encode(now time.Duration, s *Status) []byte {

@@ -23,7 +23,8 @@ func TableCoordinator(n *actors.Node, t *cluster.Topic) wal.ReplicaID {
 
 // TableWrite asks a node to put the new records of the partitions that it leads into one file.
 type TableWrite struct {
-	// Topic, Home, Generation and Version name the state of the table whose positions the node must continue.
+	// Topic, Home, Generation (the table generation) and Version identify the state of the table whose positions the node
+	// must continue.
 	Topic      kafka.TopicID  `json:"Topic"`
 	Home       kafka.TopicID  `json:"Home,omitzero"`
 	Generation int64          `json:"Generation"`
@@ -39,9 +40,10 @@ type TableWritten struct {
 	File *iceberg.DataFile `json:"File,omitempty"`
 	// Progress has the positions that have changed, and what to add to the counts.
 	Progress cluster.TableProgress `json:"Progress"`
-	// Shapes are those of the next records, for which the table lacks columns.
+	// Shapes describes the next records, which need columns that the table lacks.
 	Shapes []*schema.Shape `json:"Shapes,omitempty"`
-	// Schema takes their place for an upgraded table: it is the request's, with those columns. It needs feature level 6.
+	// Schema replaces Shapes for an upgraded table: it is the request's schema with the missing columns added. It needs
+	// feature level 6.
 	Schema *iceberg.Schema `json:"Schema,omitempty"`
 	// Backlog says that the node stopped before it had read everything.
 	Backlog bool `json:"Backlog,omitempty"`

@@ -9,19 +9,19 @@ import (
 const (
 	// slowdown is how many times longer election timeouts are while silence is more likely a delay than a failure.
 	slowdown = 4
-	// idleSlowdown replaces it for an idle group with a connected leader on a crowded node. Nobody waits for that
+	// idleSlowdown replaces slowdown for an idle group with a connected leader on a crowded node. Nobody waits for that
 	// group, and its election would add to the overload.
 	idleSlowdown = 30
 	// failedTerms is the number of terms without a leader after which elections get more time.
 	failedTerms = 4
-	// crowded is the number of replicas from which a node and its peers may tick theirs only in turn.
+	// crowded is the replica count above which a node and its peers may have to tick their replicas in turns.
 	crowded = 2000
 )
 
 // electionClock turns the node's ticks into those of Raft. It may slow down, but never stops.
 type electionClock struct {
 	skipped uint8
-	terms   uint8 // since there was a leader, up to failedTerms
+	terms   uint8 // terms since the last known leader, up to failedTerms
 	late    bool  // the next tick has waited for the CPU
 }
 
@@ -35,6 +35,7 @@ func (c *electionClock) counts(delayed bool) bool {
 	return c.oneIn(1)
 }
 
+// oneIn returns true on every nth call.
 func (c *electionClock) oneIn(n uint8) bool {
 	if c.skipped < n-1 {
 		c.skipped++
@@ -53,7 +54,8 @@ func (g *Group) tickCounts() bool {
 	case node.Replicas.Load() > crowded && g.idleWithLeader():
 		return g.clock.oneIn(idleSlowdown)
 	case g.role.State == raft.StateLeader:
-		// Its clock makes it step down for late responses, but also ends a failed transfer, which blocks writes.
+		// A leader's clock makes it step down when responses are late. It also aborts a failed leadership transfer, which
+		// blocks writes, so it is not slowed during a transfer.
 		slow := g.clock.late || node.Replicas.Load() > crowded
 		g.clock.late = false
 		return g.clock.counts(slow && !g.rn.Transferring() && g.majorityConnected())

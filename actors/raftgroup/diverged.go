@@ -10,9 +10,9 @@ import (
 	"chronik/wal"
 )
 
-// divergence is the state of a replica that has committed entries which its leader lacks. That takes a rolled-back
-// voter who forms a majority with one that was down. This replica may have the last copy, so it ignores that leader.
-// If a majority does, it elects another one.
+// divergence is the state of a replica that has committed entries which its leader lacks. This can only happen if a voter
+// whose disk was rolled back forms a majority with one that was down. This replica may have the last copy, so it ignores
+// that leader. If a majority ignores the leader, it elects another one.
 type divergence struct {
 	leader wal.ReplicaID
 	term   wal.Term // of the leader
@@ -27,10 +27,11 @@ func storedDivergence(c *Config) *divergence {
 	return nil
 }
 
-// Diverge is for an owner whose committed state contradicts the leader's snapshot.
+// Diverge marks the replica as diverged from the current leader. The owner calls it when its committed state contradicts the
+// leader's snapshot.
 func (g *Group) Diverge() { g.diverge(g.role.Leader, g.role.Term) }
 
-// DivergeFrom is for an owner whose log contradicts an append.
+// DivergeFrom marks the replica as diverged from the sender of a message that contradicts its log.
 func (g *Group) DivergeFrom(m *pb.Message) {
 	g.diverge(wal.ReplicaID(m.GetFrom()), wal.Term(m.GetTerm()))
 }
@@ -38,14 +39,16 @@ func (g *Group) DivergeFrom(m *pb.Message) {
 // Ignores reports whether the replica has diverged from the leader of a term.
 func (g *Group) Ignores(term wal.Term) bool { return g.diverged != nil && g.diverged.term == term }
 
-// leaderLeft has a node's next leader checked again. It may come back with its proper disk, in the same term.
+// leaderLeft stops ignoring the leader if it was on the given node, so that its messages are checked again. The node may
+// come back with the right disk, in the same term.
 func (d *divergence) leaderLeft(node wal.ReplicaID) {
 	if d != nil && d.leader.Registration() == node {
 		d.term = 0
 	}
 }
 
-// fromOtherHistory reports whether a message must be ignored.
+// fromOtherHistory reports whether a message comes from a diverged log and must be ignored. It records any divergence that
+// it detects.
 func (g *Group) fromOtherHistory(m *pb.Message) bool {
 	t := m.GetType()
 	if t == pb.MsgAppResp && !m.GetReject() && wal.Index(m.GetIndex()) > g.rn.Last() {
@@ -57,9 +60,9 @@ func (g *Group) fromOtherHistory(m *pb.Message) bool {
 	return g.Ignores(wal.Term(m.GetTerm())) && (t == pb.MsgApp || t == pb.MsgHeartbeat || t == pb.MsgSnap)
 }
 
-// A rolled-back voter may also elect a second leader in the same term, whose entries Raft cannot tell from the first
-// one's. So the context of an append has the fingerprints of the log before and at its first entry. Raft and
-// earlier releases ignore it.
+// fingerprinted returns the log positions whose fingerprints an append carries. A rolled-back voter may also elect a second
+// leader in the same term, whose entries Raft cannot tell from the first one's. So the context of an append has the
+// fingerprints of the log before and at its first entry. Raft and earlier releases ignore it.
 func fingerprinted(m *pb.Message) [2]wal.Position {
 	at := [2]wal.Position{{Index: wal.Index(m.GetIndex()), Term: wal.Term(m.GetLogTerm())}}
 	// Within a term, appends with and without entries share one context.
@@ -110,8 +113,8 @@ func (g *Group) EndDivergence() {
 	}
 }
 
-// NoteApplied stores the commit index, as a group does when it falls idle. After a crash its last entries would
-// otherwise count as uncommitted, and yield to such a leader.
+// NoteApplied stores the commit index, as a group does when it falls idle. After a crash its last entries would otherwise
+// count as uncommitted, and a diverged leader could overwrite them.
 func (g *Group) NoteApplied() {
 	if conf := g.rn.Conf(); g.applied > g.noted && len(conf.GetVoters())+len(conf.GetLearners()) > 1 {
 		g.noted = g.applied

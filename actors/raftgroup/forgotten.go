@@ -8,9 +8,9 @@ import (
 	"chronik/wal"
 )
 
-// hasForgotten ends the node if a leader's heartbeat has a commit index beyond the end of the log: this
-// replica has acknowledged entries that it no longer has. Raft would panic. Votes may be lost, too, so the
-// node must not continue. Heartbeats for a former replica of this node, which was moved away, do not count.
+// hasForgotten stops the node and returns true if a leader's heartbeat has a commit index beyond the end of the log: this
+// replica has acknowledged entries that it no longer has. Raft would panic. Votes may be lost, too, so the node must not
+// continue. Heartbeats for a former replica of this node, which was moved away, do not count.
 func (g *Group) hasForgotten(m *pb.Message) bool {
 	if m.GetType() != pb.MsgHeartbeat || m.GetTo() != uint64(g.c.Self) || wal.Index(m.GetCommit()) <= g.rn.Last() {
 		return false

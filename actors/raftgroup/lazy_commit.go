@@ -20,10 +20,10 @@ var lazyContext = []byte("p")
 // eagerFor is how long after a read a follower wants each commit index at once.
 const eagerFor = 5 * time.Second
 
-// lazyCommit is a replica's part in this.
+// lazyCommit is a replica's state for omitting appends that only announce a commit index.
 type lazyCommit struct {
 	followers  []wal.ReplicaID // of a leader: those whose last response was marked
-	eagerUntil time.Duration   // of a follower: when it counts as unread again
+	eagerUntil time.Duration   // of a follower: when it resumes marking its responses
 	allowed    bool
 	// sendAll is set until the next flush has ended: its empty appends may be meant to restart a stalled follower.
 	sendAll bool
@@ -34,7 +34,7 @@ func (g *Group) ExpectReads() { g.lazy.eagerUntil = g.c.Node.Env.Clock.Monotonic
 
 func accepts(m *pb.Message) bool { return m.GetType() == pb.MsgAppResp && !m.GetReject() }
 
-// markLazy is called with each outgoing message.
+// markLazy marks an outgoing message if it accepts an append and the follower has had no recent reads.
 func (g *Group) markLazy(m *pb.Message) {
 	if g.lazy.allowed && accepts(m) && g.c.Node.Env.Clock.Monotonic() >= g.lazy.eagerUntil {
 		m.Context = lazyContext

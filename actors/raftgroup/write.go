@@ -70,6 +70,8 @@ func (g *Group) noteConf(at wal.Index) {
 		Write: wal.Write{Group: g.c.Group, HardState: &hs}})
 }
 
+// answer completes a durable append: it sends the Raft responses that waited for it, and tells the owner how far the log is
+// durable.
 func (g *Group) answer(p pendingAppend) {
 	g.members.noted = max(g.members.noted, p.conf)
 	for _, m := range g.rn.AppendDone(p.responses) {

@@ -14,7 +14,7 @@ import (
 const (
 	// collectEvery is how often the writer looks for background work when it has none.
 	collectEvery = time.Second
-	// levelEvery is how often it checks a feature level that is too low.
+	// levelEvery is how often the writer polls the feature level until it allows sharing the log's files.
 	levelEvery = 250 * time.Millisecond
 )
 

@@ -11,10 +11,11 @@ import (
 
 const reserveSubject = "segments/reserve"
 
-// conditions are those of the background work. Other actors raise some of their kinds, too.
+// conditions tracks the health conditions raised by the segment writer's background work. Other actors raise some of the
+// same kinds.
 type conditions struct{ blocked []health.Condition }
 
-// report raises and clears them.
+// report raises and clears health conditions to match st.
 func (c *conditions) report(all *health.Conditions, dataDir string, st segment.Status) {
 	var blocked, overdue []health.Condition
 	for _, dir := range st.Unknown {

@@ -6,11 +6,11 @@ import (
 	"chronik/wal/segment"
 )
 
-// maxCursors bounds what abandoned copies leave behind. Losing its cursor costs a copy one round trip.
+// maxCursors bounds the cursors that abandoned segment copies leave behind. Losing its cursor costs a copy one round trip.
 const maxCursors = 4096
 
-// cursors has the end of the last piece of each peer's copy, so that the peer can ask for the next piece before it
-// knows where that begins.
+// cursors records where the last chunk sent for each peer's segment copy ended, so that the peer can request the next chunk
+// before it knows where that chunk begins.
 type cursors map[copier]cursor
 
 type copier struct {
@@ -24,7 +24,7 @@ type cursor struct {
 	offset int64
 }
 
-// resolve returns the range of a request. ok is false if it follows a piece that was the last, failed or is unknown.
+// resolve returns the range of a request. ok is false if it follows a chunk that was the last, failed or is unknown.
 func (cs cursors) resolve(q *message.SegmentRequest) (r segment.CopyRange, ok bool) {
 	r = segment.CopyRange{Group: q.Group, From: q.Index, UpTo: q.UpTo, GoneTo: q.GoneTo, Offset: q.Offset,
 		MaxBytes: min(max(q.MaxBytes, 1), maxCopy)}
@@ -38,7 +38,7 @@ func (cs cursors) resolve(q *message.SegmentRequest) (r segment.CopyRange, ok bo
 	return r, at.token == q.After
 }
 
-// advance records where the piece ends that was read for a range.
+// advance moves the peer's cursor to the end of the chunk that was read for r.
 func (cs cursors) advance(q *message.SegmentRequest, r segment.CopyRange, c *segment.Copied) {
 	at := cursor{q.Token, r.From, r.Offset}
 	for i := range c.Entries {

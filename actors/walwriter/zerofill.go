@@ -30,7 +30,7 @@ func (z *zeroFill) pause(ctx actor.Context, node *actors.Node, file *wal.SpareFi
 	node.Env.Clock.After(node.Pace(background.ZeroFill, z.bytes), func() { root.Send(self, &fillDue{file}) })
 }
 
-// resume has the next piece written, unless the file was taken meanwhile.
+// resume asks the disk actor to write the next piece, unless the file was taken meanwhile.
 func (z *zeroFill) resume(ctx actor.Context, m *fillDue, disk *actor.PID) {
 	if z.paused == m.file {
 		ctx.Send(disk, &fillPiece{z.take(), z.bytes})

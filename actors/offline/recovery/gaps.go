@@ -10,7 +10,8 @@ import (
 	"chronik/wal/vfs"
 )
 
-// Gaps is what a repair has left for the node to copy from its peers. A recovery gives it up.
+// Gaps describes the missing data that an earlier repair expected the node to copy from its peers. A recovery makes that
+// loss permanent.
 type Gaps struct {
 	Report string
 	dir    string

@@ -31,7 +31,7 @@ type Plan struct {
 	Problems   []verify.Problem // corruption in the directory
 	Store      string           // the URL of the object store, if the cluster has one
 	Gaps       []Gaps
-	// MetadataEnd is the entry of the last change of the metadata, by which members' directories are compared.
+	// MetadataEnd is the log index of the last metadata change. It shows which member's directory is the most recent.
 	MetadataEnd wal.Index
 	Controllers []kafka.NodeID // the dedicated controllers among the other members
 	// StoresSecret is set if empty nodes must be given the cluster secret.
@@ -49,7 +49,7 @@ type Partition struct {
 	Name     string
 	Internal bool
 	Replicas []kafka.NodeID
-	// Stored is what the directory holds of it; nil if it has no replica, so that the partition starts empty.
+	// Stored describes this directory's replica. It is nil if there is none, and the partition then starts empty.
 	Stored *verify.GroupReport
 }
 

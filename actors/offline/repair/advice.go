@@ -46,7 +46,8 @@ func replaceDirectory(mode config.Mode) string {
 	return text + ExportHint + "; see `chronik-server help recovery`."
 }
 
-// exportAdvice is for a node that rejoins: partitions without another replica then start empty, though it has their records.
+// exportAdvice lists the export commands to run before a node rejoins. Partitions without another replica start empty after
+// a rejoin, although this directory still holds their records.
 func (p *Plan) exportAdvice() string {
 	var commands strings.Builder
 	for _, x := range p.Partitions {

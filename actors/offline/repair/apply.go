@@ -41,7 +41,8 @@ func (p *Plan) Apply() (aside string, err error) {
 // smallLogFile is the size of new log files on a full disk.
 const smallLogFile = 64 << 10
 
-// stageWithReserves gives up the node's reserves if the disk is full. Its next start allocates them again.
+// stageWithReserves calls stage. If the disk is full, it deletes the node's reserve files and retries. The next start
+// allocates them again.
 func (p *Plan) stageWithReserves(stage string) ([]string, error) {
 	moves, err := p.stage(stage)
 	if !errors.Is(err, syscall.ENOSPC) {
@@ -70,8 +71,9 @@ func (p *Plan) stageWithReserves(stage string) ([]string, error) {
 	return nil, fmt.Errorf("the repair needs about %d MiB of free space: %w", (need+need/4)>>20, err)
 }
 
-// stage writes the new files. It returns the name of the directory for the originals, followed by the paths to replace
-// (+) and to set aside (-). format.json leaves first and returns last, which keeps older releases out meanwhile.
+// stage writes the new files. It returns the name of the directory for the originals, followed by the paths to replace (+)
+// and to set aside (-). format.json is moved out first and moved in last, so that older releases refuse a half-repaired
+// directory.
 func (p *Plan) stage(stage string) ([]string, error) {
 	fsys := p.o.FS
 	aside, err := wal.NextAside(fsys, p.o.Dir)
@@ -129,7 +131,9 @@ func (p *Plan) stageGroups(stage string) (moves []string, err error) {
 		}
 	}
 	o := p.o.WAL
-	o.Salt, o.FirstFile, o.FileSize = p.o.Rand.Uint64(), 0, cmp.Or(o.FileSize, 8<<20)
+	o.Salt = p.o.Rand.Uint64()
+	o.FirstFile = 0
+	o.FileSize = cmp.Or(o.FileSize, 8<<20)
 	if len(journal) == 0 {
 		moves = append(moves, "-"+journalDir)
 	} else {
@@ -142,7 +146,7 @@ func (p *Plan) stageGroups(stage string) (moves []string, err error) {
 	return moves, p.found.Log.Recreate(p.o.FS, path.Join(stage, "wal"), o, logs, true)
 }
 
-// sealMoves returns the lines of a list of moves, after one with their checksum.
+// sealMoves encodes a list of moves: a checksum line, then one line per move.
 func sealMoves(moves []string) string {
 	text := strings.Join(moves, "\n")
 	return fmt.Sprintf("%08x\n%s", crc32.Checksum([]byte(text), crc32.MakeTable(crc32.Castagnoli)), text)
@@ -157,7 +161,7 @@ func storeMoves(fsys vfs.FS, stage string, moves []string) error {
 	return nil
 }
 
-// loadMoves reads the first copy that is intact.
+// loadMoves reads the list of moves from its first intact copy.
 func loadMoves(fsys vfs.FS, stage string) (_ []string, failures error) {
 	invalid := func(m string) bool { return m == "" || !fs.ValidPath(m[1:]) }
 	for _, name := range wal.RepairMoves {

@@ -6,7 +6,7 @@
 //  1. Open changes no data, and holds the directory's lock until Close.
 //  2. Apply writes all new files to a subdirectory first. Once its list of moves is durable, a start refuses the
 //     directory, and the next Apply completes the moves.
-//  3. No original is deleted or modified: what is replaced is set aside. Only reserves go, on a full disk.
+//  3. No original is deleted or modified: replaced files are set aside. Only reserve files are deleted, on a full disk.
 //  4. A member of a larger cluster never votes with a log that has lost something: it rejoins under a new identity.
 //     Otherwise only partitions without another replica are rebuilt.
 //

@@ -12,7 +12,7 @@ import (
 	"chronik/wal/verify"
 )
 
-// marker is the end of a transaction.
+// marker is a transaction's commit or abort marker.
 type marker struct {
 	offset   int64
 	producer batch.Producer
@@ -30,7 +30,7 @@ type run struct {
 	fenced     bool    // that batch has records of a later epoch
 }
 
-// planMarkers replaces lost transaction markers. Without them, each producer's next marker would decide.
+// planMarkers replaces lost transaction markers. Without them, each producer's next marker would decide the outcome.
 func (p *Plan) planMarkers() error {
 	runs, producers := make([][]*run, len(p.Partitions)), map[kafka.ProducerID]bool{}
 	for i, x := range p.Partitions {
@@ -64,7 +64,8 @@ func (x *Partition) lostIn(from, to int64) (all []verify.Range) {
 	return all
 }
 
-// interruptedRuns returns the runs whose marker may be lost, in the order in which they are followed.
+// interruptedRuns returns the runs whose marker may be lost, ordered by the offset of the producer's next batch. Runs
+// without a next batch come last.
 func (x *Partition) interruptedRuns() (all []*run, err error) {
 	open := map[kafka.ProducerID]*run{}
 	waiting := map[kafka.ProducerID][]*run{}
@@ -82,7 +83,9 @@ func (x *Partition) interruptedRuns() (all []*run, err error) {
 		who, r := batch.Producer{ID: id, Epoch: h.ProducerEpoch}, open[id]
 		if r != nil && len(x.lostIn(r.To, at)) > 0 {
 			r.until, r.fenced = at, !h.Control() && who.Epoch > r.producer.Epoch
-			all, waiting[id], r = append(all, r), append(waiting[id], r), nil
+			all = append(all, r)
+			waiting[id] = append(waiting[id], r)
+			r = nil
 		}
 		switch {
 		case h.Control():
@@ -109,7 +112,7 @@ func (x *Partition) interruptedRuns() (all []*run, err error) {
 	return all, err
 }
 
-// restoreMarkers sets markers and Guessed.
+// restoreMarkers plans replacements for lost markers in x.markers, and lists runs with an uncertain outcome in x.Guessed.
 func (x *Partition) restoreMarkers(runs []*run, histories map[kafka.ProducerID]history, reader *segment.SegmentReader) {
 	aborts := x.readAborts(reader)
 	for _, a := range aborts.rows {
@@ -132,7 +135,7 @@ func (x *Partition) restoreMarkers(runs []*run, histories map[kafka.ProducerID]h
 	slices.SortFunc(x.markers, func(a, b marker) int { return cmp.Compare(a.offset, b.offset) })
 }
 
-// room returns how many markers can be lost between a run and the next intact one.
+// room returns the number of lost offsets between a run and the next intact marker, which bounds the number of lost markers.
 func (x *Partition) room(r *run) (n int64) {
 	if r.next == nil {
 		return math.MaxInt64
@@ -143,7 +146,7 @@ func (x *Partition) room(r *run) (n int64) {
 	return n
 }
 
-// settle gives a run its outcome, and reports whether that is certain.
+// settle adds a marker for the run's outcome if one is needed, and reports whether the result is certain.
 func (x *Partition) settle(r *run, o outcome, runs []*run) bool {
 	m := marker{producer: r.producer, commit: o == committed}
 	switch {
@@ -156,7 +159,7 @@ func (x *Partition) settle(r *run, o outcome, runs []*run) bool {
 		!slices.ContainsFunc(x.markers, func(b marker) bool {
 			return b.producer.ID == r.producer.ID && r.To <= b.offset && b.offset < r.next.offset
 		}):
-		return true // the next marker says the same
+		return true // the next intact marker has the same outcome
 	}
 	return x.place(m, r.To, r.until) && o != unknown
 }

@@ -9,17 +9,18 @@ import (
 	"chronik/wal/segment"
 )
 
-// outcome is what became of a run.
+// outcome is how the transaction of a run ended.
 type outcome int
 
 const (
 	unknown   outcome = iota
-	continued         // no marker is lost
+	continued         // no marker is lost: the transaction continues after the gap
 	committed
 	aborted
 )
 
-// abortList is what the .txn files say. It is complete from an offset to the end of the segments.
+// abortList holds the aborted transactions in a partition's .txn files. It is complete for all offsets in segments that are
+// at least from.
 type abortList struct {
 	rows []segment.AbortedTxn
 	from int64
@@ -42,7 +43,8 @@ func (l abortList) cover(r *run) bool {
 	})
 }
 
-// history is a producer's decisions since the last offset that is missing from its coordinator's log.
+// history holds the commit and abort decisions for a producer since the last offset that is missing from its coordinator's
+// log.
 type history struct {
 	decisions []transaction.Decision
 	whole     bool // none is missing
@@ -85,14 +87,14 @@ func (p *Plan) readHistories(producers map[kafka.ProducerID]bool) (map[kafka.Pro
 	return all, nil
 }
 
-// of returns the part that concerns a partition.
+// of returns the decisions whose transactions include a partition.
 func (h history) of(topic string, index int32) history {
 	h.decisions = slices.DeleteFunc(slices.Clone(h.decisions), func(d transaction.Decision) bool { return !d.Includes(topic, index) })
 	return h
 }
 
-// find returns the index of the decision that a marker follows from, or -1. Decisions name no offsets, and
-// transactions may share an epoch, so it goes by time and rejects whatever is ambiguous.
+// find returns the index of the decision that a marker follows from, or -1. Decisions name no offsets, and transactions may
+// share an epoch, so it matches by timestamp and rejects ambiguous matches.
 func (h history) find(m *marker) int {
 	found := -1
 	for i, d := range h.decisions {
@@ -109,9 +111,10 @@ func (h history) find(m *marker) int {
 	return found
 }
 
-// outcome counts the decisions between the intact markers around a run. At most room markers after it are lost.
+// outcome infers a run's outcome from the decisions between the intact markers around it. room is the most markers that can
+// be lost after the run.
 func (h history) outcome(r *run, room int64) outcome {
-	from, to := 0, len(h.decisions) // those without a marker
+	from, to := 0, len(h.decisions) // the range of decisions that have no intact marker
 	if r.prev != nil {
 		from = h.find(r.prev) + 1
 	}

@@ -16,13 +16,13 @@ import (
 	"chronik/wal/verify"
 )
 
-// Guess is intact records of a transaction whose outcome is unknown.
+// Guess is a range of intact records whose transaction has an unknown outcome.
 type Guess struct {
 	verify.Range
 	Producer kafka.ProducerID
 }
 
-// Partition is what a repair does with one replica.
+// Partition is the repair plan for one replica.
 type Partition struct {
 	Name      string
 	Replicas  int
@@ -65,7 +65,7 @@ func (p *Plan) planPartitions() error {
 		t := p.image.ByGroup[g].Topic
 		x := p.image.ByGroup[g].Partition
 		if x == nil || x.ReplicaOf(p.Format.Replica) == 0 {
-			if p.lossy { // otherwise a start decides
+			if p.lossy { // otherwise the node handles the group at startup
 				p.orphans = append(p.orphans, g)
 			}
 			continue
@@ -84,7 +84,7 @@ func (p *Plan) planPartitions() error {
 		if t.Mirror != nil {
 			row.mirror, row.term = t.Mirror, max(row.term, t.Mirror.Term)
 		}
-		row.Corrupt = row.Corrupt || (row.Tiered && row.OpenEnded && !p.Rejoin) // only a new checkpoint can ask for a search
+		row.Corrupt = row.Corrupt || (row.Tiered && row.OpenEnded && !p.Rejoin) // searching the store needs a new checkpoint
 		if row.OpenEnded && !p.Rejoin && !row.Corrupt && !t.Mirror.Copying() {  // a mirror gets its markers again
 			row.Corrupt = replica.EndsInTransaction(r.Segments.Checkpoint, r.Tail) // it may need a marker
 		}

@@ -39,7 +39,7 @@ type Plan struct {
 	Format     wal.Format
 	Problems   []string
 	Partitions []*Partition // all that this directory has a replica of
-	// Needed says that Apply has something to do, and Interrupted that this is to complete an earlier repair.
+	// Needed is set if Apply has work to do. Interrupted is set if that work is to complete an earlier repair.
 	Needed, Interrupted bool
 	// Rejoin says that the node must be admitted again as a new member.
 	Rejoin bool
@@ -197,7 +197,7 @@ func (p *Plan) planMetadata() error {
 	return nil
 }
 
-// metadataMatch makes the checks of a start on a log without gaps.
+// metadataMatch runs the startup consistency checks on a log without gaps, and reports whether they pass.
 func (p *Plan) metadataMatch() bool {
 	logs := p.storedLogs()
 	im, err := metadata.CheckStored(p.o.Dir, p.Format, p.snapshot, logs)
@@ -207,7 +207,8 @@ func (p *Plan) metadataMatch() bool {
 	}
 	for _, g := range slices.Sorted(maps.Keys(p.found.Replicas)) {
 		r, x := p.found.Replicas[g], im.ByGroup[g].Partition
-		if x != nil && x.Seed == nil && x.ReplicaOf(p.Format.Replica) != 0 && r.Log.Birth == nil && !p.found.Log.Dropped[g] {
+		needsBirth := x != nil && x.Seed == nil && x.ReplicaOf(p.Format.Replica) != 0
+		if needsBirth && r.Log.Birth == nil && !p.found.Log.Dropped[g] {
 			p.problem("wal", fmt.Sprintf("a file is missing: group %d has data, but no birth", g))
 			return false
 		}
@@ -225,7 +226,8 @@ func (p *Plan) storedLogs() map[wal.GroupID]*wal.GroupState {
 	return logs
 }
 
-// births returns what is known of the stored replicas, by group. A manifest tells only the name.
+// births returns the creation record of each stored replica, ordered by group. A lost record is reconstructed from the
+// manifest, which provides only the name.
 func (p *Plan) births() (all []wal.Birth) {
 	for _, g := range slices.Sorted(maps.Keys(p.found.Replicas)) {
 		r, b := p.found.Replicas[g], wal.Birth{Group: g}
@@ -242,15 +244,15 @@ func (p *Plan) births() (all []wal.Birth) {
 	return all
 }
 
-// topicID returns the id for a topic whose first stored partition has no birth. Its objects and its other partitions
-// belong to the old id, so a new one is the last resort.
+// topicID returns the id for a topic whose first stored partition has lost its creation record. Its objects and its other
+// partitions belong to the old id, so a new one is the last resort.
 func (p *Plan) topicID(m *metadata.Salvaged, first wal.Birth, births []wal.Birth) kafka.TopicID {
 	prefix, previous := strings.TrimRight(first.Name, "0123456789"), int32(-1)
 	for _, b := range births {
 		if b.Group < first.Group || b.Name != fmt.Sprint(prefix, b.Partition) {
 			continue
 		}
-		if b.Partition <= previous { // a later topic has its name
+		if b.Partition <= previous { // a later topic has reused the name
 			break
 		}
 		previous = b.Partition

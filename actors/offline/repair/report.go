@@ -12,12 +12,13 @@ import (
 	"chronik/wal/verify"
 )
 
-// shownProblems keeps the table in sight: one lost file gives a problem for each of its batches.
+// shownProblems limits the problems in a report, so that the partition table stays visible: one lost file causes a problem
+// for each of its batches.
 const shownProblems = 20
 
 func (x *Partition) loses() bool { return len(x.Lost) > 0 || x.OpenEnded }
 
-// Loses reports whether the repair may give up anything that no other node has.
+// Loses reports whether the repair may lose data that no other node has.
 func (p *Plan) Loses() bool {
 	return (p.MetadataLost && !p.Rejoin) ||
 		slices.ContainsFunc(p.Partitions, func(x *Partition) bool {

@@ -14,7 +14,8 @@ import (
 // ErrUnsecured refuses a repair after which a secured node could serve everyone.
 var ErrUnsecured = errors.New("the metadata of `cluster secure` may be lost")
 
-// checkSecurity goes by the enrollment file, which outlives the metadata.
+// checkSecurity returns ErrUnsecured if the repair may undo `cluster secure`. It recognizes a secured node by its enrollment
+// file, which survives a loss of metadata.
 func (p *Plan) checkSecurity() error {
 	if p.o.AcceptUnsecured || !p.MetadataLost || (p.image.Security != nil && p.image.Security.Closed) {
 		return nil
