@@ -9,10 +9,10 @@ import (
 	"chronik/actors/access/gate"
 	"chronik/actors/message"
 	"chronik/actors/peerlink"
-	"chronik/actors/registry/registrycall"
 	"chronik/protocol/acl"
 	"chronik/protocol/kafka"
 	"chronik/protocol/must"
+	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
 )
 
@@ -38,7 +38,11 @@ func (r revision) after(o revision) bool {
 }
 
 // Key is a registrycall.Key in the cache and in queries between nodes.
-type Key registrycall.Key
+type Key struct {
+	Context string      `json:"context,omitempty"`
+	ID      int32       `json:"id,omitempty"`
+	GUID    schema.GUID `json:"guid,omitzero"`
+}
 
 // query is a Call, or with Key a Resolve.
 type query struct {

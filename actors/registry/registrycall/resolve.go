@@ -10,9 +10,9 @@ import (
 
 // Key names a schema by its GUID or, if that is zero, by its id in a context: "" or ":.name:".
 type Key struct {
-	Context string      `json:"context,omitempty"`
-	ID      int32       `json:"id,omitempty"`
-	GUID    schema.GUID `json:"guid,omitzero"`
+	Context string
+	ID      int32
+	GUID    schema.GUID
 }
 
 // Entry is a parsed schema. It is immutable.
