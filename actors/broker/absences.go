@@ -5,7 +5,7 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// absences says which members expiry does not wait for.
+// absences tracks the members that are down and whose settings and clocks are not needed for data to expire.
 type absences struct {
 	peers *peers
 
@@ -13,7 +13,7 @@ type absences struct {
 	fromImage *cluster.Image
 }
 
-// excused reports whether a member is down and excusable.
+// excused reports whether a member is down and need not be waited for; see cluster.Image.Excusable.
 func (a *absences) excused(im *cluster.Image, id kafka.NodeID) bool {
 	if id == a.peers.node.View.NodeID || a.peers.connected(id) != nil {
 		return false

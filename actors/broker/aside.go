@@ -19,8 +19,8 @@ import (
 // groupSubject is the subject of conditions about a stored replica that does not run.
 func groupSubject(g wal.GroupID) string { return fmt.Sprint("group ", g) }
 
-// setAsideOrphans moves away the segments that the log does not account for. A manifest has no topic id, so nothing
-// says whose they are, and a later group with their number must not find them. im is nil in a blank directory.
+// setAsideOrphans moves away the segments that the log does not account for. A manifest has no topic id, so their topic
+// is unknown, and a later Raft group with the same id must not pick them up. im is nil in a blank directory.
 func setAsideOrphans(o Options, st *opened, im *cluster.Image) error {
 	fsys, dir := o.Env.FS, o.Settings.DataDir
 	stored, err := st.segments.Stored()
@@ -35,7 +35,7 @@ func setAsideOrphans(o Options, st *opened, im *cluster.Image) error {
 		if im != nil {
 			switch p := im.ByGroup[g].Partition; {
 			case p == nil:
-			case p.Seed != nil: // a download, which the restore point still has
+			case p.Seed != nil: // an interrupted restore, which can be downloaded again
 				continue
 			case p.ReplicaOf(st.dir.Format.Replica) != 0 && !st.recovery.Proven:
 				return &wal.CorruptionError{File: path.Join(dir, "wal"), Offset: -1, What: fmt.Sprintf(
@@ -71,8 +71,8 @@ func reportAside(n *actors.Node) {
 	}
 }
 
-// reportDirectory reports a directory and the repair's report in it. If the repair may have brought back older configs,
-// nothing is deleted by them while that report exists.
+// reportDirectory raises conditions for a set-aside directory and for the repair's loss report in it. If the repair may
+// have brought back older configs, retention and compaction are paused until the report is deleted.
 func reportDirectory(n *actors.Node, dir string) {
 	report := path.Join(dir, wal.LossReportName)
 	aside := health.Condition{Subject: dir, Problem: dir + " holds data that this node no longer uses"}
@@ -113,8 +113,8 @@ func isAbsent(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 }
 
-// raiseWhileExists keeps a condition raised until the file that is its subject is gone. It checks on a timer, since the
-// broker must not wait for the disk.
+// raiseWhileExists keeps a condition raised until the file that is its subject is deleted, and then calls gone. It checks
+// on a timer, since the broker must not wait for the disk.
 func raiseWhileExists(n *actors.Node, kind health.Kind, c health.Condition, gone func()) {
 	if _, err := n.Env.FS.Stat(c.Subject); isAbsent(err) {
 		gone()

@@ -8,7 +8,8 @@ import (
 	"chronik/actors/objectstore/restore"
 )
 
-// startBackups must run before there is a link, since links deliver to the actor.
+// startBackups spawns the backup actor if the node has an object store. It must run before any peer connects, since peer
+// connections deliver messages to that actor.
 func (b *Broker) startBackups(ctx actor.Context) {
 	if n := b.node; n.Env.Objects != nil {
 		n.Backups = ctx.Spawn(n.Runtime.Props(actors.KindBackup, backup.New(n, b.st.segments.Reader(), restore.PlanTopic)))

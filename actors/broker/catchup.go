@@ -14,7 +14,7 @@ import (
 const (
 	// electionTicks is how long partitions without a leader delay readiness after the last sign of progress.
 	electionTicks = 50
-	// catchUpScanTicks is the time between scans while nobody probes.
+	// catchUpScanTicks is the time between scans when no readiness probe triggers one.
 	catchUpScanTicks = 10
 )
 
@@ -30,7 +30,7 @@ type catchUp struct {
 	began, scanned, active uint64
 }
 
-// begin is called once the metadata is current.
+// begin collects the replicas that must catch up. It is called once the metadata is current.
 func (c *catchUp) begin() {
 	for g, ref := range c.node.View.Image().ByGroup {
 		if c.follows(ref.Partition) {
@@ -38,12 +38,13 @@ func (c *catchUp) begin() {
 		}
 	}
 	slices.Sort(c.pending)
-	c.total, c.began, c.active = len(c.pending), c.life.ticks, c.life.ticks
+	c.total = len(c.pending)
+	c.began, c.active = c.life.ticks, c.life.ticks
 	c.scan()
 }
 
-// follows reports whether the node has one of several replicas. One that is being moved in does not count; one
-// that replaces a lost disk does.
+// follows reports whether p is replicated and has a replica on this node. A replica that is being moved in does not
+// count; one that replaces a lost disk does.
 func (c *catchUp) follows(p *cluster.Partition) bool {
 	return p != nil && len(p.Replicas) > 1 && slices.Contains(p.Replicas, c.node.View.NodeID)
 }
@@ -70,16 +71,17 @@ func (c *catchUp) scan() {
 		if !availability.HasLeader(v, l) {
 			return false
 		}
-		done := slices.Contains(l.InSync, v.NodeID) && c.trusts(im, l.Leader)
-		if !done || c.waiting() { // good news must not make a ready node wait again
+		done := slices.Contains(l.InSync, v.NodeID) && c.trustsISR(im, l.Leader)
+		if !done || c.waiting() { // a replica that catches up late must not make a ready node unready
 			c.active = c.life.ticks
 		}
 		return done
 	})
 }
 
-// trusts reports whether a leader's ISR proves anything yet.
-func (c *catchUp) trusts(im *cluster.Image, leader kafka.NodeID) bool {
+// trustsISR reports whether membership in a leader's ISR proves that a replica has caught up: either the leader keeps a
+// strict ISR, or it has had time to drop lagging replicas.
+func (c *catchUp) trustsISR(im *cluster.Image, leader kafka.NodeID) bool {
 	return availability.StrictISR(im, leader) || c.life.ticks-c.began > uint64(c.node.Config().ReplicaLagMax/tickEvery)
 }
 

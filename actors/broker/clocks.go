@@ -28,7 +28,7 @@ func (c *clocks) heard(m *message.PeerClock) {
 	}
 }
 
-// update publishes the time.
+// update recomputes and publishes the cluster's time, and reports clock skew.
 func (c *clocks) update() {
 	im, own := c.node.View.Image(), c.node.ReadClock()
 	readings := []cluster.ClockReading{own}
@@ -42,9 +42,9 @@ func (c *clocks) update() {
 			differing = append(differing, fmt.Sprintf("%s node %d", skew, p.id))
 		}
 	}
-	// One clock is never a majority of a cluster, whoever is excused.
+	// A cluster of several nodes needs at least two clocks to confirm the time, however many members are excused.
 	members := max(c.absent.expected(im), min(len(im.Nodes), 2), len(readings))
-	if !im.AtLeast(cluster.Level5) { // older releases never tell their time
+	if !im.AtLeast(cluster.Level5) { // older releases send no clock readings
 		members = len(readings)
 	}
 	if members == 1 {

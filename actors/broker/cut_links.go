@@ -8,8 +8,8 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// cutLinks publishes the links that this node or a direct peer lacks although both ends are online. A link counts after
-// relayedChecks, since statuses lag behind a restart.
+// cutLinks publishes the peer connections that this node or a direct peer lacks although both ends are online. A
+// connection counts as cut only after relayedChecks consecutive checks, since peer statuses lag behind a restart.
 type cutLinks struct{ checks map[cluster.Link]int }
 
 func (c *cutLinks) update(v *cluster.View, own *peerlink.Status, peers []peerlink.PeerState) {

@@ -19,7 +19,7 @@ import (
 // reportPauseTicks is how long a pause lasts before it is reported. Every start has a short one.
 const reportPauseTicks = 100
 
-// expiryGate pauses expiry while this node does not know the cluster's settings or time.
+// expiryGate pauses retention and compaction while this node does not know the cluster's settings or time.
 type expiryGate struct {
 	node     *actors.Node
 	life     *lifecycle
@@ -30,7 +30,7 @@ type expiryGate struct {
 	closedAt uint64 // tick
 }
 
-// obstacles returns what keeps data from expiring. Those with a subject are the same on all nodes.
+// obstacles returns a condition for each reason to pause expiry. Conditions with a subject are the same on all nodes.
 func (g *expiryGate) obstacles() (out []health.Condition) {
 	add := func(subject, why string, advice remedy.Advice) {
 		c := health.Condition{Subject: subject, Problem: "retention and compaction are paused: " + why}
@@ -99,7 +99,7 @@ func (g *expiryGate) check() (free bool) {
 	}
 	obstacles = slices.DeleteFunc(obstacles, func(c health.Condition) bool {
 		brief := g.life.ticks-g.closedAt < reportPauseTicks
-		return brief || (c.Subject != "" && !g.settings.speaksForCluster())
+		return brief || (c.Subject != "" && !g.settings.reportsForCluster())
 	})
 	replaceConditions(g.node, health.RetentionPaused, obstacles, func(problem string) {
 		g.node.Env.Log.Warn("retention paused", "detail", problem)
@@ -107,7 +107,7 @@ func (g *expiryGate) check() (free bool) {
 	return free
 }
 
-// tickExpiry runs once a second, and at every tick while expiry is paused.
+// tickExpiry pauses or resumes expiry as needed. The check runs once a second, and at every tick while expiry is paused.
 func (b *Broker) tickExpiry(ctx actor.Context) {
 	g := b.expiry
 	if !b.life.formed {
@@ -121,7 +121,7 @@ func (b *Broker) tickExpiry(ctx actor.Context) {
 	g.clocks.update()
 	if b.life.current {
 		g.settings.report()
-		b.rules.report(g.settings.speaksForCluster())
+		b.rules.report(g.settings.reportsForCluster())
 	}
 	free := g.check()
 	if g.open || !free {

@@ -10,15 +10,15 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// Brokers without a vote usually join a cluster that exists. A restore places all partitions in the first snapshot,
-// so there they are founders as well.
+// Brokers without a vote usually join an existing cluster. A restore assigns all partitions in the first snapshot, so
+// these brokers must take part in forming a restored cluster.
 
 // foundingBroker reports whether a node is a broker without a vote that wants to be part of a restore.
 func foundingBroker(h *peerlink.Hello) bool {
 	return h.ClusterID == "" && h.Restore != nil && h.Row.Vote == cluster.VoteNever
 }
 
-// awaitsBrokers reports whether this node takes founding brokers.
+// awaitsBrokers reports whether this node is about to form a restored cluster and accepts founding brokers.
 func (ps *peers) awaitsBrokers() bool {
 	s := ps.settings
 	if ps.life.formed || !s.Bootstrap || s.RestoreFrom == "" {
@@ -32,7 +32,8 @@ func (ps *peers) awaitsBrokers() bool {
 	return s.Role == config.ControllerOnly || s.RestoreBrokers > 0
 }
 
-// soughtByMember reports whether a node other than a founding broker, and not in --peers, may have looked for this one.
+// soughtByMember reports whether a member of an existing cluster may have tried to reach this node. Founding brokers and
+// nodes in --peers do not count.
 func (ps *peers) soughtByMember() bool {
 	if ps.lockout.holds(ps.life.ticks) {
 		return true

@@ -15,14 +15,14 @@ import (
 	"chronik/wal"
 )
 
-// identity is who this node is: its directory, its place in a cluster, and what it tells others about itself.
+// identity holds this node's data directory, its cluster membership, and the hello that it sends to peers.
 type identity struct {
 	node      *actors.Node
 	settings  *config.Settings
 	dir       *wal.Dir
 	listeners cluster.Endpoints
 
-	snapshot []byte        // with which the node started or got its cluster; nil while it has none
+	snapshot []byte        // metadata snapshot loaded at startup or stored on joining; nil without a cluster
 	self     atomic.Uint64 // registration number
 	hello    atomic.Pointer[peerlink.Hello]
 	taken    takenReports
@@ -31,7 +31,7 @@ type identity struct {
 func newIdentity(node *actors.Node, s *config.Settings, dir *wal.Dir, snapshot []byte, l cluster.Endpoints) *identity {
 	me := &identity{taken: takenReports{}, node: node, settings: s, dir: dir, listeners: l, snapshot: snapshot}
 	me.self.Store(uint64(dir.Format.Replica))
-	me.introduce()
+	me.updateHello()
 	return me
 }
 
@@ -57,7 +57,7 @@ func (me *identity) registration() *cluster.Node {
 func (me *identity) peerAddr() string {
 	s := me.settings
 	if s.Mode != config.RaftCluster {
-		return "" // peers that it may get later learn its address then
+		return "" // the address is determined if the node later gets peers
 	}
 	if n := me.node.View.Image().Nodes[me.node.View.NodeID]; n != nil && n.PeerAddr != "" {
 		return n.PeerAddr
@@ -84,8 +84,8 @@ func (me *identity) peerAddr() string {
 	return net.JoinHostPort(s.AdvertisedHost, port)
 }
 
-// introduce sets the hello that this node sends to others.
-func (me *identity) introduce() {
+// updateHello sets the hello that this node sends to others.
+func (me *identity) updateHello() {
 	s, f := me.settings, me.dir.Format
 	h := &peerlink.Hello{ClusterID: f.ClusterID, Node: kafka.NodeID(f.NodeID), Replica: f.Replica, Directory: f.Directory, Bootstrap: s.Bootstrap,
 		Row: *me.registration(), Joining: f.ClusterID == "" && s.Joins(), Lost: s.LostDirectory}
@@ -133,7 +133,7 @@ func (me *identity) placeIn(snapshot []byte) (f wal.Format, err error) {
 	return f, nil
 }
 
-// takePlace stores the snapshot and that identity. Its errors are I/O errors.
+// takePlace stores the snapshot and then the directory's new identity f. Its errors are I/O errors.
 func (me *identity) takePlace(snapshot []byte, f wal.Format) error {
 	if err := metadata.Store(me.node.Env.FS, me.node.DataDir, snapshot); err != nil {
 		return err
@@ -143,6 +143,6 @@ func (me *identity) takePlace(snapshot []byte, f wal.Format) error {
 	}
 	me.snapshot = snapshot
 	me.self.Store(uint64(f.Replica))
-	me.introduce()
+	me.updateHello()
 	return nil
 }

@@ -7,8 +7,8 @@ import (
 	"chronik/protocol/config"
 )
 
-// ignoredLog names each topic config and dynamic broker config without an effect once. Its size is bounded by the
-// number of configs that exist.
+// ignoredLog logs, once each, the topic configs and dynamic broker configs that have no effect. Its size is bounded by
+// the number of configs that exist.
 type ignoredLog struct{ logged map[config.Ignored]bool }
 
 // add logs the configs that it has not seen. where says which topic or broker sets them.

@@ -12,17 +12,18 @@ import (
 )
 
 const (
-	// busyAfter is the time between two checks, a second's ticks apart, beyond which the node is short of CPU. Its
-	// measurements then say nothing about its disk or its links.
+	// busyAfter is the delay between two checks, normally a second, above which the node is assumed to be short of CPU.
+	// Its latencies then say nothing about its disk or network.
 	busyAfter = 1500 * time.Millisecond
 	// syncValidFor is how long the sync time of a log that has fallen idle still counts.
 	syncValidFor = 15 * time.Second
-	// relayedChecks is after how many checks a relayed link is reported.
+	// relayedChecks is the number of consecutive checks after which a relayed peer connection is reported as cut.
 	relayedChecks = 3
 )
 
-// impairment finds faults with which a node runs, but should not lead: a disk or links much slower than those of its
-// peers, and ACLs that are about to expire. It also reports single links that are slow or cut.
+// impairment detects gray failures, with which a node keeps running but should not lead: a disk or network much slower
+// than its peers', and ACLs that are about to become stale. It also reports individual peer connections that are slow or
+// cut.
 type impairment struct {
 	node *actors.Node
 	mesh *peerlink.Mesh
@@ -37,7 +38,7 @@ type impairment struct {
 
 type linkHealth struct {
 	outlier
-	relayed int // checks in a row
+	relayed int // consecutive checks that found the connection relayed
 }
 
 func (x *impairment) register() {
@@ -50,7 +51,7 @@ func (x *impairment) register() {
 	x.node.Metrics.NewGauge("chronik_peer_relayed_bytes_total", func() float64 { return float64(x.mesh.Forwarded.Load()) })
 }
 
-// check runs once a second.
+// check compares this node's latencies with its peers', and publishes whether it is impaired. It runs once a second.
 func (x *impairment) check() {
 	now := x.node.Env.Clock.Monotonic()
 	peers := x.mesh.Peers()
@@ -69,7 +70,8 @@ func (x *impairment) check() {
 	if took := x.node.Health.TakeFastestSync(); took > 0 || now-x.synced > syncValidFor {
 		x.sync, x.synced = took, now
 	}
-	// The lower median is the round trip to a majority. With the upper one of the peers, most nodes are never slow.
+	// The lower median is the round trip to a majority. Comparing it with the peers' upper median ensures that a majority
+	// of the nodes is never marked slow.
 	own.Sync = x.sync
 	own.RoundTrip, _ = medians(trips)
 	x.mesh.Own.Store(own)
@@ -118,7 +120,7 @@ func (x *impairment) reportNode() {
 	}
 }
 
-// checkLink reports a link that is relayed or slow. The end with the lower id does that.
+// checkLink raises a condition for a peer connection that is relayed or slow. Only the end with the lower id does so.
 func (x *impairment) checkLink(now time.Duration, p peerlink.PeerState, usual time.Duration) {
 	h := x.links[p.Node]
 	if h == nil {
@@ -128,7 +130,8 @@ func (x *impairment) checkLink(now time.Duration, p peerlink.PeerState, usual ti
 		h = &linkHealth{}
 		x.links[p.Node] = h
 	}
-	conditions, log, peer := &x.node.Health.Conditions, x.node.Env.Log, fmt.Sprint("node ", p.Node)
+	conditions, log := &x.node.Health.Conditions, x.node.Env.Log
+	peer := fmt.Sprint("node ", p.Node)
 	h.relayed++
 	if !p.Relayed {
 		h.relayed = 0

@@ -10,13 +10,13 @@ import (
 	"chronik/wal"
 )
 
-// leaderlessEvery is the number of ticks between two looks for partitions that have lost their majority.
+// leaderlessEvery is the number of ticks between two scans for partitions that have lost their majority.
 const leaderlessEvery = 600
 
 // recoverHint names the last resort for a cluster whose metadata have no majority.
 var recoverHint = remedy.LostQuorum().Text
 
-// tickLeaderless logs the partitions that had no leader at two looks in a row, while the metadata have one.
+// tickLeaderless logs the partitions that had no leader at two consecutive scans, while the metadata have one.
 func (rs *replicas) tickLeaderless() {
 	if rs.life.ticks%leaderlessEvery != 0 {
 		return
@@ -45,7 +45,7 @@ func (rs *replicas) tickLeaderless() {
 	}
 }
 
-// revived tells a replica of its partition's latest unclean election, unless it knows.
+// revived tells a replica of its partition's latest unclean election, unless it was already told.
 func (c *child) revived(ctx actor.Context, r *cluster.Revival) {
 	if r != nil && r.Generation != c.revival {
 		c.revival = r.Generation
@@ -53,8 +53,8 @@ func (c *child) revived(ctx actor.Context, r *cluster.Revival) {
 	}
 }
 
-// describeLog passes an unclean election's question on. A replica that has not started yet may have the best log,
-// so the question then stays unanswered, and the election fails.
+// describeLog forwards an unclean election's DescribeLog request to the replica. A replica that has not started yet may
+// have the best log, so the request then gets no reply, and the election fails. An unusable replica counts as empty.
 func (rs *replicas) describeLog(ctx actor.Context, m *message.DescribeLog) {
 	if c := rs.running[m.Group]; c != nil {
 		ctx.Send(c.pid, m)

@@ -8,14 +8,14 @@ import (
 )
 
 const (
-	// A latency is an outlier if it is at least slowFloor, and slowFactor times that of the peers, in all samples of
-	// slowFor, which must be at least slowSamples.
+	// A latency is an outlier if it stays at or above both slowFloor and slowFactor times the peers' latency for slowFor,
+	// and for at least slowSamples samples.
 	slowFloor   = 200 * time.Millisecond
 	slowFactor  = 4
 	slowFor     = 10 * time.Second
 	slowSamples = 3
-	// It must then be below half of a threshold for minHold. Each relapse within maxHold doubles that time, since a
-	// node may be fast only while it leads nothing.
+	// To recover, it must stay below half of that threshold for minHold. Each relapse within maxHold doubles that time,
+	// since a node may be fast only while it leads nothing.
 	minHold = 30 * time.Second
 	maxHold = 16 * time.Minute
 )
@@ -25,12 +25,12 @@ type outlier struct {
 	slow       bool
 	own, usual time.Duration // the last sample that was too high
 
-	samples     int           // too high in a row
-	first, last time.Duration // their times
+	samples     int           // consecutive samples that were too high
+	first, last time.Duration // when those samples began; when the last high one was seen while slow
 	hold        ask.Backoff
 }
 
-// observe adds a sample, in which 0 is unknown.
+// observe adds a sample of this node's latency and the peers' usual one. A value of 0 means unknown.
 func (o *outlier) observe(now, own, usual time.Duration) {
 	limit := max(slowFloor, slowFactor*usual)
 	if o.slow {

@@ -19,10 +19,10 @@ import (
 // to their peers they are offline. The node serves its other partitions, and topics can be deleted.
 type overfull struct {
 	waiting map[wal.GroupID]bool
-	// freed is the tick from which the replicas that were removed last have given their memory back.
+	// freed is the tick by which the most recently removed replicas will have released their memory.
 	freed    uint64
 	reported int
-	gauge    atomic.Int64 // reported, for other goroutines
+	gauge    atomic.Int64 // a copy of reported that other goroutines may read
 }
 
 // postpone reports whether a replica must wait for memory. Those of internal topics never do.
@@ -68,7 +68,7 @@ func (rs *replicas) tickOverfull(ctx actor.Context) {
 		"running", len(rs.order), "offline", o.reported, "memory", budget.Size(rs.node.Budget.Memory()))
 }
 
-// checkCapacity refuses a default for topics that a single node could never create.
+// checkCapacity refuses a default partition count that a single node could never create.
 func checkCapacity(mode config.Mode, cfg *config.Broker, b budget.Budget) error {
 	if mode == config.Standalone && int(cfg.NumPartitions) > b.MaxReplicas() {
 		return fmt.Errorf("num.partitions=%d is above the limit of %d partitions for %s of memory; lower it, or %s",

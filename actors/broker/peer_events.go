@@ -7,7 +7,7 @@ import (
 	"chronik/actors/peerlink"
 )
 
-// peerMessage handles messages from links and strangers.
+// peerMessage handles messages from peer connections, including those that have not sent their hello.
 func (b *Broker) peerMessage(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *peerAccepted:
@@ -25,11 +25,11 @@ func (b *Broker) peerMessage(ctx actor.Context) {
 	case *message.PeerRefused:
 		b.peerRefused(m)
 	case *message.Adopt:
-		b.adopted(ctx, m)
+		b.handleAdmission(ctx, m)
 	case *message.Gossip:
 		b.node.View.SetFit(m.From, !m.Unfit)
 		for _, row := range m.Rows {
-			b.leaders.told(row.Group, new(row.Leadership)) // a copy: one row that is kept would keep all
+			b.leaders.told(row.Group, new(row.Leadership)) // copied, so that one row does not keep the whole slice alive
 		}
 	case *tellPeers:
 		b.peers.tellPeers(ctx, b.moving.unfit)
@@ -45,7 +45,7 @@ func (b *Broker) peerUp(ctx actor.Context, m *message.PeerUp) {
 		b.admissions.admit(ctx, p)
 	default:
 		if n := b.node.View.Image().Nodes[m.Node]; n != nil && n.Settings == "" {
-			b.reconfigure(ctx) // with those of its hello
+			b.reconfigure(ctx) // use the settings in its hello
 		}
 		b.leaders.askedAnew(m.Node)
 		b.provisioning.followRotation()
@@ -93,10 +93,10 @@ func (b *Broker) advanceFormation(ctx actor.Context) {
 	}
 }
 
-// adopted handles what a member sends to a blank node: the snapshot of its cluster, which this node then
-// joins, or why it may not join. Members of the cluster get the new addresses of others in the same
+// handleAdmission handles the admission result that a member sends to a blank node: the snapshot of its cluster, which
+// this node then joins, or why it may not join. Members of the cluster get the new addresses of others in the same
 // message.
-func (b *Broker) adopted(ctx actor.Context, m *message.Adopt) {
+func (b *Broker) handleAdmission(ctx actor.Context, m *message.Adopt) {
 	if b.life.formed || b.life.stopping || m.Moved != nil {
 		b.peers.heardWhoMoved(m.Moved)
 		return

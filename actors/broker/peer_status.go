@@ -16,7 +16,8 @@ import (
 	"chronik/wal"
 )
 
-// peerRefusalTicks is how long a refusal explains a missing link. A node that is refused tries again every second.
+// peerRefusalTicks is how long a refusal explains a missing peer connection. A node that is refused tries again every
+// second.
 const peerRefusalTicks = 100
 
 // stillRefused reports whether the last refusal is why a peer is missing.
@@ -25,7 +26,7 @@ func (ps *peers) stillRefused(p *peer) bool {
 	case p.refused == "":
 		return false
 	case p.up != nil:
-		return !p.byUs || p.up.ClusterID == "" // otherwise that was another node with its id
+		return !p.byUs || p.up.ClusterID == "" // otherwise the refusal was for another node with the same id
 	}
 	return p.out || ps.life.ticks-p.refusedAt < peerRefusalTicks
 }
@@ -105,9 +106,9 @@ func (ps *peers) lostQuorum() string {
 	return ""
 }
 
-// outcast reports whether this node was removed from the cluster, or its directory replaced: a member says
-// so, and this node knows no leader of the metadata log. It may still lead partitions whose topics were
-// deleted since, and perhaps created again on other nodes. What it acknowledged would be lost.
+// outcast reports whether this node was removed from the cluster, or its directory replaced: a member says so, and this
+// node knows no leader of the metadata log. It may still lead partitions whose topics were deleted since, and perhaps
+// created again on other nodes. Any writes that it acknowledged would be lost.
 func (ps *peers) outcast() bool {
 	if ps.superseded != "" { // the former members may still have a majority among themselves
 		return true
@@ -124,7 +125,7 @@ func (ps *peers) outcast() bool {
 	return false
 }
 
-// unreachableTicks is how long a member may be disconnected before that is a warning. Links also close when a
+// unreachableTicks is how long a member may be disconnected before that is a warning. Peer connections also close when a
 // cluster forms, and when a node joins or is removed.
 const unreachableTicks = 50
 
@@ -139,7 +140,7 @@ func (ps *peers) warnIfUnreachable(p *peer) {
 	}
 }
 
-// logRefusal logs why there is no link to a peer. Refusals that follow from remove-node are expected.
+// logRefusal logs why there is no connection to a peer. Refusals that follow from remove-node are expected.
 func (ps *peers) logRefusal(m *message.PeerRefused) {
 	text, level := "rejected by peer", slog.LevelError
 	if m.ByUs {
@@ -159,7 +160,7 @@ func (ps *peers) wasRemoved(m *message.PeerRefused) bool {
 	return p != nil && p.registered != "" && ps.node.View.Image().Nodes[m.Node] == nil
 }
 
-// logWaiting logs now and then what the node waits for.
+// logWaiting periodically logs what the node waits for.
 func (ps *peers) logWaiting() {
 	if ps.raftListener != nil && ps.life.ticks%sayEvery == 10 && !ps.life.stopping {
 		level := slog.LevelInfo
@@ -172,7 +173,7 @@ func (ps *peers) logWaiting() {
 	}
 }
 
-// compareFlags compares --peers and --join with the cluster, once this node knows what the cluster knows.
+// compareFlags compares --peers and --join with the cluster, once this node's metadata is current.
 func (ps *peers) compareFlags() {
 	if ps.life.current && !ps.compared {
 		ps.compared = true
@@ -219,7 +220,7 @@ func (l *lifecycle) outcastLevel() slog.Level {
 	return slog.LevelError
 }
 
-// whyNotCurrent returns what keeps this node from knowing everything that the cluster knows, or "".
+// whyNotCurrent returns why this node's metadata is not up to date, or "".
 func (ps *peers) whyNotCurrent() string {
 	switch {
 	case ps.superseded != "":

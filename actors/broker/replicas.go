@@ -19,13 +19,13 @@ type child struct {
 	scheduled
 	pid     *actor.PID
 	self    wal.ReplicaID
-	topic   kafka.TopicID      // as stored
-	born    *cluster.Partition // as of its start
+	topic   kafka.TopicID      // see cluster.Topic.StoredAs
+	born    *cluster.Partition // the partition's metadata when the replica started
 	target  []wal.ReplicaID
 	name    string
 	configs map[string]string
 	mirror  *cluster.Mirror
-	revival uint32 // generation of the latest unclean election that it was told of
+	revival uint32 // assignment generation of the latest unclean election sent to the replica
 }
 
 // replicas runs the partition replicas that the metadata assign to this node.
@@ -43,14 +43,14 @@ type replicas struct {
 
 	st          *onDisk
 	running     map[wal.GroupID]*child
-	order       []wal.GroupID        // of running, sorted; they get messages in this order
+	order       []wal.GroupID        // sorted keys of running; replicas get messages in this order
 	leaving     map[wal.GroupID]bool // replicas that are being stopped and deleted
 	scheduler   scheduler
 	strays      strays
 	overfull    overfull                         // the replicas that wait for memory
-	leaderless  map[wal.GroupID]bool             // replicas that knew no leader at the last look
+	leaderless  map[wal.GroupID]bool             // replicas that knew no leader at the last scan
 	seen        map[kafka.TopicID]*cluster.Topic // topics as of the last reconciliation
-	again       map[kafka.TopicID]bool           // those in seen that wait for a newer image
+	again       map[kafka.TopicID]bool           // topics in seen that must be reconciled again with a newer image
 	metaLast    wal.Index                        // the end of the metadata log when this node started
 	incarnation uint64
 	disk        message.DiskState
@@ -67,7 +67,7 @@ func (rs *replicas) pid(g wal.GroupID) *actor.PID {
 // inUse reports whether a replica is awake, or has had clients recently.
 func (rs *replicas) inUse(g wal.GroupID) bool {
 	c := rs.running[g]
-	return c != nil && (!c.resting || rs.scheduler.now < c.usedTill)
+	return c != nil && (!c.resting || rs.scheduler.now < c.inUseUntil)
 }
 
 // broadcast sends a message to all running partition replicas.
@@ -77,7 +77,7 @@ func (rs *replicas) broadcast(ctx actor.Context, m any) {
 	}
 }
 
-// tellReplicas reports a change of a link to all replicas, including that of the metadata.
+// tellReplicas notifies all replicas, including the metadata replica, that a peer has connected or disconnected.
 func (rs *replicas) tellReplicas(ctx actor.Context, m *message.PeerChanged) {
 	if pid := rs.node.Metadata(); pid != nil {
 		ctx.Send(pid, m)
@@ -89,7 +89,7 @@ func (rs *replicas) tellReplicas(ctx actor.Context, m *message.PeerChanged) {
 	rs.scheduler.admit(ctx)
 }
 
-// handOver has all partitions that this node leads transfer their leadership.
+// handOver asks all replicas that lead on this node to transfer their leadership.
 func (rs *replicas) handOver(ctx actor.Context) {
 	for _, g := range rs.leaders.led() {
 		if c := rs.running[g]; c != nil {

@@ -24,15 +24,16 @@ type restoring struct {
 	settings *config.Settings
 	log      *slog.Logger
 
-	pid      *actor.PID // nil until the metadata have a seed
+	pid      *actor.PID // the restorer actor; nil until a partition needs restoring
 	progress restore.Progress
-	// downloads are the groups whose segments belong to the restorer. offline counts those of a whole cluster.
+	// downloads holds the groups whose segments the restorer is still writing. offline counts those that belong to a
+	// restore of the whole cluster; they keep the node unready.
 	downloads map[wal.GroupID]*cluster.Seed
 	offline   int
 
 	// plan is the restore point from which this node forms a cluster.
 	plan     *restore.Plan
-	planning string // what it waits for until it can carry out the plan
+	planning string // why the plan cannot be carried out yet, or ""
 }
 
 // planned is the outcome of reading the restore point.
@@ -41,18 +42,19 @@ type planned struct {
 	err  error
 }
 
-// planRetry is the pause after the object store has failed to give the restore point.
+// planRetry is the delay before the restore point is read again when the object store is unavailable.
 const planRetry = 2 * time.Second
 
-// readyToForm reports whether this node, the first of some, has what it needs to form their cluster. The others do not
-// read the restore point for that.
+// readyToForm reports whether this node, the founder, can form the cluster. If it needs a restore plan, it starts reading
+// the restore point in the background. The other nodes do not read it to form the cluster.
 func (r *restoring) readyToForm(ctx actor.Context) bool {
 	if r.settings.RestoreFrom == "" || r.plan != nil {
 		return true
 	}
 	if r.planning == "" {
 		r.planning = "reading the restore point from " + r.settings.RestoreFrom
-		e, settings, root, self := r.node.Env, r.settings, ctx.ActorSystem().Root, ctx.Self()
+		e, settings := r.node.Env, r.settings
+		root, self := ctx.ActorSystem().Root, ctx.Self()
 		e.Objects.Go(objectstore.Control, func(job context.Context) {
 			for {
 				plan, err := restore.NewPlan(job, e, settings)
@@ -70,7 +72,8 @@ func (r *restoring) readyToForm(ctx actor.Context) bool {
 	return false
 }
 
-// planned takes the outcome of reading the restore point, if the node still needs it.
+// planned stores the restore plan if the node still needs it, and reports whether it did. A failure to plan is then
+// fatal.
 func (r *restoring) planned(m *planned, needed bool) (ready bool) {
 	r.planning = ""
 	if !needed {
@@ -116,7 +119,7 @@ func (r *restoring) restored(initial []byte) (_ []byte, err error) {
 var errNotRestored = errors.New("this node has --restore-from, but the cluster that it would join was not restored; " +
 	"to restore, start all nodes with the option and empty data directories; to join, remove the option")
 
-// watchSeed makes sure that the restorer knows of a partition's seed.
+// watchSeed starts or wakes the restorer if any of the topic's partitions is being restored.
 func (r *restoring) watchSeed(ctx actor.Context, t *cluster.Topic) {
 	if !slices.ContainsFunc(t.Partitions, func(p *cluster.Partition) bool { return p.Seed != nil }) {
 		return
@@ -132,8 +135,8 @@ func (r *restoring) restorer(ctx actor.Context) *actor.PID {
 	return r.pid
 }
 
-// download has a replica's segments downloaded, and reports whether that was necessary. It is for replicas that may
-// vote before they have heard from a leader; later ones copy from the leader.
+// download asks the restorer to download a replica's segments if necessary, and reports whether it did. Only replicas
+// that may vote before they have heard from a leader download; those added later copy from the leader.
 func (r *restoring) download(ctx actor.Context, p *cluster.Partition, birth *wal.Birth, st *onDisk) bool {
 	self, found := cmp.Or(birth.Self, r.node.Self()), st.inSegments[p.Group]
 	votes := slices.Contains(birth.Voters, self) || (p.Revival != nil && p.Revival.Survivor == self)
@@ -155,7 +158,7 @@ func (r *restoring) download(ctx actor.Context, p *cluster.Partition, birth *wal
 	return true
 }
 
-// downloading reports whether a group's segments belong to the restorer.
+// downloading reports whether the restorer is still writing a group's segments.
 func (r *restoring) downloading(g wal.GroupID) bool { return r.downloads[g] != nil }
 
 // finished records the end of a download.

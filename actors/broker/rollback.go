@@ -29,7 +29,7 @@ const (
 	formatName   = "format.json"
 )
 
-// rollback restarts the node between those steps.
+// rollback restarts the node between the steps of replacing a rolled-back data directory.
 type rollback struct {
 	env         *env.Env
 	dir         string
@@ -177,7 +177,8 @@ func replaceIdentity(fsys vfs.FS, dir, aside string, d *wal.Dir, f wal.Format) e
 	return fsys.RemoveAll(path.Join(dir, rejoinedName))
 }
 
-// setAside makes aside a complete data directory with the data of dir. Its format file comes last.
+// setAside makes aside a complete data directory with the data of dir. The format file is copied last, and marks
+// completion.
 func setAside(fsys vfs.FS, dir, aside string) error {
 	if _, err := fsys.Stat(path.Join(aside, formatName)); err == nil {
 		return fsys.SyncDir(aside)

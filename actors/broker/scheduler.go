@@ -12,19 +12,20 @@ import (
 
 // scheduled is a replica's state in the scheduler.
 type scheduled struct {
-	group    wal.GroupID
-	until    uint64 // the tick that ends its rest
-	usedTill uint64 // the tick until which it counts as in use
-	place    int32  // in deadlines, from 1; 0: none
-	links    uint32 // the version of linkHistory that it knows
-	queued   urgency
-	listed   [outage + 1]bool // the queues that have an entry for it, which may be obsolete
-	resting  bool
-	handOver bool // it is yet to be told to transfer its leadership
+	group      wal.GroupID
+	until      uint64 // the tick at which the resting replica is due
+	inUseUntil uint64 // the tick until which it counts as in use
+	heapIndex  int32  // 1-based index in the deadlines heap; 0 if absent
+	links      uint32 // the version of linkHistory that it knows
+	queued     urgency
+	listed     [outage + 1]bool // the queues that have an entry for it, which may be obsolete
+	resting    bool
+	handOver   bool // it is yet to be told to transfer its leadership
 }
 
-// scheduler decides when replicas get ticks and news. Those that are awake get both at once. Those that rest cost
-// nothing until they are due, and then wake in turn, unless a client or a peer wakes them first.
+// scheduler decides when replicas get ticks and notifications (peer changes and requests to transfer leadership). Awake
+// replicas get both immediately. Resting (quiesced) replicas cost nothing until they are due, and are then woken at a
+// limited rate, unless a client or a peer wakes them first.
 type scheduler struct {
 	node *actors.Node
 	now  uint64 // in ticks
@@ -36,7 +37,7 @@ type scheduler struct {
 	premises  replica.Premises
 }
 
-// add takes a new replica. A deferred one waits for its turn.
+// add registers a new replica. A deferred one starts out resting, and is queued for a wake-up.
 func (s *scheduler) add(g wal.GroupID, c *child, deferred bool) {
 	c.scheduled = scheduled{group: g, links: s.links.version, resting: deferred}
 	if deferred {
@@ -56,7 +57,7 @@ func (s *scheduler) remove(c *child) {
 	s.wakeups.done(c.group)
 }
 
-// tick wakes the replicas that are due. All are if what they have computed their deadlines from has changed.
+// tick wakes the replicas that are due. If the inputs from which they computed their deadlines have changed, all are due.
 func (s *scheduler) tick(ctx actor.Context) {
 	s.now++
 	now := s.now
@@ -74,7 +75,8 @@ func (s *scheduler) tick(ctx actor.Context) {
 	s.admit(ctx)
 }
 
-// admit wakes as many waiting replicas as may wake now. An empty tick lets those with nothing to do say so at once.
+// admit wakes as many waiting replicas as may wake now. Each gets an empty Tick, so that an idle one can go back to rest
+// immediately.
 func (s *scheduler) admit(ctx actor.Context) {
 	for c := s.wakeups.next(s.now); c != nil; c = s.wakeups.next(s.now) {
 		s.wake(ctx, c)
@@ -82,7 +84,7 @@ func (s *scheduler) admit(ctx actor.Context) {
 	}
 }
 
-// wake has a replica ticked, and tells it what it has missed. c is nil if the replica was removed.
+// wake resumes a replica's ticks, and sends it the notifications that it has missed. c is nil if the replica was removed.
 func (s *scheduler) wake(ctx actor.Context, c *child) {
 	if c == nil {
 		return
@@ -102,13 +104,13 @@ func (s *scheduler) wake(ctx actor.Context, c *child) {
 	}
 }
 
-// rest ends a replica's ticks for a while. c is nil if the replica was removed.
+// rest suspends a replica's ticks for the time that it asks for. c is nil if the replica was removed.
 func (s *scheduler) rest(ctx actor.Context, c *child, m *message.ReplicaRests) {
 	if c == nil {
 		return
 	}
 	if m.InUse {
-		c.usedTill = s.now + inUseTicks
+		c.inUseUntil = s.now + inUseTicks
 	}
 	c.resting = true
 	s.awake.remove(c.group)
@@ -116,7 +118,7 @@ func (s *scheduler) rest(ctx actor.Context, c *child, m *message.ReplicaRests) {
 	s.settled(ctx, c.group)
 }
 
-// leaderReported notices the end of an election. It is called before the View has the report.
+// leaderReported frees a replica's wake-up slot when its election ends. It is called before the View has the report.
 func (s *scheduler) leaderReported(ctx actor.Context, m *message.LeadershipChanged) {
 	self := s.node.View.NodeID
 	if m.Leader != 0 && (m.Leadership.Leader != self || s.node.View.Leader(m.Group).Leader != self) {
@@ -124,13 +126,13 @@ func (s *scheduler) leaderReported(ctx actor.Context, m *message.LeadershipChang
 	}
 }
 
-// settled lets another replica wake in the place of one that has found a leader or rests.
+// settled frees the wake-up slot of a replica that has found a leader or gone to rest, and wakes the next one.
 func (s *scheduler) settled(ctx actor.Context, g wal.GroupID) {
 	s.wakeups.done(g)
 	s.admit(ctx)
 }
 
-// notify tells a replica its news, or queues it for admit if it rests.
+// notify sends an awake replica its pending notifications, and queues a resting one for admit.
 func (s *scheduler) notify(ctx actor.Context, c *child) {
 	if !c.resting {
 		s.wake(ctx, c)
@@ -140,7 +142,7 @@ func (s *scheduler) notify(ctx actor.Context, c *child) {
 	switch l := v.Leader(c.group).Leader; {
 	case !c.handOver && l != kafka.NoNode && v.Online(l):
 		s.wakeups.add(c, routine)
-	case s.now < c.usedTill:
+	case s.now < c.inUseUntil:
 		s.wakeups.add(c, outage)
 	default:
 		s.wakeups.add(c, election)

@@ -12,14 +12,14 @@ import (
 	"chronik/actors/peerlink"
 )
 
-// lockout notes that a caller has a cluster secret that this node lacks. It may be a member that looks for this node,
-// which has lost the secret with its disk. The caller has proved nothing, so the note expires.
+// lockout records that a connecting peer uses a cluster secret that this node lacks. The peer may be a member looking for
+// this node, which lost the secret with its disk. The peer is unauthenticated, so the record expires.
 type lockout struct {
 	cause error
 	until uint64 // tick
 }
 
-// note takes the error that has ended a connection before its hello.
+// note starts a lockout if err, which ended a connection before its hello, indicates a missing or wrong secret.
 func (l *lockout) note(err error, now uint64) {
 	for _, cause := range []error{env.ErrUnexpectedTLS, peerlink.ErrWrongSecret} {
 		if errors.Is(err, cause) {
@@ -34,8 +34,8 @@ func (l *lockout) String() string {
 	return fmt.Sprintf("another node is trying to connect: %v; %s", l.cause, remedy.SecretAdvice())
 }
 
-// joinedEnrollment returns what a node stores that finds its cluster secured. Like the other members, it needs no secret
-// in its settings from then on, unless the operator has always kept it there.
+// joinedEnrollment returns the enrollment that a node stores on joining a secured cluster. Like the other members, it
+// needs no secret in its settings from then on, unless the operator has always kept it there.
 func (p *provisioning) joinedEnrollment(sec *cluster.Security) auth.Enrollment {
 	e := *cmp.Or(p.auth.Enrollment(), &auth.Enrollment{})
 	e.Required = true

@@ -32,7 +32,7 @@ type provisioning struct {
 	peers    *peers
 
 	key     *provision.Key    // nil until the command first asks
-	applied *cluster.Security // what the listeners follow
+	applied *cluster.Security // last applied to the listeners
 }
 
 // withSecurity turns ACLs on in a new configuration, if the cluster is secured or may be.
@@ -72,7 +72,7 @@ func (p *provisioning) followSecurity(ctx actor.Context, im *cluster.Image) {
 	}
 }
 
-// enroll stores an enrollment, and applies it to the links.
+// enroll stores an enrollment, and applies it to the peer connections.
 func (p *provisioning) enroll(ctx actor.Context, e auth.Enrollment) error {
 	if err := p.auth.Enroll(e); err != nil {
 		return err
@@ -88,7 +88,8 @@ func (p *provisioning) securePeers() error {
 	return p.peers.secure(p.clusterSecret(), p.secretOptional(), p.auth.Guarded)
 }
 
-// clusterSecret returns the secret of the node's links. One in the settings has precedence, so that it can be rotated.
+// clusterSecret returns the secret of the node's peer connections. One in the settings has precedence, so that it can be
+// rotated.
 func (p *provisioning) clusterSecret() string {
 	if e := p.auth.Enrollment(); e != nil {
 		return cmp.Or(p.settings.ClusterSecret, e.Secret)

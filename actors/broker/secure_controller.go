@@ -20,8 +20,8 @@ func (p *provisioning) forwarded(ctx actor.Context, r provision.Request,
 	return p.run(ctx, &message.Provision{Request: r}, reconfigure).Status, nil
 }
 
-// controllersObstacle returns why the command that sends a request cannot prepare the dedicated controllers, or "".
-// If it went on, the brokers would require a secret that the controllers lack.
+// controllersObstacle returns why the command that sends a request cannot prepare the dedicated controllers, or "". If
+// the command continued, the brokers would require a secret that the controllers lack.
 func controllersObstacle(im *cluster.Image, r *provision.Request) string {
 	if !im.HasControllers() {
 		return ""

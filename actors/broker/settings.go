@@ -22,7 +22,7 @@ type sharedSettings struct {
 	absent *absences
 	own    cluster.Settings
 
-	// heard has the settings from the hellos of members that have not registered any, as below feature level 5.
+	// heard holds the settings from the hellos of members that have not registered any, as below feature level 5.
 	heard       map[kafka.NodeID]cluster.Settings
 	known       []config.Member
 	unknown     []kafka.NodeID
@@ -33,7 +33,7 @@ type sharedSettings struct {
 	fromHeard map[kafka.NodeID]cluster.Settings
 }
 
-// agree returns what follows from the settings that this node knows.
+// agree returns the cluster-wide agreement on settings, computed from the members' settings that this node knows.
 func (s *sharedSettings) agree(im *cluster.Image) *config.Agreement {
 	self := s.node.View.NodeID
 	for _, p := range s.peers.sorted() {
@@ -67,16 +67,16 @@ func sameSettings(a, b *cluster.Image) bool {
 		maps.EqualFunc(a.BrokerConfigs, b.BrokerConfigs, maps.Equal)
 }
 
-// awaited reports whether expiry must wait for a member's registration. Before the raise to feature level 5, a node
-// that was down had no say either.
+// awaited reports whether expiry must wait for a member's registration. Below feature level 5 it never does: the settings
+// of a node that is down are ignored.
 func (s *sharedSettings) awaited(im *cluster.Image, n *cluster.Node) bool {
 	unknown := n.Settings == "" || slices.Contains(s.unknown, n.ID)
 	return im.AtLeast(cluster.Level5) && n.ID != s.node.View.NodeID && unknown && !s.absent.excused(im, n.ID)
 }
 
-// speaksForCluster reports whether this is the first broker that runs. Only that one raises the conditions that all
-// nodes share.
-func (s *sharedSettings) speaksForCluster() bool {
+// reportsForCluster reports whether this node is the connected broker with the lowest id. Only that broker raises the
+// conditions that all nodes share.
+func (s *sharedSettings) reportsForCluster() bool {
 	return !s.node.View.Image().IsController(s.node.View.NodeID) &&
 		!slices.ContainsFunc(s.known, func(m config.Member) bool {
 			id := kafka.NodeID(m.ID)
@@ -86,7 +86,7 @@ func (s *sharedSettings) speaksForCluster() bool {
 
 func (s *sharedSettings) report() {
 	var active []health.Condition
-	if len(s.differences) > 0 && s.speaksForCluster() {
+	if len(s.differences) > 0 && s.reportsForCluster() {
 		active = s.differences
 	}
 	replaceConditions(s.node, health.SettingsDiffer, active, func(problem string) {
@@ -98,7 +98,7 @@ func (s *sharedSettings) report() {
 func (s *sharedSettings) reportGroupsClaim() {
 	var active []health.Condition
 	im, access := s.node.View.Image(), &s.node.Config().Access
-	if im.TokenGroups && !im.HasClaimSetting(access) && im.DeniesTokenGroups(access) && s.speaksForCluster() {
+	if im.TokenGroups && !im.HasClaimSetting(access) && im.DeniesTokenGroups(access) && s.reportsForCluster() {
 		c := health.Condition{Subject: config.KeyGroupsClaim, Problem: "tokens had groups here or at a link's source, but no " +
 			"node has " + config.KeyGroupsClaim + ", so each Deny for a group applies to all OAuth logins"}
 		active = append(active, c.Advise("name the claim, and %s; or, if tokens no longer have groups, delete all Deny ACLs "+
@@ -119,7 +119,7 @@ func replaceConditions(n *actors.Node, kind health.Kind, active []health.Conditi
 	n.Health.Conditions.Replace(kind, active...)
 }
 
-// countHint ends the loss of remedy.ConfirmExpiry.
+// countHint is appended to the description of what remedy.ConfirmExpiry deletes.
 const countHint = "; the command first shows how much"
 
 func shownValue(value string) string { return cmp.Or(value, "empty") }

@@ -18,13 +18,13 @@ import (
 	"chronik/protocol/config"
 )
 
-// maxStrangers bounds the connections without a hello; strangerTicks is how long they may be so.
+// maxStrangers bounds the connections that have not sent a hello; strangerTicks is their timeout.
 const (
 	maxStrangers  = 64
 	strangerTicks = 50
 )
 
-// strangers holds the connections to the peer port until their hello says which link gets them.
+// strangers holds the connections to the peer port until their hello identifies the peer.
 type strangers struct {
 	node     *actors.Node
 	settings *config.Settings
@@ -42,8 +42,8 @@ type stranger struct {
 	since uint64 // tick of arrival
 }
 
-// leave removes a connection from the list of strangers, and reports whether it was there.
-func (ss *strangers) leave(c *peerlink.Conn) bool {
+// remove deletes a connection from the list of strangers, and reports whether it was there.
+func (ss *strangers) remove(c *peerlink.Conn) bool {
 	for i := range ss.waiting {
 		if ss.waiting[i].conn == c {
 			ss.waiting = slices.Delete(ss.waiting, i, i+1)
@@ -61,8 +61,8 @@ func (ss *strangers) expire() {
 	}
 }
 
-// peerAccepted waits for a connection's hello. The oldest one that waits gives way, so that idle connections keep no
-// node out.
+// peerAccepted waits for a connection's hello. At the limit, the oldest waiting connection is closed, so that idle
+// connections cannot lock a node out.
 func (ss *strangers) peerAccepted(ctx actor.Context, s env.Socket) {
 	if ss.life.stopping {
 		s.Close()
@@ -78,7 +78,9 @@ func (ss *strangers) peerAccepted(ctx actor.Context, s env.Socket) {
 // strangerGone handles the end of a connection that has sent no hello.
 func (ss *strangers) strangerGone(m *peerlink.Gone) {
 	ss.peers.lockout.note(m.Err, ss.life.ticks)
-	if _, failed := errors.AsType[*env.HandshakeError](m.Err); ss.leave(m.Conn) && failed {
+	_, failed := errors.AsType[*env.HandshakeError](m.Err)
+	wasWaiting := ss.remove(m.Conn)
+	if wasWaiting && failed {
 		ss.warnOfStranger(m.Conn, m.Err)
 	}
 }
@@ -101,7 +103,7 @@ func (ss *strangers) readHello(f *peerlink.Frame) *peerlink.Hello {
 	return nil
 }
 
-// warnOfStranger logs at most one line in sayEvery ticks: anyone can cause them.
+// warnOfStranger logs a failed handshake, at most once in sayEvery ticks, since anyone can cause one.
 func (ss *strangers) warnOfStranger(c *peerlink.Conn, err error) {
 	if suppressed, ok := ss.invalidLog.Allow(ss.node.Env.Clock.Monotonic()); ok {
 		ss.log.Warn("invalid handshake on --raft-addr; closing connection", "remote", c.Socket.RemoteAddr(), "error", err,
@@ -109,9 +111,9 @@ func (ss *strangers) warnOfStranger(c *peerlink.Conn, err error) {
 	}
 }
 
-// stranger reads a connection's hello, and hands the connection to the link of that peer.
+// stranger reads a connection's hello, and hands the connection to that peer's peerlink actor.
 func (ss *strangers) stranger(ctx actor.Context, f *peerlink.Frame) {
-	if !ss.leave(f.Conn) {
+	if !ss.remove(f.Conn) {
 		f.Done()
 		return
 	}
@@ -124,7 +126,7 @@ func (ss *strangers) stranger(ctx actor.Context, f *peerlink.Frame) {
 		return
 	}
 	p := ss.peers.byID[h.Node]
-	if p == nil && ((ss.life.formed && (h.Joining || ss.peers.joinedSince(h))) || ss.takenBack(h)) {
+	if p == nil && (ss.isNewMember(h) || ss.mayRejoinVia(h)) {
 		ss.peers.makeRoom(ctx)
 		ss.peers.ensureLink(ctx, h.Node, "")
 		p = ss.peers.byID[h.Node]
@@ -138,7 +140,7 @@ func (ss *strangers) stranger(ctx actor.Context, f *peerlink.Frame) {
 	if p != nil && h.ClusterID != "" {
 		p.founding = false
 	}
-	if p == nil && h.Joining && (ss.life.foundsAlone(ss.settings) || (!ss.life.formed && h.Row.Vote == cluster.VoteNever)) {
+	if p == nil && h.Joining && ss.mustAwaitFormation(h) {
 		f.Conn.Socket.Close() // once the cluster exists, the node is admitted at its next attempt
 		return
 	}
@@ -156,16 +158,26 @@ func (ss *strangers) stranger(ctx actor.Context, f *peerlink.Frame) {
 	ctx.Send(p.pid, &peerlink.Incoming{Conn: f.Conn, Hello: h})
 }
 
-// takenBack reports whether this node may accept a member of a cluster that its flags do not name. This
+// isNewMember reports whether a node asks to join this node's cluster, or has joined since this node's last metadata.
+func (ss *strangers) isNewMember(h *peerlink.Hello) bool {
+	return ss.life.formed && (h.Joining || ss.peers.joinedSince(h))
+}
+
+// mustAwaitFormation reports whether a joining node has to wait until this node has formed its cluster.
+func (ss *strangers) mustAwaitFormation(h *peerlink.Hello) bool {
+	return ss.life.foundsAlone(ss.settings) || (!ss.life.formed && h.Row.Vote == cluster.VoteNever)
+}
+
+// mayRejoinVia reports whether this node may accept a member of a cluster that its flags do not name. This
 // node must be blank, and its flags must name no other node: then it may be the first node of that
 // cluster, without its disk. A controller's flags never name the brokers, which may be all that is left.
-func (ss *strangers) takenBack(h *peerlink.Hello) bool {
+func (ss *strangers) mayRejoinVia(h *peerlink.Hello) bool {
 	s := ss.settings
 	alone := len(s.Peers) == 0 && s.Join == ""
 	return !ss.life.formed && h.ClusterID != "" && (alone || s.Role == config.ControllerOnly)
 }
 
-// whyStranger returns why a node without a link here is refused.
+// whyStranger returns why a node that is not a known peer is refused.
 func (ss *strangers) whyStranger(h *peerlink.Hello) string {
 	self, own := ss.node.View.NodeID, ss.peers.hello().Directory
 	switch {
@@ -179,8 +191,8 @@ func (ss *strangers) whyStranger(h *peerlink.Hello) string {
 	return fmt.Sprintf("node %d is not a cluster member and is not listed in --peers of node %d", h.Node, self)
 }
 
-// logStranger logs that a node without a link was refused. A removed node dials every second until it is stopped,
-// so it is logged rarely.
+// logStranger logs that a node that is not a known peer was refused. A removed node dials every second until it is
+// stopped, so it is logged rarely.
 func (ss *strangers) logStranger(h *peerlink.Hello, why, remote string) {
 	if !ss.peers.isOut(h) || ss.node.View.Image().Nodes[h.Node] != nil {
 		ss.log.Warn("rejected peer", "error", why, "remote", remote)

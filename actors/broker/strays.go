@@ -23,7 +23,7 @@ import (
 // operator adopts or deletes them.
 type strays map[wal.GroupID]message.Stray
 
-// add reports whether the stray is new.
+// add records a stray replica and raises its condition. It reports whether the stray is new.
 func (s strays) add(n *actors.Node, r message.Stray) bool {
 	if _, known := s[r.Group]; known {
 		return false
@@ -57,7 +57,8 @@ func topicOf(partition string) string {
 	return partition[:max(0, strings.LastIndexByte(partition, '-'))]
 }
 
-// keepStray sets a replica aside. One that runs goes on, so that it can be adopted, but no longer deletes records.
+// keepStray records a replica as a stray. A running one keeps running, so that `cluster adopt-strays` can bring it back,
+// but no longer deletes records. It is stopped only if another topic now uses its group id.
 func (rs *replicas) keepStray(ctx actor.Context, im *cluster.Image, g wal.GroupID) {
 	c := rs.running[g]
 	if _, known := rs.strays[g]; known && c == nil {
@@ -91,10 +92,11 @@ func (rs *replicas) keepStray(ctx actor.Context, im *cluster.Image, g wal.GroupI
 	}
 }
 
-// deletions is the proof that topics were deleted.
+// deletions looks up whether the metadata record a topic's deletion.
 type deletions struct {
 	im *cluster.Image
-	// known begins with those that the node has just applied, which may be more than an image remembers.
+	// known caches the answers. It starts with the deletions that the node has just applied, which may be more than an
+	// image remembers.
 	known map[kafka.TopicID]bool
 }
 
@@ -106,7 +108,8 @@ func deletionsOf(im *cluster.Image, applied []kafka.TopicID) deletions {
 	return d
 }
 
-// has searches the image once per topic, since each stray asks at every change of the metadata.
+// has reports whether the topic was deleted. It searches the image only once per topic, since every stray is checked at
+// every metadata change.
 func (d deletions) has(id kafka.TopicID) bool {
 	if _, ok := d.known[id]; !ok {
 		d.known[id] = d.im.Deleted(id)

@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	// One member must report a running node with this node's id for takenTicks, and takenCount times. It needs a second
-	// of running, not of being paused, to notice that the machine which this node replaces is gone.
+	// This node's id counts as taken once a single member has reported that takenCount times, over at least takenTicks.
+	// The member needs a second of run time, not counting pauses, to notice that the machine which this node replaces is
+	// gone.
 	takenTicks = uint64(3 * time.Second / tickEvery)
 	takenCount = 4
 	// takenName is the file that keeps a blank node from trying the same id again when a supervisor restarts it:
@@ -23,7 +24,7 @@ const (
 	takenName = "id-taken"
 )
 
-// takenReports has each member's unbroken series of reports that this node's id is taken.
+// takenReports holds each member's unbroken series of reports that this node's id is taken.
 type takenReports map[kafka.NodeID]struct{ first, last, count uint64 }
 
 // add notes a report, and returns whether the series is long enough to be believed.
@@ -48,7 +49,8 @@ func (e *IDTakenError) Error() string {
 		"--node-id; or, to replace that node, stop it and delete %s", e.ID, path.Join(e.Dir, takenName))
 }
 
-// idTaken ends a blank node once it is certain that a running node has its id.
+// idTaken records a member's report that a running node has this blank node's id. Once that is certain, it writes the
+// file takenName and exits.
 func (me *identity) idTaken(from kafka.NodeID, tick uint64) {
 	if !me.taken.add(from, tick) {
 		return

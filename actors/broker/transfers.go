@@ -8,8 +8,8 @@ import (
 	"chronik/wal"
 )
 
-// transfers has the leadership transfers in progress, with the tick at which each ceases to count. Their number is
-// limited, so that their rate follows what the other nodes can take.
+// transfers tracks the leadership transfers in progress, with the tick at which each times out. Their number is limited,
+// so that their rate adapts to what the other nodes can handle.
 type transfers struct{ until map[wal.GroupID]uint64 }
 
 func (t *transfers) begin(g wal.GroupID, now uint64) {
@@ -19,8 +19,8 @@ func (t *transfers) begin(g wal.GroupID, now uint64) {
 	t.until[g] = now + wakingTicks
 }
 
-// room returns how many more may begin. It goes by the View, where the new leader's report arrives even if this
-// node's disk is stalled.
+// room returns how many more transfers may begin. It detects completed ones in the View, where the new leader's report
+// arrives even if this node's disk is stalled.
 func (t *transfers) room(v *cluster.View, now uint64) int {
 	maps.DeleteFunc(t.until, func(g wal.GroupID, until uint64) bool {
 		leader := v.Leader(g).Leader

@@ -10,32 +10,35 @@ import (
 )
 
 const (
-	// maxWaking is how many replicas the node has woken at a time that have neither found a leader nor come to rest.
-	// Their work must take far less than an election timeout.
+	// maxWaking is the number of wake-up slots. A woken replica occupies one until it finds a leader or rests again. The
+	// work of that many replicas must take far less than an election timeout.
 	maxWaking = 512
-	// wakingTicks is how long one of them counts, so that groups that cannot settle do not block the others.
+	// wakingTicks is the longest that a replica occupies a slot, so that groups that cannot settle do not block the
+	// others.
 	wakingTicks = 30
-	// routineTicks is how long it holds back routine wake-ups. While a peer is slow, those would pile up.
+	// routineTicks is how long an unsettled replica counts against the limit for routine wake-ups. While a peer is slow,
+	// those would pile up.
 	routineTicks = 300
-	// inUseTicks is how long a replica counts as in use. It rests between writes that are only 200 ms apart.
+	// inUseTicks is how long a replica counts as in use after client activity. Resting is no sign of disuse: a replica
+	// rests even between writes that are 200 ms apart.
 	inUseTicks = 1200
 )
 
-// urgency is the queue in which a replica waits.
+// urgency is the priority of a wake-up. Each level has its own queue.
 type urgency uint8
 
 const (
 	notQueued urgency = iota
 	routine
 	election // its partition needs another leader
-	outage   // and is in use
+	outage   // like election, and clients are using the partition
 )
 
-// wakeups paces what concerns many resting replicas at once. The next one wakes when another is done, so the rate
-// follows what the cluster can do. A replica is in each queue at most once.
+// wakeups limits concurrent wake-ups when an event affects many resting replicas at once. The next one wakes when another
+// is done, so the rate follows what the cluster can do. A replica is in each queue at most once.
 type wakeups struct {
 	queues    [outage + 1][]*child
-	waking    map[wal.GroupID]uint64 // the tick at which each ceases to count
+	waking    map[wal.GroupID]uint64 // occupied slots, with the tick at which each expires
 	unsettled map[wal.GroupID]uint64 // the same, for routine wake-ups
 }
 
@@ -95,19 +98,19 @@ func (d deadlines) Less(i, j int) bool { return d[i].until < d[j].until }
 
 func (d deadlines) Swap(i, j int) {
 	d[i], d[j] = d[j], d[i]
-	d[i].place, d[j].place = int32(i+1), int32(j+1)
+	d[i].heapIndex, d[j].heapIndex = int32(i+1), int32(j+1)
 }
 
 func (d *deadlines) Push(x any) {
 	c := x.(*child)
 	*d = append(*d, c)
-	c.place = int32(len(*d))
+	c.heapIndex = int32(len(*d))
 }
 
 func (d *deadlines) Pop() any {
 	last := len(*d) - 1
 	c := (*d)[last]
-	*d, c.place = slices.Delete(*d, last, last+1), 0
+	*d, c.heapIndex = slices.Delete(*d, last, last+1), 0
 	return c
 }
 
@@ -118,8 +121,8 @@ func (d *deadlines) set(c *child, until uint64) {
 }
 
 func (d *deadlines) remove(c *child) {
-	if c.place > 0 {
-		heap.Remove(d, int(c.place-1))
+	if c.heapIndex > 0 {
+		heap.Remove(d, int(c.heapIndex-1))
 	}
 }
 
@@ -131,7 +134,7 @@ func (d *deadlines) due(now uint64) *child {
 	return heap.Pop(d).(*child)
 }
 
-// linkHistory has the last loss and the last return of each link, oldest first, for replicas that are told later.
+// linkHistory holds each peer's latest disconnect and reconnect, oldest first, for replay to replicas when they wake.
 type linkHistory struct {
 	version uint32
 	events  []linkEvent
