@@ -7,9 +7,9 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// Excusable returns the nodes that no guard waits for while they are down: those that the autopilot has declared
-// dead, and those without a replica and a vote. Only the metadata quorum can make a node one of them, so a node that is
-// cut off cannot dismiss the others.
+// Excusable returns the nodes that no safety check waits for while they are down: those that the autopilot has declared
+// dead, and those with neither a replica nor a vote. Only the metadata quorum can make a node one of them, so a node that
+// is cut off cannot dismiss the others.
 func (im *Image) Excusable() map[kafka.NodeID]bool {
 	out := im.unassigned()
 	for id, n := range im.Nodes {
@@ -27,7 +27,7 @@ func (im *Image) Vacated() map[kafka.NodeID]bool {
 	return out
 }
 
-// unassigned returns the nodes without a replica and a vote.
+// unassigned returns the nodes with neither a replica nor a vote.
 func (im *Image) unassigned() map[kafka.NodeID]bool {
 	out := map[kafka.NodeID]bool{}
 	for id, n := range im.Nodes {

@@ -11,12 +11,13 @@ import (
 // identifies a version.
 type Access struct {
 	ACLs *acl.Set
-	// Observed has the principals whose requests are recorded instead of refused, with the end of each
-	// observation in Unix milliseconds. acl.Everyone stands for all.
+	// Observed holds the principals whose requests are recorded instead of refused, with the end of each observation in
+	// Unix milliseconds. acl.Everyone stands for all.
 	Observed map[string]int64
 	Quotas   quota.Set
 	Tokens   map[string]*Token // by id
-	// Members needs feature level 6. Like ACLs, they outlast the deletion of a user, who may have other logins.
+	// Members maps users to their groups, and needs feature level 6. Like ACLs, memberships outlast the deletion of a
+	// user, who may have other logins.
 	Members acl.Members
 }
 

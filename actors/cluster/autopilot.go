@@ -6,12 +6,12 @@ type Formation struct {
 	Voters int          `json:"Voters"`
 }
 
-// Removal has the options and the progress of a node's removal.
+// Removal holds the options and the progress of a node's removal.
 type Removal struct {
 	// Force lets partitions lose their replica on the node, while it is down, if no other node can take it.
 	Force bool `json:"Force,omitempty"`
 	// Parallel, if positive, replaces autopilot.max.concurrent.moves for the node's replicas.
 	Parallel int `json:"Parallel,omitempty"`
-	// Drained means that it has no replicas left, and gives up its vote.
+	// Drained means that the node has no replicas left, and gives up its vote.
 	Drained bool `json:"Drained,omitempty"`
 }

@@ -8,7 +8,7 @@ import (
 // MaxSkew is the difference from which two clocks disagree.
 const MaxSkew = time.Minute
 
-// ClockReading is a node's clock.
+// ClockReading is a node's wall clock, as an offset from the local monotonic clock.
 type ClockReading struct {
 	// Wall is Unix time minus the reader's monotonic time, in milliseconds. So it stays valid as time passes.
 	Wall int64
@@ -19,21 +19,22 @@ type ClockReading struct {
 // Trusted returns the earlier of the times before and after the jump.
 func (r ClockReading) Trusted() int64 { return r.Wall - max(r.Jump, 0) }
 
-// Time is what the clocks of several nodes say together, in the unit of ClockReading.
+// Time is the cluster's time, combined from the clocks of several nodes, in the unit of ClockReading.
 type Time struct {
 	// Reached is the latest time that a majority has reached. Data expires by it.
 	Reached int64
-	// Estimate is the most likely time. Times that are stored are not earlier, or their data would expire too soon.
+	// Estimate is the most likely time. Stored timestamps must not be earlier, or their data would expire too soon.
 	Estimate int64
-	// Confirmed says that a majority was heard, and Agreed that it leaves less than MaxSkew of doubt.
+	// Confirmed is set if a majority's clocks were read. Agreed is set if they also determine the time to within MaxSkew.
 	Confirmed, Agreed bool
-	// Steady says that this holds even if recent jumps are undone.
+	// Steady is set if the clocks would agree even if their recent jumps were undone.
 	Steady bool
 
 	anchored bool // Estimate stems from an agreement
 }
 
-// Next returns the time by the clocks of some of a cluster's members, at least one. t is the previous result.
+// Next computes the time from one or more readings, in a cluster with the given number of members. t is the previous
+// result.
 func (t Time) Next(readings []ClockReading, members int) Time {
 	var wall, trusted, untrusted []int64
 	for _, r := range readings {

@@ -45,17 +45,19 @@ type ClusterLink struct {
 	Forward bool `json:"Forward,omitempty"`
 	// Passive is set while this cluster is the primary: the link creates no mirrors, and copies no ACLs, users or schemas.
 	Passive bool `json:"Passive,omitempty"`
-	// Diverged is set for good once a diverged topic was set aside. Groups here may still have offsets of its log.
+	// Diverged is set for good once a diverged topic was set aside. Groups here may still have committed offsets that
+	// refer to that topic's log.
 	Diverged bool `json:"Diverged,omitempty"`
 	// Excluded lists the topics that were promoted and then deleted here, oldest first.
 	Excluded []ExcludedTopic `json:"Excluded,omitempty"`
-	// Copied has the sorted fingerprints of the ACLs, members, credentials, quotas and group configs that the link owns.
+	// Copied holds the sorted fingerprints of the ACLs, members, credentials, quotas and group configs that the link
+	// owns.
 	Copied []uint64 `json:"Copied,omitempty"`
-	// HandedOver has the sorted entries of Copied that this or earlier links had when this cluster became the primary. The link
-	// does not create those grants, members and users again. It needs feature level 6.
+	// HandedOver holds the sorted entries of Copied that this or earlier links owned when this cluster became the
+	// primary. The link does not create those grants, members and users again. It needs feature level 6.
 	HandedOver []uint64 `json:"HandedOver,omitempty"`
-	// Uncertain is set if the link has continued mirrors without knowing what their earlier link had copied. It needs no
-	// feature level: a release that ignores it has no checklist.
+	// Uncertain is set if the link has taken over existing mirrors without knowing what their earlier link had copied. It
+	// needs no feature level: a release that ignores it has no promotion checklist.
 	Uncertain bool `json:"Uncertain,omitempty"`
 	// MinTerm is the lowest Term of a new mirror. One that is deleted and copied again keeps its id, so clients would
 	// ignore it at a lower leader epoch.
@@ -64,7 +66,8 @@ type ClusterLink struct {
 	pattern, exclude *regexp.Regexp // see Compiled
 }
 
-// FormerSource is what outlasts the last link to a cluster, for the next one. It needs feature level 5.
+// FormerSource is the state kept after the last link to a source cluster is deleted, for a later link to inherit. It
+// needs feature level 5.
 type FormerSource struct {
 	// The fields are those of ClusterLink.
 	SourceID   string   `json:"SourceID"`
@@ -76,13 +79,13 @@ type FormerSource struct {
 	MinTerm    wal.Term `json:"MinTerm,omitempty"`
 }
 
-// Legacy returns what a link passes on.
+// Legacy returns the state that other links to the same source inherit from l.
 func (l *ClusterLink) Legacy() FormerSource {
 	return FormerSource{SourceID: l.SourceID, Copied: l.Copied, Passive: l.Passive, Uncertain: l.Uncertain,
 		Diverged: l.Diverged, MinTerm: l.MinTerm, HandedOver: l.HandedOver}
 }
 
-// Inherit adds what another link to the same cluster has passed on. After a complete promotion, the ACLs and users that
+// Inherit merges the state of another link to the same source into l. After a complete promotion, the ACLs and users that
 // were copied belong to this cluster, and HandedOver records them.
 func (l *ClusterLink) Inherit(im *Image, f FormerSource) {
 	l.Diverged, l.MinTerm = l.Diverged || f.Diverged, max(l.MinTerm, f.MinTerm)
@@ -115,8 +118,8 @@ func sortedUnion(a, b []uint64) []uint64 {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }
 
-// IsStandbyOf reports whether this cluster is the primary of no topic that it shares with a source. A fenced topic
-// still counts, since its switchover can fall back. Drills and diverged topics do not.
+// IsStandbyOf reports whether this cluster is the primary of no topic that it shares with a source. A fenced topic still
+// counts as primary here, since its switchover can fall back. Drills and diverged topics do not.
 func (im *Image) IsStandbyOf(sourceID string) bool {
 	return !slices.ContainsFunc(im.Mirrors(), func(t *Topic) bool {
 		m := t.Mirror
@@ -140,7 +143,7 @@ func (im *Image) failedOverWithoutLink(sourceID string) bool {
 	return forced
 }
 
-// Legacies returns what the present and former links to a cluster pass on.
+// Legacies returns the inheritable state of all present and former links to a source cluster.
 func (im *Image) Legacies(sourceID string) []FormerSource {
 	all := slices.Clone(im.FormerSources)
 	for _, l := range im.SortedLinks() {
@@ -202,7 +205,7 @@ func (l *ClusterLink) SkipsProviderTopic(topic string) bool {
 	return l.matches(topic) && l.ofProvider(topic)
 }
 
-// ofProvider reports whether a topic is the provider's own, and matches only because the pattern takes any name.
+// ofProvider reports whether a topic is the provider's own, and matches only because the pattern accepts any name.
 func (l *ClusterLink) ofProvider(topic string) bool {
 	i := slices.IndexFunc(providerTopics, func(prefix string) bool { return strings.HasPrefix(topic, prefix) })
 	return i >= 0 && l.matches("any-name") && !strings.Contains(strings.ReplaceAll(l.Topics, `\`, ""), providerTopics[i])
@@ -219,7 +222,7 @@ func (l *ClusterLink) NamedTopics() (names []string) {
 	return names
 }
 
-// InternalName reports whether a topic is that of a coordinator.
+// InternalName reports whether a topic is the internal topic of the group, transaction or share coordinator.
 func InternalName(topic string) bool {
 	return topic == "__consumer_offsets" || topic == "__transaction_state" || topic == "__share_group_state"
 }
@@ -245,7 +248,7 @@ func (l *ClusterLink) AcceptsGaps(topic string) bool {
 	return err == nil && re.MatchString(topic)
 }
 
-// Excludes reports whether Excluded has a topic.
+// Excludes reports whether Excluded contains a topic.
 func (l *ClusterLink) Excludes(topic string, id kafka.TopicID) bool {
 	return slices.Contains(l.Excluded, ExcludedTopic{topic, id})
 }
@@ -267,8 +270,8 @@ func (l *ClusterLink) Validate() error {
 	}
 	if l.Registry != nil {
 		u, err := url.Parse(l.Registry.URL)
-		if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.User != nil ||
-			strings.ContainsAny(l.Registry.URL, "?#") {
+		isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != ""
+		if !isHTTP || u.User != nil || strings.ContainsAny(l.Registry.URL, "?#") {
 			return errors.New("invalid registry URL; use http(s)://HOST:PORT, without credentials or a query")
 		}
 	}
@@ -344,9 +347,10 @@ type LinkSASL struct {
 	TokenURL   string            `json:"TokenURL,omitempty"`
 	Scope      string            `json:"Scope,omitempty"`
 	Extensions map[string]string `json:"Extensions,omitempty"`
-	// TokenFile is where Password came from. Nodes whose settings allow it read the token there. Level 5.
+	// TokenFile is where Password came from. Nodes whose settings allow it read the token there. It needs feature level
+	// 5.
 	TokenFile string `json:"TokenFile,omitempty"`
-	// URLEncode is sasl.oauthbearer.header.urlencode. Level 5.
+	// URLEncode is sasl.oauthbearer.header.urlencode. It needs feature level 5.
 	URLEncode bool `json:"URLEncode,omitempty"`
 }
 

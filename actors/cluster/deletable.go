@@ -14,7 +14,7 @@ func (t *Topic) CheckDeletable() error {
 		return errors.New("the schema registry's topic cannot be deleted, since its ids would be used again; " +
 			"delete subjects instead")
 	}
-	if t.Mirror != nil && t.Mirror.State == Draining { // its fence would stay at the source
+	if t.Mirror != nil && t.Mirror.State == Draining { // writes would stay fenced at the source
 		return fmt.Errorf("the topic is being promoted; wait, or run %s", remedy.CancelPromotion.With(t.Mirror.Link))
 	}
 	return config.CheckDeletable(t.Name, t.Configs)

@@ -33,7 +33,7 @@ func (e Endpoints) Find(listener string) (host string, port int32) {
 	return "", 0
 }
 
-// At returns the registration as a cluster stores it at its feature level.
+// At returns a copy of the registration without the fields that the image's feature level does not allow.
 func (n Node) At(im *Image) *Node {
 	if !im.AtLeast(Level2) {
 		n.Listeners = ""

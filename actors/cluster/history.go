@@ -16,12 +16,13 @@ type Change struct {
 	Index wal.Index `json:"Index,omitempty"`
 	// Nonce tells two leaders of one term apart, which a rolled-back voter makes possible.
 	Nonce uint64 `json:"Nonce,omitempty"`
-	// Fingerprint is 0 for a change from below feature level 5, of which only the position is known. A history begins
-	// with one if a recovery has raised the level.
+	// Fingerprint is the checksum of the entry's data. It is 0 for a change from below feature level 5, of which only the
+	// position is known. A history begins with one if a recovery has raised the level.
 	Fingerprint uint32 `json:"Fingerprint,omitempty"`
 }
 
-// History has the last change of each term that had one, oldest first. It is immutable.
+// History summarizes a metadata log, so that diverged logs can be detected. It holds the last change of each term that
+// had one, oldest first. It is immutable.
 type History []Change
 
 // Last returns the newest change, or the zero one.

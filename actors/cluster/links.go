@@ -8,7 +8,7 @@ type Link [2]kafka.NodeID
 // LinkBetween returns the link between two nodes.
 func LinkBetween(a, b kafka.NodeID) Link { return Link{min(a, b), max(a, b)} }
 
-// CutLinks returns the links between online nodes that are known to be cut. The result is immutable.
+// CutLinks returns the peer connections between online nodes that are known to be cut. The result is immutable.
 func (v *View) CutLinks() map[Link]bool {
 	if cut := v.cut.Load(); cut != nil {
 		return *cut
@@ -16,5 +16,5 @@ func (v *View) CutLinks() map[Link]bool {
 	return nil
 }
 
-// SetCutLinks replaces them; only the broker actor calls it.
+// SetCutLinks publishes the result of CutLinks; only the broker actor calls it.
 func (v *View) SetCutLinks(cut map[Link]bool) { v.cut.Store(&cut) }

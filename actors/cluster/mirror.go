@@ -12,9 +12,9 @@ import (
 // MirrorState is a topic's step on the way from a mirror to a writable topic, or back.
 type MirrorState string
 
-// The states. Within a generation, a topic never leaves Promoting and Promoted for an earlier one.
+// The states. Within a mirror generation, a topic never leaves Promoting and Promoted for an earlier one.
 const (
-	// Fenced is a formerly writable topic that takes no more records, only the markers of its open transactions.
+	// Fenced is a formerly writable topic that accepts no more records, only the markers of its open transactions.
 	Fenced MirrorState = "fenced"
 	// Mirroring copies, and refuses writes.
 	Mirroring MirrorState = "mirroring"
@@ -22,9 +22,9 @@ const (
 	Forwarding MirrorState = "forwarding"
 	// Draining copies, and delays writes.
 	Draining MirrorState = "draining"
-	// Promoting has each leader log the promotion, after which its partition is writable.
+	// Promoting makes each partition's leader log the promotion, after which its partition is writable.
 	Promoting MirrorState = "promoting"
-	// Promoted means that all partitions have done so.
+	// Promoted means that all partitions have logged the promotion.
 	Promoted MirrorState = "promoted"
 )
 
@@ -33,8 +33,8 @@ type Mirror struct {
 	// Link is the name of the ClusterLink; "" if there is none.
 	Link  string      `json:"Link,omitempty"`
 	State MirrorState `json:"State"`
-	// Generation begins at 1, and grows when a writable topic is fenced. Fences and promotions in a partition's log carry
-	// it, so a leader with stale metadata undoes neither.
+	// Generation is the mirror generation. It begins at 1, and grows when a writable topic is fenced. Fences and
+	// promotions in a partition's log carry it, so a leader with stale metadata undoes neither.
 	Generation uint32 `json:"Generation"`
 	// SourceID is the topic's id at the source; zero if the source has no topic ids.
 	SourceID kafka.TopicID `json:"SourceID"`
@@ -42,13 +42,14 @@ type Mirror struct {
 	Term wal.Term `json:"Term"`
 	// Forced marks a promotion that did not wait for the source.
 	Forced bool `json:"Forced,omitempty"`
-	// Drill marks a forced promotion that left the source alone although it answered, until that becomes the standby.
-	// Discardable adds that the mirror was intact. They need no feature level: a release that ignores them sees an
-	// ordinary promotion.
+	// Drill marks a failover drill: a forced promotion that did not fence the source although it was reachable. It lasts
+	// until the source becomes the standby. Discardable is also set if the mirror was intact, so that the topic may be
+	// deleted and copied again. These fields need no feature level: a release that ignores them sees an ordinary
+	// promotion.
 	Drill       bool `json:"Drill,omitempty"`
 	Discardable bool `json:"Discardable,omitempty"`
 
-	// Revision counts the changes, so that one that rests on an outdated state is refused.
+	// Revision counts the changes, so that an update based on an outdated state is refused.
 	Revision uint64 `json:"Revision,omitempty"`
 	// Cluster is the id of the other cluster. FormerLink is the name under which a topic without a Link is listed.
 	Cluster    string `json:"Cluster,omitempty"`
@@ -62,9 +63,10 @@ type Mirror struct {
 	// DeniesWrites and AllowsReads select the FenceACLs.
 	DeniesWrites bool `json:"DeniesWrites,omitempty"`
 	AllowsReads  bool `json:"AllowsReads,omitempty"`
-	// Cutover is set from Promoting on, unless that only releases a fence. A diverged topic has the other cluster's.
+	// Cutover is set from Promoting on, unless the promotion only releases a write fence. A diverged topic stores the
+	// other cluster's cutover.
 	Cutover *Cutover `json:"Cutover,omitempty"`
-	// Stranded is a lower bound of the offsets that the source has beyond Cutover.
+	// Stranded is a lower bound on the number of offsets that the source has beyond Cutover.
 	Stranded int64 `json:"Stranded,omitempty"`
 	// Overcompacted is set when the source turns compaction off, until an operator resumes the link. Each side compacts
 	// at its own pace, so the mirror may lack records that the source now keeps.
@@ -75,11 +77,12 @@ type Mirror struct {
 	Replaces *Cutover `json:"Replaces,omitempty"`
 }
 
-// DivergedSeparators may precede "diverged" in a name. The first is taken with which no ACL opens the name to more users.
+// DivergedSeparators are the characters that may precede "diverged" in a diverged topic's new name. The first one with
+// which no ACL grants access to more users is chosen.
 const DivergedSeparators = ".-_0123456789"
 
 // MayBeDiverged reports whether a group's position may refer to records that only the replaced topic has. Consumers that
-// were running at the rename can still commit one, with which the group would skip records. m may be nil.
+// were running at the rename can still commit such an offset, which would make the group skip records. m may be nil.
 func (m *Mirror) MayBeDiverged(partition int32, position kafka.Offset) bool {
 	if !m.Copying() || m.Replaces == nil || int(partition) >= len(m.Replaces.Partitions) {
 		return false
@@ -88,12 +91,13 @@ func (m *Mirror) MayBeDiverged(partition int32, position kafka.Offset) bool {
 	return p.End < position && position <= p.SourceEnd
 }
 
-// Copying reports whether the topic takes batches from the source. m may be nil.
+// Copying reports whether the topic copies batches from the source. m may be nil.
 func (m *Mirror) Copying() bool {
 	return m != nil && (m.State == Mirroring || m.State == Forwarding || m.State == Draining)
 }
 
-// ReadOnly reports whether the topic belongs to another cluster. m may be nil.
+// ReadOnly reports whether the topic is a mirror or is fenced, and so stores no records from local producers. m may be
+// nil.
 func (m *Mirror) ReadOnly() bool { return m.Copying() || (m != nil && m.State == Fenced) }
 
 // StoredAs returns the id of the topic's replicas and objects. It never changes, and is never used again.
@@ -113,7 +117,7 @@ func (im *Image) Stored(id kafka.TopicID) *Topic {
 }
 
 // Replaced reports whether a topic's id has passed to a new mirror. storageID is the StorageID that the topic had. The
-// image may be older than that, so it must also show what became of the topic.
+// image may be older than that topic, so a different StorageID proves nothing: the image must record its end (see Ended).
 func (im *Image) Replaced(id, storageID kafka.TopicID) bool {
 	return im.ByID[id] != nil && im.Ended(id, storageID)
 }
@@ -138,8 +142,8 @@ func (im *Image) Mirrors() (topics []*Topic) {
 	return topics
 }
 
-// FollowsSource reports whether a mirror has its source's value of a config. Those configs decide which records a topic
-// accepts and keeps; where and how it stores them is up to each cluster.
+// FollowsSource reports whether a mirror inherits a config from its source topic. Those configs decide which records a
+// topic accepts and keeps; where and how it stores them is up to each cluster.
 func FollowsSource(config string) bool {
 	switch config {
 	case "cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms",

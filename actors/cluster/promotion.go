@@ -14,11 +14,11 @@ type Promotion struct {
 	KeepReadable bool `json:"KeepReadable,omitempty"`
 	// All makes the link passive.
 	All bool `json:"All,omitempty"`
-	// Topics is the operator's pattern, and Accepted has names of checklist items. Only one topic of an attempt
-	// stores them. They need no feature level: a release that ignores them has no checklist.
+	// Topics is the operator's pattern, and Accepted names the checklist items that the operator has waived. Only one
+	// topic of an attempt stores them. They need no feature level: a release that ignores them has no checklist.
 	Topics   string   `json:"Topics,omitempty"`
 	Accepted []string `json:"Accepted,omitempty"`
-	// QuietMs is how long the source's ends must not move; 0 for the default.
+	// QuietMs is how long the source's end offsets must stay unchanged; 0 for the default.
 	QuietMs int64 `json:"QuietMs,omitempty"`
 	// Resume is the state to fall back to.
 	Resume MirrorState `json:"Resume,omitempty"`
@@ -28,7 +28,7 @@ type Promotion struct {
 	Abandoned string `json:"Abandoned,omitempty"`
 }
 
-// Cutover says where the partitions of a topic stood when it was promoted.
+// Cutover records the end offsets of a topic's partitions when it was promoted.
 type Cutover struct {
 	Partitions []PartitionCutover `json:"Partitions"`
 }

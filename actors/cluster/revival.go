@@ -10,8 +10,9 @@ const LossTerms = 100_000
 // LossProducers is how many producer ids a cluster skips when its metadata log may have lost committed entries.
 const LossProducers = 1_000_000_000_000
 
-// Losses grows whenever the metadata are restored, recovered or repaired. The schema registry skips a million ids for
-// each, so any other large skip of NextProducer would use up its ids.
+// Losses returns a counter, derived from NextProducer, that grows whenever the metadata are restored, recovered or
+// repaired. The schema registry skips a million ids for each, so any other large skip of NextProducer would use up its
+// ids.
 func (im *Image) Losses() int64 {
 	return int64((im.NextProducer - (im.ProducerSkip.To - im.ProducerSkip.From)) / LossProducers)
 }
@@ -20,10 +21,10 @@ func (im *Image) Losses() int64 {
 // majority, and all other replicas that existed then are excluded for good.
 type Revival struct {
 	Survivor wal.ReplicaID `json:"Survivor"`
-	// Generation is that of the assignment that the election made. Replicas of earlier ones are excluded.
+	// Generation is the assignment generation that the election created. Replicas of earlier assignments are excluded.
 	Generation uint32 `json:"Generation"`
-	// Term is where the survivor continues: far above any term that the excluded replicas may have reached, so
-	// that no leader epoch is used twice.
+	// Term is the term in which the survivor continues: far above any term that the excluded replicas may have reached,
+	// so that no leader epoch is used twice.
 	Term wal.Term `json:"Term"`
 	// Era is Fence.Era at the election.
 	Era uint64 `json:"Era,omitempty"`
@@ -40,7 +41,8 @@ func (im *Image) Superseded(registration wal.ReplicaID) bool {
 	return registration != 0 && registration < im.RecoveredBelow && im.NodeByReplica(registration) == nil
 }
 
-// TermFloor returns the highest term that the metadata know of. A node that has lost its replica knows no other.
+// TermFloor returns the highest term that the metadata record for the partition. A node that has lost its replica knows
+// no other.
 func (p *Partition) TermFloor() wal.Term {
 	term := p.RestoredTerm
 	if p.Revival != nil {

@@ -13,14 +13,15 @@ type Seed struct {
 	Point  string `json:"Point"`
 	// Topic is the topic's id in the point.
 	Topic kafka.TopicID `json:"Topic"`
-	// Term is that of the restored entries. It is above every leader epoch in them.
+	// Term is the Raft term of the restored entries. It is above every leader epoch in them.
 	Term wal.Term `json:"Term"`
-	// SegmentBytes and SegmentMs decide where segments end. Configs could change between two replicas' downloads.
+	// SegmentBytes and SegmentMs decide where segments end. They are fixed here because the topic's configs could change
+	// between two replicas' downloads.
 	SegmentBytes int64 `json:"SegmentBytes"`
 	SegmentMs    int64 `json:"SegmentMs"`
 
-	// Gaps are what a partial restore leaves out. EndsTransactions says that it lacks coordinators' state, so that each
-	// partition must end its open transactions. Both need feature level 4.
+	// Gaps are what a partial restore leaves out. EndsTransactions is set if the restore lacks the transaction
+	// coordinators' state, so that each partition must end its open transactions. Both need feature level 4.
 	Gaps             []Gap `json:"Gaps,omitempty"`
 	EndsTransactions bool  `json:"EndsTransactions,omitempty"`
 }
@@ -50,7 +51,7 @@ func (s *Seed) Of(partition kafka.PartitionIndex) *Seed {
 	return &own
 }
 
-// Origin says from what a cluster was restored.
+// Origin identifies the restore point from which a cluster was restored.
 type Origin struct {
 	Source string `json:"Source"`
 	Point  string `json:"Point"`

@@ -14,7 +14,8 @@ const (
 	MaxUserSessions = 16
 )
 
-// CatalogSession begins the ids of the Iceberg catalog's sessions. MaxUserSessions counts them apart from the console's.
+// CatalogSession is the id prefix of the Iceberg catalog's sessions. MaxUserSessions counts them apart from the
+// console's.
 const CatalogSession = "catalog-"
 
 // ForCatalog reports whether a session id, or a token that begins with one, is the Iceberg catalog's.
@@ -95,7 +96,7 @@ func (s Sessions) earlier(a, b string) string {
 	return a
 }
 
-// With returns the table with the entries of Decide, or nil if that is empty.
+// With returns a copy of the table with the result of Decide applied, or nil if no session remains.
 func (s Sessions) With(entries Sessions) Sessions {
 	out := Sessions{}
 	maps.Copy(out, s)

@@ -31,8 +31,8 @@ func (s Settings) Decode() (configs map[string]string) {
 	return configs
 }
 
-// Members returns the nodes whose settings are known, and the ids of the others, both sorted. unregistered has
-// settings that take the place of those in the image; it may be nil.
+// Members returns the nodes whose settings are known, and the ids of the others, both sorted. unregistered holds settings
+// that override those in the image; it may be nil.
 func (im *Image) Members(unregistered map[kafka.NodeID]Settings) (known []config.Member, unknown []kafka.NodeID) {
 	for _, id := range slices.Sorted(maps.Keys(im.Nodes)) {
 		settings, ok := unregistered[id]
@@ -52,12 +52,14 @@ func (im *Image) member(id kafka.NodeID, settings Settings) config.Member {
 	n := im.Nodes[id]
 	m := config.Member{ID: int32(id), Controller: n.ControllerOnly, Static: settings.Decode(), Inherited: n.Inherited.Decode()}
 	if im.AtLeast(Level6) {
-		m.CanFollow, m.Dead, m.Followed = true, n.Dead, n.Followed.Decode()
+		m.CanFollow = true
+		m.Dead = n.Dead
+		m.Followed = n.Followed.Decode()
 	}
 	return m
 }
 
-// Agreement returns what follows from the registered settings.
+// Agreement computes the cluster-wide agreement from the nodes' registered settings and the dynamic broker configs.
 func (im *Image) Agreement() *config.Agreement {
 	var members []config.Member
 	for _, id := range slices.Sorted(maps.Keys(im.Nodes)) {
@@ -74,7 +76,7 @@ func encodeIfAny(configs map[string]string) Settings {
 	return EncodeSettings(configs)
 }
 
-// Without returns the configs other than some, or "" if none remain.
+// Without returns the configs without the named ones, or "" if none remain.
 func (s Settings) Without(names ...string) Settings {
 	configs := s.Decode()
 	for _, name := range names {
@@ -83,7 +85,8 @@ func (s Settings) Without(names ...string) Settings {
 	return encodeIfAny(configs)
 }
 
-// Heirs returns the nodes whose Inherited or Followed differ from next, updated and sorted by id. next has the image's nodes.
+// Heirs returns updated registrations, sorted by id, for the nodes whose Inherited or Followed settings differ from those
+// in next. next must include all nodes of the image.
 func (im *Image) Heirs(next *config.Agreement) (rows []*Node) {
 	for _, id := range slices.Sorted(maps.Keys(im.Nodes)) {
 		row, m := *im.Nodes[id], next.Member(int32(id))

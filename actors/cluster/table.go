@@ -20,14 +20,15 @@ type Table struct {
 	// Topic is the topic's StoredAs, and Name its name at the last commit.
 	Topic kafka.TopicID `json:"Topic"`
 	Name  string        `json:"Name"`
-	// Home names the table's directory, if Topic does not. Former is set while the table has no topic. Both need
+	// Home, if set, names the table's directory instead of Topic. Former is set while the table has no topic. Both need
 	// feature level 6.
 	Home   kafka.TopicID `json:"Home,omitzero"`
 	Former *FormerTopic  `json:"Former,omitempty"`
-	// Generation counts the drops. Dropping says that files of earlier generations may be left.
+	// Generation is the table generation: the number of times that the table was dropped. Dropping is set while files of
+	// earlier table generations may remain.
 	Generation int64 `json:"Generation,omitempty"`
 	Dropping   bool  `json:"Dropping,omitempty"`
-	// Version counts the commits of this generation. Metadata names the current metadata file, unless Version is 0.
+	// Version counts the commits of this table generation. Metadata names the current metadata file, unless Version is 0.
 	Version  int64  `json:"Version,omitempty"`
 	Metadata string `json:"Metadata,omitempty"`
 
@@ -47,16 +48,15 @@ type Table struct {
 	Seed *TableSeed `json:"Seed,omitempty"`
 }
 
-// TableProgress is what a table has read of its topic. Each metadata file has a copy.
+// TableProgress records how far a table has read its topic. Each metadata file has a copy.
 type TableProgress struct {
 	// Topic is the topic to which the positions refer, once the table was attached to one. It needs feature level 6.
 	Topic kafka.TopicID `json:"Topic,omitzero"`
 	// Positions lacks the partitions that were never read. They are read from the log start.
 	Positions map[kafka.PartitionIndex]TablePosition `json:"Positions,omitempty"`
-	// Partitions is how many the topic had at the first commit. Later ones are read from offset 0.
+	// Partitions is the topic's partition count at the first commit. Partitions added later are read from offset 0.
 	Partitions int32 `json:"Partitions,omitempty"`
-	// Appended counts the rows that were added, and Era is that of the fence at the last commit. Both need feature
-	// level 6.
+	// Appended counts the rows that were added, and Era is Fence.Era at the last commit. Both need feature level 6.
 	Era      uint64 `json:"Era,omitempty"`
 	Appended int64  `json:"Appended,omitempty"`
 	// Writer identifies the process that made the last commit, by its table actor's start in microseconds. While it
@@ -72,11 +72,11 @@ type TableProgress struct {
 	// the log has lost their records.
 	Missed   int64 `json:"Missed,omitempty"`
 	Diverged int64 `json:"Diverged,omitempty"`
-	// Gap describes the latest of these, which was found at GapAt.
+	// Gap describes the latest missed or diverged offsets; it was found at GapAt.
 	Gap   string          `json:"Gap,omitempty"`
 	GapAt kafka.Timestamp `json:"GapAt,omitempty"`
 
-	// NotRestored has the URLs of metadata files, or of a table's directory, that may have rows which the cluster's
+	// NotRestored holds the URLs of metadata files, or of a table's directory, that may have rows which the cluster's
 	// restore has left in the old prefix. It needs feature level 6.
 	NotRestored []string `json:"NotRestored,omitempty"`
 
@@ -90,33 +90,36 @@ type TableProgress struct {
 // BelowLevel6 reports whether the last commit was made below feature level 6, and so perhaps by release 0.4.0.
 func (p *TableProgress) BelowLevel6() bool { return p.Writer == 0 }
 
-// TablePosition is where a table continues in a partition.
+// TablePosition is a table's read position in a partition.
 type TablePosition struct {
 	Next kafka.Offset `json:"Next"`
-	// Epoch and CRC are those of the batch before Next. Epoch is NoLeaderEpoch if that was not read.
+	// Epoch and CRC are those of the batch before Next. Epoch is NoLeaderEpoch if that batch was not read.
 	Epoch kafka.LeaderEpoch `json:"Epoch"`
 	CRC   uint32            `json:"CRC,omitempty"`
 	// Time is that batch's newest timestamp. The partition with the oldest is read first.
 	Time kafka.Timestamp `json:"Time,omitempty"`
-	// Ends tell a restore how far the table has read before an election. WholeCRC is the batch's checksum as a restore
-	// point has it, which covers the offset and epoch too. Both need feature level 6.
+	// Ends holds the final positions in recent leader epochs, from which a restore learns how far the table had read
+	// before an election. WholeCRC is the batch's checksum as a restore point has it, which covers the offset and epoch
+	// too. Both need feature level 6.
 	Ends     EpochEnds `json:"Ends,omitempty"`
 	WholeCRC uint32    `json:"WholeCRC,omitempty"`
-	// HistoryEnd is where the log ended when it was first read, until Next has passed that. Only beyond it are offsets
-	// that compaction has removed a gap.
+	// HistoryEnd is the log end offset when the partition was first read; it is kept until Next has passed it. Offsets
+	// removed by compaction count as a gap only beyond it.
 	HistoryEnd kafka.Offset `json:"HistoryEnd,omitempty"`
-	// Adopted says that the position came from the store, where another history of the cluster may have written it.
-	// Until it is checked against the log, OwnNext and OwnEpoch are the last position that this history vouches for.
+	// Adopted is set if the position came from a table version in the object store, which another copy of the cluster may
+	// have written. Until it is checked against the log, OwnNext and OwnEpoch are the last position known to be valid in
+	// this cluster.
 	Adopted  bool              `json:"Adopted,omitempty"`
 	OwnNext  kafka.Offset      `json:"OwnNext,omitempty"`
 	OwnEpoch kafka.LeaderEpoch `json:"OwnEpoch,omitempty"`
-	// Attached says that the position was reached in another topic, and is not yet placed in this one. The two logs are
-	// equal up to the lower of OwnNext and the end of OwnEpoch; each is -1 if unknown.
-	// It needs feature level 6.
+	// Attached is set if the position was reached in another topic, and has not yet been mapped to an offset in this one.
+	// The two logs are equal up to the lower of OwnNext and the end of OwnEpoch; each is -1 if unknown. It needs feature
+	// level 6.
 	Attached bool `json:"Attached,omitempty"`
 }
 
-// Position returns where the table continues in a partition. If that is not known, it is the log start. t may be nil.
+// Position returns the table's read position in a partition, and whether it is known. If not, reading begins at the log
+// start. t may be nil.
 func (t *Table) Position(p kafka.PartitionIndex) (TablePosition, bool) {
 	if t == nil {
 		return TablePosition{Epoch: kafka.NoLeaderEpoch}, false
@@ -134,10 +137,10 @@ const TablesDir = "tables/"
 // ID identifies the table, whichever topic it belongs to.
 func (t *Table) ID() kafka.TopicID { return cmp.Or(t.Home, t.Topic) }
 
-// Root returns the directory of all generations, with a slash.
+// Root returns the directory of all table generations, with a trailing slash.
 func (t *Table) Root() string { return TablesDir + t.ID().String() + "/" }
 
-// Dir returns the directory of the table's files, with a slash. Those of later generations sort after it.
+// Dir returns the directory of the table's files, with a trailing slash. Those of later table generations sort after it.
 func (t *Table) Dir() string { return fmt.Sprintf("%s%06d/", t.Root(), t.Generation) }
 
 // SortedTables returns the tables in the order of their names.

@@ -3,7 +3,7 @@ package cluster
 // MaxCatalogEntries bounds OutsideCatalog.Entries, which grow while an outage keeps obsolete ones from being dropped.
 const MaxCatalogEntries = 2 * MaxTables
 
-// OutsideCatalog is what the cluster has published to an outside Iceberg catalog. It is immutable, and needs feature
+// OutsideCatalog records what the cluster has published to an outside Iceberg catalog. It is immutable, and needs feature
 // level 6.
 type OutsideCatalog struct {
 	// Store is the URL of the store whose tables may be published. It is empty before the first publication, and after
@@ -18,8 +18,8 @@ type CatalogEntry struct {
 	// Dir is the table's Dir, and Topic the name of its topic.
 	Dir   string `json:"Dir"`
 	Topic string `json:"Topic"`
-	// TakeOver permits overwriting the entry of a copy of the table, and Replace any entry. An operator gives them for
-	// one publication, so that two clusters do not take turns.
+	// TakeOver permits overwriting the entry of a copy of the table, and Replace any entry. An operator grants them for
+	// one publication only, so that two clusters do not keep overwriting each other's entries.
 	TakeOver bool `json:"TakeOver,omitempty"`
 	Replace  bool `json:"Replace,omitempty"`
 }

@@ -6,13 +6,13 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// TableColumns is what listing a table tells of its columns.
+// TableColumns summarizes a table's columns for table listings.
 type TableColumns struct {
-	// Upgraded says that the table has kafka_diverged and kafka_type.
+	// Upgraded is set if the table has the columns kafka_diverged and kafka_type.
 	Upgraded bool `json:"Upgraded,omitempty"`
 	// Diverged is the name of kafka_diverged in this table.
 	Diverged string `json:"Diverged,omitempty"`
-	// Splits describes the newest few fields that have got another column, and SplitCount counts all.
+	// Splits describes the newest few fields that were given an additional column, and SplitCount counts all.
 	Splits     []string `json:"Splits,omitempty"`
 	SplitCount int      `json:"SplitCount,omitempty"`
 	// Renames and RenameCount do the same for Protobuf fields that fill a column of another name.
@@ -25,11 +25,11 @@ type RowQuality struct {
 	// Rows and Bad count the last commit's rows, and a sample of the earlier ones.
 	Rows int64 `json:"Rows,omitempty"`
 	Bad  int64 `json:"Bad,omitempty"`
-	// Reasons has the latest few, newest first.
+	// Reasons holds the latest few reasons, newest first.
 	Reasons []BadRowReason `json:"Reasons,omitempty"`
 }
 
-// BadRowReason counts bad or undecoded rows since their reason entered the list. Text has nothing of a record.
+// BadRowReason counts bad or undecoded rows since their reason entered the list. Text contains no record data.
 type BadRowReason struct {
 	Text   string          `json:"Text"`
 	Rows   int64           `json:"Rows"`
@@ -41,7 +41,7 @@ func (q RowQuality) MostlyBad() bool { return 2*q.Bad > q.Rows && len(q.Reasons)
 
 // After returns the quality after a commit. The last of its reasons is listed first.
 func (q RowQuality) After(commit RowQuality, now kafka.Timestamp) RowQuality {
-	// The sample keeps a single row of a quiet topic from deciding.
+	// Earlier rows keep some weight, so that a single bad row of a quiet topic does not dominate the ratio.
 	const sampleRows, maxReasons = 20, 4
 	for commit.Rows > 0 && q.Rows > sampleRows {
 		q.Rows /= 2

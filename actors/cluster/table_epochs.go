@@ -7,7 +7,7 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// EpochEnds has a table's last position in each of a partition's recent leader epochs, the latest first. It is text, so
+// EpochEnds holds a table's last position in each of a partition's recent leader epochs, the latest first. It is text, so
 // that positions stay small and comparable.
 type EpochEnds string
 
@@ -16,7 +16,8 @@ const (
 	epochEndFormat = "%d:%d:%x" // Epoch, Next and WholeCRC
 )
 
-// EndsAt returns the Ends of the position that follows p in an epoch.
+// EndsAt returns the Ends for the position after p, given that position's leader epoch. If the epoch changes, p is added
+// as the end of its own epoch.
 func (p TablePosition) EndsAt(epoch kafka.LeaderEpoch) EpochEnds {
 	if epoch == p.Epoch || p.Epoch == kafka.NoLeaderEpoch {
 		return p.Ends

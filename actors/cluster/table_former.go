@@ -7,17 +7,17 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// FormerTopic is what a table remembers of the topic that it has lost.
+// FormerTopic describes a table's topic after the topic was deleted, or the table was detached from it.
 type FormerTopic struct {
-	// Configs has the topic's table configs and its deletion protection. Retention and protection still apply.
+	// Configs holds the topic's table configs and its deletion protection. Retention and protection still apply.
 	Configs map[string]string `json:"Configs,omitempty"`
-	// Logs has the bounds of each partition at the deletion of a topic that was filling the table, until the
+	// Logs holds the bounds of each partition at the deletion of a topic that was filling the table, until the
 	// coordinator has recorded the FinalProgress.
 	Logs []LogBounds `json:"Logs,omitempty"`
-	// PausedUntil is the time up to which no replica accepts records beyond Logs, or 0 if one was not paused.
+	// PausedUntil is the time up to which no replica accepts records beyond Logs, or 0 if any partition was not paused.
 	PausedUntil kafka.Timestamp `json:"PausedUntil,omitempty"`
 
-	// Cluster and SourceID name a link's source topic, whose next mirror takes over the table. Shared has, for each
+	// Cluster and SourceID name a link's source topic, whose next mirror takes over the table. Shared holds, for each
 	// partition, the offset before which the source has the same records, if that is known.
 	Cluster  string         `json:"Cluster,omitempty"`
 	SourceID kafka.TopicID  `json:"SourceID,omitzero"`
@@ -49,7 +49,8 @@ func (t *Table) Unread(logs []LogBounds) (offsets int64, unknown int) {
 	return offsets, unknown
 }
 
-// FinalProgress returns the table's progress, with what it lacked at the deletion of its topic as a gap.
+// FinalProgress returns the table's progress, with the offsets that were unread at the deletion of its topic recorded as
+// a gap.
 func (t *Table) FinalProgress(now kafka.Timestamp) TableProgress {
 	p := t.Progress
 	if t.Former == nil {
@@ -100,7 +101,8 @@ func (im *Image) TableConfig(id kafka.TopicID) (c config.TopicTable) {
 // MayHaveRows reports whether the table has rows, or is being restored.
 func (t *Table) MayHaveRows() bool { return t.Rows > 0 || t.Seed != nil }
 
-// CheckTableDeletable refuses to remove the rows of a protected table. A link takes tables from protected topics too.
+// CheckTableDeletable refuses to remove the rows of a protected table. A table without a topic can still be protected,
+// since a cluster link detaches tables from protected topics too.
 func (im *Image) CheckTableDeletable(t *Table) error {
 	if topic := im.Stored(t.Topic); topic != nil {
 		return config.CheckDeletable(topic.Name, topic.Configs)
@@ -129,7 +131,7 @@ func (im *Image) Stranded(t *Table) bool {
 	return t.Version > 0 && (topic == nil || diverged)
 }
 
-// AsAttached returns the position as one of another topic, of whose relation to this one nothing is known.
+// AsAttached converts the position for use in another topic, whose log is not known to share any records with this one.
 func (p TablePosition) AsAttached() TablePosition {
 	return TablePosition{Next: p.Next, Epoch: kafka.NoLeaderEpoch, CRC: p.CRC, Time: p.Time,
 		Attached: true, OwnNext: kafka.NoOffset, OwnEpoch: kafka.NoLeaderEpoch}

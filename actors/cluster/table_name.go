@@ -66,9 +66,9 @@ func (im *Image) CheckTableName(topic string, configs map[string]string, seed *T
 	return nil
 }
 
-// reserved reports whether deleted topics' tables have a name, and none of them is this topic's to continue. Otherwise
-// the right to alter any topic would suffice to replace such a table in catalogs. As among topics, two names conflict
-// only if one of them is configured.
+// reserved reports whether tables of deleted topics use a name, and none of them is a predecessor of this topic's table.
+// Otherwise the right to alter any topic would suffice to replace such a table in catalogs. As among topics, two names
+// conflict only if one of them is configured.
 func (im *Image) reserved(name, topic string, renamed bool, seed *TableSeed) (taken bool) {
 	for id, t := range im.Tables {
 		if t.Version == 0 || im.Stored(id) != nil {

@@ -6,35 +6,37 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// TableRewrites is what retention, `table erase` and `table repair` have done to a table. It has no keys.
-// It needs feature level 6.
+// TableRewrites records what retention, `table erase` and `table repair` have done to a table. It contains no record
+// keys. It needs feature level 6.
 type TableRewrites struct {
 	// Retention has removed the files up to the version ExpiredAt whose rows all precede Expired.
 	Expired   kafka.Timestamp `json:"Expired,omitempty"`
 	ExpiredAt int64           `json:"ExpiredAt,omitempty"`
-	// Erased has the sidecar files that list the erased rows. ErasuresLost says that another one was lost.
+	// Erased names the sidecar files that list the erased rows. ErasuresLost is set if a further sidecar file was lost.
 	Erased       []string `json:"Erased,omitempty"`
 	ErasuresLost bool     `json:"ErasuresLost,omitempty"`
-	// ErasedEnds has the offset after each partition's last erased row, and ErasedTimes bounds the times of all.
+	// ErasedEnds holds the offset after each partition's last erased row, and ErasedTimes bounds the timestamps of all
+	// erased rows.
 	ErasedEnds  map[kafka.PartitionIndex]kafka.Offset `json:"ErasedEnds,omitempty"`
 	ErasedTimes Interval                              `json:"ErasedTimes,omitzero"`
 	// RestoredFrom is the original of the table's topic, if the table was attached while that was being restored.
 	RestoredFrom kafka.TopicID `json:"RestoredFrom,omitzero"`
 
-	// Task is the last erasure or repair. Removed counts the rows that it has erased, over all its coordinators.
+	// Task identifies the last erasure or repair. Removed counts the rows that it has erased, over all its coordinators.
 	Task    int64 `json:"Task,omitempty"`
 	Removed int64 `json:"Removed,omitempty"`
 
-	// Lost and Refilled count the rows of the last repair. Inexact says that the refilled rows may differ from the lost ones.
+	// Lost and Refilled count the rows of the last repair. Inexact is set if the refilled rows may differ from the lost
+	// ones.
 	Lost     int64 `json:"Lost,omitempty"`
 	Refilled int64 `json:"Refilled,omitempty"`
 	Inexact  bool  `json:"Inexact,omitempty"`
-	// Refill is set while a repair looks for the lost rows. No file or record is deleted meanwhile.
+	// Refill is set while a repair reads the lost rows from the topic again. No file or record is deleted meanwhile.
 	Refill *LostRows `json:"Refill,omitempty"`
 	// RefilledAt is when the refill began, or last added rows.
 	RefilledAt kafka.Timestamp `json:"RefilledAt,omitempty"`
-	// Postponed is a refill that could not read all partitions. It holds nothing back, and the next repair resumes it.
-	// ErasedSince says that an erasure has not seen its rows.
+	// Postponed is a refill that could not read all partitions. It blocks no deletion, and the next repair resumes it.
+	// ErasedSince is set if an erasure has run since, and so has missed the rows still to be refilled.
 	Postponed   *LostRows `json:"Postponed,omitempty"`
 	ErasedSince bool      `json:"ErasedSince,omitempty"`
 
@@ -63,11 +65,11 @@ type LostRows struct {
 	Version int64    `json:"Version"`
 	Offsets Interval `json:"Offsets"`
 	Times   Interval `json:"Times"` // in milliseconds
-	// Diverged is their lowest kafka_diverged. It improves on an inexact RowRank.
+	// Diverged is the lowest kafka_diverged of the lost rows. It tightens the lower bound of an inexact RowRank.
 	Diverged int64 `json:"Diverged,omitempty"`
 }
 
-// maxRowRanks bounds the RowRanks of a partition, since every commit has them.
+// maxRowRanks bounds the RowRanks of a partition, since every commit stores them.
 const maxRowRanks = 4
 
 // RowRank is the kafka_diverged of a partition's records from an offset on. It is a lower bound if Inexact is set.
@@ -90,7 +92,8 @@ func (r RowRanks) At(offset kafka.Offset) RowRank {
 	return RowRank{Diverged: -1}
 }
 
-// With returns a copy in which next applies to all offsets from its own on. To make room, it joins the two oldest ranks.
+// With returns a copy in which next applies to all offsets from next.From on. To make room, it merges the two oldest
+// ranks.
 func (r RowRanks) With(next RowRank) RowRanks {
 	ranks := slices.DeleteFunc(slices.Clone(r), func(rank RowRank) bool { return rank.From >= next.From })
 	if ranks.At(next.From).Diverged != next.Diverged {

@@ -21,9 +21,10 @@ type TableSeed struct {
 	Progress *TableProgress `json:"Progress,omitempty"`
 	// Logs describes the topic's partitions in the point. A restore adds them.
 	Logs map[kafka.PartitionIndex]RestoredLog `json:"Logs,omitempty"`
-	// MayBeEmpty says that the table was new or dropped at that time, so that a lack of files is no loss.
+	// MayBeEmpty is set if the table was new or dropped at the time of the point, so that finding no files is not data
+	// loss.
 	MayBeEmpty bool `json:"MayBeEmpty,omitempty"`
-	// Partial accepts a version with missing or corrupt files if no whole one has the rows of the point.
+	// Partial accepts a version with missing or corrupt files if no intact version has the rows of the point.
 	Partial bool `json:"Partial,omitempty"`
 }
 
@@ -34,9 +35,10 @@ type RestoredLog struct {
 	CRC  uint32       `json:"CRC,omitempty"`
 }
 
-// lastShared returns the furthest position up to which a table has provably skipped none of the log's records, given
-// its position at the point and a later one. An election looks like a rollback to a recent copy, after which the same
-// offsets have other records. So a position counts only in the point's own epoch, or directly after the log's last batch.
+// lastShared returns the furthest position up to which a table has provably skipped none of the log's records, given its
+// position at the point and a later one. A leader election cannot be distinguished from a rollback to a recent copy,
+// after which the same offsets hold different records. So a position counts only in the point's own epoch, or directly
+// after the log's last batch.
 func (l RestoredLog) lastShared(point, later TablePosition) (_ TablePosition, found bool) {
 	if point.Adopted || point.Attached || later.Adopted || later.Attached {
 		return point, false
@@ -54,7 +56,7 @@ func (l RestoredLog) lastShared(point, later TablePosition) (_ TablePosition, fo
 
 // TableSource is the directory of a table in any object store.
 type TableSource struct {
-	// Store is a URL; "" is the own store of the cluster or restore point that has the seed.
+	// Store is a URL; "" means the store of the cluster or restore point that holds the seed.
 	Store      string        `json:"Store,omitempty"`
 	ID         kafka.TopicID `json:"ID"`
 	Generation int64         `json:"Generation,omitempty"`
@@ -107,7 +109,7 @@ func (t *Table) AsSeed(im *Image) *TableSeed {
 	return &seed
 }
 
-// In returns the seed as another cluster sees it, given the URL of the store that the seed calls its own.
+// In returns the seed as another cluster sees it, given the URL of the store that an empty TableSource.Store refers to.
 func (s TableSeed) In(store string) *TableSeed {
 	s.Sources = slices.Clone(s.Sources)
 	for i := range s.Sources {
@@ -126,7 +128,10 @@ func (s *TableSeed) NeedsOtherStore() bool {
 // KeptTable returns the table from which a seed was taken, if its topic has been deleted. Otherwise it returns nil.
 func (im *Image) KeptTable(s *TableSeed) *Table {
 	t := im.TableByID(s.Sources[0].ID)
-	if t == nil || t.Generation != s.Sources[0].Generation || im.Stored(t.Topic) != nil || (t.Version == 0 && t.Seed == nil) {
+	if t == nil || t.Generation != s.Sources[0].Generation || im.Stored(t.Topic) != nil {
+		return nil
+	}
+	if t.Version == 0 && t.Seed == nil {
 		return nil
 	}
 	return t
@@ -151,7 +156,7 @@ func (s *TableSeed) OnlyRepaired(later *TableProgress) bool {
 // After a gap, takeover or attach, they return to the point's positions; after an election, to lastShared.
 // It reports whether it replaced the positions. s may be nil.
 func (s *TableSeed) Rewind(later *TableProgress, now kafka.Timestamp) bool {
-	if s == nil || s.Progress == nil || len(s.Sources) > 1 { // the latter has the positions of an earlier point
+	if s == nil || s.Progress == nil || len(s.Sources) > 1 { // with several sources, the positions are from an earlier point
 		return false
 	}
 	point, elected := s.Progress, false

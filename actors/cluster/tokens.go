@@ -32,7 +32,7 @@ func TokenHMAC(secret, id string) []byte {
 	return mac.Sum(nil)
 }
 
-// TokenDigest returns what identifies an HMAC in the metadata without revealing it.
+// TokenDigest returns the hash that identifies an HMAC in the metadata without revealing it.
 func TokenDigest(mac []byte) []byte {
 	sum := sha256.Sum256(mac)
 	return sum[:]

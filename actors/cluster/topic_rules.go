@@ -22,8 +22,8 @@ func (im *Image) PartitionsUnder(r config.TopicRule) (count int64) {
 	return count
 }
 
-// LayoutOf returns what rules see of a topic with these partitions and configs. A partition that is being reassigned
-// counts with its target.
+// LayoutOf returns the properties that topic rules check, for a topic with these partitions and configs. A partition that
+// is being reassigned counts with its target.
 func LayoutOf(partitions []*Partition, configs map[string]string, b *config.Broker) config.TopicLayout {
 	layout := config.TopicLayout{Replicas: math.MaxInt32, Defaults: &b.TopicDefaults}
 	layout.Config, _ = config.EffectiveTopic(configs, b) // an invalid config does not affect the others

@@ -25,17 +25,18 @@ func (im *Image) Policy(a *config.Access, principal string, claim acl.Claim) acl
 	return p
 }
 
-// SourceHasTokenGroups is the entry of ClusterLink.Copied that says that the source takes groups from tokens.
+// SourceHasTokenGroups is a sentinel in ClusterLink.Copied: the source reads group memberships from OAuth tokens.
 const SourceHasTokenGroups uint64 = 0
 
-// TokensHaveGroups reports whether tokens have groups in this cluster. a has the settings of the asking node, which may
-// not have registered them yet.
+// TokensHaveGroups reports whether this cluster reads group memberships from OAuth tokens. a holds the settings of the
+// calling node, which may not have registered them yet.
 func (im *Image) TokensHaveGroups(a *config.Access) bool {
 	return im.AtLeast(Level6) && (im.TokenGroups || a.GroupsClaim != "")
 }
 
-// UpdateTokenGroups updates TokenGroups in a draft. One node with the claim setting sets it, so that a client cannot
-// escape a Deny by using another node; so does a link's source. It then lasts as long as any Deny for a group.
+// UpdateTokenGroups updates TokenGroups in an unpublished image. The flag is set if any node has the claim setting, so
+// that a client cannot escape a Deny by using another node, or if an active link's source has it. It then stays set while
+// any Deny ACL for a group exists.
 func (im *Image) UpdateTokenGroups() {
 	found := im.GroupsClaim() != ""
 	for _, l := range im.Links {
@@ -50,7 +51,7 @@ func (im *Image) DeniesTokenGroups(a *config.Access) bool {
 	return im.TokensHaveGroups(a) && slices.ContainsFunc(im.Rules().ACLs.All(), acl.ACL.DeniesGroup)
 }
 
-// HasClaimSetting reports whether a node of this cluster takes groups from tokens. a has the settings of the asking one.
+// HasClaimSetting reports whether a node of this cluster reads groups from tokens. a holds the calling node's settings.
 func (im *Image) HasClaimSetting(a *config.Access) bool {
 	return im.AtLeast(Level6) && (a.GroupsClaim != "" || im.GroupsClaim() != "")
 }
