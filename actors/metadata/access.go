@@ -70,7 +70,8 @@ func applyAccess(d *cluster.Image, r *accessRecord) {
 		}
 	}
 	d.Access = &a
-	if a.ACLs == nil && a.Observed == nil && a.Quotas == nil && a.Tokens == nil && a.Members == nil {
+	empty := a.ACLs == nil && a.Observed == nil && a.Quotas == nil && a.Tokens == nil && a.Members == nil
+	if empty {
 		d.Access = nil
 	}
 }
@@ -192,7 +193,7 @@ func observe(have map[string]int64, o *message.Observe, r *accessRecord) error {
 	return nil
 }
 
-// alterQuotas expects each entity at most once.
+// alterQuotas adds the valid quota changes to r, and returns a result for each change. An entity may occur only once.
 func alterQuotas(have quota.Set, changes []message.QuotaChange, r *accessRecord) []message.AccessResult {
 	results := make([]message.AccessResult, len(changes))
 	count := len(have)

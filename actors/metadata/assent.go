@@ -16,11 +16,13 @@ import (
 	"chronik/wal"
 )
 
-// verdict is the body of a leader's answer to a barrier. Nothing expires while it names a doubt. Earlier releases ignore it.
+// verdict is the body of a leader's answer to a barrier. Expiry is paused while it reports an outdated leader or unheard
+// members. Earlier releases ignore it.
 type verdict struct {
 	Outdated bool `json:"Outdated,omitempty"`
 	// Outvoted lets an outdated leader confirm ACLs; see assent.outvotes.
-	Outvoted  bool            `json:"Outvoted,omitempty"`
+	Outvoted bool `json:"Outvoted,omitempty"`
+	// Objectors are the members that have reported committed entries which a leader lacks.
 	Objectors []wal.ReplicaID `json:"Objectors,omitempty"`
 	// Settled are the objectors from the barrier's body that have agreed since, or are no longer members.
 	Settled []wal.ReplicaID `json:"Settled,omitempty"`
@@ -28,13 +30,14 @@ type verdict struct {
 	Unheard []kafka.NodeID `json:"Unheard,omitempty"`
 }
 
-// assent decides whether expiry may go by a leader's metadata. Any member may have committed entries that the voters
-// lost by being put back from copies, so a new leader waits until one of these holds:
+// assent decides whether a leader's metadata are current enough for retention and compaction to rely on. Any member may
+// have committed entries that the voters lost when their disks were rolled back to older copies, so a new leader waits
+// until one of these holds:
 //
 //   - Every member has answered it without an objection. A dead one is awaited only for StaleAfter: long enough to
 //     connect if it has returned since the copies were made.
-//   - Every majority includes a voter that has run since a leader last passed this test. A disk is put back only
-//     between two processes.
+//   - Every majority includes a voter that has run since a leader last passed this test. A disk can be rolled back only
+//     while its node is stopped.
 //   - The silent members have been awaited for autopilot.dead.node.timeout.ms.
 //
 // An objection has no timeout, and all nodes store it.
@@ -43,16 +46,17 @@ type assent struct {
 	group     *raftgroup.Group
 	objectors divergence.Objectors
 
-	running    map[wal.ReplicaID]bool // this node and the peers that have been connected since the last good verdict
-	doubtSince *time.Duration         // when the first verdict after that one arrived
+	running    map[wal.ReplicaID]bool // this node and the peers that have been connected since the last doubt-free verdict
+	doubtSince *time.Duration         // when the first doubting verdict since then arrived
 	connected  map[wal.ReplicaID]bool
-	wasCurrent bool // this process has had a good verdict
+	wasCurrent bool // this process has received a doubt-free verdict
 
-	// These are about this replica's term as the leader.
-	agreed    map[wal.ReplicaID]bool // they have stored an entry of the term
-	firstBeat map[wal.ReplicaID]int  // the tick of each member's first answer to a heartbeat
-	heard     map[wal.ReplicaID]bool
-	passed    bool
+	// These fields cover this replica's current term as leader. heard holds the members that have responded without
+	// objecting, and passed is set once no member is awaited any longer.
+	agreed         map[wal.ReplicaID]bool // members that have stored an entry of the term
+	firstHeartbeat map[wal.ReplicaID]int  // the tick of each member's first answer to a heartbeat
+	heard          map[wal.ReplicaID]bool
+	passed         bool
 }
 
 func newAssent(node *actors.Node, group *raftgroup.Group) *assent {
@@ -64,7 +68,7 @@ func newAssent(node *actors.Node, group *raftgroup.Group) *assent {
 
 func (a *assent) roleChanged() {
 	a.agreed, a.heard = map[wal.ReplicaID]bool{}, map[wal.ReplicaID]bool{}
-	a.firstBeat = map[wal.ReplicaID]int{}
+	a.firstHeartbeat = map[wal.ReplicaID]int{}
 	a.passed = false
 }
 
@@ -75,15 +79,15 @@ func (a *assent) peerChanged(r wal.ReplicaID, up bool) {
 	}
 	delete(a.connected, r)
 	delete(a.running, r)
-	delete(a.firstBeat, r)
+	delete(a.firstHeartbeat, r)
 }
 
 // answered notes a member's response in this leader's term, unless that is an objection.
 func (a *assent) answered(m *pb.Message, tick int) {
 	from := wal.ReplicaID(m.GetFrom())
 	if m.GetType() == pb.MsgHeartbeatResp { // a member with a full disk can object, but stores nothing
-		if first, ok := a.firstBeat[from]; !ok {
-			a.firstBeat[from] = tick
+		if first, ok := a.firstHeartbeat[from]; !ok {
+			a.firstHeartbeat[from] = tick
 		} else if tick-first >= graceTicks {
 			a.heard[from] = true
 		}
@@ -126,9 +130,9 @@ func (a *assent) judge(im *cluster.Image, stored []wal.ReplicaID) (v verdict) {
 	return v
 }
 
-// outvotes reports whether clients are served by this leader's ACLs despite an objection. One node that was recovered
-// by mistake must not lock them out, so a majority of all nodes prevails. But if this process has been in doubt since its
-// start, that majority may have been put back, and it prevails only once the objectors are stopped.
+// outvotes reports whether clients are served by this leader's ACLs despite an objection. One node that was recovered by
+// mistake must not lock them out, so a majority of all nodes prevails. But if this process has been in doubt since its
+// start, that majority may have been rolled back, and it prevails only once the objectors are stopped.
 func (a *assent) outvotes(im *cluster.Image) bool {
 	connected := func(r wal.ReplicaID) bool { return a.connected[r] }
 	contested := slices.ContainsFunc(a.objectors.List(), connected) || a.seesLaterMember(im)
@@ -147,8 +151,8 @@ func (a *assent) hasMajority(im *cluster.Image) bool {
 	return agreeing > len(im.Nodes)/2
 }
 
-// seesLaterMember reports whether a peer has a registration that the image has yet to give out. It cannot object, since
-// it gets no entries.
+// seesLaterMember reports whether a peer has a registration number that the image has not allocated yet. Such a peer
+// cannot object, since it gets no entries.
 func (a *assent) seesLaterMember(im *cluster.Image) bool {
 	for r := range a.connected {
 		if r >= im.NextReplica {
@@ -187,7 +191,7 @@ func (a *assent) unheard(im *cluster.Image) (ids []kafka.NodeID) {
 	return ids
 }
 
-// barrierBody returns what this node tells the leader with its own barriers.
+// barrierBody encodes this node's stored objectors, which it sends to the leader with its own barriers.
 func (a *assent) barrierBody() json.RawMessage {
 	if stored := a.objectors.List(); len(stored) > 0 {
 		return must.JSON(stored)
@@ -223,7 +227,7 @@ func (a *assent) accept(body json.RawMessage) (confirms bool) {
 	view := a.node.View
 	view.SetUnheard(v.Unheard)
 	view.LeaderOutdated.Store(v.Outdated || len(a.objectors.List()) > 0)
-	confirms = !v.Outdated || v.Outvoted // what an outdated leader lacks may revoke access
+	confirms = !v.Outdated || v.Outvoted // the entries that an outdated leader lacks may revoke access
 	if view.InDoubt() {
 		clear(a.running)
 		if a.doubtSince == nil {

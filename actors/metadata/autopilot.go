@@ -76,7 +76,10 @@ func (d *decider) autopilotStep(body json.RawMessage) (decision, error) {
 func (d *decider) setDead(ids []kafka.NodeID, dead bool) (changed []kafka.NodeID) {
 	for _, id := range ids {
 		n := d.im.Nodes[id]
-		if n == nil || n.Dead == dead || (dead && (d.online(id) || n.Maintenance)) {
+		if n == nil || n.Dead == dead {
+			continue
+		}
+		if dead && (d.online(id) || n.Maintenance) {
 			continue
 		}
 		row := *n

@@ -9,9 +9,9 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// capacity refuses partitions and configs that the nodes cannot hold. It serves one command: it counts what the
-// image has when it is first asked, and then adds what it admits. Only the leader asks it, before anything is
-// logged, so the budgets of nodes have no effect on how records are applied.
+// capacity refuses partitions and configs that the nodes cannot hold. It lives for one command: it counts the image's
+// usage on first use, and then adds whatever it admits. Only the leader asks it, before anything is logged, so the
+// budgets of nodes have no effect on how records are applied.
 type capacity struct {
 	// own is the leader's budget. It stands in for nodes that have not registered their memory.
 	own        budget.Budget
@@ -20,7 +20,7 @@ type capacity struct {
 	configs    *tally                  // nil: not counted yet
 }
 
-// tally counts a resource in all, and by the creators of the topics that use it.
+// tally counts a resource in total, and by the creators of the topics that use it.
 type tally struct {
 	total     int64
 	byCreator map[string]int64

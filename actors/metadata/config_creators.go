@@ -22,7 +22,7 @@ func configCreator(im *cluster.Image, r *message.AlterResource, old map[string]s
 	return im.ConfigCreators[creatorKey(r.Type, r.Name)]
 }
 
-// applyConfigCreator keeps an empty map nil, as a snapshot does.
+// applyConfigCreator records or forgets the creator of a resource's configs. An empty map becomes nil, as in a snapshot.
 func applyConfigCreator(d *cluster.Image, c *configsRecord) {
 	key := creatorKey(c.Type, c.Name)
 	switch {

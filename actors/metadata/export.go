@@ -12,14 +12,16 @@ import (
 	"chronik/wal"
 )
 
-// ClusterCA is how Export names the credential without which a secured cluster is open. Restore points store it.
+// ClusterCA is Export's description of the CA, without which a secured cluster is restored unsecured. Restore points
+// store this text.
 const ClusterCA = "the CA of `cluster secure`"
 
-// Export encodes an image for a restore point: as a whole, and without its credentials. It also describes these.
+// Export encodes an image for a restore point twice: whole includes the credentials, and public omits them. credentials
+// describes what public omits.
 func Export(im *cluster.Image) (whole, public []byte, credentials []string) {
 	s := makeSnapshot(im, wal.Position{Index: im.Index}, &pb.ConfState{})
 	s.Sessions = nil             // a restore must not undo a logout
-	s.History = nil              // a restore begins a new one
+	s.History = nil              // a restore begins a new history
 	for i, t := range s.Tables { // their versions are in the point's catalog, since a restore must first copy the files
 		s.Tables[i] = &cluster.Table{Topic: t.Topic, Name: t.Name, Home: t.Home, Former: t.Former, Generation: t.Generation, Dropping: t.Dropping}
 	}

@@ -47,7 +47,7 @@ func (d *decider) changeFence(body json.RawMessage) (decision, error) {
 		f.Floor = max(f.Floor, min(c.Seen, f.Newest().Epoch))
 		f.Claims = append(slices.Clip(f.Claims), cluster.Claim{Epoch: f.Newest().Epoch + 1, Token: token})
 		f.Claims = slices.DeleteFunc(f.Claims, func(old cluster.Claim) bool { return old.Epoch < f.Floor })
-		if len(f.Claims) > maxClaims { // the oldest is in the store, and the newest may be on their way
+		if len(f.Claims) > maxClaims { // the oldest is in the store, and the newest may be in flight
 			f.Claims = slices.Delete(f.Claims, maxClaims/2, maxClaims/2+1)
 		}
 	case c.Op == message.FenceNameCopy:

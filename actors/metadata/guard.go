@@ -22,12 +22,12 @@ import (
 const (
 	// objectionTicks is how long an objection holds. A member repeats it with every heartbeat.
 	objectionTicks = 50
-	// graceTicks is how long after its election an only voter waits to hear from all members.
+	// graceTicks is how long after its election a sole voter waits to hear from all members.
 	graceTicks = 25
 )
 
 // guard keeps a leader from deciding anything while a member has committed entries that it lacks. Raft rules that out,
-// unless the leader and its voters were put back from copies.
+// unless the leader and its voters were rolled back to older copies of their disks.
 //
 // Such a member objects by acknowledging an index beyond the leader's log. Raft does that by itself if the member is
 // only ahead.
@@ -38,7 +38,8 @@ type guard struct {
 	electedAt  int // the tick
 	graceOver  bool
 	objections map[wal.ReplicaID]int // the tick of each member's last one
-	// assent remembers objectors. While they are down, changes go on, so that they can be replaced, but expiry waits.
+	// assent remembers objectors. While they are down, changes are allowed, so that they can be replaced, but expiry
+	// waits.
 	assent *assent
 	// forked is set if the leader's side certainly has changes of its own: this leader has made one, or this follower
 	// has found one in a snapshot.
@@ -60,7 +61,7 @@ func (g *guard) observe(ctx actor.Context, m *pb.Message) {
 			g.assent.answered(m, g.ticks)
 		}
 	case pb.MsgApp, pb.MsgHeartbeat, pb.MsgSnap:
-		// Releases before feature level 4 would believe the index.
+		// Releases before feature level 4 would take the objection's index for a real acknowledgement.
 		if !g.group.Ignores(term) || !g.node.View.Image().AtLeast(cluster.Level4) {
 			return
 		}
@@ -120,7 +121,7 @@ func (g *guard) objectors(im *cluster.Image) (names []string) {
 	return names
 }
 
-// report adds what an operator needs to choose between the sides.
+// report raises the MetadataDiverged condition, with the details that an operator needs to choose which side to keep.
 func (g *guard) report(im *cluster.Image, problem string) {
 	if g.forked {
 		problem += "; both sides have made changes"
@@ -134,7 +135,8 @@ func (g *guard) report(im *cluster.Image, problem string) {
 	}
 }
 
-// advice offers to give up an only objector first, if most nodes agree with this leader.
+// advice returns the remedy for a divergence. If only one member objects and most nodes agree with this leader, it first
+// suggests replacing that member's data.
 func (g *guard) advice(im *cluster.Image) remedy.Advice {
 	objectors := g.assent.objectors.List()
 	if len(objectors) == 1 && g.group.Leading() && g.assent.hasMajority(im) {
@@ -162,7 +164,7 @@ func newestTopics(im *cluster.Image) string {
 	return strings.Join(names, ", ")
 }
 
-// outdatedLeader is what clients are told when a command times out for that reason.
+// outdatedLeader is what clients are told when a command times out because the leader lacks committed entries.
 const outdatedLeader = "the metadata leader is outdated; run `chronik-server cluster doctor`"
 
 // outdated reports whether this replica knows that its leader, which may be itself, lacks committed entries.
@@ -173,7 +175,8 @@ func (g *guard) outdated() bool {
 	return g.group.Ignores(g.group.Role().Term)
 }
 
-// trusted reports whether the leader may change the metadata. An only voter elects itself before anyone can object.
+// trusted reports whether the leader may change the metadata. A sole voter elects itself before anyone can object, so it
+// first waits up to graceTicks for the other members.
 func (g *guard) trusted() bool {
 	if log := g.group.Node(); !g.graceOver && g.ticks < g.electedAt+graceTicks {
 		if len(log.Conf().GetVoters()) == 1 && slices.ContainsFunc(log.Peers(), unmatched) {

@@ -25,14 +25,15 @@ func applyEntry(d *cluster.Image, e *wal.Entry, x *entry) {
 	}
 }
 
-// fingerprints tells the log from one with the same terms and other records. The fingerprint at a position is the
-// checksum of the last change up to there. With its leader's nonce, a change also stands for all that precede it.
+// fingerprints distinguishes the log from a diverged one that has the same terms but different records. The fingerprint
+// at a position is the checksum of the last change up to there. With its leader's nonce, a change also stands for all
+// that precede it.
 type fingerprints struct {
-	snapshot wal.Position   // the one that the log continues
-	last     cluster.Change // of that snapshot; zero below feature level 5
+	snapshot wal.Position   // the snapshot that the log continues
+	last     cluster.Change // the snapshot's last change; zero below feature level 5
 }
 
-// at returns 0 if the log does not have the position, or no longer knows the change.
+// at returns the fingerprint at a position, or 0 if the log does not have the position, or no longer knows the change.
 func (f fingerprints) at(log *raftnode.Node, pos wal.Position) uint32 {
 	if term, ok := log.TermAt(pos.Index); ok && term == pos.Term {
 		if e, ok := changeUpTo(log, pos.Index); ok {
@@ -60,8 +61,8 @@ func changeUpTo(log *raftnode.Node, index wal.Index) (wal.Entry, bool) {
 	return wal.Entry{}, false
 }
 
-// lastChange returns what a snapshot must not lack. Below feature level 5 that is a position in the log, committed or
-// not, since earlier releases store the commit index late.
+// lastChange returns this replica's newest change, which any snapshot that it installs must include. Below feature level
+// 5 that is a position in the log, committed or not, since earlier releases store the commit index late.
 func lastChange(im *cluster.Image, log *raftnode.Node) cluster.Change {
 	if im.AtLeast(cluster.Level5) {
 		return im.History.Last()
@@ -72,7 +73,8 @@ func lastChange(im *cluster.Image, log *raftnode.Node) cluster.Change {
 	return cluster.Change{Term: log.Base().Term, Index: log.Base().Index}
 }
 
-// differ reports whether an append has another change than the log at the same index and term. Raft would skip it.
+// differ reports whether an append carries a change that differs from the log's entry at the same index and term. Raft
+// would skip it.
 func (f fingerprints) differ(log *raftnode.Node, m *pb.Message) bool {
 	return m.GetType() == pb.MsgApp && slices.ContainsFunc(m.Entries, func(e *pb.Entry) bool {
 		if e.GetType() != pb.EntryNormal || len(e.Data) == 0 {
@@ -83,8 +85,9 @@ func (f fingerprints) differ(log *raftnode.Node, m *pb.Message) bool {
 	})
 }
 
-// continues reports whether an image can be a later state of another, by their partitions: a group is never used twice,
-// its generation never decreases, and it ends with a deletion. That matters where their histories do not tell.
+// continues reports whether an image can be a later state of another, by their partitions: a group id is never reused,
+// its assignment generation never decreases, and it disappears only with a recorded deletion. This check matters where
+// the images' histories are inconclusive.
 func continues(later, earlier *cluster.Image) bool {
 	for g, was := range earlier.ByGroup {
 		now, used := later.ByGroup[g]

@@ -7,7 +7,7 @@ import (
 )
 
 // inheritSettings updates what the nodes inherit after a change of the members or their settings. was is the agreement
-// before it, im the image after it. joined has a node with a new directory. add applies a record.
+// before it, im the image after it. joined names any node that has registered with a new directory. add applies a record.
 func inheritSettings(was *config.Agreement, im *cluster.Image, add func(record), joined ...kafka.NodeID) {
 	var ids []int32
 	for _, id := range joined {

@@ -17,21 +17,22 @@ import (
 // maxLinks bounds the connections and timers that links cost each node.
 const maxLinks = 32
 
-// The range of producer ids of a cluster with links begins in [2^60, 2^61): above what any other cluster reaches by
-// counting or by repairs, and below the limit of Restore.
+// linkedProducers is the base for the producer ids of a cluster with links. Its range begins at a random id in [2^60,
+// 2^61): above what any other cluster reaches by counting or by repairs, and below the limit of Restore.
 const linkedProducers = 1 << 60
 
-// A restored cluster leaves the range that it has inherited by a distance in [2^53, 2^54).
+// restoredProducers is the least distance by which a restored cluster moves away from its inherited producer ids. The
+// distance is random, in [2^53, 2^54).
 const restoredProducers = 1 << 53
 
-// mirrorElections is more elections than a mirror is expected to hold.
+// mirrorElections is an upper bound on the elections that a mirror is expected to hold.
 const mirrorElections = 10_000
 
 // linkRecord stores a link, or deletes it if Link is nil.
 type linkRecord struct {
 	Name string               `json:"Name"`
 	Link *cluster.ClusterLink `json:"Link,omitempty"`
-	// Former is what a deleted link leaves behind.
+	// Former is the state of a deleted link that a later link to the same source inherits.
 	Former *cluster.FormerSource `json:"Former,omitempty"`
 }
 
@@ -75,7 +76,9 @@ func (d *decider) alterLink(body json.RawMessage) (decision, error) {
 	}
 	updates := c.Update != nil || c.Forward != nil || c.Passive != nil || len(c.Claim)+len(c.Release)+len(c.Forget) > 0
 	l := d.im.Links[c.Name]
-	if (l == nil && (updates || c.Delete || len(c.Follow)+len(c.Discard) > 0)) || (l != nil && c.SourceID != "" && c.SourceID != l.SourceID) {
+	missing := l == nil && (updates || c.Delete || len(c.Follow)+len(c.Discard) > 0)
+	otherSource := l != nil && c.SourceID != "" && c.SourceID != l.SourceID
+	if missing || otherSource {
 		return refuse(kerror.ResourceNotFound, fmt.Sprintf("link %q does not exist", c.Name)), nil
 	}
 	if c.Update != nil && d.promotes(c.Name) { // a fence must be released the way it was set
@@ -123,7 +126,8 @@ func (d *decider) alterLink(body json.RawMessage) (decision, error) {
 	return decision{body: res}, nil
 }
 
-// rejoins reports whether a command follows the source with a fenced topic that the source has taken over.
+// rejoins reports whether a command makes this cluster mirror a topic that is fenced here, and of which the source has
+// become the primary.
 func (d *decider) rejoins(c *message.AlterLink) bool {
 	return len(c.Mirrors) > 0 && slices.ContainsFunc(c.Follow, func(s message.SourceTopic) bool {
 		t := d.im.ByID[s.ID]
@@ -142,7 +146,8 @@ func (d *decider) forgetHandedOver(sourceID string) {
 	}
 }
 
-// recordHandOver prepares a passive link for its deletion. The next link may find no promoted topic any more.
+// recordHandOver updates HandedOver of a passive link before its deletion. The next link cannot derive it, since the
+// promoted topics may be gone by then.
 func (d *decider) recordHandOver(l cluster.ClusterLink) {
 	before := len(l.HandedOver)
 	if l.Passive {
@@ -153,6 +158,7 @@ func (d *decider) recordHandOver(l cluster.ClusterLink) {
 	}
 }
 
+// promotes reports whether any of a link's topics has a promotion in progress.
 func (d *decider) promotes(link string) bool {
 	return slices.ContainsFunc(d.im.Mirrors(), func(t *cluster.Topic) bool {
 		return t.Mirror.Link == link && t.Mirror.Promotion != nil
@@ -170,7 +176,8 @@ func (d *decider) createLink(name string, l cluster.ClusterLink) decision {
 	case l.SourceID == d.im.ClusterID:
 		return refuse(kerror.InvalidRequest, "the source is this cluster, or a copy of its directories; check the address")
 	}
-	// Nodes may skip the image in which an earlier link of this name is gone.
+	// The revision must differ from that of an earlier link of this name, since nodes may skip the image in which that
+	// link is gone.
 	l.Name, l.Revision = name, uint64(d.im.Index)+1
 	legacies := d.im.Legacies(l.SourceID)
 	for _, earlier := range legacies {
@@ -213,8 +220,8 @@ func (d *decider) skipProducers() {
 	d.add(record{Producers: &producersRecord{Next: from, Skip: true}})
 }
 
-// leaveInheritedProducers gives a restored cluster a range of its own: the original, or another restore of it, may be
-// or become its source. The new cluster id is random.
+// leaveInheritedProducers gives a restored cluster a range of its own: the original, or another restore of it, may be or
+// become its source. The new cluster id supplies the randomness.
 func leaveInheritedProducers(im *cluster.Image) {
 	if im.ProducerSkip.To == 0 || im.NextProducer >= 3*linkedProducers {
 		return
@@ -257,7 +264,7 @@ func (d *decider) putLink(l *cluster.ClusterLink) decision {
 }
 
 func updatedLink(l cluster.ClusterLink, c *message.AlterLink) *cluster.ClusterLink {
-	if l.Chronik && l.Passive && c.Passive != nil && !*c.Passive { // a standby again, of all that its primary has
+	if l.Chronik && l.Passive && c.Passive != nil && !*c.Passive { // the cluster becomes a standby again, and copies everything
 		l.Excluded = nil
 		l.HandedOver = nil
 	}
@@ -305,7 +312,7 @@ func setFrom[T any](field, value *T) {
 	}
 }
 
-// deleteLink leaves the link's mirrors read-only. A promotion that cannot fall back still finishes.
+// deleteLink deletes a link, and leaves its mirrors read-only. A promotion that cannot fall back still finishes.
 func (d *decider) deleteLink(name string) {
 	for _, t := range d.im.Mirrors() {
 		m := *t.Mirror

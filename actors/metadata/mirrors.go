@@ -52,7 +52,8 @@ func (d *decider) changeMirror(c *message.MirrorChange) decision {
 	if t != nil && t.Mirror != nil {
 		old = *t.Mirror
 	}
-	// Only a partition's leader names a later generation: one that its log has, and the metadata have lost.
+	// Only a partition's leader proposes a higher mirror generation: one that is in its log, but that the metadata have
+	// lost.
 	reinstates := m.Generation > old.Generation
 	switch {
 	case t == nil || t.StoredAs() != c.StoredAs || old.Revision != m.Revision || (m.Link != "" && d.im.Links[m.Link] == nil):
@@ -78,8 +79,8 @@ func (d *decider) changeMirror(c *message.MirrorChange) decision {
 	return decision{}
 }
 
-// follow creates or updates the mirror of a source's topic. A passive link only replaces those that are set aside when
-// this cluster rejoins.
+// follow creates or updates the mirror of a source's topic. A passive link creates mirrors only to replace the diverged
+// topics that are set aside when this cluster rejoins.
 func (d *decider) follow(l *cluster.ClusterLink, s *message.SourceTopic, rejoins bool) message.TopicResult {
 	fail := func(code kerror.Code, text string) message.TopicResult {
 		return message.TopicResult{Name: s.Name, Code: code, Message: text}

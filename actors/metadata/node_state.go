@@ -83,7 +83,7 @@ func (d *decider) checkRemaining(force bool) decision {
 	return decision{body: struct{}{}}
 }
 
-// keepOperatorState copies what a node does not decide about itself into its new registration.
+// keepOperatorState copies the fields that the operator or the cluster controls into a node's new registration.
 func keepOperatorState(row, have *cluster.Node) {
 	row.Vote = have.Vote
 	row.Maintenance = have.Maintenance
@@ -92,8 +92,8 @@ func keepOperatorState(row, have *cluster.Node) {
 	keepInherited(row, have)
 }
 
-// closedTo returns why an explicit assignment cannot add one of its nodes to those that a partition has, or "".
-// A cordon only affects automatic placement.
+// closedTo returns why a manual assignment to nodes is refused, or "". Nodes in have already hold a replica, and are
+// always allowed. A cordon only affects automatic placement.
 func (d *decider) closedTo(nodes, have []kafka.NodeID) string {
 	const refusal = "The manual partition assignment includes broker %d, but %s."
 	for _, id := range nodes {

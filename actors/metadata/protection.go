@@ -16,10 +16,10 @@ var level4Configs = []string{config.DeletionProtection, config.PreferredLeaderRa
 	config.ValidateKeys, config.ValidateValues, config.KeyStrategy, config.ValueStrategy, config.ValidationContext,
 	config.ValidationLevel, config.ValidationMode}
 
-// level5Configs are the same for Level5.
+// level5Configs are the configs that need Level5.
 var level5Configs = append([]string{config.DeliveryDelay, config.RetryBackoff, config.RetryBackoffMax}, config.TableConfigs...)
 
-// level6Configs are the same for Level6.
+// level6Configs are the configs that need Level6.
 var level6Configs = append([]string{config.TableName, config.TableUpgrade, config.TableFormat, config.TableMessage,
 	config.TableSubject}, config.RuleConfigs...)
 

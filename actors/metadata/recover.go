@@ -12,8 +12,8 @@ import (
 	"chronik/wal"
 )
 
-// The lost majority may have gone on without the survivor. A recovery skips more of each kind of number than they
-// can have used meanwhile.
+// The lost majority may have kept committing without the survivor. A recovery skips more terms, assignment generations
+// and registration numbers than that majority can have used.
 const (
 	recoveryTerms         = 100 * cluster.LossTerms
 	recoveryGenerations   = 1_000_000
@@ -83,7 +83,7 @@ func Recover(self wal.ReplicaID, snapshot []byte, log *wal.GroupState,
 	return &Recovery{before, makeSnapshot(im, at, &pb.ConfState{Voters: []uint64{uint64(self)}}).encode()}, nil
 }
 
-// recoverable is replayAllOf for a directory from which its cluster can be recovered.
+// recoverable replays a directory's metadata like replayAllOf, and fails if the cluster cannot be recovered from it.
 func recoverable(self wal.ReplicaID, snapshot []byte, log *wal.GroupState) (*cluster.Image, logEnd, error) {
 	members, err := LastMembers(self, snapshot, log)
 	if err != nil {
@@ -103,7 +103,7 @@ func recoverable(self wal.ReplicaID, snapshot []byte, log *wal.GroupState) (*clu
 	return im, last, err
 }
 
-// skipLost makes a draft safe from what lost entries may have decided.
+// skipLost skips the registration numbers and producer ids that lost entries may have allocated, and ends all sessions.
 func skipLost(im *cluster.Image) {
 	im.NextReplica += recoveryRegistrations
 	im.RecoveredBelow = im.NextReplica

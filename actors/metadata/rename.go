@@ -25,13 +25,14 @@ func applyRename(d *cluster.Image, r *renameRecord) {
 	delete(d.ByID, old.ID)
 	delete(d.Topics, old.Name)
 	t := *old
-	t.Name, t.ID, t.StorageID = r.Name, r.ID, old.StoredAs()
+	t.Name, t.ID = r.Name, r.ID
+	t.StorageID = old.StoredAs()
 	putTopic(d, &t)
 	delete(d.DeletedNames, t.Name)
 }
 
-// setAside frees the name and id of a diverged topic for a new mirror, and returns the renamed topic. That keeps its
-// ACLs, and no longer expires or is compacted.
+// setAside frees the name and id of a diverged topic for a new mirror, and returns the renamed topic. The renamed topic
+// keeps its ACLs, and is exempt from retention and compaction.
 func (d *decider) setAside(t *cluster.Topic) *cluster.Topic {
 	name := d.divergedName(t.Name)
 	d.add(record{Renamed: &renameRecord{Topic: t.ID, Name: name, ID: d.newID()}})
@@ -60,7 +61,7 @@ func KeepAll(configs map[string]string) map[string]string {
 	return out
 }
 
-// divergedName returns an unused name of the form NAME.diverged-N. It takes another separator if an ACL, such as one on
+// divergedName returns an unused name of the form NAME.diverged-N. It uses another separator if an ACL, such as one on
 // the prefix "NAME.", would give more users access to the records.
 func (d *decider) divergedName(topic string) (name string) {
 	widens := func(a acl.ACL) bool {

@@ -122,7 +122,8 @@ func restoreBrokerConfigs(im, from *cluster.Image) (notes []string) {
 	return notes
 }
 
-// restoreLinks pauses the links. The original cluster may still run, and its copy must not write to their sources.
+// restoreLinks restores the cluster links in the paused state. The original cluster may still run, and its copy must not
+// write to their sources.
 func restoreLinks(im, from *cluster.Image) (notes []string) {
 	if im.AtLeast(cluster.Level5) {
 		im.FormerSources = from.FormerSources

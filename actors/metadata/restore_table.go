@@ -14,7 +14,8 @@ func (d *decider) admitRestoredTable(t *message.CreateTopic) error {
 	return nil
 }
 
-// restoreTable gives a restored topic the kept table of its original, or else a copy of the one in the restore point.
+// restoreTable gives a restored topic the table that its deleted original left behind, or else a copy of the one in the
+// restore point.
 func (d *decider) restoreTable(t *message.CreateTopic, id kafka.TopicID) {
 	if t.Table == nil || !d.im.AtLeast(cluster.Level6) {
 		return

@@ -43,8 +43,8 @@ func (d *decider) revive(c *message.Revive) decision {
 	return decision{body: res}
 }
 
-// revived returns a partition after its unclean election, or nil if nothing changes. It keeps its nodes, as the
-// target of a reassignment that gives the others new, empty replicas.
+// revived returns a partition after its unclean election, or nil if nothing changes. The partition keeps its nodes: they
+// become the target of a reassignment that gives all but the survivor new, empty replicas.
 func (d *decider) revived(c *message.RevivePartition) (*cluster.Partition, message.ReassignResult) {
 	ref, ok := d.im.ByGroup[c.Group]
 	if !ok {

@@ -37,16 +37,16 @@ func SalvageSnapshot(fsys vfs.FS, dir string) (snapshot []byte, intact bool, err
 	return snapshot, false, err
 }
 
-// Salvaged is the metadata that a snapshot and the readable entries after it give.
+// Salvaged is the metadata rebuilt from a snapshot and the readable log entries after it.
 type Salvaged struct {
 	Image   *cluster.Image
 	Last    wal.Position
 	Skipped bool // entries before Last are missing
 
-	certain wal.GroupID // no creation of a group below it was skipped
+	certain wal.GroupID // the creation of every group below this id is known
 	deleted map[kafka.TopicID]bool
 	dropped map[wal.GroupID]bool // the groups of those topics
-	// replaced has the stored ids of the topics whose name and id a lost entry may have given to a new mirror.
+	// replaced holds the stored ids of the topics whose name and id a lost entry may have given to a new mirror.
 	replaced map[kafka.TopicID]bool
 }
 
@@ -70,7 +70,7 @@ func Salvage(snapshot []byte, entries []wal.Entry) (*Salvaged, error) {
 		if e.Type != wal.EntryNormal || len(e.Data) == 0 {
 			continue
 		}
-		if e.Data[0] == 0 { // erased from a kept file
+		if e.Data[0] == 0 { // the entry was erased from a retained WAL file
 			s.skip()
 			continue
 		}
@@ -160,15 +160,18 @@ func (s *Salvaged) displace(t *cluster.Topic) {
 	sum := sha256.Sum256(append(stored[:], t.Name...))
 	d := decider{im: s.Image, newID: func() kafka.TopicID { return kafka.Undashed(kafka.TopicID(sum[:])) }}
 	m := *t.Mirror
-	m.Link, m.FormerLink, m.DivergedFrom = "", cmp.Or(m.Link, m.FormerLink), cmp.Or(m.DivergedFrom, t.Name)
+	m.FormerLink = cmp.Or(m.Link, m.FormerLink)
+	m.Link = ""
+	m.DivergedFrom = cmp.Or(m.DivergedFrom, t.Name)
 	d.putMirror(d.setAside(t), m)
 }
 
 // usualInternalPartitions is the default number of partitions of internal topics, by which their keys were placed.
 const usualInternalPartitions = 50
 
-// Adopt adds the partitions of stored replicas whose creation is lost, and returns the topics that it had to create.
-// These never expire, since their configs are unknown. births are ordered by group; an unknown topic id is zero.
+// Adopt adds the partitions of stored replicas whose creation record is lost, and returns the topics that it
+// had to create. These never expire, since their configs are unknown. births are ordered by group; an unknown topic id is
+// zero.
 func (s *Salvaged) Adopt(births []wal.Birth, node *cluster.Node, findID func(wal.Birth) kafka.TopicID) (created []string) {
 	im := s.Image
 	for _, b := range births {
@@ -177,7 +180,11 @@ func (s *Salvaged) Adopt(births []wal.Birth, node *cluster.Node, findID func(wal
 	filler := im.NextGroup // groups from here on stand in for partitions without data
 	for _, b := range births {
 		cut := strings.LastIndexByte(b.Name, '-')
-		if _, known := im.ByGroup[b.Group]; known || cut <= 0 || b.Group < s.certain || s.deleted[b.Topic] || s.dropped[b.Group] {
+		if _, known := im.ByGroup[b.Group]; known || cut <= 0 {
+			continue
+		}
+		deleted := b.Group < s.certain || s.deleted[b.Topic] || s.dropped[b.Group]
+		if deleted {
 			continue
 		}
 		name := b.Name[:cut]
@@ -187,7 +194,9 @@ func (s *Salvaged) Adopt(births []wal.Birth, node *cluster.Node, findID func(wal
 		if t != nil && t.Partitions[0].Group > b.Group && t.Partitions[0].Group < filler {
 			continue // a later topic has its name
 		}
-		if p := t.Partition(b.Partition); t == nil || (p != nil && p.Group < filler) || (!guessed && t.StoredAs() != b.Topic) {
+		existing := t.Partition(b.Partition)
+		indexTaken := existing != nil && existing.Group < filler
+		if t == nil || indexTaken || (!guessed && t.StoredAs() != b.Topic) {
 			r := &topicRecord{Name: name, ID: b.Topic, Configs: map[string]string{"retention.ms": "-1", "retention.bytes": "-1"},
 				Internal: slices.Contains([]string{"__consumer_offsets", "__transaction_state", "__share_group_state",
 					cluster.SchemasTopic}, name)}

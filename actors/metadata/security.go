@@ -13,7 +13,7 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// decideSecurity decides the commands of `cluster secure`. All can be repeated.
+// decideSecurity decides the commands of `cluster secure`. All are idempotent.
 func (d *decider) decideSecurity(kind message.CommandKind, body json.RawMessage) (decision, error) {
 	if err := d.im.Require(cluster.Level2, "securing the cluster"); err != nil {
 		return refuse(kerror.UnsupportedVersion, err.Error()), nil

@@ -2,17 +2,18 @@ package metadata
 
 import "chronik/wal"
 
-// spanBytes is the size of a span. Counting entries is not enough: the commit of a table lists all of its partitions.
+// spanBytes is how many bytes of applied entries trigger a snapshot. Counting entries is not enough: the commit of a
+// table lists all of its partitions.
 const spanBytes = 8 << 20
 
-// span is the newest part of the applied log.
+// span measures the entries that were applied since boundLog last took a snapshot.
 type span struct {
 	after wal.Index
 	bytes int
 }
 
-// boundLog is called with applied entries. It stores a snapshot after each span, and keeps only that span in memory, for
-// followers that are behind.
+// boundLog limits the size of the in-memory log, given the newly applied entries. It stores a snapshot after each span,
+// and keeps only that span in memory, for followers that are behind.
 func (m *Metadata) boundLog(applied []wal.Entry) {
 	m.span.bytes += wal.BytesOf(applied)
 	if m.span.bytes < spanBytes {

@@ -39,7 +39,7 @@ func CheckStored(dir string, f wal.Format, snapshot []byte, logs map[wal.GroupID
 		return nil, err
 	}
 	for _, g := range slices.Sorted(maps.Keys(logs)) {
-		if b := logs[g].Birth; b != nil && g != wal.MetaGroup && !Names(im, b) && !past(im, b) {
+		if b := logs[g].Birth; b != nil && g != wal.MetaGroup && !Names(im, b) && !pastCreation(im, b) {
 			return mismatch(SnapshotName, "the log holds partition %q (group %d), which the metadata do not know", b.Name, g)
 		}
 	}
@@ -52,9 +52,9 @@ func Names(im *cluster.Image, b *wal.Birth) bool {
 	return p != nil && p.Group == b.Group
 }
 
-// past reports whether an image is past the creation of a replica, and has neither its topic nor another use of its
-// group. That is no proof of a deletion.
-func past(im *cluster.Image, b *wal.Birth) bool {
+// pastCreation reports whether an image is past the creation of a replica, and has neither its topic nor another use of
+// its group. That is no proof of a deletion.
+func pastCreation(im *cluster.Image, b *wal.Birth) bool {
 	_, used := im.ByGroup[b.Group]
 	return b.Group < im.NextGroup && im.Stored(b.Topic) == nil && !used
 }

@@ -79,7 +79,7 @@ func (s strays) adopt(c *message.ResolveStrays) error {
 			}
 			added = append(added, p)
 		case len(found) > 0:
-			changed = append(changed, s.including(have, found))
+			changed = append(changed, s.withStrays(have, found))
 		}
 	}
 	if err := s.capacity.admitPartitions(s.im, "", added, false); err != nil {
@@ -122,13 +122,14 @@ func (s strays) byPartition(all []message.Stray) (byIndex [][]message.Stray, err
 	return byIndex, nil
 }
 
-// rebuilt returns the partition of the replicas that were found. Without any, it starts empty on the nodes of others.
+// rebuilt reconstructs a partition from the stray replicas in found. If there are none, the partition starts empty on the
+// nodes of the replicas in others.
 func (s strays) rebuilt(index kafka.PartitionIndex, found, others []message.Stray) (*cluster.Partition, error) {
 	if len(found) == 0 {
-		nodes := s.including(&cluster.Partition{}, others).Target
+		nodes := s.withStrays(&cluster.Partition{}, others).Target
 		return partition(s.im, index, s.im.NextGroup+wal.GroupID(index), nodes), nil
 	}
-	p := s.including(&cluster.Partition{Index: index, Group: found[0].Group, Birth: found[0].Birth}, found)
+	p := s.withStrays(&cluster.Partition{Index: index, Group: found[0].Group, Birth: found[0].Birth}, found)
 	p.Replicas, p.Voters = p.Target, p.TargetVoters
 	if len(found) > 1 { // they elect the most recent log, whose leader removes the missing members
 		return p, nil
@@ -137,8 +138,8 @@ func (s strays) rebuilt(index kafka.PartitionIndex, found, others []message.Stra
 		s.im.Fence().Era())
 }
 
-// including returns a partition whose target also has the replicas that were found.
-func (s strays) including(have *cluster.Partition, found []message.Stray) *cluster.Partition {
+// withStrays returns a partition whose target also has the replicas that were found.
+func (s strays) withStrays(have *cluster.Partition, found []message.Stray) *cluster.Partition {
 	p := *have
 	nodes, voters := p.Aim()
 	nodes, voters = slices.Clone(nodes), slices.Clone(voters)

@@ -74,14 +74,14 @@ func (d *decider) moveTable(table cluster.Table, to kafka.TopicID) {
 	d.add(record{Tables: &tablesRecord{Set: []*cluster.Table{&table}, Removed: []kafka.TopicID{from}}})
 }
 
-// detachTable takes a table from a topic that goes on. It is then like the table of a deleted topic.
+// detachTable detaches a table from a topic that continues to exist. The table is then like the table of a deleted topic.
 func (d *decider) detachTable(table cluster.Table, former *cluster.FormerTopic) {
 	table.Former = former
 	d.moveTable(table, d.newID())
 }
 
 // takeDivergedTable keeps the table of a diverged topic for the mirror that replaces it, if the two have records in
-// common. It returns the topic, then without its table configs.
+// common. It returns the topic, which loses its table configs if the table was detached.
 func (d *decider) takeDivergedTable(t *cluster.Topic, next *cluster.Mirror) *cluster.Topic {
 	table, former := d.tableOf(t), formerTopic(t, next)
 	if table == nil || !slices.ContainsFunc(former.Shared, func(end kafka.Offset) bool { return end > 0 }) {
@@ -142,7 +142,8 @@ func (d *decider) addTableConfigs(t *cluster.Topic, configs map[string]string, e
 }
 
 // attachTable gives a stranded table to the topic that is stored under an id, whose own table is then stranded. The
-// workers place the positions in the topic's log. The topic inherits the table's deletion protection. now is 0 if unknown.
+// workers later map the table's positions to offsets in the topic's log. The topic inherits the table's deletion
+// protection. now is 0 if unknown.
 func (d *decider) attachTable(table *cluster.Table, to kafka.TopicID, now kafka.Timestamp) {
 	t := d.im.Stored(to)
 	if own := d.im.Tables[to]; own != nil {
@@ -171,7 +172,7 @@ func (d *decider) attachTable(table *cluster.Table, to kafka.TopicID, now kafka.
 		position := old.AsAttached()
 		unchecked := old.Adopted && d.im.Fence().Era() > 0 // it may be a position in another copy's log
 		switch {
-		case old.Attached: // it was never placed in the former topic
+		case old.Attached: // the position was never mapped to the former topic
 		case p.Seed != nil && p.Seed.Topic == table.Topic:
 			position.OwnEpoch = p.SeedEpoch()
 			if unchecked {
@@ -214,7 +215,7 @@ func (d *decider) decideAttach(body json.RawMessage) (decision, error) {
 		return refuse(kerror.InvalidRequest, "only the table of a deleted or diverged topic can be attached; see `table list`"), nil
 	}
 	protection := config.CheckDeletable(t.Name, t.Configs)
-	if err := d.im.CheckTableDeletable(table); err != nil && protection == nil { // it could be dropped there
+	if err := d.im.CheckTableDeletable(table); err != nil && protection == nil { // attaching would bypass the table's protection
 		return refuse(kerror.PolicyViolation, err.Error()), nil
 	}
 	if own := d.im.Tables[c.Topic]; own != nil {

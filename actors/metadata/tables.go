@@ -72,7 +72,7 @@ func (d *decider) commitTables(body json.RawMessage) (decision, error) {
 			changed = changed || have.ID() != next.ID()
 			next.Published = d.nextPublished(have, next.Published)
 			keepDeletion(have, next)
-		} else if d.im.TableByID(next.ID()) != nil { // the topic's earlier table has taken the directory along
+		} else if d.im.TableByID(next.ID()) != nil { // the topic's earlier table still uses the default directory
 			next.Home = d.newID()
 		}
 		switch {

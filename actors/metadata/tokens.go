@@ -12,7 +12,8 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// Every user may create tokens, so one of them must not be able to use up the cluster's.
+// Limits on delegation tokens. Every user may create tokens, so no single user must be able to exhaust the cluster's
+// limit.
 const (
 	maxTokens            = 10_000
 	maxTokensOfRequester = 1000
@@ -32,7 +33,7 @@ func (c tokenChanges) applyTo(have map[string]*cluster.Token) map[string]*cluste
 	return all
 }
 
-// withoutSecrets returns a snapshot's record, which may be nil, without what verifies the tokens.
+// withoutSecrets returns a snapshot's record, which may be nil, without the tokens' digests and credentials.
 func (r *accessRecord) withoutSecrets() *accessRecord {
 	if r == nil || len(r.Tokens) == 0 {
 		return r

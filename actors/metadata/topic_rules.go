@@ -19,7 +19,8 @@ type ruleChecker struct {
 	partitions map[config.TopicRule]int64
 }
 
-// rules returns the command's checker. A command that changes the rules keeps those that it found first.
+// rules returns the command's checker. A command that changes the rules is checked against the rules as of the first
+// call.
 func (d *decider) rules() *ruleChecker {
 	if d.checker == nil {
 		d.checker = &ruleChecker{im: d.im, rules: d.im.TopicRules(), partitions: map[config.TopicRule]int64{}}
@@ -70,7 +71,7 @@ func (d *decider) admitNewTopic(t *message.CreateTopic, ps []*cluster.Partition)
 		return nil
 	}
 	var exempt []string
-	if t.Seed != nil { // the longest retention might delete the restored records at once
+	if t.Seed != nil { // enforcing the maximum retention might delete the restored records at once
 		exempt = []string{config.RuleMaxRetention}
 	}
 	if err := d.rules().checkChange(t.Name, nil, cluster.LayoutOf(ps, t.Configs, d.broker), exempt...); err != nil {

@@ -16,7 +16,7 @@ import (
 // MaxUsers bounds the users of a cluster, since every node holds all of them in memory and in its snapshots.
 const MaxUsers = 20_000
 
-// usersRecord replaces the credentials of some users; an empty list deletes the user. In a snapshot it has all.
+// usersRecord replaces the credentials of some users; an empty list deletes the user. In a snapshot it holds all users.
 type usersRecord map[string][]cluster.Credential
 
 func applyUsers(d *cluster.Image, r usersRecord) {

@@ -41,7 +41,7 @@ func planVoters(im *cluster.Image, view *cluster.View, cfg config.Autopilot, use
 		}
 		nodes = append(nodes, v)
 		if v.Never {
-			if n.ControllerOnly || !im.HasControllers() { // their brokers are not founders
+			if n.ControllerOnly || !im.HasControllers() { // with dedicated controllers, brokers were not initial voters
 				formed--
 			}
 			continue
@@ -112,8 +112,8 @@ func (m *Metadata) improved(to raftgroup.Members) raftgroup.Members {
 	return to
 }
 
-// bestCandidate returns the index of the learner that should fill a vacancy: one that stays, in the rack with the
-// fewest voters.
+// bestCandidate returns the index of the learner that should fill a vacancy: preferably one that is not being removed, in
+// the rack with the fewest voters.
 func bestCandidate(im *cluster.Image, voters, learners []wal.ReplicaID) (best int) {
 	inRack := map[string]int{}
 	for _, v := range voters {
