@@ -4,14 +4,14 @@ import "time"
 
 // Bucket is a token bucket that is charged after the work, so a piece may exceed the burst. It starts full.
 type Bucket struct {
-	debt float64 // bytes; negative after a rest
+	debt float64 // bytes; negative after an idle period
 	rate float64
 	at   time.Duration
 	used bool
 }
 
-// Charge adds n bytes, or takes them back if n is negative, and returns how long the debt takes at a rate,
-// which applies from now on.
+// Charge adds n bytes, or refunds them if n is negative, and returns the time needed to pay off the debt. The rate
+// applies from now on.
 func (b *Bucket) Charge(now time.Duration, n int, rate int64, burst int) time.Duration {
 	if !b.used {
 		b.debt, b.used = -float64(burst), true
@@ -22,7 +22,7 @@ func (b *Bucket) Charge(now time.Duration, n int, rate int64, burst int) time.Du
 	return b.pause()
 }
 
-// pause returns how long the debt takes from the last charge on.
+// pause returns the time needed to pay off the debt, counted from the last charge.
 func (b *Bucket) pause() time.Duration {
 	if b.debt <= 0 {
 		return 0

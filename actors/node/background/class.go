@@ -44,11 +44,12 @@ const (
 	remoteRate = 288 << 20
 	// cleanRate applies unless log.cleaner.io.max.bytes.per.second is set.
 	cleanRate = 32 << 20
-	// Uploads run at up to uploadRate, or fast enough to gain on producers and to finish what waits in uploadSeconds.
+	// Uploads run at up to uploadRate, or fast enough to gain on producers and to finish the backlog within
+	// uploadSeconds.
 	uploadRate, uploadSeconds = 64 << 20, 30
 )
 
-// Burst is how many bytes may be copied without a pause after a rest, so that many small logs are done quickly.
+// Burst is how many bytes may be copied without a pause after an idle period, so that many small logs are done quickly.
 const Burst = 8 << 20
 
 // Conditions are what the scheduler needs to know of its node.
@@ -56,16 +57,17 @@ type Conditions struct {
 	Config *config.Broker
 	// UploadLag is the size of the closed segments that wait for their upload.
 	UploadLag int64
-	// Rounds is actors.Node.Rounds.
+	// Rounds is actors.Node.Rounds. It is odd during a WAL round, so an odd value that does not change indicates a stall.
 	Rounds uint64
 }
 
+// policy holds a class's rate limits. A vital class restores redundancy or frees space.
 type policy struct {
 	floor, ceiling int64 // the ceiling has precedence
-	burst          int   // while nobody commits
+	burst          int   // applies only while no client commits
 	vital          bool
 	fetch          bool // a request waits during the pause
-	diskless       bool // it follows the rate for CPU work, and its floor is no measure for vital work
+	diskless       bool // uses the shared CPU rate; its floor does not raise the rate of vital classes
 }
 
 // policy returns the bounds of a class. Work that has to keep up with producers has a floor above logRate.

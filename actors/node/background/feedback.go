@@ -9,7 +9,7 @@ const (
 	// period is how long commits are gathered for one decision. If they are more than sparse apart, they are ignored:
 	// an occasional offset commit must not slow a replay.
 	period, sparse = 100 * time.Millisecond, 500 * time.Millisecond
-	// idleAfter is how long the last period counts, and the last piece of a class.
+	// idleAfter is how long clients count as active after the last period, and a class after its last piece of work.
 	idleAfter = time.Second
 	// A period is slow if a commit took more than slowTimes the baseline, plus a margin.
 	slowTimes = 2
@@ -23,13 +23,14 @@ const (
 	// All work pauses for probeFor to measure the baseline: every probeEvery while commits are slow, and otherwise
 	// every probeAtLeast.
 	probeFor, probeEvery, probeAtLeast = 400 * time.Millisecond, 5 * time.Second, time.Minute
-	// startRate is the shared rate after a rest.
+	// startRate is the shared rate after an idle period.
 	startRate = 64 << 20
-	// maxRate keeps the way back short: pieces beyond the burst are delayed at any rate, and would raise it without end.
+	// maxRate caps the shared rate, so that a few halvings bring it back down: pieces beyond the burst are delayed at any
+	// rate, and would raise it without end.
 	maxRate = 8 << 30
 )
 
-// commits are those of one period.
+// commits summarizes the commits of one period.
 type commits struct {
 	from, to, slowest time.Duration
 	bytes             int64
@@ -60,8 +61,8 @@ type feedback struct {
 	open      commits
 	quiet     []time.Duration // the slowest commits of the last periods without background work
 
-	busyUntil   time.Duration // clients count as committing
-	workedUntil time.Duration // background work may delay commits
+	busyUntil   time.Duration // until then, clients count as committing
+	workedUntil time.Duration // until then, background work may delay commits
 	decided     time.Duration
 	probed      time.Duration // when the baseline was last measured
 }
@@ -86,7 +87,9 @@ func (f *feedback) committed(now, took time.Duration, bytes int64) (probe bool) 
 	if p.slowest == 0 || now-took-p.to > sparse {
 		*p = commits{from: now - took}
 	}
-	p.to, p.slowest, p.bytes = now, max(p.slowest, took, 1), p.bytes+bytes
+	p.to = now
+	p.slowest = max(p.slowest, took, 1)
+	p.bytes += bytes
 	if now-p.from < period {
 		return false
 	}
@@ -96,6 +99,7 @@ func (f *feedback) committed(now, took time.Duration, bytes int64) (probe bool) 
 	return probe
 }
 
+// decide updates the baseline or the shared rates at the end of a period, and reports whether to measure the baseline.
 func (f *feedback) decide(p commits) (probe bool) {
 	now, length := p.to, p.to-f.decided
 	f.decided = now

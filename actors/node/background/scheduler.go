@@ -10,7 +10,7 @@ const (
 	MinPiece, MaxPiece = 64 << 10, 512 << 10
 	// maxFetchPause keeps fetches from timing out, however many share the rate.
 	maxFetchPause = 2 * time.Second
-	// restFactor is how many times as long as a step took Rest pauses.
+	// restFactor is the pause that Rest returns under load, as a multiple of the step's duration.
 	restFactor = 3
 )
 
@@ -22,7 +22,7 @@ type Scheduler struct {
 	accounts  [classes]account
 	probeFrom time.Duration // when the last pause for the baseline begins
 	rounds    uint64
-	roundsAt  time.Duration // when that value was first seen
+	roundsAt  time.Duration // when the current value of rounds was first seen
 }
 
 type account struct {
@@ -70,7 +70,7 @@ func (s *Scheduler) Charge(now time.Duration, c Class, n int, in Conditions) tim
 		}
 	}
 	if now < f.busyUntil || p.burst == 0 {
-		// Enough that neither the time of the work nor a late timer lowers the rate.
+		// Allow a burst large enough that neither the duration of the work nor a late timer lowers the rate.
 		p.burst = max(min(n, Burst), int(min(rate/256, Burst)))
 	}
 	pause := a.Charge(now, n, rate, p.burst)
@@ -127,7 +127,7 @@ type Throttle struct {
 	bucket Bucket
 }
 
-// Charge is like that of a Scheduler.
+// Charge records n bytes of work, and returns how long the caller must pause to stay within bytesPerSecond.
 func (t *Throttle) Charge(now time.Duration, n int, bytesPerSecond int64) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// DefaultMemory is the memory of a node that was told nothing else, such as one in a test or a simulation.
+// DefaultMemory is the memory of a node without a configured or detected limit, such as one in a test or a simulation.
 const DefaultMemory = 8 << 30
 
 // Setting is the broker config that overrides the memory that a node detects.
@@ -58,7 +58,7 @@ func (b Budget) Memory() int64 {
 	return b.Bytes
 }
 
-// Heap returns the soft limit for the Go runtime. The rest is for what the system holds for the process.
+// Heap returns the soft limit for the Go runtime. The rest is for memory that the kernel holds for the process.
 func (b Budget) Heap() int64 { return b.Memory() / 5 * 4 }
 
 // Requests returns the bytes for requests that are being read or handled.
@@ -77,7 +77,8 @@ func (b Budget) Backlog() int64 { return b.Memory() / 8 }
 // Kept returns the bytes of records that stay in memory for followers after they were written to segments.
 func (b Budget) Kept() int64 { return b.Memory() / 16 }
 
-// Copies returns the bytes that replicas which copy segments may read ahead. As much may wait to be sent to peers.
+// Copies returns the bytes that replicas which copy segments may read ahead. The same amount may wait to be sent to
+// peers.
 func (b Budget) Copies() int64 { return min(b.Memory()/64, 32<<20) }
 
 // Partitions returns the bytes for the fixed cost of partition replicas.
@@ -119,15 +120,16 @@ func (b Budget) ValidationWorkers() int { return int(max(b.Memory()/(512<<20), 1
 // Console returns the bytes for records that the web console reads.
 func (b Budget) Console() int64 { return min(b.Memory()/32, 32<<20) }
 
-// RESTProxy returns the bytes for HTTP requests to the REST proxy. As much is for the batches that proxies have passed
-// to the node as a leader.
+// RESTProxy returns the bytes for HTTP requests to the REST proxy. The same amount is available for the batches that
+// proxies have passed to the node as a leader.
 func (b Budget) RESTProxy() int64 { return min(b.Memory()/32, 256<<20) }
 
 // RemoteCache returns the most that the cache of tiered data may have.
 func (b Budget) RemoteCache() int64 { return b.Memory() / 16 }
 
-// Mapped returns the bytes of kept files that may be mapped for consumers. Their pages belong to the page cache, not
-// to the heap, but they count as resident. Sockets may pin as much by sending them without a copy.
+// Mapped returns the bytes of kept files (former WAL files that segments refer to) that may be mapped for consumers.
+// Their pages belong to the page cache, not to the heap, but they count as resident. Sockets may pin as much by sending
+// them without a copy.
 func (b Budget) Mapped() int64 { return b.Memory() / 16 }
 
 // Transfers returns the bytes for the parallel requests of uploads, backups and restores.

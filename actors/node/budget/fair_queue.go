@@ -4,7 +4,7 @@ import "slices"
 
 // FairQueue has a FIFO queue for each key, and serves them round robin. Its owner bounds it. The zero value is empty.
 type FairQueue[K comparable, T any] struct {
-	turns []K // each key of items once
+	turns []K // the keys of items, in round-robin order
 	items map[K][]T
 }
 

@@ -5,16 +5,16 @@ import "sync/atomic"
 // Usage is the estimated memory of what clients have created on a node.
 type Usage struct {
 	Groups, Producers, TransactionalIDs, TransactionPartitions, Schemas Meter
-	// Copies is what replicas that copy segments have requested ahead.
+	// Copies counts the read-ahead bytes of replicas that copy segments from peers.
 	Copies Meter
 	// ProducerReserve is the part of Producers that this node has admitted beyond the limit.
 	ProducerReserve Pool
-	// CopiesUnsent is what was read for the copies of peers, and waits for their links.
+	// CopiesUnsent counts the segment bytes that were read for peers and not yet sent.
 	CopiesUnsent Meter
 }
 
-// Meter is the sum of several actors' estimates of their memory. It is safe for concurrent use. Actors check it
-// and add to it in two steps, so it can pass a limit by what is admitted at the same moment.
+// Meter is the sum of several actors' estimates of their memory. It is safe for concurrent use. Actors check it and add
+// to it in two steps, so it can exceed a limit by the amount that is admitted concurrently.
 type Meter struct {
 	used    Pool
 	refused atomic.Int64
@@ -52,7 +52,7 @@ type Holding struct {
 	bytes int64
 }
 
-// Hold is Update for a Holding.
+// Hold sets a Holding's user and size, and adjusts the sum.
 func (m *Meter) Hold(h *Holding, user string, bytes int64) {
 	if user != h.user {
 		m.used.Add(h.user, -h.bytes)
@@ -76,7 +76,7 @@ func (m *Meter) Grow(h *Holdings, user string, bytes int64) {
 	m.used.Add(user, bytes)
 }
 
-// Replace is Update for Holdings.
+// Replace sets an owner's Holdings to now, and adjusts the sum.
 func (m *Meter) Replace(h *Holdings, now Holdings) {
 	for user, bytes := range *h {
 		m.used.Add(user, -bytes)

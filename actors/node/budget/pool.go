@@ -5,28 +5,29 @@ import (
 	"sync/atomic"
 )
 
-// shareRatio is how many times as much as it leaves free a user may hold: seven eighths of what the others leave.
+// shareRatio caps a user at seven times the amount that remains free, which is 7/8 of what other users do not hold.
 const shareRatio = 7
 
-// Share returns how much of what is free a user may add to what it holds.
+// Share returns how much more a user may take under the 7/8 cap, given the free amount and the amount that the user
+// holds.
 func Share(free, held int64) int64 {
 	return min(free, (shareRatio*free-held+shareRatio)/(shareRatio+1))
 }
 
-// Reserve returns what must be added to a limit so that the share of a single user is the whole limit.
+// Reserve returns the headroom to add to a limit so that a single user, capped at 7/8, can still use the whole limit.
 func Reserve(limit int64) int64 { return limit / shareRatio }
 
-// Fits reports whether a user that holds a part of what is used may add n. Beyond the limit, that takes a share of the
-// limit and its Reserve, which the user "" does not have.
+// Fits reports whether a user may add n, where used is the total usage and held the user's part of it. Anything within
+// the limit fits. Beyond it, a user other than "" may take its Share of the limit plus the Reserve.
 func Fits(user string, n, held, used, limit int64) bool {
 	return used+n <= limit || (user != "" && n <= Share(limit+Reserve(limit)-used, held))
 }
 
-// Pool counts a resource in all and by user, so that no user can exhaust it for the others. The user "" has no share
+// Pool counts a resource in total and by user, so that no user can exhaust it for the others. The user "" has no share
 // and may take everything: it stands for the node itself, and for all clients of a node that authenticates none.
 //
-// A Pool is safe for concurrent use. Checking and adding are two steps, so a share can be passed by what is admitted
-// at the same moment.
+// A Pool is safe for concurrent use. Checking and adding are two steps, so a share can be exceeded by the amount that is
+// admitted concurrently.
 type Pool struct {
 	total  atomic.Int64
 	mu     sync.Mutex
@@ -59,8 +60,8 @@ func (p *Pool) Add(user string, n int64) int64 {
 	return p.total.Add(n)
 }
 
-// Room returns how much more a user may take under a limit; it may be negative. Some pools admit one item of any
-// size. What that puts another user above its share does not count, or it would shut everyone out.
+// Room returns how much more a user may take under a limit; it may be negative. Some pools admit one item of any size. If
+// such an item puts another user above its share, the excess is ignored, or it would lock everyone else out.
 func (p *Pool) Room(user string, limit int64) int64 {
 	if user == "" {
 		return limit - p.Load()
@@ -92,7 +93,8 @@ func (p *Pool) Take(user string, n, limit int64) bool {
 	return true
 }
 
-// Overdraw is Take, but adds any n while the pool and the user have room. So nothing is too large to get its turn.
+// Overdraw is like Take, but admits any n as long as the pool and the user have some room, so that large items do not
+// starve.
 func (p *Pool) Overdraw(user string, n, limit int64) bool {
 	if n == 0 {
 		return true

@@ -114,7 +114,7 @@ func (d *Set) Add(g wal.GroupID, name string, commit wal.Index) {
 	d.env.Log.Error("replica has diverged from its leader", "partition", name, "advice", c.Advice)
 }
 
-// Remove is for a replica that commits further entries, or whose topic is deleted.
+// Remove clears the mark of a replica that commits further entries, or whose topic is deleted.
 func (d *Set) Remove(g wal.GroupID) {
 	if found, ok := d.marks.LoadAndDelete(g); ok {
 		m := found.(mark)
@@ -130,7 +130,7 @@ func (d *Set) store(g wal.GroupID, commit wal.Index) {
 	})
 }
 
-// storeMark has an empty file in the data directory exist if, and only if, it is wanted. That happens on a timer, since
+// storeMark creates or removes an empty file in the data directory, depending on wanted. It does so on a timer, since
 // actors must not wait for the disk.
 func (d *Set) storeMark(file string, wanted func() bool) {
 	d.env.Clock.After(0, func() { d.writeMark(file, wanted) })
@@ -174,7 +174,7 @@ func (o Objectors) Add(r wal.ReplicaID) {
 	}
 }
 
-// Remove is for a member that agrees, or has left.
+// Remove clears the mark of a member that agrees with the leader again, or has left the cluster.
 func (o Objectors) Remove(r wal.ReplicaID) {
 	if _, known := o.d.objectors.LoadAndDelete(r); known {
 		o.store(r)

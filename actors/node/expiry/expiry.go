@@ -1,4 +1,4 @@
-// Package expiry says whether a node may delete by age or size, and by which time. It protects data from a wrong clock
+// Package expiry decides whether a node may delete by age or size, and by which time. It protects data from a wrong clock
 // and from settings that are in doubt.
 package expiry
 
@@ -39,7 +39,7 @@ func (c *jumpDetector) observe(offset int64, now time.Duration) (jump int64) {
 	return offset - c.trusted
 }
 
-// Guard has what a node's State is computed from. It is safe for concurrent use.
+// Guard tracks the clocks and pauses from which a node's State is computed. It is safe for concurrent use.
 type Guard struct {
 	env        *env.Env
 	conditions *health.Conditions
@@ -52,18 +52,18 @@ type Guard struct {
 	resumed   atomic.Pointer[time.Time]
 }
 
-// NewGuard returns a Guard that goes by the node's own clock until SetTime is called.
+// NewGuard returns a Guard that uses the node's own clock until SetTime is called.
 func NewGuard(e *env.Env, conditions *health.Conditions) *Guard {
 	return &Guard{env: e, conditions: conditions}
 }
 
-// State is what every deletion by age or size goes by, at one moment.
+// State is a snapshot of the time and the pause that govern every deletion by age or size.
 type State struct {
 	// Now is a time that a majority of the nodes has reached. It does not follow a recent jump of their clocks.
 	Now time.Time
-	// Steady says that Now is not far behind either, so that deadlines computed from it may be stored.
+	// Steady is set if Now is also not far behind the cluster's time, so that deadlines computed from it may be stored.
 	Steady bool
-	// Paused says that nothing may expire: the cluster's settings or its time are in doubt.
+	// Paused is set while nothing may expire: the cluster's settings or its time are in doubt.
 	Paused bool
 
 	estimate time.Time // zero on a single node
@@ -78,8 +78,8 @@ func (e State) Stamp(now time.Time) time.Time {
 	return now
 }
 
-// Allows reports whether a replica may delete in the Tick of a time. One that was sent during a pause may be ahead of
-// the configs that have ended it.
+// Allows reports whether a replica may delete data while it handles a Tick sent at the given time. A Tick sent during a
+// pause does not qualify, since it may arrive before the configs that ended the pause.
 func (e State) Allows(tick time.Time) bool { return !e.Paused && tick.After(e.resumed) }
 
 // Expiry returns the current state. Read it before the settings that it is used with.
@@ -105,7 +105,8 @@ func (g *Guard) Expiry() State {
 // Stamp returns the time to store with data that expires.
 func (g *Guard) Stamp() time.Time { return g.Expiry().Stamp(g.env.Clock.Now()) }
 
-// ClockAhead reports whether the node's clock is ahead of the majority's. Without a clear answer, the last one holds.
+// ClockAhead reports whether the node's clock is ahead of the majority's. last is the previous result, which is kept
+// while the time is unconfirmed or the skew is borderline.
 func (g *Guard) ClockAhead(last bool) bool {
 	t := g.cluster.Load()
 	if t == nil || !t.Confirmed {
@@ -167,11 +168,12 @@ func (g *Guard) reportJump(jump int64) {
 	}
 }
 
-// PauseRetention keeps configs from deleting records until resume is called. The node registers that for its cluster.
+// PauseRetention pauses retention and compaction until resume is called. The node publishes the pause in its
+// registration, so that it applies to the whole cluster.
 func (g *Guard) PauseRetention() (resume func()) {
 	g.repairs.Add(1)
 	return func() { g.repairs.Add(-1) }
 }
 
-// PausesRetention reports whether this node has such a pause.
+// PausesRetention reports whether a PauseRetention call is in effect on this node.
 func (g *Guard) PausesRetention() bool { return g.repairs.Load() > 0 }

@@ -14,12 +14,12 @@ type Backup struct {
 	Newest  time.Time     `json:"newest"`
 	Pause   time.Duration `json:"pause_ns"`
 	Omitted []string      `json:"omitted,omitempty"`
-	// Unknown says that the points could not be listed yet.
+	// Unknown is set if the points could not be listed yet.
 	Unknown bool `json:"unknown,omitempty"`
 	// Failures is how many scheduled points have failed in a row, and Error the last cause.
 	Failures int    `json:"failures"`
 	Error    string `json:"error,omitempty"`
-	// Verifications has the points with a known result, oldest first. A new leader knows only the failures.
+	// Verifications lists the points with a known result, oldest first. A new leader knows only the failures.
 	Verifications []Verification `json:"verifications,omitempty"`
 }
 

@@ -26,7 +26,7 @@ type Report struct {
 
 	Conditions []ActiveKind `json:"conditions,omitempty"`
 
-	// Controllers has the reports of the dedicated controllers; nil for one that this node cannot reach.
+	// Controllers holds the reports of the dedicated controllers; nil for one that this node cannot reach.
 	Controllers map[int32]*Report `json:"controllers,omitempty"`
 }
 
@@ -68,7 +68,7 @@ func (c Certificate) Expiring(now time.Time) (soon, urgent bool) {
 	return left < min(30*day, life/4), left < min(7*day, life/10)
 }
 
-// Process holds the facts that only the program around a node knows.
+// Process holds the facts that only the process that hosts the node knows.
 type Process struct {
 	DescriptorLimit int
 	Peer            *Port // nil for a standalone node
@@ -91,9 +91,10 @@ type Gauges struct {
 	untilFull atomic.Int64
 	lookedAt  atomic.Int64 // when untilFull was estimated, on the monotonic clock
 	sync      atomic.Int64
-	fastest   atomic.Int64 // its reader resets it; a sample may be lost in a race
+	fastest   atomic.Int64 // reset by TakeFastestSync; a sample may be lost in a race
 
-	// Syncs has the rounds of the write-ahead log, and Produces the Produce requests. Any goroutine may add to them.
+	// Syncs records the durations of write-ahead log rounds, and Produces those of Produce requests. Any goroutine may
+	// add to them.
 	Syncs, Produces Histogram
 	// These belong to the writer of the log.
 	syncs   int64

@@ -23,7 +23,7 @@ const (
 	InheritSubject  = "tiered history"
 )
 
-// DownloadFailure returns the RestoreIncomplete condition of downloads that cannot go on.
+// DownloadFailure returns the RestoreIncomplete condition of downloads that cannot continue.
 func DownloadFailure(problem string) Condition {
 	return Condition{Subject: DownloadSubject, Problem: problem}.Advise("put the object back, restore again with "+
 		"--restore-partial, or restore an earlier point with %s; after restore-topic, delete the incomplete new topic "+

@@ -10,7 +10,7 @@ const (
 	Histogram Type = "histogram"
 )
 
-// The types of other sources.
+// The types that occur only in metrics outside the catalog.
 const (
 	summary Type = "summary"
 	untyped Type = "untyped"

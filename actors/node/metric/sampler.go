@@ -8,7 +8,7 @@ import (
 // sampleInterval is the least time between two samples of a node.
 const sampleInterval = 50 * time.Millisecond
 
-// Sampler picks produced batches to trace, while somebody looks. It is safe for concurrent use; times are monotonic.
+// Sampler picks produced batches to trace, while tracing is enabled. It is safe for concurrent use; times are monotonic.
 type Sampler struct{ until, next atomic.Int64 }
 
 // Enable makes it pick batches until a time.

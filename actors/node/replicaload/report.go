@@ -14,7 +14,7 @@ type Poll struct {
 	Have PollID `json:"Have"`
 }
 
-// Report answers Poll, with the id under which that has arrived.
+// Report is the response to a Poll, and carries the poll's ID.
 type Report struct {
 	ID PollID `json:"ID"`
 	// Reset discards the rows of earlier reports. More asks for another poll.

@@ -5,12 +5,13 @@ import (
 	"slices"
 )
 
-// Remedy is a row with its arguments. It describes itself, so that a client can show the rows of a later release.
+// Remedy is a step for the operator: a Row with its arguments filled in. It describes itself, so that a client can show
+// the rows of a later release.
 type Remedy struct {
 	Name string `json:"name"`
 	// Args are the values of the row's placeholders, in order.
 	Args []string `json:"args,omitempty"`
-	// Command has the arguments of chronik-server, unquoted. A step without one has an Action.
+	// Command holds the arguments of chronik-server, unquoted. A step without one has an Action.
 	Command []string `json:"command,omitempty"`
 	Action  string   `json:"action,omitempty"`
 	// Placeholders are the words that the operator must still replace.

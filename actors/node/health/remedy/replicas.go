@@ -71,7 +71,7 @@ var (
 var replicaRows = []Entry{SetReplicas, SetAllReplicas, Rebalance, PreviewElection, ElectUnclean, ElectAllUnclean,
 	PreviewRecover, RecoverQuorum, Recover, ListStrays, AdoptStrays, DeleteStrays}
 
-// raisesLevel accompanies RecoverQuorum.
+// raisesLevel is the warning that accompanies any advice to use RecoverQuorum.
 const raisesLevel = "The recovery raises a feature level below 5, so first restart any node of an earlier release with this one"
 
 // OutdatedMetadata is the advice for a metadata leader that lacks entries which members have committed.

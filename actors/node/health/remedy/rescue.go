@@ -33,7 +33,7 @@ func RescueDiverged(link, topic string) Advice {
 		DeleteTopic.Losing("the only copy of the counted records, unless they were saved", topic))
 }
 
-// RescueStranded is the advice for records that a link's source has taken since a promotion.
+// RescueStranded is the advice for records that a link's source has accepted since a promotion.
 func RescueStranded(link string, chronik bool) Advice {
 	if chronik { // no remedies, since these commands are for the other cluster
 		return Advise("move its producers here; then make the source the standby, with `link create` or `link demote` there, " +

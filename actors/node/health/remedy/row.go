@@ -56,7 +56,7 @@ func Table() []Entry {
 // With fills the placeholders in order. Those without a value, or with "", are left to the operator.
 func (s Safe) With(args ...string) Remedy { return Row(s).fill(args) }
 
-// Losing is With for a step that gives up data. loss says how much, and continues "gives up".
+// Losing is With for a step that gives up data. loss says how much, and is printed after the words "gives up".
 func (l Lossy) Losing(loss string, args ...string) Remedy {
 	if loss == "" {
 		panic("BUG: remedy " + l.Name + " does not say what it gives up")

@@ -47,7 +47,8 @@ var (
 
 var securityRows = []Entry{Secure, FinishSecuring, AddClient, AllowClient, NewCA, SwitchCA, GiveSecret, CreateUser}
 
-// SecretAdvice is for a node without the cluster secret, which cannot learn where the others have it from.
+// SecretAdvice is the advice for a node without the cluster secret. Such a node cannot tell whether the operator or
+// `cluster secure` set the secret, so the advice covers both.
 func SecretAdvice() Advice {
 	return Advise("give all nodes the same --cluster-secret; if you never set one, %s", GiveSecret.With())
 }
