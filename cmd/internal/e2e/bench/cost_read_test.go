@@ -3,11 +3,16 @@
 package bench
 
 import (
+	"errors"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"chronik/actors/actortest/suite"
 	"chronik/cmd/internal/e2e"
+	"chronik/wal"
 	"chronik/wal/vfs"
 )
 
@@ -21,30 +26,68 @@ func TestReadCost(t *testing.T) {
 	n.Restart(t)
 	n.Damaged = true // verifying the directory would take longer than the test
 	pid := n.Cmd.Process.Pid
-	run := func(mode, topic string, args ...string) e2e.Figures {
-		f, err := e2e.RunBench(t, bench, mode, n.Addr, nil, append(args, "--topic", topic)...)
+	produce := func(topic string, args ...string) {
+		_, err := e2e.RunBench(t, bench, "produce", n.Addr, nil, append(args, "--topic", topic)...)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return f
 	}
-	run("produce", "newer", "--partitions", "4", "--batch", "65536", "--bytes", "70000000") // until the feature level is raised
-	run("produce", "old", "--partitions", "4", "--batch", "65536", "--bytes", "130000000")
+	produce("newer", "--partitions", "4", "--batch", "65536", "--bytes", "70000000") // until the feature level is raised
+	produce("old", "--partitions", "4", "--batch", "65536", "--bytes", "130000000")
+	// Batches are copied while their file is in the log's ring, or their chunk is only partly cached. Both depend on timing,
+	// so each round retires more files and caches them whole. In the end, the node reads only indexes and requests.
 	for range 8 {
-		run("produce", "newer", "--batch", "65536", "--bytes", "130000000") // retires the log's files
-		run("consume", "old", "--once")                                     // fills the page cache
+		produce("newer", "--batch", "65536", "--bytes", "130000000")
+		cacheKeptFiles(t, n.Dir)
 		const read = `(?m)^rchar: (\d+)`
-		mapped := e2e.ProcField(t, pid, "status", `RssFile:\s+(\d+) kB`) << 10
 		before := e2e.ProcField(t, pid, "io", read)
-		sent := run("consume", "old", "--once").TotalBytes
+		var consumed e2e.Figures
+		mapped := peakMapped(t, pid, func() (err error) {
+			consumed, err = e2e.RunBench(t, bench, "consume", n.Addr, nil, "--once", "--topic", "old")
+			return err
+		})
+		sent := consumed.TotalBytes
 		copied := e2e.ProcField(t, pid, "io", read) - before
-		t.Logf("sent %d bytes, read %d; %d of files are resident", sent, copied, mapped)
-		// Some reads are copied, 10 to 30 % of the bytes from run to run. Without mappings, all are.
-		if copied < sent/2 && mapped > sent/2 {
+		t.Logf("sent %d bytes, read %d; %d of files were resident", sent, copied, mapped)
+		if copied < sent/100 && mapped > sent/2 {
 			return
 		}
 	}
 	t.Error("the batches were copied")
+}
+
+// cacheKeptFiles reads the kept files of a data directory into the page cache.
+func cacheKeptFiles(t *testing.T, dir string) {
+	err := filepath.WalkDir(dir, func(name string, _ fs.DirEntry, err error) error {
+		if err == nil && wal.IsKept(name) {
+			_, err = os.ReadFile(name)
+		}
+		if errors.Is(err, fs.ErrNotExist) { // the node is running
+			return nil
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// peakMapped returns the most bytes of files that were resident in a process while work ran. A sample at the end could
+// miss them, since a node drops idle mappings.
+func peakMapped(t *testing.T, pid int, work func() error) (peak int64) {
+	done := make(chan error, 1)
+	go func() { done <- work() }()
+	for tick := time.Tick(10 * time.Millisecond); ; {
+		select {
+		case <-tick:
+			peak = max(peak, e2e.ProcField(t, pid, "status", `RssFile:\s+(\d+) kB`)<<10)
+		case err := <-done:
+			if err != nil {
+				t.Fatal(err)
+			}
+			return peak
+		}
+	}
 }
 
 func requireMappings(t *testing.T) {
