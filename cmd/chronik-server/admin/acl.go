@@ -17,7 +17,7 @@ import (
 	"chronik/protocol/extension"
 )
 
-// aclRefusal is responseError with the cure for the usual errors.
+// aclRefusal is like responseError, but adds advice if ACLs are disabled or the caller lacks the operation needs.
 func aclRefusal(code int16, text *string, needs string) error {
 	switch code {
 	case kerr.SecurityDisabled.Code:
@@ -112,8 +112,8 @@ func (svc *AccessService) DeleteACLs(ctx context.Context, filters ...acl.Filter)
 	return sortedACLs(acls), nil
 }
 
-// Findings returns what one node knows of a principal, which may be acl.Everyone: its needs during an observation
-// or, if that is 0, its recent denials.
+// Findings returns one node's ACL findings for a principal, which may be acl.Everyone: the permissions that it needed during
+// the given observation or, if observation is 0, its recent denials.
 func (svc *AccessService) Findings(ctx context.Context, node int32, principal string, observation int64,
 ) (message.ACLFindings, error) {
 	ask := admincall.ACLControl{Principal: principal, Observation: observation}
@@ -121,8 +121,8 @@ func (svc *AccessService) Findings(ctx context.Context, node int32, principal st
 	return answer.ACLFindings, err
 }
 
-// Observe suspends a principal's ACLs and records its needs; a length of 0 ends that. It returns the observation's
-// id, which is its end in Unix milliseconds.
+// Observe suspends a principal's ACLs and records the permissions that its requests need; a length of 0 ends the
+// observation. It returns the observation's id, which is its end in Unix milliseconds.
 func (svc *AccessService) Observe(ctx context.Context, principal string, length time.Duration) (int64, error) {
 	ask := admincall.ACLControl{Principal: principal, ObserveMs: new(length.Milliseconds())}
 	answer, err := extension.Do(ctx, svc.client.kafka, admincall.ACLObserve, ask)

@@ -18,7 +18,7 @@ import (
 	"chronik/protocol/sasl"
 )
 
-// OfCluster returns the broker configs that were set for all nodes, also those that a node overrides.
+// OfCluster returns the cluster-wide dynamic broker configs, including those that a node overrides.
 func (svc *ConfigService) OfCluster(ctx context.Context) ([]Config, error) {
 	out, err := describeConfigs(ctx, svc.client.kafka, kmsg.ConfigResourceTypeBroker, "")
 	if err != nil {
@@ -27,8 +27,8 @@ func (svc *ConfigService) OfCluster(ctx context.Context) ([]Config, error) {
 	return out, nil
 }
 
-// PasswordCheck returns a function that reports whether all credentials of a user are those of a password. It
-// compares hashes, and logs in nowhere. Apache Kafka reveals no hashes, and Chronik only to administrators over TLS.
+// PasswordCheck returns a function that reports whether all credentials of a user match a password. It compares hashes
+// instead of logging in. Apache Kafka reveals no hashes, and Chronik only to administrators over TLS.
 func (svc *UserService) PasswordCheck(ctx context.Context) (func(user, password string) bool, error) {
 	export, err := extension.Do(ctx, svc.client.toCluster(), admincall.ExportUsers, extension.None{})
 	if err != nil {
@@ -100,7 +100,7 @@ func (svc *TopicService) CheckGrow(ctx context.Context, name string, total int) 
 	return cmp.Or(err, explain(r[name].Err, r[name].ErrMessage))
 }
 
-// RunsChronik reports whether the cluster is Chronik. After an error, that is unknown.
+// RunsChronik reports whether the cluster is Chronik. The result is meaningless after an error.
 func (svc *ClusterService) RunsChronik(ctx context.Context) (bool, error) {
 	var v NodeVersion
 	id, err := svc.client.node(ctx, AllNodes)
@@ -146,7 +146,7 @@ func (svc *TopicService) CheckCreate(ctx context.Context, t NewTopic) error {
 	return cmp.Or(err, explain(r[t.Name].Err, r[t.Name].ErrMessage))
 }
 
-// CheckAlterTopic returns why the cluster would refuse a change of configs, or nil. They must have no units.
+// CheckAlterTopic returns why the cluster would refuse a change of configs, or nil. Values must not have units.
 func (svc *ConfigService) CheckAlterTopic(ctx context.Context, name string, change ConfigChange) error {
 	return alterError(svc.client.adm.ValidateAlterTopicConfigs(ctx, operations(change), name))
 }

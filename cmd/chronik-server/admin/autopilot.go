@@ -27,7 +27,7 @@ func askController[Req, Resp any](ctx context.Context, c *Client, call *extensio
 	return resp, err
 }
 
-// Autopilot returns what the autopilot does and plans.
+// Autopilot returns the autopilot's current activity and plans.
 func (svc *ClusterService) Autopilot(ctx context.Context) (*message.AutopilotStatus, error) {
 	s, err := askController(ctx, svc.client, admincall.AutopilotStatus, extension.None{})
 	if err != nil {

@@ -31,7 +31,7 @@ func onAnyNode[Req, Resp any](ctx context.Context, c *Client, call *extension.Ca
 	return resp, err
 }
 
-// toNodeBriefly leaves time to ask another node if this one hangs.
+// toNodeBriefly returns a requestor for one node whose timeout leaves time to try another node if this one hangs.
 func (c *Client) toNodeBriefly(id int32) requestFunc {
 	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		ctx, cancel := context.WithTimeout(ctx, probeTimeout(ctx, RequestTimeout))
@@ -40,7 +40,7 @@ func (c *Client) toNodeBriefly(id int32) requestFunc {
 	}
 }
 
-// CanStop asks whether every group stays writable without some nodes.
+// CanStop asks whether every Raft group stays writable while the given nodes are stopped.
 func (svc *NodeService) CanStop(ctx context.Context, nodes []int32) (availability.Verdict, error) {
 	return svc.CanStopAccepting(ctx, nodes, nil)
 }
@@ -67,8 +67,8 @@ func (svc *NodeService) States(ctx context.Context) (admincall.NodeStatesRespons
 	return onAnyNode(ctx, svc.client, admincall.NodeStates, extension.None{})
 }
 
-// lookAtStates adds the flags of the nodes, if a node reports them.
-func (svc *NodeService) lookAtStates(ctx context.Context, v *View) {
+// loadStates adds the node states and the outage advice to v, from the first reachable node that reports them.
+func (svc *NodeService) loadStates(ctx context.Context, v *View) {
 	for _, from := range v.Nodes {
 		if !from.Reachable() {
 			continue
@@ -85,16 +85,16 @@ type Health struct {
 	Healthy       bool   `json:"healthy"`
 	QuorumProblem string `json:"quorum_problem,omitempty"`
 	Offline       int    `json:"offline_partitions"`
-	// ExpiryProblem says why nothing expires. The cluster still serves, so it may be Healthy.
+	// ExpiryProblem says why data expiry is paused. The cluster still serves, so it may be Healthy.
 	ExpiryProblem string `json:"expiry_problem,omitempty"`
 }
 
-// Health checks that the metadata log and all partitions have a leader, and that the former is not outdated.
+// Health checks that the metadata log and all partitions have a leader, and that the metadata leader is not outdated.
 func (svc *ClusterService) Health(ctx context.Context) (*Health, error) {
 	v := &View{}
 	states, err := svc.client.Nodes.States(ctx)
 	if errors.Is(err, kerr.UnsupportedVersion) {
-		err = svc.lookAtTopics(ctx, v)
+		err = svc.loadTopics(ctx, v)
 	}
 	if err != nil {
 		return nil, err

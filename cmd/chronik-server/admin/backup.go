@@ -14,7 +14,7 @@ import (
 
 const (
 	maxBackupPoll = 250 * time.Millisecond
-	// maxBackupRestarts is how often a task is started again after its metadata leader has gone.
+	// maxBackupRestarts is how many times a task is restarted after losing its metadata leader.
 	maxBackupRestarts = 3
 	// leaderCheckInterval is how long a poll may go unanswered before each check for a new metadata leader.
 	leaderCheckInterval = time.Second
@@ -62,7 +62,7 @@ func (svc *BackupService) FollowTask(ctx context.Context, t *BackupTask, timeout
 }
 
 func (svc *BackupService) pollTask(ctx context.Context, t *BackupTask, timeout time.Duration, progress func()) error {
-	// The end is noticed at most a thirtieth of the task's time late.
+	// The slow backoff adds at most about 3% to the time that the caller waits.
 	for wait := 5 * time.Millisecond; !t.Finished; wait = min(wait+wait/32, maxBackupPoll) {
 		progress()
 		select {

@@ -24,11 +24,11 @@ const (
 	bundleRequests = 8
 )
 
-// Bundle collects what is needed to diagnose a cluster from afar. It reads no records, users, ACLs or schemas.
+// Bundle is a support bundle: the data needed to diagnose a cluster remotely. It reads no records, users, ACLs or schemas.
 type Bundle struct {
 	// Tool is the version of this program.
 	Tool string
-	// Timeout bounds each part.
+	// Timeout bounds the collection of each file.
 	Timeout time.Duration
 	// MetricsServers are the nodes' HTTP addresses, and Metrics fetches from one.
 	MetricsServers []string
@@ -69,12 +69,12 @@ func (b *Bundle) Collect(ctx context.Context, c *Client) error {
 	addEach(ctx, b, "versions.json", nodes, c.Nodes.Version)
 	addEach(ctx, b, "node-configs.json", nodes, func(ctx context.Context, id int32) ([]Config, error) {
 		configs, err := c.Configs.OfNode(ctx, id)
-		return shareable(configs), err
+		return redactConfigs(configs), err
 	})
 	addPart(ctx, b, "topics.json", func(ctx context.Context) ([]Topic, error) { return c.Topics.List(ctx, true) })
 	addEach(ctx, b, "topic-configs.json", sortedKeys(m.Topics), func(ctx context.Context, name string) ([]Config, error) {
 		configs, err := c.Configs.OfTopic(ctx, name)
-		return shareable(slices.DeleteFunc(configs, func(x Config) bool { return x.Source != "topic" })), err
+		return redactConfigs(slices.DeleteFunc(configs, func(x Config) bool { return x.Source != "topic" })), err
 	})
 	b.addGroups(ctx, c)
 	addPart(ctx, b, "transactions.json", c.Transactions.List)
@@ -163,8 +163,8 @@ func (b *Bundle) addMetrics(ctx context.Context, nodes int) {
 	}
 }
 
-// shareable withholds each value that is not known to be harmless: a broker hides only those of the type PASSWORD.
-func shareable(configs []Config) []Config {
+// redactConfigs redacts every value that is not known to be harmless, because a broker redacts only PASSWORD configs.
+func redactConfigs(configs []Config) []Config {
 	for i, x := range configs {
 		if deref(x.Value) != "" && !config.Harmless(x.Name, *x.Value) {
 			configs[i].Value, configs[i].Readable = new(withheld), ""
@@ -176,7 +176,7 @@ func shareable(configs []Config) []Config {
 // quotedURL matches a URL in a string of JSON or of Prometheus's format, with any escapes.
 var quotedURL = regexp.MustCompile(`[A-Za-z][A-Za-z0-9+]*://(?:[^\s"\\]|\\.)+`)
 
-// listenerList matches the value of listeners or advertised.listeners, which is no URL.
+// listenerList matches the value of listeners or advertised.listeners, which is not a URL.
 var listenerList = regexp.MustCompile(`^(?:\w+://[\w.:\[\]-]*:\d+,?)+$`)
 
 // scrub cuts URLs down to their scheme and host, since all the rest may hold a password or a token.
@@ -185,15 +185,15 @@ func scrub(text []byte) []byte {
 		if listenerList.Match(match) {
 			return match
 		}
-		bare := string(bytes.TrimRight(match, "\\\":,.;)`'"))
+		trimmed := string(bytes.TrimRight(match, "\\\":,.;)`'"))
 		scheme, _, _ := strings.Cut(string(match), "://")
 		host := withheld
 		// With another @, part of a password that was not escaped could pass for the host.
-		u, err := url.Parse(bare)
-		if ats := strings.Count(bare, "@"); err == nil && (ats == 0 || (ats == 1 && u.User != nil)) {
+		u, err := url.Parse(trimmed)
+		if ats := strings.Count(trimmed, "@"); err == nil && (ats == 0 || (ats == 1 && u.User != nil)) {
 			host = u.Host
 		}
-		return append([]byte(scheme+"://"+host), match[len(bare):]...)
+		return append([]byte(scheme+"://"+host), match[len(trimmed):]...)
 	})
 }
 

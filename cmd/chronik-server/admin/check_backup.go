@@ -6,7 +6,7 @@ import (
 	"chronik/actors/node/health"
 )
 
-// A schedule is critical after this many failures in a row.
+// missedBackups is the number of consecutive failures after which an overdue backup is critical.
 const missedBackups = 3
 
 func checkBackups(e *examination) {

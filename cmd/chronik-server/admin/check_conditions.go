@@ -7,7 +7,8 @@ import (
 	"chronik/actors/node/health/remedy"
 )
 
-// fallbackCheck shows the conditions of a later release whose check this one lacks.
+// fallbackCheck is the check under which a condition is listed if a newer node assigns it to a check unknown to this
+// release.
 const fallbackCheck = "nodes"
 
 // checkReported is a check whose only findings are the conditions that nodes report.

@@ -6,9 +6,9 @@ import (
 	"chronik/actors/node/health"
 )
 
-// checkObjectStore reports nodes that cannot use their store, have none, or have another than the rest.
+// checkObjectStore reports nodes that cannot use their store, have none, or use a different store from the other nodes.
 func checkObjectStore(e *examination) {
-	var used string // by the cluster, or else by any node
+	var used string // the cluster's store URL, or else any node's
 	for _, n := range e.members() {
 		if n.health != nil {
 			used = cmp.Or(n.health.ObjectStore.ClusterURL, used, n.health.ObjectStore.URL)

@@ -13,8 +13,8 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// downAdvice returns the cluster's advice on a node. There is none from Apache Kafka, from older releases, and for a
-// node that only this client cannot reach; nothing may be given up then.
+// downAdvice returns the cluster's advice on a node. There is none from Apache Kafka, from older releases, and for a node
+// that only this client cannot reach; the fallback for those cases must not suggest a step that loses data.
 func downAdvice(o availability.Outage, id int32) remedy.Advice {
 	if advice, ok := o.Nodes[kafka.NodeID(id)]; ok {
 		return advice
@@ -44,7 +44,8 @@ func (e *examination) findDownNodes() {
 	}
 }
 
-// leaderlessAdvice does not suggest an unclean election for partitions that may only wait for their download.
+// leaderlessAdvice returns the advice for partitions without a leader. It does not suggest an unclean election while they
+// may only be waiting for a restore's download.
 func (e *examination) leaderlessAdvice() remedy.Advice {
 	switch advice := e.states.Outage.Leaderless; {
 	case advice.Text != "":
@@ -55,8 +56,8 @@ func (e *examination) leaderlessAdvice() remedy.Advice {
 	return availability.UnexaminedLeaderless()
 }
 
-// findFragile reports what one more failure takes offline. A small cluster is the operator's choice, unless a
-// forced removal has made it so.
+// findFragile reports the topics or the metadata quorum that one more node failure would take offline. A small cluster is
+// the operator's choice, unless a forced removal has made it so.
 func (e *examination) findFragile(topics []string, needed int) {
 	brokers := len(e.nodes) + len(e.down)
 	switch {
@@ -80,7 +81,8 @@ func (e *examination) findFragile(topics []string, needed int) {
 	}
 }
 
-// bestStates prefers the answer of a node that runs this release, and is in contact with a metadata leader.
+// bestStates returns the node states, preferably from a node that runs this release and is in contact with a metadata
+// leader.
 func (svc *ClusterService) bestStates(ctx context.Context, nodes []nodeFacts) (best admincall.NodeStatesResponse) {
 	for _, n := range nodes {
 		if n.health == nil {

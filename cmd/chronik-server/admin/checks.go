@@ -27,7 +27,7 @@ const (
 	longTransaction        = 15 * time.Minute
 	rebalanceWindow        = 10 * time.Minute
 	manyRebalances         = 10
-	// maxFindings bounds what one check reports.
+	// maxFindings limits the number of findings per check.
 	maxFindings = 20
 )
 
@@ -58,7 +58,8 @@ type examination struct {
 	*facts
 	skipped  bool
 	findings []Finding
-	// escalated has, by node, the kind of condition that the check has reported with a higher severity.
+	// escalated maps a node id to the kind of condition that the check has already reported with a higher severity, so that
+	// addConditions does not repeat it.
 	escalated map[int32]string
 }
 
@@ -166,7 +167,7 @@ func severity(critical bool) Status {
 	return Warning
 }
 
-// checkLinks adds the checklists' harmless items. The others are conditions.
+// checkLinks reports the link checklist items that need only a confirmation. Nodes report the other items as conditions.
 func checkLinks(e *examination) {
 	checkReported(e)
 	for _, l := range e.links {
@@ -183,12 +184,12 @@ func checkNodes(e *examination) {
 	e.findDownNodes()
 	// A short timeout ends the query early, but the nodes know whether they have a leader.
 	reported := e.quorumErr != nil && e.states.Outage.Quorum.Text != ""
-	denied := e.states.Voters > 0 && e.states.Outage.Quorum.Text == ""
-	// Silence says nothing about the quorum if this client reaches no node.
+	hasQuorum := e.states.Voters > 0 && e.states.Outage.Quorum.Text == ""
+	// A timeout proves nothing about the quorum if this client reaches no node.
 	asked := slices.ContainsFunc(e.nodes, func(n nodeFacts) bool { return n.unreachable == nil })
 	silent := errors.Is(e.quorumErr, errNoQuorum)
 	switch {
-	case reported, silent && asked && !denied:
+	case reported, silent && asked && !hasQuorum:
 		e.advise(Critical, availability.NoQuorum(), "%v, so topics and configs cannot be changed", errNoQuorum)
 	case silent:
 		e.failed(errors.New("no answer about the metadata quorum"))
@@ -294,7 +295,7 @@ func checkRedundancy(e *examination) {
 	e.findFragile(fragile, needed)
 }
 
-// checkLeaders compares what each node leads with an even share of all partitions.
+// checkLeaders compares each node's leader count with an even share of all partitions.
 func checkLeaders(e *examination) {
 	leads, total := map[int32]int{}, 0
 	for _, t := range e.topics {
@@ -303,8 +304,8 @@ func checkLeaders(e *examination) {
 			total++
 		}
 	}
-	resting := slices.ContainsFunc(e.nodes, func(n nodeFacts) bool { return e.states.Nodes[n.id].Maintenance })
-	if len(e.down) > 0 || resting { // the others have taken over, as they should
+	inMaintenance := slices.ContainsFunc(e.nodes, func(n nodeFacts) bool { return e.states.Nodes[n.id].Maintenance })
+	if len(e.down) > 0 || inMaintenance { // the others have taken over, as they should
 		return
 	}
 	share := float64(total) / float64(len(e.nodes))

@@ -40,6 +40,7 @@ type kindError struct {
 func (e *kindError) Error() string { return e.text }
 func (e *kindError) Unwrap() error { return e.kind }
 
+// fail returns an error that matches kind in errors.Is, without including kind's text in its message.
 func fail(kind error, format string, args ...any) error {
 	return &kindError{kind, fmt.Sprintf(format, args...)}
 }
@@ -117,7 +118,7 @@ func newClient(kafka *kgo.Client, adm *kadm.Client, replica int32) *Client {
 	return c
 }
 
-// undelayed returns a client that also sees the records which are not due yet.
+// undelayed returns a client that bypasses delivery.delay.ms, and so also sees records that are not due yet.
 func (c *Client) undelayed() *Client { return newClient(c.kafka, c.adm, extension.Undelayed) }
 
 func (c *Client) clone(opts ...kgo.Opt) (*kgo.Client, error) {
@@ -132,7 +133,7 @@ func retry(ctx context.Context, try func() error) error {
 	})
 }
 
-// parallel calls do for 0 to n-1, and waits.
+// parallel calls do for 0 to n-1, with at most limit calls at a time, and waits for all of them.
 func parallel(n, limit int, do func(i int)) {
 	var all sync.WaitGroup
 	slots := make(chan struct{}, limit)
@@ -146,6 +147,7 @@ func parallel(n, limit int, do func(i int)) {
 	all.Wait()
 }
 
+// list returns a copy of items that is never nil, so that JSON encodes an empty one as [] instead of null.
 func list[T any](items []T) []T { return append([]T{}, items...) }
 
 func sortedKeys[V any](m map[string]V) []string { return list(slices.Sorted(maps.Keys(m))) }
@@ -177,8 +179,8 @@ func (c *Client) topic(ctx context.Context, name string) (kadm.TopicDetail, erro
 	return t, nil
 }
 
-// awaitNodes waits a while until ready holds for every node, so that the next command sees a change whichever node it
-// asks. The change itself is already committed, so running out of time is no error.
+// awaitNodes waits a while until ready holds for every node, so that the next command sees a change whichever node it asks.
+// The change itself is already committed, so running out of time is not an error.
 func (c *Client) awaitNodes(ctx context.Context, ready func(context.Context, *kgo.Broker) (bool, error)) {
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()

@@ -21,10 +21,10 @@ import (
 )
 
 const (
-	RequestTimeout = 15 * time.Second // for one request, including retries
-	NodeTimeout    = 4 * time.Second  // for a first response, to find out whether a node is reachable
-	leadPatience   = 5 * time.Second  // for the metadata log to have a leader; an election takes less
-	MetaTopic      = "__cluster_metadata"
+	RequestTimeout      = 15 * time.Second // for one request, including retries
+	NodeTimeout         = 4 * time.Second  // for a first response, to find out whether a node is reachable
+	quorumLeaderTimeout = 5 * time.Second  // for the metadata log to have a leader; an election takes less
+	MetaTopic           = "__cluster_metadata"
 )
 
 // View is the state of the cluster at one moment.
@@ -85,23 +85,23 @@ type QuorumMember struct {
 // respond are marked as such.
 func (svc *ClusterService) Describe(ctx context.Context) (*View, error) {
 	v := &View{}
-	if err := svc.lookAtTopics(ctx, v); err != nil {
+	if err := svc.loadTopics(ctx, v); err != nil {
 		return nil, err
 	}
 	probe, cancel := context.WithTimeout(ctx, probeTimeout(ctx, RequestTimeout))
 	defer cancel()
-	err := lookAtMoves(probe, svc.client.toCluster(), v, nil)
+	err := loadReassignments(probe, svc.client.toCluster(), v, nil)
 	if err != nil && !errors.Is(err, context.DeadlineExceeded) {
 		return nil, err
 	}
-	svc.lookAtDisks(ctx, v) // before the quorum: that request blocks later ones to the same node while the metadata log has no leader
+	svc.loadDisks(ctx, v) // before the quorum: that request blocks later ones to the same node while the metadata log has no leader
 	if i := slices.IndexFunc(v.Nodes, (*NodeView).Reachable); err != nil && i >= 0 {
-		err = lookAtMoves(ctx, svc.client.toNode(v.Nodes[i].ID), v, nil) // the controller hangs
+		err = loadReassignments(ctx, svc.client.toNode(v.Nodes[i].ID), v, nil) // the controller hangs
 	}
 	if err != nil {
 		return nil, err
 	}
-	svc.client.Nodes.lookAtStates(ctx, v)
+	svc.client.Nodes.loadStates(ctx, v)
 	known := svc.LookAtQuorum(ctx, v)
 	v.addControllers()
 	for _, p := range v.Parts {
@@ -116,7 +116,8 @@ func (svc *ClusterService) Describe(ctx context.Context) (*View, error) {
 	return v, ctx.Err() // after the deadline, every node seems unreachable
 }
 
-// probeTimeout caps a request that may hang at half of the time left, so that the rest can still be reported.
+// probeTimeout returns the timeout for a request that may hang: limit, or half of ctx's remaining time if that is less. This
+// leaves the caller time to report its other results.
 func probeTimeout(ctx context.Context, limit time.Duration) time.Duration {
 	if deadline, ok := ctx.Deadline(); ok {
 		return min(limit, (time.Until(deadline) / 2).Round(time.Millisecond))
@@ -143,8 +144,8 @@ func (v *View) Part(id placement.PartitionID) *PartView {
 	return v.Parts[at]
 }
 
-// lookAtTopics reads the nodes, and the given topics or all.
-func (svc *ClusterService) lookAtTopics(ctx context.Context, v *View, topics ...string) error {
+// loadTopics reads the nodes, and the given topics or all.
+func (svc *ClusterService) loadTopics(ctx context.Context, v *View, topics ...string) error {
 	req := kmsg.NewPtrMetadataRequest()
 	for _, t := range topics {
 		rt := kmsg.NewMetadataRequestTopic()
@@ -177,8 +178,8 @@ func (svc *ClusterService) lookAtTopics(ctx context.Context, v *View, topics ...
 	return nil
 }
 
-// lookAtMoves adds the reassignments under way, of the given partitions or of all.
-func lookAtMoves(ctx context.Context, to kmsg.Requestor, v *View, only map[string][]int32) error {
+// loadReassignments adds the reassignments under way, of the given partitions or of all.
+func loadReassignments(ctx context.Context, to kmsg.Requestor, v *View, only map[string][]int32) error {
 	moving, err := reassignmentsAt(ctx, to, only)
 	for _, r := range moving {
 		if x := v.Part(placement.PartitionID{Topic: r.Topic, Index: r.Partition}); x != nil {
@@ -192,12 +193,12 @@ func lookAtMoves(ctx context.Context, to kmsg.Requestor, v *View, only map[strin
 
 // LookAtQuorum adds the state of the metadata quorum. It returns the ids of all its members.
 func (svc *ClusterService) LookAtQuorum(ctx context.Context, v *View) (known []int32) {
-	timeout := probeTimeout(ctx, leadPatience)
+	timeout := probeTimeout(ctx, quorumLeaderTimeout)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	p, err := svc.describeQuorum(ctx)
 	switch {
-	case errors.Is(err, context.DeadlineExceeded) && timeout < leadPatience: // too short to rule out an election
+	case errors.Is(err, context.DeadlineExceeded) && timeout < quorumLeaderTimeout: // too short to rule out an election
 		err = fmt.Errorf("no leader answered within %v", timeout)
 	case errors.Is(err, context.DeadlineExceeded):
 		err = fmt.Errorf("no leader, which needs a majority of the voters; %s", availability.NoQuorum())
@@ -218,9 +219,9 @@ func (svc *ClusterService) LookAtQuorum(ctx context.Context, v *View) (known []i
 	return known
 }
 
-// lookAtDisks asks all listed nodes at the same time for their log directories. This gives the size of
+// loadDisks asks all listed nodes at the same time for their log directories. This gives the size of
 // disks and replicas, and shows which nodes respond.
-func (svc *ClusterService) lookAtDisks(ctx context.Context, v *View) {
+func (svc *ClusterService) loadDisks(ctx context.Context, v *View) {
 	var asked sync.WaitGroup
 	timeout := probeTimeout(ctx, NodeTimeout)
 	answers := make([]*kmsg.DescribeLogDirsResponse, len(v.Nodes))
@@ -303,8 +304,8 @@ func (svc *ClusterService) LookAt(ctx context.Context, ids []placement.Partition
 	if len(only) == 0 {
 		return v, nil
 	}
-	if err := svc.lookAtTopics(ctx, v, slices.Sorted(maps.Keys(only))...); err != nil {
+	if err := svc.loadTopics(ctx, v, slices.Sorted(maps.Keys(only))...); err != nil {
 		return nil, err
 	}
-	return v, lookAtMoves(ctx, svc.client.kafka, v, only)
+	return v, loadReassignments(ctx, svc.client.kafka, v, only)
 }

@@ -29,7 +29,7 @@ type Config struct {
 	Sensitive bool   `json:"sensitive"`
 	// Readable is the value with a unit, such as 7d, if that is easier to read.
 	Readable string `json:"readable,omitempty"`
-	// Description is set only by the searches.
+	// Description is set only by SearchTopic, SearchNode and OfResource.
 	Description string `json:"description,omitempty"`
 	// Overridden is the value that is set for the node, if the cluster uses another one.
 	Overridden *string `json:"overridden,omitempty"`
@@ -164,7 +164,8 @@ func visible(x ConfigChange, configs []Config, source string) bool {
 	return len(missing) == 0
 }
 
-// reloadsStore reports whether setting a config only reloads a listener's store, so that it never becomes visible.
+// reloadsStore reports whether setting a config only reloads a listener's key store or trust store, so that it never becomes
+// visible.
 func reloadsStore(name string) bool {
 	return strings.HasPrefix(name, "listener.name.") &&
 		(strings.Contains(name, ".ssl.key") || strings.Contains(name, ".ssl.truststore."))

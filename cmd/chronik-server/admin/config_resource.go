@@ -151,7 +151,7 @@ func (svc *ConfigService) GroupWarnings(ctx context.Context, have []Config, chan
 	return warnings
 }
 
-// lookback returns how far in the past a value of share.auto.offset.reset begins.
+// lookback returns how far in the past a value of share.auto.offset.reset starts reading.
 func lookback(reset string) time.Duration {
 	if reset == config.EarliestReset {
 		return math.MaxInt64
@@ -160,8 +160,9 @@ func lookback(reset string) time.Duration {
 	return d
 }
 
-// GroupLosses returns the parts of a change after which a share group gives up records that it now keeps, or delivers
-// aborted ones. have is the result of ConfigService.OfResource. Other resources have no losses.
+// GroupLosses returns a warning, keyed by config name, for each part of a change that would make a share group discard
+// records that it now keeps, or deliver aborted ones. have is the result of ConfigService.OfResource. Other kinds of
+// resources get no warnings.
 func GroupLosses(have []Config, change ConfigChange) (warnings map[string]string) {
 	warnings = map[string]string{}
 	for _, x := range have {
@@ -203,8 +204,8 @@ type LogLevel struct {
 	Error string `json:"error,omitempty"`
 }
 
-// LogLevels returns the log level of one running node or of AllNodes. Unless level is empty, it first sets that until
-// the node restarts.
+// LogLevels returns the log level of one running node or of AllNodes. Unless level is empty, it first sets the level, which
+// lasts until the node restarts.
 func (svc *NodeService) LogLevels(ctx context.Context, id int32, level string) ([]LogLevel, error) {
 	nodes, err := svc.client.adm.ListBrokers(ctx)
 	ids := nodes.NodeIDs()

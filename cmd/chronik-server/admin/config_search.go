@@ -11,7 +11,7 @@ import (
 	"chronik/protocol/config"
 )
 
-// plainValues converts values with units, which no broker accepts.
+// plainValues converts values with units, such as 7d, to the plain numbers that brokers require.
 func plainValues(configs map[string]string) (map[string]string, error) {
 	out := map[string]string{}
 	for _, name := range sortedKeys(configs) {
@@ -24,7 +24,7 @@ func plainValues(configs map[string]string) (map[string]string, error) {
 	return out, nil
 }
 
-// documented asks for the descriptions of configs, which multiply the size of a response.
+// documented is a requestor that sets IncludeDocumentation in DescribeConfigs requests, which makes responses much larger.
 type documented struct{ kmsg.Requestor }
 
 func (d documented) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {

@@ -9,8 +9,9 @@ import (
 	"chronik/protocol/config"
 )
 
-// ConfirmExpiry lets data expire by the nodes' own value of an inherited setting, by their "clock", or by the
-// "configs" after a repair. It reports whether a node was waiting for that.
+// ConfirmExpiry resumes data expiry that is waiting for an operator's confirmation. subject names what is confirmed: an
+// inherited setting (the nodes' own value then applies), "clock" for the nodes' clocks, or "configs" for the configs after a
+// repair. It reports whether a node was waiting for this confirmation.
 func (svc *RetentionService) ConfirmExpiry(ctx context.Context, subject string) (changed bool, err error) {
 	r, err := onAnyNode(ctx, svc.client, admincall.ConfirmExpiry, admincall.ConfirmExpiryRequest{Subject: subject})
 	return r.Changed, err
@@ -22,12 +23,12 @@ type ExpiryPlan struct {
 	Needed  bool   `json:"needed"`
 	From    string `json:"from"`
 	To      string `json:"to"`
-	// Records has, by topic, how many records may expire now at most; -1 if that is unknown.
+	// Records maps each topic to the maximum number of records that may expire now, or -1 if unknown.
 	Records  map[string]int64 `json:"records"`
 	Deletion *Deletion        `json:"deletion"`
 }
 
-// PlanExpiry looks at what ConfirmExpiry would give up, in the topics that the caller may describe.
+// PlanExpiry previews the data that ConfirmExpiry would let expire, in the topics that the caller may describe.
 func (svc *RetentionService) PlanExpiry(ctx context.Context, subject string) (*ExpiryPlan, error) {
 	setting := config.Inheritable(subject)
 	if setting == "" && subject != "clock" && subject != cluster.ConfirmConfigs {

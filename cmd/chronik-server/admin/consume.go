@@ -27,16 +27,16 @@ const (
 // Query selects records.
 type Query struct {
 	Topic      string
-	MoreTopics []string // further ones, without repetitions
+	MoreTopics []string // additional topics, without duplicates
 	Partitions []int32  // of each topic; empty: all; not with Group
 	From       Position // with Group: only for partitions without a committed offset
-	ToEnd      bool     // stop at the end offsets as they are at the start
+	ToEnd      bool     // stop at the end offsets as of the start of the query
 	Until      Position // with ToEnd: stop before this position, if it comes before the end
 	Max        int64    // stop after this many matching records; 0: no limit
 	Filter     string   // see Record.Contains
 	// Match, if set, is a further filter. Its error ends the query before that record is committed.
 	Match func(Record) (bool, error)
-	// NoTimestamps leaves them nil, which saves the requests of TimestampRepair.
+	// NoTimestamps leaves Record.Timestamp nil, which saves the requests of TimestampRepair.
 	NoTimestamps bool
 	// Group is a consumer group to join. Offsets are committed after their records were delivered.
 	Group string
@@ -44,7 +44,7 @@ type Query struct {
 	Uncommitted bool
 	// Timeout is how long a query with ToEnd may fail to read a partition; 0 means 30 seconds.
 	Timeout time.Duration
-	// Progress, if set, is told how many offsets were scanned, and how many lay before the end at the start.
+	// Progress, if set, receives the number of offsets scanned so far, and the total up to the initial end offsets.
 	Progress func(scanned, total int64)
 	// Notice, if set, is told why records are missing or late: open transactions, delays, outages and new partitions.
 	Notice func(text string)
@@ -61,7 +61,7 @@ type reader struct {
 	matched            int64
 	scanned, remaining int64
 	failingSince       time.Time // zero while the partitions answer
-	withheld           []string  // what open transactions and delays hide from a query with ToEnd
+	withheld           []string  // with ToEnd: notices of records hidden by open transactions or delays
 	topics             []*followedTopic
 
 	mu sync.Mutex // the group's callbacks run concurrently
@@ -193,7 +193,7 @@ func (r *reader) open(ctx context.Context) error {
 			if until[p].at < s.end {
 				s.end = until[p].at
 				r.spans[p] = s
-				delete(high, p) // no transaction has stopped it
+				delete(high, p) // the read ends at Until, not at an open transaction
 			}
 		}
 	}
@@ -271,7 +271,7 @@ func (r *reader) groupOptions() []kgo.Opt {
 		kgo.OnPartitionsRevoked(revoke), kgo.OnPartitionsLost(revoke), kgo.AdjustFetchOffsetsFn(position)}
 }
 
-// span is zero for a partition that was added after the start.
+// span returns a partition's offset range, which is zero if the partition was added after the query started.
 func (r *reader) span(p TopicPartition) span { return r.spans[p] }
 
 func (r *reader) full() bool { return r.Max > 0 && r.matched >= r.Max }
@@ -327,7 +327,7 @@ func (r *reader) process(ctx context.Context, fetches kgo.Fetches, deliver func(
 	if r.Group == "" || len(last) == 0 {
 		return nil
 	}
-	// What was delivered is committed even if the caller has been interrupted meanwhile.
+	// Delivered records are committed even if the caller has been interrupted meanwhile.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
 	defer cancel()
 	if err := r.consumer.CommitRecords(ctx, last...); err != nil && (!rebalanced(err) || r.done()) {
@@ -348,7 +348,8 @@ func rebalanced(err error) bool {
 		errors.Is(err, kerr.UnknownMemberID)
 }
 
-// deliverAll returns the records to commit.
+// deliverAll passes the matching records to deliver in chunks. It returns the last record scanned in each chunk, for the
+// offset commit.
 func (r *reader) deliverAll(fetches kgo.Fetches, deliver func([]Record) error) (last []*kgo.Record, err error) {
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		for chunk := range slices.Chunk(p.Records, deliveredRecords) {
@@ -405,7 +406,8 @@ func (r *reader) take(fetched []*kgo.Record) (records []Record, newest *kgo.Reco
 	return records, newest, err
 }
 
-// idle gives up on a query with an end that cannot be reached. A query without an end waits for the cluster.
+// idle handles an empty poll. It fails a query with ToEnd whose end stays unreachable for the timeout. Other queries wait
+// indefinitely.
 func (r *reader) idle(ctx context.Context) error {
 	if !r.ToEnd {
 		return nil
@@ -424,7 +426,8 @@ func (r *reader) idle(ctx context.Context) error {
 	return nil
 }
 
-// skipGaps finishes the partitions that have no record left before their end, of which the consumer says nothing.
+// skipGaps marks partitions as finished if no visible record remains before their end offset. Polling alone cannot detect
+// this.
 func (r *reader) skipGaps(ctx context.Context) (failure error) {
 	r.mu.Lock()
 	positions := maps.Clone(r.next)

@@ -10,7 +10,8 @@ import (
 	"chronik/cmd/chronik-server/internal/term"
 )
 
-// describeWithheld compares the last stable offsets with high watermarks that were read before them.
+// describeWithheld returns a notice of the partitions in which an open transaction ends the read, or "". It compares the
+// last stable offsets with the high watermarks, which must have been read first.
 func describeWithheld(parts []TopicPartition, stable map[TopicPartition]span, high map[TopicPartition]int64) string {
 	var places []string
 	for _, p := range parts {
@@ -32,8 +33,8 @@ func describeWithheld(parts []TopicPartition, stable map[TopicPartition]span, hi
 		"; read again when it has ended (see `transaction list`), or add --uncommitted"
 }
 
-// describeWaiting says how many records of each topic the query leaves out because they are not due. The spans must
-// still have the partitions' ends; high may have later ones.
+// describeWaiting returns a notice for each topic with records that the query omits because they are not due yet. r.spans
+// must not have been truncated to Query.Until; high may hold later end offsets.
 func (r *reader) describeWaiting(ctx context.Context, parts []TopicPartition, high map[TopicPartition]int64) []string {
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()

@@ -17,7 +17,7 @@ import (
 	"chronik/protocol/config"
 )
 
-// shownLetterBytes is how much of a letter's key, value and reason a listing has.
+// shownLetterBytes is the length to which a listing truncates a letter's key, value and reason.
 const shownLetterBytes = 1024
 
 // LetterID is the place of a letter in its dead-letter topic.
@@ -30,7 +30,8 @@ func (id LetterID) String() string {
 	return strconv.Itoa(int(id.Partition)) + ":" + strconv.FormatInt(id.Offset, 10)
 }
 
-// DeadLetter is what a letter says of a record. Whoever may write to its topic can forge all of it.
+// DeadLetter ("letter" for short) is a record in a dead-letter topic, which describes a record that a share group failed to
+// process. Anyone who may write to that topic can forge its contents.
 type DeadLetter struct {
 	LetterID
 	Timestamp    int64          `json:"timestamp"`
@@ -38,7 +39,7 @@ type DeadLetter struct {
 	SourceOffset int64          `json:"source_offset"`
 	Deliveries   int            `json:"deliveries"` // -1 if unknown
 	Reason       string         `json:"reason"`
-	// Key and Value are omitted if the letter lacks them. Truncated says that they are only the beginning.
+	// Key and Value are omitted if the letter lacks them. Truncated is set if either was cut short.
 	Key       Bytes `json:"key,omitzero"`
 	Value     Bytes `json:"value,omitzero"`
 	Truncated bool  `json:"truncated,omitempty"`
@@ -50,7 +51,7 @@ type DeadLetter struct {
 
 func (l *DeadLetter) hasCopy() bool { return l.Key != nil || l.Value != nil }
 
-// parseLetter returns false for a record that is no letter of the group.
+// parseLetter decodes a dead letter. It returns false if r is not a valid letter of the group.
 func parseLetter(group string, partition int32, r *batch.Record) (DeadLetter, bool) {
 	header := func(name string) string {
 		i := slices.IndexFunc(r.Headers, func(h batch.RecordHeader) bool { return h.Key == "__dlq.errors."+name })
@@ -73,12 +74,12 @@ func parseLetter(group string, partition int32, r *batch.Record) (DeadLetter, bo
 // shorten cuts the letter's texts to shownLetterBytes.
 func (l *DeadLetter) shorten() {
 	l.Truncated = max(len(l.Key), len(l.Value)) > shownLetterBytes
-	l.Key, l.Value = beginning(l.Key), beginning(l.Value)
-	l.Reason = strings.ToValidUTF8(string(beginning([]byte(l.Reason))), "?")
+	l.Key, l.Value = truncateText(l.Key), truncateText(l.Value)
+	l.Reason = strings.ToValidUTF8(string(truncateText([]byte(l.Reason))), "?")
 }
 
-// beginning keeps valid UTF-8 valid.
-func beginning(b []byte) []byte {
+// truncateText returns a copy of at most the first shownLetterBytes of b, without splitting a UTF-8 sequence.
+func truncateText(b []byte) []byte {
 	n := min(len(b), shownLetterBytes)
 	for n < len(b) && n > shownLetterBytes-utf8.UTFMax && !utf8.RuneStart(b[n]) {
 		n--
@@ -105,10 +106,11 @@ type DeadLetterList struct {
 	Queue string `json:"dead_letter_topic"`
 	// Letters are sorted by time, the newest last.
 	Letters []DeadLetter `json:"letters"`
-	// Total counts the group's letters, and Resent those that were sent again, or is -1 if Warning says why that is unknown.
+	// Total counts the group's letters. Resent counts the resent ones; if that is unknown, it is -1 and Warning gives the
+	// reason.
 	Total  int64 `json:"total"`
 	Resent int64 `json:"resent"`
-	// Other counts the records that are no letters of the group, and Unread the offsets that LetterQuery.Last left out.
+	// Other counts the records that are not letters of the group, and Unread the offsets that LetterQuery.Last left out.
 	Other   int64  `json:"other"`
 	Unread  int64  `json:"unread"`
 	Warning string `json:"warning,omitempty"`

@@ -12,18 +12,18 @@ import (
 	"chronik/protocol/config"
 )
 
-// sampledTopics is the number of topics that are asked for the retention that they inherit.
+// sampledTopics is the maximum number of topics that sampleRetention reads.
 const sampledTopics = 20
 
-// Defaults are the configs that topics inherit. One node cannot tell them: Apache Kafka, and Chronik before 0.5.0,
+// Defaults are the configs that topics inherit. Asking one node is not enough: Apache Kafka, and Chronik before 0.5.0,
 // describe a node's own values, which need not be in force.
 type Defaults struct {
-	// Values are keyed by topic config. Where nodes differ, each is the one that Chronik would put in force, which keeps
-	// the most records. It is missing if every node uses its own.
+	// Values are keyed by topic config. Where nodes differ, each is the one that Chronik would put in force, which keeps the
+	// most records. A disputed config is omitted if each node applies its own value.
 	Values map[string]string
-	// Disputed has the topic configs on which the nodes differ.
+	// Disputed is the set of topic configs on which the nodes differ.
 	Disputed map[string]bool
-	// Enforced is set if all nodes use the values also where they are disputed.
+	// Enforced is set if some configs are disputed, but the cluster makes all nodes use the agreed Values.
 	Enforced bool
 	// Nodes has the configs of each node that has answered.
 	Nodes [][]Config
@@ -32,7 +32,8 @@ type Defaults struct {
 	described [][]Config // in the order of ids; nil if the node has not answered
 }
 
-// Defaults asks all running nodes, and some topics if the nodes cannot tell. It fails if no node can be read.
+// Defaults reads the topic defaults from all running nodes, and samples topics if a node may not describe inherited values.
+// It fails if no node can be read.
 func (svc *ConfigService) Defaults(ctx context.Context) (Defaults, error) {
 	ids, err := svc.client.Nodes.IDs(ctx)
 	described, errs := make([][]Config, len(ids)), make([]error, len(ids))
@@ -174,14 +175,15 @@ func ClusterWide(values map[string]string) map[string]string {
 	return out
 }
 
-// Chosen returns the cluster-wide configs that stand for the defaults that differ from the built-in ones.
+// Chosen returns the defaults that differ from the built-in ones, as cluster-wide broker configs.
 func (d Defaults) Chosen() map[string]string {
 	builtIn, values := inherited(nil), maps.Clone(d.Values)
 	maps.DeleteFunc(values, func(name, text string) bool { return builtIn[name] == text })
 	return ClusterWide(values)
 }
 
-// After returns the defaults after a change of the cluster's configs. A removed config has hidden the value that follows.
+// After returns the defaults after a change of the cluster's configs. A removed config is omitted, because the value that it
+// falls back to is unknown.
 func (d Defaults) After(x ConfigChange) map[string]string {
 	out := config.Merge(config.DeletionDefaults(nil), d.Values)
 	for name, text := range x.Set {

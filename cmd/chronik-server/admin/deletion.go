@@ -14,9 +14,9 @@ import (
 type Deletion struct {
 	// Warnings are about the broker configs.
 	Warnings []config.Loss `json:"warnings"`
-	// Topics has those with a warning, and those that lose records or may do so, sorted by name.
+	// Topics lists the topics that have a warning or may lose records, sorted by name.
 	Topics []TopicDeletion `json:"topics"`
-	// Incomplete says that the change may also affect topics that are not listed.
+	// Incomplete is set if the change may also affect topics that are not listed.
 	Incomplete bool `json:"incomplete"`
 }
 

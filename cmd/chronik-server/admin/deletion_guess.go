@@ -15,7 +15,7 @@ import (
 // Warnings for clusters that cannot preview a deletion: Apache Kafka, and Chronik before 0.5.0. A node describes its own
 // configs, which may not be those in force, so the values of every node count.
 
-// defaultsChange has one view of the topics' defaults before and after a change of broker configs.
+// defaultsChange holds one view of the topics' defaults before and after a change of broker configs.
 type defaultsChange struct{ before, after config.DeletionValues }
 
 // describedDefaults returns a defaultsChange for the values in force, and then one for each node. Values that cannot be
@@ -40,7 +40,7 @@ func (svc *RetentionService) describedDefaults(ctx context.Context, changes map[
 func changeDefaults(before config.DeletionValues, changes ...ConfigChange) defaultsChange {
 	after := maps.Clone(before)
 	for _, x := range changes {
-		for _, name := range x.Delete { // the value that it hides is not described
+		for _, name := range x.Delete { // its fallback value is unknown
 			delete(after, valueName(name))
 		}
 		converted := config.DeletionDefaults(brokerWith(x.Set))

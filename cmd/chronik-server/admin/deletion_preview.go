@@ -14,7 +14,7 @@ import (
 	"chronik/protocol/must"
 )
 
-// Changes are made together, and are previewed together.
+// Changes is a set of changes that are previewed and applied together.
 type Changes struct {
 	Topics map[string]ConfigChange
 	// Nodes is keyed by node id, or AllNodes.
@@ -55,7 +55,7 @@ func (svc *RetentionService) PreviewDeletion(ctx context.Context, x Changes) (*D
 	return out, nil
 }
 
-// request returns the changes without units, and without the configs that have no say in what is deleted.
+// request returns the changes without units, and without the configs that do not affect deletion.
 func (x Changes) request() (admincall.PreviewRequest, error) {
 	req := admincall.PreviewRequest{Confirm: x.Confirm, Topics: map[string]ConfigChange{},
 		Nodes: map[string]ConfigChange{}}
@@ -85,7 +85,8 @@ func (x Changes) request() (admincall.PreviewRequest, error) {
 	return req, nil
 }
 
-// splitByTopics returns requests within the call's size limit, whose ranges of names cover all topics.
+// splitByTopics splits a request into parts that fit the call's size limit. Their topic name ranges together cover all
+// topics.
 func splitByTopics(whole admincall.PreviewRequest) (parts []admincall.PreviewRequest) {
 	part, size := whole, 0
 	part.Topics = map[string]ConfigChange{}
@@ -129,7 +130,7 @@ func (s *previewSum) add(r *admincall.PreviewResponse) {
 		sum.Refused = sum.Refused || t.Refused
 		sum.Add(t.Amount)
 		for _, p := range t.Counted {
-			sum.UpTo = sum.UpTo || sum.counted[p] // two nodes have led it
+			sum.UpTo = sum.UpTo || sum.counted[p] // counted twice, by the old and the new leader
 			sum.counted[p] = true
 		}
 	}
@@ -180,7 +181,7 @@ func (svc *RetentionService) askLeaders(ctx context.Context, requests []admincal
 	}
 }
 
-// previewAt returns the pages that a node has sent, also after an error.
+// previewAt fetches all pages of a preview from one node. On an error, it also returns the pages received so far.
 func (svc *RetentionService) previewAt(ctx context.Context, node int32, requests []admincall.PreviewRequest,
 ) (pages []admincall.PreviewResponse, err error) {
 	for _, req := range requests {

@@ -62,7 +62,7 @@ type Finding struct {
 	Remedies []remedy.Remedy `json:"remedies,omitempty"`
 }
 
-// facts is what the checks judge.
+// facts is the cluster state that Doctor gathers and the checks evaluate.
 type facts struct {
 	now       time.Time
 	clusterID string
@@ -85,7 +85,7 @@ type nodeFacts struct {
 	id          int32
 	address     string
 	unreachable error
-	refused     error // it answers, but not about its disks
+	refused     error // the error code of its DescribeLogDirs response
 	disks       []kmsg.DescribeLogDirsResponseDir
 	health      *health.Report // nil from Apache Kafka and older releases
 }

@@ -11,8 +11,8 @@ import (
 	"chronik/actors/cluster"
 )
 
-// RaiseLevel finalizes a level. It retries a refusal, since a node that has just started may not have registered
-// its new program yet.
+// RaiseLevel finalizes a feature level. It retries a refusal, since a node that has just started may not have registered its
+// new version yet.
 func (svc *ClusterService) RaiseLevel(ctx context.Context, to cluster.FeatureLevel, dryRun bool) error {
 	update := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
 	update.Feature = cluster.ChronikVersion

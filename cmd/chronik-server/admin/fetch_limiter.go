@@ -22,7 +22,7 @@ const (
 	roundTime = 100 * time.Millisecond
 	// The range of the size of a fetch. A larger batch is still delivered.
 	minFetchBytes, maxFetchBytes = 8 << 10, 1 << 20
-	// collectAbove is the heap below which a forced collection is not worth its CPU time.
+	// collectAbove is the heap size below which a forced collection is not worth its CPU time.
 	collectAbove = 3 * roundMemory
 
 	recordOverhead = int(unsafe.Sizeof(kgo.Record{}) + unsafe.Sizeof(&kgo.Record{}))
@@ -52,7 +52,8 @@ func (svc *RecordService) NewConsumer(opts ...kgo.Opt) (*Consumer, error) {
 	return &Consumer{cl, l, cl.OptValue(kgo.FetchMaxPartitionBytes).(int32)}, nil
 }
 
-// PollFetches is that of the client. The caller should no longer hold the previous records.
+// PollFetches is like kgo.Client.PollFetches, but decodes one round of records at a time. The caller should no longer hold
+// the previous records.
 func (c *Consumer) PollFetches(ctx context.Context) kgo.Fetches {
 	if c.BufferedFetchRecords() == 0 { // otherwise, a backlog would never shrink
 		c.nextRound()
@@ -82,7 +83,7 @@ func (c *Consumer) nextRound() {
 	}
 }
 
-// heapBytes includes garbage.
+// heapBytes returns the size of all heap objects, including uncollected garbage.
 func heapBytes() uint64 {
 	sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	metrics.Read(sample)
@@ -118,7 +119,7 @@ type fetchLimiter struct {
 	admitted         int // bytes of responses in this round
 	encoded, decoded int // bytes of this round's batches on the wire, and in memory
 	sinceResponse    int // like decoded, but since the last response: its decoding may span rounds
-	sinceCollection  int // like decoded, but since collectionDue last said so
+	sinceCollection  int // like decoded, but since collectionDue last returned true
 }
 
 // collectionDue is true once for each roundMemory of records.
@@ -132,7 +133,8 @@ func (l *fetchLimiter) collectionDue() bool {
 	return due
 }
 
-// nextRound returns the size of a fetch that would have filled half of the last round, or 0 if that was empty.
+// nextRound starts a new round. It returns the fetch size that would decode to half of roundMemory at the last round's
+// expansion ratio, or 0 if that round was empty.
 func (l *fetchLimiter) nextRound() (size int32) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -153,8 +155,9 @@ func (l *fetchLimiter) close() {
 	l.changed.Broadcast()
 }
 
-// OnBrokerRead implements kgo.HookBrokerRead. Fetches have their own connection, so it delays nothing else. Unlike
-// kgo.MaxConcurrentFetches, it does not let an idle node hold up a busy one.
+// OnBrokerRead implements kgo.HookBrokerRead. It blocks a fetch response until a round has room for it. Fetches have their
+// own connection, so this delays nothing else. Unlike kgo.MaxConcurrentFetches, it does not let an idle node hold up a busy
+// one.
 func (l *fetchLimiter) OnBrokerRead(_ kgo.BrokerMetadata, key int16, size int, _, _ time.Duration, err error) {
 	if key != kmsg.Fetch.Int16() || err != nil {
 		return

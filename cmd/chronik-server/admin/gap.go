@@ -10,8 +10,8 @@ import (
 	"chronik/protocol/extension"
 )
 
-// GapEnd returns up to where a partition is proven to have no batch from an offset on. Without proof it returns that
-// offset. The proof is the next batch or, at the end of the log, the leader's word.
+// GapEnd returns the end of the range from offset on that provably contains no batch, or offset itself if there is no proof.
+// The proof is the next batch's base offset or, at the end of the log, the leader's LogTail response.
 func (svc *RecordService) GapEnd(ctx context.Context, t kadm.TopicDetail, partition int32, offset int64) (int64, error) {
 	leader := t.Partitions[partition].Leader
 	fetched, err := svc.FetchAt(ctx, leader, Fetch{Topic: t, Partitions: []int32{partition},

@@ -41,11 +41,11 @@ type GroupDescription struct {
 	// Lag is the sum, and LagSeconds the maximum, over the partitions with an offset; -1 if any is unknown.
 	Lag        int64   `json:"lag"`
 	LagSeconds float64 `json:"lag_seconds"`
-	// Waiting is the sum of the partitions'.
+	// Waiting is the sum of PartitionLag.Waiting over all partitions.
 	Waiting int64 `json:"waiting,omitempty"`
 }
 
-// IncompleteError accompanies a list that lacks what some nodes hold.
+// IncompleteError is returned with a partial list when some nodes did not respond.
 type IncompleteError struct {
 	Nodes []int32
 	Err   error
@@ -117,7 +117,7 @@ func (c *Client) coordinator(ctx context.Context, group string) (int32, error) {
 	return found.NodeID, responseError(found.ErrorCode, found.ErrorMessage)
 }
 
-// Find returns the summary of one group. Only a listing tells a group's type.
+// Find returns the summary of one group. It uses ListGroups, the only API that reports a group's type.
 func (svc *GroupService) Find(ctx context.Context, name string) (g Group, err error) {
 	err = retry(ctx, func() error {
 		node, err := svc.client.coordinator(ctx, name)
@@ -218,7 +218,7 @@ func (svc *GroupService) shareMembers(ctx context.Context, name string) (out []M
 	return out, cmp.Or(err, groups[name].Err)
 }
 
-// streamsMembers gives each member the input partitions of its active tasks.
+// streamsMembers returns a streams group's members. Each one's assignment is the input partitions of its active tasks.
 func (svc *GroupService) streamsMembers(ctx context.Context, name string) (out []Member, err error) {
 	node, err := svc.client.coordinator(ctx, name)
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// selectOffsets returns a group and its offsets in topics, as PlanReset takes them. Each topic and each partition that
-// is named must have one.
+// selectOffsets returns a group and its committed offsets in topics, which is as for PlanReset. It fails if a named topic or
+// partition has no committed offset.
 func (svc *OffsetService) selectOffsets(ctx context.Context, name string,
 	topics map[string][]int32) (Group, map[TopicPartition]committed, error) {
 	g, err := svc.client.Groups.Find(ctx, name)
@@ -71,7 +71,8 @@ func (svc *OffsetService) PlanShift(ctx context.Context, name string, topics map
 	return plan, nil
 }
 
-// PlanCopy is like PlanReset, but takes the offsets of another group, within each partition's range. That one may be active.
+// PlanCopy is like PlanReset, but copies the offsets of the group from, clamped to each partition's range. The source group
+// may be active.
 func (svc *OffsetService) PlanCopy(ctx context.Context, name string, topics map[string][]int32, from string) (*ResetPlan, error) {
 	if from == name {
 		return nil, fail(ErrInvalid, "cannot copy the offsets of group %q to itself", name)
@@ -93,7 +94,7 @@ func (svc *OffsetService) PlanCopy(ctx context.Context, name string, topics map[
 	return plan, nil
 }
 
-// PlanDelete plans to delete a group's offsets in topics, as PlanReset takes them. The new offsets are -1.
+// PlanDelete plans to delete a group's offsets in topics, which is as for PlanReset. The new offsets are -1.
 func (svc *OffsetService) PlanDelete(ctx context.Context, name string, topics map[string][]int32) (*ResetPlan, error) {
 	g, offsets, err := svc.selectOffsets(ctx, name, topics)
 	if err != nil {

@@ -61,7 +61,7 @@ func (svc *OffsetService) committed(ctx context.Context, g Group) (map[TopicPart
 	return out, nil
 }
 
-// measureLag fills in the partitions that have an offset or are assigned.
+// measureLag fills in d's offsets and lag, for the partitions that have a committed offset or are assigned.
 func (svc *OffsetService) measureLag(ctx context.Context, d *GroupDescription, readRecords bool) error {
 	offsets, err := svc.committed(ctx, d.Group)
 	if err != nil {
@@ -138,7 +138,7 @@ func (o committed) lagIn(log span) int64 {
 	return lag.Of(o.offset, log.start, log.end)
 }
 
-// logRanges is where some partitions start and end.
+// logRanges holds the metadata, and the start and end offsets, of some partitions.
 type logRanges struct {
 	topics kadm.TopicDetails
 	bounds map[TopicPartition]span

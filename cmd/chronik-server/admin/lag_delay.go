@@ -22,7 +22,8 @@ func (svc *OffsetService) addDelays(ctx context.Context, offsets []PartitionLag)
 	}
 }
 
-// countWaiting returns how many records of each topic are known to follow the ends that consumers see.
+// countWaiting returns, by topic, the number of records known to be not due yet: those beyond the end offsets that consumers
+// see.
 func (svc *OffsetService) countWaiting(ctx context.Context, bounds map[TopicPartition]span) map[string]int64 {
 	var ends []PartitionLag
 	for p, s := range bounds {

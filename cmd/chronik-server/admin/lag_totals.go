@@ -12,7 +12,7 @@ import (
 	"chronik/protocol/lag"
 )
 
-// groupOffsets has the offsets of groups, by name.
+// groupOffsets maps group names to committed offsets.
 type groupOffsets map[string]map[TopicPartition]committed
 
 // committedByGroup returns the groups whose offsets it could read, and the first error.
@@ -49,7 +49,7 @@ func (svc *OffsetService) committedByGroup(ctx context.Context, groups []Group) 
 	return out, first
 }
 
-// totals returns each group's lag. The error names a partition that makes one unknown.
+// totals returns each group's lag. The error names an unavailable partition, which makes a lag unknown.
 func (svc *OffsetService) totals(ctx context.Context, groups []Group, offsets groupOffsets) (lags map[string]int64, err error) {
 	var set kadm.TopicsSet
 	for _, own := range offsets {
@@ -75,15 +75,15 @@ func (svc *OffsetService) totals(ctx context.Context, groups []Group, offsets gr
 	return lags, err
 }
 
-// Lags returns the total lag of each group, or -1, with or without an error. It takes a few requests for all of them,
-// where describing each group would take several for each.
+// Lags returns each group's total lag, or -1 if unknown. The map is valid even with an error. It sends a few requests in
+// all, whereas describing the groups would need several per group.
 func (svc *OffsetService) Lags(ctx context.Context, groups []Group) (map[string]int64, error) {
 	offsets, err := svc.committedByGroup(ctx, groups)
 	lags, unavailable := svc.totals(ctx, groups, offsets)
 	return lags, cmp.Or(err, unavailable)
 }
 
-// TopicConsumer is a group's use of one topic. What is unknown is -1.
+// TopicConsumer is a group's use of one topic. Unknown numbers are -1.
 type TopicConsumer struct {
 	Group
 	// MemberCount counts the members to which partitions of the topic are assigned.

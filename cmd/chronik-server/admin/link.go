@@ -18,7 +18,7 @@ import (
 	"chronik/protocol/extension"
 )
 
-// ErrNoLinks is the answer of Apache Kafka and of older nodes.
+// ErrNoLinks is returned for Apache Kafka and for older nodes, which do not support cluster links.
 var ErrNoLinks = errors.New("this cluster does not support cluster links; run the command against the Chronik cluster " +
 	"that holds the mirrors, with all its nodes upgraded")
 
@@ -55,7 +55,7 @@ func callLink[Req, Resp any](ctx context.Context, c *Client, call *extension.Cal
 	case refusal == nil:
 	case *refusal == *extension.Unsupported(call.Name):
 		err = fail(ErrNoLinks, "%v", ErrNoLinks)
-	case errors.Is(err, kerr.InvalidRequest): // the code of every problem with a source, so it says nothing
+	case errors.Is(err, kerr.InvalidRequest): // all source problems share this code, so show only the message
 		err = fail(err, "%s", refusal.Message)
 	case errors.Is(err, kerr.ResourceNotFound):
 		err = fail(ErrNotFound, "%s", refusal.Message)
@@ -102,13 +102,13 @@ func (svc *LinkService) Names(ctx context.Context) (names []string, err error) {
 	return names, err
 }
 
-// TopicMirror says that a topic belongs to another cluster.
+// TopicMirror is the link and mirror state of a topic whose primary is another cluster.
 type TopicMirror struct {
 	Link  string              `json:"link"`
 	State cluster.MirrorState `json:"state"`
 }
 
-// String is empty for nil.
+// String returns the state and the link's name, or "" if m is nil.
 func (m *TopicMirror) String() string {
 	if m == nil {
 		return ""
@@ -116,8 +116,8 @@ func (m *TopicMirror) String() string {
 	return fmt.Sprintf("%s (link %s)", m.State, m.Link)
 }
 
-// Mirrors returns the topics that are not yet promoted: the one with a name, or all for "". It tries once, and returns
-// none if the cluster does not tell.
+// Mirrors returns the mirror topics that are not yet promoted: only the named topic, or all if topic is "". It makes one
+// attempt, and returns an empty map if that fails.
 func (svc *LinkService) Mirrors(ctx context.Context, topic string) map[string]*TopicMirror {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout(ctx, 2*time.Second))
 	defer cancel()
@@ -134,7 +134,7 @@ func (svc *LinkService) Mirrors(ctx context.Context, topic string) map[string]*T
 	return out
 }
 
-// LinkProblems says what about a link needs an operator, one line for each cause.
+// LinkProblems returns one line for each problem of a link that needs an operator's attention.
 func LinkProblems(l *admincall.LinkInfo) []string {
 	out := []string{}
 	add := func(applies bool, format string, args ...any) {
@@ -146,7 +146,7 @@ func LinkProblems(l *admincall.LinkInfo) []string {
 	for _, x := range l.Syncs {
 		add(x.Problem != "" && x.Problem != l.Problem, "%s: %s", x.Kind, x.Problem)
 	}
-	for _, item := range l.Checklist { // those about topics follow
+	for _, item := range l.Checklist { // topic problems are added below
 		add(item.Needs == checklist.Name && item.Kind() != checklist.Topic.Name, "%s", item.Text())
 	}
 	for _, t := range l.Topics {
@@ -158,13 +158,13 @@ func LinkProblems(l *admincall.LinkInfo) []string {
 		add(t.FencePending, "%s: the old primary is not fenced yet; keep clients away from it", t.Name)
 		add(t.DivergedFrom != "", "%s has records of %s that the new primary lacks; %s",
 			t.Name, t.DivergedFrom, remedy.RescueDiverged(l.Name, t.Name))
-		told := map[string]bool{"": true, l.Problem: true}
+		seenProblems := map[string]bool{"": true, l.Problem: true}
 		for _, p := range t.Partitions {
 			add(p.Stopped, "%s-%d is stopped: %s", t.Name, p.Partition, p.Problem)
-			add(!p.Stopped && !told[p.Problem], "%s-%d: %s", t.Name, p.Partition, p.Problem)
-			told[p.Problem] = true
+			add(!p.Stopped && !seenProblems[p.Problem], "%s-%d: %s", t.Name, p.Partition, p.Problem)
+			seenProblems[p.Problem] = true
 		}
-		add(!told[t.Problem], "%s: %s", t.Name, t.Problem)
+		add(!seenProblems[t.Problem], "%s: %s", t.Name, t.Problem)
 	}
 	for _, x := range l.Skipped {
 		add(true, "%s is not mirrored: %s", x.Topic, x.Problem)

@@ -36,7 +36,8 @@ type CheckedTopic struct {
 	SizeBytes int64 `json:"size_bytes"`
 }
 
-// LinkFinding is Critical if records would not be copied. Items names what it applies to.
+// LinkFinding is a problem found by a link check. It is Critical if records would not be copied. Items lists the affected
+// resources.
 type LinkFinding struct {
 	// Name is set if the finding is an item of the link's checklist.
 	Name     string   `json:"name,omitempty"`
@@ -46,7 +47,7 @@ type LinkFinding struct {
 	Advice   string   `json:"advice"`
 }
 
-// Add adds items to the finding with a problem.
+// Add appends items to the finding for problem, and creates the finding if needed. It does nothing without items.
 func (k *LinkCheck) Add(severity Status, problem, advice string, items ...string) {
 	i := slices.IndexFunc(k.Findings, func(f LinkFinding) bool { return f.Problem == problem })
 	if i >= 0 {
@@ -56,7 +57,8 @@ func (k *LinkCheck) Add(severity Status, problem, advice string, items ...string
 	}
 }
 
-// addChecklist adds the items that the cluster has found. Topics without a mirror are one finding.
+// addChecklist adds the link's checklist items as findings. It skips the topics that would not be mirrored, which Check
+// reports together in one finding.
 func (k *LinkCheck) addChecklist(items checklist.List) {
 	planned := map[string]bool{}
 	for _, t := range k.Topics {
@@ -75,11 +77,11 @@ type survey struct {
 	*LinkCheck
 	here, source *Client
 	topics       kadm.TopicDetails // those that would be mirrored
-	largest      int64             // partition
+	largest      int64             // size of the largest partition, in bytes
 }
 
-// Check adds to the plan of a dry run what a client of the source can find out. timeout bounds each step. A step
-// that fails becomes a finding.
+// Check extends the plan from a link's dry run with checks made directly against the source cluster. timeout bounds each
+// step. A step that fails becomes a finding.
 func (svc *LinkService) Check(ctx context.Context, source *Client, plan admincall.LinkPlan, timeout time.Duration) *LinkCheck {
 	s := survey{here: svc.client, source: source, LinkCheck: &LinkCheck{SourceID: plan.SourceID, Chronik: plan.Chronik,
 		Topics: []CheckedTopic{}, Groups: -1, ACLs: -1, NeededBytes: -1, FreeBytes: -1, Findings: []LinkFinding{}}}
@@ -112,7 +114,7 @@ func (svc *LinkService) Check(ctx context.Context, source *Client, plan admincal
 	if !run("sizes, formats and transactions", s.findTopics) {
 		return s.LinkCheck
 	}
-	if len(s.topics) > 0 { // to kadm, none means all
+	if len(s.topics) > 0 { // kadm treats an empty list as all topics
 		run("disk space", s.checkSpace)
 		run("configs", s.checkConfigs)
 		run("message formats", s.checkFormats)
@@ -158,10 +160,10 @@ func (s *survey) checkSpace(ctx context.Context) error {
 		}
 	}
 	v := &View{}
-	if err := s.here.Cluster.lookAtTopics(ctx, v); err != nil {
+	if err := s.here.Cluster.loadTopics(ctx, v); err != nil {
 		return err
 	}
-	s.here.Cluster.lookAtDisks(ctx, v)
+	s.here.Cluster.loadDisks(ctx, v)
 	s.judgeSpace(needed, v.Nodes)
 	if unknown > 0 {
 		return fmt.Errorf("the source does not report the size of %d of the topics", unknown)
@@ -173,7 +175,8 @@ func (s *survey) checkSpace(ctx context.Context) error {
 	return nil
 }
 
-// judgeSpace assumes that replicas are spread evenly, so the smallest disk decides.
+// judgeSpace adds a finding for each node that is short of disk space for its share, and sums up FreeBytes. It assumes that
+// replicas are spread evenly, so the smallest disk decides.
 func (s *survey) judgeSpace(needed int64, nodes []*NodeView) {
 	const advice = "add disk space or nodes, shorten the retention at the source, or move fewer topics with --topics"
 	for _, n := range nodes {
@@ -217,7 +220,7 @@ func (s *survey) checkConfigs(ctx context.Context) error {
 	return err
 }
 
-// checkFormats reads each partition's oldest batch, which also proves the right to read it.
+// checkFormats looks for old message formats in each partition's oldest batch, which also verifies Read permission.
 func (s *survey) checkFormats(ctx context.Context) error {
 	parts := partitionsOf(s.topics.TopicsSet())
 	starts, err := s.source.Records.listOffsets(ctx, parts, earliest, readUncommitted)

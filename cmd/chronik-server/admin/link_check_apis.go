@@ -15,7 +15,7 @@ var brokerAPIs = []kmsg.Key{kmsg.LeaderAndISR, kmsg.StopReplica, kmsg.UpdateMeta
 	kmsg.BeginQuorumEpoch, kmsg.EndQuorumEpoch, kmsg.AlterPartition, kmsg.Envelope, kmsg.FetchSnapshot, kmsg.BrokerRegistration,
 	kmsg.BrokerHeartbeat, kmsg.AllocateProducerIDs, kmsg.ControllerRegistration, kmsg.AssignReplicasToDirs, kmsg.UpdateRaftVoter}
 
-// apiRanges has the versions that a cluster accepts.
+// apiRanges maps each API to the range of versions that a cluster accepts.
 type apiRanges map[kmsg.Key]kmsg.ApiVersionsResponseApiKey
 
 func (svc *LinkService) apiRanges(ctx context.Context) (apiRanges, error) {
@@ -29,7 +29,7 @@ func (svc *LinkService) apiRanges(ctx context.Context) (apiRanges, error) {
 	for _, k := range resp.ApiKeys {
 		ranges[kmsg.Key(k.ApiKey)] = k
 	}
-	// Those that have dropped the old message formats still advertise Produce 0 to 2, for librdkafka's sake.
+	// Brokers that have dropped the old message formats still advertise Produce 0 to 2, for librdkafka's sake.
 	if produce := ranges[kmsg.Produce]; ranges[kmsg.Fetch].MinVersion >= 4 {
 		produce.MinVersion = max(produce.MinVersion, 3)
 		ranges[kmsg.Produce] = produce

@@ -9,8 +9,8 @@ import (
 	"chronik/actors/api/admincall"
 )
 
-// WrittenSincePromotion counts, by topic, the offsets that promoted topics have beyond their promotion. The topics
-// must have been described with their partitions.
+// WrittenSincePromotion counts, by topic, the offsets written since each topic was promoted. The topics must have been
+// described with their partitions.
 func (svc *LinkService) WrittenSincePromotion(ctx context.Context, topics []admincall.LinkTopicInfo) (map[string]int64, error) {
 	var parts []TopicPartition
 	promotedAt := map[TopicPartition]int64{}

@@ -10,8 +10,8 @@ import (
 	"chronik/actors/cluster"
 )
 
-// PlanOffsetCopy plans to give a group the offsets that it has in the link's topics on the other cluster, from. Reset
-// applies the plan. The link must list all partitions.
+// PlanOffsetCopy plans to copy a group's committed offsets in the link's topics from the cluster from to this one.
+// OffsetService.Reset applies the plan. link must have been described with all its partitions.
 func (svc *LinkService) PlanOffsetCopy(ctx context.Context, from *Client, link *admincall.LinkInfo, group string,
 ) (*ResetPlan, error) {
 	g, err := from.Groups.Find(ctx, group)
@@ -54,7 +54,8 @@ func (svc *LinkService) PlanOffsetCopy(ctx context.Context, from *Client, link *
 	return plan, plan.Check()
 }
 
-// sharedOffsets returns the link's partitions that have an offset. It fails if one means another record on the other side.
+// sharedOffsets returns the link's partitions that have a committed offset. It fails if such an offset may refer to
+// different records on the two clusters.
 func sharedOffsets(link *admincall.LinkInfo, offsets map[TopicPartition]committed) (map[string][]int32, error) {
 	topics := map[string][]int32{}
 	for _, p := range slices.SortedFunc(maps.Keys(offsets), TopicPartition.compare) {
@@ -83,7 +84,7 @@ func promoted(t *admincall.LinkTopicInfo) bool {
 	return t.State == cluster.Promoting || t.State == cluster.Promoted
 }
 
-// partitionInfo has an unknown End if the partition is not listed.
+// partitionInfo returns the link status of a partition. End is -1 if t does not list the partition.
 func partitionInfo(t *admincall.LinkTopicInfo, index int32) admincall.LinkPartitionInfo {
 	for _, p := range t.Partitions {
 		if p.Partition == index {
@@ -93,7 +94,7 @@ func partitionInfo(t *admincall.LinkTopicInfo, index int32) admincall.LinkPartit
 	return admincall.LinkPartitionInfo{Partition: index, End: -1}
 }
 
-// CheckID fails unless the bootstrap servers and the addresses that they advertise lead to the cluster with an id.
+// CheckID fails unless the bootstrap servers and the addresses that they advertise lead to the cluster with the given id.
 func (svc *ClusterService) CheckID(ctx context.Context, id string) error {
 	probe, cancel := context.WithTimeout(ctx, NodeTimeout)
 	defer cancel()

@@ -10,7 +10,7 @@ import (
 )
 
 func TestReadsArePacedForEachNode(t *testing.T) {
-	p := readPacer{bytesPerSecond: 100, paidAt: map[int32]time.Time{}}
+	p := readPacer{bytesPerSecond: 100, nextReadAt: map[int32]time.Time{}}
 	for _, c := range []struct {
 		node        int32
 		began, want int64

@@ -26,11 +26,11 @@ type VerifiedPartition struct {
 	Error string `json:"error,omitempty"`
 }
 
-// Verify compares the topics of a link, which must list all partitions, with the source. timeout bounds each read.
-// progress is called after each, one call at a time.
+// Verify compares the topics of a link, which must list all partitions, with the source. timeout bounds each read. progress
+// is called after each source read and each finished partition, never concurrently.
 func (svc *LinkService) Verify(ctx context.Context, link *admincall.LinkInfo, timeout time.Duration,
 	progress func(done, total int)) []VerifiedPartition {
-	// So many timeouts without a successful read of the source end the run, which would else take hours.
+	// Abandon the run after this many timeouts without a successful source read; it could otherwise take hours.
 	const maxTimeouts = 2 * concurrency
 	ctx, abandon := context.WithCancelCause(ctx)
 	defer abandon(nil)
@@ -74,7 +74,7 @@ type verifiedTopic struct {
 }
 
 func (svc *LinkService) planVerification(ctx context.Context, link *admincall.LinkInfo, timeout time.Duration) (all []*mirrorCheck) {
-	pace := &readPacer{bytesPerSecond: link.RateLimit, paidAt: map[int32]time.Time{}}
+	pace := &readPacer{bytesPerSecond: link.RateLimit, nextReadAt: map[int32]time.Time{}}
 	for _, t := range link.Topics {
 		if t.DivergedFrom != "" {
 			continue
@@ -107,10 +107,10 @@ func (svc *LinkService) planVerification(ctx context.Context, link *admincall.Li
 type readPacer struct {
 	bytesPerSecond int64 // 0: no limit
 	mu             sync.Mutex
-	paidAt         map[int32]time.Time
+	nextReadAt     map[int32]time.Time
 }
 
-// charge counts a read, and returns when the node's reads so far are within the rate.
+// charge accounts for a read, and returns the time until which the node's reads must pause to stay within the rate limit.
 func (p *readPacer) charge(node int32, began time.Time, bytes int) time.Time {
 	if p.bytesPerSecond <= 0 {
 		return began
@@ -118,11 +118,11 @@ func (p *readPacer) charge(node int32, began time.Time, bytes int) time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	cost := time.Duration(bytes) * time.Second / time.Duration(p.bytesPerSecond)
-	p.paidAt[node] = began.Add(max(p.paidAt[node].Sub(began), 0) + cost)
-	return p.paidAt[node]
+	p.nextReadAt[node] = began.Add(max(p.nextReadAt[node].Sub(began), 0) + cost)
+	return p.nextReadAt[node]
 }
 
-// mirrorCheck reads both sides of a partition.
+// mirrorCheck compares one mirror partition with its source. Rescue also uses it to read a log.
 type mirrorCheck struct {
 	TopicPartition
 	client         *Client
@@ -131,7 +131,7 @@ type mirrorCheck struct {
 	describe       func() (verifiedTopic, error)
 	sourceAnswered func()
 	pace           *readPacer
-	fromKafka      bool // a Chronik source may have become the standby
+	fromKafka      bool // the source is not Chronik, so it cannot have become the standby
 	topic          kadm.TopicDetail
 }
 
@@ -148,7 +148,8 @@ func (k *mirrorCheck) run(ctx context.Context) (result logdiff.Result, err error
 		return result, err
 	}
 	k.topic = t.detail
-	// A tombstone that expires between two reads, or a new leader's lower high watermark, looks like a difference once.
+	// Compare again before reporting a difference. A tombstone that expires between two reads, or a new leader's lower high
+	// watermark, looks like a difference once.
 	for range 2 {
 		result, err = logdiff.Compare(ctx, k.readSourcePaced, k.retrying("mirror", k.readMirror),
 			logdiff.Options{Compacted: t.compacted, Purged: t.purged, Promoted: promoted(k.status), PromotedAt: int64(info.End),
@@ -160,7 +161,8 @@ func (k *mirrorCheck) run(ctx context.Context) (result logdiff.Result, err error
 	return result, err
 }
 
-// retrying repeats a read after leader changes, and while it returns nothing from within the log.
+// retrying wraps read so that it retries transient errors, such as leader changes, and stalled reads. side names the log in
+// errors.
 func (k *mirrorCheck) retrying(side string, read logdiff.Log) logdiff.Log {
 	return func(ctx context.Context, offset int64, records bool) (chunk message.LogChunk, err error) {
 		ctx, cancel := context.WithTimeout(ctx, k.timeout)
@@ -192,13 +194,15 @@ func (k *mirrorCheck) retrying(side string, read logdiff.Log) logdiff.Log {
 	}
 }
 
+// stalled reports whether a read made no progress although offset is within the readable part of the log.
 func stalled(c message.LogChunk, offset int64, records bool) bool {
 	return c.Next <= offset && c.Start <= offset && offset < c.End && (!records || offset < c.Stable)
 }
 
 func (k *mirrorCheck) leader() int32 { return k.topic.Partitions[k.Partition].Leader }
 
-// readSourcePaced waits outside the read's timeout, which a low rate limit would exceed.
+// readSourcePaced reads from the source, and then waits for the rate limit. The wait is outside the read's timeout, which a
+// low limit would exceed.
 func (k *mirrorCheck) readSourcePaced(ctx context.Context, offset int64, records bool) (message.LogChunk, error) {
 	began := time.Now()
 	chunk, err := k.retrying("source", k.readSource)(ctx, offset, records)
@@ -220,9 +224,10 @@ func (k *mirrorCheck) readSource(ctx context.Context, offset int64, records bool
 	}
 	k.sourceAnswered()
 	if k.Partition > 0 {
-		chunk.Partitions = 0 // a different count is reported once
+		chunk.Partitions = 0 // report a partition count mismatch only for partition 0
 	}
-	// Kafka cannot say that its log ends in a gap. If this is only a slow read, the mirror's batches make a difference.
+	// Kafka cannot report that its log ends in a gap, so assume one once reads have stalled for a quarter of the timeout. If
+	// the source was only slow, the mirror's batches in that range are reported as a difference.
 	if deadline, _ := ctx.Deadline(); stalled(chunk, offset, records) && time.Until(deadline) < k.timeout*3/4 {
 		chunk.Next = chunk.End
 	}

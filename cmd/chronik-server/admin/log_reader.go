@@ -29,10 +29,10 @@ type logReader struct {
 	timeout   time.Duration // of each read
 	topic     kadm.TopicDetail
 	committed bool
-	// spans are those at the start.
+	// spans holds each partition's offset range as of the reader's creation.
 	spans map[TopicPartition]span
 
-	// page has the records of one partition from offset from to before next.
+	// page holds the decoded records of partition in [from, next).
 	page       []batch.Record
 	partition  int32
 	from, next int64
@@ -51,7 +51,7 @@ func (svc *RecordService) newLogReader(ctx context.Context, topic string, isolat
 	return r, err
 }
 
-// span is empty for a partition that the topic lacks.
+// span returns a partition's offset range, which is empty if the partition does not exist.
 func (r *logReader) span(partition int32) span {
 	return r.spans[TopicPartition{r.topic.Topic, partition}]
 }
@@ -111,7 +111,7 @@ func (r *logReader) load(ctx context.Context, partition int32, from int64) error
 	return nil
 }
 
-// errEmptyFetch is transient.
+// errEmptyFetch reports an empty response at an offset that is not a proven gap. It is retried.
 var errEmptyFetch = errors.New("the leader sent no records, perhaps for lack of memory; try again")
 
 // fetch returns the batches from the page's first offset on, or extends the page over a proven gap.

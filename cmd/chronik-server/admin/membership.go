@@ -14,7 +14,7 @@ func (svc *NodeService) FindUnregisterNode(ctx context.Context, id int32) (at in
 	v := &View{}
 	lookup, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
-	if err := svc.client.Cluster.lookAtTopics(lookup, v); err != nil {
+	if err := svc.client.Cluster.loadTopics(lookup, v); err != nil {
 		return 0, false, err
 	}
 	// the controller first, as Kafka's own tools do

@@ -27,7 +27,7 @@ func (f requestFunc) Request(ctx context.Context, req kmsg.Request) (kmsg.Respon
 	return f(ctx, req)
 }
 
-// toNode sends to one node, again if the connection breaks.
+// toNode returns a requestor for one node, which retries if the connection breaks.
 func (c *Client) toNode(id int32) requestFunc { return c.kafka.Broker(int(id)).RetriableRequest }
 
 // toCluster lets the client choose the node, and returns when ctx ends. The client itself ignores ctx during the
@@ -72,7 +72,7 @@ type Node struct {
 	Online  bool   `json:"online"`
 }
 
-// List returns the nodes by id, those that are down too, as the first bootstrap server sees them.
+// List returns all nodes sorted by id, including those that are down, as the first bootstrap server sees them.
 func (svc *NodeService) List(ctx context.Context) ([]Node, error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeFencedBrokers = true
@@ -88,7 +88,8 @@ func (svc *NodeService) List(ctx context.Context) ([]Node, error) {
 	return nodes, responseError(resp.ErrorCode, resp.ErrorMessage)
 }
 
-// brokerMetadata bypasses kadm's cache, which may name a former metadata leader indefinitely.
+// brokerMetadata fetches metadata without topics. It bypasses kadm's cache, which may name a former metadata leader
+// indefinitely.
 func (c *Client) brokerMetadata(ctx context.Context) (*kmsg.MetadataResponse, error) {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{}
@@ -107,7 +108,7 @@ func (c *Client) controller(ctx context.Context) (int32, error) {
 	return m.ControllerID, err
 }
 
-// NodeVersion is what a node runs.
+// NodeVersion is a node's release and feature levels.
 type NodeVersion struct {
 	// Release is nil if the node does not report one.
 	Release              *string

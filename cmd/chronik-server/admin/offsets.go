@@ -73,13 +73,13 @@ func Start() Position { return Position{kind: atStart} }
 // End is the next record to be written.
 func End() Position { return Position{} }
 
-// AtOffset is an offset, moved into the partition's range. A negative one counts back from the end.
+// AtOffset is an offset, clamped to the partition's range. A negative one counts back from the end.
 func AtOffset(offset int64) Position { return Position{atOffset, offset} }
 
 // AtTime is the first record with a timestamp at or after t, or else the end.
 func AtTime(t time.Time) Position { return Position{atTime, max(t.UnixMilli(), 0)} }
 
-// Time returns the time of a position that is one.
+// Time returns the time of a position created by AtTime. ok is false for other positions.
 func (p Position) Time() (t time.Time, ok bool) { return time.UnixMilli(p.value), p.kind == atTime }
 
 // absolute reports whether a position does not depend on where the partition ends.
@@ -96,7 +96,8 @@ func (svc *RecordService) listOffsets(ctx context.Context, parts []TopicPartitio
 	isolation int8) (map[TopicPartition]int64, error) {
 	found, err := svc.askOffsets(ctx, parts, timestamp, isolation)
 	out := map[TopicPartition]int64{}
-	// Only the end of a delayed partition needs that replica id, with which Apache Kafka ignores the isolation level.
+	// Apache Kafka ignores the isolation level for the Undelayed replica id. So ask again as a consumer, and keep the first
+	// result only for delayed partitions, whose response carries the delay in its timestamp field.
 	if svc.client.replica == extension.Undelayed && timestamp == latest && err == nil {
 		out, err = New(svc.client.kafka).Records.listOffsets(ctx, parts, timestamp, isolation)
 		maps.DeleteFunc(found, func(_ TopicPartition, x kmsg.ListOffsetsResponseTopicPartition) bool { return x.Timestamp <= 0 })
@@ -107,7 +108,7 @@ func (svc *RecordService) listOffsets(ctx context.Context, parts []TopicPartitio
 	return out, err
 }
 
-// askOffsets is listOffsets with the whole results.
+// askOffsets sends ListOffsets, and returns the full response of each partition that succeeded, and the first error.
 func (svc *RecordService) askOffsets(ctx context.Context, parts []TopicPartition, timestamp int64,
 	isolation int8) (map[TopicPartition]kmsg.ListOffsetsResponseTopicPartition, error) {
 	out := map[TopicPartition]kmsg.ListOffsetsResponseTopicPartition{}
@@ -157,7 +158,8 @@ func (svc *RecordService) locate(ctx context.Context, parts []TopicPartition, at
 	isolation int8) (map[TopicPartition]span, error) {
 	timestamps := []int64{earliest, latest}
 	if at.kind == atTime {
-		// After the end: a record that arrives in between must not fall before a position that found nothing.
+		// Look up the time after the end offset. A lookup without a match falls back to the end, which in the other order
+		// would skip a record that arrived between the two requests.
 		timestamps = append(timestamps, at.value)
 	}
 	found := make([]map[TopicPartition]int64, len(timestamps))
@@ -285,7 +287,8 @@ func (svc *RecordService) confirmGap(ctx context.Context, t kadm.TopicDetail, pa
 	return err
 }
 
-// awaitTiered reports, after a pause, whether an empty response may only mean that a download has not ended.
+// awaitTiered reports whether offset is tiered, so that an empty fetch may only mean an unfinished download. If so, it
+// pauses before the caller retries.
 func (svc *RecordService) awaitTiered(ctx context.Context, p TopicPartition, offset int64) (again bool, err error) {
 	tiered, err := svc.listOffsets(ctx, []TopicPartition{p}, latestTiered, readUncommitted)
 	switch {

@@ -20,7 +20,7 @@ const (
 	topicsPerRequest = 1000
 )
 
-// Planning is what a plan needs beyond ClusterService.Describe.
+// Planning holds the inputs for a placement plan that ClusterService.Describe does not load.
 type Planning struct {
 	// These are empty if the nodes have no autopilot, or the metadata log has no leader.
 	nodes      []message.NodeStatus
@@ -33,7 +33,7 @@ type Planning struct {
 
 // LookAtPlanning fills v.Planning.
 func (svc *ClusterService) LookAtPlanning(ctx context.Context, v *View) error {
-	if err := svc.lookAtPlacementConfigs(ctx, v); err != nil {
+	if err := svc.loadPlacementConfigs(ctx, v); err != nil {
 		return fmt.Errorf("cannot read topic configs: %w", err)
 	}
 	if v.Quorum.Err != nil {
@@ -50,7 +50,7 @@ func (svc *ClusterService) LookAtPlanning(ctx context.Context, v *View) error {
 	return nil
 }
 
-func (svc *ClusterService) lookAtPlacementConfigs(ctx context.Context, v *View) error {
+func (svc *ClusterService) loadPlacementConfigs(ctx context.Context, v *View) error {
 	v.Planning.MinInSync, v.Planning.leaderRacks = map[string]int{}, map[string][]string{}
 	var topics []kmsg.DescribeConfigsRequestResource
 	for _, p := range v.Parts {

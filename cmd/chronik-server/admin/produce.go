@@ -21,7 +21,7 @@ const (
 	// batchBytes is the size of a batch of several records, unless the topic allows less.
 	batchBytes    = 1_000_012
 	minBatchBytes = 512 // the lowest limit that franz-go takes
-	// The most that a batch of one record, and each header, add to the data.
+	// Upper bounds on the encoding overhead of a single-record batch, and of each header.
 	batchOverhead, headerOverhead = 128, 10
 	// DeliveryTimeout is the usual timeout of a Producer.
 	DeliveryTimeout = time.Minute
@@ -34,7 +34,7 @@ type Producer struct {
 	// single sends each record that exceeds a batch on its own. The topic's limit applies after compression, so only
 	// the broker can judge it.
 	single     *kgo.Client
-	exact      *batchWriter // for timestamps that the clients would change
+	exact      *batchWriter // for timestamps that overflow in franz-go
 	untimed    bool         // the latest record had no timestamp
 	limit      int          // max.message.bytes, or 0 if the user may not read it
 	topic      string
@@ -43,12 +43,14 @@ type Producer struct {
 	failed     context.Context // ends with the first failure as its cause
 	fail       context.CancelCauseFunc
 	invalid    recordErrors
-	// refused is the error of a batch whose invalid record is still to come. Flush fails even if it never does.
+	// refused is the error of a rejected batch, saved until the callback of its invalid record runs. It makes Flush fail
+	// even if that callback never runs.
 	refused atomic.Pointer[error]
 
 	mu                 sync.Mutex
 	sent, acknowledged int64
-	// stalled runs while records are in flight. The client's own timeout would count from a record's timestamp.
+	// stalled is the delivery timeout, which runs while records are in flight. The client's own timeout would count from a
+	// record's timestamp.
 	stalled *time.Timer
 }
 
@@ -124,7 +126,8 @@ func (p *Producer) fitsBatch(r Record) bool {
 	return max(size, minBatchBytes) <= p.batchBytes()
 }
 
-// checkPartition allows for partitions that were added after the start.
+// checkPartition returns an error if a partition does not exist. If it was added after the producer started, checkPartition
+// flushes and recreates the clients.
 func (p *Producer) checkPartition(partition int32) error {
 	if partition >= 0 && partition < p.partitions {
 		return nil
@@ -285,7 +288,7 @@ func (svc *RecordService) ProduceOne(ctx context.Context, r *kgo.Record, partiti
 	}
 	var invalid recordErrors
 	opts = append(opts, invalid.options(svc.client.kafka)...)
-	// A client of its own knows the topic as it is now, and takes an unsent record with it when it closes.
+	// A new client has fresh topic metadata, and closing it discards the record if that is still unsent.
 	cl, err := svc.client.clone(append(opts, more...)...)
 	if err != nil {
 		return err

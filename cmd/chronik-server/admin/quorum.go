@@ -16,9 +16,9 @@ const askOthersAfter = time.Second
 
 type quorumState = kmsg.DescribeQuorumResponseTopicPartition
 
-// describeQuorum returns the metadata leader's view of its quorum. Every broker passes the request on, so one that
-// hangs or advertises an unreachable address does not pass for a lost quorum. An error is that of the node which the
-// client chose.
+// describeQuorum returns the metadata leader's view of its quorum. Any broker forwards the request, so all are tried if the
+// first hangs or advertises an unreachable address, which would otherwise look like a lost quorum. If all fail, it returns
+// the first broker's error.
 func (svc *ClusterService) describeQuorum(ctx context.Context) (*quorumState, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -15,7 +15,7 @@ import (
 	"chronik/actors/autopilot/placement"
 )
 
-// FinalError marks an error that would come again after a retry.
+// FinalError marks an error as not retriable.
 type FinalError struct{ Err error }
 
 func (e FinalError) Error() string { return e.Err.Error() }
@@ -28,7 +28,7 @@ type Reassignment struct {
 	Removing []int32 `json:"removing"`
 }
 
-// Reassignments returns those under way, of the given partitions or of all.
+// Reassignments returns the ongoing reassignments of the given partitions, or of all.
 func (svc *ReplicaService) Reassignments(ctx context.Context, only map[string][]int32) ([]Reassignment, error) {
 	return reassignmentsAt(ctx, svc.client.kafka, only)
 }
@@ -84,12 +84,12 @@ func (svc *ReplicaService) Reassign(ctx context.Context, changes []placement.Cha
 	if err != nil {
 		return nil, fmt.Errorf("cannot start reassignments: %w", err)
 	}
-	return taken(r)
+	return acceptedChanges(r)
 }
 
-// taken returns the accepted changes in a response. Those of deleted topics count as accepted, as there
+// acceptedChanges returns the accepted changes in a response. Those of deleted topics count as accepted, as there
 // is nothing left to do.
-func taken(r *kmsg.AlterPartitionAssignmentsResponse) (took []placement.PartitionID, err error) {
+func acceptedChanges(r *kmsg.AlterPartitionAssignmentsResponse) (took []placement.PartitionID, err error) {
 	var refused, later []string
 	for _, t := range r.Topics {
 		for _, p := range t.Partitions {
@@ -114,7 +114,8 @@ func taken(r *kmsg.AlterPartitionAssignmentsResponse) (took []placement.Partitio
 	return took, nil
 }
 
-// ElectPreferred requests the election of preferred leaders, and notes in left why each may not lead.
+// ElectPreferred requests the election of preferred leaders, and records in left, for each partition, the reason to report
+// if its leader does not change.
 func (svc *ReplicaService) ElectPreferred(ctx context.Context, want map[placement.PartitionID]int32, left map[placement.PartitionID]string,
 ) error {
 	req := kmsg.NewPtrElectLeadersRequest()
@@ -157,11 +158,12 @@ func (v *View) WithUnderWay(plan []placement.Change, match func(*PartView) bool)
 	return plan
 }
 
-// UncleanTimeout covers a survivor that must first give up a copy of its lost leader's segments.
+// UncleanTimeout is the timeout of an unclean election. It leaves a surviving replica time to abandon a segment copy from
+// its lost leader.
 const UncleanTimeout = time.Minute
 
-// ElectUnclean revives sorted partitions from their best surviving replicas, which may lose records. It returns the
-// error of each partition, or nil.
+// ElectUnclean elects each partition's best surviving replica as its leader, which may lose records. parts must be sorted.
+// It returns the error of each partition, or nil.
 func (svc *ReplicaService) ElectUnclean(ctx context.Context, parts []*PartView) (map[placement.PartitionID]error, error) {
 	req := kmsg.NewPtrElectLeadersRequest()
 	req.ElectionType, req.TimeoutMillis = 1, int32(UncleanTimeout/time.Millisecond)

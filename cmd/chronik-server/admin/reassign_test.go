@@ -22,7 +22,7 @@ func TestDeletedBeforeItMoves(t *testing.T) {
 		topic.Partitions = append(topic.Partitions, p)
 		r.Topics = append(r.Topics, topic)
 	}
-	if took, err := taken(r); err != nil || !slices.Equal(took, []placement.PartitionID{{Topic: "gone", Index: 0}, {Topic: "here", Index: 0}}) {
+	if took, err := acceptedChanges(r); err != nil || !slices.Equal(took, []placement.PartitionID{{Topic: "gone", Index: 0}, {Topic: "here", Index: 0}}) {
 		t.Errorf("%v, %v", took, err)
 	}
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// recordErrors keeps the reasons of refusals, which franz-go discards, for the producers of one topic.
+// recordErrors captures the broker's error messages for rejected batches, which franz-go discards, for the producers of one
+// topic.
 type recordErrors struct {
 	mu    sync.Mutex
 	first map[int32]*recordError // by partition
@@ -26,7 +27,7 @@ type recordError struct {
 	reason string
 }
 
-// options make a clone of a client show its Produce responses to e.
+// options returns the options that make a clone of cl pass its Produce responses to e.
 func (e *recordErrors) options(cl *kgo.Client) []kgo.Opt {
 	dial := cl.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error)) // includes TLS
 	return []kgo.Opt{kgo.DialTLSConfig(nil), kgo.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
@@ -59,7 +60,8 @@ func (e *recordErrors) add(p kmsg.ProduceResponseTopicPartition) {
 	e.first[p.Partition] = found
 }
 
-// explain takes the results of a partition's records in order. It reports whether the invalid one is still to come.
+// explain adds the broker's message to a record's error. It must be called in record order within a partition. later is true
+// if this record is valid, and failed only because of a later one in its batch.
 func (e *recordErrors) explain(partition int32, err error) (later bool, _ error) {
 	refusal, ok := errors.AsType[*kerr.Error](err)
 	if !ok {
@@ -87,7 +89,10 @@ type produceConn struct {
 
 func (c *produceConn) Write(b []byte) (int, error) {
 	r := kbin.Reader{Src: b}
-	_, key, version, id := r.Int32(), r.Int16(), r.Int16(), r.Uint32()
+	r.Int32() // the length prefix
+	key := r.Int16()
+	version := r.Int16()
+	id := r.Uint32()
 	if r.Ok() && kmsg.Key(key) == kmsg.Produce {
 		c.version.Store(uint32(version))
 		c.pending.Store(id, true)

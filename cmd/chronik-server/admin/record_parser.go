@@ -13,9 +13,9 @@ import (
 	"chronik/protocol/textfile"
 )
 
-// ParseRecord reads the JSON form of a record, or a line of `kcat -J`. A key or value is a string, null,
-// {"base64": "..."}, or any other JSON, which stands for its compact text. The value is required, so that a mistake
-// cannot write a tombstone. key and value leave that part as JSON, for a schema to encode. Errors are ErrInvalid.
+// ParseRecord reads the JSON form of a record, or a line of `kcat -J`. A key or value is a string, null, {"base64": "..."},
+// or any other JSON, which stands for its compact text. The value is required, so that a mistake cannot write a tombstone.
+// If key or value is true, that part stays JSON, for a schema to encode. Errors are ErrInvalid.
 func ParseRecord(text []byte, key, value bool) (Record, error) {
 	return (&recordParser{data: parseData, jsonKey: key, jsonValue: value}).parse(text)
 }
@@ -30,7 +30,7 @@ type recordParser struct {
 	data     func(value []byte) (Bytes, error) // reads a key or a value
 	record   Record
 	hasValue bool
-	kcat     bool // it prints binary data unescaped
+	kcat     bool // the line is from kcat, which prints binary data unescaped
 
 	jsonKey, jsonValue bool
 }

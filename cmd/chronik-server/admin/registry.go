@@ -24,7 +24,7 @@ import (
 	"chronik/protocol/schemaclient"
 )
 
-// ErrNoRegistry is the answer of Apache Kafka and of older nodes.
+// ErrNoRegistry is returned for Apache Kafka and for older nodes, which have no built-in schema registry.
 var ErrNoRegistry = errors.New("the cluster has no schema registry; give the URL of an outside one")
 
 var errThrottled = errors.New("the schema registry limits the rate of requests; try again later")
@@ -48,7 +48,7 @@ type RegistryAddress struct {
 	TLS            *tls.Config // nil: the system's CAs
 }
 
-// httpRegistry stays with one URL until that fails.
+// httpRegistry is the transport to an external schema registry. It uses one URL until that fails, and then the next.
 type httpRegistry struct {
 	RegistryAddress
 	urls    []*url.URL
@@ -65,8 +65,8 @@ func OutsideRegistry(a RegistryAddress) (*schemaclient.Client, error) {
 	h := &httpRegistry{RegistryAddress: a, start: time.Now()}
 	for text := range strings.SplitSeq(a.URL, ",") {
 		u, err := url.Parse(strings.TrimRight(strings.TrimSpace(text), "/"))
-		if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" ||
-			strings.ContainsAny(text, "?#") || strings.Contains(u.Path, "@") {
+		isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Hostname() != ""
+		if !isHTTP || strings.ContainsAny(text, "?#") || strings.Contains(u.Path, "@") {
 			// The text may contain a password.
 			return nil, fail(ErrInvalid, "invalid registry URL; use http://HOST:PORT or https://HOST:PORT, with an optional path")
 		}
@@ -79,7 +79,8 @@ func OutsideRegistry(a RegistryAddress) (*schemaclient.Client, error) {
 	return schemaclient.New(h.send), nil
 }
 
-// send tries each URL before it waits. It repeats a change only if that cannot have been made.
+// send sends a request with retries, and tries every URL before it backs off. It retries a write only if the write cannot
+// have been applied.
 func (h *httpRegistry) send(ctx context.Context, r schemaapi.Request) (schemaapi.Response, error) {
 	for attempt := 1; ; attempt++ {
 		if err := h.awaitTurn(ctx); err != nil {
@@ -125,7 +126,7 @@ func (h *httpRegistry) awaitTurn(ctx context.Context) error {
 	}
 }
 
-// pause reports whether ctx outlasts a wait. If its deadline is too near, it does not wait at all.
+// pause sleeps for wait, and returns false if ctx ends first. It returns false at once if the deadline is too near.
 func pause(ctx context.Context, wait time.Duration) bool {
 	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < wait {
 		return false

@@ -17,15 +17,16 @@ import (
 	"chronik/protocol/batch"
 )
 
-// Rescue finds, exports and replays the committed records that a promotion has left behind.
+// Rescue finds, exports and replays the committed records that exist only on the old primary, because they had not been
+// copied when the mirror was promoted.
 type Rescue struct {
-	// From has the records. To has the writable topics, and is nil for an export.
+	// From is the cluster that holds the records. To is the cluster with the writable target topics, or nil for an export.
 	From, To *Client
 	// Former, if set, is a cluster that may have received an earlier replay.
 	Former *Client
 	// Schemas says whether the records' schemas are in the registry of From.
 	Schemas bool
-	// Overwrite permits a replay into compacted topics. SchemasOnly plans for no replay.
+	// Overwrite permits a replay into compacted topics. SchemasOnly skips the checks that only a replay of records needs.
 	Overwrite, SchemasOnly bool
 	// Timeout bounds each step.
 	Timeout time.Duration
@@ -41,7 +42,8 @@ type RescueTopic struct {
 	// Surveyed is set if the counts are complete.
 	Surveyed   bool               `json:"surveyed"`
 	Partitions []*RescuePartition `json:"partitions"`
-	// Schemas has the ids that the records use, and MissingSchemas those that the target lacks, with references.
+	// Schemas lists the schema ids that the records use. MissingSchemas lists those that the target lacks, including
+	// referenced schemas.
 	Schemas        []int32  `json:"schemas"`
 	MissingSchemas []int32  `json:"missing_schemas,omitempty"`
 	Warnings       []string `json:"warnings"`
@@ -52,7 +54,8 @@ type RescueTopic struct {
 	target  rescueTarget
 }
 
-// RescueCounts counts committed records. Earlier ones lie below the offset of the promotion, which aborted them.
+// RescueCounts counts committed records. Earlier counts those below the promotion offset: they were copied, but the
+// promotion aborted their open transaction on the mirror.
 type RescueCounts struct {
 	Records       int64 `json:"records"`
 	Transactional int64 `json:"transactional"`
@@ -60,7 +63,7 @@ type RescueCounts struct {
 	Bytes         int64 `json:"bytes"`
 }
 
-// RescuePartition is the plan for one partition. A replay has covered the offsets before ResumesAt.
+// RescuePartition is the plan for one partition. Earlier replays have covered the offsets from PromotedAt up to ResumesAt.
 type RescuePartition struct {
 	Partition  int32 `json:"partition"`
 	PromotedAt int64 `json:"promoted_at"`
@@ -78,7 +81,8 @@ type rescueTarget struct {
 	validates  bool
 }
 
-// Plan reads what the topics have beyond their promotion. They must list all partitions. It changes nothing.
+// Plan scans the records beyond each topic's promotion offsets, and changes nothing. topics must have been described with
+// all their partitions.
 func (r *Rescue) Plan(ctx context.Context, topics []admincall.LinkTopicInfo) ([]*RescueTopic, error) {
 	replayed := ledger{}
 	for _, c := range []*Client{r.To, r.Former} {
@@ -150,7 +154,8 @@ func (r *Rescue) survey(ctx context.Context, t *RescueTopic, info *admincall.Lin
 	return nil
 }
 
-// openTails finds the offsets of each partition.
+// openTails adds each partition to t, with the offset range to rescue. It fails if a partition is still being written, has
+// an open transaction, or has no known promotion offset.
 func (r *Rescue) openTails(ctx context.Context, t *RescueTopic, info *admincall.LinkTopicInfo, replayed ledger,
 ) (kadm.TopicDetail, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
@@ -164,7 +169,7 @@ func (r *Rescue) openTails(ctx context.Context, t *RescueTopic, info *admincall.
 	if err != nil {
 		return detail, err
 	}
-	// Read second: equal ends then prove that no transaction spans them.
+	// Read the high watermarks after the last stable offsets: equal values then prove that no transaction spans them.
 	high, err := r.From.undelayed().Records.locate(ctx, parts, End(), readUncommitted)
 	if err != nil {
 		return detail, err
@@ -188,7 +193,7 @@ func (r *Rescue) openTails(ctx context.Context, t *RescueTopic, info *admincall.
 	return detail, nil
 }
 
-// promotionOffset returns where the records begin that the other cluster has not copied.
+// promotionOffset returns the first offset that the other cluster has not copied.
 func promotionOffset(t *admincall.LinkTopicInfo, partition int32) (offset int64, known bool) {
 	p := partitionInfo(t, partition)
 	recorded := p.SourceEnd >= 0 || t.Forced // otherwise, End is only where the partition ends now

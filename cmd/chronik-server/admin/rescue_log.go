@@ -13,23 +13,23 @@ import (
 const (
 	// maxTailProducers bounds the memory for the transactional producers of a partition.
 	maxTailProducers = 1 << 20
-	// The first and the largest number of offsets that a search for the start of transactions goes back at a time.
+	// The initial and the maximum step of lookBack, in offsets.
 	firstLookBack, maxLookBack = 1 << 8, 1 << 20
 )
 
-// logTail is what a partition has committed from a cut on: the records behind the cut, and the earlier ones of the
-// transactions that were open at it.
+// logTail is the part of a partition to rescue: the committed records at or after the offset cut, plus the earlier records
+// of transactions that were open at cut and committed later. start and end are the log's bounds.
 type logTail struct {
 	// read returns batches with the list of aborted transactions, as a read_committed consumer gets them.
 	read            func(ctx context.Context, offset int64) (message.LogChunk, error)
 	start, cut, end int64
-	// begins has the first offset of each transaction that was open at the cut, and committed behind it.
+	// begins maps a producer to the first offset of its transaction that was open at the cut and committed after it.
 	begins map[kafka.ProducerID]int64
 	// clipped is set if such a transaction may have begun before the log start.
 	clipped bool
 }
 
-// storedBatch is valid only during a visit.
+// storedBatch is a batch read from the log. It is valid only during the visit callback.
 type storedBatch struct {
 	batch.Header
 	raw     []byte
@@ -39,7 +39,7 @@ type storedBatch struct {
 // startsSequence reports whether no earlier batch of the partition can belong to the same transaction.
 func (b *storedBatch) startsSequence() bool { return !b.Control() && b.BaseSequence == 0 }
 
-// batches visits those that overlap [from, to).
+// batches calls visit for each batch that overlaps [from, to).
 func (l *logTail) batches(ctx context.Context, from, to int64, visit func(*storedBatch) error) error {
 	for from < to {
 		chunk, err := l.read(ctx, from)
@@ -72,7 +72,8 @@ func (l *logTail) batches(ctx context.Context, from, to int64, visit func(*store
 
 // survey finds the transactions that were open at the cut. It visits the tail's batches, but not in order.
 func (l *logTail) survey(ctx context.Context, visit func(*storedBatch) error) error {
-	// undecided producers may be in a transaction that began before the cut; others are known not to be.
+	// undecided is true for a producer that may still be in a transaction begun before the cut, and false once that is ruled
+	// out. committed holds the producers that committed such a transaction.
 	undecided, committed := map[kafka.ProducerID]bool{}, map[kafka.ProducerID]bool{}
 	err := l.batches(ctx, max(l.start, l.cut), l.end, func(b *storedBatch) error {
 		if b.Transactional() {
@@ -86,7 +87,7 @@ func (l *logTail) survey(ctx context.Context, visit func(*storedBatch) error) er
 		if len(undecided) > maxTailProducers {
 			return fail(ErrConflict, "more than %d transactional producers have written behind offset %d", maxTailProducers, l.cut)
 		}
-		return l.visitOwn(b, visit)
+		return l.visitIfInTail(b, visit)
 	})
 	if err == nil {
 		err = l.lookBack(ctx, committed)
@@ -94,7 +95,7 @@ func (l *logTail) survey(ctx context.Context, visit func(*storedBatch) error) er
 	if err != nil {
 		return err
 	}
-	return l.batches(ctx, l.first(), l.cut, func(b *storedBatch) error { return l.visitOwn(b, visit) })
+	return l.batches(ctx, l.first(), l.cut, func(b *storedBatch) error { return l.visitIfInTail(b, visit) })
 }
 
 // lookBack reads backwards from the cut until it has found where each producer's last transaction begins.
@@ -135,7 +136,8 @@ func (l *logTail) first() int64 {
 	return max(first, l.start)
 }
 
-func (l *logTail) visitOwn(b *storedBatch, visit func(*storedBatch) error) error {
+// visitIfInTail calls visit if b is a committed data batch that belongs to the tail.
+func (l *logTail) visitIfInTail(b *storedBatch, visit func(*storedBatch) error) error {
 	begin, open := l.begins[b.ProducerID]
 	inTail := int64(b.NextOffset()) > l.cut || (open && b.Transactional() && int64(b.BaseOffset) >= begin)
 	if !inTail || b.Control() || b.aborted {
@@ -146,10 +148,10 @@ func (l *logTail) visitOwn(b *storedBatch, visit func(*storedBatch) error) error
 
 // each visits the batches of a surveyed tail in order.
 func (l *logTail) each(ctx context.Context, visit func(*storedBatch) error) error {
-	return l.batches(ctx, l.first(), l.end, func(b *storedBatch) error { return l.visitOwn(b, visit) })
+	return l.batches(ctx, l.first(), l.end, func(b *storedBatch) error { return l.visitIfInTail(b, visit) })
 }
 
-// records visits those of a batch that were not trimmed.
+// records calls visit for each record of b at or after the log start offset.
 func (l *logTail) records(b *storedBatch, visit func(*batch.Record) error) error {
 	for r, err := range batch.Records(b.raw) {
 		if err != nil {

@@ -162,7 +162,7 @@ func TestPromotionOffset(t *testing.T) {
 
 func TestReplayHasTimeForEachPartition(t *testing.T) {
 	topic := &RescueTopic{Partitions: slices.Repeat([]*RescuePartition{{RescueCounts: RescueCounts{Records: 1}}, {}}, 600)}
-	if got := transactionTime([]*RescueTopic{topic}, false); got != 11*time.Minute {
+	if got := replayTimeout([]*RescueTopic{topic}, false); got != 11*time.Minute {
 		t.Errorf("600 partitions with records get %v", got)
 	}
 }

@@ -15,14 +15,15 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// RescueLedger names the topic in which replays note how far they have come, in the transactions of their records. Unlike
-// a group's offsets, it does not expire. It is also their transactional id, so that a replay fences any other.
+// RescueLedger is the topic in which a replay checkpoints its progress, in the same transaction as the replayed records.
+// Unlike a group's offsets, the checkpoints do not expire. The name is also the transactional id, so a new replay fences any
+// running one.
 const RescueLedger = "chronik-rescue"
 
 // chunkBytes is how much a replay commits at a time, if it has no transactions to keep whole.
 const chunkBytes = 16 << 20
 
-// ledger has the offset up to which each partition was replayed.
+// ledger maps RescuePartition.key to the offset up to which the partition was replayed.
 type ledger map[string]int64
 
 func (l ledger) read(ctx context.Context, c *Client, timeout time.Duration) error {
@@ -45,10 +46,10 @@ func (l ledger) read(ctx context.Context, c *Client, timeout time.Duration) erro
 
 func isNotFound(err error) bool { return errors.Is(err, ErrNotFound) }
 
-// Replay writes the planned records and their schemas to the target, and notes each topic's problem.
+// Replay writes the planned records and their schemas to the target, and records failures in each topic's Problem.
 //
-// A log does not say which of a producer's transactions in two partitions are the same. So all topics that have
-// transactions are replayed in one, or not at all.
+// The logs do not show which batches in different partitions belong to the same transaction. To preserve atomicity, all
+// topics with transactional records are replayed in a single transaction, or not at all.
 func (r *Rescue) Replay(ctx context.Context, plan []*RescueTopic) {
 	HoldTransactions(plan)
 	r.CarrySchemas(ctx, plan)
@@ -71,7 +72,7 @@ func (r *Rescue) Replay(ctx context.Context, plan []*RescueTopic) {
 	}
 }
 
-// HoldTransactions gives a problem to each topic that may share a transaction with one that cannot be replayed.
+// HoldTransactions blocks, by setting its Problem, each topic that may share a transaction with one that cannot be replayed.
 func HoldTransactions(plan []*RescueTopic) {
 	i := slices.IndexFunc(plan, func(t *RescueTopic) bool { return t.Problem != "" && t.mayHaveTransactions() })
 	for _, t := range plan {
@@ -82,7 +83,7 @@ func HoldTransactions(plan []*RescueTopic) {
 }
 
 func (r *Rescue) replay(ctx context.Context, topics []*RescueTopic, atOnce bool) error {
-	w, err := r.begin(ctx, topics, transactionTime(topics, atOnce))
+	w, err := r.begin(ctx, topics, replayTimeout(topics, atOnce))
 	if err != nil {
 		return err
 	}
@@ -100,9 +101,9 @@ func (r *Rescue) replay(ctx context.Context, topics []*RescueTopic, atOnce bool)
 	return w.commit(ctx)
 }
 
-// transactionTime allows for 256 KiB/s, and for the round trips of each partition. It is no longer, since a killed replay
-// holds up the target's consumers until then.
-func transactionTime(topics []*RescueTopic, atOnce bool) time.Duration {
+// replayTimeout returns the transaction timeout for a replay. It allows for 256 KiB/s and each partition's round trips,
+// but no more, because a killed replay blocks the target's read_committed consumers until the timeout.
+func replayTimeout(topics []*RescueTopic, atOnce bool) time.Duration {
 	var bytes, partitions int64
 	for _, t := range topics {
 		bytes += t.Bytes + t.Records*headerOverhead
@@ -116,7 +117,8 @@ func transactionTime(topics []*RescueTopic, atOnce bool) time.Duration {
 	return time.Minute + time.Duration(bytes>>18+partitions)*time.Second
 }
 
-// begin ends any earlier replay, and checks that the plan still begins where that has stopped.
+// begin creates the ledger topic if needed, fences any earlier replay, and returns a writer. It fails if another replay has
+// made progress since the plan was made.
 func (r *Rescue) begin(ctx context.Context, topics []*RescueTopic, limit time.Duration) (*transactionWriter, error) {
 	step, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()

@@ -13,7 +13,8 @@ import (
 	"chronik/protocol/schemaclient"
 )
 
-// maxUnknownIDs ends the look-ups for a topic's keys, or its values. Binary data may seem to have another id in each record.
+// maxUnknownIDs is the number of unknown schema ids after which lookups stop for a topic's keys, or for its values.
+// Arbitrary binary data can appear to have a different id in every record.
 const maxUnknownIDs = 1000
 
 // usedSchemas collects the schemas that a topic's records name.
@@ -22,13 +23,13 @@ type usedSchemas struct {
 	timeout       time.Duration
 	topic, target string
 
-	scope    *string // the context of the topic's config, once it is read
+	scope    *string // the topic's schema registry context; nil until read
 	seen     map[schemaName]bool
 	unknown  [2]int // by field
 	versions []schemaapi.Schema
 }
 
-// schemaName is an id or GUID in keys or values.
+// schemaName identifies a schema, by id or GUID, as used in keys (field 0) or values (field 1).
 type schemaName struct {
 	field int
 	id    int32
@@ -54,7 +55,8 @@ func (u *usedSchemas) note(ctx context.Context, r *batch.Record) error {
 		}
 		f, err := schema.ParseFrame(header, data)
 		name := schemaName{field, f.ID, f.GUID}
-		if err != nil || (f.ID <= 0 && !f.HasGUID) || u.seen[name] || u.unknown[field] == maxUnknownIDs {
+		hasSchema := err == nil && (f.ID > 0 || f.HasGUID)
+		if !hasSchema || u.seen[name] || u.unknown[field] == maxUnknownIDs {
 			continue
 		}
 		if err := u.lookUp(ctx, field, f); err != nil {
@@ -80,7 +82,8 @@ func (u *usedSchemas) lookUp(ctx context.Context, field int, f schema.Frame) err
 	if err != nil {
 		return err
 	}
-	// Under another naming strategy, the subject is unknown. It is hardly that of another topic's keys or values.
+	// With a record name strategy the subject is unknown, so keep all candidates except the TOPIC-key and TOPIC-value
+	// subjects, which are unlikely to be the right ones.
 	byRecord := slices.DeleteFunc(slices.Clone(versions), func(s schemaapi.Schema) bool {
 		_, name := schemaapi.SplitSubject(s.Subject)
 		return schemaapi.TopicOf(s.Subject) != name
@@ -124,7 +127,8 @@ func (t *RescueTopic) ExportSchemas(ctx context.Context) ([]schemaapi.Schema, er
 	return t.schemas.registry().WithReferences(ctx, t.schemas.versions)
 }
 
-// CarrySchemas gives the target the schemas of the planned records, and notes each topic's problem.
+// CarrySchemas copies the schemas of the planned records to the target's registry, and records failures in each topic's
+// Problem.
 func (r *Rescue) CarrySchemas(ctx context.Context, plan []*RescueTopic) {
 	for _, t := range plan {
 		if t.Problem == "" {

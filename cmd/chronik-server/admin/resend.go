@@ -19,13 +19,14 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// ResentHeader marks a record that was sent again. Its value is the group that had failed, so that others can skip it.
+// ResentHeader marks a record that was sent again. Its value is the group that failed to process it, so that other groups
+// can skip it.
 const ResentHeader = "__dlq.resent.group"
 
 const (
-	// A chunk is sent and recorded at a time, so a crash repeats at most one.
+	// Letters are sent and recorded in the ledger in chunks of this size, so a crash duplicates at most one chunk.
 	resendChunkLetters, resendChunkBytes = 500, 4 << 20
-	// duplicateWindow is the most letters among which duplicates are found.
+	// duplicateWindow is the number of sent letters that are remembered to detect duplicates.
 	duplicateWindow = 100_000
 	// clockSkew is how many milliseconds a record's timestamp may be ahead of that of its letter.
 	clockSkew = 60_000
@@ -59,9 +60,11 @@ type ResendRequest struct {
 // ResendPlan says what a resend will do, or has done. Each selected letter is in one of Send, Before, Duplicates and Skipped.
 type ResendPlan struct {
 	ResendRequest
-	// Ends has the end offset of each partition of the dead-letter topic. A record that fails again gets a later letter.
+	// Ends holds the end offset of each partition of the dead-letter topic at planning time. Resend stops there, so it does
+	// not pick up the new letter of a record that fails again.
 	Ends []int64 `json:"ends"`
-	// Send counts the records, and Copies those among them that come from their letters.
+	// Send counts the records to send. Copies counts those taken from the copy in the letter instead of from the source
+	// topic.
 	Send       int64 `json:"send"`
 	Copies     int64 `json:"copies"`
 	Before     int64 `json:"sent_before"`
@@ -82,7 +85,7 @@ type ResendPlan struct {
 type LetterProblem struct {
 	LetterID
 	Problem string `json:"problem"`
-	// CopyUsable says that UseCopies would send it.
+	// CopyUsable is set if the letter would be sent with UseCopies.
 	CopyUsable bool `json:"copy_usable"`
 }
 
@@ -92,7 +95,7 @@ type resender struct {
 	client *Client
 	queue  *logReader
 	source *logReader // nil if the topic does not exist
-	// written has the source's spans including open transactions and delayed records.
+	// written holds the source's spans including open transactions and delayed records.
 	written map[TopicPartition]span
 	// unread counts, by source partition, the letters since a read began to fail.
 	unread map[int32]int
@@ -102,9 +105,9 @@ type resender struct {
 	// ledgerWorks is set once this run has written to the ledger.
 	ledgerWorks bool
 
-	selected map[LetterID]bool // by Only; true once it is found
+	selected map[LetterID]bool // the letters in Only; true once found
 	seed     maphash.Seed
-	sent     map[letterIdentity]bool // of this run only: since an earlier one, the topic may have been recreated
+	sent     map[letterIdentity]bool // this run only, because the topic may have been recreated between runs
 
 	key        ledgerKey
 	ranges     rangeBuilder
@@ -112,7 +115,7 @@ type resender struct {
 	chunkBytes int
 }
 
-// letterIdentity is equal for duplicates.
+// letterIdentity is the deduplication key: two letters about the same record have the same identity.
 type letterIdentity struct {
 	partition  int32
 	offset     int64
@@ -169,7 +172,7 @@ func (r *resender) notFound(format string, args ...any) error {
 }
 
 // Resend sends the records of a plan's letters, at least once. It takes only the request and Ends from the plan. With an
-// error, the result says what was done until then, unless it is nil.
+// error, a non-nil result reports the progress made.
 func (svc *DeadLetterService) Resend(ctx context.Context, plan *ResendPlan) (*ResendPlan, error) {
 	r, err := svc.newResender(ctx, plan.ResendRequest)
 	if err != nil {
@@ -411,7 +414,7 @@ func (r *resender) flush(ctx context.Context) error {
 		return fail(ErrConflict, "partition %d of %q has too many skipped letters between those that were sent; trim its old letters",
 			r.key.Partition, r.Queue)
 	}
-	// Otherwise each run would send the same first chunk, and fail.
+	// Check that the ledger is writable before sending. Otherwise every run would resend the first chunk and then fail.
 	if r.ledger != nil && !r.ledgerWorks && r.chunkBytes > 0 {
 		if err := writeRanges(ctx, r.ledger, r.key, r.ranges.ranges()); err != nil {
 			return fmt.Errorf("nothing was sent, since topic %s cannot record it: %w", r.ledger.id, err)

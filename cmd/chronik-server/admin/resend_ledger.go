@@ -15,8 +15,9 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// LedgerSuffix is appended to the name of a dead-letter topic for the topic that says which letters were sent again.
-// Unlike a group's offsets, its records need not expire. The name is also a transactional id, so that a run fences any other.
+// LedgerSuffix is appended to the name of a dead-letter topic to name its ledger, the topic that records which letters were
+// resent. Unlike a group's offsets, its records need not expire. The name is also a transactional id, so that a run fences
+// any other.
 const LedgerSuffix = ".resent"
 
 const (
@@ -33,8 +34,9 @@ type ledgerKey struct {
 	Partition int32  `json:"partition"`
 }
 
-// sentRange says that all letters of a ledgerKey from offset First to Last were sent. Newest is their highest timestamp. It
-// tells them from those of a recreated topic; a topic id would also differ in a mirror.
+// sentRange records that all letters of a ledgerKey in [First, Last] were resent. Newest is their highest timestamp, which
+// distinguishes them from letters at the same offsets of a recreated topic. A topic id would not work, because it also
+// differs in a mirror.
 type sentRange struct {
 	First  int64 `json:"first"`
 	Last   int64 `json:"last"`
@@ -115,7 +117,7 @@ func (svc *DeadLetterService) readResendLedger(ctx context.Context, queue, group
 	return out, nil
 }
 
-// missingLedger returns the topic to create for a ledger, which the cluster accepts, or nil if it exists.
+// missingLedger returns the ledger topic to create, after validating it with the cluster, or nil if the ledger exists.
 func (svc *DeadLetterService) missingLedger(ctx context.Context, queue string, timeout time.Duration) (*NewTopic, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -124,7 +126,7 @@ func (svc *DeadLetterService) missingLedger(ctx context.Context, queue string, t
 		return nil, err
 	}
 	err := svc.client.Topics.CheckCreate(ctx, t)
-	if errors.Is(err, kerr.PolicyViolation) { // a rule may limit the retention; a range is newer than its letters
+	if errors.Is(err, kerr.PolicyViolation) { // a rule may cap retention; with the queue's, ranges outlive their letters
 		if configs, errQueue := svc.client.Configs.OfTopic(ctx, queue); errQueue == nil {
 			t.Configs = map[string]string{"cleanup.policy": "compact,delete", "retention.bytes": "-1", "retention.ms": ValuesOf(configs)["retention.ms"]}
 			err = svc.client.Topics.CheckCreate(ctx, t)
@@ -136,7 +138,7 @@ func (svc *DeadLetterService) missingLedger(ctx context.Context, queue string, t
 	return &t, nil
 }
 
-// openResendLedger creates the ledger if it is missing, and ends any other run.
+// openResendLedger creates the ledger if it is missing, and returns a writer that has fenced any other run.
 func (svc *DeadLetterService) openResendLedger(ctx context.Context, queue string, timeout time.Duration) (*transactionWriter, error) {
 	t, err := svc.missingLedger(ctx, queue, timeout)
 	if t != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// produce sets which letters of the chunk were sent. It skips those whose records the target refuses.
+// produce sends the chunk's records and marks their letters as sent. It skips a letter whose record the target rejects.
 func (r *resender) produce(ctx context.Context) (failure error) {
 	due := slices.DeleteFunc(slices.Clone(r.chunk), func(q *queuedLetter) bool { return q.record == nil })
 	for i, err := range r.produceTogether(ctx, due) {
@@ -19,7 +19,7 @@ func (r *resender) produce(ctx context.Context) (failure error) {
 		if refusesRecord(err) && failure == nil { // one record fails all others of its batch
 			step, cancel := context.WithTimeout(ctx, r.Timeout)
 			err = r.client.Records.ProduceOne(step, q.record, q.partition, 2*largestReadRecord)
-			if errors.Is(err, kerr.MessageTooLarge) { // not at first, since old consumers cannot read zstd
+			if errors.Is(err, kerr.MessageTooLarge) { // only as a fallback, since old consumers cannot read zstd
 				zstd := kgo.ProducerBatchCompression(kgo.ZstdCompression().WithLevel(zstdBetter))
 				err = r.client.Records.ProduceOne(step, q.record, q.partition, 2*largestReadRecord, zstd)
 			}

@@ -102,7 +102,7 @@ func (svc *OffsetService) awaitLeaders(ctx context.Context, set kadm.TopicsSet) 
 	})
 }
 
-// Check returns an error if the plan cannot be applied as the group was when it was made.
+// Check returns an error if the group had members when the plan was made.
 func (p *ResetPlan) Check() error {
 	if p.Members > 0 {
 		return errActive(p.Group)

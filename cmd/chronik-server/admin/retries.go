@@ -18,7 +18,8 @@ import (
 type RetryPlan struct {
 	Group string `json:"group"`
 	Queue string `json:"dead_letter_topic"`
-	// CreatesQueue and EnablesQueue say what the topic needs to accept letters.
+	// CreatesQueue is set if the dead-letter topic must be created, and EnablesQueue if it exists but does not accept
+	// letters yet.
 	CreatesQueue bool `json:"creates_topic"`
 	EnablesQueue bool `json:"enables_topic"`
 	// Set has the group configs that change.
@@ -92,7 +93,8 @@ func (svc *DeadLetterService) PlanRetries(ctx context.Context, group string, con
 
 func usualQueuePrefix() string { return config.Default().Groups.Share.DeadLetterPrefix }
 
-// queuePrefix returns how the names of dead-letter topics must begin. A team's owner may not read that.
+// queuePrefix returns the required prefix of dead-letter topic names. known is false if the broker config is unreadable, as
+// it is for a team's owner.
 func (svc *DeadLetterService) queuePrefix(ctx context.Context) (prefix string, known bool) {
 	node, _ := svc.client.Configs.OfNode(ctx, AllNodes)
 	prefix, known = ValuesOf(node)[config.DeadLetterPrefix]

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Retry calls attempt, at least once, until it asks for no other or ctx ends. It returns the last attempt's error.
+// Retry calls attempt, at least once, until it returns false or ctx ends. It returns the last attempt's error.
 func Retry(ctx context.Context, interval time.Duration, attempt func() (again bool, err error)) error {
 	for {
 		again, err := attempt()

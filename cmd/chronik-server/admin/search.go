@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// ContainsText reports whether data has text, as it is or with JSON's escapes: many serializers write Müller as
+// ContainsText reports whether data contains text, literally or with JSON's escapes: many serializers write Müller as
 // M\u00fcller. data need not be valid JSON, since it may be cut off or follow a schema id.
 func ContainsText(data, text []byte) bool {
 	if bytes.Contains(data, text) {
@@ -29,7 +29,7 @@ func ContainsText(data, text []byte) bool {
 	}
 }
 
-// readEscape reads the escape that b begins with. An invalid one is only its backslash.
+// readEscape reads the escape that b begins with. For an invalid escape, it returns just the backslash.
 func readEscape(b []byte) (r rune, size int) {
 	if first, ok := codeUnit(b); ok {
 		second, _ := codeUnit(b[6:])

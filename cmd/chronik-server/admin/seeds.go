@@ -70,8 +70,8 @@ func nodesKnownTo(ctx context.Context, node kmsg.Requestor) (map[int32]string, e
 // UseSeeds replaces the bootstrap servers.
 func (c *Client) UseSeeds(addrs ...string) error { return c.kafka.UpdateSeedBrokers(addrs...) }
 
-// ForeignCluster returns another cluster than the given one that requests would go to, or "". This happens when a node
-// behind a forwarded port advertises localhost:9092.
+// ForeignCluster returns the id of a cluster other than id to which an advertised address leads, or "" if there is none.
+// Such a mismatch happens when a node behind a forwarded port advertises localhost:9092.
 func (c *Client) ForeignCluster(ctx context.Context, id string) (other string, err error) {
 	seedCtx, cancelSeed := context.WithTimeout(ctx, NodeTimeout)
 	defer cancelSeed()
@@ -84,12 +84,13 @@ func (c *Client) ForeignCluster(ctx context.Context, id string) (other string, e
 	}
 	ctx, cancel := context.WithTimeout(ctx, NodeTimeout)
 	defer cancel()
-	// Only as a seed does a node of another cluster name that cluster, instead of refusing the connection (KIP-1242).
+	// Use the addresses as seeds. Otherwise a node of another cluster refuses the connection instead of reporting its
+	// cluster id (KIP-1242).
 	probe, err := c.clone(kgo.SeedBrokers(slices.Sorted(maps.Values(nodes))...))
 	if err != nil {
 		return "", err
 	}
 	defer probe.Close()
-	ids, _ := New(probe).SeedClusters(ctx) // a node that does not answer changes nothing either
+	ids, _ := New(probe).SeedClusters(ctx) // an unreachable node cannot receive a misdirected change
 	return cmp.Or(slices.DeleteFunc(ids, func(x string) bool { return x == id })...), nil
 }

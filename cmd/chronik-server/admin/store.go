@@ -46,7 +46,7 @@ func (svc *BackupService) Store(ctx context.Context) (store health.ObjectStore, 
 	return store, err
 }
 
-// DetachStore makes the cluster give up its prefix.
+// DetachStore releases the cluster's ownership of its object store prefix.
 func (svc *BackupService) DetachStore(ctx context.Context) error {
 	return svc.alterFence(ctx, admincall.DetachStore)
 }
@@ -64,7 +64,8 @@ func (svc *BackupService) TakeOverStore(ctx context.Context) error {
 	})
 }
 
-// alterFence asks the metadata leader, which knows the epoch of a rival.
+// alterFence sends a change of the object store's ownership to the metadata leader, which knows the epoch of a competing
+// cluster.
 func (svc *BackupService) alterFence(ctx context.Context, call *extension.Call[extension.None, extension.None]) error {
 	return Retry(ctx, retryInterval, func() (bool, error) {
 		node, err := svc.client.controller(ctx)

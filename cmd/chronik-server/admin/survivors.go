@@ -10,7 +10,8 @@ import (
 	"chronik/protocol/extension"
 )
 
-// Stake is what an unclean election of a partition keeps and gives up. Only the lost replicas know where the log ended.
+// Stake describes the records that an unclean election of a partition would keep and lose. The loss is a lower bound,
+// because only the lost replicas know where the log ended.
 type Stake struct {
 	// Start and End are the offsets of the replica that would be elected.
 	Start int64 `json:"start_offset"`
@@ -38,8 +39,8 @@ func (s *Stake) Lost() string {
 	return fmt.Sprint("any from offset ", s.End)
 }
 
-// Stakes looks at partitions without a leader. It leaves out those with a reachable node that does not tell its log,
-// such as one of an earlier release.
+// Stakes returns the Stake of each given leaderless partition. It omits a partition if a reachable replica does not report
+// its log, as on a node of an earlier release.
 func (svc *ReplicaService) Stakes(ctx context.Context, v *View, parts []*PartView) map[*PartView]*Stake {
 	if len(parts) == 0 {
 		return nil
@@ -81,7 +82,7 @@ func stakeOf(name TopicPartition, survivors []admincall.Survivor, offsets groupO
 	return s
 }
 
-// survivorsOn returns nil if the node does not answer.
+// survivorsOn returns the log positions of a node's surviving replicas, or nil if the node does not answer.
 func (svc *ReplicaService) survivorsOn(ctx context.Context, node int32) map[TopicPartition]admincall.Survivor {
 	list, err := extension.Do(ctx, svc.client.toNodeBriefly(node), admincall.ListSurvivors, extension.None{})
 	if err != nil {
@@ -94,7 +95,8 @@ func (svc *ReplicaService) survivorsOn(ctx context.Context, node int32) map[Topi
 	return out
 }
 
-// readableOffsets waits only briefly, since coordinators may be among the partitions without a leader.
+// readableOffsets returns the committed offsets of the groups that can be read. It waits only briefly, because their
+// coordinators' partitions may be leaderless too.
 func (svc *ReplicaService) readableOffsets(ctx context.Context) groupOffsets {
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()

@@ -19,7 +19,8 @@ import (
 // Table is a topic's Iceberg table.
 type Table struct {
 	admincall.Table
-	// Lag is the number of offsets that a read_committed consumer can read and the table has not; -1 if unknown.
+	// Lag is the number of offsets that a read_committed consumer can read but the table has not ingested yet; -1 if
+	// unknown.
 	Lag int64 `json:"lag"`
 }
 
@@ -60,7 +61,7 @@ func (svc *TableService) List(ctx context.Context, topics ...string) (*TableList
 		if followsTopic(t.Table) {
 			for p := range m.Topics[t.Table.Topic].Partitions {
 				log := bounds[TopicPartition{t.Table.Topic, p}]
-				if next, known := t.Next[p]; known && log.start > next { // the table records it with its next commit
+				if next, known := t.Next[p]; known && log.start > next { // deleted before ingestion; the next commit records this
 					t.Table.Missed += log.start - next
 				}
 				total.Add(t.Next[p], lag.Of(t.Next[p], log.start, log.end))
@@ -83,12 +84,12 @@ func (svc *TableService) Columns(ctx context.Context, topic string) ([]admincall
 	return columns, nil
 }
 
-// followsTopic tells a topic's own table from those of earlier topics with its name, and from a dropped one.
+// followsTopic reports whether t belongs to the current topic of its name: it is neither orphaned nor being dropped.
 func followsTopic(t admincall.Table) bool {
 	return t.State != admincall.TableOrphaned && t.State != admincall.TableDropping
 }
 
-// OfTopic returns a topic's table, or nil if it has none or the cluster does not tell.
+// OfTopic returns a topic's table, or nil if it has none or the request fails.
 func (svc *TableService) OfTopic(ctx context.Context, topic string) *admincall.Table {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout(ctx, 2*time.Second))
 	defer cancel()
@@ -101,7 +102,8 @@ func (svc *TableService) OfTopic(ctx context.Context, topic string) *admincall.T
 	return nil
 }
 
-// pick returns the one eligible table of a name. id may be "" if there is no other. verb is for the errors.
+// pick returns the single eligible table with the given topic name and id. id may be "" if the name is unambiguous. verb
+// names the operation in errors.
 func (svc *TableService) pick(ctx context.Context, topic, id, verb string, eligible func(admincall.Table) bool,
 ) (admincall.Table, error) {
 	got, err := svc.list(ctx, topic)

@@ -8,11 +8,11 @@ import (
 	"chronik/protocol/extension"
 )
 
-// AttachPlan gives a stranded table to a topic.
+// AttachPlan is a plan to attach a stranded table to a topic.
 type AttachPlan struct {
 	Topic string          `json:"topic"`
 	Table admincall.Table `json:"table"`
-	// Replaces is the topic's own table, which is stranded instead, or nil.
+	// Replaces is the topic's current table, which becomes stranded, or nil.
 	Replaces *admincall.Table `json:"replaces"`
 	admincall.AttachedTable
 }

@@ -10,8 +10,8 @@ import (
 	"chronik/protocol/extension"
 )
 
-// Publish has a topic's table, or with "" all tables, overwrite their entries in the outside catalog. It waits
-// until they have.
+// Publish overwrites the external catalog's entry for a topic's table, or for all tables if topic is "". It waits until the
+// entries are written.
 func (svc *TableService) Publish(ctx context.Context, topic string, replace bool) error {
 	_, err := extension.Do(ctx, svc.client.toCluster(), admincall.PublishTables,
 		admincall.PublishTablesRequest{Topic: topic, Replace: replace})

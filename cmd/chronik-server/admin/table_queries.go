@@ -11,7 +11,7 @@ import (
 	"chronik/actors/node/health/remedy"
 )
 
-// TableQueries is what to paste into query engines to read a table. It has placeholders for secrets.
+// TableQueries holds snippets that read a table from various query engines, with placeholders for secrets.
 type TableQueries struct {
 	// Notes say what else the engines need, or why there are no queries.
 	Notes   []string     `json:"notes"`
@@ -60,10 +60,11 @@ func (l *TableList) Queries() TableQueries {
 	return out
 }
 
-// catalogName allows for nodes that predate names of tables.
+// catalogName returns the table's name in the catalog. Older nodes report no name, and use the topic's.
 func (t Table) catalogName() string { return cmp.Or(t.Name, t.Topic) }
 
-// nameNotes lists the tables that have names of their own, and suggests one for the first table that needs it.
+// nameNotes returns notes on table names that collide when case is ignored or differ from their topic's. It also suggests a
+// new name for the first table that some engines cannot open.
 func (l *TableList) nameNotes() (notes []string) {
 	taken := map[string]string{} // the names, by their lower case
 	for _, t := range l.Tables {
@@ -105,11 +106,13 @@ func (l *TableList) plainName(topic string) string {
 	return name
 }
 
-// currentState returns the query for the newest row of each key, unless that is a tombstone. Only times can be compared
-// between partitions. The added columns have a space in their names, which no other has.
+// currentState returns the query for the newest row of each key, unless that is a tombstone. Rows of different partitions
+// are ordered by timestamp, since their offsets are not comparable. The helper columns have a space in their names, so they
+// cannot collide with the table's.
 //
 // A decoded key is compared without its schema id. Its text comes from any row with the same bytes, since the registry may
-// have lacked the schema for some. Numbers of 8 bytes can decode by chance, but most of them do not.
+// have lacked the schema for some. An 8-byte integer key can decode by chance, so 8-byte keys count as decoded only if most
+// of them are.
 func (t Table) currentState() string {
 	order := "kafka_offset DESC"
 	switch {

@@ -15,7 +15,7 @@ import (
 	"chronik/protocol/extension"
 )
 
-// tableTaskTimeout is how long a table may be without a coordinator that takes the task.
+// tableTaskTimeout is how long a task's request is retried while no table coordinator accepts it.
 const tableTaskTimeout = 2 * time.Minute
 
 // TableTask is an erasure or a repair of a table.
@@ -34,7 +34,8 @@ func (svc *TableService) newTask(ctx context.Context, topic, id, verb string, ca
 		request: admincall.TableTaskRequest{Topic: t.Topic, ID: t.ID, Generation: t.Generation, Task: 1 + rand.Int64N(math.MaxInt64)}}, err
 }
 
-// NewErasure prepares erasing the rows with some keys, or without keys those before a time. id is as for PlanDrop.
+// NewErasure prepares a task that erases the rows with the given keys or, if keys is empty, the rows older than before. id
+// is as for PlanDrop.
 func (svc *TableService) NewErasure(ctx context.Context, topic, id string, keys [][]byte, asText bool, before time.Time,
 ) (*TableTask, error) {
 	t, err := svc.newTask(ctx, topic, id, "erase from", admincall.EraseRows)
@@ -59,7 +60,7 @@ func (svc *TableService) NewRepair(ctx context.Context, topic, id string, allowE
 	return t, err
 }
 
-// RunTask returns when a task has finished. If the table's coordinator changes, it hands the task to the next.
+// RunTask starts a task and polls until it has finished. If the table's coordinator changes, it resubmits the task.
 func (svc *TableService) RunTask(ctx context.Context, t *TableTask, dryRun bool, progress func(string)) (admincall.TableTask, error) {
 	start := t.request
 	start.DryRun = dryRun
@@ -103,19 +104,21 @@ func (svc *TableService) askTask(ctx context.Context, t *TableTask, call *adminc
 	return status, err
 }
 
-// LastCopy says how long the files with erased rows stay. Times are in Unix milliseconds, or -1 if they are unknown.
+// LastCopy estimates when the last files that contain erased rows are deleted. Times are in Unix milliseconds, or -1 if they
+// are unknown.
 type LastCopy struct {
-	// FilesMs is when the files are deleted that no restore point keeps, and GoneMs when all are.
+	// FilesMs is the deletion time of the files that no restore point references. GoneMs is the time by which all copies are
+	// deleted.
 	FilesMs int64 `json:"files_deleted_ms"`
 	GoneMs  int64 `json:"gone_ms"`
-	// Points are the restore points that may have the rows or their records. Permanent are those that do not expire.
+	// Points are the restore points that may contain the rows or their records. Permanent are those that do not expire.
 	Points    []string `json:"restore_points"`
 	Permanent []string `json:"permanent_restore_points"`
 	// Problem says why the restore points are unknown.
 	Problem string `json:"problem,omitempty"`
 }
 
-// LastCopyAfter estimates when the last copy is deleted of the rows that were just erased.
+// LastCopyAfter estimates when the last copy of the rows that were just erased will be deleted.
 func (svc *TableService) LastCopyAfter(ctx context.Context, erasure admincall.TableTask) LastCopy {
 	if !erasure.HasPoints {
 		return lastCopy(erasure, nil, time.Now())
@@ -140,7 +143,9 @@ func lastCopy(erasure admincall.TableTask, points []admincall.RestorePoint, now 
 	}
 	for i, p := range points {
 		out.Points = append(out.Points, p.ID)
-		if !p.Scheduled || p.Error != "" || erasure.PointsMs < 0 || (p.ID == lastComplete && i < len(points)-1) {
+		expires := p.Scheduled && p.Error == "" && erasure.PointsMs >= 0
+		keptAsLastComplete := p.ID == lastComplete && i < len(points)-1
+		if !expires || keptAsLastComplete {
 			out.Permanent = append(out.Permanent, p.ID)
 		}
 	}

@@ -28,7 +28,7 @@ func (r *Record) overflows() bool {
 	return r.Timestamp != nil && (*r.Timestamp > maxTimestamp || *r.Timestamp < -maxTimestamp)
 }
 
-// looksWrapped recognizes all but one in 31,250 timestamps that have overflowed.
+// looksWrapped reports whether r's timestamp appears to have overflowed. It misses one in 31,250 overflows.
 func looksWrapped(r *kgo.Record) bool {
 	nanos := r.Timestamp.UnixNano()
 	return nanos <= 0 || nanos%int64(time.Millisecond) != 0
@@ -37,7 +37,7 @@ func looksWrapped(r *kgo.Record) bool {
 // TimestampRepair corrects the timestamps of one consumer's records.
 type TimestampRepair struct {
 	client *Client
-	exact  map[TopicPartition]int64 // no record before this offset is after maxTimestamp
+	exact  map[TopicPartition]int64 // no timestamp below this offset exceeds maxTimestamp
 }
 
 // NewTimestampRepair returns a TimestampRepair for one goroutine.
@@ -45,7 +45,7 @@ func (svc *RecordService) NewTimestampRepair() *TimestampRepair {
 	return &TimestampRepair{svc.client, map[TopicPartition]int64{}}
 }
 
-// Apply fetches the batches again whose timestamps may have overflowed.
+// Apply corrects, in place, the timestamps that may have overflowed, by fetching their batches again.
 func (t *TimestampRepair) Apply(ctx context.Context, fetches kgo.Fetches) (err error) {
 	var unknown []TopicPartition
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
@@ -99,7 +99,8 @@ func (t *TimestampRepair) reread(ctx context.Context, p TopicPartition, records 
 	return nil
 }
 
-// restoreTimestamps returns the records after the batches. One that compaction has just removed gets no timestamp.
+// restoreTimestamps sets the records' timestamps from the raw batches, and returns the records that lie beyond those
+// batches. A record that compaction has just removed gets no timestamp.
 func restoreTimestamps(records []*kgo.Record, batches []byte) []*kgo.Record {
 	for _, b := range batch.Split(batches) {
 		for stored, err := range batch.Records(b) {

@@ -57,7 +57,7 @@ func (svc *AccessService) CreateToken(ctx context.Context, owner string, renewer
 	return t, tokenError("create a token", err)
 }
 
-// Tokens returns those that the caller may describe, sorted by owner.
+// Tokens returns the tokens that the caller may describe, sorted by owner.
 func (svc *AccessService) Tokens(ctx context.Context) ([]Token, error) {
 	all, err := svc.client.adm.DescribeDelegationTokens(ctx)
 	out := []Token{}

@@ -58,7 +58,7 @@ type Partition struct {
 	SizeBytes   int64   `json:"size_bytes"`
 }
 
-// InSync leaves out unreachable replicas, which stay in the ISR for a while.
+// InSync returns a partition's ISR without the unreachable replicas, which stay in the ISR for a while.
 func InSync(p kadm.PartitionDetail) []int32 {
 	return slices.DeleteFunc(list(p.ISR), func(id int32) bool { return slices.Contains(p.OfflineReplicas, id) })
 }
@@ -113,7 +113,7 @@ func countRecords(t kadm.TopicDetail, bounds map[TopicPartition]span) (total int
 	return total
 }
 
-// sizes returns the sizes of the given partitions, or of all, as far as the nodes tell them.
+// sizes returns the sizes of the given partitions, or of all, omitting those that no node reports.
 func (svc *TopicService) sizes(ctx context.Context, only kadm.TopicsSet) map[TopicPartition]int64 {
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
@@ -263,7 +263,7 @@ func (svc *TopicService) AddPartitions(ctx context.Context, name string, add int
 	return total, nil
 }
 
-// CheckDelete returns an error if a topic does not exist, or is one that the brokers themselves need.
+// CheckDelete returns an error if a topic does not exist, is internal, or has deletion protection.
 func (svc *TopicService) CheckDelete(ctx context.Context, name string) error {
 	if _, err := svc.userTopic(ctx, name, "delete"); err != nil {
 		return err
@@ -271,7 +271,8 @@ func (svc *TopicService) CheckDelete(ctx context.Context, name string) error {
 	return svc.checkUnprotected(ctx, name)
 }
 
-// checkUnprotected gives the broker's verdict on a protected topic before anything is asked or deleted.
+// checkUnprotected returns the error that the broker would return for a topic with deletion protection, so that a command
+// can fail before it prompts or deletes anything.
 func (svc *TopicService) checkUnprotected(ctx context.Context, name string) error {
 	configs, _ := svc.client.Configs.OfTopic(ctx, name) // deleting does not need the right to read them; the broker decides
 	own := map[string]string{}
@@ -286,7 +287,7 @@ func (svc *TopicService) checkUnprotected(ctx context.Context, name string) erro
 	return nil
 }
 
-// userTopic is topic for changes that would lose the offsets or transactions in an internal topic.
+// userTopic is like Client.topic, but rejects internal topics, where a change could lose offsets or transactions.
 func (svc *TopicService) userTopic(ctx context.Context, name, verb string) (kadm.TopicDetail, error) {
 	t, err := svc.client.topic(ctx, name)
 	if err == nil && t.IsInternal {

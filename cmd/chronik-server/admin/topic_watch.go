@@ -9,23 +9,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// watchInterval is how often a consumer without an end looks at its topic, and how long it waits for the answer.
+// watchInterval is the interval and the timeout of the metadata polls of a query without ToEnd.
 const watchInterval = 2 * time.Second
 
-// topicState is one look at a topic.
+// topicState is the result of one metadata poll.
 type topicState struct {
 	partitions kadm.PartitionDetails
 	err        error
 }
 
-// watchTopic reports a topic's state until ctx ends. A consumer itself retries in silence.
+// watchTopic reports a topic's state until ctx ends. The consumer cannot report outages, because it retries silently.
 func (svc *RecordService) watchTopic(ctx context.Context, name string, interval time.Duration) <-chan topicState {
 	states := make(chan topicState)
 	go func() {
 		_ = Retry(ctx, interval, func() (bool, error) {
-			look, cancel := context.WithTimeout(ctx, interval)
+			poll, cancel := context.WithTimeout(ctx, interval)
 			defer cancel()
-			t, err := svc.client.topic(look, name)
+			t, err := svc.client.topic(poll, name)
 			select {
 			case states <- topicState{t.Partitions, err}:
 			case <-ctx.Done():
@@ -58,7 +58,7 @@ func (s topicState) problem(only []int32) string {
 	return ""
 }
 
-// outage reports each problem once, if two looks in a row find it: an election is not worth a notice.
+// outage reports each problem once, if two consecutive polls find it: an election is not worth a notice.
 type outage struct{ last, reported string }
 
 func (o *outage) notice(problem string) string {

@@ -107,7 +107,7 @@ func (t *Transaction) CheckAbort() error {
 	return nil
 }
 
-// Abort aborts what is open under a transactional id in all its partitions, by fencing its producer.
+// Abort aborts the open transaction of a transactional id in all its partitions, by fencing its producer.
 func (svc *TransactionService) Abort(ctx context.Context, t Transaction) error {
 	if err := t.CheckAbort(); err != nil {
 		return err

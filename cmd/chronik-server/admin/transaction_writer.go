@@ -18,7 +18,7 @@ import (
 )
 
 // transactionWriter writes records in transactions, one batch at a time. It builds the batches itself, since franz-go
-// changes some timestamps. It must only be closed after an error.
+// changes some timestamps. After an error, only close may be called.
 type transactionWriter struct {
 	client         *Client
 	id             string
@@ -29,14 +29,15 @@ type transactionWriter struct {
 	leaders map[TopicPartition]int32 // of the open transaction's partitions; -1 if unknown
 	bytes   int                      // of the open transaction
 
-	// The batch that is being built, and the offset that its first record has brought along.
+	// The batch that is being built, and the source offset of its first record, for error messages.
 	pending   *batch.Builder
 	partition TopicPartition
 	untimed   bool
 	from      kafka.Offset
 }
 
-// newWriter aborts the id's open transaction. It lowers limit to what the cluster allows.
+// newWriter returns a writer for a transactional id, which fences the previous producer and aborts its open transaction. It
+// lowers the transaction timeout, limit, until the cluster accepts it.
 func (svc *TransactionService) newWriter(ctx context.Context, id string, limit, timeout time.Duration) (*transactionWriter, error) {
 	// Later versions add partitions implicitly and change the epoch, but only if the cluster has that feature.
 	versions := kversion.Stable()
@@ -88,7 +89,8 @@ func (w *transactionWriter) initProducer(ctx context.Context) error {
 
 // add appends a record. One that exceeds maxBytes gets a batch of its own, which the codec may make small enough.
 func (w *transactionWriter) add(ctx context.Context, p TopicPartition, maxBytes int, codec batch.Codec, r *batch.Record) error {
-	// A batch expires by its largest timestamp, and compression can make it a little larger.
+	// A batch expires by its largest timestamp, so records without one get separate batches. An eighth of maxBytes is
+	// headroom, because compression can enlarge a batch.
 	size, untimed := batchOverhead+recordSize(r), r.Timestamp < 0
 	if w.pending != nil && (p != w.partition || untimed != w.untimed || w.pending.Size()+size > maxBytes-maxBytes/8) {
 		if err := w.flush(ctx); err != nil {

@@ -29,12 +29,14 @@ type TrimPlan struct {
 	Changes []OffsetChange `json:"changes"`
 	// Bytes is -1 if the cluster cannot tell.
 	admincall.Amount
-	// Cancelled is how many of the records are not due yet. Kept counts the selected ones that stay for that reason.
+	// Cancelled counts the deleted records that are not due yet. Kept counts the selected records that are retained because
+	// they are not due yet.
 	Cancelled int64 `json:"cancelled"`
 	Kept      int64 `json:"kept"`
 }
 
-// ErrNotDue is the ErrConflict of an offset that only TrimRequest.CancelWaiting reaches.
+// ErrNotDue is returned for a trim offset that would delete records that are not due yet, unless TrimRequest.CancelWaiting
+// is set. It wraps ErrConflict.
 var ErrNotDue = fmt.Errorf("%w: records are not due yet", ErrConflict)
 
 // PlanTrim plans a trim. It fails if the cluster is known to refuse it.
@@ -106,7 +108,8 @@ func (p *TrimPlan) add(r TrimRequest, part TopicPartition, due, whole span) erro
 	return nil
 }
 
-// measureTrim adds what the leaders know to a plan. A plan that deletes nothing is never refused.
+// measureTrim asks the leaders how many bytes a plan deletes, and fails if they would refuse it. A plan that deletes nothing
+// is never refused.
 func (svc *TopicService) measureTrim(ctx context.Context, topic string, plan *TrimPlan) error {
 	const partitionsPerRequest = 2000
 	for changes := range slices.Chunk(moving(plan.Changes), partitionsPerRequest) {
@@ -129,7 +132,7 @@ func (svc *TopicService) measureTrim(ctx context.Context, topic string, plan *Tr
 	return nil
 }
 
-// checkNotCompacted gives the verdict of a broker that cannot preview a trim.
+// checkNotCompacted rejects a trim of a compact-only topic. It is the fallback for brokers that cannot preview a trim.
 func (svc *TopicService) checkNotCompacted(ctx context.Context, topic string) error {
 	configs, _ := svc.client.Configs.OfTopic(ctx, topic) // trimming does not need the right to read them; the broker decides
 	if config.CanonicalValue(ValuesOf(configs)["cleanup.policy"]) == "compact" {

@@ -21,21 +21,21 @@ func (svc *UserService) Groups(ctx context.Context) (admincall.UserGroups, error
 	return groups, err
 }
 
-// AddMembers adds users to a group. It can be repeated.
+// AddMembers adds users to a group. It is idempotent.
 func (svc *UserService) AddMembers(ctx context.Context, group string, users ...string) error {
 	return svc.alterMembers(ctx, group, users, func(part []string) admincall.AlterMembersRequest {
 		return admincall.AlterMembersRequest{Group: group, Add: part}
 	})
 }
 
-// RemoveMembers removes users from a group. It can be repeated.
+// RemoveMembers removes users from a group. It is idempotent.
 func (svc *UserService) RemoveMembers(ctx context.Context, group string, users ...string) error {
 	return svc.alterMembers(ctx, group, users, func(part []string) admincall.AlterMembersRequest {
 		return admincall.AlterMembersRequest{Group: group, Remove: part}
 	})
 }
 
-// alterMembers halves the list until its requests are small enough.
+// alterMembers sends a membership change, splitting users in half until each request fits the call's size limit.
 func (svc *UserService) alterMembers(ctx context.Context, group string, users []string,
 	request func([]string) admincall.AlterMembersRequest,
 ) error {

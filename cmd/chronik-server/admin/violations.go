@@ -12,8 +12,8 @@ import (
 	"chronik/protocol/schemaapi"
 )
 
-// TopicViolations sums up what the nodes have seen of a topic, the most records first. SinceMs is the latest start of
-// a node, from which on the counts are complete.
+// TopicViolations aggregates a topic's schema violations over all nodes, sorted by descending record count. The counts are
+// complete since SinceMs, the most recent start of a node.
 type TopicViolations struct {
 	Topic string `json:"topic"`
 	schemaapi.Violations
