@@ -6,7 +6,7 @@ import (
 	"chronik/protocol/config"
 )
 
-// kafkaHabits are the answers to commands that someone who knows Kafka's scripts may try.
+// kafkaHabits maps commands that users of Kafka's scripts may try to a hint.
 var kafkaHabits = map[string]string{
 	"start":   "a node starts without a command: chronik-server [server.properties]",
 	"consume": "use `topic consume NAME`",

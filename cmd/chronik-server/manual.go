@@ -17,7 +17,7 @@ var manual embed.FS
 // testHints matches the lines of a page that are only for its tests and generators.
 var testHints = regexp.MustCompile(`(?m)^ *(<!--(?s:.*?)-->|# not tested: .*)\n`)
 
-// mergedPages maps the former pages of a release, which its messages may name, to the pages that took them over.
+// mergedPages maps removed pages, which messages of earlier releases may still name, to the pages that replaced them.
 var mergedPages = map[string]string{
 	"partial-failures": "operations-reference",
 	"placement":        "autopilot",

@@ -27,7 +27,7 @@ import (
 // loginTimeout bounds a TLS handshake, and a login by Dial.
 const loginTimeout = 30 * time.Second
 
-// mechanism returns nil if there is no login.
+// mechanism returns the franz-go SASL mechanism, or nil if there is no login.
 func (c Credentials) mechanism() ksasl.Mechanism {
 	switch c.Mechanism {
 	case sasl.Plain:
@@ -177,7 +177,7 @@ func (c Credentials) Remedy(err error) string {
 	return ""
 }
 
-// passwordHint names what a file may have added to a password.
+// passwordHint returns a hint if a password appears to include spaces, quotes or a comment from its file, or else "".
 func passwordHint(password string) string {
 	if password != strings.Trim(password, " \t\"'") || strings.Contains(password, " #") {
 		return "; spaces, quotes and a comment on its line count as part of the password"

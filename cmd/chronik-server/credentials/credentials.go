@@ -26,9 +26,9 @@ import (
 
 const (
 	passwordVariable = "CHRONIK_CLIENT_PASSWORD"
-	// Among the properties, these are the name of --sasl-token-file and the prefix of the login module's options.
+	// Internal property keys: the key for --sasl-token-file and the prefix of the login module's options.
 	tokenFileKey, jaasPrefix = "token-file", "jaas."
-	// jaasErrorKey says why the JAAS file could not be read.
+	// jaasErrorKey is the internal property that holds the error from reading the JAAS file.
 	jaasErrorKey = "jaas-error"
 )
 
@@ -101,7 +101,7 @@ type Credentials struct {
 	Token func(context.Context) (string, error)
 
 	kerberos *kerberos
-	// extensions accompany the login.
+	// extensions are the SASL extensions that are sent with the login.
 	extensions map[string]string
 	// legacyPassword is what earlier releases read from the same file; see WithAcceptedPassword.
 	legacyPassword string
@@ -199,7 +199,7 @@ var (
 	javaKey = regexp.MustCompile(`(?m)^\s*(sasl\.jaas\.config|ssl\.truststore\.)`)
 )
 
-// parseClientFile reads a file as its client does: in one for librdkafka, a backslash is no escape.
+// parseClientFile reads a file as its client does: in one for librdkafka, a backslash is not an escape.
 func parseClientFile(text []byte) (map[string]string, error) {
 	literal := func(text []byte) []byte { return bytes.ReplaceAll(text, []byte(`\`), []byte(`\\`)) }
 	text = []byte(strings.Join(textfile.Lines(text), "\n"))
@@ -261,7 +261,7 @@ func (c *Credentials) setLogin(p map[string]string) (err error) {
 	return nil
 }
 
-// store returns the content of the file that one property names, or else the value of another.
+// store returns the content of the file named by p[fileKey], or else the inline value p[textKey].
 func store(p map[string]string, fileKey, textKey string) ([]byte, error) {
 	if p[fileKey] == "" {
 		return []byte(p[textKey]), nil

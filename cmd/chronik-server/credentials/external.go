@@ -115,7 +115,7 @@ func newKerberos(p map[string]string) (*kerberos, error) {
 	k := &kerberos{service: cmp.Or(p["sasl.kerberos.service.name"], p[jaasPrefix+"serviceName"], "kafka")}
 	if file := cmp.Or(p[jaasPrefix+"keyTab"], p["sasl.kerberos.keytab"]); file != "" {
 		keys, err := keytab.Load(file)
-		if err != nil { // it may quote the file
+		if err != nil { // not wrapped, because it may quote the keytab's secrets
 			return nil, fmt.Errorf("cannot read the keytab %s", file)
 		}
 		name, realm, _ := strings.Cut(cmp.Or(p[jaasPrefix+"principal"], p["sasl.kerberos.principal"]), "@")

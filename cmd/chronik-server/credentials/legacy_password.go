@@ -9,7 +9,8 @@ import (
 	"chronik/protocol/config"
 )
 
-// legacyProperty returns the password of a client's file in which every backslash is an escape, or "".
+// legacyProperty returns the password in a client's file as earlier releases parsed it, with every backslash as an escape,
+// or "".
 func legacyProperty(text []byte) string {
 	p, err := config.ParseProperties(text)
 	if err != nil || normalize(p) != nil {
@@ -19,8 +20,8 @@ func legacyProperty(text []byte) string {
 }
 
 // WithAcceptedPassword keeps files working that earlier releases read differently: a byte order mark was part of the
-// password, and a backslash in librdkafka's properties was an escape. It switches to that reading if a node accepts
-// only that one. For all other files, it connects nowhere.
+// password, and a backslash in librdkafka's properties was an escape. It returns credentials with the legacy password if a
+// node rejects the current one and accepts the legacy one. It makes no connection unless the two differ.
 func (c Credentials) WithAcceptedPassword(addrs []string, timeout time.Duration) Credentials {
 	if c.legacyPassword == "" {
 		return c

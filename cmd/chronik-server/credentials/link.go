@@ -15,9 +15,9 @@ import (
 	"chronik/protocol/sasl"
 )
 
-// ForLink reads a Java or librdkafka client's file, whose name may be empty. It returns what a cluster link stores, and
-// the same login for this process. addresses, unless empty, replace those of the file. The variables that hold the
-// command's own login do not apply.
+// ForLink reads a Java or librdkafka client's file, whose name may be empty. It returns the source settings that a cluster
+// link stores, and equivalent credentials with which this process can reach the source. addresses, unless empty, replace
+// those of the file. The environment variables that hold the command's own login do not apply.
 func ForLink(addresses, file string) (source cluster.LinkSource, direct Credentials, err error) {
 	p := map[string]string{}
 	if file != "" {
@@ -60,8 +60,8 @@ func ForLinkRegistry(address, properties, ca string) (*cluster.LinkRegistry, err
 	}
 	address = cmp.Or(address, r.URL)
 	u, err := url.Parse(strings.TrimRight(address, "/"))
-	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" ||
-		strings.ContainsAny(address, "?#") || strings.ContainsAny(u.Host+u.Path, "@,") {
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Hostname() != ""
+	if !isHTTP || strings.ContainsAny(address, "?#") || strings.ContainsAny(u.Host+u.Path, "@,") {
 		return nil, errors.New("specify one URL, as http://HOST:PORT or https://HOST:PORT") // it may hold a password
 	}
 	switch {

@@ -50,8 +50,8 @@ type call struct {
 	topic  string
 	v3     bool
 
-	user                 string // whose share of the memory it uses
-	input, charged, held int64  // see hold
+	user                 string // the user whose memory share is charged
+	input, charged, held int64  // bytes set by hold, added by charge, and reserved in total
 	schemas              map[schemaChoice]foundSchema
 }
 
@@ -69,7 +69,7 @@ func (c *call) serve(methods map[string]func(*call) *failure) *failure {
 	if c.port.Auth.Authenticates() {
 		c.user = c.caller.Subject.Principal
 	}
-	defer func() { c.memory.exchange(c.user, c.held, 0) }()
+	defer func() { c.memory.resize(c.user, c.held, 0) }()
 	return handle(c)
 }
 
@@ -171,7 +171,7 @@ func (c *call) readFailure(err error) *failure {
 
 var formatter = kmsg.NewRequestFormatter(kmsg.FormatterClientID(auth.ProxyClientID))
 
-// ask has this node serve a Kafka request as the caller.
+// ask sends a Kafka request to this node on behalf of the caller.
 func (c *call) ask(req kmsg.Request) (kmsg.Response, *failure) {
 	resp, refusal := c.request(time.Now().Add(maxWait), c.node.Self(), req, 0)
 	if refusal != nil {
@@ -180,9 +180,9 @@ func (c *call) ask(req kmsg.Request) (kmsg.Response, *failure) {
 	return resp, nil
 }
 
-// request has a node serve a Kafka request of a flexible version as the caller, after the caller's pause if that ends
-// by the deadline. size is about that of its records. The codes BrokerNotAvailable and ThrottlingQuotaExceeded mean that
-// the request was not started.
+// request sends a Kafka request, which must have a flexible version, to a node on behalf of the caller. It first waits out
+// the caller's throttle time, or fails if that ends after the deadline. size is the approximate size of the records. The
+// codes BrokerNotAvailable and ThrottlingQuotaExceeded mean that the request was not started.
 func (c *call) request(deadline time.Time, to wal.ReplicaID, req kmsg.Request, size int) (kmsg.Response, *extension.Error) {
 	if f := c.awaitQuota(deadline); f != nil {
 		return nil, extension.Errorf(kerror.ThrottlingQuotaExceeded, "%s", f.message)
@@ -191,13 +191,13 @@ func (c *call) request(deadline time.Time, to wal.ReplicaID, req kmsg.Request, s
 	if left > 0 {
 		c.pauses.set(c.caller.Subject.Principal, to, left)
 	}
-	if left > 0 && refusal != nil { // the pause was caused by a concurrent request, or through another node
+	if left > 0 && refusal != nil { // throttled because of a concurrent request, or through another node
 		return c.request(deadline, to, req, size)
 	}
 	return resp, refusal
 }
 
-// send makes one attempt at a request, and also returns the pause that the node asks for.
+// send makes one attempt at a request, and also returns the node's throttle time.
 func (c *call) send(to wal.ReplicaID, req kmsg.Request, size int) (_ kmsg.Response, left time.Duration, _ *extension.Error) {
 	const lengthPrefix = 4
 	subject, system := c.caller.Subject, c.node.Runtime.System
@@ -227,7 +227,7 @@ func (c *call) send(to wal.ReplicaID, req kmsg.Request, size int) (_ kmsg.Respon
 	return resp, left, nil
 }
 
-// sleep reports whether the time has passed before the context's end.
+// sleep waits for d, and returns false if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):

@@ -35,7 +35,7 @@ const (
 	noTimestamp  = -1
 )
 
-// record is a record of a request, and then its result. Without a failure, it is durable once it was delivered.
+// record holds one record of a request and its result. After delivery, a nil failure means that it is durable.
 type record struct {
 	key, value []byte
 	headers    []batch.RecordHeader
@@ -46,7 +46,7 @@ type record struct {
 	failure *failure
 }
 
-// size is at least what the record takes in a batch.
+// size returns an upper bound on the record's encoded size in a batch.
 func (r *record) size() int {
 	n := 32 + len(r.key) + len(r.value)
 	for _, h := range r.headers {
@@ -58,7 +58,8 @@ func (r *record) size() int {
 // javaPartitioner hashes keys with murmur2. It has no state for records with a key.
 var javaPartitioner = kgo.StickyKeyPartitioner(nil).ForTopic("")
 
-// produce gives each record that has not failed yet its result, or fails as a whole before it has sent anything.
+// produce writes the records that have not failed yet, and sets the result of each. It returns a failure only if it has sent
+// nothing.
 func (c *call) produce(records []*record) *failure {
 	if slices.ContainsFunc(records, func(r *record) bool { return r.failure == nil }) {
 		if f := c.deliver(records); f != nil {
@@ -84,7 +85,7 @@ func (c *call) produce(records []*record) *failure {
 	return nil
 }
 
-// deliver returns a failure if it has sent nothing.
+// deliver partitions the records and sends them to their leaders. It returns a failure only if it has sent nothing.
 func (c *call) deliver(records []*record) *failure {
 	deadline := time.Now().Add(deliveryTimeout)
 	ctx, cancel := context.WithDeadline(c.r.Context(), deadline)
@@ -125,7 +126,8 @@ func (c *call) deliver(records []*record) *failure {
 	return nil
 }
 
-// awaitTopic has an unknown topic created, if the cluster's settings and the caller's rights allow that.
+// awaitTopic returns the call's topic. It auto-creates a missing one if the cluster's settings and the caller's ACLs allow
+// that.
 func (c *call) awaitTopic(ctx context.Context) (*cluster.Topic, *failure) {
 	for t := c.node.View.Image().Topics[c.topic]; ; {
 		if t != nil {
@@ -140,7 +142,7 @@ func (c *call) awaitTopic(ctx context.Context) (*cluster.Topic, *failure) {
 	}
 }
 
-// leaderOf returns 0 if the partition has no leader, or no longer exists.
+// leaderOf returns a partition's leader, or 0 if the partition has none or no longer exists.
 func (c *call) leaderOf(t *cluster.Topic, partition int32) wal.ReplicaID {
 	if t == nil || int(partition) >= len(t.Partitions) {
 		return 0
@@ -159,7 +161,9 @@ func (c *call) checkLevel(leader wal.ReplicaID) error {
 // partition sorts records into queues. Those with neither a key nor a partition stay together.
 func (c *call) partition(t *cluster.Topic, records []*record) (queues []*queue) {
 	now, count := kafka.Timestamp(time.Now().UnixMilli()), len(t.Partitions)
-	byPartition, keyed, sticky := map[int32]*queue{}, &kgo.Record{}, c.nextPartition(t)
+	byPartition := map[int32]*queue{}
+	keyed := &kgo.Record{}
+	sticky := c.nextPartition(t)
 	for _, r := range records {
 		switch {
 		case r.failure != nil:
@@ -237,7 +241,8 @@ type delivery struct {
 
 var errNoLeader = retriable("the partition has no leader; see `chronik-server cluster doctor`")
 
-// run returns when every record has its result. No leader waits for another, and no partition for one that is failing.
+// run sends the queues, with retries, until every record has a result. Each leader is served concurrently, and failing
+// partitions separately from healthy ones, so that none delays another.
 func (d *delivery) run(ctx context.Context, queues []*queue) {
 	type lane struct {
 		leader  wal.ReplicaID
@@ -307,7 +312,7 @@ func (d *delivery) attempt(leader wal.ReplicaID, queues []*queue) (progress bool
 	return progress
 }
 
-// queue has the records for one partition that have no result yet.
+// queue holds one partition's records that have no result yet.
 type queue struct {
 	partition int32
 	records   []*record
@@ -319,7 +324,7 @@ type queue struct {
 	cause       *failure // of the last attempt
 }
 
-// fill chooses the next batch, and returns its size. A larger record than the limit goes alone.
+// fill chooses the next batch, and returns its size. A record above the limit gets a batch of its own.
 func (q *queue) fill(limit int) int {
 	if q.uncertain {
 		return q.size
@@ -353,7 +358,7 @@ func (q *queue) answered(p *kmsg.ProduceResponseTopicPartition) bool {
 	}
 	q.cause = kafkaFailure(code, textOf(p.ErrorMessage))
 	switch {
-	case code == kerror.ThrottlingQuotaExceeded: // the pause ends after the deadline
+	case code == kerror.ThrottlingQuotaExceeded: // the throttle time ends after the deadline
 		if q.uncertain {
 			q.abandonBatch()
 		}
@@ -420,12 +425,14 @@ func (q *queue) failFirst(n int, f *failure) {
 	q.records = q.records[n:]
 }
 
-// newEpoch starts the sequence again. It also keeps a delayed batch from being written after a later one.
+// newEpoch bumps the producer epoch and resets the sequence. This also keeps a delayed batch from being written after a
+// later one.
 func (q *queue) newEpoch() {
 	q.next.Epoch++
 	q.next.Sequence = 0
 }
 
+// abandonBatch fails the head batch with an unknown outcome, and starts a new epoch.
 func (q *queue) abandonBatch() {
 	f := retriable("the record may or may not have been written: %s", q.cause.message)
 	f.unknown = true

@@ -254,13 +254,13 @@ func TestProducerPoolIsBoundedAndByPrincipal(t *testing.T) {
 func TestMemoryLeavesRoomForOthers(t *testing.T) {
 	m := memory{limit: 800}
 	held := int64(0)
-	for m.exchange("greedy", 0, 10) {
+	for m.resize("greedy", 0, 10) {
 		held += 10
 	}
-	if held != 700 || !m.exchange("modest", 0, 50) {
+	if held != 700 || !m.resize("modest", 0, 50) {
 		t.Errorf("one user holds %d of 800, or has shut out another", held)
 	}
-	if !m.exchange("greedy", held, 0) || !m.exchange("modest", 50, 5000) || m.exchange("modest", 0, 1) {
+	if !m.resize("greedy", held, 0) || !m.resize("modest", 50, 5000) || m.resize("modest", 0, 1) {
 		t.Error("a request cannot grow in a free pool, or is followed by another of its user")
 	}
 }

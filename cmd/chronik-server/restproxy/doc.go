@@ -6,7 +6,7 @@
 //
 //	proxy.go      the table of routes; shutdown
 //	call.go       one HTTP request: its body, its topic and its Kafka requests
-//	limits.go     memory, and the pauses of throttled users
+//	limits.go     memory, and the throttle times of users
 //	v2.go, v3.go  the formats of records and results; stream.go has chunked requests of v3
 //	listings.go   clusters and topics
 //	schemas.go    finds schemas with the caller's rights
@@ -19,7 +19,7 @@
 //  2. The records of a request reach each partition in their order, and at most once. An idempotent producer serves
 //     one request at a time, with one batch in flight for each partition. After an unknown outcome it takes a new
 //     epoch there, so that no later batch is mistaken for a retry.
-//  3. A body is read only after the caller was authorized, its quota's pause has passed, and memory is held for it.
+//  3. A body is read only after the caller was authorized, its throttle time has passed, and memory is held for it.
 //     A topic is created only for a valid record.
 //  4. Every route that writes needs a content type that browsers do not send to another origin without its consent.
 package restproxy

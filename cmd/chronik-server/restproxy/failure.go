@@ -7,7 +7,7 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// Confluent's error codes that say more than an HTTP status, with which each begins.
+// Confluent's error codes for specific failures. The first three digits of each are an HTTP status.
 const (
 	codeUnauthenticated    = 40101
 	codeForbidden          = 40301

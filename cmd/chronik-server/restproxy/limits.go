@@ -17,16 +17,16 @@ import (
 const (
 	// maxRecords is the most records of a request. A stream has no limit.
 	maxRecords = 50_000
-	// bodyCopies is the memory that a byte of a body takes on its way: decoded, in a batch, and in frames.
+	// bodyCopies is the memory needed per byte of a body, which is copied when it is decoded, batched and framed.
 	bodyCopies = 6
-	// recordMemory is what a record takes besides its bytes.
+	// recordMemory is the memory overhead per record.
 	recordMemory = 512
-	// memoryStep is the unit in which a request takes memory.
+	// memoryStep is the unit in which a request reserves memory.
 	memoryStep = 32 << 10
-	// maxWait is how long a request waits for memory, and for the end of a quota's pause.
+	// maxWait is how long a request waits for memory, and for the end of its throttle time.
 	maxWait = 5 * time.Second
-	// recheckPause is how soon a pause ends after its quota was raised or removed.
-	recheckPause = time.Second
+	// throttleRecheck is how often a throttle is rechecked, so that it ends soon after its quota is raised or removed.
+	throttleRecheck = time.Second
 )
 
 // memory divides budget.RESTProxy among the requests.
@@ -47,8 +47,9 @@ func (m *memory) wake() {
 // maxBody returns the size limit of a body after decompression, and of a record in a stream.
 func (m *memory) maxBody() int64 { return min(max(m.limit/4, 2<<20), 16<<20) }
 
-// exchange replaces a request's holding. It can grow to any size while the other requests leave room.
-func (m *memory) exchange(user string, held, wanted int64) bool {
+// resize resizes a request's reservation from held to wanted bytes, and reports whether it succeeded. A reservation can
+// grow to any size while the other requests leave room.
+func (m *memory) resize(user string, held, wanted int64) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.pool.Add(user, -held)
@@ -66,7 +67,7 @@ func (m *memory) exchange(user string, held, wanted int64) bool {
 
 var errNoMemory = fail(http.StatusServiceUnavailable, "the proxy's memory is in use; try again, or %s", budget.Remedy)
 
-// hold sets the memory for the call's input. What charge has added stays.
+// hold resizes the call's reservation to input bytes plus those added by charge. It waits up to maxWait for the memory.
 func (c *call) hold(input int64) *failure {
 	c.input = input
 	wanted := (c.input + c.charged + memoryStep - 1) / memoryStep * memoryStep
@@ -78,7 +79,7 @@ func (c *call) hold(input int64) *failure {
 		pause = 5 * time.Millisecond // a request that holds memory goes first, so that it ends and frees it
 	}
 	began, woken := time.Now(), false
-	for !c.memory.exchange(c.user, c.held, wanted) {
+	for !c.memory.resize(c.user, c.held, wanted) {
 		if time.Since(began) >= maxWait {
 			return errNoMemory
 		}
@@ -97,7 +98,7 @@ func (c *call) hold(input int64) *failure {
 	return nil
 }
 
-// charge adds memory that the size of the input does not show.
+// charge reserves n more bytes, for memory that the input size does not account for.
 func (c *call) charge(n int) *failure {
 	if c.charged+int64(n) > maxRecords*recordMemory+bodyCopies*c.memory.maxBody() {
 		return fail(http.StatusRequestEntityTooLarge, "the encoded records take too much memory; send fewer at a time")
@@ -106,7 +107,7 @@ func (c *call) charge(n int) *failure {
 	return c.hold(c.input)
 }
 
-// pauses has the users that a broker has throttled. Like a Kafka client, the proxy sends nothing for them meanwhile.
+// pauses tracks the users that a broker has throttled. Like a Kafka client, the proxy sends nothing for them meanwhile.
 type pauses struct {
 	mu     sync.Mutex
 	byUser map[string]pause
@@ -114,10 +115,10 @@ type pauses struct {
 
 type pause struct {
 	end, checked time.Time
-	node         wal.ReplicaID // that asked for it
+	node         wal.ReplicaID // the node that imposed it
 }
 
-// set keeps the longest pause of a user. Only the node that asked for a pause can shorten it.
+// set records a throttle time, keeping the user's longest. Only the node that imposed a throttle can shorten it.
 func (p *pauses) set(principal string, node wal.ReplicaID, d time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -137,19 +138,19 @@ func (p *pauses) left(principal string) time.Duration {
 	return max(time.Until(p.byUser[principal].end), 0)
 }
 
-// due returns the node to ask whether a pause still applies, at most once in recheckPause, and otherwise 0.
+// due returns the node to ask whether a user is still throttled, at most once per throttleRecheck, and otherwise 0.
 func (p *pauses) due(principal string) wal.ReplicaID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	old := p.byUser[principal]
-	if time.Until(old.end) <= 0 || time.Since(old.checked) < recheckPause {
+	if time.Until(old.end) <= 0 || time.Since(old.checked) < throttleRecheck {
 		return 0
 	}
 	p.byUser[principal] = pause{old.end, time.Now(), old.node}
 	return old.node
 }
 
-// awaitQuota waits until the caller's pause has ended, or refuses the call if that is after the deadline.
+// awaitQuota waits until the caller's throttle time has ended, or refuses the call if that is after the deadline.
 func (c *call) awaitQuota(deadline time.Time) *failure {
 	for principal := c.caller.Subject.Principal; ; {
 		if node := c.pauses.due(principal); node != 0 {
@@ -162,13 +163,13 @@ func (c *call) awaitQuota(deadline time.Time) *failure {
 			return nil
 		case left > time.Until(deadline):
 			return fail(http.StatusTooManyRequests, "the user is over its quota; try again in %.0f s", math.Ceil(left.Seconds()))
-		case !sleep(c.stopping, min(left, recheckPause)):
+		case !sleep(c.stopping, min(left, throttleRecheck)):
 			return errStopping
 		}
 	}
 }
 
-// setRetryAfter tells a throttled caller when its pause ends.
+// setRetryAfter tells a throttled caller when to retry.
 func (c *call) setRetryAfter() {
 	if left := c.pauses.left(c.caller.Subject.Principal); left > 0 {
 		c.w.Header().Set("Retry-After", strconv.Itoa(int(math.Ceil(left.Seconds()))))

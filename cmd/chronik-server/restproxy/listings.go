@@ -9,7 +9,7 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// The memory of a listing for each partition: of one topic, which shows them, and of all topics.
+// Memory reserved per partition: to describe one topic, which shows its partitions, and to list all topics.
 const shownPartition, countedPartition = 4 << 10, 1 << 10
 
 // metadata describes the call's topic, or all that the caller may see if it has none.
@@ -109,7 +109,7 @@ func (c *call) topicV2() *failure {
 	return writeJSON(c, out)
 }
 
-// resource begins every object of a listing of v3.
+// resource holds the fields that all objects of a v3 listing share.
 type resource struct {
 	Kind     string `json:"kind"`
 	Metadata struct {
@@ -134,7 +134,7 @@ type listV3[T any] struct {
 
 func (c *call) origin() string { return c.port.Scheme + "://" + c.r.Host }
 
-// newResource takes the resource's path and name below its cluster.
+// newResource returns a resource whose path and name are relative to its cluster.
 func (c *call) newResource(kind, path, name string) resource {
 	r := resource{Kind: kind, ClusterID: c.node.View.Image().ClusterID}
 	r.Metadata.Self = c.origin() + c.base + "/v3/clusters/" + r.ClusterID + path

@@ -14,7 +14,7 @@ import (
 
 const byteOrderMark = "\ufeff"
 
-// lenient accepts what log shippers send. A record's JSON is not ours to judge.
+// lenient allows duplicate names and invalid UTF-8, which log shippers send. The proxy does not police a record's JSON.
 var lenient = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}
 
 // parser walks a JSON text without copying it.
@@ -79,7 +79,7 @@ func (p *parser) sequence(open, end jsontext.Kind, what string, item func() erro
 // errUnknownField is an error because a misspelled "value" would otherwise delete its key from a compacted topic.
 var errUnknownField = errors.New("unknown field")
 
-// object calls field for each member, which must read the value.
+// object calls field for each member; field must read the value.
 func (p *parser) object(field func(name []byte) error) error {
 	return p.sequence('{', '}', "an object", func() error {
 		name, err := p.raw()
@@ -96,7 +96,7 @@ func (p *parser) object(field func(name []byte) error) error {
 	})
 }
 
-// array calls item for each element, which must read it. Null has no elements.
+// array calls item for each element; item must read it. Null has no elements.
 func (p *parser) array(item func() error) error {
 	if p.skipNull() {
 		return nil
@@ -111,7 +111,7 @@ func (p *parser) array(item func() error) error {
 	})
 }
 
-// readString leaves s as it is for null.
+// readString reads a string into s. It leaves s unchanged for null.
 func (p *parser) readString(s *string) error {
 	raw, err := p.raw()
 	if raw == nil {

@@ -13,7 +13,8 @@ const (
 	// The pool keeps at most maxIdleProducers, which have written to at most maxIdleSequences partitions in all.
 	maxIdleProducers = 1024
 	maxIdleSequences = 100_000
-	// lastEpoch leaves room for more new epochs than one request can need.
+	// lastEpoch is the highest epoch at which a producer is reused. It leaves room for more epoch bumps than one request can
+	// need.
 	lastEpoch = math.MaxInt16 / 2
 )
 

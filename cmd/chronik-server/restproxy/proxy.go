@@ -26,7 +26,7 @@ const Path = "/rest"
 
 const v3Cluster = "/v3/clusters/{cluster}"
 
-// routes has the handlers by path and method. A handler that returns a failure has not answered.
+// routes maps a path and a method to a handler. A handler that returns a failure has not answered.
 var routes = map[string]map[string]func(*call) *failure{
 	"/{$}":                                   {"GET": (*call).root},
 	"/topics":                                {"GET": (*call).topicsV2},
@@ -69,7 +69,9 @@ func (p *Proxy) Attach(h *broker.Handle) {
 	records := func(outcome string) *metrics.Counter {
 		return h.Node.Metrics.NewCounter(metric.Name("chronik_rest_proxy_records_total", "outcome", outcome))
 	}
-	p.durable, p.refused, p.unknown = records("durable"), records("refused"), records("unknown")
+	p.durable = records("durable")
+	p.refused = records("refused")
+	p.unknown = records("unknown")
 	h.Node.Metrics.NewGauge("chronik_rest_proxy_memory_bytes", func() float64 { return float64(p.memory.pool.Load()) })
 }
 
@@ -86,7 +88,7 @@ func (p *Proxy) Drain(timeout time.Duration) {
 
 var errStopping = fail(http.StatusServiceUnavailable, "the node is shutting down; try another one")
 
-// Service returns the proxy's row for a port: below Path, or at the root if prefix is empty.
+// Service returns the proxy's entry in a port's service table: below Path, or at the root if prefix is empty.
 func (p *Proxy) Service(prefix string) httpserver.Service {
 	paths := []string{prefix + "/"}
 	if prefix != "" {

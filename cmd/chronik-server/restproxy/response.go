@@ -17,8 +17,8 @@ const (
 	writeTimeout = 30 * time.Second
 )
 
-// response writes JSON in pieces, since the messages of many failed records can be much larger than their request.
-// Errors mean that the client has left, which its next read or the request's context shows.
+// response writes JSON in pieces, since the messages of many failed records can be much larger than their request. Write
+// errors are ignored: they mean that the client has disconnected, which the next read or the request's context reports.
 type response struct {
 	w       http.ResponseWriter
 	status  int
@@ -58,7 +58,7 @@ func (o *response) quoted(text string) *response {
 	return o
 }
 
-// element begins the element of an array that has an index.
+// element begins the array element at index, with a comma unless it is the first.
 func (o *response) element(index int) *response {
 	o.spill()
 	if index > 0 {

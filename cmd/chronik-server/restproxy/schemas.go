@@ -36,7 +36,7 @@ const (
 	encodingCopies = 64
 )
 
-// schemaChoice is what a request says about the format of a key or value.
+// schemaChoice is the format and schema that a request specifies for a key or value.
 type schemaChoice struct {
 	isKey             bool
 	format            string // "": that of the schema
@@ -162,7 +162,7 @@ func (c *call) findSchema(s *schemaChoice) (*recordview.Encoder, error) {
 			return schemaapi.Response{}, err
 		}
 		response := c.registry.Do(c.caller.Subject, r)
-		const parsedSize = 16 // times the text, which is parsed next
+		const parsedSize = 16 // memory per byte of schema text, once parsed
 		if f := c.charge(parsedSize * len(response.Body)); f != nil {
 			return schemaapi.Response{}, f
 		}
@@ -179,7 +179,8 @@ func (c *call) findSchema(s *schemaChoice) (*recordview.Encoder, error) {
 	return e, err
 }
 
-// findVersion registers a schema that is given as text. Version 0 stands for the latest.
+// findVersion resolves s to a subject and version, and registers the schema if it is given as text. Version 0 means the
+// latest.
 func (c *call) findVersion(ctx context.Context, registry *schemaclient.Client, s *schemaChoice) (v schemaapi.SubjectVersion, err error) {
 	v = schemaapi.SubjectVersion{Subject: cmp.Or(s.subject, c.topic+"-"+s.side()), Version: s.version}
 	byRecordName := s.strategy == "RECORD_NAME" || s.strategy == "TOPIC_RECORD_NAME"

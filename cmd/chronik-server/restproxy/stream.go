@@ -19,8 +19,8 @@ import (
 // streamTimeout is how long a stream may take to complete its next record.
 const streamTimeout = time.Minute
 
-// maxStreamPause is the longest pause of a quota that a stream waits for.
-const maxStreamPause = 24 * time.Hour
+// maxStreamThrottle is the longest throttle time that a stream waits for.
+const maxStreamThrottle = 24 * time.Hour
 
 // statusDelay is how long a stream that has only had invalid records waits for the end of its body, which decides the status.
 const statusDelay = 250 * time.Millisecond
@@ -40,7 +40,8 @@ type stream struct {
 	groupSize  int64
 	unfinished int64 // bytes that have been read of the next record
 
-	// refusal is the status for a body that ends now. It is 0 unless the first reports are delayed, until sendBy.
+	// refusal is the HTTP error status to send if the body ends now. It is nonzero only while the first reports are held
+	// back, which lasts until sendBy; see statusDelay.
 	refusal int
 	sendBy  time.Time
 }
@@ -74,7 +75,8 @@ func (c *call) stream() *failure {
 	return nil
 }
 
-// run returns why the stream has ended early. No record without a report was written.
+// run processes records until the body ends, and returns a failure if the stream ends early. Records without a report were
+// not written.
 func (s *stream) run() *failure {
 	defer context.AfterFunc(s.stopping, func() { _ = s.control.SetReadDeadline(time.Now()) })()
 	for {
@@ -183,8 +185,8 @@ func (s *stream) flush() *failure {
 	if len(group) == 0 {
 		return nil
 	}
-	if s.out.started || s.refusal != 0 { // another request may have caused a pause, and the status can no longer say so
-		if f := s.awaitQuota(time.Now().Add(maxStreamPause)); f != nil {
+	if s.out.started || s.refusal != 0 { // another request may have caused throttling, and the status can no longer say so
+		if f := s.awaitQuota(time.Now().Add(maxStreamThrottle)); f != nil {
 			return f
 		}
 	}
@@ -222,7 +224,7 @@ func (s *stream) flush() *failure {
 		return errCanceled
 	}
 	_ = s.hold(2 * memoryStep) // shrinking cannot fail
-	f := s.awaitQuota(time.Now().Add(maxStreamPause))
+	f := s.awaitQuota(time.Now().Add(maxStreamThrottle))
 	s.deadline = time.Now().Add(streamTimeout)
 	return f
 }

@@ -7,7 +7,7 @@ import (
 	"strconv"
 )
 
-// formatsV2 has the formats by content type.
+// formatsV2 maps content types to formats.
 var formatsV2 = map[string]string{
 	"application/vnd.kafka.json.v2+json":       formatJSON,
 	"application/vnd.kafka.binary.v2+json":     formatBinary,
@@ -24,7 +24,7 @@ type requestV2 struct {
 	keyID, valueID int32 // of the schemas that encoding has used
 }
 
-// produceV2 writes nothing if a record cannot be encoded, as Confluent's proxy does.
+// produceV2 serves a v2 produce request. It writes nothing if a record cannot be encoded, as Confluent's proxy does.
 func (c *call) produceV2() *failure {
 	format := formatsV2[c.contentType()]
 	if format == "" {
@@ -75,7 +75,7 @@ func (c *call) pathPartition() (int32, *failure) {
 	return int32(n), nil
 }
 
-// countRecord is called before a record is parsed, with the number of those before it.
+// countRecord enforces maxRecords, and reserves memory for one more record. before is the number of records so far.
 func (c *call) countRecord(before int) error {
 	if before >= maxRecords {
 		return fail(http.StatusRequestEntityTooLarge, "the request has more than %d records; send fewer at a time", maxRecords)

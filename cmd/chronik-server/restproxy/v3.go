@@ -35,7 +35,7 @@ var (
 	errNoRecord = fail(http.StatusBadRequest, "the body has no record")
 )
 
-// produceV3 takes concatenated records, and answers with as many reports.
+// produceV3 serves a v3 produce request: a body of concatenated JSON records, answered with one delivery report for each.
 func (c *call) produceV3() *failure {
 	if c.contentType() != typeV3 {
 		return errTypeV3
@@ -111,7 +111,7 @@ func newEntry() *entry {
 	return e
 }
 
-// parseEntry returns an entry that refers to text. If that is no record, the entry has failed.
+// parseEntry parses a record into an entry that aliases text. If text is invalid, it sets the entry's failure.
 func parseEntry(p *parser, text []byte) *entry {
 	e := newEntry()
 	if err := p.whole(text, func(name []byte) error { return e.parseField(p, name) }); err != nil {
@@ -286,7 +286,7 @@ func (c *call) reportAll(o *response, entries []*entry) {
 	}
 }
 
-// report completes the object that has an entry's result.
+// report writes an entry's result into a JSON object that the caller has opened, and closes the object.
 func (c *call) report(o *response, e *entry) {
 	if f := e.failure; f != nil {
 		o.problem(f.code, f.message).raw(`,"outcome":`).quoted(f.outcome()).raw("}")
