@@ -6,15 +6,18 @@ import (
 	"maps"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"testing"
 	"testing/cryptotest"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/suite"
 	"chronik/actors/api"
 	"chronik/actors/env"
+	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -149,7 +152,7 @@ func results(t *testing.T, responses []kmsg.Response) (out []string) {
 	t.Helper()
 	for _, resp := range responses {
 		if fetch, ok := resp.(*kmsg.FetchResponse); ok {
-			keepFirstBatches(fetch)
+			clearMarkerTimes(fetch)
 		}
 		text, err := json.Marshal(resp)
 		if err != nil {
@@ -160,22 +163,70 @@ func results(t *testing.T, responses []kmsg.Response) (out []string) {
 	return out
 }
 
-// keepFirstBatches leaves what does not depend on time. A fetch ends where a segment does, which a flush decides.
-func keepFirstBatches(resp *kmsg.FetchResponse) {
+func clearMarkerTimes(resp *kmsg.FetchResponse) {
 	for _, topic := range resp.Topics {
-		for i := range topic.Partitions {
-			p := &topic.Partitions[i]
-			h, ok := batch.ParseHeader(p.RecordBatches)
-			if !ok {
-				continue
-			}
-			p.RecordBatches = p.RecordBatches[:h.Size]
-			if h.Control() {
-				clear(p.RecordBatches[17:21]) // the CRC
-				clear(p.RecordBatches[27:43]) // the times
+		for _, p := range topic.Partitions {
+			for h, b := range batch.Split(p.RecordBatches) {
+				if h.Control() {
+					clear(b[17:21]) // the CRC
+					clear(b[27:43]) // the times
+				}
 			}
 		}
 	}
+}
+
+// flushEnds has the bytes of each batch that was the last one of a flush. A fetch from segments stops at such a batch,
+// and the timing of flushes differs between runs.
+type flushEnds map[string]bool
+
+func watchFlushes(w *World) flushEnds {
+	ends := flushEnds{}
+	w.AfterStep = func() {
+		for _, box := range w.runnable {
+			for _, m := range box.user {
+				if write, ok := actor.UnwrapEnvelopeMessage(m).(*message.WriteSegment); ok {
+					ends.add(write)
+				}
+			}
+		}
+	}
+	return ends
+}
+
+func (ends flushEnds) add(write *message.WriteSegment) {
+	for _, e := range slices.Backward(write.Append.Entries) {
+		if e.BaseOffset >= 0 {
+			ends[string(e.Data)] = true
+			return
+		}
+	}
+}
+
+// shorten cuts the other run's response to the length of this run's, in partitions where this run's fetch stopped
+// at the end of a flush. Any other difference remains.
+func (ends flushEnds) shorten(own, other kmsg.Response) {
+	ours, theirs := fetchedPartitions(own), fetchedPartitions(other)
+	for i := range min(len(ours), len(theirs)) {
+		var last []byte
+		for _, b := range batch.Split(ours[i].RecordBatches) {
+			last = b
+		}
+		if size := len(ours[i].RecordBatches); ends[string(last)] && size < len(theirs[i].RecordBatches) {
+			theirs[i].RecordBatches = theirs[i].RecordBatches[:size]
+		}
+	}
+}
+
+func fetchedPartitions(resp kmsg.Response) (all []*kmsg.FetchResponseTopicPartition) {
+	if fetch, ok := resp.(*kmsg.FetchResponse); ok {
+		for _, topic := range fetch.Topics {
+			for i := range topic.Partitions {
+				all = append(all, &topic.Partitions[i])
+			}
+		}
+	}
+	return all
 }
 
 // continuesAfterResponse reports whether a request starts work that its response does not wait for, as in Apache
@@ -190,12 +241,14 @@ func continuesAfterResponse(req kmsg.Request) bool {
 func comparePipelined(t *testing.T, seed uint64, requests func(*requestSource) []kmsg.Request) []kmsg.Response {
 	t.Helper()
 	r, s := preparedNode(t, seed)
+	controlEnds := watchFlushes(r.cluster.World)
 	var control []kmsg.Response
 	for _, req := range requests(s) {
 		control = append(control, r.roundTrip(req)...)
 	}
 	r, s = preparedNode(t, seed)
 	r.stallDisk()
+	pipelinedEnds := watchFlushes(r.cluster.World)
 	var pipelined []kmsg.Response
 	for _, req := range requests(s) {
 		if continuesAfterResponse(req) {
@@ -204,7 +257,12 @@ func comparePipelined(t *testing.T, seed uint64, requests func(*requestSource) [
 			r.send(req)
 		}
 	}
-	got := results(t, append(pipelined, r.await()...))
+	pipelined = append(pipelined, r.await()...)
+	for i := range control {
+		controlEnds.shorten(control[i], pipelined[i])
+		pipelinedEnds.shorten(pipelined[i], control[i])
+	}
+	got := results(t, pipelined)
 	for i, want := range results(t, control) {
 		if got[i] != want {
 			t.Errorf("seed %d, response %d\npipelined:     %s\none at a time: %s", seed, i, got[i], want)
