@@ -17,7 +17,7 @@ const (
 // encoder appends Avro's binary encoding.
 type encoder []byte
 
-// long also writes an int, a count, or the branch of a union. Varints of package binary are Avro's.
+// long writes Avro longs, and also ints, counts and union indexes. Package binary uses the same zigzag varints as Avro.
 func (e *encoder) long(values ...int64) {
 	for _, v := range values {
 		*e = binary.AppendVarint(*e, v)
@@ -34,10 +34,10 @@ func (e *encoder) string(s string) {
 	*e = append(*e, s...)
 }
 
-// present writes a union of null and a long.
+// present writes v as the non-null branch of the union ["null", "long"].
 func (e *encoder) present(v int64) { e.long(1, v) }
 
-// container returns an uncompressed object container file. header has keys and values in turn.
+// container returns an uncompressed Avro object container file. header holds alternating keys and values.
 func container(schema string, header []string, count int, records []byte) []byte {
 	e := encoder(avroMagic)
 	e.long(int64(2 + len(header)/2))
@@ -102,7 +102,7 @@ func (d *decoder) count(size int) int {
 	return int(n)
 }
 
-// bytes aliases the file.
+// bytes reads a length-prefixed value. The result aliases the file's data.
 func (d *decoder) bytes() []byte {
 	n := d.count(1)
 	b := d.data[:n:n]

@@ -18,7 +18,7 @@ const (
 	// Older snapshots expire early while the metadata file is larger than this, as with many versions of a wide schema.
 	metadataTarget = MaxFileSize / 4
 
-	// A replaced metadata file stays in the log for readers who were just told of it.
+	// A replaced metadata file stays in the log this long, for readers that have just received its name.
 	metadataLogAge = 10 * time.Minute
 	maxMetadataLog = 100
 )
@@ -39,13 +39,13 @@ type Change struct {
 	Rand *rand.Rand
 	// Schema becomes the current schema. Its ID is ignored.
 	Schema *Schema
-	// Append has new files, which must be named for the new version.
+	// Append lists new files, which must be named for the new version.
 	Append     []DataFile
 	Merged     *Merged
 	Overwrite  *Overwrite
 	Properties map[string]string
-	// ExpireBefore drops the snapshots that were replaced before it. Counting from a snapshot's creation instead would
-	// take a quiet table's files from under running queries. At most 1,000 snapshots stay.
+	// ExpireBefore drops the snapshots that were replaced before this time. Counting from a snapshot's creation instead
+	// would delete files of a rarely written table while queries still read them. At most 1,000 snapshots are kept.
 	ExpireBefore time.Time
 	// KeepSnapshot is the id of a snapshot that only an Overwrite drops.
 	KeepSnapshot int64
@@ -69,7 +69,7 @@ type draft struct {
 	list    []manifest // of the current snapshot, once it is read or written
 }
 
-// Commit writes the next version and returns it. After an error, files that no version names may be left.
+// Commit writes the next version and returns it. An error may leave orphan files behind.
 func (t *Table) Commit(c Change) (*Table, error) {
 	d := &draft{metadata: t.meta, files: t.files, version: t.version + 1, signer: c.Signer, rand: c.Rand, list: t.salvaged}
 	d.Schemas = slices.Clone(d.Schemas)
@@ -135,7 +135,7 @@ func (d *draft) check(c Change) error {
 	if !slices.ContainsFunc(d.schema().Fields, isTimestamp) {
 		return fmt.Errorf("the schema has no timestamptz column with id %d", TimestampField)
 	}
-	// A schema that Open refuses would stop the table for good.
+	// Committing a schema that Open cannot parse would make the table permanently unreadable.
 	if err := new(Schema).UnmarshalJSON(must.JSON(d.schema())); err != nil {
 		return fmt.Errorf("invalid schema: %w", err)
 	}
@@ -203,7 +203,8 @@ func (d *draft) changeFiles(c Change) error {
 		drops:   func(f *DataFile) bool { return old(f.newest()) }})
 }
 
-// replace checks a merge against the manifests, since its plan may be of an earlier version.
+// replace adds the snapshot that replaces a merge's inputs with its result. It first checks the inputs against the
+// manifests, since the merge may have been planned on an earlier version.
 func (d *draft) replace(merged *Merged) error {
 	manifests, err := d.currentList()
 	if err != nil {
@@ -244,7 +245,7 @@ func (d *draft) replace(merged *Merged) error {
 }
 
 // replacedAt returns the time of the first later snapshot that changes rows, or zero. A merge does not count, since
-// Spark's streaming reader waits at the last append, and fails for good if that expires.
+// Spark's streaming reader waits at the last append, and fails permanently if that snapshot expires.
 func replacedAt(later []snapshot) time.Time {
 	for _, s := range later {
 		if s.Summary.Operation != "replace" {
@@ -254,8 +255,8 @@ func replacedAt(later []snapshot) time.Time {
 	return time.Time{}
 }
 
-// expire drops snapshots by age and down to a number, but never the current or the kept one. It then drops the
-// schemas that are no longer used.
+// expire drops snapshots by age and by count (most), but never the current snapshot or the one with id keep. It then
+// drops the schemas that are no longer used.
 func (d *draft) expire(before time.Time, keep int64, most int) {
 	all := d.Snapshots
 	d.Snapshots = []snapshot{}

@@ -6,7 +6,7 @@ type DataFile struct {
 	Name string `json:"name"`
 	Size int64  `json:"size"`
 	Rows int64  `json:"rows"`
-	// Columns has the primitive columns of the schema with which the file was written.
+	// Columns holds the statistics of each primitive column in the schema with which the file was written.
 	Columns []ColumnStats `json:"columns"`
 }
 

@@ -11,7 +11,7 @@
 // # Invariants
 //
 //  1. A commit adds only files that are named for its own version. So a file of version V or lower that version V
-//     does not name is never named again, and can be deleted.
+//     does not reference is never referenced again, and can be deleted.
 //
 //  2. The metadata file is written last, so each one describes a whole table.
 //
@@ -21,6 +21,7 @@
 //  4. A data file whose timestamps lie within one UTC day is listed under the partition spec day(kafka_timestamp),
 //     and any other under the empty spec.
 //
-//  5. An append rewrites no manifest, and lists its files in fresh ones. Any other snapshot folds those into the head,
-//     of which each spec has at most one. What overflows the head goes to sealed manifests of bounded size (snapshot.go).
+//  5. An append rewrites no manifest, and lists its files in new, "fresh" manifests. Any other snapshot folds those into
+//     the head, the manifest of the newest files, of which each partition spec has at most one.
+//     Entries that overflow the head move to sealed manifests of bounded size (snapshot.go).
 package iceberg

@@ -43,19 +43,19 @@ type manifest struct {
 	hints
 }
 
-// hints describe the live files of a manifest, so that it is read only if there is work in it.
+// hints summarize the live files of a manifest, so that merging and retention can skip it without reading it.
 type hints struct {
 	head   bool
 	weight int64 // the sum of DataFile.weight
 	oldest int64 // the lowest DataFile.newest
-	// mergeLimit is a size limit from which on a sealed manifest has files to merge, or 0.
+	// mergeLimit is a PlanMerge limit at or above which a sealed manifest contains files to merge, or 0 if it contains none.
 	mergeLimit int64
 }
 
 func (m manifest) live() int64 { return m.files[added] + m.files[existing] }
 
-// fresh reports whether the manifest has just the few files of an append, which are yet to be folded into the head.
-// Release 0.4.0 allows one head for each spec, and takes a fresh manifest for a sealed one.
+// fresh reports whether the manifest lists only the few files of an append, which are yet to be folded into the head.
+// Release 0.4.0 allows one head for each spec, and treats a fresh manifest as sealed.
 func (m manifest) fresh() bool {
 	return !m.head && m.files[existing]+m.files[deleted] == 0 && m.files[added] <= maxHead
 }
@@ -113,7 +113,7 @@ func encodeList(location string, s *snapshot, manifests []manifest) []byte {
 		"parent-snapshot-id", parent,
 		"sequence-number", strconv.FormatInt(s.Sequence, 10),
 		"format-version", "2",
-		// Some readers take all values of the header for UTF-8.
+		// Hex, because some readers decode all header values as UTF-8.
 		hintsKey, hex.EncodeToString(extra),
 	}, len(manifests), e)
 }

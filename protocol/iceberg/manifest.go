@@ -78,7 +78,8 @@ type entry struct {
 	DataFile
 	status   status
 	snapshot int64 // that added or deleted the file
-	// sequence is the age of the rows: a merged file has that of its newest input. fileSequence is the age of the file.
+	// sequence is Iceberg's data sequence number, which a merged file inherits from its newest input. fileSequence is
+	// the sequence number of the snapshot that added the file.
 	sequence, fileSequence int64
 }
 
@@ -144,7 +145,8 @@ func encodeManifest(location string, schema Schema, spec int, entries []entry) [
 	var e encoder
 	for _, f := range entries {
 		e.long(int64(f.status))
-		// Nothing is left to inheritance, since a commit is never retried with the same manifest.
+		// These ids are explicit rather than inherited from the manifest list, since a commit is never retried with the
+		// same manifest.
 		e.present(f.snapshot)
 		e.present(f.sequence)
 		e.present(f.fileSequence)

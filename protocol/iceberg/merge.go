@@ -29,10 +29,10 @@ var (
 )
 
 const (
-	// cappedGrowth is enough for a merge that the size limit cuts short.
+	// cappedGrowth is the growth factor required of a merge that the size limit cuts short.
 	cappedGrowth = 1.5
 	maxUnsettled = 32
-	// quietTime is how long a past day must have got no file to count as finished.
+	// quietTime is how long a past day must receive no new file to count as finished.
 	quietTime = time.Hour
 )
 
@@ -122,13 +122,13 @@ type candidate struct {
 	*entry
 	age  int  // its rank, from the oldest
 	days span // one day, two days for a file that spans a midnight, or else anyDay
-	// late says that the table already had rows from two or more days later.
+	// late is set if the table already held rows from two or more days later when the file was added.
 	late bool
-	// passed says that the table has since got such rows.
+	// passed is set if the file was not late, and the table has since received such rows.
 	passed bool
 }
 
-// plan prefers merges that keep a file's days. It mixes days only if the files would otherwise pile up.
+// plan chooses files to merge, or returns nil. It mixes files of different days only if they would otherwise pile up.
 func (p planner) plan(entries []entry) []*candidate {
 	candidates := p.candidates(entries)
 	groups := groupByDays(candidates)
@@ -158,7 +158,7 @@ func (p planner) plan(entries []entry) []*candidate {
 	return p.choose(unsettled, acrossDays)
 }
 
-// candidates returns the fewest rows first. A file of more than half the limit is full.
+// candidates returns the live files that are not full, sorted by row count. A file of more than half the limit is full.
 func (p planner) candidates(entries []entry) []*candidate {
 	entries = slices.Clone(entries)
 	slices.SortStableFunc(entries, byAge)
@@ -184,7 +184,7 @@ func (p planner) candidates(entries []entry) []*candidate {
 	return candidates
 }
 
-// groupByDays keeps the order within each group.
+// groupByDays groups candidates by their span of days, preserving their order.
 func groupByDays(candidates []*candidate) [][]*candidate {
 	var groups [][]*candidate
 	index := map[span]int{}
@@ -215,7 +215,8 @@ func (p planner) choose(files []*candidate, r rule) []*candidate {
 			rows += c.Rows
 			grows := func(factor float64) bool { return float64(rows) >= factor*float64(c.Rows) }
 			capped := i+1 < len(run) && run[i+1].Size > p.limit-size
-			if (i+1 >= r.least && grows(r.growth)) || (i > 0 && capped && grows(cappedGrowth)) {
+			meetsRule := i+1 >= r.least && grows(r.growth)
+			if meetsRule || (i > 0 && capped && grows(cappedGrowth)) {
 				chosen = run[:i+1]
 			}
 		}

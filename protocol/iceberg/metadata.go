@@ -93,7 +93,7 @@ func (m *metadata) hasSnapshot(id int64) bool {
 	return slices.ContainsFunc(m.Snapshots, func(s snapshot) bool { return s.ID == id })
 }
 
-// encode adds the fields that are constant or follow from the others.
+// encode returns the metadata file's JSON, adding the fields that are constant or derived.
 func (m *metadata) encode() []byte {
 	refs := map[string]snapshotRef{}
 	log := []snapshotLogItem{}

@@ -48,7 +48,7 @@ func ParseName(name string) (version int64, metadata, ok bool) {
 	return version, ext == metadataExt, ext != ""
 }
 
-// splitName returns no extension for a name that this package did not make.
+// splitName returns a file name's version and extension. ext is "" for a name that this package did not generate.
 func splitName(name string) (version int64, ext string) {
 	const stem = versionDigits + 1 + randomDigits
 	if len(name) < stem || name[versionDigits] != '-' || strings.Trim(name[versionDigits+1:stem], "0123456789abcdef") != "" {

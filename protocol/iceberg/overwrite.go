@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// sidecarsProperty has the names of a table's sidecars: files of the writer's own, which engines do not read.
+// sidecarsProperty lists a table's sidecars: files private to the writer, which query engines do not read.
 const sidecarsProperty = "chronik.sidecars"
 
 // Overwrite replaces data files, and leaves no trace of the old ones' values. All manifests are rewritten, and the
@@ -15,7 +15,7 @@ const sidecarsProperty = "chronik.sidecars"
 type Overwrite struct {
 	Drop map[string]bool // by name
 	Add  []DataFile      // must be named for the new version
-	// Sidecars are all that the table names from now on.
+	// Sidecars replaces the table's list of sidecars.
 	Sidecars []string
 }
 

@@ -21,7 +21,7 @@ var ErrForeign = errors.New("the table in the outside catalog has another writer
 // The error is temporary: the caller is either deposed or about to catch up.
 var ErrAhead = errors.New("the outside catalog is ahead")
 
-// These properties record in the outside table what was published. Each is set in the same commit as what it describes.
+// These properties of the outside table record the published state. Each is set in the same commit as the change it describes.
 const (
 	publishedVersion  = "chronik.version"
 	publishedSnapshot = "chronik.snapshot-id"
@@ -54,8 +54,8 @@ type publisher struct {
 	table *Table
 }
 
-// Publish brings an entry to this version's schema, location and snapshots. A missing one is registered. After an
-// error, call it again with this or a later version.
+// Publish updates a catalog entry to this version's schema, location and snapshots, registering it if it is missing.
+// After an error, call Publish again with this or a later version.
 //
 // The catalog keeps its own metadata files below the table's directory. ParseName accepts none of their names.
 func (t *Table) Publish(e Entry) error {
@@ -87,20 +87,20 @@ func (t *Table) Publish(e Entry) error {
 	return p.commit(p.snapshotUpdates())
 }
 
-// replaces reports whether the entry is to be dropped, given the result of loading and checking it. An entry that can be
-// continued stays, since a catalog's grants end with it.
+// replaces reports whether to drop and re-register the entry, given the error from loading and checking it. An entry
+// that can be updated in place is kept, since dropping it also drops its grants in the catalog.
 func (p *publisher) replaces(err error) bool {
 	switch o := &p.outside; {
 	case errors.Is(err, ErrForeign), errors.Is(err, ErrAhead):
 		return p.Replace || (p.TakeOver && p.ofCopy())
-	case err == nil: // an entry that the catalog denies having may still block its name
+	case err == nil: // an entry that the catalog reports as missing may still block its name
 		return p.Replace && (o.UUID == "" || p.renumbered())
 	}
 	return p.Replace && errors.Is(err, ErrUnloadable)
 }
 
 // ofCopy reports whether the entry was published for the same table in another store. A table that was restored without
-// its files has a new UUID, but its location ends in the same id and generation.
+// its files has a new UUID, but its location ends in the same id and table generation.
 func (p *publisher) ofCopy() bool {
 	o, t := &p.outside, p.table
 	location := path.Clean(t.Location())
@@ -142,7 +142,7 @@ func (o *outside) number(property string) int64 {
 
 func (o *outside) at(location string) bool { return joinPath(o.Location, "") == joinPath(location, "") }
 
-// checksums returns those of the schemas, by id.
+// checksums returns the checksum of each schema, by schema id.
 func (o *outside) checksums() map[int]string {
 	sums := map[int]string{}
 	for _, schema := range o.Schemas {
@@ -156,8 +156,9 @@ func (o *outside) checksums() map[int]string {
 	return sums
 }
 
-// check does not ask for a snapshot in common, since erasing rows ends all earlier ones. Only one cluster at a time can
-// write to a location, so the location tells the table from its copies.
+// check returns ErrForeign or ErrAhead unless the entry can be updated to this version. It does not require a common
+// snapshot, since erasing rows drops all earlier snapshots. Only one cluster at a time can write to a location, so the
+// location distinguishes the table from its copies.
 func (p *publisher) check() error {
 	o, t := &p.outside, p.table
 	sum, hasSchema := o.checksums()[o.SchemaID]
@@ -187,7 +188,7 @@ func (p *publisher) schemaUpdates() []object {
 	if sum == p.outside.Properties[publishedSchema] {
 		return nil
 	}
-	// Manifests name their schemas by our ids, and a catalog numbers schemas as they come. So none is left out.
+	// Manifests refer to schemas by our ids, but a catalog numbers schemas in order of arrival, so no id may be skipped.
 	var updates []object
 	for id := min(max(p.outside.SchemaID+1, 0), schema.ID); id <= schema.ID; id++ {
 		updates = append(updates, object{"action": "add-schema", "schema": p.table.schemaOrFiller(id),

@@ -21,7 +21,7 @@ type Catalog interface {
 type Entry struct {
 	Catalog                    Catalog
 	Warehouse, Namespace, Name string
-	// Register, if set, replaces the endpoint register-table, and returns the status that it would.
+	// Register, if set, is called instead of the register-table endpoint, and returns the equivalent HTTP status.
 	Register func(location, metadataFile string) (status int, err error)
 	// TakeOver permits overwriting the entry of a copy of the table, and Replace any entry.
 	TakeOver, Replace bool
@@ -35,7 +35,7 @@ var ErrUnloadable = errors.New("the outside catalog cannot load its table")
 // session is a series of requests about an entry.
 type session struct {
 	Entry
-	namespaces, path string  // of all namespaces, and of the entry
+	namespaces, path string  // the URL paths of the namespace collection and of the entry
 	outside          outside // from the latest response
 	refusal          string  // the message of the latest error response
 }
@@ -63,14 +63,15 @@ func (s *session) open() (found bool, err error) {
 	return true, err
 }
 
-// Drop removes the entry if Publish has made it for the table at a location, and leaves any other. With Replace, it
-// also removes one that cannot be loaded.
+// Drop removes the entry only if Publish created it for the table at location. With Replace, it also removes an entry
+// that cannot be loaded.
 func (e Entry) Drop(location string) error {
 	s := &session{Entry: e}
 	found, err := s.open()
 	ours := found && err == nil && s.outside.at(location) && s.outside.Properties[publishedSchema] != ""
 	if errors.Is(err, ErrUnloadable) {
-		// Once the table's files are deleted, the proof is that the catalog misses one of its own among them.
+		// Once the table's files are deleted, the entry is ours if the error names one of the catalog's metadata files
+		// in our directory.
 		refusal := strings.ReplaceAll(s.refusal, "file:///", "file:/") // Hadoop's spelling
 		dir := strings.ReplaceAll(joinPath(location, ""), "file:///", "file:/")
 		ours = e.Replace || strings.Contains(refusal, dir+"metadata/") || strings.Contains(refusal, dir+registeredPrefix)
@@ -81,7 +82,7 @@ func (e Entry) Drop(location string) error {
 	return s.drop()
 }
 
-// drop is explicit about purging, since Lakekeeper otherwise deletes the table's directory.
+// drop deletes the entry. It disables purging explicitly, since Lakekeeper otherwise deletes the table's directory.
 func (s *session) drop() error {
 	status, err := s.call("DELETE", s.path+"?purgeRequested=false", nil, &struct{}{})
 	if status/100 == 2 || status == 404 {
@@ -94,7 +95,8 @@ func (s *session) drop() error {
 // so the name is not one that expires.
 const registeredPrefix = "catalog-"
 
-// register begins with an empty table. Creating one instead would have the catalog reassign the field and schema ids.
+// register registers the entry from a metadata file without snapshots. With the create-table endpoint, the catalog would
+// reassign the field and schema ids.
 func (s *session) register(t *Table) error {
 	empty := emptyMetadata(t.meta.UUID, t.Schema())
 	empty.Location = t.Location()
@@ -135,7 +137,7 @@ func (s *session) registerFile(location, name string) (status int, err error) {
 	return s.load("GET", s.path, nil)
 }
 
-// call returns the status also with an error.
+// call sends a JSON request and decodes the response. It returns the HTTP status even with an error.
 func (s *session) call(method, path string, request object, response any) (status int, err error) {
 	var body []byte
 	if request != nil {

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// sequencesPerCommit is more than the snapshots that one commit adds.
+// sequencesPerCommit is an upper bound on the snapshots that one commit adds.
 const sequencesPerCommit = 8
 
 // Salvage opens a version of which the metadata file, the manifest list or manifests may be lost.
@@ -19,18 +19,18 @@ type Salvage struct {
 	Totals   Totals
 	// Listing has the names in the directory, sorted.
 	Listing []string
-	// IsLoss tells a missing or corrupt file from an outage.
+	// IsLoss reports whether an error means a missing or corrupt file, rather than an outage.
 	IsLoss func(error) bool
 	// Schema and Rand are for New, if no file has the table's schema or its UUID.
 	Schema Schema
 	Rand   *rand.Rand
 
-	// Lost is set to the files that Open has done without.
+	// Lost is set by Open to the missing or corrupt files that it skipped.
 	Lost []string
 }
 
-// Open returns a table whose data files have only rows of the version, each once, though maybe not all of them.
-// Unless Lost is empty, its next commit must be an Overwrite.
+// Open returns a table that contains a subset of the version's rows, without duplicates. Unless Lost is empty, the
+// table's next commit must be an Overwrite.
 func (s *Salvage) Open() (*Table, error) {
 	t, err := Open(s.Files, s.Metadata)
 	if s.IsLoss(err) {
@@ -58,7 +58,8 @@ func (s *Salvage) Open() (*Table, error) {
 	return t, nil
 }
 
-// newestList goes back to a snapshot with a readable list, but not to one with rows that were removed since.
+// newestList returns the manifests of the newest snapshot whose manifest list is readable, or nil. It never falls back
+// to a snapshot that contains rows that were removed since.
 func (s *Salvage) newestList(snapshots []snapshot) ([]manifest, error) {
 	for i, x := range slices.Backward(snapshots) {
 		manifests, err := readList(s.Files, x)
@@ -74,7 +75,7 @@ func (s *Salvage) newestList(snapshots []snapshot) ([]manifest, error) {
 	return nil, nil
 }
 
-// rebuild stands in for a lost metadata file, from the files that were written before it.
+// rebuild reconstructs a version whose metadata file is lost from the files that were written before that file.
 func (s *Salvage) rebuild() (*Table, error) {
 	t := New(s.Files, s.Schema, s.Rand)
 	t.version, _ = splitName(s.Metadata)
@@ -111,7 +112,8 @@ func versionOf(name string) int64 {
 	return version
 }
 
-// inherit takes the UUID and properties of the first readable metadata file, and the first schema of any file.
+// inherit copies into m the UUID and properties of the first readable metadata file in names, and the first schema found
+// in a metadata file or manifest.
 func (s *Salvage) inherit(m *metadata, names []string) error {
 	var schemas []Schema
 	for _, name := range names {

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// A head that grows beyond maxHead files is cut to half of that. Half must hold the files that await merging.
+	// A head manifest that exceeds maxHead files keeps the newest maxHead/2, which must cover the files that await merging.
 	maxHead = 128
 	// maxFresh is how many fresh manifests may wait for a merge to fold them. Every query reads them.
 	maxFresh = 10
@@ -19,7 +19,7 @@ const (
 type edit struct {
 	operation string
 	add       []DataFile
-	sequence  int64                // of the added rows, if they are not new
+	sequence  int64                // the data sequence number of rewritten rows; 0 for new rows
 	touches   func(manifest) bool  // selects manifests to rewrite; nil for none
 	drops     func(*DataFile) bool // selects the files to remove from them; nil for none
 }
@@ -161,7 +161,7 @@ func (w *rewrite) fold(spec int, manifests []manifest) error {
 	return w.writeManifest(spec, true, entries)
 }
 
-// byAge orders files by their rows. A merged file precedes those that were added together with its newest input.
+// byAge orders files by the age of their rows. A merged file precedes those that were added together with its newest input.
 func byAge(a, b entry) int {
 	return cmp.Or(cmp.Compare(a.sequence, b.sequence), cmp.Compare(b.fileSequence, a.fileSequence))
 }
@@ -192,7 +192,7 @@ func (w *rewrite) load(m manifest) ([]entry, error) {
 		e.status = existing
 		if w.drops != nil && w.drops(&e.DataFile) {
 			e.status, e.snapshot = deleted, s.ID
-			// The other bounds are values of rows that are to be gone.
+			// The other columns' bounds would reveal values of the deleted rows.
 			e.Columns = slices.DeleteFunc(e.Columns, func(c ColumnStats) bool { return c.ID != TimestampField })
 			s.Summary.DeletedFiles++
 			s.Summary.DeletedRows += e.Rows
@@ -216,7 +216,8 @@ func split(entries []entry) []part {
 	return parts
 }
 
-// writeSealed joins neighbours that fit into one manifest. So any two neighbours soon exceed sealedWeight.
+// writeSealed adds parts to the snapshot as sealed manifests, rewriting only those that change. It joins neighbours that
+// fit into one manifest, so any two neighbours together soon exceed sealedWeight.
 func (w *rewrite) writeSealed(spec int, parts []part) error {
 	for len(parts) > 0 {
 		n, weight := 1, parts[0].weight

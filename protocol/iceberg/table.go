@@ -13,7 +13,7 @@ type Table struct {
 	name    string
 	version int64
 	meta    metadata
-	// salvaged, unless nil, stands for the current snapshot's manifests; see Salvage.
+	// salvaged, if not nil, replaces the current snapshot's manifest list; see Salvage.
 	salvaged []manifest
 }
 

@@ -37,8 +37,8 @@ func keyOf(o *schema.Outline, m schema.Member, name string) string {
 	return source(name)
 }
 
-// keysOf returns the keys by which a column with that source finds the member in other versions of its schema.
-// The first is the current one.
+// keysOf returns the keys by which a column, added for the field named columnSource, recognizes m in other schema
+// versions. The key of m's current name, if one is needed, precedes those of its aliases.
 func keysOf(o *schema.Outline, m schema.Member, columnSource string) (keys []string) {
 	if m.Number > 0 || len(m.Aliases) > 0 || source(m.Name) != columnSource {
 		keys = append(keys, keyOf(o, m, m.Name))
@@ -56,10 +56,10 @@ type slot struct {
 	iceberg.Type
 	notes
 	at         int  // its position among its siblings
-	preUpgrade bool // such a column has no note for a union
+	preUpgrade bool // added before Upgrade, so it has no union note
 }
 
-// slotsOf leaves out the columns that Upgrade has added. typeID is the id of kafka_type.
+// slotsOf returns a slot for each column, except those that Upgrade added. typeID is the id of kafka_type.
 func slotsOf(columns []iceberg.Field, typeID int) (slots []slot) {
 	for i, f := range columns {
 		if f.Doc != typeDoc && f.Doc != divergedDoc {
@@ -69,8 +69,8 @@ func slotsOf(columns []iceberg.Field, typeID int) (slots []slot) {
 	return slots
 }
 
-// assign returns the columns that each member of o fills, oldest first, and those that none fills.
-// A column prefers a member by its newest key, then by its name, and last by its aliases.
+// assign returns the columns that each member of o fills, oldest first, and the columns that no member fills. A column
+// is matched to a member by the column's newest key, then by name, and last by the member's aliases.
 func assign(slots []slot, o *schema.Outline, schemaID int32) (filled [][]slot, rest []slot) {
 	members := membersOf(o)
 	byKey := map[string]int{}
@@ -126,7 +126,8 @@ func lastOf(m map[string]int, keys ...string) int {
 	return -1
 }
 
-// mainSlot returns the index of the column that has all of a member's values, or -1. The others get copies.
+// mainSlot returns the index of a member's main column, the first that accepts all its values, or -1. The member's other
+// columns receive copies.
 func mainSlot(slots []slot, o *schema.Outline) int {
 	return slices.IndexFunc(slots, func(s slot) bool { return s.accepts(o) })
 }
@@ -147,7 +148,7 @@ func (s slot) accepts(o *schema.Outline) bool {
 	return o.Element == nil || s.element().accepts(o.Element)
 }
 
-// hasOtherUnit reports whether s has times as plain numbers, among which those of o would be misread.
+// hasOtherUnit reports whether s stores times as plain integers in a different unit than o, so that o's values would be misread.
 func (s slot) hasOtherUnit(o *schema.Outline) bool {
 	return (s.Kind == iceberg.Int || s.Kind == iceberg.Long) && s.unit != 0 && o.Unit != 0 && s.unit != o.Unit
 }
@@ -166,7 +167,7 @@ func (s slot) isUnion(o *schema.Outline) bool {
 	return s.union
 }
 
-// wrap makes an Avro type the only branch of a union, if s is one.
+// wrap returns the Avro type o as a single-branch union if s is a union column, and otherwise o itself.
 func (s slot) wrap(o *schema.Outline) *schema.Outline {
 	if o.Labels == nil || !s.isUnion(o) {
 		return o

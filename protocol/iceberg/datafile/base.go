@@ -44,7 +44,7 @@ func BaseSchema() iceberg.Schema {
 	}}
 }
 
-// The Docs of the columns that Upgrade adds. They are a stored format, and no field's column can have them.
+// These Docs identify the columns that Upgrade adds. They are a stored format, and no column for a record's field has them.
 const (
 	divergedDoc = "Grows whenever offsets repeat."
 	typeDoc     = "The name of the value's type."
@@ -62,7 +62,8 @@ func Upgrade(s iceberg.Schema) iceberg.Schema {
 // Upgraded reports whether s has the columns of Upgrade.
 func Upgraded(s iceberg.Schema) bool { return typeID(s) != 0 }
 
-// DivergedName returns the name of kafka_diverged, which has a suffix if a field had taken it, or "".
+// DivergedName returns the name of the kafka_diverged column, or "" if there is none. The name has a suffix if a field
+// already used it.
 func DivergedName(s iceberg.Schema) string { return fieldWithDoc(s, divergedDoc).Name }
 
 // DivergedField returns the id of kafka_diverged, or 0.

@@ -34,7 +34,7 @@ func (e extent) full() bool {
 	return e.size >= maxGroupSize || e.uncompressed >= maxGroupUncompressed || e.rows >= maxGroupRows
 }
 
-// builder joins the pages of columns to a file.
+// builder assembles the columns' pages into row groups and a file.
 type builder struct {
 	*layout
 	group      extent   // the open row group, without the bytes of open pages
@@ -121,7 +121,7 @@ func (b *builder) finish() File {
 	return f
 }
 
-// checksum leaves out the four bytes at the given position.
+// checksum returns the CRC-32 of a file, skipping the four bytes at position at, where the checksum is stored.
 func checksum(file []byte, at int) uint32 {
 	return crc32.Update(crc32.ChecksumIEEE(file[:at]), crc32.IEEETable, file[at+4:])
 }

@@ -9,10 +9,10 @@ import (
 
 var le = binary.LittleEndian
 
-// physical is how a column stores its values.
+// physical is a column's Parquet physical type.
 type physical struct {
 	typ   format.Type
-	width int // 0 if each value has its length before it
+	width int // in bytes; 0 for length-prefixed values
 }
 
 func physicalOf(e format.SchemaElement) physical {
@@ -99,7 +99,7 @@ func newColumn(n *node, path []string, e format.SchemaElement) *column {
 	return &column{physical: physicalOf(e), maxDef: n.def, maxRep: n.rep, node: n, path: path}
 }
 
-// level begins an entry. Unless def is the highest level, the entry is a null, or an empty list or map.
+// level appends an entry's repetition and definition levels. If def is below maxDef, the entry is a null, or an empty list or map.
 func (c *column) level(rep, def uint8) {
 	c.defs = append(c.defs, def)
 	if c.maxRep > 0 {

@@ -19,7 +19,7 @@ var powersOfTen = func() (p [maxPrecision + 1]int128) {
 
 func fromInt64(v int64) int128 { return int128{uint64(v >> 63), uint64(v)} }
 
-// fromBigEndian reports false if the number needs more than 128 bits.
+// fromBigEndian decodes a two's complement number. ok is false if it needs more than 128 bits.
 func fromBigEndian(b []byte) (v int128, ok bool) {
 	b = trimSign(b)
 	if len(b) > 0 && b[0] >= 0x80 {

@@ -23,7 +23,7 @@ func eachField(prefix string, fields []iceberg.Field, yield func(string, iceberg
 	return true
 }
 
-// Split is a field that has got another column, because its first one cannot hold all of its values.
+// Split describes a field that was given an additional column, because its first one cannot hold all of its values.
 type Split struct {
 	First, Next string // paths
 	id          int    // of Next
@@ -55,7 +55,7 @@ func Splits(s iceberg.Schema) (splits []Split) {
 // both when the number keeps its column and when it gets a new one.
 type Rename struct {
 	column string
-	former string // the number's first column, if it was taken for a new field
+	former string // the number's first column, if the new name was treated as a new field
 	field  sighting
 }
 

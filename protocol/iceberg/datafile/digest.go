@@ -18,14 +18,14 @@ func (r *Row) Digest() uint32 {
 	return max(d.sums[r.index], 1)
 }
 
-// groupDigests has the digests of a row group, once one is asked for.
+// groupDigests caches the row digests of a row group, which are computed on first use.
 type groupDigests struct {
 	read func() ([]uint32, error)
 	sums []uint32
 	err  error
 }
 
-// readDigests skips nulls, so columns that a merge has added make no difference.
+// readDigests computes the digest of each row in g. It skips nulls, so columns that a merge has added make no difference.
 func (m *merger) readDigests(src Source, g inputGroup) (sums []uint32, err error) {
 	var p page
 	for _, c := range m.file.columns {

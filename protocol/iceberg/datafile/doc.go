@@ -5,12 +5,12 @@
 // their own pages (column.go), and a builder joins those to row groups and a file (builder.go).
 //
 // An upgraded table (base.go) adds columns by grow.go. Each field has one main column, which holds all of its values, and
-// is copied to its other columns where it fits (assign.go). A Protobuf field is followed by its number (numbers.go).
+// is copied to its other columns where it fits (assign.go). A Protobuf field is tracked by its number (numbers.go).
 // Any other table follows release 0.4.0 (evolve.go).
 //
 // Scan reads the keys or positions of a file by ranges, and Filter is Merge with only some rows.
 //
-// Only the structures and encodings of parquet-go are used. Its writer cannot take back a part of a row, and allocates
+// Only the structures and encodings of parquet-go are used. Its writer cannot roll back a partial row, and allocates
 // too much for each column. Package datafiletest reads files with its reader.
 //
 // Invariants:

@@ -21,7 +21,7 @@ var (
 	errMalformed = errors.New("the schema has a type that no column can hold")
 )
 
-// kinds has the kind of a new column for each kind of shape.
+// kinds maps each kind of shape to the Iceberg kind of a new column.
 var kinds = map[schema.Kind]iceberg.Kind{
 	schema.KindBoolean: iceberg.Boolean, schema.KindInt: iceberg.Int, schema.KindLong: iceberg.Long,
 	schema.KindFloat: iceberg.Float, schema.KindDouble: iceberg.Double, schema.KindDecimal: iceberg.Decimal,
@@ -30,8 +30,9 @@ var kinds = map[schema.Kind]iceberg.Kind{
 	schema.KindStruct: iceberg.Struct, schema.KindList: iceberg.List, schema.KindMap: iceberg.Map,
 }
 
-// Evolve is the legacy Grow. It adds and widens columns so that s can hold a shape, and increments the schema's id.
-// It returns s and false if s already can, or if no table can: then a Writer makes bad rows of such values.
+// Evolve is Grow for tables that are not upgraded. It adds and widens columns so that s can hold a shape, and increments
+// the schema's id. It returns s and false if s already holds the shape, or if no table could; in the latter case a
+// Writer stores such values as bad rows.
 func Evolve(s iceberg.Schema, shape *schema.Shape) (iceberg.Schema, bool) {
 	fields, _, changed, err := match(s, shape)
 	if err != nil || !changed {
@@ -40,7 +41,7 @@ func Evolve(s iceberg.Schema, shape *schema.Shape) (iceberg.Schema, bool) {
 	return iceberg.Schema{ID: s.ID + 1, Fields: fields}, true
 }
 
-// route says where a part of a value goes.
+// route identifies the column that receives a part of a value.
 type route struct {
 	at    int     // the position among the fields of the enclosing type
 	parts []route // for a struct's fields, a list's element, or a map's key and value
@@ -123,7 +124,7 @@ func typeOf(s *schema.Shape) iceberg.Type {
 	return iceberg.Type{Kind: kinds[s.Kind]}
 }
 
-// holds reports whether wide is narrow, or a promotion of it. It does not look at fields.
+// holds reports whether wide is the same type as narrow, or an Iceberg type promotion of it. Nested fields are ignored.
 func holds(wide, narrow iceberg.Type) bool {
 	switch wide.Kind {
 	case narrow.Kind:
@@ -155,7 +156,7 @@ func related(t iceberg.Type, s *schema.Shape) bool {
 	return true
 }
 
-// matcher fits columns to a shape. It changes only copies.
+// matcher adds and widens columns for a shape, without modifying the original schema.
 type matcher struct {
 	lastID  int
 	changed bool

@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	// spareColumns are left for later fields by a type that does not fit as a whole.
+	// spareColumns stay free for future fields when a type is too wide to be unfolded completely.
 	spareColumns = 100
-	// maxDocBytes bounds the keys that a table remembers. Further fields match by name alone.
+	// maxDocBytes bounds the field keys stored in a table's column Docs. Beyond it, fields match by name alone.
 	maxDocBytes = 256 << 10
 )
 
@@ -34,7 +34,7 @@ func Grow(s iceberg.Schema, o *Outline) (iceberg.Schema, bool) {
 	return iceberg.Schema{ID: s.ID + 1, Fields: slices.Concat(s.Fields[:baseFields], fields)}, true
 }
 
-// grower fits columns to an outline. It changes only copies.
+// grower adds and widens columns for an outline, without modifying the original schema.
 type grower struct {
 	schemaID         int32
 	typeID, lastID   int
@@ -45,7 +45,7 @@ type grower struct {
 	outOfColumns     bool // a type has stayed JSON for lack of room
 }
 
-// folded is a new column, or the element of one, that is JSON text until it is unfolded.
+// folded is a new column, or the element of one, whose type is not yet decided. It stays JSON text unless unfold expands it.
 type folded struct {
 	column *iceberg.Field
 	typ    *iceberg.Type
@@ -109,7 +109,7 @@ func (g *grower) fields(old []iceberg.Field, o *schema.Outline, names nameSet, a
 			g.leaves++
 			f := g.newField(names.choose(n.source))
 			keys := keysOf(o, m, n.source)
-			n.keys = keys[:min(len(keys), 1)] // needed to find the column again, so beyond the limit too
+			n.keys = keys[:min(len(keys), 1)] // the first key identifies the column, so it is stored even beyond maxDocBytes
 			f.Doc = n.doc(f.Name)
 			g.docBytes += len(f.Doc)
 			g.remember(&f, n, keys)
@@ -124,7 +124,8 @@ func (g *grower) fields(old []iceberg.Field, o *schema.Outline, names nameSet, a
 	return columns
 }
 
-// followNames returns the type of s, which takes copies of o, with the keys of o's fields. It adds no column.
+// followNames records the keys of o's fields in the nested columns of s, which receives copies of o's values, so that
+// they track renames. It returns the updated type of s, and adds no column.
 func (g *grower) followNames(s slot, o *schema.Outline) iceberg.Type {
 	g.copies++
 	if s.Fields == nil || o.Open || g.copies > maxTargets {
@@ -168,6 +169,7 @@ func (g *grower) recordNumbers(columns []iceberg.Field, o *schema.Outline) {
 	}
 }
 
+// remember adds the missing keys to the notes n, within maxDocBytes, and stores the notes in f's Doc.
 func (g *grower) remember(f *iceberg.Field, n notes, keys []string) {
 	for i, key := range keys {
 		if g.docBytes < maxDocBytes && !slices.Contains(n.keys, key) {
@@ -189,7 +191,7 @@ func (g *grower) newField(name string) iceberg.Field {
 	return iceberg.Field{ID: g.lastID, Name: name, Type: iceberg.Type{Kind: iceberg.String}}
 }
 
-// widen returns the type with which s, which accepts o, holds it.
+// widen returns the type of s, extended to hold all values of o. s must accept o.
 func (g *grower) widen(s slot, o *schema.Outline, above []*schema.Outline) iceberg.Type {
 	t := s.Type
 	switch o = s.wrap(o); {
@@ -205,7 +207,7 @@ func (g *grower) widen(s slot, o *schema.Outline, above []*schema.Outline) icebe
 	return t
 }
 
-// unfold gives f its own type, unless that is empty, recurs, lies too deep or has too many fields.
+// unfold gives f the column type of its outline. f stays JSON text if that type is empty, recursive, too deep or too wide.
 func (g *grower) unfold(f folded, limit int) {
 	o, n := f.of, notesOf(*f.column)
 	isStruct := o.Kind == schema.KindStruct

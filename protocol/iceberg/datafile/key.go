@@ -13,7 +13,7 @@ import (
 // KeyDigestSize is the length of a KeyDigest.
 const KeyDigestSize = 16
 
-// KeyDigest stands for a key that is to be erased, so that no request or log has the key itself.
+// KeyDigest identifies a key that is to be erased, so that no request or log contains the key itself.
 type KeyDigest [KeyDigestSize]byte
 
 // DigestKey returns the digest of a kafka_key or kafka_key_bytes. A JSON string equals its content, and a JSON object

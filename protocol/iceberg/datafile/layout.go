@@ -19,10 +19,10 @@ type node struct {
 	def      uint8     // the definition level of a value that is not null
 	rep      uint8     // the number of lists and maps at and above the node
 	repeated bool      // a list or a map
-	visit    uint64    // the shredder's last struct that had this field
+	visit    uint64    // the frame.visit of the last struct value that contained this field
 }
 
-// layout is a schema in the form that a file needs.
+// layout is the Parquet form of a table's schema: a tree of fields, its leaf columns, and the footer's schema elements.
 type layout struct {
 	root     *node
 	columns  []*column

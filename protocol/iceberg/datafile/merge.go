@@ -14,13 +14,13 @@ import (
 
 const (
 	pauseEvery = 256 << 10
-	pageCost   = 256 // the work that any page takes, in bytes
+	pageCost   = 256 // the fixed cost of a page, counted in bytes towards pauseEvery
 )
 
-// ErrCorrupt means that an input is corrupt, or is no file of the table.
+// ErrCorrupt means that an input file is corrupt, or does not belong to the table.
 var ErrCorrupt = errors.New("invalid data file")
 
-// ErrOtherSchema comes with ErrCorrupt if the input has columns that the table lacks.
+// ErrOtherSchema is wrapped together with ErrCorrupt if the input's columns do not match the table's.
 var ErrOtherSchema = errors.New("schema mismatch")
 
 // Merge rewrites files of s, or of earlier versions of s, into one with the same rows in the same order.
@@ -194,6 +194,7 @@ type merger struct {
 	done  int // the bytes since the last pause
 }
 
+// work counts processed bytes, and calls pause once they reach pauseEvery.
 func (m *merger) work(bytes int) error {
 	m.done += bytes
 	if m.done < pauseEvery {
@@ -295,7 +296,8 @@ func (c *column) appendWidened(dst, values []byte, stored physical) []byte {
 	return dst
 }
 
-// appendNulls adds an entry for each occurrence of the struct shared in a page of one of its other leaves.
+// appendNulls fills a column that the input lacks. It adds a null for each occurrence of shared, an enclosing struct, in
+// p, a page of another leaf of that struct.
 func (c *column) appendNulls(p *page, shared *node) {
 	for i, def := range p.defs {
 		var rep uint8

@@ -15,8 +15,8 @@ func Filter(s iceberg.Schema, data []byte, keep func(*Row) bool, pause func(byte
 	return filterFile(s, data, true, keep, pause)
 }
 
-// Salvage is like Filter, but also takes a corrupt file whose footer can be read. It leaves out the row groups that
-// have a corrupt page.
+// Salvage is like Filter, but also accepts a corrupt file whose footer is readable. It omits the row groups that contain
+// a corrupt page.
 func Salvage(s iceberg.Schema, data []byte, keep func(*Row) bool, pause func(bytes int) error) (File, error) {
 	return filterFile(s, data, Verify(data) == nil, keep, pause)
 }

@@ -24,7 +24,7 @@ var reserved = []string{
 	"__filename", "__fragment_index", "__batch_index", "__last_in_fragment",
 }
 
-// source returns a field's name as a Doc records it: bounded, and unchanged by a trip through JSON.
+// source returns a field's name as a Doc records it: of bounded length, and valid UTF-8 so that it survives a JSON round trip.
 func source(name string) string {
 	runes := []rune(name)
 	name = string(runes)
@@ -35,7 +35,8 @@ func source(name string) string {
 	return name
 }
 
-// isJSON looks through lists and maps, since Iceberg has no Doc for their elements.
+// isJSON reports whether s, or its innermost list or map element, is JSON text. Iceberg has no Doc for elements, so the
+// enclosing column records this.
 func isJSON(s *schema.Shape) bool {
 	for s.Kind == schema.KindList || s.Kind == schema.KindMap {
 		s = s.Element
@@ -43,7 +44,7 @@ func isJSON(s *schema.Shape) bool {
 	return s.Kind == schema.KindJSON
 }
 
-// nameSet has the column names of one struct, without regard to case.
+// nameSet is the case-insensitive set of the column names in one struct.
 type nameSet map[string]bool
 
 // topLevelNames returns the names that a new top-level column cannot have.

@@ -18,8 +18,8 @@ const (
 	keysNote   = "Filled from:"
 )
 
-// notes say what fills a column. Iceberg has no Doc for the elements of lists and maps, so the first four describe the
-// innermost element.
+// notes are the parsed Doc of a column, which records the field that fills it. Iceberg has no Doc for the elements of
+// lists and maps, so json, union, list and unit describe the innermost element.
 type notes struct {
 	json, union bool
 	list        bool          // the JSON text stands for a list

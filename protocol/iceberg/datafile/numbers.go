@@ -60,7 +60,8 @@ func (n numbering) continues(seen sighting) bool {
 	return !slices.ContainsFunc(n.removals[seen.key], func(id int32) bool { return low <= id && id <= high })
 }
 
-// reused reports whether the field with that key and name is another one than s has had under the key.
+// reused reports whether a Protobuf field number (key) was removed and reused, so that the field with this name is not
+// the one that s has stored under that number.
 func (n numbering) reused(s slot, key, name string) bool {
 	if len(n.removals[key]) == 0 {
 		return false

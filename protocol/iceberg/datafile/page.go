@@ -40,7 +40,7 @@ type codec struct {
 	levels, body, packed []byte
 }
 
-// codecs saves small files the cost of zstd's tables.
+// codecs pools codecs, so that each small file does not allocate zstd's tables anew.
 var codecs = sync.Pool{New: func() any {
 	e, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest),
 		zstd.WithAllLitEntropyCompression(true), zstd.WithWindowSize(2*pageSize), zstd.WithLowerEncoderMem(true),
@@ -113,8 +113,8 @@ func (z *codec) appendLevels(levels []byte, highest uint8) {
 	z.body = append(le.AppendUint32(z.body, uint32(len(z.levels))), z.levels...)
 }
 
-// decode reads the first page of a chunk into p, and returns the other pages. The column c gives the highest levels,
-// and stored the type of the values, which are valid until z is used again.
+// decode reads the first page of a chunk into p, and returns the rest of the chunk. c supplies the maximum levels, and
+// stored the type of the values. p's values are valid until z is used again.
 func (z *codec) decode(p *page, chunk []byte, c *column, stored physical) (rest []byte, err error) {
 	var h format.PageHeader
 	r := compact.NewReaderFromBytes(chunk)

@@ -8,7 +8,7 @@ import (
 	"chronik/protocol/schema"
 )
 
-// maxTargets bounds the copies of a plan. Nested unions can multiply them.
+// maxTargets is the size of a plan beyond which it adds no more copies of fields. Nested unions can multiply them.
 const maxTargets = 16 * maxColumns
 
 // plan says how the values of one type get into a table's columns.
@@ -19,13 +19,14 @@ type plan struct {
 	partial  bool // the table has no room for some fields
 	targets  int  // a measure of its memory
 
+	// lacking is set if the table needs new or wider columns first, and problem if no table can hold the type.
 	lacking *ColumnsError
 	problem error
 }
 
 // pass is one walk over a value. No two passes of a plan share a column.
 type pass struct {
-	column int // takes the whole value; or allColumns, which take its fields
+	column int // the column that receives the whole value, or allColumns to distribute its fields
 	target *schema.Target
 }
 
@@ -97,7 +98,7 @@ func planOutline(table iceberg.Schema, outline Outline) *plan {
 	return &p.plan
 }
 
-// hadWhole reports whether a top-level column has taken such values as a whole: before their JSON schema had
+// hadWhole reports whether the top-level column s used to store entire values of type o: before their JSON schema had
 // properties, or before the table was upgraded.
 func (s slot) hadWhole(o *schema.Outline) bool {
 	if s.preUpgrade {
@@ -116,7 +117,7 @@ func (p *planner) addPass(column int, t *schema.Target) {
 	}
 }
 
-// parts sends each member to all of its columns, and also returns the other columns.
+// parts routes each member of o to all of its columns. It also returns the columns that no member fills.
 func (p *planner) parts(slots []slot, o *schema.Outline, isCopy bool) (parts []schema.Part, rest []slot) {
 	filled, rest := assign(slots, o, p.schemaID)
 	p.partial = p.partial || (!isCopy && len(o.Members) > maxMembers)
@@ -152,7 +153,7 @@ func (p *planner) appendCopy(parts []schema.Part, s slot, from int, o *schema.Ou
 	return parts
 }
 
-// target returns the form in which s takes values of o. It returns nil for a copy that s cannot hold.
+// target returns the Target that converts values of o for column s. It returns nil for a copy that s cannot hold.
 func (p *planner) target(s slot, o *schema.Outline, isCopy bool) *schema.Target {
 	p.targets++
 	if isCopy && (p.targets > maxTargets || s.hasOtherUnit(o)) {

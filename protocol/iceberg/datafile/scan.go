@@ -21,7 +21,7 @@ func RowTime(timestamp int64) int64 {
 	return timestamp
 }
 
-// Row has the columns that identify a row. It is valid only during the call that gets it.
+// Row holds the columns that identify a row. It is valid only during the callback that receives it.
 type Row struct {
 	Partition     int32
 	Offset        int64
@@ -76,7 +76,7 @@ func (s Source) read(offset, size int64) ([]byte, error) {
 	return s.Read(offset, size)
 }
 
-// open reads the footer, which only the checksum of the whole file would vouch for.
+// open reads the footer and returns the row groups. The footer is not verified, since only the whole file's checksum covers it.
 func (s Source) open(l *layout) ([]inputGroup, error) {
 	end := s.Size - 4 - int64(len(magic))
 	length, err := s.read(end, 4)

@@ -9,7 +9,7 @@ import (
 	"chronik/protocol/iceberg"
 )
 
-// maxExpansion is how many bytes more than its record a row may take. A few bytes can stand for millions of nulls.
+// maxExpansion is the most bytes by which a row may exceed its record. A few bytes can expand to millions of nulls.
 const maxExpansion = 16 << 20
 
 var errExpansion = errors.New("the value is too large when it is split into columns")
@@ -22,16 +22,16 @@ type shredder struct {
 	visits uint64
 	room   int // the bytes that the row may still take
 	err    error
-	unfit  error // names the row's first column that is null in place of its value
+	unfit  error // describes the row's first value that did not fit its column and became null
 }
 
-// frame is a struct, list or map that has begun.
+// frame is an open struct, list or map.
 type frame struct {
 	node  *node
 	part  int    // the child that takes the next value
 	rep   uint8  // the repetition level of the next value
 	empty bool   // no value has come yet
-	visit uint64 // marks the fields that have come
+	visit uint64 // copied to node.visit of each field seen, so that End finds the absent ones
 }
 
 // start begins a row.
@@ -49,7 +49,7 @@ func (s *shredder) startPass(column int) {
 	}
 }
 
-// finish takes the value back if the walk or the shredder has failed.
+// finish ends a pass. It rolls back the row's typed columns if the walk or the shredder has failed.
 func (s *shredder) finish(walkErr error) error {
 	s.err = cmp.Or(walkErr, s.err)
 	if s.err != nil {
@@ -65,7 +65,7 @@ func (s *shredder) push(n *node, rep uint8) {
 	s.stack = append(s.stack, frame{node: n, rep: rep, empty: true, visit: s.visits})
 }
 
-// next returns the place of the value that begins, or a nil node after an error. Size is what the value takes.
+// next returns the node and repetition level of the next value, or a nil node after an error. It charges size bytes to the row.
 func (s *shredder) next(size int) (n *node, rep uint8) {
 	if !s.take(size) {
 		return nil, 0

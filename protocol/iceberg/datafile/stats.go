@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	boundedColumns = 100 // of Iceberg's statistics
+	boundedColumns = 100 // only this many leading columns get bounds in Iceberg's statistics
 	boundLength    = 16  // characters of a string, bytes of a binary value
-	// boundPrefix is enough of a value for its bounds, and to tell whether they are cut.
+	// boundPrefix is how many bytes of a value suffice to compute its bounds, and to tell whether they are truncated.
 	boundPrefix = boundLength*utf8.UTFMax + 1
 )
 

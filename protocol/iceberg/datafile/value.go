@@ -14,7 +14,7 @@ import (
 	"chronik/protocol/schema"
 )
 
-// maxPlanned bounds the targets that a Writer remembers.
+// maxPlanned bounds the total number of targets in a Writer's cached plans.
 const maxPlanned = 16 * maxColumns
 
 // Ref names a schema in one of three ways.
@@ -36,7 +36,7 @@ type Known struct {
 	Indexes   []int          // of the Protobuf message for values without a schema id
 }
 
-// Schemas returns the answers that the caller already has.
+// Schemas looks up a Ref among the registry's answers that the caller has cached.
 type Schemas func(Ref) (k Known, answered bool)
 
 // UnresolvedError asks the caller to look up a schema, and to add the record again.
@@ -138,7 +138,7 @@ type outcome struct {
 	complete bool   // the typed columns have all of it
 	json     []byte // the whole value, if the table has no room for some of its fields
 	problem  error
-	reason   string // the problem, or why a valid value was not decoded, without anything from the record
+	reason   string // the problem, or why a valid value was not decoded; contains no record data
 }
 
 func failed(id int32, problem error, reason string) outcome {
@@ -152,7 +152,7 @@ func undecodable(id int32, problem error) outcome {
 	return failed(id, problem, fmt.Sprintf("the value does not match schema id %d", id))
 }
 
-// add leaves the columns as they were if it returns an error.
+// add decodes the record's value into the typed columns. On an error, the columns are unchanged.
 func (w *valueWriter) add(r *batch.Record) (outcome, error) {
 	if r.Value == nil || w.format == config.RawValues {
 		return outcome{}, nil
@@ -199,7 +199,8 @@ func (k Known) doubt() string {
 	return ""
 }
 
-// addFramed adds a value with a schema id. If that is a guess, the value may be binary data that begins with byte 0.
+// addFramed adds a value with a schema id. guess means that the framing was auto-detected, so the value may really be
+// binary data that begins with byte 0.
 func (w *valueWriter) addFramed(f schema.Frame, size int, guess bool) (outcome, error) {
 	// A number or a short key can be a valid record by chance, and so can anything if the type has no fields.
 	const numberSize, shortSize = 8, 32
@@ -279,6 +280,7 @@ func (w *valueWriter) addByLatest(k Known, value []byte) (outcome, error) {
 	return v, err
 }
 
+// fill runs the passes of p over the payload, writing the typed columns.
 func (w *valueWriter) fill(k Known, p *plan, indexes []int, payload []byte) (outcome, error) {
 	if p.problem != nil {
 		return failed(k.ID, p.problem, fmt.Sprintf("schema id %d needs too many columns; set %s=true", k.ID, config.TableUpgrade)), nil

@@ -6,11 +6,11 @@ import (
 	"io"
 )
 
-// verifyChunk is how much of a file NewVerifiedReader holds at a time.
+// verifyChunk is the buffer size of a verifiedReader.
 const verifyChunk = 4 << 20
 
-// NewVerifiedReader returns the bytes of a data file, which readAt supplies. If the file's checksum does not match, it
-// fails with ErrCorrupt before it returns the last of them.
+// NewVerifiedReader returns a reader of the data file that readAt supplies. If the file's checksum does not match, the
+// reader fails with ErrCorrupt before it returns the last chunk.
 func NewVerifiedReader(size int64, readAt func(p []byte, offset int64) error) io.Reader {
 	return &verifiedReader{size: size, readAt: readAt}
 }

@@ -13,7 +13,7 @@ import (
 const (
 	maxTimestamp = 253402300799999 // the last millisecond of the year 9999, beyond which readers fail
 	maxProblem   = 1024            // bytes of a kafka_error
-	maxReasons   = 16              // that a Writer counts
+	maxReasons   = 16              // distinct reasons that a Writer counts
 	// minGroupMemory keeps a small limit from causing row groups that are mostly metadata.
 	minGroupMemory = 256 << 10
 )
@@ -54,12 +54,12 @@ func NewWriter(s iceberg.Schema, schemas Schemas, limit int64) *Writer {
 // SetFormat says how the next values are decoded.
 func (w *Writer) SetFormat(f config.ValueFormat) { w.values.format = f }
 
-// Reasons counts the bad rows, and those left undecoded by a guess or an ACL, by their first few reasons.
-// These name columns and schemas, but have nothing of a record.
+// Reasons counts, by reason, the bad rows and the rows left undecoded because of a guess or an ACL. Only the first few
+// distinct reasons are counted. They name columns and schemas, but contain no record data.
 func (w *Writer) Reasons() map[string]int64 { return w.reasons }
 
-// Add adds one row, also for a bad record, and keeps nothing of r. It adds none if it returns an error, which is an
-// *UnresolvedError or a *ColumnsError.
+// Add adds one row, even for a bad record, and does not retain r. If it returns an error, which is an *UnresolvedError
+// or a *ColumnsError, no row was added.
 func (w *Writer) Add(partition int32, r *batch.Record) error {
 	key, err := w.values.schemas.decodeKey(r)
 	if err != nil {
@@ -164,7 +164,8 @@ func (w *Writer) addProblem(problem, reason string) {
 
 func validUTF8(s string) []byte { return []byte(strings.ToValidUTF8(s, "\uFFFD")) }
 
-// addRaw takes UTF-8 without NUL for text. Small binary numbers are valid UTF-8 too.
+// addRaw adds data to the text column if it is UTF-8 without NUL bytes, and otherwise to the binary column. NUL is
+// excluded because small binary numbers are valid UTF-8 too.
 func addRaw(text, binary *column, data []byte) {
 	switch {
 	case data == nil:
@@ -192,7 +193,7 @@ func addHeaders(keys, values *column, headers []batch.RecordHeader) {
 	}
 }
 
-// endRow makes the columns null that the row has left out, and ends the pages and the row group that are full.
+// endRow adds a null to each column that the row has omitted, and finishes the pages and the row group if they are full.
 func (w *Writer) endRow() {
 	b := w.file
 	b.group.rows++
