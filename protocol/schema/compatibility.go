@@ -11,7 +11,7 @@ import (
 	"chronik/protocol/schema/internal/verdict"
 )
 
-// Level says which schema must read which one's data.
+// Level is a compatibility level. It determines which schema versions must be able to read each other's data.
 type Level string
 
 // The compatibility levels.

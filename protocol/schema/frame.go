@@ -7,7 +7,7 @@ import (
 	"chronik/protocol/schema/internal/verdict"
 )
 
-// The record headers that name a schema instead of a prefix.
+// The record headers that can carry the schema's id or GUID, in place of a prefix in the key or value.
 const (
 	KeyHeader   = "__key_schema_id"
 	ValueHeader = "__value_schema_id"
@@ -21,7 +21,7 @@ const (
 // ErrNotFramed means that a key or value does not name a schema.
 var ErrNotFramed = errors.New("no schema id: expected byte 0 and a 4-byte id, or a header with byte 1 and a 16-byte GUID")
 
-// Frame is a key or value that names its schema.
+// Frame is a key or value in Confluent's wire format, which identifies its schema by id or GUID.
 type Frame struct {
 	ID      int32 // unless HasGUID
 	GUID    GUID
@@ -82,7 +82,7 @@ func readIndexes(b []byte) (indexes []int, rest []byte, err error) {
 	return indexes, b, nil
 }
 
-// AppendPrefix appends what precedes the payload in a key or value.
+// AppendPrefix appends the prefix of a key or value: the magic byte, the schema id and, for Protobuf, the message indexes.
 func AppendPrefix(dst []byte, t Type, id int32, indexes []int) []byte {
 	return appendIndexes(binary.BigEndian.AppendUint32(append(dst, magicID), uint32(id)), t, indexes)
 }

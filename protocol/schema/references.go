@@ -24,7 +24,7 @@ type closure struct {
 	names   []string             // the keys of texts, nearest first
 }
 
-// resolveAll walks breadth first, so where two references have one name, the one nearer to d counts.
+// resolveAll fetches all references of d, breadth first. Of two references with the same name, the one nearer to d wins.
 func resolveAll(d Definition, r Resolver) (*closure, error) {
 	c := &closure{typ: d.Type, resolve: r, size: d.Size(), queue: []Definition{d},
 		fetched: map[Reference]string{}, texts: map[string]string{}}

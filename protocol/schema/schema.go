@@ -110,7 +110,7 @@ func (s *Schema) Type() Type { return s.canonical.Type }
 // Canonical returns the definition that decides the schema's identity.
 func (s *Schema) Canonical() Definition { return s.canonical }
 
-// Normalized is like Canonical, but also sorts whatever has an order without meaning. The text keeps its length.
+// Normalized is like Canonical, but also sorts the parts whose order is insignificant. The text keeps its length.
 func (s *Schema) Normalized() Definition {
 	d := s.canonical
 	d.Text = s.format.Normalized()
@@ -180,8 +180,8 @@ func (s *Schema) Validate(indexes []int, payload []byte) error {
 	return s.format.Validate(indexes, payload)
 }
 
-// ValidateWithin is Validate with an allowance that many payloads share. It subtracts the work that the payload's size
-// does not show. If steps becomes negative, the result is void.
+// ValidateWithin is like Validate, with a budget of steps that many payloads share. It subtracts the work that the
+// payload's size does not account for. If steps becomes negative, the result must be ignored.
 func (s *Schema) ValidateWithin(indexes []int, payload []byte, steps *int) error {
 	return s.format.ValidateWithin(indexes, payload, steps)
 }
@@ -208,8 +208,8 @@ func (s *Schema) Encode(indexes []int, json []byte) ([]byte, error) {
 	return s.format.Encode(indexes, json)
 }
 
-// EncodeStandard is Encode, but where an optional Avro value has two readings, it takes that of Avro's specification:
-// {"map":{}} is an empty map.
+// EncodeStandard is like Encode, but reads an ambiguous optional Avro value as Avro's JSON encoding does: {"map":{}} is
+// an empty map.
 func (s *Schema) EncodeStandard(indexes []int, json []byte) ([]byte, error) {
 	if a, ok := s.format.(*avro.Schema); ok {
 		return a.EncodeJSON(json, true)

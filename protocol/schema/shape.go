@@ -17,7 +17,7 @@ type (
 	Target = shape.Target
 	// Part is a field of a Target.
 	Part = shape.Part
-	// Loss says what Walk has not passed on.
+	// Loss describes the information that Walk could not pass to the Visitor.
 	Loss = shape.Loss
 	// Visitor gets the parts of a value.
 	Visitor = shape.Visitor
@@ -48,7 +48,7 @@ const MaxLeaves = shape.MaxLeaves
 // Shape returns the type of the values: for the same message always the same pointer, whose parts may be shared.
 // Only Protobuf looks at the payload, as PayloadName does. Beyond MaxLeaves, the error is ErrTooLarge.
 //
-// A type is JSON where it recurs, below 32 levels, and if it has no fields.
+// A type becomes JSON where it is recursive, is nested more than 32 levels deep, or has no fields.
 func (s *Schema) Shape(indexes []int, payload []byte) (*Shape, error) {
 	return s.format.Shape(indexes, payload)
 }

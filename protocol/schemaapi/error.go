@@ -48,7 +48,7 @@ func (c Code) Status() int {
 	return int(c)
 }
 
-// Error is the body of a refusal.
+// Error is the body of an error response.
 type Error struct {
 	Code    Code   `json:"error_code"`
 	Message string `json:"message"`
@@ -70,7 +70,7 @@ func (e *Error) Response() Response {
 	return Response{e.Code.Status(), body}
 }
 
-// Err returns the refusal in a response, or nil.
+// Err returns the error in a response, or nil for a 2xx status.
 func (r Response) Err() *Error {
 	if r.Status/100 == 2 {
 		return nil

@@ -2,7 +2,7 @@ package schemaapi
 
 import "chronik/protocol/schema"
 
-// ContentType is that of requests and responses.
+// ContentType is the media type of requests and responses.
 const ContentType = "application/vnd.schemaregistry.v1+json"
 
 // The limits of bodies, in bytes. Longer lists must be read in pages, with the parameters offset and limit.
@@ -11,7 +11,7 @@ const (
 	MaxResponse = 16 << 20
 )
 
-// Request is a request apart from its transport.
+// Request is a REST request, independent of its transport.
 type Request struct {
 	Method string `json:"method"`
 	// Path is escaped, and includes the query: "/subjects/a%2Fb/versions?deleted=true".
@@ -35,7 +35,7 @@ type Schema struct {
 	Deleted bool `json:"deleted,omitempty"`
 }
 
-// SubjectVersion is a use of a schema.
+// SubjectVersion identifies one version of a subject.
 type SubjectVersion struct {
 	Subject string `json:"subject"`
 	Version int32  `json:"version"`
@@ -47,8 +47,8 @@ type ContextID struct {
 	ID      int32  `json:"id"`
 }
 
-// Verdict answers a compatibility check. Messages need verbose=true; they begin with WarningPrefix if they are no
-// reason to refuse.
+// Verdict is the result of a compatibility check. Messages are returned only with verbose=true. Those that do not make
+// the schema incompatible begin with WarningPrefix.
 type Verdict struct {
 	Compatible bool     `json:"is_compatible"`
 	Messages   []string `json:"messages,omitzero"`
@@ -59,11 +59,11 @@ const WarningPrefix = "warning: "
 
 // Config is the configuration of a subject, a context or the registry. Empty fields are inherited.
 type Config struct {
-	// Compatibility is what PUT calls the level, and Level what GET does.
+	// The compatibility level is in Compatibility for a PUT, and in Level for a GET.
 	Compatibility schema.Level  `json:"compatibility,omitempty"`
 	Level         schema.Level  `json:"compatibilityLevel,omitempty"`
 	Policy        schema.Policy `json:"compatibilityPolicy,omitempty"`
-	// Group is a metadata property. Only versions that agree in it are compared.
+	// Group names a metadata property. Only versions with the same value for it are compared.
 	Group            string           `json:"compatibilityGroup,omitempty"`
 	Normalize        *bool            `json:"normalize,omitempty"`
 	DefaultMetadata  *schema.Metadata `json:"defaultMetadata,omitempty"`

@@ -32,7 +32,7 @@ type Violation struct {
 	Reason string `json:"reason"`
 }
 
-// Violations is what a node has seen of a topic since it started.
+// Violations lists the violations that a node has recorded for a topic since the node started.
 type Violations struct {
 	Mode       string      `json:"mode"` // the topic's: off, report or enforce
 	SinceMs    int64       `json:"since_ms"`

@@ -14,8 +14,8 @@ import (
 
 var asideMark = regexp.MustCompile(`[-._0-9]diverged(-[0-9]+)?(-key|-value)?$`)
 
-// AsideSubject returns the subject for the versions that are moved out of another. It belongs to the topic diverged,
-// whose ACLs decide who may read it. "" stands for TOPIC.diverged.
+// AsideSubject returns the subject to which conflicting versions of subject are moved. It belongs to the topic named by
+// diverged, whose ACLs decide who may read it. If diverged is empty, that topic is TOPIC.diverged.
 func AsideSubject(subject, diverged string) string {
 	scope, name := schemaapi.SplitSubject(subject)
 	topic := schemaapi.TopicOf(subject)
@@ -25,15 +25,15 @@ func AsideSubject(subject, diverged string) string {
 // HomeSubject reverses AsideSubject. It returns any other subject unchanged.
 func HomeSubject(subject string) string { return asideMark.ReplaceAllString(subject, "$2") }
 
-// Movable returns the target's versions of a subject that block an import: those whose numbers the source has given to
-// other ids, and later ones that it lacks. It fails if they cannot be moved.
+// Movable returns the target's versions of a subject that block an import: those that have a different schema id in the
+// source, and later ones that the source lacks. It fails if they cannot be moved.
 func (i Import) Movable(ctx context.Context, subject string) ([]schemaapi.Schema, error) {
 	versions, err := i.writer().blocking(ctx, subject)
 	if err != nil {
 		return nil, err
 	}
 	for _, s := range versions {
-		// A reference names a subject and a version, so the referring id would change its meaning.
+		// A reference names a subject and a version, so moving the version would change the referencing schema.
 		if users, err := i.To.ReferencedBy(ctx, subject, s.Version); err != nil {
 			return nil, err
 		} else if len(users) > 0 {
@@ -43,7 +43,7 @@ func (i Import) Movable(ctx context.Context, subject string) ([]schemaapi.Schema
 	return versions, nil
 }
 
-// SetAside moves the result of Movable to another subject of the target, under their ids. It can be repeated.
+// SetAside moves the versions that Movable returned to the target's subject aside, keeping their ids. It is safe to retry.
 func (i Import) SetAside(ctx context.Context, versions []schemaapi.Schema, aside string) (moved int, err error) {
 	if i.DryRun {
 		panic("BUG: a dry run would delete versions without copying them")
@@ -91,7 +91,7 @@ func (m *importer) blocking(ctx context.Context, subject string) (versions []sch
 		case err != nil:
 			return nil, fmt.Errorf("source: %w", err)
 		case want.ID != have.ID:
-			if _, err := m.has(ctx, want); err != nil { // moving would not make room for it
+			if _, err := m.has(ctx, want); err != nil { // an id conflict, which moving would not resolve
 				return nil, err
 			}
 			versions = append(versions, have)
@@ -105,7 +105,7 @@ func (i Import) writer() *importer {
 	return &importer{Import: i, modes: importModes{i.To, map[string]schemaapi.Mode{}}}
 }
 
-// has reports whether the target has a schema's id. It fails if that names another schema there.
+// has reports whether s's id exists in the target. It fails if the id belongs to a different schema there.
 func (m *importer) has(ctx context.Context, s schemaapi.Schema) (bool, error) {
 	scope, _ := schemaapi.SplitSubject(s.Subject)
 	have, err := m.To.ByID(ctx, scope, s.ID)
@@ -118,10 +118,10 @@ func (m *importer) has(ctx context.Context, s schemaapi.Schema) (bool, error) {
 	return true, m.checkSame(ctx, s, have)
 }
 
-// closeModes ends the mode IMPORT of a subject, also if an interrupted run has set it.
+// closeModes takes a subject out of IMPORT mode, even if an interrupted earlier run set that mode.
 func (m *importer) closeModes(ctx context.Context, subject string) error {
 	ctx = context.WithoutCancel(ctx)
-	err := m.modes.adopt(ctx, subject)
+	err := m.modes.claimLeftover(ctx, subject)
 	for _, f := range m.modes.restore(ctx) {
 		err = errors.Join(err, fmt.Errorf("subject %q: %s", f.Subject, f.Error))
 	}

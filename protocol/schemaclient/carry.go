@@ -10,8 +10,9 @@ import (
 	"chronik/protocol/schemaapi"
 )
 
-// Locate returns the versions that have the schema which a record names, or none. subjects are those in which its
-// producer may have registered it; they choose the context. If none of them has it, all its versions are returned.
+// Locate returns the subject versions of the schema that f identifies, or none. subjects lists where the producer may
+// have registered the schema, and selects the context. The first of them that contains the schema supplies the result;
+// if none does, all of the schema's versions are returned.
 func (c *Client) Locate(ctx context.Context, f schema.Frame, subjects []string) (versions []schemaapi.Schema, err error) {
 	uses, id, err := c.usesOf(ctx, f, subjects)
 	if Is(err, schemaapi.SchemaNotFound) || (err == nil && len(uses) == 0) {
@@ -59,7 +60,7 @@ func (c *Client) usesOf(ctx context.Context, f schema.Frame, subjects []string) 
 	return all, id, err
 }
 
-// WithReferences returns versions and all that they reference, each once, and after its references.
+// WithReferences returns versions and their transitive references, each once, with references before the schemas that use them.
 func (c *Client) WithReferences(ctx context.Context, versions []schemaapi.Schema) (all []schemaapi.Schema, err error) {
 	seen := map[schemaapi.SubjectVersion]bool{}
 	var visit func(s schemaapi.Schema) error
@@ -98,19 +99,19 @@ func referenced(s schemaapi.Schema, ref schema.Reference) schemaapi.SubjectVersi
 	return schemaapi.SubjectVersion{Subject: schemaapi.Qualify(scope, ref.Subject), Version: ref.Version}
 }
 
-// Carry gives single schemas to a registry whose subjects have gone their own way. A schema keeps its id, GUID and
-// meaning, but may get another version number, and returns from an AsideSubject to its home. The latest schema of a
-// subject stays the latest. It can be repeated.
+// Carry copies individual schemas to a registry whose subjects have diverged from the source's. A schema keeps its id,
+// GUID and meaning, but may get another version number, and moves from an AsideSubject back to its original subject. The
+// latest schema of a subject stays the latest. It is safe to retry.
 type Carry struct {
 	From, To *Client
-	// Topic receives the records. Its subjects are at home, even if they are named like an AsideSubject.
+	// Topic is the topic that receives the records. Its subjects keep their names, even if they look like an AsideSubject.
 	Topic string
 	// Live makes each schema a live version of its subject, as validation needs. Otherwise its id must only resolve.
 	Live   bool
 	DryRun bool
 }
 
-// Run returns the versions that the target lacked, as the source names them.
+// Run copies versions and their references. It returns those that the target lacked, as the source names them.
 func (c Carry) Run(ctx context.Context, versions []schemaapi.Schema) (added []schemaapi.Schema, err error) {
 	all, err := c.From.WithReferences(ctx, versions)
 	if err != nil {
@@ -121,7 +122,7 @@ func (c Carry) Run(ctx context.Context, versions []schemaapi.Schema) (added []sc
 	for _, s := range versions {
 		wanted[schemaapi.SubjectVersion{Subject: s.Subject, Version: s.Version}] = true
 	}
-	numbers := map[schemaapi.SubjectVersion]int32{} // in the target, of what is referenced
+	numbers := map[schemaapi.SubjectVersion]int32{} // maps referenced source versions to their numbers in the target
 	for _, s := range all {
 		for _, ref := range s.References {
 			numbers[referenced(s, ref)] = 0
@@ -153,10 +154,11 @@ func (c Carry) Run(ctx context.Context, versions []schemaapi.Schema) (added []sc
 	return added, nil
 }
 
-// carryNeeds says what must lead to a schema in the target: its id, a live version of its subject, or any version.
+// carryNeeds specifies how a schema must be reachable in the target: by its id, as a live version of its subject, or as
+// any version.
 type carryNeeds struct{ id, live, version bool }
 
-// carry returns the schema's version in the target, if one is needed.
+// carry adds s to the target unless needs is already met. It returns s's version number there, if a version is needed.
 func (m *importer) carry(ctx context.Context, s schemaapi.Schema, needs carryNeeds) (int32, error) {
 	if !needs.id {
 		have, err := m.To.Version(ctx, s.Subject, s.Version, true)
@@ -187,7 +189,8 @@ func (m *importer) carry(ctx context.Context, s schemaapi.Schema, needs carryNee
 	return m.insert(ctx, s)
 }
 
-// insert adds a version, under its number if that is free. It stays below the latest one, which clients may be set to use.
+// insert adds s to the target, keeping its version number if that is free. If s would become the latest version, which
+// clients may be configured to use, the current latest schema is first registered again with a higher number.
 func (m *importer) insert(ctx context.Context, s schemaapi.Schema) (int32, error) {
 	if m.DryRun {
 		m.Imported++

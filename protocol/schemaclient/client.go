@@ -45,7 +45,7 @@ func ParseSubjectVersion(text string) (subject string, version int32, err error)
 	return subject, version, err
 }
 
-// Transport makes one request. A refusal is a response, not an error.
+// Transport makes one request. An HTTP error status is returned as a response, not as an error.
 type Transport func(context.Context, schemaapi.Request) (schemaapi.Response, error)
 
 // Client talks to one registry. A scope is a subject, a context (":.name:"), or "" for the registry.
@@ -63,7 +63,7 @@ func (c *Client) WithTimeout(d time.Duration) *Client {
 	})
 }
 
-// Is reports whether err is a refusal with one of some codes or HTTP statuses.
+// Is reports whether err is a registry error with one of the given error codes or HTTP statuses.
 func Is(err error, codes ...schemaapi.Code) bool {
 	e, ok := errors.AsType[*schemaapi.Error](err)
 	return ok && (slices.Contains(codes, e.Code) || slices.Contains(codes, schemaapi.Code(e.Code.Status())))
@@ -74,7 +74,7 @@ type transportError struct{ error }
 
 func (e transportError) Unwrap() error { return e.error }
 
-// Unavailable reports whether err is about the registry or the login, rather than what was asked for.
+// Unavailable reports whether err is a failure of the registry or of authentication, rather than specific to the requested item.
 func Unavailable(err error) bool {
 	if e, ok := errors.AsType[*schemaapi.Error](err); ok {
 		const tooManyRequests = 429
@@ -88,7 +88,7 @@ func MarkUnavailable(err error) error { return transportError{err} }
 
 // Do makes any request. The bodies in and out may be nil.
 func (c *Client) Do(ctx context.Context, method, path string, in, out any) (err error) {
-	// Servers drop such segments, so the request would reach another route.
+	// Servers drop empty path segments, so the request would reach another route.
 	if route, _, _ := strings.Cut(path, "?"); strings.Contains(route+"/", "//") {
 		return schemaapi.Errorf(schemaapi.InvalidSubject, "the subject is empty")
 	}
@@ -129,7 +129,7 @@ func escape(segment string) string {
 	return strings.ReplaceAll(url.QueryEscape(segment), "+", "%20")
 }
 
-// versionPath names all versions if version is 0.
+// versionPath returns the path of a version, or of the subject's list of versions if version is 0.
 func versionPath(subject string, version int32) string {
 	path := "/subjects/" + escape(subject) + "/versions"
 	switch version {
@@ -227,7 +227,9 @@ func (c *Client) ContextOf(ctx context.Context, subject string, id int32) (scope
 // ByGUID is like ByID, for a schema of any context. Only one with references gets a Subject.
 func (c *Client) ByGUID(ctx context.Context, guid schema.GUID) (schemaapi.Schema, error) {
 	s, err := c.getSchema(ctx, "/schemas/guids/%v", guid)
-	s.Subject, s.Version, s.GUID = "", 0, guid.String()
+	s.Subject = ""
+	s.Version = 0
+	s.GUID = guid.String()
 	if err != nil || len(s.References) == 0 {
 		return s, err
 	}
@@ -238,7 +240,7 @@ func (c *Client) ByGUID(ctx context.Context, guid schema.GUID) (schemaapi.Schema
 	return s, err
 }
 
-// Uses returns the live versions that have a schema.
+// Uses returns the live subject versions that use a schema id.
 func (c *Client) Uses(ctx context.Context, scope string, id int32) ([]schemaapi.SubjectVersion, error) {
 	return get[[]schemaapi.SubjectVersion](ctx, c, "%s/schemas/ids/%d/versions", inContext(scope), id)
 }
@@ -248,7 +250,7 @@ func (c *Client) ReferencedBy(ctx context.Context, subject string, version int32
 	return get[[]int32](ctx, c, "%s/referencedby", versionPath(subject, version))
 }
 
-// Register returns the version that has a schema, and adds one if necessary.
+// Register registers d under a subject unless it is already there, and returns its version.
 func (c *Client) Register(ctx context.Context, subject string, d schema.Definition, normalize bool) (s schemaapi.Schema, err error) {
 	query := fmt.Sprint("?normalize=", normalize)
 	err = c.Do(ctx, "POST", versionPath(subject, 0)+query, d, &s)

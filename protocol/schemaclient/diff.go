@@ -11,7 +11,7 @@ import (
 	"chronik/protocol/schemaapi"
 )
 
-// Text lays out all that makes up a schema's identity, for Diff.
+// Text formats a schema with its references, metadata and rules, as input for Diff.
 func (c *Client) Text(ctx context.Context, s schemaapi.Schema) (string, error) {
 	parsed, err := c.Parse(ctx, s)
 	if err != nil {
@@ -40,7 +40,8 @@ type DiffLine struct {
 
 func (l DiffLine) String() string { return strings.TrimPrefix(l.Op, "@") + l.Text }
 
-// Diff returns the changed lines with some around them. If around is negative, it returns all lines and no headers.
+// Diff returns a unified diff; around is the number of context lines. If it is negative, Diff returns all lines and no
+// hunk headers.
 func Diff(before, after string, around int) []DiffLine {
 	before, after = strings.TrimSuffix(before, "\n")+"\n", strings.TrimSuffix(after, "\n")+"\n"
 	out, whole := []DiffLine{}, around < 0

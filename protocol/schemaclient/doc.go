@@ -4,5 +4,5 @@
 //  1. A Client keeps no state, and is safe for concurrent use. A refusal is a *schemaapi.Error.
 //  2. An import only reads its source, never replaces a version, and deletes nothing permanently. SetAside deletes a
 //     version only once another subject has its id.
-//  3. A version is imported only once all that it references are the same in both registries.
+//  3. A version is imported only once all its references are identical in both registries.
 package schemaclient

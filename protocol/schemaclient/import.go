@@ -17,25 +17,25 @@ import (
 // maxOutages is how many items in a row may find a registry unavailable before an import gives up.
 const maxOutages = 5
 
-// Import copies versions with their ids and GUIDs, soft deletions and configs. It can be repeated, but two must not
-// run at once. Both clients need a timeout, since modes are restored even after the context has ended.
+// Import copies versions with their ids and GUIDs, soft deletions and configs. It is safe to repeat, but two imports
+// must not run at once. Both clients need a timeout, since modes are restored even after ctx is cancelled.
 type Import struct {
 	From, To *Client
-	// Prefix selects subjects. What they reference is copied too, but no config of a context or the registry.
+	// Prefix selects subjects by name. Their references are copied too. If it is set, context and global configs are not copied.
 	Prefix string
 	// Skip, if set, leaves out subjects, unless others reference them.
 	Skip func(subject string) bool
-	// Keep, if set, names the subjects and contexts that the target administers. Such a subject only gets new
-	// versions, unless it is new, and such a context a config only if it has none.
+	// Keep, if set, reports whether the target administers a subject or context. Such a subject only receives new
+	// versions, unless the import creates it. Such a context receives a config only if it has none.
 	Keep func(scope string) bool
 	// Context, such as ":.name:", receives the source's default context.
 	Context           string
 	NoConfigs, DryRun bool
-	// Vacated has the target's versions that a dry run takes for moved aside.
+	// Vacated holds the target's versions that a dry run treats as already moved aside.
 	Vacated map[schemaapi.SubjectVersion]bool
-	// Topics are those whose subjects may have a config but no version. No route lists such subjects.
+	// Topics lists the topics whose subjects may have a config but no version. The API cannot list such subjects.
 	Topics []string
-	// Progress, if set, is told about each subject.
+	// Progress, if set, is called after each subject.
 	Progress func(done, total int)
 }
 
@@ -49,7 +49,7 @@ type Report struct {
 	Failures  []Failure `json:"failures"`
 	// Added has the versions that Imported counts.
 	Added map[schemaapi.SubjectVersion]bool `json:"-"`
-	// Kept has the contexts whose differing config stayed because of Keep; "" is the global one.
+	// Kept lists the contexts whose differing config was preserved because of Keep; "" is the global config.
 	Kept []string `json:"-"`
 }
 
@@ -61,21 +61,21 @@ type Failure struct {
 	Unlisted bool `json:"-"`
 }
 
-// importer is one run. Its subjects are named as in the source.
+// importer is the state of one import. It uses the source's subject names.
 type importer struct {
 	Import
 	Report
 	modes    importModes
 	ids      idReservations
-	versions map[schemaapi.SubjectVersion]error // those that were visited; nil if the target has the same
-	order    []schemaapi.SubjectVersion         // of those with nil; references come first
+	versions map[schemaapi.SubjectVersion]error // the result for each visited version; nil if copied or identical
+	order    []schemaapi.SubjectVersion         // the versions with a nil result, references first
 	deleted  map[schemaapi.SubjectVersion]bool  // in the source
 	listed   map[string][]int32
 	outages  int
 	stop     context.CancelCauseFunc
 }
 
-// Run returns an error only if it had to stop early. The report has the items that failed.
+// Run performs the import. It returns an error only if it had to stop early; the report lists the items that failed.
 func (i Import) Run(ctx context.Context) (Report, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -121,6 +121,7 @@ func (m *importer) target(subject string) string { return schemaapi.Qualify(m.Co
 
 func (m *importer) keeps(scope string) bool { return m.Keep != nil && m.Keep(scope) }
 
+// record adds an item's error, if any, to the report, and stops the import if a registry is down.
 func (m *importer) record(ctx context.Context, subject string, version int32, err error) {
 	if err != nil && ctx.Err() == nil {
 		unlisted := version == 0 && errors.As(err, new(listError)) && !Is(err, schemaapi.SubjectNotFound)
@@ -131,7 +132,7 @@ func (m *importer) record(ctx context.Context, subject string, version int32, er
 	if !Unavailable(err) {
 		m.outages = 0
 	}
-	if m.outages == maxOutages { // unless it is only these items that fail
+	if m.outages == maxOutages { // probe both registries, since perhaps only these items fail
 		m.outages = 0
 		for _, c := range []*Client{m.From, m.To} {
 			if _, err := c.Config(ctx, ""); Unavailable(err) {
@@ -181,7 +182,7 @@ func (m *importer) copySubject(ctx context.Context, subject string) {
 		err = m.copyConfig(ctx, subject)
 	}
 	if copied && !m.DryRun {
-		err = cmp.Or(err, m.modes.adopt(ctx, m.target(subject)))
+		err = cmp.Or(err, m.modes.claimLeftover(ctx, m.target(subject)))
 	}
 	if err != nil {
 		m.record(ctx, subject, 0, err)
@@ -248,7 +249,7 @@ func (m *importer) copyVersion(ctx context.Context, v schemaapi.SubjectVersion, 
 	case have.ID != s.ID:
 		return fmt.Errorf("this version has id %d in the source, but %d in the target; import into another context", s.ID, have.ID)
 	default:
-		if err := m.checkSame(ctx, s, have); err != nil { // first: the advice below needs a copy in the source
+		if err := m.checkSame(ctx, s, have); err != nil { // checked first: deleting, as advised below, is safe only if they match
 			return err
 		}
 		if have.Deleted && !m.deleted[v] && !m.keeps(v.Subject) {
@@ -259,7 +260,7 @@ func (m *importer) copyVersion(ctx context.Context, v schemaapi.SubjectVersion, 
 	return nil
 }
 
-// checkSame compares two schemas that have one id.
+// checkSame returns an error unless two schemas with the same id have the same definition and GUID.
 func (m *importer) checkSame(ctx context.Context, want, have schemaapi.Schema) error {
 	if !want.Equal(have.Definition) {
 		a, err1 := m.To.Parse(ctx, want)
@@ -318,7 +319,8 @@ func (m *importer) copyDeletion(ctx context.Context, v schemaapi.SubjectVersion)
 	return nil
 }
 
-// copyUnlistedConfigs tries the subjects of Topics, and Prefix itself. listed is sorted.
+// copyUnlistedConfigs copies the configs of subjects without versions, guessing their names from Topics and Prefix.
+// listed holds the source's other subjects, sorted.
 func (m *importer) copyUnlistedConfigs(ctx context.Context, listed []string) {
 	names := map[string]bool{m.Prefix: true}
 	for _, topic := range m.Topics {
@@ -340,7 +342,7 @@ func (m *importer) copyUnlistedConfigs(ctx context.Context, listed []string) {
 			continue
 		}
 		if err == nil {
-			_, err = m.To.Versions(ctx, m.target(subject), true) // if it has any, it is unrelated
+			_, err = m.To.Versions(ctx, m.target(subject), true) // a target subject with versions is unrelated
 		}
 		if Is(err, schemaapi.SubjectNotFound) {
 			err = m.copyConfig(ctx, subject)

@@ -11,12 +11,13 @@ import (
 	"chronik/protocol/schemaapi"
 )
 
-// importModes puts single subjects in mode IMPORT, so that all others keep taking new versions.
+// importModes puts individual subjects in IMPORT mode, so that all others keep accepting new versions.
 type importModes struct {
 	registry *Client
-	previous map[string]schemaapi.Mode // the own modes to restore; "" for none
+	previous map[string]schemaapi.Mode // the subject-level modes to restore; "" if inherited
 }
 
+// open puts a subject in IMPORT mode until restore is called, unless it is already in that mode.
 func (m importModes) open(ctx context.Context, subject string) error {
 	if _, ok := m.previous[subject]; ok {
 		return nil
@@ -31,7 +32,7 @@ func (m importModes) open(ctx context.Context, subject string) error {
 	if err != nil {
 		return err
 	}
-	// Not interrupted: it could otherwise take effect after restore.
+	// A cancelled request could still take effect after restore, so this one ignores cancellation.
 	err = m.registry.SetMode(context.WithoutCancel(ctx), subject, schemaapi.Import, true)
 	if err == nil || Unavailable(err) {
 		m.previous[subject] = own
@@ -39,8 +40,8 @@ func (m importModes) open(ctx context.Context, subject string) error {
 	return err
 }
 
-// adopt makes restore remove the mode that a killed import has left.
-func (m importModes) adopt(ctx context.Context, subject string) error {
+// claimLeftover makes restore also remove an IMPORT mode that a killed import left on the subject.
+func (m importModes) claimLeftover(ctx context.Context, subject string) error {
 	if _, ok := m.previous[subject]; ok {
 		return nil
 	}
@@ -68,14 +69,14 @@ func (m importModes) restore(ctx context.Context) (failures []Failure) {
 	return failures
 }
 
-// idReservations keep the target from giving out the source's ids. Records may carry even those whose schemas were
-// deleted, or cannot be imported.
+// idReservations keep the target from assigning ids that the source has used. Records may carry even ids whose schemas
+// were deleted or cannot be imported.
 type idReservations struct {
 	from, to *Client
 	next     map[string]int64 // by the source's context
 }
 
-// reserve covers an id and, the first time, all that the source admits to having used.
+// reserve raises the target's next id above id and, on the first call for a context, above the highest id that the source reports.
 func (r idReservations) reserve(ctx context.Context, source, target string, id int32) error {
 	if int64(id) < r.next[source] {
 		return nil

@@ -16,19 +16,19 @@ const (
 	failedRetries    = 3
 )
 
-// Pacer spaces and repeats the requests to an outside registry. It is not safe for concurrent use. Times are readings
-// of a monotonic clock. The zero Pacer lets requests go at full speed, until the registry throttles one.
+// Pacer rate-limits and retries the requests to an outside registry. It is not safe for concurrent use. Times are
+// readings of a monotonic clock. The zero Pacer imposes no limit until the registry throttles a request.
 type Pacer struct {
 	limited bool
 	next    time.Duration // before which no request starts
 }
 
-// NewPacer returns a Pacer that begins slowly if the host is known to have a limit for all its clients together.
+// NewPacer returns a Pacer, which is rate-limited from the start if the host is known to share one limit among all its clients.
 func NewPacer(host string) Pacer {
 	return Pacer{limited: strings.HasSuffix(strings.TrimSuffix(strings.ToLower(host), "."), ".confluent.cloud")}
 }
 
-// Admit returns 0 if a request may start now, and otherwise when to ask again.
+// Admit returns 0 if a request may start now, and otherwise how long to wait before asking again.
 func (p *Pacer) Admit(now time.Duration) (wait time.Duration) {
 	if !p.limited {
 		return 0
@@ -58,7 +58,7 @@ func (p *Pacer) Retry(now time.Duration, f Attempt) (wait time.Duration, again b
 	return wait, f.Retries < throttledRetries && wait <= maxPause
 }
 
-// RetryAfter reads that header, which has seconds or a date. It returns 0 if there is no valid one.
+// RetryAfter parses the Retry-After header, which holds seconds or a date. It returns 0 if the header is absent or invalid.
 func RetryAfter(h http.Header, now time.Time) time.Duration {
 	text := h.Get("Retry-After")
 	if date, err := http.ParseTime(text); err == nil {

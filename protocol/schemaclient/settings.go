@@ -18,7 +18,7 @@ func (c *Client) Config(ctx context.Context, scope string) (schemaapi.Config, er
 	return get[schemaapi.Config](ctx, c, "%s?defaultToGlobal=true", settingPath("config", scope))
 }
 
-// OwnConfig returns the zero Config if the scope only inherits one.
+// OwnConfig returns the config set on the scope itself, or the zero Config if the scope inherits its config.
 func (c *Client) OwnConfig(ctx context.Context, scope string) (schemaapi.Config, error) {
 	config, err := get[schemaapi.Config](ctx, c, "%s", settingPath("config", scope))
 	return config, unlessUnset(err)
@@ -41,7 +41,7 @@ func (c *Client) Mode(ctx context.Context, scope string) (schemaapi.Mode, error)
 	return m.Mode, err
 }
 
-// OwnMode returns "" if the scope only inherits a mode.
+// OwnMode returns the mode set on the scope itself, or "" if the scope inherits its mode.
 func (c *Client) OwnMode(ctx context.Context, scope string) (schemaapi.Mode, error) {
 	m, err := get[schemaapi.ModeSetting](ctx, c, "%s", settingPath("mode", scope))
 	return m.Mode, unlessUnset(err)

@@ -135,7 +135,7 @@ func (c *comparer) union(r, w *node, path string) bool {
 		}
 	}
 	if fit != nil && !c.quiet {
-		// Java's checker is content with any branch, but a decoder takes one by its name.
+		// Java's checker accepts any matching branch, but a decoder selects the branch by name.
 		if taken := branch(r, w, &c.Work); c.decide(taken, w) {
 			fit = taken
 		} else {

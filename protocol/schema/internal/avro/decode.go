@@ -24,7 +24,7 @@ func (s *Schema) DecodeTimes(payload []byte, size int) ([]byte, []Time, error) {
 	}
 	d := decoder{cursor: newCursor(payload), size: size, out: make([]byte, 0, max(0, min(size, 64+3*len(payload))))}
 	var err *verdict.PayloadError
-	if s.bare() {
+	if s.rawBytes() {
 		err = d.text(s.root, payload)
 	} else {
 		err = d.value(s.root)

@@ -36,7 +36,7 @@ func (s *Schema) EncodeJSON(text []byte, standard bool) ([]byte, error) {
 	if failure != nil {
 		return nil, failure
 	}
-	if s.bare() {
+	if s.rawBytes() {
 		_, length := binary.Varint(e.out)
 		return e.out[length:], nil
 	}

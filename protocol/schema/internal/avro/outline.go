@@ -6,7 +6,7 @@ import (
 	"chronik/protocol/schema/internal/shape"
 )
 
-// promotions has the kinds that can replace each other in a compatible change.
+// promotions lists the groups of types that can replace each other in a compatible change.
 var promotions = [][]string{{"int", "long", "float", "double"}, {"bytes", "string"}}
 
 // Outline returns the type of the values. Of a top-level union, it returns the payload's branch.
@@ -36,7 +36,7 @@ func (s *Schema) buildOutlines() {
 		}
 	}
 	s.memory += g.Finish()
-	if s.bare() { // not encoded as a branch would be
+	if s.rawBytes() { // not encoded as a branch would be
 		s.outlines[0].Labels = nil
 	}
 }

@@ -147,7 +147,7 @@ func (p *parser) parse(v *jsontree.Value, space, path string) (n *node, err erro
 	return n, nil
 }
 
-// natural returns a negative number unless v is a non-negative 32-bit integer.
+// natural returns v as a non-negative 32-bit integer, or a negative number if it is not one.
 func natural(v *jsontree.Value) int {
 	if v.Is(jsontree.Number) {
 		if n, err := strconv.ParseInt(v.Text, 10, 32); err == nil {

@@ -13,7 +13,7 @@ func (s *Schema) CanRead(writer *Schema, payload []byte) error {
 	if err := writer.Validate(nil, payload); err != nil {
 		return err
 	}
-	if writer.bare() {
+	if writer.rawBytes() {
 		payload = append(binary.AppendVarint(nil, int64(len(payload))), payload...)
 	}
 	r := resolver{newCursor(payload), limit.Work{Steps: limit.Comparison + 64*len(payload)}, newDefaults()}

@@ -79,9 +79,9 @@ func (s *Schema) Memory() int { return s.memory + len(s.canonical) }
 // RecordName returns the full name of the top-level type, if it has one.
 func (s *Schema) RecordName([]int) string { return s.root.name }
 
-// bare reports whether a payload is the bytes themselves. Confluent's serializers write no length if that is the
-// top-level type, whatever its logical type.
-func (s *Schema) bare() bool { return s.root.kind == kindBytes }
+// rawBytes reports whether payloads are raw bytes without Avro's length prefix. Confluent's serializers omit the length
+// if the top-level type is bytes, whatever its logical type.
+func (s *Schema) rawBytes() bool { return s.root.kind == kindBytes }
 
 func (n *node) named() bool { return n.kind >= kindRecord }
 

@@ -62,7 +62,7 @@ func (n *node) scalarKind() shape.Kind {
 	return shape.LocalTimestamp
 }
 
-// unionShape has a field for each branch but null.
+// unionShape returns a struct with a field for each non-null branch, or the branch's own shape if there is only one.
 func (n *node) unionShape(b *shape.Builder) *shape.Shape {
 	branches, names := namedBranches(n.branches[:min(len(n.branches), shape.MaxLeaves+2)]) // enough to be too large
 	if len(branches) == 1 {
@@ -71,7 +71,7 @@ func (n *node) unionShape(b *shape.Builder) *shape.Shape {
 	return b.Struct(n, len(branches), func(i int) shape.Field { return shape.Field{Name: names[i], Shape: branches[i].shape(b)} })
 }
 
-// namedBranches leaves out null. A name lacks the namespace, unless two branches would share it.
+// namedBranches returns the non-null branches and their names. A name includes its namespace only if it would be ambiguous.
 func namedBranches(all []*node) (branches []*node, names []string) {
 	uses := map[string]int{}
 	for _, branch := range all {

@@ -8,7 +8,7 @@ import (
 	"chronik/protocol/schema/internal/shape"
 )
 
-// timeUnits has the logical types that count time.
+// timeUnits maps the logical types for dates and times to their units.
 var timeUnits = map[string]time.Duration{
 	"date":                   24 * time.Hour,
 	"time-millis":            time.Millisecond,
@@ -21,7 +21,8 @@ var timeUnits = map[string]time.Duration{
 	"local-timestamp-nanos":  time.Nanosecond,
 }
 
-// timeUnit returns 0 unless n counts time. The specification ignores a logical type on another type than its own.
+// timeUnit returns the unit of n's logical date or time type, or 0. The specification ignores a logical type on the
+// wrong base type.
 func (n *node) timeUnit() time.Duration {
 	base := kindLong
 	if n.logical == "date" || n.logical == "time-millis" {
@@ -33,7 +34,7 @@ func (n *node) timeUnit() time.Duration {
 	return timeUnits[n.logical]
 }
 
-// connectTime returns the time that n is by its name in Kafka Connect, if any. A logical type takes precedence.
+// connectTime returns the time type that n's "connect.name" property declares, if any. A logical type takes precedence.
 func (n *node) connectTime() shape.TimeType {
 	t := shape.ConnectTimes[n.source.Get("connect.name").Str()]
 	fits := n.kind == kindInt || n.kind == kindLong
@@ -46,7 +47,7 @@ func (n *node) connectTime() shape.TimeType {
 	return t
 }
 
-// timesOfDay has Debezium's types, among which it chooses by a column's precision.
+// timesOfDay maps Debezium's time-of-day types to their units. Debezium chooses among them by a column's precision.
 var timesOfDay = map[string]time.Duration{
 	"io.debezium.time.Time":      time.Millisecond,
 	"io.debezium.time.MicroTime": time.Microsecond,

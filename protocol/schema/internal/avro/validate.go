@@ -31,9 +31,9 @@ func (s *Schema) Validate(_ []int, payload []byte) error {
 	return s.ValidateWithin(nil, payload, new(0))
 }
 
-// ValidateWithin is Validate, and takes a step for four values.
+// ValidateWithin is like Validate, and subtracts one from steps for every four values.
 func (s *Schema) ValidateWithin(_ []int, payload []byte, steps *int) error {
-	if s.bare() {
+	if s.rawBytes() {
 		return nil
 	}
 	c := newCursor(payload)
@@ -87,6 +87,7 @@ func (c *cursor) bytes() ([]byte, bool) {
 
 func malformed(n *node) *verdict.PayloadError { return verdict.Errorf("truncated or invalid %s", n) }
 
+// check validates and skips one value of type n.
 func (c *cursor) check(n *node, depth int) *verdict.PayloadError {
 	var b []byte
 	var x int64

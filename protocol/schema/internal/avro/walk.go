@@ -32,7 +32,7 @@ func (s *Schema) Walk(_ []int, payload []byte, t *shape.Target, v shape.Visitor)
 	w := walkers.Get().(*walker)
 	w.cursor, w.Output = newCursor(payload), shape.NewOutput(v, payload)
 	var invalid *verdict.PayloadError
-	if s.bare() {
+	if s.rawBytes() {
 		invalid = w.binary(s.root, t, payload)
 	} else {
 		invalid = cmp.Or(w.visit(s.root, t, 0), w.end())
@@ -143,15 +143,17 @@ func (w *walker) asJSON(n *node, t *shape.Target, depth int) *verdict.PayloadErr
 		return err
 	}
 	after := w.cursor
-	w.pos, w.values = start, math.MaxInt // they are counted
+	w.pos, w.values = start, math.MaxInt // check has already counted the values
 	err := w.json(t, func() *verdict.PayloadError { return w.value(n) })
 	w.cursor = after
 	return err
 }
 
-// json visits what write decodes. Of valid data, only a decimal can fail.
+// json passes the JSON that write produces to the visitor. On validated data, only a decimal can fail to decode.
 func (w *walker) json(t *shape.Target, write func() *verdict.PayloadError) *verdict.PayloadError {
-	w.out, w.times, w.size = w.out[:0], w.times[:0], w.Room
+	w.out = w.out[:0]
+	w.times = w.times[:0]
+	w.size = w.Room
 	err := write()
 	switch {
 	case w.full:
@@ -222,7 +224,7 @@ func (w *walker) pairs(n *node, t *shape.Target, depth int) *verdict.PayloadErro
 	entries := w.entries[base:]
 	end := w.pos
 	values := w.values
-	w.values = math.MaxInt // they are counted
+	w.values = math.MaxInt // check has already counted the values
 	key := func(e entry) []byte { return w.data[e.key:e.value] }
 	slices.SortStableFunc(entries, func(a, b entry) int { return bytes.Compare(key(a), key(b)) })
 	for i, e := range entries {

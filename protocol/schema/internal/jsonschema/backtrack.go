@@ -10,7 +10,8 @@ import (
 	"chronik/protocol/schema/internal/limit"
 )
 
-// The names of the groups that stand for lookarounds. That of a backreference is again and a group's name.
+// The names of the capture groups that represent lookarounds. A backreference is a group named "again" plus the
+// referenced group's name.
 const (
 	ahead     = "ahead"
 	notAhead  = "notAhead"
@@ -21,8 +22,8 @@ const (
 
 const maxStates = 1 << 18 // that a match remembers at a time
 
-// program runs a pattern by backtracking. Libraries for that stop by the clock; this counts
-// steps, so that a verdict does not depend on the node's load.
+// program matches a pattern by backtracking. Backtracking libraries use a timeout; program counts steps instead, so that
+// the result does not depend on the node's load.
 type program struct {
 	*syntax.Prog
 	names      []string

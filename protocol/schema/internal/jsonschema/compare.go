@@ -35,12 +35,12 @@ type comparer struct {
 	*verdict.Comparison
 	*memo
 	quiet bool
-	// exact demands a proof. Without it, what Confluent's registry takes on trust passes: that branches of oneOf and
-	// patterns do not overlap, that defaults are filled in, and that keywords such as "if" refuse nothing new.
+	// exact demands a proof. Otherwise the comparison makes the same assumptions as Confluent's registry: branches of
+	// oneOf and patterns do not overlap, defaults are filled in, and keywords such as "if" reject nothing new.
 	exact bool
 }
 
-// Compare checks that s accepts the documents of the writer's schema. What it only takes on trust gets a warning.
+// Compare checks that s accepts the documents of the writer's schema. Changes that pass without a proof produce warnings.
 func (s *Schema) Compare(writer *Schema, into *verdict.Comparison) {
 	if s.compare(writer, into, false) {
 		into.Advise(func() { s.compare(writer, into, true) })
@@ -72,6 +72,7 @@ func (c comparer) refuse(code, path, reason, remedy string) bool {
 	return false
 }
 
+// flatten returns the terms that all values of root meet, following $ref and allOf.
 func (c comparer) flatten(root *node) []term {
 	terms, ok := c.terms[root]
 	if ok {
@@ -102,7 +103,7 @@ func (c comparer) types(n *node) typeSet {
 	return types
 }
 
-// every reports whether f holds for all of the list. It goes on after a failure only to explain.
+// every reports whether f holds for all elements. Unless c is quiet, it continues after a failure to report the other problems.
 func every[T any](c comparer, list []T, f func(T) bool) bool {
 	ok := true
 	for _, x := range list {
@@ -114,7 +115,7 @@ func every[T any](c comparer, list []T, f func(T) bool) bool {
 	return ok
 }
 
-// some reports whether f holds for one of a non-empty list. If not, it explains the most similar one.
+// some reports whether f holds for an element of a non-empty list. If not, it explains the failure of the most similar element.
 func some[T any](c comparer, list []T, f func(comparer, T) bool, similarity func(T) int) bool {
 	ok := slices.ContainsFunc(list, func(x T) bool { return !c.Spend(1) || f(c.quietly(), x) })
 	if !ok && !c.quiet {
@@ -152,8 +153,8 @@ func (c comparer) readsTypes(r, w *node, types typeSet, path string) bool {
 	})
 }
 
-// within returns a schema for the values of a part, such as a branch, that also meet the keywords of the whole.
-// It leaves out the whole's unions, so that splitting them ends.
+// within returns a schema for the values of a part, such as a branch, that also meet the keywords of the whole. It omits
+// the whole's unions, so that the recursion into branches terminates.
 func (c comparer) within(whole, part *node) *node {
 	part = c.definition(part)
 	joined, terms := part, slices.Clip(c.flatten(part))
@@ -178,7 +179,7 @@ func (c comparer) within(whole, part *node) *node {
 // part undoes within.
 func (c comparer) part(n *node) *node { return cmp.Or(c.parts[n], n) }
 
-// definition returns the schema that n only refers to, or n.
+// definition returns the referenced schema if n is only a reference, and otherwise n.
 func (c comparer) definition(n *node) *node {
 	if terms := c.flatten(n); len(terms) == 1 && len(c.flatten(terms[0].node)) == 1 {
 		return terms[0].node
@@ -186,6 +187,8 @@ func (c comparer) definition(n *node) *node {
 	return cmp.Or(n, anything)
 }
 
+// holds decides a goal and memoizes the result. A goal is assumed true while it is being proved, so that recursive
+// schemas terminate. If the proof fails, the results that may rest on that assumption are discarded.
 func (c comparer) holds(g goal, path string) bool {
 	g.writer = c.definition(g.writer) // all its uses share one goal
 	g.types &= c.types(g.writer)
@@ -335,7 +338,7 @@ func (c comparer) candidates(g goal, t typeSet) []*node {
 	if !c.Lenient || t != objectType {
 		return list
 	}
-	// Leniently, any object would read an unrelated one, and hide a changed property in the related branch.
+	// Under the lenient policy, an unrelated object branch would match, and hide a changed property in the related branch.
 	best, writer := 0, c.part(g.writer)
 	for _, b := range list {
 		best = max(best, c.similarity(b, writer))

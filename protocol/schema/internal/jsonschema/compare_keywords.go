@@ -103,7 +103,8 @@ func (c comparer) bound(b bound, ws facts, path string) bool {
 	was := ""
 	for _, w := range ws {
 		for _, other := range w.bounds {
-			if other.of == b.of && other.side == b.side && (b.admits(other.value) || (other.exclusive && other.value == b.value)) {
+			sameKind := other.of == b.of && other.side == b.side
+			if sameKind && (b.admits(other.value) || (other.exclusive && other.value == b.value)) {
 				return true
 			}
 			if other.keyword == b.keyword {
@@ -146,7 +147,9 @@ func (c comparer) excludes(g goal, ws facts) bool {
 
 // conditions compares the keywords that Confluent's registry ignores.
 func (c comparer) conditions(g goal, ws facts, path string) bool {
-	r, q, ok := g.reader.node, c.quietly(), true
+	r := g.reader.node
+	q := c.quietly()
+	ok := true
 	if r.when != nil && (!q.then(g, ws) || !q.otherwise(g, ws)) {
 		ok = c.unproven(`"if", "then" or "else"`, path)
 	}

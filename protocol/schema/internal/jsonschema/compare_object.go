@@ -66,8 +66,8 @@ func (c comparer) addedLeniently(r *node, ws facts, writer *node, name string) b
 		slices.ContainsFunc(ws, func(w *node) bool { return len(c.covering(facts{w}, name)) == 0 })
 }
 
-// property compares the schemas that apply to a property. The lenient policy lets it come, and go unless the writer
-// requires it.
+// property compares the schemas that apply to a property. The lenient policy allows adding the property, and removing it
+// unless the writer requires it.
 func (c comparer) property(r *node, ws facts, name string, declared, required bool, parent string) bool {
 	path := verdict.Join(parent, name)
 	readers, writers := r.covering(nil, name, &c.Work), c.covering(ws, name)

@@ -10,14 +10,14 @@ func (n *node) rest(of typeSet) *node {
 	return n.unevaluatedItems
 }
 
-// withoutRest returns a copy of n that evaluates only what n does before it turns to the rest.
+// withoutRest returns a copy of n without unevaluatedProperties and unevaluatedItems.
 func (n *node) withoutRest() *node {
-	bare := *n
-	bare.unevaluatedProperties, bare.unevaluatedItems = nil, nil
-	return &bare
+	stripped := *n
+	stripped.unevaluatedProperties, stripped.unevaluatedItems = nil, nil
+	return &stripped
 }
 
-// evaluated merges what some schemas evaluate into one schema, which restricts nothing.
+// evaluated returns a schema that evaluates the same properties and items as all the nodes together, but restricts nothing.
 func (c comparer) evaluated(nodes []*node) *node {
 	sum := &node{types: allTypes, properties: map[string]*node{}}
 	for _, n := range nodes {
@@ -51,8 +51,9 @@ type closureKey struct {
 	optional bool
 }
 
-// closure restates the unevaluatedProperties and unevaluatedItems of n as additionalProperties and items. If optional,
-// all that n may evaluate is exempt, so the closure accepts at least what the keywords do; otherwise at most that.
+// closure restates the unevaluatedProperties and unevaluatedItems of n as additionalProperties and items. If optional is
+// set, members that n evaluates only conditionally are exempt too, so the result accepts a superset of the values that
+// the keywords accept. Otherwise it accepts a subset.
 func (c comparer) closure(n *node, optional bool) *node {
 	key := closureKey{n, optional}
 	if c.closures[key] != nil {

@@ -28,7 +28,7 @@ func (c comparer) sortedValues(n *node) []string {
 	return ids
 }
 
-// accepts validates a value against a term. If that takes too long, it returns unknown.
+// accepts validates a value against a term. If the steps run out, it returns the argument unknown.
 func (c comparer) accepts(t term, v *jsontree.Value, unknown bool) bool {
 	allowed := min(c.Steps, maxValueSteps)
 	run := validator{Work: limit.Work{Steps: allowed}}
@@ -79,6 +79,7 @@ func (c comparer) allTerms(schemas []*node) (terms []term) {
 	return terms
 }
 
+// empty reports whether it can prove that no value of the given types meets all terms. splits bounds the recursion.
 func (c comparer) empty(terms []term, types typeSet, splits int) bool {
 	if splits < 0 || !c.Spend(2+len(terms)) {
 		return false
@@ -166,7 +167,7 @@ func (c comparer) exclusive(g goal, path string) bool {
 	return true
 }
 
-// origins returns for each branch one of w that accepts all its values, or nil.
+// origins returns, for each of branches, a branch of the writer's oneOf w that accepts all its values, or nil.
 func (c comparer) origins(branches []*node, w term, g goal) []*node {
 	list := make([]*node, len(branches))
 	for i, b := range branches {

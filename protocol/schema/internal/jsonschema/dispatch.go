@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	minDispatch   = 8       // branches of a union that gets a dispatch
-	dispatchSteps = 1 << 19 // to build those of a schema; the remaining unions get none
+	minDispatch   = 8       // the fewest branches for which a union gets a dispatch
+	dispatchSteps = 1 << 19 // the budget for building a schema's dispatches; further unions get none
 )
 
 // dispatch finds the branches of a large union that a value may match, so that the others cost nothing.
@@ -25,8 +25,8 @@ type dispatch struct {
 	others  []int
 }
 
-// outline has what a branch demands of all values, as far as a dispatch can use it.
-type outline struct {
+// branchConstraints holds the constraints of a union branch that a dispatch can index.
+type branchConstraints struct {
 	enum     map[string]*jsontree.Value
 	tags     map[string]map[string]*jsontree.Value
 	required []string
@@ -47,11 +47,11 @@ func newDispatch(branches []*node, work *limit.Work) *dispatch {
 		return nil
 	}
 	d := &dispatch{byValue: map[string][]int{}, byTag: map[string][]int{}, byName: map[string][]int{}}
-	outlines := make([]outline, len(branches))
+	constraints := make([]branchConstraints, len(branches))
 	tagged, requiring := map[string]int{}, map[string]int{}
 	values := map[string]map[string]bool{} // of each property with an enum
 	for i, b := range branches {
-		o := outline{enum: enumOf(b, work), tags: map[string]map[string]*jsontree.Value{}}
+		o := branchConstraints{enum: enumOf(b, work), tags: map[string]map[string]*jsontree.Value{}}
 		for _, part := range applied(b, false, work) {
 			if !work.Spend(len(part.required) + len(part.declared)) {
 				return nil
@@ -81,9 +81,9 @@ func newDispatch(branches []*node, work *limit.Work) *dispatch {
 		for _, name := range o.required {
 			requiring[name]++
 		}
-		outlines[i] = o
+		constraints[i] = o
 	}
-	for i, o := range outlines {
+	for i, o := range constraints {
 		switch tag := o.tags[d.tag]; {
 		case work.Exhausted():
 			return nil
@@ -141,7 +141,7 @@ func (c *validator) candidates(t term, v *jsontree.Value) []*node {
 	}
 	c.Spend(1 + len(found)/4)
 	if len(found) == 0 {
-		return branches[:1] // for its reason
+		return branches[:1] // none matches, but validating one yields an error message
 	}
 	slices.Sort(found)
 	list := make([]*node, len(found))

@@ -23,7 +23,7 @@ var boundKeywords = []bound{
 	{keyword: "maxProperties", of: objectType, side: 1},
 }
 
-// firstDraft has the keywords that earlier drafts ignore.
+// firstDraft maps keywords to the draft that introduced them. Earlier drafts ignore them.
 var firstDraft = map[string]int{"const": 6, "contains": 6, "propertyNames": 6, "if": 7, "then": 7, "else": 7,
 	"dependentRequired": 2019, "dependentSchemas": 2019, "minContains": 2019, "maxContains": 2019, "$recursiveRef": 2019,
 	"unevaluatedItems": 2019, "unevaluatedProperties": 2019, "prefixItems": 2020, "$dynamicRef": 2020}
@@ -86,16 +86,21 @@ func (k keywords) read() {
 		}
 	}
 	k.p.pending = append(k.p.pending, n.refs...)
-	if len(n.refs) > 0 && n.resource.draft < 2019 { // these drafts ignore what stands beside a $ref
+	if len(n.refs) > 0 && n.resource.draft < 2019 { // these drafts ignore the siblings of a $ref
 		n.constrains = false
 		return
 	}
-	n.allOf, n.anyOf, n.oneOf = k.schemas("allOf"), k.schemas("anyOf"), k.schemas("oneOf")
+	n.allOf = k.schemas("allOf")
+	n.anyOf = k.schemas("anyOf")
+	n.oneOf = k.schemas("oneOf")
 	if len(n.anyOf)+len(n.oneOf) > 0 {
 		k.p.unions = append(k.p.unions, n)
 	}
 	n.constrains = false // only the keywords from here on count
-	n.not, n.when, n.then, n.otherwise = k.schema("not"), k.schema("if"), k.schema("then"), k.schema("else")
+	n.not = k.schema("not")
+	n.when = k.schema("if")
+	n.then = k.schema("then")
+	n.otherwise = k.schema("else")
 	if v := k.get("pattern", jsontree.String); v != nil {
 		n.pattern = k.pattern("pattern", v.Text)
 	}

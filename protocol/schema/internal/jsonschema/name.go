@@ -50,7 +50,7 @@ func (s *Schema) branchName(v *jsontree.Value, size int) (name string) {
 	return name
 }
 
-// onlyBranch returns nil unless a valid value matches exactly one branch.
+// onlyBranch returns the branch of u that the valid value v matches, or nil unless there is exactly one.
 func (c *validator) onlyBranch(u term, v *jsontree.Value) (only *node) {
 	for _, b := range c.candidates(u, v) {
 		switch {

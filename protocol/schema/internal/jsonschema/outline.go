@@ -25,7 +25,7 @@ type outliner struct {
 }
 
 type outlineKey struct {
-	shape.TimeType        // has the kind of other types too
+	shape.TimeType        // its Kind is also set for types that are not times
 	nodes          string // the addresses of the subschemas that describe the parts
 }
 
@@ -98,7 +98,7 @@ func (g *outliner) container(kind shape.Kind, nodes []*node) shape.Outline {
 	return o
 }
 
-// scalarType returns a time only if all subschemas of that type agree on it.
+// scalarType returns the kind of a scalar. That is a date or timestamp only if all subschemas of its JSON type agree.
 func scalarType(types typeSet, nodes []*node) shape.TimeType {
 	plain := shape.TimeType{Kind: shape.JSON}
 	switch types {
@@ -159,7 +159,7 @@ func (g *outliner) applicable(nodes []*node) (all []*node) {
 	return all
 }
 
-// typesOf returns the types that n's values can have, or more.
+// typesOf returns a superset of the types that n's values can have.
 func (g *outliner) typesOf(n *node, hops int) typeSet {
 	if n == nil || hops > maxHops {
 		return allTypes

@@ -94,7 +94,7 @@ func Parse(text string, references map[string]string, strict bool) (*Schema, err
 	return s, nil
 }
 
-// dynamicHash returns "" unless a reference has several possible targets.
+// dynamicHash returns a hash of all documents if a dynamic reference has several possible targets, and otherwise "".
 func (p *parser) dynamicHash() string {
 	if !slices.ContainsFunc(p.pending, func(ref *reference) bool { return ref.dynamic && p.dynamic[ref.anchor] > 1 }) {
 		return ""

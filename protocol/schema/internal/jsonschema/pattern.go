@@ -190,7 +190,8 @@ func (t *translator) repeat() bool {
 	if err == nil && to != "" {
 		high, err = strconv.Atoi(to)
 	}
-	if !closed || err != nil || low < 0 || high < low || high <= maxRepeat {
+	malformed := !closed || err != nil || low < 0 || high < low
+	if malformed || high <= maxRepeat {
 		return false
 	}
 	atom := string(t.out[t.atom:])
@@ -243,8 +244,8 @@ type property struct {
 	negated bool
 }
 
-// propertyMark, an index and a brace stand for a property until the end, so that its class does not count as text.
-// The byte is not UTF-8, so no pattern has it.
+// propertyMark, followed by an index and "}", is a placeholder for a Unicode property until withProperties expands it,
+// so that the expansion does not count towards maxPatternText. Byte 0xff is invalid UTF-8, so no pattern contains it.
 const propertyMark = "\\p{\xff"
 
 func (t *translator) property(negated bool) {
@@ -288,7 +289,7 @@ func (t *translator) backreference(group int) {
 	t.out = fmt.Appendf(t.out, "(?P<%s%d>)", again, group)
 }
 
-// codeUnit takes the prefix and four hexadecimal digits, or returns -1.
+// codeUnit consumes prefix and four hexadecimal digits and returns their value, or -1 if they do not come next.
 func (t *translator) codeUnit(prefix string) rune {
 	if rest, ok := strings.CutPrefix(t.rest, prefix); ok && len(rest) >= 4 {
 		if n, err := strconv.ParseUint(rest[:4], 16, 16); err == nil {

@@ -143,8 +143,8 @@ type dependency struct {
 	schema   *node
 }
 
-// identity returns a text that is equal for equal values. The caller pays for its length; the numbers are charged
-// here, because padding makes them longer than their identity.
+// identity returns a canonical text, which is equal for equal values. The caller charges its length to work. Numbers are
+// charged here, because zero padding can make them longer than their canonical text.
 func identity(v *jsontree.Value, work *limit.Work) string {
 	if v == nil {
 		return ""

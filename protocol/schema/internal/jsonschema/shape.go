@@ -49,7 +49,7 @@ func (n *node) describe() (*node, shape.Kind) {
 	return nil, shape.JSON
 }
 
-// kind goes by n's own keywords. Authors often leave out the type beside properties or items.
+// kind derives a kind from n's own keywords. Authors often omit "type" next to "properties" or "items".
 func (n *node) kind() shape.Kind {
 	t := n.types &^ nullType
 	untyped := n.types == allTypes

@@ -55,7 +55,7 @@ func (n *node) options() (list []option) {
 }
 
 // applied returns root and the subschemas that apply to each of its values; if optional, also those that may apply.
-// It takes a dynamic reference for its first target.
+// A dynamic reference is resolved to its static target.
 func applied(root *node, optional bool, work *limit.Work) (list []*node) {
 	seen := map[*node]bool{nil: true}
 	for queue := []*node{root}; len(queue) > 0 && work.Spend(1); queue = queue[1:] {

@@ -18,7 +18,7 @@ const (
 	baseSteps        = 4096
 	stepsPerNode     = 8
 	stepsPerByte     = 24
-	headSize         = 8 << 10 // these first bytes get more, so that small documents can have large unions
+	headSize         = 8 << 10 // the leading bytes that get extra steps, so that small documents can use large unions
 	stepsPerHeadByte = 128
 	maxUnionSteps    = 16 << 20 // caps the extra steps: one per byte and branch of the widest union
 	errorSteps       = 3        // the cost of wording a failure that anyOf may then discard
@@ -104,7 +104,7 @@ func (e evaluated) mark(i int) {
 	}
 }
 
-// check validates v, and adds to outer if it succeeds.
+// check validates v against n. On success, it marks the members that n evaluated in outer.
 func (c *validator) check(n *node, v *jsontree.Value, outer evaluated) *failure {
 	if n == nil {
 		return nil
@@ -251,7 +251,7 @@ func (c *validator) combined(n *node, v *jsontree.Value, seen evaluated) *failur
 	return c.check(n.otherwise, v, seen)
 }
 
-// union reports the failure of the branch that got furthest, if none matches.
+// union validates v against an anyOf or oneOf. If no branch matches, it returns the failure with the longest path.
 func (c *validator) union(u term, v *jsontree.Value, seen evaluated) *failure {
 	if len(u.branches()) == 0 {
 		return nil

@@ -133,7 +133,7 @@ func (w *walker) object(t *shape.Target, v *jsontree.Value) *failure {
 	return nil
 }
 
-// integer also reads 1.0 and 1e3.
+// integer parses a JSON number as an int64, accepting forms such as 1.0 and 1e3.
 func integer(text string) (int64, bool) {
 	if x, err := strconv.ParseInt(text, 10, 64); err == nil {
 		return x, true

@@ -36,7 +36,7 @@ type Value struct {
 	index map[string]*Value
 }
 
-const indexFrom = 16 // members
+const indexFrom = 16 // objects with at least this many members get an index
 
 // Is reports whether v is present and of kind k.
 func (v *Value) Is(k Kind) bool { return v != nil && v.Kind == k }

@@ -100,7 +100,8 @@ func Indent(v *Value) string { return string(append(indent(nil, v, "\n"), '\n'))
 
 func indent(b []byte, v *Value, margin string) []byte {
 	nested := slices.ContainsFunc(v.Items, func(item *Value) bool { return item.Kind >= Array })
-	if len(v.Items) == 0 || len(margin) > 64 || (v.Kind == Array && len(v.Items) <= 4 && !nested) {
+	shortArray := v.Kind == Array && len(v.Items) <= 4 && !nested
+	if len(v.Items) == 0 || len(margin) > 64 || shortArray {
 		return Style{}.Append(b, v)
 	}
 	brackets, inner := "[]", margin+"  "

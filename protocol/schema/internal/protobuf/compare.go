@@ -104,7 +104,7 @@ func (c *comparer) required(f *field, added bool) {
 	}
 }
 
-// family maps the types that may replace each other to one of them.
+// family returns the representative of k's group of wire-compatible types.
 func family(k protoreflect.Kind) protoreflect.Kind {
 	switch k {
 	case protoreflect.Int32Kind, protoreflect.Uint32Kind, protoreflect.Uint64Kind, protoreflect.BoolKind, protoreflect.EnumKind:

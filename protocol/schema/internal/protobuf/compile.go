@@ -22,7 +22,7 @@ import (
 	"chronik/protocol/schema/internal/verdict"
 )
 
-// builtin has the imports, besides google/protobuf, that serializers send no reference for.
+// builtin holds the files, besides google/protobuf, that serializers import without sending a reference.
 //
 //go:embed builtin/google builtin/confluent
 var builtin embed.FS
@@ -57,7 +57,7 @@ func (c *compiler) compile(name, text string, strict bool) (linker.Result, strin
 		return nil, "", err
 	}
 	canonical := format(file, false)
-	// A descriptor can spell a default in ways that only parsing evens out, which takes a second round.
+	// Only parsing normalizes some spellings of a default in a descriptor, so the text may need a second round.
 	for round := 0; canonical != text || !u.validated; round++ {
 		if round == 2 && strict {
 			return nil, "", errors.New("an option or default has no stable text; check its value")
@@ -222,7 +222,7 @@ func (c *compiler) find(name string) (linker.File, error) {
 	return f, err
 }
 
-// describe words an error of protocompile for someone who has sent a text, not a file.
+// describe rewrites a protocompile error for a user who submitted schema text rather than a file.
 func describe(err error) error {
 	positioned, ok := errors.AsType[reporter.ErrorWithPos](err)
 	if !ok {

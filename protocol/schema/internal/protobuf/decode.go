@@ -91,7 +91,7 @@ func (d *decoder) admit(m *message, payload []byte) error {
 	if len(payload)/16 > d.size || 2*v.elements > d.size {
 		return verdict.OutputTooLarge(d.size)
 	}
-	d.fields += v.fields - v.elements // the size bounds those
+	d.fields += v.fields - v.elements // the check against d.size already bounds the elements
 	return checkFields(d.fields)
 }
 
@@ -106,7 +106,7 @@ func checkFields(occurrences int) error {
 // itself declares it: users' expressions name those fields.
 func (d *decoder) message(m *message, occurrences []span) *failure {
 	if m.form == jsonForm {
-		// An object of its fields would be taken for its content.
+		// No fallback to an object of its fields, which would be mistaken for its content.
 		if start := len(d.out); !d.content(m, occurrences) {
 			d.out = d.out[:start]
 			return verdict.Errorf("the %s is not valid JSON", m.desc.FullName())

@@ -27,7 +27,7 @@ func validTimestamp(seconds, nanos int64) bool {
 	return -62135596800 <= seconds && seconds <= 253402300799 && 0 <= nanos && nanos < 1e9
 }
 
-// text writes a well-known type as a string, and reports whether it has one.
+// text writes a well-known type as a JSON string, and reports whether the value has such a form.
 func (d *decoder) text(m *message, spans []span) bool {
 	var value protoreflect.ProtoMessage
 	switch m.form {
@@ -61,7 +61,7 @@ func (d *decoder) text(m *message, spans []span) bool {
 	return err == nil
 }
 
-// content writes the JSON that a Struct, ListValue or Value holds, and reports whether that is all of it.
+// content writes the JSON that a Struct, ListValue or Value holds, and reports whether it represents the message without loss.
 func (d *decoder) content(m *message, occurrences []span) bool {
 	spans := d.scan(m, occurrences)
 	defer d.release(spans)

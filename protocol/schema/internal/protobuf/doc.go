@@ -8,5 +8,5 @@
 //  2. A Schema is always built from its canonical text, so it behaves the same after it was stored.
 //  3. Declared messages keep their order, because records name them by index.
 //  4. A payload that could be one of several messages is not decoded.
-//  5. Only the validator distrusts bytes. The reader, on which Decode and Walk build, runs after it.
+//  5. Only the validator handles untrusted bytes. The reader, on which Decode and Walk build, runs after it.
 package protobuf

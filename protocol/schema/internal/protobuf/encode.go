@@ -133,7 +133,8 @@ func (e encoder) members(m protoreflect.Message, members []*jsontree.Value) *ver
 	return nil
 }
 
-// lookUp prefers the declared name, which Decode writes, to another field's JSON name.
+// lookUp returns the field or extension for a JSON key, or nil. A declared name, which Decode writes, takes precedence
+// over another field's JSON name.
 func (e encoder) lookUp(m protoreflect.MessageDescriptor, key string) protoreflect.FieldDescriptor {
 	if name, ok := strings.CutPrefix(key, "["); ok && strings.HasSuffix(name, "]") {
 		x, err := fileResolver(e.schema.file).FindExtensionByName(protoreflect.FullName(strings.TrimSuffix(name, "]")))

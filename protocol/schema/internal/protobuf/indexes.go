@@ -45,7 +45,7 @@ func (s *Schema) candidates(indexes []int) ([]*message, *verdict.PayloadError) {
 	return found, nil
 }
 
-// window returns the declared messages that can have index i among so many map entries.
+// window returns the declared messages that can have index i when the given number of map entry types are interleaved with them.
 func window(declared []*message, i, maps int) []*message {
 	if i < 0 || i >= len(declared)+maps {
 		return nil

@@ -20,7 +20,7 @@ const maxDeclarations = 20_000 // in one file
 type unit struct {
 	parser.Result
 	validated bool
-	hidden    []func() // put back what prepare took out
+	hidden    []func() // each restores an option that prepare hid from the linker
 
 	tokens, declarations, options, customOptions, nameBytes int
 }
@@ -139,7 +139,7 @@ func (u *unit) hideUnknownOptions(owner protoreflect.Message, extensions suffixe
 	return nil
 }
 
-// suffixes has every way to write some names, with more or fewer qualifiers.
+// suffixes is a set of names, each in its fully qualified, partly qualified and unqualified forms.
 type suffixes map[string]bool
 
 func (s suffixes) add(full protoreflect.FullName) {

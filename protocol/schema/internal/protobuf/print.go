@@ -91,7 +91,7 @@ func (p *printer) close() {
 	p.line("}")
 }
 
-// scope has the messages of a file or message. A map or group field implies one, which takes an index among them.
+// scope tracks the messages nested in a file or message. A map or group field implies a message, which also occupies an index.
 type scope struct {
 	prefix  string
 	nested  []*pb.DescriptorProto // nil if implied

@@ -104,8 +104,8 @@ func (p *printer) options(options proto.Message) []string {
 	return append(known, unknown...)
 }
 
-// counted returns a name within an option, or "" once the text is too large anyway. One byte of a descriptor can
-// stand for a long name.
+// counted charges a name in an option to nameBytes and returns it, or "" once the text exceeds the size limit anyway.
+// One byte of a descriptor can expand to a long name.
 func (p *printer) counted(name string) string {
 	if p.nameBytes > limit.Size {
 		return ""

@@ -19,7 +19,7 @@ type span struct {
 	start, end int
 }
 
-// reader resolves a valid payload as Protobuf prescribes, without copying it. Its slices are stacks, on which each
+// reader applies Protobuf's merge rules to a valid payload, without copying it. Its slices are stacks, on which each
 // open message has a part.
 type reader struct {
 	data    []byte
@@ -29,7 +29,7 @@ type reader struct {
 	choices []choice // by oneof
 }
 
-// choice is the member of a oneof that came last, and the first span since which no other has come.
+// choice records the last member of a oneof to occur, and the index of the span that begins its final uninterrupted run.
 type choice struct{ slot, since int }
 
 func (r *reader) bytes(s span) []byte { return r.data[s.start:s.end] }
@@ -85,7 +85,7 @@ func (r *reader) scan(m *message, occurrences []span) []span {
 	return r.spans[base:]
 }
 
-// release ends the use of what the last scan returned.
+// release pops the spans that the last scan returned.
 func (r *reader) release(spans []span) { r.spans = r.spans[:len(r.spans)-len(spans)] }
 
 // varint returns the number at pos, and the position after it. Unlike the library's, it can be inlined.
@@ -142,7 +142,7 @@ func (r *reader) choose(m *message, spans []span) (left int) {
 	return left
 }
 
-// cut splits sorted spans after those of a slot, which is not greater than the first one's.
+// cut splits sorted spans into the leading ones of slot and the rest. No span may have a lower slot.
 func cut(spans []span, slot int) (own, rest []span) {
 	n := 0
 	for n < len(spans) && spans[n].slot == slot {
@@ -151,7 +151,7 @@ func cut(spans []span, slot int) (own, rest []span) {
 	return spans[:n], spans[n:]
 }
 
-// last returns the occurrence of a scalar that counts.
+// last returns the last occurrence of a scalar field, which overrides earlier ones, or the empty span.
 func last(spans []span) span {
 	if len(spans) == 0 {
 		return span{}
@@ -165,7 +165,7 @@ func (r *reader) elements(f *field, spans []span, visit func([]span) *failure) *
 	for i, s := range spans {
 		whole := s
 		for more := true; more; more = s.start < s.end {
-			spans[i] = s // a slice of its own would be allocated
+			spans[i] = s // reuses spans to avoid allocating a slice
 			if f.message == nil && f.wire != protowire.BytesType {
 				spans[i].end = skipNumber(r.data, s.start, f.wire)
 			}
@@ -181,7 +181,7 @@ func (r *reader) elements(f *field, spans []span, visit func([]span) *failure) *
 	return nil
 }
 
-// number returns an integer, enum or bool. An unsigned one of 64 bits needs converting back.
+// number returns an integer, enum or bool. The caller must convert an unsigned 64-bit value back to uint64.
 func (r *reader) number(f *field, s span) int64 {
 	var x uint64
 	switch b := r.bytes(s); {
@@ -260,6 +260,8 @@ func (r *reader) pairs(f *field, spans []span, visit func(text []byte, key, valu
 			return err
 		}
 	}
-	r.entries, r.spans, r.keys = r.entries[:base], r.spans[:firstSpan], r.keys[:firstKey]
+	r.entries = r.entries[:base]
+	r.spans = r.spans[:firstSpan]
+	r.keys = r.keys[:firstKey]
 	return nil
 }

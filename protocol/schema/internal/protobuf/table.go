@@ -11,7 +11,7 @@ import (
 	"chronik/protocol/schema/internal/shape"
 )
 
-// message has what validation and decoding need of a descriptor, without interface calls.
+// message caches the parts of a descriptor that validation and decoding need, to avoid interface calls.
 type message struct {
 	desc       protoreflect.MessageDescriptor
 	form       form
@@ -49,7 +49,7 @@ type field struct {
 }
 
 type enum struct {
-	names  map[int32]string // the first of each number
+	names  map[int32]string // the first name declared for each number
 	values int
 	first  int32 // the default, which for a closed enum need not be 0
 }
@@ -68,6 +68,7 @@ func (m *message) field(number protowire.Number) *field {
 	return m.sparse[number]
 }
 
+// table returns the message for d, building it on first use.
 func (s *Schema) table(d protoreflect.MessageDescriptor) *message {
 	if m := s.messages[d.FullName()]; m != nil {
 		return m
@@ -134,7 +135,9 @@ func (s *Schema) enum(d protoreflect.EnumDescriptor) *enum {
 
 func (s *Schema) addField(m *message, fd protoreflect.FieldDescriptor) *field {
 	f := &field{desc: fd, wire: wireType(fd.Kind()), repeated: fd.Cardinality() == protoreflect.Repeated, utf8: needsUTF8(fd)}
-	f.kind, f.isMap, f.key = fd.Kind(), fd.IsMap(), fd.TextName()
+	f.kind = fd.Kind()
+	f.isMap = fd.IsMap()
+	f.key = fd.TextName()
 	if oneof := fd.ContainingOneof(); oneof != nil && !fd.HasOptionalKeyword() {
 		f.choice = 1 + oneof.Index()
 	}

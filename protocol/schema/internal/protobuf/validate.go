@@ -16,7 +16,7 @@ func (s *Schema) Validate(indexes []int, payload []byte) error {
 	return s.ValidateWithin(indexes, payload, new(0))
 }
 
-// ValidateWithin is Validate, and takes a step for each message.
+// ValidateWithin is like Validate, and subtracts one from steps for each message.
 func (s *Schema) ValidateWithin(indexes []int, payload []byte, steps *int) error {
 	found, err := s.candidates(indexes)
 	for i, m := range found {
@@ -33,7 +33,7 @@ func (s *Schema) ValidateWithin(indexes []int, payload []byte, steps *int) error
 	return err.Err()
 }
 
-// CanRead checks that s decodes this payload of the writer's schema. Only the fields that it has count.
+// CanRead checks that s decodes this payload of the writer's schema. Only the fields present in the payload are compared.
 func (s *Schema) CanRead(writer *Schema, indexes []int, payload []byte) error {
 	found, err := writer.writers(indexes, payload)
 	for _, w := range found {
@@ -83,7 +83,9 @@ func (v *validator) message(m, writer *message, b []byte, group protowire.Number
 		if n < 0 || tag < 8 || tag >= 1<<32 {
 			return 0, verdict.Errorf("truncated or invalid field tag")
 		}
-		number, wire, start := protowire.Number(tag>>3), protowire.Type(tag&7), pos
+		number := protowire.Number(tag >> 3)
+		wire := protowire.Type(tag & 7)
+		start := pos
 		pos += n
 		if wire == protowire.EndGroupType && number == group {
 			group = 0
@@ -129,8 +131,11 @@ func (v *validator) message(m, writer *message, b []byte, group protowire.Number
 
 // value checks the value at the start of b, and returns its length. For an unknown field, f is nil.
 func (v *validator) value(f *field, writer *message, number protowire.Number, wire protowire.Type, b []byte) (n int, err *verdict.PayloadError) {
-	if f != nil && wire != f.wire && (wire != protowire.BytesType || !f.repeated || f.message != nil) {
-		return 0, verdict.Errorf("has wire type %d, but %s needs %d", wire, typeName(f.desc), f.wire)
+	if f != nil && wire != f.wire {
+		packed := wire == protowire.BytesType && f.repeated && f.message == nil
+		if !packed {
+			return 0, verdict.Errorf("has wire type %d, but %s needs %d", wire, typeName(f.desc), f.wire)
+		}
 	}
 	switch wire {
 	case protowire.VarintType:

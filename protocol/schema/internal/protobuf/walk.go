@@ -24,7 +24,7 @@ func (s *Schema) Shape(indexes []int, payload []byte) (*shape.Shape, error) {
 	return m.shape, m.shapeErr
 }
 
-// buildShapes covers the messages that a record can name, the top-level ones first.
+// buildShapes builds the shapes of the messages that a record can name, the top-level ones first.
 func (s *Schema) buildShapes() {
 	var b shape.Builder
 	for queue := slices.Clone(s.top); len(queue) > 0; queue = queue[1:] {
@@ -124,8 +124,12 @@ func (s *Schema) Walk(indexes []int, payload []byte, t *shape.Target, v shape.Vi
 		return shape.Loss{}, err
 	}
 	w := walkers.Get().(*walker)
-	w.schema, w.data, w.Output = s, payload, shape.NewOutput(v, payload)
-	w.messages, w.lookups, w.spans = 0, 0, append(w.spans[:0], span{end: len(payload)})
+	w.schema = s
+	w.data = payload
+	w.Output = shape.NewOutput(v, payload)
+	w.messages = 0
+	w.lookups = 0
+	w.spans = append(w.spans[:0], span{end: len(payload)})
 	w.fields, w.Undeclared = 0, check.unknown
 	loss, err := w.Result(w.visitMessage(m, t, w.spans))
 	if err == nil && max(cap(w.out), cap(w.spans), cap(w.keys)) <= shape.MaxScratch {
@@ -137,7 +141,7 @@ func (s *Schema) Walk(indexes []int, payload []byte, t *shape.Target, v shape.Vi
 	return loss, err
 }
 
-// json visits what write decodes.
+// json passes the JSON that write produces to the visitor.
 func (w *walker) json(t *shape.Target, write func() *failure) *failure {
 	w.out, w.size = w.out[:0], w.Room
 	before := w.reader
@@ -202,7 +206,7 @@ func (w *walker) visitFields(m *message, t *shape.Target, spans []span) *failure
 	return nil
 }
 
-// visitRepeated also converts between a single value and a list of one, since a field's label may change.
+// visitRepeated visits a list or map. It also converts between a single value and a list of one, since a field's label may change.
 func (w *walker) visitRepeated(f *field, t *shape.Target, spans []span) (err *failure) {
 	switch {
 	case t.Kind == shape.JSON && !t.Unwrap:

@@ -43,8 +43,8 @@ var wellKnownFiles = []struct {
 	{anypb.File_google_protobuf_any_proto, anyForm},
 }
 
-// wellKnownForm goes by a message's name and fields, not by its file: serializers register the file of a record's own
-// type as the schema, even if that is a well-known one.
+// wellKnownForm returns m's JSON form. It recognizes well-known types by name and fields, not by file: serializers
+// register the file of a record's own type as the schema, even if that type is well-known.
 func wellKnownForm(m protoreflect.MessageDescriptor) form {
 	for _, file := range wellKnownFiles {
 		if known := file.Messages().ByName(m.Name()); known != nil && known.FullName() == m.FullName() && sameFields(known, m) {
@@ -66,7 +66,8 @@ func inWellKnownFile(m protoreflect.MessageDescriptor) bool {
 func sameFields(a, b protoreflect.MessageDescriptor) bool {
 	for f := range each(a.Fields()) {
 		other := b.Fields().ByNumber(f.Number())
-		if other == nil || (other.Message() == nil) != (f.Message() == nil) || typeName(other) != typeName(f) || other.Cardinality() != f.Cardinality() || other.HasPresence() != f.HasPresence() {
+		sameType := other != nil && (other.Message() == nil) == (f.Message() == nil) && typeName(other) == typeName(f)
+		if !sameType || other.Cardinality() != f.Cardinality() || other.HasPresence() != f.HasPresence() {
 			return false
 		}
 	}

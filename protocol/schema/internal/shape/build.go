@@ -27,7 +27,7 @@ type Builder struct {
 	open    []any // the enclosing types
 	leaves  int
 	deepest int // level reached within the innermost open type
-	cuts    int // types replaced by JSON because of where they stand
+	cuts    int // types replaced by JSON because of recursion or depth
 	steps   int
 }
 
@@ -100,7 +100,7 @@ func (b *Builder) Map(id any, key, value func() *Shape) *Shape {
 	return b.nested(id, func() Shape { return Shape{Kind: Map, Key: key(), Element: value()} })
 }
 
-// nested returns JSON where a type recurs or lies too deep.
+// nested builds or reuses the shape of a struct, list or map. It returns JSON where the type is recursive or too deep.
 func (b *Builder) nested(id any, build func() Shape) *Shape {
 	depth := len(b.open)
 	if p, ok := b.done[id]; ok && depth+p.height <= maxDepth {

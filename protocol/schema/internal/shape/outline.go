@@ -12,11 +12,11 @@ type Outline struct {
 	Members          []Member      // of a Struct, which may have none
 	Key, Element     *Outline
 
-	// Union says that the members are the branches of an Avro union, without null.
+	// Union is set if the members are the non-null branches of an Avro union.
 	Union bool
-	// Labels has the name of an Avro type as a branch, and then the names of the branches that it can replace.
+	// Labels holds an Avro type's name as a union branch, followed by the names of the branches that it can replace.
 	Labels []string
-	// Open says that the value is JSON, which may have more than its schema declares.
+	// Open is set for JSON Schema types, whose values may contain more than the schema declares.
 	Open bool
 }
 

@@ -5,17 +5,18 @@ import (
 	"chronik/protocol/schema/internal/verdict"
 )
 
-// Defaults, names and JSON text take no bytes of a payload, so what a walk adds of them has a bound.
+// Defaults, names and JSON text occupy no bytes in a payload, so a walk has a byte budget (its room) for producing them.
 const (
 	baseRoom    = 1 << 20
 	roomPerByte = 64
-	fieldSize   = 4 // what a field of a Struct counts, whether it has a value or not
+	fieldSize   = 4 // charged for each field of a Struct, with or without a value
 )
 
 // MaxScratch is the most bytes or elements of a buffer that is kept for the next walk.
 const MaxScratch = 1 << 14
 
-// Output is the Visitor of one walk, with the room that is left.
+// Output wraps the Visitor of one walk. It converts values to their Target's kind, and tracks the Loss and the remaining
+// byte budget.
 type Output struct {
 	Visitor
 	Loss
@@ -42,7 +43,7 @@ func (o *Output) BeginStruct(t *Target) *verdict.PayloadError {
 	return o.Spend(fieldSize * len(t.Parts))
 }
 
-// Text passes on bytes that are not in the payload.
+// Text emits bytes that are not in the payload, and charges them to Room.
 func (o *Output) Text(b []byte) *verdict.PayloadError {
 	err := o.Spend(len(b))
 	if err == nil {

@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// Unfit passes on null for a value that t cannot hold.
+// Unfit emits null for a value that t cannot hold, and reports the reason unless t is a copy.
 func (o *Output) Unfit(t *Target, reason string) {
 	if !t.Copy {
 		o.Fail(reason)
@@ -14,7 +14,7 @@ func (o *Output) Unfit(t *Target, reason string) {
 	o.Null()
 }
 
-// Mismatch passes on null for a value of another kind than t.
+// Mismatch emits null for a value whose kind does not match t.
 func (o *Output) Mismatch(t *Target) {
 	o.Undeclared = o.Undeclared || !t.Copy
 	o.Null()
@@ -23,7 +23,7 @@ func (o *Output) Mismatch(t *Target) {
 // Round notes that the next value is not exact.
 func (o *Output) Round(t *Target) { o.Rounded = o.Rounded || !t.Copy }
 
-// Integer passes on x as any kind that holds it exactly.
+// Integer emits x as t's kind if that holds it exactly, and otherwise null.
 func (o *Output) Integer(t *Target, x int64) {
 	const maxExact, longDigits = 1 << 53, 19
 	switch {
@@ -40,7 +40,7 @@ func (o *Output) Integer(t *Target, x int64) {
 	}
 }
 
-// Real passes on x as any kind that holds it exactly.
+// Real emits x as t's kind if that holds it exactly, and otherwise null.
 func (o *Output) Real(t *Target, x float64) {
 	switch {
 	case t.Kind == Double, t.Kind == Float && (x == float64(float32(x)) || math.IsNaN(x)):
@@ -52,7 +52,7 @@ func (o *Output) Real(t *Target, x float64) {
 	}
 }
 
-// Data passes on a string or bytes. isText says that b is known to be UTF-8.
+// Data emits a string or bytes. isText is set if b is known to be UTF-8.
 func (o *Output) Data(t *Target, b []byte, isText bool) {
 	switch {
 	case t.Kind == String && !isText && !utf8.Valid(b):

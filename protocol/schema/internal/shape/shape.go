@@ -43,7 +43,7 @@ type Field struct {
 // Visitor gets the parts of a value in the order of its Target. Any value but a map's key may be Null, and so is a
 // field that is left out. No key is repeated within a map. Slices are valid only during the call.
 type Visitor interface {
-	// Fail says why the next value is Null, or why a map's entry is left out. The reason has nothing of the payload.
+	// Fail reports why the next value is Null, or why a map entry is omitted. The reason contains no payload data.
 	Fail(reason string)
 	Null()
 	Bool(bool)

@@ -11,13 +11,13 @@ type Target struct {
 	Parts            []Part        // of a Struct, in the order of From
 	Key, Element     *Target
 
-	// Copy says that the value is also kept elsewhere, so that it is no failure if it does not fit.
+	// Copy is set if the value is also stored elsewhere, so a value that does not fit is not a failure.
 	Copy bool
 	// Branches replaces an Avro union by the value of its branch. It has a target or nil for each member.
 	Branches []*Target
 	// Wrap makes an Avro value the only branch of a union.
 	Wrap bool
-	// Unwrap says that the target is for the branch of a top-level Avro union, or the only element of a repeated field.
+	// Unwrap is set if the target is for the branch of a top-level Avro union, or the only element of a repeated field.
 	Unwrap bool
 }
 
@@ -41,7 +41,7 @@ func (s *Shape) Target() *Target {
 	return t
 }
 
-// Loss says what a Visitor has not seen of a value, apart from failures and the fields that the Target leaves out.
+// Loss describes the information in a value that did not reach the Visitor, apart from failures and fields that the Target omits.
 type Loss struct {
 	Undeclared bool   // unknown Protobuf fields, or JSON that its schema does not describe
 	Rounded    bool   // such as nanoseconds, a time's offset from UTC, or digits beyond those of a double

@@ -19,7 +19,7 @@ type TimeType struct {
 	Unit time.Duration // 0 for a string
 }
 
-// ConnectTimes has the types of Kafka Connect and Debezium by name. Times of day stay numbers.
+// ConnectTimes maps the names of Kafka Connect's and Debezium's date and timestamp types to TimeTypes. Times of day stay numbers.
 var ConnectTimes = map[string]TimeType{
 	"org.apache.kafka.connect.data.Date":      {Date, day},
 	"org.apache.kafka.connect.data.Timestamp": {Timestamp, time.Millisecond},
@@ -33,7 +33,7 @@ var ConnectTimes = map[string]TimeType{
 // IsTime reports whether k is a date or a timestamp.
 func (k Kind) IsTime() bool { return k == Date || k == Timestamp || k == LocalTimestamp }
 
-// Count passes on a number, which counts units since 1970 unless unit is 0.
+// Count emits x as a time of x units since 1970, or as a plain integer if unit is 0 or t is not a time.
 func (o *Output) Count(t *Target, x int64, unit time.Duration) {
 	switch micros := unit.Microseconds(); {
 	case unit == 0 || !t.Kind.IsTime():
@@ -51,7 +51,7 @@ func (o *Output) Count(t *Target, x int64, unit time.Duration) {
 	}
 }
 
-// Time passes on a timestamp.
+// Time emits a timestamp.
 func (o *Output) Time(t *Target, at time.Time) {
 	if !t.Kind.IsTime() {
 		o.Mismatch(t)
@@ -76,7 +76,7 @@ func parseTime(text string) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// TimeText passes on a date, or a timestamp with an offset from UTC.
+// TimeText parses and emits a date, or a timestamp with an offset from UTC.
 func (o *Output) TimeText(t *Target, text string) {
 	if t.Kind == Date {
 		if at, err := time.Parse(time.DateOnly, text); err == nil {

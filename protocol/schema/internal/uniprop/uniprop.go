@@ -95,7 +95,7 @@ func lookUp(name string) string {
 	key := Key(name)
 	property, value, qualified := strings.Cut(key, "=")
 	if !qualified {
-		return bare(key)
+		return unqualified(key)
 	}
 	if (property == "scx" || property == "scriptextensions") && script(value) == unknownScript {
 		return unknownScript
@@ -123,8 +123,9 @@ func script(name string) string {
 	return table()["sc="+name]
 }
 
-// bare resolves a name on its own. ECMA-262's meaning precedes Java's, in which Alpha, Lower, Upper and Space are ASCII.
-func bare(key string) string {
+// unqualified resolves a name without "property=". ECMA-262's meaning takes precedence over Java's, in which Alpha,
+// Lower, Upper and Space are ASCII.
+func unqualified(key string) string {
 	if class := script(key); class != "" {
 		return class
 	}
@@ -142,7 +143,7 @@ func bare(key string) string {
 		return table()["blk="+block]
 	}
 	if rest, ok := strings.CutPrefix(key, "is"); ok && !strings.HasPrefix(rest, "is") {
-		return bare(rest)
+		return unqualified(rest)
 	}
 	return ""
 }
