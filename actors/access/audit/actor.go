@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// window is the time in which equal events are merged, and after which the file is synced.
+	// window is the interval within which identical events are merged. The file is synced when it ends.
 	window = 10 * time.Second
-	// maxWindowBytes bounds the different logins and denials of one window, and so the growth of the file.
+	// maxWindowBytes bounds the size of the distinct logins and denials of one window, and so the growth of the file.
 	maxWindowBytes = 4 << 20
 	// maxWarnings is how many denials of one window also go to the server's log.
 	maxWarnings = 10
@@ -24,12 +24,12 @@ const (
 type line struct {
 	Time time.Time `json:"time"`
 	Event
-	// Repeats is set if the line stands for so many more of an earlier event, the last of them at Time.
+	// Repeats, if set, counts further occurrences of an event already logged. Time is then the last occurrence.
 	Repeats int64  `json:"repeats,omitempty"`
 	Dropped uint64 `json:"dropped,omitempty"`
 }
 
-// keeper is the actor.
+// keeper is the audit actor. It merges repeated events, writes the file and answers queries.
 type keeper struct {
 	log     *Log
 	box     *ask.Box
@@ -39,9 +39,9 @@ type keeper struct {
 	merged   map[Event]*line
 	order    []*line
 	bytes    int64
-	byUser   map[string]int64 // of bytes
+	byUser   map[string]int64 // each principal's part of bytes
 	warnings int
-	reported uint64 // dropped events that the file tells of
+	reported uint64 // dropped events already reported in the file
 	failing  bool
 }
 
@@ -91,7 +91,9 @@ func (k *keeper) record(e Event, at time.Time) {
 		k.log.dropped.Inc()
 		return
 	}
-	k.merged[e], k.order, k.bytes = l, append(k.order, l), k.bytes+e.size()
+	k.merged[e] = l
+	k.order = append(k.order, l)
+	k.bytes += e.size()
 	k.byUser[e.Principal] += e.size()
 	k.write(l)
 	if e.Kind == Denial && k.warnings < maxWarnings {
@@ -122,7 +124,7 @@ func (k *keeper) endWindow() {
 	}
 }
 
-// write reports whether the line was written. A node does not stop because its audit log fails.
+// write appends a line to the audit log and reports whether it succeeded. A node does not stop because its audit log fails.
 func (k *keeper) write(l *line) bool {
 	if k.log.file == nil {
 		return false

@@ -1,5 +1,5 @@
-// Package audit is the actor that keeps a node's security events: it writes the audit log, and remembers recent
-// denials and the needs of observed principals for `acl why` and `acl learn`.
+// Package audit is the actor that keeps a node's security events: it writes the audit log, and remembers recent denials
+// and the permissions that observed principals use (their needs), for `acl why` and `acl learn`.
 //
 //   - Owns: the audit log's file, the merged repeats, the denials and the needs.
 //   - Receives: events from any goroutine (Log.Record); Query; its own timer.

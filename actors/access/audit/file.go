@@ -10,7 +10,7 @@ import (
 	"chronik/wal/vfs"
 )
 
-// keptFiles is how many full files are kept, as PATH.1 (the newest) and so on.
+// keptFiles is how many rotated files are kept, as PATH.1 (the newest) and so on.
 const keptFiles = 4
 
 // file is the audit log on disk. It is open only while events keep coming.
@@ -22,7 +22,7 @@ type file struct {
 	size     int64
 }
 
-// probe reports whether the file can be written.
+// probe creates the file if needed, and returns an error if it is not writable.
 func (f *file) probe() error {
 	err := f.fs.MkdirAll(path.Dir(f.path))
 	if err == nil {
@@ -93,7 +93,7 @@ func (f *file) rotate() error {
 	return f.reopen()
 }
 
-// close makes what was written durable.
+// close syncs and closes the file.
 func (f *file) close() error {
 	if f.open == nil {
 		return nil

@@ -10,8 +10,9 @@ import (
 	"chronik/protocol/acl"
 )
 
-// Query asks for the recent denials of a principal or, if Observation is set, for its needs. The principal may
-// be acl.Everyone. The denials of a group are those that its ACLs have decided.
+// Query asks for the recent denials of a principal or, if Observation is set, for the permissions it needed during that
+// observation (`acl learn`). The principal may be acl.Everyone. The denials of a group are those that its ACLs have
+// decided.
 type Query struct {
 	message.ReplyTo
 	Principal   string
@@ -25,13 +26,14 @@ type Report struct {
 }
 
 const (
-	maxDeniedBytes = 2 << 20 // for each of two generations
+	maxDeniedBytes = 2 << 20 // for each of insight.denied and insight.older
 	maxNeedBytes   = 16 << 20
-	// needsKept is how long after the end of an observation its needs can be read at least.
+	// needsKept is the minimum time for which an observation's needs stay readable after it ends.
 	needsKept = 10 * time.Minute
 )
 
-// insight has recent denials, and the needs of observations.
+// insight holds recent denials for `acl why`, and the permissions needed during observations for `acl learn`. When denied
+// is full, it replaces older. Observations are keyed by their end time in Unix milliseconds.
 type insight struct {
 	denied, older map[acl.Request]*message.Denial
 	deniedBytes   int64
@@ -65,7 +67,9 @@ func (s *insight) deny(r acl.Request, e *Event, at time.Time) {
 		delete(s.older, r)
 		s.deniedBytes += e.size()
 		if s.denied == nil || s.deniedBytes > maxDeniedBytes {
-			s.older, s.denied, s.deniedBytes = s.denied, map[acl.Request]*message.Denial{}, e.size()
+			s.older = s.denied
+			s.denied = map[acl.Request]*message.Denial{}
+			s.deniedBytes = e.size()
 		}
 	}
 	s.denied[r] = &message.Denial{Request: r, Count: count, Last: at, API: e.Action, ClientID: e.ClientID,
@@ -82,11 +86,13 @@ func (s *insight) need(r acl.Request, e *Event, at time.Time) {
 	case s.needBytes+e.size() > maxNeedBytes:
 		o.incomplete = true
 	default:
-		o.needs[r], o.bytes, s.needBytes = true, o.bytes+e.size(), s.needBytes+e.size()
+		o.needs[r] = true
+		o.bytes += e.size()
+		s.needBytes += e.size()
 	}
 }
 
-// begin makes room for an observation.
+// begin evicts expired observations and adds one that ends at until.
 func (s *insight) begin(until int64, now time.Time) *observation {
 	for end, o := range s.observations {
 		if now.Sub(time.UnixMilli(end)) > needsKept {
@@ -112,8 +118,8 @@ func (s *insight) report(principal string, until int64) *Report {
 		}
 		return out
 	}
-	for _, generation := range []map[acl.Request]*message.Denial{s.denied, s.older} {
-		for r, d := range generation {
+	for _, denials := range []map[acl.Request]*message.Denial{s.denied, s.older} {
+		for r, d := range denials {
 			if wanted(r) || (d.Rule.DeniesGroup() && d.Rule.Principal == principal) {
 				out.Denials = append(out.Denials, *d)
 			}

@@ -24,7 +24,7 @@ const (
 	Need   Kind = "observed"
 	// AutoCreate is a request that makes the broker create a missing topic.
 	AutoCreate Kind = "auto-create"
-	// Commit is a repeated offset commit of a client that is no member of the group.
+	// Commit is a repeated offset commit of a client that is not a member of the group.
 	Commit Kind = "commit"
 )
 
@@ -47,11 +47,11 @@ type Event struct {
 	// Outcome is OK, or the reason of a failure.
 	Outcome string  `json:"outcome,omitempty"`
 	Rule    acl.ACL `json:"rule,omitzero"`
-	// Observation is the end of the observation that a Need belongs to.
+	// Observation identifies a Need's observation by its end time in Unix milliseconds.
 	Observation int64 `json:"-"`
 }
 
-// clip bounds the texts that clients choose. A name that is cut stays too long to be taken for a valid one.
+// clip truncates client-supplied strings. A truncated name is still too long to be mistaken for a valid one.
 func (e *Event) clip() {
 	cut := func(text *string, most int) {
 		if len(*text) > most {
@@ -75,7 +75,7 @@ func (e *Event) size() int64 {
 // maxQueued bounds the events that wait for the actor, in bytes: once for changes, and once for all others.
 const maxQueued = 8 << 20
 
-// Log takes events for the actor. It is safe for concurrent use, and a nil Log ignores all events.
+// Log queues events for the actor. It is safe for concurrent use, and a nil Log ignores all events.
 type Log struct {
 	env     *env.Env
 	system  *actor.ActorSystem
@@ -104,7 +104,7 @@ func Open(e *env.Env, set *metrics.Set, path string, maxBytes int64) (*Log, erro
 	return l, l.file.probe()
 }
 
-// Start has spawn start the actor, which blocks on its file. It must be called before the first event.
+// Start starts the actor by calling spawn. The actor does blocking file I/O. It must be called before the first event.
 func (l *Log) Start(system *actor.ActorSystem, spawn func(func() actor.Actor) *actor.PID) {
 	l.system, l.pid = system, spawn(func() actor.Actor { return newKeeper(l) })
 }

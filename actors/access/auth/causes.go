@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// distrustAlerts are what a failed handshake ends with if the client rejects the node's certificate. OpenSSL sends
-// its alert unencrypted, which TLS 1.3 reports as a bad record MAC.
+// distrustAlerts are the TLS alerts that end a handshake if the client rejects the node's certificate. OpenSSL sends its
+// alert unencrypted, which TLS 1.3 reports as a bad record MAC.
 var distrustAlerts = []tls.AlertError{
 	20, // bad_record_mac
 	42, // bad_certificate

@@ -27,7 +27,7 @@ const (
 	warnEvery   = 24 * time.Hour
 )
 
-// Certificates is the TLS configuration of a port, which follows its files. Config and Expiry are safe from any
+// Certificates is the TLS configuration of a port, reloaded when its files change. Config and Expiry are safe from any
 // goroutine; everything else belongs to the actor that reloads.
 type Certificates struct {
 	name    string
@@ -41,12 +41,12 @@ type Certificates struct {
 	chain, key, trusted                       source
 	storePassword, keyPassword, trustPassword string
 
-	loaded   [3][]byte     // the contents that current was made of
+	loaded   [3][]byte     // the chain, key and trust store from which current was built
 	problem  string        // why the last reload failed, as logged
 	warnNext time.Duration // monotonic
 }
 
-// source is a file or, if that is not set, a setting with the content.
+// source locates key material: file names a path or, if that is unset, text holds the content inline.
 type source struct{ file, text config.Setting }
 
 func (s source) set() bool { return s.file.Value != "" || s.text.Value != "" }
@@ -107,7 +107,7 @@ func (c *Certificates) Config() *tls.Config { return c.server }
 
 func (c *Certificates) leaf() *x509.Certificate { return c.current.Load().Certificates[0].Leaf }
 
-// Expiry returns when the first certificate of the served chain expires, or the last of the trust store.
+// Expiry returns the earliest expiry in the served chains, or the latest expiry in the trust store if that is sooner.
 func (c *Certificates) Expiry() time.Time { return c.expiring.Load().NotAfter }
 
 // load reads the stores, and uses them if they have changed and are valid.
@@ -206,7 +206,7 @@ func valid(c *x509.Certificate, now time.Time) error {
 	return nil
 }
 
-// reload logs each problem once.
+// reload loads the stores again if they have changed. It logs each problem once.
 func (c *Certificates) reload() {
 	changed, err := c.load()
 	switch {

@@ -16,7 +16,7 @@ var (
 	errTokenExpired = errors.New("the delegation token has expired")
 )
 
-// tokenCredential returns what verifies the password of a delegation token, or a decoy.
+// tokenCredential returns the SCRAM credential that verifies the password of a delegation token, or a decoy.
 func (s *Service) tokenCredential(im *cluster.Image, id string, h sasl.Hash) sasl.Credential {
 	c := s.decoy(im, id, h)
 	if t := im.Rules().Tokens[id]; t != nil {
@@ -51,7 +51,7 @@ func (s *Service) tokenOutcome(im *cluster.Image, id string, final []byte, err e
 		Expiry: time.UnixMilli(t.Expiry), credential: &credentialRef{token: id, expiry: t.Expiry}}
 }
 
-// tokenRevoked reports whether the token is gone, or expires earlier than the session was told.
+// tokenRevoked reports whether the token is gone, or expires earlier than it did at the login.
 func (r *credentialRef) tokenRevoked(im *cluster.Image) bool {
 	t := im.Rules().Tokens[r.token]
 	return t == nil || t.Expiry < r.expiry

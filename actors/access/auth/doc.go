@@ -1,14 +1,14 @@
 // Package auth decides who a client is: TLS, client certificates and SASL, for each listener.
 //
-// A Service belongs to the broker actor, and a Session to its connection's actor. Two kinds of blocking actors do
-// what takes time: a worker for each slow mechanism, and one that reloads changed key stores.
+// A Service belongs to the broker actor, and a Session to its connection's actor. Two kinds of blocking actors do the
+// slow work: a worker for each slow mechanism, and one that reloads changed key stores.
 //
 // # Invariants
 //
 //  1. Until a client of a SASL listener has logged in, only ApiVersions and the two SASL requests are
 //     decoded. Its frames are small, few, and read one at a time, and it has loginTimeout.
 //
-//  2. The number of connections that have not authenticated is bounded; the oldest give way to new ones.
+//  2. The number of connections that have not authenticated is bounded; the oldest are closed to admit new ones.
 //
 //  3. A worker uses at most half of one core, and serves the clients' addresses in turn.
 //

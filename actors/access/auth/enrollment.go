@@ -15,7 +15,7 @@ import (
 	"chronik/wal"
 )
 
-// EnrollmentName is the file in the data directory that has the Enrollment.
+// EnrollmentName is the file in the data directory that stores the Enrollment.
 const EnrollmentName = "security.json"
 
 const enrollmentVersion = 1
@@ -59,8 +59,8 @@ func (s *Service) loadEnrollment(settings *config.Settings) error {
 	return nil
 }
 
-// CheckEnrolled is for a node whose metadata say that its cluster is secured. Without a secret, its peer port would
-// be open to anyone.
+// CheckEnrolled returns an error if a cluster node has neither a secret nor an Enrollment. Call it when the metadata
+// shows that the cluster is secured: without a secret, the peer port would be open to anyone.
 func (s *Service) CheckEnrolled(settings *config.Settings) error {
 	if settings.Mode != config.RaftCluster || settings.ClusterSecret != "" || s.Enrollment() != nil {
 		return nil
@@ -69,7 +69,7 @@ func (s *Service) CheckEnrolled(settings *config.Settings) error {
 		path.Join(s.dataDir, EnrollmentName), remedy.GiveSecret.With())
 }
 
-// Enrollment returns nil if `cluster secure` has not reached the node. It is safe from any goroutine.
+// Enrollment returns the stored enrollment, or nil if `cluster secure` has not reached the node. It is safe from any goroutine.
 func (s *Service) Enrollment() *Enrollment {
 	if s == nil {
 		return nil

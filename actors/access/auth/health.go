@@ -8,8 +8,8 @@ import (
 	"chronik/protocol/config"
 )
 
-// ReportHealth adds the node's listeners, its REST proxy and their certificates. secured says that `cluster secure` has
-// closed the plaintext listeners. It is safe from any goroutine.
+// ReportHealth adds the node's listeners, its REST proxy and their certificates to r. secured is true if `cluster secure`
+// has closed the plaintext listeners. It is safe from any goroutine.
 func (x *Session) ReportHealth(r *health.Report, secured bool) {
 	if x == nil || x.service == nil {
 		return

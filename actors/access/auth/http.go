@@ -126,7 +126,7 @@ func (s *Service) AuthenticateHTTP(r *http.Request) (user string, claim acl.Clai
 	return o.User, o.Claim, nil
 }
 
-// running is what the goroutines of HTTP requests may see of a started Service.
+// running is an immutable snapshot of a started Service, for the goroutines of HTTP requests.
 type running struct {
 	listeners []*Listener
 	workers   map[string]*actor.PID
@@ -137,6 +137,7 @@ func (s *Service) publish() {
 	s.started.Store(&running{slices.Clone(s.Listeners), maps.Clone(s.workers), s.secured != nil})
 }
 
+// await runs a credential check on a worker and blocks until it finishes or times out.
 func (s *Service) await(worker *actor.PID, r *http.Request, run func() Outcome) Outcome {
 	if worker == nil {
 		return Outcome{Err: errNotEnabled}

@@ -47,7 +47,7 @@ func (b *looseBase64) UnmarshalText(text []byte) (err error) {
 	return err
 }
 
-// number returns the encoding of an integer, with zeros in front up to a size.
+// number returns b, a big-endian integer, in base64url, left-padded with zeros to size bytes.
 func (b looseBase64) number(size int) string {
 	digits := bytes.TrimLeft(b, "\x00")
 	return base64.RawURLEncoding.EncodeToString(append(make([]byte, max(0, size-len(digits))), digits...))
@@ -81,7 +81,9 @@ func parseKey(raw []byte) (k jose.JSONWebKey, ok bool) {
 		in.Crv = ""
 	}
 	size := coordinateSizes[in.Crv]
-	if (size > 0 && len(in.X) == 0) || (size == 0 && (len(in.N) == 0 || len(in.E) == 0)) {
+	incompleteCurve := size > 0 && len(in.X) == 0
+	incompleteRSA := size == 0 && (len(in.N) == 0 || len(in.E) == 0)
+	if incompleteCurve || incompleteRSA {
 		return k, false
 	}
 	strict, err := json.Marshal(map[string]string{"kty": in.Kty, "kid": in.Kid, "use": in.Use, "alg": in.Alg,

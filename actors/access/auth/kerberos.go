@@ -106,7 +106,7 @@ func (a *acceptor) keyVersion(ticket types.EncryptedData) (version int) {
 	return version
 }
 
-// owns reports whether a key is of the node's principal.
+// owns reports whether a key belongs to the node's principal.
 func (a *acceptor) owns(e keytab.Entry) bool {
 	return slices.Equal(e.Principal.Components, a.name.NameString) && (a.realm == "" || e.Principal.Realm == a.realm)
 }
@@ -145,7 +145,9 @@ type replayCache struct {
 
 func (c *replayCache) add(client string, authenticator []byte, now time.Duration) error {
 	if c.current == nil || now-c.since > 2*kerberosSkew {
-		c.current, c.previous, c.since = map[[16]byte]struct{}{}, c.current, now
+		c.previous = c.current
+		c.current = map[[16]byte]struct{}{}
+		c.since = now
 		c.byClient = map[string]int64{}
 	}
 	digest := sha256.Sum256(authenticator)
@@ -194,7 +196,7 @@ func (k *kerberosLogin) accept(message []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The name is the ticket's, which the KDC vouches for. The authenticator's realm is only the client's word.
+	// The name is the ticket's, which the KDC vouches for. The authenticator's realm is the client's unverified claim.
 	ticket, authenticator := &req.Ticket.DecryptedEncPart, &req.Authenticator
 	k.name = ticket.CName.PrincipalNameString() + "@" + ticket.CRealm
 	k.key, k.sequence = ticket.Key, uint32(authenticator.SeqNumber)
@@ -247,12 +249,12 @@ func (k *kerberosLogin) checkChoice(message []byte) error {
 		return sasl.ErrMalformed
 	}
 	header, body := message[:gssapi.HdrLen], message[gssapi.HdrLen:]
-	rotated := int(binary.BigEndian.Uint16(header[6:])) % len(body) // Windows does that; the library ignores it
+	rotated := int(binary.BigEndian.Uint16(header[6:])) % len(body) // RRC (RFC 4121): set by Windows, ignored by the library
 	var token gssapi.WrapToken
 	if token.Unmarshal(slices.Concat(header, body[rotated:], body[:rotated]), false) != nil || len(token.Payload) < 4 {
 		return sasl.ErrMalformed
 	}
-	if ok, _ := token.Verify(k.key, keyusage.GSSAPI_INITIATOR_SEAL); !ok { // its error has the right checksum
+	if ok, _ := token.Verify(k.key, keyusage.GSSAPI_INITIATOR_SEAL); !ok { // its error reveals the correct checksum
 		return errors.New("the client's last message has a wrong checksum")
 	}
 	if token.Payload[0]&noSecurityLayer == 0 {

@@ -26,7 +26,7 @@ func invalid(s config.Setting, format string, args ...any) error {
 	return &SettingError{s.Name, fmt.Errorf(format, args...)}
 }
 
-// redacted hides what config providers have supplied, such as a key where its path belongs.
+// redacted removes values supplied by config providers from err, such as a private key given in place of its path.
 func redacted(settings *config.Settings, err error) error {
 	if e, ok := errors.AsType[*SettingError](err); ok && len(settings.Provided) > 0 {
 		return &SettingError{e.Name, errors.New(settings.Redact(e.Err.Error()))}
@@ -62,7 +62,7 @@ type mechanism struct {
 	maxLifetime time.Duration // of a session; 0: none
 }
 
-// mechanisms has the function that sets up each mechanism.
+// mechanisms maps each SASL mechanism's name to its constructor.
 var mechanisms = map[string]func(*Service, *Listener) (*mechanism, error){
 	sasl.OAuthBearer: (*Service).oauth,
 	sasl.GSSAPI:      (*Service).kerberos,

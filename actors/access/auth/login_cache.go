@@ -12,11 +12,12 @@ import (
 	"chronik/protocol/acl"
 )
 
-// loginTTL bounds how long a token outlives its signing key, and how rarely a client's login is audited.
+// loginTTL bounds how long a token outlives its signing key, and the interval between audit events for an active client's
+// logins.
 const loginTTL = 10 * time.Second
 
-// loginCache has recent HTTP logins, since every request carries credentials and checking them takes milliseconds.
-// It is replaced when users or listeners change.
+// loginCache holds recent HTTP logins, since every request carries credentials and checking them takes milliseconds. It
+// is replaced when users or listeners change.
 type loginCache struct {
 	users   *cluster.Users
 	started *running
@@ -32,7 +33,7 @@ type cachedLogin struct {
 	expiry time.Time
 }
 
-// httpAttempt is a request's place in the cache. It is zero for a request without credentials.
+// httpAttempt is a request's cache key and slot. It is zero for a request without credentials.
 type httpAttempt struct {
 	digest    [sha256.Size]byte
 	slot      *atomic.Pointer[cachedLogin]
@@ -68,7 +69,11 @@ func (a httpAttempt) cached() *cachedLogin {
 		return nil
 	}
 	l := a.slot.Load()
-	if l == nil || l.digest != a.digest || a.monotonic >= l.until || (!l.expiry.IsZero() && !a.now.Before(l.expiry)) {
+	if l == nil || l.digest != a.digest {
+		return nil
+	}
+	expired := a.monotonic >= l.until || (!l.expiry.IsZero() && !a.now.Before(l.expiry))
+	if expired {
 		return nil
 	}
 	return l

@@ -28,7 +28,8 @@ const maxSigningKeys = 64
 // minRSABits is what Kafka requires. Shorter keys stay in the key set, so that a refusal can name the cause.
 const minRSABits = 2048
 
-// signatures are the algorithms of public keys. A token that is unsigned, or signed with a shared secret, is refused.
+// signatures are the accepted public-key signature algorithms. A token that is unsigned, or signed with a shared secret,
+// is refused.
 var signatures = []jose.SignatureAlgorithm{jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512,
 	jose.ES256, jose.ES384, jose.ES512, jose.EdDSA}
 
@@ -37,15 +38,15 @@ type tokenVerifier struct {
 	env      *env.Env
 	issuer   string
 	audience []string
-	claim    string // with the user name
-	scope    string // the name of the claim
-	groups   string // the name of the claim; "": none
+	claim    string // name of the claim that holds the user name
+	scope    string // name of the scope claim
+	groups   string // name of the groups claim; "": none
 	skew     time.Duration
 	shared   map[acl.Claim]acl.Claim // recent claims
 
 	url            *url.URL
 	roots          *x509.CertPool // nil: the system's
-	refresh, pause time.Duration  // between fetches: at most, and at least
+	refresh, pause time.Duration  // maximum age of the keys, and minimum time between fetches
 	keys           []jose.JSONWebKey
 	fetched, tried time.Duration // monotonic
 }
@@ -144,7 +145,7 @@ func (v *tokenVerifier) fetch() error {
 }
 
 // candidates returns the keys that may have signed a token. An unknown id may be that of a new key, so the keys are
-// fetched again, at a limited rate. Only a fresh key set is a reason to refuse a token for good.
+// fetched again, at a limited rate. A missing key is a permanent error only if the key set was just fetched.
 func (v *tokenVerifier) candidates(h jose.Header) ([]jose.JSONWebKey, error) {
 	find := func() []jose.JSONWebKey {
 		return slices.DeleteFunc(slices.Clone(v.keys), func(k jose.JSONWebKey) bool {
@@ -180,8 +181,8 @@ func (v *tokenVerifier) step(message []byte) Outcome {
 	return o
 }
 
-// share returns an equal claim from a recent login, if there is one, so that the logins of a user hold one copy.
-func (v *tokenVerifier) share(c acl.Claim) acl.Claim {
+// intern returns an equal claim from a recent login, if there is one, so that the logins of a user hold one copy.
+func (v *tokenVerifier) intern(c acl.Claim) acl.Claim {
 	const most = 256
 	if earlier, ok := v.shared[c]; ok {
 		return earlier
@@ -230,7 +231,7 @@ func (v *tokenVerifier) verify(text string) Outcome {
 	case malformed != nil:
 		o.Err = malformed
 	default:
-		o.Claim = v.share(acl.ReadClaim(all, v.groups))
+		o.Claim = v.intern(acl.ReadClaim(all, v.groups))
 		o.Done, o.Expiry = true, claims.Expiry.Time()
 		if !o.Expiry.After(now) {
 			o.Expiry = o.Expiry.Add(v.skew)

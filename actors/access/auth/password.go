@@ -17,8 +17,8 @@ import (
 
 var (
 	errUnknownUser = errors.New("unknown user")
-	// errUnavailable marks a login that may succeed later. Clients take SASL_AUTHENTICATION_FAILED as final, so
-	// they do not get it for that.
+	// errUnavailable marks a login that may succeed later. Such a login is not answered with SASL_AUTHENTICATION_FAILED,
+	// which clients treat as fatal.
 	errUnavailable = errors.New("cannot verify the credentials now")
 )
 
@@ -42,14 +42,14 @@ func (s *Service) decoy(im *cluster.Image, name string, h sasl.Hash) sasl.Creden
 
 // lookup returns a user's credential or, with a nil ref, a decoy.
 func (s *Service) lookup(im *cluster.Image, user string, h sasl.Hash) (c sasl.Credential, ref *credentialRef) {
-	c = s.decoy(im, user, h) // in any case, so that both take the same time
+	c = s.decoy(im, user, h) // always computed, so that timing does not reveal unknown users
 	if stored := im.Users.Find(user, h); stored != nil {
 		return stored.Credential, &credentialRef{user: user, hash: h, id: stored.ID, key: stored.StoredKey}
 	}
 	return c, nil
 }
 
-// mismatch returns the error for a password that the node's metadata does not confirm.
+// mismatch returns err, a failed credential check, marked as retriable if the node's metadata has not caught up yet.
 func (s *Service) mismatch(err error) error {
 	if !s.Current.Load() {
 		return fmt.Errorf("%w: %w, but this node has not caught up with the cluster", errUnavailable, err)
@@ -117,7 +117,8 @@ func (s *Service) plain(l *Listener) (*mechanism, error) {
 	return &mechanism{slow: true, stored: true, begin: func(string) exchange { return step }}, err
 }
 
-// checkPassword runs on a worker. A failure costs one hash of each kind, whether the user exists or not.
+// checkPassword verifies a password against the fixed users and then the stored ones. It runs on a worker. A failure
+// costs one hash of each kind, whether the user exists or not.
 func (s *Service) checkPassword(user, password string, fixed ...fixedUsers) Outcome {
 	known, got := false, sha256.Sum256([]byte(password))
 	for _, users := range fixed {

@@ -50,7 +50,7 @@ func (c *plaintextConn) identify(clientID string) {
 // plaintextClients knows who uses plaintext, or did recently. It belongs to the broker actor.
 type plaintextClients struct {
 	conns   []*plaintextConn            // some may have ended
-	sweepAt int                         // the length of conns at which those are removed
+	sweepAt int                         // the length of conns at which ended ones are removed
 	left    map[clientKey]time.Duration // when each client's last connection ended
 }
 
@@ -86,7 +86,8 @@ func (p *plaintextClients) remember(client *clientKey, until time.Duration) {
 	}
 }
 
-// entryFor returns the key under which a client is listed, if it is. Beyond the limit that is the zero key.
+// entryFor returns a client's key in entries; listed is false for clients that are not reported. Beyond
+// maxPlaintextClients, new clients share the zero key.
 func entryFor[V any](client *clientKey, entries map[clientKey]V) (key clientKey, listed bool) {
 	if client == nil || client.id == provision.ClientID {
 		return key, false
@@ -138,8 +139,8 @@ func (s *Service) PlaintextClients() []provision.PlaintextClient {
 	return s.plaintext.list(s.env.Clock.Monotonic())
 }
 
-// withoutTLS runs on the socket's goroutine, before the first frame, if the client of a port that serves both does
-// not use TLS.
+// withoutTLS marks the session as plaintext, on a port that serves both TLS and plaintext. It runs on the socket's
+// goroutine, before the first frame.
 func (x *Session) withoutTLS() {
 	x.pending.Store(false)
 	x.unencrypted.Store(true)

@@ -18,8 +18,8 @@ import (
 	"chronik/protocol/sasl"
 )
 
-// Secure makes the plaintext listeners follow what `cluster secure` has stored: they serve SASL_SSL too, and in the
-// end only that. The broker actor calls it, once ACLs are enforced.
+// Secure applies the state that `cluster secure` has stored to the plaintext listeners: they serve SASL_SSL beside
+// plaintext, and only SASL_SSL once sec.Closed is set. The broker actor calls it, once ACLs are enforced.
 func (s *Service) Secure(ctx actor.Context, sec *cluster.Security) error {
 	ca, err := provision.ParseCA(sec.Certificate, sec.Key)
 	if err != nil {
@@ -51,7 +51,7 @@ func (s *Service) Secure(ctx actor.Context, sec *cluster.Security) error {
 	return nil
 }
 
-// secureHTTP lets the stored users log in on the HTTP port. Nothing reads what it adds before publish.
+// secureHTTP lets the stored users log in on the HTTP port. HTTP goroutines see the new worker and counters only after publish.
 func (s *Service) secureHTTP(ctx actor.Context) {
 	if s.workers[sasl.Plain] == nil {
 		w := newWorker(s.env.Clock, s.pendingLimit)
@@ -154,6 +154,6 @@ func (s *Service) servesPlaintext() bool {
 	case sec != nil && sec.Closed:
 		return false
 	}
-	// The node may have missed the end of plaintext.
+	// With stale metadata, the node may not know that plaintext has been closed.
 	return s.Current.Load() && v.Fresh(s.env.Clock.Monotonic(), s.node.Config().Access.MaxStaleness)
 }

@@ -25,8 +25,8 @@ import (
 const (
 	// loginTimeout is how long a connection may take for its TLS handshake and its login together.
 	loginTimeout = 30 * time.Second
-	// minPending and maxPending bound the limit on connections that have not authenticated, which follows from the
-	// node's memory. pendingOverhead is what one may need besides a frame.
+	// minPending and maxPending bound the limit on connections that have not authenticated, which follows from the node's
+	// memory. pendingOverhead is the memory that one such connection may need besides a frame.
 	minPending      = 1024
 	maxPending      = 16384
 	pendingOverhead = 64 << 10
@@ -34,12 +34,12 @@ const (
 	logBurst = 50
 )
 
-var errCrowded = errors.New("too many connections wait to authenticate; closing the oldest")
+var errTooManyPending = errors.New("too many connections wait to authenticate; closing the oldest")
 
 // Service is the authentication of one node.
 type Service struct {
 	Listeners []*Listener
-	// Current is set once the node has the users that the cluster had when it started.
+	// Current is set once the node's metadata includes all users that existed when the node started.
 	Current atomic.Bool
 
 	env          *env.Env
@@ -64,9 +64,9 @@ type Service struct {
 	pendingLimit int
 	pending      []*Session // oldest first; some may have authenticated or ended since
 	sessions     []*Session // of SASL and TLS listeners; some may have ended
-	sweepAt      int        // the length of sessions at which those are removed
+	sweepAt      int        // the length of sessions at which ended ones are removed
 	plaintext    plaintextClients
-	secured      map[*Listener]*Listener // what each plaintext listener has become; see Secure
+	secured      map[*Listener]*Listener // the SASL_SSL counterpart of each plaintext listener; see Secure
 	closed       bool                    // plaintext is no longer served
 	users        *cluster.Users
 	access       *cluster.Access
@@ -184,15 +184,15 @@ func (s *Service) makeRoom() {
 		return
 	}
 	s.pending = slices.DeleteFunc(s.pending, func(x *Session) bool { return !x.pending.Load() })
-	excess := max(0, len(s.pending)-s.pendingLimit*15/16) // more than one, so that this is rare
+	excess := max(0, len(s.pending)-s.pendingLimit*15/16) // close a batch, so that this scan is rare
 	for _, x := range s.pending[:excess] {
-		s.report(x.Listener, Login{Remote: x.socket.RemoteAddr(), Err: errCrowded})
+		s.report(x.Listener, Login{Remote: x.socket.RemoteAddr(), Err: errTooManyPending})
 		x.abort()
 	}
 	s.pending = slices.Delete(s.pending, 0, excess)
 }
 
-// Revoke closes the connections whose credential an image no longer has. The broker actor calls it.
+// Revoke closes the connections whose credential has been deleted from the metadata image. The broker actor calls it.
 func (s *Service) Revoke(im *cluster.Image) {
 	if im.Users == s.users && im.Access == s.access {
 		return

@@ -41,7 +41,7 @@ type state int
 const (
 	awaitingHandshake state = iota
 	exchanging
-	rejected // the client has to acknowledge that before it gets the error
+	rejected // the client must acknowledge the error challenge before it gets the error
 	authenticated
 	failed // the connection is being closed
 )
@@ -93,17 +93,17 @@ func (r *credentialRef) replaced(im *cluster.Image) bool {
 type Session struct {
 	Listener *Listener
 
-	service   *Service
-	socket    env.SecureSocket // nil on a plaintext listener
-	state     state
-	frames    int // of the present login
-	bare      bool
-	mechanism *mechanism
-	exchange  exchange
-	user      string         // "" until the first login has succeeded
-	expires   time.Duration  // monotonic; 0: never
-	plaintext *plaintextConn // nil unless the client may do without TLS
-	checked   *cluster.Users
+	service    *Service
+	socket     env.SecureSocket // nil on a plaintext listener
+	state      state
+	frames     int // of the present login
+	headerless bool
+	mechanism  *mechanism
+	exchange   exchange
+	user       string         // "" until the first login has succeeded
+	expires    time.Duration  // monotonic; 0: never
+	plaintext  *plaintextConn // nil unless the client may do without TLS
+	checked    *cluster.Users
 
 	pending     atomic.Bool // it counts against the limit of connections that have not authenticated
 	ended       atomic.Bool
@@ -113,9 +113,9 @@ type Session struct {
 	credential  atomic.Pointer[credentialRef]
 }
 
-// Prepare sets the socket up, before its Start. established is called from the socket's goroutine after a TLS
-// handshake; it must get the state to Established before the first frame. If timeout is not 0, the caller must
-// call CheckTimeout after it.
+// Prepare sets the socket up, before its Start. established is called from the socket's goroutine after a TLS handshake;
+// it must deliver the connection state to Established before the first frame. If timeout is not 0, the caller must call
+// CheckTimeout after it.
 func (x *Session) Prepare(established func(tls.ConnectionState)) (timeout time.Duration) {
 	l := x.Listener
 	if l.Protocol.TLS() {
@@ -181,7 +181,7 @@ func (x *Session) End(cause error) {
 	x.ended.Store(true)
 }
 
-// abort is safe from any goroutine.
+// abort ends the session and closes its socket at once. It is safe from any goroutine.
 func (x *Session) abort() {
 	x.pending.Store(false)
 	x.ended.Store(true)
@@ -201,7 +201,7 @@ func (x *Session) fail(user string, err error) {
 }
 
 // Bare reports whether the messages of the present login have no Kafka header, as after SaslHandshake version 0.
-func (x *Session) Bare() bool { return x.bare && x.state != authenticated }
+func (x *Session) Bare() bool { return x.headerless && x.state != authenticated }
 
 // Accept reports whether a request may be decoded and handled. If not, the connection is closed.
 func (x *Session) Accept(key int16) bool {
@@ -221,6 +221,7 @@ func (x *Session) Accept(key int16) bool {
 	return x.state != failed
 }
 
+// refusal returns why a request is not allowed in the session's state, or nil. It counts the frames of a login.
 func (x *Session) refusal(key kmsg.Key) error {
 	isSASL := key == kmsg.SASLHandshake || key == kmsg.SASLAuthenticate
 	if x.state != authenticated {
@@ -285,7 +286,10 @@ func (x *Session) Handshake(name string, version int16) kerror.Code {
 		x.fail("", err)
 		return kerror.UnsupportedSaslMechanism
 	}
-	x.state, x.mechanism, x.exchange, x.bare = exchanging, m, m.begin(x.socket.RemoteAddr()), version == 0
+	x.exchange = m.begin(x.socket.RemoteAddr())
+	x.state = exchanging
+	x.mechanism = m
+	x.headerless = version == 0
 	return kerror.None
 }
 
@@ -335,6 +339,7 @@ func (x *Session) Finish(reply *JobReply) Response {
 	return x.conclude(reply.Outcome)
 }
 
+// conclude applies the outcome of a login step to the session, and returns the response for the client.
 func (x *Session) conclude(o Outcome) Response {
 	switch {
 	case Temporary(o.Err):

@@ -65,8 +65,8 @@ func cipherSuites(names []string) (v12 []uint16, any13 bool) {
 	return v12, any13
 }
 
-// VerifiableHost returns the host to tell a TLS client if the listener advertises none. The certificate must have it,
-// and often lacks the local address. Java sends no server name that is without a dot.
+// VerifiableHost returns the host to advertise to a TLS client if the listener advertises none. The certificate must
+// cover that host, and often lacks the local address. Java sends no SNI for a host name without a dot.
 func (l *Listener) VerifiableHost(serverName, localAddress string) string {
 	if l.certificates.server.GetCertificate != nil { // an issuer, whose certificates have the local address
 		return localAddress

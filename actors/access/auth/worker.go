@@ -34,8 +34,8 @@ type JobReply struct {
 	Outcome
 }
 
-// fairQueue has the jobs that wait. It serves the clients' hosts in turn, so that one host that floods the node
-// delays the others by one job each.
+// fairQueue holds the waiting jobs. It serves the clients' hosts in turn, so that one host that floods the node delays
+// the others by one job each.
 type fairQueue struct {
 	hosts  []string
 	byHost map[string][]*Job
@@ -131,7 +131,7 @@ func (j *Job) reply(ctx actor.Context, o Outcome) {
 	j.Send(ctx, &JobReply{Answered: message.Answered{Token: j.Token}, Outcome: o})
 }
 
-// outcome runs the job. Libraries parse what strangers send, so a panic fails only this login.
+// outcome runs the job. Libraries parse untrusted input, so a panic fails only this login.
 func (j *Job) outcome() (o Outcome) {
 	if j.ended.Load() {
 		return Outcome{Err: errOverloaded}

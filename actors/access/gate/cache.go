@@ -7,7 +7,7 @@ import (
 	"chronik/wal"
 )
 
-// Cache has a connection's last decisions. The zero value is empty, and small.
+// Cache holds a connection's recent authorization decisions. The zero value is empty, and small.
 type Cache struct{ verdicts *verdicts }
 
 // verdicts are valid for one image, configuration, principal and claim. They hold no image: an idle connection would
@@ -24,12 +24,12 @@ type verdict struct {
 	permission Permission
 	allowed    bool
 	name       string
-	observed   int64 // the observation that has been told of this need
+	observed   int64 // the observation for which this permission was already recorded
 }
 
 const maxCachedName = 255
 
-// slot returns the place for a decision, which may hold another one.
+// slot returns the cache slot for a decision. After a hash collision, it holds a different decision.
 func (c *Cache) slot(im *cluster.Image, cfg *config.Broker, s *Subject, p Permission, name string) *verdict {
 	if len(name) > maxCachedName {
 		return &verdict{}

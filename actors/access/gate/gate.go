@@ -90,7 +90,7 @@ func (g *Gate) Permits(s Subject, p Permission, name string) bool {
 	if g.Stale(s.Principal) {
 		return false
 	}
-	allowed, _ := g.judge(g.View.Image(), s, p, name, 0)
+	allowed, _ := g.decideAndRecord(g.View.Image(), s, p, name, 0)
 	return allowed
 }
 
@@ -105,8 +105,8 @@ func (g *Gate) Visible(s Subject, p Permission, name string) (bool, error) {
 	return g.sees(s, p, name), nil
 }
 
-// TopicAccess returns what the group coordinator asks about topics that no request names: those that match a
-// regular expression (Describe), and the internal topics of a streams group (Create). It calls creating for each
+// TopicAccess returns the callback with which the group coordinator authorizes topics that no request names: those that
+// match a regular expression (Describe), and the internal topics of a streams group (Create). It calls creating for each
 // creation that it allows.
 func (g *Gate) TopicAccess(s Subject, creating func(topic string)) func(acl.Operation, string) bool {
 	enforced := g.Enforced()
@@ -125,7 +125,7 @@ func (g *Gate) TopicAccess(s Subject, creating func(topic string)) func(acl.Oper
 
 func (g *Gate) need(s Subject, p Permission, name string) bool {
 	im := g.View.Image()
-	allowed, _ := g.judge(im, s, p, name, g.observation(im, s.Principal, p))
+	allowed, _ := g.decideAndRecord(im, s, p, name, g.observation(im, s.Principal, p))
 	return allowed
 }
 
@@ -144,8 +144,9 @@ func (g *Gate) policy(im *cluster.Image, s Subject) acl.Policy {
 	return im.Policy(&g.Config().Access, s.Principal, s.Claim)
 }
 
-// judge decides, and records a denial or, during an observation, the need.
-func (g *Gate) judge(im *cluster.Image, s Subject, p Permission, name string, observation int64,
+// decideAndRecord evaluates the ACLs and records a denial. During an observation (`acl learn`) it allows the operation
+// and records the needed permission instead.
+func (g *Gate) decideAndRecord(im *cluster.Image, s Subject, p Permission, name string, observation int64,
 ) (allowed, recorded bool) {
 	d, kind := g.decide(im, s, p, name), audit.Denial
 	if observation != 0 {
@@ -169,8 +170,9 @@ func (g *Gate) judge(im *cluster.Image, s Subject, p Permission, name string, ob
 	return observation != 0, recorded
 }
 
-// observation returns the observation that lets a principal perform an operation whatever the ACLs say, or 0. It
-// never covers what would give the principal lasting rights. Super users need no ACLs, and are not observed.
+// observation returns the end time of the observation (`acl learn`) that lets a principal perform an operation whatever
+// the ACLs say, or 0. It never covers what would give the principal lasting rights. Super users need no ACLs, and are not
+// observed.
 func (g *Gate) observation(im *cluster.Image, principal string, p Permission) int64 {
 	rules := im.Rules()
 	if len(rules.Observed) == 0 || p == (Permission{acl.Alter, acl.Cluster}) || p.Resource == acl.User ||

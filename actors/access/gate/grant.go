@@ -55,7 +55,7 @@ func (g *Grant) Need(p Permission, name string) bool {
 	if (of == 0 && v.allowed) || (of != 0 && v.observed == of) {
 		return true
 	}
-	allowed, recorded := g.gate.judge(im, g.subject, p, name, of)
+	allowed, recorded := g.gate.decideAndRecord(im, g.subject, p, name, of)
 	if recorded {
 		v.observed = of
 	}
@@ -67,7 +67,8 @@ func (g *Grant) Sees(p Permission, name string) bool {
 	return g.Has(p, name) || g.gate.observation(g.gate.View.Image(), g.subject.Principal, p) != 0
 }
 
-// Has reports whether the ACLs grant a permission on its own. It is for the broader of two alternatives.
+// Has reports whether the ACLs grant a permission, ignoring observations and recording nothing. Use it for the broader of
+// two alternative permissions.
 func (g *Grant) Has(p Permission, name string) bool {
 	return g.verdict(g.gate.View.Image(), p, name).allowed
 }

@@ -57,8 +57,8 @@ func Outcome(code kerror.Code) string {
 	return code.String()
 }
 
-// Command writes an event for each part of a command. result is valid if the outcome of the whole is OK.
-// The body of a command that is not listed here is never written, since it may hold secrets.
+// Command writes an event for each part of a command. whole is the outcome of the entire command; result is valid only if
+// that is OK. The body of a command that is not listed here is never written, since it may hold secrets.
 func (rec Recorder) Command(kind message.CommandKind, body, result any, whole string) {
 	outcome := func(i int) string {
 		if whole != audit.OK {
@@ -144,8 +144,8 @@ func (rec Recorder) Command(kind message.CommandKind, body, result any, whole st
 	}
 }
 
-// recordConfigs writes values only for topics and groups, which have no secret configs, and only those that
-// were accepted.
+// recordConfigs records a config change. It includes values only for topics and groups, which have no secret configs, and
+// only those that were accepted.
 func (rec Recorder) recordConfigs(r *message.AlterResource, outcome string) {
 	t, words := acl.Cluster, []string{strings.ToLower(kmsg.ConfigResourceType(r.Type).String()) + ":"}
 	switch kmsg.ConfigResourceType(r.Type) {

@@ -53,8 +53,8 @@ func (c *Client) admitListener(name string) error {
 	return nil
 }
 
-// admitAtRate charges only connections that are admitted, so that those which are refused do not keep the
-// others out.
+// admitAtRate reports whether a connection rate limit admits the connection. Only admitted connections are charged, so
+// that refused ones do not keep others out.
 func (c *Client) admitAtRate(l quota.Limit) bool {
 	c.spend(l, 0, c.burst())
 	if c.Muted() > maxAdmissionWait {

@@ -11,7 +11,7 @@ import (
 	"chronik/protocol/quota"
 )
 
-// Shared has the meters of all connections of a node.
+// Shared holds the meters of all connections of a node.
 type Shared struct {
 	meters     quota.Meters
 	byAddress  addressCounts
@@ -19,7 +19,7 @@ type Shared struct {
 	throttled  *metrics.Counter
 }
 
-// NewShared registers its metric with set.
+// NewShared returns a node's Shared, and registers its metric with set.
 func NewShared(set *metrics.Set) *Shared {
 	return &Shared{throttled: set.GetOrCreateCounter("chronik_quota_throttles_total")}
 }
@@ -64,7 +64,7 @@ func (c *Client) Metered() bool {
 	return len(c.view.Image().Rules().Quotas) > 0
 }
 
-// spend books an amount, mutes the connection if that exceeds the limit, and reports whether it did.
+// spend charges an amount to a quota, mutes the connection if that exceeds the limit, and reports whether it did.
 func (c *Client) spend(l quota.Limit, amount float64, burst time.Duration) bool {
 	if l.Rate == 0 {
 		return false

@@ -15,7 +15,7 @@ func (q *Quotas) Mutations() quota.Account {
 	return quota.Account{Meters: &q.client.shared.meters, Limit: q.mutation, Burst: time.Duration(w.Count) * w.Size}
 }
 
-// BeginMutations returns nil if there is no such quota.
+// BeginMutations starts charging a request's partition mutations. It returns nil if no mutation quota applies.
 func (q *Quotas) BeginMutations() *MutationCharges {
 	account := q.Mutations()
 	if account.Limit.Rate == 0 {
@@ -24,8 +24,8 @@ func (q *Quotas) BeginMutations() *MutationCharges {
 	return &MutationCharges{q.client, account, q.client.clock.Monotonic(), map[string]quota.Charge{}}
 }
 
-// MutationCharges has what a request was charged for each topic. Charging comes first, so that concurrent requests
-// and those whose client leaves count; topics that are refused are refunded.
+// MutationCharges records the amount that a request was charged for each topic. Charging comes first, so that concurrent
+// requests and those whose client leaves count; topics that are refused are refunded.
 type MutationCharges struct {
 	client  *Client
 	account quota.Account
@@ -33,7 +33,8 @@ type MutationCharges struct {
 	byTopic map[string]quota.Charge
 }
 
-// Admit charges a topic. Strict versions are refused it while the client is over its quota; older ones are only muted.
+// Admit charges for a topic's partitions and reports whether the topic may proceed. While the client is over its quota,
+// strict API versions are refused; older ones are only muted.
 func (m *MutationCharges) Admit(topic string, partitions int, strict bool) bool {
 	if _, again := m.byTopic[topic]; again || partitions <= 0 {
 		return true // the handler refuses it
@@ -56,7 +57,7 @@ func (m *MutationCharges) Keep(topic string) {
 	delete(m.byTopic, topic)
 }
 
-// Settle refunds the other topics, and mutes the connection for the remaining debt.
+// Settle refunds the topics that were not passed to Keep, and mutes the connection for the remaining debt.
 func (m *MutationCharges) Settle() {
 	for _, charge := range m.byTopic {
 		charge.Refund()

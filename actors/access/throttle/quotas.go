@@ -56,10 +56,12 @@ func (q *Quotas) ChargeWorker(spent time.Duration) {
 	}
 }
 
-// chargeTime returns the pause that is due. As in Apache Kafka, a pause lasts at most one window, and time is
-// forgotten after all windows: it may have been a stall of the node.
+// chargeTime charges time to the request quota and returns the pause that is due. As in Apache Kafka, a pause lasts at
+// most one window, and time is forgotten after all windows: it may have been a stall of the node.
 func (q *Quotas) chargeTime(spent, now time.Duration) time.Duration {
-	l, w, meters := q.request, q.client.config().Access.Window, &q.client.shared.meters
+	l := q.request
+	w := q.client.config().Access.Window
+	meters := &q.client.shared.meters
 	debt := meters.Charge(l, 100*spent.Seconds(), now, w.Burst())
 	if excess := debt - time.Duration(w.Count)*w.Size; excess > 0 {
 		meters.Charge(l, -excess.Seconds()*l.Rate, now, w.Burst())
