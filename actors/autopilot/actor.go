@@ -26,7 +26,7 @@ type service struct {
 	leader   *leader // nil unless this node leads the metadata log
 }
 
-// New returns the producer of a node's autopilot actor, which is to be spawned as Node.Autopilot.
+// New returns the factory of a node's autopilot actor, which is to be spawned as Node.Autopilot.
 func New(node *actors.Node) func() actor.Actor {
 	s := &service{node: node, box: node.NewBox(), reporter: newReporter(), outages: outages{}, journal: newJournal(node)}
 	return func() actor.Actor { return s }

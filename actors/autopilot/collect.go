@@ -9,7 +9,7 @@ import (
 	"chronik/wal"
 )
 
-// reaskRounds is after how many rounds an unanswered poll counts as lost.
+// reaskRounds is the number of rounds after which an unanswered poll counts as lost.
 const reaskRounds = 5
 
 // nodeLoad is what one node has reported.
@@ -58,16 +58,18 @@ func (c *collector) poll(id kafka.NodeID) *replicaload.Poll {
 	return &replicaload.Poll{ID: n.asked, Have: n.have}
 }
 
-// disconnected gives up the answer of a node, so that it is polled as soon as it is back.
+// disconnected abandons a node's outstanding poll, so that the node is polled as soon as it is back.
 func (c *collector) disconnected(id kafka.NodeID) { c.of(id).asked = c.of(id).have }
 
-// add reports whether the report answers the node's newest poll.
+// add merges a report into the node's load. It returns false, and ignores the report, unless it answers the outstanding poll.
 func (c *collector) add(id kafka.NodeID, r *replicaload.Report) bool {
 	n := c.of(id)
 	if r.ID != n.asked || n.asked == n.have {
 		return false
 	}
-	n.have, n.freshIn, n.disk = r.ID, n.askedIn, r.Disk
+	n.have = r.ID
+	n.freshIn = n.askedIn
+	n.disk = r.Disk
 	if r.Reset || n.rows == nil {
 		n.rows, n.sum = map[wal.GroupID]load{}, load{}
 	}
@@ -85,8 +87,8 @@ func (c *collector) add(id kafka.NodeID, r *replicaload.Report) bool {
 	for _, name := range r.Diverged {
 		diverged[name] = true
 	}
-	if r.Reset || len(r.Rows) > 0 || !maps.Equal(diverged, n.diverged) ||
-		differs(n.counted.Total, n.disk.Total, 64) || differs(n.counted.Free, n.disk.Free, 64) {
+	replicasChanged := r.Reset || len(r.Rows) > 0 || !maps.Equal(diverged, n.diverged)
+	if replicasChanged || differs(n.counted.Total, n.disk.Total, 64) || differs(n.counted.Free, n.disk.Free, 64) {
 		n.counted, n.diverged = n.disk, diverged
 		c.version++
 	}

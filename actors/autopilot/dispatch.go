@@ -15,8 +15,8 @@ import (
 const (
 	// maxReorders bounds the changes under way that copy nothing.
 	maxReorders = 50
-	// No copy goes on that would leave less than 1/reserveParts of a disk free, up to maxReserve. The planner leaves
-	// twice as much, but clients keep writing.
+	// A copy is not started, or is cancelled, if it would leave less than 1/reserveParts of a disk free, up to
+	// maxReserve. The planner leaves twice as much, but clients keep writing.
 	reserveParts, maxReserve = 20, 5 << 30
 
 	// cancel is the kind of a move back to a partition's replicas.
@@ -44,13 +44,13 @@ type dispatcher struct {
 	incoming         map[kafka.NodeID]int64 // bytes
 }
 
-// dispatch returns the moves to propose now, and removes them from the plan. The others are told what they wait for.
+// dispatch returns the moves to propose now, and removes them from the plan. Each remaining task records why it is waiting.
 func dispatch(s *state, p *plan) (start []task) {
 	d := &dispatcher{state: s, incoming: map[kafka.NodeID]int64{}}
 	cancelled := map[*cluster.Partition]bool{}
 	for _, ref := range s.moving {
 		x := ref.Partition
-		if why := d.hopeless(x); why != "" {
+		if why := d.cancelReason(x); why != "" {
 			cancelled[x] = true
 			start = append(start, task{ref: ref,
 				Change: placement.Change{From: int32s(x.Target), To: int32s(x.Replicas), Kind: cancel, Reason: why}})
@@ -110,8 +110,8 @@ func (s *state) stalled(p *cluster.Partition) string {
 	return ""
 }
 
-// hopeless returns why a move under way is cancelled, so that it can be planned again, or "".
-func (d *dispatcher) hopeless(p *cluster.Partition) string {
+// cancelReason returns why a move under way is cancelled, so that it can be planned again, or "".
+func (d *dispatcher) cancelReason(p *cluster.Partition) string {
 	if d.leaderOf(p) == kafka.NoNode {
 		return ""
 	}
@@ -153,7 +153,7 @@ func (d *dispatcher) waitsFor(t *task) string {
 	return d.unsafe(t, adding)
 }
 
-// unsteady returns why a partition is left alone unless that is urgent, or "".
+// unsteady returns why a partition gets only urgent moves for now, or "".
 func (d *dispatcher) unsteady(p *cluster.Partition) string {
 	if _, recent := d.cooling[p.Group]; recent {
 		return "the partition was moved within autopilot.settle.ms"
@@ -164,14 +164,14 @@ func (d *dispatcher) unsteady(p *cluster.Partition) string {
 	return ""
 }
 
-// unsafe checks a task against this round's reports, which may be newer than the plan.
+// unsafe returns why a task is not safe to start, or "". It checks this round's reports, which may be newer than the plan.
 func (d *dispatcher) unsafe(t *task, adding []int32) string {
 	p := t.ref.Partition
 	if d.leaderOf(p) == kafka.NoNode {
 		return noLeader
 	}
 	for _, id := range p.Replicas {
-		// Without a report, the replica that goes may be a diverged one.
+		// Without a report, the replica being removed may be a diverged one.
 		if d.view.Online(id) && d.loads.of(id).freshIn == 0 && !slices.Contains(t.To, int32(id)) {
 			return fmt.Sprintf("node %d has not reported its load", id)
 		}

@@ -10,8 +10,9 @@ import (
 	"chronik/wal"
 )
 
-// outages has how long nodes have been down. Every node counts, so that a new metadata leader does not start over.
-// It counts ticks, and only while there is a metadata leader: its own stall or isolation says nothing about others.
+// outages maps each unreachable node to its downtime. Every node tracks this, so that a new metadata leader does not
+// start over. It counts ticks, and only while there is a metadata leader: its own stall or isolation says nothing about
+// others.
 type outages map[kafka.NodeID]time.Duration
 
 func (o outages) tick(view *cluster.View) {
@@ -37,7 +38,11 @@ func (o outages) tick(view *cluster.View) {
 func massOutage(nodes []nodeState, held map[wal.ReplicaID]int, maxPercent int) string {
 	down, all := 0, 0
 	for _, n := range nodes {
-		if n.ControllerOnly || (!n.online && (n.Dead || n.Removing || held[n.Replica] == 0)) {
+		if n.ControllerOnly {
+			continue
+		}
+		ignoredAbsence := !n.online && (n.Dead || n.Removing || held[n.Replica] == 0)
+		if ignoredAbsence {
 			continue
 		}
 		all++

@@ -9,21 +9,21 @@ import (
 )
 
 const (
-	// peakPeriod is how long a size counts at least. A day covers the usual cycles of load.
+	// peakPeriod is the minimum time for which a peak size is remembered. A day covers the usual cycles of load.
 	peakPeriod = 24 * time.Hour
-	// maxRegrowth is for how many more periods it counts while the partition grows back: the default segment.ms.
+	// maxRegrowth is for how many more periods a peak is kept while the partition grows back: the default segment.ms.
 	maxRegrowth = 7
 )
 
-// peaks has the largest recent size of each partition. Retention and compaction make sizes rise and fall in cycles, so
+// peaks tracks the largest recent size of each partition. Retention and compaction make sizes rise and fall in cycles, so
 // a plan that evens out the present ones is outdated before its copies are done.
 type peaks struct {
 	of    map[wal.GroupID]peak
-	began time.Duration // the present period
+	began time.Duration // start of the current period
 }
 
 type peak struct {
-	recent, earlier int64 // the largest size in this period, and what counts of those before
+	recent, earlier int64 // the largest size in this period, and the peak carried over from earlier ones
 	first           int64 // the size when the period began
 	regrowth        int
 }

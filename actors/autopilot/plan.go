@@ -31,7 +31,7 @@ type plan struct {
 	tasks   []task
 	blocked []placement.Blocked
 
-	next    time.Duration // of the next check of the last four inputs
+	next    time.Duration // when survey, loads, leaders and cooling are next checked for changes
 	cfg     config.Autopilot
 	nodes   []nodeState
 	survey  *survey
@@ -50,15 +50,18 @@ func (p *plan) refresh(s *state, now time.Duration) bool {
 		return false
 	}
 	p.next = now + time.Duration(len(s.im.ByGroup))*replanPerPartition
-	if same && p.survey == s.survey && p.loads == s.loads.version && p.leaders == leaderships(s) &&
-		p.cooling == len(s.cooling) {
+	upToDate := same && p.survey == s.survey && p.loads == s.loads.version && p.leaders == leaderships(s) &&
+		p.cooling == len(s.cooling)
+	if upToDate {
 		return false
 	}
 	*p = plan{next: p.next, cfg: s.cfg, nodes: s.nodes, cooling: len(s.cooling)}
 	if s.cfg.Mode == config.AutopilotOff && !slices.ContainsFunc(s.nodes, func(n nodeState) bool { return n.Removing }) {
 		return false
 	}
-	p.survey, p.loads, p.leaders = s.survey, s.loads.version, leaderships(s)
+	p.survey = s.survey
+	p.loads = s.loads.version
+	p.leaders = leaderships(s)
 	balance := s.cfg.Mode == config.AutopilotBalance || s.cfg.Mode == config.AutopilotAdvise
 	result := placement.Plan(snapshot(s), placement.Options{
 		Balance: balance && s.im.AtLeast(cluster.Level4), // below it, no node reports its load

@@ -31,7 +31,7 @@ func newReporter() *reporter {
 	return &reporter{loads: map[wal.GroupID]load{}, rates: map[wal.GroupID]float64{}}
 }
 
-// differs reports whether b is off a by more than 1/parts of it.
+// differs reports whether b differs from a by more than a/parts.
 func differs(a, b, parts int64) bool { return max(a-b, b-a) > a/parts }
 
 func (r *reporter) record(g wal.GroupID, c replicaload.Change) {

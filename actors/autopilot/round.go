@@ -46,15 +46,15 @@ type leader struct {
 	began     time.Duration
 	index     wal.Index      // of the newest round's image
 	polling   *cluster.Image // that image, while the round waits for reports
-	proposing bool           // it waits for the metadata leader
+	proposing bool           // the round awaits the result of its proposal
 	proposed  []task
 	busy      bool
 
 	nodes   []nodeState
-	changed time.Duration                 // when nodes did
+	changed time.Duration                 // when nodes last changed
 	outage  time.Duration                 // until when the last mass outage may have lasted; 0: there was none
 	cooling map[wal.GroupID]time.Duration // when a partition was last seen moving
-	elect   map[wal.GroupID]int           // rounds left
+	elect   map[wal.GroupID]int           // by moved partition: rounds left to elect its preferred leader
 }
 
 func newLeader(node *actors.Node, box *ask.Box, term wal.Term, o outages, j *journal) *leader {
@@ -67,7 +67,9 @@ func (l *leader) now() time.Duration { return l.node.Env.Clock.Monotonic() }
 func (l *leader) tick(ctx actor.Context) {
 	im := l.node.View.Image()
 	if nodes := nodeStates(im, l.node.View); !slices.Equal(nodes, l.nodes) {
-		l.nodes, l.changed, l.busy = nodes, l.now(), true
+		l.nodes = nodes
+		l.changed = l.now()
+		l.busy = true
 	}
 	switch waited := l.now() - l.began; {
 	case l.proposing:
@@ -111,7 +113,7 @@ func (l *leader) poll(ctx actor.Context, n *cluster.Node) {
 		if err != nil {
 			l.loads.disconnected(n.ID)
 		} else {
-			load.asked = r.ID // the link has numbered the poll anew
+			load.asked = r.ID // the peer connection has renumbered the poll
 			l.loads.add(n.ID, r)
 		}
 		switch {
@@ -229,8 +231,11 @@ func (l *leader) followMoves(ctx actor.Context, s *state) {
 
 func (l *leader) electPreferred(ctx actor.Context, s *state, p *cluster.Partition) {
 	from, to := s.im.Nodes[s.leaderOf(p)], s.im.Nodes[p.Replicas[0]]
-	if from == nil || to == nil || to.Maintenance || to.Removing || !s.view.Fit(to.ID) ||
-		!slices.Contains(s.view.InSync(s.view.Leader(p.Group)), to.ID) {
+	if from == nil || to == nil {
+		return
+	}
+	canLead := !to.Maintenance && !to.Removing && s.view.Fit(to.ID)
+	if !canLead || !slices.Contains(s.view.InSync(s.view.Leader(p.Group)), to.ID) {
 		return
 	}
 	if own := s.view.Replica(p.Group); from.ID == s.view.NodeID && own != nil {

@@ -22,7 +22,7 @@ type survey struct {
 	pinned int
 }
 
-// resurvey returns old, which may be nil, unless the image has other topics.
+// resurvey returns the survey of an image. It reuses old, which may be nil, if no topic has changed.
 func resurvey(old *survey, im *cluster.Image) *survey {
 	if old != nil && (old.index == im.Index || maps.Equal(old.topics, im.Topics)) {
 		old.topics, old.index = im.Topics, im.Index
@@ -97,6 +97,7 @@ func (s *state) frozen(ref cluster.PartitionRef) string {
 	return ""
 }
 
+// givenUp reports whether a node is down and being removed by force.
 func (s *state) givenUp(id kafka.NodeID) bool {
 	return s.removing(id) && s.im.Nodes[id].Removal.Force && !s.view.Online(id)
 }

@@ -10,14 +10,14 @@ import (
 	"chronik/wal"
 )
 
-// stake is what depends on a node that is down.
-type stake struct {
+// nodeImpact summarizes the partitions that depend on a node that is down.
+type nodeImpact struct {
 	replicas, pinned int
 	offline          bool // a partition has no running majority
-	cramped          bool // a partition has no other node to move to
+	noSpareNode      bool // a partition has no other node to move to
 }
 
-func (c *census) stakeOf(n *cluster.Node) (s stake) {
+func (c *snapshot) impactOf(n *cluster.Node) (s nodeImpact) {
 	takers := c.running(func(o *cluster.Node) bool { return o.TakesReplicas() })
 	for _, ref := range c.im.ByGroup {
 		p := ref.Partition
@@ -34,7 +34,7 @@ func (c *census) stakeOf(n *cluster.Node) (s stake) {
 		}
 		spare := slices.ContainsFunc(takers, func(id kafka.NodeID) bool { return !slices.Contains(wanted, id) })
 		if !spare && slices.Contains(wanted, n.ID) {
-			s.cramped = true
+			s.noSpareNode = true
 		}
 		if !c.majority(p.Voters, c.down) {
 			s.offline = true
@@ -44,7 +44,7 @@ func (c *census) stakeOf(n *cluster.Node) (s stake) {
 }
 
 // running returns the nodes that are up and match.
-func (c *census) running(matches func(*cluster.Node) bool) (ids []kafka.NodeID) {
+func (c *snapshot) running(matches func(*cluster.Node) bool) (ids []kafka.NodeID) {
 	for id, n := range c.im.Nodes {
 		if !slices.Contains(c.down, id) && matches(n) {
 			ids = append(ids, id)
@@ -54,7 +54,7 @@ func (c *census) running(matches func(*cluster.Node) bool) (ids []kafka.NodeID) 
 }
 
 // needsVote reports whether fewer than three metadata voters would remain without a node.
-func (c *census) needsVote(n *cluster.Node) bool {
+func (c *snapshot) needsVote(n *cluster.Node) bool {
 	candidates := c.running(func(o *cluster.Node) bool {
 		return o.ControllerOnly == n.ControllerOnly && !o.Removing && o.Vote != cluster.VoteNever
 	})
@@ -63,22 +63,23 @@ func (c *census) needsVote(n *cluster.Node) bool {
 	return votes && len(candidates) < 3
 }
 
-// withSecret completes a step that starts an empty node: the cluster secret may have been on its disk.
-func (c *census) withSecret(start remedy.Remedy) remedy.Advice {
+// withSecret extends the advice to start an empty node with how to supply the cluster secret, which may have been on the
+// lost disk.
+func (c *snapshot) withSecret(start remedy.Remedy) remedy.Advice {
 	if !c.im.Security.StoresSecret() {
 		return remedy.Advise("%s", start)
 	}
 	return remedy.Advise("%s; unless its settings have the secret, %s", start, remedy.GiveSecret.With())
 }
 
-// downNode offers a removal only if that costs no redundancy.
-func (c *census) downNode(n *cluster.Node) remedy.Advice {
+// downNode returns the advice for a node that is down. It offers a removal only if that costs no redundancy.
+func (c *snapshot) downNode(n *cluster.Node) remedy.Advice {
 	id := fmt.Sprint(n.ID)
 	advice := remedy.Advise("%s", remedy.StartNode.With(id))
 	if !c.quorum {
 		return advice
 	}
-	s := c.stakeOf(n)
+	s := c.impactOf(n)
 	if n.Maintenance {
 		advice = remedy.Advise("%s; its maintenance blocks healing, so if it stays down, run %s", advice,
 			remedy.EndMaintenance.With(id))
@@ -91,7 +92,7 @@ func (c *census) downNode(n *cluster.Node) remedy.Advice {
 	switch {
 	case s.offline:
 		return advice
-	case s.cramped, c.needsVote(n):
+	case s.noSpareNode, c.needsVote(n):
 		return remedy.Advise("%s, on this machine or another; removing the node would lower redundancy", advice)
 	}
 	loss := "its copies of " + count(s.replicas, "partition") + ", which other nodes rebuild"
@@ -104,7 +105,8 @@ func (c *census) downNode(n *cluster.Node) remedy.Advice {
 	return remedy.Advise("%s; if it will not return, run %s", advice, remedy.RemoveDeadNode.Losing(loss, id))
 }
 
-// DiskLoss returns what is given up with a node's disk by the partitions that have no majority without it.
+// DiskLoss returns the data loss from declaring a node's disk lost. It covers the partitions that have no majority
+// without that disk.
 func DiskLoss(im *cluster.Image, n *cluster.Node) (loss Loss) {
 	for _, ref := range im.ByGroup {
 		p := ref.Partition

@@ -7,13 +7,13 @@ import (
 	"chronik/actors/node/health"
 )
 
-// Loss sums up what partitions give up by continuing without a majority. How many records that is, only the lost disks
-// could tell.
+// Loss lists the partitions that may lose data by continuing without a majority. The number of records is unknown without
+// the lost disks.
 type Loss struct {
 	whole, tail []string
 }
 
-// Add counts a partition of which some replicas survive, or none.
+// Add records a partition. Without surviving replicas it loses all local records; otherwise at most the tail of its log.
 func (l *Loss) Add(partition string, survivors int) {
 	if survivors == 0 {
 		l.whole = append(l.whole, partition)
@@ -37,7 +37,7 @@ func (l Loss) first(n int) Loss {
 	return Loss{whole: whole, tail: tail}
 }
 
-// String continues "gives up".
+// String describes the loss as a phrase that follows the words "gives up".
 func (l Loss) String() string {
 	var parts []string
 	if n := len(l.whole); n > 0 {

@@ -11,9 +11,9 @@ import (
 // fullSize is the number of voters to which the metadata quorum grows by itself.
 const fullSize = 3
 
-// hopeless reports whether a group needs the nodes even with all its replicas in sync. During a reassignment, it
-// judges the target.
-func (a *assessment) hopeless(im *cluster.Image, g quorum.Group[kafka.NodeID]) bool {
+// alwaysBlocks reports whether a Raft group needs the stopping nodes even with all its replicas in sync. During a
+// reassignment, it judges the target.
+func (a *assessment) alwaysBlocks(im *cluster.Image, g quorum.Group[kafka.NodeID]) bool {
 	voters := g.Voters
 	if len(g.Joint) > 0 {
 		voters = g.Joint

@@ -18,13 +18,13 @@ type Outage struct {
 	// Quorum is set while the metadata have no leader, and Leaderless while a partition has none.
 	Quorum     remedy.Advice `json:"quorum,omitzero"`
 	Leaderless remedy.Advice `json:"leaderless,omitzero"`
-	// Emptied has the leaderless partitions of which no running node has the data, up to maxEmptied.
+	// Emptied lists the leaderless partitions of which no running node has the data, up to maxEmptied.
 	Emptied []string `json:"emptied,omitempty"`
 }
 
 // Examine returns the advice that `cluster doctor` gives on nodes and partitions that are down.
 func Examine(v *cluster.View) Outage {
-	c := takeCensus(v)
+	c := takeSnapshot(v)
 	o := Outage{Nodes: map[kafka.NodeID]remedy.Advice{}, Leaderless: c.leaderless(), Emptied: c.emptied()}
 	for _, id := range c.down {
 		o.Nodes[id] = c.downNode(c.im.Nodes[id])
@@ -50,8 +50,8 @@ func Restoring() remedy.Advice {
 	return remedy.Advise("a restored partition has no leader until it is downloaded; see the findings of the check `backup`")
 }
 
-// census is one reading of a view.
-type census struct {
+// snapshot is the cluster's metadata and node liveness, read once from a view.
+type snapshot struct {
 	view   *cluster.View
 	im     *cluster.Image
 	nodeOf map[wal.ReplicaID]kafka.NodeID // by registration
@@ -60,8 +60,8 @@ type census struct {
 	quorum bool
 }
 
-func takeCensus(v *cluster.View) *census {
-	c := &census{view: v, im: v.Image(), nodeOf: map[wal.ReplicaID]kafka.NodeID{}}
+func takeSnapshot(v *cluster.View) *snapshot {
+	c := &snapshot{view: v, im: v.Image(), nodeOf: map[wal.ReplicaID]kafka.NodeID{}}
 	for _, id := range slices.Sorted(maps.Keys(c.im.Nodes)) {
 		c.nodeOf[c.im.Nodes[id].Replica] = id
 		if !v.Online(id) {
@@ -73,8 +73,8 @@ func takeCensus(v *cluster.View) *census {
 	return c
 }
 
-// holders returns the nodes of those voters whose disks are still registered, except for some nodes.
-func (c *census) holders(voters []wal.ReplicaID, without []kafka.NodeID) (nodes []kafka.NodeID) {
+// holders returns the nodes of those voters whose disks are still registered, except the nodes in without.
+func (c *snapshot) holders(voters []wal.ReplicaID, without []kafka.NodeID) (nodes []kafka.NodeID) {
 	for _, v := range voters {
 		if id, ok := c.nodeOf[v.Registration()]; ok && !slices.Contains(without, id) {
 			nodes = append(nodes, id)
@@ -83,13 +83,14 @@ func (c *census) holders(voters []wal.ReplicaID, without []kafka.NodeID) (nodes 
 	return nodes
 }
 
-func (c *census) majority(voters []wal.ReplicaID, without []kafka.NodeID) bool {
+func (c *snapshot) majority(voters []wal.ReplicaID, without []kafka.NodeID) bool {
 	return len(c.holders(voters, without)) > len(voters)/2
 }
 
-// leaderless offers an unclean election only for partitions whose remaining disks all run: it deletes the replicas of
-// nodes that are merely stopped.
-func (c *census) leaderless() remedy.Advice {
+// leaderless returns the advice for partitions without a leader. It offers an unclean election only if all of a
+// partition's remaining disks are on running nodes, because the election deletes the replicas of nodes that are merely
+// stopped.
+func (c *snapshot) leaderless() remedy.Advice {
 	var loss Loss
 	var restoring, electing, stopped bool
 	for g, ref := range c.im.ByGroup {
@@ -125,7 +126,7 @@ func (c *census) leaderless() remedy.Advice {
 	return remedy.Advice{}
 }
 
-func (c *census) emptied() (names []string) {
+func (c *snapshot) emptied() (names []string) {
 	for g, ref := range c.im.ByGroup {
 		p := ref.Partition
 		if !HasLeader(c.view, c.view.Leader(g)) && len(c.holders(p.Voters, c.down)) == 0 {

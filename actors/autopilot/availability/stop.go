@@ -28,11 +28,11 @@ const (
 type Verdict struct {
 	CanStop bool   `json:"can_stop"`
 	Summary string `json:"summary"`
-	// Blocking is the number of groups that need the nodes, and First has some of them.
+	// Blocking is the number of groups that need the nodes, and First lists up to MaxNamed of them.
 	Blocking int       `json:"blocking"`
 	First    []Blocker `json:"first"`
-	// Never is how many of the blocking groups need the nodes even with all replicas in sync, so that waiting is in
-	// vain. NeverTopics has some of their topics.
+	// Never is how many of the blocking groups need the nodes even with all replicas in sync, so that waiting is in vain.
+	// NeverTopics lists some of their topics.
 	Never       int      `json:"never,omitempty"`
 	NeverTopics []string `json:"never_topics,omitempty"`
 	// Accepted is the number of such partitions that do not block, because the caller has named their topics.
@@ -52,7 +52,7 @@ func Unknown() *Verdict {
 	return &Verdict{Summary: "unknown: this node has no contact with a metadata quorum", First: []Blocker{}}
 }
 
-// Check has what a verdict is based on. The caller reads Committed, passes a metadata barrier, and then asks for Quorum.
+// Check holds the inputs of a Verdict. The caller reads Committed, passes a metadata barrier, and then asks for Quorum.
 type Check struct {
 	View   *cluster.View
 	Config *config.Broker
@@ -63,7 +63,7 @@ type Check struct {
 	Accept []string
 }
 
-// CanStop judges the loss of some nodes. It fails if one of them is not a member.
+// CanStop decides whether the given nodes can stop together. It fails if one of them is not a member.
 func (c *Check) CanStop(nodes []kafka.NodeID) (*Verdict, error) {
 	if len(c.Quorum.Voters) == 0 {
 		return Unknown(), nil
@@ -120,7 +120,7 @@ func (a *assessment) affects(nodes []kafka.NodeID) bool {
 	return slices.ContainsFunc(nodes, func(n kafka.NodeID) bool { return slices.Contains(a.lost, n) })
 }
 
-// relays objects if two remaining nodes reach each other only through nodes that stop.
+// relays blocks the stop if two remaining nodes reach each other only through nodes that stop.
 func (a *assessment) relays(im *cluster.Image) {
 	cut := a.View.CutLinks()
 	for _, link := range slices.SortedFunc(maps.Keys(cut), func(x, y cluster.Link) int { return slices.Compare(x[:], y[:]) }) {
@@ -162,7 +162,7 @@ func (a *assessment) metadata(im *cluster.Image) {
 		a.reasons = append(a.reasons, "metadata quorum: "+outcome.String())
 		a.verdict.Blocking++
 		a.verdict.First = append(a.verdict.First, Blocker{metadataLog, outcome.String(), all, g.InSync})
-		if len(g.Joint) == 0 && !gainsVoter(im, all) && a.hopeless(im, g) {
+		if len(g.Joint) == 0 && !gainsVoter(im, all) && a.alwaysBlocks(im, g) {
 			a.verdict.Never++
 		}
 	}
@@ -192,7 +192,7 @@ func (a *assessment) topic(im *cluster.Image, t *cluster.Topic) {
 		case p.Target != nil:
 			problem += " during a reassignment"
 		}
-		if a.hopeless(im, g) {
+		if a.alwaysBlocks(im, g) {
 			if slices.Contains(a.Accept, t.Name) {
 				a.verdict.Accepted++
 				continue

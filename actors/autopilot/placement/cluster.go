@@ -14,7 +14,7 @@ import (
 type Cluster struct {
 	Nodes      []Node
 	Partitions []Placed
-	// LeaderRacks has the racks that a topic prefers for its leaders.
+	// LeaderRacks maps a topic to the racks that it prefers for its leaders.
 	LeaderRacks map[string][]string
 }
 

@@ -89,7 +89,7 @@ func (p *Placer) Place(r Request) [][]int32 {
 	return out
 }
 
-// wait returns after how many more turns it is a node's turn.
+// wait returns the distance from turn to node n in the round-robin order.
 func (p *Placer) wait(n, turn int) int64 {
 	return int64((p.turn[n] + len(p.turn) - turn%len(p.turn)) % len(p.turn))
 }
@@ -108,8 +108,9 @@ func (p *Placer) leader(s *slot, turn int) int {
 	return best
 }
 
-// follower prefers an offline or full node to a second replica in one rack, as Apache Kafka does for offline nodes, but
-// only while a majority of the replicas works: otherwise the partition would not accept writes.
+// follower chooses the node for a new partition's next follower. It prefers an offline or full node to a second replica
+// in one rack, as Apache Kafka does for offline nodes, but only while a majority of the replicas works: otherwise the
+// partition would not accept writes.
 func (p *Placer) follower(s *slot, factor int) int {
 	nodes := p.l.nodes
 	broken := func(v int) bool { return nodes[v].State != Up || nodes[v].lacks(0, minimal) }

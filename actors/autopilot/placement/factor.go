@@ -34,12 +34,12 @@ func SetFactor(c Cluster, factor func(PartitionID) int, spreadLeaders bool) Resu
 	return l.result()
 }
 
-// dispensable returns the replica that a partition misses least.
+// dispensable returns the node whose replica of a partition is the best to drop.
 func (l *layout) dispensable(s *slot) int {
 	need := func(u int) []int64 {
 		n := &l.nodes[u]
 		return []int64{one(n.State == Up), one(n.ID == s.Leader), one(!n.Removing), one(u == s.from[0]),
-			-l.twins(s, u, u), -n.load[evenReplicas]}
+			-l.rackPeers(s, u, u), -n.load[evenReplicas]}
 	}
 	return slices.MinFunc(s.to, func(a, b int) int { return slices.Compare(need(a), need(b)) })
 }

@@ -19,9 +19,9 @@ const (
 	goals
 )
 
-// A goal with a floor is weighted: a node costs nothing within a band around its share, which is percent of the share
-// and at least floor. It takes twice that distance to start moves, so noise starts none. The other goals are counts, of
-// which two nodes may differ by percent, or by one.
+// goalTable holds each goal's tolerance. A goal with a floor is weighted: a node costs nothing within a band around its
+// share, which is percent of the share and at least floor. It takes twice that distance to start moves, so noise starts
+// none. The other goals are counts, of which two nodes may differ by percent, or by one.
 var goalTable = [goals]struct {
 	reason         string
 	percent, floor int64
@@ -65,7 +65,7 @@ func (l *layout) weigh() {
 			*w = *w / unit * one(*w >= negligible)
 		}
 		for _, g := range of {
-			l.dust[g] = 4*negligible/unit + 1
+			l.minWeight[g] = 4*negligible/unit + 1
 			l.floor[g] = goalTable[g].floor/unit + 1
 		}
 	}

@@ -7,18 +7,18 @@ import (
 
 // layout is the working state of a plan. Nodes are identified by their position in nodes.
 type layout struct {
-	nodes   []node
-	index   map[int32]int
-	pool    []int     // the nodes that balancing evens out
-	follows [][]int32 // by preferred leader and follower: number of partitions
-	slots   []*slot   // sorted by id
-	touched []*slot   // in the order of their first change
-	blocked []Blocked
-	dust    [goals]int64 // a lighter partition is not worth moving for its weight
-	floor   [goals]int64 // of goalTable, scaled
-	reserve reserve      // that balancing leaves free
-	manual  bool
-	looks   [goals]int // candidates examined
+	nodes     []node
+	index     map[int32]int
+	pool      []int     // the nodes that balancing evens out
+	follows   [][]int32 // by preferred leader and follower: number of partitions
+	slots     []*slot   // sorted by id
+	touched   []*slot   // in the order of their first change
+	blocked   []Blocked
+	minWeight [goals]int64 // a lighter partition is not worth moving for its weight
+	floor     [goals]int64 // of goalTable, scaled
+	reserve   reserve      // that balancing leaves free
+	manual    bool
+	examined  [goals]int // candidates examined
 }
 
 type node struct {
@@ -37,7 +37,8 @@ type slot struct {
 	from, to []int
 	inline   [3]int // backs to, which saves the search a cache miss
 	topic    *topic
-	// Without these, the search may revise only what the plan itself has chosen.
+	// movable allows balancing to move the replicas, and reorderable to change the preferred leader. Without them, the
+	// search may revise only what the plan itself has chosen.
 	movable, reorderable bool
 
 	bytes         int64
@@ -74,6 +75,7 @@ func (s *slot) on(n int) bool { return slices.Contains(s.to, n) }
 
 func (s *slot) wasOn(n int) bool { return slices.Contains(s.from, n) }
 
+// one returns 1 for true and 0 for false.
 func one(b bool) int64 {
 	if b {
 		return 1
@@ -232,18 +234,20 @@ func (l *layout) drop(s *slot, u int) {
 	l.count(s, 1)
 }
 
-// twins counts a partition's replicas in the rack of v, except those on u and v and those that have to go.
-func (l *layout) twins(s *slot, u, v int) (twins int64) {
+// rackPeers counts a partition's replicas in the rack of v, except those on u and v and those on leaving nodes.
+func (l *layout) rackPeers(s *slot, u, v int) (rackPeers int64) {
 	for _, n := range s.to {
 		if l.nodes[n].rack == l.nodes[v].rack && n != u && n != v && !l.nodes[n].leaving() {
-			twins++
+			rackPeers++
 		}
 	}
-	return twins
+	return rackPeers
 }
 
 // crowding is positive if moving a replica from u to v makes the racks less diverse, and negative if more.
-func (l *layout) crowding(s *slot, u, v int) int64 { return l.twins(s, u, v) - l.twins(s, u, u) }
+func (l *layout) crowding(s *slot, u, v int) int64 {
+	return l.rackPeers(s, u, v) - l.rackPeers(s, u, u)
+}
 
 // explain records why a partition changes. The most urgent reason is kept.
 func (l *layout) explain(s *slot, kind Kind, reason string) {
@@ -260,7 +264,7 @@ func compareKinds(a, b Kind) int { return slices.Index(urgency, a) - slices.Inde
 // mostNamed bounds Blocked.Partitions.
 const mostNamed = 10
 
-// block records what cannot be done. s may be nil.
+// block records a change that cannot be planned. s may be nil.
 func (l *layout) block(s *slot, kind Kind, node int32, reason string) {
 	at := slices.IndexFunc(l.blocked, func(b Blocked) bool { return b.Node == node && b.Kind == kind && b.Reason == reason })
 	if at < 0 {

@@ -27,7 +27,7 @@ func (l *layout) choose(s *slot, u int, may func(v int) bool) int {
 		if s.size > 0 {
 			excess = max(0, n.load[evenBytes]+s.size-n.share[evenBytes]) / n.band[evenBytes]
 		}
-		r := rank{l.twins(s, u, v), n.handicap(s), one(!n.Disk.known() && s.bytes > 0), one(needsRack && !s.topic.prefers(v)),
+		r := rank{l.rackPeers(s, u, v), n.handicap(s), one(!n.Disk.known() && s.bytes > 0), one(needsRack && !s.topic.prefers(v)),
 			excess, ofTopic, n.load[evenReplicas] / grain, int64(l.follows[s.to[0]][v]), n.load[evenReplicas]}
 		if best < 0 || r.before(&least) {
 			best, least = v, r
@@ -72,8 +72,8 @@ func (l *layout) chooseNeeded(s *slot, u int) int {
 	return l.choose(s, u, func(v int) bool { return l.nodes[v].accepts() && l.nodes[v].fits(s, minimal) })
 }
 
-// welcomes reports whether v may be the destination of an optional move.
-func (l *layout) welcomes(s *slot, v int, r reserve) bool {
+// mayReceive reports whether v may be the destination of an optional move.
+func (l *layout) mayReceive(s *slot, v int, r reserve) bool {
 	n := &l.nodes[v]
 	return n.accepts() && !n.Maintenance && n.fits(s, r) && (l.manual || n.Disk.known())
 }
@@ -125,8 +125,8 @@ func (l *layout) replace(s *slot, u int, kind Kind, shrink bool) {
 	}
 }
 
-// mayDrop reports whether a partition may lose its replica on u for lack of nodes. Nothing restores that replica, so
-// without an operator a node that is only restarting is awaited.
+// mayDrop reports whether a partition may lose its replica on u for lack of nodes. Nothing restores that replica, so an
+// automatic plan waits for a node that is only restarting.
 func (l *layout) mayDrop(s *slot, u int) bool {
 	if !l.nodes[u].Removing || len(s.to) == 1 || l.hasOther(s, (*Node).accepts) {
 		return false
@@ -174,6 +174,8 @@ func (l *layout) relieve(u int) {
 	}
 }
 
+// shed moves replicas off node u, in the given order, until enough returns true. If it falls short, it records the rest
+// as blocked.
 func (l *layout) shed(u int, reason string, order func(a, b *slot) int, enough func() bool) {
 	if enough() {
 		return
@@ -188,7 +190,7 @@ func (l *layout) shed(u int, reason string, order func(a, b *slot) int, enough f
 		if n := &l.nodes[u]; n.Disk.known() && n.Disk.spare(minimal)+n.outgoing < 0 {
 			keep = filling // the node is about to reject writes
 		}
-		if v := l.choose(s, u, func(v int) bool { return l.welcomes(s, v, keep) && l.crowding(s, u, v) <= 0 }); v >= 0 {
+		if v := l.choose(s, u, func(v int) bool { return l.mayReceive(s, v, keep) && l.crowding(s, u, v) <= 0 }); v >= 0 {
 			l.exchange(s, u, v)
 			l.explain(s, Relieve, reason)
 		}
@@ -209,17 +211,18 @@ func (l *layout) shed(u int, reason string, order func(a, b *slot) int, enough f
 
 // separate spreads a partition over as many racks as possible. The preferred leader moves last.
 func (l *layout) separate(s *slot) {
-	if s.inFlight() || s.kind == Heal || s.kind == Drain || !l.healthy(s) || (!s.Measured && !l.manual) {
+	moving := s.inFlight() || s.kind == Heal || s.kind == Drain
+	if moving || !l.healthy(s) || (!s.Measured && !l.manual) {
 		return
 	}
 	for {
 		u, most := -1, int64(0)
 		for _, n := range slices.Backward(s.to) {
-			if twins := l.twins(s, n, n); twins > most {
-				u, most = n, twins
+			if rackPeers := l.rackPeers(s, n, n); rackPeers > most {
+				u, most = n, rackPeers
 			}
 		}
-		better := func(v int) bool { return l.nodes[v].accepts() && l.twins(s, u, v) < most }
+		better := func(v int) bool { return l.nodes[v].accepts() && l.rackPeers(s, u, v) < most }
 		if u < 0 || l.choose(s, u, better) < 0 {
 			return
 		}
@@ -227,7 +230,7 @@ func (l *layout) separate(s *slot) {
 			l.block(s, Racks, -1, "replicas share a rack, but "+pinnedReason)
 			return
 		}
-		v := l.choose(s, u, func(v int) bool { return better(v) && l.welcomes(s, v, l.reserve) })
+		v := l.choose(s, u, func(v int) bool { return better(v) && l.mayReceive(s, v, l.reserve) })
 		if v < 0 {
 			l.block(s, Racks, -1, "replicas share a rack, but the nodes of other racks lack room or are in maintenance")
 			return
@@ -258,7 +261,7 @@ func (l *layout) preferRacks(s *slot) {
 		}
 	}
 	v := l.choose(s, u, func(v int) bool {
-		return s.topic.prefers(v) && l.welcomes(s, v, l.reserve) && l.crowding(s, u, v) <= 0
+		return s.topic.prefers(v) && l.mayReceive(s, v, l.reserve) && l.crowding(s, u, v) <= 0
 	})
 	if v < 0 {
 		l.block(s, Leader, -1, reason+", but no node there is available; check preferred.leader.racks")

@@ -11,8 +11,8 @@ const (
 	window = 12
 	// longList is the number of partitions on a node above which one choice matters less, and fewer are compared.
 	longList = 500
-	// maxLooks bounds the candidates examined for one goal. The next plan continues where a plan ends early.
-	maxLooks = 4_000_000
+	// maxExamined bounds the candidates examined for one goal. The next plan continues where a plan ends early.
+	maxExamined = 4_000_000
 )
 
 // balance evens out the pool by changing some of the given slots, which are sorted.
@@ -58,7 +58,7 @@ type search struct {
 	order  []int     // the pool, by ascending level
 	levels []int64   // by node: its count, or its distance from its share
 	alarm  []bool    // by node: whether it was far enough from its share to start moves
-	lists  [][]*slot // by node: what it could hand over; heaviest first for a weighted goal
+	lists  [][]*slot // by node: the partitions that it could hand over; heaviest first for a weighted goal
 	cursor []int     // by node: where the last scan of its list ended
 
 	pass  int
@@ -75,7 +75,7 @@ func newSearch(l *layout) *search {
 	return x
 }
 
-// level works on one goal. Swaps and chains cost more moves, so it tries them only if no single step helps.
+// level evens out the nodes for one goal. Swaps and chains cost more moves, so it tries them only if no single step helps.
 func (x *search) level(g goal, slots []*slot) {
 	x.goal, x.topic = g, slots[0].topic
 	if (g.ofTopic() && x.topic.counts == nil && len(x.topic.slots) == 1) || x.spent() {
@@ -107,7 +107,7 @@ func (x *search) level(g goal, slots []*slot) {
 	}
 }
 
-func (x *search) spent() bool { return x.l.looks[x.goal] > maxLooks }
+func (x *search) spent() bool { return x.l.examined[x.goal] > maxExamined }
 
 func (x *search) measure(n int) {
 	switch x.goal {
@@ -142,7 +142,7 @@ func (x *search) fillLists(slots []*slot) {
 	for n := range x.lists {
 		x.lists[n], x.cursor[n] = x.lists[n][:0], 0
 	}
-	x.l.looks[x.goal] += 2 * len(slots)
+	x.l.examined[x.goal] += 2 * len(slots)
 	slots = slices.Clone(slots)
 	slices.SortFunc(slots, x.compareSlots)
 	for _, s := range slots {
@@ -167,7 +167,7 @@ func (x *search) band(n int) int64 { return x.l.nodes[n].band[x.goal] }
 
 // worthwhile reports whether shifting a weight narrows the gap by more than noise could widen it again.
 func (x *search) worthwhile(u, v int, weight int64) bool {
-	return weight >= x.l.dust[x.goal] && x.levels[u]-x.levels[v]-weight >= max(x.band(u), weight/4)
+	return weight >= x.l.minWeight[x.goal] && x.levels[u]-x.levels[v]-weight >= max(x.band(u), weight/4)
 }
 
 // drain calls give for the highest node, until it has failed for every node.
@@ -203,18 +203,18 @@ func (x *search) towardsLowest(u int, give func(u, v int) bool) bool {
 // allowed checks all constraints of a step.
 func (x *search) allowed(s *slot, u, v int) bool {
 	l := x.l
-	l.looks[x.goal]++
+	l.examined[x.goal]++
 	if s.on(v) == x.copying || !s.on(u) || (s.to[0] == u && s.topic.prefers(u) != s.topic.prefers(v)) {
 		return false
 	}
 	if x.copying {
-		return (s.movable || (!s.wasOn(u) && !s.wasOn(v))) && l.crowding(s, u, v) <= 0 && l.welcomes(s, v, l.reserve)
+		return (s.movable || (!s.wasOn(u) && !s.wasOn(v))) && l.crowding(s, u, v) <= 0 && l.mayReceive(s, v, l.reserve)
 	}
 	return s.to[0] == u && (s.reorderable || !s.on(s.from[0])) && l.nodes[v].pooled && l.nodes[v].canLead()
 }
 
-// scan offers what u may hand to v, until take has accepted a window of them. For a weighted goal it begins near the
-// ideal weight.
+// scan calls take for the partitions that u may hand to v, until take has accepted up to window of them. For a weighted
+// goal it begins near the ideal weight.
 func (x *search) scan(u, v int, ideal int64, take func(*slot) bool) {
 	list, at := x.lists[u], x.cursor[u]
 	if x.copying && !x.l.nodes[v].fits(&slot{}, x.l.reserve) {
@@ -329,7 +329,7 @@ func (x *search) chain(u int) bool {
 			if x.copying {
 				targets = x.order
 			}
-			if i*len(targets) > chainLooks || x.spent() {
+			if i*len(targets) > maxChainCandidates || x.spent() {
 				break
 			}
 			for _, v := range targets {
@@ -347,8 +347,8 @@ func (x *search) chain(u int) bool {
 	return false
 }
 
-// chainLooks bounds the candidates for one link of a chain.
-const chainLooks = 2000
+// maxChainCandidates bounds the candidates for one link of a chain.
+const maxChainCandidates = 2000
 
 // path returns the steps that lead to v, the last one first: no node has more than before at any time.
 func path(via []step, v int) (steps []step) {
