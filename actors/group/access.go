@@ -7,14 +7,14 @@ import (
 	"chronik/protocol/acl"
 )
 
-// visibleTopics hides topics from regular expressions. As in Apache Kafka, the member whose request resolves an
-// expression decides for the whole group.
+// visibleTopics hides the topics that a client may not describe from regex subscriptions. As in Apache Kafka, the member
+// whose request resolves an expression decides for the whole group.
 type visibleTopics struct {
 	consumer.Topics
 	call *call
 }
 
-// Mark makes every change of the metadata match all names again, since it may have been one of the ACLs.
+// Mark returns 0, so that all topic names are matched again after every metadata change: the ACLs may have changed.
 func (v visibleTopics) Mark() int64 { return 0 }
 
 func (v visibleTopics) NamesSince(mark int64) []string {

@@ -21,13 +21,13 @@ type classicGroup struct {
 	previous     state
 	closing      bool      // the group's tombstones are being written; then it is dead
 	since        time.Time // when the state last changed; zero: unknown
-	stamp        time.Time // since, as it is stored; only this one outlasts a change of the coordinator
+	stamp        time.Time // since, as it is stored; unlike since, it survives a coordinator change
 	protocolType string
 	protocol     *string
 	generation   int32
 	leader       string             // member id, "" without members
 	members      []*member          // in order of arrival
-	byID         map[string]*member // the same
+	byID         map[string]*member // members, by member id
 	static       map[string]string  // group.instance.id -> member id
 	pending      map[string]time.Time
 	newcomers    bool            // somebody joined since the initial rebalance was last delayed
@@ -77,7 +77,9 @@ func (g *classicGroup) enter(s state) {
 	if !s.mayFollow(g.state) {
 		panic("BUG: group " + g.id + " goes from " + g.state.String() + " to " + s.String())
 	}
-	g.previous, g.state, g.since = g.state, s, g.now
+	g.previous = g.state
+	g.state = s
+	g.since = g.now
 	g.stamp = g.limits().expiry.Stamp(g.now)
 }
 
@@ -160,7 +162,7 @@ func (g *classicGroup) committing(id string) {
 
 func (g *classicGroup) mayFetch(*kmsg.OffsetFetchRequestGroup) kerror.Code { return kerror.None }
 
-// subscribedTo assumes a subscription if those of consumers cannot be parsed.
+// subscribedTo reports whether a member subscribes to a topic. It assumes so if the consumers' subscriptions cannot be parsed.
 func (g *classicGroup) subscribedTo(topic string) bool {
 	if g.subscribed == nil {
 		return g.protocolType == consumerProtocolType && g.state != empty
@@ -168,7 +170,8 @@ func (g *classicGroup) subscribedTo(topic string) bool {
 	return g.subscribed[topic]
 }
 
-// retainedSince counts from when the group became empty. Nothing expires while subscriptions are unknown.
+// retainedSince implements kind. For an empty group, retention counts from when it became empty. Nothing expires while
+// subscriptions are unknown.
 func (g *classicGroup) retainedSince(topic string, c committed, retention time.Duration) (time.Time, bool) {
 	base := time.UnixMilli(c.CommittedAt)
 	switch {

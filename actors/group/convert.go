@@ -15,8 +15,8 @@ import (
 // for the old kind and records for the new one. Requests that members have parked are then answered with
 // REBALANCE_IN_PROGRESS, so that they join again.
 
-// classicRequest handles a request of the classic protocol. If the group is being converted, it waits for the
-// outcome first. A streams group need not: it is converted only without members, so all are unknown either way.
+// classicRequest handles a request of the classic protocol. If the group is being converted, it waits for the outcome
+// first. A streams group need not: it is converted only without members, so every member id is unknown either way.
 func (g *machine) classicRequest(c *call) {
 	k := g.kind()
 	if g.converting && k != &g.streams {
@@ -100,7 +100,7 @@ func (g *machine) consumerHeartbeat(c *call, req *kmsg.ConsumerGroupHeartbeatReq
 		}
 		d, err := g.consumer.heartbeat(c, req, draft)
 		if creates {
-			g.classic.giveWay(&d)
+			g.classic.markReplaced(&d)
 		}
 		return d, err
 	}))
@@ -127,7 +127,7 @@ func (g *machine) streamsHeartbeat(c *call, req *kmsg.StreamsGroupHeartbeatReque
 		}
 		d, err := g.streams.heartbeat(c, req)
 		if creates {
-			g.classic.giveWay(&d)
+			g.classic.markReplaced(&d)
 		}
 		return d, err
 	}))
@@ -152,8 +152,8 @@ func (g *machine) shareHeartbeat(c *call, req *kmsg.ShareGroupHeartbeatRequest) 
 	}))
 }
 
-// giveWay completes a decision that replaces this classic group.
-func (g *classicGroup) giveWay(d *decision) {
+// markReplaced marks d as replacing this classic group, and prepends the group's tombstone if one is needed.
+func (g *classicGroup) markReplaced(d *decision) {
 	d.converts = true
 	if g.stored != nil || !g.unused() {
 		d.records = append(g.tombstones(), d.records...)

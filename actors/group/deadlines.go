@@ -62,7 +62,7 @@ func (d *deadlines) running(id string, t timer) bool { return !d.at(id, t).IsZer
 
 func (d *deadlines) passed(id string, t timer) bool { return reached(d.at(id, t), d.io.now) }
 
-// revoking runs a member's revokeTimer while it has something to give back. Each epoch has its own timeout.
+// revoking runs a member's revokeTimer while it has partitions or tasks to revoke. Each epoch has its own timeout.
 func (d *deadlines) revoking(id string, unrevoked bool, epoch int32, timeout time.Duration) {
 	switch {
 	case !unrevoked:
@@ -81,7 +81,7 @@ func (d *deadlines) rename(old, id string) {
 	d.forget(old)
 }
 
-// keepOnly drops the timers of all but the given members, and returns whose they were.
+// keepOnly drops the timers of all but the given members, and returns the ids of the dropped members.
 func keepOnly[M any](d *deadlines, members map[string]M) (gone []string) {
 	for id := range d.members {
 		if _, ok := members[id]; !ok {
@@ -135,19 +135,19 @@ func (d *deadlines) removals(expel func(id string, missed timer) decision) (out 
 		out = append(out, func() (decision, error) {
 			t, overdue := d.missed(id)
 			if !overdue {
-				d.spare(id, time.Time{})
+				d.cancelRemoval(id, time.Time{})
 				return decision{}, nil
 			}
 			x := expel(id, t)
-			x.failed = func() { d.spare(id, d.io.now.Add(answerWithin)) }
+			x.failed = func() { d.cancelRemoval(id, d.io.now.Add(answerWithin)) }
 			return x, nil
 		})
 	}
 	return out
 }
 
-// spare gives up the removal of a member, and postpones those of its deadlines that are before until.
-func (d *deadlines) spare(id string, until time.Time) {
+// cancelRemoval cancels the removal of a member, and postpones those of its deadlines that are before until.
+func (d *deadlines) cancelRemoval(id string, until time.Time) {
 	m := d.members[id]
 	if m == nil {
 		return
@@ -161,7 +161,8 @@ func (d *deadlines) spare(id string, until time.Time) {
 	d.io.due(d.of(id))
 }
 
-// overstayed says why a member is removed. owned names what the group assigns.
+// overstayed returns the reason for removing a member that missed this deadline. owned names the unit of assignment,
+// partitions or tasks.
 func (t timer) overstayed(owned string) string {
 	switch t {
 	case revokeTimer:

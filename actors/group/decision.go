@@ -6,8 +6,8 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// decision is the outcome of one input, for a group of any kind: what is to be stored, in one append, and what
-// follows. The group changes only when the records are committed and applied.
+// decision is the outcome of one input, for a group of any kind: the records to store, in one append, and the actions
+// that follow. The group changes only when the records are committed and applied.
 type decision struct {
 	records    []record
 	why        string // why the records raise the group's epoch; "" if they do not
@@ -39,7 +39,7 @@ func (g *machine) storing(c *call, decide decider) *op {
 		g.converting, g.flight.deciding = d.converts, d.why
 		return d.records
 	}, done: func(code kerror.Code) {
-		if g.converting { // timers have stood still
+		if g.converting { // timers were suspended during the conversion
 			g.due(g.now)
 		}
 		g.converting, g.flight.deciding = false, ""
@@ -57,7 +57,7 @@ func (g *machine) storing(c *call, decide decider) *op {
 	}}
 }
 
-// then adds a step to what follows once the decision is stored.
+// then returns d with next added to the end of its stored callback.
 func (d decision) then(next func()) decision {
 	first := d.stored
 	d.stored = func() {

@@ -21,7 +21,7 @@ type call struct {
 	message.GroupCall
 	answered bool
 	reserved int64 // memory that it holds until it is answered
-	// late is when the call is answered with COORDINATOR_NOT_AVAILABLE at the latest; zero: it waits for other
+	// late is the deadline at which the call fails with COORDINATOR_NOT_AVAILABLE. It is zero if the call waits for other
 	// members.
 	late time.Time
 }
@@ -47,7 +47,7 @@ type reply struct {
 	response kmsg.Response
 }
 
-// outbox is what an input asks the actor to do.
+// outbox collects the side effects of one input, for the actor to carry out.
 type outbox struct {
 	append  []record   // one batch; answered by machine.appended
 	txn     *txnAppend // the transaction of that batch; nil: none
@@ -85,7 +85,7 @@ func (g *groupIO) reply(c *call, r kmsg.Response) {
 	g.out.replies = append(g.out.replies, reply{to: c.ReplyTo, response: r})
 }
 
-// drain returns what the last input asked for, and empties the outbox.
+// drain returns the side effects of the last input, and empties the outbox.
 func (g *groupIO) drain() outbox {
 	o := g.out
 	g.out = outbox{}

@@ -18,7 +18,7 @@ const (
 	typeStreams  = "streams"
 )
 
-// kind is what classic, consumer, share and streams groups do differently. A group is of one kind at a time.
+// kind is the behaviour that differs between classic, consumer, share and streams groups. A group is of one kind at a time.
 type kind interface {
 	// name returns the type that ListGroups reports.
 	name() string
@@ -31,7 +31,7 @@ type kind interface {
 
 	// restore derives the soft state from the persistent state.
 	restore()
-	// overdue handles the deadlines that have passed, and returns what has to be decided because of them.
+	// overdue handles the deadlines that have passed, and returns the deciders for the resulting changes.
 	overdue() []decider
 	// next returns the earliest deadline, or zero if there is none.
 	next() time.Time
@@ -39,9 +39,9 @@ type kind interface {
 	// serve handles JoinGroup, SyncGroup, Heartbeat and LeaveGroup. If it returns a decider, that answers the
 	// call.
 	serve(c *call) decider
-	// yield returns the decision to make way for a classic group, if a JoinGroup may cause that.
+	// yield returns the decision that replaces the group with a classic one. ok is false if the JoinGroup may not replace it.
 	yield(req *kmsg.JoinGroupRequest) (d decision, ok bool)
-	// tombstones deletes what is stored of the group, except its offsets.
+	// tombstones returns the records that delete the group's stored state, except its offsets.
 	tombstones() []record
 
 	// mayCommit and mayFetch return the error with which a request is fenced, or None.
@@ -59,7 +59,7 @@ type status struct {
 	epoch        int32 // or generation
 }
 
-// kind returns the part that is in charge of the group.
+// kind returns the implementation for the group's current kind.
 func (g *machine) kind() kind {
 	switch {
 	case g.consumer.Group != nil:

@@ -15,14 +15,14 @@ import (
 // lagReport is the immutable result of a measurement.
 type lagReport struct {
 	groups []groupLag // largest lag first
-	// What the bounds on series have left out.
+	// How many of each were omitted because of the limits on metric series.
 	omittedGroups, omittedTopics, omittedPartitions int
 }
 
 type groupLag struct {
 	group   *lagGroup // only id and gone may be read
 	members int
-	known   bool // whether records is
+	known   bool // whether records is valid
 	records int64
 	topics  []topicLag
 }
@@ -135,7 +135,7 @@ func (g *lagGroup) byTopic(now time.Duration, withPartitions bool) []topicLag {
 	return topics
 }
 
-// writeMetrics runs on the goroutine of an HTTP request.
+// writeMetrics writes the last published report. It runs on the goroutine of an HTTP request.
 func (l *lagMonitor) writeMetrics(w io.Writer) {
 	r := l.published.Load()
 	for _, g := range r.groups {

@@ -116,7 +116,7 @@ func (s *offsetStore) pendingBytes() (n int64) {
 // demand is what a request may add to a group, in bytes.
 type demand struct {
 	added   int64 // new members and offsets
-	changed int64 // large changes of those that the group has
+	changed int64 // significant growth of existing members and offsets
 }
 
 // demandOf returns what a request may add. It is zero for everything that running consumers usually send.
@@ -167,7 +167,7 @@ func (g *machine) hasStatic(instance string) bool {
 }
 
 func heartbeatDemand(c *call, epoch int32, known bool) demand {
-	if epoch < 0 { // it leaves
+	if epoch < 0 { // the member is leaving
 		return demand{}
 	}
 	return memberDemand(c, epoch == 0 && !known)
@@ -203,10 +203,10 @@ func (s *offsetStore) commitDemand(req *kmsg.OffsetCommitRequest) (d demand) {
 	return d
 }
 
-// admit reserves memory for a call until it is answered, or refuses it. limit is the node's share for groups.
-// New groups end at three quarters of it, so that a flood of them leaves room for the consumers that run. New
-// members and offsets end at the limit. Large changes of known ones end at twice the limit, since a node passes
-// the limit when it takes over the groups of another.
+// admit reserves memory for a call until it is answered, or refuses it. limit is the node's share for groups. New groups
+// are refused beyond three quarters of it, so that a flood of them leaves room for the consumers that run. New members
+// and offsets are refused beyond the limit. Large changes of known ones are refused only beyond twice the limit, since a
+// node may exceed the limit when it takes over the groups of another.
 func (g *machine) admit(c *call, meter *budget.Meter, limit int64) bool {
 	d := g.demandOf(c)
 	if d == (demand{}) {

@@ -20,14 +20,15 @@ const copiedTag = 0x4348
 //
 // A group with members accepts none. Without members, it refuses those of the topics for which it has commits of its own,
 // or a restart would rewind its consumers. That lasts until the group, those commits or the topic are deleted. On a
-// former primary it accepts them too, but its own commits only move forward, unless they may belong to a diverged log.
+// former primary it accepts them too, but never rewinds its own commits, unless those may belong to a diverged log.
 //
-// An offset with nil metadata is a lower bound: the source's is beyond the end of the mirror.
+// An offset with nil metadata is a lower bound: the source's offset is beyond the end of the mirror.
 type offsetCopies struct {
 	latest map[string]message.OffsetCopy // by topic
 }
 
-// current records a pass, unless a later one has overtaken it.
+// current records pass, one round of the link's offset sync, as the topic's latest. It returns false instead if a later
+// pass has been seen.
 func (o *offsetCopies) current(topic string, pass *message.OffsetCopy) bool {
 	if last := o.latest[topic]; cmp.Or(cmp.Compare(pass.Term, last.Term), cmp.Compare(pass.Began, last.Began)) < 0 {
 		return false
@@ -39,10 +40,11 @@ func (o *offsetCopies) current(topic string, pass *message.OffsetCopy) bool {
 	return true
 }
 
-// keepsOwn reports whether a group refuses the offsets of a topic, and whether it lacks one of them or has a lower one.
-func (s *offsetStore) keepsOwn(peopled bool, pass *message.OffsetCopy, t kmsg.OffsetCommitRequestTopic) (keeps, behind bool) {
+// keepsOwn reports whether the group keeps its own offsets for a topic, refusing the copied ones. If so, behind reports
+// whether any of its own is missing or lower than the copy.
+func (s *offsetStore) keepsOwn(hasMembers bool, pass *message.OffsetCopy, t kmsg.OffsetCommitRequestTopic) (keeps, behind bool) {
 	stored := s.limits().topics.StoredAs(t.TopicID)
-	keeps = peopled || len(s.pending) > 0
+	keeps = hasMembers || len(s.pending) > 0
 	for _, c := range s.table[t.Topic] {
 		own := !c.Copied && !otherTopic(c.TopicID, stored)
 		keeps = keeps || (own && !pass.Reversed)
@@ -53,7 +55,8 @@ func (s *offsetStore) keepsOwn(peopled bool, pass *message.OffsetCopy, t kmsg.Of
 	})
 }
 
-// admitShare takes nil for a client's request.
+// admitShare returns the error with which a share group refuses copied offsets, or None. pass is nil for a client's
+// request, which is always admitted.
 func (o *offsetCopies) admitShare(g *share.Group, pass *message.OffsetCopy, req *kmsg.AlterShareGroupOffsetsRequest) kerror.Code {
 	if pass == nil {
 		return kerror.None
@@ -69,12 +72,13 @@ func (o *offsetCopies) admitShare(g *share.Group, pass *message.OffsetCopy, req 
 	return kerror.None
 }
 
-// admit records a pass for all topics of a commit, unless a later one has overtaken it.
+// admit records a pass for all topics of a commit. It returns false if a topic has seen a later pass.
 func (o *offsetCopies) admit(pass *message.OffsetCopy, req *kmsg.OffsetCommitRequest) bool {
 	return !slices.ContainsFunc(req.Topics, func(t kmsg.OffsetCommitRequestTopic) bool { return !o.current(t.Topic, pass) })
 }
 
-// commitCopies handles the commit of a cluster link. It shares no append, so that it sees every commit before it.
+// commitCopies handles the commit of a cluster link. It is not batched with other commits, so that it sees every commit
+// before it.
 func (g *machine) commitCopies(c *call, req *kmsg.OffsetCommitRequest) {
 	var refused kerror.Code
 	done := func(code kerror.Code) { g.reply(c, refuse(req, cmp.Or(commitWriteError(code, true), refused))) }
@@ -97,10 +101,11 @@ func (g *machine) commitCopies(c *call, req *kmsg.OffsetCommitRequest) {
 }
 
 // copy returns the records for the topics that the group accepts, and why it keeps its own offsets of the others.
-func (s *offsetStore) copy(peopled bool, pass *message.OffsetCopy, req *kmsg.OffsetCommitRequest) (_ []record, kept kerror.Code) {
+func (s *offsetStore) copy(hasMembers bool, pass *message.OffsetCopy,
+	req *kmsg.OffsetCommitRequest) (_ []record, kept kerror.Code) {
 	var taken []kmsg.OffsetCommitRequestTopic
 	for _, t := range req.Topics {
-		switch keeps, behind := s.keepsOwn(peopled, pass, t); {
+		switch keeps, behind := s.keepsOwn(hasMembers, pass, t); {
 		case behind:
 			kept = message.GroupBehind
 		case keeps:
@@ -112,7 +117,8 @@ func (s *offsetStore) copy(peopled bool, pass *message.OffsetCopy, req *kmsg.Off
 	return s.copiedRecords(taken, pass.Mirrors), kept
 }
 
-// copiedRecords rewrites an unchanged offset only to keep it from expiring.
+// copiedRecords returns the records that store copied offsets, skipping the rewinds that offsetCopies rules out. It
+// rewrites an unchanged offset only to keep it from expiring.
 func (s *offsetStore) copiedRecords(topics []kmsg.OffsetCommitRequestTopic, mirrors map[string]*cluster.Mirror) (records []record) {
 	l := s.limits()
 	now, refresh := l.expiry.Stamp(s.now).UnixMilli(), l.retention.Milliseconds()/8

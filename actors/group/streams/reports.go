@@ -46,7 +46,7 @@ func (o taskOffsets) bytes() (n int64) {
 // Bytes returns the estimated memory.
 func (r *Reports) Bytes() int64 { return r.bytes }
 
-// Heartbeat takes the offsets of an accepted heartbeat, and asks for reports in its response.
+// Heartbeat records the task offsets of an accepted heartbeat, and asks for reports in its response.
 func (r *Reports) Heartbeat(d *Draft, req *kmsg.StreamsGroupHeartbeatRequest, to *kmsg.StreamsGroupHeartbeatResponse) {
 	if req.MemberEpoch <= Leaving {
 		return
@@ -93,7 +93,7 @@ func (r *Reports) Offsets(member string) (current, end []kmsg.TaskOffset) {
 	return r.offsets[member].current, r.offsets[member].end
 }
 
-// SetDescription takes a member's description of the group's topology, or returns a Refusal.
+// SetDescription keeps a member's description of the group's topology, or returns a Refusal.
 func (r *Reports) SetDescription(g *Group, req *kmsg.StreamsGroupTopologyDescriptionUpdateRequest) error {
 	if g.Members[req.MemberID] == nil {
 		return consumer.Refuse(kerror.UnknownMemberID, "Member %s is not a member of group %s.", req.MemberID, req.Group)

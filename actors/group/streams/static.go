@@ -25,7 +25,7 @@ func (g *Group) Static(instance *string) *Member {
 	return nil
 }
 
-// fence refuses a heartbeat that names an instance which is not its sender's, unless it joins.
+// fence refuses a heartbeat whose instance id is unknown or belongs to another member, unless the sender is joining.
 func (g *Group) fence(req *kmsg.StreamsGroupHeartbeatRequest) error {
 	switch m := g.Static(req.InstanceID); {
 	case req.InstanceID == nil, req.MemberEpoch == 0:
@@ -40,7 +40,9 @@ func (g *Group) fence(req *kmsg.StreamsGroupHeartbeatRequest) error {
 // suspend marks a static member as away. The tasks that it had to give back are free now.
 func (d *Draft) suspend(m *Member) {
 	next := m.Current
-	next.Epoch, next.Revoking, next.Assigned.Active = away, newHolding(), Timed{}
+	next.Epoch = away
+	next.Revoking = newHolding()
+	next.Assigned.Active = Timed{}
 	for _, task := range m.Assigned.Active.Tasks().all() {
 		next.Assigned.Active.add(task, 0) // its successor begins in epoch 0
 	}
