@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// Anyone may probe, so checks run one at a time, with a pause between them. In a large cluster, the pause
-	// is stopPauseFactor times the scan of the partitions.
+	// Anyone may probe, so checks run one at a time, with a pause between them. In a large cluster, the pause is
+	// stopPauseFactor times the duration of the last partition scan.
 	stopPauseFactor = 10
 	stopCheckPause  = 250 * time.Millisecond
 	stopQueueTime   = 5 * time.Second
@@ -81,7 +81,8 @@ func (p *stopProbe) serve(w http.ResponseWriter, r *http.Request) {
 		case verdict.CanStop:
 			_, _ = fmt.Fprintln(w, verdict.Summary)
 		case verdict.Never > 0 && verdict.Never == verdict.Blocking:
-			// Not before the other groups are ready: the caller may be a hook that stops the node whatever the answer.
+			// Fail early only once no group is left that waiting can help: the caller may be a hook that stops the node
+			// whatever the answer.
 			http.Error(w, verdict.Summary, http.StatusServiceUnavailable)
 		case time.Now().Before(end) && r.Context().Err() == nil:
 			continue

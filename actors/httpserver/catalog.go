@@ -24,8 +24,8 @@ import (
 )
 
 const (
-	// Loads share loadMemory, which the last one may pass. Each reserves usualMetadata at least, so that they also
-	// leave most jobs of their lane to the tables' writers.
+	// Concurrent table loads share loadMemory bytes; the last load admitted may exceed it. Each reserves at least
+	// usualMetadata, which also leaves most of the object store's Table lane to the table writers.
 	loadMemory    = 16 << 20
 	usualMetadata = 2 << 20
 )
@@ -145,7 +145,7 @@ func (*catalog) namespaceExists(w http.ResponseWriter, r *http.Request) *catalog
 }
 
 // image returns metadata with every commit that another node may have shown. If the node cannot catch up, current is
-// false: its tables are then old but whole, and it may lack some.
+// false: its tables are then stale but consistent, and it may lack some.
 func (c *catalog) image() (_ *cluster.Image, current bool) {
 	current = !c.sessions.CutOff() && c.sessions.CatchUp()
 	return c.node.View.Image(), current
@@ -186,7 +186,7 @@ func (c *catalog) findTable(r *http.Request, need gate.Permission) (*cluster.Tab
 	namespace := r.PathValue("namespace")
 	name := r.PathValue("table")
 	caller := CallerOf(r)
-	// Also for another namespace: only after this error does Spark take topics.orders.files for a metadata table.
+	// An unknown namespace gets this error too: only then does Spark resolve topics.orders.files as a metadata table.
 	absent := &catalogError{Code: http.StatusNotFound, Type: "NoSuchTableException",
 		Message: fmt.Sprintf("table %.255q does not exist in namespace %.255q; see `table list`", name, namespace)}
 	if namespace != admincall.CatalogNamespace || len(name) > 255 {
@@ -298,7 +298,7 @@ type catalogError struct {
 	Code    int    `json:"code"`
 }
 
-// errorTypes names a status for the catalog and for its token endpoint.
+// errorTypes maps an HTTP status to its Iceberg error type and its OAuth error code.
 var errorTypes = map[int]struct{ iceberg, oauth string }{
 	http.StatusBadRequest:          {"BadRequestException", "invalid_request"},
 	http.StatusUnauthorized:        {"NotAuthorizedException", "invalid_client"},

@@ -129,7 +129,7 @@ func (c *catalog) sealToken(r *http.Request) (string, *catalogError) {
 
 // sessionUntil returns a session of the user that lasts until a time. It begins a new one every tokenAge.
 func (c *catalog) sessionUntil(user string, until time.Time) (id string, key []byte, _ error) {
-	c.image() // a session that has ended is of no use
+	c.image() // catch up, so that an ended session is not reused
 	c.issuing.Lock()
 	defer c.issuing.Unlock()
 	for id, s := range c.node.View.Image().Sessions {

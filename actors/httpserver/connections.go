@@ -12,8 +12,8 @@ import (
 	"chronik/actors/node/budget"
 )
 
-// One in busyShare reserved connections may run a request to a service that is not Public, and one in queuedShare
-// of all connections to one that is Queued.
+// Concurrent requests to Queued services are limited to 1/queuedShare of the connections, and those to other non-Public
+// services to 1/busyShare of the reserved connections.
 const busyShare, queuedShare = 4, 2
 
 const queueTimeout = 5 * time.Second
@@ -25,8 +25,8 @@ type slots struct {
 	wait  time.Duration
 }
 
-// httpConnections bounds the connections of an HTTP port. At the limit, the one that has been quiet for longest
-// gives way, so that a health check always gets in. Connections that an authorized request is running on stay.
+// httpConnections bounds the connections of an HTTP port. At the limit, the least recently active one is closed, so that
+// a health check always gets in. Connections that an authorized request is running on stay.
 //
 // The reserved connections are available even when file descriptors are scarce. Those for applications are not, and
 // are added by the first authorized request to a Queued service, or at the start if the REST proxy is on.
@@ -38,8 +38,8 @@ type httpConnections struct {
 	mu     sync.Mutex
 	limit  int
 	open   map[net.Conn]*httpConnection
-	scarce int    // how many of them are
-	events uint64 // orders their activity
+	scarce int    // open connections that hold a scarce file descriptor
+	events uint64 // logical clock for httpConnection.active
 }
 
 type httpConnection struct {
@@ -91,7 +91,7 @@ func (h *httpConnections) accepted(ctx context.Context, conn net.Conn) context.C
 	return context.WithValue(ctx, connectionKey{}, c)
 }
 
-// evict closes the quietest connection that is not busy, which may be the newest.
+// evict closes the least recently active connection that is not busy, which may be the newest.
 func (h *httpConnections) evict(newest net.Conn, onlyScarce bool) {
 	victim, active := newest, h.events
 	for conn, c := range h.open {
@@ -135,7 +135,7 @@ func (h *httpConnections) slotsFor(s Service, c *httpConnection) *slots {
 	return &h.queued
 }
 
-// begin marks a connection as busy, unless too many are, in all or of this user.
+// begin marks a connection as busy, and reserves a request slot. It returns false if the total or per-user limit is reached.
 func (h *httpConnections) begin(c *httpConnection, user string, of *slots) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

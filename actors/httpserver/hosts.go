@@ -13,7 +13,7 @@ import (
 	"chronik/protocol/config"
 )
 
-// KnownHost reports whether a host is an address or one of the node's names. Any other may be a website that has
+// KnownHost reports whether a host is an IP address or one of the node's names. Any other may be a website that has
 // pointed its name at the node (DNS rebinding).
 func KnownHost(s *config.Settings, host string) bool {
 	_, err := netip.ParseAddr(host)

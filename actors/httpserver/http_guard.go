@@ -13,8 +13,8 @@ import (
 	"chronik/protocol/config"
 )
 
-// guard passes a request on if it meets the Access of its service and there is room. If public requests counted as
-// busy, strangers could keep /metrics out.
+// guard passes a request on if it meets the Access of its service and a request slot is free. If public requests counted
+// as busy, unauthenticated clients could starve /metrics.
 func (n *Server) guard(next http.Handler, h *httpConnections) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s := serviceOf(n.Services, r.URL.Path); s.Access != Public {
@@ -39,7 +39,7 @@ func (n *Server) guard(next http.Handler, h *httpConnections) http.Handler {
 	})
 }
 
-// Reauthorize repeats the login of a request that lasts, so that it does not outlive its credentials. If the request
+// Reauthorize repeats the login of a long-running request, so that it does not outlive its credentials. If the request
 // would now be refused, it returns nil, the status and the reason.
 func (n *Server) Reauthorize(r *http.Request) (c *Caller, status int, why string) {
 	s := serviceOf(n.Services, r.URL.Path)

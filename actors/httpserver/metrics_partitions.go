@@ -53,7 +53,8 @@ func (m *partitionMetrics) write(w io.Writer) {
 	}
 }
 
-// current reuses a survey for twenty times as long as it took, which bounds the cost of frequent scrapes.
+// current returns the local replicas' stats. It reuses a survey for twenty times as long as it took, which bounds the
+// cost of frequent scrapes.
 func (m *partitionMetrics) current(im *cluster.Image) map[wal.GroupID]replicaStats {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -20,7 +20,8 @@ func StartRegistry(addr string, o Options) (*Server, error) {
 	return StartService(addr, o, registryService(""))
 }
 
-// registryService declares no Needs: the registry authorizes each request by its own table of routes.
+// registryService returns the schema registry's Service under a path prefix. It declares no Needs: the registry
+// authorizes each request by its own table of routes.
 func registryService(prefix string) Service {
 	paths := []string{prefix + "/"}
 	if prefix != "" {
@@ -38,7 +39,7 @@ func registryService(prefix string) Service {
 		}}
 }
 
-// Browsers send none of these types to another origin without its consent.
+// registryTypes are the accepted content types. Browsers send none of them cross-origin without a CORS preflight.
 var registryTypes = []string{schemaapi.ContentType, "application/vnd.schemaregistry+json", "application/json",
 	"application/octet-stream"}
 

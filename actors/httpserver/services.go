@@ -26,7 +26,7 @@ type Service struct {
 	// paths below, and "/{$}" is the root alone.
 	Paths  []string
 	Access Access
-	// Needs has every permission that the handlers may ask their Caller for. Asking for another one is a bug.
+	// Needs lists every permission that the handlers may ask their Caller for. Asking for another one is a bug.
 	Needs []gate.Permission
 	// Routes is called once, before the broker has started.
 	Routes func(*Server) Routes
@@ -35,7 +35,8 @@ type Service struct {
 	// Credentials, if set, translates the service's own forms of credentials into the Authorization header before a
 	// login. It needs PerResource. If it returns false, it has answered the request.
 	Credentials func(*Server, http.ResponseWriter, *http.Request) bool
-	// Queued is for a service of applications. Its requests have their own limit, and wait for their turn.
+	// Queued marks a service that applications call, such as the schema registry. Its requests have their own limit, and
+	// wait for their turn.
 	Queued bool
 }
 
@@ -50,9 +51,8 @@ const (
 	Operator Access = iota
 	// Monitor needs a user with Describe on the cluster, if --metrics-auth is set.
 	Monitor
-	// PerResource needs a started broker, and a user if the node authenticates clients and is not Migrating.
-	// The handler must authorize
-	// each resource through CallerOf.
+	// PerResource needs a started broker, and a user if the node authenticates clients and is not Migrating. The handler
+	// must authorize each resource through CallerOf.
 	PerResource
 	// Public needs nothing, and does not count against the limit of concurrent requests. It is for probes, and for a
 	// service with its own login and limits.
@@ -73,7 +73,7 @@ func (s Service) owns(path string) bool {
 	})
 }
 
-// serviceOf returns the row for the path of a request.
+// serviceOf returns the service that owns the path of a request.
 func serviceOf(services []Service, path string) Service {
 	if path == "/" {
 		path = "/{$}"

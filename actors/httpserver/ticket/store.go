@@ -22,14 +22,14 @@ const (
 // ErrNoQuorum means that the node can neither change sessions nor tell that one does not exist.
 var ErrNoQuorum = errors.New("this node cannot reach the metadata leader; try again")
 
-// Store keeps sessions in the cluster's metadata. If that cannot take one, because it has no quorum or its
-// feature level is too low, the session is local to this node: the console is needed most when the cluster is unwell.
+// Store keeps sessions in the cluster's metadata. If a session cannot be stored there, because there is no quorum or the
+// feature level is too low, the session is local to this node: the console is needed most when the cluster is unhealthy.
 type Store struct {
 	node *actors.Node
 
 	mu     sync.Mutex
 	local  cluster.Sessions
-	probed time.Time // zero while the leader answers
+	probed time.Time // when CatchUp last failed; zero after a success
 }
 
 // NewStore returns a Store for a node that has started.
@@ -54,7 +54,7 @@ func (s *Store) CutOff() bool {
 	return time.Since(s.probed) < probeEvery
 }
 
-// Get returns the zero Session for an unknown id.
+// Get returns a session and whether it is local to this node, or the zero Session for an unknown id.
 func (s *Store) Get(id string) (_ cluster.Session, local bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

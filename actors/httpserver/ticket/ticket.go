@@ -19,7 +19,7 @@ type Ticket struct {
 	Secret    string `json:"s"`
 	// Stamp is the user's PasswordStamp at the login.
 	Stamp []byte `json:"p,omitempty"`
-	// Expires ends the ticket however much it is used.
+	// Expires is the absolute expiry; use does not extend it.
 	Expires time.Time `json:"e"`
 }
 
@@ -65,7 +65,7 @@ func Open(token string, key []byte, purpose string) (t Ticket, ok bool) {
 	return t, err == nil
 }
 
-// PasswordStamp changes when a user's stored credentials are set or deleted.
+// PasswordStamp returns a digest that changes when a user's stored credentials are set or deleted.
 func PasswordStamp(im *cluster.Image, user string) []byte {
 	h := sha256.New()
 	for _, c := range im.Users.All()[user] {
