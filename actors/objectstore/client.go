@@ -69,8 +69,8 @@ func NewClient(url string, open Opener, executor Executor) (*Client, error) {
 	return c, nil
 }
 
-// FullURL returns the form of url, at which the store was opened, that is recorded and compared. On Azure, it names the
-// storage account.
+// FullURL returns the canonical URL of a store that was opened at url. This form is the one to record and compare. On
+// Azure, it names the storage account.
 func FullURL(store Store, url string) string {
 	if s, ok := store.(interface{ URL() string }); ok {
 		return s.URL()
@@ -106,7 +106,7 @@ type Renewer interface {
 	RenewalError() error
 }
 
-// RenewalError is that of the cluster's own store.
+// RenewalError returns why the credentials of the cluster's own store could not be renewed, or nil.
 func (c *Client) RenewalError() error {
 	if r, ok := c.own.(Renewer); ok {
 		return r.RenewalError()
@@ -121,7 +121,7 @@ type Endpoint struct {
 	PathStyle bool
 }
 
-// Endpoint returns that of the cluster's own store, which is zero unless that is S3.
+// Endpoint returns the endpoint of the cluster's own store, which is zero unless that is S3.
 func (c *Client) Endpoint() Endpoint {
 	if s, ok := c.own.(interface{ Endpoint() Endpoint }); ok {
 		return s.Endpoint()
@@ -135,7 +135,7 @@ func (c *Client) Owned() bool { return c.owned.Load() }
 // SetOwned records the result of the check of the prefix's owner.
 func (c *Client) SetOwned(owned bool) { c.owned.Store(owned) }
 
-// Unverified returns the own prefix for the check of its owner, and for nothing else.
+// Unverified returns the cluster's own prefix without the ownership and fence checks. Only the owner check may use it.
 func (c *Client) Unverified() Store {
 	return &guarded{store: c.own, client: c, own: true,
 		allow: func(context.Context, Operation, string) error { return nil }}
@@ -210,7 +210,7 @@ func (g *guarded) Get(ctx context.Context, key string, limit int64) (data []byte
 }
 
 func (g *guarded) ReadAt(ctx context.Context, key string, p []byte, offset int64) error {
-	if g.client != nil { // otherwise the store is guarded again
+	if g.client != nil { // otherwise g.store is itself guarded, and paces the read
 		if err := PacersOf(ctx).Read.pause(ctx, len(p)); err != nil {
 			return err
 		}

@@ -32,5 +32,5 @@
 //     write that its Fence refuses.
 //  4. A job runs exactly once, unless its node ends. A Lane bounds the jobs that run and those that wait.
 //  5. No error contains a secret.
-//  6. Forks stay within one limit of memory for the node. Without it, a job makes one request at a time.
+//  6. Forks stay within one limit of memory for the node. When that is used up, a job makes one request at a time.
 package objectstore

@@ -5,8 +5,8 @@ import (
 	"errors"
 )
 
-// ErrFenced means that a write was refused for the sake of another copy of the cluster. It lasts until an operator
-// acts.
+// ErrFenced means that a write was refused to protect another copy of the cluster that uses the same prefix. It lasts
+// until an operator acts.
 var ErrFenced = errors.New("the prefix is fenced")
 
 // Fence decides whether a node may change its cluster's prefix. Reads need no permission. It is safe for concurrent
@@ -32,7 +32,7 @@ func (c *Client) Admit(ctx context.Context, op Operation, key string) error {
 	return nil
 }
 
-// MayExpire is that of the client's Fence.
+// MayExpire returns the result of Fence.MayExpire, or nil if no fence is set.
 func (c *Client) MayExpire() error {
 	if f := c.fence.Load(); f != nil {
 		return (*f).MayExpire()

@@ -17,7 +17,7 @@ func (j *Jobs) SetForkMemory(bytes int64) {
 	j.forkLimit = bytes
 }
 
-// AsJob returns a context in which a command, which has no node, can fork.
+// AsJob returns a context in which a CLI command, which has no node, can call Fork.
 func AsJob(ctx context.Context) context.Context { return newJobs(ctx, Goroutines{}).ctx }
 
 func jobsOf(ctx context.Context) *Jobs {
@@ -25,17 +25,17 @@ func jobsOf(ctx context.Context) *Jobs {
 	return j
 }
 
-// Forked is a function that runs beside the job that began it.
+// Forked is a function that runs concurrently with the job that started it.
 type Forked struct {
 	jobs   *Jobs
 	bytes  int64
 	cancel context.CancelFunc
 	ended  context.Context
-	owners int // of its memory: the function and the caller. jobs.mu guards it
+	owners int // references to the reserved bytes, held by the function and the caller; guarded by jobs.mu
 }
 
-// Fork runs f beside the job to which ctx belongs, and reserves the bytes that it needs until Release. It returns nil
-// if there is no job or no memory. The caller then does the work itself, so no job ever waits for memory.
+// Fork runs f concurrently with the job to which ctx belongs, and reserves the bytes that it needs until Release. It
+// returns nil if there is no job or no memory. The caller then does the work itself, so no job ever waits for memory.
 func Fork(ctx context.Context, bytes int64, f func(context.Context)) *Forked {
 	j := jobsOf(ctx)
 	if j == nil {
@@ -93,7 +93,7 @@ func (k *Forked) Release() {
 	k.disown()
 }
 
-// Group runs up to Width functions beside its job, as far as there is memory. It belongs to that job.
+// Group runs up to Width functions concurrently with its job, as fork memory allows. It belongs to that job.
 type Group struct {
 	Width   int
 	members []member
@@ -105,8 +105,9 @@ type member struct {
 	then func() error
 }
 
-// Go runs work, which needs some bytes. Afterwards the job itself calls then, within Go or Wait and in the order of
-// the calls of Go. It returns the first error of a then so far, after which the caller should stop.
+// Go forks work with bytes of memory reserved, or runs it inline if it cannot fork. After work returns, the job itself
+// runs the callback then, inside Go or Wait and in submission order, unless an error has occurred. Go returns the first
+// callback error so far, after which the caller should stop.
 func (g *Group) Go(ctx context.Context, bytes int64, work func(context.Context), then func() error) error {
 	for {
 		if n := len(g.members); n > 0 && (n >= g.Width || g.members[0].ended.Err() != nil) {

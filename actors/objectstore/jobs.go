@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Lane is a class of jobs. Lanes never wait for each other.
+// Lane is a class of jobs with its own queue and concurrency limit. Lanes never wait for each other.
 type Lane int
 
 // The lanes.
@@ -69,7 +69,7 @@ type Jobs struct {
 	running [lanes]int
 	waiting [lanes][]func()
 
-	forks                int // that run
+	forks                int // running forks
 	forkBytes, forkLimit int64
 }
 

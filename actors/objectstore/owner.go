@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// Marker is an object that says whose a prefix is. A cluster records one marker in its metadata, and owns the prefix
-// that has it. The random ID tells apart two stores at the same URL, such as a directory that is not shared.
+// Marker is an object that identifies the cluster that owns a prefix. A cluster records one marker in its metadata, and
+// owns the prefix that contains that marker. The random ID tells apart two stores at the same URL, such as a directory
+// that is not shared.
 type Marker struct{ Cluster, ID string }
 
 // Key returns the marker's key.
@@ -19,7 +20,7 @@ func (m Marker) Key() string { return OwnerDir + m.Cluster + "/" + m.ID }
 // ErrForeign means that a prefix has the marker or the data of another cluster.
 var ErrForeign = errors.New("the prefix belongs to another cluster")
 
-// ClaimKind begins the name of a claim, which is next to the marker.
+// ClaimKind is the name prefix of claim objects, which are stored next to the marker and replaced periodically.
 const ClaimKind = "claim"
 
 // IsClaim reports whether a key is that of a claim. No old version of one is ever needed.
@@ -57,7 +58,8 @@ func onlyOwner(ctx context.Context, s Store, cluster string) (bool, error) {
 // Claim puts a new marker into a prefix that no other cluster uses. If it succeeds, the cluster may record the
 // marker. It needs no conditional write: each claimant lists after its Put, so of two at least one sees the other.
 func (m Marker) Claim(ctx context.Context, s Store) error {
-	// Data are listed first: whoever has written any has put its marker before.
+	// List data before markers: a cluster puts its marker before it writes data, so the marker of any data seen here is
+	// listed below.
 	var data []Object
 	for _, dir := range []string{SegmentsDir, BackupsDir} {
 		page, err := s.List(ctx, dir, "")
@@ -86,8 +88,8 @@ func (m Marker) Claim(ctx context.Context, s Store) error {
 	return err
 }
 
-// Verify checks that a prefix has the marker that the cluster has recorded. If not, it returns ErrForeign or
-// ErrNotFound. Markers of other clusters beside it are those of claims that have failed.
+// Verify checks that a prefix has the marker that the cluster has recorded. If not, it returns ErrForeign or ErrNotFound.
+// Markers of other clusters beside it are left over from failed calls of Claim.
 func (m Marker) Verify(ctx context.Context, s Store) error {
 	_, err := s.Stat(ctx, m.Key())
 	if !errors.Is(err, ErrNotFound) {

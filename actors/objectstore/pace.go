@@ -18,7 +18,7 @@ type Pacers struct{ Read, Send Pacer }
 
 type pacerKey struct{}
 
-// WithPacers makes a job's transfers background work.
+// WithPacers returns a context in which p throttles a job's transfers, for background work.
 func WithPacers(ctx context.Context, p Pacers) context.Context {
 	return context.WithValue(ctx, pacerKey{}, p)
 }
@@ -37,7 +37,7 @@ func (p Pacer) pause(ctx context.Context, bytes int) error {
 	return jobsOf(ctx).Sleep(ctx, p(bytes))
 }
 
-// Reader returns body, which suspends the job to which ctx belongs after each piece. A nil Pacer never pauses.
+// Reader wraps body to suspend the job to which ctx belongs after each piece. A nil Pacer never pauses.
 func (p Pacer) Reader(ctx context.Context, body io.Reader) io.Reader {
 	return &pacedReader{ctx, p, body}
 }

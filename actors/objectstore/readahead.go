@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// spanSize is the most that one request reads ahead, and maxSpans how many do so for one reader.
+	// spanSize is the most that one request reads ahead, and maxSpans the most such requests in flight for one reader.
 	spanSize = 4 << 20
 	maxSpans = 16
 	// maxGap is how many unwanted bytes are downloaded to save a request.
@@ -20,10 +20,11 @@ type ReadAhead struct {
 	Readers int
 
 	spans  []*span // the reader is at the first
-	spare  []byte  // a buffer on its way to the next span
-	joined []byte  // for a View that no single span has
+	spare  []byte  // a dropped span's buffer, for reuse
+	joined []byte  // buffer for a View that no single span covers
 }
 
+// span is a planned byte range [at, end) of one object.
 type span struct {
 	store   Store
 	url     string
@@ -44,8 +45,8 @@ func (r *ReadAhead) Plan(store Store, url, key string, at, n int64) {
 	end := at + n
 	if len(r.spans) > 0 {
 		last := r.spans[len(r.spans)-1]
-		if last.key == key && last.url == url &&
-			last.at <= at && at <= last.end+maxGap && end-last.at <= spanSize {
+		sameObject := last.key == key && last.url == url
+		if sameObject && last.at <= at && at <= last.end+maxGap && end-last.at <= spanSize {
 			last.end = max(last.end, end)
 			return
 		}
@@ -62,7 +63,7 @@ func (r *ReadAhead) split(i int) {
 	}
 }
 
-// ReadAt has the result of store.ReadAt. It gives up the ranges that were planned before this one.
+// ReadAt is like store.ReadAt, but uses prefetched data. It discards the ranges that were planned before this one.
 func (r *ReadAhead) ReadAt(ctx context.Context, store Store, url, key string, p []byte, at int64) error {
 	for len(p) > 0 {
 		data, err := r.seek(ctx, url, key, at)
@@ -162,7 +163,7 @@ func (s *span) read(ctx context.Context, buffer []byte) {
 	s.data, s.err = buffer, s.store.ReadAt(ctx, s.key, buffer, s.at)
 }
 
-// drop gives up the first n spans.
+// drop discards the first n spans.
 func (r *ReadAhead) drop(n int) {
 	for _, s := range r.spans[:n] {
 		if s.fork == nil || s.fork.ended.Err() != nil {
@@ -176,7 +177,7 @@ func (r *ReadAhead) drop(n int) {
 	r.spans = r.spans[n:]
 }
 
-// Close gives up all ranges. It does not block.
+// Close discards all ranges. It does not block.
 func (r *ReadAhead) Close() {
 	r.drop(len(r.spans))
 	*r = ReadAhead{}

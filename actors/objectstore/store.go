@@ -17,7 +17,7 @@ const (
 )
 
 const (
-	// UnknownSize is the size of a Put whose body ends where it ends.
+	// UnknownSize is the size of a Put whose length is not known in advance.
 	UnknownSize = -1
 	// PageSize is the most objects that List returns at a time.
 	PageSize = 1000
@@ -28,16 +28,16 @@ const (
 // Store holds the objects under one prefix; keys are relative to it, and must pass CheckKey. All methods block,
 // end within a deadline of their own, and are safe for concurrent use. Their errors wrap one of this package's.
 type Store interface {
-	// Put stores what body yields. It stores nothing if body fails, and returns an error that wraps body's, or
-	// if body does not have exactly size bytes.
+	// Put stores the content of body. It stores nothing if body does not have exactly size bytes, or if reading fails; in
+	// the latter case the error wraps the read error.
 	Put(ctx context.Context, key string, size int64, body io.Reader) error
 	// Get returns a whole object, or ErrRange if it has more than limit bytes.
 	Get(ctx context.Context, key string, limit int64) ([]byte, error)
 	// ReadAt fills p, which is not empty, from an offset, or returns ErrRange if the object ends too early.
 	ReadAt(ctx context.Context, key string, p []byte, offset int64) error
 	Stat(ctx context.Context, key string) (Object, error)
-	// List returns the first objects whose keys begin with prefix and sort behind after, in the order of keys.
-	// after must not be the name of a directory, since SeaweedFS then skips the keys in it.
+	// List returns the first objects whose keys begin with prefix and are greater than after, in key order. after must
+	// not be the name of a directory, since SeaweedFS then skips the keys in it.
 	List(ctx context.Context, prefix, after string) (Page, error)
 	// Delete also succeeds if there is no such object.
 	Delete(ctx context.Context, key string) error
@@ -62,8 +62,7 @@ var (
 	ErrNotFound = errors.New("no such object")
 	// ErrRange means that the object is shorter or longer than the request allows.
 	ErrRange = errors.New("unexpected object size")
-	// ErrUnavailable is an outage, a timeout or throttling, after the store's own retries. A canceled request
-	// has it too.
+	// ErrUnavailable is an outage, a timeout or throttling, after the store's own retries. A canceled request returns it too.
 	ErrUnavailable = errors.New("object store unavailable")
 	// ErrDenied means missing or wrong credentials, or a missing permission.
 	ErrDenied = errors.New("access denied")
@@ -119,7 +118,7 @@ func notInKey(r rune) bool {
 	return !alphanumeric && !strings.ContainsRune("._-=+@", r)
 }
 
-// CheckPrefix accepts the beginnings of keys.
+// CheckPrefix validates a listing prefix: "", or a valid key with an optional trailing slash.
 func CheckPrefix(prefix string) error {
 	if prefix == "" {
 		return nil

@@ -28,7 +28,7 @@ type azureAccount struct {
 // command line prints and Docker's --env-file keeps.
 func unquote(value string) string { return strings.Trim(value, textfile.Mark+"\"' \t\r\n") }
 
-// azureAccountOf reads the variables of Azure's command line. Its errors quote none of them.
+// azureAccountOf reads the account from the Azure CLI's environment variables. Its errors never quote their values.
 func azureAccountOf(getenv func(string) string) (a azureAccount, _ error) {
 	env := func(name string) string { return unquote(getenv(name)) }
 	fields, err := parseConnectionString(env("AZURE_STORAGE_CONNECTION_STRING"))

@@ -24,7 +24,7 @@ import (
 	"chronik/protocol/textfile"
 )
 
-// sasWarning is how long before its end a SAS token is reported.
+// sasWarning is how long before its expiry a SAS token is reported.
 const sasWarning = 7 * 24 * time.Hour
 
 // azureCredentials is the one source of credentials that the environment selects. It never falls back to another, nor
@@ -135,7 +135,7 @@ func (c *azureCredentials) useIdentity(o Options, transport *http.Transport) (er
 func (c *azureCredentials) GetToken(ctx context.Context, options policy.TokenRequestOptions) (azcore.AccessToken, error) {
 	ctx, cancel := context.WithTimeout(ctx, credentialsTimeout)
 	defer cancel()
-	c.remember(c.clientSecret) // tokens must not displace it
+	c.remember(c.clientSecret) // again, so that tokens do not evict it from the redactor
 	token, err := c.identity.GetToken(ctx, options)
 	if err != nil {
 		refusal := c.explain(err)
@@ -150,7 +150,7 @@ func (c *azureCredentials) GetToken(ctx context.Context, options policy.TokenReq
 	return token, nil
 }
 
-// explain tells an outage of the token service from a refusal.
+// explain classifies an error of the token service as an outage or a refusal.
 func (c *azureCredentials) explain(err error) *credentialsError {
 	cause := "no token from " + c.origin + ": "
 	failed, _ := errors.AsType[*azidentity.AuthenticationFailedError](err)
@@ -168,7 +168,8 @@ func (c *azureCredentials) explain(err error) *credentialsError {
 	return &credentialsError{objectstore.ErrDenied, cause, "check that the identity exists, and that it is assigned to this node or trusts it"}
 }
 
-// renewalError is nil once the credentials have expired: then the requests report it.
+// renewalError reports a SAS token that expires soon, or a failed token renewal. It returns nil once the credentials have
+// expired, since requests then fail with their own error.
 func (c *azureCredentials) renewalError() error {
 	if left := time.Until(c.sasExpiry); left > 0 && left < sasWarning {
 		return fmt.Errorf("the SAS token expires at %s; put a new one into %s, and restart the node",

@@ -24,8 +24,8 @@ type listedBlob struct {
 	hierarchical bool // the account has a hierarchical namespace
 }
 
-// behind reports whether the service sorts the blob after a key. A hierarchical namespace sorts slashes first.
-func (b listedBlob) behind(key string) bool {
+// sortsAfter reports whether the service sorts the blob after a key. A hierarchical namespace sorts slashes first.
+func (b listedBlob) sortsAfter(key string) bool {
 	if b.hierarchical {
 		return strings.ReplaceAll(b.Key, "/", "\x00") > strings.ReplaceAll(key, "/", "\x00")
 	}
@@ -45,7 +45,7 @@ func (s *azureStore) each(ctx context.Context, prefix, after string, visit func(
 			return err
 		}
 		for _, b := range blobs {
-			if !b.behind(after) { // startFrom is inclusive, and older servers ignore it
+			if !b.sortsAfter(after) { // startFrom is inclusive, and older servers ignore it
 				continue
 			}
 			if !visit(b.Object) {
@@ -93,7 +93,8 @@ func (s *azureStore) listOnce(ctx context.Context, prefix, after, marker string)
 	return blobs, next, nil
 }
 
-// isDirectory also recognizes the empty blobs that Hadoop and AzCopy leave for directories in a flat namespace.
+// isDirectory reports whether a listed item is a directory. It also recognizes the empty blobs that Hadoop and AzCopy
+// leave for directories in a flat namespace.
 func isDirectory(item *container.BlobItem) bool {
 	return valueOr(item.Properties.ResourceType, "") == "directory" || valueOr(item.Metadata["hdi_isfolder"], "") == "true"
 }

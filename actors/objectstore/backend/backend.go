@@ -36,7 +36,7 @@ func (o Options) Open(url string) (objectstore.Store, error) {
 	}
 	if location.Azure {
 		s, err := openAzure(location, o)
-		if err != nil { // with a kind, since a running node may open the source of a restore
+		if err != nil { // classified, since a running node may open the source of a restore
 			return nil, fmt.Errorf("%w: %w", objectstore.ErrMisconfigured, err)
 		}
 		return s, nil

@@ -91,7 +91,8 @@ func newProvider(o Options, region string, transport *http.Transport) (*provider
 	return p, nil
 }
 
-// keys trims the newline that a secret from a file often has.
+// keys builds AWS credentials, and fails if the id or the secret is missing. It trims the newline that a secret from a
+// file often has.
 func keys(id, secret, token string) (credentials.Value, error) {
 	v := credentials.Value{AccessKeyID: strings.TrimSpace(id), SecretAccessKey: strings.TrimSpace(secret),
 		SessionToken: strings.TrimSpace(token), SignerType: credentials.SignatureV4}
@@ -114,7 +115,8 @@ func (p *provider) useWebIdentity(endpoint *url.URL, file, role string, transpor
 	p.retrieve = service.retriever(source)
 }
 
-// useFile reads only keys. The library's reader would also run programs and contact single sign-on services.
+// useFile selects a profile of the shared credentials file, from which it reads only static keys. The library's reader
+// would also run programs and contact single sign-on services.
 func (p *provider) useFile(name, profile string) {
 	p.origin = fmt.Sprintf("profile %q of %s", profile, cmp.Or(name, "~/.aws/credentials"))
 	p.retrieve = func() (credentials.Value, error) {
@@ -150,14 +152,14 @@ func (p *provider) Retrieve() (credentials.Value, error) {
 	now := p.now()
 	left, temporary := p.current.Expiration.Sub(now), !p.current.Expiration.IsZero()
 	if p.current.AccessKeyID == "" || (err != nil && temporary && left <= 0) {
-		p.stale.Store(nil) // the requests report it
+		p.stale.Store(nil) // requests now fail with the error instead
 		return credentials.Value{}, p.explain(err)
 	}
 	wait := rereadEvery
 	switch {
 	case temporary && err == nil:
 		wait = left - left/5
-	case temporary: // requests wait for each attempt, so most must pass without one
+	case temporary: // requests wait for each attempt, so space the attempts out
 		wait = min(wait, max(left/4, time.Second), left)
 	}
 	p.renewAt = now.Round(0).Add(wait) // keys expire by the wall clock, also while the machine is suspended

@@ -21,7 +21,7 @@ import (
 const (
 	// uploadsDir holds files until they are complete. No key begins with a dot.
 	uploadsDir = ".uploads"
-	// abandonedAfter is how long a file may lie there unchanged.
+	// abandonedAfter is how long a file may stay unmodified in uploadsDir before it is deleted.
 	abandonedAfter = 24 * time.Hour
 )
 
@@ -167,7 +167,7 @@ func writeFile(root *os.Root, name string, body io.Reader) error {
 	return errors.Join(err, f.Close())
 }
 
-// moveTo tries again if a Delete has removed the key's directory, which was empty, in between.
+// moveTo renames a temporary file to its key. It retries if a concurrent Delete has removed the key's empty directory.
 func moveTo(root *os.Root, temporary, key string) (err error) {
 	for range 20 {
 		err = root.MkdirAll(path.Dir(key), 0o750)
@@ -181,7 +181,7 @@ func moveTo(root *os.Root, temporary, key string) (err error) {
 	return err
 }
 
-// removeAbandoned deletes what crashes have left in uploadsDir, at most once an hour. It can fail without harm.
+// removeAbandoned deletes the files that crashes have left in uploadsDir, at most once an hour. It can fail without harm.
 func (d *dirStore) removeAbandoned(root *os.Root) {
 	now, last := time.Now().Unix(), d.cleaned.Load()
 	if now-last < 3600 || !d.cleaned.CompareAndSwap(last, now) {
@@ -275,7 +275,7 @@ type listing struct {
 	page          objectstore.Page
 }
 
-// add adds what is below dir, which is "" or ends with a slash.
+// add adds the objects below dir, which is "" or ends with a slash.
 func (l *listing) add(root *os.Root, dir string) error {
 	entries, err := fs.ReadDir(root.FS(), path.Clean(dir))
 	if absent(err) {
@@ -331,7 +331,7 @@ func (d *dirStore) Delete(ctx context.Context, key string) error {
 		if err := root.Remove(key); err != nil {
 			return err
 		}
-		// Directories that have become empty go too, except those at the top.
+		// Directories that have become empty are removed too, except top-level ones.
 		for dir := path.Dir(key); path.Dir(dir) != "." && root.Remove(dir) == nil; {
 			dir = path.Dir(dir)
 		}

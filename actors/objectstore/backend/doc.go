@@ -12,6 +12,6 @@
 //     that does not speak the protocol are ErrMisconfigured.
 //  5. An upload holds one part in memory.
 //  6. A listing may fail, but never omits a key, even if the server does not sort them (list.go).
-//  7. Keys stay in use until they expire or are replaced, whatever their source answers meanwhile.
+//  7. Credentials stay in use until they expire or are replaced, whatever their source answers meanwhile.
 //  8. No request is conditional, so each may be repeated after a lost response.
 package backend

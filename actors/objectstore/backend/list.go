@@ -13,7 +13,7 @@ import (
 
 var errUnordered = errors.New("the server does not list keys in order")
 
-// lister calls visit with the objects behind after, in the server's order, until visit returns false.
+// lister calls visit with the objects that follow the key after, in the server's order, until visit returns false.
 type lister func(ctx context.Context, prefix, after string, visit func(objectstore.Object) bool) error
 
 // pager turns a server's listings into pages in the order of keys.
@@ -21,11 +21,12 @@ type pager struct {
 	unordered atomic.Bool // the server was seen to list keys out of order
 }
 
-// list leaves out what other programs have stored under names that are not keys. It makes its attempts through run.
+// list returns one page. It omits objects that other programs have stored under names that are not valid keys. It makes
+// its attempts through run.
 //
-// Some servers, such as rclone's, list in another order than that of keys. From the first sign of that on, each page
-// is selected from a complete listing. If that sign comes after the first page, earlier pages may have lacked keys,
-// so that the caller must begin again.
+// Some servers, such as rclone's, list in another order than that of keys. From the first sign of that on, each page is
+// selected from a complete listing. If that sign comes after the first page, earlier pages may have lacked keys, so list
+// fails and the caller must start over.
 func (p *pager) list(each lister, prefix, after string,
 	run func(attempt func(context.Context) error) error) (page objectstore.Page, err error) {
 	if err := objectstore.CheckPrefix(prefix); err != nil {

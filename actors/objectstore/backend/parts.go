@@ -67,7 +67,8 @@ func readPart(body *bufio.Reader, limit, expected int64) (*part, error) {
 	}
 }
 
-// fill reads until p is full or body ends. Unlike io.ReadFull, it tells that from a body's own io.ErrUnexpectedEOF.
+// fill reads until p is full or body ends. Unlike io.ReadFull, it distinguishes the end of the body from a body's own
+// io.ErrUnexpectedEOF.
 func fill(body io.Reader, p []byte) (n int, err error) {
 	for n < len(p) && err == nil {
 		var read int
@@ -112,7 +113,7 @@ func (p *part) free() {
 	p.data, p.pooled = nil, nil
 }
 
-// firstPart begins a Put. The caller must free the part.
+// firstPart checks the key of a Put and reads the first part of its body. The caller must free the part.
 func firstPart(ctx context.Context, key string, size int64, body io.Reader) (first *part, rest *bufio.Reader, err error) {
 	if err := objectstore.CheckKey(key); err != nil {
 		return nil, nil, err
@@ -125,7 +126,8 @@ func firstPart(ctx context.Context, key string, size int64, body io.Reader) (fir
 	return first, rest, nil
 }
 
-// sendParts sends p and the following parts of an upload, several at a time, and returns their receipts in order.
+// sendParts sends p and the following parts of an upload, several at a time, and returns their receipts (ETags or block
+// ids) in order.
 func sendParts[Receipt any](ctx context.Context, r *requester, key string, p *part, rest *bufio.Reader,
 	attempt func(ctx context.Context, number int, p *part) (Receipt, error)) (done []Receipt, err error) {
 	group, size := objectstore.Group{Width: parallelParts}, p.size

@@ -50,7 +50,7 @@ type failure struct {
 // requester makes the requests of one store.
 type requester struct {
 	retries  retryPolicy
-	link     link
+	timer    attemptTimer
 	classify func(objectstore.Operation, error) failure
 }
 
@@ -61,7 +61,7 @@ func (s *requester) request(ctx context.Context, op objectstore.Operation, key s
 		if err := objectstore.Interrupted(ctx); err != nil {
 			return err
 		}
-		err := s.link.run(ctx, s.retries.timeout+time.Duration(size/minRate)*time.Second, size, attempt)
+		err := s.timer.run(ctx, s.retries.timeout+time.Duration(size/minRate)*time.Second, size, attempt)
 		if err == nil || errors.Is(err, objectstore.ErrRange) {
 			return err
 		}
@@ -89,7 +89,7 @@ func transient(status int) bool {
 		status == http.StatusRequestTimeout
 }
 
-// remedies are a service's advice for attempts that got none of its responses.
+// remedies holds the advice for attempts that got no response from the storage service.
 type remedies struct{ untrusted, wrongServer, unreachable string }
 
 var s3Remedies = remedies{

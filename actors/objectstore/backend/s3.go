@@ -26,7 +26,7 @@ type s3Store struct {
 	endpoint       string
 	public         objectstore.Endpoint
 	keys           *provider
-	keepsVersions  atomic.Bool // the server has refused to delete one
+	keepsVersions  atomic.Bool // the server has refused to delete an object version
 }
 
 // addressingStyles has the values of AWS_S3_ADDRESSING_STYLE.
@@ -69,7 +69,7 @@ func openS3(location config.Location, o Options) (*s3Store, error) {
 	if s.keys, err = newProvider(o, region, transport); err != nil {
 		return nil, err
 	}
-	// The library does not retry, since it would neither repeat a broken download nor limit each attempt.
+	// The library's retries are off, since it would neither repeat a broken download nor limit each attempt.
 	s.core, err = minio.NewCore(endpoint.Host, &minio.Options{Creds: credentials.New(s.keys), Region: region,
 		Secure: endpoint.Scheme == "https", Transport: strictTransport{transport, checkResponse}, MaxRetries: 1, BucketLookup: lookup})
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 func (s *s3Store) deleteClaim(ctx context.Context, key string) error {
 	info, err := s.stat(ctx, key)
 	if err != nil {
-		return err // not even a missing object is deleted: that leaves a marker, too
+		return err // skip the delete even if the object is missing: it would leave a delete marker too
 	}
 	err = s.remove(ctx, key, info.VersionID)
 	if info.VersionID == "" || (!errors.Is(err, objectstore.ErrDenied) && !errors.Is(err, objectstore.ErrMisconfigured)) {

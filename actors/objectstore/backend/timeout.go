@@ -8,22 +8,23 @@ import (
 	"time"
 )
 
-// link times out the attempts of one store, which share its bandwidth.
-type link struct{ attempts atomic.Int64 }
+// attemptTimer times out the attempts of one store, which share its bandwidth.
+type attemptTimer struct{ attempts atomic.Int64 }
 
 type progressKey struct{}
 
-// run calls attempt, which moves about size bytes, and cancels it after a period. One of n parallel attempts gets
-// another period for each in which it moved size/n, so parallel requests need no faster link than a single one.
-func (l *link) run(ctx context.Context, period time.Duration, size int64, attempt func(context.Context) error) error {
+// run calls attempt, which moves about size bytes, and cancels it after a period. With n parallel attempts, each gets
+// another period whenever it has moved size/n bytes in the last one, so parallel requests need no faster link than a
+// single one.
+func (t *attemptTimer) run(ctx context.Context, period time.Duration, size int64, attempt func(context.Context) error) error {
 	var moved atomic.Int64
 	ctx, cancel := context.WithCancelCause(context.WithValue(ctx, progressKey{}, &moved))
 	defer cancel(nil)
-	n := l.attempts.Add(1)
-	defer l.attempts.Add(-1)
+	n := t.attempts.Add(1)
+	defer t.attempts.Add(-1)
 	timer := time.AfterFunc(period, func() {
 		for {
-			n = max(n, l.attempts.Load())
+			n = max(n, t.attempts.Load())
 			if n == 1 || moved.Swap(0) < max(size/n, 1) {
 				cancel(context.DeadlineExceeded)
 			}

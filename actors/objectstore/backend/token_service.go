@@ -16,8 +16,8 @@ import (
 // transientCodes are the failures that STS reports with status 400, although the request is right.
 var transientCodes = []string{"Throttling", "ThrottlingException", "RequestLimitExceeded", "IDPCommunicationError"}
 
-// tokenService tells an outage of a service for temporary keys from a refusal, which the library's errors do not. It
-// serves one request at a time.
+// tokenService is the HTTP transport to an issuer of temporary keys. It records the response status to distinguish an
+// outage from a refusal, which the library's errors do not. It serves one request at a time.
 type tokenService struct {
 	transport http.RoundTripper
 	host      string

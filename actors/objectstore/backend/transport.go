@@ -28,8 +28,8 @@ func endpointOf(service, region string, getenv func(string) string) (*url.URL, e
 			continue
 		}
 		u, err := url.Parse(strings.TrimSuffix(getenv(name), "/"))
-		if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" ||
-			*u != (url.URL{Scheme: u.Scheme, Host: u.Host}) {
+		web := err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Hostname() != ""
+		if !web || *u != (url.URL{Scheme: u.Scheme, Host: u.Host}) {
 			return nil, fmt.Errorf("invalid %s; use http(s)://HOST[:PORT] without user or path", name)
 		}
 		return u, nil
@@ -43,7 +43,7 @@ func endpointOf(service, region string, getenv func(string) string) (*url.URL, e
 	return &url.URL{Scheme: "https", Host: host}, nil
 }
 
-// newTransport trusts the CAs in the file that caVariable names, or else the system's.
+// newTransport returns an HTTP transport that trusts the CAs in the file that caVariable names, or else the system's.
 func newTransport(o Options, caVariable string) (*http.Transport, error) {
 	t := &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: o.Dial, DisableCompression: true,
 		MaxIdleConnsPerHost: 32, IdleConnTimeout: 15 * time.Second, TLSHandshakeTimeout: 10 * time.Second,
