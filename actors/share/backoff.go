@@ -15,15 +15,15 @@ import (
 // maxKeptWaits bounds keptWaits, at about 4 MiB.
 const maxKeptWaits = 20_000
 
-// waits is what a share-partition without readers leaves to its successor in the same leader epoch. Without it, a
-// consumer that runs only briefly would start each wait again, and never get the record.
+// waits is the retry backoff state that an idle share-partition's actor leaves to its successor in the same leader epoch.
+// Without it, a consumer that runs only briefly would start each wait again, and never get the record.
 type waits struct {
 	log   wal.GroupID
 	epoch kafka.LeaderEpoch
 	list  []window.Wait
 }
 
-// keptWaits holds the waits of a node's share-partitions that have no actor. Forgetting one only prolongs it.
+// keptWaits holds the waits of a node's share-partitions that have no actor. Evicting an entry only prolongs its backoffs.
 type keptWaits struct {
 	of   map[message.ShareKey]*waits
 	size int
@@ -40,7 +40,7 @@ func (k *keptWaits) put(key message.ShareKey, w *waits) {
 	k.size += 1 + len(w.list)
 }
 
-// take removes a share-partition's waits. It returns nil if another leader may have added some.
+// take removes and returns a share-partition's waits. It returns nil if another leader may have added some.
 func (k *keptWaits) take(at message.SharePart, epoch kafka.LeaderEpoch) *waits {
 	w := k.of[at.ShareKey]
 	if w == nil {

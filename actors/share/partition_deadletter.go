@@ -32,7 +32,7 @@ type forwarding struct {
 	subject string        // of the condition, if it is raised
 }
 
-// failed raises a condition if the failure lasts.
+// failed records a failed job, and raises a health condition once failures have lasted for blockedAfter.
 func (f *forwarding) failed(node *actors.Node, at message.ShareKey, queue string, err error) {
 	now := node.Env.Clock.Monotonic()
 	if !f.backoff.Failing() {
@@ -66,7 +66,7 @@ func (p *partition) configure(c config.ShareGroup) {
 	p.w.SetDeadLetters(c.DeadLetterTopic != "" && p.node.View.Image().Level(cluster.ShareVersion) >= deadLetterLevel)
 }
 
-// forward has the dead letters written that are due, unless some are under way.
+// forward sends the due dead letters to the node's writer, unless a job is already under way.
 func (p *partition) forward() {
 	if p.w == nil || p.letters.job != nil {
 		return

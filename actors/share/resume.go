@@ -13,7 +13,7 @@ import (
 )
 
 // A share-partition runs only while members read it. If its leader fails with dead letters to write, and no member
-// comes to the next one, the coordinator has it started.
+// fetches from the new leader, the share coordinator asks that leader to start it.
 
 const resumeEvery = 5 * time.Second
 

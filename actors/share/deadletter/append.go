@@ -57,7 +57,7 @@ func (w *writer) append(b message.DeadLetterBatch, done func(kerror.Code, error)
 	}
 }
 
-// relay appends the batch of another node.
+// relay appends a batch that another node's writer has sent.
 func (w *writer) relay(b message.DeadLetterBatch, reply func(kerror.Code, error)) {
 	if w.relayed >= w.node.Budget.DeadLetters() {
 		reply(kerror.ThrottlingQuotaExceeded, nil)

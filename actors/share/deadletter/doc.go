@@ -1,7 +1,7 @@
-// Package deadletter writes the records that share groups give up to their dead-letter topics (KIP-1191).
+// Package deadletter writes the records that share groups give up on to their dead-letter topics (KIP-1191).
 //
-// A node has one writer, a child of the share manager. It keeps nothing that matters: a record stays archiving in its
-// group's stored state until its share-partition gets a Result for it, so a crash repeats a letter and never loses it.
+// A node has one writer, a child of the share manager. It keeps no durable state: a record stays Archiving in its group's
+// stored state until its share-partition gets a Result for it, so a crash repeats a letter and never loses it.
 //
 //   - Receives: Job from share-partitions, peerlink.Request from other writers, and the replies to what it sends.
 //   - Sends: Result; Fetch and AppendBatch to local replicas; ReadCold, AwaitRemote and ReadRemote to the readers;

@@ -16,7 +16,7 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// batchBytes is the size beyond which a batch gets no further letter, and how much of the source is read at a time.
+// batchBytes is the target size of a dead-letter batch, and the size of each read from the source partition.
 const batchBytes = 1 << 20
 
 var errNoTopic = errors.New("the topic does not exist")

@@ -24,7 +24,7 @@ import (
 
 const (
 	maxActive = 8
-	// largestBatch keeps a batch well below what a link queues.
+	// largestBatch keeps a batch well below the queue limit of a peer connection.
 	largestBatch = 16 << 20
 	// stepTimeout is how long a job waits for one reply.
 	stepTimeout = message.ShareWait + time.Second
@@ -104,7 +104,7 @@ func (w *writer) schedule() {
 	}
 }
 
-// step asks a local actor, and goes on with its reply. Without one, the task fails.
+// step asks a local actor, and calls next with its reply. If none comes, the task fails.
 func step[Q any, R message.Reply](w *writer, t *task, to *actor.PID, timeout time.Duration, build func(message.ReplyTo) Q,
 	next func(R)) {
 	ask.For(w.box, to, timeout, build, func(reply R, err error) {
@@ -163,7 +163,8 @@ func (w *writer) start(t *task) {
 	}
 }
 
-// discard gives up the letters of a group whose dead-letter topic was unset. Stale metadata may only lack the setting.
+// discard drops the letters of a group whose dead-letter topic was unset. It requires current metadata, since stale
+// metadata may merely lack the setting.
 func (w *writer) discard(t *task, current bool) {
 	if !current || w.group(t).DeadLetterTopic != "" {
 		w.end(t, 0, errors.New("this node's metadata is stale"))

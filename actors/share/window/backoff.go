@@ -15,7 +15,7 @@ const (
 	recordsPerUnit = 100_000
 )
 
-// Wait is a range of records that wait since their last delivery failed.
+// Wait is a range of records in retry backoff. Since is when their last delivery failed.
 type Wait struct {
 	First, Last int64
 	Since       time.Time
@@ -29,7 +29,7 @@ func (r *run) due() bool { return r.State == Available && !r.waits() }
 // retry reports whether the records are to be delivered again.
 func (r *run) retry() bool { return r.State == Available && r.Deliveries > 0 }
 
-// SetBackoff sets how long failed records wait, also those that already do.
+// SetBackoff sets the retry backoff of failed records, including those already waiting.
 func (w *Window) SetBackoff(b config.Backoff) { w.backoff = b }
 
 // startWait makes records wait if they are to be delivered again. A zero time means that they have not failed.
@@ -41,7 +41,7 @@ func (w *Window) startWait(r *run, failedAt time.Time) {
 
 func (w *Window) dueAt(r *run) time.Time { return r.failedAt.Add(w.backoff.After(r.Deliveries)) }
 
-// EndWaits lets the records be acquired that have waited long enough.
+// EndWaits makes the records whose backoff has elapsed acquirable.
 func (w *Window) EndWaits(now time.Time) {
 	ended := false
 	for i := range w.runs {
@@ -74,7 +74,7 @@ func (w *Window) Waits() (waits []Wait, ok bool) {
 	return waits, w.backoff.On() && slices.ContainsFunc(w.runs, func(r run) bool { return r.retry() })
 }
 
-// Resume continues waits, which are in order, in a new window, since they are not stored.
+// Resume restores waits, sorted by offset, in a new window. Waits are not part of the stored state.
 func (w *Window) Resume(waits []Wait) {
 	borders := make([]int64, 0, 2*len(waits))
 	for _, x := range waits {
@@ -87,8 +87,9 @@ func (w *Window) Resume(waits []Wait) {
 	w.tidy()
 }
 
-// Uniform returns a batch as it is kept and stored. With a backoff, all completed records are alike, so that any number
-// of them after a waiting record form one run. They get the highest delivery count, since that prevails in the store.
+// Uniform normalizes a batch to the form in which it is kept and stored. With a backoff, all completed records are alike,
+// so that any number of them after a waiting record form one run. They get the highest delivery count, since that
+// prevails in the store.
 func (w *Window) Uniform(b Batch) Batch {
 	if w.backoff.On() && b.State.terminal() {
 		b.State, b.Deliveries = Archived, math.MaxInt16
@@ -96,10 +97,10 @@ func (w *Window) Uniform(b Batch) Batch {
 	return b
 }
 
-// count returns the number of records in the runs that meant selects.
-func (w *Window) count(meant func(*run) bool) (n int64) {
+// count returns the number of records in the runs that match selects.
+func (w *Window) count(match func(*run) bool) (n int64) {
 	for i := range w.runs {
-		if r := &w.runs[i]; meant(r) {
+		if r := &w.runs[i]; match(r) {
 			n += r.Last - r.First + 1
 		}
 	}

@@ -17,7 +17,7 @@ func (w *Window) failed() State {
 	return Archived
 }
 
-// Saved reports that changes which Expire or Release have returned are stored.
+// Saved tells the window that changes which Expire or Release have returned are stored.
 func (w *Window) Saved(changed []Batch) {
 	for _, b := range changed {
 		if b.State == Archiving {
