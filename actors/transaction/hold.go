@@ -11,12 +11,12 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// hold keeps a shard from deciding or completing transactions while a restore point is cut (package backup). The
-// machines take the records that it holds back for slow appends.
+// hold keeps a shard from deciding or completing transactions while a restore point is cut (package backup). To the
+// transactions' state machines, a deferred record looks like a slow append.
 type hold struct {
 	id       uint64
 	since    time.Duration
-	asker    *message.ReplyTo // until no decision is under way
+	asker    *message.ReplyTo // who awaits confirmation of the hold; nil once no decision is in flight
 	deferred []deferredAppend
 	expiry   ask.Handle
 }
@@ -32,7 +32,7 @@ func (m *machine) deciding() bool {
 	return f != nil && (f.state.prepared() || f.state == completeCommit || f.state == completeAbort)
 }
 
-// defers reports whether it has taken over an append. h may be nil.
+// defers queues a record that decides or completes a transaction until the hold ends, and reports whether it did. h may be nil.
 func (h *hold) defers(m *machine, r *record) bool {
 	if h == nil || !m.deciding() {
 		return false
@@ -97,7 +97,7 @@ func (s *shard) confirmHold(ctx actor.Context) {
 	to.Send(ctx, &message.HoldDecisionsReply{Answered: message.Answered{Token: to.Token}, Epoch: s.log.Epoch})
 }
 
-// endHold ends the hold with an id, and writes what it has held back.
+// endHold ends the hold with an id, and appends its deferred records.
 func (s *shard) endHold(ctx actor.Context, id uint64) {
 	if h := s.hold; h != nil && h.id == id {
 		s.dropHold(ctx, kerror.RequestTimedOut)
@@ -107,7 +107,7 @@ func (s *shard) endHold(ctx actor.Context, id uint64) {
 	}
 }
 
-// dropHold forgets the hold with its records.
+// dropHold ends the hold and discards its deferred records.
 func (s *shard) dropHold(ctx actor.Context, code kerror.Code) {
 	if h := s.hold; h != nil {
 		s.hold = nil

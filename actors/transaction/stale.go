@@ -8,8 +8,8 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// precedesLoss reports whether the log may have lost records since one was written. The margin allows for a repair
-// that has also lost the latest term.
+// precedesLoss reports whether the log may have lost records between the leader epochs written and current, which a gap
+// of cluster.LossTerms signals. The margin allows for a repair that has also lost the latest term.
 func precedesLoss(written, current kafka.LeaderEpoch) bool {
 	return int64(current)-int64(written) >= cluster.LossTerms/2
 }
@@ -17,10 +17,14 @@ func precedesLoss(written, current kafka.LeaderEpoch) bool {
 // exhaust uses up the epochs of the producer id, since lost records may have issued any of them. If one were issued
 // again, partitions would acknowledge new batches as duplicates of old ones. The running producer is fenced, and the
 // next one gets a new producer id.
-func (f *facts) exhaust() { f.epoch, f.lastEpoch, f.version = maxEpoch, -1, 0 }
+func (f *facts) exhaust() {
+	f.epoch = maxEpoch
+	f.lastEpoch = -1
+	f.version = 0
+}
 
 // fenceStale exhausts a producer id whose record precedes a loss. The markers of a decided transaction need its own
-// epoch, so in that case complete does it.
+// epoch, so in that case machine.complete exhausts the id later.
 func (m *machine) fenceStale() {
 	if !m.stale || m.cur.state.prepared() {
 		return
@@ -30,8 +34,8 @@ func (m *machine) fenceStale() {
 	m.apply(f)
 }
 
-// decisionClock dates the records and markers of one id. Within a leader epoch it never goes back, and it advances with
-// each decision. It starts afresh in the next epoch, so no two nodes' clocks are compared.
+// decisionClock timestamps the records and markers of one transactional id. Within a leader epoch it never goes back, and
+// it advances with each decision. It starts afresh in the next epoch, so no two nodes' clocks are compared.
 type decisionClock struct {
 	last    int64             // Unix time in milliseconds
 	written kafka.LeaderEpoch // of the record that was loaded
@@ -53,7 +57,8 @@ func (c *decisionClock) replayed(f *facts, written, current kafka.LeaderEpoch, n
 	}
 }
 
-// identify makes a marker name its decision. From version 2 on, its epoch does that.
+// identify sets the fields that tie a marker to its commit or abort decision. From transaction version 2 on, the producer
+// epoch does that.
 func (m *machine) identify(w *message.WriteMarker) {
 	if m.cur.version >= 2 {
 		return
