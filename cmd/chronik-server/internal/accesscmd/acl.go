@@ -18,7 +18,7 @@ import (
 	"chronik/protocol/acl"
 )
 
-// resourceOptions has the option that names a resource of each type, except for the cluster.
+// resourceOptions lists the option that names a resource of each type, except for the cluster.
 var resourceOptions = []struct {
 	name     string
 	resource acl.ResourceType
@@ -77,7 +77,7 @@ func matchOption() command.Option {
 	return command.Bool("match", "also wildcard and prefixed ACLs that cover the names")
 }
 
-// aclOptions returns the options that aclFilters reads, and more.
+// aclOptions returns the options that aclFilters reads, followed by more.
 func aclOptions(more ...command.Option) []command.Option {
 	return append([]command.Option{
 		command.Once("principal", "User:NAME", "whom the ACL is for; 'User:*' is everyone, and Group:NAME a group of users"),
@@ -165,7 +165,8 @@ func narrows(filters []acl.Filter) bool {
 		Permission: acl.AnyPermission}
 }
 
-// aclsToAdd refuses what the cluster would store but never apply, since such an ACL is a slip.
+// aclsToAdd returns the ACLs that the options or --file describe. It rejects options that yield only ACLs which the
+// cluster would store but never apply, since those are mistakes.
 func aclsToAdd(c *cli.Context) (acls []acl.ACL, err error) {
 	filters, err := aclFilters(c)
 	switch {

@@ -61,7 +61,7 @@ func aclWhy(r *command.Run) error {
 			missed = errors.Join(missed, fmt.Errorf("node %d: %w", node, err))
 		}
 		for _, d := range answer.Denials {
-			denials = append(denials, denialView{node, d, cure(r, d)})
+			denials = append(denials, denialView{node, d, allowCommands(r, d)})
 		}
 	}
 	slices.SortStableFunc(denials, func(a, b denialView) int { return a.Last.Compare(b.Last) })
@@ -71,9 +71,9 @@ func aclWhy(r *command.Run) error {
 	return errors.Join(r.Show(denials, func(s *term.Sheet) { printDenials(s, principal, denials) }), missed)
 }
 
-// cure returns the commands that would allow a request. A group's Deny gets a comment, since deleting it would let all
-// members in.
-func cure(r *command.Run, d message.Denial) []string {
+// allowCommands returns the commands that would allow a denied request. For a group's Deny it returns a shell comment
+// instead, since deleting the Deny would admit all members.
+func allowCommands(r *command.Run, d message.Denial) []string {
 	switch {
 	case !d.Rule.DeniesGroup():
 	case d.Reason == acl.ByACL:

@@ -18,7 +18,7 @@ func unprintable(text string) bool {
 	return !utf8.ValidString(text) || strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })
 }
 
-// addRows adds a table. Clients choose many of its names, so a cell is quoted if it is unprintable.
+// addRows adds a table to s. Cells may hold names chosen by clients, so empty and unprintable ones are quoted.
 func addRows(s *term.Sheet, rows [][]string) {
 	for _, row := range rows {
 		var cells []any
@@ -64,7 +64,8 @@ func aclCommandLine(r *command.Run, verb string, a acl.ACL) string {
 	return strings.Join(words, " ")
 }
 
-// shellOption attaches a value to its option if it would look like another option, or zsh would expand it.
+// shellOption formats an option for a shell. It uses --name=value if the value would otherwise look like another option,
+// or be expanded by zsh.
 func shellOption(name, value string) string {
 	if strings.IndexAny(value, "-=") == 0 {
 		return "--" + name + "=" + shellWord(value)

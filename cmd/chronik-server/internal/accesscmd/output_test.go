@@ -49,7 +49,7 @@ func TestCureKeepsTheDenyOfAGroup(t *testing.T) {
 		Operation: acl.All, Permission: acl.Deny}
 	for reason, want := range map[acl.Reason]string{acl.ByACL: `out of "Group:guests"`, acl.ByNoClaim: "lists its groups",
 		acl.ByDelegationToken: "OAuth token", acl.ByNoClaimSetting: "groups.claim.name"} {
-		got := cure(&command.Run{}, message.Denial{Request: acl.Request{Principal: "User:a\nb"}, Reason: reason, Rule: deny})
+		got := allowCommands(&command.Run{}, message.Denial{Request: acl.Request{Principal: "User:a\nb"}, Reason: reason, Rule: deny})
 		if len(got) != 1 || got[0][0] != '#' || strings.Contains(got[0], "\n") || !strings.Contains(got[0], want) {
 			t.Errorf("%s: %q", reason, got)
 		}

@@ -105,8 +105,8 @@ func newSecurer(r *command.Run) (s *securer, err error) {
 	return s, checkSecureMode(c, have)
 }
 
-// again returns another run of this command, with the same directory and cluster.
-func (s *securer) again(step remedy.Remedy) remedy.Remedy {
+// rerun returns step, a suggested `cluster secure` command, with this run's directory and cluster filled in.
+func (s *securer) rerun(step remedy.Remedy) remedy.Remedy {
 	if s.dirFlag != defaultSecurityDir {
 		step = step.WithOptions("--dir", s.dirFlag)
 	}
@@ -166,7 +166,7 @@ func (s *securer) run(c *cli.Context) error {
 	return err
 }
 
-// enable takes the cluster to where it serves both plaintext and SASL_SSL.
+// enable runs the steps up to provision.Enable, after which the cluster serves both plaintext and SASL_SSL.
 func (s *securer) enable(v *survey) error {
 	if len(v.down) > 0 {
 		s.Say("Waiting for node %d.", v.down[0])
@@ -186,7 +186,7 @@ func (s *securer) enable(v *survey) error {
 	if v, err = s.await(allAt(provision.Enroll)); err != nil {
 		return err
 	}
-	for _, n := range v.nodes { // one at a time, since each loses its links for a moment
+	for _, n := range v.nodes { // one at a time, since each loses its peer connections for a moment
 		if err := s.retryStep(n, provision.Request{Step: provision.Require}, nil); err != nil {
 			return err
 		}
@@ -209,7 +209,7 @@ func (s *securer) enable(v *survey) error {
 	if err := s.retryStep(v.nodes[0], r, text); err != nil {
 		return err
 	}
-	return s.dir.enabled()
+	return s.dir.markEnabled()
 }
 
 // ready returns an error unless all members can be secured.
@@ -261,7 +261,8 @@ func (s *securer) enroll(v *survey) (err error) {
 	return nil
 }
 
-// retryStep has a node take a step, unless it has. A secret is sealed for it.
+// retryStep makes a node perform a step, with retries, unless it has already completed it. secret, if any, is encrypted
+// with the node's public key.
 func (s *securer) retryStep(n *secureNode, r provision.Request, secret []byte) (err error) {
 	if r.Step != provision.ReplaceCA && n.Reached(r.Step) {
 		return nil
@@ -369,6 +370,6 @@ func (s *securer) showNext(v *survey) {
 		allow = allow.WithOptions("--bootstrap-server", s.Seeds)
 	}
 	s.Say("\nGive each application a user and ACLs, and switch it to its client file:\n  %s\n  %s\n"+
-		"Then end plaintext:\n  %s", s.again(remedy.AddClient.With(user)).Line(), allow.Line(),
-		s.again(remedy.FinishSecuring.With()).Line())
+		"Then end plaintext:\n  %s", s.rerun(remedy.AddClient.With(user)).Line(), allow.Line(),
+		s.rerun(remedy.FinishSecuring.With()).Line())
 }

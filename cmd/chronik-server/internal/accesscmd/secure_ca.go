@@ -72,7 +72,7 @@ func presentedCA(addr string, timeout time.Duration) (*x509.Certificate, error) 
 	return chain[1], chain[0].CheckSignatureFrom(chain[1])
 }
 
-// newCA changes only the directory.
+// newCA creates the next CA, and makes the client files trust it alongside the current one. It does not change the cluster.
 func (s *securer) newCA(v *survey) error {
 	var next provision.Setup
 	if err := s.dir.loadCA(nextCAFile, &next); err != nil {
@@ -89,7 +89,7 @@ func (s *securer) newCA(v *survey) error {
 		return fmt.Errorf("--dir: %w", err)
 	}
 	s.Say("%s and the client files trust the current CA and the next one. Restart all clients with them, then run:\n  %s",
-		caFile, s.again(remedy.SwitchCA.With()).Line())
+		caFile, s.rerun(remedy.SwitchCA.With()).Line())
 	return nil
 }
 
@@ -103,7 +103,7 @@ func (s *securer) switchCA(v *survey) error {
 		return fmt.Errorf("--dir: %w", err)
 	}
 	if next.Certificate == nil || !bytes.Contains(trusted, certificatePEM(next.Certificate)) {
-		return fmt.Errorf("no next CA is prepared; run %s first", s.again(remedy.NewCA.With()))
+		return fmt.Errorf("no next CA is prepared; run %s first", s.rerun(remedy.NewCA.With()))
 	}
 	if slices.ContainsFunc(v.nodes, func(n *secureNode) bool { return n.CA == "" }) {
 		return errors.New("a node runs an older release; complete the upgrade first")
@@ -126,7 +126,7 @@ func (s *securer) switchCA(v *survey) error {
 	return os.Remove(s.dir.file(nextCAFile))
 }
 
-// usingCA returns a condition for await.
+// usingCA returns a condition for await: all nodes that are up use the CA with this fingerprint.
 func usingCA(fingerprint string) func(*survey) error {
 	return func(v *survey) error {
 		for _, n := range v.nodes {

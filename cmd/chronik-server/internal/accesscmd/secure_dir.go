@@ -93,7 +93,8 @@ func (d *securityDir) has(name string) bool {
 	return err == nil
 }
 
-// write durably writes a file that only its owner can read. place is os.Rename to replace it, or os.Link not to.
+// write durably writes a file that only its owner can read. place is os.Rename to replace an existing file, or os.Link to
+// keep it.
 func (d *securityDir) write(name string, content []byte, place func(from, to string) error) error {
 	f, err := os.CreateTemp(d.path, ".new-")
 	if err != nil {
@@ -130,7 +131,7 @@ func (d *securityDir) save(p secureProgress) error {
 	return err
 }
 
-// secret returns the line of a file, which gets a random one unless it exists.
+// secret reads a one-line secret from a file, first creating the file with a random secret if it does not exist.
 func (d *securityDir) secret(name string) (string, error) {
 	if !d.has(name) {
 		if err := d.write(name, []byte(rand.Text()+rand.Text()+"\n"), os.Link); err != nil {
@@ -179,7 +180,7 @@ func certificatePEM(der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 }
 
-// loadCA reads a CA from a file, which gets a new one unless it exists.
+// loadCA reads a CA from a file into setup, first creating the file with a new CA if it does not exist.
 func (d *securityDir) loadCA(name string, setup *provision.Setup) error {
 	certificate, key, err := provision.NewCA(d.progress.ClusterID, time.Now())
 	if err != nil {
@@ -201,14 +202,14 @@ func (d *securityDir) loadCA(name string, setup *provision.Setup) error {
 	return nil
 }
 
-// read returns a file of the directory, which may have passed through an editor.
+// read returns the content of a file with its encoding and line endings normalized, since an editor may have changed them.
 func (d *securityDir) read(name string) ([]byte, error) {
 	data, err := os.ReadFile(d.file(name))
 	return []byte(strings.Join(textfile.Lines(data), "\n")), err
 }
 
-// enabled records that the cluster has the setup.
-func (d *securityDir) enabled() error {
+// markEnabled records that the cluster has received the setup, and deletes the local copy of the CA's key.
+func (d *securityDir) markEnabled() error {
 	if p := d.progress; !p.Enabled {
 		p.Enabled = true
 		if err := d.save(p); err != nil {
@@ -270,7 +271,7 @@ func (d *securityDir) writeClientFiles(user string, servers []string) error {
 // maxLibrdkafkaValue keeps a line within the 512 bytes that kcat reads.
 const maxLibrdkafkaValue = 480
 
-// fitsLibrdkafka reports whether a value survives a file that has no escapes.
+// fitsLibrdkafka reports whether a value can be written to a librdkafka properties file, which has no escape syntax.
 func fitsLibrdkafka(value string) bool {
 	return len(value) <= maxLibrdkafkaValue && value == strings.TrimSpace(value) && !strings.ContainsAny(value, "\r\n\x00")
 }

@@ -18,7 +18,7 @@ import (
 	"chronik/protocol/provision"
 )
 
-// permanentError is an error that waiting does not cure.
+// permanentError marks an error that must not be retried.
 type permanentError struct{ error }
 
 func (e permanentError) Unwrap() error { return e.error }
@@ -30,13 +30,13 @@ type secureNode struct {
 	controller *int32 // its id, if it is a dedicated controller; addr is then that of the broker that forwards
 }
 
-// survey is the state of all members.
+// survey is a snapshot of the security state of all cluster members.
 type survey struct {
 	nodes []*secureNode // the brokers by id, and until Enable the dedicated controllers
 	down  []int32       // members that the cluster does not reach
 }
 
-// reached returns how many nodes have had a step.
+// reached returns how many nodes have completed a step.
 func (v *survey) reached(step provision.Step) (count int) {
 	for _, n := range v.nodes {
 		if n.Reached(step) {
@@ -53,7 +53,7 @@ func (v *survey) addrs() (out []string) {
 	return out
 }
 
-// nodeCall talks to the one bootstrap server of a client.
+// nodeCall sends requests to a single node, the client's only bootstrap server.
 type nodeCall func(context.Context, *admin.Client) error
 
 // exchange makes a call on a new connection.
@@ -93,14 +93,14 @@ func (s *securer) request(addr string, call nodeCall) (err error) {
 	}
 	switch {
 	case secureErr == nil:
-		return s.dir.enabled()
+		return s.dir.markEnabled()
 	case p.Enabled:
 		return secureErr
 	}
 	return fmt.Errorf("in plaintext: %v; as the administrator: %w", err, secureErr)
 }
 
-// step asks a node for a step, and returns its state after that.
+// step asks a node to perform a step, and returns the node's resulting state.
 func (s *securer) step(addr string, r provision.Request) (st provision.Status, err error) {
 	r.KnowsControllers = true
 	var refusal *extension.Error // an answer, so no reason to try another login
@@ -139,7 +139,7 @@ func (s *securer) addresses() (addrs map[int32]string, err error) {
 	return nil, fmt.Errorf("cannot reach a cluster at %s: %w", s.Seeds, err)
 }
 
-// survey asks every node that is up.
+// survey reads the state of every node that is up, and stores the result in s.latest.
 func (s *securer) survey() (*survey, error) {
 	addrs, err := s.addresses()
 	if err != nil {
@@ -208,18 +208,18 @@ func (s *securer) retry(attempt func() error) error {
 	})
 }
 
-// await returns a survey of which lacking finds nothing to say.
-func (s *securer) await(lacking func(*survey) error) (v *survey, err error) {
+// await polls the nodes until check accepts their state, and returns the last survey.
+func (s *securer) await(check func(*survey) error) (v *survey, err error) {
 	err = s.retry(func() error {
 		if v, err = s.survey(); err != nil {
 			return err
 		}
-		return lacking(v)
+		return check(v)
 	})
 	return v, err
 }
 
-// allAt returns a condition for await: all members are up and linked, and have had a step.
+// allAt returns a condition for await: all members are up, are connected to each other, and have completed a step.
 func allAt(step provision.Step) func(*survey) error {
 	return func(v *survey) error {
 		if len(v.down) > 0 {
@@ -234,7 +234,7 @@ func allAt(step provision.Step) func(*survey) error {
 	}
 }
 
-// upAt returns a condition for await: the nodes that are up have had a step.
+// upAt returns a condition for await: the nodes that are up have completed a step.
 func upAt(step provision.Step) func(*survey) error {
 	return func(v *survey) error {
 		for _, n := range v.nodes {

@@ -55,7 +55,7 @@ func (v *survey) states() (out []nodeState) {
 	return out
 }
 
-// plaintext returns the clients that have used plaintext within a time.
+// plaintext returns the plaintext clients that are connected, or were within the given period.
 func (v *survey) plaintext(within time.Duration) []plaintextClient {
 	out := []plaintextClient{}
 	for _, n := range v.nodes {
@@ -80,7 +80,7 @@ func (s *securer) showNodes(v *survey) {
 	})
 }
 
-// showPlaintext lists the clients that have used plaintext within a time, and returns how many rows that took.
+// showPlaintext prints the result of v.plaintext, and returns the number of rows.
 func (s *securer) showPlaintext(v *survey, within time.Duration) int {
 	clients := v.plaintext(within)
 	if len(clients) == 0 {
@@ -98,7 +98,7 @@ func (s *securer) showPlaintext(v *survey, within time.Duration) int {
 			table.Row(cmp.Or(c.Host, "(others)"), c.ClientID, c.Node, c.Connections, seen)
 		}
 	})
-	// They stay in the list: a script that runs commands is cut off like any other client.
+	// This program's own connections are listed too: a script that runs it is cut off like any other client.
 	if slices.ContainsFunc(clients, func(c plaintextClient) bool { return c.ClientID == command.ClientID }) {
 		s.Say("%s is the chronik-server command: your own earlier commands, or a script.\n"+
 			"Set CHRONIK_CLIENT_CONFIG to a client file wherever it runs.", command.ClientID)

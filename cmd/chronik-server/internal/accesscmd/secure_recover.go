@@ -11,7 +11,8 @@ import (
 	"chronik/protocol/keystore"
 )
 
-// recoverDir makes the directory of a secured cluster again. It gets its files only once its login has worked.
+// recoverDir recreates the lost directory of a secured cluster. It first tests the login from a temporary directory, and
+// writes the real files only if that succeeds.
 func (s *securer) recoverDir(caName, passwordName string) error {
 	password, err := credentials.ReadPassword(passwordName)
 	if err != nil {
@@ -59,7 +60,7 @@ func (s *securer) recoverDir(caName, passwordName string) error {
 	return nil
 }
 
-// followRestore points the directory to a cluster that has its CA and administrator, but another id.
+// followRestore updates the directory after a restore, when the cluster has the same CA and administrator but a different id.
 func (s *securer) followRestore(v *survey) error {
 	p := s.dir.progress
 	if p.ClusterID == v.nodes[0].ClusterID {

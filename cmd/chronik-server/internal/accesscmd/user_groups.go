@@ -68,7 +68,8 @@ func addMembers(r *command.Run) error {
 	return r.Show(members, func(s *term.Sheet) { s.Line("added %s to group %q", term.Plural(len(members), "user"), group) })
 }
 
-// removeMembers fails for a user who is not listed, since a mistyped name would leave the user's rights in place.
+// removeMembers removes users from a group. It returns an error if one of them is not a member, since a mistyped name
+// would leave the real user's rights in place.
 func removeMembers(r *command.Run) error {
 	members, err := namedMembers(r)
 	if err != nil {
@@ -132,7 +133,7 @@ type identityView struct {
 	Principal string   `json:"principal"`
 	Host      string   `json:"host"`
 	Groups    []string `json:"groups"`
-	// Unknown says why the login may be in other groups too.
+	// Unknown is the reason why Groups may be incomplete.
 	Unknown acl.Reason `json:"unknown,omitempty"`
 }
 
@@ -154,9 +155,10 @@ func whoAmI(r *command.Run) error {
 	})
 }
 
-// noteGroupsOf tells of the memberships that outlast a user, and that a new user of the same name has.
+// noteGroupsOf prints the groups that list a user name. Memberships outlive a deleted user, and a new user of the same
+// name inherits them.
 func noteGroupsOf(r *command.Run, user string) {
-	groups, _ := command.Query(r, r.Client.Users.Groups) // the command has succeeded, and may lack Describe
+	groups, _ := command.Query(r, r.Client.Users.Groups) // best effort: the caller may lack Describe
 	var names []string
 	for _, m := range groups.Members {
 		if m.User == user {
