@@ -18,7 +18,7 @@ import (
 	"chronik/protocol/textfile"
 )
 
-// user is a SCRAM user. Without a password, it is only kept from --prune.
+// user is a SCRAM user in the file. An entry without a password only protects the user from --prune.
 type user struct {
 	position
 	Name         string  `json:"name"`
@@ -138,8 +138,8 @@ func (p *plan) password(u user, now admin.User, check func() func(user, password
 	}
 }
 
-// limit has the quotas of one entity.
-type limit struct {
+// quotaSpec is a file entry with the quotas of one entity.
+type quotaSpec struct {
 	position
 	User            *string `json:"user,omitempty"`
 	DefaultUser     bool    `json:"default_user,omitempty"`
@@ -153,7 +153,7 @@ type limit struct {
 }
 
 // part returns the fields for one of quota.Types.
-func (l *limit) part(typ string) (name **string, isDefault *bool) {
+func (l *quotaSpec) part(typ string) (name **string, isDefault *bool) {
 	switch typ {
 	case quota.User:
 		return &l.User, &l.DefaultUser
@@ -163,7 +163,7 @@ func (l *limit) part(typ string) (name **string, isDefault *bool) {
 	return &l.IP, &l.DefaultIP
 }
 
-func (c *checker) limit(l *limit) {
+func (c *checker) quotaSpec(l *quotaSpec) {
 	e := &l.entry.Entity
 	for _, typ := range quota.Types {
 		name, isDefault := l.part(typ)

@@ -17,7 +17,7 @@ import (
 	"chronik/protocol/acl"
 )
 
-// grant stands for an ACL for each operation on one resource. Its keys are the options of `acl add`.
+// grant is a file entry that expands to one ACL per operation, all on one resource. Its keys mirror the options of `acl add`.
 type grant struct {
 	position
 	Principal       string          `json:"principal"`
@@ -97,7 +97,7 @@ func aclSurplus(acls []acl.ACL) surplus[acl.ACL] {
 	return surplus[acl.ACL]{"ACL", acls, acl.ACL.String, linksync.Copied.ACL}
 }
 
-// diffACLs compares the ACLs of the file, also those of its teams, with all that the cluster has.
+// diffACLs compares the file's ACLs, including those of its teams, with the cluster's. lines maps each wanted ACL to its line.
 func (p *plan) diffACLs(have *acl.Set) (add, remove []acl.ACL, lines map[acl.ACL]int) {
 	lines = map[acl.ACL]int{}
 	want := func(acls []acl.ACL, line int) {
@@ -152,12 +152,12 @@ func (p *plan) access() {
 	p.planAccess(me, have, add, remove, lines, members)
 }
 
-// planAccess orders the steps so that no failure allows what neither the cluster nor the file does:
+// planAccess orders the steps so that a failure never leaves access that both the old state and the file forbid:
 //  1. new ACLs
-//  2. joins, and leaves of groups without a Deny
+//  2. new group members, and removals from groups without a Deny
 //  3. the new Allows that step 2 limits
 //  4. removals of ACLs
-//  5. joins of groups that have lost an Allow, and the other leaves
+//  5. new members of groups that have lost an Allow, and the remaining member removals
 //
 // A group with both Allows and Denies may have no such order, so its Denies take precedence.
 func (p *plan) planAccess(me *caller, have *acl.Set, add, remove []acl.ACL, lines map[acl.ACL]int, members *memberDiff) {
@@ -227,9 +227,9 @@ func partition[T any](all []T, selects func(T) bool) (selected, others []T) {
 	return selected, others
 }
 
-// addACLs plans additions that are made together, and returns those of Denies.
+// addACLs plans a batch of ACL additions that depend on needs, and returns the changes that add a Deny.
 func (p *plan) addACLs(w *aclWriter, add []acl.ACL, lines map[acl.ACL]int, held map[acl.ACL]string, needs []*change) (denies []*change) {
-	batches := map[bool]*aclBatch{false: {}, true: {}} // by whether they are the cluster's
+	batches := map[bool]*aclBatch{false: {}, true: {}} // keyed by whether the resource is the cluster
 	// Denies go first, so that an Allow knows whether they are in force.
 	slices.SortStableFunc(add, func(a, b acl.ACL) int { return cmp.Compare(a.Permission, b.Permission) })
 	for _, a := range add {
@@ -254,15 +254,16 @@ func (p *plan) addACLs(w *aclWriter, add []acl.ACL, lines map[acl.ACL]int, held 
 
 // isOpen reports whether everyone may use the resource of an ACL, because none in a set covers it.
 func isOpen(policies []acl.Policy, set *acl.Set, a acl.ACL) bool {
-	r := acl.Request{Principal: "User:" + stranger, Host: stranger, Operation: acl.Describe, Resource: a.Resource, Name: a.Name}
+	r := acl.Request{Principal: "User:" + unlistedName, Host: unlistedName, Operation: acl.Describe, Resource: a.Resource, Name: a.Name}
 	return slices.ContainsFunc(policies, func(x acl.Policy) bool {
 		d := x.Decide(set, r)
 		return d.Allowed && d.Reason == acl.ByNoACL
 	})
 }
 
-// aclWriter adds ACLs together, and then removes the others together, since only those states are known to keep the
-// caller's access. The cluster's ACLs get a request of their own, which is too short for AddACLs to split.
+// aclWriter applies ACL additions in batches and then all removals at once, since only those intermediate states are known
+// to preserve the caller's access. ACLs on the cluster resource get their own request, which is too small for AddACLs to
+// split.
 type aclWriter struct {
 	r        *command.Run
 	removals []acl.Filter
@@ -272,14 +273,15 @@ type aclWriter struct {
 	removeErr error
 }
 
-// aclBatch has ACLs that are added together.
+// aclBatch holds ACLs that are added in one call.
 type aclBatch struct {
 	acls   []acl.ACL
 	adding sync.Once
 	err    error
 }
 
-// add returns the outcome for one ACL of a batch. If they have failed together, it tries that one alone.
+// add sends the batch on first use, and returns the outcome for one of its ACLs. If the batch was refused, the ACL is
+// retried alone, unless it is on the cluster resource or a Deny that restricts it could not be added.
 func (w *aclWriter) add(b *aclBatch, a acl.ACL) error {
 	b.adding.Do(func() { b.err = w.r.Client.Access.AddACLs(w.r.Ctx, b.acls, w.r.Timeout) })
 	onCluster, err := a.Resource == acl.Cluster, b.err

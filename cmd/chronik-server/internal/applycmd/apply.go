@@ -13,7 +13,7 @@ import (
 
 // The exit codes of --detailed-exitcode.
 const (
-	// exitDrift says that nothing has failed, and the cluster still differs from the file.
+	// exitDrift means that nothing has failed, but the cluster still differs from the file.
 	exitDrift = 3
 	// exitFirstStartFailed is for a failure of the only run in which --at-start may delete. A script that retries must
 	// not take a later exitDrift for success.

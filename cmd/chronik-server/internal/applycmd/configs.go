@@ -15,8 +15,8 @@ import (
 	"chronik/protocol/config"
 )
 
-// checkConfig refuses a config that cannot be set at a source: "cluster", "topic" or "group". Of a group's config it
-// checks only the name, since the bounds of the value depend on the nodes.
+// checkConfig returns an error if a config cannot be set at the given level: "cluster", "topic" or "group". For a group it
+// checks only the name, since the valid range of the value depends on the nodes.
 func checkConfig(source, name, text string) error {
 	if source == admin.GroupConfigs.Source {
 		_, err := config.AlterGroup(map[string]string{}, name, config.OpSet, text)
@@ -38,7 +38,7 @@ func (c *checker) configs(configs values, source string) {
 	}
 }
 
-// unmanaged returns why export leaves out a config that is set, and apply does not remove it, or "".
+// unmanaged returns the reason why export omits a config and apply never removes it, or "" if the config is managed.
 func unmanaged(c admin.Config) string {
 	switch {
 	case c.Sensitive || c.Value == nil:
@@ -66,11 +66,11 @@ type configDiff struct {
 
 	retentionRuled bool // the file has a rule for the topic's retention
 
-	losses   []config.Loss
-	warnings []string // the losses as text, and the numbers of records
+	losses   []config.Loss // the config changes that may delete records
+	warnings []string      // the losses as text, and the numbers of records
 }
 
-// diffConfigs returns what turns the configs that are set at a source into the wanted ones.
+// diffConfigs returns the change that turns the configs set at one level (source) into want.
 func diffConfigs(have []admin.Config, source string, want map[string]string) *configDiff {
 	d := &configDiff{ConfigChange: admin.ConfigChange{Set: maps.Clone(want)}, before: admin.ValuesOf(have), own: map[string]bool{}}
 	for _, c := range have {
@@ -89,7 +89,7 @@ func diffConfigs(have []admin.Config, source string, want map[string]string) *co
 
 func (d *configDiff) size() int { return len(d.Set) + len(d.Delete) }
 
-// drop leaves the selected configs as they are.
+// drop removes the selected configs from the diff, so that they stay unchanged.
 func (d *configDiff) drop(selects func(name string) bool) {
 	maps.DeleteFunc(d.Set, func(name, _ string) bool { return selects(name) })
 	d.Delete = slices.DeleteFunc(d.Delete, selects)
@@ -103,8 +103,9 @@ func (d *configDiff) affectsDeletion() bool {
 	return slices.ContainsFunc(slices.Concat(sortedKeys(d.Set), d.Delete), config.AffectsDeletion)
 }
 
-// split divides the cluster's diff into the configs that delete more, and the others. Topic steps that affect deletion go
-// between the two, when each default has the value that keeps more. interimConfigs covers the exceptions.
+// split divides the cluster's diff into the configs that delete more data (deleting) and the rest (keeping). Topic steps
+// that affect deletion run between the two, while each default has whichever of its old and new values retains more.
+// interimConfigs covers the exceptions.
 func (d *configDiff) split() (keeping, deleting *configDiff) {
 	deletesMore := func(name string) bool {
 		return slices.ContainsFunc(d.losses, func(l config.Loss) bool {
@@ -147,9 +148,9 @@ func (d *configDiff) plannedDelay() int64 {
 // change to a delayed topic once its inherited retention is no longer than the delay.
 func (d *configDiff) precedesDefaults() bool { return d.affectsDeletion() || d.plannedDelay() > 0 }
 
-// interimConfigs returns the new defaults that a topic's step must set as its own until the cluster has them, because
-// the old ones may delete records that the new ones keep. ok is false if no value is safe. defaultPolicy is the planned
-// default cleanup policy, or "" if it is unknown.
+// interimConfigs returns the new defaults that the topic's step must set as temporary overrides until the cluster has
+// them, because the old defaults may delete records that the new ones retain. ok is false if no value is safe.
+// defaultPolicy is the planned default cleanup policy, or "" if it is unknown.
 func (d *configDiff) interimConfigs(ofCluster []config.Loss, defaultPolicy string) (interim map[string]string, ok bool) {
 	interim = map[string]string{}
 	for _, l := range ofCluster {
@@ -174,8 +175,8 @@ func (d *configDiff) interimConfigs(ofCluster []config.Loss, defaultPolicy strin
 	return interim, true
 }
 
-// plannedPolicy returns the default cleanup policy after the cluster's change, if any default will delete more. It
-// returns "" for one that is removed without a loss.
+// plannedPolicy returns the default cleanup policy after the cluster's change. It returns "" if no default will delete
+// more data, or if the cluster-wide policy is removed without being reported as a loss.
 func (p *plan) plannedPolicy(ofCluster *configDiff) string {
 	if len(ofCluster.losses) == 0 {
 		return ""
@@ -206,8 +207,9 @@ func (d *configDiff) changesExpiry(defaultPolicy string) bool {
 	return !strings.Contains(before, "delete") || changes(retentionMs) || changes(config.DeliveryDelay) || smallerSegments
 }
 
-// interimRetention reports whether a topic needs the new default retention early, and whether the cluster would let
-// it inherit that value afterwards. A default that is no longer than the delay counts from the release.
+// interimRetention reports whether a topic needs the new default retention as a temporary override, and whether the
+// cluster would allow removing the override afterwards. An inherited retention that is no longer than the delivery delay
+// has the delay added to it.
 func interimRetention(l config.Loss, delay int64) (needed, removable bool) {
 	effective := func(text string) string {
 		return config.DeletionValues{retentionMs: text, config.DeliveryDelay: strconv.FormatInt(delay, 10)}.ForTopic(nil)[retentionMs]
@@ -276,8 +278,8 @@ func (p *plan) configsAndTopics() {
 
 func isRule(name string) bool { return slices.Contains(config.RuleConfigs, name) }
 
-// addAfterDefaults adds a topic step that has no say in what is deleted. The cluster may accept it only with all the
-// new defaults.
+// addAfterDefaults schedules a topic step that does not affect deletion after all changes of defaults, since the cluster
+// may accept it only with the new ones.
 func (p *plan) addAfterDefaults(c *change) {
 	if p.deletingDefaults == nil {
 		p.Changes = append(p.Changes, c)
@@ -287,7 +289,8 @@ func (p *plan) addAfterDefaults(c *change) {
 	p.afterDefaults = append(p.afterDefaults, c)
 }
 
-// preview asks the cluster what the diffs would delete together. The first is the cluster's own.
+// preview asks the cluster which data the diffs would delete together, and sets their losses and warnings. diffs[0] is the
+// cluster-wide diff.
 func (p *plan) preview(diffs []*configDiff) error {
 	cluster, topics := diffs[0], diffs[1:]
 	x := admin.Changes{Nodes: map[int32]admin.ConfigChange{admin.AllNodes: cluster.ConfigChange}, Topics: map[string]admin.ConfigChange{}}
@@ -314,7 +317,8 @@ func (p *plan) preview(diffs []*configDiff) error {
 	return nil
 }
 
-// holdLosses takes the configs that may not delete now out of the diffs, and reports whether there were any.
+// holdLosses removes the config changes that delete data from the diffs if --at-start forbids them, and lists them in the
+// plan as held. It reports whether it removed any.
 func (p *plan) holdLosses(diffs []*configDiff) (found bool) {
 	for _, d := range diffs {
 		c := d.item()

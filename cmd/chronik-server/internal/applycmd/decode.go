@@ -116,8 +116,9 @@ func syntaxError(err error, lines []string) error {
 	return errors.New(text)
 }
 
-// decoder fills structs by their JSON names, which export writes. Package yaml would take a missing value for an empty
-// list, cut 1.5 to 1, quote values in its errors, and tell no lines for later checks.
+// decoder decodes YAML nodes into structs by their JSON field names, which export also uses. Package yaml's own decoder
+// would treat a missing value as an empty list, truncate 1.5 to 1, echo values in errors, and lose the line numbers that
+// later checks need.
 type decoder struct {
 	*problems
 	budget *budget
@@ -183,7 +184,7 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, key string) {
 	}
 }
 
-// list takes a single word for a list of one.
+// list decodes a sequence. A single scalar is accepted as a list of one.
 func (d *decoder) list(n *yaml.Node, v reflect.Value, key string) {
 	items := n.Content
 	if n.Kind == yaml.ScalarNode && v.Type().Elem().Kind() != reflect.Struct {
@@ -275,7 +276,7 @@ func (d *decoder) field(v reflect.Value, name, item *yaml.Node) {
 		}
 		known = append(known, key)
 	}
-	if v.Type() != reflect.TypeFor[file]() || !strings.HasPrefix(name.Value, "x-") { // a place for anchors
+	if v.Type() != reflect.TypeFor[file]() || !strings.HasPrefix(name.Value, "x-") { // top-level x- keys can hold anchors
 		d.add(name.Line, "unknown key %.100q; available: %s", name.Value, strings.Join(known, ", "))
 	}
 }

@@ -24,5 +24,5 @@
 //  5. A password is held only in user.password, and is never printed.
 //  6. A topic or subject gets no irreversible step if another of its steps has failed.
 //     Whichever step fails, a topic deletes no more than with either its old configs or the planned ones.
-//  7. With --at-start, a change that deletes or exposes data needs the cluster's word that the file is new.
+//  7. With --at-start, a change that deletes or exposes data is made only if the cluster confirms that the file is new.
 package applycmd

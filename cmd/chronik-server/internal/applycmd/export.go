@@ -254,9 +254,9 @@ func (e *exporter) quotas() {
 	for _, text := range omitted {
 		e.leaveOut("%s", text)
 	}
-	e.Quotas = []limit{}
+	e.Quotas = []quotaSpec{}
 	for _, x := range all.Entries() {
-		l := limit{Values: values{}}
+		l := quotaSpec{Values: values{}}
 		for _, typ := range quota.Types {
 			name, isDefault := l.part(typ)
 			if part := x.Entity.Part(typ); part.Set {

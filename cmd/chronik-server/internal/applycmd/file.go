@@ -15,7 +15,8 @@ import (
 	"chronik/protocol/textfile"
 )
 
-// file is what apply reads and export writes. A nil section is not managed; an empty one wants nothing.
+// file is the cluster file that apply reads and export writes. A nil section is unmanaged; an empty one declares that no
+// such items should exist.
 type file struct {
 	Configs       values            `json:"configs,omitzero"`
 	Topics        []topic           `json:"topics,omitzero"`
@@ -24,7 +25,7 @@ type file struct {
 	UserGroups    []userGroup       `json:"user_groups,omitzero"`
 	Teams         []team            `json:"teams,omitzero"`
 	ACLs          []grant           `json:"acls,omitzero"`
-	Quotas        []limit           `json:"quotas,omitzero"`
+	Quotas        []quotaSpec       `json:"quotas,omitzero"`
 	Compatibility level             `json:"schema_compatibility,omitempty"`
 	Schemas       []subject         `json:"schemas,omitzero"`
 
@@ -33,7 +34,7 @@ type file struct {
 	versions []*version // of all subjects, each after those that it depends on
 }
 
-// value is that of a config or a quota.
+// value is a config or quota value with its line number.
 type value struct {
 	position
 	text string
@@ -81,10 +82,10 @@ func (c *checker) unique(line int, what string) {
 		c.add(line, "duplicate %s; it is also on line %d", what, first)
 	}
 	c.lines[what] = line
-	_ = c.budget.spend(nodeBytes + len(what)) // checkEach stops
+	_ = c.budget.spend(nodeBytes + len(what)) // checkEach stops once the budget is exceeded
 }
 
-// path resolves a name in the file.
+// path resolves a path relative to the cluster file's directory.
 func (c *checker) path(name string) string {
 	if filepath.IsAbs(name) {
 		return name
@@ -125,7 +126,7 @@ func load(name string, data []byte, b *budget) (*file, error) {
 		checkEach(b, f.UserGroups, c.userGroup)
 		checkEach(b, f.Teams, c.team)
 		checkEach(b, f.ACLs, c.grant)
-		checkEach(b, f.Quotas, c.limit)
+		checkEach(b, f.Quotas, c.quotaSpec)
 		checkEach(b, f.Schemas, c.subject)
 		if b.err == nil {
 			f.versions = c.order(f.Schemas)

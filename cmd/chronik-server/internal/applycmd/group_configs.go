@@ -16,7 +16,7 @@ import (
 
 const groupConfigKind = "group config"
 
-// configuredGroup has the configs of a consumer, share or streams group.
+// configuredGroup is a file entry with the configs of a consumer, share or streams group.
 type configuredGroup struct {
 	position
 	Name    string `json:"name"`
@@ -37,7 +37,7 @@ func readGroupConfigs(r *command.Run, name string) ([]admin.Config, error) {
 	})
 }
 
-// groupConfigs follows the topics, which may be dead-letter topics.
+// groupConfigs plans the group configs. It must run after the topics are planned, since those may be dead-letter topics.
 func (p *plan) groupConfigs() {
 	p.checkKeptQueues()
 	for _, g := range p.file.GroupConfigs {
@@ -94,7 +94,7 @@ func (p *plan) alterGroup(g configuredGroup, have []admin.Config) {
 	}
 }
 
-// awaitQueue makes a change wait for the steps of a dead-letter topic, and warns if that will not accept or keep letters.
+// awaitQueue makes c depend on the steps of its dead-letter topic, and warns if that topic will reject or lose dead letters.
 func (p *plan) awaitQueue(c *change, queue string) {
 	for _, other := range p.Changes {
 		if other.Kind == "topic" && other.Name == queue {
@@ -114,7 +114,7 @@ func (p *plan) queueWarning(queue string, configs map[string]string) string {
 	return warning
 }
 
-// plannedQueue returns the configs that the file leaves a topic with: its own, and the cleanup policy that it inherits.
+// plannedQueue returns a dead-letter topic's configs after the file is applied: its overrides and its inherited cleanup policy.
 func (p *plan) plannedQueue(queue string, have []admin.Config) map[string]string {
 	own, inherited := map[string]string{}, ""
 	for _, x := range have {
@@ -189,7 +189,8 @@ func (p *plan) keptQueues() map[string]string {
 	return queues
 }
 
-// groupConfigs needs an option. Older releases had such configs, but refuse the section, and applying it takes more rights.
+// groupConfigs exports the group configs if --group-configs is set. It is opt-in because older releases support such
+// configs but reject the section, and because applying it needs more permissions.
 func (e *exporter) groupConfigs() {
 	names, err := command.Query(e.r, func(ctx context.Context) ([]string, error) {
 		return e.r.Client.Configs.ConfiguredNames(ctx, admin.GroupConfigs)

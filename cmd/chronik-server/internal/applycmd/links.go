@@ -62,8 +62,8 @@ func ownerOf[T any](links []link, item T, copied func(linksync.Copied, T) bool) 
 	return ""
 }
 
-// linksBeforeCreating returns the links, or false if an item must not be created because they cannot be read. A caller
-// who may not read them creates what the file names.
+// linksBeforeCreating returns the links to check before an item is created. If they cannot be read, it adds a failed item
+// and returns false. For a caller who is not authorized to read them, the check is skipped instead.
 func (p *plan) linksBeforeCreating(kind, name string, line int) ([]link, bool) {
 	links, err := p.links()
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
@@ -76,8 +76,8 @@ func (p *plan) linksBeforeCreating(kind, name string, line int) ([]link, bool) {
 	return links, err == nil
 }
 
-// leaveTopicToLink notes a missing topic that a link selects, and returns true if the topic must not be created. A local
-// one would never be mirrored.
+// leaveTopicToLink reports whether a missing topic must not be created, because a link selects it or the links cannot be
+// read, and records the reason in the plan. A topic created locally would never be mirrored.
 func (p *plan) leaveTopicToLink(t topic) bool {
 	links, ok := p.linksBeforeCreating("topic", t.Name, t.line)
 	for _, l := range links {
@@ -90,7 +90,7 @@ func (p *plan) leaveTopicToLink(t topic) bool {
 	return !ok
 }
 
-// leaveToLink notes an existing item whose link would undo a change, and returns true if so.
+// leaveToLink reports whether an existing item was copied by a link, which would undo any change. If so, it adds a note.
 func leaveToLink[T any](p *plan, kind, name string, item T, copied func(linksync.Copied, T) bool) bool {
 	links, _ := p.links() // if they are unknown, the change is made, which does no harm
 	owner := ownerOf(links, item, copied)
@@ -112,8 +112,8 @@ func (p *plan) warnLocal(c *change) {
 	}
 }
 
-// linkedSubjects returns the subjects of the file that are left to links, with the names of those. A version that is
-// registered here would take an id that the source gives to another schema.
+// linkedSubjects maps each subject of the file that a link copies to the link's name. Such subjects are left alone: a
+// version registered here would use an id that the source assigns to another schema.
 func (p *plan) linkedSubjects() (owners map[string]string, ok bool) {
 	links, ok := p.linksBeforeCreating("schemas", "", 0)
 	links = slices.DeleteFunc(slices.Clone(links), func(l link) bool { return !l.copies("schema") })
@@ -142,7 +142,8 @@ func (p *plan) linkedSubjects() (owners map[string]string, ok bool) {
 	return owners, true
 }
 
-// followReferences gives a subject without a topic the owner of the subjects that refer to it. It is local if one of them is.
+// followReferences assigns each subject that is not named after a topic to the link that owns the subjects referring to
+// it. If any referring subject is local, so is the referenced one.
 func followReferences(versions []*version, owners map[string]string) {
 	local := map[string]bool{}
 	for _, v := range slices.Backward(versions) {

@@ -17,8 +17,9 @@ import (
 	"chronik/protocol/schemaapi"
 )
 
-// caller is what a client can know about its own access. Kafka tells nobody their principal, and the address may change, so
-// it has all that are possible. Each policy includes the caller's groups.
+// caller models the access of the user who runs apply. Kafka does not tell a client its principal, and the client's
+// address may change, so every possible principal, host and policy is considered. Each policy includes the caller's
+// groups.
 type caller struct {
 	policies   []acl.Policy
 	principals []string
@@ -28,8 +29,8 @@ type caller struct {
 	groups     []string // those whose configs it sets
 }
 
-// stranger stands for the principals and hosts that no ACL names.
-const stranger = "\xff"
+// unlistedName is a placeholder for any principal or host that no ACL names.
+const unlistedName = "\xff"
 
 func (p *plan) caller(have *acl.Set, add []acl.ACL) (*caller, error) {
 	me, err := p.identity()
@@ -55,10 +56,10 @@ func (p *plan) caller(have *acl.Set, add []acl.ACL) (*caller, error) {
 	return c, nil
 }
 
-// guess takes everyone for the caller who has Alter on the cluster, without which no ACL can be changed.
+// guess sets c.principals to every principal with Alter on the cluster. The caller must be one of them to change ACLs.
 func (c *caller) guess(have *acl.Set, add []acl.ACL) {
 	all := slices.Concat(have.All(), add)
-	names := []string{"User:" + stranger}
+	names := []string{"User:" + unlistedName}
 	for _, a := range all {
 		if a.Principal != acl.Everyone {
 			names = append(names, a.Principal)
@@ -74,7 +75,7 @@ func (c *caller) guess(have *acl.Set, add []acl.ACL) {
 	})
 }
 
-// principals returns who the caller is by the login and by --principal, as far as these tell.
+// principals returns the caller's principals according to the login and --principal. The result is empty if neither gives one.
 func (p *plan) principals() []string {
 	both := []string{p.loginPrincipal(), p.r.CLI.String("principal")}
 	return slices.DeleteFunc(slices.Compact(both), func(name string) bool { return name == "" })
@@ -97,7 +98,8 @@ func (p *plan) loginPrincipal() string {
 	return ""
 }
 
-// policies returns those that the cluster may have. Apache Kafka hides the values of both settings.
+// policies returns the authorizer policies that the cluster may be using. There are two if allow.everyone.if.no.acl.found
+// is unknown; Apache Kafka hides both that setting and super.users.
 func (p *plan) policies() []acl.Policy {
 	const allowIfNoACL = "allow.everyone.if.no.acl.found"
 	node, err := command.Query(p.r, func(ctx context.Context) ([]admin.Config, error) {
@@ -116,7 +118,7 @@ func (p *plan) policies() []acl.Policy {
 
 // hostsOf returns an address for each host or range that the ACLs of a principal name, and one for all others.
 func hostsOf(principal string, acls []acl.ACL) []string {
-	hosts := []string{stranger}
+	hosts := []string{unlistedName}
 	for _, a := range acls {
 		host, _, _ := strings.Cut(a.Host, "/")
 		mayName := a.Principal == principal || a.Principal == acl.Everyone || acl.IsGroup(a.Principal)
@@ -148,8 +150,8 @@ func (c *caller) needs(acls []acl.ACL) (all []acl.Request) {
 	return all
 }
 
-// holdBack returns the additions and removals that must not be made, with the reasons. After the others, the caller
-// has each right that it has now and that apply needs.
+// holdBack returns the additions and removals that must be skipped to avoid a lockout, with the reasons. After the
+// remaining changes, the caller keeps each of its current rights that apply needs.
 func (c *caller) holdBack(have *acl.Set, add, remove []acl.ACL) map[acl.ACL]string {
 	held, hint := map[acl.ACL]string{}, ""
 	if c.guessed {
@@ -171,7 +173,7 @@ func (c *caller) holdBack(have *acl.Set, add, remove []acl.ACL) map[acl.ACL]stri
 		for _, next := range []*acl.Set{added, added.Without(free(remove)...)} {
 			for _, policy := range c.policies {
 				for _, r := range needs {
-					for _, a := range culprits(&policy, have, next, adding, r) {
+					for _, a := range revokingACLs(&policy, have, next, adding, r) {
 						held[a] = fmt.Sprintf("you would lose %v on %v %q%s", r.Operation, r.Resource, r.Name, hint)
 					}
 				}
@@ -223,8 +225,8 @@ func (c *caller) holdMembers(d *memberDiff, states ...*acl.Set) map[acl.Member]s
 
 func standsForMany(principal string) bool { return principal == acl.Everyone || acl.IsGroup(principal) }
 
-// culprits returns the changes from one set to the next that take away the right for a request.
-func culprits(policy *acl.Policy, have, next *acl.Set, added []acl.ACL, r acl.Request) []acl.ACL {
+// revokingACLs returns the added or removed ACLs because of which r is allowed under have but denied under next.
+func revokingACLs(policy *acl.Policy, have, next *acl.Set, added []acl.ACL, r acl.Request) []acl.ACL {
 	before, after := policy.Decide(have, r), policy.Decide(next, r)
 	switch {
 	case after.Allowed || !before.Allowed:
@@ -238,7 +240,8 @@ func culprits(policy *acl.Policy, have, next *acl.Set, added []acl.ACL, r acl.Re
 	return slices.DeleteFunc(slices.Clone(added), func(a acl.ACL) bool { return a.Resource != r.Resource || !a.Covers(r.Name) })
 }
 
-// holdWidening holds back what would allow more than the file says, because one of its Denies is held back.
+// holdWidening extends held: when a new Deny is held back, so are overlapping additions of Allows and removals of Denies,
+// which would otherwise grant more than the file intends.
 func holdWidening(held map[acl.ACL]string, add, remove []acl.ACL) {
 	for _, deny := range add {
 		if held[deny] == "" {

@@ -17,7 +17,7 @@ const (
 	groupsUnsupported = "groups of users need Chronik at feature level 6"
 )
 
-// userGroup has the stored members of a group of users.
+// userGroup is a file entry with the stored members of a user group.
 type userGroup struct {
 	position
 	Name    string   `json:"name"`
@@ -42,17 +42,17 @@ func (c *checker) userGroup(g *userGroup) {
 
 func memberName(m acl.Member) string { return fmt.Sprintf("%q of user group %q", m.User, m.Group) }
 
-// memberDiff has the members to add and to remove.
+// memberDiff lists the group members to add and to remove.
 type memberDiff struct {
 	join, leave []acl.Member
 	lines       map[acl.Member]int
-	// unusable has the failed item if the file relies on groups that the cluster lacks, or that cannot be read.
+	// unusable holds the failed item if the file relies on user groups, and they are unsupported or cannot be read.
 	unusable []*change
 }
 
 func (d *memberDiff) size() int { return len(d.join) + len(d.leave) }
 
-// requireGroups adds a failed item, once, unless the cluster has groups of users.
+// requireGroups adds a failed item, once, if user groups are unsupported or cannot be read.
 func (p *plan) requireGroups(d *memberDiff) {
 	now, err := p.userGroups()
 	if err == nil && !now.Supported {
@@ -128,7 +128,8 @@ func (g groupACLs) strictness(m acl.Member) int {
 	return 2
 }
 
-// join plans joins, the strictest groups first. One that grants rights waits for needs, and for the user's stricter groups.
+// join plans the addition of members, the strictest groups first. Joining a group that grants rights depends on needs, and
+// on the user's earlier joins of groups with a Deny.
 func (p *plan) join(d *memberDiff, joins []acl.Member, held map[acl.Member]string, g groupACLs, needs []*change) (steps []*change) {
 	slices.SortStableFunc(joins, func(a, b acl.Member) int { return cmp.Compare(g.strictness(b), g.strictness(a)) })
 	restricting := map[string][]*change{}
@@ -151,7 +152,7 @@ func (p *plan) join(d *memberDiff, joins []acl.Member, held map[acl.Member]strin
 	return steps
 }
 
-// leave plans the removal of the members whose groups have a strictness.
+// leave plans the removal of members from the groups of the given strictness.
 func (p *plan) leave(d *memberDiff, held map[acl.Member]string, g groupACLs, strictness int, needs []*change) (steps []*change) {
 	for _, m := range d.leave {
 		if g.strictness(m) != strictness {
@@ -172,8 +173,8 @@ func (p *plan) leave(d *memberDiff, held map[acl.Member]string, g groupACLs, str
 	return steps
 }
 
-// userGroups omits an empty section, which older releases would refuse. Unlike the rest of an export, the members need a
-// quorum, so their absence is a failure only if an ACL names a group.
+// userGroups exports the user groups. It omits an empty section, which older releases would reject. Unlike the rest of an
+// export, reading the members needs a quorum, so an error counts as a failure only if an ACL names a group.
 func (e *exporter) userGroups() {
 	now, err := command.Query(e.r, e.r.Client.Users.Groups)
 	if err != nil && !namesGroup(e.ACLs) {

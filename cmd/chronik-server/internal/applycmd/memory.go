@@ -21,7 +21,7 @@ const (
 	lineBytes = 16
 	// minBudget is granted even if the system reports less, so that a small file is never refused.
 	minBudget = 32 << 20
-	// checkEvery is about how many bytes are allocated between two looks at the heap.
+	// checkEvery is about how many bytes are allocated between two checks of the heap size.
 	checkEvery = 1 << 20
 )
 
@@ -29,8 +29,8 @@ const (
 // costs, such as those of aliases, show only as the heap grows.
 type budget struct {
 	bytes   int64
-	ceiling int64 // of the heap
-	spent   int   // since the last look at the heap
+	ceiling int64 // maximum heap size
+	spent   int   // bytes allocated since the last heap check
 	err     error
 }
 
@@ -44,7 +44,8 @@ func heapBytes() int64 { return readMetric("/memory/classes/heap/objects:bytes")
 
 func newBudget(size int64) *budget { return &budget{bytes: size, ceiling: heapBytes() + size} }
 
-// systemBudget leaves a fifth of the available memory for garbage, which the runtime must collect in time.
+// systemBudget returns a budget of four fifths of the available memory. The rest is headroom for garbage, and the
+// runtime's soft memory limit is lowered so that it is collected in time.
 func systemBudget() *budget {
 	room := max(process.AvailableMemory(), minBudget)
 	if soft := readMetric("/memory/classes/total:bytes") + room/8*7; soft < debug.SetMemoryLimit(-1) {
@@ -67,14 +68,14 @@ func (b *budget) admit(text []byte) error {
 	return b.err
 }
 
-// spend notes that about n bytes were allocated. Once it has failed, it always does.
+// spend records that about n bytes were allocated, and fails if the heap has outgrown the budget. The error is sticky.
 func (b *budget) spend(n int) error {
 	b.spent += n
 	if b.spent < checkEvery || b.err != nil {
 		return b.err
 	}
 	b.spent = 0
-	if heapBytes() > b.ceiling+b.bytes/16 { // the margin keeps collections apart
+	if heapBytes() > b.ceiling+b.bytes/16 { // the margin avoids back-to-back collections
 		runtime.GC()
 		if heapBytes() > b.ceiling {
 			b.exceed()
@@ -119,7 +120,8 @@ func countValues(text []byte) (n int) {
 	return n
 }
 
-// countInLine counts the indicators outside quotes and comments. It takes and returns the quote that is open.
+// countInLine estimates the keys and values in a line from the YAML indicators outside quotes and comments. quote is the
+// quote character open at the start of the line, or 0; the second result is the one open at its end.
 func countInLine(line []byte, quote byte) (n int, _ byte) {
 	blank := func(i int) bool { return i < 0 || i >= len(line) || line[i] <= ' ' }
 	inList := false // elsewhere a comma is text, or precedes a key

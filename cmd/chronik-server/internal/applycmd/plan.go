@@ -38,7 +38,7 @@ type change struct {
 	deletes bool
 	// Irreversible and late changes are made after all others. A late one waits for plan.deletingDefaults.
 	irreversible, late bool
-	// needs are the changes whose failure makes this one be skipped. Some may be nil.
+	// needs are the prerequisites: if one fails, this change is skipped. Entries may be nil.
 	needs []*change
 }
 
@@ -72,7 +72,7 @@ func (c *change) String() string {
 // plan is the difference between a file and a cluster.
 type plan struct {
 	Changes []*change `json:"changes"`
-	// Notes are about differences that stay, and are no drift.
+	// Notes describe differences that are left in place and do not count as drift.
 	Notes   []string `json:"notes"`
 	Applied bool     `json:"applied"`
 
@@ -84,21 +84,22 @@ type plan struct {
 	holdReason string
 	// firstStart is set if --at-start has recorded the file, or may have, so that no later start deletes.
 	firstStart bool
-	// The next four are read when they are first needed. Defaults that cannot be read are unknown.
+	// The next four are fetched on first use and cached. defaults ignores errors: unreadable values count as unknown.
 	defaults   func() admin.Defaults
 	links      func() ([]link, error)
 	identity   func() (admincall.Identity, error)
 	userGroups func() (admincall.UserGroups, error)
-	// changesRules says that the file changes a rule for topics.
+	// changesRules is set if the plan changes a topic rule (config.RuleConfigs).
 	changesRules bool
-	// deletingDefaults changes the cluster's configs that delete more, after the topics' steps. clusterChange changes the
-	// others, before them; if the cluster refuses the configs, it has them all. Either may be nil.
+	// The cluster-wide configs change in two steps. deletingDefaults sets those that delete more data, after the topic
+	// steps. clusterChange sets the rest, before the topic steps; if validation fails, it covers all of them. Either may be
+	// nil.
 	clusterChange, deletingDefaults *change
-	// topicNotReady says that deletingDefaults would reach a topic whose own change cannot be made.
+	// topicNotReady is set if deletingDefaults would affect a topic whose own change cannot be made.
 	topicNotReady bool
 	// afterDefaults are the topic steps that follow deletingDefaults.
 	afterDefaults []*change
-	// interim has the names of configDiff.interimConfigs by topic.
+	// interim maps each topic to the names of its temporary overrides; see configDiff.interimConfigs.
 	interim map[string][]string
 }
 
@@ -131,7 +132,7 @@ func (p *plan) note(format string, args ...any) {
 	}
 }
 
-// unreadable reports whether a read has failed, and makes that an item of the plan.
+// unreadable reports whether err is non-nil, and if so adds a failed "read" item to the plan.
 func (p *plan) unreadable(err error, kind, name string, line int) bool {
 	if err != nil {
 		p.add("read", kind, name, line, nil).fail("%v", err)
@@ -207,7 +208,7 @@ func (p *plan) warn() {
 	}
 }
 
-// run asks, and makes the changes.
+// run asks for confirmation, and executes the plan.
 func (p *plan) run() error {
 	if p.count(planned) > 0 {
 		if err := p.confirm(); err != nil {

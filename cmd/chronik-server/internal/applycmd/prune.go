@@ -11,7 +11,7 @@ import (
 // namedInNote is the number of items that a note names.
 const namedInNote = 20
 
-// surplus has the items of one kind that the cluster has and the file lacks.
+// surplus holds the items of one kind that exist in the cluster but not in the file.
 type surplus[T any] struct {
 	kind  string
 	items []T
@@ -47,7 +47,8 @@ func (s surplus[T]) removable(p *plan) []T {
 	return nil
 }
 
-// local returns the items that no link is known to own. A link would copy its own again, and until then a Deny is missing.
+// local returns the items that no link is known to own, and an error if ownership is uncertain. Copied items must not be
+// pruned: the link would copy them again, and a Deny would be missing until then.
 func (s surplus[T]) local(p *plan) (local []T, unknown error) {
 	if s.copied == nil {
 		return s.items, nil
@@ -78,7 +79,7 @@ func (s surplus[T]) list(items []T) string {
 	return listNames(names, len(items))
 }
 
-// listNames joins the first of a total number of names.
+// listNames joins up to namedInNote names, and appends how many of total are left out.
 func listNames(names []string, total int) string {
 	names = names[:min(len(names), namedInNote)]
 	if total > len(names) {

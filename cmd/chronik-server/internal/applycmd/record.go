@@ -14,8 +14,9 @@ import (
 	"chronik/protocol/config"
 )
 
-// digestOf covers a file's text alone. It has no passwords, and a new password must not make the file new. The cluster
-// stores digests, so this must never change.
+// digestOf returns the digest that identifies a cluster file. It covers only the file's own text, which contains no
+// passwords: a new password must not make the file count as new. The cluster stores digests, so the algorithm must never
+// change.
 func digestOf(text []byte) string {
 	sum := sha256.Sum256(text)
 	return hex.EncodeToString(sum[:])
@@ -28,8 +29,9 @@ func (p *plan) record(atStart, dryRun bool) (admincall.RecordFileResponse, error
 	})
 }
 
-// recordAtStart records the file, and decides whether this run may delete. The file is recorded first and whatever fails
-// later: if it stayed new, a restart could undo a retention that was raised by hand in the meantime.
+// recordAtStart records the file as applied, and sets holdReason unless this run may delete data. The file is recorded
+// before any change, regardless of later failures: if it still counted as new, a restart could undo a retention that was
+// raised by hand in the meantime.
 func (p *plan) recordAtStart(dryRun bool) error {
 	const unknown = "the cluster cannot tell whether it has applied this file before"
 	before, err := p.record(true, dryRun)

@@ -20,14 +20,15 @@ const shownProblems = 5
 // refusal is why the registry would not accept a version.
 type refusal struct{ error }
 
-// schemaChecker tells which new versions the registry would refuse. It asks the registry where that can answer. It
-// cannot if the plan first changes a level, or adds an earlier or a referenced version, so those are compared here.
+// schemaChecker predicts which new versions the registry would reject. It asks the registry where possible. If the plan
+// first changes a compatibility level, or adds an earlier or a referenced version, the registry cannot know, so the check
+// runs locally.
 type schemaChecker struct {
 	ctx      context.Context
 	registry *schemaclient.Client
-	// levels are those that the plan changes, by scope.
+	// levels are the compatibility levels that the plan sets, by scope.
 	levels map[string]schema.Level
-	// drafts are the versions that the plan adds. Until then, references name them by draftNumber.
+	// drafts are the versions that the plan adds. Until they are registered, references identify them by draftNumber.
 	drafts []*version
 }
 
@@ -40,7 +41,8 @@ func scopesOf(subject string) []string {
 	return slices.Compact([]string{subject, scope, ""})
 }
 
-// check returns a refusal, or another error if it cannot tell. byRegistry says whose verdict it is.
+// check adds v to the drafts. It returns a refusal if v would be rejected, or another error if that cannot be determined.
+// byRegistry is false if the check ran locally.
 func (c *schemaChecker) check(v *version) (byRegistry bool, err error) {
 	c.drafts = append(c.drafts, v)
 	v.draft = int32(draftNumber(len(c.drafts) - 1))
@@ -85,7 +87,8 @@ func (c *schemaChecker) config(subject string) (schemaapi.Config, error) {
 	return config, err
 }
 
-// resolver finds references among the drafts, and otherwise in the registry. failure is set if that does not answer.
+// resolver looks references up among the drafts, and otherwise in the registry. Errors other than "not found" are also
+// stored in *failure.
 func (c *schemaChecker) resolver(subject string, failure *error) schema.Resolver {
 	registered := c.registry.Resolver(c.ctx, subject)
 	return func(ref schema.Reference) (d schema.Definition, err error) {
@@ -133,7 +136,7 @@ func (c *schemaChecker) predecessors(v *version) (all []predecessor, err error) 
 	return all, err
 }
 
-// compare makes the checks of Chronik's registry.
+// compare runs the checks of Chronik's registry locally.
 func (c *schemaChecker) compare(v *version, d schema.Definition) error {
 	var failure error
 	resolve := c.resolver(v.of.Subject, &failure)

@@ -97,14 +97,16 @@ func (c *checker) readSchema(v *version) (err error) {
 	if err != nil {
 		return fmt.Errorf("%s: %w", cmp.Or(v.File, "schema"), err)
 	}
-	v.Type, v.Schema, v.Metadata, v.RuleSet = d.Type, d.Text, cmp.Or(v.Metadata, d.Metadata), cmp.Or(v.RuleSet, d.RuleSet)
+	v.Type, v.Schema = d.Type, d.Text
+	v.Metadata = cmp.Or(v.Metadata, d.Metadata)
+	v.RuleSet = cmp.Or(v.RuleSet, d.RuleSet)
 	if v.References == nil {
 		v.References = d.References
 	}
 	return nil
 }
 
-// fullName returns the subject of one of the version's references.
+// fullName returns the subject of a reference, qualified with the schema context of v.
 func (v *version) fullName(r schema.Reference) string {
 	scope, _ := schemaapi.SplitSubject(v.of.Subject)
 	return schemaapi.Qualify(scope, r.Subject)
@@ -180,7 +182,7 @@ func (v *version) find(ctx context.Context, registry *schemaclient.Client) error
 		return err
 	}
 	if v.Label > 0 { // a look-up would miss it if the subject has begun to normalize since
-		if s, err := registry.Version(ctx, v.of.Subject, v.Label, false); err == nil && sameButLayout(s.Definition, d) {
+		if s, err := registry.Version(ctx, v.of.Subject, v.Label, false); err == nil && equalIgnoringSpace(s.Definition, d) {
 			v.number = v.Label
 			return nil
 		}
@@ -194,8 +196,8 @@ func (v *version) find(ctx context.Context, registry *schemaclient.Client) error
 	return err
 }
 
-// sameButLayout ignores the white space in JSON, which export adds.
-func sameButLayout(a, b schema.Definition) bool {
+// equalIgnoringSpace reports whether two definitions are equal apart from JSON white space, which export adds.
+func equalIgnoringSpace(a, b schema.Definition) bool {
 	var x, y bytes.Buffer
 	if json.Compact(&x, []byte(a.Text)) == nil && json.Compact(&y, []byte(b.Text)) == nil {
 		a.Text, b.Text = x.String(), y.String()
@@ -235,7 +237,7 @@ type schemaPlanner struct {
 	checker schemaChecker
 	// levelChanges are keyed by scope.
 	levelChanges map[string]*change
-	// owners are the links to which subjects are left. It is false if they are unknown.
+	// owners caches plan.linkedSubjects. Its second result is false if the owners are unknown.
 	owners func() (map[string]string, bool)
 }
 

@@ -54,7 +54,7 @@ func (c *checker) team(t *team) {
 	}
 }
 
-// isTeamACL reports whether some team expands to an ACL.
+// isTeamACL reports whether a has the form of an ACL that a team entry expands to.
 func isTeamACL(a acl.ACL) bool {
 	return acl.IsGroup(a.Principal) && a.Pattern == acl.Prefixed && a.Host == acl.Wildcard && a.Permission == acl.Allow &&
 		slices.Contains(ownerRights, right{a.Resource, a.Operation})
@@ -65,8 +65,9 @@ type teamKey struct{ principal, prefix string }
 
 func teamOf(a acl.ACL) teamKey { return teamKey{a.Principal, a.Name} }
 
-// surplusTeamACLs takes the teams' ACLs out of those that the file lacks, and returns the ones to remove. A lower role is
-// no omission, so it needs no --prune. A team that the file lacks is a failure without it, since its access stays.
+// surplusTeamACLs splits the ACLs that the file lacks into team ACLs to remove and non-team ACLs. Lowering a team's role
+// is an explicit change, so it needs no --prune. Omitting a team without --prune is a failure, since the team would keep
+// its access.
 func (p *plan) surplusTeamACLs(surplusACLs []acl.ACL) (remove, others []acl.ACL) {
 	listed, reported := map[teamKey]bool{}, map[teamKey]bool{}
 	for _, t := range p.file.Teams {

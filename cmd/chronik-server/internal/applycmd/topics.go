@@ -98,8 +98,8 @@ func (p *plan) diffTopic(t topic, now admin.FoundTopic) (*configDiff, error) {
 	return d, nil
 }
 
-// planTopic plans the steps for one topic, after a change of the cluster's configs. Those that cannot be undone need
-// all the others.
+// planTopic plans the steps for one topic, given the change of the cluster-wide configs. Irreversible steps depend on all
+// the topic's other steps.
 func (p *plan) planTopic(t topicDiff, ofCluster *configDiff) {
 	if t.now == nil {
 		left := p.leaveTopicToLink(t.topic)
@@ -147,7 +147,8 @@ func (p *plan) createTopic(t topic) {
 	}
 }
 
-// awaitRules keeps a step that cannot be undone from escaping the file's rules, if these cannot be set.
+// awaitRules makes an irreversible step depend on the change of the topic rules, so that it cannot bypass the new rules if
+// setting them fails.
 func (p *plan) awaitRules(c *change) {
 	if p.changesRules {
 		c.needs = append(c.needs, p.clusterChange)
@@ -155,7 +156,8 @@ func (p *plan) awaitRules(c *change) {
 	}
 }
 
-// validate fails a change that the cluster would refuse. It cannot tell if an earlier change of the plan alters the defaults.
+// validate fails a change that the cluster would reject. The check is skipped if an earlier step alters the defaults,
+// since its result would not apply.
 func (p *plan) validate(c *change, check func(context.Context) error) {
 	if p.clusterChange != nil || c.late {
 		return
@@ -190,7 +192,7 @@ func (p *plan) resize(t topicDiff) *change {
 var errUnsafeDefaults = errors.New("it cannot safely inherit the new defaults; give it its own retention.ms, longer than " +
 	"its delay, or write the default log.cleanup.policy into the file if it is unknown")
 
-// alterTopic plans the change of a topic's configs. If it deletes records, it is skipped if one of the others is refused.
+// alterTopic plans the change of a topic's configs. A change that deletes records is skipped if any step in others fails.
 func (p *plan) alterTopic(d, ofCluster *configDiff, others []*change) *change {
 	c := d.item()
 	var inherits, interim map[string]string
