@@ -71,7 +71,9 @@ func autopilotNodes(s *term.Sheet, nodes []message.NodeStatus) {
 		traffic := "-"
 		free := "-"
 		if n.State == "up" && n.DiskTotal > 0 {
-			size, traffic, free = term.SizeText(n.Bytes), term.SizeText(n.Traffic)+"/s", term.SizeText(n.DiskFree)
+			size = term.SizeText(n.Bytes)
+			traffic = term.SizeText(n.Traffic) + "/s"
+			free = term.SizeText(n.DiskFree)
 		}
 		s.Row(n.ID, term.Dash(n.Rack), state, n.Replicas, size, traffic, free)
 	}

@@ -89,7 +89,7 @@ func canStop(r *command.Run) error {
 		verdictSheet(s, &v)
 		if len(v.NeverTopics) > 0 {
 			s.Lines("\nGive these topics more replicas, or accept that they are unavailable during the stop:\n  %s",
-				acceptance(r, slices.Concat(accept, v.NeverTopics)).Line())
+				acceptOfflineRemedy(r, slices.Concat(accept, v.NeverTopics)).Line())
 		}
 		if len(v.NeverTopics) == availability.MaxNamed {
 			s.Line("Only the first %d topics are listed. If more are affected, that command prints a longer list.", availability.MaxNamed)
@@ -101,8 +101,8 @@ func canStop(r *command.Run) error {
 	return &term.ExitError{Code: term.ExitRefused}
 }
 
-// acceptance returns this command with a list of accepted topics.
-func acceptance(r *command.Run, topics []string) remedy.Remedy {
+// acceptOfflineRemedy returns the current can-stop command with --accept-offline for the given topics.
+func acceptOfflineRemedy(r *command.Run, topics []string) remedy.Remedy {
 	step := remedy.AcceptOffline.With(append([]string{strings.Join(topics, ",")}, r.CLI.Args().Slice()...)...)
 	if wait := r.CLI.Duration("wait"); wait > 0 {
 		step = step.WithOptions("--wait", wait.String())

@@ -54,8 +54,8 @@ func Cluster() command.Command {
 // look reads the whole state of the cluster.
 func look(r *command.Run) (*admin.View, error) { return command.Query(r, r.Client.Cluster.Describe) }
 
-// lookAt reads the state of some partitions.
-func lookAt(r *command.Run, ids []placement.PartitionID) (*admin.View, error) {
+// describePartitions reads the state of some partitions.
+func describePartitions(r *command.Run, ids []placement.PartitionID) (*admin.View, error) {
 	return command.Query(r, func(ctx context.Context) (*admin.View, error) { return r.Client.Cluster.LookAt(ctx, ids) })
 }
 
@@ -63,6 +63,6 @@ func lookAt(r *command.Run, ids []placement.PartitionID) (*admin.View, error) {
 func poll(r *command.Run, timeout time.Duration, attempt func() (again bool, err error)) error {
 	ctx, cancel := context.WithTimeout(r.Ctx, timeout)
 	defer cancel()
-	err := admin.Retry(ctx, lookEvery, attempt)
+	err := admin.Retry(ctx, pollInterval, attempt)
 	return cmp.Or(r.Ctx.Err(), err)
 }

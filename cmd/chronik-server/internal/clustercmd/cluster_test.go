@@ -65,7 +65,7 @@ func TestRemoveDeadHalf(t *testing.T) {
 // TestAskedAgain checks that remove-node repeats a request that was refused for a temporary reason.
 func TestAskedAgain(t *testing.T) {
 	for err, want := range map[error]bool{errors.New("closed"): true, kerr.NotController: true, kerr.InvalidRequest: false, nil: false} {
-		if again(err) != want {
+		if retriable(err) != want {
 			t.Errorf("%v: want %v", err, want)
 		}
 	}

@@ -70,7 +70,7 @@ func examine(r *command.Run) (report *admin.Report, err error) {
 	}
 }
 
-// reportSheet begins with the one line that monitoring systems show.
+// reportSheet prints a report. Its first line is the summary that monitoring systems display.
 func reportSheet(s *term.Sheet, r *admin.Report) {
 	s.Line("%s: %s", strings.ToUpper(string(r.Status)), term.Plural(len(r.Findings), "finding"))
 	for _, f := range r.Findings {

@@ -89,7 +89,7 @@ func transferLeader(r *command.Run) error {
 
 // reorder changes only the order of a partition's replicas, and waits until the cluster has applied that.
 func reorder(r *command.Run, c placement.Change) error {
-	m := &mover{cmd: r, parallel: 1, timeout: r.Timeout, sizes: func(placement.PartitionID) int64 { return 0 }, waiting: []placement.Change{c}, moving: map[placement.PartitionID]*moving{}}
+	m := &mover{cmd: r, parallel: 1, timeout: r.Timeout, sizes: func(placement.PartitionID) int64 { return 0 }, waiting: []placement.Change{c}, moving: map[placement.PartitionID]*activeMove{}}
 	m.progress = newProgress(m.waiting, m.sizes, time.Now())
 	return m.run()
 }

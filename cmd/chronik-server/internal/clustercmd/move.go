@@ -16,34 +16,35 @@ import (
 )
 
 const (
-	lookEvery       = 250 * time.Millisecond
-	electPatience   = 30 * time.Second // for the election of all preferred leaders
-	troublePatience = time.Minute      // how long retriable errors are tolerated
-	// After overruledAfter, every node knows the target that was requested, and another one means that
-	// somebody else has changed it. It must show up more than looksAgain times in a row: partitions and
-	// reassignments are read one after the other, so that a move that ends in between seems to have
+	pollInterval    = 250 * time.Millisecond
+	electionTimeout = 30 * time.Second // for the election of all preferred leaders
+	retryTimeout    = time.Minute      // how long retriable errors are tolerated
+	// Within conflictGrace of a request, every node has learned the requested target, so a different target after that
+	// means that another client has changed it. The mismatch must be seen more than maxMismatches times in a row:
+	// partitions and reassignments are read separately, so a move that completes between the two reads appears to have
 	// another target.
-	overruledAfter = 20 * time.Second
-	looksAgain     = 3
+	conflictGrace = 20 * time.Second
+	maxMismatches = 3
 )
 
 // mover carries out a plan, with at most parallel partitions moving at the same time.
 type mover struct {
-	cmd      *command.Run
-	parallel int
-	timeout  time.Duration
-	sizes    func(placement.PartitionID) int64
-	waiting  []placement.Change
-	moving   map[placement.PartitionID]*moving
-	progress *progress
-	pins     *pinKeeper
-	trouble  time.Time // since when there were only errors; zero if there is none
+	cmd          *command.Run
+	parallel     int
+	timeout      time.Duration
+	sizes        func(placement.PartitionID) int64
+	waiting      []placement.Change
+	moving       map[placement.PartitionID]*activeMove
+	progress     *progress
+	pins         *pinKeeper
+	failingSince time.Time // start of the current run of errors; zero after a success
 }
 
-type moving struct {
+// activeMove is a reassignment that the cluster has accepted but not completed.
+type activeMove struct {
 	placement.Change
-	since time.Time
-	other int // how many times in a row another target was found
+	since      time.Time
+	mismatches int // how many times in a row another target was found
 }
 
 // carryOut carries out a plan, and returns when every partition is where it should be. Partitions without
@@ -57,22 +58,22 @@ func carryOut(r *command.Run, v *admin.View, plan []placement.Change) error {
 	return carryOutWith(r, v, plan, pins)
 }
 
-// carryOutWith is like carryOut, but with a nil keeper leaves the partitions pinned.
+// carryOutWith is carryOut with a given pinKeeper. If pins is nil, the moved partitions stay pinned.
 func carryOutWith(r *command.Run, v *admin.View, plan []placement.Change, pins *pinKeeper) error {
-	alone, err := leaderless(r, v, plan)
+	noLeader, err := leaderless(r, v, plan)
 	if err != nil {
 		return err
 	}
 	var stuck []string
 	plan = slices.DeleteFunc(slices.Clone(plan), func(x placement.Change) bool {
-		alone := alone[x.PartitionID]
-		if alone {
+		skip := noLeader[x.PartitionID]
+		if skip {
 			stuck = append(stuck, fmt.Sprintf("%s (replicas on nodes %s)", x.PartitionID, term.IDText(x.From)))
 		}
-		return alone
+		return skip
 	})
 	sizes := func(id placement.PartitionID) int64 { return v.Part(id).Size }
-	m := &mover{cmd: r, parallel: r.CLI.Int("parallel"), timeout: r.Timeout, sizes: sizes, waiting: slices.Clone(plan), moving: map[placement.PartitionID]*moving{}}
+	m := &mover{cmd: r, parallel: r.CLI.Int("parallel"), timeout: r.Timeout, sizes: sizes, waiting: slices.Clone(plan), moving: map[placement.PartitionID]*activeMove{}}
 	m.progress = newProgress(plan, sizes, time.Now())
 	m.pins = pins
 	err = m.run()
@@ -86,25 +87,25 @@ func carryOutWith(r *command.Run, v *admin.View, plan []placement.Change, pins *
 
 // leaderless returns the partitions of a plan that have no leader, after waiting for some time.
 func leaderless(r *command.Run, v *admin.View, plan []placement.Change) (map[placement.PartitionID]bool, error) {
-	alone := map[placement.PartitionID]bool{}
+	noLeader := map[placement.PartitionID]bool{}
 	for _, x := range plan {
 		if v.Part(x.PartitionID).Leader < 0 {
-			alone[x.PartitionID] = true
+			noLeader[x.PartitionID] = true
 		}
 	}
-	if len(alone) == 0 {
-		return alone, nil
+	if len(noLeader) == 0 {
+		return noLeader, nil
 	}
-	return alone, poll(r, failoverPatience, func() (bool, error) {
-		fresh, err := lookAt(r, slices.Collect(maps.Keys(alone)))
+	return noLeader, poll(r, failoverTimeout, func() (bool, error) {
+		fresh, err := describePartitions(r, slices.Collect(maps.Keys(noLeader)))
 		if err != nil {
 			return true, nil
 		}
-		maps.DeleteFunc(alone, func(id placement.PartitionID, _ bool) bool {
+		maps.DeleteFunc(noLeader, func(id placement.PartitionID, _ bool) bool {
 			p := fresh.Part(id)
 			return p == nil || p.Leader >= 0
 		})
-		return len(alone) > 0, nil
+		return len(noLeader) > 0, nil
 	})
 }
 
@@ -112,16 +113,16 @@ func (m *mover) run() error {
 	return poll(m.cmd, m.timeout, func() (bool, error) {
 		fresh, err := m.step()
 		switch {
-		case m.passing(err) != nil:
+		case m.fatalError(err) != nil:
 			return false, err
 		case len(m.waiting)+len(m.moving) == 0:
 			return false, nil
 		}
-		m.cmd.Progress.Bar(m.progress.done, m.progress.total, m.progress.text(time.Now(), m.waits(fresh)))
+		m.cmd.Progress.Bar(m.progress.done, m.progress.total, m.progress.text(time.Now(), m.waitReason(fresh)))
 		return true, fmt.Errorf("%s not reassigned after %v: %s; started reassignments continue; run "+
 			"the command again to resume",
 			term.Plural(len(m.waiting)+len(m.moving), "partition"), m.timeout,
-			cmp.Or(m.waits(fresh), "the cluster is not responding"))
+			cmp.Or(m.waitReason(fresh), "the cluster is not responding"))
 	})
 }
 
@@ -130,32 +131,32 @@ func (m *mover) step() (*admin.View, error) {
 	if err := cmp.Or(m.submit(), m.pins.release(m.cmd)); err != nil {
 		return nil, err
 	}
-	fresh, err := lookAt(m.cmd, slices.Collect(maps.Keys(m.moving)))
+	fresh, err := describePartitions(m.cmd, slices.Collect(maps.Keys(m.moving)))
 	if err != nil {
 		return nil, err
 	}
-	return fresh, m.settle(fresh)
+	return fresh, m.removeCompleted(fresh)
 }
 
-// passing returns nil for errors that may go away, for up to troublePatience: leaders and controllers
-// change.
-func (m *mover) passing(err error) error {
+// fatalError returns err if the mover must give up, and otherwise nil. Transient errors, such as those during a leader or
+// controller change, are tolerated for up to retryTimeout.
+func (m *mover) fatalError(err error) error {
 	var final admin.FinalError
 	switch {
 	case err == nil:
-		m.trouble = time.Time{}
+		m.failingSince = time.Time{}
 		return nil
 	case m.cmd.Ctx.Err() != nil || errors.As(err, &final):
 		return err
-	case m.trouble.IsZero():
-		m.trouble = time.Now()
-	case time.Since(m.trouble) > troublePatience:
+	case m.failingSince.IsZero():
+		m.failingSince = time.Now()
+	case time.Since(m.failingSince) > retryTimeout:
 		return err
 	}
 	return nil
 }
 
-// submit requests as many moves as may be under way.
+// submit starts waiting moves, up to the limit of m.parallel.
 func (m *mover) submit() error {
 	n := min(m.parallel-len(m.moving), len(m.waiting))
 	if n <= 0 {
@@ -166,29 +167,29 @@ func (m *mover) submit() error {
 	})
 	for _, id := range took {
 		at := slices.IndexFunc(m.waiting, func(c placement.Change) bool { return c.PartitionID == id })
-		m.moving[id] = &moving{Change: m.waiting[at], since: time.Now()}
+		m.moving[id] = &activeMove{Change: m.waiting[at], since: time.Now()}
 		m.waiting = slices.Delete(m.waiting, at, at+1)
 		m.pins.reassigned(id)
 	}
 	return err
 }
 
-// settle removes the moves that are done.
-func (m *mover) settle(fresh *admin.View) error {
+// removeCompleted drops the finished moves. It fails if another client has changed the target of one.
+func (m *mover) removeCompleted(fresh *admin.View) error {
 	for id, x := range m.moving {
 		p := fresh.Part(id)
 		switch {
 		case p == nil: // the topic was deleted meanwhile
 		case !slices.Equal(p.Target(), x.To):
-			x.other++
-			if time.Since(x.since) > overruledAfter && x.other > looksAgain {
+			x.mismatches++
+			if time.Since(x.since) > conflictGrace && x.mismatches > maxMismatches {
 				return admin.FinalError{Err: fmt.Errorf("%s is now assigned to nodes %s instead of %s: another client is "+
 					"changing the cluster; run the command again when it has finished",
 					id, term.IDText(p.Target()), term.IDText(x.To))}
 			}
 			continue
 		case len(p.Adding)+len(p.Removes) > 0 || len(lagging(fresh, p)) > 0:
-			x.other = 0
+			x.mismatches = 0
 			continue
 		}
 		m.progress.finished(weigh(&x.Change, m.sizes))
@@ -207,8 +208,8 @@ func lagging(v *admin.View, p *admin.PartView) (out []int32) {
 	return out
 }
 
-// waits describes what the first of the moving partitions is waiting for.
-func (m *mover) waits(fresh *admin.View) string {
+// waitReason describes what the first of the moving partitions is waiting for.
+func (m *mover) waitReason(fresh *admin.View) string {
 	if fresh == nil || len(m.moving) == 0 {
 		return ""
 	}
@@ -219,7 +220,7 @@ func (m *mover) waits(fresh *admin.View) string {
 		return ""
 	case p.Leader < 0:
 		return fmt.Sprintf("%s has no leader", id)
-	case !slices.Equal(p.Target(), m.moving[id].To): // normally only for a moment, see overruledAfter
+	case !slices.Equal(p.Target(), m.moving[id].To): // normally only for a moment, see conflictGrace
 		return fmt.Sprintf("%s is now assigned to nodes %s instead of %s",
 			id, term.IDText(p.Target()), term.IDText(m.moving[id].To))
 	}
@@ -240,13 +241,13 @@ func (m *mover) waits(fresh *admin.View) string {
 	return fmt.Sprintf("%s is removing its replica on node %s", id, term.IDText(p.Removes))
 }
 
-// elect has preferred leaders elected. It returns those that do not lead after timeout, with the
-// reason.
+// elect triggers preferred leader elections. It returns the partitions that are not led by the wanted node after timeout,
+// each with the reason.
 func elect(r *command.Run, want map[placement.PartitionID]int32, timeout time.Duration) (left map[placement.PartitionID]string, err error) {
 	want = maps.Clone(want)
 	left = map[placement.PartitionID]string{}
 	return left, poll(r, timeout, func() (bool, error) {
-		v, err := lookAt(r, slices.Collect(maps.Keys(want)))
+		v, err := describePartitions(r, slices.Collect(maps.Keys(want)))
 		if err == nil {
 			for id, node := range want {
 				if p := v.Part(id); p == nil || p.Leader == node {
@@ -265,14 +266,13 @@ func elect(r *command.Run, want map[placement.PartitionID]int32, timeout time.Du
 	})
 }
 
-// lead has preferred leaders elected after moves, and prints the result. The command succeeds even if
-// some do not lead.
-func lead(r *command.Run, result *moveResult, want map[placement.PartitionID]int32) error {
+// electAndReport elects the preferred leaders after moves, and prints the result. A node that is not elected is no error.
+func electAndReport(r *command.Run, result *moveResult, want map[placement.PartitionID]int32) error {
 	if len(want) == 0 {
 		return nil
 	}
 	n := len(want)
-	left, err := elect(r, want, electPatience)
+	left, err := elect(r, want, electionTimeout)
 	if err != nil {
 		return err
 	}

@@ -64,7 +64,7 @@ func movePartition(r *command.Run, result *moveResult) error {
 	if err := carryOutWith(r, v, plan, nil); err != nil {
 		return err
 	}
-	return lead(r, result, map[placement.PartitionID]int32{id: to[0]})
+	return electAndReport(r, result, map[placement.PartitionID]int32{id: to[0]})
 }
 
 // checkTargets refuses nodes that could not take a new replica now.

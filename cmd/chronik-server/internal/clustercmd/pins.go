@@ -15,8 +15,8 @@ import (
 // pinsPerCall keeps a call within its size limit.
 const pinsPerCall = 5000
 
-// pinKeeper undoes the pins that a reassignment sets, for commands in which the planner chooses the nodes.
-// A nil one leaves them.
+// pinKeeper preserves the pin state of partitions. An explicit reassignment pins a partition, which excludes it from
+// balancing; commands in which the planner chooses the nodes undo that. A nil pinKeeper leaves the new pins in place.
 type pinKeeper struct {
 	before  map[placement.PartitionID]message.PartitionStatus
 	pending map[string][]int32

@@ -11,9 +11,9 @@ import (
 // progress tracks how much of a plan is done. Partitions are weighted with the bytes to copy, so that their different sizes
 // do not distort the estimate of the time left.
 type progress struct {
-	total, done  int
-	weight, past float64
-	began        time.Time
+	total, done        int
+	weight, doneWeight float64
+	began              time.Time
 }
 
 func newProgress(plan []placement.Change, sizes func(placement.PartitionID) int64, now time.Time) *progress {
@@ -24,22 +24,22 @@ func newProgress(plan []placement.Change, sizes func(placement.PartitionID) int6
 	return p
 }
 
-// weigh returns the weight of a change: the bytes to copy, and something for the change itself.
+// weigh returns the weight of a change: the bytes to copy, plus a fixed overhead per change and per new replica.
 func weigh(c *placement.Change, sizes func(placement.PartitionID) int64) float64 {
 	return float64(1<<20) + float64(len(c.Adding()))*float64(sizes(c.PartitionID)+1<<20)
 }
 
 func (p *progress) finished(weight float64) {
 	p.done++
-	p.past += weight
+	p.doneWeight += weight
 }
 
 // left returns an estimate of the time left, 0 if there is none yet.
 func (p *progress) left(now time.Time) time.Duration {
-	if p.past == 0 {
+	if p.doneWeight == 0 {
 		return 0
 	}
-	return time.Duration(float64(now.Sub(p.began)) * (p.weight - p.past) / p.past)
+	return time.Duration(float64(now.Sub(p.began)) * (p.weight - p.doneWeight) / p.doneWeight)
 }
 
 // text describes the state and what the plan is waiting for.

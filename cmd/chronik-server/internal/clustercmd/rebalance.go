@@ -36,7 +36,7 @@ func rebalance(r *command.Run, result *moveResult) error {
 		return fmt.Errorf("node %s is unreachable, and rebalancing needs all nodes; %s",
 			strings.Join(away, ", "), r.Advice(v.DownAdvice(first)))
 	}
-	if err := lookAtPlanning(r, v); err != nil {
+	if err := loadPlanning(r, v); err != nil {
 		return err
 	}
 	plan, blocked := planSpread(v)
@@ -64,7 +64,7 @@ func rebalance(r *command.Run, result *moveResult) error {
 	if err := carryOut(r, v, plan); err != nil {
 		return err
 	}
-	return lead(r, result, want)
+	return electAndReport(r, result, want)
 }
 
 // planSpread returns a plan that spreads all partitions, including the reassignments that are already
@@ -74,19 +74,19 @@ func planSpread(v *admin.View) ([]placement.Change, []placement.Blocked) {
 	return v.WithUnderWay(plan.Changes, func(*admin.PartView) bool { return true }), plan.Blocked
 }
 
-func lookAtPlanning(r *command.Run, v *admin.View) error {
+func loadPlanning(r *command.Run, v *admin.View) error {
 	return r.Do(func(ctx context.Context) error { return r.Client.Cluster.LookAtPlanning(ctx, v) })
 }
 
-// tooFew is a topic whose partitions have more replicas than there would be nodes.
-type tooFew struct {
+// nodeShortage describes a topic that has more replicas per partition than there would be nodes left.
+type nodeShortage struct {
 	Topic          string
 	Replicas, Left int
 }
 
-// planDrain returns the changes that empty some nodes, or the topics that prevent it. With force, these lose replicas
-// instead. It fails if the other nodes lack room.
-func planDrain(v *admin.View, ids []int32, force bool) (plan []placement.Change, short []tooFew, err error) {
+// planDrain returns the changes that move all replicas off the given nodes, and the topics for which too few nodes would
+// remain. With force, those topics lose replicas instead. It fails if the other nodes lack room.
+func planDrain(v *admin.View, ids []int32, force bool) (plan []placement.Change, short []nodeShortage, err error) {
 	c, left := v.Snapshot(), v.PlanNodes(ids...)
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
@@ -100,7 +100,7 @@ func planDrain(v *admin.View, ids []int32, force bool) (plan []placement.Change,
 	}
 	for _, p := range v.Parts {
 		to := p.Target()
-		t := tooFew{p.Topic, len(to), len(left)}
+		t := nodeShortage{p.Topic, len(to), len(left)}
 		if !force && t.Replicas > t.Left && len(placement.Missing(to, ids)) < len(to) && !slices.Contains(short, t) {
 			short = append(short, t)
 		}
@@ -135,10 +135,10 @@ func preferred(v *admin.View, plan []placement.Change) map[placement.PartitionID
 	return want
 }
 
-// lookForNodes is like look, but waits for a while if fewer than n nodes respond, although the cluster
-// knows enough: it knows a node that has just started before this responds.
-func lookForNodes(r *command.Run, n int) (v *admin.View, err error) {
-	err = poll(r, failoverPatience, func() (bool, error) {
+// awaitNodes reads the cluster's state. If at least n nodes are registered but fewer respond, it retries for up to
+// failoverTimeout, since a node that has just started is registered before it responds.
+func awaitNodes(r *command.Run, n int) (v *admin.View, err error) {
+	err = poll(r, failoverTimeout, func() (bool, error) {
 		if v, err = look(r); err != nil {
 			return false, err
 		}
@@ -191,7 +191,7 @@ func setFactor(r *command.Run, result *moveResult) error {
 	if err != nil || n < 1 {
 		return term.Usage("invalid replication factor %q; use a number of at least 1", r.CLI.Args().Get(args-1))
 	}
-	v, err := lookForNodes(r, n)
+	v, err := awaitNodes(r, n)
 	if err != nil {
 		return err
 	}
@@ -208,7 +208,7 @@ func setFactor(r *command.Run, result *moveResult) error {
 		}
 		return fmt.Errorf("%s", text)
 	}
-	if err := lookAtPlanning(r, v); err != nil {
+	if err := loadPlanning(r, v); err != nil {
 		return err
 	}
 	plan, err := planReplicas(v, func(id placement.PartitionID) bool { return all || id.Topic == topic }, n)

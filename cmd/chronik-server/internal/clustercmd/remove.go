@@ -19,13 +19,13 @@ import (
 )
 
 const (
-	// failoverPatience is how long the partitions of a dead node may take to elect other leaders.
-	failoverPatience = 6 * time.Second
-	// unregisterPatience is how long unregistering may take, which includes a change of the metadata
+	// failoverTimeout is how long the partitions of a dead node may take to elect other leaders.
+	failoverTimeout = 6 * time.Second
+	// unregisterTimeout is how long unregistering may take, which includes a change of the metadata
 	// quorum.
-	unregisterPatience = 45 * time.Second
-	// quorumPatience is how long it may take to remove the node's vote from the metadata quorum.
-	quorumPatience = 30 * time.Second
+	unregisterTimeout = 45 * time.Second
+	// voterRemovalTimeout is how long it may take to remove the node's vote from the metadata quorum.
+	voterRemovalTimeout = 30 * time.Second
 	// drainRounds is how often a node is drained at most. It takes more than once if topics are created
 	// on the node meanwhile.
 	drainRounds = 5
@@ -82,11 +82,11 @@ func removeNode(run *command.Run, result *moveResult) error {
 		}
 	}
 	for range drainRounds {
-		v, err := r.lookForLeaders()
+		v, err := r.awaitLeaders()
 		if err != nil {
 			return err
 		}
-		if err := lookAtPlanning(r.Run, v); err != nil {
+		if err := loadPlanning(r.Run, v); err != nil {
 			return err
 		}
 		plan, stuck, err := r.plan(v)
@@ -103,7 +103,7 @@ func removeNode(run *command.Run, result *moveResult) error {
 				return err
 			}
 		}
-		if len(plan) == 0 && len(stuck) == 0 && !r.holds(v) {
+		if len(plan) == 0 && len(stuck) == 0 && !r.holdsReplicas(v) {
 			if c.Bool("dry-run") {
 				r.Say("node %s has no replicas and would be removed; no changes made (--dry-run)", id)
 				return nil
@@ -118,7 +118,7 @@ func removeNode(run *command.Run, result *moveResult) error {
 		if err := carryOut(run, v, plan); err != nil {
 			return err
 		}
-		if err := lead(run, result, preferredOf(plan)); err != nil {
+		if err := electAndReport(run, result, preferredOf(plan)); err != nil {
 			return err
 		}
 		if err := r.stuckError(stuck); err != nil {
@@ -146,10 +146,10 @@ func preferredOf(plan []placement.Change) map[placement.PartitionID]int32 {
 	return want
 }
 
-// lookForLeaders reads the state and checks that the node can be removed. For a dead node, it waits until
-// its partitions have leaders, but at most for failoverPatience.
-func (r *removal) lookForLeaders() (v *admin.View, err error) {
-	err = poll(r.Run, failoverPatience, func() (bool, error) {
+// awaitLeaders reads the state and checks that the node can be removed. For a dead node, it waits until
+// its partitions have leaders, but at most for failoverTimeout.
+func (r *removal) awaitLeaders() (v *admin.View, err error) {
+	err = poll(r.Run, failoverTimeout, func() (bool, error) {
 		v, err = look(r.Run)
 		if err == nil {
 			err = r.each(func(id int32) error { return r.check(v, id) })
@@ -172,8 +172,8 @@ func (r *removal) leaderless(v *admin.View) (out []placement.PartitionID) {
 	return out
 }
 
-// holds reports whether the node is a replica of any partition, even one that is being added or removed.
-func (r *removal) holds(v *admin.View) bool {
+// holdsReplicas reports whether a leaving node has a replica of any partition, even one that is being added or removed.
+func (r *removal) holdsReplicas(v *admin.View) bool {
 	return slices.ContainsFunc(v.Parts, func(p *admin.PartView) bool { return slices.ContainsFunc(p.Replicas, r.leaves) })
 }
 
@@ -329,10 +329,10 @@ func (r *removal) unregister(id int32) error {
 			"the metadata quorum", id)
 		return nil
 	}
-	if err := r.takeVote(at, id); err != nil {
+	if err := r.removeVoter(at, id); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(r.Ctx, unregisterPatience)
+	ctx, cancel := context.WithTimeout(r.Ctx, unregisterTimeout)
 	defer cancel()
 	if err := r.Client.Nodes.Unregister(ctx, at, id); err != nil {
 		return fmt.Errorf("node %d is drained but still registered: %w; run the command again", id, err)
@@ -351,20 +351,20 @@ func (r *removal) removed(id int32) {
 	}
 }
 
-// takeVote changes the node from a voter of the metadata log to an observer, and waits until that is
+// removeVoter changes the node from a voter of the metadata log to an observer, and waits until that is
 // done. The node is still registered then, so that the others still talk to it. If it were unregistered
 // first, it would be a voter that nobody talks to, and of two remaining nodes neither could become
 // leader.
-func (r *removal) takeVote(at, id int32) error {
+func (r *removal) removeVoter(at, id int32) error {
 	asked := errors.New("not requested yet")
-	return poll(r.Run, quorumPatience, func() (bool, error) {
+	return poll(r.Run, voterRemovalTimeout, func() (bool, error) {
 		v := &admin.View{}
 		r.Client.Cluster.LookAtQuorum(r.Ctx, v)
 		i := slices.IndexFunc(v.Quorum.Voters, func(m admin.QuorumMember) bool { return m.ID == id })
 		if v.Quorum.Err == nil && i < 0 {
 			return false, nil
 		}
-		if v.Quorum.Err == nil && again(asked) {
+		if v.Quorum.Err == nil && retriable(asked) {
 			// The node may also refuse a repeated request; only the quorum counts.
 			asked = r.Client.Nodes.RemoveVoter(r.Ctx, at, v.Quorum.Voters[i])
 		}
@@ -372,13 +372,12 @@ func (r *removal) takeVote(at, id int32) error {
 		return true, fmt.Errorf("node %d is drained but still registered: it is still a voter in the metadata quorum "+
 			"after %s (%w)\n"+
 			"keep it running, check that the other nodes are up (%s), then run the command again",
-			id, term.Roughly(quorumPatience), errors.Join(errors.New("voter removal is pending"), v.Quorum.Err, asked), r.Suggest("cluster status"))
+			id, term.Roughly(voterRemovalTimeout), errors.Join(errors.New("voter removal is pending"), v.Quorum.Err, asked), r.Suggest("cluster status"))
 	})
 }
 
-// again reports whether to repeat a request: if it got no response, or was refused for a reason that goes
-// away, such as a metadata log without a leader.
-func again(err error) bool {
+// retriable reports whether to repeat a request: it got no response, or a transient error such as a leaderless metadata log.
+func retriable(err error) bool {
 	_, refused := errors.AsType[*kerr.Error](err)
 	return (err != nil && !refused) || kerr.IsRetriable(err)
 }

@@ -69,7 +69,7 @@ func (r *removal) watch(v *admin.View, plan []placement.Change) error {
 	err := poll(r.Run, r.Timeout, func() (bool, error) {
 		a, err := command.Query(r.Run, r.Client.Cluster.Autopilot)
 		if err != nil {
-			return again(err), fmt.Errorf("cannot follow the removal, which continues: %w", err)
+			return retriable(err), fmt.Errorf("cannot follow the removal, which continues: %w", err)
 		}
 		nodes := slices.DeleteFunc(a.Nodes, func(n message.NodeStatus) bool { return !r.leaves(n.ID) })
 		if len(nodes) == 0 {
@@ -79,7 +79,7 @@ func (r *removal) watch(v *admin.View, plan []placement.Change) error {
 		for _, n := range nodes {
 			left += n.Replicas
 			// A new metadata leader may not have applied the request yet.
-			if !n.Removing && time.Since(began) > failoverPatience {
+			if !n.Removing && time.Since(began) > failoverTimeout {
 				return false, fmt.Errorf("node %d was not removed: its removal was cancelled", n.ID)
 			}
 		}
@@ -126,9 +126,9 @@ func drainText(a *message.AutopilotStatus, ids []int32, left int) string {
 // reportOutcome replaces the forecast in the result with where the partitions went, and elects their leaders.
 func (r *removal) reportOutcome(before *admin.View, plan []placement.Change) error {
 	var v *admin.View
-	err := poll(r.Run, failoverPatience, func() (_ bool, err error) { // a removed node may still be asked
+	err := poll(r.Run, failoverTimeout, func() (_ bool, err error) { // a removed node may still be asked
 		v, err = look(r.Run)
-		return err != nil || r.holds(v), err
+		return err != nil || r.holdsReplicas(v), err
 	})
 	if err != nil {
 		return err
@@ -141,5 +141,5 @@ func (r *removal) reportOutcome(before *admin.View, plan []placement.Change) err
 			m.New, m.CopyBytes = c.To, int64(len(c.Adding()))*before.Part(c.PartitionID).Size
 		}
 	}
-	return lead(r.Run, r.result, preferredOf(plan))
+	return electAndReport(r.Run, r.result, preferredOf(plan))
 }

@@ -41,7 +41,7 @@ type offlinePartition struct {
 	Stake *admin.Stake `json:"stake,omitempty"` // nil if it is unknown
 }
 
-// uncleanElection lists partitions without a leader, and with --accept-data-loss revives them.
+// uncleanElection lists partitions without a leader, and with --accept-data-loss elects leaders for them.
 func uncleanElection(r *command.Run) error {
 	var named []placement.PartitionID
 	for _, arg := range r.CLI.Args().Slice() {
@@ -52,7 +52,10 @@ func uncleanElection(r *command.Run) error {
 		named = append(named, id)
 	}
 	accept := r.CLI.Bool("accept-data-loss")
-	if all := r.CLI.Bool("all"); (all && len(named) > 0) || (accept && !all && len(named) == 0) {
+	all := r.CLI.Bool("all")
+	bothGiven := all && len(named) > 0
+	neitherGiven := !all && len(named) == 0
+	if bothGiven || (accept && neitherGiven) {
 		return term.Usage("unclean-election needs either partitions, such as orders-0, or --all")
 	}
 	v, err := look(r)
@@ -121,7 +124,7 @@ func uncleanElection(r *command.Run) error {
 	})
 }
 
-// nextStep ends the preview. Starting a node loses nothing, so it comes before the election.
+// nextStep returns the advice at the end of the preview. Starting a node loses no data, so it is suggested before an election.
 func nextStep(parts []offlinePartition, advice remedy.Advice, elect remedy.Remedy) string {
 	var stopped []int32
 	for _, p := range parts {

@@ -68,7 +68,9 @@ func upgrade(r *command.Run) error {
 
 func raiseLevel(r *command.Run, v *admin.View, result *upgradeResult) error {
 	var down, behind []int32
-	level, lowest, highest := cluster.Level1, cluster.FeatureLevel(1<<15-1), cluster.MaxLevel
+	level := cluster.Level1
+	lowest := cluster.FeatureLevel(1<<15 - 1)
+	highest := cluster.MaxLevel
 	supported := map[int32]cluster.FeatureLevel{}
 	for _, n := range v.Nodes {
 		got, err := versionOf(r, n)
@@ -141,7 +143,7 @@ func raiseLevel(r *command.Run, v *admin.View, result *upgradeResult) error {
 	return nil
 }
 
-// vacated reports whether the raise need not wait for a node.
+// vacated reports whether a node is dead and has neither replicas nor a vote, so that an upgrade need not wait for it.
 func vacated(v *admin.View, n *admin.NodeView) bool { return v.States[n.ID].Vacated && !n.Listed }
 
 // warnOfDormantACLs lists the ACLs that an older release stored without effect.

@@ -60,7 +60,7 @@ func whatIf(r *command.Run) error {
 	if err != nil {
 		return err
 	}
-	if err := lookAtPlanning(r, v); err != nil {
+	if err := loadPlanning(r, v); err != nil {
 		return err
 	}
 	f, err := predict(v, specs)
