@@ -25,7 +25,7 @@ var formats = []string{"table", "json", "yaml"}
 // Command describes a command. It has exactly one of Subcommands, Run and Local.
 type Command struct {
 	Name string
-	// Aliases are further names, and Spellings those of options and arguments.
+	// Aliases are alternative names of the command, and Spellings are alternative names of its options and arguments.
 	Aliases   []string
 	Spellings []Spelling
 	// Args names the arguments, and so determines their number: REQUIRED [OPTIONAL] REPEATED...
@@ -46,9 +46,9 @@ type Command struct {
 	// NodeHelp marks a command that starts a node, and returns its help. Its options are not reordered.
 	NodeHelp func() string
 
-	// Confirm is what Run.Confirm demands.
+	// Confirm is the kind of confirmation that Run.Confirm requires.
 	Confirm Confirmation
-	// Timeout replaces the default of --timeout, and WaitsFor says what it bounds if that is not each step.
+	// Timeout overrides the default of --timeout. If WaitsFor is set, --timeout bounds the wait that it names, not each step.
 	Timeout  time.Duration
 	WaitsFor string
 	// AfterInterrupt tells the user what continues after Ctrl-C, or how to resume.
@@ -90,8 +90,9 @@ func (c *Command) Walk(visit func(path string, c *Command)) {
 	}
 }
 
-// Build returns the subcommands for the parser. Options keep their values, so a tree serves one command line.
-// Given the arguments of a run, it writes help only for the commands that they name, which saves most of its time.
+// Build returns the subcommands for the parser. Options store their parsed values, so a tree can parse only one command
+// line. If args are given, help is rendered only for the commands that they name, since rendering takes most of Build's
+// time.
 func (c *Command) Build(args ...string) []*cli.Command { return c.build(program, args) }
 
 func (c *Command) build(path string, args []string) (out []*cli.Command) {

@@ -48,8 +48,8 @@ func rejoin(words []string) (out []string) {
 	return out
 }
 
-// CompleteNames offers the values of an argument or an option, and reports whether one may come after words. If the
-// cluster cannot be asked, it offers nothing.
+// CompleteNames prints the completions for the argument or option value that follows words, and reports whether that
+// position has any source of names. It prints nothing if the cluster cannot be queried.
 func (c *Command) CompleteNames(out io.Writer, words []string) bool {
 	words = rejoin(words)
 	command := c
@@ -110,7 +110,7 @@ func (c *Command) CompleteNames(out io.Writer, words []string) bool {
 	return true
 }
 
-// FishRules returns the rules with which fish calls a function wherever CompleteNames has names.
+// FishRules returns fish completion rules that call the given shell function wherever CompleteNames can offer names.
 func (c *Command) FishRules(function string) (rules string) {
 	c.Walk(func(path string, c *Command) {
 		const seen = "__fish_seen_subcommand_from "

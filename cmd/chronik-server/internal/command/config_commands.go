@@ -11,14 +11,14 @@ import (
 	"chronik/cmd/chronik-server/internal/term"
 )
 
-// resourceConfigs has the actions of ConfigCommands.
+// resourceConfigs implements the subcommands of ConfigCommands.
 type resourceConfigs struct {
 	kind admin.ConfigKind
 	more NameSource
 }
 
 // ConfigCommands returns a command with list, get and set for the configs of a kind of resource. more, which may be nil,
-// offers names that have no configs yet. example is that of set.
+// offers names that have no configs yet. example is the Example of the set subcommand.
 func ConfigCommands(name, summary string, kind admin.ConfigKind, more NameSource, example string) Command {
 	x, arg := resourceConfigs{kind, more}, strings.ToUpper(kind.Noun)
 	return Command{Name: name, Summary: summary, Subcommands: []Command{

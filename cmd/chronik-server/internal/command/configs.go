@@ -46,7 +46,7 @@ func SearchOption() Option {
 	return String("search", "WORDS", "explain the configs that have all these words in their name or description")
 }
 
-// ExplainConfigs adds the result of a search.
+// ExplainConfigs adds the result of --search to s: each config with its value, source and description.
 func ExplainConfigs(s *term.Sheet, configs []admin.Config) {
 	if len(configs) == 0 {
 		s.Line("no config matches")
@@ -63,7 +63,7 @@ func ExplainConfigs(s *term.Sheet, configs []admin.Config) {
 	}
 }
 
-// ParseConfigChange reads a change. syntax says how to give one.
+// ParseConfigChange parses KEY=VALUE pairs to set and keys to remove. syntax is the usage hint shown if both are empty.
 func ParseConfigChange(set, remove []string, syntax string) (admin.ConfigChange, error) {
 	pairs, err := ParsePairs(set)
 	if err == nil && len(set)+len(remove) == 0 {
@@ -77,7 +77,7 @@ func ParseConfigChange(set, remove []string, syntax string) (admin.ConfigChange,
 	return admin.ConfigChange{Set: pairs, Delete: remove}, err
 }
 
-// DeletionHelp describes ChangeConfigs.
+// DeletionHelp is the help text of commands that use ChangeConfigs.
 const DeletionHelp = "A change that can delete data first says how much, on standard error, and asks at a terminal."
 
 // DryRunNote ends the output of --dry-run.

@@ -29,7 +29,8 @@ var yesUsage = map[Confirmation]string{
 	Ask:           "do not ask for confirmation; required without a terminal",
 }
 
-// Confirm returns nil if a change may be made, by Command.Confirm. change is an imperative: "delete topic x".
+// Confirm obtains the confirmation that Command.Confirm requires, and returns nil if the change may proceed. change is an
+// imperative, such as "delete topic x".
 func (r *Run) Confirm(change string) error {
 	level := r.command.Confirm
 	if level == 0 {
@@ -53,7 +54,8 @@ func (r *Run) Confirm(change string) error {
 
 func interactive() bool { return term.IsTerminal(os.Stdin) && term.IsTerminal(os.Stderr) }
 
-// checkTarget checks that requests reach what the user has named, and says where that is.
+// checkTarget describes the registry, node or cluster that a change will affect. For a cluster, it verifies that no
+// advertised address leads to a different one.
 func (r *Run) checkTarget() (string, error) {
 	if r.registryURL != "" {
 		return "in the registry at " + r.registryURL, nil
@@ -93,7 +95,8 @@ func askUser(ctx context.Context, question string) error {
 	return errors.New("cancelled; nothing was changed")
 }
 
-// Preview prints a plan before it is confirmed: as the output if that is a table, or else beside the question.
+// Preview prints a plan before it is confirmed. With table output it goes to standard output; with JSON or YAML it goes to
+// standard error, and only if the user may be prompted.
 func (r *Run) Preview(table func(*term.Sheet)) error {
 	switch {
 	case r.Format == "table":

@@ -36,13 +36,13 @@ func connectionOptions() []Option {
 
 // typedFlags returns the flags on the command line, without those that variables have set.
 func typedFlags(line *cli.Context) []string {
-	bare := *line
-	bare.Command = nil
-	return bare.LocalFlagNames()
+	withoutCommand := *line
+	withoutCommand.Command = nil
+	return withoutCommand.LocalFlagNames()
 }
 
-// selectProfile returns the profile that applies, or "". The current one does not if anything else says where to
-// connect, so that its credentials never go to another cluster.
+// selectProfile returns the name of the profile to use, or "". The current profile is ignored if a flag or environment
+// variable selects the cluster, so that its credentials are never sent to another cluster.
 func (c *Command) selectProfile(line *cli.Context) (name string, err error) {
 	typed, server := typedFlags(line), c.server().name()
 	switch {
@@ -82,8 +82,8 @@ func checkProfile(options profile.Options) error {
 	return nil
 }
 
-// applyProfile sets the options that the command line has not. With --profile, their variables do not count: they
-// may be meant for another cluster.
+// applyProfile fills in the options missing from the command line from a profile. With an explicit --profile, their
+// environment variables are ignored, since they may be meant for another cluster.
 func (r *Run) applyProfile(name string) error {
 	store, err := profile.Open()
 	if err != nil {
@@ -98,7 +98,7 @@ func (r *Run) applyProfile(name string) error {
 	}
 	line, typed := r.CLI, typedFlags(r.CLI)
 	given := func(flag string) bool {
-		// A file that has the profile's address must not give way to that of another cluster.
+		// If the profile's address comes from its client file, the environment must not substitute another cluster's file.
 		pinned := line.IsSet("profile") || (flag == "command-config" && options["bootstrap-server"] == "")
 		return slices.Contains(typed, flag) || (!pinned && line.IsSet(flag) && line.String(flag) != "")
 	}
@@ -130,7 +130,8 @@ func (r *Run) applyProfile(name string) error {
 
 // resolveConnection sets the addresses and the credentials from flags, variables, the profile and the client's file.
 func (r *Run) resolveConnection() error {
-	line, typed, server := r.CLI, typedFlags(r.CLI), r.command.server()
+	line, typed := r.CLI, typedFlags(r.CLI)
+	server := r.command.server()
 	r.typed = typed
 	name, err := r.command.selectProfile(line)
 	if err == nil && name != "" {
@@ -177,7 +178,9 @@ func (r *Run) resolveConnection() error {
 func CheckAddresses(source, example string, addrs []string) error {
 	for _, a := range addrs {
 		host, port, err := net.SplitHostPort(strings.TrimSpace(a))
-		if n, bad := strconv.Atoi(port); err != nil || host == "" || bad != nil || n < 1 || n > 65535 {
+		n, portErr := strconv.Atoi(port)
+		validPort := portErr == nil && n >= 1 && n <= 65535
+		if err != nil || host == "" || !validPort {
 			return term.Usage("%s: invalid address %q; use HOST:PORT, for example %s", source, a, example)
 		}
 	}

@@ -64,7 +64,7 @@ func section(title, body string) string {
 	return "\n" + title + "\n" + body
 }
 
-// describe returns what --help and the reference share. It leaves out the options that are the same in common.
+// describe returns the text that --help and the reference share. Options that also appear unchanged in common are omitted.
 func (c *Command) describe(path string, common []Option) string {
 	text := fmt.Sprintf("%s\n\n%s%s.\n", c.synopsis(path), strings.ToUpper(c.Summary[:1]), c.Summary[1:])
 	if c.Details != "" {

@@ -82,8 +82,8 @@ func (v *repeated) Set(s string) error { *v = append(*v, s); return nil }
 
 func (v *repeated) String() string { return strings.Join(*v, " ") }
 
-// onceValue is the value of an option that must not be repeated: dropping one of two names without a word would
-// leave a Deny out.
+// onceValue is the value of an option that must not be repeated. Silently dropping one of two values could, for example,
+// omit a Deny ACL.
 type onceValue struct {
 	text string
 	set  bool

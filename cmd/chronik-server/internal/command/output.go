@@ -23,8 +23,8 @@ func (r *Run) Show(result any, table func(*term.Sheet)) error {
 	return term.WriteSheet(r.Out, table)
 }
 
-// Print tells people about a step: on standard output, or on standard error if the result is JSON or YAML. A write
-// error fails the command at its end, so that no change stops halfway.
+// Print writes human-readable output about a step: to standard output, or to standard error if the result is JSON or YAML.
+// A write error is reported only when the command ends, so that no change stops halfway.
 func (r *Run) Print(table func(*term.Sheet)) {
 	out := r.Out
 	if r.Format != "table" {

@@ -42,7 +42,7 @@ func (r *Run) NamesRegistry() bool { return slices.ContainsFunc(r.typed, isRegis
 // UsesOutsideRegistry reports whether Registry has returned an outside one.
 func (r *Run) UsesOutsideRegistry() bool { return r.registryURL != "" }
 
-// OutsideRegistry reads OutsideRegistryOptions. It also returns the URL without passwords.
+// OutsideRegistry returns a client for the external registry given by OutsideRegistryOptions, and its URL without credentials.
 func (r *Run) OutsideRegistry(name string) (*schemaclient.Client, string, error) {
 	address, err := credentials.ForRegistry(r.CLI.String(name+"-config"), r.CLI.String(name+"-ca"))
 	if err != nil {

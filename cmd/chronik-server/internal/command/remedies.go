@@ -16,7 +16,7 @@ var clientRemedies = []struct{ text, remedy string }{
 // WithRemedy returns the text of an error, and on a second line the remedy if one is known.
 func WithRemedy(err error) string {
 	text := err.Error()
-	if strings.Contains(text, "grant the link's user") { // another cluster has refused another user
+	if strings.Contains(text, "grant the link's user") { // the source refused the link's user, not the caller
 		return text
 	}
 	for _, h := range clientRemedies {

@@ -39,12 +39,12 @@ type Run struct {
 	Out      io.Writer // only for output that is streamed or raw; see Show
 	Progress *term.StatusLine
 
-	command   *Command
-	seedsFrom string   // the flag or file that gave Seeds
-	arguments []string // the flags that lead another command to this cluster
-	met       bool     // CheckSeeds was successful
-	clusterID string   // set by CheckSeeds
-	writeErr  error    // the first error of Print
+	command      *Command
+	seedsFrom    string   // the flag or file that gave Seeds
+	arguments    []string // the flags that lead another command to this cluster
+	seedsChecked bool     // CheckSeeds was successful
+	clusterID    string   // set by CheckSeeds
+	writeErr     error    // the first error of Print
 
 	typed       []string // the flags on the command line
 	registryURL string   // set by Registry, for an outside one
@@ -114,11 +114,11 @@ func (c *Command) run(line *cli.Context, action func(*Run) error) error {
 		return fmt.Errorf("%w; %s", ErrInterrupted, c.AfterInterrupt)
 	case interrupted:
 		return ErrInterrupted
-	case r.met && errors.Is(err, context.DeadlineExceeded) && r.CLI.Bool("dry-run"):
+	case r.seedsChecked && errors.Is(err, context.DeadlineExceeded) && r.CLI.Bool("dry-run"):
 		return fmt.Errorf("%w; check the cluster with %s", err, r.Suggest("cluster doctor"))
-	case r.met && errors.Is(err, context.DeadlineExceeded):
+	case r.seedsChecked && errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("%w; any change may still take effect; check the cluster with %s", err, r.Suggest("cluster doctor"))
-	case r.met && closed: // franz-go suspects the credentials, which have worked
+	case r.seedsChecked && closed: // franz-go suspects the credentials, which have worked
 		return fmt.Errorf("%w; the node has probably stopped, and any change may have taken effect; check the cluster with %s",
 			err, r.Suggest("cluster doctor"))
 	}
@@ -136,11 +136,11 @@ func (r *Run) Addresses() (addrs []string) {
 	return addrs
 }
 
-// CheckSeeds asks all bootstrap servers for the nodes that they know, once, so that a mistyped address is
-// reported soon; the client itself would retry for longer. Those that know no node are not used any more:
-// a node that was removed from the cluster still responds, but its information is outdated.
+// CheckSeeds probes all bootstrap servers once, so that a mistyped address fails fast; the client itself would retry for
+// longer. Servers that report no nodes are dropped: a node that was removed from the cluster still responds, but with
+// stale metadata.
 func (r *Run) CheckSeeds() error {
-	if r.met || r.command.HTTP {
+	if r.seedsChecked || r.command.HTTP {
 		return nil
 	}
 	timeout := r.TimeoutOr(admin.NodeTimeout)
@@ -169,7 +169,7 @@ func (r *Run) CheckSeeds() error {
 			cmp.Or(r.Credentials.Remedy(errs[0]), "use the Kafka address of a running node"))
 	}
 	err := r.Client.UseSeeds(good...)
-	r.met = err == nil
+	r.seedsChecked = err == nil
 	return err
 }
 

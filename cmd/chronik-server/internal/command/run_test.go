@@ -20,7 +20,7 @@ func TestClosedConnectionLeavesTheOutcomeUnknown(t *testing.T) {
 		options.Duration("timeout", defaultTimeout, "")
 		line := cli.NewContext(cli.NewApp(), options, nil)
 		err := (&Command{HTTP: true}).run(line, func(r *Run) error {
-			r.met = met
+			r.seedsChecked = met
 			return closed
 		})
 		if !errors.Is(err, closed) || strings.Contains(err.Error(), "may have taken effect") != met {

@@ -21,11 +21,12 @@ type Spelling struct {
 	hint    string
 }
 
-// Alias spells an option, an option with a fixed value, or an argument. If means is empty, it has no effect.
+// Alias maps names to means: an option, an option with a fixed value, or an argument. If means is empty, the names are
+// accepted and ignored.
 func Alias(names, means string) Spelling { return Spelling{names: strings.Fields(names), means: means} }
 
-// Converted is an Alias whose value decides the result, which has the form --NAME[=VALUE]. The help shows means,
-// which begins with an option.
+// Converted is an Alias whose value is translated by convert into --NAME[=VALUE]. means is shown in the help, and must
+// begin with an option.
 func Converted(names, means string, convert func(value string) (string, error)) Spelling {
 	return Spelling{names: strings.Fields(names), means: means, convert: convert}
 }
@@ -33,10 +34,10 @@ func Converted(names, means string, convert func(value string) (string, error)) 
 // Refused is a spelling that is ambiguous or has no equivalent. hint continues a sentence that begins with its name.
 func Refused(names, hint string) Spelling { return Spelling{names: strings.Fields(names), hint: hint} }
 
-// commonAliases are further names of all subcommands with a name.
+// commonAliases maps a subcommand name to the aliases that it has under every parent.
 var commonAliases = map[string][]string{"list": {"ls"}, "delete": {"rm"}, "describe": {"show"}}
 
-// commonSpellings apply to each command that has the option that they mean, and no option of their name.
+// commonSpellings apply to every command that has the target option, unless the command uses the same name itself.
 var commonSpellings = []Spelling{
 	Converted("-b --brokers --broker-list --bootstrap-servers", "--bootstrap-server", func(list string) (string, error) {
 		return "--bootstrap-server=" + credentials.ParseServers(list), nil
@@ -82,7 +83,7 @@ func splitOption(word string) (name, value string, inline bool) {
 
 func isOption(word string) bool { return len(word) > 1 && word[0] == '-' }
 
-// spelling returns the meaning of an option's name, or nil if it has none but its own.
+// spelling returns the Spelling for an option name, or nil if the name is not an alternative spelling.
 func (c *Command) spelling(name string) *Spelling {
 	for _, s := range slices.Concat(c.Spellings, c.sharedSpellings()) {
 		if slices.Contains(s.names, "-"+name) || slices.Contains(s.names, "--"+name) {
@@ -109,7 +110,8 @@ func (c *Command) takesValue(name string) bool {
 // leadingOptions may also come before the command.
 var leadingOptions = []string{"profile", "b", "brokers", "bootstrap-server", "command-config"}
 
-// locate splits words into the path of a command without subcommands, and the rest. leaf is nil if there is none.
+// locate finds the leaf command that words name, and returns it with its path and the remaining words. leaf is nil if
+// there is none.
 func (c *Command) locate(words []string) (leaf *Command, path, rest []string) {
 	for leaf = c; leaf != nil && leaf.Subcommands != nil; {
 		if len(words) == 0 || words[0] == "--" {
@@ -228,7 +230,7 @@ func (s *Spelling) apply(value string, hasValue bool) (string, error) {
 	return value, nil
 }
 
-// spellingsHelp lists those of some spellings that have an effect.
+// spellingsHelp formats spellings for the help, omitting the ignored and refused ones.
 func spellingsHelp(spellings []Spelling) (text string) {
 	for _, s := range spellings {
 		if names := slices.DeleteFunc(slices.Clone(s.names), func(n string) bool { return n == s.means }); s.means != "" && len(names) > 0 {

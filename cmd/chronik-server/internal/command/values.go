@@ -81,8 +81,7 @@ var minutesOrMonths = regexp.MustCompile(`^\+?[0-9.]+m$`)
 // AmbiguousAge reports whether an age could mean minutes or months.
 func AmbiguousAge(text string) bool { return minutesOrMonths.MatchString(text) }
 
-// Time returns the value of an option for ParseTime. It warns of an ambiguous age if the command changes data, or runs at
-// a terminal.
+// Time parses an option with ParseTime. It warns of an ambiguous age if the command changes data, or runs at a terminal.
 func (r *Run) Time(name string) (time.Time, bool) {
 	text := r.CLI.String(name)
 	t, ok := ParseTime(text, time.Now())
