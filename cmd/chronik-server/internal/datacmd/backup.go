@@ -63,7 +63,8 @@ func directOptions() []command.Option {
 	}
 }
 
-// backupTask has the cluster do something, and waits for as long as it answers.
+// backupTask starts a backup operation in the cluster and waits for it to finish, for as long as the cluster responds.
+// progress, which may be nil, formats the status line.
 func backupTask(r *command.Run, request message.BackupRequest, progress func(*admincall.BackupTask) string) (*admincall.BackupTask, error) {
 	t, err := command.Query(r, func(ctx context.Context) (*admin.BackupTask, error) {
 		return r.Client.Backups.StartTask(ctx, request)
@@ -82,7 +83,8 @@ func backupTask(r *command.Run, request message.BackupRequest, progress func(*ad
 	return &t.BackupTask, err
 }
 
-// directStores returns the stores that --from stands for, as restorepoint.Verifier needs them, or nil.
+// directStores returns a function that opens object stores without a cluster, in the form that restorepoint.Verifier
+// needs. It returns nil unless --from is set.
 func directStores(r *command.Run) (func(url string) (objectstore.Store, error), error) {
 	for _, name := range []string{"instance-role", "key-file"} {
 		if r.CLI.IsSet(name) && !r.CLI.IsSet("from") {

@@ -12,8 +12,8 @@ import (
 	"chronik/protocol/lag"
 )
 
-// groupFlight is the output of `group why`, in all formats.
-type groupFlight struct {
+// rebalanceReport is the output of `group why`, in all formats.
+type rebalanceReport struct {
 	admin.Rebalances `yaml:",inline"`
 	Delayed          []delayedTopic `json:"delayed,omitempty" yaml:"delayed,omitempty"`
 }
@@ -51,8 +51,8 @@ func printDelayed(s *term.Sheet, topics []delayedTopic) {
 	}
 }
 
-// MarshalYAML selects the yaml tags.
-func (f *groupFlight) MarshalYAML() (any, error) { return *f, nil }
+// MarshalYAML makes the YAML output use the yaml struct tags instead of the JSON names.
+func (f *rebalanceReport) MarshalYAML() (any, error) { return *f, nil }
 
 func groupWhy(r *command.Run) error {
 	history, err := command.Query(r, func(ctx context.Context) (*admin.Rebalances, error) {
@@ -61,8 +61,8 @@ func groupWhy(r *command.Run) error {
 	if err != nil {
 		return err
 	}
-	f := &groupFlight{Rebalances: *history}
-	// The rebalances are worth showing without the offsets.
+	f := &rebalanceReport{Rebalances: *history}
+	// Best effort: the rebalances are worth showing even if the offsets cannot be read.
 	_ = r.Do(func(ctx context.Context) error {
 		g, err := r.Client.Groups.DescribeOffsets(ctx, history.Group)
 		if err == nil {
@@ -74,7 +74,7 @@ func groupWhy(r *command.Run) error {
 }
 
 // table prints the rebalances for people, the newest last.
-func (f *groupFlight) table(s *term.Sheet) {
+func (f *rebalanceReport) table(s *term.Sheet) {
 	s.Line("group %s (%s): %s, epoch %d; coordinated by node %d since %s",
 		f.Group, f.Type, f.State, f.Epoch, f.Coordinator, f.Since.Local().Format(time.DateTime))
 	for _, w := range f.Waiting {
@@ -98,7 +98,8 @@ func (f *groupFlight) table(s *term.Sheet) {
 		case e.TookMs < -1:
 			took = "unknown"
 		case e.TookMs >= 0:
-			took, epoch, members = (time.Duration(e.TookMs) * time.Millisecond).String(), fmt.Sprint(e.Epoch), fmt.Sprint(e.Members)
+			took = (time.Duration(e.TookMs) * time.Millisecond).String()
+			epoch, members = fmt.Sprint(e.Epoch), fmt.Sprint(e.Members)
 		}
 		s.Cells(e.Began.Local().Format("2006-01-02 15:04:05.000"), took, epoch, members, e.Why)
 		for _, also := range e.Also {

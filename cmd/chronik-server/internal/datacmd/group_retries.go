@@ -16,7 +16,7 @@ import (
 	"chronik/protocol/config"
 )
 
-// retryOptions has the group config of each option of setup-retries.
+// retryOptions maps each option of setup-retries to the group config that it sets.
 var retryOptions = map[string]string{"backoff": config.RetryBackoff, "max-backoff": config.RetryBackoffMax,
 	"deliveries": admin.DeliveryLimit, "dead-letter-topic": config.DeadLetterTopic}
 

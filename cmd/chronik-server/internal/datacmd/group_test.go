@@ -13,7 +13,7 @@ import (
 
 func TestGroupWhyPrintsNoTerminalEscapes(t *testing.T) {
 	const text = "é\x1b[2J\r\n\t\x7f\u009b\u202e\U000e0001"
-	f := &groupFlight{}
+	f := &rebalanceReport{}
 	f.Flight = message.Flight{Group: text, Waiting: []string{text + "\x9b"},
 		Episodes: []message.Episode{{Why: text, Also: []string{text}}}}
 	var table, encoded strings.Builder
@@ -32,7 +32,7 @@ func TestGroupWhyPrintsNoTerminalEscapes(t *testing.T) {
 	if n := strings.Count(table.String(), `é\x1b[2J\r\n\t\x7f\u009b\u202e\U000e0001`); n != 4 {
 		t.Errorf("the text is shown %d times, want 4:\n%s", n, &table)
 	}
-	var decoded groupFlight
+	var decoded rebalanceReport
 	if err := json.Unmarshal([]byte(encoded.String()), &decoded); err != nil || decoded.Group != text {
 		t.Errorf("JSON decodes to %q: %v", decoded.Group, err)
 	}

@@ -22,7 +22,7 @@ type fieldReader struct {
 	// required makes an unavailable registry an error. A group would otherwise commit records that nobody has seen.
 	required            bool
 	reasons             map[string]bool
-	seen, matched       int64 // by where
+	seen, matched       int64 // records evaluated and accepted by --where
 	skipped, incomplete int64
 }
 
@@ -64,8 +64,8 @@ func (f *fieldReader) match(record admin.Record) (bool, error) {
 	return true, f.run.Ctx.Err()
 }
 
-// shown reports the problems of a record that is about to be printed.
-func (f *fieldReader) shown(v *recordview.View, failure error) error {
+// reportIncomplete reports the problems of a record that is about to be printed.
+func (f *fieldReader) reportIncomplete(v *recordview.View, failure error) error {
 	return f.report(v, &f.incomplete, v.Failure(recordview.ValuePart), v.Failure(recordview.KeyPart), failure)
 }
 

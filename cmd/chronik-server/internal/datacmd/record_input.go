@@ -22,7 +22,7 @@ type lineFormat struct {
 	headers           []admin.Header
 	partition         *int32
 	schemas           recordSchemas
-	// warning has at most one, about the first line.
+	// warning receives at most one message, about the first line.
 	warning chan string
 }
 
@@ -137,7 +137,8 @@ func (f *lineFormat) skips(line []byte, isText bool) bool {
 	return len(bytes.TrimSpace(line)) == 0 && (isText || !bytes.Contains(line, f.separator))
 }
 
-// checkPlain warns of what an editor may have added. Plain lines may be binary, so they are never changed.
+// checkPlain warns of a byte order mark or carriage return that an editor may have added. Plain lines may be binary, so
+// they are never changed.
 func (f *lineFormat) checkPlain(line []byte) {
 	switch head := line[:min(len(line), 4)]; {
 	case !bytes.Equal(textfile.Decode(head), head):

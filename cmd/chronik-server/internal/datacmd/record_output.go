@@ -62,12 +62,12 @@ func newRecordPrinter(r *command.Run) (p *recordPrinter, err error) {
 	return p, err
 }
 
-// onlyValues reports whether nothing else of a record is printed.
+// onlyValues reports whether only the records' values are printed.
 func (p *recordPrinter) onlyValues() bool {
 	return p.format == "table" && p.template == nil && p.columns == nil
 }
 
-// print returns once the records are written, since a group then commits them.
+// print writes records and flushes them before it returns, since with --group their offsets are committed next.
 func (p *recordPrinter) print(records []admin.Record) (err error) {
 	if p.terminal {
 		p.progress.Clear()
@@ -98,7 +98,7 @@ func (p *recordPrinter) write(record *admin.Record) error {
 	}
 }
 
-// writeValue writes a value unchanged only if that does not go to a terminal.
+// writeValue writes a value and a newline. Unprintable characters are escaped only on a terminal.
 func (p *recordPrinter) writeValue(value []byte) error {
 	if p.terminal {
 		value = []byte(term.Printable(string(value)))
@@ -119,7 +119,7 @@ func (p *recordPrinter) writeDocument(document any) error {
 	return err
 }
 
-// decodedRecord keeps the stored bytes, so that produce --json copies them.
+// decodedRecord is a record with its decoded key and value. It includes the stored bytes, so that produce --json can copy them.
 type decodedRecord struct {
 	*admin.Record
 	Decoded struct {
@@ -134,7 +134,7 @@ func (p *recordPrinter) writeDecoded(v *recordview.View) error {
 	if p.format != "table" {
 		record.Decoded.Key = v.Key()
 	}
-	if err := p.reader.shown(v, nil); err != nil {
+	if err := p.reader.reportIncomplete(v, nil); err != nil {
 		return err
 	}
 	if p.format == "table" {
@@ -158,7 +158,7 @@ func (p *recordPrinter) writeTemplate(v *recordview.View) (failure error) {
 		}
 		line = append(line, text...)
 	}
-	err := p.reader.shown(v, failure)
+	err := p.reader.reportIncomplete(v, failure)
 	if err == nil {
 		_, err = p.out.Write(line)
 	}
@@ -174,14 +174,15 @@ func (p *recordPrinter) writeRow(v *recordview.View) (failure error) {
 		}
 		row[i] = term.Printable(text)
 	}
-	err := p.reader.shown(v, failure)
+	err := p.reader.reportIncomplete(v, failure)
 	if err == nil {
 		p.table.add(row)
 	}
 	return err
 }
 
-// writeFields leaves out a column that cannot be evaluated, since null would be a claim about the record.
+// writeFields writes the columns as a JSON or YAML object. A column that cannot be evaluated is omitted, since null would
+// look like the field's value.
 func (p *recordPrinter) writeFields(v *recordview.View) (failure error) {
 	var fields []string
 	for _, c := range p.columns {
@@ -193,7 +194,7 @@ func (p *recordPrinter) writeFields(v *recordview.View) (failure error) {
 		name, _ := json.Marshal(c.Name) // a string always encodes
 		fields = append(fields, string(name)+":"+string(value))
 	}
-	if err := p.reader.shown(v, failure); err != nil {
+	if err := p.reader.reportIncomplete(v, failure); err != nil {
 		return err
 	}
 	return p.writeDocument(json.RawMessage("{" + strings.Join(fields, ",") + "}"))

@@ -54,7 +54,7 @@ func newEncoder(r *command.Run, p recordview.Part, subject string) (*recordview.
 	return reader.EncoderFor(r.Ctx, r.CLI.Args().First(), p, subject, version, r.CLI.String(part+"-message"))
 }
 
-// cut splits a line. A key in JSON may contain the separator.
+// cut splits a line into key and value. If keys have a schema, separators inside the key's JSON are skipped.
 func (s recordSchemas) cut(line, separator []byte) (key, value []byte, found bool) {
 	end := 0
 	if s.key != nil {

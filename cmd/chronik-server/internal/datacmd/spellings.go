@@ -90,7 +90,7 @@ var (
 
 var plainNumber = regexp.MustCompile(`^-?[0-9]+$`)
 
-// startOffset converts the names of positions. Other values get a prefix.
+// startOffset converts a named position, such as "earliest", to its option. Other supported values are appended to prefix.
 func startOffset(value, prefix string) (string, error) {
 	switch value {
 	case "beginning", "start", "earliest", "oldest":

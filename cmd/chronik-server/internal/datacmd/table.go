@@ -163,7 +163,7 @@ func showTables(s *term.Sheet, tables []admin.Table, locations bool) {
 				s.Line("%s: %s, last %s: %s", t.Topic, term.Plural(r.Rows, "row"), ago(r.LastMs), r.Reason)
 			}
 		}
-		// The catalog does not lead to the table of a deleted topic.
+		// A deleted topic's table is not in the catalog, so its location is always shown.
 		if t.State == admincall.TableOrphaned || (locations && t.State != admincall.TableDropping) {
 			s.Line("%s (%s): id %s, at %s", t.Topic, t.State, t.ID, term.Dash(t.Location+t.Metadata))
 		}
@@ -200,10 +200,11 @@ func dropTable(r *command.Run) error {
 	})
 }
 
-// keptTables tells what the deletion of topics does to their tables. It has each as it was before.
+// keptTables reports how deleting topics affects their Iceberg tables, which outlive them. It maps each topic to the state
+// of its table before the deletion.
 type keptTables map[string]admin.Table
 
-// listed returns the tables of a name, or none if the cluster does not tell.
+// listed returns the tables of all topics that have had this name, or nil on an error.
 func (keptTables) listed(ctx context.Context, r *command.Run, topic string) []admin.Table {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout/4)
 	defer cancel()

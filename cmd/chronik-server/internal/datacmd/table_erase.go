@@ -59,7 +59,7 @@ func runTableTask(r *command.Run, task *admin.TableTask, dryRun bool) (admincall
 	return r.Client.Tables.RunTask(ctx, task, dryRun, func(text string) { r.Progress.Report("%s", text) })
 }
 
-// someOf lists the first of a number of items.
+// someOf joins the first few items, and appends how many of total are left out.
 func someOf(items []string, total int) string {
 	const most = 10
 	items = items[:min(len(items), most)]

@@ -32,7 +32,7 @@ var keyFormats = map[string]func(string) ([]byte, error){
 	"base64": func(s string) ([]byte, error) { return base64.RawStdEncoding.DecodeString(strings.TrimRight(s, "=")) },
 }
 
-// keyList has the keys to erase. Messages name a key by its source, so that no script's log keeps it.
+// keyList holds the keys to erase. Messages identify a key by its option or file line, so that the key never ends up in a log.
 type keyList struct {
 	format  string
 	keys    [][]byte
@@ -87,7 +87,8 @@ func (l *keyList) addFile(path string) (err error) {
 	return nil
 }
 
-// unquoteCell removes the quotes of a spreadsheet's CSV. A JSON string with escapes stays, and equals its content anyway.
+// unquoteCell removes the CSV quoting that a spreadsheet adds. A JSON string with escapes is left as is, since it matches
+// the same key as its content.
 func unquoteCell(line string) string {
 	if !strings.HasPrefix(line, `"`) || (strings.Contains(line, `\`) && json.Valid([]byte(line))) {
 		return line

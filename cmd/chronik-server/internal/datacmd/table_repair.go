@@ -63,7 +63,7 @@ func repairTable(r *command.Run) error {
 	if err != nil {
 		return err
 	}
-	status.Lost = max(status.Lost, plan.Lost) // a later coordinator finds none
+	status.Lost = max(status.Lost, plan.Lost) // a coordinator that took over mid-repair reports no lost files
 	result := repairResult{resultOf(task, status, applied), status.Rows, status.Refilled, max(status.Rows-status.Refilled, 0)}
 	if !applied && plan.Rows > 0 {
 		result.Refilled, result.Gone = -1, -1

@@ -84,7 +84,7 @@ func produce(r *command.Run) error {
 	if term.IsTerminal(os.Stdin) {
 		r.Note("type one record per line; end with Ctrl-D")
 	}
-	// Reading standard input cannot be interrupted, so it is left behind if something else ends the command.
+	// Reading standard input cannot be interrupted, so the goroutine is abandoned if something else ends the command.
 	done := make(chan error, 1)
 	go func() {
 		err := format.feed(os.Stdin, p.MaxRecordBytes(), p.Write)
@@ -158,14 +158,16 @@ func consume(r *command.Run) error {
 	if err := r.CheckSeeds(); err != nil {
 		return err
 	}
-	// A pipe may lead to the same terminal, so progress needs the records to go to a file, or to be filtered here.
+	// Show progress only if the records go to a file, or are filtered for a terminal. A pipe may lead to the same terminal.
 	info, err := os.Stdout.Stat()
-	if q.ToEnd && ((printer.terminal && (q.Filter != "" || q.Match != nil)) || (err == nil && info.Mode().IsRegular())) {
+	filteredOnTerminal := printer.terminal && (q.Filter != "" || q.Match != nil)
+	toFile := err == nil && info.Mode().IsRegular()
+	if q.ToEnd && (filteredOnTerminal || toFile) {
 		q.Progress = func(scanned, total int64) { r.Progress.Update("%d of %d records scanned", scanned, total) }
 	}
 	q.Notice = func(text string) { r.Note("%s", text) }
 	err = r.Client.Records.Consume(r.Ctx, q, printer.print)
-	if errors.Is(err, context.Canceled) && !q.ToEnd && q.Max == 0 { // the only way to end it
+	if errors.Is(err, context.Canceled) && !q.ToEnd && q.Max == 0 { // Ctrl-C is the normal end of an unbounded read
 		return nil
 	}
 	return err

@@ -19,7 +19,7 @@ type trimResult struct {
 	*admin.TrimPlan
 	Before  string `json:"before,omitempty"` // the time of --before
 	Applied bool   `json:"applied"`
-	// RowsStay says that the topic has an Iceberg table, which a trim does not change.
+	// RowsStay is set if the topic has an Iceberg table, which a trim does not change.
 	RowsStay bool `json:"table_rows_stay,omitempty"`
 }
 
