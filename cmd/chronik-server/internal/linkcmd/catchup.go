@@ -11,15 +11,16 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// catchUp decides when the mirrors have what the source had at the first observation. A lag of 0 does not tell: it may
-// be stale, and a busy source never shows it.
+// catchUp decides when the mirrors contain everything that the source had when the wait began. A lag of 0 is no such test:
+// it may be stale, and a busy source never reaches it.
 type catchUp struct {
 	goals   map[admin.TopicPartition]*catchUpGoal
 	offsets freshness
 }
 
-// freshness counts the values of a time that the cluster reports. The first is from before the wait, and the second
-// may be that of a request that was under way. No clocks are compared.
+// freshness detects, without comparing clocks, that a timestamp reported by the cluster stems from a request sent after
+// the wait began. That takes three increasing values: the first predates the wait, and the second may come from a request
+// that was already in flight.
 type freshness struct {
 	last kafka.Timestamp
 	seen int
@@ -33,6 +34,7 @@ func (f *freshness) observe(t kafka.Timestamp) {
 
 func (f *freshness) fresh() bool { return f.seen >= 3 }
 
+// catchUpGoal is the source end offset that a mirror partition must reach. It is fixed once contact is fresh.
 type catchUpGoal struct {
 	contact freshness
 	end     kafka.Offset
@@ -46,10 +48,12 @@ func (g *catchUpGoal) reached(p admincall.LinkPartitionInfo) bool {
 	return g.contact.fresh() && p.End >= g.end
 }
 
-// contactPrecision hides that nodes derive the time from a duration, so that it jitters.
+// contactPrecision is the granularity, in milliseconds, to which contact times are rounded down. Nodes derive them from a
+// duration, so they jitter.
 const contactPrecision = 100
 
-// observe takes a status with all partitions. It fails if waiting cannot help.
+// observe processes a link status that includes all partitions. It describes what is still outstanding, or returns "" once
+// the link has caught up. It fails if waiting cannot help.
 func (c *catchUp) observe(l *admincall.LinkInfo) (waiting string, err error) {
 	if l.State == admincall.LinkPaused || l.State == admincall.LinkDeleted {
 		return "", fmt.Errorf("link %s cannot catch up: it is %s", l.Name, l.State)
@@ -87,7 +91,8 @@ func (c *catchUp) observe(l *admincall.LinkInfo) (waiting string, err error) {
 	return fmt.Sprintf("waiting for %s; lag: %s", term.Plural(behind, "partition"), lagText(l)), nil
 }
 
-// awaitOffsets comes after the records, since copied offsets are capped at the mirrors' ends.
+// awaitOffsets returns a wait message until the group offsets have been synced afresh. It is called only after the records
+// have caught up, since copied offsets are capped at the mirrors' end offsets.
 func (c *catchUp) awaitOffsets(l *admincall.LinkInfo) (waiting string) {
 	for _, x := range l.Syncs {
 		if x.Kind == admincall.SyncOffsets && len(unpromoted(l)) > 0 {

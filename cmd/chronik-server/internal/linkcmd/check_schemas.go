@@ -11,7 +11,7 @@ import (
 	"chronik/protocol/schemaclient"
 )
 
-// checkSchemas finds the source's schemas whose id or version this cluster's registry has given to another.
+// checkSchemas adds findings for source schemas whose id or version this cluster's registry uses for a different schema.
 func checkSchemas(r *command.Run, k *admin.LinkCheck, source *admin.Client) {
 	if err := compareSchemas(r, k, source); err != nil {
 		k.Add(admin.Warning, "schema ids could not be compared", "this command itself must read both registries", err.Error())
@@ -59,7 +59,7 @@ func compareSchemas(r *command.Run, k *admin.LinkCheck, source *admin.Client) er
 	return err
 }
 
-// findMovable reports and returns the conflicting versions that the link would move aside.
+// findMovable returns the conflicting local versions that the link would move to another subject, and adds a warning for each.
 func findMovable(r *command.Run, k *admin.LinkCheck, job schemaclient.Import, failures []schemaclient.Failure,
 ) (map[schemaapi.SubjectVersion]bool, error) {
 	follows, err := followedSubjects(r, k)
@@ -82,7 +82,8 @@ func findMovable(r *command.Run, k *admin.LinkCheck, job schemaclient.Import, fa
 	return movable, nil
 }
 
-// followedSubjects selects the subjects of future mirrors and, on a former primary or a pure standby, those without a topic.
+// followedSubjects returns a predicate for the subjects that would follow the source: those of the topics to be mirrored
+// and, on a former primary or a cluster with no topics of its own, those without a topic.
 func followedSubjects(r *command.Run, k *admin.LinkCheck) (func(subject string) bool, error) {
 	topics, err := command.Query(r, func(ctx context.Context) ([]admin.Topic, error) { return r.Client.Topics.List(ctx, false) })
 	own := map[string]bool{}

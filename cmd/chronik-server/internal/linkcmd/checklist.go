@@ -61,7 +61,7 @@ func otherProblems(l *admincall.LinkInfo) []string {
 	return admin.LinkProblems(&rest)
 }
 
-// acceptHint continues an error with the options that would accept open items.
+// acceptHint returns a suffix for an error message with the --accept options for the open items, or "" if there are none.
 func acceptHint(open checklist.List) string {
 	const most = 5
 	var options []string

@@ -14,12 +14,12 @@ import (
 	"chronik/protocol/extension"
 )
 
-// handBack is a command that gives writable topics back to the source.
+// handBack is the common flow of demote and end-drill, which turn writable topics back into mirrors of the source.
 type handBack struct {
 	call *extension.Call[admincall.LinkSelection, admincall.LinkOutcome]
 	// ask returns the question for the topics that a dry run has selected.
 	ask func(r *command.Run, topics []string) (string, error)
-	// none and done are the output without and with a change. done takes the topics.
+	// none is the output if no topic is selected. done is the output after a change, with %s for the topics.
 	none, done string
 }
 

@@ -4,10 +4,10 @@
 //	source.go   options that describe another cluster
 //	check.go    what a link would copy
 //	change.go   create, update, pause, resume, forward and delete
-//	status.go   list and status; catchup.go ends --wait
+//	status.go   list and status; catchup.go decides when --wait is over
 //	verify.go   comparing both sides
 //	promote.go  promotion and switchover
-//	checklist.go  what stands before a promotion
+//	checklist.go  the preconditions of a promotion
 //	demote.go   demote and end-drill
 //	offsets.go  copying a group's offsets by hand
 //	rescue.go   replaying or exporting what a promotion has left behind

@@ -15,7 +15,7 @@ import (
 
 const patternHelp = "PATTERN is a regular expression that must match a whole topic name, such as 'orders|billing.*'."
 
-var continues = "the cluster continues; repeat the command to watch, or stop it with " + remedy.CancelPromotion.With().String()
+var promotionContinuesHint = "the cluster continues; repeat the command to watch, or stop it with " + remedy.CancelPromotion.With().String()
 
 // linkNames is the command.NameSource of links.
 func linkNames(c *admin.Client, ctx context.Context) ([]string, error) { return c.Links.Names(ctx) }
@@ -91,7 +91,7 @@ func cutoverCommands() []command.Command {
 		},
 		{
 			Name: "promote", Args: "NAME", Run: promote, Complete: linkNames, Example: "kafka --topics orders",
-			Confirm: command.Ask, Timeout: time.Hour, WaitsFor: "the promotion", AfterInterrupt: continues,
+			Confirm: command.Ask, Timeout: time.Hour, WaitsFor: "the promotion", AfterInterrupt: promotionContinuesHint,
 			Summary: "wait until nothing is missing, and make mirrors writable",
 			Details: acceptHelp,
 			Options: []command.Option{topicsOption(), acceptOption(),
@@ -104,7 +104,7 @@ func cutoverCommands() []command.Command {
 		},
 		{
 			Name: "switchover", Args: "NAME", Run: switchover, Complete: linkNames, Example: "dr --reverse standby:9092",
-			Confirm: command.Ask, Timeout: time.Hour, WaitsFor: "the switchover", AfterInterrupt: continues,
+			Confirm: command.Ask, Timeout: time.Hour, WaitsFor: "the switchover", AfterInterrupt: promotionContinuesHint,
 			Summary: "make this standby the primary, and its Chronik source the standby",
 			Details: acceptHelp,
 			Options: append(clusterOptions("reverse", "this cluster's addresses, as the source reaches them"), acceptOption()),

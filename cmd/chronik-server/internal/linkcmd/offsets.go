@@ -27,7 +27,8 @@ func copyOffsets(r *command.Run) error {
 	to := r.Client
 	question := "take the offsets of group %q from %s, and overwrite those"
 	if back {
-		from, to, question = to, from, "overwrite the offsets of group %q in %s with those"
+		from, to = to, from
+		question = "overwrite the offsets of group %q in %s with those"
 	}
 	plan, err := command.Query(r, func(ctx context.Context) (*admin.ResetPlan, error) {
 		return to.Links.PlanOffsetCopy(ctx, from, link, group)

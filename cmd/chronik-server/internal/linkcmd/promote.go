@@ -98,7 +98,7 @@ func switchover(r *command.Run) error {
 		topicsText(unpromoted(link)), link.SourceID))
 }
 
-// promotionResult has the topics of a promotion with their partitions.
+// promotionResult is the output of promote and switchover: the affected topics with their partitions.
 type promotionResult struct {
 	Link   string                    `json:"link"`
 	Topics []admincall.LinkTopicInfo `json:"topics"`
@@ -193,7 +193,8 @@ func cancelPromotion(r *command.Run, req admincall.LinkPromoteRequest) error {
 	})
 }
 
-// startPromotion supplies the addresses for the first switchover of a cluster that needs no credentials.
+// startPromotion sends the request. If a first switchover lacks addresses for the reverse link, and the command uses
+// neither TLS nor SASL, it retries with this cluster's advertised addresses.
 func startPromotion(r *command.Run, req admincall.LinkPromoteRequest) (admincall.LinkTopics, error) {
 	started, err := call(r, admincall.LinkPromote, req)
 	if !errors.Is(err, admin.ErrNoReverse) || req.Reverse != nil || r.Credentials.TLS != nil || r.Credentials.Mechanism != "" {
@@ -236,7 +237,7 @@ func awaitPromotion(r *command.Run, req admincall.LinkPromoteRequest) (link *adm
 	})
 	switch {
 	case errors.Is(err, errStillWaiting):
-		return nil, fmt.Errorf("%w; %s", err, continues)
+		return nil, fmt.Errorf("%w; %s", err, promotionContinuesHint)
 	case err == nil && len(link.Topics) < len(started.Topics):
 		return nil, fmt.Errorf("a topic was deleted during the promotion; see %s", r.Suggest("link status %s", req.Name))
 	}

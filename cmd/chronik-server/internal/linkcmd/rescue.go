@@ -45,7 +45,7 @@ type rescuer struct {
 	// stranded is set if the records are at a Kafka source, rather than in diverged topics here.
 	stranded bool
 	selected []admincall.LinkTopicInfo
-	// omitted are the topics that may have other parts of the selected ones' transactions.
+	// omitted are unselected topics that may hold further records of the selected topics' transactions.
 	omitted []string
 	rescue  admin.Rescue
 	target  string // names the cluster of rescue.To
@@ -110,7 +110,8 @@ func (x *rescuer) selectTopics() error {
 	return nil
 }
 
-// match selects either diverged topics or those with newer records at the source, which go in opposite directions.
+// match selects the topics to rescue: either diverged topics here, or topics with newer records at the source. One run
+// handles only one kind, since their records are copied in opposite directions.
 func (x *rescuer) match(pattern string) error {
 	matcher, _ := cluster.TopicPattern(pattern)
 	var diverged, stranded []admincall.LinkTopicInfo
@@ -143,7 +144,7 @@ func (x *rescuer) match(pattern string) error {
 	return nil
 }
 
-// connect chooses the clusters. An export of diverged topics needs only this one.
+// connect chooses the clusters to read from and write to, and dials the source. Exporting diverged topics needs no source.
 func (x *rescuer) connect() (disconnect func(), err error) {
 	x.rescue = admin.Rescue{From: x.Client, Schemas: !x.stranded, Timeout: x.Timeout,
 		Overwrite: x.CLI.Bool("overwrite"), SchemasOnly: x.CLI.Bool("schemas-only"),
@@ -168,7 +169,8 @@ func (x *rescuer) connect() (disconnect func(), err error) {
 	case writableHere: // after a switchover back
 		x.rescue.To, x.rescue.Former = x.Client, source
 	default:
-		x.rescue.To, x.rescue.Former, x.target = source, x.Client, "cluster "+x.link.SourceID
+		x.rescue.To, x.rescue.Former = source, x.Client
+		x.target = "cluster " + x.link.SourceID
 	}
 	return disconnect, nil
 }
@@ -215,7 +217,7 @@ func (x *rescuer) printPlan(s *term.Sheet) {
 	printSection(s, "notes:", warnings)
 }
 
-// records counts those of the topics without a problem.
+// records returns the number of records to rescue, excluding topics with a problem.
 func (x *rescuer) records() (n int64) {
 	for _, t := range x.Topics {
 		if t.Problem == "" {
@@ -290,7 +292,7 @@ func (x *rescuer) export(dir string) error {
 	return vfs.SyncDirs(vfs.OS{}, []string{dir, filepath.Dir(filepath.Clean(dir))})
 }
 
-// exportTopic writes the schemas first, so that a file of records is never without them.
+// exportTopic writes a topic's schemas and then its records, so that a record file never exists without its schemas.
 func (x *rescuer) exportTopic(ctx context.Context, t *admin.RescueTopic, base string) error {
 	schemas, err := t.ExportSchemas(ctx)
 	if err == nil && len(schemas) > 0 {
@@ -304,7 +306,8 @@ func (x *rescuer) exportTopic(ctx context.Context, t *admin.RescueTopic, base st
 	})
 }
 
-// writeFile gives a file its name only when it is complete and durable, since the topic may be deleted next.
+// writeFile writes and syncs a temporary file, and then renames it. A partial export must never look complete, since the
+// user may delete the topic next.
 func (x *rescuer) writeFile(base, extension string, fill func(io.Writer) error) error {
 	f, err := os.CreateTemp(filepath.Dir(base), "incomplete-")
 	if err != nil {

@@ -47,7 +47,7 @@ func namesCluster(r *command.Run, option string) bool {
 	return r.CLI.IsSet(option) || r.CLI.IsSet(option+"-config")
 }
 
-// readCluster reads clusterOptions. fallback applies if they have no address.
+// readCluster parses the options of clusterOptions. fallback supplies the addresses if the options give none.
 func readCluster(r *command.Run, option string, fallback []string) (*remote, error) {
 	for _, name := range []string{option, option + "-config"} {
 		if r.CLI.IsSet(name) && r.CLI.String(name) == "" {
@@ -71,7 +71,8 @@ func (c *remote) dial() (*admin.Client, func(), error) {
 	return command.Dial(c.login, "chronik-link-command", c.Servers...)
 }
 
-// warnOfExposure is for credentials that are about to be sent to the cluster.
+// warnOfExposure warns if the link's credentials are about to be sent without TLS, or rely on a token file that the nodes
+// may not reread.
 func (c *remote) warnOfExposure(r *command.Run) {
 	if r.Credentials.TLS == nil && (c.SASL != nil || (c.TLS != nil && c.TLS.Key != "")) {
 		r.Note("warning: the link's credentials are sent to %s without TLS", r.Seeds)

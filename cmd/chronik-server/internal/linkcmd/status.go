@@ -40,7 +40,7 @@ func describeSelected(r *command.Run, partitions bool) (*admincall.LinkInfo, err
 	return link, err
 }
 
-// watch repeats a poll, also through outages of the cluster, until it fails or waits for nothing.
+// watch calls poll until it returns "" or a permanent error, or until limit has passed. It retries through cluster outages.
 func watch(r *command.Run, limit time.Duration, poll func() (waiting string, err error)) error {
 	ctx, cancel := context.WithTimeout(r.Ctx, limit)
 	defer cancel()
@@ -180,7 +180,7 @@ func printLink(r *command.Run, s *term.Sheet, l *admincall.LinkInfo, partitions 
 	printSection(s, "problems:", otherProblems(l))
 }
 
-// printPartitions has the distance between the ends in a column with the title gap.
+// printPartitions prints the partitions' end offsets here and at the source. gap is the heading of their difference.
 func printPartitions(s *term.Sheet, topics []admincall.LinkTopicInfo, gap string) {
 	s.Line("")
 	s.Row("TOPIC", "PARTITION", "END", "SOURCE END", gap, "LAST CONTACT")
