@@ -69,7 +69,7 @@ func TestSalvageKeepsTopicWhoseRenameIsLost(t *testing.T) {
 	}
 	births := []wal.Birth{{Group: old.Partitions[0].Group, Name: "orders-0", Topic: old.ID},
 		{Group: l.image.NextGroup, Name: "orders-0", Topic: kafka.TopicID{51}}}
-	s.Adopt(births, l.image.Nodes[1], nil)
+	s.RecreatePartitions(births, l.image.Nodes[1], nil)
 	for _, b := range births {
 		if !Names(s.Image, &b) {
 			t.Errorf("group %d has no topic", b.Group)

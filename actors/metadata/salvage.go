@@ -169,10 +169,11 @@ func (s *Salvaged) displace(t *cluster.Topic) {
 // usualInternalPartitions is the default number of partitions of internal topics, by which their keys were placed.
 const usualInternalPartitions = 50
 
-// Adopt adds the partitions of stored replicas whose creation record is lost, and returns the topics that it
+// RecreatePartitions adds the partitions of stored replicas whose creation record is lost, and returns the topics that it
 // had to create. These never expire, since their configs are unknown. births are ordered by group; an unknown topic id is
 // zero.
-func (s *Salvaged) Adopt(births []wal.Birth, node *cluster.Node, findID func(wal.Birth) kafka.TopicID) (created []string) {
+func (s *Salvaged) RecreatePartitions(births []wal.Birth, node *cluster.Node, findID func(wal.Birth) kafka.TopicID,
+) (created []string) {
 	im := s.Image
 	for _, b := range births {
 		im.NextGroup = max(im.NextGroup, b.Group+1)

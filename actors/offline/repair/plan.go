@@ -180,7 +180,7 @@ func (p *Plan) planMetadata() error {
 			return v.Registration() != p.Format.Replica && v.Registration() >= p.image.RecoveredBelow && len(p.image.Retired) == 0
 		})
 	}
-	p.Recreated = m.Adopt(births, p.image.NodeByReplica(p.Format.Replica), func(b wal.Birth) kafka.TopicID {
+	p.Recreated = m.RecreatePartitions(births, p.image.NodeByReplica(p.Format.Replica), func(b wal.Birth) kafka.TopicID {
 		return p.topicID(m, b, births)
 	})
 	p.keepTiering()
