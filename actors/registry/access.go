@@ -13,14 +13,14 @@ var describeTopic = gate.On(acl.Topic, acl.Describe)
 
 // access makes the ACL decisions of one request.
 type access struct {
-	gate   *gate.Gate // nil: the node itself asks
+	gate   *gate.Gate // nil for an internal request, which bypasses ACLs
 	caller gate.Subject
 	// stale is set if a subject's visibility could not be decided. The whole request then fails.
 	stale error
 }
 
-// authorize checks a route's operation on the subject's topic, or else on the cluster. Any user may Describe what
-// names no subject; such routes reach subjects only through visible.
+// authorize checks a route's operation on the subject's topic or, without a subject, on the cluster. Describe routes without
+// a subject are open to all users, so their handlers must filter subjects with visible.
 func (a *access) authorize(r *request) error {
 	switch {
 	case r.needs == 0:
@@ -78,7 +78,7 @@ func (a *access) mayRead(subjects []string) bool {
 	return a.onSubject(acl.Describe, subjects[max(slices.IndexFunc(subjects, a.visible), 0)]) == nil
 }
 
-// userOf returns whose share of memory a caller uses.
+// userOf returns the user whose memory share a caller is charged to, or "" for an anonymous caller.
 func userOf(caller gate.Subject) string {
 	if caller.Principal == acl.Anonymous {
 		return ""

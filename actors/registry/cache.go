@@ -11,13 +11,15 @@ import (
 	"chronik/protocol/must"
 )
 
-// cacheKey appends the key of a parsed schema. That of a response is its path, which is UTF-8, so the two never collide.
+// cacheKey appends the cache key of a parsed schema to b. It starts with 0xff, so it never collides with the key of a
+// response, which is a UTF-8 path.
 func (k Key) cacheKey(b []byte) []byte {
 	b = binary.BigEndian.AppendUint32(append(b, 0xff), uint32(k.ID))
 	return append(append(b, k.GUID[:]...), k.Context...)
 }
 
-// cached is a response with the subjects of its readers, or a parsed schema. Only used changes.
+// cached is a cache item: either a response with the subjects that grant access to it, or a parsed schema. It is immutable
+// except for the used flag.
 type cached struct {
 	packed  string // the body, unless there is a source
 	source  *row   // see result
@@ -40,7 +42,8 @@ func (c *cached) body() []byte {
 	return unpack(c.packed)
 }
 
-// cachedBytes estimates an item with its places in the map and the clock, and sourceBytes a row without its strings.
+// cachedBytes estimates the overhead of an item, including its map and clock entries. sourceBytes estimates a row without
+// its strings.
 const cachedBytes, sourceBytes = 160, 176
 
 func (c *cached) size(k string) int64 {
@@ -57,7 +60,7 @@ func (c *cached) size(k string) int64 {
 	return int64(n)
 }
 
-// cache has answers of one revision. It evicts by the CLOCK algorithm, and is safe for concurrent use.
+// cache holds the answers of one revision. It evicts by the CLOCK algorithm, and is safe for concurrent use.
 type cache struct {
 	limit int64
 	bytes atomic.Int64
@@ -90,7 +93,7 @@ func (c *cache) advance(to revision) {
 	}
 }
 
-// put ignores an answer of another revision.
+// put adds an item, evicting others as needed. It ignores an item that is too large, outdated or from another revision.
 func (c *cache) put(k string, item *cached, from *frame) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -100,7 +103,7 @@ func (c *cache) put(k string, item *cached, from *frame) {
 	if c.items == nil {
 		c.items = map[string]*cached{}
 	}
-	k = strings.Clone(k) // a path is part of its request
+	k = strings.Clone(k) // a path is a substring that would keep its request alive
 	if old := c.items[k]; old != nil {
 		c.bytes.Add(-old.size(k))
 	} else {

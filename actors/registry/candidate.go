@@ -30,7 +30,9 @@ func (x *execution) readCandidate(deleted bool) (c *candidate, err error) {
 		if last.Text == "" || (c.Metadata == nil && c.RuleSet == nil) {
 			return nil, schemaapi.Errorf(schemaapi.InvalidSchema, `empty schema; send its text as a string in the field "schema"`)
 		}
-		c.Type, c.Text, c.References = last.Type, last.Text, last.References // only metadata or rules change
+		// Only the metadata or rules change.
+		c.Type, c.Text = last.Type, last.Text
+		c.References = last.References
 	}
 	if c.Type, err = schema.ParseType(string(c.Type)); err != nil {
 		return nil, err
@@ -45,8 +47,8 @@ func (x *execution) latestDefinition() (d schema.Definition) {
 	return d
 }
 
-// find returns the subject's latest version that has the candidate, or nil. Clients repeat their schemas whenever
-// they start, so it parses only if the text is not stored as it is.
+// find returns the subject's latest version that matches the candidate, or nil. Clients resend their schemas whenever they
+// start, so it tries an exact match of the text before parsing.
 func (x *execution) find(c *candidate, deleted bool) (*row, error) {
 	as := canonical
 	if x.flag("normalize") || (c.config.Normalize != nil && *c.config.Normalize) {
@@ -79,7 +81,7 @@ func (x *execution) find(c *candidate, deleted bool) (*row, error) {
 	return nil, nil
 }
 
-// findUnnormalized returns the subject's latest version that was stored in another order than d, which is normalized.
+// findUnnormalized returns the subject's latest version that equals the normalized schema d once it is normalized too.
 func (x *execution) findUnnormalized(c *candidate, d schema.Definition, deleted bool) (*row, error) {
 	excerpt := table{}
 	context := x.context
@@ -103,7 +105,7 @@ func (x *execution) findUnnormalized(c *candidate, d schema.Definition, deleted 
 	out, err := x.offload(string(input), excerpt, cost, func() (outcome, error) {
 		v := versions[0]
 		versions = versions[1:]
-		// One that no longer parses, for a lost reference, cannot be d.
+		// A schema that no longer parses, because a reference was lost, cannot equal d.
 		if parsed, err := schema.ParseLax(excerpt[v.schemaKey()].definition(), excerpt.resolver(context)); err == nil {
 			if stored := parsed.Normalized(); d.Equal(stored) || c.inheriting(d, stored).Equal(stored) {
 				return outcome{version: v}, nil
@@ -117,7 +119,8 @@ func (x *execution) findUnnormalized(c *candidate, d schema.Definition, deleted 
 	return out.version, err
 }
 
-// inheriting adds the metadata and rules of the config, and those of a previous version if d has none.
+// inheriting returns d with the config's metadata and rules merged into the candidate's, or into those of previous if the
+// candidate has none.
 func (c *candidate) inheriting(d, previous schema.Definition) schema.Definition {
 	d.Metadata = schema.MergeMetadata(c.config.DefaultMetadata, cmp.Or(c.Metadata, previous.Metadata))
 	d.Metadata = schema.MergeMetadata(d.Metadata, c.config.OverrideMetadata)
@@ -139,15 +142,15 @@ func (x *execution) versionWith(d schema.Definition, deleted bool) *row {
 // idsOf returns a schema's ids in the request's context. Only imports can give it several.
 func (x *execution) idsOf(d schema.Definition) (ids []int32) {
 	for _, s := range x.state.byGUID[d.GUID()] {
-		if s.name == x.context && x.holds(s, d) {
+		if s.name == x.context && x.sameSchema(s, d) {
 			ids = append(ids, s.number)
 		}
 	}
 	return ids
 }
 
-// holds reports whether a stored schema is d, or is an import whose canonical form is d.
-func (x *execution) holds(s *row, d schema.Definition) bool {
+// sameSchema reports whether a stored schema equals d, or is an import whose canonical form equals d.
+func (x *execution) sameSchema(s *row, d schema.Definition) bool {
 	if s.definition().Equal(d) {
 		return true
 	}

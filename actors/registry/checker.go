@@ -14,7 +14,8 @@ import (
 )
 
 const (
-	// inlineBytes is how much a run of a query may parse on the shard.
+	// inlineBytes is how many bytes of schemas one execution of a query may parse on the shard. The rest is left to the
+	// checker.
 	inlineBytes = 16 << 10
 	// checkTimeout ends a query's jobs before its node stops waiting.
 	checkTimeout = registrycall.RequestTimeout - 2*time.Second
@@ -29,8 +30,8 @@ var (
 		"checking schemas took more than %v; try again, or use a level that is not transitive", checkTimeout)
 )
 
-// task is a query with the slow work that was done for it. When a query needs more, it is undone, the checker runs
-// the job, and the query runs again from its start. So the shard stays free, and each query is still atomic.
+// task is a query with the memoized results of its slow jobs. When the query needs a new job, its changes are rolled back,
+// the checker runs the job, and the query restarts. This keeps the shard responsive and each query atomic.
 type task struct {
 	*frame
 	clock    env.Clock
@@ -40,7 +41,7 @@ type task struct {
 
 func (t *task) expired() bool { return t.clock.Monotonic() >= t.deadline }
 
-// job parses or compares schemas. Its outcome holds while the state has the same excerpt.
+// job parses or compares schemas. Its outcome stays valid as long as the rows in excerpt are unchanged in the state.
 type job struct {
 	task    *task
 	excerpt table                   // the rows that it may read
@@ -74,7 +75,8 @@ func (j *job) run() {
 	}
 }
 
-// offload returns the outcome of work, or suspends the query. input identifies all that work uses besides the excerpt.
+// offload returns the memoized outcome of work, runs it inline if it is cheap, or else suspends the query and returns
+// errSuspended. input is the memoization key, and must cover everything that work reads besides the excerpt.
 func (x *execution) offload(input string, excerpt table, cost int, work func() (outcome, error)) (outcome, error) {
 	j := x.task.jobs[input]
 	switch {

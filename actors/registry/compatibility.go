@@ -11,7 +11,8 @@ import (
 
 const maxMessages = 20
 
-// compare checks that a candidate is valid, and compatible with those of some versions that its config selects.
+// compare checks that a candidate is valid, and compatible with the given versions as far as its compatibility config
+// requires.
 func (x *execution) compare(c *candidate, versions []*row) (problems, warnings []string, err error) {
 	versions, err = x.predecessors(c, versions)
 	if err != nil {
@@ -25,7 +26,7 @@ func (x *execution) compare(c *candidate, versions []*row) (problems, warnings [
 		input = fmt.Append(input, " ", v.number)
 		cost += inlineBytes // even small schemas can take long to compare
 	}
-	var next weak.Pointer[schema.Schema] // no budget covers it while the job waits for its next turn
+	var next weak.Pointer[schema.Schema] // weak, since no budget covers it while the job waits for its next turn
 	var found outcome
 	out, err := x.offload(string(input), excerpt, cost, func() (_ outcome, err error) {
 		parsed := next.Value()

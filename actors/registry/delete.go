@@ -72,7 +72,8 @@ func (x *execution) remove(versions []*row) error {
 	return nil
 }
 
-// checkUnreferenced counts soft-deleted referrers against a permanent deletion, since their ids still resolve.
+// checkUnreferenced returns an error if another version references v. Soft-deleted referrers block a permanent deletion,
+// since their ids still resolve.
 func (x *execution) checkUnreferenced(v *row) error {
 	users := selected(x.state.usesOf(x.state.referrers[v.key]), v.deleted)
 	if len(users) == 0 {

@@ -26,7 +26,7 @@
 //  2. The shard answers only after an append or a read barrier that began after the query arrived, except for what a cache
 //     may answer. A node that knows no topic answers only after a metadata barrier.
 //  3. Caches hold only schemas that were found by id or GUID. They are emptied by each deletion and each new leader.
-//     A node that is cut off from the leader goes on serving them.
+//     A node that is cut off from the leader keeps serving them.
 //  4. A request changes everything or nothing: its records are in one batch.
 //  5. A handler runs only after the operation of its route was authorized, and can write only if the route has an
 //     audit event. No response shows a subject that the caller may not describe, except in a schema's references.

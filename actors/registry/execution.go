@@ -13,7 +13,7 @@ import (
 	"chronik/protocol/schemaapi"
 )
 
-// execution runs one query against the state. It changes the state at once, and leaves it unchanged if it fails.
+// execution runs one query against the state. Changes are applied immediately, and rolled back if the query fails.
 type execution struct {
 	*request
 	access
@@ -23,13 +23,13 @@ type execution struct {
 	losses  int64  // see lossCount
 	lineage string // see lineageOf
 	level6  bool   // the cluster has feature level 6
-	memory  int64  // the limit of the state
+	memory  int64  // the state's memory limit in bytes
 
 	changes          []change
 	grown            int64 // bytes that they add
 	printed, inlined int   // bytes of schemas: all that were printed; those parsed in this run
 	suspended        *job
-	undecided        error    // why two schemas could not be told apart
+	undecided        error    // why two schemas could not be compared
 	detail           string   // for the audit log
 	readers          []string // see result
 	source           *row     // see result
@@ -39,7 +39,7 @@ type execution struct {
 // handler returns the body of a response.
 type handler func(*execution) ([]byte, error)
 
-// run returns nil if the query is suspended.
+// run executes the query and returns its result, or nil if the query is suspended.
 func (x *execution) run() *result {
 	body, err := x.respond(x.task.Query)
 	if x.suspended != nil {
@@ -84,7 +84,7 @@ func (x *execution) refuseFull(problem, advice string) error {
 	return schemaapi.Errorf(schemaapi.NotPermitted, "%s; %s", problem, advice)
 }
 
-// put stores a row on the caller's account.
+// put stores a row, and charges its memory to the caller.
 func (x *execution) put(r *row) {
 	r.owner = userOf(x.caller)
 	x.set(r.key, r)
@@ -106,7 +106,7 @@ func (x *execution) set(k key, r *row) {
 	}
 }
 
-// apiError gives the errors of package schema their codes.
+// apiError converts an error to a REST API error, assigning codes to the errors of package schema.
 func apiError(err error) *schemaapi.Error {
 	var known *schemaapi.Error
 	switch {

@@ -44,7 +44,7 @@ type Key struct {
 	GUID    schema.GUID `json:"guid,omitzero"`
 }
 
-// query is a Call, or with Key a Resolve.
+// query is the form in which a registrycall.Call, or a registrycall.Resolve if Key is set, is sent to the shard.
 type query struct {
 	Method   string `json:"method,omitempty"`
 	Path     string `json:"path,omitempty"`
@@ -80,7 +80,7 @@ func (q *query) access(g *gate.Gate) access {
 
 func (q *query) user() string { return userOf(gate.Subject(q.Caller)) }
 
-// client is who takes turns with others: a user or, without a login, a host.
+// client returns the key for fair queuing: the user or, for an anonymous caller, the host.
 func (q *query) client() string { return cmp.Or(q.user(), q.Caller.Host) }
 
 // size estimates the memory of a query that waits.
@@ -91,7 +91,7 @@ func (q *query) size() int64 {
 // result answers a query.
 type result struct {
 	Status int `json:"status"`
-	// Retry says that the query has had no effect, and may succeed soon. InDoubt says that it may have had one.
+	// Retry is set if the query had no effect, and may succeed soon. InDoubt is set if it may have taken effect.
 	Retry   bool `json:"retry,omitempty"`
 	InDoubt bool `json:"inDoubt,omitempty"`
 	// Changed and Detail are for the audit log.

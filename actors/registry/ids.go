@@ -16,21 +16,22 @@ const (
 	// lossIDs is how many ids are skipped for each loss: more than the lost records can have used. A recovery
 	// counts as 110 losses.
 	lossIDs = 100_000
-	// metadataLoss is how many losses one of the metadata counts as, since it can hide unclean elections.
+	// metadataLoss is the weight of a metadata loss in lossCount. It counts as several losses, since it can hide unclean
+	// elections.
 	metadataLoss = 10
 )
 
-// skipEpoch is when the first skip of a context begins to count seconds.
+// skipEpoch is the origin of the timestamps of id skips. A context's first skip counts the seconds since then; see nextID.
 var skipEpoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// lossCount grows whenever committed records of the registry may have been lost. The epoch shows a loss in the log.
-// The image shows one that may have taken the topic with it.
+// lossCount returns a number that grows whenever committed registry records may have been lost. The leader epoch reveals
+// losses within the log, and the metadata image reveals losses that may have included the whole topic.
 func lossCount(im *cluster.Image, epoch kafka.LeaderEpoch) int64 {
 	return int64(epoch)/cluster.LossTerms + metadataLoss*im.Losses()
 }
 
-// lineageOf changes when the object store shows that another copy of the cluster has run, and may have given out ids.
-// Nothing else reveals that the files of all nodes were put back.
+// lineageOf returns a string that changes when the object store shows that another copy of the cluster has run, and may have
+// assigned ids. Nothing else reveals that all nodes were rolled back to older files.
 func lineageOf(im *cluster.Image) string {
 	f := im.Fence()
 	if f.Era() == 0 && f.Copy == "" {
@@ -39,7 +40,7 @@ func lineageOf(im *cluster.Image) string {
 	return strconv.FormatUint(f.Era(), 10) + "/" + f.Copy
 }
 
-// highestIDs has the highest id of some rows, by context.
+// highestIDs maps each context to the highest schema id among the rows added.
 type highestIDs map[string]int32
 
 func (h highestIDs) add(r *row) {
@@ -55,11 +56,12 @@ func (h highestIDs) add(r *row) {
 	}
 }
 
-// nextID returns a context's next id, which may be out of range, and the second of the latest skip before it.
+// nextID returns a context's next schema id, which may be out of range, and the time of the latest skip in seconds since
+// skipEpoch. After a possible data loss it skips ids, since the lost records may have assigned them.
 //
-// A skip is proportional to the losses, so it also passes the ids after an earlier skip whose record is lost. Two
-// restores of one point count the same losses, and only the time tells them apart: so it adds an id for each second
-// since the previous skip. A context without a counter may have lost it.
+// A skip is proportional to the number of losses, so it also clears the ids assigned after an earlier skip whose record was
+// lost. Two restores of one restore point count the same losses and differ only in time, so a skip also adds one id for each
+// second since the previous skip. Contexts without a counter skip too, since the counter may have been lost.
 func (x *execution) nextID(context string) (id, skippedAt int64) {
 	var counter row
 	if r := x.state.rows[key{kind: kindCounter, name: context}]; r != nil {

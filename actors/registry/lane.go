@@ -2,11 +2,12 @@ package registry
 
 import "chronik/actors/node/budget"
 
-// lane bounds the attempts of one class of requests. So their responses fit into a link's queue, and look-ups do not
-// wait for lists or compatibility checks. Clients take turns.
+// lane limits the concurrent attempts of one class of requests, so that their responses fit into a peer connection's queue,
+// and look-ups do not wait for lists or compatibility checks. Clients are served round-robin.
 type lane struct {
-	room int
-	// reserve is further room for clients without an attempt, so that they do not wait for another's slow ones.
+	room int // free slots; negative while the reserve is in use
+	// reserve is the number of extra slots for clients with no attempt in flight, so that they do not wait for another
+	// client's slow requests.
 	reserve int
 	ready   budget.FairQueue[string, *pending]
 	active  map[string]int // attempts by client
@@ -18,7 +19,7 @@ func newLane(room, reserve int) lane {
 
 func (l *lane) push(p *pending) { l.ready.Push(p.query.client(), p) }
 
-// start returns the next request for which there is room, or nil. end gives the room back.
+// start returns the next request for which a slot is free, or nil. end releases the slot.
 func (l *lane) start() *pending {
 	if l.room+l.reserve == 0 {
 		return nil

@@ -35,7 +35,7 @@ const retryEvery = 50 * time.Millisecond
 
 var errNoLeader = schemaapi.Errorf(schemaapi.NoLeader, "the schema registry has no leader; try again, or run `chronik-server cluster doctor`")
 
-// manager takes a node's requests to the shard, wherever it is, and repeats them when the leader changes.
+// manager forwards a node's requests to the shard, local or remote, and retries them when the leader changes.
 type manager struct {
 	*Service
 	box    *ask.Box
@@ -51,7 +51,7 @@ type manager struct {
 	refusal                 string // why the topic could not be created
 }
 
-// pending is a Call or a Resolve without a reply.
+// pending is a Call or a Resolve that has not been answered yet.
 type pending struct {
 	to       message.ReplyTo
 	query    *query
@@ -59,7 +59,7 @@ type pending struct {
 	lane     *lane
 	deadline time.Duration
 	last     *result // of the last attempt
-	doubted  bool    // an attempt may have changed the registry
+	inDoubt  bool    // an attempt may have changed the registry
 	creates  bool    // it needs the topic
 
 	leader *cluster.Leadership // whose answer it waits for, or nil
@@ -197,7 +197,7 @@ func (m *manager) attempt(ctx actor.Context, p *pending) {
 	}
 }
 
-// ask sends a query to the shard's node. On this one, it is not encoded.
+// ask sends a query to the shard's node. A local query is not encoded.
 func (m *manager) ask(ctx actor.Context, to wal.ReplicaID, q *frame) {
 	if to == m.node.Self() {
 		ctx.Send(ctx.Self(), q)
@@ -218,6 +218,8 @@ func (m *manager) ask(ctx actor.Context, to wal.ReplicaID, q *frame) {
 	peerlink.SchemaQuery.Ask(m.box, m.node, to, registrycall.RequestTimeout, q.encode(), done)
 }
 
+// caughtUp continues an attempt after a metadata barrier. If there is still no topic, the query runs against an empty
+// registry.
 func (m *manager) caughtUp(ctx actor.Context, token uint64, caught bool) {
 	if l, _ := m.leader(); l != nil || !caught {
 		m.settle(ctx, token, retry(errNoLeader))
@@ -226,6 +228,7 @@ func (m *manager) caughtUp(ctx actor.Context, token uint64, caught bool) {
 	}
 }
 
+// ranEmpty handles the result of a query against an empty registry. A query that would write triggers the topic's creation.
 func (m *manager) ranEmpty(ctx actor.Context, job *emptyJob) {
 	if p := m.active[job.token]; p != nil && job.result.Changed {
 		p.creates = true
@@ -234,7 +237,8 @@ func (m *manager) ranEmpty(ctx actor.Context, job *emptyJob) {
 	m.settle(ctx, job.token, job.result)
 }
 
-// createTopic returns the result of the attempt that needs the topic.
+// createTopic requests the creation of the registry's topic. It returns a retriable result, or a failure if the topic cannot
+// be created.
 func (m *manager) createTopic(ctx actor.Context) *result {
 	im := m.node.View.Image()
 	if err := im.Require(cluster.Level4, "the schema registry"); err != nil {
@@ -287,7 +291,7 @@ func (m *manager) deliver(ctx actor.Context, f *frame) {
 	}
 }
 
-// take ends an attempt. It returns nil if that has ended before.
+// take ends an attempt and returns its request, or nil if the attempt has already ended.
 func (m *manager) take(token uint64) *pending {
 	p := m.active[token]
 	delete(m.active, token)
@@ -302,7 +306,7 @@ func (m *manager) settle(ctx actor.Context, token uint64, r *result) {
 	switch p := m.take(token); {
 	case p == nil:
 	case r.Retry || (r.InDoubt && p.query.Method != http.MethodDelete):
-		p.last, p.doubted = r, p.doubted || r.InDoubt
+		p.last, p.inDoubt = r, p.inDoubt || r.InDoubt
 		m.paused = append(m.paused, p)
 	default:
 		m.finish(ctx, p, r, nil)
@@ -334,7 +338,8 @@ func (m *manager) tick(ctx actor.Context) {
 	}
 }
 
-// expire raises a condition, which the shard's next announcement clears.
+// expire fails a request that has timed out. If the topic exists, it also raises a health condition, which the shard's next
+// announcement clears.
 func (m *manager) expire(ctx actor.Context, p *pending, r *result) {
 	if l, _ := m.leader(); l != nil {
 		c := health.Condition{Problem: "requests to the schema registry time out",
@@ -349,7 +354,8 @@ func (m *manager) expire(ctx actor.Context, p *pending, r *result) {
 // finish answers a request that was admitted. A write that changed nothing, such as of a known schema, is not audited.
 func (m *manager) finish(ctx actor.Context, p *pending, r *result, e *registrycall.Entry) {
 	m.memory.Add(p.query.user(), -p.query.size())
-	if p.request != nil && p.request.event != "" && (r.Changed || p.doubted || r.Status != http.StatusOK) {
+	auditedRoute := p.request != nil && p.request.event != ""
+	if auditedRoute && (r.Changed || p.inDoubt || r.Status != http.StatusOK) {
 		resource := acl.Cluster
 		name := acl.ClusterName
 		outcome := audit.OK

@@ -11,7 +11,7 @@ import (
 	"chronik/protocol/schemaapi"
 )
 
-// copyReferenced adds the versions and schemas that some references lead to, and returns the size of their texts.
+// copyReferenced copies the versions and schemas that refs reach, transitively, into t. It returns the size of their texts.
 func (t table) copyReferenced(from table, context string, refs []schema.Reference) (bytes int) {
 	for _, ref := range refs {
 		if v := from[referenceKey(context, ref)]; v != nil {

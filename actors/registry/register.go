@@ -76,7 +76,8 @@ func (x *execution) registerVersion(c *candidate, mode schemaapi.Mode) (*row, er
 	return x.addVersion(x.nextVersion(), id)
 }
 
-// addSchema refuses a GUID that names another text: an import can choose it, and MD5 can be made to collide.
+// addSchema stores a schema, unless its GUID already belongs to another text. That can happen because an import can choose
+// the GUID, and MD5 can be made to collide.
 func (x *execution) addSchema(s *row) error {
 	if others := x.state.withGUID(s.guid); len(others) > 0 && others[0].text != s.text {
 		return schemaapi.Errorf(schemaapi.NotPermitted, "GUID %v belongs to another schema", s.guid)
@@ -142,7 +143,7 @@ func (x *execution) importSchema(c *candidate) error {
 	s := schemaRow(key{kindSchema, c.ID, x.context}, c.Definition, guid, printed.GUID())
 	switch old := x.state.rows[s.key]; {
 	case old == nil:
-	case !old.deleted && x.holds(old, printed):
+	case !old.deleted && x.sameSchema(old, printed):
 		return nil
 	case old.fingerprint() != s.fingerprint() && old.fingerprint() != fingerprint(printed):
 		return schemaapi.Errorf(schemaapi.NotPermitted,

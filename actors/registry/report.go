@@ -7,7 +7,8 @@ import (
 	"chronik/actors/node/health"
 )
 
-// report keeps a shard's conditions and its part of the gauges. A node may briefly have shards of two epochs.
+// report maintains a shard's health conditions and its contribution to the gauges. A node may briefly have shards of two
+// epochs.
 type report struct {
 	*Service
 	subject string // of its conditions

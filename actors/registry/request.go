@@ -18,7 +18,7 @@ const (
 	maxSubject = 512 // bytes, with its context
 )
 
-// request is a schemaapi.Request that has found its route.
+// request is a parsed schemaapi.Request with its matching route.
 type request struct {
 	*route
 	// subject is the qualified {subject} or {scope}. Without either, it is the context of the path.
@@ -118,7 +118,7 @@ func (r *request) setSubject(given string) error {
 // namesSubject is false for requests about a context or the whole registry.
 func (r *request) namesSubject() bool { return r.subject != r.context }
 
-// parseQuery ignores unknown parameters, which newer clients send.
+// parseQuery parses and validates the URL's query string. It ignores unknown parameters, which newer clients send.
 func (r *request) parseQuery(query string) (err error) {
 	if r.query, err = url.ParseQuery(query); err != nil {
 		return schemaapi.Errorf(schemaapi.BadRequest, "invalid query: %v", err)
@@ -150,7 +150,7 @@ func (r *request) decode(into any) error {
 	return nil
 }
 
-// page applies offset and limit. The result is never nil. As in Confluent's registry, the limit 0 is none.
+// page applies offset and limit. The result is never nil. As in Confluent's registry, 0 means no limit.
 func page[T any](r *request, all []T) []T {
 	all = all[min(r.offset, len(all)):]
 	if r.limit > 0 {

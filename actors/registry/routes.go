@@ -6,7 +6,7 @@ import "chronik/protocol/acl"
 // segment, and {rest} all further ones.
 type route struct {
 	method, pattern string
-	// needs is checked before serve runs; see access.authorize. No route can do without.
+	// needs is checked before serve runs; see access.authorize. Every route must set it.
 	needs acl.Operation
 	// event is the action in the audit log. A route without one cannot change anything.
 	event string

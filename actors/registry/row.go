@@ -34,11 +34,11 @@ type key struct {
 type row struct {
 	key
 	owner    string // the user against whose share of memory it counts
-	id       int32  // of a version's schema; of a counter, the highest that was used
-	deleted  bool   // a version is soft-deleted; a schema is retired, and has only its fingerprint
+	id       int32  // for a version, its schema's id; for a counter, the highest id used
+	deleted  bool   // a soft-deleted version, or a permanently deleted schema of which only the fingerprint remains
 	losses   int64  // of a counter: see lossCount
 	text     string // a schema's packed text or its fingerprint, a config as JSON, a mode, or a counter's skippedAt and lineage
-	*details        // of a schema that is not retired
+	*details        // set only for a schema that is not deleted
 }
 
 type details struct {

@@ -11,7 +11,7 @@ import (
 	"chronik/protocol/schemaapi"
 )
 
-// errSchemaNotFound also answers those who may not read the schema.
+// errSchemaNotFound is also returned to callers who may not read the schema.
 var errSchemaNotFound = schemaapi.Errorf(schemaapi.SchemaNotFound, "Schema not found")
 
 func (r *row) asSchema() *schemaapi.Schema {
@@ -48,14 +48,15 @@ func (x *execution) renderVersion(v *row) (*schemaapi.Schema, error) {
 	return out, err
 }
 
-// searchesContexts reports whether the parameter subject leaves the context open, and is none of a schema's subjects.
+// searchesContexts reports whether a look-up by id must search other contexts: the request names no context, and its
+// "subject" parameter is set, but not among the schema's subjects.
 func (r *request) searchesContexts(subjects []string) bool {
 	subject := r.query.Get("subject")
 	return subject != "" && !r.inContext && !strings.HasPrefix(subject, ":.") && !slices.Contains(subjects, subject)
 }
 
-// schemaByID returns the schema {arg} in the context of the path or of the parameter subject, with its subjects. If
-// neither names one, it prefers a context in which the subject has the id.
+// schemaByID returns the schema with the id {arg}, and its subjects. The context comes from the path or the "subject"
+// parameter. If neither names a context, it prefers one in which that subject uses the id.
 func (x *execution) schemaByID() (*row, []string, error) {
 	id, err := strconv.ParseInt(x.arg, 10, 32)
 	if err != nil {
@@ -85,7 +86,7 @@ func getByID(x *execution) (*schemaapi.Schema, error) {
 	return x.render(s)
 }
 
-// allowCaching lets nodes repeat the response for those who may see one of some subjects.
+// allowCaching lets nodes cache the response, and serve it to callers who may describe one of the subjects.
 func (x *execution) allowCaching(s *row, subjects []string) {
 	if s.extras == "" && !x.serializes(s) { // cheap to render again
 		x.source = s
@@ -118,7 +119,8 @@ func listVersionsOfID(x *execution) (out []schemaapi.SubjectVersion, err error) 
 	return out, err
 }
 
-// withGUID returns the schemas of a GUID in all contexts. A GUID leaves out the type: the first schema decides.
+// withGUID returns the schemas with a GUID in all contexts. A GUID does not cover the schema type, so only schemas of the
+// first match's type are returned.
 func (s *state) withGUID(guid schema.GUID) (found []*row) {
 	for _, r := range s.byGUID[guid] {
 		if r.guid == guid && (found == nil || r.format == found[0].format) {

@@ -79,8 +79,8 @@ func (r *request) scopeName() string {
 	return "the registry"
 }
 
-// lacks reports whether the request names a scope that has no config or mode of its own.
-func (x *execution) lacks(setting kind) bool {
+// lacksOwn reports whether the request names a scope that has no config or mode of its own.
+func (x *execution) lacksOwn(setting kind) bool {
 	return x.subject != "" && strings.Contains(x.pattern, "{scope}") && x.state.rows[key{kind: setting, name: x.subject}] == nil
 }
 
@@ -89,7 +89,7 @@ func getConfig(x *execution) (c schemaapi.Config, err error) {
 	if x.flag("defaultToGlobal") {
 		return c, nil
 	}
-	if x.lacks(kindConfig) {
+	if x.lacksOwn(kindConfig) {
 		return c, schemaapi.Errorf(schemaapi.ConfigNotFound, "%s has no config of its own", x.scopeName())
 	}
 	return inherit(schemaapi.Config{Level: c.Level}, x.state.rows[key{kind: kindConfig, name: x.subject}]), nil
@@ -127,7 +127,7 @@ func putConfig(x *execution) (c schemaapi.Config, err error) {
 
 func deleteConfig(x *execution) (schemaapi.Config, error) {
 	old := x.state.config(x.subject)
-	if x.lacks(kindConfig) {
+	if x.lacksOwn(kindConfig) {
 		return old, x.subjectNotFound()
 	}
 	x.set(key{kind: kindConfig, name: x.subject}, nil)
@@ -135,7 +135,7 @@ func deleteConfig(x *execution) (schemaapi.Config, error) {
 }
 
 func getMode(x *execution) (m schemaapi.ModeSetting, err error) {
-	if x.lacks(kindMode) && !x.flag("defaultToGlobal") {
+	if x.lacksOwn(kindMode) && !x.flag("defaultToGlobal") {
 		return m, schemaapi.Errorf(schemaapi.ModeNotFound, "%s has no mode of its own", x.scopeName())
 	}
 	return schemaapi.ModeSetting{Mode: x.state.mode(x.subject)}, nil
@@ -175,7 +175,7 @@ func (x *execution) hasSchemas() bool {
 
 func deleteMode(x *execution) (schemaapi.ModeSetting, error) {
 	old := schemaapi.ModeSetting{Mode: x.state.mode(x.subject)}
-	if x.lacks(kindMode) {
+	if x.lacksOwn(kindMode) {
 		return old, x.subjectNotFound()
 	}
 	x.set(key{kind: kindMode, name: x.subject}, nil)

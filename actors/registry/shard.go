@@ -24,13 +24,14 @@ import (
 )
 
 const (
-	// roundBytes ends a round: the sum of its records, its responses and the schemas that it has parsed.
+	// roundBytes is the size at which a round is closed, counting its records, its responses and the schemas that it has
+	// parsed.
 	roundBytes = 512 << 10
 	// announceEvery bounds how long a node that has missed a deletion serves the schema, once it is connected again.
 	announceEvery = 5 * time.Second
 	// slowLoad is how long loading may take before it is reported.
 	slowLoad = 30 * time.Second
-	// refusalShown is how long a refused write stays a condition.
+	// refusalShown is how long the health condition for a refused write stays raised.
 	refusalShown = 10 * time.Minute
 )
 
@@ -54,10 +55,11 @@ type shard struct {
 	queued   int64 // bytes of queue and checking
 	round    round
 
-	loading time.Duration // how long it has not been loaded
+	loading time.Duration // time spent loading so far
 	report  report
 }
 
+// round is a group of queries that share one append or read barrier.
 type round struct {
 	queries []*task
 	results []*result
@@ -211,7 +213,9 @@ func (s *shard) startRound(ctx actor.Context) {
 		if len(result.Readers) > 0 && len(r.changes) == 0 { // committed, and as current as any cache
 			s.reply(ctx, f, result)
 		} else {
-			r.queries, r.results, r.changes = append(r.queries, f), append(r.results, result), append(r.changes, x.changes...)
+			r.queries = append(r.queries, f)
+			r.results = append(r.results, result)
+			r.changes = append(r.changes, x.changes...)
 		}
 		s.queued -= f.Query.size()
 		work += x.inlined + len(result.body)
@@ -293,7 +297,7 @@ func (s *shard) answer(ctx actor.Context) {
 	s.round = round{}
 }
 
-// refuse fails the writes of a round. The other queries run again, since they may have seen those.
+// refuse rolls back and fails the writes of a round. Its other queries run again, since they may have seen the writes.
 func (s *shard) refuse(ctx actor.Context, why string) {
 	s.report.raise(health.RegistryUnavailable, health.Condition{Problem: "the schema registry " + why,
 		Advice: "check the disks and the replicas of the topic"})
@@ -309,7 +313,7 @@ func (s *shard) refuse(ctx actor.Context, why string) {
 	}
 }
 
-// abandon gives all queries back to their nodes.
+// abandon fails all queries as retriable, except the current round's writes, which are reported as in doubt.
 func (s *shard) abandon(ctx actor.Context) {
 	for i, r := range s.round.results {
 		s.round.results[i] = retry(errNoLeader)

@@ -37,7 +37,7 @@ func newState(meter *budget.Meter) *state {
 // release returns the state's memory to the budget.
 func (s *state) release() { s.meter.Replace(&s.held, nil) }
 
-// index has sets of rows, each ordered by name and number. Changing the state invalidates the slices.
+// index maps keys to sets of rows, each ordered by name and number. Changing the state invalidates the slices.
 type index[K comparable] map[K][]*row
 
 func compareRows(a, b *row) int {
@@ -77,7 +77,7 @@ func (s *state) set(k key, r *row) (old *row) {
 	return old
 }
 
-// replay is set for a stored record.
+// replay applies a record read from the log, and tracks the highest ids.
 func (s *state) replay(k key, r *row) {
 	s.set(k, r)
 	s.loaded.add(r)
@@ -115,7 +115,7 @@ func (s *state) subjects() []string {
 	return s.sorted
 }
 
-// schema returns a schema that is not retired, or nil.
+// schema returns the schema with a key, or nil if it is missing or deleted.
 func (t table) schema(k key) *row {
 	if r := t[k]; r != nil && !r.deleted {
 		return r
@@ -145,7 +145,7 @@ func (s *state) incomplete() (lost []*row) {
 	return lost
 }
 
-// latest returns the last of some versions, or nil. Soft-deleted ones count only with deleted.
+// latest returns the last of the versions, or nil. It skips soft-deleted versions unless deleted is true.
 func latest(versions []*row, deleted bool) *row {
 	for _, v := range slices.Backward(versions) {
 		if deleted || !v.deleted {
@@ -155,7 +155,7 @@ func latest(versions []*row, deleted bool) *row {
 	return nil
 }
 
-// selected returns a copy of some versions. Soft-deleted ones count only with deleted.
+// selected returns a copy of versions. It omits soft-deleted versions unless deleted is true.
 func selected(versions []*row, deleted bool) []*row {
 	return slices.DeleteFunc(slices.Clone(versions), func(v *row) bool { return v.deleted && !deleted })
 }
@@ -170,7 +170,7 @@ func subjectsOf(versions []*row) []string {
 	return slices.Compact(names)
 }
 
-// change is a call of set that is not committed yet.
+// change is an uncommitted update of one row, with the old row for rollback.
 type change struct {
 	key       key
 	old, next *row

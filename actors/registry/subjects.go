@@ -37,7 +37,8 @@ func listSubjects(x *execution) ([]string, error) {
 	return slices.DeleteFunc(all, func(s string) bool { return x.hides(latest(x.state.versions[s], false) == nil) }), nil
 }
 
-// countHiddenSubjects tells a cluster link that it does not see everything.
+// countHiddenSubjects counts the subjects that the caller may not describe, so that a cluster link can detect an incomplete
+// view.
 func countHiddenSubjects(x *execution) (hidden schemaapi.HiddenSubjects, _ error) {
 	for _, subject := range x.state.subjects() {
 		if !x.visible(subject) {
@@ -56,7 +57,7 @@ func listContexts(x *execution) ([]string, error) {
 	return slices.Compact(names), nil
 }
 
-// versions returns those of the request's subject, at least one.
+// versions returns the versions of the request's subject, or an error if there are none.
 func (x *execution) versions(deleted bool) ([]*row, error) {
 	all := selected(x.state.versions[x.subject], deleted)
 	if len(all) == 0 {
@@ -107,7 +108,7 @@ func getVersion(x *execution) (*schemaapi.Schema, error) {
 	return x.renderVersion(v)
 }
 
-// getByMetadata returns the latest version that has some properties.
+// getByMetadata returns the latest version whose metadata contain all requested properties.
 func getByMetadata(x *execution) (*schemaapi.Schema, error) {
 	keys, values := x.query["key"], x.query["value"]
 	if len(keys) != len(values) {

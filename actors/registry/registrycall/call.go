@@ -19,7 +19,7 @@ const (
 // ErrTimeout stands for a reply that did not come.
 var ErrTimeout = schemaapi.Errorf(schemaapi.Timeout, "the schema registry did not answer in time; a change may still take effect")
 
-// Call asks the manager, Node.Registry, for a request of the REST API.
+// Call asks the manager, Node.Registry, to serve a request of the REST API.
 type Call struct {
 	message.ReplyTo
 	schemaapi.Request

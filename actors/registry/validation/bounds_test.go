@@ -49,7 +49,7 @@ func TestCopiesAreBounded(t *testing.T) {
 func TestPrincipalsTakeTurns(t *testing.T) {
 	v, got := &validator{workers: 2, running: map[*job]*actor.PID{}}, ""
 	for _, name := range "aaarrwwb" {
-		j := &job{Check: &Check{Producer: Producer{Principal: string(name)}, Batches: []Batch{{}}}, wide: name == 'w'}
+		j := &job{Check: &Check{Producer: Producer{Principal: string(name)}, Batches: []Batch{{}}}, memoryHeavy: name == 'w'}
 		j.Batches[0].ReportOnly = name == 'r'
 		v.queue.push(j)
 	}

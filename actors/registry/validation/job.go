@@ -13,15 +13,15 @@ const tooBusy = "the node has too much to validate"
 // job is a Check in progress. Its batches are decided in order.
 type job struct {
 	*Check
-	cached   cache
-	deadline time.Duration // monotonic
-	wide     bool          // decompression needs much memory
-	verdicts []Verdict
-	listed   int // record errors beyond the first of each batch
+	cached      cache
+	deadline    time.Duration // monotonic
+	memoryHeavy bool          // decompression needs much memory
+	verdicts    []Verdict
+	listed      int // record errors beyond the first of each batch
 
 	answers     map[registrycall.Key]answer // of its look-ups
-	held        int64                       // their bytes
-	unknown     int                         // those without a schema
+	held        int64                       // memory of the schemas in answers
+	unknown     int                         // look-ups that found no schema
 	unavailable string                      // why it makes no more look-ups
 
 	// Of the current batch, between its two scans.
@@ -35,7 +35,7 @@ func newJob(c *Check, cached cache, deadline time.Duration) *job {
 	j := &job{Check: c, cached: cached, deadline: deadline,
 		used: map[registrycall.Key]answer{}, answers: map[registrycall.Key]answer{}}
 	for i := range c.Batches {
-		j.wide = j.wide || batch.WorkingMemory(c.Batches[i].Raw) > 0
+		j.memoryHeavy = j.memoryHeavy || batch.WorkingMemory(c.Batches[i].Raw) > 0
 	}
 	return j
 }
@@ -68,14 +68,16 @@ func (j *job) step(in *batch.Inspection) {
 	clear(j.used)
 }
 
-// resolved takes the reply for the first missing schema. The job's answers may take limit bytes, and one more schema.
+// resolved records the registry's reply for the first missing schema. Look-ups stop once the job's schemas exceed limit
+// bytes.
 func (j *job) resolved(r *registrycall.ResolveReply, limit int64) {
 	if r.Err != nil && r.Err.Code.Status() >= 500 {
 		j.stopLookups(r.Err.Message)
 		return
 	}
 	key, a := j.missing[0], answer{r.Entry, r.Err, true}
-	j.answers[key], j.used[key], j.missing = a, a, j.missing[1:]
+	j.answers[key], j.used[key] = a, a
+	j.missing = j.missing[1:]
 	if r.Entry == nil {
 		j.unknown++
 		if j.unknown >= maxUnknown {

@@ -45,7 +45,7 @@ func (r *Rules) key(f *schema.Frame) registrycall.Key {
 	return registrycall.Key{Context: r.Context, ID: f.ID}
 }
 
-// noID keeps a GUID of zeros from meaning id 0.
+// noID returns the ID for a key that names a GUID: -1 for the all-zero GUID, whose key would otherwise mean schema id 0.
 func noID(g schema.GUID) int32 {
 	if g == (schema.GUID{}) {
 		return -1
@@ -58,8 +58,8 @@ func (r *Rules) needsIndexes(field int) bool {
 	return r.Payload || r.Strategy[field] != config.TopicNameStrategy
 }
 
-// subject returns where a field's schema must be registered, or "" if that takes a record name and there is none.
-// If the indexes can mean several messages, any of their subjects will do.
+// subject returns the subject under which a field's schema must be registered, or "" if the strategy needs a record name and
+// the schema has none. If the indexes can denote several messages, any of their subjects is accepted.
 func (r *Rules) subject(field int, e *registrycall.Entry, indexes []int) (subject string) {
 	if r.Strategy[field] == config.TopicNameStrategy {
 		return r.Context + r.Topic + "-" + fieldNames[field]

@@ -13,10 +13,10 @@ import (
 	"chronik/protocol/schemaapi"
 )
 
-// Steps beyond those that a payload's format counts.
+// Costs charged against maxSteps, in addition to the steps that payload validation counts.
 const (
 	bytesPerStep = 8
-	faultSteps   = 16 // for wording an error
+	faultSteps   = 16 // for formatting an error
 )
 
 // Verdict is the outcome for a batch. The zero Verdict accepts it.
@@ -42,20 +42,21 @@ func Undecided(records int, why string) Verdict {
 		tallies: []tally{{schemaapi.Unchecked, records, why}}}
 }
 
-// overLimit has the code at which Java's producer splits a batch.
+// overLimit returns the verdict on a batch that exceeds a validation limit. Its code makes the Java producer split the
+// batch.
 func overLimit(records int, why string) Verdict {
 	return Verdict{Code: kerror.MessageTooLarge, Text: "Too large for schema validation: " + why,
 		tallies: []tally{{schemaapi.OverLimit, records, why}}}
 }
 
-// answer is what is known of a schema.
+// answer is the result of looking up a schema in the cache or the registry.
 type answer struct {
 	entry *registrycall.Entry
 	err   *schemaapi.Error
 	fresh bool // from a look-up for this request
 }
 
-// scan is one reading of a batch.
+// scan is one validation pass over a batch.
 type scan struct {
 	*Batch
 	find   func(registrycall.Key) answer
@@ -221,7 +222,7 @@ func (s *scan) fault(index int32, field int, cause schemaapi.Cause, err error) {
 	}
 }
 
-// verdict takes the reason why schemas are still missing, if any are.
+// verdict returns the outcome of the scan. unavailable is the reason to report if schemas are still missing.
 func (s *scan) verdict(unavailable string) Verdict {
 	switch v := s.result; {
 	case s.invalid > 0:
@@ -237,7 +238,7 @@ func (s *scan) verdict(unavailable string) Verdict {
 	return Undecided(s.Count, unavailable)
 }
 
-// clip shortens a text to about n bytes. The result does not keep a longer one in memory.
+// clip truncates a text to about n bytes. A truncated result is a copy, so it does not keep the original alive.
 func clip(text string, n int) string {
 	if len(text) > n {
 		text = text[:n] + "…"

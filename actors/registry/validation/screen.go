@@ -47,20 +47,24 @@ func (s *Screen) Begin(r Rules) *batch.Inspection {
 	return &s.inspection
 }
 
-// Passed reports whether the batch is valid. Otherwise it may or may not be, and needs a Check.
+// Passed reports whether the cache sufficed to prove the batch valid. If not, the batch needs a Check.
 func (s *Screen) Passed() bool { return s.passed }
 
 func (s *Screen) visit(f *batch.Fields) bool {
 	for i, checked := range s.rules.Checked {
-		if checked && s.passed && f.Data[i] != nil && !s.seen(i, f) && !s.accept(i, f) {
+		needsLookup := checked && s.passed && f.Data[i] != nil && !s.seen(i, f)
+		if !needsLookup {
+			continue
+		}
+		if !s.accept(i, f) {
 			s.passed, s.inspection.Known = false, [2]batch.Prefix{}
 		}
 	}
 	return s.passed
 }
 
-// carrier returns the bytes that name a field's schema.
-func carrier(field int, f *batch.Fields) (b []byte, inHeader bool) {
+// schemaIDBytes returns the bytes that begin with a field's schema id or GUID: its header if present, or else its data.
+func schemaIDBytes(field int, f *batch.Fields) (b []byte, inHeader bool) {
 	if f.Header[field] != nil {
 		return f.Header[field], true
 	}
@@ -68,7 +72,7 @@ func carrier(field int, f *batch.Fields) (b []byte, inHeader bool) {
 }
 
 func (s *Screen) seen(field int, f *batch.Fields) bool {
-	b, inHeader := carrier(field, f)
+	b, inHeader := schemaIDBytes(field, f)
 	for i := range s.accepted[field] {
 		if t := &s.accepted[field][i]; t.inHeader == inHeader && bytes.HasPrefix(b, t.bytes[:t.size]) {
 			return true
@@ -94,7 +98,7 @@ func (s *Screen) accept(field int, f *batch.Fields) bool {
 	if err != nil || !entry.LiveIn(s.rules.subject(field, entry, indexes)) {
 		return false
 	}
-	b, inHeader := carrier(field, f)
+	b, inHeader := schemaIDBytes(field, f)
 	if !inHeader {
 		b = b[:len(b)-len(payload)]
 		s.inspection.Known[field] = batch.PrefixOf(b)

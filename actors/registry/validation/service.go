@@ -80,7 +80,8 @@ func (s *Service) NewScreen() *Screen { return newScreen(s.cached) }
 // jobBytes is about the memory of a job without its batch.
 const jobBytes = 1 << 10
 
-// Report returns a Check of a copy, which gets no reply. Without memory for the copy, the batch counts as unchecked.
+// Report returns a Check for report mode, which works on a copy of the batch and gets no reply. Without memory for the copy,
+// the batch counts as unchecked.
 func (s *Service) Report(user string, p Producer, b Batch) *Check {
 	size := int64(jobBytes + len(p.ClientID) + len(b.Raw))
 	if !s.copies.Overdraw(user, size, s.budget.ValidationCopies()) {

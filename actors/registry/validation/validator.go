@@ -125,11 +125,12 @@ func (v *validator) dispatch(ctx actor.Context) {
 	}
 }
 
-// mayStart admits one wide job at a time, and keeps a worker free of jobs that no producer waits for.
+// mayStart reports whether a job of the lane may start. Only one memory-heavy job runs at a time. If there are several
+// workers, report-only jobs leave one free for jobs that a producer waits for.
 func (v *validator) mayStart(l lane) bool {
 	reporting := 0
 	for j := range v.running {
-		if j.wide && l.wide {
+		if j.memoryHeavy && l.memoryHeavy {
 			return false
 		}
 		if j.reportOnly() {

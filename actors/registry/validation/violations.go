@@ -73,7 +73,8 @@ func (v *violations) add(b *Batch, p Producer, found tally, now time.Time, monot
 	}
 }
 
-// conditionOf quotes no record, since its readers need no access to the topic.
+// conditionOf returns the health condition for a validation failure. It quotes no record, since reading conditions needs no
+// access to the topic.
 func conditionOf(b *Batch, found tally) (health.Kind, health.Condition) {
 	if found.cause == schemaapi.Unchecked {
 		return health.ValidationUnavailable, health.Condition{Subject: b.Topic,
@@ -89,7 +90,7 @@ func conditionOf(b *Batch, found tally) (health.Kind, health.Condition) {
 		Advice:  fmt.Sprintf("`chronik-server topic violations %s` shows the producers and the reasons", b.Topic)}
 }
 
-// makeRoom drops the oldest row of a full topic, or of a full node.
+// makeRoom evicts the least recently seen row if the topic or the node has reached its row limit.
 func (v *violations) makeRoom(t *topicViolations) {
 	i := 0
 	if len(t.rows) >= maxTopicRows {
