@@ -14,12 +14,12 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// respond ends an admin call, exactly once. With an error, the response may be nil. The error's message goes to
-// the audit log, so it must not quote a secret.
+// respond sends the response to an admin call, and must be called exactly once. With an error, the response may be nil. The
+// error's message is written to the audit log, so it must not quote a secret.
 type respond[Resp any] func(*Resp, *extension.Error)
 
-// adminHandler gets a request that is decoded and authorized. It audits nothing, and so changes the metadata with
-// Call.propose.
+// adminHandler serves a decoded and authorized request. Since bind audits the call, a handler changes the metadata with
+// Call.propose, which writes no audit event of its own.
 type adminHandler[Req, Resp any] func(*Call, *Req, respond[Resp])
 
 // adminRow is an admin call with its handler.
@@ -28,7 +28,7 @@ type adminRow struct {
 	via         *extension.Carrier
 	limit       int
 	needs       []gate.Permission
-	// serve gets the row of the carrier's API too.
+	// serve handles the call. The Row is that of the Kafka API whose request carries the call.
 	serve func(*Call, extension.Envelope, *Row)
 }
 
@@ -48,8 +48,8 @@ func serveAdmin(c *Call, carrier *Row) bool {
 	return true
 }
 
-// refuseUnknown answers a request that names no call. The calls of a released carrier share their first permission,
-// and a client without it is denied whatever it sends.
+// refuseUnknown rejects a request that names no known admin call. On a carrier other than extension.Shared, all calls have
+// the same first permission, and a client that lacks it gets an authorization error whatever it sends.
 func refuseUnknown(c *Call, e extension.Envelope, err *extension.Error) {
 	if e.Via != extension.Shared && c.Client.gate.Enforced() {
 		row := adminRows[slices.IndexFunc(adminRows, func(r *adminRow) bool { return r.via == e.Via })]
@@ -125,15 +125,26 @@ func admit[Req, Resp any](call *extension.Call[Req, Resp], e extension.Envelope,
 var denialCodes = map[acl.ResourceType]kerror.Code{acl.Topic: kerror.TopicAuthorizationFailed,
 	acl.Group: kerror.GroupAuthorizationFailed, acl.TransactionalID: kerror.TransactionalIDAuthorizationFailed}
 
+// require returns an authorization error unless the grant allows p on the named resource.
 func require(grant *gate.Grant, call string, p gate.Permission, name string) *extension.Error {
-	if !grant.Enforced() || (p == createTopic && grant.MayCreateTopic(name)) || (p != createTopic && grant.Need(p, name)) {
+	if !grant.Enforced() {
+		return nil
+	}
+	var allowed bool
+	if p == createTopic {
+		allowed = grant.MayCreateTopic(name)
+	} else {
+		allowed = grant.Need(p, name)
+	}
+	if allowed {
 		return nil
 	}
 	return extension.Errorf(cmp.Or(denialCodes[p.Resource], kerror.ClusterAuthorizationFailed),
 		"%s needs %v %.255q", call, p, name)
 }
 
-// auditAdmin returns the function that writes a call's event. If the connection closes first, it writes the event.
+// auditAdmin returns a function that writes the call's audit event with its outcome. If the connection closes before that
+// function is called, the event is written with an unknown outcome.
 func auditAdmin[Req, Resp any](c *Call, call *extension.Call[Req, Resp], req *Req) func(*extension.Error) {
 	if call.Event == "" {
 		return func(*extension.Error) {}
@@ -157,7 +168,7 @@ func auditAdmin[Req, Resp any](c *Call, call *extension.Call[Req, Resp], req *Re
 	}
 }
 
-// encodeAdmin can fail for a time that is out of range, such as a certificate's.
+// encodeAdmin encodes a response as JSON. This can fail for an out-of-range time, such as one from a certificate.
 func encodeAdmin[Resp any](resp *Resp) ([]byte, *extension.Error) {
 	if resp == nil {
 		return nil, nil

@@ -11,7 +11,8 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// recordFile asks the metadata leader also in a dry run, since this node's metadata may be stale.
+// recordFile records the digest of an applied cluster file. Even a dry run is sent to the metadata leader, since this node's
+// metadata may be stale.
 func recordFile(c *Call, r *admincall.RecordFileRequest, reply respond[admincall.RecordFileResponse]) {
 	if len(r.Digest) != 2*sha256.Size || strings.Trim(r.Digest, "0123456789abcdef") != "" {
 		reply(nil, extension.Errorf(kerror.InvalidRequest, "invalid digest; use SHA-256 in lowercase hexadecimal"))

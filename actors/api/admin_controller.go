@@ -17,7 +17,8 @@ import (
 // controllerHealthTimeout is short, so that a hanging controller does not make this broker seem unreachable.
 const controllerHealthTimeout = 2 * time.Second
 
-// managingNode returns the metadata leader if it is a dedicated controller, which clients cannot reach, or else this node.
+// managingNode returns the node that serves a call meant for the metadata leader: the leader if it is a dedicated
+// controller, which clients cannot reach, and otherwise this node.
 func managingNode(c *Call) wal.ReplicaID {
 	if n := c.Image().Nodes[c.View().Leader(wal.MetaGroup).Leader]; n != nil && n.ControllerOnly {
 		return n.Replica
@@ -25,14 +26,14 @@ func managingNode(c *Call) wal.ReplicaID {
 	return c.Client.Node.Self()
 }
 
-// callNode is peerlink.Call.Ask for a handler.
+// callNode makes a peer call to a node on behalf of a handler, like peerlink.Call.Ask.
 func callNode[Req, Resp any](c *Call, call *peerlink.Call[Req, Resp], to wal.ReplicaID, timeout time.Duration, req Req,
 	done func(Resp, error)) {
 	pid, build := call.Route(c.host.Self(), c.Client.Node, to, timeout, req)
 	askWithin(c, timeout, pid, build, func(reply message.Reply, _ bool) { done(call.Outcome(reply)) })
 }
 
-// relayed returns the function that answers an authorized admin call with the outcome of a call to a node.
+// relayed returns a callback that relays the result of a peer call as the response to an authorized admin call.
 func relayed[Resp any](c *Call, to wal.ReplicaID, reply respond[Resp]) func(Resp, error) {
 	return func(resp Resp, err error) {
 		var refusal *extension.Error

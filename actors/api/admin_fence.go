@@ -31,7 +31,8 @@ func alterFence(op message.FenceOp) adminHandler[extension.None, extension.None]
 	}
 }
 
-// whenClaimed waits until the deadline for a new cluster to claim its object store, which it does while it serves clients.
+// whenClaimed runs the callback once the cluster has claimed its object store, or at the deadline. A new cluster already
+// serves clients while it makes the claim.
 func (c *Call) whenClaimed(deadline time.Duration, then func()) {
 	if c.Image().ObjectStore != nil || c.Monotonic() >= deadline {
 		then()

@@ -13,12 +13,13 @@ import (
 	"chronik/wal"
 )
 
-// bindLink returns the row of a call that the link actor beside the metadata leader serves.
+// bindLink returns the row of a call that is served by the link actor on the metadata leader's node.
 func bindLink[Req, Resp any](call *extension.Call[Req, Resp]) *adminRow {
 	return bind(call, func(c *Call, req *Req, reply respond[Resp]) { callLinks(c, call.Name, req, reply) })
 }
 
-// linkStatus needs no metadata leader in a cluster without links, since commands such as `topic list` call it.
+// linkStatus describes cluster links. A cluster without links answers without the metadata leader, since everyday commands
+// such as `topic list` make this call.
 func linkStatus(c *Call, req *admincall.LinkStatusRequest, reply respond[admincall.LinkStatusResponse]) {
 	if req.Name == "" && !c.Image().HasLinkWork() {
 		reply(&admincall.LinkStatusResponse{Links: []admincall.LinkInfo{}}, nil)

@@ -8,7 +8,8 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// logTail has the replica plan a fetch, which reads nothing and needs no response memory.
+// logTail reports whether a log has no batch between an offset and the high watermark. The replica only plans a fetch, which
+// reads nothing and needs no response memory.
 func logTail(c *Call, r *admincall.LogTailRequest, reply respond[admincall.LogTailResponse]) {
 	_, _, replica, code := c.lookup(c.Image(), r.Topic, [16]byte{}, false, r.Partition)
 	if code != kerror.None {

@@ -11,8 +11,9 @@ import (
 	"chronik/protocol/provision"
 )
 
-// logOut first catches up with the cluster, so that clients cannot come back with a password that was just replaced.
-// It then ends the user's console sessions. If either fails, it closes their connections all the same.
+// logOut ends a user's console sessions and closes the user's connections to this node. It first catches up with the
+// metadata log, so that clients cannot reconnect with a password that was just replaced. The connections are closed even if
+// the other steps fail.
 func logOut(c *Call, r *admincall.LogOutRequest, reply respond[admincall.LogOutResponse]) {
 	const timeout = 3 * time.Second
 	catchUpMetadata(c, timeout, func(stale bool) {

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// A page of a preview ends with the topic that reaches one of these numbers.
+	// A page of a preview ends after the topic with which it reaches either of these limits.
 	previewTopics, previewPartitions = 1000, 5000
 	// previewWindow is how many replicas are asked at a time.
 	previewWindow = 256
@@ -33,6 +33,7 @@ var (
 	previewPermissions = []gate.Permission{describeTopic, previewCluster, previewConfigs, previewAlter}
 )
 
+// previewDeletion reports how much data a change would delete from the partitions that this node leads.
 func previewDeletion(c *Call, r *admincall.PreviewRequest, reply respond[admincall.PreviewResponse]) {
 	name := admincall.PreviewDeletion.Name
 	subject := c.subject()
@@ -74,8 +75,9 @@ type preview struct {
 	questions     []previewQuestion
 }
 
+// previewQuestion is the request to the local replica of one partition.
 type previewQuestion struct {
-	topic     int // in out.Topics
+	topic     int // index into preview.out.Topics
 	partition *cluster.Partition
 	message   message.PreviewDeletion
 }
@@ -111,7 +113,7 @@ func newPreview(c *Call, r *admincall.PreviewRequest) (*preview, *extension.Erro
 	return p, nil
 }
 
-// raiseShortensRetention reports whether a longer default retention is a shorter one for some delayed topic.
+// raiseShortensRetention reports whether raising the default retention shortens the effective retention of a delayed topic.
 func (p *preview) raiseShortensRetention() bool {
 	shortens := func(l config.Loss) bool { return l.Config == "retention.ms" }
 	if p.before["retention.ms"] == p.after["retention.ms"] || slices.ContainsFunc(p.before.Losses(p.after), shortens) {
@@ -129,18 +131,20 @@ func (p *preview) raiseShortensRetention() bool {
 	return false
 }
 
-// brokerConfig returns this node's configuration under an agreement. The node's own may not have followed the image yet.
+// brokerConfig computes this node's configuration from dynamic configs and the settings that the nodes have agreed on. The
+// node's live configuration may lag behind the metadata image.
 func (p *preview) brokerConfig(dynamic map[string]map[string]string, agreed *config.Agreement) *config.Broker {
 	self := p.c.View().NodeID
 	return p.c.Config().WithDynamic(dynamic[""], dynamic[strconv.Itoa(int(self))], agreed.Overrides(int32(self)))
 }
 
-// resumesExpiry reports whether the request ends a pause, after which all present configs take effect.
+// resumesExpiry reports whether the request resumes paused retention and compaction, so that all current configs take
+// effect.
 func (p *preview) resumesExpiry() bool {
 	return p.r.Confirm == "clock" || p.r.Confirm == cluster.ConfirmConfigs
 }
 
-// selectTopics fills the page.
+// selectTopics adds the topics in the requested name range to the page, until the page is full.
 func (p *preview) selectTopics() {
 	names := slices.Concat(slices.Collect(maps.Keys(p.r.Topics)), slices.Collect(maps.Keys(p.r.Trims)))
 	if len(p.out.Warnings) > 0 || p.resumesExpiry() || p.startsCleaner {
@@ -169,7 +173,8 @@ func (p *preview) selectTopics() {
 	}
 }
 
-// permits reports whether the caller may learn about a topic. The warnings about its own configs reveal their values.
+// permits reports whether the caller may see a topic's preview. If the request changes the topic's configs, this needs a
+// permission on configs, since the warnings reveal their values.
 func (p *preview) permits(name string) bool {
 	g := &p.c.grant
 	if _, named := p.r.Topics[name]; !named || !g.Enforced() {
@@ -178,8 +183,8 @@ func (p *preview) permits(name string) bool {
 	return g.Sees(previewAlter, name) || (g.SeesTopic(name) && g.Sees(previewConfigs, name))
 }
 
-// addTopic lists a topic that the request names or affects, and notes the questions for the partitions that this node
-// leads.
+// addTopic adds a topic to the page if the request names or affects it, and queues a request for each affected partition
+// that this node leads.
 func (p *preview) addTopic(t *cluster.Topic) {
 	change, named := p.r.Topics[t.Name]
 	trims, trimmed := p.r.Trims[t.Name]
@@ -217,7 +222,8 @@ func (p *preview) addTopic(t *cluster.Topic) {
 	p.out.Topics = append(p.out.Topics, out)
 }
 
-// askReplicas adds up the answers. A partition without one is not counted, which the client notices.
+// askReplicas sends the queued requests, previewWindow at a time, and sums the replies. A partition that does not reply is
+// left out of TopicPreview.Counted, so the client can tell.
 func (p *preview) askReplicas(done func()) {
 	deadline := p.c.Monotonic() + previewTimeout
 	var askFrom func(first int)

@@ -39,8 +39,9 @@ func provisionStep(c *Call, r *provision.Request, reply respond[provision.Status
 	})
 }
 
-// provisionController forwards a step, unless this broker would refuse to take it: a controller cannot tell whether the
-// brokers can be secured. A secret is sealed for the controller, so neither this node nor the network can read it.
+// provisionController forwards a step to a dedicated controller, unless this broker would refuse the step itself: a
+// controller cannot tell whether the brokers can be secured. Secrets are encrypted for the controller, so neither this node
+// nor the network can read them.
 func provisionController(c *Call, r *provision.Request, reply respond[provision.Status]) {
 	own := &provision.Request{Step: provision.Describe, KnowsControllers: r.KnowsControllers}
 	provisionStep(c, own, func(st *provision.Status, err *extension.Error) {
@@ -70,7 +71,7 @@ func replaceCA(c *Call, r *admincall.ReplaceCARequest, reply respond[provision.S
 }
 
 func closePlaintext(c *Call, _ *provision.Request, reply respond[provision.Status]) {
-	// Whoever ends plaintext must have shown that they can do without it.
+	// Requiring a login proves that the caller can still connect once plaintext is disabled.
 	if c.Client.Principal == Anonymous || c.Image().Security == nil {
 		reply(nil, extension.Errorf(kerror.InvalidRequest,
 			"plaintext can be ended only by an administrator who has logged in"))
@@ -79,7 +80,7 @@ func closePlaintext(c *Call, _ *provision.Request, reply respond[provision.Statu
 	provisionCommand(c, message.CmdClosePlaintext, struct{}{}, reply)
 }
 
-// askProvision has the broker take a step. then gets nil after a timeout.
+// askProvision asks the broker actor to run a provisioning step. The callback receives nil after a timeout.
 func askProvision(c *Call, r provision.Request, then func(*message.ProvisionReply)) {
 	remote := net.JoinHostPort(c.Client.Address(), itoa(int64(c.Client.Port)))
 	ask := func(to message.ReplyTo) any { return &message.Provision{ReplyTo: to, Request: r, Remote: remote} }

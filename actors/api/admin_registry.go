@@ -6,7 +6,7 @@ import (
 	"chronik/protocol/provision"
 )
 
-// adminRows has the admin calls that are served. The manual's table is generated from it.
+// adminRows lists the admin calls that are served. The manual's table is generated from it.
 var adminRows = []*adminRow{
 	bind(admincall.ACLFindings, aclFindings),
 	bind(admincall.ACLObserve, aclObserve),

@@ -7,7 +7,8 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// listStrays first catches up with the cluster: a node that is behind has not found its strays yet.
+// listStrays returns this node's stray replicas. It first catches up with the metadata log, since a lagging node has not
+// detected its strays yet.
 func listStrays(c *Call, _ *extension.None, reply respond[admincall.StrayList]) {
 	catchUpMetadata(c, commandPatience, func(stale bool) {
 		ask := func(to message.ReplyTo) any { return &message.ListStrays{ReplyTo: to} }

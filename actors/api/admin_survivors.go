@@ -12,6 +12,7 @@ import (
 	"chronik/wal"
 )
 
+// listSurvivors describes the logs of this node's replicas of leaderless partitions.
 func listSurvivors(c *Call, _ *extension.None, reply respond[admincall.SurvivorList]) {
 	im, v := c.Image(), c.View()
 	groups := slices.DeleteFunc(slices.Sorted(maps.Keys(im.ByGroup)), func(g wal.GroupID) bool {

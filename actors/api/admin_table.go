@@ -21,7 +21,8 @@ import (
 
 const staleText = "the node's metadata may be stale; see `cluster doctor`"
 
-// withCurrentImage catches up with the cluster first, since a table that is missing here may exist.
+// withCurrentImage catches up with the metadata log and passes the image to the callback, or fails the call if it cannot
+// catch up. A stale image could lack a table that exists.
 func withCurrentImage[Resp any](c *Call, reply respond[Resp], then func(*cluster.Image)) {
 	catchUpMetadata(c, commandPatience, func(stale bool) {
 		if stale {
@@ -62,14 +63,15 @@ func listTables(c *Call, r *admincall.ListTablesRequest, reply respond[admincall
 		slices.SortFunc(out.Tables, func(a, b admincall.TablePositions) int {
 			return cmp.Or(cmp.Compare(a.Table.Topic, b.Table.Topic), cmp.Compare(a.Table.ID, b.Table.ID))
 		})
-		if len(out.Tables) > 0 { // the store's address is not for everyone
+		if len(out.Tables) > 0 { // only callers who may see a table learn the store's address
 			out.Catalog = describeCatalog(c)
 		}
 		markStalled(c, im, out.Tables, func() { reply(&out, nil) })
 	})
 }
 
-// listedTables adds the tables that are about to be created, and omits what finished drops have left.
+// listedTables returns the tables to list. It includes tables that are about to be created, and omits the metadata entries
+// that remain of dropped tables.
 func listedTables(im *cluster.Image) (tables []*cluster.Table) {
 	for id, t := range im.Tables {
 		if t.Version > 0 || t.Seed != nil || t.Dropping || im.FillsTable(im.Stored(id)) {
@@ -122,7 +124,7 @@ func describeTable(c *Call, im *cluster.Image, t *cluster.Table) admincall.Table
 		out.Table.Rows = t.Seed.Rows
 	}
 	if readable, _ := c.Client.gate.Visible(c.subject(), readTopic, out.Table.Topic); !readable {
-		p.Columns.Splits, p.Columns.Renames = nil, nil // these and the reasons name columns
+		p.Columns.Splits, p.Columns.Renames = nil, nil // like Reasons, these reveal column names
 		p.Quality.Reasons = nil
 	}
 	describeColumns(&out.Table, &p)
@@ -155,7 +157,8 @@ func describeCatalog(c *Call) (out admincall.Catalog) {
 	return out
 }
 
-// withTable finds a listed table. Its name must match too, since only the name was authorized.
+// withTable looks up a table by id and passes it to the callback. The name must match too, since only the name was
+// authorized.
 func withTable[Resp any](c *Call, name, id string, reply respond[Resp], then func(*cluster.Image, *cluster.Table)) {
 	withCurrentImage(c, reply, func(im *cluster.Image) {
 		for _, t := range im.Tables {

@@ -19,7 +19,7 @@ func tableColumns(c *Call, r *admincall.TableColumnsRequest, reply respond[[]adm
 	})
 }
 
-// describeColumns adds what a table's progress says about its columns and bad rows.
+// describeColumns copies the column changes and bad-row statistics from a table's progress into t.
 func describeColumns(t *admincall.Table, p *cluster.TableProgress) {
 	t.UpgradedColumns, t.MostlyBad = p.Columns.Upgraded, p.Quality.MostlyBad()
 	t.Splits, t.SplitCount = append([]string{}, p.Columns.Splits...), p.Columns.SplitCount

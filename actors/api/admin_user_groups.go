@@ -11,7 +11,8 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// listMembers first catches up with the cluster, since links and `apply` remove members by the answer.
+// listMembers returns the members of all user groups. It first catches up with the metadata log, since cluster links and
+// `apply` remove members based on the response.
 func listMembers(c *Call, _ *extension.None, reply respond[admincall.UserGroups]) {
 	const timeout = 3 * time.Second
 	catchUpMetadata(c, timeout, func(stale bool) {
@@ -25,7 +26,8 @@ func listMembers(c *Call, _ *extension.None, reply respond[admincall.UserGroups]
 	})
 }
 
-// alterMembers changes nothing if a name is invalid. At a limit, it makes the other changes, and reports the first.
+// alterMembers removes and adds members of a user group. If any name is invalid, nothing changes. If some changes exceed a
+// limit, the others are still applied, and the first error is returned.
 func alterMembers(c *Call, r *admincall.AlterMembersRequest, reply respond[extension.None]) {
 	var cmd message.AlterMembers
 	for _, user := range r.Remove {

@@ -11,8 +11,8 @@ import (
 	"chronik/protocol/sasl"
 )
 
-// usersVersion first catches up with the cluster, since the caller deletes the users that are missing. A digest of the
-// credentials would let it guess passwords.
+// usersVersion returns the metadata index as the version of the users; a digest of the credentials would let the caller
+// guess passwords. It first catches up with the metadata log, since the caller deletes users that an export lacks.
 func usersVersion(c *Call, _ *extension.None, reply respond[admincall.UsersExport]) {
 	const timeout = 3 * time.Second
 	catchUpMetadata(c, timeout, func(stale bool) {
@@ -45,15 +45,16 @@ func exportUsers(c *Call, r *extension.None, reply respond[admincall.UsersExport
 	})
 }
 
-// checkExport asks for more than the right to replace passwords: with a hash, one can guess the password offline, or
-// recover a user's key from an overheard login, and nobody notices.
+// checkExport returns an error unless the client may export password hashes. This is stricter than the check for replacing
+// passwords: with a hash, an attacker can guess the password offline, or recover a user's key from a captured login, without
+// being noticed.
 func checkExport(c *Call) *extension.Error {
 	alter := gate.Permission{Operation: acl.Alter, Resource: acl.Cluster}
 	switch {
 	case !gate.Of(c.Client.Node).Granted(c.subject(), alter, acl.ClusterName):
 		return extension.Errorf(kerror.PolicyViolation, "exporting password hashes needs an explicit right; use a login "+
 			"that is in super.users, or has an ACL for Alter on the cluster")
-	// TLS would hide nothing that anyone may ask for.
+	// If anonymous clients may export the hashes, TLS would protect nothing.
 	case !c.Client.Session.Encrypted() && c.Client.Principal != Anonymous:
 		return extension.Errorf(kerror.PolicyViolation, "exporting password hashes needs TLS; use an SSL or SASL_SSL listener")
 	}

@@ -21,7 +21,7 @@ type userChanges struct {
 	index   map[string]int
 }
 
-// add adds a change. Like Kafka, it refuses a second one of the same user, and then the first as well.
+// add records a change. As in Kafka, a second change for the same user makes both fail.
 func (u *userChanges) add(change message.UserChange, result message.UserResult) {
 	if at, again := u.index[change.User]; again {
 		if u.results[at].Code == kerror.None {
@@ -70,7 +70,8 @@ func alterUserScramCredentials(c *Call) {
 		resp := kmsg.NewPtrAlterUserSCRAMCredentialsResponse()
 		for i, r := range u.results {
 			x := kmsg.NewAlterUserSCRAMCredentialsResponseResult()
-			x.User, x.ErrorCode, x.ErrorMessage = u.changes[i].User, int16(r.Code), nullable(r.Message)
+			x.User = u.changes[i].User
+			x.ErrorCode, x.ErrorMessage = int16(r.Code), nullable(r.Message)
 			resp.Results = append(resp.Results, x)
 		}
 		c.Reply(resp)

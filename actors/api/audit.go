@@ -67,7 +67,7 @@ const (
 	maxResets = 10
 )
 
-// add returns the kind of a commit's events.
+// add counts a commit and returns its audit kind: audit.Change for the first maxResets of a series, then audit.Commit.
 func (s *commitSeries) add(group string, now time.Duration) audit.Kind {
 	if s.group != group || now >= s.until {
 		*s = commitSeries{group: group}
@@ -79,7 +79,7 @@ func (s *commitSeries) add(group string, now time.Duration) audit.Kind {
 	return audit.Change
 }
 
-// auditEffect has the changes of a call written when it is answered, or when its connection closes.
+// auditEffect arranges for the call's changes to be audited when the call is answered, or when its connection closes.
 func (c *Call) auditEffect(e *effect) {
 	if e.list == nil || !c.Client.gate.Log.Writes() {
 		return
@@ -97,7 +97,8 @@ func (c *Call) auditEffect(e *effect) {
 	amend(c, c.Client.recordPending)
 }
 
-// recordPending writes the pending changes with their outcomes in a response, which is nil if there is none.
+// recordPending writes the pending changes to the audit log, with their outcomes from resp. If resp is nil, the outcomes are
+// unknown.
 func (c *Client) recordPending(resp kmsg.Response) {
 	p := c.pending
 	if p == nil {

@@ -38,14 +38,15 @@ var describeTokensRule = newRule(func(c *Call, _ kmsg.Request) bool {
 	amend(c, func(resp *kmsg.DescribeDelegationTokenResponse) {
 		tokens := c.Image().Rules().Tokens
 		resp.TokenDetails = slices.DeleteFunc(resp.TokenDetails, func(x tokenDetail) bool {
-			t := tokens[x.TokenID] // not sees: the response has the tokens' passwords
+			t := tokens[x.TokenID] // checked with Has, not Sees: the response contains the tokens' passwords
 			return t == nil || (!t.Involves(c.Client.Principal) && !c.grant.Has(describeToken, t.ID) && !c.grant.Has(describeTokens, t.Owner))
 		})
 	})
 	return true
 }, "filtered: either, or be the token's owner, requester or renewer", describeToken, describeTokens)
 
-// mayUseTokens reports whether the client has logged in, and not with a token: it could otherwise stay for ever.
+// mayUseTokens reports whether the client has authenticated by other means than a delegation token. A token's holder could
+// otherwise extend its own access forever.
 func (c *Call) mayUseTokens() bool {
 	return c.Client.Principal != Anonymous && !c.Client.Session.ByToken()
 }
@@ -80,7 +81,7 @@ func (c *Call) refusedToken(req *kmsg.CreateDelegationTokenRequest, code kerror.
 	return resp
 }
 
-// atMost returns a period that a client has asked for, within a limit. Without a wish it is the limit.
+// atMost caps a requested period at limit. If none was requested, it returns limit.
 func atMost(asked, limit int64) int64 {
 	if asked <= 0 {
 		return limit
@@ -103,7 +104,7 @@ func (c *Call) newToken(req *kmsg.CreateDelegationTokenRequest) (*cluster.Token,
 	if !strings.HasPrefix(t.Owner, "User:") {
 		return nil, kerror.InvalidPrincipalType
 	}
-	// This bounds all the names of a token together.
+	// This bounds the combined length of the token's principals.
 	if acl.ValidatePrincipal(t.Owner+t.Requester+strings.Join(t.Renewers, "")) != nil {
 		return nil, kerror.InvalidRequest
 	}
@@ -123,7 +124,7 @@ func createDelegationToken(c *Call) {
 	draw := func() []byte {
 		return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, random.Uint64()), random.Uint64())
 	}
-	for t.ID == "" || t.ID[0] == '-' { // tools would take that for an option
+	for t.ID == "" || t.ID[0] == '-' { // command-line tools would parse a leading dash as an option
 		t.ID = base64.RawURLEncoding.EncodeToString(draw())
 	}
 	mac := cluster.TokenHMAC(c.Config().Access.Tokens.Secret, t.ID)
@@ -169,7 +170,7 @@ func expireDelegationToken(c *Call) {
 	})
 }
 
-// alterToken completes a command and sends it. then gets the token's expiry, or -1.
+// alterToken fills in the command's principal and times, and sends it. The callback receives the token's expiry, or -1.
 func (c *Call) alterToken(cmd message.AlterToken, then func(kerror.Code, int64)) {
 	if code := c.tokensRefused(); code != kerror.None {
 		then(code, -1)

@@ -53,7 +53,7 @@ func drainCurrent(c *Call, want message.DeleteTopics, timeout time.Duration, got
 		return
 	}
 	for i, name := range want.Topics {
-		if t := im.Topics[name.Name]; t != nil { // the name may be another topic's after the wait
+		if t := im.Topics[name.Name]; t != nil { // pin the id: the topic may be recreated during the wait
 			want.Topics[i].ID = t.ID
 		}
 	}

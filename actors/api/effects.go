@@ -10,7 +10,7 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// effect is what an API changes. Row.Serve writes the changes that it lists to the audit log.
+// effect describes the changes that an API makes, which Row.Serve writes to the audit log.
 type effect struct {
 	action   string
 	resource acl.ResourceType
@@ -33,7 +33,7 @@ func newEffect[R kmsg.Request](action string, t acl.ResourceType, list func(*Cal
 // change is one line of the audit log.
 type change struct {
 	resource, detail string
-	at               target // where the response has its outcome
+	at               target // the part of the response that holds the outcome
 }
 
 func changeOf(name string) change {
@@ -54,7 +54,7 @@ func (c *Call) partitionByID(topic string, id kafka.TopicID, partition int32) ch
 	return x
 }
 
-// in turns the change of a topic into one of a group's position in it.
+// in converts a change to a topic into a change to a group's offsets for that topic.
 func (x change) in(group string) change {
 	return change{group, "topic=" + x.resource, x.at}.with(x.detail)
 }
@@ -130,7 +130,8 @@ var groupDeletions = newEffect("delete-group", acl.Group,
 		return out
 	})
 
-// A member that leaves names only itself, by its member id. Admin clients name instances, or give this reason.
+// removedByAdmin is the reason that admin clients give in LeaveGroup, unless they identify members by instance id. A member
+// that leaves on its own lists only itself, by member id.
 const removedByAdmin = "member was removed by an admin"
 
 var memberRemovals = newEffect("remove-member", acl.Group,

@@ -17,7 +17,7 @@ import (
 	"chronik/wal"
 )
 
-// uncleanElection is the choice of one leaderless partition's survivor.
+// uncleanElection is the state of an unclean leader election for one partition.
 type uncleanElection struct {
 	partition *cluster.Partition
 	logs      []*message.ReplicaLog // of the replicas that answered
@@ -27,8 +27,8 @@ type uncleanElection struct {
 	text      string
 }
 
-// electUnclean asks the reachable replicas of leaderless partitions for their logs, has the metadata log record the
-// best of each as its survivor, and replies once these lead.
+// electUnclean runs unclean leader elections. It asks the reachable replicas of each leaderless partition to describe their
+// logs, records the most up-to-date replica in the metadata log as the survivor, and replies once the survivors lead.
 func (c *Call) electUnclean(im *cluster.Image, resp *kmsg.ElectLeadersResponse, waiting []election,
 	deadline time.Duration) {
 	var all []*uncleanElection
@@ -130,7 +130,7 @@ func (e *uncleanElection) best() *message.ReplicaLog {
 	return best
 }
 
-// revive has the metadata log record the survivors.
+// revive picks the winner of each election, and commits the winners to the metadata log.
 func (c *Call) revive(im *cluster.Image, all []*uncleanElection, deadline time.Duration, then func()) {
 	var command message.Revive
 	var asked []*uncleanElection

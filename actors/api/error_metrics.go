@@ -75,7 +75,7 @@ func (l *errorLayout) tally(v reflect.Value, counts map[kerror.Code]int) map[ker
 	return counts
 }
 
-// count allocates nothing for a response without errors.
+// count adds a response's error codes to the metrics. It allocates nothing for a response without errors.
 func (m *errorMetrics) count(resp kmsg.Response) {
 	v := reflect.ValueOf(resp).Elem()
 	l := m.layouts[resp.Key()].Load()

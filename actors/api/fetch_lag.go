@@ -8,14 +8,14 @@ import (
 )
 
 const (
-	// lagWindow is over how long a consumer's progress is compared with that of the producers.
+	// lagWindow is the period over which a consumer's progress is compared with the producers'.
 	lagWindow = 10 * time.Second
 	// lagSamples is how many partitions of a connection are compared in one window.
 	lagSamples = 32
 )
 
-// lagTrend tells whether a connection that reads segments is catching up. All such consumers share one background
-// rate, so many of them would otherwise fall behind until retention deletes their records.
+// lagTrend tracks whether a consumer that reads from segments is catching up. All such consumers share one background rate
+// limit. If it also applied to those that are not catching up, they could fall behind until retention deletes their records.
 type lagTrend struct {
 	since   time.Duration // monotonic
 	samples map[wal.GroupID]lagSample

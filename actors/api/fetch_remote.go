@@ -11,7 +11,7 @@ import (
 // them in its cache. Until then it is like one without records: the fetch waits for it and the others together, holds
 // no memory, and answers with whatever comes first. Downloads continue for the next fetch.
 
-// remoteState is what the remote reader has said about a partition.
+// remoteState is the state of a partition's download, as last reported by the remote reader.
 type remoteState uint8
 
 const (
@@ -33,7 +33,7 @@ func (f *fetchCall) awaitRemote(p *fetchPart) {
 		return &message.AwaitRemote{ReplyTo: r, Range: *p.reply.Remote, Wait: wait}
 	}, func(r *message.RemoteReady, ok bool) {
 		p.token, p.remote = 0, remoteStateOf(r, ok)
-		// As in Apache Kafka, the broker's setting replaces the client's, except under the rate limit.
+		// As in Apache Kafka, the broker's maximum wait replaces the client's, unless the download is throttled.
 		if (p.remote == remotePending || p.remote == remoteFailed) && !f.parked && !f.downloads {
 			f.downloads, f.deadline = true, f.Monotonic()+f.Config().RemoteFetch.MaxWait
 		}

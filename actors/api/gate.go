@@ -10,9 +10,9 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// rule says what an API needs, and enforces it. The manual's table is generated from the rules.
+// rule declares the permissions that an API needs, and enforces them. The manual's table is generated from the rules.
 type rule struct {
-	// needs has every permission that guard may ask for. Asking for another one is a bug.
+	// needs lists every permission that guard may ask for. Asking for another one is a bug.
 	needs []gate.Permission
 	// note says when each of them is needed, if not always.
 	note string
@@ -44,8 +44,8 @@ func (c *Call) authorize(r *rule) bool {
 	return r == beforeLogin || (c.beginGrant(c.subject(), r.needs) && r.guard(c))
 }
 
-// beginGrant ends the call and returns false if the ACLs are stale. Clients take an authorization error as final, but
-// try another node after a closed connection.
+// beginGrant starts the authorization of a call. If the ACLs are stale, it closes the connection and returns false: clients
+// treat an authorization error as final, but try another node after a disconnect.
 func (c *Call) beginGrant(s gate.Subject, needs []gate.Permission) bool {
 	if c.Client.gate.Stale(s.Principal) {
 		c.Close(gate.ErrStale.Error())
@@ -60,7 +60,7 @@ func (c *Call) subject() gate.Subject {
 		ClientID: c.Header.ClientID, Action: protocol.Name(c.Header.Key), Claim: c.Client.Claim}
 }
 
-// amend has f change the response before it is sent, unless the call ends without one.
+// amend registers f to modify the response before it is sent. f does not run if the call ends without a response.
 func amend[R kmsg.Response](c *Call, f func(R)) {
 	before := c.amend
 	c.amend = func(resp kmsg.Response) {
@@ -71,8 +71,8 @@ func amend[R kmsg.Response](c *Call, f func(R)) {
 	}
 }
 
-// withheld reports whether a fetch that has waited must not return a topic's records after all, and with which
-// error. It is None if the ACLs have merely become too old to tell.
+// withheld authorizes a topic again after a fetch has waited, and reports whether its records must be withheld, and with
+// which error code. The code is None if the ACLs are merely too stale to decide.
 func (c *Call) withheld(im *cluster.Image, name string, id [16]byte, byID bool) (kerror.Code, bool) {
 	if !c.grant.Enforced() {
 		return kerror.None, false

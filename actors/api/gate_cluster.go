@@ -50,7 +50,7 @@ var (
 	anyClient = &rule{guard: func(*Call) bool { return true }}
 )
 
-var clusterDenied = explained(kerror.ClusterAuthorizationFailed)
+var clusterDenied = withMessage(kerror.ClusterAuthorizationFailed)
 
 // onCluster returns the rule of an API that needs one permission on the cluster.
 func onCluster(p gate.Permission, refusal func(kmsg.Request) kmsg.Response) *rule {
@@ -118,7 +118,7 @@ func refuseLogDirs(req kmsg.Request) kmsg.Response {
 	return resp
 }
 
-// configOwners has the types of ACL resources that configs belong to, with their errors.
+// configOwners lists the ACL resource types that govern configs, with their authorization error codes.
 var configOwners = []struct {
 	resource acl.ResourceType
 	code     kerror.Code
@@ -147,7 +147,7 @@ func configsRule[R kmsg.Request, T any](op acl.Operation, resources func(R) *[]T
 				}
 				return t != owner.resource || c.grant.Need(gate.On(t, op), name)
 			}
-			if !strip(c, resources(req), explained(owner.code), allowed) {
+			if !strip(c, resources(req), withMessage(owner.code), allowed) {
 				return false
 			}
 		}

@@ -13,7 +13,7 @@ import (
 
 var groupDenied = bare(kerror.GroupAuthorizationFailed)
 
-// mayUseGroup answers the call unless the client has a permission on a group.
+// mayUseGroup reports whether the client has a permission on a group. If not, it answers the call with an error.
 func (c *Call) mayUseGroup(p gate.Permission, id string) bool {
 	return c.grant.Need(p, id) || c.deny(group.Refuse(c.Request, kerror.GroupAuthorizationFailed))
 }
@@ -57,9 +57,9 @@ func guardCoordinator(c *Call, req *kmsg.FindCoordinatorRequest) bool {
 		}
 	})
 	if req.Version < 4 {
-		return allowed(&req.CoordinatorKey) || c.deny(explained(code).whole(req))
+		return allowed(&req.CoordinatorKey) || c.deny(withMessage(code).whole(req))
 	}
-	return strip(c, &req.CoordinatorKeys, explained(code), allowed)
+	return strip(c, &req.CoordinatorKeys, withMessage(code), allowed)
 }
 
 var commitRule = newRule(func(c *Call, req *kmsg.OffsetCommitRequest) bool {
@@ -133,7 +133,8 @@ func guardOffsetFetch(c *Call, req *kmsg.OffsetFetchRequest) bool {
 	return true
 }
 
-// hideOffsets leaves the topics that the client may not describe out of a listing, or refuses them.
+// hideOffsets hides the offsets of topics that the client may not describe. A listing of all topics omits them; topics that
+// were requested explicitly get an error.
 func (c *Call) hideOffsets(g *kmsg.OffsetFetchResponseGroup, listing bool) {
 	im := c.Image()
 	g.Topics = slices.DeleteFunc(g.Topics, func(t kmsg.OffsetFetchResponseGroupTopic) bool {
@@ -185,7 +186,8 @@ var listGroupsRule = newRule(func(c *Call, _ kmsg.Request) bool {
 	return true
 }, "filtered, unless the client may describe the cluster", describeGroup, seeCluster)
 
-// maySubscribe answers a heartbeat unless the client may read the group and describe all of its topics.
+// maySubscribe reports whether the client may read the group and describe all the topics. If not, it answers the heartbeat
+// with an error.
 func (c *Call) maySubscribe(id string, topics []string) bool {
 	if !c.mayUseGroup(readGroup, id) {
 		return false

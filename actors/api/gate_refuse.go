@@ -12,7 +12,7 @@ import (
 // kmsg's responses mirror their requests: the same lists under the same names, whose elements repeat the keys
 // and add an error. So one function builds the refusal for every API.
 
-// listSources has the lists of responses that mirror a list of the request, with that list's possible names.
+// listSources maps the name of a list in a response to the possible names of the corresponding list in the request.
 var listSources = map[string][]string{
 	"Topics": {"Topics"}, "Partitions": {"Partitions"}, "Groups": {"Groups", "GroupIDs"}, "Resources": {"Resources"},
 	"Markers": {"Markers"}, "Coordinators": {"CoordinatorKeys"}, "TransactionStates": {"TransactionalIDs"},
@@ -29,10 +29,10 @@ type failure struct {
 	text *string
 }
 
-// explained is an error with its usual message, and bare one without. Apache Kafka sends one or the other,
-// depending on the API.
-func explained(code kerror.Code) failure { return failure{code, nullable(code.Text())} }
-func bare(code kerror.Code) failure      { return failure{code: code} }
+// withMessage returns an error with its standard message, and bare one without a message. Apache Kafka sends one or the
+// other, depending on the API.
+func withMessage(code kerror.Code) failure { return failure{code, nullable(code.Text())} }
+func bare(code kerror.Code) failure        { return failure{code: code} }
 
 // put sets the error fields that a struct has.
 func (f failure) put(v reflect.Value) {
@@ -64,6 +64,7 @@ func (f failure) mirror(to, from reflect.Value) {
 	}
 }
 
+// element fills one element of a response list: the keys from the request's element, the error, and any nested lists.
 func (f failure) element(to, from reflect.Value) {
 	to.Addr().Interface().(interface{ Default() }).Default()
 	for _, name := range keyFields {
@@ -89,21 +90,21 @@ func (f failure) each(req kmsg.Request) kmsg.Response {
 	return resp
 }
 
-// whole returns the response that has nothing but the error.
+// whole returns a response with only the top-level error set.
 func (f failure) whole(req kmsg.Request) kmsg.Response {
 	resp := req.ResponseKind()
 	f.put(reflect.ValueOf(resp).Elem())
 	return resp
 }
 
-// everywhere returns the response that has the error as a whole and in every part.
+// everywhere returns a response with the error set both at the top level and in every part.
 func (f failure) everywhere(req kmsg.Request) kmsg.Response {
 	resp := f.each(req)
 	f.put(reflect.ValueOf(resp).Elem())
 	return resp
 }
 
-// deny answers a call for its guard.
+// deny answers the call and returns false, for use as a guard's result.
 func (c *Call) deny(resp kmsg.Response) bool {
 	c.Reply(resp)
 	return false

@@ -62,7 +62,9 @@ func (f *shareFetchCall) withhold() {
 			code, withheld = kerror.TopicAuthorizationFailed, true
 		}
 		if withheld {
-			p.code, p.batches, p.got, p.fetch = code, nil, nil, p.fetch && code != kerror.None
+			p.code = code
+			p.batches, p.got = nil, nil
+			p.fetch = p.fetch && code != kerror.None
 		}
 	}
 }
@@ -105,11 +107,11 @@ func (c *Call) hideShareOffsets(g *kmsg.DescribeShareGroupOffsetsResponseGroup, 
 }
 
 var alterShareOffsetsRule = newRule(func(c *Call, req *kmsg.AlterShareGroupOffsetsRequest) bool {
-	return c.mayUseGroup(readGroup, req.GroupID) && strip(c, &req.Topics, explained(kerror.TopicAuthorizationFailed),
+	return c.mayUseGroup(readGroup, req.GroupID) && strip(c, &req.Topics, withMessage(kerror.TopicAuthorizationFailed),
 		func(t *kmsg.AlterShareGroupOffsetsRequestTopic) bool { return c.grant.Need(readTopic, t.Topic) })
 }, "", readGroup, readTopic)
 
 var deleteShareOffsetsRule = newRule(func(c *Call, req *kmsg.DeleteShareGroupOffsetsRequest) bool {
-	return c.mayUseGroup(deleteGroup, req.GroupID) && strip(c, &req.Topics, explained(kerror.TopicAuthorizationFailed),
+	return c.mayUseGroup(deleteGroup, req.GroupID) && strip(c, &req.Topics, withMessage(kerror.TopicAuthorizationFailed),
 		func(t *kmsg.DeleteShareGroupOffsetsRequestTopic) bool { return c.grant.Need(readTopic, t.Topic) })
 }, "", deleteGroup, readTopic)

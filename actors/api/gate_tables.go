@@ -13,7 +13,8 @@ import (
 	"chronik/protocol/schemaapi"
 )
 
-// A table's columns show the schema of the subject that its topic names, so naming one needs the right to read it.
+// subjectDenied is the error for a topic config that names a schema subject which the client may not read. The columns of
+// the topic's table would reveal the schema.
 var subjectDenied = failure{kerror.TopicAuthorizationFailed, new(config.TableSubject + " needs Describe on the subject's topic")}
 
 // subjectOwner returns the topic whose ACLs apply to the subject that a config names, or "".
@@ -29,7 +30,7 @@ func (c *Call) deniesSubject(name string, value *string) bool {
 	return owner != "" && !c.grant.Need(describeTopic, owner)
 }
 
-// withSubjects extends the rule of an API that sets topic configs.
+// withSubjects adds a guard for schema subjects to the rule of an API that sets topic configs.
 func withSubjects[R kmsg.Request](r *rule, guard func(*Call, R) bool) *rule {
 	return newRule(func(c *Call, req R) bool { return r.guard(c) && guard(c, req) },
 		r.note+"; Describe for the subject in "+config.TableSubject, append(slices.Clone(r.needs), describeTopic)...)
@@ -41,7 +42,8 @@ func guardCreatedSubjects(c *Call, req *kmsg.CreateTopicsRequest) bool {
 		func(t *kmsg.CreateTopicsRequestTopic) bool { return !slices.ContainsFunc(t.Configs, denied) })
 }
 
-// guardAlteredSubjects allows an unchanged subject, since AlterConfigs has to repeat all configs.
+// guardAlteredSubjects authorizes the subjects in an AlterConfigs request. An unchanged subject is allowed, since the
+// request has to repeat all configs.
 func guardAlteredSubjects(c *Call, req *kmsg.AlterConfigsRequest) bool {
 	return strip(c, &req.Resources, subjectDenied, func(r *kmsg.AlterConfigsRequestResource) bool {
 		topic := c.Image().Topics[r.ResourceName]
@@ -79,7 +81,7 @@ func topologySubjectOwners(t *kmsg.StreamsGroupHeartbeatRequestTopology) (owners
 	return owners
 }
 
-// authorizeSubject is the same guard for an admin call that gives a topic a subject, or "".
+// authorizeSubject authorizes the subject that an admin call sets for a topic's table. An empty subject is always allowed.
 func authorizeSubject(c *Call, call, subject string) *extension.Error {
 	owner := subjectOwner(config.TableSubject, &subject)
 	if owner == "" {

@@ -51,13 +51,14 @@ var fetchRule = newRule(func(c *Call, req *kmsg.FetchRequest) bool {
 	return true
 }, "ClusterAction instead of Read if the request has a replica id; Alter too to ignore a delivery delay", readTopic, clusterAction, alterCluster)
 
-// ignoresDelay reports whether the client asks for records that are not due, and may have them.
+// ignoresDelay reports whether the client asks to bypass delivery delays, and is authorized to do so.
 func (f *fetchCall) ignoresDelay() bool {
 	return replicaID(f.req) == extension.Undelayed && (!f.grant.Enforced() || f.grant.Has(alterCluster, acl.ClusterName))
 }
 
-// refusesDelayed reports whether the client asks for such records of a topic in vain. If a link were served like a
-// consumer, its mirror would lack them and still look complete.
+// refusesDelayed reports whether the client asks to bypass the topic's delivery delay without being authorized. Such a fetch
+// must fail: if a cluster link were served like a consumer, its mirror would lack the delayed records and still look
+// complete.
 func (f *fetchCall) refusesDelayed(t *cluster.Topic) bool {
 	return replicaID(f.req) == extension.Undelayed && !f.undelayed && config.DelayOf(t.Configs) > 0 &&
 		!f.grant.Need(alterCluster, acl.ClusterName)
@@ -164,7 +165,7 @@ var createTopicsRule = withSubjects(newRule(func(c *Call, req *kmsg.CreateTopics
 			}
 		}
 	})
-	return strip(c, &req.Topics, explained(kerror.TopicAuthorizationFailed),
+	return strip(c, &req.Topics, withMessage(kerror.TopicAuthorizationFailed),
 		func(t *kmsg.CreateTopicsRequestTopic) bool { return c.grant.MayCreateTopic(t.Topic) })
 }, "either Create; DescribeConfigs to see the new topic's configs", createTopic, createInCluster, describeTopicConfigs),
 	guardCreatedSubjects)
@@ -185,8 +186,8 @@ func unifyTopics(req *kmsg.DeleteTopicsRequest) {
 var deleteTopicsRule = newRule(guardDeleteTopics, "either Delete; with Describe alone, a missing topic is reported as "+
 	"missing", deleteTopic, deleteInCluster, describeTopic)
 
-// guardDeleteTopics never passes on a topic that this node does not know unless the client may delete it: the
-// metadata leader may know it.
+// guardDeleteTopics removes the topics that the client may not delete from the request. This includes topics unknown to this
+// node, since the metadata leader may know them.
 func guardDeleteTopics(c *Call, req *kmsg.DeleteTopicsRequest) bool {
 	if c.grant.Has(deleteInCluster, acl.ClusterName) {
 		return true
@@ -201,7 +202,7 @@ func guardDeleteTopics(c *Call, req *kmsg.DeleteTopicsRequest) bool {
 			name = *t.Topic
 		}
 		if byID == (name != "") {
-			return false // the handler refuses both and neither
+			return false // the handler requires exactly one of name and id
 		}
 		found, code := topicOf(im, name, t.TopicID, byID)
 		if found != nil {

@@ -10,7 +10,7 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// mayTransact answers the call unless the client may write with a transactional id.
+// mayTransact reports whether the client may write with a transactional id. If not, it answers the call with an error.
 func (c *Call) mayTransact(id string) bool {
 	return c.grant.Need(writeTransaction, id) ||
 		c.deny(transaction.Refuse(c.Request, kerror.TransactionalIDAuthorizationFailed))
@@ -29,7 +29,7 @@ var initProducerRule = newRule(func(c *Call, req *kmsg.InitProducerIDRequest) bo
 var addPartitionsRule = newRule(guardAddPartitions, "from version 4 on, which is for brokers, only ClusterAction",
 	writeTransaction, writeTopic, clusterAction)
 
-// guardAddPartitions adds no partition if one is denied.
+// guardAddPartitions authorizes AddPartitionsToTxn. If any partition is denied, none is added.
 func guardAddPartitions(c *Call, req *kmsg.AddPartitionsToTxnRequest) bool {
 	if req.Version >= 4 {
 		return c.grant.Need(clusterAction, acl.ClusterName) || c.deny(clusterDenied.whole(req))

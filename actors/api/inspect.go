@@ -9,7 +9,7 @@ import (
 // maxClientID bounds what a connection keeps of its client id.
 const maxClientID = 255
 
-// Describe answers m.
+// Describe returns the client's identity as the reply to m.
 func (c *Client) Describe(m *message.DescribeConnection) *message.DescribeConnectionReply {
 	return &message.DescribeConnectionReply{Answered: message.Answered{Token: m.Token}, Principal: c.Principal,
 		Address: c.Address(), Listener: c.Listener, ClientID: c.id, Software: c.Software}
@@ -20,7 +20,7 @@ func (c *Call) noteClientID() {
 	c.Client.id = strings.Clone(c.Header.ClientID[:min(len(c.Header.ClientID), maxClientID)])
 }
 
-// startTrace returns nil unless the batch is sampled.
+// startTrace starts the latency trace of a produced batch. It returns nil unless the batch is sampled.
 func (c *Call) startTrace() *message.ProduceTrace {
 	if s := &c.Client.Node.Sampler; s.Enabled() {
 		if now := c.Env().Clock.Monotonic(); s.Pick(now) {

@@ -10,7 +10,7 @@ import (
 	"chronik/protocol/config"
 )
 
-// maxExpansion is how many times max.message.bytes a batch may decompress to, if that is above
+// maxExpansion limits a batch's decompressed size, as a multiple of max.message.bytes. The limit is never below
 // batch.MaxDecompressed.
 const maxExpansion = 16
 
@@ -33,7 +33,7 @@ func codecMemory(b budget.Budget) int64 {
 	return min(max(b.Requests(), 16<<20), batch.LargestDecompressed)
 }
 
-// decompressionRemedy completes the error for a batch beyond the limits.
+// decompressionRemedy returns the advice to append to the error for a batch that exceeds a decompression limit.
 func decompressionRemedy(im *cluster.Image, limit batch.Limit) string {
 	switch {
 	case !im.AtLeast(cluster.Level2):
@@ -61,8 +61,9 @@ func WorkingMemory(req kmsg.Request, b budget.Budget) (n int64) {
 const tooMuchRecompressed = "The request is too large for this broker's memory with the topic's compression.type; " +
 	"send smaller requests, or raise " + budget.Setting
 
-// hold keeps the memory of a validated batch until free is called. A batch that was compressed anew may be much
-// larger than its part of the frame, so it is counted separately. ok is false if the request has too many of them.
+// hold retains the memory of a validated batch until free is called. A recompressed batch may be much larger than its part
+// of the frame, so it is accounted for separately. ok is false if the request has used up its budget for recompressed
+// batches.
 func (p *produceCall) hold(raw, valid []byte) (free func(), ok bool) {
 	if &raw[0] == &valid[0] {
 		return p.Retain(), true

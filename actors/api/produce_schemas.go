@@ -38,7 +38,7 @@ func (s *schemaChecks) begin(service *validation.Service, r validation.Rules) *b
 	return s.screen.Begin(r)
 }
 
-// route sends on the batch that was screened last, or keeps it for await.
+// route sends the batch that was just screened to its replica, or queues it for validation by await.
 func (s *schemaChecks) route(p *produceCall, r validation.Rules, o outgoing) {
 	b := validation.Batch{Rules: r, TopicID: o.topic.ID, Raw: o.Raw, Count: int(o.Header.RecordCount)}
 	switch service := p.Client.Shared.Validation; {
@@ -89,7 +89,8 @@ func (p *produceCall) producer() validation.Producer {
 		Charge: p.quotas.ChargeWorker}
 }
 
-// sendRefused leaves the last word to the replica; see message.AppendBatch.Refusal.
+// sendRefused handles a batch that did not pass validation. Unless acks=0, the replica decides the outcome, since the batch
+// may be a retry of one that is already stored; see message.AppendBatch.Refusal.
 func (p *produceCall) sendRefused(o outgoing, v validation.Verdict) {
 	if p.req.Acks == 0 {
 		o.Free()

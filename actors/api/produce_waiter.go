@@ -9,15 +9,15 @@ import (
 	"chronik/actors/message"
 )
 
-// appendWaiter waits for the reply to one batch of a Produce. It belongs to the connection's question until then is
-// called, which happens at most once, and to appendWaiters after that. The replica never sees it.
+// appendWaiter is the pooled state for awaiting the reply to one produced batch. The connection owns it until its callback
+// runs, which happens at most once and returns it to appendWaiters. The replica never sees it.
 type appendWaiter struct {
 	call  *produceCall
 	out   *kmsg.ProduceResponseTopicPartition
 	part  *cluster.Partition
 	batch *message.AppendBatch
 
-	// Method values, which would be allocated each time.
+	// Cached method values, which would otherwise be allocated for each batch.
 	build func(message.ReplyTo) any
 	then  OnReply[*message.AppendBatchReply]
 }

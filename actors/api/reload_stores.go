@@ -11,8 +11,8 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// withoutReloads removes the operations that only ask a node to reload the stores of some listeners. They change no
-// config, so no path or password is stored.
+// withoutReloads separates out the operations that only ask a node to reload the key or trust stores of some listeners. They
+// change no config, so no path or password is stored.
 func withoutReloads(ops []message.AlterConfig, b *config.Broker) (rest []message.AlterConfig, listeners []string) {
 	for _, op := range ops {
 		if op.Op == config.OpSet && op.Value != nil {
@@ -26,7 +26,8 @@ func withoutReloads(ops []message.AlterConfig, b *config.Broker) (rest []message
 	return rest, listeners
 }
 
-// reloadAndAlter reloads the stores that a change of configs asks for, and has the metadata leader apply the rest.
+// reloadAndAlter reloads the key and trust stores that a config change names, and sends the other changes to the metadata
+// leader.
 func reloadAndAlter(c *Call, want message.AlterConfigs, validateOnly bool, got *message.AlterResults,
 	then func(kerror.Code, string),
 ) {

@@ -48,12 +48,12 @@ func (s *Shared) ResponseMustWait(user string, key int16) bool {
 	}
 }
 
-// ProduceMustWait reports whether a user has no memory left for batches that are compressed anew.
+// ProduceMustWait reports whether a user has no memory left for recompressed batches.
 func (s *Shared) ProduceMustWait(user string) bool {
 	return s.recompressed.Load() > 0 && s.recompressed.Room(user, s.Budget.Requests()/2) <= 0
 }
 
-// charge counts n more bytes, or fewer, for a response that is being built. Closing the client releases them.
+// charge adds n bytes, which may be negative, to the memory of the response being built. Closing the client releases them.
 func (c *Client) charge(n int64) {
 	c.Shared.coldBytes.Add(c.user, n)
 	c.cold += n

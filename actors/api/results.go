@@ -9,7 +9,7 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// target is what a part of a response is about. It has no name and no id for the response as a whole.
+// target identifies the resource that a part of a response refers to. For the response as a whole, name and id are empty.
 type target struct {
 	name      string        // of a topic, a group or a member
 	id        kafka.TopicID // of a topic without a name

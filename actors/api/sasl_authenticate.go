@@ -8,7 +8,7 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// saslAuthenticate answers SaslAuthenticate, and the bare messages that follow SaslHandshake version 0.
+// saslAuthenticate answers SaslAuthenticate, and the headerless SASL messages that follow SaslHandshake version 0.
 func saslAuthenticate(c *Call) {
 	session := c.Client.Session
 	bare := session.Bare()
@@ -34,13 +34,14 @@ func saslAuthenticate(c *Call) {
 
 func (c *Call) replySASL(r auth.Response, bare bool) {
 	switch {
-	case r.Drop, bare && (r.Code != kerror.None || r.Message == nil): // a bare message cannot carry an error
+	case r.Drop, bare && (r.Code != kerror.None || r.Message == nil): // a headerless message cannot carry an error
 		c.NoReply()
 	case bare:
 		c.ReplyParts([][]byte{r.Message}, nil)
 	default:
 		resp := kmsg.NewPtrSASLAuthenticateResponse()
-		resp.ErrorCode, resp.ErrorMessage, resp.SASLAuthBytes = int16(r.Code), nullable(r.Text), r.Message
+		resp.ErrorCode, resp.ErrorMessage = int16(r.Code), nullable(r.Text)
+		resp.SASLAuthBytes = r.Message
 		resp.SessionLifetimeMillis = r.Lifetime.Milliseconds()
 		c.Reply(resp)
 	}

@@ -15,8 +15,8 @@ import (
 	"chronik/wal/segment"
 )
 
-// A partition of a fetch session that has nothing to report becomes idle: its replica is asked to tell when that
-// changes, and fetches skip it until then. So a fetch costs what its busy partitions cost.
+// A partition of a fetch session that has nothing to report becomes idle: the session sets a watch on its replica, and
+// fetches skip the partition until the watch fires. So the cost of a fetch depends only on its active partitions.
 //
 // A partition whose last records were just sent becomes idle, too, at the offset that the client is expected to ask for
 // next. The reply to a watch has the new records, so a consumer that keeps up costs two messages for each change.
@@ -27,7 +27,7 @@ import (
 // watchTimeout is how long a partition stays idle without any change.
 const watchTimeout = 5 * time.Minute
 
-// watch is the standing question to the replica of an idle partition.
+// watch is a long-polling fetch to the replica of an idle partition, which replies when the partition changes.
 type watch struct {
 	token   uint64 // 0: the partition is not idle
 	replica *actor.PID
@@ -45,8 +45,8 @@ type fetchTerms struct {
 
 func byRank(a, b *fetchPart) int { return cmp.Compare(a.rank, b.rank) }
 
-// beginSession takes the partitions that the fetch must ask about. Idle ones are among them if the terms have
-// changed, or if the image gives them another replica.
+// beginSession moves the session's active partitions to the fetch. It first activates idle partitions if the request's
+// fetchTerms have changed, or if the metadata image assigns them another replica.
 func (f *fetchCall) beginSession() {
 	s, terms := f.session, fetchTerms{f.req.Version, f.req.IsolationLevel, f.req.Rack, f.undelayed}
 	if terms != s.terms || f.im.Index != s.image {
@@ -86,7 +86,7 @@ func (s *session) activate(p *fetchPart) {
 	}
 }
 
-// checkWatch activates a partition that is not watched as the client asks for it.
+// checkWatch activates an idle partition if the client's fetch parameters differ from those of its watch.
 func (s *session) checkWatch(p *fetchPart) {
 	if p.want != p.watch.want {
 		s.activate(p)
@@ -119,7 +119,7 @@ func (f *fetchCall) endSession() {
 				next.offset = end
 			}
 		}
-		if f.quiet(p, next.offset) {
+		if f.upToDate(p, next.offset) {
 			s.startWatch(p, next)
 		} else {
 			active = append(active, p)
@@ -132,11 +132,14 @@ func (f *fetchCall) endSession() {
 	s.parts, f.parts = append(active, s.parts...), nil
 }
 
-// quiet reports whether a client at an offset knows all that there is to know about a partition.
-func (f *fetchCall) quiet(p *fetchPart, offset kafka.Offset) bool {
+// upToDate reports whether a client at this offset has all records and state of a partition, which can then become idle.
+func (f *fetchCall) upToDate(p *fetchPart, offset kafka.Offset) bool {
 	r := p.reply
-	if p.code != kerror.None || r == nil || p.told == nil || p.nearby != kafka.NoNode || r.Crowded ||
-		r.DivergingEpoch != kafka.NoLeaderEpoch {
+	reported := p.code == kerror.None && r != nil && p.told != nil
+	if !reported {
+		return false
+	}
+	if p.nearby != kafka.NoNode || r.Crowded || r.DivergingEpoch != kafka.NoLeaderEpoch {
 		return false
 	}
 	if f.req.IsolationLevel == 1 {
@@ -168,8 +171,8 @@ func (s *session) startWatch(p *fetchPart, want wanted) {
 	p.watch.token = s.host.Ask(p.pid, watchTimeout+Patience, s.address, p.changed)
 }
 
-// watchEnded hands a changed partition to the fetch that still collects or waits. Without one, the reply is dropped:
-// nothing would count the memory of its records.
+// watchEnded activates a partition whose watch has fired or timed out, and adds it to the fetch in progress. If no fetch is
+// collecting or waiting, the reply is dropped, since no memory budget would account for its records.
 func (s *session) watchEnded(p *fetchPart, r *message.FetchReply, ok bool) {
 	p.watch = watch{}
 	s.idle--
@@ -195,7 +198,8 @@ func (s *session) watchEnded(p *fetchPart, r *message.FetchReply, ok bool) {
 	}
 }
 
-// assumeUnchanged sets the reply that stands if the fetch ends before the replica has sent one.
+// assumeUnchanged sets a default reply from the offsets last sent to the client, in case the fetch ends before the replica
+// replies.
 func (p *fetchPart) assumeUnchanged() {
 	p.reply = &message.FetchReply{
 		HighWatermark: p.told.High, LastStable: p.told.Stable, LogStart: p.told.Start, Delay: extension.Delay{Ms: p.told.DelayMs},
@@ -203,7 +207,7 @@ func (p *fetchPart) assumeUnchanged() {
 	}
 }
 
-// adopt moves the partitions that have changed while segments were read to the fetch.
+// adopt adds to the fetch those partitions of its session that became active while it was reading segments.
 func (f *fetchCall) adopt() {
 	if f.session == nil {
 		return

@@ -34,7 +34,8 @@ func sharedBytes(resp *kmsg.ShareFetchResponse) (size int) {
 	return size
 }
 
-// meterMutations reports whether the handler has anything left to do.
+// meterMutations applies the controller mutation quota, and removes throttled topics from the request. It reports whether
+// the handler has anything left to do.
 func (c *Call) meterMutations() bool {
 	key := kmsg.Key(c.Header.Key)
 	if key != kmsg.CreateTopics && key != kmsg.CreatePartitions && key != kmsg.DeleteTopics {
@@ -52,7 +53,7 @@ func (c *Call) meterMutations() bool {
 		})
 		m.Settle()
 	})
-	im, exceeded := c.Image(), explained(kerror.ThrottlingQuotaExceeded)
+	im, exceeded := c.Image(), withMessage(kerror.ThrottlingQuotaExceeded)
 	switch req := c.Request.(type) {
 	case *kmsg.CreateTopicsRequest:
 		return req.ValidateOnly || strip(c, &req.Topics, exceeded, func(t *kmsg.CreateTopicsRequestTopic) bool {

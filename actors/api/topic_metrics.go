@@ -61,7 +61,7 @@ func (m *topicMetrics) of(view *cluster.View, topic *cluster.Topic) *topicTraffi
 	}
 }
 
-// write runs on the goroutine of an HTTP request.
+// write prints the counters of all topics. It runs on the goroutine of an HTTP request.
 func (m *topicMetrics) write(w io.Writer) {
 	table := m.table.Load()
 	if table == nil {

@@ -19,8 +19,8 @@ func (c *Client) sentUnconfirmed(g wal.GroupID) {
 // Unconfirmed reports whether the client has sent batches with acks=0 since the last ConfirmAppends.
 func (c *Client) Unconfirmed() bool { return len(c.unconfirmed) > 0 }
 
-// ConfirmAppends calls done once the client's batches with acks=0 are as far as they would be when a response
-// for acks=1 is sent, or have been refused.
+// ConfirmAppends calls done once each of the client's acks=0 batches has either been refused, or reached the point at which
+// acks=1 would acknowledge it.
 func (c *Client) ConfirmAppends(host Host, done func()) {
 	groups := slices.Sorted(maps.Keys(c.unconfirmed))
 	c.unconfirmed = nil

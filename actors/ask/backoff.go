@@ -2,7 +2,7 @@ package ask
 
 import "time"
 
-// Backoff is a pause that doubles with each failure. The zero value has seen none.
+// Backoff is an exponential backoff: a pause that doubles with each failure. The zero value is ready for use.
 type Backoff struct{ last time.Duration }
 
 // Next records a failure, and returns the pause before the next attempt: first, then twice the last, up to limit.

@@ -13,7 +13,8 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// NoDeadline is the timeout for a local actor that always replies, or whose end also ends the asker.
+// NoDeadline disables the timeout. Use it only for a local actor that always replies, or whose termination also stops the
+// caller.
 const NoDeadline time.Duration = -1
 
 // The errors of a request that got no reply.
@@ -22,16 +23,17 @@ var (
 	ErrNoActor = extension.Errorf(kerror.BrokerNotAvailable, "the replica or service is not running on this node; try again")
 )
 
-// firstToken keeps a Box's tokens apart from those that its actor counts on the produce and fetch paths.
+// firstToken separates a Box's tokens from the lower ones that its actor allocates itself on the produce and fetch paths.
 const firstToken = 1 << 62
 
-// Box has the open requests and timers of an actor, or of one Scope of it. Only that actor may use it, except for Post.
+// Box tracks the pending requests and timers of an actor, or of one Scope of it. Only that actor may use it, except for
+// Post.
 type Box struct {
 	*table
 	closed bool
 }
 
-// table is what a Box shares with its scopes.
+// table is the state that a Box shares with its scopes.
 type table struct {
 	clock    env.Clock
 	metadata func() *actor.PID
@@ -69,7 +71,7 @@ func New(clock env.Clock, metadata func() *actor.PID) *Box {
 // Scope returns a Box for a part of the actor that may end early. Close and Abort apply to one scope alone.
 func (b *Box) Scope() *Box { return &Box{table: b.table} }
 
-// Receive reports whether the current message was for the Box or one of its scopes.
+// Receive handles the current message if it is for the Box or one of its scopes, and reports whether it was.
 func (b *Box) Receive(ctx actor.Context) bool {
 	b.ctx = ctx
 	if b.self == nil {
@@ -129,10 +131,10 @@ func (b *Box) Every(interval time.Duration, f func()) {
 	})
 }
 
-// Post has f called inside the actor. Any goroutine may call it.
+// Post schedules f to run inside the actor. Any goroutine may call Post.
 func (b *Box) Post(f func()) { b.root.Send(b.self, &posted{b, f}) }
 
-// Abort ends the open requests with err, oldest first. Timers, and requests that the callbacks make, stay.
+// Abort fails the pending requests with err, oldest first. It does not affect timers, or requests that the callbacks make.
 func (b *Box) Abort(err error) {
 	for _, token := range b.owned() {
 		if !b.open[token].timer {
@@ -202,7 +204,7 @@ func (t *table) finish(token uint64, reply message.Reply, err error) {
 	}
 }
 
-// Handle is a request or a timer. The zero value is one that has ended.
+// Handle refers to a request or a timer. The zero value is not pending.
 type Handle struct {
 	table *table
 	token uint64

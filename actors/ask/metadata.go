@@ -43,7 +43,7 @@ func ErrorOf(reply *message.MetaCommandReply) error {
 	return extension.ErrorFor(reply.Reason, reply.Message)
 }
 
-// CatchUp reports whether this node has applied all metadata that was committed when it asked.
+// CatchUp waits until this node has applied all metadata committed before the call, and tells done whether that succeeded.
 func (b *Box) CatchUp(timeout time.Duration, done func(caught bool)) Handle {
 	return b.Command(message.MetaCommand{Kind: message.CmdBarrier}, timeout,
 		func(reply *message.MetaCommandReply) { done(reply.Caught()) })

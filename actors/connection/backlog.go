@@ -8,7 +8,7 @@ import (
 
 // admitProduce reports whether the node's backlog allows a produce request now, for both its user and its connection.
 func (c *Connection) admitProduce(size int, withoutAcks bool) bool {
-	account, limited := c.userTrickle(withoutAcks)
+	account, limited := c.userThrottle(withoutAcks)
 	if !limited {
 		return c.mayProduce(size)
 	}
@@ -20,9 +20,9 @@ func (c *Connection) admitProduce(size int, withoutAcks bool) bool {
 	return true
 }
 
-// userTrickle returns the rate that all connections of the user share while the node is close to stopping all
-// producers. Otherwise one user with many connections, or with new ones, would keep it there.
-func (c *Connection) userTrickle(withoutAcks bool) (account quota.Account, limited bool) {
+// userThrottle returns the rate limit that all of the user's connections share while the node's backlog is close to blocking
+// all producers. Without it, one user could keep the backlog full by using many connections, or by reconnecting.
+func (c *Connection) userThrottle(withoutAcks bool) (account quota.Account, limited bool) {
 	backlog := &c.node.Backlog
 	scarce := backlog.NearlyFull() || (withoutAcks && backlog.Unlogged.Load() >= c.node.Budget.Requests()/4*3)
 	if !scarce || c.shared.byUser.Users() < 2 {

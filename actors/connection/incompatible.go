@@ -28,7 +28,7 @@ func (i *incompatible) register(set *metrics.Set) {
 
 // rejectVersion closes the connection of a client whose request version is not supported.
 func (c *Connection) rejectVersion(h protocol.Header) {
-	i, name := &c.shared.incompatible, "unknown" // so that clients cannot add series
+	i, name := &c.shared.incompatible, "unknown" // so that clients cannot create metric series
 	if slices.Contains(api.Keys(), h.Key) {
 		name = protocol.Name(h.Key)
 	}

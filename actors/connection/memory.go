@@ -14,17 +14,17 @@ import (
 )
 
 const (
-	// connectionMemory is the part of the node's memory that allows one connection. A connection needs up to a
-	// third of it without being counted anywhere.
+	// connectionMemory is the node memory required per connection, from which the default connection limit is derived. A
+	// connection uses up to a third of it outside any budget.
 	connectionMemory = 128 << 10
-	// handlingFactor is about how many times the size of a decoded request its handler holds.
+	// handlingFactor estimates a handler's memory as a multiple of the decoded request's size.
 	handlingFactor = 8
 	// Requests and responses up to these sizes in memory are not counted.
 	uncountedRequest  = 32 << 10
 	uncountedResponse = 16 << 10
 
-	// While memory for responses is scarce, a client gets slowReaderGrace to read what waits for it, and a second
-	// more for each slowReaderRate bytes.
+	// While memory for responses is scarce, a client must read a pending response within slowReaderGrace, plus one second
+	// for every slowReaderRate pending bytes.
 	slowReaderGrace = 5 * time.Second
 	slowReaderRate  = 1 << 20
 )
@@ -73,7 +73,7 @@ func (c *Connection) memoryAllows(h protocol.Header, body []byte) (cost int64, o
 	case d.working && c.shared.working.Room(c.user, b.Requests()/2) <= 0:
 	case h.Key == keyProduce && c.shared.ProduceMustWait(c.user):
 	case withoutAcks(h, body) && c.node.Backlog.Unlogged.Load() >= b.Requests():
-		// With acks, the frame's credit stands for the copy in the log until the response.
+		// With acks, the frame's memory credit is held until the response, and so covers the batch's copy in the log.
 	case c.shared.ResponseMustWait(c.user, h.Key):
 	default:
 		return d.handling, c.shared.decoding.Overdraw(c.user, d.handling, b.Requests()/2), nil
@@ -93,7 +93,8 @@ func (c *Connection) reserveWorking(req kmsg.Request) (n int64, ok bool) {
 	return n, c.shared.working.Overdraw(c.user, n, c.node.Budget.Requests()/2)
 }
 
-// holdResponse counts a response until it is sent, unless its handler does.
+// holdResponse charges a large response to the memory budget until it is sent, unless its handler already has, and starts
+// monitoring how fast the client reads.
 func (c *Connection) holdResponse(s *slot) {
 	if s.size <= uncountedResponse {
 		return
@@ -107,10 +108,10 @@ func (c *Connection) holdResponse(s *slot) {
 	}
 }
 
-// slowReader is the watch over a client for which large responses wait.
+// slowReader tracks the read progress of a client with large unsent responses.
 type slowReader struct {
 	watched   bool
-	responses int64         // that were sent
+	responses int64         // number of responses sent
 	since     time.Duration // when that number last changed; monotonic
 }
 

@@ -19,7 +19,7 @@ import (
 	"chronik/protocol/quota"
 )
 
-// proxiedIdle is how long a proxied connection stays open without a request, at least.
+// proxiedIdle is the minimum time for which an idle proxied connection stays open.
 const proxiedIdle = 30 * time.Second
 
 // The code BrokerNotAvailable tells the caller that its request was not started.
@@ -40,6 +40,7 @@ type Proxied struct {
 	memory budget.Pool // frames that have not been answered
 }
 
+// proxiedClient is the key under which idle connections are pooled.
 type proxiedClient struct {
 	principal, host   string
 	claim             acl.Claim
@@ -101,8 +102,9 @@ func (p *Proxied) remove(s *proxiedSocket) {
 	}
 }
 
-// refuseMuted answers a proxied frame while the connection is muted, and reports whether it did. If the frame waited,
-// it could be written long after its caller has given up. The error's message is the rest of the pause.
+// refuseMuted rejects a proxied request while a quota mutes the connection, and reports whether it did. If the request
+// waited, its records could be written long after the caller has given up. The error's message is the remaining throttle
+// time.
 func (c *Connection) refuseMuted() bool {
 	s, proxied := c.socket.(*proxiedSocket)
 	if !proxied {

@@ -15,10 +15,10 @@ type question struct {
 	then     api.Continuation // nil once it was taken
 }
 
-// questions has the open questions of a connection. A request asks one for each partition, so they share a list and
-// a timer, and allocate nothing.
+// questions holds a connection's pending requests to other actors. A Kafka request makes one for each partition, so they
+// share a list and a timer to avoid allocations.
 type questions struct {
-	list  []question // by token; at least half of them are open
+	list  []question // sorted by token; at least half of them are open
 	open  int
 	token uint64 // the newest
 }

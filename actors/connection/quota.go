@@ -10,8 +10,8 @@ import (
 // pacing keeps a client with a quota from holding shared memory while it is muted: its socket reads a large frame only
 // when the frames before it have started, and have not muted the connection.
 type pacing struct {
-	received uint64 // frames
-	stopAt   uint64 // what the socket was told
+	received uint64 // number of frames received
+	stopAt   uint64 // the last value passed to the socket's Pace; 0 for no limit
 }
 
 // pace tells the socket how far it may read.
@@ -35,8 +35,8 @@ func (c *Connection) pace() {
 	}
 }
 
-// muted reports whether the next frame must wait because the client is over a quota. Frames that got shared memory
-// before that do not wait; the pause after them is longer.
+// muted reports whether the next frame must wait because the client is over a quota. Frames that already hold shared memory
+// do not wait; the throttle time after them is longer instead.
 func (c *Connection) muted(next env.Frame) bool {
 	left, shared := c.client.Throttle.Muted(), func(f env.Frame) bool { return f.Credit.Shared }
 	if left == 0 || shared(next) || slices.ContainsFunc(c.deferred, shared) {
@@ -54,7 +54,7 @@ func (c *Connection) awaitUnmute(left time.Duration) {
 }
 
 // admitUser assigns the connection to its user once that is known, and no request of the login holds memory. It
-// closes the connection and returns false if the user has its share of max.connections.
+// closes the connection and returns false if the user has used up its share of max.connections.
 func (c *Connection) admitUser() bool {
 	if c.hasUser || c.session.Pending() || slices.ContainsFunc(c.queue, func(s *slot) bool { return !s.answered }) {
 		return true

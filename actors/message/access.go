@@ -17,7 +17,7 @@ const (
 // CmdAlterMembers changes the members of groups of users. It needs feature level 6, and AccessResults answers it.
 const CmdAlterMembers CommandKind = "alter-members"
 
-// AlterMembers has one result for each change. A change that is already made succeeds.
+// AlterMembers is the body of CmdAlterMembers. Each change gets one result, and succeeds if it is already in effect.
 type AlterMembers struct {
 	Changes []MemberChange `json:"Changes"`
 }
@@ -68,7 +68,7 @@ type AccessResult struct {
 	Deleted []acl.ACL   `json:"Deleted,omitempty"`
 }
 
-// ACLFindings is what one node knows of a principal.
+// ACLFindings holds one node's record of a principal's denied requests, or of the permissions that it needed while observed.
 type ACLFindings struct {
 	Denials []Denial      `json:"denials,omitempty"`
 	Needs   []acl.Request `json:"needs,omitempty"`
@@ -76,7 +76,7 @@ type ACLFindings struct {
 	Incomplete bool `json:"incomplete,omitempty"`
 }
 
-// Denial is a request that was denied, with the details of the last time.
+// Denial counts the denials of one request, with the details of the latest.
 type Denial struct {
 	acl.Request
 	Count    int64      `json:"count"`

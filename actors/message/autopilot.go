@@ -17,12 +17,12 @@ type AutopilotStep struct {
 	// Dead and Alive change cluster.Node.Dead.
 	Dead  []kafka.NodeID `json:"Dead,omitempty"`
 	Alive []kafka.NodeID `json:"Alive,omitempty"`
-	// Retire advances the removal of drained nodes: it takes their votes, and then unregisters them.
+	// Retire advances the removal of drained nodes: they are removed from the metadata quorum, and then unregistered.
 	Retire []kafka.NodeID  `json:"Retire,omitempty"`
 	Moves  []AutopilotMove `json:"Moves,omitempty"`
 }
 
-// AutopilotMove gives a partition a target, unless its Generation or Pinned have changed since it was planned.
+// AutopilotMove reassigns a partition, unless its assignment generation or Pinned has changed since the move was planned.
 type AutopilotMove struct {
 	Group      wal.GroupID `json:"Group"`
 	Generation uint32      `json:"Generation"`

@@ -64,7 +64,7 @@ type PartitionMove struct {
 	Waiting string `json:"waiting,omitempty"`
 }
 
-// BlockedMoves is work that cannot be done.
+// BlockedMoves summarizes reassignments that are needed but cannot be made.
 type BlockedMoves struct {
 	Kind       string   `json:"kind"`
 	Node       int32    `json:"node"` // -1: no single node
@@ -92,7 +92,7 @@ type PartitionPage struct {
 	Next       wal.GroupID       `json:"next"`
 }
 
-// PartitionStatus is what Kafka's API does not tell about a partition.
+// PartitionStatus holds the details of a partition that Kafka's API does not expose.
 type PartitionStatus struct {
 	Topic   string `json:"topic"`
 	Index   int32  `json:"partition"`

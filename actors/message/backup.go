@@ -41,9 +41,9 @@ type BackupRequest struct {
 	Partial bool              `json:"Partial,omitempty"`
 }
 
-// HoldDecisions makes a transaction coordinator hold back the records that decide or complete transactions. The
-// reply comes when none is under way. If For is 0, it ends the hold with the same ID instead, and the reply has no
-// Reason only if that has lasted until now.
+// HoldDecisions makes a transaction coordinator pause writing the records that decide or complete transactions. It replies
+// once no such record is in flight. If For is 0, it instead ends the hold with the same ID; the reply then carries an error
+// unless the hold was still in effect.
 type HoldDecisions struct {
 	ReplyTo
 	Partition kafka.PartitionIndex
@@ -64,20 +64,21 @@ type HoldDecisionsReply struct {
 type CaptureStage int8
 
 const (
-	// CaptureTake notes the applied position. The replica then neither deletes nor compacts segments.
+	// CaptureTake records the applied position. Until the capture ends, the replica neither deletes nor compacts segments.
 	CaptureTake CaptureStage = iota
-	// CaptureFlush is answered when segments have the position.
+	// CaptureFlush is answered once the log up to that position has been written to segments.
 	CaptureFlush
-	// CaptureRelease ends the capture. The reply has no Reason only if the segments were kept until now.
+	// CaptureRelease ends the capture. The reply carries an error unless the segments were retained throughout.
 	CaptureRelease
 )
 
-// Capture asks a replica for its part in a restore point. A replica has one capture at a time, named by ID.
+// Capture asks a replica to snapshot its state for a restore point. A replica has one capture at a time, identified by ID.
 type Capture struct {
 	ReplyTo
 	ID    uint64
 	Stage CaptureStage
-	// Lost has an offset of each tiered object that the store lacks. The leader uploads those again that it still has.
+	// Lost holds one offset from each tiered object that is missing in the store. The leader uploads these objects again if
+	// it still has their records.
 	Lost []int64
 }
 
@@ -91,11 +92,11 @@ type CaptureReply struct {
 // Captured is a replica's state at a committed position. It is immutable.
 type Captured struct {
 	Term wal.Term // the replica's, at that time
-	// UpToDate says that the replica acted as leader, and had applied every entry that it knew to be committed. If a
+	// UpToDate is set if the replica acted as leader, and had applied every entry that it knew to be committed. If a
 	// quorum later confirms it as leader in Term, no other replica had committed more at the capture.
 	UpToDate           bool
 	Start, Stable, End int64
 	Tiered             []remote.Object
-	Aborted            []segment.AbortedTxn // those that no .txn file has
+	Aborted            []segment.AbortedTxn // aborted transactions that are in no .txn file
 	Checkpoint         func() []byte
 }

@@ -2,12 +2,12 @@ package message
 
 import "time"
 
-// Flight is what a coordinator remembers of a group's rebalances.
+// Flight is a group's recent rebalance history, as recorded by its coordinator.
 type Flight struct {
 	Group    string    `json:"group" yaml:"group"`
 	Type     string    `json:"type" yaml:"type"`
 	State    string    `json:"state" yaml:"state"`
-	Epoch    int32     `json:"epoch" yaml:"epoch"` // or generation
+	Epoch    int32     `json:"epoch" yaml:"epoch"` // or a classic group's generation
 	Since    time.Time `json:"since" yaml:"since"` // when this coordinator took the group over
 	Waiting  []string  `json:"waiting,omitempty" yaml:"waiting,omitempty"`
 	Episodes []Episode `json:"rebalances" yaml:"rebalances"` // oldest first

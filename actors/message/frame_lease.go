@@ -5,16 +5,16 @@ import (
 	"sync/atomic"
 )
 
-// FrameLease keeps a received frame's buffer out of its pool while Raft messages point into it. Each group then copies
-// its own entries, which would otherwise be most of the work of the one link. If a message is dropped, the buffer is
-// left to the garbage collector.
+// FrameLease is a reference count that keeps a received frame's buffer out of its pool while Raft messages point into it.
+// This lets each Raft group copy its own entries; the copying would otherwise dominate the work of the single peer
+// connection. If a message is dropped, the buffer is left to the garbage collector.
 type FrameLease struct {
 	// Free, if set, returns the buffer.
 	Free      func()
 	borrowers atomic.Int32 // not counting the creator, who must call Release, too
 }
 
-// Lend makes m hold the buffer until its Detach. Without a lease, m gets its copy at once.
+// Lend gives m a reference to the buffer until m.Detach is called. If l is nil, the entries are copied immediately.
 func (l *FrameLease) Lend(m *RaftMessage) {
 	if l == nil {
 		m.copyEntries()
@@ -24,7 +24,7 @@ func (l *FrameLease) Lend(m *RaftMessage) {
 	}
 }
 
-// Release gives up one hold on the buffer.
+// Release drops one reference to the buffer, and frees the buffer after the last.
 func (l *FrameLease) Release() {
 	if l.borrowers.Add(-1) < 0 && l.Free != nil {
 		l.Free()

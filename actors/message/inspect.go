@@ -34,7 +34,7 @@ type ProduceTrace struct {
 	Answered     time.Duration // back at the connection
 }
 
-// DescribeLag asks the lag monitor for the last hour of a group that this node coordinates.
+// DescribeLag asks the lag monitor for the last hour of lag samples of a group that this node coordinates.
 type DescribeLag struct {
 	ReplyTo
 	Group string

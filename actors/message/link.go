@@ -13,12 +13,12 @@ import (
 // CmdAlterLink changes a cluster link and its topics. It needs feature level 4.
 const CmdAlterLink CommandKind = "alter-link"
 
-// AlterLink is the body of CmdAlterLink. Its parts are applied in this order, all or none, except that each of Follow
-// succeeds or fails by itself. TopicResults answers those.
+// AlterLink is the body of CmdAlterLink. Its fields are applied in order and atomically, except that each topic in Follow
+// succeeds or fails independently. The reply is a TopicResults for those topics.
 type AlterLink struct {
 	Name   string               `json:"Name"`
 	Create *cluster.ClusterLink `json:"Create,omitempty"`
-	// SourceID, if set, must be that of the link: its name may have been used again.
+	// SourceID, if set, must match the link's, since the name may have been reused for another link.
 	SourceID string      `json:"SourceID,omitempty"`
 	Update   *LinkUpdate `json:"Update,omitempty"`
 	Forward  *bool       `json:"Forward,omitempty"`
@@ -28,7 +28,7 @@ type AlterLink struct {
 	Release []uint64 `json:"Release,omitempty"`
 	// Forget removes from ClusterLink.HandedOver. It needs feature level 6.
 	Forget []uint64 `json:"Forget,omitempty"`
-	// Mirrors needs no link.
+	// Mirrors changes the mirror state of topics. The link need not exist.
 	Mirrors []MirrorChange `json:"Mirrors,omitempty"`
 	// Discard deletes topics that a drill has promoted, so that the link copies them anew. Their Revision must be current.
 	Discard []MirrorChange `json:"Discard,omitempty"`
@@ -36,10 +36,10 @@ type AlterLink struct {
 	Delete  bool           `json:"Delete,omitempty"`
 }
 
-// LinkUpdate changes the settings that it has, and raises the link's revision.
+// LinkUpdate changes the settings whose fields are set, and increments the link's revision.
 type LinkUpdate struct {
 	Source         *cluster.LinkSource   `json:"Source,omitempty"`
-	Registry       *cluster.LinkRegistry `json:"Registry,omitempty"` // without a URL: none
+	Registry       *cluster.LinkRegistry `json:"Registry,omitempty"` // an empty URL removes the registry
 	Topics         *string               `json:"Topics,omitempty"`
 	Exclude        *string               `json:"Exclude,omitempty"`
 	BytesPerSecond *int64                `json:"BytesPerSecond,omitempty"`
@@ -53,7 +53,7 @@ type LinkUpdate struct {
 // the current Revision. Setting DivergedFrom renames the topic.
 type MirrorChange struct {
 	Topic string `json:"Topic"`
-	// StoredAs tells the topic from an earlier one of its name.
+	// StoredAs distinguishes the topic from an earlier topic with the same name.
 	StoredAs kafka.TopicID  `json:"StoredAs"`
 	Mirror   cluster.Mirror `json:"Mirror"`
 }
@@ -65,20 +65,21 @@ type SourceTopic struct {
 	Partitions int32         `json:"Partitions"`
 	// ReplicationFactor is the source's. A mirror has at least this cluster's default.
 	ReplicationFactor int16 `json:"ReplicationFactor,omitempty"`
-	// Configs replaces those for which cluster.FollowsSource holds, unless it is nil. Others apply at creation only.
+	// Configs, unless nil, replaces the configs for which cluster.FollowsSource is true. Other configs apply at creation
+	// only.
 	Configs map[string]string `json:"Configs,omitempty"`
 	Term    wal.Term          `json:"Term"`
 	// Replaces is set if the new mirror takes the place of a diverged topic; see cluster.Mirror.
 	Replaces *cluster.Cutover `json:"Replaces,omitempty"`
 }
 
-// GroupBehind answers copied offsets if the group keeps its own, and those are lower or missing.
+// GroupBehind is the error for copied offsets if the group keeps its own offsets, and its own are lower or missing.
 const GroupBehind = kerror.OffsetOutOfRange
 
-// OffsetCopy describes offsets that come from a link's source. A group that keeps its own refuses them with
-// NON_EMPTY_GROUP or GroupBehind, and one that has seen a later pass with STALE_CONTROLLER_EPOCH.
+// OffsetCopy describes group offsets copied from a link's source. A group that keeps its own offsets refuses them with
+// NON_EMPTY_GROUP or GroupBehind. A group that has seen a later sync pass refuses them with STALE_CONTROLLER_EPOCH.
 type OffsetCopy struct {
-	// Term, of the metadata log, and Began, a monotonic time of its leader, order the passes.
+	// Term and Began order the sync passes. They are the metadata log's term and a monotonic time on its leader.
 	Term  wal.Term `json:"Term"`
 	Began int64    `json:"Began"`
 	// Reversed is set on a former primary, where every group was once in use.
@@ -96,7 +97,7 @@ type LinkCall struct {
 	Body json.RawMessage `json:"Body"`
 }
 
-// CopySchemasCall is the LinkCall that has the metadata leader copy a link's schemas now. Its body is the link's name.
+// CopySchemasCall is the LinkCall that makes the metadata leader copy a link's schemas now. Its body is the link's name.
 const CopySchemasCall = "copy-schemas"
 
 // LinkCallTimeout is how long to wait for an admin call about links.

@@ -10,7 +10,7 @@ import (
 // ReadSourceTimeout is how long the sender of a ReadSource waits. It is below that of the client's request.
 const ReadSourceTimeout = 8 * time.Second
 
-// ReadSource asks for a chunk of a source.
+// ReadSource asks the mirror manager to read a chunk of a partition from a link's source.
 type ReadSource struct {
 	ReplyTo
 	LinkReadRequest
@@ -43,7 +43,7 @@ type LogChunk struct {
 	Sums    []BatchSum                   `json:"sums,omitempty"`
 	Batches []byte                       `json:"batches,omitempty"`
 	Aborted []cluster.AbortedTransaction `json:"aborted,omitempty"`
-	// Bytes were fetched for the chunk.
+	// Bytes is the number of bytes fetched for the chunk.
 	Bytes int `json:"bytes"`
 	// Partitions is the topic's partition count.
 	Partitions int `json:"partitions"`

@@ -14,9 +14,9 @@ import (
 // MirrorChanged gives a replica its topic's new mirror state.
 type MirrorChanged struct{ Mirror *cluster.Mirror }
 
-// MirrorPosition is where the log of a partition with a cluster.Mirror stands, as its leader knows it.
+// MirrorPosition is the leader's view of the log of a partition whose topic has a cluster.Mirror.
 type MirrorPosition struct {
-	// Next is the offset to fetch. It includes what is not committed yet.
+	// Next is the next offset to fetch from the source: the log's end, including uncommitted batches.
 	Next kafka.Offset `json:"next"`
 	// Start, Stable and End are the log start offset, last stable offset and high watermark.
 	Start  kafka.Offset `json:"start"`
@@ -27,22 +27,22 @@ type MirrorPosition struct {
 	// LastEnd and LastCRC are the next offset and checksum of the last batch if that is a mirrored one, or else 0.
 	LastEnd kafka.Offset `json:"lastEnd,omitempty"`
 	LastCRC uint32       `json:"lastCRC,omitempty"`
-	// Stopped is why the log takes no more mirrored batches, or "". Only a promotion clears it.
+	// Stopped is why the log accepts no more mirrored batches, or "". Only a promotion clears it.
 	Stopped string `json:"stopped,omitempty"`
 	// MissingBefore is the end of the offsets that recovery from data loss has skipped. The mirror is exact only if the
 	// source's log does not start below it.
 	MissingBefore kafka.Offset `json:"missingBefore,omitempty"`
-	// Synced is a time at which the source had nothing that the log lacks now, at most some minutes before the latest
-	// such time; NoTimestamp if there is none. It survives restarts.
+	// Synced is a time at which the source had no records that the log lacks now, or NoTimestamp if there is none. It may
+	// trail the latest such time by a few minutes, and it survives restarts.
 	Synced kafka.Timestamp `json:"synced"`
-	// KeysDoubted is the end of the offsets among which compaction at the source may have removed a tombstone before it
-	// was copied. It is NoOffset if there are none, and 0 if that is unknown. It needs feature level 5.
+	// KeysDoubted is the end of the offset range in which the source may have compacted away a tombstone before it was
+	// copied. It is NoOffset if there is no such range, and 0 if unknown. It needs feature level 5.
 	KeysDoubted kafka.Offset `json:"keysDoubted,omitempty"`
 	// DelayMs is the delivery delay in the log.
 	DelayMs int64 `json:"-"`
-	// State is the one in which the leader acts. It may not be committed yet.
+	// State is the mirror state that the leader acts on. It may not be committed yet.
 	State cluster.MirrorState `json:"state,omitempty"`
-	// Fenced and Promoted are the generations of the latest committed fence and promotion, or 0.
+	// Fenced and Promoted are the mirror generations of the latest committed fence and promotion, or 0.
 	Fenced   uint32 `json:"fenced,omitempty"`
 	Promoted uint32 `json:"promoted,omitempty"`
 	// PromotedAt is the end of the mirrored records at that promotion. Aborted lists the transactions that it ended.
@@ -68,24 +68,24 @@ type MirrorLeads struct {
 	Position MirrorPosition
 }
 
-// AppendMirrored has a leader append what the source returned for a fetch. The reply comes when that is committed.
-// Several may be under way; one whose From is not the log's end is refused with OFFSET_OUT_OF_RANGE.
+// AppendMirrored asks a leader to append batches fetched from the source, and is answered once they are committed. Several
+// requests may be in flight; one whose From is not the log's end is refused with OFFSET_OUT_OF_RANGE.
 type AppendMirrored struct {
 	ReplyTo
 	Epoch      kafka.LeaderEpoch // in which the replica must lead
-	Generation uint32
+	Generation uint32            // the mirror generation, which must match the replica's
 	From       kafka.Offset
 	// Batches are whole, verified and in order, and may have gaps. Free, unless nil, is called when they were copied.
 	Batches [][]byte
 	Free    func()
-	// SkipTo, if above the end of Batches, says that the source has no batch before it.
+	// SkipTo, if above the end of Batches, marks a gap: the source has no batch from that end up to SkipTo.
 	SkipTo kafka.Offset
 	// LogStart is the source's log start offset. If offsets below it are skipped, open transactions are aborted; with
 	// fewer such offsets than transactions, the request is refused with INVALID_TXN_STATE.
 	LogStart kafka.Offset
-	// SourceEnd is its high watermark.
+	// SourceEnd is the source's high watermark.
 	SourceEnd kafka.Offset
-	// Delay is the source's, or nil if it is unknown. It needs feature level 5.
+	// Delay is the source's delivery delay, or nil if it is unknown. It needs feature level 5.
 	Delay *extension.Delay
 	// Stop, unless empty, is stored as MirrorPosition.Stopped. Offsets and batches are then ignored.
 	Stop string
@@ -103,8 +103,8 @@ type AppendMirroredReply struct {
 	Position MirrorPosition
 }
 
-// ForwardBatch asks the mirror manager to produce a batch at the source, with acks=all and after the partition's
-// earlier ones. The AppendBatchReply has the source's result, and ends the use of Raw.
+// ForwardBatch asks the mirror manager to produce a batch at the source, with acks=all and after the partition's earlier
+// batches. The AppendBatchReply carries the source's result. Raw must stay valid until that reply.
 type ForwardBatch struct {
 	ReplyTo
 	Group    wal.GroupID
@@ -146,7 +146,7 @@ type MirrorReport struct {
 	Contact   kafka.Timestamp `json:"contact"`
 	// LagMs is the age of the oldest record that is missing; -1 if unknown.
 	LagMs int64 `json:"lagMs"`
-	// Bytes were copied by this leader.
+	// Bytes is the number of bytes that this leader has copied.
 	Bytes int64 `json:"bytes"`
 	// Problem says why nothing is copied. Unless Stopped is set, the node keeps trying.
 	Problem string `json:"problem,omitempty"`
@@ -155,7 +155,8 @@ type MirrorReport struct {
 	Keys *MirrorKeys `json:"keys,omitempty"`
 }
 
-// MirrorKeys is the state of the comparison of a partition's keys with its source. Without a Difference, it goes on.
+// MirrorKeys is the state of the comparison of a partition's keys with its source's. While Difference is empty, the
+// comparison is still in progress.
 type MirrorKeys struct {
 	Difference string `json:"difference,omitempty"`
 	// Error is why the latest attempt failed.

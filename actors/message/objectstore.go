@@ -1,7 +1,7 @@
 package message
 
-// CmdSetObjectStore records a cluster.ObjectStore, unless the cluster has one or its Marker is empty. The reply is
-// the one that the cluster has then, with an empty Marker if there is none. It needs feature level 3.
+// CmdSetObjectStore records a cluster.ObjectStore, unless the cluster already has one or the Marker is empty. The reply is
+// the cluster's resulting store, with an empty Marker if there is none. It needs feature level 3.
 const CmdSetObjectStore CommandKind = "set-object-store"
 
 // CmdFence applies a FenceChange. The reply is the resulting cluster.Fence. It needs feature level 4.
@@ -22,6 +22,6 @@ const (
 // FenceChange is the body of CmdFence.
 type FenceChange struct {
 	Op FenceOp `json:"Op,omitempty"`
-	// Seen is an epoch from a listing of the prefix: for FenceClaim the cluster's own, otherwise a rival's.
+	// Seen is an epoch from a listing of the prefix: for FenceClaim the cluster's own, otherwise a competing cluster's.
 	Seen uint64 `json:"Seen,omitempty"`
 }

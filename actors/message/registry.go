@@ -2,10 +2,10 @@ package message
 
 import "encoding/json"
 
-// PeerRegistry is a query to the schema registry's leader, or its result, in parts that package registry defines.
-// With neither, it announces the leader's revision. It needs feature level 4.
+// PeerRegistry carries a query to the schema registry's leader, or its result; package registry defines the fields' formats.
+// With neither Query nor Result, it announces the leader's revision. It needs feature level 4.
 type PeerRegistry struct {
-	Token    uint64          `json:"token,omitempty"` // set by the link
+	Token    uint64          `json:"token,omitempty"` // set by the peer connection
 	Revision json.RawMessage `json:"revision"`
 	Query    json.RawMessage `json:"query,omitempty"`
 	Result   json.RawMessage `json:"result,omitempty"`

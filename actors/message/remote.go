@@ -10,7 +10,7 @@ import (
 // RemoteRange names committed batches in the object store: those with offsets in [From, To).
 type RemoteRange struct {
 	Group wal.GroupID
-	// Objects are contiguous, and the first one has From. Nobody changes them.
+	// Objects are contiguous, and the first contains the offset From. They must not be modified.
 	Objects       []remote.Object
 	From, To      int64
 	ReadCommitted bool

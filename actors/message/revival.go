@@ -14,8 +14,8 @@ type Revive struct {
 	Partitions []RevivePartition `json:"Partitions"`
 }
 
-// RevivePartition is one partition's survivor. Generation is that of the assignment from which it was chosen, and
-// Term the highest that is known of the group.
+// RevivePartition names the replica that won a partition's unclean election. Generation is the assignment generation from
+// which the replica was chosen, and Term is the highest known term of the Raft group.
 type RevivePartition struct {
 	Group      wal.GroupID   `json:"Group"`
 	Generation uint32        `json:"Generation"`
@@ -39,8 +39,8 @@ type DescribeLogReply struct {
 	Log *ReplicaLog
 }
 
-// ReplicaLog is what an unclean election needs to know of a replica. Voters and Outgoing are the halves of its
-// applied configuration.
+// ReplicaLog describes a replica for an unclean election. Voters and Outgoing are the incoming and outgoing voters of its
+// applied Raft configuration, which may be joint.
 type ReplicaLog struct {
 	Replica  wal.ReplicaID `json:"Replica"`
 	Term     wal.Term      `json:"Term"`

@@ -18,7 +18,7 @@ type (
 	// EnableSecurity turns TLS, SCRAM and ACLs on.
 	EnableSecurity struct {
 		provision.Setup
-		// Nodes are known to require encrypted links. The command is refused if the cluster has others.
+		// Nodes are known to require encrypted peer connections. The command is refused if the cluster has any other node.
 		Nodes []kafka.NodeID `json:"Nodes"`
 		// OwnSecret is that of cluster.Security.
 		OwnSecret bool `json:"OwnSecret,omitempty"`
@@ -28,7 +28,7 @@ type (
 	Provision struct {
 		ReplyTo
 		Request provision.Request
-		Remote  string // the address of the connection that asks, which a logout spares
+		Remote  string // the address of the requesting connection, which a logout leaves open
 	}
 	// ProvisionReply answers Provision.
 	ProvisionReply struct {

@@ -8,7 +8,8 @@ import (
 // CmdResolveStrays adopts or discards the stray replicas of a topic. Its body is a ResolveStrays.
 const CmdResolveStrays CommandKind = "resolve-strays"
 
-// Stray is a replica that the metadata neither list nor record as deleted. Its node sets it aside.
+// Stray is a stored replica that the metadata neither list nor record as deleted. Its node keeps the data, but does not
+// serve it.
 type Stray struct {
 	Topic     string          `json:"topic"`
 	TopicID   kafka.TopicID   `json:"topic_id"` // as stored
@@ -36,5 +37,5 @@ type ResolveStrays struct {
 	Name    string         `json:"name"` // of the topic, if it must be created
 	Discard bool           `json:"discard"`
 	Strays  []Stray        `json:"strays"`
-	Asked   []kafka.NodeID `json:"asked"` // the nodes that have listed theirs
+	Asked   []kafka.NodeID `json:"asked"` // the nodes that have listed their strays
 }

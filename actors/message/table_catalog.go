@@ -8,16 +8,17 @@ const (
 	CmdPublishTables CommandKind = "publish-tables"         // its body is a PublishTables
 )
 
-// RecordEntries removes the entries that were Dropped, and ends the permissions of those that were Published, unless
-// they have changed meanwhile. With neither, it records the wanted entries whose names are free.
+// RecordEntries updates the cluster's record of its entries in the outside catalog. It removes the Dropped entries and
+// revokes the overwrite permission of the Published ones, skipping any that have changed meanwhile. If both maps are empty,
+// it records the wanted entries whose names are not in use.
 type RecordEntries struct {
 	Store     string                          `json:"Store"`
 	Dropped   map[string]cluster.CatalogEntry `json:"Dropped,omitempty"`
 	Published map[string]cluster.CatalogEntry `json:"Published,omitempty"`
 }
 
-// PublishTables permits a topic's tables to overwrite their entries. Without a topic it applies to all tables, and ends
-// a pause of publishing.
+// PublishTables permits a topic's tables to overwrite their entries in the outside catalog. Without a topic it applies to
+// all tables, and resumes publishing if that is paused.
 type PublishTables struct {
 	Store   string `json:"Store"`
 	Topic   string `json:"Topic,omitempty"`

@@ -9,7 +9,7 @@ import (
 const CmdAlterUsers CommandKind = "alter-users"
 
 type (
-	// AlterUsers has changes that succeed or fail each by itself.
+	// AlterUsers is the body of CmdAlterUsers. Its changes succeed or fail independently.
 	AlterUsers struct {
 		Changes []UserChange `json:"Changes"`
 	}

@@ -9,11 +9,11 @@ import (
 	"chronik/protocol/extension"
 )
 
-// ACLFindings returns a principal's denials, or its needs during an observation.
+// ACLFindings returns a principal's denied requests, or the permissions that it needed during an observation.
 var ACLFindings = &extension.Call[ACLControl, ACLAnswer]{Name: "acl-findings", Via: extension.ACLControl,
 	OnCluster: acl.Alter, Limit: large}
 
-// ACLObserve starts or ends an observation.
+// ACLObserve starts or ends an observation: a period in which `acl learn` records the permissions that a principal needs.
 var ACLObserve = &extension.Call[ACLControl, ACLAnswer]{Name: "acl-observe", Via: extension.ACLControl,
 	OnCluster: acl.Alter, Event: "observe", Target: observationTarget, Limit: large}
 
@@ -26,7 +26,7 @@ type ACLControl struct {
 	Principal string `json:"principal"`
 	// ObserveMs, if set, starts an observation of that length, or ends it if it is 0.
 	ObserveMs *int64 `json:"observeMs,omitempty"`
-	// Observation, if set, asks for the needs of an observation instead of the denials.
+	// Observation, if set, asks for the permissions needed during that observation instead of the denials.
 	Observation int64 `json:"observation,omitempty"`
 }
 

@@ -16,7 +16,7 @@ var AutopilotStatus = &extension.Call[extension.None, message.AutopilotStatus]{N
 var AutopilotPartitions = &extension.Call[message.PartitionPageRequest, message.PartitionPage]{Name: "autopilot-partitions",
 	Via: extension.Shared, OnCluster: acl.Describe, Limit: small}
 
-// Pin keeps the autopilot from balancing partitions, or lets it again.
+// Pin excludes partitions from the autopilot's balancing, or includes them again.
 var Pin = &extension.Call[message.Pin, message.PinResult]{Name: "pin", Via: extension.Shared,
 	OnCluster: acl.Alter, Event: "pin", Limit: large,
 	Target: func(r *message.Pin) extension.Target {
@@ -31,7 +31,7 @@ type RemoveNodesRequest struct {
 	Parallel int     `json:"parallel,omitempty"`
 }
 
-// RemoveNodes has the cluster drain and unregister nodes.
+// RemoveNodes asks the cluster to drain and unregister nodes.
 var RemoveNodes = &extension.Call[RemoveNodesRequest, extension.None]{Name: "remove-nodes", Via: extension.Shared,
 	OnCluster: acl.Alter, Event: "remove-nodes", Limit: small,
 	Target: func(r *RemoveNodesRequest) extension.Target {

@@ -13,7 +13,7 @@ import (
 // BackupCall is the type of the calls in Backup.
 type BackupCall = extension.Call[message.BackupRequest, BackupTask]
 
-// Backup has the call for each backup operation.
+// Backup maps each backup operation to its call.
 var Backup = map[message.BackupOp]*BackupCall{
 	message.BackupList:   {Name: "backup-list", Via: extension.BackupRead, OnCluster: acl.Describe, Limit: small},
 	message.BackupStatus: {Name: "backup-status", Via: extension.BackupRead, OnCluster: acl.Describe, Limit: small},
@@ -39,7 +39,7 @@ type BackupTask struct {
 	ID       uint64 `json:"ID"`
 	Finished bool   `json:"Finished,omitempty"`
 	Error    string `json:"Error,omitempty"`
-	// Deposed says that the Error is a change of the metadata leader, so that the command can be repeated.
+	// Deposed is set if the task failed because the metadata leader changed. The command can then be retried.
 	Deposed bool `json:"Deposed,omitempty"`
 
 	Phase string `json:"Phase,omitempty"`
@@ -52,11 +52,12 @@ type BackupTask struct {
 	Points []RestorePoint       `json:"Points,omitempty"`
 	Report *restorepoint.Report `json:"Report,omitempty"`
 
-	// Of restore-topic: the new topic's configs, the limits that were lifted with their old values, and what it lacks.
+	// For restore-topic: the new topic's configs, the limits that were lifted with their old values, and the data that could
+	// not be restored.
 	Configs map[string]string `json:"Configs,omitempty"`
 	Lifted  map[string]string `json:"Lifted,omitempty"`
 	Missing []string          `json:"Missing,omitempty"`
-	// Table says what the table of a restored topic begins with.
+	// Table describes the initial contents of the restored topic's table.
 	Table string `json:"table,omitempty"`
 }
 
@@ -74,6 +75,6 @@ type RestorePoint struct {
 	PauseMillis   int64     `json:"pause_ms"`
 	KeyID         string    `json:"key_id,omitempty"`
 	Omitted       []string  `json:"omitted_credentials,omitempty"`
-	Lacks         []string  `json:"lacks,omitempty"` // of a partial point
+	Lacks         []string  `json:"lacks,omitempty"` // the data missing from a partial restore point
 	Error         string    `json:"error,omitempty"` // why its manifest cannot be read
 }

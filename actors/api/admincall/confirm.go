@@ -21,7 +21,7 @@ type ConfirmExpiryResponse struct {
 	// From and To are the setting's values in force before and after.
 	From string `json:"from"`
 	To   string `json:"to"`
-	Now  int64  `json:"now"` // the time that expiry goes by, in Unix milliseconds
+	Now  int64  `json:"now"` // the current time as used for expiry, in Unix milliseconds
 }
 
 func confirmTarget(r *ConfirmExpiryRequest) extension.Target {

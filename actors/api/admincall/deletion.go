@@ -27,7 +27,7 @@ func (x ConfigChange) Apply(configs map[string]string) map[string]string {
 	return next
 }
 
-// Own reduces warnings to those about the configs that the change names.
+// Own filters warnings in place, keeping those about configs that the change sets or deletes.
 func (x ConfigChange) Own(warnings []config.Loss) []config.Loss {
 	return slices.DeleteFunc(warnings, func(l config.Loss) bool {
 		_, set := x.Set[l.Config]
@@ -35,12 +35,12 @@ func (x ConfigChange) Own(warnings []config.Loss) []config.Loss {
 	})
 }
 
-// PreviewRequest has changes that are to be made together.
+// PreviewRequest lists changes whose combined effect is to be previewed.
 type PreviewRequest struct {
 	Topics map[string]ConfigChange `json:"topics,omitempty"`
 	// Nodes is keyed by node id, with "" for the whole cluster.
 	Nodes map[string]ConfigChange `json:"nodes,omitempty"`
-	// Confirm is a subject of ConfirmExpiry.
+	// Confirm previews a ConfirmExpiry call with this Subject.
 	Confirm string `json:"confirm,omitempty"`
 	// Trims has the new start offsets by topic and partition.
 	Trims map[string]map[int32]int64 `json:"trims,omitempty"`
@@ -53,12 +53,12 @@ type PreviewRequest struct {
 // ForAllTopics reports whether the changes can affect topics that they do not name.
 func (r *PreviewRequest) ForAllTopics() bool { return len(r.Nodes) > 0 || r.Confirm != "" }
 
-// PreviewResponse has the topics that a change affects or names, sorted, as far as the caller may see them.
+// PreviewResponse lists the topics that a change affects or names and that the caller may see, sorted by name.
 type PreviewResponse struct {
 	// Warnings are about the broker configs.
 	Warnings []config.Loss  `json:"warnings,omitempty"`
 	Topics   []TopicPreview `json:"topics"`
-	// Hidden says that the change is for all topics, and the caller may not describe some.
+	// Hidden is set if the change applies to all topics, and the caller may not describe some of them.
 	Hidden bool `json:"hidden,omitempty"`
 	// Next is the After of the next page, or empty on the last one.
 	Next string `json:"next,omitempty"`
@@ -69,21 +69,22 @@ type TopicPreview struct {
 	Topic string `json:"topic"`
 	// Warnings are about the configs that the request names for this topic.
 	Warnings []config.Loss `json:"warnings,omitempty"`
-	// Affected is the number of partitions that may lose records, on all nodes. The amounts are those of Counted.
+	// Affected is the number of partitions that may lose records, on all nodes. Amount covers only the partitions in
+	// Counted.
 	Affected int     `json:"affected"`
 	Counted  []int32 `json:"counted,omitempty"`
 	Amount
-	// Refused says that the topic cannot be trimmed.
+	// Refused is set if the topic cannot be trimmed.
 	Refused bool `json:"refused,omitempty"`
 }
 
 // Amount is how much would be deleted.
 type Amount struct {
-	// Records counts offsets, which transaction markers and aborted records have too.
+	// Records counts offsets, so it includes transaction markers and aborted records.
 	Records int64 `json:"records"`
 	// Bytes is for one replica, and includes tiered data. For a part of a segment it is an estimate.
 	Bytes int64 `json:"bytes"`
-	// UpTo says that these are upper bounds, as with compaction.
+	// UpTo is set if Records and Bytes are upper bounds, as with compaction.
 	UpTo bool `json:"up_to"`
 }
 

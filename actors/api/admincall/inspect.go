@@ -8,12 +8,12 @@ import (
 	"chronik/protocol/extension"
 )
 
-// Inspect goes from one node's console to another's, which defines query and answer.
+// Inspect carries a query from one node's console to another's. The console defines the format of the query and the answer.
 var Inspect = &extension.Call[json.RawMessage, json.RawMessage]{Name: "inspect", Via: extension.Inspect,
 	OnCluster: acl.Describe, Limit: large}
 
-// GroupWhy takes the names of groups. Their assigned topics need Describe too. Needs only documents this: the access
-// rule of ConsumerGroupDescribe in package api enforces it.
+// GroupWhy returns the rebalance history of the named groups. The caller also needs Describe on their assigned topics. Needs
+// only documents this: the access rule of ConsumerGroupDescribe in package api enforces it.
 var GroupWhy = &extension.Call[[]string, []message.Flight]{Name: "group-why", Via: extension.GroupWhy,
 	Needs: []extension.Need[[]string]{
 		{Operation: acl.Describe, Resource: acl.Group}, {Operation: acl.Describe, Resource: acl.Topic}}}

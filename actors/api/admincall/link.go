@@ -19,7 +19,7 @@ func linkTarget(name, format string, args ...any) extension.Target {
 		Detail: fmt.Sprintf("link=%.64q ", name) + fmt.Sprintf(format, args...)}
 }
 
-// LinkCreateRequest has the operator's part of a cluster.ClusterLink.
+// LinkCreateRequest holds the fields of a cluster.ClusterLink that the operator sets.
 type LinkCreateRequest struct {
 	Name           string                `json:"name"` // optional in a dry run
 	Source         cluster.LinkSource    `json:"source"`
@@ -30,12 +30,12 @@ type LinkCreateRequest struct {
 	DryRun         bool                  `json:"dry_run,omitempty"`
 }
 
-// LinkPlan is what a new link finds at its source.
+// LinkPlan describes the source cluster of a new link, and the topics that the link selects.
 type LinkPlan struct {
 	SourceID string          `json:"source_id"`
 	Chronik  bool            `json:"chronik"`
 	Topics   []LinkPlanTopic `json:"topics"`
-	// Links are those that already copy from the source. A dry run has their checklists too.
+	// Links names the existing links to the same source. A dry run includes their checklists.
 	Links []string `json:"links,omitempty"`
 	// Previewed and Checklist are set in a dry run, except by older releases.
 	Previewed bool           `json:"previewed,omitempty"`
@@ -46,8 +46,8 @@ type LinkPlan struct {
 type LinkPlanTopic struct {
 	Name              string `json:"name"`
 	Partitions        int32  `json:"partitions"`
-	ReplicationFactor int16  `json:"replication_factor"` // here
-	// Existing marks a read-only topic that the link continues.
+	ReplicationFactor int16  `json:"replication_factor"` // in this cluster
+	// Existing marks a read-only topic that already exists here, and that the link resumes mirroring.
 	Existing bool `json:"existing,omitempty"`
 	// Demoted marks a writable topic that becomes read-only, since the source has taken it over.
 	Demoted bool `json:"demoted,omitempty"`
@@ -65,12 +65,12 @@ var LinkCreate = &extension.Call[LinkCreateRequest, LinkPlan]{Name: "link-create
 			r.Exclude, r.DryRun)
 	}}
 
-// LinkUpdateRequest changes the settings that it has. A new source is tried first. Source and Registry replace the
-// credentials too, so that stored ones never go to a new address.
+// LinkUpdateRequest changes the settings whose fields are not nil. The connection to a new source is tested first. Source
+// and Registry replace the credentials too, so that stored credentials are never sent to a new address.
 type LinkUpdateRequest struct {
 	Name           string                `json:"name"`
 	Source         *cluster.LinkSource   `json:"source,omitempty"`
-	Registry       *cluster.LinkRegistry `json:"registry,omitempty"` // without a URL: none
+	Registry       *cluster.LinkRegistry `json:"registry,omitempty"` // an empty URL removes the registry
 	Topics         *string               `json:"topics,omitempty"`   // existing mirrors stay
 	Exclude        *string               `json:"exclude,omitempty"`
 	BytesPerSecond *int64                `json:"bytes_per_second,omitempty"`
@@ -143,7 +143,7 @@ type LinkPromoteRequest struct {
 	// that have no ACL there, as allow.everyone.if.no.acl.found did.
 	FenceSource  bool `json:"fence_source,omitempty"`
 	KeepReadable bool `json:"keep_readable,omitempty"`
-	// QuietMs is how long the source's ends must not move; 0 for the default.
+	// QuietMs is how long the source's end offsets must stay unchanged; 0 selects the default.
 	QuietMs int64 `json:"quiet_ms,omitempty"`
 	// Force does not wait for the source. A Chronik source is fenced when it returns, unless NoFence is set.
 	Force   bool `json:"force,omitempty"`
@@ -152,9 +152,9 @@ type LinkPromoteRequest struct {
 	// source has such a link.
 	Switchover bool                `json:"switchover,omitempty"`
 	Reverse    *cluster.LinkSource `json:"reverse,omitempty"`
-	// Accept has the names of the checklist items to go ahead without.
+	// Accept names the checklist items that may remain unresolved.
 	Accept []string `json:"accept,omitempty"`
-	// Cancel ends promotions that can still fall back.
+	// Cancel aborts the promotions that can still be rolled back.
 	Cancel bool `json:"cancel,omitempty"`
 }
 
@@ -177,13 +177,14 @@ func selectionTarget(r *LinkSelection) extension.Target {
 	return linkTarget(r.Name, "topics=%.255q dry-run=%v", r.Topics, r.DryRun)
 }
 
-// LinkOutcome lists the topics that a call has changed, and those that it has left alone for a reason.
+// LinkOutcome lists the topics that a call changed, and the topics that it skipped, with the reasons.
 type LinkOutcome struct {
 	Topics  []string      `json:"topics"`
 	Skipped []LinkSkipped `json:"skipped,omitempty"`
 }
 
-// LinkDemote makes topics read-only that are writable here and at the source. The link then mirrors the source's.
+// LinkDemote makes topics that are writable in both clusters read-only in this one. The link then mirrors them from the
+// source.
 var LinkDemote = &extension.Call[LinkSelection, LinkOutcome]{Name: "link-demote", Via: extension.Shared,
 	OnCluster: acl.Alter, Event: "link-demote", Limit: large, Target: selectionTarget}
 
@@ -202,7 +203,7 @@ const (
 	LinkPeerRelease LinkPeerOp = "release" // undo the fence of an abandoned attempt
 )
 
-// LinkPeerRequest comes from the cluster that has the link Name to this one.
+// LinkPeerRequest is sent to a link's source by the cluster that owns the link. Name is the link's name there.
 type LinkPeerRequest struct {
 	Op        LinkPeerOp `json:"op"`
 	Name      string     `json:"name"`
@@ -223,29 +224,30 @@ var LinkPeer = &extension.Call[LinkPeerRequest, extension.None]{Name: "link-peer
 		return linkTarget(r.Name, "op=%.16q cluster=%.64q topics=%d", r.Op, r.ClusterID, len(r.Topics))
 	}}
 
-// LinkRolesRequest asks for the topics that a cluster shares with the one that asks.
+// LinkRolesRequest asks for the state of the topics that are mirrored between this cluster and the calling cluster.
 type LinkRolesRequest struct {
 	ClusterID string `json:"cluster_id"`
 	Copied    bool   `json:"copied,omitempty"` // asks for LinkRolesResponse.Copied
 	Owned     bool   `json:"owned,omitempty"`  // asks only for LinkRolesResponse.Owned
 }
 
-// LinkRole is the state of such a topic.
+// LinkRole is the mirror state of one topic in a LinkRolesResponse.
 type LinkRole struct {
 	ID      kafka.TopicID       `json:"id"`
 	State   cluster.MirrorState `json:"state"`
 	Attempt int64               `json:"attempt"`
 	Drill   bool                `json:"drill,omitempty"`
-	// Ends has the offsets at which it was promoted, or the final ends of a fenced topic. It is empty until every
-	// partition has logged the fence and ended its transactions.
+	// Ends holds, by partition, the offsets at which the topic was promoted, or the final end offsets of a fenced topic. It
+	// is empty until every partition has logged the fence and ended its transactions.
 	Ends []kafka.Offset `json:"ends,omitempty"`
 }
 
-// LinkRolesResponse answers LinkRolesRequest. Active is set if the cluster is still the standby of the one that asks.
+// LinkRolesResponse answers LinkRolesRequest. Active is set if this cluster is still the caller's standby.
 type LinkRolesResponse struct {
 	Topics map[string]LinkRole `json:"topics"`
 	Active bool                `json:"active"`
-	// Copied is ClusterLink.Copied of the passive and deleted links to the cluster that asks, and HandedOver of all.
+	// Copied combines ClusterLink.Copied of the passive and deleted links to the calling cluster with ClusterLink.HandedOver
+	// of all links to it.
 	Copied []uint64 `json:"copied,omitempty"`
 	// Owned is ClusterLink.Copied of the active links to the cluster that asks, and of a standby's deleted link.
 	Owned []uint64 `json:"owned,omitempty"`

@@ -6,7 +6,7 @@ import (
 	"chronik/protocol/extension"
 )
 
-// LinkRead has a node read from a link's source, so that the caller needs no credentials there.
+// LinkRead asks a node to read from a link's source, so that the caller needs no credentials there.
 var LinkRead = &extension.Call[message.LinkReadRequest, message.LogChunk]{Name: "link-read", Via: extension.Shared,
 	OnCluster: acl.Alter, Limit: small, Needs: []extension.Need[message.LinkReadRequest]{
 		{Operation: acl.Read, Resource: acl.Topic, Name: func(r *message.LinkReadRequest) string { return r.Topic }}}}

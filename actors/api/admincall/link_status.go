@@ -70,13 +70,14 @@ type LinkInfo struct {
 	// Skipped lists the source's topics that the link selects, but does not mirror.
 	Skipped []LinkSkipped  `json:"skipped,omitempty"`
 	Syncs   []LinkSyncInfo `json:"syncs,omitempty"`
-	// Checklist has what stands before a promotion of the topics, up to MaxChecklist items.
+	// Checklist lists the items to resolve before the topics are promoted, at most MaxChecklist.
 	Checklist checklist.List `json:"checklist,omitempty"`
 	// Claims needs no feature level: an older metadata leader omits it, which means unknown.
 	Claims *LinkClaims `json:"claims,omitempty"`
 }
 
-// LinkClaims tells a link's items from the cluster's own. The fields are those of cluster.ClusterLink.
+// LinkClaims distinguishes the items that a link has copied from the cluster's own. The fields are as in
+// cluster.ClusterLink.
 type LinkClaims struct {
 	Passive bool     `json:"passive,omitempty"`
 	Copied  []uint64 `json:"copied,omitempty"`
@@ -124,9 +125,9 @@ type LinkTopicInfo struct {
 	Drill   bool   `json:"drill,omitempty"`
 	// FencePending is set after a forced promotion until the old primary is fenced.
 	FencePending bool `json:"fence_pending,omitempty"`
-	// Stranded counts the offsets that the source has beyond the promotion.
+	// Stranded counts the source's offsets beyond the point of promotion, which were not mirrored.
 	Stranded int64 `json:"stranded,omitempty"`
-	// DivergedFrom is the former name of a topic that was set aside.
+	// DivergedFrom is the former name of a topic that was renamed because it diverged from the source.
 	DivergedFrom string `json:"diverged_from,omitempty"`
 
 	Partitions []LinkPartitionInfo `json:"partitions,omitempty"`

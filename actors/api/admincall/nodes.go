@@ -17,7 +17,8 @@ var CanStop = &extension.Call[CanStopRequest, availability.Verdict]{Name: "can-s
 // CanStopRequest names nodes that would be down at the same time.
 type CanStopRequest struct {
 	Nodes []kafka.NodeID `json:"nodes"`
-	// Accept names topics that may be unavailable meanwhile. An older release ignores it, and so errs towards no.
+	// Accept names topics that may be unavailable while the nodes are down. An older release ignores it, and so errs on the
+	// side of refusing.
 	Accept []string `json:"accept,omitempty"`
 }
 
@@ -36,7 +37,7 @@ func maintenanceTarget(r *MaintenanceRequest) extension.Target {
 		Detail: fmt.Sprintf("node=%d on=%t", r.Node, r.On)}
 }
 
-// NodeStates returns what one node knows of all. It needs no quorum, and like CanStop, it names partitions of any topic.
+// NodeStates returns one node's view of all nodes. It needs no quorum, and like CanStop, it names partitions of any topic.
 var NodeStates = &extension.Call[extension.None, NodeStatesResponse]{Name: "node-states", Via: extension.Shared,
 	OnCluster: acl.Describe, Limit: small}
 
@@ -49,13 +50,13 @@ type NodeStatesResponse struct {
 	Voters    int                 `json:"voters,omitempty"`
 	ForcedOut cluster.ForcedOut   `json:"forced_out,omitzero"`
 	Outage    availability.Outage `json:"outage,omitzero"`
-	// LeaderOutdated says that a member has committed metadata that the metadata leader lacks.
+	// LeaderOutdated is set if a member has committed metadata that the metadata leader lacks.
 	LeaderOutdated bool `json:"leader_outdated,omitempty"`
 	// ExpiryProblem says why nothing expires on the node that answers, or in the whole cluster.
 	ExpiryProblem string `json:"expiry_problem,omitempty"`
 }
 
-// NodeState is a node's flags, and the groups that it leads, the metadata log included.
+// NodeState holds a node's flags and the number of Raft groups that it leads, including the metadata log.
 type NodeState struct {
 	Maintenance bool `json:"maintenance"`
 	Removing    bool `json:"removing"`

@@ -12,7 +12,7 @@ import (
 // SecureCall is the type of the calls in Secure.
 type SecureCall = extension.Call[provision.Request, provision.Status]
 
-// Secure has the call for each step of `cluster secure`.
+// Secure maps each step of `cluster secure` to its call.
 var Secure = map[provision.Step]*SecureCall{
 	provision.Describe: {Name: "secure-describe", Via: extension.Provision, OnCluster: acl.Alter, Limit: large},
 	provision.Enroll: {Name: "secure-enroll", Via: extension.Provision,

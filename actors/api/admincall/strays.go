@@ -6,7 +6,7 @@ import (
 	"chronik/protocol/extension"
 )
 
-// ListStrays returns the replicas that one node has set aside.
+// ListStrays returns one node's stray replicas; see message.Stray.
 var ListStrays = &extension.Call[extension.None, StrayList]{Name: "list-strays", Via: extension.Shared,
 	OnCluster: acl.Describe, Limit: small}
 

@@ -15,7 +15,7 @@ type SurvivorList struct {
 	Survivors []Survivor `json:"survivors"`
 }
 
-// Survivor is a replica's log. An election compares the Term and Index of the last entry.
+// Survivor describes the log of a surviving replica. An unclean election compares the Term and Index of the last entry.
 type Survivor struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`

@@ -33,7 +33,7 @@ type TablePositions struct {
 	Next  map[int32]int64 `json:"next"`
 }
 
-// TableState says what happens to a table.
+// TableState is a table's lifecycle state.
 type TableState string
 
 // The states of a table. The catalog has those that are filling, stalled or frozen.
@@ -59,9 +59,9 @@ type Table struct {
 	ID         string     `json:"id"`
 	Generation int64      `json:"generation"`
 	State      TableState `json:"state"`
-	// Stalled is also set in the states that get no records, such as restoring.
+	// Stalled can also be set in states in which the table receives no records, such as restoring.
 	Stalled bool `json:"stalled"`
-	// Stranded says that the table can be attached to a topic. RetentionMs is 0 if its rows do not expire.
+	// Stranded is set if the table can be attached to a topic. RetentionMs is 0 if its rows do not expire.
 	Stranded    bool  `json:"stranded"`
 	RetentionMs int64 `json:"retention_ms"`
 	// Name is the table's name in the catalog, or "" if its topic was deleted.
@@ -109,7 +109,7 @@ var DropTable = &extension.Call[DropTableRequest, extension.None]{Name: "drop-ta
 	Event: "drop-table", Target: tableTarget, Needs: []extension.Need[DropTableRequest]{
 		{Operation: acl.Delete, Resource: acl.Topic, Name: func(r *DropTableRequest) string { return r.Topic }}}}
 
-// DropTableRequest has the fields of a listed Table. It leaves a later generation alone.
+// DropTableRequest identifies a table by the fields that ListTables returned. A later table generation is not dropped.
 type DropTableRequest struct {
 	Topic      string `json:"topic"`
 	ID         string `json:"id"`
@@ -120,8 +120,8 @@ func tableTarget(r *DropTableRequest) extension.Target {
 	return extension.Target{Resource: acl.Topic, Name: r.Topic, Detail: fmt.Sprintf("id=%.32s generation=%d", r.ID, r.Generation)}
 }
 
-// AttachTable is the call of `table attach`. The rows pass to the ACLs of another name, and the topic's own table
-// leaves the catalog.
+// AttachTable is the call of `table attach`. It needs permissions on both topics, since the rows become subject to the
+// target topic's ACLs, and the target's previous table is removed from the catalog.
 var AttachTable = &extension.Call[AttachTableRequest, AttachedTable]{Name: "attach-table", Via: extension.Shared, Limit: small,
 	Event: "attach-table", Target: attachTarget, Needs: []extension.Need[AttachTableRequest]{
 		{Operation: acl.Read, Resource: acl.Topic, Name: func(r *AttachTableRequest) string { return r.From }},
@@ -129,7 +129,7 @@ var AttachTable = &extension.Call[AttachTableRequest, AttachedTable]{Name: "atta
 		{Operation: acl.AlterConfigs, Resource: acl.Topic, Name: func(r *AttachTableRequest) string { return r.Topic }},
 		{Operation: acl.Delete, Resource: acl.Topic, Name: func(r *AttachTableRequest) string { return r.Topic }}}}
 
-// AttachTableRequest gives Topic the table that is listed with the topic From and with ID.
+// AttachTableRequest attaches a table to Topic. From and ID are the table's topic and id as ListTables returned them.
 type AttachTableRequest struct {
 	Topic  string `json:"topic"`
 	From   string `json:"from"`

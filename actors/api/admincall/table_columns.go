@@ -24,7 +24,7 @@ type Column struct {
 	Continues string `json:"continues"`
 }
 
-// BadRowReason says why some rows are bad, without anything from their records.
+// BadRowReason says why some rows are bad, without quoting their records.
 type BadRowReason struct {
 	Reason string `json:"reason"`
 	Rows   int64  `json:"rows"`

@@ -9,7 +9,7 @@ import (
 	"chronik/protocol/iceberg/datafile"
 )
 
-// MaxEraseKeys is how many keys one erasure takes.
+// MaxEraseKeys is the maximum number of keys in one erasure.
 const MaxEraseKeys = 100_000
 
 // ErrMayRefillErased refuses a repair without AllowErased.
@@ -37,20 +37,21 @@ type TableTaskRequest struct {
 	Topic      string `json:"topic"`
 	ID         string `json:"id"`
 	Generation int64  `json:"generation"`
-	// Task is a random number. A task with the number of its dry run skips the files in which that found no work.
+	// Task is a random id. A task that reuses the id of its dry run skips the files in which the dry run found nothing to
+	// do.
 	Task   int64 `json:"task"`
 	DryRun bool  `json:"dry_run,omitempty"`
 
-	// An erasure has either Digests, which are results of Digest one after the other, or BeforeMs.
+	// An erasure selects rows either by Digests, the concatenated results of Digest, or by BeforeMs.
 	Digests  []byte `json:"digests,omitempty"`
 	BeforeMs int64  `json:"before_ms,omitempty"`
-	// TextKeys says that the keys were given as text. A decoded key then matches by its text, and otherwise by its bytes.
+	// TextKeys is set if the keys were given as text. A decoded key then matches by its text, and otherwise by its bytes.
 	TextKeys bool `json:"text_keys,omitempty"`
 	// AllowErased lets a repair go ahead that may bring back erased rows.
 	AllowErased bool `json:"allow_erased,omitempty"`
 }
 
-// Digest returns the digest by which the erasure compares a key. Only keys given as text have other spellings.
+// Digest returns the digest by which the erasure matches a key. Only keys given as text also match equivalent spellings.
 func (r *TableTaskRequest) Digest(key []byte) datafile.KeyDigest {
 	if r.TextKeys {
 		return datafile.DigestKey(key)
@@ -58,7 +59,7 @@ func (r *TableTaskRequest) Digest(key []byte) datafile.KeyDigest {
 	return datafile.DigestBytes(key)
 }
 
-// taskTarget has no digests, since short keys can be guessed from them.
+// taskTarget returns a task's audit target. It omits the digests, since short keys can be guessed from them.
 func taskTarget(r *TableTaskRequest) extension.Target {
 	target := tableTarget(&DropTableRequest{Topic: r.Topic, ID: r.ID, Generation: r.Generation})
 	target.Detail += fmt.Sprintf(" task=%d dry_run=%t", r.Task, r.DryRun)
@@ -76,35 +77,36 @@ func taskTarget(r *TableTaskRequest) extension.Target {
 
 // TableTask is the state of an erasure or a repair.
 type TableTask struct {
-	// Unknown says that the table's coordinator does not have the task, which must then be started again.
+	// Unknown is set if the table's coordinator does not know the task, which must then be started again.
 	Unknown  bool   `json:"unknown,omitempty"`
 	Finished bool   `json:"finished,omitempty"`
 	Error    string `json:"error,omitempty"`
 	Progress string `json:"progress,omitempty"`
 
-	// Rows counts the erased rows, or the lost ones, and Refilled those that a repair has brought back.
+	// Rows counts the erased rows or, for a repair, the lost rows. Refilled counts the rows that a repair has restored.
 	Rows     int64 `json:"rows"`
 	Refilled int64 `json:"refilled,omitempty"`
-	// Inexact says that Refilled may include rows that were not lost, so that more may be gone than the difference.
+	// Inexact is set if Refilled may include rows that were not lost, so that more than Rows - Refilled may still be
+	// missing.
 	Inexact bool `json:"inexact,omitempty"`
 	// Lost counts the missing and corrupt files, and LostNames has the first few.
 	Lost      int      `json:"lost,omitempty"`
 	LostNames []string `json:"lost_names,omitempty"`
-	// MayRefillErased says that the repair needs AllowErased.
+	// MayRefillErased is set if the repair needs AllowErased.
 	MayRefillErased bool `json:"may_refill_erased,omitempty"`
 	// Unmatched counts the keys for which a dry run found no row, and UnmatchedKeys has the indexes of the first few.
 	Unmatched     int   `json:"unmatched,omitempty"`
 	UnmatchedKeys []int `json:"unmatched_keys,omitempty"`
-	// SeveralKeySchemas says that the table's keys differ in schema or fields, so a key may have forms that were not erased.
+	// SeveralKeySchemas is set if the table's keys differ in schema or fields, so a key may have forms that were not erased.
 	SeveralKeySchemas bool `json:"several_key_schemas,omitempty"`
-	// Unread counts the offsets that the topic had when the erasure began, and the table did not get; -1 if unknown.
+	// Unread counts the offsets that were in the topic when the erasure began, but did not reach the table; -1 if unknown.
 	Unread int64 `json:"unread,omitempty"`
 
 	// Metadata is the table's metadata file at the end.
 	Metadata string `json:"metadata_file,omitempty"`
 	// SweepMs is how long an unused file may stay, or -1 while deletions are paused or fail.
 	SweepMs int64 `json:"sweep_ms,omitempty"`
-	// HasPoints says that the cluster can have restore points. Scheduled ones expire within PointsMs, or never if it is -1.
+	// HasPoints is set if the cluster can have restore points. Scheduled ones expire within PointsMs, or never if it is -1.
 	HasPoints bool  `json:"has_points,omitempty"`
 	PointsMs  int64 `json:"points_ms,omitempty"`
 }

@@ -19,7 +19,7 @@ var (
 // membersLimit keeps all names of a request within one audit event.
 const membersLimit = 8 << 10
 
-// UserGroups says where a cluster's groups get their members.
+// UserGroups lists the stored members of user groups, and describes how OAuth tokens add others.
 type UserGroups struct {
 	// Supported is false below feature level 6, where an ACL for a group matches nobody.
 	Supported bool `json:"supported"`
@@ -48,6 +48,6 @@ func membersTarget(r *AlterMembersRequest) extension.Target {
 type Identity struct {
 	Principal string `json:"principal"`
 	Host      string `json:"host"`
-	// Groups belongs into an acl.Policy that predicts the caller's rights.
+	// Groups holds the caller's groups, for building an acl.Policy that predicts the caller's permissions.
 	Groups acl.Groups `json:"groups"`
 }
