@@ -17,16 +17,17 @@ import (
 	"chronik/wal"
 )
 
-// writeTimeout is how long a worker may take, with its wait for memory. A later one is left out.
+// writeTimeout bounds a worker's write, including its wait for memory. A late result is left out of the commit.
 const writeTimeout = 5 * time.Minute
 
 // collect appends the topic's new records.
 func (r *round) collect() {
-	r.duty.wanted = false
+	r.tracked.appendWanted = false
 	r.askWorkers(nil, func(results []peerlink.TableWritten) { r.append(combine(r.state.Progress, results, r.node.Stamp())) })
 }
 
-// askWorkers has each leader of the topic's partitions write a file, with new records unless there is a refill.
+// askWorkers asks each leader of the topic's partitions to write a data file: of new records, or of lost rows if refill is
+// set. It calls next once all have answered or timed out.
 func (r *round) askWorkers(refill *peerlink.TableRefill, next func([]peerlink.TableWritten)) {
 	leaders := map[wal.ReplicaID]bool{r.node.Self(): true}
 	for _, p := range r.topic.Partitions {
@@ -55,7 +56,7 @@ func (r *round) askWorkers(refill *peerlink.TableRefill, next func([]peerlink.Ta
 	}
 }
 
-// combined is the workers' results together.
+// combined is the merged result of all workers.
 type combined struct {
 	files    []iceberg.DataFile
 	shapes   []*schema.Shape
@@ -63,7 +64,7 @@ type combined struct {
 	progress cluster.TableProgress // as of the next version
 	moved    bool                  // a position has changed
 	backlog  bool
-	// inexact says that refilled rows may include erased or missed ones, or have too low a kafka_diverged.
+	// inexact is set if refilled rows may include erased or previously missed rows, or have too low a kafka_diverged.
 	inexact bool
 }
 
@@ -120,11 +121,11 @@ func (r *round) append(all combined) {
 		interval = min(interval, time.Second)
 	}
 	if !all.moved && len(all.shapes) == 0 && all.schema == nil {
-		r.duty.appendAt = r.now() + interval
+		r.tracked.appendAt = r.now() + interval
 		r.maintain()
 		return
 	}
-	r.duty.appendAt = 0 // if the commit fails
+	r.tracked.appendAt = 0 // so that a failed commit is retried without waiting for the interval
 	r.step(func() error {
 		change.Schema = r.evolved(all)
 		if change.Schema == nil && !all.moved {
@@ -139,9 +140,9 @@ func (r *round) append(all combined) {
 			}
 			r.badRows.AddInt64(bad)
 			if all.backlog || change.Schema != nil {
-				r.duty.wanted = true
+				r.tracked.appendWanted = true
 			} else {
-				r.duty.appendAt = r.now() + interval
+				r.tracked.appendAt = r.now() + interval
 			}
 			r.maintain()
 		})

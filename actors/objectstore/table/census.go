@@ -14,36 +14,37 @@ import (
 	"chronik/protocol/iceberg"
 )
 
-// census is what the last listing of a table's directory has shown.
-type census struct {
-	// digest covers the listing and the proof. While it is unchanged, no file is read again.
+// inventory is the result of the last listing of a table's directory: its missing and its unused files.
+type inventory struct {
+	// digest is a hash of the listing, the table's version, the fence era and sweepJob.verified. While it is unchanged and
+	// nothing is lost or blocked, no file is read again.
 	digest    string
 	listedEra uint64
-	lost      []string // keys of the current snapshot
+	lost      []string // keys of the current snapshot's missing or corrupt files
 	unused    []listedFile
-	// blocked says why some unused files may be left out.
+	// blocked is the reason why unused may be incomplete, or nil.
 	blocked error
 	held    map[string]*heldFiles // by directory
-	// examined has the metadata files that need not be read again to find the owner of a file.
+	// examined is the set of metadata files that need not be read again to determine the owner of a file.
 	examined map[string]bool
-	// earlierForeign says that a dropped generation has files that the cluster does not own.
+	// earlierForeign is set if a dropped table generation contains files that this cluster does not own.
 	earlierForeign bool
 }
 
 type listedFile struct {
 	file
 	key   string
-	since time.Duration // when a listing first had it unused
+	since time.Duration // when a listing first found it unused
 }
 
 func (u listedFile) dir() string { return strings.TrimSuffix(u.key, u.name) }
 
-// refresh brings the census up to date. Only files of this listing are deleted, never ones that arrive after it.
-func (d *deletion) refresh() error {
+// refresh brings the inventory up to date. Only files of this listing are deleted, never ones that arrive after it.
+func (d *sweepJob) refresh() error {
 	t, digest := d.table, sha256.New()
 	var listed []listedFile
 	sizes := map[string]int64{}
-	digest.Write(fmt.Appendln(nil, t.Source(), t.Dropping, d.era, d.proven))
+	digest.Write(fmt.Appendln(nil, t.Source(), t.Dropping, d.era, d.verified))
 	err := d.walk(t, "", func(key string, f file) error {
 		listed = append(listed, listedFile{f, key, d.now()})
 		sizes[key] = f.size
@@ -54,7 +55,7 @@ func (d *deletion) refresh() error {
 	if err != nil || (sum == d.digest && len(d.lost) == 0 && d.blocked == nil) {
 		return err
 	}
-	if err := d.findLost(listed, sizes); err != nil || !d.proven {
+	if err := d.findLost(listed, sizes); err != nil || !d.verified {
 		return err
 	}
 	since := map[string]time.Duration{}
@@ -71,14 +72,14 @@ func (d *deletion) refresh() error {
 	if err != nil {
 		return err
 	}
-	unnamed, blocked := d.unnamed(listed)
+	unreferenced, blocked := d.unreferenced(listed)
 	if objectstore.Retriable(blocked) {
 		return blocked
 	}
 	d.blocked = cmp.Or(blocked, d.checkOwned(listed, unowned))
 	dropped := slices.DeleteFunc(listed, func(u listedFile) bool { return !t.Dropping || u.generation >= t.Generation })
 	d.earlierForeign = slices.ContainsFunc(dropped, func(u listedFile) bool { return unowned[u.key] })
-	d.unused = slices.DeleteFunc(slices.Concat(dropped, unnamed), func(u listedFile) bool {
+	d.unused = slices.DeleteFunc(slices.Concat(dropped, unreferenced), func(u listedFile) bool {
 		return unowned[u.key] || shared[u.key] || (u.version == 0 && d.earlierForeign) // an unknown name may belong to the copy
 	})
 	d.digest, d.listedEra = sum, d.era
@@ -88,10 +89,11 @@ func (d *deletion) refresh() error {
 	return nil
 }
 
-func (d *deletion) findLost(listed []listedFile, sizes map[string]int64) error {
+// findLost sets lost to the files of the committed version that are missing or corrupt. sizes maps listed keys to sizes.
+func (d *sweepJob) findLost(listed []listedFile, sizes map[string]int64) error {
 	t := d.table
 	// After a rollback, the committed version may have been swept. The next round adopts its successor.
-	superseded := !d.proven && slices.ContainsFunc(listed, func(u listedFile) bool {
+	superseded := !d.verified && slices.ContainsFunc(listed, func(u listedFile) bool {
 		later := restorepoint.CompareVersions(cluster.TableSource{Generation: u.generation, Metadata: u.name}, t.Source()) > 0
 		return u.metadata && later && !d.foreign(t, u.file)
 	})
@@ -107,10 +109,10 @@ func (d *deletion) findLost(listed []listedFile, sizes map[string]int64) error {
 	return err
 }
 
-// unnamed returns the files that no snapshot names, and that no later version can name.
-func (d *deletion) unnamed(listed []listedFile) (unused []listedFile, _ error) {
+// unreferenced returns the files that no snapshot references, and that no later version can reference.
+func (d *sweepJob) unreferenced(listed []listedFile) (unused []listedFile, _ error) {
 	needsRepair := len(d.lost) > 0 || d.table.Progress.Rewrites.Refill != nil
-	if d.table.Version == 0 || needsRepair { // a repair takes rows from unnamed files
+	if d.table.Version == 0 || needsRepair { // a repair recovers rows from unreferenced files
 		return nil, nil
 	}
 	t, err := iceberg.Open(d.directory, d.table.Metadata)
@@ -125,7 +127,7 @@ func (d *deletion) unnamed(listed []listedFile) (unused []listedFile, _ error) {
 		return nil, err
 	}
 	for _, u := range listed {
-		settled := u.version <= d.table.Version || d.foreign(d.table, u.file) // the latter is never adopted
+		settled := u.version <= d.table.Version || d.foreign(d.table, u.file) // a foreign file is never adopted
 		if u.version > 0 && u.generation == d.table.Generation && settled && !named[u.name] {
 			unused = append(unused, u)
 		}
@@ -135,7 +137,7 @@ func (d *deletion) unnamed(listed []listedFile) (unused []listedFile, _ error) {
 
 // addAdoptable adds the files of uncommitted later versions to named. A copy of the cluster that wrote at the same time
 // leaves a version that does not descend from the committed one, and the next round adopts it.
-func (d *deletion) addAdoptable(listed []listedFile, named map[string]bool) error {
+func (d *sweepJob) addAdoptable(listed []listedFile, named map[string]bool) error {
 	for _, u := range listed {
 		later := u.generation == d.table.Generation && u.version > d.table.Version
 		if !u.metadata || !later || d.foreign(d.table, u.file) {
@@ -152,8 +154,8 @@ func (d *deletion) addAdoptable(listed []listedFile, named map[string]bool) erro
 	return nil
 }
 
-// checkOwned returns errForeign for the unowned files that the table cannot take in any more.
-func (d *deletion) checkOwned(listed []listedFile, unowned map[string]bool) error {
+// checkOwned returns errForeign if there are unowned files that can no longer become part of the table.
+func (d *sweepJob) checkOwned(listed []listedFile, unowned map[string]bool) error {
 	t := d.table
 	var keys []string
 	for _, u := range listed {

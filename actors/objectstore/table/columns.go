@@ -43,7 +43,7 @@ func firstFew[T fmt.Stringer](changes []T) (texts []string) {
 	return texts
 }
 
-// clip leaves out the middle of a long text.
+// clip shortens a long text by omitting its middle.
 func clip(s string) string {
 	if len(s) <= maxText {
 		return s
@@ -51,7 +51,7 @@ func clip(s string) string {
 	return strings.ToValidUTF8(s[:maxText/2]+"..."+s[len(s)-maxText/2:], "")
 }
 
-// describeColumns serves the call TableColumns. It reads one metadata file at a time, beside the rounds.
+// describeColumns serves the call TableColumns. It reads one metadata file at a time, independently of rounds.
 func (s *service) describeColumns(id kafka.TopicID, reply func([]admincall.Column, error)) {
 	var withdraw func()
 	busy := s.box.After(replyTimeout, func() {

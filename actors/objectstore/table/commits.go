@@ -10,10 +10,11 @@ import (
 	"chronik/actors/message"
 )
 
-// maxCommitPositions bounds a command, at about 200 bytes each, unless one table has more.
+// maxCommitPositions limits the positions in one metadata command, at about 200 bytes each. A table's commit is never split,
+// so the last one may exceed the limit.
 const maxCommitPositions = 4000
 
-// committer sends a node's commits together, since each metadata command copies the image.
+// committer batches a node's table commits, since each metadata command copies the image.
 type committer struct {
 	box     *ask.Box
 	waiting []commit
@@ -25,7 +26,7 @@ type commit struct {
 	done func(error)
 }
 
-// commit replaces a state of a table. After an error, that may have happened or not.
+// commit replaces a table's state with next if its version is still that of from. After an error, the outcome is unknown.
 func (c *committer) commit(from, next *cluster.Table, done func(error)) {
 	c.waiting = append(c.waiting, commit{message.TableCommit{Generation: from.Generation, Version: from.Version, Next: *next}, done})
 	c.send()

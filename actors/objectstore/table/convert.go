@@ -15,7 +15,7 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// minRecordLimit is the size of a record that every node puts into a row.
+// minRecordLimit is the record size up to which every node converts a record into a row, however little memory it has.
 const minRecordLimit = 4 << 20
 
 var errFull = errors.New("the file is full")
@@ -42,7 +42,7 @@ func (c *cursor) addBatches(ctx context.Context, r *message.ColdRead) error {
 				}
 				present = h.NextOffset()
 			}
-			c.pass(&h, present, h.LastOffset())
+			c.advancePast(&h, present, h.LastOffset())
 			if c.position.Next == h.NextOffset() && c.image().AtLeast(cluster.Level6) {
 				c.position.WholeCRC = batch.Whole(raw)
 			}
@@ -59,14 +59,14 @@ func abortFilter(r *message.ColdRead) *batch.AbortFilter {
 	return &filter
 }
 
-// pass moves the position behind the last of some offsets in a batch. Those before the first have no records, which
-// means that they were compacted while the table was frozen, or at a mirror's source.
-func (c *cursor) pass(h *batch.Header, first, last kafka.Offset) {
+// advancePast moves the position past the offsets first to last of a batch. Unread offsets before first have no records:
+// they were compacted while the table was frozen, which is reported as a gap, or at a mirror's source.
+func (c *cursor) advancePast(h *batch.Header, first, last kafka.Offset) {
 	if last < c.position.Next {
 		return
 	}
 	if !c.topic.Mirror.Copying() {
-		c.miss(max(c.position.Next, c.history), first)
+		c.reportMissed(max(c.position.Next, c.history), first)
 	}
 	ends := c.position.EndsAt(h.LeaderEpoch)
 	if ends != c.position.Ends && !c.image().AtLeast(cluster.Level6) {
@@ -102,7 +102,7 @@ func (c *cursor) addRecords(ctx context.Context, h *batch.Header, raw []byte) er
 			c.askForColumns(err)
 			return err
 		}
-		c.pass(h, r.Offset, r.Offset)
+		c.advancePast(h, r.Offset, r.Offset)
 		if err := c.pace(ctx, &r); err != nil {
 			return err
 		}
@@ -110,7 +110,7 @@ func (c *cursor) addRecords(ctx context.Context, h *batch.Header, raw []byte) er
 	return nil
 }
 
-// askForColumns puts the columns into the result that an upgraded table lacks, if that is the error.
+// askForColumns proposes a wider schema in the write's result if err reports that an upgraded table lacks columns.
 func (w *write) askForColumns(err error) {
 	if lacking, ok := errors.AsType[*datafile.ColumnsError](err); ok && lacking.Outline != nil {
 		grown, _ := datafile.Grow(*cmp.Or(w.result.Schema, &w.request.Schema), lacking.Outline)
@@ -136,14 +136,14 @@ func (c *cursor) addUnreadable(ctx context.Context, h *batch.Header, cause error
 		if err := c.file.AddUnreadable(int32(c.partition.Index), r, "invalid batch: "+cause.Error()); err != nil {
 			return err
 		}
-		c.pass(h, offset, offset)
+		c.advancePast(h, offset, offset)
 	}
 	return nil
 }
 
-// pace pauses after each piece of work.
+// pace throttles the conversion: it pauses after every background.MinPiece bytes of records.
 func (w *write) pace(ctx context.Context, r *batch.Record) error {
-	const rowBytes = 32 // stands for the work that every row takes
+	const rowBytes = 32 // the fixed cost of a row, expressed in bytes
 	w.unpaced += rowBytes + len(r.Key) + len(r.Value)
 	if w.unpaced < background.MinPiece {
 		return nil

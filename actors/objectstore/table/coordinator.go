@@ -22,16 +22,16 @@ const (
 	never = time.Duration(math.MaxInt64)
 	// firstRetry and lastRetry bound the pause after a round that has failed.
 	firstRetry, lastRetry = 250 * time.Millisecond, time.Minute
-	// stalledAfter is how long rounds fail before that is a condition.
+	// stalledAfter is how long rounds must keep failing before TableStalled is raised.
 	stalledAfter = 30 * time.Second
-	// gapReported is how long a gap stays a condition. `table list` keeps the counts.
+	// gapReported is how long TableGap stays raised after a gap. `table list` still shows the counts afterwards.
 	gapReported = 24 * time.Hour
 )
 
 // coordinator schedules the rounds of the tables that its node is in charge of.
 type coordinator struct {
 	*host
-	duties    map[kafka.TopicID]*duty
+	tables    map[kafka.TopicID]*trackedTable
 	outages   map[kafka.TopicID]outage // only on the metadata leader
 	committer committer
 	sweeping  semaphore
@@ -39,25 +39,25 @@ type coordinator struct {
 	outside   outsideState
 }
 
-// duty is the coordination of one table. Times are monotonic.
-type duty struct {
+// trackedTable is the coordinator's state for one table. Times are monotonic.
+type trackedTable struct {
 	id      kafka.TopicID
-	subject string // of its conditions
+	subject string // identifies the table in health conditions
 	inputs  inputs
 	changed bool // inputs have changed since the schedule was set
 	ended   bool
 
 	running bool
 	timer   ask.Handle
-	// wanted says that a worker has records, which are appended at appendAt or later.
-	wanted   bool
-	appendAt time.Duration
+	// appendWanted is set when a worker has reported new records. They are appended no earlier than appendAt.
+	appendWanted bool
+	appendAt     time.Duration
 	// checkAt is when a round is due without new records.
 	checkAt time.Duration
 
 	copy       *tableCopy // between the rounds of a restore
 	sweep      *sweep
-	sweptBelow int64 // the generation whose predecessors have no files left
+	sweptBelow int64 // table generations below this one have no files left
 
 	task   *task
 	refill *refill
@@ -71,7 +71,7 @@ type duty struct {
 	publication  publication
 }
 
-// inputs are what a quiet table's schedule depends on. Any change calls for a round.
+// inputs holds the metadata on which an idle table's schedule depends. Any change triggers a round.
 type inputs struct {
 	config     config.TopicTable
 	home       kafka.TopicID
@@ -81,7 +81,7 @@ type inputs struct {
 }
 
 func newCoordinator(h *host) *coordinator {
-	return &coordinator{host: h, duties: map[kafka.TopicID]*duty{}, outages: map[kafka.TopicID]outage{},
+	return &coordinator{host: h, tables: map[kafka.TopicID]*trackedTable{}, outages: map[kafka.TopicID]outage{},
 		committer: committer{box: h.box}, sweeping: semaphore{free: 1},
 		outside: outsideState{slots: semaphore{free: maxPublishing}, drops: map[string]*attempts{}}}
 }
@@ -100,18 +100,20 @@ func (c *coordinator) inCharge(im *cluster.Image, id kafka.TopicID) bool {
 
 func (c *coordinator) reconcileAll(im *cluster.Image) {
 	c.reconcileOutside()
-	for _, id := range sortedIDs(c.duties) {
+	for _, id := range sortedIDs(c.tables) {
 		c.reconcile(im, id)
 	}
 	for _, id := range sortedIDs(im.Tables) {
-		if c.duties[id] == nil {
+		if c.tables[id] == nil {
 			c.reconcile(im, id)
 		}
 	}
 }
 
+// reconcile starts, updates or ends the coordination of a table to match the image.
 func (c *coordinator) reconcile(im *cluster.Image, id kafka.TopicID) {
-	d, topic, table := c.duties[id], im.Stored(id), im.Tables[id]
+	d := c.tables[id]
+	topic, table := im.Stored(id), im.Tables[id]
 	if !c.inCharge(im, id) {
 		if d != nil {
 			c.end(d)
@@ -133,9 +135,9 @@ func (c *coordinator) reconcile(im *cluster.Image, id kafka.TopicID) {
 		d = nil
 	}
 	if d == nil {
-		d = &duty{id: id, subject: subject, inputs: now}
+		d = &trackedTable{id: id, subject: subject, inputs: now}
 		d.sweep = c.newSweep(d)
-		c.duties[id] = d
+		c.tables[id] = d
 	}
 	if now != d.inputs {
 		d.inputs, d.changed = now, true
@@ -149,7 +151,8 @@ func (c *coordinator) reconcile(im *cluster.Image, id kafka.TopicID) {
 	}
 }
 
-func (c *coordinator) end(d *duty) {
+// end stops coordinating a table, and clears its health conditions.
+func (c *coordinator) end(d *trackedTable) {
 	d.ended = true
 	d.forgetTask()
 	d.timer.Cancel()
@@ -158,7 +161,7 @@ func (c *coordinator) end(d *duty) {
 	c.reportRestore(d, nil)
 	c.reportBadRows(d, nil)
 	d.publication.timer.Cancel()
-	delete(c.duties, d.id)
+	delete(c.tables, d.id)
 	for _, kind := range []health.Kind{health.TableStalled, health.TableGap, health.TableFilesMissing, health.TableUnpublished} {
 		c.node.Health.Conditions.Clear(kind, d.subject)
 	}
@@ -168,8 +171,8 @@ func (c *coordinator) end(d *duty) {
 // due serves the call TablesDue.
 func (c *coordinator) due(ids []kafka.TopicID, reply func(extension.None, error)) {
 	for _, id := range ids {
-		if d := c.duties[id]; d != nil && !d.wanted {
-			d.wanted = true
+		if d := c.tables[id]; d != nil && !d.appendWanted {
+			d.appendWanted = true
 			c.schedule(d)
 		}
 	}
@@ -177,7 +180,7 @@ func (c *coordinator) due(ids []kafka.TopicID, reply func(extension.None, error)
 }
 
 // schedule sets the timer of the next round, if any is needed.
-func (c *coordinator) schedule(d *duty) {
+func (c *coordinator) schedule(d *trackedTable) {
 	d.timer.Cancel()
 	if d.running || d.ended {
 		return
@@ -189,7 +192,7 @@ func (c *coordinator) schedule(d *duty) {
 		d.retryAt = 0
 	}
 	at := d.checkAt
-	if d.wanted {
+	if d.appendWanted {
 		at = min(at, d.appendAt)
 	}
 	if at == never {
@@ -197,12 +200,12 @@ func (c *coordinator) schedule(d *duty) {
 	}
 	d.timer = c.box.After(max(at, d.retryAt, c.now())-c.now(), func() {
 		d.running = true
-		c.rounds.acquire(c.now(), func() { (&round{coordinator: c, duty: d}).start() })
+		c.rounds.acquire(c.now(), func() { (&round{coordinator: c, tracked: d}).start() })
 	})
 }
 
-// finished takes the outcome of a round, which may have failed after a commit.
-func (c *coordinator) finished(d *duty, err error, committed bool) {
+// finished records the outcome of a round and schedules the next. A round may have committed and then failed.
+func (c *coordinator) finished(d *trackedTable, err error, committed bool) {
 	d.running = false
 	if err == nil || committed {
 		d.retry.Reset()
@@ -230,7 +233,7 @@ func (c *coordinator) finished(d *duty, err error, committed bool) {
 	c.rounds.release()
 }
 
-func (c *coordinator) stalled(d *duty, err error) health.Condition {
+func (c *coordinator) stalled(d *trackedTable, err error) health.Condition {
 	problem, advice := objectstore.SplitAdvice(err, "see the other findings")
 	condition := health.Condition{Subject: d.subject, Problem: fmt.Sprintf("the table of %s is stalled: %s", d.subject, problem)}
 	table := c.image().Tables[d.id]
@@ -265,7 +268,7 @@ func (c *coordinator) adviseRepair(condition health.Condition, t *cluster.Table)
 	return condition.Advise(putBack, c.objects.URL(), t.Root(), repairRemedy(t))
 }
 
-func (c *coordinator) reportGap(d *duty, t *cluster.Table) {
+func (c *coordinator) reportGap(d *trackedTable, t *cluster.Table) {
 	d.gapTimer.Cancel()
 	var left time.Duration
 	if t != nil && t.Progress.Gap != "" {
@@ -284,5 +287,5 @@ func (c *coordinator) reportGap(d *duty, t *cluster.Table) {
 		Advice:  "tell the table's readers; `table list` has the totals, and this finding ends after a day"}) {
 		c.node.Env.Log.Warn("table differs from its topic", "topic", d.subject, "detail", t.Progress.Gap)
 	}
-	d.gapTimer = c.box.After(left, func() { c.look(d.id) })
+	d.gapTimer = c.box.After(left, func() { c.requeue(d.id) })
 }

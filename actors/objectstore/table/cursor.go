@@ -21,12 +21,12 @@ import (
 // readBytes is how much of a partition is read at a time.
 const readBytes = 1 << 20
 
-// cursor is a write's place in one partition.
+// cursor reads one partition for a write.
 type cursor struct {
 	*write
 	partition *cluster.Partition
 	position  cluster.TablePosition
-	known     bool         // the position is not just the log start
+	known     bool         // the table has a position here; otherwise it begins at the log start
 	history   kafka.Offset // see TablePosition.HistoryEnd
 	end       kafka.Offset // the last stable offset when the write began; NoOffset until then
 }
@@ -45,7 +45,7 @@ func probe(to message.ReplyTo, p cluster.TablePosition) *message.Fetch {
 		ReadCommitted: true, Undelayed: true}
 }
 
-// askReplica goes on with the replica's reply, or calls failed.
+// askReplica sends a request to the partition's local replica, and calls next with the reply or failed with the error.
 func askReplica[Q any, R message.Reply](c *cursor, build func(message.ReplyTo) Q, failed func(error), next func(R)) {
 	ask.For(c.box, c.node.View.Replica(c.partition.Group), replyTimeout, build, func(reply R, err error) {
 		if err != nil {
@@ -56,7 +56,8 @@ func askReplica[Q any, R message.Reply](c *cursor, build func(message.ReplyTo) Q
 	})
 }
 
-// locate finds the position in the log, and moves it if the log no longer has it.
+// locate validates the position against the log and sets end. It moves the position forward past deleted records, or back if
+// the log has diverged.
 func (c *cursor) locate(done func(error)) {
 	if c.position.Attached {
 		(&placement{cursor: c, done: done}).start()
@@ -80,6 +81,7 @@ func (c *cursor) locate(done func(error)) {
 	})
 }
 
+// accept marks the position as verified, and fixes the end of the read at the last stable offset.
 func (c *cursor) accept(m *message.FetchReply) {
 	c.position.Adopted = false
 	c.position.OwnNext = 0
@@ -93,13 +95,13 @@ func (c *cursor) accept(m *message.FetchReply) {
 // skipTo moves past deleted records.
 func (c *cursor) skipTo(start kafka.Offset) {
 	if c.known {
-		c.miss(c.position.Next, start)
+		c.reportMissed(c.position.Next, start)
 	}
 	c.position = cluster.TablePosition{Next: start, Epoch: kafka.NoLeaderEpoch}
 }
 
-// miss reports a range of offsets as a gap, unless it is empty.
-func (c *cursor) miss(from, to kafka.Offset) {
+// reportMissed records the offsets in [from, to) as a gap in the table, unless the range is empty.
+func (c *cursor) reportMissed(from, to kafka.Offset) {
 	if from < to {
 		c.result.Progress.Missed += int64(to - from)
 		c.result.Progress.Gap = fmt.Sprintf("offsets %d to %d of partition %d were deleted before the table had them",
@@ -107,7 +109,8 @@ func (c *cursor) miss(from, to kafka.Offset) {
 	}
 }
 
-// compare checks the batch before an adopted position, since two copies of a cluster can reach the same epoch.
+// compare verifies the CRC of the batch before an adopted position, and rewinds on a mismatch. Leader epochs are not enough,
+// since two copies of a cluster can reach the same epoch with different records.
 func (c *cursor) compare(probed *message.FetchReply, done func(error)) {
 	c.headerBefore(c.position.Next, done, func(h *batch.Header) {
 		if h != nil && lastingCRC(h) != 0 && h.CRC != c.position.CRC {
@@ -118,7 +121,7 @@ func (c *cursor) compare(probed *message.FetchReply, done func(error)) {
 	})
 }
 
-// headerBefore reads the header of the batch with the preceding offset. It is nil if compaction has removed that batch.
+// headerBefore reads the header of the batch that contains offset-1. The header is nil if compaction has removed the batch.
 func (c *cursor) headerBefore(offset kafka.Offset, failed func(error), next func(*batch.Header)) {
 	c.batchBefore(offset, failed, func(h *batch.Header, _ bool) { next(h) })
 }
@@ -177,12 +180,12 @@ func (c *cursor) rewind(m *message.FetchReply, done func(error)) {
 	r := &rewinder{cursor: c, probed: m, from: c.position, limit: min(c.position.Next, m.HighWatermark), done: done}
 	if m.DivergingEpoch != kafka.NoLeaderEpoch {
 		r.limit = min(r.from.Next, m.DivergingEnd)
-		// A restore and an unclean election skip epochs, which makes the replica's answer exact. Copies of a cluster
-		// reuse each other's, so only this history's own epoch can be trusted.
+		// A restore and an unclean election skip epochs, which makes the replica's answer exact. Otherwise two copies of a
+		// cluster may have used the same epochs, so only the position's OwnEpoch can be trusted.
 		r.exact = int64(m.LeaderEpoch)-int64(r.from.Epoch) > cluster.LossTerms/2
 		r.byRestore = r.exact && m.DivergingEpoch <= c.partition.SeedEpoch()
 	}
-	// A deposed leader knows nothing of later epochs either.
+	// Confirm leadership first: a deposed leader also lacks the later epochs, and would report a false divergence.
 	askReplica(c, func(to message.ReplyTo) *message.ReadBarrier {
 		return &message.ReadBarrier{ReplyTo: to, LeaderEpoch: m.LeaderEpoch}
 	}, done, r.chooseOffset)
@@ -288,7 +291,8 @@ func (r *rewinder) resume(shared kafka.Offset) {
 	r.findSkipped(shared, r.probed, r.done, func(offset kafka.Offset) { r.resumeAt(offset, r.limit, r.done) })
 }
 
-// rowsAt reports whether the table has a batch's own rows at the batch's offsets, or else rows of other times.
+// rowsAt inspects the table's rows at a batch's offsets. own is true if a row has the batch's maximum timestamp, and so
+// presumably came from it. other is true if a row was seen whose time lies outside the batch's range.
 func (c *cursor) rowsAt(dir *directory, h *batch.Header) (own, other bool, _ error) {
 	t, err := iceberg.Open(dir, c.table.Metadata)
 	if err != nil {

@@ -12,29 +12,31 @@ import (
 // maxFailures is how many deletions the store may refuse, as for locked objects, before a sweep ends.
 const maxFailures = 100
 
-// deletion is the blocking part of a sweep.
-type deletion struct {
+// sweepJob is the part of a sweep that accesses the object store, and so runs outside the actor.
+type sweepJob struct {
 	*directory
-	*census
-	proof
-	proven bool // if false, the sweep only reports missing files
-	pins   *pins
-	delay  time.Duration
+	*inventory
+	verifiedVersion
+	verified bool // a round has verified this version; if false, the sweep only reports missing files
+	pins     *pins
+	delay    time.Duration
 
-	due     time.Duration // when the delay of the next file ends
-	dropped bool          // no file of an earlier generation is left
-	claimed bool          // it has written an ownership list, which its listing lacks
+	due     time.Duration // when the next file's deletion delay ends
+	dropped bool          // no file of an earlier table generation is left
+	claimed bool          // the job has written an ownership list, which its listing does not include
 }
 
-func (d *deletion) sweep() error {
+// sweep refreshes the inventory, and deletes the unused files whose deletion delay has passed. Ownership lists are deleted
+// last.
+func (d *sweepJob) sweep() error {
 	err := d.objects.Admit(d.ctx, objectstore.OpPut, d.path)
-	if errors.Is(err, objectstore.ErrFenced) { // the owner of the prefix has gone on without this cluster
-		*d.census = census{}
+	if errors.Is(err, objectstore.ErrFenced) { // another cluster owns the prefix, and may have changed the table
+		*d.inventory = inventory{}
 	}
 	if err == nil {
 		err = d.refresh()
 	}
-	if err != nil || !d.proven {
+	if err != nil || !d.verified {
 		return err
 	}
 	var deletable, lists []listedFile
@@ -64,8 +66,9 @@ func (d *deletion) sweep() error {
 	return cmp.Or(d.blocked, err)
 }
 
-// deleteAll deletes the files that no restore point needs. Metadata files go first, so that each one left has its files.
-func (d *deletion) deleteAll(files []listedFile) (refusal error) {
+// deleteAll deletes the given files unless a restore point needs them. Metadata files are deleted first, so that no
+// remaining version references a deleted file.
+func (d *sweepJob) deleteAll(files []listedFile) (refusal error) {
 	if err := d.allowed(); err != nil {
 		return err
 	}
@@ -98,8 +101,9 @@ func (d *deletion) deleteAll(files []listedFile) (refusal error) {
 	return refusal
 }
 
-// allowed fails after a takeover, when the table may have adopted another history.
-func (d *deletion) allowed() error {
+// allowed returns ErrFenced if the store forbids expiry now, or if there was a takeover since the sweep began: the table may
+// then have adopted another cluster's versions.
+func (d *sweepJob) allowed() error {
 	if d.image().Fence().Era() != d.era {
 		return objectstore.ErrFenced
 	}

@@ -19,7 +19,7 @@ var (
 	errDiskFull   = errors.New("the disk is full; free some space")
 )
 
-// directory is the files of a table's generation. It implements iceberg.Files for one job at a time.
+// directory gives access to the files of one table generation. It implements iceberg.Files for one job at a time.
 type directory struct {
 	*host
 	ctx  context.Context
@@ -42,7 +42,7 @@ func (d *directory) Read(name string) ([]byte, error) {
 
 // Write implements iceberg.Files.
 func (d *directory) Write(name string, data []byte) error {
-	if d.inDataDir() && d.node.View.DiskFull() { // the log needs what is left
+	if d.inDataDir() && d.node.View.DiskFull() { // the remaining space is reserved for the log
 		return errDiskFull
 	}
 	err := d.objects.Put(d.ctx, d.path+name, int64(len(data)), bytes.NewReader(data))
@@ -52,7 +52,7 @@ func (d *directory) Write(name string, data []byte) error {
 	return err
 }
 
-// file is a key below a table's root.
+// file describes an object below a table's root. Its table generation and version are parsed from the key.
 type file struct {
 	generation, version int64
 	name                string
@@ -60,8 +60,8 @@ type file struct {
 	metadata            bool
 }
 
-// walk visits the files of a table's generations whose keys sort behind after. Those of an outside catalog, or of
-// anyone else, have version 0.
+// walk visits the files of all table generations whose keys sort after the given key. Files with unrecognized names, such as
+// those of an outside catalog, have version 0.
 func (d *directory) walk(t *cluster.Table, after string, visit func(key string, f file) error) error {
 	for {
 		page, err := d.objects.List(d.ctx, t.Root(), after)
@@ -86,8 +86,8 @@ func (d *directory) walk(t *cluster.Table, after string, visit func(key string, 
 	}
 }
 
-// newer returns the store's highest version of a table, or nil unless that is beyond the committed one. It leaves the
-// directory at that version's generation, and takes ownership of the files if they have come from another prefix.
+// newer returns the highest version of a table in the store, or nil if none is newer than the committed one. It points d at
+// that version's table generation, and takes ownership of the files if they came from another prefix.
 func (d *directory) newer(t *cluster.Table) (*cluster.Table, *iceberg.Table, error) {
 	found, opened, err := d.findNewer(t)
 	if err == nil {
@@ -96,10 +96,11 @@ func (d *directory) newer(t *cluster.Table) (*cluster.Table, *iceberg.Table, err
 	return found, opened, err
 }
 
+// findNewer is like newer, but does not take ownership. It fails if the highest version is incomplete.
 func (d *directory) findNewer(t *cluster.Table) (*cluster.Table, *iceberg.Table, error) {
 	newest := file{generation: t.Generation, version: t.Version}
 	var candidates []string // the metadata files of that version
-	var stray *file
+	var orphan *file
 	err := d.walk(t, t.Dir()+iceberg.After(t.Version), func(_ string, f file) error {
 		if d.foreign(t, f) {
 			return nil
@@ -114,21 +115,22 @@ func (d *directory) findNewer(t *cluster.Table) (*cluster.Table, *iceberg.Table,
 		case f.metadata:
 			newest = f
 			candidates = []string{f.name}
-			stray = nil
+			orphan = nil
 		case f.version > newest.version+1:
-			stray = &f
+			orphan = &f
 		}
 		return nil
 	})
 	switch {
 	case err != nil:
 		return nil, nil, err
-	case stray != nil && stray.version > newest.version: // files are written only for the version after a committed one
-		return nil, nil, fmt.Errorf("%w: %s has no metadata file", errIncomplete, stray.name)
+	case orphan != nil && orphan.version > newest.version: // files are written only for the version after a committed one
+		return nil, nil, fmt.Errorf("%w: %s has no metadata file", errIncomplete, orphan.name)
 	case len(candidates) == 0:
 		return nil, nil, nil
 	}
-	// Former stays nil, so that the metadata leader adds it and the deletion's gap, which this version may lack.
+	// Former stays nil, so that the metadata leader fills it in, along with any gap that the topic's deletion has caused.
+	// This version may predate both.
 	found := &cluster.Table{Topic: t.Topic, Name: t.Name, Home: t.Home, Generation: newest.generation,
 		Dropping: t.Dropping || newest.generation > t.Generation}
 	d.path = found.Dir()
@@ -140,7 +142,8 @@ func (d *directory) findNewer(t *cluster.Table) (*cluster.Table, *iceberg.Table,
 	if err != nil {
 		return nil, nil, err
 	}
-	// The next version shares the losses of the committed one, which a repair can handle only after the adoption.
+	// A direct successor may lack files that the committed version has lost too. It is adopted anyway, since a repair can
+	// run only after the adoption.
 	successor := newest.generation == t.Generation && newest.version == t.Version+1
 	shared := func(candidate *iceberg.Table, name string) bool {
 		version, _, _ := iceberg.ParseName(name)
@@ -157,6 +160,8 @@ func (d *directory) findNewer(t *cluster.Table) (*cluster.Table, *iceberg.Table,
 	return nil, nil, err
 }
 
+// openWhole opens a version and reads its progress. It fails if a file of the current snapshot is not present, unless
+// mayLack allows that.
 func (d *directory) openWhole(name string, present map[string]bool, mayLack func(t *iceberg.Table, name string) bool,
 	progress *cluster.TableProgress) (*iceberg.Table, error) {
 	t, err := iceberg.Open(d, name)
@@ -181,7 +186,8 @@ func (d *directory) openWhole(name string, present map[string]bool, mayLack func
 	return t, err
 }
 
-// markAdopted has the positions of an adopted version checked against the log. topic may be nil.
+// markAdopted flags the positions of an adopted version, so that workers verify them against the log. Each remembers the
+// last position known to be valid in this cluster, taken from own, the committed state. topic may be nil.
 func markAdopted(adopted, own *cluster.Table, topic *cluster.Topic) {
 	if adopted.Progress.Topic != own.Progress.Topic {
 		markAttached(adopted, own)

@@ -22,7 +22,7 @@ const (
 	maxBoundsCalls = 64
 )
 
-// drain has tables commit what their topics have, before those are deleted.
+// drain makes tables commit the remaining records of their topics, before the topics are deleted.
 type drain struct {
 	*host
 	topics   []*cluster.Topic
@@ -67,8 +67,8 @@ func (d *drain) behind(logs []message.TopicLogs) (tables map[wal.ReplicaID][]kaf
 	return tables, known
 }
 
-// flush waits until the tables have reached the ends of the logs. It then reads them again, which renews the pause and
-// reaches new leaders.
+// flush requests commits until the tables have reached the wanted log ends. It then reads the bounds again, which renews the
+// write pause and extends it to new leaders.
 func (d *drain) flush(wanted []message.TopicLogs) {
 	behind, known := d.behind(wanted)
 	for _, to := range slices.Sorted(maps.Keys(behind)) {
@@ -84,7 +84,8 @@ func (d *drain) flush(wanted []message.TopicLogs) {
 	}
 }
 
-// readBounds asks the leaders of all partitions. A pause also goes to the followers, since they may be elected.
+// readBounds asks the leaders of all partitions for their log start and end offsets. If writes are to pause, it also asks
+// the followers, since they may be elected.
 func (d *drain) readBounds(done func([]message.TopicLogs)) {
 	scope, calls := d.box.Scope(), &semaphore{free: maxBoundsCalls}
 	var all []message.TopicLogs
@@ -176,8 +177,8 @@ func (h *host) logBounds(req peerlink.BoundsRequest, reply func(cluster.LogBound
 func (c *coordinator) flush(ids []kafka.TopicID, reply func(extension.None, error)) {
 	for _, id := range ids {
 		c.standIn(id)
-		if d := c.duties[id]; d != nil && !d.running {
-			d.wanted, d.appendAt = true, 0
+		if d := c.tables[id]; d != nil && !d.running {
+			d.appendWanted, d.appendAt = true, 0
 			d.retryAt = min(d.retryAt, c.now()+firstRetry)
 			c.schedule(d)
 		}
@@ -185,7 +186,7 @@ func (c *coordinator) flush(ids []kafka.TopicID, reply func(extension.None, erro
 	reply(extension.None{}, nil)
 }
 
-// recordUnread turns what the table lacked at the deletion of its topic into a gap.
+// recordUnread commits a gap for the records that the table had not read when its topic was deleted.
 func (r *round) recordUnread() {
 	next := *r.state
 	next.Progress = r.state.FinalProgress(kafka.Timestamp(r.node.Stamp().UnixMilli()))
@@ -195,8 +196,8 @@ func (r *round) recordUnread() {
 	r.committer.commit(r.state, &next, r.then(r.again))
 }
 
-// warnUnread logs what a table without a commit lacked at the deletion of its topic. Such a table is removed, so it
-// cannot have a gap.
+// warnUnread logs the unread records of a topic that was deleted before its table's first commit. Such a table is removed,
+// so it cannot record a gap.
 func (r *round) warnUnread() {
 	if r.state.Former == nil {
 		return

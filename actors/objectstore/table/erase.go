@@ -22,14 +22,15 @@ const maxRewrites = 64
 // maxKeyForms bounds an erasure's keys together with their encodings.
 const maxKeyForms = 2 * admincall.MaxEraseKeys
 
-// catchUp is an erasure's wait for the records that the topic had when it began.
+// catchUp tracks an erasure's wait for the table to read the records that the topic had when the erasure began.
 type catchUp struct {
 	logs     []cluster.LogBounds
 	unread   int64
 	gainedAt time.Duration
 }
 
-// keyForm is a key that an erasure names, or the bytes of one, as learned from a row.
+// keyForm is one encoding of a key to erase: either as the request gives it, or its raw bytes as learned from a matching
+// row.
 type keyForm struct {
 	digest  datafile.KeyDigest
 	learned bool
@@ -71,8 +72,8 @@ func (t *task) readKeys() error {
 	return nil
 }
 
-// matches reports whether a row is to be erased. It adds the bytes of a matching key to the keys, since rows that were
-// written while the key's schema was unknown or denied have only those.
+// matches reports whether a row is to be erased. It also adds the raw bytes of a matching key to t.keys, since rows that
+// were written while the key's schema was unknown or denied contain only the raw bytes.
 func (t *task) matches(row *datafile.Row) (match bool) {
 	if t.BeforeMs > 0 {
 		return row.Time != datafile.NoTime && row.Time < t.BeforeMs
@@ -137,8 +138,8 @@ func (e *erasure) erase() {
 	}
 }
 
-// awaitRecords has the table catch up first, since records on their way would bring the key back. It waits only while
-// the table gains on them, and reports the rest.
+// awaitRecords lets the table catch up before the search, since unread records would bring the key back. It waits only while
+// the backlog shrinks, and reports the remainder in the task's status.
 func (e *erasure) awaitRecords() {
 	t, c := e.task, &e.task.catchUp
 	unread, unknown := e.state.Unread(c.logs)
@@ -155,7 +156,7 @@ func (e *erasure) awaitRecords() {
 		return
 	}
 	t.status.Progress = "waiting for the table to catch up with its topic"
-	e.duty.appendAt = 0
+	e.tracked.appendAt = 0
 	e.yield(firstRetry)
 }
 
@@ -242,7 +243,8 @@ func (e *erasure) noteErased(r run) {
 	e.unsaved = append(e.unsaved, r)
 }
 
-// unlessLost leaves a lost file to a repair, so that the other files are still erased.
+// unlessLost runs work on a file. If the file is missing or corrupt, it marks it as lost and returns nil, so that the other
+// files are still erased. The lost file is left to a repair.
 func (e *erasure) unlessLost(f dataFile, work func() error) error {
 	err := confirmLoss(work)
 	if isLoss(err) {
@@ -353,7 +355,8 @@ func (e *erasure) filter(f dataFile) (datafile.File, error) {
 	return rest, e.saveRuns(maxRuns)
 }
 
-// saveRuns lists the erased rows in a sidecar, if there are enough. It replaces the last sidecar unless that is full.
+// saveRuns writes the unsaved runs to a sidecar, unless there are fewer than least. It merges them with the last sidecar
+// unless that file is full.
 func (e *erasure) saveRuns(least int) error {
 	if len(e.unsaved) < least {
 		return nil
@@ -373,7 +376,7 @@ func (e *erasure) saveRuns(least int) error {
 	return err
 }
 
-// overwrite commits the turn's files. last says that no other file has rows to erase.
+// overwrite commits the turn's files. last is true if no other file has rows to erase.
 func (e *erasure) overwrite(last bool) {
 	t, progress := e.task, e.state.Progress
 	e.erased.flush()
@@ -397,7 +400,8 @@ func (e *erasure) overwrite(last bool) {
 	})
 }
 
-// conclude fails an erasure after which matching rows may still appear by themselves.
+// conclude finishes the task. It reports a failure if matching rows may still appear: from a lost file, a stalled refill or
+// unread records.
 func (e *erasure) conclude() {
 	switch t := e.task; {
 	case t.status.Lost > 0:

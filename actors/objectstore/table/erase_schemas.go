@@ -9,7 +9,7 @@ import (
 	"chronik/protocol/schema"
 )
 
-// keySchemas notices that a table's keys differ in schema or fields. One key may then have several forms, such as
+// keySchemas detects whether a table's keys differ in schema or fields. One key may then have several forms, such as
 // with and without an added field. An erasure only warns of that, since the other form could also be another key.
 type keySchemas struct {
 	first   keySchema
@@ -25,7 +25,7 @@ type keySchema struct {
 	fields  uint32
 }
 
-// add notes a row's key. asText says that the erasure compares keys by their text.
+// add notes a row's key. asText is true if the erasure compares keys by their text.
 func (k *keySchemas) add(row *datafile.Row, asText bool) {
 	if k.several || row.Key == nil {
 		return

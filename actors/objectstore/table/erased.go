@@ -14,7 +14,7 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// minWindow is how many erased runs a write may hold for each partition, however many it reads.
+// minWindow is the minimum size of a partition's window of erased runs, however many partitions a write reads.
 const minWindow = 16
 
 // keyTag returns 16 bits of a key's checksum, plus one: enough to tell two records at one offset and time apart, and
@@ -26,15 +26,15 @@ func keyTag(key []byte) int32 {
 	return 1 + int32(crc32.ChecksumIEEE(key)&math.MaxUint16)
 }
 
-// logMark is how far a table had read a partition when rows were erased by time. It tells their records from newer
-// ones with old timestamps, without an entry for each row.
+// logMark records how far a table had read a partition when rows were erased by time. It distinguishes the erased records
+// from newer ones with old timestamps, without an entry for each row.
 type logMark struct {
 	End   kafka.Offset
 	Epoch kafka.LeaderEpoch
 	Topic uint32 // see topicTag; 0 for a former topic
 }
 
-// topicTag stands for the topic to which a table's positions refer.
+// topicTag returns a checksum of the id of the topic to which a table's positions refer.
 func topicTag(t *cluster.Table) uint32 { return idTag(cmp.Or(t.Progress.Topic, t.ID())) }
 
 func idTag(id kafka.TopicID) uint32 { return crc32.ChecksumIEEE(id[:]) }
@@ -65,19 +65,21 @@ func widenErased(w *cluster.TableRewrites, runs []run) {
 	w.ErasedEnds = ends
 }
 
-// erasedRows has the erased rows of a partition, from a cursor's position up to the window's end.
+// erasedRows indexes the erased rows of a partition, from a cursor's position up to the window's end.
 type erasedRows struct {
 	window window
 	index  runIndex
 }
 
-// mayBeErased is false unless the table has moved back, so other appends read no sidecar.
+// mayBeErased reports whether a record lies within the bounds of the erased rows. That happens only after the table's
+// position has moved back, so ordinary appends read no sidecar.
 func (c *cursor) mayBeErased(offset kafka.Offset, time int64) bool {
 	w := &c.table.Progress.Rewrites
 	return len(w.ErasedEnds) > 0 && w.ErasedTimes.Has(time) && offset < w.ErasedEnds[c.partition.Index]
 }
 
-// wasErased reports whether the table has had a record's row, and has erased it. It runs in a job.
+// wasErased reports whether a record's row was erased from the table. If in doubt, it returns false and reports a gap. It
+// runs in a job.
 func (c *cursor) wasErased(ctx context.Context, h *batch.Header, id rowID) (bool, error) {
 	if rows := c.erased[id.partition]; rows == nil || !rows.window.has(id.rowPosition) {
 		if err := c.loadErased(ctx, id.rowPosition); err != nil {
@@ -106,8 +108,9 @@ func (c *cursor) copied(h *batch.Header) bool {
 	return h.LeaderEpoch <= c.partition.SeedEpoch() || c.topic.Mirror != nil
 }
 
-// predates reports whether a record was in the log that a mark describes. That is unknown for a copy from another
-// origin, which then becomes a row: an erasure can be repeated, but a skipped record is lost.
+// predates reports whether a record was already in the log when mark was taken. known is false if that cannot be decided, as
+// for a record restored or mirrored from another topic. The record then becomes a row: an erasure can be repeated, but a
+// skipped record is lost.
 func (c *cursor) predates(mark logMark, h *batch.Header, offset kafka.Offset) (predates, known bool) {
 	restored := h.LeaderEpoch <= c.partition.SeedEpoch()
 	switch {
@@ -123,7 +126,8 @@ func (c *cursor) predates(mark logMark, h *batch.Header, offset kafka.Offset) (p
 	}
 }
 
-// loadErased reads the sidecars for all partitions of a write: for one from a position on, and otherwise from the cursor.
+// loadErased reads the sidecars, and indexes the erased rows of all the write's partitions. The window of from's partition
+// starts at from; the others start at their cursors.
 func (w *write) loadErased(ctx context.Context, from rowPosition) error {
 	t, err := iceberg.Open(w.directory(ctx, w.table), w.table.Metadata)
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 
 var errForeign = errors.New("the table's directory has files that are not known to belong to this cluster")
 
-// signature returns the digits in the names of the files that this cluster writes for this prefix.
+// signature returns the digits that mark a file name as written by this cluster for this prefix.
 func (d *directory) signature() string {
 	return iceberg.Signature(d.location(), d.image().TableSigner())
 }
@@ -30,7 +30,7 @@ func (d *directory) dataFileName(version int64, r *rand.Rand) string {
 	return iceberg.Sign(iceberg.DataFileName(version, r), d.signature())
 }
 
-// stamp completes the progress of a version that is about to be written.
+// stamp records the fence era, writer, appended rows and signature in the progress of a version that is about to be written.
 func (d *directory) stamp(p *cluster.TableProgress, version int64, appended []iceberg.DataFile) {
 	im := d.image()
 	if !im.AtLeast(cluster.Level6) {
@@ -97,7 +97,7 @@ func (d *directory) namesSignedFile(t *iceberg.Table) (found bool, _ error) {
 	return false, err
 }
 
-// adviseForeign adds the ways to keep either table.
+// adviseForeign adds advice on how to keep either this cluster's table or the foreign one.
 func (c *coordinator) adviseForeign(condition health.Condition, t *cluster.Table) health.Condition {
 	next := cluster.TableSource{ID: t.ID(), Generation: t.Generation + 1}
 	return condition.Advise("to keep this cluster's table, move those files elsewhere or delete them; to replace it, "+

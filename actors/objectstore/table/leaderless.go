@@ -37,7 +37,8 @@ func (c *coordinator) coordinates(t *cluster.Topic) bool {
 	return standsIn || c.leads(t.Partitions[0].Group)
 }
 
-// standIn has the metadata leader take over a table whose partition 0 has no leader. A drain cannot wait for two checks.
+// standIn makes the metadata leader coordinate a table at once if partition 0 has no leader. A drain cannot wait for two
+// outage checks.
 func (c *coordinator) standIn(id kafka.TopicID) {
 	im := c.image()
 	if t := im.Stored(id); t != nil && c.leads(wal.MetaGroup) && c.leaderOf(t.Partitions[0].Group) == 0 {
@@ -46,7 +47,7 @@ func (c *coordinator) standIn(id kafka.TopicID) {
 	}
 }
 
-// checkOutages reports the tables that lack a partition's records, and takes over or hands back their coordination.
+// checkOutages reports the tables that have a leaderless partition, and takes over or hands back their coordination.
 func (c *coordinator) checkOutages() {
 	im, before := c.image(), c.outages
 	c.outages = map[kafka.TopicID]outage{}
@@ -61,7 +62,7 @@ func (c *coordinator) checkOutages() {
 		if c.outages[id].subject != before[id].subject || !im.FillsTable(im.Stored(id)) {
 			c.node.Health.Conditions.Clear(health.TableStalled, before[id].subject)
 		}
-		c.look(id)
+		c.requeue(id)
 	}
 }
 
@@ -88,7 +89,7 @@ func (c *coordinator) listStalled(_ extension.None, reply func([]kafka.TopicID, 
 			stalled[id] = true
 		}
 	}
-	for id, d := range c.duties {
+	for id, d := range c.tables {
 		if d.failing && c.now()-d.failingSince >= stalledAfter {
 			stalled[id] = true
 		}

@@ -21,18 +21,18 @@ import (
 	"chronik/wal"
 )
 
-// answerBytes is the memory of an answer without its schema.
+// answerBytes is the estimated size of a cached answer, excluding its schema.
 const answerBytes = 256
 
-// lookups has what the schema registry has told one write.
+// lookups caches the schema registry's answers for one write.
 type lookups struct {
 	answers map[datafile.Ref]datafile.Known
 	memory  int64
 	copied  bool     // a mirror's link was asked to copy the schemas since the write began
-	copyErr error    // why it did not
+	copyErr error    // why that copy failed
 	refused []string // subjects that the link could not import
 	warned  bool     // a schema that the ACLs hide has been logged
-	outage  error    // ends the look-ups, so that the other partitions do not wait for it again
+	outage  error    // fails all further look-ups, so that other partitions do not wait for the same failure
 }
 
 func (l *lookups) find(ref datafile.Ref) (datafile.Known, bool) {
@@ -53,7 +53,7 @@ func (l *lookups) add(ref datafile.Ref, k datafile.Known) {
 	l.answers[ref] = k
 }
 
-// resolve finds a schema, or proves that there is none.
+// resolve looks up a schema and caches the answer, which may be that the schema does not exist or is denied.
 func (w *write) resolve(ref datafile.Ref, done func(error)) {
 	l := &w.lookups
 	if l.outage != nil {
@@ -124,7 +124,8 @@ func (w *write) hasSubject(cfg *config.Topic, subjects []string) bool {
 	return slices.ContainsFunc(subjects, func(s string) bool { return unqualified(s) == own })
 }
 
-// owns reports whether a schema is in a subject for the topic's keys, or else its values.
+// owns reports whether a schema is registered under one of the topic's key subjects if ofKey is set, or else its value
+// subjects.
 func (w *write) owns(cfg *config.Topic, e *registrycall.Entry, ofKey bool) bool {
 	subjects, other := subjectsOf(e), "key"
 	if ofKey {
@@ -138,10 +139,11 @@ func (w *write) owns(cfg *config.Topic, e *registrycall.Entry, ofKey bool) bool 
 	})
 }
 
-// subjectsOf includes soft-deleted versions, since consumers can still read their records.
+// subjectsOf returns a schema's subjects. It includes those of soft-deleted versions, whose records consumers can still
+// read.
 func subjectsOf(e *registrycall.Entry) []string { return slices.Concat(e.Subjects, e.Deleted) }
 
-// isShared reports whether a subject is not some topic's key or value.
+// isShared reports whether a subject is independent of any topic, that is, not named TOPIC-key or TOPIC-value.
 func isShared(subject string) bool { return schemaapi.TopicOf(subject) == unqualified(subject) }
 
 func unqualified(subject string) string {
@@ -149,8 +151,8 @@ func unqualified(subject string) string {
 	return name
 }
 
-// interpret applies the topic's configs to the registry's answer, which may be nil. If they name a subject or message
-// that does not exist, the table waits: rows are never decoded again.
+// interpret applies the topic's configs to the registry's answer, which may be nil. It fails if the configs name a subject
+// or message that does not exist. The table then waits, because a row that is written undecoded stays undecoded.
 func (w *write) interpret(ref datafile.Ref, e *registrycall.Entry) (k datafile.Known, err error) {
 	cfg, _ := config.EffectiveTopic(w.topic.Configs, w.node.Config()) // valid despite an error
 	required, subject := ref.Latest && cfg.Table.Values.Format == config.LatestValues, w.subject(cfg)
@@ -172,11 +174,11 @@ func (w *write) interpret(ref datafile.Ref, e *registrycall.Entry) (k datafile.K
 // match is the result of a look-up.
 type match struct {
 	entry     *registrycall.Entry // nil if the registry has no such schema
-	fallback  bool                // it is the default context's only because no subject of the topic has the id
+	fallback  bool                // entry is from the default context, since no subject of the topic has the id
 	ambiguous bool                // the producer may have meant another context's schema
 }
 
-// lookUp asks the registry.
+// lookUp queries the registry for the latest schema of the topic's subject, for a GUID, or for an id.
 func (w *write) lookUp(ref datafile.Ref, done func(match, error)) {
 	cfg, _ := config.EffectiveTopic(w.topic.Configs, w.node.Config()) // valid despite an error
 	_, hasContext := w.topic.Configs[config.ValidationContext]
@@ -253,7 +255,7 @@ func (w *write) findContext(id int32, subjects []string, done func(context strin
 	})
 }
 
-// fetchSchema returns nil if the registry has no such schema.
+// fetchSchema calls done with the registry's entry for a key, or with nil if there is none.
 func (w *write) fetchSchema(key registrycall.Key, done func(*registrycall.Entry, error)) {
 	ask.For(w.box, w.node.Registry, registrycall.ReplyTimeout, func(to message.ReplyTo) *registrycall.Resolve {
 		return &registrycall.Resolve{ReplyTo: to, Key: key}

@@ -13,7 +13,7 @@ import (
 	"chronik/protocol/schemaapi"
 )
 
-// authorize decides whether the table may show a schema. e may be nil.
+// authorize decides whether the ACLs allow decoding with a schema, which reveals it to the table's readers. e may be nil.
 func (w *write) authorize(e *registrycall.Entry, done func(allowed bool, err error)) {
 	if e == nil || w.deniedReader(subjectsOf(e)) == "" {
 		done(true, nil)
@@ -68,7 +68,7 @@ func (w *write) deniedReader(subjects []string) (denied string) {
 		if !strict && allowed(acl.Alter, acl.Cluster, acl.ClusterName) {
 			continue // administrators can grant themselves any right, and their rights say nothing about the topic's producers
 		}
-		if blind := login.blindRights(claimable, topic, owners); strict || blind(acl.Write) != "" || blind(acl.AlterConfigs) != "" {
+		if blind := login.rightsWithoutDescribe(claimable, topic, owners); strict || blind(acl.Write) != "" || blind(acl.AlterConfigs) != "" {
 			denied = cmp.Or(denied, blind(acl.Read))
 		}
 		if slices.ContainsFunc(owners, func(owner string) bool { return allowed(acl.Describe, acl.Topic, owner) }) {
@@ -82,24 +82,24 @@ func (w *write) deniedReader(subjects []string) (denied string) {
 	return denied
 }
 
-// aclLogin decides for a client.
+// aclLogin evaluates ACLs on behalf of one client.
 type aclLogin struct {
 	client acl.Client
 	policy acl.Policy
 	acls   *acl.Set
 }
 
-// decide answers for the client with a token that lists one group, or none if claimed is "".
+// decide authorizes an operation as if the client's token listed the group claimed, or no group if claimed is "".
 func (l aclLogin) decide(claimed string, op acl.Operation, resource acl.ResourceType, name string) acl.Decision {
 	l.policy.Groups = acl.Groups{Stored: l.client.Groups, Claim: acl.Claim{Groups: claimed}}
 	return l.policy.Decide(l.acls, acl.Request{Principal: l.client.Principal, Host: l.client.Host, Operation: op,
 		Resource: resource, Name: name})
 }
 
-// blindRights returns a test for the rights on a topic that the client may have without Describe on any of the owners.
-// Its token may list any combination of the claimable groups, so in doubt it has the right. The test returns the
-// principal that gives the right, or "".
-func (l aclLogin) blindRights(claimable []string, topic string, owners []string) func(acl.Operation) string {
+// rightsWithoutDescribe returns a function that tests whether the client can have a right on topic while it lacks Describe
+// on all owners, the topics to which a schema's subjects belong. The client's token may list any combination of the
+// claimable groups, so in doubt it has the right. The function returns the principal that grants the right, or "".
+func (l aclLogin) rightsWithoutDescribe(claimable []string, topic string, owners []string) func(acl.Operation) string {
 	denies := func(group string, op acl.Operation, name string) bool {
 		d := l.decide(group, op, acl.Topic, name)
 		return !d.Allowed && d.Rule != nil

@@ -22,7 +22,7 @@ func TestBlindRightsCoverEveryToken(t *testing.T) {
 				Permission: []acl.Permission{acl.Allow, acl.Allow, acl.Deny}[random.IntN(3)]})
 		}
 		login := aclLogin{client: acl.Client{Principal: "User:ann"}, acls: (*acl.Set)(nil).With(acls...)}
-		if login.blindRights(groups, "t", owners)(acl.Read) != "" {
+		if login.rightsWithoutDescribe(groups, "t", owners)(acl.Read) != "" {
 			continue
 		}
 		for bits := range 1 << len(groups) {
@@ -54,7 +54,7 @@ func TestClientsIncludeStoredMembers(t *testing.T) {
 		false: {"User:ann": {"Group:readers"}, "User:bob": {"Group:writers"}},
 	} {
 		both := slices.ContainsFunc(acls.Clients([]string{"t"}, members), func(c acl.Client) bool {
-			blind := aclLogin{client: c, acls: acls}.blindRights(nil, "t", []string{"x"})
+			blind := aclLogin{client: c, acls: acls}.rightsWithoutDescribe(nil, "t", []string{"x"})
 			return blind(acl.Read) == "User:ann" && blind(acl.Write) != ""
 		})
 		if both != want {

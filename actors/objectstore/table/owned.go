@@ -14,7 +14,7 @@ import (
 )
 
 // A restored cluster owns a file if the name has its signature, or is in an ownership list. Such a list is an
-// immutable text file in the same directory, with one name to a line. It is written when the table takes in another
+// immutable text file in the same directory, with one name to a line. It is written when the table inherits another
 // prefix's files, or when one of its own versions is found to name unsigned files, as release 0.4.0 wrote them.
 
 // maxListNames keeps an ownership list below iceberg.MaxFileSize.
@@ -24,7 +24,8 @@ func (d *directory) listPrefix() string { return "owned-" + d.signature() + "-" 
 
 func (d *directory) isList(f file) bool { return strings.HasPrefix(f.name, d.listPrefix()) }
 
-// unowned returns the names of those of the directory's files that are neither signed nor in one of its lists.
+// unowned returns the names of the files that neither carry this cluster's signature nor appear in one of its ownership
+// lists.
 func (d *directory) unowned(files []file) (map[string]bool, error) {
 	names := map[string]bool{}
 	for _, f := range files {
@@ -80,7 +81,7 @@ func (d *directory) inherit(t *cluster.Table, files []file) error {
 }
 
 // inheritMoved calls inherit if t's version was written in another prefix or, from feature level 6, by another cluster.
-// The next commit leaves no trace of that.
+// It must run before the next commit, after which the version's origin can no longer be seen.
 func (d *directory) inheritMoved(t *cluster.Table) error {
 	if d.image().Origin == nil || t.Version == 0 || d.signedHere(t.Metadata) {
 		return nil
@@ -102,7 +103,7 @@ func (d *directory) hasOwnLocation(t *iceberg.Table) bool {
 }
 
 // findUnowned returns the keys of a listing that the cluster must not delete.
-func (d *deletion) findUnowned(listed []listedFile) (map[string]bool, error) {
+func (d *sweepJob) findUnowned(listed []listedFile) (map[string]bool, error) {
 	keys, examined := map[string]bool{}, map[string]bool{}
 	if d.image().Origin == nil {
 		return keys, nil
@@ -128,9 +129,10 @@ func (d *deletion) findUnowned(listed []listedFile) (map[string]bool, error) {
 	return keys, nil
 }
 
-// claimNamed moves the files that the cluster's own versions name from unowned to a new list, which outlasts those
-// versions. It adds the keys of their metadata files to examined.
-func (d *deletion) claimNamed(dir *directory, files []file, unowned, examined map[string]bool) error {
+// claimNamed takes ownership of the unowned files that this cluster's own versions reference. It removes them from unowned
+// and writes them to a new ownership list, which outlives those versions. It adds the keys of the metadata files to
+// examined.
+func (d *sweepJob) claimNamed(dir *directory, files []file, unowned, examined map[string]bool) error {
 	var claimed []string
 	claim := func(name string) {
 		if unowned[name] {
@@ -169,7 +171,7 @@ func (d *deletion) claimNamed(dir *directory, files []file, unowned, examined ma
 
 // ownVersion reports whether t, whose metadata file is f, counts as this cluster's. The location is not enough, since the
 // original cluster may have used the same prefix. files are those of the directory.
-func (d *deletion) ownVersion(dir *directory, files []file, f file, t *iceberg.Table) (bool, error) {
+func (d *sweepJob) ownVersion(dir *directory, files []file, f file, t *iceberg.Table) (bool, error) {
 	if !dir.hasOwnLocation(t) || d.foreign(d.table, f) {
 		return false, nil
 	}
@@ -187,7 +189,7 @@ func (d *deletion) ownVersion(dir *directory, files []file, f file, t *iceberg.T
 
 // sharedWithForeign returns the keys of the files that each directory's newest foreign version needs. They include files
 // from before the restore, which this cluster owns. A version that names no foreign data file keeps no files.
-func (d *deletion) sharedWithForeign(listed []listedFile, unowned map[string]bool) (map[string]bool, error) {
+func (d *sweepJob) sharedWithForeign(listed []listedFile, unowned map[string]bool) (map[string]bool, error) {
 	keys, done := map[string]bool{}, map[string]bool{}
 	for _, u := range slices.Backward(listed) {
 		if !u.metadata || !unowned[u.key] || done[u.dir()] {

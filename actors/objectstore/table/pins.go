@@ -9,25 +9,25 @@ import (
 	"chronik/protocol/iceberg"
 )
 
-// pins has the versions that restore points need. A node's sweeps share it, and run one at a time.
+// pins caches the table versions that restore points need. A node's sweeps share it, and run one at a time.
 type pins struct {
 	points restorepoint.TablePins
 	byDir  map[string][]string // the sorted names of metadata files
-	readAt time.Duration       // when that reading began
+	readAt time.Duration       // when the last read of the restore points began
 }
 
-// heldFiles has the files of a directory's pinned versions, so that each version is read only once.
+// heldFiles caches the files that a directory's pinned versions reference, so that each version is read only once.
 type heldFiles struct {
 	read     map[string]bool  // metadata files
-	versions []int64          // that are pinned, in order
+	versions []int64          // the pinned versions, ascending
 	last     map[string]int64 // by file, the highest pinned version that names it
-	// unreadable is the highest pinned version whose files are unknown. Any file up to it may be one of them.
+	// unreadable is the highest pinned version that cannot be read. It may reference any file written up to that version.
 	unreadable int64
 }
 
 // unpinned returns the files that no restore point needs. The points are read after the files were found unused, so a
 // point that begins later cannot name them.
-func (d *deletion) unpinned(files []listedFile) (free []listedFile, _ error) {
+func (d *sweepJob) unpinned(files []listedFile) (free []listedFile, _ error) {
 	if d.inDataDir() {
 		return files, nil
 	}

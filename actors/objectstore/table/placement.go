@@ -46,7 +46,8 @@ func (p *placement) start() {
 	})
 }
 
-// awaitMirror goes on only if the source's log is no longer than the mirror's.
+// awaitMirror handles a mirror that ends before the table's position. The placement continues if the mirror has caught up
+// with its source, and otherwise fails with errMirrorBehind.
 func (p *placement) awaitMirror() {
 	build := func(to message.ReplyTo) *message.DescribeMirrors {
 		return &message.DescribeMirrors{ReplyTo: to, Topics: []string{p.topic.Name}}
@@ -63,6 +64,8 @@ func (p *placement) awaitMirror() {
 	})
 }
 
+// choose picks the offset up to which the former topic and the new one are known to be equal. If nothing is known, it keeps
+// the position if the preceding batch matches, and otherwise starts from the beginning.
 func (p *placement) choose() {
 	switch at := p.position; {
 	case at.OwnNext != kafka.NoOffset && at.OwnEpoch != kafka.NoLeaderEpoch:
@@ -77,8 +80,8 @@ func (p *placement) choose() {
 	}
 }
 
-// isLastRead reports whether a batch is the one before a position. Compaction changes a batch's CRC; a mirror has its
-// source's offsets, so there the end and the time identify it.
+// isLastRead reports whether h is the last batch that the table read before a position. It compares CRCs unless compaction
+// has changed one. A mirror keeps its source's offsets, so there it falls back to the end offset and timestamp.
 func isLastRead(h *batch.Header, at cluster.TablePosition, mirror bool) bool {
 	if crc := lastingCRC(h); crc != 0 && at.CRC != 0 {
 		return crc == at.CRC

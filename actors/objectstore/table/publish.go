@@ -21,29 +21,31 @@ var (
 	errNotRelocated  = errors.New("the table still names the files of its former location")
 )
 
-// publication is how far the outside catalog has a table. No round waits for it.
+// publication tracks the publishing of one table to the outside catalog. Rounds never wait for it.
 type publication struct {
 	attempts
 	// name and entry are the target of the last attempt. published is the last metadata file that was committed to it.
 	name      string
 	entry     cluster.CatalogEntry
 	published string
-	// certain says that this node knows the outside table's snapshot: it has had an answer, and lost none since.
+	// certain is set if this node knows the catalog's current snapshot: an attempt has succeeded, and no later one has an
+	// unknown outcome.
 	certain bool
-	// overdue says that publishing fails while snapshots have rows beyond the table's retention, which takes precedence.
+	// overdue is set if publishing fails while snapshots contain rows past the table's retention. Retention takes
+	// precedence, so the published snapshot may then expire.
 	overdue bool
-	// snapshot is the outside table's current one, for the table in dir. The next commit records it.
+	// snapshot is the id of the catalog's current snapshot of the table in dir. The next commit records it.
 	snapshot int64
 	dir      string
 }
 
-// holdsSnapshots reports whether the outside catalog has a say in which snapshots expire. t may be nil.
-func (c *coordinator) holdsSnapshots(d *duty, t *cluster.Table) bool {
+// holdsSnapshots reports whether the snapshot that the outside catalog points to is protected from expiry. t may be nil.
+func (c *coordinator) holdsSnapshots(d *trackedTable, t *cluster.Table) bool {
 	return t != nil && c.catalogPlan().names[t.Dir()] != "" && !d.publication.overdue
 }
 
-// kept returns the snapshot that must not expire, or 0.
-func (c *coordinator) kept(d *duty, t *cluster.Table) int64 {
+// keptSnapshot returns the id of the snapshot that must not expire because it is published, or 0.
+func (c *coordinator) keptSnapshot(d *trackedTable, t *cluster.Table) int64 {
 	switch p := &d.publication; {
 	case !c.holdsSnapshots(d, t):
 		return 0
@@ -54,21 +56,22 @@ func (c *coordinator) kept(d *duty, t *cluster.Table) int64 {
 }
 
 // mayExpire reports whether snapshots other than the kept one may expire by their age.
-func (c *coordinator) mayExpire(d *duty) bool {
+func (c *coordinator) mayExpire(d *trackedTable) bool {
 	return d.publication.certain || !c.holdsSnapshots(d, c.image().Tables[d.id])
 }
 
-// publishable returns a table and its name in the outside catalog, or nil if it is not to be there.
-func (plan catalogPlan) publishable(d *duty) (*cluster.Table, string) {
+// publishable returns a table and its name in the outside catalog, or nil if it should not be published.
+func (plan catalogPlan) publishable(d *trackedTable) (*cluster.Table, string) {
 	t := plan.image.Tables[d.id]
-	if d.ended || len(plan.names) == 0 || t == nil || t.Version == 0 || plan.names[t.Dir()] == "" {
+	hasCommit := t != nil && t.Version != 0
+	if d.ended || len(plan.names) == 0 || !hasCommit || plan.names[t.Dir()] == "" {
 		return nil, ""
 	}
 	return t, plan.names[t.Dir()]
 }
 
 // publish brings the outside catalog up to date, if there is one.
-func (c *coordinator) publish(d *duty) {
+func (c *coordinator) publish(d *trackedTable) {
 	p, plan := &d.publication, c.catalogPlan()
 	if d.ended || p.running {
 		return
@@ -108,7 +111,7 @@ func (c *coordinator) publish(d *duty) {
 }
 
 // commitOutside publishes the newest version.
-func (c *coordinator) commitOutside(d *duty, finish func(error)) {
+func (c *coordinator) commitOutside(d *trackedTable, finish func(error)) {
 	p, plan := &d.publication, c.catalogPlan()
 	t, name := plan.publishable(d)
 	if t == nil {
@@ -162,12 +165,13 @@ func (c *coordinator) commitOutside(d *duty, finish func(error)) {
 }
 
 // expireSoon schedules a round for a snapshot that is no longer kept.
-func (c *coordinator) expireSoon(d *duty) {
+func (c *coordinator) expireSoon(d *trackedTable) {
 	d.checkAt = min(d.checkAt, c.now()+d.inputs.config.SnapshotRetention())
 	c.schedule(d)
 }
 
-func (c *coordinator) published(d *duty, topic string, err error) {
+// published handles the result of an attempt to publish, and schedules a retry after a failure.
+func (c *coordinator) published(d *trackedTable, topic string, err error) {
 	p := &d.publication
 	p.running = false
 	switch {
@@ -184,7 +188,7 @@ func (c *coordinator) published(d *duty, topic string, err error) {
 	c.publish(d)
 }
 
-// reportOutside counts a failure, and raises its condition once it has lasted, or if it will not pass.
+// reportOutside counts a catalog failure, and raises TableUnpublished if the failure has persisted or is permanent.
 func (c *coordinator) reportOutside(condition health.Condition, topic string, pause time.Duration, err error) {
 	c.failures.Inc()
 	replace := remedy.ReplaceEntry.Losing("that entry and its grants, but no files", topic)

@@ -35,7 +35,7 @@ func (o *outsideCatalog) entry(name string) iceberg.Entry {
 	return e
 }
 
-// Do logs in when it has no token, or when that is refused.
+// Do sends a request to the catalog. It logs in first if it has no token, and again if a cached token is rejected.
 func (o *outsideCatalog) Do(method, path string, body []byte) (status int, response []byte, err error) {
 	o.wrote = o.wrote || method != http.MethodGet
 	for fresh := false; ; o.token = "" {

@@ -17,7 +17,7 @@ import (
 	"chronik/wal"
 )
 
-// pausedSubject cannot be the name of a topic.
+// pausedSubject is the subject of the health condition for paused publishing. It is not a valid topic name.
 const pausedSubject = "all tables"
 
 // outsideState is a node's work on the outside catalog, apart from each table's publication.
@@ -28,7 +28,7 @@ type outsideState struct {
 	drops map[string]*attempts // by the name of an obsolete entry
 }
 
-// catalogPlan is what an image asks of the outside catalog. It is empty if there is none.
+// catalogPlan is the desired state of the outside catalog according to an image. It is empty if no catalog is configured.
 type catalogPlan struct {
 	image    *cluster.Image
 	paused   bool
@@ -37,7 +37,7 @@ type catalogPlan struct {
 	obsolete map[string]cluster.CatalogEntry
 }
 
-// attempts repeats work on an entry until it succeeds.
+// attempts is the retry state of an operation on a catalog entry.
 type attempts struct {
 	running bool
 	retry   ask.Backoff
@@ -99,7 +99,7 @@ func (c *coordinator) reconcileOutside() {
 
 func entrySubject(name string) string { return "entry " + name }
 
-// dropEntry frees a name for the next table, which waits for that.
+// dropEntry removes an obsolete entry from the catalog. A new table with the same name is not published until then.
 func (c *coordinator) dropEntry(name string, a *attempts) {
 	var entry cluster.CatalogEntry
 	finish := func(err error) {
@@ -131,7 +131,7 @@ func (c *coordinator) dropEntry(name string, a *attempts) {
 	})
 }
 
-// entryJob runs requests about an entry. wrote says that one of them may have changed it.
+// entryJob runs work on a catalog entry in a job. wrote is true if a request may have changed the entry.
 func (c *coordinator) entryJob(name string, e cluster.CatalogEntry, work func(*directory, iceberg.Entry) error,
 	then func(wrote bool, err error)) {
 	catalog := &outsideCatalog{env: c.node.Env, settings: c.node.Config().TableCatalog, token: c.outside.token}

@@ -18,14 +18,16 @@ import (
 // The wait counts from its last commit, but each coordinator tries for at least minRefillWait.
 const refillTimeout, minRefillWait = time.Hour, 10 * time.Minute
 
-// refill is the second half of a repair. It adds the rows that the table neither has nor has erased: first from files
-// that the table no longer names, and then from the topic. Before each commit it has read the positions of all rows
-// of the committed version, so it adds no row twice, and any coordinator can begin it anew.
+// refill is the second phase of a repair. It recovers lost rows, first from files that the table no longer references, and
+// then from the topic. It skips rows that the table contains or has erased.
+//
+// To bound its memory, it works on one window of (partition, offset) positions at a time. Before each commit it has read the
+// positions of all committed rows in the window, so it adds no row twice, and any coordinator can restart it from scratch.
 type refill struct {
 	lost cluster.LostRows
 	era  uint64
-	// reached is the table when the refill began. Later records are not lost.
-	reached *cluster.Table
+	// initial is the table's state when the refill began. Records beyond its positions are not among the lost rows.
+	initial *cluster.Table
 
 	// exact marks the second pass, which compares each row's time and digest instead of its run's range. That takes
 	// many more windows, so it is made only if offsets repeat and the counts of lost and refilled rows differ.
@@ -33,17 +35,17 @@ type refill struct {
 	exactSince time.Duration // when that pass began, or last found records in the topic
 
 	window window
-	// seen has the files whose rows the window has, and the unnamed files that have none to add.
-	// It is nil while the window is closed.
+	// seen is the set of files that are done for this window: table files whose rows were added to it, and unreferenced
+	// files with nothing left to recover. It is nil while no window is open.
 	seen map[string]bool
-	// firstRows has, for each file that was read, the position of its first row from that window on. Windows that end
-	// before it skip the file. The copied rows of an unnamed file do not count.
+	// firstRows maps each file that was read to the position of its first row at or after the start of the window at that
+	// time. Windows that end before this position skip the file. Rows already copied from an unreferenced file do not count.
 	firstRows map[string]rowPosition
-	// uncommitted says that the window has rows that were copied for the next version.
+	// uncommitted is set if the window includes copied rows that are not committed yet.
 	uncommitted bool
 	// next is where the refill continues in the topic.
 	next map[kafka.PartitionIndex]kafka.Offset
-	// waitingSince is when the topic stopped yielding records, or 0. skipped says that such a wait has timed out.
+	// waitingSince is when the topic stopped yielding records, or 0. skipped is set once such a wait has timed out.
 	waitingSince time.Duration
 	skipped      bool
 }
@@ -85,13 +87,13 @@ func (f *refill) minPending(first rowPosition, row *datafile.Row) rowPosition {
 	return first
 }
 
-// hasWindow reports whether the refill takes memory. f may be nil.
+// hasWindow reports whether the refill has an open window, and so holds memory. f may be nil.
 func (f *refill) hasWindow() bool { return f != nil && f.seen != nil }
 
-// mayRefill reports whether the node has room for one more refill. One that keeps failing gives way.
+// mayRefill reports whether the node has memory for one more refill. It frees the windows of refills that keep failing.
 func (c *coordinator) mayRefill() bool {
 	refills := 0
-	for _, d := range c.duties {
+	for _, d := range c.tables {
 		switch {
 		case !d.refill.hasWindow():
 		case d.failing && !d.running && c.now()-d.failingSince > stalledAfter:
@@ -112,9 +114,10 @@ type refillTurn struct {
 	named  map[string]bool  // the data files of the table
 }
 
+// refill runs one turn of the table's refill, which it restarts if the lost rows or the fence era have changed.
 func (r *round) refill() {
-	w, f := r.state.Progress.Rewrites, r.duty.refill
-	if t := r.duty.task; t.running() {
+	w, f := r.state.Progress.Rewrites, r.tracked.refill
+	if t := r.tracked.task; t.running() {
 		t.status.Progress = fmt.Sprintf("refilled %d of %d lost rows", w.Refilled, w.Lost)
 	}
 	if !f.hasWindow() && !r.mayRefill() {
@@ -122,8 +125,8 @@ func (r *round) refill() {
 		return
 	}
 	if f == nil || f.lost != *w.Refill || f.era != r.era {
-		f = &refill{lost: *w.Refill, era: r.era, reached: r.state, next: map[kafka.PartitionIndex]kafka.Offset{}}
-		r.duty.refill = f
+		f = &refill{lost: *w.Refill, era: r.era, initial: r.state, next: map[kafka.PartitionIndex]kafka.Offset{}}
+		r.tracked.refill = f
 	}
 	if !f.hasWindow() || f.uncommitted {
 		f.openWindow(f.window.start)
@@ -161,7 +164,7 @@ func (r *refillTurn) readPositions() {
 				r.endTurn(err)
 				return
 			}
-			r.readUnnamed()
+			r.readUnreferenced()
 		})
 	})
 }
@@ -179,7 +182,7 @@ func (r *refillTurn) eachUnseen(files []dataFile, work func(dataFile) error, don
 	}
 	r.eachFile(files, visit, func(err error) {
 		// Newly appended files do not count as progress, or a busy table would never time out.
-		gained := slices.ContainsFunc(files, func(f dataFile) bool { return seen[f.name] && f.version <= r.work.reached.Version })
+		gained := slices.ContainsFunc(files, func(f dataFile) bool { return seen[f.name] && f.version <= r.work.initial.Version })
 		if gained && r.work.waitingSince == 0 {
 			r.noteProgress()
 		}
@@ -217,9 +220,10 @@ func (r *refillTurn) addPositions(file dataFile) (err error) {
 	return err
 }
 
-// readUnnamed looks for the rows in corrupt files, in those of lost manifests, and in the inputs of merges. It copies
-// them, since a sweep that began earlier may delete an unnamed file at any time.
-func (r *refillTurn) readUnnamed() {
+// readUnreferenced looks for lost rows in the data files that the table does not reference: corrupt files, files of lost
+// manifests, and inputs of merges. It copies the rows to new files, since a sweep that began earlier may delete an
+// unreferenced file at any time.
+func (r *refillTurn) readUnreferenced() {
 	var files []dataFile
 	var missing *missingRows
 	isMissing := func(file dataFile, row *datafile.Row) bool {
@@ -285,6 +289,8 @@ func (r *refillTurn) readUnnamed() {
 	})
 }
 
+// copyRows writes the readable rows of a file that keep selects to a new file, and appends that file to copies. It skips an
+// intact file that retention has removed.
 func (r *refillTurn) copyRows(file dataFile, keep func(*datafile.Row) bool, copies *[]iceberg.DataFile) error {
 	found, newest := false, int64(datafile.NoTime)
 	err := r.dir.scan(r.table.Schema(), file, datafile.Positions, func(row *datafile.Row) {
@@ -310,7 +316,7 @@ func (r *refillTurn) copyRows(file dataFile, keep func(*datafile.Row) bool, copi
 // unread returns the offsets of the window that the refill has yet to read from the topic.
 func (r *refillTurn) unread() map[kafka.PartitionIndex]cluster.Interval {
 	left := map[kafka.PartitionIndex]cluster.Interval{}
-	for index, position := range r.work.reached.Progress.Positions {
+	for index, position := range r.work.initial.Progress.Positions {
 		offsets := r.work.window.clip(int32(index), r.bounds.Offsets)
 		offsets.First = max(offsets.First, int64(r.work.next[index]))
 		offsets.Last = min(offsets.Last, int64(position.Next)-1)
@@ -321,15 +327,15 @@ func (r *refillTurn) unread() map[kafka.PartitionIndex]cluster.Interval {
 	return left
 }
 
-// nextWindow returns where the next window starts. A second pass that has timed out goes on only where unnamed files
-// have unchecked rows, since those files are deleted after it.
-func (r *refillTurn) nextWindow(unnamed []dataFile) rowPosition {
+// nextWindow returns where the next window starts. After the exact pass has timed out, it skips ahead to the unchecked rows
+// of unreferenced files, since those files are deleted once the refill ends.
+func (r *refillTurn) nextWindow(unreferenced []dataFile) rowPosition {
 	f := r.work
 	if !f.exact || !r.timedOut(f.exactSince) {
 		return f.window.end
 	}
 	start := lastRowPosition
-	for _, file := range unnamed {
+	for _, file := range unreferenced {
 		if first := f.firstRows[file.name]; first.before(start) {
 			start = first
 		}
@@ -347,8 +353,11 @@ func (r *refillTurn) timedOut(since time.Duration) bool {
 	return waited >= minRefillWait && max(waited, idle) >= refillTimeout
 }
 
+// readTopic asks the workers for the window's missing records. If none are left, it opens the next window, starts the exact
+// pass, or ends the refill.
 func (r *refillTurn) readTopic(nextWindow rowPosition) {
-	// The topic is not read if the files had all rows, since it also has those that expired below feature level 6.
+	// Skip the topic if the files yielded all lost rows. It may still have records whose rows expired below feature level 6,
+	// and reading it would bring them back.
 	w := r.state.Progress.Rewrites
 	switch f, left := r.work, r.unread(); {
 	case len(left) > 0 && (w.Refilled != w.Lost || w.Inexact || len(f.next) > 0):
@@ -390,7 +399,7 @@ func (r *refillTurn) addRecords(results []peerlink.TableWritten) {
 	})
 }
 
-// awaitTopic ends a turn in which no partition could be read. After refillTimeout, the refill goes on without them.
+// awaitTopic ends a turn in which no partition could be read. After refillTimeout, the refill skips those partitions.
 func (r *refillTurn) awaitTopic() {
 	f := r.work
 	f.waitingSince = cmp.Or(f.waitingSince, r.now())
@@ -399,7 +408,7 @@ func (r *refillTurn) awaitTopic() {
 		return
 	}
 	for index := range r.unread() {
-		f.next[index] = f.reached.Progress.Positions[index].Next
+		f.next[index] = f.initial.Progress.Positions[index].Next
 	}
 	f.skipped, f.waitingSince = true, 0
 	r.endTurn(nil)
@@ -415,7 +424,7 @@ func (r *refillTurn) mayHaveExpired(f iceberg.DataFile) bool {
 	return oldest/1000 < int64(p.Rewrites.Expired)
 }
 
-// add commits refilled rows. inexact says that some may differ from the lost ones.
+// add commits refilled rows. inexact is true if some may differ from the lost ones.
 func (r *refillTurn) add(change iceberg.Change, inexact bool, committed func()) {
 	progress := r.state.Progress
 	w := &progress.Rewrites

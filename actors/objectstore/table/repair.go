@@ -14,7 +14,7 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// repair is one turn of the first half of `table repair`, which reads every file and commits without the lost ones.
+// repair is one turn of the first phase of `table repair`, which reads every file and commits without the lost ones.
 // That commit starts the refill.
 type repair struct {
 	*round
@@ -25,7 +25,7 @@ type repair struct {
 	files    []dataFile // of opened
 	stored   []dataFile // all in the directory
 	sidecars []string   // the readable ones
-	// atRisk bounds the erased rows whose records a refill may take for new ones, or is nil.
+	// atRisk bounds the erased rows whose records a refill may mistake for new ones, or is nil.
 	atRisk *run
 }
 
@@ -124,7 +124,7 @@ func (r *repair) verifyOthers() error {
 		return r.verifySchema()
 	}
 	if len(s.Lost) > 0 {
-		return nil // the older snapshots end anyway
+		return nil // the repair's commit discards the older snapshots anyway
 	}
 	err := r.opened.Names(func(name string) {
 		if _, current := r.task.checked[name]; !current && !r.listed(name) {
@@ -161,7 +161,8 @@ func (r *repair) overlapsRisk(lost *cluster.LostRows) bool {
 	return d != nil && lost != nil && d.Offsets.Overlaps(lost.Offsets) && d.Times.Overlaps(lost.Times)
 }
 
-// verifySchema refuses a rebuilt table that lacks columns of its newest file. The refill would give up intact files.
+// verifySchema rejects a rebuilt table whose schema lacks columns of its newest readable file. With that schema, the refill
+// would abandon intact files.
 func (r *repair) verifySchema() error {
 	for _, f := range slices.Backward(r.stored) {
 		err := r.dir.scan(r.opened.Schema(), f, datafile.Positions, func(*datafile.Row) {})
@@ -185,7 +186,7 @@ func repairRemedy(t *cluster.Table) remedy.Remedy {
 	return remedy.RepairTable.Losing("the rows of lost files that the topic no longer has", t.Name).WithOptions("--id=" + t.ID().String())
 }
 
-// addLoss adds rows to those that a refill looks for.
+// addLoss widens the bounds of the refill to include a lost file, and counts the file's rows as lost.
 func (r *repair) addLoss(w *cluster.TableRewrites, f dataFile) {
 	lost := cluster.LostRows{Version: r.state.Version, Offsets: f.offsets, Times: f.times, Diverged: f.diverged}
 	if w.Refill != nil {
@@ -196,6 +197,8 @@ func (r *repair) addLoss(w *cluster.TableRewrites, f dataFile) {
 	w.Lost += f.rows
 }
 
+// conclude ends the verification. If files are lost or a refill was postponed, it commits a version without the lost files,
+// unless this is a dry run or erased rows could return without the user's consent.
 func (r *repair) conclude() {
 	t, progress := r.task, r.state.Progress
 	w := &progress.Rewrites
@@ -246,8 +249,8 @@ func (r *repair) conclude() {
 		w.RefilledAt = kafka.Timestamp(r.node.Stamp().UnixMilli())
 		r.table, r.problem = r.opened, nil
 		r.commit(iceberg.Change{Overwrite: change}, progress, func() {
-			r.node.Env.Log.Warn("table committed without lost files", "topic", r.duty.subject, "rows", w.Lost)
-			r.task.verified, r.duty.refill = true, nil
+			r.node.Env.Log.Warn("table committed without lost files", "topic", r.tracked.subject, "rows", w.Lost)
+			r.task.verified, r.tracked.refill = true, nil
 			r.endTurn(nil)
 		})
 	}
@@ -267,7 +270,8 @@ func (r *round) finishRepair(t *task) {
 	r.succeed(t)
 }
 
-// endRefill records a gap unless all lost rows are known to be back. skipped says that some partitions were not read.
+// endRefill commits the end of the refill, with a gap unless all lost rows are known to be recovered. skipped is true if
+// some partitions could not be read.
 func (r *round) endRefill(skipped bool) {
 	progress := r.state.Progress
 	w := &progress.Rewrites

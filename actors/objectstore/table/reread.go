@@ -20,8 +20,8 @@ func (w *write) reads(p *cluster.Partition) bool {
 	return w.leads(p.Group)
 }
 
-// seek puts the cursor before the records to read. A refill ends where the table continues in this log, which is
-// before its position if the log has diverged.
+// seek sets the range of offsets that the cursor reads. A refill stops at the offset where appends will resume, which is
+// before the table's stored position if the log has diverged.
 func (c *cursor) seek(done func(error)) {
 	c.locate(func(err error) {
 		if err != nil || c.request.Refill == nil {
@@ -47,8 +47,8 @@ func (c *cursor) seek(done func(error)) {
 	})
 }
 
-// skips reports whether to leave out a record: in an append if its row was erased, and in a refill unless its row is
-// missing. It runs in a job.
+// skips reports whether to leave out a record. An append skips records whose rows were erased; a refill skips all records
+// except those whose rows are missing. It runs in a job.
 func (c *cursor) skips(ctx context.Context, h *batch.Header, r *batch.Record) (bool, error) {
 	refill, time := c.request.Refill, datafile.RowTime(int64(r.Timestamp))
 	if refill == nil && !c.mayBeErased(r.Offset, time) {
@@ -64,8 +64,8 @@ func (c *cursor) skips(ctx context.Context, h *batch.Header, r *batch.Record) (b
 	return r.Offset >= c.end || !c.missing.inBounds(id) || c.isCovered(h, id), nil
 }
 
-// isCovered reports whether the table has a record's row, or has erased it. An erasure by time does not cover the
-// records that an append has since let through.
+// isCovered reports whether a record's row is in the table or was erased. An erasure by time does not cover records that
+// were appended to the table after it.
 func (c *cursor) isCovered(h *batch.Header, id rowID) bool {
 	offset, doubtful := kafka.Offset(id.offset), false
 	// The ranks of a restored or mirrored record's offset may be those of a topic that the table has read in between.
@@ -92,6 +92,7 @@ func (c *cursor) isCovered(h *batch.Header, id rowID) bool {
 	return covered
 }
 
+// rankAt returns the rank of an offset: the kafka_diverged that its row was given when it was appended.
 func (c *cursor) rankAt(offset kafka.Offset) cluster.RowRank {
 	return c.table.Progress.Rewrites.Ranks[c.partition.Index].At(offset)
 }

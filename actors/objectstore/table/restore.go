@@ -46,14 +46,14 @@ type pendingFile struct {
 	verified bool   // a data file of the version: the copy fails unless its checksum matches
 }
 
-// restore takes the place of all other steps while the table has a seed. It copies the data files, and then commits
-// manifests that name the copies.
+// restore replaces all other steps of a round while the table has a seed. It copies the data files, and then commits
+// manifests that reference the copies.
 func (r *round) restore() {
-	if t := r.duty.task; t.running() {
+	if t := r.tracked.task; t.running() {
 		t.fail(errors.New("the table is being restored; wait for that, or see `cluster doctor`"))
 	}
-	c := r.duty.copy
-	r.duty.copy = nil
+	c := r.tracked.copy
+	r.tracked.copy = nil
 	r.step(func() (err error) {
 		if err := r.objects.Admit(r.dir.ctx, objectstore.OpPut, r.state.Dir()); err != nil {
 			return err
@@ -77,7 +77,7 @@ func (r *round) restore() {
 	}, func() {
 		switch {
 		case len(c.pending) > 0:
-			r.duty.copy = c
+			r.tracked.copy = c
 			r.again()
 		case c.from == nil:
 			r.committer.commit(r.state, &c.next, r.then(r.again))
@@ -87,6 +87,7 @@ func (r *round) restore() {
 	})
 }
 
+// planCopy chooses the version to restore, and lists the files that remain to be copied.
 func (d *directory) planCopy(t *cluster.Table, corrupt restorepoint.CorruptFiles) (c *tableCopy, err error) {
 	c = &tableCopy{seed: t.Seed, next: *t, corrupt: corrupt}
 	c.next.Seed = nil
@@ -130,8 +131,9 @@ func (d *directory) planCopy(t *cluster.Table, corrupt restorepoint.CorruptFiles
 	return c, target.inheritCopy(c, copied)
 }
 
-// planSalvage adds the data files in which a repair looks for lost rows: the corrupt ones, and those that the version
-// does not name. intact has the named files by key, and copied has sizes by name.
+// planSalvage adds to the plan the data files in which a repair looks for lost rows: corrupt ones, and those that the
+// version does not reference. intact maps the key of each referenced file to whether it is intact; copied maps the names of
+// the files already copied to their sizes.
 func (d *directory) planSalvage(c *tableCopy, intact map[string]bool, copied map[string]int64) error {
 	source := c.next
 	source.Progress = c.from.Progress
@@ -176,7 +178,8 @@ func (d *directory) inheritCopy(c *tableCopy, copied map[string]int64) error {
 	return d.inherit(&source, files)
 }
 
-// chooseSource prefers what this cluster has already written, then the seed's sources, and then an operator's copy.
+// chooseSource returns the version to restore. It prefers a version that this cluster has already written, then the seed's
+// sources, and then files that an operator has copied into the table's directory.
 func (d *directory) chooseSource(t *cluster.Table, corrupt restorepoint.CorruptFiles) (_ *restorepoint.TableVersion, note string, _ error) {
 	own := t.Source()
 	own.Signature = d.signature()
@@ -205,7 +208,7 @@ func (d *directory) chooseSource(t *cluster.Table, corrupt restorepoint.CorruptF
 			return nil, "", err
 		}
 	}
-	v, note, _ = restorepoint.ChooseTable(d.ctx, d.objects.Open, &seed, own, corrupt) // the source's error says more
+	v, note, _ = restorepoint.ChooseTable(d.ctx, d.objects.Open, &seed, own, corrupt) // the original source's error is more useful
 	if v == nil && seed.Partial && isLoss(err) {
 		v = d.corruptSource(t.Seed)
 	}
@@ -215,11 +218,13 @@ func (d *directory) chooseSource(t *cluster.Table, corrupt restorepoint.CorruptF
 	return v, note, nil
 }
 
-// copiedSources returns the sources of t's seed as an operator's copy has them in t's own directory. The last keeps its
-// metadata file, since an unfinished copy has whole versions too, but older ones. The others need a signer instead.
+// copiedSources returns the sources of t's seed, redirected to t's own directory, where an operator may have copied them.
+// The last source still names its metadata file, since an unfinished copy also contains complete but older versions. The
+// other sources are included only if they have a signer.
 func copiedSources(t *cluster.Table) (sources []cluster.TableSource) {
 	for i, s := range t.Seed.Sources {
-		s.Store, s.ID, s.Generation = "", t.ID(), t.Generation
+		s.Store = ""
+		s.ID, s.Generation = t.ID(), t.Generation
 		if i == len(t.Seed.Sources)-1 || s.Signer != "" {
 			sources = append(sources, s)
 		}
@@ -228,7 +233,7 @@ func copiedSources(t *cluster.Table) (sources []cluster.TableSource) {
 }
 
 // preferNewerCopy returns a later version of v's table if the cluster's own prefix has one, and otherwise v and its note.
-// A point from below feature level 6 continues from the newest version, and the source may be a replica that lags.
+// A restore point from below feature level 6 uses the newest version, and the source store may be a lagging replica.
 func (d *directory) preferNewerCopy(t *cluster.Table, v *restorepoint.TableVersion, note string) (*restorepoint.TableVersion, string, error) {
 	copies, err := restorepoint.TableVersions(d.ctx, d.objects, cluster.TableSource{ID: t.ID(), Generation: v.Generation})
 	for _, other := range slices.Backward(copies) {
@@ -317,7 +322,7 @@ func (d *directory) holds(v *restorepoint.TableVersion) bool {
 	return v.Store == "" && v.Location == d.location() && d.signedHere(v.Metadata)
 }
 
-// resume decides where the copy continues in the restored topic.
+// resume sets the progress of the copied table, including the positions from which it reads the restored topic.
 func (r *round) resume(c *tableCopy, now kafka.Timestamp) {
 	p, own := &c.next.Progress, *r.state
 	*p = c.from.Progress
@@ -375,7 +380,7 @@ func (r *round) commitCopy(c *tableCopy) {
 		if err != nil {
 			return err
 		}
-		if c.from.ID != next.ID() { // catalogs and engines must not take it for the original
+		if c.from.ID != next.ID() { // catalogs and engines must not mistake it for the original
 			t = t.WithNewUUID(change.Rand)
 		}
 		r.table, err = t.Commit(change)
@@ -388,8 +393,8 @@ func (r *round) commitCopy(c *tableCopy) {
 	})
 }
 
-// leftInDataDir returns the state with which a table moves from the data directory to the object store that its node
-// has been given. It is nil unless the data directory has the table.
+// leftInDataDir handles a node that was given an object store after it had stored the table in its data directory. It
+// returns a state whose seed copies the table from there, or nil if the data directory does not contain the table.
 func (d *directory) leftInDataDir(t *cluster.Table) (*cluster.Table, error) {
 	url := d.node.Env.DataDirURL
 	if url == "" || d.inDataDir() || !d.image().AtLeast(cluster.Level6) {
@@ -429,8 +434,9 @@ func (d *directory) onlyIn(dataDir objectstore.Store, t *cluster.Table) (bool, e
 	return len(left.Objects) > 0, err
 }
 
-// reportRestore keeps the condition of a table whose rows are not all in its own directory. t may be nil.
-func (c *coordinator) reportRestore(d *duty, t *cluster.Table) {
+// reportRestore raises RestoreNeedsSource while some of a table's rows may exist only outside its own directory, and clears
+// it otherwise. t may be nil.
+func (c *coordinator) reportRestore(d *trackedTable, t *cluster.Table) {
 	subject := cluster.TablesDir + d.subject
 	if t != nil && len(t.Progress.NotRestored) > 0 && c.restoreFrom != "" {
 		c.node.Health.Conditions.Raise(health.RestoreNeedsSource, health.Condition{Subject: subject, Advice: restorepoint.SaveLaterRows,
@@ -451,7 +457,7 @@ func (c *coordinator) reportRestore(d *duty, t *cluster.Table) {
 	}.Advise("keep those files until this finding has gone and %s has succeeded", remedy.CreateBackup.With()))
 }
 
-// adviseRestore adds the ways out to the condition of a copy that fails.
+// adviseRestore adds the possible remedies to the condition of a failing copy.
 func (c *coordinator) adviseRestore(stalled health.Condition, t *cluster.Table) health.Condition {
 	return stalled.Advise("make the table's source readable, or copy its files to %s/%s; if some files are lost, "+
 		"add --restore-partial to the nodes' restore options, or restore a topic again with --partial and drop this table; "+

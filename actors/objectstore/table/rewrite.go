@@ -20,13 +20,13 @@ const minTurn, maxTurn = time.Second, 10 * time.Second
 // errTurnOver ends a turn that has work left.
 var errTurnOver = errors.New("the turn is over")
 
-// isLoss tells a missing or corrupt file from an outage or a refusal.
+// isLoss reports whether err means a missing or corrupt file, as opposed to an outage or a denied request.
 func isLoss(err error) bool {
 	return errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrRange) ||
 		errors.Is(err, iceberg.ErrCorrupt) || errors.Is(err, datafile.ErrCorrupt)
 }
 
-// confirmLoss repeats a read that has found a loss, since a transfer can be corrupt too.
+// confirmLoss runs read, and retries once if it reports a loss, since the corruption may have occurred in transit.
 func confirmLoss(read func() error) error {
 	if err := read(); !isLoss(err) {
 		return err
@@ -34,11 +34,11 @@ func confirmLoss(read func() error) error {
 	return read()
 }
 
-// rewrite gives the table's task or refill a turn, before the round goes on with new records.
+// rewrite gives the table's task or refill a turn, before the round appends new records.
 func (r *round) rewrite() {
-	t, refilling := r.duty.task, r.state.Progress.Rewrites.Refill != nil
+	t, refilling := r.tracked.task, r.state.Progress.Rewrites.Refill != nil
 	if !refilling {
-		r.duty.refill = nil
+		r.tracked.refill = nil
 	}
 	switch {
 	case t.running() && (t.Generation != r.state.Generation || t.ID != r.state.ID().String()):
@@ -65,8 +65,8 @@ func (r *round) rewrite() {
 	r.fill()
 }
 
-// erasesFirst reports whether an erasure goes before a refill, and so misses the rows that are yet to come back.
-// It does once the refill has stalled.
+// erasesFirst reports whether an erasure runs ahead of a pending refill, which it does once the refill has stalled. Such an
+// erasure misses the rows that the refill has yet to recover.
 func (r *round) erasesFirst(t *task) bool {
 	if !t.running() || t.op != peerlink.TableErase {
 		return false
@@ -78,27 +78,28 @@ func (r *round) erasesFirst(t *task) bool {
 	return t.overtakes
 }
 
-// endTurn goes on with new records, also after an error, and has another round follow.
+// endTurn ends a turn and schedules another round. The current round continues with new records, even after an error.
 func (r *round) endTurn(err error) {
 	if err == nil || errors.Is(err, errTurnOver) {
 		r.noteProgress()
 	} else {
 		r.problem = err
 	}
-	r.merged, r.duty.checkAt = maxMerges, 0 // a merged file would have to be read again
+	r.merged, r.tracked.checkAt = maxMerges, 0 // a merged file would have to be read again
 	r.then(r.fill)(nil)
 }
 
-// yield is endTurn for a turn that waits for something else.
+// yield ends a turn that has to wait, and schedules another round within pause.
 func (r *round) yield(pause time.Duration) {
-	r.duty.checkAt = min(r.duty.checkAt, r.now()+pause)
+	r.tracked.checkAt = min(r.tracked.checkAt, r.now()+pause)
 	r.then(r.fill)(nil)
 }
 
-// noteProgress keeps the failures of a round's other steps from delaying or ending a task.
+// noteProgress resets the backoff and the task's timeout, so that failures of a round's other steps neither delay nor fail a
+// task that is advancing.
 func (r *round) noteProgress() {
-	r.duty.retry.Reset()
-	if t := r.duty.task; t != nil {
+	r.tracked.retry.Reset()
+	if t := r.tracked.task; t != nil {
 		t.failingSince = 0
 	}
 }
@@ -106,7 +107,7 @@ func (r *round) noteProgress() {
 // try is like step, but an error ends only the turn.
 func (r *round) try(work func() error, next func()) {
 	r.inJob(work, func(err error) {
-		if err != nil || r.duty.ended {
+		if err != nil || r.tracked.ended {
 			r.endTurn(err)
 			return
 		}
@@ -121,17 +122,18 @@ func (r *round) inJob(work func() error, done func(error)) {
 	}, done)
 }
 
-// eachFile runs work for one file after the other, each time with the memory for a file, until the turn is over.
+// eachFile runs work on the files in order, holding a memory slot for each. It stops at the first error, or with errTurnOver
+// when the turn's time is up.
 func (r *round) eachFile(files []dataFile, work func(dataFile) error, done func(error)) {
 	began := r.now()
 	var next func(error)
 	next = func(err error) {
 		turn := maxTurn
-		if r.duty.wanted && r.now() >= r.duty.appendAt {
+		if r.tracked.appendWanted && r.now() >= r.tracked.appendAt {
 			turn = minTurn
 		}
 		switch {
-		case r.duty.ended:
+		case r.tracked.ended:
 			r.abort(err)
 		case err != nil, len(files) == 0:
 			done(err)

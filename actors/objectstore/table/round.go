@@ -20,16 +20,17 @@ import (
 const (
 	// maxMerges is how many merges may follow each other before new records have their turn.
 	maxMerges = 4
-	// maxQuiet is the longest that a quiet table puts off what is due, to do much of it at once.
+	// maxQuiet is the longest that an idle table defers maintenance in order to batch it.
 	maxQuiet = time.Hour
 )
 
 var errStale = errors.New("this node cannot reach the metadata leader")
 
-// round brings one table up to date. It belongs to a job while that runs.
+// round is one commit cycle of a table; the package comment lists its steps. While one of its jobs runs, only that job may
+// access it.
 type round struct {
 	*coordinator
-	duty *duty
+	tracked *trackedTable
 
 	topic  *cluster.Topic // nil if it was deleted
 	config config.TopicTable
@@ -44,12 +45,14 @@ type round struct {
 	problem   error // does not stop the round
 }
 
-// step runs work in a job, and goes on unless that fails.
+// step runs work in a job, and then calls next. An error aborts the round.
 func (r *round) step(work func() error, next func()) { r.inJob(work, r.then(next)) }
 
+// then returns a callback that calls next, or aborts the round after an error or if this node no longer coordinates the
+// table.
 func (r *round) then(next func()) func(error) {
 	return func(err error) {
-		if err != nil || r.duty.ended {
+		if err != nil || r.tracked.ended {
 			r.abort(err)
 			return
 		}
@@ -57,33 +60,35 @@ func (r *round) then(next func()) func(error) {
 	}
 }
 
-// abort ends the round early, and has another follow: at once, unless there is an error.
+// abort ends the round early and schedules another: immediately if err is nil, and otherwise after a backoff.
 func (r *round) abort(err error) {
-	r.duty.checkAt = 0
-	r.finished(r.duty, err, r.committed)
+	r.tracked.checkAt = 0
+	r.finished(r.tracked, err, r.committed)
 }
 
 func (r *round) again() { r.abort(nil) }
 
-// start reads current metadata, since a table's retention deletes by them.
+// start begins the round by catching up with the metadata leader, since retention must not delete rows based on stale
+// configs.
 func (r *round) start() { r.box.CatchUp(replyTimeout, r.caughtUp) }
 
 // caughtUp opens the table, or creates it, if the metadata is current and this node is still in charge.
 func (r *round) caughtUp(current bool) {
-	im, id := r.image(), r.duty.id
-	r.topic, r.state, r.era = im.Stored(id), im.Tables[id], im.Fence().Era()
+	im, id := r.image(), r.tracked.id
+	r.topic, r.state = im.Stored(id), im.Tables[id]
+	r.era = im.Fence().Era()
 	r.config = im.TableConfig(id)
 	switch {
 	case !current:
 		r.abort(errStale)
-	case r.duty.ended || !r.inCharge(im, id):
-		r.look(id)
+	case r.tracked.ended || !r.inCharge(im, id):
+		r.requeue(id)
 		r.abort(errOutdated)
-	case r.state == nil: // first, so that no file is ever without its table
+	case r.state == nil: // register the table first, so that no file is ever orphaned
 		created := &cluster.Table{Topic: id, Name: r.topic.Name}
 		r.committer.commit(created, created, r.then(r.again))
 	default:
-		r.duty.checkAt = never
+		r.tracked.checkAt = never
 		r.open()
 	}
 }
@@ -95,7 +100,7 @@ func (r *round) open() {
 		return
 	}
 	r.names = r.newRandom()
-	repairing := r.duty.task.verifying()
+	repairing := r.tracked.task.verifying()
 	var found loaded
 	r.step(func() (err error) {
 		found, err = r.load(repairing)
@@ -103,7 +108,7 @@ func (r *round) open() {
 	}, func() { r.dispatch(found) })
 }
 
-// loaded has the state that must be committed before a round can go on, if any.
+// loaded holds the state, if any, that must be committed before a round can continue.
 type loaded struct {
 	adopted *cluster.Table // the store has a newer version
 	moving  *cluster.Table // the files are still in the data directory
@@ -152,7 +157,7 @@ func (e *successorError) Error() string { return e.cause.Error() }
 // Unwrap returns the cause.
 func (e *successorError) Unwrap() error { return e.cause }
 
-// withSuccessor returns a successorError if the table could go on without the next version. It runs in a job.
+// withSuccessor wraps cause in a successorError if discarding the next version would unblock the table. It runs in a job.
 func (r *round) withSuccessor(cause error) error {
 	t := r.state
 	var names []string
@@ -185,8 +190,8 @@ func (r *round) dispatch(found loaded) {
 		r.install(found.adopted, r.again)
 		return
 	}
-	r.offerProof()
-	dropFinished := r.state.Dropping && r.duty.sweptBelow == r.state.Generation
+	r.notifySweep()
+	dropFinished := r.state.Dropping && r.tracked.sweptBelow == r.state.Generation
 	switch {
 	case r.state.Former != nil && len(r.state.Former.Logs) > 0 && r.state.Version > 0:
 		r.recordUnread()
@@ -207,19 +212,19 @@ func (r *round) fill() {
 		r.abort(r.problem)
 	case r.config.Enabled && r.config.Values.Upgrade && !datafile.Upgraded(r.table.Schema()):
 		r.commit(iceberg.Change{Schema: new(datafile.Upgrade(r.table.Schema()))}, r.state.Progress, r.again)
-	case r.config.Enabled && r.now() >= r.duty.appendAt:
+	case r.config.Enabled && r.now() >= r.tracked.appendAt:
 		r.collect()
 	default:
-		r.duty.wanted = r.duty.wanted && r.config.Enabled
+		r.tracked.appendWanted = r.tracked.appendWanted && r.config.Enabled
 		r.maintain()
 	}
 }
 
-// expiresSnapshots reports whether old snapshots go. Engines read the table of a deleted topic by its last metadata
+// expiresSnapshots reports whether old snapshots expire. Engines read the table of a deleted topic by its last metadata
 // file, so that table changes only if it has a retention.
 func (r *round) expiresSnapshots() bool { return r.topic != nil || r.config.Retention > 0 }
 
-// deadlines returns the times before which snapshots and rows expire. They are zero while nothing may.
+// deadlines returns the times before which snapshots and rows expire. They are zero while nothing may expire.
 func (r *round) deadlines() (snapshots, rows time.Time) {
 	expiry := r.node.Expiry()
 	if expiry.Paused || r.objects.MayExpire() != nil {
@@ -228,7 +233,7 @@ func (r *round) deadlines() (snapshots, rows time.Time) {
 	if r.config.Retention > 0 {
 		rows = expiry.Now.Add(-r.config.Retention)
 	}
-	if r.expiresSnapshots() && r.mayExpire(r.duty) {
+	if r.expiresSnapshots() && r.mayExpire(r.tracked) {
 		snapshots = expiry.Now.Add(-r.config.SnapshotRetention())
 	}
 	return snapshots, rows
@@ -244,7 +249,7 @@ func (r *round) commit(change iceberg.Change, progress cluster.TableProgress, ne
 	r.dir.stamp(&progress, r.state.Version+1, change.Append)
 	change.ExpireBefore, change.DeleteBefore = r.deadlines()
 	progress.Rewrites = r.withExpiry(progress.Rewrites, change.DeleteBefore)
-	change.KeepSnapshot = r.kept(r.duty, r.state)
+	change.KeepSnapshot = r.keptSnapshot(r.tracked, r.state)
 	r.step(func() error { return r.writeVersion(change, &progress) }, func() {
 		state := *r.state
 		state.Progress, state.Published = progress, change.KeepSnapshot
@@ -262,10 +267,11 @@ func (r *round) writeVersion(change iceberg.Change, progress *cluster.TableProgr
 	return err
 }
 
-// install commits the open version with the rest of a state.
+// install fills in state with the version and totals of r.table, and commits it to the cluster's metadata.
 func (r *round) install(state *cluster.Table, next func()) {
 	totals := r.table.Totals()
-	state.Version, state.Metadata, state.Committed = r.table.Version(), r.table.Name(), kafka.Timestamp(r.node.Stamp().UnixMilli())
+	state.Version, state.Metadata = r.table.Version(), r.table.Name()
+	state.Committed = kafka.Timestamp(r.node.Stamp().UnixMilli())
 	state.Rows = totals.Rows
 	state.Files = totals.Files
 	state.Bytes = totals.Bytes
@@ -275,7 +281,7 @@ func (r *round) install(state *cluster.Table, next func()) {
 	r.committer.commit(r.state, state, r.then(func() {
 		r.commits.Inc()
 		r.state, r.committed = state, true
-		r.offerProof()
+		r.notifySweep()
 		next()
 	}))
 }
@@ -298,7 +304,7 @@ func (r *round) maintain() {
 
 // mergeOrExpire runs the planned merge, or without one commits any expiry that is due, or else finishes the round.
 func (r *round) mergeOrExpire(plan *iceberg.Merge) {
-	oldestSnapshot, oldestRows := r.table.Due(r.kept(r.duty, r.state))
+	oldestSnapshot, oldestRows := r.table.Due(r.keptSnapshot(r.tracked, r.state))
 	snapshots, rows := r.deadlines()
 	expired := func(oldest, deadline time.Time) bool { return !oldest.IsZero() && !oldest.After(deadline) }
 	due := expired(oldestSnapshot, snapshots) || expired(oldestRows, rows) || r.table.Location() != r.dir.location()
@@ -322,29 +328,30 @@ func (r *round) scheduleMaintenance(oldestSnapshot, oldestRows time.Time) {
 		r.wakeAfter(oldestRows, r.config.Retention)
 	}
 	if r.merged == maxMerges && r.problem == nil {
-		r.duty.checkAt = 0
+		r.tracked.checkAt = 0
 	}
 }
 
-// wakeAfter schedules a round for when something has reached an age.
+// wakeAfter schedules a round for when the timestamp oldest reaches the given age. It does nothing if oldest is zero.
 func (r *round) wakeAfter(oldest time.Time, age time.Duration) {
 	if !oldest.IsZero() {
 		const longest = 24 * time.Hour // the clock may be set meanwhile
 		left := min(oldest.Add(age).Sub(r.node.Expiry().Now), longest)
-		r.duty.checkAt = min(r.duty.checkAt, r.now()+max(left, min(age/4, maxQuiet), time.Second))
+		r.tracked.checkAt = min(r.tracked.checkAt, r.now()+max(left, min(age/4, maxQuiet), time.Second))
 	}
 }
 
-// offerProof tells the sweep about the committed state. That does not wait for writes, which a full store refuses.
-func (r *round) offerProof() {
-	r.duty.sweep.offer(proof{r.state, r.era})
+// notifySweep passes the committed version to the sweep as verified. A round also calls it before writing, so that the sweep
+// can free space in a full store.
+func (r *round) notifySweep() {
+	r.tracked.sweep.offer(verifiedVersion{r.state, r.era})
 }
 
 // finish ends a round that has gone through all steps.
 func (r *round) finish() {
 	if r.problem != nil {
-		r.duty.appendAt = min(r.duty.appendAt, r.now()+lastRetry)
-		r.duty.checkAt = min(r.duty.checkAt, r.duty.appendAt)
+		r.tracked.appendAt = min(r.tracked.appendAt, r.now()+lastRetry)
+		r.tracked.checkAt = min(r.tracked.checkAt, r.tracked.appendAt)
 	}
-	r.finished(r.duty, r.problem, r.committed)
+	r.finished(r.tracked, r.problem, r.committed)
 }

@@ -13,17 +13,18 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// maxRuns is about how many runs a sidecar file has, and the size of a window.
+// maxRuns is the approximate number of runs in a full sidecar file, and the size of a window.
 const maxRuns = 1 << 14
 
 // unbounded contains every offset and time.
 var unbounded = cluster.Interval{First: datafile.NoTime, Last: math.MaxInt64 - 1}
 
-// anyDiverged equals every kafka_diverged. It stands for a record whose row's is unknown.
+// anyDiverged is a wildcard that matches every kafka_diverged. It is used for a record if its row's value is unknown.
 const anyDiverged = -1
 
-// run stands for rows with consecutive offsets. The other fields tell them from other rows with the same offsets,
-// which a table has once its log has diverged. Sidecar files and calls have the fields in this order, in little endian.
+// run describes a range of rows with consecutive offsets in one partition. Once a log has diverged, a table can have several
+// rows at one offset; the other fields distinguish them. Sidecar files and peer calls encode the fields in this order,
+// little-endian.
 type run struct {
 	Partition      int32
 	Key            int32 // the keyTag of rows that were erased by key, otherwise 0
@@ -108,7 +109,7 @@ func sortRuns(runs []run) {
 	slices.SortFunc(runs, func(a, b run) int { return a.first().compare(b.first()) })
 }
 
-// runBuilder joins rows to runs.
+// runBuilder coalesces rows into runs.
 type runBuilder struct {
 	emit    func(run)
 	gaps    bool // a run may span offsets without a row
@@ -157,7 +158,7 @@ func (b *runBuilder) flush() {
 	clear(b.open)
 }
 
-// window collects the runs from one position up to another. To bound its memory, it lowers its end.
+// window collects the runs that overlap the positions [start, end). When it is full, it drops the upper half and lowers end.
 type window struct {
 	start, end rowPosition
 	size       int // it holds up to twice as many runs
@@ -196,7 +197,7 @@ func (w *window) clip(partition int32, offsets cluster.Interval) cluster.Interva
 // runIndex finds runs by position. Each of its layers is sorted and has no overlaps.
 type runIndex [][]run
 
-// newRunIndex sorts the runs.
+// newRunIndex builds an index. It sorts runs in place.
 func newRunIndex(runs []run) (layers runIndex) {
 	sortRuns(runs)
 	for _, r := range runs {

@@ -17,7 +17,8 @@ type waiter struct {
 	start func()
 }
 
-// acquire calls start, which must lead to one release. Until then, withdraw gives up the place in the queue.
+// acquire calls start once a slot is free; the caller must then call release exactly once. Waiters are ordered by since.
+// withdraw cancels a request that is still waiting.
 func (s *semaphore) acquire(since time.Duration, start func()) (withdraw func()) {
 	w := &waiter{since, start}
 	if s.free > 0 {

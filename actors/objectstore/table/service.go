@@ -27,11 +27,11 @@ import (
 const (
 	// maxFileBytes is the size of a full data file, on a node with enough memory.
 	maxFileBytes = 64 << 20
-	// fileCopies is how many times its size a file takes while it is written or merged.
+	// fileCopies is the memory needed to write or merge a file, as a multiple of the file's size.
 	fileCopies = 3
-	// roundBytes is what the manifests of a table with the most columns take in a round.
+	// roundBytes is the memory that a round needs for the manifests of a table with the maximum number of columns.
 	roundBytes = 16 << 20
-	// settleTime lets changes that come together be handled together.
+	// settleTime is the debounce delay that lets a burst of changes be handled together.
 	settleTime = 20 * time.Millisecond
 	// replyTimeout bounds the wait for a replica, a metadata command or a short call.
 	replyTimeout = 10 * time.Second
@@ -39,7 +39,7 @@ const (
 
 var errNoStore = errors.New("this node has no object store; start every node with --object-store")
 
-// host is what the parts of the actor share.
+// host holds the state that all parts of the actor share.
 type host struct {
 	node      *actors.Node
 	objects   *objectstore.Client // nil on a node of a cluster without an object store
@@ -52,20 +52,20 @@ type host struct {
 	restorePartial bool
 	// slots bounds the files in memory, and rounds the tables that are open.
 	slots, rounds semaphore
-	// look has a table compared with the image soon.
-	look func(kafka.TopicID)
+	// requeue schedules a table to be reconciled with the metadata image.
+	requeue func(kafka.TopicID)
 
 	rows, badRows, written, commits, merges, failures, deleted *metrics.Counter
 }
 
 type service struct {
 	*host
-	worker      *worker
-	coordinator *coordinator
-	changed     map[kafka.TopicID]bool
-	newImage    bool // an image has come since the last look
-	looking     ask.Handle
-	describing  semaphore
+	worker         *worker
+	coordinator    *coordinator
+	changed        map[kafka.TopicID]bool
+	newImage       bool // the image has changed since the last reconcile
+	reconcileTimer ask.Handle
+	describing     semaphore
 }
 
 // New returns the producer of a node's table actor, which is to be spawned as Node.Tables. Tests may limit the size of
@@ -87,7 +87,7 @@ func New(node *actors.Node, fileBytes int64, settings *config.Settings) func() a
 	h.rounds.free = min(max(2, int(memory/roundBytes)), objectstore.Table.Width()/2)
 	s := &service{host: h, worker: newWorker(h), coordinator: newCoordinator(h), changed: map[kafka.TopicID]bool{}}
 	s.describing.free = 1
-	h.look = s.lookSoon
+	h.requeue = s.reconcileSoon
 	return func() actor.Actor { return s }
 }
 
@@ -102,7 +102,7 @@ func (s *service) Receive(ctx actor.Context) {
 			s.newImage = true
 			s.settle()
 		} else if ref, ok := s.image().ByGroup[*m.Group]; ok {
-			s.lookSoon(ref.Topic.StoredAs())
+			s.reconcileSoon(ref.Topic.StoredAs())
 		}
 	case *peerlink.Request:
 		m.Serve(ctx, peerlink.TablesDue.With(s.coordinator.due), peerlink.WriteTable.With(s.worker.write),
@@ -112,14 +112,14 @@ func (s *service) Receive(ctx actor.Context) {
 	}
 }
 
-func (s *service) lookSoon(id kafka.TopicID) {
+func (s *service) reconcileSoon(id kafka.TopicID) {
 	s.changed[id] = true
 	s.settle()
 }
 
 func (s *service) settle() {
-	if !s.looking.Pending() {
-		s.looking = s.box.After(settleTime, s.reconcile)
+	if !s.reconcileTimer.Pending() {
+		s.reconcileTimer = s.box.After(settleTime, s.reconcile)
 	}
 }
 
@@ -167,12 +167,12 @@ func (h *host) lacksStore() bool {
 
 func (h *host) leads(g wal.GroupID) bool { return h.node.View.Leader(g).Leader == h.node.View.NodeID }
 
-// newRandom returns a source for one job.
+// newRandom returns a random generator for the exclusive use of one job.
 func (h *host) newRandom() *rand.Rand {
 	return rand.New(rand.NewPCG(h.random.Uint64(), h.random.Uint64()))
 }
 
-// job runs work outside the actor, and then calls then within it.
+// job runs work outside the actor, and passes its result to the callback inside the actor.
 func (h *host) job(work func(context.Context) error, then func(error)) {
 	if h.lacksStore() {
 		h.box.Post(func() { then(errNoStore) })

@@ -15,38 +15,41 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// maxSearchTime leaves a part of each write to the partitions that are already located.
+// maxSearchTime limits the search for a position, so that a write has time left to read the partitions that are already
+// located.
 const maxSearchTime = maxReadTime / 2
 
 // skipSearch finds the oldest transaction that an adopted table has skipped, although this log has committed it.
-// A transaction that was open when two copies of a cluster parted can have a different outcome in each.
+// A transaction that was open when two copies of a cluster diverged can have a different outcome in each.
 type skipSearch struct {
 	*cursor
-	from, offset, parted kafka.Offset
-	deadline             time.Duration
-	open                 map[kafka.ProducerID]batch.Header // the first batches of committed transactions that are open at offset
-	fail                 func(error)
-	found                func(kafka.Offset)
+	from, offset, divergedAt kafka.Offset
+	deadline                 time.Duration
+	open                     map[kafka.ProducerID]batch.Header // the first batches of committed transactions that are open at offset
+	fail                     func(error)
+	found                    func(kafka.Offset)
 }
 
-// findSkipped goes on with the first offset of such a transaction, or else with the one where the logs have parted.
-func (c *cursor) findSkipped(parted kafka.Offset, log *message.FetchReply, failed func(error), next func(kafka.Offset)) {
+// findSkipped calls next with the first offset of the oldest skipped transaction (see skipSearch). If there is none, it
+// passes divergedAt, the offset at which the logs diverged.
+func (c *cursor) findSkipped(divergedAt kafka.Offset, log *message.FetchReply, failed func(error), next func(kafka.Offset)) {
 	from := max(c.position.OwnNext, log.LogStart)
 	mayHaveTransactions := c.topic.Mirror != nil || c.image().Topics[transaction.TopicName] != nil
 	switch {
-	case !c.position.Adopted, !mayHaveTransactions, from >= parted:
-		next(parted)
-	case log.LastStable < parted: // a later round will know the outcome
+	case !c.position.Adopted, !mayHaveTransactions, from >= divergedAt:
+		next(divergedAt)
+	case log.LastStable < divergedAt: // a later round will know the outcome
 		failed(kerror.OffsetOutOfRange)
 	default:
-		s := &skipSearch{cursor: c, from: from, offset: from, parted: parted, deadline: c.now() + maxSearchTime,
+		s := &skipSearch{cursor: c, from: from, offset: from, divergedAt: divergedAt, deadline: c.now() + maxSearchTime,
 			open: map[kafka.ProducerID]batch.Header{}, fail: failed, found: next}
 		s.scan()
 	}
 }
 
-// acceptUnlessSkipped accepts a position that the log has. After a takeover, that may lie between a transaction's
-// records and the marker by which the other copy aborted them.
+// acceptUnlessSkipped accepts a position that exists in the log, or moves it back to a skipped transaction. After a
+// takeover, the position may lie between a transaction's records and the marker with which the other copy of the cluster
+// aborted them.
 func (c *cursor) acceptUnlessSkipped(log *message.FetchReply, done func(error)) {
 	resume := func(offset kafka.Offset) {
 		if offset < c.position.Next {
@@ -67,18 +70,18 @@ func (c *cursor) acceptUnlessSkipped(log *message.FetchReply, done func(error)) 
 	c.findSkipped(c.position.Next, log, done, resume)
 }
 
-// resumeAt moves back to an offset at or before the one where the logs have parted.
-func (c *cursor) resumeAt(offset, parted kafka.Offset, done func(error)) {
+// resumeAt moves back to an offset at or before the one where the logs diverged.
+func (c *cursor) resumeAt(offset, divergedAt kafka.Offset, done func(error)) {
 	c.moveBack(offset)
-	if offset < parted {
-		c.result.Progress.Gap += fmt.Sprintf("; records before offset %d may have two rows", parted)
+	if offset < divergedAt {
+		c.result.Progress.Gap += fmt.Sprintf("; records before offset %d may have two rows", divergedAt)
 	}
 	c.locate(done)
 }
 
 // scan reads the shared records until the deadline.
 func (s *skipSearch) scan() {
-	if s.offset >= s.parted || s.now() > s.deadline {
+	if s.offset >= s.divergedAt || s.now() > s.deadline {
 		s.checkRows()
 		return
 	}
@@ -98,18 +101,18 @@ func (s *skipSearch) scan() {
 
 func (s *skipSearch) track(r *message.ColdRead) {
 	if len(r.Batches) == 0 {
-		s.offset = s.parted
+		s.offset = s.divergedAt
 	}
 	filter := abortFilter(r)
 	for _, part := range r.Batches {
 		for h, raw := range batch.Split(part) {
-			s.offset = min(h.NextOffset(), s.parted)
+			s.offset = min(h.NextOffset(), s.divergedAt)
 			aborted := filter.Aborted(&h, raw)
 			_, begun := s.open[h.ProducerID]
 			switch {
-			case h.BaseOffset >= s.parted:
+			case h.BaseOffset >= s.divergedAt:
 				return
-			case h.Control(), h.NextOffset() > s.parted: // a table stops within a batch only to add its rows
+			case h.Control(), h.NextOffset() > s.divergedAt: // a table stops within a batch only to add its rows
 				delete(s.open, h.ProducerID)
 			case h.Transactional() && !aborted && !begun:
 				s.open[h.ProducerID] = h
@@ -121,7 +124,7 @@ func (s *skipSearch) track(r *message.ColdRead) {
 // checkRows finds the oldest open transaction that has no rows in the table, and resumes there. If the scan timed out,
 // the next write continues it, unless it made no progress: the transaction then counts as skipped.
 func (s *skipSearch) checkRows() {
-	unfinished := s.offset < s.parted
+	unfinished := s.offset < s.divergedAt
 	batches := slices.SortedFunc(maps.Values(s.open), func(a, b batch.Header) int { return cmp.Compare(a.BaseOffset, b.BaseOffset) })
 	s.job(func(ctx context.Context) error {
 		for _, h := range batches {

@@ -14,9 +14,10 @@ import (
 )
 
 const (
-	// taskBytes is about the most that a task or a refill holds, apart from its list of files and the file it works on.
+	// taskBytes is the approximate peak memory of a task or a refill, excluding its list of files and the file being
+	// processed.
 	taskBytes = 12 << 20
-	// A task for which no client has asked gives way to another after taskIdle, and is forgotten after taskExpiry.
+	// A task that no client polls may be evicted by another after taskIdle, and is discarded after taskExpiry.
 	taskIdle, taskExpiry = 10 * time.Second, 10 * time.Minute
 	// taskTimeout is how long rounds may fail without progress before their task fails. By then, doctor has advice.
 	taskTimeout = stalledAfter + 10*time.Second
@@ -26,8 +27,8 @@ const (
 	lostFile = -1
 )
 
-// task is an erasure or a repair. Only its coordinator's memory has it, so that no log has a trace of the keys.
-// After a change of the coordinator, the client starts it again.
+// task is an erasure or a repair. It exists only in the coordinator's memory, so that the keys never reach a log. After a
+// change of coordinator, the client starts it again.
 type task struct {
 	admincall.TableTaskRequest
 	op peerlink.TableOp
@@ -42,11 +43,11 @@ type task struct {
 
 	// cutoff is the version after which appended files are not looked at, or 0 until the search starts.
 	cutoff int64
-	// checked has the number of rows to erase in each data file that was read, or lostFile.
+	// checked maps each data file that was read to its number of rows to erase, or to lostFile.
 	checked map[string]int64
-	// keys says for each key whether a row has it.
+	// keys maps each key to erase to whether a row has matched it.
 	keys map[keyForm]bool
-	// undecoded has the files with keys that no schema has decoded.
+	// undecoded lists the files with keys that no schema has decoded.
 	undecoded map[string]undecodedKeys
 	schemas   keySchemas
 	catchUp   catchUp
@@ -56,7 +57,7 @@ type task struct {
 
 // serveTask serves the call RunTableTask.
 func (c *coordinator) serveTask(call peerlink.TableTask, reply func(admincall.TableTask, error)) {
-	d, req := c.duties[call.Topic], call.Request
+	d, req := c.tables[call.Topic], call.Request
 	if d == nil {
 		reply(admincall.TableTask{}, extension.Errorf(kerror.NotLeaderOrFollower, "the table has no coordinator; see `cluster doctor`"))
 		return
@@ -78,7 +79,7 @@ func (c *coordinator) serveTask(call peerlink.TableTask, reply func(admincall.Ta
 	reply(t.status, nil)
 }
 
-func (c *coordinator) startTask(d *duty, t *task) error {
+func (c *coordinator) startTask(d *trackedTable, t *task) error {
 	if t.Task == 0 || (t.op != peerlink.TableErase && t.op != peerlink.TableRepair) {
 		return extension.Errorf(kerror.InvalidRequest, "a task needs a number and a known operation")
 	}
@@ -123,12 +124,12 @@ func (c *coordinator) maxTasks() int {
 	return int(min(max(c.node.Budget.Tables()/(2*taskBytes), 1), 2))
 }
 
-// makeRoom reports whether the node can hold one more task.
+// makeRoom reports whether the node can hold one more task. It evicts an idle or finished task if necessary.
 func (c *coordinator) makeRoom() bool {
-	var spare *duty
+	var spare *trackedTable
 	tasks := 0
-	for _, id := range sortedIDs(c.duties) {
-		if d := c.duties[id]; d.task != nil {
+	for _, id := range sortedIDs(c.tables) {
+		if d := c.tables[id]; d.task != nil {
 			tasks++
 			if c.evictable(d.task) {
 				spare = d
@@ -142,7 +143,7 @@ func (c *coordinator) makeRoom() bool {
 	return tasks < c.maxTasks()
 }
 
-func (d *duty) forgetTask() {
+func (d *trackedTable) forgetTask() {
 	if d.task != nil {
 		d.task.expiry.Cancel()
 		d.task = nil
@@ -203,7 +204,7 @@ func (r *round) succeed(t *task) {
 	s, settings := &t.status, r.node.Config()
 	s.Finished, s.Metadata = true, r.state.Metadata
 	s.SweepMs, s.PointsMs = -1, -1
-	if within, known := r.duty.sweep.deletesWithin(r.state); known {
+	if within, known := r.tracked.sweep.deletesWithin(r.state); known {
 		s.SweepMs = within.Milliseconds()
 	}
 	s.HasPoints = !r.inDataDir()
@@ -211,6 +212,6 @@ func (r *round) succeed(t *task) {
 		s.PointsMs = b.Retention.Milliseconds() + b.Interval.Milliseconds() // the newest point stays until the next
 	}
 	if !t.DryRun {
-		r.node.Env.Log.Info("table task finished", "topic", r.duty.subject, "operation", string(t.op), "task", t.Task, "rows", s.Rows)
+		r.node.Env.Log.Info("table task finished", "topic", r.tracked.subject, "operation", string(t.op), "task", t.Task, "rows", s.Rows)
 	}
 }

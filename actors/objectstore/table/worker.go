@@ -27,9 +27,9 @@ const (
 	watchTime = time.Hour
 	// reportEvery is how often a coordinator is reminded of new records, in case it is a new one.
 	reportEvery = 5 * time.Second
-	// maxStandstill is how long a table may go without reducing its lag, beyond its interval, before that is a condition.
+	// maxStandstill is how long, beyond the commit interval, a table's lag may fail to shrink before TableLagging is raised.
 	maxStandstill = 10 * time.Minute
-	// maxQueueTime leaves a write the other half of the coordinator's timeout.
+	// maxQueueTime limits a write's wait for memory, leaving half of the coordinator's timeout for the write itself.
 	maxQueueTime = writeTimeout / 2
 )
 
@@ -37,27 +37,27 @@ const (
 type worker struct {
 	*host
 	sources   map[kafka.TopicID]*source
-	reporting ask.Handle // of the tables that have just got records
+	reporting ask.Handle // timer for reporting tables with new records
 	ticking   ask.Handle // runs only while there are such tables
 	lag       *metrics.Gauge
 }
 
-// source is a topic that fills a table.
+// source is the worker's state for a topic that feeds a table.
 type source struct {
 	topic    *cluster.Topic
 	table    *cluster.Table // nil until it is created
 	watches  map[kafka.PartitionIndex]*watch
 	due      int // watches that have found work
-	told     bool
+	reported bool
 	queuedAt time.Duration // when its write began to wait for memory, or 0
 
-	// caughtUp is when the table last had all of this node's records, and gained when its backlog last shrank.
-	caughtUp, gained time.Duration
-	backlog          int64     // offsets that the last committed write has left
-	proposed         *proposal // the last write, until the table's next version
+	// caughtUp is when the table last had all of this node's records, and gainedAt when its backlog last shrank.
+	caughtUp, gainedAt time.Duration
+	backlog            int64     // offsets that the last committed write has left
+	proposed           *proposal // the last write, until the table's next version
 }
 
-// proposal is what a write would achieve if it were committed.
+// proposal is the outcome of a write that is not committed yet.
 type proposal struct {
 	positions map[kafka.PartitionIndex]cluster.TablePosition
 	began     time.Duration
@@ -77,7 +77,7 @@ func newWorker(h *host) *worker {
 		lag: h.node.Metrics.GetOrCreateGauge("chronik_table_lag_seconds", nil)}
 }
 
-// knows reports whether a topic and its table are unchanged since the last look.
+// knows reports whether a topic and its table are unchanged since the last reconcile.
 func (w *worker) knows(t *cluster.Topic, im *cluster.Image) bool {
 	s := w.sources[t.StoredAs()]
 	return s != nil && s.topic == t && s.table == im.Tables[t.StoredAs()]
@@ -117,12 +117,12 @@ func (w *worker) reconcile(im *cluster.Image, id kafka.TopicID) {
 	}
 }
 
-// committed takes a new state of the table, which may have the last write.
+// committed installs a new state of the table, and updates the lag if that state includes this worker's last write.
 func (s *source) committed(table *cluster.Table) {
 	p := s.proposed
 	s.table = table
 	s.proposed = nil
-	s.told = false
+	s.reported = false
 	if p == nil {
 		return
 	}
@@ -135,7 +135,7 @@ func (s *source) committed(table *cluster.Table) {
 		s.caughtUp = p.began
 	}
 	if p.backlog == 0 || p.backlog < s.backlog {
-		s.gained = p.began
+		s.gainedAt = p.began
 	}
 	s.backlog = p.backlog
 }
@@ -153,7 +153,7 @@ func (s *source) unwatch(p kafka.PartitionIndex) {
 func (w *worker) watch(s *source, p *cluster.Partition, x *watch) {
 	s.watches[p.Index] = x
 	if !x.known || x.position.Adopted || x.position.Attached {
-		w.found(s, x)
+		w.markDue(s, x)
 		return
 	}
 	var sent message.ReplyTo
@@ -166,12 +166,12 @@ func (w *worker) watch(s *source, p *cluster.Partition, x *watch) {
 	}, func(m *message.FetchReply, err error) {
 		if err == nil && hasWork(m, x.position) {
 			x.cancel = func() {}
-			w.found(s, x)
+			w.markDue(s, x)
 			return
 		}
 		x.cancel = w.box.After(time.Second, func() {
 			s.unwatch(p.Index)
-			w.look(s.topic.StoredAs())
+			w.requeue(s.topic.StoredAs())
 		}).Cancel
 	})
 	x.cancel = func() {
@@ -189,13 +189,14 @@ func hasWork(m *message.FetchReply, position cluster.TablePosition) bool {
 	return m.LastStable > position.Next || m.DivergingEpoch != kafka.NoLeaderEpoch
 }
 
-func (w *worker) found(s *source, x *watch) {
+// markDue records that a watched partition has work, and schedules a report to the coordinator.
+func (w *worker) markDue(s *source, x *watch) {
 	if s.due == 0 && s.backlog == 0 {
-		s.caughtUp, s.gained = w.now(), w.now()
+		s.caughtUp, s.gainedAt = w.now(), w.now()
 	}
 	x.due = true
 	s.due++
-	if !s.told && !w.reporting.Pending() {
+	if !s.reported && !w.reporting.Pending() {
 		w.reporting = w.box.After(settleTime, func() { w.report(false) })
 	}
 	if !w.ticking.Pending() {
@@ -207,9 +208,9 @@ func (w *worker) found(s *source, x *watch) {
 func (w *worker) report(again bool) {
 	byNode := map[wal.ReplicaID][]kafka.TopicID{}
 	for _, id := range sortedIDs(w.sources) {
-		if s := w.sources[id]; s.due > 0 && (again || !s.told) {
+		if s := w.sources[id]; s.due > 0 && (again || !s.reported) {
 			to := peerlink.TableCoordinator(w.node, s.topic)
-			byNode[to], s.told = append(byNode[to], id), true
+			byNode[to], s.reported = append(byNode[to], id), true
 		}
 	}
 	for _, to := range slices.Sorted(maps.Keys(byNode)) {
@@ -226,7 +227,7 @@ func (w *worker) tick() {
 			continue
 		}
 		lag, busy = max(lag, w.now()-s.caughtUp), true
-		if w.now()-s.gained > maxStandstill+config.TableOf(s.topic.Configs).CommitInterval() {
+		if w.now()-s.gainedAt > maxStandstill+config.TableOf(s.topic.Configs).CommitInterval() {
 			problem := fmt.Sprintf("the table of %s is %v behind, and its lag is not shrinking; retention and compaction wait for it",
 				s.topic.Name, (w.now() - s.caughtUp).Round(time.Minute))
 			lagging = append(lagging, health.Condition{Subject: s.topic.Name, Problem: problem}.Advise(
@@ -269,7 +270,8 @@ func (w *worker) write(req peerlink.TableWrite, reply func(peerlink.TableWritten
 	})
 }
 
-// wrote watches the partitions again that turned out to have no work.
+// wrote records a finished write as the source's proposal, and renews the watches of partitions that turned out to have no
+// work.
 func (w *worker) wrote(s *source, x *write) {
 	if positions := x.result.Progress.Positions; len(positions) > 0 {
 		s.proposed = &proposal{positions: positions, began: x.began, backlog: x.backlog()}
@@ -278,7 +280,7 @@ func (w *worker) wrote(s *source, x *write) {
 		if _, moved := x.result.Progress.Positions[c.partition.Index]; !moved && c.left() == 0 {
 			if old := s.watches[c.partition.Index]; old != nil && old.due {
 				s.unwatch(c.partition.Index)
-				w.look(s.topic.StoredAs())
+				w.requeue(s.topic.StoredAs())
 			}
 		}
 	}

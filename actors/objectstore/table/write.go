@@ -21,13 +21,14 @@ import (
 const (
 	// maxReadTime ends a file that fills slowly, so that other tables get their turn.
 	maxReadTime = 30 * time.Second
-	// maxShapes bounds the shapes for which one write asks for columns.
+	// maxShapes limits the record shapes for which one write requests new columns.
 	maxShapes = 8
 )
 
 var errOutdated = errors.New("the table has changed")
 
-// write puts the new records of a table's partitions on this node into one file. It belongs to a job while that runs.
+// write converts the new records of the partitions that this node leads into one data file. While one of its jobs runs, only
+// that job may access it.
 type write struct {
 	*host
 	request peerlink.TableWrite
@@ -46,7 +47,7 @@ type write struct {
 	unpaced int                   // bytes since the last pause
 }
 
-// start waits for the version that the coordinator has named.
+// start begins the write once this node's metadata show the table version that the coordinator has requested.
 func (w *write) start() {
 	if w.current() {
 		w.locate()
@@ -61,6 +62,7 @@ func (w *write) start() {
 	})
 }
 
+// current loads the topic and table from the image, and reports whether the table is at the requested version.
 func (w *write) current() bool {
 	im := w.image()
 	w.topic, w.table = im.Stored(w.request.Topic), im.Tables[w.request.Topic]
@@ -68,7 +70,8 @@ func (w *write) current() bool {
 		w.table.Generation == w.request.Generation && w.table.Version == w.request.Version
 }
 
-// locate fixes the end of every partition before any schema is looked up.
+// locate creates a cursor for each partition. All end offsets are fixed before any schema is looked up, so that each look-up
+// begins after its record was committed.
 func (w *write) locate() {
 	w.began = w.now()
 	for _, p := range w.topic.Partitions {
@@ -101,7 +104,8 @@ func (w *write) locate() {
 // diverged returns the kafka_diverged of new rows, once all partitions are located.
 func (w *write) diverged() int64 { return w.table.Progress.Diverged + w.result.Progress.Diverged }
 
-// noteRanks adds the ranks of the partitions whose new rows get another kafka_diverged to the result.
+// noteRanks records in the result the offset from which each partition's rows get a new kafka_diverged, so that a refill can
+// restore the value.
 func (w *write) noteRanks() {
 	if w.request.Refill != nil || !datafile.Upgraded(w.request.Schema) {
 		return
@@ -118,7 +122,8 @@ func (w *write) noteRanks() {
 	}
 }
 
-// enqueue keeps the partitions in step, so that a file covers a short time.
+// enqueue queues a cursor that has records left. The queue is ordered by timestamp, so that a file covers a short time
+// range.
 func (w *write) enqueue(c *cursor) {
 	if c.left() > 0 {
 		i, _ := slices.BinarySearchFunc(w.queue, c, func(a, b *cursor) int {
@@ -128,11 +133,13 @@ func (w *write) enqueue(c *cursor) {
 	}
 }
 
-// failed leaves a partition to the next round. A change of its leader or of its log start is no problem.
+// failed leaves a partition to the next round. It reports the error, unless a change of leader or log start has caused it.
 func (c *cursor) failed(err error) {
-	if code, ok := errors.AsType[kerror.Code](err); ok && (code == kerror.NotLeaderOrFollower ||
-		code == kerror.FencedLeaderEpoch || code == kerror.UnknownLeaderEpoch || code == kerror.OffsetOutOfRange) {
-		return
+	if code, ok := errors.AsType[kerror.Code](err); ok {
+		leaderChanged := code == kerror.NotLeaderOrFollower || code == kerror.FencedLeaderEpoch || code == kerror.UnknownLeaderEpoch
+		if leaderChanged || code == kerror.OffsetOutOfRange {
+			return
+		}
 	}
 	c.result.Problem = fmt.Sprintf("cannot read partition %d at offset %d: %v", c.partition.Index, c.position.Next, err)
 }
