@@ -10,8 +10,8 @@ import (
 	"chronik/wal/segment"
 )
 
-// capture is a position of the log that a restore point uploads (package backup). While it lasts, no segment is
-// deleted, and no compaction begins: that could remove records in favor of those after the position.
+// capture is the feature that pins a log position while a restore point uploads it (package backup). Meanwhile no segment is
+// deleted, and no compaction begins, since it could remove records that are superseded only after the position.
 type capture struct {
 	flush   *flushing
 	pin     pin
@@ -21,7 +21,7 @@ type capture struct {
 	waiting *message.ReplyTo // for segments to reach end
 }
 
-// pin keeps the segments as they are. The methods take nil for none.
+// pin prevents the deletion and compaction of segments. A nil pin is valid and not held.
 type pin struct {
 	held  bool
 	ended kerror.Code // why it is not held any more
@@ -30,7 +30,7 @@ type pin struct {
 
 func (p *pin) holds() bool { return p != nil && p.held }
 
-// keep returns the offset below which a flush may delete segments, instead of start.
+// keep returns the offset below which a flush may delete segments: start, or 0 while the pin is held.
 func (p *pin) keep(start int64, segments []segment.SegmentInfo) int64 {
 	if !p.holds() {
 		return start

@@ -36,7 +36,7 @@ const (
 	cmdSetProducers    commandKind = 5 // Producers; needs feature level 4
 	cmdSkip            commandKind = 6 // Offset is that of a mirror's next batch; needs feature level 4
 	cmdMirror          commandKind = 7 // Mirror; needs feature level 4
-	cmdDelay           commandKind = 8 // see delayCommand; needs feature level 5
+	cmdDelay           commandKind = 8 // Offset, DelayMs; needs feature level 5
 )
 
 // command is decided by the leader and done by all replicas when it is applied.
@@ -47,9 +47,11 @@ type command struct {
 	// with Now, and is forgotten when its mark is older than Before. The timestamps of batches are not used,
 	// since clients may replay old data.
 	Now, Before kafka.Timestamp
-	Tier        *tier.Change
-	Producers   *producers
-	Mirror      *mirrorChange
+	// DelayMs is the delivery delay of a cmdDelay. It is encoded in the place of Before.
+	DelayMs   int64
+	Tier      *tier.Change
+	Producers *producers
+	Mirror    *mirrorChange
 }
 
 // body returns the field that is stored as JSON, or nil if the command has the fixed form.
@@ -81,6 +83,9 @@ func (c command) encode() []byte {
 	b := []byte{commandByte, commandVersion, byte(c.Kind)}
 	b = binary.BigEndian.AppendUint64(b, uint64(c.Offset))
 	b = binary.BigEndian.AppendUint64(b, uint64(c.Now))
+	if c.Kind == cmdDelay {
+		return binary.BigEndian.AppendUint64(b, uint64(c.DelayMs))
+	}
 	return binary.BigEndian.AppendUint64(b, uint64(c.Before))
 }
 
@@ -139,6 +144,16 @@ func decodeCommand(e *wal.Entry) command {
 	if len(e.Data) != commandSize || e.Data[1] != commandVersion {
 		panic(fmt.Sprintf("BUG: entry %d is a command of an unknown form", e.Index))
 	}
-	return command{commandKind(e.Data[2]), kafka.Offset(binary.BigEndian.Uint64(e.Data[3:])), kafka.Timestamp(binary.BigEndian.Uint64(e.Data[11:])),
-		kafka.Timestamp(binary.BigEndian.Uint64(e.Data[19:])), nil, nil, nil}
+	c := command{
+		Kind:   commandKind(e.Data[2]),
+		Offset: kafka.Offset(binary.BigEndian.Uint64(e.Data[3:])),
+		Now:    kafka.Timestamp(binary.BigEndian.Uint64(e.Data[11:])),
+	}
+	last := binary.BigEndian.Uint64(e.Data[19:])
+	if c.Kind == cmdDelay {
+		c.DelayMs = int64(last)
+	} else {
+		c.Before = kafka.Timestamp(last)
+	}
+	return c
 }

@@ -13,11 +13,11 @@ const (
 	// maxPiecesAhead is how many pieces a copy requests beyond the one that it needs next.
 	maxPiecesAhead = 63
 	// maxQueueing is how much longer than a round trip a piece may take from its request to its write. Beyond that
-	// the link, the disk or a throttle is the limit, and reading further ahead would only fill queues.
+	// the network, the disk or a throttle is the limit, and reading further ahead would only fill queues.
 	maxQueueing = 250 * time.Millisecond
 )
 
-// piece is a request of a copy and, once it has come, the response.
+// piece is one request of a segment copy and, once it has arrived, the response.
 type piece struct {
 	token         uint64
 	ahead         bool // it begins wherever the one before it ends
@@ -26,12 +26,13 @@ type piece struct {
 	chunk         *message.SegmentChunk
 }
 
-// copyWindow has the pieces that a copy has requested and not written, in order. It doubles when the copy has had to
-// wait for one, and halves when they queue up. Pieces that are read ahead count in the node's memory budget.
+// copyWindow is the read-ahead window of a segment copy: the pieces that are requested but not yet written, in order. It
+// doubles when the copy has had to wait for a piece, and halves when pieces queue up. Pieces that are read ahead count
+// against the node's memory budget.
 type copyWindow struct {
 	pieces    []piece
 	ahead     int
-	largest   int           // bytes of a piece, which is larger than requested if batches are
+	largest   int           // the largest piece so far, in bytes; a large batch can exceed the requested size
 	roundTrip time.Duration // the shortest so far
 }
 
@@ -50,7 +51,7 @@ func (w *copyWindow) extend(n *actors.Node, token uint64, bytes int) (after uint
 	return after, true
 }
 
-// store keeps a response until its turn. awaited says that the copy has nothing else to write.
+// store buffers a response until it can be written in order. awaited is true if the copy has nothing else to write.
 func (w *copyWindow) store(n *actors.Node, m *message.SegmentChunk, awaited bool) {
 	i := slices.IndexFunc(w.pieces, func(p piece) bool { return p.token == m.Token && p.chunk == nil })
 	if i < 0 {

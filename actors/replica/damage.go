@@ -8,7 +8,7 @@ import (
 	"chronik/wal/segment"
 )
 
-// repairs is the feature that has corrupt segments, indexes and manifests repaired.
+// repairs is the feature that repairs corrupt segments, indexes and manifests.
 type repairs struct {
 	tracker *corruption.Tracker
 	flush   *flushing

@@ -6,11 +6,13 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// Before transaction version 2, a producer's transactions share an epoch. A coordinator that has lost records may repeat
-// a decision while a later transaction is open. The producer's last marker tells them apart: its coordinator epoch and
-// its timestamp are the message.DecisionID of its decision, or a higher one that is below the next decision's.
+// Before transaction version 2, a producer's transactions share an epoch. A coordinator that has lost records may repeat a
+// commit or abort decision while a later transaction is open, and must not end that transaction. The producer's last marker
+// reveals the repetition: its coordinator epoch and timestamp form a message.DecisionID that is at least that of the
+// marker's own decision, and below that of the next decision.
 
-// supersedes reports whether the open transaction may be a later one than a decision has ended. p and d may be nil.
+// supersedes reports whether the producer's open transaction may be later than the one that decision d is for. p and d may
+// be nil.
 func (p *producer) supersedes(d *message.DecisionID, epoch kafka.ProducerEpoch) bool {
 	if d == nil || p == nil || !p.Open || p.Epoch != epoch {
 		return false
@@ -34,7 +36,8 @@ func endedAt(h *batch.Header, m batch.Marker) kafka.Timestamp {
 	return h.BaseTimestamp
 }
 
-// recall gives an unknown producer that opens a transaction the newest marker that it may have had before it expired.
+// recall creates the state of an unknown producer that opens a transaction. The producer may have expired earlier, so its
+// last marker is assumed to be as recent as that of any expired producer.
 func (s *state) recall(h *batch.Header) {
 	if s.Forgotten != 0 && h.Transactional() && s.Producers[h.ProducerID] == nil {
 		put(&s.Producers, h.ProducerID, &producer{Ended: s.Forgotten})

@@ -14,51 +14,52 @@ import (
 )
 
 const (
-	// releaseMargin is added to the delay, in milliseconds. It covers eraTolerance and rounding.
-	releaseMargin = eraTolerance + 5
-	// releaseEvery is the least time between two releases, each of which is an entry of the log.
+	// releaseMargin is added to the delay, in milliseconds. It covers clockTolerance and rounding.
+	releaseMargin = clockTolerance + 5
+	// releaseEvery is the minimum interval between releases, since each is a Raft entry.
 	releaseEvery = 40 * time.Millisecond
 	searchRetry  = time.Second
 )
 
-// delivery holds records back from consumers until delivery.delay.ms has passed.
+// delivery is the feature that withholds records from consumers until delivery.delay.ms has passed.
 //
-// The leader stamps each batch with its append time, so the log itself is the queue. It searches that for the first
-// batch that is not due, logs a release up to there, and sets one timer for that batch. All replicas serve what
-// committed releases cover, and need no clock for it. A mirror's log takes the delay from its source, not from the
-// configs, which arrive later than the records.
+// The leader stamps each batch with its append time, so the log itself is the queue. It searches the log for the first batch
+// that is not due, proposes a release (a cmdDelay) up to that batch, and sets one timer for it. All replicas serve the
+// records below the committed release offset, so followers need no clock. A mirror gets its delay from the source's log, not
+// from the topic configs, which arrive later than the records.
 type delivery struct {
 	proposals *proposals
 	box       *ask.Box
 	applied   *delayState
 	appliedAt wal.Index
-	eras      eras
+	spans     clockSpans
 	grace     grace
 	dropped   bool // Raft has dropped proposals since the last tick
 
-	// The rest is the leader's.
-	pending ask.Handle // a search or the timer
-	basis   basis      // of pending
-	found   *search    // has just ended
+	// The remaining fields are used only by the leader.
+	pending ask.Handle    // a search or the timer
+	inputs  releaseInputs // the inputs with which pending was started
+	found   *search       // a finished search that release has yet to handle
 	// All records below seen were committed at seenAt. So they are due one delay later, even if their timestamps are
 	// from a clock that was far ahead.
 	seen   kafka.Offset
 	seenAt time.Duration
 }
 
-// basis is what a search or a timer is valid for. It is zero unless the replica may release.
-type basis struct {
+// releaseInputs holds the term, delay and clock on which a search or timer depends. A change cancels it.
+type releaseInputs struct {
 	term      wal.Term
 	ms, clock int64
 }
 
-// search is for the first record below end that is not due.
+// search is the result of a look-up of the first record below end that is not due.
 type search struct {
 	end   kafka.Offset
 	reply *message.ListOffsetsReply
 }
 
-// committed returns the newest state that is known to be. After a start or a copy, that is the flushed one.
+// committed returns the newest delay state that is known to be committed. After a restart or a segment copy, that is the
+// flushed state.
 func (d *delivery) committed(l *partitionLog) *delayState {
 	if d.appliedAt > l.flushedTo.Index {
 		return d.applied
@@ -67,7 +68,8 @@ func (d *delivery) committed(l *partitionLog) *delayState {
 }
 
 func (d *delivery) restrict(v view) limits {
-	v.delivery, v.delayer, v.busy = d.committed(v.log), d, v.busy || d.dropped
+	v.delivery, v.delayer = d.committed(v.log), d
+	v.busy = v.busy || d.dropped
 	return v.limits
 }
 
@@ -77,7 +79,8 @@ func (d *delivery) handle(ctx actor.Context, v view, event any) outcome {
 		d.dropped = false
 		// A shorter delay cannot be undone, so like a deletion it waits until the configs are known to be current.
 		log := v.log.end.Delay
-		if log != nil && !v.mirrored && v.cfg.DelayMs < log.Ms && v.confirmed && v.o.Node.Expiry().Allows(v.now) {
+		shortened := log != nil && !v.mirrored && v.cfg.DelayMs < log.Ms
+		if shortened && v.confirmed && v.o.Node.Expiry().Allows(v.now) {
 			d.proposals.command(ctx, &v, delayCommand(v.cfg.DelayMs, log.Released))
 		}
 	case proposalsDropped:
@@ -87,8 +90,8 @@ func (d *delivery) handle(ctx actor.Context, v view, event any) outcome {
 	return passed
 }
 
-// begin logs a new or longer delay, and reports whether the log has one. A leader calls it before it appends. What the
-// log has by then stays readable. d may be nil.
+// begin proposes the configured delay if it is new or longer, and reports whether the log has a delay. A leader calls it
+// before it appends. Records that are already readable stay readable. d may be nil.
 func (d *delivery) begin(ctx actor.Context, v *view) bool {
 	if d == nil {
 		return false
@@ -100,7 +103,7 @@ func (d *delivery) begin(ctx actor.Context, v *view) bool {
 }
 
 // deletable returns the offset below which retention may delete: records that were released at least one
-// log.retention.check.interval.ms ago, however often it sweeps. d may be nil.
+// log.retention.check.interval.ms ago, however often retention runs. d may be nil.
 func (d *delivery) deletable(v *view) kafka.Offset {
 	if d == nil {
 		return v.log.end.Delay.hold()
@@ -113,29 +116,30 @@ func (d *delivery) hold(l *partitionLog) kafka.Offset {
 	return min(d.committed(l).hold(), l.end.Delay.hold())
 }
 
-// stamp returns the append time of the batch that is about to end the log at an offset.
+// stamp returns the append time for a new batch that ends at the offset end, and records the clock that was used.
 func (d *delivery) stamp(v *view, end kafka.Offset) kafka.Timestamp {
-	d.follow(v)
+	d.updateSpans(v)
 	clock := v.o.Node.Bounds().Late
-	d.eras.cover(end, clock)
+	d.spans.cover(end, clock)
 	return kafka.Timestamp(clock + v.o.Node.Env.Clock.Monotonic().Milliseconds())
 }
 
-// follow gives an era to the records that others have stamped. Followers do so too, since they may come to lead.
-func (d *delivery) follow(v *view) {
+// updateSpans assigns a clock span to records that another leader has timestamped, and drops the spans of released records.
+// Followers do this too, since they may become the leader.
+func (d *delivery) updateSpans(v *view) {
 	end := v.log.end
 	if end.Delay == nil {
-		d.eras = nil
+		d.spans = nil
 		return
 	}
 	clock := int64(0)
 	if e := v.o.Node.Expiry(); e.Steady && !e.Paused {
 		clock = v.o.Node.Bounds().Early
 	}
-	d.eras.cover(end.NextOffset, clock)
-	d.eras.keep(min(d.hold(v.log), v.log.high), end.NextOffset)
-	for i := range d.eras {
-		d.eras[i].clock = cmp.Or(d.eras[i].clock, clock)
+	d.spans.cover(end.NextOffset, clock)
+	d.spans.keep(min(d.hold(v.log), v.log.high), end.NextOffset)
+	for i := range d.spans {
+		d.spans[i].clock = cmp.Or(d.spans[i].clock, clock)
 	}
 }
 
@@ -144,17 +148,19 @@ func (d *delivery) advance(ctx actor.Context, now view) bool {
 	if v.leading && !v.closing && !d.dropped {
 		d.begin(ctx, v)
 	}
-	d.follow(v)
+	d.updateSpans(v)
 	d.release(ctx, v)
 	d.grace.note(d.hold(v.log), v.o.Node.Env.Clock.Monotonic(), v.o.Node.Config().RetentionCheck)
 	// Ending the delay is a release too, so the feature stays for its grace period.
 	return v.cfg.DelayMs > 0 || v.log.flushed.Delay != nil || d.grace.lasts()
 }
 
-// release takes the leader's next step: it ends a search, or begins one.
+// release drives the leader's cycle: search for the first record that is not due, propose a release up to that record, and
+// wait until it is due.
 func (d *delivery) release(ctx actor.Context, v *view) {
 	log := v.log.end.Delay
-	if log == nil || !v.confirmed || v.closing || v.adopting || d.dropped {
+	mayPropose := v.confirmed && !v.closing && !v.adopting && !d.dropped
+	if log == nil || !mayPropose {
 		d.pending.Cancel()
 		return
 	}
@@ -164,11 +170,11 @@ func (d *delivery) release(ctx actor.Context, v *view) {
 		d.found = nil
 		return
 	}
-	first := d.eras.at(from)
-	b := basis{v.term, log.Ms, cmp.Or(first.clock, v.o.Node.Bounds().Early)}
-	if b.term != d.basis.term || b.ms != d.basis.ms || !sameClock(b.clock, d.basis.clock) {
+	first := d.spans.at(from)
+	b := releaseInputs{v.term, log.Ms, cmp.Or(first.clock, v.o.Node.Bounds().Early)}
+	if b.term != d.inputs.term || b.ms != d.inputs.ms || !sameClock(b.clock, d.inputs.clock) {
 		d.pending.Cancel()
-		d.basis = b
+		d.inputs = b
 	}
 	d.box.Receive(ctx)
 	if d.pending.Pending() {
@@ -203,7 +209,7 @@ func (d *delivery) release(ctx actor.Context, v *view) {
 	d.pending = d.box.After(wait, func() {})
 }
 
-// search asks the replica itself, which knows whether memory, a segment or an object has the answer.
+// search sends the replica itself a ListOffsets by timestamp, which covers memory, segments and tiered objects.
 func (d *delivery) search(ctx actor.Context, from, end kafka.Offset, timestamp int64) {
 	d.pending = ask.For(d.box, ctx.Self(), ask.NoDeadline, func(to message.ReplyTo) *message.ListOffsets {
 		return &message.ListOffsets{ReplyTo: to, Timestamp: timestamp, From: from, Undelayed: true, LeaderEpoch: kafka.NoLeaderEpoch}

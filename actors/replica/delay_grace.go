@@ -10,21 +10,21 @@ import (
 // graceSteps is how many release times are kept for one grace period.
 const graceSteps = 16
 
-// grace keeps released records from retention for a period, so that consumers have time to read them. Only memory has
-// it: after a start, all released records count as just released.
+// grace protects released records from retention for a period, so that consumers have time to read them. It is not
+// persisted: after a restart, all released records count as just released.
 type grace struct {
-	over   kafka.Offset // records below it have had their period
+	over   kafka.Offset // the grace period has ended for records below this offset
 	recent []released   // oldest first
 	used   bool         // the log has had a delay
 }
 
-// released says that all records below an offset were readable at a monotonic time.
+// released records that all records below an offset were readable at a monotonic time.
 type released struct {
 	below kafka.Offset
 	at    time.Duration
 }
 
-// note records the first offset that is not released now.
+// note records that all offsets below hold are released as of now, and forgets the releases whose grace period has ended.
 func (g *grace) note(hold kafka.Offset, now, period time.Duration) {
 	g.used = g.used || hold < noHold
 	g.over = min(g.end(now, period), hold)

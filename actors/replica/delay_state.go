@@ -8,24 +8,25 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// delayState is what the log says about the delivery delay. It is replaced, never changed.
+// delayState is the replicated state of the delivery delay, as set by the last cmdDelay. It is immutable.
 type delayState struct {
 	Ms int64 `json:"Ms"`
 	// Released is the offset below which consumers may read. It never decreases.
 	Released kafka.Offset `json:"Released"`
 }
 
-// delayCommand returns a cmdDelay. With 0 milliseconds it ends the delay.
+// delayCommand returns a cmdDelay that sets the delay and releases the records below an offset. A delay of 0 turns delaying
+// off.
 func delayCommand(ms int64, released kafka.Offset) command {
-	return command{Kind: cmdDelay, Offset: released, Before: kafka.Timestamp(ms)}
+	return command{Kind: cmdDelay, Offset: released, DelayMs: ms}
 }
 
 // delayAfter returns the state after a cmdDelay, which does not depend on the state before.
 func delayAfter(c command) *delayState {
-	if c.Before == 0 {
+	if c.DelayMs == 0 {
 		return nil
 	}
-	return &delayState{Ms: int64(c.Before), Released: c.Offset}
+	return &delayState{Ms: c.DelayMs, Released: c.Offset}
 }
 
 // ms returns the delay. s is nil without one.
@@ -36,10 +37,10 @@ func (s *delayState) ms() int64 {
 	return s.Ms
 }
 
-// noHold is the first offset that is not due in a log without a delay.
+// noHold stands in for the first withheld offset when a log has no delay.
 const noHold kafka.Offset = math.MaxInt64
 
-// hold returns the first offset that is not due. s is nil without a delay.
+// hold returns the first offset that is withheld from consumers. s is nil if there is no delay.
 func (s *delayState) hold() kafka.Offset {
 	if s == nil {
 		return noHold
@@ -47,8 +48,8 @@ func (s *delayState) hold() kafka.Offset {
 	return s.Released
 }
 
-// readable returns the high watermark and the last stable offset as a reader sees them. A consumer is told that the
-// log ends where the waiting records begin: it then waits as at any end, and "latest" skips none of them.
+// readable returns the high watermark and the last stable offset as a reader sees them. For a consumer, the log appears to
+// end at the first withheld record, so its fetches wait there as usual, and seeking to "latest" skips no withheld record.
 func (v *view) readable(undelayed bool) (high, stable kafka.Offset) {
 	high, stable = v.log.high, v.log.lastStable()
 	hold := v.holdFor(undelayed)
@@ -63,8 +64,9 @@ func (v *view) holdFor(undelayed bool) kafka.Offset {
 	return max(v.delivery.hold(), v.log.start)
 }
 
-// delayForMirrors returns the committed state, or a longer delay at the log's end: a new leader may not know yet that
-// this is committed, and a mirror cannot take back what it has released under a shorter one.
+// delayForMirrors returns the delay that mirrors of this partition must apply: the committed state, or the state at the
+// log's end if its delay is longer. A new leader may not know yet that the longer delay is committed, and a mirror cannot
+// withhold records again once it has released them.
 func (v *view) delayForMirrors() extension.Delay {
 	s := v.delivery
 	if end := v.log.end.Delay; end.ms() > s.ms() {
@@ -77,40 +79,41 @@ func (v *view) delayForMirrors() extension.Delay {
 }
 
 const (
-	maxEras = 32
-	// eraTolerance is by how many milliseconds the clock may vary within an era.
-	eraTolerance = 10
+	maxClockSpans = 32
+	// clockTolerance is how many milliseconds the clock may vary within a clockSpan.
+	clockTolerance = 10
 )
 
-// era is a range of waiting records that were stamped while the cluster's time did not jump. They are judged by that
-// time continued with the monotonic clock, so a later jump neither releases nor holds them.
-type era struct {
+// clockSpan is a range of withheld records that were timestamped with no jump of the cluster's time in between. Their age is
+// measured by continuing that time with the monotonic clock, so a later jump makes them neither early nor late.
+type clockSpan struct {
 	end   kafka.Offset
-	clock int64 // as in cluster.ClockReading; 0 while the time is in doubt
+	clock int64 // Unix time minus monotonic time, in milliseconds; 0 while the time is in doubt
 }
 
-// eras are in the order of the log. Only memory has them: after a start, all records are in one.
-type eras []era
+// clockSpans is sorted by offset. It is not persisted: after a restart, all records form one span.
+type clockSpans []clockSpan
 
-func sameClock(a, b int64) bool { return max(a-b, b-a) <= eraTolerance }
+func sameClock(a, b int64) bool { return max(a-b, b-a) <= clockTolerance }
 
-// cover gives the records below end that have no era one with this clock.
-func (es *eras) cover(end kafka.Offset, clock int64) {
-	switch n := len(*es); {
-	case n > 0 && (*es)[n-1].end >= end:
-	case n > 0 && sameClock((*es)[n-1].clock, clock):
-		(*es)[n-1].end = end
+// cover extends the spans up to end, assigning clock to the records that were not covered yet.
+func (spans *clockSpans) cover(end kafka.Offset, clock int64) {
+	switch n := len(*spans); {
+	case n > 0 && (*spans)[n-1].end >= end:
+	case n > 0 && sameClock((*spans)[n-1].clock, clock):
+		(*spans)[n-1].end = end
 	default:
-		if n == maxEras {
-			es.joinClosest()
+		if n == maxClockSpans {
+			spans.joinClosest()
 		}
-		*es = append(*es, era{end, clock})
+		*spans = append(*spans, clockSpan{end, clock})
 	}
 }
 
-// joinClosest makes one of the two neighbors that differ least. It keeps the slower clock, so no record becomes early.
-func (es *eras) joinClosest() {
-	all := *es
+// joinClosest merges the two adjacent spans whose clocks differ least. It keeps the earlier clock, so no record is released
+// early.
+func (spans *clockSpans) joinClosest() {
+	all := *spans
 	best := 0
 	least := int64(math.MaxInt64)
 	for i := range len(all) - 1 {
@@ -119,18 +122,18 @@ func (es *eras) joinClosest() {
 		}
 	}
 	all[best+1].clock = min(all[best].clock, all[best+1].clock)
-	*es = slices.Delete(all, best, best+1)
+	*spans = slices.Delete(all, best, best+1)
 }
 
-// keep drops what is outside a range of offsets.
-func (es *eras) keep(from, to kafka.Offset) {
-	*es = slices.DeleteFunc(*es, func(e era) bool { return e.end <= from })
-	if i := slices.IndexFunc(*es, func(e era) bool { return e.end >= to }); i >= 0 {
-		(*es)[i].end, *es = to, (*es)[:i+1]
+// keep trims the spans to the offsets [from, to).
+func (spans *clockSpans) keep(from, to kafka.Offset) {
+	*spans = slices.DeleteFunc(*spans, func(e clockSpan) bool { return e.end <= from })
+	if i := slices.IndexFunc(*spans, func(e clockSpan) bool { return e.end >= to }); i >= 0 {
+		(*spans)[i].end, *spans = to, (*spans)[:i+1]
 	}
 }
 
-// at returns the era of a record that is covered.
-func (es eras) at(o kafka.Offset) era {
-	return es[slices.IndexFunc(es, func(e era) bool { return e.end > o })]
+// at returns the span that contains an offset. There must be one.
+func (spans clockSpans) at(o kafka.Offset) clockSpan {
+	return spans[slices.IndexFunc(spans, func(e clockSpan) bool { return e.end > o })]
 }

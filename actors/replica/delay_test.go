@@ -12,16 +12,16 @@ import (
 
 func TestErasAreBoundedAndNeverAhead(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	var es eras
+	var es clockSpans
 	var clocks []int64
 	for o := range kafka.Offset(1000) {
 		clocks = append(clocks, 1e12+r.Int64N(1<<r.IntN(20)))
 		es.cover(o+1, clocks[o])
 	}
-	same(t, "eras", len(es), maxEras)
+	same(t, "eras", len(es), maxClockSpans)
 	es.keep(100, 900)
 	for o := kafka.Offset(100); o < 900; o++ {
-		if got := es.at(o).clock; got > clocks[o]+eraTolerance {
+		if got := es.at(o).clock; got > clocks[o]+clockTolerance {
 			t.Fatalf("offset %d was stamped by the clock %d, and is judged by %d", o, clocks[o], got)
 		}
 	}

@@ -8,13 +8,13 @@ import (
 )
 
 const (
-	// maxRest is the longest time that a replica does without a tick.
+	// maxRest is the longest interval between the ticks of a quiescent replica.
 	maxRest = 6 * time.Hour
-	// retryRest is the longest while it waits for something that has no deadline, such as room on the disk.
+	// retryRest replaces maxRest while the replica waits for something that has no deadline, such as free disk space.
 	retryRest = time.Minute
 )
 
-// Premises is the state of the node from which resting replicas have computed their deadlines.
+// Premises holds the node-wide settings and clock offset from which quiescent replicas have computed their deadlines.
 type Premises struct {
 	settings premiseSettings
 	offset   int64 // of the expiry clock from the monotonic one, in milliseconds
@@ -68,7 +68,7 @@ func (r *Replica) nextDue(v *view) time.Duration {
 	return min(rest, r.cleaning.due(v))
 }
 
-// due returns when a compaction or a trim may begin.
+// due returns the time until a compaction or a trim may begin.
 func (c *cleaning) due(v *view) time.Duration {
 	rest, monotonic := maxRest, v.o.Node.Env.Clock.Monotonic()
 	if cfg := v.o.Node.Config(); v.cfg.Compact && cfg.CleanerEnabled && !c.busy {
@@ -82,10 +82,11 @@ func (c *cleaning) due(v *view) time.Duration {
 	return rest
 }
 
-// due returns when a sweep may find work.
+// due returns the time until a retention sweep may find work.
 func (rt *retention) due(v *view) time.Duration {
 	end, rest := v.log.end, maxRest
-	if (end.NextOffset > 0 && !rt.swept) || end.Tier != nil || v.diskFull || v.log.waiting.urgent > 0 {
+	unswept := end.NextOffset > 0 && !rt.swept
+	if unswept || end.Tier != nil || v.diskFull || v.log.waiting.urgent > 0 {
 		return 0
 	}
 	now := v.o.Node.Expiry().Now
@@ -108,13 +109,15 @@ func (rt *retention) due(v *view) time.Duration {
 	return rest
 }
 
-// compactionDue returns when sweepCleaning may find work: now, or when a segment passes one of the two lags.
+// compactionDue returns the time until sweepCleaning may find work: 0, or until a segment reaches the minimum or maximum
+// compaction lag.
 func (c *cleaning) compactionDue(v *view) time.Duration {
 	if _, ok := c.cleanable(v); ok {
 		return 0
 	}
 	now := v.o.Node.Expiry().Now
-	rest, dirty, needed := maxRest, false, v.firstNeeded()
+	rest, dirty := maxRest, false
+	needed := v.firstNeeded()
 	for i := range v.log.segments {
 		s := &v.log.segments[i]
 		if !s.Sealed || kafka.Offset(s.NextOffset) > v.delivery.hold() { // a release wakes the replica

@@ -12,21 +12,22 @@ import (
 	"chronik/wal"
 )
 
-// feature is something that only some partitions need, or only for a while. It gets the view by value, since a
-// pointer would move every view to the heap.
+// feature is an optional part of a replica, which only some partitions need, or only for a while. Its methods get the view
+// by value, since a pointer would make every view escape to the heap.
 type feature interface {
-	// restrict returns the view's limits with its own. It runs for every view, so it changes and allocates nothing.
+	// restrict returns the view's limits with the feature's own added. It runs for every view, so it must not mutate or
+	// allocate.
 	restrict(v view) limits
 	// handle gets ticks, the messages that the replica does not deal with alone, and events of the log.
 	handle(ctx actor.Context, v view, event any) outcome
-	// advance runs after each message, also while the replica is closing. It returns false to leave.
+	// advance runs after each message, also while the replica is closing. It returns false to remove the feature.
 	advance(ctx actor.Context, v view) (needed bool)
 }
 
-// limits is what features ask of the replica's parts. It is zero for a plain partition.
+// limits holds the restrictions that features impose on the rest of the replica. It is zero for a plain partition.
 type limits struct {
 	readOnly bool // this cluster may neither add nor delete records
-	mirrored bool // the log takes batches from a source
+	mirrored bool // the log is copied from a mirror's source
 	adopting bool // the leader does not know yet where its log ends
 	busy     bool // ticks are needed
 	polls    bool // a tick is needed now and then
@@ -52,6 +53,7 @@ func (v *view) firstNeeded() kafka.Offset {
 	return v.neededFrom(v.o)
 }
 
+// outcome tells the replica what to do after a feature has handled an event.
 type outcome uint8
 
 const (
@@ -60,10 +62,11 @@ const (
 	renewSegments         // all segments are to be copied anew
 )
 
-// proposalsDropped is the event that Raft has dropped the queued proposals. A committed cmdMirror is another.
+// proposalsDropped is the event sent to features when Raft has dropped the queued proposals. A committed cmdMirror is sent
+// as a *mirrorChange.
 type proposalsDropped struct{}
 
-// features has those that are in use; the others are zero.
+// features holds a replica's features. Those not in use are zero.
 type features struct {
 	mirror   *mirror
 	capture  *capture
@@ -99,7 +102,8 @@ func (fs *features) all() (all [6]feature) {
 func (r *Replica) joinMirror() *mirror {
 	if r.features.mirror == nil {
 		m := &mirror{appender: &r.appends, raft: r.g}
-		m.appends.mirror, m.writes.mirror, r.features.mirror = m, m, m
+		m.appends.mirror, m.writes.mirror = m, m
+		r.features.mirror = m
 	}
 	return r.features.mirror
 }

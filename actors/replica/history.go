@@ -8,7 +8,7 @@ import (
 	"chronik/wal"
 )
 
-// Fingerprint implements raftgroup.Machine, with the first batch of the position's term.
+// Fingerprint implements raftgroup.Machine. It returns the CRC of the first batch in the position's term, or 0 if unknown.
 func (r *Replica) Fingerprint(at wal.Position, committed bool) uint32 {
 	last := r.log.last() // a proposal may still be dropped
 	if committed {
@@ -26,8 +26,8 @@ func (s *state) firstCRC(epoch kafka.LeaderEpoch, below kafka.Offset) uint32 {
 	return s.Epochs[i].CRC
 }
 
-// continues reports whether a later state may include the records that an earlier one has below an offset.
-// If the later one has deleted those offsets, that is assumed unless the earlier one is known to have diverged.
+// continues reports whether the log of s can be a continuation of the log of earlier, judging by the records below an
+// offset. If s has deleted those records, it assumes so, unless earlier is known to have diverged.
 func (s *state) continues(earlier *state, below kafka.Offset, diverged bool) bool {
 	if below <= max(s.LogStart, earlier.LogStart) {
 		return !diverged || below <= earlier.LogStart

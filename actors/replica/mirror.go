@@ -19,7 +19,7 @@ type mirror struct {
 	appender *appender
 	raft     interface{ RaiseTerm(wal.Term) }
 	want     cluster.Mirror // from the metadata, which may be older than the log
-	// fenced and promoted are the latest generations that were applied since the start.
+	// fenced and promoted are the mirror generations of the latest fence and promotion applied since the replica started.
 	fenced, promoted uint32
 	dropped          bool // Raft has dropped proposals since the last tick
 	reported         mirrorStatus
@@ -29,7 +29,8 @@ type mirror struct {
 	reinstateAt      time.Duration // by the monotonic clock; 0 if nothing is due
 }
 
-// mirrorStatus is what causes a MirrorLeads when it changes. It is zero unless the replica leads.
+// mirrorStatus is the status last reported to the mirror manager; any change triggers a MirrorLeads. It is zero unless the
+// replica leads.
 type mirrorStatus struct {
 	epoch            kafka.LeaderEpoch
 	state            cluster.MirrorState
@@ -39,7 +40,8 @@ type mirrorStatus struct {
 	missingBefore    kafka.Offset
 }
 
-// state combines the metadata with the end of the log. Only the log makes it Promoted.
+// state returns the effective mirror state, from the metadata and the end of the log. It is Promoted only once the log
+// contains the promotion.
 func (m *mirror) state(v *view) cluster.MirrorState {
 	log := v.log.end.Mirror.value()
 	switch generation := max(log.generation(), m.want.Generation); {
@@ -55,8 +57,8 @@ func (m *mirror) state(v *view) cluster.MirrorState {
 	return m.want.State
 }
 
-// copies reports whether the log takes batches from the source.
-func (m *mirror) copies(v *view) bool { return m.want.Copying() && m.state(v) == m.want.State }
+// acceptsMirrored reports whether the log currently accepts batches from the source.
+func (m *mirror) acceptsMirrored(v *view) bool { return m.want.Copying() && m.state(v) == m.want.State }
 
 // leads reports whether the replica is an established leader, in a term above the source's epochs.
 func (m *mirror) leads(v *view) bool {
@@ -64,7 +66,7 @@ func (m *mirror) leads(v *view) bool {
 }
 
 func (m *mirror) restrict(v view) limits {
-	v.readOnly, v.mirrored = m.state(&v) != cluster.Promoted, m.copies(&v)
+	v.readOnly, v.mirrored = m.state(&v) != cluster.Promoted, m.acceptsMirrored(&v)
 	v.busy = v.busy || m.dropped || m.aheadOfMetadata(&v) ||
 		len(m.appends.held)+len(m.writes.held)+len(m.writes.forwarded) > 0
 	v.minTerm = m.want.Term
@@ -120,10 +122,11 @@ func (m *mirror) advance(ctx actor.Context, now view) bool {
 	return true
 }
 
+// resign fails the pending mirrored and forwarded requests, and tells the manager that the replica no longer leads.
 func (m *mirror) resign(ctx actor.Context, v *view) {
 	m.appends.fail(ctx, v, 0)
 	m.writes.failForwarded(ctx, v, kerror.NotLeaderOrFollower)
-	m.tell(ctx, v, false)
+	m.notifyManager(ctx, v, false)
 	m.reported = mirrorStatus{}
 }
 
@@ -143,6 +146,8 @@ func (m *mirror) logState(ctx actor.Context, v *view) {
 	}
 }
 
+// promote proposes the entries that make the mirror writable: a seal, an abort marker for each of the source's open
+// transactions, and the promotion itself.
 func (m *mirror) promote(ctx actor.Context, v *view) {
 	end := v.log.end
 	m.propose(ctx, v, mirrorChange{Seal: m.want.Generation, SealAt: end.NextOffset})
@@ -160,8 +165,8 @@ func (m *mirror) promote(ctx actor.Context, v *view) {
 	m.propose(ctx, v, c)
 }
 
-// ambiguousProducers returns the id below which both clusters may have given out producer ids. A topic that was
-// writable here before has none: its producers with such ids are this cluster's.
+// ambiguousProducers returns the id below which both clusters may have assigned the same producer ids. It is 0 for a topic
+// that was writable here before, since its producers with such ids are this cluster's.
 func (m *mirror) ambiguousProducers(v *view) kafka.ProducerID {
 	if v.log.end.Mirror.value().Fenced > 0 {
 		return 0
@@ -193,12 +198,12 @@ func (m *mirror) report(ctx actor.Context, v *view) {
 	state := m.state(v)
 	now := mirrorStatus{v.epoch(), state, m.fenced, m.promoted, len(m.writes.forwarded) > 0, m.reported.offsets,
 		v.log.end.Mirror.value().MissingBefore}
-	if state != cluster.Promoted && len(m.appends.proposed) == 0 { // otherwise a reply will have them
+	if state != cluster.Promoted && len(m.appends.proposed) == 0 { // otherwise the next reply carries the offsets
 		now.offsets = m.offsets(v)
 	}
 	if now != m.reported {
 		m.reported = now
-		m.tell(ctx, v, true)
+		m.notifyManager(ctx, v, true)
 	}
 }
 
@@ -206,7 +211,7 @@ func (m *mirror) offsets(v *view) message.Watermarks {
 	return message.Watermarks{High: v.log.high, Stable: v.log.lastStable(), Start: v.log.start}
 }
 
-func (m *mirror) tell(ctx actor.Context, v *view, leading bool) {
+func (m *mirror) notifyManager(ctx actor.Context, v *view, leading bool) {
 	if to := v.o.Node.Mirrors; to != nil {
 		ctx.Send(to, &message.MirrorLeads{Group: v.o.Group, Epoch: m.reported.epoch, Leading: leading,
 			Position: m.position(v)})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
@@ -21,7 +22,8 @@ const (
 	maxMirroredAhead = maxAhead / (batch.HeaderSize + commandSize) * batch.HeaderSize
 	// maxMirroredHeld limits the requests that wait for room. Their sender accounts for their memory.
 	maxMirroredHeld = 4096
-	// maxSourceEpoch leaves room for terms above it.
+	// maxSourceEpoch is the highest leader epoch accepted from a source. It leaves room for the mirror's terms, which must
+	// be higher.
 	maxSourceEpoch = math.MaxInt32 - 100*cluster.LossTerms
 )
 
@@ -45,7 +47,7 @@ func (a *mirrorAppends) add(ctx actor.Context, v *view, m *message.AppendMirrore
 	a.held = append(a.held, m)
 }
 
-// advance answers what is committed, and proposes what there is room for.
+// advance proposes held requests while there is room, and acknowledges the requests that are committed.
 func (a *mirrorAppends) advance(ctx actor.Context, v *view) {
 	for len(a.held) > 0 && (!a.leads(v) || a.hasRoom(v, a.held[0])) {
 		m := a.held[0]
@@ -90,7 +92,7 @@ func (a *mirrorAppends) append(ctx actor.Context, v *view, m *message.AppendMirr
 	switch {
 	case !a.leads(v) || m.Epoch != v.epoch():
 		return kerror.NotLeaderOrFollower, ""
-	case !a.copies(v) || m.Generation != a.want.Generation:
+	case !a.acceptsMirrored(v) || m.Generation != a.want.Generation:
 		return kerror.PolicyViolation, fmt.Sprintf("the partition is %s in generation %d", a.state(v), a.want.Generation)
 	case m.Stop != "":
 		a.propose(ctx, v, mirrorChange{Stop: m.Stop})
@@ -115,7 +117,7 @@ func (a *mirrorAppends) append(ctx actor.Context, v *view, m *message.AppendMirr
 	if m.KeysDoubted != 0 && m.KeysDoubted != log.KeysDoubted {
 		a.propose(ctx, v, mirrorChange{KeysDoubted: m.KeysDoubted})
 	}
-	if code, text := a.passPurged(ctx, v, m); code != kerror.None {
+	if code, text := a.abortBeforePurged(ctx, v, m); code != kerror.None {
 		return code, text
 	}
 	if log.Gaps && pastGaps(m, end.OpenBytes >= v.cfg.SegmentBytes/8) { // segments without gaps are cheaper to write and to repair
@@ -135,10 +137,10 @@ func (a *mirrorAppends) append(ctx actor.Context, v *view, m *message.AppendMirr
 	return kerror.None, ""
 }
 
-// passPurged prepares the skip over offsets that the source has deleted, which may have had the markers of open
-// transactions. All that reads a log finds open transactions by their batches, so each gets a marker at one of those
-// offsets. It is deleted at once, like the transaction's records.
-func (a *mirrorAppends) passPurged(ctx actor.Context, v *view, m *message.AppendMirrored) (kerror.Code, string) {
+// abortBeforePurged prepares to skip offsets that the source has already deleted. They may have contained the markers of
+// transactions that are open here. Every reader of a log derives open transactions from its batches, so each transaction
+// gets an abort marker at one of the skipped offsets. The markers are deleted at once, like the transactions' records.
+func (a *mirrorAppends) abortBeforePurged(ctx actor.Context, v *view, m *message.AppendMirrored) (kerror.Code, string) {
 	end, resumes := v.log.end, m.SkipTo
 	if len(m.Batches) > 0 {
 		h, _ := batch.ParseHeader(m.Batches[0])
@@ -163,8 +165,8 @@ func (a *mirrorAppends) passPurged(ctx actor.Context, v *view, m *message.Append
 	return kerror.None, ""
 }
 
-// pastGaps reports whether a request has batches without gaps, and should begin a segment. Before the source's end more
-// gaps may follow, so the open segment must be large.
+// pastGaps reports whether a request's batches are contiguous and should begin a new segment, after one with offset gaps.
+// Until the mirror reaches the source's end, more gaps may follow, so this also requires that the open segment is large.
 func pastGaps(m *message.AppendMirrored, large bool) bool {
 	next := m.From
 	for _, raw := range m.Batches {
@@ -177,11 +179,14 @@ func pastGaps(m *message.AppendMirrored, large bool) bool {
 	return next > m.From && m.SkipTo <= next && (large || next >= m.SourceEnd)
 }
 
+// appendBatch validates one of the source's batches, and proposes it at its original offset. start is the source's log
+// start.
 func (a *mirrorAppends) appendBatch(ctx actor.Context, v *view, raw []byte, start kafka.Offset) (kerror.Code, string) {
 	end := v.log.end
 	h, ok := batch.ParseHeader(raw)
-	if !ok || h.Size != len(raw) || h.BaseOffset < end.NextOffset || h.NextOffset() <= h.BaseOffset ||
-		h.RecordCount < 0 || h.LeaderEpoch > maxSourceEpoch || (h.Transactional() && h.ProducerID < 0) {
+	badOffsets := h.BaseOffset < end.NextOffset || h.NextOffset() <= h.BaseOffset
+	badFields := h.RecordCount < 0 || h.LeaderEpoch > maxSourceEpoch || (h.Transactional() && h.ProducerID < 0)
+	if !ok || h.Size != len(raw) || badOffsets || badFields {
 		return kerror.CorruptMessage, fmt.Sprintf("the source's batch for offset %d has an invalid header", end.NextOffset)
 	}
 	switch p := end.Producers[h.ProducerID]; {
@@ -201,7 +206,7 @@ func (a *mirrorAppends) appendBatch(ctx actor.Context, v *view, raw []byte, star
 		a.appender.command(ctx, v, command{Kind: cmdRoll})
 	}
 	a.appender.proposeBatch(ctx, v, &h, raw, &pendingAppend{})
-	a.writes.copied(&h, raw)
+	a.writes.noteMirrored(&h, raw)
 	return kerror.None, ""
 }
 
@@ -213,8 +218,10 @@ func (a *mirrorAppends) admitProducer(ctx actor.Context, v *view) bool {
 	known := v.log.end.Producers
 	limit := producerLimit(known, node.Budget)
 	full := node.Usage.Producers.Used()+producerBytes > limit
-	// Looking only at powers of two keeps the cost for each producer constant.
-	if n := len(known); full || (n&(n-1) == 0 && (n > manyProducers || (n >= fewProducers && producerPressure(node) > 0))) {
+	// Scanning only when the count is a power of two keeps the amortized cost per producer constant.
+	n := len(known)
+	powerOfTwo := n&(n-1) == 0
+	if full || (powerOfTwo && hasExcessProducers(node, n)) {
 		before, idle := kafka.Timestamp(node.Expiry().Now.Add(-longRetry).UnixMilli()), 0
 		for _, p := range known {
 			if !p.Open && p.LastTimestamp < before {
@@ -229,8 +236,13 @@ func (a *mirrorAppends) admitProducer(ctx actor.Context, v *view) bool {
 	return node.Usage.Producers.Admit(producerBytes, producerLimit(known, node.Budget))
 }
 
-// skip moves the log end ahead. Offsets below the source's log start get a segment that is deleted at once, so that
-// the next one has no gap.
+// hasExcessProducers reports whether a partition with n producers should forget its idle ones.
+func hasExcessProducers(node *actors.Node, n int) bool {
+	return n > manyProducers || (n >= fewProducers && producerPressure(node) > 0)
+}
+
+// skip advances the log end to the offset to without appending records. Offsets below start, the source's log start, get a
+// segment that is deleted at once, so that the next segment has no gap.
 func (a *mirrorAppends) skip(ctx actor.Context, v *view, to, start kafka.Offset) {
 	for end := v.log.end; end.NextOffset < to; {
 		if end.NextOffset >= start {
@@ -242,7 +254,8 @@ func (a *mirrorAppends) skip(ctx actor.Context, v *view, to, start kafka.Offset)
 	}
 }
 
-// followDelay adopts the source's delivery delay, and releases what the source has. source is nil if it is unknown.
+// followDelay applies the source's delivery delay, and releases the records that the source has released. source is nil if
+// unknown.
 func (a *mirrorAppends) followDelay(ctx actor.Context, v *view, source *extension.Delay) {
 	if source == nil {
 		return
@@ -255,7 +268,7 @@ func (a *mirrorAppends) followDelay(ctx actor.Context, v *view, source *extensio
 	}
 }
 
-// followStart adopts the source's log start, once the log has reached it.
+// followStart advances the log start to the source's, once the log end has reached that offset.
 func (a *mirrorAppends) followStart(ctx actor.Context, v *view, start kafka.Offset) {
 	end := v.log.end
 	if start <= end.LogStart || start > end.NextOffset {
@@ -274,7 +287,7 @@ func (a *mirrorAppends) failUnlogged(ctx actor.Context, v *view) {
 	}
 }
 
-// fail answers the proposed requests from a position on.
+// fail answers the requests in proposed[from:] with NotLeaderOrFollower, and removes them.
 func (a *mirrorAppends) fail(ctx actor.Context, v *view, from int) {
 	for _, p := range a.proposed[from:] {
 		a.reply(ctx, v, p.to, kerror.NotLeaderOrFollower, "")

@@ -19,8 +19,8 @@ type comparedBatch struct {
 	sum uint64 // of the records; 0 until it is needed
 }
 
-// storedAs reports whether a batch is what a broker has made of one that it was sent. The checksum cannot tell, since a
-// broker may rewrite the header, and recompress the records.
+// storedAs reports whether stored is the source broker's copy of the forwarded batch sent. CRCs cannot be compared, since a
+// broker may rewrite the header and recompress the records.
 func storedAs(sent, stored *comparedBatch) bool {
 	switch {
 	case sent.ProducerID != stored.ProducerID || sent.LastDelta != stored.LastDelta:

@@ -15,17 +15,18 @@ import (
 const (
 	// reinstateAfter gives metadata that are merely stale the time to catch up.
 	reinstateAfter = 10 * time.Second
-	// recoveredLink is the name under which a topic is listed if that of its link is lost.
+	// recoveredLink is the link name under which a topic is listed if the real name was lost.
 	recoveredLink = "recovered"
 )
 
-// aheadOfMetadata reports whether the replica leads a log of a later generation than its metadata have.
+// aheadOfMetadata reports whether the replica leads, and its log has a later mirror generation than the metadata.
 func (m *mirror) aheadOfMetadata(v *view) bool {
 	return v.log.end.Mirror.generation() > m.want.Generation && m.leads(v)
 }
 
-// reinstate returns a generation to the metadata that `recover`, a repair or a restore has lost. Otherwise nothing would
-// show or lift the log's fence, and later fences would be ignored. If the image is stale, its revision is refused.
+// reinstate writes the log's mirror generation back to the metadata after `recover`, a repair or a restore has lost it
+// there. Otherwise the log's write fence could be neither seen nor lifted, and later fences would be ignored. If the image
+// is merely stale, the command is rejected for its old revision.
 func (m *mirror) reinstate(ctx actor.Context, v *view) {
 	node := v.o.Node
 	if !m.aheadOfMetadata(v) {
@@ -56,16 +57,16 @@ func (m *mirror) reinstate(ctx actor.Context, v *view) {
 		Deadline: node.Env.Clock.Now().Add(reinstateAfter)})
 }
 
-// stopAltered stops a mirror before an adoption makes it differ from its source. The log may have lost its mirror
-// state, too, so the metadata count.
+// stopAltered stops a mirror before the adoption of tiered objects makes it differ from its source. It relies on the
+// metadata to recognize a mirror, since the log may have lost its mirror state too.
 func stopAltered(ctx actor.Context, v *view, q *proposals, reason string) {
 	if v.mirrored && v.log.end.Mirror.value().Stopped == "" {
 		q.command(ctx, v, command{Kind: cmdMirror, Mirror: &mirrorChange{Stop: reason}})
 	}
 }
 
-// noteMissing logs that offsets before one are skipped, since the object store lacks them. They may have expired, and
-// only the source's log start tells.
+// noteMissing records in a mirror's log that offsets below before were skipped because the object store lacks them. Only the
+// source's log start can show whether they have expired or are lost.
 func noteMissing(ctx actor.Context, v *view, q *proposals, before kafka.Offset) {
 	if v.mirrored && before > v.log.end.Mirror.value().MissingBefore {
 		q.command(ctx, v, command{Kind: cmdMirror, Mirror: &mirrorChange{MissingBefore: before}})

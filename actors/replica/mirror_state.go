@@ -10,19 +10,20 @@ import (
 	"chronik/wal"
 )
 
-// mirrorState is what the log says about a partition that is or was a mirror, or was fenced.
+// mirrorState is the replicated state of a partition that is or was a mirror, or was fenced against writes.
 type mirrorState struct {
-	// These are the latest generations (cluster.Mirror) in which the log was fenced, took batches from the source,
-	// ceased to take them, and became writable. Promoted <= Sealed.
+	// These are the latest mirror generations (see cluster.Mirror) in which the log was fenced, accepted batches from the
+	// source, stopped accepting them, and became writable, respectively. Promoted <= Sealed.
 	Fenced   uint32 `json:"Fenced,omitempty"`
 	Copied   uint32 `json:"Copied,omitempty"`
 	Sealed   uint32 `json:"Sealed,omitempty"`
 	Promoted uint32 `json:"Promoted,omitempty"`
-	// Term is the latest in which a leader copied. A new batch is the source's if and only if its epoch is lower.
+	// Term is the latest Raft term in which a leader copied from the source. A new batch comes from the source if and only
+	// if its leader epoch is below Term.
 	Term wal.Term `json:"Term,omitempty"`
-	// Last is zero unless the last batch is the source's.
+	// Last identifies the log's last batch if it came from the source, and is zero otherwise.
 	Last mirroredBatch `json:"Last,omitzero"`
-	// Gaps is set if the open segment has any.
+	// Gaps is set if the open segment has offset gaps.
 	Gaps bool `json:"Gaps,omitempty"`
 
 	// See message.MirrorPosition.
@@ -40,7 +41,7 @@ type mirroredBatch struct {
 	CRC   uint32            `json:"CRC"`
 }
 
-// mirrorChange is a cmdMirror. Zero fields change nothing.
+// mirrorChange is the body of a cmdMirror. Zero fields change nothing.
 type mirrorChange struct {
 	Fence uint32 `json:"Fence,omitempty"`
 	// Copy and Term precede the first batch that a leader copies.
@@ -70,7 +71,7 @@ func (m *mirrorState) value() mirrorState {
 	return *m
 }
 
-// generation returns the latest one in the log.
+// generation returns the latest mirror generation in the log.
 func (m *mirrorState) generation() uint32 {
 	if m == nil {
 		return 0
@@ -78,7 +79,7 @@ func (m *mirrorState) generation() uint32 {
 	return max(m.Fenced, m.Copied, m.Sealed)
 }
 
-// copying reports whether the end of the log is the source's.
+// copying reports whether the log has copied from a source and has not been promoted since.
 func (m *mirrorState) copying() bool { return m != nil && m.Copied > m.Promoted }
 
 // stop records that the log is no longer a copy of the source's.
@@ -114,12 +115,15 @@ func (s *state) mirror() *mirrorState {
 
 func (s *state) applyMirror(c *mirrorChange) {
 	m := s.mirror()
-	m.Fenced, m.Copied, m.Term = max(m.Fenced, c.Fence), max(m.Copied, c.Copy), max(m.Term, c.Term)
+	m.Fenced = max(m.Fenced, c.Fence)
+	m.Copied = max(m.Copied, c.Copy)
+	m.Term = max(m.Term, c.Term)
 	m.Synced, m.Stopped = cmp.Or(c.Synced, m.Synced), cmp.Or(m.Stopped, c.Stop)
 	m.MissingBefore = max(m.MissingBefore, c.MissingBefore)
 	m.KeysDoubted = cmp.Or(c.KeysDoubted, m.KeysDoubted)
 	if c.Seal > m.Sealed {
-		m.Sealed, m.PromotedAt, m.Aborted = c.Seal, c.SealAt, s.inheritedTransactions()
+		m.Sealed, m.PromotedAt = c.Seal, c.SealAt
+		m.Aborted = s.inheritedTransactions()
 	}
 	if c.Promote > m.Promoted {
 		m.Promoted = c.Promote
@@ -158,7 +162,7 @@ func (s *state) inheritedTransactions() (open []message.AbortedByPromotion) {
 	return open
 }
 
-// ReadOnlyIn returns the generation in which a stored replica is a mirror or fenced, or 0. checkpoint may be empty.
+// ReadOnlyIn returns the mirror generation in which a stored replica is a mirror or fenced, or 0. checkpoint may be empty.
 func ReadOnlyIn(checkpoint []byte, entries []wal.Entry) uint32 {
 	var log mirrorState
 	if c, err := decodeCheckpoint(checkpoint); err == nil {

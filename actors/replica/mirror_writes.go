@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// maxForwarded and maxHeldWrites limit a partition's batches at the source, and those that wait. Their bytes count
-	// in the node's request memory.
+	// maxForwarded limits a partition's batches in flight to the source, and maxHeldWrites those that wait here. Their bytes
+	// count against the node's request memory.
 	maxForwarded  = 256
 	maxHeldWrites = 16384
 	// holdTimeout is how long a batch waits before its producer is told to retry.
@@ -43,7 +43,7 @@ type mirrorWrites struct {
 	*mirror
 	held      []heldWrite // in order
 	heldIn    cluster.MirrorState
-	freed     bool              // a forwarded batch was answered since held was looked at
+	freed     bool              // a batch was answered since held was last examined
 	forwarded []*forwardedWrite // in order
 }
 
@@ -52,8 +52,9 @@ type heldWrite struct {
 	until time.Time
 }
 
-// forwardedWrite is acknowledged when the source has named its offset, and a copy of it is committed at that offset.
-// The offset alone proves nothing: the source may have lost the batch, and stored another one there.
+// forwardedWrite is a local producer's batch that was forwarded to the source. It is acknowledged once the source has
+// returned its offset and a matching mirrored batch is committed here at that offset. The offset alone proves nothing: the
+// source may have lost the batch, and stored another one there.
 type forwardedWrite struct {
 	*message.AppendBatch
 	sent   comparedBatch
@@ -63,7 +64,7 @@ type forwardedWrite struct {
 	copies []kafka.Offset            // of mirrored batches that match it
 }
 
-// add takes a write on the leader. It returns false for a marker that is to be appended as usual.
+// add handles a write on the leader. It returns false for a marker that is to be appended as usual.
 func (w *mirrorWrites) add(ctx actor.Context, v *view, m *message.AppendBatch) bool {
 	if m.Header.Control() {
 		return w.dropMarker(ctx, v, m)
@@ -92,9 +93,11 @@ func (w *mirrorWrites) dropMarker(ctx actor.Context, v *view, m *message.AppendB
 	return true
 }
 
-// route refuses, holds or forwards a batch. Whatever holds one also holds its producer's later ones.
+// route refuses, holds or forwards a batch. While a batch is held, its producer's later batches are held too, to keep their
+// order.
 func (w *mirrorWrites) route(ctx actor.Context, v *view, x heldWrite) {
-	m, h, state := x.AppendBatch, &x.Header, w.state(v)
+	m, h := x.AppendBatch, &x.Header
+	state := w.state(v)
 	ambiguous := h.ProducerID >= 0 && h.ProducerID < w.ambiguousProducers(v)
 	original, _ := v.log.end.Producers.check(h)
 	switch {
@@ -116,14 +119,14 @@ func (w *mirrorWrites) route(ctx actor.Context, v *view, x heldWrite) {
 	case len(w.held) < maxHeldWrites:
 		w.held = append(w.held, x)
 	default:
-		w.retry(ctx, v, m, kerror.NotEnoughReplicas, delayedText)
+		w.reject(ctx, v, m, kerror.NotEnoughReplicas, delayedText)
 	}
 }
 
-// mayForward reports whether a batch can go now. A producer's first batch goes alone: the source would accept the
-// second one even if the first had failed.
+// mayForward reports whether a batch can be forwarded now. A new producer may have only one batch in flight, since the
+// source would accept its second batch even if the first had failed.
 func (w *mirrorWrites) mayForward(v *view, h *batch.Header) bool {
-	first := func(f *forwardedWrite) bool { return f.Header.ProducerID == h.ProducerID }
+	sameProducer := func(f *forwardedWrite) bool { return f.Header.ProducerID == h.ProducerID }
 	waits := func(x heldWrite) bool { return x.Header.ProducerID == h.ProducerID }
 	switch {
 	case !w.leads(v) || len(w.forwarded) >= maxForwarded || slices.ContainsFunc(w.held, waits):
@@ -131,7 +134,7 @@ func (w *mirrorWrites) mayForward(v *view, h *batch.Header) bool {
 	case h.ProducerID == kafka.NoProducer || v.log.end.Producers[h.ProducerID] != nil:
 		return true
 	}
-	return !slices.ContainsFunc(w.forwarded, first)
+	return !slices.ContainsFunc(w.forwarded, sameProducer)
 }
 
 func (w *mirrorWrites) forward(ctx actor.Context, v *view, m *message.AppendBatch) {
@@ -167,8 +170,9 @@ func (w *mirrorWrites) sourceAnswered(m *message.AppendBatchReply) {
 	}
 }
 
-// copied notes a mirrored batch. It may arrive before the source's answer.
-func (w *mirrorWrites) copied(h *batch.Header, raw []byte) {
+// noteMirrored records a mirrored batch's offset in the forwarded writes that it matches. The batch may arrive before the
+// source's answer.
+func (w *mirrorWrites) noteMirrored(h *batch.Header, raw []byte) {
 	stored := comparedBatch{Header: h, raw: raw}
 	for _, f := range w.forwarded {
 		expected := (f.answer == nil && len(f.copies) < 4*maxForwarded) || (f.answer != nil && f.answer.BaseOffset == h.BaseOffset)
@@ -185,9 +189,10 @@ func (w *mirrorWrites) forgetUnlogged(v *view) {
 	}
 }
 
-// advance answers the forwarded batches whose outcome is known, and looks at the held ones again if that may help.
+// advance answers the forwarded batches whose outcome is known, and routes the held ones again if the state has
+// changed or there is new room.
 func (w *mirrorWrites) advance(ctx actor.Context, v *view) {
-	copies := w.copies(v)
+	copies := w.acceptsMirrored(v)
 	w.finish(func(f *forwardedWrite) bool { return w.settle(ctx, v, f, copies) })
 	state := w.state(v)
 	if !w.leads(v) {
@@ -215,14 +220,14 @@ func (w *mirrorWrites) advance(ctx actor.Context, v *view) {
 	}
 }
 
-// settle answers a forwarded batch, unless it has to wait. copies says whether more batches may be mirrored.
+// settle answers a forwarded batch, unless it has to wait. copies is true if more batches may be mirrored.
 func (w *mirrorWrites) settle(ctx actor.Context, v *view, f *forwardedWrite, copies bool) (done bool) {
 	a := f.answer
 	switch {
 	case a == nil && (copies || len(f.copies) > 0):
 		return false
 	case a != nil && a.Reason != kerror.None:
-		w.retry(ctx, v, f.AppendBatch, a.Reason, a.Message)
+		w.reject(ctx, v, f.AppendBatch, a.Reason, a.Message)
 	case a != nil && slices.Contains(f.copies, a.BaseOffset):
 		if a.BaseOffset >= v.log.high {
 			return false
@@ -231,21 +236,21 @@ func (w *mirrorWrites) settle(ctx actor.Context, v *view, f *forwardedWrite, cop
 	case a != nil && copies && a.BaseOffset >= v.log.end.NextOffset:
 		return false
 	default:
-		w.retry(ctx, v, f.AppendBatch, kerror.NotEnoughReplicas, notCopiedText)
+		w.reject(ctx, v, f.AppendBatch, kerror.NotEnoughReplicas, notCopiedText)
 	}
 	return true
 }
 
-// finish removes the forwarded batches that answer has answered.
+// finish calls answer for each forwarded batch, and removes those for which it returns true.
 func (w *mirrorWrites) finish(answer func(*forwardedWrite) bool) {
 	n := len(w.forwarded)
 	w.forwarded = slices.DeleteFunc(w.forwarded, answer)
 	w.freed = w.freed || len(w.forwarded) < n
 }
 
-// retry refuses a batch. If it will come again, its producer's later ones must not overtake it, even if the promotion
-// forgets the producer.
-func (w *mirrorWrites) retry(ctx actor.Context, v *view, m *message.AppendBatch, code kerror.Code, text string) {
+// reject answers a batch with an error. If the error is retriable, it remembers the batch, so that the producer's later
+// batches cannot overtake the retry, even if a promotion forgets the producer.
+func (w *mirrorWrites) reject(ctx actor.Context, v *view, m *message.AppendBatch, code kerror.Code, text string) {
 	h := &m.Header
 	if code.Retriable() && h.ProducerID != kafka.NoProducer && !w.appender.unseen.followsRefused(h) {
 		w.appender.unseen.notLetIn(v.log.end.Producers, h, v.o.Node.Env.Clock.Now())
@@ -255,7 +260,7 @@ func (w *mirrorWrites) retry(ctx actor.Context, v *view, m *message.AppendBatch,
 
 func (w *mirrorWrites) failForwarded(ctx actor.Context, v *view, code kerror.Code) {
 	w.finish(func(f *forwardedWrite) bool {
-		w.retry(ctx, v, f.AppendBatch, code, "")
+		w.reject(ctx, v, f.AppendBatch, code, "")
 		return true
 	})
 }
@@ -265,7 +270,7 @@ func (w *mirrorWrites) expire(ctx actor.Context, v *view) {
 		if v.now.Before(until) {
 			return false
 		}
-		w.retry(ctx, v, m, code, text)
+		w.reject(ctx, v, m, code, text)
 		w.freed = true
 		return true
 	}

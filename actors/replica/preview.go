@@ -9,11 +9,12 @@ import (
 	"chronik/wal/segment"
 )
 
-// preview applies the rules of retention, tiering and DeleteRecords to other configs, and counts what they delete. It
-// works on copies of rt and v.
+// preview is a dry run of retention, tiering and DeleteRecords under proposed configs: it counts the records and bytes that
+// they would delete. It works on copies of rt and v.
 func preview(rt retention, v view, m *message.PreviewDeletion) *message.PreviewDeletionReply {
 	out := &message.PreviewDeletionReply{Answered: message.Answered{Token: m.Token}}
-	v.cfg, v.now, rt.ages = m.Config, v.o.Node.Env.Clock.Now(), rt.ages.Clone()
+	v.cfg, v.now = m.Config, v.o.Node.Env.Clock.Now()
+	rt.ages = rt.ages.Clone()
 	switch {
 	case !v.leading || !v.confirmed || v.adopting:
 		out.Reason = kerror.NotLeaderOrFollower
@@ -40,7 +41,7 @@ func preview(rt retention, v view, m *message.PreviewDeletion) *message.PreviewD
 	return out
 }
 
-// previewRetention returns the log start after the next sweeps. upTo says that they may stop short of it.
+// previewRetention returns the log start after the next sweeps. upTo is true if that is only an upper bound.
 func previewRetention(rt *retention, v *view, l layout) (start kafka.Offset, upTo bool) {
 	segments := l.pieces[:l.stored]
 	if v.log.end.OpenBytes > 0 && rt.openSegmentExpired(v, true) { // one sweep seals it, and the next one deletes it
@@ -63,7 +64,7 @@ func previewRetention(rt *retention, v *view, l layout) (start kafka.Offset, upT
 	return start, start > min(due, v.firstNeeded())
 }
 
-// layout has a partition's data in the order of the log.
+// layout lists a partition's data in offset order.
 type layout struct {
 	pieces []segment.SegmentInfo // tiered objects, segments, and then the committed batches in memory
 	stored int                   // the number of objects and segments

@@ -10,11 +10,11 @@ import (
 // producersPerCommand keeps a cmdSetProducers at about half a megabyte.
 const producersPerCommand = 1000
 
-// adopted returns the commands that bring the state in line with adopted records: batches from the offset replaced on
-// are forgotten, and the found ones added.
+// adopted returns the commands that update the producer state after tiered objects were adopted. They forget the batches at
+// or above the offset replaced, and add the batches in found.
 //
-// The transactions in objects have all ended, so none is opened. Nor does a transactional producer's epoch rise: its
-// coordinator may have lost that epoch, and would then be fenced, or give it out again.
+// All transactions in tiered objects have ended, so none is opened. A transactional producer's epoch is not raised either:
+// its coordinator may have lost that epoch, and would then be fenced or assign it again.
 func (ps producers) adopted(replaced kafka.Offset, found map[kafka.ProducerID][]batch.Header) (out []command) {
 	next := producers{}
 	for id, p := range ps {
@@ -44,7 +44,7 @@ func (ps producers) adopted(replaced kafka.Offset, found map[kafka.ProducerID][]
 	return out
 }
 
-// follows reports whether an adopted batch is to be remembered. p may be nil.
+// follows reports whether an adopted batch continues the producer's state, and so should be recorded in it. p may be nil.
 func (p *producer) follows(h *batch.Header) bool {
 	if p == nil {
 		return !h.Transactional()

@@ -33,7 +33,7 @@ type encodedProducer struct {
 	id            kafka.ProducerID
 	state         *producer
 	text          []byte
-	transactional bool // a copy, since following state would miss the cache
+	transactional bool // copied from state, to avoid a CPU cache miss
 }
 
 func encodeProducer(id kafka.ProducerID, p *producer) encodedProducer {
@@ -120,7 +120,7 @@ func encoderOf(c *checkpoint) func() []byte {
 	return func() []byte { return e.encode(c) }
 }
 
-// worthACheckpoint returns how many bytes of batches make up for writing the producers.
+// worthACheckpoint returns how many bytes of batches a flush should write to amortize the producers in its checkpoint.
 func (ps producers) worthACheckpoint() int64 {
 	return int64(len(ps)) * encodedProducerBytes * flushPerCheckpoint
 }

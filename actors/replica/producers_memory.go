@@ -21,13 +21,13 @@ const tooManyProducers = "the broker has no memory for more producer ids until i
 
 // producerMemory is a replica's part of the node's memory for producers.
 type producerMemory struct {
-	// reserved has the user of each producer that this replica admitted from the node's reserve. Only the reserve
-	// has shares: the log does not name users, so followers cannot tell who has filled their memory.
+	// reserved maps each producer that this replica admitted from the node's reserve to its user. Only the reserve has
+	// per-user limits: the log does not record users, so followers cannot attribute their memory.
 	reserved map[kafka.ProducerID]string
-	counted  int // how many it has added to the node's usage
+	counted  int // producers included in the node's usage
 }
 
-// count brings the node's usage up to date, and returns the memory of the producers that are no longer known.
+// count brings the node's usage up to date, and releases the memory of the producers that are no longer known.
 func (pm *producerMemory) count(node *actors.Node, known producers) {
 	if len(known) < max(pm.counted, len(pm.reserved)) {
 		for id, user := range pm.reserved {
@@ -52,8 +52,8 @@ func addsProducer(known producers, m *message.AppendBatch) bool {
 	return h.ProducerID != kafka.NoProducer && !h.Control() && !m.Coordinator && known[h.ProducerID] == nil
 }
 
-// producerLimit returns the node's usage up to which a partition admits producers without the reserve. Those with few
-// go on to twice the limit, so that a flood of ids in one does not stop the others.
+// producerLimit returns the node-wide usage up to which a partition admits producers without the reserve. Partitions with
+// few producers get twice the limit, so that a flood of ids in one partition does not block the others.
 func producerLimit(known producers, b budget.Budget) int64 {
 	if len(known) < fewProducers {
 		return 2 * b.Producers()
@@ -82,8 +82,8 @@ func (pm *producerMemory) charge(node *actors.Node, known producers, m *message.
 	}
 }
 
-// producerExpiration returns how long n silent producers are remembered. When the node's memory for them runs
-// short, partitions with many keep them only as long as a retry may come.
+// producerExpiration returns how long a partition with n producers remembers an idle one. Under memory pressure, partitions
+// with many producers keep them only as long as a retry may arrive.
 func producerExpiration(node *actors.Node, n int) time.Duration {
 	keep := keepProducers(node.Config().ProducerIDExpiration, n)
 	if p := producerPressure(node); p > 1 || (p > 0 && n >= fewProducers) {

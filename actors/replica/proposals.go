@@ -18,7 +18,8 @@ import (
 // proposer takes entries for the Raft log.
 type proposer interface{ Propose(actor.Context, []byte) }
 
-// proposals follows what a leader proposes into the log, and acknowledges it when it is durable enough.
+// proposals tracks a leader's proposals until they are in the log, and acknowledges each once it is as durable as its acks
+// require.
 type proposals struct {
 	raft    proposer
 	queue   []*pendingAppend // proposed, not yet seen in the log, in order
@@ -42,7 +43,7 @@ type pendingAppend struct {
 	command    bool
 }
 
-// spareAppends has those that were acknowledged. By then, only proposals.waiters referred to them.
+// spareAppends recycles acknowledged pendingAppends. That is safe because only proposals.waiters still referred to them.
 var spareAppends = sync.Pool{New: func() any { return new(pendingAppend) }}
 
 // release frees the batch's buffer, once.
@@ -108,7 +109,8 @@ func (q *proposals) answerDuplicate(ctx actor.Context, v *view, m *message.Appen
 	panic("BUG: " + v.o.Name + ": a remembered batch is neither in the log nor on its way")
 }
 
-// afterProposals gives a duplicate the position of the last proposal, now or when that is in the log.
+// afterProposals makes p wait for all earlier proposals: p gets the log position of the last one, now or once it is
+// appended. p must be marked as a duplicate, since it has no entry of its own.
 func (q *proposals) afterProposals(ctx actor.Context, v *view, p *pendingAppend) {
 	if len(q.queue) > 0 {
 		q.queue = append(q.queue, p)
@@ -128,8 +130,8 @@ func (q *proposals) wait(ctx actor.Context, v *view, p *pendingAppend, at wal.In
 	}
 }
 
-// pair takes the proposal that became an entry from the queue, where it is the oldest one, together with the
-// duplicates behind it.
+// pair matches a new log entry with the oldest queued proposal. It gives that proposal and the duplicates behind it the
+// entry's position, and moves those that need a reply to waiters.
 func (q *proposals) pair(o *kept, e *wal.Entry) {
 	if len(q.queue) == 0 {
 		panic("BUG: " + o.Name + ": an entry of our own term that nobody proposed")
@@ -150,7 +152,7 @@ func (q *proposals) pair(o *kept, e *wal.Entry) {
 	}
 }
 
-// nextQueued takes the oldest proposal from the queue. The place of the last one is used again.
+// nextQueued pops the oldest proposal. When the queue becomes empty, its last slot is reused to avoid an allocation.
 func (q *proposals) nextQueued() *pendingAppend {
 	p := q.queue[0]
 	q.queue[0] = nil
@@ -262,7 +264,7 @@ func (q *proposals) failQueued(ctx actor.Context, v *view) {
 	}
 }
 
-// dropQueued forgets them, since they never get into the log.
+// dropQueued discards the queued proposals, which will never reach the log.
 func (q *proposals) dropQueued() {
 	for _, p := range q.queue {
 		p.release()

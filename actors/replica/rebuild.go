@@ -29,7 +29,8 @@ func NewRebuilt(checkpoint []byte, commands []wal.Entry, start, end int64) (*Reb
 	for i := range commands {
 		c := decodeCommand(&commands[i])
 		beyond := c.Kind == cmdTier && c.Tier.Append != nil && c.Tier.Append.Next > end
-		if c.Kind == cmdAdvanceLogStart || c.Kind == cmdMirror || c.Kind == cmdDelay || (c.Kind == cmdTier && !beyond) {
+		alwaysApplies := c.Kind == cmdAdvanceLogStart || c.Kind == cmdMirror || c.Kind == cmdDelay
+		if alwaysApplies || (c.Kind == cmdTier && !beyond) {
 			s.applyCommand(c)
 		}
 	}
@@ -74,8 +75,8 @@ func (r *Rebuilt) Checkpoint(last wal.Position, end int64, voters []wal.ReplicaI
 	return newCheckpoint(r.state, last, confOf(voters)).encode()
 }
 
-// Mirror gives the log its topic's mirror state, which may be nil, since the old checkpoint may be lost. A state that
-// only the log has stays, and its leader reinstates it. A mirror that the repair has altered stops.
+// Mirror applies the topic's mirror state m, which may be nil, in case the old checkpoint was lost. State that only the log
+// has is kept; the leader later reinstates it in the metadata. If the repair has altered the records, mirroring stops.
 func (r *Rebuilt) Mirror(m *cluster.Mirror, altered bool) {
 	if m.Copying() {
 		r.state.applyMirror(&mirrorChange{Copy: m.Generation})

@@ -52,8 +52,8 @@ func (v reader) remoteOnly(from int64) []remote.Object {
 	return list[remote.Find(list, from):min(remote.Find(list, end-1)+1, len(list))]
 }
 
-// searchRemote has the remote reader search the first object that may have a timestamp, and reports whether there is
-// one. If not, next is where the search continues.
+// searchRemote asks the remote reader to search the first object that may contain a timestamp at or after want. If there is
+// no such object, asked is false, and next is the offset at which the search continues.
 func (ls *lookups) searchRemote(ctx actor.Context, v reader, q query, want int64) (next int64, asked bool) {
 	from, end := v.searched(q)
 	next = from

@@ -40,7 +40,7 @@ func (s *Seed) Local() (from, to int64) {
 // Mirrors reports whether the log is a mirror, whose transactions are its source's.
 func (s *Seed) Mirrors() bool { return s.state.Mirror.copying() }
 
-// StopMirror is for a log that lacks records of the restore point.
+// StopMirror stops mirroring into a log that was restored without some of the restore point's records.
 func (s *Seed) StopMirror() {
 	s.state.Mirror.stop("the mirror was restored without some of its records")
 }
@@ -53,7 +53,7 @@ func (s *Seed) Unlink() {
 	}
 }
 
-// Marker is a transaction marker, with its row if it aborts.
+// Marker is a transaction marker. An abort marker comes with its row for the index of aborted transactions.
 type Marker struct {
 	Batch []byte
 	Abort *segment.AbortedTxn

@@ -30,7 +30,8 @@ func (r *Replica) Prepare(from wal.ReplicaID, data []byte, pos wal.Position, don
 		done(false)
 		return
 	}
-	if k := r.copy; k != nil && k.paused && err == nil && c.Last == pos && !r.closing {
+	valid := err == nil && c.Last == pos
+	if k := r.copy; k != nil && k.paused && valid && !r.closing {
 		r.stepCopy(ctx, k.resume(from, c, data, done, retry))
 		return
 	}
@@ -38,7 +39,7 @@ func (r *Replica) Prepare(from wal.ReplicaID, data []byte, pos wal.Position, don
 		k.done = retry
 		return
 	}
-	if err != nil || c.Last != pos || r.copy != nil || r.closing {
+	if !valid || r.copy != nil || r.closing {
 		r.o.Node.Env.Log.Warn("rejected snapshot", "partition", r.o.Name, "index", uint64(pos.Index), "error", err)
 		done(false)
 		return
@@ -51,8 +52,8 @@ func (r *Replica) Prepare(from wal.ReplicaID, data []byte, pos wal.Position, don
 	}
 }
 
-// makeRoom deletes what the leader has deleted before anything is copied, since a full disk has no other
-// room.
+// makeRoom deletes the segments below the leader's log start before the copy begins, since a full disk has no other space to
+// free.
 func (r *Replica) makeRoom(ctx actor.Context) {
 	r.log.start = max(r.log.start, min(r.copy.last.State.LogStart, r.log.flushed.NextOffset))
 	r.flush.trimSegments(ctx, r.view())

@@ -8,7 +8,7 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// table is the feature that keeps records from retention and compaction until the topic's Iceberg table has them.
+// table is the feature that protects records from retention and compaction until the topic's Iceberg table has them.
 // It has no state: the table's position is in the metadata.
 type table struct{}
 

@@ -54,6 +54,7 @@ func (x *tiering) advance(ctx actor.Context, v view) bool {
 	return x.leader != nil || v.cfg.Tier.Enabled || v.log.end.Tier != nil
 }
 
+// drive starts or stops the tier leader as the replica's role requires, and lets it act on the current message.
 func (x *tiering) drive(ctx actor.Context, v *view) {
 	end := v.log.end
 	tiered, resumes := end.Tier.Value().End, end.Tier.Value().SearchDue
@@ -204,7 +205,8 @@ func (v *view) lossTerm() wal.Term {
 	return term
 }
 
-// searchesStore reports whether nothing was appended since such a loss, and the store is to be asked.
+// searchesStore reports whether the leader must search the object store for lost records: the log may have lost some (see
+// lossTerm), and nothing was appended since.
 func searchesStore(v *view) bool {
 	node, end := v.o.Node, v.log.end
 	// A repair may have lost the metadata's record of the store.
@@ -216,10 +218,15 @@ func searchesStore(v *view) bool {
 	return term > 0 && int64(end.epochAt(end.NextOffset)) < int64(term) && end.Mirror.value().Term < term
 }
 
-// adopting reports whether the leader does not know yet where its log ends.
+// adopting reports whether the leader is still recovering records from the object store, and so does not know where its log
+// ends.
 func (x *tiering) adopting(v *view) bool {
-	if t := v.log.end.Tier; t != nil && (t.MarkersDue || t.SearchDue || (t.End > int64(v.log.high) && v.lossTerm() > 0)) {
-		return true
+	if t := v.log.end.Tier; t != nil {
+		unfinished := t.MarkersDue || t.SearchDue
+		storeAhead := t.End > int64(v.log.high)
+		if unfinished || (storeAhead && v.lossTerm() > 0) {
+			return true
+		}
 	}
 	if x.leader != nil {
 		return x.leader.Adopting()
@@ -227,9 +234,9 @@ func (x *tiering) adopting(v *view) bool {
 	return v.cfg.Tier.Enabled && v.leading && searchesStore(v)
 }
 
-// retained returns what total retention looks at, and its size: the objects in the guise of segments, and then the
-// segments that are not uploaded. A page counts as open, so that retention waits until it is unfolded, unless it
-// cannot be.
+// retained returns the data to which total retention applies, and its size: the tiered objects, presented as segments,
+// followed by the segments that are not uploaded. A page (a stored list of objects) is presented as unsealed, so that
+// retention waits until it is expanded, unless it cannot be read.
 func retained(v *view) ([]segment.SegmentInfo, int64) {
 	s, size := v.log.end.Tier.Value(), v.log.size()
 	if len(s.Objects) == 0 {

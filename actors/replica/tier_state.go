@@ -24,7 +24,7 @@ func (l *partitionLog) tier() *tier.State {
 	return l.applied
 }
 
-// applyTier follows a committed command.
+// applyTier updates the applied tiered state for a committed command.
 func (l *partitionLog) applyTier(c command) {
 	l.applied = l.tier().Trim(int64(l.start))
 	if c.Kind == cmdTier {
@@ -46,14 +46,15 @@ func (l *partitionLog) localStart() kafka.Offset {
 	return max(l.start, kafka.Offset(l.segments[0].Base))
 }
 
-// keepFrom returns the offset below which segments are deleted when a state is stored with them. That state names an
-// object for everything that goes. A node without an object store could not read those, so it keeps its segments.
+// keepFrom returns the offset below which a flush that stores s may delete segments. Above the log start, s references a
+// tiered object for every deleted record. A node without an object store could not read the objects, so it keeps its
+// segments.
 func keepFrom(v *view, s *state) int64 {
 	from := int64(s.LogStart)
 	if s.Tier == nil || v.o.Node.Env.Objects == nil {
 		return from
 	}
-	for _, t := range [...]*tier.State{s.Tier, v.log.tier(), v.copiedTier} { // on a full disk, s cannot follow the others
+	for _, t := range [...]*tier.State{s.Tier, v.log.tier(), v.copiedTier} { // on a full disk, s lags behind the others
 		if t != nil && t.Generation == s.Tier.Generation {
 			from = max(from, min(t.LocalStart, s.Tier.End))
 		}
@@ -61,8 +62,8 @@ func keepFrom(v *view, s *state) int64 {
 	return from
 }
 
-// trimTier brings the tiered state in s ahead to the committed one, since uploads must make room on a disk that has
-// none for a flush. It reports whether storing s deletes an uploaded segment.
+// trimTier advances the tiered state in s to the committed one, so that uploads can free space on a disk that is too full
+// for a flush. It reports whether storing s deletes an uploaded segment.
 func trimTier(v *view, s *state) bool {
 	if t := v.log.tier(); t != nil && t.End <= int64(s.NextOffset) {
 		s.Tier = t.Trim(int64(s.LogStart))

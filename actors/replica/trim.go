@@ -14,22 +14,22 @@ import (
 	"chronik/wal/segment"
 )
 
-// trimAfter is how long the log start lies inside one segment before that is rewritten. Where records are deleted all
-// the time, the whole segment goes earlier.
+// trimAfter is how long the log start must lie inside one segment before the segment is rewritten without its deleted
+// records. If the log start keeps advancing, the whole segment is deleted sooner.
 const trimAfter = time.Hour
 
-// trimAfterStart replaces it for a trim from before the start, whose age is unknown.
+// trimAfterStart replaces trimAfter for a trim that predates the replica's start, and whose age is therefore unknown.
 const trimAfterStart = time.Minute
 
-// trimming times the erasure of the records that the first segment has below the log start.
+// trimming schedules the physical removal of the first segment's records below the log start.
 type trimming struct {
 	base  int64
 	due   time.Duration
 	below int64 // the log start of the last attempt
 }
 
-// sweepTrimmed has such a segment sealed, and rewritten by the cleaner, which first checks that anything is left to do.
-// It reports whether a roll is to be proposed.
+// sweepTrimmed removes the first segment's records below the log start when that is due. A sealed segment is sent to the
+// cleaner, which first checks whether any remain. For an open segment, it returns true to request a roll.
 func (c *cleaning) sweepTrimmed(ctx actor.Context, v *view) (roll bool) {
 	delay := trimAfter
 	if !c.swept {
@@ -60,7 +60,7 @@ func (c *cleaning) sweepTrimmed(ctx actor.Context, v *view) (roll bool) {
 }
 
 // reportUnfreed raises a condition while the disk is full and a trim or retention.bytes ends inside the first segment.
-// Rewriting that takes room, so the condition names the smallest trim that takes none.
+// Rewriting the segment needs free space, so the advice names the smallest trim that deletes it whole.
 func (c *cleaning) reportUnfreed(v *view) {
 	blocked := v.diskFull && !v.closing && v.cfg.Delete && !v.readOnly && len(v.log.segments) > 0 && len(v.log.remote()) == 0
 	if blocked {

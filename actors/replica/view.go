@@ -26,7 +26,7 @@ type view struct {
 	limits
 }
 
-// view is inlined, so that the view stays on the caller's stack.
+// view returns the current view. It is inlined, so that the result stays on the caller's stack.
 func (r *Replica) view() *view { return r.fill(&view{}) }
 
 // fill must not be inlined. A profile-guided build would do that, and view would then be too large to inline.
@@ -38,7 +38,8 @@ func (r *Replica) fill(v *view) *view {
 	v.log = &r.log
 	v.cfg = r.cfg
 	v.now = r.now
-	v.term, v.leader, v.leading, v.confirmed = role.Term, role.Leader, r.g.Leading(), r.confirmed
+	v.term, v.leader = role.Term, role.Leader
+	v.leading, v.confirmed = r.g.Leading(), r.confirmed
 	v.tooFewInSync = r.isr.tooFew(minInSync(r.cfg, &r.log), r.now)
 	v.diskFull = r.diskFull
 	v.noRoom = r.flush.noRoom

@@ -6,14 +6,14 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// Tracker follows one log for one length of period. The zero value is ready for use.
+// Tracker determines which records of a log have been there for at least one period. The zero value is ready for use.
 type Tracker struct{ *ages }
 
-// ages says that records below the offset old were already there at the time since. It exists only from the first
-// record without a timestamp on, since few partitions ever have one.
+// ages is a Tracker's state. The current period began at since, and records below the offset old were in the log a whole
+// period before then. It is allocated at the first record without a timestamp, since few partitions ever have one.
 type ages struct {
 	since    time.Time
-	end, old kafka.Offset // end is where the log ended then
+	end, old kafka.Offset // end is the high watermark at since
 }
 
 // Clone returns a Tracker that shares nothing with a.
@@ -27,7 +27,8 @@ func (a *Tracker) Clone() Tracker {
 // Pass starts the next period once ms milliseconds have passed. high is the high watermark.
 func (a *Tracker) Pass(now time.Time, high kafka.Offset, ms int64) {
 	if a.ages != nil && now.Sub(a.since).Milliseconds() > ms {
-		a.since, a.end, a.old = now, high, a.end
+		a.old = a.end
+		a.since, a.end = now, high
 	}
 }
 

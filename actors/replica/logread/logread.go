@@ -14,8 +14,8 @@ import (
 // ErrPending means that the first batch has not been downloaded yet.
 var ErrPending = errors.New("the tiered records are not downloaded yet")
 
-// Batches reads what a successful FetchReply names, at least one batch and otherwise up to maxBytes. Each of its steps
-// takes up to wait. The result has all aborted transactions of the batches. done may be called before Batches returns.
+// Batches reads the batches that a successful FetchReply refers to: up to maxBytes, but at least one. wait limits each step
+// of the read. The result lists all aborted transactions of the batches. done may be called before Batches returns.
 func Batches(box *ask.Box, node *actors.Node, m *message.FetchReply, maxBytes int, wait time.Duration,
 	done func(*message.ColdRead, error)) {
 	timeout := wait + time.Second

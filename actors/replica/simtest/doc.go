@@ -1,3 +1,3 @@
-// Package simtest has the tests of package replica that run in the simulation. Beside its unit tests, they would make
-// go test compile again every package that the simulation builds on it.
+// Package simtest contains the simulation tests of package replica. If they were next to its unit tests, go test would
+// recompile every package of the simulation that imports replica.
 package simtest
