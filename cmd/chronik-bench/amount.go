@@ -12,12 +12,14 @@ import (
 	"chronik/cmd/internal/numflag"
 )
 
-// fixedAmountLimit ends a run of a fixed amount if --duration is not given.
+// fixedAmountLimit is the time limit of a --bytes or --once run if --duration is not given.
 const fixedAmountLimit = time.Hour
 
 // parseAmount parses the flags that say how much a run produces or consumes.
 func (o *options) parseAmount(c *cli.Context) error {
-	o.bytes, o.once, o.only = c.Int64("bytes"), c.Bool("once"), numflag.Ints(c, "only-partition")
+	o.bytes = c.Int64("bytes")
+	o.once = c.Bool("once")
+	o.only = numflag.Ints(c, "only-partition")
 	switch {
 	case c.IsSet("bytes") && o.bytes <= 0:
 		return fmt.Errorf("--bytes %d: must be positive", o.bytes)

@@ -75,7 +75,7 @@ func kafkaSender(cl *kgo.Client, values [][]byte, turn, partitions int) func(con
 	}
 }
 
-// httpSender has a connection of its own, and uses version 2 of the API.
+// httpSender posts each batch to the REST proxy's v2 API, over a connection of its own.
 func httpSender(o options, values [][]byte) func(context.Context) error {
 	client, url := &http.Client{Transport: &http.Transport{}}, strings.TrimSuffix(o.url, "/")+"/topics/"+o.topic
 	body := fmt.Appendf(nil, `{"records":[{"value":%s}]}`, bytes.Join(values, []byte(`},{"value":`)))

@@ -43,7 +43,7 @@ func clients(o options, m *meter) (result, error) {
 		defer cl.Close()
 		consumers.Go(func() { fail(countRecords(ctx, cl, m, &consumed)) })
 	}
-	firstKey := rand.IntN(max(o.keys, 1)) // or short runs would all reach the same few partitions
+	firstKey := rand.IntN(max(o.keys, 1)) // random, or short runs would all hit the same few partitions
 	for id := range o.producers {
 		cl, err := dial(o, producerOptions(o)...)
 		if err != nil {

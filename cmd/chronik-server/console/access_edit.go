@@ -15,7 +15,7 @@ import (
 
 type userPassword struct {
 	Name string `json:"name"`
-	// Password is generated if a request has none. Only then does the response have it.
+	// Password is generated if the request omits it. The response contains only a generated password.
 	Password string `json:"password,omitempty"`
 }
 
@@ -89,7 +89,7 @@ func (c *call) addACL(a acl.ACL) (done, error) {
 	return done{acl.PrincipalWarning(a.Principal)}, err
 }
 
-// deleteACL takes one whole ACL, never a filter.
+// deleteACL deletes exactly one fully specified ACL. It does not accept a filter.
 func (c *call) deleteACL(a acl.ACL) (done, error) {
 	if err := a.Validate(); err != nil {
 		return done{}, invalid("%v", err)
@@ -109,13 +109,13 @@ func (c *call) checkKeepsControl(change func(*acl.Set) *acl.Set) error {
 	return c.checkControlAfter(func(p acl.Policy, all *acl.Set) (acl.Policy, *acl.Set) { return p, change(all) })
 }
 
-// checkControlAfter refuses a change that its user could not undo.
+// checkControlAfter refuses a change that would cost the user Alter on the cluster, and so the right to undo it.
 func (c *call) checkControlAfter(change func(acl.Policy, *acl.Set) (acl.Policy, *acl.Set)) error {
 	im := c.console.Node.View.Image()
 	policy, now := c.policy(im), im.Rules().ACLs
 	laterPolicy, later := change(policy, now)
 	browser, _ := netip.ParseAddrPort(c.r.RemoteAddr)
-	alter := acl.Request{Principal: c.session.principal(), Host: bare(browser.Addr()).String(), Operation: acl.Alter,
+	alter := acl.Request{Principal: c.session.principal(), Host: canonicalAddr(browser.Addr()).String(), Operation: acl.Alter,
 		Resource: acl.Cluster, Name: acl.ClusterName}
 	if c.console.Node.Config().Access.Authorize && policy.Decide(now, alter).Allowed && !laterPolicy.Decide(later, alter).Allowed {
 		return refuse(http.StatusConflict, "this would take away your own right to change ACLs; log in as another "+
@@ -125,7 +125,7 @@ func (c *call) checkControlAfter(change func(acl.Policy, *acl.Set) (acl.Policy, 
 }
 
 type quotaChange struct {
-	// Parts has the names of the entity by type. Null is the default.
+	// Parts maps each entity type to a name. Null means the default entity of that type.
 	Parts  map[string]*string `json:"parts"`
 	Set    map[string]float64 `json:"set,omitempty"`
 	Delete []string           `json:"delete,omitempty"`

@@ -34,7 +34,7 @@ type busyActor struct {
 	Peak      int    `json:"peak"`
 }
 
-// endWatch is the timer of a watch.
+// endWatch is the timer message that ends a watch: a period in which the node counts each actor's messages.
 type endWatch struct{}
 
 // watch answers a query when the current watch ends, and begins one if there is none.
@@ -74,7 +74,7 @@ func (in *inspector) name(seen []actors.Activity, took time.Duration) []busyActo
 			PerSecond: int(float64(a.Received)/took.Seconds() + .5)}
 		byID[a.PID.Id] = &all[i]
 		if a.Kind == actors.KindConnection {
-			future := actor.NewFuture(system, watchFor/2) // one that has closed never answers
+			future := actor.NewFuture(system, watchFor/2) // a closed connection never answers
 			system.Root.Send(a.PID, &message.DescribeConnection{ReplyTo: message.ReplyTo{PID: future.PID()}})
 			asked[&all[i]], all[i].Name = future, "closed, or too busy to answer"
 		}
@@ -83,7 +83,9 @@ func (in *inspector) name(seen []actors.Activity, took time.Duration) []busyActo
 		for _, p := range t.Partitions {
 			if pid := view.Replica(p.Group); pid != nil && byID[pid.Id] != nil {
 				a := byID[pid.Id]
-				a.Name, a.Topic, a.Partition = fmt.Sprintf("%s-%d", t.Name, p.Index), t.Name, int32(p.Index)
+				a.Name = fmt.Sprintf("%s-%d", t.Name, p.Index)
+				a.Topic = t.Name
+				a.Partition = int32(p.Index)
 			}
 		}
 	}
@@ -101,7 +103,7 @@ func (in *inspector) name(seen []actors.Activity, took time.Duration) []busyActo
 	return all
 }
 
-// kindDepth is the messages that wait for all actors of a kind. Peak is the most since the node started.
+// kindDepth is the total mailbox depth of a node's actors of one kind. Peak is its maximum since the node started.
 type kindDepth struct {
 	Node int32  `json:"node"`
 	Kind string `json:"kind"`

@@ -24,11 +24,12 @@ type backupStatus struct {
 	VerifiedAgeMs int64                `json:"verified_age_ms"`
 	// Stale is set if the schedules should have produced a newer verified point.
 	Stale bool `json:"stale"`
-	// Problems has the doctor's findings about restore points and their store.
+	// Problems lists the doctor's findings about restore points and their object store.
 	Problems []string `json:"problems"`
 }
 
-// backup returns nil unless exactly one node coordinates restore points, since a deposed leader may not know yet.
+// backup returns the report of the node that coordinates restore points. It returns nil unless exactly one node claims
+// that role; a deposed leader may still claim it.
 func (r nodeReports) backup() (found *health.Backup) {
 	for _, report := range r.byNode {
 		if report.Backup == nil {

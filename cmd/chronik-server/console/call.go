@@ -20,7 +20,7 @@ import (
 
 const (
 	pageSize = 50
-	// maxGaps bounds the list of what a response lacks.
+	// maxGaps bounds the number of missing parts that a response lists.
 	maxGaps = 20
 )
 
@@ -34,17 +34,18 @@ type call struct {
 	session *session
 	admin   *admin.Client
 	cleanup []func()
-	// checkLogin returns an error unless a listener takes the session's credential.
+	// checkLogin returns an error unless a listener accepts the session's credential.
 	checkLogin func() error
-	// shares is what the call holds of the memory for reading records. alone is set once it has asked for all.
-	shares int
-	alone  bool
+	// shares counts the call's shares of the memory for reading records (memory.go). exclusive is set once it has
+	// acquired them all.
+	shares    int
+	exclusive bool
 
 	mu   sync.Mutex
 	gaps []string
 }
 
-// admit checks a request, and gives it its user's client.
+// admit validates and authenticates a request, takes a request slot, and attaches the user's Kafka client.
 func (c *call) admit() error {
 	if c.route.method != http.MethodGet && !c.route.public && c.console.Settings.Console == config.ConsoleReadOnly {
 		return refuse(http.StatusForbidden, "the console is read-only (--console read-only)")
@@ -75,7 +76,7 @@ func (c *call) admit() error {
 
 // take holds a slot until the call ends. It waits only briefly, since a waiting request holds a connection.
 func (c *call) take(s slots) error {
-	ctx, cancel := c.brief()
+	ctx, cancel := c.partContext()
 	defer cancel()
 	if !c.awaitTurn(ctx, s) || !s.acquire(ctx) {
 		return refuse(http.StatusServiceUnavailable, "too many requests at a time; try again")
@@ -90,24 +91,24 @@ func (c *call) finish() {
 	}
 }
 
-// brief returns the context for a part that the response can do without.
-func (c *call) brief() (context.Context, context.CancelFunc) {
+// partContext returns a context with the short timeout for one part of a request.
+func (c *call) partContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(c.ctx, partTimeout)
 }
 
-// optional runs such parts at the same time, and notes the failed ones under their names.
+// optional concurrently runs parts that the response can do without, and lists the failed ones as missing.
 func (c *call) optional(parts map[string]func(context.Context) error) {
-	ctx, cancel := c.brief()
+	ctx, cancel := c.partContext()
 	defer cancel()
 	var all sync.WaitGroup
 	for name, part := range parts {
-		all.Go(func() { c.lacks(name, part(ctx)) })
+		all.Go(func() { c.noteMissing(name, part(ctx)) })
 	}
 	all.Wait()
 }
 
-// lacks notes that the response lacks something, if err is set.
-func (c *call) lacks(what string, err error) {
+// noteMissing lists a part of the response as missing, if err is not nil.
+func (c *call) noteMissing(what string, err error) {
 	if err == nil {
 		return
 	}
@@ -122,7 +123,7 @@ func (c *call) lacks(what string, err error) {
 	}
 }
 
-// partial is part of each response that is given although some of it could not be read.
+// partial is embedded in responses that may be incomplete. Missing lists the parts that could not be read, and why.
 type partial struct {
 	Missing []string `json:"missing"`
 }
@@ -151,7 +152,7 @@ func number(name, text string, bits int) (int64, error) {
 }
 
 func (c *call) body() ([]byte, error) {
-	// A form of another site cannot send this type.
+	// An HTML form on another site cannot send this content type, which prevents CSRF.
 	if t, _, _ := mime.ParseMediaType(c.r.Header.Get("Content-Type")); t != "application/json" {
 		return nil, refuse(http.StatusUnsupportedMediaType, "send the body with Content-Type: application/json")
 	}
@@ -165,14 +166,15 @@ func (c *call) body() ([]byte, error) {
 	return data, nil
 }
 
-// paging says which part of a list a response has. Pages count from 0.
+// paging locates a response's page within the whole list. Pages count from 0.
 type paging struct {
 	Page  int `json:"page"`
 	Pages int `json:"pages"`
 	Total int `json:"total"`
 }
 
-// pageOf returns the requested page, or the last. If text is set, only items whose text contains q count.
+// pageOf returns the requested page, or the last if there are fewer. If text is set, it first drops the items whose
+// text does not contain the query parameter q.
 func pageOf[T any](c *call, all []T, text func(T) string) ([]T, paging, error) {
 	if text != nil {
 		q := strings.ToLower(c.query("q"))
@@ -190,5 +192,5 @@ func pageOf[T any](c *call, all []T, text func(T) string) ([]T, paging, error) {
 }
 
 func slice[T any](all []T, page int) []T {
-	return present(all[min(len(all), page*pageSize):min(len(all), (page+1)*pageSize)])
+	return nonNil(all[min(len(all), page*pageSize):min(len(all), (page+1)*pageSize)])
 }

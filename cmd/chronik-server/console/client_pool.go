@@ -13,13 +13,13 @@ import (
 const (
 	// clientIdle is how long a Kafka client stays open after its last request.
 	clientIdle = 30 * time.Second
-	// clientAge bounds how long a client keeps the listener and the certificates that it began with.
+	// clientAge is how long a client is reused, so that changes to listeners and certificates take effect.
 	clientAge = time.Minute
-	// Beyond maxClients, a client is closed with its request.
+	// maxClients bounds the pool. Further clients are closed when their request ends.
 	maxClients = 256
 )
 
-// clientPool has the Kafka clients of the credentials that are in use.
+// clientPool caches one Kafka client for each credential in use.
 type clientPool struct {
 	mu   sync.Mutex
 	open map[credential]*sharedClient
@@ -28,7 +28,7 @@ type clientPool struct {
 type sharedClient struct {
 	*kgo.Client
 	began time.Time
-	users int // calls, and the pool while it has this client
+	users int // reference count: one per call, and one while the client is pooled
 	idle  *time.Timer
 }
 
@@ -77,13 +77,15 @@ func (c *call) connect() error {
 		}
 		shared = &sharedClient{Client: cl, began: time.Now()}
 		if len(p.open) < maxClients {
-			p.open[key], shared.users, shared.idle = shared, 1, time.AfterFunc(clientIdle, func() { p.close(key) })
+			p.open[key] = shared
+			shared.users = 1
+			shared.idle = time.AfterFunc(clientIdle, func() { p.close(key) })
 		}
 	}
 	shared.users++
 	c.admin = admin.New(shared.Client)
 	c.checkLogin = sync.OnceValue(func() error {
-		ctx, cancel := c.brief()
+		ctx, cancel := c.partContext()
 		defer cancel()
 		_, err := shared.SeedBrokers()[0].RetriableRequest(ctx, kmsg.NewPtrApiVersionsRequest())
 		return err

@@ -14,7 +14,7 @@ import (
 // maxListedConnections bounds the work and the size of one node's answer.
 const maxListedConnections = 5000
 
-// connectedClient is the connections to one node that look alike.
+// connectedClient groups the connections to one node that agree in all these fields.
 type connectedClient struct {
 	Node        int32  `json:"node"`
 	Principal   string `json:"principal"`
@@ -37,7 +37,7 @@ func (in *inspector) clients() (all []connectedClient, unlisted int) {
 			unlisted++
 			continue
 		}
-		future := actor.NewFuture(system, statsAge) // one that has just closed never answers
+		future := actor.NewFuture(system, statsAge) // a connection that has just closed never answers
 		system.Root.Send(pid.(*actor.PID), &message.DescribeConnection{ReplyTo: message.ReplyTo{PID: future.PID()}})
 		asked = append(asked, future)
 	}
@@ -61,7 +61,7 @@ func (c *call) listClients() (list[connectedClient], error) {
 	for node, f := range c.inspect("clients", c.online(), inspection{Clients: true}) {
 		all = append(all, f.Clients...)
 		if f.Unlisted > 0 {
-			c.lacks(fmt.Sprintf("clients of node %d", node), fmt.Errorf("%d more connections", f.Unlisted))
+			c.noteMissing(fmt.Sprintf("clients of node %d", node), fmt.Errorf("%d more connections", f.Unlisted))
 		}
 	}
 	slices.SortFunc(all, func(a, b connectedClient) int {

@@ -28,12 +28,12 @@ import (
 
 const (
 	apiPrefix = "/api/v1"
-	// These bound the requests of users, those among them that run the doctor, and the logins.
+	// Concurrency limits for API requests, logins, and the requests that run the doctor.
 	maxRequests = 12
 	maxLogins   = 4
 	maxDoctors  = 2
 	maxBody     = 2 << 20
-	// maxLoginBody bounds what a stranger can make the node hold.
+	// maxLoginBody bounds the body of an unauthenticated request.
 	maxLoginBody = 16 << 10
 
 	requestTimeout = 25 * time.Second
@@ -48,7 +48,7 @@ const (
 //go:embed assets
 var assets embed.FS
 
-// Options are what the console needs of its node.
+// Options are the console's dependencies on its node.
 type Options struct {
 	Settings *config.Settings
 	Node     *actors.Node
@@ -130,7 +130,7 @@ func (s *Console) Close() {
 	}
 }
 
-// ServeHTTP takes paths with and without the prefix of --console-url, since a proxy may or may not remove it.
+// ServeHTTP accepts paths with and without the prefix of --console-url, since a proxy may or may not strip it.
 func (s *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch prefix := s.public.prefix; {
 	case prefix != "" && r.URL.Path == prefix:
@@ -165,7 +165,7 @@ func serveAsset(w http.ResponseWriter, r *http.Request, name string) {
 		http.NotFound(w, r)
 		return
 	}
-	// The system's table of types may be wrong, and a browser runs no module of another type.
+	// The system's MIME table may be wrong, and browsers refuse a script module with the wrong content type.
 	types := map[string]string{"html": "text/html", "js": "text/javascript", "css": "text/css",
 		"json": "application/json", "svg": "image/svg+xml", "LICENSE": "text/plain"}
 	w.Header().Set("Content-Type", types[name[strings.LastIndexByte(name, '.')+1:]]+"; charset=utf-8")
@@ -197,7 +197,7 @@ func (s *Console) serveAPI(w http.ResponseWriter, r *http.Request, rt *route) {
 	}
 }
 
-// slots bounds how many of something run at a time.
+// slots is a counting semaphore.
 type slots chan struct{}
 
 // acquire reports whether it got a slot before ctx ended.
@@ -275,7 +275,7 @@ func writeError(w http.ResponseWriter, err error) {
 	writeJSON(w, statusOf(err), failure{Message: describe(err)})
 }
 
-// writeJSON escapes what a terminal would act on, since the reader may be curl.
+// writeJSON writes a JSON response. It escapes unprintable characters, since curl may print them to a terminal.
 func writeJSON(w http.ResponseWriter, status int, v any) {
 	data, err := json.Marshal(v)
 	if err != nil {

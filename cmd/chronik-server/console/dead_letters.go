@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	// The list has the newest maxLetters among the last searchedOffsets of each partition.
+	// A listing shows the newest maxLetters dead letters within the last searchedOffsets offsets of each partition.
 	maxLetters      = 500
 	searchedOffsets = 5000
-	// letterTimeout bounds each Kafka request. A resend waits for the last ones even after its HTTP request has ended.
+	// letterTimeout bounds each Kafka request. A resend waits for its last Kafka requests even after its HTTP request has ended.
 	letterTimeout = 2 * partTimeout
 )
 
@@ -25,7 +25,7 @@ type letterRow struct {
 	SourceOffset int64                `json:"source_offset"`
 	Deliveries   int                  `json:"deliveries"`
 	Reason       string               `json:"reason"`
-	// Key and Value have at most the first KiB of the letter's copy. The size of a truncated one is -1.
+	// Key and Value hold at most the first KiB of the copy in the dead letter. Their Size is -1 if they are truncated.
 	Key   *blob `json:"key"`
 	Value *blob `json:"value"`
 	// Resent is nil if that is unknown.
@@ -70,7 +70,7 @@ func (c *call) listLetters() (out letterList, err error) {
 		}
 	}
 	if found.Warning != "" {
-		c.lacks("the state of the letters", errors.New(found.Warning))
+		c.noteMissing("the state of the letters", errors.New(found.Warning))
 	}
 	var all []letterRow
 	for _, l := range slices.Backward(found.Letters) {
@@ -89,7 +89,7 @@ func (c *call) listLetters() (out letterList, err error) {
 	return out, err
 }
 
-// letterBlob shows a letter's key or value. truncated says that the longer of the two, or both, were cut near maxKey.
+// letterBlob renders a dead letter's key or value. truncated means that at least the longer of the two was cut near maxKey.
 func letterBlob(b []byte, truncated bool) *blob {
 	out := blobOf(b, maxKey)
 	if truncated && len(b) >= maxKey-utf8.UTFMax {

@@ -11,8 +11,8 @@ import (
 // failureAge is how long a failure is reported if nobody tries again. It outlasts the delay of the alert.
 const failureAge = 30 * time.Minute
 
-// dependency reports the failures of an outside service as conditions, one for each of a few fixed steps. The console
-// does not probe the service, so it knows only what its users' requests find.
+// dependency reports failures of an external service as health conditions, one per step, such as OIDC discovery. The
+// console does not probe the service, so it only sees the failures that users' requests run into.
 type dependency struct {
 	conditions *health.Conditions
 	kind       health.Kind

@@ -35,8 +35,8 @@ type endpoint struct {
 	mechanisms []string
 }
 
-// endpoint returns the default listener for the anonymous user. For a login it returns the first one that has one
-// of the mechanisms, with TLS if there is such a one.
+// endpoint chooses the listener to connect to. For the anonymous user (wanted is nil), that is the default listener.
+// Otherwise it is the first that offers a wanted SASL mechanism, preferring one with TLS.
 func (s *Console) endpoint(wanted []string) (endpoint, error) {
 	listeners, err := s.Settings.Listeners()
 	if err != nil {
@@ -115,8 +115,8 @@ func (d *dialer) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	return (&tls.Dialer{NetDialer: plain, Config: settings}).DialContext(ctx, "tcp", addr)
 }
 
-// trusted returns what may vouch for other nodes: the system's CAs, the listener's trust store, this node's own chain
-// and the cluster's CA. One that cannot be read shows as a certificate error.
+// trusted returns the roots for verifying other nodes: the system's CAs, the listener's trust store, this node's own
+// chain and the cluster's CA. An unreadable source is skipped, and surfaces as a certificate error.
 func (d *dialer) trusted() *x509.CertPool {
 	store := []byte(d.Setting("ssl.truststore.certificates").Value)
 	if path := d.Setting("ssl.truststore.location").Value; path != "" {

@@ -16,7 +16,8 @@ func (c *call) alterGroup(in configChange) (done, error) {
 	return done{}, c.admin.Configs.Alter(c.ctx, admin.GroupConfigs, c.query("id"), admin.ConfigChange(in))
 }
 
-// groupPreview names the records that a share group would give up after a change. It is empty for a harmless one.
+// groupPreview describes the records that a share group would stop delivering after a config change. It is empty for a
+// harmless change.
 type groupPreview struct {
 	Lines []string `json:"lines"`
 }
@@ -38,7 +39,7 @@ func (c *call) previewGroup(in configChange) (groupPreview, error) {
 }
 
 type retrySetup struct {
-	// Set has group configs. Those that neither it nor the group has get the values of `group setup-retries`.
+	// Set holds group configs. Configs set neither here nor on the group get the defaults of `group setup-retries`.
 	Set   map[string]string `json:"set,omitempty"`
 	Apply bool              `json:"apply,omitempty"`
 }

@@ -19,11 +19,11 @@ type groupRow struct {
 // groups returns the groups of the nodes that answer.
 func (c *call) groups() ([]admin.Group, error) {
 	c.online()
-	ctx, cancel := c.brief()
+	ctx, cancel := c.partContext()
 	defer cancel()
 	groups, err := c.admin.Groups.List(ctx)
 	if _, some := errors.AsType[*admin.IncompleteError](err); some {
-		c.lacks("groups", err)
+		c.noteMissing("groups", err)
 		return groups, nil
 	}
 	return groups, err
@@ -39,7 +39,7 @@ func (c *call) listConsumers() (out list[admin.TopicConsumer], err error) {
 		return out, err
 	}
 	all, err := c.admin.Offsets.TopicConsumers(c.ctx, t.Topic, groups)
-	c.lacks("some consumers or their lag", err)
+	c.noteMissing("some consumers or their lag", err)
 	return listOf(c, all, func(g admin.TopicConsumer) string { return g.Name })
 }
 
@@ -54,13 +54,13 @@ func (c *call) listGroups() (out list[groupRow], err error) {
 	}
 	byLag := c.sortField() == "lag"
 	if byLag {
-		c.lacks("lag", c.addLag(all))
+		c.noteMissing("lag", c.addLag(all))
 	}
 	out, err = listOf(c, all, func(g groupRow) string { return g.Name })
 	if err != nil || byLag {
 		return out, err
 	}
-	c.lacks("lag", c.addLag(out.Items))
+	c.noteMissing("lag", c.addLag(out.Items))
 	out.partial = c.partial()
 	return out, nil
 }
@@ -77,7 +77,7 @@ func (c *call) addLag(rows []groupRow) error {
 	return err
 }
 
-// groupView has one page of the members and of the offsets.
+// groupView describes a group, with one page of its members and offsets.
 type groupView struct {
 	admin.GroupDescription
 	MemberCount int             `json:"member_count"`
@@ -109,7 +109,7 @@ func (c *call) describeGroup() (out groupView, err error) {
 	return out, nil
 }
 
-// history returns nil if the coordinator keeps none for the group.
+// history returns the group's rebalance history, or nil if the coordinator keeps none.
 func (c *call) history(ctx context.Context, g admin.Group) (*message.Flight, error) {
 	switch r, err := c.admin.Groups.Rebalances(ctx, g.Name); {
 	case errors.Is(err, admin.ErrNotFound), errors.Is(err, kerr.UnsupportedVersion):
@@ -136,7 +136,7 @@ type resetRequest struct {
 	Changes []shownChange `json:"changes,omitempty"`
 }
 
-// shownChange is an admin.OffsetChange in which a missing number is not 0.
+// shownChange is an admin.OffsetChange from a plan shown to the user. Pointers distinguish a missing number from 0.
 type shownChange struct {
 	Topic     string `json:"topic"`
 	Partition *int32 `json:"partition"`

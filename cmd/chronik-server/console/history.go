@@ -15,7 +15,7 @@ const (
 	sampleEvery = 10 * time.Second
 )
 
-// reading is a node's counters at a time.
+// reading is a snapshot of a node's counters.
 type reading struct {
 	at                time.Time
 	bytesIn, bytesOut uint64
@@ -23,7 +23,7 @@ type reading struct {
 	diskFree          int64 // -1 if unknown
 }
 
-// period is what a node did between two readings. Histograms have only the buckets that are not empty.
+// period is a node's activity between two readings. Histograms are sparse lists of (bucket, count) pairs.
 type period struct {
 	End      int64       `json:"t"` // Unix time
 	BytesIn  float64     `json:"i,omitempty"`
@@ -54,7 +54,7 @@ func (h *history) since(now reading, end time.Time) period {
 		gained(now.fsync, h.last.fsync), now.diskFree}
 }
 
-// add ends a period. Those that a clock set back has left in the future are dropped.
+// add ends the current period. It drops periods older than an hour, and those in the future after a backward clock step.
 func (h *history) add(now reading) {
 	p := h.since(now, now.at.Round(sampleEvery))
 	h.periods = slices.DeleteFunc(h.periods, func(old period) bool {
@@ -63,7 +63,7 @@ func (h *history) add(now reading) {
 	h.last, h.periods = now, append(h.periods, p)
 }
 
-// all returns the periods with the one under way, unless that is too short for a rate.
+// all returns the finished periods and the current one, unless that is still too short to yield a rate.
 func (h *history) all(now reading) []period {
 	if now.at.Sub(h.last.at) < time.Second {
 		return h.periods
@@ -77,7 +77,7 @@ type (
 	stopSampling struct{}
 )
 
-// reading asks no actor and renders no metrics, so its cost does not grow with the partitions.
+// reading samples the node's counters. It asks no actor and renders no metrics, so its cost does not grow with the partitions.
 func (in *inspector) reading() reading {
 	n := in.node
 	free, err := n.Env.FS.Free(n.DataDir)
@@ -135,7 +135,7 @@ func (c *call) lastHour() (historyView, error) {
 	points := merge(all, time.Now())
 	for node, f := range found {
 		if len(f.History) > 0 && time.Unix(f.History[0].End, 0).Sub(time.UnixMilli(points[0].TimeMs)) > time.Minute {
-			c.lacks(fmt.Sprintf("the earlier share of node %d in the charts", node), errors.New("it has started since"))
+			c.noteMissing(fmt.Sprintf("the earlier share of node %d in the charts", node), errors.New("it has started since"))
 		}
 	}
 	return historyView{points, c.partial()}, nil

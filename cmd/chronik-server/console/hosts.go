@@ -13,7 +13,7 @@ import (
 	"chronik/protocol/config"
 )
 
-// publicAddress is the parts of --console-url. It is zero without that.
+// publicAddress is the origin and path prefix of --console-url, or zero if the option is not set.
 type publicAddress struct{ origin, prefix string }
 
 func publicAddressOf(settings *config.Settings) publicAddress {
@@ -30,7 +30,7 @@ func (s *Console) namesUpstream(host string) bool {
 	return host != "" && !strings.ContainsAny(host, ".:") && s.Settings.MetricsPort != 80
 }
 
-// checkOrigin keeps other websites out. One that points its own name at this node (DNS rebinding) fails on Host.
+// checkOrigin refuses cross-site requests. A site that points its own name at this node (DNS rebinding) fails the Host check.
 func (s *Console) checkOrigin(r *http.Request) error {
 	host := strings.TrimSuffix((&url.URL{Host: r.Host}).Hostname(), ".")
 	known := httpserver.KnownHost(s.Settings, host)
@@ -61,8 +61,8 @@ func (s *Console) checkOrigin(r *http.Request) error {
 	return nil
 }
 
-// checkReferer stands in for the Host that a proxy has replaced. A page can omit its Referer, but cannot name another
-// origin in it. With a login this is not needed, since another origin has no token.
+// checkReferer guards against DNS rebinding when a proxy has replaced the Host header. A page can omit its Referer, but
+// cannot name another origin in it. With logins the check is not needed, since another origin has no token.
 func (s *Console) checkReferer(r *http.Request, knownHost bool) error {
 	if s.public.origin == "" {
 		return refuse(http.StatusForbidden, "unknown host name %q; behind a proxy, give its address as --console-url, "+
@@ -93,6 +93,8 @@ func (c *call) checkHostRules() error {
 	return nil
 }
 
+// gainedRight returns a host-specific ACL that gives principal more rights through the console than from the browser's
+// address, or nil.
 func gainedRight(rules []acl.ACL, principal string, groups acl.Groups, browser netip.Addr, local func() []netip.Addr) *acl.ACL {
 	var own []netip.Addr
 	for i, a := range rules {
@@ -110,21 +112,23 @@ func gainedRight(rules []acl.ACL, principal string, groups acl.Groups, browser n
 		matches := func(x netip.Addr) bool { return a.MatchesHost(x.String()) }
 		isBrowser := matches(browser)
 		isNode := own == nil || host.IsLoopback() || slices.ContainsFunc(own, matches)
-		if (a.Permission == acl.Deny && isBrowser) || (a.Permission == acl.Allow && isNode && !isBrowser) {
+		escapesDeny := a.Permission == acl.Deny && isBrowser
+		gainsAllow := a.Permission == acl.Allow && isNode && !isBrowser
+		if escapesDeny || gainsAllow {
 			return &rules[i]
 		}
 	}
 	return nil
 }
 
-func bare(a netip.Addr) netip.Addr { return a.WithZone("").Unmap() }
+func canonicalAddr(a netip.Addr) netip.Addr { return a.WithZone("").Unmap() }
 
-// localAddresses returns nil if they are unknown.
+// localAddresses returns the addresses of this machine's interfaces, or nil if they are unknown.
 func localAddresses() (all []netip.Addr) {
 	addrs, _ := net.InterfaceAddrs()
 	for _, a := range addrs {
 		if p, err := netip.ParsePrefix(a.String()); err == nil {
-			all = append(all, bare(p.Addr()))
+			all = append(all, canonicalAddr(p.Addr()))
 		}
 	}
 	return all

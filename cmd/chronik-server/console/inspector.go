@@ -20,7 +20,7 @@ import (
 	"chronik/actors/node/metric"
 )
 
-// statsAge is how long one reading of a node's metrics serves all who ask.
+// statsAge is how long the inspector caches the node's metrics.
 const statsAge = time.Second
 
 // inspection is a query to an inspector.
@@ -29,7 +29,7 @@ type inspection struct {
 	Clients bool `json:"clients,omitempty"`
 	Latency bool `json:"latency,omitempty"`
 	History bool `json:"history,omitempty"`
-	// Actors asks for a watch, and excludes all else.
+	// Actors asks for the busiest actors (actors.go). If it is set, all other fields are ignored.
 	Actors bool `json:"actors,omitempty"`
 	// Group names the group whose lag over time is wanted.
 	Group *string `json:"group,omitempty"`
@@ -76,7 +76,7 @@ type counter struct {
 	Bytes  int64 `json:"bytes"`
 }
 
-// replicaState is what a replica says of itself. Only a leader has Progress.
+// replicaState is a replica's self-reported Raft and log state. Only a leader sets Progress.
 type replicaState struct {
 	Node          int32      `json:"node"`
 	Leader        bool       `json:"leader"`
@@ -154,7 +154,7 @@ func (in *inspector) after(ctx actor.Context, d time.Duration, m any) {
 }
 
 func reply(ctx actor.Context, to message.ReplyTo, f findings) {
-	answer, _ := json.Marshal(f) // has no value that JSON lacks
+	answer, _ := json.Marshal(f) // cannot fail for these types
 	to.Send(ctx, &message.InspectReply{Answered: message.Answered{Token: to.Token}, Answer: answer})
 }
 
@@ -278,7 +278,7 @@ func (in *inspector) replicas(topic string, partitions []int32) map[int32]*repli
 // inspect asks the inspectors of nodes, and notes those that do not answer.
 func (c *call) inspect(what string, nodes []int32, q inspection) map[int32]findings {
 	query, _ := json.Marshal(q)
-	ctx, cancel := c.brief()
+	ctx, cancel := c.partContext()
 	defer cancel()
 	var mu sync.Mutex
 	var all sync.WaitGroup
@@ -289,9 +289,9 @@ func (c *call) inspect(what string, nodes []int32, q inspection) map[int32]findi
 			mu.Lock()
 			defer mu.Unlock()
 			if errors.Is(err, kerr.ClusterAuthorizationFailed) {
-				c.lacks(what, err)
+				c.noteMissing(what, err)
 			} else if err != nil {
-				c.lacks(fmt.Sprintf("%s of node %d", what, node), err)
+				c.noteMissing(fmt.Sprintf("%s of node %d", what, node), err)
 			} else {
 				out[node] = f
 			}

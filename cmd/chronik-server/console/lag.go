@@ -47,11 +47,11 @@ func (c *call) groupLag() (lagView, error) {
 		return lagView{}, err
 	}
 	found := c.inspect("earlier lag", []int32{g.Coordinator}, inspection{Group: &g.Name})
-	return lagView{present(found[g.Coordinator].Lag), c.partial()}, nil
+	return lagView{nonNil(found[g.Coordinator].Lag), c.partial()}, nil
 }
 
-// addLagSeconds reads the first unconsumed record of each partition, within the memory for reading records. What it
-// cannot read soon, or may not, stays unknown.
+// addLagSeconds sets each partition's time lag from its first unconsumed record, within the memory for reading records.
+// The lag stays unknown if the read is slow or not authorized.
 func (c *call) addLagSeconds(d *admin.GroupDescription) {
 	behind := map[string]map[int32]*admin.PartitionLag{}
 	for i, o := range d.Offsets {

@@ -29,8 +29,8 @@ var stageNames = [...]string{"queue", "write", "fsync", "quorum", "response"}
 // stages has seconds in the order of stageNames.
 type stages [len(stageNames)]float64
 
-// stagesOf counts only the waits that held the batch up. If the followers were faster than the leader's disk, that is
-// the quorum alone.
+// stagesOf splits a trace into stages, counting only waits that delayed the batch. If the followers were faster than
+// the leader's disk, write and fsync are 0 and the whole wait counts as quorum.
 func stagesOf(t *message.ProduceTrace) stages {
 	durable := cmp.Or(t.Durable, t.Appended)
 	written := min(max(cmp.Or(t.Written, durable), t.Appended), durable)

@@ -28,7 +28,7 @@ func (c credential) kafka() credentials.Credentials {
 		Token: func(context.Context) (string, error) { return c.secret, nil }}
 }
 
-// mechanisms returns those of which a listener must have one for the credential.
+// mechanisms returns the SASL mechanisms that can carry the credential. A listener must offer one of them.
 func (c credential) mechanisms() []string {
 	switch c.mechanism {
 	case "":
@@ -39,8 +39,8 @@ func (c credential) mechanisms() []string {
 	return passwordMechanisms
 }
 
-// loginMethods returns what the node's listeners take. A client certificate is never among them: the console would
-// need its private key to act as its user.
+// loginMethods returns the login methods that the node's listeners accept. Client certificates are never among them:
+// the console would need the user's private key.
 func (s *Console) loginMethods() []string {
 	methods := []string{}
 	if _, err := s.endpoint(passwordMechanisms); err == nil {
@@ -55,7 +55,7 @@ func (s *Console) loginMethods() []string {
 	return methods
 }
 
-// verifyPassword tries each mechanism in turn, since a user may have a credential for only one.
+// verifyPassword logs in with a password. It tries each mechanism in turn, since a user may have a credential for only one.
 func (c *call) verifyPassword(user, password string) (credential, error) {
 	if user == "" || password == "" || len(user)+len(password) > maxCredential {
 		return credential{}, refuse(http.StatusUnauthorized, "give a user name and a password")
@@ -86,7 +86,7 @@ func (c *call) try(attempt credential) error {
 	return cl.Ping(c.ctx)
 }
 
-// isJWT tells an OAuth token from that of a session, which has no dots.
+// isJWT distinguishes an OAuth token from a session token, which contains no dots.
 func isJWT(token string) bool { return strings.Count(token, ".") == 2 }
 
 // readToken returns the claims of a JWT without verifying them.
@@ -99,7 +99,8 @@ func readToken(token string) (standard jwt.Claims, all map[string]json.RawMessag
 	return standard, all, err
 }
 
-// verifyToken leaves all checks to the listener. It reads the user's name as the listener does.
+// verifyToken logs in with an OAuth token, leaving all validation to the listener. It takes the user name from the same
+// claim as the listener does.
 func (c *call) verifyToken(token string) (credential, error) {
 	e, err := c.console.endpoint(tokenMechanisms)
 	if err == nil {
@@ -118,7 +119,7 @@ func (c *call) verifyToken(token string) (credential, error) {
 		return credential{}, refuse(http.StatusUnauthorized, "the token's claim %q is not a user name", claim)
 	}
 	attempt.expires = standard.Expiry.Time()
-	// A listener refuses a token with a challenge, which the client reports in words of its own.
+	// A listener refuses a token with a SASL challenge, which the client does not report as a Kafka error code.
 	if err := c.try(attempt); err != nil && c.ctx.Err() == nil {
 		return credential{}, refuse(http.StatusUnauthorized, "the token was refused; the node's log has the cause")
 	}

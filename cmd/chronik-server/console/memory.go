@@ -23,7 +23,7 @@ var errLarge = errors.New("the batch needs more memory")
 // meets a large batch holds all of them, and may then exceed the budget by that batch and one of its records.
 type readers struct {
 	shares slots
-	// gate is held to take shares, so that one who takes all of them is not overtaken, and no two wait for each other.
+	// gate serializes acquiring shares, so that a call that needs all of them is not starved, and two cannot deadlock.
 	gate slots
 }
 
@@ -33,7 +33,7 @@ func newReaders(b budget.Budget) readers {
 
 // reserve takes the memory of an ordinary read until the call ends.
 func (c *call) reserve() error {
-	ctx, cancel := c.brief()
+	ctx, cancel := c.partContext()
 	defer cancel()
 	if !c.awaitTurn(ctx, c.console.readers.shares) {
 		return refuse(http.StatusServiceUnavailable, "another request of this user is reading records; try again")
@@ -42,16 +42,17 @@ func (c *call) reserve() error {
 	return c.takeShares(1)
 }
 
-// reserveAll follows reserve. The call must not hold a fetch response, since it gives its share back while it waits.
+// reserveAll upgrades the share from reserve to all shares. The call must not hold a fetch response, since it releases
+// its share while it waits.
 func (c *call) reserveAll() error {
 	c.release()
 	err := c.takeShares(cap(c.console.readers.shares))
-	c.alone = err == nil
+	c.exclusive = err == nil
 	return err
 }
 
 func (c *call) takeShares(n int) error {
-	ctx, cancel := c.brief()
+	ctx, cancel := c.partContext()
 	defer cancel()
 	r := c.console.readers
 	if r.gate.acquire(ctx) {
@@ -75,7 +76,7 @@ func (c *call) release() {
 
 // largestRecord returns the memory that decoding a record may take.
 func (c *call) largestRecord() int {
-	if c.alone {
+	if c.exclusive {
 		return int(max(c.console.Node.Budget.Requests(), readBytes))
 	}
 	return recordBytes

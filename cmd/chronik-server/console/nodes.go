@@ -55,7 +55,7 @@ func (c *call) describeNode() (nodeDescription, error) {
 	var v admin.NodeVersion
 	err = errDown
 	if n.Online {
-		ctx, cancel := c.brief()
+		ctx, cancel := c.partContext()
 		defer cancel()
 		v, err = c.admin.Nodes.Version(ctx, n.ID)
 	}
@@ -64,7 +64,7 @@ func (c *call) describeNode() (nodeDescription, error) {
 		out.SupportedLevel = int(v.Supported)
 		out.FinalizedLevel = int(v.Finalized)
 	}
-	c.lacks(fmt.Sprintf("the version of node %d", n.ID), err)
+	c.noteMissing(fmt.Sprintf("the version of node %d", n.ID), err)
 	out.partial = c.partial()
 	return out, nil
 }
@@ -77,7 +77,7 @@ type hostedPartition struct {
 	SizeBytes int64 `json:"size_bytes"`
 }
 
-// nodePartitions lists internal topics last.
+// nodePartitions lists the partitions with a replica on a node, those of internal topics last.
 func (c *call) nodePartitions() (out list[hostedPartition], err error) {
 	n, err := c.member()
 	if err != nil {
@@ -117,10 +117,10 @@ func (c *call) addSizes(n admin.Node, rows []hostedPartition) {
 	for _, p := range rows {
 		set.Add(p.Topic, p.Partition)
 	}
-	ctx, cancel := c.brief()
+	ctx, cancel := c.partContext()
 	defer cancel()
 	sizes, err := c.admin.Topics.SizesAt(ctx, n.ID, set)
-	c.lacks("sizes", err)
+	c.noteMissing("sizes", err)
 	for i, p := range rows {
 		if size, known := sizes[p.TopicPartition]; known {
 			rows[i].SizeBytes = size

@@ -24,8 +24,8 @@ const (
 	maxProviderBody = 1 << 20
 )
 
-// relyingParty is the console as a client of the provider whose tokens the OAUTHBEARER listener takes. The browser
-// keeps the state of a login, so each step may reach another node.
+// relyingParty is the console's OIDC client for the provider that the OAUTHBEARER listener trusts. The browser keeps
+// the state of a login, so each step may reach a different node.
 type relyingParty struct {
 	oauth2.Config
 	idTokens   *oidc.IDTokenVerifier
@@ -49,8 +49,8 @@ func (t boundedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-// relyingParty also returns the context for requests to the provider. These have slots of their own, so that a slow
-// provider does not keep out those who have a password.
+// relyingParty returns the OIDC client, running discovery if needed, and the context for requests to the provider.
+// These have their own concurrency limit, so that a slow provider does not block password logins.
 func (c *call) relyingParty() (*relyingParty, context.Context, error) {
 	s := c.console
 	if s.Settings.ConsoleOIDC.ClientID == "" {
@@ -95,7 +95,8 @@ func (s *Console) discover(ctx context.Context) (*relyingParty, error) {
 	return p, nil
 }
 
-// reportProvider leaves out what a visitor causes: a closed connection, or a code or refresh token that is not valid.
+// reportProvider updates the provider's health condition. It ignores failures that a visitor can cause: a closed
+// connection, or an invalid code or refresh token.
 func (c *call) reportProvider(step string, err error) {
 	if e, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
 		if e.Response.StatusCode < 500 && slices.Contains([]string{"invalid_grant", "invalid_request", "access_denied"}, e.ErrorCode) {
@@ -145,7 +146,8 @@ func (c *call) beginOIDC() (oidcStart, error) {
 	return oidcStart{p.AuthCodeURL(state, options...), state, verifier}, nil
 }
 
-// redeemCode leaves it to the listener to accept the access token and to name its user.
+// redeemCode exchanges an authorization code for tokens and verifies the ID token. The listener validates the access
+// token, which determines the user.
 func (c *call) redeemCode(in oidcCode) (_ credential, refreshToken string, err error) {
 	p, ctx, err := c.relyingParty()
 	if err != nil {
@@ -180,7 +182,7 @@ type renewRequest struct {
 	Renewal string `json:"renewal"`
 }
 
-// renewSession trades a refresh token for the next access token. The session, and so its end, stay the same.
+// renewSession exchanges a refresh token for the next access token. It does not extend the session's maximum lifetime.
 func (c *call) renewSession(in renewRequest) (out loginResult, err error) {
 	s, err := c.console.useSession(in.Renewal, forRenewal)
 	if err != nil {

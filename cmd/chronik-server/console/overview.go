@@ -21,7 +21,7 @@ type nodeView struct {
 	Stats    *nodeStats `json:"stats"`
 }
 
-// overview counts only the topics that the user may describe.
+// overview summarizes the cluster. It counts only the topics that the user may describe.
 type overview struct {
 	ClusterID       string     `json:"cluster_id"`
 	Controller      int32      `json:"controller"`
@@ -40,12 +40,12 @@ var errDown = errors.New("the node is down")
 // online returns the ids of the nodes that are up, and notes that the others are missing.
 func (c *call) online() (ids []int32) {
 	nodes, err := c.admin.Nodes.List(c.ctx)
-	c.lacks("nodes", err)
+	c.noteMissing("nodes", err)
 	for _, n := range nodes {
 		if n.Online {
 			ids = append(ids, n.ID)
 		} else {
-			c.lacks(fmt.Sprintf("data from node %d", n.ID), errDown)
+			c.noteMissing(fmt.Sprintf("data from node %d", n.ID), errDown)
 		}
 	}
 	return ids
@@ -90,7 +90,9 @@ func (c *call) overview() (out overview, err error) {
 	found := c.inspect("statistics", up, inspection{Stats: true})
 	for i := range out.Nodes {
 		n := &out.Nodes[i]
-		n.Leaders, n.Replicas, n.Stats = leaders[n.ID], replicas[n.ID], found[n.ID].Stats
+		n.Leaders = leaders[n.ID]
+		n.Replicas = replicas[n.ID]
+		n.Stats = found[n.ID].Stats
 	}
 	out.Health, out.Summary = out.judge()
 	out.partial = c.partial()
@@ -125,7 +127,7 @@ func (o *overview) judge() (health, summary string) {
 	}
 }
 
-// doctor has a client of its own: without a quorum, its requests would hold up those of other pages.
+// doctor runs the cluster checks. It uses a separate client: without a quorum, its requests would block those of other pages.
 func (c *call) doctor() (admin.Report, error) {
 	if err := c.take(c.console.doctors); err != nil {
 		return admin.Report{}, err
@@ -139,7 +141,7 @@ func (c *call) doctor() (admin.Report, error) {
 	if err != nil {
 		return admin.Report{}, err
 	}
-	report.Findings = present(report.Findings)
+	report.Findings = nonNil(report.Findings)
 	return *report, nil
 }
 
@@ -213,5 +215,5 @@ func largest(sizes map[int32]int64) int64 {
 	return slices.Max(append(slices.Collect(maps.Values(sizes)), -1))
 }
 
-// present returns a copy that is not null in JSON.
-func present[T any](items []T) []T { return append([]T{}, items...) }
+// nonNil returns a copy that encodes as [] rather than null if it is empty.
+func nonNil[T any](items []T) []T { return append([]T{}, items...) }

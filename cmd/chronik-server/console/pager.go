@@ -7,9 +7,9 @@ import (
 )
 
 const (
-	// lookaheadBytes is shared by the partitions of a page. Each may hold one record in any case.
+	// lookaheadBytes bounds the read-ahead of a page, split among its partitions. Each may buffer at least one record.
 	lookaheadBytes = 2 << 20
-	// How many offsets the first backward window of a partition covers. With more partitions, a search takes fewer.
+	// The width in offsets of a partition's first backward window. A search narrows it as the number of partitions grows.
 	browseWindow = 16
 	searchWindow = 1 << 14
 	// windowReads bounds the reads of one backward window.
@@ -44,11 +44,11 @@ type pager struct {
 // lane is a partition's part in a merge. "Before" and "after" are meant in the direction of paging.
 type lane struct {
 	partition int32
-	// Reading has come from origin to edge, and ends at limit. Each is the boundary below that offset.
+	// Reading started at origin, has reached edge, and stops at limit. Each is the position just below that offset.
 	origin, edge, limit int64
 	failed              bool
 	ahead               []match // read, but not on the page
-	// skipped counts the records after the last match, and frontier is the timestamp of the last of them.
+	// skipped counts the non-matching records after the last match. frontier is the timestamp of the last record read.
 	skipped, frontier int64
 
 	width    int64 // of the next backward window
@@ -83,8 +83,8 @@ func (p *pager) cursor(l *lane) int64 {
 	return l.ahead[0].view.Offset
 }
 
-// page returns records, oldest first, and how many the cursors have passed. Unless all lanes have ended or failed,
-// it moves a cursor.
+// page returns one page of matches, oldest first, and the number of records that the cursors have passed. It advances
+// at least one cursor, unless all lanes have ended or failed.
 func (p *pager) page() (records []recordView, scanned int64) {
 	moved := func(l *lane) bool { return p.cursor(l) != l.origin }
 	for size := 0; len(records) < pageSize && size < pageBytes; {
@@ -98,7 +98,9 @@ func (p *pager) page() (records []recordView, scanned int64) {
 		}
 		m := l.ahead[0]
 		l.ahead = l.ahead[1:]
-		records, size, scanned = append(records, *m.view), size+m.view.size(), scanned+m.skipped+1
+		records = append(records, *m.view)
+		size += m.view.size()
+		scanned += m.skipped + 1
 	}
 	for _, l := range p.lanes {
 		if len(l.ahead) > 0 {
@@ -110,7 +112,7 @@ func (p *pager) page() (records []recordView, scanned int64) {
 	if p.backward {
 		slices.Reverse(records)
 	}
-	return present(records), scanned
+	return nonNil(records), scanned
 }
 
 // nextLane returns the lane that has the next record, or that may have it and needs a read.
@@ -141,9 +143,10 @@ type chunk struct {
 	skipped     int64 // after the last match
 	first, last int64 // timestamps
 	seen        bool
-	dropped     bool // whether early matches had to make room
+	dropped     bool // whether early matches were evicted to make room
 }
 
+// refill reads the next window of every lane that has run out of matches.
 func (p *pager) refill() {
 	windows, chunks := map[int32]*window{}, map[int32]*chunk{}
 	for _, l := range p.lanes {
@@ -198,11 +201,13 @@ func (p *pager) collect(c *chunk, r *record) bool {
 		c.size -= c.matches[0].view.size()
 		c.matches, c.dropped = slices.Delete(c.matches, 0, 1), true
 	}
-	c.matches, c.size, c.skipped = append(c.matches, match{view, c.skipped}), c.size+view.size(), 0
+	c.matches = append(c.matches, match{view, c.skipped})
+	c.size += view.size()
+	c.skipped = 0
 	return true
 }
 
-// extend takes a chunk that is in the direction of paging.
+// extend stores a chunk's matches, which must be in paging order, in the lane and moves its edge.
 func (l *lane) extend(c *chunk, edge int64) {
 	if len(c.matches) > 0 {
 		c.matches[0].skipped += l.skipped
@@ -211,11 +216,13 @@ func (l *lane) extend(c *chunk, edge int64) {
 	if c.seen {
 		l.frontier = c.last
 	}
-	l.ahead, l.edge, l.skipped = c.matches, edge, l.skipped+c.skipped
+	l.ahead = c.matches
+	l.edge = edge
+	l.skipped += c.skipped
 }
 
-// stepBack takes a window only if it was read to its end. Windows grow and shrink by factors, so the reads for a gap
-// are logarithmic in its size.
+// stepBack extends the lane with a backward window, or narrows the window for a retry if it was not read to its end.
+// Windows grow and shrink geometrically, so crossing a gap takes a logarithmic number of reads.
 func (l *lane) stepBack(c *chunk, w *window) {
 	if w.next < w.end {
 		if !l.overshot {

@@ -20,7 +20,7 @@ func (c *call) previewNode(in configChange) (preview, error) {
 	return c.preview(admin.Changes{Nodes: map[int32]admin.ConfigChange{id: admin.ConfigChange(in)}})
 }
 
-// preview fails for a change that would be refused, so that nobody is asked to confirm one.
+// preview reports what a change would delete. It fails if the change would be refused, so nobody is asked to confirm it.
 func (c *call) preview(x admin.Changes) (preview, error) {
 	if err := c.admin.Configs.CheckChanges(c.ctx, x); err != nil {
 		return preview{}, err

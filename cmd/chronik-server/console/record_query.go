@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	// A request's cache of schemas, and the JSON of one key or value.
+	// Size limits for a request's schema cache, and for the JSON of one key or value.
 	schemaCacheBytes = 2 << 20
 	decodedBytes     = 2 << 20
 	// expressionBudget keeps the strings and lists that an expression builds within readBytes.
 	expressionBudget = 32 << 20
 	// lookupTimeout is below partTimeout, so that a registry that hangs does not fail the fetches around it.
 	lookupTimeout = 3 * time.Second
-	// maxEvaluation is the time for the expressions of a request that cannot move its cursor any sooner.
+	// maxEvaluation is the hard limit on a request's time in expressions. A request that can advance its cursor returns sooner.
 	maxEvaluation = 8 * time.Second
 )
 
@@ -75,8 +75,8 @@ type recordQuery struct {
 	columns []recordview.Column
 
 	evaluating  time.Duration
-	unevaluated offsetSet // the records for which where failed
-	example     string    // of such a failure
+	unevaluated offsetSet // records on which the filter returned an error
+	example     string    // the first such error
 	err         error     // fails the request
 }
 
@@ -126,7 +126,7 @@ func (r *record) inTopic(topic string) *admin.Record {
 	return out
 }
 
-// show returns nil for a record that does not match.
+// show renders a record, or returns nil if it does not match.
 func (q *recordQuery) show(r *record) *recordView {
 	found := r.contains(q.needle)
 	switch {
@@ -179,14 +179,14 @@ func (q *recordQuery) matches(r *record, v *recordview.View) bool {
 	return q.charge(began) && ok
 }
 
-// checkRegistry keeps a search from passing records that it could not decode because of an outage.
+// checkRegistry fails the request on a registry outage, so that a search does not skip records that it could not decode.
 func (q *recordQuery) checkRegistry(err error) {
 	if err != nil && schemaclient.Unavailable(err) {
 		q.err = refuse(http.StatusServiceUnavailable, "%v; try again, or search the bytes without decoding", err)
 	}
 }
 
-// charge counts the time of an expression, and reports whether the request may go on.
+// charge adds an expression's run time to the total, and reports whether the request may continue.
 func (q *recordQuery) charge(began time.Time) bool {
 	q.evaluating += time.Since(began)
 	switch {

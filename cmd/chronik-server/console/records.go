@@ -28,17 +28,17 @@ const (
 	maxHeaders = 32
 	// maxBrowsed is how many partitions one cursor can hold.
 	maxBrowsed = 256
-	// unknownEnd stands in a cursor for the end of a partition that was unavailable.
+	// unknownEnd is a cursor's placeholder for the end offset of a partition that was unavailable.
 	unknownEnd = math.MaxInt64
-	// A search stops reading after scanBytes or scanTime. Without one, a page may take browseFactor times as much.
+	// A search stops reading after scanBytes or scanTime. An unfiltered page may use browseFactor times as much.
 	browseFactor = 4
 	scanBytes    = 32 << 20
 	scanTime     = time.Second
-	// decodeTime is how long one read decodes and evaluates records, whose cost their size does not tell.
+	// decodeTime bounds the time that one read spends decoding and evaluating records, since size does not predict that cost.
 	decodeTime = scanTime / 4
 )
 
-// blob is bytes of a record: Text if they are printable UTF-8, otherwise Base64. Size is that of the whole.
+// blob is a key or value for display: Text if it is printable UTF-8, otherwise Base64. Size is the untruncated length.
 type blob struct {
 	Text      *string `json:"text,omitempty"`
 	Base64    *string `json:"base64,omitempty"`
@@ -56,9 +56,8 @@ func blobOf(b []byte, limit int) *blob {
 		shown = shown[:len(shown)-1]
 	}
 	text := string(shown)
-	if utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool {
-		return unicode.IsControl(r) && r != '\n' && r != '\t' && r != '\r'
-	}) {
+	unprintable := func(r rune) bool { return unicode.IsControl(r) && r != '\n' && r != '\t' && r != '\r' }
+	if utf8.ValidString(text) && !strings.ContainsFunc(text, unprintable) {
 		out.Text = &text
 	} else {
 		out.Base64 = new(base64.StdEncoding.EncodeToString(shown))
@@ -81,7 +80,7 @@ type recordView struct {
 	Headers     []header `json:"headers"`
 	HeaderCount int      `json:"header_count"`
 	Transaction string   `json:"transaction,omitempty"`
-	// HeaderKeys has the names of all Headers if one of them is not UTF-8.
+	// HeaderKeys holds the base64 names of all Headers if any name is not UTF-8.
 	HeaderKeys []string `json:"header_keys_base64,omitempty"`
 
 	DecodedKey   *decoded `json:"decoded_key,omitempty"`
@@ -196,7 +195,8 @@ func (s *scan) page(q *recordQuery, backward bool) (out recordPage, err error) {
 	return out, cmp.Or(s.denied, q.err)
 }
 
-// setCursors counts no offsets of failed partitions, so that a client's loop ends. Missing names these.
+// setCursors sets both cursors and the number of offsets beyond each. Failed partitions, which Missing lists, are not
+// counted, so that a client's paging loop ends.
 func (out *recordPage) setCursors(p *pager, logs map[int32]position, unevaluated offsetSet) {
 	if !slices.ContainsFunc(p.lanes, func(l *lane) bool { return l.origin != unknownEnd }) {
 		return // the next request starts anew

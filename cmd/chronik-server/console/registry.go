@@ -50,7 +50,7 @@ func (c *call) registry() *schemaclient.Client {
 		rules, policy := im.Rules().ACLs, c.policy(im)
 		g.stale = !s.Node.View.Fresh(s.Node.Env.Clock.Monotonic(), access.MaxStaleness)
 		g.hidden = func(subject string) bool {
-			return !policy.Decide(rules, acl.Request{Principal: user, Host: bare(browser.Addr()).String(),
+			return !policy.Decide(rules, acl.Request{Principal: user, Host: canonicalAddr(browser.Addr()).String(),
 				Operation: acl.Describe, Resource: acl.Topic, Name: schemaapi.TopicOf(subject)}).Allowed
 		}
 	}
@@ -64,7 +64,7 @@ type registryGuard struct {
 	health     *dependency
 	checkLogin func() error
 	hidden     func(subject string) bool // nil if the user may see all
-	stale      bool                      // whether the ACLs are too old to go by
+	stale      bool                      // whether this node's ACLs are too stale to trust
 }
 
 func (g registryGuard) send(ctx context.Context, r schemaapi.Request) (schemaapi.Response, error) {
@@ -139,7 +139,8 @@ func (g registryGuard) uses(ctx context.Context, path string) (all []schemaapi.S
 	return slices.DeleteFunc(all, func(u schemaapi.SubjectVersion) bool { return g.hidden(u.Subject) }), err
 }
 
-// registryStatus never returns 401, which would end the user's session for a fault in the operator's credentials.
+// registryStatus maps a registry error to an HTTP status. It never returns 401, which would end the user's session for
+// a fault in the operator's credentials.
 func registryStatus(e *schemaapi.Error) int {
 	switch status := e.Code.Status(); {
 	case schemaclient.Unavailable(e):

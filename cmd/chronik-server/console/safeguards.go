@@ -15,7 +15,7 @@ import (
 // nodeReports holds the health reports of the brokers and dedicated controllers.
 type nodeReports struct {
 	byNode map[int32]*health.Report
-	// aclsOff has the brokers without an authorizer.
+	// aclsOff is true for the brokers without an authorizer.
 	aclsOff map[int32]bool
 	// complete is set if every member has answered.
 	complete bool
@@ -48,7 +48,7 @@ func (c *call) reports() nodeReports {
 	c.optional(parts)
 	for id, report := range out.byNode {
 		if report == nil {
-			c.lacks(fmt.Sprintf("the report of controller %d", id), errors.New("no broker reaches it"))
+			c.noteMissing(fmt.Sprintf("the report of controller %d", id), errors.New("no broker reaches it"))
 			delete(out.byNode, id)
 		}
 	}

@@ -26,7 +26,7 @@ const (
 	latest, earliest, latestTiered = -1, -2, -5
 )
 
-// position is how far a partition has been read. Transactions from stable on may still be open.
+// position is a scan's progress in a partition: the log start, next, last stable and end offsets.
 type position struct {
 	start, next, stable, end int64
 	failed                   bool
@@ -89,7 +89,7 @@ func (s *scan) fail(index int32, err error) {
 		s.denied = explained(err, "reading records needs Read on the topic")
 	}
 	s.parts[index].failed = true
-	s.c.lacks(fmt.Sprintf("partition %d", index), err)
+	s.c.noteMissing(fmt.Sprintf("partition %d", index), err)
 }
 
 func (s *scan) byLeader(indexes []int32) map[int32][]int32 {
@@ -106,7 +106,7 @@ func (s *scan) byLeader(indexes []int32) map[int32][]int32 {
 
 // offsets returns each partition's first offset at or after a timestamp.
 func (s *scan) offsets(timestamp int64) map[int32]int64 {
-	ctx, cancel := s.c.brief()
+	ctx, cancel := s.c.partContext()
 	defer cancel()
 	var mu sync.Mutex
 	var all sync.WaitGroup
@@ -149,36 +149,36 @@ func (s *scan) behind() (indexes []int32) {
 	return indexes
 }
 
-// record has the state of its transaction, if it is part of one.
+// record is a fetched record with its partition and the state of its transaction, if any.
 type record struct {
 	batch.Record
 	partition   int32
 	transaction string
 }
 
-// visitor gets each record. If it returns false, the record counts as unread and its partition gets no further in this
-// fetch.
+// visitor is called for each record. If it returns false, the record counts as unread, and this fetch stops reading its
+// partition.
 type visitor func(r *record) bool
 
-// fetch reads once from each leader. It reports whether another round can get further.
+// fetch reads once from each leader, and again with all the read memory after a large batch. It reports whether it made progress.
 func (s *scan) fetch(indexes []int32, visit visitor) (progressed bool) {
 	s.large = s.large || s.c.console.allowsLargeBatches(s.topic.Topic)
 	for {
-		if s.large && !s.c.alone && len(indexes) > 0 {
+		if s.large && !s.c.exclusive && len(indexes) > 0 {
 			if err := s.c.reserveAll(); err != nil {
 				s.denied = err
 				return false
 			}
 		}
 		progressed = s.fetchTiered(indexes, visit) || progressed
-		if !s.large || s.c.alone || len(indexes) == 0 {
+		if !s.large || s.c.exclusive || len(indexes) == 0 {
 			return progressed
 		}
 	}
 }
 
 func (s *scan) fetchRound(indexes []int32, visit visitor) (progressed bool) {
-	ctx, cancel := s.c.brief()
+	ctx, cancel := s.c.partContext()
 	defer cancel()
 	for leader, indexes := range s.byLeader(indexes) {
 		// Only read_committed tells which transactions were aborted, but it stops at the first open one.
@@ -258,8 +258,8 @@ func (s *scan) read(p *position, fetched kmsg.FetchResponseTopicPartition, commi
 		}
 		whole, err := s.readBatch(p, b, &r, visit)
 		if errors.Is(err, batch.ErrLargeRecord) {
-			if !s.c.alone {
-				s.bytes = 0 // so that the request gets to this batch again
+			if !s.c.exclusive {
+				s.bytes = 0 // so that the retry reaches this batch within scanBytes
 				return errLarge
 			}
 			return fmt.Errorf("a record needs more than %s of memory; read it with a Kafka client, or continue at "+
@@ -273,10 +273,10 @@ func (s *scan) read(p *position, fetched kmsg.FetchResponseTopicPartition, commi
 	return nil
 }
 
-// readBatch reports whether the visitor took all records.
+// readBatch visits a batch's records from p.next on, and reports whether the visitor accepted them all.
 func (s *scan) readBatch(p *position, b []byte, r *record, visit visitor) (bool, error) {
 	largest := s.c.largestRecord()
-	if (len(b) > responseBytes && !s.c.alone) || batch.WorkingMemory(b) > int64(largest) {
+	if (len(b) > responseBytes && !s.c.exclusive) || batch.WorkingMemory(b) > int64(largest) {
 		return false, batch.ErrLargeRecord
 	}
 	for decoded, err := range batch.RecordsUpTo(b, largest) {
@@ -298,7 +298,7 @@ func (s *scan) readBatch(p *position, b []byte, r *record, visit visitor) (bool,
 }
 
 func (r *record) size() int {
-	const overhead = 7 // of the smallest record, and more than that of a header
+	const overhead = 7 // the size of an empty record; also covers a header's framing
 	n := overhead + len(r.Key) + len(r.Value)
 	for _, h := range r.Headers {
 		n += overhead + len(h.Key) + len(h.Value)

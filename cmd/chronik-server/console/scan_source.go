@@ -20,7 +20,7 @@ func (s *scanSource) spent() bool {
 	return s.bytesLeft <= 0 || s.query.err != nil || time.Now().After(s.deadline)
 }
 
-// readWindows repeats its fetch for the partitions for which a response had no room.
+// readWindows implements recordSource. It fetches again for partitions that did not fit into a response.
 func (s *scanSource) readWindows(windows map[int32]*window, visit visitor) {
 	if s.query.decoder != nil {
 		visit = timeSliced(visit, decodeTime/time.Duration(len(windows)))
@@ -40,7 +40,7 @@ func (s *scanSource) readWindows(windows map[int32]*window, visit visitor) {
 	for len(waiting) > 0 {
 		if !fetch(waiting...) {
 			for _, index := range waiting {
-				if !fetch(index) && !s.parts[index].failed { // alone, it has room
+				if !fetch(index) && !s.parts[index].failed { // fetched alone, the partition cannot be crowded out
 					s.skipGap(index)
 				}
 			}
@@ -52,15 +52,15 @@ func (s *scanSource) readWindows(windows map[int32]*window, visit visitor) {
 			w.next = min(p.next, w.end)
 			return served
 		})
-		s.partitionBytes = min(2*s.partitionBytes, fetchBytes) // a response has only one batch that is larger
+		s.partitionBytes = min(2*s.partitionBytes, fetchBytes) // only one batch per response may exceed this limit
 	}
 }
 
 var errNoRecords = errors.New("its leader sent no records, perhaps for lack of memory; try again")
 
-// skipGap passes the offsets for which the leader is proven to have no batch. An empty response proves nothing.
+// skipGap skips the offsets for which the leader provably has no batch. An empty fetch response is no such proof.
 func (s *scan) skipGap(index int32) {
-	ctx, cancel := s.c.brief()
+	ctx, cancel := s.c.partContext()
 	defer cancel()
 	p := s.parts[index]
 	switch end, err := s.c.admin.Records.GapEnd(ctx, s.topic, index, p.next); {
@@ -73,7 +73,7 @@ func (s *scan) skipGap(index int32) {
 	}
 }
 
-// timeSliced ends a partition's read once its records have taken some time. Each partition gets at least one.
+// timeSliced wraps visit so that it stops a partition once that has used up its time. It visits at least one record of each.
 func timeSliced(visit visitor, each time.Duration) visitor {
 	spent := map[int32]time.Duration{}
 	return func(r *record) bool {

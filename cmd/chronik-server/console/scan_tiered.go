@@ -12,7 +12,7 @@ var errDownloading = errors.New("its records are still being read from the objec
 
 // fetchTiered is fetchRound, repeated while responses are empty because of downloads.
 func (s *scan) fetchTiered(indexes []int32, visit visitor) (progressed bool) {
-	ctx, cancel := s.c.brief()
+	ctx, cancel := s.c.partContext()
 	defer cancel()
 	s.received = false
 	for progressed = s.fetchRound(indexes, visit); !s.received; {

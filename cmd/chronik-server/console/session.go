@@ -25,7 +25,7 @@ const (
 	maxCredential = 1024
 )
 
-// The purposes of tickets. One does not open as the other.
+// Ticket purposes. A ticket sealed for one purpose cannot be opened for the other.
 const (
 	forRequests = "access"
 	forRenewal  = "renewal"
@@ -34,7 +34,7 @@ const (
 var errLoggedOut = refuse(http.StatusUnauthorized,
 	"log in, or send a user's password with Basic authentication, or an OAuth token")
 
-// session is whom a call acts as. It has no id if the request itself has the credential, or needs none.
+// session is the identity under which a call acts. id is empty if the request carries its own credential, or needs none.
 type session struct {
 	credential
 	id    string
@@ -44,12 +44,12 @@ type session struct {
 
 func (s *session) principal() string { return "User:" + cmp.Or(s.user, "ANONYMOUS") }
 
-// policy returns what decides about the call's user, with their groups, as on a listener.
+// policy returns the ACL policy for the call's user, including their groups, as a listener would build it.
 func (c *call) policy(im *cluster.Image) acl.Policy {
 	access := &c.console.Node.Config().Access
 	var claim acl.Claim
 	if c.session.mechanism == sasl.OAuthBearer {
-		// A listener has verified the token at the login. One that cannot be read lacks the claim.
+		// A listener verified the token at login. An unparsable token is treated as lacking the groups claim.
 		_, claims, _ := readToken(c.session.secret)
 		claim = acl.ReadClaim(claims, access.GroupsClaim)
 	}
@@ -120,7 +120,7 @@ func (c *call) authenticate() (err error) {
 
 type sessionView struct {
 	LoginRequired bool `json:"login_required"`
-	// Methods has "password" and "token", if a listener takes them, and "oidc" if that is set up.
+	// Methods lists "password" and "token" if a listener accepts them, and "oidc" if that is configured.
 	Methods []string `json:"login_methods"`
 	// User is empty unless the request has a valid token.
 	User        string `json:"user"`
@@ -146,7 +146,7 @@ func (c *call) getSession() (sessionView, error) {
 	if s, err := c.console.useSession(c.token(), forRequests); err == nil {
 		v.User, v.Local = s.user, s.local
 	}
-	if v.User != "" || !v.LoginRequired { // the id is part of what hides which users exist
+	if v.User != "" || !v.LoginRequired { // withheld before login: the cluster id helps to hide which users exist
 		v.ClusterName = cmp.Or(v.ClusterName, c.console.Node.View.Image().ClusterID)
 	}
 	return v, nil
@@ -183,7 +183,7 @@ func (c *call) logIn(in loginRequest) (out loginResult, err error) {
 	case in.OAuthToken != "":
 		s.credential, err = c.verifyToken(strings.TrimSpace(in.OAuthToken))
 	default:
-		stamp = ticket.PasswordStamp(c.console.Node.View.Image(), in.User) // first, so that a change meanwhile counts
+		stamp = ticket.PasswordStamp(c.console.Node.View.Image(), in.User) // read first, so a concurrent change ends the session
 		s.credential, err = c.verifyPassword(in.User, in.Password)
 	}
 	if err != nil {

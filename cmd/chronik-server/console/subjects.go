@@ -49,18 +49,20 @@ func namedTopic(subject string) string {
 	if at < 0 || at == len(name)-1 || strings.HasSuffix(name, ".proto") || strings.HasSuffix(name, ".json") {
 		return ""
 	}
-	if last := name[at+1:]; last == "key" || last == "value" || strings.Contains(last, ".") || ('A' <= last[0] && last[0] <= 'Z') {
+	last := name[at+1:]
+	isRecordName := strings.Contains(last, ".") || ('A' <= last[0] && last[0] <= 'Z')
+	if last == "key" || last == "value" || isRecordName {
 		return name[:at]
 	}
 	return ""
 }
 
-// topicFinder returns namedTopic for the topics that exist and that the user may describe.
+// topicFinder returns a function like namedTopic, limited to existing topics that the user may describe.
 func (c *call) topicFinder() func(subject string) string {
-	ctx, cancel := c.brief()
+	ctx, cancel := c.partContext()
 	defer cancel()
 	m, err := c.admin.Metadata(ctx)
-	c.lacks("topics", err)
+	c.noteMissing("topics", err)
 	return func(subject string) string { return m.Topics[namedTopic(subject)].Topic }
 }
 
@@ -85,8 +87,10 @@ func (c *call) listSubjects() (out subjectList, err error) {
 	if err != nil {
 		return out, err
 	}
-	rows, topicOf, turns := make([]subjectRow, len(page.Items)), c.topicFinder(), make(slots, registryCalls)
-	ctx, cancel := c.brief()
+	rows := make([]subjectRow, len(page.Items))
+	topicOf := c.topicFinder()
+	turns := make(slots, registryCalls)
+	ctx, cancel := c.partContext()
 	defer cancel()
 	var calls sync.WaitGroup
 	for i, s := range page.Items {
@@ -95,7 +99,7 @@ func (c *call) listSubjects() (out subjectList, err error) {
 		calls.Go(func() {
 			defer func() { <-turns }()
 			v, err := registry.Version(ctx, s.Name, schemaclient.Latest, deleted)
-			c.lacks("latest version", err)
+			c.noteMissing("latest version", err)
 			if err == nil {
 				rows[i].Type = string(v.Type)
 				rows[i].Version = v.Version
@@ -136,7 +140,7 @@ func (c *call) subjectVersion(parameter string) (s schemaapi.Schema, text string
 		return s, "", err
 	}
 	text, err = registry.Text(c.ctx, s)
-	c.lacks(fmt.Sprint("indentation, references and metadata in the text of version ", s.Version), err)
+	c.noteMissing(fmt.Sprint("indentation, references and metadata in the text of version ", s.Version), err)
 	return s, cmp.Or(text, s.Text), nil
 }
 
@@ -158,9 +162,9 @@ func (c *call) describeSubject() (out subjectDetail, err error) {
 		return out, err
 	}
 	out = subjectDetail{subjectRow: subjectRow{s.Subject, string(s.Type), s.Version, s.ID, c.topicFinder()(s.Subject)},
-		GUID: s.GUID, Schema: s.Text, Text: text, Versions: present(live),
-		Declared: present(s.References), Outside: c.console.Registry != nil,
-		Deleted: present(slices.DeleteFunc(all, func(v int32) bool { return slices.Contains(live, v) }))}
+		GUID: s.GUID, Schema: s.Text, Text: text, Versions: nonNil(live),
+		Declared: nonNil(s.References), Outside: c.console.Registry != nil,
+		Deleted: nonNil(slices.DeleteFunc(all, func(v int32) bool { return slices.Contains(live, v) }))}
 	scope, _ := schemaapi.SplitSubject(s.Subject)
 	for _, ref := range s.References {
 		out.References = append(out.References,
@@ -178,7 +182,9 @@ func (c *call) describeSubject() (out subjectDetail, err error) {
 			}
 			return err
 		}})
-	out.References, out.ReferencedBy, out.partial = present(out.References), present(out.ReferencedBy), c.partial()
+	out.References = nonNil(out.References)
+	out.ReferencedBy = nonNil(out.ReferencedBy)
+	out.partial = c.partial()
 	return out, nil
 }
 
@@ -222,7 +228,7 @@ func (c *call) diffSubject() (out schemaDiff, err error) {
 	}
 	lines := schemaclient.Diff(before, after, diffContext)
 	if len(lines) > maxDiffLines {
-		c.lacks("the rest of the diff", fmt.Errorf("it has %d lines; use `chronik-server schema diff`", len(lines)))
+		c.noteMissing("the rest of the diff", fmt.Errorf("it has %d lines; use `chronik-server schema diff`", len(lines)))
 	}
 	return schemaDiff{base.Version, s.Version, lines[:min(len(lines), maxDiffLines)], c.partial()}, nil
 }

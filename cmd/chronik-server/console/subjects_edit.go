@@ -9,7 +9,8 @@ import (
 	"chronik/protocol/schemaclient"
 )
 
-// ownRegistry returns the registry for a change. An outside one would see the operator's rights, not the user's.
+// ownRegistry returns the cluster's registry for a write. It fails with an external one, which would apply the
+// operator's rights instead of the user's.
 func (c *call) ownRegistry() (*schemaclient.Client, error) {
 	if c.console.Registry != nil {
 		return nil, refuse(http.StatusForbidden, "the console only reads the registry of --console-registry; "+
@@ -71,10 +72,10 @@ func (c *call) deleteSubject() (out deletedVersions, err error) {
 		return out, invalid("invalid permanent %q; use true or false", permanent)
 	}
 	deleted, err := registry.Delete(c.ctx, name, int32(version), permanent == "true")
-	return deletedVersions{present(deleted)}, err
+	return deletedVersions{nonNil(deleted)}, err
 }
 
-// subjectConfig has what applies to a subject or the registry. The own values are "" if they are inherited.
+// subjectConfig is the effective config of a subject or the registry. The Own fields are "" if the value is inherited.
 type subjectConfig struct {
 	Compatibility    definition.Level `json:"compatibility"`
 	OwnCompatibility definition.Level `json:"own_compatibility"`
@@ -95,7 +96,7 @@ func (c *call) getSubjectConfig() (subjectConfig, error) {
 	return subjectConfig{config.Level, own.Level, mode, ownMode}, cmp.Or(err1, err2, err3, err4)
 }
 
-// subjectChange sets one of its fields, since the registry cannot change both at once. "" inherits again.
+// subjectChange must set exactly one field, since the registry cannot change both at once. "" restores the inherited value.
 type subjectChange struct {
 	Compatibility *definition.Level `json:"compatibility,omitempty"`
 	Mode          *schemaapi.Mode   `json:"mode,omitempty"`
@@ -119,7 +120,8 @@ func (c *call) configureSubject(in subjectChange) (done, error) {
 	return done{}, err
 }
 
-// inheritCompatibility can only delete the whole config, so it refuses if that has more than the console shows.
+// inheritCompatibility removes the compatibility override. The registry can only delete a whole config, so this refuses
+// if the config contains other settings.
 func (c *call) inheritCompatibility(registry *schemaclient.Client, name string) error {
 	own, err := registry.OwnConfig(c.ctx, name)
 	if err != nil || own.Level == "" {

@@ -16,8 +16,8 @@ func (c *call) topicTables() (topicTables, error) {
 	if err != nil {
 		return topicTables{}, err
 	}
-	// The node that answered names the address at which this console reached it, which may be a loopback address.
-	// A proxy need not pass on the catalog.
+	// The catalog URL names the address at which the console reached the node, possibly a loopback address. Use the
+	// browser's Host instead, except behind a proxy, which may not forward the catalog's path.
 	if c.console.Settings.ConsoleURL == "" && !c.console.namesUpstream(c.r.Host) {
 		scheme := "http"
 		if c.r.TLS != nil {

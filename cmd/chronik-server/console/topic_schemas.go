@@ -31,7 +31,7 @@ func (c *call) sampleSchemas() (out schemaSample, err error) {
 	partition := c.query("partition")
 	if t := c.console.Node.View.Image().Topics[c.r.PathValue("topic")]; partition == "" && t != nil && t.Partition(maxBrowsed) != nil {
 		partition = "0"
-		c.lacks("schemas outside partition 0", fmt.Errorf("the topic has more than %d partitions", maxBrowsed))
+		c.noteMissing("schemas outside partition 0", fmt.Errorf("the topic has more than %d partitions", maxBrowsed))
 	}
 	s, err := c.newScan(partition)
 	if err == nil {
@@ -49,14 +49,14 @@ func (c *call) sampleSchemas() (out schemaSample, err error) {
 		out.count(recordview.KeyPart, r.DecodedKey)
 		out.count(recordview.ValuePart, r.DecodedValue)
 	}
-	ctx, cancel := c.brief()
+	ctx, cancel := c.partContext()
 	defer cancel()
 	for i, use := range out.Schemas {
 		subjects, err := c.subjectsOf(ctx, use)
 		if !schemaclient.Is(err, schemaapi.SchemaNotFound) {
-			c.lacks("subjects", err)
+			c.noteMissing("subjects", err)
 		}
-		out.Schemas[i].Subjects = present(subjects)
+		out.Schemas[i].Subjects = nonNil(subjects)
 	}
 	out.partial = c.partial()
 	return out, nil
@@ -105,13 +105,13 @@ func (c *call) listViolations() (out violationList, err error) {
 		return out, err
 	}
 	for _, node := range found.Unanswered {
-		c.lacks(fmt.Sprint("violations on node ", node), errors.New("it does not answer"))
+		c.noteMissing(fmt.Sprint("violations on node ", node), errors.New("it does not answer"))
 	}
 	rows, err := listOf(c, found.Violations.Violations, nil)
 	return violationList{rows, found.Mode, found.SinceMs, found.Unlisted}, err
 }
 
-// encoder returns nil unless the request names a subject for the key or the value.
+// encoder returns the encoder for the key or value, or nil if the request names no subject for it.
 func (c *call) encoder(part recordview.Part) (*recordview.Encoder, error) {
 	name, message := c.query(part.String()+"_schema"), c.query(part.String()+"_message")
 	if !c.r.URL.Query().Has(part.String()+"_schema") && message == "" {

@@ -48,7 +48,7 @@ func (c *call) listTopics() (out list[topicRow], err error) {
 	for _, t := range out.Items {
 		set.Add(t.Name, m.Topics[t.Name].Partitions.Numbers()...)
 	}
-	// Asking again after a refusal would only fill the list of denials.
+	// If no node answers this, skip the requests below: after a refusal they would only add to the list of denials.
 	found := c.inspect("sizes and rates", c.online(), inspection{Traffic: set.Topics()})
 	out.partial = c.partial()
 	if len(found) == 0 {
@@ -87,8 +87,8 @@ func (c *call) addRecords(topics kadm.TopicDetails, rows []topicRow) {
 	}
 }
 
-// describeTopic has the size only on request. Whoever may describe a topic learns that it is a mirror, which explains
-// why it refuses writes; the link's name needs the right to see links.
+// describeTopic summarizes a topic, including its size only on request. Anyone who may describe a topic learns that it
+// is a mirror, which explains why it refuses writes; seeing the link's name requires the right to see links.
 func (c *call) describeTopic() (admin.Topic, error) {
 	t, err := c.topic()
 	if err != nil {
@@ -106,7 +106,7 @@ func (c *call) describeTopic() (admin.Topic, error) {
 	return out, nil
 }
 
-// leadersCounted reports whether every node that takes a topic's records has said how many.
+// leadersCounted reports whether every leader of the topic's partitions has reported its traffic counter.
 func leadersCounted(t kadm.TopicDetail, found map[int32]findings) bool {
 	for _, p := range t.Partitions {
 		if _, ok := found[p.Leader].Traffic[t.Topic]; !ok && p.Leader >= 0 {
@@ -143,7 +143,7 @@ func (c *call) topicNamed(name string) (kadm.TopicDetail, error) {
 
 type partitionRow struct {
 	admin.Partition
-	// States has what each replica that answered says of itself.
+	// States holds the self-reported state of each replica that answered.
 	States []*replicaState `json:"states"`
 }
 
@@ -155,7 +155,7 @@ func (c *call) listPartitions() (out list[partitionRow], err error) {
 	var all []partitionRow
 	for _, p := range t.Partitions.Sorted() {
 		all = append(all, partitionRow{admin.Partition{Partition: p.Partition, Leader: p.Leader,
-			Replicas: present(p.Replicas), InSync: admin.InSync(p), StartOffset: -1, EndOffset: -1, SizeBytes: -1},
+			Replicas: nonNil(p.Replicas), InSync: admin.InSync(p), StartOffset: -1, EndOffset: -1, SizeBytes: -1},
 			[]*replicaState{}})
 	}
 	byOffset := strings.HasSuffix(c.sortField(), "_offset")

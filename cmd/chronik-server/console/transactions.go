@@ -19,24 +19,24 @@ type transactionRow struct {
 
 func (c *call) listTransactions() (out list[transactionRow], err error) {
 	c.online() // reports offline nodes as missing, since their transactions cannot be listed
-	ctx, cancel := c.brief()
+	ctx, cancel := c.partContext()
 	defer cancel()
 	open, err := c.admin.Transactions.ListOpen(ctx)
 	if open == nil {
 		return out, err
 	}
-	c.lacks("some transactions", err)
+	c.noteMissing("some transactions", err)
 	var all []transactionRow
 	for _, t := range open {
 		row := transactionRow{t, len(t.Partitions), max(0, c.console.now().Sub(*t.Started).Milliseconds())}
-		row.Partitions = present(t.Partitions[:min(len(t.Partitions), maxListedPartitions)])
+		row.Partitions = nonNil(t.Partitions[:min(len(t.Partitions), maxListedPartitions)])
 		all = append(all, row)
 	}
 	slices.SortStableFunc(all, func(a, b transactionRow) int { return a.Started.Compare(*b.Started) })
 	return listOf(c, all, func(t transactionRow) string { return t.ID })
 }
 
-// shownTransaction has fields of a transactionRow.
+// shownTransaction identifies the listed transaction that the user wants to abort.
 type shownTransaction struct {
 	ID      string    `json:"id"`
 	Started time.Time `json:"started"`

@@ -25,11 +25,11 @@ func parsePosition(text string) (admin.Position, error) {
 	return admin.Position{}, invalid("invalid position %q; use start, end, an offset, or a time like 2030-01-31T12:00:00Z", text)
 }
 
-// trimPlan moves the starts of partitions. Its TopicID keeps it from applying to a later topic of the same name.
+// trimPlan lists new log start offsets. TopicID keeps it from applying to a later topic of the same name.
 type trimPlan struct {
 	TopicID string        `json:"topic_id"`
 	Changes []shownChange `json:"changes"`
-	// CancelWaiting allows changes that reach records which are not due yet.
+	// CancelWaiting allows deleting delayed records that are not due yet.
 	CancelWaiting bool `json:"cancel_waiting,omitempty"`
 	// These are only for display; see admin.TrimPlan.
 	Bytes     int64 `json:"bytes,omitempty"`
@@ -84,7 +84,7 @@ func (c *call) trim(in trimPlan) (done, error) {
 	if len(shown) == 0 || len(starts) != len(shown) {
 		return done{}, invalid("the plan is empty, repeats a partition or names another topic; pass it as it was shown")
 	}
-	// Before is the start, since only the partitions' ends are needed.
+	// Plan a no-op trim, only to learn the partitions' current end offsets.
 	current, err := c.admin.Topics.PlanTrim(c.ctx,
 		admin.TrimRequest{Topic: name, Partitions: only, Before: admin.Start(), CancelWaiting: in.CancelWaiting})
 	if err != nil {

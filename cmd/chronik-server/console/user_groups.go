@@ -11,7 +11,7 @@ type memberList struct {
 	list[acl.Member]
 	// Supported is false until all nodes have a release with groups, and the cluster is upgraded.
 	Supported bool `json:"supported"`
-	// FromTokens says that tokens name further members, which cannot be listed.
+	// FromTokens is set if OAuth tokens can grant further memberships, which cannot be listed.
 	FromTokens bool `json:"from_tokens"`
 }
 
@@ -25,7 +25,7 @@ func (c *call) listMembers() (out memberList, err error) {
 	return out, err
 }
 
-// groupUsers has names without Group: and User:.
+// groupUsers names a group and users, without the "Group:" and "User:" prefixes.
 type groupUsers struct {
 	Group string   `json:"group"`
 	Users []string `json:"users"`

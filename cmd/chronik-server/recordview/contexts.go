@@ -10,7 +10,7 @@ import (
 	"chronik/protocol/schemaclient"
 )
 
-// namedContext returns the context that the user or the topic's config names, if either does.
+// namedContext returns the schema context that the user or the topic's config names, if either does.
 func (d *Decoder) namedContext(ctx context.Context, topic string) (scope string, named bool, err error) {
 	name := d.options.Context
 	if name == "default" { // as in the topic's config
@@ -18,13 +18,13 @@ func (d *Decoder) namedContext(ctx context.Context, topic string) (scope string,
 	}
 	if name == "" && d.options.TopicContext != nil {
 		if name, err = d.options.TopicContext(ctx, topic); err != nil {
-			return "", false, schemaclient.MarkUnavailable(err) // no fault of a record
+			return "", false, schemaclient.MarkUnavailable(err) // not the record's fault
 		}
 	}
 	return schemaclient.Context(name), name != "", nil
 }
 
-// ContextOf returns the context of an id in a topic's keys or values. Each context has its own ids.
+// ContextOf returns the schema context in which to look up an id from a topic's keys or values. Each context has its own ids.
 func (d *Decoder) ContextOf(ctx context.Context, topic string, p Part, id int32) (string, error) {
 	if scope, named, err := d.namedContext(ctx, topic); named || err != nil {
 		return scope, err

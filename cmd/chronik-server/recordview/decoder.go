@@ -31,13 +31,14 @@ type Options struct {
 	Timeout    time.Duration // of a schema's look-up; 0 means 5 seconds
 }
 
-// Decoder finds the schemas of records. It is for one goroutine and one user, whose rights have filled its cache.
+// Decoder looks up and caches the schemas of records. It must not be shared between goroutines, or between users, since
+// the cache reflects one user's rights.
 type Decoder struct {
 	registry *schemaclient.Client
 	options  Options
 	cache    map[schemaKey]entry
 	size     int   // of the cache: at most CacheBytes, or one entry
-	outage   entry // spares the look-ups of other schemas their timeouts
+	outage   entry // last registry outage; uncached look-ups fail fast until it expires
 }
 
 type schemaKey struct {
@@ -58,13 +59,15 @@ func (k schemaKey) String() string {
 type entry struct {
 	schema  *schema.Schema
 	err     error
-	expires time.Time // with err
+	expires time.Time // when a cached err expires
 	size    int
 }
 
 // NewDecoder returns a Decoder, which asks the registry only when a record needs it.
 func NewDecoder(registry *schemaclient.Client, o Options) *Decoder {
-	o.CacheBytes, o.MaxBytes, o.Timeout = cmp.Or(o.CacheBytes, 8<<20), cmp.Or(o.MaxBytes, 16<<20), cmp.Or(o.Timeout, 5*time.Second)
+	o.CacheBytes = cmp.Or(o.CacheBytes, 8<<20)
+	o.MaxBytes = cmp.Or(o.MaxBytes, 16<<20)
+	o.Timeout = cmp.Or(o.Timeout, 5*time.Second)
 	return &Decoder{registry: registry, options: o, cache: map[schemaKey]entry{}}
 }
 
@@ -113,7 +116,7 @@ func (d *Decoder) fetch(ctx context.Context, k schemaKey) (_ *schema.Schema, err
 	return d.registry.Parse(ctx, s)
 }
 
-// store evicts at random, which keeps some hits even if records cycle through more schemas than fit.
+// store caches an entry. It evicts at random, which keeps some hits even if records cycle through more schemas than fit.
 func (d *Decoder) store(k schemaKey, e entry) {
 	d.size += e.size - d.cache[k].size
 	d.cache[k] = e

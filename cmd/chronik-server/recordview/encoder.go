@@ -27,7 +27,7 @@ type Encoder struct {
 	indexes []int
 }
 
-// NewEncoder fetches a version. message names a Protobuf message; "" means the first.
+// NewEncoder returns an Encoder for a version of a subject. message names a Protobuf message; "" means the first.
 func NewEncoder(ctx context.Context, registry *schemaclient.Client, subject string, version int32, message string,
 ) (e *Encoder, err error) {
 	e = &Encoder{}
@@ -53,7 +53,7 @@ func NewEncoder(ctx context.Context, registry *schemaclient.Client, subject stri
 	return e, nil
 }
 
-// Encode returns the schema's id and the payload.
+// Encode converts JSON to the registry's wire format: a prefix with the schema id, then the payload.
 func (e *Encoder) Encode(text []byte) ([]byte, error) {
 	encode := e.parsed.Encode
 	if e.Standard {

@@ -55,7 +55,7 @@ func operandOf(r gjson.Result, times []schema.Time) operand {
 // evaluation is one run of an expression. After the first error, results are meaningless.
 type evaluation struct {
 	view      *View
-	keepBytes bool // a part that cannot be decoded is a string, and no error
+	keepBytes bool // yield an undecodable key or value as a string instead of failing
 	spent     int
 	err       error
 }
@@ -67,7 +67,7 @@ func (e *evaluation) fail(format string, args ...any) operand {
 	return nil
 }
 
-// charge reports whether the evaluation may continue.
+// charge counts cost against the budget, and reports whether the evaluation may continue.
 func (e *evaluation) charge(cost int) bool {
 	e.spent += cost
 	if e.spent > e.view.budget() && e.err == nil {
@@ -140,11 +140,12 @@ func (e *evaluation) part(p Part) operand {
 	return *known
 }
 
-// plain takes data without a schema for a string, unless it is a JSON object or array.
+// plain converts data without a schema to an operand: a document if it is a JSON object or array, otherwise a string.
 func plain(data []byte) operand {
 	text := bytes.TrimSpace(bytes.TrimPrefix(data, []byte(textfile.Mark)))
 	var compact bytes.Buffer
-	if len(text) > 0 && (text[0] == '{' || text[0] == '[') && utf8.Valid(text) && json.Compact(&compact, text) == nil {
+	looksLikeJSON := len(text) > 0 && (text[0] == '{' || text[0] == '[')
+	if looksLikeJSON && utf8.Valid(text) && json.Compact(&compact, text) == nil {
 		return operandOf(gjson.ParseBytes(compact.Bytes()), nil)
 	}
 	return string(data)
@@ -200,7 +201,7 @@ func (e *evaluation) member(of, name operand) operand {
 	return e.mismatch(fmt.Sprintf("an object with the field %.40q", e.format(name)), of)
 }
 
-// items charges for a pass over a list. Null has no items.
+// items returns a list's items, and charges for one pass over them. Null has no items.
 func (e *evaluation) items(x operand) []operand {
 	list, ok := e.open(x).([]operand)
 	if !ok && x != nil {
@@ -220,7 +221,7 @@ func (e *evaluation) truth(x operand) bool {
 	return b
 }
 
-// text charges a cost for each byte of a string.
+// text returns x, which must be a string, and charges cost for each byte.
 func (e *evaluation) text(x operand, cost int) string {
 	s, ok := x.(string)
 	if !ok {

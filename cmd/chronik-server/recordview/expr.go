@@ -31,8 +31,8 @@ var (
 
 // Expr is a compiled expression of expr-lang. It is safe for concurrent use.
 type Expr struct {
-	program *vm.Program
-	bare    bool // only a variable
+	program      *vm.Program
+	onlyVariable bool // the whole expression is one variable, such as value
 }
 
 // Compile parses an expression about a record.
@@ -54,7 +54,7 @@ func Compile(source string) (*Expr, error) {
 
 // evaluate runs the program, and converts its result within the same budget.
 func evaluate[T any](x *Expr, v *View, convert func(*evaluation, operand) T) (out T, err error) {
-	e := &evaluation{view: v, keepBytes: x.bare}
+	e := &evaluation{view: v, keepBytes: x.onlyVariable}
 	result, err := vm.Run(x.program, e)
 	if err == nil {
 		out = convert(e, result)
@@ -123,7 +123,7 @@ func (r *rewriter) refuse(format string, args ...any) ast.Node {
 	return &ast.NilNode{}
 }
 
-// call rewrites some arguments, and passes their results to an operation.
+// call returns a node that applies op to the rewritten arguments, and charges for one step.
 func (r *rewriter) call(op operation, args ...ast.Node) ast.Node {
 	name := strconv.Itoa(len(r.config.Functions))
 	r.config.Functions[name] = &builtin.Function{Name: name, Func: func(args ...any) (any, error) {

@@ -18,7 +18,7 @@ type operation func(e *evaluation, args []operand) operand
 
 func identity(_ *evaluation, a []operand) operand { return a[0] }
 
-// functions are not called for null, which stays null.
+// functions are the built-in functions of one argument. A null argument yields null without a call.
 var functions = map[string]func(*evaluation, operand) operand{
 	"abs":    func(e *evaluation, x operand) operand { return numberOf(new(big.Rat).Abs(e.rational(x))) },
 	"date":   parseDate,
@@ -31,7 +31,7 @@ var functions = map[string]func(*evaluation, operand) operand{
 	"upper":  func(e *evaluation, x operand) operand { return strings.ToUpper(e.text(x, writeCost)) },
 }
 
-// operator returns nil for one that is not supported.
+// operator returns the implementation of a binary operator, or nil if it is not supported.
 func operator(name string) operation {
 	switch name {
 	case "==", "!=":
@@ -60,7 +60,8 @@ func onStrings(test func(s, part string) bool) operation {
 	}
 }
 
-// matcher also returns the number of instructions, each of which may run for each byte.
+// matcher compiles a pattern for the matches operator. It also returns the estimated number of instructions, each of
+// which may run for each input byte.
 func matcher(pattern string) (operation, int, error) {
 	tree, err := syntax.Parse(pattern, syntax.Perl)
 	if err != nil {
@@ -87,7 +88,8 @@ func patternSize(re *syntax.Regexp) int {
 	return min(size, maxPattern+1)
 }
 
-// equal fails for a list or object beside a scalar: that is a mistake, such as a forgotten branch of an Avro union.
+// equal compares operands deeply. Comparing a list or object with a scalar fails the evaluation, since it indicates a
+// mistake such as a forgotten branch of an Avro union.
 func (e *evaluation) equal(a, b operand) bool {
 	if a == nil || b == nil || !e.charge(stepCost) {
 		return a == nil && b == nil

@@ -9,7 +9,7 @@ import (
 // maxSecondsBits covers any int64 of milliseconds. Package time overflows near the end of int64.
 const maxSecondsBits = 54
 
-// instant is a number that counts time since 1970, or since midnight. Beside a plain number it is just its count.
+// instant is a count of time units since 1970, or since midnight. When compared with a plain number, it acts as its count.
 type instant struct {
 	count number
 	unit  time.Duration
@@ -72,8 +72,8 @@ func unitOf(x operand) time.Duration {
 	return t.unit
 }
 
-// shift adds or subtracts. An instant moves by a number of its units, or by a time of day. The distance between two
-// is a plain number.
+// shift implements + and - for numbers and instants. An instant moves by a number of its units, or by a time of day.
+// The difference between two instants is a plain number.
 func (e *evaluation) shift(op string, a, b operand) operand {
 	a, b = e.align(a, b)
 	x := e.rational(a)
@@ -89,7 +89,7 @@ func (e *evaluation) shift(op string, a, b operand) operand {
 	return instant{count, unit}
 }
 
-// parseDate rounds down to whole milliseconds, as a record's timestamp does.
+// parseDate implements date(). It rounds down to whole milliseconds, the precision of a record's timestamp.
 func parseDate(e *evaluation, x operand) operand {
 	if t, ok := asInstant(x); ok {
 		millis := e.countIn(t, time.Millisecond)
@@ -98,7 +98,7 @@ func parseDate(e *evaluation, x operand) operand {
 	return e.mismatch("a date such as 2030-01-31 or 2030-01-31T12:00:00Z", x)
 }
 
-// formatTime takes a plain number for milliseconds. It prints as many places as the value needs: 3, 6 or 9.
+// formatTime implements time(). It treats a plain number as milliseconds, and prints 3, 6 or 9 decimal places as needed.
 func formatTime(e *evaluation, x operand) operand {
 	t, ok := asInstant(x)
 	if !ok && e.decimal(x) != nil {

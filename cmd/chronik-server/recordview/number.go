@@ -17,7 +17,7 @@ type number string
 
 func integer(n int64) number { return number(strconv.FormatInt(n, 10)) }
 
-// parseDecimal refuses other bases, and numbers that would be costly.
+// parseDecimal parses a decimal number exactly. It refuses other bases, and lengths or exponents beyond maxDigits.
 func parseDecimal(text string) (*big.Rat, bool) {
 	if len(text) > maxDigits || strings.Trim(text, "0123456789+-.eE") != "" {
 		return nil, false

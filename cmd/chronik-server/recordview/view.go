@@ -19,7 +19,7 @@ type Decoded struct {
 	Name  string          `json:"name,omitempty"`
 	JSON  json.RawMessage `json:"data,omitempty"`
 	Error string          `json:"error,omitempty"`
-	// Cause is Error for schemaclient.Unavailable.
+	// Cause is Error as an error value, for checks such as schemaclient.Unavailable.
 	Cause error `json:"-"`
 
 	times []schema.Time
@@ -70,7 +70,7 @@ func (v *View) Key() *Decoded { return v.Decode(KeyPart) }
 // Value is Decode for the value.
 func (v *View) Value() *Decoded { return v.Decode(ValuePart) }
 
-// Decode returns nil if the part is null or names no schema.
+// Decode returns the decoded key or value, or nil if it is null or names no schema.
 func (v *View) Decode(p Part) *Decoded {
 	if part := &v.parts[p]; !part.done && v.decoder != nil && p.Of(v.Record) != nil {
 		part.done, part.decoded = true, v.decode(p)
@@ -110,7 +110,9 @@ func (v *View) decode(p Part) *Decoded {
 		}
 	}
 	if err != nil {
-		d.JSON, d.Error, d.Cause = nil, err.Error(), err
+		d.JSON = nil
+		d.Error = err.Error()
+		d.Cause = err
 	}
 	return d
 }

@@ -41,7 +41,8 @@ var consumerOptions = []option{
 	{"skip-message-on-error", none, "skip records that cannot be deserialized"},
 }
 
-// consumer differs from admin.RecordService.Consume in that it follows patterns and topics that do not exist yet.
+// consumer implements kafka-console-consumer. Unlike admin.RecordService.Consume, it follows patterns and topics that
+// do not exist yet.
 type consumer struct {
 	*run
 	reader                  *admin.Consumer
@@ -51,7 +52,7 @@ type consumer struct {
 	printed, limit          int64
 
 	mu sync.Mutex // the group's callbacks run concurrently
-	// uncommitted has the record before the position of each partition.
+	// uncommitted maps each partition to the record just before the offset to commit.
 	uncommitted map[admin.TopicPartition]*kgo.Record
 }
 

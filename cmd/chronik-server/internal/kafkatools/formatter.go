@@ -11,7 +11,7 @@ import (
 
 const serialization = "org.apache.kafka.common.serialization."
 
-// integerSizes has the size of each deserializer's integer, or 0 if it prints the bytes.
+// integerSizes maps each deserializer to the width of its integer in bytes, or to 0 if it prints the bytes as they are.
 var integerSizes = map[string]int{serialization + "StringDeserializer": 0, serialization + "ShortDeserializer": 2,
 	serialization + "IntegerDeserializer": 4, serialization + "LongDeserializer": 8}
 

@@ -117,7 +117,7 @@ func (r *run) printTable(widths []int, rows [][]string) {
 	}
 }
 
-// filter returns whether an option's list admits a value.
+// filter returns a predicate for the values that an option lists. An empty list admits every value.
 func (a *arguments) filter(name, valid string) func(string) bool {
 	listed := commaList(strings.ToLower(a.text(name)))
 	for _, value := range listed {
@@ -235,10 +235,14 @@ func printState(ctx context.Context, r *run, g *admin.GroupDescription) error {
 	var failed error
 	if adm := kadm.NewClient(r.kafka); g.Type == "consumer" {
 		all, err := adm.DescribeConsumerGroups(ctx, g.Name)
-		assignor, node, failed = all[g.Name].AssignorName, all[g.Name].Coordinator, cmp.Or(err, all[g.Name].Err)
+		assignor = all[g.Name].AssignorName
+		node = all[g.Name].Coordinator
+		failed = cmp.Or(err, all[g.Name].Err)
 	} else {
 		all, err := adm.DescribeGroups(ctx, g.Name)
-		assignor, node, failed = all[g.Name].Protocol, all[g.Name].Coordinator, cmp.Or(err, all[g.Name].Err)
+		assignor = all[g.Name].Protocol
+		node = all[g.Name].Coordinator
+		failed = cmp.Or(err, all[g.Name].Err)
 	}
 	if failed != nil {
 		return failed

@@ -26,7 +26,7 @@ const (
 )
 
 type option struct {
-	names string // the name, and those of earlier versions of Kafka
+	names string // space-separated: the name, then aliases from earlier Kafka versions
 	arity arity
 	usage string
 }
@@ -44,11 +44,11 @@ func help(options []option) string {
 	return text.String()
 }
 
-// arguments is a command line. Its methods keep the first mistake in invalid, and return a placeholder.
+// arguments is a parsed command line. On a usage error, its methods return a placeholder; invalid keeps the first such error.
 type arguments struct {
-	values  map[string][]string
-	strays  int
-	invalid error
+	values      map[string][]string
+	positionals int
+	invalid     error
 }
 
 func (a *arguments) reject(format string, args ...any) {
@@ -72,7 +72,7 @@ func parse(options []option, args []string) *arguments {
 	a := &arguments{values: map[string][]string{}}
 	for i := 0; i < len(args) && a.invalid == nil; i++ {
 		if !strings.HasPrefix(args[i], "-") {
-			a.strays++
+			a.positionals++
 			continue
 		}
 		given, value, inline := strings.Cut(args[i], "=")
@@ -102,7 +102,7 @@ func parse(options []option, args []string) *arguments {
 func (a *arguments) has(name string) bool    { return a.values[name] != nil }
 func (a *arguments) text(name string) string { return cmp.Or(a.values[name]...) }
 
-// atMostOne returns the one of some options that was given, or "".
+// atMostOne returns which of the mutually exclusive options was given, or "".
 func (a *arguments) atMostOne(names ...string) string {
 	given := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !a.has(name) })
 	if len(given) > 1 {
@@ -186,7 +186,7 @@ type properties map[string]string
 
 func (p properties) on(key string) bool { return strings.EqualFold(strings.TrimSpace(p[key]), "true") }
 
-// properties returns those in the file that one option names, overridden by the KEY=VALUE pairs of another.
+// properties reads the properties file named by option file, and overrides it with the KEY=VALUE values of option pairs.
 func (a *arguments) properties(file, pairs string) properties {
 	p := properties{}
 	if a.has(file) {

@@ -20,7 +20,7 @@ var (
 	isoDuration  = regexp.MustCompile(`(?i)^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?$`)
 )
 
-// resetPosition returns the target. For one that is relative to the current offset, it is the lower bound.
+// resetPosition returns the position to reset to. For --shift-by and --to-current it returns the log start, as a lower bound.
 func resetPosition(a *arguments) admin.Position {
 	switch target := a.exactlyOne(resetTargets...); target {
 	case "to-latest":

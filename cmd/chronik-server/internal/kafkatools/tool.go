@@ -28,7 +28,7 @@ type Tool struct {
 	name    string
 	options []option
 	action  func(*run) error
-	// failure begins the line on standard output that reports an error. Without it, errors go to standard error.
+	// failure is the prefix with which errors are printed to standard output. If it is empty, they go to standard error.
 	failure string
 }
 
@@ -103,7 +103,7 @@ func (r *run) execute(t *Tool, args []string) error {
 	case r.has("version"):
 		r.printf("%s\n", version.Text())
 		return nil
-	case r.strays > 0:
+	case r.positionals > 0:
 		r.warnf("%s: ignoring arguments that belong to no option\n", t.name)
 	}
 	r.client = r.properties("command-config", "command-property")
@@ -124,8 +124,8 @@ func (r *run) warnf(format string, args ...any) {
 	_, _ = fmt.Fprintf(r.errOut, format, args...)
 }
 
-// connect returns the first mistake in the options, if there is one. Otherwise it waits up to wait for a broker, as
-// init containers expect.
+// connect creates the client and waits up to wait for a broker, as init containers expect. If the options had a usage
+// error, it returns that instead.
 func (r *run) connect(clientID string, wait time.Duration, opts ...kgo.Opt) error {
 	var servers []string
 	for _, server := range commaList(cmp.Or(r.text("bootstrap-server"), r.client["bootstrap.servers"])) {

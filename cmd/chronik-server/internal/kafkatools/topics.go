@@ -176,8 +176,9 @@ func describeTopic(ctx context.Context, r *run, t kadm.TopicDetail) error {
 		if p.Leader >= 0 {
 			leader = fmt.Sprint(p.Leader)
 		}
-		if (!filtered && !brief) || (unavailable && p.Leader < 0) || (underReplicated && len(p.ISR) < len(p.Replicas)) ||
-			(underMin && (p.Leader < 0 || len(p.ISR) < minISR)) || (atMin && len(p.ISR) == minISR) {
+		matchesHealth := (unavailable && p.Leader < 0) || (underReplicated && len(p.ISR) < len(p.Replicas))
+		matchesMinISR := (underMin && (p.Leader < 0 || len(p.ISR) < minISR)) || (atMin && len(p.ISR) == minISR)
+		if (!filtered && !brief) || matchesHealth || matchesMinISR {
 			r.printf("\tTopic: %s\tPartition: %d\tLeader: %s\tReplicas: %s\tIsr: %s\tElr: \tLastKnownElr: \n",
 				t.Topic, p.Partition, leader, joinIDs(p.Replicas), joinIDs(p.ISR))
 		}

@@ -23,7 +23,8 @@ var internalAPIs = []int16{4, 5, 6, 7, 52, 53, 54, 56, 58, 59, 62, 63, 67, 70, 7
 var javaNames = strings.NewReplacer("SASL", "Sasl", "ID", "Id", "ACL", "Acl", "SCRAM", "Scram",
 	"PartitionAssignments", "PartitionReassignments")
 
-// apiVersions fails at once without a broker, and succeeds if any answers, since health checks run it.
+// apiVersions implements kafka-broker-api-versions. Health checks run it, so it fails at once if no broker is
+// reachable, and succeeds if any broker answers.
 func apiVersions(r *run) error {
 	if err := r.connect("admin-1", 0); err != nil {
 		return err

@@ -27,7 +27,7 @@ func printListeners(w io.Writer, s *config.Settings) {
 	}
 }
 
-// securedBanner ends the banner of a node on which the commands that it otherwise suggests may be refused.
+// securedBanner ends the banner of a secured node, which might refuse the commands that the usual banner suggests.
 const securedBanner = "  Security:      managed by `chronik-server cluster secure`; connect with its client files\n" +
 	"Press Ctrl-C to stop. Acknowledged records are on disk.\n"
 

@@ -52,7 +52,7 @@ type Overrides []string
 func (o *Overrides) Set(v string) error { *o = append(*o, v); return nil }
 func (o *Overrides) String() string     { return "" }
 
-// logNotices logs what reading the settings has found.
+// logNotices logs the notices collected while loading the settings.
 func logNotices(log *slog.Logger, s *config.Settings) {
 	for _, n := range s.Notices {
 		log.LogAttrs(context.Background(), n.Level, n.Message, n.Attrs...)

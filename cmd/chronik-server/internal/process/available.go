@@ -19,7 +19,7 @@ func AvailableMemory() int64 {
 	return availableMemory(limitFrom(memlimit.FromSystem), limitFrom(memlimit.FromCgroup), os.DirFS("/"))
 }
 
-// availableMemory takes 0 for no limit.
+// availableMemory implements AvailableMemory. A machine or cgroup limit of 0 means unlimited.
 func availableMemory(machine, cgroup int64, root fs.FS) int64 {
 	room := int64(math.MaxInt64)
 	bound := func(limit, used int64) {

@@ -22,10 +22,10 @@ const timerSlack = time.Millisecond
 // the system's default, because this is the second execution or the user has set it, or if it cannot be
 // changed.
 func RelaxTimers() {
-	const systems = 50 * time.Microsecond
+	const defaultSlack = 50 * time.Microsecond
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	if now, err := unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0); err != nil || time.Duration(now) != systems {
+	if now, err := unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0); err != nil || time.Duration(now) != defaultSlack {
 		return
 	}
 	program, err := os.Executable()

@@ -77,7 +77,7 @@ func remove(r run) error {
 	if !permanent && len(live) > 0 {
 		how, chosen = "soft-delete", live
 	}
-	if r.version == schemaclient.Latest && len(chosen) > 0 { // another may become the latest during the question
+	if r.version == schemaclient.Latest && len(chosen) > 0 { // pin it: the latest may change during the prompt
 		r.version = slices.Max(chosen)
 	}
 	what, isLive := fmt.Sprintf("subject %q (%s)", r.subject, term.Plural(len(chosen), "version")), len(live) > 0

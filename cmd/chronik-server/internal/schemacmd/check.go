@@ -113,7 +113,7 @@ type topicCheck struct {
 	Name    string `json:"name"`
 	Part    string `json:"part"`
 	Records int64  `json:"records"`
-	Skipped int64  `json:"skipped"` // null, so that no schema is used
+	Skipped int64  `json:"skipped"` // null keys or values, which need no schema
 	Failed  int64  `json:"failed"`
 	// Complete is false if --max or an open transaction has ended the check.
 	Complete bool       `json:"complete"`
@@ -150,7 +150,7 @@ func (r run) checkTopic(d schema.Definition) (*topicCheck, error) {
 		Progress: func(scanned, total int64) { r.Progress.Update("%d of %d records checked", scanned, total) },
 		Notice: func(text string) {
 			c.Complete = false
-			where, _, _ := strings.Cut(text, ";") // its remedy is for consume
+			where, _, _ := strings.Cut(text, ";") // drop the advice, which is meant for `topic consume`
 			r.Note("%s", where)
 		}}
 	scope, _ := schemaapi.SplitSubject(r.subject)
@@ -167,7 +167,7 @@ func (r run) checkTopic(d schema.Definition) (*topicCheck, error) {
 	return c, err
 }
 
-// check returns an error only if there can be no verdict.
+// check tests whether reader can decode a record, and counts the result. It fails only if the registry is unavailable.
 func (c *topicCheck) check(reader *schema.Schema, v *recordview.View, part recordview.Part) error {
 	c.Records++
 	if part.Of(v.Record) == nil {

@@ -32,7 +32,7 @@ func configCommand() command.Command {
 	}
 }
 
-// wanted returns what the options set.
+// wanted returns the config and mode that the options request.
 func (r run) wanted() (c schemaapi.Config, mode schemaapi.Mode, err error) {
 	line := r.CLI
 	word := func(flag string) string { return strings.ToUpper(strings.ReplaceAll(line.String(flag), "-", "_")) }
@@ -90,7 +90,7 @@ func configure(r run) error {
 		return err
 	}
 	steps := []func() error{func() error { return r.changeMode(mode) }, func() error { return r.changeConfig(config) }}
-	if mode == schemaapi.ReadOnly || mode == schemaapi.ReadOnlyOverride { // these would refuse the config
+	if mode == schemaapi.ReadOnly || mode == schemaapi.ReadOnlyOverride { // change the config while it is still writable
 		slices.Reverse(steps)
 	}
 	for _, step := range steps {

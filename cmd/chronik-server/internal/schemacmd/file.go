@@ -56,7 +56,7 @@ func (r run) readFile(name string) (d schema.Definition, err error) {
 	return d, nil
 }
 
-// readInput leaves a blocked read behind at Ctrl-C.
+// readInput reads a file, or standard input for "-". On Ctrl-C it returns at once and abandons the blocked read.
 func (r run) readInput(name string) (_ []byte, err error) {
 	in := os.Stdin
 	if name != "-" {
@@ -79,7 +79,7 @@ func (r run) readInput(name string) (_ []byte, err error) {
 	}
 }
 
-// reference pins the latest version, which not every registry would do.
+// reference parses a --reference value. It resolves "latest" to a version number, which not every registry would do.
 func (r run) reference(text string) (ref schema.Reference, err error) {
 	name, target, _ := strings.Cut(text, "=")
 	ref.Subject, ref.Version, err = schemaclient.ParseSubjectVersion(target)
@@ -95,7 +95,7 @@ func (r run) reference(text string) (ref schema.Reference, err error) {
 	return ref, nil
 }
 
-// ParseFile finds the text and, unless it is given, the format.
+// ParseFile extracts the schema from a file's contents, and detects its format unless format is set.
 func ParseFile(name string, data []byte, format schema.Type) (d schema.Definition, err error) {
 	extension := strings.ToLower(filepath.Ext(name))
 	switch {
@@ -132,7 +132,7 @@ func ParseFile(name string, data []byte, format schema.Type) (d schema.Definitio
 	return d, term.Usage("it could be Avro or JSON Schema; add --type avro or --type json")
 }
 
-// formatOf returns "" unless only one format can be meant.
+// formatOf detects a schema's format from its content. It returns "" if the content is ambiguous.
 func formatOf(text string, fields map[string]json.RawMessage) schema.Type {
 	kind := strings.Trim(string(fields["type"]), `"`)
 	switch {

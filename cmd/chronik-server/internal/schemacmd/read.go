@@ -44,7 +44,8 @@ func rowOf(s schemaapi.Schema) versionRow {
 	return versionRow{s.Subject, s.Version, s.ID, s.GUID, s.Type, s.Deleted}
 }
 
-// fetch prefers a live version, and marks a deleted one even if the registry does not.
+// fetch returns a live version or, failing that and if deleted is set, a soft-deleted one. It sets Deleted even if the
+// registry does not.
 func (r run) fetch(subject string, version int32, deleted bool) (schemaapi.Schema, error) {
 	s, err := r.registry.Version(r.Ctx, subject, version, false)
 	if deleted && schemaclient.Is(err, schemaapi.SubjectNotFound, schemaapi.VersionNotFound) {
@@ -180,7 +181,7 @@ func diffCommand() command.Command {
 	}
 }
 
-// sides completes the arguments OLD and NEW.
+// sides returns the arguments OLD and NEW, with defaults for those omitted.
 func (r run) sides() ([]string, error) {
 	sides := r.CLI.Args().Tail()
 	switch len(sides) {

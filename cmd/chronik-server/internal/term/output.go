@@ -85,8 +85,8 @@ func WriteYAMLWithBlocks(w io.Writer, value any, key string) error {
 	return writeJSONAsYAML(w, value, key)
 }
 
-// useBlocks marks the texts under some keys that a block keeps exactly. Package yaml indents a block wrongly if it begins
-// with white space.
+// useBlocks selects literal block style for multi-line strings under the given keys, where that is lossless. Package
+// yaml indents a block wrongly if it begins with white space.
 func useBlocks(node *yaml.Node, keys []string) {
 	for i, child := range node.Content {
 		underKey := node.Kind == yaml.MappingNode && i%2 == 1 && slices.Contains(keys, node.Content[i-1].Value)
@@ -128,7 +128,7 @@ func yamlNode(d *json.Decoder) (*yaml.Node, error) {
 	return node, err
 }
 
-// plainInYAML reports whether no version of YAML takes a string for a number, a time or a boolean.
+// plainInYAML reports whether s can stay unquoted: no version of YAML parses it as a number, a time or a boolean.
 func plainInYAML(s string) bool {
 	return len(s) > 0 && unicode.IsLetter(rune(s[0])) &&
 		!strings.Contains(" y n yes no on off ", " "+strings.ToLower(s)+" ")
