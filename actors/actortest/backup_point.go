@@ -39,7 +39,7 @@ type point struct {
 type pointLog struct {
 	end     int64
 	records []batch.Record
-	open    []kafka.ProducerID // have a transaction without a marker
+	open    []kafka.ProducerID // producers whose transaction has no marker yet
 }
 
 func readPoint(ctx context.Context, s objectstore.Store, id string) (*point, error) {
@@ -57,7 +57,7 @@ func readPoint(ctx context.Context, s objectstore.Store, id string) (*point, err
 		names[t.ID], partitions = t.Name, partitions+int(t.Partitions)
 	}
 	err = m.EachPartition(ctx, s, func(row *restorepoint.Partition) (err error) {
-		if names[row.Topic] == "" { // it was deleted during the upload
+		if names[row.Topic] == "" { // the topic was deleted during the upload
 			return nil
 		}
 		p.logs[topicPartition{names[row.Topic], int32(row.Index)}], err = p.readLog(ctx, s, row)
@@ -150,7 +150,8 @@ func (p *point) offsets() (map[groupPartition]int64, error) {
 	return out, nil
 }
 
-// examineTransactions checks that a restored coordinator ends every open transaction, and as the catalog says.
+// examineTransactions checks that a restored coordinator would know every open transaction, and would commit exactly
+// those that the catalog lists as committing.
 func (p *point) examineTransactions() error {
 	known := map[kafka.ProducerID][]topicPartition{}
 	var committing []kafka.ProducerID

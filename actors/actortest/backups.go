@@ -15,7 +15,7 @@ import (
 	"chronik/actors/objectstore/restorepoint"
 )
 
-// followingGroup commits how far the consumers of the workload have read.
+// followingGroup is the group that commits the positions of the workload's consumers.
 const followingGroup = "following"
 
 // TakeBackups makes the cluster take, expire and sweep restore points all the time, on a store with faults. It must
@@ -34,7 +34,7 @@ func (c *Cluster) TakeBackups() {
 // Backups checks every restore point that has a manifest: that it is consistent when it appears, and that it stays
 // complete. A nil *Backups checks nothing.
 type Backups struct {
-	Points int // that were checked
+	Points int // number of points checked
 
 	w       *Workload
 	store   objectstore.Store
@@ -115,7 +115,8 @@ func (b *Backups) Verify() int {
 	return b.Points
 }
 
-// check examines the new points, and verifies the oldest one, whose objects are the next to be swept, or all.
+// check examines the contents of new points. Of those seen before, it verifies the oldest, whose objects are the next
+// to be swept, or every one if all is set.
 func (b *Backups) check(all bool) {
 	ctx := context.Background()
 	ids, err := restorepoint.IDs(ctx, b.store)
@@ -152,7 +153,7 @@ func (b *Backups) examine(ctx context.Context, id string) error {
 		return err
 	}
 	for at, offset := range offsets {
-		// Other groups make their offsets up.
+		// Other groups commit arbitrary offsets.
 		if log := p.logs[at.partition]; (at.group == followingGroup || at.group == copyGroup) && offset > log.end {
 			return fmt.Errorf("group %s is at offset %d of %v, which ends at %d", at.group, offset, at.partition, log.end)
 		}
@@ -204,7 +205,7 @@ func (b *Backups) examineTable(p *point) error {
 	return nil
 }
 
-// examineLedger checks that transactions are whole, and that the copier's offset goes with its copies.
+// examineLedger checks that transactions are atomic, and that the copier's committed offset matches the records it copied.
 func (b *Backups) examineLedger(p *point, copiedTo int64) error {
 	l, counts := b.w.ledger, map[*txn]int{}
 	for i := range int32(ledgerPartitions) {

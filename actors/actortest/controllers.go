@@ -34,7 +34,7 @@ func (c *Cluster) brokers() []*Node {
 	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n *Node) bool { return n.Settings.Role == config.ControllerOnly })
 }
 
-// candidates returns how many nodes may vote on the metadata.
+// candidates returns how many nodes are eligible as voters of the metadata quorum.
 func (c *Cluster) candidates() int {
 	return cmp.Or(len(c.Nodes)-len(c.brokers()), len(c.Nodes))
 }

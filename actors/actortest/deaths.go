@@ -13,7 +13,7 @@ import (
 	"chronik/wal"
 )
 
-// UseAutopilot gives nodes that start from now on the default mode, with short delays.
+// UseAutopilot enables the autopilot's default mode, with short delays, on nodes that start from now on.
 func (c *Cluster) UseAutopilot(deadTimeout time.Duration) {
 	for _, n := range c.Nodes {
 		delete(n.Settings.Kafka, "autopilot.mode")
@@ -32,7 +32,8 @@ func (c *Cluster) newestView() (newest *cluster.View) {
 	return newest
 }
 
-// Unhealed returns what still depends on a node that has left, or has fewer than three replicas; otherwise "".
+// Unhealed describes a Raft group that still includes a departed node or has fewer than three voters. It returns "" if
+// there is none.
 func (c *Cluster) Unhealed() string {
 	v := c.newestView()
 	if v == nil {

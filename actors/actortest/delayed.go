@@ -13,7 +13,7 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// delayedTopic keeps nothing by size, so that only the delay saves its records.
+// delayedTopic has retention.bytes=0, unless tables are enabled, so only the delivery delay keeps its records from deletion.
 const delayedTopic = "delayed"
 
 // clockLag is how long nodes may take to learn of another's clock, even amid faults.
@@ -25,12 +25,12 @@ type Delayed struct {
 	w      *Workload
 	client *Client
 	sent   map[int64]time.Duration // when each acknowledged offset was sent
-	end    int64                   // after the last of them
+	end    int64                   // offset after the last acknowledged record
 	next   int64
 	read   int
 }
 
-// WatchDelay returns nil unless the cluster's knobs have a delay.
+// WatchDelay starts a producer and a consumer on a delayed topic. It returns nil unless Knobs.Delay is set.
 func WatchDelay(w *Workload) *Delayed {
 	c := w.c
 	if c.Knobs.Delay == 0 {
@@ -92,7 +92,7 @@ func (d *Delayed) fetch() {
 }
 
 func (d *Delayed) take(p *kmsg.FetchResponseTopicPartition) {
-	if kerror.Code(p.ErrorCode) == kerror.OffsetOutOfRange { // or a follower is behind
+	if kerror.Code(p.ErrorCode) == kerror.OffsetOutOfRange { // the offset was deleted, or a follower is behind
 		d.skipDeleted()
 	}
 	for h, raw := range batch.Split(p.RecordBatches) {
@@ -121,7 +121,8 @@ func (d *Delayed) skipDeleted() {
 	})
 }
 
-// check allows one exception: a leader that took over since a clock jumped may know the record only by its timestamp.
+// check fails the run if a record was read or deleted before its delay elapsed. There is one exception: a leader
+// elected after a clock jump may have only the record's timestamp to go by.
 func (d *Delayed) check(what string, offset int64, sent time.Duration, epoch kafka.LeaderEpoch) {
 	excused := d.c.jumped > 0 && d.c.jumped > sent-clockLag && epoch != d.epoch()
 	if waited := d.c.Now - sent; waited < d.c.Knobs.Delay && !excused {

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// executor runs the object store jobs of one life of a node as coroutines: a job runs only inside a step of the
-// world, and never beside an actor.
+// executor runs the object store jobs of one incarnation of a node as coroutines: a job runs only inside a simulation
+// step, and never concurrently with an actor.
 type executor struct {
 	node  *Node
 	life  uint64
@@ -24,7 +24,7 @@ type coroutine struct {
 
 type coroutineKey struct{}
 
-// killed unwinds a job whose node has crashed.
+// killed is the panic value that unwinds a job whose node has crashed.
 type killed struct{}
 
 func (e *executor) Start(ctx context.Context, job func(context.Context)) {
@@ -43,7 +43,7 @@ func (e *executor) Start(ctx context.Context, job func(context.Context)) {
 	})
 }
 
-// unwound handles the panic of a job. A planned crash goes on to resume.
+// unwound recovers a job's panic. It re-panics on a planned crash, which executor.resume handles.
 func (e *executor) unwound() {
 	switch r := recover().(type) {
 	case nil, killed:
@@ -63,7 +63,7 @@ func (e *executor) resume(c *coroutine) {
 	e.alive = slices.DeleteFunc(e.alive, func(other *coroutine) bool { return other == c })
 }
 
-// Sleep returns at once outside a job, as during a node's start.
+// Sleep suspends the calling job for d of simulated time. Outside a job, as during a node's start, it returns at once.
 func (e *executor) Sleep(ctx context.Context, d time.Duration) {
 	if c, ok := ctx.Value(coroutineKey{}).(*coroutine); ok && !c.yield(d) {
 		panic(killed{})

@@ -39,7 +39,7 @@ func (c *Cluster) UseTables() {
 	}
 }
 
-// expiring is a topic that keeps nothing, so that only its table's hold saves its records.
+// expiring is a topic with retention.bytes=0, so its records survive only while its table holds back retention.
 const expiring = "expiring"
 
 // Lake checks the tables of a simulation.
@@ -47,13 +47,13 @@ type Lake struct {
 	c       *Cluster
 	w       *Workload
 	client  *Client
-	acked   map[int64]string // of the topic expiring
+	acked   map[int64]string // acknowledged values of topic "expiring", by offset
 	sent    int
 	trimmed bool
 	seen    *cluster.Image
 }
 
-// WatchLake returns nil unless the cluster uses tables.
+// WatchLake starts checking the cluster's tables. It returns nil if the cluster uses none.
 func WatchLake(w *Workload) *Lake {
 	if w.c.Knobs.Tables == nil {
 		return nil
@@ -95,7 +95,8 @@ func (l *Lake) produce() {
 	})
 }
 
-// watch checks that one of each table's highest metadata files has the files of all its snapshots.
+// watch checks every second that each table's highest version has at least one metadata file whose snapshots reference
+// only existing files.
 func (l *Lake) watch() {
 	l.c.After(time.Second, l.watch)
 	store, byDir := l.c.Objects.At(ObjectStoreURL), map[string][]string{}
@@ -123,14 +124,14 @@ func (l *Lake) watch() {
 }
 
 func storedKeys(store objectstore.Store, prefix string) (keys []string) {
-	_ = objectstore.Walk(context.Background(), store, prefix, func(o objectstore.Object) error { // it has no faults
+	_ = objectstore.Walk(context.Background(), store, prefix, func(o objectstore.Object) error { // this store injects no faults
 		keys = append(keys, o.Key)
 		return nil
 	})
 	return keys
 }
 
-// namedFiles counts the files of a version's snapshots, and fails unless a sorted list has all of them.
+// namedFiles counts the files that a version's snapshots reference. It fails if one is missing from the sorted list present.
 func namedFiles(files tableFiles, metadata string, present []string) (count int, err error) {
 	t, err := iceberg.Open(files, metadata)
 	if err != nil {
@@ -189,7 +190,7 @@ func TableRows(store objectstore.Store, t *cluster.Table) (rows []datafiletest.R
 	return rows, nil
 }
 
-// Committed returns what a read_committed consumer gets. It goes by the markers alone.
+// Committed returns the records that a read_committed consumer gets, judging by the transaction markers alone.
 func (l Log) Committed() (records []batch.Record) {
 	open := map[kafka.ProducerID][]batch.Record{}
 	for _, raw := range l.Batches {
@@ -213,7 +214,7 @@ func (l Log) Committed() (records []batch.Record) {
 	return slices.DeleteFunc(records, func(r batch.Record) bool { return int64(r.Offset) < l.Start || int64(r.Offset) >= l.Stable })
 }
 
-// image returns the newest metadata. While no node runs, those are the last that it saw.
+// image returns the newest metadata image, or the last one seen while no node is running.
 func (l *Lake) image() *cluster.Image {
 	if v := l.c.newestView(); v != nil && v.Image().Index >= l.seen.Index {
 		l.seen = v.Image()
@@ -239,7 +240,7 @@ func (l *Lake) Verify(diskWasFull bool) (rows int) {
 	return rows
 }
 
-// every makes an expensive condition cheap to poll.
+// every wraps an expensive condition so that it is evaluated at most once per d, and is false in between.
 func (l *Lake) every(d time.Duration, holds func() bool) func() bool {
 	var next time.Duration
 	return func() bool {
@@ -251,7 +252,8 @@ func (l *Lake) every(d time.Duration, holds func() bool) func() bool {
 	}
 }
 
-// unswept names a table that has unused files, other than those whose Put took effect after it had failed.
+// unswept describes a table that still has unreferenced files, or returns "". It tolerates a few, because a failed Put
+// may take effect late.
 func (l *Lake) unswept() string {
 	store := l.c.Objects.At(ObjectStoreURL)
 	pins, err := new(restorepoint.TablePins).Read(context.Background(), store)
@@ -324,7 +326,8 @@ func (l *Lake) compare(t *cluster.Topic, log Log, rows map[int64]datafiletest.Ro
 	for _, r := range records {
 		row, found := rows[int64(r.Offset)]
 		typed := row.SchemaID != 0 && row.Value == nil
-		if !found || !bytes.Equal(row.Key, r.Key) || row.Timestamp != int64(r.Timestamp) || (!typed && !bytes.Equal(row.Value, r.Value)) {
+		sameKeyAndTime := found && bytes.Equal(row.Key, r.Key) && row.Timestamp == int64(r.Timestamp)
+		if !sameKeyAndTime || (!typed && !bytes.Equal(row.Value, r.Value)) {
 			return fmt.Errorf("offset %d is %q=%q, and its row %q=%q (%v)", r.Offset, r.Key, r.Value, row.Key, row.Value, found)
 		}
 	}
@@ -339,7 +342,7 @@ func (l *Lake) compare(t *cluster.Topic, log Log, rows map[int64]datafiletest.Ro
 			}
 		}
 	}
-	if mayMiss && len(rows) > 0 { // what went before the table's first commit is no gap
+	if mayMiss && len(rows) > 0 { // records deleted before the table's first commit do not count as a gap
 		first := slices.Min(slices.Collect(maps.Keys(rows)))
 		want = max(min(want, int64(len(rows))), want-first)
 	}

@@ -50,8 +50,8 @@ func (f *Faults) CheckLiveness(w *Workload, mayIsolate bool) {
 	f.Stop()
 }
 
-// awaitProgress runs until each kind of client has advanced, and returns "", or else what has not. With an isolated
-// node, only producers and consumers of partitions with a majority elsewhere must.
+// awaitProgress runs until each kind of client has advanced. It returns "" on success, or else describes the stall.
+// With an isolated node, only producers and consumers of partitions that have a majority without it must advance.
 func (w *Workload) awaitProgress(isolated *Node) (why string) {
 	commits, transactions := w.Commits(), w.Transactions()
 	var acked []int
@@ -95,7 +95,7 @@ func (w *Workload) mayNeed(without *Node, partition int) bool {
 	})
 }
 
-// hidden names a running node that another one takes for offline, or returns "".
+// hidden describes a running node that another node considers offline, or returns "".
 func (c *Cluster) hidden() string {
 	for _, n := range c.Nodes {
 		for _, other := range c.Nodes {

@@ -11,7 +11,7 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// setMaintenance sends the command through a node, if that runs. It may get lost.
+// setMaintenance proposes, through n if it is running, to change a node's maintenance mode. The command may get lost.
 func (n *Node) setMaintenance(of *Node, on bool) {
 	if n.Handle == nil || n.Handle.Node.Metadata() == nil {
 		return
@@ -38,8 +38,8 @@ func (f *Faults) toggleMaintenance() {
 	})
 }
 
-// releaseDead ends the maintenance of a dead node if doctor advises it. The others stay in it, so healing
-// must cope with that.
+// releaseDead takes a dead node out of maintenance if the doctor advises it. Other nodes stay in maintenance, and the
+// autopilot must restore redundancy regardless.
 func (f *Faults) releaseDead() {
 	via := f.node()
 	if via.View() == nil {

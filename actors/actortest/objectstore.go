@@ -28,7 +28,7 @@ type ObjectStores struct {
 	FaultRate float64
 	// Down is an outage: requests fail, some at once and some after a timeout.
 	Down bool
-	// Renewal is why the nodes cannot renew their credentials, or nil.
+	// Renewal, if set, is the error with which the nodes fail to renew their credentials.
 	Renewal error
 	// Before, if set, sees each request. If it returns an error, the request fails with it and has no effect.
 	Before func(node *Node, url string, op objectstore.Operation, key string) error
@@ -93,7 +93,8 @@ func (n *Node) endJobs() {
 	}
 }
 
-// objectClient returns Env.Objects for a new life. A node without a broker has nobody to check the prefix's owner.
+// objectClient returns Env.Objects for a new incarnation of the node. A node without a broker is treated as the
+// prefix's owner, since nothing would run the ownership check.
 func (n *Node) objectClient() *objectstore.Client {
 	if n.Settings.ObjectStore == "" {
 		return nil
@@ -160,7 +161,9 @@ func (s *simulatedStore) request(ctx context.Context, op objectstore.Operation, 
 		return err
 	}
 	s.all.Requests[op]++
-	w, fault, there := s.node.world, s.draw(), s.latency()
+	w := s.node.world
+	fault := s.draw()
+	there := s.latency()
 	w.mixString(key)
 	w.telling("node %d  object store: %v %s, fault %d", s.node.ID, op, key, fault)
 	if s.all.Before != nil {
@@ -198,7 +201,7 @@ func (s *simulatedStore) request(ctx context.Context, op objectstore.Operation, 
 	return result
 }
 
-// Put lets time pass in the middle of the body, so that its source can change or vanish, and may stop there.
+// Put pauses halfway through the body, so that its source can change or vanish meanwhile. A fault may abort it at that point.
 func (s *simulatedStore) Put(ctx context.Context, key string, size int64, body io.Reader) error {
 	if s.all.PutTime != nil {
 		s.jobs.Sleep(ctx, s.all.PutTime(key))
@@ -260,7 +263,7 @@ func (s *simulatedStore) List(ctx context.Context, prefix, after string) (object
 	var page objectstore.Page
 	err := s.request(ctx, objectstore.OpList, prefix, func(ctx context.Context, m *memstore.Memory) (err error) {
 		page, err = m.List(ctx, prefix, after)
-		// SeaweedFS skips a directory that is named as the start.
+		// Like SeaweedFS, skip the contents of a directory that is named as the start-after key.
 		page.Objects = slices.DeleteFunc(page.Objects, func(o objectstore.Object) bool {
 			return after != "" && strings.HasPrefix(o.Key, after+"/")
 		})

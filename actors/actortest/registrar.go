@@ -18,7 +18,7 @@ import (
 	"chronik/protocol/schemaapi"
 )
 
-// typedTopic has a record for most schemas, written after their registration: the schema's text.
+// typedTopic receives a record for most schemas after their registration. The record's value is the schema's text.
 const typedTopic = "typed"
 
 // Registrar is a few clients that register new schemas through any node, use them, and delete some. An id must never
@@ -27,8 +27,8 @@ type Registrar struct {
 	w     *Workload
 	think time.Duration
 	count int
-	named map[int32]string // all that were acknowledged
-	kept  map[int32]bool   // those that are not deleted
+	named map[int32]string // text of every acknowledged schema, by id
+	kept  map[int32]bool   // ids of the schemas that are never deleted
 }
 
 // NewRegistrar starts the clients. Each pauses for think between two schemas.
@@ -44,7 +44,7 @@ func NewRegistrar(w *Workload, think time.Duration) *Registrar {
 	return r
 }
 
-// askRegistry repeats a request until it gets a final answer. A text becomes the schema of its body.
+// askRegistry retries a registry request until it gets a final answer. It sends text as the body's "schema" field.
 func (c *Client) askRegistry(addr func() string, method, path, text string, then func(schemaapi.Schema, *schemaapi.Error)) {
 	req, _ := admincall.SchemaRegistry.Request(
 		schemaapi.Request{Method: method, Path: path, Body: fmt.Appendf(nil, `{"schema":%q}`, text)})
@@ -75,7 +75,7 @@ func (r *Registrar) register(client *Client) {
 	name, keep := fmt.Sprint("s", r.count), r.count%3 != 0
 	text, subject := fixedSchema(name), "/subjects/"+name
 	if keep {
-		subject = fmt.Sprint("/subjects/shared-", r.count/20) // so that checks race
+		subject = fmt.Sprint("/subjects/shared-", r.count/20) // shared, so that compatibility checks race
 	}
 	next := func() { r.w.c.After(r.think, func() { r.register(client) }) }
 	client.leader(typedTopic, 0, func(leader string) {

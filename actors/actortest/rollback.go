@@ -41,8 +41,8 @@ func (x *Rollbacker) copyDisk() {
 		n.Leave()
 		n.RollBack(old)
 		x.Rollbacks++
-		// Until a leader exposes it, the node votes with what it has forgotten. That is safe only if the others
-		// have everything, which they do after an election.
+		// Until a leader detects the rollback, the node votes on the basis of a log that lacks entries it had
+		// acknowledged. That is safe only if the other replicas hold every entry, as they do after an election.
 		c.After(time.Duration(5000+c.Rand.IntN(2000))*time.Millisecond, func() {
 			n.Return()
 			c.After(5*time.Second, func() { x.whenRedundant(x.copyDisk) })

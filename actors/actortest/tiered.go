@@ -41,7 +41,7 @@ func (c *Cluster) withStore(configs map[string]string) map[string]string {
 	return all
 }
 
-// storeOutage is a fault that accompanies some others.
+// storeOutage starts an object store outage on one call in ten, if the cluster uses tiering or tables.
 func (f *Faults) storeOutage() {
 	if (f.c.Knobs.Tier != nil || f.c.Knobs.Tables != nil) && f.c.Rand.IntN(10) == 0 {
 		f.c.Objects.Outage(f.between(500*time.Millisecond, 4*time.Second))
@@ -59,7 +59,7 @@ func (w *Workload) readFromStart() {
 	}
 }
 
-// tiered adds the records that a disk no longer has, but finds in the store by its own checkpoints.
+// tiered adds to x the records in the tiered objects that a disk's checkpoints reference, and checks them against any local copy.
 func (d *Disks) tiered(n *Node, report *verify.Report, x *copies) {
 	if d.c.Knobs.Tier == nil {
 		return
@@ -91,7 +91,7 @@ func (d *Disks) tiered(n *Node, report *verify.Report, x *copies) {
 	}
 }
 
-// EachTiered visits the verified batches of all objects of a state that end after an offset.
+// EachTiered verifies and visits the batches of every object in state that ends after offset from.
 func EachTiered(store objectstore.Store, state *tier.State, from int64, visit func(batch []byte)) error {
 	ctx := context.Background()
 	load := func(page remote.Object) ([]remote.Object, error) {

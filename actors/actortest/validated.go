@@ -73,7 +73,7 @@ func framed(id int32, payload string) []byte {
 	return append(schema.AppendPrefix(nil, schema.Avro, id, nil), payload...)
 }
 
-// validatedRequest has a batch for each value, all for the same partition.
+// validatedRequest builds a produce request with one batch per value, all for the same partition.
 func (c *Cluster) validatedRequest(producer *batch.Producer, values ...[]byte) *kmsg.ProduceRequest {
 	topic := kmsg.ProduceRequestTopic{Topic: validatedTopic}
 	for _, value := range values {

@@ -89,7 +89,7 @@ func (ca *Identity) Config(own *Identity) *tls.Config {
 	if own != nil {
 		pair := tls.Certificate{Certificate: [][]byte{own.Certificate.Raw}, PrivateKey: own.Key}
 		c.Certificates = []tls.Certificate{pair}
-		// Without this, a client keeps a certificate to itself that the server would not trust.
+		// Without this callback, a client withholds a certificate that the server would not trust.
 		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
 	}
 	return c

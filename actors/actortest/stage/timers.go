@@ -27,7 +27,7 @@ func (s *Stage) stop(t *timer) {
 	s.Pauses = slices.DeleteFunc(s.Pauses, func(d time.Duration) bool { return d == t.pause })
 }
 
-// Pass moves the time on, and fires the timers that are due. The actor then receives what timers and jobs have sent it.
+// Pass advances the clock and fires the timers that are due. The actor receives the messages that timers and jobs send it.
 func (s *Stage) Pass(to actor.Actor, d time.Duration) {
 	s.Passed += d
 	for {
@@ -44,7 +44,7 @@ func (s *Stage) Pass(to actor.Actor, d time.Duration) {
 	}
 }
 
-// inbox has what was sent to Self from outside the actor.
+// inbox queues the messages sent to Self from outside the actor.
 type inbox struct {
 	mu   sync.Mutex
 	mail []any

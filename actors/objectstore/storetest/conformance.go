@@ -42,7 +42,7 @@ type checker struct {
 	sizes Sizes
 }
 
-// Content returns n bytes that differ at each position.
+// Content returns n deterministic pseudo-random bytes.
 func Content(n int) []byte {
 	data := make([]byte, n)
 	_, _ = rand.NewChaCha8([32]byte{byte(n)}).Read(data) // never fails
@@ -81,8 +81,9 @@ func (c checker) roundTrip() {
 			c.want("stat", err, nil)
 			page, err := c.store.List(c.ctx, key, "")
 			c.want("list", err, nil)
-			if !bytes.Equal(got, data) || o.Key != key || o.Size != int64(n) || o.Modified.IsZero() ||
-				len(page.Objects) != 1 || page.Objects[0].Key != key || page.Objects[0].Size != o.Size {
+			statOK := o.Key == key && o.Size == int64(n) && !o.Modified.IsZero()
+			listOK := len(page.Objects) == 1 && page.Objects[0].Key == key && page.Objects[0].Size == o.Size
+			if !bytes.Equal(got, data) || !statOK || !listOK {
 				c.t.Fatalf("%s: got %d bytes, %+v, %+v", key, len(got), o, page)
 			}
 			c.want("delete", c.store.Delete(c.ctx, key), nil)
@@ -158,7 +159,7 @@ func (c checker) keys() {
 	c.want("list", err, objectstore.ErrInvalid)
 }
 
-// order has names that sort before and after a slash.
+// order checks the listing order, using names that sort before and after a slash.
 func (c checker) order() {
 	all := []string{"order/a-1", "order/a.1/x", "order/a/1", "order/a/2/x", "order/a0", "order/b/1", "orders/x"}
 	for _, key := range slices.Backward(all) {

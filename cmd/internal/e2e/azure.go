@@ -28,7 +28,7 @@ type Azurite struct {
 	Account, Endpoint string
 	// Other is the second account. It has the same key and container name.
 	Other *Azurite
-	// Client has nothing of the broker's code.
+	// Client accesses the container independently of the broker's code.
 	Client *container.Client
 }
 
@@ -42,7 +42,7 @@ func StartAzurite(t testing.TB) *Azurite {
 	}
 	dir, port := t.TempDir(), fmt.Sprint(FreePorts(t, 1)[0])
 	const accounts = AzureAccount + ":" + AzureKey + ";" + otherAccount + ":" + AzureKey
-	// The SDK names a newer version of the API than this Azurite, the last for Node.js 20.
+	// Skip the version check: the SDK requests a newer API than this Azurite, the last to run on Node.js 20, supports.
 	Start(t, "azurite", dir, []string{"HOME=" + dir, "AZURITE_ACCOUNTS=" + accounts}, "node", program,
 		"--blobHost", "127.0.0.1", "--blobPort", port, "--inMemoryPersistence", "--disableTelemetry", "--silent",
 		"--skipApiVersionCheck").WaitLine(t, "successfully listens", time.Minute)

@@ -54,8 +54,8 @@ func build(path string, flags []string) error {
 	return dependOnSources()
 }
 
-// dependOnSources lists the source directories. go test notes that, and does not reuse a cached result after
-// a change to code that the server has and the test does not import.
+// dependOnSources walks the source directories so that go test records them as inputs. A change to server code that the
+// test does not import then invalidates the cached result.
 func dependOnSources() error {
 	for _, dir := range []string{"actors", "cmd", "protocol", "raftnode", "wal"} {
 		err := filepath.WalkDir(filepath.Join(Root(), dir), func(_ string, _ fs.DirEntry, err error) error { return err })

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// StopAll ends all nodes as an operator does; each exits with 0 within 5 seconds.
+// StopAll sends SIGTERM to all nodes, and expects each to exit with 0 within 5 seconds.
 func (c *Cluster) StopAll(t testing.TB) {
 	t.Helper()
 	for _, n := range c.Nodes {
@@ -27,8 +27,9 @@ func (c *Cluster) StopAll(t testing.TB) {
 	}
 }
 
-// SameOnDisk compares what the stopped nodes have of a partition, record by record, up to the least high watermark and from
-// the first batch that all of them still have: each node removes segments at a time of its own, none before the log start.
+// SameOnDisk checks that the stopped nodes store the same batches of a partition, up to the lowest high watermark. It
+// starts at the first batch that all still have, since each node deletes segments below the log start on its own
+// schedule.
 func (c *Cluster) SameOnDisk(t testing.TB, partition string) {
 	t.Helper()
 	all := make([][]string, len(c.Nodes))
@@ -56,7 +57,7 @@ func (c *Cluster) SameOnDisk(t testing.TB, partition string) {
 	}
 }
 
-// firstOffset is that of a batch in a dump.
+// firstOffset parses the base offset from a batch's row in a dump.
 func firstOffset(t testing.TB, row string) (o int64) {
 	t.Helper()
 	if _, err := fmt.Sscanf(row, "batch %d-", &o); err != nil {
@@ -65,7 +66,7 @@ func firstOffset(t testing.TB, row string) (o int64) {
 	return o
 }
 
-// Stopped ends a node as an operator does.
+// Stopped sends SIGTERM to the node, and expects it to exit with 0 within 5 seconds.
 func (n *Node) Stopped(t testing.TB) {
 	t.Helper()
 	n.Signal(syscall.SIGTERM)
@@ -74,7 +75,7 @@ func (n *Node) Stopped(t testing.TB) {
 	}
 }
 
-// Agreed is Leaders, when all nodes say the same: each learns of a leader at its own time.
+// Agreed is like Leaders, but asks every node and fails unless they agree. Nodes learn of a new leader at different times.
 func (c *Cluster) Agreed(t testing.TB, topic string) (leaders, epochs, preferred map[int32]int32, err error) {
 	t.Helper()
 	for _, n := range c.Nodes {
@@ -92,6 +93,7 @@ func (c *Cluster) Agreed(t testing.TB, topic string) (leaders, epochs, preferred
 	return leaders, epochs, preferred, nil
 }
 
+// LeadersAt returns each partition's leader, leader epoch and preferred leader, as reported by one of addrs.
 func LeadersAt(t testing.TB, topic string, addrs ...string) (leaders, epochs, preferred map[int32]int32, err error) {
 	t.Helper()
 	cl := Client(t, addrs)
@@ -109,7 +111,9 @@ func LeadersAt(t testing.TB, topic string, addrs ...string) (leaders, epochs, pr
 	epochs = map[int32]int32{}
 	preferred = map[int32]int32{}
 	for _, p := range m.Topics[topic].Partitions {
-		leaders[p.Partition], epochs[p.Partition], preferred[p.Partition] = p.Leader, p.LeaderEpoch, p.Replicas[0]
+		leaders[p.Partition] = p.Leader
+		epochs[p.Partition] = p.LeaderEpoch
+		preferred[p.Partition] = p.Replicas[0]
 	}
 	return leaders, epochs, preferred, nil
 }

@@ -125,10 +125,10 @@ func (c CommandLine) CreateBackup() (p admincall.RestorePoint, stderr string) {
 	return p, r.Stderr
 }
 
-// declaration is what a destructive command prints to standard error.
+// declaration matches the notice that a destructive command prints to standard error.
 var declaration = regexp.MustCompile(`(?m)^about to .* in cluster \S+ at \S+\n`)
 
-// MachineChecks depend on the machine that runs the tests.
+// MachineChecks are the doctor's checks whose results depend on the test machine.
 const MachineChecks = "fsync,disk,descriptors"
 
 // Diagnosis returns an error unless the doctor exits with code, and has findings that contain each text.
@@ -146,7 +146,7 @@ func (c CommandLine) Diagnosis(code int, options string, texts ...string) error 
 	return nil
 }
 
-// Command runs `chronik-server cluster …` against some nodes; it must succeed and say all of some words.
+// Command runs `chronik-server cluster …`, and expects it to succeed and to print each of words.
 func (c *Cluster) Command(t testing.TB, args []string, words ...string) string {
 	t.Helper()
 	start := time.Now()
@@ -163,7 +163,7 @@ func (c *Cluster) Command(t testing.TB, args []string, words ...string) string {
 	return out
 }
 
-// RefusedCommand expects a refusal.
+// RefusedCommand is like Command, but expects the command to fail.
 func (c *Cluster) RefusedCommand(t *testing.T, args []string, words ...string) {
 	t.Helper()
 	Refused(t, append([]string{"cluster", "--bootstrap-server", c.Bootstrap()}, args...), words...)
@@ -178,7 +178,7 @@ func ServerCommand(t *testing.T, want string, args ...string) {
 	}
 }
 
-// Refused runs the server and expects it to refuse, saying all of some words.
+// Refused runs chronik-server, and expects it to fail and to print each of words.
 func Refused(t *testing.T, args []string, words ...string) {
 	t.Helper()
 	out, err := Run(t, 10*time.Second, "", Binary(t), args...)

@@ -19,7 +19,7 @@ const (
 // KafkaSource describes an Apache Kafka cluster that is tuned to start, fail over and compact quickly.
 type KafkaSource struct {
 	Version string // Kafka2, Kafka3, or "" for the release of testdata/java/pom.xml
-	Nodes   int    // 0 is 1
+	Nodes   int    // 0 means 1
 	// SecurePort adds a SASL_SSL listener to a single node.
 	SecurePort int
 	Properties []string
@@ -81,7 +81,7 @@ func sourceProperties(nodes int) []string {
 		fmt.Sprint("transaction.state.log.replication.factor=", nodes)}
 }
 
-// startZooKeeper does not wait, since brokers retry.
+// startZooKeeper starts ZooKeeper without waiting for it, since the brokers retry.
 func (s KafkaSource) startZooKeeper(t testing.TB, port int) {
 	dir := t.TempDir()
 	line := s.java(t, "org.apache.zookeeper.server.ZooKeeperServerMain", ConfigFile(t, "dataDir="+dir, "tickTime=1000",

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// AddBulk writes large batches to a second topic, at up to 12 MB/s, and keeps deleting the older ones. The log then
-// keeps its files, the load's own records stay in them, and they are drained again.
+// AddBulk writes large batches to a second topic, at up to 12 MB/s, and keeps deleting the older ones. This makes the
+// write-ahead log retain its files as storage (kept files), with the load's own records in them, and later drain them.
 func (l *Load) AddBulk(t testing.TB, replicas int16) {
 	t.Helper()
 	topic := l.Topic + "-bulk"

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// Within returns a context with the default timeout for a request.
 func Within(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), allow(t, 30*time.Second))
 	t.Cleanup(cancel)
@@ -28,7 +29,7 @@ func Expect(t *testing.T, what string, code int16, want *kerr.Error) {
 	}
 }
 
-// Beat848 sends the first ConsumerGroupHeartbeat of a member, until there is a coordinator.
+// Beat848 sends a member's first ConsumerGroupHeartbeat (KIP-848), retrying until a coordinator is available.
 func Beat848(t *testing.T, cl *kgo.Client, group, member string) *kmsg.ConsumerGroupHeartbeatResponse {
 	t.Helper()
 	req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
@@ -48,7 +49,7 @@ func Beat848(t *testing.T, cl *kgo.Client, group, member string) *kmsg.ConsumerG
 	return resp
 }
 
-// Pushed is a push of size bytes that begin no message of OpenTelemetry's.
+// Pushed sends a PushTelemetry request with size bytes of zeros, which is invalid OTLP, and returns the error code.
 func Pushed(t *testing.T, cl *kgo.Client, size int) int16 {
 	t.Helper()
 	sub, err := kmsg.NewPtrGetTelemetrySubscriptionsRequest().RequestWith(Within(t), cl)
@@ -65,7 +66,7 @@ func Pushed(t *testing.T, cl *kgo.Client, size int) int16 {
 	return resp.ErrorCode
 }
 
-// CommittedValues reads a topic to its end, as its readers of committed data see it.
+// CommittedValues reads a topic with read_committed, and returns its values once they include until.
 func CommittedValues(t *testing.T, addrs []string, topic string, until string) []string {
 	t.Helper()
 	cl := Client(t, addrs, kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))

@@ -73,7 +73,7 @@ func StartSeaweedFS(t testing.TB) *S3 {
 	return s
 }
 
-// Client returns a client that has nothing of the broker's code.
+// Client returns an S3 client that is independent of the broker's code.
 func (s *S3) Client(t testing.TB) *minio.Core {
 	t.Helper()
 	c, err := minio.NewCore(strings.TrimPrefix(s.Endpoint, "http://"), &minio.Options{Region: "us-east-1",
@@ -143,7 +143,7 @@ func (s *S3) Proxy(t testing.TB) *S3Proxy {
 	forward := &httputil.ReverseProxy{Transport: transport, ErrorLog: log.New(io.Discard, "", 0),
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.SetURL(target)
-			r.Out.Host = r.In.Host // it is signed
+			r.Out.Host = r.In.Host // the signature covers Host
 		}}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if p.admit(w, r) {

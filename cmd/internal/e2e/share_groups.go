@@ -58,7 +58,7 @@ func FromEarliestWith(t testing.TB, cl *kgo.Client, group string) {
 	}
 }
 
-// Sharer is a share consumer in this process: which offsets it was given.
+// Sharer is an in-process share consumer that counts the deliveries of each offset.
 type Sharer struct {
 	mu   sync.Mutex
 	Seen map[int64]int

@@ -19,7 +19,7 @@ func allow(t testing.TB, d time.Duration) time.Duration {
 	return max(2*d, time.Minute)
 }
 
-// ParallelUnlessTimed runs a test beside others, unless its times are judged.
+// ParallelUnlessTimed calls t.Parallel, unless the suite asserts on measured times.
 func ParallelUnlessTimed(t *testing.T) {
 	t.Helper()
 	if !suite.Timed(t) {

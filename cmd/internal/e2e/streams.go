@@ -15,8 +15,8 @@ func StartWordCount(t testing.TB, brokers, state string, settings ...string) *Pr
 	return StartProgram(t, "WordCount", append([]string{brokers, state, "lines", "counts"}, settings...)...)
 }
 
-// AwaitCounts reads topic counts as committed data until every word has its count, and expects of each word 1, 2, 3, … to the
-// last: nothing was counted twice, nothing was left out, and no aborted count was read.
+// AwaitCounts reads topic "counts" with read_committed until every word reaches its wanted count. Each word's counts
+// must run 1, 2, 3, …, which shows that nothing was counted twice or skipped, and that no aborted count was read.
 func AwaitCounts(t testing.TB, addrs []string, want map[string]int, timeout time.Duration) {
 	t.Helper()
 	cl := Client(t, addrs, kgo.ConsumeTopics("counts"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))

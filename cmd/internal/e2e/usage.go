@@ -73,7 +73,7 @@ func CPU(t testing.TB, pid int) int64 {
 	return u + s
 }
 
-// Resting waits until no partition replica of a node is ticked any more.
+// Resting waits until all partition replicas on the nodes are quiescent, and so no longer ticked.
 func Resting(t *testing.T, nodes ...*Node) {
 	t.Helper()
 	for _, n := range nodes {
@@ -86,15 +86,15 @@ func Resting(t *testing.T, nodes ...*Node) {
 	}
 }
 
-// Idle measures what nodes use over a while: percent of a core and bytes of resident memory of the worst one. More than limit percent
-// fail; the goal itself is held where nothing else runs: see task figures.
+// Idle measures idle nodes for a period, and returns the highest CPU use, in percent of a core, and resident memory, in
+// bytes. A node above limit percent fails the test. The actual target is checked on a quiet machine, by `task figures`.
 func Idle(t *testing.T, over time.Duration, limit float64, nodes ...*Node) (percent float64, resident int64) {
 	t.Helper()
 	before := make([]int64, len(nodes))
 	for i, n := range nodes {
 		before[i] = CPU(t, n.Cmd.Process.Pid)
 	}
-	<-time.After(over) // what is measured, not waited for
+	<-time.After(over) // the measurement period
 	for i, n := range nodes {
 		p, r := float64(CPU(t, n.Cmd.Process.Pid)-before[i])/over.Seconds(), RSS(t, n.Cmd.Process.Pid) // ticks are 10 ms
 		t.Logf("node %d: %.2f %% of a core, heap %d MB, resident %d MB", n.ID, p, Metric(t, n, "go_memstats_heap_inuse_bytes")/1e6, r/1e6)

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// withoutAdvice are the places whose commands are no remedies, or that are not part of the server.
+// withoutAdvice lists the paths exempt from checkAdvice: the commands they quote are not remedies, or they are not server code.
 var withoutAdvice = []string{"actors/node/health/remedy/", "actors/actortest/", "cmd/internal/e2e/", "cmd/internal/lint/", "cmd/mutants/",
 	// These show how a command is spelled.
 	"cmd/chronik-server/hints.go", "cmd/chronik-server/internal/datacmd/spellings.go",
@@ -22,7 +22,7 @@ var helpFields = []string{"Summary", "Details", "Example", "Doc", "doc"}
 var quotedCommand = regexp.MustCompile("(?:`|chronik-server )((?:(?:cluster|topic|group|transaction|schema|backup|link|" +
 	"user|acl|quota) [a-z][a-z-]*|repair|recover)(?: [^`\n|&#]*)?)(?:[`\n|&#]|$)")
 
-// reading matches the commands that change nothing. Any new one is taken to change something.
+// reading matches the read-only commands. Any other command is assumed to change something.
 var reading = regexp.MustCompile(`^\w+ (list|describe|status|health|doctor|autopilot|can-stop|what-if|add-node|why|` +
 	`violations|consume|verify|check|diff|get|config get|group list)\b`)
 
@@ -41,7 +41,7 @@ func changingCommands(text string) (commands []string) {
 	return commands
 }
 
-// checkAdvice reports the strings of a file that advise a command by themselves.
+// checkAdvice reports strings that advise a mutating command in free text instead of through package remedy.
 func (v *visitor) checkAdvice(f *ast.File, rel string) {
 	if v.test || slices.ContainsFunc(withoutAdvice, func(place string) bool { return strings.HasPrefix(rel, place) }) {
 		return

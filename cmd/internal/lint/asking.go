@@ -37,7 +37,7 @@ const (
 	forAnother = "the timer sends to another actor"
 )
 
-// checkAsking refuses a timer on the clock itself, and a metadata command that is sent rather than given to Box.Command.
+// checkAsking reports timers set directly on the clock, and metadata commands sent without Box.Command.
 func (v *visitor) checkAsking(f *ast.File, rel string) {
 	for place := range handMade {
 		if place == rel || inside(rel, place) {

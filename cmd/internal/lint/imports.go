@@ -17,8 +17,9 @@ var core = []string{
 	"metadata", "peerlink", "producerid", "raftgroup", "replica", "segmentio", "transaction", "walwriter",
 }
 
-// layer forbids the packages in users to depend on the actors in closed, even through others. They may use the leaves,
-// which have no actor and do not import the runtime. Each entry is a folder with all packages below it.
+// layer forbids the packages in users to depend, even transitively, on the actor packages in closed. They may import
+// leaves: packages that define no actor and do not import the runtime. Each entry is a folder with all packages below
+// it.
 type layer struct{ users, closed []string }
 
 // layers returns the rules for the given features. Package broker connects the features.
@@ -34,10 +35,10 @@ func layers(features []string) []layer {
 	}
 }
 
-// graph has the imports within the module, by folder and without tests.
+// graph is the module's internal import graph, by folder and without tests.
 type graph struct {
 	imports map[string][]string
-	actors  map[string]bool // the packages that are no leaves
+	actors  map[string]bool // packages that define an actor or import the runtime
 }
 
 func (g *graph) add(rel string, f *ast.File) {
@@ -73,7 +74,7 @@ func (g *graph) features() []string {
 	return slices.Sorted(maps.Keys(found))
 }
 
-// check returns, for each package that breaks a row of layers, a shortest chain of imports that does.
+// check returns a shortest offending import chain for each package that breaks a layering rule.
 func (g *graph) check() (bad []string) {
 	rows := layers(g.features())
 	for _, dir := range slices.Sorted(maps.Keys(g.imports)) {
@@ -113,7 +114,7 @@ func (g *graph) chain(from string, forbidden func(string) bool) []string {
 	return nil
 }
 
-// folderOf returns the folder that is dir or has it, or "".
+// folderOf returns the folder that equals or contains dir, or "".
 func folderOf(dir string, folders []string) string {
 	for _, f := range folders {
 		if inside(dir+"/", f) {

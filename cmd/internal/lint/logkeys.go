@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// logKeys lists, for the one key of a concept in structured logs, the synonyms that are not allowed.
+// logKeys maps each canonical structured log key to its forbidden synonyms.
 var logKeys = map[string]string{
 	"error":      "err why reason cause what text",
 	"peer":       "from by broker peer_id",
@@ -37,7 +37,7 @@ func (v *visitor) logCall(call *ast.CallExpr) {
 	if x, isName := method.X.(*ast.Ident); !ok || (isName && (x.Name == "t" || x.Name == "http")) {
 		return
 	}
-	if strings.HasPrefix(types.ExprString(method.X), "remedy.") { // a row also has a method With
+	if strings.HasPrefix(types.ExprString(method.X), "remedy.") { // remedies also have a With method
 		return
 	}
 	for i := first; i+1 < len(call.Args); i += 2 {

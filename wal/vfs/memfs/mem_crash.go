@@ -6,13 +6,12 @@ import (
 	"path"
 )
 
-// Crash returns the disk after a power failure. It has all synced data and directory entries, and of the
-// unsynced ones each 512-byte sector and each entry with probability p.
+// Crash returns the disk after a power failure. All synced data and directory entries survive. Each unsynced 512-byte
+// sector and each unsynced entry survives with probability p.
 func (m *Mem) Crash(rng *rand.Rand, p float64) *Mem { return m.crash(rng, p, false) }
 
-// crash implements Crash. With look, the result is only for reading, and shares the data of files that are
-// completely synced.
-func (m *Mem) crash(rng *rand.Rand, p float64, look bool) *Mem {
+// crash implements Crash. If readOnly is set, the result must not be written to: it shares the data of fully synced files.
+func (m *Mem) crash(rng *rand.Rand, p float64, readOnly bool) *Mem {
 	n := m.empty()
 	entries := make(map[string]*inode, len(m.files))
 	for _, f := range sortedNames(m.stable) {
@@ -29,7 +28,7 @@ func (m *Mem) crash(rng *rand.Rand, p float64, look bool) *Mem {
 	for _, f := range sortedNames(entries) {
 		old := entries[f]
 		n.dirs[path.Dir(f)] = true
-		if look && len(old.dirty) == 0 && len(old.data) >= len(old.stable) {
+		if readOnly && len(old.dirty) == 0 && len(old.data) >= len(old.stable) {
 			n.files[f] = &inode{data: old.stable, stable: old.stable}
 			n.stable[f] = n.files[f]
 			continue
@@ -57,7 +56,7 @@ func (m *Mem) crash(rng *rand.Rand, p float64, look bool) *Mem {
 	return n
 }
 
-// keepRenamed gives a durable file its new name if it would lose the old one: a rename never leaves it without any.
+// keepRenamed keeps renames atomic: a durable file that loses its old name in the crash survives under its new one.
 func (m *Mem) keepRenamed(entries map[string]*inode) {
 	for _, old := range sortedNames(m.stable) {
 		if entries[old] != nil {

@@ -4,7 +4,8 @@ import "chronik/wal/vfs"
 
 var _ vfs.Mapper = (*memFile)(nil)
 
-// A mapping of a simulated file shares its memory, so that changes show in what a simulated socket has not sent yet.
+// MapAll implements vfs.Mapper. The mapping shares the file's memory, so a later write also changes data that a
+// simulated socket has yet to send.
 
 func (f *memFile) MapAll(unmapped func()) (*vfs.Mapping, error) {
 	f.i.mappings++
