@@ -75,7 +75,7 @@ func (n *Node) Stopped(t testing.TB) {
 	}
 }
 
-// Agreed is like Leaders, but asks every node and fails unless they agree. Nodes learn of a new leader at different times.
+// Agreed is like LeadersAt, but asks every node and fails unless they agree. Nodes learn of a new leader at different times.
 func (c *Cluster) Agreed(t testing.TB, topic string) (leaders, epochs, preferred map[int32]int32, err error) {
 	t.Helper()
 	for _, n := range c.Nodes {
