@@ -5,6 +5,7 @@ package bench
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -29,7 +30,9 @@ const (
 	figureAcknowledged = "acknowledged per second"
 	ofChronik          = " of Chronik"
 
-	pairedMethod = "Five pairs of 5 s each. The ratio is the median of the pairs' ratios, with the lowest and highest."
+	pairedMethod  = "Five pairs of 5 s each."
+	ratioMethod   = "The ratio is the median of the pairs' ratios, with the lowest and highest."
+	releaseMethod = "Figures without a baseline were measured beside a second Chronik cluster under the same load."
 )
 
 // lastRelease is what sideRelease runs.
@@ -152,6 +155,7 @@ func (turn benchTurn) pairedLine(figure string) benchLine {
 		ours: sampleKey{turn.name, turn.side, figure + ofChronik}, baseline: sampleKey{turn.name, turn.side, figure}}
 	if turn.side == sideRelease {
 		l.baselineName = lastRelease.name
+		l.oldRelease = true
 	}
 	l.paired = true
 	return l
@@ -161,6 +165,12 @@ func (turn benchTurn) pairedLine(figure string) benchLine {
 // compares the latency.
 func pairedRow(name string, nodes int, method string, workloads []clientWorkload, baselines ...string) experiment {
 	e := experiment{name: name, nodes: nodes, paired: true, once: true, optional: nodes > 1, method: method + " " + pairedMethod}
+	if slices.Contains(baselines, sideKafka) {
+		e.method += " " + ratioMethod
+	}
+	if slices.Contains(baselines, sideRelease) {
+		e.method += " " + releaseMethod
+	}
 	for _, w := range workloads {
 		for _, side := range baselines {
 			turn := w.pairedTurn(side)

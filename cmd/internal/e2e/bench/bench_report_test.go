@@ -51,6 +51,7 @@ type benchLine struct {
 	ours, baseline sampleKey
 	plus           sampleKey // if set, it is added to the baseline, round by round
 	baselineName   string
+	oldRelease     bool // the baseline is an earlier release, so it is printed but not published
 	paired         bool
 	min, max       float64 // the goal; 0: none
 }
@@ -164,8 +165,25 @@ func verdictLines(results []benchResult) (text string) {
 	return text
 }
 
+// withoutOldReleases removes the comparisons with earlier releases. It keeps Chronik's own figure, unless another
+// line has it too.
+func withoutOldReleases(results []benchResult) (kept []benchResult) {
+	for _, r := range results {
+		if r.oldRelease {
+			sameFigure := func(other benchResult) bool { return other.what == r.what && !other.oldRelease }
+			if slices.ContainsFunc(results, sameFigure) {
+				continue
+			}
+			r.baseline = nil
+		}
+		kept = append(kept, r)
+	}
+	return kept
+}
+
 // section renders results for the manual. setup names the version and the machine.
 func (e experiment) section(results []benchResult, setup string) string {
+	results = withoutOldReleases(results)
 	header := []string{"Figure", "Chronik"}
 	if slices.ContainsFunc(results, func(r benchResult) bool { return r.baseline != nil }) {
 		header = append(header, "Baseline", "Ratio")
@@ -290,6 +308,20 @@ func TestBenchPairs(t *testing.T) {
 	want := "| a, p50 ms | 30.0 (10.0-40.0) | Kafka: 40.0 (20.0-80.0) | 0.50 (0.50-0.75) | at most 0.6 | met |\n"
 	if got := verdictLines(experiment{lines: []benchLine{l}}.results(all)); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
+func TestBenchOldReleases(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	t.Parallel()
+	l := benchTurn{name: "a", side: sideRelease}.pairedLine(figureP50)
+	e := experiment{lines: []benchLine{l}}
+	results := e.results(samples{l.ours: {10}, l.baseline: {20}})
+	if got := e.section(results, "X"); !strings.Contains(got, "| a, p50 ms | 10.0 |\n") {
+		t.Errorf("the manual must have only Chronik's own figure:\n%s", got)
+	}
+	if got := verdictLines(results); !strings.Contains(got, lastRelease.name+": 20.0 | 0.50 |") {
+		t.Errorf("the comparison is not printed:\n%s", got)
 	}
 }
 

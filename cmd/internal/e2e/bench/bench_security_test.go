@@ -87,7 +87,7 @@ func TestBenchSecurity(t *testing.T) {
 	old.Restart(t)
 	before, now := allocationsPerBatch(t, old), allocationsPerBatch(t, e2e.StartStandalone(t))
 	// Timers allocate too, so the counts are not whole numbers. Less than half an allocation more is none.
-	s.add(benchLine{what: "allocations per plaintext batch", baselineName: "Chronik 0.1.0", max: 1 + 0.5/before},
+	s.add(benchLine{what: "allocations per plaintext batch", baselineName: "Chronik 0.1.0", oldRelease: true, max: 1 + 0.5/before},
 		[]float64{now}, []float64{before})
 
 	e := experiment{name: "security", lines: s.lines, method: "Both brokers use SASL_SSL with SCRAM-SHA-512 and " +

@@ -83,7 +83,7 @@ func TestIdleReplicas(t *testing.T) {
 	if each := (max(bornSize, againSize) - empty) / 100_000; topics == 100 && (each > 6000 || max(born, again) >= 1) {
 		t.Errorf("100,000 idle replicas take %d bytes each, and %.2f %% of a core", each, max(born, again))
 	}
-	if topics == 10 && max(bornSize, againSize) > 150e6 { // the goal, 100 MB, is held where nothing else runs: see task figures
+	if topics == 10 && max(bornSize, againSize) > 150e6 { // the goal, 128 MB, is held where nothing else runs: see task figures
 		t.Errorf("10,000 idle replicas take %d MB", max(bornSize, againSize)/1e6)
 	}
 }
