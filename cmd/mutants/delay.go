@@ -5,7 +5,7 @@ var delayMutants = []mutant{
 	{"DELAY", "a jump of the clock releases waiting records", "actors/replica/delay.go",
 		"cmp.Or(first.clock, v.o.Node.Bounds().Early)", "v.o.Node.Bounds().Early", replicaTest("TestDelayIgnoresJumpsOfTheClock")},
 	{"DELAY", "compaction prefers a record that is not due", "actors/replica/clean.go",
-		"min(tableHold(v), v.delivery.hold())", "tableHold(v)", replicaTest("TestDelayHoldsCompaction")},
+		"min(v.firstNeeded(), v.delivery.hold())", "v.firstNeeded()", replicaTest("TestDelayHoldsCompaction")},
 	{"DELAY", "a search by time leaves a consumer without a position", "actors/replica/offsets.go",
 		"v.holdFor(m.Undelayed) < v.log.high:", "v.holdFor(m.Undelayed) < 0:", replicaTest("TestListOffsetsWhileRecordsWait")},
 	{"DELAY", "retention deletes a record that was just released", "actors/replica/delay_grace.go",

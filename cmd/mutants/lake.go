@@ -44,7 +44,7 @@ var lakeMutants = []mutant{
 	{"LAKE", "the old column of a split gets no values", columnsDir + "plan.go",
 		"if at != main {", "if at != main && isCopy {", []string{"./" + columnsDir}},
 	{"LAKE", "aborted records become rows", lakeDir + "convert.go",
-		"aborted := filter.Aborted(&h, raw)", "aborted := false", nil},
+		"aborted := filter.Aborted(&h, raw)", "aborted := false && filter.Aborted(&h, raw)", nil},
 	{"LAKE", "a batch is read from its start after a full file", lakeDir + "convert.go",
 		"case r.Offset < c.position.Next:", "case r.Offset < 0:", nil},
 	{"LAKE", "the sweep keeps only the current snapshot", lakeDir + "census.go",
@@ -86,5 +86,5 @@ var lakeMutants = []mutant{
 	{"LAKE", "an incomplete copy is adopted", lakeDir + "directory.go",
 		`if err == nil && missing != "" {`, `if err == nil && missing == "/" {`, lakeTests},
 	{"LAKE", "an outage of the registry makes rows bad", lakeDir + "lookup.go",
-		"		case err != nil:\n			l.outage =", "		case err != nil && e != nil:\n			l.outage =", lakeTests},
+		"\t\tcase err != nil:\n\t\t\tl.outage =", "\t\tcase err != nil && found.entry != nil:\n\t\t\tl.outage =", lakeTests},
 }

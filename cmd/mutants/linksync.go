@@ -12,7 +12,7 @@ var linkSyncMutants = []mutant{
 	{"SYNC", "another cluster gets requests", "actors/link/kafkaclient/handshake.go",
 		"case c.ClusterID() != \"\" && c.ClusterID() != *resp.ClusterID:", "case false:", []string{"-count=1 ./actors/link/kafkaclient"}},
 	{"SYNC", "a group in use takes copied offsets", "actors/group/offset_copies.go",
-		" || own && !pass.Reversed", " || own && false", []string{"-count=1 -run Copie ./actors/group"}},
+		"(own && !pass.Reversed)", "(own && false)", []string{"-count=1 -run Copie ./actors/group"}},
 	{"SYNC", "an offset is copied beyond the mirror's end", "actors/link/linksync/offsets.go",
 		"case o.Offset > int64(ends[o.Partition]):", "case false:", linkSyncTests},
 	{"SYNC", "unstable offsets are copied", "actors/link/linksync/offsets_source.go",

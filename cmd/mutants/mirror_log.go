@@ -25,7 +25,7 @@ var mirrorLogMutants = []mutant{
 		"expected && storedAs(&f.sent, &stored)", "expected && stored.raw != nil",
 		replicaTest("TestForwardedBatchWaitsForItsCopy")},
 	{"MIRROR", "a forwarded batch overtakes its producer's first", "actors/replica/mirror_writes.go",
-		"ContainsFunc(w.forwarded, first)", "ContainsFunc(w.forwarded[:0], first)", replicaTest("TestForwardingKeepsOrder")},
+		"ContainsFunc(w.forwarded, sameProducer)", "ContainsFunc(w.forwarded[:0], sameProducer)", replicaTest("TestForwardingKeepsOrder")},
 	{"MIRROR", "a promotion keeps producer ids that both clusters gave out", "actors/replica/mirror.go",
 		"c.ForgetBelow = m.ambiguousProducers(v)", "c.ForgetBelow = 0", replicaTest("TestProducerIDsFromBeforeTheLink")},
 	{"MIRROR", "an inherited producer may always skip sequences", "actors/replica/producers.go",

@@ -16,7 +16,7 @@ var storeMutants = []mutant{
 		"marked, err := onlyOwner(ctx, s, m.Cluster)\n	if err == nil",
 		"marked, err := true, error(nil)\n	if err == nil", storeClientTests},
 	{"store", "a body of the wrong size is stored", "actors/objectstore/store.go",
-		"r.read > r.size || err == io.EOF && r.read < r.size", "r.read > r.size", storeClientTests},
+		"r.read > r.size || (err == io.EOF && r.read < r.size)", "r.read > r.size", storeClientTests},
 	{"store", "a node uses a store that lacks the cluster's marker", "actors/objectstore/storeowner/owner.go",
 		"o.objects.SetOwned(err == nil)", "o.objects.SetOwned(true)", storeOwnerTests},
 	{"store", "an unmounted directory passes for an empty store", "actors/objectstore/backend/dir.go",

@@ -43,7 +43,7 @@ var operatorMutants = []mutant{
 	{"OPERATOR", "one node decides by its outdated metadata", "actors/metadata/guard.go",
 		"case beyond:", "case beyond && false:", operatorSeeds},
 	{"OPERATOR", "doctor advises removing one node of three", "actors/autopilot/availability/down_node.go",
-		"case s.cramped, c.needsVote(n):", "case false:", operatorSeeds},
+		"case s.noSpareNode, c.needsVote(n):", "case false:", operatorSeeds},
 	{"OPERATOR", "uploads do not name their era", "actors/objectstore/tiering/uploader.go",
 		"Era: task.Era,", "Era: 0,", operatorScripts},
 	{"OPERATOR", "an abandoned history replaces a survivor's records", "actors/objectstore/tiering/lineage.go",

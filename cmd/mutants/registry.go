@@ -33,7 +33,7 @@ var registryMutants = []mutant{
 	{"REGISTRY", "schemas are captured before the data", "actors/objectstore/backup/cut.go",
 		"{ return t.HoldsSchemas() }", "{ return false }", registryScenes},
 	{"REGISTRY", "the cache serves any user", "actors/registry/service.go",
-		" || !slices.ContainsFunc(item.readers, a.visible) || !a.mayRead(item.readers)", "", registryNodes},
+		"!slices.ContainsFunc(item.readers, a.visible) || !a.mayRead(item.readers)", "false && slices.ContainsFunc(item.readers, a.visible)", registryNodes},
 	{"REGISTRY", "a replaced password stays cached", "actors/access/auth/login_cache.go",
 		" || c.users != users", "", registryNodes},
 	{"REGISTRY", "normalize finds a version with other metadata", "actors/registry/candidate.go",

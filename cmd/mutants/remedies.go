@@ -8,7 +8,7 @@ var (
 // remedyMutants make advice destructive or futile.
 var remedyMutants = []mutant{
 	{"ADVICE", "a removal that leaves two replicas is advised", "actors/autopilot/availability/down_node.go",
-		"case s.cramped, c.needsVote(n):", "case c.needsVote(n):", adviceTests},
+		"case s.noSpareNode, c.needsVote(n):", "case c.needsVote(n):", adviceTests},
 	{"ADVICE", "a node without a quorum advises to replace disks", "actors/autopilot/availability/down_node.go",
 		"if !c.quorum {", "if false {", adviceTests},
 	{"ADVICE", "replacing the disk with the last copy counts as safe", "actors/autopilot/availability/down_node.go",

@@ -33,7 +33,7 @@ var restoreMutants = []mutant{
 	{"RESTORE", "a corrupt object is inherited", "actors/objectstore/tiering/inherit.go",
 		"_, err = v.index.ParseChunk(v.next, b)", "_, _ = v.index.ParseChunk(v.next, b)", restoreSimulation},
 	{"RESTORE", "restoring a topic needs no right to create it", "actors/api/admin.go",
-		"p == createTopic && grant.MayCreateTopic(name)", "p == createTopic",
+		"allowed = grant.MayCreateTopic(name)", "allowed = true",
 		[]string{"-count=1 -run TestRestoreTopicNeedsCreate ./actors/inprocess"}},
 	{"RESTORE", "the new node's retention deletes restored records", "actors/objectstore/restore/plan.go",
 		"len(overrides) > 0", "len(overrides) < 0", restoreScenes},
@@ -42,5 +42,5 @@ var restoreMutants = []mutant{
 	{"RESTORE", "a gap turns aborted records into committed ones", "actors/objectstore/restore/salvage.go",
 		"h.Transactional() && !open", "h.Transactional() && open", downloadTests},
 	{"RESTORE", "transactions without a coordinator stay open", "actors/objectstore/restore/download.go",
-		" || d.seed.EndsTransactions", "", []string{"-count=1 -run EndsTransactions ./actors/objectstore/restore"}},
+		" || (d.seed.EndsTransactions && !state.Mirrors())", " && !state.Mirrors()", []string{"-count=1 -run EndsTransactions ./actors/objectstore/restore"}},
 }

@@ -23,7 +23,7 @@ var tieringMutants = []mutant{
 	{"TIER", "a segment is uploaded before its abort markers are in segments", "actors/replica/tierleader/leader.go",
 		"first >= 0 && first < seg.NextOffset {", "first >= 0 && first < 0 {", tierTests},
 	{"TIER", "a leader with stale metadata turns tiering off", "actors/replica/tierleader/leader.go",
-		" || uint64(seen) <= s.MetaIndex {", " {", tierTests},
+		"uint64(seen) <= s.MetaIndex {", "false && uint64(seen) <= s.MetaIndex {", tierTests},
 	{"TIER", "a node without an object store deletes its segments", "actors/replica/tier_state.go",
 		"if s.Tier == nil || v.o.Node.Env.Objects == nil {", "if s.Tier == nil {", tierTests},
 	{"TIER", "uploads do not make room on a full disk", "actors/replica/flush.go",
