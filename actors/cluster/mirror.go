@@ -63,8 +63,8 @@ type Mirror struct {
 	// DeniesWrites and AllowsReads select the FenceACLs.
 	DeniesWrites bool `json:"DeniesWrites,omitempty"`
 	AllowsReads  bool `json:"AllowsReads,omitempty"`
-	// Cutover is set from Promoting on, unless the promotion only releases a write fence. A diverged topic stores the
-	// other cluster's cutover.
+	// Cutover holds each partition's end offset at the promotion; for a diverged topic, at the other cluster's promotion.
+	// It is nil before the state Promoting, and if the promotion only releases a write fence.
 	Cutover *Cutover `json:"Cutover,omitempty"`
 	// Stranded is a lower bound on the number of offsets that the source has beyond Cutover.
 	Stranded int64 `json:"Stranded,omitempty"`

@@ -41,8 +41,8 @@ type guard struct {
 	// assent remembers objectors. While they are down, changes are allowed, so that they can be replaced, but expiry
 	// waits.
 	assent *assent
-	// forked is set if the leader's side certainly has changes of its own: this leader has made one, or this follower
-	// has found one in a snapshot.
+	// forked is set if the outdated leader is known to have made new changes, so that both histories have entries
+	// of their own. A follower learns this from a snapshot.
 	forked bool
 }
 

@@ -60,7 +60,7 @@ func (s strays) adopt(c *message.ResolveStrays) error {
 		return errors.New("their topic was deleted")
 	}
 	for _, n := range sortedNodes(s.im) {
-		if !n.ControllerOnly && !slices.Contains(c.Asked, n.ID) { // it would delete a replica that is not listed
+		if !n.ControllerOnly && !slices.Contains(c.Asked, n.ID) { // an unasked node would later delete its unlisted replicas
 			return fmt.Errorf("node %d is down, and may have further replicas; start it, or remove it", n.ID)
 		}
 	}

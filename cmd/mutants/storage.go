@@ -10,7 +10,7 @@ var mappingTests = []string{"-count=1 -failfast -run Mapp|Queued ./wal/segment"}
 
 var completenessTests = []string{"-count=1 -run ompleteLogIs ./wal"}
 
-// storageMutants lose batches that segments have in the log's files, or keep space that they should give back.
+// storageMutants break corruption and divergence checks, repair, the sharing of WAL files, erasure and memory mapping.
 var storageMutants = []mutant{
 	{"STALE", "an older copy over a newer directory is accepted", "wal/outdated.go",
 		" && w.end.Gen >= head.Oldest", "", []string{"-count=1 -run ^TestSecondCopy ./wal"}},

@@ -233,7 +233,7 @@ type Ignored struct {
 // IgnoredTopicConfigs returns those of a topic's configs that have no effect, by name.
 func IgnoredTopicConfigs(configs map[string]string) []Ignored { return ignored(configs, findTopic) }
 
-// IgnoredBrokerConfigs returns those of some dynamic broker configs that have no effect, by name.
+// IgnoredBrokerConfigs returns the given dynamic broker configs that have no effect, sorted by name.
 func IgnoredBrokerConfigs(configs map[string]string) []Ignored { return ignored(configs, findBroker) }
 
 func ignored(configs map[string]string, lookup func(string) *row) (out []Ignored) {

@@ -57,7 +57,7 @@ func (s *Segments) Usage() Usage { return s.collector.usage }
 // Background reports whether Collect may have anything to do, now or later.
 func (s *Segments) Background() bool {
 	return s.journal != nil || s.reserved < s.wanted ||
-		len(s.catalog.files())+len(s.purge.waiting)+len(s.purge.expired)+len(s.purge.due) > 0
+		len(s.catalog.files())+len(s.purge.deletedGroups)+len(s.purge.removedSegments)+len(s.purge.due) > 0
 }
 
 // Collect does one step of the background work: it compacts the journal, and reclaims the space of kept files. now is

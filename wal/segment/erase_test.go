@@ -117,7 +117,7 @@ func TestRestartsNeitherDelayNorRepeatAPurge(t *testing.T) {
 		n.wait(t, 12) // less than the delay
 	}
 	n = n.restarted(t)
-	if p, names := &n.segs.purge, withRecord(t, disk); len(p.waiting)+len(p.expired)+len(names) > 0 {
+	if p, names := &n.segs.purge, withRecord(t, disk); len(p.deletedGroups)+len(p.removedSegments)+len(names) > 0 {
 		t.Errorf("the record is in %v, %+v", names, p)
 	}
 	disktest.Must(t, n.check())
@@ -248,10 +248,10 @@ func TestErasureWithoutRoomIsLeftToADrain(t *testing.T) {
 
 func TestRestartKeepsTheKindsOfPurgeApart(t *testing.T) {
 	t.Parallel()
-	before, after := purge{due: ranges{{3, 90}}, urgent: ranges{{70, 80}}, waiting: ranges{{95, 96}}}, purge{}
+	before, after := purge{due: ranges{{3, 90}}, urgent: ranges{{70, 80}}, deletedGroups: ranges{{95, 96}}}, purge{}
 	after.restore(before.writes()[1].Entries)
-	if !slices.Equal(after.waiting, ranges{{70, 80}, {95, 96}}) || !slices.Equal(after.expired, ranges{{3, 69}, {81, 90}}) ||
-		after.expiredFor < longestDelay {
+	if !slices.Equal(after.deletedGroups, ranges{{70, 80}, {95, 96}}) || !slices.Equal(after.removedSegments, ranges{{3, 69}, {81, 90}}) ||
+		after.segmentsWaited < longestDelay {
 		t.Errorf("%+v", after)
 	}
 }

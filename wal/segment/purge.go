@@ -30,15 +30,15 @@ const purgeTrailer = 6
 // purge remembers which of the log's files may have deleted records, until these are erased. That begins only after
 // a delay: often more is deleted soon.
 type purge struct {
-	waiting, expired   ranges        // still delayed: the files of deleted groups, and those of removed segments
-	due                ranges        // files whose delay has ended
-	urgent             ranges        // the due files of deleted groups
-	urgentTurn         bool          // urgent and other files alternate, so that neither kind starves
-	waited, expiredFor time.Duration // how long the oldest range in waiting and in expired has waited
-	seen, saved        time.Duration // when those durations were last updated, and last written to the journal
-	advanced           time.Duration // when erasing the due files last made progress
-	rest               time.Duration // no further expired ranges become due before this time
-	recorded           bool          // the journal has all ranges
+	deletedGroups, removedSegments ranges        // still delayed: the files of deleted groups, and those of removed segments
+	due                            ranges        // files whose delay has ended
+	urgent                         ranges        // the due files of deleted groups
+	urgentTurn                     bool          // urgent and other files alternate, so that neither kind starves
+	waited, segmentsWaited         time.Duration // how long the oldest range in each of the two delayed sets has waited
+	seen, saved                    time.Duration // when those durations were last updated, and last written to the journal
+	advanced                       time.Duration // when erasing the due files last made progress
+	rest                           time.Duration // no more of removedSegments becomes due before this time
+	recorded                       bool          // the journal has all ranges
 }
 
 // ranges is a set of WAL files, as sorted, disjoint ranges of file generations.
@@ -90,11 +90,11 @@ func (p *purge) erased(gen uint64) {
 // writes returns the journal writes that replace the purge record with the current state.
 func (p *purge) writes() []wal.Write {
 	record := []byte{journalVersion}
-	slow, waited := p.expired, p.expiredFor
+	slow, waited := p.removedSegments, p.segmentsWaited
 	if rest := p.due.except(p.urgent); len(rest) > 0 { // a restart continues their pass at once
 		slow, waited = slices.Concat(rest, slow), max(waited, longestDelay)
 	}
-	for _, g := range slices.Concat(p.urgent, p.waiting, slow) {
+	for _, g := range slices.Concat(p.urgent, p.deletedGroups, slow) {
 		record = le.AppendUint64(le.AppendUint64(record, g.first), g.last)
 	}
 	record = le.AppendUint32(le.AppendUint16(record, uint16(len(slow))), uint32(waited/time.Second))
@@ -110,12 +110,12 @@ func (p *purge) restore(records []wal.Entry) {
 		}
 		p.recorded = len(in.B) == purgeTrailer
 		soon := len(all) - int(in.U16())
-		p.expiredFor = time.Duration(in.U32()) * time.Second
+		p.segmentsWaited = time.Duration(in.U32()) * time.Second
 		for i, g := range all {
 			if i < soon {
-				p.waiting = p.waiting.with(g)
+				p.deletedGroups = p.deletedGroups.with(g)
 			} else {
-				p.expired = p.expired.with(g)
+				p.removedSegments = p.removedSegments.with(g)
 			}
 		}
 	}
@@ -126,17 +126,17 @@ func (s *Segments) notePurge(as []SegmentAppend) error {
 	if s.log == nil {
 		return nil
 	}
-	deletes, before := false, slices.Clone(s.purge.expired)
+	deletes, before := false, slices.Clone(s.purge.removedSegments)
 	for i := range as {
 		if a, p := &as[i], s.groups[as[i].Group]; a.Delete {
-			s.purge.waiting = s.withFilesOf(s.purge.waiting, a.Group)
+			s.purge.deletedGroups = s.withFilesOf(s.purge.deletedGroups, a.Group)
 			deletes = true
 			s.collector.changed = true
 		} else if p != nil && p.mayDrop(a) {
-			s.purge.expired = s.withFilesOf(s.purge.expired, a.Group)
+			s.purge.removedSegments = s.withFilesOf(s.purge.removedSegments, a.Group)
 		}
 	}
-	if !deletes && slices.Equal(before, s.purge.expired) {
+	if !deletes && slices.Equal(before, s.purge.removedSegments) {
 		return nil
 	}
 	return s.savePurge()
@@ -167,9 +167,9 @@ func (s *Segments) noteExpired(p *partition) error {
 	if s.log == nil {
 		return nil
 	}
-	before := slices.Clone(s.purge.expired)
-	s.purge.expired = s.withFilesOf(s.purge.expired, p.id)
-	if slices.Equal(before, s.purge.expired) {
+	before := slices.Clone(s.purge.removedSegments)
+	s.purge.removedSegments = s.withFilesOf(s.purge.removedSegments, p.id)
+	if slices.Equal(before, s.purge.removedSegments) {
 		return nil
 	}
 	return s.savePurge()
@@ -182,7 +182,7 @@ func (s *Segments) resumePurge() {
 		return
 	}
 	if _, newest := s.log.Ring(); newest > 1 {
-		s.purge.expired = s.purge.expired.with(generations{1, newest})
+		s.purge.removedSegments = s.purge.removedSegments.with(generations{1, newest})
 	}
 }
 
@@ -235,7 +235,7 @@ func (s *Segments) promoteDue(rs *ranges, waited *time.Duration, delay, now time
 func (s *Segments) advancePurge(now time.Duration) error {
 	p, files := &s.purge, s.catalog.files()
 	delay, cost := s.log.Options.PurgeAfter, s.log.Options.Files
-	for _, g := range p.expired {
+	for _, g := range p.removedSegments {
 		from, to := files.between(g.first, g.last)
 		cost += to - from
 	}
@@ -251,21 +251,21 @@ func (s *Segments) advancePurge(now time.Duration) error {
 	if s.nextDue(true) != nil && !scarce {
 		delay = math.MaxInt64
 	}
-	had := len(p.expired)
-	for _, g := range s.promoteDue(&p.waiting, &p.waited, delay, now) {
+	had := len(p.removedSegments)
+	for _, g := range s.promoteDue(&p.deletedGroups, &p.waited, delay, now) {
 		p.urgent = p.urgent.with(g)
 	}
-	s.promoteDue(&p.expired, &p.expiredFor, expiredDelay, now)
-	if len(p.expired) < had {
+	s.promoteDue(&p.removedSegments, &p.segmentsWaited, expiredDelay, now)
+	if len(p.removedSegments) < had {
 		p.rest = now + s.log.Options.PurgeAfter
 	}
 	p.seen = now
-	if !p.recorded || (len(p.expired) > 0 && now-p.saved >= s.log.Options.PurgeAfter) { // a restart must not reset the delay
+	if !p.recorded || (len(p.removedSegments) > 0 && now-p.saved >= s.log.Options.PurgeAfter) { // a restart must not reset the delay
 		if err := s.savePurge(); err != nil {
 			return err
 		}
 	}
-	if len(p.waiting)+len(p.expired) == 0 { // Collect may not be called for a long time
+	if len(p.deletedGroups)+len(p.removedSegments) == 0 { // Collect may not be called for a long time
 		p.seen = 0
 	}
 	if len(p.due) == 0 || s.log.Purging() {

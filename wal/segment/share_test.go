@@ -191,7 +191,7 @@ func TestDeletedGroupLeavesTheDisk(t *testing.T) {
 				t.Errorf("restart %v: %s still has records of the group", restart, name)
 			}
 		}
-		if p := n.segs.purge; len(p.waiting)+len(p.due) > 0 {
+		if p := n.segs.purge; len(p.deletedGroups)+len(p.due) > 0 {
 			t.Errorf("the purge does not end: %+v", p)
 		}
 		disktest.Must(t, n.check())

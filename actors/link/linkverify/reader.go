@@ -48,7 +48,7 @@ type reader struct {
 	ceiling    fetchsize.Ceiling
 }
 
-// New returns the producer of a node's reader.
+// New returns a factory for the node's reader actor.
 func New(node *actors.Node) func() actor.Actor {
 	return func() actor.Actor { return &reader{node: node, cancelIdle: func() {}} }
 }

@@ -31,7 +31,7 @@ type Catalog struct {
 type Table struct {
 	Topic kafka.TopicID `json:"Topic"`
 	Name  string        `json:"Name"`
-	// Seed has the table's own directory as its first source.
+	// Seed tells a restore where the table's files are. Seed.Sources[0] is the table's own directory.
 	Seed *cluster.TableSeed `json:"Seed"`
 }
 

@@ -15,8 +15,8 @@ import (
 	"chronik/wal/tier"
 )
 
-// inherit takes one step towards a restored partition's independence of its source: it copies an object into the
-// partition's own directory, or replaces a page by its rows. It blocks.
+// inherit copies one object of a restored partition into the partition's own directory, or replaces an index page
+// with the objects that it lists. It blocks.
 func (u *Uploader) inherit(ctx context.Context, task *message.TierTask) (tier.Change, error) {
 	objects, from := u.node.Env.Objects, *task.Inherit
 	if from.IsPage() {

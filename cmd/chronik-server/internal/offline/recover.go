@@ -67,7 +67,7 @@ func runRecover(fsys vfs.FS, dir string, keep, accept bool, progress verify.Prog
 	}
 	if !accept {
 		_, err = fmt.Fprint(out, "\nNothing was changed. If other brokers still have their data, run the command with "+
-			"--keep-members on the node whose\nmetadata end last; that keeps all their records.\n"+levelWarning(plan)+
+			"--keep-members on the node whose\nmetadata log is the newest; that keeps all their records.\n"+levelWarning(plan)+
 			"If the other disks are lost for good, copy this directory and run the command again with --accept-data-loss.\n")
 		return err
 	}
