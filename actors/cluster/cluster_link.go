@@ -92,7 +92,7 @@ func (l *ClusterLink) Inherit(im *Image, f FormerSource) {
 	primary := f.Passive && slices.ContainsFunc(im.Mirrors(), func(t *Topic) bool {
 		return t.Mirror.Cluster == f.SourceID && !t.Mirror.ReadOnly() && !t.Mirror.Discardable
 	})
-	primary = primary || im.failedOverWithoutLink(f.SourceID)
+	primary = primary || im.FailedOverWithoutLink(f.SourceID)
 	if !primary {
 		l.Copied = sortedUnion(l.Copied, f.Copied)
 		l.Uncertain = l.Uncertain || f.Uncertain
@@ -127,9 +127,9 @@ func (im *Image) IsStandbyOf(sourceID string) bool {
 	})
 }
 
-// failedOverWithoutLink reports whether a topic without a link was promoted by force, and no mirror of its source is
+// FailedOverWithoutLink reports whether a topic without a link was promoted by force, and no mirror of its source is
 // left. A link that was deleted before the promotion never became passive.
-func (im *Image) failedOverWithoutLink(sourceID string) bool {
+func (im *Image) FailedOverWithoutLink(sourceID string) bool {
 	forced := false
 	for _, t := range im.Mirrors() {
 		switch m := t.Mirror; {

@@ -198,7 +198,7 @@ func ownedByLinks(im *cluster.Image, sourceID string) (owned []uint64) {
 		}
 	}
 	for _, former := range im.FormerSources {
-		if former.SourceID == sourceID && !former.Passive && im.IsStandbyOf(sourceID) {
+		if former.SourceID == sourceID && !former.Passive && !im.FailedOverWithoutLink(sourceID) {
 			owned = append(owned, former.Copied...)
 		}
 	}

@@ -123,10 +123,10 @@ var (
 		Problem: "cluster ACLs are not copied, since they would lock out administrators here"}
 	LocalACLs   = Kind{Name: "local-acls", Needs: Confirmation, Problem: "ACLs that exist only here"}
 	RevokedACLs = Kind{Name: "revoked-acls", Needs: Confirmation,
-		Problem: "grants and members that were revoked here after a promotion are not copied again",
+		Problem: "grants and members that were revoked here are not copied again",
 		Advice:  remedy.Advise("revoke them at the source too, or add those that you need here")}
 	RevokedUsers = Kind{Name: "revoked-users", Needs: Confirmation,
-		Problem: "users that were deleted here after a promotion are not copied again",
+		Problem: "users that were deleted here are not copied again",
 		Advice:  remedy.Advise("delete them at the source too, or create those that you need here")}
 	DroppedACLs = Kind{Name: "dropped-acls", Needs: Confirmation,
 		Problem: "grants and members that were copied before a promotion, and that the source has revoked since",

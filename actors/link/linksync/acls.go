@@ -192,6 +192,7 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 	x.source = (*acl.Set)(nil).With(source...)
 	x.sortTopics()
 	p, have := newPlan(aclItem, x.link.Copied), x.image.Rules().ACLs
+	p.echoes = x.echoes
 	p.trackHandedOver(x.link, func() []uint64 { return accessFingerprints(source, x.groups.Members) })
 	var stored []storedACL
 	var local []acl.ACL // those that the link does not own
@@ -259,9 +260,8 @@ func (x *aclPlanner) planMissing(p *plan, diff *aclDiff, withholdClusterACLs boo
 		case have.Has(a):
 			p.Copied++
 		case !x.follows(a) || x.ownFence(a):
-		case a.Permission == acl.Allow && p.wasHandedOver(fingerprint(a)):
+		case a.Permission == acl.Allow && p.revokedIfMissing(fingerprint(a)):
 			diff.revokedHere = append(diff.revokedHere, a.String())
-		case a.Permission == acl.Allow && x.echoes.ACL(a):
 		case a.Validate() != nil && a.Permission == acl.Allow:
 			diff.invalidGrants = append(diff.invalidGrants, a.String())
 		case a.Validate() != nil:

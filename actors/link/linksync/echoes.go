@@ -28,3 +28,9 @@ func (s *scope) withEchoes(done func(Result), pass func(echoes Copied, done func
 		pass(roles.Owned, done)
 	})
 }
+
+// revokedIfMissing reports whether this cluster is known to have owned an item: it is an echo, or was handed over.
+func (p *plan) revokedIfMissing(fingerprint uint64) bool {
+	_, echo := slices.BinarySearch(p.echoes, p.entry(fingerprint))
+	return echo || p.wasHandedOver(fingerprint)
+}

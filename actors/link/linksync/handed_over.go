@@ -111,14 +111,14 @@ func (x *aclPlanner) noteDropped(p *plan, diff *aclDiff, members []acl.Member) {
 // revokedPlaceholders returns a Deny for each mirror that would be open to everyone because all its ACLs are left out as
 // revoked. Each Deny names one mirror, since a grant's prefix or wildcard would close local topics too.
 func (x *aclPlanner) revokedPlaceholders(p *plan) (denials []acl.ACL) {
-	if !x.policy.AllowIfNoACL || len(p.handedOver) == 0 {
+	if !x.policy.AllowIfNoACL || len(p.handedOver)+len(p.echoes) == 0 {
 		return nil
 	}
 	var revoked, copied []acl.ACL
 	for _, a := range x.source.All() {
 		switch {
 		case a.Resource != acl.Topic || a.Validate() != nil || x.ownFence(a):
-		case a.Permission == acl.Allow && !x.image.Rules().ACLs.Has(a) && p.wasHandedOver(fingerprint(a)):
+		case a.Permission == acl.Allow && !x.image.Rules().ACLs.Has(a) && p.revokedIfMissing(fingerprint(a)):
 			revoked = append(revoked, a)
 		default:
 			copied = append(copied, a)

@@ -112,11 +112,9 @@ func (x *aclPlanner) planMembers(p *plan, own []acl.ACL) (out memberPlan) {
 		case !x.image.AtLeast(cluster.Level6):
 			out.absent[group] = append(out.absent[group], user)
 		case have.Has(m):
-		case p.wasHandedOver(fingerprint(m)):
+		case p.revokedIfMissing(fingerprint(m)):
 			out.absent[group] = append(out.absent[group], user)
 			out.revokedHere = append(out.revokedHere, m.String())
-		case x.echoes.Member(m):
-			out.absent[group] = append(out.absent[group], user)
 		case locksOut || local[group]:
 			out.absent[group] = append(out.absent[group], user)
 			out.held = append(out.held, m.String())

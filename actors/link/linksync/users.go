@@ -136,9 +136,8 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 			case there || reversed || !super:
 				kept = append(kept, strconv.Quote(name))
 			}
-		case !here && p.wasHandedOver(id):
+		case !here && p.revokedIfMissing(id):
 			revokedHere = append(revokedHere, strconv.Quote(name))
-		case !here && p.echoes.User(name):
 		case sasl.CheckUserName(name) != nil || slices.ContainsFunc(source[name], invalidCredential):
 			invalid = append(invalid, strconv.Quote(name))
 			if here {

@@ -375,4 +375,5 @@ func TestLinksInBothDirectionsRestoreNoRights(t *testing.T) {
 	if b.hasACL(grant) || b.hasEveInOps() || !b.hasACL(deny) {
 		t.Errorf("without the other link: grant %v, member %v, Deny by name %v", b.hasACL(grant), b.hasEveInOps(), b.hasACL(deny))
 	}
+	b.await("the report", func() bool { return b.lists("revoked-acls") })
 }
