@@ -34,10 +34,10 @@ type purge struct {
 	due                            ranges        // files whose delay has ended
 	urgent                         ranges        // the due files of deleted groups
 	urgentTurn                     bool          // urgent and other files alternate, so that neither kind starves
-	waited, segmentsWaited         time.Duration // how long the oldest range in each of the two delayed sets has waited
+	groupsWaited, segmentsWaited   time.Duration // how long the oldest range in each of the two delayed sets has waited
 	seen, saved                    time.Duration // when those durations were last updated, and last written to the journal
 	advanced                       time.Duration // when erasing the due files last made progress
-	rest                           time.Duration // no more of removedSegments becomes due before this time
+	notBefore                      time.Duration // no more of removedSegments becomes due before this time
 	recorded                       bool          // the journal has all ranges
 }
 
@@ -245,19 +245,19 @@ func (s *Segments) advancePurge(now time.Duration) error {
 	}
 	// A pass ends before the next of its kind begins, or steady deletions would keep it from reaching the newer files.
 	expiredDelay := delay * time.Duration(min(1+cost/filesPerDelay, maxDelays))
-	if s.nextDue(false) != nil || now < p.rest {
+	if s.nextDue(false) != nil || now < p.notBefore {
 		expiredDelay = math.MaxInt64
 	}
 	if s.nextDue(true) != nil && !scarce {
 		delay = math.MaxInt64
 	}
 	had := len(p.removedSegments)
-	for _, g := range s.promoteDue(&p.deletedGroups, &p.waited, delay, now) {
+	for _, g := range s.promoteDue(&p.deletedGroups, &p.groupsWaited, delay, now) {
 		p.urgent = p.urgent.with(g)
 	}
 	s.promoteDue(&p.removedSegments, &p.segmentsWaited, expiredDelay, now)
 	if len(p.removedSegments) < had {
-		p.rest = now + s.log.Options.PurgeAfter
+		p.notBefore = now + s.log.Options.PurgeAfter
 	}
 	p.seen = now
 	if !p.recorded || (len(p.removedSegments) > 0 && now-p.saved >= s.log.Options.PurgeAfter) { // a restart must not reset the delay

@@ -20,7 +20,7 @@ type Status struct {
 func (s *Segments) Status(now time.Duration) Status {
 	st := Status{ReserveShort: max(0, s.wanted-s.reserved),
 		ErasureStalled: (len(s.purge.due) > 0 && now-s.purge.advanced > time.Hour) ||
-			s.purge.waited > time.Hour || s.purge.segmentsWaited > 25*time.Hour}
+			s.purge.groupsWaited > time.Hour || s.purge.segmentsWaited > 25*time.Hour}
 	files := s.catalog.files()
 	for _, id := range slices.Sorted(maps.Keys(s.unknown)) {
 		if len(files) > 0 {
