@@ -185,9 +185,10 @@ func TestSweepKeepsWhatPointsNeed(t *testing.T) {
 	lists := 0
 	b.onList = func(string) {
 		lists++
-		if lists == 5 {
+		switch lists {
+		case 5:
 			b.must(Delete(ctx, b, second.ID))
-		} else if lists == 7 {
+		case 7:
 			third, _ = b.point(2, row)
 		}
 	}
