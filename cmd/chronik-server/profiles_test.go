@@ -35,6 +35,8 @@ func TestProfiles(t *testing.T) {
 		{"", "profile create x --tls", "needs --bootstrap-server"},
 		{"", "profile use prod", "(current)"},
 		{"", "topic list", "prod:1 [ann] true; chronik-server x --profile prod"},
+		{"", "backup list --from file://" + dir, "no owner marker"},
+		{"", "backup list -b b:1 --from file://" + dir, "either --from or"},
 		{"", "topic list -b localhost", "localhost:9092 [] false; chronik-server x --bootstrap-server localhost:9092"},
 		{"", "topic list --profile prod -b b:1 --tls=false", "b:1 [ann] false"},
 		{"", "topic list --sasl-user bob", "missing password"},

@@ -128,6 +128,9 @@ func (r *Run) applyProfile(name string) error {
 	return nil
 }
 
+// Typed reports whether a flag is on the command line. Unlike IsSet, it ignores profiles and variables.
+func (r *Run) Typed(flag string) bool { return slices.Contains(r.typed, flag) }
+
 // resolveConnection sets the addresses and the credentials from flags, variables, the profile and the client's file.
 func (r *Run) resolveConnection() error {
 	line, typed := r.CLI, typedFlags(r.CLI)

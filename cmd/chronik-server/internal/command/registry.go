@@ -49,7 +49,7 @@ func (r *Run) OutsideRegistry(name string) (*schemaclient.Client, string, error)
 		return nil, "", term.Usage("the credentials for --%s: %v", name, err)
 	}
 	// A file on the command line overrides a profile's URL, so that its credentials go where they belong.
-	if address.URL == "" || slices.Contains(r.typed, name) || !slices.Contains(r.typed, name+"-config") {
+	if address.URL == "" || r.Typed(name) || !r.Typed(name+"-config") {
 		address.URL = cmp.Or(r.CLI.String(name), address.URL)
 	}
 	if address.URL == "" {

@@ -94,7 +94,7 @@ func directStores(r *command.Run) (func(url string) (objectstore.Store, error), 
 	if !r.CLI.IsSet("from") {
 		return nil, nil
 	}
-	if r.CLI.IsSet("bootstrap-server") {
+	if r.Typed("bootstrap-server") {
 		return nil, term.Usage("specify either --from or --bootstrap-server")
 	}
 	options := backend.Options{InstanceRole: r.CLI.Bool("instance-role")}
