@@ -147,7 +147,7 @@ func planRelease(im *cluster.Image, req *admincall.LinkPeerRequest) *message.Alt
 func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.LinkRolesResponse, error)) {
 	im := s.image()
 	if req.Owned {
-		reply(admincall.LinkRolesResponse{Owned: ownedByLinks(im, req.ClusterID)}, nil)
+		reply(admincall.LinkRolesResponse{Owned: ownedByLinks(im, req)}, nil)
 		return
 	}
 	ts := topics(im.Mirrors()).where(func(m *cluster.Mirror) bool { return m.Cluster == req.ClusterID && m.DivergedFrom == "" })
@@ -190,16 +190,14 @@ func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.Li
 	})
 }
 
-// ownedByLinks returns the items that were copied from a source, and that no promotion has given to this cluster.
-func ownedByLinks(im *cluster.Image, sourceID string) (owned []uint64) {
-	for _, l := range im.SortedLinks() {
-		if l.SourceID == sourceID && !l.Passive {
+// ownedByLinks returns the items that were copied from the asking cluster, and that still belong to it. A promotion
+// gives them to this cluster, unless it is a drill or the asking cluster is still a primary too.
+func ownedByLinks(im *cluster.Image, req *admincall.LinkRolesRequest) (owned []uint64) {
+	askerLeads := req.Primary || im.IsStandbyOf(req.ClusterID)
+	for _, l := range im.Legacies(req.ClusterID) {
+		promoted := l.Passive || im.FailedOverWithoutLink(req.ClusterID)
+		if askerLeads || !promoted {
 			owned = append(owned, l.Copied...)
-		}
-	}
-	for _, former := range im.FormerSources {
-		if former.SourceID == sourceID && !former.Passive && !im.FailedOverWithoutLink(sourceID) {
-			owned = append(owned, former.Copied...)
 		}
 	}
 	return owned

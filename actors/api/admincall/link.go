@@ -227,8 +227,9 @@ var LinkPeer = &extension.Call[LinkPeerRequest, extension.None]{Name: "link-peer
 // LinkRolesRequest asks for the state of the topics that are mirrored between this cluster and the calling cluster.
 type LinkRolesRequest struct {
 	ClusterID string `json:"cluster_id"`
-	Copied    bool   `json:"copied,omitempty"` // asks for LinkRolesResponse.Copied
-	Owned     bool   `json:"owned,omitempty"`  // asks only for LinkRolesResponse.Owned
+	Copied    bool   `json:"copied,omitempty"`  // asks for LinkRolesResponse.Copied
+	Owned     bool   `json:"owned,omitempty"`   // asks only for LinkRolesResponse.Owned
+	Primary   bool   `json:"primary,omitempty"` // with Owned: the asking cluster is the primary of a shared topic
 }
 
 // LinkRole is the mirror state of one topic in a LinkRolesResponse.
@@ -249,7 +250,7 @@ type LinkRolesResponse struct {
 	// Copied combines ClusterLink.Copied of the passive and deleted links to the calling cluster with ClusterLink.HandedOver
 	// of all links to it.
 	Copied []uint64 `json:"copied,omitempty"`
-	// Owned is ClusterLink.Copied of the active links to the cluster that asks, and of a standby's deleted link.
+	// Owned lists the items that links have copied from the asking cluster, and that still belong to it.
 	Owned []uint64 `json:"owned,omitempty"`
 }
 

@@ -17,7 +17,8 @@ func (s *scope) withEchoes(done func(Result), pass func(echoes Copied, done func
 		pass(nil, done)
 		return
 	}
-	req := admincall.LinkRolesRequest{ClusterID: s.image().ClusterID, Owned: true}
+	im := s.image()
+	req := admincall.LinkRolesRequest{ClusterID: im.ClusterID, Owned: true, Primary: !im.IsStandbyOf(s.Link.SourceID)}
 	kafkaclient.Call(s.Client, kafkaclient.Any, admincall.LinkRoles, req, func(roles admincall.LinkRolesResponse, err error) {
 		denied := kafkaclient.RefusedWith(err, kerror.ClusterAuthorizationFailed) // the pass is denied too, and reports it
 		if err != nil && !denied && !unsupported(err) {

@@ -377,3 +377,26 @@ func TestLinksInBothDirectionsRestoreNoRights(t *testing.T) {
 	}
 	b.await("the report", func() bool { return b.lists("revoked-acls") })
 }
+
+func TestUnfencedPromotionRestoresNoRightsOnThePrimary(t *testing.T) {
+	for _, unlinked := range []bool{false, true} {
+		a, b, _ := newStandby(t)
+		b.wantPromoted(b.switchover())
+		a.awaitCopy("t")
+		b.setEveInOps(true)
+		a.await("the member", a.hasEveInOps)
+		b.unlink()
+		b.link()
+		if unlinked {
+			a.unlink()
+			a.failOver()
+		} else {
+			a.wantPromoted(admincall.LinkPromoteRequest{Force: true, NoFence: true})
+		}
+		b.setEveInOps(false)
+		b.RunFor(30 * time.Second)
+		if b.hasEveInOps() {
+			t.Errorf("unlinked %v: the member has returned", unlinked)
+		}
+	}
+}
