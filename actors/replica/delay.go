@@ -91,7 +91,7 @@ func (d *delivery) handle(ctx actor.Context, v view, event any) outcome {
 }
 
 // begin proposes the configured delay if it is new or longer, and reports whether the log has a delay. A leader calls it
-// before it appends. Records that are already readable stay readable. d may be nil.
+// before it appends. Records that were appended without a delay, or are already released, are not withheld. d may be nil.
 func (d *delivery) begin(ctx actor.Context, v *view) bool {
 	if d == nil {
 		return false

@@ -110,8 +110,8 @@ func (spans *clockSpans) cover(end kafka.Offset, clock int64) {
 	}
 }
 
-// joinClosest merges the two adjacent spans whose clocks differ least. It keeps the earlier clock, so no record is released
-// early.
+// joinClosest merges the two adjacent spans whose clocks differ least. It keeps the lower of the two clock values, so no
+// record is released early.
 func (spans *clockSpans) joinClosest() {
 	all := *spans
 	best := 0

@@ -122,7 +122,7 @@ func (m *mirror) advance(ctx actor.Context, now view) bool {
 	return true
 }
 
-// resign fails the pending mirrored and forwarded requests, and tells the manager that the replica no longer leads.
+// resign fails the proposed mirror appends and the forwarded writes, and tells the manager that the replica no longer leads.
 func (m *mirror) resign(ctx actor.Context, v *view) {
 	m.appends.fail(ctx, v, 0)
 	m.writes.failForwarded(ctx, v, kerror.NotLeaderOrFollower)

@@ -63,7 +63,7 @@ type mirrorChange struct {
 	KeysDoubted   kafka.Offset     `json:"KeysDoubted,omitempty"` // needs feature level 5
 }
 
-// value returns a copy. m may be nil, as for generation, copying, stop and follow.
+// value returns a copy of the state. Like generation, copying, stop and follow, it accepts a nil receiver.
 func (m *mirrorState) value() mirrorState {
 	if m == nil {
 		return mirrorState{}

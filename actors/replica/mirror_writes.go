@@ -77,8 +77,8 @@ func (w *mirrorWrites) add(ctx actor.Context, v *view, m *message.AppendBatch) b
 	return true
 }
 
-// dropMarker acknowledges a marker without appending it, unless it ends a transaction from before the fence. An error
-// would make the coordinator retry for ever.
+// dropMarker acknowledges a marker without appending it, since an error would make the coordinator retry for ever. It
+// returns false instead if the marker ends a transaction from before the fence, and so must be appended.
 func (w *mirrorWrites) dropMarker(ctx actor.Context, v *view, m *message.AppendBatch) bool {
 	id := m.Header.ProducerID
 	if p := v.log.end.Producers[id]; p != nil && p.Open && !w.want.Copying() && !v.log.end.Mirror.copying() {

@@ -103,7 +103,7 @@ func (s *State) span(list []remote.Object) (from, to int) {
 	return remote.Find(s.Objects, list[0].Base), remote.Find(s.Objects, list[len(list)-1].Next)
 }
 
-// Apply returns the state after a change that Allows has accepted.
+// Apply returns the state after a change that Allows has accepted. It returns s unchanged unless c.Seq is the next one.
 func (s *State) Apply(c *Change, logStart int64) *State {
 	n := s.Value()
 	if c.Seq != n.Seq+1 {
@@ -186,7 +186,7 @@ func (s *State) Inherit(url string) *State {
 	n.MetaIndex = 0
 	n.Objects = slices.Clone(n.Objects)
 	n.Unadopted = nil
-	n.SearchDue, n.Survived = false, 0 // the restored partition has another prefix
+	n.SearchDue, n.Survived = false, 0 // like Unadopted, these refer to the source's prefix
 	for i := range n.Objects {
 		n.Objects[i].Store = cmp.Or(n.Objects[i].Store, url)
 	}

@@ -14,8 +14,8 @@ type Span struct {
 	Branch uint64 `json:"Branch,omitempty"`
 	// Hash, if set, narrows the span to one object.
 	Hash string `json:"Hash,omitempty"`
-	// Unsearched marks an adoption that ended without finishing its search of the store. The span then selects the
-	// objects of all eras that end after Base.
+	// Unsearched marks an adoption that ended without finishing its search of the store. The span then ignores Era and Next,
+	// and selects all objects that end after Base and whose branch is below Branch.
 	Unsearched bool `json:"Unsearched,omitempty"`
 }
 
@@ -37,8 +37,8 @@ func (k Key) in(s Span) bool {
 	return k.Span().within(s)
 }
 
-// narrowed returns a copy of spans in which each unsearched span that began with o, which a later search has adopted,
-// begins after o.
+// narrowed returns a copy of spans, updated for the appended object o. If o is the first object of an unsearched span, a
+// later search has adopted it, so that span now begins after o.
 func narrowed(spans []Span, o *remote.Object) []Span {
 	spans = slices.Clone(spans)
 	for i, s := range spans {

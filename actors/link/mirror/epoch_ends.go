@@ -36,8 +36,8 @@ type epochQuery struct {
 	key key
 }
 
-// findEpochEnd passes a consumer's OffsetForLeaderEpoch query to the source. If the source is unavailable, it answers locally,
-// since consumers of a standby must not depend on the source.
+// findEpochEnd passes a consumer's OffsetForLeaderEpoch query to the source. If the source is unavailable, it replies that
+// no truncation is known, since consumers of a standby must not depend on the source.
 func (m *manager) findEpochEnd(x *message.FindSourceEpochEnd) {
 	switch p := m.partitions[x.Group]; {
 	case p != nil && (p.source == nil || p.problem != "" || p.position.Stopped != ""):
@@ -56,7 +56,7 @@ func (m *manager) findEpochEnd(x *message.FindSourceEpochEnd) {
 }
 
 // openEpoch replies that no truncation is known. A consumer beyond the mirror's end then waits there. It gets its own
-// epoch back, since franz-go uses the reply's in its next check.
+// epoch back, since franz-go uses the reply's epoch in its next check.
 func (m *manager) openEpoch(x *message.FindSourceEpochEnd) {
 	x.Local.Epoch, x.Local.EndOffset = x.Requested, math.MaxInt64
 	x.Send(m.ctx, &x.Local)

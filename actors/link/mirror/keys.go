@@ -29,7 +29,8 @@ func (p *partition) keysUnverified() bool {
 	return p.tombstones.compacted && p.keys.end(&p.position) > 0
 }
 
-// doubtToStore returns a new MirrorPosition.KeysDoubted, or 0.
+// doubtToStore returns the value to store as MirrorPosition.KeysDoubted, or 0 if it is unchanged or the feature level is
+// below 5.
 func (p *partition) doubtToStore() kafka.Offset {
 	if p.keys.upTo == p.position.KeysDoubted || !p.manager.image.AtLeast(cluster.Level5) {
 		return 0

@@ -108,7 +108,7 @@ func (p *partition) attach(s *source) {
 	if p.progress.sourceEnd != kafka.NoOffset { // a promotion must not rely on the old sourceEnd
 		p.problem = "reconnecting to the source"
 	}
-	p.keys = keyDoubt{upTo: p.keys.upTo} // `link resume` compares them again
+	p.keys = keyDoubt{upTo: p.keys.upTo} // forget the last result, so that `link resume` compares the keys again
 	s.partitions++
 	if p.position.Stopped == "" {
 		s.unrouted.add(p)

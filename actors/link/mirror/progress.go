@@ -14,7 +14,7 @@ const (
 
 // progress tracks a mirror's lag behind the source's high watermark. A zero time means unknown.
 type progress struct {
-	sourceEnd kafka.Offset // at contact
+	sourceEnd kafka.Offset // the source's end offset as of contact
 	contact   time.Time
 	marks     []mark    // ends that are not committed yet, ascending
 	complete  time.Time // everything that the source had then is committed

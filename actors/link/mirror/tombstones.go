@@ -15,7 +15,7 @@ type tombstoneGuard struct {
 	compacted   bool
 	retentionMs int64
 	stored      time.Time // MirrorPosition.Synced
-	reachedEnd  bool      // in this term
+	reachedEnd  bool      // the cursor has reached the source's end in this term
 }
 
 // firstCopy reports whether the mirror has never caught up. The first copy has no time limit; keyDoubt protects it instead.

@@ -19,7 +19,7 @@ func Delete(ctx context.Context, s objectstore.Store, id string) error {
 	return retire(ctx, s, PointsDir, id)
 }
 
-// Abandon removes the marker of a run that has failed. Unless it has left a manifest, its objects may then be swept.
+// Abandon removes the marker of a run that has failed. Unless the run has stored a manifest, its objects may then be swept.
 func Abandon(ctx context.Context, s objectstore.Store, id string) error {
 	for _, dir := range []string{PointsDir, CopiesDir} {
 		if _, err := s.Stat(ctx, dir+id); err == nil {

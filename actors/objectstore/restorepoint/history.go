@@ -22,6 +22,7 @@ type Entry struct {
 	Manifest *Manifest
 	Err      error
 	// Time is when the point was taken. If the store's clock contradicts that time, it is the manifest's modification time.
+	// For an unreadable manifest, the time comes from the id.
 	Time time.Time
 	// OnlyCopy is true if the manifest is missing, and its copy was read.
 	OnlyCopy bool

@@ -253,7 +253,8 @@ func IDs(ctx context.Context, s objectstore.Store) ([]string, error) {
 	return slices.Sorted(maps.Keys(found)), err
 }
 
-// Mark writes the in-progress marker of a point that is about to be taken. Sweeps delete nothing while a marker exists.
+// Mark writes the in-progress marker of a point that is about to be taken. While a marker exists, Needs.Read fails with
+// ErrUnderWay. A sweep that has read the points earlier may still delete the objects that it had found unused by then.
 func Mark(ctx context.Context, s objectstore.Store, id string) error {
 	return put(ctx, s, PendingDir+id, []byte(id+"\n"))
 }

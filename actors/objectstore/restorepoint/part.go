@@ -75,7 +75,7 @@ type Header struct {
 	Rows int `json:"Rows"`
 	// Packs has the size of each pack, by key.
 	Packs map[string]int64 `json:"Packs,omitempty"`
-	// Keys and Pages are the tiered objects. A key without a hash stands for copies (copies.go).
+	// Keys and Pages are the tiered objects. A key without a hash is a pseudo-key; see copiesKey.
 	Keys  []string        `json:"Keys,omitempty"`
 	Pages []remote.Object `json:"Pages,omitempty"`
 }

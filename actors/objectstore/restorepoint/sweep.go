@@ -91,8 +91,8 @@ func (n *Needs) Sweep(ctx context.Context, s objectstore.Store) (deleted int, er
 // unused returns the blobs to delete, and the points with packs that nothing accounts for.
 //
 // Older releases wrote no tombstones. If such a release deleted a point, its remaining packs are deleted with the last
-// point that refers to them. They are deleted before that point's parts, which are the only proof that they may be
-// deleted.
+// point that refers to them. Such packs come first in keys, since that last point's parts are the only proof that the
+// packs may be deleted.
 func (n *Needs) unused(ctx context.Context, s objectstore.Store, l *listing) (keys, orphans []string, err error) {
 	unexplained := map[string]string{} // ids by key
 	for _, id := range slices.Sorted(maps.Keys(l.blobs)) {

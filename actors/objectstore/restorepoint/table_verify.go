@@ -9,7 +9,7 @@ import (
 	"chronik/wal/remote"
 )
 
-// readTables adds the files of the point's tables to the uses.
+// readTables adds the files of the point's tables to x.uses, the list of objects to check.
 func (x *verification) readTables(ctx context.Context, s objectstore.Store, tables []Table) error {
 	for _, t := range tables {
 		var v *TableVersion

@@ -219,8 +219,8 @@ func (v *TableVersion) whole() bool { return len(v.Lost) == 0 }
 // ChooseTable returns the version from which to restore the table whose directory is own, or nil if the table is empty.
 // It chooses the source's newest version if the table has only gained rows since the restore point, and otherwise the
 // point's version. If the point's version has lost files, it prefers an intact version that differs only by repairs. A
-// partial restore accepts lost files only if no such version is intact. The caller must report a non-empty note as a gap
-// in the table.
+// partial restore accepts lost files only if no such version is intact. If no readable version has the point's rows, it
+// falls back to another version, even one with other rows. The caller must report a non-empty note as a gap in the table.
 func ChooseTable(ctx context.Context, open func(string) (objectstore.Store, error), seed *cluster.TableSeed,
 	own cluster.TableSource, corrupt CorruptFiles) (chosen *TableVersion, note string, _ error) {
 	continues := func(v *TableVersion) bool { return v.ID == own.ID && v.Generation == own.Generation }

@@ -80,7 +80,7 @@ func (d *sweepJob) refresh() error {
 	dropped := slices.DeleteFunc(listed, func(u listedFile) bool { return !t.Dropping || u.generation >= t.Generation })
 	d.earlierForeign = slices.ContainsFunc(dropped, func(u listedFile) bool { return unowned[u.key] })
 	d.unused = slices.DeleteFunc(slices.Concat(dropped, unreferenced), func(u listedFile) bool {
-		return unowned[u.key] || shared[u.key] || (u.version == 0 && d.earlierForeign) // an unknown name may belong to the copy
+		return unowned[u.key] || shared[u.key] || (u.version == 0 && d.earlierForeign) // an unknown name may be foreign too
 	})
 	d.digest, d.listedEra = sum, d.era
 	for i, u := range d.unused {

@@ -60,7 +60,8 @@ func abortFilter(r *message.ColdRead) *batch.AbortFilter {
 }
 
 // advancePast moves the position past the offsets first to last of a batch. Unread offsets before first have no records:
-// they were compacted while the table was frozen, which is reported as a gap, or at a mirror's source.
+// compaction has removed them, as while the table was frozen. They are reported as a gap, unless they lie below c.history
+// or the topic is an active mirror.
 func (c *cursor) advancePast(h *batch.Header, first, last kafka.Offset) {
 	if last < c.position.Next {
 		return

@@ -228,9 +228,10 @@ type sharedCheck struct {
 }
 
 // confirmShared checks that the table and the log have the same records before offset, by comparing the preceding batch
-// with the table's rows. It resumes at offset if they do, and otherwise at the last offset known to be shared.
-// Epochs cannot prove this in two cases: after a restore from a point below feature level 6, which has no positions,
-// and after a takeover, when both clusters may have written in the same epoch.
+// with the table's rows. It resumes at offset if they do, and otherwise at an earlier offset, at worst the last one known
+// to be shared. The check is made only for an adopted position, in the two cases where epochs are no proof: after a
+// restore from a point below feature level 6, which has no positions, and after a takeover, when both clusters may have
+// written in the same epoch.
 func (r *rewinder) confirmShared(offset kafka.Offset) {
 	certain := max(r.position.OwnNext, r.probed.LogStart)
 	unpositioned, tookOver := r.position.OwnNext <= 0, r.image().Fence().Era() > 0

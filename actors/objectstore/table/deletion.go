@@ -26,8 +26,8 @@ type sweepJob struct {
 	claimed bool          // the job has written an ownership list, which its listing does not include
 }
 
-// sweep refreshes the inventory, and deletes the unused files whose deletion delay has passed. Ownership lists are deleted
-// last.
+// sweep refreshes the inventory, and deletes the unused files whose deletion delay has passed. In a data directory, the
+// files of dropped table generations have no delay. Ownership lists are deleted last.
 func (d *sweepJob) sweep() error {
 	err := d.objects.Admit(d.ctx, objectstore.OpPut, d.path)
 	if errors.Is(err, objectstore.ErrFenced) { // another cluster owns the prefix, and may have changed the table

@@ -109,7 +109,7 @@ func (d *directory) findNewer(t *cluster.Table) (*cluster.Table, *iceberg.Table,
 			newest, candidates = file{generation: f.generation}, nil
 		}
 		switch {
-		case f.version == 0, f.generation != newest.generation: // the latter was never committed
+		case f.version == 0, f.generation != newest.generation: // an unknown name, or a table generation without a commit
 		case f.metadata && f.version == newest.version:
 			candidates = append(candidates, f.name)
 		case f.metadata:

@@ -30,7 +30,8 @@ func (d *directory) dataFileName(version int64, r *rand.Rand) string {
 	return iceberg.Sign(iceberg.DataFileName(version, r), d.signature())
 }
 
-// stamp records the fence era, writer, appended rows and signature in the progress of a version that is about to be written.
+// stamp records the fence era, writer, appended rows and signature in the progress of a version that is about to be
+// written. It does nothing below feature level 6, and only a restored cluster records a signature.
 func (d *directory) stamp(p *cluster.TableProgress, version int64, appended []iceberg.DataFile) {
 	im := d.image()
 	if !im.AtLeast(cluster.Level6) {

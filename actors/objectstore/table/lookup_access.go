@@ -96,9 +96,9 @@ func (l aclLogin) decide(claimed string, op acl.Operation, resource acl.Resource
 		Resource: resource, Name: name})
 }
 
-// rightsWithoutDescribe returns a function that tests whether the client can have a right on topic while it lacks Describe
-// on all owners, the topics to which a schema's subjects belong. The client's token may list any combination of the
-// claimable groups, so in doubt it has the right. The function returns the principal that grants the right, or "".
+// rightsWithoutDescribe returns a function that tests whether the client can have a right on topic while it has Describe
+// on none of the owners, the topics to which a schema's subjects belong. The client's token may list any combination of
+// the claimable groups, so in doubt it has the right. The function returns the principal that grants the right, or "".
 func (l aclLogin) rightsWithoutDescribe(claimable []string, topic string, owners []string) func(acl.Operation) string {
 	denies := func(group string, op acl.Operation, name string) bool {
 		d := l.decide(group, op, acl.Topic, name)

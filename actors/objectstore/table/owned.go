@@ -188,7 +188,8 @@ func (d *sweepJob) ownVersion(dir *directory, files []file, f file, t *iceberg.T
 }
 
 // sharedWithForeign returns the keys of the files that each directory's newest foreign version needs. They include files
-// from before the restore, which this cluster owns. A version that names no foreign data file keeps no files.
+// from before the restore, which this cluster owns. A foreign version that references no unowned data file protects no
+// files.
 func (d *sweepJob) sharedWithForeign(listed []listedFile, unowned map[string]bool) (map[string]bool, error) {
 	keys, done := map[string]bool{}, map[string]bool{}
 	for _, u := range slices.Backward(listed) {

@@ -98,7 +98,7 @@ func (p *placement) mirroredEnd() kafka.Offset {
 	return max(m.Cutover.Partitions[index].End, 0)
 }
 
-// fromStart reads the whole log. As for a new table, offsets that compaction has already removed are no gap.
+// fromStart reads the whole log. As for a new table, offsets that compaction has already removed are not reported as a gap.
 func (p *placement) fromStart() {
 	p.history = p.log.HighWatermark
 	p.continueAt(p.log.LogStart)

@@ -417,7 +417,7 @@ func (r *refillTurn) awaitTopic() {
 // mayHaveExpired reports whether a file with records of the topic may have rows that retention had removed.
 func (r *refillTurn) mayHaveExpired(f iceberg.DataFile) bool {
 	p := &r.state.Progress
-	if r.work.lost.Times == unbounded { // the bounds exclude such rows, but retention left no record below feature level 6
+	if r.work.lost.Times == unbounded { // the bounds exclude such rows, but expiry was not recorded below feature level 6
 		return p.Rewrites.Expired == 0 && !p.Columns.Upgraded
 	}
 	oldest, _, _ := f.Bounds(iceberg.TimestampField)

@@ -14,8 +14,8 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// repair is one turn of the first phase of `table repair`, which reads every file and commits without the lost ones.
-// That commit starts the refill.
+// repair is one turn of the first phase of `table repair`, which reads every file and commits a version without the lost
+// files. That commit starts the refill.
 type repair struct {
 	*round
 	task *task

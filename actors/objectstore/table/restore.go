@@ -303,7 +303,8 @@ func (d *directory) copyFile(c *tableCopy, f pendingFile) error {
 	return nil
 }
 
-// relocation reads the files up to a version from another directory.
+// relocation implements iceberg.Files during a copy. It reads files up to version from source, and later ones from the
+// table's own directory.
 type relocation struct {
 	*directory
 	source  iceberg.Files

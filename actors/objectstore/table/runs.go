@@ -22,9 +22,9 @@ var unbounded = cluster.Interval{First: datafile.NoTime, Last: math.MaxInt64 - 1
 // anyDiverged is a wildcard that matches every kafka_diverged. It is used for a record if its row's value is unknown.
 const anyDiverged = -1
 
-// run describes a range of rows with consecutive offsets in one partition. Once a log has diverged, a table can have several
-// rows at one offset; the other fields distinguish them. Sidecar files and peer calls encode the fields in this order,
-// little-endian.
+// run describes a range of rows in one partition. Their offsets are consecutive, unless they were erased by time. Once a
+// log has diverged, a table can have several rows at one offset; the other fields distinguish them. Sidecar files and peer
+// calls encode the fields in this order, little-endian.
 type run struct {
 	Partition      int32
 	Key            int32 // the keyTag of rows that were erased by key, otherwise 0

@@ -31,7 +31,7 @@ type verifiedVersion struct {
 type sweep struct {
 	*coordinator
 	tracked *trackedTable
-	latest  verifiedVersion // the latest; its table is nil before the first round
+	latest  verifiedVersion // its table is nil before the first round
 
 	inventory inventory // owned by the job while it runs
 	running   bool

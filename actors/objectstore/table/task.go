@@ -124,7 +124,8 @@ func (c *coordinator) maxTasks() int {
 	return int(min(max(c.node.Budget.Tables()/(2*taskBytes), 1), 2))
 }
 
-// makeRoom reports whether the node can hold one more task. It evicts an idle or finished task if necessary.
+// makeRoom reports whether the node can hold one more task. If necessary, it evicts a task whose client has been sent the
+// result or has stopped polling.
 func (c *coordinator) makeRoom() bool {
 	var spare *trackedTable
 	tasks := 0

@@ -173,7 +173,7 @@ func (w *write) next() {
 	})
 }
 
-// convert adds the rows of some batches. It pauses for each schema that it has to look up.
+// convert turns the batches of a read into rows of the file. It pauses for each schema that it has to look up.
 func (w *write) convert(c *cursor, r *message.ColdRead) {
 	leave := func() {
 		if r.Free != nil {

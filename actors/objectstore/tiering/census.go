@@ -118,7 +118,7 @@ type partitionCheck struct {
 func (x *partitionCheck) rows(ctx context.Context, known map[uint64]bool) error {
 	for i, row := range x.state.Objects {
 		sum, self := x.sums[x.found.dir.Group][i], x.hash(row.Key, row.Size)
-		inherited := !x.found.dir.Has(&row) // copying it shows whether it exists
+		inherited := !x.found.dir.Has(&row) // checked when it is copied
 		if inherited || (!row.IsPage() && sum == self) {
 			continue
 		}

@@ -78,8 +78,8 @@ func (l *lineage) superseded(k tier.Key) bool {
 
 var markerSize = uint32(len(batch.BuildMarker(batch.Producer{}, batch.Marker{}, 0)))
 
-// lastOriginal returns the last surviving batch within an object's offsets that no repair, adoption or trim may have
-// written. Its Length is 0 if there is none.
+// lastOriginal returns the last surviving local batch within an object's offsets. It skips batches that a repair, an
+// adoption or a trim may have written. last.Length is 0 if there is none.
 func lastOriginal(r *segment.SegmentReader, g wal.GroupID, o remote.Object, q *message.TierSearch,
 ) (last segment.Row, err error) {
 	local, err := r.State(g)

@@ -48,7 +48,8 @@ func describe(ctx context.Context, s objectstore.Store, k tier.Key, size int64) 
 func foreign(q *message.TierSearch, k tier.Key) bool { return k.Era < q.Era && !q.HasEra(k.Era) }
 
 // findLineage lists the partition's objects, and returns the lineage of the tier generation in which the log continues.
-// If the log was never tiered, later tier generations qualify too, and the newest era wins.
+// If the log has no tiered object in its own tier generation (q.First), later tier generations qualify too, and the newest
+// era wins.
 func findLineage(ctx context.Context, s objectstore.Store, dir tier.Dir, q *message.TierSearch) (*lineage, error) {
 	all := map[uint32]*lineage{dir.Generation: newLineage(dir.Generation)}
 	err := eachSegment(ctx, s, dir.Parent(), func(k tier.Key, _ int64) error {

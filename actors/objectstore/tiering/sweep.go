@@ -49,7 +49,7 @@ type unused struct {
 	ours  bool
 }
 
-// sweep is the blocking part of the sweeper. It belongs to one job at a time.
+// sweep is the part of the sweeper that accesses the object store. Only one job at a time may use it.
 type sweep struct {
 	objects *objectstore.Client
 	clock   env.Clock
@@ -159,7 +159,7 @@ func (s *sweep) list(ctx context.Context, e *evidence) error {
 	endRun()
 	strays.addForgottenTables(ctx, s.objects, e, s.strays)
 	deleted.revoke(e.image)
-	if s.known || len(strays) == 0 { // the advice is to delete, which needs the same proof as a sweep
+	if s.known || len(strays) == 0 { // advise deletion only if the restore points' needs are known
 		s.reported = strays.conditions(s.strays, needed)
 	}
 	s.unused = found
@@ -187,8 +187,8 @@ func (e *evidence) restoring() []string {
 	return slices.Sorted(maps.Keys(points))
 }
 
-// checkRestores fails if a restored topic has outlived its point, as after a rollback. Only the point says which
-// objects of other topics it still reads.
+// checkRestores fails if a restored topic has outlived its point, as after a rollback. Only the point records which
+// objects of other topics the restored topic still reads.
 func (s *sweep) checkRestores(ctx context.Context) error {
 	if len(s.restoring) == 0 {
 		return nil
@@ -206,8 +206,8 @@ func (s *sweep) checkRestores(ctx context.Context) error {
 	return nil
 }
 
-// overlapping is a run of listed objects with offsets in common. Replicas nearly always produce the same key for a
-// segment, so a run of several is rare, and only then are pages read.
+// overlapping is a run of listed objects with offsets in common. Pages are read only for a run of several objects, which
+// is rare, since replicas nearly always produce the same key for a segment.
 type overlapping struct {
 	dir     tier.Dir
 	next    int64
@@ -221,7 +221,7 @@ var errFound = errors.New("found")
 func (s *sweep) displaced(ctx context.Context, state *tier.State, key string) (displaced bool) {
 	k, _ := tier.ParseKey(key)
 	load := func(page remote.Object) ([]remote.Object, error) { return LoadPage(ctx, s.objects, page) }
-	_ = state.Walk(k.Base, load, func(o remote.Object) error { // if a page cannot be read, the object stays
+	_ = state.Walk(k.Base, load, func(o remote.Object) error { // an unreadable page means "not displaced"
 		if o.IsPage() {
 			return nil
 		}

@@ -165,7 +165,7 @@ func (s *Sweeper) gather() {
 	})
 }
 
-// run starts a job. Without evidence it only deletes what the last listing has found.
+// run starts a job. If e is nil, the job skips the listing of tiered objects, and retries the pending deletions.
 func (s *Sweeper) run(e *evidence) {
 	sweep := s.sweep
 	delay, leadsMeta := s.node.Config().Tiering.DeleteDelay, s.leads(wal.MetaGroup)
