@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
@@ -193,7 +194,10 @@ func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.Li
 // ownedByLinks returns the items that were copied from the asking cluster, and that still belong to it. A promotion
 // gives them to this cluster, unless it is a drill or the asking cluster is still a primary too.
 func ownedByLinks(im *cluster.Image, req *admincall.LinkRolesRequest) (owned []uint64) {
-	askerLeads := req.Primary || im.IsStandbyOf(req.ClusterID)
+	inDrill := slices.ContainsFunc(im.Mirrors(), func(t *cluster.Topic) bool {
+		return t.Mirror.Cluster == req.ClusterID && t.Mirror.Discardable
+	})
+	askerLeads := req.Primary || (inDrill && im.IsStandbyOf(req.ClusterID))
 	for _, l := range im.Legacies(req.ClusterID) {
 		promoted := l.Passive || im.FailedOverWithoutLink(req.ClusterID)
 		if askerLeads || !promoted {

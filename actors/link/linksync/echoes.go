@@ -18,7 +18,8 @@ func (s *scope) withEchoes(done func(Result), pass func(echoes Copied, done func
 		return
 	}
 	im := s.image()
-	req := admincall.LinkRolesRequest{ClusterID: im.ClusterID, Owned: true, Primary: !im.IsStandbyOf(s.Link.SourceID)}
+	primary := !im.IsStandbyOf(s.Link.SourceID) && len(mirrorNames(im, s.Link.Name)) == 0
+	req := admincall.LinkRolesRequest{ClusterID: im.ClusterID, Owned: true, Primary: primary}
 	kafkaclient.Call(s.Client, kafkaclient.Any, admincall.LinkRoles, req, func(roles admincall.LinkRolesResponse, err error) {
 		denied := kafkaclient.RefusedWith(err, kerror.ClusterAuthorizationFailed) // the pass is denied too, and reports it
 		if err != nil && !denied && !unsupported(err) {

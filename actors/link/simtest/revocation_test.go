@@ -400,3 +400,25 @@ func TestUnfencedPromotionRestoresNoRightsOnThePrimary(t *testing.T) {
 		}
 	}
 }
+
+func TestStandbyWithALeftoverTopicCopiesARestoredRight(t *testing.T) {
+	a, b := newStandbyWithMember(t)
+	a.createTopic("u", nil)
+	b.awaitState("u", cluster.Mirroring)
+	b.wantPromoted(b.switchover())
+	a.awaitCopy("t")
+	a.RunFor(15 * time.Second)
+	a.wantPromoted(a.switchover())
+	b.awaitCopy("t")
+	b.RunFor(15 * time.Second)
+	a.crash()
+	b.RunFor(20 * time.Second)
+	b.promote(admincall.LinkPromoteRequest{Force: true})
+	b.awaitState("u", cluster.Promoted)
+	b.deleteTopic("u")
+	a.start()
+	b.setEveInOps(false)
+	a.await("the revocation", func() bool { return a.state("t") == cluster.Mirroring && !a.hasEveInOps() })
+	b.setEveInOps(true)
+	a.await("the restored member", a.hasEveInOps)
+}
