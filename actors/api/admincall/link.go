@@ -229,7 +229,7 @@ type LinkRolesRequest struct {
 	ClusterID string `json:"cluster_id"`
 	Copied    bool   `json:"copied,omitempty"`  // asks for LinkRolesResponse.Copied
 	Owned     bool   `json:"owned,omitempty"`   // asks only for LinkRolesResponse.Owned
-	Primary   bool   `json:"primary,omitempty"` // with Owned: the asker has promoted topics, and its link has no mirrors
+	Primary   bool   `json:"primary,omitempty"` // with Owned: the asker has promoted topics, and has not been demoted since
 }
 
 // LinkRole is the mirror state of one topic in a LinkRolesResponse.

@@ -18,7 +18,7 @@ func (s *scope) withEchoes(done func(Result), pass func(echoes Copied, done func
 		return
 	}
 	im := s.image()
-	primary := !im.IsStandbyOf(s.Link.SourceID) && len(mirrorNames(im, s.Link.Name)) == 0
+	primary := !im.IsStandbyOf(s.Link.SourceID) && !s.reversed()
 	req := admincall.LinkRolesRequest{ClusterID: im.ClusterID, Owned: true, Primary: primary}
 	kafkaclient.Call(s.Client, kafkaclient.Any, admincall.LinkRoles, req, func(roles admincall.LinkRolesResponse, err error) {
 		denied := kafkaclient.RefusedWith(err, kerror.ClusterAuthorizationFailed) // the pass is denied too, and reports it

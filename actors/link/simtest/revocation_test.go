@@ -386,6 +386,7 @@ func TestUnfencedPromotionRestoresNoRightsOnThePrimary(t *testing.T) {
 		b.setEveInOps(true)
 		a.await("the member", a.hasEveInOps)
 		b.unlink()
+		a.createTopic("u", nil) // a mirror does not make b the standby
 		b.link()
 		if unlinked {
 			a.unlink()
