@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
@@ -148,7 +147,7 @@ func planRelease(im *cluster.Image, req *admincall.LinkPeerRequest) *message.Alt
 func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.LinkRolesResponse, error)) {
 	im := s.image()
 	if req.Owned {
-		reply(admincall.LinkRolesResponse{Owned: ownedByLinks(im, req)}, nil)
+		reply(copiedItems(im, req.ClusterID), nil)
 		return
 	}
 	ts := topics(im.Mirrors()).where(func(m *cluster.Mirror) bool { return m.Cluster == req.ClusterID && m.DivergedFrom == "" })
@@ -191,20 +190,26 @@ func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.Li
 	})
 }
 
-// ownedByLinks returns the items that were copied from the asking cluster, and that still belong to it. A promotion
-// gives them to this cluster, unless it is a drill or the asking cluster is still a primary too.
-func ownedByLinks(im *cluster.Image, req *admincall.LinkRolesRequest) (owned []uint64) {
-	inDrill := slices.ContainsFunc(im.Mirrors(), func(t *cluster.Topic) bool {
-		return t.Mirror.Cluster == req.ClusterID && t.Mirror.Discardable
-	})
-	askerLeads := req.Primary || (inDrill && im.IsStandbyOf(req.ClusterID))
-	for _, l := range im.Legacies(req.ClusterID) {
-		promoted := l.Passive || im.FailedOverWithoutLink(req.ClusterID)
-		if askerLeads || !promoted {
-			owned = append(owned, l.Copied...)
+// copiedItems answers a request with Owned set. It lists the items that links have copied from a source: under Copied
+// if a promotion has given them to this cluster, which a drill does not, and otherwise under Owned.
+func copiedItems(im *cluster.Image, sourceID string) admincall.LinkRolesResponse {
+	resp := admincall.LinkRolesResponse{Topics: map[string]admincall.LinkRole{}}
+	for _, t := range im.Mirrors() {
+		if t.Mirror.Cluster == sourceID && !t.Mirror.ReadOnly() {
+			resp.Topics[t.Name] = admincall.LinkRole{ID: t.ID, State: t.Mirror.State}
 		}
 	}
-	return owned
+	for _, l := range im.Legacies(sourceID) {
+		promoted := l.Passive || im.FailedOverWithoutLink(sourceID)
+		// From level 6, deleting a topic after a real promotion fills HandedOver.
+		onlyDrill := im.AtLeast(cluster.Level6) && im.IsStandbyOf(sourceID) && len(l.HandedOver) == 0
+		if promoted && !onlyDrill {
+			resp.Copied = append(resp.Copied, l.Copied...)
+		} else {
+			resp.Owned = append(resp.Owned, l.Copied...)
+		}
+	}
+	return resp
 }
 
 // idleOnPrimary reports whether this cluster became the primary in a complete promotion, and the link mirrors none of ts.

@@ -227,9 +227,8 @@ var LinkPeer = &extension.Call[LinkPeerRequest, extension.None]{Name: "link-peer
 // LinkRolesRequest asks for the state of the topics that are mirrored between this cluster and the calling cluster.
 type LinkRolesRequest struct {
 	ClusterID string `json:"cluster_id"`
-	Copied    bool   `json:"copied,omitempty"`  // asks for LinkRolesResponse.Copied
-	Owned     bool   `json:"owned,omitempty"`   // asks only for LinkRolesResponse.Owned
-	Primary   bool   `json:"primary,omitempty"` // with Owned: the asker has promoted topics, and has not been demoted since
+	Copied    bool   `json:"copied,omitempty"` // asks for LinkRolesResponse.Copied
+	Owned     bool   `json:"owned,omitempty"`  // asks only for Owned, Copied and the ids of promoted topics
 }
 
 // LinkRole is the mirror state of one topic in a LinkRolesResponse.

@@ -393,6 +393,7 @@ func TestUnfencedPromotionRestoresNoRightsOnThePrimary(t *testing.T) {
 			a.failOver()
 		} else {
 			a.wantPromoted(admincall.LinkPromoteRequest{Force: true, NoFence: true})
+			a.deleteTopic("t")
 		}
 		b.setEveInOps(false)
 		b.RunFor(30 * time.Second)
@@ -422,4 +423,11 @@ func TestStandbyWithALeftoverTopicCopiesARestoredRight(t *testing.T) {
 	a.await("the revocation", func() bool { return a.state("t") == cluster.Mirroring && !a.hasEveInOps() })
 	b.setEveInOps(true)
 	a.await("the restored member", a.hasEveInOps)
+
+	b.deleteTopic("t")
+	a.deleteTopic("t")
+	b.setEveInOps(false)
+	a.await("the second revocation", func() bool { return !a.hasEveInOps() })
+	b.setEveInOps(true)
+	a.await("the member without a shared topic", a.hasEveInOps)
 }
