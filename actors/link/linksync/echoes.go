@@ -24,7 +24,7 @@ func (s *scope) withEchoes(done func(Result), pass func(echoes Copied, done func
 			done(Result{Err: err})
 			return
 		}
-		if s.stillWritable(roles.Topics) {
+		if s.stillPrimary(roles.Topics) {
 			roles.Owned = append(roles.Owned, roles.Copied...)
 		}
 		slices.Sort(roles.Owned) // it may be from several links
@@ -32,15 +32,21 @@ func (s *scope) withEchoes(done func(Result), pass func(echoes Copied, done func
 	})
 }
 
-// stillWritable reports whether a topic that the source has promoted is writable here too. This cluster has then not
-// followed the promotion, and its own revocations still count.
-func (s *scope) stillWritable(promoted map[string]admincall.LinkRole) bool {
+// stillPrimary reports whether this cluster has not followed the source's promotion, so that its own revocations still
+// count: one of the promoted topics is writable here outside a drill, and none is read-only.
+func (s *scope) stillPrimary(promoted map[string]admincall.LinkRole) bool {
+	writable := false
 	for name, role := range promoted {
-		if t := s.image().Topics[name]; t != nil && t.ID == role.ID && !t.Mirror.ReadOnly() {
-			return true
+		t := s.image().Topics[name]
+		switch {
+		case t == nil || t.ID != role.ID:
+		case t.Mirror.ReadOnly():
+			return false
+		case t.Mirror == nil || !t.Mirror.Discardable:
+			writable = true
 		}
 	}
-	return false
+	return writable
 }
 
 // revokedIfMissing reports whether this cluster is known to have owned an item: it is an echo, or was handed over.

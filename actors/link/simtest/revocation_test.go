@@ -9,6 +9,7 @@ import (
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 	"chronik/protocol/acl"
 )
 
@@ -400,6 +401,9 @@ func TestUnfencedPromotionRestoresNoRightsOnThePrimary(t *testing.T) {
 		if b.hasEveInOps() {
 			t.Errorf("unlinked %v: the member has returned", unlinked)
 		}
+		if unlinked { // both clusters are writable
+			b.awaitCondition(health.ClusterLinkIncomplete)
+		}
 	}
 }
 
@@ -430,4 +434,19 @@ func TestStandbyWithALeftoverTopicCopiesARestoredRight(t *testing.T) {
 	a.await("the second revocation", func() bool { return !a.hasEveInOps() })
 	b.setEveInOps(true)
 	a.await("the member without a shared topic", a.hasEveInOps)
+}
+
+func TestStandbyInAPartialDrillCopiesARestoredRight(t *testing.T) {
+	a, b := newStandbyWithMember(t)
+	a.createTopic("u", nil)
+	b.awaitState("u", cluster.Mirroring)
+	b.wantPromoted(b.switchover())
+	a.awaitCopy("t")
+	a.RunFor(15 * time.Second)
+	a.promote(admincall.LinkPromoteRequest{Force: true, NoFence: true, Topics: "u"})
+	a.awaitState("u", cluster.Promoted)
+	b.setEveInOps(false)
+	a.await("the revocation", func() bool { return !a.hasEveInOps() })
+	b.setEveInOps(true)
+	a.await("the restored member", a.hasEveInOps)
 }
