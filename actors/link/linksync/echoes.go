@@ -33,20 +33,19 @@ func (s *scope) withEchoes(done func(Result), pass func(echoes Copied, done func
 }
 
 // stillPrimary reports whether this cluster has not followed the source's promotion, so that its own revocations still
-// count: one of the promoted topics is writable here outside a drill, and none is read-only.
+// count: a promoted topic that the link selects is writable here, outside a drill.
 func (s *scope) stillPrimary(promoted map[string]admincall.LinkRole) bool {
-	writable := false
 	for name, role := range promoted {
 		t := s.image().Topics[name]
-		switch {
-		case t == nil || t.ID != role.ID:
-		case t.Mirror.ReadOnly():
-			return false
-		case t.Mirror == nil || !t.Mirror.Discardable:
-			writable = true
+		if t == nil || t.ID != role.ID || !s.Link.Selects(name) {
+			continue
+		}
+		inDrill := t.Mirror != nil && t.Mirror.Discardable
+		if !t.Mirror.ReadOnly() && !inDrill {
+			return true
 		}
 	}
-	return writable
+	return false
 }
 
 // revokedIfMissing reports whether this cluster is known to have owned an item: it is an echo, or was handed over.

@@ -450,3 +450,25 @@ func TestStandbyInAPartialDrillCopiesARestoredRight(t *testing.T) {
 	b.setEveInOps(true)
 	a.await("the restored member", a.hasEveInOps)
 }
+
+func TestPartlyDemotedPrimaryKeepsRevocations(t *testing.T) {
+	a, b, _ := newStandby(t)
+	a.createTopic("u", nil)
+	b.awaitState("u", cluster.Mirroring)
+	b.wantPromoted(b.switchover())
+	a.awaitCopy("t")
+	b.setEveInOps(true)
+	a.await("the member", a.hasEveInOps)
+	b.unlink()
+	b.link()
+	a.unlink()
+	b.setEveInOps(false)
+	a.failOver()
+	b.RunFor(15 * time.Second)
+	call(b, admincall.LinkDemote, admincall.LinkSelection{Name: "l", Topics: "u"})
+	b.awaitState("u", cluster.Mirroring)
+	b.RunFor(30 * time.Second)
+	if b.hasEveInOps() {
+		t.Error("the member has returned")
+	}
+}
