@@ -33,19 +33,24 @@ func (s *scope) withEchoes(done func(Result), pass func(echoes Copied, done func
 }
 
 // stillPrimary reports whether this cluster has not followed the source's promotion, so that its own revocations still
-// count: a promoted topic that the link selects is writable here, outside a drill.
+// count: a promoted topic is writable here too, outside a drill. Once another one is read-only here, only the topics
+// that the link selects count.
 func (s *scope) stillPrimary(promoted map[string]admincall.LinkRole) bool {
+	var followed, writable bool
 	for name, role := range promoted {
 		t := s.image().Topics[name]
-		if t == nil || t.ID != role.ID || !s.Link.Selects(name) {
-			continue
-		}
-		inDrill := t.Mirror != nil && t.Mirror.Discardable
-		if !t.Mirror.ReadOnly() && !inDrill {
+		switch {
+		case t == nil || t.ID != role.ID:
+		case t.Mirror.ReadOnly():
+			followed = true
+		case t.Mirror != nil && t.Mirror.Discardable: // a drill
+		case s.Link.Selects(name):
 			return true
+		default:
+			writable = true
 		}
 	}
-	return false
+	return writable && !followed
 }
 
 // revokedIfMissing reports whether this cluster is known to have owned an item: it is an echo, or was handed over.

@@ -398,11 +398,13 @@ func TestUnfencedPromotionRestoresNoRightsOnThePrimary(t *testing.T) {
 		}
 		b.setEveInOps(false)
 		b.RunFor(30 * time.Second)
-		if b.hasEveInOps() {
-			t.Errorf("unlinked %v: the member has returned", unlinked)
-		}
 		if unlinked { // both clusters are writable
 			b.awaitCondition(health.ClusterLinkIncomplete)
+		}
+		call(b, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", Exclude: new("t")})
+		b.RunFor(30 * time.Second)
+		if b.hasEveInOps() {
+			t.Errorf("unlinked %v: the member has returned", unlinked)
 		}
 	}
 }
