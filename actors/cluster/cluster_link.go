@@ -56,6 +56,9 @@ type ClusterLink struct {
 	// HandedOver holds the sorted entries of Copied that this or earlier links owned when this cluster became the
 	// primary. The link does not create those grants, members and users again. It needs feature level 6.
 	HandedOver []uint64 `json:"HandedOver,omitempty"`
+	// Promoted is set along with HandedOver, which may be empty. Until this cluster is the standby again, the link honors
+	// the Revocations made since. It needs feature level 6.
+	Promoted bool `json:"Promoted,omitempty"`
 	// Uncertain is set if the link has taken over existing mirrors without knowing what their earlier link had copied. It
 	// needs no feature level: a release that ignores it has no promotion checklist.
 	Uncertain bool `json:"Uncertain,omitempty"`
@@ -73,6 +76,7 @@ type FormerSource struct {
 	SourceID   string   `json:"SourceID"`
 	Copied     []uint64 `json:"Copied,omitempty"`
 	HandedOver []uint64 `json:"HandedOver,omitempty"`
+	Promoted   bool     `json:"Promoted,omitempty"`
 	Passive    bool     `json:"Passive,omitempty"`
 	Uncertain  bool     `json:"Uncertain,omitempty"`
 	Diverged   bool     `json:"Diverged,omitempty"`
@@ -82,7 +86,7 @@ type FormerSource struct {
 // Legacy returns the state that other links to the same source inherit from l.
 func (l *ClusterLink) Legacy() FormerSource {
 	return FormerSource{SourceID: l.SourceID, Copied: l.Copied, Passive: l.Passive, Uncertain: l.Uncertain,
-		Diverged: l.Diverged, MinTerm: l.MinTerm, HandedOver: l.HandedOver}
+		Diverged: l.Diverged, MinTerm: l.MinTerm, HandedOver: l.HandedOver, Promoted: l.Promoted}
 }
 
 // Inherit merges the state of another link to the same source into l. After a complete promotion, the ACLs and users that
@@ -101,30 +105,45 @@ func (l *ClusterLink) Inherit(im *Image, f FormerSource) {
 		return
 	}
 	l.HandedOver = sortedUnion(l.HandedOver, f.HandedOver)
+	l.Promoted = l.Promoted || f.Promoted || primary
 	if primary {
 		l.HandedOver = sortedUnion(l.HandedOver, f.Copied)
 	}
 }
 
-// HandOver adds Copied to HandedOver, if this cluster is the primary. Call it for a passive link before the link is
-// reactivated or deleted, or loses a promoted topic.
-func (l *ClusterLink) HandOver(im *Image) {
-	if im.AtLeast(Level6) && !im.IsStandbyOf(l.SourceID) {
-		l.HandedOver = sortedUnion(l.HandedOver, l.Copied)
+// HandOver records that the copied items belong to this cluster, if it is the primary, and reports whether f has changed.
+func (f *FormerSource) HandOver(im *Image) bool {
+	if !im.AtLeast(Level6) || im.IsStandbyOf(f.SourceID) {
+		return false
 	}
+	before := *f
+	f.HandedOver = sortedUnion(f.HandedOver, f.Copied)
+	f.Promoted = true
+	return !before.Promoted || len(f.HandedOver) > len(before.HandedOver)
+}
+
+// HandOver is FormerSource.HandOver for a passive link.
+func (l *ClusterLink) HandOver(im *Image) bool {
+	f := l.Legacy()
+	changed := f.HandOver(im)
+	l.HandedOver, l.Promoted = f.HandedOver, f.Promoted
+	return changed
+}
+
+// TakeBack undoes HandOver when this cluster becomes the standby again.
+func (l *ClusterLink) TakeBack() {
+	l.Copied = sortedUnion(l.Copied, l.HandedOver)
+	l.HandedOver = nil
+	l.Promoted = false
 }
 
 func sortedUnion(a, b []uint64) []uint64 {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }
 
-// IsStandbyOf reports whether this cluster is the primary of no topic that it shares with a source. A fenced topic still
-// counts as primary here, since its switchover can fall back. Drills and diverged topics do not.
+// IsStandbyOf reports whether this cluster is the primary of no topic that it shares with a source.
 func (im *Image) IsStandbyOf(sourceID string) bool {
-	return !slices.ContainsFunc(im.Mirrors(), func(t *Topic) bool {
-		m := t.Mirror
-		return m.Cluster == sourceID && !m.Copying() && !m.Discardable && m.DivergedFrom == ""
-	})
+	return !slices.ContainsFunc(im.Mirrors(), func(t *Topic) bool { return t.Mirror.Cluster == sourceID && t.Mirror.IsPrimary() })
 }
 
 // FailedOverWithoutLink reports whether a topic without a link was promoted by force, and no mirror of its source is

@@ -67,6 +67,7 @@ type Image struct {
 	Links map[string]*ClusterLink
 	// FormerSources has the clusters whose links were deleted, oldest first.
 	FormerSources []FormerSource
+	Revocations   Revocations
 	// ProducerSkip is zero until the cluster has had a link.
 	ProducerSkip ProducerSkip
 	// Tables holds the Iceberg tables by their Topic. They need feature level 5.

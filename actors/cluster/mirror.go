@@ -100,6 +100,10 @@ func (m *Mirror) Copying() bool {
 // nil.
 func (m *Mirror) ReadOnly() bool { return m.Copying() || (m != nil && m.State == Fenced) }
 
+// IsPrimary reports whether this cluster is the topic's primary. A fenced topic still counts, since its switchover can fall
+// back. Discardable and diverged topics do not.
+func (m *Mirror) IsPrimary() bool { return !m.Copying() && !m.Discardable && m.DivergedFrom == "" }
+
 // StoredAs returns the id of the topic's replicas and objects. It never changes, and is never used again.
 func (t *Topic) StoredAs() kafka.TopicID {
 	if t.StorageID != (kafka.TopicID{}) {

@@ -134,6 +134,7 @@ func (f findings) ofLink(r *runner, l *admincall.LinkInfo) {
 	if r.link != nil {
 		f.ofChecklist(r, l.State, see)
 		f.ofComparisons(r, see)
+		f.ofSplitBrain(r)
 	}
 	for i := range l.Topics {
 		f.ofCopying(l.Name, &l.Topics[i], see)

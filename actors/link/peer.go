@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
@@ -146,8 +147,8 @@ func planRelease(im *cluster.Image, req *admincall.LinkPeerRequest) *message.Alt
 
 func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.LinkRolesResponse, error)) {
 	im := s.image()
-	if req.Owned {
-		reply(copiedItems(im, req.ClusterID), nil)
+	if req.AllLinks {
+		reply(admincall.LinkRolesResponse{Copied: copiedItems(im, req)}, nil)
 		return
 	}
 	ts := topics(im.Mirrors()).where(func(m *cluster.Mirror) bool { return m.Cluster == req.ClusterID && m.DivergedFrom == "" })
@@ -172,44 +173,24 @@ func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.Li
 			if promotedBy[l.Name] && !l.Passive && !idleOnPrimary(l, ts) {
 				resp.Active = true
 			}
-			if req.Copied && l.Passive && l.SourceID == req.ClusterID {
-				resp.Copied = append(resp.Copied, l.Copied...)
-			}
 		}
-		for _, legacy := range im.Legacies(req.ClusterID) {
-			if req.Copied {
-				resp.Copied = append(resp.Copied, legacy.HandedOver...)
-			}
-		}
-		for _, former := range im.FormerSources {
-			if req.Copied && former.SourceID == req.ClusterID {
-				resp.Copied = append(resp.Copied, former.Copied...)
-			}
+		if req.Copied {
+			resp.Copied = copiedItems(im, req)
 		}
 		reply(resp, nil)
 	})
 }
 
-// copiedItems answers a request with Owned set. It lists the items that links have copied from a source: under Copied
-// if a promotion has given them to this cluster, which a drill does not, and otherwise under Owned.
-func copiedItems(im *cluster.Image, sourceID string) admincall.LinkRolesResponse {
-	resp := admincall.LinkRolesResponse{Topics: map[string]admincall.LinkRole{}}
-	for _, t := range im.Mirrors() {
-		if t.Mirror.Cluster == sourceID && !t.Mirror.ReadOnly() {
-			resp.Topics[t.Name] = admincall.LinkRole{ID: t.ID, State: t.Mirror.State}
+// copiedItems returns LinkRolesResponse.Copied.
+func copiedItems(im *cluster.Image, req *admincall.LinkRolesRequest) (items []uint64) {
+	deleted := slices.ContainsFunc(im.FormerSources, func(f cluster.FormerSource) bool { return f.SourceID == req.ClusterID })
+	for _, l := range im.Legacies(req.ClusterID) {
+		items = append(items, l.HandedOver...)
+		if req.AllLinks || l.Passive || deleted {
+			items = append(items, l.Copied...)
 		}
 	}
-	for _, l := range im.Legacies(sourceID) {
-		promoted := l.Passive || im.FailedOverWithoutLink(sourceID)
-		// From level 6, deleting a topic after a real promotion fills HandedOver.
-		onlyDrill := im.AtLeast(cluster.Level6) && im.IsStandbyOf(sourceID) && len(l.HandedOver) == 0
-		if promoted && !onlyDrill {
-			resp.Copied = append(resp.Copied, l.Copied...)
-		} else {
-			resp.Owned = append(resp.Owned, l.Copied...)
-		}
-	}
-	return resp
+	return items
 }
 
 // idleOnPrimary reports whether this cluster became the primary in a complete promotion, and the link mirrors none of ts.

@@ -29,6 +29,7 @@ type runner struct {
 	syncs      *syncs
 	promotions map[int64]*promotion // by attempt
 	finisher   finisher
+	splitBrain splitBrain
 
 	polling, checkingBrokers job
 }
@@ -100,7 +101,9 @@ func (r *runner) tick() {
 	if !r.link.Paused && !r.busy() {
 		r.discovery.tick()
 		r.syncs.tick()
-		if !r.link.Chronik { // an isolated Chronik node closes its connections
+		if r.link.Chronik {
+			r.splitBrain.tick(r)
+		} else { // an isolated Chronik node closes its connections
 			r.checkingBrokers.every(r.host, 10*time.Second, r.client.LeaveStaleBrokers)
 		}
 	}

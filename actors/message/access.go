@@ -20,6 +20,8 @@ const CmdAlterMembers CommandKind = "alter-members"
 // AlterMembers is the body of CmdAlterMembers. Each change gets one result, and succeeds if it is already in effect.
 type AlterMembers struct {
 	Changes []MemberChange `json:"Changes"`
+	// CopiedFrom is the id of the source cluster if a link sends the command.
+	CopiedFrom string `json:"CopiedFrom,omitempty"`
 }
 
 // MemberChange adds a member, or removes it.
@@ -34,6 +36,8 @@ type AlterACLs struct {
 	Create  []acl.ACL    `json:"Create,omitempty"`
 	Delete  []acl.Filter `json:"Delete,omitempty"`
 	Observe *Observe     `json:"Observe,omitempty"`
+	// CopiedFrom is the id of the source cluster if a link sends the command.
+	CopiedFrom string `json:"CopiedFrom,omitempty"`
 }
 
 // Observe starts the observation of a principal, or ends it if Until is not after Now. Both are in Unix

@@ -26,7 +26,8 @@ type AlterLink struct {
 	// Claim and Release add to and remove from ClusterLink.Copied.
 	Claim   []uint64 `json:"Claim,omitempty"`
 	Release []uint64 `json:"Release,omitempty"`
-	// Forget removes from ClusterLink.HandedOver. It needs feature level 6.
+	// Forget has items that the source has dropped. They leave ClusterLink.HandedOver, and the source becomes exempt from
+	// their revocations. It needs feature level 6.
 	Forget []uint64 `json:"Forget,omitempty"`
 	// Mirrors changes the mirror state of topics. The link need not exist.
 	Mirrors []MirrorChange `json:"Mirrors,omitempty"`

@@ -12,6 +12,8 @@ type (
 	// AlterUsers is the body of CmdAlterUsers. Its changes succeed or fail independently.
 	AlterUsers struct {
 		Changes []UserChange `json:"Changes"`
+		// CopiedFrom is the id of the source cluster if a link sends the command.
+		CopiedFrom string `json:"CopiedFrom,omitempty"`
 	}
 	// UserChange sets a user's credential for a mechanism, or deletes it.
 	UserChange struct {

@@ -115,6 +115,7 @@ func (d *decider) decideAccess(kind message.CommandKind, body json.RawMessage) (
 		}
 		noRanges := d.im.Require(cluster.Level4, "an ACL for a range of addresses")
 		results = append(createACLs(d.im.Rules().ACLs, c.Create, noRanges, &r), deleted...)
+		d.revoke(removedGrants(r.Remove), c.CopiedFrom)
 	}
 	if !r.empty() {
 		d.add(record{Access: &r})

@@ -96,6 +96,8 @@ func apply(d *cluster.Image, r *record) {
 		applyOutside(d, r.Outside)
 	case r.AppliedFile != nil:
 		d.AppliedFiles = d.AppliedFiles.With(*r.AppliedFile)
+	case r.Revocations != nil:
+		d.Revocations = d.Revocations.With(r.Revocations)
 	case r.Producers != nil:
 		if r.Producers.Skip {
 			applyProducerSkip(d, r.Producers.Next)

@@ -335,6 +335,7 @@ func (d *decider) registered(ids []int32, have []kafka.NodeID) (nodes []kafka.No
 }
 
 func (d *decider) deleteTopics(c *message.DeleteTopics) decision {
+	d.recordHandOvers()
 	res := message.TopicResults{}
 	for _, n := range c.Topics {
 		r := message.TopicResult{Name: n.Name, ID: n.ID}

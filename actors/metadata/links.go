@@ -28,7 +28,7 @@ const restoredProducers = 1 << 53
 // mirrorElections is an upper bound on the elections that a mirror is expected to hold.
 const mirrorElections = 10_000
 
-// linkRecord stores a link, or deletes it if Link is nil.
+// linkRecord stores a link, or deletes it if Link is nil. Without a Name, it only updates Former.
 type linkRecord struct {
 	Name string               `json:"Name"`
 	Link *cluster.ClusterLink `json:"Link,omitempty"`
@@ -43,14 +43,18 @@ func applyLink(d *cluster.Image, r *linkRecord) {
 		delete(links, r.Name)
 	} else {
 		links[r.Name] = r.Link.Compiled()
-		d.FormerSources = slices.DeleteFunc(slices.Clone(d.FormerSources),
-			func(f cluster.FormerSource) bool { return f.SourceID == r.Link.SourceID })
+		dropFormerSource(d, r.Link.SourceID)
 	}
 	if r.Former != nil {
+		dropFormerSource(d, r.Former.SourceID)
 		kept := d.FormerSources[max(0, len(d.FormerSources)+1-maxLinks):]
 		d.FormerSources = append(slices.Clip(kept), *r.Former)
 	}
 	d.Links = links
+}
+
+func dropFormerSource(d *cluster.Image, id string) {
+	d.FormerSources = slices.DeleteFunc(slices.Clone(d.FormerSources), func(f cluster.FormerSource) bool { return f.SourceID == id })
 }
 
 func linksWithoutSecrets(links []*cluster.ClusterLink) (out []*cluster.ClusterLink) {
@@ -86,12 +90,14 @@ func (d *decider) alterLink(body json.RawMessage) (decision, error) {
 	}
 	if updates {
 		next := updatedLink(*l, &c)
-		if c.Update != nil && l.Passive && !next.Passive { // a migration continues with more topics
+		continues := c.Update != nil && l.Passive && !next.Passive // a migration, with more topics
+		if continues && !inDrill(d.im, l.SourceID) {
 			next.HandOver(d.im)
 		}
 		if out := d.putLink(next); out.code != kerror.None {
 			return out, nil
 		}
+		d.exempt(c.Forget, l.SourceID)
 	}
 	if u := c.Update; u != nil && u.Paused != nil && !*u.Paused {
 		d.resumeLink(c.Name)
@@ -117,10 +123,13 @@ func (d *decider) alterLink(body json.RawMessage) (decision, error) {
 		res.Topics = append(res.Topics, r)
 	}
 	if rejoins && d.im.IsStandbyOf(l.SourceID) {
-		d.forgetHandedOver(l.SourceID)
+		d.takeBack(l.SourceID)
+	}
+	if completesPromotion(&c) {
+		d.handOver(*d.im.Links[c.Name])
 	}
 	if c.Delete {
-		d.recordHandOver(*d.im.Links[c.Name])
+		d.recordHandOvers()
 		d.deleteLink(c.Name)
 	}
 	return decision{body: res}, nil
@@ -133,29 +142,6 @@ func (d *decider) rejoins(c *message.AlterLink) bool {
 		t := d.im.ByID[s.ID]
 		return t != nil && t.Mirror != nil && t.Mirror.State == cluster.Fenced
 	})
-}
-
-// forgetHandedOver clears HandedOver of all links to a source.
-func (d *decider) forgetHandedOver(sourceID string) {
-	for _, l := range d.im.SortedLinks() {
-		if l.SourceID == sourceID && len(l.HandedOver) > 0 {
-			next := *l
-			next.HandedOver = nil
-			d.add(record{Link: &linkRecord{Name: l.Name, Link: &next}})
-		}
-	}
-}
-
-// recordHandOver updates HandedOver of a passive link before its deletion. The next link cannot derive it, since the
-// promoted topics may be gone by then.
-func (d *decider) recordHandOver(l cluster.ClusterLink) {
-	before := len(l.HandedOver)
-	if l.Passive {
-		l.HandOver(d.im)
-	}
-	if len(l.HandedOver) > before {
-		d.add(record{Link: &linkRecord{Name: l.Name, Link: &l}})
-	}
 }
 
 // promotes reports whether any of a link's topics has a promotion in progress.
@@ -266,7 +252,9 @@ func (d *decider) putLink(l *cluster.ClusterLink) decision {
 func updatedLink(l cluster.ClusterLink, c *message.AlterLink) *cluster.ClusterLink {
 	if l.Chronik && l.Passive && c.Passive != nil && !*c.Passive { // the cluster becomes a standby again, and copies everything
 		l.Excluded = nil
-		l.HandedOver = nil
+		if len(c.Discard) == 0 { // the end of a drill undoes no earlier promotion
+			l.TakeBack()
+		}
 	}
 	setFrom(&l.Forward, c.Forward)
 	setFrom(&l.Passive, c.Passive)
@@ -371,9 +359,6 @@ func (d *decider) unlinkDeleted(t *cluster.Topic) {
 		l.MinTerm = max(l.MinTerm, min(max(t.Mirror.Term, p.TermFloor())+mirrorElections, maxRevivalTerm/2))
 	}
 	if !t.Mirror.ReadOnly() && !t.Mirror.Discardable {
-		if l.Passive && len(withoutEntries(l.Copied, l.HandedOver)) > 0 {
-			l.HandOver(d.im)
-		}
 		kept := l.Excluded[max(0, len(l.Excluded)+1-cluster.MaxExcluded):]
 		l.Excluded = append(slices.Clip(kept), cluster.ExcludedTopic{Name: t.Name, ID: t.Mirror.SourceID})
 	} else if l.MinTerm == before {

@@ -47,6 +47,7 @@ type record struct {
 	Outside *outsideRecord `json:"Outside,omitempty"`
 
 	AppliedFile *cluster.AppliedFile `json:"AppliedFile,omitempty"` // needs feature level 6
+	Revocations cluster.Revocations  `json:"Revocations,omitempty"` // needs feature level 6
 }
 
 type nodeRecord = cluster.Node

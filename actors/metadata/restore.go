@@ -85,6 +85,7 @@ func Restore(initial []byte, from *cluster.Image, origin cluster.Origin, seeds m
 	im.ConfigCreators, im.Tables = from.ConfigCreators, from.Tables
 	if im.AtLeast(cluster.Level6) {
 		im.AppliedFiles = from.AppliedFiles
+		im.Revocations = from.Revocations
 		im.TokenGroups = from.TokenGroups
 		im.Outside.Entries = from.Outside.Entries // without their store, which keeps publishing paused
 	}

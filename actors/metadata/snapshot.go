@@ -66,6 +66,7 @@ type snapshot struct {
 	ProducerSkip cluster.ProducerSkip   `json:"ProducerSkip,omitzero"`
 
 	FormerSources []cluster.FormerSource `json:"FormerSources,omitempty"`
+	Revocations   cluster.Revocations    `json:"Revocations,omitempty"`
 
 	Tables []*cluster.Table `json:"Tables,omitempty"`
 
@@ -96,6 +97,7 @@ func makeSnapshot(im *cluster.Image, pos wal.Position, conf *pb.ConfState) *snap
 	s.History, s.ForcedOut = im.History, im.ForcedOut
 	s.ConfigsUnchecked = im.ConfigsUnchecked
 	s.AppliedFiles = im.AppliedFiles
+	s.Revocations = im.Revocations
 	s.Outside = im.Outside
 	s.TokenGroups = im.TokenGroups
 	s.Security, s.Formation = im.Security, im.Formation
@@ -167,6 +169,7 @@ func (s *snapshot) image() *cluster.Image {
 	im.ConfigCreators, im.Sessions = s.ConfigCreators, s.Sessions
 	im.DeletedNames, im.ProducerSkip = s.DeletedNames, s.ProducerSkip
 	im.FormerSources = s.FormerSources
+	im.Revocations = s.Revocations
 	for _, l := range s.Links {
 		applyLink(im, &linkRecord{Name: l.Name, Link: l})
 	}

@@ -45,6 +45,7 @@ func (d *decider) alterMembers(body json.RawMessage) (decision, error) {
 		results[i] = e.apply(change)
 	}
 	if len(e.changed) > 0 {
+		d.revoke(removedMembers(e.have, c.Changes), c.CopiedFrom)
 		d.add(record{Access: &accessRecord{Members: e.changed}})
 	}
 	return decision{body: message.AccessResults{Results: results}}, nil

@@ -93,6 +93,7 @@ func (d *decider) alterUsers(c *message.AlterUsers) decision {
 		changed[change.User] = next
 	}
 	if len(changed) > 0 {
+		d.revoke(removedLogins(d.im.Users, changed), c.CopiedFrom)
 		d.add(record{Users: changed})
 		d.removeTokensOf(changed)
 	}

@@ -228,7 +228,8 @@ var LinkPeer = &extension.Call[LinkPeerRequest, extension.None]{Name: "link-peer
 type LinkRolesRequest struct {
 	ClusterID string `json:"cluster_id"`
 	Copied    bool   `json:"copied,omitempty"` // asks for LinkRolesResponse.Copied
-	Owned     bool   `json:"owned,omitempty"`  // asks only for Owned, Copied and the ids of promoted topics
+	// AllLinks extends Copied to active links, and leaves out the rest of the response. Chronik 0.4.0 ignores it.
+	AllLinks bool `json:"all_links,omitempty"`
 }
 
 // LinkRole is the mirror state of one topic in a LinkRolesResponse.
@@ -249,8 +250,6 @@ type LinkRolesResponse struct {
 	// Copied combines ClusterLink.Copied of the passive and deleted links to the calling cluster with ClusterLink.HandedOver
 	// of all links to it.
 	Copied []uint64 `json:"copied,omitempty"`
-	// Owned lists the items that links have copied from the asking cluster, and that still belong to it.
-	Owned []uint64 `json:"owned,omitempty"`
 }
 
 // LinkRoles tells another Chronik cluster which side of each topic is writable.

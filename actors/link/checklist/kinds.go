@@ -87,7 +87,7 @@ var (
 		Advice: remedy.Advise("delete those that the source has revoked")}
 	StaleUsers = Kind{Name: "stale-users", Needs: Name,
 		Problem: "users that differ from the source's, and that an earlier link may have copied",
-		Advice:  remedy.Advise("delete those that the source has changed or revoked; the link copies the former again")}
+		Advice:  remedy.Advise("delete those that the source has changed or revoked; the link copies the former again, unless it lists them as revoked")}
 	HiddenSubjects = Kind{Name: "hidden-subjects", Needs: Name,
 		Problem: "subjects that the link's user may not describe are not copied",
 		Advice:  remedy.Advise("grant it Describe on all topics at the source")}
@@ -126,13 +126,13 @@ var (
 		Problem: "grants and members that were revoked here are not copied again",
 		Advice:  remedy.Advise("revoke them at the source too, or add those that you need here")}
 	RevokedUsers = Kind{Name: "revoked-users", Needs: Confirmation,
-		Problem: "users that were deleted here are not copied again",
-		Advice:  remedy.Advise("delete them at the source too, or create those that you need here")}
+		Problem: "users and passwords that were revoked here are not copied again",
+		Advice:  remedy.Advise("delete or change them at the source too, or create those that you need here")}
 	DroppedACLs = Kind{Name: "dropped-acls", Needs: Confirmation,
-		Problem: "grants and members that were copied before a promotion, and that the source has revoked since",
+		Problem: "grants and members that both clusters had, and that the source has revoked since",
 		Advice:  remedy.Advise("revoke them here too, unless you need them")}
 	DroppedUsers = Kind{Name: "dropped-users", Needs: Confirmation,
-		Problem: "users that were copied before a promotion, and that the source has deleted since",
+		Problem: "users that both clusters had, and that the source has deleted since",
 		Advice:  remedy.Advise("delete them here too, unless you need them")}
 	DivergedACLs = Kind{Name: "diverged-acls", Needs: Confirmation,
 		Problem: "grants that may open a diverged topic to more users than its original",

@@ -33,7 +33,7 @@ func (c accessChange) addTo(p *plan) {
 	}
 	placeholders := c.placeholders(oldGrants, newDenials)
 	for _, a := range placeholders {
-		p.own(fingerprint(a)) // if this pass is interrupted, the next one deletes it
+		p.own(cluster.Fingerprint(a)) // if this pass is interrupted, the next one deletes it
 	}
 	createACLs(p, slices.Concat(newDenials, placeholders))
 	// With allowIfNoACL, deleting a grant can open a resource, and creating one can close it.
@@ -108,7 +108,8 @@ func createACLs(p *plan, acls []acl.ACL) {
 }
 
 func deleteACLs(p *plan, acls []acl.ACL) {
-	addCommands(p, message.CmdAlterACLs, acls, func(chunk []acl.ACL) (c message.AlterACLs) {
+	addCommands(p, message.CmdAlterACLs, acls, func(chunk []acl.ACL) message.AlterACLs {
+		c := message.AlterACLs{CopiedFrom: p.sourceID}
 		for _, a := range chunk {
 			c.Delete = append(c.Delete, acl.Filter{Resource: a.Resource, Pattern: a.Pattern, Name: &a.Name, Principal: &a.Principal,
 				Host: &a.Host, Operation: a.Operation, Permission: a.Permission})
@@ -132,7 +133,7 @@ func alterMembers(p *plan, changes []message.MemberChange) {
 	for i, user := range users {
 		chunk = append(chunk, byUser[user]...)
 		if i == len(users)-1 || len(chunk)+len(byUser[users[i+1]]) > changesPerCommand {
-			body := message.AlterMembers{Changes: chunk}
+			body := message.AlterMembers{Changes: chunk, CopiedFrom: p.sourceID}
 			p.commands = append(p.commands, command{kind: message.CmdAlterMembers, body: body, changes: len(chunk)})
 			chunk = nil
 		}

@@ -41,7 +41,7 @@ func (s aclSync) copyACLs(echoes Copied, done func(Result)) {
 			done(Result{Err: err})
 		default:
 			x := aclPlanner{before: before, image: s.image(), link: link, policy: access.Policy, enforced: access.Authorize,
-				reversed: s.reversed(), groups: source.groups, sourceCopied: source.copied, readsClaims: s.image().HasClaimSetting(&access),
+				reversed: s.reversed(), groups: source.groups, readsClaims: s.image().HasClaimSetting(&access),
 				upcoming: s.upcoming, echoes: echoes}
 			x.plan(source.acls).apply(s.scope, done)
 		}
@@ -53,7 +53,6 @@ func (s aclSync) copyACLs(echoes Copied, done func(Result)) {
 type sourceAccess struct {
 	acls   []acl.ACL
 	groups admincall.UserGroups
-	copied Copied // what the source copied from this cluster before its promotion; only read if needed
 }
 
 func (s aclSync) readAccess(done func(sourceAccess, error)) {
@@ -65,14 +64,7 @@ func (s aclSync) readAccess(done func(sourceAccess, error)) {
 		}
 		s.readMembers(func(groups admincall.UserGroups, err error) {
 			source.groups = groups
-			if err != nil || !s.reversed() || !hasSurplusClusterGrant(s.image(), acls) {
-				done(source, err)
-				return
-			}
-			s.readCopied(func(copied Copied, err error) {
-				source.copied = copied
-				done(source, err)
-			})
+			done(source, err)
 		})
 	})
 }
@@ -80,14 +72,6 @@ func (s aclSync) readAccess(done func(sourceAccess, error)) {
 func (s aclSync) readMembers(done func(admincall.UserGroups, error)) {
 	kafkaclient.Call(s.Client, kafkaclient.Any, admincall.ListMembers, extension.None{}, func(groups admincall.UserGroups, err error) {
 		done(groups, optionalCallError(err))
-	})
-}
-
-func (s aclSync) readCopied(done func(Copied, error)) {
-	req := admincall.LinkRolesRequest{ClusterID: s.image().ClusterID, Copied: true}
-	kafkaclient.Call(s.Client, kafkaclient.Any, admincall.LinkRoles, req, func(roles admincall.LinkRolesResponse, err error) {
-		slices.Sort(roles.Copied) // it may be from several links
-		done(roles.Copied, optionalCallError(err))
 	})
 }
 
@@ -158,7 +142,6 @@ type aclPlanner struct {
 	enforced      bool
 	reversed      bool
 	groups        admincall.UserGroups // the source's
-	sourceCopied  Copied               // see sourceAccess.copied
 	echoes        Copied               // see scope.withEchoes
 	readsClaims   bool                 // this cluster takes groups from tokens
 	upcoming      []string             // the topics that are about to get mirrors, sorted
@@ -171,7 +154,7 @@ type aclPlanner struct {
 // aclDiff is what a pass changes and reports. The strings are the details of checklist items.
 type aclDiff struct {
 	create, remove []acl.ACL
-	droppedGrants  []acl.ACL // handed over, and since deleted at the source
+	droppedGrants  []acl.ACL // once shared, and since deleted at the source
 
 	onlyHere, stale               []string // local ACLs that the source lacks; it may have revoked the stale ones
 	invalidGrants, invalidDenials []string // the source's ACLs that Chronik does not support
@@ -191,13 +174,13 @@ type storedACL struct {
 func (x *aclPlanner) plan(source []acl.ACL) *plan {
 	x.source = (*acl.Set)(nil).With(source...)
 	x.sortTopics()
-	p, have := newPlan(aclItem, x.link.Copied), x.image.Rules().ACLs
-	p.echoes = x.echoes
-	p.trackHandedOver(x.link, func() []uint64 { return accessFingerprints(source, x.groups.Members) })
+	p, have := newPlan(cluster.ACLItem, x.link.Copied), x.image.Rules().ACLs
+	p.sourceID = x.link.SourceID
+	p.track(newHistory(x.image, x.link, x.echoes, x.reversed), func() []uint64 { return accessFingerprints(source, x.groups.Members) })
 	var stored []storedACL
 	var local []acl.ACL // those that the link does not own
 	for _, a := range have.All() {
-		id := fingerprint(a)
+		id := cluster.Fingerprint(a)
 		stored = append(stored, storedACL{a, id})
 		if !p.owns(id) {
 			local = append(local, a)
@@ -234,9 +217,9 @@ func (x *aclPlanner) claimsEqual() bool { return x.reversed || x.link.Uncertain 
 func (x *aclPlanner) planStored(p *plan, diff *aclDiff, a storedACL) {
 	owned, atSource := p.owns(a.id), x.source.Has(a.ACL)
 	surplus := !atSource && x.follows(a.ACL)
-	dropped := !owned && !atSource && a.Permission == acl.Allow && p.wasHandedOver(a.id)
+	dropped := !owned && !atSource && a.Permission == acl.Allow && p.wasShared(a.id)
 	if dropped { // even if the link does not follow the grant yet
-		p.keepHandedOver(a.id)
+		p.remember(a.id)
 	}
 	switch {
 	case owned && surplus:
@@ -260,7 +243,7 @@ func (x *aclPlanner) planMissing(p *plan, diff *aclDiff, withholdClusterACLs boo
 		case have.Has(a):
 			p.Copied++
 		case !x.follows(a) || x.ownFence(a):
-		case a.Permission == acl.Allow && p.revokedIfMissing(fingerprint(a)):
+		case p.revokedGrant(a):
 			diff.revokedHere = append(diff.revokedHere, a.String())
 		case a.Validate() != nil && a.Permission == acl.Allow:
 			diff.invalidGrants = append(diff.invalidGrants, a.String())
@@ -270,7 +253,7 @@ func (x *aclPlanner) planMissing(p *plan, diff *aclDiff, withholdClusterACLs boo
 			diff.withheld = append(diff.withheld, a.String())
 		default:
 			p.Copied++
-			p.own(fingerprint(a))
+			p.own(cluster.Fingerprint(a))
 			diff.create = append(diff.create, a)
 		}
 	}

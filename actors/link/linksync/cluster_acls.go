@@ -76,16 +76,20 @@ func (c *clusterACLs) planStored(p *plan, diff *aclDiff, a storedACL) {
 // reports an ACL that the source lacks.
 func (c *clusterACLs) planLocal(p *plan, diff *aclDiff, a acl.ACL, atSource bool) {
 	x, mark := c.planner, sharedMark(a)
+	id := cluster.Fingerprint(a)
 	// Chronik 0.4.0 set no marks, so the source's record of its copies counts too.
-	seenAtSource := atSource || x.sourceCopied.ACL(a)
+	seenAtSource := atSource || x.echoes.ACL(a) || (alters(a) && p.wasShared(id))
 	shared := a.Permission == acl.Allow && (seenAtSource || p.owns(mark))
 	if shared {
 		p.own(mark)
 	}
+	p.remember(id)
 	switch {
 	case atSource:
 	case shared || x.link.Uncertain:
 		diff.stale = append(diff.stale, a.String())
+	case a.Permission == acl.Allow && p.wasShared(id): // as when an application has moved here
+		diff.dropped = append(diff.dropped, a.String())
 	case x.reversed:
 		diff.onlyHere = append(diff.onlyHere, a.String())
 	}
@@ -144,13 +148,6 @@ func (x *aclPlanner) mayOverlap(a, b string) bool {
 
 func sameOperation(a, b acl.ACL) bool {
 	return a.Operation == b.Operation || a.Operation == acl.All || b.Operation == acl.All
-}
-
-// hasSurplusClusterGrant reports whether this cluster has a grant on the cluster that the source lacks.
-func hasSurplusClusterGrant(im *cluster.Image, source []acl.ACL) bool {
-	atSource := (*acl.Set)(nil).With(onCluster(source)...)
-	grants, _ := byPermission(onCluster(im.Rules().ACLs.All()))
-	return slices.ContainsFunc(grants, func(a acl.ACL) bool { return !atSource.Has(a) })
 }
 
 func onCluster(acls []acl.ACL) (found []acl.ACL) {

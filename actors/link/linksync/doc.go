@@ -19,6 +19,8 @@
 //  6. All that a Syncer holds in memory is a cache.
 //  7. Whatever a pass leaves out is an item of package checklist.
 //  8. An interrupted pass allows only requests that were allowed before it, or would be after it.
+//  9. A revocation on this cluster is not undone if the source has the item from here, or if it followed a promotion.
+//     The exception is an edit of a copy on a cluster that was only a standby at that time.
 //
 // # Where to change what
 //
@@ -27,8 +29,8 @@
 //	acls.go, users.go, plan.go      what to change in the metadata; applying that
 //	cluster_acls.go, inherit.go     the ACLs for the cluster resource; what an old primary claims
 //	diverged_acls.go                grants that open a diverged topic to more users
-//	handed_over.go                  revocations on a new primary, which a new link keeps
-//	echoes.go                       items that the source has copied from this cluster
+//	history.go                      which cluster has revoked an item that only the other has
+//	revocations.go                  reporting such items; keeping their mirrors closed
 //	access_change.go                the order in which ACLs and members change
 //	members.go                      the members of groups of users, as part of the ACLs
 //	kafka_users.go                  what Kafka does not let a link copy

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/cluster"
 	"chronik/actors/link/checklist"
 	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
@@ -33,7 +34,7 @@ func (s groupConfigSync) pass(done func(Result)) {
 		case err != nil || link == nil || link.Passive:
 			done(Result{Err: err})
 		default:
-			p := newPlan(groupConfigItem, link.Copied)
+			p := newPlan(cluster.GroupConfigItem, link.Copied)
 			have := s.image().GroupConfigs
 			for group := range unread { // keep the configs copied earlier
 				source[group] = maps.Clone(have[group])
@@ -60,11 +61,13 @@ func withUnreadGroups(r Result, unread map[string]error) Result {
 	return r
 }
 
-func groupConfigID(group, key, value string) uint64 { return fingerprint([]string{group, key, value}) }
+func groupConfigID(group, key, value string) uint64 {
+	return cluster.Fingerprint([]string{group, key, value})
+}
 
 // GroupConfig reports whether the link owns the value that a config of a group has.
 func (c Copied) GroupConfig(group, key, value string) bool {
-	return (&plan{kind: groupConfigItem, owned: c}).owns(groupConfigID(group, key, value))
+	return (&plan{kind: cluster.GroupConfigItem, owned: c}).owns(groupConfigID(group, key, value))
 }
 
 func (s groupConfigSync) read(into groupConfigs, unread map[string]error, done func(error)) {

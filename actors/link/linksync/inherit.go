@@ -11,10 +11,10 @@ import (
 // primary once copied from this cluster. Unless claimed, items changed or revoked there since would count as local, and return
 // with the next switchover. Cluster ACLs stay local, so that administrators keep their rights; they only get a sharedMark.
 func Inherited(im *cluster.Image, copied []uint64) []uint64 {
-	p, marks := newPlan(aclItem, nil), map[uint64]uint64{}
+	p, marks := newPlan(cluster.ACLItem, nil), map[uint64]uint64{}
 	for _, a := range im.Rules().ACLs.All() {
 		if a.Resource == acl.Cluster {
-			marks[p.entry(fingerprint(a))] = p.entry(sharedMark(a))
+			marks[p.entry(cluster.Fingerprint(a))] = p.entry(sharedMark(a))
 		}
 	}
 	claims := slices.Clone(copied)
@@ -29,4 +29,4 @@ func Inherited(im *cluster.Image, copied []uint64) []uint64 {
 
 // sharedMark returns the fingerprint that records that a local cluster ACL once existed at the source too. If the source lacks
 // the ACL now, it was revoked there.
-func sharedMark(a acl.ACL) uint64 { return fingerprint("shared " + a.String()) }
+func sharedMark(a acl.ACL) uint64 { return cluster.Fingerprint("shared " + a.String()) }

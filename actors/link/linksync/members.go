@@ -20,7 +20,7 @@ type memberPlan struct {
 	stale, onlyHere []string
 	held            []string     // the source's members that are not copied
 	revokedHere     []string     // the source's members that this cluster removed as the primary
-	dropped         []acl.Member // handed over, and since removed at the source
+	dropped         []acl.Member // once shared, and since removed at the source
 	// absent maps a group's principal to the principals of its members at the source that will not be members here.
 	absent map[string][]string
 }
@@ -76,7 +76,7 @@ func (x *aclPlanner) planMembers(p *plan, own []acl.ACL) (out memberPlan) {
 	}
 	localAdmins, claimsEqual := alterers(localACLs, acl.Allow), x.claimsEqual()
 	for _, m := range have.List() {
-		id := fingerprint(m)
+		id := cluster.Fingerprint(m)
 		_, used := slices.BinarySearch(named, acl.GroupPrefix+m.Group)
 		// A member claimed because both clusters had it may administer this cluster through a local grant.
 		protected := claimsEqual && localAdmins[acl.GroupPrefix+m.Group]
@@ -97,8 +97,8 @@ func (x *aclPlanner) planMembers(p *plan, own []acl.ACL) (out memberPlan) {
 		case source[m] || !x.groups.Supported:
 		case x.link.Uncertain:
 			out.stale = append(out.stale, m.String())
-		case p.wasHandedOver(id):
-			p.keepHandedOver(id)
+		case p.wasShared(id):
+			p.remember(id)
 			out.dropped = append(out.dropped, m)
 		case x.reversed || used:
 			out.onlyHere = append(out.onlyHere, m.String())
@@ -112,14 +112,14 @@ func (x *aclPlanner) planMembers(p *plan, own []acl.ACL) (out memberPlan) {
 		case !x.image.AtLeast(cluster.Level6):
 			out.absent[group] = append(out.absent[group], user)
 		case have.Has(m):
-		case p.revokedIfMissing(fingerprint(m)):
+		case p.revoked(cluster.Fingerprint(m)):
 			out.absent[group] = append(out.absent[group], user)
 			out.revokedHere = append(out.revokedHere, m.String())
 		case locksOut || local[group]:
 			out.absent[group] = append(out.absent[group], user)
 			out.held = append(out.held, m.String())
 		default:
-			p.own(fingerprint(m))
+			p.own(cluster.Fingerprint(m))
 			out.changes = append(out.changes, message.MemberChange{Member: m})
 		}
 	}

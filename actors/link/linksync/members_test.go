@@ -44,7 +44,7 @@ func TestPlanMembers(t *testing.T) {
 		}
 		link := &cluster.ClusterLink{Name: "l", Uncertain: c.uncertain}
 		if c.copied {
-			link.Copied = []uint64{newPlan(aclItem, nil).entry(fingerprint(ann))}
+			link.Copied = []uint64{newPlan(cluster.ACLItem, nil).entry(cluster.Fingerprint(ann))}
 		}
 		p := (&aclPlanner{before: im, image: im, link: link, enforced: true, groups: c.source}).plan([]acl.ACL{grant, deny})
 		var items []string
@@ -120,7 +120,7 @@ func TestClusterDenyThatIsLeftOutStillLimitsGrants(t *testing.T) {
 	} {
 		x := plannerOfBob(acl.Members{"User:bob": {"Group:ops"}}, c.here...)
 		if c.copied {
-			x.link.Copied = []uint64{newPlan(aclItem, nil).entry(fingerprint(grant))}
+			x.link.Copied = []uint64{newPlan(cluster.ACLItem, nil).entry(cluster.Fingerprint(grant))}
 		}
 		x.policy.AllowIfNoACL, x.reversed = c.open, c.reversed
 		deny.Host = cmp.Or(c.host, acl.Wildcard)
@@ -135,7 +135,7 @@ func TestClusterDenyThatIsLeftOutStillLimitsGrants(t *testing.T) {
 func TestUnrelatedDenyWithdrawsNoGrant(t *testing.T) {
 	grant, deny := rule(acl.Allow, "bob", acl.All, acl.ClusterName), groupRule(acl.Deny, "guests", acl.All, acl.ClusterName)
 	x := plannerOfBob(acl.Members{"User:bob": {"Group:ops"}}, grant, rule(acl.Allow, "eve", acl.Alter, acl.ClusterName))
-	x.link.Copied = []uint64{newPlan(aclItem, nil).entry(fingerprint(grant))}
+	x.link.Copied = []uint64{newPlan(cluster.ACLItem, nil).entry(cluster.Fingerprint(grant))}
 	if p := x.plan([]acl.ACL{grant, deny}); len(p.releases()) > 0 {
 		t.Errorf("steps %q", stepsOf(p))
 	}
@@ -151,7 +151,7 @@ func TestRevokedClusterGrantOfAnOldPrimaryIsStale(t *testing.T) {
 		x := plannerOfBob(nil, grant)
 		x.reversed = true
 		if wasCopied {
-			x.link.Copied = Inherited(x.image, []uint64{newPlan(aclItem, nil).entry(fingerprint(grant))})
+			x.link.Copied = Inherited(x.image, []uint64{newPlan(cluster.ACLItem, nil).entry(cluster.Fingerprint(grant))})
 		}
 		if p := x.plan(nil); hasItem(p, checklist.StaleACLs) != wasCopied || len(p.releases()) > 0 {
 			t.Errorf("copied %v: items %v, releases %v", wasCopied, p.Items, p.releases())
@@ -202,7 +202,7 @@ func TestMembersAreHeldBack(t *testing.T) {
 	ann := acl.Member{Group: "ops", User: "ann"}
 	follows := plannerOfBob(acl.Members{"User:ann": {"Group:ops"}}, grant)
 	follows.groups.Members = append(follows.groups.Members, ann)
-	follows.link.Copied = []uint64{newPlan(aclItem, nil).entry(fingerprint(ann))}
+	follows.link.Copied = []uint64{newPlan(cluster.ACLItem, nil).entry(cluster.Fingerprint(ann))}
 	for name, c := range map[string]struct {
 		x      *aclPlanner
 		source []acl.ACL
@@ -281,7 +281,7 @@ func TestOldPrimaryFollowsMembersWhoAdminister(t *testing.T) {
 	} {
 		x := plannerOfBob(acl.Members{"User:bob": {"Group:ops"}}, grant)
 		x.reversed = true
-		x.link.Copied = Inherited(x.image, []uint64{newPlan(aclItem, nil).entry(fingerprint(x.groups.Members[0]))})
+		x.link.Copied = Inherited(x.image, []uint64{newPlan(cluster.ACLItem, nil).entry(cluster.Fingerprint(x.groups.Members[0]))})
 		x.groups.Members = []acl.Member{{Group: "ops", User: "eve"}}
 		p := x.settle(c.source...)
 		if stepsOf(p) != c.steps || hasItem(p, checklist.StaleACLs) != c.stale || hasItem(x.plan(c.source), checklist.StaleACLs) != c.stale {
@@ -297,7 +297,7 @@ func TestMembersChangeBetweenGrants(t *testing.T) {
 		x := plannerOfBob(nil, old...)
 		x.policy.AllowIfNoACL = open
 		for _, a := range old {
-			x.link.Copied = append(x.link.Copied, newPlan(aclItem, nil).entry(fingerprint(a)))
+			x.link.Copied = append(x.link.Copied, newPlan(cluster.ACLItem, nil).entry(cluster.Fingerprint(a)))
 		}
 		slices.Sort(x.link.Copied)
 		p := x.plan([]acl.ACL{groupRule(acl.Allow, "y", acl.Read, "*"), groupRule(acl.Deny, "ops", acl.Write, "*")})
@@ -332,7 +332,7 @@ func TestUserChangesGroupsInOneCommand(t *testing.T) {
 			add(group, fmt.Sprint(i), group == "old")
 		}
 	}
-	p := newPlan(aclItem, nil)
+	p := newPlan(cluster.ACLItem, nil)
 	change.addTo(p)
 	commandOf, total := map[string]int{}, 0
 	for i, c := range p.commands {

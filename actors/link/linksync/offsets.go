@@ -250,7 +250,7 @@ func (p *offsetPass) digest(g groupOffsets) uint64 {
 			stored = append(stored, t.StoredAs())
 		}
 	}
-	return fingerprint(g) ^ fingerprint(slices.Compact(stored))
+	return cluster.Fingerprint(g) ^ cluster.Fingerprint(slices.Compact(stored))
 }
 
 // clampOffsets returns a group's offsets for the pass's topics, each capped at its mirror's end offset.

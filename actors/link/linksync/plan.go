@@ -2,8 +2,6 @@ package linksync
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,43 +14,27 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/kerror"
-	"chronik/protocol/must"
 )
 
 const changesPerCommand = 1000
 
-// fingerprint hashes a value's JSON. ClusterLink.Copied stores them, so it must never change.
-func fingerprint[T any](v T) uint64 {
-	sum := sha256.Sum256(must.JSON(v))
-	return binary.BigEndian.Uint64(sum[:])
-}
-
-// itemKind is stored in the lowest two bits of a ClusterLink.Copied entry. It identifies the pass that manages the entry.
-type itemKind uint64
-
-const (
-	aclItem itemKind = iota
-	userItem
-	groupConfigItem
-
-	kindMask = 3
-)
+// maxForgotten bounds AlterLink.Forget. Later passes send the rest.
+const maxForgotten = 10_000
 
 // plan is what a pass changes in the metadata.
 type plan struct {
 	Result
-	kind      itemKind
+	kind      cluster.ItemKind
 	owned     []uint64 // ClusterLink.Copied
 	uncertain bool     // ClusterLink.Uncertain
 	kept      map[uint64]bool
 	claims    []uint64
 	commands  []command
 
-	handedOver []uint64 // ClusterLink.HandedOver
-	forgotten  []uint64 // the entries to remove from it, sorted
-	mirrors    []string // the topics that opensMirror checks
-
-	echoes Copied // see scope.withEchoes
+	sourceID  string
+	history   history
+	forgotten []uint64 // for AlterLink.Forget, sorted
+	mirrors   []string // the topics that opensMirror checks
 }
 
 type command struct {
@@ -62,16 +44,13 @@ type command struct {
 	widens  bool // may widen access, so it is skipped after a refusal, which may have left a user outside a Deny
 }
 
-func newPlan(kind itemKind, owned []uint64) *plan {
+func newPlan(kind cluster.ItemKind, owned []uint64) *plan {
 	return &plan{kind: kind, owned: owned, kept: map[uint64]bool{}}
 }
 
-func (p *plan) entry(fingerprint uint64) uint64 { return fingerprint&^kindMask | uint64(p.kind) }
+func (p *plan) entry(fingerprint uint64) uint64 { return p.kind.Entry(fingerprint) }
 
-func (p *plan) owns(fingerprint uint64) bool {
-	_, found := slices.BinarySearch(p.owned, p.entry(fingerprint))
-	return found
-}
+func (p *plan) owns(fingerprint uint64) bool { return Copied(p.owned).has(p.entry(fingerprint)) }
 
 // own claims an item for the link, or keeps the claim. Items of the plan's kind that are not passed to own are released.
 func (p *plan) own(fingerprint uint64) {
@@ -83,11 +62,11 @@ func (p *plan) own(fingerprint uint64) {
 
 // ownsAny reports whether the link has copied an item of the plan's kind.
 func (p *plan) ownsAny() bool {
-	return slices.ContainsFunc(p.owned, func(id uint64) bool { return itemKind(id&kindMask) == p.kind })
+	return slices.ContainsFunc(p.owned, func(id uint64) bool { return cluster.KindOf(id) == p.kind })
 }
 
 func (p *plan) releases() []uint64 {
-	return slices.DeleteFunc(slices.Clone(p.owned), func(id uint64) bool { return itemKind(id&kindMask) != p.kind || p.kept[id] })
+	return slices.DeleteFunc(slices.Clone(p.owned), func(id uint64) bool { return cluster.KindOf(id) != p.kind || p.kept[id] })
 }
 
 func addCommands[T, Body any](p *plan, kind message.CommandKind, changes []T, body func([]T) Body) {
@@ -106,7 +85,8 @@ func (p *plan) withClaims(l *cluster.ClusterLink) []command {
 		return []command{{kind: message.CmdAlterLink,
 			body: message.AlterLink{Name: l.Name, SourceID: l.SourceID, Claim: claim, Release: release, Forget: forget}}}
 	}
-	return slices.Concat(alter(p.claims, nil, p.forgotten), p.commands, alter(nil, p.releases(), nil))
+	forgotten := p.forgotten[:min(len(p.forgotten), maxForgotten)]
+	return slices.Concat(alter(p.claims, nil, forgotten), p.commands, alter(nil, p.releases(), nil))
 }
 
 // apply proposes the commands one at a time.

@@ -55,7 +55,7 @@ func TestPlanACLs(t *testing.T) {
 	} {
 		link := &cluster.ClusterLink{Name: "l", Topics: "mirror|local|promoted|future|deleted", Excluded: []cluster.ExcludedTopic{{Name: "deleted"}}}
 		for _, a := range c.copied {
-			link.Copied = append(link.Copied, newPlan(aclItem, nil).entry(fingerprint(a)))
+			link.Copied = append(link.Copied, newPlan(cluster.ACLItem, nil).entry(cluster.Fingerprint(a)))
 		}
 		slices.Sort(link.Copied)
 		im := &cluster.Image{Access: &cluster.Access{ACLs: (*acl.Set)(nil).With(slices.Concat(c.own, c.copied)...)},
@@ -87,10 +87,10 @@ func TestPlanUsersAndQuotas(t *testing.T) {
 	user := func(name string) quota.Entity { return quota.Entity{User: quota.Named(name)} }
 	owned := []uint64{4} // an ACL's
 	for _, name := range []string{"copied", "gone", "admin"} {
-		owned = append(owned, fingerprint(name)&^kindMask|1, fingerprint(user(name))&^kindMask|1)
+		owned = append(owned, cluster.UserItem.Entry(cluster.Fingerprint(name)), cluster.UserItem.Entry(cluster.Fingerprint(user(name))))
 	}
 	slices.Sort(owned)
-	p := newPlan(userItem, owned)
+	p := newPlan(cluster.UserItem, owned)
 	planUsers(p, &cluster.Image{Security: &cluster.Security{Administrator: "admin"},
 		Users: &cluster.Users{ByName: map[string][]cluster.Credential{"copied": old, "gone": old, "admin": old, "own": old, "only-here": old}}},
 		map[string][]sasl.Credential{"copied": changed, "admin": changed, "own": changed, "new": changed, "root": changed, "bad": {{Hash: 1}}},
@@ -113,7 +113,7 @@ func TestPlanUsersAndQuotas(t *testing.T) {
 
 // Links store fingerprints.
 func TestFingerprintsAreStable(t *testing.T) {
-	got := fmt.Sprintf("%x", []uint64{fingerprint(rule(acl.Allow, "a", acl.Read, "t")), fingerprint("a"), fingerprint(quota.Entity{User: quota.Named("a")})})
+	got := fmt.Sprintf("%x", []uint64{cluster.Fingerprint(rule(acl.Allow, "a", acl.Read, "t")), cluster.Fingerprint("a"), cluster.Fingerprint(quota.Entity{User: quota.Named("a")})})
 	if got != "[2e7032db1671f41f ac8d8342bbb2362d 440c5b8e554088a8]" {
 		t.Error(got)
 	}

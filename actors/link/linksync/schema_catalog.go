@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 
+	"chronik/actors/cluster"
 	"chronik/protocol/schemaapi"
 	"chronik/protocol/schemaclient"
 )
@@ -35,7 +36,7 @@ func readCatalog(t transport, salt uint64, done func(catalog, error)) {
 			unlisted := slices.DeleteFunc(subjects, func(s string) bool { return c[s] != 0 })
 			forEach(unlisted, subjectsAtOnce, func(subject string, next func(error)) {
 				get(t, schemaclient.SubjectPath("/subjects/", subject)+"/versions", func(versions []int32, err error) {
-					c[subject] = fingerprint(versions) + salt
+					c[subject] = cluster.Fingerprint(versions) + salt
 					if !schemaclient.Is(err, schemaapi.SubjectNotFound, schemaapi.Forbidden) {
 						next(err)
 						return
@@ -54,7 +55,7 @@ func (c catalog) readPages(t transport, page int, previous uint64, done func(err
 	get(t, path, func(schemas []schemaapi.Schema, err error) {
 		var sum uint64
 		for _, s := range schemas {
-			digest := fingerprint(fmt.Sprintln(s.Subject, s.Version, s.ID, s.Deleted, s.References, s.Text))
+			digest := cluster.Fingerprint(fmt.Sprintln(s.Subject, s.Version, s.ID, s.Deleted, s.References, s.Text))
 			c[s.Subject] += digest
 			sum += digest
 		}

@@ -46,15 +46,15 @@ func (s *userSync) copyUsers(echoes Copied, done func(Result)) {
 		case err != nil:
 			done(Result{Err: err})
 		default:
-			p := newPlan(userItem, link.Copied)
+			p := newPlan(cluster.UserItem, link.Copied)
 			im := s.image()
 			reversed := s.reversed()
 			p.uncertain = link.Uncertain
-			p.echoes = echoes
+			p.sourceID = link.SourceID
 			if s.Node.Config().Access.Authorize {
 				p.mirrors = mirrorNames(im, link.Name)
 			}
-			p.trackHandedOver(link, func() []uint64 { return userFingerprints(s.source) })
+			p.track(newHistory(im, link, echoes, reversed), func() []uint64 { return userFingerprints(s.source) })
 			planUsers(p, im, s.source.Users, s.Node.Config().Access.Policy, reversed)
 			planQuotas(p, im.Rules().Quotas, quota.Set{}.With(s.source.Quotas...), reversed)
 			p.apply(s.scope, done)
@@ -65,7 +65,7 @@ func (s *userSync) copyUsers(echoes Copied, done func(Result)) {
 // usersRefused returns the result for a source that refuses to export users. If users were copied earlier, their revocations
 // may now be missed, which is the more severe item.
 func usersRefused(l *cluster.ClusterLink, err error) Result {
-	if newPlan(userItem, l.Copied).ownsAny() {
+	if newPlan(cluster.UserItem, l.Copied).ownsAny() {
 		return refused(checklist.Revocations, err)
 	}
 	return refused(checklist.HiddenUsers, err)
@@ -99,7 +99,7 @@ func invalidCredential(c sasl.Credential) bool {
 // credentialChanges returns the changes that make a user's credentials equal to the source's.
 func credentialChanges(users *cluster.Users, name string, source []sasl.Credential) (changes []message.UserChange) {
 	for _, c := range source {
-		if have := users.Find(name, c.Hash); have == nil || fingerprint(have.Credential) != fingerprint(c) {
+		if have := users.Find(name, c.Hash); have == nil || cluster.Fingerprint(have.Credential) != cluster.Fingerprint(c) {
 			changes = append(changes, message.UserChange{User: name, Credential: c})
 		}
 	}
@@ -115,7 +115,7 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 	var all []message.UserChange
 	var kept, stale, invalid, revokedHere, dropped []string
 	for _, name := range sortedKeys(source, im.Users.All()) {
-		id, changes := fingerprint(name), credentialChanges(im.Users, name, source[name])
+		id, changes := cluster.Fingerprint(name), credentialChanges(im.Users, name, source[name])
 		here, there := len(im.Users.All()[name]) > 0, len(source[name]) > 0
 		super := policy.Super("User:"+name) || (im.Security != nil && im.Security.Administrator == name)
 		claimed := (reversed || p.uncertain) && len(changes) == 0
@@ -125,8 +125,8 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 			case len(changes) == 0:
 			case p.uncertain && !super:
 				stale = append(stale, strconv.Quote(name))
-			case !there && !super && p.wasHandedOver(id):
-				p.keepHandedOver(id)
+			case !there && !super && p.wasShared(id):
+				p.remember(id)
 				grants, denials := topicACLsFor(im.Rules().ACLs.All(), principalsOf(im, name)...)
 				if p.opensMirror(grants, denials) {
 					stale = append(stale, strconv.Quote(name))
@@ -136,7 +136,7 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 			case there || reversed || !super:
 				kept = append(kept, strconv.Quote(name))
 			}
-		case !here && p.revokedIfMissing(id):
+		case !here && p.revoked(id):
 			revokedHere = append(revokedHere, strconv.Quote(name))
 		case sasl.CheckUserName(name) != nil || slices.ContainsFunc(source[name], invalidCredential):
 			invalid = append(invalid, strconv.Quote(name))
@@ -144,6 +144,10 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 				p.own(id)
 			}
 		default:
+			if slices.ContainsFunc(changes, p.restoresPassword) {
+				revokedHere = append(revokedHere, strconv.Quote(name))
+				changes = slices.DeleteFunc(changes, p.restoresPassword)
+			}
 			all = append(all, changes...)
 			if there {
 				p.own(id)
@@ -157,7 +161,7 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 	p.Items.AddIfAny(checklist.DroppedUsers, dropped)
 	p.Items.AddIfAny(checklist.Credentials, invalid)
 	addCommands(p, message.CmdAlterUsers, all, func(changes []message.UserChange) message.AlterUsers {
-		return message.AlterUsers{Changes: changes}
+		return message.AlterUsers{Changes: changes, CopiedFrom: p.sourceID}
 	})
 }
 
@@ -165,7 +169,7 @@ func planQuotas(p *plan, have, source quota.Set, reversed bool) {
 	var changes []message.QuotaChange
 	var kept, invalid []string
 	for _, e := range have.With(source.Entries()...).Entries() {
-		id := fingerprint(e.Entity)
+		id := cluster.Fingerprint(e.Entity)
 		old, want := have[e.Entity], maps.Clone(source[e.Entity])
 		maps.DeleteFunc(want, func(key string, v float64) bool { return e.Entity.Check(key, v) != nil })
 		if len(want) < len(source[e.Entity]) {

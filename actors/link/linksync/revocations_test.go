@@ -11,14 +11,14 @@ import (
 func TestDeletedUserIsNotCopiedAgain(t *testing.T) {
 	key := make([]byte, sasl.SHA256.Size())
 	source := map[string][]sasl.Credential{"eve": {{Hash: sasl.SHA256, Iterations: sasl.MinIterations, StoredKey: key, ServerKey: key}}}
-	p := newPlan(userItem, nil)
-	p.handedOver = []uint64{p.entry(fingerprint("eve"))}
+	p := newPlan(cluster.UserItem, nil)
+	p.history.handedOver = []uint64{p.entry(cluster.Fingerprint("eve"))}
 	planUsers(p, &cluster.Image{}, source, acl.Policy{}, false)
 	if len(p.commands) > 0 || len(p.Items) != 1 || p.Items[0].Name != "revoked-users" {
 		t.Errorf("commands %v, items %v", p.commands, p.Items)
 	}
-	p = newPlan(userItem, nil)
-	p.echoes = Copied{p.entry(fingerprint("eve"))}
+	p = newPlan(cluster.UserItem, nil)
+	p.history = history{echoes: Copied{p.entry(cluster.Fingerprint("eve"))}, assumeRevoked: true}
 	planUsers(p, &cluster.Image{}, source, acl.Policy{}, false)
 	if len(p.commands) > 0 {
 		t.Errorf("a user that the source copied from here returns: %v", p.commands)

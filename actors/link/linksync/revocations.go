@@ -8,37 +8,6 @@ import (
 	"chronik/protocol/acl"
 )
 
-// trackHandedOver loads ClusterLink.HandedOver into the plan. The plan forgets the entries of its kind that the source
-// has dropped, except those passed to keepHandedOver. source returns the source's fingerprints.
-func (p *plan) trackHandedOver(l *cluster.ClusterLink, source func() []uint64) {
-	if len(l.HandedOver) == 0 {
-		return
-	}
-	p.handedOver = l.HandedOver
-	atSource := map[uint64]bool{}
-	for _, id := range source() {
-		atSource[p.entry(id)] = true
-	}
-	for _, id := range l.HandedOver {
-		if itemKind(id&kindMask) == p.kind && !atSource[id] {
-			p.forgotten = append(p.forgotten, id)
-		}
-	}
-}
-
-// wasHandedOver reports whether a promotion gave an item to this cluster. If the item is missing now, it was revoked here.
-func (p *plan) wasHandedOver(fingerprint uint64) bool {
-	_, found := slices.BinarySearch(p.handedOver, p.entry(fingerprint))
-	return found
-}
-
-// keepHandedOver keeps the entry of an item that only this cluster still has, so that later passes report the item too.
-func (p *plan) keepHandedOver(fingerprint uint64) {
-	if i, found := slices.BinarySearch(p.forgotten, p.entry(fingerprint)); found {
-		p.forgotten = slices.Delete(p.forgotten, i, i+1)
-	}
-}
-
 // mirrorNames returns the topics that a link copies.
 func mirrorNames(im *cluster.Image, link string) (names []string) {
 	for _, t := range im.Mirrors() {
@@ -84,8 +53,8 @@ func (p *plan) opensMirror(grants, denials []acl.ACL) bool {
 	return false
 }
 
-// noteDropped reports the handed-over grants and members that the source has since removed. Those that give access to a mirror
-// are reported as stale, which blocks a promotion.
+// noteDropped reports the once shared grants and members that the source has since removed. Those that give access to a mirror,
+// or Alter on the cluster, are reported as stale, which blocks a promotion.
 func (x *aclPlanner) noteDropped(p *plan, diff *aclDiff, members []acl.Member) {
 	if len(diff.droppedGrants)+len(members) == 0 {
 		return
@@ -102,7 +71,12 @@ func (x *aclPlanner) noteDropped(p *plan, diff *aclDiff, members []acl.Member) {
 	for _, a := range diff.droppedGrants {
 		note(a.String(), []acl.ACL{a}, a.Principal, acl.Everyone)
 	}
+	admins := alterers(result, acl.Allow)
 	for _, m := range members {
+		if admins[acl.GroupPrefix+m.Group] {
+			diff.stale = append(diff.stale, m.String())
+			continue
+		}
 		grants, _ := topicACLsFor(result, acl.GroupPrefix+m.Group)
 		note(m.String(), grants, principalsOf(x.image, m.User)...)
 	}
@@ -111,14 +85,14 @@ func (x *aclPlanner) noteDropped(p *plan, diff *aclDiff, members []acl.Member) {
 // revokedPlaceholders returns a Deny for each mirror that would be open to everyone because all its ACLs are left out as
 // revoked. Each Deny names one mirror, since a grant's prefix or wildcard would close local topics too.
 func (x *aclPlanner) revokedPlaceholders(p *plan) (denials []acl.ACL) {
-	if !x.policy.AllowIfNoACL || len(p.handedOver)+len(p.echoes) == 0 {
+	if !x.policy.AllowIfNoACL {
 		return nil
 	}
 	var revoked, copied []acl.ACL
 	for _, a := range x.source.All() {
 		switch {
 		case a.Resource != acl.Topic || a.Validate() != nil || x.ownFence(a):
-		case a.Permission == acl.Allow && !x.image.Rules().ACLs.Has(a) && p.revokedIfMissing(fingerprint(a)):
+		case !x.image.Rules().ACLs.Has(a) && p.revokedGrant(a):
 			revoked = append(revoked, a)
 		default:
 			copied = append(copied, a)
@@ -135,20 +109,20 @@ func (x *aclPlanner) revokedPlaceholders(p *plan) (denials []acl.ACL) {
 
 func accessFingerprints(acls []acl.ACL, members []acl.Member) (ids []uint64) {
 	for _, a := range acls {
-		ids = append(ids, fingerprint(a))
+		ids = append(ids, cluster.Fingerprint(a))
 	}
 	for _, m := range members {
-		ids = append(ids, fingerprint(m))
+		ids = append(ids, cluster.Fingerprint(m))
 	}
 	return ids
 }
 
 func userFingerprints(export admincall.UsersExport) (ids []uint64) {
 	for name := range export.Users {
-		ids = append(ids, fingerprint(name))
+		ids = append(ids, cluster.Fingerprint(name))
 	}
 	for _, e := range export.Quotas {
-		ids = append(ids, fingerprint(e.Entity))
+		ids = append(ids, cluster.Fingerprint(e.Entity))
 	}
 	return ids
 }

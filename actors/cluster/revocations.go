@@ -1,0 +1,49 @@
+package cluster
+
+import "slices"
+
+// MaxRevocations bounds Revocations. Beyond it, the oldest are dropped.
+const MaxRevocations = 50_000
+
+// Revocation is a tombstone for a grant, member, user or credential that was removed from this cluster. It keeps links
+// from copying the item back, and has no effect while the item exists again.
+type Revocation struct {
+	// Item is the item's entry; see ItemKind.
+	Item uint64 `json:"Item"`
+	// AfterPromotion is set if a link was Promoted when the item was removed.
+	AfterPromotion bool `json:"AfterPromotion,omitempty"`
+	// Exempt has the ids of the source clusters from which the item may be copied again: those that have dropped it
+	// too, and those of which this cluster was only a standby.
+	Exempt []string `json:"Exempt,omitempty"`
+}
+
+// Revocations has the latest revocation of each item, oldest first. It needs feature level 6.
+type Revocations []Revocation
+
+// With returns a copy in which changed replaces the revocations of the same items. One with exemptions keeps its place, so
+// that it does not outlast newer ones that are in full force.
+func (rs Revocations) With(changed Revocations) Revocations {
+	last := make(map[uint64]int, len(changed))
+	for i, r := range changed {
+		last[r.Item] = i
+	}
+	all := make(Revocations, 0, len(rs)+len(last))
+	for _, r := range rs {
+		switch i, replaced := last[r.Item]; {
+		case !replaced:
+			all = append(all, r)
+		case len(changed[i].Exempt) > 0:
+			all = append(all, changed[i])
+			delete(last, r.Item)
+		}
+	}
+	for i, r := range changed {
+		if at, pending := last[r.Item]; pending && at == i {
+			all = append(all, r)
+		}
+	}
+	return all[max(0, len(all)-MaxRevocations):]
+}
+
+// AppliesTo reports whether the revocation holds against the copies of a source cluster.
+func (r Revocation) AppliesTo(sourceID string) bool { return !slices.Contains(r.Exempt, sourceID) }

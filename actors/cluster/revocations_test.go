@@ -1,0 +1,21 @@
+package cluster
+
+import (
+	"reflect"
+	"testing"
+)
+
+func TestRevocationsKeepTheLatest(t *testing.T) {
+	var full Revocations
+	for item := range uint64(MaxRevocations) {
+		full = append(full, Revocation{Item: item, Exempt: []string{"source"}})
+	}
+	got := full.With(Revocations{{Item: 0}, {Item: MaxRevocations}, {Item: 0}, {Item: 2, Exempt: []string{"other"}}})
+	newest := Revocations{{Item: MaxRevocations}, {Item: 0}}
+	if len(got) != MaxRevocations || got[0].Item != 2 || !reflect.DeepEqual(got[len(got)-2:], newest) {
+		t.Errorf("%d revocations from %v to %v", len(got), got[0], got[len(got)-2:])
+	}
+	if full[0].AppliesTo("source") || !full[0].AppliesTo("other") {
+		t.Errorf("the original has changed: %v", full[0])
+	}
+}

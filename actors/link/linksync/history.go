@@ -1,0 +1,133 @@
+package linksync
+
+import (
+	"slices"
+
+	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
+	"chronik/actors/link/kafkaclient"
+	"chronik/actors/message"
+	"chronik/protocol/acl"
+	"chronik/protocol/kerror"
+)
+
+// withEchoes reads the echoes and then runs pass. Echoes are items that the source's own links have copied from this cluster.
+//
+// The list is read before the items, because the source deletes an item before it drops the item from the list.
+func (s *scope) withEchoes(done func(Result), pass func(echoes Copied, done func(Result))) {
+	if !s.Link.Chronik {
+		pass(nil, done)
+		return
+	}
+	req := admincall.LinkRolesRequest{ClusterID: s.image().ClusterID, Copied: true, AllLinks: true}
+	kafkaclient.Call(s.Client, kafkaclient.Any, admincall.LinkRoles, req, func(roles admincall.LinkRolesResponse, err error) {
+		denied := kafkaclient.RefusedWith(err, kerror.ClusterAuthorizationFailed) // the pass is denied too, and reports it
+		if err != nil && !denied && !unsupported(err) {
+			done(Result{Err: err})
+			return
+		}
+		slices.Sort(roles.Copied) // it may be from several links
+		pass(roles.Copied, done)
+	})
+}
+
+// history tells an item that one cluster has revoked from an item that the other has added. Its methods take entries.
+type history struct {
+	echoes     Copied // see scope.withEchoes
+	handedOver Copied // ClusterLink.HandedOver
+	promoted   bool   // ClusterLink.Promoted
+	sourceID   string
+	records    map[uint64]cluster.Revocation // nil if none of them can count
+	// assumeRevoked is the answer for a missing echo without a record, which was deleted below feature level 6, or long ago.
+	assumeRevoked bool
+}
+
+func newHistory(im *cluster.Image, l *cluster.ClusterLink, echoes Copied, reversed bool) history {
+	h := history{echoes: echoes, handedOver: l.HandedOver, promoted: l.Promoted, sourceID: l.SourceID,
+		assumeRevoked: im.AtLeast(cluster.Level6) && !reversed}
+	if h.promoted || len(echoes) > 0 {
+		h.records = make(map[uint64]cluster.Revocation, len(im.Revocations))
+		for _, r := range im.Revocations {
+			h.records[r.Item] = r
+		}
+	}
+	return h
+}
+
+// shared reports whether a link has copied an item in either direction, apart from the items that this link owns.
+func (h history) shared(item uint64) bool { return h.handedOver.has(item) || h.echoes.has(item) }
+
+// revoked reports whether an item that this cluster lacks must not be copied. Revocations count only for echoes, or after a
+// promotion. Otherwise the source's item is unrelated to the one that was deleted here, or this cluster only had a copy.
+func (h history) revoked(item uint64) bool {
+	_, recorded := h.records[item]
+	switch {
+	case h.handedOver.has(item):
+		return true
+	case !recorded:
+		return h.assumeRevoked && h.echoes.has(item)
+	}
+	return h.revokedAs(item, item)
+}
+
+// revokedAs reports whether a recorded revocation counts for an item that the source's links list under another entry.
+func (h history) revokedAs(item, listedAs uint64) bool {
+	r, recorded := h.records[item]
+	asPrimary := h.promoted && r.AfterPromotion
+	return recorded && r.AppliesTo(h.sourceID) && (asPrimary || h.echoes.has(listedAs))
+}
+
+// track gives the plan its history, and plans to forget the items of its kind that the source has dropped. source returns
+// the source's fingerprints.
+func (p *plan) track(h history, source func() []uint64) {
+	p.history = h
+	if len(h.handedOver)+len(h.records) == 0 {
+		return
+	}
+	atSource := map[uint64]bool{}
+	for _, id := range source() {
+		atSource[p.entry(id)] = true
+	}
+	forget := func(item uint64) {
+		if cluster.KindOf(item) == p.kind && !atSource[item] {
+			p.forgotten = append(p.forgotten, item)
+		}
+	}
+	for _, item := range h.handedOver {
+		forget(item)
+	}
+	for item, r := range h.records {
+		if r.AppliesTo(h.sourceID) {
+			forget(item)
+		}
+	}
+	slices.Sort(p.forgotten)
+	p.forgotten = slices.Compact(p.forgotten)
+}
+
+// wasShared reports whether the source once had an item that the link does not own.
+func (p *plan) wasShared(fingerprint uint64) bool { return p.history.shared(p.entry(fingerprint)) }
+
+// remember keeps the history of an item that only this cluster still has, so that later passes report the item too.
+func (p *plan) remember(fingerprint uint64) {
+	if i, found := slices.BinarySearch(p.forgotten, p.entry(fingerprint)); found {
+		p.forgotten = slices.Delete(p.forgotten, i, i+1)
+	}
+}
+
+// revoked reports whether a missing member or user must not be copied.
+func (p *plan) revoked(fingerprint uint64) bool { return p.history.revoked(p.entry(fingerprint)) }
+
+// revokedGrant reports whether a missing ACL must not be copied. Denies are always copied.
+func (p *plan) revokedGrant(a acl.ACL) bool {
+	if a.Permission != acl.Allow {
+		return false
+	}
+	item := p.entry(cluster.Fingerprint(a))
+	return p.history.revoked(item) || (a.Resource == acl.Cluster && p.history.revokedAs(item, p.entry(sharedMark(a))))
+}
+
+// restoresPassword reports whether a change brings back a credential that was replaced or deleted here.
+func (p *plan) restoresPassword(c message.UserChange) bool {
+	return !c.Delete && p.history.revokedAs(cluster.CredentialEntry(c.User, c.Credential), p.entry(cluster.Fingerprint(c.User)))
+}

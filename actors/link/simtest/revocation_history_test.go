@@ -1,0 +1,155 @@
+package simtest
+
+import (
+	"testing"
+	"time"
+
+	"chronik/actors/api/admincall"
+	"chronik/actors/node/health"
+	"chronik/protocol/acl"
+)
+
+func newStandbyWithUser(t *testing.T) (a, b *site) {
+	a, b, _ = newStandby(t)
+	a.setRights("bob", true)
+	b.await("the user", func() bool { return b.rights("bob") == allRights })
+	return a, b
+}
+
+func (s *site) wantRevoked(user string) {
+	s.t.Helper()
+	s.RunFor(30 * time.Second)
+	if got := s.rights(user); got > 0 || !s.lists("revoked-users") {
+		s.t.Fatalf("%s has %d rights; checklist %v", user, got, names(s.status().Checklist))
+	}
+}
+
+func TestExcludedTopicWithTwoPrimaries(t *testing.T) {
+	a, b := newStandbyWithUser(t)
+	a.createTopic("u", nil)
+	b.awaitCopy("u")
+	b.unlink()
+	b.failOver()
+	call(a, admincall.LinkCreate, admincall.LinkCreateRequest{Name: "l", Source: b.address(), Exclude: "t"})
+	a.awaitCopy("u")
+	a.setRights("bob", false)
+	a.crash()
+	a.start()
+	a.wantRevoked("bob")
+
+	a.awaitCondition(health.ClusterLinkIncomplete)
+	call(a, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", Exclude: new("")})
+	call(a, admincall.LinkDemote, admincall.LinkSelection{Name: "l", Topics: "t"})
+	a.wantHealthy()
+	a.wantRevoked("bob")
+
+	b.setRights("bob", false)
+	a.RunFor(15 * time.Second)
+	b.setRights("bob", true)
+	a.await("the new rights", func() bool { return a.rights("bob") == allRights })
+}
+
+func TestPassiveLinkReportsTwoPrimaries(t *testing.T) {
+	a, b, _ := newStandby(t)
+	b.wantPromoted(b.switchover())
+	b.wantHealthy()
+	a.unlink()
+	a.failOver()
+	b.awaitCondition(health.ClusterLinkIncomplete)
+	call(b, admincall.LinkDemote, admincall.LinkSelection{Name: "l", Topics: "t"})
+	b.wantHealthy()
+}
+
+func TestRevocationsOutlastAFailoverWithoutALink(t *testing.T) {
+	a, b := newStandbyWithUser(t)
+	b.setRights("ann", true) // on both clusters, but never copied
+	a.setRights("ann", true)
+	b.unlink()
+	b.failOver()
+	b.deleteTopic("t")
+	b.setRights("ann", false)
+	b.setPassword("bob", "new")
+	b.link()
+	b.wantRevoked("ann")
+	if got := b.password("bob"); got != "new" {
+		t.Errorf("the password is %q", got)
+	}
+}
+
+func TestOldPrimaryWithoutADemotedTopicReportsRevocations(t *testing.T) {
+	a, b := newStandbyWithUser(t)
+	b.unlink()
+	b.failOver()
+	b.deleteTopic("t")
+	b.createTopic("u", nil)
+	b.addACL(acl.Allow, "bob", acl.Read, acl.Topic, "u")
+	b.setPassword("bob", "")
+	a.link()
+	a.awaitOpen("stale-users")
+	a.awaitCondition(health.ClusterLinkIncomplete)
+	a.setPassword("bob", "")
+	a.wantHealthy()
+}
+
+func TestLinkUndoesEditsOnAFormerPrimary(t *testing.T) {
+	a, b := newStandbyWithUser(t)
+	b.wantPromoted(b.switchover())
+	a.RunFor(15 * time.Second)
+	a.setPassword("bob", "local")
+	a.await("the password", func() bool { return a.password("bob") == b.password("bob") })
+	a.setRights("bob", false)
+	a.await("the rights", func() bool { return a.rights("bob") == allRights })
+}
+
+func TestFirstLinkIgnoresEarlierRevocations(t *testing.T) {
+	a, b := newSites(t, 1, withACLs)
+	a.addACL(acl.Allow, "ANONYMOUS", acl.All, acl.Cluster, acl.ClusterName)
+	a.setRights("bob", true)
+	b.setRights("bob", true)
+	b.setRights("bob", false)
+	b.link()
+	b.await("the rights", func() bool { return b.rights("bob") == allRights })
+}
+
+func TestDrillOfALaterStageKeepsRevocations(t *testing.T) {
+	a, b := newStandbyWithUser(t)
+	b.wantPromoted(admincall.LinkPromoteRequest{})
+	b.setRights("bob", false)
+	b.unlink()
+	a.createTopic("u", nil)
+	b.link()
+	b.awaitCopy("u")
+	b.RunFor(15 * time.Second)
+	b.promote(admincall.LinkPromoteRequest{Force: true, NoFence: true})
+	b.RunFor(15 * time.Second)
+	call(b, admincall.LinkEndDrill, admincall.LinkSelection{Name: "l"})
+	b.wantRevoked("bob")
+}
+
+func TestDrillAfterAPartialPromotionUndoesRevocations(t *testing.T) {
+	a, b := newStandbyWithUser(t)
+	a.createTopic("u", nil)
+	b.createTopic("scratch", nil)
+	b.awaitCopy("u")
+	b.wantPromoted(admincall.LinkPromoteRequest{Topics: "t"})
+	b.promote(admincall.LinkPromoteRequest{Force: true, NoFence: true})
+	b.RunFor(15 * time.Second)
+	b.deleteTopic("scratch")
+	b.setRights("bob", false)
+	call(b, admincall.LinkEndDrill, admincall.LinkSelection{Name: "l"})
+	b.await("the rights", func() bool { return b.rights("bob") == allRights })
+}
+
+func TestLaterStageIgnoresUnrelatedRevocations(t *testing.T) {
+	a, b, _ := newStandby(t)
+	a.addACL(acl.Allow, "app", acl.IdempotentWrite, acl.Cluster, acl.ClusterName)
+	b.setRights("bob", true)
+	b.setRights("bob", false)
+	b.wantPromoted(admincall.LinkPromoteRequest{})
+	b.unlink()
+	a.removeACLs("app")
+	a.setRights("bob", true)
+	b.link()
+	b.await("the rights and the report", func() bool { return b.rights("bob") == allRights && b.lists("dropped-acls") })
+	b.awaitOpen()
+}

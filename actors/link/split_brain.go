@@ -1,0 +1,57 @@
+package link
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
+)
+
+// splitBrain finds topics that are writable here although a Chronik source has promoted its mirrors of them. Discovery
+// reports only those that an active link selects.
+type splitBrain struct {
+	periodic job
+	promoted map[string]admincall.LinkRole // by the source, at the last successful check
+}
+
+func (s *splitBrain) tick(r *runner) {
+	s.periodic.every(r.host, r.interval(10*time.Second), func(done func()) {
+		r.roles(func(roles admincall.LinkRolesResponse, err error) {
+			if err == nil { // discovery reports a failing source
+				maps.DeleteFunc(roles.Topics, func(name string, role admincall.LinkRole) bool {
+					return !writableOnBoth(r.image().Topics[name], role)
+				})
+				s.promoted = roles.Topics
+			}
+			done()
+		})
+	})
+}
+
+// writableOnBoth reports whether the source has taken over a topic that is still writable here. t may be nil. A drill does
+// not count, since the cluster that runs it reports it.
+func writableOnBoth(t *cluster.Topic, role admincall.LinkRole) bool {
+	return t != nil && !t.Mirror.ReadOnly() && tookOver(role, t) && !role.Drill
+}
+
+// ofSplitBrain adds a finding for the first topic with two primaries that the checklist lacks.
+func (f findings) ofSplitBrain(r *runner) {
+	for _, name := range slices.Sorted(maps.Keys(r.splitBrain.promoted)) {
+		found := r.discovery.found[name]
+		listed := found != nil && found.takenOver
+		if listed || !writableOnBoth(r.image().Topics[name], r.splitBrain.promoted[name]) {
+			continue
+		}
+		advice := remedy.Advise("if that cluster is the primary now, run %s", demoteRemedy(r.link, name))
+		if found == nil {
+			advice = remedy.Advise("select the topic with --topics or --exclude of %s; then, %s", remedy.UpdateLink.With(r.name), advice)
+		}
+		f.advise(health.ClusterLinkIncomplete, r.name+"/split-brain", advice,
+			"link %s: the source has promoted its mirror of %s, so both are writable", r.name, name)
+		return
+	}
+}

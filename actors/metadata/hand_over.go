@@ -1,0 +1,57 @@
+package metadata
+
+import (
+	"slices"
+
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+)
+
+// completesPromotion reports whether a command makes this cluster the primary, other than for a drill.
+func completesPromotion(c *message.AlterLink) bool {
+	drill := slices.ContainsFunc(c.Mirrors, func(m message.MirrorChange) bool { return m.Mirror.Drill })
+	return c.Passive != nil && *c.Passive && !drill
+}
+
+// handOver records that the items that a link has copied belong to this cluster.
+func (d *decider) handOver(l cluster.ClusterLink) {
+	changed := l.HandOver(d.im)
+	if changed {
+		d.add(record{Link: &linkRecord{Name: l.Name, Link: &l}})
+	}
+}
+
+// recordHandOvers catches up on promotions that completesPromotion has not seen: those without a link, those below feature
+// level 6, and drills that were made final. Call it before links or topics are deleted, since they are the only evidence.
+func (d *decider) recordHandOvers() {
+	for _, l := range d.im.SortedLinks() {
+		if l.Passive && !l.Promoted && !inDrill(d.im, l.SourceID) {
+			d.handOver(*l)
+		}
+	}
+	for _, former := range d.im.FormerSources {
+		promoted := former.Passive || d.im.FailedOverWithoutLink(former.SourceID)
+		if !promoted || inDrill(d.im, former.SourceID) {
+			continue
+		}
+		changed := former.HandOver(d.im)
+		if changed {
+			d.add(record{Link: &linkRecord{Former: &former}})
+		}
+	}
+}
+
+func inDrill(im *cluster.Image, sourceID string) bool {
+	return slices.ContainsFunc(im.Mirrors(), func(t *cluster.Topic) bool { return t.Mirror.Cluster == sourceID && t.Mirror.Discardable })
+}
+
+// takeBack returns the handed-over items to all links to a source.
+func (d *decider) takeBack(sourceID string) {
+	for _, l := range d.im.SortedLinks() {
+		if l.SourceID == sourceID && l.Promoted {
+			next := *l
+			next.TakeBack()
+			d.add(record{Link: &linkRecord{Name: l.Name, Link: &next}})
+		}
+	}
+}

@@ -1,0 +1,128 @@
+package metadata
+
+import (
+	"maps"
+	"slices"
+
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/acl"
+)
+
+// removal is an item that a command removes, as an entry of cluster.ItemKind.
+type removal struct {
+	item uint64
+	// ownedAs is the entry under which a link would own the item. For a credential, it is that of the user.
+	ownedAs uint64
+}
+
+func accessRemoval[T acl.ACL | acl.Member](v T) removal {
+	entry := cluster.ACLItem.Entry(cluster.Fingerprint(v))
+	return removal{item: entry, ownedAs: entry}
+}
+
+func removedGrants(deleted []acl.ACL) (removed []removal) {
+	for _, a := range deleted {
+		if a.Permission == acl.Allow {
+			removed = append(removed, accessRemoval(a))
+		}
+	}
+	return removed
+}
+
+func removedMembers(before acl.Members, changes []message.MemberChange) (removed []removal) {
+	for _, c := range changes {
+		if c.Remove && before.Has(c.Member) {
+			removed = append(removed, accessRemoval(c.Member))
+		}
+	}
+	return removed
+}
+
+// removedLogins returns the users that a record deletes, and the credentials that it deletes or replaces.
+func removedLogins(before *cluster.Users, changed usersRecord) (removed []removal) {
+	for _, name := range slices.Sorted(maps.Keys(changed)) {
+		user := cluster.UserItem.Entry(cluster.Fingerprint(name))
+		if len(changed[name]) == 0 {
+			removed = append(removed, removal{item: user, ownedAs: user})
+		}
+		for _, old := range before.All()[name] {
+			entry := cluster.CredentialEntry(name, old.Credential)
+			same := func(c cluster.Credential) bool { return cluster.CredentialEntry(name, c.Credential) == entry }
+			if !slices.ContainsFunc(changed[name], same) {
+				removed = append(removed, removal{item: entry, ownedAs: user})
+			}
+		}
+	}
+	return removed
+}
+
+// revoke records revocations. copiedFrom is the id of the source cluster if a link sent the command, and otherwise "".
+// A cluster without links records them too, since it cannot know who copies from it.
+func (d *decider) revoke(removed []removal, copiedFrom string) {
+	if len(removed) == 0 || !d.im.AtLeast(cluster.Level6) {
+		return
+	}
+	d.recordHandOvers()
+	afterPromotion := wasPromoted(d.im)
+	var standbyOf []cluster.FormerSource
+	if copiedFrom == "" {
+		standbyOf = standbyLinks(d.im)
+	}
+	revocations := make(cluster.Revocations, len(removed))
+	for i, r := range removed {
+		revocations[i] = cluster.Revocation{Item: r.item, AfterPromotion: afterPromotion}
+		if copiedFrom != "" {
+			revocations[i].Exempt = []string{copiedFrom}
+		}
+		for _, l := range standbyOf {
+			if _, owned := slices.BinarySearch(l.Copied, r.ownedAs); owned {
+				revocations[i].Exempt = append(revocations[i].Exempt, l.SourceID)
+			}
+		}
+	}
+	d.add(record{Revocations: revocations})
+}
+
+func wasPromoted(im *cluster.Image) bool {
+	return slices.ContainsFunc(im.SortedLinks(), func(l *cluster.ClusterLink) bool { return l.Promoted }) ||
+		slices.ContainsFunc(im.FormerSources, func(f cluster.FormerSource) bool { return f.Promoted })
+}
+
+// standbyLinks returns the present and former links to the sources of all mirrors, if the cluster is only a standby: each
+// user topic is a mirror, diverged, or promoted for a drill. Any other topic may have a standby elsewhere.
+func standbyLinks(im *cluster.Image) (links []cluster.FormerSource) {
+	sources := map[string]bool{}
+	for _, t := range im.Topics {
+		switch m := t.Mirror; {
+		case t.Internal:
+		case m == nil || m.IsPrimary():
+			return nil
+		default:
+			sources[m.Cluster] = true
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(sources)) {
+		links = append(links, im.Legacies(id)...)
+	}
+	return links
+}
+
+// exempt ends the revocations of items for a source that has dropped them too.
+func (d *decider) exempt(items []uint64, sourceID string) {
+	if len(items) == 0 {
+		return
+	}
+	items = slices.Sorted(slices.Values(items))
+	var changed cluster.Revocations
+	for _, r := range d.im.Revocations {
+		if _, listed := slices.BinarySearch(items, r.Item); listed && r.AppliesTo(sourceID) {
+			kept := r.Exempt[max(0, len(r.Exempt)+1-maxLinks):]
+			r.Exempt = append(slices.Clip(kept), sourceID)
+			changed = append(changed, r)
+		}
+	}
+	if len(changed) > 0 {
+		d.add(record{Revocations: changed})
+	}
+}
