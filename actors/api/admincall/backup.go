@@ -77,4 +77,6 @@ type RestorePoint struct {
 	Omitted       []string  `json:"omitted_credentials,omitempty"`
 	Lacks         []string  `json:"lacks,omitempty"` // the data missing from a partial restore point
 	Error         string    `json:"error,omitempty"` // why its manifest cannot be read
+	// FailedVerification is the stored result of a failed verification. Only a listing sets it.
+	FailedVerification string `json:"failed_verification,omitempty"`
 }

@@ -42,6 +42,7 @@ func list(ctx context.Context, s objectstore.Store, known restorepoint.History) 
 	if err != nil {
 		return nil, err
 	}
+	failures := storedFailures(ctx, s)
 	points := make([]admincall.RestorePoint, len(history))
 	for i, e := range history {
 		if e.Err != nil {
@@ -50,17 +51,29 @@ func list(ctx context.Context, s objectstore.Store, known restorepoint.History) 
 			points[i] = pointOf(e.Manifest)
 		}
 		points[i].Time = e.Time
+		points[i].FailedVerification = failures[e.ID]
 	}
 	return points, nil
 }
 
+// storedFailures returns the problems that verifications have recorded, by point. It returns none if the verdicts cannot be
+// read, since the points are usable without them.
+func storedFailures(ctx context.Context, s objectstore.Store) map[string]string {
+	verdicts, _ := restorepoint.ReadVerdicts(ctx, s)
+	failures := map[string]string{}
+	for _, v := range verdicts {
+		failures[v.Point()] = v.Problem
+	}
+	return failures
+}
+
 // Verify verifies a point, or the newest one if id is empty.
 func Verify(ctx context.Context, v restorepoint.Verifier, id string) (*restorepoint.Report, error) {
+	s, err := v.Open("")
+	if err != nil {
+		return nil, err
+	}
 	if id == "" {
-		s, err := v.Open("")
-		if err != nil {
-			return nil, err
-		}
 		history, err := restorepoint.ReadHistory(ctx, s, nil)
 		if err != nil {
 			return nil, err
@@ -71,7 +84,11 @@ func Verify(ctx context.Context, v restorepoint.Verifier, id string) (*restorepo
 		id = history[len(history)-1].ID
 	}
 	v.ScanDataFile = scanDataFile
-	return v.Verify(ctx, id)
+	report, err := v.Verify(ctx, id)
+	if err == nil && v.Quick {
+		report.FailedVerification = storedFailures(ctx, s)[id]
+	}
+	return report, err
 }
 
 type task struct {

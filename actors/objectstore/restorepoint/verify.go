@@ -46,6 +46,8 @@ type Report struct {
 	// Lacks describes the data missing from a partial point. Absent counts the partitions that are missing entirely.
 	Lacks  []string `json:"lacks,omitempty"`
 	Absent int      `json:"absent_partitions,omitempty"`
+	// FailedVerification is the stored result of an earlier, failed verification. Only a quick verification sets it.
+	FailedVerification string `json:"failed_verification,omitempty"`
 }
 
 // Verifier checks a restore point.

@@ -212,6 +212,9 @@ func listBackups(r *command.Run) error {
 			if len(p.Lacks) > 0 {
 				kind += ",partial"
 			}
+			if p.FailedVerification != "" {
+				kind += ",corrupt"
+			}
 			if p.Error != "" {
 				s.Row(p.ID, when, "unreadable", "", "", "", "", "")
 			} else {
@@ -259,6 +262,10 @@ func verifyBackup(r *command.Run) error {
 	report, err := verification(r)
 	if err != nil {
 		return err
+	}
+	if report.FailedVerification != "" {
+		r.Note("warning: restore point %s failed an earlier verification (%s); verify it without --quick",
+			report.ID, report.FailedVerification)
 	}
 	err = r.Show(report, func(s *term.Sheet) {
 		switch objects := term.Plural(report.Objects, "object"); {
