@@ -370,3 +370,24 @@ func TestVoterCommands(t *testing.T) {
 	s.ok("cluster voter add 3 -o json", `"changed": true`)
 	s.ok("cluster voter add 3 -o json", `"changed": false`)
 }
+
+func TestCommandsWarnOfAnUnusableDeadLetterTopic(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	const enable, stalls = "errors.deadletterqueue.group.enable", `group "jobs": the group stalls`
+	s := linkSide{t, startNode(t)}
+	s.ok("group setup-retries jobs")
+	s.ok("topic create dlq.unused")
+	s.warnings("group dead-letters jobs --dead-letter-topic dlq.unused")
+	if out := s.warnings("topic delete dlq.unused --yes", "about to delete"); strings.Contains(out, "warning") {
+		t.Error(out)
+	}
+	s.warnings("topic alter dlq.jobs --config retention.ms=30d")
+	s.warnings("topic alter dlq.jobs --dry-run --config cleanup.policy=compact", "would lose letters")
+	s.warnings("topic alter dlq.jobs --dry-run --config "+enable+"=false", stalls)
+	s.warnings("topic alter dlq.jobs --delete-config "+enable, stalls)
+	s.warnings("topic alter dlq.jobs --config retention.ms=60d", stalls)
+	s.warnings("group dead-letters jobs", "lacks "+enable)
+	s.warnings("topic alter dlq.jobs --config " + enable + "=true")
+	s.warnings("topic delete dlq.jobs --yes", stalls)
+	s.fails("group dead-letters jobs", "dlq.jobs", "does not exist")
+}

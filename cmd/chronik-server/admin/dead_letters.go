@@ -136,11 +136,15 @@ func (svc *DeadLetterService) openQueue(ctx context.Context, group, queue string
 }
 
 // queueNotices says why a reader of a dead-letter topic may miss letters: compaction, a delivery delay or an open transaction.
-func (svc *DeadLetterService) queueNotices(ctx context.Context, queue *logReader) (notices []string) {
+// If the group still writes to the topic (inUse), a disabled topic is a reason too.
+func (svc *DeadLetterService) queueNotices(ctx context.Context, queue *logReader, inUse bool) (notices []string) {
 	ctx, cancel := context.WithTimeout(ctx, queue.timeout)
 	defer cancel()
 	name := queue.topic.Topic
 	configs, _ := svc.client.Configs.OfTopic(ctx, name) // reading letters does not require DescribeConfigs
+	if inUse && len(configs) > 0 && !acceptsLetters(ValuesOf(configs)) {
+		notices = append(notices, stallWarning(name))
+	}
 	if compacts(configs) {
 		notices = append(notices, fmt.Sprintf("topic %q is compacted, so it loses letters; set its cleanup.policy=delete", name))
 	}
@@ -170,7 +174,8 @@ func (svc *DeadLetterService) List(ctx context.Context, q LetterQuery) (*DeadLet
 	if err != nil {
 		return nil, err
 	}
-	out := &DeadLetterList{Group: q.Group, Queue: queue.topic.Topic, Letters: []DeadLetter{}, Notices: svc.queueNotices(ctx, queue)}
+	out := &DeadLetterList{Group: q.Group, Queue: queue.topic.Topic, Letters: []DeadLetter{}}
+	out.Notices = svc.queueNotices(ctx, queue, q.Queue == "")
 	ledger, err := svc.readResendLedger(ctx, out.Queue, q.Group, timeout)
 	if err != nil {
 		out.Resent, out.Warning = -1, err.Error()

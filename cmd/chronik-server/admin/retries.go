@@ -126,9 +126,44 @@ func (svc *DeadLetterService) QueueWarning(ctx context.Context, queue string, co
 	case err != nil:
 		return err.Error()
 	case !acceptsLetters(configs):
-		return fmt.Sprintf("the group stalls if topic %s is missing or lacks %s=true", queue, config.DeadLetterEnable)
+		return stallWarning(queue)
 	}
 	return warning
+}
+
+func stallWarning(queue string) string {
+	return fmt.Sprintf("the group stalls if topic %s is missing or lacks %s=true", queue, config.DeadLetterEnable)
+}
+
+// TopicWarnings returns a QueueWarning for each group whose letters a topic may refuse or lose after a change. A nil change
+// stands for the topic's deletion. Groups and topics whose configs cannot be read get no warning.
+func (svc *DeadLetterService) TopicWarnings(ctx context.Context, topic string, change *ConfigChange) (warnings []string) {
+	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
+	defer cancel()
+	have, err := svc.client.Configs.OfTopic(ctx, topic)
+	likelyQueue := acceptsLetters(ValuesOf(have)) || strings.HasPrefix(topic, usualQueuePrefix())
+	if err != nil || !likelyQueue { // spares ordinary topics a request per group
+		return nil
+	}
+	var after map[string]string
+	if change != nil {
+		after = config.Merge(ValuesOf(have), change.Set)
+		for _, name := range change.Delete {
+			delete(after, name)
+		}
+	}
+	warning := svc.QueueWarning(ctx, topic, after)
+	if warning == "" {
+		return nil
+	}
+	groups, _ := svc.client.Configs.ConfiguredNames(ctx, GroupConfigs)
+	for _, group := range groups {
+		configs, _ := svc.client.Configs.OfResource(ctx, GroupConfigs, group)
+		if ValuesOf(configs)[config.DeadLetterTopic] == topic {
+			warnings = append(warnings, fmt.Sprintf("dead letters of group %q: %s", group, warning))
+		}
+	}
+	return warnings
 }
 
 func acceptsLetters(topic map[string]string) bool {

@@ -270,6 +270,10 @@ func alterTopic(r *command.Run) error {
 		return err
 	}
 	name := r.CLI.Args().First()
+	if err := r.CheckSeeds(); err != nil {
+		return err
+	}
+	warnOfDeadLetters(r, name, &change)
 	changes := admin.Changes{Topics: map[string]admin.ConfigChange{name: change}}
 	return r.ChangeConfigs("alter topic "+name, changes, func(ctx context.Context) ([]admin.Config, error) {
 		if err := r.Client.Configs.AlterTopic(ctx, name, change); err != nil {
@@ -277,6 +281,15 @@ func alterTopic(r *command.Run) error {
 		}
 		return r.Client.Configs.OfTopic(ctx, name)
 	})
+}
+
+// warnOfDeadLetters names the share groups that a change of their dead-letter topic harms. change is nil for a deletion.
+func warnOfDeadLetters(r *command.Run, topic string, change *admin.ConfigChange) {
+	ctx, cancel := context.WithTimeout(r.Ctx, r.Timeout)
+	defer cancel()
+	for _, text := range r.Client.DeadLetters.TopicWarnings(ctx, topic, change) {
+		r.Note("warning: %s", text)
+	}
 }
 
 func addPartitions(r *command.Run) error {
@@ -331,6 +344,7 @@ func deleteTopics(r *command.Run) error {
 		err := r.Client.Topics.CheckDelete(ctx, name)
 		if err == nil {
 			tables.noteBefore(ctx, r, name)
+			warnOfDeadLetters(r, name, nil)
 		}
 		return err
 	}
