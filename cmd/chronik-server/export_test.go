@@ -110,3 +110,13 @@ func TestExportHasTheSettingsInForce(t *testing.T) {
 	s.file("configs: {log.retention.ms: 24h}")
 	s.fails(applyDry, "log.retention.ms: -1 -> 86400000", "WARNING: log.retention.ms: shorter retention")
 }
+
+func TestExportChecksRulesWithTheClusterDefaults(t *testing.T) {
+	s := linkSide{t, startNode(t)}
+	s.ok("topic create keep.long --config retention.ms=1d --config segment.ms=20d")
+	s.ok("topic create keep.short --config retention.ms=1d --config segment.ms=3d")
+	s.ok("cluster config set log.roll.ms=30d topic.rules.max.retention=keep.:1d")
+	s.warnings("export")
+	s.ok("cluster config set log.roll.ms=1h")
+	s.warnings("export", "topic keep.long breaks", "topic keep.short breaks")
+}

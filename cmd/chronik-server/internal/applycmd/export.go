@@ -61,7 +61,7 @@ func export(r *command.Run) error {
 		return err
 	}
 	e := &exporter{r: r}
-	e.topics(impliedFactor(r, e.clusterConfigs()))
+	e.topics(e.clusterConfigs())
 	e.groupConfigs()
 	e.users()
 	e.acls()
@@ -134,7 +134,7 @@ func impliedFactor(r *command.Run, d admin.Defaults) int {
 	return factor
 }
 
-func (e *exporter) topics(impliedFactor int) {
+func (e *exporter) topics(d admin.Defaults) {
 	all, err := command.Query(e.r, func(ctx context.Context) (map[string]admin.FoundTopic, error) {
 		return e.r.Client.Topics.Find(ctx)
 	})
@@ -143,6 +143,7 @@ func (e *exporter) topics(impliedFactor int) {
 	}
 	e.hiddenTopics(all)
 	chronik, errChronik := command.Query(e.r, e.r.Client.Cluster.RunsChronik)
+	implied := impliedFactor(e.r, d)
 	everything := cluster.ClusterLink{}.Compiled()
 	rules, partitions := config.ParseTopicRules(e.Configs.texts()), map[config.TopicRule]int64{}
 	for _, name := range sortedKeys(all) {
@@ -162,7 +163,7 @@ func (e *exporter) topics(impliedFactor int) {
 			continue
 		}
 		t := topic{Name: name, Partitions: int32(now.PartitionCount), Configs: e.configs(configs, "topic", "topic "+name)}
-		if now.ReplicationFactor != impliedFactor {
+		if now.ReplicationFactor != implied {
 			t.ReplicationFactor = int16(now.ReplicationFactor)
 		}
 		for _, key := range sortedKeys(t.Configs) {
@@ -177,7 +178,7 @@ func (e *exporter) topics(impliedFactor int) {
 		for key := range t.Configs {
 			delete(inherited, key)
 		}
-		defaults, _ := config.EffectiveTopic(inherited, config.Default())
+		defaults, _ := config.EffectiveTopic(config.Merge(d.Values, inherited), config.Default())
 		layout := config.TopicLayout{Replicas: now.ReplicationFactor, Config: effective, Defaults: defaults}
 		for _, rule := range rules {
 			if !rule.Covers(name) {
