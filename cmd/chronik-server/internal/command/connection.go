@@ -96,11 +96,11 @@ func (r *Run) applyProfile(name string) error {
 	if err := checkProfile(options); err != nil {
 		return fmt.Errorf("%s: %w", store.File(name), err)
 	}
-	line, typed := r.CLI, typedFlags(r.CLI)
+	line := r.CLI
 	given := func(flag string) bool {
 		// If the profile's address comes from its client file, the environment must not substitute another cluster's file.
 		pinned := line.IsSet("profile") || (flag == "command-config" && options["bootstrap-server"] == "")
-		return slices.Contains(typed, flag) || (!pinned && line.IsSet(flag) && line.String(flag) != "")
+		return r.Typed(flag) || (!pinned && line.IsSet(flag) && line.String(flag) != "")
 	}
 	if user := options["sasl-user"]; user != "" && given("sasl-user") && line.String("sasl-user") != user {
 		delete(options, "sasl-password-file")
