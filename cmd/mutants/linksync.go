@@ -1,11 +1,11 @@
 package main
 
 var (
-	revocationTests = []string{"-count=1 -run Revocations|Primaries|RestoredRight ./actors/link/simtest"}
-	linkSyncTests   = []string{"-count=1 ./actors/link/linksync/..."}
-	rescueTests     = []string{"-count=1 -run Rescue ./cmd/chronik-server"}
-	tailTests       = []string{"-count=1 -run Tail|PromotionOffset ./cmd/chronik-server/admin"}
-	exportTests     = []string{"-count=1 -run HashesNeed ./actors/inprocess"}
+	tombstoneTests = []string{"-count=1 -run Revocations|Primaries|RestoredRight ./actors/link/simtest"}
+	linkSyncTests  = []string{"-count=1 ./actors/link/linksync/..."}
+	rescueTests    = []string{"-count=1 -run Rescue ./cmd/chronik-server"}
+	tailTests      = []string{"-count=1 -run Tail|PromotionOffset ./cmd/chronik-server/admin"}
+	exportTests    = []string{"-count=1 -run HashesNeed ./actors/inprocess"}
 )
 
 // linkSyncMutants are faults in the client of cluster links, and in what they copy besides records.
@@ -29,17 +29,17 @@ var linkSyncMutants = []mutant{
 	{"SYNC", "a cluster grant that was revoked before an upgrade returns", "actors/link/linksync/cluster_acls.go",
 		" || x.echoes.ACL(a) || (alters(a) && p.wasShared(id))", "", linkSyncTests},
 	{"REVOKE", "a link's deletion counts as a revocation", "actors/metadata/revocations.go",
-		"revocations[i].Exempt = []string{copiedFrom}", "", revocationTests},
+		"revocations[i].Exempt = []string{copiedFrom}", "", tombstoneTests},
 	{"REVOKE", "a primary's revocation counts as a standby's edit", "actors/metadata/revocations.go",
-		"\t\t\treturn nil\n", "", revocationTests},
+		"\t\t\treturn nil\n", "", tombstoneTests},
 	{"REVOKE", "a revocation never ends", "actors/metadata/links.go",
-		"d.exempt(c.Forget, l.SourceID)", "", revocationTests},
+		"d.exempt(c.Forget, l.SourceID)", "", tombstoneTests},
 	{"REVOKE", "a replaced password returns", "actors/link/linksync/users.go",
-		"slices.ContainsFunc(changes, p.restoresPassword)", "false", revocationTests},
+		"slices.ContainsFunc(changes, p.restoresPassword)", "false", tombstoneTests},
 	{"REVOKE", "deleting a topic erases its promotion", "actors/metadata/decide.go",
-		"d.recordHandOvers()", "", revocationTests},
+		"d.recordHandOvers()", "", tombstoneTests},
 	{"REVOKE", "a topic with two primaries is not reported", "actors/link/monitor.go",
-		"f.ofSplitBrain(r)", "", revocationTests},
+		"f.ofSplitBrain(r)", "", tombstoneTests},
 	{"SYNC", "a withheld Deny of an implied operation is not reported", "actors/link/linksync/cluster_acls.go",
 		"grant.Operation.Implies(deny.Operation)", "sameOperation(grant, deny)", linkSyncTests},
 	{"SYNC", "a resource is open between its old and new grants", "actors/link/linksync/access_change.go",
