@@ -36,6 +36,7 @@ func exportUsers(c *Call, r *extension.None, reply respond[admincall.UsersExport
 			return
 		}
 		export.Users, export.Quotas = map[string][]sasl.Credential{}, im.Rules().Quotas.Entries()
+		export.Revoked = im.Revocations.Credentials()
 		for name, credentials := range im.Users.All() {
 			for _, stored := range credentials {
 				export.Users[name] = append(export.Users[name], stored.Credential)

@@ -48,7 +48,7 @@ func (f findings) ofSplitBrain(r *runner) {
 		}
 		advice := remedy.Advise("if that cluster is the primary now, run %s", demoteRemedy(r.link, name))
 		if found == nil {
-			advice = remedy.Advise("select the topic with --topics or --exclude of %s; then, %s", remedy.UpdateLink.With(r.name), advice)
+			advice = remedy.Advise("update the link's --topics or --exclude so that it selects the topic; then, %s", advice)
 		}
 		f.advise(health.ClusterLinkIncomplete, r.name+"/split-brain", advice,
 			"link %s: the source has promoted its mirror of %s, so both are writable", r.name, name)

@@ -16,6 +16,11 @@ type removal struct {
 	ownedAs uint64
 }
 
+func (r removal) ownedBy(l cluster.FormerSource) bool {
+	_, owned := slices.BinarySearch(l.Copied, r.ownedAs)
+	return owned
+}
+
 func accessRemoval[T acl.ACL | acl.Member](v T) removal {
 	entry := cluster.ACLItem.Entry(cluster.Fingerprint(v))
 	return removal{item: entry, ownedAs: entry}
@@ -65,18 +70,20 @@ func (d *decider) revoke(removed []removal, copiedFrom string) {
 	}
 	d.recordHandOvers()
 	afterPromotion := wasPromoted(d.im)
-	var standbyOf []cluster.FormerSource
+	var standbyOf, migrating []cluster.FormerSource
 	if copiedFrom == "" {
 		standbyOf = standbyLinks(d.im)
+		migrating = migratingLinks(d.im)
 	}
 	revocations := make(cluster.Revocations, len(removed))
 	for i, r := range removed {
-		revocations[i] = cluster.Revocation{Item: r.item, AfterPromotion: afterPromotion}
+		revocations[i] = cluster.Revocation{Item: r.item, AfterPromotion: afterPromotion,
+			MidMigration: slices.ContainsFunc(migrating, r.ownedBy)}
 		if copiedFrom != "" {
 			revocations[i].Exempt = []string{copiedFrom}
 		}
 		for _, l := range standbyOf {
-			if _, owned := slices.BinarySearch(l.Copied, r.ownedAs); owned {
+			if r.ownedBy(l) {
 				revocations[i].Exempt = append(revocations[i].Exempt, l.SourceID)
 			}
 		}
@@ -87,6 +94,15 @@ func (d *decider) revoke(removed []removal, copiedFrom string) {
 func wasPromoted(im *cluster.Image) bool {
 	return slices.ContainsFunc(im.SortedLinks(), func(l *cluster.ClusterLink) bool { return l.Promoted }) ||
 		slices.ContainsFunc(im.FormerSources, func(f cluster.FormerSource) bool { return f.Promoted })
+}
+
+// migratingLinks returns the present and former links that have promoted topics, but no complete promotion.
+func migratingLinks(im *cluster.Image) []cluster.FormerSource {
+	links := slices.Clone(im.FormerSources)
+	for _, l := range im.SortedLinks() {
+		links = append(links, l.Legacy())
+	}
+	return slices.DeleteFunc(links, func(l cluster.FormerSource) bool { return l.Promoted || im.IsStandbyOf(l.SourceID) })
 }
 
 // standbyLinks returns the present and former links to the sources of all mirrors, if the cluster is only a standby: each

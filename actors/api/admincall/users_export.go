@@ -21,4 +21,6 @@ type UsersExport struct {
 	Version uint64                       `json:"version"`
 	Users   map[string][]sasl.Credential `json:"users,omitempty"`
 	Quotas  []quota.Entry                `json:"quotas,omitempty"`
+	// Revoked is cluster.Revocations.Credentials.
+	Revoked []uint64 `json:"revoked,omitempty"`
 }

@@ -87,7 +87,8 @@ var (
 		Advice: remedy.Advise("delete those that the source has revoked")}
 	StaleUsers = Kind{Name: "stale-users", Needs: Name,
 		Problem: "users that differ from the source's, and that an earlier link may have copied",
-		Advice:  remedy.Advise("delete those that the source has changed or revoked; the link copies the former again, unless it lists them as revoked")}
+		Advice: remedy.Advise("delete those that the source has changed or revoked; the link copies the former again, " +
+			"or lists them under revoked-users, for you to create here")}
 	HiddenSubjects = Kind{Name: "hidden-subjects", Needs: Name,
 		Problem: "subjects that the link's user may not describe are not copied",
 		Advice:  remedy.Advise("grant it Describe on all topics at the source")}
@@ -132,8 +133,8 @@ var (
 		Problem: "grants and members that both clusters had, and that the source has revoked since",
 		Advice:  remedy.Advise("revoke them here too, unless you need them")}
 	DroppedUsers = Kind{Name: "dropped-users", Needs: Confirmation,
-		Problem: "users that both clusters had, and that the source has deleted since",
-		Advice:  remedy.Advise("delete them here too, unless you need them")}
+		Problem: "users and passwords that both clusters had, and that the source has revoked since",
+		Advice:  remedy.Advise("delete or change them here too, unless you need them")}
 	DivergedACLs = Kind{Name: "diverged-acls", Needs: Confirmation,
 		Problem: "grants that may open a diverged topic to more users than its original",
 		Advice:  remedy.Advise("if the original has a Deny, add it to the diverged topic; otherwise delete the grant after the rescue")}

@@ -242,9 +242,10 @@ func (x *aclPlanner) planMissing(p *plan, diff *aclDiff, withholdClusterACLs boo
 		switch {
 		case have.Has(a):
 			p.Copied++
-		case !x.follows(a) || x.ownFence(a):
+		case x.ownFence(a):
 		case p.revokedGrant(a):
 			diff.revokedHere = append(diff.revokedHere, a.String())
+		case !x.follows(a):
 		case a.Validate() != nil && a.Permission == acl.Allow:
 			diff.invalidGrants = append(diff.invalidGrants, a.String())
 		case a.Validate() != nil:

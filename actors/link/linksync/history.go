@@ -34,20 +34,21 @@ func (s *scope) withEchoes(done func(Result), pass func(echoes Copied, done func
 // history tells an item that one cluster has revoked from an item that the other has added. Its methods take entries.
 type history struct {
 	echoes     Copied // see scope.withEchoes
+	owned      Copied // ClusterLink.Copied
 	handedOver Copied // ClusterLink.HandedOver
 	promoted   bool   // ClusterLink.Promoted
 	sourceID   string
-	records    map[uint64]cluster.Revocation // nil if none of them can count
+	records    map[uint64]cluster.Revocation // those that may count
 	// assumeRevoked is the answer for a missing echo without a record, which was deleted below feature level 6, or long ago.
 	assumeRevoked bool
 }
 
 func newHistory(im *cluster.Image, l *cluster.ClusterLink, echoes Copied, reversed bool) history {
-	h := history{echoes: echoes, handedOver: l.HandedOver, promoted: l.Promoted, sourceID: l.SourceID,
+	h := history{echoes: echoes, owned: l.Copied, handedOver: l.HandedOver, promoted: l.Promoted, sourceID: l.SourceID,
 		assumeRevoked: im.AtLeast(cluster.Level6) && !reversed}
-	if h.promoted || len(echoes) > 0 {
-		h.records = make(map[uint64]cluster.Revocation, len(im.Revocations))
-		for _, r := range im.Revocations {
+	h.records = map[uint64]cluster.Revocation{}
+	for _, r := range im.Revocations {
+		if r.AfterPromotion || r.MidMigration || len(echoes) > 0 {
 			h.records[r.Item] = r
 		}
 	}
@@ -70,15 +71,18 @@ func (h history) revoked(item uint64) bool {
 	return h.revokedAs(item, item)
 }
 
-// revokedAs reports whether a recorded revocation counts for an item that the source's links list under another entry.
+// revokedAs reports whether a recorded revocation counts for an item that links list under another entry.
 func (h history) revokedAs(item, listedAs uint64) bool {
 	r, recorded := h.records[item]
-	asPrimary := h.promoted && r.AfterPromotion
+	// After a demotion, the source may have granted the item anew, except for a credential, which is unique.
+	current := h.promoted || cluster.KindOf(item) == cluster.CredentialItem
+	asPrimary := (r.AfterPromotion && current) || (r.MidMigration && h.owned.has(listedAs))
 	return recorded && r.AppliesTo(h.sourceID) && (asPrimary || h.echoes.has(listedAs))
 }
 
-// track gives the plan its history, and plans to forget the items of its kind that the source has dropped. source returns
-// the source's fingerprints.
+// track gives the plan its history, and plans to forget the items of its kind that the source has dropped. It keeps the claims
+// on items that were revoked during a migration, which the source inherits when it is demoted. source returns the source's
+// fingerprints.
 func (p *plan) track(h history, source func() []uint64) {
 	p.history = h
 	if len(h.handedOver)+len(h.records) == 0 {
@@ -99,6 +103,9 @@ func (p *plan) track(h history, source func() []uint64) {
 	for item, r := range h.records {
 		if r.AppliesTo(h.sourceID) {
 			forget(item)
+		}
+		if r.MidMigration && atSource[item] {
+			p.kept[item] = true
 		}
 	}
 	slices.Sort(p.forgotten)

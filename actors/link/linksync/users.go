@@ -50,6 +50,7 @@ func (s *userSync) copyUsers(echoes Copied, done func(Result)) {
 			im := s.image()
 			reversed := s.reversed()
 			p.uncertain = link.Uncertain
+			p.revokedAtSource = s.source.Revoked
 			p.sourceID = link.SourceID
 			if s.Node.Config().Access.Authorize {
 				p.mirrors = mirrorNames(im, link.Name)
@@ -111,6 +112,13 @@ func credentialChanges(users *cluster.Users, name string, source []sasl.Credenti
 	return changes
 }
 
+// hasRevokedPassword reports whether a user has a credential here that the source has replaced or deleted.
+func (p *plan) hasRevokedPassword(users *cluster.Users, name string) bool {
+	return slices.ContainsFunc(users.All()[name], func(c cluster.Credential) bool {
+		return p.revokedAtSource.has(cluster.CredentialEntry(name, c.Credential))
+	})
+}
+
 func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, policy acl.Policy, reversed bool) {
 	var all []message.UserChange
 	var kept, stale, invalid, revokedHere, dropped []string
@@ -125,7 +133,7 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 			case len(changes) == 0:
 			case p.uncertain && !super:
 				stale = append(stale, strconv.Quote(name))
-			case !there && !super && p.wasShared(id):
+			case !super && !there && p.wasShared(id), !super && p.hasRevokedPassword(im.Users, name):
 				p.remember(id)
 				grants, denials := topicACLsFor(im.Rules().ACLs.All(), principalsOf(im, name)...)
 				if p.opensMirror(grants, denials) {

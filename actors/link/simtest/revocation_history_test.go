@@ -126,7 +126,7 @@ func TestDrillOfALaterStageKeepsRevocations(t *testing.T) {
 	b.wantRevoked("bob")
 }
 
-func TestDrillAfterAPartialPromotionUndoesRevocations(t *testing.T) {
+func TestDrillAfterAPartialPromotionHandsNothingOver(t *testing.T) {
 	a, b := newStandbyWithUser(t)
 	a.createTopic("u", nil)
 	b.createTopic("scratch", nil)
@@ -135,9 +135,10 @@ func TestDrillAfterAPartialPromotionUndoesRevocations(t *testing.T) {
 	b.promote(admincall.LinkPromoteRequest{Force: true, NoFence: true})
 	b.RunFor(15 * time.Second)
 	b.deleteTopic("scratch")
-	b.setRights("bob", false)
 	call(b, admincall.LinkEndDrill, admincall.LinkSelection{Name: "l"})
-	b.await("the rights", func() bool { return b.rights("bob") == allRights })
+	if l := b.image().Links["l"]; l.Promoted || len(l.HandedOver) > 0 {
+		t.Errorf("link %+v", l)
+	}
 }
 
 func TestLaterStageIgnoresUnrelatedRevocations(t *testing.T) {
@@ -152,4 +153,35 @@ func TestLaterStageIgnoresUnrelatedRevocations(t *testing.T) {
 	b.link()
 	b.await("the rights and the report", func() bool { return b.rights("bob") == allRights && b.lists("dropped-acls") })
 	b.awaitOpen()
+}
+
+func TestRevocationsBetweenStagesReachTheOldPrimary(t *testing.T) {
+	a, b := newStandbyWithUser(t)
+	a.createTopic("u", nil)
+	b.awaitCopy("u")
+	b.wantPromoted(admincall.LinkPromoteRequest{Topics: "t", FenceSource: true})
+	b.removeACLs("eve") // her grant is for the promoted topic
+	b.setRights("bob", false)
+	b.wantRevoked("bob")
+	b.promote(b.switchover())
+	a.await("the revocations", func() bool { return a.rights("eve")+a.rights("bob") == 0 })
+}
+
+func TestReplacedPasswordStopsThePromotionOfAnOldPrimary(t *testing.T) {
+	a, b := newStandbyWithUser(t)
+	b.unlink()
+	b.failOver()
+	b.deleteTopic("t")
+	b.createTopic("u", nil)
+	b.addACL(acl.Allow, "bob", acl.Read, acl.Topic, "u")
+	b.setPassword("bob", "new")
+	a.link()
+	a.awaitOpen("stale-users")
+	req := a.switchover()
+	req.Accept = []string{"stale-users"}
+	a.wantPromoted(req)
+	b.await("the report", func() bool { return b.lists("revoked-users") })
+	if got := b.password("bob"); got != "new" {
+		t.Errorf("the password is %q", got)
+	}
 }

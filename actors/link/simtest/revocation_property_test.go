@@ -123,6 +123,7 @@ func randomRevocations(t *testing.T, random *rand.Rand) {
 	sites := []*site{a, b}
 	granted := make([]bool, 8) // by user, who belongs to the site of the same parity
 	revokedBefore := make([]bool, len(granted))
+	unknown := make([]bool, len(granted)) // the link may undo the last change
 	wasStandby := map[*site]bool{}
 	for range 40 {
 		sites[random.IntN(2)].changeRoles(random)
@@ -132,6 +133,7 @@ func randomRevocations(t *testing.T, random *rand.Rand) {
 			revokedBefore[user] = revokedBefore[user] || !granted[user]
 			t.Logf("%s: user %d: %v", home.image().ClusterID, user, granted[user])
 			home.setRights(fmt.Sprint(user), granted[user])
+			unknown[user] = !home.hasWritableTopic() // demoted during the change
 		}
 		a.RunFor(time.Duration(1+random.IntN(15)) * time.Second)
 		for user, want := range granted {
@@ -139,9 +141,8 @@ func randomRevocations(t *testing.T, random *rand.Rand) {
 			wasStandby[home] = wasStandby[home] || len(home.image().Mirrors()) > 0
 			got := home.rights(name)
 			followsRemoval := revokedBefore[user] && wasStandby[home] && home.other.rights(name) < allRights
-			if want && got < allRights && followsRemoval {
-				home.setRights(name, false) // the passes may not all have run yet
-				granted[user] = false
+			if unknown[user] || (want && got < allRights && followsRemoval) {
+				unknown[user] = true
 				continue
 			}
 			if (want && got < allRights) || (!want && got > 0) || a.Violation != nil {
