@@ -5,6 +5,7 @@ import (
 
 	"chronik/actors/access/gate"
 	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
 	"chronik/protocol/acl"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
@@ -36,7 +37,7 @@ func exportUsers(c *Call, r *extension.None, reply respond[admincall.UsersExport
 			return
 		}
 		export.Users, export.Quotas = map[string][]sasl.Credential{}, im.Rules().Quotas.Entries()
-		export.Revoked = im.Revocations.Credentials()
+		export.Revoked = im.Revocations.AsPrimary(cluster.CredentialItem)
 		for name, credentials := range im.Users.All() {
 			for _, stored := range credentials {
 				export.Users[name] = append(export.Users[name], stored.Credential)

@@ -12,7 +12,7 @@ type Revocation struct {
 	Item uint64 `json:"Item"`
 	// AfterPromotion is set if a link was Promoted when the item was removed.
 	AfterPromotion bool `json:"AfterPromotion,omitempty"`
-	// MidMigration is set if a link owned the item, and only some of the topics of its source were promoted.
+	// MidMigration is set if only some of the topics of a source were promoted at that time.
 	MidMigration bool `json:"MidMigration,omitempty"`
 	// Exempt has the ids of the source clusters from which the item may be copied again: those that have dropped it
 	// too, and those of which this cluster was only a standby.
@@ -50,10 +50,10 @@ func (rs Revocations) With(changed Revocations) Revocations {
 // AppliesTo reports whether the revocation holds against the copies of a source cluster.
 func (r Revocation) AppliesTo(sourceID string) bool { return !slices.Contains(r.Exempt, sourceID) }
 
-// Credentials returns the sorted entries of the credentials that operators have revoked after a partial or complete promotion.
-func (rs Revocations) Credentials() (entries []uint64) {
+// AsPrimary returns the sorted entries of the items of some kinds that were revoked after a partial or complete promotion.
+func (rs Revocations) AsPrimary(kinds ...ItemKind) (entries []uint64) {
 	for _, r := range rs {
-		if KindOf(r.Item) == CredentialItem && len(r.Exempt) == 0 && (r.AfterPromotion || r.MidMigration) {
+		if slices.Contains(kinds, KindOf(r.Item)) && len(r.Exempt) == 0 && (r.AfterPromotion || r.MidMigration) {
 			entries = append(entries, r.Item)
 		}
 	}

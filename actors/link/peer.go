@@ -148,7 +148,11 @@ func planRelease(im *cluster.Image, req *admincall.LinkPeerRequest) *message.Alt
 func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.LinkRolesResponse, error)) {
 	im := s.image()
 	if req.AllLinks {
-		reply(admincall.LinkRolesResponse{Copied: copiedItems(im, req)}, nil)
+		resp := admincall.LinkRolesResponse{Copied: copiedItems(im, req)}
+		if len(im.Legacies(req.ClusterID)) > 0 {
+			resp.Revoked = im.Revocations.AsPrimary(cluster.ACLItem, cluster.UserItem)
+		}
+		reply(resp, nil)
 		return
 	}
 	ts := topics(im.Mirrors()).where(func(m *cluster.Mirror) bool { return m.Cluster == req.ClusterID && m.DivergedFrom == "" })

@@ -69,16 +69,14 @@ func (d *decider) revoke(removed []removal, copiedFrom string) {
 		return
 	}
 	d.recordHandOvers()
-	afterPromotion := wasPromoted(d.im)
-	var standbyOf, migrating []cluster.FormerSource
+	complete, partial := promotions(d.im)
+	var standbyOf []cluster.FormerSource
 	if copiedFrom == "" {
 		standbyOf = standbyLinks(d.im)
-		migrating = migratingLinks(d.im)
 	}
 	revocations := make(cluster.Revocations, len(removed))
 	for i, r := range removed {
-		revocations[i] = cluster.Revocation{Item: r.item, AfterPromotion: afterPromotion,
-			MidMigration: slices.ContainsFunc(migrating, r.ownedBy)}
+		revocations[i] = cluster.Revocation{Item: r.item, AfterPromotion: complete, MidMigration: partial}
 		if copiedFrom != "" {
 			revocations[i].Exempt = []string{copiedFrom}
 		}
@@ -91,18 +89,20 @@ func (d *decider) revoke(removed []removal, copiedFrom string) {
 	d.add(record{Revocations: revocations})
 }
 
-func wasPromoted(im *cluster.Image) bool {
-	return slices.ContainsFunc(im.SortedLinks(), func(l *cluster.ClusterLink) bool { return l.Promoted }) ||
-		slices.ContainsFunc(im.FormerSources, func(f cluster.FormerSource) bool { return f.Promoted })
-}
-
-// migratingLinks returns the present and former links that have promoted topics, but no complete promotion.
-func migratingLinks(im *cluster.Image) []cluster.FormerSource {
+// promotions reports whether any present or former link has had a complete promotion, and whether any has had a partial one.
+func promotions(im *cluster.Image) (complete, partial bool) {
 	links := slices.Clone(im.FormerSources)
 	for _, l := range im.SortedLinks() {
 		links = append(links, l.Legacy())
 	}
-	return slices.DeleteFunc(links, func(l cluster.FormerSource) bool { return l.Promoted || im.IsStandbyOf(l.SourceID) })
+	for _, l := range links {
+		if l.Promoted {
+			complete = true
+		} else if !im.IsStandbyOf(l.SourceID) {
+			partial = true
+		}
+	}
+	return complete, partial
 }
 
 // standbyLinks returns the present and former links to the sources of all mirrors, if the cluster is only a standby: each

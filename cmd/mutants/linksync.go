@@ -27,7 +27,7 @@ var linkSyncMutants = []mutant{
 	{"SYNC", "the link copies its own fence", "actors/link/linksync/acls.go",
 		"case x.ownFence(a):", "", linkSyncTests},
 	{"SYNC", "a cluster grant that was revoked before an upgrade returns", "actors/link/linksync/cluster_acls.go",
-		" || x.echoes.ACL(a) || (alters(a) && p.wasShared(id))", "", linkSyncTests},
+		" || x.past.echoes.ACL(a) || (administers(a) && p.wasShared(id))", "", linkSyncTests},
 	{"REVOKE", "a link's deletion counts as a revocation", "actors/metadata/revocations.go",
 		"revocations[i].Exempt = []string{copiedFrom}", "", tombstoneTests},
 	{"REVOKE", "a primary's revocation counts as a standby's edit", "actors/metadata/revocations.go",

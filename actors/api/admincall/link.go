@@ -228,7 +228,7 @@ var LinkPeer = &extension.Call[LinkPeerRequest, extension.None]{Name: "link-peer
 type LinkRolesRequest struct {
 	ClusterID string `json:"cluster_id"`
 	Copied    bool   `json:"copied,omitempty"` // asks for LinkRolesResponse.Copied
-	// AllLinks extends Copied to active links, and leaves out the rest of the response. Chronik 0.4.0 ignores it.
+	// AllLinks extends Copied to active links, adds Revoked, and leaves out the rest. Chronik 0.4.0 ignores it.
 	AllLinks bool `json:"all_links,omitempty"`
 }
 
@@ -250,6 +250,8 @@ type LinkRolesResponse struct {
 	// Copied combines ClusterLink.Copied of the passive and deleted links to the calling cluster with ClusterLink.HandedOver
 	// of all links to it.
 	Copied []uint64 `json:"copied,omitempty"`
+	// Revoked has the grants, members and users of cluster.Revocations.AsPrimary, if this cluster has had a link to the caller.
+	Revoked []uint64 `json:"revoked,omitempty"`
 }
 
 // LinkRoles tells another Chronik cluster which side of each topic is writable.

@@ -128,7 +128,7 @@ var (
 		Advice:  remedy.Advise("revoke them at the source too, or add those that you need here")}
 	RevokedUsers = Kind{Name: "revoked-users", Needs: Confirmation,
 		Problem: "users and passwords that were revoked here are not copied again",
-		Advice:  remedy.Advise("delete or change them at the source too, or create those that you need here")}
+		Advice:  remedy.Advise("delete them at the source too, or set their passwords again there; create missing users that you need here")}
 	DroppedACLs = Kind{Name: "dropped-acls", Needs: Confirmation,
 		Problem: "grants and members that both clusters had, and that the source has revoked since",
 		Advice:  remedy.Advise("revoke them here too, unless you need them")}

@@ -240,7 +240,7 @@ func (m *accessModel) pass(interrupt bool) int {
 	im, link := here.image(), &cluster.ClusterLink{Name: "l", Copied: here.copied}
 	x := aclPlanner{before: im, image: im, link: link, enforced: true, reversed: here.wasPrimary,
 		policy: acl.Policy{AllowIfNoACL: here.open}, groups: admincall.UserGroups{Supported: true, Members: source.members}}
-	x.echoes = source.copied
+	x.past.echoes = source.copied
 	p := x.plan(source.acls.All())
 	states := []accessState{here.accessState}
 	for i, c := range p.withClaims(link) {

@@ -19,9 +19,9 @@ import (
 
 type aclSync struct{ *scope }
 
-func (s aclSync) pass(done func(Result)) { s.withEchoes(done, s.copyACLs) }
+func (s aclSync) pass(done func(Result)) { s.withHistory(done, s.copyACLs) }
 
-func (s aclSync) copyACLs(echoes Copied, done func(Result)) {
+func (s aclSync) copyACLs(past sourceHistory, done func(Result)) {
 	before := s.image()
 	s.readAccess(func(source sourceAccess, err error) {
 		link, access := s.current(), s.Node.Config().Access
@@ -42,7 +42,7 @@ func (s aclSync) copyACLs(echoes Copied, done func(Result)) {
 		default:
 			x := aclPlanner{before: before, image: s.image(), link: link, policy: access.Policy, enforced: access.Authorize,
 				reversed: s.reversed(), groups: source.groups, readsClaims: s.image().HasClaimSetting(&access),
-				upcoming: s.upcoming, echoes: echoes}
+				upcoming: s.upcoming, past: past}
 			x.plan(source.acls).apply(s.scope, done)
 		}
 	})
@@ -142,9 +142,9 @@ type aclPlanner struct {
 	enforced      bool
 	reversed      bool
 	groups        admincall.UserGroups // the source's
-	echoes        Copied               // see scope.withEchoes
-	readsClaims   bool                 // this cluster takes groups from tokens
-	upcoming      []string             // the topics that are about to get mirrors, sorted
+	past          sourceHistory
+	readsClaims   bool     // this cluster takes groups from tokens
+	upcoming      []string // the topics that are about to get mirrors, sorted
 
 	source            *acl.Set
 	copying, promoted []string // the link's topics, sorted
@@ -176,7 +176,7 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 	x.sortTopics()
 	p, have := newPlan(cluster.ACLItem, x.link.Copied), x.image.Rules().ACLs
 	p.sourceID = x.link.SourceID
-	p.track(newHistory(x.image, x.link, x.echoes, x.reversed), func() []uint64 { return accessFingerprints(source, x.groups.Members) })
+	p.track(newHistory(x.image, x.link, x.past, x.reversed), func() []uint64 { return accessFingerprints(source, x.groups.Members) })
 	var stored []storedACL
 	var local []acl.ACL // those that the link does not own
 	for _, a := range have.All() {
@@ -271,7 +271,7 @@ func (x *aclPlanner) report(p *plan, diff *aclDiff, members memberPlan) {
 	p.Items.AddIfAny(checklist.Grants, diff.invalidGrants)
 	p.Items.AddIfAny(checklist.ClusterACLs, diff.withheld)
 	p.Items.AddIfAny(checklist.LocalACLs, slices.Concat(diff.onlyHere, members.onlyHere))
-	p.Items.AddIfAny(checklist.RevokedACLs, slices.Concat(diff.revokedHere, members.revokedHere))
+	p.noteRevoked(checklist.RevokedACLs, slices.Concat(diff.revokedHere, members.revokedHere))
 	p.Items.AddIfAny(checklist.DroppedACLs, diff.dropped)
 	p.Items.AddIfAny(checklist.DivergedACLs, diff.diverged)
 	if x.enforced {

@@ -78,7 +78,7 @@ func (c *clusterACLs) planLocal(p *plan, diff *aclDiff, a acl.ACL, atSource bool
 	x, mark := c.planner, sharedMark(a)
 	id := cluster.Fingerprint(a)
 	// Chronik 0.4.0 set no marks, so the source's record of its copies counts too.
-	seenAtSource := atSource || x.echoes.ACL(a) || (alters(a) && p.wasShared(id))
+	seenAtSource := atSource || x.past.echoes.ACL(a) || (administers(a) && p.wasShared(id))
 	shared := a.Permission == acl.Allow && (seenAtSource || p.owns(mark))
 	if shared {
 		p.own(mark)

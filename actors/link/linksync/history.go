@@ -5,18 +5,24 @@ import (
 
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
+	"chronik/actors/link/checklist"
 	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
 	"chronik/protocol/acl"
 	"chronik/protocol/kerror"
 )
 
-// withEchoes reads the echoes and then runs pass. Echoes are items that the source's own links have copied from this cluster.
-//
-// The list is read before the items, because the source deletes an item before it drops the item from the list.
-func (s *scope) withEchoes(done func(Result), pass func(echoes Copied, done func(Result))) {
+// sourceHistory is what a Chronik source has recorded about the items of both clusters.
+type sourceHistory struct {
+	echoes  Copied // the items that its own links have copied from this cluster
+	revoked Copied // the items that it has revoked after a promotion
+}
+
+// withHistory reads the source's history and then runs pass. The history is read before the items, because the source deletes
+// an item before it drops the item from its echoes.
+func (s *scope) withHistory(done func(Result), pass func(sourceHistory, func(Result))) {
 	if !s.Link.Chronik {
-		pass(nil, done)
+		pass(sourceHistory{}, done)
 		return
 	}
 	req := admincall.LinkRolesRequest{ClusterID: s.image().ClusterID, Copied: true, AllLinks: true}
@@ -27,13 +33,13 @@ func (s *scope) withEchoes(done func(Result), pass func(echoes Copied, done func
 			return
 		}
 		slices.Sort(roles.Copied) // it may be from several links
-		pass(roles.Copied, done)
+		pass(sourceHistory{echoes: roles.Copied, revoked: roles.Revoked}, done)
 	})
 }
 
 // history tells an item that one cluster has revoked from an item that the other has added. Its methods take entries.
 type history struct {
-	echoes     Copied // see scope.withEchoes
+	source     sourceHistory
 	owned      Copied // ClusterLink.Copied
 	handedOver Copied // ClusterLink.HandedOver
 	promoted   bool   // ClusterLink.Promoted
@@ -41,22 +47,27 @@ type history struct {
 	records    map[uint64]cluster.Revocation // those that may count
 	// assumeRevoked is the answer for a missing echo without a record, which was deleted below feature level 6, or long ago.
 	assumeRevoked bool
+	// standby is set if this cluster has mirrors of the source, and has promoted none.
+	standby bool
 }
 
-func newHistory(im *cluster.Image, l *cluster.ClusterLink, echoes Copied, reversed bool) history {
-	h := history{echoes: echoes, owned: l.Copied, handedOver: l.HandedOver, promoted: l.Promoted, sourceID: l.SourceID,
+func newHistory(im *cluster.Image, l *cluster.ClusterLink, source sourceHistory, reversed bool) history {
+	h := history{source: source, owned: l.Copied, handedOver: l.HandedOver, promoted: l.Promoted, sourceID: l.SourceID,
 		assumeRevoked: im.AtLeast(cluster.Level6) && !reversed}
+	h.standby = !l.Promoted && im.IsStandbyOf(l.SourceID) && len(mirrorNames(im, l.Name)) > 0
 	h.records = map[uint64]cluster.Revocation{}
 	for _, r := range im.Revocations {
-		if r.AfterPromotion || r.MidMigration || len(echoes) > 0 {
+		if r.AfterPromotion || r.MidMigration || len(source.echoes) > 0 {
 			h.records[r.Item] = r
 		}
 	}
 	return h
 }
 
-// shared reports whether a link has copied an item in either direction, apart from the items that this link owns.
-func (h history) shared(item uint64) bool { return h.handedOver.has(item) || h.echoes.has(item) }
+// shared reports whether the source is known to have had an item, apart from the items that this link owns.
+func (h history) shared(item uint64) bool {
+	return h.handedOver.has(item) || h.source.echoes.has(item) || h.source.revoked.has(item)
+}
 
 // revoked reports whether an item that this cluster lacks must not be copied. Revocations count only for echoes, or after a
 // promotion. Otherwise the source's item is unrelated to the one that was deleted here, or this cluster only had a copy.
@@ -66,7 +77,7 @@ func (h history) revoked(item uint64) bool {
 	case h.handedOver.has(item):
 		return true
 	case !recorded:
-		return h.assumeRevoked && h.echoes.has(item)
+		return h.assumeRevoked && h.source.echoes.has(item)
 	}
 	return h.revokedAs(item, item)
 }
@@ -77,7 +88,7 @@ func (h history) revokedAs(item, listedAs uint64) bool {
 	// After a demotion, the source may have granted the item anew, except for a credential, which is unique.
 	current := h.promoted || cluster.KindOf(item) == cluster.CredentialItem
 	asPrimary := (r.AfterPromotion && current) || (r.MidMigration && h.owned.has(listedAs))
-	return recorded && r.AppliesTo(h.sourceID) && (asPrimary || h.echoes.has(listedAs))
+	return recorded && r.AppliesTo(h.sourceID) && (asPrimary || h.source.echoes.has(listedAs))
 }
 
 // track gives the plan its history, and plans to forget the items of its kind that the source has dropped. It keeps the claims
@@ -137,4 +148,13 @@ func (p *plan) revokedGrant(a acl.ACL) bool {
 // restoresPassword reports whether a change brings back a credential that was replaced or deleted here.
 func (p *plan) restoresPassword(c message.UserChange) bool {
 	return !c.Delete && p.history.revokedAs(cluster.CredentialEntry(c.User, c.Credential), p.entry(cluster.Fingerprint(c.User)))
+}
+
+// noteRevoked reports the items that are not copied again. On a standby they block a promotion: either the primary has missed
+// the revocation, or the promotion would spread a mistake.
+func (p *plan) noteRevoked(kind checklist.Kind, items []string) {
+	if p.history.standby {
+		kind.Needs = checklist.Name
+	}
+	p.Items.AddIfAny(kind, items)
 }

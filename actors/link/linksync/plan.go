@@ -31,11 +31,11 @@ type plan struct {
 	claims    []uint64
 	commands  []command
 
-	sourceID        string
-	history         history
-	revokedAtSource Copied   // UsersExport.Revoked
-	forgotten       []uint64 // for AlterLink.Forget, sorted
-	mirrors         []string // the topics that opensMirror checks
+	sourceID  string
+	history   history
+	forgotten []uint64 // for AlterLink.Forget, sorted
+	mirrors   []string // the topics that opensMirror checks
+	open      bool     // a user may have access without a grant
 }
 
 type command struct {

@@ -36,6 +36,16 @@ func topicACLsFor(acls []acl.ACL, principals ...string) (grants, denials []acl.A
 	}))
 }
 
+// administers reports whether an ACL is a grant on the cluster beyond those that ordinary applications have.
+func administers(a acl.ACL) bool {
+	ordinary := []acl.Operation{acl.Describe, acl.DescribeConfigs, acl.IdempotentWrite, acl.Create}
+	return a.Resource == acl.Cluster && a.Permission == acl.Allow && !slices.Contains(ordinary, a.Operation)
+}
+
+func isAdministrator(acls []acl.ACL, principals ...string) bool {
+	return slices.ContainsFunc(acls, func(a acl.ACL) bool { return administers(a) && slices.Contains(principals, a.Principal) })
+}
+
 // opensMirror reports whether a grant covers one of the plan's mirrors, and no Deny overrides the grant there.
 func (p *plan) opensMirror(grants, denials []acl.ACL) bool {
 	for _, grant := range grants {
@@ -54,7 +64,7 @@ func (p *plan) opensMirror(grants, denials []acl.ACL) bool {
 }
 
 // noteDropped reports the once shared grants and members that the source has since removed. Those that give access to a mirror,
-// or Alter on the cluster, are reported as stale, which blocks a promotion.
+// or administer the cluster, are reported as stale, which blocks a promotion.
 func (x *aclPlanner) noteDropped(p *plan, diff *aclDiff, members []acl.Member) {
 	if len(diff.droppedGrants)+len(members) == 0 {
 		return
@@ -71,9 +81,8 @@ func (x *aclPlanner) noteDropped(p *plan, diff *aclDiff, members []acl.Member) {
 	for _, a := range diff.droppedGrants {
 		note(a.String(), []acl.ACL{a}, a.Principal, acl.Everyone)
 	}
-	admins := alterers(result, acl.Allow)
 	for _, m := range members {
-		if admins[acl.GroupPrefix+m.Group] {
+		if isAdministrator(result, acl.GroupPrefix+m.Group) {
 			diff.stale = append(diff.stale, m.String())
 			continue
 		}

@@ -18,7 +18,7 @@ func TestDeletedUserIsNotCopiedAgain(t *testing.T) {
 		t.Errorf("commands %v, items %v", p.commands, p.Items)
 	}
 	p = newPlan(cluster.UserItem, nil)
-	p.history = history{echoes: Copied{p.entry(cluster.Fingerprint("eve"))}, assumeRevoked: true}
+	p.history = history{source: sourceHistory{echoes: Copied{p.entry(cluster.Fingerprint("eve"))}}, assumeRevoked: true}
 	planUsers(p, &cluster.Image{}, source, acl.Policy{}, false)
 	if len(p.commands) > 0 {
 		t.Errorf("a user that the source copied from here returns: %v", p.commands)
@@ -36,6 +36,17 @@ func TestGrantOpensOnlyMirrorsWithoutADeny(t *testing.T) {
 		p := plan{mirrors: []string{mirror}}
 		if got := p.opensMirror(grants, denials); got != want {
 			t.Errorf("%s: got %v, want %v", mirror, got, want)
+		}
+	}
+}
+
+func TestDeletedAdministratorKeepsAccess(t *testing.T) {
+	for operation, want := range map[acl.Operation]bool{acl.Alter: true, acl.AlterConfigs: true, acl.IdempotentWrite: false} {
+		grant := acl.ACL{Resource: acl.Cluster, Pattern: acl.Literal, Name: acl.ClusterName, Principal: "User:eve",
+			Host: acl.Wildcard, Operation: operation, Permission: acl.Allow}
+		im := &cluster.Image{Access: &cluster.Access{ACLs: (*acl.Set)(nil).With(grant)}}
+		if got := newPlan(cluster.UserItem, nil).keepsAccess(im, "eve"); got != want {
+			t.Errorf("%v: got %v, want %v", operation, got, want)
 		}
 	}
 }

@@ -28,10 +28,10 @@ func (s *userSync) pass(done func(Result)) {
 		listKafkaUsers(s.scope, done)
 		return
 	}
-	s.withEchoes(done, s.copyUsers)
+	s.withHistory(done, s.copyUsers)
 }
 
-func (s *userSync) copyUsers(echoes Copied, done func(Result)) {
+func (s *userSync) copyUsers(past sourceHistory, done func(Result)) {
 	s.read(func(err error) {
 		link := s.current()
 		switch {
@@ -50,13 +50,15 @@ func (s *userSync) copyUsers(echoes Copied, done func(Result)) {
 			im := s.image()
 			reversed := s.reversed()
 			p.uncertain = link.Uncertain
-			p.revokedAtSource = s.source.Revoked
+			past.revoked = slices.Sorted(slices.Values(slices.Concat(past.revoked, s.source.Revoked)))
+			access := s.Node.Config().Access
+			p.open = !access.Authorize || access.Policy.AllowIfNoACL
 			p.sourceID = link.SourceID
-			if s.Node.Config().Access.Authorize {
+			if access.Authorize {
 				p.mirrors = mirrorNames(im, link.Name)
 			}
-			p.track(newHistory(im, link, echoes, reversed), func() []uint64 { return userFingerprints(s.source) })
-			planUsers(p, im, s.source.Users, s.Node.Config().Access.Policy, reversed)
+			p.track(newHistory(im, link, past, reversed), func() []uint64 { return userFingerprints(s.source) })
+			planUsers(p, im, s.source.Users, access.Policy, reversed)
 			planQuotas(p, im.Rules().Quotas, quota.Set{}.With(s.source.Quotas...), reversed)
 			p.apply(s.scope, done)
 		}
@@ -115,8 +117,16 @@ func credentialChanges(users *cluster.Users, name string, source []sasl.Credenti
 // hasRevokedPassword reports whether a user has a credential here that the source has replaced or deleted.
 func (p *plan) hasRevokedPassword(users *cluster.Users, name string) bool {
 	return slices.ContainsFunc(users.All()[name], func(c cluster.Credential) bool {
-		return p.revokedAtSource.has(cluster.CredentialEntry(name, c.Credential))
+		return p.history.source.revoked.has(cluster.CredentialEntry(name, c.Credential))
 	})
+}
+
+// keepsAccess reports whether a login that the source has revoked gives access to a mirror or to the cluster. Access without
+// a grant counts only if the source revoked it as the new primary, since an old one also deletes users that have moved here.
+func (p *plan) keepsAccess(im *cluster.Image, name string) bool {
+	byNewPrimary := p.history.source.revoked.User(name) || p.hasRevokedPassword(im.Users, name)
+	acls, principals := im.Rules().ACLs.All(), principalsOf(im, name)
+	return (p.open && byNewPrimary) || isAdministrator(acls, principals...) || p.opensMirror(topicACLsFor(acls, principals...))
 }
 
 func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, policy acl.Policy, reversed bool) {
@@ -135,8 +145,7 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 				stale = append(stale, strconv.Quote(name))
 			case !super && !there && p.wasShared(id), !super && p.hasRevokedPassword(im.Users, name):
 				p.remember(id)
-				grants, denials := topicACLsFor(im.Rules().ACLs.All(), principalsOf(im, name)...)
-				if p.opensMirror(grants, denials) {
+				if p.keepsAccess(im, name) {
 					stale = append(stale, strconv.Quote(name))
 				} else {
 					dropped = append(dropped, strconv.Quote(name))
@@ -165,7 +174,7 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 	}
 	p.Items.AddIfAny(checklist.StaleUsers, stale)
 	p.Items.AddIfAny(checklist.LocalUsers, kept)
-	p.Items.AddIfAny(checklist.RevokedUsers, revokedHere)
+	p.noteRevoked(checklist.RevokedUsers, revokedHere)
 	p.Items.AddIfAny(checklist.DroppedUsers, dropped)
 	p.Items.AddIfAny(checklist.Credentials, invalid)
 	addCommands(p, message.CmdAlterUsers, all, func(changes []message.UserChange) message.AlterUsers {

@@ -40,11 +40,11 @@ func TestExcludedTopicWithTwoPrimaries(t *testing.T) {
 	a.awaitCondition(health.ClusterLinkIncomplete)
 	call(a, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", Exclude: new("")})
 	call(a, admincall.LinkDemote, admincall.LinkSelection{Name: "l", Topics: "t"})
-	a.wantHealthy()
 	a.wantRevoked("bob")
+	a.awaitOpen("revoked-acls", "revoked-users")
 
 	b.setRights("bob", false)
-	a.RunFor(15 * time.Second)
+	a.wantHealthy()
 	b.setRights("bob", true)
 	a.await("the new rights", func() bool { return a.rights("bob") == allRights })
 }
@@ -184,4 +184,31 @@ func TestReplacedPasswordStopsThePromotionOfAnOldPrimary(t *testing.T) {
 	if got := b.password("bob"); got != "new" {
 		t.Errorf("the password is %q", got)
 	}
+}
+
+func TestRevocationsOfUncopiedRightsStopTheWayBack(t *testing.T) {
+	a, b, _ := newStandby(t)
+	for _, s := range []*site{b, a} {
+		s.setPassword("ann", s.Now.String())
+		s.addACL(acl.Allow, "bob", acl.Read, acl.Topic, "t")
+	}
+	b.failOver()
+	b.removeACLs("bob")
+	b.setPassword("ann", "")
+	a.link()
+	a.awaitOpen("stale-acls", "stale-users")
+}
+
+func TestPasswordOfADrillStopsAPromotion(t *testing.T) {
+	a, b := newStandbyWithUser(t)
+	b.wantPromoted(b.switchover())
+	a.createTopic("scratch", nil)
+	a.RunFor(15 * time.Second)
+	a.wantPromoted(admincall.LinkPromoteRequest{Force: true, NoFence: true})
+	a.setPassword("bob", "drill")
+	call(a, admincall.LinkEndDrill, admincall.LinkSelection{Name: "l"})
+	a.awaitOpen("revoked-users")
+	b.setPassword("bob", "again")
+	a.await("the password", func() bool { return a.password("bob") == "again" })
+	a.wantHealthy()
 }
