@@ -32,12 +32,15 @@ func exportUsers(c *Call, r *extension.None, reply respond[admincall.UsersExport
 			return
 		}
 		im := c.View().Image()
-		if err := checkExport(c); err != nil && len(im.Users.All()) > 0 {
-			reply(nil, err)
+		refusal := checkExport(c)
+		if refusal != nil && len(im.Users.All()) > 0 {
+			reply(nil, refusal)
 			return
 		}
 		export.Users, export.Quotas = map[string][]sasl.Credential{}, im.Rules().Quotas.Entries()
-		export.Revoked = im.Revocations.AsPrimary(cluster.CredentialItem)
+		if refusal == nil {
+			export.Revoked = im.Revocations.AsPrimary("", cluster.CredentialItem)
+		}
 		for name, credentials := range im.Users.All() {
 			for _, stored := range credentials {
 				export.Users[name] = append(export.Users[name], stored.Credential)

@@ -164,11 +164,16 @@ func (im *Image) FailedOverWithoutLink(sourceID string) bool {
 
 // Legacies returns the inheritable state of all present and former links to a source cluster.
 func (im *Image) Legacies(sourceID string) []FormerSource {
+	return slices.DeleteFunc(im.AllLegacies(), func(f FormerSource) bool { return f.SourceID != sourceID })
+}
+
+// AllLegacies is Legacies for all sources.
+func (im *Image) AllLegacies() []FormerSource {
 	all := slices.Clone(im.FormerSources)
 	for _, l := range im.SortedLinks() {
 		all = append(all, l.Legacy())
 	}
-	return slices.DeleteFunc(all, func(f FormerSource) bool { return f.SourceID != sourceID })
+	return all
 }
 
 // ExcludedTopic names a topic of the source.

@@ -8,7 +8,7 @@ import (
 	"chronik/protocol/sasl"
 )
 
-// Fingerprint hashes a value's JSON. The metadata store fingerprints, so this function must never change.
+// Fingerprint hashes a value's JSON. Fingerprints are persisted, so this function must never change.
 func Fingerprint[T any](v T) uint64 {
 	sum := sha256.Sum256(must.JSON(v))
 	return binary.BigEndian.Uint64(sum[:])

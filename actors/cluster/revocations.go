@@ -50,10 +50,11 @@ func (rs Revocations) With(changed Revocations) Revocations {
 // AppliesTo reports whether the revocation holds against the copies of a source cluster.
 func (r Revocation) AppliesTo(sourceID string) bool { return !slices.Contains(r.Exempt, sourceID) }
 
-// AsPrimary returns the sorted entries of the items of some kinds that were revoked after a partial or complete promotion.
-func (rs Revocations) AsPrimary(kinds ...ItemKind) (entries []uint64) {
+// AsPrimary returns the sorted entries of the items of some kinds that were revoked after a partial or complete promotion,
+// unless a source is exempt. No revocation exempts the id "".
+func (rs Revocations) AsPrimary(sourceID string, kinds ...ItemKind) (entries []uint64) {
 	for _, r := range rs {
-		if slices.Contains(kinds, KindOf(r.Item)) && len(r.Exempt) == 0 && (r.AfterPromotion || r.MidMigration) {
+		if slices.Contains(kinds, KindOf(r.Item)) && r.AppliesTo(sourceID) && (r.AfterPromotion || r.MidMigration) {
 			entries = append(entries, r.Item)
 		}
 	}

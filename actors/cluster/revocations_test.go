@@ -12,10 +12,17 @@ func TestRevocationsKeepTheLatest(t *testing.T) {
 	}
 	got := full.With(Revocations{{Item: 0}, {Item: MaxRevocations}, {Item: 0}, {Item: 2, Exempt: []string{"other"}}})
 	newest := Revocations{{Item: MaxRevocations}, {Item: 0}}
-	if len(got) != MaxRevocations || got[0].Item != 2 || !reflect.DeepEqual(got[len(got)-2:], newest) {
+	if len(got) != MaxRevocations || got[0].Item != 2 || got[0].AppliesTo("other") || !reflect.DeepEqual(got[len(got)-2:], newest) {
 		t.Errorf("%d revocations from %v to %v", len(got), got[0], got[len(got)-2:])
 	}
 	if full[0].AppliesTo("source") || !full[0].AppliesTo("other") {
 		t.Errorf("the original has changed: %v", full[0])
+	}
+}
+
+func TestExemptionConcernsOneSource(t *testing.T) {
+	rs := Revocations{{Item: ACLItem.Entry(4), AfterPromotion: true, Exempt: []string{"c"}}}
+	if len(rs.AsPrimary("a", ACLItem)) != 1 || len(rs.AsPrimary("c", ACLItem)) != 0 {
+		t.Error("want the revocation for a, and not for c")
 	}
 }

@@ -150,7 +150,7 @@ func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.Li
 	if req.AllLinks {
 		resp := admincall.LinkRolesResponse{Copied: copiedItems(im, req)}
 		if len(im.Legacies(req.ClusterID)) > 0 {
-			resp.Revoked = im.Revocations.AsPrimary(cluster.ACLItem, cluster.UserItem)
+			resp.Revoked = im.Revocations.AsPrimary(req.ClusterID, cluster.ACLItem, cluster.UserItem)
 		}
 		reply(resp, nil)
 		return

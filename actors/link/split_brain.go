@@ -15,7 +15,7 @@ import (
 // reports only those that an active link selects.
 type splitBrain struct {
 	periodic job
-	promoted map[string]admincall.LinkRole // by the source, at the last successful check
+	topics   map[string]admincall.LinkRole // the source's roles for those topics, at the last successful check
 }
 
 func (s *splitBrain) tick(r *runner) {
@@ -25,7 +25,7 @@ func (s *splitBrain) tick(r *runner) {
 				maps.DeleteFunc(roles.Topics, func(name string, role admincall.LinkRole) bool {
 					return !writableOnBoth(r.image().Topics[name], role)
 				})
-				s.promoted = roles.Topics
+				s.topics = roles.Topics
 			}
 			done()
 		})
@@ -40,10 +40,10 @@ func writableOnBoth(t *cluster.Topic, role admincall.LinkRole) bool {
 
 // ofSplitBrain adds a finding for the first topic with two primaries that the checklist lacks.
 func (f findings) ofSplitBrain(r *runner) {
-	for _, name := range slices.Sorted(maps.Keys(r.splitBrain.promoted)) {
+	for _, name := range slices.Sorted(maps.Keys(r.splitBrain.topics)) {
 		found := r.discovery.found[name]
 		listed := found != nil && found.takenOver
-		if listed || !writableOnBoth(r.image().Topics[name], r.splitBrain.promoted[name]) {
+		if listed || !writableOnBoth(r.image().Topics[name], r.splitBrain.topics[name]) {
 			continue
 		}
 		advice := remedy.Advise("if that cluster is the primary now, run %s", demoteRemedy(r.link, name))

@@ -91,11 +91,7 @@ func (d *decider) revoke(removed []removal, copiedFrom string) {
 
 // promotions reports whether any present or former link has had a complete promotion, and whether any has had a partial one.
 func promotions(im *cluster.Image) (complete, partial bool) {
-	links := slices.Clone(im.FormerSources)
-	for _, l := range im.SortedLinks() {
-		links = append(links, l.Legacy())
-	}
-	for _, l := range links {
+	for _, l := range im.AllLegacies() {
 		if l.Promoted {
 			complete = true
 		} else if !im.IsStandbyOf(l.SourceID) {

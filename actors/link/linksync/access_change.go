@@ -109,7 +109,7 @@ func createACLs(p *plan, acls []acl.ACL) {
 
 func deleteACLs(p *plan, acls []acl.ACL) {
 	addCommands(p, message.CmdAlterACLs, acls, func(chunk []acl.ACL) message.AlterACLs {
-		c := message.AlterACLs{CopiedFrom: p.sourceID}
+		c := message.AlterACLs{CopiedFrom: p.history.sourceID}
 		for _, a := range chunk {
 			c.Delete = append(c.Delete, acl.Filter{Resource: a.Resource, Pattern: a.Pattern, Name: &a.Name, Principal: &a.Principal,
 				Host: &a.Host, Operation: a.Operation, Permission: a.Permission})
@@ -133,7 +133,7 @@ func alterMembers(p *plan, changes []message.MemberChange) {
 	for i, user := range users {
 		chunk = append(chunk, byUser[user]...)
 		if i == len(users)-1 || len(chunk)+len(byUser[users[i+1]]) > changesPerCommand {
-			body := message.AlterMembers{Changes: chunk, CopiedFrom: p.sourceID}
+			body := message.AlterMembers{Changes: chunk, CopiedFrom: p.history.sourceID}
 			p.commands = append(p.commands, command{kind: message.CmdAlterMembers, body: body, changes: len(chunk)})
 			chunk = nil
 		}

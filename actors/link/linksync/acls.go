@@ -175,7 +175,6 @@ func (x *aclPlanner) plan(source []acl.ACL) *plan {
 	x.source = (*acl.Set)(nil).With(source...)
 	x.sortTopics()
 	p, have := newPlan(cluster.ACLItem, x.link.Copied), x.image.Rules().ACLs
-	p.sourceID = x.link.SourceID
 	p.track(newHistory(x.image, x.link, x.past, x.reversed), func() []uint64 { return accessFingerprints(source, x.groups.Members) })
 	var stored []storedACL
 	var local []acl.ACL // those that the link does not own

@@ -19,8 +19,8 @@
 //  6. All that a Syncer holds in memory is a cache.
 //  7. Whatever a pass leaves out is an item of package checklist.
 //  8. An interrupted pass allows only requests that were allowed before it, or would be after it.
-//  9. A revocation on this cluster is not undone if the source has the item from here, or if it followed a promotion.
-//     The exception is an edit of a copy on a cluster that was only a standby at that time.
+//  9. A link does not restore a revoked item that the source copied from here, or that was revoked after a promotion.
+//     It does undo edits on a cluster that was only a standby at that time.
 //
 // # Where to change what
 //

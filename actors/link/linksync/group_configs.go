@@ -67,7 +67,7 @@ func groupConfigID(group, key, value string) uint64 {
 
 // GroupConfig reports whether the link owns the value that a config of a group has.
 func (c Copied) GroupConfig(group, key, value string) bool {
-	return (&plan{kind: cluster.GroupConfigItem, owned: c}).owns(groupConfigID(group, key, value))
+	return c.has(cluster.GroupConfigItem.Entry(groupConfigID(group, key, value)))
 }
 
 func (s groupConfigSync) read(into groupConfigs, unread map[string]error, done func(error)) {

@@ -44,7 +44,7 @@ type history struct {
 	handedOver Copied // ClusterLink.HandedOver
 	promoted   bool   // ClusterLink.Promoted
 	sourceID   string
-	records    map[uint64]cluster.Revocation // those that may count
+	records    map[uint64]cluster.Revocation // this cluster's revocations that can apply to the link, by entry
 	// assumeRevoked is the answer for a missing echo without a record, which was deleted below feature level 6, or long ago.
 	assumeRevoked bool
 	// standby is set if this cluster has mirrors of the source, and has promoted none.
@@ -70,7 +70,7 @@ func (h history) shared(item uint64) bool {
 }
 
 // revoked reports whether an item that this cluster lacks must not be copied. Revocations count only for echoes, or after a
-// promotion. Otherwise the source's item is unrelated to the one that was deleted here, or this cluster only had a copy.
+// promotion. The others concern an unrelated item, or a standby's copy.
 func (h history) revoked(item uint64) bool {
 	_, recorded := h.records[item]
 	switch {

@@ -11,10 +11,10 @@ import (
 // primary once copied from this cluster. Unless claimed, items changed or revoked there since would count as local, and return
 // with the next switchover. Cluster ACLs stay local, so that administrators keep their rights; they only get a sharedMark.
 func Inherited(im *cluster.Image, copied []uint64) []uint64 {
-	p, marks := newPlan(cluster.ACLItem, nil), map[uint64]uint64{}
+	marks := map[uint64]uint64{}
 	for _, a := range im.Rules().ACLs.All() {
 		if a.Resource == acl.Cluster {
-			marks[p.entry(cluster.Fingerprint(a))] = p.entry(sharedMark(a))
+			marks[cluster.ACLItem.Entry(cluster.Fingerprint(a))] = cluster.ACLItem.Entry(sharedMark(a))
 		}
 	}
 	claims := slices.Clone(copied)

@@ -31,7 +31,6 @@ type plan struct {
 	claims    []uint64
 	commands  []command
 
-	sourceID  string
 	history   history
 	forgotten []uint64 // for AlterLink.Forget, sorted
 	mirrors   []string // the topics that opensMirror checks

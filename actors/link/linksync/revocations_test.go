@@ -40,7 +40,7 @@ func TestGrantOpensOnlyMirrorsWithoutADeny(t *testing.T) {
 	}
 }
 
-func TestDeletedAdministratorKeepsAccess(t *testing.T) {
+func TestKeepsAccessCountsAdministrativeGrants(t *testing.T) {
 	for operation, want := range map[acl.Operation]bool{acl.Alter: true, acl.AlterConfigs: true, acl.IdempotentWrite: false} {
 		grant := acl.ACL{Resource: acl.Cluster, Pattern: acl.Literal, Name: acl.ClusterName, Principal: "User:eve",
 			Host: acl.Wildcard, Operation: operation, Permission: acl.Allow}
@@ -48,5 +48,19 @@ func TestDeletedAdministratorKeepsAccess(t *testing.T) {
 		if got := newPlan(cluster.UserItem, nil).keepsAccess(im, "eve"); got != want {
 			t.Errorf("%v: got %v, want %v", operation, got, want)
 		}
+	}
+}
+
+func TestChangeOfMechanismKeepsTheLogin(t *testing.T) {
+	old := sasl.NewCredential(sasl.SHA256, []byte("salt"), []byte("old"), sasl.MinIterations)
+	current := sasl.NewCredential(sasl.SHA512, []byte("salt"), []byte("new"), sasl.MinIterations)
+	link := &cluster.ClusterLink{Copied: []uint64{cluster.UserItem.Entry(cluster.Fingerprint("bob"))}}
+	im := &cluster.Image{Users: &cluster.Users{ByName: map[string][]cluster.Credential{"bob": {{Credential: current}}}},
+		Revocations: cluster.Revocations{{Item: cluster.CredentialEntry("bob", old), MidMigration: true}}}
+	p := newPlan(cluster.UserItem, link.Copied)
+	p.history = newHistory(im, link, sourceHistory{}, false)
+	planUsers(p, im, map[string][]sasl.Credential{"bob": {old}}, acl.Policy{}, false)
+	if len(p.commands) > 0 || len(p.Items) != 1 {
+		t.Errorf("commands %v, items %v", p.commands, p.Items)
 	}
 }

@@ -53,7 +53,6 @@ func (s *userSync) copyUsers(past sourceHistory, done func(Result)) {
 			past.revoked = slices.Sorted(slices.Values(slices.Concat(past.revoked, s.source.Revoked)))
 			access := s.Node.Config().Access
 			p.open = !access.Authorize || access.Policy.AllowIfNoACL
-			p.sourceID = link.SourceID
 			if access.Authorize {
 				p.mirrors = mirrorNames(im, link.Name)
 			}
@@ -129,6 +128,15 @@ func (p *plan) keepsAccess(im *cluster.Image, name string) bool {
 	return (p.open && byNewPrimary) || isAdministrator(acls, principals...) || p.opensMirror(topicACLsFor(acls, principals...))
 }
 
+// keepLastLogin drops a user's changes if they only delete all stored credentials.
+func keepLastLogin(changes []message.UserChange, stored int) []message.UserChange {
+	sets := slices.ContainsFunc(changes, func(c message.UserChange) bool { return !c.Delete })
+	if !sets && len(changes) == stored {
+		return nil
+	}
+	return changes
+}
+
 func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, policy acl.Policy, reversed bool) {
 	var all []message.UserChange
 	var kept, stale, invalid, revokedHere, dropped []string
@@ -164,6 +172,7 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 			if slices.ContainsFunc(changes, p.restoresPassword) {
 				revokedHere = append(revokedHere, strconv.Quote(name))
 				changes = slices.DeleteFunc(changes, p.restoresPassword)
+				changes = keepLastLogin(changes, len(im.Users.All()[name]))
 			}
 			all = append(all, changes...)
 			if there {
@@ -178,7 +187,7 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 	p.Items.AddIfAny(checklist.DroppedUsers, dropped)
 	p.Items.AddIfAny(checklist.Credentials, invalid)
 	addCommands(p, message.CmdAlterUsers, all, func(changes []message.UserChange) message.AlterUsers {
-		return message.AlterUsers{Changes: changes, CopiedFrom: p.sourceID}
+		return message.AlterUsers{Changes: changes, CopiedFrom: p.history.sourceID}
 	})
 }
 

@@ -1,6 +1,8 @@
 package simtest
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -37,7 +39,10 @@ func TestExcludedTopicWithTwoPrimaries(t *testing.T) {
 	a.start()
 	a.wantRevoked("bob")
 
-	a.awaitCondition(health.ClusterLinkIncomplete)
+	a.await("the report of both primaries", func() bool {
+		found := fmt.Sprint(a.Nodes[0].Handle.Node.Health.Conditions.Of(health.ClusterLinkIncomplete))
+		return strings.Contains(found, "both are writable") && strings.Contains(found, "--exclude")
+	})
 	call(a, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", Exclude: new("")})
 	call(a, admincall.LinkDemote, admincall.LinkSelection{Name: "l", Topics: "t"})
 	a.wantRevoked("bob")

@@ -125,15 +125,18 @@ func randomRevocations(t *testing.T, random *rand.Rand) {
 	revokedBefore := make([]bool, len(granted))
 	unknown := make([]bool, len(granted)) // the link may undo the last change
 	wasStandby := map[*site]bool{}
+	revokedPasswords := map[string]bool{}
 	for range 40 {
 		sites[random.IntN(2)].changeRoles(random)
 		user := random.IntN(len(granted))
 		if home := sites[user%2]; home.hasWritableTopic() {
-			granted[user] = !granted[user]
+			old := home.password(fmt.Sprint(user))
+			granted[user] = !granted[user] || random.IntN(3) == 0 // or only a new password
 			revokedBefore[user] = revokedBefore[user] || !granted[user]
 			t.Logf("%s: user %d: %v", home.image().ClusterID, user, granted[user])
 			home.setRights(fmt.Sprint(user), granted[user])
 			unknown[user] = !home.hasWritableTopic() // demoted during the change
+			revokedPasswords[old] = old != "" && !unknown[user]
 		}
 		a.RunFor(time.Duration(1+random.IntN(15)) * time.Second)
 		for user, want := range granted {
@@ -144,6 +147,9 @@ func randomRevocations(t *testing.T, random *rand.Rand) {
 			if unknown[user] || (want && got < allRights && followsRemoval) {
 				unknown[user] = true
 				continue
+			}
+			if revokedPasswords[home.password(name)] {
+				t.Fatalf("user %d has a replaced password", user)
 			}
 			if (want && got < allRights) || (!want && got > 0) || a.Violation != nil {
 				t.Fatalf("user %d has %d rights; granted: %v; violation: %v", user, got, want, a.Violation)

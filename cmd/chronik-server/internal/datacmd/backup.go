@@ -264,7 +264,7 @@ func verifyBackup(r *command.Run) error {
 		return err
 	}
 	if report.FailedVerification != "" {
-		r.Note("warning: restore point %s failed an earlier verification (%s); verify it without --quick",
+		r.Note("warning: restore point %s failed an earlier verification (%s); verify it without --quick and --from",
 			report.ID, report.FailedVerification)
 	}
 	err = r.Show(report, func(s *term.Sheet) {
