@@ -5,7 +5,6 @@ import (
 
 	"chronik/actors/access/gate"
 	"chronik/actors/api/admincall"
-	"chronik/actors/cluster"
 	"chronik/protocol/acl"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
@@ -39,7 +38,7 @@ func exportUsers(c *Call, r *extension.None, reply respond[admincall.UsersExport
 		}
 		export.Users, export.Quotas = map[string][]sasl.Credential{}, im.Rules().Quotas.Entries()
 		if refusal == nil {
-			export.Revoked = im.Revocations.AsPrimary("", cluster.CredentialItem)
+			export.Revoked = im.Revocations.Credentials()
 		}
 		for name, credentials := range im.Users.All() {
 			for _, stored := range credentials {

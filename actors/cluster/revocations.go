@@ -50,11 +50,21 @@ func (rs Revocations) With(changed Revocations) Revocations {
 // AppliesTo reports whether the revocation holds against the copies of a source cluster.
 func (r Revocation) AppliesTo(sourceID string) bool { return !slices.Contains(r.Exempt, sourceID) }
 
-// AsPrimary returns the sorted entries of the items of some kinds that were revoked after a partial or complete promotion,
-// unless a source is exempt. No revocation exempts the id "".
-func (rs Revocations) AsPrimary(sourceID string, kinds ...ItemKind) (entries []uint64) {
+// Rights returns the sorted entries of the revoked grants, members and users, except those from which a source is exempt.
+func (rs Revocations) Rights(sourceID string) []uint64 {
+	return rs.entries(func(r Revocation) bool { return KindOf(r.Item) != CredentialItem && r.AppliesTo(sourceID) })
+}
+
+// Credentials returns the sorted entries of the credentials that were revoked after a partial or complete promotion.
+func (rs Revocations) Credentials() []uint64 {
+	return rs.entries(func(r Revocation) bool {
+		return KindOf(r.Item) == CredentialItem && (r.AfterPromotion || r.MidMigration)
+	})
+}
+
+func (rs Revocations) entries(wanted func(Revocation) bool) (entries []uint64) {
 	for _, r := range rs {
-		if slices.Contains(kinds, KindOf(r.Item)) && r.AppliesTo(sourceID) && (r.AfterPromotion || r.MidMigration) {
+		if wanted(r) {
 			entries = append(entries, r.Item)
 		}
 	}

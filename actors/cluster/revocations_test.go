@@ -22,7 +22,7 @@ func TestRevocationsKeepTheLatest(t *testing.T) {
 
 func TestExemptionConcernsOneSource(t *testing.T) {
 	rs := Revocations{{Item: ACLItem.Entry(4), AfterPromotion: true, Exempt: []string{"c"}}}
-	if len(rs.AsPrimary("a", ACLItem)) != 1 || len(rs.AsPrimary("c", ACLItem)) != 0 {
+	if len(rs.Rights("a")) != 1 || len(rs.Rights("c")) != 0 {
 		t.Error("want the revocation for a, and not for c")
 	}
 }

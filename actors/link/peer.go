@@ -149,8 +149,9 @@ func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.Li
 	im := s.image()
 	if req.AllLinks {
 		resp := admincall.LinkRolesResponse{Copied: copiedItems(im, req)}
-		if len(im.Legacies(req.ClusterID)) > 0 {
-			resp.Revoked = im.Revocations.AsPrimary(req.ClusterID, cluster.ACLItem, cluster.UserItem)
+		promoted := slices.ContainsFunc(im.Legacies(req.ClusterID), func(l cluster.FormerSource) bool { return l.Promoted })
+		if promoted || !im.IsStandbyOf(req.ClusterID) {
+			resp.Revoked = im.Revocations.Rights(req.ClusterID)
 		}
 		reply(resp, nil)
 		return

@@ -250,7 +250,7 @@ type LinkRolesResponse struct {
 	// Copied combines ClusterLink.Copied of the passive and deleted links to the calling cluster with ClusterLink.HandedOver
 	// of all links to it.
 	Copied []uint64 `json:"copied,omitempty"`
-	// Revoked has the grants, members and users of cluster.Revocations.AsPrimary, if this cluster has had a link to the caller.
+	// Revoked is cluster.Revocations.Rights, if this cluster has promoted mirrors of the caller's topics.
 	Revoked []uint64 `json:"revoked,omitempty"`
 }
 

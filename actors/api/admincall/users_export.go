@@ -21,6 +21,6 @@ type UsersExport struct {
 	Version uint64                       `json:"version"`
 	Users   map[string][]sasl.Credential `json:"users,omitempty"`
 	Quotas  []quota.Entry                `json:"quotas,omitempty"`
-	// Revoked has the credentials of cluster.Revocations.AsPrimary. Like password hashes, they allow offline guessing.
+	// Revoked is cluster.Revocations.Credentials. Like password hashes, these entries allow offline guessing.
 	Revoked []uint64 `json:"revoked,omitempty"`
 }

@@ -15,7 +15,7 @@ import (
 // sourceHistory is what a Chronik source has recorded about the items of both clusters.
 type sourceHistory struct {
 	echoes  Copied // the items that its own links have copied from this cluster
-	revoked Copied // the items that it has revoked after a promotion
+	revoked Copied // the items that it has revoked, once it is promoted
 }
 
 // withHistory reads the source's history and then runs pass. The history is read before the items, because the source deletes

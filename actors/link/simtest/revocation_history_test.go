@@ -197,8 +197,9 @@ func TestRevocationsOfUncopiedRightsStopTheWayBack(t *testing.T) {
 		s.setPassword("ann", s.Now.String())
 		s.addACL(acl.Allow, "bob", acl.Read, acl.Topic, "t")
 	}
-	b.failOver()
+	b.unlink()
 	b.removeACLs("bob")
+	b.failOver()
 	b.setPassword("ann", "")
 	a.link()
 	a.awaitOpen("stale-acls", "stale-users")
