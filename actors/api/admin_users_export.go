@@ -37,7 +37,8 @@ func exportUsers(c *Call, r *extension.None, reply respond[admincall.UsersExport
 			return
 		}
 		export.Users, export.Quotas = map[string][]sasl.Credential{}, im.Rules().Quotas.Entries()
-		if refusal == nil {
+		complete, partial := im.Promotions()
+		if refusal == nil && (complete || partial) {
 			export.Revoked = im.Revocations.Credentials()
 		}
 		for name, credentials := range im.Users.All() {

@@ -176,6 +176,30 @@ func (im *Image) AllLegacies() []FormerSource {
 	return all
 }
 
+// Promotions reports whether any present or former link has had a complete promotion, and whether any has had a partial one.
+func (im *Image) Promotions() (complete, partial bool) {
+	for _, l := range im.AllLegacies() {
+		if l.Promoted {
+			complete = true
+		} else if !im.IsStandbyOf(l.SourceID) {
+			partial = true
+		}
+	}
+	return complete, partial
+}
+
+// OrphanedCopies returns the sorted entries of the items that deleted links have copied from sources of which no topic is
+// left, and none was promoted. A second standby has such items when it is linked to a new primary.
+func (im *Image) OrphanedCopies() (items []uint64) {
+	for _, f := range im.FormerSources {
+		hasTopics := slices.ContainsFunc(im.Mirrors(), func(t *Topic) bool { return t.Mirror.Cluster == f.SourceID })
+		if !f.Passive && !f.Promoted && !hasTopics {
+			items = sortedUnion(items, f.Copied)
+		}
+	}
+	return items
+}
+
 // ExcludedTopic names a topic of the source.
 type ExcludedTopic struct {
 	Name string        `json:"Name"`

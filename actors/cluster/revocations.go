@@ -55,10 +55,10 @@ func (rs Revocations) Rights(sourceID string) []uint64 {
 	return rs.entries(func(r Revocation) bool { return KindOf(r.Item) != CredentialItem && r.AppliesTo(sourceID) })
 }
 
-// Credentials returns the sorted entries of the credentials that were revoked after a partial or complete promotion.
+// Credentials returns the sorted entries of the revoked credentials.
 func (rs Revocations) Credentials() []uint64 {
 	return rs.entries(func(r Revocation) bool {
-		return KindOf(r.Item) == CredentialItem && (r.AfterPromotion || r.MidMigration)
+		return KindOf(r.Item) == CredentialItem
 	})
 }
 

@@ -69,7 +69,7 @@ func (d *decider) revoke(removed []removal, copiedFrom string) {
 		return
 	}
 	d.recordHandOvers()
-	complete, partial := promotions(d.im)
+	complete, partial := d.im.Promotions()
 	var standbyOf []cluster.FormerSource
 	if copiedFrom == "" {
 		standbyOf = standbyLinks(d.im)
@@ -87,18 +87,6 @@ func (d *decider) revoke(removed []removal, copiedFrom string) {
 		}
 	}
 	d.add(record{Revocations: revocations})
-}
-
-// promotions reports whether any present or former link has had a complete promotion, and whether any has had a partial one.
-func promotions(im *cluster.Image) (complete, partial bool) {
-	for _, l := range im.AllLegacies() {
-		if l.Promoted {
-			complete = true
-		} else if !im.IsStandbyOf(l.SourceID) {
-			partial = true
-		}
-	}
-	return complete, partial
 }
 
 // standbyLinks returns the present and former links to the sources of all mirrors, if the cluster is only a standby: each

@@ -42,6 +42,7 @@ type history struct {
 	source     sourceHistory
 	owned      Copied // ClusterLink.Copied
 	handedOver Copied // ClusterLink.HandedOver
+	orphans    Copied // Image.OrphanedCopies
 	promoted   bool   // ClusterLink.Promoted
 	sourceID   string
 	records    map[uint64]cluster.Revocation // this cluster's revocations that can apply to the link, by entry
@@ -53,7 +54,7 @@ type history struct {
 
 func newHistory(im *cluster.Image, l *cluster.ClusterLink, source sourceHistory, reversed bool) history {
 	h := history{source: source, owned: l.Copied, handedOver: l.HandedOver, promoted: l.Promoted, sourceID: l.SourceID,
-		assumeRevoked: im.AtLeast(cluster.Level6) && !reversed}
+		orphans: im.OrphanedCopies(), assumeRevoked: im.AtLeast(cluster.Level6) && !reversed}
 	h.standby = !l.Promoted && im.IsStandbyOf(l.SourceID) && len(mirrorNames(im, l.Name)) > 0
 	h.records = map[uint64]cluster.Revocation{}
 	for _, r := range im.Revocations {
@@ -64,9 +65,9 @@ func newHistory(im *cluster.Image, l *cluster.ClusterLink, source sourceHistory,
 	return h
 }
 
-// shared reports whether the source is known to have had an item, apart from the items that this link owns.
+// shared reports whether the source, or its predecessor, had an item, apart from the items that this link owns.
 func (h history) shared(item uint64) bool {
-	return h.handedOver.has(item) || h.source.echoes.has(item) || h.source.revoked.has(item)
+	return h.handedOver.has(item) || h.source.echoes.has(item) || h.source.revoked.has(item) || h.orphans.has(item)
 }
 
 // revoked reports whether an item that this cluster lacks must not be copied. Revocations count only for echoes, or after a
@@ -125,6 +126,9 @@ func (p *plan) track(h history, source func() []uint64) {
 
 // wasShared reports whether the source once had an item that the link does not own.
 func (p *plan) wasShared(fingerprint uint64) bool { return p.history.shared(p.entry(fingerprint)) }
+
+// orphaned reports whether an item is a copy from an abandoned source. The link claims it if its own source has an equal one.
+func (p *plan) orphaned(fingerprint uint64) bool { return p.history.orphans.has(p.entry(fingerprint)) }
 
 // remember keeps the history of an item that only this cluster still has, so that later passes report the item too.
 func (p *plan) remember(fingerprint uint64) {

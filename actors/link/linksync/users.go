@@ -144,7 +144,7 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 		id, changes := cluster.Fingerprint(name), credentialChanges(im.Users, name, source[name])
 		here, there := len(im.Users.All()[name]) > 0, len(source[name]) > 0
 		super := policy.Super("User:"+name) || (im.Security != nil && im.Security.Administrator == name)
-		claimed := (reversed || p.uncertain) && len(changes) == 0
+		claimed := (reversed || p.uncertain || p.orphaned(id)) && len(changes) == 0
 		switch {
 		case super || (here && !p.owns(id) && !claimed):
 			switch {
@@ -202,7 +202,8 @@ func planQuotas(p *plan, have, source quota.Set, reversed bool) {
 			invalid = append(invalid, e.Entity.String())
 		}
 		equal := maps.Equal(old, want)
-		if old != nil && !p.owns(id) && (!reversed || !equal) {
+		claimed := equal && (reversed || p.orphaned(id))
+		if old != nil && !p.owns(id) && !claimed {
 			if !equal && (want != nil || reversed) {
 				kept = append(kept, e.Entity.String())
 			}

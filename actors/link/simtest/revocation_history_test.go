@@ -174,7 +174,10 @@ func TestRevocationsBetweenStagesReachTheOldPrimary(t *testing.T) {
 
 func TestReplacedPasswordStopsThePromotionOfAnOldPrimary(t *testing.T) {
 	a, b := newStandbyWithUser(t)
+	a.setPassword("ann", "old")
+	b.await("the user", func() bool { return b.password("ann") == "old" })
 	b.unlink()
+	b.setPassword("ann", "new") // before the promotion
 	b.failOver()
 	b.deleteTopic("t")
 	b.createTopic("u", nil)
@@ -182,6 +185,9 @@ func TestReplacedPasswordStopsThePromotionOfAnOldPrimary(t *testing.T) {
 	b.setPassword("bob", "new")
 	a.link()
 	a.awaitOpen("stale-users")
+	if stale := a.status().Checklist.Open(nil)[0].Details; len(stale) != 2 {
+		t.Errorf("stale users %v", stale)
+	}
 	req := a.switchover()
 	req.Accept = []string{"stale-users"}
 	a.wantPromoted(req)
@@ -217,4 +223,22 @@ func TestPasswordOfADrillStopsAPromotion(t *testing.T) {
 	b.setPassword("bob", "again")
 	a.await("the password", func() bool { return a.password("bob") == "again" })
 	a.wantHealthy()
+}
+
+func TestSecondStandbyFollowsTheRevocationsOfTheNewPrimary(t *testing.T) {
+	a, b := newStandbyWithUser(t)
+	c := &site{Cluster: b.NewNeighbor(1), t: t, other: a}
+	withACLs(c.Cluster)
+	c.start()
+	c.link()
+	c.await("the user", func() bool { return c.rights("bob") == allRights })
+	b.failOver()
+	b.removeACLs("eve")
+	c.unlink()
+	c.deleteTopic("t")
+	c.other = b
+	c.link()
+	c.awaitOpen("stale-acls")
+	b.setRights("bob", false)
+	c.await("the revocation", func() bool { return c.rights("bob") == 0 })
 }
