@@ -189,12 +189,14 @@ func (im *Image) Promotions() (complete, partial bool) {
 }
 
 // OrphanedCopies returns the sorted entries of the items that deleted links have copied from sources of which no topic is
-// left, and none was promoted. A second standby has such items when it is linked to a new primary.
-func (im *Image) OrphanedCopies() (items []uint64) {
+// left. A second standby has such items when it is linked to a new primary. After a promotion here, they count only if
+// their source is one of replaced, the clusters that the new primary has taken over from.
+func (im *Image) OrphanedCopies(replaced []string) (items []uint64) {
 	for _, f := range im.FormerSources {
 		hasTopics := slices.ContainsFunc(im.Mirrors(), func(t *Topic) bool { return t.Mirror.Cluster == f.SourceID })
-		if !f.Passive && !f.Promoted && !hasTopics {
-			items = sortedUnion(items, f.Copied)
+		own := (f.Passive || f.Promoted) && !slices.Contains(replaced, f.SourceID)
+		if !own && !hasTopics {
+			items = sortedUnion(items, slices.Concat(f.Copied, f.HandedOver))
 		}
 	}
 	return items

@@ -148,12 +148,7 @@ func planRelease(im *cluster.Image, req *admincall.LinkPeerRequest) *message.Alt
 func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.LinkRolesResponse, error)) {
 	im := s.image()
 	if req.AllLinks {
-		resp := admincall.LinkRolesResponse{Copied: copiedItems(im, req)}
-		promoted := slices.ContainsFunc(im.Legacies(req.ClusterID), func(l cluster.FormerSource) bool { return l.Promoted })
-		if promoted || !im.IsStandbyOf(req.ClusterID) {
-			resp.Revoked = im.Revocations.Rights(req.ClusterID)
-		}
-		reply(resp, nil)
+		reply(accessHistory(im, req), nil)
 		return
 	}
 	ts := topics(im.Mirrors()).where(func(m *cluster.Mirror) bool { return m.Cluster == req.ClusterID && m.DivergedFrom == "" })
@@ -184,6 +179,20 @@ func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.Li
 		}
 		reply(resp, nil)
 	})
+}
+
+// accessHistory answers a request with AllLinks set.
+func accessHistory(im *cluster.Image, req *admincall.LinkRolesRequest) admincall.LinkRolesResponse {
+	resp := admincall.LinkRolesResponse{Copied: copiedItems(im, req)}
+	for _, l := range im.AllLegacies() {
+		if l.Promoted || !im.IsStandbyOf(l.SourceID) {
+			resp.Replaced = append(resp.Replaced, l.SourceID)
+		}
+	}
+	if slices.Contains(resp.Replaced, req.ClusterID) {
+		resp.Revoked = im.Revocations.Rights(req.ClusterID)
+	}
+	return resp
 }
 
 // copiedItems returns LinkRolesResponse.Copied.

@@ -123,7 +123,7 @@ func (p *plan) hasRevokedPassword(users *cluster.Users, name string) bool {
 // keepsAccess reports whether a login that the source has revoked gives access to a mirror or to the cluster. Access without
 // a grant counts only if the source revoked it as the new primary, since an old one also deletes users that have moved here.
 func (p *plan) keepsAccess(im *cluster.Image, name string) bool {
-	byNewPrimary := p.history.source.revoked.User(name) || p.hasRevokedPassword(im.Users, name)
+	byNewPrimary := p.history.source.revoked.User(name) || p.history.orphans.User(name) || p.hasRevokedPassword(im.Users, name)
 	acls, principals := im.Rules().ACLs.All(), principalsOf(im, name)
 	return (p.open && byNewPrimary) || isAdministrator(acls, principals...) || p.opensMirror(topicACLsFor(acls, principals...))
 }
@@ -147,11 +147,12 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 		claimed := (reversed || p.uncertain || p.orphaned(id)) && len(changes) == 0
 		switch {
 		case super || (here && !p.owns(id) && !claimed):
+			superseded := (!there && p.wasShared(id)) || p.orphaned(id) || p.hasRevokedPassword(im.Users, name)
 			switch {
 			case len(changes) == 0:
 			case p.uncertain && !super:
 				stale = append(stale, strconv.Quote(name))
-			case !super && !there && p.wasShared(id), !super && p.hasRevokedPassword(im.Users, name):
+			case superseded && !super:
 				p.remember(id)
 				if p.keepsAccess(im, name) {
 					stale = append(stale, strconv.Quote(name))

@@ -226,19 +226,32 @@ func TestPasswordOfADrillStopsAPromotion(t *testing.T) {
 }
 
 func TestSecondStandbyFollowsTheRevocationsOfTheNewPrimary(t *testing.T) {
+	t.Run("mirroring", func(t *testing.T) { relinkSecondStandby(t, func(*site) {}) })
+	t.Run("promoted", func(t *testing.T) {
+		relinkSecondStandby(t, func(c *site) { c.wantPromoted(admincall.LinkPromoteRequest{}) })
+	})
+}
+
+func relinkSecondStandby(t *testing.T, prepare func(*site)) {
 	a, b := newStandbyWithUser(t)
 	c := &site{Cluster: b.NewNeighbor(1), t: t, other: a}
 	withACLs(c.Cluster)
 	c.start()
 	c.link()
-	c.await("the user", func() bool { return c.rights("bob") == allRights })
+	b.unlink()
+	a.setPassword("ann", "missed by the new primary")
+	b.setPassword("ann", "other")
+	c.await("the users", func() bool { return c.rights("bob") == allRights && c.password("ann") != "" })
+	prepare(c)
 	b.failOver()
 	b.removeACLs("eve")
 	c.unlink()
 	c.deleteTopic("t")
 	c.other = b
 	c.link()
-	c.awaitOpen("stale-acls")
+	c.awaitOpen("stale-acls", "stale-users")
+	c.setPassword("ann", "")
+	c.await("the password", func() bool { return c.password("ann") == "other" })
 	b.setRights("bob", false)
 	c.await("the revocation", func() bool { return c.rights("bob") == 0 })
 }
