@@ -37,8 +37,7 @@ func exportUsers(c *Call, r *extension.None, reply respond[admincall.UsersExport
 			return
 		}
 		export.Users, export.Quotas = map[string][]sasl.Credential{}, im.Rules().Quotas.Entries()
-		complete, partial := im.Promotions()
-		if refusal == nil && (complete || partial) {
+		if refusal == nil {
 			export.Revoked = im.Revocations.Credentials()
 		}
 		for name, credentials := range im.Users.All() {

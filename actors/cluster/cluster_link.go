@@ -146,6 +146,21 @@ func (im *Image) IsStandbyOf(sourceID string) bool {
 	return !slices.ContainsFunc(im.Mirrors(), func(t *Topic) bool { return t.Mirror.Cluster == sourceID && t.Mirror.IsPrimary() })
 }
 
+// HasTopicsOf reports whether any topic is, or has been, linked to a source.
+func (im *Image) HasTopicsOf(sourceID string) bool {
+	return slices.ContainsFunc(im.Mirrors(), func(t *Topic) bool { return t.Mirror.Cluster == sourceID })
+}
+
+// IsPureStandby reports whether each user topic is a mirror, diverged, or promoted for a drill.
+func (im *Image) IsPureStandby() bool {
+	for _, t := range im.Topics {
+		if !t.Internal && (t.Mirror == nil || t.Mirror.IsPrimary()) {
+			return false
+		}
+	}
+	return true
+}
+
 // FailedOverWithoutLink reports whether a topic without a link was promoted by force, and no mirror of its source is
 // left. A link that was deleted before the promotion never became passive.
 func (im *Image) FailedOverWithoutLink(sourceID string) bool {
@@ -190,12 +205,11 @@ func (im *Image) Promotions() (complete, partial bool) {
 
 // OrphanedCopies returns the sorted entries of the items that deleted links have copied from sources of which no topic is
 // left. A second standby has such items when it is linked to a new primary. After a promotion here, they count only if
-// their source is one of replaced, the clusters that the new primary has taken over from.
-func (im *Image) OrphanedCopies(replaced []string) (items []uint64) {
+// this cluster is a pure standby again.
+func (im *Image) OrphanedCopies() (items []uint64) {
 	for _, f := range im.FormerSources {
-		hasTopics := slices.ContainsFunc(im.Mirrors(), func(t *Topic) bool { return t.Mirror.Cluster == f.SourceID })
-		own := (f.Passive || f.Promoted) && !slices.Contains(replaced, f.SourceID)
-		if !own && !hasTopics {
+		own := (f.Passive || f.Promoted) && !im.IsPureStandby()
+		if !own && !im.HasTopicsOf(f.SourceID) {
 			items = sortedUnion(items, slices.Concat(f.Copied, f.HandedOver))
 		}
 	}

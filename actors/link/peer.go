@@ -183,16 +183,12 @@ func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.Li
 
 // accessHistory answers a request with AllLinks set.
 func accessHistory(im *cluster.Image, req *admincall.LinkRolesRequest) admincall.LinkRolesResponse {
-	resp := admincall.LinkRolesResponse{Copied: copiedItems(im, req)}
-	for _, l := range im.AllLegacies() {
-		if l.Promoted || !im.IsStandbyOf(l.SourceID) {
-			resp.Replaced = append(resp.Replaced, l.SourceID)
-		}
-	}
-	if slices.Contains(resp.Replaced, req.ClusterID) {
-		resp.Revoked = im.Revocations.Rights(req.ClusterID)
-	}
-	return resp
+	complete := slices.ContainsFunc(im.Legacies(req.ClusterID), func(l cluster.FormerSource) bool { return l.Promoted })
+	promoted := topics(im.Mirrors()).in(cluster.Promoted).where(func(m *cluster.Mirror) bool {
+		return m.Cluster == req.ClusterID && m.IsPrimary()
+	})
+	return admincall.LinkRolesResponse{Copied: copiedItems(im, req), Revoked: im.Revocations.Rights(req.ClusterID),
+		TookOver: complete || len(promoted) > 0}
 }
 
 // copiedItems returns LinkRolesResponse.Copied.

@@ -89,23 +89,13 @@ func (d *decider) revoke(removed []removal, copiedFrom string) {
 	d.add(record{Revocations: revocations})
 }
 
-// standbyLinks returns the present and former links to the sources of all mirrors, if the cluster is only a standby: each
-// user topic is a mirror, diverged, or promoted for a drill. Any other topic may have a standby elsewhere.
-func standbyLinks(im *cluster.Image) (links []cluster.FormerSource) {
-	sources := map[string]bool{}
-	for _, t := range im.Topics {
-		switch m := t.Mirror; {
-		case t.Internal:
-		case m == nil || m.IsPrimary():
-			return nil
-		default:
-			sources[m.Cluster] = true
-		}
+// standbyLinks returns the present and former links that have topics, if the cluster is a pure standby. Any topic of its
+// own may have a standby elsewhere.
+func standbyLinks(im *cluster.Image) []cluster.FormerSource {
+	if !im.IsPureStandby() {
+		return nil
 	}
-	for _, id := range slices.Sorted(maps.Keys(sources)) {
-		links = append(links, im.Legacies(id)...)
-	}
-	return links
+	return slices.DeleteFunc(im.AllLegacies(), func(l cluster.FormerSource) bool { return !im.HasTopicsOf(l.SourceID) })
 }
 
 // exempt ends the revocations of items for a source that has dropped them too.

@@ -31,7 +31,7 @@ var linkSyncMutants = []mutant{
 	{"REVOKE", "a link's deletion counts as a revocation", "actors/metadata/revocations.go",
 		"revocations[i].Exempt = []string{copiedFrom}", "", tombstoneTests},
 	{"REVOKE", "a primary's revocation counts as a standby's edit", "actors/metadata/revocations.go",
-		"\t\t\treturn nil\n", "", tombstoneTests},
+		"!im.IsPureStandby()", "false", tombstoneTests},
 	{"REVOKE", "a revocation between stages is not inherited", "actors/link/linksync/history.go",
 		"p.kept[item] = true", "", tombstoneTests},
 	{"REVOKE", "a revocation never ends", "actors/metadata/links.go",

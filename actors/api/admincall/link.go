@@ -228,7 +228,7 @@ var LinkPeer = &extension.Call[LinkPeerRequest, extension.None]{Name: "link-peer
 type LinkRolesRequest struct {
 	ClusterID string `json:"cluster_id"`
 	Copied    bool   `json:"copied,omitempty"` // asks for LinkRolesResponse.Copied
-	// AllLinks extends Copied to active links, adds Replaced and Revoked, and leaves out the rest. Chronik 0.4.0 ignores it.
+	// AllLinks extends Copied to active links, adds TookOver and Revoked, and leaves out the rest. Chronik 0.4.0 ignores it.
 	AllLinks bool `json:"all_links,omitempty"`
 }
 
@@ -250,9 +250,9 @@ type LinkRolesResponse struct {
 	// Copied combines ClusterLink.Copied of the passive and deleted links to the calling cluster with ClusterLink.HandedOver
 	// of all links to it.
 	Copied []uint64 `json:"copied,omitempty"`
-	// Replaced has the ids of the sources whose mirrors this cluster has promoted.
-	Replaced []string `json:"replaced,omitempty"`
-	// Revoked is cluster.Revocations.Rights, if the caller is one of them.
+	// TookOver is set if this cluster has promoted mirrors of the caller's topics.
+	TookOver bool `json:"took_over,omitempty"`
+	// Revoked is cluster.Revocations.Rights.
 	Revoked []uint64 `json:"revoked,omitempty"`
 }
 

@@ -21,6 +21,6 @@ type UsersExport struct {
 	Version uint64                       `json:"version"`
 	Users   map[string][]sasl.Credential `json:"users,omitempty"`
 	Quotas  []quota.Entry                `json:"quotas,omitempty"`
-	// Revoked is cluster.Revocations.Credentials, after a promotion. Like password hashes, these entries allow offline guessing.
+	// Revoked is cluster.Revocations.Credentials. Like password hashes, these entries allow offline guessing.
 	Revoked []uint64 `json:"revoked,omitempty"`
 }

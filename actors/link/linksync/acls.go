@@ -223,7 +223,7 @@ func (x *aclPlanner) planStored(p *plan, diff *aclDiff, a storedACL) {
 	switch {
 	case owned && surplus:
 		diff.remove = append(diff.remove, a.ACL)
-	case owned, atSource && (x.claimsEqual() || p.orphaned(a.id)):
+	case owned, atSource && (x.claimsEqual() || p.mayClaim(a.id)):
 		p.own(a.id)
 	case surplus && x.link.Uncertain:
 		diff.stale = append(diff.stale, a.String())

@@ -14,9 +14,9 @@ import (
 
 // sourceHistory is what a Chronik source has recorded about the items of both clusters.
 type sourceHistory struct {
-	echoes   Copied   // the items that its own links have copied from this cluster
-	revoked  Copied   // the items that it has revoked, once it is promoted
-	replaced []string // the clusters that it has taken over from
+	echoes   Copied // the items that its own links have copied from this cluster
+	revoked  Copied // the items that it has revoked
+	tookOver bool   // it has promoted mirrors of this cluster's topics
 }
 
 // withHistory reads the source's history and then runs pass. The history is read before the items, because the source deletes
@@ -34,19 +34,20 @@ func (s *scope) withHistory(done func(Result), pass func(sourceHistory, func(Res
 			return
 		}
 		slices.Sort(roles.Copied) // it may be from several links
-		pass(sourceHistory{echoes: roles.Copied, revoked: roles.Revoked, replaced: roles.Replaced}, done)
+		pass(sourceHistory{echoes: roles.Copied, revoked: roles.Revoked, tookOver: roles.TookOver}, done)
 	})
 }
 
 // history tells an item that one cluster has revoked from an item that the other has added. Its methods take entries.
 type history struct {
-	source     sourceHistory
-	owned      Copied // ClusterLink.Copied
-	handedOver Copied // ClusterLink.HandedOver
-	orphans    Copied // Image.OrphanedCopies
-	promoted   bool   // ClusterLink.Promoted
-	sourceID   string
-	records    map[uint64]cluster.Revocation // this cluster's revocations that can apply to the link, by entry
+	source      sourceHistory
+	owned       Copied // ClusterLink.Copied
+	handedOver  Copied // ClusterLink.HandedOver
+	orphans     Copied // Image.OrphanedCopies
+	pureStandby bool   // Image.IsPureStandby
+	promoted    bool   // ClusterLink.Promoted
+	sourceID    string
+	records     map[uint64]cluster.Revocation // this cluster's revocations that can apply to the link, by entry
 	// assumeRevoked is the answer for a missing echo without a record, which was deleted below feature level 6, or long ago.
 	assumeRevoked bool
 	// standby is set if this cluster has mirrors of the source, and has promoted none.
@@ -54,8 +55,11 @@ type history struct {
 }
 
 func newHistory(im *cluster.Image, l *cluster.ClusterLink, source sourceHistory, reversed bool) history {
+	if l.Promoted && !source.tookOver { // an old primary also revokes the rights of applications that have moved here
+		source.revoked = nil
+	}
 	h := history{source: source, owned: l.Copied, handedOver: l.HandedOver, promoted: l.Promoted, sourceID: l.SourceID,
-		orphans: im.OrphanedCopies(source.replaced), assumeRevoked: im.AtLeast(cluster.Level6) && !reversed}
+		orphans: im.OrphanedCopies(), pureStandby: im.IsPureStandby(), assumeRevoked: im.AtLeast(cluster.Level6) && !reversed}
 	h.standby = !l.Promoted && im.IsStandbyOf(l.SourceID) && len(mirrorNames(im, l.Name)) > 0
 	h.records = map[uint64]cluster.Revocation{}
 	for _, r := range im.Revocations {
@@ -128,8 +132,11 @@ func (p *plan) track(h history, source func() []uint64) {
 // wasShared reports whether the source once had an item that the link does not own.
 func (p *plan) wasShared(fingerprint uint64) bool { return p.history.shared(p.entry(fingerprint)) }
 
-// orphaned reports whether an item is a copy from an abandoned source. The link claims it if its own source has an equal one.
-func (p *plan) orphaned(fingerprint uint64) bool { return p.history.orphans.has(p.entry(fingerprint)) }
+// mayClaim reports whether the link takes over a copy from an abandoned source, if its own source has an equal item. It does
+// not if local topics may depend on the item.
+func (p *plan) mayClaim(fingerprint uint64) bool {
+	return p.history.pureStandby && p.history.orphans.has(p.entry(fingerprint))
+}
 
 // remember keeps the history of an item that only this cluster still has, so that later passes report the item too.
 func (p *plan) remember(fingerprint uint64) {

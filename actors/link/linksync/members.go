@@ -92,7 +92,7 @@ func (x *aclPlanner) planMembers(p *plan, own []acl.ACL) (out memberPlan) {
 			out.stale = append(out.stale, m.String())
 		case revoked:
 			out.changes = append(out.changes, message.MemberChange{Member: m, Remove: true})
-		case p.owns(id), source[m] && (claimsEqual || p.orphaned(id)):
+		case p.owns(id), source[m] && (claimsEqual || p.mayClaim(id)):
 			p.own(id)
 		case source[m] || !x.groups.Supported:
 		case x.link.Uncertain:

@@ -123,7 +123,8 @@ func (p *plan) hasRevokedPassword(users *cluster.Users, name string) bool {
 // keepsAccess reports whether a login that the source has revoked gives access to a mirror or to the cluster. Access without
 // a grant counts only if the source revoked it as the new primary, since an old one also deletes users that have moved here.
 func (p *plan) keepsAccess(im *cluster.Image, name string) bool {
-	byNewPrimary := p.history.source.revoked.User(name) || p.history.orphans.User(name) || p.hasRevokedPassword(im.Users, name)
+	h := &p.history
+	byNewPrimary := (h.source.tookOver && h.source.revoked.User(name)) || h.orphans.User(name) || p.hasRevokedPassword(im.Users, name)
 	acls, principals := im.Rules().ACLs.All(), principalsOf(im, name)
 	return (p.open && byNewPrimary) || isAdministrator(acls, principals...) || p.opensMirror(topicACLsFor(acls, principals...))
 }
@@ -144,10 +145,10 @@ func planUsers(p *plan, im *cluster.Image, source map[string][]sasl.Credential, 
 		id, changes := cluster.Fingerprint(name), credentialChanges(im.Users, name, source[name])
 		here, there := len(im.Users.All()[name]) > 0, len(source[name]) > 0
 		super := policy.Super("User:"+name) || (im.Security != nil && im.Security.Administrator == name)
-		claimed := (reversed || p.uncertain || p.orphaned(id)) && len(changes) == 0
+		claimed := (reversed || p.uncertain || p.mayClaim(id)) && len(changes) == 0
 		switch {
 		case super || (here && !p.owns(id) && !claimed):
-			superseded := (!there && p.wasShared(id)) || p.orphaned(id) || p.hasRevokedPassword(im.Users, name)
+			superseded := (!there && p.wasShared(id)) || p.history.orphans.User(name) || p.hasRevokedPassword(im.Users, name)
 			switch {
 			case len(changes) == 0:
 			case p.uncertain && !super:
@@ -203,7 +204,7 @@ func planQuotas(p *plan, have, source quota.Set, reversed bool) {
 			invalid = append(invalid, e.Entity.String())
 		}
 		equal := maps.Equal(old, want)
-		claimed := equal && (reversed || p.orphaned(id))
+		claimed := equal && (reversed || p.mayClaim(id))
 		if old != nil && !p.owns(id) && !claimed {
 			if !equal && (want != nil || reversed) {
 				kept = append(kept, e.Entity.String())

@@ -234,10 +234,7 @@ func TestSecondStandbyFollowsTheRevocationsOfTheNewPrimary(t *testing.T) {
 
 func relinkSecondStandby(t *testing.T, prepare func(*site)) {
 	a, b := newStandbyWithUser(t)
-	c := &site{Cluster: b.NewNeighbor(1), t: t, other: a}
-	withACLs(c.Cluster)
-	c.start()
-	c.link()
+	c := b.newStandbyOf(a)
 	b.unlink()
 	a.setPassword("ann", "missed by the new primary")
 	b.setPassword("ann", "other")
@@ -245,13 +242,51 @@ func relinkSecondStandby(t *testing.T, prepare func(*site)) {
 	prepare(c)
 	b.failOver()
 	b.removeACLs("eve")
-	c.unlink()
-	c.deleteTopic("t")
-	c.other = b
-	c.link()
+	c.relinkTo(b)
 	c.awaitOpen("stale-acls", "stale-users")
 	c.setPassword("ann", "")
 	c.await("the password", func() bool { return c.password("ann") == "other" })
 	b.setRights("bob", false)
 	c.await("the revocation", func() bool { return c.rights("bob") == 0 })
+}
+
+func TestSecondStandbyWithItsOwnTopicOnlyReportsRevocations(t *testing.T) {
+	a, b := newStandbyWithUser(t)
+	c := b.newStandbyOf(a)
+	c.await("the user", func() bool { return c.rights("bob") == allRights })
+	c.createTopic("own", nil)
+	c.relinkTo(b)
+	c.RunFor(15 * time.Second)
+	a.setRights("bob", false)
+	c.awaitOpen("stale-users")
+	if got := c.rights("bob"); got != allRights {
+		t.Errorf("%d rights are left", got)
+	}
+}
+
+func TestRevokedGrantOfBothClustersStopsAPromotion(t *testing.T) {
+	a, b, _ := newStandby(t)
+	for _, s := range []*site{b, a} {
+		s.addACL(acl.Allow, "bob", acl.Read, acl.Topic, "t")
+	}
+	a.removeACLs("bob")
+	b.awaitOpen("stale-acls")
+	b.removeACLs("bob")
+	b.wantPromoted(b.switchover())
+}
+
+// newStandbyOf starts a third cluster, and links it to a primary.
+func (s *site) newStandbyOf(primary *site) *site {
+	c := &site{Cluster: s.NewNeighbor(1), t: s.t, other: primary}
+	withACLs(c.Cluster)
+	c.start()
+	c.link()
+	return c
+}
+
+func (s *site) relinkTo(source *site) {
+	s.unlink()
+	s.deleteTopic("t")
+	s.other = source
+	s.link()
 }
