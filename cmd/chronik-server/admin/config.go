@@ -33,6 +33,8 @@ type Config struct {
 	Description string `json:"description,omitempty"`
 	// Overridden is the value that is set for the node, if the cluster uses another one.
 	Overridden *string `json:"overridden,omitempty"`
+
+	synonyms []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym // of a broker config, by precedence
 }
 
 // ConfigChange sets some configs, and removes the overrides of others. Values may have units; see config.Plain.
@@ -66,7 +68,7 @@ func describeConfigs(ctx context.Context, via kmsg.Requestor, kind kmsg.ConfigRe
 		}
 		for _, x := range r.Configs {
 			out = append(out, Config{x.Name, x.Value, cmp.Or(sources[x.Source], "default"), x.ReadOnly, x.IsSensitive,
-				config.Readable(x.Name, deref(x.Value)), deref(x.Documentation), overridden(&x)})
+				config.Readable(x.Name, deref(x.Value)), deref(x.Documentation), overridden(&x), x.ConfigSynonyms})
 		}
 	}
 	slices.SortFunc(out, func(a, b Config) int { return cmp.Compare(a.Name, b.Name) })

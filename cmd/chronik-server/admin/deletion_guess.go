@@ -18,7 +18,7 @@ import (
 // defaultsChange holds one view of the topics' defaults before and after a change of broker configs.
 type defaultsChange struct{ before, after config.DeletionValues }
 
-// describedDefaults returns a defaultsChange for the values in force, and then one for each node. Values that cannot be
+// describedDefaults returns a defaultsChange for the values in force on Chronik, and one for each node. Values that cannot be
 // read are unknown.
 func (svc *RetentionService) describedDefaults(ctx context.Context, changes map[string]ConfigChange) []defaultsChange {
 	d, err := svc.client.Configs.Defaults(ctx)
@@ -26,15 +26,48 @@ func (svc *RetentionService) describedDefaults(ctx context.Context, changes map[
 		return []defaultsChange{changeDefaults(config.DeletionDefaults(nil), slices.Collect(maps.Values(changes))...)}
 	}
 	inForce := config.DeletionDefaults(brokerOf(d.Nodes[0])).With(d.Values)
-	out := []defaultsChange{changeDefaults(inForce, changes[""])}
+	chronik, err := svc.client.Cluster.RunsChronik(ctx)
+	isKafka := err == nil && !chronik // whose nodes use exactly the values that they describe
+	var out []defaultsChange
+	if !isKafka {
+		out = append(out, changeDefaults(inForce, changes[""]))
+	}
 	for i, id := range d.ids {
 		before := config.DeletionDefaults(nil)
 		if d.described[i] != nil {
 			before = config.DeletionDefaults(brokerOf(d.described[i]))
 		}
-		out = append(out, changeDefaults(before, changes[""], changes[strconv.Itoa(int(id))]))
+		ofNode := changes[strconv.Itoa(int(id))]
+		change := changeDefaults(before, changes[""], ofNode)
+		if isKafka {
+			maps.Copy(change.after, fallbackValues(d.described[i], changes[""], ofNode))
+		}
+		out = append(out, change)
 	}
 	return out
+}
+
+// fallbackValues returns the values that replace the deleted configs on a Kafka broker. It leaves them unknown if the
+// change also sets configs, which may be their synonyms.
+func fallbackValues(described []Config, ofCluster, ofNode ConfigChange) config.DeletionValues {
+	if len(ofCluster.Set)+len(ofNode.Set) > 0 {
+		return nil
+	}
+	values := config.DeletionValues{}
+	deleted := map[string][]string{"cluster": ofCluster.Delete, "node": ofNode.Delete}
+	for _, c := range described {
+		if !slices.Contains(ofCluster.Delete, c.Name) && !slices.Contains(ofNode.Delete, c.Name) {
+			continue
+		}
+		for _, s := range c.synonyms {
+			if s.Value != nil && !slices.Contains(deleted[sources[s.Source]], s.Name) {
+				name := valueName(c.Name)
+				values[name] = config.DeletionDefaults(brokerWith(map[string]string{s.Name: *s.Value}))[name]
+				break
+			}
+		}
+	}
+	return values
 }
 
 func changeDefaults(before config.DeletionValues, changes ...ConfigChange) defaultsChange {
