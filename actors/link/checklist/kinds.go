@@ -84,7 +84,7 @@ var (
 	Revocations = Kind{Name: "revocations", Needs: Name, Problem: "users were copied, but changes and removals no longer are",
 		Advice: remedy.Advise("link over TLS, as a user whom an ACL grants Alter on the source's cluster")}
 	StaleACLs = Kind{Name: "stale-acls", Needs: Name, Problem: "ACLs that exist only here, and that the source may have revoked",
-		Advice: remedy.Advise("delete those that the source has revoked")}
+		Advice: remedy.Advise("delete those that the source has revoked; to keep one, add it at the source")}
 	StaleUsers = Kind{Name: "stale-users", Needs: Name,
 		Problem: "users that differ from the source's, and that an earlier link may have copied",
 		Advice:  remedy.Advise("delete those that the source has changed or revoked; if a changed one then appears under revoked-users, create it here, or anew there")}

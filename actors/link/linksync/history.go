@@ -55,9 +55,6 @@ type history struct {
 }
 
 func newHistory(im *cluster.Image, l *cluster.ClusterLink, source sourceHistory, reversed bool) history {
-	if l.Promoted && !source.tookOver { // an old primary also revokes the rights of applications that have moved here
-		source.revoked = nil
-	}
 	h := history{source: source, owned: l.Copied, handedOver: l.HandedOver, promoted: l.Promoted, sourceID: l.SourceID,
 		orphans: im.OrphanedCopies(), pureStandby: im.IsPureStandby(), assumeRevoked: im.AtLeast(cluster.Level6) && !reversed}
 	h.standby = !l.Promoted && im.IsStandbyOf(l.SourceID) && len(mirrorNames(im, l.Name)) > 0

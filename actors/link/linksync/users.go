@@ -124,7 +124,8 @@ func (p *plan) hasRevokedPassword(users *cluster.Users, name string) bool {
 // a grant counts only if the source revoked it as the new primary, since an old one also deletes users that have moved here.
 func (p *plan) keepsAccess(im *cluster.Image, name string) bool {
 	h := &p.history
-	byNewPrimary := (h.source.tookOver && h.source.revoked.User(name)) || h.orphans.User(name) || p.hasRevokedPassword(im.Users, name)
+	revoked := h.source.revoked.User(name) || p.hasRevokedPassword(im.Users, name)
+	byNewPrimary := (h.source.tookOver && revoked) || h.orphans.User(name)
 	acls, principals := im.Rules().ACLs.All(), principalsOf(im, name)
 	return (p.open && byNewPrimary) || isAdministrator(acls, principals...) || p.opensMirror(topicACLsFor(acls, principals...))
 }

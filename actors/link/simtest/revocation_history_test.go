@@ -255,6 +255,8 @@ func TestSecondStandbyWithItsOwnTopicOnlyReportsRevocations(t *testing.T) {
 	c := b.newStandbyOf(a)
 	c.await("the user", func() bool { return c.rights("bob") == allRights })
 	c.createTopic("own", nil)
+	c.RunFor(15 * time.Second)
+	c.wantPromoted(admincall.LinkPromoteRequest{Force: true, NoFence: true})
 	c.relinkTo(b)
 	c.RunFor(15 * time.Second)
 	a.setRights("bob", false)
@@ -289,4 +291,19 @@ func (s *site) relinkTo(source *site) {
 	s.deleteTopic("t")
 	s.other = source
 	s.link()
+}
+
+func TestRevokedGrantOfBothClustersStopsALaterPromotion(t *testing.T) {
+	a, b, _ := newStandby(t)
+	b.wantPromoted(admincall.LinkPromoteRequest{})
+	b.unlink()
+	a.createTopic("u", nil)
+	for _, s := range []*site{b, a} {
+		s.addACL(acl.Allow, "bob", acl.Read, acl.Topic, "u")
+	}
+	b.link()
+	a.removeACLs("bob")
+	b.awaitOpen("stale-acls")
+	a.addACL(acl.Allow, "bob", acl.Read, acl.Topic, "u")
+	b.awaitOpen()
 }
