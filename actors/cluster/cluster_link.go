@@ -208,7 +208,7 @@ func (im *Image) Promotions() (complete, partial bool) {
 // this cluster is a pure standby again.
 func (im *Image) OrphanedCopies() (items []uint64) {
 	for _, f := range im.FormerSources {
-		own := (f.Passive || f.Promoted) && !im.IsPureStandby()
+		own := f.Promoted && !im.IsPureStandby()
 		if !own && !im.HasTopicsOf(f.SourceID) {
 			items = sortedUnion(items, slices.Concat(f.Copied, f.HandedOver))
 		}

@@ -317,9 +317,6 @@ func (d *decider) deleteLink(name string) {
 		d.putMirror(t, m)
 	}
 	legacy := d.im.Links[name].Legacy()
-	if d.im.AtLeast(cluster.Level6) && !legacy.Promoted && inDrill(d.im, legacy.SourceID) {
-		legacy.Passive = false // a drill does not make this cluster the primary
-	}
 	deletion := &linkRecord{Name: name}
 	if d.im.AtLeast(cluster.Level5) {
 		deletion.Former = &legacy

@@ -257,6 +257,7 @@ func TestSecondStandbyWithItsOwnTopicOnlyReportsRevocations(t *testing.T) {
 	c.createTopic("own", nil)
 	c.RunFor(15 * time.Second)
 	c.wantPromoted(admincall.LinkPromoteRequest{Force: true, NoFence: true})
+	c.deleteTopic("t")
 	c.relinkTo(b)
 	c.RunFor(15 * time.Second)
 	a.setRights("bob", false)
