@@ -47,7 +47,9 @@ func NewLog(random *rand.Rand, n, size int, gaps bool) *Log {
 		if a, aborted := open.Take(&h, b); aborted {
 			l.Aborted = append(l.Aborted, a)
 		}
-		l.Batches, l.Headers, l.Next = append(l.Batches, b), append(l.Headers, h), int64(h.NextOffset())
+		l.Batches = append(l.Batches, b)
+		l.Headers = append(l.Headers, h)
+		l.Next = int64(h.NextOffset())
 	}
 	return l
 }
