@@ -252,5 +252,5 @@ func TestJavaDelegationTokens(t *testing.T) {
 	n.run("acl", "add", "--principal", "User:app", "--operation", "all", "--cluster")
 	e2e.CommandLine{T: t, Addrs: []string{n.Addr}}.Pipe(fmt.Sprintf("users: [{name: app, password_file: %q}]", e2e.ConfigFile(t, "pw")), "apply -f - --yes")
 	r := e2e.CommandLine{T: t, Addrs: []string{n.sasl}}.Try("users: []\n...", "apply -f - --prune --yes -F", e2e.ConfigFile(t, login...))
-	expectText(t, r.Stdout+r.Stderr, "your login may depend on one of them")
+	expectText(t, r.Stdout+r.Stderr, `keeping user "app", which the file lacks: you are logged in as that user`)
 }
