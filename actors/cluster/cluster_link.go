@@ -57,7 +57,7 @@ type ClusterLink struct {
 	// primary. The link does not create those grants, members and users again. It needs feature level 6.
 	HandedOver []uint64 `json:"HandedOver,omitempty"`
 	// Promoted is set along with HandedOver, which may be empty. Until this cluster is the standby again, the link honors
-	// the Revocations made since. It needs feature level 6.
+	// the Revocations marked AfterPromotion. It needs feature level 6.
 	Promoted bool `json:"Promoted,omitempty"`
 	// Uncertain is set if the link has taken over existing mirrors without knowing what their earlier link had copied. It
 	// needs no feature level: a release that ignores it has no promotion checklist.
@@ -130,8 +130,8 @@ func (l *ClusterLink) HandOver(im *Image) bool {
 	return changed
 }
 
-// TakeBack undoes HandOver when this cluster becomes the standby again.
-func (l *ClusterLink) TakeBack() {
+// UndoHandOver returns the items to the link when this cluster becomes the standby again.
+func (l *ClusterLink) UndoHandOver() {
 	l.Copied = sortedUnion(l.Copied, l.HandedOver)
 	l.HandedOver = nil
 	l.Promoted = false
@@ -189,18 +189,6 @@ func (im *Image) AllLegacies() []FormerSource {
 		all = append(all, l.Legacy())
 	}
 	return all
-}
-
-// Promotions reports whether any present or former link has had a complete promotion, and whether any has had a partial one.
-func (im *Image) Promotions() (complete, partial bool) {
-	for _, l := range im.AllLegacies() {
-		if l.Promoted {
-			complete = true
-		} else if !im.IsStandbyOf(l.SourceID) {
-			partial = true
-		}
-	}
-	return complete, partial
 }
 
 // OrphanedCopies returns the sorted entries of the items that deleted links have copied from sources of which no topic is

@@ -12,7 +12,7 @@ type Revocation struct {
 	Item uint64 `json:"Item"`
 	// AfterPromotion is set if a link was Promoted when the item was removed.
 	AfterPromotion bool `json:"AfterPromotion,omitempty"`
-	// MidMigration is set if only some of the topics of a source were promoted at that time.
+	// MidMigration is set if a link owned the item, and only some of the topics of its source were promoted.
 	MidMigration bool `json:"MidMigration,omitempty"`
 	// Exempt has the ids of the source clusters from which the item may be copied again: those that have dropped it
 	// too, and those of which this cluster was only a standby.
@@ -22,8 +22,8 @@ type Revocation struct {
 // Revocations has the latest revocation of each item, oldest first. It needs feature level 6.
 type Revocations []Revocation
 
-// With returns a copy in which changed replaces the revocations of the same items. One with exemptions keeps its place, so
-// that it does not outlast newer ones that are in full force.
+// With returns a copy in which changed replaces the revocations of the same items. A replacement with exemptions keeps the old
+// position, so that it does not outlast newer ones that are in full force.
 func (rs Revocations) With(changed Revocations) Revocations {
 	last := make(map[uint64]int, len(changed))
 	for i, r := range changed {
@@ -60,6 +60,11 @@ func (rs Revocations) Credentials() []uint64 {
 	return rs.entries(func(r Revocation) bool {
 		return KindOf(r.Item) == CredentialItem
 	})
+}
+
+// WithoutSecrets returns a copy without the revoked credentials, whose entries allow offline guessing of old passwords.
+func (rs Revocations) WithoutSecrets() Revocations {
+	return slices.DeleteFunc(slices.Clone(rs), func(r Revocation) bool { return KindOf(r.Item) == CredentialItem })
 }
 
 func (rs Revocations) entries(wanted func(Revocation) bool) (entries []uint64) {

@@ -33,6 +33,7 @@ func Export(im *cluster.Image) (whole, public []byte, credentials []string) {
 	}
 	count(len(s.Users), "users")
 	s.Users = nil
+	s.Revocations = s.Revocations.WithoutSecrets()
 	if s.Access != nil {
 		count(len(s.Access.Tokens), "delegation tokens")
 		s.Access.Tokens = nil

@@ -15,6 +15,7 @@ func TestExportLeavesOutCredentials(t *testing.T) {
 		t.Errorf("an empty image has credentials %q", credentials)
 	}
 	im.Users = &cluster.Users{ByName: map[string][]cluster.Credential{"secret-user": {{ID: 1}}}}
+	im.Revocations = cluster.Revocations{{Item: cluster.CredentialItem.Entry(0), Exempt: []string{"secret-revoked"}}}
 	im.Access = &cluster.Access{Tokens: map[string]*cluster.Token{"secret-token": {ID: "secret-token"}}}
 	im.Security = &cluster.Security{Key: []byte("secret-key")}
 	im.BrokerConfigs["1"] = map[string]string{"ssl.key.password": "secret-password", "log.retention.ms": "1234567",
@@ -24,7 +25,7 @@ func TestExportLeavesOutCredentials(t *testing.T) {
 		Source:   cluster.LinkSource{SASL: &cluster.LinkSASL{Password: "secret-sasl"}, TLS: &cluster.LinkTLS{Key: "secret-tls"}}}}
 	whole, public, credentials := Export(im)
 	for _, secret := range []string{"secret-user", "secret-token", "secret-password", "secret-listener",
-		"secret-registry", "secret-sasl", "secret-tls",
+		"secret-registry", "secret-sasl", "secret-tls", "secret-revoked",
 		"secret-unknown", base64.StdEncoding.EncodeToString(im.Security.Key)} {
 		if bytes.Contains(public, []byte(secret)) || !bytes.Contains(whole, []byte(secret)) {
 			t.Errorf("%s must be in the whole snapshot, and only there", secret)

@@ -97,6 +97,7 @@ func (s *snapshot) readable() []byte {
 	s.Users, s.Security = s.Users.withoutSecrets(), s.Security.WithoutKey()
 	s.Access, s.Sessions = s.Access.withoutSecrets(), nil
 	s.Links = linksWithoutSecrets(s.Links)
+	s.Revocations = s.Revocations.WithoutSecrets()
 	return indented(readable{s, crc32.Checksum(s.encode(), castagnoli)})
 }
 

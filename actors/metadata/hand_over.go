@@ -10,7 +10,7 @@ import (
 // completesPromotion reports whether a command makes this cluster the primary, other than for a drill.
 func completesPromotion(c *message.AlterLink) bool {
 	drill := slices.ContainsFunc(c.Mirrors, func(m message.MirrorChange) bool { return m.Mirror.Drill })
-	return c.Passive != nil && *c.Passive && !drill
+	return c.Passive != nil && *c.Passive && len(c.Mirrors) > 0 && !drill
 }
 
 // handOver records that the items that a link has copied belong to this cluster.
@@ -21,8 +21,9 @@ func (d *decider) handOver(l cluster.ClusterLink) {
 	}
 }
 
-// recordHandOvers catches up on promotions that completesPromotion has not seen: those without a link, those below feature
-// level 6, and drills that were made final. Call it before links or topics are deleted, since they are the only evidence.
+// recordHandOvers catches up on promotions that completesPromotion has not seen: those without a link or a remaining mirror,
+// those below feature level 6, and drills that were made final. Call it before links or topics are deleted,
+// since they are the only evidence.
 func (d *decider) recordHandOvers() {
 	for _, l := range d.im.SortedLinks() {
 		if l.Passive && !l.Promoted && !inDrill(d.im, l.SourceID) {
@@ -45,12 +46,12 @@ func inDrill(im *cluster.Image, sourceID string) bool {
 	return slices.ContainsFunc(im.Mirrors(), func(t *cluster.Topic) bool { return t.Mirror.Cluster == sourceID && t.Mirror.Discardable })
 }
 
-// takeBack returns the handed-over items to all links to a source.
-func (d *decider) takeBack(sourceID string) {
+// undoHandOver returns the handed-over items to all links to a source.
+func (d *decider) undoHandOver(sourceID string) {
 	for _, l := range d.im.SortedLinks() {
 		if l.SourceID == sourceID && l.Promoted {
 			next := *l
-			next.TakeBack()
+			next.UndoHandOver()
 			d.add(record{Link: &linkRecord{Name: l.Name, Link: &next}})
 		}
 	}

@@ -123,7 +123,7 @@ func (d *decider) alterLink(body json.RawMessage) (decision, error) {
 		res.Topics = append(res.Topics, r)
 	}
 	if rejoins && d.im.IsStandbyOf(l.SourceID) {
-		d.takeBack(l.SourceID)
+		d.undoHandOver(l.SourceID)
 	}
 	if completesPromotion(&c) {
 		d.handOver(*d.im.Links[c.Name])
@@ -253,7 +253,7 @@ func updatedLink(l cluster.ClusterLink, c *message.AlterLink) *cluster.ClusterLi
 	if l.Chronik && l.Passive && c.Passive != nil && !*c.Passive { // the cluster becomes a standby again, and copies everything
 		l.Excluded = nil
 		if len(c.Discard) == 0 { // the end of a drill undoes no earlier promotion
-			l.TakeBack()
+			l.UndoHandOver()
 		}
 	}
 	setFrom(&l.Forward, c.Forward)

@@ -69,14 +69,17 @@ func (d *decider) revoke(removed []removal, copiedFrom string) {
 		return
 	}
 	d.recordHandOvers()
-	complete, partial := d.im.Promotions()
+	complete := slices.ContainsFunc(d.im.AllLegacies(), func(l cluster.FormerSource) bool { return l.Promoted })
+	migrating := slices.DeleteFunc(d.im.AllLegacies(), func(l cluster.FormerSource) bool {
+		return l.Promoted || d.im.IsStandbyOf(l.SourceID)
+	})
 	var standbyOf []cluster.FormerSource
 	if copiedFrom == "" {
 		standbyOf = standbyLinks(d.im)
 	}
 	revocations := make(cluster.Revocations, len(removed))
 	for i, r := range removed {
-		revocations[i] = cluster.Revocation{Item: r.item, AfterPromotion: complete, MidMigration: partial}
+		revocations[i] = cluster.Revocation{Item: r.item, AfterPromotion: complete, MidMigration: slices.ContainsFunc(migrating, r.ownedBy)}
 		if copiedFrom != "" {
 			revocations[i].Exempt = []string{copiedFrom}
 		}

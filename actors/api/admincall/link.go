@@ -228,7 +228,7 @@ var LinkPeer = &extension.Call[LinkPeerRequest, extension.None]{Name: "link-peer
 type LinkRolesRequest struct {
 	ClusterID string `json:"cluster_id"`
 	Copied    bool   `json:"copied,omitempty"` // asks for LinkRolesResponse.Copied
-	// AllLinks extends Copied to active links, adds TookOver and Revoked, and leaves out the rest. Chronik 0.4.0 ignores it.
+	// AllLinks extends Copied to active links, adds TookOver and Revoked, and omits Topics and Active. Chronik 0.4.0 ignores it.
 	AllLinks bool `json:"all_links,omitempty"`
 }
 

@@ -87,7 +87,7 @@ var (
 		Advice: remedy.Advise("delete those that the source has revoked; to keep one, add it at the source")}
 	StaleUsers = Kind{Name: "stale-users", Needs: Name,
 		Problem: "users that differ from the source's, and that an earlier link may have copied",
-		Advice:  remedy.Advise("delete those that the source has changed or revoked; if a changed one then appears under revoked-users, create it here, or anew there")}
+		Advice:  remedy.Advise("delete those that the source has changed or revoked; if a changed one then appears under revoked-users, follow that item's advice")}
 	HiddenSubjects = Kind{Name: "hidden-subjects", Needs: Name,
 		Problem: "subjects that the link's user may not describe are not copied",
 		Advice:  remedy.Advise("grant it Describe on all topics at the source")}

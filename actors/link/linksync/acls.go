@@ -160,7 +160,7 @@ type aclDiff struct {
 	invalidGrants, invalidDenials []string // the source's ACLs that Chronik does not support
 	withheld                      []string // the source's cluster ACLs that are not copied
 	unrestricted                  []string // cluster access that only the source restricts
-	revokedHere                   []string // the source's grants that this cluster revoked as the primary
+	revokedHere                   []string // the source's grants that were revoked here
 	diverged                      []string // see noteDiverged
 	dropped                       []string // see noteDropped
 }

@@ -19,7 +19,7 @@ type memberPlan struct {
 	// stale and onlyHere describe members that the source lacks, and that the link does not own.
 	stale, onlyHere []string
 	held            []string     // the source's members that are not copied
-	revokedHere     []string     // the source's members that this cluster removed as the primary
+	revokedHere     []string     // the source's members that were revoked here
 	dropped         []acl.Member // once shared, and since removed at the source
 	// absent maps a group's principal to the principals of its members at the source that will not be members here.
 	absent map[string][]string

@@ -130,7 +130,7 @@ func (p *plan) keepsAccess(im *cluster.Image, name string) bool {
 	return (p.open && byNewPrimary) || isAdministrator(acls, principals...) || p.opensMirror(topicACLsFor(acls, principals...))
 }
 
-// keepLastLogin drops a user's changes if they only delete all stored credentials.
+// keepLastLogin drops a user's changes if they would leave no credential.
 func keepLastLogin(changes []message.UserChange, stored int) []message.UserChange {
 	sets := slices.ContainsFunc(changes, func(c message.UserChange) bool { return !c.Delete })
 	if !sets && len(changes) == stored {

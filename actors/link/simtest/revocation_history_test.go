@@ -139,6 +139,7 @@ func TestDrillAfterAPartialPromotionHandsNothingOver(t *testing.T) {
 	b.wantPromoted(admincall.LinkPromoteRequest{Topics: "t"})
 	b.promote(admincall.LinkPromoteRequest{Force: true, NoFence: true})
 	b.RunFor(15 * time.Second)
+	b.promote(admincall.LinkPromoteRequest{Force: true, NoFence: true})
 	b.deleteTopic("scratch")
 	call(b, admincall.LinkEndDrill, admincall.LinkSelection{Name: "l"})
 	if l := b.image().Links["l"]; l.Promoted || len(l.HandedOver) > 0 {
