@@ -192,11 +192,11 @@ func (im *Image) AllLegacies() []FormerSource {
 }
 
 // OrphanedCopies returns the sorted entries of the items that deleted links have copied from sources of which no topic is
-// left. A second standby has such items when it is linked to a new primary. After a promotion here, they count only if
-// this cluster is a pure standby again.
-func (im *Image) OrphanedCopies() (items []uint64) {
+// left. A second standby has such items when it is linked to a new primary. After a promotion or drill here, they count only
+// if this cluster is a pure standby again, or their source is in upstream: the clusters that the new primary has copied from.
+func (im *Image) OrphanedCopies(upstream []string) (items []uint64) {
 	for _, f := range im.FormerSources {
-		own := f.Promoted && !im.IsPureStandby()
+		own := (f.Passive || f.Promoted) && !im.IsPureStandby() && !slices.Contains(upstream, f.SourceID)
 		if !own && !im.HasTopicsOf(f.SourceID) {
 			items = sortedUnion(items, slices.Concat(f.Copied, f.HandedOver))
 		}

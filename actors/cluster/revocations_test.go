@@ -26,3 +26,14 @@ func TestExemptionConcernsOneSource(t *testing.T) {
 		t.Error("want the revocation for a, and not for c")
 	}
 }
+
+func TestPromotedCopiesAreOrphanedOnlyForARelatedSource(t *testing.T) {
+	for _, promoted := range []bool{false, true} { // Chronik 0.4.0 sets only Passive
+		im := &Image{Topics: map[string]*Topic{"own": {Name: "own"}},
+			FormerSources: []FormerSource{{SourceID: "a", Copied: []uint64{4}, Passive: true, Promoted: promoted}}}
+		unrelated, related := im.OrphanedCopies([]string{"x"}), im.OrphanedCopies([]string{"a"})
+		if len(unrelated) != 0 || len(related) != 1 {
+			t.Errorf("promoted %v: unrelated %v, related %v", promoted, unrelated, related)
+		}
+	}
+}

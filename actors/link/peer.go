@@ -187,8 +187,12 @@ func accessHistory(im *cluster.Image, req *admincall.LinkRolesRequest) admincall
 	promoted := topics(im.Mirrors()).in(cluster.Promoted).where(func(m *cluster.Mirror) bool {
 		return m.Cluster == req.ClusterID && m.IsPrimary()
 	})
+	var upstream []string
+	for _, l := range im.AllLegacies() {
+		upstream = append(upstream, l.SourceID)
+	}
 	return admincall.LinkRolesResponse{Copied: copiedItems(im, req), Revoked: im.Revocations.Rights(req.ClusterID),
-		TookOver: complete || len(promoted) > 0}
+		TookOver: complete || len(promoted) > 0, Upstream: upstream}
 }
 
 // copiedItems returns LinkRolesResponse.Copied.

@@ -228,7 +228,8 @@ var LinkPeer = &extension.Call[LinkPeerRequest, extension.None]{Name: "link-peer
 type LinkRolesRequest struct {
 	ClusterID string `json:"cluster_id"`
 	Copied    bool   `json:"copied,omitempty"` // asks for LinkRolesResponse.Copied
-	// AllLinks extends Copied to active links, adds TookOver and Revoked, and omits Topics and Active. Chronik 0.4.0 ignores it.
+	// AllLinks extends Copied to active links, adds Upstream, TookOver and Revoked, and omits Topics and Active.
+	// Chronik 0.4.0 ignores it.
 	AllLinks bool `json:"all_links,omitempty"`
 }
 
@@ -250,6 +251,8 @@ type LinkRolesResponse struct {
 	// Copied combines ClusterLink.Copied of the passive and deleted links to the calling cluster with ClusterLink.HandedOver
 	// of all links to it.
 	Copied []uint64 `json:"copied,omitempty"`
+	// Upstream has the ids of the sources of all present and former links.
+	Upstream []string `json:"upstream,omitempty"`
 	// TookOver is set if this cluster has promoted mirrors of the caller's topics.
 	TookOver bool `json:"took_over,omitempty"`
 	// Revoked is cluster.Revocations.Rights.

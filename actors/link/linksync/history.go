@@ -14,9 +14,10 @@ import (
 
 // sourceHistory is what a Chronik source has recorded about the items of both clusters.
 type sourceHistory struct {
-	echoes   Copied // the items that its own links have copied from this cluster
-	revoked  Copied // the items that it has revoked
-	tookOver bool   // it has promoted mirrors of this cluster's topics
+	echoes   Copied   // the items that its own links have copied from this cluster
+	revoked  Copied   // the items that it has revoked
+	tookOver bool     // it has promoted mirrors of this cluster's topics
+	upstream []string // the clusters that it has copied from
 }
 
 // withHistory reads the source's history and then runs pass. The history is read before the items, because the source deletes
@@ -34,7 +35,7 @@ func (s *scope) withHistory(done func(Result), pass func(sourceHistory, func(Res
 			return
 		}
 		slices.Sort(roles.Copied) // it may be from several links
-		pass(sourceHistory{echoes: roles.Copied, revoked: roles.Revoked, tookOver: roles.TookOver}, done)
+		pass(sourceHistory{echoes: roles.Copied, revoked: roles.Revoked, tookOver: roles.TookOver, upstream: roles.Upstream}, done)
 	})
 }
 
@@ -56,7 +57,7 @@ type history struct {
 
 func newHistory(im *cluster.Image, l *cluster.ClusterLink, source sourceHistory, reversed bool) history {
 	h := history{source: source, owned: l.Copied, handedOver: l.HandedOver, promoted: l.Promoted, sourceID: l.SourceID,
-		orphans: im.OrphanedCopies(), pureStandby: im.IsPureStandby(), assumeRevoked: im.AtLeast(cluster.Level6) && !reversed}
+		orphans: im.OrphanedCopies(source.upstream), pureStandby: im.IsPureStandby(), assumeRevoked: im.AtLeast(cluster.Level6) && !reversed}
 	h.standby = !l.Promoted && im.IsStandbyOf(l.SourceID) && len(mirrorNames(im, l.Name)) > 0
 	h.records = map[uint64]cluster.Revocation{}
 	for _, r := range im.Revocations {
