@@ -26,6 +26,9 @@ func TestManualNamesEveryJSONField(t *testing.T) {
 			check(typ.Elem())
 		case typ.Kind() == reflect.Struct && typ != reflect.TypeFor[time.Time]():
 			for field := range typ.Fields() {
+				if !field.IsExported() && !field.Anonymous { // not part of the JSON
+					continue
+				}
 				name := strings.TrimSuffix(field.Tag.Get("json"), ",omitempty")
 				if !field.Anonymous && (name == "" || !bytes.Contains(page, []byte("`"+name+"`"))) {
 					t.Errorf("%v.%s: the manual lacks the field %q", typ, field.Name, name)
