@@ -24,9 +24,11 @@ type laptop struct {
 	node *e2e.Node
 }
 
-func startLaptop(t *testing.T) laptop {
+func startLaptop(t *testing.T, program string) laptop {
 	needsPyiceberg(t)
-	n := e2e.StartStandalone(t)
+	n := e2e.StandaloneIn(t, filepath.Join(t.TempDir(), "data"))
+	n.Program = program
+	n.Restart(t)
 	l := laptop{e2e.CommandLine{T: t, Addrs: []string{n.Addr}}, n}
 	e2e.CreateTopic(t, l.Addrs, topic, 1, 1, tableConfigs())
 	l.Pipe("a\nb\n", "topic produce "+topic)
@@ -69,7 +71,7 @@ func (l laptop) reads(values string) {
 func TestMovedDataDirectory(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
-	l := startLaptop(t)
+	l := startLaptop(t, e2e.Binary(t))
 	l.node.Stopped(t)
 	moved := filepath.Join(t.TempDir(), "my data")
 	l.Must(os.Rename(l.node.Dir, moved))
@@ -89,15 +91,31 @@ func TestMovedDataDirectory(t *testing.T) {
 	}
 }
 
-// TestObjectStoreAddedLater follows the advice of the finding, which takes half a minute to appear.
 func TestObjectStoreAddedLater(t *testing.T) {
 	suite.Require(t, suite.Extended)
 	t.Parallel()
-	l, s3 := startLaptop(t), e2e.StartS3(t)
-	l.node.Stopped(t)
+	l := startLaptop(t, e2e.Binary(t))
+	l.addStore(e2e.StartS3(t))
+	l.awaitRows(3)
+	l.Must(os.RemoveAll(filepath.Join(l.node.Dir, "tables")))
+	l.reads("a b c")
+}
+
+// addStore restarts the node with the current program and an object store, and produces a third record.
+func (l laptop) addStore(s3 *e2e.S3) {
+	l.node.Stopped(l.T)
+	l.node.Program = ""
 	l.node.Args, l.node.Env = append(l.node.Args, "--object-store", s3.URL("lake")), s3.Env()
-	l.node.Restart(t)
+	l.node.Restart(l.T)
 	l.Pipe("c\n", "topic produce "+topic)
+}
+
+// TestObjectStoreAddedBelowLevel6 follows the advice of the finding, which takes half a minute to appear.
+func TestObjectStoreAddedBelowLevel6(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	t.Parallel()
+	l, s3 := startLaptop(t, e2e.FourthRelease.Binary(t)), e2e.StartS3(t)
+	l.addStore(s3)
 
 	var advice []string
 	e2e.Eventually(t, 3*time.Minute, "the finding", func() error {
