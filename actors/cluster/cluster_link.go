@@ -81,6 +81,10 @@ type FormerSource struct {
 	Uncertain  bool     `json:"Uncertain,omitempty"`
 	Diverged   bool     `json:"Diverged,omitempty"`
 	MinTerm    wal.Term `json:"MinTerm,omitempty"`
+
+	// OnlyDrilled is set if the link was passive without a complete promotion when it was deleted. It needs feature level 6,
+	// below which the two cannot be told apart.
+	OnlyDrilled bool `json:"OnlyDrilled,omitempty"`
 }
 
 // Legacy returns the state that other links to the same source inherit from l.
@@ -192,11 +196,12 @@ func (im *Image) AllLegacies() []FormerSource {
 }
 
 // OrphanedCopies returns the sorted entries of the items that deleted links have copied from sources of which no topic is
-// left. A second standby has such items when it is linked to a new primary. After a promotion or drill here, they count only
+// left. A second standby has such items when it is linked to a new primary. After a promotion here, they count only
 // if this cluster is a pure standby again, or their source is in upstream: the clusters that the new primary has copied from.
 func (im *Image) OrphanedCopies(upstream []string) (items []uint64) {
 	for _, f := range im.FormerSources {
-		own := (f.Passive || f.Promoted) && !im.IsPureStandby() && !slices.Contains(upstream, f.SourceID)
+		promoted := f.Promoted || (f.Passive && !f.OnlyDrilled)
+		own := promoted && !im.IsPureStandby() && !slices.Contains(upstream, f.SourceID)
 		if !own && !im.HasTopicsOf(f.SourceID) {
 			items = sortedUnion(items, slices.Concat(f.Copied, f.HandedOver))
 		}

@@ -317,6 +317,7 @@ func (d *decider) deleteLink(name string) {
 		d.putMirror(t, m)
 	}
 	legacy := d.im.Links[name].Legacy()
+	legacy.OnlyDrilled = d.im.AtLeast(cluster.Level6) && legacy.Passive && !legacy.Promoted
 	deletion := &linkRecord{Name: name}
 	if d.im.AtLeast(cluster.Level5) {
 		deletion.Former = &legacy

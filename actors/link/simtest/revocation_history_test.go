@@ -260,6 +260,9 @@ func TestSecondStandbyWithItsOwnTopicOnlyReportsRevocations(t *testing.T) {
 	c.wantPromoted(admincall.LinkPromoteRequest{Force: true, NoFence: true})
 	c.deleteTopic("t")
 	c.relinkTo(b)
+	if len(c.image().OrphanedCopies(nil)) == 0 {
+		t.Error("the drill has made the copies local")
+	}
 	c.RunFor(15 * time.Second)
 	a.setRights("bob", false)
 	c.awaitOpen("stale-users")
