@@ -97,9 +97,7 @@ func (l *ClusterLink) Legacy() FormerSource {
 // were copied belong to this cluster, and HandedOver records them.
 func (l *ClusterLink) Inherit(im *Image, f FormerSource) {
 	l.Diverged, l.MinTerm = l.Diverged || f.Diverged, max(l.MinTerm, f.MinTerm)
-	primary := f.Passive && slices.ContainsFunc(im.Mirrors(), func(t *Topic) bool {
-		return t.Mirror.Cluster == f.SourceID && !t.Mirror.ReadOnly() && !t.Mirror.Discardable
-	})
+	primary := f.Passive && im.AnyMirror(func(m *Mirror) bool { return m.Cluster == f.SourceID && !m.ReadOnly() && !m.Discardable })
 	primary = primary || im.FailedOverWithoutLink(f.SourceID)
 	if !primary {
 		l.Copied = sortedUnion(l.Copied, f.Copied)
@@ -147,12 +145,12 @@ func sortedUnion(a, b []uint64) []uint64 {
 
 // IsStandbyOf reports whether this cluster is the primary of no topic that it shares with a source.
 func (im *Image) IsStandbyOf(sourceID string) bool {
-	return !slices.ContainsFunc(im.Mirrors(), func(t *Topic) bool { return t.Mirror.Cluster == sourceID && t.Mirror.IsPrimary() })
+	return !im.AnyMirror(func(m *Mirror) bool { return m.Cluster == sourceID && m.IsPrimary() })
 }
 
 // HasTopicsOf reports whether any topic is, or has been, linked to a source.
 func (im *Image) HasTopicsOf(sourceID string) bool {
-	return slices.ContainsFunc(im.Mirrors(), func(t *Topic) bool { return t.Mirror.Cluster == sourceID })
+	return im.AnyMirror(func(m *Mirror) bool { return m.Cluster == sourceID })
 }
 
 // IsPureStandby reports whether each user topic is a mirror, diverged, or promoted for a drill.

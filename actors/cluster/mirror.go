@@ -146,6 +146,16 @@ func (im *Image) Mirrors() (topics []*Topic) {
 	return topics
 }
 
+// AnyMirror reports whether match accepts the mirror state of any topic.
+func (im *Image) AnyMirror(match func(*Mirror) bool) bool {
+	for _, t := range im.Topics {
+		if t.Mirror != nil && match(t.Mirror) {
+			return true
+		}
+	}
+	return false
+}
+
 // FollowsSource reports whether a mirror inherits a config from its source topic. Those configs decide which records a
 // topic accepts and keeps; where and how it stores them is up to each cluster.
 func FollowsSource(config string) bool {

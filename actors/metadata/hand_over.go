@@ -43,7 +43,7 @@ func (d *decider) recordHandOvers() {
 }
 
 func inDrill(im *cluster.Image, sourceID string) bool {
-	return slices.ContainsFunc(im.Mirrors(), func(t *cluster.Topic) bool { return t.Mirror.Cluster == sourceID && t.Mirror.Discardable })
+	return im.AnyMirror(func(m *cluster.Mirror) bool { return m.Cluster == sourceID && m.Discardable })
 }
 
 // undoHandOver returns the handed-over items to all links to a source.

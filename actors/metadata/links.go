@@ -146,9 +146,7 @@ func (d *decider) rejoins(c *message.AlterLink) bool {
 
 // promotes reports whether any of a link's topics has a promotion in progress.
 func (d *decider) promotes(link string) bool {
-	return slices.ContainsFunc(d.im.Mirrors(), func(t *cluster.Topic) bool {
-		return t.Mirror.Link == link && t.Mirror.Promotion != nil
-	})
+	return d.im.AnyMirror(func(m *cluster.Mirror) bool { return m.Link == link && m.Promotion != nil })
 }
 
 func (d *decider) createLink(name string, l cluster.ClusterLink) decision {
@@ -170,9 +168,7 @@ func (d *decider) createLink(name string, l cluster.ClusterLink) decision {
 		l.Inherit(d.im, earlier)
 	}
 	if len(legacies) == 0 {
-		l.Uncertain = slices.ContainsFunc(d.im.Mirrors(), func(t *cluster.Topic) bool {
-			return t.Mirror.Cluster == l.SourceID && t.Mirror.Copying()
-		})
+		l.Uncertain = d.im.AnyMirror(func(m *cluster.Mirror) bool { return m.Cluster == l.SourceID && m.Copying() })
 	}
 	if out := d.putLink(&l); out.code != kerror.None {
 		return out
