@@ -56,8 +56,8 @@ type ClusterLink struct {
 	// HandedOver holds the sorted entries of Copied that this or earlier links owned when this cluster became the
 	// primary. The link does not create those grants, members and users again. It needs feature level 6.
 	HandedOver []uint64 `json:"HandedOver,omitempty"`
-	// Promoted is set along with HandedOver, which may be empty. Until this cluster is the standby again, the link honors
-	// the Revocations marked AfterPromotion. It needs feature level 6.
+	// Promoted is set from a complete promotion until this cluster is the standby again, even if HandedOver is empty. While
+	// it is set, the link does not copy items whose Revocation is marked AfterPromotion. It needs feature level 6.
 	Promoted bool `json:"Promoted,omitempty"`
 	// Uncertain is set if the link has taken over existing mirrors without knowing what their earlier link had copied. It
 	// needs no feature level: a release that ignores it has no promotion checklist.
@@ -82,8 +82,8 @@ type FormerSource struct {
 	Diverged   bool     `json:"Diverged,omitempty"`
 	MinTerm    wal.Term `json:"MinTerm,omitempty"`
 
-	// OnlyDrilled is set if the link was passive without a complete promotion when it was deleted. It needs feature level 6,
-	// below which the two cannot be told apart.
+	// OnlyDrilled is set if the link was Passive but not Promoted when it was deleted, as after a failover drill. It needs
+	// feature level 6, since lower levels do not record Promoted.
 	OnlyDrilled bool `json:"OnlyDrilled,omitempty"`
 }
 
@@ -132,7 +132,7 @@ func (l *ClusterLink) HandOver(im *Image) bool {
 	return changed
 }
 
-// UndoHandOver returns the items to the link when this cluster becomes the standby again.
+// UndoHandOver makes the link own the handed-over items again. Call it when this cluster returns to being the standby.
 func (l *ClusterLink) UndoHandOver() {
 	l.Copied = sortedUnion(l.Copied, l.HandedOver)
 	l.HandedOver = nil
@@ -148,7 +148,7 @@ func (im *Image) IsStandbyOf(sourceID string) bool {
 	return !im.AnyMirror(func(m *Mirror) bool { return m.Cluster == sourceID && m.IsPrimary() })
 }
 
-// HasTopicsOf reports whether any topic is, or has been, linked to a source.
+// HasTopicsOf reports whether any existing topic is, or has been, linked to a source.
 func (im *Image) HasTopicsOf(sourceID string) bool {
 	return im.AnyMirror(func(m *Mirror) bool { return m.Cluster == sourceID })
 }
@@ -193,9 +193,11 @@ func (im *Image) AllLegacies() []FormerSource {
 	return all
 }
 
-// OrphanedCopies returns the sorted entries of the items that deleted links have copied from sources of which no topic is
-// left. A second standby has such items when it is linked to a new primary. After a promotion here, they count only
-// if this cluster is a pure standby again, or their source is in upstream: the clusters that the new primary has copied from.
+// OrphanedCopies returns the sorted entries of the items that deleted links copied from sources with which this cluster no
+// longer shares a topic. A second standby has such items when it is linked to the new primary after a failover.
+//
+// Items that a promotion gave to this cluster are left out, unless it is a pure standby again or their source is in
+// upstream. upstream holds the ids of the clusters that the new primary has copied from.
 func (im *Image) OrphanedCopies(upstream []string) (items []uint64) {
 	for _, f := range im.FormerSources {
 		promoted := f.Promoted || (f.Passive && !f.OnlyDrilled)

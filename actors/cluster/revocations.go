@@ -10,20 +10,21 @@ const MaxRevocations = 50_000
 type Revocation struct {
 	// Item is the item's entry; see ItemKind.
 	Item uint64 `json:"Item"`
-	// AfterPromotion is set if a link was Promoted when the item was removed.
+	// AfterPromotion is set if any present or former link had Promoted set when the item was removed.
 	AfterPromotion bool `json:"AfterPromotion,omitempty"`
-	// MidMigration is set if a link owned the item, and only some of the topics of its source were promoted.
+	// MidMigration is set if a link owned the item when it was removed, and this cluster was the primary of some topics
+	// shared with that link's source, without a complete promotion.
 	MidMigration bool `json:"MidMigration,omitempty"`
-	// Exempt has the ids of the source clusters from which the item may be copied again: those that have dropped it
-	// too, and those of which this cluster was only a standby.
+	// Exempt holds the ids of the source clusters from which the item may be copied again. A source is exempt if it has
+	// been seen to lack the item too, or if its link owned the item and this cluster was a pure standby at the removal.
 	Exempt []string `json:"Exempt,omitempty"`
 }
 
 // Revocations has the latest revocation of each item, oldest first. It needs feature level 6.
 type Revocations []Revocation
 
-// With returns a copy in which changed replaces the revocations of the same items. A replacement with exemptions keeps the old
-// position, so that it does not outlast newer ones that are in full force.
+// With returns a copy with changed added, replacing earlier revocations of the same items. A replacement moves to the end
+// unless it has exemptions, so that exempting a source does not delay a revocation's eviction at MaxRevocations.
 func (rs Revocations) With(changed Revocations) Revocations {
 	last := make(map[uint64]int, len(changed))
 	for i, r := range changed {
@@ -47,7 +48,7 @@ func (rs Revocations) With(changed Revocations) Revocations {
 	return all[max(0, len(all)-MaxRevocations):]
 }
 
-// AppliesTo reports whether the revocation holds against the copies of a source cluster.
+// AppliesTo reports whether a source cluster is subject to the revocation, that is, not exempt.
 func (r Revocation) AppliesTo(sourceID string) bool { return !slices.Contains(r.Exempt, sourceID) }
 
 // Rights returns the sorted entries of the revoked grants, members and users, except those from which a source is exempt.

@@ -103,7 +103,7 @@ func (r *runner) tick() {
 		r.syncs.tick()
 		if r.link.Chronik {
 			r.splitBrain.tick(r)
-		} else { // an isolated Chronik node closes its connections
+		} else { // only Kafka needs this check: an isolated Chronik node closes its connections
 			r.checkingBrokers.every(r.host, 10*time.Second, r.client.LeaveStaleBrokers)
 		}
 	}

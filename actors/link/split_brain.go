@@ -11,8 +11,8 @@ import (
 	"chronik/actors/node/health/remedy"
 )
 
-// splitBrain finds topics that are writable here although a Chronik source has promoted its mirrors of them. Discovery
-// reports only those that an active link selects.
+// splitBrain finds topics that are writable here although a Chronik source has promoted its mirrors of them. It complements
+// discovery, which reports such a topic only if the link is active and selects it.
 type splitBrain struct {
 	periodic job
 	topics   map[string]admincall.LinkRole // the source's roles for those topics, at the last successful check
@@ -32,13 +32,13 @@ func (s *splitBrain) tick(r *runner) {
 	})
 }
 
-// writableOnBoth reports whether the source has taken over a topic that is still writable here. t may be nil. A drill does
-// not count, since the cluster that runs it reports it.
+// writableOnBoth reports whether the source has taken over a topic that is still writable here. t may be nil. Drills are
+// ignored, since the source reports its own drills.
 func writableOnBoth(t *cluster.Topic, role admincall.LinkRole) bool {
 	return t != nil && !t.Mirror.ReadOnly() && tookOver(role, t) && !role.Drill
 }
 
-// ofSplitBrain adds a finding for the first topic with two primaries that the checklist lacks.
+// ofSplitBrain adds a finding for the first topic that is writable on both clusters and not already on the checklist.
 func (f findings) ofSplitBrain(r *runner) {
 	for _, name := range slices.Sorted(maps.Keys(r.splitBrain.topics)) {
 		found := r.discovery.found[name]

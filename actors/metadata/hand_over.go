@@ -21,9 +21,9 @@ func (d *decider) handOver(l cluster.ClusterLink) {
 	}
 }
 
-// recordHandOvers catches up on promotions that completesPromotion has not seen: those without a link or a remaining mirror,
-// those below feature level 6, and drills that were made final. Call it before links or topics are deleted,
-// since they are the only evidence.
+// recordHandOvers records the hand-overs that completesPromotion misses: promotions without a link or a remaining mirror,
+// promotions below feature level 6, and drills that were made final. It infers them from the links and topics, so call it
+// before deleting either.
 func (d *decider) recordHandOvers() {
 	for _, l := range d.im.SortedLinks() {
 		if l.Passive && !l.Promoted && !inDrill(d.im, l.SourceID) {
@@ -46,7 +46,7 @@ func inDrill(im *cluster.Image, sourceID string) bool {
 	return im.AnyMirror(func(m *cluster.Mirror) bool { return m.Cluster == sourceID && m.Discardable })
 }
 
-// undoHandOver returns the handed-over items to all links to a source.
+// undoHandOver makes each link to a source own its handed-over items again.
 func (d *decider) undoHandOver(sourceID string) {
 	for _, l := range d.im.SortedLinks() {
 		if l.SourceID == sourceID && l.Promoted {

@@ -90,7 +90,7 @@ func (d *decider) alterLink(body json.RawMessage) (decision, error) {
 	}
 	if updates {
 		next := updatedLink(*l, &c)
-		continues := c.Update != nil && l.Passive && !next.Passive // a migration, with more topics
+		continues := c.Update != nil && l.Passive && !next.Passive // a migration continues with more topics
 		if continues && !inDrill(d.im, l.SourceID) {
 			next.HandOver(d.im)
 		}

@@ -9,7 +9,7 @@ import (
 	"chronik/protocol/acl"
 )
 
-// removal is an item that a command removes, as an entry of cluster.ItemKind.
+// removal is an item that a command removes. Both fields are entries; see cluster.ItemKind.
 type removal struct {
 	item uint64
 	// ownedAs is the entry under which a link would own the item. For a credential, it is that of the user.
@@ -92,8 +92,8 @@ func (d *decider) revoke(removed []removal, copiedFrom string) {
 	d.add(record{Revocations: revocations})
 }
 
-// standbyLinks returns the present and former links that have topics, if the cluster is a pure standby. Any topic of its
-// own may have a standby elsewhere.
+// standbyLinks returns the present and former links whose sources share topics with this cluster. It returns none unless
+// this is a pure standby: the primary of any topic may have its own standby, so its revocations must stay in force.
 func standbyLinks(im *cluster.Image) []cluster.FormerSource {
 	if !im.IsPureStandby() {
 		return nil
@@ -101,7 +101,8 @@ func standbyLinks(im *cluster.Image) []cluster.FormerSource {
 	return slices.DeleteFunc(im.AllLegacies(), func(l cluster.FormerSource) bool { return !im.HasTopicsOf(l.SourceID) })
 }
 
-// exempt ends the revocations of items for a source that has dropped them too.
+// exempt allows revoked items to be copied from a source again. The source lacks them now, so if one appears there later,
+// it is a new grant.
 func (d *decider) exempt(items []uint64, sourceID string) {
 	if len(items) == 0 {
 		return

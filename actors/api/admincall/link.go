@@ -228,8 +228,8 @@ var LinkPeer = &extension.Call[LinkPeerRequest, extension.None]{Name: "link-peer
 type LinkRolesRequest struct {
 	ClusterID string `json:"cluster_id"`
 	Copied    bool   `json:"copied,omitempty"` // asks for LinkRolesResponse.Copied
-	// AllLinks extends Copied to active links, adds Upstream, TookOver and Revoked, and omits Topics and Active.
-	// Chronik 0.4.0 ignores it.
+	// AllLinks changes the response: Copied covers active links too; Upstream, TookOver and Revoked are set; and Topics and
+	// Active are omitted. Chronik 0.4.0 ignores it.
 	AllLinks bool `json:"all_links,omitempty"`
 }
 
@@ -255,7 +255,8 @@ type LinkRolesResponse struct {
 	Upstream []string `json:"upstream,omitempty"`
 	// TookOver is set if this cluster has promoted mirrors of the caller's topics.
 	TookOver bool `json:"took_over,omitempty"`
-	// Revoked is cluster.Revocations.Rights.
+	// Revoked lists the grants, members and users revoked here, unless the caller is exempt; see
+	// cluster.Revocations.Rights.
 	Revoked []uint64 `json:"revoked,omitempty"`
 }
 

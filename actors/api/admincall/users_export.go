@@ -21,6 +21,7 @@ type UsersExport struct {
 	Version uint64                       `json:"version"`
 	Users   map[string][]sasl.Credential `json:"users,omitempty"`
 	Quotas  []quota.Entry                `json:"quotas,omitempty"`
-	// Revoked is cluster.Revocations.Credentials. Like password hashes, these entries allow offline guessing.
+	// Revoked lists the deleted and replaced credentials; see cluster.Revocations.Credentials. Like password hashes, these
+	// entries allow offline guessing.
 	Revoked []uint64 `json:"revoked,omitempty"`
 }

@@ -88,7 +88,7 @@ func (c *clusterACLs) planLocal(p *plan, diff *aclDiff, a acl.ACL, atSource bool
 	case atSource:
 	case shared || x.link.Uncertain:
 		diff.stale = append(diff.stale, a.String())
-	case a.Permission == acl.Allow && p.wasShared(id): // as when an application has moved here
+	case a.Permission == acl.Allow && p.wasShared(id): // the source may have dropped it because its user moved here
 		diff.dropped = append(diff.dropped, a.String())
 	case x.reversed:
 		diff.onlyHere = append(diff.onlyHere, a.String())

@@ -11,7 +11,7 @@
 //     has members here, or commits of its own for the topic.
 //  3. An ACL, member of a user group, credential, quota or group config is changed or removed only if ClusterLink.Copied
 //     lists it. It is listed before it is created. A former primary, and an Uncertain link, also list the items that are
-//     identical on both clusters; a pure standby does so for the copies from an abandoned source.
+//     identical on both clusters; a pure standby does so for orphaned copies (Image.OrphanedCopies).
 //  4. The link never locks out this cluster's administrators, and never copies its own fence.
 //     The exception is a member whom the source removes from a group that administers both clusters.
 //  5. A schema id keeps its meaning; on a standby, a conflicting version moves to another subject, and any other
@@ -20,7 +20,7 @@
 //  7. Whatever a pass leaves out is an item of package checklist.
 //  8. An interrupted pass allows only requests that were allowed before it, or would be after it.
 //  9. A link does not restore a revoked item that the source copied from here, or that was revoked after a promotion.
-//     It does undo edits on a cluster that was only a standby at that time.
+//     It does restore its own copies if they were removed while this cluster was a pure standby.
 //
 // # Where to change what
 //

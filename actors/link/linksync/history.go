@@ -20,8 +20,8 @@ type sourceHistory struct {
 	upstream []string // the clusters that it has copied from
 }
 
-// withHistory reads the source's history and then runs pass. The history is read before the items, because the source deletes
-// an item before it drops the item from its echoes.
+// withHistory reads the source's history and then runs pass, which reads the source's items. The source deletes an item
+// before it drops the echo, so with the reads reversed, an echo that is being deleted could look like a new item.
 func (s *scope) withHistory(done func(Result), pass func(sourceHistory, func(Result))) {
 	if !s.Link.Chronik {
 		pass(sourceHistory{}, done)
@@ -39,7 +39,8 @@ func (s *scope) withHistory(done func(Result), pass func(sourceHistory, func(Res
 	})
 }
 
-// history tells an item that one cluster has revoked from an item that the other has added. Its methods take entries.
+// history decides whether an item that only one cluster has was added there or revoked on the other. Its methods take
+// entries (see cluster.ItemKind), not fingerprints.
 type history struct {
 	source      sourceHistory
 	owned       Copied // ClusterLink.Copied
@@ -49,9 +50,10 @@ type history struct {
 	promoted    bool   // ClusterLink.Promoted
 	sourceID    string
 	records     map[uint64]cluster.Revocation // this cluster's revocations that can apply to the link, by entry
-	// assumeRevoked is the answer for a missing echo without a record, which was deleted below feature level 6, or long ago.
+	// assumeRevoked makes an echo that this cluster lacks count as revoked even without a tombstone. There is none if the
+	// item was deleted below feature level 6, or if the tombstone has been evicted.
 	assumeRevoked bool
-	// standby is set if this cluster has mirrors of the source, and has promoted none.
+	// standby is set if the link has mirrors and is not Promoted, and Image.IsStandbyOf holds for its source.
 	standby bool
 }
 
@@ -68,13 +70,14 @@ func newHistory(im *cluster.Image, l *cluster.ClusterLink, source sourceHistory,
 	return h
 }
 
-// shared reports whether the source, or its predecessor, had an item, apart from the items that this link owns.
+// shared reports whether the source, or a former source, is known to have had an item. It does not consult h.owned.
 func (h history) shared(item uint64) bool {
 	return h.handedOver.has(item) || h.source.echoes.has(item) || h.source.revoked.has(item) || h.orphans.has(item)
 }
 
-// revoked reports whether an item that this cluster lacks must not be copied. Revocations count only for echoes, or after a
-// promotion. The others concern an unrelated item, or a standby's copy.
+// revoked reports whether an item that this cluster lacks must not be copied. A tombstone counts only if the item is an
+// echo, or was revoked after a partial or complete promotion. Otherwise the removed item was a standby's copy, or only
+// happened to equal the source's.
 func (h history) revoked(item uint64) bool {
 	_, recorded := h.records[item]
 	switch {
@@ -86,18 +89,20 @@ func (h history) revoked(item uint64) bool {
 	return h.revokedAs(item, item)
 }
 
-// revokedAs reports whether a recorded revocation counts for an item that links list under another entry.
+// revokedAs reports whether a tombstone forbids copying item. listedAs is the entry that represents the item in
+// ClusterLink.Copied: the item itself, the user of a credential, or the sharedMark of a cluster ACL.
 func (h history) revokedAs(item, listedAs uint64) bool {
 	r, recorded := h.records[item]
-	// After a demotion, the source may have granted the item anew, except for a credential, which is unique.
+	// AfterPromotion lapses with a demotion, since the source may then grant the item again. For a credential it never
+	// lapses: setting a password again yields a new salt, and so another entry.
 	current := h.promoted || cluster.KindOf(item) == cluster.CredentialItem
 	asPrimary := (r.AfterPromotion && current) || (r.MidMigration && h.owned.has(listedAs))
 	return recorded && r.AppliesTo(h.sourceID) && (asPrimary || h.source.echoes.has(listedAs))
 }
 
-// track gives the plan its history, and plans to forget the items of its kind that the source has dropped. It keeps the claims
-// on items that were revoked during a migration, which the source inherits when it is demoted. source returns the source's
-// fingerprints.
+// track sets the plan's history, and lists in p.forgotten the handed-over and revoked items of the plan's kind that the
+// source lacks. The link keeps owning items that were revoked mid-migration and are still at the source, so that the source
+// inherits those claims when it is demoted. source returns the fingerprints of the source's items.
 func (p *plan) track(h history, source func() []uint64) {
 	p.history = h
 	if len(h.handedOver)+len(h.records) == 0 {
@@ -127,16 +132,17 @@ func (p *plan) track(h history, source func() []uint64) {
 	p.forgotten = slices.Compact(p.forgotten)
 }
 
-// wasShared reports whether the source once had an item that the link does not own.
+// wasShared is history.shared for a fingerprint.
 func (p *plan) wasShared(fingerprint uint64) bool { return p.history.shared(p.entry(fingerprint)) }
 
-// mayClaim reports whether the link takes over a copy from an abandoned source, if its own source has an equal item. It does
-// not if local topics may depend on the item.
+// mayClaim reports whether an item is an orphaned copy that the link may take over; the caller checks that the source has
+// an equal item. Only a pure standby may do so, since local topics could depend on the item.
 func (p *plan) mayClaim(fingerprint uint64) bool {
 	return p.history.pureStandby && p.history.orphans.has(p.entry(fingerprint))
 }
 
-// remember keeps the history of an item that only this cluster still has, so that later passes report the item too.
+// remember removes an item from p.forgotten. Call it for an item that the source lacks but this cluster still has, so that
+// later passes report the item too.
 func (p *plan) remember(fingerprint uint64) {
 	if i, found := slices.BinarySearch(p.forgotten, p.entry(fingerprint)); found {
 		p.forgotten = slices.Delete(p.forgotten, i, i+1)
@@ -160,8 +166,8 @@ func (p *plan) restoresPassword(c message.UserChange) bool {
 	return !c.Delete && p.history.revokedAs(cluster.CredentialEntry(c.User, c.Credential), p.entry(cluster.Fingerprint(c.User)))
 }
 
-// noteRevoked reports the items that are not copied again. On a standby they block a promotion: either the primary has missed
-// the revocation, or the promotion would spread a mistake.
+// noteRevoked adds to the checklist the source's items that were revoked here. On a standby they block a promotion, since
+// either the primary has missed the revocation, or the revocation was a mistake that would lock clients out.
 func (p *plan) noteRevoked(kind checklist.Kind, items []string) {
 	if p.history.standby {
 		kind.Needs = checklist.Name

@@ -63,8 +63,8 @@ func (p *plan) opensMirror(grants, denials []acl.ACL) bool {
 	return false
 }
 
-// noteDropped reports the once shared grants and members that the source has since removed. Those that give access to a mirror,
-// or administer the cluster, are reported as stale, which blocks a promotion.
+// noteDropped reports the grants and members that both clusters had, and that the source has since removed. Those that give
+// access to a mirror, and members of a group that administers the cluster, are reported as stale, which blocks a promotion.
 func (x *aclPlanner) noteDropped(p *plan, diff *aclDiff, members []acl.Member) {
 	if len(diff.droppedGrants)+len(members) == 0 {
 		return

@@ -120,8 +120,9 @@ func (p *plan) hasRevokedPassword(users *cluster.Users, name string) bool {
 	})
 }
 
-// keepsAccess reports whether a login that the source has revoked gives access to a mirror or to the cluster. Access without
-// a grant counts only if the source revoked it as the new primary, since an old one also deletes users that have moved here.
+// keepsAccess reports whether a user whose login is outdated can still access a mirror or administer the cluster. Access
+// without a grant (p.open) counts only if the user is an orphaned copy, or the source is the new primary and has revoked
+// the login. An old primary also deletes users merely because they have moved here.
 func (p *plan) keepsAccess(im *cluster.Image, name string) bool {
 	h := &p.history
 	revoked := h.source.revoked.User(name) || p.hasRevokedPassword(im.Users, name)
@@ -130,7 +131,7 @@ func (p *plan) keepsAccess(im *cluster.Image, name string) bool {
 	return (p.open && byNewPrimary) || isAdministrator(acls, principals...) || p.opensMirror(topicACLsFor(acls, principals...))
 }
 
-// keepLastLogin drops a user's changes if they would leave no credential.
+// keepLastLogin drops a user's changes if they would leave no credential. stored is the user's number of credentials.
 func keepLastLogin(changes []message.UserChange, stored int) []message.UserChange {
 	sets := slices.ContainsFunc(changes, func(c message.UserChange) bool { return !c.Delete })
 	if !sets && len(changes) == stored {

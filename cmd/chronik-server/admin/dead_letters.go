@@ -136,7 +136,7 @@ func (svc *DeadLetterService) openQueue(ctx context.Context, group, queue string
 }
 
 // queueNotices says why a reader of a dead-letter topic may miss letters: compaction, a delivery delay or an open transaction.
-// If the group still writes to the topic (inUse), a disabled topic is a reason too.
+// If the topic was taken from the group's config (inUse), it also warns if the topic does not accept letters.
 func (svc *DeadLetterService) queueNotices(ctx context.Context, queue *logReader, inUse bool) (notices []string) {
 	ctx, cancel := context.WithTimeout(ctx, queue.timeout)
 	defer cancel()

@@ -18,8 +18,8 @@ import (
 // defaultsChange holds one view of the topics' defaults before and after a change of broker configs.
 type defaultsChange struct{ before, after config.DeletionValues }
 
-// describedDefaults returns a defaultsChange for the values in force on Chronik, and one for each node. Values that cannot be
-// read are unknown.
+// describedDefaults returns a defaultsChange for each node and, except on Kafka, one for the cluster-wide values in force.
+// Values that cannot be read are unknown.
 func (svc *RetentionService) describedDefaults(ctx context.Context, changes map[string]ConfigChange) []defaultsChange {
 	d, err := svc.client.Configs.Defaults(ctx)
 	if err != nil {
@@ -27,7 +27,7 @@ func (svc *RetentionService) describedDefaults(ctx context.Context, changes map[
 	}
 	inForce := config.DeletionDefaults(brokerOf(d.Nodes[0])).With(d.Values)
 	chronik, err := svc.client.Cluster.RunsChronik(ctx)
-	isKafka := err == nil && !chronik // whose nodes use exactly the values that they describe
+	isKafka := err == nil && !chronik // Kafka brokers use exactly the values that they describe
 	var out []defaultsChange
 	if !isKafka {
 		out = append(out, changeDefaults(inForce, changes[""]))
@@ -47,8 +47,8 @@ func (svc *RetentionService) describedDefaults(ctx context.Context, changes map[
 	return out
 }
 
-// fallbackValues returns the values that replace the deleted configs on a Kafka broker. It leaves them unknown if the
-// change also sets configs, which may be their synonyms.
+// fallbackValues returns the values that a Kafka broker falls back to when configs are deleted. It returns nil if the
+// change also sets configs, since one of those may be a synonym of a deleted config.
 func fallbackValues(described []Config, ofCluster, ofNode ConfigChange) config.DeletionValues {
 	if len(ofCluster.Set)+len(ofNode.Set) > 0 {
 		return nil

@@ -283,7 +283,8 @@ func alterTopic(r *command.Run) error {
 	})
 }
 
-// warnOfDeadLetters names the share groups that a change of their dead-letter topic harms. change is nil for a deletion.
+// warnOfDeadLetters prints a warning for each share group that may stall or lose letters after a change of its dead-letter
+// topic. change is nil for a deletion.
 func warnOfDeadLetters(r *command.Run, topic string, change *admin.ConfigChange) {
 	ctx, cancel := context.WithTimeout(r.Ctx, r.Timeout)
 	defer cancel()
