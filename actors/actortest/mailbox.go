@@ -26,7 +26,21 @@ type mailbox struct {
 	life      uint64 // the life of the node to which the actor belongs
 }
 
-func (m *mailbox) PostUserMessage(x any)   { m.user = append(m.user, x); m.wake() }
+func (m *mailbox) PostUserMessage(x any) {
+	if w := m.node.world; w.latency != nil {
+		if d := w.latency(actor.UnwrapEnvelopeMessage(x)); d > 0 {
+			w.After(d, func() { m.post(x) })
+			return
+		}
+	}
+	m.post(x)
+}
+
+func (m *mailbox) post(x any) {
+	m.user = append(m.user, x)
+	m.wake()
+}
+
 func (m *mailbox) PostSystemMessage(x any) { m.system = append(m.system, x); m.wake() }
 func (m *mailbox) Start()                  {}
 func (m *mailbox) UserMessageCount() int   { return len(m.user) }

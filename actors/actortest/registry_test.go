@@ -197,6 +197,13 @@ func TestRegistryIsCapturedAfterTheData(t *testing.T) {
 	work := &Workload{c: w.c}
 	r := NewRegistrar(work, 0)
 	w.await("schemas", func() bool { return len(r.kept) > 5 })
+	// Captures are spread out, so that schemas are registered and used between any two.
+	w.c.latency = func(m any) time.Duration {
+		if c, ok := m.(*message.Capture); ok && c.Stage == message.CaptureTake {
+			return time.Duration(w.c.Rand.IntN(100)) * time.Millisecond
+		}
+		return 0
+	}
 	for range 12 {
 		p, err := readPoint(context.Background(), w.c.Objects.At(ObjectStoreURL), w.takePoint().ID)
 		if err == nil {

@@ -30,6 +30,9 @@ type World struct {
 	moved    int // the step in which time last passed, or after which RunFor had nothing left to do
 	hash     uint64
 	story    func(string)
+
+	// latency, if set, returns how long a message takes to reach its actor. Later messages overtake a delayed one.
+	latency func(message any) time.Duration
 }
 
 // maxStill is how many steps may follow one another while no time passes. Time passes only when no actor has

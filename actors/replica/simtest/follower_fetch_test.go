@@ -31,6 +31,10 @@ func TestFollowerServesCommittedRecordsAtOnce(t *testing.T) {
 	first.Follower = true
 	a.fetch(a.follower(), first).Wait()
 	plain() // the leader learns of the consumer from the response
+	a.RunFor(5 * time.Millisecond)
+	if r := a.fetch(a.follower(), first).Wait(); r.HighWatermark != a.end {
+		t.Errorf("a record committed between two fetches: high watermark %d, want %d", r.HighWatermark, a.end)
+	}
 	a.RunFor(200 * time.Millisecond)
 	for range 3 {
 		served("a new fetch", plain)

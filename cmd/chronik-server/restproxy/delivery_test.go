@@ -193,11 +193,12 @@ func TestInvalidRecordsCostLinearWork(t *testing.T) {
 
 func TestStatusShowsWhatARetryWouldWrite(t *testing.T) {
 	good, invalid := &record{}, &record{failure: kafkaFailure(kerror.InvalidRecord, "")}
+	denied := &record{failure: kafkaFailure(kerror.TopicAuthorizationFailed, "")}
 	for want, records := range map[int][]*record{
 		http.StatusOK:                  {invalid, good},
 		http.StatusUnprocessableEntity: {invalid},
-		http.StatusTooManyRequests:     {good, {failure: kafkaFailure(kerror.ThrottlingQuotaExceeded, "")}},
-		http.StatusServiceUnavailable:  {good, invalid, {failure: errNoLeader}},
+		http.StatusTooManyRequests:     {good, denied, {failure: kafkaFailure(kerror.ThrottlingQuotaExceeded, "")}},
+		http.StatusServiceUnavailable:  {good, invalid, denied, {failure: errNoLeader}},
 	} {
 		if got, _ := statusOf(records); got != want {
 			t.Errorf("status %d, want %d", got, want)
