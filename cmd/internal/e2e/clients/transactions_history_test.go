@@ -291,10 +291,12 @@ func (l *ledger) final(topics, clients []string) {
 	}
 	op := history.Op{Process: 9001, Type: history.OK, F: history.Final, Ops: []history.Mop{m}}
 	for _, who := range clients {
-		at, err := admin.FetchOffsets(ctx, "copy-w-"+who)
-		if err != nil {
-			l.t.Fatal(err)
-		}
+		// A node that has just restarted may not know the coordinator yet, and kadm does not retry the look-up.
+		var at kadm.OffsetResponses
+		e2e.Eventually(l.t, 30*time.Second, "the offsets of "+who, func() (err error) {
+			at, err = admin.FetchOffsets(ctx, "copy-w-"+who)
+			return cmp.Or(err, at.Error())
+		})
 		at.Each(func(o kadm.OffsetResponse) {
 			op.Ops = append(op.Ops, history.Mop{Key: e2e.Key(o.Topic, o.Partition), Offset: o.At})
 		})
