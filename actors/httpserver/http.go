@@ -12,6 +12,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"chronik/actors/broker"
+	"chronik/actors/netio"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
 	"chronik/wal/vfs"
@@ -73,7 +74,7 @@ func StartService(addr string, o Options, s Service) (*Server, error) {
 }
 
 func listen(addr string, o Options, reservedConnections int) (*Server, error) {
-	l, err := net.Listen("tcp", addr)
+	l, err := netio.ListenTCP(addr)
 	if err != nil {
 		return nil, err
 	}

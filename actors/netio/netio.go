@@ -45,7 +45,7 @@ func (l listener) Close()       { _ = l.Listener.Close() }
 
 // Listen implements env.Network.
 func (Network) Listen(addr string, accept func(env.Socket)) (env.Listener, error) {
-	l, err := net.Listen("tcp", addr)
+	l, err := ListenTCP(addr)
 	if err != nil {
 		return nil, err
 	}

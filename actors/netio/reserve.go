@@ -5,7 +5,7 @@ import "net"
 // ReservePort returns a free loopback port for a later Listen. It leaves a connection of that port in TIME_WAIT, so for
 // a minute Linux assigns the port to no other socket.
 func ReservePort() (int, error) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	listener, err := ListenTCP("127.0.0.1:0")
 	if err != nil {
 		return 0, err
 	}

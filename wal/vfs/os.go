@@ -139,7 +139,15 @@ func lock(f *os.File, name string) (io.Closer, error) {
 		}
 		return nil, err
 	}
-	return f, nil
+	return lockedFile{f}, nil
+}
+
+type lockedFile struct{ file *os.File }
+
+// Close unlocks explicitly, since a child process that has forked but not yet called exec shares the lock.
+func (l lockedFile) Close() error {
+	_ = unix.Flock(int(l.file.Fd()), unix.LOCK_UN)
+	return l.file.Close()
 }
 
 // noRoom makes a quota that is used up (EDQUOT) look like a full disk (ENOSPC), and leaves other errors as

@@ -17,6 +17,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"chronik/actors/netio"
 )
 
 // Needs skips the test if a program is missing. In CI (CHRONIK_CI=1), the test fails instead.
@@ -64,7 +66,7 @@ func FreePorts(t testing.TB, n int) []int {
 		if port != 0 && !givenPorts.reserve(t, port) {
 			continue
 		}
-		l, err := net.Listen("tcp", fmt.Sprintf(":%d", port))
+		l, err := netio.ListenTCP(fmt.Sprintf(":%d", port))
 		if err != nil {
 			if tries > 2000 {
 				t.Fatal(err)
