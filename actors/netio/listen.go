@@ -5,8 +5,8 @@ import (
 	"syscall"
 )
 
-// ListenTCP is like net.Listen, but on Linux the port is free as soon as Close returns. Otherwise a child process that
-// has forked but not yet called exec would keep the socket listening.
+// ListenTCP is like net.Listen, but on Linux the port is free as soon as Close returns. With net.Listen, a child process
+// that has forked but not yet called exec keeps the socket listening. During Close, Accept may fail with EINVAL.
 func ListenTCP(addr string) (net.Listener, error) {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
@@ -17,7 +17,7 @@ func ListenTCP(addr string) (net.Listener, error) {
 
 type tcpListener struct{ *net.TCPListener }
 
-// Close shuts the socket down first, which affects all of its descriptors. A pending Accept may fail with EINVAL.
+// Close shuts the socket down first, which affects all of its descriptors. Other systems may refuse that.
 func (l tcpListener) Close() error {
 	if raw, err := l.SyscallConn(); err == nil {
 		_ = raw.Control(func(fd uintptr) { _ = syscall.Shutdown(int(fd), syscall.SHUT_RD) })

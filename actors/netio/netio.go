@@ -56,7 +56,7 @@ func (Network) Listen(addr string, accept func(env.Socket)) (env.Listener, error
 			if errors.Is(err, net.ErrClosed) {
 				return
 			}
-			if err != nil { // out of file descriptors: try again a little later
+			if err != nil { // closing, or out of file descriptors: try again a little later
 				time.Sleep(pause)
 				pause = min(2*pause, time.Second)
 				continue

@@ -294,7 +294,7 @@ func (l *ledger) final(topics, clients []string) {
 		// A node that has just restarted may not know the coordinator yet, and kadm does not retry the look-up.
 		var at kadm.OffsetResponses
 		e2e.Eventually(l.t, 30*time.Second, "the offsets of "+who, func() (err error) {
-			at, err = admin.FetchOffsets(ctx, "copy-w-"+who)
+			at, err = admin.FetchOffsets(e2e.Within(l.t), "copy-w-"+who)
 			return cmp.Or(err, at.Error())
 		})
 		at.Each(func(o kadm.OffsetResponse) {

@@ -5,7 +5,6 @@ package release
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -16,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"chronik/actors/actortest/suite"
+	"chronik/actors/netio"
 	"chronik/cmd/internal/e2e"
 )
 
@@ -65,9 +65,12 @@ func threeCommands(t *testing.T) []string {
 	e2e.Eventually(t, 20*time.Second, "free ports, also for metrics", func() error {
 		ports = e2e.FreePorts(t, 6)
 		for _, p := range ports { // by default /metrics is 4000 above Kafka's
-			l, err := net.Listen("tcp", fmt.Sprintf(":%d", p+4000))
-			if err != nil || slices.Contains(ports, p+4000) {
-				return fmt.Errorf("port %d: %v", p+4000, err)
+			if slices.Contains(ports, p+4000) {
+				return fmt.Errorf("port %d is needed twice", p+4000)
+			}
+			l, err := netio.ListenTCP(fmt.Sprintf(":%d", p+4000))
+			if err != nil {
+				return err
 			}
 			l.Close()
 		}
