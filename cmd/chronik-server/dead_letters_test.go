@@ -387,6 +387,7 @@ func TestCommandsWarnOfAnUnusableDeadLetterTopic(t *testing.T) {
 	s.warnings("topic alter dlq.jobs --delete-config "+enable, stalls)
 	s.warnings("topic alter dlq.jobs --config retention.ms=60d", stalls)
 	s.warnings("group dead-letters jobs", "lacks "+enable)
+	s.warnings("group dead-letters jobs --dead-letter-topic dlq.jobs", "lacks "+enable)
 	s.warnings("topic alter dlq.jobs --config " + enable + "=true")
 	s.warnings("topic delete dlq.jobs --yes", stalls)
 	s.fails("group dead-letters jobs", "dlq.jobs", "does not exist")

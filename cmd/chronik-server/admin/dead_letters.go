@@ -118,16 +118,25 @@ type DeadLetterList struct {
 	Notices []string `json:"notices,omitempty"`
 }
 
+// configuredQueue returns the name of a group's dead-letter topic, or "" if it has none.
+func (svc *DeadLetterService) configuredQueue(ctx context.Context, group string) (string, error) {
+	configs, err := svc.client.Configs.OfResource(ctx, GroupConfigs, group)
+	if err != nil {
+		return "", err
+	}
+	return ValuesOf(configs)[config.DeadLetterTopic], nil
+}
+
 // openQueue opens a dead-letter topic, by default the group's.
 func (svc *DeadLetterService) openQueue(ctx context.Context, group, queue string, timeout time.Duration) (*logReader, error) {
 	if queue == "" {
 		step, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		configs, err := svc.client.Configs.OfResource(step, GroupConfigs, group)
+		configured, err := svc.configuredQueue(step, group)
 		if err != nil {
 			return nil, err
 		}
-		queue = ValuesOf(configs)[config.DeadLetterTopic]
+		queue = configured
 	}
 	if queue == "" {
 		return nil, fail(ErrNotFound, "group %q has no dead-letter topic", group)
@@ -136,14 +145,17 @@ func (svc *DeadLetterService) openQueue(ctx context.Context, group, queue string
 }
 
 // queueNotices says why a reader of a dead-letter topic may miss letters: compaction, a delivery delay or an open transaction.
-// If the topic was taken from the group's config (inUse), it also warns if the topic does not accept letters.
-func (svc *DeadLetterService) queueNotices(ctx context.Context, queue *logReader, inUse bool) (notices []string) {
+// It also warns if the group is known to use the topic, and the topic does not accept letters.
+func (svc *DeadLetterService) queueNotices(ctx context.Context, group string, queue *logReader) (notices []string) {
 	ctx, cancel := context.WithTimeout(ctx, queue.timeout)
 	defer cancel()
 	name := queue.topic.Topic
 	configs, _ := svc.client.Configs.OfTopic(ctx, name) // reading letters does not require DescribeConfigs
-	if inUse && len(configs) > 0 && !acceptsLetters(ValuesOf(configs)) {
-		notices = append(notices, stallWarning(name))
+	if len(configs) > 0 && !acceptsLetters(ValuesOf(configs)) {
+		configured, err := svc.configuredQueue(ctx, group)
+		if err == nil && configured == name {
+			notices = append(notices, stallWarning(name))
+		}
 	}
 	if compacts(configs) {
 		notices = append(notices, fmt.Sprintf("topic %q is compacted, so it loses letters; set its cleanup.policy=delete", name))
@@ -175,7 +187,7 @@ func (svc *DeadLetterService) List(ctx context.Context, q LetterQuery) (*DeadLet
 		return nil, err
 	}
 	out := &DeadLetterList{Group: q.Group, Queue: queue.topic.Topic, Letters: []DeadLetter{}}
-	out.Notices = svc.queueNotices(ctx, queue, q.Queue == "")
+	out.Notices = svc.queueNotices(ctx, q.Group, queue)
 	ledger, err := svc.readResendLedger(ctx, out.Queue, q.Group, timeout)
 	if err != nil {
 		out.Resent, out.Warning = -1, err.Error()

@@ -207,7 +207,7 @@ func (svc *DeadLetterService) newResender(ctx context.Context, req ResendRequest
 		return nil, err
 	}
 	r.Queue, r.To = r.queue.topic.Topic, cmp.Or(req.To, req.Topic)
-	r.Notices = svc.queueNotices(ctx, r.queue, req.Queue == "")
+	r.Notices = svc.queueNotices(ctx, req.Group, r.queue)
 	if err := r.checkTarget(ctx, req.To != ""); err != nil {
 		return nil, err
 	}
