@@ -3,7 +3,6 @@ package inprocess
 import (
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"regexp"
@@ -15,6 +14,7 @@ import (
 	"chronik/actors/access/gate"
 	"chronik/actors/actortest/suite"
 	"chronik/actors/httpserver"
+	"chronik/actors/netio"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
 )
@@ -64,7 +64,7 @@ func TestHTTPFollowsItsNode(t *testing.T) {
 	}
 	// Neither the stop nor a failed start leaves a port open.
 	for _, addr := range []string{strings.TrimPrefix(urls[2], "http://"), c.Addrs()[2]} {
-		l, err := net.Listen("tcp", addr)
+		l, err := netio.ListenTCP(addr)
 		if err != nil {
 			t.Fatal(err)
 		}

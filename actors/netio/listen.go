@@ -17,7 +17,7 @@ func ListenTCP(addr string) (net.Listener, error) {
 
 type tcpListener struct{ *net.TCPListener }
 
-// Close shuts the socket down first, which affects all of its descriptors. Other systems may refuse that.
+// Close shuts the socket down first, which affects all of its descriptors. Systems other than Linux may refuse that.
 func (l tcpListener) Close() error {
 	if raw, err := l.SyscallConn(); err == nil {
 		_ = raw.Control(func(fd uintptr) { _ = syscall.Shutdown(int(fd), syscall.SHUT_RD) })

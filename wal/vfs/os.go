@@ -146,7 +146,9 @@ type lockedFile struct{ file *os.File }
 
 // Close unlocks explicitly, since a child process that has forked but not yet called exec shares the lock.
 func (l lockedFile) Close() error {
-	_ = unix.Flock(int(l.file.Fd()), unix.LOCK_UN)
+	if raw, err := l.file.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { _ = unix.Flock(int(fd), unix.LOCK_UN) })
+	}
 	return l.file.Close()
 }
 
