@@ -166,17 +166,9 @@ func (im *Image) IsPureStandby() bool {
 // FailedOverWithoutLink reports whether a topic without a link was promoted by force, and no mirror of its source is
 // left. A link that was deleted before the promotion never became passive.
 func (im *Image) FailedOverWithoutLink(sourceID string) bool {
-	forced := false
-	for _, t := range im.Mirrors() {
-		switch m := t.Mirror; {
-		case m.Cluster != sourceID:
-		case m.Copying():
-			return false
-		case m.Forced && m.Link == "" && !m.Discardable:
-			forced = true
-		}
-	}
-	return forced
+	forced := func(m *Mirror) bool { return m.Cluster == sourceID && m.Forced && m.Link == "" && !m.Discardable }
+	copying := func(m *Mirror) bool { return m.Cluster == sourceID && m.Copying() }
+	return im.AnyMirror(forced) && !im.AnyMirror(copying)
 }
 
 // Legacies returns the inheritable state of all present and former links to a source cluster.

@@ -49,9 +49,9 @@ type history struct {
 	pureStandby bool   // Image.IsPureStandby
 	promoted    bool   // ClusterLink.Promoted
 	sourceID    string
-	records     map[uint64]cluster.Revocation // this cluster's revocations that can apply to the link, by entry
-	// assumeRevoked makes an echo that this cluster lacks count as revoked even without a tombstone. There is none if the
-	// item was deleted below feature level 6, or if the tombstone has been evicted.
+	revocations map[uint64]cluster.Revocation // this cluster's revocations that can apply to the link, by entry
+	// assumeRevoked makes an echo that this cluster lacks count as revoked even without a revocation. There is none if the
+	// item was deleted below feature level 6, or if the revocation has been evicted.
 	assumeRevoked bool
 	// standby is set if the link has mirrors and is not Promoted, and Image.IsStandbyOf holds for its source.
 	standby bool
@@ -61,10 +61,10 @@ func newHistory(im *cluster.Image, l *cluster.ClusterLink, source sourceHistory,
 	h := history{source: source, owned: l.Copied, handedOver: l.HandedOver, promoted: l.Promoted, sourceID: l.SourceID,
 		orphans: im.OrphanedCopies(source.upstream), pureStandby: im.IsPureStandby(), assumeRevoked: im.AtLeast(cluster.Level6) && !reversed}
 	h.standby = !l.Promoted && im.IsStandbyOf(l.SourceID) && len(mirrorNames(im, l.Name)) > 0
-	h.records = map[uint64]cluster.Revocation{}
+	h.revocations = map[uint64]cluster.Revocation{}
 	for _, r := range im.Revocations {
 		if r.AfterPromotion || r.MidMigration || len(source.echoes) > 0 {
-			h.records[r.Item] = r
+			h.revocations[r.Item] = r
 		}
 	}
 	return h
@@ -75,11 +75,11 @@ func (h history) shared(item uint64) bool {
 	return h.handedOver.has(item) || h.source.echoes.has(item) || h.source.revoked.has(item) || h.orphans.has(item)
 }
 
-// revoked reports whether an item that this cluster lacks must not be copied. A tombstone counts only if the item is an
+// revoked reports whether an item that this cluster lacks must not be copied. A revocation counts only if the item is an
 // echo, or was revoked after a partial or complete promotion. Otherwise the removed item was a standby's copy, or only
 // happened to equal the source's.
 func (h history) revoked(item uint64) bool {
-	_, recorded := h.records[item]
+	_, recorded := h.revocations[item]
 	switch {
 	case h.handedOver.has(item):
 		return true
@@ -89,10 +89,10 @@ func (h history) revoked(item uint64) bool {
 	return h.revokedAs(item, item)
 }
 
-// revokedAs reports whether a tombstone forbids copying item. listedAs is the entry that represents the item in
+// revokedAs reports whether a revocation forbids copying item. listedAs is the entry that represents the item in
 // ClusterLink.Copied: the item itself, the user of a credential, or the sharedMark of a cluster ACL.
 func (h history) revokedAs(item, listedAs uint64) bool {
-	r, recorded := h.records[item]
+	r, recorded := h.revocations[item]
 	// AfterPromotion lapses with a demotion, since the source may then grant the item again. For a credential it never
 	// lapses: setting a password again yields a new salt, and so another entry.
 	current := h.promoted || cluster.KindOf(item) == cluster.CredentialItem
@@ -105,7 +105,7 @@ func (h history) revokedAs(item, listedAs uint64) bool {
 // inherits those claims when it is demoted. source returns the fingerprints of the source's items.
 func (p *plan) track(h history, source func() []uint64) {
 	p.history = h
-	if len(h.handedOver)+len(h.records) == 0 {
+	if len(h.handedOver)+len(h.revocations) == 0 {
 		return
 	}
 	atSource := map[uint64]bool{}
@@ -120,7 +120,7 @@ func (p *plan) track(h history, source func() []uint64) {
 	for _, item := range h.handedOver {
 		forget(item)
 	}
-	for item, r := range h.records {
+	for item, r := range h.revocations {
 		if r.AppliesTo(h.sourceID) {
 			forget(item)
 		}
