@@ -73,23 +73,30 @@ func (d *decider) revoke(removed []removal, copiedFrom string) {
 	migrating := slices.DeleteFunc(d.im.AllLegacies(), func(l cluster.FormerSource) bool {
 		return l.Promoted || d.im.IsStandbyOf(l.SourceID)
 	})
-	var standbyOf []cluster.FormerSource
-	if copiedFrom == "" {
-		standbyOf = standbyLinks(d.im)
-	}
 	revocations := make(cluster.Revocations, len(removed))
+	items := make([]uint64, len(removed))
 	for i, r := range removed {
 		revocations[i] = cluster.Revocation{Item: r.item, AfterPromotion: complete, MidMigration: slices.ContainsFunc(migrating, r.ownedBy)}
-		if copiedFrom != "" {
-			revocations[i].Exempt = []string{copiedFrom}
-		}
-		for _, l := range standbyOf {
-			if r.ownedBy(l) {
-				revocations[i].Exempt = append(revocations[i].Exempt, l.SourceID)
-			}
+		items[i] = r.item
+	}
+	// Exemptions follow in separate records, since Revocations.With counts only a revocation without them as the newest.
+	d.add(record{Revocations: revocations})
+	if copiedFrom != "" {
+		d.exempt(items, copiedFrom)
+		return
+	}
+	for _, l := range standbyLinks(d.im) {
+		d.exempt(ownedItems(removed, l), l.SourceID)
+	}
+}
+
+func ownedItems(removed []removal, l cluster.FormerSource) (items []uint64) {
+	for _, r := range removed {
+		if r.ownedBy(l) {
+			items = append(items, r.item)
 		}
 	}
-	d.add(record{Revocations: revocations})
+	return items
 }
 
 // standbyLinks returns the present and former links whose sources share topics with this cluster. It returns none unless
@@ -101,8 +108,7 @@ func standbyLinks(im *cluster.Image) []cluster.FormerSource {
 	return slices.DeleteFunc(im.AllLegacies(), func(l cluster.FormerSource) bool { return !im.HasTopicsOf(l.SourceID) })
 }
 
-// exempt allows revoked items to be copied from a source again. The source lacks them now, so if one appears there later,
-// it is a new grant.
+// exempt allows revoked items to be copied from a source again; see Revocation.Exempt.
 func (d *decider) exempt(items []uint64, sourceID string) {
 	if len(items) == 0 {
 		return
