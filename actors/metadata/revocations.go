@@ -73,30 +73,31 @@ func (d *decider) revoke(removed []removal, copiedFrom string) {
 	migrating := slices.DeleteFunc(d.im.AllLegacies(), func(l cluster.FormerSource) bool {
 		return l.Promoted || d.im.IsStandbyOf(l.SourceID)
 	})
-	revocations := make(cluster.Revocations, len(removed))
-	items := make([]uint64, len(removed))
-	for i, r := range removed {
-		revocations[i] = cluster.Revocation{Item: r.item, AfterPromotion: complete, MidMigration: slices.ContainsFunc(migrating, r.ownedBy)}
-		items[i] = r.item
+	var standbyOf []cluster.FormerSource
+	if copiedFrom == "" {
+		standbyOf = standbyLinks(d.im)
 	}
-	// Exemptions follow in separate records, since Revocations.With counts only a revocation without them as the newest.
-	d.add(record{Revocations: revocations})
-	if copiedFrom != "" {
-		d.exempt(items, copiedFrom)
-		return
-	}
-	for _, l := range standbyLinks(d.im) {
-		d.exempt(ownedItems(removed, l), l.SourceID)
-	}
-}
-
-func ownedItems(removed []removal, l cluster.FormerSource) (items []uint64) {
+	var revocations, exempted cluster.Revocations
 	for _, r := range removed {
-		if r.ownedBy(l) {
-			items = append(items, r.item)
+		revocation := cluster.Revocation{Item: r.item, AfterPromotion: complete, MidMigration: slices.ContainsFunc(migrating, r.ownedBy)}
+		revocations = append(revocations, revocation)
+		if copiedFrom != "" {
+			revocation.Exempt = []string{copiedFrom}
+		}
+		for _, l := range standbyOf {
+			if r.ownedBy(l) {
+				revocation.Exempt = append(revocation.Exempt, l.SourceID)
+			}
+		}
+		if len(revocation.Exempt) > 0 {
+			exempted = append(exempted, revocation)
 		}
 	}
-	return items
+	// Record exemptions separately: Revocations.With moves a repeated revocation to the end only if it has no exemptions.
+	d.add(record{Revocations: revocations})
+	if len(exempted) > 0 {
+		d.add(record{Revocations: exempted})
+	}
 }
 
 // standbyLinks returns the present and former links whose sources share topics with this cluster. It returns none unless
@@ -108,7 +109,8 @@ func standbyLinks(im *cluster.Image) []cluster.FormerSource {
 	return slices.DeleteFunc(im.AllLegacies(), func(l cluster.FormerSource) bool { return !im.HasTopicsOf(l.SourceID) })
 }
 
-// exempt allows revoked items to be copied from a source again; see Revocation.Exempt.
+// exempt allows revoked items to be copied from a source again. The source lacks them now, so if one appears there later,
+// it is a new grant.
 func (d *decider) exempt(items []uint64, sourceID string) {
 	if len(items) == 0 {
 		return

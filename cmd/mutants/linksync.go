@@ -29,7 +29,7 @@ var linkSyncMutants = []mutant{
 	{"SYNC", "a cluster grant that was revoked before an upgrade returns", "actors/link/linksync/cluster_acls.go",
 		" || x.past.echoes.ACL(a) || (administers(a) && p.wasShared(id))", "", linkSyncTests},
 	{"REVOKE", "a link's deletion counts as a revocation", "actors/metadata/revocations.go",
-		"d.exempt(items, copiedFrom)", "", tombstoneTests},
+		"revocation.Exempt = []string{copiedFrom}", "", tombstoneTests},
 	{"REVOKE", "a primary's revocation counts as a standby's edit", "actors/metadata/revocations.go",
 		"!im.IsPureStandby()", "false", tombstoneTests},
 	{"REVOKE", "a revocation between stages is not inherited", "actors/link/linksync/history.go",
