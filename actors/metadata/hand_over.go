@@ -42,8 +42,8 @@ func (d *decider) recordHandOvers() {
 	}
 }
 
-// inDrill reports whether a drill is under way that can be undone. One that had no intact mirror cannot, so it counts as a
-// promotion.
+// inDrill reports whether a reversible drill is under way. A drill without an intact mirror cannot be undone, and counts
+// as a promotion.
 func inDrill(im *cluster.Image, sourceID string) bool {
 	return im.AnyMirror(func(m *cluster.Mirror) bool { return m.Cluster == sourceID && m.Discardable })
 }

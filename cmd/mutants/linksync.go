@@ -1,11 +1,11 @@
 package main
 
 var (
-	tombstoneTests = []string{"-count=1 -run Revocations|Primaries|RestoredRight ./actors/link/simtest"}
-	linkSyncTests  = []string{"-count=1 ./actors/link/linksync/..."}
-	rescueTests    = []string{"-count=1 -run Rescue ./cmd/chronik-server"}
-	tailTests      = []string{"-count=1 -run Tail|PromotionOffset ./cmd/chronik-server/admin"}
-	exportTests    = []string{"-count=1 -run HashesNeed ./actors/inprocess"}
+	linkRevocationTests = []string{"-count=1 -run Revocations|Primaries|RestoredRight ./actors/link/simtest"}
+	linkSyncTests       = []string{"-count=1 ./actors/link/linksync/..."}
+	rescueTests         = []string{"-count=1 -run Rescue ./cmd/chronik-server"}
+	tailTests           = []string{"-count=1 -run Tail|PromotionOffset ./cmd/chronik-server/admin"}
+	exportTests         = []string{"-count=1 -run HashesNeed ./actors/inprocess"}
 )
 
 // linkSyncMutants are faults in the client of cluster links, and in what they copy besides records.
@@ -29,19 +29,19 @@ var linkSyncMutants = []mutant{
 	{"SYNC", "a cluster grant that was revoked before an upgrade returns", "actors/link/linksync/cluster_acls.go",
 		" || x.past.echoes.ACL(a) || (administers(a) && p.wasShared(id))", "", linkSyncTests},
 	{"REVOKE", "a link's deletion counts as a revocation", "actors/metadata/revocations.go",
-		"revocation.Exempt = []string{copiedFrom}", "", tombstoneTests},
+		"revocation.Exempt = []string{copiedFrom}", "", linkRevocationTests},
 	{"REVOKE", "a primary's revocation counts as a standby's edit", "actors/metadata/revocations.go",
-		"!im.IsPureStandby()", "false", tombstoneTests},
+		"!im.IsPureStandby()", "false", linkRevocationTests},
 	{"REVOKE", "a revocation between stages is not inherited", "actors/link/linksync/history.go",
-		"p.kept[item] = true", "", tombstoneTests},
+		"p.kept[item] = true", "", linkRevocationTests},
 	{"REVOKE", "a revocation never ends", "actors/metadata/links.go",
-		"d.exempt(c.Forget, l.SourceID)", "", tombstoneTests},
+		"d.exempt(c.Forget, l.SourceID)", "", linkRevocationTests},
 	{"REVOKE", "a replaced password returns", "actors/link/linksync/users.go",
-		"slices.ContainsFunc(changes, p.restoresPassword)", "false", tombstoneTests},
+		"slices.ContainsFunc(changes, p.restoresPassword)", "false", linkRevocationTests},
 	{"REVOKE", "deleting a topic erases its promotion", "actors/metadata/decide.go",
-		"d.recordHandOvers()", "", tombstoneTests},
+		"d.recordHandOvers()", "", linkRevocationTests},
 	{"REVOKE", "a topic with two primaries is not reported", "actors/link/monitor.go",
-		"f.ofSplitBrain(r)", "", tombstoneTests},
+		"f.ofSplitBrain(r)", "", linkRevocationTests},
 	{"SYNC", "a withheld Deny of an implied operation is not reported", "actors/link/linksync/cluster_acls.go",
 		"grant.Operation.Implies(deny.Operation)", "sameOperation(grant, deny)", linkSyncTests},
 	{"SYNC", "a resource is open between its old and new grants", "actors/link/linksync/access_change.go",

@@ -50,8 +50,8 @@ type history struct {
 	promoted    bool   // ClusterLink.Promoted
 	sourceID    string
 	revocations map[uint64]cluster.Revocation // this cluster's revocations that can apply to the link, by entry
-	// assumeRevoked makes an echo that this cluster lacks count as revoked even without a revocation. There is none if the
-	// item was deleted below feature level 6, or if the revocation has been evicted.
+	// assumeRevoked makes an echo that this cluster lacks count as revoked even if no revocation is recorded. That happens
+	// if the item was deleted below feature level 6, or if its revocation has been evicted.
 	assumeRevoked bool
 	// standby is set if the link has mirrors and is not Promoted, and Image.IsStandbyOf holds for its source.
 	standby bool
