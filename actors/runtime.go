@@ -34,6 +34,9 @@ type Runtime struct {
 	Watch Watch
 	// Threads is GOMAXPROCS. It is 0 in a simulation, which must not depend on the machine.
 	Threads int
+
+	pool *pool
+	warm *warmDispatcher
 }
 
 // Spawner spawns very many actors of one kind with the same Props, which each of them keeps: that saves 250

@@ -44,6 +44,7 @@ type pool struct {
 	threads int // GOMAXPROCS: the CPUs and DiskThreads
 	idle    int
 	running int
+	closed  bool
 	began   time.Time
 	taken   time.Duration // since began: when an actor was last taken off the queue. time.Now would read two clocks
 	rushed  time.Duration // since began: until when workers linger
@@ -77,10 +78,22 @@ func (p *pool) serve() {
 			f()
 			p.mu.Lock()
 		}
+		if p.closed {
+			p.mu.Unlock()
+			return
+		}
 		p.running--
 		p.idle++
 		p.wake.Wait() // whoever wakes this worker adjusts idle and running
 	}
+}
+
+// close makes the workers exit once the queue is empty.
+func (p *pool) close() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.closed = true
+	p.wake.Broadcast()
 }
 
 // take returns the turn of the actor that has waited longest.
@@ -113,6 +126,11 @@ func (p *pool) linger() bool {
 // Schedule implements actor.Dispatcher.
 func (p *pool) Schedule(f func()) {
 	p.mu.Lock()
+	if p.closed {
+		p.mu.Unlock()
+		go f()
+		return
+	}
 	p.work.push(f)
 	if p.idle > 0 && (p.shorthanded() || time.Since(p.began)-p.taken > patience) {
 		p.idle--
@@ -164,12 +182,12 @@ func NewRuntime(set *metrics.Set, log *slog.Logger, fatal func(text string)) *Ru
 	system.ProcessRegistry.Address = fmt.Sprintf("node-%d", systems.Add(1))
 	threads := runtime.GOMAXPROCS(0)
 	shared := newPool(2*threads, threads)
-	dispatchers := [...]actor.Dispatcher{pooled: shared, poolHub: hub{shared}, dedicated: own{},
-		frequent: &warmDispatcher{work: make(chan func())}}
+	warm := newWarmDispatcher()
+	dispatchers := [...]actor.Dispatcher{pooled: shared, poolHub: hub{shared}, dedicated: own{}, frequent: warm}
 	var kinds [kindCount]kindOf
 	var options [kindCount][]actor.PropsOption
 	stop := actor.NewOneForOneStrategy(0, 0, func(any) actor.Directive { return actor.StopDirective })
-	r := &Runtime{System: system, Threads: threads, Props: func(k Kind, produce func() actor.Actor) *actor.Props {
+	r := &Runtime{System: system, Threads: threads, pool: shared, warm: warm, Props: func(k Kind, produce func() actor.Actor) *actor.Props {
 		return actor.PropsFromProducer(produce, options[k]...)
 	}}
 	for i := range kinds {
@@ -191,4 +209,11 @@ func NewRuntime(set *metrics.Set, log *slog.Logger, fatal func(text string)) *Ru
 		options[k] = []actor.PropsOption{actor.WithDispatcher(of.dispatcher), actor.WithSupervisor(stop), actor.WithMailbox(func() actor.Mailbox { return &mailbox{kind: of} })}
 	}
 	return r
+}
+
+// Close ends the worker goroutines of a runtime from NewRuntime, without waiting for them. An actor that gets a message
+// later still runs, on a new goroutine. Call it at most once.
+func (r *Runtime) Close() {
+	r.pool.close()
+	r.warm.close()
 }

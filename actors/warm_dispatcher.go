@@ -6,8 +6,16 @@ import "sync/atomic"
 // log's actors have thousands a second, and a new goroutine would grow its stack for each.
 type warmDispatcher struct {
 	work    chan func()
+	closed  chan struct{}
 	waiting atomic.Int32
 }
+
+func newWarmDispatcher() *warmDispatcher {
+	return &warmDispatcher{work: make(chan func()), closed: make(chan struct{})}
+}
+
+// close makes goroutines exit instead of waiting for reuse.
+func (d *warmDispatcher) close() { close(d.closed) }
 
 // keptGoroutines is enough for the WAL writer and its rounds.
 const keptGoroutines = 4
@@ -25,7 +33,11 @@ func (d *warmDispatcher) serve(f func()) {
 	defer d.waiting.Add(-1)
 	f()
 	for d.waiting.Add(1) <= keptGoroutines {
-		f = <-d.work
+		select {
+		case f = <-d.work:
+		case <-d.closed:
+			return
+		}
 		d.waiting.Add(-1)
 		f()
 	}

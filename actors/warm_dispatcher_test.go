@@ -3,11 +3,12 @@ package actors
 import (
 	"sync"
 	"testing"
+	"testing/synctest"
 )
 
 // TestWarmDispatcherNeverQueues would hang if an activation waited for a blocked one.
 func TestWarmDispatcherNeverQueues(t *testing.T) {
-	s := &warmDispatcher{work: make(chan func())}
+	s := newWarmDispatcher()
 	for range 10 {
 		var started sync.WaitGroup
 		started.Add(3 * keptGoroutines)
@@ -20,4 +21,24 @@ func TestWarmDispatcherNeverQueues(t *testing.T) {
 		started.Wait()
 	}
 	s.work <- func() {} // or if no goroutine were kept
+}
+
+// synctest.Test fails if a goroutine is still blocked at its end.
+func TestClosedDispatchersRunWorkAndKeepNoGoroutine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &Runtime{pool: newPool(2, 1), warm: newWarmDispatcher()}
+		ran := make(chan struct{}, 4)
+		schedule := func() {
+			r.pool.Schedule(func() { ran <- struct{}{} })
+			r.warm.Schedule(func() { ran <- struct{}{} })
+		}
+		schedule()
+		r.Close()
+		synctest.Wait()
+		schedule()
+		synctest.Wait()
+		if len(ran) != cap(ran) {
+			t.Errorf("%d of %d activations ran", len(ran), cap(ran))
+		}
+	})
 }

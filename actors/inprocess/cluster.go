@@ -195,7 +195,6 @@ func (c *Cluster) launch(i int) error {
 		select {} // the state of this node can no longer be trusted
 	}
 	log, m := c.o.Log.With("node", i+1), metrics.NewSet()
-	n.runtime = actors.NewRuntime(m, log, fatal)
 	settings, e := n.settings, netio.NewEnv(log, fatal)
 	e.TokenFiles = netio.TokenFiles(settings.LinkTokenFiles)
 	var err error
@@ -207,8 +206,10 @@ func (c *Cluster) launch(i int) error {
 		return err
 	}
 	e.SignAWS = backend.NewSigner(&settings).Sign
+	n.runtime = actors.NewRuntime(m, log, fatal)
 	o := broker.Options{Settings: &settings, Env: e, Runtime: n.runtime, Metrics: m, Release: version.Number}
 	if err := n.start(o); err != nil {
+		n.runtime.Close()
 		return fmt.Errorf("node %d: %w", i+1, err)
 	}
 	return nil
@@ -277,6 +278,7 @@ func (c *Cluster) StopNode(id int) error {
 	if objects := n.handle.Node.Env.Tables; objects != nil { // it is Objects, if there is one
 		objects.Close()
 	}
+	n.runtime.Close()
 	n.handle, n.http = nil, nil
 	return err
 }
