@@ -35,6 +35,7 @@ type Runtime struct {
 	// Threads is GOMAXPROCS. It is 0 in a simulation, which must not depend on the machine.
 	Threads int
 
+	// The dispatchers are nil in a simulation.
 	pool *pool
 	warm *warmDispatcher
 }

@@ -84,7 +84,7 @@ func (p *pool) serve() {
 		}
 		p.running--
 		p.idle++
-		p.wake.Wait() // whoever wakes this worker adjusts idle and running
+		p.wake.Wait() // Schedule adjusts idle and running when it wakes a worker
 	}
 }
 
@@ -177,7 +177,10 @@ func NewRuntime(set *metrics.Set, log *slog.Logger, fatal func(text string)) *Ru
 	silent := actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
 		return slog.New(slog.NewTextHandler(io.Discard, &slog.HandlerOptions{Level: slog.LevelError + 10}))
 	})
-	system := actor.NewActorSystem(silent)
+	// A message to a stopped actor starts a goroutine that lives for this interval, also after Close. The default of a
+	// second is longer than leak checks wait.
+	throttle := actor.WithDeadLetterThrottleInterval(10 * time.Millisecond)
+	system := actor.NewActorSystem(silent, throttle)
 	shrinkRegistry(system.ProcessRegistry)
 	system.ProcessRegistry.Address = fmt.Sprintf("node-%d", systems.Add(1))
 	threads := runtime.GOMAXPROCS(0)

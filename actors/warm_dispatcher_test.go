@@ -27,11 +27,13 @@ func TestWarmDispatcherNeverQueues(t *testing.T) {
 func TestClosedDispatchersRunWorkAndKeepNoGoroutine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &Runtime{pool: newPool(2, 1), warm: newWarmDispatcher()}
-		ran := make(chan struct{}, 4)
+		ran := make(chan struct{}, 6)
 		schedule := func() {
 			r.pool.Schedule(func() { ran <- struct{}{} })
 			r.warm.Schedule(func() { ran <- struct{}{} })
 		}
+		schedule()
+		synctest.Wait() // so that Close has sleeping workers to wake
 		schedule()
 		r.Close()
 		synctest.Wait()

@@ -6,17 +6,27 @@ import (
 	"strings"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/netio"
 )
 
 // TestStopEndsGoroutines is not parallel, because another test could take the port of the stopped node.
 func TestStopEndsGoroutines(t *testing.T) {
-	// Goroutines inherit profiler labels, which tells this cluster's from those of other tests.
+	suite.Require(t, suite.Integration)
+	// Goroutines inherit profiler labels, so the label identifies this cluster's goroutines.
 	const label = "stopped-cluster"
-	pprof.Do(t.Context(), pprof.Labels("owner", label), func(context.Context) {
-		c := startWith(t, Options{Nodes: 3, HTTP: true, ObjectStore: "file://" + t.TempDir()})
+	labels := pprof.Labels("owner", label)
+	var c *Cluster
+	pprof.Do(t.Context(), labels, func(context.Context) {
+		c = startWith(t, Options{Nodes: 3, HTTP: true, ObjectStore: "file://" + t.TempDir()})
+	})
+	if len(stacksWithLabel(t, label)) == 0 {
+		t.Fatal("the running cluster has no goroutine with the label")
+	}
+	pprof.Do(t.Context(), labels, func(context.Context) {
 		c.Stop()
 
+		// A failed start must not leak goroutines either.
 		l, err := netio.ListenTCP(c.Addrs()[0])
 		if err != nil {
 			t.Fatal(err)
