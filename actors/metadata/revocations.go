@@ -93,7 +93,8 @@ func (d *decider) revoke(removed []removal, copiedFrom string) {
 			exempted = append(exempted, revocation)
 		}
 	}
-	// Record exemptions separately: Revocations.With moves a repeated revocation to the end only if it has no exemptions.
+	// A repeated revocation must count as the newest, so that it is evicted last. Revocations.With moves it to the end only
+	// if it has no exemptions, so those are recorded separately.
 	d.add(record{Revocations: revocations})
 	if len(exempted) > 0 {
 		d.add(record{Revocations: exempted})

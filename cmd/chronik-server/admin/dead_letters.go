@@ -145,7 +145,7 @@ func (svc *DeadLetterService) openQueue(ctx context.Context, group, queue string
 }
 
 // queueNotices says why a reader of a dead-letter topic may miss letters: compaction, a delivery delay or an open transaction.
-// It also warns if the topic does not accept letters, provided that the group's config is readable and names it.
+// It also warns if the topic does not accept letters, provided that the group's config is readable and names the topic.
 func (svc *DeadLetterService) queueNotices(ctx context.Context, group string, queue *logReader) (notices []string) {
 	ctx, cancel := context.WithTimeout(ctx, queue.timeout)
 	defer cancel()
