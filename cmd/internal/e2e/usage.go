@@ -77,6 +77,7 @@ func CPU(t testing.TB, pid int) int64 {
 func Resting(t *testing.T, nodes ...*Node) {
 	t.Helper()
 	for _, n := range nodes {
+		AwaitSeries(t, n, "chronik_replicas_awake ") // a node can print its banner before it has registered its gauges
 		Eventually(t, 60*time.Second, "replicas at rest", func() error {
 			if awake := Metric(t, n, "chronik_replicas_awake"); awake > 0 {
 				return fmt.Errorf("node %d ticks %d replicas", n.ID, awake)
