@@ -118,8 +118,8 @@ type DeadLetterList struct {
 	Notices []string `json:"notices,omitempty"`
 }
 
-// configuredQueue returns the name of a group's dead-letter topic, or "" if it has none.
-func (svc *DeadLetterService) configuredQueue(ctx context.Context, group string) (string, error) {
+// ConfiguredQueue returns the name of a group's dead-letter topic, or "" if it has none.
+func (svc *DeadLetterService) ConfiguredQueue(ctx context.Context, group string) (string, error) {
 	configs, err := svc.client.Configs.OfResource(ctx, GroupConfigs, group)
 	if err != nil {
 		return "", err
@@ -132,7 +132,7 @@ func (svc *DeadLetterService) openQueue(ctx context.Context, group, queue string
 	if queue == "" {
 		step, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		configured, err := svc.configuredQueue(step, group)
+		configured, err := svc.ConfiguredQueue(step, group)
 		if err != nil {
 			return nil, err
 		}
@@ -152,7 +152,7 @@ func (svc *DeadLetterService) queueNotices(ctx context.Context, group string, qu
 	name := queue.topic.Topic
 	configs, _ := svc.client.Configs.OfTopic(ctx, name) // reading letters does not require DescribeConfigs
 	if len(configs) > 0 && !acceptsLetters(ValuesOf(configs)) {
-		configured, err := svc.configuredQueue(ctx, group)
+		configured, err := svc.ConfiguredQueue(ctx, group)
 		if err == nil && configured == name {
 			notices = append(notices, stallWarning(name))
 		}

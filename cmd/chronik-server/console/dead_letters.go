@@ -6,7 +6,6 @@ import (
 	"unicode/utf8"
 
 	"chronik/cmd/chronik-server/admin"
-	"chronik/protocol/config"
 )
 
 const (
@@ -53,11 +52,10 @@ func (c *call) reserveForLetters() error {
 }
 
 func (c *call) listLetters() (out letterList, err error) {
-	configs, err := c.admin.Configs.OfResource(c.ctx, admin.GroupConfigs, c.query("id"))
+	out.Queue, err = c.admin.DeadLetters.ConfiguredQueue(c.ctx, c.query("id"))
 	if err != nil {
 		return out, err
 	}
-	out.Queue = admin.ValuesOf(configs)[config.DeadLetterTopic]
 	found := &admin.DeadLetterList{}
 	if out.Queue != "" {
 		if err := c.reserveForLetters(); err != nil {
