@@ -69,12 +69,10 @@ func (f *flushing) request(ctx actor.Context, v *view, i wal.Index) {
 
 const (
 	// flushBudget is how much committed data all replicas of a node keep in memory before they flush it,
-	// keepBudget how much they keep after that. Each replica gets at least minFlush of the one, and minShare of the
-	// other.
+	// keepBudget how much they keep after that. Each replica gets at least minFlush of the former.
 	flushBudget = 128 << 20
 	minFlush    = 16 << 10
 	keepBudget  = 256 << 20
-	minShare    = 256 << 10
 	// keepServed is how much recently written data a replica keeps at most while another one copies its
 	// segments.
 	keepServed = 16 << 20
@@ -272,16 +270,19 @@ func (r *Replica) compact() {
 	mayLack := func(p raftnode.Peer) bool { return p.ID != r.self() && (!r.g.Quiesced() || r.o.Node.Link(p.ID) == nil) }
 	if slices.ContainsFunc(r.g.Node().Peers(), mayLack) {
 		all := min(keepBudget, r.o.Node.Budget.Kept())
-		limit = min(int64(r.o.KeepBytes), max(minShare, all/max(1, r.o.Node.Replicas.Load())))
+		limit = min(int64(r.o.KeepBytes), all/max(1, r.o.Node.Replicas.Load()))
 	}
 	lately := upTo
 	// A replica that copies segments continues with what was written meanwhile.
 	if r.cleaning.served != nil && r.now.Sub(*r.cleaning.served) < time.Second {
 		lately = r.g.Lately()
 	}
-	for upTo >= r.log.first && (keep < limit || upTo > lately && keep < keepServed) {
+	for ; upTo >= r.log.first; upTo-- {
 		keep += int64(r.log.row(upTo).size) + 64
-		upTo--
+		served := upTo > lately && keep <= keepServed
+		if keep > limit && !served {
+			break
+		}
 	}
 	if upTo >= r.log.first {
 		r.g.Node().Compact(upTo)
