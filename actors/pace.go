@@ -14,8 +14,18 @@ import (
 // Pace records bytes of background work, and returns how long to pause before more of its class. It is safe for
 // concurrent use.
 func (n *Node) Pace(class background.Class, bytes int) time.Duration {
-	return n.Background.Charge(n.Env.Clock.Monotonic(), class, bytes,
+	return n.PaceIO(class, bytes, 0)
+}
+
+// PaceIO is Pace for work that took many small disk requests, such as scattered reads or syncs.
+func (n *Node) PaceIO(class background.Class, bytes, requests int) time.Duration {
+	return n.Background.Charge(n.Env.Clock.Monotonic(), class, max(bytes, requests*background.RequestBytes),
 		background.Conditions{Config: n.Config(), UploadLag: n.Tiered.LagBytes.Load(), Rounds: n.Rounds.Load()})
+}
+
+// ReportTask publishes the progress of long-running work, until Tasks.End. It is safe for concurrent use.
+func (n *Node) ReportTask(kind background.TaskKind, p background.Progress) {
+	n.Tasks.Report(n.Env.Clock.Monotonic(), kind, p)
 }
 
 // Pacer returns Pace for one class.

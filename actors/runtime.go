@@ -105,6 +105,8 @@ type Node struct {
 	Backlog Backlog
 	// Background paces the work that no producer waits for; see Pace.
 	Background background.Scheduler
+	// Tasks is the progress of long-running work; see ReportTask.
+	Tasks background.Tasks
 	// Loads is what the autopilot is told about replicas. It is nil on a standalone node.
 	Loads *replicaload.Changes
 	// Tiered is what the leaders of tiered partitions share.

@@ -28,8 +28,10 @@ const (
 	Level5 FeatureLevel = 5
 	// Level6 records the files that were applied to the cluster, and lets joining and dead nodes follow the others' settings.
 	Level6 FeatureLevel = 6
+	// Level7 lets long-running work store its progress.
+	Level7 FeatureLevel = 7
 	// MaxLevel is the highest level that this program supports. A new cluster starts at it.
-	MaxLevel = Level6
+	MaxLevel = Level7
 )
 
 // FeatureLevel returns the cluster's feature level. It is Level1 on a node that has no cluster yet.

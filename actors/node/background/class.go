@@ -17,6 +17,7 @@ const (
 	Repair                  // of corrupt segments and indexes
 	Compaction              // bytes read and written
 	Scrub
+	Reclaim    // erasing and draining kept files
 	Upload     // reading segments for tiered storage
 	Backup     // reading segments for a restore point
 	Restore    // writing the segments of a restored topic
@@ -85,6 +86,8 @@ func (c Class) policy(in Conditions, logRate int64) policy {
 		return policy{floor: max(minRate, ceiling/16), ceiling: ceiling, vital: true}
 	case Scrub:
 		return policy{floor: max(minRate, in.Config.ScrubRate/16), ceiling: in.Config.ScrubRate, burst: Burst}
+	case Reclaim:
+		return policy{floor: minRate, ceiling: unlimited, burst: Burst, vital: true}
 	case Upload:
 		floor := max(minRate+logRate*5/4, in.UploadLag/uploadSeconds)
 		return policy{floor: floor,

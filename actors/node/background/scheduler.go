@@ -8,6 +8,8 @@ import (
 const (
 	// MinPiece and MaxPiece bound the bytes of a piece, since a commit waits behind them in the device's queue.
 	MinPiece, MaxPiece = 64 << 10, 512 << 10
+	// RequestBytes is the transfer that costs a cloud volume about as much as one request.
+	RequestBytes = 32 << 10
 	// maxFetchPause keeps fetches from timing out, however many share the rate.
 	maxFetchPause = 2 * time.Second
 	// restFactor is the pause that Rest returns under load, as a multiple of the step's duration.
@@ -28,6 +30,7 @@ type Scheduler struct {
 type account struct {
 	Bucket
 	floor       int64
+	need        int64 // see Need
 	activeUntil time.Duration
 	probed      time.Duration // the last probeFrom that it has paused for
 }
@@ -48,6 +51,13 @@ func (s *Scheduler) Committed(now, took time.Duration, bytes int64) {
 	s.probeFrom = now + min(granted, maxFetchPause)
 }
 
+// Need sets the bytes per second that a class needs to keep up with producers, or to meet its deadline.
+func (s *Scheduler) Need(c Class, rate int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.accounts[c].need = rate
+}
+
 // Contended reports whether clients are committing.
 func (s *Scheduler) Contended(now time.Duration) bool {
 	s.mu.Lock()
@@ -62,6 +72,7 @@ func (s *Scheduler) Charge(now time.Duration, c Class, n int, in Conditions) tim
 	defer s.mu.Unlock()
 	f, a := &s.feedback, &s.accounts[c]
 	p := c.policy(in, f.logRate)
+	p.floor = max(p.floor, a.need)
 	rate := s.rate(now, p, in.Rounds)
 	if n > 0 {
 		a.activeUntil, f.workedUntil = now+idleAfter, now+settle
