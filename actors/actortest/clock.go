@@ -19,6 +19,22 @@ func (c clock) Now() time.Time {
 func (c clock) Monotonic() time.Duration { return c.node.world.Now }
 
 func (c clock) After(d time.Duration, f func()) (cancel func()) {
+	w := c.node.world
+	if !w.blockedOnIO() {
+		return c.schedule(d, f)
+	}
+	off := false
+	w.afterIO(func() {
+		c.schedule(d, func() {
+			if !off {
+				f()
+			}
+		})
+	})
+	return func() { off = true }
+}
+
+func (c clock) schedule(d time.Duration, f func()) (cancel func()) {
 	n, incarnation := c.node, c.node.incarnation
 	off := false
 	fire := func() {

@@ -21,6 +21,7 @@ import (
 	"chronik/actors/message"
 	"chronik/protocol/config"
 	"chronik/wal"
+	"chronik/wal/vfs"
 	"chronik/wal/vfs/memfs"
 )
 
@@ -52,6 +53,8 @@ type Node struct {
 	failed      bool
 	hold        hold
 	syncDelay   time.Duration
+	files       *vfs.Faults // Disk, as the running broker sees it
+	device      *vfs.Device // nil without UseVolume
 	jobs        *executor
 	rotten      bool // its segments may be damaged
 	logRotten   bool // its log may be damaged
@@ -132,7 +135,7 @@ func (n *Node) Start() {
 	defer n.caught()
 	source := func() *rand.Rand { return rand.New(rand.NewPCG(n.world.Rand.Uint64(), uint64(n.ID))) }
 	n.Disk.Before = n.beforeDisk
-	e := &env.Env{Clock: clock{n}, Rand: source(), NewRand: source, Network: &network{world: n.world, node: n, net: n.net}, FS: n.Disk,
+	e := &env.Env{Clock: clock{n}, Rand: source(), NewRand: source, Network: &network{world: n.world, node: n, net: n.net}, FS: n.mount(),
 		Log: n.logger(), Buffer: buffer, Fatal: n.fatal, Meanwhile: n.meanwhile, Objects: n.objectClient()}
 	e.Tables, e.Exchange = e.Objects, n.Exchange
 	if n.Boot != nil {

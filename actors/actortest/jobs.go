@@ -56,8 +56,18 @@ func (e *executor) unwound() {
 
 func (e *executor) resume(c *coroutine) {
 	defer e.node.caught()
-	if d, suspended := c.next(); suspended {
-		clock{e.node}.After(d, func() { e.resume(c) })
+	var d time.Duration
+	var suspended bool
+	steps := e.node.world.scripted(func() {
+		d, suspended = c.next()
+		if suspended {
+			clock{e.node}.After(d, func() { e.resume(c) })
+		}
+	})
+	if len(steps) > 0 {
+		e.node.replay(0, steps, func() {})
+	}
+	if suspended {
 		return
 	}
 	e.alive = slices.DeleteFunc(e.alive, func(other *coroutine) bool { return other == c })

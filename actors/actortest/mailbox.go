@@ -21,12 +21,17 @@ type mailbox struct {
 	queued    bool
 	suspended bool
 	delayed   bool // the next message has waited for a slow disk
+	blocked   bool // the last message still waits for the volume
 	invoker   actor.MessageInvoker
 	kind      actors.Kind
 	life      uint64 // the life of the node to which the actor belongs
 }
 
 func (m *mailbox) PostUserMessage(x any) {
+	if w := m.node.world; w.blockedOnIO() {
+		w.afterIO(func() { m.PostUserMessage(x) })
+		return
+	}
 	if w := m.node.world; w.latency != nil {
 		if d := w.latency(actor.UnwrapEnvelopeMessage(x)); d > 0 {
 			w.After(d, func() { m.post(x) })
@@ -52,7 +57,7 @@ func (m *mailbox) RegisterHandlers(i actor.MessageInvoker, _ actor.Dispatcher) {
 func (m *mailbox) ready() bool { return len(m.system) > 0 || len(m.user) > 0 && !m.suspended }
 
 func (m *mailbox) wake() {
-	if !m.queued && m.invoker != nil && m.ready() {
+	if !m.queued && !m.blocked && m.invoker != nil && m.ready() {
 		m.queued = true
 		m.node.world.runnable = append(m.node.world.runnable, m)
 	}
@@ -61,6 +66,9 @@ func (m *mailbox) wake() {
 func (m *mailbox) step() {
 	m.queued = false
 	if !m.node.alive || m.life != m.node.incarnation { // a node may start again in the step in which it crashed
+		return
+	}
+	if m.blocked {
 		return
 	}
 	w := m.node.world
@@ -104,7 +112,14 @@ func (m *mailbox) step() {
 	if w.story != nil {
 		w.telling("node %d  %T", m.node.ID, payload)
 	}
-	m.invoker.InvokeUserMessage(message)
+	steps := w.scripted(func() { m.invoker.InvokeUserMessage(message) })
+	if len(steps) > 0 && m.life == m.node.incarnation {
+		m.blocked = true
+		m.node.replay(0, steps, func() {
+			m.blocked = false
+			m.wake()
+		})
+	}
 	if m.node.failed && m.node.alive {
 		w.Fail("node %d goes on although a sync failed", m.node.ID)
 	}

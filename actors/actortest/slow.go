@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"chronik/actors"
+	"chronik/wal/vfs"
 )
 
 // SlowSyncs makes each operation on the node's write-ahead log take d, until it is called with 0.
@@ -19,6 +20,7 @@ func (n *Node) SlowLinks(d time.Duration) {
 
 func (n *Node) fullSpeed() {
 	n.SlowSyncs(0)
+	n.UseVolume(vfs.Volume{})
 	n.SlowLinks(0)
 }
 
@@ -35,14 +37,18 @@ func (m *mailbox) waitsForDisk() bool {
 	return m.delayed
 }
 
-// slowDown gives a node a slow disk or slow links.
+// slowDown gives a node a slow disk, a saturated volume or slow links.
 func (f *Faults) slowDown(n *Node) {
 	f.Slow++
 	d := f.between(50*time.Millisecond, 500*time.Millisecond)
-	if f.c.Rand.IntN(2) == 0 {
+	switch f.c.Rand.IntN(4) {
+	case 0:
+		f.c.telling("node %d  SLOW VOLUME, %v", n.ID, d/20)
+		n.UseVolume(vfs.Volume{Requests: 300, Bytes: 1 << 20, Latency: d / 20})
+	case 2:
 		f.c.telling("node %d  SLOW DISK, %v", n.ID, d)
 		n.SlowSyncs(d)
-	} else {
+	default:
 		f.c.telling("node %d  SLOW LINKS, %v round trip", n.ID, d)
 		n.SlowLinks(d / 2)
 	}

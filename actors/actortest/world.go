@@ -25,6 +25,7 @@ type World struct {
 	runnable []*mailbox
 	running  *mailbox // the actor whose message is being handled
 	nested   bool     // another actor handles a message in the middle of that
+	script   ioScript // of the running actor or job
 	timers   timerHeap
 	sequence uint64
 	moved    int // the step in which time last passed, or after which RunFor had nothing left to do

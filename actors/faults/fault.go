@@ -2,6 +2,7 @@ package faults
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
+	"chronik/wal/vfs"
 )
 
 // The kinds of faults.
@@ -22,17 +24,20 @@ const (
 	DelayLink    = "delay-link"    // such frames are delayed
 	FailSync     = "fail-fsync"    // the next fsync is an error: the process ends
 	SlowSync     = "slow-fsync"    // every fsync takes longer
+	SlowVolume   = "slow-volume"   // reads and writes share the limits of a cloud volume
 	FillDisk     = "fill-disk"     // the disk has no free space
 )
 
 // Kinds lists all kinds, in the order of the help.
-var Kinds = []string{PauseReplica, DropLink, DelayLink, FailSync, SlowSync, FillDisk}
+var Kinds = []string{PauseReplica, DropLink, DelayLink, FailSync, SlowSync, FillDisk, SlowVolume}
 
 // Limits of a request.
 const (
 	MaxBody  = 4 << 10
 	MaxFor   = time.Hour
 	MaxDelay = 30 * time.Second
+	// minRequests and minBytes keep the queue of a slow volume from outlasting the fault by much.
+	minRequests, minBytes = 10, 1_000_000
 	// maxFaults is how many faults may be active at a time.
 	maxFaults = 16
 )
@@ -58,9 +63,15 @@ func Parse(body []byte) (message.Fault, error) {
 }
 
 // Check returns what is wrong with a fault, apart from what depends on the node. It also sets the default
-// direction.
+// direction, and the default limits of a volume.
 func Check(f *message.Fault) error {
-	link, delay := f.Kind == DropLink || f.Kind == DelayLink, f.Kind == DelayLink || f.Kind == SlowSync
+	volume := f.Kind == SlowVolume
+	if volume {
+		f.Requests = cmp.Or(f.Requests, vfs.GP3.Requests)
+		f.Bytes = cmp.Or(f.Bytes, vfs.GP3.Bytes)
+		f.Delay = cmp.Or(f.Delay, message.Span(vfs.GP3.Latency))
+	}
+	link, delay := f.Kind == DropLink || f.Kind == DelayLink, f.Kind == DelayLink || f.Kind == SlowSync || volume
 	switch {
 	case !slices.Contains(Kinds, f.Kind):
 		return fmt.Errorf("unknown fault kind %q; available: %s", f.Kind, strings.Join(Kinds, ", "))
@@ -75,7 +86,11 @@ func Check(f *message.Fault) error {
 	case !slices.Contains([]string{"", "to", "from", "both"}, f.Direction):
 		return fmt.Errorf("invalid direction %q; use to, from or both", f.Direction)
 	case (f.Delay != 0) != delay:
-		return onlyOf("delay", "a duration", f.Kind, DelayLink, SlowSync)
+		return onlyOf("delay", "a duration", f.Kind, DelayLink, SlowSync, SlowVolume)
+	case !volume && (f.Requests != 0 || f.Bytes != 0):
+		return onlyOf("requests or bytes", "a rate", f.Kind, SlowVolume)
+	case volume && (f.Requests < minRequests || f.Bytes < minBytes):
+		return fmt.Errorf("a volume needs at least %d requests and %d bytes per second", minRequests, minBytes)
 	case f.Delay < 0 || f.Delay > message.Span(MaxDelay):
 		return fmt.Errorf("delay must be positive and at most %v", MaxDelay)
 	case f.Partition != "":

@@ -156,6 +156,8 @@ func (k *Keeper) begin(ctx actor.Context, f *inForce) (why string, unknown bool)
 		f.end = k.disk(vfs.Fault{Op: vfs.OpSync, Err: syscall.EIO})
 	case SlowSync:
 		f.end = k.disk(vfs.Fault{Op: vfs.OpSync, Delay: time.Duration(f.Delay)})
+	case SlowVolume:
+		f.end = k.volume(vfs.Volume{Requests: f.Requests, Bytes: f.Bytes, Latency: time.Duration(f.Delay)})
 	case FillDisk:
 		// The log's files are allocated already, and can be written up to their reserve. Everything else
 		// needs space.
@@ -187,6 +189,12 @@ func (k *Keeper) disk(rules ...vfs.Fault) (end func(actor.Context)) {
 			remove()
 		}
 	}
+}
+
+func (k *Keeper) volume(limits vfs.Volume) (end func(actor.Context)) {
+	disk, clock := k.in.Disk, k.node.Env.Clock
+	disk.UseDevice(vfs.NewDevice(limits, func(step vfs.Step) { disk.Sleep(step(clock.Monotonic())) }))
+	return func(actor.Context) { disk.UseDevice(nil) }
 }
 
 // pause suspends the mailbox of a replica: the actor exists, but does nothing.
@@ -268,6 +276,9 @@ func describe(f *message.Fault) string {
 	}
 	if f.Delay > 0 {
 		s += " by " + f.Delay.String()
+	}
+	if f.Kind == SlowVolume {
+		s += fmt.Sprintf(", %d requests and %d bytes per second", f.Requests, f.Bytes)
 	}
 	return s
 }

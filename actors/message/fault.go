@@ -14,6 +14,8 @@ type Fault struct {
 	Node      *kafka.NodeID `json:"node,omitempty"`      // at the other end of the link
 	Direction string        `json:"direction,omitempty"` // seen from this node: to, from, both
 	Delay     Span          `json:"delay,omitempty"`
+	Requests  int64         `json:"requests,omitempty"` // per second
+	Bytes     int64         `json:"bytes,omitempty"`    // per second
 	For       Span          `json:"for"`
 	Began     time.Time     `json:"began"`
 	Ends      time.Time     `json:"ends"`

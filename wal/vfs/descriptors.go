@@ -35,7 +35,7 @@ func (OS) spareDescriptors() int {
 
 // SegmentDescriptors returns how many descriptors the segments that are appended to may use together.
 func SegmentDescriptors(fsys FS) int {
-	if l, ok := fsys.(limited); ok {
+	if l, ok := unwrap(fsys).(limited); ok {
 		return max(l.spareDescriptors()-fixedDescriptors, 0)
 	}
 	return math.MaxInt32

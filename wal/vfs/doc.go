@@ -22,5 +22,6 @@
 //	mapping*.go  mapped files, and whether their pages are still in use
 //	memfs/       the simulated disk and its crashes
 //	faults.go    errors, full and slow disks
+//	volume*.go   the model of a cloud volume, for drills and the simulation
 //	readonly.go  read-only access
 package vfs

@@ -4,6 +4,7 @@ import (
 	"io"
 	"path"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -47,6 +48,8 @@ type Faults struct {
 	// Sleep is called for a Fault's Delay; without it, delays are skipped. Set it before use.
 	Sleep func(time.Duration)
 
+	device atomic.Pointer[Device]
+
 	mu    sync.Mutex
 	rules []*rule
 	seen  [opCount]int
@@ -59,6 +62,14 @@ type rule struct {
 
 // NewFaults wraps a file system. Without rules it changes nothing.
 func NewFaults(inner FS) *Faults { return &Faults{FS: inner} }
+
+// unwrap returns the file system below any Faults.
+func unwrap(fsys FS) FS {
+	if f, ok := fsys.(*Faults); ok {
+		return f.FS
+	}
+	return fsys
+}
 
 // Add adds a rule. If several match an operation, the first one counts. remove removes the rule, and may be
 // called twice.
@@ -131,7 +142,7 @@ func (f *Faults) wrap(name string) func(File, error) (File, error) {
 		if err != nil {
 			return nil, err
 		}
-		return &faultyFile{inner, f, name}, nil
+		return &faultyFile{File: inner, fs: f, name: name}, nil
 	}
 }
 
@@ -172,6 +183,9 @@ func (f *Faults) SyncDir(dir string) error {
 	if x := f.hit(OpSyncDir, dir); x.Err != nil {
 		return x.Err
 	}
+	if d := f.device.Load(); d != nil {
+		d.writeThrough(modelPage)
+	}
 	return f.FS.SyncDir(dir)
 }
 
@@ -192,20 +206,25 @@ func (f *Faults) direct(x File, name string, align int64) File {
 	if !ok {
 		return x
 	}
-	return &faultyFile{Direct(f.FS, y.File, name, align), f, name}
+	return &faultyFile{File: Direct(f.FS, y.File, name, align), fs: f, name: name, state: fileState{direct: true}}
 }
 
 type faultyFile struct {
 	File
-	fs   *Faults
-	name string
+	fs    *Faults
+	name  string
+	state fileState
 }
 
 func (f *faultyFile) ReadAt(p []byte, off int64) (int, error) {
 	if x := f.fs.hit(OpRead, f.name); x.Err != nil {
 		return 0, x.Err
 	}
-	return f.File.ReadAt(p, off)
+	n, err := f.File.ReadAt(p, off)
+	if m, ok := modelled(f); ok {
+		m.chargeRead(off, int64(n))
+	}
+	return n, err
 }
 
 func (f *faultyFile) WriteAt(p []byte, off int64) (int, error) {
@@ -213,12 +232,18 @@ func (f *faultyFile) WriteAt(p []byte, off int64) (int, error) {
 		n, _ := f.File.WriteAt(p[:min(x.Short, len(p))], off)
 		return n, x.Err
 	}
+	if m, ok := modelled(f); ok {
+		m.chargeBuffered(off, int64(len(p)))
+	}
 	return f.File.WriteAt(p, off)
 }
 
 func (f *faultyFile) WriteV(parts [][]byte, off int64) error {
 	x := f.fs.hit(OpWrite, f.name)
 	if x.Err == nil {
+		if m, ok := modelled(f); ok {
+			m.chargeWriteV(parts, off)
+		}
 		return f.File.WriteV(parts, off)
 	}
 	for _, p := range parts {
@@ -236,6 +261,9 @@ func (f *faultyFile) Allocate(size int64) error {
 	if x := f.fs.hit(OpAllocate, f.name); x.Err != nil {
 		return x.Err
 	}
+	if m, ok := modelled(f); ok {
+		m.device.writeThrough(size)
+	}
 	return f.File.Allocate(size)
 }
 
@@ -250,6 +278,9 @@ func (f *faultyFile) Sync() error {
 	if x := f.fs.hit(OpSync, f.name); x.Err != nil {
 		return x.Err
 	}
+	if m, ok := modelled(f); ok {
+		m.device.await(m.writeBack(1))
+	}
 	return f.File.Sync()
 }
 
@@ -257,5 +288,15 @@ func (f *faultyFile) Datasync() error {
 	if x := f.fs.hit(OpSync, f.name); x.Err != nil {
 		return x.Err
 	}
+	if m, ok := modelled(f); ok {
+		m.device.await(m.writeBack(0))
+	}
 	return f.File.Datasync()
+}
+
+func (f *faultyFile) Close() error {
+	if m, ok := modelled(f); ok {
+		m.writeBack(0)
+	}
+	return f.File.Close()
 }

@@ -4,6 +4,10 @@ import "syscall"
 
 // Erase makes a part of a file read as zeros, and frees its blocks if the file system can.
 func Erase(f File, offset, length int64) error {
+	if m, ok := modelled(f); ok {
+		m.state.dirtyExtents.Add(1) // a hole changes only metadata
+		f = m.File
+	}
 	if o := underlying(f); o != nil && punchHole(o.f, offset, length) == nil {
 		return nil
 	}

@@ -52,6 +52,9 @@ func Map(f File, unmapped func()) (*Mapping, error) {
 // Mappable reports whether the page cache has all of the chunks that a part of a file touches. Only then is a mapping
 // cheaper than a copy.
 func Mappable(f File, offset, length int64) bool {
+	if _, ok := modelled(f); ok { // page faults would bypass the Device
+		return false
+	}
 	if x, ok := f.(*faultyFile); ok && x.fs.hit(OpRead, x.name).Err != nil {
 		return false
 	}

@@ -18,8 +18,14 @@ type PageCache interface {
 	Evict(offset, length int64)
 }
 
-// supports returns an optional interface of a file, or of the one that Faults wraps.
+// supports returns an optional interface of a file, or of the one that Faults wraps. A Device has its own page
+// cache.
 func supports[T any](f File) (T, bool) {
+	if m, ok := modelled(f); ok {
+		if c, ok := File(m).(T); ok {
+			return c, true
+		}
+	}
 	if x, ok := f.(*faultyFile); ok {
 		f = x.File
 	}

@@ -40,9 +40,9 @@ func WriteAll(fsys FS, n int, together bool, write func(i int) error) error {
 }
 
 func each(fsys FS, n, atOnce int, do func(i int) error) error {
-	if _, ok := fsys.(parallel); !ok || min(n, atOnce) < 2 {
-		for i := range n {
-			if err := do(i); err != nil {
+	if _, ok := unwrap(fsys).(parallel); !ok || min(n, atOnce) < 2 {
+		for i := 0; i < n; i += atOnce {
+			if err := inSequence(fsys, i, min(i+atOnce, n), do); err != nil {
 				return err
 			}
 		}
@@ -61,6 +61,22 @@ func each(fsys FS, n, atOnce int, do func(i int) error) error {
 	wg.Wait()
 	for _, err := range errs {
 		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// inSequence makes some calls one after the other. A simulated Device takes them as concurrent.
+func inSequence(fsys FS, from, to int, do func(i int) error) error {
+	if f, ok := fsys.(*Faults); ok && to-from > 1 {
+		if d := f.device.Load(); d != nil {
+			end := d.overlap()
+			defer end()
+		}
+	}
+	for i := from; i < to; i++ {
+		if err := do(i); err != nil {
 			return err
 		}
 	}

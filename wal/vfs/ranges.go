@@ -22,6 +22,9 @@ var gaps = sync.Pool{New: func() any { return new([maxGap]byte) }}
 // ReadRanges reads parts of a file, which are in ascending order. It returns how many of them it has read
 // completely, and the error of the next one.
 func ReadRanges(f File, ranges []Range) (int, error) {
+	if m, ok := modelled(f); ok {
+		m.chargeRanges(ranges)
+	}
 	o := underlying(f)
 	parts := make([][]byte, 0, 32)
 	gap := gaps.Get().(*[maxGap]byte)

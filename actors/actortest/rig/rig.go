@@ -178,7 +178,7 @@ func (r *Rig) nodes() []*cluster.Node {
 // boot starts the node's actors.
 func (m *Machine) boot(e *env.Env, rt *actors.Runtime) error {
 	o := m.rig.o
-	log, recovery, err := wal.Open(m.Disk, path.Join(DataDir, "wal"), o.WAL)
+	log, recovery, err := wal.Open(e.FS, path.Join(DataDir, "wal"), o.WAL)
 	if err != nil {
 		return err
 	}
@@ -186,7 +186,7 @@ func (m *Machine) boot(e *env.Env, rt *actors.Runtime) error {
 	if m.rig.o.Nodes == 1 {
 		openSegments = segment.OpenSegments
 	}
-	segments, err := openSegments(m.Disk, path.Join(DataDir, "segments"), log.Sharing())
+	segments, err := openSegments(e.FS, path.Join(DataDir, "segments"), log.Sharing())
 	if err != nil {
 		return err
 	}

@@ -36,6 +36,8 @@ func Fault() command.Command {
 					command.Int("node", "N", "id of the peer node"),
 					command.String("direction", "to|from|both", "which traffic is affected (default: both)"),
 					command.Duration("delay", 0, "added delay, at most 30s"),
+					command.Int("requests", "N", "requests per second of a slow volume"),
+					command.Int("bytes", "N", "bytes per second of a slow volume"),
 				},
 			},
 			{
@@ -58,11 +60,14 @@ const faultKinds = `Fault kinds
                                       delay traffic to node N, from it, or both (default)
   fail-fsync                          fail the next fsync, which makes the process exit
   slow-fsync --delay DURATION         delay every fsync
-  fill-disk                           simulate a full disk`
+  fill-disk                           simulate a full disk
+  slow-volume [--requests N] [--bytes N] [--delay DURATION]
+                                      queue reads and writes as a cloud volume does
+                                      (default: 3000 requests, 125000000 bytes, 1ms)`
 
 func addFault(r *command.Run) error {
 	f := message.Fault{Kind: r.CLI.Args().First(), Partition: r.CLI.String("partition"), Direction: r.CLI.String("direction"), Delay: message.Span(r.CLI.Duration("delay")),
-		For: message.Span(r.CLI.Duration("for"))}
+		For: message.Span(r.CLI.Duration("for")), Requests: int64(r.CLI.Int("requests")), Bytes: int64(r.CLI.Int("bytes"))}
 	if r.CLI.IsSet("node") {
 		n := kafka.NodeID(r.CLI.Int("node"))
 		f.Node = &n
@@ -83,6 +88,9 @@ func addFault(r *command.Run) error {
 	}
 	if f.Delay != 0 {
 		body["delay"] = f.Delay
+	}
+	if f.Kind == faults.SlowVolume {
+		body["requests"], body["bytes"] = f.Requests, f.Bytes
 	}
 	b, err := json.Marshal(body)
 	if err != nil {
@@ -165,6 +173,8 @@ func faultTable(s *term.Sheet, list *faults.List) {
 		switch {
 		case f.Partition != "":
 			of = f.Partition + " on " + of
+		case f.Kind == faults.SlowVolume:
+			of += fmt.Sprintf(" (%d requests/s, %d bytes/s)", f.Requests, f.Bytes)
 		case f.Node != nil:
 			way := map[string]string{"to": "node %d to node %d", "from": "node %[2]d to node %[1]d", "both": "node %d and node %d"}[f.Direction]
 			of = fmt.Sprintf(way, list.Node, *f.Node)
