@@ -66,7 +66,9 @@ func newPlay(t *testing.T) (*play, *segment.Segments) {
 		t.Fatal(err)
 	}
 	p := &play{Stage: stage.New(t, 2), now: time.Hour}
-	p.Node.Metrics, p.Node.Config = metrics.NewSet(), config.Default
+	cfg := *config.Default()
+	cfg.CleanerRate = 32 << 20
+	p.Node.Metrics, p.Node.Config = metrics.NewSet(), func() *config.Broker { return &cfg }
 	p.Node.Env.Clock, p.Node.Env.FS, p.Node.Env.Fatal = p, disk, func(text string) { t.Fatal(text) }
 	return p, segments
 }

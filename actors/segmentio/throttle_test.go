@@ -54,6 +54,7 @@ func TestRatesAreRaised(t *testing.T) {
 	p, _ := newPlay(t)
 	cfg := *config.Default()
 	cfg.CleanerRate, cfg.ScrubRate = 1, 1
+	cfg.ScrubRateSet = true
 	p.Node.Config = func() *config.Broker { return &cfg }
 	c := NewCleaner(p.Node, stoppedReader(t, p.Node.Env.FS))().(*Cleaner)
 	s := NewScrubber(p.Node, stoppedReader(t, p.Node.Env.FS))().(*Scrubber)

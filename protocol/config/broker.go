@@ -94,7 +94,7 @@ var generalRows = []row{
 	{name: "log.cleaner.io.max.bytes.per.second", typ: TypeDouble, def: unlimitedRate, check: positive, update: clusterWide,
 		scope:  perNode,
 		broker: func(b *Broker, v value) { b.CleanerRate = v.real },
-		doc:    "Maximum I/O rate of compaction on a node; 32 MiB/s if unset. While commits are slow, compaction backs off to a sixteenth of it, but not below 4 MiB/s."},
+		doc:    "Maximum I/O rate of compaction on a node. Below it, compaction yields to producers."},
 	{name: "log.cleaner.max.compaction.lag.ms", scope: highest, typ: TypeLong, def: neverText, means: "max.compaction.lag.ms", update: clusterWide},
 	{name: "log.cleaner.min.cleanable.ratio", scope: highest, typ: TypeDouble, def: "0.5", means: "min.cleanable.dirty.ratio", update: clusterWide},
 	{name: "log.cleaner.min.compaction.lag.ms", scope: longestRetention, typ: TypeLong, def: "0", means: "min.compaction.lag.ms", update: clusterWide},
@@ -126,9 +126,9 @@ var generalRows = []row{
 	{name: "log.scrub.interval.ms", typ: TypeLong, def: "86400000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.ScrubInterval }, ms), update: clusterWide,
 		scope: perNode,
 		doc:   "Interval at which a node verifies its segments and compares them with the other replicas; the first pass starts within five minutes."},
-	{name: "log.scrub.max.bytes.per.second", typ: TypeLong, def: "8388608", check: atLeast(1), broker: func(b *Broker, v value) { b.ScrubRate = v.num }, update: clusterWide,
+	{name: "log.scrub.max.bytes.per.second", typ: TypeLong, def: "8388608", check: atLeast(1), broker: func(b *Broker, v value) { b.ScrubRate, b.ScrubRateSet = v.num, v.set }, update: clusterWide,
 		scope: perNode,
-		doc:   "Bytes per second that a node reads to verify its segments."},
+		doc:   "Bytes per second that a node reads to verify its segments. If unset, a node with much data exceeds the default."},
 	{name: "log.segment.bytes", scope: highest, typ: TypeInt, def: "1073741824", means: "segment.bytes", update: clusterWide},
 	{name: "log.segment.delete.delay.ms", typ: TypeLong, def: "60000", means: "file.delete.delay.ms", update: clusterWide},
 	{name: "max.connections", typ: TypeInt, def: "2147483647", check: atLeast(0), broker: func(b *Broker, v value) { b.MaxConnections = int(v.num) }, update: clusterWide,
@@ -176,6 +176,10 @@ var generalRows = []row{
 		broker: func(b *Broker, v value) { b.QueuedRequestBytes = max(v.num, 0) },
 		doc: "Memory for requests that are being read or handled; beyond it, connections are not read. " +
 			"-1: an eighth of node.memory.bytes."},
+	{name: "replica.copy.max.bytes.per.second", typ: TypeLong, def: neverText, check: atLeast(1 << 20), update: clusterWide, own: true,
+		scope:  perNode,
+		broker: func(b *Broker, v value) { b.CopyRate = v.num },
+		doc:    "Maximum rate at which a node copies replicas from peers, and again to them. Below it, copies yield to producers. A reassignment's throttle replaces it."},
 	{name: "replica.lag.time.max.ms", typ: TypeLong, def: "30000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.ReplicaLagMax }, ms),
 		scope: compared,
 		doc:   "A replica that has not caught up with the leader for this long no longer counts as in sync. Metadata omits it after 5 seconds of lag."},
@@ -389,7 +393,7 @@ func AgreedBroker(static *Settings, clusterDefault, own, agreed map[string]strin
 		if r.broker == nil {
 			continue
 		}
-		text, _ := b.from.resolve(r.name)
+		text, source := b.from.resolve(r.name)
 		if text == nil {
 			continue
 		}
@@ -400,6 +404,7 @@ func AgreedBroker(static *Settings, clusterDefault, own, agreed map[string]strin
 				continue
 			}
 		}
+		v.set = source != SourceDefault
 		r.broker(b, v)
 	}
 	for i := range topicRows {

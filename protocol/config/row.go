@@ -48,6 +48,7 @@ type value struct {
 	num  int64  // BOOLEAN 0 or 1, INT, SHORT, LONG
 	real float64
 	list []string
+	set  bool // a broker config that does not come from its default
 }
 
 // row is one of Kafka's configs. It is in one of three classes: honoured (topic, broker, means or atStart is

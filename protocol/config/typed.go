@@ -97,6 +97,8 @@ type Broker struct {
 	MaxFetchSessions          int
 	RetentionCheck            time.Duration // how often leaders look for segments to delete
 	ScrubRate                 int64         // bytes per second to verify
+	ScrubRateSet              bool          // an operator has set ScrubRate
+	CopyRate                  int64         // bytes per second of replica copies, in each direction
 	ScrubInterval             time.Duration // from the start of one pass to the start of the next
 	CleanerEnabled            bool
 	CleanerBackoff            time.Duration // between a replica's checks for something to compact

@@ -39,15 +39,10 @@ const (
 	minRate = 4 << 20
 	// bulkRate is the floor of work that somebody waits for.
 	bulkRate = 32 << 20
-	// copyRate moves a terabyte in five hours.
-	copyRate = 64 << 20
 	// remoteRate is the floor of responses with tiered data, which need about a third of a core for it.
 	remoteRate = 288 << 20
-	// cleanRate applies unless log.cleaner.io.max.bytes.per.second is set.
-	cleanRate = 32 << 20
-	// Uploads run at up to uploadRate, or fast enough to gain on producers and to finish the backlog within
-	// uploadSeconds.
-	uploadRate, uploadSeconds = 64 << 20, 30
+	// uploadSeconds is the time in which uploads aim to clear their backlog.
+	uploadSeconds = 30
 )
 
 // Burst is how many bytes may be copied without a pause after an idle period, so that many small logs are done quickly.
@@ -60,6 +55,8 @@ type Conditions struct {
 	UploadLag int64
 	// Rounds is actors.Node.Rounds. It is odd during a WAL round, so an odd value that does not change indicates a stall.
 	Rounds uint64
+	// Backlogged is true while producers wait for the segment writer.
+	Backlogged bool
 }
 
 // policy holds a class's rate limits. A vital class restores redundancy or frees space.
@@ -68,44 +65,48 @@ type policy struct {
 	burst          int   // applies only while no client commits
 	vital          bool
 	fetch          bool // a request waits during the pause
+	firm           bool // keeps its floor while the disk is saturated
 	diskless       bool // uses the shared CPU rate; its floor does not raise the rate of vital classes
 }
 
-// policy returns the bounds of a class. Work that has to keep up with producers has a floor above logRate.
-func (c Class) policy(in Conditions, logRate int64) policy {
+// policy returns the bounds of a class, given the rate that its owner needs. Work that has to keep up with producers has
+// a floor above logRate. Only settings are ceilings.
+func (c Class) policy(in Conditions, logRate, need int64) policy {
 	switch c {
 	case CopyIn, CopyOut: // leaders exempt what producers add during a copy
-		return policy{floor: minRate, ceiling: copyRate, burst: Burst, vital: true}
+		return policy{floor: bulkRate, ceiling: in.Config.CopyRate, burst: Burst, vital: true}
 	case Repair:
-		return policy{floor: copyRate, ceiling: copyRate, burst: Burst}
+		return policy{floor: 2 * bulkRate, ceiling: unlimited, burst: Burst}
 	case Compaction:
-		ceiling := int64(cleanRate)
 		if set := in.Config.CleanerRate; set >= 1 && set < unlimited {
-			ceiling = int64(set)
+			return policy{floor: max(minRate, int64(set)/16), ceiling: int64(set), vital: true}
 		}
-		return policy{floor: max(minRate, ceiling/16), ceiling: ceiling, vital: true}
+		return policy{floor: minRate, ceiling: unlimited, vital: true}
 	case Scrub:
-		return policy{floor: max(minRate, in.Config.ScrubRate/16), ceiling: in.Config.ScrubRate, burst: Burst}
+		ceiling := in.Config.ScrubRate
+		if !in.Config.ScrubRateSet {
+			ceiling = max(ceiling, need)
+		}
+		return policy{floor: max(minRate, ceiling/16), ceiling: ceiling, burst: Burst}
 	case Reclaim:
 		return policy{floor: minRate, ceiling: unlimited, burst: Burst, vital: true}
 	case Upload:
 		floor := max(minRate+logRate*5/4, in.UploadLag/uploadSeconds)
-		return policy{floor: floor,
-			ceiling: min(max(uploadRate, floor), in.Config.Tiering.CopyRate), burst: 1 << 20, vital: true}
+		return policy{floor: floor, ceiling: in.Config.Tiering.CopyRate, burst: 1 << 20, vital: true}
 	case Backup, Restore, Download:
 		return policy{floor: bulkRate + 2*logRate, ceiling: unlimited}
-	case Send: // a record may be both uploaded and backed up
-		return policy{floor: bulkRate + 4*logRate + 2*in.UploadLag/uploadSeconds, ceiling: unlimited}
+	case Send: // a record may be both uploaded and backed up; reading it has been paced already
+		return policy{floor: bulkRate + 4*logRate + 2*in.UploadLag/uploadSeconds, ceiling: unlimited, firm: true}
 	case ReadBack:
-		return policy{floor: bulkRate + 2*logRate + in.UploadLag/uploadSeconds, ceiling: unlimited}
+		return policy{floor: bulkRate + 2*logRate + in.UploadLag/uploadSeconds, ceiling: unlimited, firm: true}
 	case ZeroFill, Table:
 		return policy{floor: minRate + 2*logRate, ceiling: unlimited}
 	case ColdRead:
 		return policy{floor: bulkRate + 4*logRate, ceiling: unlimited, fetch: true}
 	case RemoteRead:
-		return policy{floor: 2*bulkRate + 4*logRate, ceiling: unlimited, fetch: true, diskless: true}
+		return policy{floor: 2*bulkRate + 4*logRate, ceiling: unlimited, fetch: true, firm: true, diskless: true}
 	case RemoteSend:
-		return policy{floor: remoteRate + 4*logRate, ceiling: unlimited, fetch: true, diskless: true}
+		return policy{floor: remoteRate + 4*logRate, ceiling: unlimited, fetch: true, firm: true, diskless: true}
 	}
 	panic("BUG: unknown class of background work")
 }

@@ -18,6 +18,8 @@ const (
 	diskMargin, cpuMargin = time.Millisecond, 5 * time.Millisecond
 	// unknownBaseline is assumed until there were commits without background work.
 	unknownBaseline = 5 * time.Millisecond
+	// quietPeriods is how many periods make up the baseline.
+	quietPeriods = 9
 	// settle is how long after a piece a commit may still be delayed by it.
 	settle = 100 * time.Millisecond
 	// All work pauses for probeFor to measure the baseline: every probeEvery while commits are slow, and otherwise
@@ -34,7 +36,14 @@ const (
 type commits struct {
 	from, to, slowest time.Duration
 	bytes             int64
+	count             int
+	sum               time.Duration
+	backlogged        bool  // producers have waited for the segment writer
+	work              int64 // bytes of background work on the disk
 }
+
+func (p commits) max() time.Duration  { return p.slowest }
+func (p commits) mean() time.Duration { return p.sum / time.Duration(p.count) }
 
 // sharedRate is the rate of each class that competes with commits for one resource.
 type sharedRate struct {
@@ -57,9 +66,10 @@ func (r *sharedRate) adjust(now, length time.Duration, slow bool) {
 // feedback derives the shared rates from the latency of commits. Times are monotonic.
 type feedback struct {
 	disk, cpu sharedRate
+	limit     diskLimit
 	logRate   int64 // a moving average over about a second
 	open      commits
-	quiet     []time.Duration // the slowest commits of the last periods without background work
+	quiet     []commits // the last periods without background work
 
 	busyUntil   time.Duration // until then, clients count as committing
 	workedUntil time.Duration // until then, background work may delay commits
@@ -74,22 +84,30 @@ func (f *feedback) shared(p policy) *sharedRate {
 	return &f.disk
 }
 
-func (f *feedback) baseline() time.Duration {
+// baseline returns the median of a statistic over the periods without background work.
+func (f *feedback) baseline(of func(commits) time.Duration) time.Duration {
 	if len(f.quiet) == 0 {
 		return unknownBaseline
 	}
-	return slices.Sorted(slices.Values(f.quiet))[len(f.quiet)/2]
+	all := make([]time.Duration, 0, quietPeriods)
+	for _, p := range f.quiet {
+		all = append(all, of(p))
+	}
+	slices.Sort(all)
+	return all[len(all)/2]
 }
 
 // committed records a commit, and reports whether it is time to measure the baseline.
 func (f *feedback) committed(now, took time.Duration, bytes int64) (probe bool) {
 	p := &f.open
 	if p.slowest == 0 || now-took-p.to > sparse {
-		*p = commits{from: now - took}
+		*p = commits{from: now - took, backlogged: p.backlogged, work: p.work}
 	}
 	p.to = now
 	p.slowest = max(p.slowest, took, 1)
 	p.bytes += bytes
+	p.count++
+	p.sum += took
 	if now-p.from < period {
 		return false
 	}
@@ -107,17 +125,21 @@ func (f *feedback) decide(p commits) (probe bool) {
 	if f.disk.rate == 0 || p.from >= f.busyUntil || now-f.workedUntil > probeEvery {
 		f.disk.rate, f.cpu.rate = startRate, startRate
 	}
+	f.limit.measure(length, p.work)
 	every := probeAtLeast
 	if p.from >= f.workedUntil {
-		if len(f.quiet) == 9 {
+		if len(f.quiet) == quietPeriods {
 			f.quiet = slices.Delete(f.quiet, 0, 1)
 		}
-		f.quiet, f.probed = append(f.quiet, p.slowest), now
+		f.quiet, f.probed = append(f.quiet, p), now
 	} else {
-		excess := p.slowest - slowTimes*f.baseline()
+		excess := p.slowest - slowTimes*f.baseline(commits.max)
 		f.disk.adjust(now, length, excess > diskMargin)
 		f.cpu.adjust(now, length, excess > cpuMargin)
-		if excess > diskMargin {
+		usual := f.baseline(commits.mean)
+		queued := p.mean()-usual > max(queueMargin, usual/4)
+		f.limit.adjust(now, length, queued || p.backlogged)
+		if excess > diskMargin || queued {
 			every = probeEvery
 		}
 	}

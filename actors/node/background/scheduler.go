@@ -65,19 +65,40 @@ func (s *Scheduler) Contended(now time.Duration) bool {
 	return now < s.feedback.busyUntil
 }
 
+// Saturated reports whether the disk has lately been at its limit while clients committed.
+func (s *Scheduler) Saturated(now time.Duration) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return now < min(s.feedback.busyUntil, s.feedback.limit.until)
+}
+
 // Charge records n bytes of work, and returns how long the class must pause. With 0 it returns what is left of the
 // pause at the present rate.
 func (s *Scheduler) Charge(now time.Duration, c Class, n int, in Conditions) time.Duration {
+	return s.ChargeIO(now, c, n, 0, in)
+}
+
+// ChargeIO is Charge for work that took some disk requests. They count against the class's share of the disk, but not
+// against its ceiling, which is a setting in bytes.
+func (s *Scheduler) ChargeIO(now time.Duration, c Class, n, requests int, in Conditions) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f, a := &s.feedback, &s.accounts[c]
-	p := c.policy(in, f.logRate)
-	p.floor = max(p.floor, a.need)
-	rate := s.rate(now, p, in.Rounds)
+	f.open.backlogged = f.open.backlogged || in.Backlogged
+	p := c.policy(in, f.logRate, a.need)
+	if c != Scrub { // nobody waits for it, so it meets its deadline only with spare capacity
+		p.floor = max(p.floor, a.need)
+	}
+	share := s.share(now, p, in)
+	rate := min(share, p.ceiling)
+	if requests > 0 {
+		n = max(n, int(float64(requests*RequestBytes)*float64(rate)/float64(share)))
+	}
 	if n > 0 {
 		a.activeUntil, f.workedUntil = now+idleAfter, now+settle
-		if !p.diskless {
+		if !p.firm {
 			a.floor = min(p.floor, p.ceiling)
+			f.open.work += int64(n)
 		}
 	}
 	if now < f.busyUntil || p.burst == 0 {
@@ -98,22 +119,31 @@ func (s *Scheduler) Charge(now time.Duration, c Class, n int, in Conditions) tim
 	return a.at - now + pause
 }
 
-func (s *Scheduler) rate(now time.Duration, p policy, rounds uint64) int64 {
-	if rounds != s.rounds {
-		s.rounds, s.roundsAt = rounds, now
+// share returns the rate that the node's load allows a class.
+func (s *Scheduler) share(now time.Duration, p policy, in Conditions) int64 {
+	f := &s.feedback
+	if in.Rounds != s.rounds {
+		s.rounds, s.roundsAt = in.Rounds, now
 	}
-	rate := max(s.feedback.shared(p).rate, p.floor)
-	if stalled := rounds%2 == 1 && now-s.roundsAt >= sparse; stalled {
-		rate = p.floor
-	} else if now >= s.feedback.busyUntil {
-		return p.ceiling
+	stalled := in.Rounds%2 == 1 && now-s.roundsAt >= sparse
+	switch {
+	case stalled && p.firm:
+		return p.floor
+	case stalled:
+		return minRate
+	case now >= f.busyUntil && !in.Backlogged:
+		return unlimited
 	}
+	rate := max(f.shared(p).rate, p.floor)
 	for i := range s.accounts {
 		if a := &s.accounts[i]; p.vital && now < a.activeUntil {
 			rate = max(rate, a.floor)
 		}
 	}
-	return min(rate, p.ceiling)
+	if p.firm {
+		return rate
+	}
+	return f.limit.apply(now, rate)
 }
 
 // Piece returns how many bytes a class should handle at once, at the rate of its last Charge.

@@ -19,6 +19,7 @@ type machine struct {
 	jitter        time.Duration // the delay of a commit beside any background work
 	every         time.Duration
 	logged        int64 // bytes per commit
+	requests      int   // per piece
 	recent        [50]int
 }
 
@@ -37,7 +38,7 @@ func (m *machine) run(work ...Class) (rates [classes]float64) {
 		*slot = 0
 		for _, c := range work {
 			if n := m.Piece(c); m.now >= due[c] {
-				due[c] = m.now + m.Charge(m.now, c, n, m.in)
+				due[c] = m.now + m.ChargeIO(m.now, c, n, m.requests, m.in)
 				rates[c] += float64(n) / (60 << 20)
 				*slot += n
 			}
@@ -66,34 +67,36 @@ func (m *machine) expect(what string, low, high float64, work ...Class) {
 
 func TestRateFollowsCommits(t *testing.T) {
 	m := newMachine(t, 250*time.Microsecond)
-	m.expect("20 MiB/s are bearable", 8, 21, CopyIn)
-	m.expect("two classes share them", 4, 11, CopyIn, Compaction)
+	m.expect("20 MiB/s are bearable", 8, 21, Reclaim)
+	m.expect("two classes share them", 4, 11, Reclaim, Compaction)
 	m.perMiB = 0
-	m.expect("a faster disk", 58, 65, CopyIn)
+	m.expect("a faster disk", 450, 501, CopyIn)
 	m.expect("no ceiling", 450, 501, ColdRead)
 	m.alone = 40 * ms
 	m.run(CopyIn)
-	m.expect("commits are slow for another reason", 58, 65, CopyIn)
+	m.expect("commits are slow for another reason", 450, 501, CopyIn)
 }
 
 func TestDisklessWorkYieldsOnlyToLongDelays(t *testing.T) {
 	m := newMachine(t, 0)
 	m.jitter = 7 * ms
-	m.expect("a copy beside a slow disk", 3.5, 5, CopyIn)
+	m.expect("compaction beside a slow disk", 3.5, 5, Compaction)
 	m.expect("downloads beside a slow disk", 400, 501, RemoteRead)
 	m.jitter, m.perMiB = 0, 40*time.Microsecond
 	m.expect("the CPUs bear 225 MiB/s", 110, 226, RemoteRead)
 }
 
 func TestNothingStarves(t *testing.T) {
-	m := newMachine(t, time.Second)
-	m.expect("a copy", 3.5, 5, CopyIn)
+	m := newMachine(t, 0)
+	m.jitter = queueMargin - ms/2
+	m.expect("a copy", 28, 33, CopyIn)
+	m.expect("compaction", 3.5, 5, Compaction)
 	m.expect("scrubbing", 3.5, 5, Scrub)
 	m.expect("a replay", 28, 33, ColdRead)
-	m.expect("a copy beside a replay", 28, 33, CopyIn, ColdRead)
+	m.expect("compaction beside a replay", 28, 33, Compaction, ColdRead)
 	m.expect("downloads of tiered data", 56, 65, RemoteRead)
 	m.expect("responses with tiered data", 250, 289, RemoteSend)
-	m.expect("a copy beside those", 3.5, 5, CopyIn, RemoteRead, RemoteSend)
+	m.expect("compaction beside those", 3.5, 5, Compaction, RemoteRead, RemoteSend)
 	m.in.Config.CleanerRate = 160 << 20
 	m.expect("compaction with a high limit", 8.5, 11, Compaction)
 	m.logged = 40 << 20 / 100
@@ -103,19 +106,46 @@ func TestNothingStarves(t *testing.T) {
 	m.in.UploadLag = 6000 << 20
 	m.expect("uploads that lag", 170, 201, Upload)
 	m.in.UploadLag, m.logged = 0, 200<<20/100
-	m.expect("uploads beside producers above uploadRate", 210, 260, Upload)
+	m.expect("uploads beside fast producers", 210, 260, Upload)
+}
+
+func TestFloorsYieldOnASaturatedDisk(t *testing.T) {
+	for _, c := range []Class{CopyIn, Repair, Compaction, Upload, Backup, Restore, ColdRead} {
+		m := newMachine(t, queueMargin/20)
+		m.logged, m.in.UploadLag = 50<<20/100, 1<<40
+		m.Need(c, 1<<30)
+		m.expect("the disk has 20 MiB/s to spare", 12, 22, c)
+		m.perMiB = time.Second
+		m.expect("it has nothing to spare", 3.5, 5, c)
+		m.perMiB = 0
+		m.expect("it has recovered", 400, 501, c)
+		m.in.Backlogged = true
+		m.run(c)
+		m.expect("producers wait for the segment writer", 3.5, 5, c)
+	}
+}
+
+func TestRequestsCountAgainstTheShare(t *testing.T) {
+	m := newMachine(t, time.Second)
+	m.requests = 4 * MinPiece / RequestBytes
+	m.expect("small requests", 0.8, 1.3, CopyOut)
 }
 
 func TestSettingsAreCeilings(t *testing.T) {
 	for _, every := range []time.Duration{10 * ms, time.Hour} {
 		m := newMachine(t, 0)
 		m.every, m.in.UploadLag = every, 1<<40
-		m.expect("compaction by default", 30, 32.1, Compaction)
+		m.expect("compaction by default", 450, 501, Compaction)
+		m.expect("scrubbing by default", 7.5, 8.3, Scrub)
+		m.Need(Scrub, 100<<20)
+		m.expect("scrubbing much data", 95, 101, Scrub)
 		cfg := m.in.Config
 		cfg.CleanerRate = 1 << 20
-		cfg.ScrubRate = 1 << 20
+		cfg.ScrubRate, cfg.ScrubRateSet = 1<<20, true
+		cfg.CopyRate = 1 << 20
+		m.requests = 8 // a setting counts only bytes
 		cfg.Tiering.CopyRate = 1 << 20
-		for _, c := range []Class{Compaction, Scrub, Upload} {
+		for _, c := range []Class{Compaction, Scrub, Upload, CopyIn, CopyOut} {
 			m.expect("a limit below the floor", 0.9, 1.2, c, ColdRead)
 		}
 	}
@@ -126,6 +156,7 @@ func TestSparseAndStalledCommits(t *testing.T) {
 	m.every = time.Second
 	m.expect("beside occasional commits", 480, 501, ColdRead)
 	m.every, m.in.Rounds = time.Hour, 1
+	m.run(CopyIn) // until the stall is noticed
 	m.expect("beside a commit that does not end", 3.5, 5, CopyIn)
 }
 

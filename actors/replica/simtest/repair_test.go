@@ -143,7 +143,10 @@ func TestScrubbing(t *testing.T) {
 		}
 	}
 	rate := func(bytesPerSecond int64) uint64 {
-		b := filled(t, rig.Options{Broker: func(c *config.Broker) { c.ScrubInterval, c.ScrubRate = time.Millisecond, bytesPerSecond }})
+		b := filled(t, rig.Options{Broker: func(c *config.Broker) {
+			c.ScrubInterval, c.ScrubRate = time.Millisecond, bytesPerSecond
+			c.ScrubRateSet = true
+		}})
 		b.RunFor(20 * time.Second)
 		return b.leader().Actors.Metrics.GetOrCreateCounter("chronik_scrub_bytes_total").Get()
 	}

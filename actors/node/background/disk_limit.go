@@ -1,0 +1,47 @@
+package background
+
+import "time"
+
+const (
+	// queueMargin is how much longer than the baseline the average commit of a period takes on a saturated disk. A single
+	// slow commit is jitter; a slow average is a standing queue.
+	queueMargin = 10 * time.Millisecond
+	// limitFor is how long a diskLimit lasts after the last saturated period.
+	limitFor = time.Minute
+)
+
+// diskLimit caps the rate of each class, floor included, once background work has saturated the disk. Floors are
+// guesses that may add up to more than the device has.
+type diskLimit struct {
+	rate           int64
+	workRate       int64 // of all classes; a moving average over about a second
+	lowered, until time.Duration
+	binding        bool // it has capped a class in this period
+}
+
+// apply returns the part of a rate that the disk can bear.
+func (l *diskLimit) apply(now time.Duration, rate int64) int64 {
+	if now >= l.until || rate <= l.rate {
+		return rate
+	}
+	l.binding = true
+	return l.rate
+}
+
+// measure adds the bytes of background work of a period.
+func (l *diskLimit) measure(length time.Duration, work int64) {
+	l.workRate = int64(float64(l.workRate+work) / (1 + length.Seconds()))
+}
+
+// adjust lowers the limit by a third after a saturated period, and otherwise raises it slowly.
+func (l *diskLimit) adjust(now, length time.Duration, saturated bool) {
+	switch {
+	case saturated && now-l.lowered > 2*settle: // earlier commits tell nothing about the last change
+		achieved := l.apply(now, max(l.workRate, startRate))
+		l.rate = max(achieved/3*2, minRate)
+		l.lowered, l.until = now, now+limitFor
+	case !saturated && l.binding:
+		l.rate += int64(float64(l.rate/16) * float64(min(length, sparse)) / float64(period))
+	}
+	l.binding = false
+}
