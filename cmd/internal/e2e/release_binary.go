@@ -27,7 +27,8 @@ var (
 	SecondRelease = Release{"db87c5c3e2bc19c818e4968ab85dddded58d0643", 3}
 	ThirdRelease  = Release{"077e020920f5e871c9ccc12143ae9fa08f70cc6b", 4}
 	FourthRelease = Release{"0140cc190891fc16b9f3391e4bb6d6e211e935d8", 5}
-	Releases      = []Release{FirstRelease, SecondRelease, ThirdRelease, FourthRelease}
+	FifthRelease  = Release{"1392f57506f9f1bf186af8db96432872c6866924", 6}
+	Releases      = []Release{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease}
 )
 
 func (r Release) String() string { return r.commit[:7] }

@@ -32,6 +32,7 @@ var fixtures = []e2e.Fixture{
 	{By: e2e.SecondRelease, Name: "three-nodes", Nodes: 3, Level: 3},
 	{By: e2e.ThirdRelease, Name: "three-nodes", Nodes: 3, Level: 4},
 	{By: e2e.FourthRelease, Name: "three-nodes", Nodes: 3, Level: 5},
+	{By: e2e.FifthRelease, Name: "three-nodes", Nodes: 3, Level: 6},
 }
 
 // raisedToHighest is what `cluster upgrade` prints.

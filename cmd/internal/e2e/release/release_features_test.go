@@ -123,9 +123,13 @@ func (c *featureCluster) checkDelay() {
 func TestReleaseFeatures(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
-	archive := e2e.FourthRelease.File("features.tar.zst")
-	if *recordRelease == e2e.FourthRelease.String() {
-		recordFeatures(t, e2e.FourthRelease, archive)
+	eachRelease(t, e2e.Releases[3:], openFeatures)
+}
+
+func openFeatures(t *testing.T, r e2e.Release) {
+	archive := r.File("features.tar.zst")
+	if *recordRelease == r.String() {
+		recordFeatures(t, r, archive)
 	}
 	c := newFeatureCluster(t, e2e.Binary(t))
 	c.commands().Must(e2e.UnpackDir(archive, c.dir))

@@ -193,11 +193,14 @@ func TestReleasedLevel5Output(t *testing.T) {
 		}
 		return seen
 	}
-	file := e2e.FourthRelease.File("level-5-output.txt")
-	if *recordRelease == e2e.FourthRelease.String() {
-		observe(e2e.FourthRelease.Binary(t)).record(t, file)
+	seen := observe(e2e.Binary(t))
+	for _, r := range e2e.Releases[3:] {
+		file := r.File("level-5-output.txt")
+		if *recordRelease == r.String() {
+			observe(r.Binary(t)).record(t, file)
+		}
+		seen.include(t, file)
 	}
-	observe(e2e.Binary(t)).include(t, file)
 }
 
 func observeRoutes(c e2e.CommandLine, n *e2e.Node, seen observations) {
