@@ -8,7 +8,7 @@ import (
 )
 
 func reportHealth(c *Call, _ *extension.None, reply respond[health.Report]) {
-	im, r := c.Image(), c.Client.Node.Health.Report(c.Monotonic())
+	im, r := c.Image(), c.Client.Node.HealthReport()
 	r.NodeID, r.ClusterID = int32(c.View().NodeID), im.ClusterID
 	if s := im.ObjectStore; s != nil {
 		r.ObjectStore.ClusterURL = s.URL

@@ -8,6 +8,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"chronik/actors"
+	"chronik/actors/node/background"
 	"chronik/actors/node/metric"
 	"chronik/protocol/version"
 )
@@ -34,8 +35,30 @@ func RegisterClusterMetrics(node *actors.Node) {
 	node.Metrics.RegisterMetricsWriter(func(w io.Writer) {
 		writeMembership(w, node.View)
 		partitions.write(w)
+		writeTasks(w, node.CheckTasks())
 		for kind, n := range node.Health.Conditions.Counts() {
 			metric.Sample(w, n, "chronik_conditions", "kind", kind.Name, "severity", string(kind.Severity))
 		}
 	})
+}
+
+// writeTasks leaves out the figures that are unknown.
+func writeTasks(w io.Writer, tasks []background.Task) {
+	for _, task := range tasks {
+		kind, behind := string(task.Kind), 0
+		if task.Behind != "" {
+			behind = 1
+		}
+		metric.Sample(w, behind, "chronik_task_behind", "task", kind)
+		metric.Sample(w, task.Done, "chronik_task_done_bytes", "task", kind)
+		if task.Total != background.Unknown {
+			metric.Sample(w, task.Total, "chronik_task_total_bytes", "task", kind)
+		}
+		if task.Rate != background.Unknown {
+			metric.Sample(w, task.Rate, "chronik_task_bytes_per_second", "task", kind)
+		}
+		if task.TimeLeft != background.Unknown {
+			metric.Sample(w, task.TimeLeft.Seconds(), "chronik_task_remaining_seconds", "task", kind)
+		}
+	}
 }

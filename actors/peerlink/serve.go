@@ -23,7 +23,7 @@ func (l *Link) serve(ctx actor.Context, r *Request) {
 
 // health returns the node's health report. It asks no other actor, since the report matters most when an actor hangs.
 func (l *Link) health(_ extension.None, reply func(health.Report, error)) {
-	reply(l.o.Node.Health.Report(l.now()), nil)
+	reply(l.o.Node.HealthReport(), nil)
 }
 
 func (l *Link) describeReplica(g wal.GroupID, reply func(*message.DescribeReplicaReply, error)) {

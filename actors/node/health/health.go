@@ -5,6 +5,8 @@ import (
 	"net"
 	"sync/atomic"
 	"time"
+
+	"chronik/actors/node/background"
 )
 
 // Report describes one node. A zero value is unknown.
@@ -25,6 +27,8 @@ type Report struct {
 	Inherit   *InheritFailure `json:"inherit,omitempty"`
 
 	Conditions []ActiveKind `json:"conditions,omitempty"`
+	// Tasks is empty if none is running, and nil from releases before 0.6.0.
+	Tasks []background.Task `json:"tasks,omitzero"`
 
 	// Controllers holds the reports of the dedicated controllers; nil for one that this node cannot reach.
 	Controllers map[int32]*Report `json:"controllers,omitempty"`

@@ -76,6 +76,7 @@ const (
 	TableBadRows
 	TableUnpublished
 	RetryBacklogFull
+	TaskBehind
 	TopicRuleBroken
 	GroupsClaimMissing
 	kindCount
@@ -111,6 +112,8 @@ var kinds = [kindCount]KindInfo{
 	NetworkSlow: {"network_slow", "nodes", Warning, "Most of the node's links are slow, and it gives up leadership."},
 	LinkSlow:    {"link_slow", "nodes", Warning, "The link between two nodes is much slower than the others."},
 	LinkCut:     {"link_cut", "nodes", Warning, "Two nodes reach each other only through a third."},
+
+	TaskBehind: {"task_behind", "tasks", Warning, "A background task does not keep up, or has made no progress for ten minutes."},
 
 	MetadataUnreachable: {"metadata_unreachable", "nodes", Warning, "The node cannot refresh its ACLs."},
 

@@ -204,6 +204,13 @@ var catalog = []section{
 		{"chronik_backup_failures_total", Counter, "", "Restore points abandoned."},
 		{"chronik_backup_uploaded_bytes_total", Counter, "", "Bytes of records that this node uploaded for them."},
 	}},
+	{"Background tasks", []family{
+		{"chronik_task_behind", Gauge, "task", "1 if a running task does not keep up, otherwise 0."},
+		{"chronik_task_done_bytes", Gauge, "task", "Work that a running task has done."},
+		{"chronik_task_total_bytes", Gauge, "task", "All work of a running task, if known."},
+		{"chronik_task_bytes_per_second", Gauge, "task", "Recent rate of a running task, if known."},
+		{"chronik_task_remaining_seconds", Gauge, "task", "Time until a running task ends, if known."},
+	}},
 	{"Autopilot", []family{
 		{"chronik_autopilot_moves_running", Gauge, "", "Moves under way; 0 on all nodes but the metadata leader."},
 		{"chronik_autopilot_moves_planned", Gauge, "", "Moves that wait or are only advised; likewise."},

@@ -42,7 +42,7 @@ var checks = []namedCheck{
 	{"transactions", checkTransactions}, {"groups", checkGroups}, {"security", checkSecurity},
 	{"certificates", checkCertificates}, {"object-store", checkObjectStore}, {"backup", checkBackups},
 	{"storage", checkReported}, {"settings", checkSettings}, {"schemas", checkReported}, {"links", checkLinks},
-	{"tables", checkReported},
+	{"tables", checkReported}, {"tasks", checkTasks},
 }
 
 // CheckNames returns the names of the doctor's checks.

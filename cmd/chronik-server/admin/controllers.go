@@ -38,6 +38,9 @@ func (f *facts) controllers() (out []nodeFacts) {
 		}
 		for id, r := range n.health.Controllers {
 			reports[id] = cmp.Or(reports[id], r)
+			if r != nil && r.Tasks != nil { // a broker before 0.6.0 drops them from the report that it relays
+				reports[id] = r
+			}
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(reports)) {

@@ -23,7 +23,7 @@ var quotedCommand = regexp.MustCompile("(?:`|chronik-server )((?:(?:cluster|topi
 	"user|acl|quota) [a-z][a-z-]*|repair|recover)(?: [^`\n|&#]*)?)(?:[`\n|&#]|$)")
 
 // reading matches the read-only commands. Any other command is assumed to change something.
-var reading = regexp.MustCompile(`^\w+ (list|describe|status|health|doctor|autopilot|can-stop|what-if|add-node|why|` +
+var reading = regexp.MustCompile(`^\w+ (list|describe|status|health|doctor|tasks|autopilot|can-stop|what-if|add-node|why|` +
 	`violations|consume|verify|check|diff|get|config get|group list)\b`)
 
 // imperative matches the words after which a command's name is advice, unlike in "the CA of `cluster secure`".

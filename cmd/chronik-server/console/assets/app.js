@@ -11,13 +11,15 @@ import {nodePage} from './node.js';
 import {beginOIDC, finishOIDC} from './oidc.js';
 import {overviewPage} from './overview.js';
 import {subjectPage, subjectsPage} from './schemas.js';
+import {tasksPage} from './tasks.js';
 import {topicPage, topicsPage} from './topics.js';
 import {transactionsPage} from './transactions.js';
 import {badge, button, empty, failure, field, fill, form, h, heading, input, isTyping, link, muted, notice, redraw, toast}
   from './ui.js';
 
 const sections = {Overview: '/', Topics: '/topics', Schemas: '/subjects', Groups: '/groups', Transactions: '/transactions',
-  Clients: '/clients', Access: '/access', Backups: '/backups', Links: '/links', Autopilot: '/autopilot', Inside: '/inside'};
+  Clients: '/clients', Access: '/access', Backups: '/backups', Links: '/links', Autopilot: '/autopilot', Tasks: '/tasks',
+  Inside: '/inside'};
 const pages = new Map([
   ['/', ['Overview', overviewPage]],
   ['/node', ['Overview', nodePage]],
@@ -34,6 +36,7 @@ const pages = new Map([
   ['/links', ['Links', linksPage]],
   ['/link', ['Links', linkPage]],
   ['/autopilot', ['Autopilot', autopilotPage]],
+  ['/tasks', ['Tasks', tasksPage]],
   ['/inside', ['Inside', insidePage]],
 ]);
 const notFound = () => [heading('Not found'), empty('There is no such page. ', link('/', {}, 'Go to the overview'))];

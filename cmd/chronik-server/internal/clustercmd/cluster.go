@@ -19,6 +19,7 @@ func Cluster() command.Command {
 		Subcommands: []command.Command{
 			statusCommand(),
 			healthCommand(),
+			tasksCommand(),
 			canStopCommand(),
 			maintenanceCommand(),
 			transferLeaderCommand(),

@@ -256,4 +256,7 @@ func (b *browser) watchReassignment(cl *kgo.Client) {
 	b.click("Autopilot")
 	b.sees("Pinned partitions", "voter", "balancing waits because node 3 is down")
 	b.fits("autopilot")
+	b.click("Tasks")
+	b.sees("Time left", "unknown", "the node is down")
+	b.fits("tasks")
 }
