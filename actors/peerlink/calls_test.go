@@ -39,7 +39,7 @@ func newPair(t *testing.T) *pair {
 	n, pid := p.Node, actor.NewPID("here", "server")
 	n.SetBroker(pid)
 	n.Autopilot, n.Backups, n.ClusterLinks, n.Transactions, n.Shares = pid, pid, pid, pid, pid
-	n.Registry = pid
+	n.Registry, n.Uploader = pid, pid
 	n.Tables.Store(pid)
 	send := func(frame []byte) { p.frames = append(p.frames, frame) }
 	p.box, p.near, p.far = n.NewBox(), NewExchange(n, 0, send), NewExchange(n, 0, send)
