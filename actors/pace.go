@@ -40,12 +40,12 @@ func (n *Node) PacedTransfers(job context.Context, reads background.Class) conte
 
 // SendPaced delays the reply to a cold read as the background scheduler demands, unless that would tie up memory that other
 // fetches need. reserved is the memory that the fetch has reserved for the batches. It is safe for concurrent use.
-func (n *Node) SendPaced(ctx actor.Context, to message.ReplyTo, out *message.ColdRead, reserved int) {
+func (n *Node) SendPaced(ctx actor.Context, to message.ReplyTo, out *message.ColdRead, reserved, requests int) {
 	size, held := 0, int64(max(out.Held, reserved))
 	for _, b := range out.Batches {
 		size += len(b)
 	}
-	pause := n.Pace(background.ColdRead, size)
+	pause := n.PaceIO(background.ColdRead, size, requests)
 	if pause <= 0 || size == 0 || n.delayedReads.Load()+held > n.Budget.Responses()/8 {
 		to.Send(ctx, out)
 		return

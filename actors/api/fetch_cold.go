@@ -1,6 +1,7 @@
 package api
 
 import (
+	"math"
 	"slices"
 
 	"chronik/actors/message"
@@ -8,6 +9,10 @@ import (
 	"chronik/protocol/kerror"
 	"chronik/wal/segment"
 )
+
+// saturatedRead is the number of bytes after which a fetch starts no further read on a saturated disk. Its reads are queued
+// together, and commits wait behind them.
+const saturatedRead = 4 << 20
 
 // readCold trims the response to its limit, serving partitions in order, and has segment readers read
 // what is not in memory.
@@ -23,9 +28,14 @@ func (f *fetchCall) readCold() {
 	limit := min(f.limit, room)
 	total, hot := 0, 0 // total assumes that segments have all that is asked of them
 	var cold []*fetchPart
+	diskRoom := math.MaxInt
+	saturated := slices.ContainsFunc(f.parts, (*fetchPart).onDisk) && f.Client.Node.Background.Saturated(f.Monotonic())
+	if saturated {
+		diskRoom = saturatedRead
+	}
 	for _, p := range f.parts {
 		switch {
-		case !p.hasRecords():
+		case !p.hasRecords(), p.onDisk() && diskRoom <= 0:
 		case len(p.batches) == 0:
 			if p.readBytes, p.first = min(max(limit-total, 0), p.mostToRead()), total == 0; p.readBytes == 0 && !p.first {
 				continue
@@ -35,6 +45,9 @@ func (f *fetchCall) readCold() {
 			}
 			f.giveBack(-p.reserved)
 			total += max(p.readBytes, 1)
+			if p.onDisk() {
+				diskRoom -= p.readBytes
+			}
 			cold = append(cold, p)
 		default:
 			p.trim(limit-total, hot == 0)
@@ -49,7 +62,7 @@ func (f *fetchCall) readCold() {
 	arrived := gather(len(cold), then)
 	paced := len(cold) > 0 && f.Client.lag.gaining(f.Monotonic(), cold)
 	for _, p := range cold {
-		p.paced = paced
+		p.paced = paced || saturated
 		reader := f.Client.Node.SegmentReader
 		if p.remote == remoteReady {
 			reader = f.Client.Node.RemoteReader
@@ -83,6 +96,11 @@ func (p *fetchPart) read(to message.ReplyTo) any {
 // hasRecords reports whether the replica has sent batches, or named a range that can be read at once.
 func (p *fetchPart) hasRecords() bool {
 	return p.code == kerror.None && p.reply != nil && (len(p.batches) > 0 || p.reply.Cold != nil || p.remote == remoteReady)
+}
+
+// onDisk reports whether the records have to be read from local segments.
+func (p *fetchPart) onDisk() bool {
+	return p.hasRecords() && len(p.batches) == 0 && p.remote != remoteReady
 }
 
 // largestBatch returns the bytes to reserve for a read that returns a batch of any size, in whole MiB.

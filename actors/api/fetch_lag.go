@@ -16,6 +16,7 @@ const (
 
 // lagTrend tracks whether a consumer that reads from segments is catching up. All such consumers share one background rate
 // limit. If it also applied to those that are not catching up, they could fall behind until retention deletes their records.
+// The exemption ends while the disk is saturated: their reads would then slow the producers.
 type lagTrend struct {
 	since   time.Duration // monotonic
 	samples map[wal.GroupID]lagSample

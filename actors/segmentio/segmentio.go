@@ -336,6 +336,7 @@ func (r *Reader) read(ctx actor.Context, m *message.ReadCold) {
 		return buffer.Payload
 	}, &r.ahead)
 	r.ahead.Now, r.ahead.Window = r.node.Env.Clock.Monotonic(), min(r.node.Budget.Memory()/16, maxWindow)
+	r.ahead.Saturated = r.node.Background.Saturated(r.ahead.Now)
 	if m.Paced && r.node.Background.Contended(r.ahead.Now) {
 		r.ahead.Window = 0
 	}
@@ -357,8 +358,11 @@ func (r *Reader) read(ctx actor.Context, m *message.ReadCold) {
 		out.Aborted = append(out.Aborted, message.AbortedTransaction{ProducerID: kafka.ProducerID(a.Producer), FirstOffset: kafka.Offset(a.First)})
 	}
 	if m.Paced && r.ahead.Missed {
-		r.node.SendPaced(ctx, m.ReplyTo, out, m.Range.MaxBytes)
+		r.node.SendPaced(ctx, m.ReplyTo, out, m.Range.MaxBytes, r.ahead.Requests)
 		return
+	}
+	if r.ahead.Missed {
+		r.node.Background.Unpaced(r.ahead.Now)
 	}
 	m.Send(ctx, out)
 }

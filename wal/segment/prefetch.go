@@ -17,12 +17,14 @@ const (
 	maxAhead   = 16 << 20
 	// warmReads is the number of consecutive page cache hits after which a stream stops reading ahead.
 	warmReads = 16
+	// saturatedDepth is how many requests a read has in the queue of a saturated disk.
+	saturatedDepth = 8
 	// prefetchGap is the largest gap between two batches, in bytes, across which their requests are merged.
 	prefetchGap = 32 << 10
 )
 
-// Lookahead is the read-ahead state of a reader returned by Into. Its owner sets Now, Window and Mapped before a read; the
-// read sets Missed and Next.
+// Lookahead is the read-ahead state of a reader returned by Into. Its owner sets the first group of fields before a read; the
+// read sets the second.
 type Lookahead struct {
 	Now time.Duration // monotonic
 	// Window is how many bytes of shared files the page cache is trusted to keep until all partitions have read them.
@@ -31,9 +33,12 @@ type Lookahead struct {
 	// Mapped is how many bytes of kept files the node may have mapped. Unless it is 0, batches may be in a vfs.Mapping,
 	// and the owner must call Release after each read.
 	Mapped int64
+	// Saturated turns read-ahead off, and keeps the disk's queue short.
+	Saturated bool
 
-	Missed bool      // the read or Next needs the disk
-	Next   *Prefetch // nil if there is nothing to read ahead
+	Missed   bool      // the read or Next needs the disk
+	Requests int       // to the disk, if Missed; 0 for one contiguous range
+	Next     *Prefetch // nil if there is nothing to read ahead
 
 	held []heldMapping
 
@@ -74,6 +79,7 @@ func (c *catalog) inLog(r *ref) int64 { return int64(r.file)*c.fileSize + int64(
 // prefetch requests the batches of a read unless the page cache has them, and sets Missed and Next. It advances the
 // bookmark.
 func (r *SegmentReader) prefetch(g wal.GroupID, batches Batches, pos, size int64, l *Lookahead, mark *bookmark) {
+	l.Requests = 0
 	b, ok := batches.(*placedBatches)
 	if !ok {
 		f, ok := batches.(vfs.File)
@@ -81,7 +87,7 @@ func (r *SegmentReader) prefetch(g wal.GroupID, batches Batches, pos, size int64
 		return
 	}
 	reads := int64(readsAhead)
-	if mark.hits >= warmReads {
+	if mark.hits >= warmReads || l.Saturated {
 		reads = 0
 	} else if l.Window == 0 {
 		reads = 1
@@ -108,12 +114,30 @@ func (r *SegmentReader) prefetch(g wal.GroupID, batches Batches, pos, size int64
 		return
 	}
 	l.Missed, mark.hits = true, 0
+	l.Requests = len(own) // read-ahead only moves these requests to an earlier read
+	if l.Saturated {
+		b.loadInTurns(r.fs, own)
+		return
+	}
 	chunks := d.share > 0 && r.streams.dense(d, l.Window)
 	if !hasOwn {
 		(&Prefetch{r.fs, own, chunks}).Run()
 	}
 	if !hasAhead {
 		l.Next = &Prefetch{r.fs, slices.Clone(ahead), chunks}
+	}
+}
+
+// loadInTurns brings extents into the page cache, a few at a time. Errors are left to the reads.
+func (b *placedBatches) loadInTurns(fs vfs.FS, all []extent) {
+	var probe [1]byte
+	for some := range slices.Chunk(all, saturatedDepth) {
+		(&Prefetch{fs: fs, extents: some}).Run()
+		last := some[len(some)-1]
+		err := b.switchFile(last.file.Gen)
+		if err == nil && b.shared != nil {
+			_, _ = b.shared.ReadAt(probe[:], last.to-1) // waits for the disk
+		}
 	}
 }
 

@@ -65,6 +65,8 @@ type policy struct {
 	burst          int   // applies only while no client commits
 	vital          bool
 	fetch          bool // a request waits during the pause
+	awaited        bool // somebody waits for it to finish
+	spare          bool // has only its floor beside awaited work, and meets its need only with spare capacity
 	firm           bool // keeps its floor while the disk is saturated
 	diskless       bool // uses the shared CPU rate; its floor does not raise the rate of vital classes
 }
@@ -73,8 +75,8 @@ type policy struct {
 // a floor above logRate. Only settings are ceilings.
 func (c Class) policy(in Conditions, logRate, need int64) policy {
 	switch c {
-	case CopyIn, CopyOut: // leaders exempt what producers add during a copy
-		return policy{floor: bulkRate, ceiling: in.Config.CopyRate, burst: Burst, vital: true}
+	case CopyIn, CopyOut: // partitions grow while they wait for their turn
+		return policy{floor: bulkRate + logRate, ceiling: in.Config.CopyRate, burst: Burst, vital: true, awaited: true}
 	case Repair:
 		return policy{floor: 2 * bulkRate, ceiling: unlimited, burst: Burst}
 	case Compaction:
@@ -87,14 +89,14 @@ func (c Class) policy(in Conditions, logRate, need int64) policy {
 		if !in.Config.ScrubRateSet {
 			ceiling = max(ceiling, need)
 		}
-		return policy{floor: max(minRate, ceiling/16), ceiling: ceiling, burst: Burst}
+		return policy{floor: max(minRate, ceiling/16), ceiling: ceiling, burst: Burst, spare: true}
 	case Reclaim:
 		return policy{floor: minRate, ceiling: unlimited, burst: Burst, vital: true}
 	case Upload:
 		floor := max(minRate+logRate*5/4, in.UploadLag/uploadSeconds)
 		return policy{floor: floor, ceiling: in.Config.Tiering.CopyRate, burst: 1 << 20, vital: true}
 	case Backup, Restore, Download:
-		return policy{floor: bulkRate + 2*logRate, ceiling: unlimited}
+		return policy{floor: bulkRate + 2*logRate, ceiling: unlimited, awaited: c != Download}
 	case Send: // a record may be both uploaded and backed up; reading it has been paced already
 		return policy{floor: bulkRate + 4*logRate + 2*in.UploadLag/uploadSeconds, ceiling: unlimited, firm: true}
 	case ReadBack:
@@ -102,7 +104,7 @@ func (c Class) policy(in Conditions, logRate, need int64) policy {
 	case ZeroFill, Table:
 		return policy{floor: minRate + 2*logRate, ceiling: unlimited}
 	case ColdRead:
-		return policy{floor: bulkRate + 4*logRate, ceiling: unlimited, fetch: true}
+		return policy{floor: bulkRate + 4*logRate, ceiling: unlimited, fetch: true, awaited: true}
 	case RemoteRead:
 		return policy{floor: 2*bulkRate + 4*logRate, ceiling: unlimited, fetch: true, firm: true, diskless: true}
 	case RemoteSend:

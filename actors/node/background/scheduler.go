@@ -19,12 +19,13 @@ const (
 // Scheduler paces the background work of a node. The zero value is ready. It is safe for concurrent use. All times
 // are monotonic.
 type Scheduler struct {
-	mu        sync.Mutex
-	feedback  feedback
-	accounts  [classes]account
-	probeFrom time.Duration // when the last pause for the baseline begins
-	rounds    uint64
-	roundsAt  time.Duration // when the current value of rounds was first seen
+	mu           sync.Mutex
+	feedback     feedback
+	accounts     [classes]account
+	probeFrom    time.Duration // when the last pause for the baseline begins
+	awaitedUntil time.Duration // until then, a class with policy.awaited counts as active
+	rounds       uint64
+	roundsAt     time.Duration // when the current value of rounds was first seen
 }
 
 type account struct {
@@ -65,6 +66,13 @@ func (s *Scheduler) Contended(now time.Duration) bool {
 	return now < s.feedback.busyUntil
 }
 
+// Unpaced records a read from the disk that was exempt from pacing, so that commits beside it do not count as the baseline.
+func (s *Scheduler) Unpaced(now time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.feedback.workedUntil = max(s.feedback.workedUntil, now+settle)
+}
+
 // Saturated reports whether the disk has lately been at its limit while clients committed.
 func (s *Scheduler) Saturated(now time.Duration) bool {
 	s.mu.Lock()
@@ -86,10 +94,13 @@ func (s *Scheduler) ChargeIO(now time.Duration, c Class, n, requests int, in Con
 	f, a := &s.feedback, &s.accounts[c]
 	f.open.backlogged = f.open.backlogged || in.Backlogged
 	p := c.policy(in, f.logRate, a.need)
-	if c != Scrub { // nobody waits for it, so it meets its deadline only with spare capacity
+	if !p.spare {
 		p.floor = max(p.floor, a.need)
 	}
 	share := s.share(now, p, in)
+	if p.spare && now < s.awaitedUntil {
+		share = min(share, p.floor)
+	}
 	rate := min(share, p.ceiling)
 	if requests > 0 {
 		n = max(n, int(float64(requests*RequestBytes)*float64(rate)/float64(share)))
@@ -99,6 +110,9 @@ func (s *Scheduler) ChargeIO(now time.Duration, c Class, n, requests int, in Con
 		if !p.firm {
 			a.floor = min(p.floor, p.ceiling)
 			f.open.work += int64(n)
+		}
+		if p.awaited {
+			s.awaitedUntil = now + idleAfter
 		}
 	}
 	if now < f.busyUntil || p.burst == 0 {
@@ -142,6 +156,9 @@ func (s *Scheduler) share(now time.Duration, p policy, in Conditions) int64 {
 	}
 	if p.firm {
 		return rate
+	}
+	if p.fetch { // consumers must not starve beside producers that take all they can
+		return max(f.limit.apply(now, rate), f.logRate/8)
 	}
 	return f.limit.apply(now, rate)
 }

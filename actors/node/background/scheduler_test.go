@@ -114,14 +114,18 @@ func TestFloorsYieldOnASaturatedDisk(t *testing.T) {
 		m := newMachine(t, queueMargin/20)
 		m.logged, m.in.UploadLag = 50<<20/100, 1<<40
 		m.Need(c, 1<<30)
+		least := 4.0
+		if c == ColdRead {
+			least = 50.0 / 8
+		}
 		m.expect("the disk has 20 MiB/s to spare", 12, 22, c)
 		m.perMiB = time.Second
-		m.expect("it has nothing to spare", 3.5, 5, c)
+		m.expect("it has nothing to spare", least*0.85, least*1.25, c)
 		m.perMiB = 0
 		m.expect("it has recovered", 400, 501, c)
 		m.in.Backlogged = true
 		m.run(c)
-		m.expect("producers wait for the segment writer", 3.5, 5, c)
+		m.expect("producers wait for the segment writer", least*0.85, least*1.25, c)
 	}
 }
 
@@ -139,6 +143,7 @@ func TestSettingsAreCeilings(t *testing.T) {
 		m.expect("scrubbing by default", 7.5, 8.3, Scrub)
 		m.Need(Scrub, 100<<20)
 		m.expect("scrubbing much data", 95, 101, Scrub)
+		m.expect("scrubbing beside a rebuild", 5.5, 6.5, Scrub, CopyOut)
 		cfg := m.in.Config
 		cfg.CleanerRate = 1 << 20
 		cfg.ScrubRate, cfg.ScrubRateSet = 1<<20, true
