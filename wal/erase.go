@@ -2,6 +2,7 @@ package wal
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -28,8 +29,9 @@ func EraseEntries(f vfs.File, gen uint64, pos, budget int64, dead func(GroupID, 
 	}
 	pos = max(pos, headerSize)
 	changed := false
+	in := &readAhead{file: f, size: size}
 	for end := min(pos+budget, size); pos < end; pos += aligned(int64(len(b))) {
-		if b, err = readInto(b, io.NewSectionReader(f, pos, size), min(frameHead, size-pos)); err != nil {
+		if b, err = readInto(b, io.NewSectionReader(in, pos, size), min(frameHead, size-pos)); err != nil {
 			return 0, err
 		}
 		n, framed := end-pos, len(b) == frameHead && le.Uint32(b) == frameMagic
@@ -37,7 +39,7 @@ func EraseEntries(f vfs.File, gen uint64, pos, budget int64, dead func(GroupID, 
 		if framed {
 			n = frameHead + int64(le.Uint32(b[8:]))
 		}
-		if b, err = readInto(b, io.NewSectionReader(f, pos, size), min(n, size-pos)); err != nil {
+		if b, err = readInto(b, io.NewSectionReader(in, pos, size), min(n, size-pos)); err != nil {
 			return 0, err
 		}
 		if !framed {
@@ -64,6 +66,31 @@ func EraseEntries(f vfs.File, gen uint64, pos, budget int64, dead func(GroupID, 
 		return 0, nil
 	}
 	return pos, nil
+}
+
+// readAhead serves the small reads of a forward scan from larger ones.
+type readAhead struct {
+	file   io.ReaderAt
+	size   int64
+	window []byte
+	from   int64
+}
+
+const readAheadBytes = 256 << 10
+
+func (r *readAhead) ReadAt(p []byte, off int64) (n int, err error) {
+	for n < len(p) {
+		at := off + int64(n)
+		if at < r.from || at >= r.from+int64(len(r.window)) {
+			r.from = at
+			r.window, err = readInto(r.window, io.NewSectionReader(r.file, at, readAheadBytes), min(readAheadBytes, r.size-at))
+			if len(r.window) == 0 {
+				return n, cmp.Or(err, io.EOF)
+			}
+		}
+		n += copy(p[n:], r.window[at-r.from:])
+	}
+	return n, nil
 }
 
 func erased(b []byte) bool { return bytes.Count(b, []byte{0}) == len(b) }

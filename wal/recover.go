@@ -91,6 +91,7 @@ func Open(fsys vfs.FS, dir string, o Options) (*Log, *Recovery, error) {
 	if err := l.startGeneration(tail); err != nil {
 		return nil, nil, err
 	}
+	l.files[len(l.files)-1].load.copies = len(tail) > 0
 	pos := int64(headerSize)
 	for _, payload := range tail { // the new generation has their newest copy
 		if err := rec.frame(payload, place{l.files[len(l.files)-1].Gen, pos}); err != nil {

@@ -181,6 +181,7 @@ func (l *Log) commitPieces(ps []piece, size int) error {
 		r.cut()
 	}
 	r.size = size
+	l.files[len(l.files)-1].load.copies = true
 	if err := l.flush(r, nil); err != nil {
 		return err
 	}

@@ -80,6 +80,20 @@ func (f *SharedFile) Open(fsys vfs.FS) (vfs.File, error) {
 	return fsys.Open(f.KeptName())
 }
 
+// HasLeftovers reports whether the file may have records of earlier generations: rewritten ones, or those of its previous
+// use. It has none if it was cut when it was kept. The result is true if unknown.
+func (f *SharedFile) HasLeftovers(fsys vfs.FS) bool {
+	x, err := fsys.Open(f.KeptName())
+	if err != nil {
+		return true
+	}
+	defer func() { _ = x.Close() }()
+	size, sizeErr := x.Size()
+	b, _ := readAll(x, headerSize) // a short header does not verify
+	h, live, err := decodeHeader(b, "")
+	return sizeErr != nil || err != nil || !live || size >= h.Size
+}
+
 // Location says where the log has written an entry's data. The zero value means that this is not known.
 type Location struct {
 	File   *SharedFile
@@ -137,6 +151,8 @@ type fileLoad struct {
 	// end is where its rounds end. It is 0 if an earlier process wrote them: segments may then refer to rounds beyond
 	// the end that the next header gives, which Open has written again.
 	end int64
+	// copies says that the file has entries that were first written to an earlier one.
+	copies bool
 }
 
 // count adds entries to a file's statistics. first is set if they are their group's first entries in the file.
@@ -186,7 +202,8 @@ func (l *Log) keep(f *file) error {
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		err = l.fs.SyncDir(l.dir)
 	}
-	if err == nil && f.load.end > 0 && f.load.end < f.size { // the rest may have records of an earlier use
+	// The rest may have records of an earlier use. Only a file without copies is cut; see HasLeftovers.
+	if err == nil && f.load.end > 0 && f.load.end < f.size && !f.load.copies {
 		err = f.f.Truncate(f.load.end)
 	}
 	if err = errors.Join(err, f.f.Close()); err != nil {

@@ -45,6 +45,7 @@ var storedKinds = []storedKind{
 	kindRow("audit", `data/audit\.log(\.\d+)?`, "single two"),
 	kindRow("witness", `data/wal\.witness`, "single alone three two"),
 	kindRow("reserve", `data/(.*/0{8}\.wal|segments/reserve)`, "single two"),
+	kindRow("scrub", `data/segments/scrub`, "leftovers"),
 	kindRow("wal", `data/wal/\d+\.wal`, "single alone three two two-busy"),
 	kindRow("kept", `data/wal/\d+\.data`, "single alone three two"),
 	kindRow("journal", `data/segments/journal/\d+\.wal`, "single alone three two"),

@@ -94,6 +94,7 @@ type SegmentsReplaced struct {
 type SegmentsCleaned struct {
 	Incarnation uint64
 	Done        bool
+	More        bool // only a part is done, and another answer follows
 	Result      segment.SegmentResult
 }
 

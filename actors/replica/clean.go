@@ -55,7 +55,7 @@ func (c *cleaning) sweepCleaning(ctx actor.Context, v *view) {
 	}
 	c.busy = true
 	ctx.Send(v.o.Node.Cleaner, &message.CleanSegments{Owner: ctx.Self(), Incarnation: v.o.Incarnation, Job: segment.CleanJob{Group: v.o.Group, UpTo: int64(upTo),
-		Now: expiry.Now.UnixMilli(), DeleteRetention: v.cfg.DeleteRetentionMs, SegmentBytes: v.cfg.SegmentBytes, KeyBuffer: cfg.CleanerBuffer}})
+		Now: expiry.Now.UnixMilli(), DeleteRetention: v.cfg.DeleteRetentionMs, SegmentBytes: v.cfg.SegmentBytes}})
 }
 
 // cleanable returns the end of the segments that may be compacted: sealed ones whose records are older than
@@ -99,7 +99,7 @@ func (c *cleaning) cleaned(v *view, m *message.SegmentsCleaned) {
 	if m.Incarnation != v.o.Incarnation {
 		return
 	}
-	c.busy = false
+	c.busy = m.More
 	if m.Done {
 		v.log.inSegments(&m.Result)
 	}

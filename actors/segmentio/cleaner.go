@@ -1,11 +1,9 @@
 package segmentio
 
 import (
-	"errors"
-	"io/fs"
-	"syscall"
+	"slices"
+	"time"
 
-	"github.com/VictoriaMetrics/metrics"
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
@@ -15,173 +13,192 @@ import (
 	"chronik/wal/segment"
 )
 
-// Cleaner is the actor that compacts logs, one after the other and in small pieces. It reads sealed
-// segments and writes new ones beside them, which only the segment writer can put into force. It gives way
-// to the log as copies do.
-type Cleaner struct {
-	node    *actors.Node
-	reader  *segment.SegmentReader
-	queue   []*message.CleanSegments
-	running *segment.Cleaning
-	done    *segment.Cleaned // finished, and kept until the segment writer has answered
-	closed  bool
-	step    uint64
-	free    int64 // free space on the disk when the running compaction began
-	short   map[wal.GroupID]shortage
+const (
+	// smallWork is the most that the express compactor reads and writes for a log that is not internal.
+	smallWork = 512 << 20
+	// memoryPerCompactor is the node's memory for each regular compactor, since one batch may decompress to a quarter of that.
+	memoryPerCompactor = 512 << 20
+	// compactorBuffers is the usual memory of a compactor, without its key map.
+	compactorBuffers = 2 << 20
+	// compactionParts and dirtyBytes bound the work that a restart repeats; see segment.CleanJob.
+	compactionParts, dirtyBytes = 16, 4 << 30
+	// express is the compactor that is reserved for small and internal logs.
+	express = 0
+)
 
-	compactions, bytes, removed *metrics.Counter
+// Cleaner is the actor that schedules compactions. The regular compactors take logs in the order of their requests.
+type Cleaner struct {
+	node       *actors.Node
+	reader     *segment.SegmentReader
+	compactors []*actor.PID
+	running    []*compaction // by compactor; nil if it is idle
+	queue      []*compaction // each replica requests one at a time
+	short      map[wal.GroupID]shortage
+	load       compactionLoad
+	shutdown   *message.Shutdown
+	stopped    int // compactors that have answered the shutdown
 }
 
-// cleanOn makes the cleaner continue. It is ignored if Step is not the newest.
-type cleanOn struct{ Step uint64 }
+// compaction is a request that waits or runs.
+type compaction struct {
+	message.CleanSegments
+	size     segment.CleanSize
+	internal bool
+	worked   int64 // bytes read and written
+	free     int64 // free disk space when it began
+
+	asked       time.Duration
+	tail, grown int64 // the log's bytes after Job.UpTo at the request, and how many more it has now
+}
 
 // NewCleaner returns the producer of the cleaner.
 func NewCleaner(node *actors.Node, r *segment.SegmentReader) func() actor.Actor {
-	return func() actor.Actor {
-		return &Cleaner{node: node, reader: r, short: map[wal.GroupID]shortage{},
-			compactions: node.Metrics.GetOrCreateCounter("chronik_compactions_total"),
-			bytes:       node.Metrics.GetOrCreateCounter("chronik_compaction_bytes_total"),
-			removed:     node.Metrics.GetOrCreateCounter("chronik_compaction_records_removed_total")}
-	}
+	return func() actor.Actor { return &Cleaner{node: node, reader: r, short: map[wal.GroupID]shortage{}} }
 }
 
 // Receive dispatches messages to their methods.
 func (c *Cleaner) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
+	case *actor.Started:
+		c.start(ctx)
 	case *message.CleanSegments:
-		c.queue = append(c.queue, m)
-		if len(c.queue) == 1 {
-			c.next(ctx)
-		}
-	case *cleanOn:
-		if !c.closed && m.Step == c.step {
-			c.work(ctx)
-		}
-	case *message.SegmentsReplaced:
-		c.replaced(ctx, m)
+		c.enqueue(ctx, m)
+	case *compactionStep:
+		c.running[c.compactorOf(m.group)].worked += m.bytes
+		c.load.done += m.bytes
+	case *compactionEnded:
+		c.ended(ctx, m)
+	case *measureLoad:
+		c.measure(ctx)
 	case *message.Shutdown:
-		c.closed = true
-		if c.running != nil && c.done == nil { // otherwise its files may be in force already
-			c.running.Abandon()
+		c.shutdown = m
+		for _, to := range c.compactors {
+			ctx.Send(to, &message.Shutdown{ReplyTo: message.ReplyTo{PID: ctx.Self()}})
 		}
-		m.Send(ctx, &message.ShutdownReply{Answered: message.Answered{Token: m.Token}})
+	case *message.ShutdownReply:
+		c.stopped++
+		if c.stopped == len(c.compactors) {
+			c.shutdown.Send(ctx, &message.ShutdownReply{Answered: message.Answered{Token: c.shutdown.Token}})
+		}
 	}
 }
 
-// next continues after the pause, but no later than after lookAgain, since the rate may have been changed.
-func (c *Cleaner) next(ctx actor.Context) {
-	c.step++
-	answerLater(ctx, c.node, min(c.node.Pace(background.Compaction, 0), lookAgain), ctx.Self(), &cleanOn{c.step})
+func (c *Cleaner) start(ctx actor.Context) {
+	self := ctx.Self()
+	produce := func() actor.Actor { return newCompactor(c.node, c.reader, self) }
+	for range 1 + background.Workers(c.node.Runtime.Threads/2, 1, c.node.Budget.Memory(), memoryPerCompactor) {
+		c.compactors = append(c.compactors, ctx.Spawn(c.node.Runtime.Props(actors.KindCleaner, produce)))
+	}
+	c.running = make([]*compaction, len(c.compactors))
 }
 
-// work does one piece.
-func (c *Cleaner) work(ctx actor.Context) {
-	if len(c.queue) == 0 || c.done != nil {
-		return
-	}
-	if c.node.Pace(background.Compaction, 0) > 0 {
-		c.next(ctx)
-		return
-	}
-	m := c.queue[0]
-	var err error
-	if c.running == nil {
-		if c.hopeless(m.Job.Group) {
-			c.end(ctx, false)
-			return
-		}
-		if c.running, err = segment.NewCleaning(c.reader, m.Job); err == nil && c.running == nil {
-			c.end(ctx, false)
-			return
-		}
-	}
-	var n int64
-	if err == nil {
-		n, c.done, err = c.running.Step(c.node.Background.Piece(background.Compaction))
-		c.bytes.Add(int(n))
-		c.node.Pace(background.Compaction, int(n)) // next keeps the pause
-	}
-	switch {
-	case err != nil:
-		c.failed(ctx, err)
-	case c.done == nil:
-		c.next(ctx)
-	case len(c.done.Old) == 0: // it removed nothing: a transaction is open, or a batch has too many keys
-		c.end(ctx, false)
-	default:
-		ctx.Send(c.node.SegmentWriter, &message.ReplaceSegments{ReplyTo: message.ReplyTo{PID: ctx.Self()}, For: m, Cleaned: c.done})
-	}
-}
-
-// failed gives up a compaction because the disk is full, because of damage, which is reported and repaired,
-// or because the group or a segment was removed. Any other error is an I/O error and ends the process.
-func (c *Cleaner) failed(ctx actor.Context, err error) {
-	var damage *wal.CorruptionError
-	switch {
-	case errors.Is(err, syscall.ENOSPC):
-		c.noRoom(c.queue[0].Job.Group)
-	case errors.Is(err, fs.ErrNotExist):
-	case errors.As(err, &damage):
-		if _, err := c.node.Env.FS.Stat(damage.File); errors.Is(err, fs.ErrNotExist) {
-			break // it was removed while it was read
-		}
-		c.node.Env.Log.Warn("compaction aborted", "raft_group", uint64(c.queue[0].Job.Group), "error", err)
-		report(ctx, c.node, c.queue[0].Job.Group, err)
-	default:
-		c.node.Env.Fatal("FATAL: cannot compact segments: " + err.Error())
-		return
-	}
-	c.end(ctx, false)
-}
-
-// replaced ends a compaction that the segment writer has put into force or refused.
-func (c *Cleaner) replaced(ctx actor.Context, m *message.SegmentsReplaced) {
-	if c.done == nil || c.closed {
-		return
-	}
-	if m.OK {
-		delete(c.short, c.done.Group)
-		c.compactions.Inc()
-		c.removed.Add(int(c.done.Removed))
-		if c.node.Probe != nil {
-			c.node.Probe(&actors.Compacted{Group: c.done.Group, Removed: c.done.Removed})
-		}
-		c.node.Env.Log.Info("log compacted",
-			"raft_group", uint64(c.done.Group), "segments", len(c.done.Old), "segments_after", len(c.done.New), "records_removed", c.done.Removed, "cleaned_to", c.done.CleanedTo)
-	}
-	c.end(ctx, m.OK)
-}
-
-// end removes the first compaction from the queue and begins the next one.
-func (c *Cleaner) end(ctx actor.Context, ok bool) {
-	m := c.queue[0]
-	c.queue[0] = nil
-	c.queue = c.queue[1:]
-	if !ok {
-		if c.running != nil {
-			c.running.Abandon()
-			ctx.Send(c.node.SegmentWriter, &segmentsLeft{})
-		}
+func (c *Cleaner) enqueue(ctx actor.Context, m *message.CleanSegments) {
+	if c.hopeless(m.Job.Group) {
 		ctx.Send(m.Owner, &message.SegmentsCleaned{Incarnation: m.Incarnation})
+		return
 	}
-	c.running, c.done = nil, nil
-	if len(c.queue) > 0 {
-		c.next(ctx)
+	topic := c.node.View.Image().ByGroup[m.Job.Group].Topic
+	job := &compaction{CleanSegments: *m, internal: topic != nil && topic.Internal,
+		asked: c.node.Env.Clock.Monotonic(), tail: c.reader.BytesFrom(m.Job.Group, m.Job.UpTo)}
+	job.Job.Parts, job.Job.DirtyBytes = compactionParts, dirtyBytes
+	job.size = c.reader.Estimate(job.Job)
+	c.queue = append(c.queue, job)
+	c.dispatch(ctx)
+	if !c.load.active {
+		c.load = compactionLoad{active: true, windowFrom: job.asked}
+		c.measure(ctx)
 	}
 }
 
-// replace is the segment writer's part of a compaction: between two rounds, it puts the new segments into
-// force.
-func (w *Writer) replace(ctx actor.Context, m *message.ReplaceSegments) {
-	res, ok, err := w.segments.Replace(m.Cleaned)
-	if err != nil {
-		w.node.Env.Fatal("FATAL: cannot write segments: " + err.Error())
-		return
+func (c *Cleaner) ended(ctx actor.Context, m *compactionEnded) {
+	i := c.compactorOf(m.group)
+	if m.noRoom {
+		c.noRoom(c.running[i])
+	} else {
+		delete(c.short, m.group)
 	}
-	w.free(ctx)
-	w.collectSoon(ctx)
-	if ok {
-		ctx.Send(m.For.Owner, &message.SegmentsCleaned{Incarnation: m.For.Incarnation, Done: true, Result: res})
+	c.running[i] = nil
+	c.dispatch(ctx)
+}
+
+// compactorOf returns the compactor that works on a group, or -1.
+func (c *Cleaner) compactorOf(g wal.GroupID) int {
+	return slices.IndexFunc(c.running, func(job *compaction) bool { return job != nil && job.Job.Group == g })
+}
+
+// keyMemory holds the bytes for key maps.
+type keyMemory struct {
+	regular, largest int64 // of all regular compactors, and of one
+	express          int64
+}
+
+func (c *Cleaner) keyMemory() keyMemory {
+	eighth := (c.node.Budget.Compaction() - int64(len(c.compactors))*compactorBuffers) / 8
+	eighth = max(eighth, 256<<10)
+	if cfg := c.node.Config(); cfg.CleanerBufferSet {
+		return keyMemory{cfg.CleanerBuffer, cfg.CleanerBuffer, min(cfg.CleanerBuffer/8, eighth)}
 	}
-	m.Send(ctx, &message.SegmentsReplaced{Answered: message.Answered{Token: m.Token}, OK: ok})
+	return keyMemory{7 * eighth, 6 * eighth, eighth}
+}
+
+// dispatch gives work to the idle compactors, to the express one last.
+func (c *Cleaner) dispatch(ctx actor.Context) {
+	memory := c.keyMemory()
+	free, _ := c.node.Env.FS.Free(c.node.DataDir)
+	for i := len(c.running) - 1; i >= 0; i-- {
+		if c.running[i] != nil {
+			continue
+		}
+		next, most := -1, memory.largest
+		if i == express {
+			next, most = c.nextExpress(), memory.express
+		} else if i == express+1 || free >= scarce { // each needs room for its output
+			next = c.nextRegular(memory)
+		}
+		if next < 0 {
+			continue
+		}
+		job := c.queue[next]
+		c.queue = slices.Delete(c.queue, next, next+1)
+		job.Job.KeyBuffer, job.free = min(job.size.Keys, most), free
+		c.running[i] = job
+		ctx.Send(c.compactors[i], &job.CleanSegments)
+	}
+}
+
+// nextRegular returns the position of the oldest request whose key map fits, or -1. A request is overtaken only while a
+// map of the largest size is in use, whose memory then suffices for it.
+func (c *Cleaner) nextRegular(memory keyMemory) int {
+	left, overtake := memory.regular, false
+	for _, job := range c.running[express+1:] {
+		if job != nil {
+			left -= job.Job.KeyBuffer
+			overtake = overtake || job.Job.KeyBuffer >= memory.largest
+		}
+	}
+	for i, job := range c.queue {
+		switch {
+		case c.compactorOf(job.Job.Group) >= 0: // of the replica's previous incarnation
+		case min(job.size.Keys, memory.largest) <= left:
+			return i
+		case !overtake:
+			return -1
+		}
+	}
+	return -1
+}
+
+// nextExpress returns the position of the oldest request of an internal log, or else of a small one, or -1.
+func (c *Cleaner) nextExpress() int {
+	small := -1
+	for i, job := range c.queue {
+		switch {
+		case c.compactorOf(job.Job.Group) >= 0:
+		case job.internal:
+			return i
+		case small < 0 && job.size.Work <= smallWork:
+			small = i
+		}
+	}
+	return small
 }

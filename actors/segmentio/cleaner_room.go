@@ -1,6 +1,7 @@
 package segmentio
 
 import (
+	"maps"
 	"time"
 
 	"chronik/wal"
@@ -13,24 +14,35 @@ const (
 	tryAnyway = time.Hour
 )
 
-// shortage says when a compaction ran out of space, and how much was free when it began.
+// shortage says when a compaction ran out of space, how much was free when it began, and when it was last requested.
 type shortage struct {
-	at   time.Duration
-	free int64
+	at, asked time.Duration
+	free      int64
 }
 
 // hopeless reports whether a compaction would only run out of space again.
 func (c *Cleaner) hopeless(g wal.GroupID) bool {
 	s, short := c.short[g]
-	c.free, _ = c.node.Env.FS.Free(c.node.DataDir)
-	return short && c.free < s.free+moreRoom && c.node.Env.Clock.Monotonic()-s.at < tryAnyway
+	if !short {
+		return false
+	}
+	s.asked = c.node.Env.Clock.Monotonic()
+	c.short[g] = s
+	free, _ := c.node.Env.FS.Free(c.node.DataDir)
+	return free < s.free+moreRoom && s.asked-s.at < tryAnyway
 }
 
 // noRoom records that a compaction ran out of space.
-func (c *Cleaner) noRoom(g wal.GroupID) {
-	if _, told := c.short[g]; !told {
+func (c *Cleaner) noRoom(job *compaction) {
+	if _, told := c.short[job.Job.Group]; !told {
 		c.node.Env.Log.Warn("compaction postponed: not enough disk space",
-			"raft_group", uint64(g), "free_bytes", c.free)
+			"raft_group", uint64(job.Job.Group), "free_bytes", job.free)
 	}
-	c.short[g] = shortage{c.node.Env.Clock.Monotonic(), c.free}
+	now := c.node.Env.Clock.Monotonic()
+	c.short[job.Job.Group] = shortage{now, now, job.free}
+}
+
+// forgetShortages drops the logs whose replicas no longer ask for a compaction.
+func (c *Cleaner) forgetShortages(now time.Duration) {
+	maps.DeleteFunc(c.short, func(_ wal.GroupID, s shortage) bool { return now-s.asked-time.Minute > c.node.Config().CleanerBackoff })
 }

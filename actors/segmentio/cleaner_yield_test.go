@@ -80,7 +80,7 @@ func (p *play) compact(t *testing.T, commits time.Duration) (took time.Duration,
 		p.wait(pulse)
 		p.Node.Background.Committed(p.now, time.Millisecond, 0)
 	}
-	c := NewCleaner(p.Node, stoppedReader(t, p.Node.Env.FS))().(*Cleaner)
+	c := newCompactor(p.Node, stoppedReader(t, p.Node.Env.FS), nil)
 	p.tell(c, &message.CleanSegments{Job: segment.CleanJob{Group: 2, UpTo: 256, SegmentBytes: 4 << 20, KeyBuffer: 1 << 20}})
 	began, heard := p.now, p.now
 	for c.done == nil {
@@ -89,7 +89,7 @@ func (p *play) compact(t *testing.T, commits time.Duration) (took time.Duration,
 			p.Node.Background.Committed(p.now, commits, 0)
 		}
 		before := c.bytes.Get()
-		p.tell(c, &cleanOn{c.step})
+		p.tell(c, &cleanOn{})
 		if n := c.bytes.Get() - before; c.done == nil {
 			piece = n
 		}
@@ -121,12 +121,12 @@ func TestCleanerYields(t *testing.T) {
 // TestCleanerRests: the pause after the last piece of a log applies to the next log as well.
 func TestCleanerRests(t *testing.T) {
 	p, _ := newPlay(t)
-	c := NewCleaner(p.Node, stoppedReader(t, p.Node.Env.FS))().(*Cleaner)
+	c := newCompactor(p.Node, stoppedReader(t, p.Node.Env.FS), nil)
 	job := &message.CleanSegments{Job: segment.CleanJob{Group: 2, UpTo: 64, SegmentBytes: 4 << 20, KeyBuffer: 1 << 20}}
 	p.tell(c, job)
-	p.tell(c, &cleanOn{c.step})
+	p.tell(c, &cleanOn{})
 	for c.done == nil {
-		p.tell(c, &cleanOn{c.step})
+		p.tell(c, &cleanOn{})
 	}
 	pause := p.Node.Pace(background.Compaction, 32<<20)
 	p.Hand(c, &message.SegmentsReplaced{OK: true})
@@ -139,7 +139,7 @@ func TestCleanerRests(t *testing.T) {
 func TestCleanerFailed(t *testing.T) {
 	for file, want := range map[string]bool{"segments/2/manifest": true, "segments/2/gone": false} {
 		p, _ := newPlay(t)
-		c := NewCleaner(p.Node, stoppedReader(t, p.Node.Env.FS))().(*Cleaner)
+		c := newCompactor(p.Node, stoppedReader(t, p.Node.Env.FS), nil)
 		p.Hand(c, &message.CleanSegments{Job: segment.CleanJob{Group: 2}})
 		c.failed(p, &wal.CorruptionError{File: file})
 		if got := stage.Sent[message.SegmentDamaged](p.Stage) != nil; got != want {

@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/cluster"
+	"chronik/actors/node/background"
 	"chronik/wal/segment"
 )
 
@@ -16,6 +17,8 @@ const (
 	collectEvery = time.Second
 	// levelEvery is how often the writer polls the feature level until it allows sharing the log's files.
 	levelEvery = 250 * time.Millisecond
+	// An erasure asks for the rate that ends it within eraseSeconds, up to maxEraseNeed bytes per second.
+	eraseSeconds, maxEraseNeed = 60, 32 << 20
 )
 
 // collectOn makes the writer continue with its background work.
@@ -35,10 +38,13 @@ func (u *usage) register(set *metrics.Set) {
 	u.drained = set.GetOrCreateCounter("chronik_drained_bytes_total")
 }
 
-// checkLevel lets segments refer to the log's files once the cluster's feature level allows it.
+// checkLevel lets segments use the formats that the cluster's feature level allows.
 func (w *Writer) checkLevel() {
 	if w.node.View.Image().AtLeast(cluster.Level3) {
 		w.segments.Share()
+	}
+	if w.node.View.Image().AtLeast(cluster.Level7) {
+		w.segments.RecordProgress()
 	}
 }
 
@@ -61,6 +67,8 @@ func (w *Writer) collectSoon(ctx actor.Context) {
 // collect does a step of the background work, between two rounds.
 func (w *Writer) collect(ctx actor.Context) {
 	began := w.node.Env.Clock.Monotonic()
+	w.checkLevel()
+	w.segments.Pause(w.node.Pace(background.Reclaim, 0) > 0)
 	work, err := w.segments.Collect(began)
 	if damage := (*segment.DrainError)(nil); errors.As(err, &damage) {
 		w.node.Env.Log.Warn("cannot reclaim disk space until a segment is repaired",
@@ -75,15 +83,37 @@ func (w *Writer) collect(ctx actor.Context) {
 	w.usage.kept.Set(float64(u.Kept))
 	w.usage.dead.Set(float64(u.Dead))
 	w.usage.drained.Set(uint64(u.Drained))
-	w.conditions.report(&w.node.Health.Conditions, w.node.DataDir, w.segments.Status(began))
+	status, cost := w.segments.Status(began), w.segments.TakeCost()
+	w.conditions.report(&w.node.Health.Conditions, w.node.DataDir, status)
+	w.reportErasure(status, cost)
 	switch work {
 	case segment.NoWork:
 		w.collecting = false
 		w.collectSoon(ctx)
 	case segment.SomeWork:
 		now := w.node.Env.Clock.Monotonic()
-		answerLater(ctx, w.node, w.node.Background.Rest(now, now-began), ctx.Self(), &collectOn{})
+		// Journal compaction and the deletion of unused files go on during a long pause.
+		pause := min(w.node.PaceIO(background.Reclaim, int(cost.Bytes), cost.Requests), collectEvery)
+		answerLater(ctx, w.node, max(pause, w.node.Background.Rest(now, now-began)), ctx.Self(), &collectOn{})
 	case segment.UrgentWork:
 		ctx.Send(ctx.Self(), &collectOn{})
 	}
+}
+
+// reportErasure publishes the progress of the erasure. Drains count too, since it waits for them.
+func (w *Writer) reportErasure(st segment.Status, step segment.Cost) {
+	w.erased += step.Bytes
+	if st.ErasureLeft == 0 {
+		w.erased = 0
+	}
+	p := background.Progress{Done: w.erased, Total: w.erased + st.ErasureLeft}
+	w.node.Background.Need(background.Reclaim, min(p.Total/eraseSeconds, maxEraseNeed))
+	if p.Total == 0 {
+		w.node.Tasks.End(background.ErasureTask)
+		return
+	}
+	if st.ErasureStalled {
+		p.Behind = "deleted records are still on disk after their deadline"
+	}
+	w.node.ReportTask(background.ErasureTask, p)
 }

@@ -8,20 +8,20 @@
 //     that does not verify is an error, never a result. Batches are verified in a buffer of their own, or in a
 //     mapping (invariant 15 of package segment). Each reader has a prefetcher, which fills the page cache.
 //
-//   - The cleaner receives CleanSegments and compacts one log at a time, in small pieces, at most
-//     log.cleaner.io.max.bytes.per.second. The writer puts the result into force (ReplaceSegments), and the
-//     replica gets SegmentsCleaned.
+//   - The cleaner receives CleanSegments and gives each log to one of its compactors, with memory for its keys. The
+//     writer puts the result into force in parts (ReplaceSegments), and the replica gets SegmentsCleaned for each.
+//     One compactor takes only small and internal logs.
 //
-//   - The scrubber reads all segments, as often as log.scrub.interval.ms and as fast as
-//     log.scrub.max.bytes.per.second allow. It sends the replicas SegmentScrubbed with a checksum, or
+//   - The scrubber reads all segments, at a rate that follows from their size (scrubber_progress.go); the writer saves
+//     its cursor. It sends the replicas SegmentScrubbed with a checksum, or
 //     SegmentDamaged. Readers and the cleaner also report damage that they find. The replica then has the
 //     writer repair it (MendSegment, SegmentMended).
 //
 //   - The freer deletes the files of removed segments.
 //
 // The writer also rebuilds damaged indexes (RestoreIndex, IndexRestored; restore.go), in pieces of a megabyte
-// between its rounds. Likewise it gives back the space of the log's kept files (collect.go), for a quarter of
-// the time while clients write, and without a pause when that is urgent.
+// between its rounds. Likewise it gives back the space of the log's kept files (collect.go), paced and for at most
+// a quarter of the time while clients write, and without a pause when that is urgent.
 //
 // # Invariants
 //
@@ -40,7 +40,10 @@
 //
 //  5. Compactions and scrubbing give way likewise. Compactions leave most of the disk's last GiB to the log.
 //
-//  6. Only the freer deletes removed segments, and slowly (free.go): it waits for 5 s, then frees 200 MB/s.
+//  6. Only the freer deletes removed segments, and slowly (free.go): it waits for 5 s, then frees 200 MB/s,
+//     and after 10 s more if the device allows.
 //     While less than 2 GiB are free, it deletes whole files without a pause. It does not pause either while it is
 //     behind with kept files. It never ends the process.
+//
+//  7. A group has at most one running compaction, and all key maps together stay within their memory.
 package segmentio

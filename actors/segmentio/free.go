@@ -15,6 +15,8 @@ const (
 	freeAfter = 5 * time.Second
 	// freeEvery is the pause between the pieces of segment.Leaving: that makes 200 MB per second.
 	freeEvery = 10 * time.Millisecond
+	// hurryAfter is how long the freer keeps to that rate. Then it goes as fast as the device frees space.
+	hurryAfter = 10 * time.Second
 	// scarce is the free space on the disk, in bytes, below which whole files are deleted without a pause.
 	// The fastest disks tested do not fill that much within freeAfter.
 	scarce = 2 << 30
@@ -65,14 +67,18 @@ func (f *freer) Receive(ctx actor.Context) {
 func (f *freer) look(ctx actor.Context) {
 	if f.busy = f.leaving.Look(); f.busy {
 		f.ripe = f.node.Env.Clock.Monotonic() + freeAfter
-		f.next(ctx)
+		f.next(ctx, 0)
 	}
 }
 
-func (f *freer) next(ctx actor.Context) {
+// next continues after a piece that took some time.
+func (f *freer) next(ctx actor.Context, took time.Duration) {
 	room, err := f.node.Env.FS.Free(f.node.DataDir)
 	f.whole = err == nil && room < scarce
 	rest := freeEvery
+	if now := f.node.Env.Clock.Monotonic(); now-f.ripe >= hurryAfter {
+		rest = min(rest, f.node.Background.Rest(now, took))
+	}
 	if f.leaving.Behind() {
 		rest = 0
 	} else if !f.whole {
@@ -82,13 +88,14 @@ func (f *freer) next(ctx actor.Context) {
 }
 
 func (f *freer) free(ctx actor.Context) {
+	began := f.node.Env.Clock.Monotonic()
 	more, err := f.leaving.Free(f.whole)
 	if err != nil && !f.warned {
 		f.warned = true
 		f.node.Env.Log.Warn("cannot delete segment file; will retry at the next start", "error", err)
 	}
 	if more {
-		f.next(ctx)
+		f.next(ctx, f.node.Env.Clock.Monotonic()-began)
 	} else {
 		f.look(ctx)
 	}

@@ -18,6 +18,8 @@ const (
 	// scrubAfter is how long after the start the first pass begins at the latest. A start has other things
 	// to do.
 	scrubAfter = 5 * time.Minute
+	// resumeAfter replaces scrubAfter if a restart has interrupted a pass.
+	resumeAfter = 2 * time.Second
 	// segmentCost is what opening a segment counts against the rate, in bytes: a node has many small
 	// segments.
 	segmentCost = 256 << 10
@@ -28,15 +30,16 @@ const (
 // Scrubber is the actor that reads and verifies all segments of a node again and again, slowly. It reports
 // damage to the replicas, and the checksums of intact segments.
 type Scrubber struct {
-	node    *actors.Node
-	reader  *segment.SegmentReader
-	groups  []wal.GroupID // still to come in this pass
-	group   wal.GroupID
-	left    []segment.SegmentInfo // still to come of the group
-	running *segment.Scrubbing
-	began   time.Duration // when the pass began; before the first pass, when the actor did
-	first   bool          // the first pass has begun
-	under   bool          // a pass is under way
+	node     *actors.Node
+	reader   *segment.SegmentReader
+	groups   []wal.GroupID // still to come in this pass
+	group    wal.GroupID
+	left     []segment.SegmentInfo // still to come of the group
+	running  *segment.Scrubbing
+	began    time.Duration // when the pass began; before the first pass, when the actor did
+	first    bool          // the first pass has begun
+	under    bool          // a pass is under way
+	progress scrubProgress
 
 	passes, bytes, damaged *metrics.Counter
 }
@@ -59,11 +62,17 @@ func (s *Scrubber) Receive(ctx actor.Context) {
 	switch ctx.Message().(type) {
 	case *actor.Started:
 		s.began = s.node.Env.Clock.Monotonic()
+		s.loadCursor()
 		answerLater(ctx, s.node, time.Millisecond, ctx.Self(), &scrubOn{})
 	case *scrubOn:
 		rest := s.node.Pace(background.Scrub, 0) // what is left of the pause at the present rate
 		if rest < time.Millisecond {
+			began := s.node.Env.Clock.Monotonic()
 			rest = s.step(ctx)
+			rest = max(rest, s.spareTime(began))
+		}
+		if s.under {
+			s.publish(ctx)
 		}
 		answerLater(ctx, s.node, min(rest, lookAgain), ctx.Self(), &scrubOn{})
 	}
@@ -78,6 +87,8 @@ func (s *Scrubber) step(ctx actor.Context) time.Duration {
 	}
 	n, done, err := s.running.Step()
 	s.bytes.Add(n)
+	requests := s.running.Requests()
+	s.progress.cursor.Offset, s.progress.inSegment = s.running.Reached()
 	switch {
 	case err != nil:
 		s.found(ctx, err)
@@ -88,28 +99,31 @@ func (s *Scrubber) step(ctx actor.Context) time.Duration {
 		}
 		s.end()
 	}
-	return max(time.Millisecond, s.node.Pace(background.Scrub, n))
+	return max(time.Millisecond, s.node.PaceIO(background.Scrub, n, requests))
 }
 
 // next opens the next segment. If there is none, or it cannot be opened, more is false.
 func (s *Scrubber) next(ctx actor.Context) (rest time.Duration, more bool) {
 	if len(s.left) == 0 {
 		if len(s.groups) == 0 {
-			return s.pass()
+			return s.pass(ctx)
 		}
 		s.group, s.groups = s.groups[0], s.groups[1:]
 		var err error
 		if s.left, err = s.reader.Stored(s.group); err != nil {
 			s.found(ctx, err)
 		}
+		s.left = s.progress.beginGroup(s.group, s.left)
 		if len(s.left) == 0 {
-			return max(time.Millisecond, s.node.Pace(background.Scrub, rowCost)), false
+			return max(time.Millisecond, s.node.PaceIO(background.Scrub, rowCost, 1)), false
 		}
 	}
 	var err error
 	if s.running, err = s.reader.Scrub(s.group, s.left[0]); err != nil {
 		s.found(ctx, err)
 		s.end()
+	} else {
+		s.running.Resume(s.progress.cursor.Offset)
 	}
 	return max(time.Millisecond, s.node.Pace(background.Scrub, segmentCost)), s.running != nil
 }
@@ -118,25 +132,30 @@ func (s *Scrubber) next(ctx actor.Context) (rest time.Duration, more bool) {
 const rowCost = 4 << 10
 
 // pass begins the next pass if it is time. The interval may change at any moment.
-func (s *Scrubber) pass() (time.Duration, bool) {
+func (s *Scrubber) pass(ctx actor.Context) (time.Duration, bool) {
 	now, cfg := s.node.Env.Clock.Monotonic(), s.node.Config()
 	if s.under {
 		s.under = false
 		s.passes.Inc()
+		s.endPass(ctx)
 	}
 	due := s.began + cfg.ScrubInterval
 	if !s.first {
 		due = s.began + min(scrubAfter, cfg.ScrubInterval)
 	}
+	if s.progress.cursor.Group != 0 {
+		due = min(due, s.began+resumeAfter)
+	}
 	if due > now {
 		return min(due-now, lookAgain), false
 	}
-	s.began, s.first, s.under = now, true, true
+	s.began = now - s.progress.cursor.Elapsed
+	s.first, s.under = true, true
 	groups, err := s.reader.StoredGroups()
 	if err != nil {
 		s.node.Env.Log.Error("cannot list segments", "error", err)
 	}
-	s.groups = groups
+	s.groups = s.progress.beginPass(s.reader, groups, now)
 	return max(time.Millisecond, s.node.Pace(background.Scrub, segmentCost)), false
 }
 
@@ -144,6 +163,7 @@ func (s *Scrubber) end() {
 	if s.running != nil {
 		s.running.Close()
 	}
+	s.progress.endSegment(&s.left[0])
 	s.running, s.left = nil, s.left[1:]
 }
 

@@ -53,6 +53,8 @@ type Writer struct {
 	freer       *actor.PID
 	gatherUntil time.Duration // when the next round may begin
 	collecting  bool          // a collectOn is due
+	erased      int64         // bytes that the running erasure has searched
+	unsaved     bool          // the last save of the scrub cursor has failed
 	usage       usage
 	conditions  conditions
 }
@@ -103,6 +105,8 @@ func (w *Writer) Receive(ctx actor.Context) {
 		w.restoreOn(ctx)
 	case *collectOn:
 		w.collect(ctx)
+	case *segment.ScrubCursor:
+		w.saveCursor(*m)
 	case *segmentsLeft:
 		ctx.Send(w.freer, m)
 	case *owing:

@@ -56,12 +56,12 @@ func TestRatesAreRaised(t *testing.T) {
 	cfg.CleanerRate, cfg.ScrubRate = 1, 1
 	cfg.ScrubRateSet = true
 	p.Node.Config = func() *config.Broker { return &cfg }
-	c := NewCleaner(p.Node, stoppedReader(t, p.Node.Env.FS))().(*Cleaner)
+	c := newCompactor(p.Node, stoppedReader(t, p.Node.Env.FS), nil)
 	s := NewScrubber(p.Node, stoppedReader(t, p.Node.Env.FS))().(*Scrubber)
 	p.Hand(s, &actor.Started{})
 	p.now += scrubAfter
 	p.Hand(c, &message.CleanSegments{Job: segment.CleanJob{Group: 2, UpTo: 256, SegmentBytes: 4 << 20, KeyBuffer: 1 << 20}})
-	work := map[string]func(){"compaction": func() { p.tell(c, &cleanOn{c.step}) }, "scrubbing": func() { p.tell(s, &scrubOn{}) }}
+	work := map[string]func(){"compaction": func() { p.tell(c, &cleanOn{}) }, "scrubbing": func() { p.tell(s, &scrubOn{}) }}
 	read := func() map[string]uint64 {
 		return map[string]uint64{"compaction": c.bytes.Get(), "scrubbing": s.bytes.Get()}
 	}

@@ -4,6 +4,8 @@ var outdatedTests = []string{"-count=1 -run TestOutdated|TestStrays ./actors/act
 
 var divergenceTests = []string{"-count=1 -run TestDivergedReplica ./actors/actortest"}
 
+var progressTests = []string{"-count=1 -failfast -run Erasure|Interrupted|Resume ./wal/segment"}
+
 var sharingTests = []string{"-count=1 -failfast -run Shar|Drain|Space|Purge|Deleted|FullDisk|Records|Locat|Claimed ./wal ./wal/segment"}
 
 var mappingTests = []string{"-count=1 -failfast -run Mapp|Queued ./wal/segment"}
@@ -130,6 +132,15 @@ var storageMutants = []mutant{
 		"s.nextDue(false) != nil ||", "", sharingTests},
 	{"STORE", "a deleted topic waits for a long erasure", "wal/segment/purge.go",
 		"p.urgentTurn = !p.urgent.contain(gen)", "p.urgentTurn = false", sharingTests},
+	{"STORE", "an unused copy in an earlier file is never erased", "wal/segment/erase.go",
+		"gen < p.state.purgedTo &&", "gen < 1 &&", progressTests},
+	{"STORE", "a live batch in an earlier file is erased", "wal/segment/erase.go",
+		"(i == len(segs) || !segs[i].place.touches(gen, gen))", "i >= 0", progressTests},
+	{"STORE", "a rewritten entry is never erased", "wal/share.go", " && !f.load.copies", "", progressTests},
+	{"STORE", "a resumed compaction goes beyond its end", "wal/segment/clean_parts.go",
+		"end: c.end}", "end: math.MaxInt64}", progressTests},
+	{"STORE", "a resumed compaction forgets open transactions", "wal/segment/clean.go",
+		"range c.resume.open {", "range c.resume.open[:0] {", progressTests},
 	{"STORE", "a hard-linked copy is erased", "wal/segment/erase.go",
 		"e.inUse || links > 1", "e.inUse || links < 0", sharingTests},
 	{"MAP", "a batch is erased while a response has it", "wal/segment/erase.go",

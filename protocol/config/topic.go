@@ -44,7 +44,7 @@ var topicRows = []row{
 		topic: func(t *Topic, v value) { t.DeadLetters = v.num != 0 },
 		doc:   "Allows share groups to use the topic as their dead-letter queue."},
 	{name: "file.delete.delay.ms", typ: TypeLong, def: "60000", check: atLeast(0), noEffect: true,
-		doc: "Deleted files are unlinked at once and their space is freed at 200 MB/s, or at once if the disk is nearly full."},
+		doc: "Deleted files are unlinked at once and their space is freed gradually, or at once if the disk is nearly full."},
 	{name: "flush.messages", typ: TypeLong, def: neverText, check: atLeast(1), noEffect: true,
 		doc: "Every batch is synced to disk before it is acknowledged."},
 	{name: "flush.ms", typ: TypeLong, def: neverText, check: atLeast(0), noEffect: true,

@@ -62,7 +62,8 @@ type placedBatches struct {
 	gen           uint64
 	shared        vfs.File // of gen; nil if it is gone
 	ranges        []vfs.Range
-	positions     []int64 // of ranges, in the segment
+	positions     []int64     // of ranges, in the segment
+	reads         readCounter // of shared files
 }
 
 func (b *placedBatches) exists(s span) bool {
@@ -94,6 +95,7 @@ func (b *placedBatches) ReadAt(p []byte, off int64) (int, error) {
 				return 0, err
 			}
 			b.ranges = append(b.ranges, vfs.Range{Offset: int64(r.offset) + from - r.pos, Into: p[from-off : to-off]})
+			b.reads.read(r.file, int64(r.offset)+from-r.pos, to-from)
 			b.positions, own = append(b.positions, from), to
 		}
 		if r.end() > end {

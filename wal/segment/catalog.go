@@ -78,3 +78,12 @@ func (s sharedFiles) between(first, last uint64) (from, to int) {
 	to, _ = s.search(last + 1)
 	return from, max(from, to)
 }
+
+// count returns how many of the files are in the ranges.
+func (s sharedFiles) count(rs ranges) (n int) {
+	for _, g := range rs {
+		from, to := s.between(g.first, g.last)
+		n += to - from
+	}
+	return n
+}

@@ -24,6 +24,11 @@ type CleanJob struct {
 	KeyBuffer            int64 // memory for keys, in bytes
 	// Below, unless it is 0, replaces compaction: only the first segment's records below this offset are removed.
 	Below int64
+	// Parts, if above 1, is into how many results the work is split at most. See Cleaned.More.
+	Parts int
+	// DirtyBytes, unless it is 0, ends the compaction after about so much uncompacted data, or after dirtyPerClean times the
+	// compacted data if that is more.
+	DirtyBytes int64
 }
 
 // Cleaned is the result of a compaction: segments that are written and synced, but not in force until
@@ -35,6 +40,10 @@ type Cleaned struct {
 	CleanedTo  int64
 	GoneTo     wal.Index // 0 if no tombstone and no marker was removed
 	Removed    int64     // records
+	// More says that this is only a part. Once it is in force, Cleaning.Continue goes on with the rest.
+	More bool
+
+	resume resumePoint
 }
 
 // Cleaning is a compaction under way. It reads sealed segments, which never change, and writes new ones
@@ -69,11 +78,14 @@ type Cleaning struct {
 	pending []batchPlace // of a committed transaction, whose keys are read next
 	reached int64        // offset of the newest batch that the first pass has read
 	end     int64        // the map has all keys of records below this offset
+	limit   int64        // the map counts as full from this offset on
+	resume  resumePoint  // of an interrupted compaction that this one continues
 	ahead   lookAhead
 	last    int64 // last offset of the old segments; a marker there stays, so that the log does not end with a gap
 
 	rewriting bool
 	at        int // segment that is being read, an index in old
+	from      int // the first segment of the current part, likewise
 	scan      *segmentScan
 	out       *segmentOut
 	removed   int64
@@ -81,6 +93,7 @@ type Cleaning struct {
 	txnsLeft  OpenTxns // the same for what is left of the log
 	done      []SegmentInfo
 	work      int64 // bytes read and written
+	requests  int   // disk requests of the current step
 }
 
 // openTxn is a transaction while the first pass looks for its marker.
@@ -105,18 +118,14 @@ func NewCleaning(r *SegmentReader, job CleanJob) (*Cleaning, error) {
 	if c.gen == st.Generation {
 		c.gen += 2
 	}
-	for _, seg := range st.Segments {
-		if !seg.Sealed || seg.NextOffset > job.UpTo {
-			break
-		}
-		c.old = append(c.old, seg)
-	}
+	c.old = job.segments(st)
 	if len(c.old) > 0 && job.Below > 0 {
 		return c.beginTrim()
 	}
 	if len(c.old) == 0 || c.old[len(c.old)-1].NextOffset <= c.cleaned {
 		return nil, nil
 	}
+	c.resume, c.limit = job.bounds(st)
 	c.first()
 	c.last = c.end - 1
 	return c, nil
@@ -124,7 +133,11 @@ func NewCleaning(r *SegmentReader, job CleanJob) (*Cleaning, error) {
 
 // first begins the first pass.
 func (c *Cleaning) first() {
-	c.keys, c.txns = newKeyMap(max(c.job.KeyBuffer, minKeyBuffer)), map[kafka.ProducerID]*openTxn{}
+	if c.keys == nil {
+		c.keys = newKeyMap(max(c.job.KeyBuffer, minKeyBuffer))
+	}
+	clear(c.keys.slots)
+	c.keys.used, c.txns = 0, map[kafka.ProducerID]*openTxn{}
 	c.end = c.old[len(c.old)-1].NextOffset
 	for c.at = 0; c.old[c.at].NextOffset <= c.cleaned; {
 		c.at++
@@ -132,20 +145,21 @@ func (c *Cleaning) first() {
 }
 
 // Step works on about as many bytes as asked for, and returns how many it has read and written. done is nil
-// until the compaction is finished. ENOSPC is returned before the disk is quite full (room.go). After an
+// until the compaction, or a part, is finished. ENOSPC is returned before the disk is quite full (room.go). After an
 // error the log is unchanged, and Abandon must be called.
 func (c *Cleaning) Step(about int) (bytes int64, done *Cleaned, err error) {
 	before := c.work
+	c.requests = 0
 	if c.rewriting {
 		err = crowds(c.fs, c.dir, littleRoom, c.written)
 	}
-	for err == nil && c.work-before < int64(about) {
+	for err == nil && c.work-before < int64(about) && c.requests <= about/bytesPerRequest {
 		if len(c.pending) > 0 {
 			err = c.learnAgain()
 			continue
 		}
 		if c.scan == nil {
-			if c.at == len(c.old) && c.rewriting {
+			if c.rewriting && (c.at == len(c.old) || c.partFull()) {
 				done, err = c.finish()
 				return c.work - before, done, err
 			}
@@ -171,8 +185,7 @@ func (c *Cleaning) Step(about int) (bytes int64, done *Cleaned, err error) {
 		var r row
 		var b []byte
 		r, b, err = c.scan.next()
-		c.work += int64(c.scan.read)
-		c.scan.read = 0
+		c.charge(c.scan)
 		switch {
 		case errors.Is(err, io.EOF), err != nil && c.dropped(c.at):
 			err = nil
@@ -190,6 +203,15 @@ func (c *Cleaning) Step(about int) (bytes int64, done *Cleaned, err error) {
 		}
 	}
 	return c.work - before, nil, err
+}
+
+// Requests returns about how many disk requests the last Step took.
+func (c *Cleaning) Requests() int { return c.requests }
+
+func (c *Cleaning) charge(s *segmentScan) {
+	cost := s.takeCost()
+	c.work += cost.Bytes
+	c.requests += cost.Requests
 }
 
 // pass continues with the next segment.
@@ -247,6 +269,10 @@ func (c *Cleaning) learn(r *row, b []byte) error {
 // keysOf puts the keys of a batch into the map. If there is no room for one, the map ends at the offset
 // before.
 func (c *Cleaning) keysOf(b []byte, before int64) error {
+	if before >= c.limit {
+		c.end = c.limit
+		return nil
+	}
 	for r, err := range batch.Records(b) {
 		if err != nil {
 			return err
@@ -314,6 +340,7 @@ func (c *Cleaning) again(p batchPlace) ([]byte, error) {
 		return nil, err
 	}
 	defer s.close()
+	s.bytes = 0 // no read-ahead
 	b, err := s.batch(&p.row)
 	c.work += int64(len(b))
 	return b, err
@@ -323,12 +350,21 @@ func (c *Cleaning) again(p batchPlace) ([]byte, error) {
 // behind that are left alone, and so are all others if nothing new can be compacted.
 func (c *Cleaning) settle() {
 	c.end = c.decided()
-	c.rewriting, c.at = true, 0
+	if c.resume.at > 0 {
+		c.end = min(c.end, c.resume.end)
+	}
+	c.rewriting = true
 	n := 0
 	for n < len(c.old) && c.old[n].Base < c.end && c.end > c.cleaned {
 		n++
 	}
 	c.old = c.old[:n]
+	c.from = countBelow(c.old, c.resume.at)
+	c.at = c.from
+	for _, t := range c.resume.open {
+		c.txnsRead.Begin(t.producer, t.first)
+		c.txnsLeft.Begin(t.producer, t.first)
+	}
 }
 
 // begin chooses the new segment for the records of an old one: the current one if it stays small enough, else
@@ -350,6 +386,7 @@ func (c *Cleaning) close() error {
 	if c.out == nil {
 		return nil
 	}
+	c.requests += 2 * fileRequests
 	info, err := c.out.close()
 	if err == nil {
 		c.done = append(c.done, info)
@@ -373,6 +410,9 @@ func (c *Cleaning) rewrite(r *row, b []byte) error {
 	} else if int64(h.BaseOffset) < c.end {
 		horizon, marked := h.DeleteHorizon()
 		expired := marked && int64(horizon) <= c.job.Now
+		if c.resume.at > 0 && r.last >= c.cleaned { // the parts before the interruption may have kept older values
+			expired = false
+		}
 		aborted := h.Transactional() && c.wasAborted(h.ProducerID, r.base)
 		gone := false
 		left, err = batch.Filter(b, c.horizon(0), func(x *batch.Record) bool {
@@ -435,7 +475,13 @@ func (c *Cleaning) finish() (*Cleaned, error) {
 	if err := c.fs.SyncDir(c.dir); err != nil {
 		return nil, err
 	}
-	return &Cleaned{Group: c.job.Group, Old: c.old, New: c.done, Generation: c.gen, CleanedTo: max(c.cleaned, c.end), GoneTo: c.gone, Removed: c.removed}, nil
+	out := &Cleaned{Group: c.job.Group, Old: c.old[c.from:c.at], New: c.done, Generation: c.gen, CleanedTo: max(c.cleaned, c.end),
+		GoneTo: c.gone, Removed: c.removed, More: c.at < len(c.old)}
+	if out.More {
+		out.resume = c.resumePoint()
+		out.CleanedTo = max(c.cleaned, out.resume.at)
+	}
+	return out, nil
 }
 
 // Abandon gives the compaction up and removes what it wrote; it leaves large files to Leaving.

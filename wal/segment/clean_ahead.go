@@ -40,7 +40,7 @@ func (c *Cleaning) lookAgain() bool {
 	switch {
 	case a.looking:
 		a.looking, a.looked = false, true
-	case !a.looked && c.full() && c.decided()-c.cleaned < (a.upTo-c.cleaned)/2: // otherwise, enough can be compacted anyway
+	case !a.looked && c.full() && c.decided()-c.cleaned < max((a.upTo-c.cleaned)/2, 1): // otherwise, enough can be compacted anyway
 		a.looking, a.committed = true, map[kafka.ProducerID][][2]int64{}
 	default:
 		return false

@@ -30,6 +30,8 @@ type collector struct {
 	retry    map[uint64]time.Duration // files whose drain has failed, and when to try again
 	suspect  ranges                   // files that are drained one at a time, after a drain of several hit corruption
 	usage    Usage
+	cost     Cost // of drains and erasures since TakeCost
+	paused   bool // see Pause
 
 	erasure    *erasure
 	unerasable map[uint64]bool          // files that only a drain can purge
@@ -54,6 +56,12 @@ type Usage struct {
 // Usage returns what the kept files hold.
 func (s *Segments) Usage() Usage { return s.collector.usage }
 
+// TakeCost returns the disk work of drains and erasures since the last call.
+func (s *Segments) TakeCost() Cost { return s.collector.cost.take() }
+
+// Pause sets whether Collect postpones drains and erasures. It never does when space is needed.
+func (s *Segments) Pause(paused bool) { s.collector.paused = paused }
+
 // Background reports whether Collect may have anything to do, now or later.
 func (s *Segments) Background() bool {
 	return s.journal != nil || s.reserved < s.wanted ||
@@ -74,11 +82,18 @@ func (s *Segments) Collect(now time.Duration) (Work, error) {
 	if err := s.deleteKept(s.stillUnused(expired(c.deleteAt, now)), false); err != nil {
 		return NoWork, err
 	}
-	if c.drain == nil && c.erasure == nil {
+	if files := s.keptFiles(); len(c.sizes) < len(files) {
+		return SomeWork, nil
+	}
+	if c.erasure == nil {
 		if err := s.advancePurge(now); err != nil {
 			return NoWork, err
 		}
 		s.plan(now)
+	}
+	urgent := c.drain != nil && (c.drain.urgent || c.drain.scarce)
+	if c.paused && !urgent && s.roomy() {
+		return SomeWork, nil
 	}
 	if c.drain != nil {
 		return s.advanceDrain(now)
@@ -131,13 +146,17 @@ func (s *Segments) estimateUsage(files sharedFiles) (kept []keptFile, total int6
 	return kept, total
 }
 
+// sizesAtOnce limits the files that one step looks up after a start, since flushes wait meanwhile.
+const sizesAtOnce = 1024
+
 // keptFiles returns the files that the log has handed over, and notes the sizes of new ones.
 func (s *Segments) keptFiles() sharedFiles {
 	files, c := s.catalog.files(), &s.collector
 	for len(files) > 0 && !files[len(files)-1].Kept() {
 		files = files[:len(files)-1]
 	}
-	for i := len(files) - 1; i >= 0 && len(c.sizes) < len(files); i-- {
+	want := min(len(c.sizes)+sizesAtOnce, len(files))
+	for i := len(files) - 1; i >= 0 && len(c.sizes) < want; i-- {
 		if _, known := c.sizes[files[i].Gen]; !known {
 			c.sizes[files[i].Gen], _ = s.fs.Stat(files[i].KeptName()) // a lost file has no size
 			c.changed = true
@@ -158,6 +177,9 @@ func (s *Segments) plan(now time.Duration) {
 	kept, total := s.estimateUsage(files)
 	c.usage.Kept, c.usage.Dead = 0, 0
 	kept = slices.DeleteFunc(kept, func(f keptFile) bool {
+		if c.drain != nil && slices.Contains(c.drain.files, f.gen) {
+			f.referred = true // the drain deletes it
+		}
 		if !f.referred && !c.holders.pinned(f.gen) {
 			c.deleteAt[f.gen] = now + readGracePeriod
 			return true
@@ -168,6 +190,11 @@ func (s *Segments) plan(now time.Duration) {
 	// Files of partitions with the same retention empty by themselves, so some dead space is better left alone.
 	size := s.log.Options.FileSize
 	excess := c.usage.Dead - 4*size - total*3/10
+	urgent := excess > 4*size+total/10
+	if d := c.drain; d != nil { // a paced drain can take long
+		d.urgent = d.urgent || urgent || scarce
+		return
+	}
 	wasteful := func(f *keptFile) bool {
 		return (excess > 0 && f.live < f.size*8/10) || (scarce && f.live < f.size*9/10) || c.unerasable[f.gen]
 	}
@@ -183,7 +210,7 @@ func (s *Segments) plan(now time.Duration) {
 		if i := slices.IndexFunc(window, func(f keptFile) bool { return c.suspect.contain(f.gen) }); i >= 0 {
 			window = window[i : i+1]
 		}
-		c.drain = s.newDrain(window, scarce, excess > 4*size+total/10)
+		c.drain = s.newDrain(window, scarce, urgent)
 		return
 	}
 	for _, f := range kept {

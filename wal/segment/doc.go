@@ -31,7 +31,8 @@
 //     with them: compaction also drops the rows of what it removes.
 //
 //  5. Compaction (clean.go, keymap.go) reads sealed segments and writes new ones; Replace installs these
-//     with one manifest. A record is removed only if the compacted range has a newer committed record
+//     in parts, oldest first, each with one manifest. A resumed compaction never goes beyond the end of the interrupted one.
+//     A record is removed only if the compacted range has a newer committed record
 //     with the same key. The range ends before the first open transaction, since read_committed consumers
 //     see no further.
 //
@@ -78,6 +79,10 @@
 //	journal.go, pending.go        the journal and its rows
 //	collect.go, drain.go          reclaiming the space of shared files
 //	purge.go, erase.go            erasing deleted records from them
+//	purge_files.go                which of them a removed segment may be in
+//	clean_parts.go                bounding, splitting and resuming a compaction
+//	scrub.go, scrub_cursor.go     verifying segments, and how far that has come
+//	cost.go                       counting the disk work of background steps
 //	holders.go                    which of them a corrupt manifest may name
 //	outdated.go                   deleting retired log files that a copy has brought back
 //	lost.go                       telling lost shared files from drained ones

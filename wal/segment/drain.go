@@ -27,6 +27,7 @@ type drain struct {
 	urgent bool
 	opened map[uint64]vfs.File
 	buf    []byte
+	reads  readCounter
 }
 
 type drainedSegment struct {
@@ -164,6 +165,7 @@ func (s *Segments) drainStep(d *drain) error {
 			return err
 		}
 		s.collector.usage.Drained += before - budget
+		s.collector.cost.add(Cost{Bytes: 2 * (before - budget), Requests: d.reads.take() + fileRequests})
 		if next >= 0 {
 			break
 		}
@@ -274,6 +276,7 @@ func (d *drain) read(p *partition, seg *SegmentInfo, r *ref) error {
 		}
 		d.opened[r.file] = f
 	}
+	d.reads.read(r.file, int64(r.offset), int64(r.length))
 	have := len(d.buf)
 	b := slices.Grow(d.buf, int(r.length))[:have+int(r.length)]
 	switch n, err := f.ReadAt(b[have:], int64(r.offset)); {

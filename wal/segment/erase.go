@@ -24,8 +24,8 @@ type erasure struct {
 	inUse    bool // a response had pages of the file when it began
 }
 
-// dead reports whether an entry in a kept file is a batch that was deleted, or replaced by compaction. A kept file
-// gets no new references, so it does not matter what the log still has of the group.
+// dead reports whether an entry in a kept file is a batch that was deleted or replaced by compaction, or an unused copy.
+// A kept file gets no new references, so it does not matter what the log still has of the group.
 func (s *Segments) dead(id wal.GroupID, gen uint64, data []byte) bool {
 	h, ok := batch.ParseHeader(data)
 	if !ok || h.BaseOffset < 0 || id == wal.MetaGroup || s.unknown[id] {
@@ -37,6 +37,10 @@ func (s *Segments) dead(id wal.GroupID, gen uint64, data []byte) bool {
 	}
 	segs := p.state.Segments
 	i := sort.Search(len(segs), func(i int) bool { return segs[i].NextOffset > int64(h.BaseOffset) })
+	// No later erasure comes back to this file, unless a segment refers to it.
+	if gen < p.state.purgedTo && (i == len(segs) || !segs[i].place.touches(gen, gen)) {
+		return true
+	}
 	return i < len(segs) && (int64(h.BaseOffset) < segs[i].Base || (segs[i].Compacted && !segs[i].place.touches(gen, gen)))
 }
 
@@ -49,11 +53,15 @@ func (s *Segments) nextErasure() *erasure {
 // of deleted groups and all others.
 func (s *Segments) nextDue(urgent bool) *erasure {
 	c, files := &s.collector, s.catalog.files()
-	for _, g := range s.purge.due {
+	due := s.purge.due.except(s.purge.urgent)
+	if urgent {
+		due = s.purge.due.except(due)
+	}
+	for _, g := range due {
 		from, to := files.between(g.first, g.last)
 		for _, f := range files[from:to] {
 			_, deleting := c.deleteAt[f.Gen]
-			if f.Kept() && !deleting && !c.unerasable[f.Gen] && s.purge.urgent.contain(f.Gen) == urgent {
+			if f.Kept() && !deleting && !c.unerasable[f.Gen] {
 				return &erasure{file: f, unknown: map[wal.GroupID]bool{}}
 			}
 		}
@@ -108,6 +116,9 @@ func (c *collector) noteHolders(e *erasure) {
 	c.holders.scanned[e.file.Gen], c.changed = slices.Sorted(maps.Keys(e.unknown)), true
 }
 
+// mergedWrite is the distance below which small writes are assumed to reach the disk as one.
+const mergedWrite = 16 << 10
+
 func (s *Segments) eraseStep(e *erasure) error {
 	links, err := s.fs.Links(e.file.KeptName())
 	if err != nil {
@@ -123,7 +134,9 @@ func (s *Segments) eraseStep(e *erasure) error {
 		e.inUse = vfs.InUse(f)
 	}
 	var refused error
-	e.pos, err = wal.EraseEntries(f, e.file.Gen, e.pos, max(s.log.Options.FileSize/16, 64<<10),
+	var cost Cost
+	from := e.pos
+	e.pos, err = wal.EraseEntries(f, e.file.Gen, from, max(s.log.Options.FileSize/16, 64<<10),
 		func(id wal.GroupID, data []byte) bool {
 			if s.unknown[id] {
 				e.unknown[id] = true
@@ -132,7 +145,13 @@ func (s *Segments) eraseStep(e *erasure) error {
 			if dead && (e.inUse || links > 1) { // the other hard link may be a backup
 				refused = wal.ErrNotErasable
 			}
+			if dead {
+				cost.Requests++
+			}
 			return dead && refused == nil
 		})
+	cost.Bytes = max(cmp.Or(e.pos, s.collector.sizes[e.file.Gen])-from, 0)
+	cost.Requests = min(cost.Requests, int(cost.Bytes/mergedWrite)) + int(cost.Bytes/scanWindow)
+	s.collector.cost.add(cost)
 	return errors.Join(err, refused)
 }

@@ -197,7 +197,7 @@ func TestSteadyRetentionDoesNotStarveAPurge(t *testing.T) {
 	disktest.Must(t, errors.Join(n.write(3, f.other(true), f.batch(40)), n.flush(3)))
 	for range 200 {
 		n.now += time.Minute
-		disktest.Must(t, n.segs.noteExpired(n.segs.groups[2]))
+		disktest.Must(t, n.segs.noteRemoved(n.segs.withFilesOf(nil, 2)))
 		_, err := n.segs.Collect(n.now) // one file at a time
 		disktest.Must(t, errors.Join(err, n.reclaim()))
 	}

@@ -17,6 +17,7 @@ func FuzzManifest(f *testing.F) {
 	feed := newFeed(2)
 	mustAppend(f, s, feed.append(feed.batch(1), feed.other(true), feed.batch(2)))
 	f.Add(disktest.Read(f, disk, "segments/2/manifest")[16:])
+	f.Add(encodeManifest(&SegmentState{purgedTo: 3, resume: resumePoint{1, 2, []txnStart{{7, 0}}}})[16:])
 	f.Fuzz(func(t *testing.T, b []byte) {
 		disk := memfs.NewMem()
 		head := append([]byte(manifestMagic), make([]byte, 8)...)
@@ -26,6 +27,15 @@ func FuzzManifest(f *testing.F) {
 		var damage *wal.CorruptionError
 		if _, err := OpenSegments(disk, "segments", nil); err != nil && !errors.As(err, &damage) {
 			t.Fatal(err)
+		}
+	})
+}
+
+func FuzzScrubCursor(f *testing.F) {
+	f.Add(ScrubCursor{2, 3, 4}.encode())
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if c, ok := decodeScrubCursor(b); ok && string(c.encode()) != string(b[:scrubSize]) {
+			t.Errorf("%x is read as %+v", b, c)
 		}
 	})
 }

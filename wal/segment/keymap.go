@@ -3,6 +3,7 @@ package segment
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"math/bits"
 )
 
 // keyMap has the newest offset of every key in the part of a log that is being compacted. It stores 16 bytes
@@ -11,7 +12,7 @@ import (
 type keyMap struct {
 	slots []keySlot
 	used  int
-	limit int // keys
+	most  int64 // slots of the largest table
 }
 
 // keySlot has one key; next is 0 if it is free.
@@ -21,20 +22,32 @@ type keySlot struct {
 }
 
 const (
-	slotSize     = 24
-	minSlots     = 1 << 10
-	fillNum      = 3 // slots are used up to fillNum / fillDen
-	fillDen      = 4
+	slotSize = 24
+	minSlots = 1 << 10
+	fillNum  = 17 // slots are used up to fillNum / fillDen
+	fillDen  = 20
+	// A table is replaced by one that is growth times as large, so little memory is needed for having both.
+	growth       = 8
 	minKeyBuffer = minSlots * slotSize
 )
 
-// newKeyMap returns a map that grows up to a size in bytes.
+// newKeyMap returns a map that takes at most some bytes, also while it grows.
 func newKeyMap(bytes int64) *keyMap {
-	slots := int64(minSlots)
-	for slots*2 <= bytes/slotSize {
-		slots *= 2
+	m := &keyMap{most: bytes / slotSize * growth / (growth + 1)}
+	m.slots = m.tableAbove(minSlots / growth)
+	return m
+}
+
+// keyMapBytes returns the memory that is enough for a number of keys.
+func keyMapBytes(keys int64) int64 { return min(keys, 1<<50)*32 + minKeyBuffer }
+
+// tableAbove returns the next table with more than some slots.
+func (m *keyMap) tableAbove(slots int) []keySlot {
+	n := m.most
+	for n/growth > int64(slots) {
+		n /= growth
 	}
-	return &keyMap{slots: make([]keySlot, minSlots), limit: int(slots * fillNum / fillDen)}
+	return make([]keySlot, n)
 }
 
 func hashOf(key []byte) (a, b uint64) {
@@ -44,8 +57,10 @@ func hashOf(key []byte) (a, b uint64) {
 
 // find returns the slot of a key, or the free one where it belongs.
 func (m *keyMap) find(a, b uint64) *keySlot {
-	mask := uint64(len(m.slots) - 1)
-	for i := a & mask; ; i = (i + 1) & mask {
+	for i, _ := bits.Mul64(a, uint64(len(m.slots))); ; i++ {
+		if i == uint64(len(m.slots)) {
+			i = 0
+		}
 		s := &m.slots[i]
 		if s.next == 0 || s.a == a && s.b == b {
 			return s
@@ -61,12 +76,12 @@ func (m *keyMap) put(key []byte, offset int64) bool {
 		s.next = max(s.next, offset+1)
 		return true
 	}
-	if m.used == m.limit {
-		return false
-	}
-	if m.used++; m.used > len(m.slots)*fillNum/fillDen {
+	if m.used == len(m.slots)*fillNum/fillDen {
+		if int64(len(m.slots)) == m.most {
+			return false
+		}
 		old := m.slots
-		m.slots = make([]keySlot, 2*len(old))
+		m.slots = m.tableAbove(len(old))
 		for i := range old {
 			if old[i].next > 0 {
 				*m.find(old[i].a, old[i].b) = old[i]
@@ -74,6 +89,7 @@ func (m *keyMap) put(key []byte, offset int64) bool {
 		}
 		s = m.find(a, b)
 	}
+	m.used++
 	*s = keySlot{a, b, offset + 1}
 	return true
 }

@@ -55,6 +55,9 @@ func encodeManifest(st *SegmentState) []byte {
 		if version > 3 {
 			b = appendPlacement(b, s.place)
 		}
+		if version > 4 {
+			b = le.AppendUint64(b, s.sealedIn)
+		}
 	}
 	if version > 1 {
 		b = le.AppendUint64(b, uint64(st.CleanedTo))
@@ -67,6 +70,9 @@ func encodeManifest(st *SegmentState) []byte {
 	if version > 3 {
 		b = le.AppendUint64(le.AppendUint64(b, st.logged.first), st.logged.last)
 	}
+	if version > 4 {
+		b = st.resume.appendTo(le.AppendUint64(b, st.purgedTo))
+	}
 	b = le.AppendUint32(b, uint32(len(st.Checkpoint)))
 	b = append(b, st.Checkpoint...)
 	le.PutUint32(b[12:], crc32.Checksum(b[16:], castagnoli))
@@ -74,10 +80,13 @@ func encodeManifest(st *SegmentState) []byte {
 }
 
 // version returns the oldest format that can represent the state, so that older versions of the program can
-// read it, too: 1 has no compaction, 2 no .txn files, 3 no references.
+// read it, too: 1 has no compaction, 2 no .txn files, 3 no references, 4 no progress.
 func (st *SegmentState) version() uint32 {
-	if st.logged.last > 0 || slices.ContainsFunc(st.Segments, func(s SegmentInfo) bool { return s.place != nil }) {
+	if st.purgedTo > 0 || st.resume.at > 0 || slices.ContainsFunc(st.Segments, func(s SegmentInfo) bool { return s.sealedIn > 0 }) {
 		return manifestVersion
+	}
+	if st.logged.last > 0 || slices.ContainsFunc(st.Segments, func(s SegmentInfo) bool { return s.place != nil }) {
+		return 4
 	}
 	if slices.ContainsFunc(st.Segments, func(s SegmentInfo) bool { return s.Aborted > 0 }) {
 		return 3
@@ -170,6 +179,9 @@ func decodeManifest(b []byte, v uint32) *SegmentState {
 		if v > 3 {
 			s.place = decodePlacement(r)
 		}
+		if v > 4 {
+			s.sealedIn = r.U64()
+		}
 		r.Bad = r.Bad || s.Base < 0 || s.NextOffset < s.Base || s.Bytes < 0 || s.Rows < 0 || s.Rows > 1<<50
 		st.Segments = append(st.Segments, s)
 	}
@@ -182,6 +194,10 @@ func decodeManifest(b []byte, v uint32) *SegmentState {
 	}
 	if v > 3 {
 		st.logged = generations{r.U64(), r.U64()}
+	}
+	if v > 4 {
+		st.purgedTo = r.U64()
+		st.resume = decodeResumePoint(r)
 	}
 	st.Checkpoint = append([]byte(nil), r.Take(int(r.U32()))...)
 	if r.Bad || len(r.B) > 0 {

@@ -66,6 +66,7 @@ func startNode(fsys vfs.FS, p *promises, seed uint64) (n *node, err error) {
 		return nil, fmt.Errorf("damaged: %v", n.segs.Damaged)
 	}
 	n.segs.Share()
+	n.segs.RecordProgress()
 	if err := n.segs.Settle(found.Groups); err != nil {
 		return nil, err
 	}

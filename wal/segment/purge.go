@@ -15,7 +15,7 @@ import (
 // purgeGroup is the group of the journal whose one record lists the files to purge. No Raft group has its number.
 const purgeGroup wal.GroupID = 0
 
-// maxPurged is how many ranges are remembered. Beyond that the oldest are joined.
+// maxPurged is how many ranges are remembered. Beyond that the closest are joined.
 const maxPurged = 64
 
 // Retention and compaction remove records all the time, so their purges are delayed in proportion to the data to scan: by
@@ -48,11 +48,27 @@ func (rs ranges) with(g generations) ranges {
 	rs = append(rs, g)
 	slices.SortFunc(rs, func(a, b generations) int { return cmp.Compare(a.first, b.first) })
 	for i := 1; i < len(rs); {
-		if rs[i].first <= rs[i-1].last+1 || len(rs) > maxPurged {
+		if rs[i].first <= rs[i-1].last+1 {
 			rs = slices.Replace(rs, i-1, i+1, rs[i-1].union(rs[i]))
 		} else {
 			i++
 		}
+	}
+	for len(rs) > maxPurged {
+		closest := 1
+		for i := 2; i < len(rs); i++ {
+			if rs[i].first-rs[i-1].last < rs[closest].first-rs[closest-1].last {
+				closest = i
+			}
+		}
+		rs = slices.Replace(rs, closest-1, closest+1, rs[closest-1].union(rs[closest]))
+	}
+	return rs
+}
+
+func (rs ranges) withAll(others ranges) ranges {
+	for _, g := range others {
+		rs = rs.with(g)
 	}
 	return rs
 }
@@ -133,7 +149,8 @@ func (s *Segments) notePurge(as []SegmentAppend) error {
 			deletes = true
 			s.collector.changed = true
 		} else if p != nil && p.mayDrop(a) {
-			s.purge.removedSegments = s.withFilesOf(s.purge.removedSegments, a.Group)
+			files, _ := s.filesOfDropped(p, a)
+			s.purge.removedSegments = s.purge.removedSegments.withAll(files)
 		}
 	}
 	if !deletes && slices.Equal(before, s.purge.removedSegments) {
@@ -162,13 +179,10 @@ func (s *Segments) withFilesOf(rs ranges, id wal.GroupID) ranges {
 	return rs.with(generations{oldest, newest})
 }
 
-// noteExpired records the files of a group that loses a segment.
-func (s *Segments) noteExpired(p *partition) error {
-	if s.log == nil {
-		return nil
-	}
+// noteRemoved records the files of removed segments.
+func (s *Segments) noteRemoved(files ranges) error {
 	before := slices.Clone(s.purge.removedSegments)
-	s.purge.removedSegments = s.withFilesOf(s.purge.removedSegments, p.id)
+	s.purge.removedSegments = s.purge.removedSegments.withAll(files)
 	if slices.Equal(before, s.purge.removedSegments) {
 		return nil
 	}
@@ -219,12 +233,10 @@ func (s *Segments) promoteDue(rs *ranges, waited *time.Duration, delay, now time
 	if len(s.purge.due) == 0 {
 		s.purge.advanced = now
 	}
-	// Free files had some of the records, and their next use may not overwrite them to the end.
-	_, newest := s.log.Ring()
 	for _, g := range *rs {
-		g.last = min(g.last+uint64(s.log.Options.Files), newest)
-		s.purge.due, begun = s.purge.due.with(g), append(begun, g)
+		begun = begun.with(g).withAll(s.filesWithLeftovers(g.last))
 	}
+	s.purge.due = s.purge.due.withAll(begun)
 	*rs, *waited = nil, 0
 	s.collector.changed = true
 	s.log.Purge()
@@ -234,11 +246,7 @@ func (s *Segments) promoteDue(rs *ranges, waited *time.Duration, delay, now time
 // advancePurge begins the purge when it is time, and forgets the ranges whose files are gone.
 func (s *Segments) advancePurge(now time.Duration) error {
 	p, files := &s.purge, s.catalog.files()
-	delay, cost := s.log.Options.PurgeAfter, s.log.Options.Files
-	for _, g := range p.removedSegments {
-		from, to := files.between(g.first, g.last)
-		cost += to - from
-	}
+	delay, cost := s.log.Options.PurgeAfter, s.log.Options.Files+files.count(p.removedSegments)
 	scarce := len(files) > 0 && !s.roomy() // the space is needed
 	if scarce {
 		delay, cost = min(delay, readGracePeriod), 0

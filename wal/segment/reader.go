@@ -47,6 +47,15 @@ func (r *SegmentReader) State(g wal.GroupID) (*SegmentState, error) {
 	return readManifest(r.fs, r.groupDir(g))
 }
 
+// BytesFrom returns the size of a group's segments that end after an offset. It is 0 if the group's state is unknown.
+func (r *SegmentReader) BytesFrom(g wal.GroupID, offset int64) int64 {
+	st := r.catalog.state(g)
+	if st == nil {
+		return 0
+	}
+	return bytesOf(st.Segments[countBelow(st.Segments, offset):])
+}
+
 // openSegment is one segment opened for reading.
 type openSegment struct {
 	log            Batches

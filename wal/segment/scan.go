@@ -18,11 +18,13 @@ const (
 // segmentScan reads a segment's batches one after the other, each verified against its row.
 type segmentScan struct {
 	*openSegment
-	bytes  int64 // of all batches
-	at     int64 // the next row
-	window []byte
-	from   int64 // where window begins
-	read   int   // bytes read since the caller set it to 0
+	bytes    int64 // of all batches
+	at       int64 // the next row
+	skipTo   int64 // batches below this offset are not read
+	window   []byte
+	from     int64 // where window begins
+	read     int   // bytes read since the caller set it to 0
+	requests int   // likewise, the disk requests
 }
 
 func (g groupFiles) scan(seg *SegmentInfo) (*segmentScan, error) {
@@ -30,7 +32,7 @@ func (g groupFiles) scan(seg *SegmentInfo) (*segmentScan, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &segmentScan{openSegment: s, bytes: seg.Bytes}, nil
+	return &segmentScan{openSegment: s, bytes: seg.Bytes, requests: fileRequests}, nil
 }
 
 // next returns the next row and, if it has records, its batch, which is valid until the next call. After the
@@ -45,11 +47,18 @@ func (s *segmentScan) next() (row, []byte, error) {
 	}
 	s.at++
 	s.read += rowSize
-	if r.base < 0 {
+	if r.base < 0 || r.last < s.skipTo {
 		return r, nil, nil
 	}
 	b, err := s.batch(&r)
 	return r, b, err
+}
+
+// takeCost returns the work since the last call.
+func (s *segmentScan) takeCost() Cost {
+	cost := Cost{int64(s.read), s.requests}
+	s.read, s.requests = 0, 0
+	return cost
 }
 
 // batch reads the batch of a row.
@@ -61,6 +70,10 @@ func (s *segmentScan) batch(r *row) ([]byte, error) {
 			s.window = make([]byte, want)
 		}
 		got, err := s.log.ReadAt(s.window[:want], r.pos)
+		s.requests++
+		if placed, ok := s.log.(*placedBatches); ok {
+			s.requests += placed.reads.take()
+		}
 		if got < n {
 			return nil, &wal.CorruptionError{File: s.name, Offset: r.pos, What: fmt.Sprintf("short read (%d of %d bytes): %v", got, n, err)}
 		}

@@ -19,13 +19,14 @@ import (
 // Scrubbing reads one segment from end to end, piece by piece, and verifies its rows, their order, and every
 // batch.
 type Scrubbing struct {
-	fs   vfs.FS
-	dir  string
-	scan *segmentScan
-	seg  SegmentInfo
-	crc  uint32
-	next wal.Index
-	pos  int64
+	fs     vfs.FS
+	dir    string
+	scan   *segmentScan
+	seg    SegmentInfo
+	crc    uint32
+	next   wal.Index
+	pos    int64
+	offset int64
 }
 
 // scrubStep is how much of a segment one step reads, in bytes.
@@ -82,8 +83,8 @@ func gone(name string, err error) error {
 // Step verifies the next piece and returns its size. A *CorruptionError names the first place that does not
 // verify.
 func (s *Scrubbing) Step() (n int, done bool, err error) {
-	s.scan.read = 0
-	for s.scan.read < scrubStep {
+	s.scan.takeCost()
+	for s.scan.read < scrubStep && s.scan.requests < scrubStep/bytesPerRequest {
 		at := s.scan.at * rowSize
 		row, _, err := s.scan.next()
 		if errors.Is(err, io.EOF) {
@@ -101,11 +102,21 @@ func (s *Scrubbing) Step() (n int, done bool, err error) {
 			return s.scan.read, false, &wal.CorruptionError{File: s.scan.idxNamed, Offset: at, What: "index entry out of order"}
 		}
 		s.next = row.index + 1
+		s.offset = max(s.offset, row.last+1)
 		s.pos += int64(row.length)
 		s.crc = row.digest(s.crc)
 	}
 	return s.scan.read, false, nil
 }
+
+// Resume skips the batches below an offset. Their rows are still read, for the digest.
+func (s *Scrubbing) Resume(offset int64) { s.scan.skipTo, s.offset = offset, offset }
+
+// Reached returns the offset below which the batches are verified, and their size.
+func (s *Scrubbing) Reached() (offset, bytes int64) { return s.offset, s.pos }
+
+// Requests returns about how many disk requests the last Step took.
+func (s *Scrubbing) Requests() int { return s.scan.requests }
 
 // Digest is the rolling checksum of the rows read so far; each row contains the checksum of its batch.
 func (s *Scrubbing) Digest() uint32 { return s.crc }

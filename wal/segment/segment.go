@@ -16,7 +16,7 @@ import (
 // The layout is drawn in FORMAT.md.
 const (
 	manifestMagic   = "CHRONIKM"
-	manifestVersion = 4 // an older one is written if it can represent the state
+	manifestVersion = 5 // an older one is written if it can represent the state
 	manifestName    = "manifest"
 	rowSize         = 64
 )
@@ -43,6 +43,10 @@ type SegmentState struct {
 	Copy *SegmentState
 
 	logged generations // the log's files that may have copies of its batches; known from feature level 3 on
+	// purgedTo is the file generation below which all files were scheduled for erasure. Afterwards these have only batches of
+	// segments that refer to them.
+	purgedTo uint64
+	resume   resumePoint
 }
 
 // find returns the position of a segment, or -1.
@@ -97,6 +101,7 @@ type Segments struct {
 	unknown   map[wal.GroupID]bool // groups whose manifest is damaged or lost
 	collector collector
 	purge     purge
+	progress  bool // see RecordProgress
 	borrowed  bool // a drain uses the room of the reserve
 
 	// reserved is the size of the reserve (see reserveName), wanted the size that it should have, in bytes.
@@ -137,6 +142,9 @@ func (st *SegmentState) pendingBytes() int64 {
 	return 0
 }
 
+// RecordProgress lets manifests record how far erasure and compaction have come. That needs feature level 7.
+func (s *Segments) RecordProgress() { s.progress = true }
+
 // Reader returns a reader of these segments.
 func (s *Segments) Reader() *SegmentReader { return newReader(s.fs, s.dir, s.catalog) }
 
@@ -174,6 +182,7 @@ func (p *partition) next(fsys vfs.FS, a *SegmentAppend) (SegmentState, error) {
 	p.obsolete = nil
 	next.Segments, next.NextOffset, next.Last = nil, a.NextOffset, wal.Position{}
 	next.CleanedTo, next.GoneTo, next.IndexedFrom = 0, 0, 0
+	next.resume = resumePoint{}
 	// A new segment may have the same base as one that the manifest still names. Then its files need other
 	// names.
 	if from.Generation > 0 || slices.ContainsFunc(p.state.Segments, func(s SegmentInfo) bool { return s.Base >= a.NextOffset }) {

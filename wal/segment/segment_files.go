@@ -112,7 +112,8 @@ func (s *Segments) remove(p *partition, seg *SegmentInfo) error {
 		}
 		s.left, s.collector.changed = s.left || left, true
 	}
-	return s.noteExpired(p)
+	files, _ := s.filesOfRemoved(p, []SegmentInfo{*seg})
+	return s.noteRemoved(files)
 }
 
 // unsynced returns the files that were written to and not synced.

@@ -242,8 +242,11 @@ func (s *Segments) prepare(a *SegmentAppend, roomy bool) (x *appending, res Segm
 	}
 	x.entries, _ = s.place(a, &x.next, roomy)
 	x.next.logged = x.next.logged.union(s.logged(a))
+	if p.mayDrop(a) { // notePurge has scheduled the files
+		_, x.next.purgedTo = s.filesOfDropped(p, a)
+	}
 	if s.unknown[a.Group] && len(s.catalog.files()) > 0 { // the lost manifest knew which files have its batches
-		x.next.logged.first = 1
+		x.next.logged.first, x.next.purgedTo = 1, 0
 		_, x.next.logged.last = s.log.Ring()
 	}
 	return x, res, nil
@@ -301,22 +304,22 @@ func (st *SegmentState) result() SegmentResult {
 // segments that lie wholly below the first remaining one are left out. A new one that reaches across its base
 // is used: nobody reads what it has below the log start, and it is removed with the rest. left is empty if
 // the segments have changed in another way.
-func (st *SegmentState) replaced(c *Cleaned) (left, come, stay []SegmentInfo) {
-	if len(c.Old) == 0 || len(st.Segments) == 0 { // there was nothing to do
-		return nil, nil, st.Segments
+func replaced(segs []SegmentInfo, c *Cleaned) (left, come, stay []SegmentInfo) {
+	if len(c.Old) == 0 || len(segs) == 0 { // there was nothing to do
+		return nil, nil, segs
 	}
-	i := slices.Index(c.Old, st.Segments[0])
+	i := slices.Index(c.Old, segs[0])
 	if i < 0 {
 		return nil, nil, nil
 	}
-	if left = c.Old[i:]; len(left) > len(st.Segments) || !slices.Equal(left, st.Segments[:len(left)]) {
+	if left = c.Old[i:]; len(left) > len(segs) || !slices.Equal(left, segs[:len(left)]) {
 		return nil, nil, nil
 	}
 	below := 0
 	for below < len(c.New) && c.New[below].NextOffset <= left[0].Base {
 		below++
 	}
-	return left, c.New[below:], st.Segments[len(left):]
+	return left, c.New[below:], segs[len(left):]
 }
 
 // Replace puts the result of a compaction into force, in place of those segments that it read and that still
@@ -330,7 +333,11 @@ func (s *Segments) Replace(c *Cleaned) (res SegmentResult, ok bool, err error) {
 	if ok, err := s.fold(c.Group); !ok {
 		return res, false, err
 	}
-	left, come, stay := p.state.replaced(c)
+	before := p.state.Segments[:0]
+	if len(c.Old) > 0 { // earlier parts of the compaction
+		before = p.state.Segments[:max(slices.Index(p.state.Segments, c.Old[0]), 0)]
+	}
+	left, come, stay := replaced(p.state.Segments[len(before):], c)
 	if len(left) == 0 && len(c.Old) > 0 {
 		return res, false, nil
 	}
@@ -342,7 +349,10 @@ func (s *Segments) Replace(c *Cleaned) (res SegmentResult, ok bool, err error) {
 		}
 	}
 	next := p.state
-	next.Segments = slices.Concat(come, stay)
+	next.Segments = slices.Concat(before, come, stay)
+	if s.progress {
+		next.resume = c.resume
+	}
 	next.Generation, next.CleanedTo = max(next.Generation, c.Generation), c.CleanedTo
 	// Markers are not removed in order, and a copy from a replica that had removed more may have raised
 	// GoneTo. Peers that know this value must notice the new removals, too, so it always increases.
@@ -350,8 +360,13 @@ func (s *Segments) Replace(c *Cleaned) (res SegmentResult, ok bool, err error) {
 		next.GoneTo = max(next.GoneTo+1, c.GoneTo)
 	}
 	if len(left) > 0 {
-		if err := s.noteExpired(p); err != nil {
+		var files ranges
+		files, next.purgedTo = s.filesOfRemoved(p, left)
+		if err := s.noteRemoved(files); err != nil {
 			return res, false, err
+		}
+		for i := range come {
+			next.Segments[len(before)+i].sealedIn = next.purgedTo // the log has never had them
 		}
 	}
 	failpoint.Here(failpoint.Compacted)
@@ -413,6 +428,7 @@ func (s *Segments) settle(round []*appending, errs []error) error {
 			continue
 		}
 		files, groups = append(files, x.p.unsynced()...), append(groups, x.p)
+		s.stampSealed(&x.next)
 		name := x.file()
 		if name == "" {
 			continue

@@ -1,6 +1,10 @@
 package segment
 
-import "chronik/wal"
+import (
+	"sort"
+
+	"chronik/wal"
+)
 
 // SegmentInfo describes one segment.
 type SegmentInfo struct {
@@ -25,7 +29,8 @@ type SegmentInfo struct {
 	// file. Stable is that of the last row (see AbortedTxn).
 	Aborted, Stable int64
 
-	place *placement
+	place    *placement
+	sealedIn uint64 // the log's newest file generation when the segment was sealed, or a later one; 0: unknown
 }
 
 // End is the offset after the last batch. There are no records from there to NextOffset.
@@ -34,6 +39,18 @@ func (s *SegmentInfo) End() int64 {
 		return s.DataEnd
 	}
 	return s.NextOffset
+}
+
+// countBelow returns how many segments end at or below an offset.
+func countBelow(segs []SegmentInfo, offset int64) int {
+	return sort.Search(len(segs), func(i int) bool { return segs[i].NextOffset > offset })
+}
+
+func bytesOf(segs []SegmentInfo) (n int64) {
+	for i := range segs {
+		n += segs[i].Bytes
+	}
+	return n
 }
 
 // files returns the names of its .log and .idx files.

@@ -14,6 +14,8 @@ type Status struct {
 	ReserveShort int64
 	// ErasureStalled says that a purge has made no progress for an hour, or is an hour late in beginning.
 	ErasureStalled bool
+	// ErasureLeft is about how many bytes the running purge has yet to search.
+	ErasureLeft int64
 }
 
 // Status returns the state of the background work. now is as for Collect.
@@ -22,6 +24,10 @@ func (s *Segments) Status(now time.Duration) Status {
 		ErasureStalled: (len(s.purge.due) > 0 && now-s.purge.advanced > time.Hour) ||
 			s.purge.groupsWaited > time.Hour || s.purge.segmentsWaited > 25*time.Hour}
 	files := s.catalog.files()
+	st.ErasureLeft = int64(files.count(s.purge.due)) * s.catalog.fileSize
+	if e := s.collector.erasure; e != nil && !e.scanOnly {
+		st.ErasureLeft = max(st.ErasureLeft-e.pos, 0)
+	}
 	for _, id := range slices.Sorted(maps.Keys(s.unknown)) {
 		if len(files) > 0 {
 			st.Unknown = append(st.Unknown, s.dirOf(id))

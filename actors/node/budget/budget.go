@@ -81,6 +81,9 @@ func (b Budget) Kept() int64 { return b.Memory() / 16 }
 // peers.
 func (b Budget) Copies() int64 { return min(b.Memory()/64, 32<<20) }
 
+// Compaction returns the bytes for the key maps and buffers of all compactions, unless log.cleaner.dedupe.buffer.size is set.
+func (b Budget) Compaction() int64 { return b.Memory() / 16 }
+
 // Partitions returns the bytes for the fixed cost of partition replicas.
 func (b Budget) Partitions() int64 { return b.Memory() / 8 }
 

@@ -1,0 +1,136 @@
+package segmentio
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors/node/background"
+	"chronik/wal"
+	"chronik/wal/segment"
+)
+
+const (
+	// saveEvery is how much of a pass a restart repeats.
+	saveEvery = 2 * time.Second
+	// longestPass is the deadline of a pass unless log.scrub.interval.ms is set. The default interval is only an aim, which
+	// a large cloud volume cannot meet.
+	longestPass = 30 * 24 * time.Hour
+	// shortestPass is the least deadline. A shorter interval asks for scrubbing without a break.
+	shortestPass = 10 * time.Minute
+	// scrubHeadroom makes up for pauses, and for the data that is written during a pass.
+	scrubHeadroom = 1.25
+)
+
+// scrubProgress is the position of a pass. Sizes are bytes of batches.
+type scrubProgress struct {
+	cursor    segment.ScrubCursor
+	stored    bool // the disk has a cursor of this pass
+	savedAt   time.Duration
+	sizes     map[wal.GroupID]int64 // each group's share of total
+	total     int64
+	done      int64 // of whole segments
+	inSegment int64
+}
+
+// beginPass returns the groups from the cursor on.
+func (p *scrubProgress) beginPass(r *segment.SegmentReader, groups []wal.GroupID, now time.Duration) []wal.GroupID {
+	p.sizes, p.savedAt = map[wal.GroupID]int64{}, now
+	for _, g := range groups {
+		p.sizes[g] = r.BytesFrom(g, 0)
+		p.total += p.sizes[g]
+		if g < p.cursor.Group {
+			p.done += p.sizes[g]
+		}
+	}
+	from, _ := slices.BinarySearch(groups, p.cursor.Group)
+	return groups[from:]
+}
+
+// beginGroup returns a group's segments from the cursor on.
+func (p *scrubProgress) beginGroup(g wal.GroupID, segs []segment.SegmentInfo) []segment.SegmentInfo {
+	if g != p.cursor.Group {
+		p.cursor.Group, p.cursor.Offset = g, 0
+	}
+	p.total -= p.sizes[g]
+	for i := range segs {
+		p.total += segs[i].Bytes
+	}
+	for len(segs) > 0 && segs[0].NextOffset < p.cursor.Offset {
+		p.done += segs[0].Bytes
+		segs = segs[1:]
+	}
+	return segs
+}
+
+func (p *scrubProgress) endSegment(seg *segment.SegmentInfo) {
+	p.done += seg.Bytes
+	p.cursor.Offset, p.inSegment = seg.NextOffset, 0
+}
+
+// outlasts reports whether the pass takes longer than a deadline, at its rate so far. Its start says little about that.
+func (p *scrubProgress) outlasts(deadline time.Duration) bool {
+	used := p.cursor.Elapsed.Seconds() / deadline.Seconds()
+	return used > 0.1 && used*float64(p.total) > float64(p.done+p.inSegment)
+}
+
+func (s *Scrubber) loadCursor() {
+	cursor, err := s.reader.ScrubCursor()
+	if err != nil {
+		s.node.Env.Log.Warn("cannot read the scrub cursor; starting a new pass", "error", err)
+	}
+	s.progress = scrubProgress{cursor: cursor, stored: cursor.Group != 0 || err != nil}
+}
+
+func (s *Scrubber) deadline() time.Duration {
+	if cfg := s.node.Config(); cfg.ScrubIntervalSet {
+		return max(cfg.ScrubInterval, shortestPass)
+	}
+	return longestPass
+}
+
+// spareTime returns the pause that leaves most of the disk's time to producers, while the pass has time to spare.
+func (s *Scrubber) spareTime(stepBegan time.Duration) time.Duration {
+	if s.node.Config().ScrubIntervalSet || s.progress.outlasts(longestPass*2/3) {
+		return 0
+	}
+	now := s.node.Env.Clock.Monotonic()
+	return s.node.Background.Rest(now, now-stepBegan)
+}
+
+// publish reports the rate that the pass needs and its progress, and has its cursor saved.
+func (s *Scrubber) publish(ctx actor.Context) {
+	p, now, interval := &s.progress, s.node.Env.Clock.Monotonic(), s.node.Config().ScrubInterval
+	p.cursor.Elapsed = now - s.began
+	s.node.Background.Need(background.Scrub, int64(scrubHeadroom*float64(p.total)/max(interval, time.Second).Seconds()))
+	task := background.Progress{Done: p.done + p.inSegment, Total: p.total}
+	if deadline := s.deadline(); p.outlasts(deadline) {
+		task.Behind = fmt.Sprintf("verifying all segments takes longer than %v", deadline)
+	}
+	s.node.ReportTask(background.ScrubTask, task)
+	if now-p.savedAt >= saveEvery && p.cursor.Group != 0 {
+		p.savedAt, p.stored = now, true
+		ctx.Send(s.node.SegmentWriter, new(p.cursor))
+	}
+}
+
+func (s *Scrubber) endPass(ctx actor.Context) {
+	if s.progress.stored {
+		ctx.Send(s.node.SegmentWriter, &segment.ScrubCursor{})
+	}
+	s.progress = scrubProgress{}
+	s.node.Background.Need(background.Scrub, 0)
+	s.node.Tasks.End(background.ScrubTask)
+}
+
+// saveCursor is the segment writer's part of a scrub. A failure only makes a restart repeat more.
+func (w *Writer) saveCursor(c segment.ScrubCursor) {
+	w.checkLevel()
+	err := w.segments.SaveScrubCursor(c)
+	if err != nil && !w.unsaved {
+		w.node.Env.Log.Warn("cannot save the scrub cursor", "error", err)
+	}
+	w.unsaved = err != nil
+}
