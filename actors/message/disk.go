@@ -75,6 +75,9 @@ type CleanSegments struct {
 	Job         segment.CleanJob
 }
 
+// StopCleaning asks the cleaner to give up the rest of a group's running compaction. A later one resumes it.
+type StopCleaning struct{ Group wal.GroupID }
+
 // ReplaceSegments asks the segment writer to put the result of a compaction into force. If it does, the
 // replica gets SegmentsCleaned. The cleaner gets SegmentsReplaced in any case.
 type ReplaceSegments struct {

@@ -39,7 +39,7 @@ func (c *cleaning) sweepCleaning(ctx actor.Context, v *view) {
 	if len(v.log.remote()) > 0 { // a tombstone must not go while an object has what it deletes
 		return
 	}
-	if v.pin.holds() || c.served != nil && v.now.Sub(*c.served) < servedRest {
+	if c.beingRead(v) {
 		return
 	}
 	expiry := v.o.Node.Expiry()
@@ -56,6 +56,11 @@ func (c *cleaning) sweepCleaning(ctx actor.Context, v *view) {
 	c.busy = true
 	ctx.Send(v.o.Node.Cleaner, &message.CleanSegments{Owner: ctx.Self(), Incarnation: v.o.Incarnation, Job: segment.CleanJob{Group: v.o.Group, UpTo: int64(upTo),
 		Now: expiry.Now.UnixMilli(), DeleteRetention: v.cfg.DeleteRetentionMs, SegmentBytes: v.cfg.SegmentBytes}})
+}
+
+// beingRead reports whether a backup or a peer is reading the segments. A compaction could make it start again.
+func (c *cleaning) beingRead(v *view) bool {
+	return v.pin.holds() || (c.served != nil && v.now.Sub(*c.served) < servedRest)
 }
 
 // cleanable returns the end of the segments that may be compacted: sealed ones whose records are older than
@@ -94,14 +99,18 @@ func (c *cleaning) lately(v *view, s *segment.SegmentInfo, after int64) bool {
 	return s.MaxTimestamp > after
 }
 
-// cleaned handles the end of a compaction.
-func (c *cleaning) cleaned(v *view, m *message.SegmentsCleaned) {
+// cleaned handles the end of a compaction, or of a part.
+func (c *cleaning) cleaned(ctx actor.Context, v *view, m *message.SegmentsCleaned) {
 	if m.Incarnation != v.o.Incarnation {
 		return
 	}
 	c.busy = m.More
 	if m.Done {
 		v.log.inSegments(&m.Result)
+	}
+	if m.More && (c.beingRead(v) || !v.cfg.Compact) {
+		c.looked = v.o.Node.Env.Clock.Monotonic()
+		ctx.Send(v.o.Node.Cleaner, &message.StopCleaning{Group: v.o.Group})
 	}
 }
 

@@ -27,5 +27,7 @@ func TestCleaningWaitsForItsLimits(t *testing.T) {
 		s.v.cfg.Compact, s.v.limits = true, c.limits
 		new(cleaning).sweepCleaning(s, s.v)
 		same(t, name, len(sent[message.CleanSegments](s)), c.jobs)
+		new(cleaning).cleaned(s, s.v, &message.SegmentsCleaned{Incarnation: s.v.o.Incarnation, More: true})
+		same(t, name+" stops further parts", len(sent[message.StopCleaning](s)) > 0, c.limits.pin.holds())
 	}
 }

@@ -261,7 +261,7 @@ func (r *Replica) receive(ctx actor.Context) {
 	case *message.SegmentWritten:
 		r.segmentWritten(ctx, m)
 	case *message.SegmentsCleaned:
-		r.cleaning.cleaned(r.view(), m)
+		r.cleaning.cleaned(ctx, r.view(), m)
 	case *message.ReleaseLog:
 		r.flush.request(ctx, r.view(), m.UpTo)
 	case *message.SegmentRequest:

@@ -63,6 +63,10 @@ func (c *Cleaner) Receive(ctx actor.Context) {
 		c.start(ctx)
 	case *message.CleanSegments:
 		c.enqueue(ctx, m)
+	case *message.StopCleaning:
+		if i := c.compactorOf(m.Group); i >= 0 {
+			ctx.Send(c.compactors[i], m)
+		}
 	case *compactionStep:
 		c.running[c.compactorOf(m.group)].worked += m.bytes
 		c.load.done += m.bytes

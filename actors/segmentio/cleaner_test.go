@@ -6,6 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/actortest/stage"
 	"chronik/actors/message"
 	"chronik/actors/node/background"
 	"chronik/actors/node/budget"
@@ -87,5 +88,22 @@ func TestCleanerAsksToKeepUp(t *testing.T) {
 	}
 	if rate := moved / 9; rate < 2*12 || rate > 4*12 {
 		t.Errorf("compaction gets %d MiB/s", rate)
+	}
+}
+
+func TestStoppedCompactionKeepsItsParts(t *testing.T) {
+	p, segments := newPlay(t)
+	c := newCompactor(p.Node, segments.Reader(), nil)
+	for p.tell(c, &message.CleanSegments{Job: segment.CleanJob{Group: 2, UpTo: 256, Parts: 4}}); c.done == nil; {
+		p.tell(c, &cleanOn{})
+	}
+	p.Hand(NewWriter(p.Node, segments)(), p.Last())
+	p.Hand(c, p.Last())
+	p.Hand(c, &message.StopCleaning{Group: 2})
+	p.tell(c, &cleanOn{})
+	res := segments.Result(2)
+	_, err := p.Node.Env.FS.Stat("segments/2/" + res.Segments[0].File())
+	if m := stage.Sent[message.SegmentsCleaned](p.Stage); m.More || c.job != nil || res.CleanedTo != 64 || err != nil {
+		t.Errorf("the replica heard %+v, and has %+v (%v)", m, res, err)
 	}
 }

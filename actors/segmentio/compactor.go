@@ -26,6 +26,7 @@ type compactor struct {
 	running *segment.Cleaning
 	done    *segment.Cleaned // a finished part, kept until the segment writer has answered
 	turn    time.Duration    // when its own pause ends; those of other compactors must not starve it
+	stopped bool             // the replica wants no further part
 	closed  bool
 
 	compactions, bytes, removed *metrics.Counter
@@ -60,8 +61,10 @@ func (c *compactor) Receive(ctx actor.Context) {
 	}
 	switch m := ctx.Message().(type) {
 	case *message.CleanSegments:
-		c.job = m
+		c.job, c.stopped = m, false
 		c.next(ctx, c.node.Pace(background.Compaction, 0))
+	case *message.StopCleaning:
+		c.stopped = true
 	case *cleanOn:
 		c.work(ctx)
 	case *message.SegmentsReplaced:
@@ -83,6 +86,10 @@ func (c *compactor) next(ctx actor.Context, pause time.Duration) {
 
 // work does one piece.
 func (c *compactor) work(ctx actor.Context) {
+	if c.stopped {
+		c.failed(ctx, nil)
+		return
+	}
 	if pause := min(c.turn-c.node.Env.Clock.Monotonic(), c.node.Pace(background.Compaction, 0)); pause > 0 {
 		c.next(ctx, pause)
 		return
@@ -112,8 +119,8 @@ func (c *compactor) work(ctx actor.Context) {
 	}
 }
 
-// failed gives up a compaction because it has no result (err is nil), because the disk is full, because of damage, which is
-// reported and repaired, or because the group or a segment was removed. Any other error is an I/O error and ends the process.
+// failed gives up a compaction because it is stopped or has no result (err is nil), because the disk is full, because of damage,
+// which is reported and repaired, or because the group or a segment was removed. Any other error ends the process.
 func (c *compactor) failed(ctx actor.Context, err error) {
 	var damage *wal.CorruptionError
 	noRoom := errors.Is(err, syscall.ENOSPC)
