@@ -37,9 +37,12 @@ type backedUp struct {
 }
 
 func newBackedUp(t *testing.T, seed uint64, settings map[string]string) *backedUp {
-	c := NewCluster(seed, 4)
+	return startBackedUp(t, NewCluster(seed, 4), settings)
+}
+
+func startBackedUp(t *testing.T, c *Cluster, settings map[string]string) *backedUp {
 	far := c.Nodes[3]
-	cryptotest.SetGlobalRandom(t, seed)
+	cryptotest.SetGlobalRandom(t, c.Seed)
 	t.Cleanup(func() {
 		far.endJobs()
 		c.EndJobs()

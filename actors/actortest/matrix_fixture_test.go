@@ -18,6 +18,7 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
+	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/protocol/provision"
@@ -122,6 +123,14 @@ var matrixFixtures = map[string]func(*testing.T) *matrixFixture{
 		}
 		r.takePoint()
 		return &f
+	},
+	// A point has failed after it saved progress.
+	"suspended": func(t *testing.T) *matrixFixture {
+		r := fillMatrix(t, 1)
+		store, id := r.c.Objects.At(ObjectStoreURL), restorepoint.NewID(Epoch.Add(r.c.Now), 0)
+		r.must(restorepoint.SaveProgress(t.Context(), store, id, make([]restorepoint.SavedPiece, 1)))
+		r.must(restorepoint.Abandon(t.Context(), store, id))
+		return r.freeze()
 	},
 	// A topic and a restore point are deleted, but not yet their objects.
 	"deleting": func(t *testing.T) *matrixFixture {

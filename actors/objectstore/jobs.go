@@ -23,7 +23,7 @@ const (
 
 // Width returns how many jobs of the lane run at a time.
 func (l Lane) Width() int {
-	return [lanes]int{Upload: 4, Download: 16, Backup: 4, Control: 4, Table: 32, Owner: 1}[l]
+	return [lanes]int{Upload: 16, Download: 16, Backup: 4, Control: 4, Table: 32, Owner: 1}[l]
 }
 
 // MaxWaiting is how many jobs of a lane may wait for their turn.

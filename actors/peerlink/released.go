@@ -268,6 +268,9 @@ type BackupStepRequest struct {
 	Partial bool `json:"Partial,omitempty"`
 	// Lost is message.Capture.Lost by the name of the partition. Older releases ignore it.
 	Lost map[string][]int64 `json:"Lost,omitempty"`
+	// Resume lists the unfinished points whose saved pieces an upload may use, including its own. Below feature level 7
+	// it is empty, and no progress is saved.
+	Resume []string `json:"Resume,omitempty"`
 }
 
 // BackupStepResult is the outcome of a step.

@@ -19,7 +19,7 @@ var tieringMutants = []mutant{
 	{"LOST", "the sweep deletes the copies that a point needs", "actors/objectstore/restorepoint/needs.go",
 		"n.copies = findNeededCopies(n.named)", "n.copies = findNeededCopies(nil)", lossTests},
 	{"TIER", "a failed upload counts as stored", "actors/objectstore/tiering/uploader.go",
-		"u.paced(ctx, body)); err != nil {", "u.paced(ctx, body)); err != nil && o.Size < 0 {", tierTests},
+		"u.put(ctx, o, body); err != nil {", "u.put(ctx, o, body); err != nil && o.Size < 0 {", tierTests},
 	{"TIER", "a segment is uploaded before its abort markers are in segments", "actors/replica/tierleader/leader.go",
 		"first >= 0 && first < seg.NextOffset {", "first >= 0 && first < 0 {", tierTests},
 	{"TIER", "a leader with stale metadata turns tiering off", "actors/replica/tierleader/leader.go",

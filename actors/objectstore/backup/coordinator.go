@@ -219,17 +219,25 @@ func (c *coordinatorState) takeQueued() {
 	}
 }
 
-// survey lists the points, deletes those that are too old, and removes dead markers.
+// survey lists the points, deletes those that are too old, and removes dead markers and obsolete progress.
 func (c *coordinatorState) survey() {
 	c.surveying, c.surveyAt = true, c.now()+surveyEvery
 	known, first := c.history, !c.surveyed
 	var verdicts restorepoint.Verdicts
 	var markers []string
+	var suspended map[string]time.Time
+	var hasLedger bool
 	var found restorepoint.History
 	c.job(objectstore.Control, func(ctx context.Context) (err error) {
 		markers, err = restorepoint.Markers(ctx, c.objects)
 		if err == nil {
 			found, err = restorepoint.ReadHistory(ctx, c.objects, known)
+		}
+		if err == nil {
+			suspended, err = restorepoint.Suspended(ctx, c.objects)
+		}
+		if err == nil && first {
+			hasLedger, err = restorepoint.HasLedger(ctx, c.objects)
 		}
 		if err == nil && first {
 			verdicts, err = restorepoint.ReadVerdicts(ctx, c.objects)
@@ -251,6 +259,7 @@ func (c *coordinatorState) survey() {
 			c.failures, c.failure = 0, ""
 		}
 		c.surveyed = c.leading
+		c.verifier.resumes = c.verifier.resumes || hasLedger
 		if newest := c.history.Newest(); newest.ID != known.Newest().ID { // it was taken meanwhile
 			found = found.With(newest.Manifest)
 		}
@@ -263,7 +272,7 @@ func (c *coordinatorState) survey() {
 		expiry := c.node.Expiry()
 		policy := retention{Backup: c.node.Config().Backup, clusterID: c.node.View.Image().ClusterID,
 			now: expiry.Now, paused: expiry.Paused || !expiry.Steady, watched: c.now() - c.newestAt, corrupt: c.verifier.corrupt}
-		c.prune(policy.expired(found), c.dead(markers))
+		c.prune(policy.expired(found), c.dead(markers), policy.obsolete(found, suspended))
 	})
 }
 
@@ -284,9 +293,9 @@ func (c *coordinatorState) dead(markers []string) (dead []string) {
 	return dead
 }
 
-func (c *coordinatorState) prune(points, markers []string) {
+func (c *coordinatorState) prune(points, markers, suspended []string) {
 	points = slices.DeleteFunc(points, c.node.View.Image().PointInUse)
-	if !c.lead() || len(points)+len(markers) == 0 || c.restores.choosing > 0 || c.objects.MayExpire() != nil {
+	if !c.lead() || len(points)+len(markers)+len(suspended) == 0 || c.restores.choosing > 0 || c.objects.MayExpire() != nil {
 		c.surveying = false
 		return
 	}
@@ -294,6 +303,11 @@ func (c *coordinatorState) prune(points, markers []string) {
 	c.job(objectstore.Control, func(ctx context.Context) error {
 		for _, id := range markers {
 			if err := restorepoint.Abandon(ctx, c.objects, id); err != nil {
+				return err
+			}
+		}
+		for _, id := range suspended {
+			if err := restorepoint.Discard(ctx, c.objects, id); err != nil {
 				return err
 			}
 		}

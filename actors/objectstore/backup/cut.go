@@ -22,11 +22,12 @@ import (
 // doc.go lists the steps.
 type cut struct {
 	*host
-	id    uint64
-	point string
-	base  []restorepoint.Blob
-	lost  map[string][]int64
-	done  func(error)
+	id     uint64
+	point  string
+	base   []restorepoint.Blob
+	lost   map[string][]int64
+	resume []string
+	done   func(error)
 
 	nodes   map[wal.ReplicaID]kafka.NodeID
 	request *peerlink.BackupStepRequest     // the step under way
@@ -34,6 +35,8 @@ type cut struct {
 	next    func()
 	holding bool
 	ended   bool
+	// interrupted is true if a node restarted or fell silent during an upload that can be resumed.
+	interrupted bool
 
 	// The results.
 	time       time.Time
@@ -107,7 +110,7 @@ func (c *cut) start() {
 			im := *c.image
 			im.ProducerSkip = last.ProducerSkip
 			im.NextProducer, c.image = last.NextProducer, &im // the partitions may know newer producers
-			c.ask(peerlink.BackupStepRequest{Step: stepUpload, Base: c.base, Partial: partial}, nil)
+			c.ask(peerlink.BackupStepRequest{Step: stepUpload, Base: c.base, Resume: c.resume, Partial: partial}, nil)
 		},
 		c.uploaded,
 		func() {
@@ -138,6 +141,12 @@ func (c *cut) end(err error) {
 		c.send(to, peerlink.BackupStepRequest{Step: stepEnd})
 	}
 	c.done(err)
+}
+
+// interrupt ends the attempt because a node has dropped out.
+func (c *cut) interrupt(err error) {
+	c.interrupted = len(c.request.Resume) > 0
+	c.end(err)
 }
 
 func (c *cut) expired(hold time.Duration) {
@@ -249,6 +258,9 @@ func (c *cut) send(to wal.ReplicaID, f peerlink.BackupStepRequest) bool {
 
 func (c *cut) answered(from wal.ReplicaID, a *peerlink.BackupStepResult) {
 	switch {
+	case a.Error == leftAttempt && len(c.request.Resume) > 0: // otherwise it would idle until the others have finished
+		c.interrupt(fmt.Errorf("node %d: %s", c.nodes[from], a.Error))
+		return
 	case c.request.Step == stepUpload: // the other nodes finish even after an error, for the next attempt
 		c.uploads[from] = a
 	case a.Error != "":
@@ -281,9 +293,9 @@ func (c *cut) tick() {
 		case c.now()-c.pending[id] > stepTimeout && c.request.Step == stepBegin:
 			c.end(fmt.Errorf("node %d does not answer; every node needs the same --object-store", node))
 		case c.now()-c.pending[id] > stepTimeout:
-			c.end(fmt.Errorf("node %d does not answer in step %q", node, c.request.Step))
+			c.interrupt(fmt.Errorf("node %d does not answer in step %q", node, c.request.Step))
 		case c.request.Step == stepUpload && !c.send(id, *c.request) && c.now()-c.pending[id] > reconnectTimeout:
-			c.end(fmt.Errorf("node %d is disconnected", node))
+			c.interrupt(fmt.Errorf("node %d is disconnected", node))
 		}
 	}
 }

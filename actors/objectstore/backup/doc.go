@@ -18,7 +18,8 @@
 // Then a read barrier confirms each leader in the epoch of its position, which proves that no other replica had
 // committed more at the capture. A leader with unapplied committed entries passes its barrier before its capture instead.
 // Each node uploads what the store lacks, and the coordinator writes the manifest. An attempt that fails is
-// repeated a few times, and builds on what the earlier ones have uploaded. The last attempts do without the partitions
+// repeated a few times, and builds on what the earlier ones have uploaded, as a later point does if this one fails.
+// The last attempts do without the partitions
 // that fail, and mark the point as partial. What follows holds for the partitions that it has.
 //
 // # Why it is consistent
@@ -38,10 +39,12 @@
 // # Invariants
 //
 //  1. Safety rests on no clock. Timeouts only end holds, captures and attempts.
-//  2. A row is written only if its replica has kept its segments from the capture until the upload's end.
+//  2. A row is written only if its replica has kept its segments from the capture until its pieces were stored.
 //  3. Pieces of an earlier point are reused only if the log has the same batches, and no compaction has
-//     removed anything since that they have or depend on (plan.go).
-//  4. A manifest is written only after the store has listed each of its objects, or it names those that it lacks.
+//     removed anything since that they have or depend on (plan.go). Those of an interrupted upload are reused only if
+//     their hash is that of the piece that would be uploaded (resume.go).
+//  4. A manifest is written only after the store has listed each of its objects, or it names those that it lacks. Of
+//     very many tiered objects, only a sample is listed.
 //
 // # Where to change what
 //
@@ -59,4 +62,6 @@
 //	capture.go      taking positions, and confirming their leaders
 //	plan.go         which pieces are reused, merged or packed anew
 //	upload.go       packs
+//	resume.go       saving and using the progress of an upload
+//	report.go       what `cluster tasks` is told
 package backup

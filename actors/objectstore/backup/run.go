@@ -18,6 +18,8 @@ import (
 
 const (
 	maxAttempts = 5
+	// maxInterruptions is how often the count of attempts starts over, because a node dropped out of an advancing upload.
+	maxInterruptions = 100
 	// reuploadAttempts is how many attempts fail for a lost tiered object, so that its leader can upload it again.
 	reuploadAttempts = 2
 	// maxLost is how many such objects an attempt names.
@@ -39,12 +41,15 @@ type run struct {
 	key      *restorepoint.Key
 	base     []restorepoint.Blob
 	lost     map[string][]int64 // see peerlink.BackupStepRequest
+	resume   []string           // likewise
 	attempts int
 	failure  error // of the last attempt
 	uploaded int64 // by earlier attempts
 	cut      *cut  // nil between attempts
 	writing  bool  // the manifest is being written
 	aborted  error
+
+	interruptions int
 }
 
 func (r *run) start() {
@@ -53,6 +58,8 @@ func (r *run) start() {
 	var key *restorepoint.Key
 	var base []restorepoint.Blob
 	var history restorepoint.History
+	var resume []string
+	resumes := r.node.View.Image().AtLeast(cluster.Level7)
 	r.job(objectstore.Control, func(ctx context.Context) (err error) {
 		key, err = restorepoint.ReadKey(r.node.Env.ReadFile, keyFile)
 		if err != nil && !r.scheduled {
@@ -65,12 +72,15 @@ func (r *run) start() {
 			if err == nil {
 				history, err = restorepoint.ReadHistory(ctx, r.objects, r.known)
 			}
-			if m := history.Newest().Manifest; err == nil && m != nil && !r.full {
-				var verdicts restorepoint.Verdicts
+			var verdicts restorepoint.Verdicts
+			if err == nil {
 				verdicts, err = restorepoint.ReadVerdicts(ctx, r.objects)
-				if err == nil {
-					base, err = verdicts.Reusable(ctx, r.objects, m.Parts)
-				}
+			}
+			if m := history.Newest().Manifest; err == nil && m != nil && !r.full {
+				base, err = verdicts.Reusable(ctx, r.objects, m.Parts)
+			}
+			if err == nil && resumes {
+				resume, err = restorepoint.Resumable(ctx, r.objects, r.id, verdicts)
 			}
 			return err
 		})
@@ -81,6 +91,11 @@ func (r *run) start() {
 		}
 		r.sequence, r.follows = history.End()
 		r.key, r.base = key, base
+		if resumes {
+			// A full point shares no pack with an earlier point.
+			resume = slices.DeleteFunc(resume, func(id string) bool { return r.full && id < history.Newest().ID })
+			r.resume = append(resume, r.id)
+		}
 		r.attempt()
 	})
 }
@@ -99,7 +114,7 @@ func (r *run) attempt() {
 		return
 	}
 	r.attempts++
-	r.cut = &cut{host: r.host, id: r.newID(), point: r.id, base: r.base, lost: r.lost, done: r.attempted,
+	r.cut = &cut{host: r.host, id: r.newID(), point: r.id, base: r.base, lost: r.lost, resume: r.resume, done: r.attempted,
 		omitted: omissions{tolerance: toleranceOf(r.node.View.Image(), r.attempts)}}
 	r.cut.start()
 }
@@ -108,6 +123,7 @@ func (r *run) attempted(err error) {
 	c := r.cut
 	r.cut, r.failure = nil, err
 	m := &restorepoint.Manifest{ID: r.id, Time: c.time.UTC(), Scheduled: r.scheduled, Pause: c.pause}
+	before := r.uploaded
 	for _, id := range slices.Sorted(maps.Keys(c.uploads)) {
 		a := c.uploads[id]
 		r.uploaded += a.Uploaded
@@ -116,6 +132,10 @@ func (r *run) attempted(err error) {
 			m.Partitions += a.Partitions
 			m.Bytes += a.Bytes
 		}
+	}
+	if c.interrupted && r.uploaded > before && r.interruptions < maxInterruptions {
+		r.interruptions++
+		r.attempts = 0
 	}
 	if err != nil {
 		r.retry(m, err)
@@ -147,7 +167,7 @@ func (r *run) retry(m *restorepoint.Manifest, err error) {
 	default:
 		r.node.Env.Log.Info("restore point attempt failed; retrying", "point", r.id, "error", err)
 		r.base = slices.Concat(r.base, m.Parts)
-		r.box.After(time.Duration(r.attempts)*tickEvery, r.attempt)
+		r.box.After(time.Duration(max(r.attempts, 1))*tickEvery, r.attempt)
 	}
 }
 

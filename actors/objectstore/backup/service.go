@@ -85,7 +85,9 @@ func (s *service) disconnected(peer wal.ReplicaID) {
 
 func (s *service) tick() {
 	s.worker.tick()
+	s.worker.report()
 	s.coordinator.tick()
+	s.coordinator.reportVerifications()
 }
 
 func (h *host) now() time.Duration { return h.node.Env.Clock.Monotonic() }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"chronik/actors/api/admincall"
@@ -98,7 +97,8 @@ type task struct {
 	run    *run
 	cancel func() // of its job; nil if it has none
 
-	done, total atomic.Int64
+	verifies bool // it reads the records of a point
+	meter
 }
 
 func (t *task) finish(err error) {
@@ -254,15 +254,18 @@ func (c *coordinatorState) verify(t *task, r *message.BackupRequest) {
 	var report *restorepoint.Report
 	epoch := c.verifier.epoch
 	keyFile := c.node.Config().Backup.KeyFile
-	v := restorepoint.Verifier{Open: restorepoint.Retrying(c.objects), Quick: r.Quick,
-		Progress: func(done, total int64) { t.done.Store(done); t.total.Store(total) }}
+	v := restorepoint.Verifier{Open: restorepoint.Retrying(c.objects), Quick: r.Quick, Progress: t.set}
+	if !r.Quick {
+		t.verifies = true
+		v.Rotation = c.verifier.rotation(r.Point, 0)
+	}
 	t.cancel = c.job(objectstore.Backup, func(ctx context.Context) (err error) {
 		v.Key, err = restorepoint.ReadKey(c.node.Env.ReadFile, keyFile)
 		if err == nil {
 			report, err = Verify(c.node.PacedTransfers(ctx, background.Download), v, r.Point)
 		}
 		if err == nil {
-			c.verifier.store(ctx, report, !r.Quick)
+			c.verifier.store(ctx, report, v.Rotation, !r.Quick)
 		}
 		return err
 	}, func(err error) {

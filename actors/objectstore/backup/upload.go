@@ -1,14 +1,17 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/restorepoint"
@@ -18,7 +21,7 @@ import (
 	"chronik/wal/segment"
 )
 
-// A pack is written when it has packBytes or packPieces. Its bytes are streamed from the segments.
+// A pack has up to packBytes and packPieces, or one larger piece. Its bytes are streamed from the segments.
 const (
 	packBytes  = 64 << 20
 	packPieces = 50_000
@@ -26,6 +29,9 @@ const (
 
 // Up to parallelPacks are written at a time. Each needs packMemory for a store's buffer, and pieceMemory per piece.
 const parallelPacks, packMemory, pieceMemory = 4, 9 << 20, 512
+
+// indexRowBytes is about the size of a batch's row in a segment's index.
+const indexRowBytes = 64
 
 var errCompacted = errors.New("a compaction ended during the upload")
 
@@ -37,9 +43,14 @@ type upload struct {
 	parts    []*partition
 	partial  bool
 	lastPart restorepoint.Blob // copy of worker.lastPart
-	pacer    objectstore.Pacer
+	pace     func(bytes, requests int) time.Duration
+	release  func(*partition) // called once a partition's segments are no longer needed
 
 	done, uploaded atomic.Int64
+	bytes          meter // of the local logs; reused pieces count as done
+
+	saved                 savedProgress
+	packLimit, pieceLimit int64
 
 	packs   map[string]pack
 	members []member // of the next pack
@@ -59,21 +70,94 @@ func (u *upload) records(ctx context.Context, base []restorepoint.Blob) error {
 	var earlier map[restorepoint.PartitionID]*restorepoint.Partition
 	err := withRetries(ctx, u.objects, func() (err error) {
 		earlier, err = u.readBase(ctx, base)
-		return err
+		if err != nil {
+			return err
+		}
+		return u.saved.load(ctx, u.objects, u.parts)
 	})
 	if err != nil {
 		return err
 	}
-	u.writing.Width = parallelPacks
-	for _, p := range u.parts {
+	u.writing.Width, u.saved.saving.Width = parallelPacks, parallelPacks
+	for _, p := range u.arrange(earlier) {
+		p.unstored++
 		if p.err == nil {
-			if err := u.partition(ctx, p, earlier[p.PartitionID]); err != nil {
-				return u.writing.Wait(ctx, err)
-			}
+			err = u.partition(ctx, p, earlier[p.PartitionID])
 		}
-		u.done.Add(1)
+		if err != nil {
+			break
+		}
+		u.stored(p)
 	}
-	return u.writing.Wait(ctx, u.flush(ctx))
+	if err == nil {
+		err = u.flush(ctx)
+	}
+	err = u.writing.Wait(ctx, err)
+	return u.saved.saving.Wait(ctx, err)
+}
+
+// arrange sizes the packs, and returns the partitions with the least to upload first, so that most are released early.
+func (u *upload) arrange(earlier map[restorepoint.PartitionID]*restorepoint.Partition) []*partition {
+	var total, first int64
+	pending := map[*partition]int64{}
+	for _, p := range u.parts {
+		if p.err != nil {
+			continue
+		}
+		segments, _ := u.local(p) // partition reports the error
+		from := (&restorepoint.Partition{Start: p.captured.Start, Tiered: p.captured.Tiered}).Local()
+		size := bytesFrom(segments, from)
+		total += size
+		if row := earlier[p.PartitionID]; row != nil && row.End > row.Start {
+			pending[p] = bytesFrom(segments, max(from, row.End))
+		} else {
+			pending[p] = size
+			first += size
+		}
+	}
+	u.bytes.total.Store(total)
+	u.packLimit, u.pieceLimit = packBytes, math.MaxInt64
+	if u.saved.enabled() && first > total/4 {
+		u.packLimit = min(max(first/minPacks, minPackBytes), packBytes)
+		u.pieceLimit = max(first/minPacks, minPieceBytes)
+	}
+	return slices.SortedStableFunc(slices.Values(u.parts), func(a, b *partition) int { return cmp.Compare(pending[a], pending[b]) })
+}
+
+// bytesFrom estimates the size of the batches from an offset on.
+func bytesFrom(segments []segment.SegmentInfo, from int64) (n int64) {
+	for _, s := range segments {
+		if offsets := s.NextOffset - max(from, s.Base); offsets > 0 {
+			n += int64(float64(s.Bytes) * float64(offsets) / float64(s.NextOffset-s.Base))
+		}
+	}
+	return n
+}
+
+// stored counts down p.unstored, and releases the partition at zero.
+func (u *upload) stored(p *partition) {
+	p.unstored--
+	if p.unstored == 0 {
+		u.done.Add(1)
+		u.release(p)
+	}
+}
+
+// pause paces disk reads other than those of a pack's body.
+func (u *upload) pause(ctx context.Context, bytes, requests int) {
+	_ = u.objects.Sleep(ctx, u.pace(bytes, requests)) // the callers' loops notice a cancellation
+}
+
+// index prepares a piece from the indexes of a local segment.
+func (u *upload) index(ctx context.Context, p *partition, from, to int64) (*remote.Upload, error) {
+	if err := objectstore.Interrupted(ctx); err != nil {
+		return nil, err
+	}
+	piece, err := remote.FromSegment(u.segments, p.group, from, to, p.captured.Aborted)
+	if err == nil {
+		u.pause(ctx, int(piece.Object.Batches)*indexRowBytes, 1)
+	}
+	return piece, err
 }
 
 // readBase returns the earlier rows of this node's partitions, and finds out which packs are still there.
@@ -148,13 +232,16 @@ func (u *upload) lastCRC(p *partition, segments []segment.SegmentInfo, end int64
 }
 
 // prepare returns a partition's row without pieces, and the plan for these.
-func (u *upload) prepare(p *partition, segments []segment.SegmentInfo, earlier *restorepoint.Partition,
+func (u *upload) prepare(ctx context.Context, p *partition, segments []segment.SegmentInfo, earlier *restorepoint.Partition,
 ) (row *restorepoint.Partition, stretches []stretch, err error) {
 	c := p.captured
 	row = &restorepoint.Partition{PartitionID: p.PartitionID, Term: c.Term, Start: c.Start, Stable: c.Stable,
 		End: c.End, Tiered: c.Tiered, Checkpoint: c.Checkpoint()}
 	if row.LastCRC, err = u.lastCRC(p, segments, c.End); err != nil {
 		return nil, nil, err
+	}
+	if row.LastCRC != 0 {
+		u.pause(ctx, 0, 1)
 	}
 	// After an unclean election, or a rollback to a copy of the files, the same offsets have other records.
 	var pieces []remote.Object
@@ -168,15 +255,15 @@ func (u *upload) prepare(p *partition, segments []segment.SegmentInfo, earlier *
 		}
 	}
 	if !p.continued {
-		u.compare(p, pieces)
+		u.compare(ctx, p, pieces)
 	}
 	return row, plan(row, pieces, segments, u.packs), err
 }
 
 // compare clears the key of each piece whose hash differs from the local log's, which prevents its reuse. It reads only indexes.
-func (u *upload) compare(p *partition, pieces []remote.Object) {
+func (u *upload) compare(ctx context.Context, p *partition, pieces []remote.Object) {
 	for i, o := range pieces {
-		local, err := remote.FromSegment(u.segments, p.group, o.Base, o.Next, p.captured.Aborted)
+		local, err := u.index(ctx, p, o.Base, o.Next)
 		if err != nil || local.Object.Hash != o.Hash {
 			pieces[i].Key = ""
 		}
@@ -188,39 +275,55 @@ func (u *upload) partition(ctx context.Context, p *partition, earlier *restorepo
 	var stretches []stretch
 	segments, p.err = u.local(p)
 	if p.err == nil {
-		p.row, stretches, p.err = u.prepare(p, segments, earlier)
+		p.row, stretches, p.err = u.prepare(ctx, p, segments, earlier)
 	}
 	for _, s := range stretches {
 		if s.reused {
 			p.row.Pieces = append(p.row.Pieces, s.Object)
+			u.bytes.done.Add(s.Bytes)
 			continue
 		}
 		for from := s.Base; from < s.Next && p.err == nil; {
 			var piece *remote.Upload
-			piece, p.err = u.piece(p, segments, from, s.Next)
+			piece, p.err = u.piece(ctx, p, segments, from, s.Next)
 			if p.err != nil {
 				break
 			}
-			u.members = append(u.members, member{piece, p, len(p.row.Pieces)})
-			p.row.Pieces, from = append(p.row.Pieces, piece.Object), piece.Object.Next
-			u.size += piece.Object.Size
-			if u.size >= packBytes || len(u.members) >= packPieces {
-				if err := u.flush(ctx); err != nil {
-					return err
-				}
+			if err := u.add(ctx, p, piece); err != nil {
+				return err
 			}
+			from = piece.Object.Next
 		}
 	}
 	return objectstore.Interrupted(ctx)
 }
 
-// piece prepares the upload of the offsets [from, to), cut off at the end of the segment that contains from.
-func (u *upload) piece(p *partition, segments []segment.SegmentInfo, from, to int64) (*remote.Upload, error) {
+// add appends a piece to its partition's row and, unless the store has it, to the next pack.
+func (u *upload) add(ctx context.Context, p *partition, piece *remote.Upload) error {
+	o := piece.Object
+	p.row.Pieces = append(p.row.Pieces, o)
+	if o.Key != "" {
+		u.bytes.done.Add(o.Bytes)
+		return nil
+	}
+	if u.size+o.Size > u.packLimit || len(u.members) >= packPieces {
+		if err := u.flush(ctx); err != nil {
+			return err
+		}
+	}
+	u.members = append(u.members, member{piece, p, len(p.row.Pieces) - 1})
+	u.size += o.Size
+	p.unstored++
+	return nil
+}
+
+// piece prepares the first piece of the offsets [from, to).
+func (u *upload) piece(ctx context.Context, p *partition, segments []segment.SegmentInfo, from, to int64) (*remote.Upload, error) {
 	s := segmentAt(segments, from)
 	if s == nil {
 		return nil, fmt.Errorf("offset %d: %w", from, remote.ErrNoSegment)
 	}
-	piece, err := remote.FromSegment(u.segments, p.group, from, min(to, s.NextOffset), p.captured.Aborted)
+	piece, err := u.nextPiece(ctx, p, s, from, min(to, s.NextOffset))
 	// The pieces of a partition must not come from before and after a compaction that was under way at the capture.
 	same := func(a, b segment.SegmentInfo) bool { return a.Base == b.Base && a.Generation == b.Generation }
 	if now, stateErr := u.local(p); stateErr != nil || !slices.EqualFunc(segments, now, same) {
@@ -240,7 +343,14 @@ type packWrite struct {
 
 // newPack returns a pack of the members whose partitions have not failed, or nil.
 func (u *upload) newPack(members []member) *packWrite {
-	w := &packWrite{members: slices.DeleteFunc(members, func(m member) bool { return m.of.err != nil })}
+	w := &packWrite{}
+	for _, m := range members {
+		if m.of.err == nil {
+			w.members = append(w.members, m)
+		} else {
+			u.stored(m.of)
+		}
+	}
 	if len(w.members) == 0 {
 		return nil
 	}
@@ -266,10 +376,20 @@ func (u *upload) flush(ctx context.Context) error {
 
 // write uploads a pack. It may run concurrently with the job, so it modifies only w.
 func (u *upload) write(ctx context.Context, w *packWrite) {
+	counted := 0 // a retry is no progress until it gets further
 	w.err = withRetries(ctx, u.objects, func() error {
+		read := 0
+		pacer := objectstore.Pacer(func(bytes int) time.Duration {
+			read += bytes
+			u.bytes.done.Add(int64(max(read-counted, 0)))
+			counted = max(counted, read)
+			requests := w.body.opened
+			w.body.opened = 0
+			return u.pace(bytes, requests)
+		})
 		w.body = packReader{members: w.members}
 		defer w.body.close()
-		if err := u.objects.Put(ctx, w.key, w.size, u.pacer.Reader(ctx, &w.body)); w.body.err == nil {
+		if err := u.objects.Put(ctx, w.key, w.size, pacer.Reader(ctx, &w.body)); w.body.err == nil {
 			return err
 		}
 		return nil
@@ -296,16 +416,18 @@ func (u *upload) written(ctx context.Context, w *packWrite) error {
 		o.Key = w.key
 		o.At = at
 		at += o.Size
+		u.stored(m.of)
 	}
 	u.packs[w.key] = pack{size: w.size, used: w.size}
 	u.uploaded.Add(w.size)
-	return nil
+	return u.saveProgress(ctx, w)
 }
 
 // packReader concatenates the bytes of its members. After an error, members[0] is the member that failed.
 type packReader struct {
 	members []member
 	open    io.ReadCloser
+	opened  int // members opened since the last pause
 	err     error
 }
 
@@ -313,6 +435,7 @@ func (r *packReader) Read(p []byte) (int, error) {
 	for r.err == nil && len(r.members) > 0 {
 		if r.open == nil {
 			r.open = r.members[0].Open()
+			r.opened++
 		}
 		n, err := r.open.Read(p)
 		if err == io.EOF {
@@ -355,7 +478,7 @@ func (u *upload) part(ctx context.Context, out *peerlink.BackupStepResult) error
 	if len(rows) == 0 {
 		return nil
 	}
-	sizes := map[string]int64{}
+	sizes := u.saved.sizes
 	for key, p := range u.packs {
 		sizes[key] = p.size
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"chronik/actors/cluster"
 	"chronik/actors/node/background"
 	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
@@ -15,7 +16,8 @@ import (
 )
 
 // firstVerification bounds the wait of a new coordinator, so that restarts cannot put verification off for ever.
-const firstVerification = 10 * time.Minute
+// The wait is resumeVerification if the store has a ledger, since nothing is read twice then.
+const firstVerification, resumeVerification = 10 * time.Minute, 10 * time.Second
 
 // verifier verifies points on a schedule, and keeps the results of all verifications.
 type verifier struct {
@@ -29,12 +31,18 @@ type verifier struct {
 	// epoch counts how often passed was cleared. A verification that began in an earlier epoch cannot add to it.
 	epoch   int
 	recheck recheck
+	// suspects are the corrupt packs that were found last, in case their verdict could not be stored.
+	suspects []string
+	resumes  bool // the store has a ledger
 
 	last    time.Duration // when the last round began, or the node became the coordinator
 	rounds  int
 	queue   []string
 	retryAt time.Duration
 	cancel  func() // of the job; nil if there is none
+	current string // the point of the last job
+	bytes   meter
+	turn    int // selects the manual point of a round
 }
 
 // recheck is the work that follows a failed verification, since points share objects.
@@ -87,10 +95,18 @@ func (v *verifier) reset() {
 
 func (v *verifier) tick(h restorepoint.History) {
 	every := v.node.Config().Backup.VerifyInterval
+	if every == 0 || len(h) == 0 {
+		v.queue = nil
+		return
+	}
 	if v.rounds == 0 {
+		v.turn = int(v.node.Stamp().UnixNano() / int64(every)) // so that each coordinator does not begin with the same point
 		every = min(every, firstVerification)
 	}
-	if every == 0 || v.cancel != nil || len(h) == 0 || v.now() < v.retryAt {
+	if v.rounds == 0 && v.resumes {
+		every = min(every, resumeVerification)
+	}
+	if v.cancel != nil || v.now() < v.retryAt {
 		return
 	}
 	if id := v.nextRecheck(h); id != "" {
@@ -115,21 +131,33 @@ func (v *verifier) choose(h restorepoint.History) []string {
 		return e.Manifest == nil || e.Manifest.Scheduled || slices.Contains(ids, e.ID)
 	})
 	if len(manual) > 0 {
-		ids = append(ids, manual[v.rounds%len(manual)].ID)
+		ids = append(ids, manual[(v.turn+v.rounds)%len(manual)].ID)
 	}
 	return slices.DeleteFunc(slices.Compact(ids), func(id string) bool { return id == "" })
+}
+
+// rotation returns the Rotation for a verification of the point id, or nil below feature level 7.
+func (v *verifier) rotation(id string, interval time.Duration) *restorepoint.Rotation {
+	if !v.node.View.Image().AtLeast(cluster.Level7) {
+		return nil
+	}
+	return &restorepoint.Rotation{Store: v.objects, Now: v.node.Env.Clock.Now, Interval: interval, Suspects: v.suspects,
+		Reported: v.corrupt[id] != ""}
 }
 
 // verify starts a job. followUp marks the recheck of an older point. Its failure is expected, and causes neither another
 // recheck nor another full upload.
 func (v *verifier) verify(id string, followUp bool) {
 	epoch := v.epoch
-	check := restorepoint.Verifier{Open: restorepoint.Retrying(v.objects), QuickTiered: v.corrupt[id] == "" && !v.recheck.tiered}
+	check := restorepoint.Verifier{Open: restorepoint.Retrying(v.objects), QuickTiered: v.corrupt[id] == "" && !v.recheck.tiered,
+		Progress: v.bytes.set, Rotation: v.rotation(id, v.node.Config().Backup.VerifyInterval)}
+	v.current = id
+	v.bytes.set(0, 0)
 	var report *restorepoint.Report
 	v.cancel = v.job(objectstore.Backup, func(ctx context.Context) (err error) {
 		report, err = Verify(v.node.PacedTransfers(ctx, background.Download), check, id)
 		if err == nil {
-			v.store(ctx, report, !check.QuickTiered)
+			v.store(ctx, report, check.Rotation, !check.QuickTiered && len(report.Problems) == 0) // a problem may end it early
 		}
 		return err
 	}, func(err error) {
@@ -182,10 +210,13 @@ func (v *verifier) record(r *restorepoint.Report, thorough bool) {
 func (v *verifier) noteFailure(verdict restorepoint.Verdict) {
 	v.node.Env.Log.Error("restore point failed verification", "point", verdict.Point(), "error", verdict.Problem)
 	v.corrupt[verdict.Point()] = verdict.Problem
+	if len(verdict.Packs) > 0 {
+		v.suspects = verdict.Packs
+	}
 	delete(v.refused, verdict.Point())
 }
 
-// notePass records the time of a successful verification. The verification must have read the point's packs, not only
+// notePass records the time of a successful verification. The verification must have read the packs that were due, not only
 // listed them.
 func (v *verifier) notePass(r *restorepoint.Report, epoch int) {
 	if len(r.Problems) == 0 && epoch == v.epoch {
@@ -211,7 +242,10 @@ func (v *verifier) results(h restorepoint.History) (all []health.Verification) {
 }
 
 // store persists a result for later coordinators. It blocks, so it must run in a job.
-func (v *verifier) store(ctx context.Context, r *restorepoint.Report, thorough bool) {
+func (v *verifier) store(ctx context.Context, r *restorepoint.Report, rotation *restorepoint.Rotation, thorough bool) {
+	if rotation != nil && rotation.SaveError != nil {
+		v.node.Env.Log.Warn("cannot save verification progress", "point", r.ID, "error", rotation.SaveError)
+	}
 	err := restorepoint.Retry(ctx, v.objects, restorepoint.ShortOutage, func() error {
 		return restorepoint.StoreVerdict(ctx, v.objects, r, thorough)
 	})

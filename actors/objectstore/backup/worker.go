@@ -36,6 +36,7 @@ type workerAttempt struct {
 	point   string
 	reply   func(*peerlink.BackupStepResult, error) // answers the pending step; may be nil
 	heard   time.Duration
+	began   time.Duration
 
 	held   []*partition
 	epochs map[wal.GroupID]kafka.LeaderEpoch // of the holds
@@ -61,18 +62,25 @@ type partition struct {
 	continued bool
 	optional  bool // the point may omit it
 	confirmed bool // a quorum has confirmed the leader that captured it
+	// unstored counts its pieces that wait for their packs, plus one while more may follow. It belongs to the job.
+	unstored int
+	// released is true if its capture lasted until it was stored, and has ended. It belongs to the actor.
+	released bool
 }
+
+// leftAttempt is the error of a worker that has restarted or given up.
+const leftAttempt = "it has left the attempt"
 
 func (w *worker) handle(from wal.ReplicaID, f *peerlink.BackupStepRequest, reply func(*peerlink.BackupStepResult, error)) {
 	if f.Step == stepBegin {
 		w.end()
-		w.current = &workerAttempt{from: from, attempt: f.Attempt, id: w.newID(), point: f.Point,
+		w.current = &workerAttempt{from: from, attempt: f.Attempt, id: w.newID(), point: f.Point, began: w.now(),
 			box: w.box.Scope(), cancel: func() {}}
 	}
 	s := w.current
 	if s == nil || s.from != from || s.attempt != f.Attempt {
 		if f.Step != stepEnd {
-			reply(&peerlink.BackupStepResult{Error: "it has left the attempt"}, nil)
+			reply(&peerlink.BackupStepResult{Error: leftAttempt}, nil)
 		}
 		return
 	}
@@ -257,8 +265,12 @@ func (w *worker) release(s *workerAttempt) {
 // stage advances all captures to the given stage.
 func (w *worker) stage(s *workerAttempt, stage message.CaptureStage, then func()) {
 	w.await(s, s.pinned, func(p *partition, done func()) {
+		if p.released {
+			done()
+			return
+		}
 		w.askCapture(s, p, stage, nil, func(r *message.CaptureReply) {
-			if r.Reason != kerror.None && p.captured != nil {
+			if r.Reason != kerror.None && p.captured != nil && !p.released { // releaseStored may have been answered meanwhile
 				p.row, p.err = nil, errors.New("the replica was removed or replaced, or its disk is full")
 			}
 			done()
@@ -266,10 +278,20 @@ func (w *worker) stage(s *workerAttempt, stage message.CaptureStage, then func()
 	}, then)
 }
 
+// releaseStored ends the capture of a stored partition. If that fails, so does the release after the upload, which
+// drops the row.
+func (w *worker) releaseStored(s *workerAttempt, p *partition) {
+	if w.current == s {
+		w.askCapture(s, p, message.CaptureRelease, nil, func(r *message.CaptureReply) { p.released = r.Reason == kerror.None })
+	}
+}
+
 // upload flushes the logs up to the captured positions, uploads the records, releases the captures, and writes the part.
 func (w *worker) upload(s *workerAttempt, f *peerlink.BackupStepRequest) {
 	u := &upload{objects: w.objects, segments: w.segments, point: s.point, parts: slices.Clone(s.pinned),
-		partial: f.Partial, lastPart: w.lastPart, pacer: w.node.Pacer(background.Backup)}
+		partial: f.Partial, lastPart: w.lastPart, saved: savedProgress{points: f.Resume},
+		pace:    func(bytes, requests int) time.Duration { return w.node.PaceIO(background.Backup, bytes, requests) },
+		release: func(p *partition) { w.box.Post(func() { w.releaseStored(s, p) }) }}
 	s.progress = u
 	run := func(work func(context.Context) error, then func()) {
 		s.cancel = w.job(objectstore.Backup, work, func(err error) {
@@ -282,9 +304,10 @@ func (w *worker) upload(s *workerAttempt, f *peerlink.BackupStepRequest) {
 	}
 	w.confirmAndFlush(s, func() {
 		run(func(ctx context.Context) error {
-			return u.records(w.node.PacedTransfers(ctx, background.Download), f.Base)
-		}, func() {
+			err := u.records(w.node.PacedTransfers(ctx, background.Download), f.Base)
 			w.node.Metrics.GetOrCreateCounter("chronik_backup_uploaded_bytes_total").AddInt64(u.uploaded.Load())
+			return err
+		}, func() {
 			w.stage(s, message.CaptureRelease, func() {
 				s.pinned = nil
 				out := &peerlink.BackupStepResult{}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"chronik/actors"
+	"chronik/actors/node/background"
 	"chronik/actors/node/budget"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
@@ -96,6 +97,7 @@ func (p *Progress) publish(node *actors.Node, tasks map[wal.GroupID]*task) {
 		node.Env.Log.Info("restore downloads ended", "replicas", p.total, "bytes", p.doneBytes)
 		p.status.Store(&status{})
 		node.Health.Downloads.Store(nil)
+		node.Tasks.End(background.RestoreTask)
 		node.Health.Conditions.Clear(health.RestoreIncomplete, health.DownloadSubject)
 		p.total = 0
 		p.doneBytes = 0
@@ -105,9 +107,11 @@ func (p *Progress) publish(node *actors.Node, tasks map[wal.GroupID]*task) {
 	}
 	s, done := &status{replicas: len(tasks)}, p.doneBytes
 	var problem *task
+	sized := true
 	stopped := map[string]string{}
 	for _, g := range sortedGroups(tasks) {
 		t := tasks[g]
+		sized = sized && t.log != nil
 		if t.log != nil {
 			done, s.bytes = done+t.at.Bytes, s.bytes+t.log.bytes()-t.at.Bytes
 		}
@@ -127,6 +131,12 @@ func (p *Progress) publish(node *actors.Node, tasks map[wal.GroupID]*task) {
 		s.text += fmt.Sprintf("; %d failed, such as %s: %v", s.failed, problem.birth.Name, problem.err)
 	}
 	p.status.Store(s)
+	report := background.Progress{Done: done, Total: background.Unknown,
+		Detail: fmt.Sprintf("%d of %d replicas restored, %d failing", p.total-len(tasks), p.total, s.failed)}
+	if sized {
+		report.Total = done + s.bytes
+	}
+	node.ReportTask(background.RestoreTask, report)
 	if problem != nil && (!objectstore.Retriable(problem.err) || problem.retry.Last() == lastRetry) {
 		node.Health.Conditions.Raise(health.RestoreIncomplete,
 			health.DownloadFailure(fmt.Sprintf("cannot restore %s: %v", problem.birth.Name, problem.err)))

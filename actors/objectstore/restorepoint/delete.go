@@ -2,7 +2,6 @@ package restorepoint
 
 import (
 	"context"
-	"errors"
 
 	"chronik/actors/node/health/remedy"
 	"chronik/actors/objectstore"
@@ -19,13 +18,23 @@ func Delete(ctx context.Context, s objectstore.Store, id string) error {
 	return retire(ctx, s, PointsDir, id)
 }
 
-// Abandon removes the marker of a run that has failed. Unless the run has stored a manifest, its objects may then be swept.
+// Abandon removes the marker of a run that has failed. If the run has saved progress, it is suspended. Otherwise, or if
+// the store is full, its objects may be swept, unless it has stored a manifest.
 func Abandon(ctx context.Context, s objectstore.Store, id string) error {
-	for _, dir := range []string{PointsDir, CopiesDir} {
-		if _, err := s.Stat(ctx, dir+id); err == nil {
+	exists, err := hasManifest(ctx, s, id)
+	if err != nil {
+		return err
+	}
+	if exists {
+		return Unmark(ctx, s, id)
+	}
+	saved, err := listBlobs(ctx, s, DataDir+id+"/"+progressKind)
+	if err != nil {
+		return err
+	}
+	for i := 0; i < tombstoneAttempts && len(saved) > 0; i++ {
+		if put(ctx, s, SuspendedDir+id, nil) == nil {
 			return Unmark(ctx, s, id)
-		} else if !errors.Is(err, objectstore.ErrNotFound) {
-			return err
 		}
 	}
 	return retire(ctx, s, PendingDir, id)
@@ -54,6 +63,9 @@ func retire(ctx context.Context, s objectstore.Store, dir, id string) error {
 
 // deleteBlobs deletes the blobs that are unused without the point id, as a sweep would if the point had a tombstone.
 func deleteBlobs(ctx context.Context, s objectstore.Store, id string) error {
+	if err := s.Delete(ctx, SuspendedDir+id); err != nil { // no tombstone keeps a new point from resuming it
+		return err
+	}
 	l, err := list(ctx, s)
 	if err != nil {
 		return err

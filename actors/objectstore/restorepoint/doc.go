@@ -5,6 +5,9 @@
 //	backups/data/ID/pack-…     pieces of many partitions, each in the format of package remote
 //	backups/data/ID/part-…     one node's partitions: their state, and the pieces and tiered objects of their logs
 //	backups/data/ID/catalog-…  the topics, the tables and the metadata
+//	backups/data/ID/progress-… pieces that an unfinished point has uploaded, from feature level 7 on
+//	backups/suspended/ID       replaces the marker of a failed point that has saved progress
+//	backups/checked/N-…        the ledger: when each pack was last verified, from feature level 7 on
 //	backups/points/ID          the manifest, which names the catalog and the parts
 //	backups/copies/ID          a copy of the manifest, from feature level 4 on
 //	backups/corrupt/ID         the verdict of a failed verification
@@ -26,4 +29,7 @@
 //  8. A point that names tiered objects of another prefix also needs their later copies in its own (copies.go).
 //  9. A point names one metadata file of each Iceberg table, and needs the files of its current snapshot (table_pins.go).
 //     A table that is still being restored names its sources instead; its finished copy stands in for them.
+//  10. A point resumes only points that had neither a manifest nor a tombstone after its own marker was written. A sweep
+//     acts only on tombstones that it saw before it looked for markers (progress.go, needs.go).
+//  11. No point needs a progress record or the ledger. Losing them only repeats work.
 package restorepoint

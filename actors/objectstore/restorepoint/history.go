@@ -40,22 +40,27 @@ func ReadHistory(ctx context.Context, s objectstore.Store, known History) (Histo
 	if err != nil {
 		return nil, err
 	}
-	cached := map[string]*Manifest{}
+	manifests := map[string]Entry{}
 	for _, e := range known {
-		cached[e.ID] = e.Manifest
+		manifests[e.ID] = e
+	}
+	ids := slices.Sorted(maps.Keys(listed))
+	loaded, err := loadAll(ctx, s, slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
+		return manifests[id].Manifest != nil && !listed[id].OnlyCopy
+	}))
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range loaded {
+		manifests[e.ID] = e
 	}
 	var h History
-	for _, id := range slices.Sorted(maps.Keys(listed)) {
+	for _, id := range ids {
 		e := listed[id]
-		e.Manifest = cached[id]
-		if e.Manifest == nil || e.OnlyCopy {
-			e.Manifest, e.Err = Load(ctx, s, id)
-		}
+		e.Manifest, e.Err = manifests[id].Manifest, manifests[id].Err
 		switch {
 		case errors.Is(e.Err, ErrNoPoint): // it was just deleted
 			continue
-		case objectstore.Retriable(e.Err):
-			return nil, e.Err
 		case e.Err != nil:
 			e.Time, _ = Began(id)
 		default:
@@ -68,6 +73,22 @@ func ReadHistory(ctx context.Context, s objectstore.Store, known History) (Histo
 	}
 	h.sort()
 	return h, nil
+}
+
+// loadAll reads manifests in parallel. It fails only if the store does; other errors are in the entries.
+func loadAll(ctx context.Context, s objectstore.Store, ids []string) (_ []Entry, err error) {
+	entries, group := make([]Entry, len(ids)), objectstore.Group{Width: parallelReads}
+	for i := 0; i < len(ids) && err == nil; i++ {
+		e := &entries[i]
+		e.ID = ids[i]
+		err = group.Go(ctx, 0, func(ctx context.Context) { e.Manifest, e.Err = Load(ctx, s, e.ID) }, func() error {
+			if objectstore.Retriable(e.Err) {
+				return e.Err
+			}
+			return nil
+		})
+	}
+	return entries, group.Wait(ctx, err)
 }
 
 // sort orders by sequence number. Time places only the points that have none, or are unreadable.

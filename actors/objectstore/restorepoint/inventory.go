@@ -2,6 +2,7 @@ package restorepoint
 
 import (
 	"context"
+	"path"
 	"strings"
 
 	"chronik/actors/cluster"
@@ -16,11 +17,15 @@ type Inventory struct {
 	sizes          map[directory]map[string]int64
 
 	tables, earlierTables map[cluster.TableSource]*TableVersion
+
+	running    *verification
+	incomplete map[string]bool // partitions that lacked tiered objects in the last check
 }
 
 type directory struct{ store, prefix string }
 
-// Check returns the objects that a manifest needs, and that are missing or too short.
+// Check returns the objects that a manifest needs, and that are missing or too short. Of very many tiered objects, it
+// checks a sample.
 func (n *Inventory) Check(ctx context.Context, open func(string) (objectstore.Store, error), m *Manifest,
 ) ([]Problem, error) {
 	s, err := open("")
@@ -35,15 +40,26 @@ func (n *Inventory) Check(ctx context.Context, open func(string) (objectstore.St
 		n.earlier = nil
 		n.earlierTables = nil
 		n.sizes = nil
+		n.running = nil
 	}()
-	x := Verifier{Open: open, Quick: true}.begin(m.ID)
+	x := Verifier{Open: open, Quick: true, QuickTiered: true}.begin(m.ID)
+	x.incomplete = n.incomplete
+	n.running = x
 	x.listed, x.page = n.stat, n.page
 	x.table = n.table
 	if err := x.readRows(ctx, s, m); err != nil {
 		return nil, err
 	}
-	err = x.readRecords(ctx)
-	return x.report.Problems, err
+	if err := x.readRecords(ctx); err != nil {
+		return nil, err
+	}
+	n.incomplete = map[string]bool{}
+	for _, p := range x.report.Problems {
+		if p.TieredTo > 0 {
+			n.incomplete[p.Partitions[0]] = true
+		}
+	}
+	return x.report.Problems, nil
 }
 
 func (n *Inventory) stat(ctx context.Context, s objectstore.Store, o remote.Object) (objectstore.Object, error) {
@@ -52,6 +68,8 @@ func (n *Inventory) stat(ctx context.Context, s objectstore.Store, o remote.Obje
 		dir.prefix = DataDir
 	} else if isTableKey(o.Key) {
 		dir.prefix = cluster.TablesDir
+	} else if n.running.sampled {
+		dir.prefix = path.Dir(o.Key) + "/"
 	}
 	if n.sizes[dir] == nil {
 		n.sizes[dir] = map[string]int64{}

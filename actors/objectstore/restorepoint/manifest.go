@@ -29,6 +29,9 @@ const (
 	DeletedDir = objectstore.BackupsDir + "deleted/"
 	CorruptDir = objectstore.BackupsDir + "corrupt/"
 	DataDir    = objectstore.BackupsDir + "data/"
+
+	SuspendedDir = objectstore.BackupsDir + "suspended/"
+	CheckedDir   = objectstore.BackupsDir + "checked/"
 )
 
 const (

@@ -44,10 +44,15 @@ func (n *Needs) Read(ctx context.Context, s objectstore.Store) error {
 type listing struct {
 	blobs           blobs
 	points, deleted []string
+	suspended       []string
 }
 
 func list(ctx context.Context, s objectstore.Store) (*listing, error) {
 	stored, err := listBlobs(ctx, s, DataDir) // first: whoever wrote them has a marker, manifest or tombstone by now
+	if err != nil {
+		return nil, err
+	}
+	deletedBefore, err := listIDs(ctx, s, DeletedDir)
 	if err != nil {
 		return nil, err
 	}
@@ -63,8 +68,18 @@ func list(ctx context.Context, s objectstore.Store) (*listing, error) {
 	if !slices.Equal(first, ids) {
 		return nil, ErrUnderWay
 	}
+	suspended, err := listIDs(ctx, s, SuspendedDir)
+	if err != nil {
+		return nil, err
+	}
 	deleted, err := listIDs(ctx, s, DeletedDir) // last: a tombstone is written before the manifest or marker is deleted
-	return &listing{stored, ids, deleted}, err
+	for _, id := range deleted {
+		// A point that began after the markers were listed may have missed a new tombstone, and resumed its point.
+		if _, old := slices.BinarySearch(deletedBefore, id); !old && len(stored[id]) > 0 {
+			return nil, ErrUnderWay
+		}
+	}
+	return &listing{stored, ids, deleted, suspended}, err
 }
 
 // explains reports whether an id has a manifest or a tombstone.
@@ -74,10 +89,10 @@ func (l *listing) explains(id string) bool {
 	return exists || deleted
 }
 
-// lost returns the points that have a catalog or a part, but neither a manifest nor a tombstone.
+// lost returns the points that have a catalog or a part, but neither a manifest nor a tombstone, and are not suspended.
 func (l *listing) lost() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(l.blobs)), func(id string) bool {
-		return l.explains(id) || len(l.blobs.of(id, "pack")) == len(l.blobs[id])
+		return l.explains(id) || slices.Contains(l.suspended, id) || len(l.blobs.of(id, "catalog"))+len(l.blobs.of(id, "part")) == 0
 	})
 }
 
@@ -87,10 +102,14 @@ func (n *Needs) update(ctx context.Context, s objectstore.Store, l *listing) err
 		n.named = map[string][2]string{}
 		n.pages = map[string][]remote.Object{}
 	}
-	for _, id := range l.points {
-		if err := n.add(ctx, s, id); Damaged(err) {
+	unread, err := loadAll(ctx, s, slices.DeleteFunc(slices.Clone(l.points), func(id string) bool { return n.read[id] }))
+	if err != nil {
+		return err
+	}
+	for _, e := range unread {
+		if err := n.add(ctx, s, e); Damaged(err) {
 			return fmt.Errorf("restore point %s is unreadable, so nothing is swept: %w; put the object back, or run %s",
-				id, err, Deletion(id))
+				e.ID, err, Deletion(e.ID))
 		} else if err != nil {
 			return err
 		}
@@ -123,14 +142,11 @@ func settled(ctx context.Context, s objectstore.Store) ([]string, error) {
 	return IDs(ctx, s)
 }
 
-func (n *Needs) add(ctx context.Context, s objectstore.Store, id string) error {
-	if n.read[id] {
-		return nil
+func (n *Needs) add(ctx context.Context, s objectstore.Store, e Entry) (err error) {
+	if e.Err != nil {
+		return e.Err
 	}
-	m, err := Load(ctx, s, id)
-	if err != nil {
-		return err
-	}
+	id, m := e.ID, e.Manifest
 	if n.tables {
 		if m.Tables > 0 {
 			err = n.addTables(ctx, s, m.Catalog, id)

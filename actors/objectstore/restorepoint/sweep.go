@@ -11,9 +11,9 @@ import (
 	"chronik/actors/objectstore"
 )
 
-var blobName = regexp.MustCompile(`^(catalog|part|pack)-[0-9a-f]+$`)
+var blobName = regexp.MustCompile(`^(catalog|part|pack|progress)-[0-9a-f]+$`)
 
-// blobs maps a point's id to the keys of the catalogs, parts and packs that it wrote.
+// blobs maps a point's id to the keys of the catalogs, parts, packs and progress records that it wrote.
 type blobs map[string][]string
 
 func listBlobs(ctx context.Context, s objectstore.Store, prefix string) (blobs, error) {
@@ -76,6 +76,13 @@ func (n *Needs) Sweep(ctx context.Context, s objectstore.Store) (deleted int, er
 			keys = slices.Insert(keys, 0, CopiesDir+id)
 		}
 	}
+	if len(l.points) == 0 {
+		versions, err := ledgerVersions(ctx, s)
+		if err != nil {
+			return 0, err
+		}
+		keys = append(keys, versions...)
+	}
 	for _, key := range keys {
 		if err := s.Delete(ctx, key); err != nil {
 			return deleted, err
@@ -101,6 +108,7 @@ func (n *Needs) unused(ctx context.Context, s objectstore.Store, l *listing) (ke
 			case n.Has(key):
 			case l.explains(id):
 				keys = append(keys, key)
+			case slices.Contains(l.suspended, id):
 			default:
 				unexplained[key] = id
 			}

@@ -105,6 +105,12 @@ func (all Verdicts) Reusable(ctx context.Context, s objectstore.Store, parts []B
 	return clean, nil
 }
 
+// blame reports whether a pack that the point id wrote may be corrupt.
+func (all Verdicts) blame(id string) bool {
+	wrote := func(key string) bool { return strings.HasPrefix(key, DataDir+id) }
+	return slices.ContainsFunc(all, func(v Verdict) bool { return (v.unreadable && v.id >= id) || slices.ContainsFunc(v.Packs, wrote) })
+}
+
 // removeObsolete deletes the verdicts whose points and packs are gone. l must have been listed after the verdicts were read.
 func (all Verdicts) removeObsolete(ctx context.Context, s objectstore.Store, l *listing) error {
 	listed := func(key string) bool {

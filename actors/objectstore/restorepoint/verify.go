@@ -16,8 +16,8 @@ import (
 	"chronik/wal/segment"
 )
 
-// parallelStats is how many objects are looked up at a time.
-const parallelStats = 16
+// parallelReads is how many objects are looked up, or small ones read, at a time.
+const parallelReads = 16
 
 // Problem is a missing or corrupt object.
 type Problem struct {
@@ -56,7 +56,7 @@ type Verifier struct {
 	Open func(url string) (objectstore.Store, error)
 	// Quick checks only that objects with records exist and are long enough.
 	Quick bool
-	// QuickTiered applies Quick to tiered objects and table files only.
+	// QuickTiered applies Quick to tiered objects and table files only. Of very many tiered objects, it checks a sample.
 	QuickTiered bool
 	// ScanDataFile, if set, reads and verifies a data file of a table.
 	ScanDataFile func(size int64, readAt func(p []byte, offset int64) error) error
@@ -64,6 +64,8 @@ type Verifier struct {
 	Key *Key
 	// Progress, if set, is called with the number of bytes checked so far.
 	Progress func(done, total int64)
+	// Rotation, if set, chooses and orders the packs to read. It excludes Quick.
+	Rotation *Rotation
 }
 
 type verification struct {
@@ -72,6 +74,9 @@ type verification struct {
 	names  map[PartitionID]string // of the partitions whose rows were read
 	found  map[string]int         // positions in report.Problems
 	uses   []use
+	// sampled is true if the tiered objects of some partitions are skipped. Those of the incomplete ones never are.
+	sampled    bool
+	incomplete map[string]bool
 
 	// listed, if set, looks an object up in a cached listing, which saves a Stat request per object.
 	listed func(context.Context, objectstore.Store, remote.Object) (objectstore.Object, error)
@@ -103,6 +108,11 @@ func (v Verifier) Verify(ctx context.Context, id string) (*Report, error) {
 	}
 	if err := x.readRows(ctx, s, m); err != nil {
 		return nil, err
+	}
+	if v.Rotation != nil {
+		if err := v.Rotation.load(ctx, s); err != nil {
+			return nil, err
+		}
 	}
 	if err := x.readRecords(ctx); err != nil {
 		return nil, err
@@ -171,6 +181,7 @@ func (x *verification) readRows(ctx context.Context, s objectstore.Store, m *Man
 	for _, t := range cmp.Or(c, &Catalog{}).Topics {
 		topics[PartitionID{Topic: t.ID}], missing = t, missing+int(t.Partitions)
 	}
+	var tiered []tieredLog
 	for _, part := range m.Parts {
 		_, err := ReadPart(ctx, s, part, func(p *Partition) error {
 			t := topics[PartitionID{Topic: p.Topic}]
@@ -184,9 +195,22 @@ func (x *verification) readRows(ctx context.Context, s objectstore.Store, m *Man
 					return err
 				}
 			}
-			return x.expand(ctx, slices.Concat(p.Tiered, p.Pieces), p.Start, name)
+			if len(p.Tiered) > 0 {
+				tiered = append(tiered, tieredLog{name, p.Start, p.Tiered})
+			}
+			return x.expand(ctx, p.Pieces, p.Start, name)
 		})
 		if err := x.note(part.Key, "", err); err != nil {
+			return err
+		}
+	}
+	chosen := tiered
+	if x.QuickTiered {
+		chosen = sample(tiered, m.Sequence, x.incomplete)
+	}
+	x.sampled = len(chosen) < len(tiered)
+	for _, l := range chosen {
+		if err := x.expand(ctx, l.rows, l.start, l.name); err != nil {
 			return err
 		}
 	}
@@ -227,6 +251,10 @@ func (x *verification) readRecords(ctx context.Context) error {
 		return err
 	}
 	x.report.Objects += len(objects)
+	if x.Rotation != nil {
+		x.Rotation.arrange(x, objects)
+	}
+	earlier := len(x.report.Problems)
 	var done, total int64
 	var ahead objectstore.ReadAhead
 	defer ahead.Close()
@@ -238,7 +266,7 @@ func (x *verification) readRecords(ctx context.Context) error {
 			}
 		}
 	}
-	for _, u := range x.uses {
+	for i, u := range x.uses {
 		o := objects[u.Name()]
 		err := o.check(u)
 		if err == nil && x.scans(u) {
@@ -258,6 +286,15 @@ func (x *verification) readRecords(ctx context.Context) error {
 		if x.Progress != nil {
 			x.Progress(done, total)
 		}
+		if x.Rotation == nil {
+			continue
+		}
+		if stop := x.Rotation.advance(ctx, x, i); stop {
+			break
+		}
+	}
+	if x.Rotation != nil { // the same damage must give the same verdict, whatever was read first
+		slices.SortFunc(x.report.Problems[earlier:], func(a, b Problem) int { return cmp.Compare(a.Object, b.Object) })
 	}
 	return nil
 }
@@ -313,7 +350,7 @@ func (o *storedObject) failure() error {
 
 // statObjects looks up the objects of all uses, by name.
 func (x *verification) statObjects(ctx context.Context) (_ map[string]*storedObject, err error) {
-	objects, group := map[string]*storedObject{}, objectstore.Group{Width: parallelStats}
+	objects, group := map[string]*storedObject{}, objectstore.Group{Width: parallelReads}
 	for _, u := range x.uses {
 		if err != nil || objects[u.Name()] != nil {
 			continue

@@ -23,6 +23,9 @@ import (
 // logEvery is how often failures are logged: in an outage, every tiered partition has them.
 const logEvery = time.Minute
 
+// uploadBytes is the buffer of one upload: a part of its object. Further parts in flight reserve fork memory.
+const uploadBytes = 8 << 20
+
 var errNotLeader = errors.New("this node no longer leads the partition")
 
 // Uploader is the actor that does the tasks of leaders. Its queue is bounded by the number of the node's replicas.
@@ -33,6 +36,8 @@ type Uploader struct {
 	queue   []*message.TierTask
 	running int
 	quiet   time.Duration // failures are not logged before this time
+
+	progress uploadProgress
 
 	bytes, segments, failures *metrics.Counter
 }
@@ -68,12 +73,13 @@ func (u *Uploader) Receive(ctx actor.Context) {
 		m.Serve(ctx, peerlink.LacksObject.With(u.lacksObject))
 	case *message.TierTask:
 		u.enqueue(ctx, m)
+		u.keepReporting()
 	case *taskEnded:
 		u.running--
 		u.confirm(m)
 	}
 	root, self := u.node.Runtime.System.Root, ctx.Self()
-	for len(u.queue) > 0 && u.running < objectstore.Upload.Width() {
+	for len(u.queue) > 0 && u.running < u.width() {
 		task := u.queue[0]
 		u.queue[0], u.queue = nil, u.queue[1:]
 		u.running++
@@ -81,6 +87,12 @@ func (u *Uploader) Receive(ctx actor.Context) {
 			root.Send(self, u.work(ctx, task))
 		})
 	}
+}
+
+// width returns how many tasks may run at a time. They mostly wait for the store, so even one core gets four.
+func (u *Uploader) width() int {
+	workers := background.Workers(max(u.node.Runtime.Threads, 2), 2, u.node.Budget.Transfers(), uploadBytes)
+	return min(workers, objectstore.Upload.Width())
 }
 
 // enqueue queues a task. It replaces any queued task of the same partition, which must be from an earlier term.
@@ -125,6 +137,7 @@ func (u *Uploader) record(m *taskEnded) {
 	switch {
 	case m.change.Append != nil:
 		u.segments.Inc()
+		u.progress.stored += m.change.Append.Bytes
 		u.bytes.AddInt64(m.change.Append.Size)
 	case m.err == nil, errors.Is(m.err, remote.ErrNoSegment), errors.Is(m.err, context.Canceled):
 	case u.node.View.Replica(m.task.Dir.Group) != nil:
@@ -194,7 +207,7 @@ func (u *Uploader) uploadRange(ctx context.Context, task *message.TierTask, from
 	o, body := upload.Object, upload.Open()
 	defer func() { _ = body.Close() }() // it was only read
 	o.Key = tier.Key{Dir: task.Dir, Base: o.Base, Next: o.Next, Hash: o.Hash, Era: task.Era, Branch: task.Branch}.String()
-	if err := u.node.Env.Objects.Put(ctx, o.Key, o.Size, u.paced(ctx, body)); err != nil {
+	if err := u.put(ctx, o, body); err != nil {
 		return remote.Object{}, err
 	}
 	return o, nil

@@ -48,6 +48,9 @@ func (svc *BackupService) FollowTask(ctx context.Context, t *BackupTask, timeout
 	for restarts := 0; ; restarts++ {
 		err := svc.pollTask(ctx, t, timeout, progress)
 		lost := t.Deposed || (!t.Finished && t.repeatable() && !errors.Is(err, kerr.ClusterAuthorizationFailed))
+		if t.Uploaded > 0 { // the next leader continues the upload
+			restarts = 0
+		}
 		if !lost || restarts == maxBackupRestarts || ctx.Err() != nil {
 			return err
 		}

@@ -1,0 +1,54 @@
+package restorepoint
+
+import (
+	"cmp"
+	"slices"
+
+	"chronik/actors/objectstore"
+	"chronik/wal/remote"
+	"chronik/wal/tier"
+)
+
+// sampleObjects is about how many tiered objects a new point or a scheduled verification looks up. Beyond that, the
+// partitions take turns. Their leaders' sweeps still look for every object.
+const sampleObjects = 20_000
+
+// tieredLog is the tiered part of a partition in a point.
+type tieredLog struct {
+	name  string
+	start int64
+	rows  []remote.Object
+}
+
+// objects estimates the number of tiered objects without reading a page.
+func (l tieredLog) objects() (total uint64) {
+	for _, o := range l.rows {
+		k, _ := tier.ParseKey(o.Key)
+		n := uint64(1)
+		for range k.Level {
+			n *= tier.Fanout
+		}
+		total += n
+	}
+	return total
+}
+
+// sample returns the logs whose turn it is at a point's sequence number, and those that always names.
+func sample(logs []tieredLog, sequence uint64, always map[string]bool) (chosen []tieredLog) {
+	total := uint64(0)
+	for _, l := range logs {
+		total += l.objects()
+	}
+	if total <= sampleObjects || sequence == 0 {
+		return logs
+	}
+	n := uint64(len(logs))
+	turns := min((total+n*objectstore.PageSize)/sampleObjects+1, n) // each log costs at least one page of a listing
+	slices.SortFunc(logs, func(a, b tieredLog) int { return cmp.Compare(a.name, b.name) })
+	for i, l := range logs {
+		if uint64(i)%turns == sequence%turns || always[l.name] {
+			chosen = append(chosen, l)
+		}
+	}
+	return chosen
+}
