@@ -138,7 +138,7 @@ var storageMutants = []mutant{
 		"(i == len(segs) || !segs[i].place.touches(gen, gen))", "i >= 0", progressTests},
 	{"STORE", "a rewritten entry is never erased", "wal/share.go", " && !f.load.copies", "", progressTests},
 	{"STORE", "a resumed compaction goes beyond its end", "wal/segment/clean_parts.go",
-		"end: c.end}", "end: math.MaxInt64}", progressTests},
+		"end: c.end}", "end: 1 << 62}", progressTests},
 	{"STORE", "a resumed compaction forgets open transactions", "wal/segment/clean.go",
 		"range c.resume.open {", "range c.resume.open[:0] {", progressTests},
 	{"STORE", "a hard-linked copy is erased", "wal/segment/erase.go",

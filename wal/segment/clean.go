@@ -11,41 +11,6 @@ import (
 	"chronik/wal"
 )
 
-// CleanJob says what to compact of a group. UpTo is the end of the sealed segments that may be compacted.
-// Everything below it is committed. Transactions that wrote below it are either decided, or have their
-// markers above it.
-type CleanJob struct {
-	Group wal.GroupID
-	UpTo  int64
-	// Now is the current time. DeleteRetention is how long tombstones stay after the compaction that first
-	// saw them. Both are in milliseconds.
-	Now, DeleteRetention int64
-	SegmentBytes         int64 // new segments are joined up to this size
-	KeyBuffer            int64 // memory for keys, in bytes
-	// Below, unless it is 0, replaces compaction: only the first segment's records below this offset are removed.
-	Below int64
-	// Parts, if above 1, is into how many results the work is split at most. See Cleaned.More.
-	Parts int
-	// DirtyBytes, unless it is 0, ends the compaction after about so much uncompacted data, or after dirtyPerClean times the
-	// compacted data if that is more.
-	DirtyBytes int64
-}
-
-// Cleaned is the result of a compaction: segments that are written and synced, but not in force until
-// Segments.Replace.
-type Cleaned struct {
-	Group      wal.GroupID
-	Old, New   []SegmentInfo
-	Generation uint32
-	CleanedTo  int64
-	GoneTo     wal.Index // 0 if no tombstone and no marker was removed
-	Removed    int64     // records
-	// More says that this is only a part. Once it is in force, Cleaning.Continue goes on with the rest.
-	More bool
-
-	resume resumePoint
-}
-
 // Cleaning is a compaction under way. It reads sealed segments, which never change, and writes new ones
 // beside them, so it can work beside the segment writer. The first pass finds the newest offset of every key
 // in the part of the log that was never compacted; the second pass writes the records that are still the

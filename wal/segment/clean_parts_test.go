@@ -107,6 +107,23 @@ func TestCompactionResumes(t *testing.T) {
 	}
 }
 
+func TestResumedCompactionKeepsCommitMarker(t *testing.T) {
+	t.Parallel()
+	disk, h, p := memfs.NewMem(), newHistory(1), batch.Producer{ID: 9, Epoch: 1}
+	s := openSegments(t, disk)
+	record := batch.Build(batch.Params{Producer: &p, Transactional: true}, []batch.Record{{Key: []byte("k"), Value: []byte("v")}})
+	mustAppend(t, s, h.append(h.add(record, 1), h.other(true), h.add(batch.BuildMarker(p, batch.Marker{Commit: true}, 5), 1)))
+	for round := range 12 {
+		s = openSegments(t, disk)
+		s.RecordProgress()
+		appendKeys(t, s, h, round, 1)
+		compactParts(t, s, CleanJob{Group: 2, UpTo: h.offset, Now: int64(round) * markerRest, Parts: 100}, 1)
+	}
+	if got, err := inLog(disk, s.Groups()[2]); got[0] != "k=v" || got[1] != "marker" {
+		t.Errorf("the log has %v (%v)", got, err)
+	}
+}
+
 func TestKeyMapUsesItsMemory(t *testing.T) {
 	t.Parallel()
 	for _, keys := range []int64{1, 5000, 70_000} {

@@ -80,7 +80,7 @@
 //	collect.go, drain.go          reclaiming the space of shared files
 //	purge.go, erase.go            erasing deleted records from them
 //	purge_files.go                which of them a removed segment may be in
-//	clean_parts.go                bounding, splitting and resuming a compaction
+//	clean_job.go, clean_parts.go  bounding, splitting and resuming a compaction
 //	scrub.go, scrub_cursor.go     verifying segments, and how far that has come
 //	cost.go                       counting the disk work of background steps
 //	holders.go                    which of them a corrupt manifest may name

@@ -87,6 +87,7 @@ func TestErasureFindsStrayCopies(t *testing.T) {
 			disktest.Must(t, n.log.Commit([]wal.Write{{Group: 3, Release: &wal.Position{Index: f.index, Term: f.term}}}))
 		} else {
 			fillOthers(2)
+			disktest.Must(t, n.flush(3)) // small batches are copied
 		}
 		n.fill(t, 6)
 		n.expireBelow(t, first)
