@@ -13,6 +13,8 @@ import (
 type Addresses struct {
 	// WAL, SegmentWriter, SegmentReader and Cleaner are the node's disk actors.
 	WAL, SegmentWriter, SegmentReader, Cleaner *actor.PID
+	// CopyQueue admits copies of segments from peers, and CopyServer reads segments for peers.
+	CopyQueue, CopyServer *actor.PID
 
 	Groups       *actor.PID // group coordinator manager
 	Transactions *actor.PID // transaction coordinator manager

@@ -42,6 +42,9 @@ const (
 	KindMirror           // the manager and its fetchers; verifying batches takes time
 	KindClusterLink
 	KindTable // probes many partitions in a turn
+	KindCopyQueue
+	KindCopyServer
+	KindCopyReader // a node runs several
 	kindCount
 )
 
@@ -97,6 +100,9 @@ var kindTable = [kindCount]struct {
 	KindMirror:           {"mirror", frequent},
 	KindClusterLink:      {"cluster-link", dedicated},
 	KindTable:            {"table", frequent},
+	KindCopyQueue:        {"copy-queue", poolHub},
+	KindCopyServer:       {"copy-server", poolHub},
+	KindCopyReader:       {"copy-reader", dedicated},
 }
 
 func (k Kind) String() string { return kindTable[k].name }

@@ -27,6 +27,7 @@ import (
 	"chronik/actors/producerid"
 	"chronik/actors/registry"
 	"chronik/actors/registry/validation"
+	"chronik/actors/replica/copyqueue"
 	"chronik/actors/segmentio"
 	"chronik/actors/share"
 	"chronik/actors/telemetry"
@@ -216,7 +217,9 @@ func (b *Broker) started(ctx actor.Context) {
 	n.SetBroker(ctx.Self())
 	n.WAL = ctx.Spawn(p(actors.KindWAL, walwriter.New(n, b.st.log)))
 	n.SegmentWriter = ctx.Spawn(p(actors.KindSegmentWriter, segmentio.NewWriter(n, b.st.segments)))
-	n.SegmentReader = ctx.Spawn(p(actors.KindSegmentReader, segmentio.NewReader(n, b.st.segments.Reader(), 4)))
+	n.SegmentReader = ctx.Spawn(p(actors.KindSegmentReader, segmentio.NewReader(n, b.st.segments.Reader(), segmentio.Readers(n))))
+	n.CopyServer = ctx.Spawn(p(actors.KindCopyServer, segmentio.NewCopyServer(n, b.st.segments.Reader())))
+	n.CopyQueue = ctx.Spawn(p(actors.KindCopyQueue, copyqueue.New(n)))
 	if n.Env.Objects != nil {
 		n.RemoteReader = ctx.Spawn(p(actors.KindRemoteReader, remoteio.NewReader(n)))
 	}

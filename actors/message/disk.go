@@ -57,6 +57,8 @@ type WriteSegment struct {
 	Rest      time.Duration
 	// Unpaced lets a copy go as fast as the disk allows: clients wait for it.
 	Unpaced bool
+	// EndsCopy marks the last piece of a copy from a peer.
+	EndsCopy bool
 }
 
 // SegmentWritten answers WriteSegment: all of it is fsynced.
@@ -66,6 +68,8 @@ type SegmentWritten struct {
 	Result      segment.SegmentResult
 	Err         error // ENOSPC only: try later; everything else ends the process
 	Piece       int   // how many bytes to request next, if this was a copy from a peer
+	// Rest is the pause that is owed for a write with EndsCopy, which is confirmed at once.
+	Rest time.Duration
 }
 
 // CleanSegments asks the cleaner to compact a group's sealed segments; answered by SegmentsCleaned.
@@ -121,7 +125,7 @@ type ColdRead struct {
 	Err     error
 }
 
-// ReadEntries asks the segment reader to answer a SegmentRequest over a link.
+// ReadEntries asks the copy server to answer a SegmentRequest over a link.
 type ReadEntries struct {
 	Request   *SegmentRequest
 	To        *actor.PID

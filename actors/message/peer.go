@@ -69,6 +69,8 @@ type SegmentRequest struct {
 	Base   int64 `json:"Base"`
 	// After replaces Index and Offset: the piece begins where that of the request with this token ends. Feature level 4.
 	After uint64 `json:"After,omitempty"`
+	// Room is the memory that the piece must fit into; 0 allows a batch of any size. Feature level 7.
+	Room int `json:"Room,omitempty"`
 }
 
 // SegmentChunk answers SegmentRequest. Why is set if nothing can be sent. Copied.Entries is empty if the
@@ -80,6 +82,7 @@ type SegmentChunk struct {
 	Rest   time.Duration
 	Copied segment.Copied
 	Digest *segment.Digest // answers a request for one
+	Needs  int             // with Why: the Room that the next batch needs
 }
 
 // NoRest as the Rest of a SegmentChunk exempts it from the receiver's pacing too. Earlier releases treat it as 0.

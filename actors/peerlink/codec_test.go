@@ -168,3 +168,11 @@ func TestProofs(t *testing.T) {
 		}
 	}
 }
+
+func TestChunkNamesTheRoomThatItNeeds(t *testing.T) {
+	sent := &message.SegmentChunk{Group: 3, Token: 4, Why: "too large", Needs: 5 << 20}
+	got, err := decodeChunk(encodeChunk(sent)[0][2:])
+	if err != nil || !reflect.DeepEqual(got, sent) {
+		t.Errorf("%+v, %v", got, err)
+	}
+}

@@ -2,6 +2,7 @@ package peerlink
 
 import (
 	"encoding/json"
+	"math"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -124,6 +125,10 @@ func encodeChunk(m *message.SegmentChunk) [][]byte {
 		}
 		e.payload(x.Data)
 	}
+	if m.Needs > 0 { // only if the request named its room
+		e.uint(uint64(m.Needs))
+		return e.finish()
+	}
 	h := m.Copied.Holes
 	if h == nil && m.Digest != nil {
 		h = &segment.Holes{}
@@ -165,7 +170,12 @@ func decodeChunk(b []byte) (*message.SegmentChunk, error) {
 		m.Copied.Entries = append(m.Copied.Entries, x)
 	}
 	if len(r.b) > 0 {
-		m.Copied.Holes = &segment.Holes{Last: wal.Position{Index: wal.Index(r.uint()), Term: wal.Term(r.uint())}, NextOffset: int64(r.uint()), GoneTo: wal.Index(r.uint()), Sealed: r.uint() == 1}
+		first := r.uint()
+		if m.Why != "" && n == 0 && len(r.b) == 0 && !r.bad && first <= math.MaxInt32 {
+			m.Needs = int(first)
+			return m, nil
+		}
+		m.Copied.Holes = &segment.Holes{Last: wal.Position{Index: wal.Index(first), Term: wal.Term(r.uint())}, NextOffset: int64(r.uint()), GoneTo: wal.Index(r.uint()), Sealed: r.uint() == 1}
 		if len(r.b) > 0 {
 			m.Copied.Holes, m.Digest = nil, &segment.Digest{Rows: int64(r.uint()), CRC: uint32(r.uint())}
 		}

@@ -14,7 +14,8 @@ const snapshotTicks = 150
 // onTheWay is a snapshot that was sent to a follower.
 type onTheWay struct {
 	index  wal.Index
-	silent int // ticks since the follower was heard of
+	silent int  // ticks since the follower was heard of
+	moves  bool // the follower has begun to fetch it
 }
 
 // arrived tells Raft that a follower has stored its snapshot. Raft notices that by itself only while the log
@@ -61,11 +62,27 @@ func (g *Group) watch(id wal.ReplicaID, w onTheWay) {
 func (g *Group) SnapshotMoves(node wal.ReplicaID) {
 	for id, w := range g.snapshots {
 		if id.Registration() == node {
-			w.silent = 0
+			w.silent, w.moves = 0, true
 			g.snapshots[id] = w
 		}
 	}
 }
+
+// RenewSnapshots has Raft replace the snapshots before an index that their followers have not begun to fetch.
+func (g *Group) RenewSnapshots(before wal.Index) {
+	if len(g.snapshots) == 0 {
+		return
+	}
+	for _, p := range g.rn.Peers() {
+		if w, ok := g.snapshots[p.ID]; ok && !w.moves && w.index < before {
+			delete(g.snapshots, p.ID)
+			g.rn.ReportSnapshot(p.ID, false)
+		}
+	}
+}
+
+// SnapshotOffered reports whether another snapshot waits for the end of Machine.Prepare.
+func (g *Group) SnapshotOffered() bool { return g.offered != nil }
 
 // hold keeps a snapshot from Raft until everything that it stands for is on disk. If another one arrives
 // meanwhile, it is from a new leader, or replaces one that was lost with a link. It is handled next, so that
@@ -96,7 +113,8 @@ func (g *Group) hold(m *pb.Message) {
 			g.take(m)
 			g.kick()
 		}
-		if next != nil && (!ok || next.GetTerm() > m.GetTerm()) { // the new leader waits for the response to its own snapshot
+		newer := next.GetTerm() > m.GetTerm() || wal.Index(next.GetSnapshot().GetMetadata().GetIndex()) > pos.Index
+		if next != nil && (!ok || newer) { // the leader waits for the response to its latest snapshot
 			g.hold(next)
 		}
 	})

@@ -8,8 +8,11 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/node/background"
 	"chronik/protocol/batch"
+	"chronik/protocol/kafka"
 	"chronik/protocol/must"
 	"chronik/wal"
 	"chronik/wal/segment"
@@ -19,13 +22,16 @@ const (
 	// copyBytes is how much a follower requests at a time, until the segment writer suggests a size that
 	// suits its disk.
 	copyBytes = 256 << 10
-	// copyPatience is how long it waits for a response. After that the copy pauses, and Raft offers a
-	// snapshot again.
-	copyPatience = 10 * time.Second
-	// pausePatience is how long a paused copy is kept for the next leader, or for the same one, which offers
-	// its snapshot again when it has heard nothing for 15 seconds (raftgroup, snapshotTicks). Nothing is
-	// flushed in this time.
-	pausePatience = 20 * time.Second
+	// shortCatchUp is the size up to which a voter catches up without pacing, as it would from the leader's memory.
+	shortCatchUp = 1 << 20
+	// A request is repeated when no copy from its leader has advanced for copyTimeout, which doubles each time. After
+	// lostAfter it is repeated in any case.
+	copyTimeout, lostAfter = 10 * time.Second, 2 * time.Minute
+	// A paused copy is kept until a reachable leader has not resumed it for longPause, or for shortPause if the replica
+	// can do without it. Leaders repeat their offer every 15 seconds (raftgroup, snapshotTicks). Nothing is flushed meanwhile.
+	shortPause, longPause = 20 * time.Second, 10 * time.Minute
+	// noteEvery is how often a slow copy stores its progress.
+	noteEvery = 2 * time.Second
 )
 
 // copying is a follower's progress towards a snapshot. A snapshot is only a position and a checkpoint; the
@@ -43,7 +49,7 @@ type copying struct {
 	from   wal.ReplicaID
 	pos    wal.Position
 	last   *checkpoint
-	raw    []byte
+	term   wal.Term // in which from made its offer
 	next   wal.Index
 	offset int64     // of the first batch to come
 	gone   wal.Index // GoneTo of the leader when this copy began, see segment.CopyRange
@@ -59,6 +65,17 @@ type copying struct {
 	window copyWindow
 	since  time.Time
 	done   func(bool)
+
+	turn       turn
+	admitted   bool          // it has had a turn
+	minRoom    int           // the memory that its largest batch has needed
+	excess     int           // by how much a leader below feature level 7 may exceed the requested size
+	aheadLimit int64         // it reads ahead while the node's copies have less memory
+	timeouts   int           // since the last piece
+	copied     int64         // bytes
+	noted      time.Duration // when the progress was last stored
+	history    *state        // has the epochs of the copied records; nil if an earlier release began the copy
+	flushOf    wal.ReplicaID // the leader that was asked to flush as far as the copy
 	// open has the transactions that are open at offset. The rows of copied abort markers are derived from
 	// it.
 	open    segment.OpenTxns
@@ -75,44 +92,87 @@ type copyStep struct {
 }
 
 // resume continues a paused copy with the snapshot of a leader. If it cannot, retry is called when it has ended.
-func (c *copying) resume(from wal.ReplicaID, to *checkpoint, raw []byte, done, retry func(bool)) copyStep {
-	// If the snapshot is older than the copy, this has to start again.
-	if c.next > to.Last.Index || c.offset > int64(to.State.NextOffset) {
+func (c *copying) resume(from wal.ReplicaID, term wal.Term, to *checkpoint, done, retry func(bool)) copyStep {
+	if c.beyond(to) {
 		c.done = retry
 		return c.giveUp("the new leader's segments end before the copied data")
 	}
-	if from != c.from { // GoneTo differs between replicas
+	if c.history != nil && !to.State.continues(c.history, kafka.Offset(c.offset), false) { // after an unclean election
+		c.done = retry
+		return c.giveUp("the new leader has other records")
+	}
+	if from != c.from || term != c.term { // GoneTo differs between replicas, and a follower's may be reset by a copy
 		c.gone = 0
 	}
-	c.o.Node.Env.Log.Info("segment copy resumed",
-		"partition", c.o.Name, "index", uint64(c.next), "target_index", uint64(to.Last.Index))
-	c.o.Node.Metrics.GetOrCreateCounter("chronik_copies_resumed_total").Inc()
-	c.from, c.pos, c.last, c.raw, c.done, c.paused = from, to.Last, to, raw, done, false
+	if c.began && c.turn.state == noTurn {
+		c.o.Node.Env.Log.Info("segment copy resumed",
+			"partition", c.o.Name, "index", uint64(c.next), "target_index", uint64(to.Last.Index))
+		c.o.Node.Metrics.GetOrCreateCounter("chronik_copies_resumed_total").Inc()
+	}
+	c.from, c.term = from, term
+	c.pos, c.last = to.Last, to
+	c.history, c.flushOf = to.State, 0
+	c.done, c.paused = done, false
 	return copyStep{ask: true}
+}
+
+// beyond reports whether the copy has passed a snapshot.
+func (c *copying) beyond(to *checkpoint) bool {
+	return c.next > to.Last.Index || c.offset > int64(to.State.NextOffset)
+}
+
+// awaitsFlush reports whether a large copy should wait for a leader's next snapshot instead of starting again.
+func (c *copying) awaitsFlush(from wal.ReplicaID, to *checkpoint) bool {
+	return c.beyond(to) && c.flushOf != from && c.copied > max(c.o.FlushBytes, shortCatchUp)
+}
+
+// requestFlush has a leader flush beyond the copy, which is its reaction to a repair of entries that it has only in memory.
+func (c *copying) requestFlush(ctx actor.Context, leader wal.ReplicaID) {
+	if link := c.o.Node.Link(leader); link != nil {
+		c.flushOf = leader
+		c.o.Tokens++
+		ctx.Send(link, &message.SegmentRequest{Group: c.o.Group, Index: c.next, UpTo: c.next, MaxBytes: 1, Token: c.o.Tokens,
+			Holes: true, Repair: true})
+	}
 }
 
 // copyNote is what a copy needs, beside its segments, to continue after a restart.
 type copyNote struct {
 	Open   map[int64]int64 `json:"Open,omitempty"`
 	Legacy []abortedTxn    `json:"Legacy,omitempty"`
+	// Releases before feature level 7 ignore the rest.
+	From     wal.ReplicaID `json:"From,omitempty"`
+	Term     wal.Term      `json:"Term,omitempty"`
+	Gone     wal.Index     `json:"Gone,omitempty"`
+	Copied   int64         `json:"Copied,omitempty"`
+	Epochs   []epochStart  `json:"Epochs,omitempty"`
+	LogStart kafka.Offset  `json:"LogStart,omitempty"`
 }
 
 const copyNoteVersion = 1
 
 func (c *copying) note() []byte {
-	return append([]byte{copyNoteVersion}, must.JSON(copyNote{c.open.All(), c.legacy})...)
+	n := copyNote{Open: c.open.All(), Legacy: c.legacy, From: c.from, Term: c.term, Gone: c.gone, Copied: c.copied,
+		Epochs: c.last.State.Epochs, LogStart: c.last.State.LogStart}
+	return append([]byte{copyNoteVersion}, must.JSON(n)...)
 }
 
 // takeUpCopy restores a copy that an earlier process has not finished. It is paused until a leader offers a
 // snapshot.
 func takeUpCopy(o *kept, s *segment.SegmentState, had wal.Index) *copying {
-	c := &copying{o: o, began: true, paused: true, piece: copyBytes, next: s.Last.Index + 1, offset: s.NextOffset, had: had}
+	c := &copying{o: o, began: true, paused: true, piece: copyBytes, next: s.Last.Index + 1, offset: s.NextOffset, had: had,
+		admitted: true, pos: s.Last}
 	var n copyNote
 	if len(s.Checkpoint) == 0 || s.Checkpoint[0] != copyNoteVersion || json.Unmarshal(s.Checkpoint[1:], &n) != nil {
 		c.next = math.MaxUint64 // stored by a newer version; this makes the copy start again with the next snapshot
 		return c
 	}
-	c.legacy = n.Legacy
+	c.legacy, c.copied = n.Legacy, n.Copied
+	c.from, c.term = n.From, n.Term
+	c.gone = n.Gone
+	if n.Epochs != nil {
+		c.history = &state{Epochs: n.Epochs, LogStart: n.LogStart}
+	}
 	for producer, first := range n.Open {
 		c.open.Begin(producer, first)
 	}
@@ -129,11 +189,10 @@ func (c *copying) behind(l *partitionLog) {
 // replica keeps its own.
 func (c *copying) checkpoint() []byte {
 	s := c.last.State
-	if len(s.Aborted)+len(c.legacy) == 0 {
-		return c.raw
-	}
 	s.Aborted = dropAborted(c.legacy, s.LogStart)
-	return c.last.encode()
+	stored := *c.last
+	stored.Size = nil
+	return stored.encode()
 }
 
 // request asks the leader for the next entries.
@@ -142,14 +201,21 @@ func (c *copying) request(ctx actor.Context) copyStep {
 	if link == nil {
 		return c.pause("disconnected from the leader")
 	}
-	for {
-		after, ok := c.window.extend(c.o.Node, c.o.Tokens+1, c.piece)
+	bytes := min(c.piece, c.turn.room)
+	memory := min(max(bytes+bytes/8, c.minRoom), c.turn.room)
+	room := memory
+	if !c.o.Node.View.Image().AtLeast(cluster.Level7) { // the leader may neither keep to a room nor bound its reads
+		bytes = min(bytes, c.turn.room-c.excess, background.MaxPiece)
+		memory, room = bytes+c.excess, 0
+	}
+	for c.turn.state == hasTurn {
+		after, ok := c.window.extend(c.o.Node, c.o.Tokens+1, int64(memory), c.aheadLimit)
 		if !ok {
 			break
 		}
 		c.o.Tokens++
-		ctx.Send(link, &message.SegmentRequest{Group: c.o.Group, Index: c.next, UpTo: c.pos.Index, MaxBytes: c.piece, Token: c.o.Tokens,
-			Holes: true, GoneTo: c.gone, Offset: c.offset, After: after})
+		ctx.Send(link, &message.SegmentRequest{Group: c.o.Group, Index: c.next, UpTo: c.pos.Index, MaxBytes: bytes, Token: c.o.Tokens,
+			Holes: true, GoneTo: c.gone, Offset: c.offset, After: after, Room: room})
 	}
 	c.token, c.since = c.window.pieces[0].token, c.o.Node.Env.Clock.Now()
 	return copyStep{}
@@ -169,6 +235,21 @@ func (c *copying) chunk(m *message.SegmentChunk, tiered bool) copyStep {
 	}
 	c.token = 0
 	ahead, rest := c.window.take(c.o.Node)
+	c.timeouts = 0
+	if m.Needs > 0 {
+		c.minRoom = m.Needs + m.Needs/16 // batches of about the same size may follow
+		if c.minRoom > c.turn.room {
+			c.turn.state = yieldsTurn
+		}
+		c.stopAsking()
+		return copyStep{ask: true}
+	}
+	if c.excess > 0 && c.window.largest > 0 {
+		c.excess = c.window.largest
+	}
+	if c.excess+copyBytes > c.turn.room {
+		c.turn.state = yieldsTurn // for one with more memory
+	}
 	if ahead && (m.Why != "" || m.Copied.First != c.next) { // the leader could not continue: name the position
 		c.stopAsking()
 		return copyStep{ask: true}
@@ -205,7 +286,10 @@ func (c *copying) chunk(m *message.SegmentChunk, tiered bool) copyStep {
 	a.Entries, a.Aborted, c.aborted = m.Copied.Entries, c.aborted, nil
 	for i := range a.Entries {
 		c.fresh += int64(len(a.Entries[i].Data))
+		c.copied += int64(len(a.Entries[i].Data))
 	}
+	now := c.o.Node.Env.Clock.Monotonic()
+	lastOfTurn := c.turn.state == yieldsTurn && len(c.window.pieces) == 0
 	if h != nil {
 		if a.Holes = c.pass(h); a.Holes == nil {
 			return c.abort(fmt.Sprintf("a compacted part ends at entry %d and offset %d, before entry %d and offset %d", h.Last.Index, h.NextOffset, c.next, c.offset))
@@ -218,7 +302,8 @@ func (c *copying) chunk(m *message.SegmentChunk, tiered bool) copyStep {
 		c.ended = true
 		c.stopAsking()
 		a.Hold, a.Checkpoint = false, c.checkpoint()
-	} else if len(a.Entries) > 0 && c.fresh >= c.o.FlushBytes {
+	} else if len(a.Entries) > 0 && (c.fresh >= c.o.FlushBytes || now-c.noted >= noteEvery || lastOfTurn) {
+		c.noted = now
 		a.Checkpoint, c.fresh = c.note(), 0
 	}
 	c.began = true
@@ -290,14 +375,14 @@ func (c *copying) written(m *message.SegmentWritten) copyStep {
 func (c *copying) abort(why string) copyStep {
 	c.o.Node.Env.Log.Warn("segment copy failed; will retry", "partition", c.o.Name, "error", why)
 	c.stopAsking()
-	if !c.began {
-		return copyStep{fail: true}
-	}
 	return c.giveUp(why)
 }
 
 // giveUp has the copied data removed.
 func (c *copying) giveUp(why string) copyStep {
+	if !c.began {
+		return copyStep{fail: true}
+	}
 	if c.paused {
 		c.o.Node.Env.Log.Info("discarding partial segment copy", "partition", c.o.Name, "error", why)
 	}
@@ -307,6 +392,9 @@ func (c *copying) giveUp(why string) copyStep {
 
 // pause keeps the copied data for the next leader. Raft continues as if no snapshot had been offered.
 func (c *copying) pause(why string) copyStep {
+	if !c.admitted { // thousands may be waiting, so nothing is logged
+		return copyStep{pause: true}
+	}
 	if !c.began {
 		return c.abort(why)
 	}
@@ -328,25 +416,48 @@ func (c *copying) peerChanged(m *message.PeerChanged) copyStep {
 	if m.Up || m.Replica != c.from.Registration() {
 		return copyStep{}
 	}
-	if c.token != 0 {
+	if c.waits() {
 		return c.pause("disconnected from the leader")
 	}
 	c.stopAsking()
 	return copyStep{}
 }
 
-// tick pauses a copy whose leader is silent, and gives up one that no leader continues, since it may not
-// be needed any more.
+// waits reports whether the copy waits for a turn or a piece, and not for the segment writer.
+func (c *copying) waits() bool { return !c.failed && (c.token != 0 || c.turn.state == awaitsTurn) }
+
+// checkTimeout gives up the turn if a request is overdue. silence is how long no copy from the leader has advanced.
+func (c *copying) checkTimeout(silence time.Duration) copyStep {
+	waited, timeout := c.o.Node.Env.Clock.Now().Sub(c.since), copyTimeout<<min(c.timeouts, 5)
+	if c.token == 0 || (min(waited, silence) <= timeout && waited <= max(timeout, lostAfter)) {
+		return copyStep{}
+	}
+	c.o.Node.Env.Log.Warn("segment request timed out; will retry", "partition", c.o.Name, "index", uint64(c.next))
+	c.timeouts++
+	c.turn.state = yieldsTurn
+	c.stopAsking()
+	return copyStep{ask: true}
+}
+
+// tick pauses a copy whose leader has changed, and gives up a paused one that is not needed any more.
 func (c *copying) tick(now time.Time, applied wal.Index, leader wal.ReplicaID, leading bool) copyStep {
+	if !c.paused {
+		if c.waits() && leader != 0 && leader != c.from {
+			return c.pause("the partition leader changed")
+		}
+		return c.checkTimeout(0)
+	}
+	limit := longPause
+	if applied >= c.pos.Index {
+		limit = shortPause
+	} else if leader == 0 || c.o.Node.Link(leader) == nil {
+		c.since = now
+	}
 	switch {
-	case c.paused && (applied > c.had || leading):
+	case applied > c.had || leading:
 		return c.giveUp("the log has caught up without it")
-	case c.token != 0 && leader != 0 && leader != c.from:
-		return c.pause("the partition leader changed")
-	case c.paused && now.Sub(c.since) > pausePatience:
+	case now.Sub(c.since) > limit:
 		return c.giveUp("no leader resumed the copy")
-	case c.token != 0 && now.Sub(c.since) > copyPatience:
-		return c.pause("the leader is not responding")
 	}
 	return copyStep{}
 }

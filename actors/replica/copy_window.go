@@ -27,21 +27,20 @@ type piece struct {
 }
 
 // copyWindow is the read-ahead window of a segment copy: the pieces that are requested but not yet written, in order. It
-// doubles when the copy has had to wait for a piece, and halves when pieces queue up. Pieces that are read ahead count
-// against the node's memory budget.
+// doubles when the copy has had to wait for a piece, and halves when pieces queue up. The copy's turn has the memory
+// for the piece that is written next; those that are read ahead reserve their own.
 type copyWindow struct {
 	pieces    []piece
 	ahead     int
-	largest   int           // the largest piece so far, in bytes; a large batch can exceed the requested size
+	largest   int           // the largest batch so far, in bytes
 	roundTrip time.Duration // the shortest so far
 }
 
-// extend adds a piece if there is room, and returns the token of the one before it, or 0.
-func (w *copyWindow) extend(n *actors.Node, token uint64, bytes int) (after uint64, ok bool) {
+// extend adds a piece if the node's copies stay within limit, and returns the token of the one before it, or 0.
+func (w *copyWindow) extend(n *actors.Node, token uint64, size, limit int64) (after uint64, ok bool) {
 	p := piece{token: token, sent: n.Env.Clock.Monotonic()}
 	if have := len(w.pieces); have > 0 {
-		size := int64(max(bytes, w.largest))
-		if have > w.ahead || !n.View.Image().AtLeast(cluster.Level4) || n.Usage.Copies.Used()+size > n.Budget.Copies() {
+		if have > w.ahead || !n.View.Image().AtLeast(cluster.Level4) || n.Usage.Copies.Used()+size > limit {
 			return 0, false
 		}
 		n.Usage.Copies.Update(&p.reserved, size)
@@ -57,12 +56,11 @@ func (w *copyWindow) store(n *actors.Node, m *message.SegmentChunk, awaited bool
 	if i < 0 {
 		return
 	}
-	p, size := &w.pieces[i], 0
+	p := &w.pieces[i]
 	p.chunk, p.arrived = m, n.Env.Clock.Monotonic()
 	for k := range m.Copied.Entries {
-		size += len(m.Copied.Entries[k].Data)
+		w.largest = max(w.largest, len(m.Copied.Entries[k].Data))
 	}
-	w.largest = max(w.largest, size)
 	took := p.arrived - p.sent
 	if w.roundTrip == 0 || took < w.roundTrip {
 		w.roundTrip = took
@@ -99,5 +97,5 @@ func (w *copyWindow) discard(n *actors.Node) {
 	for i := range w.pieces {
 		n.Usage.Copies.Update(&w.pieces[i].reserved, 0)
 	}
-	*w = copyWindow{}
+	*w = copyWindow{largest: w.largest}
 }

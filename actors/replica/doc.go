@@ -57,7 +57,8 @@
 //     has the same segment (package corruption).
 //
 //  11. A copy of a leader's segments that loses its leader continues with the next leader where it stopped,
-//     or is given up after a while (copy.go). The manifest covers only finished copies; a separate file
+//     however late, if that has the same records (copy.go). It requests pieces only during a turn (package copyqueue).
+//     The manifest covers only finished copies; a separate file
 //     records the progress, so that a copy also continues after a restart.
 //
 //  12. A leader changes the group's members only towards a target that it knows to be current in its own

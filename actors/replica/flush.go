@@ -238,10 +238,11 @@ func (r *Replica) segmentWritten(ctx actor.Context, m *message.SegmentWritten) {
 		return
 	}
 	r.flush.busy = false
-	if r.copy != nil {
+	if r.copy.holdsSegments() {
 		r.copied(ctx, m)
 	} else if r.flush.written(ctx, r.view(), m) {
 		r.compact()
+		r.renewSnapshots()
 		r.flush.maybeFlush(ctx, r.view())
 	}
 }

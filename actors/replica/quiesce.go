@@ -53,7 +53,7 @@ func (r *Replica) Woken() {
 func (r *Replica) resting() bool {
 	requests := len(r.appends.waiters) + len(r.appends.verifying) + len(r.deletes) + len(r.lookups.waiting) + len(r.barriers.asked)
 	v := r.view()
-	return r.g.Dormant() && requests == 0 && !v.copying && !r.flush.busy && !v.closing && !r.parked.needTicks() && !v.busy &&
+	return r.g.Dormant() && requests == 0 && r.copy == nil && !r.flush.busy && !v.closing && !r.parked.needTicks() && !v.busy &&
 		(!v.damage.Any() || !v.damage.Repairing(repairView(v)))
 }
 

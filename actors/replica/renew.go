@@ -25,7 +25,7 @@ const (
 // in force until the copy is complete. A leader first hands leadership to a replica that can serve what
 // is damaged here.
 func (r *Replica) renew(ctx actor.Context) {
-	if r.flush.busy {
+	if r.flush.busy || r.copy != nil {
 		return
 	}
 	if r.g.Leading() {
@@ -46,14 +46,16 @@ func (r *Replica) renew(ctx actor.Context) {
 	r.o.Node.Env.Log.Warn("corrupt compacted segment; copying all segments from the leader",
 		"partition", r.o.Name, "leader", uint64(leader.Registration()))
 	r.view().damage.RenewNotBefore(r.o.Node.Env.Clock.Now().Add(renewRest))
+	last.Size = sizeOfSegments(r.log.segments)
 	// The leader has nothing before its first entry, so it answers with that one, and the copy begins there.
-	r.copy = &copying{o: &r.o, from: leader, pos: pos, last: last, raw: raw, piece: copyBytes, renews: true, done: func(bool) {}}
+	r.copy = &copying{o: &r.o, from: leader, pos: pos, last: last, piece: copyBytes, renews: true, admitted: true,
+		history: last.State, done: func(bool) {}}
 	r.stepCopy(ctx, copyStep{ask: true})
 }
 
 // tickRenewal gives the copy up if clients write too much during it.
 func (r *Replica) tickRenewal(ctx actor.Context) {
-	if c := r.copy; c != nil && c.renews && c.token != 0 && r.log.waiting.bytes > renewMost {
+	if c := r.copy; c != nil && c.renews && c.waits() && r.log.waiting.bytes > renewMost {
 		r.view().damage.RenewNotBefore(r.now.Add(writtenRest)) // a tracker that has tried a repair stays
 		r.stepCopy(ctx, c.abort("too many writes during the copy"))
 	}

@@ -271,6 +271,8 @@ func (r *Replica) receive(ctx actor.Context) {
 		if r.copy != nil {
 			r.stepCopy(ctx, r.copy.chunk(m, r.cfg.Tiered()))
 		}
+	case *message.CopyTurn, *message.CopyYield, *message.CopySilence:
+		r.fromCopyQueue(ctx)
 	case *message.ConfigChanged:
 		r.configure(m.Configs)
 		r.joinFeatures()
@@ -289,7 +291,7 @@ func (r *Replica) receive(ctx actor.Context) {
 	case *message.StopReplica:
 		r.close(ctx, m)
 		if r.copy != nil {
-			r.copy.stopAsking()
+			r.copy.leaveQueue(ctx, false, 0)
 		}
 		r.cleaning.reportUnfreed(r.view())
 	default:
@@ -323,9 +325,7 @@ func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 	r.deletes.expire(ctx, v)
 	r.appends.expireVerifications(ctx, v)
 	r.tickRenewal(ctx)
-	if r.copy != nil {
-		r.stepCopy(ctx, r.copy.tick(r.now, r.log.pos.Index, r.g.Role().Leader, r.g.Leading()))
-	}
+	r.tickCopy(ctx)
 	r.tickRevival(ctx)
 	r.notify(ctx, m)
 	r.sweepInSync(ctx)

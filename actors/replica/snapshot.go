@@ -2,10 +2,13 @@ package replica
 
 import (
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/config"
 	"chronik/wal"
@@ -17,7 +20,18 @@ func (r *Replica) Snapshot() ([]byte, wal.Position, *pb.ConfState, bool) {
 		return nil, wal.Position{}, nil, false
 	}
 	conf := r.log.confAt(r.log.flushedTo.Index)
-	return newCheckpoint(r.log.flushed, r.log.flushedTo, conf).encode(), r.log.flushedTo, conf, true
+	c := newCheckpoint(r.log.flushed, r.log.flushedTo, conf)
+	if r.o.Node.View.Image().AtLeast(cluster.Level7) {
+		c.Size = sizeOfSegments(r.log.segments)
+	}
+	return c.encode(), r.log.flushedTo, conf, true
+}
+
+// renewSnapshots offers the end of a flush to the followers that wait for a turn, which saves each a second copy.
+func (r *Replica) renewSnapshots() {
+	if r.g.Leading() && r.o.Node.View.Image().AtLeast(cluster.Level7) {
+		r.g.RenewSnapshots(r.log.flushedTo.Index)
+	}
 }
 
 // Prepare implements raftgroup.Machine.
@@ -32,7 +46,12 @@ func (r *Replica) Prepare(from wal.ReplicaID, data []byte, pos wal.Position, don
 	}
 	valid := err == nil && c.Last == pos
 	if k := r.copy; k != nil && k.paused && valid && !r.closing {
-		r.stepCopy(ctx, k.resume(from, c, data, done, retry))
+		if k.awaitsFlush(from, c) {
+			k.requestFlush(ctx, from)
+			done(false)
+			return
+		}
+		r.stepCopy(ctx, k.resume(from, r.g.Role().Term, c, done, retry))
 		return
 	}
 	if k := r.copy; k != nil && k.failed && k.done == nil { // the copied data has to be removed first
@@ -44,12 +63,9 @@ func (r *Replica) Prepare(from wal.ReplicaID, data []byte, pos wal.Position, don
 		done(false)
 		return
 	}
-	r.o.Node.Env.Log.Info("copying segments from the leader", "partition", r.o.Name, "index", uint64(r.log.flushedTo.Index), "target_index", uint64(pos.Index))
-	r.copy = &copying{o: &r.o, from: from, pos: pos, last: c, raw: data, piece: copyBytes, done: done}
+	r.copy = &copying{o: &r.o, from: from, term: r.g.Role().Term, pos: pos, last: c, history: c.State, piece: copyBytes, done: done}
 	r.copy.behind(&r.log)
-	if !r.flush.busy { // otherwise it begins when the flush under way has ended
-		r.makeRoom(ctx)
-	}
+	r.awaitTurn(ctx)
 }
 
 // makeRoom deletes the segments below the leader's log start before the copy begins, since a full disk has no other space to
@@ -70,6 +86,8 @@ func (r *Replica) throttled(list string) bool {
 // stepCopy takes the next step of the copy, whose writes take the place of flushes.
 func (r *Replica) stepCopy(ctx actor.Context, step copyStep) {
 	switch c, m := r.copy, step.write; {
+	case step.ask && c.turn.state != hasTurn && len(c.window.pieces) == 0:
+		r.awaitTurn(ctx)
 	case step.ask:
 		r.stepCopy(ctx, c.request(ctx))
 		r.tickRenewal(ctx) // a copy that reads ahead may be writing at every tick
@@ -77,13 +95,15 @@ func (r *Replica) stepCopy(ctx actor.Context, step copyStep) {
 			r.stepCopy(ctx, c.chunk(next, r.cfg.Tiered()))
 		}
 	case step.pause:
+		c.leaveQueue(ctx, true, 0)
 		c.suspend(r.now, r.log.pos.Index)
 	case step.fail:
-		r.endCopy(false)
+		r.endCopy(ctx, false, 0)
 		r.flush.maybeFlush(ctx, r.view())
 	case m != nil:
 		if c.ended && !c.failed {
 			m.Append.LogStart = keepFrom(r.view(), c.last.State)
+			m.EndsCopy = true
 		}
 		m.Throttled = r.throttled(r.cfg.FollowerThrottled)
 		r.flush.write(ctx, &r.o, m)
@@ -108,6 +128,7 @@ func (r *Replica) copied(ctx actor.Context, m *message.SegmentWritten) {
 		r.log.inSegments(&m.Result)
 		r.stepCopy(ctx, copyStep{fail: true})
 	case m.Err != nil || !c.ended:
+		ctx.Send(r.o.Node.CopyQueue, new(c.progress()))
 		r.stepCopy(ctx, c.written(m))
 	default:
 		// The next leader may have replaced a part of the log that is below the end of the copy.
@@ -116,11 +137,13 @@ func (r *Replica) copied(ctx actor.Context, m *message.SegmentWritten) {
 		r.log.inSegments(&m.Result)
 		r.log.waiting = r.log.amountTo(r.log.pos.Index)
 		r.o.Node.Env.Log.Info("segments copied", "partition", r.o.Name, "index", uint64(c.pos.Index), "offset", int64(c.last.State.NextOffset))
-		r.endCopy(true)
+		ctx.Send(r.o.Node.CopyQueue, new(c.progress()))
+		r.endCopy(ctx, true, m.Rest)
 	}
 }
 
-func (r *Replica) endCopy(ok bool) {
+func (r *Replica) endCopy(ctx actor.Context, ok bool, rest time.Duration) {
+	r.copy.leaveQueue(ctx, false, rest)
 	done := r.copy.done
 	r.copy = nil
 	if done != nil { // it had not paused
@@ -128,7 +151,7 @@ func (r *Replica) endCopy(ok bool) {
 	}
 }
 
-// segmentRequest has the segment reader answer a follower, or a peer that compares or repairs a segment. Everything
+// segmentRequest has the copy server answer a follower, or a peer that compares or repairs a segment. Everything
 // that the peer can ask for is committed.
 func (r *Replica) segmentRequest(ctx actor.Context, m *message.SegmentRequest) {
 	read := &message.ReadEntries{Request: m, To: r.o.Node.Link(m.From)}
@@ -136,7 +159,7 @@ func (r *Replica) segmentRequest(ctx actor.Context, m *message.SegmentRequest) {
 		return
 	}
 	if m.Digest {
-		ctx.Send(r.o.Node.SegmentReader, read)
+		ctx.Send(r.o.Node.CopyServer, read)
 		return
 	}
 	v := r.view()
@@ -158,10 +181,17 @@ func (r *Replica) segmentRequest(ctx actor.Context, m *message.SegmentRequest) {
 	if !m.Repair {
 		r.g.SnapshotMoves(m.From)
 		r.cleaning.served = new(r.o.Node.Env.Clock.Now())
-		read.Unpaced = r.isr.unpaced(&r.log, m)
+		read.Unpaced = r.log.nearlyCaughtUp(m) || r.isr.unpaced(&r.log, m)
 	}
 	read.Throttled = r.throttled(r.cfg.LeaderThrottled)
-	ctx.Send(r.o.Node.SegmentReader, read)
+	ctx.Send(r.o.Node.CopyServer, read)
+}
+
+// nearlyCaughtUp reports whether a request comes from a voter that lacks at most shortCatchUp.
+func (l *partitionLog) nearlyCaughtUp(m *message.SegmentRequest) bool {
+	sender := func(id uint64) bool { return wal.ReplicaID(id).Registration() == m.From.Registration() }
+	return slices.ContainsFunc(l.conf().GetVoters(), sender) &&
+		sizeOfSegments(l.segments).between(m.Offset, int64(l.flushed.NextOffset)) <= shortCatchUp
 }
 
 // Restore implements raftgroup.Machine. The log begins after the copied segments.

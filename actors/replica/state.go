@@ -196,6 +196,8 @@ type checkpoint struct {
 	LearnersNext   []uint64     `json:"LearnersNext,omitempty"`
 	AutoLeave      bool         `json:"AutoLeave,omitempty"`
 	Last           wal.Position `json:"Last"`
+	// Size is only in snapshots, from feature level 7 on. It is never stored.
+	Size *logSize `json:"Size,omitempty"`
 }
 
 func newCheckpoint(s *state, last wal.Position, c *pb.ConfState) *checkpoint {

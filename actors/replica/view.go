@@ -45,7 +45,7 @@ func (r *Replica) fill(v *view) *view {
 	v.noRoom = r.flush.noRoom
 	v.closing = r.closing
 	v.gone = r.gone
-	v.copying = r.copy != nil
+	v.copying = r.copy.holdsSegments()
 	if v.copying && r.copy.last != nil {
 		v.copiedTier = r.copy.last.State.Tier
 	}

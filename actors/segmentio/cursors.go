@@ -28,9 +28,7 @@ type cursor struct {
 func (cs cursors) resolve(q *message.SegmentRequest) (r segment.CopyRange, ok bool) {
 	r = segment.CopyRange{Group: q.Group, From: q.Index, UpTo: q.UpTo, GoneTo: q.GoneTo, Offset: q.Offset,
 		MaxBytes: min(max(q.MaxBytes, 1), maxCopy)}
-	key := copier{q.Group, q.From}
-	at := cs[key]
-	delete(cs, key)
+	at := cs[copier{q.Group, q.From}]
 	if q.After == 0 {
 		return r, true
 	}
@@ -52,6 +50,7 @@ func (cs cursors) advance(q *message.SegmentRequest, r segment.CopyRange, c *seg
 		at.index, at.offset = h.Last.Index+1, max(at.offset, h.NextOffset)
 	}
 	if at.index <= r.From || at.index > r.UpTo {
+		delete(cs, copier{q.Group, q.From})
 		return
 	}
 	if len(cs) >= maxCursors {

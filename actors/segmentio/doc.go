@@ -8,6 +8,9 @@
 //     that does not verify is an error, never a result. Batches are verified in a buffer of their own, or in a
 //     mapping (invariant 15 of package segment). Each reader has a prefetcher, which fills the page cache.
 //
+//   - The copy server receives ReadEntries and sends peers SegmentChunk. It has readers of its own, and reserves each
+//     piece from Usage.CopiesUnsent before it is read.
+//
 //   - The cleaner receives CleanSegments and gives each log to one of its compactors, with memory for its keys. The
 //     writer puts the result into force in parts (ReplaceSegments), and the replica gets SegmentsCleaned for each.
 //     One compactor takes only small and internal logs.
@@ -31,7 +34,7 @@
 //  2. A reader's result does not depend on earlier messages; only its pace does.
 //
 //  3. Data copied from a peer (Hold) is confirmed only when the node's pace, or the operator's throttle
-//     (KIP-73), allows more. A copy has one request under way, so delaying the reply sets the pace.
+//     (KIP-73), allows more. A copy has one write under way, so delaying the reply sets the pace.
 //     The leader's throttle travels with the data, as a pause that the copying side keeps: it
 //     counts what was really sent, and nothing waits at the leader.
 //

@@ -60,6 +60,7 @@ func TestHurriesWhenBehind(t *testing.T) {
 	s.Node.Env.Fatal = func(text string) { t.Fatal(text) }
 	w := NewWriter(s.Node, segments)()
 	entry := wal.Entry{Index: 1, Term: 1, Data: batch.Build(batch.Params{}, []batch.Record{{Value: []byte("x")}})}
+	const maxRound = 64
 	for g := range wal.GroupID(maxRound + left) {
 		s.Hand(w, &message.WriteSegment{Append: segment.SegmentAppend{
 			Group: g + 2, Name: "t-0", Checkpoint: []byte("x"), Entries: []segment.SegmentEntry{{Entry: entry}},

@@ -214,14 +214,3 @@ func (w *Writer) mend(ctx actor.Context, m *message.MendSegment) {
 	}
 	answerLater(ctx, w.node, w.node.Pace(background.Repair, size(m.Mend.Entries)), m.Owner, &message.SegmentMended{Incarnation: m.Incarnation, Token: m.Token, Why: why})
 }
-
-// digest answers a peer that compares its segments with those of this node.
-func (r *Reader) digest(ctx actor.Context, m *message.ReadEntries) {
-	q := m.Request
-	d, err := r.reader.Digest(q.Group, q.Base)
-	if err != nil {
-		report(ctx, r.node, q.Group, err)
-		d = segment.Digest{}
-	}
-	ctx.Send(m.To, &message.SegmentChunk{Group: q.Group, Token: q.Token, Digest: &d})
-}

@@ -1,7 +1,6 @@
 package segmentio
 
 import (
-	"errors"
 	"math"
 	"slices"
 	"time"
@@ -18,16 +17,28 @@ import (
 	"chronik/wal/segment"
 )
 
-// A round of the writer takes no further append when it has maxRound of them, or maxRoundBytes. Producers that
-// wait for the backlog go on only when a round ends.
 const (
-	maxRound      = 64
-	maxRoundBytes = 32 << 20
+	// A piece of a copy takes about pieceRequests disk requests for its batches, its rows and their syncs, and a manifest
+	// with its renaming manifestRequests.
+	pieceRequests, manifestRequests = 4, 4
 	// maxJournalRound is the limit for the journal, which writes no batches and has one sync for all.
 	maxJournalRound = 4096
 	// gatherFor is the pause after a round of the journal. Nobody waits for a flush, but the log waits for its sync.
 	gatherFor = 25 * time.Millisecond
 )
+
+// roundLimits returns the number of appends and of bytes at which a round of the writer takes no more. Producers that
+// wait for the backlog go on only when a round ends.
+func roundLimits(node *actors.Node) (appends, bytes int) {
+	const unit = 8 << 20
+	units := min(background.Workers(max(node.Runtime.Threads, 2), 2, node.Budget.Memory()/32, unit), 16)
+	return max(16*units, 64), units * unit
+}
+
+// Readers returns how many segment readers serve a node's consumers. Each keeps about a megabyte of buffers.
+func Readers(node *actors.Node) int {
+	return min(max(background.Workers(node.Runtime.Threads, 2, node.Budget.Memory()/128, 1<<20), 4), 64)
+}
 
 // queued is an append that waits.
 type queued struct {
@@ -150,8 +161,9 @@ func (w *Writer) round(ctx actor.Context) {
 			}
 		}
 	}
-	if now := w.next(min(maxRound, w.segments.MaxRound()), maxRoundBytes, true); len(now) > 0 {
-		res, errs, err := w.segments.AppendAll(appendsOf(now), len(w.queue) > len(now))
+	most, mostBytes := roundLimits(w.node)
+	if now := w.next(min(most, w.segments.MaxRound()), mostBytes, true); len(now) > 0 {
+		res, errs, err := w.segments.AppendAll(appendsOf(now), len(w.queue) > len(now) || slices.ContainsFunc(now, w.hurries))
 		if err != nil {
 			w.fail(err)
 			return
@@ -164,6 +176,13 @@ func (w *Writer) round(ctx actor.Context) {
 	w.free(ctx)
 	w.collectSoon(ctx)
 }
+
+// hurries reports whether an append is a piece of a copy that need not give way to commits.
+func (w *Writer) hurries(q *queued) bool {
+	return (q.Append.Hold || q.EndsCopy) && (q.Rest == message.NoRest || !w.contended())
+}
+
+func (w *Writer) contended() bool { return w.node.Background.Contended(w.node.Env.Clock.Monotonic()) }
 
 // fail ends the process. In a simulation it returns, and nothing more may be written.
 func (w *Writer) fail(err error) {
@@ -213,13 +232,17 @@ func (w *Writer) answer(ctx actor.Context, q *queued, res segment.SegmentResult,
 	}
 	var rest time.Duration
 	rest, out.Piece = w.rest(m)
+	if m.EndsCopy { // the replica must follow the log while the leader still has the next entries
+		out.Rest, rest = rest, 0
+	}
 	answerLater(ctx, w.node, rest, m.Owner, out)
 }
 
 // rest returns how long a replica waits before it asks its leader for more, and how many bytes it then asks
 // for.
 func (w *Writer) rest(m *message.WriteSegment) (rest time.Duration, piece int) {
-	if !m.Append.Hold || m.Unpaced {
+	copies := m.Append.Hold || m.EndsCopy
+	if !copies || m.Unpaced || m.Throttled {
 		return 0, 0
 	}
 	if m.Rest == message.NoRest {
@@ -231,8 +254,15 @@ func (w *Writer) rest(m *message.WriteSegment) (rest time.Duration, piece int) {
 	} else if p != nil && p.Seed != nil {
 		class = background.Restore
 	}
-	rest = max(rest, m.Rest, w.node.Pace(class, size(m.Append.Entries)))
-	return rest, w.node.Background.Piece(class)
+	requests := pieceRequests
+	if m.Append.Checkpoint != nil {
+		requests += manifestRequests
+	}
+	rest = max(rest, m.Rest, w.node.PaceIO(class, size(m.Append.Entries), requests))
+	if class == background.CopyIn && rest == 0 && !w.contended() {
+		return 0, min(max(2*size(m.Append.Entries), background.MaxPiece), maxCopy)
+	}
+	return rest, max(w.node.Background.Piece(class), pieceRequests*background.RequestBytes)
 }
 
 // owing is a delayed reply to a replica whose copy an operator throttles. It waits for the throttle, and
@@ -282,19 +312,13 @@ type Reader struct {
 	prefetch prefetcher
 	workers  []*actor.PID
 	next     int
-	cursors  cursors
-	throttle *background.Throttle // for copies by peers; the children share it
 }
 
 // NewReader returns the producer of a reader that distributes its work to n children. With n = 0 it
 // does the work itself.
 func NewReader(node *actors.Node, r *segment.SegmentReader, n int) func() actor.Actor {
-	return newReader(node, r, n, &background.Throttle{})
-}
-
-func newReader(node *actors.Node, r *segment.SegmentReader, n int, throttle *background.Throttle) func() actor.Actor {
 	return func() actor.Actor {
-		x := &Reader{node: node, reader: r, cursors: cursors{}, throttle: throttle}
+		x := &Reader{node: node, reader: r}
 		x.workers = make([]*actor.PID, n)
 		return x
 	}
@@ -305,17 +329,11 @@ func (r *Reader) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
 		for i := range r.workers {
-			r.workers[i] = ctx.Spawn(r.node.Runtime.Props(actors.KindSegmentReader, newReader(r.node, r.reader, 0, r.throttle)))
+			r.workers[i] = ctx.Spawn(r.node.Runtime.Props(actors.KindSegmentReader, NewReader(r.node, r.reader, 0)))
 		}
 	case *message.ReadCold:
 		if !r.passOn(ctx, m) {
 			r.read(ctx, m)
-		}
-	case *message.ReadEntries:
-		if n := uint64(len(r.workers)); n > 0 { // one child reads all pieces of a copy, in order
-			ctx.Send(r.workers[uint64(m.Request.Group)%n], m)
-		} else {
-			r.entries(ctx, m)
 		}
 	case *message.FindTimestamp:
 		if !r.passOn(ctx, m) {
@@ -370,54 +388,6 @@ func (r *Reader) read(ctx actor.Context, m *message.ReadCold) {
 	}
 	m.Send(ctx, out)
 }
-
-// entries reads committed entries from a group's segments for a peer.
-func (r *Reader) entries(ctx actor.Context, m *message.ReadEntries) {
-	q := m.Request
-	if q.Digest {
-		r.digest(ctx, m)
-		return
-	}
-	out := &message.SegmentChunk{Group: q.Group, Token: q.Token}
-	piece, ok := r.cursors.resolve(q)
-	if !ok {
-		out.Why = "no piece follows the previous one"
-	} else if q.After != 0 && r.node.Usage.CopiesUnsent.Used() >= r.node.Budget.Copies() {
-		out.Why = "no memory to read ahead" // the peer starts over with one piece
-	}
-	if out.Why != "" {
-		ctx.Send(m.To, out)
-		return
-	}
-	c, err := r.reader.Entries(piece)
-	if err == nil && c.Holes != nil && !q.Holes {
-		err = errors.New("the segments are compacted, which the requesting node's version does not support")
-	}
-	if err != nil {
-		r.node.Env.Log.Warn("cannot read segments requested by peer",
-			"raft_group", uint64(q.Group), "index", uint64(q.Index), "error", err)
-		report(ctx, r.node, q.Group, err)
-		out.Why = err.Error()
-	} else {
-		out.Copied = *c
-		r.cursors.advance(q, piece, c)
-		if m.Throttled {
-			out.Rest = min(r.throttle.Charge(r.node.Env.Clock.Monotonic(), size(c.Entries), r.node.Config().LeaderThrottle), longestRest)
-		} else if m.Unpaced {
-			out.Rest = message.NoRest
-		} else {
-			out.Rest = r.node.Pace(background.CopyOut, size(c.Entries))
-		}
-	}
-	ctx.Send(m.To, out)
-}
-
-// longestRest is how long a peer is told to pause at most, since it does not learn of a new throttle
-// meanwhile.
-const longestRest = time.Minute
-
-// maxCopy is how many bytes are read for a peer at once.
-const maxCopy = 8 << 20
 
 func (r *Reader) find(ctx actor.Context, m *message.FindTimestamp) {
 	out := &message.TimestampFound{Answered: message.Answered{Token: m.Token}, Offset: -1, Timestamp: -1, Epoch: -1}

@@ -102,7 +102,7 @@ var coreMutants = []mutant{
 		"	m.unsure[m.g.ReadIndex(ctx)] = p\n", "	m.answer(ctx, p, p.code, p.text, p.body)\n",
 		[]string{"-count=1 -run TestDeposed ./actors/metadata/..."}},
 	{"P2", "a copy that goes on with another leader does not say which tombstones the one before still had", "actors/replica/copy.go",
-		"c.from, c.pos, c.last, c.raw, c.done, c.paused = from, to.Last, to, raw, done, false", "c.gone, c.from, c.pos, c.last, c.raw, c.done, c.paused = 1<<60, from, to.Last, to, raw, done, false",
+		"c.from, c.term = from, term", "c.gone, c.from, c.term = 1<<60, from, term",
 		[]string{"-count=1 -run TestCopy ./actors/replica/...", simulation}},
 	{"P3", "acks=1 is answered before the leader's own sync", "actors/replica/machine.go",
 		"r.appends.pair(&r.o, e)", "n := len(r.appends.waiters)\nr.appends.pair(&r.o, e)\n" +

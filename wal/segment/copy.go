@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math"
 	"sort"
 
 	"chronik/wal"
@@ -19,6 +20,7 @@ type Copied struct {
 	FirstOffset int64
 	Entries     []SegmentEntry
 	Holes       *Holes
+	Reads       int // an estimate of the disk requests that it took; not sent
 }
 
 // CopyRange is what a peer asks for: a group's entries between two indexes, at least one and about MaxBytes
@@ -32,6 +34,20 @@ type CopyRange struct {
 	// Offset is the next offset that the peer needs. In compacted segments it is used instead of From, since
 	// a rebuilt index may have lower Raft indexes than the original one (IndexRestore).
 	Offset int64
+	// Room limits the memory of the entries, and MaxReads the disk requests for batches in shared files. 0 is no limit.
+	Room, MaxReads int
+	// Prefetch submits these requests all at once.
+	Prefetch bool
+}
+
+// EntryOverhead is the memory of a copied entry beside its batch, in bytes.
+const EntryOverhead = 160
+
+// RoomError says that the first entry of a range does not fit its Room.
+type RoomError struct{ Needs int }
+
+func (e *RoomError) Error() string {
+	return fmt.Sprintf("the next batch needs %d bytes of memory", e.Needs)
 }
 
 // Entries reads a range for a peer. All entries come from one segment, and every batch is verified.
@@ -96,25 +112,13 @@ func (r *SegmentReader) copySegment(c *CopyRange, seg *SegmentInfo, gone wal.Ind
 		return nil, err
 	}
 	defer s.close()
-	var failed error
-	begin := int64(sort.Search(int(seg.Rows), func(i int) bool {
-		row, err := s.row(int64(i))
-		if err != nil {
-			failed = err
-		}
-		return err != nil || row.index >= c.From
-	}))
-	if seg.Compacted {
-		if begin, _, err = s.find(c.Offset); errors.Is(err, io.EOF) {
-			begin, err = seg.Rows, nil
-		}
-		if err != nil {
-			return nil, err
-		}
+	begin, err := s.firstRowOf(c, seg)
+	if err != nil {
+		return nil, err
 	}
-	if failed != nil {
-		return nil, failed
-	}
+	scattered, end := s.scattered(begin, c)
+	var rows []row // of the batches
+	memory := 0
 	out := &Copied{First: c.From, FirstOffset: seg.Base}
 	if seg.Compacted {
 		out.Holes = &Holes{Last: wal.Position{Index: min(seg.LastIndex, c.UpTo)}, NextOffset: seg.NextOffset, GoneTo: gone, Sealed: seg.Sealed && seg.LastIndex <= c.UpTo}
@@ -138,7 +142,16 @@ func (r *SegmentReader) copySegment(c *CopyRange, seg *SegmentInfo, gone wal.Ind
 			}
 			break
 		}
-		if size >= c.MaxBytes {
+		length := 0
+		if row.base >= 0 {
+			length = int(row.length)
+		}
+		memory += length + EntryOverhead
+		full := c.Room > 0 && memory > c.Room
+		if full && i == begin {
+			return nil, &RoomError{memory}
+		}
+		if full || size >= c.MaxBytes || (len(rows) > 0 && row.pos >= end) {
 			if out.Holes != nil {
 				last := &out.Entries[len(out.Entries)-1]
 				out.Holes.Last, out.Holes.NextOffset, out.Holes.Sealed = wal.Position{Index: last.Index, Term: last.Term}, next, false
@@ -148,15 +161,9 @@ func (r *SegmentReader) copySegment(c *CopyRange, seg *SegmentInfo, gone wal.Ind
 		e := SegmentEntry{Entry: wal.Entry{Index: row.index, Term: row.term, Type: row.kind}, BaseOffset: row.base, LastOffset: row.last, MaxTimestamp: row.timestamp,
 			RowCRC: row.crc, Roll: seg.Sealed && i == seg.Rows-1}
 		if row.base >= 0 {
-			e.Data = make([]byte, row.length)
-			if n, err := s.log.ReadAt(e.Data, row.pos); n < len(e.Data) {
-				return nil, &wal.CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprint(err)}
-			}
-			if crc32.Checksum(e.Data, castagnoli) != row.crc {
-				return nil, s.mismatch(&row)
-			}
+			rows = append(rows, row)
 		}
-		size += len(e.Data) + rowSize
+		size += length + rowSize
 		next = max(next, row.last+1)
 		out.Entries = append(out.Entries, e)
 	}
@@ -166,5 +173,77 @@ func (r *SegmentReader) copySegment(c *CopyRange, seg *SegmentInfo, gone wal.Ind
 	if len(out.Entries) == 0 && (out.Holes == nil || out.Holes.Last.Index < c.From) {
 		return nil, fmt.Errorf("group %d: entry %d is not in segments yet", c.Group, c.From)
 	}
+	if c.Prefetch {
+		(&Prefetch{fs: r.fs, extents: scattered}).Run()
+	}
+	out.Reads = 1 + max(len(scattered), 1)
+	if err := s.readBatches(rows, out.Entries); err != nil {
+		return nil, err
+	}
 	return out, nil
+}
+
+// firstRowOf returns the number of the row at which a range begins.
+func (s *openSegment) firstRowOf(c *CopyRange, seg *SegmentInfo) (int64, error) {
+	if seg.Compacted {
+		i, _, err := s.find(c.Offset)
+		if errors.Is(err, io.EOF) {
+			return seg.Rows, nil
+		}
+		return i, err
+	}
+	first, err := s.row(0)
+	return int64(min(c.From-min(first.index, c.From), wal.Index(seg.Rows))), err
+}
+
+// scattered returns the parts of shared files that a piece from row i on needs from the disk, and the position in the
+// segment at which they reach MaxReads. Errors are left to the reads.
+func (s *openSegment) scattered(i int64, c *CopyRange) (all []extent, end int64) {
+	b, placed := s.log.(*placedBatches)
+	if !placed || c.MaxReads == 0 {
+		return nil, math.MaxInt64
+	}
+	_, first, err := s.dataRow(i)
+	if err != nil {
+		return nil, math.MaxInt64
+	}
+	b.seek(first.pos, &bookmark{}, 0)
+	end = math.MaxInt64
+	for i, r := b.refs.from(b.next); i < b.refs.rows && r.pos < first.pos+int64(c.MaxBytes); i, r = b.refs.from(i + 1) {
+		if len(all) == c.MaxReads {
+			end = r.pos
+			break
+		}
+		all, _ = b.extents(all, i, r.end())
+	}
+	if b.resident(all) {
+		all = nil
+	}
+	return all, end
+}
+
+// readBatches reads consecutive batches at once, verifies them, and gives them to their entries.
+func (s *openSegment) readBatches(rows []row, entries []SegmentEntry) error {
+	if len(rows) == 0 {
+		return nil
+	}
+	size := 0
+	for i := range rows {
+		size += int(rows[i].length)
+	}
+	buf := make([]byte, size)
+	if n, err := s.log.ReadAt(buf, rows[0].pos); n < size {
+		return &wal.CorruptionError{File: s.name, Offset: rows[0].pos + int64(n), What: fmt.Sprint(err)}
+	}
+	for i := range entries {
+		if e := &entries[i]; e.BaseOffset >= 0 {
+			row := &rows[0]
+			e.Data = buf[:row.length:row.length]
+			if crc32.Checksum(e.Data, castagnoli) != row.crc {
+				return s.mismatch(row)
+			}
+			rows, buf = rows[1:], buf[row.length:]
+		}
+	}
+	return nil
 }

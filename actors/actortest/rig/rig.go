@@ -16,6 +16,7 @@ import (
 	"chronik/actors/objectstore/remoteio"
 	"chronik/actors/objectstore/tiering"
 	"chronik/actors/replica"
+	"chronik/actors/replica/copyqueue"
 	"chronik/actors/segmentio"
 	"chronik/actors/walwriter"
 	"chronik/protocol/config"
@@ -209,6 +210,8 @@ func (m *Machine) boot(e *env.Env, rt *actors.Runtime) error {
 	node.WAL = spawn(actors.KindWAL, walwriter.New(node, log))
 	node.SegmentWriter = spawn(actors.KindSegmentWriter, segmentio.NewWriter(node, segments))
 	node.SegmentReader = spawn(actors.KindSegmentReader, segmentio.NewReader(node, segments.Reader(), 0))
+	node.CopyServer = spawn(actors.KindCopyServer, segmentio.NewCopyServer(node, segments.Reader()))
+	node.CopyQueue = spawn(actors.KindCopyQueue, copyqueue.New(node))
 	if e.Objects != nil {
 		node.RemoteReader = spawn(actors.KindRemoteReader, remoteio.NewReader(node))
 	}

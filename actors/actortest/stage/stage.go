@@ -45,6 +45,7 @@ func New(t testing.TB, replica wal.GroupID) *Stage {
 	view.SetReplica(replica, actor.NewPID("here", "replica"))
 	e := &env.Env{Clock: s, FS: memfs.NewMem(), Log: slog.New(slog.NewTextHandler(io.Discard, nil))}
 	s.Node = actors.NewNode(e, view, "")
+	s.Node.Runtime = &actors.Runtime{}
 	s.Node.Metrics = metrics.NewSet()
 	s.Node.Config = func() *config.Broker { return &config.Broker{} }
 	s.Node.Self = func() wal.ReplicaID { return 1 }

@@ -122,6 +122,7 @@ var catalog = []section{
 		{"chronik_replicas_awake", Gauge, "", "Replicas on this node that are not quiesced."},
 		{"chronik_leaderships_handed_over_total", Counter, "why", "Leadership transfers that this node started."},
 		{"chronik_copies_resumed_total", Counter, "", "Interrupted segment copies that were resumed."},
+		{"chronik_copy_sent_bytes_total", Counter, "", "Bytes of segments sent to peers for copies and repairs."},
 		{"chronik_nodes", Gauge, "", "Members of the cluster."},
 		{"chronik_nodes_unreachable", Gauge, "", "Members that this node reaches neither directly nor through another."},
 		{"chronik_peer_round_trip_seconds", Gauge, "", "Median round trip of the direct links to other nodes."},

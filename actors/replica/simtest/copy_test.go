@@ -145,9 +145,8 @@ func TestCopyGoesOnAtOnce(t *testing.T) {
 	}
 }
 
-// TestCopyIsGivenUp checks that a copy is given up if the log of the next leader has everything that is
-// missing, or if no leader comes.
-func TestCopyIsGivenUp(t *testing.T) {
+// TestCopyIsKeptWithoutALeader checks that a copy continues after a long time without a leader.
+func TestCopyIsKeptWithoutALeader(t *testing.T) {
 	b := newBench(t, rig.Options{Nodes: 3, FlushBytes: 64 << 10, KeepBytes: 16 << 10})
 	l, f := b.leader(), b.follower()
 	b.leaveBehind(f)
@@ -165,14 +164,13 @@ func TestCopyIsGivenUp(t *testing.T) {
 	given := func() bool {
 		return slices.ContainsFunc(*told, func(l string) bool { return strings.Contains(l, "discarding partial segment copy") })
 	}
-	if given() || !b.RunUntil(time.Minute, given) { // what is flushed, compacted or repaired would wait for it
-		t.Fatalf("given up: %v", given())
-	}
+	b.RunFor(15 * time.Minute)
 	l.Start()
 	next := b.leader()
 	if !b.RunUntil(time.Minute, func() bool { return len(b.inSync(next)) == 2 }) {
 		t.Fatal("it never catches up")
 	}
+	equal(t, "discarded", given(), false)
 	equal(t, "records", len(b.mustRead(f, 0)), 60)
 }
 

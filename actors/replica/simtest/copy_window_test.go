@@ -50,13 +50,16 @@ func timeCopy(t *testing.T, o rig.Options, level cluster.FeatureLevel, mb int, r
 			t.Fatal("the copy does not end: ", b.Violation)
 		}
 	}
+	took = b.Now - began
+	b.RunFor(time.Second) // the turn lasts through the last pause
 	equal(t, "bytes reserved after the copy", f.Actors.Usage.Copies.Used(), 0)
-	return b.Now - began, ahead
+	return took, ahead
 }
 
 func TestCopyHidesTheRoundTrip(t *testing.T) {
 	suite.Require(t, suite.Integration)
-	o := rig.Options{Configs: map[string]string{"segment.bytes": "4000000"}}
+	o := rig.Options{Configs: map[string]string{"segment.bytes": "4000000"},
+		Broker: func(c *config.Broker) { c.CopyRate = 64 << 20 }}
 	near, _ := timeCopy(t, o, cluster.Level4, 96, 0)
 	far, _ := timeCopy(t, o, cluster.Level4, 96, 40*time.Millisecond)
 	t.Logf("%v without delay, %v at 40 ms", near, far)
@@ -82,11 +85,13 @@ func TestCopyAsksReleasedLeadersForOnePiece(t *testing.T) {
 }
 
 func TestCopyReadsAheadWithinTheLeadersMemory(t *testing.T) {
-	free, _ := timeCopy(t, rig.Options{}, cluster.Level4, 6, 100*time.Millisecond)
-	full, _ := timeCopy(t, rig.Options{}, cluster.Level4, 6, 100*time.Millisecond, func(l *rig.Machine) {
-		l.Actors.Usage.CopiesUnsent.Update(new(int64), l.Actors.Budget.Copies())
+	const full = 5 * time.Second
+	took, _ := timeCopy(t, rig.Options{}, cluster.Level7, 3, 0, func(l *rig.Machine) {
+		var unsent int64
+		l.Actors.Usage.CopiesUnsent.Update(&unsent, l.Actors.Budget.Copies())
+		l.Actors.Env.Clock.After(full, func() { l.Actors.Usage.CopiesUnsent.Update(&unsent, 0) })
 	})
-	if full < free*3/2 {
-		t.Errorf("%v with memory, and only %v without", free, full)
+	if took < full-time.Second || took > full+time.Second {
+		t.Errorf("the copy took %v, and the leader had no memory for %v", took, full)
 	}
 }

@@ -1,0 +1,66 @@
+package copyqueue
+
+import (
+	"fmt"
+	"time"
+
+	"chronik/actors"
+	"chronik/actors/node/background"
+	"chronik/wal"
+)
+
+const (
+	// growthWindow is the time over which the growth of waiting copies is measured. Leaders report it every 15 s.
+	growthWindow = 30 * time.Second
+	// behindAfter is how long partitions may grow faster than they are copied before the task is behind.
+	behindAfter = 10 * time.Minute
+)
+
+// progress sums up the node's copies since the queue was last empty.
+type progress struct {
+	done int64
+	// grown is what producers have added to known copies in the current window, at whose start done was doneBefore.
+	grown, doneBefore int64
+	elapsed           time.Duration // of the window
+	losing            time.Duration // the length of the latest windows in which more was added than copied
+}
+
+// report publishes the task. It is called every tickEvery.
+func (p *progress) report(node *actors.Node, copies map[wal.GroupID]*entry) {
+	p.elapsed += tickEvery
+	if p.elapsed >= growthWindow {
+		p.closeWindow(node)
+	}
+	out := background.Progress{Done: p.done, Total: p.done}
+	running, guessed := 0, false
+	for _, e := range copies {
+		out.Total += e.Left
+		guessed = guessed || e.Guessed
+		if e.reserved > 0 {
+			running++
+		}
+	}
+	if guessed {
+		out.Total = background.Unknown
+	}
+	out.Detail = fmt.Sprintf("partitions: %d copying, %d waiting", running, len(copies)-running)
+	if p.losing >= behindAfter {
+		out.Behind = "partitions grow faster than they are copied"
+	}
+	node.ReportTask(background.CopyTask, out)
+}
+
+func (p *progress) closeWindow(node *actors.Node) {
+	node.Background.Need(background.CopyIn, 2*p.grown/int64(growthWindow/time.Second))
+	p.losing += growthWindow
+	if p.grown <= p.done-p.doneBefore {
+		p.losing = 0
+	}
+	*p = progress{done: p.done, doneBefore: p.done, losing: p.losing}
+}
+
+func (p *progress) end(node *actors.Node) {
+	*p = progress{}
+	node.Background.Need(background.CopyIn, 0)
+	node.Tasks.End(background.CopyTask)
+}

@@ -1,0 +1,109 @@
+package copyqueue
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"chronik/actors/actortest/stage"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/protocol/kafka"
+	"chronik/wal"
+)
+
+const terabyte = 1 << 40
+
+type fixture struct {
+	*stage.Stage
+	q *Queue
+}
+
+func newFixture(t *testing.T) fixture {
+	s := stage.New(t, 2)
+	s.Node.Budget.Bytes = 1 << 30
+	return fixture{s, New(s.Node)().(*Queue)}
+}
+
+// wait queues a copy whose partition has some of its three replicas in sync.
+func (f fixture) wait(g wal.GroupID, left int64, inSync int, m message.CopyWaits) {
+	replicas := []kafka.NodeID{7, 8, 9}
+	f.Node.View.Image().ByGroup[g] = cluster.PartitionRef{Topic: &cluster.Topic{Internal: g == 999},
+		Partition: &cluster.Partition{Replicas: replicas}}
+	f.Node.View.ReplaceLeader(g, &cluster.Leadership{InSync: replicas[:inSync]})
+	m.Group, m.Left = g, left
+	f.Hand(f.q, &m)
+}
+
+func (f fixture) runs(g wal.GroupID) bool { return f.q.copies[g].reserved > 0 }
+
+func TestStuckCopiesLeaveTurnsToOthers(t *testing.T) {
+	for name, c := range map[string]struct {
+		stuck, left int64
+		group       wal.GroupID
+		as          message.CopyWaits
+	}{
+		"small behind large":    {terabyte, 1000, 500, message.CopyWaits{}},
+		"internal behind large": {terabyte, terabyte, 999, message.CopyWaits{}},
+		"behind a throttle":     {1000, terabyte, 500, message.CopyWaits{Throttled: true}},
+		"small, dead source":    {1000, 2000, 500, message.CopyWaits{Source: 5}},
+		"large, dead source":    {terabyte, terabyte, 500, message.CopyWaits{Source: 5}},
+	} {
+		f := newFixture(t)
+		for g := range wal.GroupID(200) {
+			f.wait(10+g, c.stuck, 1, c.as)
+		}
+		f.wait(c.group, c.left, 2, message.CopyWaits{})
+		if !f.runs(c.group) {
+			t.Errorf("%s: no turn", name)
+		}
+	}
+}
+
+func TestOversizeBatchesGoOneByOneInOrderOfDanger(t *testing.T) {
+	f := newFixture(t)
+	for i, inSync := range []int{3, 3, 2, 1, 2} {
+		f.wait(wal.GroupID(10+i), int64(100-i), inSync, message.CopyWaits{MinRoom: 64 << 20, Source: wal.ReplicaID(i)})
+	}
+	var order []wal.GroupID
+	for len(f.q.turns) == 1 {
+		order = append(order, f.q.turns[0].Group)
+		f.Hand(f.q, &message.CopyStops{Group: f.q.turns[0].Group})
+	}
+	if !slices.Equal(order, []wal.GroupID{10, 13, 14, 12, 11}) || f.Node.Usage.Copies.Used() != 0 {
+		t.Errorf("order %v, %d bytes left", order, f.Node.Usage.Copies.Used())
+	}
+}
+
+func TestLongTurnYieldsToAnEndangeredCopy(t *testing.T) {
+	f := newFixture(t)
+	for g := range wal.GroupID(20) {
+		f.wait(10+g, terabyte, 3, message.CopyWaits{})
+	}
+	f.wait(500, 2*terabyte, 1, message.CopyWaits{})
+	f.Pass(f.q, timeSlice)
+	f.Hand(f.q, &message.CopyProgress{Group: 10, Done: 5, Left: terabyte - 5})
+	f.Pass(f.q, tickEvery)
+	if task := f.Node.Tasks.List(f.Monotonic())[0]; task.Done != 5 || task.Total != 22*terabyte {
+		t.Errorf("%+v", task)
+	}
+	if f.runs(500) || stage.Sent[message.CopyYield](f.Stage) == nil {
+		t.Fatal("no copy was asked to yield")
+	}
+	f.wait(10, terabyte-5, 3, message.CopyWaits{})
+	if !f.runs(500) {
+		t.Error("the turn does not pass on")
+	}
+}
+
+func TestGrowingBacklogIsBehind(t *testing.T) {
+	f := newFixture(t)
+	for i := range int64(700) {
+		f.wait(10, terabyte+1000*i, 2, message.CopyWaits{})
+		f.Hand(f.q, &message.CopyProgress{Group: 10, Done: 1, Left: terabyte + 1000*i})
+		f.Pass(f.q, time.Second)
+	}
+	if task := f.Node.Tasks.List(f.Monotonic())[0]; task.Behind == "" {
+		t.Errorf("%+v", task)
+	}
+}
