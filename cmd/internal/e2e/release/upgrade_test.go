@@ -73,6 +73,9 @@ func rollingUpgrade(t *testing.T, from e2e.Release) {
 
 	replace(current, c.Nodes[0])
 	c.RefusedCommand(t, []string{"upgrade"}, fmt.Sprintf("support only level %d: 2,3", from.Level))
+	if from.Level < int(cluster.Level7) {
+		c.RefusedCommand(t, []string{"tasks"}, "does not report tasks", "tasks are unknown: 2,3")
+	}
 	replace(current, c.Nodes[1:]...)
 	raisable := fmt.Sprint("can be raised to ", cluster.MaxLevel)
 	c.Command(t, []string{"upgrade", "--dry-run"}, fmt.Sprint("cluster feature level: ", from.Level), raisable)
@@ -84,6 +87,7 @@ func rollingUpgrade(t *testing.T, from e2e.Release) {
 	absent, others := c.Nodes[2], &e2e.Cluster{Nodes: c.Nodes[:2]}
 	absent.Stopped(t)
 	others.RefusedCommand(t, []string{"upgrade"}, "unreachable nodes: 3")
+	others.RefusedCommand(t, []string{"tasks"}, "tasks are unknown: 3")
 	raiseFeatureLevel(t, others.Addrs(), int16(cluster.MaxLevel))
 	absent.Program = old
 	absent.Launch(t)
