@@ -35,7 +35,7 @@ func benchRows() []experiment {
 	return []experiment{
 		smallBatchRows(), clientsRow(), syncProducerRow(), openLoopRow(), consumeRow(), // these share a warm Kafka
 		neighboursRow(), replicaMoveRow(), uploadRow(), manyReadersRow(), oneReaderRow(), backupRateRow(),
-		tablesRow(), cloudRow(), singleActorsRow(), writeAmplificationRow(), diskThroughputRow(), manyPartitionsRow(),
+		tablesRow(), cloudRow(), rebuildRow(), singleActorsRow(), writeAmplificationRow(), diskThroughputRow(), manyPartitionsRow(),
 		restProxyRow(), startUpRow(), clusterRow(), replicatedClientsRow(), keyedRateRow(), slowPartitionsRow(), slowKafkaRow(),
 		tableBacklogRow(), linkCopyRow(), linkLagRow(), linkLimitsRow(), linkIdleRow()}
 }
