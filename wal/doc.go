@@ -57,6 +57,7 @@
 //	log.go, round.go, record.go   writing, and the format with its version
 //	ring.go, rewrite.go, room.go  creating and retiring files
 //	recover.go, replay.go         opening the log again
+//	load.go                       bounding the memory of that
 //	witness.go                    proving that it is complete
 //	outdated.go                   retired files that a copy has brought back
 //	salvage.go, correct.go        reading what is left of a corrupt log

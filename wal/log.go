@@ -7,11 +7,17 @@ import (
 	"chronik/wal/vfs"
 )
 
+// UsualFiles is the default of Options.Files.
+const UsualFiles = 12
+
 // Options of a log. Zero values mean the defaults.
 type Options struct {
 	FileSize  int64 // bytes of a file, 64 MiB; the very first one is FirstFile
 	FirstFile int64 // 8 MiB, so that a new node starts quickly
 	Files     int   // limit of live files: beyond it, the oldest is rewritten; 12
+	// LoadBytes, if not 0, is how much data of partitions Open reads into memory. The caller must then use
+	// GroupState.Load for each entry that it needs.
+	LoadBytes int64
 	// LargeEntry and Crowd decide which files are worth keeping; see SharedFile. They are 8 KiB and 256.
 	LargeEntry, Crowd int
 	// PurgeAfter is how long after a deletion the files with the deleted records begin to go; a minute.
@@ -40,7 +46,7 @@ func (o Options) withDefaults() Options {
 		o.FirstFile = min(8<<20, o.FileSize)
 	}
 	if o.Files == 0 {
-		o.Files = 12
+		o.Files = UsualFiles
 	}
 	o.LargeEntry, o.Crowd = cmp.Or(o.LargeEntry, 8<<10), cmp.Or(o.Crowd, 256)
 	o.PurgeAfter = cmp.Or(o.PurgeAfter, time.Minute)

@@ -303,7 +303,7 @@ func (r *reader) birth(g GroupID) *Birth {
 	return x
 }
 
-// entries decodes a run of entries; Data is a copy, because the file's bytes are recycled. Their locations
+// entries decodes a run of entries; Data points into the frame. Their locations
 // have only the offset in the frame's payload.
 func (r *reader) entries() []Entry {
 	n := int(r.U32())
@@ -316,7 +316,7 @@ func (r *reader) entries() []Entry {
 		e := Entry{Index: Index(r.U64()), Term: Term(r.U64()), Type: EntryType(r.U8())}
 		if size := int(r.U32()); size > 0 {
 			e.At.Offset = int64(r.end - len(r.B))
-			e.Data = append([]byte(nil), r.Take(size)...)
+			e.Data = r.Take(size)
 		}
 		es = append(es, e)
 	}

@@ -22,6 +22,8 @@ type GroupState struct {
 	HardState HardState
 	Base      Position
 	Entries   []Entry
+
+	unread map[Index]extent // see Options.LoadBytes
 }
 
 // LastIndex returns the last index of the group's log.
@@ -61,7 +63,7 @@ func Open(fsys vfs.FS, dir string, o Options) (*Log, *Recovery, error) {
 	if err := l.openFiles(); err != nil {
 		return nil, nil, err
 	}
-	rec := &recovery{groups: map[GroupID]*groupLog{}}
+	rec := &recovery{groups: map[GroupID]*groupLog{}, loaded: loadMeter{limit: o.LoadBytes}}
 	tail, err := l.replay(rec)
 	if err != nil {
 		return nil, nil, err
@@ -117,6 +119,10 @@ func (l *Log) locate(rec *recovery) {
 		for i, e := range g.entries {
 			at := g.at[i]
 			f := l.files[slices.IndexFunc(l.files, func(f *file) bool { return f.Gen == at.Gen })]
+			if x, ok := g.unread[i]; ok {
+				x.file, x.offset = f, at.Pos+frameHead+e.At.Offset
+				g.unread[i] = x
+			}
 			if e.At = (Location{f.shared, at.Pos + frameHead + e.At.Offset}); !at.less(place{l.Newest(), l.head}) {
 				e.At = Location{}
 			}

@@ -3,6 +3,7 @@ package wal
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"sort"
 
 	"chronik/wal/internal/codec"
@@ -11,6 +12,7 @@ import (
 // recovery collects the content of the frames, in the order in which they were written.
 type recovery struct {
 	witnessed bool
+	loaded    loadMeter
 	groups    map[GroupID]*groupLog
 	dropped   map[GroupID]bool
 	end       place // of the last valid frame
@@ -33,6 +35,8 @@ type groupLog struct {
 	last     Index
 	headGen  uint64
 	appended place // of its last new entries
+	loaded   *loadMeter
+	unread   map[Index]extent // of the entries without their data
 }
 
 // eachRecord calls visit for every record of a frame's payload; an error when the bytes do not divide
@@ -61,6 +65,9 @@ func eachRecord(payload []byte, visit func(recordType, GroupID, *reader)) error 
 func (rec *recovery) frame(payload []byte, at place) error {
 	return eachRecord(payload, func(t recordType, id GroupID, body *reader) {
 		if t == recDrop {
+			if g := rec.groups[id]; g != nil {
+				g.truncate(0)
+			}
 			delete(rec.groups, id)
 			if rec.dropped == nil {
 				rec.dropped = map[GroupID]bool{}
@@ -70,7 +77,10 @@ func (rec *recovery) frame(payload []byte, at place) error {
 		}
 		g := rec.groups[id]
 		if g == nil {
-			g = &groupLog{entries: map[Index]Entry{}, at: map[Index]place{}}
+			g = &groupLog{entries: map[Index]Entry{}, at: map[Index]place{}, loaded: &rec.loaded}
+			if id == MetaGroup {
+				g.loaded = &loadMeter{}
+			}
 			rec.groups[id] = g
 		}
 		switch t {
@@ -112,7 +122,7 @@ func (g *groupLog) put(e Entry, at place) {
 	if g.hasBase && e.Index <= g.base.Index {
 		return
 	}
-	g.entries[e.Index], g.at[e.Index] = e, at
+	g.entries[e.Index], g.at[e.Index] = g.load(e), at
 	g.last = max(g.last, e.Index)
 }
 
@@ -122,8 +132,7 @@ func (g *groupLog) truncate(from Index) {
 	}
 	for i := range g.entries {
 		if i >= from {
-			delete(g.entries, i)
-			delete(g.at, i)
+			g.remove(i)
 		}
 	}
 	g.last = 0
@@ -139,15 +148,14 @@ func (g *groupLog) release(p Position) {
 	g.base, g.hasBase = p, true
 	for i := range g.entries {
 		if i <= p.Index {
-			delete(g.entries, i)
-			delete(g.at, i)
+			g.remove(i)
 		}
 	}
 }
 
 // state returns the recovered log of the group. A gap between its entries is damage.
 func (g *groupLog) state(id GroupID, dir string) (*GroupState, error) {
-	st := &GroupState{Birth: g.birth, HardState: g.hs, Base: g.base}
+	st := &GroupState{Birth: g.birth, HardState: g.hs, Base: g.base, unread: maps.Clone(g.unread)}
 	for _, i := range g.indexes() {
 		if want := st.LastIndex() + 1; i != want {
 			return nil, &CorruptionError{File: dir, What: fmt.Sprintf("group %d: entry %d is missing, the next one is %d", id, want, i)}

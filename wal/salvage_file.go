@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"path"
@@ -118,6 +119,7 @@ func (p *part) eachEntry(file *SharedFile, visit func(*Found)) {
 			return
 		}
 		for _, e := range body.entries() {
+			e.Data = bytes.Clone(e.Data)
 			e.At = Location{file, p.pos + frameHead + e.At.Offset}
 			if p.corrupt || p.corrected {
 				e.At = Location{}

@@ -54,7 +54,7 @@ func TestLogFallsBehind(t *testing.T) {
 func TestSmallBacklog(t *testing.T) {
 	c, _ := working(t, 1)
 	backlog := &c.Nodes[0].Handle.Node.Backlog
-	backlog.Limit = c.Knobs.FlushBytes / 2
+	backlog.Limit = c.Knobs.FlushBytes // of memory, which is over twice the size of such small batches
 	c.RunFor(time.Second)
 	if c.RunUntil(5*time.Second, func() bool { return backlog.Bytes.Load() > 2*backlog.Limit }) || c.Violation != nil {
 		t.Errorf("%d bytes wait, with a limit of %d: %v", backlog.Bytes.Load(), backlog.Limit, c.Violation)

@@ -19,6 +19,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/env"
 	"chronik/actors/message"
+	"chronik/actors/node/budget"
 	"chronik/protocol/config"
 	"chronik/wal"
 	"chronik/wal/vfs"
@@ -38,6 +39,8 @@ type Node struct {
 	Boot func(e *env.Env, rt *actors.Runtime) error
 	// Exchange, if set, answers the requests to an outside catalog.
 	Exchange func(*http.Request) (env.HTTPResponse, error)
+	// Heap, if set, stands in for the measured heap.
+	Heap env.Heap
 	// Handle is the running broker; nil while the node is down, or if Boot is set.
 	Handle *broker.Handle
 
@@ -138,6 +141,7 @@ func (n *Node) Start() {
 	e := &env.Env{Clock: clock{n}, Rand: source(), NewRand: source, Network: &network{world: n.world, node: n, net: n.net}, FS: n.mount(),
 		Log: n.logger(), Buffer: buffer, Fatal: n.fatal, Meanwhile: n.meanwhile, Objects: n.objectClient()}
 	e.Tables, e.Exchange = e.Objects, n.Exchange
+	e.Heap = n.Heap
 	if n.Boot != nil {
 		if err := n.Boot(e, n.runtime()); err != nil {
 			n.world.Fail("node %d does not start: %v", n.ID, err)
@@ -145,9 +149,10 @@ func (n *Node) Start() {
 		return
 	}
 	settings, k := n.Settings, n.cluster.Knobs
+	k.WAL.LoadBytes = k.LoadBytes
 	h, err := broker.Start(broker.Options{Settings: &settings, Env: e, Runtime: n.runtime(), Metrics: metrics.NewSet(), NoSync: n.NoSync,
 		WAL: k.WAL, FlushBytes: k.FlushBytes, KeepBytes: k.KeepBytes, SnapshotEvery: k.SnapshotEvery, TableFileBytes: k.TableFileBytes, Probe: n.probe,
-		Restart: n.restart})
+		Budget: budget.Budget{Bytes: k.Memory}, Restart: n.restart})
 	if n.Disk.Capacity > 0 && errors.Is(err, syscall.ENOSPC) {
 		n.crash("no room to start: "+err.Error(), 1)
 		return

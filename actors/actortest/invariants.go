@@ -88,6 +88,7 @@ const eraTerms = 100_000
 //   - Nodes that have applied the metadata up to the same entry have the same metadata.
 //   - The metadata name all members of a group as present, future or former voters. Otherwise a node might
 //     delete data that a majority relies on.
+//   - The entries in a node's memory stay within its budget.
 //   - Order: a replica applies each entry once and in order. It skips only what it has copied from its
 //     leader.
 func Watch(c *Cluster) *Invariants {
@@ -135,6 +136,7 @@ func (inv *Invariants) event(n *Node, event any) {
 			inv.views[v] = true
 		}
 		inv.applied(n, e)
+		n.checkMemory()
 	}
 }
 

@@ -15,6 +15,8 @@ type Knobs struct {
 	WAL                   wal.Options
 	FlushBytes, KeepBytes int64
 	SnapshotEvery         int
+	Memory                int64         // of each node, even below the least node.memory.bytes; 0: as configured
+	LoadBytes             int64         // of the log, for brokers only
 	Batch                 int           // maximum number of records in a producer's batch
 	Flying                int           // maximum number of its batches in flight
 	FetchBytes            int32         // maximum that a consumer requests of a partition
@@ -68,6 +70,7 @@ func (c *Cluster) Turn() {
 		n.Settings.Kafka["group.initial.rebalance.delay.ms"] = []string{"0", "300"}[r.IntN(2)]
 	}
 	k.WAL.LargeEntry, k.WAL.Crowd = []int{1, 100, 200, 0}[r.IntN(4)], []int{1, 4, 0}[r.IntN(3)]
+	k.LoadBytes = []int64{0, 1, 0, 4 << 10, 0}[c.Seed%5]
 	k.FaultPause = []time.Duration{500 * time.Millisecond, time.Second, 2 * time.Second}[r.IntN(3)]
 }
 

@@ -305,6 +305,7 @@ func (b *Broker) tick(ctx actor.Context) {
 	b.replicas.tickLeaderless()
 	b.replicas.tickOverfull(ctx)
 	b.usage.logRefusals(b.log, b.life.ticks)
+	b.usage.heap.tick(b.node, b.life.ticks)
 	b.tickShutdown(ctx)
 	b.node.Env.Clock.After(tickEvery, b.sendTick)
 }

@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -22,7 +21,6 @@ import (
 	"chronik/actors/node/budget"
 	"chronik/actors/node/replicaload"
 	"chronik/actors/registry"
-	"chronik/actors/replica"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -123,6 +121,9 @@ func Start(o Options) (*Handle, error) {
 			return nil, err
 		}
 	}
+	if o, err = withBudget(o); err != nil {
+		return nil, err
+	}
 	if o, err = resumeRejoin(o); err != nil {
 		return nil, err
 	}
@@ -165,7 +166,7 @@ func open(o Options) (*opened, error) {
 		err = checkSnapshot(s, st)
 	}
 	if err == nil {
-		w := o.WAL
+		w := o.logOptions()
 		w.Owner = wal.OwnerOf(fsys, s.DataDir, st.dir.Format)
 		w.Salt = o.Env.NewRand().Uint64()
 		w.NoSync, w.Logf = o.NoSync, func(f string, a ...any) { o.Env.Log.Warn(fmt.Sprintf(f, a...)) }
@@ -199,6 +200,9 @@ func open(o Options) (*opened, error) {
 	}
 	if err == nil {
 		err = st.segments.Settle(st.recovery.Groups)
+	}
+	if err == nil {
+		err = st.loadLog(o, last)
 	}
 	if err != nil {
 		st.close()
@@ -264,17 +268,13 @@ func (st *opened) close() {
 	}
 }
 
-// backlogFlushes is the limit of the node's backlog, in flushes. As a rule that is 320 MiB: more than the log holds
-// when it asks replicas to flush, and less than half of what it holds before it rewrites: its oldest file stays
-// until the last replica has flushed, and by then as much has come again.
-const backlogFlushes = 20
-
 func newBroker(o Options, st *opened) (*Broker, error) {
 	f := st.dir.Format
 	node := actors.NewNode(o.Env, cluster.NewView(kafka.NodeID(f.NodeID), o.Env.Meanwhile), o.Settings.DataDir)
 	node.Runtime, node.Metrics, node.Probe = o.Runtime, o.Metrics, o.Probe
 	b := &Broker{o: o, st: st, node: node, log: o.Env.Log}
-	node.Backlog.Limit = backlogFlushes * cmp.Or(o.FlushBytes, replica.UsualFlushBytes)
+	node.Budget = o.Budget
+	o.limitBacklog(&node.Backlog)
 	node.Release = o.Release
 	if o.Settings.Mode == config.RaftCluster {
 		node.Loads = &replicaload.Changes{}
@@ -299,11 +299,9 @@ func newBroker(o Options, st *opened) (*Broker, error) {
 	if err != nil {
 		return nil, err
 	}
-	node.Budget = cmp.Or(o.Budget, budget.Derive(budget.Limits{Setting: cfg.Memory}))
 	if err := checkCapacity(o.Settings.Mode, cfg, node.Budget); err != nil {
 		return nil, err
 	}
-	node.Backlog.Limit = min(node.Backlog.Limit, node.Budget.Backlog())
 	if o.Env.Objects != nil {
 		o.Env.Objects.SetForkMemory(node.Budget.Transfers())
 	}

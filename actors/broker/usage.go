@@ -11,6 +11,7 @@ import (
 // usage reports the node's memory budget in metrics, and its refusals in the log.
 type usage struct {
 	shares []usageShare
+	heap   heapWatch
 }
 
 type usageShare struct {
@@ -44,6 +45,11 @@ func (u *usage) register(n *actors.Node, waiting func() int64) {
 	gauge("chronik_replicas_waiting_for_memory", "", waiting)
 	gauge("chronik_memory_used_bytes", "partitions", func() int64 { return n.Replicas.Load() * budget.ReplicaBytes })
 	gauge("chronik_memory_limit_bytes", "partitions", n.Budget.Partitions)
+	gauge("chronik_memory_used_bytes", "kept_records", n.Usage.Kept.Used)
+	gauge("chronik_memory_limit_bytes", "kept_records", n.Budget.Kept)
+	gauge("chronik_memory_used_bytes", "uncommitted_records", n.Backlog.Proposed.Load)
+	gauge("chronik_memory_limit_bytes", "uncommitted_records", n.Budget.Proposed)
+	u.heap.register(n)
 	for _, s := range u.shares {
 		gauge("chronik_memory_used_bytes", s.kind, s.meter.Used)
 		gauge("chronik_memory_limit_bytes", s.kind, func() int64 { return s.limit })

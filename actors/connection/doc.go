@@ -28,7 +28,7 @@
 //     other requests are decoded from a copy.
 //
 //  7. While the node's segments are behind (actors.Backlog), produce requests wait, and with them all later
-//     ones of their connection. None is refused for that.
+//     ones of their connection. If the backlog still grows, so do offset commits. None is refused for that.
 //
 //  8. What clients make a node hold counts against its memory budget: frames before they are read, decoded
 //     requests, decompression, and responses until they are written. Beyond it, requests wait (memory.go).

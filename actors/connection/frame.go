@@ -8,6 +8,7 @@ import (
 
 	"chronik/actors/api"
 	"chronik/actors/env"
+	"chronik/actors/node/budget"
 	"chronik/protocol"
 )
 
@@ -108,10 +109,10 @@ func (c *Connection) take(f env.Frame) bool {
 	return true
 }
 
-// mayProduce reports whether the node's backlog allows a produce request of some bytes now. While it is long, the
-// connection may send trickle bytes a second, so that only those wait who cause it.
+// mayProduce reports whether the node's backlog allows a produce request of some bytes now. While it is long, or
+// memory is nearly exhausted, the connection may send trickle bytes a second, so that only those wait who cause it.
 func (c *Connection) mayProduce(size int) bool {
-	if !c.node.Backlog.Long() {
+	if !c.node.Backlog.Long() && c.node.Backlog.Pressure() != budget.Throttling {
 		return true
 	}
 	now := c.monotonic()

@@ -74,11 +74,17 @@ func (c *Connection) memoryAllows(h protocol.Header, body []byte) (cost int64, o
 	case h.Key == keyProduce && c.shared.ProduceMustWait(c.user):
 	case withoutAcks(h, body) && c.node.Backlog.Unlogged.Load() >= b.Requests():
 		// With acks, the frame's memory credit is held until the response, and so covers the batch's copy in the log.
+	case commits(h.Key) && c.node.Backlog.Overflowing():
 	case c.shared.ResponseMustWait(c.user, h.Key):
 	default:
 		return d.handling, c.shared.decoding.Overdraw(c.user, d.handling, b.Requests()/2), nil
 	}
 	return 0, false, nil
+}
+
+// commits reports whether a request stores offsets, which add to the backlog as records do.
+func commits(key int16) bool {
+	return key == int16(kmsg.OffsetCommit) || key == int16(kmsg.TxnOffsetCommit)
 }
 
 func withoutAcks(h protocol.Header, body []byte) bool {

@@ -25,6 +25,14 @@ type Clock interface {
 	After(d time.Duration, f func()) (cancel func())
 }
 
+// Heap measures the memory of the process. Its methods do not block.
+type Heap interface {
+	// Live returns the bytes that the last garbage collection found in use.
+	Live() int64
+	// Collect starts a collection.
+	Collect()
+}
+
 // Env is everything an actor may touch outside its own state and mailbox.
 type Env struct {
 	Clock   Clock
@@ -37,6 +45,8 @@ type Env struct {
 	LogLevel *slog.LevelVar
 	// Buffer returns n bytes of any content from the pool of frames.
 	Buffer func(n int) Frame
+	// Heap is nil if the node does not have the process to itself.
+	Heap Heap
 	// ReadFile reads a small file that a setting names, such as a key store. It blocks.
 	ReadFile func(name string) ([]byte, error)
 	// TokenFiles is nil if none are allowed.

@@ -40,6 +40,14 @@ func (m *RaftMessage) Detach() {
 	}
 }
 
+// Discard releases the frame of a message that will not be used.
+func (m *RaftMessage) Discard() {
+	if m.lease != nil {
+		m.lease.Release()
+		m.lease = nil
+	}
+}
+
 func (m *RaftMessage) copyEntries() {
 	for _, e := range m.Msg.Entries {
 		e.Data = bytes.Clone(e.Data)

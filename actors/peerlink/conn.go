@@ -2,6 +2,7 @@ package peerlink
 
 import (
 	"encoding/json"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -17,6 +18,7 @@ type Conn struct {
 	Socket env.Socket
 	system *actor.ActorSystem
 	to     atomic.Pointer[actor.PID]
+	frames int // how many may wait for the actor
 
 	offersTLS     bool
 	proven        atomic.Bool // it is encrypted, and the peer has proved the secret
@@ -29,6 +31,7 @@ type (
 	Frame struct {
 		Conn *Conn
 		env.Frame
+		lent bool // a lease returns its credit
 	}
 	// Gone reports that the connection has ended.
 	Gone struct {
@@ -42,16 +45,43 @@ func (f *Frame) Done() {
 	if f.Free != nil {
 		f.Free()
 	}
-	f.Conn.Socket.Release()
+	if !f.lent {
+		f.Conn.Socket.Release()
+	}
+}
+
+const (
+	// holdFrom is the size from which a lent frame keeps its credit, so that frames cannot pile up in replicas' mailboxes.
+	holdFrom = maxBatch / 2
+	// holdFor limits that, since a replica that has stopped returns nothing. It is well below deadAfter.
+	holdFor = 250 * time.Millisecond
+)
+
+// lend hands the frame's buffer over, and returns the function that frees it, which may be nil.
+func (f *Frame) lend(clock env.Clock) func() {
+	free := f.Free
+	f.Free = nil
+	if free == nil || len(f.Payload) < holdFrom {
+		return free
+	}
+	f.lent = true
+	release := sync.OnceFunc(f.Conn.Socket.Release)
+	cancel := clock.After(holdFor, release)
+	return func() {
+		cancel()
+		free()
+		release()
+	}
 }
 
 type handler struct{ c *Conn }
 
-func (h handler) Frame(f env.Frame) { h.c.system.Root.Send(h.c.to.Load(), &Frame{h.c, f}) }
+func (h handler) Frame(f env.Frame) { h.c.system.Root.Send(h.c.to.Load(), &Frame{Conn: h.c, Frame: f}) }
 func (h handler) Closed(err error)  { h.c.system.Root.Send(h.c.to.Load(), &Gone{h.c, err}) }
 
 func newConn(n *actors.Node, s env.Socket, to *actor.PID) *Conn {
 	c := &Conn{Socket: s, system: n.Runtime.System}
+	c.frames = int(min(max(n.Budget.PeerFrames()/(2*maxBatch), 4), 64)) // buffers are powers of two
 	c.to.Store(to)
 	return c
 }
@@ -61,7 +91,7 @@ func (c *Conn) start() {
 	if s, ok := c.Socket.(env.SecureSocket); ok {
 		s.Restrict(maxHandshakeFrame)
 	}
-	c.Socket.Start(env.SocketLimits{MaxFrame: maxFrame, MaxInflight: 64, ReadTimeout: 30 * time.Second,
+	c.Socket.Start(env.SocketLimits{MaxFrame: maxFrame, MaxInflight: c.frames, ReadTimeout: 30 * time.Second,
 		WriteTimeout: 10 * time.Second}, handler{c})
 }
 

@@ -97,8 +97,7 @@ const leaseFrom = 4 << 10
 
 // lendRaft delivers a frame of Raft messages, and takes over its buffer.
 func (l *Link) lendRaft(ctx actor.Context, f *Frame, body []byte) error {
-	lease := &message.FrameLease{Free: f.Free}
-	f.Free = nil
+	lease := &message.FrameLease{Free: f.lend(l.o.Node.Env.Clock)}
 	defer lease.Release()
 	return l.raft(ctx, body, lease)
 }

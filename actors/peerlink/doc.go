@@ -47,7 +47,7 @@
 //  2. A frame that cannot be decoded changes nothing and closes the link.
 //
 //  3. Sending never blocks. Only a congested link reorders: heartbeats and votes go first, segment chunks last.
-//     Beyond maxQueued bytes, or maxWaiting for the node, entries are dropped and their groups are told
+//     Beyond Budget.PeerQueues for the node, or half of it for the link, entries are dropped and their groups are told
 //     (LinkDropped), so that Raft probes instead of streaming.
 //
 //  4. A link is dead when its socket closes, or when no bytes have come for deadAfter, not counting this node's own

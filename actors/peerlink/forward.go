@@ -101,7 +101,7 @@ func (l *Link) carry(ctx actor.Context, m *outbound) {
 	// Both hops are encrypted or neither, since each end takes its own hop as proof of the secret.
 	forwarded, o := !ours && m.op != opClose, l.outbox
 	switch {
-	case l.meshed() && (!forwarded || m.encrypted == l.conn.proven.Load()) && o.carried.Load() < maxQueued:
+	case l.meshed() && (!forwarded || m.encrypted == l.conn.proven.Load()) && o.carried.Load() < l.o.Node.Budget.PeerQueues()/2:
 		if !ours {
 			l.noteTransit(m.from, &m.packet)
 			l.o.Mesh.Forwarded.Add(uint64(sizeOf(m.payload)))

@@ -8,6 +8,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"chronik/actors/env"
 	"chronik/actors/message"
 )
 
@@ -48,5 +49,31 @@ func TestDecodeAllocations(t *testing.T) {
 		Entries: slices.Repeat([]*raftpb.Entry{{Data: make([]byte, 16<<10)}}, entries)}}})
 	if n := testing.AllocsPerRun(10, func() { _, _ = decodeRaft(nil, frame[2:]) }); n > 4 {
 		t.Errorf("%v allocations for %d entries; want 4, and no copy", n, entries)
+	}
+}
+
+type creditCounter struct {
+	env.Socket
+	released int
+}
+
+func (c *creditCounter) Release() { c.released++ }
+
+func TestLargeFrameKeepsItsCredit(t *testing.T) {
+	for _, lost := range []bool{false, true} {
+		st, l, _ := linkToTwo(t)
+		s := &creditCounter{}
+		f := &Frame{Conn: &Conn{Socket: s}, Frame: env.Frame{Payload: make([]byte, holdFrom), Free: func() {}}}
+		free, wait := f.lend(l.o.Node.Env.Clock), func() { st.Pass(l, holdFor) }
+		steps := []func(){f.Done, free, wait}
+		if lost {
+			steps = []func(){f.Done, wait, free}
+		}
+		for i, step := range steps {
+			step()
+			if s.released != min(i, 1) {
+				t.Errorf("lost: %v; %d credits after step %d", lost, s.released, i)
+			}
+		}
 	}
 }

@@ -23,7 +23,7 @@ const (
 	greetWithin = 5 * time.Second
 	pingEvery   = 150 * time.Millisecond
 	deadAfter   = time.Second
-	// maxQueued is how many bytes may wait to be sent: about 100 ms of a fast network.
+	// maxQueued is how many bytes may wait to be sent on a large node: about 100 ms of a fast network.
 	maxQueued = 64 << 20
 )
 

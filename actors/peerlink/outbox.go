@@ -10,10 +10,6 @@ import (
 // priority can overtake them.
 const socketWindow = 4 << 20
 
-// maxWaiting is how many bytes may wait in all outboxes of a node. Beyond it, each outbox still accepts socketWindow bytes,
-// so that stuck links cannot stop the others.
-const maxWaiting = 128 << 20
-
 // priority orders the frames of a congested link.
 type priority int
 
@@ -130,11 +126,12 @@ func (l *Link) newEncoder() *raftEncoder {
 	return newRaftEncoder(l.out...)
 }
 
-// full reports whether the link must drop entries, given the bytes of an unfinished frame.
+// full reports whether the link must drop entries, given the bytes of an unfinished frame. Beyond the node's
+// total, each outbox still accepts socketWindow bytes, so that stuck links cannot stop the others.
 func (l *Link) full(unfinished int) bool {
-	o := l.outbox
-	return o.unsent()+int64(unfinished) > maxQueued ||
-		(len(o.ordinary) > 0 && o.waiting >= socketWindow && l.o.Mesh.waiting.Load() >= maxWaiting)
+	o, total := l.outbox, l.o.Node.Budget.PeerQueues()
+	return o.unsent()+int64(unfinished) > total/2 ||
+		(len(o.ordinary) > 0 && o.waiting >= socketWindow && l.o.Mesh.waiting.Load() >= total)
 }
 
 func (l *Link) drain() { l.drainTo(l.window()) }

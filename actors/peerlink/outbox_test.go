@@ -69,7 +69,7 @@ func TestHeartbeatsAndVotesGoFirst(t *testing.T) {
 }
 
 func TestOutboxesHaveNodeTotal(t *testing.T) {
-	const links = 8
+	const links, maxWaiting = 8, 128 << 20
 	mesh, entries := &Mesh{}, []*raftpb.Entry{{Data: make([]byte, maxBatch)}}
 	var ends []func()
 	var total int64

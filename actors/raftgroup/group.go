@@ -300,6 +300,9 @@ func (g *Group) step(m *message.RaftMessage) {
 		g.hold(m.Msg)
 		return
 	}
+	if g.repeatsProbe(m.Msg) {
+		return
+	}
 	if g.aboutCommitted(m.Msg) || g.hasForgotten(m.Msg) {
 		return
 	}

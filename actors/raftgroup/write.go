@@ -83,3 +83,21 @@ func (g *Group) answer(p pendingAppend) {
 		}
 	}
 }
+
+// manyResponses is how many responses may wait for one write before probes are ignored.
+const manyResponses = 8
+
+// repeatsProbe reports whether an append would only add one more response to those that wait for the disk. A leader
+// probes after each heartbeat, so on a stalled disk they would grow without bound.
+func (g *Group) repeatsProbe(m *pb.Message) bool {
+	n := len(g.writing)
+	if n == 0 || len(g.writing[n-1].responses) < manyResponses || m.GetType() != pb.MsgApp {
+		return false
+	}
+	if wal.Index(m.GetIndex()) > g.rn.Last() {
+		return !g.rn.HasReady() // otherwise it may follow entries that Last does not show yet
+	}
+	end := wal.Index(m.GetIndex()) + wal.Index(len(m.Entries))
+	sameTerm := wal.Term(m.GetTerm()) == g.role.Term
+	return sameTerm && end <= g.rn.Last() && min(end, wal.Index(m.GetCommit())) <= g.rn.Committed()
+}

@@ -44,7 +44,7 @@ type heldBack struct {
 // connection with everything on its way there. So if there is no room for such a batch, it waits, and so do
 // those after it; the connection is not read in the meantime.
 func (a *appender) append(ctx actor.Context, v *view, m *message.AppendBatch) {
-	if m.Acks != 0 || !v.leading || a.held == nil && !a.tooFarAhead(m) {
+	if m.Acks != 0 || !v.leading || a.held == nil && !a.tooFarAhead(v, m) {
 		a.appendNow(ctx, v, m)
 		return
 	}
@@ -62,7 +62,7 @@ func (a *appender) append(ctx actor.Context, v *view, m *message.AppendBatch) {
 
 // letIn appends the batches that were held back, as far as there is room.
 func (a *appender) letIn(ctx actor.Context, v *view) {
-	for a.held != nil && !a.tooFarAhead(a.held.batches[0]) {
+	for a.held != nil && !a.tooFarAhead(v, a.held.batches[0]) {
 		a.appendNow(ctx, v, a.nextHeld())
 	}
 }
@@ -128,7 +128,7 @@ func (a *appender) mayAppend(v *view, m *message.AppendBatch) (kerror.Code, stri
 		return kerror.MessageTooLarge, ""
 	case m.Acks == -1 && v.tooFewInSync:
 		return kerror.NotEnoughReplicas, ""
-	case a.tooFarAhead(m):
+	case a.tooFarAhead(v, m):
 		return kerror.NotEnoughReplicas, tooMuch
 	case !admitsProducer(v.o.Node, v.log.end.Producers, m):
 		return kerror.ThrottlingQuotaExceeded, tooManyProducers

@@ -67,7 +67,8 @@
 //     deletes its data only when the metadata no longer name it (membership.go).
 //
 //  13. What is committed and not in segments counts in the node's backlog (actors.Backlog), which bounds it.
-//     What segments have stays in memory only while another replica may lack it (flush.go).
+//     What segments have stays in memory only while another replica may lack it, and the node has room. No replica has a
+//     minimum of its own (memory.go).
 //
 //  14. A segment of a tiered partition is deleted above the log start offset only together with storing a state
 //     that names committed objects for it (tier_state.go). Such a segment was uploaded when all of its

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"chronik/actors"
+	"chronik/actors/node/budget"
 	"chronik/protocol/kafka"
 )
 
@@ -24,6 +25,7 @@ type premiseSettings struct {
 	retentionCheck, cleanerBackoff, producerExpiration time.Duration
 	cleans, paused, steady                             bool
 	producerPressure                                   int
+	shedding                                           bool
 }
 
 // Update reads the node's state, and reports whether it has changed. All replicas then need a tick.
@@ -32,7 +34,7 @@ func (p *Premises) Update(n *actors.Node) bool {
 	expiry := n.Expiry()
 	now := Premises{offset: expiry.Now.UnixMilli() - n.Env.Clock.Monotonic().Milliseconds(),
 		settings: premiseSettings{cfg.RetentionCheck, cfg.CleanerBackoff, cfg.ProducerIDExpiration,
-			cfg.CleanerEnabled, expiry.Paused, expiry.Steady, producerPressure(n)}}
+			cfg.CleanerEnabled, expiry.Paused, expiry.Steady, producerPressure(n), n.Backlog.Pressure() != budget.NoPressure}}
 	const drift = 5000
 	if now.settings == p.settings && max(now.offset-p.offset, p.offset-now.offset) < drift {
 		return false
@@ -53,7 +55,7 @@ func untilAge(now time.Time, timestamp, ms int64) time.Duration {
 
 // polls reports whether the replica waits for something that only a tick finds.
 func (r *Replica) polls(v *view) bool {
-	return v.diskFull || v.noRoom || v.polls || r.appends.held != nil || len(r.appends.unseen)+len(r.parked) > 0
+	return v.diskFull || v.noRoom || v.polls || len(r.appends.unseen)+len(r.parked) > 0
 }
 
 // nextDue returns how long the replica needs no tick if no message comes. It may be too short, but never too long.

@@ -1,16 +1,11 @@
 package replica
 
 import (
-	"slices"
-	"time"
-
 	"github.com/asynkron/protoactor-go/actor"
 
-	"chronik/actors"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
-	"chronik/raftnode"
 	"chronik/wal"
 	"chronik/wal/segment"
 )
@@ -22,14 +17,12 @@ type flushing struct {
 	state   *state    // as of to
 	upTo    wal.Index // the WAL asks to move everything up to here
 	moving  amount    // the part of partitionLog.waiting that the flush under way moves
-	counted backlog   // what it has added to the node's
+	counted *holdings // what it has added to the node's counters; nil until it has had records
 	trim    bool      // the flush under way only moves the log start
 	busy    bool      // one is under way
 	noRoom  bool      // the last one failed, and the next waits for a tick
+	failing bool      // no entries were flushed since one failed
 }
-
-// backlog is a replica's part of actors.Backlog.
-type backlog struct{ bytes, gathering int64 }
 
 // amount is how much there is to flush.
 type amount struct {
@@ -68,14 +61,11 @@ func (f *flushing) request(ctx actor.Context, v *view, i wal.Index) {
 }
 
 const (
-	// flushBudget is how much committed data all replicas of a node keep in memory before they flush it,
-	// keepBudget how much they keep after that. Each replica gets at least minFlush of the former.
+	// flushBudget is how much committed data all replicas of a node gather before they flush it, unless the backlog's
+	// limit calls for less or allows more.
 	flushBudget = 128 << 20
-	minFlush    = 16 << 10
-	keepBudget  = 256 << 20
-	// keepServed is how much recently written data a replica keeps at most while another one copies its
-	// segments.
-	keepServed = 16 << 20
+	// minFlush is how much a replica may gather when that is used up. These minimums share another quarter of it.
+	minFlush = 16 << 10
 )
 
 // enoughToFlush returns from how many bytes on this replica flushes: a sixteenth of what is left of the node's
@@ -93,24 +83,12 @@ func enoughToFlush(v *view) int64 {
 		return 0
 	}
 	budget := int64(flushBudget)
-	if node.Limit > 0 {
-		budget = min(budget, node.Limit/3*2)
+	if limit := node.CurrentLimit(); limit > 0 {
+		budget = min(max(budget, limit/5*2), limit/3*2)
 	}
 	left := budget - node.Gathering.Load()
-	return max(min(v.o.FlushBytes, max(minFlush, left/16)), min(v.log.end.Producers.worthACheckpoint(), left))
-}
-
-// countBacklog brings this replica's part of the node's backlog up to date.
-func (f *flushing) countBacklog(node *actors.Backlog, waiting int64) {
-	now := backlog{waiting, waiting}
-	if f.busy {
-		now.gathering = max(0, now.bytes-f.moving.bytes)
-	}
-	if was := f.counted; now != was {
-		node.Bytes.Add(now.bytes - was.bytes)
-		node.Gathering.Add(now.gathering - was.gathering)
-		f.counted = now
-	}
+	least := min(minFlush, max(0, left+budget/4)/16)
+	return max(min(v.o.FlushBytes, max(least, left/16)), min(v.log.end.Producers.worthACheckpoint(), left))
 }
 
 // soon reports whether an entry is moved without delay. Commands take effect in segments, and a new member
@@ -249,6 +227,9 @@ func (r *Replica) segmentWritten(ctx actor.Context, m *message.SegmentWritten) {
 
 // written ends a flush, and removes what was flushed from the WAL. It reports whether the flush has succeeded.
 func (f *flushing) written(ctx actor.Context, v *view, m *message.SegmentWritten) bool {
+	if !f.trim {
+		f.failing = m.Err != nil
+	}
 	if f.noRoom = m.Err != nil; f.noRoom {
 		if !f.trim {
 			f.trimSegments(ctx, v)
@@ -260,34 +241,4 @@ func (f *flushing) written(ctx actor.Context, v *view, m *message.SegmentWritten
 	release := v.log.flushedTo
 	ctx.Send(v.o.Node.WAL, &message.WriteLog{Write: wal.Write{Group: v.o.Group, Release: &release}})
 	return true
-}
-
-// compact removes from memory what segments have, except the newest part and the abort markers in it. Markers
-// that no segment has yet belong to batches that stay in memory.
-func (r *Replica) compact() {
-	var keep, limit int64
-	upTo := r.log.flushedTo.Index
-	// In a quiesced group, all reachable replicas have the whole log, except for appends in flight.
-	mayLack := func(p raftnode.Peer) bool { return p.ID != r.self() && (!r.g.Quiesced() || r.o.Node.Link(p.ID) == nil) }
-	if slices.ContainsFunc(r.g.Node().Peers(), mayLack) {
-		all := min(keepBudget, r.o.Node.Budget.Kept())
-		limit = min(int64(r.o.KeepBytes), all/max(1, r.o.Node.Replicas.Load()))
-	}
-	lately := upTo
-	// A replica that copies segments continues with what was written meanwhile.
-	if r.cleaning.served != nil && r.now.Sub(*r.cleaning.served) < time.Second {
-		lately = r.g.Lately()
-	}
-	for ; upTo >= r.log.first; upTo-- {
-		keep += int64(r.log.row(upTo).size) + 64
-		served := upTo > lately && keep <= keepServed
-		if keep > limit && !served {
-			break
-		}
-	}
-	if upTo >= r.log.first {
-		r.g.Node().Compact(upTo)
-		r.log.compact(upTo)
-		r.log.stable.forget(r.log.memoryStart())
-	}
 }

@@ -20,6 +20,7 @@ type memRow struct {
 	next       kafka.Offset // the partition's next offset after this entry
 	max        kafka.Timestamp
 	size       int
+	memory     int64 // of this entry and the earlier ones in rows
 }
 
 // partitionLog is the partition's log: entries in memory above first, segments below.
@@ -121,6 +122,7 @@ func (l *partitionLog) push(e *wal.Entry) {
 		r = memRow{base: h.BaseOffset, last: h.LastOffset(), next: h.NextOffset(), max: h.MaxTimestamp, size: len(e.Data)}
 	}
 	r.next = max(r.next, skipsTo(e))
+	r.memory = l.memoryTo(l.last()) + memoryOf(e)
 	l.rows = append(l.rows, r)
 }
 
@@ -134,7 +136,11 @@ func (l *partitionLog) cut(from wal.Index) {
 // compact removes the rows up to an index, at least one.
 func (l *partitionLog) compact(upTo wal.Index) {
 	n := int(min(upTo, l.last())-l.first) + 1
+	freed := l.memoryTo(upTo)
 	l.rows = append([]memRow(nil), l.rows[n:]...)
+	for i := range l.rows {
+		l.rows[i].memory -= freed
+	}
 	l.first += wal.Index(n)
 }
 

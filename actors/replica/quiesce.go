@@ -54,7 +54,7 @@ func (r *Replica) resting() bool {
 	requests := len(r.appends.waiters) + len(r.appends.verifying) + len(r.deletes) + len(r.lookups.waiting) + len(r.barriers.asked)
 	v := r.view()
 	return r.g.Dormant() && requests == 0 && r.copy == nil && !r.flush.busy && !v.closing && !r.parked.needTicks() && !v.busy &&
-		(!v.damage.Any() || !v.damage.Repairing(repairView(v)))
+		r.appends.held == nil && (!v.damage.Any() || !v.damage.Repairing(repairView(v)))
 }
 
 // keepTime tells the broker whether this replica needs ticks, or none until something is due.

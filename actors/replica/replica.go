@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -105,7 +106,7 @@ var ErrIncomplete = errors.New("entries are missing on disk")
 // must not be started.
 func New(o Options) (func() actor.Actor, error) {
 	r := &Replica{born: &o, rests: o.Deferred, o: kept{Node: o.Node, Group: o.Birth.Group, Name: o.Birth.Name, Partition: o.Birth.Partition, Self: cmp.Or(o.Birth.Self, o.Node.Self()),
-		Incarnation: o.Incarnation, Target: o.Target, FlushBytes: cmp.Or(o.FlushBytes, UsualFlushBytes), KeepBytes: int32(min(cmp.Or(o.KeepBytes, 16<<20), keepBudget))}}
+		Incarnation: o.Incarnation, Target: o.Target, FlushBytes: cmp.Or(o.FlushBytes, UsualFlushBytes), KeepBytes: int32(min(cmp.Or(o.KeepBytes, 16<<20), math.MaxInt32))}}
 	start, err := r.restore()
 	if err != nil {
 		return nil, err
@@ -208,11 +209,11 @@ func (r *Replica) Receive(ctx actor.Context) {
 		}
 		r.keepTime(ctx)
 	}
-	waiting, known := r.log.waiting.bytes, r.log.end.Producers
+	known := r.log.end.Producers
 	if r.closing {
-		waiting, known = 0, nil
+		known = nil
 	}
-	r.flush.countBacklog(&r.o.Node.Backlog, waiting)
+	r.countMemory()
 	r.appends.memory.count(r.o.Node, known)
 	r.reportSize(ctx.Message())
 }
@@ -223,7 +224,11 @@ func (r *Replica) receive(ctx actor.Context) {
 	if r.closing && r.refuse(ctx) || r.gone {
 		return
 	}
-	if (r.diskFull || !r.o.Node.Backlog.Follows()) && carriesBatches(ctx.Message()) || r.g.Receive(ctx) {
+	if m, ok := ctx.Message().(*message.RaftMessage); ok && carriesBatches(m) && (r.diskFull || !r.o.Node.Backlog.Follows()) {
+		m.Discard()
+		return
+	}
+	if r.g.Receive(ctx) {
 		if m, ok := ctx.Message().(*message.PeerChanged); ok && r.copy != nil {
 			r.stepCopy(ctx, r.copy.peerChanged(m))
 		}
@@ -332,6 +337,7 @@ func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 	r.driveMembers(ctx)
 	v = r.view()
 	r.appends.command(ctx, v, r.retention.tick(v)...)
+	r.yieldKept()
 	r.flush.noRoom = false
 	r.flush.maybeFlush(ctx, v)
 	if r.cleaning.sweepTrimmed(ctx, v) {

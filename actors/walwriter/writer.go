@@ -103,6 +103,7 @@ func (w *Writer) Receive(ctx actor.Context) {
 		size := wal.BytesOf(m.Write.Entries)
 		w.queuedBytes += size
 		w.node.Backlog.Unlogged.Add(int64(size))
+		w.node.Backlog.UnloggedEntries.Add(int64(len(m.Write.Entries)))
 		if !w.queued && w.worthRound() { // else the end of a round calls next
 			w.queued = true
 			ctx.Send(ctx.Self(), flushMessage)
@@ -248,6 +249,9 @@ func (w *Writer) land(ctx actor.Context) {
 		w.log.End(f.round)
 		w.answer(ctx, f, w.log.Bytes-before)
 	}
+	if w.segmentsFull() {
+		w.tellRoom(ctx)
+	}
 	// A busy log frees files only when it begins a new one, since both stop its rounds.
 	w.due = w.due || len(w.flights)+len(w.queue) == 0 && w.log.Due()
 	if !w.log.Full() { // otherwise tick checks whether there is space again
@@ -311,6 +315,7 @@ func (w *Writer) answer(ctx actor.Context, f *flight, bytes int64) {
 	done := make([]message.WriteDone, len(f.asked))
 	for i, m := range f.asked {
 		w.node.Backlog.Unlogged.Add(-int64(wal.BytesOf(m.Write.Entries)))
+		w.node.Backlog.UnloggedEntries.Add(-int64(len(m.Write.Entries)))
 		if m.Owner != nil {
 			done[i] = message.WriteDone{Incarnation: m.Incarnation, Token: m.Token, At: f.writes[i].At, Written: f.written}
 			ctx.Send(m.Owner, &done[i])
@@ -351,9 +356,15 @@ func (w *Writer) back(ctx actor.Context, l *loan) {
 	}
 }
 
+// segmentsFull reports whether too much stays in memory because segments have no space. The log may still have free
+// files then, which hold more than a small node's memory.
+func (w *Writer) segmentsFull() bool {
+	return w.node.Backlog.Unwritable.Load() > w.node.Budget.Backlog()
+}
+
 // tellRoom tells the broker when the disk becomes full, and when there is space again.
 func (w *Writer) tellRoom(ctx actor.Context) {
-	full := w.log.Full() || w.filled
+	full := w.log.Full() || w.filled || w.segmentsFull()
 	if full == w.full {
 		return
 	}
@@ -361,6 +372,8 @@ func (w *Writer) tellRoom(ctx actor.Context) {
 	why := "no space to preallocate the next write-ahead log file"
 	if w.filled {
 		why = "injected fault"
+	} else if !w.log.Full() {
+		why = "no space to write segments"
 	}
 	ctx.Send(w.node.Broker(), &message.DiskState{Full: full, Why: why})
 }

@@ -3,10 +3,17 @@ package main
 var (
 	frameMemoryTests   = []string{"-count=1 -run Frames|SharedMemory|LostCredit ./actors/netio"}
 	requestMemoryTests = []string{"-count=1 ./actors/connection"}
+	entryMemoryTests   = []string{"-count=1 -run TestMemory ./actors/actortest"}
 )
 
 // memoryMutants let requests take more than their part of a node's memory, or keep it.
 var memoryMutants = []mutant{
+	{"MEM", "each replica keeps a minimum for an absent peer", "actors/replica/memory.go",
+		"return max(usual, 0),", "return max(usual, 256<<10),", entryMemoryTests},
+	{"MEM", "uncommitted batches have no total", "actors/replica/memory.go",
+		"limit-n.Backlog.Proposed.Load(), ahead)", "limit, ahead)", entryMemoryTests},
+	{"MEM", "a start loads the whole log", "actors/broker/load_log.go",
+		"if excess > 0 && st.mayFlush(", "if excess > 1<<50 && st.mayFlush(", entryMemoryTests},
 	{"MEM", "a full pool admits more frames", "actors/netio/memory.go",
 		"p.used == 0 || p.used+s.wanted <= p.limit", "p.used == 0 || s.wanted <= p.limit", frameMemoryTests},
 	{"MEM", "a stalled frame keeps its memory", "actors/netio/memory.go",

@@ -10,6 +10,7 @@ import (
 type space struct {
 	free, total int64
 	copyOnWrite bool
+	inMemory    bool
 }
 
 func statSpace(dir string) (space, error) {
@@ -86,7 +87,7 @@ func (f *marginFile) WriteV(parts [][]byte, off int64) error {
 		need += int64(len(p))
 	}
 	if free, err := f.fs.Free(f.dir); err == nil && free < need {
-		return fmt.Errorf("%s: the last %d MiB of a copy-on-write file system are kept for the write-ahead log: %w",
+		return fmt.Errorf("%s: the last %d MiB of this file system are kept for the write-ahead log: %w",
 			f.dir, f.margin>>20, unix.ENOSPC)
 	}
 	return f.File.WriteV(parts, off)

@@ -16,5 +16,6 @@ func spaceOf(st *unix.Statfs_t) space {
 		free:        int64(st.Bavail) * unit,
 		total:       int64(st.Blocks) * unit,
 		copyOnWrite: kind == unix.BTRFS_SUPER_MAGIC || kind == unix.BCACHEFS_SUPER_MAGIC || kind == zfsMagic,
+		inMemory:    kind == unix.TMPFS_MAGIC,
 	}
 }

@@ -20,6 +20,8 @@ type Budget struct {
 	Bytes int64
 	// Source says where Bytes comes from, for the log.
 	Source string
+	// Files is the part of Bytes that a data directory in memory may take; see WithFiles.
+	Files int64
 }
 
 // Limits are the memory limits that a process finds. Zero means that a limit is not set.
@@ -34,18 +36,20 @@ type Limits struct {
 // GOMEMLIMIT counts as four fifths of the process's memory; see Heap.
 func Derive(l Limits) Budget {
 	if l.Setting > 0 {
-		return Budget{l.Setting, Setting}
+		return Budget{Bytes: l.Setting, Source: Setting}
 	}
 	var b Budget
 	for _, c := range []Budget{
-		{l.Cgroup, "cgroup"}, {min(l.Go, math.MaxInt64/2) / 4 * 5, "GOMEMLIMIT"}, {l.Machine, "physical memory"},
+		{Bytes: l.Cgroup, Source: "cgroup"},
+		{Bytes: min(l.Go, math.MaxInt64/2) / 4 * 5, Source: "GOMEMLIMIT"},
+		{Bytes: l.Machine, Source: "physical memory"},
 	} {
 		if c.Bytes > 0 && (b.Bytes == 0 || c.Bytes < b.Bytes) {
 			b = c
 		}
 	}
 	if b.Bytes == 0 {
-		return Budget{DefaultMemory, "default"}
+		return Budget{Bytes: DefaultMemory, Source: "default"}
 	}
 	return b
 }
@@ -58,8 +62,21 @@ func (b Budget) Memory() int64 {
 	return b.Bytes
 }
 
-// Heap returns the soft limit for the Go runtime. The rest is for memory that the kernel holds for the process.
-func (b Budget) Heap() int64 { return b.Memory() / 5 * 4 }
+// WithFiles returns the budget of a node whose data directory is on a tmpfs of some size, which counts against the
+// cgroup's limit, and the bytes that the files may take. Buffers shrink; the limits on what clients create do not.
+func (b Budget) WithFiles(size, cgroup int64) (_ Budget, files int64) {
+	process := min(b.Memory(), max(cgroup/4, min(cgroup/8*5, 512<<20)))
+	files = min(size, cgroup-process)
+	b.Files = max(0, b.Memory()+files-cgroup)
+	return b, files
+}
+
+// process returns the memory that files leave.
+func (b Budget) process() int64 { return b.Memory() - b.Files }
+
+// Heap returns the soft limit for the Go runtime. The rest is for memory that the kernel holds for the process, above
+// all socket buffers.
+func (b Budget) Heap() int64 { return b.process() / 5 * 4 }
 
 // Requests returns the bytes for requests that are being read or handled.
 func (b Budget) Requests() int64 { return b.Memory() / 8 }
@@ -72,10 +89,23 @@ func (b Budget) Sessions() int64 { return b.Memory() / 32 }
 
 // Backlog returns the bytes of records that may wait for segments before producers are slowed down. They are
 // stopped at twice as much.
-func (b Budget) Backlog() int64 { return b.Memory() / 8 }
+func (b Budget) Backlog() int64 { return b.process() / 8 }
 
 // Kept returns the bytes of records that stay in memory for followers after they were written to segments.
-func (b Budget) Kept() int64 { return b.Memory() / 16 }
+func (b Budget) Kept() int64 { return min(b.process()/16, max(b.process()/64, 256<<20)) }
+
+// Proposed returns the bytes of batches that wait for a quorum on their leaders. It exceeds Requests, which holds
+// back producers with acks=all before they reach this limit. From 256 MiB on, one partition can have its 63 MiB.
+func (b Budget) Proposed() int64 { return max(b.Requests()/2*3, min(b.Memory()/32*9, 72<<20)) }
+
+// PeerQueues returns the bytes that may wait to be sent to all peers. One peer may take half.
+func (b Budget) PeerQueues() int64 { return min(b.process()/8, 128<<20) }
+
+// PeerFrames returns the bytes of one peer's frames that are read and not yet copied by their replicas.
+func (b Budget) PeerFrames() int64 { return b.process() / 32 }
+
+// LogFile returns the size of a file of the write-ahead log. A start and a rewrite each hold one in memory.
+func (b Budget) LogFile() int64 { return min(max(b.process()/16>>20, 2), 64) << 20 }
 
 // Copies returns the bytes that replicas which copy segments may read ahead. The same amount may wait to be sent to
 // peers.

@@ -2,15 +2,10 @@
 // of the project and reads nothing from the system: the server finds the memory limit and hands it to the
 // broker, so a simulation behaves the same on every machine.
 //
-// The shares add up to 37/64 of the memory. A quarter is for committed records that wait for segments
-// (actors.Backlog), a sixteenth for those kept for followers, and up to a thirty-second for the web console. Copies of
-// segments read up to a sixty-fourth ahead in each direction. The rest is headroom for the garbage collector and
-// the runtime.
-//
-// Dead letters take up to a sixty-fourth from the headroom while they are under way, and parallel requests to the
-// object store up to a thirty-second. A schema registry that is in use takes up to three thirty-seconds.
-// Schema validation takes up to a thirty-second, and what its workers need for one record each. A REST proxy
-// that is in use takes up to a sixteenth, and one request.
+// The shares that a fault can fill (partitions, requests, the backlog, kept records, peers' queues and frames, and copies)
+// fit into the heap together. The heap leaves a fifth of the memory to socket buffers. With the shares of consumers,
+// coordinators and optional features, memory is overcommitted: they are limits, and rarely full at once. Pressure is the
+// backstop for that. TestSharesAddUp has the sums; a new share needs a row there.
 //
 // # Invariants
 //

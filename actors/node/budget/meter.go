@@ -5,6 +5,8 @@ import "sync/atomic"
 // Usage is the estimated memory of what clients have created on a node.
 type Usage struct {
 	Groups, Producers, TransactionalIDs, TransactionPartitions, Schemas Meter
+	// Kept counts the flushed entries that replicas keep for followers.
+	Kept Meter
 	// Copies counts the read-ahead bytes of replicas that copy segments from peers.
 	Copies Meter
 	// ProducerReserve is the part of Producers that this node has admitted beyond the limit.

@@ -75,6 +75,7 @@ const (
 	TableFilesMissing
 	TableBadRows
 	TableUnpublished
+	MemoryPressure
 	RetryBacklogFull
 	TaskBehind
 	TopicRuleBroken
@@ -113,7 +114,8 @@ var kinds = [kindCount]KindInfo{
 	LinkSlow:    {"link_slow", "nodes", Warning, "The link between two nodes is much slower than the others."},
 	LinkCut:     {"link_cut", "nodes", Warning, "Two nodes reach each other only through a third."},
 
-	TaskBehind: {"task_behind", "tasks", Warning, "A background task does not keep up, or has made no progress for ten minutes."},
+	TaskBehind:     {"task_behind", "tasks", Warning, "A background task does not keep up, or has made no progress for ten minutes."},
+	MemoryPressure: {"memory_pressure", "nodes", Warning, "The node's heap is nearly full, so it buffers less and may throttle producers."},
 
 	MetadataUnreachable: {"metadata_unreachable", "nodes", Warning, "The node cannot refresh its ACLs."},
 

@@ -248,6 +248,7 @@ var catalog = []section{
 		{"chronik_memory_budget_bytes", Gauge, "", "Memory of the node, from which its limits are derived."},
 		{"chronik_memory_used_bytes", Gauge, "kind", "Memory accounted to a kind of state, such as partitions."},
 		{"chronik_memory_limit_bytes", Gauge, "kind", "Limit of chronik_memory_used_bytes."},
+		{"chronik_memory_pressure_total", Counter, "", "Times that the live heap came close to its limit."},
 		{"chronik_memory_refusals_total", Counter, "kind",
 			"Operations rejected because a kind of state is at its memory limit."},
 		{"chronik_replicas_waiting_for_memory", Gauge, "",

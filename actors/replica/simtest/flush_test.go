@@ -15,8 +15,12 @@ func TestFlushShare(t *testing.T) {
 	b := newBench(t, rig.Options{FlushBytes: 16 * mb, WAL: wal.Options{FileSize: 8 * mb, FirstFile: 8 * mb}})
 	node := b.leader().Actors
 	node.Replicas.Store(10_000)
-	one := int64(len(b.filler(mb / 2)))
-	for range 3 {
+	b.put(b.filler(mb / 2))
+	one := node.Backlog.Bytes.Load()
+	if one <= mb/2 || one > mb/2+mb/32 {
+		t.Fatalf("a batch counts as %d bytes", one)
+	}
+	for range 2 {
 		b.put(b.filler(mb / 2))
 	}
 	b.RunFor(time.Second)

@@ -35,6 +35,7 @@ import (
 	"chronik/protocol/config"
 	"chronik/protocol/schemaclient"
 	"chronik/protocol/version"
+	"chronik/wal"
 )
 
 // shutdownPatience is how long a node may take to stop. After that the process ends anyway, as in a
@@ -146,8 +147,14 @@ func (n *server) load() process.Load {
 
 func (n *server) start() error {
 	process.TuneRuntime(n.load)
-	memory := process.MemoryBudget(n.settings, n.log)
+	memory, tmpfs := process.MemoryBudget(n.settings, n.log)
 	e := netio.NewEnv(n.log, n.fatal)
+	e.Heap = &process.Heap{}
+	var logSizes wal.Options
+	if tmpfs != nil {
+		e.FS = tmpfs
+		logSizes.FileSize = min(memory.LogFile(), max(tmpfs.Size/48>>20, 1)<<20) // a quarter for all its files
+	}
 	e.LogLevel, e.TokenFiles = n.level, netio.TokenFiles(n.settings.LinkTokenFiles)
 	n.runtime = actors.NewRuntime(n.metrics, n.log, n.fatal)
 	for _, w := range warnings(n.settings) {
@@ -175,7 +182,7 @@ func (n *server) start() error {
 		return err
 	}
 	n.handle, err = broker.Start(broker.Options{Settings: n.settings, Env: e, Runtime: n.runtime, Metrics: n.metrics, Faults: injection, NoSync: os.Getenv(noSyncEnv) == "1",
-		Auth: n.auth, Restart: n.restart, Release: version.Release(), Budget: memory,
+		Auth: n.auth, Restart: n.restart, Release: version.Release(), Budget: memory, WAL: logSizes,
 		FlushBytes: process.FlushBytes(debug.SetMemoryLimit(-1))})
 	if err != nil {
 		n.closeHTTP()

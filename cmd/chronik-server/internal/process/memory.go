@@ -10,11 +10,13 @@ import (
 
 	"chronik/actors/node/budget"
 	"chronik/protocol/config"
+	"chronik/wal/vfs"
 )
 
 // MemoryBudget derives the node's budget. It runs after TuneRuntime, whose soft limit it lowers if
-// node.memory.bytes asks for that. GOMEMLIMIT keeps its precedence.
-func MemoryBudget(s *config.Settings, log *slog.Logger) budget.Budget {
+// node.memory.bytes asks for that. GOMEMLIMIT keeps its precedence. tmpfs is nil unless the data directory is in
+// memory, and could outgrow the cgroup.
+func MemoryBudget(s *config.Settings, log *slog.Logger) (b budget.Budget, tmpfs *vfs.Tmpfs) {
 	cfg, _ := config.EffectiveBroker(s, nil, nil) // the settings have been checked
 	limits := budget.Limits{
 		Setting: cfg.Memory, Cgroup: cgroupLimit(), Machine: limitFrom(memlimit.FromSystem),
@@ -23,7 +25,16 @@ func MemoryBudget(s *config.Settings, log *slog.Logger) budget.Budget {
 	if explicit {
 		limits.Go = soft
 	}
-	b := budget.Derive(limits)
+	b = budget.Derive(limits)
+	if found := vfs.FindTmpfs(s.DataDir); found != nil && limits.Cgroup > 0 {
+		var files int64
+		b, files = b.WithFiles(found.Size, limits.Cgroup)
+		if files < found.Size {
+			found.Size, tmpfs = files, found
+			log.Warn("the data directory is on a tmpfs, which counts against the memory limit; limiting its size",
+				"size", budget.Size(files))
+		}
+	}
 	if !explicit && b.Heap() < soft {
 		debug.SetMemoryLimit(b.Heap())
 	}
@@ -32,7 +43,7 @@ func MemoryBudget(s *config.Settings, log *slog.Logger) budget.Budget {
 			"setting", budget.Size(b.Bytes), "available", budget.Size(found.Bytes), "source", found.Source)
 	}
 	log.Debug("memory budget", "memory", budget.Size(b.Bytes), "source", b.Source)
-	return b
+	return b, tmpfs
 }
 
 // limitFrom returns a provider's limit, or 0 if it has none.

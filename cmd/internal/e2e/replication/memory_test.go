@@ -1,0 +1,280 @@
+//go:build e2e
+
+package replication
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"chronik/actors/actortest/suite"
+	"chronik/actors/node/budget"
+	"chronik/cmd/internal/e2e"
+)
+
+// memoryFaults each write more than a node's memory while something is wrong with node 3, or with the bucket.
+var memoryFaults = map[string]func(*memoryRun, *e2e.Node){
+	"stopped": func(r *memoryRun, n *e2e.Node) { // and returning
+		n.Signal(syscall.SIGTERM)
+		n.WaitExit(r.t, time.Minute)
+		r.write()
+		r.start(n)
+		r.write()
+	},
+	"frozen": func(r *memoryRun, n *e2e.Node) {
+		n.Signal(syscall.SIGSTOP)
+		r.write()
+		n.Signal(syscall.SIGCONT)
+	},
+	"cut": func(r *memoryRun, n *e2e.Node) {
+		r.writeWith(n, `"kind":"drop-link","node":1`, `"kind":"drop-link","node":2`)
+	},
+	"slow": func(r *memoryRun, n *e2e.Node) {
+		r.writeWith(n, `"kind":"slow-volume","requests":3000,"bytes":10000000,"delay":"1ms"`)
+	},
+	"wiped": func(r *memoryRun, n *e2e.Node) {
+		r.write()
+		n.Kill()
+		if err := os.RemoveAll(n.Dir); err != nil {
+			r.t.Fatal(err)
+		}
+		r.start(n)
+		r.write()
+	},
+	"bucket": func(r *memoryRun, _ *e2e.Node) {
+		r.bucket.Down.Store(true)
+		r.write()
+		r.bucket.Down.Store(false)
+	},
+}
+
+// TestMemoryUnderFaults runs three nodes with as many partitions as their memory allows. The budget must hold without
+// the backstop on the live heap. Select with, for example, -run TestMemoryUnderFaults/256MiB/1000KB/frozen.
+func TestMemoryUnderFaults(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	for _, memory := range []int64{256 << 20, 1 << 30} {
+		for _, size := range []int{10_000, 1000_000} {
+			for _, fault := range slices.Sorted(maps.Keys(memoryFaults)) {
+				t.Run(fmt.Sprintf("%dMiB/%dKB/%s", memory>>20, size/1000, fault), func(t *testing.T) {
+					r := &memoryRun{t: t, memory: memory, size: size}
+					r.startCluster(fault == "bucket")
+					memoryFaults[fault](r, r.Nodes[2])
+					r.verify()
+				})
+			}
+		}
+	}
+}
+
+// TestStartWithLessMemory kills a node whose log holds more than it may load at its next start.
+func TestStartWithLessMemory(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	n := e2e.StartStandalone(t)
+	r := &memoryRun{t: t, Cluster: &e2e.Cluster{Nodes: []*e2e.Node{n}}, memory: 256 << 20, size: 10_000}
+	r.createTopics(200, nil)
+	r.write()
+	n.Kill()
+	limitMemory(t, n, r.memory)
+	r.start(n)
+	n.WaitLine(t, "flushing recovered records", time.Second)
+	r.verify()
+}
+
+// TestDataOnTmpfs: files that count against the memory limit fill the disk, and deleting them makes room.
+func TestDataOnTmpfs(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	n := e2e.StandaloneIn(t, filepath.Join(e2e.SmallDisk(t, "2g"), "data"))
+	if !limitMemory(t, n, 256<<20) {
+		t.Skip("needs a cgroup")
+	}
+	n.Restart(t)
+	addrs := []string{n.Addr}
+	cl := e2e.Client(t, addrs, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DisableIdempotentWrite(), kgo.RecordRetries(1))
+	defer cl.Close()
+	e2e.CreateTopic(t, addrs, "large", 1, 1, nil)
+	e2e.CreateTopic(t, addrs, "next", 1, 1, nil)
+	written := 0
+	for e2e.Put(t, cl, "large", 500_000) == nil {
+		written++
+	}
+	t.Logf("full after %d MB", written/2)
+	n.WaitLine(t, "disk full", time.Minute)
+	n.Kill()
+	n.Restart(t)
+	if read := len(e2e.ReadAll(t, addrs, "large")); read != written || written < 80 {
+		t.Errorf("read %d of %d records", read, written)
+	}
+	if _, err := kadm.NewClient(cl).DeleteTopic(e2e.Within(t), "large"); err != nil {
+		t.Fatal(err)
+	}
+	e2e.Eventually(t, time.Minute, "room", func() error { return e2e.Put(t, cl, "next", 500_000) })
+}
+
+const memoryTimeout = 10 * time.Minute
+
+// memoryRun is a cluster with little memory, and the records that it has acknowledged.
+type memoryRun struct {
+	*e2e.Cluster
+	t          *testing.T
+	memory     int64
+	size       int // of a record
+	bucket     *e2e.S3Proxy
+	topics     []string
+	partitions int // of each topic
+	sent       int
+	acked      map[recordPlace]int
+}
+
+type recordPlace struct {
+	topic     string
+	partition int32
+	offset    int64
+}
+
+func (r *memoryRun) startCluster(tiered bool) {
+	flags := []string{"--enable-fault-injection"}
+	var env []string
+	var configs map[string]*string
+	if tiered {
+		r.bucket = e2e.StartS3(r.t).Proxy(r.t)
+		flags = append(flags, "--object-store", r.bucket.URL("memory"))
+		env, configs = r.bucket.Env(), e2e.TieredConfigs("segment.ms", "1000")
+	}
+	r.Cluster = e2e.NewCluster(r.t, 3, flags...)
+	for _, n := range r.Nodes {
+		n.Env = env
+		limitMemory(r.t, n, r.memory)
+	}
+	r.start(r.Nodes...)
+	const internal = 150
+	r.createTopics(budget.Budget{Bytes: r.memory}.MaxReplicas()-internal, configs)
+}
+
+func (r *memoryRun) start(nodes ...*e2e.Node) {
+	for _, n := range nodes {
+		launchWatched(r.t, n, r.memory)
+	}
+	for _, n := range nodes {
+		n.WaitLine(r.t, e2e.ReadyLine, memoryTimeout)
+	}
+}
+
+func (r *memoryRun) createTopics(partitions int, configs map[string]*string) {
+	topics := partitions/1000 + 1
+	r.partitions, r.acked = partitions/topics, map[recordPlace]int{}
+	for i := range topics {
+		r.topics = append(r.topics, fmt.Sprint("t", i))
+		e2e.CreateTopic(r.t, r.Addrs(), r.topics[i], int32(r.partitions), int16(len(r.Nodes)), configs)
+	}
+}
+
+// write sends a quarter more than a node's memory, to the partitions in turn, as fast as it is acknowledged.
+func (r *memoryRun) write() {
+	cl := e2e.Client(r.t, r.Addrs()[:1], kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(time.Second),
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(1<<20), kgo.MaxBufferedBytes(32<<20),
+		kgo.BrokerMaxWriteBytes(2<<20))
+	defer cl.Close()
+	ctx, cancel := context.WithTimeout(r.t.Context(), memoryTimeout)
+	defer cancel()
+	var mu sync.Mutex
+	var failure error
+	began := time.Now()
+	for range int(r.memory/4*5) / r.size {
+		value := r.sent
+		r.sent++
+		record := &kgo.Record{Topic: r.topics[value%len(r.topics)], Partition: int32(value / len(r.topics) % r.partitions),
+			Value: e2e.Payload(int64(value), r.size)}
+		cl.Produce(ctx, record, func(x *kgo.Record, err error) {
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				failure = err
+				return
+			}
+			r.acked[recordPlace{x.Topic, x.Partition, x.Offset}] = value
+		})
+	}
+	err := cl.Flush(ctx)
+	mu.Lock()
+	defer mu.Unlock()
+	if len(r.acked) != r.sent {
+		r.t.Fatalf("%d of %d records were acknowledged: %v, %v", len(r.acked), r.sent, err, failure)
+	}
+	r.t.Logf("written in %v", time.Since(began).Round(time.Second))
+}
+
+// writeWith writes while a node has some injected faults.
+func (r *memoryRun) writeWith(n *e2e.Node, faults ...string) {
+	for _, fault := range faults {
+		if code, answer := post(r.t, n, "application/json", `{"for":"1h",`+fault+`}`); code >= http.StatusMultipleChoices {
+			r.t.Fatalf("%s: %d %s", fault, code, answer)
+		}
+	}
+	r.write()
+	request, _ := http.NewRequest(http.MethodDelete, "http://"+n.MetricsAddr()+"/faults", nil)
+	response, err := e2e.Web.Do(request)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	_ = response.Body.Close()
+}
+
+// verify waits until all replicas are in sync, and reads every acknowledged record.
+func (r *memoryRun) verify() {
+	cl := e2e.Client(r.t, r.Addrs(), kgo.MetadataMinAge(time.Second))
+	defer cl.Close()
+	ctx, cancel := context.WithTimeout(r.t.Context(), memoryTimeout)
+	defer cancel()
+	for ticks := time.Tick(time.Second); !r.inSync(ctx, cl); <-ticks {
+		r.checkNodes(ctx)
+	}
+	for cl.AddConsumeTopics(r.topics...); len(r.acked) > 0; r.checkNodes(ctx) {
+		cl.PollFetches(ctx).EachRecord(func(x *kgo.Record) {
+			at := recordPlace{x.Topic, x.Partition, x.Offset}
+			if value, ok := r.acked[at]; !ok || !bytes.Equal(x.Value, e2e.Payload(int64(value), r.size)) {
+				r.t.Fatalf("wrong record at %v", at)
+			}
+			delete(r.acked, at)
+		})
+	}
+	for _, n := range r.Nodes {
+		if e2e.Metric(r.t, n, "chronik_memory_pressure_total") > 0 {
+			other := func(line string) bool { return !strings.Contains(line, "heap") }
+			r.t.Errorf("node %d needed the backstop: %q", n.ID, slices.DeleteFunc(n.Lines(), other))
+		}
+	}
+}
+
+func (r *memoryRun) inSync(ctx context.Context, cl *kgo.Client) bool {
+	m, err := kadm.NewClient(cl).Metadata(ctx, r.topics...)
+	replicas := 0
+	m.Topics.EachPartition(func(p kadm.PartitionDetail) { replicas += len(p.ISR) })
+	return err == nil && replicas == len(r.Nodes)*len(r.topics)*r.partitions
+}
+
+// checkNodes fails the test if a node has ended, or the time is up.
+func (r *memoryRun) checkNodes(ctx context.Context) {
+	r.t.Helper()
+	for _, n := range r.Nodes {
+		select {
+		case <-n.Done:
+			r.t.Fatalf("node %d has ended: %v", n.ID, n.Cmd.ProcessState)
+		case <-ctx.Done():
+			r.t.Fatalf("timeout with %d records unread", len(r.acked))
+		default:
+		}
+	}
+}
