@@ -40,7 +40,12 @@ func TestBackupNamesANodeWithoutStore(t *testing.T) {
 // Leaders are confirmed after the hold. One that was replaced by then may have captured a stale position.
 func TestBackupConfirmsLeadersAfterTheCut(t *testing.T) {
 	b, _, checker, task := stalledCut(t, 1, "10000")
-	group := b.Nodes[0].View().Image().Topics["t"].Partitions[0].Group
-	b.leader(group).Transfer(group)
+	for _, topic := range []string{"t", ledgerTopic} { // the workload may have left some partitions with one replica
+		for _, p := range b.Nodes[0].View().Image().Topics[topic].Partitions {
+			if leader := b.leader(p.Group); leader != nil {
+				leader.Transfer(p.Group)
+			}
+		}
+	}
 	b.succeedsAfter(task, checker, "has changed") // the workload may move other leaders too
 }

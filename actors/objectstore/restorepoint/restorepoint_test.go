@@ -182,13 +182,14 @@ func TestSweepKeepsWhatPointsNeed(t *testing.T) {
 
 	// A whole point is taken between two listings, and the one that it builds on is deleted.
 	var third *Manifest
+	b.must(put(ctx, b, DeletedDir+second.ID, nil)) // a new tombstone alone would stop the sweep
 	lists := 0
 	b.onList = func(string) {
 		lists++
 		switch lists {
-		case 5:
+		case 6:
 			b.must(Delete(ctx, b, second.ID))
-		case 7:
+		case 8:
 			third, _ = b.point(2, row)
 		}
 	}
