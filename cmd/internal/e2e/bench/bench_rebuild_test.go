@@ -22,7 +22,7 @@ const (
 	figureRebuildTime   = "seconds for the rebuild"
 	figureBackupTime    = "seconds for the backup"
 	figureTasksTime     = "seconds from the load's end until all tasks end"
-	figureCopied        = "bytes copied per byte rebuilt"
+	figureCopied        = "bytes copied per byte of rebuilt segments"
 	figureBucketBytes   = "bytes uploaded per byte of the restore point"
 	figureChecked       = "records checked"
 )
@@ -49,7 +49,7 @@ func rebuildIdle(r *turnRun) {
 	c := startVolumeCluster(r, e2e.StartS3(r.t))
 	c.removeDisk()
 	began := time.Now()
-	rebuilt := c.rebuild(func() {})
+	rebuilt, _ := c.rebuild(func() {})
 	r.record(figureRate, float64(rebuilt)/1e6/time.Since(began).Seconds())
 	r.record(figureChecked, float64(c.checkRebuilt()))
 }
@@ -84,12 +84,12 @@ func rebuildUnderLoad(r *turnRun) {
 			backupSeconds, pointBytes = time.Since(began).Seconds(), float64(task.Points[0].Bytes)
 		})
 		// Restarting another node would leave the partitions that are not rebuilt yet without a quorum.
-		rebuilt := c.rebuild(func() {
+		rebuilt, unflushed := c.rebuild(func() {
 			c.stopReplaced()
 			c.startReplaced()
 		})
 		r.record(figureRebuildTime, time.Since(began).Seconds())
-		r.record(figureCopied, float64(c.copiedBytes()-copiedBefore)/float64(rebuilt))
+		r.record(figureCopied, float64(c.copiedBytes()-copiedBefore)/float64(rebuilt-unflushed))
 		backup.Wait()
 	})
 	stopClients()

@@ -146,8 +146,9 @@ func (c *volumeCluster) removeDisk() {
 }
 
 // rebuild starts the empty node, and waits until it is in sync. It returns the sum of the sizes that the replicas had when
-// they first were in sync, since later records need no copy.
-func (c *volumeCluster) rebuild(halfway func()) (size int64) {
+// they first were in sync, since later records need no copy. Nor do those that are not in segments yet: unflushed estimates
+// them from the first node's backlog, of which each partition has an even share.
+func (c *volumeCluster) rebuild(halfway func()) (size, unflushed int64) {
 	c.startReplaced()
 	var counted kadm.TopicsSet
 	pastHalf := false
@@ -163,7 +164,11 @@ func (c *volumeCluster) rebuild(halfway func()) (size int64) {
 			dirs, err := c.kafka.DescribeBrokerLogDirs(c.ctx, 1, added)
 			c.must(errors.Join(err, dirs.Error()))
 			size += dirs.Size()
-			added.Each(func(topic string, partition int32) { counted.Add(topic, partition) })
+			backlog := e2e.Metric(c.t, c.nodes[0], "chronik_segments_backlog_bytes")
+			added.Each(func(topic string, partition int32) {
+				counted.Add(topic, partition)
+				unflushed += backlog / c.load.partitions
+			})
 		}
 		if !pastHalf && 2*count >= c.load.partitions {
 			pastHalf = true
@@ -173,7 +178,8 @@ func (c *volumeCluster) rebuild(halfway func()) (size int64) {
 		}
 		return c.wantAll(count)
 	})
-	return size
+	c.t.Logf("rebuilt %d bytes, of which about %d were not in segments", size, unflushed)
+	return size, unflushed
 }
 
 // copiedBytes returns what the other nodes, which never restart, have sent in copies.
