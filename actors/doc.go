@@ -74,7 +74,8 @@
 //   - actors/node/replicaload/replicaload.go: the locks of the replicas' sizes and traffic, until the autopilot takes them
 //   - actors/node/health/condition.go: the lock of the faults that actors report, which no decision reads
 //   - actors/node/budget/pool.go: the lock of the counters by user
-//   - actors/node/background/scheduler.go and tasks.go: the locks of the rates and the progress of background work
+//   - actors/node/background/scheduler.go: the locks of the rates of background work
+//   - actors/node/background/tasks.go: the lock of its progress
 //   - actors/node/divergence/divergence.go: the sets of diverged replicas and of objectors, and the lock of their files
 //   - actors/peerlink/mesh.go: the lock of the table in which each link publishes its own row
 //   - actors/registry/cache.go: the lock of the schemas that connections and HTTP requests read
