@@ -239,8 +239,8 @@ func TestCompactedSegmentRenewed(t *testing.T) {
 			}
 			b.RunFor(20 * time.Second)
 			damaged := ""
-			for name := range files(t, m) {
-				if strings.HasSuffix(name, ".log") && strings.Contains(name, "-") == x.compacted && (damaged == "" || name < damaged) {
+			for name, content := range files(t, m) { // compaction may leave a segment empty
+				if content != "" && strings.HasSuffix(name, ".log") && strings.Contains(name, "-") == x.compacted && (damaged == "" || name < damaged) {
 					damaged = name
 				}
 			}
