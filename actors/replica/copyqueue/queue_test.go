@@ -107,3 +107,13 @@ func TestGrowingBacklogIsBehind(t *testing.T) {
 		t.Errorf("%+v", task)
 	}
 }
+
+func TestTurnsOfAllClassesShareTheBudget(t *testing.T) {
+	f := newFixture(t)
+	for g := range wal.GroupID(200) {
+		f.wait(10+g, 1<<(g%40), 2, message.CopyWaits{Source: wal.ReplicaID(g % 3), Throttled: g%7 == 0})
+	}
+	if used, limit := f.Node.Usage.Copies.Used(), f.Node.Budget.Copies(); used > limit || used < limit/2 {
+		t.Errorf("%d of %d bytes are reserved", used, limit)
+	}
+}
