@@ -233,7 +233,7 @@ func TestRebuildUsesTheDevice(t *testing.T) {
 	for i, c := range []struct {
 		partitions, batches, size int
 		bytesLimit                bool
-	}{{6, 64, 256 << 10, true}, {1, 512, 256 << 10, true}, {64, 16, 256 << 10, true}, {8, 2000, 4000, true}, {200, 20, 10_000, false}} {
+	}{{6, 64, 256 << 10, true}, {1, 512, 256 << 10, true}, {64, 16, 256 << 10, true}, {8, 4000, 4000, true}, {200, 20, 10_000, false}} {
 		t.Run(fmt.Sprintf("%d partitions of %d batches", c.partitions, c.batches), func(t *testing.T) {
 			if i > 0 {
 				suite.Require(t, suite.Extended)
