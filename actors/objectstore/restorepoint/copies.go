@@ -74,13 +74,16 @@ func (p *Partition) copiesKey() string {
 	return tier.Key{Dir: dir, Base: rows[0].Base, Next: rows[len(rows)-1].Next}.String()
 }
 
+// isCopiesKey tells a pseudo-key from a real key, which ends in a hash.
+func isCopiesKey(key string) bool { return strings.HasSuffix(key, "-") }
+
 // neededCopies holds the pseudo-keys (see copiesKey) of all restore points, by partition.
 type neededCopies map[tier.Dir][]tier.Key
 
 func findNeededCopies(named map[string][2]string) neededCopies {
 	c := neededCopies{}
 	for key := range named {
-		if !strings.HasSuffix(key, "-") { // a real key, which ends in a hash
+		if !isCopiesKey(key) {
 			continue
 		}
 		if k, ok := tier.ParseKey(key); ok {

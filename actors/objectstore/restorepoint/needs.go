@@ -1,14 +1,18 @@
 package restorepoint
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+	"unique"
 
 	"chronik/actors/objectstore"
 	"chronik/wal/remote"
+	"chronik/wal/tier"
 )
 
 // ErrUnderWay means that a restore point is in progress, so the set of needed objects is unknown.
@@ -22,8 +26,11 @@ type Needs struct {
 	read  map[string]bool
 	// named maps a key to the lowest and highest id of the points that refer to it. All points in between are assumed to
 	// need it too.
-	named  map[string][2]string
-	pages  map[string][]remote.Object
+	named map[string][2]string
+	// leaves replaces named for the tiered objects that a point names without a page. Its keys are fingerprints.
+	leaves map[uint64]unique.Handle[[2]string]
+	pages  map[string]*pageContent // by key; only those that a point names directly
+	paged  neededPages
 	copies neededCopies
 
 	tables  bool     // track the metadata files of tables instead of the objects of partitions
@@ -100,7 +107,8 @@ func (n *Needs) update(ctx context.Context, s objectstore.Store, l *listing) err
 	if n.read == nil {
 		n.read = map[string]bool{}
 		n.named = map[string][2]string{}
-		n.pages = map[string][]remote.Object{}
+		n.leaves = map[uint64]unique.Handle[[2]string]{}
+		n.pages = map[string]*pageContent{}
 	}
 	unread, err := loadAll(ctx, s, slices.DeleteFunc(slices.Clone(l.points), func(id string) bool { return n.read[id] }))
 	if err != nil {
@@ -122,22 +130,35 @@ func (n *Needs) update(ctx context.Context, s objectstore.Store, l *listing) err
 	}
 	ids := slices.Sorted(slices.Values(append(lost, l.points...)))
 	n.ids, n.valid = ids, true
-	n.copies = nil // otherwise Has would match each pseudo-key against itself, and none would be dropped
 	maps.DeleteFunc(n.read, func(id string, _ bool) bool { _, ok := slices.BinarySearch(ids, id); return !ok })
-	maps.DeleteFunc(n.named, func(key string, _ [2]string) bool { return !n.Has(key) })
-	maps.DeleteFunc(n.pages, func(key string, _ []remote.Object) bool { return !n.Has(key) })
+	maps.DeleteFunc(n.named, func(_ string, span [2]string) bool { return !n.hasPoint(span) })
+	maps.DeleteFunc(n.leaves, func(_ uint64, span unique.Handle[[2]string]) bool { return !n.hasPoint(span.Value()) })
+	maps.DeleteFunc(n.pages, func(key string, _ *pageContent) bool { return !n.hasPoint(n.named[key]) })
+	n.paged = neededPages{}
+	for key, content := range n.pages {
+		k, _ := tier.ParseKey(key)
+		n.paged[k.Dir] = append(n.paged[k.Dir], content)
+	}
 	n.copies = findNeededCopies(n.named)
+	return nil
+}
+
+// CheckIdle returns ErrUnderWay if a point is in progress.
+func CheckIdle(ctx context.Context, s objectstore.Store) error {
+	markers, err := Markers(ctx, s)
+	if err != nil {
+		return err
+	}
+	if len(markers) > 0 {
+		return ErrUnderWay
+	}
 	return nil
 }
 
 // settled returns the ids of the points, or ErrUnderWay if it first finds a point in progress.
 func settled(ctx context.Context, s objectstore.Store) ([]string, error) {
-	markers, err := Markers(ctx, s)
-	if err != nil {
+	if err := CheckIdle(ctx, s); err != nil {
 		return nil, err
-	}
-	if len(markers) > 0 {
-		return nil, ErrUnderWay
 	}
 	return IDs(ctx, s)
 }
@@ -186,22 +207,18 @@ func (n *Needs) addPart(ctx context.Context, s objectstore.Store, part Blob, id 
 	return n.expand(ctx, s, h.Pages, id)
 }
 
-func (n *Needs) expand(ctx context.Context, s objectstore.Store, list []remote.Object, id string) error {
-	for _, o := range list {
-		n.name(o.Key, id)
-		if !o.IsPage() {
-			continue
-		}
-		if _, known := n.pages[o.Key]; !known {
-			rows, err := ReadPage(ctx, s, o)
-			// A non-empty o.Store may still be the URL of this prefix. If it is another prefix, ErrNotFound is expected.
-			if err != nil && (o.Store == "" || !errors.Is(err, objectstore.ErrNotFound)) {
+func (n *Needs) expand(ctx context.Context, s objectstore.Store, pages []remote.Object, id string) error {
+	for _, o := range pages {
+		n.named[o.Key] = widen(n.named[o.Key], id)
+		if n.pages[o.Key] == nil {
+			content, err := readPageContent(ctx, s, o)
+			if err != nil {
 				return err
 			}
-			n.pages[o.Key] = rows
+			n.pages[o.Key] = content
 		}
-		if err := n.expand(ctx, s, n.pages[o.Key], id); err != nil {
-			return err
+		for _, key := range n.pages[o.Key].outside {
+			n.name(key, id)
 		}
 	}
 	return nil
@@ -209,22 +226,31 @@ func (n *Needs) expand(ctx context.Context, s objectstore.Store, list []remote.O
 
 // name records that the point id refers to key.
 func (n *Needs) name(key, id string) {
-	span, ok := n.named[key]
-	if !ok {
-		span = [2]string{id, id}
+	if strings.HasPrefix(key, tier.Prefix) && !isCopiesKey(key) {
+		n.leaves[fingerprint(key)] = unique.Make(widen(n.leaf(key), id))
+	} else {
+		n.named[key] = widen(n.named[key], id)
 	}
-	n.named[key] = [2]string{min(span[0], id), max(span[1], id)}
+}
+
+func (n *Needs) leaf(key string) [2]string {
+	if span, ok := n.leaves[fingerprint(key)]; ok {
+		return span.Value()
+	}
+	return [2]string{}
+}
+
+// widen adds an id to a span of ids. The zero span is empty.
+func widen(span [2]string, id string) [2]string {
+	return [2]string{min(cmp.Or(span[0], id), id), max(span[1], id)}
+}
+
+func (n *Needs) hasPoint(span [2]string) bool {
+	i, _ := slices.BinarySearch(n.ids, span[0])
+	return i < len(n.ids) && n.ids[i] <= span[1]
 }
 
 // Has reports whether a point needs a key. Unless the last Read has succeeded, every key is needed.
 func (n *Needs) Has(key string) bool {
-	if n.copies.has(key) {
-		return true
-	}
-	span, ok := n.named[key]
-	if !ok || !n.valid {
-		return !n.valid
-	}
-	i, _ := slices.BinarySearch(n.ids, span[0])
-	return i < len(n.ids) && n.ids[i] <= span[1]
+	return !n.valid || n.hasPoint(n.named[key]) || n.hasPoint(n.leaf(key)) || n.paged.has(key) || n.copies.has(key)
 }
