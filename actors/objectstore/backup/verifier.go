@@ -151,6 +151,7 @@ func (v *verifier) verify(id string, followUp bool) {
 	epoch := v.epoch
 	check := restorepoint.Verifier{Open: restorepoint.Retrying(v.objects), QuickTiered: v.corrupt[id] == "" && !v.recheck.tiered,
 		Progress: v.bytes.set, Rotation: v.rotation(id, v.node.Config().Backup.VerifyInterval)}
+	check.Turn = uint64(v.node.Env.Clock.Now().UnixMicro()) // a counter could keep step with the schedule of points
 	v.current = id
 	v.bytes.set(0, 0)
 	var report *restorepoint.Report

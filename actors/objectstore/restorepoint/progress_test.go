@@ -156,6 +156,16 @@ func TestInventorySamplesTieredObjects(t *testing.T) {
 	if found != 1 {
 		t.Errorf("%d problems", found)
 	}
+	found = 0
+	b.must(m.Commit(ctx, b))
+	for turn := range uint64(11) {
+		r, err := Verifier{Open: b.open, QuickTiered: true, Turn: turn}.Verify(ctx, m.ID)
+		b.must(err)
+		found += len(r.Problems)
+	}
+	if found != 1 {
+		t.Errorf("a full cycle of verifications found %d problems", found)
+	}
 }
 
 func FuzzProgressAndLedger(f *testing.F) {

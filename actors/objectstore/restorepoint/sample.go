@@ -33,20 +33,20 @@ func (l tieredLog) objects() (total uint64) {
 	return total
 }
 
-// sample returns the logs whose turn it is at a point's sequence number, and those that always names.
-func sample(logs []tieredLog, sequence uint64, always map[string]bool) (chosen []tieredLog) {
+// sample returns the logs whose turn it is, and those that always names.
+func sample(logs []tieredLog, turn uint64, always map[string]bool) (chosen []tieredLog) {
 	total := uint64(0)
 	for _, l := range logs {
 		total += l.objects()
 	}
-	if total <= sampleObjects || sequence == 0 {
+	if total <= sampleObjects {
 		return logs
 	}
 	n := uint64(len(logs))
 	turns := min((total+n*objectstore.PageSize)/sampleObjects+1, n) // each log costs at least one page of a listing
 	slices.SortFunc(logs, func(a, b tieredLog) int { return cmp.Compare(a.name, b.name) })
 	for i, l := range logs {
-		if uint64(i)%turns == sequence%turns || always[l.name] {
+		if uint64(i)%turns == turn%turns || always[l.name] {
 			chosen = append(chosen, l)
 		}
 	}

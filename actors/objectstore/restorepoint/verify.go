@@ -58,6 +58,8 @@ type Verifier struct {
 	Quick bool
 	// QuickTiered applies Quick to tiered objects and table files only. Of very many tiered objects, it checks a sample.
 	QuickTiered bool
+	// Turn shifts the sample, so that repeated verifications of a point check different partitions.
+	Turn uint64
 	// ScanDataFile, if set, reads and verifies a data file of a table.
 	ScanDataFile func(size int64, readAt func(p []byte, offset int64) error) error
 	// Key, if set, must decrypt the point's credentials.
@@ -205,8 +207,8 @@ func (x *verification) readRows(ctx context.Context, s objectstore.Store, m *Man
 		}
 	}
 	chosen := tiered
-	if x.QuickTiered {
-		chosen = sample(tiered, m.Sequence, x.incomplete)
+	if x.QuickTiered && m.Sequence > 0 {
+		chosen = sample(tiered, m.Sequence+x.Turn, x.incomplete)
 	}
 	x.sampled = len(chosen) < len(tiered)
 	for _, l := range chosen {
