@@ -35,6 +35,9 @@ const (
 // The subjects of health.SweepBlocked.
 const byFence, byFailure = "copy", ""
 
+var errHeldUp = fmt.Errorf("%w; wait until it ends, which can take days for a first backup (see "+
+	"`chronik-server cluster tasks`). If points follow each other without a pause, raise backup.interval.ms", restorepoint.ErrUnderWay)
+
 // Sweeper is the actor that deletes unused objects. Each node deletes those of the partitions that it leads, and the
 // leader of the metadata those of deleted topics and restore points.
 type Sweeper struct {
@@ -97,8 +100,16 @@ func (s *Sweeper) interval() time.Duration {
 	case !s.listed:
 		return min(every, firstSweep)
 	default:
-		return every
+		return s.regularInterval()
 	}
+}
+
+func (s *Sweeper) regularInterval() time.Duration {
+	cfg := s.node.Config()
+	if s.failed > 0 || cfg.IsSet("object.store.sweep.interval.ms") {
+		return cfg.Tiering.Sweep
+	}
+	return s.sweep.stretch(cfg.Tiering.Sweep)
 }
 
 func (s *Sweeper) wait() {
@@ -172,7 +183,9 @@ func (s *Sweeper) run(e *evidence) {
 	s.node.Env.Objects.Go(objectstore.Control, func(ctx context.Context) {
 		var err, tombstoneErr, presenceErr error
 		var found map[wal.GroupID]*missingObjects
-		if e != nil {
+		if e == nil {
+			err = restorepoint.CheckIdle(ctx, sweep.objects) // saves listing all packs at each retry
+		} else {
 			err = sweep.list(ctx, e)
 			if err == nil {
 				found, presenceErr = sweep.presence.finish(ctx, sweep.objects, e)
@@ -213,8 +226,8 @@ func (s *Sweeper) record(err error) {
 		s.sweeps.Inc()
 		s.failed, s.succeeded = 0, now
 		s.node.Health.Conditions.Clear(health.SweepBlocked, byFailure)
-	case s.heldUp && now-s.succeeded >= blockedAfter+s.node.Config().Tiering.Sweep:
-		s.blocked(byFailure, fmt.Errorf("%w at every sweep; raise backup.interval.ms above the time that a point takes", err))
+	case s.heldUp && now-s.succeeded >= blockedAfter+s.regularInterval():
+		s.blocked(byFailure, errHeldUp)
 	case !s.heldUp && !errors.Is(err, context.Canceled) && !errors.Is(err, objectstore.ErrFenced):
 		s.failures.Inc()
 		s.failed++
