@@ -16,6 +16,7 @@ var handMade = map[string]string{
 	"actors/api/command.go":                perRequest,
 	"actors/api/unregister_controller.go":  perRequest,
 	"actors/connection/timers.go":          hotPath,
+	"actors/peerlink/conn.go":              "another actor cancels the timer of a lent frame",
 	"actors/walwriter/zerofill.go":         hotPath,
 	"actors/replica/membership.go":         perReplica,
 	"actors/replica/mirror_recovery.go":    perReplica,
