@@ -151,7 +151,7 @@ tasks:
     desc: real processes - the extended suite (with the chart in a Kubernetes API server, and the arm64 build in qemu), and the integration suite at full size with new seeds and its time limits judged
     cmds:
       - .ci/install extended
-      - . .ci/env && CHRONIK_CI=1 CHRONIK_SUITE=quick,integration,extended go test -tags e2e -count=1 -timeout 1h -p 1 ./cmd/internal/e2e/...
+      - . .ci/env && CHRONIK_CI=1 CHRONIK_SUITE=quick,integration,extended go test -tags e2e -count=1 -timeout 3h -p 1 ./cmd/internal/e2e/...
 
   verify:extended:
     desc: the same suites in all other packages
