@@ -62,6 +62,7 @@ type Conditions struct {
 // policy holds a class's rate limits. A vital class restores redundancy or frees space.
 type policy struct {
 	floor, ceiling int64 // the ceiling has precedence
+	keepUp         int64 // the bytes per second below which the work would never end; yields only to an overload
 	burst          int   // applies only while no client commits
 	vital          bool
 	fetch          bool // a request waits during the pause
@@ -74,16 +75,18 @@ type policy struct {
 // policy returns the bounds of a class, given the rate that its owner needs. Work that has to keep up with producers has
 // a floor above logRate. Only settings are ceilings.
 func (c Class) policy(in Conditions, logRate, need int64) policy {
+	gain := logRate * 5 / 4
 	switch c {
 	case CopyIn, CopyOut: // partitions grow while they wait for their turn
-		return policy{floor: bulkRate + logRate, ceiling: in.Config.CopyRate, burst: Burst, vital: true, awaited: true}
+		return policy{floor: bulkRate + logRate, keepUp: max(need, gain), ceiling: in.Config.CopyRate,
+			burst: Burst, vital: true, awaited: true}
 	case Repair:
 		return policy{floor: 2 * bulkRate, ceiling: unlimited, burst: Burst}
 	case Compaction:
 		if set := in.Config.CleanerRate; set >= 1 && set < unlimited {
-			return policy{floor: max(minRate, int64(set)/16), ceiling: int64(set), vital: true}
+			return policy{floor: max(minRate, int64(set)/16), keepUp: need, ceiling: int64(set), vital: true}
 		}
-		return policy{floor: minRate, ceiling: unlimited, vital: true}
+		return policy{floor: minRate, keepUp: need, ceiling: unlimited, vital: true}
 	case Scrub:
 		ceiling := in.Config.ScrubRate
 		if !in.Config.ScrubRateSet {
@@ -93,15 +96,19 @@ func (c Class) policy(in Conditions, logRate, need int64) policy {
 	case Reclaim:
 		return policy{floor: minRate, ceiling: unlimited, burst: Burst, vital: true}
 	case Upload:
-		floor := max(minRate+logRate*5/4, in.UploadLag/uploadSeconds)
-		return policy{floor: floor, ceiling: in.Config.Tiering.CopyRate, burst: 1 << 20, vital: true}
-	case Backup, Restore, Download:
-		return policy{floor: bulkRate + 2*logRate, ceiling: unlimited, awaited: c != Download}
+		floor := max(minRate+gain, in.UploadLag/uploadSeconds)
+		return policy{floor: floor, keepUp: gain, ceiling: in.Config.Tiering.CopyRate, burst: 1 << 20, vital: true}
+	case Backup: // a node backs up only the partitions that it leads
+		return policy{floor: bulkRate + 2*logRate, keepUp: gain / 2, ceiling: unlimited, awaited: true}
+	case Restore, Download:
+		return policy{floor: bulkRate + 2*logRate, ceiling: unlimited, awaited: c == Restore}
 	case Send: // a record may be both uploaded and backed up; reading it has been paced already
 		return policy{floor: bulkRate + 4*logRate + 2*in.UploadLag/uploadSeconds, ceiling: unlimited, firm: true}
 	case ReadBack:
 		return policy{floor: bulkRate + 2*logRate + in.UploadLag/uploadSeconds, ceiling: unlimited, firm: true}
-	case ZeroFill, Table:
+	case Table:
+		return policy{floor: minRate + 2*logRate, keepUp: gain, ceiling: unlimited}
+	case ZeroFill:
 		return policy{floor: minRate + 2*logRate, ceiling: unlimited}
 	case ColdRead:
 		return policy{floor: bulkRate + 4*logRate, ceiling: unlimited, fetch: true, awaited: true}

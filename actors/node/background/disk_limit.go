@@ -5,16 +5,17 @@ import "time"
 const (
 	// queueMargin is how much longer than the baseline the average commit of a period takes on a saturated disk. A single
 	// slow commit is jitter; a slow average is a standing queue.
-	queueMargin = 10 * time.Millisecond
+	queueMargin = 20 * time.Millisecond
+	// overloadMargin is the same for an overloaded disk. Beyond it, a producer with Kafka's 5 MB in flight falls below 50 MB/s.
+	overloadMargin = 50 * time.Millisecond
 	// limitFor is how long a diskLimit lasts after the last saturated period.
 	limitFor = time.Minute
 )
 
-// diskLimit caps the rate of each class, floor included, once background work has saturated the disk. Floors are
+// diskLimit caps the rate of each class once background work has filled the disk's queue. Floors are
 // guesses that may add up to more than the device has.
 type diskLimit struct {
 	rate           int64
-	workRate       int64 // of all classes; a moving average over about a second
 	lowered, until time.Duration
 	binding        bool // it has capped a class in this period
 }
@@ -28,16 +29,11 @@ func (l *diskLimit) apply(now time.Duration, rate int64) int64 {
 	return l.rate
 }
 
-// measure adds the bytes of background work of a period.
-func (l *diskLimit) measure(length time.Duration, work int64) {
-	l.workRate = int64(float64(l.workRate+work) / (1 + length.Seconds()))
-}
-
 // adjust lowers the limit by a third after a saturated period, and otherwise raises it slowly.
-func (l *diskLimit) adjust(now, length time.Duration, saturated bool) {
+func (l *diskLimit) adjust(now, length time.Duration, workRate int64, saturated bool) {
 	switch {
 	case saturated && now-l.lowered > 2*settle: // earlier commits tell nothing about the last change
-		achieved := l.apply(now, max(l.workRate, startRate))
+		achieved := l.apply(now, max(workRate, startRate))
 		l.rate = max(achieved/3*2, minRate)
 		l.lowered, l.until = now, now+limitFor
 	case !saturated && l.binding:

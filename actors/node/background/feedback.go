@@ -65,11 +65,13 @@ func (r *sharedRate) adjust(now, length time.Duration, slow bool) {
 
 // feedback derives the shared rates from the latency of commits. Times are monotonic.
 type feedback struct {
-	disk, cpu sharedRate
-	limit     diskLimit
-	logRate   int64 // a moving average over about a second
-	open      commits
-	quiet     []commits // the last periods without background work
+	disk, cpu  sharedRate
+	saturation diskLimit // caps floors
+	overload   diskLimit // also caps policy.keepUp
+	workRate   int64     // of all background work on the disk, averaged like logRate
+	logRate    int64     // a moving average over about a second
+	open       commits
+	quiet      []commits // the last periods without background work
 
 	busyUntil   time.Duration // until then, clients count as committing
 	workedUntil time.Duration // until then, background work may delay commits
@@ -125,7 +127,7 @@ func (f *feedback) decide(p commits) (probe bool) {
 	if f.disk.rate == 0 || p.from >= f.busyUntil || now-f.workedUntil > probeEvery {
 		f.disk.rate, f.cpu.rate = startRate, startRate
 	}
-	f.limit.measure(length, p.work)
+	f.workRate = int64(float64(f.workRate+p.work) / (1 + length.Seconds()))
 	every := probeAtLeast
 	if p.from >= f.workedUntil {
 		if len(f.quiet) == quietPeriods {
@@ -138,7 +140,9 @@ func (f *feedback) decide(p commits) (probe bool) {
 		f.cpu.adjust(now, length, excess > cpuMargin)
 		usual := f.baseline(commits.mean)
 		queued := p.mean()-usual > max(queueMargin, usual/4)
-		f.limit.adjust(now, length, queued || p.backlogged)
+		overloaded := p.mean()-usual > max(overloadMargin, usual/2)
+		f.saturation.adjust(now, length, f.workRate, queued || p.backlogged)
+		f.overload.adjust(now, length, f.workRate, overloaded || p.backlogged)
 		if excess > diskMargin || queued {
 			every = probeEvery
 		}

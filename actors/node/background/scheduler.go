@@ -77,7 +77,7 @@ func (s *Scheduler) Unpaced(now time.Duration) {
 func (s *Scheduler) Saturated(now time.Duration) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return now < min(s.feedback.busyUntil, s.feedback.limit.until)
+	return now < min(s.feedback.busyUntil, s.feedback.saturation.until)
 }
 
 // Charge records n bytes of work, and returns how long the class must pause. With 0 it returns what is left of the
@@ -97,13 +97,17 @@ func (s *Scheduler) ChargeIO(now time.Duration, c Class, n, requests int, in Con
 	if !p.spare {
 		p.floor = max(p.floor, a.need)
 	}
-	share := s.share(now, p, in)
+	share, keepUp := s.share(now, p, in)
 	if p.spare && now < s.awaitedUntil {
 		share = min(share, p.floor)
 	}
 	rate := min(share, p.ceiling)
 	if requests > 0 {
-		n = max(n, int(float64(requests*RequestBytes)*float64(rate)/float64(share)))
+		seconds := float64(requests*RequestBytes) / float64(share)
+		if keepUp > 0 {
+			seconds = min(seconds, float64(n)/float64(keepUp))
+		}
+		n = max(n, int(seconds*float64(rate)))
 	}
 	if n > 0 {
 		a.activeUntil, f.workedUntil = now+idleAfter, now+settle
@@ -133,8 +137,9 @@ func (s *Scheduler) ChargeIO(now time.Duration, c Class, n, requests int, in Con
 	return a.at - now + pause
 }
 
-// share returns the rate that the node's load allows a class.
-func (s *Scheduler) share(now time.Duration, p policy, in Conditions) int64 {
+// share returns the rate that the node's load allows a class, and the part of it that holds however many requests the
+// work takes.
+func (s *Scheduler) share(now time.Duration, p policy, in Conditions) (rate, keepUp int64) {
 	f := &s.feedback
 	if in.Rounds != s.rounds {
 		s.rounds, s.roundsAt = in.Rounds, now
@@ -142,25 +147,30 @@ func (s *Scheduler) share(now time.Duration, p policy, in Conditions) int64 {
 	stalled := in.Rounds%2 == 1 && now-s.roundsAt >= sparse
 	switch {
 	case stalled && p.firm:
-		return p.floor
+		return p.floor, 0
 	case stalled:
-		return minRate
+		return minRate, 0
 	case now >= f.busyUntil && !in.Backlogged:
-		return unlimited
+		return unlimited, 0
 	}
-	rate := max(f.shared(p).rate, p.floor)
+	rate = max(f.shared(p).rate, p.floor)
 	for i := range s.accounts {
 		if a := &s.accounts[i]; p.vital && now < a.activeUntil {
 			rate = max(rate, a.floor)
 		}
 	}
 	if p.firm {
-		return rate
+		return rate, 0
 	}
+	rate = f.saturation.apply(now, rate)
 	if p.fetch { // consumers must not starve beside producers that take all they can
-		return max(f.limit.apply(now, rate), f.logRate/8)
+		return max(rate, f.logRate/8), 0
 	}
-	return f.limit.apply(now, rate)
+	granted := f.overload.apply(now, p.keepUp)
+	if granted < p.keepUp {
+		return max(rate, granted), 0
+	}
+	return max(rate, granted), granted
 }
 
 // Piece returns how many bytes a class should handle at once, at the rate of its last Charge.

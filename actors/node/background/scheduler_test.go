@@ -48,7 +48,7 @@ func (m *machine) run(work ...Class) (rates [classes]float64) {
 			for _, n := range m.recent {
 				load += 20 * n
 			}
-			took := m.alone + min(time.Duration(load>>20)*m.perMiB, 50*ms)
+			took := m.alone + min(time.Duration(load>>20)*m.perMiB, 80*ms)
 			if load > 0 {
 				took += m.jitter
 			}
@@ -88,7 +88,7 @@ func TestDisklessWorkYieldsOnlyToLongDelays(t *testing.T) {
 
 func TestNothingStarves(t *testing.T) {
 	m := newMachine(t, 0)
-	m.jitter = queueMargin - ms/2
+	m.jitter = 10 * ms
 	m.expect("a copy", 28, 33, CopyIn)
 	m.expect("compaction", 3.5, 5, Compaction)
 	m.expect("scrubbing", 3.5, 5, Scrub)
@@ -110,22 +110,34 @@ func TestNothingStarves(t *testing.T) {
 }
 
 func TestFloorsYieldOnASaturatedDisk(t *testing.T) {
-	for _, c := range []Class{CopyIn, Repair, Compaction, Upload, Backup, Restore, ColdRead} {
+	for _, c := range []Class{CopyIn, Repair, Upload, Backup, Restore, ColdRead} {
 		m := newMachine(t, queueMargin/20)
-		m.logged, m.in.UploadLag = 50<<20/100, 1<<40
-		m.Need(c, 1<<30)
+		m.in.UploadLag = 1 << 40
 		least := 4.0
 		if c == ColdRead {
 			least = 50.0 / 8
 		}
 		m.expect("the disk has 20 MiB/s to spare", 12, 22, c)
-		m.perMiB = time.Second
+		m.perMiB, m.logged = time.Second, 50<<20/100
+		m.Need(c, 1<<30)
+		m.run(c)
 		m.expect("it has nothing to spare", least*0.85, least*1.25, c)
 		m.perMiB = 0
 		m.expect("it has recovered", 400, 501, c)
 		m.in.Backlogged = true
 		m.run(c)
 		m.expect("producers wait for the segment writer", least*0.85, least*1.25, c)
+	}
+}
+
+// A rebuild at the minimum rate would never end.
+func TestWorkKeepsUpOnASaturatedDisk(t *testing.T) {
+	for _, c := range []Class{CopyIn, CopyOut, Compaction, Upload, Table} {
+		m := newMachine(t, 0)
+		m.jitter, m.logged = (queueMargin+overloadMargin)/2, 20<<20/100
+		m.requests = 64
+		m.Need(Compaction, 25<<20)
+		m.expect("beside producers of 20 MiB/s", 21, 26, c)
 	}
 }
 
