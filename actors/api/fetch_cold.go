@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"chronik/actors/message"
+	"chronik/actors/node/background"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal/segment"
@@ -46,7 +47,7 @@ func (f *fetchCall) readCold() {
 			f.giveBack(-p.reserved)
 			total += max(p.readBytes, 1)
 			if p.onDisk() {
-				diskRoom -= p.readBytes
+				diskRoom -= max(min(p.readBytes, int(p.reply.Cold.Estimate)), background.RequestBytes)
 			}
 			cold = append(cold, p)
 		default:

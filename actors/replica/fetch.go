@@ -189,6 +189,7 @@ func (v reader) cold(m *message.Fetch, from, limit kafka.Offset) *segment.ColdRa
 	c := &segment.ColdRange{Group: v.o.Group, Base: s.Base, Generation: s.Generation, Rows: s.Rows, From: int64(from), To: min(int64(limit), s.NextOffset),
 		// What a small segment does not use is left to other partitions.
 		MaxBytes: int(min(int64(m.MaxBytes), s.Bytes)), MinOne: m.MinOne}
+	c.Estimate = int64(float64(s.Bytes) * float64(c.To-c.From) / float64(max(s.NextOffset-s.Base, 1)))
 	if m.ReadCommitted {
 		c.Txns = segment.TxnFiles(rest, c.To)
 	}
