@@ -15,7 +15,9 @@ import (
 
 const (
 	// minRoom is the least memory of a turn.
-	minRoom   = 256 << 10
+	minRoom = 256 << 10
+	// maxRoom is the most, unless one batch needs more.
+	maxRoom   = 4 << 20
 	timeSlice = 2 * time.Second
 	// followUpWithin is how soon after a replica's copy its next one counts as a follow-up.
 	followUpWithin = 3 * time.Second
@@ -169,7 +171,7 @@ func (q *Queue) waitingLanes() (lanes []*lane) {
 
 // room returns the memory for a copy's turn. It exceeds the estimate of a short copy, which should take only one write.
 func (q *Queue) room(e *entry) int64 {
-	return max(min(e.Left/2*3, q.node.Budget.Copies()/8), minRoom, int64(e.MinRoom))
+	return max(min(e.Left/2*3, q.node.Budget.Copies()/8, maxRoom), minRoom, int64(e.MinRoom))
 }
 
 // next returns the copy that gets a turn now, or nil.
