@@ -16,6 +16,7 @@ const (
 	KindSegmentWriter
 	KindSegmentReader // a node runs several
 	KindCleaner
+	KindCompactor
 	KindTelemetry   // decoding what clients push takes time
 	KindAuth        // hashes passwords, reloads certificates
 	KindTransaction // the manager and its coordinators
@@ -72,6 +73,7 @@ var kindTable = [kindCount]struct {
 	KindLogDisk:       {"log-disk", frequent},
 	KindSegmentWriter: {"segment-writer", dedicated},
 	KindSegmentReader: {"segment-reader", dedicated},
+	KindCompactor:     {"compactor", dedicated},
 	KindCleaner:       {"cleaner", dedicated},
 	KindTelemetry:     {"telemetry", dedicated},
 	KindAuth:          {"auth", dedicated},

@@ -91,7 +91,7 @@ func (c *Cleaner) start(ctx actor.Context) {
 	self := ctx.Self()
 	produce := func() actor.Actor { return newCompactor(c.node, c.reader, self) }
 	for range 1 + background.Workers(c.node.Runtime.Threads/2, 1, c.node.Budget.Memory(), memoryPerCompactor) {
-		c.compactors = append(c.compactors, ctx.Spawn(c.node.Runtime.Props(actors.KindCleaner, produce)))
+		c.compactors = append(c.compactors, ctx.Spawn(c.node.Runtime.Props(actors.KindCompactor, produce)))
 	}
 	c.running = make([]*compaction, len(c.compactors))
 }
