@@ -48,3 +48,24 @@ func TestListenerConfigsNeedLevel4(t *testing.T) {
 		}
 	}
 }
+
+func TestCopyRatesNeedLevel7(t *testing.T) {
+	for _, c := range []struct {
+		name, value string
+		need        cluster.FeatureLevel
+	}{
+		{"autopilot.move.bytes.per.second", "67108864", cluster.Level6},
+		{"autopilot.move.bytes.per.second", "67108865", cluster.Level7},
+		{"replica.copy.max.bytes.per.second", "1048576", cluster.Level7},
+	} {
+		for _, level := range []cluster.FeatureLevel{cluster.Level6, cluster.Level7} {
+			d := &decider{im: draft(newLeader(t, 1).image), broker: config.Default()}
+			d.im.Levels[cluster.ChronikVersion] = int16(level)
+			code, text := d.alter(&message.AlterResource{Type: resourceBroker,
+				Ops: []message.AlterConfig{{Key: c.name, Value: &c.value}}})
+			if (code == kerror.None) != (level >= c.need) {
+				t.Errorf("%s=%s at level %d: %v %s", c.name, c.value, level, code, text)
+			}
+		}
+	}
+}

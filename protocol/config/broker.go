@@ -176,7 +176,7 @@ var generalRows = []row{
 		broker: func(b *Broker, v value) { b.QueuedRequestBytes = max(v.num, 0) },
 		doc: "Memory for requests that are being read or handled; beyond it, connections are not read. " +
 			"-1: an eighth of node.memory.bytes."},
-	{name: "replica.copy.max.bytes.per.second", typ: TypeLong, def: neverText, check: atLeast(1 << 20), update: clusterWide, own: true,
+	{name: keyCopyRate, typ: TypeLong, def: neverText, check: atLeast(1 << 20), update: clusterWide, own: true,
 		scope:  perNode,
 		broker: func(b *Broker, v value) { b.CopyRate = v.num },
 		doc:    "Maximum rate at which a node copies replicas from peers, and again to them. Below it, copies yield to producers. A reassignment's throttle replaces it."},

@@ -41,13 +41,15 @@ func (s *Settings) Shared() map[string]string {
 }
 
 // ToRegistered returns canonical settings as nodes store and send them. That format has offsets.retention.minutes in
-// milliseconds.
+// milliseconds, and a capped move rate.
 func ToRegistered(settings map[string]string) map[string]string {
+	settings = capMoveRate(settings)
 	return withOffsetsRetention(settings, func(minutes int64) int64 { return minutes * time.Minute.Milliseconds() })
 }
 
 // FromRegistered is the reverse of ToRegistered.
 func FromRegistered(settings map[string]string) map[string]string {
+	settings = uncapMoveRate(settings)
 	return withOffsetsRetention(settings, func(millis int64) int64 { return millis / time.Minute.Milliseconds() })
 }
 

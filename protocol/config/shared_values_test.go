@@ -46,3 +46,18 @@ func TestOffsetsRetentionIsAgreedInMinutes(t *testing.T) {
 		t.Errorf("one day is registered as %s", got)
 	}
 }
+
+func TestRegisteredMoveRateIsReadableAtLevel6(t *testing.T) {
+	t.Parallel()
+	for _, rate := range []string{"67108864", "67108865", neverText} { // a passive member may follow the default
+		own := (&Settings{Kafka: map[string]string{keyMoveRate: rate, keyCopyRate: rate}}).Shared()
+		stored := ToRegistered(own)
+		if stored[keyMoveRate] != "67108864" || FromRegistered(stored)[keyMoveRate] != rate {
+			t.Errorf("%s is registered as %v", rate, stored)
+		}
+		stored[keyMoveRate] = "1048576"
+		if got := FromRegistered(stored); !maps.Equal(got, map[string]string{keyMoveRate: "1048576"}) {
+			t.Errorf("after a change by 0.5.0: %v", got)
+		}
+	}
+}

@@ -50,7 +50,7 @@ var topicRows = []row{
 	{name: "flush.ms", typ: TypeLong, def: neverText, check: atLeast(0), noEffect: true,
 		doc: "Every batch is synced to disk before it is acknowledged."},
 	{name: "follower.replication.throttled.replicas", typ: TypeList, check: replicaList, topic: func(t *Topic, v value) { t.FollowerThrottled = v.text },
-		doc: "Replicas (PARTITION:NODE, or *) that catch up at follower.replication.throttled.rate; others share 64 MiB/s per node."},
+		doc: "Replicas (PARTITION:NODE, or *) that catch up at follower.replication.throttled.rate; others share replica.copy.max.bytes.per.second."},
 	{name: "index.interval.bytes", typ: TypeInt, def: "4096", check: atLeast(0), noEffect: true,
 		doc: "Every batch has an index entry."},
 	{name: "leader.replication.throttled.replicas", typ: TypeList, check: replicaList, topic: func(t *Topic, v value) { t.LeaderThrottled = v.text },
