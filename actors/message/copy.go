@@ -18,6 +18,7 @@ type CopyWaits struct {
 	// MinRoom is the least memory with which the copy can go on, in bytes.
 	MinRoom   int
 	Throttled bool // an operator's throttle applies
+	Compacted bool // the topic is compacted
 	TimedOut  bool // the source did not answer during the last turn
 }
 
@@ -32,6 +33,7 @@ type CopyProgress struct {
 type CopyStops struct {
 	Group  wal.GroupID
 	Paused bool          // the copy still counts as work to do
+	Failed bool          // the copied data was removed, and another attempt is expected
 	Rest   time.Duration // the pause for the last piece, after which the turn passes on
 }
 

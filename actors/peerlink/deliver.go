@@ -170,6 +170,7 @@ func decodeChunk(b []byte) (*message.SegmentChunk, error) {
 	}
 	if len(r.b) > 0 {
 		first := r.uint()
+		// The trailer has no tag. A single number after a refusal is Needs; Holes has five, and Digest two more.
 		if m.Why != "" && n == 0 && len(r.b) == 0 && !r.bad && first <= math.MaxInt32 {
 			m.Needs = int(first)
 			return m, nil

@@ -68,6 +68,7 @@ type copying struct {
 
 	turn       turn
 	admitted   bool          // it has had a turn
+	retries    bool          // it ends with an error, so another attempt follows
 	minRoom    int           // the memory that its largest batch has needed
 	excess     int           // by how much a leader below feature level 7 may exceed the requested size
 	aheadLimit int64         // it reads ahead while the node's copies have less memory
@@ -374,6 +375,7 @@ func (c *copying) written(m *message.SegmentWritten) copyStep {
 // abort ends a copy that has failed, after the copied data was removed.
 func (c *copying) abort(why string) copyStep {
 	c.o.Node.Env.Log.Warn("segment copy failed; will retry", "partition", c.o.Name, "error", why)
+	c.retries = true
 	c.stopAsking()
 	return c.giveUp(why)
 }
@@ -429,7 +431,10 @@ func (c *copying) waits() bool { return !c.failed && (c.token != 0 || c.turn.sta
 // checkTimeout gives up the turn if a request is overdue. silence is how long no copy from the leader has advanced.
 func (c *copying) checkTimeout(silence time.Duration) copyStep {
 	waited, timeout := c.o.Node.Env.Clock.Now().Sub(c.since), copyTimeout<<min(c.timeouts, 5)
-	if c.token == 0 || (min(waited, silence) <= timeout && waited <= max(timeout, lostAfter)) {
+	leaderSilent := min(waited, silence) > timeout
+	requestLost := waited > max(timeout, lostAfter)
+	overdue := leaderSilent || requestLost
+	if c.token == 0 || !overdue {
 		return copyStep{}
 	}
 	c.o.Node.Env.Log.Warn("segment request timed out; will retry", "partition", c.o.Name, "index", uint64(c.next))

@@ -161,3 +161,22 @@ func TestCopyingTimesOutOnlyWhenNothingMoves(t *testing.T) {
 		t.Errorf("%+v", c)
 	}
 }
+
+func TestCopyingTellsTheQueueOfAFailure(t *testing.T) {
+	c, s := newCopy(t)
+	c.chunk(answer(c, s, 2), false)
+	c.leaveQueue(s, false, 0)
+	if m := stage.Sent[message.CopyStops](s); !m.Failed {
+		t.Errorf("%+v", m)
+	}
+}
+
+func TestCopyingEstimatesEachSegment(t *testing.T) {
+	all := []segment.SegmentInfo{{NextOffset: 1e9, Bytes: 10e6, Compacted: true},
+		{Base: 1e9, NextOffset: 1e9 + 1e6, Bytes: 500e6}}
+	for offset, want := range map[int64]int64{1e9 - 1000: 510e6, 1e9: 500e6, 1e9 + 5e5: 250e6, 1e9 + 1e6: 0} {
+		if got := bytesFrom(all, offset); got != want {
+			t.Errorf("from offset %d: %d bytes, want %d", offset, got, want)
+		}
+	}
+}

@@ -53,6 +53,22 @@ func (s *logSize) between(from, end int64) int64 {
 	return int64(float64(s.Bytes) * min(max(share, 0), 1))
 }
 
+// bytesFrom estimates the bytes of segments from an offset on. A compacted segment counts in full, since most of its
+// records may be at its end.
+func bytesFrom(all []segment.SegmentInfo, offset int64) (bytes int64) {
+	for i := range all {
+		switch s := &all[i]; {
+		case s.NextOffset <= offset:
+		case s.Compacted:
+			bytes += s.Bytes
+		default:
+			size := logSize{Bytes: s.Bytes, Base: s.Base}
+			bytes += size.between(offset, s.NextOffset)
+		}
+	}
+	return bytes
+}
+
 // holdsSegments reports whether there is a copy whose writes take the place of flushes. Until its first turn, which may
 // be hours away, the replica flushes as usual.
 func (c *copying) holdsSegments() bool { return c != nil && c.admitted }
@@ -84,7 +100,7 @@ func (r *Replica) awaitTurn(ctx actor.Context) {
 	c.turn = turn{state: awaitsTurn, token: r.o.Tokens}
 	ctx.Send(node.CopyQueue, &message.CopyWaits{Owner: ctx.Self(), Token: c.turn.token, Source: c.from.Registration(),
 		CopyProgress: c.progress(), MinRoom: max(c.minRoom, c.excess+copyBytes),
-		TimedOut: c.timeouts > 0, Throttled: r.copyThrottled()})
+		TimedOut: c.timeouts > 0, Throttled: r.copyThrottled(), Compacted: r.cfg.Compact})
 }
 
 func (r *Replica) copyThrottled() bool {
@@ -95,7 +111,7 @@ func (r *Replica) copyThrottled() bool {
 func (c *copying) leaveQueue(ctx actor.Context, paused bool, rest time.Duration) {
 	c.stopAsking()
 	c.turn = turn{}
-	ctx.Send(c.o.Node.CopyQueue, &message.CopyStops{Group: c.o.Group, Paused: paused, Rest: rest})
+	ctx.Send(c.o.Node.CopyQueue, &message.CopyStops{Group: c.o.Group, Paused: paused, Failed: c.retries, Rest: rest})
 }
 
 // fromCopyQueue handles a message of the copy queue.

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -181,7 +182,9 @@ func (r *Replica) segmentRequest(ctx actor.Context, m *message.SegmentRequest) {
 	if !m.Repair {
 		r.g.SnapshotMoves(m.From)
 		r.cleaning.served = new(r.o.Node.Env.Clock.Now())
-		read.Unpaced = r.log.nearlyCaughtUp(m) || r.isr.unpaced(&r.log, m)
+		unlimited := r.o.Node.Config().CopyRate == math.MaxInt64
+		short := unlimited && r.log.nearlyCaughtUp(m)
+		read.Unpaced = short || r.isr.unpaced(&r.log, m)
 	}
 	read.Throttled = r.throttled(r.cfg.LeaderThrottled)
 	ctx.Send(r.o.Node.CopyServer, read)
@@ -190,8 +193,7 @@ func (r *Replica) segmentRequest(ctx actor.Context, m *message.SegmentRequest) {
 // nearlyCaughtUp reports whether a request comes from a voter that lacks at most shortCatchUp.
 func (l *partitionLog) nearlyCaughtUp(m *message.SegmentRequest) bool {
 	sender := func(id uint64) bool { return wal.ReplicaID(id).Registration() == m.From.Registration() }
-	return slices.ContainsFunc(l.conf().GetVoters(), sender) &&
-		sizeOfSegments(l.segments).between(m.Offset, int64(l.flushed.NextOffset)) <= shortCatchUp
+	return slices.ContainsFunc(l.conf().GetVoters(), sender) && bytesFrom(l.segments, m.Offset) <= shortCatchUp
 }
 
 // Restore implements raftgroup.Machine. The log begins after the copied segments.

@@ -31,13 +31,16 @@ type rank int
 const (
 	// followUp is a copy of what was written during the previous one. If it waited, it would need a follow-up too.
 	followUp rank = iota
+	// begunCompacted is a partial copy of a compacted log. If it waited, the leader would resume compaction, and the
+	// copy would start again.
+	begunCompacted
 	// endangered, plus the number of in-sync replicas, is the rank of a partition that lacks some.
 	endangered
 	// moving is the rank of a partition that has all its replicas.
 	moving rank = 1 << 16
 )
 
-// entry is one replica's copy. It is waiting (in its lane's list), running (in Queue.turns) or paused.
+// entry is one replica's copy. It is waiting (in its lane's list), running (in Queue.turns), paused or failed.
 type entry struct {
 	message.CopyWaits
 	lane     *lane
@@ -45,7 +48,24 @@ type entry struct {
 	internal bool
 	reserved int64 // positive during a turn
 	granted  time.Duration
+	counted  int64 // the highest Done that has counted as progress
+	failures int
+	expires  time.Duration // positive between a failure and the next attempt
 }
+
+// fail keeps a withdrawn copy as work to do. Only the first retry counts the same bytes as progress again, so that a
+// copy that always fails stalls the task.
+func (e *entry) fail(now time.Duration) {
+	e.expires = now + retryWithin
+	e.Left += e.Done
+	e.Done = 0
+	e.failures++
+	if e.failures == 1 {
+		e.counted = 0
+	}
+}
+
+func (e *entry) failed() bool { return e.expires > 0 }
 
 // compare puts the shortest copy of a rank first, which restores the most partitions soonest.
 func compare(a, b *entry) int {

@@ -25,6 +25,12 @@ type progress struct {
 	losing            time.Duration // the length of the latest windows in which more was added than copied
 }
 
+// count adds a copy's bytes that have not counted yet.
+func (p *progress) count(e *entry) {
+	p.done += max(e.Done-e.counted, 0)
+	e.counted = max(e.counted, e.Done)
+}
+
 // report publishes the task. It is called every tickEvery.
 func (p *progress) report(node *actors.Node, copies map[wal.GroupID]*entry) {
 	p.elapsed += tickEvery
@@ -32,18 +38,25 @@ func (p *progress) report(node *actors.Node, copies map[wal.GroupID]*entry) {
 		p.closeWindow(node)
 	}
 	out := background.Progress{Done: p.done, Total: p.done}
-	running, guessed := 0, false
+	running, retried := 0, 0
+	guessed := false
 	for _, e := range copies {
 		out.Total += e.Left
 		guessed = guessed || e.Guessed
 		if e.reserved > 0 {
 			running++
 		}
+		if e.failures > 0 {
+			retried++
+		}
 	}
 	if guessed {
 		out.Total = background.Unknown
 	}
 	out.Detail = fmt.Sprintf("partitions: %d copying, %d waiting", running, len(copies)-running)
+	if retried > 0 {
+		out.Detail += fmt.Sprintf("; %d of them after a failure", retried)
+	}
 	if p.losing >= behindAfter {
 		out.Behind = "partitions grow faster than they are copied"
 	}

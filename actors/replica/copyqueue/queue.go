@@ -21,7 +21,9 @@ const (
 	timeSlice = 2 * time.Second
 	// followUpWithin is how soon after a replica's copy its next one counts as a follow-up.
 	followUpWithin = 3 * time.Second
-	tickEvery      = time.Second
+	// retryWithin is how long a failed copy is kept. Leaders repeat their offer every 15 s.
+	retryWithin = time.Minute
+	tickEvery   = time.Second
 )
 
 // Queue is the actor.
@@ -71,10 +73,12 @@ func (q *Queue) enqueue(m *message.CopyWaits) {
 	e := &entry{CopyWaits: *m, rank: moving}
 	if old := q.copies[m.Group]; old != nil {
 		q.withdraw(old)
-		q.progress.grown += max(m.Left-old.Left, 0)
-	} else {
-		q.progress.done += m.Done
+		e.counted, e.failures = old.counted, old.failures
+		if !m.Guessed && !old.Guessed && !old.failed() {
+			q.progress.grown += max(m.Left-old.Left, 0)
+		}
 	}
+	q.progress.count(e)
 	view := q.node.View
 	if ref, ok := view.Image().ByGroup[m.Group]; ok {
 		e.internal = ref.Topic.Internal
@@ -86,6 +90,9 @@ func (q *Queue) enqueue(m *message.CopyWaits) {
 		if others < len(ref.Partition.Replicas) {
 			e.rank = endangered + rank(others)
 		}
+	}
+	if m.Compacted && m.Done > 0 {
+		e.rank = begunCompacted
 	}
 	if _, ok := q.ended[m.Group]; ok && e.class() == small {
 		e.rank = followUp
@@ -130,8 +137,8 @@ func (q *Queue) advance(ctx actor.Context, m *message.CopyProgress) {
 	if e == nil || e.reserved == 0 {
 		return
 	}
-	q.progress.done += max(m.Done-e.Done, 0)
 	e.CopyProgress = *m
+	q.progress.count(e)
 	e.lane.source.advanced, e.lane.source.silent = q.now(), false
 	if q.now()-e.granted >= timeSlice && len(q.waitingLanes()) > 0 {
 		ctx.Send(e.Owner, &message.CopyYield{Token: e.Token})
@@ -141,6 +148,11 @@ func (q *Queue) advance(ctx actor.Context, m *message.CopyProgress) {
 func (q *Queue) stop(m *message.CopyStops) {
 	e := q.copies[m.Group]
 	if e == nil {
+		return
+	}
+	if m.Failed {
+		q.withdraw(e)
+		e.fail(q.now())
 		return
 	}
 	if !m.Paused {
@@ -215,6 +227,7 @@ func (q *Queue) tick() {
 		}
 	}
 	maps.DeleteFunc(q.ended, func(_ wal.GroupID, at time.Duration) bool { return now-at > followUpWithin })
+	maps.DeleteFunc(q.copies, func(_ wal.GroupID, e *entry) bool { return e.failed() && now > e.expires })
 	if len(q.copies)+len(q.turns)+len(q.ended) > 0 {
 		q.progress.report(q.node, q.copies)
 		return

@@ -117,3 +117,42 @@ func TestTurnsOfAllClassesShareTheBudget(t *testing.T) {
 		t.Errorf("%d of %d bytes are reserved", used, limit)
 	}
 }
+
+func TestBegunCompactedCopyKeepsItsTurn(t *testing.T) {
+	f := newFixture(t)
+	f.wait(500, 2*terabyte, 3, message.CopyWaits{Compacted: true})
+	for g := range wal.GroupID(20) {
+		f.wait(10+g, terabyte, 2, message.CopyWaits{Compacted: true})
+	}
+	f.wait(500, 2*terabyte, 3, message.CopyWaits{Compacted: true, CopyProgress: message.CopyProgress{Done: 5}})
+	if !f.runs(500) {
+		t.Error("the copy was preempted")
+	}
+}
+
+func TestCopyThatAlwaysFailsIsBehind(t *testing.T) {
+	f := newFixture(t)
+	for range 50 {
+		f.wait(10, 1000, 2, message.CopyWaits{})
+		f.Hand(f.q, &message.CopyProgress{Group: 10, Done: 400, Left: 600})
+		f.Hand(f.q, &message.CopyStops{Group: 10, Failed: true})
+		f.Pass(f.q, 15*time.Second)
+	}
+	if tasks := f.Node.Tasks.List(f.Monotonic()); len(tasks) != 1 || tasks[0].Behind == "" || tasks[0].Done != 800 {
+		t.Errorf("%+v", tasks)
+	}
+	f.Pass(f.q, retryWithin)
+	if tasks := f.Node.Tasks.List(f.Monotonic()); len(tasks) > 0 || f.Node.Usage.Copies.Used() > 0 {
+		t.Errorf("without a retry: %+v", tasks)
+	}
+}
+
+func TestGuessedSizesAreNoGrowth(t *testing.T) {
+	f := newFixture(t)
+	for i, guessed := range []bool{false, true, true, false} {
+		f.wait(10, terabyte<<i, 2, message.CopyWaits{CopyProgress: message.CopyProgress{Guessed: guessed}})
+	}
+	if f.q.progress.grown != 0 {
+		t.Errorf("grown by %d bytes", f.q.progress.grown)
+	}
+}

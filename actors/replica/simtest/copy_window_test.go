@@ -95,3 +95,12 @@ func TestCopyReadsAheadWithinTheLeadersMemory(t *testing.T) {
 		t.Errorf("the copy took %v, and the leader had no memory for %v", took, full)
 	}
 }
+
+func TestCopyKeepsToItsMaximumRate(t *testing.T) {
+	o := rig.Options{Broker: func(c *config.Broker) { c.CopyRate = 1 << 20 }}
+	took, _ := timeCopy(t, o, cluster.Level7, 16, 0) // half of it is the burst
+	t.Log(took)
+	if took < 6*time.Second {
+		t.Error("the copy exceeds the rate")
+	}
+}
