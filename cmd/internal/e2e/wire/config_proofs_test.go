@@ -110,6 +110,7 @@ var otherTests = map[string]proof{
 	"remote.log.copy.disable":                            {elsewhere: "actors/replica/simtest.TestTierOffAndOn"},
 	"remote.log.delete.on.disable":                       {elsewhere: "actors/replica/simtest.TestTierOffAndOn"},
 	"remote.log.manager.copy.max.bytes.per.second":       {elsewhere: "actors/replica/simtest.TestTierCopyRate"},
+	"replica.copy.max.bytes.per.second":                  {elsewhere: "actors/replica/simtest.TestCopyKeepsToItsMaximumRate"},
 	"remote.log.manager.fetch.max.bytes.per.second":      {elsewhere: "actors/objectstore/remoteio.TestRateLimit"},
 	"remote.log.manager.fetch.quota.window.num":          {elsewhere: "actors/objectstore/remoteio.TestRateLimit"},
 	"remote.log.manager.fetch.quota.window.size.seconds": {elsewhere: "actors/objectstore/remoteio.TestRateLimit"},
