@@ -15,6 +15,8 @@ type Options struct {
 	FileSize  int64 // bytes of a file, 64 MiB; the very first one is FirstFile
 	FirstFile int64 // 8 MiB, so that a new node starts quickly
 	Files     int   // limit of live files: beyond it, the oldest is rewritten; 12
+	// MaxFiles is the largest Files that an earlier process may have used; Files.
+	MaxFiles int
 	// LoadBytes, if not 0, is how much data of partitions Open reads into memory. The caller must then use
 	// GroupState.Load for each entry that it needs.
 	LoadBytes int64
@@ -48,6 +50,7 @@ func (o Options) withDefaults() Options {
 	if o.Files == 0 {
 		o.Files = UsualFiles
 	}
+	o.MaxFiles = max(o.MaxFiles, o.Files)
 	o.LargeEntry, o.Crowd = cmp.Or(o.LargeEntry, 8<<10), cmp.Or(o.Crowd, 256)
 	o.PurgeAfter = cmp.Or(o.PurgeAfter, time.Minute)
 	if o.Logf == nil {

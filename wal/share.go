@@ -136,6 +136,11 @@ func (s *Sharing) Enabled() bool { return s.enabled.Load() }
 // Ring returns the file generations of the oldest and the newest live file.
 func (s *Sharing) Ring() (oldest, newest uint64) { return s.oldest.Load(), s.newest.Load() }
 
+// Inherited reports whether an earlier process wrote a file generation.
+func (s *Sharing) Inherited(gen uint64) bool {
+	return len(s.Found) > 0 && gen <= s.Found[len(s.Found)-1].Gen
+}
+
 // Leave stops the log from creating a spare file unless the given number of bytes would stay free.
 func (s *Sharing) Leave(bytes int64) { s.leave.Store(bytes) }
 
@@ -202,15 +207,26 @@ func (l *Log) keep(f *file) error {
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		err = l.fs.SyncDir(l.dir)
 	}
-	// The rest may have records of an earlier use. Only a file without copies is cut; see HasLeftovers.
-	if err == nil && f.load.end > 0 && f.load.end < f.size && !f.load.copies {
-		err = f.f.Truncate(f.load.end)
+	if err == nil && f.load.end > 0 && f.load.end < f.size {
+		err = f.eraseTail()
 	}
 	if err = errors.Join(err, f.f.Close()); err != nil {
 		return &FatalError{err}
 	}
 	f.shared.state.Store(kept)
 	return nil
+}
+
+// eraseTail removes the records of an earlier use. A file with copies keeps its size at all times; see HasLeftovers.
+func (f *file) eraseTail() error {
+	if !f.load.copies {
+		return f.f.Truncate(f.load.end)
+	}
+	err := vfs.Erase(f.f, f.load.end, f.size-f.load.end)
+	if errors.Is(err, syscall.ENOSPC) { // the tail is left to a purge
+		return nil
+	}
+	return err
 }
 
 // found lists the kept files among the names of a directory, and the live ones.

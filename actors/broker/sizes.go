@@ -51,7 +51,9 @@ func (o *Options) limitBacklog(b *actors.Backlog) {
 func (o *Options) logOptions() wal.Options {
 	w := o.WAL
 	w.FileSize = cmp.Or(w.FileSize, o.Budget.LogFile())
-	w.Files = cmp.Or(w.Files, int(o.scale())*wal.UsualFiles)
+	if w.Files == 0 {
+		w.Files, w.MaxFiles = int(o.scale())*wal.UsualFiles, maxScale*wal.UsualFiles
+	}
 	w.LoadBytes = cmp.Or(w.LoadBytes, 2*o.Budget.Backlog())
 	return w
 }

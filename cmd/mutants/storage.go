@@ -136,7 +136,7 @@ var storageMutants = []mutant{
 		"gen < p.state.purgedTo &&", "gen < 1 &&", progressTests},
 	{"STORE", "a live batch in an earlier file is erased", "wal/segment/erase.go",
 		"(i == len(segs) || !segs[i].place.touches(gen, gen))", "i >= 0", progressTests},
-	{"STORE", "a rewritten entry is never erased", "wal/share.go", " && !f.load.copies", "", progressTests},
+	{"STORE", "a rewritten entry is never erased", "wal/share.go", "if !f.load.copies {", "if true {", progressTests},
 	{"STORE", "a resumed compaction goes beyond its end", "wal/segment/clean_parts.go",
 		"end: c.end}", "end: 1 << 62}", progressTests},
 	{"STORE", "a resumed compaction forgets open transactions", "wal/segment/clean.go",

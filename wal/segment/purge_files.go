@@ -63,9 +63,14 @@ func (s *Segments) filesOfRemoved(p *partition, removed []SegmentInfo) (files ra
 // overwritten to its end, and entries may be rewritten until the log learns of their flush.
 func (s *Segments) filesWithLeftovers(last uint64) (files ranges) {
 	oldest, newest := s.log.Ring()
-	for gen := last + 1; gen <= min(last+uint64(s.log.Options.Files), newest); gen++ {
+	// Files that were in the ring at a restart keep their tails. Each had waited for its turn among live and free files.
+	for gen := last + 1; gen <= min(last+2*uint64(s.log.Options.MaxFiles), newest); gen++ {
+		near := gen <= last+uint64(s.log.Options.Files)
+		if !near && !s.log.Inherited(gen) {
+			break
+		}
 		f := s.catalog.files().find(gen)
-		if !s.progress || gen >= oldest || (f != nil && f.HasLeftovers(s.fs)) {
+		if (near && !s.progress) || gen >= oldest || (f != nil && f.HasLeftovers(s.fs)) {
 			files = files.with(generations{gen, gen})
 		}
 	}

@@ -112,3 +112,16 @@ func TestPausedErasureWaits(t *testing.T) {
 		t.Errorf("%+v, %+v", cost, st)
 	}
 }
+
+func TestErasureReachesFilesOfALargerRing(t *testing.T) {
+	t.Parallel()
+	n, _ := withoutDrains(t)
+	n.fill(t, 20)
+	uncut := n.log.Newest()
+	n = n.restarted(t)
+	n.fill(t, 6)
+	n.segs.log.Options.MaxFiles = 16
+	if files := n.segs.filesWithLeftovers(uncut - 17); !files.contain(uncut) {
+		t.Errorf("file %d is not among %v", uncut, files)
+	}
+}
