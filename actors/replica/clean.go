@@ -65,10 +65,10 @@ func (c *cleaning) beingRead(v *view) bool {
 
 // cleanable returns the end of the segments that may be compacted: sealed ones whose records are older than
 // min.compaction.lag.ms. ok says that compaction is worthwhile (min.cleanable.dirty.ratio) or due
-// (max.compaction.lag.ms).
+// (max.compaction.lag.ms, or it was interrupted).
 func (c *cleaning) cleanable(v *view) (upTo kafka.Offset, ok bool) {
 	now := v.o.Node.Expiry().Now.UnixMilli()
-	clean, dirty, due := int64(0), int64(0), false
+	clean, dirty, due := int64(0), int64(0), v.log.cleanedTo < v.log.cleanGoal
 	newest := int64(0) // newest timestamp of the previous segment, about where the next one begins
 	c.ages.Pass(v.now, v.log.high, v.cfg.MinCompactionLagMs)
 	needed := min(v.firstNeeded(), v.delivery.hold())

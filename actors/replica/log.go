@@ -34,6 +34,7 @@ type partitionLog struct {
 	start     kafka.Offset // committed log start offset
 	segments  []segment.SegmentInfo
 	cleanedTo kafka.Offset // segments are compacted up to here
+	cleanGoal kafka.Offset // where an unfinished compaction ends, or 0
 	applied   *tier.State  // see tier
 	pos       wal.Position // of the newest applied entry
 	waiting   amount       // applied and not in segments
@@ -203,6 +204,7 @@ func (l *partitionLog) skipHole(o kafka.Offset) kafka.Offset {
 // inSegments stores the segment writer's result.
 func (l *partitionLog) inSegments(res *segment.SegmentResult) {
 	l.segments, l.cleanedTo = res.Segments, kafka.Offset(res.CleanedTo)
+	l.cleanGoal = kafka.Offset(res.CleaningTo)
 }
 
 // size returns the partition's size in bytes: its segments, and what memory has beyond them.

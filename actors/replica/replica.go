@@ -144,6 +144,7 @@ func (r *Replica) restore() (raftnode.Start, error) {
 		}
 		r.log.flushed = c.State
 		r.log.segments, r.log.flushedTo, r.log.cleanedTo = s.Segments, s.Last, kafka.Offset(s.CleanedTo)
+		r.log.cleanGoal = kafka.Offset(s.CleaningTo())
 		start.Conf = c.conf()
 	}
 	start.Base, start.Applied = r.log.flushedTo, r.log.flushedTo.Index

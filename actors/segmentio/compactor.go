@@ -111,7 +111,7 @@ func (c *compactor) work(ctx actor.Context) {
 		c.failed(ctx, err)
 	case done == nil:
 		c.next(ctx, pause)
-	case len(done.Old) == 0: // it removed nothing: a transaction is open, or a batch has too many keys
+	case len(done.Old) == 0: // it removed nothing: a transaction is open
 		c.failed(ctx, nil)
 	default:
 		c.done = done

@@ -69,6 +69,22 @@ func TestScarceRoomGoesAtOnce(t *testing.T) {
 	}
 }
 
+func TestFreerSpeedsUp(t *testing.T) {
+	p, segments := newPlay(t)
+	if _, err := segments.Append(segment.SegmentAppend{Group: 2, Delete: true}); err != nil {
+		t.Fatal(err)
+	}
+	f := newFreer(p.Node, segments.Leaving())().(*freer)
+	p.Hand(f, &segmentsLeft{})
+	for _, want := range []time.Duration{freeEvery, time.Millisecond} {
+		p.tell(f, &freeOn{})
+		if p.rest() != want {
+			t.Errorf("it rests for %v, want %v", p.rest(), want)
+		}
+		p.wait(hurryAfter)
+	}
+}
+
 func length(f vfs.File) int64 {
 	n, _ := f.Size()
 	return n

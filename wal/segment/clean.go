@@ -232,18 +232,25 @@ func (c *Cleaning) learn(r *row, b []byte) error {
 }
 
 // keysOf puts the keys of a batch into the map. If there is no room for one, the map ends at the offset
-// before.
+// before, or within the batch if that alone fills the map.
 func (c *Cleaning) keysOf(b []byte, before int64) error {
 	if before >= c.limit {
 		c.end = c.limit
 		return nil
 	}
+	alone := c.keys.used == 0
 	for r, err := range batch.Records(b) {
 		if err != nil {
 			return err
 		}
-		if r.Key != nil && !c.keys.put(r.Key, int64(r.Offset)) {
+		if r.Key == nil || int64(r.Offset) < c.cleaned {
+			continue
+		}
+		if !c.keys.put(r.Key, int64(r.Offset)) {
 			c.end = before
+			if alone {
+				c.end = int64(r.Offset)
+			}
 			return nil
 		}
 	}
@@ -375,13 +382,14 @@ func (c *Cleaning) rewrite(r *row, b []byte) error {
 	} else if int64(h.BaseOffset) < c.end {
 		horizon, marked := h.DeleteHorizon()
 		expired := marked && int64(horizon) <= c.job.Now
-		if c.resume.at > 0 && r.last >= c.cleaned { // the parts before the interruption may have kept older values
+		// The parts before an interruption may have kept older values. A split batch got its horizon with its first piece.
+		if r.last >= c.cleaned && (c.resume.at > 0 || r.base < c.cleaned) {
 			expired = false
 		}
 		aborted := h.Transactional() && c.wasAborted(h.ProducerID, r.base)
 		gone := false
 		left, err = batch.Filter(b, c.horizon(0), func(x *batch.Record) bool {
-			if int64(x.Offset) == c.end-1 { // consumers that read up to the last stable offset must get there
+			if int64(x.Offset) >= c.end-1 { // consumers that read up to the last stable offset must get there
 				return true
 			}
 			if aborted || x.Key == nil {

@@ -16,6 +16,9 @@ type resumePoint struct {
 
 type txnStart struct{ producer, first int64 }
 
+// CleaningTo returns the offset at which an unfinished compaction ends, or 0.
+func (st *SegmentState) CleaningTo() int64 { return st.resume.end }
+
 func (p *resumePoint) appendTo(b []byte) []byte {
 	b = le.AppendUint64(le.AppendUint64(b, uint64(p.at)), uint64(p.end))
 	b = le.AppendUint32(b, uint32(len(p.open)))

@@ -141,3 +141,28 @@ func TestKeyMapUsesItsMemory(t *testing.T) {
 		}
 	}
 }
+
+func TestCompactionSplitsBatchWithManyKeys(t *testing.T) {
+	t.Parallel()
+	const keys = 2000
+	for _, transactional := range []bool{false, true} {
+		disk, h, p := memfs.NewMem(), newHistory(1), batch.Producer{ID: 9, Epoch: 1}
+		s := openSegments(t, disk)
+		s.RecordProgress()
+		appendKeys(t, s, h, 0, keys)
+		var tombstones []batch.Record
+		for i := 1; i < keys; i++ {
+			tombstones = append(tombstones, batch.Record{Key: fmt.Appendf(nil, "%08d", i)})
+		}
+		b := batch.Build(batch.Params{Producer: &p, Transactional: transactional}, tombstones)
+		mustAppend(t, s, h.append(h.add(b, keys-1), h.add(batch.BuildMarker(p, batch.Marker{Commit: true}, 5), 1), h.other(true)))
+		for round := range int64(20) {
+			appendKeys(t, s, h, keys, 1)
+			compactParts(t, s, CleanJob{Group: 2, UpTo: h.offset, Now: round * markerRest, SegmentBytes: 1000, Parts: 4}, 1+int(round%4))
+		}
+		got, err := inLog(disk, s.Groups()[2])
+		if err != nil || len(got) != 2 || got[0] != "00000000=v" {
+			t.Errorf("transactional: %v; %d records are left (%v)", transactional, len(got), err)
+		}
+	}
+}

@@ -296,7 +296,7 @@ func (x *appending) write(fsys vfs.FS, a *SegmentAppend) (err error) {
 }
 
 func (st *SegmentState) result() SegmentResult {
-	return SegmentResult{Last: st.Last, Segments: st.Segments, CleanedTo: st.CleanedTo}
+	return SegmentResult{Last: st.Last, Segments: st.Segments, CleanedTo: st.CleanedTo, CleaningTo: st.CleaningTo()}
 }
 
 // replaced returns the segments that the compaction read and that still exist, the new ones that replace

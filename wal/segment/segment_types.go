@@ -138,6 +138,8 @@ type SegmentResult struct {
 	Segments []SegmentInfo // all segments of the group after the append, oldest first
 	// CleanedTo is the offset up to which the log is compacted.
 	CleanedTo int64
+	// CleaningTo is SegmentState.CleaningTo.
+	CleaningTo int64
 }
 
 // Holes describe a copy of compacted entries: they say up to where missing entries and offsets are not
