@@ -83,7 +83,7 @@ var matrixFixtures = map[string]func(*testing.T) *matrixFixture{
 			r.put(name+".new", f.versions[name][0])
 		}
 		r.put("data/segments/9.deleted/manifest", f.stored["data/segments/2/manifest"])
-		r.put("data/segments/scrub", []byte("CHRONIKS"+string(make([]byte, 24))+"\x5e\x96\x66\x8f")) // between two passes
+		r.put("data/segments/scrub", []byte("CHRONIKS"+string(make([]byte, 25))+"\x33\x50\xaf\xaf")) // between two passes
 		r.put("data/id-taken", []byte("2"))
 		r.put("data/lock", []byte{})
 		return r.freeze()

@@ -16,7 +16,7 @@
 //     One compactor takes only small and internal logs.
 //
 //   - The scrubber reads all segments, at a rate that follows from their size (scrubber_progress.go); the writer saves
-//     its cursor. It sends the replicas SegmentScrubbed with a checksum, or
+//     its cursor and findings (scrubber_recheck.go). It sends the replicas SegmentScrubbed with a checksum, or
 //     SegmentDamaged. Readers and the cleaner also report damage that they find. The replica then has the
 //     writer repair it (MendSegment, SegmentMended).
 //

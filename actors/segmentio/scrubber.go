@@ -37,12 +37,20 @@ type Scrubber struct {
 	left     []segment.SegmentInfo // still to come of the group
 	running  *segment.Scrubbing
 	began    time.Duration // when the pass began; before the first pass, when the actor did
-	first    bool          // the first pass has begun
-	under    bool          // a pass is under way
+	phase    scrubPhase
+	suspects []segment.ScrubPlace // findings from before the start, still to be verified again
 	progress scrubProgress
 
 	passes, bytes, damaged *metrics.Counter
 }
+
+type scrubPhase int
+
+const (
+	beforeFirstPass scrubPhase = iota
+	inPass
+	betweenPasses
+)
 
 // scrubOn makes the scrubber continue.
 type scrubOn struct{}
@@ -71,7 +79,7 @@ func (s *Scrubber) Receive(ctx actor.Context) {
 			rest = s.step(ctx)
 			rest = max(rest, s.spareTime(began))
 		}
-		if s.under {
+		if s.phase == inPass {
 			s.publish(ctx)
 		}
 		answerLater(ctx, s.node, min(rest, lookAgain), ctx.Self(), &scrubOn{})
@@ -80,6 +88,9 @@ func (s *Scrubber) Receive(ctx actor.Context) {
 
 // step reads one piece, and returns how long to pause.
 func (s *Scrubber) step(ctx actor.Context) time.Duration {
+	if len(s.suspects) > 0 {
+		return s.recheck(ctx)
+	}
 	if s.running == nil {
 		if rest, more := s.next(ctx); !more {
 			return rest
@@ -134,13 +145,13 @@ const rowCost = 4 << 10
 // pass begins the next pass if it is time. The interval may change at any moment.
 func (s *Scrubber) pass(ctx actor.Context) (time.Duration, bool) {
 	now, cfg := s.node.Env.Clock.Monotonic(), s.node.Config()
-	if s.under {
-		s.under = false
+	if s.phase == inPass {
+		s.phase = betweenPasses
 		s.passes.Inc()
 		s.endPass(ctx)
 	}
 	due := s.began + cfg.ScrubInterval
-	if !s.first {
+	if s.phase == beforeFirstPass {
 		due = s.began + min(scrubAfter, cfg.ScrubInterval)
 	}
 	if s.progress.cursor.Group != 0 {
@@ -150,7 +161,7 @@ func (s *Scrubber) pass(ctx actor.Context) (time.Duration, bool) {
 		return min(due-now, lookAgain), false
 	}
 	s.began = now - s.progress.cursor.Elapsed
-	s.first, s.under = true, true
+	s.phase = inPass
 	groups, err := s.reader.StoredGroups()
 	if err != nil {
 		s.node.Env.Log.Error("cannot list segments", "error", err)
@@ -177,6 +188,9 @@ func (s *Scrubber) found(ctx actor.Context, err error) {
 	}
 	if now, err := s.reader.Stored(s.group); err == nil && len(s.left) > 0 && !named(now, damage.File) {
 		return
+	}
+	if s.phase == inPass && len(s.left) > 0 {
+		s.remember(ctx, &s.left[0])
 	}
 	s.damaged.Inc()
 	report(ctx, s.node, s.group, damage)

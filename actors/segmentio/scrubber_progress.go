@@ -15,11 +15,9 @@ import (
 const (
 	// saveEvery is how much of a pass a restart repeats.
 	saveEvery = 2 * time.Second
-	// longestPass is the deadline of a pass unless log.scrub.interval.ms is set. The default interval is only an aim, which
+	// longestPass is the deadline of a pass unless log.scrub.interval.ms is longer. A shorter interval is only an aim, which
 	// a large cloud volume cannot meet.
 	longestPass = 30 * 24 * time.Hour
-	// shortestPass is the least deadline. A shorter interval asks for scrubbing without a break.
-	shortestPass = 10 * time.Minute
 	// scrubHeadroom makes up for pauses, and for the data that is written during a pass.
 	scrubHeadroom = 1.25
 )
@@ -82,18 +80,16 @@ func (s *Scrubber) loadCursor() {
 		s.node.Env.Log.Warn("cannot read the scrub cursor; starting a new pass", "error", err)
 	}
 	s.progress = scrubProgress{cursor: cursor, stored: cursor.Group != 0 || err != nil}
+	s.suspects = cursor.Corrupt
 }
 
 func (s *Scrubber) deadline() time.Duration {
-	if cfg := s.node.Config(); cfg.ScrubIntervalSet {
-		return max(cfg.ScrubInterval, shortestPass)
-	}
-	return longestPass
+	return max(s.node.Config().ScrubInterval, longestPass)
 }
 
 // spareTime returns the pause that leaves most of the disk's time to producers, while the pass has time to spare.
 func (s *Scrubber) spareTime(stepBegan time.Duration) time.Duration {
-	if s.node.Config().ScrubIntervalSet || s.progress.outlasts(longestPass*2/3) {
+	if s.progress.outlasts(s.deadline() / 3 * 2) {
 		return 0
 	}
 	now := s.node.Env.Clock.Monotonic()
@@ -111,16 +107,22 @@ func (s *Scrubber) publish(ctx actor.Context) {
 	}
 	s.node.ReportTask(background.ScrubTask, task)
 	if now-p.savedAt >= saveEvery && p.cursor.Group != 0 {
-		p.savedAt, p.stored = now, true
-		ctx.Send(s.node.SegmentWriter, new(p.cursor))
+		s.save(ctx)
 	}
 }
 
+func (s *Scrubber) save(ctx actor.Context) {
+	p := &s.progress
+	p.savedAt, p.stored = s.node.Env.Clock.Monotonic(), true
+	ctx.Send(s.node.SegmentWriter, new(p.cursor))
+}
+
 func (s *Scrubber) endPass(ctx actor.Context) {
+	cursor := segment.ScrubCursor{Corrupt: s.progress.cursor.Corrupt}
 	if s.progress.stored {
-		ctx.Send(s.node.SegmentWriter, &segment.ScrubCursor{})
+		ctx.Send(s.node.SegmentWriter, &cursor)
 	}
-	s.progress = scrubProgress{}
+	s.progress = scrubProgress{cursor: cursor}
 	s.node.Background.Need(background.Scrub, 0)
 	s.node.Tasks.End(background.ScrubTask)
 }

@@ -7,12 +7,14 @@ import (
 
 func TestScrubDeadline(t *testing.T) {
 	p, segments := newPlay(t)
-	const elapsed = 4 * 24 * time.Hour
+	const day = 24 * time.Hour
+	const elapsed = 4 * day
 	for _, c := range []struct {
-		rate                int64
-		intervalSet, behind bool
-	}{{20e6, false, false}, {20e6, true, true}, {4e6, false, true}} {
-		p.Node.Config().ScrubIntervalSet = c.intervalSet
+		rate     int64
+		interval time.Duration
+		behind   bool
+	}{{20e6, day, false}, {4e6, day, true}, {7e6, 35 * day, false}} {
+		p.Node.Config().ScrubInterval = c.interval
 		s := NewScrubber(p.Node, segments.Reader())().(*Scrubber)
 		s.began = p.now - elapsed
 		s.progress = scrubProgress{total: 20e12, done: c.rate * int64(elapsed/time.Second)}

@@ -100,7 +100,6 @@ type Broker struct {
 	ScrubRateSet              bool          // an operator has set ScrubRate
 	CopyRate                  int64         // bytes per second of replica copies, in each direction
 	ScrubInterval             time.Duration // from the start of one pass to the start of the next
-	ScrubIntervalSet          bool          // an operator has set ScrubInterval
 	CleanerBufferSet          bool          // an operator has set CleanerBuffer
 	CleanerEnabled            bool
 	CleanerBackoff            time.Duration // between a replica's checks for something to compact

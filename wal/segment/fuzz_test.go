@@ -32,9 +32,9 @@ func FuzzManifest(f *testing.F) {
 }
 
 func FuzzScrubCursor(f *testing.F) {
-	f.Add(ScrubCursor{2, 3, 4}.encode())
+	f.Add((&ScrubCursor{2, 3, 4, []ScrubPlace{{5, 6}}}).encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if c, ok := decodeScrubCursor(b); ok && string(c.encode()) != string(b[:scrubSize]) {
+		if c, ok := decodeScrubCursor(b); ok && string(c.encode()) != string(b[:len(c.encode())]) {
 			t.Errorf("%x is read as %+v", b, c)
 		}
 	})

@@ -5,35 +5,70 @@ import (
 	"hash/crc32"
 	"io/fs"
 	"path"
+	"slices"
 	"time"
 
 	"chronik/wal"
+	"chronik/wal/internal/codec"
 )
 
 const (
 	scrubName  = "scrub"
 	scrubMagic = "CHRONIKS"
-	scrubSize  = 36
+	// maxCorrupt keeps the file within one sector.
+	maxCorrupt = 24
 )
 
-// ScrubCursor says how far a pass over all segments has come. The zero value means that none is under way.
+// ScrubCursor says how far a pass over all segments has come. Group is 0 if none is under way.
 type ScrubCursor struct {
 	Group   wal.GroupID   // groups are read in ascending order
 	Offset  int64         // the group is verified below this offset
 	Elapsed time.Duration // without the time that the node was down
+	// Corrupt has the latest findings, which a start verifies again. It is replaced, never changed.
+	Corrupt []ScrubPlace
 }
 
-func (c ScrubCursor) encode() []byte {
+// ScrubPlace is an offset in a corrupt segment, at or before the corruption.
+type ScrubPlace struct {
+	Group  wal.GroupID
+	Offset int64
+}
+
+// Remember adds a finding. If there are too many, it drops the oldest.
+func (c *ScrubCursor) Remember(p ScrubPlace) {
+	c.Forget(p)
+	c.Corrupt = append(c.Corrupt, p)
+	c.Corrupt = c.Corrupt[max(len(c.Corrupt)-maxCorrupt, 0):]
+}
+
+// Forget removes a finding.
+func (c *ScrubCursor) Forget(p ScrubPlace) {
+	c.Corrupt = slices.DeleteFunc(slices.Clone(c.Corrupt), func(x ScrubPlace) bool { return x == p })
+}
+
+func (c *ScrubCursor) encode() []byte {
 	b := le.AppendUint64([]byte(scrubMagic), uint64(c.Group))
 	b = le.AppendUint64(le.AppendUint64(b, uint64(c.Offset)), uint64(c.Elapsed))
+	b = append(b, byte(len(c.Corrupt)))
+	for _, p := range c.Corrupt {
+		b = le.AppendUint64(le.AppendUint64(b, uint64(p.Group)), uint64(p.Offset))
+	}
 	return le.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
 func decodeScrubCursor(b []byte) (c ScrubCursor, ok bool) {
-	if len(b) < scrubSize || string(b[:8]) != scrubMagic || crc32.Checksum(b[:32], castagnoli) != le.Uint32(b[32:]) {
-		return c, false
+	r := codec.Reader{B: b}
+	magic := string(r.Take(len(scrubMagic)))
+	c = ScrubCursor{Group: wal.GroupID(r.U64()), Offset: int64(r.U64()), Elapsed: time.Duration(r.U64())}
+	for range r.U8() {
+		c.Corrupt = append(c.Corrupt, ScrubPlace{wal.GroupID(r.U64()), int64(r.U64())})
 	}
-	return ScrubCursor{wal.GroupID(le.Uint64(b[8:])), int64(le.Uint64(b[16:])), time.Duration(le.Uint64(b[24:]))}, true
+	want := crc32.Checksum(b[:len(b)-len(r.B)], castagnoli)
+	sum := r.U32()
+	if r.Bad || magic != scrubMagic || sum != want {
+		return ScrubCursor{}, false
+	}
+	return c, true
 }
 
 // ScrubCursor returns the saved cursor. Without a valid one it returns the zero value, so that nothing is skipped.

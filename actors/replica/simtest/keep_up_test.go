@@ -10,6 +10,7 @@ import (
 	"chronik/actors/actortest/rig"
 	"chronik/actors/actortest/suite"
 	"chronik/actors/node/background"
+	"chronik/actors/node/health"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 )
@@ -102,4 +103,35 @@ func TestScrubReachesTheEndDespiteRestarts(t *testing.T) {
 		}
 	}
 	t.Errorf("%d bytes were read, but not the corrupt ones", read)
+}
+
+func TestScrubFindingSurvivesRestarts(t *testing.T) {
+	interval := time.Second
+	b := filled(t, rig.Options{Broker: func(c *config.Broker) { c.ScrubInterval = interval }})
+	m := b.leader()
+	const name = "00000000000000000000.log"
+	flip(t, m.Disk, name)
+	b.RunFor(3 * time.Second)
+	interval = time.Hour
+	m.Actors.Config().ScrubInterval = interval
+	b.RunFor(3 * time.Second)
+	corruptAfterRestart := func() bool {
+		m.Crash(0)
+		m.Start()
+		b.leader().PublishTopic()
+		b.RunFor(5 * time.Second)
+		return slices.ContainsFunc(m.Actors.HealthReport().Conditions, func(c health.ActiveKind) bool {
+			return c.Kind == health.DataCorrupt.Info().Name
+		})
+	}
+	for start := range 2 {
+		if !corruptAfterRestart() {
+			t.Fatalf("start %d hides the corruption", start)
+		}
+	}
+	flip(t, m.Disk, name)
+	corruptAfterRestart()
+	if corruptAfterRestart() || m.Actors.Metrics.GetOrCreateCounter("chronik_scrub_bytes_total").Get() > 0 {
+		t.Error("the repaired segment is not forgotten")
+	}
 }
