@@ -109,6 +109,7 @@ func TestScrubFindingSurvivesRestarts(t *testing.T) {
 	interval := time.Second
 	b := filled(t, rig.Options{Broker: func(c *config.Broker) { c.ScrubInterval = interval }})
 	m := b.leader()
+	m.PublishTopic()
 	const name = "00000000000000000000.log"
 	flip(t, m.Disk, name)
 	b.RunFor(3 * time.Second)
@@ -120,9 +121,7 @@ func TestScrubFindingSurvivesRestarts(t *testing.T) {
 		m.Start()
 		b.leader().PublishTopic()
 		b.RunFor(5 * time.Second)
-		return slices.ContainsFunc(m.Actors.HealthReport().Conditions, func(c health.ActiveKind) bool {
-			return c.Kind == health.DataCorrupt.Info().Name
-		})
+		return len(m.Actors.Health.Conditions.Of(health.DataCorrupt)) > 0
 	}
 	for start := range 2 {
 		if !corruptAfterRestart() {
