@@ -19,6 +19,8 @@ import (
 type Backlog struct {
 	// Limit is the number of bytes beyond which it is long; 0: it never is. It is set before actors run.
 	Limit int64
+	// Memory is the budget for Bytes, Received and Proposed together; 0: none. It is set before actors run.
+	Memory int64
 	// EntryLimit is how many entries may wait for the log; 0: any number. It is set before actors run.
 	EntryLimit int64
 	// Bytes is the sum of all replicas' parts.
@@ -48,8 +50,16 @@ func (b *Backlog) SetPressure(p budget.Pressure) { b.pressure.Store(int32(p)) }
 // CurrentLimit returns Limit, or less under memory pressure: a half, and then a quarter.
 func (b *Backlog) CurrentLimit() int64 { return b.Limit >> b.Pressure() }
 
-// Long reports whether more than the limit waits.
-func (b *Backlog) Long() bool { return b.beyond(b.CurrentLimit()) && b.Writing.Load() }
+// Long reports whether more than the limit waits, or soon will.
+func (b *Backlog) Long() bool {
+	return (b.beyond(b.CurrentLimit()) || b.overBudget()) && b.Writing.Load()
+}
+
+// overBudget reports whether the backlog and the entries on their way to it exceed Memory. Proposed counts for half of
+// that at most, since partitions without a quorum may hold it for ever.
+func (b *Backlog) overBudget() bool {
+	return b.Memory > 0 && b.Bytes.Load()+b.Received.Load()+min(b.Proposed.Load(), b.Memory/2) > b.Memory
+}
 
 // NearlyFull reports whether the backlog is more than halfway from long to full.
 func (b *Backlog) NearlyFull() bool { return b.beyond(b.CurrentLimit()/2*3) && b.Writing.Load() }
@@ -58,7 +68,11 @@ func (b *Backlog) NearlyFull() bool { return b.beyond(b.CurrentLimit()/2*3) && b
 func (b *Backlog) Full() bool { return b.beyond(2*b.CurrentLimit()) && b.Writing.Load() }
 
 // Overflowing reports whether the backlog has kept growing although it is full.
-func (b *Backlog) Overflowing() bool { return b.beyond(b.Limit/4*9) && b.Writing.Load() }
+func (b *Backlog) Overflowing() bool {
+	// Batches that were admitted earlier take a full backlog a little further, which must not stop offset commits.
+	full, overshoot := 2*b.Limit, b.Limit/4
+	return b.beyond(full+overshoot) && b.Writing.Load()
+}
 
 // Neglected reports whether more than the limit waits and nothing is being written, because no replica has enough for
 // a flush.
@@ -75,7 +89,8 @@ func (b *Backlog) Follows() bool {
 	case b.Unlogged.Load() > limit, b.EntryLimit > 0 && b.UnloggedEntries.Load() > b.EntryLimit:
 		return false
 	}
-	return b.Bytes.Load()+b.Received.Load() <= 2*limit || !b.Writing.Load()
+	fits := b.Bytes.Load()+b.Received.Load() <= 2*limit && !b.overBudget()
+	return fits || !b.Writing.Load()
 }
 
 func (b *Backlog) beyond(n int64) bool { return n > 0 && b.Bytes.Load() > n }

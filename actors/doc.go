@@ -87,7 +87,7 @@
 //   - actors/httpserver: a goroutine per HTTP connection; the locks of their list, of the last replica survey, of the
 //     catalog and of the sessions
 //   - actors/objectstore: a goroutine per job under way
-//   - wal/vfs: syncs and writes that run in parallel
+//   - wal/vfs: syncs and writes that run in parallel; the lock of the measured size of a tmpfs
 //   - cmd, actors/actortest, actors/inprocess, and tests
 //
 // Package cmd/internal/lint fails on them anywhere else.

@@ -15,6 +15,7 @@ import (
 	"chronik/actors/node/health"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
 )
 
 const (
@@ -28,6 +29,7 @@ type flood struct {
 	*Cluster
 	acks        int16
 	sent, count uint64
+	refused     int                               // with NOT_ENOUGH_REPLICAS
 	acked       [floodPartitions]map[int64]uint64 // by offset
 	stopped     bool
 }
@@ -74,6 +76,9 @@ func (f *flood) produce(c *Client, p int32, addr string) {
 	raw := batch.Build(batch.Params{}, []batch.Record{{Timestamp: kafka.Timestamp(Epoch.UnixMilli()), Value: floodValue(value)}})
 	req.Topics = []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: p, Records: raw}}}}
 	c.Ask(addr, req, func(r kmsg.Response, err error) {
+		if err == nil && r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == int16(kerror.NotEnoughReplicas) {
+			f.refused++
+		}
 		if err != nil || r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode != 0 {
 			f.After(200*time.Millisecond, func() { next("") })
 			return
@@ -143,10 +148,35 @@ func TestMemoryWithoutQuorum(t *testing.T) {
 	}
 	node := f.Nodes[0].Handle.Node
 	f.RunFor(1500 * time.Millisecond)
-	if got, limit := node.Backlog.Proposed.Load(), node.Budget.Proposed(); got < limit/2 || got > limit+limit/8 {
+	if got, limit := node.Backlog.Proposed.Load(), node.Budget.Proposed(); got < limit/2 || got > limit {
 		t.Errorf("%d bytes are uncommitted, with a limit of %d", got, limit)
 	}
 	f.write(t, floodMemory/2)
+	if f.refused > 0 {
+		t.Errorf("%d batches were refused, although the followers were in sync", f.refused)
+	}
+}
+
+// No stored commit index covers a sole voter's last write.
+func TestMemoryOfLastWrites(t *testing.T) {
+	f := newFlood(t, 1, -1, &fakeHeap{})
+	n := f.Nodes[0]
+	n.Crash()
+	f.Knobs.Memory, f.Knobs.WAL.Files = 64*floodMemory, 100
+	n.Start()
+	f.write(t, floodMemory/2)
+	f.stopped = true
+	f.RunFor(time.Second)
+	n.Crash()
+	f.Knobs.LoadBytes = 4 * floodRecord
+	n.Start()
+	f.RunFor(time.Second)
+	if got := n.unflushed(); got > 2*f.Knobs.LoadBytes {
+		t.Errorf("the start has loaded %d bytes", got)
+	}
+	n.Crash()
+	n.Start()
+	f.verify(t)
 }
 
 func TestMemoryOfAStart(t *testing.T) {

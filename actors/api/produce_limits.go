@@ -30,7 +30,7 @@ func decompressionLimits(im *cluster.Image, cfg *config.Topic, b budget.Budget) 
 
 // codecMemory returns the most memory that decompressing one batch may need.
 func codecMemory(b budget.Budget) int64 {
-	return min(max(b.Requests(), 16<<20), batch.LargestDecompressed)
+	return min(max(b.OneRequest(), 16<<20), batch.LargestDecompressed)
 }
 
 // decompressionRemedy returns the advice to append to the error for a batch that exceeds a decompression limit.
@@ -71,7 +71,7 @@ func (p *produceCall) hold(raw, valid []byte) (free func(), ok bool) {
 	client := p.Client
 	shared := p.Client.Shared
 	size := int64(len(valid))
-	if p.recompressed >= shared.Budget.Requests()/2 {
+	if p.recompressed >= shared.Budget.OneRequest()/2 {
 		return nil, false
 	}
 	p.recompressed += size

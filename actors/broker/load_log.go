@@ -19,9 +19,7 @@ func (st *opened) loadLog(o Options, last *cluster.Image) error {
 	groups, limit := st.recovery.Groups, st.log.Sharing().Options.LoadBytes
 	sizes, excess := map[wal.GroupID]int64{}, -limit
 	for id, g := range groups {
-		for i := range g.Entries {
-			sizes[id] += g.Size(i)
-		}
+		sizes[id] = sizeFrom(g, 0)
 		excess += sizes[id]
 	}
 	ids := slices.SortedFunc(maps.Keys(sizes), func(a, b wal.GroupID) int {
@@ -35,21 +33,35 @@ func (st *opened) loadLog(o Options, last *cluster.Image) error {
 		}
 		stored = st.segments.Groups()
 	}
+	flushed := map[wal.GroupID]int{}
 	for _, id := range ids {
-		g, flushed := groups[id], 0
 		if excess > 0 && st.mayFlush(id, last) {
-			var err error
-			flushed, err = replica.FlushRecovered(g, stored[id], st.segments, limit/8)
+			n, err := replica.FlushRecovered(groups[id], stored[id], st.segments, st.dir.Format.Replica, limit/8)
 			if err != nil {
 				return err
 			}
+			flushed[id] = n
+			excess -= sizes[id] - sizeFrom(groups[id], n)
 		}
-		if err := g.Load(flushed, len(g.Entries)); err != nil {
+	}
+	if rest := limit + excess; rest > o.Budget.Heap()-o.Budget.Partitions() {
+		o.Env.Log.Warn("recovered records cannot be flushed, and may not fit into memory; "+budget.Remedy,
+			"size", budget.Size(rest), "memory_needed", budget.Size(o.Budget.Memory()+excess/4*5))
+	}
+	for _, id := range ids {
+		if err := groups[id].Load(flushed[id], len(groups[id].Entries)); err != nil {
 			return err
 		}
-		excess -= sizes[id] - int64(wal.BytesOf(g.Entries))
 	}
 	return nil
+}
+
+// sizeFrom returns the size of the data of g.Entries[from:], loaded or not.
+func sizeFrom(g *wal.GroupState, from int) (bytes int64) {
+	for i := from; i < len(g.Entries); i++ {
+		bytes += g.Size(i)
+	}
+	return bytes
 }
 
 // mayFlush reports whether a group is an intact replica of a known partition. Other data stays as it was found.

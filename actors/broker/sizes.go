@@ -44,6 +44,7 @@ func (o *Options) scale() int64 {
 
 func (o *Options) limitBacklog(b *actors.Backlog) {
 	b.Limit = min(o.scale()*backlogFlushes*cmp.Or(o.FlushBytes, replica.UsualFlushBytes), o.Budget.Backlog())
+	b.Memory = 2 * o.Budget.Backlog()
 	b.EntryLimit = o.Budget.Backlog() / 2 / unloggedEntryBytes
 }
 

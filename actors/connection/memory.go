@@ -55,7 +55,7 @@ type demand struct {
 func (c *Connection) memoryAllows(h protocol.Header, body []byte) (cost int64, ok bool, err error) {
 	b, d := c.node.Budget, &c.demand
 	if !d.measured {
-		limit := min(protocol.Budget(len(body)), max(b.Memory()/8, protocol.Budget(0)))
+		limit := min(protocol.Budget(len(body)), max(b.OneRequest(), protocol.Budget(0)))
 		n, err := protocol.Measure(h.Key, h.Version, body, limit)
 		if err != nil {
 			return 0, false, err

@@ -34,35 +34,54 @@ type appender struct {
 	pausedUntil time.Duration // monotonic; see DescribeReplica.PauseWrites
 }
 
-// heldBack has the batches with acks=0 that wait for room, in order; at least one.
+// heldBack has the batches that wait for room, in order; at least one.
 type heldBack struct {
-	batches []*message.AppendBatch
-	bytes   int64
+	batches  []*message.AppendBatch
+	bytes    int64
+	withAcks int // how many of them expect a response
 }
 
-// append handles AppendBatch. A producer with acks=0 gets no errors: a refusal would lose the batch, and the
-// connection with everything on its way there. So if there is no room for such a batch, it waits, and so do
-// those after it; the connection is not read in the meantime.
+// precedes reports whether a new batch must stay behind the held ones.
+func (h *heldBack) precedes(m *message.AppendBatch) bool {
+	return h != nil && !m.Coordinator && (m.Acks == 0 || h.withAcks > 0)
+}
+
+// mustWait reports whether a batch waits for room. It keeps its request's memory meanwhile, which slows the producer.
+//
+// With acks=0, a refusal would lose the batch, and the connection with everything on its way there. Other batches wait
+// only for the node's memory, and only with a quorum in sync: stuck partitions must not hold the memory for requests.
+func (a *appender) mustWait(v *view, m *message.AppendBatch, uncounted int64) bool {
+	if m.Acks == 0 {
+		return a.tooFarAhead(m) || a.lacksMemory(v, m, uncounted)
+	}
+	return !v.noQuorum && !a.tooFarAhead(m) && a.lacksMemory(v, m, uncounted)
+}
+
+// append handles AppendBatch.
 func (a *appender) append(ctx actor.Context, v *view, m *message.AppendBatch) {
-	if m.Acks != 0 || !v.leading || a.held == nil && !a.tooFarAhead(v, m) {
+	waits := v.leading && (a.held.precedes(m) || a.mustWait(v, m, 0))
+	if !waits {
 		a.appendNow(ctx, v, m)
 		return
 	}
-	held, size := a.held, int64(m.Header.Size)
-	if held == nil {
-		held = &heldBack{}
-	}
-	if held.bytes+size > maxAhead {
-		refuseAppend(ctx, v, m, kerror.NotEnoughReplicas, tooMuch)
+	size := int64(m.Header.Size)
+	if a.held == nil {
+		a.held = &heldBack{}
+	} else if a.held.bytes+size > maxAhead {
+		a.refuseForNow(ctx, v, m, kerror.NotEnoughReplicas, tooMuch)
 		return
 	}
-	held.batches, held.bytes = append(held.batches, m), held.bytes+size
-	a.held = held
+	a.held.batches = append(a.held.batches, m)
+	a.held.bytes += size
+	if m.Acks != 0 {
+		a.held.withAcks++
+	}
 }
 
-// letIn appends the batches that were held back, as far as there is room.
+// letIn appends or refuses the held batches that need not wait any longer.
 func (a *appender) letIn(ctx actor.Context, v *view) {
-	for a.held != nil && !a.tooFarAhead(v, a.held.batches[0]) {
+	counted := a.ahead
+	for a.held != nil && !a.mustWait(v, a.held.batches[0], a.ahead-counted) {
 		a.appendNow(ctx, v, a.nextHeld())
 	}
 }
@@ -72,6 +91,9 @@ func (a *appender) nextHeld() *message.AppendBatch {
 	m := h.batches[0]
 	h.batches[0] = nil
 	h.batches, h.bytes = h.batches[1:], h.bytes-int64(m.Header.Size)
+	if m.Acks != 0 {
+		h.withAcks--
+	}
 	if len(h.batches) == 0 {
 		a.held = nil
 	}
@@ -128,7 +150,7 @@ func (a *appender) mayAppend(v *view, m *message.AppendBatch) (kerror.Code, stri
 		return kerror.MessageTooLarge, ""
 	case m.Acks == -1 && v.tooFewInSync:
 		return kerror.NotEnoughReplicas, ""
-	case a.tooFarAhead(v, m):
+	case a.tooFarAhead(m), v.noQuorum && a.lacksMemory(v, m, 0):
 		return kerror.NotEnoughReplicas, tooMuch
 	case !admitsProducer(v.o.Node, v.log.end.Producers, m):
 		return kerror.ThrottlingQuotaExceeded, tooManyProducers
@@ -237,6 +259,6 @@ func (a *appender) appendBarrier(ctx actor.Context, v *view, m *message.AppendBa
 func (a *appender) expire(ctx actor.Context, v *view) {
 	a.expireWaiters(ctx, v)
 	for a.held != nil && !v.now.Before(a.held.batches[0].Deadline) {
-		refuseAppend(ctx, v, a.nextHeld(), kerror.RequestTimedOut, "")
+		a.refuseForNow(ctx, v, a.nextHeld(), kerror.RequestTimedOut, "")
 	}
 }

@@ -1,6 +1,9 @@
 package replica
 
 import (
+	"cmp"
+	"slices"
+
 	"chronik/wal"
 	"chronik/wal/segment"
 )
@@ -10,8 +13,10 @@ import (
 // their data. To the replica, the result looks like a crash between a flush and the release of its entries.
 //
 // Everything unusual is left to the replica: membership changes, copies, logs that do not continue their segments, and a
-// full disk.
-func FlushRecovered(g *wal.GroupState, stored *segment.SegmentState, to *segment.Segments, pieceBytes int64) (int, error) {
+// full disk. node is the registration number of the data directory.
+func FlushRecovered(g *wal.GroupState, stored *segment.SegmentState, to *segment.Segments, node wal.ReplicaID,
+	pieceBytes int64,
+) (int, error) {
 	if stored == nil {
 		stored = &segment.SegmentState{}
 	}
@@ -25,7 +30,8 @@ func FlushRecovered(g *wal.GroupState, stored *segment.SegmentState, to *segment
 	}
 	l, done := &r.log, int(stored.Last.Index-g.Base.Index)
 	g.Unload(0, done)
-	for end := nextPiece(g, done, pieceBytes); end > done; end = nextPiece(g, done, pieceBytes) {
+	commit := l.recoveredCommit(g, cmp.Or(g.Birth.Self, node))
+	for end := nextPiece(g, done, commit, pieceBytes); end > done; end = nextPiece(g, done, commit, pieceBytes) {
 		if err := g.Load(done, end); err != nil {
 			return done, err
 		}
@@ -43,10 +49,23 @@ func FlushRecovered(g *wal.GroupState, stored *segment.SegmentState, to *segment
 	return done, nil
 }
 
+// recoveredCommit returns the last recovered entry that is known to be committed. The stored commit index lacks the last
+// write. But a sole voter's disk is a quorum, so an entry of the current term on it commits the whole log, unless the
+// voters have changed since the segments' end.
+func (l *partitionLog) recoveredCommit(g *wal.GroupState, self wal.ReplicaID) wal.Index {
+	alone := l.soleVoter() && l.conf().GetVoters()[0] == uint64(self)
+	changesVoters := func(e wal.Entry) bool { return e.Index > l.flushedTo.Index && e.Type != wal.EntryNormal }
+	current := g.Has(wal.Position{Index: g.LastIndex(), Term: g.HardState.Term})
+	if alone && current && !slices.ContainsFunc(g.Entries, changesVoters) {
+		return g.LastIndex()
+	}
+	return g.HardState.Commit
+}
+
 // nextPiece returns the end of the entries that can be flushed together, from a position in g.Entries on.
-func nextPiece(g *wal.GroupState, from int, bytes int64) int {
+func nextPiece(g *wal.GroupState, from int, commit wal.Index, bytes int64) int {
 	for i := from; i < len(g.Entries); i++ {
-		if e := &g.Entries[i]; bytes < 0 || e.Index > g.HardState.Commit || e.Type != wal.EntryNormal {
+		if e := &g.Entries[i]; bytes < 0 || e.Index > commit || e.Type != wal.EntryNormal {
 			return i
 		}
 		bytes -= g.Size(i)

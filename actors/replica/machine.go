@@ -187,7 +187,9 @@ func (r *Replica) refuse(ctx actor.Context) bool {
 		answerBarrier(ctx, m.ReplyTo, kerror.NotLeaderOrFollower)
 	case *message.AppendMirrored:
 		r.notify(ctx, m) // the mirror refuses it
-	case *message.VerifyTransactionReply, *message.RaftMessage, *message.Tick, *message.ReleaseLog, *message.SegmentWritten, *message.SegmentsCleaned, *message.IndexRestored:
+	case *message.RaftMessage:
+		m.Discard()
+	case *message.VerifyTransactionReply, *message.Tick, *message.ReleaseLog, *message.SegmentWritten, *message.SegmentsCleaned, *message.IndexRestored:
 	default:
 		return false
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"chronik/actors"
+	"chronik/actors/message"
 	"chronik/actors/node/budget"
 	"chronik/raftnode"
 	"chronik/wal"
@@ -97,7 +98,10 @@ func (r *Replica) countMemory() {
 	kept, applied := l.memoryTo(l.droppable()), l.memoryTo(l.pos.Index)
 	now := holdings{kept: kept, backlog: applied - kept, gathering: applied - kept,
 		unapplied: l.memoryTo(l.last()) - applied, unwritable: f.failing}
-	now.leading = now.unapplied > 0 && r.g.Leading()
+	if r.g.Leading() {
+		now.unapplied = max(now.unapplied, r.appends.ahead) // with the proposals that are not in the log yet
+		now.leading = now.unapplied > 0
+	}
 	if f.busy {
 		now.gathering = max(0, applied-max(kept, l.memoryTo(f.to.Index)))
 	}
@@ -162,9 +166,20 @@ func (l *partitionLog) dropToFit(bytes int64) wal.Index {
 	return l.first + wal.Index(sort.Search(len(l.rows), func(i int) bool { return l.rows[i].memory >= excess }))
 }
 
-// mayPropose reports whether the node has memory for another batch of a leader whose uncommitted batches take some
-// bytes. One partition without a quorum leaves room for the others.
-func mayPropose(n *actors.Node, ahead int64) bool {
+// lacksMemory reports whether a batch would exceed the node's share for uncommitted batches. uncounted is the size of
+// the proposals since countMemory. The last eighth is for partitions that have a quorum in sync and have committed
+// everything, so that they go on beside stuck ones.
+func (q *proposals) lacksMemory(v *view, m *message.AppendBatch, uncounted int64) bool {
+	// Coordinators have their own shares, and a sole voter waits only for the log.
+	if m.Coordinator || m.Barrier || v.log.soleVoter() {
+		return false
+	}
+	n := v.o.Node
 	limit := max(n.Budget.Proposed(), n.Config().QueuedRequestBytes/2*3)
-	return budget.Share(limit-n.Backlog.Proposed.Load(), ahead) > 0
+	free := limit - n.Backlog.Proposed.Load() - uncounted
+	size, reserve := int64(m.Header.Size), limit/8
+	if q.ahead == 0 && !v.noQuorum {
+		return min(size, reserve) > free // a larger batch must not wait for ever
+	}
+	return size > free-reserve
 }

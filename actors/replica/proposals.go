@@ -79,13 +79,9 @@ func (q *proposals) appendOwn(ctx actor.Context, v *view, raw []byte) {
 	q.proposeBatch(ctx, v, &h, raw, &pendingAppend{})
 }
 
-// tooFarAhead reports whether there is no room for a batch until more is committed.
-func (q *proposals) tooFarAhead(v *view, m *message.AppendBatch) bool {
-	if q.ahead > 0 && q.ahead+int64(m.Header.Size) > maxAhead {
-		return true
-	}
-	// Coordinators have their own shares, and a sole voter waits only for the log.
-	return !m.Coordinator && !mayPropose(v.o.Node, q.ahead) && !v.log.soleVoter()
+// tooFarAhead reports whether the partition has no room for a batch until more is committed.
+func (q *proposals) tooFarAhead(m *message.AppendBatch) bool {
+	return q.ahead > 0 && q.ahead+int64(m.Header.Size) > maxAhead
 }
 
 // answerDuplicate answers a retry together with its original, but by the retry's own acks: even if the

@@ -206,6 +206,7 @@ func (r *Replica) Receive(ctx actor.Context) {
 		r.g.EndDivergence()
 	} else {
 		if r.appends.held != nil {
+			r.countMemory() // a commit may have made room
 			r.appends.letIn(ctx, r.view())
 		}
 		r.keepTime(ctx)

@@ -66,11 +66,12 @@ func (us *unseenBatches) notLetIn(known producers, h *batch.Header, now time.Tim
 	}
 }
 
-// refuseForNow refuses a batch that mayAppend does not admit.
+// refuseForNow refuses a batch that mayAppend does not admit, or that cannot wait for room.
 func (a *appender) refuseForNow(ctx actor.Context, v *view, m *message.AppendBatch, c kerror.Code, text string) {
 	h := &m.Header
-	comesAgain := c == kerror.NotEnoughReplicas || c == kerror.KafkaStorageError || c == kerror.ThrottlingQuotaExceeded
-	if comesAgain && h.ProducerID != kafka.NoProducer && h.BaseSequence >= 0 && v.log.end.Producers[h.ProducerID].maySkip() {
+	comesAgain := c == kerror.NotEnoughReplicas || c == kerror.KafkaStorageError || c == kerror.ThrottlingQuotaExceeded ||
+		c == kerror.RequestTimedOut
+	if comesAgain && !m.Barrier && h.ProducerID != kafka.NoProducer && h.BaseSequence >= 0 && v.log.end.Producers[h.ProducerID].maySkip() {
 		a.unseen.notLetIn(v.log.end.Producers, h, v.o.Node.Env.Clock.Now())
 	}
 	refuseAppend(ctx, v, m, c, text)

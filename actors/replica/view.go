@@ -20,6 +20,7 @@ type view struct {
 	leader wal.ReplicaID // 0 if unknown
 
 	leading, confirmed, tooFewInSync bool
+	noQuorum                         bool // no majority of the voters is in sync
 	diskFull, noRoom                 bool
 	closing, gone, copying           bool
 	copiedTier                       *tier.State // of the snapshot that the copy leads to
@@ -41,6 +42,7 @@ func (r *Replica) fill(v *view) *view {
 	v.term, v.leader = role.Term, role.Leader
 	v.leading, v.confirmed = r.g.Leading(), r.confirmed
 	v.tooFewInSync = r.isr.tooFew(minInSync(r.cfg, &r.log), r.now)
+	v.noQuorum = r.isr.tooFew(len(r.log.conf().GetVoters())/2+1, r.now)
 	v.diskFull = r.diskFull
 	v.noRoom = r.flush.noRoom
 	v.closing = r.closing

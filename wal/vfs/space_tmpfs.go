@@ -4,7 +4,17 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"sync"
 	"syscall"
+	"time"
+)
+
+const (
+	// The directory is measured again after measureEvery, plus measurePause times as long as the last walk took.
+	measureEvery = time.Second
+	measurePause = 100
+	// While it seems more than half full, it is also measured whenever the tmpfs has grown by Size / measureSteps.
+	measureSteps = 32
 )
 
 // Tmpfs is OS for a directory in memory. Its files count against the memory limit of the process, which would be killed
@@ -14,7 +24,11 @@ type Tmpfs struct {
 	// Size is how many bytes the directory may take. The caller may lower it before the first use.
 	Size int64
 
-	foreign int64 // bytes of other files at the start
+	dir string
+
+	mu       sync.Mutex
+	own, all int64     // bytes in dir and in the whole tmpfs, when they were last measured
+	due      time.Time // of the next measurement
 }
 
 // FindTmpfs returns nil unless dir is on a tmpfs, or will be created on one.
@@ -27,14 +41,16 @@ func FindTmpfs(dir string) *Tmpfs {
 	if err != nil || !s.inMemory || s.total == 0 { // one without a size reports no use either
 		return nil
 	}
-	return &Tmpfs{Size: s.total, foreign: max(0, s.total-s.free-allocatedBelow(dir))}
+	return &Tmpfs{Size: s.total, dir: dir}
 }
 
 // allocatedBelow returns the bytes of the readable files in a tree.
 func allocatedBelow(dir string) (bytes int64) {
+	seen := map[uint64]bool{} // the log and segments share files by hard links
 	_ = filepath.WalkDir(dir+"/", func(name string, _ fs.DirEntry, _ error) error { // the slash follows a symbolic link
 		var st syscall.Stat_t
-		if syscall.Lstat(name, &st) == nil {
+		if syscall.Lstat(name, &st) == nil && !seen[st.Ino] {
+			seen[st.Ino] = true
 			bytes += st.Blocks * 512
 		}
 		return nil
@@ -45,8 +61,27 @@ func allocatedBelow(dir string) (bytes int64) {
 // Free implements FS.
 func (t *Tmpfs) Free(dir string) (int64, error) {
 	s, err := statSpace(dir)
-	used := max(0, s.total-s.free-t.foreign)
-	return max(0, min(s.free, t.Size-used)), err
+	if err != nil {
+		return 0, err
+	}
+	return max(0, min(s.free, t.Size-t.used(s.total-s.free, time.Now()))), nil
+}
+
+// used returns the bytes in the directory, given those in the whole tmpfs, which other processes may share. Walking the
+// directory is slow, so all changes between two walks count as its own.
+func (t *Tmpfs) used(all int64, now time.Time) int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	grown := all - t.all
+	seemsFull := t.own+grown > t.Size/2 && grown > t.Size/measureSteps
+	shrunk := -grown > t.Size/measureSteps // another process's deletions must not pass for room
+	if !seemsFull && !shrunk && now.Before(t.due) {
+		return max(0, t.own+grown)
+	}
+	began := time.Now()
+	t.own, t.all = allocatedBelow(t.dir), all
+	t.due = now.Add(measureEvery + measurePause*time.Since(began))
+	return t.own
 }
 
 // Total implements FS.

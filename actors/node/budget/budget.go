@@ -63,7 +63,8 @@ func (b Budget) Memory() int64 {
 }
 
 // WithFiles returns the budget of a node whose data directory is on a tmpfs of some size, which counts against the
-// cgroup's limit, and the bytes that the files may take. Buffers shrink; the limits on what clients create do not.
+// cgroup's limit, and the bytes that the files may take. The buffers for records shrink; the shares of optional features,
+// and the limits on what clients send and create, do not.
 func (b Budget) WithFiles(size, cgroup int64) (_ Budget, files int64) {
 	process := min(b.Memory(), max(cgroup/4, min(cgroup/8*5, 512<<20)))
 	files = min(size, cgroup-process)
@@ -79,10 +80,13 @@ func (b Budget) process() int64 { return b.Memory() - b.Files }
 func (b Budget) Heap() int64 { return b.process() / 5 * 4 }
 
 // Requests returns the bytes for requests that are being read or handled.
-func (b Budget) Requests() int64 { return b.Memory() / 8 }
+func (b Budget) Requests() int64 { return b.process() / 8 }
+
+// OneRequest returns the bytes that a single request may need before it is refused. Files do not lower it.
+func (b Budget) OneRequest() int64 { return b.Memory() / 8 }
 
 // Responses returns the bytes for responses that are being built or sent.
-func (b Budget) Responses() int64 { return b.Memory() / 16 }
+func (b Budget) Responses() int64 { return b.process() / 16 }
 
 // Sessions returns the bytes for fetch sessions and share sessions together.
 func (b Budget) Sessions() int64 { return b.Memory() / 32 }
@@ -96,7 +100,7 @@ func (b Budget) Kept() int64 { return min(b.process()/16, max(b.process()/64, 25
 
 // Proposed returns the bytes of batches that wait for a quorum on their leaders. It exceeds Requests, which holds
 // back producers with acks=all before they reach this limit. From 256 MiB on, one partition can have its 63 MiB.
-func (b Budget) Proposed() int64 { return max(b.Requests()/2*3, min(b.Memory()/32*9, 72<<20)) }
+func (b Budget) Proposed() int64 { return max(b.Requests()/2*3, min(b.process()/32*9, 72<<20)) }
 
 // PeerQueues returns the bytes that may wait to be sent to all peers. One peer may take half.
 func (b Budget) PeerQueues() int64 { return min(b.process()/8, 128<<20) }
@@ -109,10 +113,10 @@ func (b Budget) LogFile() int64 { return min(max(b.process()/16>>20, 2), 64) << 
 
 // Copies returns the bytes that replicas which copy segments may read ahead. The same amount may wait to be sent to
 // peers.
-func (b Budget) Copies() int64 { return min(b.Memory()/64, 64<<20) }
+func (b Budget) Copies() int64 { return min(b.process()/64, 64<<20) }
 
 // Compaction returns the bytes for the key maps and buffers of all compactions, unless log.cleaner.dedupe.buffer.size is set.
-func (b Budget) Compaction() int64 { return b.Memory() / 16 }
+func (b Budget) Compaction() int64 { return b.process() / 16 }
 
 // Partitions returns the bytes for the fixed cost of partition replicas.
 func (b Budget) Partitions() int64 { return b.Memory() / 8 }

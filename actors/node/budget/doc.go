@@ -7,6 +7,9 @@
 // coordinators and optional features, memory is overcommitted: they are limits, and rarely full at once. Pressure is the
 // backstop for that. TestSharesAddUp has the sums; a new share needs a row there.
 //
+// Uncommitted batches count against the backlog, up to Backlog bytes. The rest of Proposed is an exception to the first sum:
+// with it, the shares stay below 90 % of the memory only once Pressure has halved the backlog and dropped kept records.
+//
 // # Invariants
 //
 //  1. A budget decides only whether something new is admitted. Stored data always loads, and applying a

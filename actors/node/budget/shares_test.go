@@ -6,11 +6,15 @@ func TestSharesAddUp(t *testing.T) {
 	const peers = 2
 	for memory := int64(256 << 20); memory <= 1<<40; memory *= 2 {
 		b := Budget{Bytes: memory}
-		// With acks=all, Requests covers the proposed batches.
+		// The backlog includes proposed batches up to b.Backlog(), which is all that acks=all lets in.
 		faults := b.Partitions() + b.Requests() + 2*b.Backlog() + b.Kept() + b.PeerQueues() + peers*b.PeerFrames() + 2*b.Copies()
 		start := b.Partitions() + 2*b.Backlog() + 64<<20 // a log file of a larger node
 		if faults > b.Heap() || start > b.Heap() {
 			t.Errorf("%s: faults take %s and a start %s, of %s", Size(memory), Size(faults), Size(start), Size(b.Heap()))
+		}
+		// With acks=1, lagging followers fill all of Proposed. That may need the backstop.
+		if shedding := faults - b.Backlog() - b.Kept() + b.Proposed(); shedding > memory/10*9 {
+			t.Errorf("%s: faults take %s with acks=1", Size(memory), Size(shedding))
 		}
 		if sockets := memory - b.Heap(); sockets < memory/6 {
 			t.Errorf("%s: %s are left for socket buffers", Size(memory), Size(sockets))
@@ -40,6 +44,11 @@ func TestWithFiles(t *testing.T) {
 		b, files := plain.WithFiles(c.size<<20, c.cgroup<<20)
 		if files != c.files<<20 || b.process() != c.process<<20 || b.MaxReplicas() != plain.MaxReplicas() {
 			t.Errorf("%+v: %s for files, %s for the process", c, Size(files), Size(b.process()))
+		}
+		small := Budget{Bytes: b.process()}
+		buffers := func(b Budget) int64 { return b.Requests() + b.Responses() + b.Proposed() + b.Copies() + b.Compaction() }
+		if buffers(b) != buffers(small) || b.OneRequest() != plain.OneRequest() {
+			t.Errorf("%+v: %s for buffers, %s for one request", c, Size(buffers(b)), Size(b.OneRequest()))
 		}
 	}
 }

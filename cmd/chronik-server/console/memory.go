@@ -77,7 +77,7 @@ func (c *call) release() {
 // largestRecord returns the memory that decoding a record may take.
 func (c *call) largestRecord() int {
 	if c.exclusive {
-		return int(max(c.console.Node.Budget.Requests(), readBytes))
+		return int(max(c.console.Node.Budget.OneRequest(), readBytes))
 	}
 	return recordBytes
 }
