@@ -98,8 +98,8 @@ func (c Class) policy(in Conditions, logRate, need int64) policy {
 	case Upload:
 		floor := max(minRate+gain, in.UploadLag/uploadSeconds)
 		return policy{floor: floor, keepUp: gain, ceiling: in.Config.Tiering.CopyRate, burst: 1 << 20, vital: true}
-	case Backup: // a node backs up only the partitions that it leads
-		return policy{floor: bulkRate + 2*logRate, keepUp: gain / 2, ceiling: unlimited, awaited: true}
+	case Backup:
+		return policy{floor: bulkRate + 2*logRate, keepUp: gain, ceiling: unlimited, awaited: true}
 	case Restore, Download:
 		return policy{floor: bulkRate + 2*logRate, ceiling: unlimited, awaited: c == Restore}
 	case Send: // a record may be both uploaded and backed up; reading it has been paced already

@@ -66,10 +66,11 @@ func (r *sharedRate) adjust(now, length time.Duration, slow bool) {
 // feedback derives the shared rates from the latency of commits. Times are monotonic.
 type feedback struct {
 	disk, cpu  sharedRate
-	saturation diskLimit // caps floors
-	overload   diskLimit // also caps policy.keepUp
-	workRate   int64     // of all background work on the disk, averaged like logRate
-	logRate    int64     // a moving average over about a second
+	saturation diskLimit     // caps floors
+	overload   diskLimit     // also caps policy.keepUp
+	queueing   time.Duration // by how much the average commit exceeds the baseline, over overloadPeriods
+	workRate   int64         // of all background work on the disk, averaged like logRate
+	logRate    int64         // a moving average over about a second
 	open       commits
 	quiet      []commits // the last periods without background work
 
@@ -140,7 +141,8 @@ func (f *feedback) decide(p commits) (probe bool) {
 		f.cpu.adjust(now, length, excess > cpuMargin)
 		usual := f.baseline(commits.mean)
 		queued := p.mean()-usual > max(queueMargin, usual/4)
-		overloaded := p.mean()-usual > max(overloadMargin, usual/2)
+		f.queueing += (p.mean() - usual - f.queueing) / overloadPeriods
+		overloaded := f.queueing > max(overloadMargin, usual/2)
 		f.saturation.adjust(now, length, f.workRate, queued || p.backlogged)
 		f.overload.adjust(now, length, f.workRate, overloaded || p.backlogged)
 		if excess > diskMargin || queued {

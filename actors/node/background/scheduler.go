@@ -97,6 +97,9 @@ func (s *Scheduler) ChargeIO(now time.Duration, c Class, n, requests int, in Con
 	if !p.spare {
 		p.floor = max(p.floor, a.need)
 	}
+	if !p.vital && now < s.accounts[CopyOut].activeUntil { // redundancy comes first
+		p.keepUp = 0
+	}
 	share, keepUp := s.share(now, p, in)
 	if p.spare && now < s.awaitedUntil {
 		share = min(share, p.floor)

@@ -132,12 +132,16 @@ func TestFloorsYieldOnASaturatedDisk(t *testing.T) {
 
 // A rebuild at the minimum rate would never end.
 func TestWorkKeepsUpOnASaturatedDisk(t *testing.T) {
-	for _, c := range []Class{CopyIn, CopyOut, Compaction, Upload, Table} {
+	for _, c := range []Class{CopyIn, CopyOut, Compaction, Upload, Table, Backup} {
 		m := newMachine(t, 0)
 		m.jitter, m.logged = (queueMargin+overloadMargin)/2, 20<<20/100
 		m.requests = 64
 		m.Need(Compaction, 25<<20)
 		m.expect("beside producers of 20 MiB/s", 21, 26, c)
+		if c == Backup {
+			m.requests = 0
+			m.expect("beside a rebuild", 3.5, 5, c, CopyOut)
+		}
 	}
 }
 

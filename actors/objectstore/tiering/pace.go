@@ -3,7 +3,6 @@ package tiering
 import (
 	"context"
 	"io"
-	"math"
 	"time"
 
 	"chronik/actors"
@@ -22,9 +21,6 @@ func (u *Uploader) put(ctx context.Context, o remote.Object, body io.Reader) err
 	read := int64(0)
 	defer func() { u.progress.inFlight.Add(-read) }()
 	requests := 2 // the index and the first block; the rest is sequential
-	if u.node.Config().Tiering.CopyRate < math.MaxInt64 {
-		requests = 0 // the user's limit counts only bytes
-	}
 	pacer := objectstore.Pacer(func(bytes int) time.Duration {
 		read += int64(bytes)
 		u.progress.inFlight.Add(int64(bytes))

@@ -173,7 +173,7 @@ func (s *sweep) list(ctx context.Context, e *evidence) error {
 	return nil
 }
 
-// stretch lengthens an interval with the size of the last listing, unless deletions wait for the next one.
+// stretch lengthens an interval with the size of the last listing, unless it reached maxUnused.
 func (s *sweep) stretch(every time.Duration) time.Duration {
 	if s.truncated {
 		return every
