@@ -52,7 +52,9 @@ func (b *Backlog) CurrentLimit() int64 { return b.Limit >> b.Pressure() }
 
 // Long reports whether more than the limit waits, or soon will.
 func (b *Backlog) Long() bool {
-	return (b.beyond(b.CurrentLimit()) || b.overBudget()) && b.Writing.Load()
+	// Entries without a quorum may fill the budget for ever, which must not slow the producers of other partitions.
+	soon := b.beyond(b.CurrentLimit()/2) && b.overBudget()
+	return (b.beyond(b.CurrentLimit()) || soon) && b.Writing.Load()
 }
 
 // overBudget reports whether the backlog and the entries on their way to it exceed Memory. Proposed counts for half of

@@ -17,3 +17,13 @@ func TestBacklogCountsProposals(t *testing.T) {
 		}
 	}
 }
+
+func TestStuckEntriesDoNotSlowProducers(t *testing.T) {
+	b := &Backlog{Limit: 32, Memory: 64}
+	b.Writing.Store(true)
+	b.Bytes.Store(1)
+	b.Received.Store(70)
+	if b.Long() {
+		t.Error("the backlog is long")
+	}
+}

@@ -179,6 +179,9 @@ func (q *proposals) lacksMemory(v *view, m *message.AppendBatch, uncounted int64
 	free := limit - n.Backlog.Proposed.Load() - uncounted
 	size, reserve := int64(m.Header.Size), limit/8
 	if q.ahead == 0 && !v.noQuorum {
+		if m.Acks == -1 { // its request's memory covers it; many stuck partitions may have taken the last eighth
+			free += reserve
+		}
 		return min(size, reserve) > free // a larger batch must not wait for ever
 	}
 	return size > free-reserve
