@@ -91,7 +91,9 @@ func (q *Queue) enqueue(m *message.CopyWaits) {
 			e.rank = endangered + rank(others)
 		}
 	}
-	if m.Compacted && m.Done > 0 {
+	if begun := m.Compacted && m.Done > 0; begun && e.rank == moving {
+		e.rank = moving - 1 // balancing never delays a rebuild
+	} else if begun {
 		e.rank = begunCompacted
 	}
 	if _, ok := q.ended[m.Group]; ok && e.class() == small {

@@ -119,14 +119,19 @@ func TestTurnsOfAllClassesShareTheBudget(t *testing.T) {
 }
 
 func TestBegunCompactedCopyKeepsItsTurn(t *testing.T) {
-	f := newFixture(t)
-	f.wait(500, 2*terabyte, 3, message.CopyWaits{Compacted: true})
-	for g := range wal.GroupID(20) {
-		f.wait(10+g, terabyte, 2, message.CopyWaits{Compacted: true})
-	}
-	f.wait(500, 2*terabyte, 3, message.CopyWaits{Compacted: true, CopyProgress: message.CopyProgress{Done: 5}})
-	if !f.runs(500) {
-		t.Error("the copy was preempted")
+	for _, c := range []struct {
+		inSync, others int
+		keeps          bool
+	}{{2, 1, true}, {3, 3, true}, {3, 2, false}} { // a move yields to a rebuild
+		f := newFixture(t)
+		f.wait(500, 2*terabyte, c.inSync, message.CopyWaits{Compacted: true})
+		for g := range wal.GroupID(20) {
+			f.wait(10+g, terabyte, c.others, message.CopyWaits{Compacted: true})
+		}
+		f.wait(500, 2*terabyte, c.inSync, message.CopyWaits{Compacted: true, CopyProgress: message.CopyProgress{Done: 5}})
+		if f.runs(500) != c.keeps {
+			t.Errorf("%+v: the copy runs: %v", c, f.runs(500))
+		}
 	}
 }
 
