@@ -11,8 +11,13 @@ func Erase(f File, offset, length int64) error {
 	if o := underlying(f); o != nil && punchHole(o.f, offset, length) == nil {
 		return nil
 	}
-	_, err := f.WriteAt(make([]byte, length), offset)
-	return err
+	zeros := make([]byte, min(length, stagingSize))
+	for end := offset + length; offset < end; offset += stagingSize {
+		if _, err := f.WriteAt(zeros[:min(end-offset, stagingSize)], offset); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Allocated returns how much of a file's size has blocks. A copy by another tool may be sparse. On a copy-on-write
