@@ -26,7 +26,6 @@ type slowBackup struct {
 func packValue(n int) string { return strings.Repeat(fmt.Sprintf("%10d", n), 14_000) }
 
 func newSlowBackup(t *testing.T, partitions int) *slowBackup {
-	suite.Require(t, suite.Integration)
 	c := NewCluster(1, 4)
 	c.Knobs.WAL.FileSize, c.Knobs.FlushBytes = 2<<20, 1<<20 // with the usual sizes, three records fill the backlog
 	c.Knobs.SegmentMillis = "3600000"
@@ -87,6 +86,7 @@ func (b *slowBackup) suspend() {
 }
 
 func TestBackupResumes(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	const partitions = 150
 	for _, fault := range []string{"follower", "metadata leader", "outage"} {
 		t.Run(fault, func(t *testing.T) {
@@ -136,6 +136,7 @@ func TestBackupResumes(t *testing.T) {
 
 // TestBackupResumesWithinASegment: one of three pieces is lost, and the log has grown.
 func TestBackupResumesWithinASegment(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	b := newSlowBackup(t, 1)
 	want := []string{packValue(0)}
 	for i := range 70 {
@@ -161,6 +162,7 @@ func TestBackupResumesWithinASegment(t *testing.T) {
 }
 
 func TestBackupDoesNotResumeAnotherHistory(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	b := newSlowBackup(t, 1)
 	b.OnEvent = nil // terms, votes and entries repeat
 	var copies []*memfs.Mem
@@ -191,6 +193,7 @@ func TestBackupDoesNotResumeAnotherHistory(t *testing.T) {
 }
 
 func TestBackupSavesNoProgressAtAnOlderLevel(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	b := newSlowBackup(t, 3)
 	b.lowerLevel()
 	b.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
@@ -204,6 +207,7 @@ func TestBackupSavesNoProgressAtAnOlderLevel(t *testing.T) {
 }
 
 func TestBackupReleasesStoredPartitions(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	b := newSlowBackup(t, 90)
 	b.topic("u", 1, map[string]string{"retention.ms": "2000"})
 	b.write("u", 0, "brief")
@@ -227,6 +231,7 @@ func TestBackupReleasesStoredPartitions(t *testing.T) {
 
 // TestBackupVerificationResumes: the leader restarts after each third of the packs, and the last pack is corrupt.
 func TestBackupVerificationResumes(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	const packs = 90
 	b := newSlowBackup(t, packs)
 	b.create()
@@ -267,6 +272,7 @@ func TestUploadTaskFollowsTheBacklog(t *testing.T) {
 }
 
 func TestRestoreTaskFollowsTheDownloads(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	b := newSlowBackup(t, 9)
 	b.create()
 	b.Objects.Latency = 500 * time.Millisecond
