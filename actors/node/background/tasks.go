@@ -40,6 +40,8 @@ type Progress struct {
 	// Done and Total are bytes. Done includes resumed work; Total may be Unknown, and may grow.
 	Done  int64 `json:"done_bytes"`
 	Total int64 `json:"total_bytes"`
+	// Reused is the part of Done that earlier work has saved. It does not count towards the rate.
+	Reused int64 `json:"-"`
 	// Detail is a short text for people, such as "4 partitions copying, 180 waiting".
 	Detail string `json:"detail,omitempty"`
 	// Behind says why the task does not keep up. It is empty if it does.
@@ -80,7 +82,7 @@ func (t *Tasks) Report(now time.Duration, kind TaskKind, p Progress) {
 	if t.running == nil {
 		t.running = map[TaskKind]*tracker{}
 	}
-	current := sample{now, p.Done}
+	current := sample{now, p.Done - p.Reused}
 	task := t.running[kind]
 	if task == nil || p.Done < task.Done {
 		t.running[kind] = &tracker{Progress: p, older: current, newer: current, advancedAt: now}
@@ -119,7 +121,7 @@ func (t *tracker) describe(now time.Duration, kind TaskKind) Task {
 	if elapsed := now - t.older.at; idle >= 2*rateWindow {
 		out.Rate = 0
 	} else if elapsed >= minSample {
-		out.Rate = int64(float64(t.Done-t.older.done) / elapsed.Seconds())
+		out.Rate = int64(float64(max(t.Done-t.Reused-t.older.done, 0)) / elapsed.Seconds())
 	}
 	if out.Rate > 0 && t.Total != Unknown {
 		seconds := float64(max(t.Total-t.Done, 0)) / float64(out.Rate)

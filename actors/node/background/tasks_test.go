@@ -50,3 +50,12 @@ func TestTasksAreListedUntilTheyEnd(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestReusedBytesHaveNoRate(t *testing.T) {
+	var tasks Tasks
+	tasks.Report(0, BackupTask, Progress{Total: 2000})
+	tasks.Report(time.Second, BackupTask, Progress{Done: 1000, Reused: 990, Total: 2000})
+	if got := tasks.List(time.Second)[0]; got.Rate != 10 || got.TimeLeft != 100*time.Second {
+		t.Errorf("%+v", got)
+	}
+}

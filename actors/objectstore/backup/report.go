@@ -12,7 +12,12 @@ import (
 const minOverrun = 10 * time.Minute
 
 // meter passes a job's progress in bytes to the actor.
-type meter struct{ done, total atomic.Int64 }
+type meter struct{ done, reused, total atomic.Int64 }
+
+func (m *meter) reuse(bytes int64) {
+	m.reused.Add(bytes)
+	m.done.Add(bytes)
+}
 
 func (m *meter) set(done, total int64) {
 	m.done.Store(done)
@@ -26,6 +31,7 @@ func progressOf(meters ...*meter) (p background.Progress) {
 		total := m.total.Load()
 		known = known && total > 0
 		p.Done += min(m.done.Load(), total)
+		p.Reused += m.reused.Load()
 		p.Total += total
 	}
 	if !known {

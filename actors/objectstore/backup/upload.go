@@ -280,7 +280,7 @@ func (u *upload) partition(ctx context.Context, p *partition, earlier *restorepo
 	for _, s := range stretches {
 		if s.reused {
 			p.row.Pieces = append(p.row.Pieces, s.Object)
-			u.bytes.done.Add(s.Bytes)
+			u.bytes.reuse(s.Bytes)
 			continue
 		}
 		for from := s.Base; from < s.Next && p.err == nil; {
@@ -303,7 +303,7 @@ func (u *upload) add(ctx context.Context, p *partition, piece *remote.Upload) er
 	o := piece.Object
 	p.row.Pieces = append(p.row.Pieces, o)
 	if o.Key != "" {
-		u.bytes.done.Add(o.Bytes)
+		u.bytes.reuse(o.Bytes)
 		return nil
 	}
 	if u.size+o.Size > u.packLimit || len(u.members) >= packPieces {
