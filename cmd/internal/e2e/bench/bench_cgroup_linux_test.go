@@ -15,17 +15,15 @@ import (
 	"chronik/cmd/internal/e2e"
 )
 
-// newDiskThrottle creates a cgroup that limits reads and writes, each by itself, on the disk of dir. It returns a function
-// that moves a process into it. The test is skipped without the right to do that.
+// newDiskThrottle creates a cgroup that limits writes to the disk of dir, and returns a function that moves a process
+// into it. The test is skipped without the right to do that.
 func newDiskThrottle(t *testing.T, dir string, bytes, requests int) (add func(pid int)) {
 	device, parent := wholeDisk(t, dir), "/sys/fs/cgroup"
-	limits := map[string]string{"io.max": fmt.Sprintf("wbps=%d wiops=%d rbps=%[1]d riops=%[2]d", bytes, requests)}
+	limits := map[string]string{"io.max": fmt.Sprintf("wbps=%d wiops=%d", bytes, requests)}
 	if v1 := regexp.MustCompile(`:blkio:(.*)`).FindStringSubmatch(e2e.ReadText(t, "/proc/self/cgroup")); v1 != nil {
 		parent = filepath.Join(parent, "blkio", v1[1])
 		limits = map[string]string{"blkio.throttle.write_bps_device": fmt.Sprint(bytes),
-			"blkio.throttle.write_iops_device": fmt.Sprint(requests),
-			"blkio.throttle.read_bps_device":   fmt.Sprint(bytes),
-			"blkio.throttle.read_iops_device":  fmt.Sprint(requests)}
+			"blkio.throttle.write_iops_device": fmt.Sprint(requests)}
 	}
 	group, err := os.MkdirTemp(parent, "chronik-bench-")
 	if err != nil {

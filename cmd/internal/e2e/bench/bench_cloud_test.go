@@ -30,7 +30,7 @@ func cloudRow() experiment {
 	return experiment{name: "cloud", nodes: 3, setup: (*turnRun).startInCloud,
 		turns: []benchTurn{medium, small, single, limit},
 		method: "4 s at full speed, replication factor 3. A cgroup limits each of 3 nodes to 125 MB and 3,000 requests " +
-			"a second, of writing and of reading. Injected faults add 1 ms to each sync and to each round trip between nodes. " +
+			"of writing a second. Injected faults add 1 ms to each sync and to each round trip between nodes. " +
 			"The 3 nodes keep running between turns, and their CPU time is summed.",
 		lines: []benchLine{
 			medium.line(figureRate).against("the disk's limit", limit).atLeast(0.85), medium.line(figureP50),
