@@ -29,6 +29,13 @@ func TestStuckPartitionsLeaveMemory(t *testing.T) {
 	same(t, "one without a quorum lacks memory", s.appends.lacksMemory(s.v, m, 0), true)
 }
 
+func TestAcksAllPassesManyStuckPartitions(t *testing.T) {
+	s := newScene(t)
+	s.Node.Backlog.Proposed.Store(s.Node.Budget.Proposed())
+	same(t, "acks=all lacks memory", s.appends.lacksMemory(s.v, s.request(-1, nil), 0), false)
+	same(t, "acks=1 lacks memory", s.appends.lacksMemory(s.v, s.request(1, nil), 0), true)
+}
+
 func TestBatchesWaitForMemory(t *testing.T) {
 	s := newScene(t)
 	proposed, limit := &s.Node.Backlog.Proposed, s.Node.Budget.Proposed()
@@ -50,7 +57,7 @@ func TestBatchesWaitForMemory(t *testing.T) {
 
 func TestNoBatchOvertakesOneThatTimedOut(t *testing.T) {
 	s := newScene(t)
-	s.Node.Backlog.Proposed.Store(s.Node.Budget.Proposed())
+	s.Node.Backlog.Proposed.Store(s.Node.Budget.Proposed() / 8 * 9) // with the overdraft for acks=all
 	first, second := s.request(-1, &batch.Producer{ID: 7}), s.request(-1, &batch.Producer{ID: 7})
 	second.Header.BaseSequence, second.Deadline = 1, s.Now().Add(time.Minute)
 	s.appends.append(s, s.v, first)
