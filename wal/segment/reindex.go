@@ -12,6 +12,7 @@ import (
 	"chronik/protocol/batch"
 	"chronik/wal"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/failpoint"
 )
 
 // checkedRows is how many bytes of indexes a start checks for damage, for all groups together, which takes
@@ -69,7 +70,10 @@ type IndexRestore struct {
 	Base       int64
 	Generation uint32
 
-	rows  []byte
+	temp    string // the path of the new index, until it is complete
+	written int64  // bytes in temp
+	rows    []byte // of the current step
+
 	first wal.Index // of the segment
 	index wal.Index // the lowest that the next row can have
 	term  wal.Term  // likewise; it is above the epoch of a mirrored batch
@@ -96,6 +100,11 @@ func (s *Segments) RestoreIndex(g wal.GroupID, base int64, generation uint32) (x
 // StepIndex is for an index what StepRestore is for a .txn file. The segment may have fewer rows
 // afterwards (Result).
 func (s *Segments) StepIndex(x *IndexRestore) (n int, done bool, why string, err error) {
+	defer func() {
+		if why != "" {
+			x.discard(s.fs)
+		}
+	}()
 	p, i := s.standing(x.Group, x.Base, x.Generation)
 	if i < 0 {
 		return 0, false, noRestore, nil
@@ -138,12 +147,25 @@ func (p *partition) reindex(fsys vfs.FS, i int) error {
 
 func (p *partition) beginIndex(fsys vfs.FS, i int) (*IndexRestore, error) {
 	first, err := p.firstIndexOf(fsys, i)
-	return &IndexRestore{first: first, index: first, next: p.state.Segments[i].Base}, err
+	seg := &p.state.Segments[i]
+	return &IndexRestore{temp: path.Join(p.dir, seg.files()[1]+".new"), first: first, index: first, next: seg.Base}, err
 }
 
 // stepIndex reads a piece of the segment; after the last one it puts the new index into force.
 func (p *partition) stepIndex(fsys vfs.FS, i int, x *IndexRestore) (n int, done bool, err error) {
 	seg := &p.state.Segments[i]
+	defer func() {
+		if err != nil {
+			x.discard(fsys)
+		}
+	}()
+	if x.written > 0 {
+		size, err := fsys.Stat(x.temp)
+		if err != nil || size != x.written { // clean has removed it between two steps: start again
+			*x = IndexRestore{Group: x.Group, Base: x.Base, Generation: x.Generation, temp: x.temp,
+				first: x.first, index: x.first, next: seg.Base}
+		}
+	}
 	idx, err := p.openOrCreate(fsys, seg.files()[1]) // the file may be missing
 	if err != nil {
 		return 0, false, err
@@ -155,10 +177,39 @@ func (p *partition) stepIndex(fsys vfs.FS, i int, x *IndexRestore) (n int, done 
 	}
 	n, err = x.read(s, seg)
 	s.close()
+	if err == nil {
+		err = x.write(fsys, x.pos >= seg.Bytes)
+	}
 	if err != nil || x.pos < seg.Bytes {
 		return n, false, err
 	}
 	return n, true, p.putIndex(fsys, i, x)
+}
+
+// write appends the rows of a step to the new index, and syncs it after the last step.
+func (x *IndexRestore) write(fsys vfs.FS, last bool) error {
+	open := fsys.Open
+	if x.written == 0 {
+		open = fsys.Create
+	}
+	f, err := open(x.temp)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteAt(x.rows, x.written)
+	x.written += int64(len(x.rows))
+	x.rows = x.rows[:0]
+	if err == nil && last {
+		err = f.Sync()
+	}
+	return errors.Join(err, f.Close())
+}
+
+// discard removes the unfinished index. If that fails, a later start does.
+func (x *IndexRestore) discard(fsys vfs.FS) {
+	if x.written > 0 {
+		_ = fsys.Remove(x.temp)
+	}
 }
 
 // putIndex replaces the index. After a crash before the manifest has the new number of rows, the index is too
@@ -175,10 +226,15 @@ func (p *partition) putIndex(fsys vfs.FS, i int, x *IndexRestore) error {
 		return err
 	}
 	seg := next.Segments[i]
-	if err := wal.ReplaceFile(fsys, p.dir, seg.files()[1], x.rows); err != nil {
+	failpoint.Here(failpoint.ReplacementWritten)
+	if err := fsys.Rename(x.temp, path.Join(p.dir, seg.files()[1])); err != nil {
 		return err
 	}
-	n := int64(len(x.rows) / rowSize)
+	failpoint.Here(failpoint.ReplacementRenamed)
+	if err := fsys.SyncDir(p.dir); err != nil {
+		return err
+	}
+	n := x.written / rowSize
 	if n == seg.Rows {
 		return nil
 	}

@@ -160,3 +160,29 @@ func TestReindexNoRoom(t *testing.T) {
 		t.Fatalf("with room %d indexes were written, damaged are %v", s.Reindexed, s.Damaged)
 	}
 }
+
+func TestReindexKeepsNoRowsBetweenSteps(t *testing.T) {
+	disk := memfs.NewMem()
+	s, f := openSegments(t, disk), newFeed(2)
+	f.time = 0 // as in the batches
+	for range 3 {
+		mustAppend(t, s, f.append(f.stamped(personalBatch(stepBytes/len(personal)))))
+	}
+	name := "segments/2/" + idxName(0, 0)
+	want := disktest.Read(t, disk, name)
+	disk.Flip(name, 5, 1)
+	x, _ := s.RestoreIndex(2, 0, 0)
+	for step := range 4 {
+		_, done, why, err := s.StepIndex(x)
+		if err != nil || why != "" || done != (step == 3) || len(x.rows) > 0 {
+			t.Fatalf("step %d: done is %v, with %d bytes of rows; %q, %v", step, done, len(x.rows), why, err)
+		}
+		if step == 0 { // as after a failed append
+			_, err = s.groups[2].clean(disk, nil, nil, nil)
+			disktest.Must(t, err)
+		}
+	}
+	if !slices.Equal(disktest.Read(t, disk, name), want) {
+		t.Error("the rebuilt index differs")
+	}
+}
