@@ -70,7 +70,9 @@ func (s *Segments) filesWithLeftovers(last uint64) (files ranges) {
 			break
 		}
 		f := s.catalog.files().find(gen)
-		if (near && !s.progress) || gen >= oldest || (f != nil && f.HasLeftovers(s.fs)) {
+		// Release 0.5.0 also truncated files with rewritten entries, so HasLeftovers misses those.
+		mayHideCopies := near && (!s.progress || s.log.Inherited(gen))
+		if mayHideCopies || gen >= oldest || (f != nil && f.HasLeftovers(s.fs)) {
 			files = files.with(generations{gen, gen})
 		}
 	}

@@ -52,11 +52,16 @@ func TestErasureReadsOnlyTheSegmentsFiles(t *testing.T) {
 		ends = append(ends, n.roll(t))
 	}
 	n.wait(t, 120)
-	for _, end := range ends[:3] {
-		n = n.restarted(t)
+	for i, end := range ends[:3] {
+		files := int64(3) // a later file that is exactly full may have leftovers
+		if i > 0 {
+			n = n.restarted(t)
+			files += int64(n.segs.log.Options.Files) // inherited files may hide copies
+		}
+		n.segs.TakeCost()
 		n.expireBelow(t, end)
 		read := n.segs.TakeCost().Bytes
-		if read == 0 || read > 3*testFileSize { // a later file that is exactly full may have leftovers
+		if read == 0 || read > files*testFileSize {
 			t.Errorf("erasing a segment in two files read %d bytes", read)
 		}
 	}
@@ -123,5 +128,18 @@ func TestErasureReachesFilesOfALargerRing(t *testing.T) {
 	n.segs.log.Options.MaxFiles = 16
 	if files := n.segs.filesWithLeftovers(uncut - 17); !files.contain(uncut) {
 		t.Errorf("file %d is not among %v", uncut, files)
+	}
+}
+
+func TestErasureDistrustsTruncatedFilesOfAnEarlierProcess(t *testing.T) {
+	t.Parallel()
+	n, _ := withoutDrains(t)
+	n.fill(t, 20)
+	n = n.restarted(t)
+	n.wait(t, 1)
+	for gen := uint64(2); gen < 10; gen++ {
+		if files := n.segs.filesWithLeftovers(gen - 1); !n.segs.progress || !files.contain(gen) {
+			t.Errorf("file %d is not among %v", gen, files)
+		}
 	}
 }
