@@ -32,7 +32,6 @@ type presenceCheck struct {
 	seed     maphash.Seed
 	sums     map[wal.GroupID][]uint64 // hash sums of the current listing, by row
 	complete map[uint64]bool          // sums of the pages that were complete in the previous listing
-	total    int                      // objects in the listing, of all partitions
 }
 
 // missingObjects summarizes the objects of one partition that a listing lacks.
@@ -60,7 +59,6 @@ func (c *presenceCheck) hash(key string, size int64) uint64 {
 }
 
 func (c *presenceCheck) begin(e *evidence) {
-	c.total = 0
 	c.sums = map[wal.GroupID][]uint64{}
 	for g, p := range e.partitions {
 		if rows := p.state.Value().Objects; p.leads && len(rows) > 0 && e.image.ByGroup[g].Partition != nil {
@@ -71,7 +69,6 @@ func (c *presenceCheck) begin(e *evidence) {
 
 // note adds a listed object to the hash sum of its row.
 func (c *presenceCheck) note(e *evidence, k tier.Key, o objectstore.Object) {
-	c.total++
 	sums := c.sums[k.Group]
 	if sums == nil || k.Dir != e.dirOf(k.Group) {
 		return

@@ -26,9 +26,6 @@ const maxUnused = 100_000
 // maxFailures is how many deletions in a row the store may refuse, as for locked objects, before a sweep ends.
 const maxFailures = 100
 
-// A default sweep interval passes for each objectsPerInterval listed, up to maxStretch intervals.
-const objectsPerInterval, maxStretch = 200_000, 24
-
 // evidence is the committed state from which a sweep decides whether objects are unused. It may be arbitrarily old.
 type evidence struct {
 	image      *cluster.Image
@@ -69,8 +66,6 @@ type sweep struct {
 	reported []health.Condition
 	topics   deletions // deleted topics, as of the last listing
 	presence presenceCheck
-
-	truncated bool // the last listing reached maxUnused
 }
 
 // pins tells which objects the restore points need. restorepoint.Needs implements it.
@@ -167,18 +162,10 @@ func (s *sweep) list(ctx context.Context, e *evidence) error {
 	if s.known || len(strays) == 0 { // advise deletion only if the restore points' needs are known
 		s.reported = strays.conditions(s.strays, needed)
 	}
-	s.unused, s.truncated = found, len(found) == maxUnused
+	s.unused = found
 	s.strays = strays
 	s.topics = deleted
 	return nil
-}
-
-// stretch lengthens an interval with the size of the last listing, unless it reached maxUnused.
-func (s *sweep) stretch(every time.Duration) time.Duration {
-	if s.truncated {
-		return every
-	}
-	return every * time.Duration(min(max(s.presence.total/objectsPerInterval, 1), maxStretch))
 }
 
 // exists reports whether a directory is that of a partition in the metadata.

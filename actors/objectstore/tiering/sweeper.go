@@ -100,16 +100,8 @@ func (s *Sweeper) interval() time.Duration {
 	case !s.listed:
 		return min(every, firstSweep)
 	default:
-		return s.regularInterval()
+		return every
 	}
-}
-
-func (s *Sweeper) regularInterval() time.Duration {
-	cfg := s.node.Config()
-	if s.failed > 0 || cfg.IsSet("object.store.sweep.interval.ms") {
-		return cfg.Tiering.Sweep
-	}
-	return s.sweep.stretch(cfg.Tiering.Sweep)
 }
 
 func (s *Sweeper) wait() {
@@ -226,7 +218,7 @@ func (s *Sweeper) record(err error) {
 		s.sweeps.Inc()
 		s.failed, s.succeeded = 0, now
 		s.node.Health.Conditions.Clear(health.SweepBlocked, byFailure)
-	case s.heldUp && now-s.succeeded >= blockedAfter+s.regularInterval():
+	case s.heldUp && now-s.succeeded >= blockedAfter+s.node.Config().Tiering.Sweep:
 		s.blocked(byFailure, errHeldUp)
 	case !s.heldUp && !errors.Is(err, context.Canceled) && !errors.Is(err, objectstore.ErrFenced):
 		s.failures.Inc()
