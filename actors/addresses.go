@@ -11,8 +11,8 @@ import (
 // The broker actor sets the plain fields while it starts, before any replica, link or connection exists. The atomic
 // ones are set or read at other times.
 type Addresses struct {
-	// WAL, SegmentWriter, SegmentReader and Cleaner are the node's disk actors.
-	WAL, SegmentWriter, SegmentReader, Cleaner *actor.PID
+	// WAL, SegmentWriter, SegmentReader, Cleaner and Scrubber are the node's disk actors.
+	WAL, SegmentWriter, SegmentReader, Cleaner, Scrubber *actor.PID
 	// CopyQueue admits copies of segments from peers, and CopyServer reads segments for peers.
 	CopyQueue, CopyServer *actor.PID
 

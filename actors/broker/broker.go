@@ -224,7 +224,7 @@ func (b *Broker) started(ctx actor.Context) {
 		n.RemoteReader = ctx.Spawn(p(actors.KindRemoteReader, remoteio.NewReader(n)))
 	}
 	n.Cleaner = ctx.Spawn(p(actors.KindCleaner, segmentio.NewCleaner(n, b.st.segments.Reader())))
-	ctx.Spawn(p(actors.KindScrubber, segmentio.NewScrubber(n, b.st.segments.Reader())))
+	n.Scrubber = ctx.Spawn(p(actors.KindScrubber, segmentio.NewScrubber(n, b.st.segments.Reader())))
 	b.startTiering(ctx)
 	n.Groups = ctx.Spawn(p(actors.KindGroup, group.NewManager(n)))
 	n.Transactions = ctx.Spawn(p(actors.KindTransaction, transaction.NewManager(n)))

@@ -42,6 +42,9 @@ func (x *repairs) handle(ctx actor.Context, v view, event any) outcome {
 		start = t.Tick(v.now)
 	case *message.SegmentDamaged:
 		if !segment.IsManifest(m.Damage.File) {
+			if to := v.o.Node.Scrubber; to != nil {
+				ctx.Send(to, m) // it remembers the finding across restarts
+			}
 			start = t.Damaged(ctx, repairView(&v), m.Damage)
 		} else if x.flush.rewriteManifest(ctx, &v) { // the running node knows its content
 			v.o.Node.Env.Log.Error("corrupt manifest; rewriting it",

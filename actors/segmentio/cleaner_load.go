@@ -13,8 +13,10 @@ import (
 
 const (
 	measureEvery = time.Second
-	// loadWindow is the period over which new work is compared with finished work.
+	// loadWindow is the shortest period over which new work is compared with finished work.
 	loadWindow = 30 * time.Second
+	// lastingLag is how long compaction may take to catch up with a burst before it counts as behind.
+	lastingLag = 3 * time.Minute
 	// headroom is how much faster than the producers compaction asks to be.
 	headroom = 1.5
 	// maxAmplification caps the work per produced byte. A log with more catches up by compacting more at once.
@@ -67,17 +69,17 @@ func (c *Cleaner) measure(ctx actor.Context) {
 	answerLater(ctx, c.node, measureEvery, ctx.Self(), &measureLoad{})
 }
 
-// closeWindow decides whether compaction keeps up, if the window has ended.
+// closeWindow decides whether compaction keeps up. A window stays open until as much work is done as has arrived in it.
 func (l *compactionLoad) closeWindow(now time.Duration) {
 	if now-l.windowFrom < loadWindow {
 		return
 	}
 	seconds, done := int64((now-l.windowFrom)/time.Second), l.done-l.windowDone
-	l.behind = ""
-	if l.arrived > done {
+	if l.arrived <= done {
+		l.windowFrom, l.windowDone = now, l.done
+		l.arrived, l.behind = 0, ""
+	} else if now-l.windowFrom >= lastingLag {
 		l.behind = fmt.Sprintf("it needs %s/s to keep up with producers, and gets %s/s",
 			budget.Size(l.arrived/seconds), budget.Size(done/seconds))
 	}
-	l.windowFrom, l.windowDone = now, l.done
-	l.arrived = 0
 }

@@ -39,6 +39,7 @@ type Scrubber struct {
 	began    time.Duration // when the pass began; before the first pass, when the actor did
 	phase    scrubPhase
 	suspects []segment.ScrubPlace // findings from before the start, still to be verified again
+	reported map[string]bool      // corrupt files since the last scrubOn; every failed read reports one
 	progress scrubProgress
 
 	passes, bytes, damaged *metrics.Counter
@@ -58,7 +59,7 @@ type scrubOn struct{}
 // NewScrubber returns the producer of the scrubber.
 func NewScrubber(node *actors.Node, r *segment.SegmentReader) func() actor.Actor {
 	return func() actor.Actor {
-		return &Scrubber{node: node, reader: r,
+		return &Scrubber{node: node, reader: r, reported: map[string]bool{},
 			passes:  node.Metrics.GetOrCreateCounter("chronik_scrub_passes_total"),
 			bytes:   node.Metrics.GetOrCreateCounter("chronik_scrub_bytes_total"),
 			damaged: node.Metrics.GetOrCreateCounter("chronik_scrub_damaged_total")}
@@ -67,12 +68,15 @@ func NewScrubber(node *actors.Node, r *segment.SegmentReader) func() actor.Actor
 
 // Receive dispatches messages to their methods.
 func (s *Scrubber) Receive(ctx actor.Context) {
-	switch ctx.Message().(type) {
+	switch m := ctx.Message().(type) {
 	case *actor.Started:
 		s.began = s.node.Env.Clock.Monotonic()
 		s.loadCursor()
 		answerLater(ctx, s.node, time.Millisecond, ctx.Self(), &scrubOn{})
+	case *message.SegmentDamaged:
+		s.rememberReported(ctx, m)
 	case *scrubOn:
+		clear(s.reported)
 		rest := s.node.Pace(background.Scrub, 0) // what is left of the pause at the present rate
 		if rest < time.Millisecond {
 			began := s.node.Env.Clock.Monotonic()

@@ -216,7 +216,7 @@ func (m *Machine) boot(e *env.Env, rt *actors.Runtime) error {
 		node.RemoteReader = spawn(actors.KindRemoteReader, remoteio.NewReader(node))
 	}
 	node.Cleaner = spawn(actors.KindCleaner, segmentio.NewCleaner(node, segments.Reader()))
-	spawn(actors.KindScrubber, segmentio.NewScrubber(node, segments.Reader()))
+	node.Scrubber = spawn(actors.KindScrubber, segmentio.NewScrubber(node, segments.Reader()))
 	if e.Objects != nil {
 		node.Uploader = spawn(actors.KindUploader, tiering.NewUploader(node, segments.Reader()))
 	}

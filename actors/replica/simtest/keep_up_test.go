@@ -9,10 +9,12 @@ import (
 
 	"chronik/actors/actortest/rig"
 	"chronik/actors/actortest/suite"
+	"chronik/actors/message"
 	"chronik/actors/node/background"
 	"chronik/actors/node/health"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
+	"chronik/wal"
 )
 
 func runningTask(m *rig.Machine, kind background.TaskKind) *background.Task {
@@ -64,7 +66,7 @@ func TestCompactionSaysWhenItIsBehind(t *testing.T) {
 	b := newHotLog(t, 200_000)
 	m := b.leader()
 	m.Actors.Config().CleanerRate = 100_000
-	b.overwriteKeys(100_000, 100)
+	b.overwriteKeys(100_000, 250)
 	if task := runningTask(m, background.CompactionTask); task == nil || task.Behind == "" {
 		t.Errorf("at half the necessary rate, the task is %+v", task)
 	}
@@ -132,5 +134,22 @@ func TestScrubFindingSurvivesRestarts(t *testing.T) {
 	corruptAfterRestart()
 	if corruptAfterRestart() || m.Actors.Metrics.GetOrCreateCounter("chronik_scrub_bytes_total").Get() > 0 {
 		t.Error("the repaired segment is not forgotten")
+	}
+}
+
+func TestReadFindingSurvivesRestart(t *testing.T) {
+	b := filled(t, rig.Options{Broker: func(c *config.Broker) { c.ScrubInterval = time.Hour }})
+	m := b.leader()
+	m.PublishTopic()
+	const name = "00000000000000000000.log"
+	flip(t, m.Disk, name)
+	m.Send(m.PID(rig.Group), &message.SegmentDamaged{Group: rig.Group, Damage: &wal.CorruptionError{File: name}})
+	b.RunFor(3 * time.Second)
+	m.Crash(0)
+	m.Start()
+	b.leader().PublishTopic()
+	b.RunFor(5 * time.Second)
+	if len(m.Actors.Health.Conditions.Of(health.DataCorrupt)) == 0 {
+		t.Error("the restart hides the corruption")
 	}
 }
