@@ -10,6 +10,7 @@ type Backup struct {
 	KeyFile   string
 
 	VerifyInterval time.Duration // 0: never
+	SampleTiered   bool
 }
 
 // BackupSettings are the settings, besides the schedule, that need an object store.
@@ -33,7 +34,12 @@ var backupRows = []row{
 	{name: "backup.verify.interval.ms", typ: TypeLong, def: "86400000", check: atLeast(0), update: clusterWide,
 		scope: mostFrequent.forController(),
 		own:   true, broker: func(b *Broker, v value) { b.Backup.VerifyInterval = clampDuration(v.num, ms) },
-		doc: "Time between scheduled verifications of restore points; 0 turns them off."},
+		doc: "Time between scheduled verifications of restore points; 0 turns them off. " +
+			"If unset, rereading a point of over 64 GiB is spread over several days."},
+	{name: "backup.sample.tiered.objects", scope: perNode, typ: TypeBoolean, def: "false", own: true,
+		broker: func(b *Broker, v value) { b.Backup.SampleTiered = v.num != 0 },
+		doc: "Whether scheduled points look for only a sample of over 20,000 tiered objects. " +
+			"A point that lacks one may then count as complete. The metadata leader's value applies."},
 	{name: "backup.encryption.key.file", scope: sharedSecret, typ: TypeString, none: true, own: true,
 		broker: func(b *Broker, v value) { b.Backup.KeyFile = v.text },
 		doc:    "File with the key that encrypts credentials in restore points; the same on every node."},

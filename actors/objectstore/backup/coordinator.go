@@ -174,6 +174,7 @@ func (c *coordinatorState) take(r *run, t *task) {
 	r.host = c.host
 	r.known = c.history
 	r.inventory = &c.inventory
+	r.suspect = len(c.verifier.corrupt) > 0
 	r.full = r.full || c.verifier.reupload
 	began := c.now()
 	r.done = func(m *restorepoint.Manifest, err error) {

@@ -14,6 +14,7 @@ import (
 	"chronik/actors/metadata"
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/restorepoint"
+	"chronik/protocol/config"
 )
 
 const (
@@ -32,6 +33,7 @@ type run struct {
 	id        string
 	scheduled bool
 	full      bool
+	suspect   bool // a point has failed its verification
 	done      func(*restorepoint.Manifest, error)
 	known     restorepoint.History
 	inventory *restorepoint.Inventory
@@ -89,6 +91,7 @@ func (r *run) start() {
 			r.finish(nil, err)
 			return
 		}
+		r.known = history
 		r.sequence, r.follows = history.End()
 		r.key, r.base = key, base
 		if resumes {
@@ -196,6 +199,7 @@ func describe(m *restorepoint.Manifest, c *restorepoint.Catalog, im *cluster.Ima
 func (r *run) check(m *restorepoint.Manifest, im *cluster.Image, c *restorepoint.Catalog) {
 	r.writing = true
 	var problems []restorepoint.Problem
+	maySample := r.maySample(r.node.Config().Backup)
 	r.job(objectstore.Backup, func(ctx context.Context) error {
 		describe(m, c, im, r.key)
 		err := withRetries(ctx, r.objects, func() (err error) {
@@ -203,7 +207,7 @@ func (r *run) check(m *restorepoint.Manifest, im *cluster.Image, c *restorepoint
 			return err
 		})
 		if err == nil {
-			problems, err = r.inventory.Check(ctx, restorepoint.Retrying(r.objects), m)
+			problems, err = r.inventory.Check(ctx, restorepoint.Retrying(r.objects), m, maySample)
 		}
 		return err
 	}, func(err error) {
@@ -227,6 +231,14 @@ func (r *run) check(m *restorepoint.Manifest, im *cluster.Image, c *restorepoint
 		m.Lacks = restorepoint.Abridge(append(m.Lacks, unrepairedTables(im)...), restorepoint.MaxListed)
 		r.commit(m)
 	})
+}
+
+// maySample reports whether a sample of the tiered objects suffices. Any known loss rules that out, since the lists of
+// lost objects are abridged.
+func (r *run) maySample(cfg config.Backup) bool {
+	previous := r.known.Newest().Manifest
+	intact := previous != nil && previous.Complete() && !r.suspect && len(r.lost) == 0
+	return cfg.SampleTiered && r.scheduled && intact
 }
 
 // lostOffsets returns the last offset of each lost tiered object, by partition.

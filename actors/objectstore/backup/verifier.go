@@ -142,7 +142,7 @@ func (v *verifier) rotation(id string, interval time.Duration) *restorepoint.Rot
 		return nil
 	}
 	return &restorepoint.Rotation{Store: v.objects, Now: v.node.Env.Clock.Now, Interval: interval, Suspects: v.suspects,
-		Reported: v.corrupt[id] != ""}
+		Reported: v.corrupt[id] != "", Spread: !v.node.Config().IsSet("backup.verify.interval.ms")}
 }
 
 // verify starts a job. followUp marks the recheck of an older point. Its failure is expected, and causes neither another
@@ -151,7 +151,6 @@ func (v *verifier) verify(id string, followUp bool) {
 	epoch := v.epoch
 	check := restorepoint.Verifier{Open: restorepoint.Retrying(v.objects), QuickTiered: v.corrupt[id] == "" && !v.recheck.tiered,
 		Progress: v.bytes.set, Rotation: v.rotation(id, v.node.Config().Backup.VerifyInterval)}
-	check.Turn = uint64(v.node.Env.Clock.Now().UnixMicro()) // a counter could keep step with the schedule of points
 	v.current = id
 	v.bytes.set(0, 0)
 	var report *restorepoint.Report

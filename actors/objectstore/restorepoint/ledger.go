@@ -103,12 +103,15 @@ func (l *ledger) lastRead(key string, now PackCheck) time.Time {
 }
 
 // due returns the packs to read, the longest unchecked first. See Rotation.Interval.
-func (l *ledger) due(packs map[string]PackCheck, interval time.Duration) (keys []string) {
+func (l *ledger) due(packs map[string]PackCheck, interval time.Duration, spread bool) (keys []string) {
 	total := int64(0)
 	for _, p := range packs {
 		total += p.Bytes
 	}
-	rounds := min(1+total/roundBytes, maxRounds)
+	rounds := int64(1)
+	if spread {
+		rounds = min(1+total/roundBytes, maxRounds)
+	}
 	allowance := 2 * total / rounds // twice the average, to spread out packs that were first read together
 	for _, key := range slices.SortedFunc(maps.Keys(packs), func(a, b string) int {
 		return cmp.Or(l.lastRead(a, packs[a]).Compare(l.lastRead(b, packs[b])), cmp.Compare(a, b))

@@ -11,7 +11,8 @@ import (
 	"chronik/wal/tier"
 )
 
-// fingerprint stands in for a key, to save memory. A collision only keeps an object for as long as the other is needed.
+// fingerprint stands in for a key, to save memory. In a sweep, a collision only keeps an object longer. An
+// Inventory of five million objects overlooks one in 10^12 missing ones.
 func fingerprint(key string) uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(key)) // it never fails

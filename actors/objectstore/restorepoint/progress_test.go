@@ -74,9 +74,9 @@ func TestRotationSpreadsRereads(t *testing.T) {
 	for round := range 90 {
 		now := noon.Add(time.Duration(round) * day)
 		for i := range count {
-			packs[fmt.Sprint(i)] = PackCheck{Time: now, Bytes: 1 << 30}
+			packs[fmt.Sprint(i)] = PackCheck{Time: now, Bytes: 8 << 30}
 		}
-		due := l.due(packs, day)
+		due := l.due(packs, day, true)
 		reads += len(due)
 		for _, key := range due {
 			l.checks[key] = packs[key]
@@ -89,6 +89,17 @@ func TestRotationSpreadsRereads(t *testing.T) {
 	}
 	if reads != 3*count {
 		t.Errorf("%d reads", reads)
+	}
+}
+
+func TestRotationKeepsItsInterval(t *testing.T) {
+	t.Parallel()
+	const week = 7 * 24 * time.Hour
+	for spread, size := range map[bool]int64{false: 20 << 40, true: 63 << 30} {
+		l := ledger{checks: map[string]PackCheck{"pack": {Time: noon, Bytes: size}}}
+		if len(l.due(map[string]PackCheck{"pack": {Time: noon.Add(week), Bytes: size}}, week, spread)) != 1 {
+			t.Errorf("%d bytes are not read again", size)
+		}
 	}
 }
 
@@ -147,24 +158,45 @@ func TestInventorySamplesTieredObjects(t *testing.T) {
 	for m.Sequence = 1; m.Sequence <= 22; m.Sequence++ {
 		var listed []string
 		b.onList = func(prefix string) { listed = append(listed, strings.TrimPrefix(prefix, tier.Prefix)) }
-		problems, err := inventory.Check(ctx, b.open, m)
-		if err != nil || len(listed) > 5 || slices.Contains(listed, "") || len(problems) < found {
+		problems, err := inventory.Check(ctx, b.open, m, true)
+		if err != nil || len(listed) > 5 || slices.Contains(listed, "") {
 			t.Fatalf("point %d listed %q and found %+v; %v", m.Sequence, listed, problems, err)
 		}
-		found = len(problems)
+		found += len(problems)
 	}
-	if found != 1 {
+	if found != 2 {
 		t.Errorf("%d problems", found)
 	}
-	found = 0
 	b.must(m.Commit(ctx, b))
-	for turn := range uint64(11) {
-		r, err := Verifier{Open: b.open, QuickTiered: true, Turn: turn}.Verify(ctx, m.ID)
+	expect := func(want int) {
+		t.Helper()
+		problems, err := inventory.Check(ctx, b.open, m, false)
 		b.must(err)
-		found += len(r.Problems)
+		r, err := Verifier{Open: b.open, QuickTiered: true}.Verify(ctx, m.ID)
+		b.must(err)
+		if len(problems) != want || len(r.Problems) != want {
+			t.Errorf("want %d problems: the point has %+v, its verification %+v", want, problems, r.Problems)
+		}
 	}
-	if found != 1 {
-		t.Errorf("a full cycle of verifications found %d problems", found)
+	expect(1)
+	b.object(lost, 0)
+	expect(0)
+	if inventory.pages[fingerprint(rows[0].Tiered[0].Key)].intact == nil {
+		t.Error("the rows of an intact page are kept")
+	}
+	b.must(errors.Join(b.Delete(ctx, tier.Dir{}.String()+"0"), put(ctx, b, tier.Dir{Partition: 1}.String()+"0", []byte{0})))
+	expect(2)
+}
+
+func TestVerificationKeepsOnlyLostTieredObjects(t *testing.T) {
+	t.Parallel()
+	b := &bucket{t: t}
+	rows := slices.Repeat([]remote.Object{b.object(tier.Prefix+"intact", 0)}, maxPending)
+	rows[0].Key = tier.Prefix + "lost"
+	x := Verifier{Open: b.open, QuickTiered: true}.begin("")
+	b.must(x.expand(t.Context(), rows, 0, "t-0"))
+	if len(x.pending) > 0 || len(x.uses) != 1 || x.uses[0].Key != rows[0].Key {
+		t.Errorf("%d objects are pending, and %d kept", len(x.pending), len(x.uses))
 	}
 }
 

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// Rereading a point's packs is spread over one round for each roundBytes, up to maxRounds.
-	roundBytes, maxRounds = 256 << 20, 30
+	// With Rotation.Spread, rereading a point's packs takes one round for each roundBytes, up to maxRounds.
+	roundBytes, maxRounds = 64 << 30, 30
 	// The ledger is saved ledgerSaves times during a verification, within these bounds on the bytes between saves.
 	ledgerSaves, minUnsaved, maxUnsaved = 32, 256 << 10, 16 << 30
 	// afterProblem is how many more bytes a scheduled verification reads before it reports a problem.
@@ -25,9 +25,11 @@ type Rotation struct {
 	// Store is the point's store, for writing.
 	Store objectstore.Store
 	Now   func() time.Time
-	// Interval is the time between scheduled verifications. Each reads the unchecked packs, and a share of the
-	// others. If Interval is 0, all packs are read.
+	// Interval is the time between scheduled verifications. Each skips the packs that were read in the last half
+	// of it. If Interval is 0, all packs are read.
 	Interval time.Duration
+	// Spread lets a verification of a huge point read only the unchecked packs, and a share of the others.
+	Spread bool
 	// Suspects are packs that count as unchecked, besides those that stored verdicts name.
 	Suspects []string
 	// Reported is true if the point is known to be corrupt, so that there is no hurry to report a problem.
@@ -72,7 +74,7 @@ func (r *Rotation) arrange(x *verification, objects map[string]*storedObject) {
 		}
 	}
 	rank, total := map[string]int{}, int64(0)
-	for i, key := range r.ledger.due(r.packs, r.Interval) {
+	for i, key := range r.ledger.due(r.packs, r.Interval, r.Spread) {
 		rank[key] = i
 		total += r.packs[key].Bytes
 	}

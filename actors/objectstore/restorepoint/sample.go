@@ -9,8 +9,7 @@ import (
 	"chronik/wal/tier"
 )
 
-// sampleObjects is about how many tiered objects a new point or a scheduled verification looks up. Beyond that, the
-// partitions take turns. Their leaders' sweeps still look for every object.
+// sampleObjects is about how many tiered objects a sampling check looks up. Beyond that, the partitions take turns.
 const sampleObjects = 20_000
 
 // tieredLog is the tiered part of a partition in a point.
@@ -33,8 +32,8 @@ func (l tieredLog) objects() (total uint64) {
 	return total
 }
 
-// sample returns the logs whose turn it is, and those that always names.
-func sample(logs []tieredLog, turn uint64, always map[string]bool) (chosen []tieredLog) {
+// sample returns the logs whose turn it is.
+func sample(logs []tieredLog, turn uint64) (chosen []tieredLog) {
 	total := uint64(0)
 	for _, l := range logs {
 		total += l.objects()
@@ -46,7 +45,7 @@ func sample(logs []tieredLog, turn uint64, always map[string]bool) (chosen []tie
 	turns := min((total+n*objectstore.PageSize)/sampleObjects+1, n) // each log costs at least one page of a listing
 	slices.SortFunc(logs, func(a, b tieredLog) int { return cmp.Compare(a.name, b.name) })
 	for i, l := range logs {
-		if uint64(i)%turns == turn%turns || always[l.name] {
+		if uint64(i)%turns == turn%turns {
 			chosen = append(chosen, l)
 		}
 	}

@@ -19,6 +19,9 @@ import (
 // parallelReads is how many objects are looked up, or small ones read, at a time.
 const parallelReads = 16
 
+// maxPending is how many tiered objects a verification with QuickTiered collects before it looks them up.
+const maxPending = 4096
+
 // Problem is a missing or corrupt object.
 type Problem struct {
 	Object  string `json:"object"`
@@ -56,10 +59,8 @@ type Verifier struct {
 	Open func(url string) (objectstore.Store, error)
 	// Quick checks only that objects with records exist and are long enough.
 	Quick bool
-	// QuickTiered applies Quick to tiered objects and table files only. Of very many tiered objects, it checks a sample.
+	// QuickTiered applies Quick to tiered objects and table files only.
 	QuickTiered bool
-	// Turn shifts the sample, so that repeated verifications of a point check different partitions.
-	Turn uint64
 	// ScanDataFile, if set, reads and verifies a data file of a table.
 	ScanDataFile func(size int64, readAt func(p []byte, offset int64) error) error
 	// Key, if set, must decrypt the point's credentials.
@@ -76,9 +77,10 @@ type verification struct {
 	names  map[PartitionID]string // of the partitions whose rows were read
 	found  map[string]int         // positions in report.Problems
 	uses   []use
-	// sampled is true if the tiered objects of some partitions are skipped. Those of the incomplete ones never are.
-	sampled    bool
-	incomplete map[string]bool
+	// pending has the tiered objects that await dropIntact.
+	pending []use
+	// sampled is true if the tiered objects of some partitions are skipped, which maySample allows.
+	maySample, sampled bool
 
 	// listed, if set, looks an object up in a cached listing, which saves a Stat request per object.
 	listed func(context.Context, objectstore.Store, remote.Object) (objectstore.Object, error)
@@ -207,8 +209,8 @@ func (x *verification) readRows(ctx context.Context, s objectstore.Store, m *Man
 		}
 	}
 	chosen := tiered
-	if x.QuickTiered && m.Sequence > 0 {
-		chosen = sample(tiered, m.Sequence+x.Turn, x.incomplete)
+	if x.maySample && m.Sequence > 0 {
+		chosen = sample(tiered, m.Sequence)
 	}
 	x.sampled = len(chosen) < len(tiered)
 	for _, l := range chosen {
@@ -228,7 +230,9 @@ func (x *verification) expand(ctx context.Context, list []remote.Object, start i
 			continue
 		}
 		if !o.IsPage() {
-			x.uses = append(x.uses, use{Object: o, partition: partition})
+			if err := x.add(ctx, use{Object: o, partition: partition}); err != nil {
+				return err
+			}
 			continue
 		}
 		s, err := x.Open(o.Store)
@@ -244,11 +248,41 @@ func (x *verification) expand(ctx context.Context, list []remote.Object, start i
 	return nil
 }
 
+func (x *verification) add(ctx context.Context, u use) error {
+	if !x.QuickTiered || !strings.HasPrefix(u.Key, objectstore.SegmentsDir) {
+		x.uses = append(x.uses, u)
+		return nil
+	}
+	x.pending = append(x.pending, u)
+	if len(x.pending) < maxPending {
+		return nil
+	}
+	return x.dropIntact(ctx)
+}
+
+// dropIntact looks up the pending objects, and keeps only the missing and short ones, since there may be millions.
+func (x *verification) dropIntact(ctx context.Context) error {
+	objects, err := x.statObjects(ctx, x.pending)
+	if err != nil {
+		return err
+	}
+	for _, u := range x.pending {
+		if objects[u.Name()].check(u) == nil {
+			x.report.Objects++
+		} else {
+			x.uses = append(x.uses, u)
+		}
+	}
+	x.pending = x.pending[:0]
+	return nil
+}
+
 func (x *verification) readRecords(ctx context.Context) error {
+	x.uses = append(x.uses, x.pending...)
 	slices.SortStableFunc(x.uses, func(a, b use) int {
 		return cmp.Or(cmp.Compare(a.Store, b.Store), cmp.Compare(a.Key, b.Key), cmp.Compare(a.At, b.At))
 	})
-	objects, err := x.statObjects(ctx)
+	objects, err := x.statObjects(ctx, x.uses)
 	if err != nil {
 		return err
 	}
@@ -307,7 +341,7 @@ func CheckSizes(ctx context.Context, open func(url string) (objectstore.Store, e
 	for _, o := range pieces {
 		x.uses = append(x.uses, use{Object: o})
 	}
-	objects, err := x.statObjects(ctx)
+	objects, err := x.statObjects(ctx, x.uses)
 	if err != nil {
 		return err
 	}
@@ -350,10 +384,10 @@ func (o *storedObject) failure() error {
 	return o.err
 }
 
-// statObjects looks up the objects of all uses, by name.
-func (x *verification) statObjects(ctx context.Context) (_ map[string]*storedObject, err error) {
+// statObjects looks up the objects of some uses, by name.
+func (x *verification) statObjects(ctx context.Context, uses []use) (_ map[string]*storedObject, err error) {
 	objects, group := map[string]*storedObject{}, objectstore.Group{Width: parallelReads}
-	for _, u := range x.uses {
+	for _, u := range uses {
 		if err != nil || objects[u.Name()] != nil {
 			continue
 		}

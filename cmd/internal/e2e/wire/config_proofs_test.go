@@ -46,6 +46,7 @@ var otherTests = map[string]proof{
 	"backup.interval.ms":                                 {elsewhere: "actors/actortest.TestBackupSchedule"},
 	"backup.max.hold.ms":                                 {elsewhere: "actors/actortest.TestBackupHoldExpires"},
 	"backup.retention.ms":                                {elsewhere: "actors/actortest.TestBackupSchedule"},
+	"backup.sample.tiered.objects":                       {elsewhere: "actors/objectstore/backup.TestSamplingIsOptIn"},
 	"backup.verify.interval.ms":                          {elsewhere: "actors/actortest.TestBackupVerifiedOnSchedule"},
 	"cleanup.policy":                                     {elsewhere: "actors/replica/simtest.TestCompactionRules"},
 	"compression.gzip.level":                             {elsewhere: "protocol/batch.TestCompressionLevels"},

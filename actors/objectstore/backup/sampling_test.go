@@ -1,0 +1,28 @@
+package backup
+
+import (
+	"testing"
+
+	"chronik/actors/objectstore/restorepoint"
+	"chronik/protocol/config"
+)
+
+func TestSamplingIsOptIn(t *testing.T) {
+	on := config.Backup{SampleTiered: true}
+	complete := restorepoint.History{}.With(&restorepoint.Manifest{})
+	partial := restorepoint.History{}.With(&restorepoint.Manifest{Lacks: []string{"records"}})
+	if r := (&run{scheduled: true, known: complete}); !r.maySample(on) || r.maySample(config.Default().Backup) {
+		t.Error("the setting is ignored")
+	}
+	for name, r := range map[string]*run{
+		"manual":                      {known: complete},
+		"first":                       {scheduled: true},
+		"after a partial point":       {scheduled: true, known: partial},
+		"after a failed verification": {scheduled: true, known: complete, suspect: true},
+		"retry":                       {scheduled: true, known: complete, lost: map[string][]int64{"t-0": {1}}},
+	} {
+		if r.maySample(on) {
+			t.Errorf("%s: only a sample is checked", name)
+		}
+	}
+}
