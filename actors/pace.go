@@ -19,7 +19,7 @@ func (n *Node) Pace(class background.Class, bytes int) time.Duration {
 
 // PaceIO is Pace for work that took many small disk requests, such as scattered reads or syncs.
 func (n *Node) PaceIO(class background.Class, bytes, requests int) time.Duration {
-	return n.Background.ChargeIO(n.Env.Clock.Monotonic(), class, bytes, requests, background.Conditions{
+	return n.Background.Charge(n.Env.Clock.Monotonic(), class, bytes, requests, background.Conditions{
 		Config: n.Config(), UploadLag: n.Tiered.LagBytes.Load(), Rounds: n.Rounds.Load(), Backlogged: n.Backlog.Long()})
 }
 

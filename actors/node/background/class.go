@@ -63,6 +63,7 @@ type Conditions struct {
 type policy struct {
 	floor, ceiling int64 // the ceiling has precedence
 	keepUp         int64 // the bytes per second below which the work would never end; yields only to an overload
+	assured        int64 // the part of keepUp that yields only to a stall or a backlog
 	burst          int   // applies only while no client commits
 	vital          bool
 	fetch          bool // a request waits during the pause
@@ -77,8 +78,11 @@ type policy struct {
 func (c Class) policy(in Conditions, logRate, need int64) policy {
 	gain := logRate * 5 / 4
 	switch c {
-	case CopyIn, CopyOut: // partitions grow while they wait for their turn
-		return policy{floor: bulkRate + logRate, keepUp: max(need, gain), ceiling: in.Config.CopyRate,
+	case CopyIn, CopyOut:
+		// Partitions grow while they wait for their turn, so a rebuild takes exponentially longer the more it lags behind
+		// the producers. Slow commits may also have another cause, which starving the copies would not cure.
+		keepUp := need + gain
+		return policy{floor: bulkRate + logRate, keepUp: keepUp, assured: keepUp / 2, ceiling: in.Config.CopyRate,
 			burst: Burst, vital: true, awaited: true}
 	case Repair:
 		return policy{floor: 2 * bulkRate, ceiling: unlimited, burst: Burst}

@@ -8,7 +8,7 @@ const (
 	queueMargin = 20 * time.Millisecond
 	// overloadMargin is the same for an overloaded disk. Beyond it, a producer with Kafka's 5 MB in flight falls below 50 MB/s.
 	overloadMargin = 50 * time.Millisecond
-	// overloadPeriods smooths that delay: on a busy machine, single slow periods are frequent enough to stop a rebuild.
+	// overloadPeriods is how many periods are averaged to detect an overload. Single slow ones are common on a busy machine.
 	overloadPeriods = 8
 	// limitFor is how long a diskLimit lasts after the last saturated period.
 	limitFor = time.Minute

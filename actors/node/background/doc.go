@@ -8,7 +8,8 @@
 //
 // That keeps latency low, but only down to each class's floor. If even the average commit is slow, or producers wait for
 // the segment writer, the disk is saturated, and a second limit cuts into the floors. Work that would otherwise never end keeps
-// up with producers until commits are slower still, and the disk is overloaded. A disk request counts as RequestBytes.
+// up with producers until commits are slower still, and the disk is overloaded; replica copies then keep half of that rate.
+// A disk request counts as RequestBytes.
 //
 // # The contract for long work
 //

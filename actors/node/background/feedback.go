@@ -142,7 +142,7 @@ func (f *feedback) decide(p commits) (probe bool) {
 		usual := f.baseline(commits.mean)
 		queued := p.mean()-usual > max(queueMargin, usual/4)
 		f.queueing += (p.mean() - usual - f.queueing) / overloadPeriods
-		overloaded := f.queueing > max(overloadMargin, usual/2)
+		overloaded := queued && f.queueing > max(overloadMargin, usual/2) // one stall keeps the average high for long
 		f.saturation.adjust(now, length, f.workRate, queued || p.backlogged)
 		f.overload.adjust(now, length, f.workRate, overloaded || p.backlogged)
 		if excess > diskMargin || queued {

@@ -81,14 +81,9 @@ func (s *Scheduler) Saturated(now time.Duration) bool {
 }
 
 // Charge records n bytes of work, and returns how long the class must pause. With 0 it returns what is left of the
-// pause at the present rate.
-func (s *Scheduler) Charge(now time.Duration, c Class, n int, in Conditions) time.Duration {
-	return s.ChargeIO(now, c, n, 0, in)
-}
-
-// ChargeIO is Charge for work that took some disk requests. They count against the class's share of the disk, but not
-// against its ceiling, which is a setting in bytes.
-func (s *Scheduler) ChargeIO(now time.Duration, c Class, n, requests int, in Conditions) time.Duration {
+// pause at the present rate. Disk requests count against the class's share of the disk, but not against its ceiling,
+// which is a setting in bytes.
+func (s *Scheduler) Charge(now time.Duration, c Class, n, requests int, in Conditions) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f, a := &s.feedback, &s.accounts[c]
@@ -97,7 +92,7 @@ func (s *Scheduler) ChargeIO(now time.Duration, c Class, n, requests int, in Con
 	if !p.spare {
 		p.floor = max(p.floor, a.need)
 	}
-	if !p.vital && now < s.accounts[CopyOut].activeUntil { // redundancy comes first
+	if !p.vital && now < s.accounts[CopyOut].activeUntil { // replica copies come first
 		p.keepUp = 0
 	}
 	share, keepUp := s.share(now, p, in)
@@ -170,10 +165,13 @@ func (s *Scheduler) share(now time.Duration, p policy, in Conditions) (rate, kee
 		return max(rate, f.logRate/8), 0
 	}
 	granted := f.overload.apply(now, p.keepUp)
-	if granted < p.keepUp {
-		return max(rate, granted), 0
+	switch {
+	case granted == p.keepUp:
+		keepUp = granted
+	case !in.Backlogged:
+		keepUp = p.assured
 	}
-	return max(rate, granted), granted
+	return max(rate, granted, keepUp), keepUp
 }
 
 // Piece returns how many bytes a class should handle at once, at the rate of its last Charge.

@@ -38,7 +38,7 @@ func (m *machine) run(work ...Class) (rates [classes]float64) {
 		*slot = 0
 		for _, c := range work {
 			if n := m.Piece(c); m.now >= due[c] {
-				due[c] = m.now + m.ChargeIO(m.now, c, n, m.requests, m.in)
+				due[c] = m.now + m.Charge(m.now, c, n, m.requests, m.in)
 				rates[c] += float64(n) / (60 << 20)
 				*slot += n
 			}
@@ -121,7 +121,9 @@ func TestFloorsYieldOnASaturatedDisk(t *testing.T) {
 		m.perMiB, m.logged = time.Second, 50<<20/100
 		m.Need(c, 1<<30)
 		m.run(c)
-		m.expect("it has nothing to spare", least*0.85, least*1.25, c)
+		if c != CopyIn { // see TestCopiesOutlastAnOverload
+			m.expect("it has nothing to spare", least*0.85, least*1.25, c)
+		}
 		m.perMiB = 0
 		m.expect("it has recovered", 400, 501, c)
 		m.in.Backlogged = true
@@ -142,6 +144,16 @@ func TestWorkKeepsUpOnASaturatedDisk(t *testing.T) {
 			m.requests = 0
 			m.expect("beside a rebuild", 3.5, 5, c, CopyOut)
 		}
+	}
+}
+
+func TestCopiesOutlastAnOverload(t *testing.T) {
+	for _, c := range []Class{CopyIn, CopyOut} {
+		m := newMachine(t, 0)
+		m.jitter, m.logged = 2*overloadMargin, 20<<20/100
+		m.requests = 64
+		m.run(c)
+		m.expect("beside producers of 20 MiB/s", 10, 14, c)
 	}
 }
 
@@ -183,7 +195,7 @@ func TestSparseAndStalledCommits(t *testing.T) {
 
 func TestFetchPauseIsBounded(t *testing.T) {
 	m := newMachine(t, 0)
-	if got := m.Charge(m.now, ColdRead, 1<<30, m.in); got != maxFetchPause {
+	if got := m.Charge(m.now, ColdRead, 1<<30, 0, m.in); got != maxFetchPause {
 		t.Errorf("the pause is %v", got)
 	}
 }
@@ -192,7 +204,7 @@ func TestRateFallsSoonAfterLargePieces(t *testing.T) {
 	m := newMachine(t, 0)
 	run := func(length, commit time.Duration) {
 		for end := m.now + length; m.now < end; m.now += m.every {
-			m.Charge(m.now, RemoteRead, 2*Burst, m.in)
+			m.Charge(m.now, RemoteRead, 2*Burst, 0, m.in)
 			m.Committed(m.now, commit, 0)
 		}
 	}
