@@ -44,7 +44,7 @@ var autopilotRows = []row{
 		scope: lowest.forController(),
 		own:   true, broker: func(b *Broker, v value) { b.Autopilot.MaxMoves = int(v.num) },
 		doc: "Maximum number of partitions that the autopilot copies at once; balancing uses at most half."},
-	{name: keyMoveRate, typ: TypeLong, def: neverText, check: atLeast(1 << 20),
+	{name: keyMoveRate, typ: TypeLong, def: "67108864", check: atLeast(1 << 20),
 		scope:  lowest.forController(),
 		update: clusterWide, own: true, broker: func(b *Broker, v value) { b.Autopilot.MoveRate = v.num },
 		doc: "Maximum rate at which one node receives the backlog of the autopilot's moves."},

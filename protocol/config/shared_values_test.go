@@ -49,7 +49,7 @@ func TestOffsetsRetentionIsAgreedInMinutes(t *testing.T) {
 
 func TestRegisteredMoveRateIsReadableAtLevel6(t *testing.T) {
 	t.Parallel()
-	for _, rate := range []string{"67108864", "67108865", neverText} { // a passive member may follow the default
+	for _, rate := range []string{"67108864", "67108865", neverText} {
 		own := (&Settings{Kafka: map[string]string{keyMoveRate: rate, keyCopyRate: rate}}).Shared()
 		stored := ToRegistered(own)
 		if stored[keyMoveRate] != "67108864" || FromRegistered(stored)[keyMoveRate] != rate {

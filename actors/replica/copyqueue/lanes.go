@@ -38,6 +38,8 @@ const (
 	endangered
 	// moving is the rank of a partition that has all its replicas.
 	moving rank = 1 << 16
+	// movingCompacted is begunCompacted for such a partition: balancing never delays a rebuild.
+	movingCompacted = moving - 1
 )
 
 // entry is one replica's copy. It is waiting (in its lane's list), running (in Queue.turns), paused or failed.
@@ -46,6 +48,7 @@ type entry struct {
 	lane     *lane
 	rank     rank
 	internal bool
+	planned  bool  // by the autopilot
 	reserved int64 // positive during a turn
 	granted  time.Duration
 	counted  int64 // the highest Done that has counted as progress

@@ -6,6 +6,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/node/background"
+	"chronik/actors/node/budget"
 	"chronik/wal"
 )
 
@@ -39,10 +40,11 @@ func (p *progress) report(node *actors.Node, copies map[wal.GroupID]*entry) {
 	}
 	out := background.Progress{Done: p.done, Total: p.done}
 	running, retried := 0, 0
-	guessed := false
+	guessed, planned := false, false
 	for _, e := range copies {
 		out.Total += e.Left
 		guessed = guessed || e.Guessed
+		planned = planned || e.planned
 		if e.reserved > 0 {
 			running++
 		}
@@ -56,6 +58,9 @@ func (p *progress) report(node *actors.Node, copies map[wal.GroupID]*entry) {
 	out.Detail = fmt.Sprintf("partitions: %d copying, %d waiting", running, len(copies)-running)
 	if retried > 0 {
 		out.Detail += fmt.Sprintf("; %d of them after a failure", retried)
+	}
+	if planned {
+		out.Detail += fmt.Sprintf("; autopilot.move.bytes.per.second allows %s/s", budget.Size(node.Config().Autopilot.MoveRate))
 	}
 	if p.losing >= behindAfter {
 		out.Behind = "partitions grow faster than they are copied"

@@ -82,6 +82,7 @@ func (q *Queue) enqueue(m *message.CopyWaits) {
 	view := q.node.View
 	if ref, ok := view.Image().ByGroup[m.Group]; ok {
 		e.internal = ref.Topic.Internal
+		e.planned = ref.Partition.MoveReason != ""
 		inSync := view.InSync(view.Leader(m.Group))
 		others := len(inSync)
 		if slices.Contains(inSync, view.NodeID) {
@@ -92,7 +93,7 @@ func (q *Queue) enqueue(m *message.CopyWaits) {
 		}
 	}
 	if begun := m.Compacted && m.Done > 0; begun && e.rank == moving {
-		e.rank = moving - 1 // balancing never delays a rebuild
+		e.rank = movingCompacted
 	} else if begun {
 		e.rank = begunCompacted
 	}
