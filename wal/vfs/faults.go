@@ -279,7 +279,7 @@ func (f *faultyFile) Sync() error {
 		return x.Err
 	}
 	if m, ok := modelled(f); ok {
-		m.device.await(m.writeBack(1))
+		defer m.device.await(m.writeBack(1)) // the real disk works meanwhile, or its time would add to the model's
 	}
 	return f.File.Sync()
 }
@@ -289,7 +289,7 @@ func (f *faultyFile) Datasync() error {
 		return x.Err
 	}
 	if m, ok := modelled(f); ok {
-		m.device.await(m.writeBack(0))
+		defer m.device.await(m.writeBack(0))
 	}
 	return f.File.Datasync()
 }

@@ -46,7 +46,8 @@ func FindTmpfs(dir string) *Tmpfs {
 
 // allocatedBelow returns the bytes of the readable files in a tree.
 func allocatedBelow(dir string) (bytes int64) {
-	seen := map[uint64]bool{}                                                       // the log and segments share files by hard links
+	// The log and segments share files by hard links.
+	seen := map[uint64]bool{}
 	_ = filepath.WalkDir(dir+"/", func(name string, _ fs.DirEntry, _ error) error { // the slash follows a symbolic link
 		var st syscall.Stat_t
 		if syscall.Lstat(name, &st) == nil && !seen[st.Ino] {
