@@ -27,26 +27,30 @@ const (
 	figureChecked       = "records checked"
 )
 
+const manyPartitions = 2000
+
 func rebuildRow() experiment {
 	limit := benchTurn{"limit", sideDisk, func(r *turnRun) { r.record(figureRate, cloudMB) }}
-	idle := benchTurn{"rebuild without clients", sideChronik, rebuildIdle}
+	idle := benchTurn{"rebuild without clients", sideChronik, func(r *turnRun) { rebuildIdle(r, manyPartitions) }}
+	few := benchTurn{"rebuild of 50 partitions without clients", sideChronik, func(r *turnRun) { rebuildIdle(r, 50) }}
 	busy := benchTurn{"rebuild under load", sideChronik, rebuildUnderLoad}
 	share := busy.line(figureProduced).atLeast(0.95)
 	share.baselineName, share.baseline = "offered", ownFigure(busy.name, figureOffered)
-	return experiment{name: "rebuild", nodes: 3, once: true, turns: []benchTurn{idle, busy, limit},
+	return experiment{name: "rebuild", nodes: 3, once: true, turns: []benchTurn{few, idle, busy, limit},
 		method: "3 nodes, each with the drill `slow-volume` as gp3, have 3 GB in 2,000 partitions, a tenth of them compacted. " +
-			"One node gets an empty disk. Under load, a producer offers 10 MB/s in records of 16 KB, a consumer replays, " +
+			"One node gets an empty disk. Under load, a producer offers 20 MB/s in records of 16 KB, a consumer replays, " +
 			"a first backup runs, and that node restarts halfway. After the load, the scrub's rate is raised. " +
 			"Each record is then read from the rebuilt node.",
 		lines: []benchLine{
+			few.line(figureRate).against("the disk's limit", limit).atLeast(0.8),
 			idle.line(figureRate).against("the disk's limit", limit).atLeast(0.8),
 			busy.line(figureProducedAlone), share, busy.line(figureReplayed),
 			busy.line(figureRebuildTime), busy.line(figureBackupTime), busy.line(figureTasksTime),
 			busy.line(figureCopied).atMost(1.1), busy.line(figureBucketBytes).atMost(1.1), busy.line(figureChecked)}}
 }
 
-func rebuildIdle(r *turnRun) {
-	c := startVolumeCluster(r, e2e.StartS3(r.t))
+func rebuildIdle(r *turnRun, partitions int) {
+	c := startVolumeCluster(r, e2e.StartS3(r.t), partitions)
 	c.removeDisk()
 	began := time.Now()
 	rebuilt, _ := c.rebuild(func() {})
@@ -58,14 +62,14 @@ func rebuildUnderLoad(r *turnRun) {
 	var uploaded atomic.Int64
 	s3 := e2e.StartS3(r.t).Proxy(r.t)
 	s3.Observe.Store(new(func(request *http.Request) { uploaded.Add(max(request.ContentLength, 0)) }))
-	c := startVolumeCluster(r, &s3.S3)
+	c := startVolumeCluster(r, &s3.S3, manyPartitions)
 
 	var clients, backup sync.WaitGroup
 	r.t.Cleanup(clients.Wait)
 	r.t.Cleanup(backup.Wait)
 	running, stopClients := context.WithCancel(c.ctx)
 	defer stopClients()
-	offered := r.run.bytes(0.01)
+	offered := r.run.bytes(0.02)
 	clients.Go(func() { c.load.offer(running, offered) })
 	r.record(figureOffered, float64(offered)/1e6)
 	r.record(figureProducedAlone, c.load.rateDuring(func() { <-time.After(time.Duration(r.seconds(15)) * time.Second) }))

@@ -35,7 +35,7 @@ type volumeCluster struct {
 	filled   int64 // the end offset of all partitions at the start
 }
 
-func startVolumeCluster(r *turnRun, s3 *e2e.S3) *volumeCluster {
+func startVolumeCluster(r *turnRun, s3 *e2e.S3, partitions int) *volumeCluster {
 	cluster := e2e.NewCluster(r.t, 3, "--enable-fault-injection", "--object-store", s3.URL("rebuild"))
 	for _, n := range cluster.Nodes {
 		n.Env, n.Damaged = s3.Env(), true // checkRebuilt takes the place of verifying the directories
@@ -50,7 +50,7 @@ func startVolumeCluster(r *turnRun, s3 *e2e.S3) *volumeCluster {
 	cl := e2e.Client(r.t, cluster.Addrs()[:replacedID-1])
 	r.t.Cleanup(cl.Close)
 	c := &volumeCluster{turnRun: r, ctx: ctx, replaced: cluster.Nodes[replacedID-1], admin: admin.New(cl), kafka: kadm.NewClient(cl),
-		load: newCheckedLoad(r.t, cluster.Addrs(), int64(max(10, 2*r.run.mb)))}
+		load: newCheckedLoad(r.t, cluster.Addrs(), int64(max(10, partitions*r.run.mb/1000)))}
 	c.filled = c.load.fill(r.run.bytes(3))
 	r.awaitIdle()
 	for _, n := range r.nodes {
