@@ -37,7 +37,8 @@ type ActiveKind struct {
 	Check    string      `json:"check"`
 	Severity Severity    `json:"severity"`
 	Count    int         `json:"count"`
-	First    []Condition `json:"first"` // by subject
+	First    []Condition `json:"first"`            // by subject
+	Strict   bool        `json:"strict,omitempty"` // see Kind.Strict
 }
 
 // Has reports whether a report lists a condition.
@@ -114,7 +115,7 @@ func (s *Conditions) Counts() iter.Seq2[KindInfo, int] {
 func (s *Conditions) report() (out []ActiveKind) {
 	for k, info := range kinds {
 		if all := s.Of(Kind(k)); len(all) > 0 {
-			out = append(out, ActiveKind{info.Name, info.Check, info.Severity, len(all), all[:min(len(all), maxReported)]})
+			out = append(out, ActiveKind{info.Name, info.Check, info.Severity, len(all), all[:min(len(all), maxReported)], Kind(k).Strict()})
 		}
 	}
 	return out

@@ -40,7 +40,10 @@ func TestManualListsTheKinds(t *testing.T) {
 	}
 	want, _, _ := strings.Cut(string(have), mark)
 	want += mark + "\n| Kind | Check | Severity | Meaning |\n|---|---|---|---|\n"
-	for _, k := range kinds {
+	for i, k := range kinds {
+		if Kind(i).Strict() {
+			k.Severity += " †"
+		}
 		want += fmt.Sprintf("| `%s` | `%s` | %s | %s |\n", k.Name, k.Check, k.Severity, k.Meaning)
 	}
 	if *updateManual {

@@ -75,13 +75,17 @@ const (
 	TableFilesMissing
 	TableBadRows
 	TableUnpublished
-	MemoryPressure
 	RetryBacklogFull
-	TaskBehind
 	TopicRuleBroken
 	GroupsClaimMissing
+	MemoryPressure // and all later kinds are Strict
+	TaskBehind
 	kindCount
 )
+
+// Strict reports whether a kind changes doctor's exit code only with --strict. That holds for all kinds newer than
+// release 0.5.0, so that an upgrade does not make scripts fail.
+func (k Kind) Strict() bool { return k >= MemoryPressure }
 
 // KindInfo describes a kind.
 type KindInfo struct {

@@ -24,12 +24,16 @@ func (e *examination) addConditions(name string) {
 			if shown, ok := e.escalated[n.id]; checkOf(kind) != name || (ok && shown == kind.Kind) {
 				continue
 			}
+			before := len(e.findings)
 			for _, c := range kind.First {
 				e.addCondition(n.id, kind.Severity, c)
 			}
 			if more := kind.Count - len(kind.First); more > 0 {
 				e.find(severity(kind.Severity == health.Critical), "see the node's log",
 					"node %d: %d more of the kind %s", n.id, more, kind.Kind)
+			}
+			for i := before; i < len(e.findings); i++ {
+				e.findings[i].strict = kind.Strict
 			}
 		}
 	}

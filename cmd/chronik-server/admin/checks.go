@@ -104,9 +104,11 @@ func diagnose(f *facts) *Report {
 		e.addConditions(check.name)
 		slices.SortStableFunc(e.findings, worstFirst)
 		if n := len(e.findings); n > maxFindings {
-			severity := e.findings[maxFindings].Severity
+			next := e.findings[maxFindings]
+			alwaysCounts := slices.ContainsFunc(e.findings[maxFindings:], func(f Finding) bool { return !f.strict && f.Severity != Info })
 			e.findings = e.findings[:maxFindings]
-			e.find(severity, "solve the others, then check again", "%d more findings are left out", n-maxFindings)
+			e.find(next.Severity, "solve the others, then check again", "%d more findings are left out", n-maxFindings)
+			e.findings[maxFindings].strict = !alwaysCounts
 		}
 		status := OK
 		if len(e.findings) > 0 {
@@ -138,6 +140,22 @@ func (r *Report) Skip(names []string) {
 	for i, c := range r.Checks {
 		if slices.Contains(names, c.Name) {
 			r.Checks[i].Status = Skipped
+		}
+	}
+	r.conclude()
+}
+
+// Relax lowers to Info the findings that count only with --strict.
+func (r *Report) Relax() {
+	for i := range r.Findings {
+		if f := &r.Findings[i]; f.strict {
+			f.Severity = Info
+		}
+	}
+	slices.SortStableFunc(r.Findings, worstFirst)
+	for i, c := range r.Checks {
+		if worst := slices.IndexFunc(r.Findings, func(f Finding) bool { return f.Check == c.Name }); worst >= 0 {
+			r.Checks[i].Status = r.Findings[worst].Severity
 		}
 	}
 	r.conclude()
@@ -289,7 +307,8 @@ func checkRedundancy(e *examination) {
 		e.advise(Critical, e.leaderlessAdvice(), "partitions without a leader: %s", health.SomeOf(offline))
 	}
 	if len(behind) > 0 {
-		e.find(Warning, "start the stopped nodes, or let them catch up; `chronik-server cluster status` shows more",
+		e.find(Warning, "start the stopped nodes, or let them catch up; `chronik-server cluster status` shows more, and "+
+			"`chronik-server cluster tasks` the progress of copies",
 			"partitions with a replica out of sync: %s", health.SomeOf(behind))
 	}
 	e.findFragile(fragile, needed)

@@ -71,6 +71,22 @@ func TestEveryConditionHasItsCheck(t *testing.T) {
 	}
 }
 
+func TestNewConditionsCountOnlyWhenStrict(t *testing.T) {
+	for kind, relaxed := range map[health.Kind]Status{health.TaskBehind: OK, health.MemoryPressure: OK, health.ClockSkewed: Warning} {
+		f, info := healthyFacts(), kind.Info()
+		for _, n := range f.nodes { // more than maxFindings in all
+			n.health.Conditions = []health.ActiveKind{{Kind: info.Name, Check: info.Check, Severity: info.Severity,
+				Strict: kind.Strict(), Count: 30, First: make([]health.Condition, 10)}}
+		}
+		r := diagnose(f)
+		strict := r.Status
+		r.Relax()
+		if strict != Warning || r.Status != relaxed || len(r.Findings) != maxFindings+1 {
+			t.Errorf("%s: %s, and relaxed %s with %d findings", info.Name, strict, r.Status, len(r.Findings))
+		}
+	}
+}
+
 func TestCertificateDatesPointToTheClock(t *testing.T) {
 	for reason, want := range map[x509.InvalidReason]bool{x509.Expired: true, x509.IncompatibleUsage: false} {
 		e := &examination{facts: healthyFacts()}

@@ -60,6 +60,8 @@ type Finding struct {
 	Advice   string `json:"advice"`
 	// Remedies are the steps that Advice names.
 	Remedies []remedy.Remedy `json:"remedies,omitempty"`
+
+	strict bool // see health.Kind.Strict
 }
 
 // facts is the cluster state that Doctor gathers and the checks evaluate.

@@ -23,6 +23,7 @@ Exit codes, as for a monitoring plugin: 0 ok, 1 warning, 2 critical (also if the
 		Example:     "--skip security",
 		Options: []command.Option{
 			command.Repeated("skip", "CHECK[,…]", "leave checks out of the report and the exit code"),
+			command.Bool("strict", "let conditions added after release 0.5.0 change the exit code; otherwise they are shown as info"),
 		},
 	}
 }
@@ -40,6 +41,9 @@ func doctor(r *command.Run) error {
 		report = admin.Unreachable(err)
 	default:
 		report.Skip(skip)
+	}
+	if !r.CLI.Bool("strict") {
+		report.Relax()
 	}
 	for i := range report.Findings {
 		f := &report.Findings[i]
