@@ -200,6 +200,7 @@ func (s *stream) fill() error {
 	}
 	k := &s.u.blocks[s.block]
 	b := slices.Grow(s.buffer[:0], int(k.size()))[:k.bytes]
+	segment.Preload(s.source, s.from, int64(len(b)))
 	if n, err := s.source.ReadAt(b, s.from); n < len(b) {
 		return &wal.CorruptionError{File: s.u.source, Offset: s.from, What: fmt.Sprintf(
 			"short read (%d of %d bytes): %v", n, len(b), err)}

@@ -36,7 +36,7 @@ type CopyRange struct {
 	Offset int64
 	// Room limits the memory of the entries, and MaxReads the disk requests for batches in shared files. 0 is no limit.
 	Room, MaxReads int
-	// Prefetch submits these requests all at once.
+	// Prefetch submits these requests all at once, instead of a few at a time.
 	Prefetch bool
 }
 
@@ -175,6 +175,8 @@ func (r *SegmentReader) copySegment(c *CopyRange, seg *SegmentInfo, gone wal.Ind
 	}
 	if c.Prefetch {
 		(&Prefetch{fs: r.fs, extents: scattered}).Run()
+	} else if b, placed := s.log.(*placedBatches); placed && len(scattered) > 1 {
+		b.loadInTurns(r.fs, scattered)
 	}
 	out.Reads = 1 + max(len(scattered), 1)
 	if err := s.readBatches(rows, out.Entries); err != nil {

@@ -141,6 +141,22 @@ func (b *placedBatches) loadInTurns(fs vfs.FS, all []extent) {
 	}
 }
 
+// Preload requests a range of a segment from the disk, several scattered batches at a time. ReadAt alone waits for one
+// after the other, which leaves a network volume mostly idle.
+func Preload(batches Batches, pos, size int64) {
+	b, placed := batches.(*placedBatches)
+	if !placed {
+		return
+	}
+	if pos != b.nextPos {
+		b.seek(pos, &bookmark{}, 0)
+	}
+	all, _ := b.extents(nil, b.next, pos+size)
+	if len(all) > 1 && !b.resident(all) {
+		b.loadInTurns(b.fs, all)
+	}
+}
+
 // seek positions b for a read at pos, and returns the read's first reference. With a bookmark, it also preloads the
 // references for ahead further reads.
 func (b *placedBatches) seek(pos int64, mark *bookmark, ahead int64) (first ref) {

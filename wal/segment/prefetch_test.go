@@ -154,3 +154,25 @@ func TestLiveFilesAreNotReadInChunks(t *testing.T) {
 		t.Errorf("%d chunks and %d ranges were requested, want 0 and 1", d.chunks, d.ranges)
 	}
 }
+
+func TestPreloadRequestsScatteredBatches(t *testing.T) {
+	n := withBacklog(t, 4)
+	d := &cachedDisk{FS: n.fs, resident: map[string][]byte{}}
+	r, g := n.segs.Reader(), n.ids()[0]
+	r.fs = d
+	state, err := r.State(g)
+	disktest.Must(t, err)
+	seg := &state.Segments[0]
+	batches, err := r.Batches(g, seg)
+	disktest.Must(t, err)
+	half := make([]byte, seg.Bytes/2)
+	for _, pos := range []int64{seg.Bytes / 2, 0} {
+		Preload(batches, pos, int64(len(half)))
+		_, err = batches.ReadAt(half, pos)
+		disktest.Must(t, err)
+	}
+	disktest.Must(t, batches.Close())
+	if d.misses > 0 || d.ranges < 4 || !bytes.HasPrefix(half, n.feeds[g].batches[0]) {
+		t.Errorf("%d reads waited for the disk, and %d were requested ahead", d.misses, d.ranges)
+	}
+}

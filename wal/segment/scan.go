@@ -69,6 +69,7 @@ func (s *segmentScan) batch(r *row) ([]byte, error) {
 		if cap(s.window) < want {
 			s.window = make([]byte, want)
 		}
+		Preload(s.log, r.pos, int64(want))
 		got, err := s.log.ReadAt(s.window[:want], r.pos)
 		s.requests++
 		if placed, ok := s.log.(*placedBatches); ok {
