@@ -89,7 +89,7 @@ func rebuildUnderLoad(r *turnRun) {
 		})
 		// Restarting another node would leave the partitions that are not rebuilt yet without a quorum.
 		rebuilt, unflushed := c.rebuild(func() {
-			c.stopReplaced()
+			c.stop(c.replaced)
 			c.startReplaced()
 		})
 		r.record(figureRebuildTime, time.Since(began).Seconds())

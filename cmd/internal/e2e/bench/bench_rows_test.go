@@ -37,7 +37,7 @@ func benchRows() []experiment {
 		neighboursRow(), replicaMoveRow(), uploadRow(), manyReadersRow(), oneReaderRow(), backupRateRow(),
 		tablesRow(), cloudRow(), rebuildRow(), singleActorsRow(), writeAmplificationRow(), diskThroughputRow(), manyPartitionsRow(),
 		restProxyRow(), startUpRow(), clusterRow(), replicatedClientsRow(), keyedRateRow(), slowPartitionsRow(), slowKafkaRow(),
-		tableBacklogRow(), linkCopyRow(), linkLagRow(), linkLimitsRow(), linkIdleRow()}
+		tableBacklogRow(), rollingRestartRow(), linkCopyRow(), linkLagRow(), linkLimitsRow(), linkIdleRow()}
 }
 
 // line returns a line with one figure of a turn of Chronik.

@@ -24,7 +24,7 @@ import (
 // replacedID is the node whose disk is replaced.
 const replacedID = 3
 
-// volumeCluster is three filled nodes on the model of a gp3 volume.
+// volumeCluster is three filled nodes, which slowDown puts on the model of a gp3 volume.
 type volumeCluster struct {
 	*turnRun
 	ctx      context.Context // ends a turn whose work does not
@@ -44,6 +44,15 @@ func startVolumeCluster(r *turnRun, s3 *e2e.S3, partitions int) *volumeCluster {
 	for _, n := range cluster.Nodes {
 		n.WaitLine(r.t, "object store available", time.Minute)
 	}
+	c := fillCluster(r, cluster, partitions, r.run.bytes(3))
+	for _, n := range r.nodes {
+		c.slowDown(n)
+	}
+	return c
+}
+
+// fillCluster writes some bytes to three running nodes.
+func fillCluster(r *turnRun, cluster *e2e.Cluster, partitions int, bytes int64) *volumeCluster {
 	r.use(cluster.Nodes...)
 	ctx, cancel := context.WithTimeout(r.t.Context(), 15*time.Minute)
 	r.t.Cleanup(cancel)
@@ -51,11 +60,8 @@ func startVolumeCluster(r *turnRun, s3 *e2e.S3, partitions int) *volumeCluster {
 	r.t.Cleanup(cl.Close)
 	c := &volumeCluster{turnRun: r, ctx: ctx, replaced: cluster.Nodes[replacedID-1], admin: admin.New(cl), kafka: kadm.NewClient(cl),
 		load: newCheckedLoad(r.t, cluster.Addrs(), int64(max(10, partitions*r.run.mb/1000)))}
-	c.filled = c.load.fill(r.run.bytes(3))
+	c.filled = c.load.fill(bytes)
 	r.awaitIdle()
-	for _, n := range r.nodes {
-		c.slowDown(n)
-	}
 	return c
 }
 
@@ -103,6 +109,9 @@ func (c *volumeCluster) slowDown(n *e2e.Node) {
 // partitions returns those that match, as the first node sees them.
 func (c *volumeCluster) partitions(match func(leader int32, inSync []int32) bool) (set kadm.TopicsSet, count int64) {
 	metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(c.ctx, c.admin.Seed())
+	if err != nil { // a restart has closed the connection
+		metadata, err = kmsg.NewPtrMetadataRequest().RequestWith(c.ctx, c.admin.Seed())
+	}
 	c.must(err)
 	for _, topic := range metadata.Topics {
 		for _, p := range topic.Partitions {
@@ -127,17 +136,17 @@ func (c *volumeCluster) startReplaced() {
 	c.slowDown(c.replaced)
 }
 
-func (c *volumeCluster) stopReplaced() {
+func (c *volumeCluster) stop(n *e2e.Node) {
 	began := time.Now()
-	c.replaced.Signal(syscall.SIGTERM)
-	if code := c.replaced.WaitExit(c.t, 2*time.Minute); code != 0 {
+	n.Signal(syscall.SIGTERM)
+	if code := n.WaitExit(c.t, 2*time.Minute); code != 0 {
 		c.t.Fatalf("the node stopped with exit code %d", code)
 	}
 	c.t.Logf("stopping the node took %v", time.Since(began).Round(time.Millisecond))
 }
 
 func (c *volumeCluster) removeDisk() {
-	c.stopReplaced()
+	c.stop(c.replaced)
 	c.must(os.Rename(c.replaced.Dir, c.replaced.Dir+"-old")) // deleting gigabytes would stall the other nodes' syncs
 	c.await("the failover", func() error {
 		_, count := c.partitions(func(leader int32, inSync []int32) bool { return leader > 0 && !slices.Contains(inSync, replacedID) })
