@@ -19,8 +19,11 @@ import (
 const (
 	// maxCopy is how many bytes are read for a peer at once.
 	maxCopy = 8 << 20
-	// A piece of scattered batches takes up to idleReads disk requests, or busyReads while clients commit.
+	// A piece of scattered batches takes up to idleReads disk requests, or busyReads if small pieces keep commits fast.
 	idleReads, busyReads = 128, 32
+	// saturatedPiece is the size of a piece on a saturated disk. Each waits for a round of the segment writer, which may
+	// then take seconds, so small pieces would stay far below their rate.
+	saturatedPiece = 2 << 20
 	// longestRest is how long a peer is told to pause at most, since it does not learn of a new throttle meanwhile.
 	longestRest = time.Minute
 	// maxPeerReads bounds the waiting requests. Only peers of earlier releases, which take no turns, reach it.
@@ -128,8 +131,13 @@ func (s *CopyServer) start(ctx actor.Context, r *peerRead) {
 		return
 	}
 	piece.Room, piece.MaxReads = r.room, idleReads
-	piece.Prefetch = !s.node.Background.Contended(s.node.Env.Clock.Monotonic())
-	if !piece.Prefetch && !r.Unpaced { // commits wait behind the piece in the device's queue
+	now := s.node.Env.Clock.Monotonic()
+	piece.Prefetch = !s.node.Background.Contended(now)
+	switch {
+	case piece.Prefetch || r.Unpaced:
+	case s.node.Background.Saturated(now):
+		piece.MaxBytes = min(piece.MaxBytes, saturatedPiece)
+	default: // commits wait behind the piece in the device's queue
 		piece.MaxBytes, piece.MaxReads = min(piece.MaxBytes, background.MaxPiece), busyReads
 	}
 	if len(s.idle) == 0 {

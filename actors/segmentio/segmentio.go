@@ -262,6 +262,9 @@ func (w *Writer) rest(m *message.WriteSegment) (rest time.Duration, piece int) {
 	if class == background.CopyIn && rest == 0 && !w.contended() {
 		return 0, min(max(2*size(m.Append.Entries), background.MaxPiece), maxCopy)
 	}
+	if w.node.Background.Saturated(w.node.Env.Clock.Monotonic()) {
+		return rest, saturatedPiece
+	}
 	return rest, max(w.node.Background.Piece(class), pieceRequests*background.RequestBytes)
 }
 
