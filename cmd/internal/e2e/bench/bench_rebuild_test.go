@@ -38,7 +38,7 @@ func rebuildRow() experiment {
 	share.baselineName, share.baseline = "offered", ownFigure(busy.name, figureOffered)
 	return experiment{name: "rebuild", nodes: 3, once: true, turns: []benchTurn{few, idle, busy, limit},
 		method: "3 nodes, each with the drill `slow-volume` as gp3, have 3 GB in 2,000 partitions, a tenth of them compacted. " +
-			"One node gets an empty disk. Under load, a producer offers 20 MB/s in records of 16 KB, a consumer replays, " +
+			"One node gets an empty disk. Under load, a producer offers 10 MB/s in records of 16 KB, a consumer replays, " +
 			"a first backup runs, and that node restarts halfway. After the load, the scrub's rate is raised. " +
 			"Each record is then read from the rebuilt node.",
 		lines: []benchLine{
@@ -69,7 +69,7 @@ func rebuildUnderLoad(r *turnRun) {
 	r.t.Cleanup(backup.Wait)
 	running, stopClients := context.WithCancel(c.ctx)
 	defer stopClients()
-	offered := r.run.bytes(0.02)
+	offered := r.run.bytes(0.01)
 	clients.Go(func() { c.load.offer(running, offered) })
 	r.record(figureOffered, float64(offered)/1e6)
 	r.record(figureProducedAlone, c.load.rateDuring(func() { <-time.After(time.Duration(r.seconds(15)) * time.Second) }))
