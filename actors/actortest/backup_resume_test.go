@@ -229,6 +229,39 @@ func TestBackupReleasesStoredPartitions(t *testing.T) {
 	}
 }
 
+// A busy cluster always has compactions under way, so another attempt would meet the next one.
+func TestBackupOutlastsACompaction(t *testing.T) {
+	b := newBackedUp(t, 1, nil)
+	b.topic("t", 1, tableConfigs)
+	requested, packs := false, 0
+	b.latency = func(m any) time.Duration {
+		if _, ok := m.(*message.CleanSegments); ok {
+			requested = true
+			return 3 * time.Second
+		}
+		return 0
+	}
+	for !requested {
+		b.write("t", 0, "old")
+		b.RunFor(500 * time.Millisecond)
+	}
+	b.write("t", 0, "captured")
+	b.Objects.PutTime = func(key string) time.Duration {
+		if !strings.Contains(key, "/pack-") {
+			return 0
+		}
+		packs++
+		return 10 * time.Second
+	}
+	task, failures := b.follow(b.call(createPoint))
+	if task.Error+failures != "" || packs != 2 {
+		t.Fatalf("%d packs; errors: %s %s", packs, task.Error, failures)
+	}
+	if got := b.values(task.Points[0].ID, "t"); got[len(got)-1] != "captured" {
+		t.Errorf("the point has %q", got)
+	}
+}
+
 // TestBackupVerificationResumes: the leader restarts after each third of the packs, and the last pack is corrupt.
 func TestBackupVerificationResumes(t *testing.T) {
 	suite.Require(t, suite.Integration)

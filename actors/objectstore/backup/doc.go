@@ -43,8 +43,8 @@
 //  3. Pieces of an earlier point are reused only if the log has the same batches, and no compaction has
 //     removed anything since that they have or depend on (plan.go). Those of an interrupted upload are reused only if
 //     their hash is that of the piece that would be uploaded (resume.go).
-//  4. A manifest is written only after the store has listed each of its objects, or it names those that it lacks. Of
-//     very many tiered objects, only a sample is listed.
+//  4. A manifest is written only after the store has listed each of its objects, or it names those that it lacks. With
+//     backup.sample.tiered.objects, a scheduled point lists only a sample of very many tiered objects.
 //
 // # Where to change what
 //

@@ -33,6 +33,9 @@ const parallelPacks, packMemory, pieceMemory = 4, 9 << 20, 512
 // indexRowBytes is about the size of a batch's row in a segment's index.
 const indexRowBytes = 64
 
+// maxPasses bounds the uploads of a partition in one attempt. A stopped compaction installs at most two more parts.
+const maxPasses = 3
+
 var errCompacted = errors.New("a compaction ended during the upload")
 
 // upload writes a node's partitions. Apart from the atomic fields, it belongs to the job that runs.
@@ -56,6 +59,9 @@ type upload struct {
 	members []member // of the next pack
 	size    int64
 	writing objectstore.Group
+
+	compacted []*partition // their segments were replaced during this pass
+	passes    int
 }
 
 // member is a piece of the next pack.
@@ -79,7 +85,17 @@ func (u *upload) records(ctx context.Context, base []restorepoint.Blob) error {
 		return err
 	}
 	u.writing.Width, u.saved.saving.Width = parallelPacks, parallelPacks
-	for _, p := range u.arrange(earlier) {
+	for parts := u.arrange(earlier); len(parts) > 0 && err == nil; parts = u.takeCompacted() {
+		err = u.pass(ctx, parts, earlier)
+	}
+	return u.saved.saving.Wait(ctx, err)
+}
+
+// pass uploads some partitions, and waits for their packs.
+func (u *upload) pass(ctx context.Context, parts []*partition, earlier map[restorepoint.PartitionID]*restorepoint.Partition,
+) (err error) {
+	u.passes++
+	for _, p := range parts {
 		p.unstored++
 		if p.err == nil {
 			err = u.partition(ctx, p, earlier[p.PartitionID])
@@ -92,8 +108,29 @@ func (u *upload) records(ctx context.Context, base []restorepoint.Blob) error {
 	if err == nil {
 		err = u.flush(ctx)
 	}
-	err = u.writing.Wait(ctx, err)
-	return u.saved.saving.Wait(ctx, err)
+	return u.writing.Wait(ctx, err)
+}
+
+// takeCompacted returns the partitions that need another pass. Their compactions were requested before the capture, so
+// the results are valid for the point, and no further ones begin.
+func (u *upload) takeCompacted() []*partition {
+	parts := u.compacted
+	u.compacted = nil
+	for _, p := range parts {
+		p.row, p.err = nil, nil
+		u.bytes.total.Add(bytesFrom(p.planned, p.captured.Start))
+	}
+	return parts
+}
+
+// replaced reports whether a compaction has changed the segments from which a partition's pieces were planned.
+func (u *upload) replaced(p *partition) bool {
+	if len(p.planned) == 0 {
+		return false
+	}
+	now, err := u.local(p)
+	same := func(a, b segment.SegmentInfo) bool { return a.Base == b.Base && a.Generation == b.Generation }
+	return err != nil || !slices.EqualFunc(p.planned, now, same)
 }
 
 // arrange sizes the packs, and returns the partitions with the least to upload first, so that most are released early.
@@ -134,10 +171,14 @@ func bytesFrom(segments []segment.SegmentInfo, from int64) (n int64) {
 	return n
 }
 
-// stored counts down p.unstored, and releases the partition at zero.
+// stored counts down p.unstored. At zero, it releases the partition, unless that needs another pass.
 func (u *upload) stored(p *partition) {
 	p.unstored--
-	if p.unstored == 0 {
+	switch {
+	case p.unstored > 0:
+	case p.err != nil && u.passes < maxPasses && u.replaced(p):
+		u.compacted = append(u.compacted, p)
+	default:
 		u.done.Add(1)
 		u.release(p)
 	}
@@ -271,11 +312,10 @@ func (u *upload) compare(ctx context.Context, p *partition, pieces []remote.Obje
 }
 
 func (u *upload) partition(ctx context.Context, p *partition, earlier *restorepoint.Partition) error {
-	var segments []segment.SegmentInfo
 	var stretches []stretch
-	segments, p.err = u.local(p)
+	p.planned, p.err = u.local(p)
 	if p.err == nil {
-		p.row, stretches, p.err = u.prepare(ctx, p, segments, earlier)
+		p.row, stretches, p.err = u.prepare(ctx, p, p.planned, earlier)
 	}
 	for _, s := range stretches {
 		if s.reused {
@@ -285,7 +325,7 @@ func (u *upload) partition(ctx context.Context, p *partition, earlier *restorepo
 		}
 		for from := s.Base; from < s.Next && p.err == nil; {
 			var piece *remote.Upload
-			piece, p.err = u.piece(ctx, p, segments, from, s.Next)
+			piece, p.err = u.piece(ctx, p, from, s.Next)
 			if p.err != nil {
 				break
 			}
@@ -318,16 +358,15 @@ func (u *upload) add(ctx context.Context, p *partition, piece *remote.Upload) er
 }
 
 // piece prepares the first piece of the offsets [from, to).
-func (u *upload) piece(ctx context.Context, p *partition, segments []segment.SegmentInfo, from, to int64) (*remote.Upload, error) {
-	s := segmentAt(segments, from)
+func (u *upload) piece(ctx context.Context, p *partition, from, to int64) (*remote.Upload, error) {
+	s := segmentAt(p.planned, from)
 	if s == nil {
 		return nil, fmt.Errorf("offset %d: %w", from, remote.ErrNoSegment)
 	}
 	piece, err := u.nextPiece(ctx, p, s, from, min(to, s.NextOffset))
 	// The pieces of a partition must not come from before and after a compaction that was under way at the capture.
-	same := func(a, b segment.SegmentInfo) bool { return a.Base == b.Base && a.Generation == b.Generation }
-	if now, stateErr := u.local(p); stateErr != nil || !slices.EqualFunc(segments, now, same) {
-		return nil, errors.Join(errCompacted, stateErr)
+	if u.replaced(p) {
+		return nil, errCompacted
 	}
 	return piece, err
 }
@@ -401,6 +440,11 @@ func (u *upload) write(ctx context.Context, w *packWrite) {
 func (u *upload) written(ctx context.Context, w *packWrite) error {
 	for w.body.err != nil {
 		w.body.members[0].of.err = w.body.err
+		for _, m := range w.members { // or each would cost another write
+			if m.of.err == nil && u.replaced(m.of) {
+				m.of.err = errCompacted
+			}
+		}
 		w = u.newPack(w.members)
 		if w == nil {
 			return nil

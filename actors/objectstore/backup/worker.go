@@ -64,6 +64,8 @@ type partition struct {
 	confirmed bool // a quorum has confirmed the leader that captured it
 	// unstored counts its pieces that wait for their packs, plus one while more may follow. It belongs to the job.
 	unstored int
+	// planned are the segments that its pieces come from. They belong to the job.
+	planned []segment.SegmentInfo
 	// released is true if its capture lasted until it was stored, and has ended. It belongs to the actor.
 	released bool
 }
