@@ -6,6 +6,8 @@ const (
 	// queueMargin is how much longer than the baseline the average commit of a period takes on a saturated disk. A single
 	// slow commit is jitter; a slow average is a standing queue.
 	queueMargin = 20 * time.Millisecond
+	// slowedMargin replaces it while producers lose throughput, as those with little in flight do much sooner.
+	slowedMargin = 5 * time.Millisecond
 	// overloadMargin is the same for an overloaded disk. Beyond it, a producer with Kafka's 5 MB in flight falls below 50 MB/s.
 	overloadMargin = 50 * time.Millisecond
 	// overloadPeriods is how many periods are averaged to detect an overload. Single slow ones are common on a busy machine.

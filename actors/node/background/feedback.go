@@ -25,6 +25,8 @@ const (
 	// All work pauses for probeFor to measure the baseline: every probeEvery while commits are slow, and otherwise
 	// every probeAtLeast.
 	probeFor, probeEvery, probeAtLeast = 400 * time.Millisecond, 5 * time.Second, time.Minute
+	// heavyLoad is the log's rate from which a loss of throughput counts.
+	heavyLoad = 24 << 20
 	// startRate is the shared rate after an idle period.
 	startRate = 64 << 20
 	// maxRate caps the shared rate, so that a few halvings bring it back down: pieces beyond the burst are delayed at any
@@ -44,6 +46,7 @@ type commits struct {
 
 func (p commits) max() time.Duration  { return p.slowest }
 func (p commits) mean() time.Duration { return p.sum / time.Duration(p.count) }
+func (p commits) rate() int64         { return int64(float64(p.bytes) / (p.to - p.from).Seconds()) }
 
 // sharedRate is the rate of each class that competes with commits for one resource.
 type sharedRate struct {
@@ -92,8 +95,18 @@ func (f *feedback) baseline(of func(commits) time.Duration) time.Duration {
 	if len(f.quiet) == 0 {
 		return unknownBaseline
 	}
-	all := make([]time.Duration, 0, quietPeriods)
-	for _, p := range f.quiet {
+	return median(f.quiet, of)
+}
+
+// slowsProducers reports whether producers write more during the pauses of background work than beside it. Light loads
+// are too uneven to tell.
+func (f *feedback) slowsProducers() bool {
+	return len(f.quiet) > 0 && f.logRate > heavyLoad && f.logRate < median(f.quiet, commits.rate)/20*19
+}
+
+func median[T ~int64](periods []commits, of func(commits) T) T {
+	all := make([]T, 0, quietPeriods)
+	for _, p := range periods {
 		all = append(all, of(p))
 	}
 	slices.Sort(all)
@@ -140,7 +153,11 @@ func (f *feedback) decide(p commits) (probe bool) {
 		f.disk.adjust(now, length, excess > diskMargin)
 		f.cpu.adjust(now, length, excess > cpuMargin)
 		usual := f.baseline(commits.mean)
-		queued := p.mean()-usual > max(queueMargin, usual/4)
+		margin := queueMargin
+		if f.slowsProducers() {
+			margin = slowedMargin
+		}
+		queued := p.mean()-usual > max(margin, usual/4)
 		f.queueing += (p.mean() - usual - f.queueing) / overloadPeriods
 		overloaded := queued && f.queueing > max(overloadMargin, usual/2) // one stall keeps the average high for long
 		f.saturation.adjust(now, length, f.workRate, queued || p.backlogged)
