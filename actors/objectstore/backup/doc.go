@@ -61,7 +61,8 @@
 //	worker.go       a node's part in the steps
 //	capture.go      taking positions, and confirming their leaders
 //	plan.go         which pieces are reused, merged or packed anew
-//	upload.go       packs
+//	upload.go       the pieces of each partition
+//	pack_write.go   writing them in packs
 //	resume.go       saving and using the progress of an upload
 //	report.go       what `cluster tasks` is told
 package backup

@@ -3,10 +3,8 @@ package backup
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"math"
 	"slices"
@@ -116,14 +114,18 @@ func (u *upload) pass(ctx context.Context, parts []*partition, earlier map[resto
 func (u *upload) takeCompacted() []*partition {
 	parts := u.compacted
 	u.compacted = nil
+	total := u.bytes.done.Load()
 	for _, p := range parts {
 		p.row, p.err = nil, nil
-		u.bytes.total.Add(bytesFrom(p.planned, p.captured.Start))
+		segments, _ := u.local(p) // partition reports the error
+		total += bytesFrom(segments, p.captured.Start)
 	}
+	u.bytes.total.Store(total)
 	return parts
 }
 
-// replaced reports whether a compaction has changed the segments from which a partition's pieces were planned.
+// replaced reports whether a compaction has changed the segments from which a partition's pieces were planned. It is
+// true if unknown; the next pass then reports the error.
 func (u *upload) replaced(p *partition) bool {
 	if len(p.planned) == 0 {
 		return false
@@ -369,140 +371,6 @@ func (u *upload) piece(ctx context.Context, p *partition, from, to int64) (*remo
 		return nil, errCompacted
 	}
 	return piece, err
-}
-
-// packWrite is an attempt to write a pack.
-type packWrite struct {
-	members []member
-	key     string
-	size    int64
-	body    packReader
-	err     error // of the store
-}
-
-// newPack returns a pack of the members whose partitions have not failed, or nil.
-func (u *upload) newPack(members []member) *packWrite {
-	w := &packWrite{}
-	for _, m := range members {
-		if m.of.err == nil {
-			w.members = append(w.members, m)
-		} else {
-			u.stored(m.of)
-		}
-	}
-	if len(w.members) == 0 {
-		return nil
-	}
-	hash := sha256.New()
-	for _, m := range w.members {
-		_, _ = io.WriteString(hash, m.Object.Hash)
-		w.size += m.Object.Size
-	}
-	w.key = fmt.Sprintf("%s%s/pack-%x", restorepoint.DataDir, u.point, hash.Sum(nil)[:16])
-	return w
-}
-
-// flush begins to write the next pack.
-func (u *upload) flush(ctx context.Context) error {
-	w := u.newPack(u.members)
-	u.members, u.size = nil, 0
-	if w == nil {
-		return nil
-	}
-	return u.writing.Go(ctx, packMemory+pieceMemory*int64(len(w.members)),
-		func(ctx context.Context) { u.write(ctx, w) }, func() error { return u.written(ctx, w) })
-}
-
-// write uploads a pack. It may run concurrently with the job, so it modifies only w.
-func (u *upload) write(ctx context.Context, w *packWrite) {
-	counted := 0 // a retry is no progress until it gets further
-	w.err = withRetries(ctx, u.objects, func() error {
-		read := 0
-		pacer := objectstore.Pacer(func(bytes int) time.Duration {
-			read += bytes
-			u.bytes.done.Add(int64(max(read-counted, 0)))
-			counted = max(counted, read)
-			requests := w.body.opened
-			w.body.opened = 0
-			return u.pace(bytes, requests)
-		})
-		w.body = packReader{members: w.members}
-		defer w.body.close()
-		if err := u.objects.Put(ctx, w.key, w.size, pacer.Reader(ctx, &w.body)); w.body.err == nil {
-			return err
-		}
-		return nil
-	})
-}
-
-// written records a pack's key and positions in its pieces. If a segment could not be read, it first writes the pack
-// without that partition.
-func (u *upload) written(ctx context.Context, w *packWrite) error {
-	for w.body.err != nil {
-		w.body.members[0].of.err = w.body.err
-		for _, m := range w.members { // or each would cost another write
-			if m.of.err == nil && u.replaced(m.of) {
-				m.of.err = errCompacted
-			}
-		}
-		w = u.newPack(w.members)
-		if w == nil {
-			return nil
-		}
-		u.write(ctx, w)
-	}
-	if w.err != nil {
-		return w.err
-	}
-	at := int64(0)
-	for _, m := range w.members {
-		o := &m.of.row.Pieces[m.index]
-		o.Key = w.key
-		o.At = at
-		at += o.Size
-		u.stored(m.of)
-	}
-	u.packs[w.key] = pack{size: w.size, used: w.size}
-	u.uploaded.Add(w.size)
-	return u.saveProgress(ctx, w)
-}
-
-// packReader concatenates the bytes of its members. After an error, members[0] is the member that failed.
-type packReader struct {
-	members []member
-	open    io.ReadCloser
-	opened  int // members opened since the last pause
-	err     error
-}
-
-func (r *packReader) Read(p []byte) (int, error) {
-	for r.err == nil && len(r.members) > 0 {
-		if r.open == nil {
-			r.open = r.members[0].Open()
-			r.opened++
-		}
-		n, err := r.open.Read(p)
-		if err == io.EOF {
-			r.close()
-			r.members = r.members[1:]
-		} else {
-			r.err = err
-		}
-		if n > 0 || len(p) == 0 {
-			return n, r.err
-		}
-	}
-	if r.err != nil {
-		return 0, r.err
-	}
-	return 0, io.EOF
-}
-
-func (r *packReader) close() {
-	if r.open != nil {
-		_ = r.open.Close() // it was only read
-		r.open = nil
-	}
 }
 
 // part writes the rows of the partitions that have succeeded.
