@@ -109,7 +109,7 @@ func (r *Replica) countMemory() {
 }
 
 // keepRoom returns how much of the node's share this replica may keep: as a rule, and while its segments are copied.
-// A quarter of the share is for the latter. Of the rest a replica leaves as much as it takes, so busy replicas end up
+// A quarter of the share is for the latter. Of the rest a leader leaves as much as it takes, so busy leaders end up
 // with equal parts, however many are idle.
 func (r *Replica) keepRoom() (usual, served int64) {
 	n := r.o.Node
@@ -118,6 +118,9 @@ func (r *Replica) keepRoom() (usual, served int64) {
 	}
 	share, others := n.Budget.Kept(), n.Usage.Kept.Used()-r.flush.holdings().kept
 	usual, served = (share/4*3-others)/2, share-others
+	if !r.g.Leading() { // it needs them only after an election, so it leaves four times as much as it takes
+		usual = usual / 5 * 2
+	}
 	if r.g.Quiesced() { // without ticks it gives nothing back, so such replicas get half of the share at most
 		usual = min(usual, max((share/4-others)/8, share/4/max(1, n.Replicas.Load())))
 		served = 0
