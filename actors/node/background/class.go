@@ -41,6 +41,8 @@ const (
 	bulkRate = 32 << 20
 	// remoteRate is the floor of responses with tiered data, which need about a third of a core for it.
 	remoteRate = 288 << 20
+	// uploadRate is the ceiling of uploads with a short backlog. Faster bursts would only delay commits.
+	uploadRate = 64 << 20
 	// uploadSeconds is the time in which uploads aim to clear their backlog.
 	uploadSeconds = 30
 )
@@ -74,7 +76,7 @@ type policy struct {
 }
 
 // policy returns the bounds of a class, given the rate that its owner needs. Work that has to keep up with producers has
-// a floor above logRate. Only settings are ceilings.
+// a floor above logRate.
 func (c Class) policy(in Conditions, logRate, need int64) policy {
 	gain := logRate * 5 / 4
 	switch c {
@@ -101,7 +103,8 @@ func (c Class) policy(in Conditions, logRate, need int64) policy {
 		return policy{floor: minRate, ceiling: unlimited, burst: Burst, vital: true}
 	case Upload:
 		floor := max(minRate+gain, in.UploadLag/uploadSeconds)
-		return policy{floor: floor, keepUp: gain, ceiling: in.Config.Tiering.CopyRate, burst: 1 << 20, vital: true}
+		ceiling := min(max(uploadRate, floor), in.Config.Tiering.CopyRate)
+		return policy{floor: floor, keepUp: gain, ceiling: ceiling, burst: 1 << 20, vital: true}
 	case Backup:
 		return policy{floor: bulkRate + 2*logRate, keepUp: gain, ceiling: unlimited, awaited: true}
 	case Restore, Download:

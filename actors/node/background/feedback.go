@@ -37,6 +37,7 @@ const (
 // commits summarizes the commits of one period.
 type commits struct {
 	from, to, slowest time.Duration
+	length            time.Duration // since the end of the previous period
 	bytes             int64
 	count             int
 	sum               time.Duration
@@ -46,7 +47,7 @@ type commits struct {
 
 func (p commits) max() time.Duration  { return p.slowest }
 func (p commits) mean() time.Duration { return p.sum / time.Duration(p.count) }
-func (p commits) rate() int64         { return int64(float64(p.bytes) / (p.to - p.from).Seconds()) }
+func (p commits) rate() int64         { return int64(float64(p.bytes) / p.length.Seconds()) }
 
 // sharedRate is the rate of each class that competes with commits for one resource.
 type sharedRate struct {
@@ -137,6 +138,7 @@ func (f *feedback) committed(now, took time.Duration, bytes int64) (probe bool) 
 func (f *feedback) decide(p commits) (probe bool) {
 	now, length := p.to, p.to-f.decided
 	f.decided = now
+	p.length = max(length, time.Millisecond)
 	f.logRate = int64(float64(f.logRate+p.bytes) / (1 + length.Seconds()))
 	if f.disk.rate == 0 || p.from >= f.busyUntil || now-f.workedUntil > probeEvery {
 		f.disk.rate, f.cpu.rate = startRate, startRate

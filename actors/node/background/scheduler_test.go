@@ -71,6 +71,7 @@ func TestRateFollowsCommits(t *testing.T) {
 	m.expect("two classes share them", 4, 11, Reclaim, Compaction)
 	m.perMiB = 0
 	m.expect("a faster disk", 450, 501, CopyIn)
+	m.expect("uploads without a backlog", 60, 65, Upload)
 	m.expect("no ceiling", 450, 501, ColdRead)
 	m.alone = 40 * ms
 	m.run(CopyIn)
@@ -154,6 +155,21 @@ func TestCopiesOutlastAnOverload(t *testing.T) {
 		m.requests = 64
 		m.run(c)
 		m.expect("beside producers of 20 MiB/s", 10, 14, c)
+	}
+}
+
+func TestSmallDelaysSaturateOnlyIfProducersLose(t *testing.T) {
+	for logged, want := range map[int64]bool{1 << 20: false, 900 << 10: true} {
+		m := newMachine(t, 0)
+		m.every, m.logged = 33*ms, 1<<20
+		m.run()
+		for end := m.now + 3*time.Second; m.now < end; m.now += m.every {
+			m.Charge(m.now, Backup, MinPiece, 0, m.in)
+			m.Committed(m.now, m.alone+2*slowedMargin, logged)
+		}
+		if got := m.Saturated(m.now); got != want {
+			t.Errorf("%d bytes per commit: saturated is %v", logged, got)
+		}
 	}
 }
 
