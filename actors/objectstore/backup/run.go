@@ -225,8 +225,9 @@ func (r *run) check(m *restorepoint.Manifest, im *cluster.Image, c *restorepoint
 				m.Lacks = append(m.Lacks, fmt.Sprintf("rows of the table of %s (%s)", p.Table, p.Object))
 				continue
 			}
-			m.Lacks = append(m.Lacks, fmt.Sprintf("records of %s below offset %d (tiered object %s)",
-				p.Partitions[0], p.TieredTo, p.Object))
+			for _, name := range p.Partitions { // a restored topic shares objects with the original
+				m.Lacks = append(m.Lacks, fmt.Sprintf("records of %s below offset %d (tiered object %s)", name, p.TieredTo, p.Object))
+			}
 		}
 		m.Lacks = restorepoint.Abridge(append(m.Lacks, unrepairedTables(im)...), restorepoint.MaxListed)
 		r.commit(m)
@@ -245,8 +246,11 @@ func (r *run) maySample(cfg config.Backup) bool {
 func lostOffsets(all []restorepoint.Problem) map[string][]int64 {
 	lost := map[string][]int64{}
 	for _, p := range all[max(0, len(all)-maxLost):] {
-		if p.TieredTo > 0 {
-			lost[p.Partitions[0]] = append(lost[p.Partitions[0]], p.TieredTo-1)
+		if p.TieredTo == 0 {
+			continue
+		}
+		for _, name := range p.Partitions {
+			lost[name] = append(lost[name], p.TieredTo-1)
 		}
 	}
 	return lost

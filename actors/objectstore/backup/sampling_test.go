@@ -26,3 +26,10 @@ func TestSamplingIsOptIn(t *testing.T) {
 		}
 	}
 }
+
+func TestLostObjectCountsForEachPartition(t *testing.T) {
+	lost := lostOffsets([]restorepoint.Problem{{Partitions: []string{"copy-0", "original-0"}, TieredTo: 8}})
+	if len(lost) != 2 || lost["original-0"][0] != 7 {
+		t.Errorf("lost offsets: %v", lost)
+	}
+}
