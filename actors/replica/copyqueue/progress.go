@@ -15,6 +15,7 @@ const (
 	growthWindow = 30 * time.Second
 	// behindAfter is how long partitions may grow faster than they are copied before the task is behind.
 	behindAfter = 10 * time.Minute
+	losingText  = "partitions grow faster than they are copied"
 )
 
 // progress sums up the node's copies since the queue was last empty.
@@ -63,7 +64,9 @@ func (p *progress) report(node *actors.Node, copies map[wal.GroupID]*entry) {
 		out.Detail += fmt.Sprintf("; autopilot.move.bytes.per.second allows %s/s", budget.Size(node.Config().Autopilot.MoveRate))
 	}
 	if p.losing >= behindAfter {
-		out.Behind = "partitions grow faster than they are copied"
+		out.Behind = losingText
+	} else if p.losing > 0 {
+		out.Detail += "; " + losingText
 	}
 	node.ReportTask(background.CopyTask, out)
 }
