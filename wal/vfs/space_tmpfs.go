@@ -23,6 +23,8 @@ type Tmpfs struct {
 	OS
 	// Size is how many bytes the directory may take. The caller may lower it before the first use.
 	Size int64
+	// Spare, if set, returns how many more bytes it may take at present.
+	Spare func() int64
 
 	dir string
 
@@ -65,7 +67,7 @@ func (t *Tmpfs) Free(dir string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return max(0, min(s.free, t.Size-t.used(s.total-s.free, time.Now()))), nil
+	return max(0, min(s.free, t.limit()-t.used(s.total-s.free, time.Now()))), nil
 }
 
 // used returns the bytes in the directory, given those in the whole tmpfs, which other processes may share. Walking the
@@ -86,7 +88,14 @@ func (t *Tmpfs) used(all int64, now time.Time) int64 {
 }
 
 // Total implements FS.
-func (t *Tmpfs) Total(string) (int64, error) { return t.Size, nil }
+func (t *Tmpfs) Total(string) (int64, error) { return t.limit(), nil }
+
+func (t *Tmpfs) limit() int64 {
+	if t.Spare == nil {
+		return t.Size
+	}
+	return t.Size + t.Spare()
+}
 
 // Margin implements CopyOnWrite.
 func (t *Tmpfs) Margin(string) int64 { return min(maxMargin, t.Size/8) }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"os"
 	"runtime/debug"
+	"runtime/metrics"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
@@ -30,9 +31,11 @@ func MemoryBudget(s *config.Settings, log *slog.Logger) (b budget.Budget, tmpfs 
 		var files int64
 		b, files = b.WithFiles(found.Size, limits.Cgroup)
 		if files < found.Size {
+			beyond := found.Size - files
+			found.Spare = func() int64 { return min(budget.Unneeded(limits.Cgroup-files, peakMemory()), beyond) }
 			found.Size, tmpfs = files, found
 			log.Warn("the data directory is on a tmpfs, which counts against the memory limit; limiting its size",
-				"size", budget.Size(files))
+				"size", budget.Size(files), "size_under_light_load", budget.Size(files+found.Spare()))
 		}
 	}
 	if !explicit && b.Heap() < soft {
@@ -44,6 +47,13 @@ func MemoryBudget(s *config.Settings, log *slog.Logger) (b budget.Budget, tmpfs 
 	}
 	log.Debug("memory budget", "memory", budget.Size(b.Bytes), "source", b.Source)
 	return b, tmpfs
+}
+
+// peakMemory returns the bytes that the Go runtime has mapped. That includes released pages, so it does not shrink.
+func peakMemory() int64 {
+	samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"}}
+	metrics.Read(samples)
+	return int64(samples[0].Value.Uint64())
 }
 
 // limitFrom returns a provider's limit, or 0 if it has none.

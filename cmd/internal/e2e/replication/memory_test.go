@@ -96,8 +96,13 @@ func TestStartWithLessMemory(t *testing.T) {
 // TestDataOnTmpfs: files that count against the memory limit fill the disk, and deleting them makes room.
 func TestDataOnTmpfs(t *testing.T) {
 	suite.Require(t, suite.Extended)
+	t.Run("256 MiB", func(t *testing.T) { fillTmpfs(t, 256<<20, 40) })
+	t.Run("1 GiB", func(t *testing.T) { fillTmpfs(t, 1<<30, 724) }) // as much as release 0.5.0 took before it was killed
+}
+
+func fillTmpfs(t *testing.T, memory int64, leastMB int) {
 	n := e2e.StandaloneIn(t, filepath.Join(e2e.SmallDisk(t, "2g"), "data"))
-	if !limitMemory(t, n, 256<<20) {
+	if !limitMemory(t, n, memory) {
 		t.Skip("needs a cgroup")
 	}
 	n.Restart(t)
@@ -114,7 +119,7 @@ func TestDataOnTmpfs(t *testing.T) {
 	n.WaitLine(t, "disk full", time.Minute)
 	n.Kill()
 	n.Restart(t)
-	if read := len(e2e.ReadAll(t, addrs, "large")); read != written || written < 80 {
+	if read := len(e2e.ReadAll(t, addrs, "large")); read != written || written/2 < leastMB {
 		t.Errorf("read %d of %d records", read, written)
 	}
 	if _, err := kadm.NewClient(cl).DeleteTopic(e2e.Within(t), "large"); err != nil {
