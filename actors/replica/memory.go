@@ -118,7 +118,7 @@ func (r *Replica) keepRoom() (usual, served int64) {
 	}
 	share, others := n.Budget.Kept(), n.Usage.Kept.Used()-r.flush.holdings().kept
 	usual, served = (share/4*3-others)/2, share-others
-	if !r.g.Leading() { // it needs them only after an election, so it leaves four times as much as it takes
+	if !r.g.Leading() { // a follower needs kept entries only after an election, so it leaves four times as much as it takes
 		usual = usual / 5 * 2
 	}
 	if r.g.Quiesced() { // without ticks it gives nothing back, so such replicas get half of the share at most

@@ -12,7 +12,7 @@ import (
 )
 
 // Replicas forget corruption at a restart, and a resumed pass may not come back to it for weeks. So the scrubber saves its
-// own and their findings with the cursor, and verifies them again after a start.
+// own and the replicas' findings with the cursor, and verifies them again after a start.
 
 // remember saves the cursor's place in a corrupt segment.
 func (s *Scrubber) remember(ctx actor.Context, seg *segment.SegmentInfo) {

@@ -23,14 +23,22 @@ type Tmpfs struct {
 	OS
 	// Size is how many bytes the directory may take. The caller may lower it before the first use.
 	Size int64
-	// Spare, if set, returns how many more bytes it may take at present.
-	Spare func() int64
+	// Loan, if set, lets it take more.
+	Loan MemoryLoan
 
 	dir string
 
 	mu       sync.Mutex
 	own, all int64     // bytes in dir and in the whole tmpfs, when they were last measured
 	due      time.Time // of the next measurement
+}
+
+// MemoryLoan is memory that a process lends to its files. It must be safe for concurrent use.
+type MemoryLoan interface {
+	// Available returns the bytes that files may borrow at present.
+	Available() int64
+	// Borrowed reports how many they have.
+	Borrowed(bytes int64)
 }
 
 // FindTmpfs returns nil unless dir is on a tmpfs, or will be created on one.
@@ -67,7 +75,11 @@ func (t *Tmpfs) Free(dir string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return max(0, min(s.free, t.limit()-t.used(s.total-s.free, time.Now()))), nil
+	used := t.used(s.total-s.free, time.Now())
+	if t.Loan != nil {
+		t.Loan.Borrowed(max(used-t.Size, 0))
+	}
+	return max(0, min(s.free, t.limit()-used)), nil
 }
 
 // used returns the bytes in the directory, given those in the whole tmpfs, which other processes may share. Walking the
@@ -91,10 +103,10 @@ func (t *Tmpfs) used(all int64, now time.Time) int64 {
 func (t *Tmpfs) Total(string) (int64, error) { return t.limit(), nil }
 
 func (t *Tmpfs) limit() int64 {
-	if t.Spare == nil {
+	if t.Loan == nil {
 		return t.Size
 	}
-	return t.Size + t.Spare()
+	return t.Size + t.Loan.Available()
 }
 
 // Margin implements CopyOnWrite.

@@ -72,9 +72,6 @@ func (b Budget) WithFiles(size, cgroup int64) (_ Budget, files int64) {
 	return b, files
 }
 
-// Unneeded returns the part of the process's memory that files may borrow, given its peak use so far.
-func Unneeded(process, peak int64) int64 { return max(process-max(peak/2*3, 160<<20), 0) }
-
 // process returns the memory that files leave.
 func (b Budget) process() int64 { return b.Memory() - b.Files }
 

@@ -5,7 +5,6 @@ import (
 	"math"
 	"os"
 	"runtime/debug"
-	"runtime/metrics"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
@@ -31,11 +30,14 @@ func MemoryBudget(s *config.Settings, log *slog.Logger) (b budget.Budget, tmpfs 
 		var files int64
 		b, files = b.WithFiles(found.Size, limits.Cgroup)
 		if files < found.Size {
-			beyond := found.Size - files
-			found.Spare = func() int64 { return min(budget.Unneeded(limits.Cgroup-files, peakMemory()), beyond) }
+			loan := &tmpfsLoan{process: limits.Cgroup - files, most: found.Size - files}
+			if !explicit {
+				loan.heap = min(b.Heap(), soft)
+			}
+			found.Loan = loan
 			found.Size, tmpfs = files, found
 			log.Warn("the data directory is on a tmpfs, which counts against the memory limit; limiting its size",
-				"size", budget.Size(files), "size_under_light_load", budget.Size(files+found.Spare()))
+				"size", budget.Size(files), "size_under_light_load", budget.Size(files+loan.Available()))
 		}
 	}
 	if !explicit && b.Heap() < soft {
@@ -47,13 +49,6 @@ func MemoryBudget(s *config.Settings, log *slog.Logger) (b budget.Budget, tmpfs 
 	}
 	log.Debug("memory budget", "memory", budget.Size(b.Bytes), "source", b.Source)
 	return b, tmpfs
-}
-
-// peakMemory returns the bytes that the Go runtime has mapped. That includes released pages, so it does not shrink.
-func peakMemory() int64 {
-	samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"}}
-	metrics.Read(samples)
-	return int64(samples[0].Value.Uint64())
 }
 
 // limitFrom returns a provider's limit, or 0 if it has none.
