@@ -134,11 +134,29 @@ func (c *call) awaitTopic(ctx context.Context) (*cluster.Topic, *failure) {
 			return t, nil
 		}
 		_, f := c.metadata(true)
+		if f != nil && *f == *c.noTopic() {
+			c.awaitCreation(ctx)
+		}
 		t = c.node.View.Image().Topics[c.topic] // the response may be older than the creation
 		f = cmp.Or(f, errNoLeader)
 		if t == nil && (!f.temporary() || !sleep(ctx, 20*time.Millisecond)) {
 			return nil, f
 		}
+	}
+}
+
+// creationWait bounds the wait for an auto-created topic, since a refusal by a rule or a limit is not reported.
+const creationWait = 3 * time.Second
+
+// awaitCreation waits for a topic that may be being auto-created. Metadata calls it unknown until the creation is committed.
+func (c *call) awaitCreation(ctx context.Context) {
+	if !c.node.Config().AutoCreateTopics || c.node.View.Image().AwaitsMirror(c.topic) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, creationWait)
+	defer cancel()
+	for ctx.Err() == nil && c.node.View.Image().Topics[c.topic] == nil {
+		sleep(ctx, 20*time.Millisecond)
 	}
 }
 
