@@ -80,6 +80,10 @@ const (
 	GroupsClaimMissing
 	MemoryPressure // and all later kinds are Strict
 	TaskBehind
+	LimitNear
+	LimitReached
+	MirrorOrphaned
+	MirrorRestarted
 	kindCount
 )
 
@@ -120,6 +124,9 @@ var kinds = [kindCount]KindInfo{
 
 	TaskBehind:     {"task_behind", "tasks", Warning, "A background task does not keep up, or has made no progress for ten minutes."},
 	MemoryPressure: {"memory_pressure", "nodes", Warning, "The node's heap is nearly full, so it buffers less and may throttle producers."},
+
+	LimitNear:    {"limit_near", "nodes", Warning, "A limit will soon refuse new clients or topics."},
+	LimitReached: {"limit_reached", "nodes", Critical, "A limit refuses new clients or topics."},
 
 	MetadataUnreachable: {"metadata_unreachable", "nodes", Warning, "The node cannot refresh its ACLs."},
 
@@ -166,6 +173,8 @@ var kinds = [kindCount]KindInfo{
 	MirrorStopped:         {"mirror_stopped", "links", Critical, "A mirror no longer follows its source."},
 	MirrorLagging:         {"mirror_lagging", "links", Warning, "A link is paused, or over five minutes behind."},
 	MirrorUnlinked:        {"mirror_unlinked", "links", Warning, "Read-only topics have no link."},
+	MirrorOrphaned:        {"mirror_orphaned", "links", Warning, "Mirrors are kept although the source has deleted their topics."},
+	MirrorRestarted:       {"mirror_restarted", "links", Warning, "A first copy began again, because the source deleted records before they were copied."},
 	PromotionStalled:      {"promotion_stalled", "links", Warning, "A promotion has fallen back or cannot finish."},
 	SourceWritten:         {"source_written", "links", Critical, "The source has records that a promoted topic lacks."},
 	SourceUnfenced:        {"source_unfenced", "links", Warning, "An old primary would still accept writes."},
