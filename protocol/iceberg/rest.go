@@ -26,6 +26,7 @@ const (
 	publishedVersion  = "chronik.version"
 	publishedSnapshot = "chronik.snapshot-id"
 	publishedSchema   = "chronik.schema-checksum"
+	publishedColumns  = "chronik.columns-checksum"
 )
 
 // object is a JSON object in a request.
@@ -142,33 +143,18 @@ func (o *outside) number(property string) int64 {
 
 func (o *outside) at(location string) bool { return joinPath(o.Location, "") == joinPath(location, "") }
 
-// checksums returns the checksum of each schema, by schema id.
-func (o *outside) checksums() map[int]string {
-	sums := map[int]string{}
-	for _, schema := range o.Schemas {
-		var s struct {
-			ID int `json:"schema-id"`
-		}
-		if json.Unmarshal(schema, &s) == nil {
-			sums[s.ID] = checksum(schema)
-		}
-	}
-	return sums
-}
-
 // check returns ErrForeign or ErrAhead unless the entry can be updated to this version. It does not require a common
 // snapshot, since erasing rows drops all earlier snapshots. Only one cluster at a time can write to a location, so the
 // location distinguishes the table from its copies.
 func (p *publisher) check() error {
 	o, t := &p.outside, p.table
-	sum, hasSchema := o.checksums()[o.SchemaID]
 	behind := t.meta.LastSequence <= o.LastSequence && t.Snapshot() != o.current()
 	switch {
 	case o.UUID != t.meta.UUID:
 		return fmt.Errorf("%w: its UUID is %.40q, not %q", ErrForeign, o.UUID, t.meta.UUID)
 	case !o.at(t.Location()) && !p.TakeOver:
 		return fmt.Errorf("%w: it belongs to the copy at %.300q", ErrForeign, o.Location)
-	case !hasSchema || sum != o.Properties[publishedSchema] || o.SpecID != daySpec:
+	case !p.schemaUnchanged() || o.SpecID != daySpec:
 		return fmt.Errorf("%w: its schema or partition spec was changed", ErrForeign)
 	case o.current() != o.number(publishedSnapshot) || o.sequence(o.current()) != o.LastSequence || len(o.Refs) > 1:
 		return fmt.Errorf("%w: it has a snapshot, branch or tag that Chronik did not commit", ErrForeign)
@@ -195,7 +181,8 @@ func (p *publisher) schemaUpdates() []object {
 			"last-column-id": p.table.meta.LastColumnID})
 	}
 	const lastAdded = -1
-	return append(updates, object{"action": "set-current-schema", "schema-id": lastAdded}, setProperty(publishedSchema, sum))
+	return append(updates, object{"action": "set-current-schema", "schema-id": lastAdded}, setProperty(publishedSchema, sum),
+		setProperty(publishedColumns, columnsProperty(sum, schema)))
 }
 
 // schemaOrFiller returns a schema by its id, or for an expired one a small schema that equals no other.
@@ -216,10 +203,10 @@ func (p *publisher) snapshotUpdates() []object {
 	if !o.at(t.Location()) {
 		updates = append(updates, object{"action": "set-location", "location": t.Location()})
 	}
-	sums := o.checksums()
+	schemas := o.schemas()
 	for _, s := range t.meta.Snapshots {
 		if s.Sequence > o.LastSequence {
-			if s.SchemaID != o.SchemaID && sums[s.SchemaID] != checksum(must.JSON(t.schemaOrFiller(s.SchemaID))) {
+			if s.SchemaID != o.SchemaID && columnsChecksum(schemas[s.SchemaID]) != columnsChecksum(t.schemaOrFiller(s.SchemaID)) {
 				s.SchemaID = o.SchemaID // can read older files, since evolution only adds
 			}
 			// Catalogs refuse a snapshot that is over a minute older than their last commit.

@@ -101,8 +101,10 @@ func (s *session) register(t *Table) error {
 	empty := emptyMetadata(t.meta.UUID, t.Schema())
 	empty.Location = t.Location()
 	empty.Schemas, empty.SchemaID = t.meta.Schemas, t.meta.SchemaID
+	sum := checksum(must.JSON(t.Schema()))
 	empty.Properties = map[string]string{
-		publishedSchema: checksum(must.JSON(t.Schema())),
+		publishedSchema:  sum,
+		publishedColumns: columnsProperty(sum, t.Schema()),
 		// Engines must not delete data files, but the catalog should delete its old metadata files.
 		"gc.enabled": "false",
 		"write.metadata.delete-after-commit.enabled": "true",
