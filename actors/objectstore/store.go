@@ -48,6 +48,9 @@ type Object struct {
 	Key      string
 	Size     int64
 	Modified time.Time // by the store's clock
+	// Archived is true in an archive tier or storage class. Only a read tells whether the object is offline, since S3
+	// keeps the class of a restored object.
+	Archived bool
 }
 
 // Page is a part of a listing.
@@ -68,6 +71,8 @@ var (
 	ErrDenied = errors.New("access denied")
 	// ErrMisconfigured means a wrong bucket, directory, region or endpoint.
 	ErrMisconfigured = errors.New("object store misconfigured")
+	// ErrArchived is the ErrMisconfigured of an object that cannot be read until it is rehydrated.
+	ErrArchived = fmt.Errorf("%w: the object is archived", ErrMisconfigured)
 	// ErrInvalid is the caller's mistake: a bad key, a body of the wrong size, a write to a read-only store.
 	ErrInvalid = errors.New("invalid object store request")
 )

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"strings"
 
@@ -49,9 +50,21 @@ func openAzure(location config.Location, o Options) (*azureStore, error) {
 		s.prefix = location.Path + "/"
 	}
 	options := &container.ClientOptions{ClientOptions: azureOptions(strictTransport{transport, checkAzureResponse})}
-	options.PerCallPolicies = []policy.Policy{startFromPolicy{}}
+	options.PerCallPolicies = []policy.Policy{versionPolicy{}, startFromPolicy{}}
 	s.client, err = s.credentials.connect(account, s.container, o, transport, options)
 	return s, err
+}
+
+// azureVersion is the service version of all requests. The SDK's default is the newest one, which some regions and
+// emulators do not have yet.
+const azureVersion = "2023-11-03"
+
+// versionPolicy sets azureVersion, before a request is signed.
+type versionPolicy struct{}
+
+func (versionPolicy) Do(r *policy.Request) (*http.Response, error) {
+	maps.Copy(r.Raw().Header, http.Header{"x-ms-version": {azureVersion}}) // Header.Set would miss the SDK's lower-case key
+	return r.Next()
 }
 
 // azureOptions turns the SDK's retries off, since it would neither repeat a broken download nor limit each attempt.
@@ -159,6 +172,7 @@ func (s *azureStore) Stat(ctx context.Context, key string) (o objectstore.Object
 		r, err := s.blob(key).GetProperties(ctx, nil)
 		if err == nil {
 			o, err = describeBlob(key, r.ContentLength, r.LastModified)
+			o.Archived = valueOr(r.AccessTier, "") == string(blob.AccessTierArchive)
 		}
 		return err
 	})

@@ -72,7 +72,7 @@ func (s *azureStore) explainResponse(op objectstore.Operation, r *azcore.Respons
 	case bloberror.AccountIsDisabled:
 		return "enable the storage account and its subscription", objectstore.ErrDenied
 	case bloberror.BlobArchived, bloberror.BlobBeingRehydrated:
-		return "rehydrate the blob, and keep the prefix out of the archive tier", objectstore.ErrMisconfigured
+		return "rehydrate the blob, and keep the prefix out of the archive tier", objectstore.ErrArchived
 	case bloberror.BlobImmutableDueToPolicy, "BlobImmutableDueToLegalHold", bloberror.SnapshotsPresent, bloberror.LeaseIDMissing:
 		return "remove the blob's immutability policy, legal hold, snapshots or lease", objectstore.ErrMisconfigured
 	case bloberror.MD5Mismatch, bloberror.InvalidBlockList: // the latter if the blob was deleted or replaced meanwhile

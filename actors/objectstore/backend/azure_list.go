@@ -88,6 +88,7 @@ func (s *azureStore) listOnce(ctx context.Context, prefix, after, marker string)
 		if err != nil {
 			return nil, "", err
 		}
+		o.Archived = valueOr(item.Properties.AccessTier, "") == container.AccessTierArchive
 		blobs = append(blobs, listedBlob{o, item.Properties.ResourceType != nil})
 	}
 	return blobs, next, nil

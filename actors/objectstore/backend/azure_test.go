@@ -74,7 +74,7 @@ func TestAzureFailuresAreClassifiedAndRetried(t *testing.T) {
 		"no container": {refuseAzure(404, "ContainerNotFound", ""), objectstore.ErrMisconfigured, "create the container box", 1},
 		"no role":      {refuseAzure(403, "AuthorizationPermissionMismatch", ""), objectstore.ErrDenied, "Data Contributor", 1},
 		"firewall":     {refuseAzure(403, "AuthorizationFailure", ""), objectstore.ErrDenied, "network rules", 1},
-		"archived":     {refuseAzure(409, "BlobArchived", ""), objectstore.ErrMisconfigured, "rehydrate", 1},
+		"archived":     {refuseAzure(409, "BlobArchived", ""), objectstore.ErrArchived, "rehydrate", 1},
 		"echo": {refuseAzure(403, "AuthenticationFailed", "private+signature= private%2Bsignature%3D.\nRequestId:1"),
 			objectstore.ErrDenied, "[hidden] [hidden]; correct or renew the credentials from AZURE_STORAGE_SAS_TOKEN", 1},
 		"redirect": {func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, r.URL.String(), http.StatusFound) },
@@ -218,4 +218,14 @@ func FuzzAzureAccount(f *testing.F) {
 			t.Errorf("%q has the endpoint %s and the host %s", text, a.endpoint, a.dataLakeHost())
 		}
 	})
+}
+
+func TestAzureVersionIsPinned(t *testing.T) {
+	t.Parallel()
+	everyRequest(t, serveAzure(t, func(w http.ResponseWriter, r *http.Request) {
+		if got := r.Header.Values("x-ms-version"); len(got) != 1 || got[0] != azureVersion {
+			t.Errorf("%s has the versions %q", r.Method, got)
+		}
+		w.WriteHeader(http.StatusForbidden)
+	}))
 }

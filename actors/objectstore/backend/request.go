@@ -152,7 +152,7 @@ func (s *s3Store) explainResponse(op objectstore.Operation, r minio.ErrorRespons
 	case "RequestTimeTooSkewed":
 		return "correct this machine's clock", objectstore.ErrDenied
 	case "InvalidObjectState":
-		return "restore the object from its archive storage class", objectstore.ErrMisconfigured
+		return "restore the object from its archive storage class", objectstore.ErrArchived
 	case "NoSuchVersion":
 		return "", objectstore.ErrNotFound
 	case "RequestTimeout", "BadDigest", "IncompleteBody", "NoSuchUpload", "OperationAborted",

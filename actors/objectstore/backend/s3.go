@@ -124,7 +124,15 @@ func (s *s3Store) Stat(ctx context.Context, key string) (objectstore.Object, err
 	if err != nil {
 		return objectstore.Object{}, err
 	}
-	return objectstore.Object{Key: key, Size: info.Size, Modified: info.LastModified}, nil
+	return describeObject(key, &info), nil
+}
+
+// describeObject converts a listing's entry or the response to HEAD. Only the latter shows the archive tiers of
+// Intelligent-Tiering.
+func describeObject(key string, info *minio.ObjectInfo) objectstore.Object {
+	class := cmp.Or(info.StorageClass, info.Headers.Get("X-Amz-Storage-Class"))
+	return objectstore.Object{Key: key, Size: info.Size, Modified: info.LastModified,
+		Archived: class == "GLACIER" || class == "DEEP_ARCHIVE" || info.Headers.Get("X-Amz-Archive-Status") != ""}
 }
 
 func (s *s3Store) stat(ctx context.Context, key string) (info minio.ObjectInfo, err error) {

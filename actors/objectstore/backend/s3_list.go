@@ -30,7 +30,7 @@ func (s *s3Store) each(ctx context.Context, prefix, after string, visit func(obj
 		if !strings.HasPrefix(info.Key, options.Prefix) {
 			return fmt.Errorf("%w: it lists keys of another prefix", errNotS3)
 		}
-		o := objectstore.Object{Key: info.Key[len(s.prefix):], Size: info.Size, Modified: info.LastModified}
+		o := describeObject(info.Key[len(s.prefix):], &info)
 		if o.Key != "" && !visit(o) {
 			return nil
 		}

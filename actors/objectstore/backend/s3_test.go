@@ -189,3 +189,29 @@ func TestAddressingStyle(t *testing.T) {
 		}
 	}
 }
+
+func TestArchiveClasses(t *testing.T) {
+	t.Parallel()
+	for class, want := range map[string]bool{"STANDARD": false, "GLACIER_IR": false, "GLACIER": true, "DEEP_ARCHIVE": true} {
+		s := serve(t, func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.Method == http.MethodHead:
+				w.Header().Set("X-Amz-Storage-Class", class)
+				object(w, 200, 1, "")
+			case r.URL.Query().Has("list-type"):
+				_, _ = fmt.Fprintf(w, "<ListBucketResult><Contents><Key>p/key</Key><StorageClass>%s</StorageClass>"+
+					"</Contents></ListBucketResult>", class)
+			default:
+				refuse(w, 403, "InvalidObjectState", "")
+			}
+		}, staticKeys...)
+		o, err := s.Stat(t.Context(), "key")
+		must(t, err)
+		page, err := s.List(t.Context(), "", "")
+		must(t, err)
+		_, err = s.Get(t.Context(), "key", 1)
+		if o.Archived != want || page.Objects[0].Archived != want || !errors.Is(err, objectstore.ErrArchived) {
+			t.Errorf("%s: %+v, %+v, %v", class, o, page, err)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
+	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/restorepoint"
 	"chronik/protocol/config"
 )
@@ -40,7 +42,9 @@ func when(active bool, c health.Condition) []health.Condition {
 }
 
 // reportPoints replaces the health conditions of restore points. corrupt maps a point's id to its verification failure.
-func reportPoints(conditions *health.Conditions, h restorepoint.History, corrupt map[string]string, now time.Time) {
+func reportPoints(conditions *health.Conditions, h restorepoint.History, corrupt map[string]string, unreadable map[string]error,
+	now time.Time) {
+	lastComplete := "none"
 	var failed, future, partial []health.Condition
 	for _, e := range h {
 		what := corrupt[e.ID]
@@ -48,6 +52,9 @@ func reportPoints(conditions *health.Conditions, h restorepoint.History, corrupt
 			what = e.Err.Error()
 		} else if e.OnlyCopy {
 			what = cmp.Or(what, "its manifest is missing, and only the copy is left")
+		}
+		if what == "" && unreadable[e.ID] == nil && e.Manifest.Complete() {
+			lastComplete = e.ID
 		}
 		replace := remedy.Advise("run %s, restore the topics that you need from the old point, and run %s",
 			remedy.CreateFullBackup.With(), restorepoint.Deletion(e.ID))
@@ -62,8 +69,7 @@ func reportPoints(conditions *health.Conditions, h restorepoint.History, corrupt
 		}
 	}
 	if m := h.Newest().Manifest; m != nil && !m.Complete() {
-		c := health.Condition{Problem: fmt.Sprintf("%v; last complete point: %s", partialError(m),
-			cmp.Or(h.Last((*restorepoint.Manifest).Complete).ID, "none"))}
+		c := health.Condition{Problem: fmt.Sprintf("%v; last complete point: %s", partialError(m), lastComplete)}
 		advice := "start the nodes of partitions without a leader, and put missing tiered objects or table files back or follow the " +
 			"finding of the next sweep about them; then run %s"
 		if len(m.Lacks) == 0 {
@@ -81,9 +87,26 @@ func partialError(m *restorepoint.Manifest) error {
 	return fmt.Errorf("restore point %s is partial: it lacks %s", m.ID, restorepoint.Summary(m.Lacking()))
 }
 
-// unverified returns the conditions of scheduled verifications that the store has refused.
+const rehydrate = "rehydrate the archived objects, and remove the lifecycle rule that archives the prefix"
+
+// unlisted returns a condition if a survey has failed on an archived object, which the store's own check does not notice.
+func unlisted(err error) []health.Condition {
+	if !errors.Is(err, objectstore.ErrArchived) {
+		return nil
+	}
+	problem, _ := objectstore.SplitAdvice(err, "")
+	return []health.Condition{{Subject: "all points", Problem: "the restore points cannot be listed: " + problem, Advice: rehydrate}}
+}
+
+// unverified returns the conditions of the points that the store does not serve.
 func unverified(refused map[string]error) (all []health.Condition) {
 	for _, id := range slices.Sorted(maps.Keys(refused)) {
+		if errors.Is(refused[id], objectstore.ErrArchived) {
+			problem, _ := objectstore.SplitAdvice(refused[id], "")
+			all = append(all, health.Condition{Subject: id, Advice: rehydrate,
+				Problem: fmt.Sprintf("restore point %s cannot be verified or restored: %s", id, problem)})
+			continue
+		}
 		all = append(all, health.Condition{Subject: id,
 			Problem: fmt.Sprintf("restore point %s cannot be verified: %v", id, refused[id]),
 		}.Advise("correct the access to the store, then run %s", remedy.VerifyBackup.With(id)))

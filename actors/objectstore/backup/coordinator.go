@@ -41,6 +41,7 @@ type coordinatorState struct {
 	markers     map[string]time.Duration // when each was first seen
 	surveyed    bool                     // the points were listed since this node became leader
 	surveying   bool
+	surveyErr   error // of the last survey
 	surveyAt    time.Duration
 	retryAt     time.Duration
 	failures    int // consecutive failures of scheduled points
@@ -49,7 +50,7 @@ type coordinatorState struct {
 
 func (c *coordinatorState) init(h *host) {
 	c.host, c.verifier = h, verifier{host: h, corrupt: map[string]string{}, refused: map[string]error{},
-		passed: map[string]time.Time{}}
+		passed: map[string]time.Time{}, archive: archiveScan{points: map[string]error{}}}
 	status, clock := &h.node.Health.Backup, h.node.Env.Clock
 	h.node.Metrics.NewGauge("chronik_backup_age_seconds", func() float64 {
 		if s := status.Load(); s != nil && !s.Newest.IsZero() {
@@ -78,6 +79,7 @@ func (c *coordinatorState) lead() bool {
 	}
 	c.leading = leads
 	c.surveyed = false
+	c.surveyErr = nil
 	c.surveyAt = 0
 	c.retryAt = 0
 	c.failures = 0
@@ -86,7 +88,7 @@ func (c *coordinatorState) lead() bool {
 	c.verifier.reset()
 	if !leads {
 		c.node.Health.Conditions.Replace(health.BackupOverdue)
-		reportPoints(&c.node.Health.Conditions, nil, nil, time.Time{})
+		reportPoints(&c.node.Health.Conditions, nil, nil, nil, time.Time{})
 		c.node.Health.Backup.Store(nil)
 		c.tasks.dropQueued(errDeposed)
 		if c.run != nil {
@@ -148,8 +150,9 @@ func (c *coordinatorState) publish() {
 	if waited <= restorepoint.ShortOutage { // a new leader's first attempts may fail
 		judged.Failures = 0
 	}
-	conditions.Replace(health.BackupOverdue, append(judged.Overdue(now, waited), unverified(c.verifier.refused)...)...)
-	reportPoints(conditions, c.history, c.verifier.corrupt, now)
+	unreadable := c.verifier.unreadable()
+	conditions.Replace(health.BackupOverdue, slices.Concat(judged.Overdue(now, waited), unlisted(c.surveyErr), unverified(unreadable))...)
+	reportPoints(conditions, c.history, c.verifier.corrupt, unreadable, now)
 }
 
 func (c *coordinatorState) due() bool {
@@ -179,6 +182,9 @@ func (c *coordinatorState) take(r *run, t *task) {
 	began := c.now()
 	r.done = func(m *restorepoint.Manifest, err error) {
 		c.run = nil
+		if c.inventory.SawArchived {
+			c.verifier.archive.requested = true
+		}
 		if log := c.node.Env.Log; err != nil {
 			c.node.Metrics.GetOrCreateCounter("chronik_backup_failures_total").Inc()
 			log.Error("restore point abandoned", "point", r.id, "error", err)
@@ -245,6 +251,7 @@ func (c *coordinatorState) survey() {
 		}
 		return err
 	}, func(err error) {
+		c.surveyErr = err
 		if err != nil {
 			c.surveying, c.surveyAt = false, c.now()+retryAfter
 			if !c.surveyed {

@@ -52,6 +52,7 @@
 //	coordinator.go  the schedule, metrics
 //	retention.go    which points expire
 //	verifier.go     scheduled verification
+//	archive.go      points that need objects in an archive tier
 //	conditions.go   what `cluster doctor` is told
 //	partial.go      what a point may lack
 //	tables.go       the Iceberg tables of a point

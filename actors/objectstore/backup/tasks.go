@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -253,6 +254,7 @@ func (c *coordinatorState) list(t *task, r *message.BackupRequest) {
 func (c *coordinatorState) verify(t *task, r *message.BackupRequest) {
 	var report *restorepoint.Report
 	epoch := c.verifier.epoch
+	id := cmp.Or(r.Point, c.history.Newest().ID)
 	keyFile := c.node.Config().Backup.KeyFile
 	v := restorepoint.Verifier{Open: restorepoint.Retrying(c.objects), Quick: r.Quick, Progress: t.set}
 	if !r.Quick {
@@ -274,9 +276,11 @@ func (c *coordinatorState) verify(t *task, r *message.BackupRequest) {
 			if !r.Quick {
 				c.verifier.notePass(report, epoch)
 			}
-			c.surveyAt = 0
-			c.publish()
+		} else if id != "" {
+			c.verifier.noteError(id, err)
 		}
+		c.surveyAt = 0
+		c.publish()
 		t.Report = report
 		t.finish(err)
 	})

@@ -225,7 +225,7 @@ func (u *upload) readBase(ctx context.Context, base []restorepoint.Blob,
 			}
 			return nil
 		})
-		if restorepoint.Damaged(err) { // its partitions are uploaded whole
+		if restorepoint.Unusable(err) { // its partitions are uploaded whole
 			continue
 		} else if err != nil {
 			return nil, err
@@ -242,7 +242,7 @@ func (u *upload) readBase(ctx context.Context, base []restorepoint.Blob,
 	}
 	return rows, objectstore.Walk(ctx, u.objects, restorepoint.DataDir, func(o objectstore.Object) error {
 		if p, ok := u.packs[o.Key]; ok {
-			p.lost = p.size != o.Size
+			p.lost = p.size != o.Size || o.Archived
 			u.packs[o.Key] = p
 		}
 		return nil

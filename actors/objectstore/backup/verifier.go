@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -24,6 +25,7 @@ type verifier struct {
 	*host
 	corrupt map[string]string // what is wrong, by point
 	refused map[string]error  // the points of this round that the store did not let it read
+	archive archiveScan
 	// passed has the time at which a point's records were last read without a problem.
 	passed map[string]time.Time
 	// reupload is true if a pack is corrupt, so that the next point must not build on earlier ones.
@@ -68,7 +70,7 @@ func (v *verifier) nextRecheck(h restorepoint.History) string {
 	for _, e := range slices.Backward(h) {
 		_, passed := v.passed[e.ID]
 		switch {
-		case e.Manifest == nil, v.corrupt[e.ID] != "":
+		case e.Manifest == nil, v.corrupt[e.ID] != "", v.archive.points[e.ID] != nil:
 		case passed:
 			searching = searching && !e.Manifest.Complete()
 		case slices.Contains(v.recheck.tried, e.ID):
@@ -94,6 +96,7 @@ func (v *verifier) reset() {
 }
 
 func (v *verifier) tick(h restorepoint.History) {
+	v.scanArchive(h)
 	every := v.node.Config().Backup.VerifyInterval
 	if every == 0 || len(h) == 0 {
 		v.queue = nil
@@ -177,7 +180,7 @@ func (v *verifier) verify(id string, followUp bool) {
 			v.node.Env.Log.Warn("cannot verify restore point; will retry", "point", id, "error", err)
 			v.queue, v.retryAt = append(v.queue, id), v.now()+retryAfter
 		case objectstore.Retriable(err): // it needs an operator, and must not hold up the next round
-			v.refused[id] = err
+			v.noteRefusal(id, err, followUp)
 		default:
 			v.corrupt[id] = err.Error()
 			if !followUp {
@@ -190,6 +193,10 @@ func (v *verifier) verify(id string, followUp bool) {
 // record applies the result of a verification. Only a thorough one, which has read all data, clears an earlier failure.
 func (v *verifier) record(r *restorepoint.Report, thorough bool) {
 	delete(v.refused, r.ID)
+	if v.archive.points[r.ID] != nil {
+		delete(v.archive.points, r.ID)
+		v.archive.notBefore = 0 // the other points may be back, too
+	}
 	if len(r.Problems) == 0 {
 		if thorough {
 			delete(v.corrupt, r.ID)
@@ -205,6 +212,17 @@ func (v *verifier) record(r *restorepoint.Report, thorough bool) {
 	}
 	v.noteFailure(verdict)
 	v.reupload = v.reupload || len(verdict.Packs) > 0
+}
+
+// noteError applies a requested verification that ended without a report.
+func (v *verifier) noteError(id string, err error) {
+	switch {
+	case errors.Is(err, context.Canceled):
+	case objectstore.Retriable(err) && !errors.Is(err, objectstore.ErrUnavailable):
+		v.noteRefusal(id, err, false)
+	default:
+		delete(v.passed, id)
+	}
 }
 
 func (v *verifier) noteFailure(verdict restorepoint.Verdict) {
@@ -228,7 +246,7 @@ func (v *verifier) notePass(r *restorepoint.Report, epoch int) {
 func (v *verifier) results(h restorepoint.History) (all []health.Verification) {
 	for _, e := range h {
 		result := health.Verification{Point: e.ID, Taken: e.Time, Problem: v.corrupt[e.ID]}
-		if err := v.refused[e.ID]; err != nil && result.Problem == "" {
+		if err := cmp.Or(v.archive.points[e.ID], v.refused[e.ID]); err != nil && result.Problem == "" {
 			result.Problem = "cannot be verified: " + err.Error()
 		}
 		if result.Problem == "" && e.Manifest != nil {
@@ -261,5 +279,6 @@ func (v *verifier) forget(h restorepoint.History) {
 	}
 	maps.DeleteFunc(v.corrupt, func(id, _ string) bool { return gone(id) })
 	maps.DeleteFunc(v.refused, func(id string, _ error) bool { return gone(id) })
+	maps.DeleteFunc(v.archive.points, func(id string, _ error) bool { return gone(id) })
 	maps.DeleteFunc(v.passed, func(id string, _ time.Time) bool { return gone(id) })
 }

@@ -27,7 +27,8 @@ type Memory struct {
 
 type memoryObject struct {
 	objectstore.Object
-	data []byte // immutable
+	data    []byte // immutable
+	offline bool
 }
 
 func (m *Memory) search(key string) (int, bool) {
@@ -48,6 +49,26 @@ func (m *Memory) find(ctx context.Context, key string) (memoryObject, error) {
 	return memoryObject{}, fmt.Errorf("%w: %s", objectstore.ErrNotFound, key)
 }
 
+func (m *Memory) findOnline(ctx context.Context, key string) (memoryObject, error) {
+	o, err := m.find(ctx, key)
+	if o.offline {
+		err = fmt.Errorf("get %s: %w", key, objectstore.ErrArchived)
+	}
+	return o, err
+}
+
+// Archive gives the objects with a prefix an archive class. Unless offline is set they can be read, like those that S3
+// has restored.
+func (m *Memory) Archive(prefix string, offline bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for i := range m.objects {
+		if o := &m.objects[i]; strings.HasPrefix(o.Key, prefix) {
+			o.Archived, o.offline = true, offline
+		}
+	}
+}
+
 // Put implements Store.
 func (m *Memory) Put(ctx context.Context, key string, size int64, body io.Reader) error {
 	if err := cmp.Or(objectstore.CheckKey(key), objectstore.Interrupted(ctx)); err != nil {
@@ -57,7 +78,7 @@ func (m *Memory) Put(ctx context.Context, key string, size int64, body io.Reader
 	if err != nil {
 		return fmt.Errorf("put %s: %w", key, err)
 	}
-	o := memoryObject{objectstore.Object{Key: key, Size: int64(len(data))}, data}
+	o := memoryObject{Object: objectstore.Object{Key: key, Size: int64(len(data))}, data: data}
 	if m.Now != nil {
 		o.Modified = m.Now()
 	}
@@ -73,7 +94,7 @@ func (m *Memory) Put(ctx context.Context, key string, size int64, body io.Reader
 
 // Get implements Store.
 func (m *Memory) Get(ctx context.Context, key string, limit int64) ([]byte, error) {
-	o, err := m.find(ctx, key)
+	o, err := m.findOnline(ctx, key)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +109,7 @@ func (m *Memory) ReadAt(ctx context.Context, key string, p []byte, offset int64)
 	if err := objectstore.CheckRead(key, p, offset); err != nil {
 		return err
 	}
-	o, err := m.find(ctx, key)
+	o, err := m.findOnline(ctx, key)
 	if err != nil {
 		return err
 	}

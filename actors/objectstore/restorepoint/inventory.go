@@ -15,6 +15,11 @@ import (
 // Inventory checks that the objects of new points exist. It lists directories, and remembers the pages of the last
 // point, so that it needs no request per object. The zero value is ready. Only one job at a time may use it.
 type Inventory struct {
+	// SawArchived is true if the last Check listed an archived object, of any point.
+	SawArchived bool
+	// probing makes an offline object end a check with ErrArchived.
+	probing bool
+
 	pages, earlier map[uint64]cachedPage // of this check and the previous one, by the fingerprint of the name
 	sizes          map[directory]objectSizes
 
@@ -28,7 +33,7 @@ type directory struct{ store, prefix string }
 // objectSize stands in for one of millions of objects. name is a fingerprint.
 type objectSize struct {
 	name uint64
-	size int64
+	size int64 // negated while an archived object awaits its probe
 }
 
 func (a objectSize) compare(b objectSize) int { return cmp.Compare(a.name, b.name) }
@@ -51,22 +56,30 @@ type cachedPage struct {
 // only a sample of very many tiered objects.
 func (n *Inventory) Check(ctx context.Context, open func(string) (objectstore.Store, error), m *Manifest, maySample bool,
 ) ([]Problem, error) {
+	n.SawArchived = false
+	n.sizes = map[directory]objectSizes{}
+	defer func() { n.sizes = nil }()
+	return n.check(ctx, open, m, maySample)
+}
+
+// check is Check with the listings of earlier calls.
+func (n *Inventory) check(ctx context.Context, open func(string) (objectstore.Store, error), m *Manifest, maySample bool,
+) ([]Problem, error) {
 	s, err := open("")
 	if err != nil {
 		return nil, err
 	}
 	n.earlier = n.pages
 	n.pages = map[uint64]cachedPage{}
-	n.sizes = map[directory]objectSizes{}
 	n.earlierTables, n.tables = n.tables, map[cluster.TableSource]*TableVersion{}
 	defer func() {
 		n.earlier = nil
 		n.earlierTables = nil
-		n.sizes = nil
 		n.running = nil
 	}()
 	x := Verifier{Open: open, Quick: true, QuickTiered: true}.begin(m.ID)
 	x.maySample = maySample
+	x.ignoreCopies = !n.probing
 	n.running = x
 	x.listed, x.page = n.stat, n.page
 	x.table = n.table
@@ -95,6 +108,10 @@ func (n *Inventory) stat(ctx context.Context, s objectstore.Store, o remote.Obje
 	sizes, listed := n.sizes[dir]
 	if !listed {
 		err := objectstore.Walk(ctx, s, dir.prefix, func(stored objectstore.Object) error {
+			n.SawArchived = n.SawArchived || stored.Archived
+			if stored.Archived && n.probing {
+				stored.Size = -stored.Size
+			}
 			named := remote.Object{Store: o.Store, Key: stored.Key}
 			sizes = append(sizes, objectSize{fingerprint(named.Name()), stored.Size})
 			return nil
@@ -108,6 +125,12 @@ func (n *Inventory) stat(ctx context.Context, s objectstore.Store, o remote.Obje
 	i, found := slices.BinarySearchFunc(sizes, objectSize{name: fingerprint(o.Name())}, objectSize.compare)
 	if !found {
 		return objectstore.Object{}, objectstore.ErrNotFound
+	}
+	if sizes[i].size < 0 {
+		if err := probe(ctx, s, o.Key); err != nil {
+			return objectstore.Object{}, err
+		}
+		sizes[i].size = -sizes[i].size
 	}
 	return objectstore.Object{Key: o.Key, Size: sizes[i].size}, nil
 }

@@ -49,8 +49,8 @@ func HasLedger(ctx context.Context, s objectstore.Store) (bool, error) {
 	return len(keys) > 0, err
 }
 
-// load reads the newest version from s, without the entries of deleted packs. If that version is corrupt, all packs
-// count as unchecked.
+// load reads the newest version from s, without the entries of deleted packs. If that version is corrupt or archived,
+// all packs count as unchecked.
 func (l *ledger) load(ctx context.Context, s objectstore.Store) (err error) {
 	l.checks = map[string]PackCheck{}
 	l.versions, err = ledgerVersions(ctx, s)
@@ -60,7 +60,7 @@ func (l *ledger) load(ctx context.Context, s objectstore.Store) (err error) {
 	newest := l.versions[len(l.versions)-1]
 	l.sequence, _ = strconv.ParseUint(ledgerKey.FindStringSubmatch(newest)[1], 10, 64) // 18 digits always fit
 	stored, err := readHashed[map[string]PackCheck](ctx, s, newest)
-	if Damaged(err) {
+	if Unusable(err) {
 		return nil
 	} else if err != nil {
 		return err

@@ -29,14 +29,14 @@ func SaveProgress(ctx context.Context, s objectstore.Store, id string, pieces []
 }
 
 // EachSavedPiece visits the saved pieces of the point id, with the sizes of their packs. It skips corrupt records, and
-// pieces whose packs are missing or too short.
+// pieces whose packs are missing, archived or too short.
 func EachSavedPiece(ctx context.Context, s objectstore.Store, id string, visit func(p SavedPiece, packSize int64)) error {
 	var records []objectstore.Object
 	sizes := map[string]int64{}
 	err := objectstore.Walk(ctx, s, DataDir+id+"/", func(o objectstore.Object) error {
 		if strings.HasPrefix(o.Key, DataDir+id+"/"+progressKind) {
 			records = append(records, o)
-		} else {
+		} else if !o.Archived {
 			sizes[o.Key] = o.Size
 		}
 		return nil
@@ -48,7 +48,7 @@ func EachSavedPiece(ctx context.Context, s objectstore.Store, id string, visit f
 		err = group.Go(ctx, inflation*records[i].Size, func(ctx context.Context) {
 			pieces, failure = readHashed[[]SavedPiece](ctx, s, records[i].Key)
 		}, func() error {
-			if Damaged(failure) {
+			if Unusable(failure) {
 				return nil
 			}
 			for _, p := range pieces {

@@ -22,7 +22,7 @@ func Retry(ctx context.Context, c *objectstore.Client, outage time.Duration, req
 	var backoff ask.Backoff
 	for {
 		err, pause := requests(), backoff.Next(250*time.Millisecond, 4*time.Second)
-		lasting := !objectstore.Retriable(err) || errors.Is(err, objectstore.ErrFenced)
+		lasting := !objectstore.Retriable(err) || errors.Is(err, objectstore.ErrFenced) || errors.Is(err, objectstore.ErrArchived)
 		if lasting || outage <= 0 || c.Sleep(ctx, pause) != nil {
 			return err
 		}

@@ -92,7 +92,7 @@ func (all Verdicts) Reusable(ctx context.Context, s objectstore.Store, parts []B
 	}
 	for _, part := range parts {
 		h, err := ReadPart(ctx, s, part, nil)
-		if Damaged(err) {
+		if Unusable(err) {
 			continue
 		} else if err != nil {
 			return nil, err

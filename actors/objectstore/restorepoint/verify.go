@@ -81,6 +81,8 @@ type verification struct {
 	pending []use
 	// sampled is true if the tiered objects of some partitions are skipped, which maySample allows.
 	maySample, sampled bool
+	// ignoreCopies checks the originals of inherited objects, since a copy may be newer than a cached listing.
+	ignoreCopies bool
 
 	// listed, if set, looks an object up in a cached listing, which saves a Stat request per object.
 	listed func(context.Context, objectstore.Store, remote.Object) (objectstore.Object, error)
@@ -194,7 +196,7 @@ func (x *verification) readRows(ctx context.Context, s objectstore.Store, m *Man
 				x.names[p.PartitionID] = name
 				missing--
 			}
-			if x.listed == nil { // a copy may be newer than the listing
+			if !x.ignoreCopies {
 				if err := p.UseCopies(ctx, s); err != nil {
 					return err
 				}
@@ -399,7 +401,7 @@ func (x *verification) statObjects(ctx context.Context, uses []use) (_ map[strin
 			o.Object, o.err = x.listed(ctx, o.store, u.Object)
 			err = o.failure()
 		default:
-			err = group.Go(ctx, 0, func(ctx context.Context) { o.Object, o.err = o.store.Stat(ctx, u.Key) }, o.failure)
+			err = group.Go(ctx, 0, func(ctx context.Context) { o.Object, o.err = statOnline(ctx, o.store, u.Key) }, o.failure)
 		}
 	}
 	return objects, group.Wait(ctx, err)

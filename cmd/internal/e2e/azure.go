@@ -42,7 +42,7 @@ func StartAzurite(t testing.TB) *Azurite {
 	}
 	dir, port := t.TempDir(), fmt.Sprint(FreePorts(t, 1)[0])
 	const accounts = AzureAccount + ":" + AzureKey + ";" + otherAccount + ":" + AzureKey
-	// Skip the version check: the SDK requests a newer API than this Azurite, the last to run on Node.js 20, supports.
+	// Skip the version check: the tests' own clients request a newer API than this Azurite, the last to run on Node.js 20, supports.
 	Start(t, "azurite", dir, []string{"HOME=" + dir, "AZURITE_ACCOUNTS=" + accounts}, "node", program,
 		"--blobHost", "127.0.0.1", "--blobPort", port, "--inMemoryPersistence", "--disableTelemetry", "--silent",
 		"--skipApiVersionCheck").WaitLine(t, "successfully listens", time.Minute)

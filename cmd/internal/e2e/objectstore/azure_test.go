@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blob"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/sas"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -33,6 +34,7 @@ func TestAzurite(t *testing.T) {
 	t.Run("credentials", func(t *testing.T) { azureCredentials(t, a) })
 	t.Run("tiered topic and restore", func(t *testing.T) { azureRestore(t, a) })
 	t.Run("move to another account", func(t *testing.T) { azureMove(t, a) })
+	t.Run("archive tier", func(t *testing.T) { azureArchive(t, a) })
 	t.Run("conformance", func(t *testing.T) {
 		sizes := storetest.Sizes{Objects: suite.Size(t, 100, 1010), Bytes: multipartBytes}
 		storetest.Conformance(t, a.Open(t, a.URL("a/b"), azureKey), sizes)
@@ -178,5 +180,24 @@ func azureRestore(t *testing.T, a *e2e.Azurite) {
 	check(c)
 	if log := fmt.Sprint(lost.Lines(), restored.Lines()); strings.Contains(log, e2e.AzureKey) {
 		t.Errorf("the log has the key: %s", log)
+	}
+}
+
+func azureArchive(t *testing.T, a *e2e.Azurite) {
+	ctx, s := t.Context(), a.Open(t, a.URL("archive"), azureKey)
+	if err := s.Put(ctx, "key", 1, strings.NewReader("x")); err != nil {
+		t.Fatal(err)
+	}
+	for _, tier := range []blob.AccessTier{blob.AccessTierArchive, blob.AccessTierCool} {
+		_, tierErr := a.Client.NewBlobClient("archive/key").SetTier(ctx, tier, nil)
+		o, statErr := s.Stat(ctx, "key")
+		page, listErr := s.List(ctx, "", "")
+		if err := errors.Join(tierErr, statErr, listErr); err != nil {
+			t.Fatal(err)
+		}
+		err, want := s.ReadAt(ctx, "key", make([]byte, 1), 0), tier == blob.AccessTierArchive
+		if o.Archived != want || page.Objects[0].Archived != want || errors.Is(err, objectstore.ErrArchived) != want {
+			t.Errorf("%s: %+v, %+v, %v", tier, o, page, err)
+		}
 	}
 }
