@@ -68,6 +68,8 @@ var Options = []Option{
 		Doc: "accept records over HTTP like Confluent's REST proxy, at /rest of the metrics port"},
 	{Name: "rest-proxy-port", scope: perNode, Env: "CHRONIK_REST_PROXY_PORT", Type: TypeInt, Value: "PORT", Group: groupObserve,
 		Doc: "serve the REST proxy at the root of this port (usually 8082), with or without --rest-proxy"},
+	{Name: "rest-proxy-confluent", scope: perNode, Env: "CHRONIK_REST_PROXY_CONFLUENT", Type: TypeBoolean, Group: groupObserve,
+		Doc: "follow Confluent's proxy in Avro's decimals and unknown fields, and enforce the subjects and conditions of schemas"},
 	{Name: "log-level", scope: perNode, Env: "CHRONIK_LOG_LEVEL", Type: TypeString, Default: "info", Value: "LEVEL", Group: groupObserve,
 		Doc: "debug, info, warn or error"},
 	{Name: "log-format", scope: perNode, Env: "CHRONIK_LOG_FORMAT", Type: TypeString, Default: "text", Value: "FORMAT", Group: groupObserve,

@@ -204,6 +204,7 @@ func (l *loader) observe() {
 	s.RegistryPort = l.port("schema-registry-port", 0, 0)
 	if s.Role != ControllerOnly { // it serves no clients, but may share the brokers' settings
 		s.RESTProxy, s.RESTProxyPort = l.boolean("rest-proxy"), l.port("rest-proxy-port", 0, 0)
+		s.RESTConfluent = l.boolean("rest-proxy-confluent")
 	}
 	s.LogLevel = l.oneOf("log-level", "info", "debug", "info", "warn", "error")
 	s.LogFormat = l.oneOf("log-format", "text", "text", "json")

@@ -49,6 +49,7 @@ type Settings struct {
 	MetricsPort      int // 0: none
 	RESTProxyPort    int // 0: none
 	RESTProxy        bool
+	RESTConfluent    bool
 	LogLevel         string
 	LogFormat        string
 	ConfigFile       string

@@ -114,6 +114,22 @@ func TestEncodeStandard(t *testing.T) {
 	}
 }
 
+func TestEncodeLenient(t *testing.T) {
+	const decimal = `{"type":"bytes","logicalType":"decimal","precision":9,"scale":2}`
+	fields := record(`{"name":"n","aliases":["old"],"type":"int","default":0}`)
+	for _, c := range [][3]string{ // no payload means a refusal
+		{decimal, "12.34", "\x04\xd2"}, {decimal, `"\u0004\u00d2"`, "\x04\xd2"}, {decimal, `"12.34"`}, {decimal, `""`},
+		{`[` + decimal + `,"string"]`, `"a"`, "\x02\x02a"}, {`["null",` + decimal + `]`, `{"bytes":"\u00ff"}`, "\x02\x02\xff"},
+		{`{"type":"fixed","name":"F","size":2,"logicalType":"decimal","precision":4}`, `"\u0004\u00d2"`, "\x04\xd2"},
+		{fields, `{"n":1,"extra":{}}`, "\x02"}, {fields, `{"old":1}`, "\x02"}, {fields, `{}`, "\x00"}, {fields, `{"m":1}`},
+	} {
+		got, err := mustParse(t, Avro, c[0]).EncodeLenient(nil, []byte(c[1]))
+		if string(got) != c[2] || (err != nil) != (c[2] == "") {
+			t.Errorf("%s as %s: %q, %v", c[1], c[0], got, err)
+		}
+	}
+}
+
 func TestValidate(t *testing.T) {
 	const ints, nulls = `{"type":"array","items":"int"}`, `{"type":"array","items":"null"}`
 	for _, c := range []struct {

@@ -211,8 +211,18 @@ func (s *Schema) Encode(indexes []int, json []byte) ([]byte, error) {
 // EncodeStandard is like Encode, but reads an ambiguous optional Avro value as Avro's JSON encoding does: {"map":{}} is
 // an empty map.
 func (s *Schema) EncodeStandard(indexes []int, json []byte) ([]byte, error) {
+	return s.encode(indexes, json, avro.Standard)
+}
+
+// EncodeLenient is like EncodeStandard, but follows Avro's Java library: a string is the bytes of a decimal, and a record
+// that has all its fields may use their aliases, and loses any other fields.
+func (s *Schema) EncodeLenient(indexes []int, json []byte) ([]byte, error) {
+	return s.encode(indexes, json, avro.Java)
+}
+
+func (s *Schema) encode(indexes []int, json []byte, dialect avro.Dialect) ([]byte, error) {
 	if a, ok := s.format.(*avro.Schema); ok {
-		return a.EncodeJSON(json, true)
+		return a.EncodeJSON(json, dialect)
 	}
 	return s.Encode(indexes, json)
 }

@@ -3,6 +3,7 @@
 //
 //	decoder.go, view.go    schemas by id or GUID, and one record's decoded key and value
 //	encoder.go             JSON to a key or value
+//	conditions.go, cel.go  the conditions of a schema's rules, and the part of CEL that they may use
 //	contexts.go            the registry's context for the ids and subjects of a topic
 //	expr.go                compiles expressions; evaluation.go, functions.go, number.go and instant.go have their operations
 //	columns.go             chosen fields; template.go has output templates

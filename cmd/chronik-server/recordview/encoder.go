@@ -22,9 +22,11 @@ func invalid(format string, args ...any) error { return inputError{fmt.Errorf(fo
 type Encoder struct {
 	Schema   schemaapi.Schema
 	Standard bool // see schema.Schema.EncodeStandard
+	Lenient  bool // see schema.Schema.EncodeLenient
 
-	parsed  *schema.Schema
-	indexes []int
+	parsed     *schema.Schema
+	indexes    []int
+	conditions []schemaCondition
 }
 
 // NewEncoder returns an Encoder for a version of a subject. message names a Protobuf message; "" means the first.
@@ -53,10 +55,15 @@ func NewEncoder(ctx context.Context, registry *schemaclient.Client, subject stri
 	return e, nil
 }
 
+// RecordName returns the full name of the schema's record or message, if it has one.
+func (e *Encoder) RecordName() string { return e.parsed.RecordName(e.indexes) }
+
 // Encode converts JSON to the registry's wire format: a prefix with the schema id, then the payload.
 func (e *Encoder) Encode(text []byte) ([]byte, error) {
 	encode := e.parsed.Encode
-	if e.Standard {
+	if e.Lenient {
+		encode = e.parsed.EncodeLenient
+	} else if e.Standard {
 		encode = e.parsed.EncodeStandard
 	}
 	payload, err := encode(e.indexes, text)
@@ -65,6 +72,9 @@ func (e *Encoder) Encode(text []byte) ([]byte, error) {
 	}
 	if err != nil {
 		return nil, invalid("does not match version %d of subject %q: %w", e.Schema.Version, e.Schema.Subject, err)
+	}
+	if err := e.checkConditions(payload); err != nil {
+		return nil, err
 	}
 	return append(schema.AppendPrefix(nil, e.Schema.Type, e.Schema.ID, e.indexes), payload...), nil
 }

@@ -56,6 +56,7 @@ func operandOf(r gjson.Result, times []schema.Time) operand {
 type evaluation struct {
 	view      *View
 	keepBytes bool // yield an undecodable key or value as a string instead of failing
+	cel       bool // null is not false, and strings are not numbers
 	spent     int
 	err       error
 }
@@ -214,7 +215,7 @@ func (e *evaluation) items(x operand) []operand {
 }
 
 func (e *evaluation) truth(x operand) bool {
-	b, ok := x.(bool)
+	b, ok := e.present(x).(bool)
 	if !ok && x != nil {
 		e.mismatch("true or false", x)
 	}

@@ -81,6 +81,8 @@ func (x *Expr) Text(v *View) (string, error) { return evaluate(x, v, (*evaluatio
 type rewriter struct {
 	config  *conf.Config
 	numbers map[int]number // literals by position
+	// dialect, if set, rewrites a node of another language, or returns nil if the node means the same in ours.
+	dialect func(ast.Node) ast.Node
 	nodes   int
 	err     error
 }
@@ -149,6 +151,11 @@ func (r *rewriter) rewrite(node ast.Node) ast.Node {
 	r.nodes++
 	if r.nodes > maxNodes {
 		return r.refuse("it has more than %d terms", maxNodes)
+	}
+	if r.dialect != nil {
+		if rewritten := r.dialect(node); rewritten != nil {
+			return rewritten
+		}
 	}
 	switch n := node.(type) {
 	case *ast.NilNode, *ast.BoolNode, *ast.StringNode:

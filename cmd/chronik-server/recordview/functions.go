@@ -73,7 +73,7 @@ func matcher(pattern string) (operation, int, error) {
 	}
 	re, err := regexp.Compile(pattern)
 	return func(e *evaluation, a []operand) operand {
-		return a[0] != nil && e.charge(4*size) && re.MatchString(e.text(a[0], 4*size))
+		return e.present(a[0]) != nil && e.charge(4*size) && re.MatchString(e.text(a[0], 4*size))
 	}, size, err
 }
 
@@ -118,6 +118,7 @@ func (e *evaluation) equal(a, b operand) bool {
 }
 
 func (e *evaluation) equalScalars(a, b operand) bool {
+	e.checkTypes(a, b)
 	a, b = e.align(a, b)
 	if !bothStrings(a, b) {
 		if x, y := e.decimal(a), e.decimal(b); x != nil && y != nil {

@@ -45,6 +45,9 @@ var writeTopic = gate.On(acl.Topic, acl.Write)
 
 // Proxy is the REST proxy of a node, for all its ports. The zero value is ready for Service.
 type Proxy struct {
+	// Confluent is --rest-proxy-confluent. It must be set before Attach.
+	Confluent bool
+
 	node      *actors.Node
 	registry  *registry.Service
 	memory    memory

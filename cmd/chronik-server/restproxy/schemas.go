@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 
@@ -103,7 +104,7 @@ func (c *call) encodeWithSchema(s *schemaChoice, raw []byte) ([]byte, *schemaapi
 	c.encoders <- struct{}{}
 	out, err := func() ([]byte, error) {
 		defer func() { <-c.encoders }()
-		return e.Encode(raw)
+		return encodeJSON(e, raw, s.isKey)
 	}()
 	if err != nil {
 		return nil, nil, fail(c.byVersion(codeConversion, http.StatusBadRequest), "the %s %v", s.side(), err)
@@ -113,6 +114,26 @@ func (c *call) encodeWithSchema(s *schemaChoice, raw []byte) ([]byte, *schemaapi
 		return nil, nil, f
 	}
 	return out, &e.Schema, nil
+}
+
+// encodeJSON is e.Encode, with one spelling for the strings of a key. Its error names the option that would accept the input.
+func encodeJSON(e *recordview.Encoder, raw []byte, isKey bool) (out []byte, err error) {
+	if isKey && e.Schema.Type == schema.JSON {
+		raw, err = compact(raw, true)
+		if err != nil {
+			return nil, err
+		}
+	}
+	out, err = e.Encode(raw)
+	if err == nil || e.Lenient || e.Schema.Type != schema.Avro {
+		return out, err
+	}
+	lenient := *e
+	lenient.Lenient = true
+	if _, other := lenient.Encode(raw); other == nil {
+		err = fmt.Errorf("%w; with --rest-proxy-confluent, a decimal's string is read as bytes and unknown fields are dropped", err)
+	}
+	return nil, err
 }
 
 // encoder looks a schema up once for each request, so that the caller's rights and the latest version are current.
@@ -176,6 +197,14 @@ func (c *call) findSchema(s *schemaChoice) (*recordview.Encoder, error) {
 	if err == nil && s.format != "" && schemaTypes[s.format] != e.Schema.Type {
 		return nil, fail(codeInvalidSchema, "the %s's schema has the type %s, not %s", s.side(), formatOf[e.Schema.Type], s.format)
 	}
+	if err != nil || !c.Confluent {
+		return e, err
+	}
+	e.Lenient = true
+	memory, err := e.EnforceConditions()
+	if f := c.charge(memory); f != nil {
+		return nil, f
+	}
 	return e, err
 }
 
@@ -190,8 +219,15 @@ func (c *call) findVersion(ctx context.Context, registry *schemaclient.Client, s
 		if err != nil {
 			return v, err
 		}
+		if c.Confluent && byRecordName && len(uses) > 0 {
+			v.Subject, err = c.subjectOfVersion(ctx, registry, s, uses[0])
+			if err != nil {
+				return v, err
+			}
+		}
+		anySubject := s.subject == "" && !c.Confluent
 		i := slices.IndexFunc(uses, func(use schemaapi.SubjectVersion) bool { return use.Subject == v.Subject })
-		if len(uses) == 0 || (i < 0 && s.subject != "") {
+		if len(uses) == 0 || (i < 0 && !anySubject) {
 			return v, schemaapi.Errorf(schemaapi.SchemaNotFound, "subject %q has no schema with id %d", v.Subject, s.id)
 		}
 		return uses[max(i, 0)], nil
@@ -216,7 +252,20 @@ func (c *call) subjectByRecordName(s *schemaChoice, d schema.Definition) (string
 	if err != nil {
 		return "", err
 	}
-	name := parsed.RecordName(nil)
+	return c.subjectOfRecord(s, parsed.RecordName(nil))
+}
+
+// subjectOfVersion is subjectByRecordName for a registered schema, which may have references.
+func (c *call) subjectOfVersion(ctx context.Context, registry *schemaclient.Client, s *schemaChoice, v schemaapi.SubjectVersion,
+) (string, error) {
+	e, err := recordview.NewEncoder(ctx, registry, v.Subject, v.Version, "")
+	if err != nil {
+		return "", err
+	}
+	return c.subjectOfRecord(s, e.RecordName())
+}
+
+func (c *call) subjectOfRecord(s *schemaChoice, name string) (string, error) {
 	switch {
 	case name == "":
 		return "", fail(codeInvalidSchema, "subject_name_strategy %s needs a schema with a name or title", s.strategy)

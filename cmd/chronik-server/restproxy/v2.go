@@ -1,10 +1,13 @@
 package restproxy
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // formatsV2 maps content types to formats.
@@ -58,7 +61,11 @@ func (c *call) produceV2() *failure {
 	if f := c.produce(req.records); f != nil {
 		return f
 	}
-	c.answerV2(&req)
+	if strings.Contains(strings.ToLower(c.r.UserAgent()), "fluent-bit") {
+		c.summarizeV2(req.records)
+	} else {
+		c.answerV2(&req)
+	}
 	return nil
 }
 
@@ -189,6 +196,25 @@ func (c *call) answerV2(req *requestV2) {
 	o.raw(`],"key_schema_id":`).schemaID(req.keyID).raw(`,"value_schema_id":`).schemaID(req.valueID)
 	if cause != nil {
 		o.raw(",").problem(cause.code, cause.message)
+	}
+	o.raw("}").end()
+}
+
+// summarizeV2 answers with counts and one failure. Fluent Bit uses only the status, but sends all records again if the
+// body is empty or the response exceeds 4,096 bytes.
+func (c *call) summarizeV2(records []*record) {
+	status, cause := statusOf(records)
+	failed := 0
+	for _, r := range records {
+		if r.failure != nil {
+			failed++
+			cause = cmp.Or(cause, r.failure)
+		}
+	}
+	o := newResponse(c.w, c.r, status)
+	o.raw(`{"written":`).number(int64(len(records) - failed)).raw(`,"failed":`).number(int64(failed))
+	if cause != nil {
+		o.raw(",").problem(cause.code, fmt.Sprintf("%.300s", cause.message))
 	}
 	o.raw("}").end()
 }

@@ -190,6 +190,7 @@ func (n *server) start() error {
 	}
 	httpserver.RegisterClusterMetrics(n.handle.Node)
 	n.startConsole()
+	n.rest.Confluent = n.settings.RESTConfluent
 	n.rest.Attach(n.handle)
 	publishHealth(n.handle.Node, n.settings)
 	n.started.Store(n.handle)

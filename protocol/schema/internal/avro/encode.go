@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 	"math/big"
+	"slices"
 	"strconv"
 	"time"
 
@@ -20,15 +21,27 @@ var jsonKinds = [...]jsontree.Kind{
 }
 
 // Encode converts JSON to a payload. It accepts what Decode returns, and unions with or without their branch's name.
-func (s *Schema) Encode(_ []int, text []byte) ([]byte, error) { return s.EncodeJSON(text, false) }
+func (s *Schema) Encode(_ []int, text []byte) ([]byte, error) { return s.EncodeJSON(text, Shown) }
 
-// EncodeJSON is Encode. With standard, an optional value is first read as in Avro's specification, wrapped in its branch.
-func (s *Schema) EncodeJSON(text []byte, standard bool) ([]byte, error) {
+// Dialect says how JSON is read. Each dialect accepts all the input of the ones before.
+type Dialect int
+
+const (
+	// Shown prefers the forms that Decode writes.
+	Shown Dialect = iota
+	// Standard first reads an optional value as in Avro's specification, wrapped in its branch.
+	Standard
+	// Java adds the input of Java's JsonDecoder: decimals as bytes, aliases, and unknown fields in a complete record.
+	Java
+)
+
+// EncodeJSON is Encode for a dialect.
+func (s *Schema) EncodeJSON(text []byte, dialect Dialect) ([]byte, error) {
 	v, err := jsontree.ParseExact(text)
 	if err != nil {
 		return nil, verdict.Errorf("%v", err)
 	}
-	e := encoder{out: []byte{}, standard: standard, Work: limit.Work{Steps: limit.Size + 16*len(text)}}
+	e := encoder{out: []byte{}, dialect: dialect, Work: limit.Work{Steps: limit.Size + 16*len(text)}}
 	failure := e.value(s.root, v)
 	if e.Exhausted() {
 		return nil, verdict.Errorf("too complex to encode; name the branches of unions, and give values instead of defaults")
@@ -49,7 +62,7 @@ func (s *Schema) EncodeJSON(text []byte, standard bool) ([]byte, error) {
 type encoder struct {
 	limit.Work
 	out       []byte
-	standard  bool // an object with the name of a union's branch is that branch
+	dialect   Dialect
 	inDefault bool // defaults have decimals as bytes, and never name a union's branch
 }
 
@@ -62,7 +75,7 @@ func nonFinite(v *jsontree.Value) bool {
 func (e *encoder) accepts(n *node, v *jsontree.Value) bool {
 	switch {
 	case n.precision > 0 && !e.inDefault:
-		return v.Kind == jsontree.Number
+		return v.Kind == jsontree.Number || (v.Kind == jsontree.String && e.dialect == Java)
 	case v.Kind == jsonKinds[n.kind]:
 		return true
 	case n.kind == kindInt || n.kind == kindLong:
@@ -200,6 +213,9 @@ func (e *encoder) bytes(n *node, v *jsontree.Value) *verdict.PayloadError {
 		}
 		b = append(b, byte(r))
 	}
+	if n.precision > 0 && v.Kind == jsontree.String && !e.inDefault && !fitsPrecision(b, n.precision) {
+		return verdict.Errorf("the bytes %.60q do not fit %s; write digits as a number", v.Text, logicalType(n))
+	}
 	if n.kind == kindBytes {
 		e.count(len(b))
 	} else if len(b) != n.size {
@@ -208,6 +224,11 @@ func (e *encoder) bytes(n *node, v *jsontree.Value) *verdict.PayloadError {
 	e.Spend(n.size)
 	e.out = append(e.out, b...)
 	return nil
+}
+
+// fitsPrecision reports whether b is a number in two's complement with at most that many digits.
+func fitsPrecision(b []byte, digits int) bool {
+	return len(b) > 0 && len(b) <= maxPrecision && len(new(big.Int).Abs(decimalOf(b, 0).Num()).String()) <= digits
 }
 
 // twosComplement returns x in at least size bytes. It changes x.
@@ -225,15 +246,32 @@ func twosComplement(x *big.Int, size int) []byte {
 	return b
 }
 
+// member returns the value of a field in the object v, or nil. The name of another field is no alias.
+func (e *encoder) member(n *node, f *field, v *jsontree.Value) *jsontree.Value {
+	m := v.Get(f.name)
+	if m != nil || e.dialect != Java || e.inDefault {
+		return m
+	}
+	e.Spend(len(f.aliases))
+	for _, alias := range f.aliases {
+		if _, taken := n.index[alias]; !taken && m == nil {
+			m = v.Get(alias)
+		}
+	}
+	return m
+}
+
 func (e *encoder) record(n *node, v *jsontree.Value) *verdict.PayloadError {
 	outer := e.inDefault
+	// If a field is missing, an unknown one may be its misspelling.
+	dropUnknown := e.dialect == Java && !slices.ContainsFunc(n.fields, func(f field) bool { return e.member(n, &f, v) == nil })
 	for _, m := range v.Items {
-		if _, ok := n.index[m.Name]; !ok && !outer {
+		if _, ok := n.index[m.Name]; !ok && !outer && !dropUnknown {
 			return verdict.Errorf("%s has no such field", n).In(m.Name)
 		}
 	}
 	for _, f := range n.fields {
-		m := v.Get(f.name)
+		m := e.member(n, &f, v)
 		if m == nil && f.def == nil {
 			return verdict.Errorf("missing, and has no default").In(f.name)
 		}
@@ -267,13 +305,16 @@ func (e *encoder) union(n *node, v *jsontree.Value) (err *verdict.PayloadError) 
 		named, wrapped = n.index[v.Items[0].Name]
 	}
 	var wrappedErr *verdict.PayloadError
-	if wrapped && (e.standard || !n.optional()) {
+	if wrapped && (e.dialect >= Standard || !n.optional()) {
 		done := fits(named, v.Items[0])
 		if done || !n.optional() {
 			return err
 		}
 		wrappedErr = err // it may still be the bare value
 	}
+	// Java takes no bare values, and its leniency must not change which branch one gets.
+	defer func(outer Dialect) { e.dialect = outer }(e.dialect)
+	e.dialect = min(e.dialect, Standard)
 	for _, rounding := range []kind{kindNull, kindDouble, kindFloat} { // exact types first
 		for i, b := range n.branches {
 			turn := kindNull
