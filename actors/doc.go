@@ -74,6 +74,7 @@
 //   - actors/node/replicaload/replicaload.go: the locks of the replicas' sizes and traffic, until the autopilot takes them
 //   - actors/node/health/condition.go: the lock of the faults that actors report, which no decision reads
 //   - actors/node/budget/pool.go: the lock of the counters by user
+//   - actors/node/budget/prefix.go: the lock of the counters by prefix
 //   - actors/node/background/scheduler.go: the locks of the rates of background work
 //   - actors/node/background/tasks.go: the lock of its progress
 //   - actors/node/divergence/divergence.go: the sets of diverged replicas and of objectors, and the lock of their files

@@ -58,7 +58,9 @@ func previewDeletion(c *Call, r *admincall.PreviewRequest, reply respond[adminca
 			return
 		}
 		p.selectTopics()
-		p.askReplicas(func() { reply(&p.out, nil) })
+		arrived := gather(2, func() { reply(&p.out, nil) })
+		p.askCoordinators(arrived)
+		p.askReplicas(arrived)
 	})
 }
 

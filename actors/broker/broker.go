@@ -304,7 +304,10 @@ func (b *Broker) tick(ctx actor.Context) {
 	b.renewals.tickRenewals(b.life.ticks)
 	b.replicas.tickLeaderless()
 	b.replicas.tickOverfull(ctx)
-	b.usage.logRefusals(b.log, b.life.ticks)
+	if b.life.ticks%refusalTicks == 0 {
+		b.usage.logRefusals(b.log, b.life.ticks)
+		b.watchLimits()
+	}
 	b.usage.heap.tick(b.node, b.life.ticks)
 	b.tickShutdown(ctx)
 	b.node.Env.Clock.After(tickEvery, b.sendTick)

@@ -2,9 +2,13 @@ package broker
 
 import (
 	"log/slog"
+	"time"
 
 	"chronik/actors"
+	"chronik/actors/group"
+	"chronik/actors/metadata"
 	"chronik/actors/node/budget"
+	"chronik/actors/node/health/remedy"
 	"chronik/actors/node/metric"
 )
 
@@ -15,25 +19,30 @@ type usage struct {
 }
 
 type usageShare struct {
-	kind, remedy string
+	kind, holder string // see limitUse
+	advise       func(prefix string) remedy.Advice
 	meter        *budget.Meter
-	limit        int64
-	logged       int64 // refusals
+	limit        func() int64
+	admits       func() int64 // the use from which new items are refused, if that is below limit
+
+	refusals, evictions int64  // that were logged
+	refusingUntil       uint64 // a tick
 }
 
 // register creates the gauges. waiting counts the replicas that wait for memory.
 func (u *usage) register(n *actors.Node, waiting func() int64) {
+	borrowing := func(m *budget.Meter) func() int64 { return func() int64 { return n.Usage.Limit(m, n.Budget) } }
 	u.shares = []usageShare{
-		{kind: "groups", meter: &n.Usage.Groups, limit: n.Budget.Groups(),
-			remedy: "delete unused groups, lower offsets.retention.minutes"},
-		{kind: "producers", meter: &n.Usage.Producers, limit: n.Budget.Producers(),
-			remedy: "reuse producers instead of creating one per record"},
-		{kind: "transactional_ids", meter: &n.Usage.TransactionalIDs, limit: n.Budget.TransactionalIDs(),
-			remedy: "reuse transactional ids, lower transactional.id.expiration.ms"},
-		{kind: "transaction_partitions", meter: &n.Usage.TransactionPartitions, limit: n.Budget.TransactionPartitions(),
-			remedy: "end transactions sooner"},
-		{kind: "schemas", meter: &n.Usage.Schemas, limit: n.Budget.Schemas(),
-			remedy: "delete unused subjects permanently"},
+		{kind: "groups", holder: "prefix", meter: &n.Usage.Groups, limit: borrowing(&n.Usage.Groups), advise: groupAdvice,
+			admits: func() int64 { return group.NewGroupLimit(n) }},
+		{kind: "producers", holder: "topic", meter: &n.Usage.Producers, limit: borrowing(&n.Usage.Producers),
+			advise: fixedAdvice("reuse producers instead of creating one per record, or " + budget.Remedy)},
+		{kind: "transactional_ids", holder: "prefix", meter: &n.Usage.TransactionalIDs, limit: borrowing(&n.Usage.TransactionalIDs),
+			advise: transactionalIDAdvice},
+		{kind: "transaction_partitions", meter: &n.Usage.TransactionPartitions, limit: n.Budget.TransactionPartitions,
+			advise: fixedAdvice("end transactions sooner, or " + budget.Remedy)},
+		{kind: "schemas", meter: &n.Usage.Schemas, limit: n.Budget.Schemas,
+			advise: fixedAdvice("delete unused subjects permanently, or " + budget.Remedy)},
 	}
 	gauge := func(name, kind string, value func() int64) {
 		if kind != "" {
@@ -52,25 +61,47 @@ func (u *usage) register(n *actors.Node, waiting func() int64) {
 	u.heap.register(n)
 	for _, s := range u.shares {
 		gauge("chronik_memory_used_bytes", s.kind, s.meter.Used)
-		gauge("chronik_memory_limit_bytes", s.kind, func() int64 { return s.limit })
+		gauge("chronik_memory_limit_bytes", s.kind, s.limit)
 		gauge("chronik_memory_refusals_total", s.kind, s.meter.Refused)
+		gauge("chronik_memory_evictions_total", s.kind, s.meter.Evicted)
 	}
 }
 
 // refusalTicks is how often refusals are logged. Most responses have no room for a reason.
 const refusalTicks = 100
 
+// refusingTicks is how long a limit that is nearly full counts as reached after a refusal.
+const refusingTicks = uint64(10 * time.Minute / tickEvery)
+
 func (u *usage) logRefusals(log *slog.Logger, tick uint64) {
-	if tick%refusalTicks != 0 {
-		return
-	}
 	for i := range u.shares {
 		s := &u.shares[i]
-		if refused := s.meter.Refused(); refused > s.logged {
-			log.Warn("memory limit reached; refusing requests that need more; "+s.remedy+", or "+budget.Remedy,
-				"kind", s.kind, "requests", refused-s.logged,
-				"used", budget.Size(s.meter.Used()), "limit", budget.Size(s.limit))
-			s.logged = refused
+		if refused := s.meter.Refused(); refused > s.refusals {
+			_, prefix := s.meter.Largest()
+			log.Warn("memory limit reached; refusing requests that need more", "kind", s.kind, "requests", refused-s.refusals,
+				"used", budget.Size(s.meter.Used()), "limit", budget.Size(s.use(tick).Limit), "largest", prefix.Name,
+				"advice", s.advise(prefix.Name).Text)
+			s.refusals, s.refusingUntil = refused, tick+refusingTicks
+		}
+		if evicted := s.meter.Evicted(); evicted > s.evictions {
+			log.Warn("evicted idle state to free memory", "kind", s.kind, "count", evicted-s.evictions)
+			s.evictions = evicted
 		}
 	}
+}
+
+func (s *usageShare) use(tick uint64) limitUse {
+	fill := metadata.Fill{Used: s.meter.Used(), Limit: s.limit()}
+	if s.admits != nil {
+		fill.Limit = s.admits()
+	}
+	return limitUse{kind: s.kind, Fill: fill, inBytes: true, refusing: tick < s.refusingUntil, largest: s.meter.Largest,
+		holder: s.holder, advise: s.advise}
+}
+
+func (u *usage) uses(tick uint64) (all []limitUse) {
+	for i := range u.shares {
+		all = append(all, u.shares[i].use(tick))
+	}
+	return all
 }

@@ -82,6 +82,9 @@ func NewShared(node *actors.Node) *Shared {
 // Open returns the number of connections.
 func (s *Shared) Open() int64 { return s.open.Load() }
 
+// Limit returns how many connections the node accepts.
+func Limit(n *actors.Node) int64 { return maxConnections(n.Config(), n.Budget) }
+
 // Refused counts connections that were closed before they had an actor.
 func (s *Shared) Refused(n int) { s.refused.Add(n) }
 

@@ -13,6 +13,7 @@
 //   - Log: its partition's log in the shard's epoch, with appends and read barriers, and the shard's ask.Box.
 //   - Loader: the progress of loading the log, with its requests, retries, chunks and reads from segments.
 //   - Reads: replies from memory that wait for a read barrier.
+//   - IdleTable: the groups or transactional ids that nobody is using, packed into a string each.
 //
 // None of these is an actor; each is used only by the actor that it is part of. Their messages:
 //

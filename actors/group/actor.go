@@ -42,10 +42,20 @@ type groupActor struct {
 	lag      *actor.PID // the lag monitor; nil: none
 	reported bool       // it has been told of offsets
 	members  int        // as last reported
+	idle     bool       // as last reported
+
+	// See idle.go.
+	origin    time.Time // the shard's
+	unpacked  bool      // the group was idle before this actor
+	received  uint64
+	offered   bool
+	committed bool // since lingering began
+	lingering ask.Handle
 }
 
 func newGroupActor(node *actors.Node, shard *actor.PID, log wal.GroupID, epoch kafka.LeaderEpoch, m *machine) *groupActor {
-	return &groupActor{node: node, shard: shard, log: log, epoch: epoch, m: m, box: node.NewBox()}
+	return &groupActor{node: node, shard: shard, log: log, epoch: epoch, m: m, box: node.NewBox(),
+		held: budget.Holding{Prefix: budget.Prefix(m.id)}}
 }
 
 // Receive implements actor.Actor.
@@ -57,10 +67,12 @@ func (a *groupActor) Receive(ctx actor.Context) {
 	case *actor.Started:
 		a.started(ctx)
 	case *message.GroupCall:
+		a.heardShard()
 		a.call(ctx, m)
 	case *message.AppendBatchReply:
 		a.appended(ctx, m)
 	case *resignGroup:
+		a.heardShard()
 		a.resign(ctx, m)
 	case *wake:
 		a.woken(ctx, m)
@@ -69,27 +81,32 @@ func (a *groupActor) Receive(ctx actor.Context) {
 	case *message.ReadBarrierReply:
 		a.input(ctx, func() { a.m.barrierPassed(a.now(), m.Token, m.Reason) })
 	case *message.TransactionEnded:
+		a.heardShard()
 		a.input(ctx, func() { a.m.transactionEnded(a.now(), endedTxn{m.Producer, m.Commit, m.Offset}) })
 	case *message.TopicRefused:
 		a.input(ctx, func() { a.m.streams.topicRefused(m.Name, m.Text) })
 	case *message.TopicsDeleted:
+		a.heardShard()
 		a.input(ctx, func() { a.m.forget(a.now(), m.IDs) })
+	case *cleanup:
+		a.heardShard()
+		a.input(ctx, func() { a.m.cleanUp(a.now(), m, a.node.Usage.Groups.CountEviction) })
 	}
 }
 
 // input passes something to the machine, unless the group decides nothing more.
 func (a *groupActor) input(ctx actor.Context, pass func()) {
-	if !a.lost {
+	if !a.lost && !a.offered {
 		pass()
 		a.carryOut(ctx)
 	}
 }
 
-// started continues what a loaded group has left to do. A new group waits for the call for which it was
-// created.
+// started continues what a loaded group has left to do. Any other waits for the message for which it was
+// spawned.
 func (a *groupActor) started(ctx actor.Context) {
 	a.startReporting(ctx)
-	if !a.m.vacant() {
+	if !a.m.vacant() && !a.unpacked {
 		a.carryOut(ctx)
 	}
 }
@@ -103,7 +120,9 @@ func (a *groupActor) call(ctx actor.Context, m *message.GroupCall) {
 	case a.gone:
 		ctx.Send(a.shard, m) // it has heard of that by then, and answers as for any unknown group
 	default:
-		if c := (&call{GroupCall: *m}); a.m.admit(c, &a.node.Usage.Groups, a.node.Budget.Groups()) {
+		key := kmsg.Key(m.Request.Key())
+		a.committed = a.committed || (m.Copy == nil && (key == kmsg.OffsetCommit || key == kmsg.TxnOffsetCommit))
+		if c := (&call{GroupCall: *m}); a.m.admit(c, &a.node.Usage.Groups, limitOf(a.node)) {
 			a.m.handle(a.now(), c)
 		}
 		a.carryOut(ctx)
@@ -164,6 +183,7 @@ func (a *groupActor) carryOut(ctx actor.Context) {
 	a.announce(ctx)
 	a.reply(ctx, out.replies)
 	a.arm(ctx)
+	a.offer(ctx)
 }
 
 // askShares sends a request to the share manager, which always replies, and resumes the machine with the reply.
@@ -197,7 +217,7 @@ func (a *groupActor) append(ctx actor.Context, records []record, txn *txnAppend)
 		size += r.size()
 	}
 	b.Grow(size)
-	now := kafka.Timestamp(a.now().UnixMilli())
+	now := kafka.Timestamp(a.node.Stamp().UnixMilli())
 	for _, r := range records {
 		var headers []batch.RecordHeader
 		if notable(r.key) && r.value != nil {
@@ -233,13 +253,16 @@ func (a *groupActor) announce(ctx actor.Context) {
 	if a.m.dead() || a.m.vacant() {
 		a.gone = true
 		a.m.classic.state = dead
+		a.stopReporting(ctx) // before a new group of this name can report
 		ctx.Send(a.shard, &groupGone{ID: a.m.id, PID: ctx.Self()})
 		return
 	}
 	k := a.m.kind()
 	s := k.status()
-	c := groupChanged{ID: a.m.id, PID: ctx.Self(), State: s.state, Type: k.name(), ProtocolType: s.protocolType}
-	if c.State != a.announced.State || c.Type != a.announced.Type || c.ProtocolType != a.announced.ProtocolType {
+	c := groupChanged{ID: a.m.id, PID: ctx.Self(), State: s.state, Type: k.name(), ProtocolType: s.protocolType,
+		IdleSince: a.m.idleSince()}
+	used := c.IdleSince/1000 != a.announced.IdleSince/1000
+	if used || c.State != a.announced.State || c.Type != a.announced.Type || c.ProtocolType != a.announced.ProtocolType {
 		a.announced = c
 		ctx.Send(a.shard, new(c))
 	}
@@ -269,7 +292,10 @@ func (a *groupActor) stopped(ctx actor.Context) {
 	a.m.resign(kerror.CoordinatorNotAvailable)
 	a.reply(ctx, a.m.drain().replies)
 	a.node.Usage.Groups.Hold(&a.held, "", 0)
-	a.stopReporting(ctx)
+	a.lingering.Cancel()
+	if !a.offered { // otherwise the shard has taken over
+		a.stopReporting(ctx)
+	}
 }
 
 func groupReply(token uint64, r kmsg.Response) *message.GroupReply {

@@ -178,7 +178,7 @@ func (g *classicGroup) retainedSince(topic string, c committed, retention time.D
 	case g.protocolType == "":
 		return base, true
 	case g.state == empty:
-		if !g.stamp.IsZero() && (!c.Copied || g.stamp.After(base)) {
+		if g.stamp.After(base) {
 			base = g.stamp
 		}
 		return base, c.ExpireAt != noExpiry || g.now.Sub(g.since) >= retention // by the monotonic clock

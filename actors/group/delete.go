@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
@@ -12,11 +13,12 @@ import (
 // deleteGroup handles DeleteGroups 0-2 for one group. Only a group without members can be deleted, together
 // with its offsets. A share group first deletes the state of its partitions, and comes back with stateless set.
 func (g *machine) deleteGroup(c *call, stateless bool) {
+	minIdle, onlyIdle := extension.Idle(&c.Request.(*kmsg.DeleteGroupsRequest).UnknownTags)
 	g.log.enqueue(g.storing(c, func() (decision, error) {
 		switch {
 		case g.dead(), g.absent():
 			return decision{reply: refuse(c.Request, kerror.GroupIDNotFound)}, nil
-		case g.peopled():
+		case g.peopled(), onlyIdle && !stateless && !g.idleFor(minIdle):
 			return decision{reply: refuse(c.Request, kerror.NonEmptyGroup)}, nil
 		case !stateless && g.share.Group != nil && len(g.share.shareTopics()) > 0:
 			return g.share.deleteTopics(g.share.shareTopics(), func(code kerror.Code) {
@@ -27,11 +29,16 @@ func (g *machine) deleteGroup(c *call, stateless bool) {
 				g.deleteGroup(c, true)
 			}), nil
 		}
-		offsets := g.offsets.tombstones(func(string, committed) bool { return true })
-		d := g.classic.close(append(offsets, g.kind().tombstones()...))
+		d := g.deletion()
 		d.reply = refuse(c.Request, kerror.None)
 		return d, nil
 	}))
+}
+
+// deletion returns the decision that deletes the group and its offsets.
+func (g *machine) deletion() decision {
+	offsets := g.offsets.tombstones(func(string, committed) bool { return true })
+	return g.classic.close(append(offsets, g.kind().tombstones()...))
 }
 
 // deleteOffsets handles OffsetDelete 0. Offsets of topics to which members are subscribed cannot be

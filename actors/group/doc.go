@@ -8,7 +8,7 @@
 //	Manager            one per node; routes GroupCall to the shard of the group's partition, merges ListGroups
 //	├─ lag monitor     one per node; groups report their offsets to it, and it asks each partition for its end
 //	└─ shard           one per partition that this node leads, for one leader epoch
-//	   └─ group        one per group; parks joins, syncs, commits and reads until they are decided
+//	   └─ group        one per group in use; parks joins, syncs, commits and reads until they are decided
 //
 // Their messages:
 //
@@ -43,6 +43,9 @@
 //
 // Offsets committed in a transaction (transaction.go) are pending until TransactionEnded reports that its
 // marker is committed in the partition. When the log is replayed, its markers have the same effect.
+//
+// A classic or consumer group without members has no actor between calls. Its shard keeps it packed (packing.go), and
+// wakes it for a call (idle.go) or when offsets are to be deleted (cleanup.go).
 //
 // # Kinds of groups
 //
@@ -107,6 +110,8 @@
 //
 //  7. The reasons for a group's last rebalances are kept, in bounded number (flight.go). Clients ask for
 //     them with a tag in ConsumerGroupDescribe.
+//
+//  8. A group has an actor or is packed, never both. Packing changes no reply.
 //
 // # Where to change what
 //

@@ -5,6 +5,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/coordinator"
 	"chronik/protocol/kerror"
 )
 
@@ -21,6 +22,13 @@ type (
 		State        string
 		Type         string
 		ProtocolType string
+		IdleSince    int64 // up to a second old
+	}
+	// groupIdle (group to shard) offers the packed group, so that its actor can be stopped; see idle.go.
+	groupIdle struct {
+		coordinator.Idle
+		PID      *actor.PID
+		Received uint64
 	}
 	// groupGone (group to shard) reports that nothing is left of the group, so that it can be stopped.
 	groupGone struct {
@@ -32,12 +40,19 @@ type (
 	groupLost struct{ Reason kerror.Code }
 	// offsetsChanged (group to lag monitor) reports committed offsets, in the order in which they were applied.
 	offsetsChanged struct {
-		Actor, Group string
-		Changes      []offsetChange
-		Members      int // 0 unless kafka_exporter's series are served
+		Key       lagKey
+		IdleSince int64
+		Changes   []offsetChange
+		Members   int // 0 unless kafka_exporter's series are served
 	}
-	// offsetsGone (group to lag monitor) reports that the group's actor has stopped.
-	offsetsGone struct{ Actor string }
+	// offsetsPacked (shard to lag monitor) has all offsets of an idle group.
+	offsetsPacked struct {
+		Key       lagKey
+		IdleSince int64
+		Offsets   packedOffsets
+	}
+	// offsetsGone (group or shard to lag monitor) reports that the shard no longer has the group.
+	offsetsGone struct{ Key lagKey }
 	// wake (timer to group) reports that a deadline has come. At identifies the timer, which may have been
 	// replaced.
 	wake struct{ At time.Time }

@@ -32,6 +32,7 @@ type limits struct {
 	maxSize         int           // group.max.size; 0: none
 	retention       time.Duration // offsets.retention.minutes
 	retentionCheck  time.Duration // offsets.retention.check.interval.ms
+	evictAfter      time.Duration // offsets.eviction.min.idle.ms; not positive: never
 	metadataMaxSize int           // offset.metadata.max.bytes
 	expiry          expiry.State
 	consumer        consumer.Limits

@@ -3,6 +3,7 @@ package group
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -28,9 +29,8 @@ const maxProbed = 512
 // It asks in-sync replicas on this node, which are at most a heartbeat behind the leader, or else the leader's node.
 // The lag in a partition without a leader is unknown.
 type lagMonitor struct {
-	node *actors.Node
-	// groups is keyed by the group's actor: for a moment, an old and a new actor of one group may both exist.
-	groups     map[string]*lagGroup
+	node       *actors.Node
+	groups     map[lagKey]*lagGroup
 	partitions map[topicPartition]*lagPartition
 
 	box     *ask.Box
@@ -47,11 +47,13 @@ type topicPartition struct {
 }
 
 type lagGroup struct {
-	id      string
-	members int
-	offsets map[*lagPartition]int64
-	trend   *lagTrend // nil without a console
-	gone    atomic.Bool
+	id        string
+	members   int
+	idleSince int64
+	offsets   map[*lagPartition]int64
+	packed    packedOffsets // instead of offsets, while the group is idle
+	trend     *lagTrend     // nil without a console
+	gone      atomic.Bool
 }
 
 // lagPartition is a partition for which at least one group has an offset.
@@ -66,7 +68,7 @@ type lagPartition struct {
 }
 
 func newLagMonitor(node *actors.Node) *lagMonitor {
-	l := &lagMonitor{node: node, groups: map[string]*lagGroup{}, partitions: map[topicPartition]*lagPartition{},
+	l := &lagMonitor{node: node, groups: map[lagKey]*lagGroup{}, partitions: map[topicPartition]*lagPartition{},
 		box: node.NewBox()}
 	l.published.Store(&lagReport{})
 	node.Metrics.RegisterMetricsWriter(l.writeMetrics)
@@ -82,8 +84,11 @@ func (l *lagMonitor) Receive(ctx actor.Context) {
 	case *offsetsChanged:
 		l.update(m)
 		l.arm()
+	case *offsetsPacked:
+		l.setPacked(m)
+		l.arm()
 	case *offsetsGone:
-		l.remove(m.Actor)
+		l.remove(m.Key)
 	case *message.DescribeLag:
 		l.describeTrend(ctx, m)
 	case *actor.Stopped:
@@ -100,13 +105,29 @@ func (l *lagMonitor) arm() {
 	}
 }
 
-func (l *lagMonitor) update(m *offsetsChanged) {
-	g := l.groups[m.Actor]
+func (l *lagMonitor) group(key lagKey) *lagGroup {
+	g := l.groups[key]
 	if g == nil {
-		g = &lagGroup{id: m.Group, offsets: make(map[*lagPartition]int64, len(m.Changes))}
-		l.groups[m.Actor] = g
+		g = &lagGroup{id: key.group}
+		l.groups[key] = g
 	}
-	g.members = m.Members
+	return g
+}
+
+func (l *lagMonitor) partition(at topicPartition) *lagPartition {
+	p := l.partitions[at]
+	if p == nil {
+		at.topic = strings.Clone(at.topic) // it may be part of a packed group
+		p = &lagPartition{topicPartition: at}
+		l.partitions[at] = p
+	}
+	return p
+}
+
+func (l *lagMonitor) update(m *offsetsChanged) {
+	g := l.group(m.Key)
+	l.unpack(g)
+	g.members, g.idleSince = m.Members, m.IdleSince
 	for _, c := range m.Changes {
 		p := l.partitions[c.topicPartition]
 		_, had := g.offsets[p]
@@ -117,31 +138,25 @@ func (l *lagMonitor) update(m *offsetsChanged) {
 			}
 			continue
 		}
-		if p == nil {
-			p = &lagPartition{topicPartition: c.topicPartition}
-			l.partitions[c.topicPartition] = p
-		}
 		if !had {
+			p = l.partition(c.topicPartition)
 			p.groups++
 		}
 		g.offsets[p] = c.offset
 	}
 	if len(g.offsets) == 0 && g.members == 0 {
-		l.remove(m.Actor)
+		l.remove(m.Key)
 	}
 }
 
-func (l *lagMonitor) remove(groupActor string) {
-	g := l.groups[groupActor]
+func (l *lagMonitor) remove(key lagKey) {
+	g := l.groups[key]
 	if g == nil {
 		return
 	}
-	delete(l.groups, groupActor)
+	delete(l.groups, key)
 	g.gone.Store(true)
-	for p := range g.offsets {
-		l.release(p)
-	}
-	g.offsets = nil
+	l.releaseAll(g)
 }
 
 func (l *lagMonitor) release(p *lagPartition) {

@@ -3,6 +3,7 @@ package group
 import (
 	"cmp"
 	"io"
+	"math"
 	"slices"
 	"strconv"
 	"time"
@@ -14,7 +15,7 @@ import (
 
 // lagReport is the immutable result of a measurement.
 type lagReport struct {
-	groups []groupLag // largest lag first
+	groups []groupLag // by rank
 	// How many of each were omitted because of the limits on metric series.
 	omittedGroups, omittedTopics, omittedPartitions int
 }
@@ -56,30 +57,41 @@ func (p *lagPartition) addTo(total *lag.Total, committed int64) {
 	}
 }
 
-// publish ends a measurement. If there are too many series, the groups with the largest lag keep theirs.
+// byRank orders groups by their claim to series: first those in use, by lag, then idle ones by their last use. Abandoned
+// groups have the largest lag, and must not hide one that is stuck.
+func byRank(a, b groupLag) int {
+	lastUse := func(g groupLag) int64 { return cmp.Or(g.group.idleSince, math.MaxInt64) }
+	return cmp.Or(cmp.Compare(lastUse(b), lastUse(a)), cmp.Compare(b.records, a.records), cmp.Compare(a.group.id, b.group.id))
+}
+
+// publish ends a measurement. If there are too many series, groups get them by rank.
 func (l *lagMonitor) publish() {
 	groups := make([]groupLag, 0, len(l.groups))
 	for _, g := range l.groups {
 		var total lag.Total
-		for p, offset := range g.offsets {
+		for p, offset := range l.offsetsOf(g) {
 			p.addTo(&total, offset)
 		}
 		groups = append(groups, groupLag{group: g, members: g.members, known: total.Records() >= 0, records: total.Records()})
 	}
-	l.remember(groups)
 	slices.SortFunc(groups, func(a, b groupLag) int { return cmp.Compare(a.group.id, b.group.id) })
 	groups = slices.CompactFunc(groups, func(a, b groupLag) bool { return a.group.id == b.group.id })
-	slices.SortStableFunc(groups, func(a, b groupLag) int { return cmp.Compare(b.records, a.records) })
+	slices.SortFunc(groups, byRank)
+	l.remember(groups)
 
 	r := &lagReport{}
 	groupRoom := metric.MaxGroups
-	topicRoom := metric.MaxGroups
+	reserved := min(len(groups), metric.MaxGroups/2) // so many groups are sure of a series for their worst topic
+	topicRoom := metric.MaxGroups - reserved
 	partitionRoom := metric.MaxPartitions
 	r.groups = admit(groups, &groupRoom, &r.omittedGroups)
 	now := l.node.Env.Clock.Monotonic()
 	for i := range r.groups {
 		g := &r.groups[i]
-		g.topics = admit(g.group.byTopic(now, l.node.Config().ExporterMetrics), &topicRoom, &r.omittedTopics)
+		if i < reserved {
+			topicRoom++
+		}
+		g.topics = admit(l.byTopic(g.group, now, l.node.Config().ExporterMetrics), &topicRoom, &r.omittedTopics)
 		for j := range g.topics {
 			g.topics[j].partitions = admit(g.topics[j].partitions, &partitionRoom, &r.omittedPartitions)
 		}
@@ -98,11 +110,11 @@ func admit[T any](items []T, room, omitted *int) []T {
 	return append([]T(nil), items[:n]...)
 }
 
-// byTopic returns a group's lag in each topic, sorted by name.
-func (g *lagGroup) byTopic(now time.Duration, withPartitions bool) []topicLag {
+// byTopic returns a group's lag in each topic, largest first.
+func (l *lagMonitor) byTopic(g *lagGroup, now time.Duration, withPartitions bool) []topicLag {
 	var topics []topicLag
 	index := map[string]int{}
-	for p, offset := range g.offsets {
+	for p, offset := range l.offsetsOf(g) {
 		if p.deleted {
 			continue
 		}
@@ -128,7 +140,9 @@ func (g *lagGroup) byTopic(now time.Duration, withPartitions bool) []topicLag {
 			t.partitions = append(t.partitions, partitionLag{p.partition, offset, lag})
 		}
 	}
-	slices.SortFunc(topics, func(a, b topicLag) int { return cmp.Compare(a.topic, b.topic) })
+	slices.SortFunc(topics, func(a, b topicLag) int {
+		return cmp.Or(cmp.Compare(b.total.Records(), a.total.Records()), cmp.Compare(a.topic, b.topic))
+	})
 	for _, t := range topics {
 		slices.SortFunc(t.partitions, func(a, b partitionLag) int { return cmp.Compare(a.partition, b.partition) })
 	}

@@ -41,8 +41,8 @@ func TestLagUnderExporterNames(t *testing.T) {
 	l := newLagTest(t, 2)
 	l.enableExporter()
 	l.commit("a", "g", 2, 3)
-	l.Hand(l.monitor, &offsetsChanged{Actor: "a", Group: "g", Members: 2})
-	l.Hand(l.monitor, &offsetsChanged{Actor: "b", Group: "no-offsets", Members: 1})
+	l.Hand(l.monitor, &offsetsChanged{Key: lagKey{"a", "g"}, Members: 2})
+	l.Hand(l.monitor, &offsetsChanged{Key: lagKey{"b", "no-offsets"}, Members: 1})
 	l.measure()
 	l.expectLines(`kafka_consumergroup_members{consumergroup="g"} 2`,
 		`kafka_consumergroup_members{consumergroup="no-offsets"} 1`,

@@ -12,6 +12,10 @@ type offsetChange struct {
 // startReporting reports the offsets that the group has loaded, and from then on every change.
 func (a *groupActor) startReporting(ctx actor.Context) {
 	a.m.offsets.reporting = a.lag != nil
+	if a.unpacked { // the monitor has the offsets
+		a.reported, a.idle = a.lag != nil, true
+		return
+	}
 	all := make([]offsetChange, 0, a.m.offsets.table.count())
 	for topic, partitions := range a.m.offsets.table {
 		for partition, c := range partitions {
@@ -29,14 +33,19 @@ func (a *groupActor) report(ctx actor.Context, changes []offsetChange) {
 	if a.node.Config().ExporterMetrics {
 		members = a.m.kind().size()
 	}
-	if len(changes) > 0 || members != a.members {
-		a.reported, a.members = true, members
-		ctx.Send(a.lag, &offsetsChanged{Actor: ctx.Self().Id, Group: a.m.id, Changes: changes, Members: members})
+	since := a.m.idleSince()
+	if idle := since != inUse; len(changes) > 0 || members != a.members || (a.reported && idle != a.idle) {
+		a.reported = true
+		a.members, a.idle = members, idle
+		ctx.Send(a.lag, &offsetsChanged{Key: a.lagKey(), IdleSince: since, Changes: changes, Members: members})
 	}
 }
 
+func (a *groupActor) lagKey() lagKey { return lagKey{a.shard.GetId(), a.m.id} }
+
 func (a *groupActor) stopReporting(ctx actor.Context) {
 	if a.reported {
-		ctx.Send(a.lag, &offsetsGone{Actor: ctx.Self().Id})
+		a.reported = false
+		ctx.Send(a.lag, &offsetsGone{Key: a.lagKey()})
 	}
 }

@@ -34,7 +34,7 @@ func newLagTest(t *testing.T, partitions int) lagTest {
 
 // commit reports an offset for the first partitions of t.
 func (l lagTest) commit(groupActor, group string, partitions int, offset int64) {
-	m := &offsetsChanged{Actor: groupActor, Group: group}
+	m := &offsetsChanged{Key: lagKey{groupActor, group}}
 	for p := range int32(partitions) {
 		m.Changes = append(m.Changes, offsetChange{topicPartition: topicPartition{"t", p}, offset: offset})
 	}
@@ -94,6 +94,7 @@ func TestLagFollowsTheGroup(t *testing.T) {
 	step(2, func() { m.apply(fact{Topic: "t"}, 6) })
 	step(-1, func() { m.apply(fact{Topic: "t", Partition: 1}, 7) })
 	step(1, func() { m.apply(fact{Topic: "t", Offset: &committed{Offset: 9}}, 8) })
+	step(1, func() { l.Hand(a, &resignGroup{}) })
 	step(-1, func() { l.Hand(a, &actor.Stopped{}) })
 	if len(l.monitor.groups)+len(l.monitor.partitions) > 0 {
 		t.Errorf("left: %v, %v", l.monitor.groups, l.monitor.partitions)
@@ -127,10 +128,10 @@ func TestLagWhileAGroupIsReloaded(t *testing.T) {
 	l.commit("old", "g", 1, 3)
 	l.measure()
 	l.expect(7)
-	l.Hand(l.monitor, &offsetsGone{Actor: "old"})
+	l.Hand(l.monitor, &offsetsGone{Key: lagKey{"old", "g"}})
 	l.measure()
 	l.expect(7)
-	l.Hand(l.monitor, &offsetsGone{Actor: "new"})
+	l.Hand(l.monitor, &offsetsGone{Key: lagKey{"new", "g"}})
 	l.expect(-1)
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/message"
+	"chronik/actors/node/metric"
 )
 
 // trendMinutes is how far back a group's lag is remembered.
@@ -42,7 +43,11 @@ func (l *lagMonitor) remember(groups []groupLag) {
 		return
 	}
 	now := l.node.Env.Clock.Monotonic()
-	for _, g := range groups {
+	for rank, g := range groups {
+		if rank >= metric.MaxGroups && g.group.idleSince != inUse {
+			g.group.trend = nil
+			continue
+		}
 		if !g.known {
 			continue
 		}

@@ -21,7 +21,7 @@ func TestLagTrend(t *testing.T) {
 	l := newLagTest(t, 1)
 	l.commit("a", "g", 1, 0)
 	l.measure()
-	if l.monitor.groups["a"].trend != nil {
+	if l.monitor.groups[lagKey{"a", "g"}].trend != nil {
 		t.Fatal("a node without a console keeps a trend")
 	}
 	l.Node.Inspector.Store(l.Node.View.Replica(5))

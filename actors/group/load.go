@@ -8,6 +8,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/coordinator"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
@@ -17,6 +18,7 @@ import (
 type replayed struct {
 	machines map[string]*machine
 	records  int
+	packAt   int // the number of machines at which the idle ones are packed
 }
 
 // load starts to read the log from its beginning.
@@ -29,6 +31,7 @@ func (s *shard) load() {
 func (s *shard) Reset() {
 	s.txns = map[kafka.ProducerID]*mentioned{}
 	s.replayed = replayed{machines: map[string]*machine{}}
+	s.idle.Clear()
 }
 
 // Replay implements coordinator.Shard.
@@ -61,17 +64,12 @@ func (s *shard) Replay(h *batch.Header, raw []byte, records iter.Seq2[batch.Reco
 		if f.Other {
 			continue
 		}
-		m := s.replayed.machines[f.Group]
-		if m == nil {
-			m = s.newMachine(f.Group)
-			s.replayed.machines[f.Group] = m
-		}
+		m := s.replaying(f.Group)
 		if h.Transactional() {
 			m.offsets.applyPending(h.ProducerID, f, r.Offset)
 			s.note(h.ProducerID, f.Group)
 		} else {
-			m.apply(f, r.Offset)
-			m.footprint.stored(&f, r.Key, r.Value)
+			m.applyRecord(record{r.Key, r.Value}, f, r.Offset, int64(r.Timestamp))
 		}
 		for i := range r.Headers {
 			if r.Headers[i].Key == noteHeader {
@@ -82,12 +80,47 @@ func (s *shard) Replay(h *batch.Header, raw []byte, records iter.Seq2[batch.Reco
 			delete(s.replayed.machines, f.Group)
 		}
 	}
+	if len(s.replayed.machines) >= s.replayed.packAt {
+		s.packReplayed()
+	}
 	return nil
 }
 
-// Loaded implements coordinator.Shard. It spawns an actor for every group that was found.
+// replaying returns the machine to which the next record of a group applies.
+func (s *shard) replaying(id string) *machine {
+	if m := s.replayed.machines[id]; m != nil {
+		return m
+	}
+	m := s.unpacked(id)
+	if m == nil {
+		m = s.newMachine(id)
+		m.flight.since = s.now()
+	}
+	s.replayed.machines[id] = m
+	return m
+}
+
+// packReplayed packs the groups that are idle so far, so that loading takes little more memory than its result.
+func (s *shard) packReplayed() {
+	for id, m := range s.replayed.machines {
+		if m.storedIdle() {
+			s.idle.Put(m.pack(s.origin))
+			delete(s.replayed.machines, id)
+		}
+	}
+	s.replayed.packAt = 2*len(s.replayed.machines) + 32
+}
+
+// Loaded implements coordinator.Shard. It spawns an actor for every group that is not idle.
 func (s *shard) Loaded(ctx actor.Context, took time.Duration) {
 	s.phase = active
+	s.packReplayed()
+	s.cleanups = cleanups{running: map[string]bool{}, retention: s.node.Config().OffsetsRetention}
+	s.planExpiry(ctx)
+	for _, id := range s.idle.Select(func(coordinator.Idle) bool { return true }) {
+		x, _ := s.idle.Get(id)
+		s.reportIdle(ctx, x)
+	}
 	machines := s.replayed.machines
 	now := s.now()
 	for _, id := range slices.Sorted(maps.Keys(machines)) {
@@ -97,12 +130,13 @@ func (s *shard) Loaded(ctx actor.Context, took time.Duration) {
 		if m.share.Group != nil {
 			ended = catalog{s.node.View.Image()}.ended(m.share.State)
 		}
-		e := s.spawn(ctx, m, true)
+		e := s.spawn(ctx, m, fromLog)
 		if len(ended) > 0 {
-			ctx.Send(e.pid, &message.TopicsDeleted{IDs: ended})
+			e.send(ctx, &message.TopicsDeleted{IDs: ended})
 		}
 	}
-	s.log.Loaded(len(machines), "groups loaded", "groups", len(machines),
+	n := len(machines) + s.idle.Len()
+	s.log.Loaded(n, "groups loaded", "groups", n,
 		"records", s.replayed.records, "duration", took)
 	s.replayed = replayed{}
 	ended := s.ended
@@ -111,7 +145,7 @@ func (s *shard) Loaded(ctx actor.Context, took time.Duration) {
 		m := &message.TransactionEnded{Partition: s.log.Partition, Producer: e.producer, Commit: e.commit, Offset: e.at}
 		s.transactionEnded(m, func(id string) {
 			if x := s.groups[id]; x != nil {
-				ctx.Send(x.pid, m)
+				x.send(ctx, m)
 			}
 		})
 	}

@@ -26,9 +26,11 @@ type machine struct {
 
 	converting bool       // a decision is being stored that changes the group's kind
 	endedSince []endedTxn // markers that were reported while an append is under way
-	expiryAt   time.Time
-	footprint  footprint
-	copies     offsetCopies
+	// changed is the timestamp of the newest record other than an offset. Without members, it is when the last one left.
+	changed   int64
+	expiryAt  time.Time
+	footprint footprint
+	copies    offsetCopies
 }
 
 // newMachine returns a group that does not exist yet: Empty, generation 0, nothing stored.
@@ -62,6 +64,15 @@ func (g *machine) apply(f fact, at kafka.Offset) {
 	}
 }
 
+// applyRecord applies a record that is not part of a transaction. f is its content, and written its timestamp.
+func (g *machine) applyRecord(r record, f fact, at kafka.Offset, written int64) {
+	g.apply(f, at)
+	g.footprint.stored(&f, r.key, r.value)
+	if f.Topic == "" {
+		g.changed = written
+	}
+}
+
 // restore starts a new group, or derives the soft state from the persistent state after the log was replayed.
 func (g *machine) restore(now time.Time) {
 	g.now = now
@@ -91,8 +102,11 @@ func (g *machine) bare() bool { return !g.hasMetadata() && g.offsets.empty() }
 func (g *machine) absent() bool { return g.classic.unused() && g.bare() }
 
 // vacant reports whether the group is absent and nothing is under way.
-func (g *machine) vacant() bool {
-	return g.absent() && g.log.idle() && len(g.log.reads) == 0 && len(g.log.confirmed) == 0 && g.share.states.open == 0
+func (g *machine) vacant() bool { return g.absent() && g.quiet() }
+
+// quiet reports whether nothing is under way.
+func (g *machine) quiet() bool {
+	return g.log.idle() && len(g.log.reads) == 0 && len(g.log.confirmed) == 0 && g.share.states.open == 0
 }
 
 // peopled reports whether the group has members, of any protocol.
@@ -168,15 +182,13 @@ func (g *machine) appended(now time.Time, code kerror.Code, at kafka.Offset) {
 	g.log.finish(code, func(records []record, txn *txnAppend) {
 		g.out.offsets = slices.Grow(g.out.offsets, len(records))
 		for i, r := range records {
-			f, err := decode(r.key, r.value)
-			if err != nil {
-				panic("BUG: our own record cannot be read: " + err.Error())
-			}
-			if txn != nil {
+			switch f := r.decodeOwn(); {
+			case txn != nil:
 				g.offsets.applyPending(txn.producer.ID, f, at+kafka.Offset(i))
-			} else {
+			case f.Topic != "":
 				g.apply(f, at+kafka.Offset(i))
-				g.footprint.stored(&f, r.key, r.value)
+			default:
+				g.applyRecord(r, f, at+kafka.Offset(i), g.limits().expiry.Stamp(now).UnixMilli())
 			}
 		}
 		for _, e := range ended {

@@ -52,6 +52,8 @@ func (m *manager) Receive(ctx actor.Context) {
 		m.started(ctx)
 	case *message.GroupCall:
 		m.call(ctx, msg)
+	case *message.CountExpiring:
+		m.shards.CountExpiring(ctx, m.box, msg)
 	case *message.CoordinatorElected:
 		m.shards.Elected(ctx, msg)
 	case *message.TransactionEnded:

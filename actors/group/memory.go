@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors"
 	"chronik/actors/group/consumer"
 	"chronik/actors/group/share"
 	"chronik/actors/group/streams"
@@ -18,6 +19,7 @@ import (
 // Estimates of memory in bytes, without the strings that clients choose.
 const (
 	groupBytes   = 4 << 10 // actor, machine, timer
+	idleBytes    = 200     // an idle group in the lag monitor
 	topicBytes   = 900     // the smallest map of a topic's offsets
 	offsetBytes  = 200     // in the group and in the lag monitor
 	pendingBytes = 300     // an offset of an open transaction
@@ -203,6 +205,13 @@ func (s *offsetStore) commitDemand(req *kmsg.OffsetCommitRequest) (d demand) {
 	return d
 }
 
+func forNewGroups(limit int64) int64 { return limit / 4 * 3 }
+
+func limitOf(n *actors.Node) int64 { return n.Usage.Limit(&n.Usage.Groups, n.Budget) }
+
+// NewGroupLimit returns the memory of groups from which a node refuses new ones.
+func NewGroupLimit(n *actors.Node) int64 { return forNewGroups(limitOf(n)) }
+
 // admit reserves memory for a call until it is answered, or refuses it. limit is the node's share for groups. New groups
 // are refused beyond three quarters of it, so that a flood of them leaves room for the consumers that run. New members
 // and offsets are refused beyond the limit. Large changes of known ones are refused only beyond twice the limit, since a
@@ -217,9 +226,15 @@ func (g *machine) admit(c *call, meter *budget.Meter, limit int64) bool {
 	case d.added == 0:
 		what, upTo = "larger subscriptions or assignments", 2*limit
 	case g.absent():
-		what, upTo = "new groups", limit/4*3
+		what, upTo = "new groups", forNewGroups(limit)
 	}
-	if user := cmp.Or(g.footprint.user, c.User); meter.AdmitFor(user, d.added+d.changed, upTo) {
+	user, admitted := cmp.Or(g.footprint.user, c.User), false
+	if d.added == 0 {
+		admitted = meter.AdmitFor(user, d.changed, upTo)
+	} else {
+		admitted = meter.AdmitPrefix(user, budget.Prefix(g.id), d.added+d.changed, upTo)
+	}
+	if admitted {
 		g.footprint.user = user
 		c.reserved = d.added + d.changed
 		g.reserved += c.reserved

@@ -14,6 +14,7 @@ type offsetStore struct {
 	table     offsetTable
 	pending   pendingOffsets
 	size      int64 // estimated memory of table
+	newest    int64 // the latest commit time
 	reporting bool  // changes go into the outbox, for the lag monitor; not while the log is replayed
 }
 
@@ -28,6 +29,7 @@ func (s *offsetStore) apply(f fact, at kafka.Offset) {
 	} else {
 		c := *f.Offset
 		c.at = at
+		s.newest = max(s.newest, c.CommittedAt)
 		s.table.set(f.Topic, f.Partition, c)
 	}
 	s.size += s.table.bytes(f.Topic, f.Partition)

@@ -124,6 +124,15 @@ func decode(key, value []byte) (fact, error) {
 	}
 }
 
+// decodeOwn decodes a record that this process has encoded.
+func (r record) decodeOwn() fact {
+	f, err := decode(r.key, r.value)
+	if err != nil {
+		panic("BUG: our own record cannot be read: " + err.Error())
+	}
+	return f
+}
+
 func decodeConsumer(key, value []byte) (fact, error) {
 	group, f, err := consumer.Decode(key, value)
 	if err != nil {

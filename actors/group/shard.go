@@ -18,12 +18,13 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/node/budget"
 	"chronik/protocol/config"
+	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
 )
 
-// housekeepEvery is how often a shard forgets producers that have gone silent.
+// housekeepEvery is how often a shard forgets producers that have gone silent, and makes room.
 const housekeepEvery = 15 * time.Second
 
 // initializeRetry is how long the share coordinator has to create the state of a share-partition before it
@@ -49,8 +50,11 @@ type shard struct {
 	lag    *actor.PID // the lag monitor; nil: none
 
 	phase     phase
-	groups    map[string]*entry // while active
-	replayed  replayed          // while loading
+	groups    map[string]*entry     // those with an actor, while active
+	idle      coordinator.IdleTable // the others
+	origin    time.Time             // monotonic times of idle groups count from here
+	cleanups  cleanups
+	replayed  replayed // while loading
 	txns      map[kafka.ProducerID]*mentioned
 	ended     []endedTxn               // markers that were reported while loading
 	forgotten []*message.TopicsDeleted // topics that were deleted while loading
@@ -65,12 +69,24 @@ type entry struct {
 	state        string
 	kind         string // classic, consumer, share or streams
 	protocolType string
+	idleSince    int64
+	sent         uint64 // messages; see idle.go
 }
+
+// source says where the state of a group's new actor comes from.
+type source uint8
+
+const (
+	fromNothing source = iota
+	fromLog
+	fromIdle
+)
 
 func newShard(node *actors.Node, e *message.CoordinatorElected, lag *actor.PID) func() actor.Actor {
 	return func() actor.Actor {
 		s := &shard{node: node, lag: lag, log: coordinator.NewLog(node, TopicName, e),
-			groups: map[string]*entry{}, txns: map[kafka.ProducerID]*mentioned{}}
+			groups: map[string]*entry{}, txns: map[kafka.ProducerID]*mentioned{},
+			idle: coordinator.NewIdleTable(&node.Usage.Groups, idleBytes), origin: node.Env.Clock.Now()}
 		s.loader = coordinator.NewLoader(s.log, "groups", s)
 		return s
 	}
@@ -90,12 +106,16 @@ func (s *shard) Receive(ctx actor.Context) {
 		s.changed(m)
 	case *groupGone:
 		s.gone(ctx, m)
+	case *groupIdle:
+		s.offered(ctx, m)
+	case *message.CountExpiring:
+		s.countExpiring(ctx, m)
 	case *groupLost:
 		s.lost(ctx, m)
 	case *message.TransactionEnded:
 		s.transactionEnded(m, func(id string) {
 			if e := s.groups[id]; e != nil {
-				ctx.Send(e.pid, m)
+				e.send(ctx, m)
 			}
 		})
 	case *message.TopicsDeleted:
@@ -113,6 +133,7 @@ func (s *shard) Receive(ctx actor.Context) {
 func (s *shard) housekeep() {
 	s.forgetMentioned()
 	s.countMentions()
+	s.makeRoom(s.log.Box.Context())
 }
 
 func (s *shard) now() time.Time { return s.log.Now() }
@@ -123,7 +144,7 @@ func (s *shard) limits(id string) limits {
 	im := s.node.View.Image()
 	own := config.GroupOf(im.GroupConfigs[id], c)
 	return limits{
-		initialDelay: c.GroupInitialRebalanceWait, maxSize: c.GroupMaxSize, retention: c.OffsetsRetention,
+		initialDelay: c.GroupInitialRebalanceWait, maxSize: c.GroupMaxSize, retention: c.OffsetsRetention, evictAfter: c.OffsetsEvictAfter,
 		retentionCheck: c.OffsetsRetentionCheck, metadataMaxSize: c.OffsetMetadataMaxBytes, topics: catalog{im}, expiry: expiry,
 		consumer: consumer.Limits{
 			MaxSize: c.Groups.MaxSize, ClassicMaxSize: c.GroupMaxSize, AssignmentInterval: own.AssignmentInterval,
@@ -162,7 +183,7 @@ func (s *shard) call(ctx actor.Context, c *message.GroupCall) {
 		c.ReplyTo.Send(ctx, groupReply(c.Token, refuse(txn, kerror.CoordinatorNotAvailable)))
 		return
 	}
-	e := s.groups[c.Group]
+	e := s.wake(ctx, c.Group)
 	if e == nil {
 		r, create := absentReply(c.Request)
 		if !create {
@@ -171,47 +192,61 @@ func (s *shard) call(ctx actor.Context, c *message.GroupCall) {
 		}
 		m := s.newMachine(c.Group)
 		m.restore(s.now())
-		e = s.spawn(ctx, m, false)
+		e = s.spawn(ctx, m, fromNothing)
 	}
 	if transactional {
 		s.note(kafka.ProducerID(txn.ProducerID), c.Group)
 		m := s.txns[kafka.ProducerID(txn.ProducerID)]
 		m.user = cmp.Or(m.user, c.User)
 	}
-	ctx.Send(e.pid, c)
+	e.send(ctx, c)
+	s.cleaned(ctx, c.Group)
 }
 
 func (s *shard) newMachine(id string) *machine {
 	return newMachine(id, uuidFrom(s.node.Env.NewRand()), func() limits { return s.limits(id) })
 }
 
-func (s *shard) spawn(ctx actor.Context, m *machine, exists bool) *entry {
+func (s *shard) spawn(ctx actor.Context, m *machine, from source) *entry {
 	self, status := ctx.Self(), m.kind().status() // before the group's actor owns the machine
-	e := &entry{exists: exists, state: status.state, kind: m.kind().name(), protocolType: status.protocolType}
+	e := &entry{exists: from != fromNothing, state: status.state, kind: m.kind().name(), protocolType: status.protocolType,
+		idleSince: m.idleSince()}
 	e.pid = ctx.Spawn(s.node.Runtime.Props(actors.KindGroup, func() actor.Actor {
 		a := newGroupActor(s.node, self, s.log.Group, s.log.Epoch, m)
 		a.lag = s.lag
+		a.origin, a.unpacked = s.origin, from == fromIdle
 		return a
 	}))
 	s.groups[m.id] = e
 	return e
 }
 
-// ids returns the groups in a fixed order.
+// ids returns the groups that have an actor, in a fixed order.
 func (s *shard) ids() []string { return slices.Sorted(maps.Keys(s.groups)) }
 
 // list answers ListGroups 0-5 for this partition. Version 4 adds the filter by state (KIP-518), 5 by type
 // (KIP-848).
 func (s *shard) list(req *kmsg.ListGroupsRequest) *kmsg.ListGroupsResponse {
 	r := refuse(req, kerror.None).(*kmsg.ListGroupsResponse)
-	for _, id := range s.ids() {
-		e := s.groups[id]
+	_, withIdle := extension.Idle(&req.UnknownTags)
+	now := s.node.Expiry().Now
+	add := func(id string, e *entry) {
 		if !e.exists || !matches(req.StatesFilter, e.state) || !matches(req.TypesFilter, e.kind) {
-			continue
+			return
 		}
 		g := kmsg.NewListGroupsResponseGroup()
 		g.Group, g.ProtocolType, g.GroupState, g.GroupType = id, e.protocolType, e.state, e.kind
+		if withIdle {
+			extension.SetIdle(&g.UnknownTags, idleTime(e.idleSince, now))
+		}
 		r.Groups = append(r.Groups, g)
+	}
+	for id, e := range s.groups { // the manager sorts them
+		add(id, e)
+	}
+	for x := range s.idle.All() {
+		g := summaryOf(x)
+		add(x.ID, &entry{exists: true, state: empty.String(), kind: g.kind, protocolType: g.protocolType, idleSince: x.Since})
 	}
 	return r
 }
@@ -219,14 +254,14 @@ func (s *shard) list(req *kmsg.ListGroupsRequest) *kmsg.ListGroupsResponse {
 func (s *shard) changed(c *groupChanged) {
 	if e := s.groups[c.ID]; e != nil && e.pid.Equal(c.PID) {
 		e.exists, e.state, e.kind, e.protocolType = true, c.State, c.Type, c.ProtocolType
+		e.idleSince = c.IdleSince
 	}
 }
 
 // gone stops a group once it has handled everything that was sent to it. A later call creates a new one.
 func (s *shard) gone(ctx actor.Context, g *groupGone) {
 	if e := s.groups[g.ID]; e != nil && e.pid.Equal(g.PID) {
-		delete(s.groups, g.ID)
-		ctx.Poison(g.PID)
+		s.retire(ctx, g.ID)
 	}
 }
 
@@ -252,8 +287,9 @@ func (s *shard) drain(ctx actor.Context, next phase, code kerror.Code) {
 	s.loader.Stop()
 	s.node.Usage.Groups.Replace(&s.held, nil)
 	s.replayed = replayed{}
+	s.dropIdle(ctx)
 	for _, id := range s.ids() {
-		ctx.Send(s.groups[id].pid, &resignGroup{Code: code})
+		s.groups[id].send(ctx, &resignGroup{Code: code})
 		ctx.Poison(s.groups[id].pid)
 	}
 	s.groups = map[string]*entry{}
@@ -286,6 +322,7 @@ func (s *shard) topicsDeleted(ctx actor.Context, t *message.TopicsDeleted) {
 		return
 	}
 	for _, id := range s.ids() {
-		ctx.Send(s.groups[id].pid, t)
+		s.groups[id].send(ctx, t)
 	}
+	s.forgetIdle(ctx, t.IDs)
 }

@@ -57,14 +57,14 @@ func (l limited) create(topic string, partitions int32) error {
 func (l limited) commit(group string) error {
 	offsets := kadm.Offsets{}
 	for p := range int32(10) {
-		offsets.Add(kadm.Offset{Topic: "t", Partition: p, At: 1, LeaderEpoch: -1, Metadata: strings.Repeat("x", 4000)})
+		offsets.Add(kadm.Offset{Topic: "t", Partition: p, At: 1, LeaderEpoch: -1, Metadata: strings.Repeat(fmt.Sprint(p), 4000)})
 	}
 	return l.admin.CommitAllOffsets(l.ctx, group, offsets)
 }
 
 func (l limited) initProducer(id string) error {
 	req := kmsg.NewPtrInitProducerIDRequest()
-	req.TransactionalID, req.TransactionTimeoutMillis = kmsg.StringPtr(id+strings.Repeat("x", 30_000)), 1000
+	req.TransactionalID, req.TransactionTimeoutMillis = kmsg.StringPtr(id+"-"+strings.Repeat("x", 30_000)), 1000
 	r, err := req.RequestWith(l.ctx, l.Client)
 	if err != nil {
 		return err
@@ -115,8 +115,8 @@ func TestGroupsAndTransactionalIDsAreLimited(t *testing.T) {
 		t.Error(err)
 	}
 	groups, ids := fill(t, l.commit, kerr.InvalidCommitOffsetSize), fill(t, l.initProducer, kerr.PolicyViolation)
-	if groups < 90 || groups > 110 || ids < 35 || ids > 40 {
-		t.Errorf("%d groups of 46 KB in 4.5 MiB, %d transactional ids of 30 KB in 1.1 MiB", groups, ids)
+	if groups < 130 || groups > 160 || ids < 85 || ids > 105 {
+		t.Errorf("%d groups of 40 to 47 KB in 6 MiB, %d transactional ids of 30 KB in 2.6 to 3 MiB", groups, ids)
 	}
 	_, err = l.admin.DeleteGroup(l.ctx, "1")
 	expectError(t, "deleting a group", err, nil)
@@ -129,8 +129,8 @@ func TestGroupsAndTransactionalIDsAreLimited(t *testing.T) {
 		expectError(t, "a known group", l.commit(name), nil)
 		expectError(t, "a known transactional id", l.initProducer(name), nil)
 	}
-	expectError(t, "a new group", l.commit("new"), kerr.InvalidCommitOffsetSize)
-	expectError(t, "a new transactional id", l.initProducer("new"), kerr.PolicyViolation)
+	expectError(t, "a new group", l.commit("1000"), kerr.InvalidCommitOffsetSize)
+	expectError(t, "a new transactional id", l.initProducer("1000"), kerr.PolicyViolation)
 	if listed, err := l.admin.ListGroups(l.ctx); err != nil || len(listed) != groups {
 		t.Errorf("%d of %d groups: %v", len(listed), groups, err)
 	}

@@ -144,16 +144,7 @@ func (c *capacity) admitConfigs(im *cluster.Image, creator, name string, old, ne
 		return nil
 	}
 	if c.configs == nil {
-		c.configs = &tally{}
-		for _, t := range im.Topics {
-			c.configs.add(t.Creator, configBytes(t.Name, t.Configs))
-		}
-		for resource, all := range map[int8]map[string]map[string]string{
-			resourceGroup: im.GroupConfigs, resourceClientMetrics: im.ClientMetrics} {
-			for name, configs := range all {
-				c.configs.add(im.ConfigCreators[creatorKey(resource, name)], configBytes(name, configs))
-			}
-		}
+		c.configs = countConfigs(im)
 	}
 	if least := c.smallest(im); !c.configs.fits(creator, growth, least.Configs()) {
 		return fmt.Errorf("the configs of topics, groups and client metrics would exceed their limit of %s for %s of "+
@@ -161,6 +152,20 @@ func (c *capacity) admitConfigs(im *cluster.Image, creator, name string, old, ne
 	}
 	c.configs.add(creator, growth)
 	return nil
+}
+
+func countConfigs(im *cluster.Image) *tally {
+	sum := &tally{}
+	for _, t := range im.Topics {
+		sum.add(t.Creator, configBytes(t.Name, t.Configs))
+	}
+	for resource, all := range map[int8]map[string]map[string]string{
+		resourceGroup: im.GroupConfigs, resourceClientMetrics: im.ClientMetrics} {
+		for name, configs := range all {
+			sum.add(im.ConfigCreators[creatorKey(resource, name)], configBytes(name, configs))
+		}
+	}
+	return sum
 }
 
 // configBytes estimates the memory of one resource's configs.

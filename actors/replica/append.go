@@ -152,7 +152,7 @@ func (a *appender) mayAppend(v *view, m *message.AppendBatch) (kerror.Code, stri
 		return kerror.NotEnoughReplicas, ""
 	case a.tooFarAhead(m), v.noQuorum && a.lacksMemory(v, m, 0):
 		return kerror.NotEnoughReplicas, tooMuch
-	case !admitsProducer(v.o.Node, v.log.end.Producers, m):
+	case !admitsProducer(v.o.Node, v.o.Name, v.log.end.Producers, m):
 		return kerror.ThrottlingQuotaExceeded, tooManyProducers
 	}
 	return kerror.None, ""

@@ -214,9 +214,9 @@ func (a *mirrorAppends) appendBatch(ctx actor.Context, v *view, raw []byte, star
 // ever active at once, so under pressure those that can no longer retry are forgotten.
 func (a *mirrorAppends) admitProducer(ctx actor.Context, v *view) bool {
 	node := v.o.Node
-	a.appender.memory.count(node, v.log.end.Producers)
+	a.appender.memory.count(node, v.o.Name, v.log.end.Producers)
 	known := v.log.end.Producers
-	limit := producerLimit(known, node.Budget)
+	limit := producerLimit(known, node)
 	full := node.Usage.Producers.Used()+producerBytes > limit
 	// Scanning only when the count is a power of two keeps the amortized cost per producer constant.
 	n := len(known)
@@ -230,10 +230,10 @@ func (a *mirrorAppends) admitProducer(ctx actor.Context, v *view) bool {
 		}
 		if idle > n/8 {
 			a.propose(ctx, v, mirrorChange{ForgetBefore: before})
-			a.appender.memory.count(node, v.log.end.Producers)
+			a.appender.memory.count(node, v.o.Name, v.log.end.Producers)
 		}
 	}
-	return node.Usage.Producers.Admit(producerBytes, producerLimit(known, node.Budget))
+	return roomForProducer(node, v.o.Name, known)
 }
 
 // hasExcessProducers reports whether a partition with n producers should forget its idle ones.

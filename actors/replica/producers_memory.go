@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"strings"
 	"time"
 
 	"chronik/actors"
@@ -28,7 +29,7 @@ type producerMemory struct {
 }
 
 // count brings the node's usage up to date, and releases the memory of the producers that are no longer known.
-func (pm *producerMemory) count(node *actors.Node, known producers) {
+func (pm *producerMemory) count(node *actors.Node, partition string, known producers) {
 	if len(known) < max(pm.counted, len(pm.reserved)) {
 		for id, user := range pm.reserved {
 			if known[id] == nil {
@@ -40,9 +41,15 @@ func (pm *producerMemory) count(node *actors.Node, known producers) {
 			pm.reserved = nil
 		}
 	}
-	held := int64(pm.counted) * producerBytes
-	node.Usage.Producers.Update(&held, int64(len(known))*producerBytes)
+	if len(known) != pm.counted {
+		node.Usage.Producers.Add("", topicOf(partition), int64(len(known)-pm.counted)*producerBytes)
+	}
 	pm.counted = len(known)
+}
+
+// topicOf returns the topic of a partition's name, such as orders-3.
+func topicOf(partition string) string {
+	return partition[:max(strings.LastIndexByte(partition, '-'), 0)]
 }
 
 // addsProducer reports whether a batch needs memory for its producer. Markers and coordinators' records end or continue
@@ -53,27 +60,33 @@ func addsProducer(known producers, m *message.AppendBatch) bool {
 }
 
 // producerLimit returns the node-wide usage up to which a partition admits producers without the reserve. Partitions with
-// few producers get twice the limit, so that a flood of ids in one partition does not block the others.
-func producerLimit(known producers, b budget.Budget) int64 {
+// few producers get at least twice the share, so that a flood of ids in one partition does not block the others.
+func producerLimit(known producers, node *actors.Node) int64 {
+	limit := node.Usage.Limit(&node.Usage.Producers, node.Budget)
 	if len(known) < fewProducers {
-		return 2 * b.Producers()
+		return max(limit, 2*node.Budget.Producers())
 	}
-	return b.Producers()
+	return limit
+}
+
+// roomForProducer reports whether the limit admits one more producer. The topics with most producers are refused first.
+func roomForProducer(node *actors.Node, partition string, known producers) bool {
+	return node.Usage.Producers.AdmitPrefix("", topicOf(partition), producerBytes, producerLimit(known, node))
 }
 
 // admitsProducer reports whether there is memory for a batch's producer. Only a leader asks, before it proposes:
 // followers store whatever is in the log.
-func admitsProducer(node *actors.Node, known producers, m *message.AppendBatch) bool {
+func admitsProducer(node *actors.Node, partition string, known producers, m *message.AppendBatch) bool {
 	usage, b := &node.Usage, node.Budget
 	return !addsProducer(known, m) ||
 		(m.User != "" && usage.ProducerReserve.Room(m.User, budget.Reserve(b.Producers())) >= producerBytes) ||
-		usage.Producers.Admit(producerBytes, producerLimit(known, b))
+		roomForProducer(node, partition, known)
 }
 
 // charge is called before a batch is appended. A new producer beyond the limit counts against its user.
 func (pm *producerMemory) charge(node *actors.Node, known producers, m *message.AppendBatch) {
 	usage, id := &node.Usage, m.Header.ProducerID
-	if m.User == "" || !addsProducer(known, m) || usage.Producers.Used()+producerBytes <= producerLimit(known, node.Budget) {
+	if m.User == "" || !addsProducer(known, m) || usage.Producers.Used()+producerBytes <= producerLimit(known, node) {
 		return
 	}
 	if _, again := pm.reserved[id]; !again {

@@ -216,7 +216,7 @@ func (r *Replica) Receive(ctx actor.Context) {
 		known = nil
 	}
 	r.countMemory()
-	r.appends.memory.count(r.o.Node, known)
+	r.appends.memory.count(r.o.Node, r.o.Name, known)
 	r.reportSize(ctx.Message())
 }
 

@@ -1,6 +1,7 @@
 package transaction
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -11,7 +12,7 @@ import (
 // describe answers DescribeTransactions 0 (KIP-664) for one id. Of a transaction that ends, it names the
 // partitions that still miss their markers.
 func (s *shard) describe(req *kmsg.DescribeTransactionsRequest) kmsg.Response {
-	m := s.machines[req.TransactionalIDs[0]]
+	m := s.peek(req.TransactionalIDs[0])
 	if m == nil || m.cur == nil {
 		return Refuse(req, kerror.TransactionalIDNotFound)
 	}
@@ -43,22 +44,31 @@ func (s *shard) list(req *kmsg.ListTransactionsRequest) kmsg.Response {
 	for _, id := range req.ProducerIDFilters {
 		wanted[id] = true
 	}
-	for _, id := range s.ordered() {
-		f := s.machines[id].cur
+	add := func(id string, f *facts) {
 		switch {
 		case f == nil || f.state == dead:
-			continue
+			return
 		case len(wanted) > 0 && !wanted[int64(f.producer)]:
-			continue
+			return
 		case len(req.StateFilters) > 0 && !slices.Contains(req.StateFilters, f.state.String()):
-			continue
+			return
 		case req.Version >= 1 && req.DurationFilterMillis >= 0 && s.log.Now().UnixMilli()-f.started <= req.DurationFilterMillis:
-			continue
+			return
 		}
 		x := kmsg.NewListTransactionsResponseTransactionState()
 		x.TransactionalID, x.ProducerID, x.TransactionState = id, int64(f.producer), f.state.String()
 		r.TransactionStates = append(r.TransactionStates, x)
 	}
+	for id, m := range s.machines {
+		add(id, m.cur)
+	}
+	for x := range s.idle.All() {
+		f, _ := unpack(x)
+		add(x.ID, &f)
+	}
+	slices.SortFunc(r.TransactionStates, func(a, b kmsg.ListTransactionsResponseTransactionState) int {
+		return cmp.Compare(a.TransactionalID, b.TransactionalID)
+	})
 	return r
 }
 

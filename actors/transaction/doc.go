@@ -61,6 +61,7 @@
 //	requests.go  the rules for each request
 //	machine.go   timeouts, and how transactions end
 //	hold.go      decisions that wait while a restore point is cut
+//	idle.go      ids between transactions, which have no machine: their packed form, expiry and eviction
 //	memory.go    what ids and transactions cost, and when they are refused
 //	restored.go  producers of the cluster from which this one was restored
 //	stale.go     producers whose later records may be lost

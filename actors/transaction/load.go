@@ -14,6 +14,8 @@ func (s *shard) Reset() {
 	s.machines, s.ending = map[string]*machine{}, map[string]*machine{}
 	s.appends, s.sent = map[*machine]bool{}, map[sentMarker]sending{}
 	s.short = map[part]time.Duration{}
+	s.idle.Clear()
+	s.packAt = 0
 }
 
 // Replay implements coordinator.Shard.
@@ -26,6 +28,7 @@ func (s *shard) Replay(h *batch.Header, _ []byte, records iter.Seq2[batch.Record
 			return err
 		}
 		id, f, err := decode(r.Key, r.Value)
+		s.idle.Take(id) // a record replaces all earlier ones
 		switch {
 		case err != nil:
 			return err
@@ -43,13 +46,29 @@ func (s *shard) Replay(h *batch.Header, _ []byte, records iter.Seq2[batch.Record
 			m.stale = precedesLoss(h.LeaderEpoch, s.log.Epoch) && !m.restored()
 		}
 	}
+	s.packReplayed()
 	return nil
+}
+
+// packReplayed packs the idle machines now and then, so that loading takes little more memory than its result.
+func (s *shard) packReplayed() {
+	if len(s.machines) < s.packAt {
+		return
+	}
+	for _, m := range s.machines {
+		if m.idle() {
+			m.restore(s.log.Now())
+			s.pack(m)
+		}
+	}
+	s.packAt = 2*len(s.machines) + 256
 }
 
 // Loaded implements coordinator.Shard. It resumes open transactions, and sends the markers of those whose
 // outcome is decided, perhaps for a second time.
 func (s *shard) Loaded(ctx actor.Context, took time.Duration) {
-	s.log.Loaded(len(s.machines), "transactions loaded", "transactional_ids", len(s.machines), "duration", took)
+	n := len(s.machines) + s.idle.Len()
+	s.log.Loaded(n, "transactions loaded", "transactional_ids", n, "duration", took)
 	for _, id := range s.ordered() {
 		m := s.machines[id]
 		m.restore(s.log.Now())

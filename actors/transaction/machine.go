@@ -215,13 +215,12 @@ func (m *machine) settle() {
 	}
 }
 
-// due reports whether tick may have something to do. keep is how long unused ids are kept.
-func (m *machine) due(now time.Time, keep time.Duration) bool {
-	return m.rests || len(m.late) > 0 || m.cur != nil && (m.cur.state == ongoing || now.Sub(m.changed) >= keep)
+// due reports whether tick may have something to do.
+func (m *machine) due() bool {
+	return m.rests || len(m.late) > 0 || (m.cur != nil && m.cur.state == ongoing)
 }
 
-// tick aborts the transaction if it has timed out, removes the id if it has expired, and retries what has
-// failed.
+// tick aborts the transaction if it has timed out, and retries what has failed.
 func (m *machine) tick(now time.Time) {
 	m.now, m.rests = now, false
 	keep := m.late[:0]
@@ -233,22 +232,15 @@ func (m *machine) tick(now time.Time) {
 		}
 	}
 	m.late = keep
-	if f := m.cur; f != nil && !m.writing {
-		switch {
-		case m.overdue():
-			m.expire(&call{message.TxnCall{ID: m.id}, -1})
-		case (f.state == empty || f.state == completeCommit || f.state == completeAbort) && m.unused():
-			m.next, m.writing, m.then = nil, true, func(kerror.Code) {}
-			m.out.append = &record{key: keyOf(m.id)}
-		}
-	}
+	m.expire(&call{message.TxnCall{ID: m.id}, -1})
 	m.settle()
 }
 
-// unused reports whether the id may expire.
-func (m *machine) unused() bool {
-	l := m.limits()
-	return !l.expiry.Paused && m.now.Sub(m.changed) >= l.expiration
+// remove writes the tombstone of an idle id.
+func (m *machine) remove(done func(removed bool)) {
+	m.writing = true
+	m.then = func(code kerror.Code) { done(code == kerror.None) }
+	m.out.append = &record{key: keyOf(m.id)}
 }
 
 // pending reports whether a record or markers are being written. Until that is done, all requests must be

@@ -210,11 +210,11 @@ func TestTimeoutAborts(t *testing.T) {
 	b.init()
 	b.add(0, 0)
 	b.now = b.now.Add(59 * time.Second)
-	b.m.tick(b.now)
+	b.tick()
 	b.run()
 	b.is(ongoing)
 	b.now = b.now.Add(2 * time.Second)
-	b.m.tick(b.now)
+	b.tick()
 	b.run()
 	b.is(prepareAbort)
 	b.m.marked(b.now, part{"x", 0})
@@ -222,7 +222,7 @@ func TestTimeoutAborts(t *testing.T) {
 	b.is(completeAbort)
 	is(t, "its producer", b.add(0, 1), kerror.ProducerFenced)
 	b.now = b.now.Add(time.Hour)
-	b.m.tick(b.now)
+	b.tick()
 	b.run()
 	is(t, "forgotten", b.m.cur, nil)
 }
@@ -315,7 +315,7 @@ func TestFenceBumpsOnce(t *testing.T) {
 				is(t, "a batch", b.late(100, int16(from)), kerror.None)
 				if timeout {
 					b.now = b.now.Add(2 * time.Minute)
-					b.m.tick(b.now)
+					b.tick()
 					b.run()
 				} else {
 					_, _, code := b.init()
@@ -379,7 +379,7 @@ func TestBatchBesideExpiry(t *testing.T) {
 	b := newBench(t)
 	b.init()
 	b.now = b.now.Add(time.Hour)
-	b.m.tick(b.now)
+	b.tick()
 	b.m.addLate(&message.VerifyTransaction{Producer: 100, Topic: "x"})
 	b.m.drain()
 	b.m.appended(b.now, kerror.None)
@@ -401,7 +401,7 @@ func TestEveryRetryOfTheLastBump(t *testing.T) {
 		if timeout {
 			is(t, "a batch", b.late(100, maxEpoch-1), kerror.None)
 			b.now = b.now.Add(2 * time.Minute)
-			b.m.tick(b.now)
+			b.tick()
 			b.run()
 			b.marked()
 		}
@@ -432,7 +432,7 @@ func TestZombieTakesNoEpoch(t *testing.T) {
 
 	is(t, "another batch", b.add(1, 0), kerror.None)
 	b.now = b.now.Add(2 * time.Minute)
-	b.m.tick(b.now)
+	b.tick()
 	b.run()
 	b.marked()
 	b.is(completeAbort)
@@ -443,7 +443,7 @@ func TestZombieTakesNoEpoch(t *testing.T) {
 // look has time pass, with a wall clock that was set to what it would have shown at the start.
 func (b *bench) look(wall time.Time, after time.Duration) {
 	b.now = stage.Moment(wall.Add(after), after)
-	b.m.tick(b.now)
+	b.tick()
 	b.run()
 }
 

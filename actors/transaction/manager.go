@@ -55,6 +55,8 @@ func (m *manager) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *message.TxnCall:
 		m.call(ctx, msg)
+	case *message.CountExpiring:
+		m.shards.CountExpiring(ctx, m.box, msg)
 	case *message.CoordinatorElected:
 		m.shards.Elected(ctx, msg)
 	case *message.VerifyTransaction:

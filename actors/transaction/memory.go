@@ -7,7 +7,7 @@ import (
 
 // Estimates of memory in bytes.
 const (
-	idBytes   = 700 // a transactional id, without its name
+	idBytes   = 700 // a transactional id in use, without its name
 	partBytes = 150 // a partition of an open transaction, including its missing marker
 )
 
@@ -25,7 +25,11 @@ type memory struct{ node *actors.Node }
 
 func (x memory) admitID(user, id string) bool {
 	return x.node == nil ||
-		x.node.Usage.TransactionalIDs.AdmitFor(user, int64(idBytes+len(id)), x.node.Budget.TransactionalIDs())
+		x.node.Usage.TransactionalIDs.AdmitPrefix(user, budget.Prefix(id), int64(idBytes+len(id)), x.idLimit())
+}
+
+func (x memory) idLimit() int64 {
+	return x.node.Usage.Limit(&x.node.Usage.TransactionalIDs, x.node.Budget)
 }
 
 // admitParts reports whether a transaction may grow from have to want partitions.
@@ -43,6 +47,7 @@ func (s *shard) count(m *machine) {
 			parts = max(parts, len(f.parts))
 		}
 	}
+	m.footprint.id.Prefix = budget.Prefix(m.id)
 	s.node.Usage.TransactionalIDs.Hold(&m.footprint.id, m.footprint.user, int64(idBytes+len(m.id)))
 	s.node.Usage.TransactionPartitions.Hold(&m.footprint.parts, m.footprint.user, int64(parts)*partBytes)
 }

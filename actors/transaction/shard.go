@@ -37,7 +37,11 @@ type shard struct {
 	loader coordinator.Loader
 
 	resigned bool
-	machines map[string]*machine
+	machines map[string]*machine // the ids that are not in idle
+	idle     coordinator.IdleTable
+	origin   time.Time // see millis
+	packAt   int       // while loading: the number of machines at which the idle ones are packed
+	removal  removal
 	ending   map[string]*machine // the few with missing markers
 	appends  map[*machine]bool
 	ids      *ask.Box // the requests for producer ids
@@ -68,7 +72,8 @@ type sending struct {
 func newShard(node *actors.Node, e *message.CoordinatorElected) func() actor.Actor {
 	return func() actor.Actor {
 		log := coordinator.NewLog(node, TopicName, e)
-		s := &shard{node: node, log: log, ids: log.Box.Scope()}
+		s := &shard{node: node, log: log, ids: log.Box.Scope(), origin: log.Now(),
+			idle: coordinator.NewIdleTable(&node.Usage.TransactionalIDs, 0)}
 		s.reads = coordinator.NewReads(log, s.deposed)
 		s.loader = coordinator.NewLoader(log, "transactions", s)
 		return s
@@ -90,6 +95,8 @@ func (s *shard) Receive(ctx actor.Context) {
 		s.verify(ctx, m)
 	case *message.HoldDecisions:
 		s.holdDecisions(ctx, m)
+	case *message.CountExpiring:
+		s.countExpiring(ctx, m)
 	case *coordinator.Resign:
 		s.stop(kerror.NotCoordinator, ctx)
 		s.resigned = true
@@ -154,7 +161,7 @@ func (s *shard) given(r kmsg.Request) kafka.ProducerID {
 }
 
 func (s *shard) handle(ctx actor.Context, c *call) {
-	m := s.machines[c.ID]
+	m := s.wake(c.ID)
 	if m == nil {
 		m = newMachine(c.ID, s.limits)
 		s.machines[c.ID] = m
@@ -195,6 +202,8 @@ func (s *shard) carryOut(ctx actor.Context, m *machine) {
 	if m.cur == nil && !m.writing && out.needID == nil {
 		delete(s.machines, m.id)
 		s.release(m)
+	} else if m.idle() {
+		s.pack(m)
 	}
 }
 
@@ -205,6 +214,7 @@ func (s *shard) append(ctx actor.Context, m *machine, r *record) {
 	s.log.Append(b, func(r *message.AppendBatchReply) {
 		s.appended(ctx, m, r)
 		s.confirmHold(ctx)
+		s.removeMore(ctx)
 	})
 }
 
@@ -381,17 +391,16 @@ func (s *shard) planTick(ctx actor.Context) {
 	s.log.Box.After(s.node.Config().Transactions.AbortCheck, func() { s.tick(ctx) })
 }
 
-// tick calls tick on the machines that may have something to do. Most ended their last transaction long
-// ago.
+// tick calls tick on the machines that may have something to do, and removes idle ids.
 func (s *shard) tick(ctx actor.Context) {
 	s.planTick(ctx)
 	if !s.loader.Loaded() {
 		return
 	}
-	now, keep := s.log.Now(), s.limits().expiration
+	now := s.log.Now()
 	var ids []string
 	for id, m := range s.machines {
-		if m.due(now, keep) {
+		if m.due() {
 			ids = append(ids, id)
 		}
 	}
@@ -402,6 +411,8 @@ func (s *shard) tick(ctx actor.Context) {
 		s.carryOut(ctx, m)
 	}
 	s.sendAll(ctx)
+	s.planRemoval()
+	s.removeMore(ctx)
 }
 
 // verify handles a question whether a partition is part of a transaction or, if v.Add is set, adds the
@@ -417,14 +428,14 @@ func (s *shard) verify(ctx actor.Context, v *message.VerifyTransaction) {
 	if !v.Add {
 		s.read(func() {
 			code := kerror.InvalidProducerIDMapping
-			if m := s.machines[v.ID]; m != nil {
+			if m := s.peek(v.ID); m != nil {
 				code = m.verify(v.Producer, v.Epoch, part{v.Topic, int32(v.Index)})
 			}
 			refuse(code)
 		}, refuse)
 		return
 	}
-	m := s.machines[v.ID]
+	m := s.wake(v.ID)
 	if m == nil {
 		s.read(func() { refuse(kerror.InvalidProducerIDMapping) }, refuse)
 		return
@@ -462,6 +473,8 @@ func (s *shard) stop(code kerror.Code, ctx actor.Context) {
 			r.to.Send(ctx, r.m)
 		}
 	}
+	s.idle.Clear()
+	s.removal = removal{}
 	s.ids.Abort(code)
 	// Reads change nothing, so clients may retry them, here or at another node.
 	s.reads.Fail(kerror.CoordinatorLoadInProgress)

@@ -198,7 +198,7 @@ func TestManyIDs(t *testing.T) {
 		m := newMachine(id, s.limits)
 		m.now = st.Now()
 		m.apply(&facts{producer: 9, previous: -1, next: -1, state: completeCommit, parts: map[part]bool{}})
-		s.machines[id] = m
+		s.pack(m)
 	}
 	asked := stage.Sent[message.WriteMarker](st)
 	pace.Check(t, "sending a hundred markers again", 10_000, func() {

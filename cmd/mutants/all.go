@@ -14,7 +14,7 @@ var mutants = slices.Concat(
 	accessMutants,
 	authenticationMutants, secretMutants,
 	availabilityMutants,
-	memoryMutants,
+	memoryMutants, idleMutants,
 	mirrorLogMutants,
 	expiryMutants,
 	httpMutants,

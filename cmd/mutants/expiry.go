@@ -46,7 +46,7 @@ var expiryMutants = []mutant{
 		"return a.excusable[id]", "return true", skewTests},
 	{"LOG", "offsets expire during a pause", "actors/group/expire.go",
 		"!l.expiry.Paused", "true", settingsTests},
-	{"LOG", "transactional ids expire during a pause", "actors/transaction/machine.go",
+	{"LOG", "transactional ids expire during a pause", "actors/transaction/idle.go",
 		"!l.expiry.Paused", "true", settingsTests},
 	{"LOG", "restore points expire during a pause", "actors/objectstore/backup/retention.go",
 		"r.paused", "false", settingsTests},

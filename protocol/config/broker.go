@@ -31,7 +31,7 @@ func clampDuration(n int64, unit time.Duration) time.Duration {
 }
 
 // brokerRows are the broker configs of Kafka 4.4 that are accepted, by name. The others are in refused.go.
-var brokerRows = byName(generalRows, listenerRows, controllerRows, securityRows, accessRows, tokenRows, providerRows,
+var brokerRows = byName(generalRows, idleRows, listenerRows, controllerRows, securityRows, accessRows, tokenRows, providerRows,
 	brokerGroupRows, brokerShareRows, brokerStreamsRows, tieringRows, remoteFetchRows, backupRows, retiredRows,
 	autopilotRows, cordonRows, deadLetterRows, tableRows, ruleRows, noEffectRows(noEffect),
 	noEffectRows(securityNoEffect))
@@ -157,9 +157,6 @@ var generalRows = []row{
 	{name: "offsets.retention.check.interval.ms", typ: TypeLong, def: "600000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.OffsetsRetentionCheck }, ms),
 		scope: compared,
 		doc:   "Interval at which coordinators check for expired offsets."},
-	{name: "offsets.retention.minutes", typ: TypeInt, def: "10080", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.OffsetsRetention }, time.Minute),
-		scope: longestRetention,
-		doc:   "How long committed offsets are kept after a group becomes empty."},
 	{name: "offsets.topic.num.partitions", scope: highest, typ: TypeInt, def: "50", check: between(1, MaxPartitions), broker: func(b *Broker, v value) { b.OffsetsPartitions = int32(v.num) },
 		doc: "Partitions of __consumer_offsets; fixed when the topic is created."},
 	{name: "offsets.topic.replication.factor", scope: mostReplicas, typ: TypeShort, def: "-1", check: positiveOrAuto,
@@ -204,9 +201,6 @@ var generalRows = []row{
 		doc:    "Replicas of __transaction_state; -1: three, or the number of nodes if that is lower."},
 	{name: "transaction.state.log.segment.bytes", scope: highest, typ: TypeInt, def: "104857600", check: atLeast(1), broker: func(b *Broker, v value) { b.Transactions.SegmentBytes = v.num },
 		doc: "Segment size of __transaction_state; fixed when the topic is created."},
-	{name: "transactional.id.expiration.ms", typ: TypeInt, def: "604800000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.Transactions.Expiration }, ms),
-		scope: longestRetention,
-		doc:   "How long an unused transactional id is kept."},
 	{name: "unclean.leader.election.enable", typ: TypeBoolean, def: "false", means: "unclean.leader.election.enable", update: clusterWide},
 }
 

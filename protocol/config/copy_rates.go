@@ -14,8 +14,10 @@ const (
 // Level7Config describes one of the dynamic broker configs that needs feature level 7, or returns "". While such a
 // config is set, a controller of release 0.5.0 refuses changes to the others.
 func Level7Config(configs map[string]string) string {
-	if _, set := configs[keyCopyRate]; set {
-		return keyCopyRate
+	for _, name := range []string{keyCopyRate, OffsetsRetention, OffsetsEviction, IDExpiration, IDEviction} {
+		if _, set := configs[name]; set {
+			return name
+		}
 	}
 	if exceedsLevel6MoveRate(configs) {
 		return keyMoveRate + " above 64 MiB/s"

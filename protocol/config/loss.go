@@ -74,6 +74,10 @@ var retentions = map[string]string{
 	TableRetention:          "older rows of the Iceberg table",
 	TableSnapshots:          "older snapshots of the Iceberg table",
 	backupRetention:         "older restore points",
+	OffsetsRetention:        "older offsets that no member reads",
+	OffsetsEviction:         "if memory runs short, idle groups and their offsets",
+	IDExpiration:            "older transactional ids, which a stopped job may need to recover,",
+	IDEviction:              "if memory runs short, unused transactional ids",
 }
 
 // A lower value of these configs makes compaction run sooner. The segmentLimits do that for retention too.

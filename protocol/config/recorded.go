@@ -42,6 +42,9 @@ func (b *Broker) Record() *Recorded {
 	r := &Recorded{TopicDefaults: map[string]string{}, Static: sortedKeys(b.from.static),
 		OffsetsRetentionMinutes: int64(b.OffsetsRetention.Minutes()), CleanerDisabled: !b.CleanerEnabled,
 		Authorizer: b.from.static["authorizer.class.name"] != "", Login: b.settings != nil && b.settings.authenticates()}
+	if b.from.values([]string{OffsetsRetention})[0].Source == SourceDynamicDefaultBroker {
+		r.OffsetsRetentionMinutes = 0 // it is restored with the metadata, so no node has to set it
+	}
 	for i := range topicRows {
 		if t := &topicRows[i]; t.topic != nil && len(synonymsOf(t.name)) > 0 {
 			r.TopicDefaults[t.name] = b.from.topicDefault(t)

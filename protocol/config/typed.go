@@ -58,6 +58,7 @@ func (t *Topic) CompressionLevel() int {
 type Transactions struct {
 	MaxTimeout        time.Duration
 	Expiration        time.Duration // of unused transactional ids
+	EvictAfter        time.Duration // negative: never
 	AbortCheck        time.Duration // how often the coordinator looks for transactions to abort
 	Partitions        int32
 	ReplicationFactor int16 // -1: min(3, voters)
@@ -73,6 +74,7 @@ type Broker struct {
 	OffsetsReplicationFactor  int16 // -1: min(3, voters)
 	OffsetsSegmentBytes       int64
 	OffsetsRetention          time.Duration
+	OffsetsEvictAfter         time.Duration // negative: never
 	OffsetsRetentionCheck     time.Duration
 	OffsetMetadataMaxBytes    int
 	AutoCreateTopics          bool

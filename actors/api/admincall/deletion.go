@@ -61,7 +61,17 @@ type PreviewResponse struct {
 	// Hidden is set if the change applies to all topics, and the caller may not describe some of them.
 	Hidden bool `json:"hidden,omitempty"`
 	// Next is the After of the next page, or empty on the last one.
-	Next string `json:"next,omitempty"`
+	Next     string     `json:"next,omitempty"`
+	Expiring []Expiring `json:"expiring,omitempty"`
+}
+
+// Expiring is one node's count of the groups or transactional ids that a shorter retention would affect now.
+type Expiring struct {
+	Config string `json:"config"`
+	// Affected is the number of the coordinator's partitions. Count covers only those in Counted.
+	Affected int     `json:"affected"`
+	Counted  []int32 `json:"counted,omitempty"`
+	Count    int64   `json:"count"`
 }
 
 // TopicPreview is one node's part of what a topic would lose.

@@ -10,6 +10,9 @@
 // Uncommitted batches count against the backlog, up to Backlog bytes. The rest of Proposed is an exception to the first sum:
 // with it, the shares stay below 90 % of the memory only once Pressure has halved the backlog and dropped kept records.
 //
+// Groups, producer ids and transactional ids borrow from each other (Usage.Limit). At their limits, the prefixes that
+// hold most are refused first (Meter.AdmitPrefix).
+//
 // # Invariants
 //
 //  1. A budget decides only whether something new is admitted. Stored data always loads, and applying a

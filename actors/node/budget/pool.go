@@ -44,6 +44,16 @@ func (p *Pool) Users() int {
 	return len(p.byUser)
 }
 
+// Largest returns the user that holds most, or the zero value.
+func (p *Pool) Largest() (most Holder) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for user, held := range p.byUser {
+		most = most.OrLarger(Holder{user, held})
+	}
+	return most
+}
+
 // Add changes what a user holds, and returns the new total.
 func (p *Pool) Add(user string, n int64) int64 {
 	if user != "" && n != 0 {

@@ -251,6 +251,7 @@ var catalog = []section{
 		{"chronik_memory_pressure_total", Counter, "", "Times that the live heap came close to its limit."},
 		{"chronik_memory_refusals_total", Counter, "kind",
 			"Operations rejected because a kind of state is at its memory limit."},
+		{"chronik_memory_evictions_total", Counter, "kind", "Idle items that were deleted early to free memory."},
 		{"chronik_replicas_waiting_for_memory", Gauge, "",
 			"Replicas that are not started because the node is at its partition limit."},
 	}},

@@ -193,6 +193,7 @@ func TestMirrorBoundsProducers(t *testing.T) {
 	b := newMirrorBench(t, rig.Options{Broker: func(c *config.Broker) { c.RetentionCheck = time.Minute }})
 	const room = 224
 	b.leader().Actors.Budget = budget.Budget{Bytes: 16 * room * 600}
+	b.leader().Actors.Usage.Groups.Add("", "", 1<<30) // nothing to borrow
 	history := func(from kafka.Offset, at kafka.Timestamp) (all [][]byte) {
 		for o := from; o < from+1000; o++ {
 			all = append(all, stored(o, 0, b.at(at, producer(kafka.ProducerID(o), 0, 0), "a")))

@@ -17,6 +17,7 @@ func TestProducerIDsAreLimited(t *testing.T) {
 	leader, follower := b.leader(), b.follower()
 	const room = 110
 	leader.Actors.Budget = budget.Budget{Bytes: 16 * room * 600}
+	leader.Actors.Usage.Groups.Add("", "", 1<<30) // nothing to borrow
 	follower.Actors.Budget = budget.Budget{Bytes: 16 * 600}
 	for id := range kafka.ProducerID(room) {
 		b.put(b.at(b.stamp(), producer(id, 0, 0), "a"))
@@ -44,6 +45,7 @@ func TestOneUserLeavesProducerIDs(t *testing.T) {
 	leader := b.leader()
 	const room = 7 * 32
 	leader.Actors.Budget = budget.Budget{Bytes: 16 * room * 600}
+	leader.Actors.Usage.Groups.Add("", "", 1<<30) // nothing to borrow
 	var id kafka.ProducerID
 	flood := func(user string) (admitted int) {
 		as := func(m *message.AppendBatch) { m.User = user }
@@ -59,4 +61,15 @@ func TestOneUserLeavesProducerIDs(t *testing.T) {
 	equal(t, "producers of another", flood("modest"), 3)
 	b.RunFor(21 * time.Minute)
 	equal(t, "the reserve after they have expired", leader.Actors.Usage.ProducerReserve.Load(), 0)
+}
+
+func TestAnotherTopicLeavesProducerIDs(t *testing.T) {
+	b := newBench(t, rig.Options{Nodes: 1})
+	node := b.leader().Actors
+	node.Budget = budget.Budget{Bytes: 1 << 30}
+	node.Usage.Producers.Add("", "flooded", node.Usage.Limit(&node.Usage.Producers, node.Budget))
+	for id := range kafka.ProducerID(150) {
+		b.put(b.at(b.stamp(), producer(id, 0, 0), "a"))
+	}
+	equal(t, "producers", len(b.describe(b.leader()).Producers), 150)
 }

@@ -42,6 +42,7 @@ func Table() []Entry {
 	return slices.Concat(
 		nodeRows,
 		settingRows,
+		limitRows,
 		replicaRows,
 		diskRows,
 		topicRows,

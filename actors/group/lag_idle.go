@@ -1,0 +1,62 @@
+package group
+
+import "iter"
+
+// lagKey identifies a group in the lag monitor. For a moment, an old and a new shard may both have the group.
+type lagKey struct{ shard, group string }
+
+// offsetsOf yields a group's offsets, whether they are packed or not.
+func (l *lagMonitor) offsetsOf(g *lagGroup) iter.Seq2[*lagPartition, int64] {
+	return func(yield func(*lagPartition, int64) bool) {
+		for p, offset := range g.offsets {
+			if !yield(p, offset) {
+				return
+			}
+		}
+		for topic, partitions := range g.packed.topics() {
+			for partition, c := range partitions.all() {
+				if !yield(l.partitions[topicPartition{topic, partition}], c.Offset) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// setPacked replaces a group's offsets with those that its shard holds.
+func (l *lagMonitor) setPacked(m *offsetsPacked) {
+	if m.Offsets == "" {
+		l.remove(m.Key)
+		return
+	}
+	g := l.group(m.Key)
+	if g.packed != m.Offsets {
+		for topic, partitions := range m.Offsets.topics() {
+			for partition := range partitions.all() {
+				l.partition(topicPartition{topic, partition}).groups++
+			}
+		}
+		l.releaseAll(g) // last, so that the partitions keep their history
+	}
+	g.packed = m.Offsets
+	g.idleSince = m.IdleSince
+}
+
+// unpack prepares a group for changes of single offsets.
+func (l *lagMonitor) unpack(g *lagGroup) {
+	if g.offsets != nil {
+		return
+	}
+	offsets := map[*lagPartition]int64{}
+	for p, offset := range l.offsetsOf(g) {
+		offsets[p] = offset
+	}
+	g.offsets, g.packed = offsets, ""
+}
+
+func (l *lagMonitor) releaseAll(g *lagGroup) {
+	for p := range l.offsetsOf(g) {
+		l.release(p)
+	}
+	g.offsets, g.packed = nil, ""
+}
