@@ -18,6 +18,8 @@ type Deletion struct {
 	Topics []TopicDeletion `json:"topics"`
 	// Incomplete is set if the change may also affect topics that are not listed.
 	Incomplete bool `json:"incomplete"`
+	// Expiring has, by config, the number of groups or transactional ids that are affected now; -1 if unknown.
+	Expiring map[string]int64 `json:"expiring,omitempty"`
 }
 
 // TopicDeletion is what a topic would lose at once. Records and Bytes are -1 unless all partitions were counted.
@@ -56,6 +58,9 @@ func (d *Deletion) Lines() []string {
 	lines := []string{}
 	for _, w := range d.Warnings {
 		lines = append(lines, w.String())
+		if count, ok := d.Expiring[w.Config]; ok {
+			lines = append(lines, expiringLine(w.Config, count))
+		}
 	}
 	for _, t := range d.Topics[:min(len(d.Topics), shownTopics)] {
 		for _, line := range t.Lines() {

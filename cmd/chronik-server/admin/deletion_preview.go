@@ -45,6 +45,7 @@ func (svc *RetentionService) PreviewDeletion(ctx context.Context, x Changes) (*D
 	if req.ForAllTopics() && !sum.answered {
 		svc.guessCluster(ctx, req, defaults(), out, found)
 	}
+	out.Expiring = sumExpiring(out.Warnings, sum.expiring)
 	maps.DeleteFunc(req.Topics, func(name string, _ ConfigChange) bool { return sum.topics[name] != nil })
 	svc.guessTopics(ctx, req.Topics, defaults, found)
 	for _, name := range sortedKeys(found) {
@@ -108,6 +109,7 @@ type previewSum struct {
 	answered bool // one node has answered all requests
 	hidden   bool
 	warnings []config.Loss
+	expiring []admincall.Expiring
 	topics   map[string]*topicSum
 }
 
@@ -119,6 +121,7 @@ type topicSum struct {
 func (s *previewSum) add(r *admincall.PreviewResponse) {
 	s.hidden = s.hidden || r.Hidden
 	s.warnings = addLosses(s.warnings, r.Warnings)
+	s.expiring = append(s.expiring, r.Expiring...)
 	for _, t := range r.Topics {
 		sum := s.topics[t.Topic]
 		if sum == nil {

@@ -80,19 +80,25 @@ func askNodes[T any](ctx context.Context, c *Client, ask func(node int32) ([]T, 
 	return list(slices.Concat(results...)), missing
 }
 
-func (svc *GroupService) listAt(ctx context.Context, node int32) (out []Group, err error) {
+func (svc *GroupService) askForList(ctx context.Context, node int32, req kmsg.ListGroupsRequest,
+) (groups []kmsg.ListGroupsResponseGroup, err error) {
 	err = retry(ctx, func() error {
-		resp, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, svc.client.kafka.Broker(int(node)))
+		resp, err := req.RequestWith(ctx, svc.client.kafka.Broker(int(node)))
 		if err != nil {
 			return err
 		}
-		out = nil
-		for _, g := range resp.Groups {
-			kind := cmp.Or(strings.ToLower(g.GroupType), "classic")
-			out = append(out, Group{g.Group, kind, g.ProtocolType, g.GroupState, node})
-		}
+		groups = resp.Groups
 		return kerr.ErrorForCode(resp.ErrorCode)
 	})
+	return groups, err
+}
+
+func (svc *GroupService) listAt(ctx context.Context, node int32) (out []Group, err error) {
+	groups, err := svc.askForList(ctx, node, kmsg.NewListGroupsRequest())
+	for _, g := range groups {
+		kind := cmp.Or(strings.ToLower(g.GroupType), "classic")
+		out = append(out, Group{g.Group, kind, g.ProtocolType, g.GroupState, node})
+	}
 	return out, err
 }
 

@@ -59,12 +59,7 @@ func Group() command.Command {
 					command.DryRun(),
 				},
 			},
-			{
-				Name: "delete", Args: "GROUP...", Run: deleteGroups, Confirm: command.Ask, Complete: command.GroupNames,
-				Spellings: groupSpellings,
-				Summary:   "delete groups without members, and their offsets",
-				Example:   "billing",
-			},
+			deleteGroupsCommand(),
 			{
 				Name: "why", Args: "GROUP", Run: groupWhy, Complete: command.GroupNames,
 				Spellings: groupSpellings,
@@ -296,8 +291,4 @@ func applyOffsets(r *command.Run, plan *admin.ResetPlan, verb, past string, appl
 			s.Line(command.DryRunNote)
 		}
 	})
-}
-
-func deleteGroups(r *command.Run) error {
-	return deleteNamed(r, "group", "offsets", r.Client.Groups.CheckDelete, r.Client.Groups.Delete)
 }
