@@ -34,7 +34,7 @@ type clients struct {
 	connections   *connection.Shared
 	proxied       connection.Proxied
 	open          bool        // whether clients are served
-	early         []*accepted // connections accepted before that
+	early         []*accepted // connections accepted before that, or during a burst of logins
 	closed        bool
 	turned        atomic.Int64 // connections refused for lack of descriptors, not logged yet
 }
@@ -43,10 +43,10 @@ type clients struct {
 // where it ended at the node's start would deny that existing topics exist. Until then, the client's
 // requests wait in its socket.
 func (c *clients) accept(ctx actor.Context, s *accepted) {
-	switch {
-	case c.closed, c.connections.Outcast.Load(), !c.open && (c.life.stopping || len(c.early) >= maxEarly):
+	switch waits := !c.open || c.auth.MustWait(s.listener); {
+	case c.closed, c.connections.Outcast.Load(), waits && (c.life.stopping || len(c.early) >= maxEarly):
 		s.socket.Close()
-	case c.open:
+	case !waits:
 		c.serve(ctx, s)
 	default:
 		c.early = append(c.early, s)
@@ -69,11 +69,19 @@ func (c *clients) serveProxied(box *ask.Box, r peerlink.ProxiedRequest, reply fu
 
 // openUp serves the clients that wait.
 func (c *clients) openUp(ctx actor.Context) {
-	c.open = true
-	for _, s := range c.early {
-		c.serve(ctx, s)
+	if !c.open {
+		c.auth.ReviewBacklog(0) // so far, nobody has waited for other logins
 	}
+	c.open = true
+	c.serveWaiting(ctx)
+}
+
+func (c *clients) serveWaiting(ctx actor.Context) {
+	waiting := c.early
 	c.early = nil
+	for _, s := range waiting {
+		c.accept(ctx, s)
+	}
 }
 
 // tickOpen ends the wait of clients after patienceTicks, and refuses clients while this node is an outcast.
@@ -85,6 +93,10 @@ func (c *clients) tickOpen(ctx actor.Context, out bool, why func() string) {
 			c.logOutcast(why())
 			c.turnAway()
 		}
+	}
+	if c.open {
+		c.auth.ReviewBacklog(len(c.early))
+		c.serveWaiting(ctx)
 	}
 	if out || c.open || c.life.stopping || c.life.ticks < patienceTicks {
 		return

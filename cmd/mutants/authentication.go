@@ -14,6 +14,8 @@ var authenticationMutants = []mutant{
 		`fields[1] != "r="+s.nonce &&`, `fields[1] == "" &&`, scramTests},
 	{"AUTH", "PLAIN accepts any password of a stored user", "actors/access/auth/password.go",
 		"c.Matches(password) && ref != nil", "c.Matches(password) || ref != nil", loginTests},
+	{"AUTH", "PLAIN remembers a replaced password", "actors/access/auth/password_cache.go",
+		" || s.passwords.users != users", "", []string{"-count=1 ./actors/access/auth"}},
 	{"AUTH", "requests are served before the login", "actors/access/auth/session.go",
 		"case !isSASL && (key != kmsg.ApiVersions || x.state != awaitingHandshake):",
 		"case !isSASL && x.state != awaitingHandshake:", loginTests},

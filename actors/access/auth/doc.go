@@ -8,7 +8,8 @@
 //  1. Until a client of a SASL listener has logged in, only ApiVersions and the two SASL requests are
 //     decoded. Its frames are small, few, and read one at a time, and it has loginTimeout.
 //
-//  2. The number of connections that have not authenticated is bounded; the oldest are closed to admit new ones.
+//  2. The number of connections that have not authenticated is bounded. New ones wait while logins succeed;
+//     otherwise the oldest are closed to admit them.
 //
 //  3. A worker uses at most half of one core, and serves the clients' addresses in turn.
 //
@@ -28,7 +29,8 @@
 //	tls.go           TLS settings
 //	certificates.go  loading and reloading stores
 //	session.go       the states of a connection
-//	password.go      PLAIN and SCRAM
+//	password.go      PLAIN and SCRAM; password_cache.go has the passwords that were verified
+//	backlog.go       whether new connections wait
 //	oauth.go         OAUTHBEARER
 //	jwks.go          its signing keys
 //	kerberos.go      GSSAPI

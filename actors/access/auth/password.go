@@ -129,9 +129,14 @@ func (s *Service) checkPassword(user, password string, fixed ...fixedUsers) Outc
 		}
 	}
 	im := s.node.View.Image()
+	verified := s.passwordsOf(im.Users)
+	if ref := verified.find(user, password); ref != nil {
+		return Outcome{Challenge: []byte{}, Done: true, User: user, credential: ref}
+	}
 	for _, h := range sasl.Hashes {
 		c, ref := s.lookup(im, user, h)
 		if c.Matches(password) && ref != nil {
+			verified.add(*ref, password)
 			return Outcome{Challenge: []byte{}, Done: true, User: user, credential: ref}
 		}
 		known = known || ref != nil

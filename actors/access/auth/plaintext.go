@@ -142,7 +142,7 @@ func (s *Service) PlaintextClients() []provision.PlaintextClient {
 // withoutTLS marks the session as plaintext, on a port that serves both TLS and plaintext. It runs on the socket's
 // goroutine, before the first frame.
 func (x *Session) withoutTLS() {
-	x.pending.Store(false)
+	x.leavePending()
 	x.unencrypted.Store(true)
 	x.socket.Unrestrict()
 }

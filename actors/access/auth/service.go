@@ -50,6 +50,7 @@ type Service struct {
 	started      atomic.Pointer[running]
 	logins       atomic.Pointer[loginCache] // nil until an HTTP request has credentials
 	replays      replayCache                // belongs to the worker of GSSAPI
+	passwords    *passwordCache             // belongs to the worker of PLAIN
 	dataDir      string
 	enrollment   atomic.Pointer[Enrollment]
 	ca           atomic.Pointer[provision.CA] // of `cluster secure`
@@ -61,6 +62,7 @@ type Service struct {
 	reloader *actor.PID            // nil without TLS
 
 	// These belong to the broker actor.
+	backlog      backlog
 	pendingLimit int
 	pending      []*Session // oldest first; some may have authenticated or ended since
 	sessions     []*Session // of SASL and TLS listeners; some may have ended
@@ -183,11 +185,12 @@ func (s *Service) makeRoom() {
 	if len(s.pending) < s.pendingLimit {
 		return
 	}
-	s.pending = slices.DeleteFunc(s.pending, func(x *Session) bool { return !x.pending.Load() })
+	s.sweepPending()
 	excess := max(0, len(s.pending)-s.pendingLimit*15/16) // close a batch, so that this scan is rare
 	for _, x := range s.pending[:excess] {
 		s.report(x.Listener, Login{Remote: x.socket.RemoteAddr(), Err: errTooManyPending})
 		x.abort()
+		s.noteFlood()
 	}
 	s.pending = slices.Delete(s.pending, 0, excess)
 }

@@ -135,7 +135,7 @@ func (x *Session) Established(state *tls.ConnectionState) (user string) {
 	if x.Listener.Protocol != config.SSL {
 		return ""
 	}
-	x.pending.Store(false)
+	x.leavePending()
 	if len(state.VerifiedChains) == 0 {
 		return ""
 	}
@@ -377,7 +377,7 @@ func (x *Session) conclude(o Outcome) Response {
 	x.user = o.User
 	x.exchange = nil
 	x.frames = 0
-	x.pending.Store(false)
+	x.leavePending()
 	x.socket.Unrestrict()
 	x.service.report(x.Listener, Login{Remote: x.socket.RemoteAddr(), Mechanism: x.mechanism.name, User: o.User})
 	return Response{Message: o.Challenge, User: o.User, Claim: o.Claim, Lifetime: lifetime}
