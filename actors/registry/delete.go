@@ -52,24 +52,29 @@ func (x *execution) remove(versions []*row) error {
 	}
 	for _, v := range versions {
 		if !v.deleted {
-			x.set(v.key, &row{key: v.key, owner: v.owner, id: v.id, deleted: true})
+			x.set(v.key, &row{key: v.key, owner: v.owner, id: v.id, deleted: true, text: x.deletionTime()})
 			continue
 		}
-		x.set(v.key, nil)
-		if s := x.state.rows.schema(v.schemaKey()); s != nil && x.state.uses[s.key] == nil {
-			x.set(s.key, &row{key: s.key, owner: s.owner, deleted: true, text: s.fingerprint()})
-		}
+		x.purge(v)
 	}
 	for _, v := range versions { // afterwards, since they may refer to each other
 		if err := x.checkUnreferenced(v); err != nil {
 			return err
 		}
 	}
-	if x.state.versions[x.subject] == nil {
-		x.set(key{kind: kindConfig, name: x.subject}, nil)
-		x.set(key{kind: kindMode, name: x.subject}, nil)
-	}
 	return nil
+}
+
+// purge deletes a version permanently. A schema, and a subject's settings, go with their last version.
+func (x *execution) purge(v *row) {
+	x.set(v.key, nil)
+	if s := x.state.rows.schema(v.schemaKey()); s != nil && x.state.uses[s.key] == nil {
+		x.set(s.key, &row{key: s.key, owner: s.owner, deleted: true, text: s.fingerprint()})
+	}
+	if x.state.versions[v.name] == nil {
+		x.set(key{kind: kindConfig, name: v.name}, nil)
+		x.set(key{kind: kindMode, name: v.name}, nil)
+	}
 }
 
 // checkUnreferenced returns an error if another version references v. Soft-deleted referrers block a permanent deletion,

@@ -32,6 +32,7 @@
 //     audit event. No response shows a subject that the caller may not describe, except in a schema's references.
 //  6. Loading parses no schema, and consults no budget.
 //  7. A version is not deleted permanently while a stored schema refers to it.
+//  8. A schema is deleted only by a request that names its last version, or under config.EvictDeletedSubjects.
 //
 // # Where to change what
 //
@@ -42,7 +43,8 @@
 //	checker.go                         suspending a request for slow work
 //	schemas.go, subjects.go            reads
 //	delete.go, settings.go             deletions; configs and modes
-//	state.go, row.go                   the state and its records
+//	evict.go                           when soft-deleted versions give way
+//	state.go, row.go, deleted_ids.go   the state and its records
 //	cache.go, pack.go                  a node's cache; compression in memory
 //	lane.go                            which request a node forwards next
 //	frame.go                           messages between nodes

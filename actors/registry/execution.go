@@ -23,11 +23,14 @@ type execution struct {
 	losses  int64  // see lossCount
 	lineage string // see lineageOf
 	level6  bool   // the cluster has feature level 6
-	memory  int64  // the state's memory limit in bytes
+	level7  bool
+	evicts  bool  // config.EvictDeletedSubjects
+	memory  int64 // the state's memory limit in bytes
 
 	changes          []change
 	grown            int64 // bytes that they add
 	printed, inlined int   // bytes of schemas: all that were printed; those parsed in this run
+	evicted          int   // versions
 	suspended        *job
 	undecided        error    // why two schemas could not be compared
 	detail           string   // for the audit log
@@ -52,7 +55,7 @@ func (x *execution) run() *result {
 		err = errResponseTooLarge
 	case x.grown > 0 && x.method != http.MethodDelete && !x.state.meter.AdmitFor(userOf(x.caller), 0, x.memory):
 		err = x.refuseFull("the schema registry has used its "+budget.Size(x.memory)+" of memory, or a user's share of it",
-			"delete unused subjects permanently, or "+budget.Remedy)
+			x.adviceWhenFull()+"or "+budget.Remedy)
 	}
 	if err != nil {
 		x.state.undo(x.changes)

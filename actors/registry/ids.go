@@ -77,7 +77,7 @@ func (x *execution) nextID(context string) (id, skippedAt int64) {
 		skippedAt = max(now, 0)
 	}
 	for ; id <= math.MaxInt32; id++ { // rows can outlive their counter in a partial restore
-		if k := (key{kindSchema, int32(id), context}); x.state.rows[k] == nil && x.state.uses[k] == nil {
+		if k := (key{kindSchema, int32(id), context}); x.state.find(k) == nil && x.state.uses[k] == nil {
 			break
 		}
 	}

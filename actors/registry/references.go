@@ -146,7 +146,7 @@ func (x *execution) bundle(k Key) ([]byte, error) {
 		Subjects: subjectsOf(selected(x.state.usesOf(found), false))}
 	if x.level6 {
 		b.Deleted = subjectsOf(slices.DeleteFunc(x.state.usesOf(found), func(v *row) bool { return !v.deleted }))
-		b.Repeated = s.name == "" && len(x.state.repeats[s.number]) > 0
+		b.Repeated = s.name == "" && x.state.repeats[s.number] > 0
 	}
 	seen := map[schemaapi.SubjectVersion]bool{}
 	for todo := slices.Clone(s.references); len(todo) > 0; todo = todo[1:] {

@@ -29,6 +29,9 @@ func register(x *execution) (*schemaapi.Schema, error) {
 		return nil, err
 	}
 	x.detail = fmt.Sprintf("version=%d id=%d", v.number, v.id)
+	if x.evicted > 0 {
+		x.detail += fmt.Sprint(" evicted=", x.evicted)
+	}
 	out, err := x.renderVersion(v)
 	if err == nil {
 		out.Subject = ""
@@ -94,12 +97,15 @@ func (x *execution) nextVersion() int64 {
 }
 
 func (x *execution) addVersion(number int64, id int32) (*row, error) {
-	if len(x.state.versions[x.subject]) >= maxVersions || number > math.MaxInt32 {
+	v := &row{key: key{kindVersion, int32(number), x.subject}, id: id}
+	if number <= math.MaxInt32 {
+		x.put(v)
+		x.makeRoom(v)
+	}
+	if len(x.state.versions[x.subject]) > maxVersions || number > math.MaxInt32 {
 		return nil, schemaapi.Errorf(schemaapi.NotPermitted,
 			"subject %q has %d versions, or the highest number; permanently delete versions that no records use", x.subject, maxVersions)
 	}
-	v := &row{key: key{kindVersion, int32(number), x.subject}, id: id}
-	x.put(v)
 	return v, nil
 }
 
@@ -141,11 +147,11 @@ func (x *execution) importSchema(c *candidate) error {
 		}
 	}
 	s := schemaRow(key{kindSchema, c.ID, x.context}, c.Definition, guid, printed.GUID())
-	switch old := x.state.rows[s.key]; {
+	switch old := x.state.find(s.key); {
 	case old == nil:
 	case !old.deleted && x.sameSchema(old, printed):
 		return nil
-	case old.fingerprint() != s.fingerprint() && old.fingerprint() != fingerprint(printed):
+	case !sameFingerprint(old.fingerprint(), s.fingerprint()) && !sameFingerprint(old.fingerprint(), fingerprint(printed)):
 		return schemaapi.Errorf(schemaapi.NotPermitted,
 			"id %d names another schema, or did before its deletion; import into another context", c.ID)
 	}

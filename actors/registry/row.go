@@ -37,7 +37,7 @@ type row struct {
 	id       int32  // for a version, its schema's id; for a counter, the highest id used
 	deleted  bool   // a soft-deleted version, or a permanently deleted schema of which only the fingerprint remains
 	losses   int64  // of a counter: see lossCount
-	text     string // a schema's packed text or its fingerprint, a config as JSON, a mode, or a counter's skippedAt and lineage
+	text     string // a schema's packed text or fingerprint, a deletionTime, a JSON config, a mode, or a counter's skippedAt and lineage
 	*details        // set only for a schema that is not deleted
 }
 
@@ -56,7 +56,13 @@ type details struct {
 const rowBytes, referenceBytes = 360, 160
 
 func (r *row) size() int64 {
+	if r.isDeletedID() {
+		return deletedIDBytes
+	}
 	n := rowBytes + len(r.name) + len(r.owner) + len(r.text)
+	if r.kind == kindVersion {
+		n -= len(r.text) // a soft deletion must not take room
+	}
 	if r.details != nil {
 		n += 2*len(r.extras) + len(r.references)*(referenceBytes+len(r.name))
 	}

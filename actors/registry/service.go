@@ -112,8 +112,10 @@ func (s *Service) newTask(f *frame) *task {
 }
 
 func (s *Service) newExecution(st *state, t *task, losses int64) *execution {
+	im := s.node.View.Image()
 	return &execution{access: t.Query.access(s.gate), task: t, state: st, now: t.clock.Now(), losses: losses,
-		level6: s.node.View.Image().AtLeast(cluster.Level6), lineage: lineageOf(s.node.View.Image()), memory: s.node.Budget.Schemas()}
+		level6: im.AtLeast(cluster.Level6), level7: im.AtLeast(cluster.Level7), lineage: lineageOf(im),
+		memory: s.node.Budget.Schemas(), evicts: s.node.Config().EvictDeletedSubjects}
 }
 
 // runAlone runs a query and its jobs on the caller's goroutine.

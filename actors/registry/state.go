@@ -15,11 +15,12 @@ type table map[key]*row
 
 // state is the rows of the registry, with indexes. It does not depend on the order in which different keys were set.
 type state struct {
-	rows      table
+	rows      table // without those in deleted
+	deleted   deletedIDs
 	versions  index[string]      // by subject
 	uses      index[key]         // versions, by schema
 	qualified index[key]         // versions outside the default context, by id and unqualified subject
-	repeats   index[int32]       // schemas outside the default context, also deleted ones, by id
+	repeats   map[int32]int32    // the number of schemas outside the default context, also deleted ones, by id
 	referrers index[key]         // schemas, by the version that they refer to
 	byGUID    index[schema.GUID] // schemas, by guid and by identity
 	sorted    []string           // the subjects; nil: not computed
@@ -30,8 +31,8 @@ type state struct {
 }
 
 func newState(meter *budget.Meter) *state {
-	return &state{rows: table{}, versions: index[string]{}, uses: index[key]{}, referrers: index[key]{},
-		repeats: index[int32]{}, qualified: index[key]{}, byGUID: index[schema.GUID]{}, loaded: highestIDs{}, meter: meter}
+	return &state{rows: table{}, deleted: deletedIDs{}, versions: index[string]{}, uses: index[key]{}, referrers: index[key]{},
+		repeats: map[int32]int32{}, qualified: index[key]{}, byGUID: index[schema.GUID]{}, loaded: highestIDs{}, meter: meter}
 }
 
 // release returns the state's memory to the budget.
@@ -57,19 +58,25 @@ func (x index[K]) update(k K, r *row, add bool) {
 	}
 }
 
+// find returns a key's row, also that of a deleted schema, or nil.
+func (s *state) find(k key) *row {
+	if r := s.rows[k]; r != nil || k.kind != kindSchema {
+		return r
+	}
+	return s.deleted.find(k)
+}
+
 // set replaces a key's row, and returns the previous one. nil stands for none.
 func (s *state) set(k key, r *row) (old *row) {
-	old = s.rows[k]
+	old = s.find(k)
 	subjects := len(s.versions)
 	if old != nil {
 		s.reindex(old, false)
 		s.meter.Grow(&s.held, old.owner, -old.size())
-		delete(s.rows, k)
 	}
 	if r != nil {
 		s.reindex(r, true)
 		s.meter.Grow(&s.held, r.owner, r.size())
-		s.rows[k] = r
 	}
 	if len(s.versions) != subjects {
 		s.sorted = nil
@@ -84,8 +91,16 @@ func (s *state) replay(k key, r *row) {
 }
 
 func (s *state) reindex(r *row, add bool) {
+	switch {
+	case r.isDeletedID():
+		s.deleted.update(r, add)
+	case add:
+		s.rows[r.key] = r
+	default:
+		delete(s.rows, r.key)
+	}
 	if r.kind == kindSchema && r.name != "" {
-		s.repeats.update(r.number, r, add)
+		s.countRepeat(r.number, add)
 	}
 	switch {
 	case r.kind == kindVersion:
@@ -100,6 +115,17 @@ func (s *state) reindex(r *row, add bool) {
 		for _, ref := range r.references {
 			s.referrers.update(referenceKey(r.name, ref), r, add)
 		}
+	}
+}
+
+func (s *state) countRepeat(id int32, add bool) {
+	switch {
+	case add:
+		s.repeats[id]++
+	case s.repeats[id] == 1:
+		delete(s.repeats, id)
+	default:
+		s.repeats[id]--
 	}
 }
 

@@ -118,6 +118,7 @@ type Broker struct {
 	Backup                    Backup
 	TableCatalog              TableCatalog
 	StrictTableACLs           bool
+	EvictDeletedSubjects      bool
 	Autopilot                 Autopilot
 	TopicDefaults             Topic
 
