@@ -145,7 +145,11 @@ tasks:
   verify:
     desc: what CI leaves out, some hours on two cores; runs every part and ends with their verdicts (after .ci/run install)
     cmds:
-      - .ci/verify verify:vulns verify:cross verify:fuzz verify:extended verify:seeds gate verify:e2e mutants race verify:race verify:bench
+      - .ci/verify verify:vulns verify:cross verify:fuzz verify:unsampled verify:extended verify:seeds gate verify:e2e mutants race verify:race verify:bench
+
+  verify:unsampled:
+    desc: the steps of which CI runs a sample, in full and with CI's fixed seeds
+    cmds: [CHRONIK_CI_FULL=1 .ci/run integration portable race simulation]
 
   verify:e2e:
     desc: real processes - the extended suite (with the chart in a Kubernetes API server, and the arm64 build in qemu), and the integration suite at full size with new seeds and its time limits judged

@@ -15,7 +15,8 @@ import (
 	"chronik/actors/actortest/suite"
 )
 
-// TestGuards runs every test that calls Check, on code that counts its steps.
+// TestGuards runs every test that calls Check, on code that counts its steps. CHRONIK_PACE_ONLY limits it to the
+// packages in and below a directory, which saves compiling the others again.
 func TestGuards(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	dir := t.TempDir()
@@ -29,6 +30,9 @@ func TestGuards(t *testing.T) {
 	sources := moduleSources(t)
 	var tests, packages []string
 	for path, source := range sources {
+		if !strings.Contains(path, os.Getenv("CHRONIK_PACE_ONLY")+"/") {
+			continue
+		}
 		for function := range strings.SplitSeq(source, "\nfunc ") {
 			if name, body, _ := strings.Cut(function, "("); strings.Contains(body, "\tpace.Check(") {
 				tests, packages = append(tests, name), append(packages, filepath.Dir(path))

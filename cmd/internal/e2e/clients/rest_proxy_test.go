@@ -383,7 +383,7 @@ func TestRESTProxyPauseEndsWithItsQuota(t *testing.T) {
 
 // TestRESTProxyBeforeUpgrade writes to a cluster whose feature level keeps the proxy from other nodes.
 func TestRESTProxyBeforeUpgrade(t *testing.T) {
-	suite.Require(t, suite.Extended) // CI builds only the first and the last release
+	suite.Require(t, suite.Extended) // CI builds only the last release
 	t.Parallel()
 	cluster := e2e.NewCluster(t, 3)
 	cluster.Nodes[2].Program = e2e.FourthRelease.Binary(t)
