@@ -229,11 +229,6 @@ func (c *Consumer) fetch() {
 func (c *Consumer) answered(p kmsg.FetchResponseTopicPartition) {
 	switch code := kerror.Code(p.ErrorCode); {
 	case code == kerror.None:
-	case code == kerror.OffsetOutOfRange:
-		// A replica may respond like this if it lacks records that were read from another one. A consumer
-		// tries again.
-		c.again()
-		return
 	case code.Retriable():
 		c.again()
 		return

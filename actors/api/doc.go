@@ -7,7 +7,7 @@
 //
 //   - Receives: a decoded request in a Call, and the replies that the handler asked for.
 //
-//   - Sends: AppendBatch, Fetch, CancelFetch, ListOffsets, FindEpochEnd, DeleteRecords, DescribeReplica and
+//   - Sends: AppendBatch, Fetch, CancelFetch, ListOffsets, FindEpochEnd, DeleteRecords, DescribeReplica, ReadBarrier and
 //     TransferLeadership to local replicas; MoveLeadership to the links; ReadCold to the segment readers;
 //     AwaitRemote and ReadRemote to the remote reader;
 //     MetaCommand to the metadata actor; EnsureTopic to the broker; GroupCall to the group manager; TxnCall
@@ -45,6 +45,7 @@
 //	registry.go    which APIs and versions are served
 //	address.go     the addresses of nodes that clients are told
 //	fetch_wait.go  how a fetch waits for data, and why a response may be empty
+//	fetch_position.go  who may tell a consumer that its position does not exist
 //	fetch_cold.go  what a fetch reads from segments; fetch_lag.go decides whether that is paced
 //	session.go     fetch sessions; session_watch.go has their idle partitions
 //

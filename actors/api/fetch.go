@@ -53,7 +53,7 @@ type found struct {
 	hole      bool         // the segments have no records from the offset up to where the client may read
 	token     uint64       // of the request to the replica, 0 if none is under way
 	nearby    kafka.NodeID // in-sync replica in the consumer's rack
-	preferred kafka.NodeID // nearby, if it has the offset that the client asks for
+	preferred kafka.NodeID // nearby, if it has the offset that the client asks for; or the leader, if this follower lacks it
 	remote    remoteState
 }
 
@@ -177,7 +177,7 @@ func (f *fetchCall) resolve(p *fetchPart) {
 	if p.code == kerror.None && f.refusesDelayed(p.topic) {
 		p.code = kerror.TopicAuthorizationFailed
 	}
-	if p.code == kerror.None && f.req.Version >= 11 && f.req.Rack != "" && f.Config().RackAwareReads {
+	if p.code == kerror.None && f.readsNearby() {
 		p.nearby = f.nearby(p)
 	}
 }
@@ -248,6 +248,15 @@ func nextOffset(b []byte) kafka.Offset {
 
 // answered handles a replica's reply, or nil if there was none in time.
 func (f *fetchCall) answered(p *fetchPart, r *message.FetchReply, ok bool) {
+	if ok && r.UnknownPosition {
+		f.unknownPosition(p, r)
+		return
+	}
+	f.accept(p, r, ok)
+}
+
+// accept adds a reply to the response. Unless ok is set, the client is told to look for the leader instead.
+func (f *fetchCall) accept(p *fetchPart, r *message.FetchReply, ok bool) {
 	p.token, p.remote = 0, notRemote
 	switch {
 	case !ok:

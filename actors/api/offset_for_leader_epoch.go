@@ -43,7 +43,17 @@ func offsetForLeaderEpoch(c *Call) {
 				} else if out.ErrorCode = int16(r.Reason); r.Reason == kerror.None {
 					out.LeaderEpoch, out.EndOffset = int32(r.Epoch), int64(r.EndOffset)
 				}
-				arrived()
+				if out.ErrorCode != 0 || !r.Future {
+					arrived()
+					return
+				}
+				// The epoch may be that of a successor of which the replica has not heard.
+				confirmLeader(c, pid, r.LeaderEpoch, func(leads bool) {
+					if !leads {
+						out.ErrorCode = int16(kerror.NotLeaderOrFollower)
+					}
+					arrived()
+				})
 			})
 		}
 	}

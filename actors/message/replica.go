@@ -124,6 +124,10 @@ type FetchReply struct {
 	Elsewhere      bool            // nothing was read: Nearest has the data
 	Crowded        bool            // there is nothing yet, and too many fetches wait already
 	Delay          extension.Delay // only for an Undelayed fetch
+
+	// UnknownPosition is set if the offset or the epoch is beyond this replica's log, or diverges from it. A follower
+	// then refuses with NOT_LEADER_OR_FOLLOWER.
+	UnknownPosition bool
 }
 
 // AbortedTransaction is an aborted transaction in the response to a read_committed fetch.
@@ -180,6 +184,9 @@ type FindEpochEndReply struct {
 	Reason    kerror.Code
 	Epoch     kafka.LeaderEpoch
 	EndOffset kafka.Offset
+	// Future is set if the requested epoch is later than LeaderEpoch, in which the replica leads.
+	Future      bool
+	LeaderEpoch kafka.LeaderEpoch
 }
 
 // DeleteRecords advances the log start offset to Before (-1: the high watermark).

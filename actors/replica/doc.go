@@ -83,6 +83,8 @@
 //  17. With a delivery delay, consumers read only what a committed release covers, and neither retention nor compaction
 //     touches the rest (delay.go).
 //
+//  18. A follower never tells a consumer that its position is beyond the log, or diverges from it (fetch.go).
+//
 // # Parts
 //
 // Replica dispatches messages and Raft's callbacks (replica.go, machine.go). Each concern is a type that knows the

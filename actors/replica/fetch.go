@@ -79,20 +79,18 @@ func (v reader) plan(m *message.Fetch) (reply message.FetchReply, wait bool) {
 	if m.Offset > v.log.high && v.mirrored { // the consumer comes from the source, and is ahead of the copy
 		return v.nothingYet(m, reply)
 	}
+	if m.Offset < v.log.start { // final on a follower too: the log start is committed, and never decreases
+		reply.Reason = kerror.OffsetOutOfRange
+		return reply, false
+	}
 	if m.LastFetchedEpoch != kafka.NoLeaderEpoch {
-		switch epoch, end := v.epochEnd(m.LastFetchedEpoch); {
-		case epoch == kafka.NoLeaderEpoch || m.Offset < v.log.start:
-			reply.Reason = kerror.OffsetOutOfRange
-			return reply, false
-		case epoch < m.LastFetchedEpoch || end < m.Offset:
-			reply.DivergingEpoch, reply.DivergingEnd = epoch, end
-			return reply, false
+		if epoch, end := v.epochEnd(m.LastFetchedEpoch); epoch < m.LastFetchedEpoch || end < m.Offset {
+			return v.unknownPosition(reply, epoch, end), false
 		}
 	}
 	switch {
-	case m.Offset < v.log.start, m.Offset > v.log.end.NextOffset:
-		reply.Reason = kerror.OffsetOutOfRange
-		return reply, false
+	case m.Offset > v.log.end.NextOffset:
+		return v.unknownPosition(reply, kafka.NoLeaderEpoch, kafka.NoOffset), false
 	case m.Nearest != 0 && v.reaches(m.Nearest, m.Offset):
 		reply.Elsewhere = true
 		return reply, false
@@ -123,6 +121,21 @@ func (v reader) plan(m *message.Fetch) (reply message.FetchReply, wait bool) {
 	return reply, false
 }
 
+// unknownPosition answers a consumer whose position is not in this log. epoch and end are where it diverges, if that
+// is known. A follower may just be behind, and must not make the consumer reset its position.
+func (v reader) unknownPosition(reply message.FetchReply, epoch kafka.LeaderEpoch, end kafka.Offset) message.FetchReply {
+	reply.UnknownPosition = true
+	switch {
+	case !v.leading:
+		reply.Reason = kerror.NotLeaderOrFollower
+	case epoch == kafka.NoLeaderEpoch:
+		reply.Reason = kerror.OffsetOutOfRange
+	default:
+		reply.DivergingEpoch, reply.DivergingEnd = epoch, end
+	}
+	return reply
+}
+
 // nothingYet makes a fetch wait for new records, unless no leader is known: other replicas may have one,
 // and a consumer that is not told to look for it stays here until its next regular metadata request,
 // after minutes.
@@ -136,7 +149,7 @@ func (v reader) nothingYet(m *message.Fetch, reply message.FetchReply) (message.
 }
 
 // reaches reports whether the replica on another node has everything before an offset. Only a leader knows.
-// Even an in-sync replica may be behind, and would answer OFFSET_OUT_OF_RANGE.
+// Even an in-sync replica may be behind, and would send the consumer back.
 func (v reader) reaches(node wal.ReplicaID, o kafka.Offset) bool {
 	before := v.log.first + wal.Index(v.log.find(o)) - 1
 	for _, p := range v.log.raft.Peers() {

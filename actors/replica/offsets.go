@@ -266,6 +266,7 @@ func (v reader) findEpochEnd(ctx actor.Context, m *message.FindEpochEnd) {
 		out.Reason = kerror.KafkaStorageError
 	default:
 		out.Epoch, out.EndOffset = v.epochEnd(m.Requested)
+		out.Future, out.LeaderEpoch = m.Requested > v.epoch(), v.epoch()
 		// The epoch may go on at the source, and lag must not look like truncation.
 		if v.mirrored && out.EndOffset == v.log.end.NextOffset && m.Requested < v.epoch() {
 			ctx.Send(v.o.Node.Mirrors, &message.FindSourceEpochEnd{ReplyTo: m.ReplyTo, Group: v.o.Group,

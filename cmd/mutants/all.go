@@ -11,6 +11,7 @@ var mutants = slices.Concat(
 	teamMutants,
 	decisionMutants,
 	delayMutants,
+	positionMutants,
 	accessMutants,
 	authenticationMutants, secretMutants,
 	availabilityMutants,

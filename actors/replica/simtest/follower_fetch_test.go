@@ -6,6 +6,7 @@ import (
 
 	"chronik/actors/actortest/rig"
 	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
 )
 
 // A follower without consumers learns of commits from heartbeats. One with a consumer must not wait for them.
@@ -65,4 +66,22 @@ func TestFollowerReportsTheWatermarkThatItLearnsLate(t *testing.T) {
 	if r := a.fetch(a.follower(), f).Within(time.Second); r == nil || r.HighWatermark != a.end {
 		t.Errorf("the log ends at %d: %+v", a.end, r)
 	}
+}
+
+func TestFollowerThatIsBehindGivesNoFinalAnswer(t *testing.T) {
+	b := newBench(t, rig.Options{Nodes: 3})
+	behind := b.follower()
+	b.put(b.values("a"))
+	b.RunFor(time.Second)
+	b.Isolate(behind.ID)
+	epoch := b.put(b.values("b")).LeaderEpoch
+	for _, last := range []kafka.LeaderEpoch{kafka.NoLeaderEpoch, epoch, epoch + 1} {
+		f := fetchOf(2)
+		f.Follower, f.LastFetchedEpoch = true, last
+		if r := b.fetch(behind, f).Wait(); r.Reason != kerror.NotLeaderOrFollower || !r.UnknownPosition {
+			t.Errorf("after epoch %d: %+v", last, r)
+		}
+	}
+	equal(t, "the leader's answer needs a quorum", b.fetch(b.leader(), fetchOf(3)).Wait().UnknownPosition, true)
+	equal(t, "a later epoch needs a quorum", b.epochEnd(b.leader(), epoch+1).Future, true)
 }
