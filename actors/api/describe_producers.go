@@ -5,10 +5,11 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
 )
 
-// describeProducers answers DescribeProducers 0 (KIP-664) for partitions that this node leads.
+// describeProducers answers DescribeProducers 0 (KIP-664) from this node's replicas, also those that follow.
 func describeProducers(c *Call) {
 	req := c.Request.(*kmsg.DescribeProducersRequest)
 	im := c.Image()
@@ -46,15 +47,24 @@ func describeProducers(c *Call) {
 					out.ErrorCode = int16(kerror.RequestTimedOut)
 				case r.Reason != kerror.None:
 					out.ErrorCode = int16(r.Reason)
-				case !r.Leader:
-					out.ErrorCode = int16(kerror.NotLeaderOrFollower)
 				default:
 					out.ActiveProducers = activeProducers(r.Producers)
+					extension.SetRole(&out.UnknownTags, replicaRole(t, r))
 				}
 				arrived()
 			})
 		}
 	}
+}
+
+func replicaRole(t *cluster.Topic, r *message.DescribeReplicaReply) extension.Role {
+	switch {
+	case t.Mirror.Copying():
+		return extension.Mirror
+	case !r.Leader:
+		return extension.Follower
+	}
+	return extension.Leader
 }
 
 func activeProducers(list []message.ProducerInfo) []kmsg.DescribeProducersResponseTopicPartitionActiveProducer {

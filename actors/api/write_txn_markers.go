@@ -34,9 +34,14 @@ func writeTxnMarkers(c *Call) {
 			for k, index := range t.Partitions {
 				out := &y.Partitions[k]
 				out.Partition = index
-				_, part, _, code := c.lookup(im, t.Topic, [16]byte{}, false, index)
+				topic, part, _, code := c.lookup(im, t.Topic, [16]byte{}, false, index)
 				if part == nil {
 					out.ErrorCode = int16(code)
+					arrived()
+					continue
+				}
+				if topic.Mirror.Copying() { // its replica would acknowledge the marker, and drop it
+					out.ErrorCode = int16(kerror.PolicyViolation)
 					arrived()
 					continue
 				}

@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/protocol/extension"
 )
 
 // Transaction is the state of a transactional id.
@@ -137,24 +139,56 @@ type HangingTransaction struct {
 	LastWrite        time.Time `json:"last_write"`
 }
 
-func (svc *TransactionService) openTransactions(ctx context.Context, parts kadm.TopicsSet) (out []HangingTransaction, err error) {
+// errFollower means that the client's metadata were stale. A follower may list a transaction that has ended, and an abort
+// marker for that one would hit the producer's next transaction.
+var errFollower = errors.New("the partition's leader has changed; try again")
+
+// openTransactions returns the open transactions of partitions, sorted. Those of mirrors are returned apart, since
+// their coordinators are in another cluster.
+func (svc *TransactionService) openTransactions(ctx context.Context, parts kadm.TopicsSet) (own, mirrored []HangingTransaction, err error) {
 	if len(parts) == 0 {
-		return nil, nil
+		return nil, nil, nil
 	}
-	topics, err := svc.client.adm.DescribeProducers(ctx, parts)
-	for _, p := range topics.SortedPartitions() {
-		err = cmp.Or(err, explain(p.Err, p.ErrMessage))
-		for _, x := range p.ActiveProducers.Sorted() {
-			if x.CurrentTxnStartOffset >= 0 {
-				out = append(out, HangingTransaction{TopicPartition{p.Topic, p.Partition}, x.CurrentTxnStartOffset,
-					x.ProducerID, x.ProducerEpoch, x.CoordinatorEpoch, time.UnixMilli(x.LastTimestamp).UTC()})
+	req := kmsg.NewPtrDescribeProducersRequest()
+	for _, t := range parts.Sorted() {
+		req.Topics = append(req.Topics, kmsg.DescribeProducersRequestTopic{Topic: t.Topic, Partitions: t.Partitions})
+	}
+	err = Retry(ctx, retryInterval, func() (bool, error) {
+		resp, err := req.RequestWith(ctx, svc.client.kafka)
+		if err == nil {
+			own, mirrored, err = openIn(resp)
+		}
+		return errors.Is(err, errFollower), err
+	})
+	if err != nil {
+		return nil, nil, fmt.Errorf("cannot describe producers: %w", err)
+	}
+	return own, mirrored, nil
+}
+
+func openIn(resp *kmsg.DescribeProducersResponse) (own, mirrored []HangingTransaction, err error) {
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			err = cmp.Or(err, responseError(p.ErrorCode, p.ErrorMessage))
+			for _, x := range p.ActiveProducers {
+				h := HangingTransaction{TopicPartition{t.Topic, p.Partition}, x.CurrentTxnStartOffset,
+					x.ProducerID, int16(x.ProducerEpoch), x.CoordinatorEpoch, time.UnixMilli(x.LastTimestamp).UTC()}
+				switch role := extension.RoleOf(&p.UnknownTags); {
+				case h.StartOffset < 0:
+				case role == extension.Leader:
+					own = append(own, h)
+				case role == extension.Mirror:
+					mirrored = append(mirrored, h)
+				default:
+					err = cmp.Or(err, errFollower)
+				}
 			}
 		}
 	}
-	if err != nil {
-		return nil, fmt.Errorf("cannot describe producers: %w", err)
-	}
-	return out, nil
+	slices.SortFunc(own, func(a, b HangingTransaction) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.ProducerID, b.ProducerID))
+	})
+	return own, mirrored, err
 }
 
 // untracked returns the open transactions that none of the coordinators' transactions accounts for.
@@ -180,7 +214,7 @@ func (svc *TransactionService) ListHanging(ctx context.Context, topics ...string
 			led.Add(p.Topic, p.Partition)
 		}
 	})
-	open, err := svc.openTransactions(ctx, led)
+	open, _, err := svc.openTransactions(ctx, led)
 	if err != nil || len(open) == 0 {
 		return []HangingTransaction{}, err
 	}
@@ -200,7 +234,7 @@ func (svc *TransactionService) ListHanging(ctx context.Context, topics ...string
 		suspects.Add(h.Topic, h.Partition)
 	}
 	// A coordinator forgets a transaction only after its markers are written, so one that ended in between is gone now.
-	still, err := svc.openTransactions(ctx, suspects)
+	still, _, err := svc.openTransactions(ctx, suspects)
 	return list(slices.DeleteFunc(still, func(h HangingTransaction) bool {
 		return !slices.ContainsFunc(open, func(o HangingTransaction) bool {
 			return o.TopicPartition == h.TopicPartition && o.StartOffset == h.StartOffset
@@ -231,6 +265,10 @@ func (svc *TransactionService) FindHanging(ctx context.Context, p TopicPartition
 			return h, nil
 		}
 	}
+	// This only explains the refusal, so its error does not matter.
+	if _, mirrored, _ := svc.openTransactions(ctx, kadm.TopicsSet{p.Topic: {p.Partition: {}}}); len(mirrored) > 0 {
+		return HangingTransaction{}, fail(ErrConflict, "%s is a mirror; its transactions end at the source, or when it is promoted", p)
+	}
 	return HangingTransaction{}, cmp.Or(err, fail(ErrNotFound, "no hanging transaction starts at offset %d of %s; "+
 		"abort a transaction that has a coordinator by its transactional id", startOffset, p))
 }
@@ -247,6 +285,14 @@ func (svc *TransactionService) AbortHanging(ctx context.Context, h HangingTransa
 	results, err := svc.client.adm.WriteTxnMarkers(ctx, marker)
 	if err = cmp.Or(err, results[h.ProducerID].Topics[h.Topic].Partitions[h.Partition].Err); err != nil {
 		return fmt.Errorf("cannot abort the transaction in %s: %w", h.TopicPartition, err)
+	}
+	// A read-only partition may acknowledge a marker without storing it.
+	own, mirrored, err := svc.openTransactions(ctx, marker.Topics)
+	if err != nil {
+		return fmt.Errorf("cannot confirm the abort in %s: %w", h.TopicPartition, err)
+	}
+	if slices.ContainsFunc(append(own, mirrored...), func(o HangingTransaction) bool { return o.StartOffset == h.StartOffset }) {
+		return fail(ErrConflict, "the transaction in %s is still open; if the topic is a mirror, end it at the source", h.TopicPartition)
 	}
 	return nil
 }
