@@ -1,6 +1,7 @@
 package httpserver
 
 import (
+	"hash/crc32"
 	"io"
 	"net/http"
 	"runtime"
@@ -35,7 +36,9 @@ func RegisterClusterMetrics(node *actors.Node) {
 	node.Metrics.RegisterMetricsWriter(func(w io.Writer) {
 		writeMembership(w, node.View)
 		partitions.write(w)
-		writeTasks(w, node.CheckTasks())
+		report := node.CheckHealth()
+		writeTasks(w, report.Tasks)
+		metric.Sample(w, int64(crc32.ChecksumIEEE([]byte(report.ObjectStore.URL))), "chronik_object_store_url_hash")
 		for kind, n := range node.Health.Conditions.Counts() {
 			metric.Sample(w, n, "chronik_conditions", "kind", kind.Name, "severity", string(kind.Severity))
 		}

@@ -200,6 +200,7 @@ func (r *Replica) configure(overrides map[string]string) {
 
 // Receive implements actor.Actor.
 func (r *Replica) Receive(ctx actor.Context) {
+	oldest := r.oldestTransaction()
 	r.receive(ctx)
 	r.advanceFeatures(ctx)
 	if r.gone {
@@ -218,6 +219,7 @@ func (r *Replica) Receive(ctx actor.Context) {
 	r.countMemory()
 	r.appends.memory.count(r.o.Node, r.o.Name, known)
 	r.reportSize(ctx.Message())
+	r.reportTransaction(oldest)
 }
 
 // receive dispatches messages.

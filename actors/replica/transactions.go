@@ -2,6 +2,7 @@ package replica
 
 import (
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -133,6 +134,23 @@ func (l *partitionLog) lastStable() kafka.Offset {
 		return min(max(o, l.start), l.high)
 	}
 	return l.high
+}
+
+// oldestTransaction returns the first offset of the oldest open transaction, or -1 if there is none or the replica is
+// not running.
+func (r *Replica) oldestTransaction() int64 {
+	if r.born != nil || r.closing {
+		return -1
+	}
+	return r.log.stable.First()
+}
+
+// reportTransaction publishes oldestTransaction if it has changed. Followers do so too, so that an election does not
+// reset the transaction's age.
+func (r *Replica) reportTransaction(before int64) {
+	if offset, n := r.oldestTransaction(), r.o.Node; offset != before {
+		n.Health.Transactions.Set(health.OpenTransaction{Group: uint64(r.o.Group), Offset: offset, Since: n.Env.Clock.Monotonic()})
+	}
 }
 
 // abortedIn returns the aborted transactions in memory that have records in a range, in the order in which

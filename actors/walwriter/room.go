@@ -55,8 +55,10 @@ func (r *room) look() {
 	if err != nil {
 		return
 	}
+	r.node.Health.DiskFree.Store(free)
 	if total, err := r.node.Env.FS.Total(r.node.DataDir); err == nil {
 		r.total.Set(float64(total))
+		r.node.Health.DiskTotal.Store(total)
 	}
 	r.free.Set(float64(free))
 	left := r.toFull(look{now, free})

@@ -8,7 +8,7 @@ import (
 	"chronik/protocol/config"
 )
 
-// ReportHealth adds the node's listeners, its REST proxy and their certificates to r. secured is true if `cluster secure`
+// ReportHealth adds the node's listeners and its REST proxy to r. secured is true if `cluster secure`
 // has closed the plaintext listeners. It is safe from any goroutine.
 func (x *Session) ReportHealth(r *health.Report, secured bool) {
 	if x == nil || x.service == nil {
@@ -24,13 +24,18 @@ func (x *Session) ReportHealth(r *health.Report, secured bool) {
 		r.Ports = append(r.Ports, health.Port{Name: health.RESTProxyPort, Address: s.restProxyAddr,
 			Authenticates: !s.Unprotected() && !s.Migrating(), Encrypts: s.http.certificates != nil})
 	}
-	for _, l := range x.service.ports() {
+}
+
+// portCertificates returns the first certificate to expire of each port with TLS. It is safe from any goroutine.
+func (s *Service) portCertificates() (all []health.Certificate) {
+	for _, l := range s.ports() {
 		if l != nil && l.certificates != nil {
 			name, first := "listener "+l.Name, l.certificates.expiring.Load()
 			if !first.Equal(l.certificates.leaf()) {
 				name = fmt.Sprintf("CA %q of %s", first.Subject, name)
 			}
-			r.Certificates = append(r.Certificates, health.CertificateOf(name, first))
+			all = append(all, health.CertificateOf(name, first))
 		}
 	}
+	return all
 }

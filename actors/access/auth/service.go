@@ -133,6 +133,7 @@ func (s *Service) Start(ctx actor.Context, node *actors.Node) {
 		s.http.failures = logins(node.Metrics, s.http.Name, "failure")
 	}
 	defer s.publish()
+	node.Health.Certificates.Store(new(s.portCertificates))
 	for _, c := range s.certificates {
 		node.Metrics.GetOrCreateGauge(metric.Name("chronik_tls_certificate_expiry_timestamp_seconds", "listener", c.name),
 			func() float64 { return float64(c.Expiry().Unix()) })

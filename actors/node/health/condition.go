@@ -114,7 +114,7 @@ func (s *Conditions) Counts() iter.Seq2[KindInfo, int] {
 
 func (s *Conditions) report() (out []ActiveKind) {
 	for k, info := range kinds {
-		if all := s.Of(Kind(k)); len(all) > 0 {
+		if all := s.Of(Kind(k)); len(all) > 0 && !Kind(k).Measured() {
 			out = append(out, ActiveKind{info.Name, info.Check, info.Severity, len(all), all[:min(len(all), maxReported)], Kind(k).Strict()})
 		}
 	}

@@ -5,5 +5,6 @@
 // itself. To report a new fault, add a row to kind.go. Fields of a Report are only ever added.
 //
 // A fault is judged in one place. Where nodes of a release send only the measurement, that place is a function of this
-// package, such as Backup.Overdue, which the doctor calls for them.
+// package, such as Backup.Overdue, which the doctor calls for them. The functions in faults.go judge the Measured kinds,
+// for both the node's metrics and the doctor. Each critical finding needs an alert; see TestCriticalFindingsHaveAlerts.
 package health

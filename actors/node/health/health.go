@@ -83,6 +83,13 @@ type Gauges struct {
 	// Conditions has many writers, but each condition has one.
 	Conditions Conditions
 
+	// Transactions is written by the replicas.
+	Transactions OpenTransactions
+	// Certificates lists those of the node's ports. It is nil until they have started.
+	Certificates atomic.Pointer[func() []Certificate]
+	// DiskFree and DiskTotal are in bytes. DiskTotal is 0 until both are known.
+	DiskFree, DiskTotal atomic.Int64
+
 	// ObjectStore is nil without --object-store.
 	ObjectStore atomic.Pointer[ObjectStore]
 	// Backup is nil except on the metadata leader.

@@ -78,8 +78,21 @@ const (
 	RetryBacklogFull
 	TopicRuleBroken
 	GroupsClaimMissing
+	SyncSlow // and the kinds before MemoryPressure are Measured
+	SyncVerySlow
+	DiskLow
+	DiskVeryLow
+	CertificateDue
+	CertificateExpiring
+	StoreUnavailable
+	StoreUnusable
+	BackupFailing
+	ReplicasTooFew
+	AddressShared
 	MemoryPressure // and all later kinds are Strict
 	TaskBehind
+	TransactionHanging
+	CertificateNotYetValid
 	LimitNear
 	LimitReached
 	MirrorOrphaned
@@ -90,6 +103,10 @@ const (
 // Strict reports whether a kind changes doctor's exit code only with --strict. That holds for all kinds newer than
 // release 0.5.0, so that an upgrade does not make scripts fail.
 func (k Kind) Strict() bool { return k >= MemoryPressure }
+
+// Measured reports whether doctor derives a kind from measurements, as it must for older nodes and for Apache Kafka.
+// A Report omits these kinds, so that the doctor of every release shows each fault once.
+func (k Kind) Measured() bool { return k >= SyncSlow && k < MemoryPressure }
 
 // KindInfo describes a kind.
 type KindInfo struct {
@@ -121,6 +138,23 @@ var kinds = [kindCount]KindInfo{
 	NetworkSlow: {"network_slow", "nodes", Warning, "Most of the node's links are slow, and it gives up leadership."},
 	LinkSlow:    {"link_slow", "nodes", Warning, "The link between two nodes is much slower than the others."},
 	LinkCut:     {"link_cut", "nodes", Warning, "Two nodes reach each other only through a third."},
+
+	SyncSlow:     {"sync_slow", "fsync", Warning, "Writing and syncing the log takes over 50 ms on average."},
+	SyncVerySlow: {"sync_very_slow", "fsync", Critical, "Writing and syncing the log takes over 500 ms on average."},
+	DiskLow:      {"disk_low", "disk", Warning, "Under 10% of the disk is free."},
+	DiskVeryLow:  {"disk_very_low", "disk", Critical, "Under 3% of the disk is free."},
+
+	CertificateDue:         {"certificate_due", "certificates", Warning, "A certificate is due for renewal."},
+	CertificateExpiring:    {"certificate_expiring", "certificates", Critical, "A certificate is about to expire, or has expired."},
+	CertificateNotYetValid: {"certificate_not_yet_valid", "certificates", Critical, "A certificate is dated in the future."},
+
+	StoreUnavailable: {"store_unavailable", "object-store", Warning, "The object store is unreachable or detached."},
+	StoreUnusable:    {"store_unusable", "object-store", Critical, "The node's object store is missing or misconfigured."},
+	BackupFailing:    {"backup_failing", "backup", Critical, "Three restore points in a row have failed."},
+	ReplicasTooFew:   {"replicas_too_few", "redundancy", Warning, "One failed node would take topics or the metadata offline."},
+	AddressShared:    {"address_shared", "addresses", Critical, "Two brokers advertise the same addresses."},
+
+	TransactionHanging: {"transaction_hanging", "transactions", Critical, "A transaction has outlasted transaction.max.timeout.ms by over a minute."},
 
 	TaskBehind:     {"task_behind", "tasks", Warning, "A background task does not keep up, or has made no progress for ten minutes."},
 	MemoryPressure: {"memory_pressure", "nodes", Warning, "The node's heap is nearly full, so it buffers less and may throttle producers."},
@@ -160,7 +194,7 @@ var kinds = [kindCount]KindInfo{
 	UploadFailing:     {"upload_failing", "object-store", Warning, "Segments cannot be uploaded, and stay on disk."},
 	SweepBlocked:      {"sweep_blocked", "object-store", Warning, "Expired objects cannot be deleted."},
 
-	BackupOverdue:      {"backup_overdue", "backup", Warning, "A scheduled restore point is late."},
+	BackupOverdue:      {"backup_overdue", "backup", Warning, "A scheduled restore point is late, or the store does not serve a point, as when it is archived."},
 	BackupPartial:      {"backup_partial", "backup", Warning, "The newest restore point lacks partitions."},
 	BackupCorrupt:      {"backup_corrupt", "backup", Critical, "A restore point has failed verification."},
 	BackupWithoutStore: {"backup_without_store", "backup", Critical, "Restore points are scheduled, but cannot be stored."},

@@ -257,6 +257,7 @@ var catalog = []section{
 	}},
 	{"Object store", []family{
 		{"chronik_object_store_up", Gauge, "", "1 if the node can use its object store, otherwise 0."},
+		{"chronik_object_store_url_hash", Gauge, "", "Checksum of the store's URL, or 0. It must be equal on all nodes."},
 		{"chronik_object_store_requests_total", Counter, "operation",
 			"Requests to object stores. The retries and parts of one request are not counted."},
 		{"chronik_object_store_errors_total", Counter, "operation",

@@ -53,3 +53,21 @@ func TestIdleGroupRestsWithoutItsPeers(t *testing.T) {
 		}
 	}
 }
+
+func TestRestingReplicaHasPublishedItsOpenTransaction(t *testing.T) {
+	a := newAccount(newBench(t, rig.Options{}))
+	old := func() int {
+		a.RunFor(time.Minute)
+		n := a.leader().Actors
+		equal(t, "resting", a.leader().Resting(rig.Group), true)
+		return len(n.Health.Transactions.Before(n.Env.Clock.Monotonic() - 50*time.Second))
+	}
+	a.data(1, "key", 1)
+	equal(t, "while it is open", old(), 1)
+	a.flush(a.leader())
+	a.leader().Crash(1)
+	a.StartAll()
+	equal(t, "after a restart", old(), 1)
+	a.finish(1, false)
+	equal(t, "after the abort", old(), 0)
+}

@@ -6,15 +6,16 @@ import (
 	"chronik/actors/node/health"
 )
 
-// missedBackups is the number of consecutive failures after which an overdue backup is critical.
-const missedBackups = 3
-
 func checkBackups(e *examination) {
-	e.skipped, e.escalated = true, map[int32]string{}
+	e.skipped = true
+	failing := map[int32]bool{}
+	e.shown = func(node int32, kind, _ string) bool {
+		return failing[node] && kind == health.BackupOverdue.Info().Name
+	}
 	for _, n := range e.members() {
 		if n.health != nil {
 			e.findRestores(n)
-			e.findBackups(n)
+			failing[n.id] = e.findBackups(n)
 		}
 	}
 }
@@ -31,20 +32,20 @@ func (e *examination) findRestores(n nodeFacts) {
 	e.skipped = e.skipped && n.health.Downloads == nil && n.health.Inherit == nil
 }
 
-func (e *examination) findBackups(n nodeFacts) {
+func (e *examination) findBackups(n nodeFacts) (failing bool) {
 	b := n.health.Backup
 	if b == nil {
-		return
+		return false
 	}
 	e.skipped = e.skipped && b.Interval == 0 && b.Newest.IsZero()
-	if overdue := b.Overdue(e.now, 0); len(overdue) > 0 && b.Failures >= missedBackups {
-		e.escalated[n.id] = health.BackupOverdue.Info().Name
-		e.addCondition(n.id, health.Critical, overdue[0])
-	} else {
-		e.addUnreported(n, health.BackupOverdue, overdue...)
+	faults := b.Faults(n.id, e.now)
+	e.addFaults(faults)
+	if len(faults) == 0 {
+		e.addUnreported(n, health.BackupOverdue, b.Overdue(e.now, 0)...)
 	}
 	if len(b.Omitted) > 0 {
 		e.find(Warning, "set backup.encryption.key.file on every node; see `chronik-server help disaster-recovery`",
 			"the newest restore point lacks credentials: %s", strings.Join(b.Omitted, ", "))
 	}
+	return len(faults) > 0
 }

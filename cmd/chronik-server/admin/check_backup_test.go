@@ -61,7 +61,7 @@ func TestLateBackupIsOneFinding(t *testing.T) {
 
 func TestFailingBackupIsOneFinding(t *testing.T) {
 	t.Parallel()
-	for failures, want := range map[int]Status{1: Warning, missedBackups: Critical} {
+	for failures, want := range map[int]Status{1: Warning, 3: Critical} {
 		b := &health.Backup{Interval: time.Hour, Newest: now, Failures: failures, Error: "access denied"}
 		f := healthyFacts()
 		f.nodes[0].health.Backup = b
@@ -76,7 +76,7 @@ func TestBackupsAreCheckedDuringARestore(t *testing.T) {
 	t.Parallel()
 	f := healthyFacts()
 	f.nodes[0].health.Downloads = &health.Downloads{Progress: "1 of 2 replicas"}
-	f.nodes[1].health.Backup = &health.Backup{Interval: time.Hour, Failures: missedBackups}
+	f.nodes[1].health.Backup = &health.Backup{Interval: time.Hour, Failures: 3}
 	if r := diagnose(f); r.Status != Critical || len(r.Findings) != 2 {
 		t.Errorf("got %+v", r.Findings)
 	}

@@ -21,14 +21,16 @@ func (e *examination) addConditions(name string) {
 			continue
 		}
 		for _, kind := range n.health.Conditions {
-			if shown, ok := e.escalated[n.id]; checkOf(kind) != name || (ok && shown == kind.Kind) {
+			if checkOf(kind) != name {
 				continue
 			}
 			before := len(e.findings)
 			for _, c := range kind.First {
-				e.addCondition(n.id, kind.Severity, c)
+				if e.shown == nil || !e.shown(n.id, kind.Kind, c.Subject) {
+					e.addCondition(n.id, kind.Severity, c)
+				}
 			}
-			if more := kind.Count - len(kind.First); more > 0 {
+			if more := kind.Count - len(kind.First); more > 0 && len(e.findings) > before {
 				e.find(severity(kind.Severity == health.Critical), "see the node's log",
 					"node %d: %d more of the kind %s", n.id, more, kind.Kind)
 			}
@@ -41,6 +43,13 @@ func (e *examination) addConditions(name string) {
 
 func (e *examination) addCondition(node int32, s health.Severity, c health.Condition) {
 	e.advise(severity(s == health.Critical), remedy.Advice{Text: c.Advice, Remedies: c.Remedies}, "node %d: %s", node, c.Problem)
+}
+
+// addFaults adds faults of the measured kinds, which nodes raise by the same functions but omit from their reports.
+func (e *examination) addFaults(faults []health.Fault) {
+	for _, f := range faults {
+		e.advise(Status(f.Kind.Info().Severity), remedy.Advice{Text: f.Advice, Remedies: f.Remedies}, "%s", f.Problem)
+	}
 }
 
 // addUnreported adds conditions that follow from a node's measurements, unless the node has raised them itself.

@@ -21,16 +21,10 @@ func checkObjectStore(e *examination) {
 	var firstID int32
 	var first string
 	e.eachReport(func(id int32, r *health.Report) {
-		switch s := r.ObjectStore; {
-		case s.URL == "":
-			e.find(Critical, "restart it with --object-store "+used,
-				"node %d has no object store, so it cannot upload or serve tiered data", id)
-		case s.Problem != "":
-			severity := Critical
-			if s.Outage {
-				severity = Warning
-			}
-			e.find(severity, s.Advice, "node %d cannot use %s: %s", id, s.URL, s.Problem)
+		s := r.ObjectStore
+		switch faults := s.Faults(id, used); {
+		case len(faults) > 0:
+			e.addFaults(faults)
 		case first == "":
 			firstID, first = id, s.URL
 		case s.URL != first:

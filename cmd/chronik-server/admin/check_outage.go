@@ -56,29 +56,15 @@ func (e *examination) leaderlessAdvice() remedy.Advice {
 	return availability.UnexaminedLeaderless()
 }
 
-// findFragile reports the topics or the metadata quorum that one more node failure would take offline. A small cluster is
-// the operator's choice, unless a forced removal has made it so.
+// findFragile reports the topics or the metadata quorum that one more node failure would take offline.
 func (e *examination) findFragile(topics []string, needed int) {
-	brokers := len(e.nodes) + len(e.down)
-	switch {
-	case e.states.ForcedOut.Broker && brokers == 2:
-		e.advise(Warning, remedy.Advise("add a third node with %s, then check again", remedy.AddNode.With()),
-			"only two brokers are left, so no partition has three replicas, and either broker's failure takes topics offline")
-	case brokers < needed:
+	r := health.Redundancy{Brokers: len(e.nodes) + len(e.down), Voters: e.states.Voters, Fragile: topics, Needed: needed,
+		LostBroker: e.states.ForcedOut.Broker, LostController: e.states.ForcedOut.Controller && len(e.controllers()) > 0}
+	if r.SmallByChoice() {
 		e.find(Info, "for production, run three nodes; see `chronik-server help production`",
 			"the cluster has too few nodes to stay available when one fails")
-	case len(topics) > 0:
-		advice := remedy.Advise("run %s", remedy.SetReplicas.With(topics[0], "3"))
-		for _, topic := range topics[1:min(len(topics), health.MaxNamed)] {
-			advice = remedy.Advise("%s, and %s", advice, remedy.SetReplicas.With(topic, "3"))
-		}
-		e.advise(Warning, advice, "topics with fewer than %d replicas, which one failed node takes offline: %s",
-			needed, health.SomeOf(topics))
 	}
-	if e.states.ForcedOut.Controller && e.states.Voters == 2 && len(e.controllers()) > 0 {
-		e.advise(Warning, remedy.Advise("add a node with process.roles=controller; %s prints its command", remedy.AddNode.With()),
-			"only two metadata voters are left, and either one's failure stops all changes of the metadata")
-	}
+	e.addFaults(r.Faults())
 }
 
 // bestStates returns the node states, preferably from a node that runs this release and is in contact with a metadata

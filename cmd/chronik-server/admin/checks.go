@@ -20,13 +20,11 @@ import (
 
 // Thresholds of the checks. docs/commands.md lists them.
 const (
-	slowSync, verySlowSync = 50 * time.Millisecond, 500 * time.Millisecond
-	lowDisk, veryLowDisk   = 0.10, 0.03
-	soonFull               = time.Hour
-	enoughDescriptors      = 4096
-	longTransaction        = 15 * time.Minute
-	rebalanceWindow        = 10 * time.Minute
-	manyRebalances         = 10
+	soonFull          = time.Hour
+	enoughDescriptors = 4096
+	longTransaction   = 15 * time.Minute
+	rebalanceWindow   = 10 * time.Minute
+	manyRebalances    = 10
 	// maxFindings limits the number of findings per check.
 	maxFindings = 20
 )
@@ -58,9 +56,9 @@ type examination struct {
 	*facts
 	skipped  bool
 	findings []Finding
-	// escalated maps a node id to the kind of condition that the check has already reported with a higher severity, so that
-	// addConditions does not repeat it.
-	escalated map[int32]string
+	// shown reports whether the check has a finding of its own for a node's condition, which addConditions then omits.
+	// It may be nil.
+	shown func(node int32, kind, subject string) bool
 }
 
 func (e *examination) find(severity Status, advice, format string, args ...any) {
@@ -241,33 +239,23 @@ func checkAddresses(e *examination) {
 }
 
 func checkSync(e *examination) {
-	e.eachReport(func(id int32, r *health.Report) {
-		if r.Sync > slowSync {
-			e.find(severity(r.Sync > verySlowSync), "every acknowledgement waits for this; use a local SSD, raise the "+
-				"volume's IOPS limit, or move other workloads off the disk",
-				"node %d takes %v on average to write and sync its log", id, r.Sync.Round(time.Millisecond))
-		}
-	})
+	e.eachReport(func(id int32, r *health.Report) { e.addFaults(health.SyncFaults(id, r.Sync)) })
 }
 
 func checkDisks(e *examination) {
-	advice := remedy.Advise("enlarge the disk, add a node, or give up records of the largest topics "+
-		"(`chronik-server topic list`) by a trim or a shorter retention: %s shows how many they have", remedy.PreviewTrim.With())
 	var err error
 	for _, n := range e.members() {
 		err = cmp.Or(err, n.refused)
 		for _, d := range n.disks {
-			switch free := float64(d.UsableBytes) / float64(d.TotalBytes); {
-			case d.ErrorCode != 0:
+			if d.ErrorCode != 0 {
 				e.find(Critical, "see the node's log", "node %d cannot use %s: %v", n.id, d.Dir,
 					kerr.ErrorForCode(d.ErrorCode))
-			case d.TotalBytes > 0 && d.UsableBytes >= 0 && free < lowDisk:
-				e.advise(severity(free < veryLowDisk), advice, "node %d has %.1f%% of its disk free (%d MiB)",
-					n.id, 100*free, d.UsableBytes>>20)
+				continue
 			}
+			e.addFaults(health.DiskFaults(n.id, d.UsableBytes, d.TotalBytes))
 		}
 		if r := n.health; r != nil && r.UntilFull > 0 && r.UntilFull < soonFull {
-			e.advise(Warning, advice, "the disk of node %d will be full in %v at the recent rate",
+			e.advise(Warning, health.DiskAdvice(), "the disk of node %d will be full in %v at the recent rate",
 				n.id, r.UntilFull.Round(time.Second))
 		}
 	}
@@ -286,7 +274,7 @@ func checkDescriptors(e *examination) {
 func checkRedundancy(e *examination) {
 	needed := 2
 	if e.chronik() {
-		needed = 3 // a majority of two replicas is both
+		needed = health.SafeReplicas
 	}
 	var offline, behind, fragile []string
 	for _, t := range e.topics.Sorted() {
@@ -339,6 +327,10 @@ func checkLeaders(e *examination) {
 
 func checkTransactions(e *examination) {
 	e.failed(e.transactionsErr)
+	e.shown = func(_ int32, kind, partition string) bool {
+		return kind == health.TransactionHanging.Info().Name &&
+			slices.ContainsFunc(e.hanging, func(h HangingTransaction) bool { return h.String() == partition })
+	}
 	for _, h := range e.hanging {
 		loss := fmt.Sprintf("this producer's undecided records from offset %d on", h.StartOffset)
 		abort := remedy.AbortHanging.Losing(loss, h.Topic, fmt.Sprint(h.Partition), fmt.Sprint(h.StartOffset))
@@ -439,16 +431,11 @@ func checkSettings(e *examination) {
 
 func checkCertificates(e *examination) {
 	e.eachReport(func(id int32, r *health.Report) {
-		for _, c := range r.Certificates {
-			verb := "expires"
-			if c.NotAfter.Before(e.now) {
-				verb = "expired"
-			}
-			if soon, urgent := c.Expiring(e.now); soon {
-				e.find(severity(urgent), "renew it; see `chronik-server help security`",
-					"the certificate of %s on node %d %s at %s", c.Name, id, verb,
-					c.NotAfter.UTC().Format(time.RFC3339))
-			}
+		before := len(e.findings)
+		e.addFaults(health.CertificateFaults(id, r.Certificates, e.now))
+		broker := slices.ContainsFunc(e.nodes, func(n nodeFacts) bool { return n.id == id })
+		for i := before; i < len(e.findings); i++ {
+			e.findings[i].strict = !broker // controllers of 0.5.0 report no certificates
 		}
 	})
 }

@@ -28,7 +28,8 @@ var free = []string{"actors/netio", "actors/objectstore", "wal/vfs", "cmd", "act
 var freeFiles = []string{"actors/mailbox.go", "actors/system.go", "actors/warm_dispatcher.go",
 	"actors/node/background/scheduler.go", "actors/node/budget/pool.go", "actors/node/budget/prefix.go",
 	"actors/node/divergence/divergence.go",
-	"actors/node/background/tasks.go", "actors/node/health/condition.go", "actors/node/replicaload/replicaload.go",
+	"actors/node/background/tasks.go", "actors/node/health/condition.go", "actors/node/health/transactions.go",
+	"actors/node/replicaload/replicaload.go",
 	"actors/broker/peers.go", "actors/cluster/view.go", "actors/peerlink/mesh.go", "actors/registry/cache.go",
 	"wal/segment/catalog.go", "wal/segment/mappings.go", "wal/segment/streams.go"}
 

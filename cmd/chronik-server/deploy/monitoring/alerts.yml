@@ -74,13 +74,13 @@ groups:
           summary: "Node {{ $labels.instance }} found corrupt data"
           description: Its log names the file and says whether another replica repaired it. Check the disk.
       - alert: ChronikMemoryLimitNear
-        expr: chronik_memory_used_bytes / chronik_memory_limit_bytes > 0.9
+        expr: chronik_conditions{kind="limit_near"} > 0
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "Node {{ $labels.instance }} is near its memory limit for {{ $labels.kind }}"
-          description: At the limit it rejects requests that need more. Raise node.memory.bytes or add nodes.
+          summary: "Node {{ $labels.instance }} is near a limit"
+          description: At the limit it refuses new clients or topics. chronik-server cluster doctor names the limit and its largest user.
       - alert: ChronikConsumerLag
         expr: chronik_group_topic_lag_seconds > 600 and chronik_group_topic_lag_records > 100
         for: 5m
@@ -96,6 +96,14 @@ groups:
         annotations:
           summary: "The REST proxy of {{ $labels.instance }} could not tell whether records were written"
           description: They may be lost, or duplicated if their clients sent them again. Run chronik-server cluster doctor.
+      - alert: ChronikObjectStoresDiffer
+        expr: min by (job) (chronik_object_store_url_hash) != max by (job) (chronik_object_store_url_hash)
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Nodes of {{ $labels.job }} use different object stores"
+          description: Each reads only its own. Give all nodes the same --object-store.
       - alert: ChronikCriticalCondition
         expr: chronik_conditions{severity="critical"} > 0
         for: 1m
@@ -103,9 +111,9 @@ groups:
           severity: critical
         annotations:
           summary: "Node {{ $labels.instance }} reports {{ $labels.kind }}"
-          description: Records are unreadable or at risk. Run chronik-server cluster doctor for the cause and the remedy.
+          description: Clients fail, or records are at risk. Run chronik-server cluster doctor for the cause and the remedy.
       - alert: ChronikWarningCondition
-        expr: chronik_conditions{severity="warning"} > 0
+        expr: chronik_conditions{severity="warning", kind!~"disk_low|limit_near"} > 0
         for: 15m
         labels:
           severity: warning
