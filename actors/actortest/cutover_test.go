@@ -18,6 +18,7 @@ import (
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/protocol/extension"
+	"chronik/protocol/kerror"
 	"chronik/wal"
 )
 
@@ -79,6 +80,8 @@ func runCutover(t *testing.T, seed uint64, struck map[cluster.MirrorState]int) u
 	x.begin()
 	x.link(x.standby, x.primary)
 	x.enableTables()
+	x.deleteDoomed()
+	keeper := x.standby
 	x.strikes = 6
 	switch seed % 3 {
 	case 0:
@@ -89,6 +92,10 @@ func runCutover(t *testing.T, seed uint64, struck map[cluster.MirrorState]int) u
 		x.switchTwice()
 	}
 	x.verifyTables()
+	x.await("the mirror of the deleted topic, and no other copy", func() bool {
+		kept := topicOf(keeper, doomedTopic)
+		return kept != nil && (kept.Mirror.Forced || (kept.Mirror.IsOrphan() && topicOf(a, doomedTopic) == nil))
+	})
 	x.await("the end", func() bool { return true })
 	return x.Hash()
 }
@@ -109,7 +116,8 @@ func (x *cutover) begin() {
 	table := map[string]string{"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.01"}
 	admin.CreateTopic("t", cutoverTopics["t"], int16(len(a.Nodes)), func() { created++ })
 	admin.CreateTopicWith(tableTopic, 1, int16(len(a.Nodes)), table, func() { created++ })
-	x.await("the topics", func() bool { return created == 2 })
+	admin.CreateTopic(doomedTopic, 1, int16(len(a.Nodes)), func() { created++ })
+	x.await("the topics", func() bool { return created == 3 })
 	x.work = &Workload{Topic: "t", c: a, mover: &Mover{All: true}}
 	x.ledger, x.group = NewLedger(x.work), NewCommitter(x.work, "g")
 	for i := range int32(4) {
@@ -120,6 +128,18 @@ func (x *cutover) begin() {
 	for _, c := range x.both() {
 		x.faults = append(x.faults, NewFaults(c))
 	}
+}
+
+const doomedTopic = "doomed"
+
+// deleteDoomed deletes a mirrored topic at the source, which must not hold up the cutover.
+func (x *cutover) deleteDoomed() {
+	x.await("the doomed topic's mirror", func() bool { return topicOf(x.standby, doomedTopic) != nil })
+	admin := x.primary.NewClient("admin")
+	x.await("the deletion", func() bool {
+		r, err := admin.Await("", &kmsg.DeleteTopicsRequest{Version: 4, TopicNames: []string{doomedTopic}, TimeoutMillis: 3000})
+		return err == nil && kerror.Code(r.(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode) == kerror.UnknownTopicOrPartition
+	})
 }
 
 // addMigrant starts a producer with an id from a cluster.

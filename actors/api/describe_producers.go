@@ -59,7 +59,7 @@ func describeProducers(c *Call) {
 
 func replicaRole(t *cluster.Topic, r *message.DescribeReplicaReply) extension.Role {
 	switch {
-	case t.Mirror.Copying():
+	case t.Mirror.IsCopy():
 		return extension.Mirror
 	case !r.Leader:
 		return extension.Follower

@@ -40,7 +40,7 @@ func writeTxnMarkers(c *Call) {
 					arrived()
 					continue
 				}
-				if topic.Mirror.Copying() { // its replica would acknowledge the marker, and drop it
+				if topic.Mirror.IsCopy() { // its replica would acknowledge the marker, and drop it
 					out.ErrorCode = int16(kerror.PolicyViolation)
 					arrived()
 					continue

@@ -41,6 +41,8 @@ type ClusterLink struct {
 	Revision uint64 `json:"Revision"`
 	// AcceptGaps is a pattern for the topics that may lack offsets although they are not compacted; "" selects none.
 	AcceptGaps string `json:"AcceptGaps,omitempty"`
+	// PruneAfterMs is the age at which orphaned mirrors are deleted; 0 keeps them. It needs feature level 7.
+	PruneAfterMs int64 `json:"PruneAfterMs,omitempty"`
 	// Forward makes new mirrors begin in the state Forwarding.
 	Forward bool `json:"Forward,omitempty"`
 	// Passive is set while this cluster is the primary: the link creates no mirrors, and copies no ACLs, users or schemas.
@@ -309,6 +311,8 @@ func (l *ClusterLink) Validate() error {
 		return fmt.Errorf("invalid link name %.70q; use 1 to 64 letters, digits, '.', '_' or '-'", l.Name)
 	case len(l.Source.Servers) == 0:
 		return errors.New("the source has no address; use HOST:PORT")
+	case l.PruneAfterMs < 0:
+		return errors.New("the age for pruning is negative; use 0 to keep orphaned mirrors")
 	case l.BytesPerSecond < 0:
 		return errors.New("the rate limit is negative; use 0 for none")
 	}

@@ -26,6 +26,9 @@ const (
 	Promoting MirrorState = "promoting"
 	// Promoted means that all partitions have logged the promotion.
 	Promoted MirrorState = "promoted"
+	// Orphaned is a mirror whose topic the source has deleted. It keeps its records, and refuses writes. It needs feature
+	// level 7.
+	Orphaned MirrorState = "orphaned"
 )
 
 // Mirror describes a topic that is or was the copy of one in another cluster. It needs feature level 4.
@@ -75,6 +78,10 @@ type Mirror struct {
 	DivergedFrom string `json:"DivergedFrom,omitempty"`
 	// Replaces is the Cutover of the diverged topic whose name and id this mirror has taken.
 	Replaces *Cutover `json:"Replaces,omitempty"`
+	// OrphanedAt is when the state became Orphaned; 0 if unknown. FormerName is the name that an orphan has given up to
+	// a new topic of the source. Both need feature level 7.
+	OrphanedAt kafka.Timestamp `json:"OrphanedAt,omitempty"`
+	FormerName string          `json:"FormerName,omitempty"`
 }
 
 // DivergedSeparators are the characters that may precede "diverged" in a diverged topic's new name. The first one with
@@ -96,13 +103,19 @@ func (m *Mirror) Copying() bool {
 	return m != nil && (m.State == Mirroring || m.State == Forwarding || m.State == Draining)
 }
 
+// IsOrphan reports whether the state is Orphaned. m may be nil.
+func (m *Mirror) IsOrphan() bool { return m != nil && m.State == Orphaned }
+
+// IsCopy reports whether the topic is a mirror, orphaned or not. m may be nil.
+func (m *Mirror) IsCopy() bool { return m.Copying() || m.IsOrphan() }
+
 // ReadOnly reports whether the topic is a mirror or is fenced, and so stores no records from local producers. m may be
 // nil.
-func (m *Mirror) ReadOnly() bool { return m.Copying() || (m != nil && m.State == Fenced) }
+func (m *Mirror) ReadOnly() bool { return m.IsCopy() || (m != nil && m.State == Fenced) }
 
 // IsPrimary reports whether this cluster is the topic's primary. A fenced topic still counts, since its switchover can fall
 // back. Discardable and diverged topics do not.
-func (m *Mirror) IsPrimary() bool { return !m.Copying() && !m.Discardable && m.DivergedFrom == "" }
+func (m *Mirror) IsPrimary() bool { return !m.IsCopy() && !m.Discardable && m.DivergedFrom == "" }
 
 // StoredAs returns the id of the topic's replicas and objects. It never changes, and is never used again.
 func (t *Topic) StoredAs() kafka.TopicID {

@@ -38,11 +38,14 @@ func (r *runner) topicItems() (items checklist.List) {
 	items = append(skippedItems(r.discovery.skipped()), r.drillItems()...)
 	items.AddIfAny(checklist.ProviderTopics, r.discovery.leftOut)
 	var mirrored []*sourceTopic
-	var open []string
+	var open, restarted []string
 	for _, t := range r.linked.where((*cluster.Mirror).ReadOnly) {
 		items = append(items, r.mirrorItems(t)...)
 		if s := r.discovery.found[t.Name]; s != nil {
 			mirrored = append(mirrored, s)
+		}
+		if skipped, _ := r.progress.known.restarts(t); skipped > 0 {
+			restarted = append(restarted, fmt.Sprintf("%s (offsets: %d)", t.Name, skipped))
 		}
 		if t.Mirror.Copying() && r.progress.reports.inTransaction(t) {
 			open = append(open, t.Name)
@@ -50,6 +53,8 @@ func (r *runner) topicItems() (items checklist.List) {
 	}
 	items.AddIfAny(checklist.OmittedConfigs, omittedConfigs(mirrored))
 	items.AddIfAny(checklist.Transactions, open)
+	items.AddIfAny(checklist.Restarts, restarted)
+	items.AddIfAny(checklist.Orphans, r.orphans.names())
 	return items
 }
 

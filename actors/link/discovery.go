@@ -85,6 +85,7 @@ func (d *discovery) round(allConfigs bool, done func(error)) {
 			return
 		}
 		sequence(done,
+			func(next func(error)) { followDeletions(r, found, next) },
 			func(next func(error)) { d.readConfigs(found, allConfigs, next) },
 			func(next func(error)) { inheritBeforeMirrors(d.r, found, next) },
 			func(next func(error)) { d.copyACLs(found, next) },
@@ -94,7 +95,8 @@ func (d *discovery) round(allConfigs bool, done func(error)) {
 					d.found, d.leftOut = byName(found), leftOut
 					next(err)
 				})
-			})
+			},
+			func(next func(error)) { pruneOrphans(r, next) })
 	})
 }
 
@@ -196,7 +198,7 @@ func (d *discovery) skipped() []*sourceTopic {
 func skippedOf(im *cluster.Image, l *cluster.ClusterLink, found []*sourceTopic) []*sourceTopic {
 	return slices.DeleteFunc(slices.Clone(found), func(s *sourceTopic) bool {
 		t := im.Topics[s.Name]
-		return s.err == nil || (t != nil && t.Mirror.ReadOnly() && t.Mirror.Link == l.Name)
+		return s.err == nil || (t != nil && t.Mirror.ReadOnly() && !t.Mirror.IsOrphan() && t.Mirror.Link == l.Name)
 	})
 }
 

@@ -291,7 +291,7 @@ func (d *drain) compareTopics(ts topics, done func(error)) {
 		var created checklist.List
 		for _, s := range found {
 			local := r.image().Topics[s.Name]
-			unmirrored := s.relation == missing || s.relation == conflicting
+			unmirrored := s.relation == missing || s.relation == conflicting || s.relation == orphaned
 			leftBehind := s.relation == mirrored && local != nil && mirrorOf(local).Promotion == nil
 			if others[s.Name] != nil && request.All && (unmirrored || leftBehind) {
 				created.Add(checklist.Topic.Of(s.Name, "topic %s was created at the source", s.Name))

@@ -18,6 +18,9 @@ func (j *job) every(h *host, interval time.Duration, run func(done func())) {
 	run(func() { *j = job{ran: true, ended: h.now()} })
 }
 
+// expedite lets the next run start without the interval, unless one is under way.
+func (j *job) expedite() { j.ran = false }
+
 // queue runs tasks one at a time. It needs no limit, since only jobs and a bounded number of admin calls add tasks.
 type queue struct{ tasks []func(done func()) }
 

@@ -70,7 +70,7 @@ func (s *service) update(req *admincall.LinkUpdateRequest, reply func(extension.
 	}
 	c := &message.AlterLink{Name: l.Name, SourceID: l.SourceID, Update: &message.LinkUpdate{Source: req.Source,
 		Registry: req.Registry, Topics: req.Topics, BytesPerSecond: req.BytesPerSecond, Paused: req.Paused,
-		AcceptGaps: req.AcceptGaps, Exclude: req.Exclude}}
+		AcceptGaps: req.AcceptGaps, Exclude: req.Exclude, PruneAfterMs: req.PruneAfterMs}}
 	if req.Topics != nil && !l.Chronik { // a migration continues with more topics
 		c.Passive = new(false)
 	}

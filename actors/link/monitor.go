@@ -34,7 +34,7 @@ const (
 var conditionDelays = map[health.Kind]time.Duration{
 	health.ClusterLinkFailing: grace, health.ClusterLinkIncomplete: grace, health.PromotionStalled: 3 * grace,
 	health.MirrorStopped: 0, health.MirrorLagging: 0, health.MirrorUnlinked: 0, health.SourceWritten: 0,
-	health.SourceUnfenced: 0, health.TopicDiverged: 0,
+	health.SourceUnfenced: 0, health.TopicDiverged: 0, health.MirrorOrphaned: 0, health.MirrorRestarted: 0,
 }
 
 type findingKey struct {
@@ -84,8 +84,10 @@ func (m *monitor) update(runners []*runner) {
 	m.versions = versions
 	found, series := findings{}, &bytes.Buffer{}
 	for _, r := range runners {
+		found.ofOrphans(r)
 		if !r.finished() {
 			info := describe(r, r.all, false)
+			info.Orphans = describeOrphans(r.host, r.orphans)
 			found.ofLink(r, &info)
 			writeSeries(series, &info, r.progress.bytes)
 		}
@@ -135,6 +137,7 @@ func (f findings) ofLink(r *runner, l *admincall.LinkInfo) {
 		f.ofChecklist(r, l.State, see)
 		f.ofComparisons(r, see)
 		f.ofSplitBrain(r)
+		f.ofRestarts(r)
 	}
 	for i := range l.Topics {
 		f.ofCopying(l.Name, &l.Topics[i], see)
@@ -162,6 +165,20 @@ func (f findings) ofChecklist(r *runner, state admincall.LinkState, see string) 
 		if p.err != nil && !errors.Is(p.err, errNotCopiedYet) && state == admincall.LinkActive {
 			f.add(health.ClusterLinkIncomplete, r.name+"/"+p.info.Kind, see, "link %s cannot copy %s: %v", r.name, p.info.Kind, p.err)
 		}
+	}
+}
+
+// ofRestarts adds a finding while partitions that restarted their first copy have not caught up.
+func (f findings) ofRestarts(r *runner) {
+	var names []string
+	for _, t := range r.linked {
+		if _, behind := r.progress.known.restarts(t); behind {
+			names = append(names, t.Name)
+		}
+	}
+	if len(names) > 0 {
+		f.add(health.MirrorRestarted, r.name, "this ends when they have caught up; if the lag does not shrink, raise the link's rate limit",
+			"link %s restarted the first copy of %s, since records expired at the source", r.name, health.SomeOf(names))
 	}
 }
 
@@ -239,6 +256,9 @@ func writeSeries(w io.Writer, l *admincall.LinkInfo, copied int64) {
 	for _, t := range l.Topics {
 		stopped, stranded = stopped+t.Stopped, stranded+t.Stranded
 		states[t.State] += t.PartitionCount
+	}
+	for _, t := range l.Orphans {
+		states[cluster.Orphaned] += t.PartitionCount
 	}
 	if l.Problem != "" || l.State == admincall.LinkDeleted {
 		up = 0

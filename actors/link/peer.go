@@ -169,6 +169,9 @@ func (s *service) roles(req *admincall.LinkRolesRequest, reply func(admincall.Li
 			}
 			resp.Topics[t.Name] = role
 		}
+		for _, t := range topics(im.Mirrors()).in(cluster.Orphaned) {
+			resp.Topics[t.Name] = admincall.LinkRole{ID: t.ID, State: cluster.Orphaned}
+		}
 		for _, l := range im.SortedLinks() {
 			if promotedBy[l.Name] && !l.Passive && !idleOnPrimary(l, ts) {
 				resp.Active = true

@@ -90,6 +90,27 @@ func (h *host) describeMirrors(r *pollRequest, done func([]message.MirrorReport,
 	})
 }
 
+// failedSince reports whether a partition has a problem, and had none in earlier reports.
+func (rs reports) failedSince(earlier reports) bool {
+	for group, r := range rs {
+		if old := earlier[group]; r.Problem != "" && old != nil && old.Problem == "" {
+			return true
+		}
+	}
+	return false
+}
+
+// restarts returns how many offsets a topic's first copy has skipped, and whether a restarted partition has yet to catch up.
+func (rs reports) restarts(t *cluster.Topic) (skipped int64, behind bool) {
+	for _, p := range t.Partitions {
+		if r := rs[p.Group]; r != nil && r.Position.FirstCopy.Skipped > 0 {
+			skipped += r.Position.FirstCopy.Skipped
+			behind = behind || r.Position.FirstCopy.Phase == message.CatchingUp
+		}
+	}
+	return skipped, behind
+}
+
 // ends returns the committed ends of topics by partition; NoOffset means unknown.
 func (rs reports) ends(ts topics) map[string][]kafka.Offset {
 	all := map[string][]kafka.Offset{}

@@ -40,7 +40,11 @@ func (s *service) promote(req *admincall.LinkPromoteRequest, reply func(admincal
 		reply(admincall.LinkTopics{}, errNoLink(req.Name))
 		return
 	}
-	ts, err := r.all.where(func(m *cluster.Mirror) bool { return m.DivergedFrom == "" }).matching(req.Topics)
+	ts := r.all.where(func(m *cluster.Mirror) bool { return m.DivergedFrom == "" })
+	if req.IncludesOrphans() {
+		ts = append(ts, r.orphans...)
+	}
+	ts, err := ts.matching(req.Topics)
 	if err == nil {
 		err = cmp.Or(checkPromotion(req, r.link, ts), checkAccepted(req.Accept))
 	}

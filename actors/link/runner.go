@@ -15,8 +15,8 @@ type runner struct {
 	link     *cluster.ClusterLink // nil if it was deleted
 	client   *kafkaclient.Client  // nil without a link
 	attempts *attempts
-	// all holds the topics whose Link or FormerLink is name. linked holds those that still have the link.
-	all, linked topics
+	// all holds the topics whose Link or FormerLink is name, except for orphans. linked holds those that still have the link.
+	all, linked, orphans topics
 	// moving holds the topics that are fenced or being promoted. An idle tick scans only these.
 	moving     topics
 	partitions int
@@ -55,6 +55,8 @@ func (r *runner) close() {
 }
 
 func (r *runner) update(l *cluster.ClusterLink, all topics) {
+	r.orphans = all.in(cluster.Orphaned)
+	all = all.where(func(m *cluster.Mirror) bool { return !m.IsOrphan() })
 	if l != r.link || len(all) != len(r.all) || !r.all.unchanged(r.image()) {
 		r.changed = r.now()
 		r.version++
@@ -113,6 +115,9 @@ func (r *runner) tick() {
 func (r *runner) refresh(h *host, done func()) {
 	ts := r.all.where((*cluster.Mirror).ReadOnly)
 	poll(h, ts, 0, func(got reports) {
+		if got.failedSince(r.progress.reports) { // the source may have deleted a topic
+			r.discovery.periodic.expedite()
+		}
 		r.progress.observe(h.now(), ts.copying(), got)
 		r.version++
 		done()

@@ -43,13 +43,16 @@ func (s *service) status(req *admincall.LinkStatusRequest, reply func(admincall.
 	}
 	var steps []step
 	for _, r := range s.sortedRunners() {
-		if req.Name != r.name && (req.Name != "" || r.finished()) {
+		over := r.finished() && len(r.orphans) == 0
+		if req.Name != r.name && (req.Name != "" || over) {
 			continue
 		}
 		steps = append(steps, func(next func(error)) {
 			r.refresh(s.host, func() {
 				ts, err := r.all.matching(req.Topics)
 				info := describe(r, ts, req.Partitions)
+				orphans, _ := r.orphans.matching(req.Topics) // err covers an invalid pattern
+				info.Orphans = describeOrphans(r.host, orphans)
 				if pattern, invalid := cluster.TopicPattern(req.Topics); invalid == nil {
 					items := r.checklist().For(pattern.MatchString)
 					info.Checklist = items[:min(len(items), admincall.MaxChecklist)]
@@ -89,6 +92,8 @@ func describe(r *runner, ts topics, partitions bool) admincall.LinkInfo {
 	info.AcceptGaps, info.Exclude = l.AcceptGaps, l.Exclude
 	info.RateLimit = l.BytesPerSecond
 	info.Forward = l.Forward
+	info.PruneAfterMs = l.PruneAfterMs
+	info.FeatureLevel = r.image().FeatureLevel()
 	info.Problem = textOf(r.discovery.err)
 	if l.Registry != nil {
 		info.Registry = l.Registry.URL
@@ -114,7 +119,8 @@ func describeMirror(r *runner, t *cluster.Topic, partitions bool) admincall.Link
 	m := t.Mirror
 	info := admincall.LinkTopicInfo{Name: t.Name, State: m.State, PartitionCount: len(t.Partitions), Failure: m.Failure,
 		Forced: m.Forced, Drill: m.Discardable, DivergedFrom: m.DivergedFrom, Waiting: waitingFor(r, m),
-		FencePending: m.Forced && m.Promotion != nil && m.Promotion.Fence}
+		FencePending: m.Forced && m.Promotion != nil && m.Promotion.Fence, StorageID: t.StoredAs()}
+	info.Expired, _ = r.progress.known.restarts(t)
 	if s := r.discovery.found[t.Name]; s != nil {
 		info.OmittedConfigs = s.omitted
 	}

@@ -33,6 +33,7 @@ const (
 	shared                      // both have the same id, and this cluster is or was the primary
 	recreated                   // one side has deleted the topic that both had, and created another
 	displaced                   // the local topic is fenced and has another id, so it must be set aside
+	orphaned                    // an orphaned mirror has its name
 	conflicting                 // an unrelated local topic has its name
 )
 
@@ -40,6 +41,7 @@ const (
 type sourceTopic struct {
 	message.SourceTopic
 	relation relation
+	code     int16 // its error in the metadata
 	omitted  []string
 	queued   bool // its mirror is created in a later round
 	// takenOver is set if the source has promoted its mirror of a topic that is writable here. drill is set if that promotion
@@ -72,7 +74,7 @@ func survey(h *host, c *kafkaclient.Client, l *cluster.ClusterLink, done func(fo
 			}
 		}
 		slices.SortFunc(found, compareNames)
-		done(found, leftOut, nil)
+		omitSourceOrphans(h, c, l, found, func(found []*sourceTopic, err error) { done(found, leftOut, err) })
 	})
 }
 
@@ -119,14 +121,25 @@ func describeTopic(im *cluster.Image, l *cluster.ClusterLink, t *kmsg.MetadataRe
 			s.ReplicationFactor = factor
 		}
 	}
+	s.code = t.ErrorCode
+	s.classify(im, l)
+	return s
+}
+
+// classify sets the topic's relation, and the error that follows from it.
+func (s *sourceTopic) classify(im *cluster.Image, l *cluster.ClusterLink) {
 	s.relation = relate(im.Topics[s.Name], l, s.Name, s.ID)
+	s.err, s.queued = nil, false
 	switch {
-	case t.ErrorCode != 0:
-		s.err = kafkaclient.Refusal(t.ErrorCode, "Describe", fmt.Sprintf("topic %q", s.Name))
+	case s.code != 0:
+		s.err = kafkaclient.Refusal(s.code, "Describe", fmt.Sprintf("topic %q", s.Name))
+	case s.relation == orphaned && l.Passive:
+		s.err = errOnlyAtSource
+	case s.relation == orphaned:
+		s.err, s.queued = errOrphanHasName, true
 	case s.relation == recreated || s.relation == conflicting:
 		s.err = nameConflict(im.Topics[s.Name], l, s)
 	}
-	return s
 }
 
 // advisedError is a problem whose advice has remedies.
@@ -171,6 +184,10 @@ func relate(local *cluster.Topic, l *cluster.ClusterLink, name string, id kafka.
 		return unselected
 	case local == nil:
 		return missing
+	case m.IsOrphan() && local.ID != id && !l.Selects(name):
+		return unselected
+	case ours && m.IsOrphan():
+		return orphaned
 	case m.DivergedFrom != "" && local.ID == id: // the source has a mirror of it
 		return unselected
 	case ours && m.State == cluster.Fenced && m.DivergedFrom == "" && local.ID != id:

@@ -31,6 +31,8 @@ type AlterLink struct {
 	Forget []uint64 `json:"Forget,omitempty"`
 	// Mirrors changes the mirror state of topics. The link need not exist.
 	Mirrors []MirrorChange `json:"Mirrors,omitempty"`
+	// Prune deletes orphaned mirrors. Their Revision must be current. It needs feature level 7.
+	Prune []MirrorChange `json:"Prune,omitempty"`
 	// Discard deletes topics that a drill has promoted, so that the link copies them anew. Their Revision must be current.
 	Discard []MirrorChange `json:"Discard,omitempty"`
 	Follow  []SourceTopic  `json:"Follow,omitempty"`
@@ -46,12 +48,13 @@ type LinkUpdate struct {
 	BytesPerSecond *int64                `json:"BytesPerSecond,omitempty"`
 	Paused         *bool                 `json:"Paused,omitempty"`
 	AcceptGaps     *string               `json:"AcceptGaps,omitempty"`
+	PruneAfterMs   *int64                `json:"PruneAfterMs,omitempty"`
 	// Chronik is set if the source has turned out to support links, as after its upgrade.
 	Chronik bool `json:"Chronik,omitempty"`
 }
 
 // MirrorChange replaces a topic's Mirror with a changed copy. It fails with INVALID_UPDATE_VERSION unless the copy has
-// the current Revision. Setting DivergedFrom renames the topic.
+// the current Revision. Setting DivergedFrom or FormerName renames the topic.
 type MirrorChange struct {
 	Topic string `json:"Topic"`
 	// StoredAs distinguishes the topic from an earlier topic with the same name.

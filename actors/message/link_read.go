@@ -30,6 +30,8 @@ type LinkReadRequest struct {
 	Offset    int64  `json:"offset"`
 	// Records asks for the stable batches themselves instead of checksums.
 	Records bool `json:"records,omitempty"`
+	// CRC asks for checksums made of CRCs, which are much cheaper than SHA-256. It needs feature level 7.
+	CRC bool `json:"crc,omitempty"`
 }
 
 // LogChunk is a part of a log. For an offset outside the log, it has only the bounds.

@@ -38,6 +38,8 @@ type MirrorPosition struct {
 	// KeysDoubted is the end of the offset range in which the source may have compacted away a tombstone before it was
 	// copied. It is NoOffset if there is no such range, and 0 if unknown. It needs feature level 5.
 	KeysDoubted kafka.Offset `json:"keysDoubted,omitempty"`
+	// FirstCopy needs feature level 7.
+	FirstCopy FirstCopy `json:"firstCopy,omitzero"`
 	// DelayMs is the delivery delay in the log.
 	DelayMs int64 `json:"-"`
 	// State is the mirror state that the leader acts on. It may not be committed yet.
@@ -50,6 +52,23 @@ type MirrorPosition struct {
 	Aborted    []AbortedByPromotion `json:"aborted,omitempty"`
 	// Forwarded counts the batches that were passed on to the source, and are not answered yet.
 	Forwarded int `json:"forwarded,omitempty"`
+}
+
+// CopyPhase says whether a mirror partition has ever reached its source's end. It is "" if that was not recorded.
+type CopyPhase string
+
+// The phases. A partition never returns to CatchingUp.
+const (
+	CatchingUp CopyPhase = "catching-up"
+	CaughtUp   CopyPhase = "caught-up"
+)
+
+// FirstCopy is the history of a mirror partition until it first caught up.
+type FirstCopy struct {
+	Phase CopyPhase `json:"phase,omitempty"`
+	// Skipped counts the offsets that the source deleted before they were copied. RestartedAt is the end of the latest ones.
+	Skipped     int64        `json:"skipped,omitempty"`
+	RestartedAt kafka.Offset `json:"restartedAt,omitempty"`
 }
 
 // AbortedByPromotion is a transaction that was open when its partition was promoted.
@@ -93,6 +112,8 @@ type AppendMirrored struct {
 	Synced kafka.Timestamp
 	// KeysDoubted, unless 0, is stored as MirrorPosition.KeysDoubted, before the batches.
 	KeysDoubted kafka.Offset
+	// FirstCopy, unless zero, is stored as MirrorPosition.FirstCopy, before the batches.
+	FirstCopy FirstCopy
 }
 
 // AppendMirroredReply answers AppendMirrored.

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
@@ -108,6 +109,11 @@ func (d *decider) alterLink(body json.RawMessage) (decision, error) {
 			return out, nil
 		}
 	}
+	if len(c.Prune) > 0 {
+		if out := d.pruneOrphans(c.Prune); out.code != kerror.None {
+			return out, nil
+		}
+	}
 	for i := range c.Discard {
 		if out := d.discardDrill(&c.Discard[i]); out.code != kerror.None {
 			return out, nil
@@ -180,7 +186,7 @@ func (d *decider) createLink(name string, l cluster.ClusterLink) decision {
 			continue
 		}
 		reverse = reverse || m.State == cluster.Fenced
-		if m.Link == "" && m.DivergedFrom == "" && l.Selects(t.Name) {
+		if m.Link == "" && m.DivergedFrom == "" && l.Selects(cmp.Or(m.FormerName, t.Name)) {
 			m.Link, m.FormerLink = name, ""
 			d.putMirror(t, m)
 		}
@@ -238,6 +244,9 @@ func (d *decider) putLink(l *cluster.ClusterLink) decision {
 	if err := d.im.Require(cluster.Level5, "excluding topics"); err != nil && l.Exclude != "" {
 		return refuse(kerror.UnsupportedVersion, err.Error())
 	}
+	if err := d.im.Require(cluster.Level7, "pruning orphaned mirrors"); err != nil && l.PruneAfterMs != 0 {
+		return refuse(kerror.UnsupportedVersion, err.Error())
+	}
 	if !d.im.AtLeast(cluster.Level5) {
 		l.Source = l.Source.BelowLevel5()
 	}
@@ -270,6 +279,7 @@ func updatedLink(l cluster.ClusterLink, c *message.AlterLink) *cluster.ClusterLi
 	setFrom(&l.Paused, u.Paused)
 	setFrom(&l.AcceptGaps, u.AcceptGaps)
 	setFrom(&l.Exclude, u.Exclude)
+	setFrom(&l.PruneAfterMs, u.PruneAfterMs)
 	if u.Topics != nil {
 		l.Topics, l.Excluded = *u.Topics, nil
 	}
@@ -347,6 +357,10 @@ func (d *decider) discardDrill(c *message.MirrorChange) decision {
 // unlinkDeleted prepares a link for the deletion of its topic: a mirror or a drill's topic is copied again, and any
 // other promoted one is not.
 func (d *decider) unlinkDeleted(t *cluster.Topic) {
+	if t.Mirror.IsOrphan() {
+		d.dropOrphanACLs(t)
+		return
+	}
 	if t.Mirror == nil || d.im.Links[t.Mirror.Link] == nil {
 		return
 	}

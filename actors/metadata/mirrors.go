@@ -39,11 +39,12 @@ func (d *decider) putMirror(t *cluster.Topic, m cluster.Mirror) {
 var mirrorSteps = map[cluster.MirrorState][]cluster.MirrorState{
 	"":                 {cluster.Fenced},
 	cluster.Fenced:     {cluster.Mirroring, cluster.Promoting},
-	cluster.Mirroring:  {cluster.Forwarding, cluster.Draining, cluster.Promoting},
-	cluster.Forwarding: {cluster.Mirroring, cluster.Draining, cluster.Promoting},
+	cluster.Mirroring:  {cluster.Forwarding, cluster.Draining, cluster.Promoting, cluster.Orphaned},
+	cluster.Forwarding: {cluster.Mirroring, cluster.Draining, cluster.Promoting, cluster.Orphaned},
 	cluster.Draining:   {cluster.Mirroring, cluster.Forwarding, cluster.Promoting},
 	cluster.Promoting:  {cluster.Promoted, cluster.Fenced},
 	cluster.Promoted:   {cluster.Fenced},
+	cluster.Orphaned:   {cluster.Mirroring, cluster.Forwarding, cluster.Promoting, cluster.Fenced},
 }
 
 func (d *decider) changeMirror(c *message.MirrorChange) decision {
@@ -74,6 +75,11 @@ func (d *decider) changeMirror(c *message.MirrorChange) decision {
 			marked.Diverged = true
 			d.add(record{Link: &linkRecord{Name: l.Name, Link: &marked}})
 		}
+	}
+	if !m.IsOrphan() {
+		m.OrphanedAt, m.FormerName = 0, ""
+	} else if m.FormerName == t.Name {
+		t = d.renameOrphan(t)
 	}
 	d.putMirror(t, m)
 	return decision{}

@@ -183,6 +183,7 @@ func (m *mirror) position(v *view) message.MirrorPosition {
 		Synced: cmp.Or(log.Synced, kafka.NoTimestamp), Stopped: log.Stopped, State: m.state(v),
 		Fenced: max(m.fenced, flushed.Fenced), Promoted: max(m.promoted, flushed.Promoted),
 		Forwarded: len(m.writes.forwarded), MissingBefore: log.MissingBefore, KeysDoubted: log.KeysDoubted, DelayMs: end.Delay.ms(),
+		FirstCopy: log.FirstCopy,
 	}
 	if p.LastEnd == 0 {
 		p.LastEpoch = end.epochAt(end.NextOffset)

@@ -117,6 +117,9 @@ func (a *mirrorAppends) append(ctx actor.Context, v *view, m *message.AppendMirr
 	if m.KeysDoubted != 0 && m.KeysDoubted != log.KeysDoubted {
 		a.propose(ctx, v, mirrorChange{KeysDoubted: m.KeysDoubted})
 	}
+	if m.FirstCopy.Phase != "" && m.FirstCopy != log.FirstCopy {
+		a.propose(ctx, v, mirrorChange{FirstCopy: m.FirstCopy})
+	}
 	if code, text := a.abortBeforePurged(ctx, v, m); code != kerror.None {
 		return code, text
 	}

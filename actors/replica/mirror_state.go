@@ -33,6 +33,7 @@ type mirrorState struct {
 	KeysDoubted   kafka.Offset                 `json:"KeysDoubted,omitempty"`
 	PromotedAt    kafka.Offset                 `json:"PromotedAt,omitempty"`
 	Aborted       []message.AbortedByPromotion `json:"Aborted,omitempty"`
+	FirstCopy     message.FirstCopy            `json:"FirstCopy,omitzero"`
 }
 
 type mirroredBatch struct {
@@ -55,12 +56,13 @@ type mirrorChange struct {
 	Forced bool `json:"Forced,omitempty"`
 	// Producers without an open transaction are forgotten if their id is below ForgetBelow, or their last timestamp
 	// before ForgetBefore.
-	ForgetBelow   kafka.ProducerID `json:"ForgetBelow,omitempty"`
-	ForgetBefore  kafka.Timestamp  `json:"ForgetBefore,omitempty"`
-	Synced        kafka.Timestamp  `json:"Synced,omitempty"`
-	Stop          string           `json:"Stop,omitempty"`
-	MissingBefore kafka.Offset     `json:"MissingBefore,omitempty"`
-	KeysDoubted   kafka.Offset     `json:"KeysDoubted,omitempty"` // needs feature level 5
+	ForgetBelow   kafka.ProducerID  `json:"ForgetBelow,omitempty"`
+	ForgetBefore  kafka.Timestamp   `json:"ForgetBefore,omitempty"`
+	Synced        kafka.Timestamp   `json:"Synced,omitempty"`
+	Stop          string            `json:"Stop,omitempty"`
+	MissingBefore kafka.Offset      `json:"MissingBefore,omitempty"`
+	KeysDoubted   kafka.Offset      `json:"KeysDoubted,omitempty"` // needs feature level 5
+	FirstCopy     message.FirstCopy `json:"FirstCopy,omitzero"`    // needs feature level 7
 }
 
 // value returns a copy of the state. Like generation, copying, stop and follow, it accepts a nil receiver.
@@ -121,6 +123,7 @@ func (s *state) applyMirror(c *mirrorChange) {
 	m.Synced, m.Stopped = cmp.Or(c.Synced, m.Synced), cmp.Or(m.Stopped, c.Stop)
 	m.MissingBefore = max(m.MissingBefore, c.MissingBefore)
 	m.KeysDoubted = cmp.Or(c.KeysDoubted, m.KeysDoubted)
+	m.FirstCopy = cmp.Or(c.FirstCopy, m.FirstCopy)
 	if c.Seal > m.Sealed {
 		m.Sealed, m.PromotedAt = c.Seal, c.SealAt
 		m.Aborted = s.inheritedTransactions()
@@ -132,6 +135,7 @@ func (s *state) applyMirror(c *mirrorChange) {
 		m.MissingBefore = 0
 		m.Last = mirroredBatch{}
 		m.KeysDoubted = 0
+		m.FirstCopy = message.FirstCopy{}
 	}
 	if !c.Forced && c.ForgetBelow == 0 && c.ForgetBefore == 0 {
 		return

@@ -34,6 +34,7 @@ const (
 	transactionText = "transactions cannot be forwarded to the source of a mirror; write to the source until the " +
 		"topic is promoted"
 	ambiguousText = "the producer's id is older than the cluster link, and may be in use at the source; restart the producer"
+	orphanText    = "the topic is the read-only mirror of a deleted topic; see `chronik-server link status`"
 	delayedText   = "writes to the mirror are delayed by its source or its promotion"
 	notCopiedText = "the forwarded batch was not copied back from the source"
 )
@@ -108,6 +109,8 @@ func (w *mirrorWrites) route(ctx actor.Context, v *view, x heldWrite) {
 		refuseAppend(ctx, v, m, kerror.PolicyViolation, fencedText)
 	case state == cluster.Fenced: // the switchover may still be called off
 		w.appender.refuseForNow(ctx, v, m, kerror.NotEnoughReplicas, fencedText)
+	case state == cluster.Orphaned:
+		refuseAppend(ctx, v, m, kerror.PolicyViolation, orphanText)
 	case state == cluster.Mirroring:
 		refuseAppend(ctx, v, m, kerror.PolicyViolation, readOnlyText)
 	case state != cluster.Promoting && h.Transactional():

@@ -78,7 +78,7 @@ func (r *Rebuilt) Checkpoint(last wal.Position, end int64, voters []wal.ReplicaI
 // Mirror applies the topic's mirror state m, which may be nil, in case the old checkpoint was lost. State that only the log
 // has is kept; the leader later reinstates it in the metadata. If the repair has altered the records, mirroring stops.
 func (r *Rebuilt) Mirror(m *cluster.Mirror, altered bool) {
-	if m.Copying() {
+	if m.IsCopy() {
 		r.state.applyMirror(&mirrorChange{Copy: m.Generation})
 	}
 	if altered {

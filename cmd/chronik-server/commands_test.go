@@ -171,7 +171,7 @@ func TestConfirmationWithoutTerminal(t *testing.T) {
 	}
 	needYes := []string{"topic trim", "topic delete", "group reset", "group delete", "transaction abort", "backup delete",
 		"cluster take-over-store", "cluster detach-store", "schema delete", "link promote", "link switchover",
-		"link copy-offsets", "link end-drill", "link demote", "link rescue", "cluster delete-strays", "cluster confirm",
+		"link copy-offsets", "link end-drill", "link demote", "link prune", "link rescue", "cluster delete-strays", "cluster confirm",
 		"table attach", "table drop", "table erase", "table publish", "table repair", "apply", "group delete-offsets",
 		"group resend", "token delete"}
 	addr := startNode(t)

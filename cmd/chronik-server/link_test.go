@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -58,7 +59,7 @@ func TestLinkUsageErrors(t *testing.T) {
 		"promote x --yes --topics=", "forward x --topics *", "promote x --topics a --topics b", "promote x --no-fence",
 		"promote x --force --fence-source", "promote x --force --cancel", "promote x --keep-source-readable",
 		"status --wait 1s", "create x --source a:1 --exclude (", "promote x --cancel --accept acls", "demote x --topics=",
-		"copy-offsets x g", "update x --source-registry r:1"} {
+		"update x --prune-after -1s", "prune x --older-than -1s", "copy-offsets x g", "update x --source-registry r:1"} {
 		_, err := runLine(commands(), "link "+line, server)
 		if _, ok := errors.AsType[*term.UsageError](err); !ok {
 			t.Errorf("%s: %v", line, err)
@@ -86,6 +87,9 @@ func TestLinkCommands(t *testing.T) {
 	here.ok("topic list", "mirroring (link k)")
 	here.ok("topic describe orders", "mirror: mirroring (link k)")
 	here.fails("link verify k", "orders 1 3 0 equal", "taken is not mirrored")
+	resume := "link verify k --topics orders --checkpoint " + filepath.Join(t.TempDir(), "progress")
+	here.ok(resume, "orders 1 3 0 equal")
+	here.ok(resume, "orders 1 3 0 equal", "verified by earlier runs: 3 offsets")
 	for _, line := range []string{"check --topics orders" + from, "create k" + from, "list", "status", "status k --partitions",
 		"verify k --topics orders", "update k --rate-limit 1000000", "forward k", "forward k --stop", "promote k --cancel",
 		"copy-offsets k billing --from-source --dry-run", "pause k"} {
@@ -114,7 +118,14 @@ func TestLinkCommands(t *testing.T) {
 	here.ok("group reset billing --to-end --yes")
 	here.fails("link copy-offsets k billing --to-source --yes", "beyond its promotion")
 
-	here.fails("link promote k --topics recreated --yes", "cannot promote 1 topic (recreated)")
+	here.ok("topic list", "orphaned (link k)")
+	here.ok("link prune k --older-than 1h --yes", "deleted 0 topics")
+	here.ok("link prune k --dry-run", "would delete 1 topic (recreated.orphaned-1)")
+	here.fails("link prune k", "add --yes")
+	here.ok("topic alter recreated.orphaned-1 --config deletion.protection=true")
+	here.fails("link prune k --yes", "cannot delete 1 topic", "protect")
+	here.ok("topic alter recreated.orphaned-1 --config deletion.protection=false --yes")
+	here.ok("link prune k --yes", "deleted 1 topic (recreated.orphaned-1)")
 	here.ok("link delete k", "still read-only: 1 topic (recreated)")
 	here.ok("link promote k --force --yes", "MISSING")
 	here.commit("recreated")

@@ -6,6 +6,8 @@ func replicaTest(name string) []string {
 
 var fetcherTests = []string{"-count=1 ./actors/link/mirror/..."}
 
+var orphanTests = []string{"-count=1 -run Orphan|Prune ./actors/link/simtest"}
+
 // mirrorLogMutants make a mirror differ from its source, or lose writes during its promotion.
 var mirrorLogMutants = []mutant{
 	{"MIRROR", "a mirror applies its own retention", "actors/replica/retention.go",
@@ -39,7 +41,7 @@ var mirrorLogMutants = []mutant{
 	{"MIRROR", "a share group that missed a new mirror keeps its state", "actors/group/load.go",
 		"len(ended) > 0", "len(ended) < 0", fetcherTests},
 	{"MIRROR", "a repair makes a mirror writable", "actors/replica/rebuild.go",
-		"if m.Copying() {", "if m == nil {\n(&Seed{r.state}).Unlink()\n} else if m.Copying() {",
+		"if m.IsCopy() {", "if m == nil {\n(&Seed{r.state}).Unlink()\n} else if m.IsCopy() {",
 		[]string{"-count=1 -run TestRepairKeepsMirrorReadOnly ./actors/actortest"}},
 	{"MIRROR", "lag looks like truncation to a consumer", "actors/replica/offsets.go",
 		"m.Requested < v.epoch() {", "m.Requested < 0 {", fetcherTests},
@@ -62,6 +64,16 @@ var mirrorLogMutants = []mutant{
 		"strings.HasSuffix(topic, suffix)", "strings.HasSuffix(topic+suffix, suffix)", fetcherTests},
 	{"MIRROR", "a transaction stays open when its marker is purged", "actors/replica/mirror_append.go",
 		"for _, t := range open {", "for _, t := range open[:0] {", replicaTest("TestMirrorPassesPurgedMarkers")},
+	{"MIRROR", "a mirror that has caught up skips expired records", "actors/link/mirror/first_copy.go",
+		"Phase == message.CatchingUp }", `Phase != "" }`, fetcherTests},
+	{"MIRROR", "a mirror of unknown history counts as a first copy", "actors/link/mirror/first_copy.go",
+		" && from == 0 && ", " && ", fetcherTests},
+	{"MIRROR", "a hidden topic counts as deleted", "actors/link/orphans.go",
+		"== kerror.UnknownTopicOrPartition", "!= kerror.None", orphanTests},
+	{"MIRROR", "one broker proves a deletion", "actors/link/orphans.go", "left := len(brokers)", "left := 1", orphanTests},
+	{"MIRROR", "a switchover brings deleted topics back", "actors/link/orphans.go",
+		"if !l.Chronik || ", "if l.Chronik || ", orphanTests},
+	{"MIRROR", "orphans are pruned before their age", "actors/link/orphans.go", ">= r.link.PruneAfterMs", ">= 0", orphanTests},
 	{"MIRROR", "fetches stay too large for a slow tier", "actors/link/mirror/fetcher.go",
 		"min(f.ceiling.Limit(f.limit), ", "min(f.limit, ", fetcherTests},
 }

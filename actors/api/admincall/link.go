@@ -78,6 +78,8 @@ type LinkUpdateRequest struct {
 	Paused *bool `json:"paused,omitempty"`
 	// AcceptGaps replaces cluster.ClusterLink.AcceptGaps.
 	AcceptGaps *string `json:"accept_gaps,omitempty"`
+	// PruneAfterMs replaces cluster.ClusterLink.PruneAfterMs.
+	PruneAfterMs *int64 `json:"prune_after_ms,omitempty"`
 }
 
 // LinkUpdate changes, pauses or resumes a link.
@@ -99,6 +101,9 @@ var LinkUpdate = &extension.Call[LinkUpdateRequest, extension.None]{Name: "link-
 		}
 		if r.AcceptGaps != nil {
 			t.Detail += fmt.Sprintf(" accept-gaps=%.200q", *r.AcceptGaps)
+		}
+		if r.PruneAfterMs != nil {
+			t.Detail += fmt.Sprint(" prune-after-ms=", *r.PruneAfterMs)
 		}
 		if r.Paused != nil {
 			t.Detail += fmt.Sprint(" paused=", *r.Paused)
@@ -157,6 +162,10 @@ type LinkPromoteRequest struct {
 	// Cancel aborts the promotions that can still be rolled back.
 	Cancel bool `json:"cancel,omitempty"`
 }
+
+// IncludesOrphans reports whether orphaned mirrors become writable too. A failover includes them, since their deletion may be
+// its reason. A drill of the whole link does not, since it could not give them back.
+func (r *LinkPromoteRequest) IncludesOrphans() bool { return r.Force && (r.Topics != "" || !r.NoFence) }
 
 // LinkPromote returns the selected topics, including promoted ones. LinkStatus shows the progress.
 var LinkPromote = &extension.Call[LinkPromoteRequest, LinkTopics]{Name: "link-promote", Via: extension.Shared,
@@ -225,6 +234,7 @@ var LinkPeer = &extension.Call[LinkPeerRequest, extension.None]{Name: "link-peer
 	}}
 
 // LinkRolesRequest asks for the state of the topics that are mirrored between this cluster and the calling cluster.
+// The response also has all orphaned mirrors.
 type LinkRolesRequest struct {
 	ClusterID string `json:"cluster_id"`
 	Copied    bool   `json:"copied,omitempty"` // asks for LinkRolesResponse.Copied

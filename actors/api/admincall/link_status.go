@@ -60,6 +60,10 @@ type LinkInfo struct {
 	// AcceptGaps is the pattern of `link update --accept-gaps`.
 	AcceptGaps string `json:"accept_gaps,omitempty"`
 	Forward    bool   `json:"forward,omitempty"`
+	// PruneAfterMs is the age of `link update --prune-after`.
+	PruneAfterMs int64 `json:"prune_after_ms,omitempty"`
+	// FeatureLevel is this cluster's. Releases up to 0.5.0 omit it.
+	FeatureLevel cluster.FeatureLevel `json:"feature_level,omitempty"`
 
 	Lag            LinkLag `json:"lag"`
 	BytesPerSecond int64   `json:"bytes_per_second"`
@@ -67,6 +71,8 @@ type LinkInfo struct {
 	RemainingMs int64 `json:"remaining_ms"`
 
 	Topics []LinkTopicInfo `json:"topics"`
+	// Orphans lists the mirrors whose topics the source has deleted. They are not among Topics.
+	Orphans []LinkOrphan `json:"orphans,omitempty"`
 	// Skipped lists the source's topics that the link selects, but does not mirror.
 	Skipped []LinkSkipped  `json:"skipped,omitempty"`
 	Syncs   []LinkSyncInfo `json:"syncs,omitempty"`
@@ -74,6 +80,16 @@ type LinkInfo struct {
 	Checklist checklist.List `json:"checklist,omitempty"`
 	// Claims needs no feature level: an older metadata leader omits it, which means unknown.
 	Claims *LinkClaims `json:"claims,omitempty"`
+}
+
+// LinkOrphan describes an orphaned mirror.
+type LinkOrphan struct {
+	Name           string        `json:"name"`
+	ID             kafka.TopicID `json:"id"`
+	FormerName     string        `json:"former_name,omitempty"`
+	PartitionCount int           `json:"partition_count"`
+	// AgeMs is the time since the link noticed the deletion; -1 if unknown.
+	AgeMs int64 `json:"age_ms"`
 }
 
 // LinkClaims distinguishes the items that a link has copied from the cluster's own. The fields are as in
@@ -116,6 +132,10 @@ type LinkTopicInfo struct {
 	Stopped        int                 `json:"stopped,omitempty"` // partitions
 	Problem        string              `json:"problem,omitempty"`
 	OmittedConfigs []string            `json:"omitted_configs,omitempty"`
+	// StorageID tells the topic from an earlier copy of the same source topic.
+	StorageID kafka.TopicID `json:"storage_id,omitzero"`
+	// Expired counts the offsets that the first copy skipped, because the source had deleted them.
+	Expired int64 `json:"expired,omitempty"`
 
 	// Waiting says what a promotion or switchover waits for; it is empty unless one is under way. Failure says why the
 	// last one fell back.

@@ -100,6 +100,8 @@ var (
 		Advice: remedy.Advise("set those that you need with %s", remedy.SetTopicConfig.With())}
 	ProviderTopics = Kind{Name: "provider-topics", Needs: Confirmation, Problem: "the provider's own topics are left out",
 		Advice: remedy.Advise("to mirror one, spell its name out in --topics")}
+	Orphans      = Kind{Name: "orphans", Needs: Confirmation, Problem: "mirrors of deleted topics, which only a forced promotion makes writable"}
+	Restarts     = Kind{Name: "restarts", Needs: Confirmation, Problem: "first copies that skipped records which had expired at the source"}
 	Transactions = Kind{Name: "transactions", Needs: Confirmation, Problem: "topics with open transactions at the source",
 		Advice: remedy.Advise("stop their producers; the promotion waits for them")}
 	RunningGroups = Kind{Name: "running-groups", Needs: Confirmation, Problem: "groups that have members at the source",
@@ -169,7 +171,7 @@ var (
 // Kinds lists all kinds, in the order of the manual.
 var Kinds = []Kind{Source, Mirror, Copy,
 	Topic, Compaction, Group, HiddenGroups, ACLs, Denials, ClusterDenials, UserGroups, HeldMembers, Revocations, StaleACLs, StaleUsers, HiddenSubjects, Subject,
-	OmittedConfigs, ProviderTopics, Transactions, RunningGroups, MovedGroups, GroupsAhead, GroupConfigs, HiddenGroupConfigs,
+	OmittedConfigs, ProviderTopics, Orphans, Restarts, Transactions, RunningGroups, MovedGroups, GroupsAhead, GroupConfigs, HiddenGroupConfigs,
 	OpenSource, NoFence, OpenTarget, Grants, ClusterACLs, LocalACLs, RevokedACLs, RevokedUsers, DroppedACLs, DroppedUsers, DivergedACLs,
 	Unwritable, OpenMirrors, ClosedMirrors,
 	HiddenUsers, Passwords, Principals, UnknownMembers, LocalUsers, Credentials, Quotas, LocalQuotas, InvalidQuotas,

@@ -13,6 +13,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/cluster"
+	"chronik/actors/env"
 	"chronik/actors/link/kafkaclient"
 	"chronik/actors/link/logdiff"
 	"chronik/actors/link/mirror/fetchsize"
@@ -23,7 +24,8 @@ import (
 )
 
 const (
-	maxQueued = 32
+	maxReaders = 8
+	maxQueued  = 32
 	// idleTimeout closes the connections. It is also the age at which metadata is fetched again.
 	idleTimeout = 5 * time.Second
 )
@@ -39,6 +41,8 @@ type reader struct {
 	node  *actors.Node
 	ctx   actor.Context
 	queue []queuedRead // the first is under way
+	// responses limits the memory of all readers, since a batch may exceed the size of a read; nil in a simulation.
+	responses env.FrameMemory
 
 	link       *cluster.ClusterLink // the link that client was created for
 	client     *kafkaclient.Client
@@ -48,10 +52,20 @@ type reader struct {
 	ceiling    fetchsize.Ceiling
 }
 
-// New returns a factory for the node's reader actor.
-func New(node *actors.Node) func() actor.Actor {
-	return func() actor.Actor { return &reader{node: node, cancelIdle: func() {}} }
+// Spawn starts a node's readers. Each needs logdiff.FetchBytes of memory.
+func Spawn(ctx actor.Context, node *actors.Node) (readers []*actor.PID) {
+	var responses env.FrameMemory
+	if network, ok := node.Env.Network.(env.MeteredNetwork); ok {
+		responses = network.NewFrameMemory(maxResponse(node))
+	}
+	produce := func() actor.Actor { return &reader{node: node, responses: responses, cancelIdle: func() {}} }
+	for range min(max(node.Budget.Mirrors()/8/logdiff.FetchBytes, 1), maxReaders) {
+		readers = append(readers, ctx.Spawn(node.Runtime.Props(actors.KindMirror, produce)))
+	}
+	return readers
 }
+
+func maxResponse(node *actors.Node) int64 { return max(node.Budget.Mirrors()/2, 2*logdiff.FetchBytes) }
 
 // Receive implements actor.Actor.
 func (r *reader) Receive(ctx actor.Context) {
@@ -128,7 +142,7 @@ func (r *reader) begin(m *message.ReadSource) {
 		r.disconnect()
 		r.link = link
 		r.client = kafkaclient.New(r.ctx, r.node.Env, kafkaclient.Options{Source: link.Source, ClusterID: link.SourceID,
-			Undelayed: link.Chronik, ClientID: "chronik-link-verify", MaxResponse: int(max(r.node.Budget.Mirrors()/2, 2*logdiff.FetchBytes))})
+			Undelayed: link.Chronik, ClientID: "chronik-link-verify", MaxResponse: int(maxResponse(r.node)), Memory: r.responses})
 	}
 	now := r.node.Env.Clock.Monotonic()
 	if r.topic != nil && *r.topic.Topic == m.Topic && now-r.topicAt < idleTimeout {
@@ -218,7 +232,7 @@ func (r *reader) fetched(m *message.ReadSource, resp *kmsg.FetchResponse) {
 		} else if m.Offset < p.LastStableOffset {
 			r.ceiling.Missed(r.ceiling.Limit(logdiff.FetchBytes))
 		}
-		chunk, err := logdiff.ChunkOf(p, m.Offset, m.Records)
+		chunk, err := logdiff.ChunkFor(p, m.LinkReadRequest)
 		r.finish(&chunk, err)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -18,6 +19,22 @@ const FetchBytes = 2 << 20
 
 // ChunkOf turns the response to a fetch into a chunk, which shares its memory.
 func ChunkOf(p *kmsg.FetchResponseTopicPartition, offset int64, records bool) (message.LogChunk, error) {
+	return ChunkFor(p, message.LinkReadRequest{Offset: offset, Records: records})
+}
+
+// checksum returns the sum of an intact batch. With crc, it joins the batch's own CRC-32C with a CRC of another polynomial,
+// which also covers the offset and leader epoch.
+func checksum(h *batch.Header, raw []byte, crc bool) uint64 {
+	if crc {
+		return uint64(h.CRC)<<32 | uint64(crc32.ChecksumIEEE(raw))
+	}
+	sum := sha256.Sum256(raw)
+	return binary.BigEndian.Uint64(sum[:])
+}
+
+// ChunkFor is ChunkOf with the options of a request.
+func ChunkFor(p *kmsg.FetchResponseTopicPartition, req message.LinkReadRequest) (message.LogChunk, error) {
+	offset, records := req.Offset, req.Records
 	c := message.LogChunk{Start: p.LogStartOffset, Stable: p.LastStableOffset, End: p.HighWatermark, Next: offset,
 		Bytes: len(p.RecordBatches)}
 	size := 0
@@ -27,9 +44,8 @@ func ChunkOf(p *kmsg.FetchResponseTopicPartition, offset int64, records bool) (m
 		}
 		size, c.Next = size+len(raw), max(c.Next, int64(h.NextOffset()))
 		if !records {
-			sum := sha256.Sum256(raw)
 			c.Sums = append(c.Sums, message.BatchSum{First: int64(h.BaseOffset), Last: int64(h.LastOffset()),
-				Sum: binary.BigEndian.Uint64(sum[:])})
+				Sum: checksum(&h, raw, req.CRC)})
 		}
 	}
 	if size == 0 && len(p.RecordBatches) > 0 { // only a later batch may be cut off

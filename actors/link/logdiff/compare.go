@@ -24,6 +24,11 @@ type Options struct {
 	Purged bool
 	// MaxKeys bounds the keys in memory; 0 for the default.
 	MaxKeys int
+	// Verified is the offset up to which an earlier run found the logs equal. Only its last batch is compared again, unless
+	// keys must be compared.
+	Verified int64
+	// Progress, if set, is called with each offset up to which the batches are equal.
+	Progress func(offset int64)
 }
 
 // Result says what was compared.
@@ -184,7 +189,7 @@ func (c *comparison) records() pair {
 }
 
 func (c *comparison) compareBatches(ctx context.Context) error {
-	for at := int64(0); ; {
+	for at := max(min(c.Verified, c.To)-1, 0); ; {
 		e, err := c.batches.seek(ctx, at, c.To)
 		first := e[earlier(e)]
 		if err != nil || first == endOfLog {
@@ -193,6 +198,9 @@ func (c *comparison) compareBatches(ctx context.Context) error {
 		at = first.Last + 1
 		switch {
 		case e[source] == e[mirror]:
+			if c.Progress != nil {
+				c.Progress(at)
+			}
 		case first.First < c.batches.start(): // either side may have removed its records below the log start
 			if err := c.compareRecords(ctx, c.stable(at)); err != nil {
 				return err

@@ -278,3 +278,30 @@ func TestUnstableOffsetsOfPromotedMirrorArePending(t *testing.T) {
 		t.Errorf("%+v, %v", r, err)
 	}
 }
+
+func TestCompareResumes(t *testing.T) {
+	for mirrored, want := range map[string]string{"a1 b1 c1 d1": "[3 4]", "a1 b1 c2 d1": "[]", "a1 b1 c1 d2": "[3]"} {
+		var reached []int64
+		o := Options{Verified: 3, Progress: func(offset int64) { reached = append(reached, offset) }}
+		got, err := Compare(t.Context(), parseLog("a1 b1 c1 d1").read, parseLog(mirrored).read, o)
+		if err != nil || fmt.Sprint(reached) != want || (got.Difference == "") != (len(reached) == 2) {
+			t.Errorf("%s: reached %v: %+v, %v", mirrored, reached, got, err)
+		}
+	}
+}
+
+func TestCRCSumCoversEveryByte(t *testing.T) {
+	p := &kmsg.FetchResponseTopicPartition{RecordBatches: parseLog("a1,b1").batches[0]}
+	req := message.LinkReadRequest{CRC: true}
+	want, err := ChunkFor(p, req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range p.RecordBatches {
+		p.RecordBatches[i]++
+		if got, err := ChunkFor(p, req); err == nil && slices.Equal(got.Sums, want.Sums) {
+			t.Errorf("byte %d is not covered", i)
+		}
+		p.RecordBatches[i]--
+	}
+}

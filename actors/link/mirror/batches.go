@@ -17,7 +17,7 @@ const magicAt = 16
 // the next batch continues them.
 type cursor struct {
 	next  kafka.Offset
-	start kafka.Offset // the source's log start offset; above next only while next is 0, or after a purge
+	start kafka.Offset // the source's log start offset; above next only while next is 0, or after a purge or restart
 
 	// These describe the last batch. lastEnd is 0 if only its epoch is known.
 	lastEpoch kafka.LeaderEpoch

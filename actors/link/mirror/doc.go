@@ -13,6 +13,7 @@
 //	validate.go     the truncation check that precedes fetching
 //	batches.go      the checks of fetched batches
 //	partition.go    one partition: appends, stops and its report
+//	first_copy.go   whether a partition has ever caught up, and its restarts until then
 //	stop.go         the reasons to stop
 //	progress.go     lag, and the time up to which a mirror is complete
 //	tombstones.go   what compaction at the source may have removed before it was copied
@@ -29,8 +30,8 @@
 //
 //  1. A batch is appended only if the partition passed the truncation check on the same socket, and in the same leader
 //     epoch of the source.
-//  2. An offset is skipped only if the source returned a later batch for it, if the mirror has never had a record, or if
-//     its Streams application has purged it from a repartition topic.
+//  2. An offset is skipped only if the source returned a later batch for it, if the mirror has never had a record, if
+//     its log says that it has never caught up, or if a Streams application has purged it from a repartition topic.
 //  3. A stop whose cause may become undetectable is stored in the partition's log. The next leader detects other stops anew.
 //  4. Requested and uncommitted bytes stay within Budget.Mirrors, apart from one batch per connection: a broker returns
 //     the first batch whatever its size. Forwarded batches take at most half as much again.

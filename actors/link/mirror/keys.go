@@ -115,7 +115,7 @@ func (c *keyChecks) advance() {
 	c.upTo = next.keys.upTo
 	next.keys.unstable = next.position.Stable < c.upTo
 	job := keycheck.Job{Topic: next.topic.Name,
-		Partition: next.index, Group: next.group, Epoch: next.epoch, UpTo: c.upTo, Source: m.sourceReader(),
+		Partition: next.index, Group: next.group, Epoch: next.epoch, UpTo: c.upTo, Source: m.sourceReader(next.topic.Name, next.index),
 		BytesPerSecond: next.source.link.BytesPerSecond, Memory: c.memory()}
 	m.memory.limit -= job.Memory
 	c.running, c.checker = next, m.ctx.Spawn(m.node.Runtime.Props(actors.KindMirror, keycheck.New(m.node)))

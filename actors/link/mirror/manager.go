@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"hash/crc32"
 	"maps"
 	"slices"
 	"time"
@@ -32,7 +33,7 @@ type manager struct {
 	forwarding   int64 // bytes of ForwardBatch without a reply
 	epochQueries int   // FindSourceEpochEnd without a reply
 
-	verifier  *actor.PID // nil until it is needed
+	readers   []*actor.PID // nil until they are needed
 	keyChecks keyChecks
 }
 
@@ -81,7 +82,7 @@ func (m *manager) Receive(ctx actor.Context) {
 		m.followImage()
 		m.describe(x)
 	case *message.ReadSource:
-		ctx.Send(m.sourceReader(), x)
+		ctx.Send(m.sourceReader(x.Topic, x.Partition), x)
 	case *actor.Stopping:
 		for _, name := range slices.Sorted(maps.Keys(m.sources)) {
 			m.sources[name].client.Close()
@@ -93,13 +94,15 @@ func (m *manager) Receive(ctx actor.Context) {
 func (m *manager) now() time.Time           { return m.node.Env.Clock.Now() }
 func (m *manager) monotonic() time.Duration { return m.node.Env.Clock.Monotonic() }
 
-// sourceReader returns the actor that answers message.ReadSource.
-func (m *manager) sourceReader() *actor.PID {
-	if m.verifier == nil {
-		m.memory.limit -= min(logdiff.FetchBytes, m.memory.limit/4)
-		m.verifier = m.ctx.Spawn(m.node.Runtime.Props(actors.KindMirror, linkverify.New(m.node)))
+// sourceReader returns the actor that answers message.ReadSource for a partition. It is always the same, since a reader
+// adapts its fetch size to a slow source.
+func (m *manager) sourceReader(topic string, partition int32) *actor.PID {
+	if m.readers == nil {
+		m.readers = linkverify.Spawn(m.ctx, m.node)
+		m.memory.limit -= min(int64(len(m.readers))*logdiff.FetchBytes, m.memory.limit/4)
 	}
-	return m.verifier
+	hash := crc32.ChecksumIEEE([]byte(topic)) + uint32(partition)
+	return m.readers[hash%uint32(len(m.readers))]
 }
 
 func (m *manager) leads(x *message.MirrorLeads) {

@@ -47,9 +47,10 @@ type partition struct {
 	limit       int64  // bytes to ask for
 
 	cursor      cursor
-	logStart    kafka.Offset // the log start offset last sent to the replica
-	delayMs     int64        // the delivery delay last sent to the replica; -1 forces the next append
-	tokens      []uint64     // of appends under way
+	logStart    kafka.Offset      // the log start offset last sent to the replica
+	delayMs     int64             // the delivery delay last sent to the replica; -1 forces the next append
+	firstCopy   message.FirstCopy // as last sent to the replica
+	tokens      []uint64          // of appends under way
 	uncommitted int64
 	copied      int64
 	advanced    time.Time // when it last committed a batch, or had none to copy
@@ -147,6 +148,7 @@ func (p *partition) resume(sourceEpoch kafka.LeaderEpoch) {
 	p.routed++
 	p.sourceEpoch = sourceEpoch
 	p.logStart = at.Start
+	p.firstCopy = at.FirstCopy
 	p.served = 0
 	p.limit = minFetch
 	p.cursor = cursor{next: at.Next, lastEpoch: at.LastEpoch, lastEnd: at.LastEnd, lastCRC: at.LastCRC}
@@ -208,7 +210,7 @@ func (p *partition) fetched(x *kmsg.FetchResponseTopicPartition, sent time.Time,
 	if c.next < c.start && end <= c.start { // the source's log is empty; otherwise its start may lie inside the first batch
 		c.next = c.start
 	}
-	if from > 0 && from < c.start && c.next > from {
+	if p.expiry.purged && from > 0 && from < c.start && c.next > from {
 		p.manager.node.Env.Log.Info("skipping records that their application has purged at the source", "link", p.source.link.Name,
 			"topic", p.topic.Name, "partition", p.index, "offset", from, "next_offset", c.start)
 	}
@@ -255,12 +257,13 @@ func (p *partition) fetchError(x *kmsg.FetchResponseTopicPartition) error {
 func (p *partition) append(from kafka.Offset, got run, x *kmsg.FetchResponseTopicPartition, buffer *sharedBuffer) {
 	logStart := min(kafka.Offset(x.LogStartOffset), p.cursor.next)
 	delay := extension.DelayOf(&x.UnknownTags)
-	if from == p.cursor.next && logStart <= p.logStart && delay.Ms == p.delayMs {
+	advanced := p.advanceFirstCopy(from)
+	if !advanced && from == p.cursor.next && logStart <= p.logStart && delay.Ms == p.delayMs {
 		return
 	}
 	p.logStart, p.delayMs = max(p.logStart, logStart), delay.Ms
 	a := &message.AppendMirrored{From: from, Batches: got.batches, SkipTo: p.cursor.next, LogStart: p.logStart,
-		Synced: p.tombstones.toStore(p.progress.complete), KeysDoubted: p.doubtToStore(), Delay: &delay}
+		Synced: p.tombstones.toStore(p.progress.complete), KeysDoubted: p.doubtToStore(), Delay: &delay, FirstCopy: p.firstCopy}
 	if got.bytes > 0 {
 		a.Free = buffer.retain()
 		if p.uncommitted == 0 {
@@ -363,7 +366,7 @@ func (p *partition) fail(err error) {
 	if reason != nil && reason != p.reason {
 		p.reason, p.since = reason, now
 	}
-	if reason != nil && now-p.since >= confirmAfter {
+	if reason != nil && now-p.since >= reason.grace(p.manager.image) {
 		p.problem = err.Error() + reason.remedy()
 		if !p.stopped {
 			p.manager.node.Env.Log.Error("mirror stopped", "link", p.source.link.Name, "topic", p.topic.Name,

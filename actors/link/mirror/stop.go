@@ -3,6 +3,7 @@ package mirror
 import (
 	"time"
 
+	"chronik/actors/cluster"
 	"chronik/actors/node/health/remedy"
 )
 
@@ -29,13 +30,16 @@ const (
 // confirmAfter is how long a reason must persist before a partition counts as stopped. Nothing is copied meanwhile.
 const confirmAfter = 2 * time.Second
 
+// orphanGrace replaces confirmAfter for a deleted topic, whose mirror the metadata leader is about to mark as orphaned.
+const orphanGrace = 30 * time.Second
+
 var (
 	errNoTopic    = &stopReason{"the partition does not exist at the source", watched}
 	errRecreated  = &stopReason{"the topic was recreated at the source", watched}
 	errOldEpoch   = &stopReason{"the source's leader epoch went back, as after a restore or in a recreated topic", watched}
 	errExpired    = &stopReason{"records expired at the source before they were copied", watched}
 	errGap        = &stopReason{"the source's log has a gap, but the topic is not compacted", watched}
-	errPurgedTxn  = &stopReason{"the application purged transaction markers at the source before they were copied", watched}
+	errPurgedTxn  = &stopReason{"transaction markers were purged at the source before they were copied", watched}
 	errLostTier   = &stopReason{"the mirror lost tiered records that the source still has", watched}
 	errCorrupt    = &stopReason{"the source sent a corrupt batch", resumable}
 	errOldFormat  = &stopReason{"the source has an unsupported message format", resumable}
@@ -47,6 +51,14 @@ var (
 	errAllExpired = &stopReason{errExpired.text, permanent}
 )
 
+// grace returns how long the reason must persist to stop a partition.
+func (r *stopReason) grace(im *cluster.Image) time.Duration {
+	if (r == errNoTopic || r == errRecreated) && im.AtLeast(cluster.Level7) {
+		return orphanGrace
+	}
+	return confirmAfter
+}
+
 func (r *stopReason) remedy() string {
 	if r.kind == resumable {
 		return "; " + remedy.ResumeLink.With().String() + " tries again"
@@ -56,7 +68,7 @@ func (r *stopReason) remedy() string {
 		return "; if it was compacted earlier, add it to the pattern of " + remedy.AcceptGaps.With().String() + "; " +
 			"otherwise a segment at the source is corrupt: move the partition's leadership to an intact replica"
 	case errPurgedTxn:
-		return "; copying resumes when it has purged more, or " + remedy.Recopy("").Text
+		return "; copying resumes when the source has purged more, or " + remedy.Recopy("").Text
 	case errLostTier:
 		return "; " + remedy.Recopy("").Text
 	}

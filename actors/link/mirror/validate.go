@@ -126,8 +126,8 @@ func checkStart(p *partition, x *kmsg.ListOffsetsResponseTopicPartition) error {
 		return errOmitted
 	case start < p.position.MissingBefore:
 		return fmt.Errorf("%w, between offsets %d and %d", errLostTier, start, p.position.MissingBefore-1)
-	case start > c.next && p.expiry.purged:
-	case start > 0 && c.next == 0 && !p.progress.complete.IsZero():
+	case start > c.next && (p.expiry.purged || p.mayRestart()):
+	case start > 0 && c.next == 0 && p.wasComplete():
 		p.progress.sourceEnd = max(p.progress.sourceEnd, start)
 		return fmt.Errorf("%w: offsets 0 to %d; %s", errAllExpired, start-1, p.expiry.advice())
 	case start > c.next && c.next > 0:

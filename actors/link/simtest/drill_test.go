@@ -139,8 +139,7 @@ func TestEndDrillSparesOtherPromotions(t *testing.T) {
 	for _, topic := range []string{"t", "protected", "failed-over", "stopped"} {
 		b.awaitCopy(topic)
 	}
-	a.deleteTopic("stopped")
-	b.awaitCondition(health.MirrorStopped)
+	b.stopMirror("stopped")
 	b.promote(admincall.LinkPromoteRequest{Force: true, Topics: "failed-over"})
 	b.promote(admincall.LinkPromoteRequest{Force: true, NoFence: true})
 	b.awaitState("t", cluster.Promoted)

@@ -233,3 +233,19 @@ func (s *site) committedOffset() int64 {
 	}
 	return r.(*kmsg.OffsetFetchResponse).Topics[0].Partitions[0].Offset
 }
+
+// stopMirror makes a mirror miss a record, which the source deletes while the link is paused.
+func (s *site) stopMirror(topic string) {
+	s.t.Helper()
+	s.RunFor(time.Second)
+	call(s, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", Paused: new(true)})
+	s.RunFor(time.Second)
+	s.other.write(topic, "missed")
+	_, err := s.other.client.Await("", &kmsg.DeleteRecordsRequest{Version: 2, TimeoutMillis: 3000, Topics: []kmsg.DeleteRecordsRequestTopic{
+		{Topic: topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: -1}}}}})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	call(s, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", Paused: new(false)})
+	s.awaitCondition(health.MirrorStopped)
+}

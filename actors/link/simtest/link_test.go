@@ -94,9 +94,7 @@ func TestFollowsTheSource(t *testing.T) {
 	if b.image().Index != index {
 		t.Error("an idle link changes the metadata")
 	}
-	a.deleteTopic("t")
-	a.createTopic("t", nil)
-	b.awaitCondition(health.MirrorStopped)
+	b.stopMirror("t")
 	b.promote(admincall.LinkPromoteRequest{})
 	if got := b.outcome(); !strings.Contains(got.Failure, "has stopped") || b.client.ReadLog("t", 0).End != 1 {
 		t.Fatalf("%+v", got)

@@ -201,7 +201,7 @@ func (p *Plan) Snapshot(initial []byte, log *slog.Logger) (_ []byte, err error) 
 		}
 		seeds[id].Gaps = p.gaps[id]
 		// A mirror's transactions end at its source. A marker of our own would take the offset of one of its records.
-		seeds[id].EndsTransactions = transactions != nil && len(p.gaps[transactions.ID]) > 0 && !t.Mirror.Copying()
+		seeds[id].EndsTransactions = transactions != nil && len(p.gaps[transactions.ID]) > 0 && !t.Mirror.IsCopy()
 	}
 	origin := cluster.Origin{Source: source, Point: m.ID,
 		Missing: restorepoint.Abridge(p.missing, restorepoint.MaxListed)}

@@ -61,12 +61,12 @@ func abortFilter(r *message.ColdRead) *batch.AbortFilter {
 
 // advancePast moves the position past the offsets first to last of a batch. Unread offsets before first have no records:
 // compaction has removed them, as while the table was frozen. They are reported as a gap, unless they lie below c.history
-// or the topic is an active mirror.
+// or the topic is a mirror.
 func (c *cursor) advancePast(h *batch.Header, first, last kafka.Offset) {
 	if last < c.position.Next {
 		return
 	}
-	if !c.topic.Mirror.Copying() {
+	if !c.topic.Mirror.IsCopy() {
 		c.reportMissed(max(c.position.Next, c.history), first)
 	}
 	ends := c.position.EndsAt(h.LeaderEpoch)

@@ -117,7 +117,7 @@ func (c *cursor) predates(mark logMark, h *batch.Header, offset kafka.Offset) (p
 	case offset >= mark.End:
 		return false, true
 	case mark.Topic == topicTag(c.table):
-		return h.LeaderEpoch <= mark.Epoch || c.topic.Mirror.Copying(), true
+		return h.LeaderEpoch <= mark.Epoch || c.topic.Mirror.IsCopy(), true
 	case restored && mark.Topic == idTag(c.table.Progress.Rewrites.RestoredFrom):
 		earlier := h.LeaderEpoch <= mark.Epoch // a later epoch may have reused the offset after a rollback
 		return earlier, earlier

@@ -31,7 +31,7 @@ func destination(im *cluster.Image, b *config.Broker, name string) (*cluster.Top
 		return nil, nil, fmt.Errorf("the name must start with %q (%s)", prefix, config.DeadLetterPrefix)
 	case t == nil || len(t.Partitions) == 0:
 		return nil, nil, errNoTopic
-	case t.Mirror != nil && t.Mirror.State == cluster.Mirroring:
+	case t.Mirror != nil && t.Mirror.State == cluster.Mirroring, t.Mirror.IsOrphan():
 		return nil, nil, fmt.Errorf("the topic is a read-only mirror; promote it, or run %s", remedy.ForwardWrites.With())
 	}
 	cfg, _ := config.EffectiveTopic(t.Configs, b) // valid despite an error

@@ -23,13 +23,32 @@ import (
 type VerifiedPartition struct {
 	TopicPartition
 	logdiff.Result
-	Error string `json:"error,omitempty"`
+	// Resumed counts the offsets that an earlier run had verified.
+	Resumed int64  `json:"resumed,omitempty"`
+	Error   string `json:"error,omitempty"`
 }
 
 // Verify compares the topics of a link, which must list all partitions, with the source. timeout bounds each read. progress
-// is called after each source read and each finished partition, never concurrently.
+// is called after each source read and each finished partition, never concurrently. Verify continues from checkpoint, and
+// updates it.
 func (svc *LinkService) Verify(ctx context.Context, link *admincall.LinkInfo, timeout time.Duration,
-	progress func(done, total int)) []VerifiedPartition {
+	checkpoint *VerifyCheckpoint, progress func(done, total int)) ([]VerifiedPartition, error) {
+	brief, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	metadata, err := svc.client.adm.BrokerMetadata(brief)
+	if err != nil {
+		return nil, fmt.Errorf("cannot fetch metadata: %w", err)
+	}
+	// A node serves a connection's requests in turn, so concurrent checks need their own clients.
+	clients := make(chan *Client, concurrency)
+	for range concurrency {
+		own, err := svc.client.clone()
+		if err != nil {
+			return nil, err
+		}
+		defer own.Close()
+		clients <- New(own)
+	}
 	// Abandon the run after this many timeouts without a successful source read; it could otherwise take hours.
 	const maxTimeouts = 2 * concurrency
 	ctx, abandon := context.WithCancelCause(ctx)
@@ -51,8 +70,12 @@ func (svc *LinkService) Verify(ctx context.Context, link *admincall.LinkInfo, ti
 	parallel(len(checks), concurrency, func(i int) {
 		k := checks[i]
 		k.sourceAnswered = func() { update(func() { timeouts = 0 }) }
-		result, err := k.run(ctx)
-		out[i] = VerifiedPartition{TopicPartition: k.TopicPartition, Result: result}
+		k.client = <-clients
+		key := checkpointKey(metadata.Cluster, k.status.StorageID, k.Partition)
+		earlier := checkpoint.get(key)
+		result, err := k.run(ctx, earlier, func(p verifiedPrefix) { checkpoint.set(key, p) })
+		clients <- k.client
+		out[i] = VerifiedPartition{TopicPartition: k.TopicPartition, Result: result, Resumed: max(min(earlier.To, result.To)-result.From, 0)}
 		if err != nil {
 			out[i].Error = cmp.Or(context.Cause(ctx), err).Error()
 		}
@@ -63,7 +86,7 @@ func (svc *LinkService) Verify(ctx context.Context, link *admincall.LinkInfo, ti
 			}
 		})
 	})
-	return out
+	return out, nil
 }
 
 // verifiedTopic is what the checks of a topic's partitions share.
@@ -96,8 +119,8 @@ func (svc *LinkService) planVerification(ctx context.Context, link *admincall.Li
 			if p := partitionInfo(&t, index); t.State == cluster.Promoted && (p.End < 0 || (p.SourceEnd < 0 && !t.Forced)) {
 				continue // it was never a mirror
 			}
-			all = append(all, &mirrorCheck{TopicPartition: TopicPartition{t.Name, index}, client: svc.client, timeout: timeout,
-				status: &t, describe: describe, pace: pace, fromKafka: !link.Chronik})
+			all = append(all, &mirrorCheck{TopicPartition: TopicPartition{t.Name, index}, timeout: timeout,
+				status: &t, describe: describe, pace: pace, fromKafka: !link.Chronik, crc: link.FeatureLevel >= cluster.Level7})
 		}
 	}
 	return all
@@ -132,10 +155,12 @@ type mirrorCheck struct {
 	sourceAnswered func()
 	pace           *readPacer
 	fromKafka      bool // the source is not Chronik, so it cannot have become the standby
+	crc            bool // see message.LinkReadRequest
 	topic          kadm.TopicDetail
 }
 
-func (k *mirrorCheck) run(ctx context.Context) (result logdiff.Result, err error) {
+// run compares what follows the earlier prefix, and passes its progress to save.
+func (k *mirrorCheck) run(ctx context.Context, earlier verifiedPrefix, save func(verifiedPrefix)) (result logdiff.Result, err error) {
 	info := partitionInfo(k.status, k.Partition)
 	if info.Stopped {
 		return logdiff.Result{Difference: "the mirror is stopped: " + info.Problem}, nil
@@ -153,10 +178,17 @@ func (k *mirrorCheck) run(ctx context.Context) (result logdiff.Result, err error
 	for range 2 {
 		result, err = logdiff.Compare(ctx, k.readSourcePaced, k.retrying("mirror", k.readMirror),
 			logdiff.Options{Compacted: t.compacted, Purged: t.purged, Promoted: promoted(k.status), PromotedAt: int64(info.End),
-				SourceFinal: k.fromKafka && promoted(k.status)})
+				SourceFinal: k.fromKafka && promoted(k.status), Verified: earlier.To,
+				Progress: func(offset int64) { save(verifiedPrefix{offset, earlier.ByKey}) }})
 		if result.Difference == "" {
 			break
 		}
+	}
+	result.ByKey = result.ByKey || earlier.ByKey
+	if result.Difference != "" { // it may lie within the prefix
+		save(verifiedPrefix{})
+	} else if err == nil {
+		save(verifiedPrefix{result.To, result.ByKey})
 	}
 	return result, err
 }
@@ -218,7 +250,7 @@ func (k *mirrorCheck) readSourcePaced(ctx context.Context, offset int64, records
 
 func (k *mirrorCheck) readSource(ctx context.Context, offset int64, records bool) (message.LogChunk, error) {
 	chunk, err := extension.Do(ctx, k.client.toNode(k.leader()), admincall.LinkRead,
-		message.LinkReadRequest{Topic: k.Topic, Partition: k.Partition, Offset: offset, Records: records})
+		message.LinkReadRequest{Topic: k.Topic, Partition: k.Partition, Offset: offset, Records: records, CRC: k.crc})
 	if err != nil {
 		return chunk, err
 	}
@@ -250,7 +282,8 @@ func (k *mirrorCheck) readMirror(ctx context.Context, offset int64, records bool
 	case fetched[0].ErrorCode != 0:
 		err = kerr.ErrorForCode(fetched[0].ErrorCode)
 	default:
-		if chunk, err = logdiff.ChunkOf(&fetched[0], offset, records); err != nil {
+		chunk, err = logdiff.ChunkFor(&fetched[0], message.LinkReadRequest{Offset: offset, Records: records, CRC: k.crc})
+		if err != nil {
 			return chunk, fail(ErrConflict, "%v", err)
 		}
 		if stalled(chunk, offset, records) {

@@ -185,3 +185,11 @@ func (p *pair) parseFetch(frame []byte) *kmsg.FetchRequest {
 	}
 	return req
 }
+
+// limitLevel sets the highest feature level of the nodes that start from now on.
+func limitLevel(t *testing.T, level cluster.FeatureLevel) {
+	f := cluster.FeatureOf(cluster.ChronikVersion)
+	most := f.Max
+	t.Cleanup(func() { f.Max = most })
+	f.Max = int16(level)
+}

@@ -17,10 +17,7 @@ import (
 
 // newLevel4Pair returns a pair with a compacted topic. At feature level 4, a restart of the target begins a comparison.
 func newLevel4Pair(t *testing.T, partitions int32) *pair {
-	f := cluster.FeatureOf(cluster.ChronikVersion)
-	most := f.Max
-	t.Cleanup(func() { f.Max = most })
-	f.Max = int16(cluster.Level4)
+	limitLevel(t, cluster.Level4)
 	return newPair(t, partitions, map[string]string{"cleanup.policy": "compact"})
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
@@ -125,6 +126,7 @@ func TestStopsOnShiftedBatch(t *testing.T) {
 }
 
 func TestStopsOnRecreatedTopic(t *testing.T) {
+	limitLevel(t, cluster.Level6) // from level 7, the mirror becomes an orphan
 	p := newPair(t, 1, nil)
 	p.write(0, "a")
 	p.link(0)

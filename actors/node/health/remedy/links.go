@@ -70,6 +70,12 @@ var (
 		When:    "Topics that were promoted for a drill are to be mirrors again.",
 		GivesUp: "what was written to them during the drill",
 	}
+	PruneOrphans = Lossy{
+		Name:    "prune-orphans",
+		Command: "link prune {LINK}",
+		When:    "The source has deleted topics, and their mirrors are no longer needed.",
+		GivesUp: "the records of those mirrors",
+	}
 	ForcePromotion = Lossy{
 		Name:    "force-promotion",
 		Command: "link promote {LINK} --force",
@@ -79,13 +85,13 @@ var (
 	KeepMirror = Lossy{
 		Name:    "keep-mirror",
 		Command: "link promote {LINK} --force --no-fence --topics {PATTERN}",
-		When:    "A stopped mirror may have records that its source lacks.",
+		When:    "A stopped or orphaned mirror may have records that its source lacks.",
 		GivesUp: "the source's newer records, which stay there",
 	}
 )
 
 var linkRows = []Entry{ResumeLink, CreateLink, UpdateLink, AcceptGaps, DeleteLink, ForwardWrites, Promote,
-	CancelPromotion, Demote, ExcludeTopics, CopyOffsets, RecopyGroup, EndDrill, ForcePromotion, KeepMirror}
+	CancelPromotion, Demote, ExcludeTopics, CopyOffsets, RecopyGroup, EndDrill, PruneOrphans, ForcePromotion, KeepMirror}
 
 // UnknownLag is the loss of a forced promotion while the end of the source is unknown.
 const UnknownLag = "an unknown number of records that only the source has"

@@ -6,7 +6,7 @@ const tones = {active: 'ok', paused: 'warning', failing: 'critical', deleted: 'w
 const state = x => badge(x.state, tones[x.state]);
 const millis = ms => duration(ms / 1000);
 const source = l => l.servers.length > 0 && `${l.chronik ? 'Chronik' : 'Kafka'} at ${l.servers.join(', ')}`;
-const copies = t => t.state !== 'promoted' && t.state !== 'fenced';
+const copies = t => !['promoted', 'fenced', 'orphaned'].includes(t.state);
 
 export function linksPage(view) {
   return [heading('Cluster links'), listing(view, '/links', [

@@ -83,9 +83,15 @@ func update(r *command.Run) error {
 		source.warnOfExposure(r)
 		req.Source = &source.LinkSource
 	}
+	if r.CLI.IsSet("prune-after") {
+		req.PruneAfterMs, err = readPruneAfter(r, req.Name)
+		if err != nil {
+			return err
+		}
+	}
 	if req == (admincall.LinkUpdateRequest{Name: req.Name}) {
 		return term.Usage("specify what to change: --source, --source-config, --topics, --exclude, --source-registry, " +
-			"--accept-gaps or --rate-limit")
+			"--accept-gaps, --prune-after or --rate-limit")
 	}
 	return applyUpdate(r, req, "updated")
 }

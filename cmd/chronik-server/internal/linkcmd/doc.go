@@ -5,7 +5,8 @@
 //	check.go    what a link would copy
 //	change.go   create, update, pause, resume, forward and delete
 //	status.go   list and status; catchup.go decides when --wait is over
-//	verify.go   comparing both sides
+//	verify.go   comparing both sides; checkpoint.go saves its progress
+//	prune.go    deleting orphaned mirrors
 //	promote.go  promotion and switchover
 //	checklist.go  the preconditions of a promotion
 //	demote.go   demote and end-drill

@@ -50,14 +50,14 @@ func promote(r *command.Run) error {
 	if req.Cancel {
 		return cancelPromotion(r, req)
 	}
-	topics := unpromoted(link)
+	topics := toPromote(link, &req)
 	question := "promote " + topicsText(topics)
 	switch {
 	case len(topics) == 0:
 	case req.Force:
 		r.Note("warning: records that were not copied will be missing, and open transactions are aborted; lag: %s",
 			lagText(link))
-		if link.State == admincall.LinkActive && link.Lag.Records >= 0 {
+		if link.State == admincall.LinkActive && link.Lag.Records >= 0 && len(unpromoted(link)) > 0 {
 			r.Note("warning: the source answered recently; without --force, nothing is lost")
 		}
 		question += " by force"
@@ -73,6 +73,14 @@ func promote(r *command.Run) error {
 		r.Note("the source stays writable, and what is written there later is not copied; --fence-source prevents that")
 	}
 	return runPromotion(r, link, req, question)
+}
+
+// toPromote returns the topics that a request would make writable.
+func toPromote(link *admincall.LinkInfo, req *admincall.LinkPromoteRequest) []string {
+	if req.IncludesOrphans() {
+		return append(unpromoted(link), orphanNames(link.Orphans)...)
+	}
+	return unpromoted(link)
 }
 
 func switchover(r *command.Run) error {
@@ -111,7 +119,7 @@ func runPromotion(r *command.Run, before *admincall.LinkInfo, req admincall.Link
 	for _, line := range checklistLines(r, before.Checklist) {
 		r.Note("%s", line)
 	}
-	if len(unpromoted(before)) == 0 {
+	if len(toPromote(before, &req)) == 0 {
 		question = "complete the promotion of link " + req.Name
 	}
 	drilled := slices.ContainsFunc(before.Topics, func(t admincall.LinkTopicInfo) bool { return t.Drill })
@@ -228,6 +236,10 @@ func awaitPromotion(r *command.Run, req admincall.LinkPromoteRequest) (link *adm
 			_, found := slices.BinarySearch(started.Topics, t.Name)
 			return !found
 		})
+		link.Orphans = slices.DeleteFunc(link.Orphans, func(t admincall.LinkOrphan) bool {
+			_, found := slices.BinarySearch(started.Topics, t.Name)
+			return !found
+		})
 		for _, t := range link.Topics {
 			if t.Waiting != "" {
 				return t.Name + ": " + t.Waiting, nil
@@ -238,6 +250,8 @@ func awaitPromotion(r *command.Run, req admincall.LinkPromoteRequest) (link *adm
 	switch {
 	case errors.Is(err, errStillWaiting):
 		return nil, fmt.Errorf("%w; %s", err, promotionContinuesHint)
+	case err == nil && len(link.Topics) > 0 && len(link.Orphans) > 0 && len(link.Topics)+len(link.Orphans) == len(started.Topics):
+		r.Note("warning: deleted at the source meanwhile, and still read-only here: %s", topicsText(orphanNames(link.Orphans)))
 	case err == nil && len(link.Topics) < len(started.Topics):
 		return nil, fmt.Errorf("a topic was deleted during the promotion; see %s", r.Suggest("link status %s", req.Name))
 	}

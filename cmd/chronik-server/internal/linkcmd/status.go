@@ -34,7 +34,7 @@ func describeSelected(r *command.Run, partitions bool) (*admincall.LinkInfo, err
 		return nil, err
 	}
 	link, err := describe(r, admincall.LinkStatusRequest{Name: name, Topics: pattern, Partitions: partitions})
-	if err == nil && pattern != "" && len(link.Topics)+len(link.Skipped) == 0 {
+	if err == nil && pattern != "" && len(link.Topics)+len(link.Skipped)+len(link.Orphans) == 0 {
 		err = fmt.Errorf("no topic of link %s matches %q; --topics takes a regular expression for whole names", name, pattern)
 	}
 	return link, err
@@ -144,6 +144,9 @@ func printLink(r *command.Run, s *term.Sheet, l *admincall.LinkInfo, partitions 
 	if l.AcceptGaps != "" {
 		s.Row("accepts gaps in:", l.AcceptGaps)
 	}
+	if l.PruneAfterMs > 0 {
+		s.Row("prunes orphans after:", millisText(l.PruneAfterMs))
+	}
 	if l.Registry != "" {
 		s.Row("registry:", l.Registry)
 	}
@@ -173,6 +176,7 @@ func printLink(r *command.Run, s *term.Sheet, l *admincall.LinkInfo, partitions 
 	if partitions {
 		printPartitions(s, l.Topics, "LAG")
 	}
+	printOrphans(s, l.Orphans)
 	printSection(s, "promotions under way:", waiting)
 	for _, line := range checklistLines(r, l.Checklist) {
 		s.Line("%s", line)

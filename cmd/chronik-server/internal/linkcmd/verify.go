@@ -20,6 +20,7 @@ type verifyResult struct {
 	Partitions []admin.VerifiedPartition `json:"partitions"`
 
 	stranded map[string]bool // by topic
+	resumed  int64
 }
 
 func verify(r *command.Run) error {
@@ -30,17 +31,27 @@ func verify(r *command.Run) error {
 	if link.State == admincall.LinkPaused {
 		r.Note("warning: the link is paused, so it does not know of new topics at the source")
 	}
-	result := newVerifyResult(link, r.Client.Links.Verify(r.Ctx, link, r.Timeout, func(done, total int) {
-		r.Progress.Bar(done, total, fmt.Sprintf("verified %d of %s", done, term.Plural(total, "partition")))
-	}))
-	if err := r.Ctx.Err(); err != nil {
+	checkpoint, err := openCheckpoint(r)
+	if err != nil {
 		return err
 	}
+	if checkpoint.path != "" && link.FeatureLevel == 0 {
+		r.Note("warning: the cluster's release is too old for --checkpoint, so no progress is saved")
+	}
+	partitions, err := r.Client.Links.Verify(r.Ctx, link, r.Timeout, checkpoint.progress, func(done, total int) {
+		checkpoint.saveIfDue(r)
+		r.Progress.Bar(done, total, fmt.Sprintf("verified %d of %s", done, term.Plural(total, "partition")))
+	})
+	saveErr := checkpoint.save()
+	if err := cmp.Or(r.Ctx.Err(), err); err != nil {
+		return cmp.Or(saveErr, err)
+	}
+	result := newVerifyResult(link, partitions)
 	if len(result.Partitions)+len(result.Problems) == 0 {
 		return fmt.Errorf("link %s has no mirrors to verify here", link.Name)
 	}
 	if err := r.Show(result, result.print); err != nil || len(result.Problems) == 0 {
-		return err
+		return cmp.Or(err, saveErr)
 	}
 	return fmt.Errorf("verification found %s; see chronik-server help cluster-links", term.Plural(len(result.Problems), "problem"))
 }
@@ -60,6 +71,7 @@ func newVerifyResult(link *admincall.LinkInfo, partitions []admin.VerifiedPartit
 			v.Problems = append(v.Problems, fmt.Sprintf("%s: %s", p.TopicPartition, text))
 		} else {
 			v.Pending += p.Pending
+			v.resumed += p.Resumed
 		}
 	}
 	v.Equal = len(v.Problems) == 0 && v.Pending == 0
@@ -92,6 +104,10 @@ func (v verifyResult) print(s *term.Sheet) {
 		}
 		s.Row(rest[0].Topic, n, compared, pending, cmp.Or(differs, failed, behind, byKey, "equal"))
 		rest = rest[n:]
+	}
+	if v.resumed > 0 {
+		s.Line("")
+		s.Line("verified by earlier runs: %s", term.Plural(v.resumed, "offset"))
 	}
 	if v.Pending > 0 {
 		s.Line("")

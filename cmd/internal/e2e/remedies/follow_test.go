@@ -20,7 +20,7 @@ import (
 // findings leaves out those that depend on the machine, and those that are only information.
 func (s *site) findings() []admin.Finding {
 	var report admin.Report
-	s.Must(json.Unmarshal([]byte(s.try("", "cluster doctor -o json --skip fsync,descriptors").Stdout), &report))
+	s.Must(json.Unmarshal([]byte(s.try("", fmt.Sprint("cluster doctor -o json --skip fsync,descriptors --strict=", s.strict)).Stdout), &report))
 	return slices.DeleteFunc(report.Findings, func(f admin.Finding) bool {
 		machine := f.Check == "disk" && (len(f.Remedies) == 0 || strings.HasPrefix(f.Advice, "enlarge the disk"))
 		return machine || f.Severity == admin.Info

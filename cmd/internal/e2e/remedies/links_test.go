@@ -46,15 +46,35 @@ func lostSource(s *site) {
 	s.write("kept", 3)
 }
 
-// stoppedMirror deletes a topic at the source whose name, as a pattern, would also match the topic kept.
+// stoppedMirror lets records expire in a topic whose name, as a pattern, would also match the topic kept.
 func stoppedMirror(s *site) {
 	const topic = "k.pt"
 	s.source.createOn(topic, 1, 1)
 	s.records[topic] = s.source.records[topic]
 	s.checkRecords()
-	s.source.ok("topic delete --yes", topic)
+	s.ok("link pause dr")
+	s.source.write(topic, 1)
+	s.source.ok("topic trim --all --yes", topic)
+	s.ok("link resume dr")
 	s.obey("has stopped", remedy.KeepMirror)
+	s.source.ok("topic delete --yes", topic)
 	s.write(topic, 1)
+	s.expectCopying()
+}
+
+func orphanedMirrors(s *site) {
+	s.strict = true
+	for _, topic := range []string{"needed", "unneeded"} {
+		s.source.createOn(topic, 1, 1)
+		s.records[topic] = s.source.records[topic]
+	}
+	s.checkRecords()
+	s.source.ok("topic delete --yes unneeded")
+	s.source.ok("topic delete --yes needed")
+	s.obey("at the source: needed", remedy.KeepMirror, "PATTERN", "needed")
+	s.obey("at the source: unneeded", remedy.PruneOrphans)
+	delete(s.records, "unneeded")
+	s.write("needed", 1)
 	s.expectCopying()
 }
 

@@ -54,6 +54,7 @@ var cases = []struct {
 	{"moved-source", movedSource, []topology{standby}, ""},
 	{"lost-source", lostSource, []topology{standby}, ""},
 	{"read-only-mirror", readOnlyMirror, []topology{standby}, ""},
+	{"orphaned-mirrors", orphanedMirrors, []topology{standby}, ""},
 	{"stopped-mirror", stoppedMirror, []topology{standby}, ""},
 	{"drill", drill, []topology{standby}, ""},
 	{"group-used-on-standby", groupUsedOnStandby, []topology{standby}, ""},

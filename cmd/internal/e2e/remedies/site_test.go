@@ -43,6 +43,7 @@ type site struct {
 	records    map[string][]string // by topic
 	chosen     choices
 	lastAdvice string
+	strict     bool // doctor runs with --strict
 }
 
 func emptySite(t *testing.T, flags ...string) *site {

@@ -1,0 +1,238 @@
+package link
+
+import (
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/access/audit"
+	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
+	"chronik/actors/link/kafkaclient"
+	"chronik/actors/message"
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
+	"chronik/protocol/acl"
+	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
+)
+
+// orphanBatch bounds the topics that one discovery round renames, or prunes.
+const orphanBatch = 500
+
+var errOrphanHasName = errors.New("an orphaned mirror still has its name")
+
+// followDeletions marks the mirrors of deleted topics as orphans, and reclaims the names of orphans that the source has again.
+// It updates the relations in found.
+func followDeletions(r *runner, found []*sourceTopic, done func(error)) {
+	if !r.image().AtLeast(cluster.Level7) {
+		done(nil)
+		return
+	}
+	source := byName(found)
+	// A draining topic waits until its attempt has fallen back and released the source's fence.
+	suspects := slices.DeleteFunc(r.current().where(notDraining), func(t *cluster.Topic) bool {
+		return source[t.Name] != nil && source[t.Name].relation != recreated
+	})
+	commit := func(c *message.AlterLink, event string, next func(error)) {
+		r.commit(c, event, func(err error) {
+			for _, change := range c.Mirrors {
+				if s := source[change.Topic]; s != nil {
+					s.classify(r.image(), r.link)
+				}
+			}
+			next(err)
+		})
+	}
+	confirmDeleted(r.client, suspects, func(deleted topics) {
+		sequence(done,
+			func(next func(error)) {
+				commit(planOrphans(r, deleted), "topics were deleted at the source; keeping their mirrors as orphans", next)
+			},
+			func(next func(error)) {
+				commit(planReclaim(r, found), "the source has topics with the names of orphans; mirroring them", next)
+			})
+	})
+}
+
+// confirmDeleted returns the topics that every broker of the source, asked by name, reports as unknown or with another id.
+// Absence from a listing proves nothing: ACLs hide topics, and one broker's metadata may be stale.
+func confirmDeleted(c *kafkaclient.Client, suspects topics, done func(topics)) {
+	brokers := c.Brokers()
+	if len(suspects) == 0 || len(brokers) == 0 {
+		done(nil)
+		return
+	}
+	left := len(brokers)
+	deleted := slices.Clone(suspects)
+	for _, id := range brokers {
+		req := &kmsg.MetadataRequest{}
+		for _, t := range suspects {
+			req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &t.Name})
+		}
+		kafkaclient.Exchange(c, kafkaclient.Request{To: kafkaclient.Broker(id), Body: req, MinVersion: 7},
+			func(resp *kmsg.MetadataResponse, err error) {
+				if err != nil { // the next round asks again
+					resp = &kmsg.MetadataResponse{}
+				}
+				deleted = deleted.goneFrom(resp)
+				left--
+				if left == 0 {
+					done(deleted)
+				}
+			})
+	}
+}
+
+// goneFrom returns the mirrors whose source topics a response shows to be deleted.
+func (ts topics) goneFrom(resp *kmsg.MetadataResponse) (gone topics) {
+	answers := map[string]kmsg.MetadataResponseTopic{}
+	for _, x := range resp.Topics {
+		if x.Topic != nil {
+			answers[*x.Topic] = x
+		}
+	}
+	var none kafka.TopicID
+	for _, t := range ts {
+		x, id := answers[t.Name], t.Mirror.SourceID
+		replaced := id != none && x.TopicID != none && x.TopicID != id
+		if replaced || kerror.Code(x.ErrorCode) == kerror.UnknownTopicOrPartition {
+			gone = append(gone, t)
+		}
+	}
+	return gone
+}
+
+// planOrphans returns the command that marks mirrors as orphans. A waiting promotion continues without them.
+func planOrphans(r *runner, deleted topics) *message.AlterLink {
+	now := max(r.node.Stamp().UnixMilli(), r.node.Expiry().Now.UnixMilli())
+	requests := map[int64]*cluster.Promotion{} // by attempt; see storeOnce
+	c := deleted.edit(func(_ *cluster.Topic, m *cluster.Mirror) {
+		if p := m.Promotion; p != nil && (p.Topics != "" || len(p.Accepted) > 0) {
+			requests[m.Attempt] = p
+		}
+		m.State, m.OrphanedAt = cluster.Orphaned, kafka.Timestamp(now)
+		m.Promotion, m.Failure = nil, ""
+	})
+	leaving := deleted.indexes()
+	for _, attempt := range slices.Sorted(maps.Keys(requests)) {
+		rest := slices.DeleteFunc(r.current(), func(t *cluster.Topic) bool {
+			return t.Mirror.Promotion == nil || t.Mirror.Attempt != attempt || leaving[t.Name] != nil
+		})
+		moved := rest[:min(len(rest), 1)].edit(func(_ *cluster.Topic, m *cluster.Mirror) { m.Promotion = requests[attempt] })
+		c.Mirrors = append(c.Mirrors, moved.Mirrors...)
+	}
+	return c
+}
+
+// planReclaim returns the command for orphans whose names the source has. One with the source's id is a mirror again, as
+// after a restore there. Any other is renamed, to make room for a new mirror.
+func planReclaim(r *runner, found []*sourceTopic) *message.AlterLink {
+	var ts topics
+	for _, s := range found {
+		t := r.image().Topics[s.Name]
+		if errors.Is(s.err, errOrphanHasName) && t != nil && t.Mirror.IsOrphan() && len(ts) < orphanBatch {
+			ts = append(ts, t)
+		}
+	}
+	source := byName(found)
+	return ts.edit(func(t *cluster.Topic, m *cluster.Mirror) {
+		m.Link, m.FormerLink = r.name, ""
+		switch {
+		case source[t.Name].ID != t.ID:
+			m.FormerName = t.Name
+		case r.link.Forward:
+			m.State = cluster.Forwarding
+		default:
+			m.State = cluster.Mirroring
+		}
+	})
+}
+
+// omitSourceOrphans removes a Chronik source's own orphans from found. Mirroring them would bring deleted topics back to
+// the old primary after a switchover.
+func omitSourceOrphans(h *host, c *kafkaclient.Client, l *cluster.ClusterLink, found []*sourceTopic, done func([]*sourceTopic, error)) {
+	unknown := func(s *sourceTopic) bool {
+		t := h.image().Topics[s.Name]
+		return t == nil || t.ID != s.ID || t.Mirror.IsOrphan()
+	}
+	if !l.Chronik || !slices.ContainsFunc(found, unknown) {
+		done(found, nil)
+		return
+	}
+	req := admincall.LinkRolesRequest{ClusterID: h.image().ClusterID}
+	kafkaclient.Call(c, kafkaclient.Any, admincall.LinkRoles, req, func(roles admincall.LinkRolesResponse, err error) {
+		if kafkaclient.RefusedWith(err, kerror.ClusterAuthorizationFailed) { // copying records does not need that right
+			err = nil
+		}
+		done(slices.DeleteFunc(found, func(s *sourceTopic) bool {
+			return unknown(s) && roles.Topics[s.Name].State == cluster.Orphaned
+		}), err)
+	})
+}
+
+// orphanAgeMs returns for how long a topic has been an orphan by the cluster's time, or -1.
+func orphanAgeMs(h *host, t *cluster.Topic) int64 {
+	if t.Mirror.OrphanedAt == 0 {
+		return -1
+	}
+	return max(h.node.Expiry().Now.UnixMilli()-int64(t.Mirror.OrphanedAt), 0)
+}
+
+func prunable(h *host, t *cluster.Topic) bool {
+	return h.node.Config().DeleteTopics && h.image().Prunable(t)
+}
+
+// pruneOrphans deletes the orphans that have reached the link's age. It ends a discovery round, so nothing is deleted while
+// the source is unreachable.
+func pruneOrphans(r *runner, done func(error)) {
+	var due topics
+	paused := r.node.Expiry().Paused
+	for _, t := range r.current() {
+		if !paused && prunable(r.host, t) && orphanAgeMs(r.host, t) >= r.link.PruneAfterMs && len(due) < orphanBatch {
+			due = append(due, t)
+		}
+	}
+	if len(due) == 0 {
+		done(nil)
+		return
+	}
+	c := &message.AlterLink{Prune: due.edit(func(*cluster.Topic, *cluster.Mirror) {}).Mirrors}
+	r.alter(r.named(c), func(err error) {
+		if err != nil {
+			done(err)
+			return
+		}
+		for _, t := range due {
+			r.node.Env.Log.Info("pruned orphaned mirror", "link", r.name, "topic", t.Name)
+			r.node.Audit.Record(audit.Event{Kind: audit.Change, Action: "delete-topic", Principal: "Link:" + r.name,
+				Resource: acl.Topic, Name: t.Name, Detail: "pruned orphaned mirror", Outcome: audit.OK})
+		}
+		done(nil)
+	})
+}
+
+func describeOrphans(h *host, ts topics) (all []admincall.LinkOrphan) {
+	for _, t := range ts {
+		all = append(all, admincall.LinkOrphan{Name: t.Name, ID: t.ID, FormerName: t.Mirror.FormerName,
+			PartitionCount: len(t.Partitions), AgeMs: orphanAgeMs(h, t)})
+	}
+	return all
+}
+
+func orphanAdvice(link string) remedy.Advice {
+	return remedy.Advise("delete them with %s, or make some writable with %s",
+		remedy.PruneOrphans.Losing("all their records, which the source no longer has", link),
+		remedy.KeepMirror.Losing("records that were not copied before the deletion", link))
+}
+
+// ofOrphans adds one finding for the orphans that the link does not prune by itself.
+func (f findings) ofOrphans(r *runner) {
+	kept := slices.DeleteFunc(slices.Clone(r.orphans), func(t *cluster.Topic) bool { return prunable(r.host, t) })
+	if len(kept) > 0 {
+		f.advise(health.MirrorOrphaned, r.name, orphanAdvice(r.name),
+			"link %s keeps mirrors of topics that were deleted at the source: %s", r.name, health.SomeOf(kept.names()))
+	}
+}

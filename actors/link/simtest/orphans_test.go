@@ -1,0 +1,172 @@
+package simtest
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"time"
+
+	"chronik/actors/actortest"
+	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
+	"chronik/actors/message"
+	"chronik/actors/node/health"
+	"chronik/protocol/acl"
+	"chronik/protocol/config"
+)
+
+// newDoomedTopic returns linked clusters with a second topic, "gone", which has one record.
+func newDoomedTopic(t *testing.T, prepare ...func(*actortest.Cluster)) (a, b *site) {
+	a, b = newSites(t, 1, prepare...)
+	a.createTopic("gone", nil)
+	a.write("gone", "kept")
+	b.link()
+	b.awaitCopy("gone")
+	return a, b
+}
+
+func (s *site) wantOrphan(topic string) {
+	s.t.Helper()
+	s.awaitState(topic, cluster.Orphaned)
+	s.wantReadOnly(topic)
+	if log := s.client.ReadLog(topic, 0); len(log.Batches) != 1 || !bytes.Contains(log.Batches[0], []byte("kept")) {
+		s.t.Fatalf("%s has %+v", topic, log)
+	}
+}
+
+func (s *site) pruneAfter(age time.Duration) {
+	call(s, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", PruneAfterMs: new(age.Milliseconds())})
+}
+
+func TestOrphanBlocksNothing(t *testing.T) {
+	a, b := newDoomedTopic(t)
+	a.deleteTopic("gone")
+	b.wantOrphan("gone")
+	b.crash()
+	b.start()
+	b.awaitCondition(health.MirrorOrphaned)
+	b.beginDrill()
+	if got := call(b, admincall.LinkEndDrill, admincall.LinkSelection{Name: "l"}); len(got.Skipped) > 0 {
+		t.Fatalf("%+v", got)
+	}
+	for _, s := range []*site{b, a} {
+		s.awaitCopy("t")
+		s.wantPromoted(s.switchover())
+		a.wantHealthy()
+	}
+	b.wantOrphan("gone")
+	if a.image().Topics["gone"] != nil {
+		t.Error("the deleted topic has returned to the primary")
+	}
+	node := b.Nodes[0].Handle.Node
+	var page bytes.Buffer
+	node.Metrics.WritePrometheus(&page)
+	if !strings.Contains(page.String(), "chronik_link_lag_seconds") || len(node.Health.Conditions.Of(health.MirrorStopped)) > 0 {
+		t.Errorf("%+v", b.status())
+	}
+	b.failOver()
+	b.write("gone", "writable")
+}
+
+// The deleted topic is the one that stores the accepted items.
+func TestDeletionDuringSwitchover(t *testing.T) {
+	for _, state := range []cluster.MirrorState{cluster.Mirroring, cluster.Draining} {
+		a, b := newDoomedTopic(t)
+		b.createTopic("taken", nil)
+		a.createTopic("taken", nil)
+		a.SetDistance(b.Cluster, 100*time.Millisecond)
+		req := b.switchover()
+		req.Accept = []string{"topic:taken"}
+		b.promote(req)
+		b.awaitState("gone", state)
+		a.deleteTopic("gone")
+		b.awaitState("t", cluster.Promoted)
+		b.wantOrphan("gone")
+	}
+}
+
+func TestOrphanYieldsItsName(t *testing.T) {
+	a, b := newDoomedTopic(t, withACLs)
+	a.deleteTopic("gone")
+	a.createTopic("gone", nil)
+	a.write("gone", "new")
+	b.wantOrphan("gone.orphaned-1")
+	b.awaitCopy("gone")
+
+	grant := a.addACL(acl.Allow, "ANONYMOUS", acl.All, acl.Topic, "gone")
+	b.await("the grant", func() bool { return b.hasACL(grant) })
+	a.deleteTopic("gone")
+	b.awaitState("gone", cluster.Orphaned)
+	a.createTopic("gone", nil)
+	b.awaitCopy("gone")
+	b.wantPromoted(b.switchover())
+	read := acl.Request{Principal: grant.Principal, Operation: acl.Read, Resource: acl.Topic, Name: "gone.orphaned-2"}
+	open := acl.Policy{AllowIfNoACL: true}
+	if open.Decide(b.image().Rules().ACLs, read).Allowed {
+		t.Error("the renamed orphan is readable, out of the reach of revocations")
+	}
+	b.pruneAfter(time.Second)
+	b.wantHealthy()
+	for _, s := range []*site{a, b} {
+		if acls := s.image().Rules().ACLs.All(); len(acls) != 1 || len(s.image().Mirrors()) != 2 {
+			t.Errorf("after pruning: %v, %+v", acls, s.status())
+		}
+	}
+}
+
+func TestHiddenTopicIsNoOrphan(t *testing.T) {
+	a, b := newDoomedTopic(t, withACLs)
+	b.pruneAfter(time.Second)
+	a.addACL(acl.Deny, "ANONYMOUS", acl.All, acl.Topic, "gone")
+	b.RunFor(time.Minute)
+	if b.state("gone") != cluster.Mirroring || !b.lists("mirror:gone") {
+		t.Errorf("%+v", b.status())
+	}
+}
+
+func TestOrphanNeedsEveryBroker(t *testing.T) {
+	a, b := newSites(t, 3)
+	b.linkAsKafka()
+	for _, n := range b.Nodes {
+		a.Net.Cut(a.Nodes[2].ID, n.ID)
+	}
+	a.deleteTopic("t")
+	b.RunFor(time.Minute)
+	if b.state("t") != cluster.Mirroring {
+		t.Fatalf("%+v", b.status())
+	}
+	a.Net.Heal()
+	b.awaitState("t", cluster.Orphaned)
+}
+
+func TestOrphanFollowsARestoredSource(t *testing.T) {
+	a, b := newDoomedTopic(t)
+	disk := a.Nodes[0].CopyDisk()
+	a.deleteTopic("gone")
+	b.wantOrphan("gone")
+	a.crash()
+	a.Nodes[0].RollBack(disk)
+	a.start()
+	a.write("gone", "more")
+	b.awaitCopy("gone")
+	b.wantHealthy()
+}
+
+func TestPruneAfter(t *testing.T) {
+	a, b := newDoomedTopic(t)
+	b.command(message.CmdAlterConfigs, message.AlterConfigs{Resources: []message.AlterResource{
+		{Type: 2, Name: "t", Ops: []message.AlterConfig{{Key: config.DeletionProtection, Value: new("true")}}}}})
+	b.pruneAfter(time.Minute)
+	a.deleteTopic("t")
+	a.deleteTopic("gone")
+	b.wantOrphan("gone")
+	b.Nodes[0].Skew = 24 * time.Hour
+	b.RunFor(30 * time.Second)
+	b.wantOrphan("gone")
+	b.Nodes[0].Skew = 0
+	b.await("the pruning", func() bool { return b.state("gone") == "" })
+	b.awaitCondition(health.MirrorOrphaned)
+	if got := b.status(); len(got.Orphans) != 1 || got.Problem != "" {
+		t.Errorf("the protected topic must stay: %+v", got)
+	}
+}
