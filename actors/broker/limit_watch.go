@@ -36,9 +36,8 @@ func fixedAdvice(text string) func(string) remedy.Advice {
 }
 
 func groupAdvice(prefix string) remedy.Advice {
-	pattern := strings.TrimSuffix(prefix, budget.NoPrefix) + "*"
-	return remedy.Advise("delete abandoned groups: %s lists them; to keep fewer, reuse group ids, lower offsets.retention.minutes "+
-		"or set %s; or %s", remedy.CountIdleGroups.With(pattern), config.OffsetsEviction, budget.Remedy)
+	return remedy.Advise("delete abandoned groups: %s lists candidates (adjust --idle); to keep fewer, reuse group ids, lower offsets.retention.minutes "+
+		"or set %s; or %s", remedy.CountIdleGroups.With(prefix), config.OffsetsEviction, budget.Remedy)
 }
 
 func transactionalIDAdvice(string) remedy.Advice {

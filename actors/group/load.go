@@ -14,6 +14,10 @@ import (
 	"chronik/protocol/kafka"
 )
 
+// memoryPerReplayed is the node's memory for each idle group that a loading shard may leave unpacked. Groups that commit
+// without members would otherwise be unpacked again for each batch.
+const memoryPerReplayed = 16 << 20
+
 // replayed is what has been read from the log so far.
 type replayed struct {
 	machines map[string]*machine
@@ -108,7 +112,7 @@ func (s *shard) packReplayed() {
 			delete(s.replayed.machines, id)
 		}
 	}
-	s.replayed.packAt = 2*len(s.replayed.machines) + 32
+	s.replayed.packAt = 2*len(s.replayed.machines) + int(s.node.Budget.Memory()/memoryPerReplayed)
 }
 
 // Loaded implements coordinator.Shard. It spawns an actor for every group that is not idle.

@@ -183,6 +183,9 @@ func (s *shard) call(ctx actor.Context, c *message.GroupCall) {
 		c.ReplyTo.Send(ctx, groupReply(c.Token, refuse(txn, kerror.CoordinatorNotAvailable)))
 		return
 	}
+	if queued := s.cleanups.pending[c.Group]; queued != nil {
+		queued.evict = false // its consumers may be back
+	}
 	e := s.wake(ctx, c.Group)
 	if e == nil {
 		r, create := absentReply(c.Request)

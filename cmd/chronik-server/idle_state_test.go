@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"chronik/actors/actortest/suite"
+	"chronik/actors/node/budget"
 	"chronik/actors/node/health/remedy"
 )
 
@@ -23,8 +24,9 @@ func TestGroupsAreDeletedByPatternAndIdleTime(t *testing.T) {
 	s.await("group describe ci.running", "1 member")
 	s.ok("topic delete gone --yes")
 
-	s.follow(remedy.CountIdleGroups.With("ci.*"), "", "0 groups to delete; 26 kept")
-	s.ok("group delete --match ci.* --dry-run", "and 5 more", "25 groups to delete; 1 kept", "nothing was changed")
+	s.follow(remedy.CountIdleGroups.With("ci."), "", "0 groups to delete; 25 kept")
+	s.follow(remedy.CountIdleGroups.With(budget.NoPrefix), "", "no group matches")
+	s.ok("group delete --match ci.* --dry-run", "ci.0 and 24 more", "25 groups to delete; 1 kept", "nothing was changed")
 	s.ok("group delete --match ^ci --yes", "no group matches")
 	s.fails("group delete --idle 6m --yes", "30min")
 	s.fails("group delete city --idle 1d --yes", "either")

@@ -15,7 +15,7 @@ var mutants = slices.Concat(
 	accessMutants,
 	authenticationMutants, secretMutants,
 	availabilityMutants,
-	memoryMutants, idleMutants,
+	memoryMutants, idleStateMutants,
 	mirrorLogMutants,
 	expiryMutants,
 	httpMutants,

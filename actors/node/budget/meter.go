@@ -66,7 +66,7 @@ func (m *Meter) AdmitFor(user string, bytes, limit int64) bool {
 // AdmitPrefix is AdmitFor, but admits a Modest prefix up to twice the limit. So the application that has filled the limit
 // does not stop the others, even when the node has taken over the state of a failed one.
 func (m *Meter) AdmitPrefix(user, prefix string, bytes, limit int64) bool {
-	if bytes <= m.used.Room(user, limit) || (m.Used()+bytes <= 2*limit && m.Modest(prefix, bytes, limit)) {
+	if bytes <= m.used.Room(user, limit) || (bytes <= m.used.Room(user, 2*limit) && m.Modest(prefix, bytes, limit)) {
 		return true
 	}
 	m.refused.Add(1)

@@ -6,7 +6,7 @@ import (
 )
 
 // NoPrefix is the Prefix of names that are generated from their first character on, such as UUIDs.
-const NoPrefix = "*"
+const NoPrefix = "(none)"
 
 // Prefix returns a name up to its first word that looks generated: a number, or a long word with a digit. The ids that
 // one application generates share a prefix, which identifies it even if all clients are the same user.

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/node/budget"
 	"chronik/protocol/extension"
 )
 
@@ -18,11 +19,13 @@ import (
 type GroupFilter struct {
 	// Pattern matches the whole name; * stands for any text.
 	Pattern string
+	// Generated, if set, selects only the generated names with this budget.Prefix.
+	Generated string
 	// Idle is the least time since the last member left and since the last commit.
 	Idle time.Duration
 }
 
-// Select returns the sorted names of the groups that pass a filter, and the number of those that match its pattern but
+// Select returns the sorted names of the groups that pass a filter, and the number of those whose names match but that
 // are in use. With an *IncompleteError it returns those that it found.
 func (svc *GroupService) Select(ctx context.Context, f GroupFilter) (names []string, inUse int, err error) {
 	pattern, err := regexp.Compile(`(?s)^` + strings.ReplaceAll(regexp.QuoteMeta(f.Pattern), `\*`, `.*`) + `$`)
@@ -38,6 +41,7 @@ func (svc *GroupService) Select(ctx context.Context, f GroupFilter) (names []str
 		idle, known := extension.Idle(&g.UnknownTags)
 		switch {
 		case !pattern.MatchString(g.Group):
+		case f.Generated != "" && (g.Group == f.Generated || budget.Prefix(g.Group) != f.Generated):
 		case f.Idle > 0 && !known:
 			return nil, 0, fmt.Errorf("the coordinator of group %q does not report idle times; that needs Chronik 0.6.0", g.Group)
 		case g.GroupState != "Empty", idle < f.Idle:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -75,12 +76,45 @@ func (svc *OffsetService) totals(ctx context.Context, groups []Group, offsets gr
 	return lags, err
 }
 
-// Lags returns each group's total lag, or -1 if unknown. The map is valid even with an error. It sends a few requests in
-// all, whereas describing the groups would need several per group.
+// groupsAtOnce is the number of groups whose offsets are in memory at a time.
+const groupsAtOnce = 1000
+
+// inChunks passes groups to read, those with members first, until detailTimeout has passed. A cluster may have more idle
+// groups than can be read in that time.
+func inChunks(groups []Group, read func([]Group) error) (err error) {
+	var running, empty []Group
+	for _, g := range groups {
+		if g.State == "Empty" {
+			empty = append(empty, g)
+		} else {
+			running = append(running, g)
+		}
+	}
+	began, left := time.Now(), len(groups)
+	for chunk := range slices.Chunk(append(running, empty...), groupsAtOnce) {
+		if time.Since(began) > detailTimeout {
+			return cmp.Or(err, fmt.Errorf("%d of %d groups were not read in time", left, len(groups)))
+		}
+		err = cmp.Or(err, read(chunk))
+		left -= len(chunk)
+	}
+	return err
+}
+
+// Lags returns each group's total lag, or -1 if unknown. The map is valid even with an error. It sends a few requests for
+// many groups, whereas describing them would need several per group.
 func (svc *OffsetService) Lags(ctx context.Context, groups []Group) (map[string]int64, error) {
-	offsets, err := svc.committedByGroup(ctx, groups)
-	lags, unavailable := svc.totals(ctx, groups, offsets)
-	return lags, cmp.Or(err, unavailable)
+	all := map[string]int64{}
+	for _, g := range groups {
+		all[g.Name] = lag.Unknown
+	}
+	err := inChunks(groups, func(chunk []Group) error {
+		offsets, err := svc.committedByGroup(ctx, chunk)
+		lags, unavailable := svc.totals(ctx, chunk, offsets)
+		maps.Copy(all, lags)
+		return cmp.Or(err, unavailable)
+	})
+	return all, err
 }
 
 // TopicConsumer is a group's use of one topic. Unknown numbers are -1.
@@ -94,6 +128,17 @@ type TopicConsumer struct {
 // TopicConsumers returns those of the groups that have offsets or assignments in a topic. With an error, it returns
 // those that it found.
 func (svc *OffsetService) TopicConsumers(ctx context.Context, topic string, groups []Group) ([]TopicConsumer, error) {
+	all := []TopicConsumer{}
+	err := inChunks(groups, func(chunk []Group) error {
+		found, err := svc.topicConsumers(ctx, topic, chunk)
+		all = append(all, found...)
+		return err
+	})
+	slices.SortFunc(all, func(a, b TopicConsumer) int { return cmp.Compare(a.Name, b.Name) })
+	return all, err
+}
+
+func (svc *OffsetService) topicConsumers(ctx context.Context, topic string, groups []Group) ([]TopicConsumer, error) {
 	offsets, err := svc.committedByGroup(ctx, groups)
 	for _, own := range offsets {
 		maps.DeleteFunc(own, func(p TopicPartition, _ committed) bool { return p.Topic != topic })

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"chronik/actors/api/admincall"
@@ -101,6 +102,11 @@ func (svc *ReplicaService) readableOffsets(ctx context.Context) groupOffsets {
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
 	groups, _ := svc.client.Groups.List(ctx)
-	offsets, _ := svc.client.Offsets.committedByGroup(ctx, groups)
-	return offsets
+	all := groupOffsets{}
+	_ = inChunks(groups, func(chunk []Group) error {
+		offsets, err := svc.client.Offsets.committedByGroup(ctx, chunk)
+		maps.Copy(all, offsets)
+		return err
+	})
+	return all
 }

@@ -4,7 +4,7 @@ package remedy
 var (
 	CountIdleGroups = Safe{
 		Name:    "count-idle-groups",
-		Command: "group delete --match {PATTERN} --idle 1h --dry-run",
+		Command: "group delete --generated {PREFIX} --idle 2d --dry-run",
 		When:    "Groups fill their limit. It lists those that the command deletes without --dry-run.",
 	}
 	CountIdleIDs = Safe{

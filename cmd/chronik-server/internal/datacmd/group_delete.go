@@ -4,16 +4,20 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
+	"chronik/actors/node/budget"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
 )
 
 const (
-	shownGroups     = 20
+	shownPrefixes   = 40
+	shownAlike      = 4
 	groupsPerDelete = 500
 )
 
@@ -22,11 +26,12 @@ func deleteGroupsCommand() command.Command {
 		Name: "delete", Args: "[GROUP...]", Run: deleteGroups, Confirm: command.Ask, Complete: command.GroupNames,
 		Spellings: groupSpellings,
 		Summary:   "delete groups without members, and their offsets",
-		Details: "Name the groups, or select them with --match and --idle. Flink and other consumers that assign partitions " +
+		Details: "Name the groups, or select them with the options. Flink and other consumers that assign partitions " +
 			"themselves are never members, so only --idle protects their groups.",
 		Example: "billing",
 		Options: []command.Option{
 			command.String("match", "PATTERN", "the groups with such a name, in which * stands for any text"),
+			command.String("generated", "PREFIX", "the groups with a number or random part after PREFIX, as doctor names it"),
 			command.String("idle", "AGE", "the groups without members or commits for this long, such as 12h or 3d"),
 			command.DryRun(),
 		},
@@ -41,12 +46,12 @@ type groupDeletion struct {
 }
 
 func deleteGroups(r *command.Run) error {
-	named, filtered := r.CLI.Args().Present(), r.CLI.IsSet("match") || r.CLI.IsSet("idle")
+	named, filtered := r.CLI.Args().Present(), slices.ContainsFunc([]string{"match", "generated", "idle"}, r.CLI.IsSet)
 	switch {
 	case named == filtered:
-		return term.Usage("specify either GROUP, or --match PATTERN and/or --idle AGE")
+		return term.Usage("specify either GROUP, or any of --match, --generated and --idle")
 	case named && r.CLI.Bool("dry-run"):
-		return term.Usage("--dry-run needs --match or --idle")
+		return term.Usage("--dry-run needs --match, --generated or --idle")
 	case named:
 		return deleteNamed(r, "group", "offsets", r.Client.Groups.CheckDelete, r.Client.Groups.Delete)
 	}
@@ -80,7 +85,10 @@ func deleteGroups(r *command.Run) error {
 }
 
 func groupFilter(r *command.Run) (admin.GroupFilter, error) {
-	f := admin.GroupFilter{Pattern: "*"}
+	f := admin.GroupFilter{Pattern: "*", Generated: r.CLI.String("generated")}
+	if r.CLI.IsSet("generated") && f.Generated == "" {
+		return f, term.Usage("--generated is empty; for names without a prefix, use '%s'", budget.NoPrefix)
+	}
 	if r.CLI.IsSet("match") {
 		f.Pattern = r.CLI.String("match")
 	}
@@ -96,12 +104,23 @@ func groupFilter(r *command.Run) (admin.GroupFilter, error) {
 	return f, nil
 }
 
+// plan has a line for each prefix. Rare ones come first, so that a flood of generated names does not hide a real group.
 func (d *groupDeletion) plan(s *term.Sheet) {
-	for _, name := range d.Selected[:min(len(d.Selected), shownGroups)] {
-		s.Line("%s", name)
+	byPrefix := map[string][]string{}
+	for _, name := range d.Selected {
+		prefix := budget.Prefix(name)
+		byPrefix[prefix] = append(byPrefix[prefix], name)
 	}
-	if more := len(d.Selected) - shownGroups; more > 0 {
-		s.Line("and %d more; --dry-run -o json lists all", more)
+	alike := slices.SortedFunc(maps.Values(byPrefix), func(a, b []string) int { return cmp.Or(len(a)-len(b), cmp.Compare(a[0], b[0])) })
+	for _, names := range alike[:min(len(alike), shownPrefixes)] {
+		if len(names) > shownAlike {
+			s.Line("%s and %d more like it", names[0], len(names)-1)
+		} else {
+			s.Line("%s", strings.Join(names, ", "))
+		}
+	}
+	if len(alike) > shownPrefixes {
+		s.Line("and others; --dry-run -o json lists all")
 	}
 	if len(d.Selected)+d.InUse == 0 {
 		s.Line("no group matches; in --match, only * is special")

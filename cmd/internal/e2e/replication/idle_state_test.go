@@ -110,7 +110,7 @@ func (r *memoryRun) inParallel(what string, n int, f func(cl *kgo.Client, i int)
 		r.t.Fatalf("%s: %.1000s", what, err)
 	}
 	used := func(kind string) int64 {
-		return int64(e2e.Metric(r.t, r.Nodes[0], fmt.Sprintf("chronik_memory_used_bytes{kind=%q}", kind))) >> 20
+		return e2e.Metric(r.t, r.Nodes[0], fmt.Sprintf("chronik_memory_used_bytes{kind=%q}", kind)) >> 20
 	}
 	r.t.Logf("%s took %v; node 1 counts %d MiB of ids and %d MiB of groups", what, time.Since(began).Round(time.Second),
 		used("transactional_ids"), used("groups"))

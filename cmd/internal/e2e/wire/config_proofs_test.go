@@ -33,6 +33,8 @@ var otherTests = map[string]proof{
 	"autopilot.move.bytes.per.second":                    {elsewhere: "actors/segmentio.TestAutopilotRateLimitsOnlyItsMoves"},
 	"autopilot.settle.ms":                                {elsewhere: "actors/autopilot.TestBrakes"},
 	"autopilot.voters":                                   {elsewhere: "actors/actortest.TestAutopilotAdvisesThenSpreadsVoters"},
+	"offsets.eviction.min.idle.ms":                       {elsewhere: "actors/actortest.TestIdleStateGivesWayOnlyIfAllowed"},
+	"transactional.id.eviction.min.idle.ms":              {elsewhere: "actors/actortest.TestIdleStateGivesWayOnlyIfAllowed"},
 	"iceberg.catalog.credential":                         {elsewhere: "cmd/internal/e2e/tables.TestOutsideCatalog"},
 	"iceberg.catalog.glue.region":                        {elsewhere: "actors/objectstore/table.TestRegisterInGlue"},
 	"iceberg.catalog.namespace":                          {elsewhere: "cmd/internal/e2e/tables.TestOutsideCatalog"},
