@@ -10,6 +10,7 @@ import (
 	"chronik/actors/node/budget"
 	"chronik/actors/node/health/remedy"
 	"chronik/actors/node/metric"
+	"chronik/protocol/config"
 )
 
 // usage reports the node's memory budget in metrics, and its refusals in the log.
@@ -42,7 +43,7 @@ func (u *usage) register(n *actors.Node, waiting func() int64) {
 		{kind: "transaction_partitions", meter: &n.Usage.TransactionPartitions, limit: n.Budget.TransactionPartitions,
 			advise: fixedAdvice("end transactions sooner, or " + budget.Remedy)},
 		{kind: "schemas", meter: &n.Usage.Schemas, limit: n.Budget.Schemas,
-			advise: fixedAdvice("delete unused subjects permanently, or " + budget.Remedy)},
+			advise: fixedAdvice("delete unused subjects permanently, set " + config.EvictDeletedSubjects + "=true, or " + budget.Remedy)},
 	}
 	gauge := func(name, kind string, value func() int64) {
 		if kind != "" {

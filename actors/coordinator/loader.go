@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	chunk     = 1 << 20 // bytes per fetch
+	chunk     = 256 << 10 // bytes per fetch; small, since dozens of loading shards share the workers with Raft
 	fetchWait = time.Second
 	retry     = 100 * time.Millisecond
 	retryLong = 10 * time.Second // after damage, which does not go away by itself

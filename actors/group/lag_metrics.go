@@ -68,15 +68,25 @@ func byRank(a, b groupLag) int {
 func (l *lagMonitor) publish() {
 	groups := make([]groupLag, 0, len(l.groups))
 	for _, g := range l.groups {
-		var total lag.Total
-		for p, offset := range l.offsetsOf(g) {
-			p.addTo(&total, offset)
-		}
-		groups = append(groups, groupLag{group: g, members: g.members, known: total.Records() >= 0, records: total.Records()})
+		groups = append(groups, groupLag{group: g, members: g.members})
 	}
 	slices.SortFunc(groups, func(a, b groupLag) int { return cmp.Compare(a.group.id, b.group.id) })
 	groups = slices.CompactFunc(groups, func(a, b groupLag) bool { return a.group.id == b.group.id })
 	slices.SortFunc(groups, byRank)
+	measured := groups
+	for i := range groups {
+		g := &groups[i]
+		if i >= metric.MaxGroups && g.group.idleSince != inUse { // no lag would earn it a series
+			measured = groups[:i]
+			break
+		}
+		var total lag.Total
+		for p, offset := range l.offsetsOf(g.group) {
+			p.addTo(&total, offset)
+		}
+		g.known, g.records = total.Records() >= 0, total.Records()
+	}
+	slices.SortFunc(measured, byRank)
 	l.remember(groups)
 
 	r := &lagReport{}

@@ -38,15 +38,17 @@ const (
 
 // groupState is what is remembered of a source group that has offsets for mirrors.
 type groupState struct {
-	share  bool
-	digest uint64 // of what was last stored
-	stored time.Duration
+	share       bool
+	digest      uint64 // of what was last stored
+	stored      time.Duration
+	activeUntil time.Duration // see quietAfter
 }
 
 // offsetSync runs the passes over the source's groups.
 type offsetSync struct {
 	*scope
 	groups map[string]*groupState
+	passes int           // periodic ones since the first offsets were found
 	finals int           // under way
 	latest time.Duration // when the latest pass began
 	last   Result        // of the latest periodic pass
@@ -55,6 +57,9 @@ type offsetSync struct {
 func (s *offsetSync) periodic(ends Ends, done func(Result)) {
 	s.attempt(ends, false, s.now()+retryFor, func(r Result) {
 		s.last = r
+		if len(s.groups) > 0 {
+			s.passes++
+		}
 		done(r)
 	})
 }
@@ -186,6 +191,8 @@ func (p *offsetPass) copyBroker(broker kafkaclient.Target, done func(error)) {
 		for _, g := range groups {
 			p.listed[g.Group] = g.running
 		}
+		groups, skipped := p.dueGroups(groups, p.strict, p.now())
+		p.copied += skipped
 		inChunks(groups, groupsAtOnce, func(chunk []groupOffsets, next func(error)) { p.copyGroups(broker, chunk, next) }, done)
 	})
 }
@@ -230,7 +237,14 @@ func (p *offsetPass) copyGroups(from kafkaclient.Target, groups []groupOffsets, 
 			p.copied++
 			return
 		}
-		p.groups[g.Group] = &groupState{share: g.Share}
+		next := &groupState{share: g.Share}
+		if known != nil {
+			next.activeUntil = known.activeUntil
+		}
+		if p.listed[g.Group] || (known != nil && known.digest != 0 && known.digest != p.digest(g)) {
+			next.activeUntil = p.now() + quietAfter
+		}
+		p.groups[g.Group] = next
 		changed = append(changed, g)
 	}, func(err error) {
 		if err != nil || len(changed) == 0 {
@@ -355,7 +369,9 @@ func (p *offsetPass) stored(g groupOffsets, code kerror.Code) {
 	switch code {
 	case kerror.None:
 		p.copied++
-		p.groups[g.Group] = &groupState{share: g.Share, digest: p.digest(g), stored: p.now()}
+		state := cmp.Or(p.groups[g.Group], &groupState{share: g.Share})
+		state.digest, state.stored = p.digest(g), p.now()
+		p.groups[g.Group] = state
 	case groupMoved:
 		p.moved = append(p.moved, strconv.Quote(g.Group))
 	case message.GroupBehind, kerror.GroupIDNotFound: // the latter: it is another kind of group here

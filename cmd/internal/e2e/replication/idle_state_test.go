@@ -73,9 +73,12 @@ func TestIdleStateOfYears(t *testing.T) {
 	}
 	r.inParallel("offsets", groups, func(cl *kgo.Client, i int) error {
 		offsets, err := kadm.NewClient(cl).FetchOffsets(ctx, group(i))
+		if err != nil {
+			return err
+		}
 		for p := range int32(partitions) {
 			if got, ok := offsets.Lookup("t0", p); !ok || got.At != int64(i)*int64(p) {
-				return fmt.Errorf("group %d, partition %d: %+v, %v", i, p, got, err)
+				return fmt.Errorf("group %d, partition %d: %+v", i, p, got)
 			}
 		}
 		return nil
