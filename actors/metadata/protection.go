@@ -25,9 +25,6 @@ var level6Configs = append([]string{config.TableName, config.TableUpgrade, confi
 
 // requireConfigLevels refuses the configs of Level5 and later that the cluster's level lacks.
 func requireConfigLevels(im *cluster.Image, configs map[string]string) error {
-	if _, set := configs[config.EvictDeletedSubjects]; set {
-		return im.Require(cluster.Level7, config.EvictDeletedSubjects)
-	}
 	if name := config.Level7Config(configs); name != "" {
 		return im.Require(cluster.Level7, name)
 	}

@@ -21,7 +21,8 @@ func (x *execution) deletionTime() string {
 // It begins well below the memory limit, so that a registry in a steady state raises no condition.
 func (x *execution) makeRoom(added *row) {
 	target := x.memory / 3 * 2
-	if len(x.state.versions[x.subject]) <= maxVersions && x.state.meter.Used() <= target {
+	needsMemory := x.evicts && x.state.meter.Used() > target
+	if len(x.state.versions[x.subject]) <= maxVersions && !needsMemory {
 		return
 	}
 	earlier := slices.DeleteFunc(slices.Clone(x.state.versions[x.subject]), func(v *row) bool { return v == added })
@@ -39,8 +40,10 @@ func (x *execution) makeRoom(added *row) {
 	x.evictOldest(earlier, func() bool { return len(x.state.versions[x.subject]) <= maxVersions })
 	if x.state.meter.Used() > target {
 		target -= target / 32 // so that this scan is rare
-		x.evictOldest(append(x.state.versionsOfDeletedSubjects(), earlier...), func() bool { return x.state.meter.Used() <= target })
+		x.evictOldest(x.state.versionsOfDeletedSubjects(), func() bool { return x.state.meter.Used() <= target })
 	}
+	// The subject may have been deleted only to get past a compatibility check, so its history goes last.
+	x.evictOldest(earlier, func() bool { return x.state.meter.Used() <= x.memory/8*7 })
 }
 
 func (s *state) versionsOfDeletedSubjects() (found []*row) {

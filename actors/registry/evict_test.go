@@ -45,7 +45,7 @@ func TestThreeYearsOfSubjects(t *testing.T) {
 		permanent, evicts bool
 	}{
 		{"permanent", threeYears, threeYears, true, false},
-		{"same names", 500 / scale, 500 / scale, false, false},
+		{"same names", 500 / scale, 500 / scale, false, true},
 		{"new names", threeYears, 50, false, true},
 		{"new schemas", threeYears, threeYears, false, true},
 		{"same names with new schemas", 1000 / scale, threeYears, false, true},
@@ -79,6 +79,16 @@ func TestSoftDeletedSchemasStayByDefault(t *testing.T) {
 	f.node.Config().EvictDeletedSubjects = true
 	expectCode(t, f.churn("late", 100), http.StatusOK)
 	expectCode(t, f.do("GET /schemas/ids/1"), schemaapi.SchemaNotFound)
+}
+
+func TestRecreatedSubjectKeepsItsHistory(t *testing.T) {
+	for schema, evicts := range []bool{false, true} {
+		f := newChurnFixture(t, 1<<20, evicts)
+		f.state.meter.Add("", "", f.node.Budget.Schemas()/4*3)
+		f.churn("s", 0)
+		expectCode(t, f.churn("s", schema), http.StatusOK)
+		expectCode(t, f.do("GET /subjects/s/versions/1?deleted=true"), http.StatusOK)
+	}
 }
 
 func TestEvictionSparesWhatIsInUse(t *testing.T) {
