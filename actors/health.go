@@ -43,7 +43,7 @@ func (n *Node) CheckHealth() health.Report {
 	r := n.HealthReport()
 	im, now := n.View.Image(), n.Env.Clock.Now()
 	n.Health.Conditions.ReplaceMeasured(slices.Concat(
-		health.SyncFaults(r.NodeID, r.Sync),
+		health.SyncFaults(r.NodeID, n.Health.RecentSync(n.Env.Clock.Monotonic())),
 		health.DiskFaults(r.NodeID, n.Health.DiskFree.Load(), n.Health.DiskTotal.Load()),
 		health.CertificateFaults(r.NodeID, r.Certificates, now),
 		r.ObjectStore.Faults(r.NodeID, r.ObjectStore.ClusterURL),

@@ -102,6 +102,8 @@ type Gauges struct {
 	untilFull atomic.Int64
 	lookedAt  atomic.Int64 // when untilFull was estimated, on the monotonic clock
 	sync      atomic.Int64
+	synced    atomic.Bool  // since the last RecentSync
+	syncedAt  atomic.Int64 // when RecentSync last found synced set
 	fastest   atomic.Int64 // reset by TakeFastestSync; a sample may be lost in a race
 
 	// Syncs records the durations of write-ahead log rounds, and Produces those of Produce requests. Any goroutine may
@@ -125,7 +127,23 @@ func (g *Gauges) ObserveSync(took time.Duration) {
 	g.average += (took - g.average) / time.Duration(min(g.syncs, syncWindow))
 	if g.syncs >= minSyncs {
 		g.sync.Store(int64(g.average))
+		g.synced.Store(true)
 	}
+}
+
+// syncValidity is how long the average of an idle log counts.
+const syncValidity = 5 * time.Minute
+
+// RecentSync returns the average round, or 0 once the log is idle: only further rounds could end the effect of one stall.
+func (g *Gauges) RecentSync(now time.Duration) time.Duration {
+	synced := g.synced.Swap(false)
+	if synced {
+		g.syncedAt.Store(int64(now))
+	}
+	if now-time.Duration(g.syncedAt.Load()) > syncValidity {
+		return 0
+	}
+	return time.Duration(g.sync.Load())
 }
 
 // TakeFastestSync returns the shortest round since the last call, or 0 if there was none.

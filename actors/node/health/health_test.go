@@ -38,3 +38,15 @@ func TestDiskTrendNeedsRecentEvidence(t *testing.T) {
 		t.Error("the trend outlives the writes that caused it")
 	}
 }
+
+func TestStallOfAnIdleLogIsForgotten(t *testing.T) {
+	var g Gauges
+	for range minSyncs {
+		g.ObserveSync(time.Second)
+	}
+	for i, want := range []time.Duration{time.Second, time.Second, 0} {
+		if got := g.RecentSync(time.Hour + time.Duration(i)*syncValidity); got != want {
+			t.Errorf("reading %d is %v, want %v", i, got, want)
+		}
+	}
+}

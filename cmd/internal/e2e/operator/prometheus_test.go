@@ -218,7 +218,7 @@ func TestAlertRules(t *testing.T) {
 		"ChronikDiskAlmostFull":            {"chronik_disk_free_bytes 9x20", "chronik_disk_total_bytes 100x20"},
 		"ChronikDiskFillingUp":             {"chronik_disk_seconds_to_full 3600x20"},
 		"ChronikCorruptData":               {"chronik_segments_damaged_total 0x10 1x10"},
-		"ChronikMemoryLimitNear":           {`chronik_conditions{kind="limit_near",severity="warning"} 1x20`},
+		"ChronikMemoryLimitNear":           {"chronik_memory_used_bytes 95x20", "chronik_memory_limit_bytes 100x20"},
 		"ChronikCriticalCondition":         {`chronik_conditions{severity="critical"} 1x20`},
 		"ChronikWarningCondition":          {`chronik_conditions{severity="warning"} 1x20`},
 		"ChronikRESTOutcomeUnknown":        {`chronik_rest_proxy_records_total{outcome="unknown"} 0x10 1x10`},

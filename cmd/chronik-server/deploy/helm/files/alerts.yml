@@ -74,13 +74,13 @@ groups:
           summary: "Node {{ $labels.instance }} found corrupt data"
           description: Its log names the file and says whether another replica repaired it. Check the disk.
       - alert: ChronikMemoryLimitNear
-        expr: chronik_conditions{kind="limit_near"} > 0
+        expr: chronik_memory_used_bytes / chronik_memory_limit_bytes > 0.9
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "Node {{ $labels.instance }} is near a limit"
-          description: At the limit it refuses new clients or topics. chronik-server cluster doctor names the limit and its largest user.
+          summary: "Node {{ $labels.instance }} is near its memory limit for {{ $labels.kind }}"
+          description: At the limit it rejects requests that need more. Raise node.memory.bytes or add nodes.
       - alert: ChronikConsumerLag
         expr: chronik_group_topic_lag_seconds > 600 and chronik_group_topic_lag_records > 100
         for: 5m
@@ -113,7 +113,7 @@ groups:
           summary: "Node {{ $labels.instance }} reports {{ $labels.kind }}"
           description: Clients fail, or records are at risk. Run chronik-server cluster doctor for the cause and the remedy.
       - alert: ChronikWarningCondition
-        expr: chronik_conditions{severity="warning", kind!~"disk_low|limit_near"} > 0
+        expr: chronik_conditions{severity="warning", kind!~"disk_low"} > 0
         for: 15m
         labels:
           severity: warning
