@@ -42,6 +42,7 @@ func doctor(r *command.Run) error {
 	default:
 		report.Skip(skip)
 	}
+	strict := report.Status
 	if !r.CLI.Bool("strict") {
 		report.Relax()
 	}
@@ -50,7 +51,7 @@ func doctor(r *command.Run) error {
 		advice := r.Advice(remedy.Advice{Text: f.Advice, Remedies: f.Remedies})
 		f.Advice, f.Remedies = advice.Text, advice.Remedies
 	}
-	if err := r.Show(report, func(s *term.Sheet) { reportSheet(s, report) }); err != nil || report.Status == admin.OK {
+	if err := r.Show(report, func(s *term.Sheet) { reportSheet(s, report, strict) }); err != nil || report.Status == admin.OK {
 		return err
 	}
 	return &term.ExitError{Code: doctorExitCodes[report.Status]}
@@ -74,9 +75,21 @@ func examine(r *command.Run) (report *admin.Report, err error) {
 	}
 }
 
-// reportSheet prints a report. Its first line is the summary that monitoring systems display.
-func reportSheet(s *term.Sheet, r *admin.Report) {
-	s.Line("%s: %s", strings.ToUpper(string(r.Status)), term.Plural(len(r.Findings), "finding"))
+// headline is the summary that monitoring systems display. strict is the status with --strict. A critical one is never
+// called OK, although it leaves the exit code alone.
+func headline(r *admin.Report, strict admin.Status) string {
+	line := strings.ToUpper(string(r.Status)) + ": " + term.Plural(len(r.Findings), "finding")
+	switch strict {
+	case r.Status:
+		return line
+	case admin.Critical:
+		return "CRITICAL: " + term.Plural(len(r.Findings), "finding") + "; those marked info change the exit code only with --strict"
+	}
+	return line + "; WARNING with --strict"
+}
+
+func reportSheet(s *term.Sheet, r *admin.Report, strict admin.Status) {
+	s.Line("%s", headline(r, strict))
 	for _, f := range r.Findings {
 		s.Line("")
 		s.Line("%s [%s] %s", f.Severity, f.Check, f.Problem)
