@@ -37,6 +37,10 @@ func (p *preview) askCoordinators(done func()) {
 			count(l.Config, group.TopicName, node.Groups, p.next.OffsetsRetention)
 		case l.Config == config.IDExpiration:
 			count(l.Config, transaction.TopicName, node.Transactions, p.next.Transactions.Expiration)
+		case l.Config == config.OffsetsEviction:
+			count(l.Config, group.TopicName, node.Groups, p.next.OffsetsEvictAfter)
+		case l.Config == config.IDEviction:
+			count(l.Config, transaction.TopicName, node.Transactions, p.next.Transactions.EvictAfter)
 		default:
 			arrived()
 		}

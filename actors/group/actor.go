@@ -122,7 +122,7 @@ func (a *groupActor) call(ctx actor.Context, m *message.GroupCall) {
 	default:
 		key := kmsg.Key(m.Request.Key())
 		a.committed = a.committed || (m.Copy == nil && (key == kmsg.OffsetCommit || key == kmsg.TxnOffsetCommit))
-		if c := (&call{GroupCall: *m}); a.m.admit(c, &a.node.Usage.Groups, limitOf(a.node)) {
+		if c := (&call{GroupCall: *m}); a.m.admit(c, &a.node.Usage.Groups, limitOf(a.node), a.node.Budget.Ceiling()) {
 			a.m.handle(a.now(), c)
 		}
 		a.carryOut(ctx)

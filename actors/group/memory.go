@@ -216,7 +216,7 @@ func NewGroupLimit(n *actors.Node) int64 { return forNewGroups(limitOf(n)) }
 // are refused beyond three quarters of it, so that a flood of them leaves room for the consumers that run. New members
 // and offsets are refused beyond the limit. Large changes of known ones are refused only beyond twice the limit, since a
 // node may exceed the limit when it takes over the groups of another.
-func (g *machine) admit(c *call, meter *budget.Meter, limit int64) bool {
+func (g *machine) admit(c *call, meter *budget.Meter, limit, ceiling int64) bool {
 	d := g.demandOf(c)
 	if d == (demand{}) {
 		return true
@@ -232,7 +232,7 @@ func (g *machine) admit(c *call, meter *budget.Meter, limit int64) bool {
 	if d.added == 0 {
 		admitted = meter.AdmitFor(user, d.changed, upTo)
 	} else {
-		admitted = meter.AdmitPrefix(user, budget.Prefix(g.id), d.added+d.changed, upTo)
+		admitted = meter.AdmitPrefix(user, budget.Prefix(g.id), d.added+d.changed, upTo, ceiling)
 	}
 	if admitted {
 		g.footprint.user = user

@@ -51,7 +51,7 @@ func TestAdmissionByUsage(t *testing.T) {
 			meter.Update(new(int64), int64(limit/100*percent+200))
 			x := &call{GroupCall: message.GroupCall{Request: c.request}}
 			want := c.refusedFrom == 0 || percent < c.refusedFrom
-			if got := c.in.m.admit(x, &meter, limit); got != want || x.answered == got {
+			if got := c.in.m.admit(x, &meter, limit, 2*limit); got != want || x.answered == got {
 				t.Errorf("%s at %d %%: admitted %v, answered %v", name, percent, got, x.answered)
 			}
 			c.in.m.reply(x, nil)

@@ -71,7 +71,7 @@ func producerLimit(known producers, node *actors.Node) int64 {
 
 // roomForProducer reports whether the limit admits one more producer. The topics with most producers are refused first.
 func roomForProducer(node *actors.Node, partition string, known producers) bool {
-	return node.Usage.Producers.AdmitPrefix("", topicOf(partition), producerBytes, producerLimit(known, node))
+	return node.Usage.Producers.AdmitPrefix("", topicOf(partition), producerBytes, producerLimit(known, node), node.Budget.Ceiling())
 }
 
 // admitsProducer reports whether there is memory for a batch's producer. Only a leader asks, before it proposes:

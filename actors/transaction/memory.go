@@ -25,7 +25,7 @@ type memory struct{ node *actors.Node }
 
 func (x memory) admitID(user, id string) bool {
 	return x.node == nil ||
-		x.node.Usage.TransactionalIDs.AdmitPrefix(user, budget.Prefix(id), int64(idBytes+len(id)), x.idLimit())
+		x.node.Usage.TransactionalIDs.AdmitPrefix(user, budget.Prefix(id), int64(idBytes+len(id)), x.idLimit(), x.node.Budget.Ceiling())
 }
 
 func (x memory) idLimit() int64 {

@@ -45,6 +45,6 @@ func TestShorterExpirationSaysWhatItDeletes(t *testing.T) {
 	s.follow(remedy.CountIdleIDs.With(), "", "(7d -> 1d)", "0 transactional ids will be deleted now")
 	s.await("cluster config set transactional.id.expiration.ms=1 --dry-run", "1 transactional id will be deleted now")
 	s.warnings("cluster config set offsets.retention.minutes=1d", "0 idle groups will lose offsets now")
-	s.warnings("cluster config set offsets.eviction.min.idle.ms=1h", "if memory runs short")
+	s.warnings("cluster config set offsets.eviction.min.idle.ms=1h", "if memory runs short", "0 idle groups may be evicted")
 	s.warnings("cluster config set offsets.retention.minutes=30d")
 }

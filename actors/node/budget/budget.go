@@ -130,6 +130,10 @@ func (b Budget) Producers() int64 { return b.Memory() / 16 }
 // TransactionalIDs returns the bytes for transactional ids.
 func (b Budget) TransactionalIDs() int64 { return b.Memory() / 128 * 3 }
 
+// Ceiling returns the bytes of groups, of producer ids or of transactional ids beyond which even modest applications are
+// refused. It does not shrink with a loan, and is about twice the highest limit, to allow for a failover.
+func (b Budget) Ceiling() int64 { return b.Memory() / 3 }
+
 // TransactionPartitions returns the bytes for the partitions of open transactions.
 func (b Budget) TransactionPartitions() int64 { return b.Memory() / 128 }
 

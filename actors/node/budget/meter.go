@@ -63,10 +63,10 @@ func (m *Meter) AdmitFor(user string, bytes, limit int64) bool {
 	return false
 }
 
-// AdmitPrefix is AdmitFor, but admits a Modest prefix up to twice the limit. So the application that has filled the limit
+// AdmitPrefix is AdmitFor, but admits a Modest prefix up to a ceiling. So the application that has filled the limit
 // does not stop the others, even when the node has taken over the state of a failed one.
-func (m *Meter) AdmitPrefix(user, prefix string, bytes, limit int64) bool {
-	if bytes <= m.used.Room(user, limit) || (bytes <= m.used.Room(user, 2*limit) && m.Modest(prefix, bytes, limit)) {
+func (m *Meter) AdmitPrefix(user, prefix string, bytes, limit, ceiling int64) bool {
+	if bytes <= m.used.Room(user, limit) || (bytes <= m.used.Room(user, ceiling) && m.Modest(prefix, bytes, limit)) {
 		return true
 	}
 	m.refused.Add(1)

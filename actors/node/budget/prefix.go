@@ -18,8 +18,9 @@ func Prefix(name string) string {
 			word = word[:end]
 		}
 		stem := strings.TrimRight(word, digits)
-		fixed := !strings.ContainsAny(word, digits) || (stem != "" && len(word) <= shortWord) // as in k8s and v2
-		if fixed {
+		leading := start == 0 && word != name
+		short := len(word) <= shortWord && (stem != "" || leading) // as in k8s, v2 and 360-view
+		if short || !strings.ContainsAny(word, digits) {
 			start += len(word) + 1
 			continue
 		}

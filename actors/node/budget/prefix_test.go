@@ -11,6 +11,7 @@ func TestPrefix(t *testing.T) {
 		"billing": "billing", "": "", "orders-v2": "orders-v2", "k8s-sink-3-17280": "k8s-sink-", "worker17": "worker",
 		"console-consumer-41237": "console-consumer-", "anonymous." + uuid: "anonymous.", "ci_x7k2mq": "ci_",
 		"spark-kafka-source-" + uuid + "--1-driver-0": "spark-kafka-source-", uuid: NoPrefix, "abc12345-0": NoPrefix, "7": NoPrefix,
+		"2027-billing": "2027-billing", "360-view-12": "360-view-",
 	} {
 		if got := Prefix(name); got != want {
 			t.Errorf("%q has the prefix %q, want %q", name, got, want)
@@ -22,7 +23,7 @@ func TestOnlyTheCulpritIsRefused(t *testing.T) {
 	const item, limit = 1 << 20, 100 << 20
 	var m Meter
 	flood := func(prefix func(int) string) (n int) {
-		for ; m.AdmitPrefix("", prefix(n), item, limit); n++ {
+		for ; m.AdmitPrefix("", prefix(n), item, limit, 2*limit); n++ {
 			m.Add("", prefix(n), item)
 		}
 		return n
@@ -55,5 +56,17 @@ func TestKindsBorrowButKeepTheirShares(t *testing.T) {
 			t.Errorf("limit %s, want %s", Size(got), Size(step.want))
 		}
 		step.m.Add("", "", step.want)
+	}
+}
+
+func TestShrinkingLoanSparesOtherApplications(t *testing.T) {
+	var u Usage
+	b, ids := Budget{Bytes: 1 << 30}, &u.TransactionalIDs
+	ids.Add("", "flink-", 2*u.Limit(ids, b)) // with those of a failed node
+	u.Groups.Add("", "", b.Groups()+b.Producers())
+	for prefix, want := range map[string]bool{"flink-": false, "payments": true} {
+		if got := ids.AdmitPrefix("", prefix, 1000, u.Limit(ids, b), b.Ceiling()); got != want {
+			t.Errorf("%s is admitted: %v", prefix, got)
+		}
 	}
 }

@@ -73,7 +73,7 @@ func (d *Deletion) Lines() []string {
 	switch {
 	case d.Incomplete:
 		lines = append(lines, "topics that you may not describe, or that no node has listed, are not counted")
-	case len(d.Warnings) > 0 && len(d.Topics) == 0:
+	case len(d.Warnings) > len(d.Expiring) && len(d.Topics) == 0:
 		lines = append(lines, "no topic loses records now")
 	}
 	return lines

@@ -12,6 +12,8 @@ import (
 var expiringText = map[string]struct{ noun, outcome string }{
 	config.OffsetsRetention: {"idle group", "will lose offsets now"},
 	config.IDExpiration:     {"transactional id", "will be deleted now"},
+	config.OffsetsEviction:  {"idle group", "may be evicted now"},
+	config.IDEviction:       {"transactional id", "may be evicted now"},
 }
 
 // sumExpiring adds up the nodes' counts for each warning that has one. A sum is -1 unless it covers each partition of the
