@@ -130,6 +130,13 @@ func TestEncodeLenient(t *testing.T) {
 	}
 }
 
+func TestEncodeLenientNamesMissingField(t *testing.T) {
+	_, err := mustParse(t, Avro, record(`{"name":"count","type":"int","default":0}`)).EncodeLenient(nil, []byte(`{"extra":1}`))
+	if err == nil || !strings.Contains(err.Error(), `"count": missing`) || !strings.Contains(err.Error(), `"extra"`) {
+		t.Error(err)
+	}
+}
+
 func TestValidate(t *testing.T) {
 	const ints, nulls = `{"type":"array","items":"int"}`, `{"type":"array","items":"null"}`
 	for _, c := range []struct {

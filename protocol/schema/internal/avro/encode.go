@@ -263,11 +263,16 @@ func (e *encoder) member(n *node, f *field, v *jsontree.Value) *jsontree.Value {
 
 func (e *encoder) record(n *node, v *jsontree.Value) *verdict.PayloadError {
 	outer := e.inDefault
-	// If a field is missing, an unknown one may be its misspelling.
-	dropUnknown := e.dialect == Java && !slices.ContainsFunc(n.fields, func(f field) bool { return e.member(n, &f, v) == nil })
-	for _, m := range v.Items {
-		if _, ok := n.index[m.Name]; !ok && !outer && !dropUnknown {
-			return verdict.Errorf("%s has no such field", n).In(m.Name)
+	unknown := slices.IndexFunc(v.Items, func(m *jsontree.Value) bool { _, ok := n.index[m.Name]; return !ok })
+	if unknown >= 0 && !outer {
+		name := v.Items[unknown].Name
+		if e.dialect != Java {
+			return verdict.Errorf("%s has no such field", n).In(name)
+		}
+		// If a field is missing, an unknown one may be its misspelling.
+		if i := slices.IndexFunc(n.fields, func(f field) bool { return e.member(n, &f, v) == nil }); i >= 0 {
+			return verdict.Errorf("missing; a record with an unknown field or an alias (%.60q) needs all its fields", name).
+				In(n.fields[i].name)
 		}
 	}
 	for _, f := range n.fields {
