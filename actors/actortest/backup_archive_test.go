@@ -1,6 +1,7 @@
 package actortest
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -73,14 +74,45 @@ func TestBackupDoesNotBuildOnArchivedObjects(t *testing.T) {
 	}
 }
 
-func TestBackupNewLeaderReportsArchivedManifests(t *testing.T) {
-	b := newBackedUp(t, 1, nil)
-	b.create()
-	b.Objects.At(ObjectStoreURL).Archive(restorepoint.PointsDir, true)
-	b.leader(wal.MetaGroup).Crash()
-	b.awaitProblem(t, health.BackupOverdue, "cannot be listed")
-	b.Objects.At(ObjectStoreURL).Archive(restorepoint.PointsDir, false)
-	b.awaitProblem(t, health.BackupOverdue, "")
+func TestBackupSkipsArchivedManifests(t *testing.T) {
+	for _, newLeader := range []bool{false, true} {
+		b := newBackedUp(t, 1, nil)
+		store := b.Objects.At(ObjectStoreURL)
+		b.topic("t", 1, nil)
+		b.write("t", 0, "first")
+		deleted, old := b.create().ID, b.create().ID
+		store.Archive("backups/", true)
+		if newLeader {
+			b.leader(wal.MetaGroup).Crash()
+			b.awaitProblem(t, health.BackupOverdue, old)
+		}
+		newest := b.create().ID
+		if got := b.verifyNewest(false) + b.reportedProblems(health.BackupCorrupt); got != "" {
+			t.Error(got)
+		}
+		b.awaitProblem(t, health.BackupOverdue, old)
+		if got := b.reportedProblems(health.BackupOverdue); strings.Contains(got, newest) {
+			t.Error(got)
+		}
+		b.follow(b.call(message.BackupRequest{Op: message.BackupDelete, Point: deleted}))
+		list, _ := b.follow(b.call(message.BackupRequest{Op: message.BackupList}))
+		if p := list.Points; len(p) != 2 || !strings.Contains(p[0].Error, "archived") || p[1].Error != "" {
+			t.Errorf("listed %+v", list)
+		}
+		var needs restorepoint.Needs
+		n, err := needs.Sweep(t.Context(), store)
+		if n > 0 || !errors.Is(err, objectstore.ErrArchived) || !needs.Has(objectstore.SegmentsDir+"any") {
+			t.Errorf("swept %d objects: %v", n, err)
+		}
+		for _, state := range []string{"archived", "rehydrated"} {
+			if m, err := restorepoint.Find(t.Context(), store, time.Time{}); err != nil || m.ID != newest {
+				t.Errorf("%s: a restore chooses %+v, %v", state, m, err)
+			}
+			store.Archive("backups/", false)
+		}
+		b.RunFor(5 * time.Second) // scans are a minute apart, which is as long as awaitProblem waits
+		b.awaitProblem(t, health.BackupOverdue, "")
+	}
 }
 
 func TestBackupFailedVerifyEndsVerified(t *testing.T) {

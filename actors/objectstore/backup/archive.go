@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"time"
 
 	"chronik/actors/objectstore"
@@ -20,6 +21,8 @@ type archiveScan struct {
 	requested bool
 	running   bool
 	notBefore time.Duration
+	// rehydrated is true if a point is back, so that the history must be read again.
+	rehydrated bool
 }
 
 func (v *verifier) scanArchive(h restorepoint.History) {
@@ -56,8 +59,24 @@ func (v *verifier) noteArchived(h restorepoint.History, found map[string]error) 
 		case err == nil && v.archive.points[e.ID] != nil:
 			delete(v.archive.points, e.ID)
 			delete(v.refused, e.ID)
+			v.archive.rehydrated = true
 			v.recheck.active, v.recheck.tried = true, nil
 		}
+	}
+}
+
+// noteManifests records the archived manifests of a new history, and starts a recheck if one is back.
+func (v *verifier) noteManifests(old, h restorepoint.History) {
+	offline := map[string]bool{}
+	for _, e := range h {
+		if e.Archived() {
+			offline[e.ID] = true
+			v.archive.points[e.ID] = e.Err
+			delete(v.passed, e.ID)
+		}
+	}
+	if slices.ContainsFunc(old, func(e restorepoint.Entry) bool { return e.Archived() && !offline[e.ID] }) {
+		v.recheck.active, v.recheck.tried = true, nil
 	}
 }
 

@@ -48,12 +48,12 @@ func reportPoints(conditions *health.Conditions, h restorepoint.History, corrupt
 	var failed, future, partial []health.Condition
 	for _, e := range h {
 		what := corrupt[e.ID]
-		if e.Err != nil {
+		if e.Err != nil && !e.Archived() {
 			what = e.Err.Error()
 		} else if e.OnlyCopy {
 			what = cmp.Or(what, "its manifest is missing, and only the copy is left")
 		}
-		if what == "" && unreadable[e.ID] == nil && e.Manifest.Complete() {
+		if what == "" && e.Err == nil && unreadable[e.ID] == nil && e.Manifest.Complete() {
 			lastComplete = e.ID
 		}
 		replace := remedy.Advise("run %s, restore the topics that you need from the old point, and run %s",
@@ -88,15 +88,6 @@ func partialError(m *restorepoint.Manifest) error {
 }
 
 const rehydrate = "rehydrate the archived objects, and remove the lifecycle rule that archives the prefix"
-
-// unlisted returns a condition if a survey has failed on an archived object, which the store's own check does not notice.
-func unlisted(err error) []health.Condition {
-	if !errors.Is(err, objectstore.ErrArchived) {
-		return nil
-	}
-	problem, _ := objectstore.SplitAdvice(err, "")
-	return []health.Condition{{Subject: "all points", Problem: "the restore points cannot be listed: " + problem, Advice: rehydrate}}
-}
 
 // unverified returns the conditions of the points that the store does not serve.
 func unverified(refused map[string]error) (all []health.Condition) {

@@ -41,7 +41,6 @@ type coordinatorState struct {
 	markers     map[string]time.Duration // when each was first seen
 	surveyed    bool                     // the points were listed since this node became leader
 	surveying   bool
-	surveyErr   error // of the last survey
 	surveyAt    time.Duration
 	retryAt     time.Duration
 	failures    int // consecutive failures of scheduled points
@@ -79,7 +78,6 @@ func (c *coordinatorState) lead() bool {
 	}
 	c.leading = leads
 	c.surveyed = false
-	c.surveyErr = nil
 	c.surveyAt = 0
 	c.retryAt = 0
 	c.failures = 0
@@ -108,7 +106,8 @@ func (c *coordinatorState) tick() {
 	if c.run != nil && c.run.cut != nil {
 		c.run.cut.tick()
 	}
-	if c.now() >= c.surveyAt && !c.surveying {
+	if (c.now() >= c.surveyAt || c.verifier.archive.rehydrated) && !c.surveying {
+		c.verifier.archive.rehydrated = false
 		c.survey()
 	}
 	if c.run == nil && c.due() {
@@ -125,6 +124,7 @@ func (c *coordinatorState) setHistory(h restorepoint.History) {
 	if h.Newest().ID != c.history.Newest().ID {
 		c.newestAt = c.now()
 	}
+	c.verifier.noteManifests(c.history, h)
 	c.history = h
 	c.verifier.forget(h)
 }
@@ -151,7 +151,7 @@ func (c *coordinatorState) publish() {
 		judged.Failures = 0
 	}
 	unreadable := c.verifier.unreadable()
-	conditions.Replace(health.BackupOverdue, slices.Concat(judged.Overdue(now, waited), unlisted(c.surveyErr), unverified(unreadable))...)
+	conditions.Replace(health.BackupOverdue, slices.Concat(judged.Overdue(now, waited), unverified(unreadable))...)
 	reportPoints(conditions, c.history, c.verifier.corrupt, unreadable, now)
 }
 
@@ -251,7 +251,6 @@ func (c *coordinatorState) survey() {
 		}
 		return err
 	}, func(err error) {
-		c.surveyErr = err
 		if err != nil {
 			c.surveying, c.surveyAt = false, c.now()+retryAfter
 			if !c.surveyed {

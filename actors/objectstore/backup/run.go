@@ -152,7 +152,7 @@ func (r *run) attempted(err error) {
 	m.Deleted = restorepoint.Abridge(c.omitted.deleted, restorepoint.MaxListed)
 	// A cluster that was rolled back to a copy from before its upgrade must continue the sequence.
 	if c.image.AtLeast(cluster.Level4) || r.sequence > 0 {
-		m.Sequence = r.sequence + 1
+		m.Sequence = max(r.sequence, r.known.HiddenSequence()) + 1
 		m.Follows = r.follows
 		catalog.Config = cmp.Or(c.config, r.node.Config().Record())
 	}

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -254,7 +253,10 @@ func (c *coordinatorState) list(t *task, r *message.BackupRequest) {
 func (c *coordinatorState) verify(t *task, r *message.BackupRequest) {
 	var report *restorepoint.Report
 	epoch := c.verifier.epoch
-	id := cmp.Or(r.Point, c.history.Newest().ID)
+	id := r.Point
+	if id == "" && len(c.history) > 0 {
+		id = c.history[len(c.history)-1].ID // like Verify, even if it is unreadable
+	}
 	keyFile := c.node.Config().Backup.KeyFile
 	v := restorepoint.Verifier{Open: restorepoint.Retrying(c.objects), Quick: r.Quick, Progress: t.set}
 	if !r.Quick {

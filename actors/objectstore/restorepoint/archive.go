@@ -11,6 +11,14 @@ import (
 // objects, so it never justifies giving up data.
 func Unusable(err error) bool { return Damaged(err) || errors.Is(err, objectstore.ErrArchived) }
 
+// storeFailed reports whether an error concerns the whole store, rather than one object.
+func storeFailed(err error) bool {
+	return objectstore.Retriable(err) && !errors.Is(err, objectstore.ErrArchived)
+}
+
+// Archived reports whether the point's manifest is offline.
+func (e Entry) Archived() bool { return errors.Is(e.Err, objectstore.ErrArchived) }
+
 // probe reads one byte, to find out whether an archived object is offline.
 func probe(ctx context.Context, s objectstore.Store, key string) error {
 	return s.ReadAt(ctx, key, make([]byte, 1), 0)

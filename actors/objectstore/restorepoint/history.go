@@ -29,12 +29,13 @@ type Entry struct {
 
 	stored   time.Time
 	sequence uint64
+	cold     bool // the manifest is listed in an archive tier, so it may be offline
 }
 
 // History is the points of a prefix in the order in which they were taken. It is immutable.
 type History []Entry
 
-// ReadHistory lists the points. It reads only the manifests that known lacks.
+// ReadHistory lists the points. It reads only the manifests that known lacks, or that may have become unreadable.
 func ReadHistory(ctx context.Context, s objectstore.Store, known History) (History, error) {
 	listed, err := listPoints(ctx, s)
 	if err != nil {
@@ -46,7 +47,7 @@ func ReadHistory(ctx context.Context, s objectstore.Store, known History) (Histo
 	}
 	ids := slices.Sorted(maps.Keys(listed))
 	loaded, err := loadAll(ctx, s, slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
-		return manifests[id].Manifest != nil && !listed[id].OnlyCopy
+		return manifests[id].Manifest != nil && !listed[id].OnlyCopy && !listed[id].cold
 	}))
 	if err != nil {
 		return nil, err
@@ -62,7 +63,7 @@ func ReadHistory(ctx context.Context, s objectstore.Store, known History) (Histo
 		case errors.Is(e.Err, ErrNoPoint): // it was just deleted
 			continue
 		case e.Err != nil:
-			e.Time, _ = Began(id)
+			e.Time = beganExactly(id)
 		default:
 			e.Time, e.sequence = e.Manifest.Time, e.Manifest.Sequence
 		}
@@ -82,7 +83,7 @@ func loadAll(ctx context.Context, s objectstore.Store, ids []string) (_ []Entry,
 		e := &entries[i]
 		e.ID = ids[i]
 		err = group.Go(ctx, 0, func(ctx context.Context) { e.Manifest, e.Err = Load(ctx, s, e.ID) }, func() error {
-			if objectstore.Retriable(e.Err) {
+			if storeFailed(e.Err) {
 				return e.Err
 			}
 			return nil
@@ -133,6 +134,18 @@ func (h History) End() (sequence uint64, unnumbered string) {
 		}
 	}
 	return sequence, unnumbered
+}
+
+// HiddenSequence returns an upper bound for the sequence numbers of the unreadable points, or 0 if there are none. A new
+// point must exceed it, or it would count as older once they are readable again. Points take over a millisecond each, so
+// their numbers never overtake the time.
+func (h History) HiddenSequence() (bound uint64) {
+	for _, e := range h {
+		if e.Manifest == nil {
+			bound = max(bound, uint64(max(0, e.Time.UnixMilli()))) + 1
+		}
+	}
+	return bound
 }
 
 // With returns the history with a point that was just taken.

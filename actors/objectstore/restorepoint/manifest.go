@@ -129,6 +129,13 @@ func Began(id string) (t time.Time, ok bool) {
 	return t, err == nil
 }
 
+// beganExactly is Began with milliseconds, for a valid id.
+func beganExactly(id string) time.Time {
+	second, _ := Began(id)
+	millis, _ := time.ParseDuration(id[len(idTime)+1:][:3] + "ms")
+	return second.Add(millis)
+}
+
 // CheckID returns an error unless id has the form of an id.
 func CheckID(id string) error {
 	if _, ok := Began(id); !ok {
@@ -211,10 +218,10 @@ func loadFrom(ctx context.Context, s objectstore.Store, dir, id string) (*Manife
 	return decodeManifest(dir, id, b)
 }
 
-func walkIDs(ctx context.Context, s objectstore.Store, dir string, visit func(id string, stored time.Time)) error {
+func walkIDs(ctx context.Context, s objectstore.Store, dir string, visit func(id string, o objectstore.Object)) error {
 	return objectstore.Walk(ctx, s, dir, func(o objectstore.Object) error {
 		if id := strings.TrimPrefix(o.Key, dir); CheckID(id) == nil {
-			visit(id, o.Modified)
+			visit(id, o)
 		}
 		return nil
 	})
@@ -223,8 +230,8 @@ func walkIDs(ctx context.Context, s objectstore.Store, dir string, visit func(id
 func listPoints(ctx context.Context, s objectstore.Store) (map[string]Entry, error) {
 	found := map[string]Entry{}
 	for _, dir := range []string{CopiesDir, PointsDir} {
-		err := walkIDs(ctx, s, dir, func(id string, stored time.Time) {
-			found[id] = Entry{ID: id, OnlyCopy: dir == CopiesDir, stored: stored}
+		err := walkIDs(ctx, s, dir, func(id string, o objectstore.Object) {
+			found[id] = Entry{ID: id, OnlyCopy: dir == CopiesDir, stored: o.Modified, cold: o.Archived}
 		})
 		if err != nil {
 			return nil, err
@@ -273,7 +280,7 @@ func Markers(ctx context.Context, s objectstore.Store) ([]string, error) {
 }
 
 func listIDs(ctx context.Context, s objectstore.Store, dir string) (ids []string, err error) {
-	err = walkIDs(ctx, s, dir, func(id string, _ time.Time) { ids = append(ids, id) })
+	err = walkIDs(ctx, s, dir, func(id string, _ objectstore.Object) { ids = append(ids, id) })
 	return ids, err
 }
 

@@ -115,7 +115,7 @@ func (n *Needs) update(ctx context.Context, s objectstore.Store, l *listing) err
 		return err
 	}
 	for _, e := range unread {
-		if err := n.add(ctx, s, e); Damaged(err) {
+		if err := n.add(ctx, s, e); Unusable(err) {
 			return fmt.Errorf("restore point %s is unreadable, so nothing is swept: %w; put the object back, or run %s",
 				e.ID, err, Deletion(e.ID))
 		} else if err != nil {

@@ -92,7 +92,7 @@ func Resumable(ctx context.Context, s objectstore.Store, own string, verdicts Ve
 // Suspended returns when each suspended point was suspended, by the store's clock.
 func Suspended(ctx context.Context, s objectstore.Store) (map[string]time.Time, error) {
 	since := map[string]time.Time{}
-	return since, walkIDs(ctx, s, SuspendedDir, func(id string, stored time.Time) { since[id] = stored })
+	return since, walkIDs(ctx, s, SuspendedDir, func(id string, o objectstore.Object) { since[id] = o.Modified })
 }
 
 // Discard lets a sweep delete the objects of a suspended point that no other point needs.

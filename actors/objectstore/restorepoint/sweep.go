@@ -162,7 +162,7 @@ func (n *Needs) Orphans() []string { return n.orphans }
 // Deletable returns ErrNoPoint unless id belongs to a point, readable or not, or to orphaned blobs.
 func Deletable(ctx context.Context, s objectstore.Store, id string) error {
 	_, absent := Load(ctx, s, id)
-	if objectstore.Retriable(absent) || CheckID(id) != nil {
+	if storeFailed(absent) || CheckID(id) != nil {
 		return absent
 	}
 	if !errors.Is(absent, ErrNoPoint) {

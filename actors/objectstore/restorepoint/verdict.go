@@ -63,7 +63,8 @@ func StoreVerdict(ctx context.Context, s objectstore.Store, r *Report, thorough 
 func loadVerdict(ctx context.Context, s objectstore.Store, id string) (Verdict, error) {
 	v := Verdict{id: id}
 	b, err := s.Get(ctx, CorruptDir+id, maxManifest)
-	if errors.Is(err, objectstore.ErrRange) || (err == nil && (json.Unmarshal(b, &v) != nil || v.Problem == "")) {
+	unserved := errors.Is(err, objectstore.ErrRange) || errors.Is(err, objectstore.ErrArchived)
+	if unserved || (err == nil && (json.Unmarshal(b, &v) != nil || v.Problem == "")) {
 		return Verdict{id: id, Problem: "it has failed a verification", unreadable: true}, nil
 	}
 	return v, err
