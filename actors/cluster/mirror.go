@@ -82,6 +82,9 @@ type Mirror struct {
 	// a new topic of the source. Both need feature level 7.
 	OrphanedAt kafka.Timestamp `json:"OrphanedAt,omitempty"`
 	FormerName string          `json:"FormerName,omitempty"`
+	// Vanished marks a mirror whose source lost all the link's topics at once. It never becomes an orphan, even after new
+	// topics appear there. It needs feature level 7.
+	Vanished bool `json:"Vanished,omitempty"`
 }
 
 // DivergedSeparators are the characters that may precede "diverged" in a diverged topic's new name. The first one with

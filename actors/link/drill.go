@@ -10,6 +10,7 @@ import (
 	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
 	"chronik/actors/metadata"
+	"chronik/actors/node/health/remedy"
 	"chronik/protocol/kerror"
 )
 
@@ -120,7 +121,8 @@ func (e *drillEnd) checkOriginal(t *cluster.Topic) error {
 	case m.State != cluster.Promoted || m.Cutover == nil:
 		return errors.New("its promotion is not complete; try again")
 	case s == nil:
-		return errors.New("the source no longer has the topic that was copied")
+		return &advisedError{"the source no longer has the topic that was copied", remedy.Advise(
+			"save what you need, then end its drill with %s", remedy.DeleteTopic.Losing("the last copy of its records", t.Name))}
 	case s.err != nil:
 		return s.err
 	case follows(role, t):

@@ -32,10 +32,6 @@ func followDeletions(r *runner, found []*sourceTopic, done func(error)) {
 		return
 	}
 	source := byName(found)
-	// A draining topic waits until its attempt has fallen back and released the source's fence.
-	suspects := slices.DeleteFunc(r.current().where(notDraining), func(t *cluster.Topic) bool {
-		return source[t.Name] != nil && source[t.Name].relation != recreated
-	})
 	commit := func(c *message.AlterLink, event string, next func(error)) {
 		r.commit(c, event, func(err error) {
 			for _, change := range c.Mirrors {
@@ -46,15 +42,43 @@ func followDeletions(r *runner, found []*sourceTopic, done func(error)) {
 			next(err)
 		})
 	}
-	confirmDeleted(r.client, suspects, func(deleted topics) {
-		sequence(done,
-			func(next func(error)) {
-				commit(planOrphans(r, deleted), "topics were deleted at the source; keeping their mirrors as orphans", next)
-			},
-			func(next func(error)) {
-				commit(planReclaim(r, found), "the source has topics with the names of orphans; mirroring them", next)
+	sequence(done,
+		func(next func(error)) {
+			commit(planVanished(r.current(), source), "all mirrored topics have vanished from the source, or some have returned", next)
+		},
+		func(next func(error)) {
+			// A draining topic waits until its attempt has fallen back and released the source's fence.
+			suspects := slices.DeleteFunc(r.current().where(notDraining), func(t *cluster.Topic) bool {
+				s := source[t.Name]
+				return t.Mirror.Vanished || s.survives() || (s != nil && !disposable(r.host, t))
 			})
-	})
+			confirmDeleted(r.client, suspects, func(deleted topics) {
+				commit(planOrphans(r, deleted), "topics were deleted at the source; keeping their mirrors as orphans", next)
+			})
+		},
+		func(next func(error)) {
+			commit(planReclaim(r, found), "the source has topics with the names of orphans", next)
+		})
+}
+
+// survives reports whether the source still lists the topic that was mirrored under this name. s may be nil.
+func (s *sourceTopic) survives() bool {
+	return s != nil && s.relation != recreated && s.relation != orphaned
+}
+
+// planVanished returns the command that updates Mirror.Vanished. A source that lacks all of several topics may have been
+// wiped, which leaves the mirrors as the only copies.
+func planVanished(linked topics, source map[string]*sourceTopic) *message.AlterLink {
+	survives := func(t *cluster.Topic) bool { return source[t.Name].survives() }
+	mirrors := linked.copying()
+	wiped := len(mirrors) > 1 && !slices.ContainsFunc(linked, survives)
+	var changed topics
+	for _, t := range mirrors {
+		if (wiped && !t.Mirror.Vanished) || (t.Mirror.Vanished && survives(t)) {
+			changed = append(changed, t)
+		}
+	}
+	return changed.edit(func(_ *cluster.Topic, m *cluster.Mirror) { m.Vanished = wiped })
 }
 
 // confirmDeleted returns the topics that every broker of the source, asked by name, reports as unknown or with another id.
@@ -77,7 +101,7 @@ func confirmDeleted(c *kafkaclient.Client, suspects topics, done func(topics)) {
 				if err != nil { // the next round asks again
 					resp = &kmsg.MetadataResponse{}
 				}
-				deleted = deleted.goneFrom(resp)
+				deleted = deleted.goneFrom(id, resp)
 				left--
 				if left == 0 {
 					done(deleted)
@@ -86,8 +110,12 @@ func confirmDeleted(c *kafkaclient.Client, suspects topics, done func(topics)) {
 	}
 }
 
-// goneFrom returns the mirrors whose source topics a response shows to be deleted.
-func (ts topics) goneFrom(resp *kmsg.MetadataResponse) (gone topics) {
+// goneFrom returns the mirrors whose source topics a broker's response shows to be deleted.
+func (ts topics) goneFrom(broker int32, resp *kmsg.MetadataResponse) (gone topics) {
+	// A starting Kafka broker in ZooKeeper mode knows no topics, and no brokers either.
+	if !slices.ContainsFunc(resp.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == broker }) {
+		return nil
+	}
 	answers := map[string]kmsg.MetadataResponseTopic{}
 	for _, x := range resp.Topics {
 		if x.Topic != nil {
@@ -127,8 +155,9 @@ func planOrphans(r *runner, deleted topics) *message.AlterLink {
 	return c
 }
 
-// planReclaim returns the command for orphans whose names the source has. One with the source's id is a mirror again, as
-// after a restore there. Any other is renamed, to make room for a new mirror.
+// planReclaim returns the command for orphans whose names the source has. A disposable one is renamed, to make room for
+// the mirror of a new topic. Any other is a mirror again: it continues if the source has restored its topic, and otherwise
+// stops, with its name and group offsets, until an operator decides.
 func planReclaim(r *runner, found []*sourceTopic) *message.AlterLink {
 	var ts topics
 	for _, s := range found {
@@ -141,7 +170,7 @@ func planReclaim(r *runner, found []*sourceTopic) *message.AlterLink {
 	return ts.edit(func(t *cluster.Topic, m *cluster.Mirror) {
 		m.Link, m.FormerLink = r.name, ""
 		switch {
-		case source[t.Name].ID != t.ID:
+		case source[t.Name].ID != t.ID && disposable(r.host, t):
 			m.FormerName = t.Name
 		case r.link.Forward:
 			m.State = cluster.Forwarding
@@ -181,15 +210,19 @@ func orphanAgeMs(h *host, t *cluster.Topic) int64 {
 	return max(h.node.Expiry().Now.UnixMilli()-int64(t.Mirror.OrphanedAt), 0)
 }
 
+func disposable(h *host, t *cluster.Topic) bool {
+	return h.node.Config().DeleteTopics && h.image().Disposable(t)
+}
+
 func prunable(h *host, t *cluster.Topic) bool {
 	return h.node.Config().DeleteTopics && h.image().Prunable(t)
 }
 
 // pruneOrphans deletes the orphans that have reached the link's age. It ends a discovery round, so nothing is deleted while
-// the source is unreachable.
+// the source is unreachable. Nor is anything deleted while it appears to be wiped.
 func pruneOrphans(r *runner, done func(error)) {
 	var due topics
-	paused := r.node.Expiry().Paused
+	paused := r.node.Expiry().Paused || slices.ContainsFunc(r.current().copying(), func(t *cluster.Topic) bool { return t.Mirror.Vanished })
 	for _, t := range r.current() {
 		if !paused && prunable(r.host, t) && orphanAgeMs(r.host, t) >= r.link.PruneAfterMs && len(due) < orphanBatch {
 			due = append(due, t)
@@ -216,8 +249,12 @@ func pruneOrphans(r *runner, done func(error)) {
 
 func describeOrphans(h *host, ts topics) (all []admincall.LinkOrphan) {
 	for _, t := range ts {
+		protection := textOf(t.CheckDeletable())
+		if !h.node.Config().DeleteTopics {
+			protection = "delete.topic.enable is false"
+		}
 		all = append(all, admincall.LinkOrphan{Name: t.Name, ID: t.ID, FormerName: t.Mirror.FormerName,
-			PartitionCount: len(t.Partitions), AgeMs: orphanAgeMs(h, t)})
+			PartitionCount: len(t.Partitions), AgeMs: orphanAgeMs(h, t), Protection: protection, HasTable: h.image().FillsTable(t)})
 	}
 	return all
 }

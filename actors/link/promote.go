@@ -41,7 +41,7 @@ func (s *service) promote(req *admincall.LinkPromoteRequest, reply func(admincal
 		return
 	}
 	ts := r.all.where(func(m *cluster.Mirror) bool { return m.DivergedFrom == "" })
-	if req.IncludesOrphans() {
+	if req.Force {
 		ts = append(ts, r.orphans...)
 	}
 	ts, err := ts.matching(req.Topics)
@@ -60,6 +60,13 @@ func (s *service) promote(req *admincall.LinkPromoteRequest, reply func(admincal
 		run(planCancel(ts))
 	case req.Force:
 		s.leavesSourceRunning(req, r.link, func(drill bool) {
+			if drill && req.Topics == "" { // the end of a drill could not give orphans back
+				ts = ts.where(func(m *cluster.Mirror) bool { return !m.IsOrphan() })
+			}
+			if len(ts) == 0 {
+				reply(admincall.LinkTopics{}, errNoMirrors(req.Name, req.Topics))
+				return
+			}
 			r.refresh(s.host, func() { run(r.planForce(req, ts, drill)) })
 		})
 	default:

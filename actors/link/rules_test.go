@@ -12,6 +12,7 @@ import (
 	"chronik/actors/message"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
+	"chronik/protocol/kerror"
 	"chronik/wal"
 )
 
@@ -130,5 +131,14 @@ func TestDrillIsDiscardedOnlyWithProof(t *testing.T) {
 		if err := e.checkOriginal(topic); (err == nil) != c.ok {
 			t.Errorf("%+v: %v", c, err)
 		}
+	}
+}
+
+func TestStartingBrokerProvesNoDeletion(t *testing.T) {
+	ts := topics{{Name: "t", Mirror: &cluster.Mirror{}}}
+	resp := &kmsg.MetadataResponse{Brokers: []kmsg.MetadataResponseBroker{{NodeID: 1}},
+		Topics: []kmsg.MetadataResponseTopic{{Topic: new("t"), ErrorCode: int16(kerror.UnknownTopicOrPartition)}}}
+	if len(ts.goneFrom(1, resp)) != 1 || len(ts.goneFrom(2, resp)) != 0 {
+		t.Error("a response must count if and only if it lists its broker")
 	}
 }

@@ -2,6 +2,7 @@ package link
 
 import (
 	"cmp"
+	"slices"
 
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
@@ -49,10 +50,10 @@ func (s *service) status(req *admincall.LinkStatusRequest, reply func(admincall.
 		}
 		steps = append(steps, func(next func(error)) {
 			r.refresh(s.host, func() {
-				ts, err := r.all.matching(req.Topics)
+				ts, err := slices.Concat(r.all, r.orphans).matching(req.Topics)
+				slices.SortFunc(ts, func(a, b *cluster.Topic) int { return cmp.Compare(a.Name, b.Name) })
 				info := describe(r, ts, req.Partitions)
-				orphans, _ := r.orphans.matching(req.Topics) // err covers an invalid pattern
-				info.Orphans = describeOrphans(r.host, orphans)
+				info.Orphans = describeOrphans(r.host, ts.in(cluster.Orphaned))
 				if pattern, invalid := cluster.TopicPattern(req.Topics); invalid == nil {
 					items := r.checklist().For(pattern.MatchString)
 					info.Checklist = items[:min(len(items), admincall.MaxChecklist)]
@@ -125,7 +126,7 @@ func describeMirror(r *runner, t *cluster.Topic, partitions bool) admincall.Link
 		info.OmittedConfigs = s.omitted
 	}
 	switch {
-	case m.ReadOnly() && m.Link != "":
+	case m.ReadOnly() && !m.IsOrphan() && m.Link != "":
 		info.Problem = textOf(cmp.Or(r.discovery.problem(t), r.progress.reports.blockingTransaction(t)))
 		if m.Overcompacted {
 			info.Problem = errOvercompacted.Error()
@@ -194,5 +195,6 @@ func describePartition(r *runner, t *cluster.Topic, index int) admincall.LinkPar
 		info.Problem = report.Problem
 		info.Stopped = report.Stopped
 	}
+	info.FirstCopy = report != nil && !report.Stopped && report.Position.FirstCopy.Phase == message.CatchingUp
 	return info
 }

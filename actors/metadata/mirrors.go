@@ -76,6 +76,12 @@ func (d *decider) changeMirror(c *message.MirrorChange) decision {
 			d.add(record{Link: &linkRecord{Name: l.Name, Link: &marked}})
 		}
 	}
+	if old.IsOrphan() && m.State == cluster.Promoting {
+		d.suspendRetention(t)
+	}
+	if old.FormerName != "" { // the other cluster can only come to know the topic by its new id
+		m.SourceID = t.ID
+	}
 	if !m.IsOrphan() {
 		m.OrphanedAt, m.FormerName = 0, ""
 	} else if m.FormerName == t.Name {

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"fmt"
+	"maps"
 
 	"chronik/actors/cluster"
 	"chronik/actors/message"
@@ -20,6 +21,14 @@ func (d *decider) renameOrphan(t *cluster.Topic) *cluster.Topic {
 		return acl.ACL{Resource: acl.Topic, Pattern: acl.Literal, Name: a.Name, Principal: "User:chronik-orphan-placeholder",
 			Host: acl.Wildcard, Operation: acl.All, Permission: acl.Deny}
 	})
+}
+
+// suspendRetention keeps the records of an orphan that is promoted. They may be long past their retention.
+func (d *decider) suspendRetention(t *cluster.Topic) {
+	configs := map[string]string{}
+	maps.Copy(configs, t.Configs)
+	configs["retention.ms"], configs["retention.bytes"] = "-1", "-1"
+	d.add(record{Configs: &configsRecord{Type: resourceTopic, Name: t.Name, Configs: configs}})
 }
 
 // dropOrphanACLs deletes the ACLs for the name that renameOrphan gave a topic, since a later orphan may get that name.

@@ -173,7 +173,7 @@ func TestConfirmationWithoutTerminal(t *testing.T) {
 		"cluster take-over-store", "cluster detach-store", "schema delete", "link promote", "link switchover",
 		"link copy-offsets", "link end-drill", "link demote", "link prune", "link rescue", "cluster delete-strays", "cluster confirm",
 		"table attach", "table drop", "table erase", "table publish", "table repair", "apply", "group delete-offsets",
-		"group resend", "token delete"}
+		"group resend", "token delete", "link update"}
 	addr := startNode(t)
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
 		if c.Confirm == 0 && !slices.Contains(needYes, path) {

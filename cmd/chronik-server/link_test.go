@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -118,17 +119,50 @@ func TestLinkCommands(t *testing.T) {
 	here.ok("group reset billing --to-end --yes")
 	here.fails("link copy-offsets k billing --to-source --yes", "beyond its promotion")
 
-	here.ok("topic list", "orphaned (link k)")
-	here.ok("link prune k --older-than 1h --yes", "deleted 0 topics")
-	here.ok("link prune k --dry-run", "would delete 1 topic (recreated.orphaned-1)")
-	here.fails("link prune k", "add --yes")
-	here.ok("topic alter recreated.orphaned-1 --config deletion.protection=true")
-	here.fails("link prune k --yes", "cannot delete 1 topic", "protect")
-	here.ok("topic alter recreated.orphaned-1 --config deletion.protection=false --yes")
-	here.ok("link prune k --yes", "deleted 1 topic (recreated.orphaned-1)")
+	here.fails("link promote k --topics recreated --yes", "cannot promote 1 topic (recreated)")
 	here.ok("link delete k", "still read-only: 1 topic (recreated)")
 	here.ok("link promote k --force --yes", "MISSING")
 	here.commit("recreated")
+}
+
+func TestOrphanCommands(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	source, here := linkSide{t, startNode(t)}, linkSide{t, startNode(t)}
+	for _, topic := range []string{"orders", "stays", "scratch"} {
+		source.ok("topic create --partitions 1 " + topic)
+	}
+	source.commit("orders")
+	here.ok("link create k --source " + source.addr)
+	here.ok("link status k --wait 1m")
+	source.ok("topic delete orders --yes")
+	source.ok("topic delete scratch --yes")
+	here.await("link prune k --older-than 1s --dry-run", "would delete 2 topics")
+	here.ok("link status k --wait 1m", "orders orphaned 1")
+	here.ok("link verify k")
+	here.ok("topic list", "orphaned (link k)")
+	here.ok("link prune k --older-than 1h --yes", "deleted 0 topics")
+	here.ok("topic alter orders --config deletion.protection=true")
+	here.fails("link prune k --dry-run", "would delete 1 topic (scratch)", "protect")
+	here.fails("link prune k", "add --yes")
+	here.fails("link update k --prune-after 1s", "add --yes to delete 1 topic (scratch)")
+	here.fails("link prune k --yes", "deleted 1 topic (scratch)", "cannot delete 1 topic")
+	here.ok("topic alter orders --config deletion.protection=false --yes")
+
+	// The guide's recipe for a topic that was deleted by mistake.
+	saved := here.expect(true, "topic consume orders --to-end --raw -o json")
+	source.ok("topic create --partitions 1 orders")
+	name, stdin := filepath.Join(t.TempDir(), "orders.json"), os.Stdin
+	writeErr := os.WriteFile(name, []byte(saved), 0o600)
+	file, err := os.Open(name)
+	if err != nil || writeErr != nil {
+		t.Fatal(err, writeErr)
+	}
+	os.Stdin = file
+	t.Cleanup(func() { os.Stdin, _ = stdin, file.Close() })
+	source.ok("topic produce orders --json")
+	source.ok("topic consume orders --to-end", "a b c")
+	here.ok("topic delete orders --yes")
+	here.await("topic consume orders --to-end", "a b c")
 }
 
 func TestDrillCommandsAskFirst(t *testing.T) {

@@ -63,7 +63,7 @@ func TestDestructiveCommandsChangeNothingWithoutYes(t *testing.T) {
 		"link promote": "dr --force", "link switchover": "dr", "link copy-offsets": "dr readers --from-source"}
 	// A healthy node gives these nothing to do; the tests of strays, links, rescues, tables, remedies, dead letters and
 	// tokens try them.
-	idle := []string{"cluster delete-strays", "cluster confirm", "link end-drill", "link demote", "link prune", "link rescue",
+	idle := []string{"cluster delete-strays", "cluster confirm", "link end-drill", "link demote", "link prune", "link update", "link rescue",
 		"table attach", "table drop", "table erase", "table publish", "table repair", "group resend", "token delete"}
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
 		if c.Confirm != command.Ask || slices.Contains(idle, path) {

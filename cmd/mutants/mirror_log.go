@@ -73,6 +73,8 @@ var mirrorLogMutants = []mutant{
 	{"MIRROR", "one broker proves a deletion", "actors/link/orphans.go", "left := len(brokers)", "left := 1", orphanTests},
 	{"MIRROR", "a switchover brings deleted topics back", "actors/link/orphans.go",
 		"if !l.Chronik || ", "if l.Chronik || ", orphanTests},
+	{"MIRROR", "a wiped source orphans its mirrors", "actors/link/orphans.go", "return t.Mirror.Vanished || ", "return ", orphanTests},
+	{"MIRROR", "any orphan yields its name", "actors/link/orphans.go", " && disposable(r.host, t):", ":", orphanTests},
 	{"MIRROR", "orphans are pruned before their age", "actors/link/orphans.go", ">= r.link.PruneAfterMs", ">= 0", orphanTests},
 	{"MIRROR", "fetches stay too large for a slow tier", "actors/link/mirror/fetcher.go",
 		"min(f.ceiling.Limit(f.limit), ", "min(f.limit, ", fetcherTests},

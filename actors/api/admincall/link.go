@@ -163,10 +163,6 @@ type LinkPromoteRequest struct {
 	Cancel bool `json:"cancel,omitempty"`
 }
 
-// IncludesOrphans reports whether orphaned mirrors become writable too. A failover includes them, since their deletion may be
-// its reason. A drill of the whole link does not, since it could not give them back.
-func (r *LinkPromoteRequest) IncludesOrphans() bool { return r.Force && (r.Topics != "" || !r.NoFence) }
-
 // LinkPromote returns the selected topics, including promoted ones. LinkStatus shows the progress.
 var LinkPromote = &extension.Call[LinkPromoteRequest, LinkTopics]{Name: "link-promote", Via: extension.Shared,
 	OnCluster: acl.Alter, Event: "link-promote", Limit: large,

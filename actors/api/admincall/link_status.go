@@ -71,7 +71,7 @@ type LinkInfo struct {
 	RemainingMs int64 `json:"remaining_ms"`
 
 	Topics []LinkTopicInfo `json:"topics"`
-	// Orphans lists the mirrors whose topics the source has deleted. They are not among Topics.
+	// Orphans has details of the Topics in the state orphaned.
 	Orphans []LinkOrphan `json:"orphans,omitempty"`
 	// Skipped lists the source's topics that the link selects, but does not mirror.
 	Skipped []LinkSkipped  `json:"skipped,omitempty"`
@@ -90,6 +90,9 @@ type LinkOrphan struct {
 	PartitionCount int           `json:"partition_count"`
 	// AgeMs is the time since the link noticed the deletion; -1 if unknown.
 	AgeMs int64 `json:"age_ms"`
+	// Protection says why the orphan cannot be deleted. HasTable is set if only an operator may delete it.
+	Protection string `json:"protection,omitempty"`
+	HasTable   bool   `json:"has_table,omitempty"`
 }
 
 // LinkClaims distinguishes the items that a link has copied from the cluster's own. The fields are as in
@@ -164,6 +167,8 @@ type LinkPartitionInfo struct {
 	Lag       LinkLag         `json:"lag"`
 	Problem   string          `json:"problem,omitempty"`
 	Stopped   bool            `json:"stopped,omitempty"`
+	// FirstCopy is set until the partition has caught up once. Until then it restarts when records expire at the source.
+	FirstCopy bool `json:"first_copy,omitempty"`
 
 	Aborted []cluster.AbortedTransaction `json:"aborted,omitempty"`
 }

@@ -25,7 +25,7 @@ type Options struct {
 	// MaxKeys bounds the keys in memory; 0 for the default.
 	MaxKeys int
 	// Verified is the offset up to which an earlier run found the logs equal. Only its last batch is compared again, unless
-	// keys must be compared.
+	// keys must be compared, or a compacted log has a gap after it.
 	Verified int64
 	// Progress, if set, is called with each offset up to which the batches are equal.
 	Progress func(offset int64)
@@ -133,6 +133,15 @@ func (c *comparison) run(ctx context.Context) error {
 	if err := c.checkExpiry(ctx, theirs.Start); err != nil {
 		return err
 	}
+	if c.Compacted && c.Verified > 0 {
+		gap, err := c.hasGap(ctx, c.Verified)
+		if err != nil {
+			return err
+		}
+		if gap { // it may hide a tombstone that has removed a verified record from only one side
+			c.Verified = 0
+		}
+	}
 	err := c.compareBatches(ctx)
 	if _, differs := errors.AsType[difference](err); differs && c.Compacted {
 		c.ByKey, c.To = true, c.stable(c.To)
@@ -186,6 +195,19 @@ func (c *comparison) stable(offset int64) int64 {
 func (c *comparison) records() pair {
 	return pair{{log: c.batches[source].log, records: true, maxRecordSize: c.maxRecordSize},
 		{log: c.batches[mirror].log, records: true, maxRecordSize: c.maxRecordSize}}
+}
+
+// hasGap reports whether any offset of the mirror in [from, To) lacks a committed record. It reads records, since checksums do
+// not show the gaps within a batch.
+func (c *comparison) hasGap(ctx context.Context, from int64) (bool, error) {
+	records, stable := c.records()[mirror], c.stable(c.To)
+	for at := from; at < c.To; at++ {
+		e, err := records.seek(ctx, at, stable)
+		if err != nil || e.First != at {
+			return true, err
+		}
+	}
+	return false, nil
 }
 
 func (c *comparison) compareBatches(ctx context.Context) error {

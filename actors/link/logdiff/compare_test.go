@@ -290,6 +290,16 @@ func TestCompareResumes(t *testing.T) {
 	}
 }
 
+// The tombstone of k is gone from both sides, but only the source has applied it.
+func TestResumedCompareStartsOverAtAGap(t *testing.T) {
+	for rest, gap := range map[string]bool{"_ c1": true, "c1 _": true, "c1,_,d1": true, "c1,d1 e1": false} {
+		got, err := Compare(t.Context(), parseLog("_ a1 b1 "+rest).read, parseLog("k1 a1 b1 "+rest).read, Options{Compacted: true, Verified: 3})
+		if err != nil || (got.Difference != "") != gap {
+			t.Errorf("%s: %+v, %v", rest, got, err)
+		}
+	}
+}
+
 func TestCRCSumCoversEveryByte(t *testing.T) {
 	p := &kmsg.FetchResponseTopicPartition{RecordBatches: parseLog("a1,b1").batches[0]}
 	req := message.LinkReadRequest{CRC: true}

@@ -88,6 +88,10 @@ func TestEndDrillNeedsTheOriginal(t *testing.T) {
 		t.Fatalf("%+v", got)
 	}
 	b.write("t", "kept")
+	b.deleteTopic("t") // as advised
+	if got := call(b, admincall.LinkEndDrill, admincall.LinkSelection{Name: "l"}); len(got.Skipped) > 0 {
+		t.Fatalf("%+v", got)
+	}
 }
 
 func TestDrillBecomesAFailoverOnlyByDemotion(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"maps"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"testing/cryptotest"
@@ -149,7 +150,7 @@ func (s *site) status() admincall.LinkInfo {
 func (s *site) outcome() (topic admincall.LinkTopicInfo) {
 	s.t.Helper()
 	s.await("the promotion", func() bool {
-		topic = s.status().Topics[0]
+		topic = slices.DeleteFunc(s.status().Topics, func(t admincall.LinkTopicInfo) bool { return t.State == cluster.Orphaned })[0]
 		return topic.Waiting == ""
 	})
 	return topic

@@ -38,6 +38,11 @@ func (s *site) pruneAfter(age time.Duration) {
 	call(s, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", PruneAfterMs: new(age.Milliseconds())})
 }
 
+func (s *site) protect(topic string) {
+	s.command(message.CmdAlterConfigs, message.AlterConfigs{Resources: []message.AlterResource{
+		{Type: 2, Name: topic, Ops: []message.AlterConfig{{Key: config.DeletionProtection, Value: new("true")}}}}})
+}
+
 func TestOrphanBlocksNothing(t *testing.T) {
 	a, b := newDoomedTopic(t)
 	a.deleteTopic("gone")
@@ -87,6 +92,7 @@ func TestDeletionDuringSwitchover(t *testing.T) {
 
 func TestOrphanYieldsItsName(t *testing.T) {
 	a, b := newDoomedTopic(t, withACLs)
+	b.pruneAfter(time.Hour)
 	a.deleteTopic("gone")
 	a.createTopic("gone", nil)
 	a.write("gone", "new")
@@ -154,8 +160,9 @@ func TestOrphanFollowsARestoredSource(t *testing.T) {
 
 func TestPruneAfter(t *testing.T) {
 	a, b := newDoomedTopic(t)
-	b.command(message.CmdAlterConfigs, message.AlterConfigs{Resources: []message.AlterResource{
-		{Type: 2, Name: "t", Ops: []message.AlterConfig{{Key: config.DeletionProtection, Value: new("true")}}}}})
+	a.createTopic("stays", nil)
+	b.awaitCopy("stays")
+	b.protect("t")
 	b.pruneAfter(time.Minute)
 	a.deleteTopic("t")
 	a.deleteTopic("gone")
@@ -168,5 +175,89 @@ func TestPruneAfter(t *testing.T) {
 	b.awaitCondition(health.MirrorOrphaned)
 	if got := b.status(); len(got.Orphans) != 1 || got.Problem != "" {
 		t.Errorf("the protected topic must stay: %+v", got)
+	}
+}
+
+func TestOrphanKeepsAReusedName(t *testing.T) {
+	for _, protected := range []bool{false, true} {
+		a, b := newDoomedTopic(t)
+		if protected {
+			b.protect("t")
+			b.pruneAfter(time.Second)
+		}
+		a.commitOffset(1)
+		b.await("the offset", func() bool { return b.committedOffset() == 1 })
+		a.deleteTopic("t")
+		b.awaitState("t", cluster.Orphaned)
+		a.createTopic("t", nil)
+		b.awaitCondition(health.MirrorStopped)
+		index := b.image().Index
+		b.RunFor(10 * time.Second)
+		if b.committedOffset() != 1 || b.client.ReadLog("t", 0).End != 1 || b.image().Index != index {
+			t.Fatalf("%+v", b.status())
+		}
+		if !protected {
+			b.deleteTopic("t")
+			b.awaitCopy("t")
+			b.wantHealthy()
+		}
+	}
+}
+
+func TestWipedSourceMakesNoOrphans(t *testing.T) {
+	a, b := newDoomedTopic(t)
+	a.createTopic("earlier", nil)
+	b.awaitCopy("earlier")
+	a.deleteTopic("earlier")
+	b.awaitState("earlier", cluster.Orphaned)
+	b.pruneAfter(30 * time.Second)
+	disk := a.Nodes[0].CopyDisk()
+	a.command(message.CmdDeleteTopics, message.DeleteTopics{Topics: []message.TopicName{{Name: "t"}, {Name: "gone"}}})
+	a.createTopic("t", nil)
+	a.createTopic("new", nil)
+	b.awaitCopy("new")
+	b.crash()
+	b.start()
+	b.RunFor(time.Minute)
+	b.awaitCondition(health.MirrorStopped)
+	if b.state("gone") != cluster.Mirroring || b.state("earlier") != cluster.Orphaned || b.client.ReadLog("t", 0).End != 1 {
+		t.Fatalf("%+v", b.status())
+	}
+	a.crash()
+	a.Nodes[0].RollBack(disk)
+	a.start()
+	b.await("the pruning", func() bool { return b.state("earlier") == "" })
+}
+
+func TestFailoverWithoutAFenceKeepsOrphans(t *testing.T) {
+	a, b := newDoomedTopic(t)
+	a.deleteTopic("gone")
+	b.wantOrphan("gone")
+	if row := b.status().Topics[0]; row.State != cluster.Orphaned || row.Problem != "" {
+		t.Errorf("%+v", row)
+	}
+	a.crash()
+	b.wantPromoted(admincall.LinkPromoteRequest{Force: true, NoFence: true})
+	b.write("gone", "writable")
+	if configs := b.image().Topics["gone"].Configs; configs["retention.ms"] != "-1" || configs["retention.bytes"] != "-1" {
+		t.Errorf("its old records expire: %v", configs)
+	}
+}
+
+func TestPromotedOrphanSwitchesOver(t *testing.T) {
+	const renamed = "gone.orphaned-1"
+	a, b := newDoomedTopic(t)
+	b.pruneAfter(time.Hour)
+	a.deleteTopic("gone")
+	a.createTopic("gone", nil)
+	b.wantOrphan(renamed)
+	b.awaitCopy("gone")
+	b.promote(admincall.LinkPromoteRequest{Force: true, NoFence: true, Topics: renamed})
+	b.write(renamed, "more")
+	for _, s := range []*site{b, a} {
+		s.wantPromoted(s.switchover())
+		s.other.awaitCopy(renamed)
+		a.wantHealthy()
+		b.wantHealthy()
 	}
 }

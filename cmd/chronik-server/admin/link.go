@@ -125,9 +125,6 @@ func (svc *LinkService) Mirrors(ctx context.Context, topic string) map[string]*T
 		admincall.LinkStatusRequest{Topics: regexp.QuoteMeta(topic)})
 	out := map[string]*TopicMirror{}
 	for _, l := range resp.Links {
-		for _, t := range l.Orphans {
-			out[t.Name] = &TopicMirror{l.Name, cluster.Orphaned}
-		}
 		for _, t := range l.Topics {
 			if t.State != cluster.Promoted {
 				out[t.Name] = &TopicMirror{l.Name, t.State}

@@ -60,7 +60,7 @@ func sharedOffsets(link *admincall.LinkInfo, offsets map[TopicPartition]committe
 	topics := map[string][]int32{}
 	for _, p := range slices.SortedFunc(maps.Keys(offsets), TopicPartition.compare) {
 		i := slices.IndexFunc(link.Topics, func(t admincall.LinkTopicInfo) bool { return t.Name == p.Topic })
-		if i < 0 || offsets[p].offset < 0 || link.Topics[i].DivergedFrom != "" {
+		if i < 0 || offsets[p].offset < 0 || link.Topics[i].DivergedFrom != "" || link.Topics[i].State == cluster.Orphaned {
 			continue
 		}
 		t := &link.Topics[i]

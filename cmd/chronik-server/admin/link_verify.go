@@ -99,7 +99,7 @@ type verifiedTopic struct {
 func (svc *LinkService) planVerification(ctx context.Context, link *admincall.LinkInfo, timeout time.Duration) (all []*mirrorCheck) {
 	pace := &readPacer{bytesPerSecond: link.RateLimit, nextReadAt: map[int32]time.Time{}}
 	for _, t := range link.Topics {
-		if t.DivergedFrom != "" {
+		if t.DivergedFrom != "" || t.State == cluster.Orphaned {
 			continue
 		}
 		describe := sync.OnceValues(func() (verifiedTopic, error) {
@@ -177,7 +177,7 @@ func (k *mirrorCheck) run(ctx context.Context, earlier verifiedPrefix, save func
 	// watermark, looks like a difference once.
 	for range 2 {
 		result, err = logdiff.Compare(ctx, k.readSourcePaced, k.retrying("mirror", k.readMirror),
-			logdiff.Options{Compacted: t.compacted, Purged: t.purged, Promoted: promoted(k.status), PromotedAt: int64(info.End),
+			logdiff.Options{Compacted: t.compacted, Purged: t.purged || info.FirstCopy, Promoted: promoted(k.status), PromotedAt: int64(info.End),
 				SourceFinal: k.fromKafka && promoted(k.status), Verified: earlier.To,
 				Progress: func(offset int64) { save(verifiedPrefix{offset, earlier.ByKey}) }})
 		if result.Difference == "" {

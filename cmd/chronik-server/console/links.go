@@ -84,9 +84,6 @@ func (c *call) describeLink() (out linkDetail, err error) {
 		rows = append(rows, mirrorRow{t.Name, t.State, t.PartitionCount, t.Stopped, t.Lag.Records, t.Lag.Ms, t.Waiting,
 			t.OmittedConfigs})
 	}
-	for _, t := range l.Orphans {
-		rows = append(rows, mirrorRow{Name: t.Name, State: cluster.Orphaned, PartitionCount: t.PartitionCount})
-	}
 	problems := admin.LinkProblems(l)
 	out = linkDetail{linkRow: linkRowOf(l), Problems: problems[:min(len(problems), maxProblems)], Syncs: l.Syncs}
 	for _, item := range l.Checklist[:min(len(l.Checklist), maxItems)] {

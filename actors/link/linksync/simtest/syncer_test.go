@@ -55,12 +55,7 @@ func TestUnstableOffsetDelaysPromotion(t *testing.T) {
 	b.expectOffset("g", "40")
 }
 
-// From feature level 7, the old mirror is soon renamed, and the new topic's offsets belong to a new mirror.
 func TestOffsetsOfARecreatedTopicAreNotCopied(t *testing.T) {
-	feature := cluster.FeatureOf(cluster.ChronikVersion)
-	most := feature.Max
-	t.Cleanup(func() { feature.Max = most })
-	feature.Max = int16(cluster.Level6)
 	a, b := newClusters(t)
 	a.commit("g", 10)
 	b.linkTo(a)

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/api/admincall"
-	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
@@ -126,7 +125,6 @@ func TestStopsOnShiftedBatch(t *testing.T) {
 }
 
 func TestStopsOnRecreatedTopic(t *testing.T) {
-	limitLevel(t, cluster.Level6) // from level 7, the mirror becomes an orphan
 	p := newPair(t, 1, nil)
 	p.write(0, "a")
 	p.link(0)
@@ -134,7 +132,7 @@ func TestStopsOnRecreatedTopic(t *testing.T) {
 	if _, err := p.there.Await("", &kmsg.DeleteTopicsRequest{Version: 4, TopicNames: []string{"t"}, TimeoutMillis: 3000}); err != nil {
 		t.Fatal(err)
 	}
-	p.awaitStop("does not exist", 1)
+	p.await("the orphan", func() bool { return p.target.Nodes[0].View().Image().Topics["t"].Mirror.IsOrphan() })
 	p.create(1, nil)
 	p.write(0, "x", "y")
 	p.awaitStop("recreated", 1)

@@ -63,7 +63,7 @@ func (c *catchUp) observe(l *admincall.LinkInfo) (waiting string, err error) {
 	}
 	behind := 0
 	for _, t := range l.Topics {
-		if t.State == cluster.Promoted || t.DivergedFrom != "" {
+		if t.State == cluster.Promoted || t.State == cluster.Orphaned || t.DivergedFrom != "" {
 			continue
 		}
 		if t.Stopped > 0 {

@@ -60,7 +60,7 @@ func mirrorCommands() []command.Command {
 				command.Once("checkpoint", "FILE", "save the progress in this file, and skip what it lists as verified")},
 		},
 		{
-			Name: "update", Args: "NAME", Run: update, Complete: linkNames, Example: "kafka --rate-limit 50000000", Confirm: command.AskOnTerminal,
+			Name: "update", Args: "NAME", Run: update, Complete: linkNames, Example: "kafka --rate-limit 50000000", Confirm: command.Ask,
 			Summary: "change a link's address, credentials, patterns, registry or rate limit",
 			Details: "A new address needs --source-config again. Existing mirrors stay, even if a new pattern omits them.",
 			Options: append(settingOptions(), command.Bool("no-source-registry", "stop copying from that registry"),

@@ -60,6 +60,7 @@ func promote(r *command.Run) error {
 		if link.State == admincall.LinkActive && link.Lag.Records >= 0 && len(unpromoted(link)) > 0 {
 			r.Note("warning: the source answered recently; without --force, nothing is lost")
 		}
+		noteOrphans(r, link, &req)
 		question += " by force"
 		if link.Chronik && !req.NoFence {
 			question += ", and fence the source when it answers,"
@@ -75,12 +76,23 @@ func promote(r *command.Run) error {
 	return runPromotion(r, link, req, question)
 }
 
-// toPromote returns the topics that a request would make writable.
+// toPromote returns the topics that a request may make writable.
 func toPromote(link *admincall.LinkInfo, req *admincall.LinkPromoteRequest) []string {
-	if req.IncludesOrphans() {
+	if req.Force {
 		return append(unpromoted(link), orphanNames(link.Orphans)...)
 	}
 	return unpromoted(link)
+}
+
+// noteOrphans says what a forced promotion does with orphans.
+func noteOrphans(r *command.Run, link *admincall.LinkInfo, req *admincall.LinkPromoteRequest) {
+	if len(link.Orphans) == 0 {
+		return
+	}
+	r.Note("promoted orphans get unlimited retention, so that their old records stay: %s", topicsText(orphanNames(link.Orphans)))
+	if req.NoFence && req.Topics == "" {
+		r.Note("if the source answers, this is a drill, and the orphans stay read-only")
+	}
 }
 
 func switchover(r *command.Run) error {
@@ -159,7 +171,9 @@ func runPromotion(r *command.Run, before *admincall.LinkInfo, req admincall.Link
 			s.Line("promoted %s", topicsText(done))
 		}
 		if len(done)+len(already) > 0 {
-			printLosses(s, after.Topics)
+			printLosses(s, slices.DeleteFunc(slices.Clone(after.Topics), func(t admincall.LinkTopicInfo) bool {
+				return earlier[t.Name] && !req.Force
+			}))
 			printSection(s, "problems:", admin.LinkProblems(&admincall.LinkInfo{Name: after.Name, Chronik: after.Chronik, Topics: after.Topics}))
 		}
 	}), promotionError(after, req.Accept))
@@ -234,7 +248,7 @@ func awaitPromotion(r *command.Run, req admincall.LinkPromoteRequest) (link *adm
 		}
 		link.Topics = slices.DeleteFunc(link.Topics, func(t admincall.LinkTopicInfo) bool {
 			_, found := slices.BinarySearch(started.Topics, t.Name)
-			return !found
+			return !found || t.State == cluster.Orphaned
 		})
 		link.Orphans = slices.DeleteFunc(link.Orphans, func(t admincall.LinkOrphan) bool {
 			_, found := slices.BinarySearch(started.Topics, t.Name)

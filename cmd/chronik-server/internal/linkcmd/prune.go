@@ -26,8 +26,15 @@ func prune(r *command.Run) error {
 	if err != nil {
 		return err
 	}
-	orphans := olderThan(link.Orphans, age)
 	out := admincall.LinkOutcome{Topics: []string{}}
+	var orphans []admincall.LinkOrphan
+	for _, o := range olderThan(link.Orphans, age) {
+		if o.Protection == "" {
+			orphans = append(orphans, o)
+		} else {
+			out.Skipped = append(out.Skipped, admincall.LinkSkipped{Topic: o.Name, Problem: o.Protection})
+		}
+	}
 	verb := "deleted"
 	applied := len(orphans) > 0 && !r.CLI.Bool("dry-run")
 	if applied {
@@ -35,8 +42,8 @@ func prune(r *command.Run) error {
 			return err
 		}
 		err = pruneAll(r, link.Name, orphans, &out)
-	} else if len(orphans) > 0 {
-		verb, out.Topics = "would delete", orphanNames(orphans)
+	} else if r.CLI.Bool("dry-run") {
+		verb, out.Topics = "would delete", append(out.Topics, orphanNames(orphans)...)
 	}
 	var problems []string
 	for _, s := range out.Skipped {
@@ -77,7 +84,8 @@ func readPruneAfter(r *command.Run, name string) (*int64, error) {
 		return nil, fmt.Errorf("--prune-after requires cluster feature level %d; upgrade every node, then run %s",
 			cluster.Level7, r.Remedy(remedy.Upgrade.With()))
 	}
-	if due := olderThan(link.Orphans, age); age > 0 && len(due) > 0 {
+	due := slices.DeleteFunc(olderThan(link.Orphans, age), func(o admincall.LinkOrphan) bool { return o.Protection != "" || o.HasTable })
+	if age > 0 && len(due) > 0 {
 		err = r.Confirm(pruneQuestion(due))
 	}
 	return new(age.Milliseconds()), err

@@ -34,7 +34,7 @@ func describeSelected(r *command.Run, partitions bool) (*admincall.LinkInfo, err
 		return nil, err
 	}
 	link, err := describe(r, admincall.LinkStatusRequest{Name: name, Topics: pattern, Partitions: partitions})
-	if err == nil && pattern != "" && len(link.Topics)+len(link.Skipped)+len(link.Orphans) == 0 {
+	if err == nil && pattern != "" && len(link.Topics)+len(link.Skipped) == 0 {
 		err = fmt.Errorf("no topic of link %s matches %q; --topics takes a regular expression for whole names", name, pattern)
 	}
 	return link, err
@@ -165,7 +165,7 @@ func printLink(r *command.Run, s *term.Sheet, l *admincall.LinkInfo, partitions 
 	var waiting []string
 	for _, t := range l.Topics {
 		records, age := countText(t.Lag.Records), millisText(t.Lag.Ms)
-		if t.State == cluster.Promoted || t.State == cluster.Fenced {
+		if t.State == cluster.Promoted || t.State == cluster.Fenced || t.State == cluster.Orphaned {
 			records, age = "", ""
 		}
 		s.Row(t.Name, t.State, t.PartitionCount, t.Stopped, records, age)
@@ -225,7 +225,7 @@ func printItems(s *term.Sheet, items []string) {
 // unpromoted returns the topics that a promotion would make writable.
 func unpromoted(l *admincall.LinkInfo) (names []string) {
 	for _, t := range l.Topics {
-		if t.State != cluster.Promoted && t.DivergedFrom == "" {
+		if t.State != cluster.Promoted && t.State != cluster.Orphaned && t.DivergedFrom == "" {
 			names = append(names, t.Name)
 		}
 	}

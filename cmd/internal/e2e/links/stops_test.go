@@ -31,7 +31,7 @@ func TestKafkaLosesRecords(t *testing.T) {
 }
 
 func loseRecords(c *clusters, version string) {
-	topics := []string{"healthy", "expired", "recreated", "truncated"} // named after what happens to them
+	topics := []string{"healthy", "expired", "recreated", "truncated"} // the last three are named after their stop reason
 	writeAll := func(keys ...string) {
 		for _, topic := range topics {
 			e2e.CreateTopic(c, c.source.Addrs, topic, 1, 1, nil)
@@ -69,11 +69,6 @@ func loseRecords(c *clusters, version string) {
 	}
 	c.link("resume lossy")
 	c.awaitEqual("healthy")
-	c.awaitEqual("recreated")
-	if err := c.logs(c.target, "recreated.orphaned-1")[0].compare(before["recreated"]); err != nil {
-		c.Errorf("the orphan has changed: %v", err)
-	}
-	delete(before, "recreated")
 	for topic, want := range before {
 		c.awaitStop(topic, topic)
 		if err := c.logs(c.target, topic)[0].compare(want); err != nil {
