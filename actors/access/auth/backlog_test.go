@@ -59,7 +59,7 @@ func (s *loginScene) second(logins int) {
 	for _, x := range s.admitted {
 		if logins > 0 && x.Pending() {
 			logins--
-			x.Handshake(sasl.Plain, 1)
+			_ = x.Handshake(sasl.Plain, 1)
 			_, _, job := x.Authenticate([]byte("\x00app\x00secret"))
 			x.Finish(&JobReply{Outcome: job.outcome()})
 		}
