@@ -36,8 +36,12 @@ func fixedAdvice(text string) func(string) remedy.Advice {
 }
 
 func groupAdvice(prefix string) remedy.Advice {
-	return remedy.Advise("delete abandoned groups: %s lists candidates (adjust --idle); to keep fewer, reuse group ids, lower offsets.retention.minutes "+
-		"or set %s; or %s", remedy.CountIdleGroups.With(prefix), config.OffsetsEviction, budget.Remedy)
+	const fewer = "reuse group ids, lower offsets.retention.minutes or set " + config.OffsetsEviction + "; or " + budget.Remedy
+	if prefix == "" {
+		return remedy.Advise("delete abandoned groups; to keep fewer, %s", fewer)
+	}
+	return remedy.Advise("delete abandoned groups: %s lists candidates (adjust --idle); to keep fewer, %s",
+		remedy.CountIdleGroups.With(prefix), fewer)
 }
 
 func transactionalIDAdvice(string) remedy.Advice {
@@ -55,8 +59,10 @@ func (b *Broker) watchLimits() {
 	for _, u := range append(uses, metadataUses(n)...) {
 		switch percent := 100 * u.Used / max(u.Limit, 1); {
 		case percent < budget.WarnPercent:
-		case percent >= reachedPercent, u.refusing:
+		case percent >= reachedPercent:
 			reached = append(reached, u.condition("new ones are refused"))
+		case u.refusing:
+			reached = append(reached, u.condition("new ones were recently refused, as no user may take all of it"))
 		default:
 			near = append(near, u.condition("new ones will be refused when it is reached"))
 		}

@@ -100,6 +100,16 @@ func (t *IdleTable) All() iter.Seq[Idle] {
 	}
 }
 
+// Count returns how many entries match.
+func (t *IdleTable) Count(match func(Idle) bool) (n int) {
+	for x := range t.All() {
+		if match(x) {
+			n++
+		}
+	}
+	return n
+}
+
 // Select returns the ids of the entries that match, longest idle first.
 func (t *IdleTable) Select(match func(Idle) bool) []string {
 	var found []Idle

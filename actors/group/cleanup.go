@@ -124,7 +124,7 @@ func (s *shard) makeRoom(ctx actor.Context) {
 // countExpiring counts the groups without members that would lose offsets now with another retention.
 func (s *shard) countExpiring(ctx actor.Context, m *message.CountExpiring) {
 	before := s.node.Expiry().Now.UnixMilli() - m.Retention.Milliseconds()
-	n := len(s.idle.Select(func(x coordinator.Idle) bool { return summaryOf(x).oldest <= before }))
+	n := s.idle.Count(func(x coordinator.Idle) bool { return summaryOf(x).oldest <= before })
 	for _, e := range s.groups {
 		if e.exists && e.kind != typeShare && e.idleSince != inUse && e.idleSince <= before {
 			n++

@@ -214,7 +214,7 @@ func NewGroupLimit(n *actors.Node) int64 { return forNewGroups(limitOf(n)) }
 
 // admit reserves memory for a call until it is answered, or refuses it. limit is the node's share for groups. New groups
 // are refused beyond three quarters of it, so that a flood of them leaves room for the consumers that run. New members
-// and offsets are refused beyond the limit. Large changes of known ones are refused only beyond twice the limit, since a
+// and offsets are refused beyond the limit. Large changes of known ones are refused only beyond the ceiling, since a
 // node may exceed the limit when it takes over the groups of another.
 func (g *machine) admit(c *call, meter *budget.Meter, limit, ceiling int64) bool {
 	d := g.demandOf(c)
@@ -224,7 +224,7 @@ func (g *machine) admit(c *call, meter *budget.Meter, limit, ceiling int64) bool
 	what, upTo := "more members", limit
 	switch {
 	case d.added == 0:
-		what, upTo = "larger subscriptions or assignments", 2*limit
+		what, upTo = "larger subscriptions or assignments", ceiling
 	case g.absent():
 		what, upTo = "new groups", forNewGroups(limit)
 	}
@@ -261,7 +261,7 @@ func (s *shard) admitMention(user string, id kafka.ProducerID, group string) boo
 		return true
 	}
 	meter, size := &s.node.Usage.Groups, int64(mentionBytes+len(group))
-	if !meter.AdmitFor(user, size, 2*s.node.Budget.Groups()) {
+	if !meter.AdmitFor(user, size, s.node.Budget.Ceiling()) {
 		return false
 	}
 	meter.Grow(&s.held, user, size)

@@ -87,7 +87,7 @@ func TestFootprintFollowsTheGroup(t *testing.T) {
 
 func TestProducersOfGroupsAreLimited(t *testing.T) {
 	st := stage.New(t, 5)
-	st.Node.Budget = budget.Budget{Bytes: 4 * 10 * (mentionBytes + 2)}
+	st.Node.Budget = budget.Budget{Bytes: 3 * 10 * (mentionBytes + 2)}
 	s := newShard(st.Node, &message.CoordinatorElected{Group: 5, Epoch: 7, Leading: true}, nil)().(*shard)
 	st.Load(s, 7)
 	s.groups["gg"] = &entry{}

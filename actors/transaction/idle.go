@@ -139,6 +139,5 @@ func (s *shard) removeMore(ctx actor.Context) {
 // countExpiring counts the ids that a shorter expiration would remove now.
 func (s *shard) countExpiring(ctx actor.Context, m *message.CountExpiring) {
 	before := s.millis(s.log.Now()) - m.Retention.Milliseconds()
-	ids := s.idle.Select(func(x coordinator.Idle) bool { return x.Since <= before })
-	s.loader.ReplyCount(ctx, m, len(ids))
+	s.loader.ReplyCount(ctx, m, s.idle.Count(func(x coordinator.Idle) bool { return x.Since <= before }))
 }

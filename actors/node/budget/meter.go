@@ -48,13 +48,10 @@ type Meter struct {
 // Used returns the sum in bytes.
 func (m *Meter) Used() int64 { return m.used.Load() }
 
-// Refused returns how often Admit has returned false.
+// Refused returns how often bytes were not admitted.
 func (m *Meter) Refused() int64 { return m.refused.Load() }
 
-// Admit reports whether more bytes fit below a limit. It does not add them.
-func (m *Meter) Admit(bytes, limit int64) bool { return m.AdmitFor("", bytes, limit) }
-
-// AdmitFor is Admit within a user's share; see Pool.
+// AdmitFor reports whether more bytes fit into a user's share of a limit; see Pool. It does not add them.
 func (m *Meter) AdmitFor(user string, bytes, limit int64) bool {
 	if bytes <= m.used.Room(user, limit) {
 		return true
