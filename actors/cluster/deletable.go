@@ -20,14 +20,12 @@ func (t *Topic) CheckDeletable() error {
 	return config.CheckDeletable(t.Name, t.Configs)
 }
 
-// Prunable reports whether a topic is an orphaned mirror that its link deletes at the age of PruneAfterMs.
+// Prunable reports whether a topic is an orphaned mirror that its link may delete at the age of PruneAfterMs. A topic with
+// a table is left to an operator's deletion, which first waits for the table's last rows.
 func (im *Image) Prunable(t *Topic) bool {
-	return t.Mirror.IsOrphan() && t.Mirror.OrphanedAt != 0 && im.Disposable(t)
-}
-
-// Disposable reports whether a link may rename and prune a mirror once its source topic is deleted. A topic with a table is
-// left to an operator's deletion, which first waits for the table's last rows.
-func (im *Image) Disposable(t *Topic) bool {
+	if !t.Mirror.IsOrphan() {
+		return false
+	}
 	l := im.Links[t.Mirror.Link]
 	return l != nil && l.PruneAfterMs > 0 && t.CheckDeletable() == nil && !im.FillsTable(t)
 }

@@ -36,7 +36,7 @@ type Mirror struct {
 	// Link is the name of the ClusterLink; "" if there is none.
 	Link  string      `json:"Link,omitempty"`
 	State MirrorState `json:"State"`
-	// Generation is the mirror generation. It begins at 1, and grows when a writable topic is fenced. Fences and
+	// Generation is the mirror generation. It begins at 1, and grows when a writable topic is fenced or orphaned. Fences and
 	// promotions in a partition's log carry it, so a leader with stale metadata undoes neither.
 	Generation uint32 `json:"Generation"`
 	// SourceID is the topic's id at the source; zero if the source has no topic ids.
@@ -78,13 +78,16 @@ type Mirror struct {
 	DivergedFrom string `json:"DivergedFrom,omitempty"`
 	// Replaces is the Cutover of the diverged topic whose name and id this mirror has taken.
 	Replaces *Cutover `json:"Replaces,omitempty"`
-	// OrphanedAt is when the state became Orphaned; 0 if unknown. FormerName is the name that an orphan has given up to
-	// a new topic of the source. Both need feature level 7.
+	// OrphanedAt is when the link confirmed that the source had deleted the topic. If the source reuses the name, it is
+	// also set in the copying states, and keeps the mirror stopped. It and the next two fields need feature level 7.
 	OrphanedAt kafka.Timestamp `json:"OrphanedAt,omitempty"`
-	FormerName string          `json:"FormerName,omitempty"`
-	// Vanished marks a mirror whose source lost all the link's topics at once. It never becomes an orphan, even after new
-	// topics appear there. It needs feature level 7.
-	Vanished bool `json:"Vanished,omitempty"`
+	// WitnessesBelow is the Image.NextGroup at which the topic went missing; see Topic.FirstGroup.
+	WitnessesBelow wal.GroupID `json:"WitnessesBelow,omitempty"`
+	// FirstGroup is inherited from the drill's topic that this mirror has replaced.
+	FirstGroup wal.GroupID `json:"FirstGroup,omitempty"`
+	// FormerName and Vanished are unused, but pinned in testdata/formats/fields.txt.
+	FormerName string `json:"FormerName,omitempty"`
+	Vanished   bool   `json:"Vanished,omitempty"`
 }
 
 // DivergedSeparators are the characters that may precede "diverged" in a diverged topic's new name. The first one with
@@ -108,6 +111,12 @@ func (m *Mirror) Copying() bool {
 
 // IsOrphan reports whether the state is Orphaned. m may be nil.
 func (m *Mirror) IsOrphan() bool { return m != nil && m.State == Orphaned }
+
+// SourceDeleted reports whether the mirror is the last copy of a deleted topic: an orphan, or stopped by a reused name.
+func (m *Mirror) SourceDeleted() bool { return m.OrphanedAt != 0 }
+
+// FirstGroup orders topics by when this cluster first had them, without a clock.
+func (t *Topic) FirstGroup() wal.GroupID { return cmp.Or(t.Mirror.FirstGroup, t.Partitions[0].Group) }
 
 // IsCopy reports whether the topic is a mirror, orphaned or not. m may be nil.
 func (m *Mirror) IsCopy() bool { return m.Copying() || m.IsOrphan() }

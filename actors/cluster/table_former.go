@@ -128,8 +128,7 @@ func (im *Image) TableByID(id kafka.TopicID) *Table {
 func (im *Image) Stranded(t *Table) bool {
 	topic := im.Stored(t.Topic)
 	diverged := topic != nil && topic.Mirror != nil && topic.Mirror.DivergedFrom != ""
-	replaced := topic != nil && topic.Mirror.IsOrphan() && topic.Mirror.FormerName != ""
-	return t.Version > 0 && (topic == nil || diverged || replaced)
+	return t.Version > 0 && (topic == nil || diverged)
 }
 
 // AsAttached converts the position for use in another topic, whose log is not known to share any records with this one.

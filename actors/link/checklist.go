@@ -54,8 +54,7 @@ func (r *runner) topicItems() (items checklist.List) {
 	items.AddIfAny(checklist.OmittedConfigs, omittedConfigs(mirrored))
 	items.AddIfAny(checklist.Transactions, open)
 	items.AddIfAny(checklist.Restarts, restarted)
-	items.AddIfAny(checklist.Orphans, r.orphans.names())
-	return items
+	return append(items, r.orphanItems()...)
 }
 
 func (r *runner) mirrorItems(t *cluster.Topic) (items checklist.List) {
@@ -143,7 +142,7 @@ func (r *runner) admit(ts topics, request *cluster.Promotion, synced checklist.L
 }
 
 // concerns returns a filter for the topics whose checklist items apply to a promotion: ts, plus the topics that match the
-// request but would be left behind because they are skipped or in a drill.
+// request but would be left behind because they are skipped, orphaned or in a drill.
 func (r *runner) concerns(ts topics, request *cluster.Promotion) func(topic string) bool {
 	promoting, im := ts.indexes(), r.image()
 	pattern, err := cluster.TopicPattern(request.Topics)
@@ -159,6 +158,7 @@ func (r *runner) concerns(ts topics, request *cluster.Promotion) func(topic stri
 		}
 		s := r.discovery.found[topic]
 		skipped := s != nil && s.err != nil
-		return skipped || r.inDrill(im.Topics[topic])
+		t := im.Topics[topic]
+		return skipped || r.inDrill(t) || (t != nil && t.Mirror.IsOrphan())
 	}
 }

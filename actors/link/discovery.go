@@ -13,6 +13,8 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health/remedy"
+	"chronik/protocol/kafka"
+	"chronik/wal"
 )
 
 // discovery makes the mirrors follow the source's topics, partition counts, configs and leader epochs.
@@ -25,6 +27,9 @@ type discovery struct {
 	cursor string
 	// interrupts has a callback for each unfinished call of createMirrors, oldest first.
 	interrupts []func()
+	// missingSince has, by storage id, the Image.NextGroup at which a mirror's source topic went missing. Confirming the
+	// deletion may take many rounds.
+	missingSince map[kafka.TopicID]wal.GroupID
 
 	found   map[string]*sourceTopic // by the latest successful round; nil before
 	leftOut []string

@@ -14,14 +14,14 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// endDrill replaces the topics that a drill has promoted with new mirrors.
+// endDrill replaces the topics that a drill has promoted with new mirrors. Those that the source has deleted become orphans.
 func (s *service) endDrill(req *admincall.LinkSelection, reply func(admincall.LinkOutcome, error)) {
 	r, err := s.unpaused(req.Name)
 	if err != nil {
 		reply(admincall.LinkOutcome{}, err)
 		return
 	}
-	e := drillEnd{out: admincall.LinkOutcome{Topics: []string{}}}
+	e := drillEnd{r: r, out: admincall.LinkOutcome{Topics: []string{}}}
 	s.withSource(r, req.Topics, func(err error) { reply(e.out, err) }, func(c *kafkaclient.Client, found []*sourceTopic,
 		roles admincall.LinkRolesResponse, done func(error)) {
 		drilled, err := r.linked.ofDrills().matching(req.Topics)
@@ -35,14 +35,24 @@ func (s *service) endDrill(req *admincall.LinkSelection, reply func(admincall.Li
 		sequence(done,
 			func(next func(error)) { readConfigs(c, newConfigMapper(s.node.Config(), r.link), found, next) },
 			func(next func(error)) {
-				c.EpochEnds(indexes, lastEpochs(drilled), func(ends map[kafkaclient.Partition]kafkaclient.Offset) {
+				suspects := slices.DeleteFunc(drilled.in(cluster.Promoted), func(t *cluster.Topic) bool {
+					return e.source[t.Name] != nil || !r.image().AtLeast(cluster.Level7)
+				})
+				confirmDeleted(c, suspects, func(deleted topics) {
+					e.deleted = deleted
+					drilled = slices.DeleteFunc(drilled, func(t *cluster.Topic) bool { return slices.Contains(deleted, t) })
+					next(nil)
+				})
+			},
+			func(next func(error)) {
+				c.EpochEnds(drilled.indexes(), lastEpochs(drilled), func(ends map[kafkaclient.Partition]kafkaclient.Offset) {
 					e.ends = ends
 					next(nil)
 				})
 			},
 			func(next func(error)) {
 				command := e.plan(drilled)
-				if len(command.Discard) == 0 {
+				if len(command.Discard)+len(command.Mirrors) == 0 {
 					next(nil)
 					return
 				}
@@ -75,16 +85,25 @@ func lastEpochs(ts topics) map[kafkaclient.Partition]int32 {
 
 // drillEnd is the state of a LinkEndDrill call: the source's view of the drill's topics, and the outcome.
 type drillEnd struct {
-	source map[string]*sourceTopic
-	roles  admincall.LinkRolesResponse
-	ends   map[kafkaclient.Partition]kafkaclient.Offset // of the last epochs that were copied
-	out    admincall.LinkOutcome
+	r       *runner
+	deleted topics
+	source  map[string]*sourceTopic
+	roles   admincall.LinkRolesResponse
+	ends    map[kafkaclient.Partition]kafkaclient.Offset // of the last epochs that were copied
+	out     admincall.LinkOutcome
 }
 
 // plan returns the command that discards a drill's topics and creates new mirrors. Each mirror keeps the local configs and at
 // least the replication factor of the topic that it replaces.
 func (e *drillEnd) plan(drilled topics) *message.AlterLink {
-	c := &message.AlterLink{Passive: new(false)}
+	c := e.deleted.edit(func(t *cluster.Topic, m *cluster.Mirror) {
+		// With the drill's records it must never follow a restored source, so it loses its SourceID.
+		*m = cluster.Mirror{State: cluster.Orphaned, Link: m.Link, Cluster: m.Cluster, Revision: m.Revision,
+			Attempt: m.Attempt, WitnessesBelow: m.WitnessesBelow}
+		markDeleted(e.r, t, m)
+	})
+	c.Passive = new(false)
+	e.out.Orphaned = e.deleted.names()
 	for _, t := range drilled {
 		if err := e.checkOriginal(t); err != nil {
 			e.out.Skipped = append(e.out.Skipped, admincall.LinkSkipped{Topic: t.Name, Problem: err.Error()})
@@ -93,6 +112,9 @@ func (e *drillEnd) plan(drilled topics) *message.AlterLink {
 		next := e.source[t.Name].SourceTopic
 		next.Configs = cluster.FollowConfigs(t.Configs, next.Configs)
 		next.ReplicationFactor = max(next.ReplicationFactor, int16(metadata.Factor(t)))
+		if e.r.image().AtLeast(cluster.Level7) {
+			next.FirstGroup = t.FirstGroup()
+		}
 		c.Discard = append(c.Discard, message.MirrorChange{Topic: t.Name, StoredAs: t.StoredAs(), Mirror: *t.Mirror})
 		c.Follow = append(c.Follow, next)
 		e.out.Topics = append(e.out.Topics, t.Name)

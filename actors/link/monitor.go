@@ -140,7 +140,7 @@ func (f findings) ofLink(r *runner, l *admincall.LinkInfo) {
 		f.ofRestarts(r)
 	}
 	for i := range l.Topics {
-		f.ofCopying(l.Name, &l.Topics[i], see)
+		f.ofCopying(l.Name, &l.Topics[i], r.all[i].Mirror, see)
 		f.ofPromotion(r, &l.Topics[i], r.all[i].Mirror, see)
 	}
 }
@@ -154,7 +154,7 @@ func (f findings) ofChecklist(r *runner, state admincall.LinkState, see string) 
 		}))
 		items = append(items, r.drillItems()...)
 	}
-	items = slices.DeleteFunc(items, func(i checklist.Item) bool { return i.Needs != checklist.Name })
+	items = slices.DeleteFunc(items, func(i checklist.Item) bool { return i.Needs != checklist.Name || i.Name == checklist.Wiped.Name })
 	for _, item := range items[:min(len(items), maxItemConditions)] {
 		if item.Advice.Text == "" {
 			item.Advice.Text = see
@@ -182,12 +182,16 @@ func (f findings) ofRestarts(r *runner) {
 	}
 }
 
-func (f findings) ofCopying(link string, t *admincall.LinkTopicInfo, see string) {
+func (f findings) ofCopying(link string, t *admincall.LinkTopicInfo, m *cluster.Mirror, see string) {
+	first := "fix the reported cause,"
+	if m.SourceDeleted() {
+		first = remedy.CopyBack + ";"
+	}
 	for _, p := range t.Partitions {
 		if p.Stopped {
 			keep := remedy.KeepMirror.Losing(uncopied(t), link, regexp.QuoteMeta(t.Name))
 			f.advise(health.MirrorStopped, t.Name,
-				remedy.Advise("fix the reported cause, keep the mirror as it is with %s, or %s", keep, remedy.Recopy(t.Name)),
+				remedy.Advise("%s keep the mirror as it is with %s, or %s", first, keep, remedy.Recopy(t.Name)),
 				"mirror %s-%d has stopped: %s", t.Name, p.Partition, p.Problem)
 		} else {
 			f.add(health.ClusterLinkFailing, link, see, "link %s does not copy %s-%d: %s", link, t.Name, p.Partition, p.Problem)

@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"chronik/actors/access/audit"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
+	"chronik/actors/link/checklist"
 	"chronik/actors/link/kafkaclient"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
@@ -17,10 +19,11 @@ import (
 	"chronik/protocol/acl"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
+	"chronik/wal"
 )
 
-// orphanBatch bounds the topics that one discovery round renames, or prunes.
-const orphanBatch = 500
+// pruneBatch bounds the topics that one discovery round prunes.
+const pruneBatch = 500
 
 var errOrphanHasName = errors.New("an orphaned mirror still has its name")
 
@@ -42,43 +45,28 @@ func followDeletions(r *runner, found []*sourceTopic, done func(error)) {
 			next(err)
 		})
 	}
-	sequence(done,
-		func(next func(error)) {
-			commit(planVanished(r.current(), source), "all mirrored topics have vanished from the source, or some have returned", next)
-		},
-		func(next func(error)) {
-			// A draining topic waits until its attempt has fallen back and released the source's fence.
-			suspects := slices.DeleteFunc(r.current().where(notDraining), func(t *cluster.Topic) bool {
-				s := source[t.Name]
-				return t.Mirror.Vanished || s.survives() || (s != nil && !disposable(r.host, t))
-			})
-			confirmDeleted(r.client, suspects, func(deleted topics) {
-				commit(planOrphans(r, deleted), "topics were deleted at the source; keeping their mirrors as orphans", next)
-			})
-		},
-		func(next func(error)) {
-			commit(planReclaim(r, found), "the source has topics with the names of orphans", next)
-		})
-}
-
-// survives reports whether the source still lists the topic that was mirrored under this name. s may be nil.
-func (s *sourceTopic) survives() bool {
-	return s != nil && s.relation != recreated && s.relation != orphaned
-}
-
-// planVanished returns the command that updates Mirror.Vanished. A source that lacks all of several topics may have been
-// wiped, which leaves the mirrors as the only copies.
-func planVanished(linked topics, source map[string]*sourceTopic) *message.AlterLink {
-	survives := func(t *cluster.Topic) bool { return source[t.Name].survives() }
-	mirrors := linked.copying()
-	wiped := len(mirrors) > 1 && !slices.ContainsFunc(linked, survives)
-	var changed topics
-	for _, t := range mirrors {
-		if (wiped && !t.Mirror.Vanished) || (t.Mirror.Vanished && survives(t)) {
-			changed = append(changed, t)
-		}
+	// A draining topic waits until its attempt has fallen back and released the source's fence.
+	suspects := slices.DeleteFunc(r.current().where(notDraining), func(t *cluster.Topic) bool {
+		s := source[t.Name]
+		return s != nil && (s.relation != recreated || t.Mirror.SourceDeleted())
+	})
+	since := map[kafka.TopicID]wal.GroupID{}
+	for _, t := range suspects {
+		since[t.StoredAs()] = cmp.Or(r.discovery.missingSince[t.StoredAs()], r.image().NextGroup)
 	}
-	return changed.edit(func(_ *cluster.Topic, m *cluster.Mirror) { m.Vanished = wiped })
+	r.discovery.missingSince = since
+	confirmDeleted(r.client, suspects, func(deleted topics) {
+		sequence(done,
+			func(next func(error)) {
+				commit(planOrphans(r, deleted, source), "topics were deleted at the source; keeping their mirrors", next)
+			},
+			func(next func(error)) {
+				commit(planReclaim(r, found), "the source has topics with the names of deleted ones", next)
+			},
+			func(next func(error)) {
+				commit(planWipe(r.current().unwitnessed(source)), "the source may have been wiped", next)
+			})
+	})
 }
 
 // confirmDeleted returns the topics that every broker of the source, asked by name, reports as unknown or with another id.
@@ -133,15 +121,25 @@ func (ts topics) goneFrom(broker int32, resp *kmsg.MetadataResponse) (gone topic
 	return gone
 }
 
-// planOrphans returns the command that marks mirrors as orphans. A waiting promotion continues without them.
-func planOrphans(r *runner, deleted topics) *message.AlterLink {
-	now := max(r.node.Stamp().UnixMilli(), r.node.Expiry().Now.UnixMilli())
+// markDeleted records that the source has deleted a topic.
+func markDeleted(r *runner, t *cluster.Topic, m *cluster.Mirror) {
+	m.OrphanedAt = kafka.Timestamp(max(r.node.Stamp().UnixMilli(), r.node.Expiry().Now.UnixMilli()))
+	m.WitnessesBelow = cmp.Or(m.WitnessesBelow, r.discovery.missingSince[t.StoredAs()], r.image().NextGroup)
+}
+
+// planOrphans returns the command that marks mirrors as orphans. A waiting promotion continues without them. A mirror whose
+// name is already reused keeps its state, since planReclaim would restore it.
+func planOrphans(r *runner, deleted topics, source map[string]*sourceTopic) *message.AlterLink {
 	requests := map[int64]*cluster.Promotion{} // by attempt; see storeOnce
-	c := deleted.edit(func(_ *cluster.Topic, m *cluster.Mirror) {
+	c := deleted.edit(func(t *cluster.Topic, m *cluster.Mirror) {
+		markDeleted(r, t, m)
+		if source[t.Name] != nil {
+			return
+		}
 		if p := m.Promotion; p != nil && (p.Topics != "" || len(p.Accepted) > 0) {
 			requests[m.Attempt] = p
 		}
-		m.State, m.OrphanedAt = cluster.Orphaned, kafka.Timestamp(now)
+		m.State = cluster.Orphaned
 		m.Promotion, m.Failure = nil, ""
 	})
 	leaving := deleted.indexes()
@@ -155,27 +153,28 @@ func planOrphans(r *runner, deleted topics) *message.AlterLink {
 	return c
 }
 
-// planReclaim returns the command for orphans whose names the source has. A disposable one is renamed, to make room for
-// the mirror of a new topic. Any other is a mirror again: it continues if the source has restored its topic, and otherwise
-// stops, with its name and group offsets, until an operator decides.
+// planReclaim returns the command that makes orphans mirrors again if the source has their names. A mirror continues if the
+// source has restored its topic. Otherwise it stops, with its records and group offsets, until an operator decides.
 func planReclaim(r *runner, found []*sourceTopic) *message.AlterLink {
 	var ts topics
 	for _, s := range found {
 		t := r.image().Topics[s.Name]
-		if errors.Is(s.err, errOrphanHasName) && t != nil && t.Mirror.IsOrphan() && len(ts) < orphanBatch {
+		if t == nil || !t.Mirror.IsCopy() || !t.Mirror.SourceDeleted() {
+			continue
+		}
+		if errors.Is(s.err, errOrphanHasName) || (s.relation == recreated && s.isOriginalOf(t)) {
 			ts = append(ts, t)
 		}
 	}
 	source := byName(found)
 	return ts.edit(func(t *cluster.Topic, m *cluster.Mirror) {
 		m.Link, m.FormerLink = r.name, ""
-		switch {
-		case source[t.Name].ID != t.ID && disposable(r.host, t):
-			m.FormerName = t.Name
-		case r.link.Forward:
-			m.State = cluster.Forwarding
-		default:
-			m.State = cluster.Mirroring
+		m.State = cluster.Mirroring
+		if source[t.Name].isOriginalOf(t) {
+			m.OrphanedAt, m.WitnessesBelow = 0, 0
+			if r.link.Forward {
+				m.State = cluster.Forwarding
+			}
 		}
 	})
 }
@@ -210,21 +209,19 @@ func orphanAgeMs(h *host, t *cluster.Topic) int64 {
 	return max(h.node.Expiry().Now.UnixMilli()-int64(t.Mirror.OrphanedAt), 0)
 }
 
-func disposable(h *host, t *cluster.Topic) bool {
-	return h.node.Config().DeleteTopics && h.image().Disposable(t)
-}
-
 func prunable(h *host, t *cluster.Topic) bool {
 	return h.node.Config().DeleteTopics && h.image().Prunable(t)
 }
 
 // pruneOrphans deletes the orphans that have reached the link's age. It ends a discovery round, so nothing is deleted while
-// the source is unreachable. Nor is anything deleted while it appears to be wiped.
+// the source is unreachable. Nor is anything deleted without a witness.
 func pruneOrphans(r *runner, done func(error)) {
 	var due topics
-	paused := r.node.Expiry().Paused || slices.ContainsFunc(r.current().copying(), func(t *cluster.Topic) bool { return t.Mirror.Vanished })
-	for _, t := range r.current() {
-		if !paused && prunable(r.host, t) && orphanAgeMs(r.host, t) >= r.link.PruneAfterMs && len(due) < orphanBatch {
+	linked, source := r.current(), r.discovery.found
+	paused := r.node.Expiry().Paused || len(linked.unwitnessed(source)) > 0
+	for _, t := range linked.in(cluster.Orphaned) {
+		old := orphanAgeMs(r.host, t) >= r.link.PruneAfterMs
+		if !paused && old && source[t.Name] == nil && prunable(r.host, t) && len(due) < pruneBatch {
 			due = append(due, t)
 		}
 	}
@@ -253,22 +250,40 @@ func describeOrphans(h *host, ts topics) (all []admincall.LinkOrphan) {
 		if !h.node.Config().DeleteTopics {
 			protection = "delete.topic.enable is false"
 		}
-		all = append(all, admincall.LinkOrphan{Name: t.Name, ID: t.ID, FormerName: t.Mirror.FormerName,
+		all = append(all, admincall.LinkOrphan{Name: t.Name, ID: t.ID,
 			PartitionCount: len(t.Partitions), AgeMs: orphanAgeMs(h, t), Protection: protection, HasTable: h.image().FillsTable(t)})
 	}
 	return all
 }
 
 func orphanAdvice(link string) remedy.Advice {
-	return remedy.Advise("delete them with %s, or make some writable with %s",
+	return remedy.Advise("%s; delete them with %s, or make some writable with %s", remedy.CopyBack,
 		remedy.PruneOrphans.Losing("all their records, which the source no longer has", link),
 		remedy.KeepMirror.Losing("records that were not copied before the deletion", link))
 }
 
-// ofOrphans adds one finding for the orphans that the link does not prune by itself.
+// orphanItems returns the checklist item for the mirrors of deleted topics, if there are any.
+func (r *runner) orphanItems() (items checklist.List) {
+	if lost := r.current().unwitnessed(r.discovery.found); len(lost) > 1 {
+		items.AddIfAny(checklist.Wiped, lost.names())
+		items[0].Topics = lost.names()
+	} else {
+		items.AddIfAny(checklist.Orphans, r.orphans.names())
+	}
+	for i := range items {
+		items[i].Advice = orphanAdvice(r.name)
+	}
+	return items
+}
+
+// ofOrphans adds one finding for the mirrors of deleted topics that the link does not prune by itself.
 func (f findings) ofOrphans(r *runner) {
-	kept := slices.DeleteFunc(slices.Clone(r.orphans), func(t *cluster.Topic) bool { return prunable(r.host, t) })
-	if len(kept) > 0 {
+	lost := r.current().unwitnessed(r.discovery.found)
+	kept := slices.DeleteFunc(slices.Clone(r.orphans), func(t *cluster.Topic) bool { return len(lost) == 0 && prunable(r.host, t) })
+	if len(lost) > 1 {
+		f.advise(health.MirrorStopped, r.name+"/"+checklist.Wiped.Name, orphanAdvice(r.name),
+			"link %s: %s: %s", r.name, checklist.Wiped.Problem, health.SomeOf(lost.names()))
+	} else if len(kept) > 0 {
 		f.advise(health.MirrorOrphaned, r.name, orphanAdvice(r.name),
 			"link %s keeps mirrors of topics that were deleted at the source: %s", r.name, health.SomeOf(kept.names()))
 	}

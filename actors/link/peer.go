@@ -85,7 +85,7 @@ func (s *service) prepareReverse(req *admincall.LinkPeerRequest, done func(error
 // fencedBy returns the state of a topic that another cluster takes over. reverse may be nil.
 func fencedBy(t *cluster.Topic, other string, reverse *cluster.ClusterLink, name string, attempt int64) cluster.Mirror {
 	m := cluster.Mirror{State: cluster.Fenced, Revision: mirrorOf(t).Revision, SourceID: t.ID, Cluster: other,
-		FormerLink: name, Attempt: attempt}
+		FormerLink: name, Attempt: attempt, FirstGroup: mirrorOf(t).FirstGroup}
 	if reverse != nil {
 		m.Link, m.FormerLink = reverse.Name, ""
 	}

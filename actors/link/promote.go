@@ -60,8 +60,8 @@ func (s *service) promote(req *admincall.LinkPromoteRequest, reply func(admincal
 		run(planCancel(ts))
 	case req.Force:
 		s.leavesSourceRunning(req, r.link, func(drill bool) {
-			if drill && req.Topics == "" { // the end of a drill could not give orphans back
-				ts = ts.where(func(m *cluster.Mirror) bool { return !m.IsOrphan() })
+			if drill && req.Topics == "" { // a drill must not write to the last copy of a topic
+				ts = ts.where(func(m *cluster.Mirror) bool { return !m.SourceDeleted() })
 			}
 			if len(ts) == 0 {
 				reply(admincall.LinkTopics{}, errNoMirrors(req.Name, req.Topics))

@@ -160,7 +160,7 @@ func nameConflict(local *cluster.Topic, l *cluster.ClusterLink, s *sourceTopic) 
 	switch {
 	case local.Mirror.ReadOnly() && s.relation == recreated:
 		return &advisedError{"the topic was created again at the source", remedy.Advise(
-			"to copy the new one, run on this cluster %s", remedy.DeleteTopic.Losing("all records of the old one", s.Name))}
+			"%s; to copy the new one, run on this cluster %s", remedy.CopyBack, remedy.DeleteTopic.Losing("all records of the old one", s.Name))}
 	case local.Mirror.ReadOnly():
 		return &advisedError{"a read-only topic of this name belongs to another cluster", remedy.Advise("leave it out with %s", exclude)}
 	case l.Chronik && l.Excludes(s.Name, s.ID):
@@ -193,6 +193,8 @@ func relate(local *cluster.Topic, l *cluster.ClusterLink, name string, id kafka.
 	case ours && m.State == cluster.Fenced && m.DivergedFrom == "" && local.ID != id:
 		return displaced
 	case l.Excludes(name, id) && local.ID != id, ours && m.SourceID != id && m.SourceID != kafka.TopicID{} && id != kafka.TopicID{}:
+		return recreated
+	case ours && m.SourceDeleted():
 		return recreated
 	case ours && m.Copying():
 		return mirrored

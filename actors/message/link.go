@@ -54,7 +54,7 @@ type LinkUpdate struct {
 }
 
 // MirrorChange replaces a topic's Mirror with a changed copy. It fails with INVALID_UPDATE_VERSION unless the copy has
-// the current Revision. Setting DivergedFrom or FormerName renames the topic.
+// the current Revision. Setting DivergedFrom renames the topic.
 type MirrorChange struct {
 	Topic string `json:"Topic"`
 	// StoredAs distinguishes the topic from an earlier topic with the same name.
@@ -75,6 +75,8 @@ type SourceTopic struct {
 	Term    wal.Term          `json:"Term"`
 	// Replaces is set if the new mirror takes the place of a diverged topic; see cluster.Mirror.
 	Replaces *cluster.Cutover `json:"Replaces,omitempty"`
+	// FirstGroup is set if it takes the place of a drill's topic. It needs feature level 7.
+	FirstGroup wal.GroupID `json:"FirstGroup,omitempty"`
 }
 
 // GroupBehind is the error for copied offsets if the group keeps its own offsets, and its own are lower or missing.

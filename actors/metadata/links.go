@@ -1,7 +1,6 @@
 package metadata
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
@@ -186,7 +185,7 @@ func (d *decider) createLink(name string, l cluster.ClusterLink) decision {
 			continue
 		}
 		reverse = reverse || m.State == cluster.Fenced
-		if m.Link == "" && m.DivergedFrom == "" && l.Selects(cmp.Or(m.FormerName, t.Name)) {
+		if m.Link == "" && m.DivergedFrom == "" && l.Selects(t.Name) {
 			m.Link, m.FormerLink = name, ""
 			d.putMirror(t, m)
 		}
@@ -358,7 +357,6 @@ func (d *decider) discardDrill(c *message.MirrorChange) decision {
 // other promoted one is not.
 func (d *decider) unlinkDeleted(t *cluster.Topic) {
 	if t.Mirror.IsOrphan() {
-		d.dropOrphanACLs(t)
 		return
 	}
 	if t.Mirror == nil || d.im.Links[t.Mirror.Link] == nil {

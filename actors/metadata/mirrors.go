@@ -43,7 +43,7 @@ var mirrorSteps = map[cluster.MirrorState][]cluster.MirrorState{
 	cluster.Forwarding: {cluster.Mirroring, cluster.Draining, cluster.Promoting, cluster.Orphaned},
 	cluster.Draining:   {cluster.Mirroring, cluster.Forwarding, cluster.Promoting},
 	cluster.Promoting:  {cluster.Promoted, cluster.Fenced},
-	cluster.Promoted:   {cluster.Fenced},
+	cluster.Promoted:   {cluster.Fenced, cluster.Orphaned},
 	cluster.Orphaned:   {cluster.Mirroring, cluster.Forwarding, cluster.Promoting, cluster.Fenced},
 }
 
@@ -65,7 +65,9 @@ func (d *decider) changeMirror(c *message.MirrorChange) decision {
 		return refuse(kerror.InvalidRequest, fmt.Sprintf("the leader epochs of %s are too close to their limit", t.Name))
 	}
 	m.Generation, m.Term = max(m.Generation, old.Generation), max(m.Term, old.Term)
-	if m.State == cluster.Fenced && old.State != cluster.Fenced && !reinstates {
+	fences := m.State == cluster.Fenced && old.State != cluster.Fenced
+	endsDrill := m.IsOrphan() && old.State == cluster.Promoted
+	if (fences || endsDrill) && !reinstates {
 		m.Generation++
 	}
 	if m.DivergedFrom != "" && old.DivergedFrom == "" {
@@ -76,16 +78,11 @@ func (d *decider) changeMirror(c *message.MirrorChange) decision {
 			d.add(record{Link: &linkRecord{Name: l.Name, Link: &marked}})
 		}
 	}
-	if old.IsOrphan() && m.State == cluster.Promoting {
+	if old.SourceDeleted() && m.State == cluster.Promoting {
 		d.suspendRetention(t)
 	}
-	if old.FormerName != "" { // the other cluster can only come to know the topic by its new id
-		m.SourceID = t.ID
-	}
-	if !m.IsOrphan() {
-		m.OrphanedAt, m.FormerName = 0, ""
-	} else if m.FormerName == t.Name {
-		t = d.renameOrphan(t)
+	if !m.IsCopy() {
+		m.OrphanedAt = 0
 	}
 	d.putMirror(t, m)
 	return decision{}
@@ -135,7 +132,7 @@ func compacts(configs map[string]string) bool {
 
 func (d *decider) createMirror(l *cluster.ClusterLink, s *message.SourceTopic) message.TopicResult {
 	m := &cluster.Mirror{Link: l.Name, Cluster: l.SourceID, State: cluster.Mirroring, Generation: 1, Revision: 1,
-		SourceID: s.ID, Term: max(s.Term, l.MinTerm), Replaces: s.Replaces}
+		SourceID: s.ID, Term: max(s.Term, l.MinTerm), FirstGroup: s.FirstGroup, Replaces: s.Replaces}
 	if l.Forward {
 		m.State = cluster.Forwarding
 	}

@@ -5,7 +5,6 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/message"
-	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
 
@@ -32,16 +31,5 @@ func TestPruneNeedsAnUnchangedOrphan(t *testing.T) {
 	d.pruneOrphans(current)
 	if d.im.Topics["t"] != nil {
 		t.Error("the orphan was not deleted")
-	}
-}
-
-func TestSalvageKeepsOrphanWhoseRenameIsLost(t *testing.T) {
-	s := &Salvaged{Image: linkedDecider(t).im}
-	s.Image.Levels[cluster.ChronikVersion] = int16(cluster.Level7)
-	s.Image.Links["l"].PruneAfterMs = 1
-	old := s.Image.Topics["t"]
-	s.displace(old, kafka.TopicID{2})
-	if kept := s.Image.Stored(old.StoredAs()); kept == nil || kept.Name != "t.orphaned-1" || s.Image.Prunable(kept) {
-		t.Errorf("%+v", kept)
 	}
 }

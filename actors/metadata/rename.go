@@ -34,12 +34,7 @@ func applyRename(d *cluster.Image, r *renameRecord) {
 // setAside frees the name and id of a diverged topic for a new mirror, and returns the renamed topic. The renamed topic
 // keeps its ACLs, and is exempt from retention and compaction.
 func (d *decider) setAside(t *cluster.Topic) *cluster.Topic {
-	return d.rename(t, d.asideName(t.Name, "diverged-"), func(a acl.ACL) acl.ACL { return a })
-}
-
-// rename gives a topic a new name and id, and exempts it from retention and compaction. Each ACL that does not cover the new
-// name is replaced by a literal copy, which passes through convert.
-func (d *decider) rename(t *cluster.Topic, name string, convert func(acl.ACL) acl.ACL) *cluster.Topic {
+	name := d.divergedName(t.Name)
 	d.add(record{Renamed: &renameRecord{Topic: t.ID, Name: name, ID: d.newID()}})
 	d.flat = nil
 
@@ -49,7 +44,7 @@ func (d *decider) rename(t *cluster.Topic, name string, convert func(acl.ACL) ac
 	for _, a := range d.im.Rules().ACLs.All() {
 		if a.Resource == acl.Topic && a.Covers(t.Name) && !a.Covers(name) {
 			a.Pattern, a.Name = acl.Literal, name
-			access.Add = append(access.Add, convert(a))
+			access.Add = append(access.Add, a)
 		}
 	}
 	if !access.empty() {
@@ -66,14 +61,14 @@ func KeepAll(configs map[string]string) map[string]string {
 	return out
 }
 
-// asideName returns an unused name such as NAME.diverged-N. It uses another separator if an ACL, such as one on
+// divergedName returns an unused name of the form NAME.diverged-N. It uses another separator if an ACL, such as one on
 // the prefix "NAME.", would give more users access to the records.
-func (d *decider) asideName(topic, infix string) (name string) {
+func (d *decider) divergedName(topic string) (name string) {
 	widens := func(a acl.ACL) bool {
 		return a.Resource == acl.Topic && a.Permission == acl.Allow && a.Covers(name) && !a.Covers(topic)
 	}
 	for _, separator := range cluster.DivergedSeparators {
-		name = d.unusedName(topic, string(separator)+infix)
+		name = d.unusedName(topic, string(separator)+"diverged-")
 		if !slices.ContainsFunc(d.im.Rules().ACLs.All(), widens) {
 			break
 		}

@@ -91,7 +91,7 @@ func TestDivergedNameAvoidsPrefixACLs(t *testing.T) {
 	d := &decider{im: emptyImage()}
 	d.add(record{Access: &accessRecord{Add: []acl.ACL{{Resource: acl.Topic, Pattern: acl.Prefixed, Name: "orders.",
 		Principal: "User:guest", Host: "*", Operation: acl.Read, Permission: acl.Allow}}}})
-	if name := d.asideName("orders", "diverged-"); name != "orders-diverged-1" {
+	if name := d.divergedName("orders"); name != "orders-diverged-1" {
 		t.Errorf("renamed to %q", name)
 	}
 }

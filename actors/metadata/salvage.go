@@ -139,9 +139,9 @@ func (s *Salvaged) apply(r *record) {
 	case r.Producers != nil && r.Producers.Next >= linkedProducers && s.Image.ProducerSkip.To == 0:
 		r.Producers.Skip = true // the first link's entry is lost, and its skip must not count as losses
 	case r.Topic != nil && s.Image.Topics[r.Topic.Name] != nil:
-		s.displace(s.Image.Topics[r.Topic.Name], r.Topic.ID)
+		s.displace(s.Image.Topics[r.Topic.Name])
 	case r.Renamed != nil && s.Image.Topics[r.Renamed.Name] != nil:
-		s.displace(s.Image.Topics[r.Renamed.Name], r.Renamed.ID)
+		s.displace(s.Image.Topics[r.Renamed.Name])
 	case r.Partitions != nil && len(r.Partitions.Partitions) > 0:
 		if t := s.Image.ByID[r.Partitions.Topic]; t == nil || len(t.Partitions) != int(r.Partitions.Partitions[0].Index) {
 			return
@@ -150,11 +150,9 @@ func (s *Salvaged) apply(r *record) {
 	apply(s.Image, r)
 }
 
-// displace frees a topic's name for a later topic. A fenced topic may have been renamed instead of deleted, and so may
-// a mirror whose successor has another id.
-func (s *Salvaged) displace(t *cluster.Topic, successor kafka.TopicID) {
-	orphaned := t.Mirror.IsCopy() && t.ID != successor && s.Image.AtLeast(cluster.Level7)
-	if !orphaned && (t.Mirror == nil || t.Mirror.State != cluster.Fenced) {
+// displace frees a topic's name for a later topic. A fenced topic may have been renamed instead of deleted.
+func (s *Salvaged) displace(t *cluster.Topic) {
+	if t.Mirror == nil || t.Mirror.State != cluster.Fenced {
 		s.apply(&record{Deleted: &t.ID})
 		return
 	}
@@ -162,12 +160,6 @@ func (s *Salvaged) displace(t *cluster.Topic, successor kafka.TopicID) {
 	sum := sha256.Sum256(append(stored[:], t.Name...))
 	d := decider{im: s.Image, newID: func() kafka.TopicID { return kafka.Undashed(kafka.TopicID(sum[:])) }}
 	m := *t.Mirror
-	if orphaned {
-		m.State, m.FormerName = cluster.Orphaned, t.Name
-		m.Promotion = nil
-		d.putMirror(d.renameOrphan(t), m)
-		return
-	}
 	m.FormerLink = cmp.Or(m.Link, m.FormerLink)
 	m.Link = ""
 	m.DivergedFrom = cmp.Or(m.DivergedFrom, t.Name)

@@ -137,7 +137,7 @@ func TestOrphanCommands(t *testing.T) {
 	source.ok("topic delete orders --yes")
 	source.ok("topic delete scratch --yes")
 	here.await("link prune k --older-than 1s --dry-run", "would delete 2 topics")
-	here.ok("link status k --wait 1m", "orders orphaned 1")
+	here.ok("link status k --wait 1m", "orders orphaned 1", "copy the records back")
 	here.ok("link verify k")
 	here.ok("topic list", "orphaned (link k)")
 	here.ok("link prune k --older-than 1h --yes", "deleted 0 topics")
@@ -163,6 +163,12 @@ func TestOrphanCommands(t *testing.T) {
 	source.ok("topic consume orders --to-end", "a b c")
 	here.ok("topic delete orders --yes")
 	here.await("topic consume orders --to-end", "a b c")
+
+	here.ok("link promote k --force --no-fence --yes")
+	source.ok("topic delete orders --yes")
+	source.ok("topic delete stays --yes")
+	here.ok("link end-drill k --yes", "kept read-only")
+	here.fails("link status k --wait 1m", "may have been wiped")
 }
 
 func TestDrillCommandsAskFirst(t *testing.T) {

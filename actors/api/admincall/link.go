@@ -186,6 +186,8 @@ func selectionTarget(r *LinkSelection) extension.Target {
 type LinkOutcome struct {
 	Topics  []string      `json:"topics"`
 	Skipped []LinkSkipped `json:"skipped,omitempty"`
+	// Orphaned lists the topics of a drill that are kept read-only, since the source has deleted them.
+	Orphaned []string `json:"orphaned,omitempty"`
 }
 
 // LinkDemote makes topics that are writable in both clusters read-only in this one. The link then mirrors them from the

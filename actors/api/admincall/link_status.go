@@ -86,13 +86,14 @@ type LinkInfo struct {
 type LinkOrphan struct {
 	Name           string        `json:"name"`
 	ID             kafka.TopicID `json:"id"`
-	FormerName     string        `json:"former_name,omitempty"`
 	PartitionCount int           `json:"partition_count"`
 	// AgeMs is the time since the link noticed the deletion; -1 if unknown.
 	AgeMs int64 `json:"age_ms"`
 	// Protection says why the orphan cannot be deleted. HasTable is set if only an operator may delete it.
 	Protection string `json:"protection,omitempty"`
 	HasTable   bool   `json:"has_table,omitempty"`
+	// FormerName is unused, but pinned in testdata/formats/fields.txt.
+	FormerName string `json:"former_name,omitempty"`
 }
 
 // LinkClaims distinguishes the items that a link has copied from the cluster's own. The fields are as in

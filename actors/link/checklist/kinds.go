@@ -59,6 +59,7 @@ var (
 // Kinds for which a promotion would lose records, offsets or a revocation.
 var (
 	Topic = Kind{Name: "topic", Needs: Name, Subject: "TOPIC", Problem: "a selected topic has no mirror, or was promoted without a fence"}
+	Wiped = Kind{Name: "wiped", Needs: Name, Problem: "the source may have been wiped, and these mirrors are the last copies of its topics"}
 	// Compaction is for a mirror that may hold other keys than its source.
 	Compaction = Kind{Name: "compaction", Needs: Name, Subject: "TOPIC",
 		Problem: "a compacted mirror may have keys that the source deleted, or lack records"}
@@ -170,7 +171,7 @@ var (
 
 // Kinds lists all kinds, in the order of the manual.
 var Kinds = []Kind{Source, Mirror, Copy,
-	Topic, Compaction, Group, HiddenGroups, ACLs, Denials, ClusterDenials, UserGroups, HeldMembers, Revocations, StaleACLs, StaleUsers, HiddenSubjects, Subject,
+	Topic, Wiped, Compaction, Group, HiddenGroups, ACLs, Denials, ClusterDenials, UserGroups, HeldMembers, Revocations, StaleACLs, StaleUsers, HiddenSubjects, Subject,
 	OmittedConfigs, ProviderTopics, Orphans, Restarts, Transactions, RunningGroups, MovedGroups, GroupsAhead, GroupConfigs, HiddenGroupConfigs,
 	OpenSource, NoFence, OpenTarget, Grants, ClusterACLs, LocalACLs, RevokedACLs, RevokedUsers, DroppedACLs, DroppedUsers, DivergedACLs,
 	Unwritable, OpenMirrors, ClosedMirrors,

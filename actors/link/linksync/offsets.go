@@ -47,19 +47,17 @@ type groupState struct {
 // offsetSync runs the passes over the source's groups.
 type offsetSync struct {
 	*scope
-	groups map[string]*groupState
-	passes int           // periodic ones since the first offsets were found
-	finals int           // under way
-	latest time.Duration // when the latest pass began
-	last   Result        // of the latest periodic pass
+	groups   map[string]*groupState
+	rotation rotation
+	finals   int           // under way
+	latest   time.Duration // when the latest pass began
+	last     Result        // of the latest periodic pass
 }
 
 func (s *offsetSync) periodic(ends Ends, done func(Result)) {
 	s.attempt(ends, false, s.now()+retryFor, func(r Result) {
 		s.last = r
-		if len(s.groups) > 0 {
-			s.passes++
-		}
+		s.rotation.passes++
 		done(r)
 	})
 }
@@ -85,8 +83,13 @@ func (s *offsetSync) attempt(ends Ends, final bool, until time.Duration, done fu
 	p := &offsetPass{offsetSync: s, source: groupReader{s.Client}, ends: ends, strict: final, listed: map[string]bool{},
 		began: s.image(),
 		copy:  message.OffsetCopy{Term: s.Node.View.Leader(wal.MetaGroup).Term, Began: int64(s.latest), Reversed: s.reversed()}}
+	mirrors := storageDigest(p.began, ends)
+	p.readAll = final || mirrors != s.rotation.mirrors
 	p.run(func(err error) {
 		r := p.result(err)
+		if r.Err == nil && !final && !p.superseded() {
+			s.rotation.succeeded(mirrors, p.listed)
+		}
 		switch {
 		case p.superseded():
 			done(s.last)
@@ -101,11 +104,12 @@ func (s *offsetSync) attempt(ends Ends, final bool, until time.Duration, done fu
 // offsetPass copies the offsets of each group once. A failed group does not stop the others.
 type offsetPass struct {
 	*offsetSync
-	source groupReader
-	ends   Ends
-	strict bool // this is a final pass: unstable offsets, unknown ends and coordinator moves are errors
-	copy   message.OffsetCopy
-	began  *cluster.Image
+	source  groupReader
+	ends    Ends
+	strict  bool // this is a final pass: unstable offsets, unknown ends and coordinator moves are errors
+	copy    message.OffsetCopy
+	began   *cluster.Image
+	readAll bool // quiet groups do not take turns
 
 	listed                map[string]bool // whether a group has members
 	copied                int
@@ -191,7 +195,7 @@ func (p *offsetPass) copyBroker(broker kafkaclient.Target, done func(error)) {
 		for _, g := range groups {
 			p.listed[g.Group] = g.running
 		}
-		groups, skipped := p.dueGroups(groups, p.strict, p.now())
+		groups, skipped := p.dueGroups(groups, p.readAll, p.now())
 		p.copied += skipped
 		inChunks(groups, groupsAtOnce, func(chunk []groupOffsets, next func(error)) { p.copyGroups(broker, chunk, next) }, done)
 	})
@@ -217,6 +221,7 @@ func (p *offsetPass) copyUnlisted(done func(error)) {
 
 func (p *offsetPass) copyGroups(from kafkaclient.Target, groups []groupOffsets, done func(error)) {
 	var changed []groupOffsets
+	p.rotation.begin(groups)
 	p.source.read(from, groups, func(g groupOffsets, err error) {
 		if err != nil {
 			p.failGroup(g.Group, err)
@@ -267,11 +272,13 @@ func (p *offsetPass) digest(g groupOffsets) uint64 {
 	return cluster.Fingerprint(g) ^ cluster.Fingerprint(slices.Compact(stored))
 }
 
-// clampOffsets returns a group's offsets for the pass's topics, each capped at its mirror's end offset.
+// clampOffsets returns a group's offsets for the pass's topics, each capped at its mirror's end offset. The group
+// stays due unless all of them are usable as they are.
 func (p *offsetPass) clampOffsets(g groupOffsets) (offsets []offset) {
-	ahead := false
+	ahead, failed := false, false
 	for _, o := range g.Offsets {
 		ends, wanted := p.ends[o.Topic]
+		failed = failed || (wanted && o.code != kerror.None)
 		switch {
 		case !wanted || (o.code == kerror.None && o.Offset < 0):
 		case o.code == kerror.UnstableOffsetCommit:
@@ -294,6 +301,8 @@ func (p *offsetPass) clampOffsets(g groupOffsets) (offsets []offset) {
 	}
 	if ahead {
 		p.ahead = append(p.ahead, strconv.Quote(g.Group))
+	} else if !failed {
+		delete(p.rotation.incomplete, g.Group)
 	}
 	slices.SortFunc(offsets, func(a, b offset) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
@@ -317,7 +326,8 @@ func (p *offsetPass) checkTopics(groups []groupOffsets, done func(error)) {
 		im, topics := p.image(), map[string]kafka.TopicID{}
 		for _, theirs := range m.Topics {
 			t := im.Topics[text(theirs.Topic)]
-			if t != nil && t.Mirror != nil && (t.Mirror.SourceID == theirs.TopicID || t.Mirror.SourceID == kafka.TopicID{}) {
+			if t != nil && t.Mirror != nil && !t.Mirror.SourceDeleted() &&
+				(t.Mirror.SourceID == theirs.TopicID || t.Mirror.SourceID == kafka.TopicID{}) {
 				topics[t.Name] = t.StoredAs()
 				delete(names, t.Name)
 			}

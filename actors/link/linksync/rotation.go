@@ -1,6 +1,7 @@
 package linksync
 
 import (
+	"maps"
 	"time"
 
 	"chronik/actors/cluster"
@@ -13,19 +14,54 @@ const (
 	quietPerPass = 1000
 )
 
+// rotation is the state by which quiet groups take turns.
+type rotation struct {
+	passes int // periodic ones
+	// mirrors is the storageDigest of the last successful pass. A new mirror has no offsets yet, so it needs all groups.
+	mirrors uint64
+	// incomplete has the groups whose latest read failed or was capped.
+	incomplete map[string]bool
+}
+
+func storageDigest(im *cluster.Image, ends Ends) (digest uint64) {
+	for name := range ends {
+		if t := im.Topics[name]; t != nil {
+			digest ^= cluster.Fingerprint(t.StoredAs())
+		}
+	}
+	return digest
+}
+
+// begin marks groups before their read, since a failed request reports none of them.
+func (r *rotation) begin(groups []groupOffsets) {
+	if r.incomplete == nil {
+		r.incomplete = map[string]bool{}
+	}
+	for _, g := range groups {
+		r.incomplete[g.Group] = true
+	}
+}
+
+func (r *rotation) succeeded(mirrors uint64, listed map[string]bool) {
+	r.mirrors = mirrors
+	maps.DeleteFunc(r.incomplete, func(group string, _ bool) bool {
+		_, exists := listed[group]
+		return !exists
+	})
+}
+
 // dueGroups returns the groups that a pass reads. If there are many quiet ones, they take turns, so that abandoned groups
-// do not delay the offsets of live ones. The first pass and a final one read all. copied counts the others whose offsets
-// are stored here.
-func (s *offsetSync) dueGroups(groups []groupOffsets, final bool, now time.Duration) (due []groupOffsets, copied int) {
+// do not delay the offsets of live ones. copied counts the others whose offsets are stored here.
+func (s *offsetSync) dueGroups(groups []groupOffsets, all bool, now time.Duration) (due []groupOffsets, copied int) {
 	turns := (len(groups) + quietPerPass - 1) / quietPerPass
-	if final || s.passes == 0 || turns < 2 {
+	if all || turns < 2 {
 		return groups, 0
 	}
 	for _, g := range groups {
 		known := s.groups[g.Group]
 		active := known != nil && (known.digest == 0 || now < known.activeUntil) // without a digest, storing has failed
 		switch {
-		case g.running, active, int(cluster.Fingerprint(g.Group)%uint64(turns)) == s.passes%turns:
+		case g.running, active, s.rotation.incomplete[g.Group], int(cluster.Fingerprint(g.Group)%uint64(turns)) == s.rotation.passes%turns:
 			due = append(due, g)
 		case known != nil:
 			copied++

@@ -366,7 +366,7 @@ func (p *partition) fail(err error) {
 	if reason != nil && reason != p.reason {
 		p.reason, p.since = reason, now
 	}
-	if reason != nil && now-p.since >= reason.grace(p.manager.image, p.topic) {
+	if reason != nil && now-p.since >= reason.grace(p.manager.image) {
 		p.problem = err.Error() + reason.remedy()
 		if !p.stopped {
 			p.manager.node.Env.Log.Error("mirror stopped", "link", p.source.link.Name, "topic", p.topic.Name,

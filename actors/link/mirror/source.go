@@ -166,6 +166,9 @@ func locate(p *partition, t *kmsg.MetadataResponseTopic) (*kmsg.MetadataResponse
 	if id := p.topic.Mirror.SourceID; id != none && t.TopicID != none && id != t.TopicID {
 		return nil, fmt.Errorf("%w: its id is %v, not %v", errRecreated, kafka.TopicID(t.TopicID), id)
 	}
+	if p.topic.Mirror.SourceDeleted() { // also without topic ids
+		return nil, errRecreated
+	}
 	if int(p.index) >= len(t.Partitions) || t.Partitions[p.index].Partition != p.index {
 		return nil, errNoTopic
 	}

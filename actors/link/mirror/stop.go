@@ -52,8 +52,8 @@ var (
 )
 
 // grace returns how long the reason must persist to stop a partition.
-func (r *stopReason) grace(im *cluster.Image, t *cluster.Topic) time.Duration {
-	if (r == errNoTopic || (r == errRecreated && im.Disposable(t))) && im.AtLeast(cluster.Level7) {
+func (r *stopReason) grace(im *cluster.Image) time.Duration {
+	if r == errNoTopic && im.AtLeast(cluster.Level7) {
 		return orphanGrace
 	}
 	return confirmAfter

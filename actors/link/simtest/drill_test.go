@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/node/health"
@@ -76,6 +77,28 @@ func TestOffsetsReturnAtOnceAfterADrill(t *testing.T) {
 	}
 }
 
+func TestQuietGroupsReturnAtOnceAfterADrill(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	const groups = 2001
+	a, b := newSites(t, 1)
+	for i := range groups {
+		a.commitOffsetOf(fmt.Sprint(i), 1)
+	}
+	b.link()
+	b.awaitCopy("t")
+	b.RunFor(10 * time.Second)
+	b.promote(admincall.LinkPromoteRequest{Force: true, NoFence: true, Topics: "t"})
+	b.awaitState("t", cluster.Promoted)
+	b.deleteTopic("t")
+	b.await("the first offset", func() bool { return b.offsetOf("0") == 1 })
+	b.RunFor(time.Second)
+	for i := range 20 {
+		if got := b.offsetOf(fmt.Sprint(i)); got != 1 {
+			t.Errorf("group %d has offset %d", i, got)
+		}
+	}
+}
+
 func TestEndDrillNeedsTheOriginal(t *testing.T) {
 	a, b := newSites(t, 1)
 	b.link()
@@ -84,14 +107,16 @@ func TestEndDrillNeedsTheOriginal(t *testing.T) {
 	a.deleteTopic("t")
 	a.createTopic("t", nil)
 	got := call(b, admincall.LinkEndDrill, admincall.LinkSelection{Name: "l"})
-	if len(got.Topics) > 0 || len(got.Skipped) != 1 || !strings.Contains(got.Skipped[0].Problem, "no longer has") {
+	if len(got.Topics)+len(got.Skipped) > 0 || len(got.Orphaned) != 1 {
 		t.Fatalf("%+v", got)
 	}
-	b.write("t", "kept")
+	b.awaitCondition(health.MirrorStopped)
+	b.wantReadOnly("t")
+	if end := b.client.ReadLog("t", 0).End; end != 2 {
+		t.Fatalf("the last copy ends at %d", end)
+	}
 	b.deleteTopic("t") // as advised
-	if got := call(b, admincall.LinkEndDrill, admincall.LinkSelection{Name: "l"}); len(got.Skipped) > 0 {
-		t.Fatalf("%+v", got)
-	}
+	b.awaitCopy("t")
 }
 
 func TestDrillBecomesAFailoverOnlyByDemotion(t *testing.T) {

@@ -216,18 +216,22 @@ func (s *site) wantReadOnly(topic string) {
 }
 
 // commitOffset commits for t-0 in the group "g" of a single node.
-func (s *site) commitOffset(offset int64) {
+func (s *site) commitOffset(offset int64) { s.commitOffsetOf("g", offset) }
+
+func (s *site) commitOffsetOf(group string, offset int64) {
 	s.await("a commit", func() bool {
-		_, findErr := s.client.Await("", &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: "g"})
-		_, err := s.client.Await("", &kmsg.OffsetCommitRequest{Version: 5, Group: "g", Generation: -1,
+		_, findErr := s.client.Await("", &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: group})
+		_, err := s.client.Await("", &kmsg.OffsetCommitRequest{Version: 5, Group: group, Generation: -1,
 			Topics: []kmsg.OffsetCommitRequestTopic{{Topic: "t", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset}}}}})
-		return findErr == nil && err == nil && s.committedOffset() == offset
+		return findErr == nil && err == nil && s.offsetOf(group) == offset
 	})
 }
 
 // committedOffset returns -2 after an error.
-func (s *site) committedOffset() int64 {
-	r, err := s.client.Await("", &kmsg.OffsetFetchRequest{Version: 5, Group: "g",
+func (s *site) committedOffset() int64 { return s.offsetOf("g") }
+
+func (s *site) offsetOf(group string) int64 {
+	r, err := s.client.Await("", &kmsg.OffsetFetchRequest{Version: 5, Group: group,
 		Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "t", Partitions: []int32{0}}}})
 	if err != nil || r.(*kmsg.OffsetFetchResponse).ErrorCode != 0 {
 		return -2

@@ -90,36 +90,6 @@ func TestDeletionDuringSwitchover(t *testing.T) {
 	}
 }
 
-func TestOrphanYieldsItsName(t *testing.T) {
-	a, b := newDoomedTopic(t, withACLs)
-	b.pruneAfter(time.Hour)
-	a.deleteTopic("gone")
-	a.createTopic("gone", nil)
-	a.write("gone", "new")
-	b.wantOrphan("gone.orphaned-1")
-	b.awaitCopy("gone")
-
-	grant := a.addACL(acl.Allow, "ANONYMOUS", acl.All, acl.Topic, "gone")
-	b.await("the grant", func() bool { return b.hasACL(grant) })
-	a.deleteTopic("gone")
-	b.awaitState("gone", cluster.Orphaned)
-	a.createTopic("gone", nil)
-	b.awaitCopy("gone")
-	b.wantPromoted(b.switchover())
-	read := acl.Request{Principal: grant.Principal, Operation: acl.Read, Resource: acl.Topic, Name: "gone.orphaned-2"}
-	open := acl.Policy{AllowIfNoACL: true}
-	if open.Decide(b.image().Rules().ACLs, read).Allowed {
-		t.Error("the renamed orphan is readable, out of the reach of revocations")
-	}
-	b.pruneAfter(time.Second)
-	b.wantHealthy()
-	for _, s := range []*site{a, b} {
-		if acls := s.image().Rules().ACLs.All(); len(acls) != 1 || len(s.image().Mirrors()) != 2 {
-			t.Errorf("after pruning: %v, %+v", acls, s.status())
-		}
-	}
-}
-
 func TestHiddenTopicIsNoOrphan(t *testing.T) {
 	a, b := newDoomedTopic(t, withACLs)
 	b.pruneAfter(time.Second)
@@ -179,54 +149,111 @@ func TestPruneAfter(t *testing.T) {
 }
 
 func TestOrphanKeepsAReusedName(t *testing.T) {
-	for _, protected := range []bool{false, true} {
+	for _, how := range []string{"at once", "later", "without ids"} {
 		a, b := newDoomedTopic(t)
-		if protected {
-			b.protect("t")
-			b.pruneAfter(time.Second)
+		b.pruneAfter(20 * time.Second)
+		if how == "without ids" {
+			topic := b.image().Topics["t"]
+			c := message.MirrorChange{Topic: "t", StoredAs: topic.StoredAs(), Mirror: *topic.Mirror}
+			clear(c.Mirror.SourceID[:])
+			b.command(message.CmdAlterLink, message.AlterLink{Name: "l", Mirrors: []message.MirrorChange{c}})
 		}
 		a.commitOffset(1)
 		b.await("the offset", func() bool { return b.committedOffset() == 1 })
 		a.deleteTopic("t")
-		b.awaitState("t", cluster.Orphaned)
-		a.createTopic("t", nil)
-		b.awaitCondition(health.MirrorStopped)
-		index := b.image().Index
-		b.RunFor(10 * time.Second)
-		if b.committedOffset() != 1 || b.client.ReadLog("t", 0).End != 1 || b.image().Index != index {
-			t.Fatalf("%+v", b.status())
+		if how != "at once" {
+			b.awaitState("t", cluster.Orphaned)
 		}
-		if !protected {
-			b.deleteTopic("t")
-			b.awaitCopy("t")
-			b.wantHealthy()
+		a.createTopic("t", nil)
+		a.commitOffset(0)
+		b.RunFor(15 * time.Second)
+		index := b.image().Index
+		b.RunFor(15 * time.Second)
+		b.wantCopyBack(health.MirrorStopped, "recreated")
+		if b.committedOffset() != 1 || b.client.ReadLog("t", 0).End != 1 || b.image().Index != index {
+			t.Fatalf("%s: %+v", how, b.status())
+		}
+		b.failOver()
+		if configs := b.image().Topics["t"].Configs; configs["retention.ms"] != "-1" {
+			t.Errorf("%s: its old records expire: %v", how, configs)
 		}
 	}
 }
 
-func TestWipedSourceMakesNoOrphans(t *testing.T) {
-	a, b := newDoomedTopic(t)
-	a.createTopic("earlier", nil)
-	b.awaitCopy("earlier")
-	a.deleteTopic("earlier")
-	b.awaitState("earlier", cluster.Orphaned)
-	b.pruneAfter(30 * time.Second)
+// wantCopyBack expects a finding that advises copying the records back.
+func (s *site) wantCopyBack(kind health.Kind, problem string) {
+	s.t.Helper()
+	s.await("a finding about "+problem, func() bool {
+		for _, c := range s.Nodes[0].Handle.Node.Health.Conditions.Of(kind) {
+			if strings.Contains(c.Problem, problem) && strings.Contains(c.Advice, "copy the records back") {
+				return true
+			}
+		}
+		return false
+	})
+}
+
+func TestPruneNeedsAWitness(t *testing.T) {
+	for _, gap := range []time.Duration{0, 3 * time.Second, 10 * time.Second} {
+		a, b := newDoomedTopic(t)
+		a.createTopic("_tool", nil)
+		b.awaitCopy("_tool")
+		b.pruneAfter(30 * time.Second)
+		a.deleteTopic("t")
+		a.createTopic("new", nil)
+		a.RunFor(gap)
+		a.deleteTopic("gone")
+		b.wantCopyBack(health.MirrorStopped, "wiped")
+		b.crash()
+		b.start()
+		b.RunFor(time.Minute)
+		b.wantCopyBack(health.MirrorStopped, "wiped")
+		b.wantStopped(b.switchover(), "wiped")
+		b.promote(admincall.LinkPromoteRequest{Cancel: true})
+		b.deleteTopic("t")
+		b.wantCopyBack(health.MirrorOrphaned, "gone")
+		b.RunFor(10 * time.Second)
+		b.wantOrphan("gone")
+		b.deleteTopic("gone")
+		b.wantHealthy()
+	}
+}
+
+func TestOrphansOfAWipeConfirmedLate(t *testing.T) {
+	a, b := newDoomedTopic(t, withACLs)
 	disk := a.Nodes[0].CopyDisk()
-	a.command(message.CmdDeleteTopics, message.DeleteTopics{Topics: []message.TopicName{{Name: "t"}, {Name: "gone"}}})
-	a.createTopic("t", nil)
+	for _, topic := range []string{"t", "gone"} {
+		a.addACL(acl.Deny, "ANONYMOUS", acl.All, acl.Topic, topic)
+		a.deleteTopic(topic)
+	}
 	a.createTopic("new", nil)
 	b.awaitCopy("new")
-	b.crash()
-	b.start()
-	b.RunFor(time.Minute)
-	b.awaitCondition(health.MirrorStopped)
-	if b.state("gone") != cluster.Mirroring || b.state("earlier") != cluster.Orphaned || b.client.ReadLog("t", 0).End != 1 {
-		t.Fatalf("%+v", b.status())
-	}
+	a.removeACLs("ANONYMOUS")
+	a.createTopic("t", nil)
+	b.wantCopyBack(health.MirrorStopped, "wiped")
 	a.crash()
 	a.Nodes[0].RollBack(disk)
 	a.start()
-	b.await("the pruning", func() bool { return b.state("earlier") == "" })
+	a.write("t", "restored")
+	b.awaitCopy("t")
+	b.pruneAfter(time.Second)
+	b.wantHealthy()
+}
+
+func TestEndDrillOrphansADeletedTopic(t *testing.T) {
+	a, b := newDoomedTopic(t)
+	b.beginDrill()
+	a.deleteTopic("gone")
+	if got := call(b, admincall.LinkEndDrill, admincall.LinkSelection{Name: "l"}); len(got.Skipped) > 0 {
+		t.Fatalf("%+v", got)
+	}
+	b.wantOrphan("gone")
+	b.crash()
+	b.start()
+	b.wantOrphan("gone")
+	b.awaitCopy("t")
+	b.pruneAfter(time.Second)
+	b.await("the pruning, with the new mirror as witness", func() bool { return b.state("gone") == "" })
 }
 
 func TestFailoverWithoutAFenceKeepsOrphans(t *testing.T) {
@@ -245,19 +272,21 @@ func TestFailoverWithoutAFenceKeepsOrphans(t *testing.T) {
 }
 
 func TestPromotedOrphanSwitchesOver(t *testing.T) {
-	const renamed = "gone.orphaned-1"
-	a, b := newDoomedTopic(t)
-	b.pruneAfter(time.Hour)
-	a.deleteTopic("gone")
-	a.createTopic("gone", nil)
-	b.wantOrphan(renamed)
-	b.awaitCopy("gone")
-	b.promote(admincall.LinkPromoteRequest{Force: true, NoFence: true, Topics: renamed})
-	b.write(renamed, "more")
-	for _, s := range []*site{b, a} {
-		s.wantPromoted(s.switchover())
-		s.other.awaitCopy(renamed)
-		a.wantHealthy()
-		b.wantHealthy()
+	for _, drill := range []bool{false, true} {
+		a, b := newDoomedTopic(t)
+		if drill {
+			b.beginDrill()
+		}
+		a.deleteTopic("gone")
+		call(b, admincall.LinkEndDrill, admincall.LinkSelection{Name: "l"})
+		b.wantOrphan("gone")
+		b.promote(admincall.LinkPromoteRequest{Force: true, NoFence: true, Topics: "gone"})
+		b.write("gone", "more")
+		for _, s := range []*site{b, a} {
+			s.wantPromoted(s.switchover())
+			s.other.awaitCopy("gone")
+			a.wantHealthy()
+			b.wantHealthy()
+		}
 	}
 }

@@ -32,7 +32,7 @@ func (svc *LinkService) Prune(ctx context.Context, link string, orphans []adminc
 		i := slices.IndexFunc(resp.Topics, func(x kmsg.DeleteTopicsResponseTopic) bool { return x.TopicID == o.ID })
 		switch {
 		case i < 0:
-			err = errors.New("it was promoted, renamed or deleted meanwhile")
+			err = errors.New("it was promoted or deleted meanwhile, or the source has its name again")
 		case resp.Topics[i].ErrorCode != 0:
 			err = explain(kerr.ErrorForCode(resp.Topics[i].ErrorCode), deref(resp.Topics[i].ErrorMessage))
 		default:

@@ -103,6 +103,10 @@ func AfterDrill(link string) Advice {
 		ForcePromotion.Losing("what the source has taken since", link))
 }
 
+// CopyBack is the advice for a mirror whose topic the source has deleted.
+const CopyBack = "if the deletion was a mistake, copy the records back first " +
+	"(\"A topic deleted by mistake\" in `chronik-server help cluster-links`)"
+
 // Recopy is the advice to delete a mirror, which its link then copies again. topic is "" if it is unknown.
 func Recopy(topic string) Advice {
 	return Advise("copy the topic anew by running, on this cluster, %s",

@@ -6,6 +6,7 @@ import (
 
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
+	"chronik/actors/link/checklist"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/kafka"
@@ -57,6 +58,11 @@ const contactPrecision = 100
 func (c *catchUp) observe(l *admincall.LinkInfo) (waiting string, err error) {
 	if l.State == admincall.LinkPaused || l.State == admincall.LinkDeleted {
 		return "", fmt.Errorf("link %s cannot catch up: it is %s", l.Name, l.State)
+	}
+	for _, item := range l.Checklist {
+		if item.Name == checklist.Wiped.Name {
+			return "", fmt.Errorf("link %s cannot catch up: %s", l.Name, item.Text())
+		}
 	}
 	if c.goals == nil {
 		c.goals = map[admin.TopicPartition]*catchUpGoal{}

@@ -34,8 +34,12 @@ func (h handBack) run(r *command.Run) error {
 		return err
 	}
 	line := h.none
-	if len(out.Topics) > 0 {
-		question, err := h.ask(r, out.Topics)
+	changes := len(out.Topics)+len(out.Orphaned) > 0
+	if changes {
+		question := "end the drill"
+		if len(out.Topics) > 0 {
+			question, err = h.ask(r, out.Topics)
+		}
 		if err != nil {
 			return err
 		}
@@ -60,9 +64,10 @@ func (h handBack) run(r *command.Run) error {
 		admincall.LinkOutcome
 		Applied bool `json:"applied"`
 	}{out, !req.DryRun}, func(s *term.Sheet) {
-		if len(out.Topics) > 0 || len(skipped) == 0 {
+		if changes || len(skipped) == 0 {
 			s.Line("%s", line)
 		}
+		printSection(s, "deleted at the source, so kept read-only with the drill's records:", out.Orphaned)
 		printSection(s, "problems:", skipped)
 	}), err)
 }

@@ -105,11 +105,3 @@ func orphanNames(orphans []admincall.LinkOrphan) (names []string) {
 	}
 	return names
 }
-
-func printOrphans(s *term.Sheet, orphans []admincall.LinkOrphan) {
-	var lines []string
-	for _, o := range orphans {
-		lines = append(lines, fmt.Sprintf("%s (%s; age: %s)", o.Name, term.Plural(o.PartitionCount, "partition"), millisText(o.AgeMs)))
-	}
-	printSection(s, "orphaned mirrors, whose topics the source has deleted; see chronik-server help link-reference:", lines)
-}

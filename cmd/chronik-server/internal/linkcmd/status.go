@@ -176,7 +176,6 @@ func printLink(r *command.Run, s *term.Sheet, l *admincall.LinkInfo, partitions 
 	if partitions {
 		printPartitions(s, l.Topics, "LAG")
 	}
-	printOrphans(s, l.Orphans)
 	printSection(s, "promotions under way:", waiting)
 	for _, line := range checklistLines(r, l.Checklist) {
 		s.Line("%s", line)
