@@ -81,13 +81,10 @@ type Mirror struct {
 	// OrphanedAt is when the link confirmed that the source had deleted the topic. If the source reuses the name, it is
 	// also set in the copying states, and keeps the mirror stopped. It and the next two fields need feature level 7.
 	OrphanedAt kafka.Timestamp `json:"OrphanedAt,omitempty"`
-	// WitnessesBelow is the Image.NextGroup at which the topic went missing; see Topic.FirstGroup.
-	WitnessesBelow wal.GroupID `json:"WitnessesBelow,omitempty"`
+	// SurvivorsBelow is the Image.NextGroup at which the topic went missing; see Topic.FirstGroup.
+	SurvivorsBelow wal.GroupID `json:"SurvivorsBelow,omitempty"`
 	// FirstGroup is inherited from the drill's topic that this mirror has replaced.
 	FirstGroup wal.GroupID `json:"FirstGroup,omitempty"`
-	// FormerName and Vanished are unused, but pinned in testdata/formats/fields.txt.
-	FormerName string `json:"FormerName,omitempty"`
-	Vanished   bool   `json:"Vanished,omitempty"`
 }
 
 // DivergedSeparators are the characters that may precede "diverged" in a diverged topic's new name. The first one with

@@ -18,7 +18,7 @@
 // checklist.go collects what the parts of a link report, and admits a promotion or not. On a Chronik source, peer.go
 // sets and releases the fence, and rejoin.go turns fenced topics into mirrors. demote.go and drill.go give writable
 // topics back to the source. orphans.go keeps and prunes the mirrors of topics that the source has deleted, and
-// witness.go tells such deletions from a wiped source.
+// survivors.go tells such deletions from a wiped source.
 //
 // # Invariants
 //
@@ -28,7 +28,7 @@
 //     Without --force, at most one side of a fenced topic is therefore writable.
 //  3. A fenced topic becomes a mirror in place only if each partition ends where the other cluster promoted it.
 //  4. No topic is deleted or overwritten because of what a source has or lacks, unless an operator has set an age for
-//     pruning orphans and the link has a witness. Only an operator ends a drill.
+//     pruning orphans and the link has a survivor. Only an operator ends a drill.
 //  5. What is unknown is reported as unknown, never as 0.
 //  6. A writable topic is fenced only on an operator's command: here, or on the cluster that takes it over.
 package link

@@ -99,7 +99,7 @@ func (e *drillEnd) plan(drilled topics) *message.AlterLink {
 	c := e.deleted.edit(func(t *cluster.Topic, m *cluster.Mirror) {
 		// With the drill's records it must never follow a restored source, so it loses its SourceID.
 		*m = cluster.Mirror{State: cluster.Orphaned, Link: m.Link, Cluster: m.Cluster, Revision: m.Revision,
-			Attempt: m.Attempt, WitnessesBelow: m.WitnessesBelow}
+			Attempt: m.Attempt, SurvivorsBelow: m.SurvivorsBelow}
 		markDeleted(e.r, t, m)
 	})
 	c.Passive = new(false)

@@ -64,7 +64,7 @@ func followDeletions(r *runner, found []*sourceTopic, done func(error)) {
 				commit(planReclaim(r, found), "the source has topics with the names of deleted ones", next)
 			},
 			func(next func(error)) {
-				commit(planWipe(r.current().unwitnessed(source)), "the source may have been wiped", next)
+				commit(planBackdate(r.current().withoutSurvivor(source)), "the source may have been wiped", next)
 			})
 	})
 }
@@ -124,7 +124,7 @@ func (ts topics) goneFrom(broker int32, resp *kmsg.MetadataResponse) (gone topic
 // markDeleted records that the source has deleted a topic.
 func markDeleted(r *runner, t *cluster.Topic, m *cluster.Mirror) {
 	m.OrphanedAt = kafka.Timestamp(max(r.node.Stamp().UnixMilli(), r.node.Expiry().Now.UnixMilli()))
-	m.WitnessesBelow = cmp.Or(m.WitnessesBelow, r.discovery.missingSince[t.StoredAs()], r.image().NextGroup)
+	m.SurvivorsBelow = cmp.Or(m.SurvivorsBelow, r.discovery.missingSince[t.StoredAs()], r.image().NextGroup)
 }
 
 // planOrphans returns the command that marks mirrors as orphans. A waiting promotion continues without them. A mirror whose
@@ -171,7 +171,7 @@ func planReclaim(r *runner, found []*sourceTopic) *message.AlterLink {
 		m.Link, m.FormerLink = r.name, ""
 		m.State = cluster.Mirroring
 		if source[t.Name].isOriginalOf(t) {
-			m.OrphanedAt, m.WitnessesBelow = 0, 0
+			m.OrphanedAt, m.SurvivorsBelow = 0, 0
 			if r.link.Forward {
 				m.State = cluster.Forwarding
 			}
@@ -214,11 +214,11 @@ func prunable(h *host, t *cluster.Topic) bool {
 }
 
 // pruneOrphans deletes the orphans that have reached the link's age. It ends a discovery round, so nothing is deleted while
-// the source is unreachable. Nor is anything deleted without a witness.
+// the source is unreachable. Nor is anything deleted without a survivor.
 func pruneOrphans(r *runner, done func(error)) {
 	var due topics
 	linked, source := r.current(), r.discovery.found
-	paused := r.node.Expiry().Paused || len(linked.unwitnessed(source)) > 0
+	paused := r.node.Expiry().Paused || len(linked.withoutSurvivor(source)) > 0
 	for _, t := range linked.in(cluster.Orphaned) {
 		old := orphanAgeMs(r.host, t) >= r.link.PruneAfterMs
 		if !paused && old && source[t.Name] == nil && prunable(r.host, t) && len(due) < pruneBatch {
@@ -264,7 +264,7 @@ func orphanAdvice(link string) remedy.Advice {
 
 // orphanItems returns the checklist item for the mirrors of deleted topics, if there are any.
 func (r *runner) orphanItems() (items checklist.List) {
-	if lost := r.current().unwitnessed(r.discovery.found); len(lost) > 1 {
+	if lost := r.current().withoutSurvivor(r.discovery.found); r.suspectsWipe(lost) {
 		items.AddIfAny(checklist.Wiped, lost.names())
 		items[0].Topics = lost.names()
 	} else {
@@ -278,9 +278,9 @@ func (r *runner) orphanItems() (items checklist.List) {
 
 // ofOrphans adds one finding for the mirrors of deleted topics that the link does not prune by itself.
 func (f findings) ofOrphans(r *runner) {
-	lost := r.current().unwitnessed(r.discovery.found)
+	lost := r.current().withoutSurvivor(r.discovery.found)
 	kept := slices.DeleteFunc(slices.Clone(r.orphans), func(t *cluster.Topic) bool { return len(lost) == 0 && prunable(r.host, t) })
-	if len(lost) > 1 {
+	if r.suspectsWipe(lost) {
 		f.advise(health.MirrorStopped, r.name+"/"+checklist.Wiped.Name, orphanAdvice(r.name),
 			"link %s: %s: %s", r.name, checklist.Wiped.Problem, health.SomeOf(lost.names()))
 	} else if len(kept) > 0 {

@@ -120,7 +120,7 @@ func describeMirror(r *runner, t *cluster.Topic, partitions bool) admincall.Link
 	m := t.Mirror
 	info := admincall.LinkTopicInfo{Name: t.Name, State: m.State, PartitionCount: len(t.Partitions), Failure: m.Failure,
 		Forced: m.Forced, Drill: m.Discardable, DivergedFrom: m.DivergedFrom, Waiting: waitingFor(r, m),
-		FencePending: m.Forced && m.Promotion != nil && m.Promotion.Fence, StorageID: t.StoredAs()}
+		FencePending: m.Forced && m.Promotion != nil && m.Promotion.Fence, StorageID: t.StoredAs(), SourceDeleted: m.SourceDeleted()}
 	info.Expired, _ = r.progress.known.restarts(t)
 	if s := r.discovery.found[t.Name]; s != nil {
 		info.OmittedConfigs = s.omitted

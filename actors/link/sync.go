@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
 	"chronik/actors/link/checklist"
 	"chronik/actors/link/linksync"
 	"chronik/actors/message"
@@ -54,7 +55,8 @@ func newSyncs(r *runner) *syncs {
 			info: admincall.LinkSyncInfo{Kind: kind, Last: kafka.NoTimestamp}, err: errNotCopiedYet})
 	}
 	add(admincall.SyncOffsets, 2*time.Second, func(done func(linksync.Result)) {
-		s.syncer.Offsets(r.progress.reports.ends(r.linked.copying()), done)
+		live := r.linked.copying().where(func(m *cluster.Mirror) bool { return !m.SourceDeleted() })
+		s.syncer.Offsets(r.progress.reports.ends(live), done)
 	})
 	add("ACLs", 10*time.Second, s.syncer.ACLs)
 	add("group configs", 10*time.Second, s.syncer.GroupConfigs)

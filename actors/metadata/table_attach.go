@@ -212,8 +212,7 @@ func (d *decider) decideAttach(body json.RawMessage) (decision, error) {
 	case table.Topic == c.Topic:
 		return decision{body: d.im.TableConfig(c.Topic).Retention}, nil
 	case !d.im.Stranded(table):
-		return refuse(kerror.InvalidRequest,
-			"only the table of a deleted or diverged topic, or of a renamed orphan, can be attached; see `table list`"), nil
+		return refuse(kerror.InvalidRequest, "only the table of a deleted or diverged topic can be attached; see `table list`"), nil
 	}
 	protection := config.CheckDeletable(t.Name, t.Configs)
 	if err := d.im.CheckTableDeletable(table); err != nil && protection == nil { // attaching would bypass the table's protection

@@ -73,7 +73,7 @@ var mirrorLogMutants = []mutant{
 	{"MIRROR", "one broker proves a deletion", "actors/link/orphans.go", "left := len(brokers)", "left := 1", orphanTests},
 	{"MIRROR", "a switchover brings deleted topics back", "actors/link/orphans.go",
 		"if !l.Chronik || ", "if l.Chronik || ", orphanTests},
-	{"MIRROR", "a topic created after a wipe is a witness", "actors/link/witness.go", "t.FirstGroup() < below", "0 < below", orphanTests},
+	{"MIRROR", "a topic created after a wipe is a survivor", "actors/link/survivors.go", "t.FirstGroup() < below", "0 < below", orphanTests},
 	{"MIRROR", "any topic revives an orphan", "actors/link/orphans.go", "if source[t.Name].isOriginalOf(t)", "if source[t.Name] != nil", orphanTests},
 	{"MIRROR", "orphans are pruned before their age", "actors/link/orphans.go", ">= r.link.PruneAfterMs", ">= 0", orphanTests},
 	{"MIRROR", "fetches stay too large for a slow tier", "actors/link/mirror/fetcher.go",

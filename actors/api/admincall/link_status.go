@@ -92,8 +92,6 @@ type LinkOrphan struct {
 	// Protection says why the orphan cannot be deleted. HasTable is set if only an operator may delete it.
 	Protection string `json:"protection,omitempty"`
 	HasTable   bool   `json:"has_table,omitempty"`
-	// FormerName is unused, but pinned in testdata/formats/fields.txt.
-	FormerName string `json:"former_name,omitempty"`
 }
 
 // LinkClaims distinguishes the items that a link has copied from the cluster's own. The fields are as in
@@ -136,6 +134,8 @@ type LinkTopicInfo struct {
 	Stopped        int                 `json:"stopped,omitempty"` // partitions
 	Problem        string              `json:"problem,omitempty"`
 	OmittedConfigs []string            `json:"omitted_configs,omitempty"`
+	// SourceDeleted says that the source has deleted the topic, whether or not it has reused the name.
+	SourceDeleted bool `json:"source_deleted,omitempty"`
 	// StorageID tells the topic from an earlier copy of the same source topic.
 	StorageID kafka.TopicID `json:"storage_id,omitzero"`
 	// Expired counts the offsets that the first copy skipped, because the source had deleted them.

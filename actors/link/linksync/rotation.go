@@ -60,8 +60,9 @@ func (s *offsetSync) dueGroups(groups []groupOffsets, all bool, now time.Duratio
 	for _, g := range groups {
 		known := s.groups[g.Group]
 		active := known != nil && (known.digest == 0 || now < known.activeUntil) // without a digest, storing has failed
+		hasTurn := int(cluster.Fingerprint(g.Group)%uint64(turns)) == s.rotation.passes%turns
 		switch {
-		case g.running, active, s.rotation.incomplete[g.Group], int(cluster.Fingerprint(g.Group)%uint64(turns)) == s.rotation.passes%turns:
+		case g.running, active, s.rotation.incomplete[g.Group], hasTurn:
 			due = append(due, g)
 		case known != nil:
 			copied++

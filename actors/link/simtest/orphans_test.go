@@ -193,7 +193,7 @@ func (s *site) wantCopyBack(kind health.Kind, problem string) {
 	})
 }
 
-func TestPruneNeedsAWitness(t *testing.T) {
+func TestPruneNeedsASurvivor(t *testing.T) {
 	for _, gap := range []time.Duration{0, 3 * time.Second, 10 * time.Second} {
 		a, b := newDoomedTopic(t)
 		a.createTopic("_tool", nil)
@@ -253,7 +253,7 @@ func TestEndDrillOrphansADeletedTopic(t *testing.T) {
 	b.wantOrphan("gone")
 	b.awaitCopy("t")
 	b.pruneAfter(time.Second)
-	b.await("the pruning, with the new mirror as witness", func() bool { return b.state("gone") == "" })
+	b.await("the pruning, with the new mirror as survivor", func() bool { return b.state("gone") == "" })
 }
 
 func TestFailoverWithoutAFenceKeepsOrphans(t *testing.T) {

@@ -62,7 +62,8 @@ func mirrorCommands() []command.Command {
 		{
 			Name: "update", Args: "NAME", Run: update, Complete: linkNames, Example: "kafka --rate-limit 50000000", Confirm: command.Ask,
 			Summary: "change a link's address, credentials, patterns, registry or rate limit",
-			Details: "A new address needs --source-config again. Existing mirrors stay, even if a new pattern omits them.",
+			Details: "A new address needs --source-config again. Existing mirrors stay, even if a new pattern omits them. " +
+				"Only --prune-after asks for confirmation.",
 			Options: append(settingOptions(), command.Bool("no-source-registry", "stop copying from that registry"),
 				command.Once("accept-gaps", "PATTERN",
 					"allow offset gaps in matching topics, which used to be compacted; replaces the earlier pattern, and '' clears it"),

@@ -86,10 +86,16 @@ func toPromote(link *admincall.LinkInfo, req *admincall.LinkPromoteRequest) []st
 
 // noteOrphans says what a forced promotion does with orphans.
 func noteOrphans(r *command.Run, link *admincall.LinkInfo, req *admincall.LinkPromoteRequest) {
-	if len(link.Orphans) == 0 {
+	names := orphanNames(link.Orphans)
+	for _, t := range link.Topics {
+		if t.SourceDeleted && !slices.Contains(names, t.Name) {
+			names = append(names, t.Name)
+		}
+	}
+	if len(names) == 0 {
 		return
 	}
-	r.Note("promoted orphans get unlimited retention, so that their old records stay: %s", topicsText(orphanNames(link.Orphans)))
+	r.Note("promoted orphans get unlimited retention, so that their old records stay: %s", topicsText(names))
 	if req.NoFence && req.Topics == "" {
 		r.Note("if the source answers, this is a drill, and the orphans stay read-only")
 	}
