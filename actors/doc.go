@@ -85,6 +85,7 @@
 //   - actors/cluster/view.go and actors/broker/peers.go: maps with one writer and many readers (leaders,
 //     links); likewise wal/segment/catalog.go (what each group has in segments)
 //   - wal/segment/streams.go: the lock of the hints that segment readers share, on which no result depends
+//   - wal/segment/cache.go: the lock of the recent batches that they share
 //   - wal/segment/mappings.go: the lock of the mapped files that they share
 //   - actors/httpserver: a goroutine per HTTP connection; the locks of their list, of the last replica survey, of the
 //     catalog and of the sessions

@@ -150,6 +150,9 @@ func (n *Node) Start() {
 	}
 	settings, k := n.Settings, n.cluster.Knobs
 	k.WAL.LoadBytes = k.LoadBytes
+	if k.FetchCache {
+		e.NewSlab = memfs.NewSlab
+	}
 	h, err := broker.Start(broker.Options{Settings: &settings, Env: e, Runtime: n.runtime(), Metrics: metrics.NewSet(), NoSync: n.NoSync,
 		WAL: k.WAL, FlushBytes: k.FlushBytes, KeepBytes: k.KeepBytes, SnapshotEvery: k.SnapshotEvery, TableFileBytes: k.TableFileBytes, Probe: n.probe,
 		Budget: budget.Budget{Bytes: k.Memory}, Restart: n.restart})

@@ -15,7 +15,8 @@ type Knobs struct {
 	WAL                   wal.Options
 	FlushBytes, KeepBytes int64
 	SnapshotEvery         int
-	Memory                int64         // of each node, even below the least node.memory.bytes; 0: as configured
+	Memory                int64 // of each node, even below the least node.memory.bytes; 0: as configured
+	FetchCache            bool
 	LoadBytes             int64         // of the log, for brokers only
 	Batch                 int           // maximum number of records in a producer's batch
 	Flying                int           // maximum number of its batches in flight
@@ -72,6 +73,11 @@ func (c *Cluster) Turn() {
 	k.WAL.LargeEntry, k.WAL.Crowd = []int{1, 100, 200, 0}[r.IntN(4)], []int{1, 4, 0}[r.IntN(3)]
 	k.LoadBytes = []int64{0, 1, 0, 4 << 10, 0}[c.Seed%5]
 	k.FaultPause = []time.Duration{500 * time.Millisecond, time.Second, 2 * time.Second}[r.IntN(3)]
+	k.FetchCache = r.IntN(3) > 0
+	for _, n := range c.Nodes {
+		n.Settings.Kafka[config.FetchCacheBytes] = []string{"-1", "100000"}[r.IntN(2)]
+		n.Settings.Kafka[config.DefragmentDelay] = []string{"0", "0", "2000"}[r.IntN(3)]
+	}
 }
 
 // setShares makes every second seed run a share group too, and configures share groups.

@@ -28,6 +28,7 @@ func (w *heapWatch) tick(n *actors.Node, tick uint64) {
 		return
 	}
 	live, was := heap.Live(), n.Backlog.Pressure()
+	n.Usage.LiveHeap.Store(live)
 	now := n.Budget.PressureAt(live, was)
 	if now != budget.NoPressure && tick%collectTicks == 0 {
 		heap.Collect()

@@ -47,6 +47,8 @@ type Env struct {
 	Buffer func(n int) Frame
 	// Heap is nil if the node does not have the process to itself.
 	Heap Heap
+	// NewSlab provides the memory of the fetch cache. Without it there is none.
+	NewSlab vfs.SlabAllocator
 	// ReadFile reads a small file that a setting names, such as a key store. It blocks.
 	ReadFile func(name string) ([]byte, error)
 	// TokenFiles is nil if none are allowed.

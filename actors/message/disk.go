@@ -59,6 +59,8 @@ type WriteSegment struct {
 	Unpaced bool
 	// EndsCopy marks the last piece of a copy from a peer.
 	EndsCopy bool
+	// Interest decides whether the batches are cached.
+	Interest segment.Interest
 }
 
 // SegmentWritten answers WriteSegment: all of it is fsynced.

@@ -81,6 +81,7 @@ func (s *socket) splice(out *net.Buffers) error {
 	if !ok || limit == nil || !slices.ContainsFunc(*out, vfs.IsMapped) {
 		return nil
 	}
+	*out = vfs.Coalesce(*out) // each part takes at least one of the pipe's slots
 	raw, err := c.SyscallConn()
 	if err != nil {
 		return err

@@ -32,6 +32,9 @@ type lazyCommit struct {
 // ExpectReads has a follower ask for each commit index at once, from its next response on and for a few seconds.
 func (g *Group) ExpectReads() { g.lazy.eagerUntil = g.c.Node.Env.Clock.Monotonic() + eagerFor }
 
+// LastRead returns the monotonic time of the last ExpectReads. It is negative if there was none.
+func (g *Group) LastRead() time.Duration { return g.lazy.eagerUntil - eagerFor }
+
 func accepts(m *pb.Message) bool { return m.GetType() == pb.MsgAppResp && !m.GetReject() }
 
 // markLazy marks an outgoing message if it accepts an append and the follower has had no recent reads.

@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"time"
+
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/message"
@@ -122,7 +124,22 @@ func (f *flushing) startFlush(ctx actor.Context, v *view) {
 func (f *flushing) toSegments(ctx actor.Context, v *view, a segment.SegmentAppend, to wal.Position, s *state) {
 	f.to, f.state, f.trim = to, s, len(a.Entries) == 0 || a.Skip
 	a.LogStart = v.pin.keep(keepFrom(v, s), v.log.segments)
-	f.write(ctx, v.o, &message.WriteSegment{Append: a, Checkpoint: encoderOf(newCheckpoint(s, to, v.log.confAt(to.Index)))})
+	f.write(ctx, v.o, &message.WriteSegment{Append: a, Interest: f.interest(v),
+		Checkpoint: encoderOf(newCheckpoint(s, to, v.log.confAt(to.Index)))})
+}
+
+// readersFor is how long after its last fetch a consumer is expected back.
+const readersFor = 15 * time.Minute
+
+func (f *flushing) interest(v *view) segment.Interest {
+	switch {
+	case f.failing: // the batches were offered before
+	case v.lastRead >= 0 && v.o.Node.Env.Clock.Monotonic()-v.lastRead < readersFor:
+		return segment.RecentReaders
+	case v.leading:
+		return segment.PossibleReaders
+	}
+	return segment.NoInterest
 }
 
 // write sends the replica's only write to segments: a flush, or a part of a copy.

@@ -18,6 +18,8 @@ type view struct {
 	now    time.Time
 	term   wal.Term
 	leader wal.ReplicaID // 0 if unknown
+	// lastRead is the monotonic time of the last fetch, or negative.
+	lastRead time.Duration
 
 	leading, confirmed, tooFewInSync bool
 	noQuorum                         bool // no majority of the voters is in sync
@@ -39,6 +41,7 @@ func (r *Replica) fill(v *view) *view {
 	v.log = &r.log
 	v.cfg = r.cfg
 	v.now = r.now
+	v.lastRead = r.g.LastRead()
 	v.term, v.leader = role.Term, role.Leader
 	v.leading, v.confirmed = r.g.Leading(), r.confirmed
 	v.tooFewInSync = r.isr.tooFew(minInSync(r.cfg, &r.log), r.now)

@@ -70,6 +70,13 @@ func (w *Writer) collect(ctx actor.Context) {
 	w.checkLevel()
 	w.segments.Pause(w.node.Pace(background.Reclaim, 0) > 0)
 	work, err := w.segments.Collect(began)
+	cost := w.segments.TakeCost()
+	var nextStep time.Duration // of defragmentation
+	if work == segment.NoWork && err == nil {
+		nextStep, err = w.defragment()
+	} else {
+		w.endDefragmentation()
+	}
 	if damage := (*segment.DrainError)(nil); errors.As(err, &damage) {
 		w.node.Env.Log.Warn("cannot reclaim disk space until a segment is repaired",
 			"raft_group", uint64(damage.Group), "error", err)
@@ -83,9 +90,13 @@ func (w *Writer) collect(ctx actor.Context) {
 	w.usage.kept.Set(float64(u.Kept))
 	w.usage.dead.Set(float64(u.Dead))
 	w.usage.drained.Set(uint64(u.Drained))
-	status, cost := w.segments.Status(began), w.segments.TakeCost()
+	status := w.segments.Status(began)
 	w.conditions.report(&w.node.Health.Conditions, w.node.DataDir, status)
 	w.reportErasure(status, cost)
+	if nextStep > 0 {
+		answerLater(ctx, w.node, min(nextStep, collectEvery), ctx.Self(), &collectOn{})
+		return
+	}
 	switch work {
 	case segment.NoWork:
 		w.collecting = false

@@ -68,6 +68,9 @@ type Writer struct {
 	unsaved     bool          // the last save of the scrub cursor has failed
 	usage       usage
 	conditions  conditions
+
+	cacher        *cacher
+	defragmenting defragmenting
 }
 
 type flush struct{}
@@ -90,6 +93,7 @@ func (w *Writer) Receive(ctx actor.Context) {
 	case *actor.Started:
 		w.freer = ctx.Spawn(w.node.Runtime.Props(actors.KindFreer, newFreer(w.node, w.segments.Leaving())))
 		w.usage.register(w.node.Metrics)
+		w.cacher = newCacher(w.node, w.segments.Cache())
 		w.awaitLevel(ctx)
 		w.collectSoon(ctx)
 	case *levelDue:
@@ -97,6 +101,7 @@ func (w *Writer) Receive(ctx actor.Context) {
 	case *message.WriteSegment:
 		w.queue = append(w.queue, &queued{WriteSegment: m, append: m.Append})
 		w.node.Backlog.Writing.Store(true)
+		w.cacher.offer(ctx, m)
 		w.kick(ctx)
 	case *flush:
 		w.queued = false

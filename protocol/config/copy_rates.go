@@ -14,7 +14,8 @@ const (
 // Level7Config describes one of the dynamic broker configs that needs feature level 7, or returns "". While such a
 // config is set, a controller of release 0.5.0 refuses changes to the others.
 func Level7Config(configs map[string]string) string {
-	for _, name := range []string{keyCopyRate, OffsetsRetention, OffsetsEviction, IDExpiration, IDEviction, EvictDeletedSubjects} {
+	for _, name := range []string{keyCopyRate, OffsetsRetention, OffsetsEviction, IDExpiration, IDEviction, EvictDeletedSubjects,
+		FetchCacheBytes, DefragmentDelay} {
 		if _, set := configs[name]; set {
 			return name
 		}

@@ -118,6 +118,8 @@ type Broker struct {
 	Backup                    Backup
 	TableCatalog              TableCatalog
 	StrictTableACLs           bool
+	FetchCacheBytes           int64         // -1: derived from the memory budget
+	DefragmentDelay           time.Duration // negative: never
 	EvictDeletedSubjects      bool
 	Autopilot                 Autopilot
 	TopicDefaults             Topic

@@ -17,6 +17,7 @@ type catalog struct {
 	shared atomic.Pointer[[]*wal.SharedFile] // by file generation
 
 	mappings mappings
+	cache    Cache
 
 	// These are options of the log, and set before there are readers.
 	fileSize   int64

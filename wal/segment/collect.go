@@ -292,6 +292,7 @@ func (s *Segments) deleteKept(gens []uint64, atOnce bool) error {
 	for _, gen := range gens {
 		name := files.find(gen).KeptName()
 		delete(s.collector.sizes, gen)
+		delete(s.collector.deleteAt, gen)
 		delete(s.collector.retry, gen)
 		delete(s.collector.unerasable, gen)
 		delete(s.collector.holders.scanned, gen)

@@ -25,9 +25,13 @@ type drain struct {
 	next   int64 // the first segment's next reference; -1 until it is known
 	scarce bool  // the disk is nearly full
 	urgent bool
-	opened map[uint64]vfs.File
-	buf    []byte
-	reads  readCounter
+	// optional says that it only defragments. Its files should be in the page cache, and it stops at a corrupt batch.
+	optional bool
+	step     int64 // the budget of a step in bytes
+	copied   int64
+	opened   map[uint64]vfs.File
+	buf      []byte
+	reads    readCounter
 }
 
 type drainedSegment struct {
@@ -46,7 +50,7 @@ func (e *DrainError) Error() string { return e.Err.Error() }
 func (e *DrainError) Unwrap() error { return e.Err }
 
 func (s *Segments) newDrain(window []keptFile, scarce, urgent bool) *drain {
-	d := &drain{next: -1, scarce: scarce, urgent: urgent}
+	d := &drain{next: -1, scarce: scarce, urgent: urgent, step: max(s.log.Options.FileSize/16, 1)}
 	for _, f := range window {
 		d.files = append(d.files, f.gen)
 	}
@@ -122,6 +126,9 @@ func (c *collector) postpone(gens []uint64, until time.Duration) {
 // drainStep copies and syncs a bounded amount of batches. After an error the drain's position is unchanged.
 func (s *Segments) drainStep(d *drain) error {
 	step := d.todo[:min(len(d.todo), foldsAtOnce, s.MaxRound())]
+	if d.optional {
+		step = step[:min(len(step), max(int(d.step/(fileRequests*bytesPerRequest)), 1))]
+	}
 	var ids []wal.GroupID
 	for _, x := range step {
 		ids = append(ids, x.group)
@@ -142,7 +149,7 @@ func (s *Segments) drainStep(d *drain) error {
 	}()
 	done := 0
 	next := d.next
-	budget := max(s.log.Options.FileSize/16, 1)
+	budget := d.step
 	for ; done < len(step) && budget > 0; done++ {
 		p, i := s.groups[step[done].group], -1
 		if p != nil {
@@ -160,12 +167,12 @@ func (s *Segments) drainStep(d *drain) error {
 			return err
 		}
 		written, groups = append(written, own), append(groups, p)
-		before := budget
+		d.copied = 0
 		if next, err = d.copyBatches(p, &p.state.Segments[i], own, next, &budget); err != nil {
 			return err
 		}
-		s.collector.usage.Drained += before - budget
-		s.collector.cost.add(Cost{Bytes: 2 * (before - budget), Requests: d.reads.take() + fileRequests})
+		s.collector.usage.Drained += d.copied
+		s.collector.cost.add(Cost{Bytes: 2 * d.copied, Requests: d.reads.take() + fileRequests})
 		if next >= 0 {
 			break
 		}
@@ -224,9 +231,14 @@ func (d *drain) copyBatches(p *partition, seg *SegmentInfo, own vfs.File, i int6
 		case len(d.buf) == 0:
 			pos = r.pos
 		}
+		requests := d.reads.count
 		if err := d.read(p, seg, &r); err != nil {
 			return 0, err
 		}
+		if d.optional && d.reads.count > requests { // the page cache has lost it
+			*budget -= bytesPerRequest
+		}
+		d.copied += int64(r.length)
 		*budget -= int64(r.length)
 	}
 }
@@ -258,8 +270,8 @@ func checkVoidRefs(p *partition, seg *SegmentInfo) error {
 	return err
 }
 
-// read adds a batch to the buffer, unless its file no longer has it. It is not verified: a corrupt batch stays corrupt, and
-// the checksum in its index row reveals that.
+// read adds a batch to the buffer, unless its file no longer has it. Only an optional drain verifies it; otherwise a
+// corrupt batch stays corrupt, and the checksum in its index row reveals that.
 func (d *drain) read(p *partition, seg *SegmentInfo, r *ref) error {
 	shared := p.catalog.files().find(r.file)
 	if shared == nil || !slices.Contains(d.files, r.file) {
@@ -276,10 +288,15 @@ func (d *drain) read(p *partition, seg *SegmentInfo, r *ref) error {
 		}
 		d.opened[r.file] = f
 	}
-	d.reads.read(r.file, int64(r.offset), int64(r.length))
+	if !d.optional || !vfs.Resident(f, int64(r.offset), int64(r.length)) {
+		d.reads.read(r.file, int64(r.offset), int64(r.length))
+	}
 	have := len(d.buf)
 	b := slices.Grow(d.buf, int(r.length))[:have+int(r.length)]
 	switch n, err := f.ReadAt(b[have:], int64(r.offset)); {
+	case n == int(r.length) && d.optional && !batch.Intact(b[have:]):
+		return &DrainError{p.id, &wal.CorruptionError{File: path.Join(p.dir, seg.File()), Offset: r.pos,
+			What: fmt.Sprintf("checksum mismatch in its batch in %s at offset %d", shared.Path(), r.offset)}}
 	case n == int(r.length):
 		d.buf = b
 	case !errors.Is(err, io.EOF): // a file is short if a crash has interrupted its deletion

@@ -13,6 +13,10 @@ import (
 // scrubber finds any remaining losses.
 const lostBudget, lostRead = 20_000_000, 1000
 
+// Defragmentation drains most files of some nodes, and proving that for each would slow a start by minutes. Once
+// manyDrained are proven, the search checks only that many of the newest files, and one in lostSample of the others.
+const manyDrained, lostSample = 256, 256
+
 func keptPath(gen uint64) string { return path.Join("wal", (&wal.SharedFile{Gen: gen}).KeptName()) }
 
 // MissingFile returns the kept file that the batch at a position was written to if that file no longer exists, and otherwise
@@ -43,6 +47,11 @@ func (g groupFiles) firstRef(seg *SegmentInfo, reached func(*ref) bool) (r ref) 
 type lostSearch struct {
 	drained map[uint64]bool
 	budget  int
+	newest  uint64 // file generation
+}
+
+func (l *lostSearch) skips(gen uint64) bool {
+	return len(l.drained) >= manyDrained && gen+manyDrained < l.newest && gen%lostSample != 0
 }
 
 // findLostFiles adds the segments that have batches in a lost file to Damaged.
@@ -50,7 +59,8 @@ func (s *Segments) findLostFiles() {
 	if s.log == nil {
 		return
 	}
-	search := lostSearch{map[uint64]bool{}, lostBudget}
+	_, newest := s.log.Ring()
+	search := lostSearch{map[uint64]bool{}, lostBudget, newest}
 	for _, id := range s.ids() {
 		p := s.groups[id]
 		for i := range p.state.Segments {
@@ -71,7 +81,7 @@ func (l *lostSearch) in(g groupFiles, seg *SegmentInfo) *wal.CorruptionError {
 		}
 		for gen := x.first; gen <= x.last && l.budget > 0; gen++ {
 			l.budget--
-			if l.drained[gen] || files.find(gen) != nil {
+			if l.skips(gen) || l.drained[gen] || files.find(gen) != nil {
 				continue
 			}
 			l.budget -= lostRead

@@ -140,6 +140,12 @@ func (l *Lookahead) Release() func() {
 	}
 }
 
+func (l *Lookahead) dropHeld() {
+	if release := l.Release(); release != nil {
+		release()
+	}
+}
+
 // EndOf returns the offset after the batches of a read, which may be in a mapping. ok is false if reading the mapping
 // faults.
 func EndOf(batches [][]byte) (end kafka.Offset, ok bool) {

@@ -30,6 +30,7 @@ func OpenSegmentsToMend(fsys vfs.FS, dir string, log *wal.Sharing) (*Segments, e
 func openSegmentsWith(fsys vfs.FS, dir string, log *wal.Sharing, reindex func(*SegmentInfo) bool) (*Segments, error) {
 	s := &Segments{fs: fsys, dir: dir, log: log, catalog: &catalog{}, groups: map[wal.GroupID]*partition{},
 		unknown: map[wal.GroupID]bool{}, Damaged: map[wal.GroupID][]*wal.CorruptionError{},
+		defragmenter: defragmenter{failed: map[uint64]time.Duration{}},
 		collector: collector{sizes: map[uint64]int64{}, deleteAt: map[uint64]time.Duration{}, retry: map[uint64]time.Duration{},
 			unerasable: map[uint64]bool{}, inUse: map[uint64]time.Duration{}}}
 	copyOnly, err := s.readManifests()

@@ -75,6 +75,15 @@ func (p *placement) mergeSpans() {
 	p.spans = slices.Replace(p.spans, best, best+2, span{a.first, b.last, a.bytes + b.bytes})
 }
 
+// meanBatch returns the mean size of the referenced batches.
+func (p *placement) meanBatch() float64 {
+	var bytes int64
+	for _, s := range p.spans {
+		bytes += s.bytes
+	}
+	return float64(max(bytes, 1)) / float64(max(p.refs, 1))
+}
+
 // touches reports whether the segment may have bytes in a shared file from first to last.
 func (p *placement) touches(first, last uint64) bool {
 	return p != nil && slices.ContainsFunc(p.spans, func(s span) bool { return s.first <= last && s.last >= first })

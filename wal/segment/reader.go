@@ -260,15 +260,19 @@ func (r *SegmentReader) read(s *openSegment, c *ColdRange) ([][]byte, error) {
 	if len(rows) == 0 {
 		return nil, nil
 	}
-	r.prefetch(c.Group, s.log, rows[0].pos, int64(size), l, &mark)
+	cached := r.cachedBatches(c.Group, rows, size)
+	if cached == nil {
+		r.prefetch(c.Group, s.log, rows[0].pos, int64(size), l, &mark)
+	}
 	l.rows, mark.row, mark.rows = rows, i, i-start
 	r.streams.put(streamKey{c.Group, rows[len(rows)-1].last + 1}, mark)
+	if cached != nil {
+		return cached, nil
+	}
 	if batches := s.mappedBatches(rows, size, l); batches != nil {
 		return batches, nil
 	}
-	if release := l.Release(); release != nil {
-		release()
-	}
+	l.dropHeld()
 	return s.batchesOf(rows, r.buffer(size))
 }
 

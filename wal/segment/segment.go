@@ -94,15 +94,16 @@ type Segments struct {
 	left    bool         // Leaving has something to do
 	moved   bool         // group directories were created or removed since dir was synced
 
-	log       *wal.Sharing         // nil: there is no log to refer to
-	journal   *wal.Log             // nil until it is needed
-	pending   int64                // bytes of all pending rows
-	runs      []byte               // to encode them
-	unknown   map[wal.GroupID]bool // groups whose manifest is damaged or lost
-	collector collector
-	purge     purge
-	progress  bool // see RecordProgress
-	borrowed  bool // a drain uses the room of the reserve
+	log          *wal.Sharing         // nil: there is no log to refer to
+	journal      *wal.Log             // nil until it is needed
+	pending      int64                // bytes of all pending rows
+	runs         []byte               // to encode them
+	unknown      map[wal.GroupID]bool // groups whose manifest is damaged or lost
+	collector    collector
+	defragmenter defragmenter
+	purge        purge
+	progress     bool // see RecordProgress
+	borrowed     bool // a drain uses the room of the reserve
 
 	// reserved is the size of the reserve (see reserveName), wanted the size that it should have, in bytes.
 	reserved, wanted int64

@@ -106,5 +106,6 @@ func (s *Segments) attachLogFiles() {
 		}
 	}
 	s.catalog.fileSize, s.catalog.largeEntry = s.log.Options.FileSize, s.log.Options.LargeEntry
+	s.catalog.cache.slabSize = s.catalog.fileSize / slabsPerFile
 	s.catalog.setFiles(files)
 }

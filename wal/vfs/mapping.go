@@ -17,6 +17,10 @@ type Mapping struct {
 	refs      atomic.Int32
 }
 
+// SlabAllocator returns a writable Mapping that belongs to no file, and calls freed as Map calls unmapped. Populate never
+// fails on it. Bytes that a socket has been given must never be written again.
+type SlabAllocator func(size int, freed func()) (*Mapping, error)
+
 // FileID is equal for all mappings of a file that is not written meanwhile.
 type FileID struct {
 	device, inode uint64

@@ -44,8 +44,8 @@ func changeRegions(change func([]region) []region) {
 
 func address(b []byte) uintptr { return uintptr(unsafe.Pointer(unsafe.SliceData(b))) }
 
-// IsMapped reports whether b is a part of a Mapping of the real disk. Unlike other memory, its pages do not change when
-// the caller is done with them, so a socket may keep them.
+// IsMapped reports whether b is a part of a Mapping of the real disk, or of NewSlab. Unlike other memory, its pages do not
+// change when the caller is done with them, so a socket may keep them.
 func IsMapped(b []byte) bool {
 	_, _, mapped := Locate(b)
 	return mapped
@@ -59,6 +59,27 @@ func Locate(b []byte) (file FileID, offset int64, mapped bool) {
 		return FileID{}, 0, false
 	}
 	return all[i].file, int64(at - all[i].from), true
+}
+
+// Coalesce joins, in place, the parts that follow each other in one Mapping.
+func Coalesce(parts [][]byte) [][]byte {
+	out := parts[:0]
+	for _, part := range parts {
+		if last := len(out) - 1; last >= 0 && continues(out[last], part) {
+			out[last] = unsafe.Slice(unsafe.SliceData(out[last]), len(out[last])+len(part))
+		} else {
+			out = append(out, part)
+		}
+	}
+	return out
+}
+
+func continues(a, b []byte) bool {
+	if len(a) == 0 || address(a)+uintptr(len(a)) != address(b) {
+		return false
+	}
+	_, offset, mapped := Locate(b)
+	return mapped && offset >= int64(len(a))
 }
 
 // tracksPages reports whether the file system drops exactly those clean pages that are unreferenced, when asked to.
@@ -96,16 +117,22 @@ func (o *osFile) MapAll(unmapped func()) (*Mapping, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := region{address(data), address(data) + uintptr(len(data)), FileID{st.Dev, st.Ino, st.Mtim.Nano()}}
+	populate := func(part []byte) error { return unix.Madvise(part, unix.MADV_POPULATE_READ) }
+	return register(data, data, FileID{st.Dev, st.Ino, st.Mtim.Nano()}, populate, unmapped), nil
+}
+
+// register returns a Mapping of data, which is a part of the result of Mmap, and makes it known to Locate.
+func register(raw, data []byte, file FileID, populate func([]byte) error, unmapped func()) *Mapping {
+	r := region{address(data), address(data) + uintptr(len(data)), file}
 	changeRegions(func(all []region) []region { return append(all, r) })
 	unmap := sync.OnceFunc(func() {
 		changeRegions(func(all []region) []region { return slices.DeleteFunc(all, func(x region) bool { return x == r }) })
-		_ = unix.Munmap(data) // it fails only for a wrong address
+		_ = unix.Munmap(raw) // it fails only for a wrong address
 		unmapped()
 	})
-	m := NewMapping(data, func(part []byte) error { return unix.Madvise(part, unix.MADV_POPULATE_READ) }, unmap)
+	m := NewMapping(data, populate, unmap)
 	runtime.AddCleanup(m, func(unmap func()) { unmap() }, unmap) // a reply that nobody receives is never freed
-	return m, nil
+	return m
 }
 
 func (o *osFile) InUse() bool {

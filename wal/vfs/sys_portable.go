@@ -51,3 +51,6 @@ func willNeed(*os.File, int64, int64) {}
 func dontNeed(*os.File, int64, int64) {}
 
 func punchHole(*os.File, int64, int64) error { return errors.ErrUnsupported }
+
+// NewSlab is nil: without direct writes, the page cache has the recent batches.
+var NewSlab SlabAllocator

@@ -29,6 +29,7 @@ const (
 	RemoteSend // responses with tiered data, which may all come from the cache
 	ZeroFill   // of the log's next file
 	Table      // converting records into Parquet, and merging such files
+	Defragment // rewriting scattered batches in sequence
 	classes
 )
 
@@ -101,6 +102,8 @@ func (c Class) policy(in Conditions, logRate, need int64) policy {
 		return policy{floor: max(minRate, ceiling/16), ceiling: ceiling, burst: Burst, spare: true}
 	case Reclaim:
 		return policy{floor: minRate, ceiling: unlimited, burst: Burst, vital: true}
+	case Defragment:
+		return policy{floor: minRate, ceiling: unlimited, spare: true}
 	case Upload:
 		floor := max(minRate+gain, in.UploadLag/uploadSeconds)
 		ceiling := min(max(uploadRate, floor), in.Config.Tiering.CopyRate)

@@ -21,6 +21,8 @@ const (
 	BackupTask       TaskKind = "backup"
 	VerificationTask TaskKind = "verification"
 	RestoreTask      TaskKind = "restore"
+
+	DefragmentationTask TaskKind = "defragmentation"
 )
 
 // Unknown stands for a total, rate or time that is not known yet.

@@ -14,6 +14,9 @@ const Setting = "node.memory.bytes"
 // Remedy tells an operator how to raise the limits, for messages.
 const Remedy = "give the node more memory (cgroup limit, GOMEMLIMIT or " + Setting + ")"
 
+// wholeMachine is the Source of a node without a memory limit.
+const wholeMachine = "physical memory"
+
 // Budget is the memory of one node. The zero value has DefaultMemory.
 type Budget struct {
 	// Bytes is what the whole process may use.
@@ -42,7 +45,7 @@ func Derive(l Limits) Budget {
 	for _, c := range []Budget{
 		{Bytes: l.Cgroup, Source: "cgroup"},
 		{Bytes: min(l.Go, math.MaxInt64/2) / 4 * 5, Source: "GOMEMLIMIT"},
-		{Bytes: l.Machine, Source: "physical memory"},
+		{Bytes: l.Machine, Source: wholeMachine},
 	} {
 		if c.Bytes > 0 && (b.Bytes == 0 || c.Bytes < b.Bytes) {
 			b = c
@@ -172,6 +175,22 @@ func (b Budget) RemoteCache() int64 { return b.Memory() / 16 }
 // Their pages belong to the page cache, not to the heap, but they count as resident. Sockets may pin as much by sending
 // them without a copy.
 func (b Budget) Mapped() int64 { return b.Memory() / 16 }
+
+// FetchCache returns the bytes for copies of recent batches, given their setting and the live heap. They are outside the
+// heap, and get only what it would leave if it doubled. A node without a limit may share its machine, and so takes little.
+func (b Budget) FetchCache(setting, liveHeap int64) int64 {
+	const overhead = 128 << 20 // the collector's headroom, stacks and the executable
+	share := b.Memory() / 5
+	switch {
+	case b.Files > 0: // the batches are in memory already
+		return 0
+	case setting >= 0:
+		share = setting
+	case b.Source == wholeMachine:
+		share = min(b.Memory()/8, 1<<30)
+	}
+	return max(min(share, b.Memory()/3*2-2*liveHeap-overhead), 0)
+}
 
 // Transfers returns the bytes for the parallel requests of uploads, backups and restores.
 func (b Budget) Transfers() int64 { return min(b.Memory()/32, 128<<20) }

@@ -14,7 +14,8 @@ var taskAdvice = map[background.TaskKind]string{
 		"log.cleaner.dedupe.buffer.size if you have set them, or give the node a faster disk or more memory",
 	background.ScrubTask: "corrupt files are found late; raise or unset log.scrub.max.bytes.per.second, " +
 		"or give the node a faster disk or less data",
-	background.ErasureTask: "deleted records stay on disk meanwhile; check that the disk has free space and is not saturated",
+	background.ErasureTask:         "deleted records stay on disk meanwhile; check that the disk has free space and is not saturated",
+	background.DefragmentationTask: "replaying old records takes more disk requests meanwhile; check that the disk is not saturated",
 	background.UploadTask: "segments stay on disk until they are uploaded; check the object store, the network to it, " +
 		"and remote.log.manager.copy.max.bytes.per.second",
 	background.BackupTask: "newer records are in no restore point yet; check the object store, the network to it, " +

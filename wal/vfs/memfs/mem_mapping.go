@@ -17,3 +17,12 @@ func (f *memFile) MapAll(unmapped func()) (*vfs.Mapping, error) {
 
 func (f *memFile) Cached(int64, int64) bool { return true }
 func (f *memFile) InUse() bool              { return f.i.mappings > 0 }
+
+// NewSlab is a vfs.SlabAllocator. What is freed is wiped, so that a later use shows.
+func NewSlab(size int, freed func()) (*vfs.Mapping, error) {
+	data := make([]byte, size)
+	return vfs.NewMapping(data, func([]byte) error { return nil }, func() {
+		clear(data)
+		freed()
+	}), nil
+}

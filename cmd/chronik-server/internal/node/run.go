@@ -36,6 +36,7 @@ import (
 	"chronik/protocol/schemaclient"
 	"chronik/protocol/version"
 	"chronik/wal"
+	"chronik/wal/vfs"
 )
 
 // shutdownPatience is how long a node may take to stop. After that the process ends anyway, as in a
@@ -150,6 +151,7 @@ func (n *server) start() error {
 	memory, tmpfs := process.MemoryBudget(n.settings, n.log)
 	e := netio.NewEnv(n.log, n.fatal)
 	e.Heap = &process.Heap{}
+	e.NewSlab = vfs.NewSlab
 	var logSizes wal.Options
 	if tmpfs != nil {
 		e.FS = tmpfs

@@ -1,0 +1,25 @@
+package config
+
+import (
+	"math"
+	"time"
+)
+
+// The settings that speed up consumers which are behind.
+const (
+	FetchCacheBytes = "fetch.cache.max.bytes"
+	DefragmentDelay = "log.defragment.delay.ms"
+)
+
+var readRows = []row{
+	{name: FetchCacheBytes, typ: TypeLong, def: "-1", check: atLeast(-1), update: clusterWide, own: true, scope: perNode,
+		broker: func(b *Broker, v value) { b.FetchCacheBytes = v.num },
+		doc: "Most memory for recently written batches; 0 turns the cache off. The default is a fifth of the node's memory limit or, " +
+			"if there is none, an eighth of the machine's memory up to 1 GiB."},
+	{name: DefragmentDelay, typ: TypeLong, def: "60000", check: atLeast(-1), update: clusterWide, own: true, scope: perNode,
+		broker: func(b *Broker, v value) {
+			b.DefragmentDelay = time.Duration(min(v.num, math.MaxInt32)) * time.Millisecond
+		},
+		doc: "Age from which a node rewrites scattered batches of long-lived topics in sequence, while its disk has time to spare. " +
+			"-1 turns that off."},
+}
