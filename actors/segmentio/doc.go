@@ -20,11 +20,14 @@
 //     SegmentDamaged. Readers and the cleaner also report damage that they find. The replica then has the
 //     writer repair it (MendSegment, SegmentMended).
 //
+//   - The cacher gets the writer's batches, and owns the cache that the readers consult first.
+//
 //   - The freer deletes the files of removed segments.
 //
 // The writer also rebuilds damaged indexes (RestoreIndex, IndexRestored; restore.go), in pieces of a megabyte
 // between its rounds. Likewise it gives back the space of the log's kept files (collect.go), paced and for at most
-// a quarter of the time while clients write, and without a pause when that is urgent.
+// a quarter of the time while clients write, and without a pause when that is urgent. With nothing else to do, it
+// defragments them (defragment.go).
 //
 // # Invariants
 //

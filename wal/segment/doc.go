@@ -44,7 +44,7 @@
 //  7. The log start offset may pass segments while they are being compacted. The first new segment may
 //     then begin below it, but no segment lies wholly below it.
 //
-//  8. Every read of a segment verifies row and batch. Mend (mend.go) repairs in place, and replaces only
+//  8. Every read from a file verifies row and batch. Mend (mend.go) repairs in place, and replaces only
 //     what does not verify, or what most replicas have differently. OpenSegments reports damage to a
 //     group's segments (Damaged) without changing them.
 //
@@ -72,12 +72,15 @@
 //     in use is drained instead of erased, and emptied at once instead of in pieces (mappings.go). Pages that no socket
 //     has yet then fault. The kernel may also reclaim those; what it reads again is not verified again.
 //
+//  16. The cache returns a batch only if it matches its row. A slab that a reader has had is freed, but never reused.
+//
 // # Where to change what
 //
 //	share.go, placement.go        which batches stay in shared files, and how a segment remembers them
 //	ref.go, batches.go            the rows of .ref files; reading batches wherever they are
 //	journal.go, pending.go        the journal and its rows
 //	collect.go, drain.go          reclaiming the space of shared files
+//	defragment.go                 draining those whose batches are scattered
 //	purge.go, erase.go            erasing deleted records from them
 //	purge_files.go                which of them a removed segment may be in
 //	clean_job.go, clean_parts.go  bounding, splitting and resuming a compaction
@@ -94,6 +97,7 @@
 //	reader.go, scan.go            reading
 //	window.go, prefetch.go        reading rows and batches ahead
 //	mappings.go                   reading batches without a copy
+//	cache.go                      keeping recent batches in memory
 //	streams.go                    what readers remember of sequential reads
 //	copy.go, held.go              copies for and from peers
 //	txn.go                        the rows of .txn files
