@@ -31,7 +31,7 @@ var mutants = slices.Concat(
 	remedyMutants,
 	remoteMutants,
 	restoreMutants,
-	storageMutants,
+	storageMutants, readMutants,
 	tieringMutants,
 	topicRuleMutants,
 	restProxyMutants,
