@@ -38,10 +38,13 @@ type Cache struct {
 	slabSize     int64
 	read, unread slabQueue // by Interest
 	allocated    atomic.Int64
+	queued       atomic.Int64 // the part of allocated that is not evicted
 	served       atomic.Int64
 
 	mu   sync.Mutex
 	runs map[wal.GroupID][]run // by offset
+	// onLoan has the slabs in the queues that readers may still hold.
+	onLoan []*slab
 }
 
 // slabQueue lists slabs oldest first. Only the last one is being filled.
@@ -150,6 +153,7 @@ func (c *Cache) slabWithRoom(queue *slabQueue, bytes int64, space CacheSpace) *s
 	}
 	s := &slab{Mapping: memory, ends: map[wal.GroupID]int64{}}
 	*queue = append(*queue, s)
+	c.queued.Add(c.slabSize)
 	return s
 }
 
@@ -189,6 +193,8 @@ func (c *Cache) evict(queue *slabQueue) *slab {
 	*queue = slices.Delete(*queue, 0, 1)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.queued.Add(-c.slabSize)
+	c.onLoan = slices.DeleteFunc(c.onLoan, func(x *slab) bool { return x == s })
 	for g, end := range s.ends {
 		runs := c.runs[g]
 		n := runsBelow(runs, end)
@@ -222,15 +228,26 @@ func (c *Cache) borrow(g wal.GroupID, first, last int64, l *Lookahead) []run {
 	if to == len(runs) || runs[from].first > first {
 		return nil
 	}
+	c.onLoan = slices.DeleteFunc(c.onLoan, func(s *slab) bool { return !s.Shared() })
 	runs = slices.Clone(runs[from : to+1])
 	for i, r := range runs {
 		if i == 0 || r.slab != runs[i-1].slab {
 			r.slab.lent = true
 			r.slab.Retain()
+			if !slices.Contains(c.onLoan, r.slab) {
+				c.onLoan = append(c.onLoan, r.slab)
+			}
 			l.held = append(l.held, heldMapping{Mapping: r.slab.Mapping})
 		}
 	}
 	return runs
+}
+
+// held returns the bytes that Trim cannot free, because readers or responses hold them.
+func (c *Cache) held() int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return int64(len(c.onLoan))*c.slabSize + c.Bytes() - c.queued.Load()
 }
 
 // match returns the batches of consecutive rows, or nil unless the runs have all of them.
@@ -274,7 +291,7 @@ func (r *SegmentReader) cachedBatches(g wal.GroupID, rows []row, size int) [][]b
 		return nil
 	}
 	c.served.Add(int64(size))
-	if l.Mapped > 0 && size >= leastMapped*r.catalog.largeEntry {
+	if l.Mapped > 0 && size >= leastMapped*r.catalog.largeEntry && c.held() <= l.Mapped {
 		return batches
 	}
 	buf := r.buffer(size)

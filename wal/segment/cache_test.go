@@ -12,7 +12,10 @@ import (
 	"chronik/wal/vfs/memfs"
 )
 
-const testSlab = testFileSize / slabsPerFile
+const (
+	testSlab  = testFileSize / slabsPerFile
+	testLoans = 7 * testSlab // too little to map a file
+)
 
 func (n *node) space(slabs int64) CacheSpace {
 	return CacheSpace{Now: n.now, Limit: slabs * testSlab, Allocate: memfs.NewSlab}
@@ -41,7 +44,7 @@ type cachedRead struct {
 
 func (n *node) fetch(t *testing.T, g wal.GroupID, from int64, maxBytes int) cachedRead {
 	t.Helper()
-	r, l, served := n.segs.Reader(), &Lookahead{Mapped: 1}, n.segs.Cache().Served()
+	r, l, served := n.segs.Reader(), &Lookahead{Mapped: testLoans}, n.segs.Cache().Served()
 	batches, err := r.Into(r.buffer, l).Read(ColdRange{Group: g, From: from, To: n.acked[g], MaxBytes: maxBytes, MinOne: true})
 	disktest.Must(t, err)
 	return cachedRead{g, from, batches, n.segs.Cache().Served() > served, l.Release()}
@@ -121,6 +124,20 @@ func TestCacheFavoursGroupsWithReaders(t *testing.T) {
 	newest := n.writeCached(t, 3, 2, PossibleReaders, 8)
 	if !n.send(t, n.fetch(t, 3, newest, plenty)) {
 		t.Error("a group without readers gets no memory")
+	}
+}
+
+func TestCacheShrinksBesideStalledResponses(t *testing.T) {
+	t.Parallel()
+	n, _ := mustStart(t, 1)
+	for range 3 {
+		for range 20 {
+			n.fetch(t, 2, n.writeCached(t, 2, 5, RecentReaders, 100), plenty)
+		}
+		n.segs.Cache().Trim(0, 0)
+		if held := n.segs.Cache().Bytes(); held == 0 || held > testLoans {
+			t.Fatalf("responses hold %d bytes, want up to %d", held, testLoans)
+		}
 	}
 }
 

@@ -18,6 +18,8 @@ const (
 	scatteredBelow = 6
 	// leastGain is how many extents a drain must join for each segment that it writes to.
 	leastGain = 8
+	// groupsPerPlan spaces the searches of a larger node, so that they take no larger share of its time.
+	groupsPerPlan = 4000
 	// defragmentPatience is how long a busy node waits for a window to fill, and any node before it retries a failed one.
 	defragmentPatience = time.Hour
 )
@@ -80,7 +82,7 @@ func (s *Segments) Defragment(now time.Duration, policy DefragmentPolicy) (left 
 		return 0, nil
 	}
 	if f.drain == nil && now >= f.nextPlan {
-		f.nextPlan = now + policy.PlanEvery
+		f.nextPlan = now + policy.PlanEvery*time.Duration(1+len(s.groups)/groupsPerPlan)
 		s.planDefragmentation(now, policy)
 	}
 	switch {

@@ -81,6 +81,23 @@ func TestWhatIsDefragmented(t *testing.T) {
 	}
 }
 
+func TestWindowSkipsFilesThatWereDrained(t *testing.T) {
+	t.Parallel()
+	n, _ := interleaved(t, 3, 12)
+	n.wait(t, 1)
+	n.segs.beginDefragmentation(n.segs.keptFiles()[1:4])
+	policy := defragmentAfter(0)
+	policy.Window = 20 * testFileSize
+	disktest.Must(t, errors.Join(n.defragment(20, policy), n.check()))
+	var stored int64
+	for _, id := range n.ids() {
+		stored += bytesOf(n.segs.Result(id).Segments)
+	}
+	if drained := n.segs.Usage().Drained; drained > stored || drained < stored-testFileSize/4 { // a little stays in the ring
+		t.Errorf("drained %d bytes of %d", drained, stored)
+	}
+}
+
 func TestDefragmentationSurvivesCrashes(t *testing.T) {
 	t.Parallel()
 	n, disk := interleaved(t, 3, 12)
@@ -155,13 +172,13 @@ func TestDefragmentationKeepsTheFilesOfAnUnknownGroup(t *testing.T) {
 
 func TestStartSamplesDrainedFiles(t *testing.T) {
 	t.Parallel()
-	search := lostSearch{drained: map[uint64]bool{}, newest: 100_000}
-	for gen := range search.newest {
-		if !search.skips(gen) {
+	search := lostSearch{drained: map[uint64]bool{}, sampleBelow: 99_900}
+	for gen := range uint64(100_000) {
+		if !search.skips(gen, sharedFiles{{Gen: 5000}}) {
 			search.drained[gen] = true
 		}
 	}
-	if len(search.drained) > 1000 || !search.drained[search.newest-manyDrained] {
-		t.Errorf("checked %d files, want at most 1,000, with all recent ones", len(search.drained))
+	if len(search.drained) > 1000 || !search.drained[99_901] || !search.drained[5001] {
+		t.Errorf("checked %d files, want at most 1,000, with the recent ones and the neighbours", len(search.drained))
 	}
 }

@@ -56,7 +56,7 @@ func (s *Segments) newDrain(window []keptFile, scarce, urgent bool) *drain {
 	}
 	for _, id := range s.ids() {
 		for _, seg := range s.groups[id].state.Segments {
-			if seg.place.touches(d.files[0], d.files[len(d.files)-1]) {
+			if slices.ContainsFunc(d.files, func(gen uint64) bool { return seg.place.touches(gen, gen) }) {
 				d.todo = append(d.todo, drainedSegment{id, seg.Base, seg.Generation})
 			}
 		}
@@ -231,6 +231,10 @@ func (d *drain) copyBatches(p *partition, seg *SegmentInfo, own vfs.File, i int6
 		case len(d.buf) == 0:
 			pos = r.pos
 		}
+		if k, member := slices.BinarySearch(d.files, r.file); !member { // the files in between are gone
+			i = max(i, refs.search(func(r *ref) bool { return r.file >= d.files[k] })-1)
+			continue
+		}
 		requests := d.reads.count
 		if err := d.read(p, seg, &r); err != nil {
 			return 0, err
@@ -274,7 +278,7 @@ func checkVoidRefs(p *partition, seg *SegmentInfo) error {
 // corrupt batch stays corrupt, and the checksum in its index row reveals that.
 func (d *drain) read(p *partition, seg *SegmentInfo, r *ref) error {
 	shared := p.catalog.files().find(r.file)
-	if shared == nil || !slices.Contains(d.files, r.file) {
+	if shared == nil {
 		return nil
 	}
 	f := d.opened[r.file]

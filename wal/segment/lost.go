@@ -14,7 +14,8 @@ import (
 const lostBudget, lostRead = 20_000_000, 1000
 
 // Defragmentation drains most files of some nodes, and proving that for each would slow a start by minutes. Once
-// manyDrained are proven, the search checks only that many of the newest files, and one in lostSample of the others.
+// manyDrained are proven, the search checks only that many of the newest files, those beside one that exists, and one in
+// lostSample of the others.
 const manyDrained, lostSample = 256, 256
 
 func keptPath(gen uint64) string { return path.Join("wal", (&wal.SharedFile{Gen: gen}).KeptName()) }
@@ -45,13 +46,17 @@ func (g groupFiles) firstRef(seg *SegmentInfo, reached func(*ref) bool) (r ref) 
 // lostSearch looks for lost kept files. A drain copies all live batches of a file, so finding one of them in a segment's own
 // file proves that the file was drained.
 type lostSearch struct {
-	drained map[uint64]bool
-	budget  int
-	newest  uint64 // file generation
+	drained     map[uint64]bool
+	budget      int
+	sampleBelow uint64 // a file generation
 }
 
-func (l *lostSearch) skips(gen uint64) bool {
-	return len(l.drained) >= manyDrained && gen+manyDrained < l.newest && gen%lostSample != 0
+func (l *lostSearch) skips(gen uint64, files sharedFiles) bool {
+	if len(l.drained) < manyDrained || gen >= l.sampleBelow || gen%lostSample == 0 {
+		return false
+	}
+	from, to := files.between(gen-1, gen+1)
+	return from == to
 }
 
 // findLostFiles adds the segments that have batches in a lost file to Damaged.
@@ -59,8 +64,10 @@ func (s *Segments) findLostFiles() {
 	if s.log == nil {
 		return
 	}
-	_, newest := s.log.Ring()
-	search := lostSearch{map[uint64]bool{}, lostBudget, newest}
+	search := lostSearch{drained: map[uint64]bool{}, budget: lostBudget}
+	if _, newest := s.log.Ring(); newest > manyDrained && len(s.log.Outdated) == 0 { // deleting those needs the full search
+		search.sampleBelow = newest - manyDrained
+	}
 	for _, id := range s.ids() {
 		p := s.groups[id]
 		for i := range p.state.Segments {
@@ -81,7 +88,7 @@ func (l *lostSearch) in(g groupFiles, seg *SegmentInfo) *wal.CorruptionError {
 		}
 		for gen := x.first; gen <= x.last && l.budget > 0; gen++ {
 			l.budget--
-			if l.skips(gen) || l.drained[gen] || files.find(gen) != nil {
+			if l.drained[gen] || l.skips(gen, files) || files.find(gen) != nil {
 				continue
 			}
 			l.budget -= lostRead

@@ -102,6 +102,9 @@ func (m *Mapping) Populate(offset, length int64) []byte {
 // Retain adds a reference. The caller must have one.
 func (m *Mapping) Retain() { m.refs.Add(1) }
 
+// Shared reports whether there is more than one reference.
+func (m *Mapping) Shared() bool { return m.refs.Load() > 1 }
+
 // Release drops a reference. Parts must not be used without one.
 func (m *Mapping) Release() {
 	switch left := m.refs.Add(-1); {

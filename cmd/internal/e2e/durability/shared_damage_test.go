@@ -21,7 +21,7 @@ import (
 func TestDamagedSharedFile(t *testing.T) {
 	suite.Require(t, suite.Extended)
 	t.Parallel()
-	c := e2e.StartCluster(t, 3)
+	c := e2e.StartCluster(t, 3, "--config", e2e.ConfigFile(t, "fetch.cache.max.bytes=0")) // the consumer must read the file
 	e2e.CreateTopic(t, c.Addrs(), "rot", 1, 3, map[string]*string{"segment.bytes": kadm.StringPtr("8388608")})
 	c.AwaitInSync(t, "rot")
 	load := e2e.StartLoad(t, c.Addrs(), "rot", 0, 1)
