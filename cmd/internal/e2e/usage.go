@@ -46,6 +46,17 @@ func (n *Node) SignalTraced(s syscall.Signal) {
 // RSS is a process's resident memory, in bytes.
 func RSS(t testing.TB, pid int) int64 { return ProcField(t, pid, "status", `VmRSS:\s+(\d+) kB`) << 10 }
 
+// FetchCacheBytes returns the part of a node's resident memory that caches recent batches. Earlier releases have none.
+func FetchCacheBytes(t testing.TB, n *Node) int64 {
+	t.Helper()
+	const name = "chronik_fetch_cache_bytes"
+	text, err := n.Get("/metrics")
+	if err == nil && !strings.Contains(text, name) {
+		return 0
+	}
+	return Metric(t, n, name)
+}
+
 func ProcField(t testing.TB, pid int, file, pattern string) int64 {
 	t.Helper()
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))

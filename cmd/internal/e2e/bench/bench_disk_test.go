@@ -52,11 +52,11 @@ func watchSpace(ctx context.Context, dir string, reserve int64) error {
 func settleDisk(t testing.TB, dir string) {
 	const interval, limit = 250 * time.Millisecond, 15 * time.Second
 	syscall.Sync()
-	before, known := diskBusyTime(dir)
+	before, known := diskUsage(dir)
 	for began, tick := time.Now(), time.Tick(interval); known; {
 		<-tick
-		now, _ := diskBusyTime(dir)
-		if now-before < interval/20 {
+		now, _ := diskUsage(dir)
+		if now.busy-before.busy < interval/20 {
 			return
 		}
 		if before = now; time.Since(began) > limit {

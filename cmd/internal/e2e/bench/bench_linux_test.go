@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -92,19 +92,49 @@ func syncLatencies(dir string, blocks int) (ms []float64, err error) {
 	return ms, err
 }
 
-// diskBusyTime returns for how long the device of a directory has had requests in flight, if it is a block device.
-func diskBusyTime(dir string) (busy time.Duration, known bool) {
+// deviceOf returns MAJOR:MINOR of the device that has a directory.
+func deviceOf(dir string) (string, error) {
 	var s unix.Stat_t
-	if unix.Stat(dir, &s) != nil {
-		return 0, false
+	err := unix.Stat(dir, &s)
+	return fmt.Sprintf("%d:%d", unix.Major(s.Dev), unix.Minor(s.Dev)), err
+}
+
+// diskUsage returns the counters of a directory's device, if it is a block device.
+func diskUsage(dir string) (u deviceUsage, known bool) {
+	device, err := deviceOf(dir)
+	if err != nil {
+		return u, false
 	}
-	raw, err := os.ReadFile(fmt.Sprintf("/sys/dev/block/%d:%d/stat", unix.Major(s.Dev), unix.Minor(s.Dev)))
-	fields := strings.Fields(string(raw))
-	if err != nil || len(fields) < 10 {
-		return 0, false
+	raw, err := os.ReadFile("/sys/dev/block/" + device + "/stat")
+	if err != nil {
+		return u, false
 	}
-	ms, err := strconv.ParseInt(fields[9], 10, 64) // io_ticks
-	return time.Duration(ms) * time.Millisecond, err == nil
+	var sectors, ms, skip int64
+	_, err = fmt.Sscan(string(raw), &u.reads, &skip, &sectors, &skip, &skip, &skip, &skip, &skip, &skip, &ms)
+	u.readBytes, u.busy = sectors*512, time.Duration(ms)*time.Millisecond
+	return u, err == nil
+}
+
+// fileSystem names the file system of a directory. ext4's journal matters, since it adds writes to a sync.
+func fileSystem(dir string) string {
+	device, statErr := deviceOf(dir)
+	mounts, err := os.ReadFile("/proc/self/mountinfo")
+	m := regexp.MustCompile(`(?m)^\d+ \d+ ` + device + ` .* - (\S+)`).FindStringSubmatch(string(mounts))
+	if statErr != nil || err != nil || m == nil {
+		return "unknown file system"
+	}
+	if m[1] != "ext4" {
+		return m[1]
+	}
+	path, linkErr := os.Readlink("/sys/dev/block/" + device)
+	task, err := os.ReadFile("/sys/fs/ext4/" + filepath.Base(path) + "/journal_task")
+	switch {
+	case linkErr != nil || err != nil:
+		return "ext4, journal unknown"
+	case strings.HasPrefix(string(task), "<none>"):
+		return "ext4 without a journal"
+	}
+	return "ext4 with a journal"
 }
 
 func dropCache(path string) error {

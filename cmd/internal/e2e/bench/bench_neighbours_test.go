@@ -66,7 +66,7 @@ func neighboursRow() experiment {
 		method: lightMethod + "Another producer sends 16 KB batches at full speed, or one of 16 MB a second, to one " +
 			"partition. Uncached reads and full backups of 1 GB in 16 partitions are repeated. One node serves all turns.",
 		setup: func(r *turnRun) {
-			r.use(e2e.StartTiered(r.t, e2e.StartS3(r.t)))
+			r.use(e2e.StartTiered(r.t, e2e.StartS3(r.t), noFetchCache, noDefragmentation))
 			r.create(benchTopic, 4, nil)
 			r.create("neighbour", 1, map[string]*string{"max.message.bytes": new(fmt.Sprint(32 << 20))})
 			r.create(oldTopic, 16, nil)

@@ -54,7 +54,7 @@ func uploadRow() experiment {
 
 // fillBucket returns a node with a topic "history" that is only in the bucket.
 func fillBucket(r *turnRun, s3 *e2e.S3, partitions int32, mb int) *e2e.Node {
-	n := e2e.StartTiered(r.t, s3, "remote.log.manager.task.interval.ms=500")
+	n := e2e.StartTiered(r.t, s3, "remote.log.manager.task.interval.ms=500", noFetchCache)
 	r.use(n)
 	r.create("history", partitions, e2e.TieredConfigs("segment.bytes", fmt.Sprint(256<<20)))
 	r.fill("history", 64<<10, int64(mb)*1e6)

@@ -12,7 +12,9 @@ import (
 
 func diskRate(string, int64, time.Duration) (float64, error) { return 0, errors.ErrUnsupported }
 
-func diskBusyTime(string) (time.Duration, bool) { return 0, false }
+func diskUsage(string) (deviceUsage, bool) { return deviceUsage{}, false }
+
+func fileSystem(string) string { return "unknown file system" }
 
 func syncLatencies(string, int) ([]float64, error) { return nil, errors.ErrUnsupported }
 

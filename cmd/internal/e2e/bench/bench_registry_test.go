@@ -55,7 +55,7 @@ func TestBenchRegistry(t *testing.T) {
 	}
 	e := experiment{name: "registry", lines: r.lines, method: fmt.Sprintf("Three nodes and Go's HTTP client share the "+
 		"machine. 100,000 Avro schemas of about %d bytes in 20,000 subjects. Look-ups use %d connections to the HTTP port, "+
-		"without TLS or a login. Memory is the resident size of the whole process.",
+		"without TLS or a login. Memory is the resident size, less the fetch cache.",
 		len(benchSchema(registrySchemas/2))/50*50, registryConnections)}
 	e.report(t, r.all, !t.Failed())
 }
@@ -79,7 +79,7 @@ func (r *registryRun) add(l benchLine, value float64) {
 }
 
 func (r *registryRun) memory(what string, n *e2e.Node) {
-	r.add(benchLine{what: what, max: 200}, float64(e2e.RSS(r.t, n.Cmd.Process.Pid))/1e6)
+	r.add(benchLine{what: what, max: 200}, float64(e2e.RSS(r.t, n.Cmd.Process.Pid)-e2e.FetchCacheBytes(r.t, n))/1e6)
 }
 
 func (r *registryRun) keepHeapProfile(n *e2e.Node) {

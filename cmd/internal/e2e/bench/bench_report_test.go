@@ -53,6 +53,7 @@ type benchLine struct {
 	baselineName   string
 	oldRelease     bool // the baseline is an earlier release, so it is printed but not published
 	paired         bool
+	absolute       bool    // the goal is about Chronik's own figure, despite the baseline
 	min, max       float64 // the goal; 0: none
 }
 
@@ -79,7 +80,11 @@ func (e experiment) results(all samples) (results []benchResult) {
 		if r.ours == nil && r.baseline == nil {
 			continue
 		}
-		if v, ok := r.value(); ok && (l.min > 0 || l.max > 0) {
+		v, ok := r.value()
+		if l.absolute && r.ours != nil {
+			v, ok = e2e.Median(r.ours), true
+		}
+		if ok && (l.min > 0 || l.max > 0) {
 			r.verdict = verdictMissed
 			if v >= l.min && (l.max == 0 || v <= l.max) {
 				r.verdict = verdictMet
@@ -142,7 +147,7 @@ func (r benchResult) cells() []string {
 		baseline = r.baselineName + ": " + withSpread(r.baseline)
 		if r.paired {
 			ratio = withSpread(r.ratios())
-		} else if v, ok := r.value(); ok {
+		} else if v, ok := r.value(); ok && e2e.Median(r.baseline) > 0 {
 			ratio = fmt.Sprintf("%.2f", v)
 		}
 	}
@@ -297,6 +302,17 @@ Method: 3 s. Measured with X.
 	e.either = true
 	if got := e.results(all)[1].verdict; got == verdictMissed || got == verdictMet {
 		t.Errorf("beside an alternative that is met, a missed goal is %q", got)
+	}
+}
+
+func TestBenchCounts(t *testing.T) {
+	suite.Require(t, suite.Quick)
+	t.Parallel()
+	l := benchTurn{name: "a"}.line(figureRequests).besideKafka().atMost(5)
+	all := samples{l.ours: {4}, l.baseline: {0}}
+	want := "| a, device reads | 4.00 | Kafka: 0.00 |  | at most 5 | met |\n"
+	if got := verdictLines(experiment{lines: []benchLine{l}}.results(all)); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
 	}
 }
 

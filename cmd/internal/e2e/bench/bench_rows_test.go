@@ -34,6 +34,7 @@ const benchTopic = "bench"
 func benchRows() []experiment {
 	return []experiment{
 		smallBatchRows(), clientsRow(), syncProducerRow(), openLoopRow(), consumeRow(), // these share a warm Kafka
+		recentReadRow(), replayRow(), findTimeRow(), sparseReplayRow(), // and so do these
 		neighboursRow(), replicaMoveRow(), uploadRow(), manyReadersRow(), oneReaderRow(), backupRateRow(),
 		tablesRow(), cloudRow(), rebuildRow(), singleActorsRow(), writeAmplificationRow(), diskThroughputRow(), manyPartitionsRow(),
 		restProxyRow(), startUpRow(), clusterRow(), replicatedClientsRow(), keyedRateRow(), slowPartitionsRow(), slowKafkaRow(),
@@ -61,6 +62,12 @@ func (l benchLine) againstKafka() benchLine {
 	return l.against("Kafka", benchTurn{name: l.ours.turn, side: sideKafka})
 }
 
+// besideKafka shows Kafka's figure, but leaves it out of the goal.
+func (l benchLine) besideKafka() benchLine {
+	l.absolute = true
+	return l.againstKafka()
+}
+
 func (l benchLine) atLeast(goal float64) benchLine {
 	l.min = goal
 	return l
@@ -76,7 +83,13 @@ func producerTurn(name string, start func(*turnRun), partitions int32, batch, se
 	return benchTurn{name, sideChronik, func(r *turnRun) {
 		start(r)
 		r.create(benchTopic, partitions, nil)
-		r.recordLoad(r.produce(benchTopic, batch, seconds, args...))
+		f := r.produce(benchTopic, batch, seconds, args...)
+		if len(r.nodes) == 1 {
+			cache := e2e.FetchCacheBytes(r.t, r.nodes[0])
+			f.PeakRSS -= cache
+			r.record("MB of fetch cache", float64(cache)/1e6)
+		}
+		r.recordLoad(f)
 	}}
 }
 
@@ -177,7 +190,7 @@ func consumeRow() experiment {
 }
 
 func measureConsumers(r *turnRun) {
-	r.start()
+	r.startWith(noFetchCache, noDefragmentation)
 	r.create(benchTopic, 16, nil)
 	r.create("newer", 16, nil)
 	r.fill(benchTopic, 16<<10, r.run.bytes(1.5))

@@ -127,7 +127,7 @@ func startSecurityBench(c *contest) *securityBench {
 	}, shared...)...)
 	k.Launch(t)
 	s.node = e2e.StartStandalone(t, "--config", e2e.ConfigFile(t,
-		append(shared, "listeners=PLAINTEXT://localhost:1,SASL_SSL://"+s.secured["chronik"])...))
+		append(shared, noFetchCache, noDefragmentation, "listeners=PLAINTEXT://localhost:1,SASL_SSL://"+s.secured["chronik"])...))
 	k.Await(t)
 	s.sides = []competitor{ourSide(s.node), kafkaSide("kafka", k)}
 	for _, b := range s.sides {

@@ -50,7 +50,7 @@ func TestBench(t *testing.T) {
 		t.Skip("set CHRONIK_BENCH_ROWS=all, or run task bench")
 	}
 	b := &benchRun{benchOptions: readBenchOptions(t), t: t, tool: e2e.BenchBinary(t), dir: t.TempDir()}
-	e2e.Binary(t)
+	fmt.Println(measuredSetup(t))
 	fmt.Printf("load average before the run: %.1f\n", machineLoad(t))
 	began, summary := time.Now(), ""
 	for _, e := range benchRows() {

@@ -64,6 +64,15 @@ func (r *turnRun) start() {
 	}
 }
 
+// startWith is start for a single node, with settings for Chronik.
+func (r *turnRun) startWith(settings ...string) {
+	if r.side != sideChronik {
+		r.start()
+		return
+	}
+	r.use(e2e.StartStandalone(r.t, "--config", e2e.ConfigFile(r.t, settings...)))
+}
+
 // use makes running nodes the turn's broker.
 func (r *turnRun) use(nodes ...*e2e.Node) {
 	r.nodes, r.broker = nodes, ourSide(nodes...)

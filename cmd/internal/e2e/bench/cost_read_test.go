@@ -22,7 +22,8 @@ func TestReadCost(t *testing.T) {
 	t.Parallel()
 	requireMappings(t)
 	bench := e2e.BenchBinary(t)
-	n := e2e.StandaloneIn(t, filepath.Join(t.TempDir(), "data"), "--config", e2e.ConfigFile(t, "node.memory.bytes=17179869184"))
+	n := e2e.StandaloneIn(t, filepath.Join(t.TempDir(), "data"), "--config",
+		e2e.ConfigFile(t, "node.memory.bytes=17179869184", noFetchCache, noDefragmentation))
 	n.Restart(t)
 	n.Damaged = true // verifying the directory would take longer than the test
 	pid := n.Cmd.Process.Pid

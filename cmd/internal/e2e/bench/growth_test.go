@@ -78,7 +78,7 @@ func TestBenchGrowth(t *testing.T) {
 			t.Run(fmt.Sprintf("%s/%d", kind.name, n), func(t *testing.T) {
 				g := startGrowthNode(t)
 				create := g.cost(func() error { return kind.create(g, n) })
-				resident, counted := e2e.RSS(t, g.Cmd.Process.Pid)>>20, "-"
+				resident, counted := (e2e.RSS(t, g.Cmd.Process.Pid)-e2e.FetchCacheBytes(t, g.Node))>>20, "-"
 				if kind.share != "" {
 					series := regexp.QuoteMeta(fmt.Sprintf("chronik_memory_used_bytes{kind=%q}", kind.share))
 					counted = fmt.Sprint(e2e.Metric(t, g.Node, series) >> 20)

@@ -69,6 +69,7 @@ var otherTests = map[string]proof{
 	"errors.deadletterqueue.auto.create.topics.enable":   {elsewhere: "actors/actortest.TestDeadLettersWaitForTheirTopic"},
 	"errors.deadletterqueue.group.enable":                {elsewhere: "actors/actortest.TestDeadLettersWaitForTheirTopic"},
 	"errors.deadletterqueue.topic.name.prefix":           {elsewhere: "actors/actortest.TestDeadLettersWaitForTheirTopic"},
+	"fetch.cache.max.bytes":                              {elsewhere: "actors/actortest.TestRecentBatchesNeedNoDisk"},
 	"follower.replication.throttled.rate":                {elsewhere: "cmd/internal/e2e/replication.TestThrottle"},
 	"follower.replication.throttled.replicas":            {elsewhere: "cmd/internal/e2e/replication.TestThrottle"},
 	"group.streams.topology.description.plugin.class":    {elsewhere: "cmd/internal/e2e/wire.TestGoldens"},
@@ -81,6 +82,7 @@ var otherTests = map[string]proof{
 	"log.cleaner.dedupe.buffer.size":                     {elsewhere: "wal/segment.TestCompactionOfManyKeys"},
 	"log.cleaner.enable":                                 {elsewhere: "actors/replica/simtest.TestCompactionRules"},
 	"log.cleaner.io.max.bytes.per.second":                {elsewhere: "actors/node/background.TestSettingsAreCeilings"},
+	"log.defragment.delay.ms":                            {elsewhere: "actors/actortest.TestReplayAfterIdleTime"},
 	"log.retention.check.interval.ms":                    {elsewhere: "cmd/internal/e2e/wire.TestTopicConfigs"}, // it asks for 200 ms and waits 20 s, the default is 5 minutes
 	"log.scrub.interval.ms":                              {elsewhere: "cmd/internal/e2e/durability.TestDamagedSegments"},
 	"log.scrub.max.bytes.per.second":                     {elsewhere: "actors/replica/simtest.TestScrubbing"},
