@@ -74,6 +74,8 @@
 //     has yet then fault. The kernel may also reclaim those; what it reads again is not verified again.
 //
 //  16. The cache returns a batch only if it matches its row. A slab that a reader has had is freed, but never reused.
+//  17. A segment's time summary may lack blocks at its end, but matches the index: it is stored in the manifest that
+//     covers its rows, and dropped before a repair changes them.
 //
 // # Where to change what
 //
@@ -96,6 +98,8 @@
 //	open.go, row.go               opening; the rows of .idx files
 //	manifest.go                   manifest and copy
 //	reader.go, scan.go            reading
+//	time_search.go                searching by timestamp
+//	time_summary.go               which rows such a search may skip
 //	window.go, prefetch.go        reading rows and batches ahead
 //	mappings.go                   reading batches without a copy
 //	cache.go                      keeping recent batches in memory

@@ -18,6 +18,7 @@ func FuzzManifest(f *testing.F) {
 	mustAppend(f, s, feed.append(feed.batch(1), feed.other(true), feed.batch(2)))
 	f.Add(disktest.Read(f, disk, "segments/2/manifest")[16:])
 	f.Add(encodeManifest(&SegmentState{purgedTo: 3, resume: resumePoint{1, 2, []txnStart{{7, 0}}}})[16:])
+	f.Add(encodeManifest(summarizedState(2, 3))[16:])
 	f.Fuzz(func(t *testing.T, b []byte) {
 		disk := memfs.NewMem()
 		head := append([]byte(manifestMagic), make([]byte, 8)...)

@@ -75,14 +75,18 @@ func encodeManifest(st *SegmentState) []byte {
 	}
 	b = le.AppendUint32(b, uint32(len(st.Checkpoint)))
 	b = append(b, st.Checkpoint...)
+	if version > 4 {
+		b = appendSummaries(b, st.Segments)
+	}
 	le.PutUint32(b[12:], crc32.Checksum(b[16:], castagnoli))
 	return b
 }
 
 // version returns the oldest format that can represent the state, so that older versions of the program can
-// read it, too: 1 has no compaction, 2 no .txn files, 3 no references, 4 no progress.
+// read it, too: 1 has no compaction, 2 no .txn files, 3 no references, 4 no progress or time summaries.
 func (st *SegmentState) version() uint32 {
-	if st.purgedTo > 0 || st.resume.at > 0 || slices.ContainsFunc(st.Segments, func(s SegmentInfo) bool { return s.sealedIn > 0 }) {
+	if st.summarized || st.purgedTo > 0 || st.resume.at > 0 ||
+		slices.ContainsFunc(st.Segments, func(s SegmentInfo) bool { return s.sealedIn > 0 }) {
 		return manifestVersion
 	}
 	if st.logged.last > 0 || slices.ContainsFunc(st.Segments, func(s SegmentInfo) bool { return s.place != nil }) {
@@ -200,6 +204,9 @@ func decodeManifest(b []byte, v uint32) *SegmentState {
 		st.resume = decodeResumePoint(r)
 	}
 	st.Checkpoint = append([]byte(nil), r.Take(int(r.U32()))...)
+	if v > 4 {
+		st.decodeSummaries(r)
+	}
 	if r.Bad || len(r.B) > 0 {
 		return nil
 	}

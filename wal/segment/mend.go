@@ -23,8 +23,8 @@ type Mend struct {
 	Other      bool
 }
 
-// Mend repairs a segment in place: it overwrites the rows and batches that differ from the peer's, and syncs them. Names,
-// sizes and the manifest do not change, and after a crash only what was damaged before can be damaged. A row or batch that
+// Mend repairs a segment in place: it overwrites the rows and batches that differ from the peer's, and syncs them. Names
+// and sizes do not change, and after a crash only what was damaged before can be damaged. A row or batch that
 // verifies is never replaced, unless Other is set. If why is not empty, it says why nothing was written.
 func (s *Segments) Mend(m *Mend) (why string, err error) {
 	p := s.groups[m.Group]
@@ -72,6 +72,12 @@ func (s *Segments) Mend(m *Mend) (why string, err error) {
 	}
 	if pos > p.state.Segments[i].Bytes {
 		return "the peer's entries do not match the segment", nil
+	}
+	if m.Other && slices.Contains(bad, true) {
+		if err := p.dropSummary(p.state, i); err != nil {
+			return room(err)
+		}
+		defer s.set(p, p.state)
 	}
 	seg := &p.state.Segments[i]
 	stored, err := p.batches(seg, &pendingRows{})

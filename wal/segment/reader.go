@@ -66,6 +66,7 @@ type openSegment struct {
 	near           window
 	base           int64
 	generation     uint32
+	times          timeSummary
 }
 
 func (r *SegmentReader) groupDir(g wal.GroupID) string {
@@ -110,7 +111,7 @@ func (r *SegmentReader) open(c *ColdRange) (s *openSegment, err error) {
 
 func (g groupFiles) open(seg *SegmentInfo) (s *openSegment, err error) {
 	s = &openSegment{rows: seg.Rows, filed: seg.filedRows(), pending: pendingRows{place: seg.place},
-		base: seg.Base, generation: seg.Generation,
+		base: seg.Base, generation: seg.Generation, times: seg.times,
 		name: path.Join(g.dir, seg.File()), idxNamed: path.Join(g.dir, seg.IndexFile())}
 	if s.log, err = g.batches(seg, &s.pending); err != nil {
 		return nil, err
@@ -302,55 +303,4 @@ func (s *openSegment) batchesOf(rows []row, buf []byte) ([][]byte, error) {
 		rows = rows[count:]
 	}
 	return out, nil
-}
-
-// FindBatch returns the first batch of a range that may have a record at or after a timestamp, or nil.
-func (r *SegmentReader) FindBatch(c ColdRange, timestamp int64) (b []byte, err error) {
-	err = r.with(&c, func(s *openSegment) (err error) {
-		b, err = s.findBatch(&c, timestamp)
-		return err
-	})
-	return b, err
-}
-
-func (s *openSegment) findBatch(c *ColdRange, timestamp int64) ([]byte, error) {
-	i, row, err := s.find(c.From)
-	for err == nil && row.base < c.To {
-		if row.timestamp >= timestamp {
-			b := make([]byte, row.length)
-			if n, err := s.log.ReadAt(b, row.pos); n < len(b) {
-				return nil, &wal.CorruptionError{File: s.name, Offset: row.pos, What: fmt.Sprint(err)}
-			}
-			if crc32.Checksum(b, castagnoli) != row.crc {
-				return nil, s.mismatch(&row)
-			}
-			return b, nil
-		}
-		i, row, err = s.dataRow(i + 1)
-	}
-	if errors.Is(err, io.EOF) {
-		err = nil
-	}
-	return nil, err
-}
-
-// LargestTimestamp returns the largest timestamp of the batches that begin in a range, or -1 if there are
-// none.
-func (r *SegmentReader) LargestTimestamp(c ColdRange) (int64, error) {
-	s, err := r.open(&c)
-	if err != nil {
-		return -1, none(err)
-	}
-	defer s.close()
-	largest := int64(-1)
-	i, row, err := s.find(c.From)
-	for ; err == nil && row.base < c.To; i, row, err = s.dataRow(i + 1) {
-		if row.base >= c.From {
-			largest = max(largest, row.timestamp)
-		}
-	}
-	if errors.Is(err, io.EOF) {
-		err = nil
-	}
-	return largest, err
 }

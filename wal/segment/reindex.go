@@ -226,6 +226,13 @@ func (p *partition) putIndex(fsys vfs.FS, i int, x *IndexRestore) error {
 		return err
 	}
 	seg := next.Segments[i]
+	n := x.written / rowSize
+	if n != seg.Rows {
+		if err := p.dropSummary(next, i); err != nil {
+			return err
+		}
+		seg.times = timeSummary{}
+	}
 	failpoint.Here(failpoint.ReplacementWritten)
 	if err := fsys.Rename(x.temp, path.Join(p.dir, seg.files()[1])); err != nil {
 		return err
@@ -234,7 +241,6 @@ func (p *partition) putIndex(fsys vfs.FS, i int, x *IndexRestore) error {
 	if err := fsys.SyncDir(p.dir); err != nil {
 		return err
 	}
-	n := x.written / rowSize
 	if n == seg.Rows {
 		return nil
 	}

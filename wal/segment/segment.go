@@ -47,6 +47,8 @@ type SegmentState struct {
 	// segments that refer to them.
 	purgedTo uint64
 	resume   resumePoint
+
+	summarized bool // see storeSummaries
 }
 
 // find returns the position of a segment, or -1.
@@ -131,6 +133,7 @@ func (s *Segments) newPartition(id wal.GroupID) *partition {
 // set puts a group's durable state into force, also for readers.
 func (s *Segments) set(p *partition, st SegmentState) {
 	s.pending += st.pendingBytes() - p.state.pendingBytes()
+	st.allowRebuilding()
 	p.state = st
 	s.catalog.states.Store(p.id, &st)
 	s.needReserve(&st)
@@ -143,7 +146,8 @@ func (st *SegmentState) pendingBytes() int64 {
 	return 0
 }
 
-// RecordProgress lets manifests record how far erasure and compaction have come. That needs feature level 7.
+// RecordProgress lets manifests record how far erasure and compaction have come, and time summaries. That needs
+// feature level 7.
 func (s *Segments) RecordProgress() { s.progress = true }
 
 // Reader returns a reader of these segments.
@@ -251,14 +255,12 @@ func (st *SegmentState) begin(firstOffset int64) bool {
 // add counts a row of the open segment.
 func (st *SegmentState) add(seg *SegmentInfo, r *row) {
 	st.Last = wal.Position{Index: r.index, Term: r.term}
+	seg.noteTime(seg.Rows, r)
 	if seg.Rows++; r.base < 0 {
 		return
 	}
 	st.NextOffset = r.last + 1
 	seg.Bytes, seg.NextOffset = seg.Bytes+int64(r.length), st.NextOffset
-	if r.timestamp > seg.MaxTimestamp {
-		seg.MaxTimestamp, seg.OffsetOfMax = r.timestamp, r.base
-	}
 }
 
 // begin opens the files of the open segment, or of a new one.

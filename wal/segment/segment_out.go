@@ -56,9 +56,7 @@ func (s *segmentOut) append(r *row, b []byte, newest int64) error {
 	s.parts = append(s.parts, append([]byte(nil), b...))
 	s.buffered += len(b)
 	s.info.DataEnd = x.last + 1
-	if newest > s.info.MaxTimestamp {
-		s.info.MaxTimestamp, s.info.OffsetOfMax = newest, x.base
-	}
+	s.info.noteTime(s.info.Rows+int64(len(s.rows)/rowSize)-1, &x)
 	if s.buffered >= outBytes {
 		return s.write()
 	}

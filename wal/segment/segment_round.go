@@ -369,6 +369,7 @@ func (s *Segments) Replace(c *Cleaned) (res SegmentResult, ok bool, err error) {
 			next.Segments[len(before)+i].sealedIn = next.purgedTo // the log has never had them
 		}
 	}
+	s.storeSummaries(&next)
 	failpoint.Here(failpoint.Compacted)
 	f, err := writeManifest(s.fs, p.dir, manifestName, &next)
 	if err == nil {
@@ -429,6 +430,7 @@ func (s *Segments) settle(round []*appending, errs []error) error {
 		}
 		files, groups = append(files, x.p.unsynced()...), append(groups, x.p)
 		s.stampSealed(&x.next)
+		s.storeSummaries(&x.next)
 		name := x.file()
 		if name == "" {
 			continue

@@ -30,6 +30,7 @@ type SegmentInfo struct {
 	Aborted, Stable int64
 
 	place    *placement
+	times    timeSummary
 	sealedIn uint64 // the log's newest file generation when the segment was sealed, or a later one; 0: unknown
 }
 
