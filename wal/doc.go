@@ -43,9 +43,9 @@
 //
 // A sync lasts until the device has stored everything that it was given, by anyone. So writing batches a second time
 // costs the log both throughput and latency, and large ones stay where they are (share.go). Their files cannot be
-// recycled. Syncing blocks that were never written takes twice as long for a small round and little more for a large
-// one, so a new file is filled with zeros only under a load of small entries, whose files are recycled
-// (unwritten.go).
+// recycled. Syncing blocks that were never written also commits the file system's journal. So a new file is filled
+// with zeros under a load of small entries, whose files are recycled (unwritten.go), and otherwise only while the disk
+// has bandwidth to spare.
 //
 // # Where to change what
 //

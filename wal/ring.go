@@ -81,7 +81,7 @@ type SpareFile struct {
 	file *file
 	full error // ENOSPC
 
-	unwritten bool  // it is not filled with zeros
+	unwritten bool  // it need not be filled with zeros
 	unfilled  int64 // bytes at its end that are left to Fill
 	leave     int64 // bytes that must stay free
 }
@@ -106,6 +106,9 @@ func (s *SpareFile) Make() error {
 	switch {
 	case err == nil:
 		s.file = &file{name: s.name, f: s.o.direct(s.fs, f, s.name), size: s.size, unwritten: s.unwritten}
+		if s.unwritten && vfs.CanReserve && vfs.CheapOverwrites(s.fs, s.dir) {
+			s.unfilled = s.size
+		}
 	case errors.Is(err, syscall.ENOSPC):
 		s.full = err
 	default:

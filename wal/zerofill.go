@@ -22,6 +22,10 @@ func (s *SpareFile) FillLater() {
 	}
 }
 
+// FillOptional reports whether the file will probably be kept. Its zeros then speed up syncs, but double the bytes written,
+// so Make leaves them to Fill, which should be called only while the disk has bandwidth to spare.
+func (s *SpareFile) FillOptional() bool { return s.unwritten }
+
 // Unfilled reports whether Make has created the file, and Fill has more to write.
 func (s *SpareFile) Unfilled() bool { return s.file != nil && s.unfilled > 0 }
 
@@ -36,6 +40,7 @@ func (s *SpareFile) Fill(bytes int) error {
 	}
 	err := s.file.f.WriteV(parts, at)
 	if err == nil && s.unfilled == 0 {
+		s.file.unwritten = false
 		err = s.file.f.Sync()
 	}
 	if errors.Is(err, syscall.ENOSPC) { // a copy-on-write file system does not keep reservations

@@ -5,6 +5,7 @@ import (
 	"syscall"
 	"testing"
 
+	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs"
 	"chronik/wal/vfs/memfs"
 )
@@ -40,6 +41,19 @@ func TestFillFailures(t *testing.T) {
 		l.KeepSpare(s)
 		if err != nil || s.Unfilled() || !l.Full() || mem.Remove(s.name) == nil {
 			t.Errorf("ENOSPC gave %v and full %v; want a full log and no file", err, l.Full())
+		}
+	}
+}
+
+func TestOptionalFillSkipsCopyOnWrite(t *testing.T) {
+	cow := &disktest.CopyOnWrite{FS: memfs.NewMem(), Room: 1 << 40}
+	for disk, want := range map[vfs.FS]bool{memfs.NewMem(): vfs.CanReserve, cow: false} {
+		m := newMixedLoad(t, disk)
+		m.untilUnwritten()
+		s := m.log.spareFile(1 << 20)
+		disktest.Must(t, s.Make())
+		if !s.FillOptional() || s.Unfilled() != want {
+			t.Errorf("%T: optional %v, to be filled %v", disk, s.FillOptional(), s.Unfilled())
 		}
 	}
 }

@@ -157,7 +157,8 @@ func (k *Keeper) begin(ctx actor.Context, f *inForce) (why string, unknown bool)
 	case SlowSync:
 		f.end = k.disk(vfs.Fault{Op: vfs.OpSync, Delay: time.Duration(f.Delay)})
 	case SlowVolume:
-		f.end = k.volume(vfs.Volume{Requests: f.Requests, Bytes: f.Bytes, Latency: time.Duration(f.Delay)})
+		f.end = k.volume(vfs.Volume{Requests: f.Requests, Bytes: f.Bytes, Latency: time.Duration(f.Delay),
+			JournalWrites: vfs.GP3.JournalWrites})
 	case FillDisk:
 		// The log's files are allocated already, and can be written up to their reserve. Everything else
 		// needs space.

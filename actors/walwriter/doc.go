@@ -15,7 +15,8 @@
 //     one loan.
 //
 //   - The next file is created beside the rounds, by a disk actor of its own. Creating one may mean
-//     writing all of it; while clients commit, that is background work (zerofill.go).
+//     writing all of it; while clients commit, that is background work (zerofill.go). A file that will be kept is
+//     filled only for as long as the load is light.
 //
 //   - When the ring of files is nearly used up, the writer asks the groups that hold the oldest file to
 //     move on (ReleaseLog, through the View).

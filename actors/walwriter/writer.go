@@ -271,7 +271,7 @@ func (w *Writer) ahead(ctx actor.Context) {
 
 // spareBack takes a spare file back from the disk actor.
 func (w *Writer) spareBack(ctx actor.Context, s *wal.SpareFile) {
-	if s.Unfilled() {
+	if s.Unfilled() && w.worthFilling(s) {
 		w.fill.pause(ctx, w.node, s)
 	} else {
 		w.made = s

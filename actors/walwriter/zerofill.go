@@ -8,6 +8,9 @@ import (
 	"chronik/wal"
 )
 
+// optionalPiece bounds a piece of optional zeros, so that a commit behind it loses less time than the zeros save.
+const optionalPiece = 128 << 10
+
 // fillPiece asks a disk actor to write more zeros to a spare file.
 type fillPiece struct {
 	file  *wal.SpareFile
@@ -26,6 +29,9 @@ type zeroFill struct {
 // pause holds a file until its next piece is due.
 func (z *zeroFill) pause(ctx actor.Context, node *actors.Node, file *wal.SpareFile) {
 	z.paused, z.bytes = file, node.Background.Piece(background.ZeroFill)
+	if file.FillOptional() {
+		z.bytes = min(z.bytes, optionalPiece)
+	}
 	root, self := ctx.ActorSystem().Root, ctx.Self()
 	node.Env.Clock.After(node.Pace(background.ZeroFill, z.bytes), func() { root.Send(self, &fillDue{file}) })
 }
@@ -42,4 +48,13 @@ func (z *zeroFill) take() *wal.SpareFile {
 	file := z.paused
 	z.paused = nil
 	return file
+}
+
+// worthFilling reports whether to write another piece of zeros. If not, the log gets the file as it is.
+func (w *Writer) worthFilling(file *wal.SpareFile) bool {
+	if !file.FillOptional() {
+		return true
+	}
+	// A full log refuses producers until it has the file.
+	return !w.full && w.node.Background.Light(w.node.Env.Clock.Monotonic())
 }

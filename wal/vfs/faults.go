@@ -206,7 +206,8 @@ func (f *Faults) direct(x File, name string, align int64) File {
 	if !ok {
 		return x
 	}
-	return &faultyFile{File: Direct(f.FS, y.File, name, align), fs: f, name: name, state: fileState{direct: true}}
+	return &faultyFile{File: Direct(f.FS, y.File, name, align), fs: f, name: name,
+		state: fileState{direct: true, reserved: y.state.reserved}}
 }
 
 type faultyFile struct {
@@ -235,6 +236,7 @@ func (f *faultyFile) WriteAt(p []byte, off int64) (int, error) {
 	if m, ok := modelled(f); ok {
 		m.chargeBuffered(off, int64(len(p)))
 	}
+	f.state.noteWrite(off, p)
 	return f.File.WriteAt(p, off)
 }
 
@@ -244,6 +246,7 @@ func (f *faultyFile) WriteV(parts [][]byte, off int64) error {
 		if m, ok := modelled(f); ok {
 			m.chargeWriteV(parts, off)
 		}
+		f.state.noteWrite(off, parts...)
 		return f.File.WriteV(parts, off)
 	}
 	for _, p := range parts {
@@ -279,7 +282,7 @@ func (f *faultyFile) Sync() error {
 		return x.Err
 	}
 	if m, ok := modelled(f); ok {
-		defer m.device.await(m.writeBack(1)) // the real disk works meanwhile, or its time would add to the model's
+		defer m.beginSync(1)() // the real disk works meanwhile, or its time would add to the model's
 	}
 	return f.File.Sync()
 }
@@ -289,7 +292,7 @@ func (f *faultyFile) Datasync() error {
 		return x.Err
 	}
 	if m, ok := modelled(f); ok {
-		defer m.device.await(m.writeBack(0))
+		defer m.beginSync(0)()
 	}
 	return f.File.Datasync()
 }

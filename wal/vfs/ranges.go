@@ -59,6 +59,7 @@ func Reserve(f File, size int64) error {
 		if fault := x.fs.hit(OpAllocate, x.name); fault.Err != nil {
 			return fault.Err
 		}
+		x.state.reserved = &reservation{}
 		f = x.File
 	}
 	o, ok := f.(*osFile)

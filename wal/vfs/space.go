@@ -64,6 +64,16 @@ func Margin(fsys FS, dir string) int64 {
 	return 0
 }
 
+// CheapOverwrites reports whether a block in dir is synced faster once it has been written. That is not so in memory, or
+// with copy-on-write.
+func CheapOverwrites(fsys FS, dir string) bool {
+	if _, ok := unwrap(fsys).(OS); !ok {
+		return Margin(fsys, dir) == 0
+	}
+	s, err := statSpace(dir)
+	return err == nil && !s.copyOnWrite && !s.inMemory
+}
+
 // KeepMargin returns a file whose WriteV fails with ENOSPC rather than use the margin. dir is the file's directory.
 func KeepMargin(fsys FS, f File, dir string) File {
 	margin := Margin(fsys, dir)

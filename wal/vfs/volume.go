@@ -10,10 +10,13 @@ type Volume struct {
 	Requests int64 // per second
 	Bytes    int64 // per second
 	Latency  time.Duration
+	// JournalWrites is how many further writes, one after the other, a sync takes after the first write to a block from
+	// Reserve: 2 on ext4 with a journal, and 1 on XFS.
+	JournalWrites int
 }
 
-// GP3 has the baseline performance of an Amazon EBS gp3 volume.
-var GP3 = Volume{Requests: 3000, Bytes: 125_000_000, Latency: time.Millisecond}
+// GP3 has the baseline performance of an Amazon EBS gp3 volume with ext4.
+var GP3 = Volume{Requests: 3000, Bytes: 125_000_000, Latency: time.Millisecond, JournalWrites: 2}
 
 const (
 	// maxRequest is the largest transfer that counts as one request.

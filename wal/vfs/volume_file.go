@@ -13,6 +13,33 @@ type fileState struct {
 	direct                   bool
 	readEnd, writeEnd        atomic.Int64
 	dirtyExtents, dirtyBytes atomic.Int64
+	reserved                 *reservation // nil unless the file is from Reserve
+}
+
+// reservation tracks the unwritten blocks of a file that is written from its beginning.
+type reservation struct {
+	written   atomic.Int64 // where they begin
+	converted atomic.Bool  // some were written since the last sync
+}
+
+// noteWrite records a write, also while there is no Device: one may be attached later.
+func (s *fileState) noteWrite(offset int64, parts ...[]byte) {
+	r := s.reserved
+	if r == nil {
+		return
+	}
+	end := (offset + totalLength(parts) + modelPage - 1) / modelPage * modelPage
+	for written := r.written.Load(); written < end; written = r.written.Load() {
+		r.written.CompareAndSwap(written, end)
+		r.converted.Store(true)
+	}
+}
+
+func totalLength(parts [][]byte) (length int64) {
+	for _, p := range parts {
+		length += int64(len(p))
+	}
+	return length
 }
 
 // modelledFile translates the operations on a file into transfers of a Device. It implements PageCache.
@@ -73,10 +100,7 @@ func (m modelledFile) chargeBuffered(offset, length int64) {
 }
 
 func (m modelledFile) chargeWriteV(parts [][]byte, offset int64) {
-	var length int64
-	for _, p := range parts {
-		length += int64(len(p))
-	}
+	length := totalLength(parts)
 	if m.state.direct {
 		m.device.writeThrough(length)
 	} else {
@@ -92,6 +116,28 @@ func (m modelledFile) writeBack(metadata int64) *transfer {
 	}
 	bytes := m.state.dirtyBytes.Swap(0)
 	return m.device.submit(&transfer{}, OpWrite, extents, bytes+metadata*modelPage)
+}
+
+// beginSync submits the first transfer of a sync. finish waits for it, and for the journal.
+func (m modelledFile) beginSync(metadata int64) (finish func()) {
+	journal := 0
+	if r := m.state.reserved; r != nil {
+		converted := r.converted.Swap(false)
+		if converted {
+			journal = m.device.limits.JournalWrites
+		}
+	}
+	if journal > 0 { // the first one goes with the dirty pages
+		metadata = 1
+		journal--
+	}
+	first := m.writeBack(metadata)
+	return func() {
+		m.device.await(first)
+		for range journal {
+			m.device.writeThrough(modelPage)
+		}
+	}
 }
 
 func (m modelledFile) Resident(offset, length int64) bool {

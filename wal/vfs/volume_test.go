@@ -36,6 +36,9 @@ func TestDevice(t *testing.T) {
 		"buffered writes are merged": {func(_ vfs.FS, f vfs.File) error {
 			return errors.Join(f.WriteV([][]byte{page}, 0), f.WriteV([][]byte{page}, 4<<10), f.Datasync())
 		}, 11 * ms},
+		"only the first sync of a reserved block writes the journal": {func(fsys vfs.FS, f vfs.File) error {
+			return errors.Join(vfs.Reserve(f, size), writeDirect(fsys, f), f.Datasync(), writeDirect(fsys, f), f.Datasync())
+		}, 44 * ms},
 		"parallel syncs share their latency": {func(fsys vfs.FS, f vfs.File) error {
 			return vfs.SyncAll(fsys, []vfs.File{f, f, f})
 		}, 31 * ms},
@@ -49,7 +52,8 @@ func TestDevice(t *testing.T) {
 			t.Fatal(err)
 		}
 		var now time.Duration
-		fsys.UseDevice(vfs.NewDevice(vfs.Volume{Requests: 100, Bytes: size, Latency: ms}, func(step vfs.Step) { now += step(now) }))
+		volume := vfs.Volume{Requests: 100, Bytes: size, Latency: ms, JournalWrites: 2}
+		fsys.UseDevice(vfs.NewDevice(volume, func(step vfs.Step) { now += step(now) }))
 		if err := c.do(fsys, f); err != nil || now != c.want {
 			t.Errorf("%s: took %v, want %v: %v", name, now, c.want, err)
 		}

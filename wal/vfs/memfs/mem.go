@@ -417,7 +417,7 @@ func (f *memFile) Sync() error {
 			copy(f.i.stable[lo:hi], f.i.data[lo:hi])
 		}
 	}
-	clear(f.i.dirty)
+	f.i.dirty = map[int64]bool{} // a cleared map keeps its size, which would slow every later sync
 	return nil
 }
 
