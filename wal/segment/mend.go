@@ -61,10 +61,7 @@ func (s *Segments) Mend(m *Mend) (why string, err error) {
 	for k := range m.Entries {
 		rows[k] = rowOf(&m.Entries[k], pos)
 		pos += int64(rows[k].length)
-		var b [rowSize]byte
-		n, _ := idx.ReadAt(b[:], (m.At+int64(k))*rowSize)
-		have, ok := decodeRow(b[:])
-		ok = ok && n == rowSize
+		have, ok := readRow(idx, m.At+int64(k))
 		bad[k] = !ok || have != rows[k]
 		if ok && bad[k] && !m.Other {
 			return fmt.Sprintf("the peer's entry %d does not match the local index", rows[k].index), nil
@@ -96,9 +93,7 @@ func (s *Segments) Mend(m *Mend) (why string, err error) {
 			replaced = append(replaced, rows[k])
 		}
 		if bad[k] {
-			var b [rowSize]byte
-			rows[k].encode(b[:])
-			if _, err := idx.WriteAt(b[:], (m.At+int64(k))*rowSize); err != nil {
+			if err := writeRow(idx, m.At+int64(k), &rows[k]); err != nil {
 				return room(err)
 			}
 		}
@@ -107,6 +102,21 @@ func (s *Segments) Mend(m *Mend) (why string, err error) {
 		return "", err
 	}
 	return room(p.voidRefs(seg, replaced, m.Pos, pos))
+}
+
+// readRow returns row i of an index, and whether it verifies.
+func readRow(idx vfs.File, i int64) (row, bool) {
+	var b [rowSize]byte
+	n, _ := idx.ReadAt(b[:], i*rowSize)
+	r, ok := decodeRow(b[:])
+	return r, ok && n == rowSize
+}
+
+func writeRow(idx vfs.File, i int64, r *row) error {
+	var b [rowSize]byte
+	r.encode(b[:])
+	_, err := idx.WriteAt(b[:], i*rowSize)
+	return err
 }
 
 // voidRefs erases the references that would hide batches which were written to the segment's own file. It also
