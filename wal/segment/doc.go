@@ -74,6 +74,7 @@
 //     has yet then fault. The kernel may also reclaim those; what it reads again is not verified again.
 //
 //  16. The cache returns a batch only if it matches its row. A slab that a reader has had is freed, but never reused.
+//
 //  17. A segment's time summary may lack blocks at its end, but matches the index: it is stored in the manifest that
 //     covers its rows, and dropped before a repair changes them.
 //
