@@ -161,7 +161,7 @@ func (r *turnRun) awaitDefragmentation() time.Duration {
 	e2e.Eventually(r.t, 3*time.Minute, "the end of defragmentation", func() error {
 		awaitNoWrites(r.t, r.broker.pids[0], quiet)
 		kept, drained := e2e.Metric(r.t, n, "chronik_kept_bytes"), e2e.Metric(r.t, n, "chronik_drained_bytes_total")
-		if defragments && kept >= drained/4 {
+		if defragments && kept > drained/4 {
 			return fmt.Errorf("%d bytes are drained, and %d still kept", drained, kept)
 		}
 		return nil
