@@ -56,5 +56,5 @@ func (w *Writer) worthFilling(file *wal.SpareFile) bool {
 		return true
 	}
 	// A full log refuses producers until it has the file.
-	return !w.full && w.node.Background.Light(w.node.Env.Clock.Monotonic())
+	return !w.full && w.node.Background.SpareBelow(w.node.Env.Clock.Monotonic(), w.node.Config().ZeroFillBelow)
 }

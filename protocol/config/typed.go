@@ -119,6 +119,7 @@ type Broker struct {
 	TableCatalog              TableCatalog
 	StrictTableACLs           bool
 	FetchCacheBytes           int64         // -1: derived from the memory budget
+	ZeroFillBelow             int64         // bytes per second
 	DefragmentDelay           time.Duration // negative: never
 	EvictDeletedSubjects      bool
 	Autopilot                 Autopilot

@@ -80,14 +80,6 @@ func (s *Scheduler) Saturated(now time.Duration) bool {
 	return now < min(s.feedback.busyUntil, s.feedback.saturation.until)
 }
 
-// Spare reports whether the disk has time for optional work: it is not saturated, and nobody waits for other work.
-func (s *Scheduler) Spare(now time.Duration) bool {
-	saturated := s.Saturated(now)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return !saturated && now >= s.awaitedUntil
-}
-
 // Charge records n bytes of work, and returns how long the class must pause. With 0 it returns what is left of the
 // pause at the present rate. Disk requests count against the class's share of the disk, but not against its ceiling,
 // which is a setting in bytes.

@@ -57,7 +57,9 @@ type diskCost struct{ mb, writes, syncs, rounds float64 }
 func countDiskCost(t *testing.T, bench string, batch int, partitions int32) diskCost {
 	const warmUp, measured = 300e6, 500e6 // the warm-up outlasts the log files that a new node fills with zeros
 	trace := filepath.Join(t.TempDir(), "trace")
-	n := e2e.StandaloneIn(t, filepath.Join(t.TempDir(), "data"), "--config", e2e.ConfigFile(t, noDefragmentation))
+	// The optional writes depend on the machine's speed. The simulation checks that peaks have none.
+	settings := e2e.ConfigFile(t, noDefragmentation, "log.zerofill.below.bytes.per.second=0")
+	n := e2e.StandaloneIn(t, filepath.Join(t.TempDir(), "data"), "--config", settings)
 	n.Before = []string{"strace", "-f", "--seccomp-bpf", "-ttt", "-e", "raw=all", "-e", "signal=none", "-o", trace,
 		"-e", "trace=pwrite64,pwritev,pwritev2,copy_file_range,fdatasync,fsync,syncfs"}
 	n.Launch(t)

@@ -35,6 +35,7 @@ var otherTests = map[string]proof{
 	"autopilot.voters":                                   {elsewhere: "actors/actortest.TestAutopilotAdvisesThenSpreadsVoters"},
 	"offsets.eviction.min.idle.ms":                       {elsewhere: "actors/actortest.TestIdleStateGivesWayOnlyIfAllowed"},
 	"schema.registry.evict.deleted.subjects":             {elsewhere: "actors/registry.TestSoftDeletedSchemasStayByDefault"},
+	"log.zerofill.below.bytes.per.second":                {elsewhere: "actors/actortest.TestKeptFilesAreZeroFilledUnderLightLoad"},
 	"transactional.id.eviction.min.idle.ms":              {elsewhere: "actors/actortest.TestIdleStateGivesWayOnlyIfAllowed"},
 	"iceberg.catalog.credential":                         {elsewhere: "cmd/internal/e2e/tables.TestOutsideCatalog"},
 	"iceberg.catalog.glue.region":                        {elsewhere: "actors/objectstore/table.TestRegisterInGlue"},

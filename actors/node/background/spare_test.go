@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestLight(t *testing.T) {
+func TestSpareBelow(t *testing.T) {
 	for name, c := range map[string]struct {
 		took, awaitedUntil time.Duration
 		bytes              int64
@@ -20,8 +20,8 @@ func TestLight(t *testing.T) {
 		for now := c.took; now <= time.Second; now += c.took {
 			s.Committed(now, c.took, c.bytes)
 		}
-		if s.Light(time.Second) != c.want || !s.Light(time.Hour) {
-			t.Errorf("%s: want %v, and true once idle", name, c.want)
+		if s.SpareBelow(time.Second, 24<<20) != c.want || !s.Spare(time.Hour) || s.SpareBelow(time.Hour, 0) {
+			t.Errorf("%s: want %v, and true once idle unless the rate is 0", name, c.want)
 		}
 	}
 }

@@ -5,13 +5,14 @@ import (
 	"time"
 )
 
-// The settings that speed up consumers which are behind.
+// The settings that spend memory or spare bandwidth to save disk requests.
 const (
 	FetchCacheBytes = "fetch.cache.max.bytes"
 	DefragmentDelay = "log.defragment.delay.ms"
+	ZeroFillBelow   = "log.zerofill.below.bytes.per.second"
 )
 
-var readRows = []row{
+var diskRows = []row{
 	{name: FetchCacheBytes, typ: TypeLong, def: "-1", check: atLeast(-1), update: clusterWide, own: true, scope: perNode,
 		broker: func(b *Broker, v value) { b.FetchCacheBytes = v.num },
 		doc: "Most memory for recently written batches; 0 turns the cache off. The default is a fifth of the node's memory limit or, " +
@@ -22,4 +23,8 @@ var readRows = []row{
 		},
 		doc: "Age from which a node rewrites scattered batches of long-lived topics in sequence, while its disk has time to spare. " +
 			"-1 turns that off."},
+	{name: ZeroFillBelow, typ: TypeLong, def: "25165824", check: atLeast(0), update: clusterWide, own: true, scope: perNode,
+		broker: func(b *Broker, v value) { b.ZeroFillBelow = v.num },
+		doc: "Write rate below which a node fills the log files for large batches with zeros first. That shortens syncs, " +
+			"but doubles the bytes written. 0 turns it off."},
 }
