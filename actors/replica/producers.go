@@ -22,8 +22,8 @@ type producerBatch struct {
 	Timestamp kafka.Timestamp `json:"Timestamp"`
 }
 
-// producer is the state of one producer id in this partition. It is immutable, since several states of the
-// log share it.
+// producer is the state of one producer id in this partition. It is immutable unless it is private, since several
+// states of the log share it.
 type producer struct {
 	Epoch         kafka.ProducerEpoch `json:"Epoch"`
 	Batches       []producerBatch     `json:"Batches"`       // oldest first, of Epoch only, at most window
@@ -41,17 +41,47 @@ type producer struct {
 	TxnFirst kafka.Offset `json:"TxnFirst,omitempty"`
 	// MaySkip is set from a forced promotion until its next batch, since those in between may be lost.
 	MaySkip bool `json:"MaySkip,omitempty"`
+
+	// private is set while only one map refers to the producer and its Batches, so that apply may change them in place.
+	private bool
 }
 
 // producers maps producer ids to their state (KIP-98, KIP-360). It is a function of the log.
 type producers map[kafka.ProducerID]*producer
 
-// clone copies only the map. It is called for each flush, and a partition may know 100,000 producers.
+// clone copies only the map, and shares the producers. It is called for each flush, and a partition may know
+// 100,000 producers.
 func (ps producers) clone() producers {
 	if len(ps) == 0 { // as in most partitions
 		return nil
 	}
+	for _, p := range ps {
+		p.share()
+	}
 	return maps.Clone(ps)
+}
+
+// share makes a producer immutable. It does not write to one that is shared already, which other actors may be reading.
+func (p *producer) share() {
+	if p.private {
+		p.private = false
+	}
+}
+
+// mutable returns the private state of a producer, which it copies or adds if necessary.
+func (ps *producers) mutable(id kafka.ProducerID) *producer {
+	known := (*ps)[id]
+	if known != nil && known.private {
+		return known
+	}
+	p := &producer{}
+	if known != nil {
+		*p = *known
+		p.Batches = slices.Clone(known.Batches)
+	}
+	p.private = true
+	put(ps, id, p)
+	return p
 }
 
 // plus adds to a sequence; it wraps from 2^31-1 to 0.
@@ -127,11 +157,7 @@ func (ps *producers) apply(h *batch.Header, raw []byte) (aborted bool) {
 	if h.ProducerID == kafka.NoProducer {
 		return false
 	}
-	p := &producer{}
-	if known := (*ps)[h.ProducerID]; known != nil {
-		*p = *known
-	}
-	put(ps, h.ProducerID, p)
+	p := ps.mutable(h.ProducerID)
 	if p.Epoch != h.ProducerEpoch {
 		p.Epoch, p.Batches = h.ProducerEpoch, nil
 	}
@@ -146,7 +172,10 @@ func (ps *producers) apply(h *batch.Header, raw []byte) (aborted bool) {
 		return false
 	}
 	before := p.Batches[max(0, len(p.Batches)+1-window):]
-	p.Batches = append(make([]producerBatch, 0, len(before)+1), before...)
+	if cap(p.Batches) == len(before) { // append would double the capacity
+		p.Batches = make([]producerBatch, 0, len(before)+1)
+	}
+	p.Batches = append(p.Batches[:0], before...)
 	p.Batches = append(p.Batches, producerBatch{h.BaseSequence, plus(h.BaseSequence, h.LastDelta), h.BaseOffset, h.LastOffset(), h.MaxTimestamp})
 	return false
 }

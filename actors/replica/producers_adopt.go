@@ -18,6 +18,7 @@ const producersPerCommand = 1000
 func (ps producers) adopted(replaced kafka.Offset, found map[kafka.ProducerID][]batch.Header) (out []command) {
 	next := producers{}
 	for id, p := range ps {
+		p.share()
 		if cut := p.before(replaced); cut != p {
 			next[id] = cut
 		}

@@ -61,8 +61,8 @@ func (e *checkpointEncoder) encode(c *checkpoint) []byte {
 	return append(out, frame[at:]...)
 }
 
-// update brings the entries up to date, and returns the room that they need. Producers are immutable, so the
-// same pointer means the same text.
+// update brings the entries up to date, and returns the room that they need. Shared producers are immutable,
+// so the same pointer means the same text.
 func (e *checkpointEncoder) update(now producers) (size int) {
 	kept := e.entries[:0]
 	for _, x := range e.entries {
@@ -130,6 +130,7 @@ func (ps producers) worthACheckpoint() int64 {
 func (ps producers) shareWith(other producers) {
 	for id, p := range ps {
 		if q := other[id]; q != nil && q != p && p.equal(q) {
+			q.share()
 			ps[id] = q
 		}
 	}
