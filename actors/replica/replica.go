@@ -200,6 +200,7 @@ func (r *Replica) configure(overrides map[string]string) {
 
 // Receive implements actor.Actor.
 func (r *Replica) Receive(ctx actor.Context) {
+	r.prefetch(ctx.Message())
 	oldest := r.oldestTransaction()
 	r.receive(ctx)
 	r.advanceFeatures(ctx)

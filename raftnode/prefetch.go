@@ -1,0 +1,12 @@
+package raftnode
+
+// Prefetch loads the end of the log and Raft's state into the CPU's caches. The result means nothing.
+func (n *Node) Prefetch() (sum int) {
+	if count := len(n.st.entries); count > 0 {
+		sum = int(n.st.entries[count-1].Term)
+	}
+	if n.rn != nil && n.rn.HasReady() {
+		sum++
+	}
+	return sum
+}
