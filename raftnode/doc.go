@@ -17,4 +17,5 @@
 //  5. A recovered commit index is never above the last entry: the WAL refuses such a log.
 //  6. Release keeps the term, the vote, the log, the configuration and the role. A leadership is resumed only from
 //     memory, never after a restart (release.go).
+//  7. Only Raft advances the commit index, also for a leader without peers (commit_only.go).
 package raftnode

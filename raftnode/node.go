@@ -40,6 +40,9 @@ type Node struct {
 	id wal.ReplicaID
 	rn *raft.RawNode // nil after Release
 	st *storage
+	// commitOnly is set while Raft can have no output except a higher commit index; see commit_only.go.
+	commitOnly bool
+	commit     wal.Index // Raft's commit index, while commitOnly is set
 
 	silent   []uint64 // peers that have sent nothing since ReportLost
 	config   Config
@@ -106,7 +109,7 @@ func (n *Node) start(applied wal.Index) error {
 	c, st := &n.config, n.st
 	rn, err := raft.NewRawNode(&raft.Config{
 		ID: uint64(c.ID), ElectionTick: c.ElectionTicks, HeartbeatTick: c.HeartbeatTicks, Storage: st, Applied: uint64(applied),
-		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 128, MaxInflightBytes: 16 << 20, MaxCommittedSizePerReady: 16 << 20,
+		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 128, MaxInflightBytes: 16 << 20, MaxCommittedSizePerReady: maxCommitted,
 		MaxUncommittedEntriesSize: MaxUncommitted, PreVote: true, CheckQuorum: true, AsyncStorageWrites: true,
 		DisableProposalForwarding: true, StepDownOnRemoval: true, Logger: logger{c.Name},
 	})
@@ -143,30 +146,20 @@ func (n *Node) Step(m *pb.Message) error {
 
 // Propose appends entries in one step, all or none. After an error none of them will ever be in the log.
 func (n *Node) Propose(data [][]byte) error {
-	p := &proposal{kind: pb.MsgProp, from: uint64(n.id)}
-	es, made := p.only[:], p.entry[:]
-	if len(data) != 1 {
-		es, made = make([]*pb.Entry, len(data)), make([]pb.Entry, len(data))
-	}
+	m, entries := newLocalMessage(pb.MsgProp, uint64(n.id), len(data))
+	defer m.free()
 	for i, d := range data {
-		made[i].Data, es[i] = d, &made[i]
+		entries[i].Data = d
 	}
-	p.Type, p.From, p.Entries = &p.kind, &p.from, es
-	return n.raw().Step(&p.Message)
-}
-
-// proposal is a message with the values that its fields point to, and room for one entry. That is the usual number
-// on a node with many busy partitions.
-type proposal struct {
-	pb.Message
-	kind  pb.MessageType
-	from  uint64
-	only  [1]*pb.Entry
-	entry [1]pb.Entry
+	return n.raw().Step(&m.message)
 }
 
 // Tick advances Raft's clock by one tick.
-func (n *Node) Tick() { n.raw().Tick() }
+func (n *Node) Tick() {
+	commitOnly := n.commitOnly // a leader without peers sends no heartbeats, and never loses its quorum
+	n.raw().Tick()
+	n.commitOnly = commitOnly
+}
 
 // Heartbeat has a leader send heartbeats without advancing its clock. Raft takes that only from a local sender.
 func (n *Node) Heartbeat() {
@@ -228,7 +221,12 @@ func (n *Node) HardState() wal.HardState {
 }
 
 // HasReady reports whether there is anything to do.
-func (n *Node) HasReady() bool { return n.rn != nil && n.rn.HasReady() }
+func (n *Node) HasReady() bool {
+	if n.commitOnly {
+		return n.commit > n.st.hard.Commit
+	}
+	return n.rn != nil && n.rn.HasReady()
+}
 
 // Role returns the role as of the last Ready.
 func (n *Node) Role() Role {
@@ -241,6 +239,9 @@ func (n *Node) Role() Role {
 
 // Ready returns what is to be done. Call it only if HasReady.
 func (n *Node) Ready() Ready {
+	if committed := n.takeCommitted(); committed != nil {
+		return Ready{Committed: committed}
+	}
 	rd := n.raw().Ready()
 	newTerm := rd.HardState != nil && wal.Term(rd.HardState.GetTerm()) != n.st.hard.Term
 	out := Ready{Reads: rd.ReadStates, RoleSeen: rd.SoftState != nil || newTerm}
@@ -268,6 +269,7 @@ func (n *Node) Ready() Ready {
 			out.Messages = append(out.Messages, m)
 		}
 	}
+	n.commitOnly, n.commit = n.onlyCommitsFollow(), n.st.hard.Commit
 	return out
 }
 
@@ -294,12 +296,16 @@ func (n *Node) append(m *pb.Message, entries []wal.Entry) Append {
 // for peers, in the same array.
 func (n *Node) AppendDone(responses []*pb.Message) (send []*pb.Message) {
 	send = responses[:0]
+	commitOnly := n.commitOnly
 	for _, m := range responses {
 		if m.GetTo() == uint64(n.id) {
 			_ = n.raw().Step(m)
 		} else {
 			send = append(send, m)
 		}
+	}
+	if commitOnly {
+		n.commitOnly, n.commit = true, wal.Index(n.rn.BasicStatus().GetCommit())
 	}
 	return send
 }

@@ -13,13 +13,14 @@ import (
 // Release frees the Raft instance if it can be rebuilt from the storage alone: the whole log is applied and, on a leader,
 // all replicas have it. No append may be in flight. The next input builds a new instance in the same role and term.
 func (n *Node) Release() {
-	if n.rn == nil || n.rn.HasReady() {
+	if n.rn == nil || n.HasReady() {
 		return
 	}
 	s := n.rn.BasicStatus()
 	if wal.Index(s.Applied) == n.st.last() &&
 		(s.RaftState == raft.StateFollower || (s.RaftState == raft.StateLeader && n.resumable())) {
 		n.rn, n.leader = nil, wal.ReplicaID(s.Lead)
+		n.commitOnly = false
 	}
 }
 
@@ -33,7 +34,7 @@ func (n *Node) resumable() bool {
 	return n.readTerm != n.st.hard.Term && !slices.ContainsFunc(peers, func(p Peer) bool { return p.Match != n.st.last() })
 }
 
-// raw returns the Raft instance, which it rebuilds after Release.
+// raw returns the Raft instance for an input. It rebuilds the instance after Release.
 func (n *Node) raw() *raft.RawNode {
 	switch {
 	case n.rn != nil:
@@ -45,6 +46,7 @@ func (n *Node) raw() *raft.RawNode {
 			n.replay(pb.MsgHeartbeat, uint64(n.leader), n.st.hard.Term, 0)
 		}
 	}
+	n.commitOnly = false
 	return n.rn
 }
 

@@ -137,10 +137,8 @@ type raftEntry struct {
 func toRaft(es []wal.Entry) []*pb.Entry {
 	out, made := make([]*pb.Entry, len(es)), make([]raftEntry, len(es))
 	for i := range es {
-		e, x := &es[i], &made[i]
-		x.index, x.term, x.kind = uint64(e.Index), uint64(e.Term), pb.EntryType(e.Type)
-		x.Index, x.Term, x.Type, x.Data = &x.index, &x.term, &x.kind, e.Data
-		out[i] = &x.Entry
+		made[i].set(&es[i])
+		out[i] = &made[i].Entry
 	}
 	return out
 }

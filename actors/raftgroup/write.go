@@ -57,7 +57,9 @@ func (g *Group) writeDone(m *message.WriteDone) {
 	g.answer(p)
 	g.birthPending = false
 	g.holdOffered()
-	g.kickIfReady()
+	if !g.queued { // an acknowledgement gains nothing by waiting for more input
+		g.flush()
+	}
 }
 
 // noteConf writes the commit index at once, which is normally written with the next entries. A replica that

@@ -97,6 +97,11 @@ func (s *inSync) of(id wal.ReplicaID) *seen {
 	return &s.others[len(s.others)-1]
 }
 
+// announcedAlone reports whether this replica was announced as the leader and only member, which no commit changes.
+func (s *inSync) announcedAlone() bool {
+	return s.leading && len(s.members) == 1 && len(s.announced.InSync) == 1
+}
+
 // joining reports whether a member is not reported yet.
 func (s *inSync) joining(id wal.ReplicaID) bool {
 	return slices.ContainsFunc(s.others, func(o seen) bool { return o.id == id && !o.joined })

@@ -101,7 +101,9 @@ func (r *Replica) Apply(entries []wal.Entry) {
 	r.barriers.pass(ctx, last.Index)
 	r.deletes.answer(ctx, v)
 	r.parked.wake(ctx, reader{v}, false)
-	r.announce(ctx)
+	if !r.isr.announcedAlone() {
+		r.announce(ctx)
+	}
 	r.flush.maybeFlush(ctx, v)
 }
 
