@@ -18,7 +18,11 @@ func EncodeResponse(correlation int32, resp kmsg.Response) [][]byte {
 	if fetch, ok := resp.(*kmsg.FetchResponse); ok {
 		return EncodeFetch(correlation, fetch, nil)
 	}
-	return [][]byte{resp.AppendTo(appendHeader(make([]byte, 0, sizeHint(resp)), correlation, resp))}
+	header := appendHeader(make([]byte, 0, sizeHint(resp)), correlation, resp)
+	if produce, ok := resp.(*kmsg.ProduceResponse); ok {
+		return [][]byte{appendProduce(header, produce)}
+	}
+	return [][]byte{resp.AppendTo(header)}
 }
 
 // sizeHint estimates the encoded size of a response.

@@ -31,6 +31,7 @@ type produceCall struct {
 	leaders      []kafka.NodeID
 	refused      string // error that makes a request with acks=0 close the connection, "" if none
 	recompressed int64  // bytes
+	waiters      appendWaiters
 }
 
 // produce answers Produce 3-13. Each batch is validated here and appended by the partition's replica,
@@ -45,6 +46,7 @@ func produce(c *Call) {
 		x.Topic, x.TopicID = t.Topic, t.TopicID
 		x.Partitions = make([]kmsg.ProduceResponseTopicPartition, len(t.Partitions))
 		p.resp.Topics = append(p.resp.Topics, x)
+		p.waiters.expected += len(t.Partitions)
 	}
 	for i := range req.Topics {
 		for j := range req.Topics[i].Partitions {
@@ -158,7 +160,7 @@ func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *clu
 
 // send hands a valid batch to its replica.
 func (p *produceCall) send(o outgoing) {
-	m, out, part, pid := o.AppendBatch, o.out, o.part, o.replica
+	m, part, pid := o.AppendBatch, o.part, o.replica
 	p.countReceived(o.topic, int(m.Header.RecordCount), len(m.Raw))
 	if p.req.Acks == 0 {
 		m.ReplyTo = message.ReplyTo{PID: p.host.Self()}
@@ -168,9 +170,7 @@ func (p *produceCall) send(o outgoing) {
 	}
 	p.left++
 	m.Trace = p.startTrace()
-	w := newAppendWaiter()
-	w.call, w.out, w.part, w.batch = p, out, part, m
-	askWithin(p.Call, p.appendTimeout(), pid, w.build, w.then)
+	p.waiters.ask(p, o)
 }
 
 // appendTimeout is how long to wait for a replica's reply.

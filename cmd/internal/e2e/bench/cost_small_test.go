@@ -38,7 +38,7 @@ func TestCostPerPartition(t *testing.T) {
 			t.Errorf("%s: %.1f allocations per partition; want 1 to %.0f", what, got, most)
 		}
 	}
-	measure("produce", 66, func() error {
+	measure("produce", 42, func() error {
 		var first kgo.FirstErrPromise
 		for p := range int32(partitions) {
 			cl.Produce(ctx, &kgo.Record{Topic: "cost", Partition: p, Value: []byte("x")}, first.Promise())
