@@ -63,6 +63,8 @@ const (
 	// Its live heap is small compared with what it allocates, so that it would otherwise collect all the
 	// time, which took 15 % of the CPU time in user space.
 	headroom = 64 << 20
+	// maxHeadroom is the most that it gets if each collection is expensive, as with a heap of many small batches.
+	maxHeadroom = 3 * headroom
 	// leastLive is the least live heap for which GOGC is set; the runtime itself reckons with no less. It must not be
 	// higher. One busy partition has between 4 and 16 MB, depending on when it last flushed, and if the heap's goal
 	// follows that, the runtime keeps returning pages and fetching them again: 3,500 a second, for 5 % of the CPU time.
@@ -122,12 +124,17 @@ type collections struct {
 func (c *collections) neededRoom(allocated, live uint64) uint64 {
 	c.rate += (float64(min(allocated, busyFrom)) - c.rate) / 8
 	sustained := min(c.rate, float64(allocated)) // neither a burst nor a load that has ended
-	room := min(uint64(sustained*c.cost/gcShare), headroom, c.memory/memoryParts)
+	room := min(uint64(sustained*c.cost/gcShare), maxHeadroom, c.memory/memoryParts)
+	if allocated < busyFrom {
+		room = min(room, headroom)
+	}
 	c.costly++
 	if !c.writing || room <= max(live, leastLive)*busyLeastPercent/100 {
 		c.costly = 0
 	}
 	switch {
+	case allocated >= busyFrom && c.costly >= steadyAfter:
+		return max(headroom, room)
 	case allocated >= busyFrom:
 		return headroom
 	case c.costly < steadyAfter:

@@ -191,3 +191,15 @@ func TestSteadyLoadDoesNotStopTheWorld(t *testing.T) {
 		t.Errorf("%d changes under a steady load; GOGC is %d", changes, gogc)
 	}
 }
+
+func TestBusyRoomFollowsCost(t *testing.T) {
+	for _, c := range []struct {
+		cost         float64
+		memory, want uint64
+	}{{0.01, 16 << 30, headroom}, {1, 16 << 30, maxHeadroom}, {1, 2 << 30, 128 << 20}, {1, 1 << 30, headroom}} {
+		state := collections{cost: c.cost, memory: c.memory, rate: busyFrom, writing: true, costly: steadyAfter}
+		if got := state.neededRoom(1<<30, 100<<20); got != c.want {
+			t.Errorf("%+v: the room is %d", c, got)
+		}
+	}
+}
