@@ -74,7 +74,8 @@ func (s *soloRun) step(r *rand.Rand) {
 	case x < 13:
 		kinds := []pb.ConfChangeType{pb.ConfChangeAddNode, pb.ConfChangeAddLearnerNode, pb.ConfChangeRemoveNode}
 		change := &pb.ConfChangeSingle{Type: &kinds[min(r.IntN(5), 2)], NodeId: new(uint64(2))}
-		_ = s.ProposeConfChange(&pb.ConfChangeV2{Changes: []*pb.ConfChangeSingle{change}})
+		_ = s.ProposeConfChange(&pb.ConfChangeV2{Changes: []*pb.ConfChangeSingle{change},
+			Transition: new(pb.ConfChangeTransition(x % 2))}) // simple, or joint until applied
 	case x < 15:
 		_ = s.Step(&pb.Message{Type: pb.MsgAppResp.Enum(), From: new(uint64(2)), To: new(uint64(1)),
 			Term: new(uint64(1)), Index: new(uint64(s.Last()))})
@@ -113,5 +114,29 @@ func TestCommitOnlyFreesUncommittedBytes(t *testing.T) {
 		if err := n.Propose(data); err != nil {
 			t.Fatalf("proposal %d: %v", i, err)
 		}
+	}
+}
+
+// TestNewSoleVoterAppliesAfterItsDisk: the removed voters have committed an entry that the leader is still writing.
+func TestNewSoleVoterAppliesAfterItsDisk(t *testing.T) {
+	s := newSoloRun(t, false)
+	s.discardReady()
+	changePeers := func(kind pb.ConfChangeType) {
+		for _, id := range []uint64{2, 3} {
+			s.st.conf = s.raw().ApplyConfChange(&pb.ConfChange{Type: &kind, NodeId: &id})
+		}
+	}
+	changePeers(pb.ConfChangeAddNode)
+	_ = s.Propose([][]byte{{1}})
+	s.drain()
+	for _, id := range []uint64{2, 3} {
+		_ = s.Step(&pb.Message{Type: pb.MsgAppResp.Enum(), From: &id, To: new(uint64(1)), Term: new(uint64(1)),
+			Index: new(uint64(s.Last()))})
+	}
+	changePeers(pb.ConfChangeRemoveNode)
+	s.drain()
+	s.AppendDone(s.writing[0])
+	if !s.HasReady() || len(s.Ready().Committed) != 1 {
+		t.Fatal("the durable entry is not applied")
 	}
 }

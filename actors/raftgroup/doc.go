@@ -6,7 +6,7 @@
 //
 // Inputs are batched without a timer: the first input of a burst makes the actor send itself flush, which
 // queues behind all messages that are already there. flush proposes everything in one message, then handles
-// Ready until there is none.
+// Ready until there is none. WriteDone flushes at once, unless a flush is queued.
 //
 // # Invariants
 //

@@ -62,6 +62,9 @@ func TestCheckpointEncoderSkipsUnchangedProducers(t *testing.T) {
 
 func TestOnlyEqualProducersAreShared(t *testing.T) {
 	for field := range reflect.TypeFor[producer]().Fields() {
+		if field.Name == "private" { // ownership, not state
+			continue
+		}
 		changed, same := &producer{}, &producer{}
 		switch v := reflect.ValueOf(changed).Elem().FieldByIndex(field.Index); v.Kind() {
 		case reflect.Bool:
