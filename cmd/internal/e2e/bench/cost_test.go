@@ -51,7 +51,7 @@ func TestCostPerBatch(t *testing.T) {
 	}{
 		{what: "syncs", metric: "chronik_wal_rounds_total", least: 1, most: 1.05},
 		{what: "bytes logged", metric: "chronik_wal_bytes_total", least: size, most: size + sector},
-		{what: "allocations", metric: "go_memstats_mallocs_total", least: 1, most: 90},
+		{what: "allocations", metric: "go_memstats_mallocs_total", least: 1, most: 74},
 	}
 	for i := range costs {
 		costs[i].before = e2e.Metric(t, n, costs[i].metric)
