@@ -68,6 +68,9 @@ func (w *Writer) collectSoon(ctx actor.Context) {
 func (w *Writer) collect(ctx actor.Context) {
 	began := w.node.Env.Clock.Monotonic()
 	w.checkLevel()
+	if w.contended() {
+		w.defragmenting.busyAt = began
+	}
 	w.segments.Pause(w.node.Pace(background.Reclaim, 0) > 0)
 	work, err := w.segments.Collect(began)
 	cost := w.segments.TakeCost()

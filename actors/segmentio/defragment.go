@@ -32,7 +32,6 @@ func (w *Writer) defragment() (pause time.Duration, err error) {
 	policy := segment.DefragmentPolicy{MinAge: minAges(n.View.Image(), n.Config()), Window: min(n.Budget.Memory()/8, maxWindow),
 		Step: idleStep, PlanEvery: delay / 4, Idle: began-d.busyAt > delay}
 	if w.contended() {
-		d.busyAt = began
 		policy.Step, policy.Idle = busyStep, false
 	}
 	var left int64
