@@ -102,6 +102,7 @@ func soon(e *wal.Entry) bool {
 func (f *flushing) startFlush(ctx actor.Context, v *view) {
 	s := v.log.flushed.clone()
 	a := segment.SegmentAppend{Group: v.o.Group, Name: v.o.Name, NextOffset: int64(s.NextOffset)}
+	a.Entries = make([]segment.SegmentEntry, 0, v.log.pos.Index-v.log.flushedTo.Index)
 	bytes := 0
 	f.moving = amount{}
 	for i := v.log.flushedTo.Index + 1; i <= v.log.pos.Index && int64(bytes) < max(maxFlush, 2*v.log.end.Producers.worthACheckpoint()); i++ {
